@@ -327,7 +327,7 @@ func valueText(value any) string {
 // fieldName shortens a path to the name that people use, and takes the container out of it.
 func fieldName(path []segment) (container, field string) {
 	inTemplate := false
-	for len(path) > 1 && slices.Contains([]string{"spec", "template", "jobTemplate", "metadata"}, path[0].name) {
+	for len(path) > 1 && slices.Contains([]string{"spec", "template", "jobTemplate", "jobTargetRef", "metadata"}, path[0].name) {
 		inTemplate = inTemplate || path[0].name == "template"
 		path = path[1:]
 	}

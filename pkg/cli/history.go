@@ -130,13 +130,15 @@ func (o *historyOptions) read(s *snapshot.Snapshot) *diagnose.History {
 	return diagnose.ReadHistory(s, o.since, o.until)
 }
 
-// withSinceHint suggests --since in the error for a pod, node or Job that does not exist, because Prometheus may still have it.
+// withSinceHint suggests --since in the error for a pod or node that does not exist, or a workload without pods, because Prometheus may still have it.
 func (o *historyOptions) withSinceHint(err error) error {
 	var missing *diagnose.NotFoundError
 	var noWorkload *workload.NotFoundError
 	notInBundle := errors.As(err, &missing) && missing.What != "containers"
 	podGone := collect.IsGone(err) && !errors.As(err, &noWorkload) && !errors.As(err, new(interface{ NamesOtherObject() }))
-	if o.since > 0 || (!notInBundle && !podGone && !collect.IsNodeGone(err)) {
+	var empty *workload.NoPodsError
+	hasNoPods := errors.As(err, &empty) && empty.Selection == nil
+	if o.since > 0 || (!notInBundle && !podGone && !hasNoPods && !collect.IsNodeGone(err)) {
 		return err
 	}
 	return errors.Join(err, errors.New("events last an hour; for an earlier removal, add --since=24h to read Prometheus"))

@@ -55,23 +55,74 @@ func TestScreensOfRemovals(t *testing.T) {
 	}
 }
 
+func TestPastedEventsGetAnAnswer(t *testing.T) {
+	for want, paste := range map[string]string{
+		"evicted by Karpenter to consolidate": `Events:
+  Type     Reason     Age    From               Message
+  ----     ------     ----   ----               -------
+  Normal   Scheduled  12m    default-scheduler  Successfully assigned ci/web-6d5c7b9f48-q2w7x to worker-1
+  Normal   Evicted    2m     karpenter          Evicted pod: Underutilized
+  Normal   Killing    2m     kubelet            Stopping container app
+`,
+		"evicted by Cluster Autoscaler": `LAST SEEN   TYPE      REASON      OBJECT                     MESSAGE
+2m          Normal    ScaleDown   pod/web-6d5c7b9f48-q2w7x   deleting pod for node scale down
+2m          Normal    Killing     pod/web-6d5c7b9f48-q2w7x   Stopping container app
+2m          Normal    ScaleDown   node/worker-1              marked the node as toBeDeleted/unschedulable
+`,
+	} {
+		file := filepath.Join(t.TempDir(), "events.txt")
+		if err := os.WriteFile(file, []byte(paste), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		// The input has no time of day.
+		if out, _ := run(t, ExitReport, "explain", "--from", file); !strings.Contains(out, want) || strings.Contains(out, "UTC") {
+			t.Errorf("want %q and no time, got:\n%s", want, out)
+		}
+	}
+}
+
 // removalsIn spells the records of a report or a list.
 func removalsIn(t *testing.T, out string) string {
+	t.Helper()
+	got := map[string]string{}
+	for _, f := range removalFindings(t, out) {
+		for _, removal := range f.Removals {
+			got[removal.Subject.Name] = removal.Actor + "/" + string(removal.Cause)
+		}
+	}
+	return fmt.Sprint(got)
+}
+
+// adviceIn returns what the findings say beyond their records: the next link of the cause, and the patches of their remedies.
+func adviceIn(t *testing.T, out string) (advice []string) {
+	t.Helper()
+	for _, f := range removalFindings(t, out) {
+		for _, figure := range f.Figures {
+			if figure.Name == "cause" {
+				advice = append(advice, figure.Text)
+			}
+		}
+		for _, remedy := range f.Remedies {
+			for _, edit := range remedy.Edits {
+				advice = append(advice, edit.Kind+" "+strings.Join(strings.Fields(string(edit.Patch)), ""))
+			}
+		}
+	}
+	slices.Sort(advice)
+	return slices.Compact(advice)
+}
+
+func removalFindings(t *testing.T, out string) (findings []report.Finding) {
 	t.Helper()
 	var one report.Report
 	var list report.List
 	if json.Unmarshal([]byte(out), &one) != nil || json.Unmarshal([]byte(out), &list) != nil {
 		t.Fatalf("no report: %s", out)
 	}
-	got := map[string]string{}
 	for _, r := range append(list.Items, one) {
-		for _, f := range r.Findings {
-			for _, removal := range f.Removals {
-				got[removal.Subject.Name] = removal.Actor + "/" + string(removal.Cause)
-			}
-		}
+		findings = append(findings, r.Findings...)
 	}
-	return fmt.Sprint(got)
+	return slices.DeleteFunc(findings, func(f report.Finding) bool { return len(f.Removals) == 0 })
 }
 
 // The collector reads every trace that a whole dump of the cluster has, and no events of nodes that the answer does not need.
@@ -93,6 +144,9 @@ func TestLiveRunsFindTheSameRemovals(t *testing.T) {
 			want := removalsIn(t, from)
 			if got := removalsIn(t, live); got != want || want == "map[]" {
 				t.Errorf("live %s, from the dump %s\n%s", got, want, errOut)
+			}
+			if got, want := adviceIn(t, live), adviceIn(t, from); !slices.Equal(got, want) {
+				t.Errorf("live %q, from the dump %q", got, want)
 			}
 			if strings.Contains(want, "/Rollout") && readsAllNodes.Load() {
 				t.Error("the events of nodes were read for a rollout")
@@ -154,6 +208,10 @@ func TestRemovalsInHistory(t *testing.T) {
 		"deploy/web -n moved":               "map[web-5d8f7c9b6d-bbbbb:Karpenter/Drifted web-5d8f7c9b6d-ccccc:Deployment/Rollout]",
 		"pod web-5d8f7c9b6d-bbbbb -n moved": "map[web-5d8f7c9b6d-bbbbb:Karpenter/Drifted]",
 		"pod web-5d8f7c9b6d-ccccc -n moved": "map[web-5d8f7c9b6d-ccccc:Deployment/Rollout]",
+		"pod db-0 -n moved":                 "map[db-0:Kubelet/Shutdown]",
+		"pod db-1 -n moved":                 "map[db-1:/Evicted]",
+		"pod db-2 -n moved":                 "map[db-2:Karpenter/Rebooted]",
+		"pod db-3 -n moved":                 "map[db-3:/Cordoned]",
 		"node ip-n":                         "map[ip-n:Karpenter/Drifted web-5d8f7c9b6d-bbbbb:Karpenter/Drifted]",
 	} {
 		out := ask(append(strings.Fields(question), "--since=12h")...)

@@ -94,6 +94,8 @@ func applyFilter(name string, value any, parent map[string]any, program *setting
 		return allowlist.Digests(value)
 	case name == "opaque" && value != nil:
 		return allowlist.Opaque(value)
+	case name == "revision-annotations":
+		return replaceStrings(value, allowlist.RevisionAnnotation)
 	case name == "digest":
 		return replaceStrings(value, func(_, text string) string { return mask.Digest(text) })
 	}

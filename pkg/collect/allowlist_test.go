@@ -43,6 +43,15 @@ type controllerRevision struct {
 	} `json:"data"`
 }
 
+// scaledJob has the template of KEDA's next Job, and the triggers, whose metadata may hold credentials.
+type scaledJob struct {
+	Metadata metav1.ObjectMeta `json:"metadata"`
+	Spec     struct {
+		JobTargetRef batchv1.JobSpec     `json:"jobTargetRef"`
+		Triggers     []map[string]string `json:"triggers"`
+	} `json:"spec"`
+}
+
 var collectedKinds = map[string]any{
 	"pods": corev1.Pod{}, "nodes": corev1.Node{}, "events": corev1.Event{}, "limitranges": corev1.LimitRange{}, "resourcequotas": corev1.ResourceQuota{},
 	"persistentvolumes": corev1.PersistentVolume{}, "persistentvolumeclaims": corev1.PersistentVolumeClaim{}, "poddisruptionbudgets": policyv1.PodDisruptionBudget{},
@@ -50,7 +59,7 @@ var collectedKinds = map[string]any{
 	"jobs": batchv1.Job{}, "cronjobs": batchv1.CronJob{}, rulesReviews: authorizationv1.SelfSubjectRulesReview{},
 	NodePools: karpenter.NodePool{}, "nodeclaims.karpenter.sh": karpenter.NodeClaim{}, provisioners: provisioner{}, ec2NodeClasses: provisioner{}, aksNodeClasses: provisioner{},
 	resourceClaims: resourcev1.ResourceClaim{}, resourceSlices: resourcev1.ResourceSlice{}, deviceClasses: resourcev1.DeviceClass{},
-	"configmaps": corev1.ConfigMap{}, vpas: provisioner{},
+	"configmaps": corev1.ConfigMap{}, vpas: provisioner{}, "scaledjobs.keda.sh": scaledJob{},
 	"horizontalpodautoscalers": autoscalingv2.HorizontalPodAutoscaler{}, "controllerrevisions": controllerRevision{}, "replicationcontrollers": corev1.ReplicationController{},
 }
 

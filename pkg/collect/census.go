@@ -313,6 +313,7 @@ func (c *collector) storeCensus(ctx context.Context, nodesToRead map[string]bool
 	if err != nil {
 		return err
 	}
+	c.work.Go(func() { readRepeatedRemovals(ctx, c, state.want.Pods.Namespace) })
 	if len(keptPods) > 0 {
 		c.work.Go(func() { readScannedEvents(ctx, c, state.want.Pods.Namespace, keptPods) })
 	}

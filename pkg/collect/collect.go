@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -132,6 +133,8 @@ type collector struct {
 	holders map[string]bool
 	// managers are the custom resources that the subjects are generated from.
 	managers []values.Source
+	// listedPods are the scopes whose pods were all listed.
+	listedPods podscope.Record
 	// objectsOnly is that of the request.
 	objectsOnly bool
 	// readsReleases is Releases of the request.

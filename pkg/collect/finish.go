@@ -3,7 +3,9 @@ package collect
 import (
 	"maps"
 	"slices"
+	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
@@ -19,6 +21,12 @@ func (c *collector) finish() error {
 		}
 		if _, known := c.complete[resource]; !known { // otherwise the list is complete, or already has a gap
 			c.builder.Gap(snapshot.Gap{Path: "cluster/" + resource + ".json", Reason: snapshot.ReasonRefused, Detail: "only the objects related to the selected pods and nodes"})
+		}
+	}
+	if len(c.listedPods) > 0 {
+		slices.SortStableFunc(c.listedPods, func(left, right podscope.Scope) int { return strings.Compare(left.Fields, right.Fields) })
+		if err := c.builder.Add(podscope.File, c.listedPods.Encode()); err != nil {
+			return err
 		}
 	}
 	if len(c.managers) > 0 {

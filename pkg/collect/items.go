@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
@@ -83,6 +84,7 @@ var kinds = map[string]metav1.TypeMeta{
 	"poddisruptionbudgets":   {APIVersion: "policy/v1", Kind: "PodDisruptionBudget"},
 	"configmaps":             {APIVersion: "v1", Kind: "ConfigMap"},
 	vpas:                     {APIVersion: "autoscaling.k8s.io/v1", Kind: "VerticalPodAutoscaler"},
+	trace.ScaledJobs:         {APIVersion: "keda.sh/v1alpha1", Kind: trace.ScaledJob},
 	"limitranges":            {APIVersion: "v1", Kind: "LimitRange"},
 	"resourcequotas":         {APIVersion: "v1", Kind: "ResourceQuota"},
 	resourceClaims:           {APIVersion: "resource.k8s.io/v1", Kind: "ResourceClaim"},

@@ -73,17 +73,15 @@ func (c *collector) choose(ctx context.Context, sel workload.Selection) ([]selec
 	for _, ref := range sel.Workloads {
 		if err := c.workload(ctx, ref, &all); err != nil {
 			c.recordSubjectError(ref.String(), err)
-			if ref.Kind.Kind == workload.Job.Kind && (IsGone(err) || errors.As(err, new(*workload.NoPodsError))) {
-				c.work.Go(func() { c.readEndedJobEvents(ctx, ref) })
+			if jobIsGone := ref.Kind.Kind == workload.Job.Kind && IsGone(err); jobIsGone || errors.As(err, new(*workload.NoPodsError)) {
+				c.work.Go(func() { readEmptyWorkload(ctx, c, ref) })
 			}
 		} else {
 			whole = append(whole, podscope.OfWorkload(ref))
 		}
 	}
-	if len(whole) > 0 && all.total <= mostKept {
-		if err := c.builder.Add(podscope.File, whole.Encode()); err != nil {
-			return nil, err
-		}
+	if all.total <= mostKept {
+		c.noteListedPods(whole...)
 	}
 	all.cut(mostKept)
 	c.events.needs.setSelectedPods(all.names())

@@ -12,9 +12,9 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/collect/history"
+	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -36,6 +36,8 @@ func IsNodeGone(err error) bool { return errors.As(err, new(nodeGoneError)) }
 type nodeTraceFilter struct {
 	names  map[string]bool
 	failed bool
+	// neighbors, if set, has the traces of other pods. Those that ran on a node show whether it was drained.
+	neighbors *workloadTraces
 }
 
 // readNodeRemovalEvents reads the events that show who drained or removed the selected nodes, and the Node objects that still exist.
@@ -73,7 +75,11 @@ func (c *collector) readNodeRemovalEvents(ctx context.Context, want nodeTraceFil
 	defer wg.Wait()
 	present := slices.DeleteFunc(slices.Sorted(maps.Keys(want.names)), func(name string) bool { return gone[name] || validatePathSegments(name) != nil })
 	for _, name := range present[:min(len(present), maxOldNodes)] {
-		wg.Go(func() { _, _ = c.getNode(ctx, name) }) // its taints and annotations only add to its events
+		wg.Go(func() { readOldNode(ctx, c, name, cordoned[name], want.neighbors) })
+	}
+	if want.neighbors != nil {
+		maps.DeleteFunc(gone, func(_ string, isGone bool) bool { return !isGone })
+		storeTracesOnNodes(c, *want.neighbors, gone)
 	}
 	if byKarpenter && !c.readsRemoval { // the scale-down collector already reads all Karpenter events
 		wg.Go(func() { c.readRemovedNodeClaims(ctx) })
@@ -81,6 +87,41 @@ func (c *collector) readNodeRemovalEvents(ctx context.Context, want nodeTraceFil
 	if byNodeGroup {
 		wg.Go(func() { c.readEKSUpgradeNode(ctx) })
 	}
+}
+
+// readOldNode reads a node from which a pod was removed. If it was cordoned, the pods that have stayed show that it was not drained.
+// Both only add to the node's events, so a failed read is no gap.
+func readOldNode(ctx context.Context, c *collector, name string, wasCordoned bool, neighbors *workloadTraces) {
+	var node corev1.Node
+	if data, err := c.getNode(ctx, name); err == nil {
+		_ = json.Unmarshal(data, &node) // it has been decoded
+	}
+	if neighbors == nil || (!wasCordoned && !node.Spec.Unschedulable) {
+		return
+	}
+	storeTracesOnNodes(c, *neighbors, map[string]bool{name: true})
+	scope := podscope.OfNode(name)
+	if c.firstTime(scope.Fields) && c.list(ctx, "pods", "/api/v1/pods", url.Values{"fieldSelector": {scope.Fields}, "resourceVersion": {"0"}}, ofCluster) == nil {
+		c.noteListedPods(scope)
+	}
+}
+
+// noteListedPods records that the snapshot has all pods of some scopes.
+func (c *collector) noteListedPods(scopes ...podscope.Scope) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.listedPods = append(c.listedPods, scopes...)
+}
+
+// storeTracesOnNodes stores the traces of each workload that had a pod on one of the nodes.
+func storeTracesOnNodes(c *collector, traces workloadTraces, nodes map[string]bool) {
+	wanted := map[workload.Subject]bool{}
+	for _, t := range traces.all {
+		if nodes[t.Node] {
+			wanted[traces.workloadOf(t)] = true
+		}
+	}
+	storeTracesOf(c, traces, wanted)
 }
 
 // readRemovedNodeClaims stores the events of removed NodeClaims. It also reads the NodePools, because only their expireAfter shows that a
@@ -112,49 +153,58 @@ func (c *collector) readEKSUpgradeNode(ctx context.Context) {
 	})
 }
 
-// readPodRemovalEventsOnNodes reads the events of all pods that ran on the given nodes, and the controller events that may explain why
-// these pods were deleted.
+// readPodRemovalEventsOnNodes reads the traces of the pods that ran on the given nodes, and of their workloads.
 func (c *collector) readPodRemovalEventsOnNodes(ctx context.Context, nodes map[string]bool) {
 	events, err := c.listRemovalEvents(ctx, "", notOfNodes)
 	if err != nil {
 		c.recordGap("cluster/events.json", err, "list events of all namespaces")
 	}
-	pods := map[types.NamespacedName]bool{}
-	deletedIn := map[string]bool{}
-	for _, t := range events {
-		if nodes[t.Node] {
-			pods[t.podKey()] = true
-		}
-	}
-	controllers := map[types.NamespacedName]bool{}
-	for pod := range pods {
-		for _, ref := range workload.PossibleOwners(pod.Namespace, pod.Name) {
-			controllers[types.NamespacedName{Namespace: pod.Namespace, Name: ref.Name}] = true
-		}
-	}
-	for _, t := range events {
-		if pods[t.podKey()] && t.Role == trace.Deletes {
-			deletedIn[t.podKey().Namespace] = true
-		}
-	}
-	c.storeMatchingEvents(events, func(t traceEvent) bool {
-		scales := t.Role == trace.ScalesUp || t.Role == trace.ScalesDown
-		endsUnnamedPods := t.Role == trace.Ends || t.Role == trace.ScalesDown || (t.Role == trace.Deletes && t.Combined())
-		involved := types.NamespacedName{Namespace: t.involvedObject().Namespace, Name: t.involvedObject().Name}
-		return pods[t.podKey()] || (scales && deletedIn[involved.Namespace]) || (endsUnnamedPods && controllers[involved])
-	})
+	storeTracesOnNodes(c, groupOnNodes(events, nodes), nodes)
 }
 
-// readDeletedNodes reads the events and history that show who removed the requested nodes and NodeClaims that no longer exist.
+// readPodsRemovedFrom does the same for those nodes that exist and on which a pod was stopped. The answer about such a node does not
+// depend on them, so a failed read is no gap.
+func readPodsRemovedFrom(ctx context.Context, c *collector, nodes map[string]bool) {
+	events, _ := c.listRemovalEvents(ctx, "", notOfNodes)
+	affected := map[string]bool{}
+	for _, t := range events {
+		if nodes[t.Node] && t.Role == trace.Stops {
+			affected[t.Node] = true
+		}
+	}
+	if len(affected) > 0 {
+		storeTracesOnNodes(c, groupOnNodes(events, affected), affected)
+	}
+}
+
+// groupOnNodes groups traces by workload, and guesses the owners of the pods that ran on the nodes.
+func groupOnNodes(events []traceEvent, nodes map[string]bool) workloadTraces {
+	owners := &workload.Owners{}
+	for _, t := range events {
+		if nodes[t.Node] {
+			addLikelyOwner(owners, t.podKey())
+		}
+	}
+	return groupByWorkload(events, owners)
+}
+
+// readDeletedNodes reads the events and history that show who removed the requested nodes and NodeClaims that no longer exist, and
+// what removed pods from the nodes that do.
 func (c *collector) readDeletedNodes(ctx context.Context, want Request) {
 	names := map[string]bool{}
+	present := map[string]bool{}
 	c.mu.Lock()
 	for _, name := range want.Nodes {
 		if IsNodeGone(c.failed[name]) {
 			names[name] = true
+		} else if c.failed[name] == nil {
+			present[name] = true
 		}
 	}
 	c.mu.Unlock()
+	if len(present) > 0 {
+		c.work.Go(func() { readPodsRemovedFrom(ctx, c, present) })
+	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		c.builder.Gap(snapshot.Gap{Path: "nodes/" + name, Reason: snapshot.ReasonNotFound, Detail: "the node does not exist"})
 	}
@@ -185,20 +235,30 @@ func (c *collector) readDeletedNodes(ctx context.Context, want Request) {
 }
 
 // readEmptiedNodeEvents reads the events of nodes that an autoscaler removed as empty or unneeded, if there are enough of them to suggest a
-// scale-up and scale-down loop. With withPods, it also reads the events of their pods.
+// scale-up and scale-down loop. With withPods, it also reads the events of their pods, and those of consolidated nodes, which a rollout
+// may have launched.
 func (c *collector) readEmptiedNodeEvents(ctx context.Context, withPods bool) {
 	const leastLoops = 3
+	consolidated := map[string]bool{}
 	names := map[string]bool{}
 	for _, raw := range c.storedInNamespace("events", metav1.NamespaceDefault) {
 		var e corev1.Event
 		if !bytes.Contains(raw, []byte(`"Node"`)) || json.Unmarshal(raw, &e) != nil || e.InvolvedObject.Kind != "Node" {
 			continue
 		}
-		if s, ok := trace.Of(&e); ok && (s.Cause == trace.Empty || s.Cause == trace.ScaleDown) {
+		s, _ := trace.Of(&e)
+		if s.Cause == trace.Empty || s.Cause == trace.ScaleDown {
 			names[e.InvolvedObject.Name] = true
+		}
+		if withPods && (s.Cause == trace.Empty || s.Cause == trace.Underutilized) {
+			consolidated[e.InvolvedObject.Name] = true
 		}
 	}
 	if len(names) < leastLoops {
+		clear(names)
+	}
+	maps.Copy(names, consolidated)
+	if len(names) == 0 {
 		return
 	}
 	c.readNodeRemovalEvents(ctx, nodeTraceFilter{names: names})

@@ -2,20 +2,24 @@ package diagnose
 
 import (
 	"errors"
+	"maps"
 	"slices"
+	"strings"
+	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/removed"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// This file answers for nodes, NodeClaims and Jobs that are gone.
+// This file answers for nodes, NodeClaims and Jobs that are gone, and for workloads whose pods are.
 
 // explainDeletedNode builds the report on why a node was deleted. It returns false if neither events nor Prometheus history show its
 // removal.
@@ -35,7 +39,7 @@ func explainDeletedNode(s *snapshot.Snapshot, name string, o Options) (report.Re
 	if !ok || (removal.Unconfirmed && !isKnownAbsent(s, name)) {
 		return report.Report{}, false
 	}
-	return deletedObjectReport(n, report.NodeReport, termination.NodeRemoved(n, removal, pods), name), true
+	return deletedObjectReport(n, report.NodeReport, removed.Node(n, removal, pods), name), true
 }
 
 // isKnownAbsent reports whether a node that the snapshot lacks certainly does not exist: all nodes were listed, or its GET returned
@@ -60,11 +64,11 @@ func GoneNodeClaim(s *snapshot.Snapshot, name string, o Options) (report.Report,
 	if r.Node != "" {
 		pods = log.PodRemovalsOnNode(r.Node)
 	}
-	return deletedObjectReport(n, report.NodeReport, termination.NodeRemoved(n, r, pods), r.Node), true
+	return deletedObjectReport(n, report.NodeReport, removed.Node(n, r, pods), r.Node), true
 }
 
-// EndedJobs builds a report from events for each Job that err says is missing or has no pods. err is the error of a pod selection, and may
-// be joined. EndedJobs also returns the errors that it could not explain.
+// EndedJobs builds a report from events for each Job that err says is missing or has no pods, and for each other workload whose last
+// pods were removed. err is the error of a pod selection, and may be joined. EndedJobs also returns the errors that it could not explain.
 func EndedJobs(s *snapshot.Snapshot, err error, o Options) ([]report.Report, error) {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
 		var reports []report.Report
@@ -76,25 +80,35 @@ func EndedJobs(s *snapshot.Snapshot, err error, o Options) ([]report.Report, err
 		}
 		return reports, errors.Join(remaining...)
 	}
-	var ref workload.Ref
-	if none := (*workload.NoPodsError)(nil); errors.As(err, &none) {
-		ref = none.Workload
-	} else if missing := (*workload.NotFoundError)(nil); errors.As(err, &missing) {
-		ref = missing.Ref
-	}
-	if ref.Kind.Kind != workload.Job.Kind || ref.Kind.IsCustom() {
-		return nil, err
-	}
+	var none *workload.NoPodsError
+	var missing *workload.NotFoundError
+	var f check.Finding
+	explained := false
 	n := facts.NewNode(s, "", o.At)
-	r, ok := removals.Read(s, n.At).JobEnd(ref.Namespace, ref.Name)
-	if !ok {
-		return nil, err
+	if errors.As(err, &none) {
+		f, explained = endedJob(n, none.Workload)
+		if ref := none.Workload; !explained && ref.Name != "" {
+			f, explained = removed.EmptyWorkload(n, report.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}, o.removalHistory(n))
+		}
+	} else if errors.As(err, &missing) {
+		f, explained = endedJob(n, missing.Ref)
 	}
-	f, ok := termination.JobEnded(n, r)
-	if !ok {
+	if !explained {
 		return nil, err
 	}
 	return []report.Report{deletedObjectReport(n, report.PodReport, f, "")}, nil
+}
+
+// endedJob returns false if ref is no Job, or if nothing shows how it ended.
+func endedJob(n *facts.Node, ref workload.Ref) (check.Finding, bool) {
+	if ref.Kind.Kind != workload.Job.Kind || ref.Kind.IsCustom() {
+		return check.Finding{}, false
+	}
+	end, ok := removals.Read(n.Snap, n.At).JobEnd(ref.Namespace, ref.Name)
+	if !ok {
+		return check.Finding{}, false
+	}
+	return removed.Job(n, end)
 }
 
 // deletedObjectReport builds the report for a deleted node, NodeClaim or Job from one finding. Failed reads of other nodes or of autoscaler
@@ -139,4 +153,33 @@ func describeRemovals(draft *check.Draft) {
 		draft.About = check.SubjectText(draft.Removals[0].Workload)
 		draft.Status = ""
 	}
+}
+
+// mentionHistory adds --since to the evidence of an answer that found nothing about a pod which may have replaced another before the
+// oldest event.
+func mentionHistory(pod *facts.Pod, findings []check.Finding, draft *check.Draft) {
+	foundNothing := draft.Role == report.RoleHealthy || draft.Role == report.RoleUnknown
+	hasRemovals := slices.ContainsFunc(findings, func(f check.Finding) bool { return f.OfWorkload })
+	if foundNothing && !hasRemovals && !pod.Ended() && removals.Read(pod.Snap, pod.At).IsUntracedReplacement(pod.Object) {
+		draft.Proof = strings.TrimPrefix(draft.Proof+"; --since=24h shows earlier removals", "; ")
+	}
+}
+
+// podsOfRepeatedRemovals returns, for a scan, the newest pod of each workload whose pods are removed again and again.
+func podsOfRepeatedRemovals(s *snapshot.Snapshot, at time.Time, pods map[string]*corev1.Pod) []string {
+	log := removals.Read(s, at)
+	repeating := log.Repeating()
+	if len(repeating) == 0 {
+		return nil
+	}
+	newest := map[report.Subject]string{}
+	for _, name := range slices.Sorted(maps.Keys(pods)) {
+		pod := pods[name]
+		owner := log.WorkloadOf(pod)
+		known := pods[newest[owner]]
+		if repeating[owner] && pod.DeletionTimestamp == nil && (known == nil || known.CreationTimestamp.Before(&pod.CreationTimestamp)) {
+			newest[owner] = name
+		}
+	}
+	return slices.Collect(maps.Values(newest))
 }

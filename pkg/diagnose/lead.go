@@ -27,6 +27,8 @@ func podTiers(r check.Ranking, healthy bool) []check.Tier {
 			return check.TierOver // the restart is the harm; SlowedStart decides whose fix applies
 		case problem:
 			return tier
+		case f.OfWorkload && role == report.RoleCause:
+			return check.TierOver + 1 // a removal that is not routine happened, whatever the present pods show
 		case f.Past && f.Code.Role() == report.RoleContext:
 			return check.TierLast // such as the CPUs of a completed init container
 		case lifecycle.Waiting(f):
@@ -48,6 +50,16 @@ func podTiers(r check.Ranking, healthy bool) []check.Tier {
 		}
 		return check.TierRest
 	})
+}
+
+// raiseRemovals ranks the pods that were removed from a node behind its faults and scale-down blockers, but ahead of its all-clear.
+func raiseRemovals(r check.Ranking, tiers []check.Tier) []check.Tier {
+	for i, f := range r.Findings {
+		if len(f.Removals) > 0 {
+			tiers[i] = min(tiers[i], check.TierSideNote)
+		}
+	}
+	return tiers
 }
 
 // watchTiers returns the priorities of podTiers for the verify command: the finding that says whether the fix worked, if any, comes first.

@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/lifecycle"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/past"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/removed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -109,7 +110,7 @@ func explainDeletedPod(s *snapshot.Snapshot, existing []corev1.Pod, namespace, n
 // findPodRemoval returns the record of who removed a pod, from Prometheus history or else from events. A record that is inferred only from
 // the pod's absence is valid only if listing pods succeeded.
 func (o Options) findPodRemoval(n *facts.Node, namespace, name string) (removals.Record, bool) {
-	r, ok := removals.Read(n.Snap, n.At).LastPodRemoval(namespace, name, "")
+	r, ok := removals.Read(n.Snap, n.At).LastPodRemoval(namespace, name)
 	if past := o.removalHistory(n).Select(func(r removals.Record) bool {
 		return r.Subject.Name == name && (namespace == "" || r.Subject.Namespace == namespace)
 	}); len(past) > 0 {
@@ -123,8 +124,8 @@ func (o Options) findPodRemoval(n *facts.Node, namespace, name string) (removals
 // explainByEvents builds the report for a pod that is known only from events or a record of its removal. It returns false if these give no
 // finding. The pod counts as deleted if listing pods succeeded.
 func explainByEvents(s *snapshot.Snapshot, o Options, namespace, name string) (report.Report, bool) {
-	removal, removed := o.findPodRemoval(facts.NewNode(s, "", o.At), namespace, name)
-	if removed {
+	removal, wasRemoved := o.findPodRemoval(facts.NewNode(s, "", o.At), namespace, name)
+	if wasRemoved {
 		namespace = removal.Subject.Namespace
 	}
 	all, _ := s.Events()
@@ -135,7 +136,7 @@ func explainByEvents(s *snapshot.Snapshot, o Options, namespace, name string) (r
 			namespace = involved.Namespace
 		}
 	}
-	if len(events) == 0 && !removed {
+	if len(events) == 0 && !wasRemoved {
 		return report.Report{}, false
 	}
 	slices.SortStableFunc(events, func(left, right corev1.Event) int { return facts.LastSeen(left).Compare(facts.LastSeen(right)) })
@@ -145,14 +146,14 @@ func explainByEvents(s *snapshot.Snapshot, o Options, namespace, name string) (r
 	_, listErr := s.Pods()
 	deleted := listErr == nil
 	var findings []check.Finding
-	if !removed || removal.Own == nil { // a failure of the pod may be why it was deleted
+	if !wasRemoved || removal.Own == nil { // a failure of the pod may be why it was deleted
 		findings = lifecycle.ByEvents(podFacts, deleted)
 		if len(findings) == 0 && deleted {
 			findings = termination.LastSeen(podFacts)
 		}
 	}
-	if removed {
-		findings = mergeRemovalFinding(findings, termination.Gone(n, removal))
+	if wasRemoved {
+		findings = mergeRemovalFinding(findings, removed.Pod(n, removal))
 	}
 	if len(findings) == 0 {
 		return report.Report{}, false
@@ -186,7 +187,7 @@ func mergeRemovalFinding(problems []check.Finding, removal check.Finding) []chec
 // explainByHistory builds the report for a deleted pod from its Prometheus history and the record of its removal.
 func explainByHistory(s *snapshot.Snapshot, o Options, h *prometheus.History, pod *corev1.Pod) report.Report {
 	n := facts.NewNode(s, pod.Spec.NodeName, o.At)
-	removal, removed := o.findPodRemoval(n, pod.Namespace, pod.Name)
+	removal, wasRemoved := o.findPodRemoval(n, pod.Namespace, pod.Name)
 	if len(pod.OwnerReferences) == 0 {
 		past.Adopt(pod, removal)
 	}
@@ -195,8 +196,8 @@ func explainByHistory(s *snapshot.Snapshot, o Options, h *prometheus.History, po
 	gaps := &gap.Log{}
 	o.podHistory(s, gaps)
 	found := gonePod.FindingsOfGone(o.Container)
-	if removed {
-		found = mergeRemovalFinding(found, termination.Gone(n, removal))
+	if wasRemoved {
+		found = mergeRemovalFinding(found, removed.Pod(n, removal))
 	}
 	q := questionOf(s, found)
 	q.Gaps = gaps.List

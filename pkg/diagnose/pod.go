@@ -16,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/cpu"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/lifecycle"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/past"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/removed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/watch"
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
@@ -87,7 +88,7 @@ func podQuestion(c *facts.Pod, o Options) check.Question {
 	var history *prometheus.History
 	withHistory := check.Combiner[*facts.Pod]{Combine: func(c *facts.Pod, findings []check.Finding) []check.Finding {
 		if history = o.podHistory(c.Snap, c.Gaps); history != nil {
-			findings = termination.WithHistory(c, past.Merge(c, findings, history), o.removalHistory(c.Node))
+			findings = removed.WithHistory(c, past.Merge(c, findings, history), o.removalHistory(c.Node))
 		}
 		check.Order(findings)
 		return findings
@@ -107,6 +108,9 @@ func podQuestion(c *facts.Pod, o Options) check.Question {
 		Gaps:  c.Gaps.List,
 		Describe: func(findings []check.Finding, _ int, d *check.Draft) {
 			describePod(c, findings, d)
+			if history == nil {
+				mentionHistory(c, findings, d)
+			}
 			showLocalTime(c, d, o.Zone)
 			if c.IsFragment() {
 				describeMissingFields(c, d)

@@ -26,7 +26,7 @@ func (patches scenePatches) applyTo(t *testing.T, s *snapshot.Snapshot) *snapsho
 		}
 	}
 	b := snapshot.NewBuilder()
-	for _, resource := range []string{"pods", "nodes", "events", "deployments", "replicasets", "nodepools.karpenter.sh", "nodeclaims.karpenter.sh", "poddisruptionbudgets", "verticalpodautoscalers"} {
+	for _, resource := range []string{"pods", "nodes", "events", "deployments", "replicasets", "nodepools.karpenter.sh", "nodeclaims.karpenter.sh", "poddisruptionbudgets", "horizontalpodautoscalers", "verticalpodautoscalers"} {
 		file := "cluster/" + resource + ".json"
 		data, err := s.File(file)
 		switch patch, patched := patches[resource]; {
@@ -80,6 +80,7 @@ func preventionEdits(t *testing.T, f report.Finding) (out []string) {
 func TestPreventionsAreEdits(t *testing.T) {
 	const (
 		pdbs        = "poddisruptionbudgets"
+		hpas        = "horizontalpodautoscalers"
 		deployments = "deployments"
 		pools       = "nodepools.karpenter.sh"
 
@@ -109,7 +110,8 @@ func TestPreventionsAreEdits(t *testing.T) {
 		"has a PDB":             {"1264", scenePatches{pdbs: pdb("other", `"app":"web"`)}, onlyPin},
 		"a canary has a PDB":    {"1264", scenePatches{pdbs: pdb("canary", `"app":"web","track":"canary"`)}, onlyPin},
 		"the name is taken":     {"1264", scenePatches{pdbs: pdb("web", `"app":"other"`)}, onlyPin},
-		"one replica":           {"1264", scenePatches{pdbs: "", deployments: `{"spec":{"replicas":1}}`}, onlyPin},
+		"one replica":           {"1264", scenePatches{pdbs: "", hpas: "", deployments: `{"spec":{"replicas":1}}`}, []string{"run Deployment spec:replicas:2", newPDB, "run" + pin}},
+		"HPAs not read":         {"1264", scenePatches{pdbs: "", deployments: `{"spec":{"replicas":1}}`}, onlyPin},
 		"an unready replica":    {"1264", scenePatches{pdbs: "", deployments: `{"status":{"readyReplicas":3,"availableReplicas":3}}`}, onlyPin},
 		"Recreate":              {"1264", scenePatches{deployments: `{"spec":{"strategy":{"type":"Recreate","rollingUpdate":null}}}`}, []string{"manual" + pin}},
 		"one replica, no surge": {"1264", scenePatches{deployments: `{"spec":{"replicas":1,"strategy":{"rollingUpdate":{"maxSurge":0}}}}`}, []string{"manual" + pin}},
@@ -140,8 +142,10 @@ func TestPreventionsAreEdits(t *testing.T) {
 				if got := preventionEdits(t, f); !slices.Equal(got, c.want) {
 					t.Errorf("%s: %q, want %q", f.Code, got, c.want)
 				}
-				if slices.ContainsFunc(f.Remedies, func(r report.Remedy) bool { return len(r.Edits) > 0 && !r.Alternative }) {
-					t.Errorf("%s: an ordinary removal leads with an edit", f.Code)
+				// In these scenes, the workload lost all of its replicas at once.
+				harmful := c.scene == "1266" || c.scene == "1267" || strings.Contains(c.patches[deployments], `"replicas":1`)
+				if !harmful && slices.ContainsFunc(f.Remedies, func(r report.Remedy) bool { return len(r.Edits) > 0 && !r.Alternative }) {
+					t.Errorf("%s: a tolerated removal leads with an edit", f.Code)
 				}
 			}
 		})

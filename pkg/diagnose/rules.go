@@ -15,6 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/nodes"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/pids"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/placement"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/removed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/units"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -23,10 +24,10 @@ import (
 
 // The rules of all themes. Their order does not matter, because findings are sorted.
 var (
-	podRules = slices.Concat(coverage.PodRules, cpu.PodRules, memory.PodRules, termination.PodRules, units.PodRules, evictions.PodRules,
+	podRules = slices.Concat(coverage.PodRules, cpu.PodRules, memory.PodRules, termination.PodRules, removed.PodRules, units.PodRules, evictions.PodRules,
 		pids.PodRules, lifecycle.PodRules, placement.PodRules, kubelet.PodRules, admission.PodRules)
 	nodeRules = slices.Concat(coverage.NodeRules, cpu.NodeRules, memory.NodeRules, evictions.NodeRules, pids.NodeRules,
-		kubelet.NodeRules, nodes.NodeRules, placement.NodeRules, admission.NodeRules)
+		kubelet.NodeRules, nodes.NodeRules, removed.NodeRules, placement.NodeRules, admission.NodeRules)
 )
 
 // The rules that read other findings, in the order to apply them.

@@ -103,6 +103,9 @@ func (s *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, 
 	for _, e := range s.s.EventsFor("Unhealthy", "Evicted") {
 		failed[e.InvolvedObject.Namespace+"/"+e.InvolvedObject.Name] = true
 	}
+	for _, name := range podsOfRepeatedRemovals(s.s, s.options.At, pods) {
+		failed[name] = true
+	}
 	var names []string
 	for name, pod := range pods {
 		failedBefore := failed[name] || pod.Status.Reason != ""

@@ -126,7 +126,7 @@ func (s statusReasons) statusLine(reasonInHeadline string, killsInHeadline uint6
 // setStatusTitles sets the title of each of the pod's findings to the status reason that it explains.
 func setStatusTitles(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	for i, f := range findings {
-		if f.Subject.Kind == "Pod" && (f.Severity != report.Info || f.Plays() == report.RoleCause) {
+		if f.Subject.Kind == "Pod" && !f.OfWorkload && (f.Severity != report.Info || f.Plays() == report.RoleCause) {
 			findings[i].Title = check.Truncate(statusReasonsOf(pod, f.Subject.Container).titleFor(f), longestTitle)
 		}
 	}

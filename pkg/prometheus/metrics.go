@@ -59,6 +59,7 @@ func Metrics() []Metric {
 		{Name: "kube_pod_init_container_status_last_terminated_reason", As: LastReason},
 		{Name: "kube_pod_init_container_resource_limits", As: ResourceLimits},
 		{Name: PodReason},
+		{Name: "kube_pod_status_disruption_reason", As: PodReason},
 		{Name: PodInfo},
 		{Name: Created},
 		{Name: "kube_pod_start_time", As: Created}, // some allowlists keep only this one

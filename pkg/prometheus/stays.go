@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -16,7 +17,7 @@ type Stay struct {
 	Node                 string
 	OwnerKind, OwnerName string
 	First, Last          time.Time
-	// Reason is the pod's last status.reason, if it had one.
+	// Reason is the pod's last status.reason or the reason of its DisruptionTarget condition, if it had one.
 	Reason string
 }
 
@@ -34,12 +35,18 @@ func (h *History) Stays() []Stay {
 	all = joinStays(all)
 	for i, s := range all {
 		for _, t := range h.tracks[PodReason][key{pod: s.Pod}] {
-			if slices.ContainsFunc(t.Points, func(p Point) bool { return p.Value == 1 && p.At().Equal(s.Last) }) {
+			applies := slices.ContainsFunc(t.Points, func(p Point) bool { return p.Value == 1 && p.At().Equal(s.Last) })
+			if applies && vagueness(t.Of) <= vagueness(all[i].Reason) {
 				all[i].Reason = t.Of
 			}
 		}
 	}
 	return all
+}
+
+// vagueness orders the reasons that a pod has at once. The kubelet's condition is the same for all of its causes.
+func vagueness(reason string) int {
+	return slices.Index([]string{"terminationbykubelet", "other", ""}, strings.ToLower(reason))
 }
 
 // joinStays merges the series of one pod: a change of its address or node starts another, and so does each page.

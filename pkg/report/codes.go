@@ -226,6 +226,7 @@ const (
 	DevicesUnhealthy        Code = "devices-unhealthy"
 	NodeUpdateFailed        Code = "node-update-failed"
 	NodeCordoned            Code = "node-cordoned"
+	NodePodsRemoved         Code = "node-pods-removed"
 	NodeRemoved             Code = "node-removed"
 	NodeHealthy             Code = "node-healthy"
 )

@@ -20,6 +20,8 @@ type Turnover struct {
 	// Pods counts the evictions that events still show, and Workloads are their owners, the most affected first.
 	Pods      int                `json:"pods"`
 	Workloads []TurnoverWorkload `json:"workloads,omitempty"`
+	// Surges are the workloads whose rollouts launched a node for their additional pods, which consolidation then removed.
+	Surges []Subject `json:"surges,omitempty"`
 	// Loops counts the disruptions that removed a replacement, or that were soon followed by a new node.
 	Loops int `json:"loops,omitempty"`
 	// High is set if nodes are replaced repeatedly. Then Reason is the main one, and PerDay, the replacements per node

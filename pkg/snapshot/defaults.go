@@ -24,7 +24,10 @@ func setDefaults(item any) {
 		}
 	case *corev1.Event:
 		// client-go adds this prefix when it aggregates similar events. The rest is the latest message.
-		o.Message = strings.TrimPrefix(o.Message, "(combined from similar events): ")
+		if latest, combined := strings.CutPrefix(o.Message, "(combined from similar events): "); combined {
+			o.Message = latest
+			fragment.MarkUnseen(&o.ObjectMeta, fragment.EarlierMessages)
+		}
 	}
 }
 

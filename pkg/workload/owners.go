@@ -6,14 +6,23 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
+// scaledJobKind is KEDA's kind that creates Jobs, and scaledJobLabel names it in their pods.
+const (
+	scaledJobKind  = "ScaledJob"
+	scaledJobLabel = "scaledjob.keda.sh/name"
+)
+
 // maxGeneratedPrefix is the length to which the API server cuts a generateName.
 const maxGeneratedPrefix = 58
+
+// generatedSuffix is the number of characters that it appends.
+const generatedSuffix = 5
 
 // Owners finds the workload of a deleted pod from its name and the known workloads. The zero value is ready to use.
 type Owners struct {
 	// byPrefix has the controllers by namespace and the generateName of their pods.
 	byPrefix map[[2]string]Subject
-	// parents has the Deployment or Rollout of a ReplicaSet, and the CronJob of a Job.
+	// parents has the Deployment or Rollout of a ReplicaSet, and the CronJob or ScaledJob of a Job.
 	parents map[Subject]Subject
 	known   map[Subject]bool
 }
@@ -26,18 +35,22 @@ func (o *Owners) Add(subject Subject) {
 		o.known = map[Subject]bool{}
 	}
 	o.known[subject] = true
-	if subject.Kind != Deployment.Kind && subject.Kind != CronJob.Kind && subject.Kind != rolloutKind {
+	if subject.Kind != Deployment.Kind && subject.Kind != CronJob.Kind && subject.Kind != rolloutKind && subject.Kind != scaledJobKind {
 		prefix := subject.Name + "-"
 		o.byPrefix[[2]string{subject.Namespace, prefix[:min(len(prefix), maxGeneratedPrefix)]}] = subject
 	}
 }
 
-// AddObject records a workload and, for a ReplicaSet or the Job of a CronJob, the controller that owns it.
+// AddObject records a workload and, for a ReplicaSet or the Job of a CronJob or ScaledJob, the controller that owns it.
 func (o *Owners) AddObject(kind string, object *metav1.ObjectMeta) {
 	subject := Subject{kind, object.Namespace, object.Name}
 	o.Add(subject)
 	o.parents[subject] = subject
-	if owner := metav1.GetControllerOfNoCopy(object); owner != nil && (kind == ReplicaSet.Kind || (kind == Job.Kind && owner.Kind == CronJob.Kind)) {
+	owner := metav1.GetControllerOfNoCopy(object)
+	if owner == nil {
+		return
+	}
+	if createsJobs := owner.Kind == CronJob.Kind || owner.Kind == scaledJobKind; kind == ReplicaSet.Kind || (kind == Job.Kind && createsJobs) {
 		o.parents[subject] = Subject{owner.Kind, object.Namespace, owner.Name}
 	}
 }
@@ -50,6 +63,9 @@ func (o *Owners) AddPod(pod *metav1.ObjectMeta) {
 	}
 	controller := Subject{owner.Kind, pod.Namespace, owner.Name}
 	subject := SubjectOf(pod)
+	if name := pod.Labels[scaledJobLabel]; name != "" && owner.Kind == Job.Kind {
+		subject = Subject{scaledJobKind, pod.Namespace, name}
+	}
 	o.Add(controller)
 	if subject != controller {
 		o.Add(subject)
@@ -60,7 +76,7 @@ func (o *Owners) AddPod(pod *metav1.ObjectMeta) {
 // Controller returns the controller that would have generated this pod name, or false if none is known. It checks the form of the name's
 // suffix too, because one workload's name can be a prefix of another's.
 func (o *Owners) Controller(namespace, pod string) (Subject, bool) {
-	const suffix = 5
+	const suffix = generatedSuffix
 	parent, last := cutLastDash(pod)
 	if isNumber(last) {
 		if subject, ok := o.byPrefix[[2]string{namespace, parent + "-"}]; ok && subject.Kind != ReplicaSet.Kind && subject.Kind != DaemonSet.Kind {
@@ -87,7 +103,7 @@ func (o *Owners) Controller(namespace, pod string) (Subject, bool) {
 	return Subject{}, false
 }
 
-// Workload returns the Deployment, Rollout or CronJob that owns a controller, or else the controller itself.
+// Workload returns the Deployment, Rollout, CronJob or ScaledJob that owns a controller, or else the controller itself.
 func (o *Owners) Workload(controller Subject) Subject {
 	if subject, ok := o.parents[controller]; ok {
 		return subject
@@ -96,6 +112,8 @@ func (o *Owners) Workload(controller Subject) Subject {
 	var kinds []string
 	if _, scheduled := CronJobOf(controller.Name); scheduled && controller.Kind == Job.Kind {
 		kinds = []string{CronJob.Kind}
+	} else if controller.Kind == Job.Kind && len(hash) == generatedSuffix && isGenerated(hash) {
+		kinds = []string{scaledJobKind}
 	} else if controller.Kind == ReplicaSet.Kind && isTemplateHash(hash) {
 		kinds = []string{Deployment.Kind, rolloutKind}
 	}

@@ -119,6 +119,9 @@ func (o Owner) Owns(pod *metav1.ObjectMeta) bool {
 	if name, ok := argoRolloutName(pod); ok && strings.EqualFold(o.Ref.Kind.Kind, rolloutKind) {
 		return name == o.Ref.Name
 	}
+	if kind, _, _ := strings.Cut(o.Ref.Kind.Kind, "."); strings.EqualFold(strings.TrimSuffix(kind, "s"), scaledJobKind) || kind == "sj" {
+		return pod.Labels[scaledJobLabel] == o.Ref.Name
+	}
 	through, indirect := o.Ref.Kind.Through()
 	if !indirect {
 		return o.controls(c)

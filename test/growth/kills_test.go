@@ -80,25 +80,28 @@ func crashedNode(t *testing.T, count, killsEach int) string {
 			}}},
 		})
 	}
+	return writeBundle(t, map[string]any{
+		"bundle.json":             map[string]any{"formatVersion": 1, "capturedAt": now},
+		"cluster/nodes.json":      corev1.NodeList{Items: []corev1.Node{node}},
+		"cluster/pods.json":       corev1.PodList{Items: pods},
+		"cluster/events.json":     corev1.EventList{Items: []corev1.Event{}},
+		"nodes/node-a/kernel.log": log.String(),
+	})
+}
+
+// writeBundle returns a directory with the files. A string is written as it is, and any other value as JSON.
+func writeBundle(t *testing.T, files map[string]any) string {
+	t.Helper()
 	dir := t.TempDir()
-	write := func(name string, data []byte) {
-		path := filepath.Join(dir, name)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o750), os.WriteFile(path, data, 0o600)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for name, value := range map[string]any{
-		"bundle.json":         map[string]any{"formatVersion": 1, "capturedAt": now},
-		"cluster/nodes.json":  corev1.NodeList{Items: []corev1.Node{node}},
-		"cluster/pods.json":   corev1.PodList{Items: pods},
-		"cluster/events.json": corev1.EventList{Items: []corev1.Event{}},
-	} {
+	for name, value := range files {
 		data, err := json.Marshal(value)
-		if err != nil {
+		if text, isText := value.(string); isText {
+			data = []byte(text)
+		}
+		path := filepath.Join(dir, name)
+		if err := errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o750), os.WriteFile(path, data, 0o600)); err != nil {
 			t.Fatal(err)
 		}
-		write(name, data)
 	}
-	write("nodes/node-a/kernel.log", []byte(log.String()))
 	return dir
 }

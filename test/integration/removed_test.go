@@ -97,8 +97,12 @@ func (s removalScene) kubeletEvent(ctx context.Context, node string, of corev1.O
 	if namespace == "" {
 		namespace = metav1.NamespaceDefault
 	}
-	// A repeated event is rejected by its name.
-	_, _ = s.admin.CoreV1().Events(namespace).Create(ctx, &corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: of.Name + "." + strings.ToLower(reason)}, InvolvedObject: of, Reason: reason,
+	// The second Killing of a pod is rejected by its name.
+	name := of.Name + "." + strings.ToLower(reason) + "." + string(of.UID)
+	if of.Kind == "Node" {
+		name = fmt.Sprint(of.Name, ".", now.UnixNano())
+	}
+	_, _ = s.admin.CoreV1().Events(namespace).Create(ctx, &corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: name}, InvolvedObject: of, Reason: reason,
 		Message: message, Type: corev1.EventTypeNormal, Source: corev1.EventSource{Component: "kubelet", Host: node}, FirstTimestamp: now, LastTimestamp: now, Count: 1}, metav1.CreateOptions{})
 }
 
@@ -228,26 +232,26 @@ func (s removalScene) ask(user string, args ...string) (map[string]string, []byt
 	return spell(out), out
 }
 
-// namespaceUser may read only the namespace of the scene.
-func (s removalScene) namespaceUser() string {
+// userOfNamespace may read only that namespace.
+func (s removalScene) userOfNamespace(namespace string) string {
 	rbac := s.admin.RbacV1()
 	meta := metav1.ObjectMeta{Name: "reader"}
-	s.must(rbac.Roles(removalsNamespace).Create(s.t.Context(), &rbacv1.Role{ObjectMeta: meta,
+	s.must(rbac.Roles(namespace).Create(s.t.Context(), &rbacv1.Role{ObjectMeta: meta,
 		Rules: []rbacv1.PolicyRule{{APIGroups: []string{"*"}, Resources: []string{"*"}, Verbs: []string{"get", "list"}}}}, metav1.CreateOptions{}))
-	s.must(rbac.RoleBindings(removalsNamespace).Create(s.t.Context(), &rbacv1.RoleBinding{ObjectMeta: meta, RoleRef: rbacv1.RoleRef{Kind: "Role", Name: meta.Name},
-		Subjects: []rbacv1.Subject{{Kind: rbacv1.UserKind, Name: "video-reader"}}}, metav1.CreateOptions{}))
-	user, err := s.Kubeconfig("video-reader")
+	s.must(rbac.RoleBindings(namespace).Create(s.t.Context(), &rbacv1.RoleBinding{ObjectMeta: meta, RoleRef: rbacv1.RoleRef{Kind: "Role", Name: meta.Name},
+		Subjects: []rbacv1.Subject{{Kind: rbacv1.UserKind, Name: namespace + "-reader"}}}, metav1.CreateOptions{}))
+	user, err := s.Kubeconfig(namespace + "-reader")
 	s.must(nil, err)
 	return user
 }
 
-// prevention is the remedy of an answer about removals that edits an object of a kind, or nil.
-func (s removalScene) prevention(user, subject, kind string) *noderes.Remedy {
+// prevention is the remedy of an answer about removals whose command has a text, or nil.
+func (s removalScene) prevention(user, subject, text string) *noderes.Remedy {
 	_, out := s.ask(user, subject, "-n", removalsNamespace)
 	for _, r := range append(mustJSON[noderes.List](s.t, out).Items, mustJSON[noderes.Report](s.t, out)) {
 		for _, f := range r.Findings {
 			for _, remedy := range f.Remedies {
-				if len(f.Removals) > 0 && len(remedy.Edits) > 0 && remedy.Edits[0].Kind == kind {
+				if len(f.Removals) > 0 && strings.Contains(remedy.Command, text) {
 					return &remedy
 				}
 			}
@@ -261,25 +265,28 @@ func (s removalScene) checkPreventions(user, drained string) {
 	t := s.t
 	ctx := s.t.Context()
 	shell := s.terminalOf(t, "admin", "system:masters")
-	try := func(subject, kind string, applied func() bool) {
-		remedy := s.prevention(user, subject, kind)
-		if remedy == nil || remedy.Undo == nil || !remedy.Alternative {
-			t.Fatalf("%s: the edit of a %s is %+v", subject, kind, remedy)
+	try := func(subject, text string, applied func() bool) {
+		remedy := s.prevention(user, subject, text)
+		if remedy == nil || remedy.Undo == nil {
+			t.Fatalf("%s: the remedy with %q is %+v", subject, text, remedy)
 		}
 		// The commands repeat the kubeconfig of the user, who may only read.
 		asAdmin := strings.NewReplacer(" --kubeconfig "+user, "")
 		shell.must(t, asAdmin.Replace(remedy.Command))
 		s.until("the effect of "+remedy.Command, applied)
-		if again := s.prevention(user, subject, kind); again != nil {
+		if again := s.prevention(user, subject, text); again != nil {
 			t.Errorf("%s: offered again: %s", subject, again.Command)
 		}
 		shell.must(t, asAdmin.Replace(remedy.Undo.Command))
 		s.until("the effect of "+remedy.Undo.Command, func() bool { return !applied() })
 	}
-	try("pod/"+drained, "PodDisruptionBudget", func() bool {
-		pdb, err := s.admin.PolicyV1().PodDisruptionBudgets(removalsNamespace).Get(ctx, "media", metav1.GetOptions{})
-		return err == nil && pdb.Status.ExpectedPods == 3 && pdb.Status.DisruptionsAllowed == 1
-	})
+	allowsOne := func(name string, replicas int32) func() bool {
+		return func() bool {
+			pdb, err := s.admin.PolicyV1().PodDisruptionBudgets(removalsNamespace).Get(ctx, name, metav1.GetOptions{})
+			return err == nil && pdb.Status.ExpectedPods == replicas && pdb.Status.DisruptionsAllowed == 1
+		}
+	}
+	try("pod/"+drained, "create poddisruptionbudget", allowsOne("media", 3))
 
 	// No autoscaler runs here, so the scene evicts a pod as Cluster Autoscaler does.
 	pod := s.running("quiet", 1)[0]
@@ -289,10 +296,9 @@ func (s removalScene) checkPreventions(user, drained string) {
 		Source: corev1.EventSource{Component: "cluster-autoscaler"}, FirstTimestamp: now, LastTimestamp: now, Count: 1}, metav1.CreateOptions{}))
 	s.must(nil, s.admin.CoreV1().Pods(removalsNamespace).EvictV1(ctx, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod.Name}}))
 	s.running("quiet", 1, pod)
-	if pdb := s.prevention(user, "deploy/quiet", "PodDisruptionBudget"); pdb != nil {
-		t.Errorf("a single replica gets %s", pdb.Command)
-	}
-	try("deploy/quiet", "Deployment", func() bool {
+	try("deploy/quiet", "--replicas=2", allowsOne("quiet", 2))
+	s.running("quiet", 1)
+	try("deploy/quiet", "safe-to-evict", func() bool {
 		return s.running("quiet", 1)[0].Annotations["cluster-autoscaler.kubernetes.io/safe-to-evict"] == "false"
 	})
 }
@@ -301,7 +307,7 @@ func TestRemovals(t *testing.T) {
 	s := removalScene{t, live}
 	user := live.userWith(t, rightsOf(apiOnly(t)))
 	want := s.play()
-	reader := s.namespaceUser()
+	reader := s.userOfNamespace(removalsNamespace)
 	expect := func(want map[string]string, user string, args ...string) []byte {
 		t.Helper()
 		got, out := s.ask(user, args...)

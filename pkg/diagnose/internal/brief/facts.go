@@ -19,8 +19,8 @@ func chooseFacts(brief *screen.Brief, r report.Report) {
 	answer := *r.Answer
 	var figures []report.Figure
 	brief.Headline, figures = withClausesJoined(answer)
-	if removals := listedRemovals(r); len(removals) > 0 {
-		figures = withRemovalCauses(figures, removals, answer)
+	if len(listedRemovals(r)) > 0 {
+		figures = withRemovalCauses(figures, leadOf(r))
 	}
 	// Like the evidence, these only support what the screen says, so the screen does not point to them.
 	figures = slices.DeleteFunc(figures, func(f report.Figure) bool { return f.Wide || isAutoscalerEvent(f, answer) })

@@ -25,22 +25,45 @@ func listedRemovals(r report.Report) []report.Removal {
 	return lead.Removals
 }
 
-// withRemovalCauses adds a figure for each cause of the removals, which their table then only names.
-func withRemovalCauses(figures []report.Figure, removals []report.Removal, answer report.Answer) []report.Figure {
-	figures = slices.DeleteFunc(figures, func(f report.Figure) bool { return strings.HasSuffix(f.Name, " UTC") }) // XXX until the rules drop them
-	if report.Figures(answer.Figures).Has(report.FigureCause) {
-		return figures
-	}
-	groups := byCause(removals)
+// withRemovalCauses adds a figure for each cause of the removals, which their table then only names. The finding's own cause is the next
+// link of the first.
+func withRemovalCauses(figures []report.Figure, lead report.Finding) []report.Figure {
+	groups := mainCauseFirst(lead)
 	var causes []report.Figure
-	for _, group := range groups {
+	for i, group := range groups {
 		text := group[0].Summary
 		if len(groups) > 1 {
 			text = fmt.Sprintf("%d %s", len(group), text)
 		}
+		if i == 0 {
+			text += originOf(lead)
+		}
 		causes = append(causes, report.FigureCause.Row(text))
 	}
-	return append(causes, figures...)
+	return append(causes, slices.DeleteFunc(figures, isCause)...)
+}
+
+func isCause(figure report.Figure) bool { return figure.Kind == report.FigureCause }
+
+// originOf returns the clause on what made the actor of a finding's main cause act, or "".
+func originOf(finding report.Finding) string {
+	if i := slices.IndexFunc(finding.Figures, isCause); i >= 0 {
+		return "; " + finding.Figures[i].Text
+	}
+	return ""
+}
+
+// mainCauseFirst groups a finding's removals, and starts with the latest group that has the finding's reason.
+func mainCauseFirst(finding report.Finding) [][]report.Removal {
+	groups := byCause(finding.Removals)
+	main := 0
+	for i, group := range groups {
+		isLater := groups[main][0].Cause != finding.Reason || groups[main][0].At.Before(&group[0].At)
+		if group[0].Cause == finding.Reason && isLater {
+			main = i
+		}
+	}
+	return slices.Concat(groups[main:main+1], groups[:main], groups[main+1:])
 }
 
 // removalTable has a row for each removal. If the screen cannot show all, it shows the latest of each cause first, so that no cause is
@@ -117,11 +140,12 @@ func eachCauseInTurn(groups [][]report.Removal) (removals []report.Removal) {
 // removalsText is the Also row of routine removals, as in "2 pods were replaced by the rollout of revision 2 (last at 00:44 UTC)".
 func removalsText(finding report.Finding, r report.Report) string {
 	const maxCauses = 2
-	groups := byCause(finding.Removals)
+	groups := mainCauseFirst(finding)
 	var parts []string
 	for _, group := range groups[:min(len(groups), maxCauses)] {
 		parts = append(parts, groupText(group, r.ObservedAt.Time))
 	}
+	parts[0] += originOf(finding)
 	if more := len(groups) - maxCauses; more > 0 {
 		parts = append(parts, check.Plural(more, "more cause"))
 	}

@@ -119,6 +119,8 @@ func Mark(findings []Finding, lead int) {
 func isRedundant(lead, f Finding) bool {
 	tunesBudgets := f.Code.Has(report.Budgeted) && f.Code.Role() == report.RoleContext
 	switch {
+	case f.OfWorkload:
+		return Explains(lead, f)
 	case f.Code == report.InitContainerHoldsCPUs:
 		return lead.Reason == ReasonHeldByInitContainer
 	case f.Code.Has(report.ChildProcess):

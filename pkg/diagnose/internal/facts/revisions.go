@@ -272,6 +272,8 @@ type Revision struct {
 	Created time.Time
 	// RestartedAt is the stamp of kubectl rollout restart in a ControllerRevision.
 	RestartedAt string
+	// Template is that of a ControllerRevision, and has Spec.
+	Template *corev1.PodTemplateSpec
 }
 
 // Revisions returns the workload's templates from its ReplicaSets, ControllerRevisions or Jobs in the snapshot, newest first.
@@ -307,7 +309,7 @@ func (w *Workload) Revisions(s *snapshot.Snapshot) []Revision {
 			if item := &list.Items[i]; metav1.IsControlledBy(&item.Metadata, w.Meta) {
 				template := &item.Data.Spec.Template
 				all = append(all, Revision{Number: item.Revision, Spec: &template.Spec, Name: item.Metadata.Name, Created: item.Metadata.CreationTimestamp.Time,
-					RestartedAt: template.Annotations["kubectl.kubernetes.io/restartedAt"]})
+					Template: template, RestartedAt: template.Annotations["kubectl.kubernetes.io/restartedAt"]})
 			}
 		}
 	}

@@ -50,6 +50,9 @@ const (
 	Scheduling Field = "scheduling"
 )
 
+// EarlierMessages are those of the similar events that client-go has combined into one, which has only the last message.
+const EarlierMessages Field = "messages"
+
 // Limits is resources.limits of a container.
 func Limits(container string) Field { return Field("limits/" + container) }
 

@@ -38,6 +38,9 @@ func OfSelectors(sel workload.Selection) Scope {
 	return s
 }
 
+// OfNode is the scope of the pods on one node.
+func OfNode(name string) Scope { return Scope{Fields: "spec.nodeName=" + name} }
+
 // Record is the content of the file.
 type Record []Scope
 

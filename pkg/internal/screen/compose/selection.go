@@ -25,7 +25,7 @@ func Selection(list report.List) (screens []screen.Screen) {
 		hasOwnProblem := slices.ContainsFunc(s.Notes, func(row screen.Row) bool { return row.Label == screen.Also })
 		workload, ofWorkload := removalsWorkload(group.first)
 		switch {
-		case ofWorkload && slices.Contains(shownWorkloads, workload) && !hasOwnProblem:
+		case ofWorkload && !hasOwnProblem && (slices.Contains(shownWorkloads, workload) || removedPodsHaveAnswers(group.first, list)):
 			continue
 		case ofWorkload:
 			shownWorkloads = append(shownWorkloads, workload)
@@ -88,6 +88,19 @@ func removalsWorkload(r report.Report) (report.Subject, bool) {
 		return report.Subject{}, false
 	}
 	return lead.Removals[0].Workload, true
+}
+
+// removedPodsHaveAnswers reports whether each pod that an answer lists as removed still exists, and has a problem of its own in the list.
+func removedPodsHaveAnswers(r report.Report, list report.List) bool {
+	answered := map[string]bool{}
+	for _, other := range list.Items {
+		if _, ofWorkload := removalsWorkload(other); other.Answer != nil && !ofWorkload && !isQuiet(other) {
+			answered[other.Metadata.Namespace+"/"+other.Metadata.Name] = true
+		}
+	}
+	return !slices.ContainsFunc(r.Findings[r.LeadIndex()].Removals, func(removal report.Removal) bool {
+		return !answered[removal.Subject.Namespace+"/"+removal.Subject.Name]
+	})
 }
 
 // withOtherPods adds the Also row that names the other pods with the same answer. It replaces the last further problem if it must.

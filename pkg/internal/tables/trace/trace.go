@@ -1,5 +1,6 @@
-// Package trace has the one table of the events and taints that a removal of a pod or node leaves. The collector keeps the events that
-// match a row, and package removals joins them into records.
+// Package trace has what the plugin knows about removals, as data: the actors and the traces that they leave (table.go), and each cause
+// with its wording and prevention (causes.go). The collector keeps the events that match a row, facts/removals joins traces into records,
+// and rules/removed turns those into findings.
 package trace
 
 import (
@@ -11,62 +12,6 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
-)
-
-// Causes of a removal. Karpenter's are spelled as in its events.
-const (
-	Underutilized report.Reason = "Underutilized"
-	Empty         report.Reason = "Empty"
-	Drifted       report.Reason = "Drifted"
-	Expired       report.Reason = "Expired"
-	Interrupted   report.Reason = "Interrupted"
-	Unhealthy     report.Reason = "Unhealthy"
-	Deleted       report.Reason = "Deleted"   // forcefully by Karpenter, for a reason that is not recorded
-	ScaleDown     report.Reason = "ScaleDown" // by Cluster Autoscaler
-
-	Rebalanced  report.Reason = "RebalanceRecommendation"
-	Drained     report.Reason = "Drained"
-	Rebooted    report.Reason = "Rebooted"
-	Upgraded    report.Reason = "Upgraded"
-	Shutdown    report.Reason = "Shutdown"
-	NodeLost    report.Reason = "NodeLost"    // its instance is gone, or it stopped responding
-	NodeDeleted report.Reason = "NodeDeleted" // the Node object, without a drain
-
-	Preempted    report.Reason = "Preempted"
-	Tainted      report.Reason = "Tainted"
-	NodePressure report.Reason = "NodePressure"
-	Descheduled  report.Reason = "Descheduled"
-	Resized      report.Reason = "Resized"
-
-	Rollout        report.Reason = "Rollout"
-	ScaledIn       report.Reason = "ScaledIn"
-	DeletedByOwner report.Reason = "DeletedByOwner" // for a reason that is not recorded
-
-	DeadlineExceeded     report.Reason = "DeadlineExceeded"
-	BackoffLimitExceeded report.Reason = "BackoffLimitExceeded"
-	PodFailurePolicy     report.Reason = "PodFailurePolicy"
-	Suspended            report.Reason = "Suspended"
-	Completed            report.Reason = "Completed"
-
-	Unknown report.Reason = "Unknown"
-)
-
-// Actors. A workload's controller is named by the workload's kind.
-const (
-	Karpenter          = "Karpenter"
-	ClusterAutoscaler  = "ClusterAutoscaler"
-	Scheduler          = "Scheduler"
-	Kubelet            = "Kubelet"
-	TaintManager       = "TaintManager"
-	CloudController    = "CloudController"
-	Descheduler        = "Descheduler"
-	VPA                = "VerticalPodAutoscaler"
-	HPA                = "HorizontalPodAutoscaler"
-	TerminationHandler = "TerminationHandler"
-	Kured              = "Kured"
-	EKS                = "EKS"
-	AKS                = "AKS"
-	MachineConfig      = "MachineConfigOperator"
 )
 
 // Role is what a trace shows about its object.
@@ -91,6 +36,8 @@ const (
 	Cordons
 	// Warns announces an interruption that may never come.
 	Warns
+	// Condemns is a condition for which Karpenter terminates a node at once.
+	Condemns
 	Reboots
 	// Terminates is a step of Karpenter's termination, which every reason has.
 	Terminates
@@ -105,13 +52,17 @@ const (
 	Recreates
 	ScalesUp
 	ScalesDown
-	// Rescales is a new size that an HPA has set.
+	// Rescales is a new size that an autoscaler has set.
 	Rescales
-	// Ends is the end of a Job.
+	// Revises is a tool changing a pod template.
+	Revises
+	// Ends is the end of a Job, or the kubelet's rejection of a pod.
 	Ends
+	// DeletesJob is a CronJob deleting one of its Jobs.
+	DeletesJob
 )
 
-// Row is one kind of event. An empty reason, action or component matches any.
+// Row is one kind of event, pod condition or pod status. An empty reason, action or component matches any.
 type Row struct {
 	Kinds                      []string
 	Reasons, Action, Component string
@@ -120,6 +71,8 @@ type Row struct {
 	Role    Role
 	Actor   string
 	Cause   report.Reason
+	// detail is that of every sign of the row.
+	detail string
 	// Source is the code or the documentation that shows the event.
 	Source string
 }
@@ -130,19 +83,28 @@ type Sign struct {
 	Event *corev1.Event
 	// Cause is that of the row, or the one that the message states.
 	Cause report.Reason
-	// Pod, Node and Set are the objects that the event names besides its own, and Size is a new number of replicas.
-	Pod, Node, Set, Size, Detail string
+	// Pod, Node and Set are objects that the event names besides its own. Kind and Name are a workload that it names.
+	Pod, Node, Set, Kind, Name string
+	// From and Size are the old and the new number of replicas.
+	From, Size, Detail string
+	// Field is the part of a pod's status that the sign was read from, or "" for an event.
+	Field string
 }
 
 // Of returns the sign that an event is, or false.
 func Of(e *corev1.Event) (Sign, bool) {
+	return match(e.InvolvedObject.Kind, e)
+}
+
+// match returns the sign of the first row that fits an event. kind is that of its object, or a part of a pod's status.
+func match(kind string, e *corev1.Event) (Sign, bool) {
 	component := cmp.Or(e.Source.Component, e.ReportingController)
 	for i := range table {
 		row := &table[i]
-		if !slices.Contains(row.Kinds, e.InvolvedObject.Kind) || !isAmong(e.Reason, row.Reasons) || !isAmong(e.Action, row.Action) || !isAmong(component, row.Component) {
+		if !slices.Contains(row.Kinds, kind) || !isAmong(e.Reason, row.Reasons) || !isAmong(e.Action, row.Action) || !isAmong(component, row.Component) {
 			continue
 		}
-		s := Sign{Row: row, Event: e, Cause: row.Cause}
+		s := Sign{Row: row, Event: e, Cause: row.Cause, Detail: row.detail}
 		if row.message != nil && !s.readMessage() {
 			continue
 		}
@@ -166,9 +128,9 @@ func isAmong(value, words string) bool {
 
 func (s *Sign) readMessage() bool {
 	pattern := s.message()
-	match := pattern.FindStringSubmatch(s.Event.Message)
-	fields := map[string]*string{"pod": &s.Pod, "node": &s.Node, "set": &s.Set, "size": &s.Size, "detail": &s.Detail}
-	for i, text := range match {
+	groups := pattern.FindStringSubmatch(s.Event.Message)
+	fields := map[string]*string{"pod": &s.Pod, "node": &s.Node, "set": &s.Set, "kind": &s.Kind, "name": &s.Name, "from": &s.From, "size": &s.Size, "detail": &s.Detail}
+	for i, text := range groups {
 		switch name := pattern.SubexpNames()[i]; {
 		case name == "" || text == "":
 			continue
@@ -178,7 +140,7 @@ func (s *Sign) readMessage() bool {
 			*fields[name] = text
 		}
 	}
-	return match != nil
+	return groups != nil
 }
 
 // Voluntary is the cause that Karpenter states for a disruption, or "" for any other text.
@@ -189,10 +151,26 @@ func Voluntary(text string) report.Reason {
 	return ""
 }
 
-// Combined reports whether a controller's event stands for those of several pods, of which its message names the last. Only a
-// StatefulSet repeats a pod's name.
-func (s Sign) Combined() bool {
-	return s.Pod != "" && s.Event.Count > 1 && s.Event.InvolvedObject.Kind != "StatefulSet"
+// Names returns the kind and name of the pod or workload that the event's message names. The name is "" if it names none.
+func (s Sign) Names() (kind, name string) {
+	switch {
+	case s.Pod != "":
+		return "Pod", s.Pod
+	case s.Role == DeletesJob:
+		return "Job", s.Name
+	}
+	return s.Kind, s.Name
+}
+
+// OfWorkload reports whether the event is about a workload or a controller of pods.
+func (s Sign) OfWorkload() bool {
+	kind := s.Event.InvolvedObject.Kind
+	return slices.Contains(controller, kind) || slices.Contains(revised, kind) || kind == "CronJob"
+}
+
+// NodeMayExplain reports whether the traces of a pod's node can add to a cause.
+func NodeMayExplain(cause report.Reason) bool {
+	return slices.Contains([]report.Reason{Unknown, Deleted, Tainted, Drained, Evicted}, cause)
 }
 
 // PodName is the pod that a sign is about, or "".

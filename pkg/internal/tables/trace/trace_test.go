@@ -18,7 +18,7 @@ func TestEveryRowHasASource(t *testing.T) {
 			continue
 		}
 		for _, name := range row.message().SubexpNames() {
-			if !slices.Contains([]string{"", "pod", "node", "set", "size", "detail", "cause"}, name) {
+			if !slices.Contains([]string{"", "pod", "node", "set", "kind", "name", "from", "size", "detail", "cause"}, name) {
 				t.Errorf("%s: no field %s", row.Reasons, name)
 			}
 		}

@@ -1,38 +1,40 @@
 package exits
 
 import (
-	"cmp"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
-	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 )
-
-// DisruptionTarget returns the reason of the pod's DisruptionTarget condition, or the one that its events imply.
-func DisruptionTarget(pod *facts.Pod) (reason string, evidence []report.Evidence) {
-	for _, cond := range pod.Object.Status.Conditions {
-		if cond.Type == corev1.DisruptionTarget && cond.Status == corev1.ConditionTrue {
-			reason = cond.Reason
-			e := pod.PodField("status.conditions[DisruptionTarget]", cond.Reason, cond.Message)
-			e.At = cond.LastTransitionTime
-			evidence = append(evidence, e)
-		}
-	}
-	for _, e := range pod.PodEvents("TaintManagerEviction") {
-		if Stops.Is(e.Message, "DeletionByTaintManager") {
-			reason = cmp.Or(reason, "DeletionByTaintManager")
-			evidence = append(evidence, facts.EventEvidence(e, "caused by a node taint"))
-		}
-	}
-	return reason, evidence
-}
 
 // DeletedByControlPlane reports whether the pod is terminated by a taint, preemption, the Eviction API or pod garbage collection. Its
 // containers' exit codes then do not indicate a failure.
 func DeletedByControlPlane(pod *facts.Pod) bool {
-	reason, _ := DisruptionTarget(pod)
-	return (pod.Object.DeletionTimestamp != nil || pod.Ended()) &&
-		slices.Contains([]string{"DeletionByTaintManager", "PreemptionByScheduler", "EvictionByEvictionAPI", "DeletionByPodGC"}, reason)
+	r, ok := removals.OfPod(pod)
+	byCondition := r.Status != nil && r.Status.OfCondition() && r.Status.Actor != trace.Kubelet
+	byTaint := r.Own != nil && (r.Cause == trace.Tainted || r.Cause == trace.DeviceTainted)
+	return ok && (byCondition || byTaint)
+}
+
+// Disruption returns the record of a pod that the control plane deletes, or that failed for the cause in its status.reason. It leaves
+// out the kubelet's evictions and a pod with a killed container, which other rules explain.
+func Disruption(pod *facts.Pod) (removals.Record, bool) {
+	r, ok := removals.OfPod(pod)
+	if !ok || DeletedByControlPlane(pod) {
+		return r, ok
+	}
+	killed := slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool {
+		return container.End() != nil && container.End().ExitCode == SIGKILL
+	})
+	byReason := r.Status != nil && !r.Status.OfCondition() && r.Status.Role == trace.Removes && pod.Object.Status.Phase == corev1.PodFailed
+	return r, byReason && !killed && r.Cause != trace.NodePressure && r.Cause != trace.StorageLimit
+}
+
+// IsDisrupted reports whether [Disruption] has a record.
+func IsDisrupted(pod *facts.Pod) bool {
+	_, ok := Disruption(pod)
+	return ok
 }

@@ -15,9 +15,6 @@ import (
 // RepairToleration is the shortest time for which a provider's node repair tolerates a node that is not ready.
 const RepairToleration = 10 * time.Minute
 
-// NotInterrupted is the detail of a forceful termination if the node's events show no interruption.
-const NotInterrupted = "NotInterrupted"
-
 // nodeClaim has the events of a Karpenter NodeClaim that was removed or is being removed.
 type nodeClaim struct {
 	name   string
@@ -36,6 +33,11 @@ func (c *nodeClaim) poolName() string {
 		return ""
 	}
 	return c.pool.Name
+}
+
+// isReplacement reports whether Karpenter launched the NodeClaim to replace another.
+func (c *nodeClaim) isReplacement() bool {
+	return slices.ContainsFunc(c.events, func(s Sign) bool { return s.Role == trace.Begins && s.Cause != "" })
 }
 
 // NodePool returns the named NodePool if one of its NodeClaims was removed or is being removed, and otherwise nil.
@@ -191,9 +193,13 @@ func (l *Log) terminationEpisodes(n *nodeTimeline) []episode {
 	}
 	removal := attributionOf(s)
 	removal.cause = trace.Deleted
-	removal.detail = NotInterrupted
+	removal.detail = trace.NotInterrupted
 	claims := l.candidateClaims(n)
-	if len(claims) > 0 && !slices.ContainsFunc(claims, func(c *nodeClaim) bool { return !c.expiredAt(s.At) }) {
+	if condemned, ok := n.events.last(trace.Condemns, s.At.Add(-time.Minute), s.At.Add(sameActionWindow)); ok {
+		removal.cause = condemned.Cause
+		removal.detail = condemned.Detail
+		removal = removal.capConfidence(report.Likely).withEvidence(condemned.evidence())
+	} else if len(claims) > 0 && !slices.ContainsFunc(claims, func(c *nodeClaim) bool { return !c.expiredAt(s.At) }) {
 		removal = claims[0].attributeToExpiry(removal)
 	} else if failed, ok := n.activeFailure(s.At); ok && s.At.Sub(failed.At) >= RepairToleration {
 		removal.cause = trace.Unhealthy
@@ -209,7 +215,7 @@ func (c *nodeClaim) expiredAt(t time.Time) bool {
 	return c.spec != nil && Expired(*c.spec, c.launched, t)
 }
 
-// attributeToExpiry returns v with the NodeClaim's expireAfter as the likely cause of the removal, and adds the evidence for it.
+// attributeToExpiry returns the removal with the NodeClaim's expireAfter as the likely cause of the removal, and adds the evidence for it.
 func (c *nodeClaim) attributeToExpiry(removal attribution) attribution {
 	removal.cause = trace.Expired
 	removal.detail = c.spec.ExpireAfter.Text

@@ -30,14 +30,6 @@ func CauseForMetricReason(reason string) (report.Reason, bool) {
 	return cause, known
 }
 
-// statusReasons are the values of kube_pod_status_reason that name an actor.
-var statusReasons = map[string]attribution{
-	"evicted":               {actor: trace.Kubelet, cause: trace.NodePressure},
-	"shutdown":              {actor: trace.Kubelet, cause: trace.Shutdown},
-	"nodelost":              {cause: trace.NodeLost},
-	"preemptionbyscheduler": {actor: trace.Scheduler, cause: trace.Preempted},
-}
-
 // History has the removals that Prometheus shows. They are never proven, because nothing is recorded between two scrapes.
 type History struct {
 	prometheus.Window
@@ -61,7 +53,7 @@ func (l *Log) WithHistory(pods *prometheus.History, nodes *prometheus.Nodes, nod
 	}
 	fromEvents := map[report.Subject][]Record{}
 	for _, r := range l.pods {
-		if !r.Running && !r.At.Time.Before(h.From) && !r.At.After(h.Until) {
+		if !r.Running && !r.finished && !r.At.Time.Before(h.From) && !r.At.After(h.Until) {
 			fromEvents[r.Subject] = append(fromEvents[r.Subject], r)
 		}
 	}
@@ -83,6 +75,7 @@ func (l *Log) WithHistory(pods *prometheus.History, nodes *prometheus.Nodes, nod
 		}
 		subject := l.owners.Workload(r.Controller)
 		r.Workload = subjectOf(subject)
+		r.Work = workOf(keyOf(r.Subject), r.Controller, false)
 		r.Unconfirmed = !h.Ended(s.Last)
 		r.setAttribution(s.Last, h.attributeRemoval(s, peers[subject]).withEvidence(metricEvidence(prometheus.PodInfo, "pod="+s.Pod.Name, "last sample", s.Last)))
 		if r.Cause == trace.Unknown && r.Node != "" {
@@ -113,9 +106,8 @@ func (h *History) controllerOf(s prometheus.Stay) workload.Subject {
 // attributeRemoval infers why a pod seen in Prometheus was removed: from its status reason, else a Deployment rollout, else its node.
 // peers are the pods of the same workload.
 func (h *History) attributeRemoval(pod prometheus.Stay, peers []prometheus.Stay) attribution {
-	if removal, ok := statusReasons[strings.ToLower(pod.Reason)]; ok {
-		removal.confidence = report.Likely
-		return removal.withEvidence(metricEvidence(prometheus.PodReason, "reason", pod.Reason, pod.Last))
+	if row, ok := trace.OfMetricReason(pod.Reason); ok {
+		return h.attributeToStatus(pod, row)
 	}
 	// A pod that a drain removes is replaced from the same ReplicaSet.
 	var newer *prometheus.Stay
@@ -137,6 +129,24 @@ func (h *History) attributeRemoval(pod prometheus.Stay, peers []prometheus.Stay)
 		return removal
 	}
 	return attribution{cause: trace.Unknown, confidence: report.Likely}
+}
+
+// attributeToStatus explains a pod by the reason in its status. The node may show what a generic reason stands for.
+func (h *History) attributeToStatus(pod prometheus.Stay, row *trace.Row) attribution {
+	removal := attribution{actor: row.Actor, cause: row.Cause, confidence: report.Likely}
+	ofNode, nodeExplains := h.attributeToNode(pod.Node, pod.Last)
+	nodeStopped := ofNode.cause == trace.Shutdown || ofNode.cause == trace.NodeLost || ofNode.cause == trace.NodeDeleted
+	switch {
+	case nodeExplains && row.Cause == trace.Evicted && trace.CauseOf(ofNode.cause, ofNode.actor, ofNode.detail).Evicts:
+		removal = ofNode
+	case nodeExplains && row.Cause == trace.Evicted && ofNode.cause == trace.Cordoned:
+		removal = ofNode
+		removal.cause = trace.Drained
+	case nodeExplains && row.Cause == trace.Terminated && nodeStopped:
+		removal.cause = trace.Shutdown
+		removal = removal.withEvidence(ofNode.because...)
+	}
+	return removal.withEvidence(metricEvidence(prometheus.PodReason, "reason", pod.Reason, pod.Last))
 }
 
 // attributeToNode explains a pod removal at time end by the most significant taint that the named node had at that time, or else
@@ -163,7 +173,10 @@ func (h *History) attributeToNode(name string, end time.Time) (attribution, bool
 	if bestRank < 0 {
 		removal = attribution{cause: trace.NodeDeleted, confidence: report.Likely}
 	}
-	if removal.actor == trace.Karpenter {
+	if removal.cause == trace.Drained && !gone { // a cordon alone is no drain
+		removal.cause = trace.Cordoned
+	}
+	if removal.actor == trace.Karpenter && removal.cause == trace.Unknown {
 		removal = h.withKarpenterReason(removal, began, end)
 	}
 	if gone {
@@ -172,8 +185,8 @@ func (h *History) attributeToNode(name string, end time.Time) (attribution, bool
 	return removal, bestRank >= 0 || gone
 }
 
-// withKarpenterReason returns v with the disruption reason that Karpenter's metrics counted between from and until.
-// The counter has no node label, so v is unchanged if several different causes were counted.
+// withKarpenterReason returns the removal with the disruption reason that Karpenter's metrics counted between from and until.
+// The counter has no node label, so it is unchanged if several different causes were counted.
 func (h *History) withKarpenterReason(removal attribution, from, until time.Time) attribution {
 	var found *prometheus.Disrupted
 	var cause report.Reason
@@ -193,13 +206,10 @@ func (h *History) withKarpenterReason(removal attribution, from, until time.Time
 	}
 	removal.cause = cause
 	if strings.EqualFold(found.Reason, "spot_interrupted") {
-		removal.detail = Spot
+		removal.detail = trace.Spot
 	}
 	return removal.withEvidence(metricEvidence(prometheus.ClaimsDisrupted, "reason", found.Reason, found.At))
 }
-
-// Spot is the detail of an interruption that reclaimed spot capacity.
-const Spot = "Spot"
 
 // NodeRemoval returns the removal record of a node whose Prometheus series have ended.
 func (h *History) NodeRemoval(name string) (Record, bool) {

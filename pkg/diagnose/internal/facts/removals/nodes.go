@@ -8,7 +8,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
@@ -20,6 +19,8 @@ type nodeTimeline struct {
 	object *corev1.Node // nil if it is gone or was not read
 	events timeline
 	claim  *nodeClaim
+	// pods are all that are known to have run on it.
+	pods []*podInstance
 	// gone is when it was deleted, or zero.
 	gone     time.Time
 	episodes []episode
@@ -44,18 +45,19 @@ type episode struct {
 	strength episodeRank
 	// at is when it began. from is earlier, because the kubelet reports a cordon late.
 	from, at, until time.Time
+	// sign is the event that announces it, or nil.
+	sign *Sign
+	// cordon is set if it is a cordon, and unreported if only the node's deletion suggests one.
+	cordon     *drainEvidence
+	unreported bool
+}
+
+// isBareCordon reports whether the episode is a cordon, and no trace shows who set it or why.
+func (e episode) isBareCordon() bool {
+	return e.cordon != nil && e.actor == "" && e.cause == trace.Drained
 }
 
 func (e episode) covers(t time.Time) bool { return !t.Before(e.from) && !t.After(e.until) }
-
-// attributePod returns the actor and cause of this drain period for a pod that stopped during it. The result is never proven,
-// because someone else may have deleted the pod.
-func (e episode) attributePod(stopped time.Time) attribution {
-	if e.strength >= observed && stopped.Sub(e.at) > drainTime {
-		return e.capConfidence(report.Possible)
-	}
-	return e.capConfidence(report.Likely)
-}
 
 // episodeAt returns the drain, shutdown or deletion of the node that best explains a pod's removal at time t, if there is one.
 func (n *nodeTimeline) episodeAt(t time.Time) (episode, bool) {
@@ -102,7 +104,7 @@ func (n *nodeTimeline) activeFailure(t time.Time) (Sign, bool) {
 }
 
 // readNodes builds the timeline of each node that events mention: its NodeClaim, its drains and its removal.
-func (l *Log) readNodes() {
+func (l *Log) readNodes(pods []*podInstance) {
 	add := func(name string) {
 		if l.nodes[name] == nil {
 			object, _ := l.snap.NodeNamed(name)
@@ -119,6 +121,16 @@ func (l *Log) readNodes() {
 			}
 		}
 	}
+	for _, pod := range pods {
+		if pod.status != nil && pod.node != "" {
+			add(pod.node)
+		}
+	}
+	for _, pod := range pods {
+		if n := l.nodes[pod.node]; n != nil {
+			n.pods = append(n.pods, pod)
+		}
+	}
 	for _, n := range l.nodes {
 		if s, ok := n.events.last(trace.Vanishes, distantPast, forever); ok {
 			n.gone = s.At
@@ -129,7 +141,6 @@ func (l *Log) readNodes() {
 	for _, n := range l.nodes {
 		n.episodes = slices.Concat(n.announcedEpisodes(), l.terminationEpisodes(n), n.cordonEpisodes(actors), n.deletionEpisodes())
 		slices.SortStableFunc(n.episodes, func(left, right episode) int { return left.at.Compare(right.at) })
-		n.setFinalEpisode()
 	}
 }
 
@@ -138,7 +149,8 @@ func (l *Log) readNodes() {
 func (n *nodeTimeline) setFinalEpisode() {
 	for i, e := range n.episodes {
 		lasts := e.covers(n.gone) || (n.gone.IsZero() && e.until.Equal(forever))
-		if lasts && (n.end == nil || e.strength < n.end.strength) {
+		leftPods := e.isBareCordon() && !n.gone.IsZero() && !e.cordon.showsDrain(n.gone)
+		if lasts && !leftPods && (n.end == nil || e.strength < n.end.strength) {
 			n.end = &n.episodes[i]
 		}
 	}
@@ -184,6 +196,7 @@ func (n *nodeTimeline) announcedEpisodes() (out []episode) {
 			ends = isRecovery
 		}
 		e := n.newEpisode(s.At, attributionOf(s), strength, ends)
+		e.sign = &s
 		// An interruption has several events, of which only one names its kind.
 		if i := slices.IndexFunc(out, func(episode episode) bool {
 			return episode.cause == e.cause && episode.actor == e.actor && episode.until.Equal(e.until)
@@ -196,14 +209,14 @@ func (n *nodeTimeline) announcedEpisodes() (out []episode) {
 	return out
 }
 
-// drainerEvidence is the evidence of components that drain a node without recording an event.
-type drainerEvidence struct {
+// silentDrainers is the evidence of components that drain a node without recording an event.
+type silentDrainers struct {
 	// handler is a workload of the termination handler, and upgrade a node that an upgrade of its EKS node group has tainted.
 	handler, upgrade []report.Evidence
 }
 
 // findSilentDrainers looks for a node termination handler and an EKS node group upgrade, which drain nodes without recording an event.
-func (l *Log) findSilentDrainers() (drainerEvidence drainerEvidence) {
+func (l *Log) findSilentDrainers() (drainers silentDrainers) {
 	var handlers []workload.Subject
 	for subject := range l.objects {
 		if subject.Kind != workload.ReplicaSet.Kind && strings.Contains(subject.Name, "termination-handler") {
@@ -214,16 +227,16 @@ func (l *Log) findSilentDrainers() (drainerEvidence drainerEvidence) {
 		subject := slices.MinFunc(handlers, func(left, right workload.Subject) int {
 			return cmp.Compare(left.Namespace+left.Name, right.Namespace+right.Name)
 		})
-		drainerEvidence.handler = []report.Evidence{{Source: "api:" + strings.ToLower(subject.Kind) + "s/" + subject.Namespace + "/" + subject.Name, Field: "metadata.name", Value: subject.Name, Means: "the termination handler runs in this cluster"}}
+		drainers.handler = []report.Evidence{{Source: "api:" + strings.ToLower(subject.Kind) + "s/" + subject.Namespace + "/" + subject.Name, Field: "metadata.name", Value: subject.Name, Means: "the termination handler runs in this cluster"}}
 	}
 	nodes, _ := l.snap.Nodes()
 	for i := range nodes {
 		if t, ok := strongestTaint(nodes[i].Spec.Taints); ok && t.Actor == trace.EKS {
-			drainerEvidence.upgrade = []report.Evidence{{Source: "api:nodes/" + nodes[i].Name, Field: "spec.taints", Value: trace.EKSNodeGroup + "=unschedulable", Means: "its node group is being upgraded"}}
+			drainers.upgrade = []report.Evidence{{Source: "api:nodes/" + nodes[i].Name, Field: "spec.taints", Value: trace.EKSNodeGroup + "=unschedulable", Means: "its node group is being upgraded"}}
 			break
 		}
 	}
-	return drainerEvidence
+	return drainers
 }
 
 // strongestTaint returns the known taint that best identifies who is removing a node.
@@ -239,12 +252,13 @@ func strongestTaint(taints []corev1.Taint) (found trace.Taint, ok bool) {
 	return found, ok
 }
 
-// cordonEpisodes returns a presumed drain period for each time the node was cordoned, with its inferred actor and cause.
-func (n *nodeTimeline) cordonEpisodes(drainers drainerEvidence) (out []episode) {
+// cordonEpisodes returns a period for each time the node was cordoned, with the actor and cause that a drain in it would have.
+func (n *nodeTimeline) cordonEpisodes(drainers silentDrainers) (out []episode) {
 	add := func(at time.Time, actor string, because report.Evidence) {
 		if len(out) == 0 || !out[len(out)-1].covers(at) { // a kubelet that restarts reports the cordon again
 			e := n.newEpisode(at, attribution{cause: trace.Drained, confidence: report.Likely, because: []report.Evidence{because}}, observed, isUncordon)
 			e.from = at.Add(-skew)
+			e.cordon = &drainEvidence{}
 			out = append(out, e)
 		}
 		out[len(out)-1].actor = cmp.Or(out[len(out)-1].actor, actor)
@@ -268,11 +282,12 @@ func (n *nodeTimeline) cordonEpisodes(drainers drainerEvidence) (out []episode) 
 }
 
 // inferCordonCause sets the actor and cause of a drain, such as a rebalance, reboot or upgrade, from the evidence around its cordon.
-func (n *nodeTimeline) inferCordonCause(e *episode, drainers drainerEvidence) {
+func (n *nodeTimeline) inferCordonCause(e *episode, drainers silentDrainers) {
 	const reaction = 2 * time.Minute // of a handler that polls
 	if warned, ok := n.events.last(trace.Warns, e.at.Add(-reaction), e.at.Add(sameActionWindow)); ok {
 		e.cause = trace.Rebalanced
 		e.actor = cmp.Or(e.actor, warned.Actor)
+		e.detail = warned.Detail
 		e.attribution.because = slices.Concat([]report.Evidence{warned.evidence()}, e.because, drainers.handler)
 		if len(drainers.handler) > 0 {
 			e.actor = trace.TerminationHandler
@@ -286,14 +301,11 @@ func (n *nodeTimeline) inferCordonCause(e *episode, drainers drainerEvidence) {
 		e.cause = trace.Rebooted
 		e.attribution.because = append(e.because, rebooted.evidence())
 	}
-	if n.object != nil {
-		text := n.object.Annotations[trace.KuredReboot]
-		if needed, err := time.Parse(time.RFC3339, text); err == nil && needed.Sub(e.at).Abs() <= drainTime {
-			e.actor = trace.Kured
-			e.cause = trace.Rebooted
-			e.attribution = e.withEvidence(report.Evidence{Source: "api:nodes/" + n.name, Field: "metadata.annotations[" + trace.KuredReboot + "]", Value: text})
-			return
-		}
+	if n.isKuredsCordon(*e) {
+		e.actor = trace.Kured
+		e.cause = trace.Rebooted
+		e.attribution = e.withEvidence(report.Evidence{Source: "api:nodes/" + n.name, Field: "metadata.annotations[" + trace.KuredReboot + "]", Value: n.object.Annotations[trace.KuredReboot]})
+		return
 	}
 	if len(drainers.upgrade) > 0 && e.cause == trace.Drained && n.mayBeInEKSNodeGroup() {
 		const drainFirst = 90 * time.Second // EKS cordons a node a minute after it has evicted the pods
@@ -302,6 +314,27 @@ func (n *nodeTimeline) inferCordonCause(e *episode, drainers drainerEvidence) {
 		e.from = e.at.Add(-drainFirst)
 		e.attribution = e.withEvidence(drainers.upgrade...)
 	}
+	for _, s := range n.events.between(e.at, e.until) {
+		if e.isBareCordon() && s.Actor == trace.CloudController {
+			e.detail = trace.InstanceGone
+		}
+	}
+}
+
+// isKuredsCordon reports whether a cordon is the one that follows kured's annotation. kured annotates a node once, and may then wait for
+// hours for its lock. The annotation stays after the reboot.
+func (n *nodeTimeline) isKuredsCordon(e episode) bool {
+	const longestWait = 24 * time.Hour
+	if n.object == nil {
+		return false
+	}
+	needed, err := time.Parse(time.RFC3339, n.object.Annotations[trace.KuredReboot])
+	waited := e.at.Sub(needed)
+	if _, rebootedBefore := n.events.first(trace.Reboots, needed, e.from); err != nil || rebootedBefore || waited < -skew {
+		return false
+	}
+	stillWaits := n.object.Annotations[trace.KuredWaits] != "" && e.until.Equal(forever)
+	return waited <= drainTime || stillWaits || (e.cause == trace.Rebooted && waited <= longestWait)
 }
 
 // mayBeInEKSNodeGroup reports whether the node has the taint of an EKS upgrade, or was deleted by the cloud controller and not by Karpenter.
@@ -325,12 +358,15 @@ func (n *nodeTimeline) deletionEpisodes() (out []episode) {
 		at := s.At
 		if failed, ok := n.activeFailure(s.At); ok && failed.Detail == "" {
 			removal.cause = trace.NodeLost
-			removal.detail = NotReady
+			removal.detail = trace.NotReady
 			at = failed.At
 			removal = removal.withEvidence(failed.evidence())
 		}
 		e := n.newEpisode(s.At, removal, consequence, isRecovery)
 		e.at = at
+		if removal.cause == trace.NodeDeleted {
+			e.from = s.At // Kubernetes deletes its pods later
+		}
 		if last := len(out) - 1; last < 0 || !out[last].covers(s.At) {
 			out = append(out, e)
 		} else if s.Actor != "" {
@@ -338,82 +374,4 @@ func (n *nodeTimeline) deletionEpisodes() (out []episode) {
 		}
 	}
 	return out
-}
-
-// NodeRemoval returns the removal record of a node that is deleted or being removed, and whether its events show a removal.
-func (l *Log) NodeRemoval(name string) (Record, bool) {
-	n := l.nodes[name]
-	if n == nil || n.end == nil {
-		return Record{}, false
-	}
-	r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Node", Name: name}, Node: name}}
-	_, registeredAgain := n.events.last(trace.Recovers, n.gone.Add(time.Second), forever)
-	r.Unconfirmed = n.gone.IsZero() || registeredAgain
-	r.setAttribution(n.end.at, n.end.attribution)
-	if s, ok := n.events.last(trace.Vanishes, distantPast, forever); ok && n.end.strength != consequence {
-		r.Because = n.end.withEvidence(s.evidence()).because
-	}
-	l.addNodeDetails(&r)
-	if r.Cause == trace.Empty || r.Cause == trace.ScaleDown {
-		l.setEmptiedBy(&r, n)
-	}
-	return r, true
-}
-
-// setEmptiedBy records in r why the node became unneeded: a drain before its removal, or else the cause of its last pod's removal.
-func (l *Log) setEmptiedBy(r *Record, n *nodeTimeline) {
-	before := r.At.Add(-skew) // an autoscaler cordons the node itself
-	if e, ok := n.strongestEpisode(func(e episode) bool { return e.strength == observed && e.at.Before(before) && e.covers(r.At.Time) }); ok {
-		r.EmptiedBy = e.cause
-		r.EmptiedActor = e.actor
-		r.Because = slices.Concat(r.Because, e.because)
-		return
-	}
-	for _, pod := range slices.Backward(l.PodRemovalsOnNode(n.name)) {
-		ownEviction := pod.Actor == r.Actor && !pod.At.Time.Before(before)
-		if pod.At.After(r.At.Time) || pod.Controller.Kind == workload.DaemonSet.Kind {
-			continue
-		}
-		if !ownEviction && pod.Cause != trace.Unknown {
-			r.EmptiedBy = pod.Cause
-			r.EmptiedActor = pod.Actor
-			r.Because = slices.Concat(r.Because, pod.Because)
-		}
-		return
-	}
-}
-
-// HasNode reports whether a node exists.
-func (l *Log) HasNode(name string) bool {
-	object, _ := l.snap.NodeNamed(name)
-	return object != nil
-}
-
-// LastRemovalEvent returns the last event in which Karpenter or another actor reports that it is removing a node.
-func (l *Log) LastRemovalEvent(name string) (Sign, bool) {
-	return l.events[workload.Subject{Kind: "Node", Name: name}].last(trace.Removes, distantPast, forever)
-}
-
-// lastNodeEvent returns the node's latest event, which proves that it existed.
-func (l *Log) lastNodeEvent(name string) (e corev1.Event, ok bool) {
-	events, _ := l.snap.Events()
-	for _, other := range events {
-		if of := other.InvolvedObject; of.Kind == "Node" && of.Name == name && (!ok || facts.LastSeen(other).After(facts.LastSeen(e))) {
-			e = other
-			ok = true
-		}
-	}
-	return e, ok
-}
-
-// DeletedNodeRemoval returns the removal record of a node that the caller knows no longer exists. If no event shows a removal, it
-// returns a record with an unknown cause, dated to the node's last event. It returns false if the node has no events.
-func (l *Log) DeletedNodeRemoval(name string) (Record, bool) {
-	if r, ok := l.NodeRemoval(name); ok {
-		return r, true
-	}
-	e, ok := l.lastNodeEvent(name)
-	r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Node", Name: name}, Node: name}, Unconfirmed: true}
-	r.setAttribution(facts.LastSeen(e), attribution{cause: trace.Unknown, confidence: report.Likely, because: []report.Evidence{facts.EventEvidence(e, "the node's last event")}})
-	return r, ok
 }

@@ -3,152 +3,61 @@ package removals
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// podInstance is one of the successive pods with the same name, with its events. A StatefulSet gives the same name to each replacement.
-type podInstance struct {
-	uid    types.UID
-	object *corev1.Pod // nil if it is gone
-	events timeline
-	// born and stopped are zero if they are not known.
-	born, stopped time.Time
+// attributePods gives a record to each pod that was removed. Every step needs the result of the earlier ones for all pods, because
+// it looks at the pods that are still unexplained.
+func (l *Log) attributePods(all []*podInstance) {
+	for _, pod := range all {
+		l.attributeByName(pod)
+	}
+	for _, name := range sortedKeys(l.controllers) {
+		l.attributeToScaleDowns(name)
+	}
+	for _, pod := range all {
+		if pod.isOpen() {
+			l.attributeToOwner(pod)
+		}
+	}
+	for _, n := range l.nodes {
+		l.weighDrains(n)
+		n.setFinalEpisode()
+	}
+	for _, pod := range all {
+		switch {
+		case pod.isOpen():
+			l.attributeStop(pod)
+		case pod.record == nil && pod.object == nil:
+			l.attributeAbsence(pod)
+		case pod.record != nil && pod.record.Cause == trace.Evicted:
+			l.refineEviction(pod)
+		}
+	}
 }
 
-// splitByPodInstance groups the events of all pods with the same name by pod UID. An event without a UID is assigned to the pod
-// that stopped at the event's time, or else to the pod that was running.
-func (l *Log) splitByPodInstance(name workload.Subject, events timeline) []*podInstance {
-	var instances []*podInstance
-	byUID := map[types.UID]*podInstance{}
-	instanceOf := func(uid types.UID) *podInstance {
-		if byUID[uid] == nil {
-			byUID[uid] = &podInstance{uid: uid}
-			instances = append(instances, byUID[uid])
-		}
-		return byUID[uid]
+// setRecord records that a pod was removed, and returns the record.
+func (l *Log) setRecord(pod *podInstance, at time.Time, removal attribution) *Record {
+	r := &Record{Removal: report.Removal{Subject: subjectOf(pod.name), Node: pod.node}, UID: pod.uid, Controller: pod.controller,
+		Status: pod.status, Running: pod.isRunning(), born: pod.born, stopSeen: pod.stop != nil}
+	ownerIsKnown := pod.object != nil && !fragment.Unseen(&pod.object.ObjectMeta, fragment.Owner)
+	r.Work = workOf(pod.name, pod.controller, ownerIsKnown)
+	if pod.controller.Name != "" {
+		r.Workload = subjectOf(l.owners.Workload(pod.controller))
 	}
-	uidOf := func(s Sign) types.UID {
-		if s.Event.InvolvedObject.Kind != "Pod" {
-			return ""
-		}
-		return s.Event.InvolvedObject.UID
-	}
-	for _, s := range events {
-		if uidOf(s) == "" {
-			continue
-		}
-		switch p := instanceOf(uidOf(s)); s.Role {
-		case trace.Begins:
-			p.born = s.At
-		case trace.Stops:
-			if lastOfContainer := !s.At.Before(facts.LastSeen(*s.Event).Truncate(time.Second)); lastOfContainer && p.stopped.IsZero() {
-				p.stopped = s.At
-			}
-		}
-	}
-	if pod := l.present[name]; pod != nil {
-		p := instanceOf(pod.UID)
-		p.object = pod
-		p.born = pod.CreationTimestamp.Time
-	}
-	for _, s := range events {
-		p := byUID[uidOf(s)]
-		if uidOf(s) == "" {
-			p = podInstanceAt(instances, s)
-			if p == nil {
-				p = instanceOf("")
-			}
-		}
-		if s.Role == trace.Stops && p.stopped.IsZero() && uidOf(s) == "" {
-			p.stopped = s.At
-		}
-		p.events = append(p.events, s)
-	}
-	return instances
-}
-
-// podInstanceAt returns the pod that an event without a UID most likely refers to: the one that stopped then, or else the newest one
-// created before. It may be nil.
-func podInstanceAt(instances []*podInstance, s Sign) (found *podInstance) {
-	for _, p := range instances {
-		if !p.stopped.IsZero() && p.stopped.Sub(s.At).Abs() <= sameActionWindow {
-			return p
-		}
-		bornBefore := p.born.Before(s.At) || ((s.Role == trace.Creates || s.Role == trace.Begins) && p.born.Sub(s.At) <= sameActionWindow)
-		if bornBefore && (found == nil || p.born.After(found.born)) {
-			found = p
-		}
-	}
-	if found == nil && len(instances) > 0 && instances[0].object == nil {
-		return instances[0]
-	}
-	return found
-}
-
-// podRecords returns a record for each pod with this name whose events show a removal.
-func (l *Log) podRecords(name workload.Subject, events timeline) (out []Record) {
-	controller := l.controllerOf(name, events)
-	for _, p := range l.splitByPodInstance(name, events) {
-		r := Record{Removal: report.Removal{Subject: subjectOf(name), Node: l.nodeOf(p)}, UID: p.uid, Controller: controller}
-		r.Running = p.object != nil && p.object.DeletionTimestamp == nil && facts.IsActivePod(p.object)
-		if controller.Name != "" {
-			r.Workload = subjectOf(l.owners.Workload(controller))
-		}
-		if l.attributeRemoval(&r, p) {
-			l.addNodeDetails(&r)
-			out = append(out, r)
-		}
-	}
-	return out
-}
-
-// controllerOf finds a pod's controller: from the Pod object, from the controller's event that names it, or from its name.
-func (l *Log) controllerOf(name workload.Subject, events timeline) workload.Subject {
-	if pod := l.present[name]; pod != nil {
-		if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && owner.Kind != "Node" {
-			return workload.Subject{Kind: owner.Kind, Namespace: name.Namespace, Name: owner.Name}
-		}
-		return workload.Subject{}
-	}
-	if i := slices.IndexFunc(events, func(s Sign) bool { return s.Pod != "" }); i >= 0 {
-		return involvedObject(events[i])
-	}
-	controller, _ := l.owners.Controller(name.Namespace, name.Name)
-	return controller
-}
-
-// nodeOf returns the name of a pod's node, from its spec or events, or "" if unknown. A dead kubelet records no events, so the
-// fallback is the single node that was marked NotReady at the same time as the pod.
-func (l *Log) nodeOf(p *podInstance) string {
-	if p.object != nil && p.object.Spec.NodeName != "" {
-		return p.object.Spec.NodeName
-	}
-	for _, s := range slices.Backward(p.events) {
-		if s.Node != "" && s.Role != trace.Cancels {
-			return s.Node
-		}
-	}
-	marked, ok := p.events.last(trace.Fails, distantPast, forever)
-	if !ok {
-		return ""
-	}
-	name := ""
-	for _, s := range l.failures.between(marked.At.Add(-sameActionWindow), marked.At.Add(sameActionWindow)) {
-		if name != "" && name != involvedObject(s).Name {
-			return ""
-		}
-		name = involvedObject(s).Name
-	}
-	return name
+	r.setAttribution(at, removal)
+	l.addNodeDetails(r)
+	pod.record = r
+	return r
 }
 
 // addNodeDetails sets a removal record's NodeClaim and NodePool. If node events could explain the removal but were not read,
@@ -158,100 +67,101 @@ func (l *Log) addNodeDetails(r *Record) {
 		r.NodeClaim = n.claim.name
 		r.Pool = n.claim.poolName()
 	}
-	if dependsOnNode := r.Cause == trace.Unknown || r.Cause == trace.Deleted || r.Cause == trace.Tainted; dependsOnNode {
+	if trace.NodeMayExplain(r.Cause) {
 		r.Unread = l.unread[r.Node]
 	}
 }
 
-// attributeRemoval records in r who removed a pod and why, and reports whether anything shows that it was removed.
-func (l *Log) attributeRemoval(r *Record, p *podInstance) bool {
+// attributeByName records the removal of a pod that its own trace or an event of its controller names.
+func (l *Log) attributeByName(pod *podInstance) {
 	// An event after a pod terminated is not its cause: a pod that a shutdown terminated is deleted for a taint minutes later.
 	until := forever
-	if !p.stopped.IsZero() {
-		until = p.stopped.Add(skew)
+	if pod.stop != nil {
+		until = pod.stop.At.Add(skew)
 	}
-	deleted, byOwner := p.controllerDeletion(until)
-	if podEvent, ok := p.removalEvent(until, deleted, byOwner); ok {
-		l.attributeFromPodEvent(r, podEvent)
-		return true
+	deletion := pod.controllerDeletion(until)
+	event := pod.removalEvent(until, deletion)
+	contradicted := event != nil && pod.status != nil && pod.status.Actor != "" && pod.status.Actor != event.Actor
+	switch {
+	case event != nil && !contradicted:
+		l.attributeFromTrace(pod, *event)
+	case pod.status != nil:
+		l.attributeFromTrace(pod, *pod.status)
+	case deletion != nil && !pod.isRunning():
+		l.attributeDeletion(pod, *deletion)
 	}
-	if byOwner && !r.Running {
-		r.setAttribution(deleted.At, l.attributeToController(r, deleted))
-		return true
-	}
-	if r.Running || (p.object != nil && p.object.DeletionTimestamp == nil && p.stopped.IsZero()) {
-		return false
-	}
-	if p.stopped.IsZero() {
-		return l.attributeWithoutStopEvent(r, p)
-	}
-	stop, _ := p.events.first(trace.Stops, p.stopped, forever)
-	if e, ok := l.nodes[r.Node].episodeAt(p.stopped); ok {
-		r.setAttribution(p.stopped, e.attributePod(p.stopped).withEvidence(stop.evidence()))
-	} else if late, ok := p.events.first(trace.Removes, distantPast, forever); ok {
-		l.attributeFromPodEvent(r, late)
-	} else if combined, ok := l.combinedDeletion(r.Controller, p.stopped); ok {
-		r.setAttribution(p.stopped, l.attributeToController(r, combined).capConfidence(report.Likely).withEvidence(stop.evidence()))
-	} else if p.object != nil && p.object.DeletionTimestamp == nil {
-		return false // it has ended, and its status says why
-	} else {
-		r.setAttribution(p.stopped, attribution{cause: trace.Unknown, confidence: report.Likely, because: []report.Evidence{stop.evidence()}})
-		_, replaced := l.events[r.Controller].first(trace.Creates, p.stopped.Add(-sameActionWindow), p.stopped.Add(drainTime))
-		r.Unconfirmed = !replaced
-	}
-	return true
 }
 
-// controllerDeletion returns the first event, no later than until, in which the controller deleted the pod.
-// It returns false if there is none, or if the controller only cleaned up a pod that had already terminated.
-func (p *podInstance) controllerDeletion(until time.Time) (Sign, bool) {
+// controllerDeletion returns the first event, no later than until, in which the controller deleted the pod. It returns nil if there is
+// none, or if the controller says that it only cleaned up a pod that had already terminated.
+func (p *podInstance) controllerDeletion(until time.Time) *Sign {
 	deleted, ok := p.events.first(trace.Deletes, distantPast, until)
 	if !ok {
-		return Sign{}, false
+		return nil
 	}
-	_, ended := p.events.first(trace.Recreates, deleted.At.Add(-sameActionWindow), deleted.At.Add(sameActionWindow))
-	return deleted, !ended
+	if _, ended := p.events.first(trace.Recreates, deleted.At.Add(-sameActionWindow), deleted.At.Add(sameActionWindow)); ended {
+		return nil
+	}
+	return &deleted
 }
 
 // removalEvent returns the pod's first removal event up to until, or else the last eviction attempt if it may have succeeded.
-// It returns false if there is none, or if the controller's deletion event (valid if hasDeletion is set) takes precedence.
-func (p *podInstance) removalEvent(until time.Time, deletion Sign, hasDeletion bool) (Sign, bool) {
+// It returns nil if there is none, or if the controller's deletion takes precedence.
+func (p *podInstance) removalEvent(until time.Time, deletion *Sign) *Sign {
 	if s, ok := p.events.first(trace.Removes, distantPast, until); ok {
-		return s, !hasDeletion || s.At.Sub(deletion.At) <= sameActionWindow
+		if deletion != nil && s.At.Sub(deletion.At) > sameActionWindow {
+			return nil
+		}
+		return &s
 	}
 	s, ok := p.events.last(trace.Attempts, distantPast, until)
 	if !ok {
-		return Sign{}, false
+		return nil
 	}
 	failed := slices.ContainsFunc(p.events.between(s.At, forever), func(sign Sign) bool { return sign.Role == trace.Cancels && sign.Actor == s.Actor })
-	outlived := !p.stopped.IsZero() && p.stopped.Sub(s.At) > drainTime
-	overtaken := hasDeletion && deletion.At.Sub(s.At).Abs() > sameActionWindow
-	return s, !failed && !outlived && !overtaken
+	outlived := p.stop != nil && p.stop.At.Sub(s.At) > drainTime
+	// A StatefulSet deletes an evicted pod when it has terminated.
+	stoppedAtOnce := p.stop != nil && p.stop.At.Sub(s.At).Abs() <= sameActionWindow
+	overtaken := deletion != nil && deletion.At.Sub(s.At).Abs() > sameActionWindow && !stoppedAtOnce
+	if failed || outlived || overtaken {
+		return nil
+	}
+	return &s
 }
 
-// attributeFromPodEvent sets the actor and cause of r from the pod's own event, and fills in missing details from its node.
-func (l *Log) attributeFromPodEvent(r *Record, podEvent Sign) {
-	removal := attributionOf(podEvent)
-	n := l.nodes[r.Node]
-	e, during := n.episodeAt(podEvent.At)
+// attributeFromTrace records the actor and cause of the pod's own event or status, and fills in missing details from its node.
+func (l *Log) attributeFromTrace(pod *podInstance, own Sign) {
+	removal := attributionOf(own)
+	n := l.nodes[pod.node]
+	e, during := n.episodeAt(own.At)
 	switch {
-	case podEvent.Actor == trace.Scheduler:
-		removal.detail = l.preemptor(podEvent)
-	case podEvent.Actor == trace.Descheduler && podEvent.Event.Reason != podEvent.Event.Action && podEvent.Event.Action != "":
-		removal.detail = podEvent.Event.Reason // the strategy
-	case podEvent.Actor == trace.TaintManager:
-		removal = l.withTaint(removal, r.Node, podEvent.At)
-	case podEvent.Actor == trace.Karpenter && (podEvent.Cause == trace.Deleted || podEvent.Cause == trace.Unknown):
-		if e, ok := n.episodeByActor(trace.Karpenter, podEvent.At); ok && e.cause != trace.Unknown {
+	case own.Actor == trace.Scheduler:
+		removal.detail = l.preemptor(own)
+	case own.Actor == trace.Descheduler && own.Event.Reason != "Descheduled":
+		removal.detail = own.Event.Reason // the strategy
+	case own.Actor == trace.TaintManager:
+		removal = l.withTaint(removal, pod.node, own.At)
+	case own.Actor == trace.Karpenter && (own.Cause == trace.Deleted || own.Cause == trace.Unknown):
+		if e, ok := n.episodeByActor(trace.Karpenter, own.At); ok && e.cause != trace.Unknown {
 			removal = e.attribution.withEvidence(removal.because...)
 		}
-	case podEvent.Actor == trace.TerminationHandler && during && (e.actor == podEvent.Actor || e.cause == trace.Rebalanced):
+	case own.Actor == trace.TerminationHandler && during && (e.actor == own.Actor || e.cause == trace.Rebalanced):
 		removal = removal.withEvidence(e.because...)
 		removal.cause = e.cause
 		removal.detail = e.detail
 	}
-	r.Own = &podEvent
-	r.setAttribution(podEvent.At, removal)
+	if pod.status != nil && own.Field == "" {
+		removal = removal.withEvidence(pod.status.evidence())
+	}
+	l.setRecord(pod, own.At, removal).Own = &own
+}
+
+// refineEviction names the client of an eviction, if the pod's node was being drained.
+func (l *Log) refineEviction(pod *podInstance) {
+	at := pod.record.At.Time
+	if drain, ok := l.nodes[pod.node].explain(pod, at); ok && trace.CauseOf(drain.cause, drain.actor, drain.detail).Evicts {
+		l.setRecord(pod, at, drain.withEvidence(pod.record.Because...))
+	}
 }
 
 // preemptor returns the namespace/name of the pod that caused a Preempted event, or "" if it is unknown.
@@ -263,17 +173,17 @@ func (l *Log) preemptor(s Sign) string {
 	if by := s.Event.Related; by != nil && by.Name != "" {
 		return by.Namespace + "/" + by.Name
 	}
-	if slices.Contains([]byte(s.Detail), '/') {
+	if strings.Contains(s.Detail, "/") {
 		return s.Detail
 	}
 	return ""
 }
 
-// withTaint returns v with the taint that evicted a pod from a node at the given time: NotReady, or else the NoExecute taints that
-// the node had at that time and still has.
+// withTaint adds the taint that evicted a pod from a node at the given time: NotReady, or else the NoExecute taints that the node had
+// at that time and still has.
 func (l *Log) withTaint(removal attribution, nodeName string, at time.Time) attribution {
 	if failed, ok := l.nodes[nodeName].activeFailure(at); ok && failed.Detail == "" {
-		removal.detail = NotReady
+		removal.detail = trace.NotReady
 		return removal.withEvidence(failed.evidence())
 	}
 	object, _ := l.snap.NodeNamed(nodeName)
@@ -281,7 +191,8 @@ func (l *Log) withTaint(removal attribution, nodeName string, at time.Time) attr
 		return removal
 	}
 	for _, t := range object.Spec.Taints {
-		if t.Effect == corev1.TaintEffectNoExecute && (t.TimeAdded == nil || !t.TimeAdded.After(at.Add(sameActionWindow))) {
+		existed := t.TimeAdded == nil || at.IsZero() || !t.TimeAdded.After(at.Add(sameActionWindow))
+		if t.Effect == corev1.TaintEffectNoExecute && existed {
 			removal.detail = cmp.Or(removal.detail, t.Key)
 			removal = removal.withEvidence(report.Evidence{Source: "api:nodes/" + nodeName, Field: "spec.taints", Value: t.Key, Means: "effect NoExecute"})
 		}
@@ -289,52 +200,91 @@ func (l *Log) withTaint(removal attribution, nodeName string, at time.Time) attr
 	return removal
 }
 
-// NotReady is the detail of a removal from a node that was not ready.
-const NotReady = "NotReady"
+// attributeStop records the removal of a pod that the kubelet stopped, and that neither its own traces nor its owner explain.
+func (l *Log) attributeStop(pod *podInstance) {
+	at := pod.stop.At
+	removal, byNode := l.nodes[pod.node].explain(pod, at)
+	late, hasLateEvent := pod.events.first(trace.Removes, distantPast, forever)
+	switch {
+	case byNode:
+		l.setRecord(pod, at, removal.withEvidence(pod.stop.evidence()))
+	case hasLateEvent:
+		l.attributeFromTrace(pod, late)
+		return
+	case pod.object != nil && pod.object.DeletionTimestamp == nil:
+		return // it has ended, and its status says why
+	case l.attributeToUnrecordedScaleIn(pod):
+		return
+	default:
+		l.setRecord(pod, at, attribution{cause: trace.Unknown, confidence: report.Likely, because: []report.Evidence{pod.stop.evidence()}})
+		pod.record.Unconfirmed = pod.object == nil && !l.wasReplaced(pod, at, drainTime)
+	}
+	if pod.controller.Kind == workload.Job.Kind {
+		pod.record.Unconfirmed = !l.jobLostPod(pod, at)
+	}
+}
 
-// attributeWithoutStopEvent sets the cause in r for a missing pod that no kubelet reported stopping.
-// It reports whether the removal or failure of the pod's node explains why the pod is missing.
-func (l *Log) attributeWithoutStopEvent(r *Record, p *podInstance) bool {
-	n := l.nodes[r.Node]
-	i := slices.IndexFunc(p.events, func(s Sign) bool { return s.Role == trace.Begins || s.Role == trace.Fails })
-	if i < 0 || p.object != nil {
+// attributeAbsence records the removal of a missing pod that no kubelet reported stopping, if the end of its node or its Job explains it.
+func (l *Log) attributeAbsence(pod *podInstance) {
+	i := slices.IndexFunc(pod.events, func(s Sign) bool { return s.Role == trace.Begins || s.Role == trace.Fails })
+	if i >= 0 && l.attributeToEndOfNode(pod, pod.events[i]) {
+		if pod.controller.Kind == workload.Job.Kind {
+			pod.record.Unconfirmed = !l.jobLostPod(pod, pod.record.At.Time)
+		}
+		return
+	}
+	if end, ended := l.endOfJob(pod.controller, pod.born); ended && end.Cause != trace.Suspended {
+		r := l.setRecord(pod, end.At.Time, attribution{actor: end.Actor, cause: end.Cause, confidence: report.Proven, because: end.Because})
+		if end.Cause != trace.Completed {
+			r.Detail = trace.JobHadFailed
+		}
+		r.finished = true
+		r.Unconfirmed = true
+	}
+}
+
+// attributeToEndOfNode records that a pod was lost with its node, if it was. seen shows that the pod existed.
+func (l *Log) attributeToEndOfNode(pod *podInstance, seen Sign) bool {
+	n := l.nodes[pod.node]
+	if n == nil || n.end == nil || n.gone.IsZero() || n.gone.Before(seen.At) {
+		marked, isMarked := pod.events.last(trace.Fails, distantPast, forever)
+		if isMarked {
+			lost := attribution{cause: trace.NodeLost, detail: trace.NotReady, confidence: report.Possible, because: []report.Evidence{marked.evidence()}}
+			l.setRecord(pod, marked.At, lost).Unconfirmed = true
+		}
+		return isMarked
+	}
+	// An autoscaler writes an event for each pod that it evicts, so this one had left before.
+	if byAutoscaler := n.end.actor == trace.Karpenter || n.end.actor == trace.ClusterAutoscaler; byAutoscaler && pod.controller.Kind != workload.DaemonSet.Kind {
 		return false
 	}
-	seen := p.events[i]
-	if n != nil && n.end != nil && !n.gone.IsZero() && !n.gone.Before(seen.At) {
-		// An autoscaler writes an event for each pod that it evicts, so this one had left before.
-		if byAutoscaler := n.end.actor == trace.Karpenter || n.end.actor == trace.ClusterAutoscaler; byAutoscaler && r.Controller.Kind != workload.DaemonSet.Kind {
-			return false
-		}
-		confidence, ran := l.ranUntil(r, p, seen.At, n.end.at)
-		r.setAttribution(slices.MaxFunc([]time.Time{n.end.at, seen.At}, time.Time.Compare), n.end.attribution.capConfidence(confidence).withEvidence(seen.evidence()))
-		return ran
+	end := *n.end
+	if end.isBareCordon() { // a drain would have made the kubelet stop the pod
+		end, _ = n.strongestEpisode(func(e episode) bool { return e.strength == consequence && e.covers(n.gone) })
 	}
-	if marked, ok := p.events.last(trace.Fails, distantPast, forever); ok {
-		r.setAttribution(marked.At, attribution{cause: trace.NodeLost, detail: NotReady, confidence: report.Possible, because: []report.Evidence{marked.evidence()}})
-		r.Unconfirmed = true
-		return true
+	confidence, ran := l.ranUntil(pod, seen.At, end.at)
+	if ran {
+		l.setRecord(pod, slices.MaxFunc([]time.Time{end.at, seen.At}, time.Time.Compare), end.capConfidence(confidence).withEvidence(seen.evidence()))
 	}
-	return false
+	return ran
 }
 
 // ranUntil reports whether a pod that existed at time seen was still running when its node was removed at time end, and how certain
 // that is. The kubelet records no stop for exited or unstarted containers, so an earlier end is inferred from other events.
-func (l *Log) ranUntil(r *Record, p *podInstance, seen, end time.Time) (confidence report.Confidence, ran bool) {
-	if _, marked := p.events.last(trace.Fails, end.Add(-sameActionWindow), forever); marked {
+func (l *Log) ranUntil(pod *podInstance, seen, end time.Time) (confidence report.Confidence, ran bool) {
+	if _, marked := pod.events.last(trace.Fails, end.Add(-sameActionWindow), forever); marked {
 		return report.Likely, true
 	}
 	hasEventInBetween := func(object workload.Subject, match func(Sign) bool) bool {
 		return slices.ContainsFunc(l.events[object].between(seen.Add(time.Second), end.Add(-skew)), match)
 	}
-	name := workload.Subject{Kind: "Pod", Namespace: r.Subject.Namespace, Name: r.Subject.Name}
-	nameReused := hasEventInBetween(name, func(s Sign) bool { return s.Role == trace.Begins && s.Event.InvolvedObject.UID != p.uid })
-	jobEnded := hasEventInBetween(r.Controller, func(s Sign) bool { return s.Role == trace.Ends })
-	scaledToZero := hasEventInBetween(l.owners.Workload(r.Controller), func(s Sign) bool {
-		return s.Role == trace.ScalesDown && s.Set == r.Controller.Name && s.Size == "0"
+	nameReused := pod.next != nil && pod.next.born.Before(end)
+	jobEnded := hasEventInBetween(pod.controller, func(s Sign) bool { return s.Role == trace.Ends })
+	scaledToZero := hasEventInBetween(l.owners.Workload(pod.controller), func(s Sign) bool {
+		return s.Role == trace.ScalesDown && s.Set == pod.controller.Name && s.Size == "0"
 	})
-	unnamedDeletions := hasEventInBetween(r.Controller, func(s Sign) bool { return s.Role == trace.Deletes && s.Combined() })
-	mayComplete := r.Controller.Kind == workload.Job.Kind || r.Controller.Name == ""
+	unnamedDeletions := slices.ContainsFunc(l.combined[pod.controller], func(s Sign) bool { return s.Role == trace.Deletes && s.At.After(seen) })
+	mayComplete := pod.controller.Kind == workload.Job.Kind || pod.controller.Name == ""
 	confidence = report.Likely
 	if mayComplete || unnamedDeletions {
 		confidence = report.Possible

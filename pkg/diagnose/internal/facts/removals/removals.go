@@ -1,9 +1,10 @@
 // Package removals combines the traces of package trace into records of who removed a pod or a node, and why. A pod's own trace has
-// priority, then its owner's, then its node's. Closeness in time alone proves nothing.
+// priority, then its owner's, then its node's. Closeness in time alone proves nothing, and neither does a missing event.
 package removals
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -29,128 +30,17 @@ const (
 	drainTime = 10 * time.Minute
 )
 
-// Record is one removal. Its Summary is left to the rules.
-type Record struct {
-	report.Removal
-	UID        types.UID
-	Controller workload.Subject
-	// Own is the pod's own trace, if that names the actor.
-	Own *Sign
-	// Pool is the NodePool of the node, if that is known.
-	Pool string
-	// EmptiedActor is the actor of EmptiedBy.
-	EmptiedActor string
-	// Running is set if the pod still runs in spite of its trace.
-	Running bool
-	// Unconfirmed is set if only the pod's absence from the snapshot shows that it was removed.
-	Unconfirmed bool
-	// Unread is what could not be read of the node's traces.
-	Unread string
-	// FromHistory is set if the record is from Prometheus.
-	FromHistory bool
-}
-
-// Sign is one occurrence of an event, classified by its role in the removal of a pod or node.
-type Sign struct {
-	trace.Sign
-	At time.Time
-}
-
-// attribution is who removed a pod or node and why, with the evidence.
-type attribution struct {
-	actor      string
-	cause      report.Reason
-	detail     string
-	confidence report.Confidence
-	because    []report.Evidence
-}
-
-// attributionOf returns the actor and cause of a removal that an event names, with proven confidence and the event as evidence.
-func attributionOf(s Sign) attribution {
-	return attribution{s.Actor, s.Cause, s.Detail, report.Proven, []report.Evidence{s.evidence()}}
-}
-
-func (s Sign) evidence() report.Evidence {
-	e := facts.EventEvidence(*s.Event, s.Event.InvolvedObject.Kind+" "+s.Event.InvolvedObject.Name)
-	e.At = metav1.NewTime(s.At)
-	return e
-}
-
-// withEvidence returns a copy of v with more evidence appended. It does not modify v's slice, which other records may share.
-func (a attribution) withEvidence(more ...report.Evidence) attribution {
-	a.because = slices.Concat(a.because, more)
-	return a
-}
-
-// capConfidence returns a copy of v whose confidence is no higher than limit.
-func (a attribution) capConfidence(limit report.Confidence) attribution {
-	if limit.Rank() > a.confidence.Rank() {
-		a.confidence = limit
-	}
-	return a
-}
-
-func (r *Record) setAttribution(at time.Time, removal attribution) {
-	r.At = metav1.NewTime(at)
-	r.Actor = removal.actor
-	r.Cause = removal.cause
-	r.Detail = removal.detail
-	r.Confidence = removal.confidence
-	r.Because = removal.because
-}
-
-// DeletedByController reports whether the workload's own controller deleted the pod.
-func (r Record) DeletedByController() bool {
-	return r.Cause == trace.Rollout || r.Cause == trace.ScaledIn || r.Cause == trace.DeletedByOwner || r.Actor == workload.Job.Kind
-}
-
-// timeline is a list of classified events, sorted by time.
-type timeline []Sign
-
-// last returns the latest event with the role in an inclusive time range.
-func (all timeline) last(role trace.Role, from, until time.Time) (Sign, bool) {
-	for _, s := range slices.Backward(all.between(from, until)) {
-		if s.Role == role {
-			return s, true
-		}
-	}
-	return Sign{}, false
-}
-
-// first returns the earliest event with the role in an inclusive time range.
-func (all timeline) first(role trace.Role, from, until time.Time) (Sign, bool) {
-	for _, s := range all.between(from, until) {
-		if s.Role == role {
-			return s, true
-		}
-	}
-	return Sign{}, false
-}
-
-// between returns the events in an inclusive time range.
-func (all timeline) between(from, until time.Time) timeline {
-	index := func(t time.Time) int {
-		i, _ := slices.BinarySearchFunc(all, t, func(s Sign, t time.Time) int { return s.At.Compare(t) })
-		return i
-	}
-	begin := index(from)
-	return all[begin:max(begin, index(until.Add(time.Nanosecond)))]
-}
-
-// distantPast and forever are the open ends of a time range.
-var (
-	distantPast = time.Time{}
-	forever     = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
-)
-
 // Log has the removals that a snapshot shows up to a moment. It does not change after [Read].
 type Log struct {
 	snap *snapshot.Snapshot
 	at   time.Time
-	// events are by object. Those of a controller that name a pod are also among the pod's.
+	// events are by object. Those that name a pod or a workload are also among its events.
 	events map[workload.Subject]timeline
-	owners workload.Owners
-	// objects are the workloads that were read, and sets the ReplicaSets of each Deployment.
+	// combined are the events that stand for several, and written counts the occurrences of all events of an object.
+	combined map[workload.Subject][]Sign
+	written  map[workload.Subject]int
+	owners   workload.Owners
+	// objects are the workloads that were read, and sets the ReplicaSets of each Deployment or Rollout.
 	objects map[workload.Subject]facts.Workload
 	sets    map[workload.Subject][]facts.Workload
 	present map[workload.Subject]*corev1.Pod
@@ -158,6 +48,12 @@ type Log struct {
 	// failures are the moments at which any node became not ready.
 	failures timeline
 	unread   map[string]string
+
+	// instances are by the pod's name, and controllers has the pods of each controller.
+	instances   map[workload.Subject][]*podInstance
+	controllers map[workload.Subject]*controller
+	// revisions are by workload, the oldest first.
+	revisions map[workload.Subject][]revision
 
 	claims []*nodeClaim
 	nodes  map[string]*nodeTimeline
@@ -173,11 +69,26 @@ func Read(s *snapshot.Snapshot, at time.Time) *Log {
 	return s.Derived(key{at.UnixNano()}, func() any { return buildLog(s, at) }).(*Log)
 }
 
-// buildLog derives the pod and node removals from a snapshot's events up to a time.
+// buildLog derives the pod and node removals from a snapshot's events and pods up to a time.
 func buildLog(s *snapshot.Snapshot, at time.Time) *Log {
-	l := &Log{snap: s, at: at, events: map[workload.Subject]timeline{}, nodes: map[string]*nodeTimeline{}, unread: map[string]string{},
-		objects: map[workload.Subject]facts.Workload{}, sets: map[workload.Subject][]facts.Workload{}, present: map[workload.Subject]*corev1.Pod{}, byUID: map[types.UID]*corev1.Pod{},
-		byWorkload: map[workload.Subject][]Record{}, byNode: map[string][]Record{}}
+	l := &Log{
+		snap:        s,
+		at:          at,
+		events:      map[workload.Subject]timeline{},
+		combined:    map[workload.Subject][]Sign{},
+		written:     map[workload.Subject]int{},
+		objects:     map[workload.Subject]facts.Workload{},
+		sets:        map[workload.Subject][]facts.Workload{},
+		present:     map[workload.Subject]*corev1.Pod{},
+		byUID:       map[types.UID]*corev1.Pod{},
+		unread:      map[string]string{},
+		instances:   map[workload.Subject][]*podInstance{},
+		controllers: map[workload.Subject]*controller{},
+		revisions:   map[workload.Subject][]revision{},
+		nodes:       map[string]*nodeTimeline{},
+		byWorkload:  map[workload.Subject][]Record{},
+		byNode:      map[string][]Record{},
+	}
 	l.indexObjects()
 	l.indexEvents()
 	for _, read := range s.FailedReads() {
@@ -185,27 +96,29 @@ func buildLog(s *snapshot.Snapshot, at time.Time) *Log {
 			l.unread[read.Node] = "the events of nodes: " + cmp.Or(read.Detail, string(read.Reason))
 		}
 	}
-	l.readNodes()
-	for object, all := range l.events {
-		if object.Kind == "Pod" {
-			l.pods = append(l.pods, l.podRecords(object, all)...)
+	all := l.readInstances()
+	l.readNodes(all)
+	l.readRevisions()
+	l.attributePods(all)
+	for _, pod := range all {
+		if pod.record != nil && !l.isLeftOver(pod) {
+			l.pods = append(l.pods, *pod.record)
 		}
 	}
 	Sort(l.pods)
 	for _, r := range l.pods {
-		if !r.Running {
-			l.byWorkload[workload.Subject{Kind: r.Workload.Kind, Namespace: r.Workload.Namespace, Name: r.Workload.Name}] = append(l.PodRemovalsOfWorkload(r.Workload), r)
+		if !r.Running && !r.finished {
+			l.byWorkload[keyOf(r.Workload)] = append(l.byWorkload[keyOf(r.Workload)], r)
 			l.byNode[r.Node] = append(l.byNode[r.Node], r)
 		}
 	}
 	return l
 }
 
-// Sort sorts removal records by time, oldest first, and then by namespace, name and UID.
-func Sort(all []Record) {
-	slices.SortFunc(all, func(left, right Record) int {
-		return cmp.Or(left.At.Compare(right.At.Time), cmp.Compare(left.Subject.Namespace, right.Subject.Namespace), cmp.Compare(left.Subject.Name, right.Subject.Name), cmp.Compare(left.UID, right.UID))
-	})
+// isLeftOver reports whether only the status of a pod shows its removal, which was before the time that events cover. Failed pods can
+// stay for weeks.
+func (l *Log) isLeftOver(pod *podInstance) bool {
+	return len(pod.events) == 0 && l.at.Sub(pod.record.At.Time) > EventTTL
 }
 
 // indexObjects indexes the snapshot's workloads and pods, and their owners.
@@ -220,12 +133,19 @@ func (l *Log) indexObjects() {
 			}
 		}
 	}
+	for _, w := range scaledJobs(l.snap) {
+		subject := workload.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}
+		l.objects[subject] = w
+		l.owners.Add(subject)
+	}
 	pods, _ := l.snap.Pods()
 	for i := range pods {
 		pod := &pods[i]
-		l.present[workload.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}] = pod
-		l.byUID[pod.UID] = pod
 		l.owners.AddPod(&pod.ObjectMeta)
+		if !OnlyEventsShow(pod) {
+			l.present[podKey(pod)] = pod
+			l.byUID[pod.UID] = pod
+		}
 	}
 }
 
@@ -234,14 +154,25 @@ func (l *Log) indexEvents() {
 	events, _ := l.snap.Events()
 	for i := range events {
 		s, ok := trace.Of(&events[i])
-		if !ok {
+		if !ok || events[i].InvolvedObject.Name == "" {
 			continue
 		}
-		// A repeated event records only its first and last time.
-		for _, at := range slices.CompactFunc([]time.Time{facts.FirstSeen(events[i]), facts.LastSeen(events[i])}, time.Time.Equal) {
-			if !at.Truncate(time.Second).After(l.at) {
-				l.indexEvent(Sign{s, at.Truncate(time.Second)})
-			}
+		first := Sign{s, facts.FirstSeen(events[i]).Truncate(time.Second)}
+		last := Sign{s, facts.LastSeen(events[i]).Truncate(time.Second)}
+		if first.At.After(l.at) {
+			continue
+		}
+		object := involvedObject(first)
+		l.written[object] += max(1, int(events[i].Count))
+		if last.isCombined() {
+			l.combined[object] = append(l.combined[object], last)
+		}
+		// A repeated event records only its first and last time, and a combined one has the message of the last.
+		if !last.isCombined() && !first.At.Equal(last.At) {
+			l.indexEvent(first)
+		}
+		if !last.At.After(l.at) {
+			l.indexEvent(last)
 		}
 	}
 	byTime := func(left, right Sign) int {
@@ -250,26 +181,25 @@ func (l *Log) indexEvents() {
 	for _, all := range l.events {
 		slices.SortStableFunc(all, byTime)
 	}
+	for _, all := range l.combined {
+		slices.SortStableFunc(all, byTime)
+	}
 	slices.SortStableFunc(l.failures, byTime)
 }
 
-// indexEvent stores an event under its involved object, and also under the pod that its message names.
+// indexEvent stores an event under its involved object, and also under the pod or workload that its message names.
 func (l *Log) indexEvent(s Sign) {
 	object := involvedObject(s)
-	if object.Name == "" {
-		return
-	}
 	l.events[object] = append(l.events[object], s)
-	if _, isWorkload := workload.KindOf(object.Kind); isWorkload {
+	if s.OfWorkload() {
 		l.owners.Add(object)
 	}
 	if object.Kind == "Node" && s.Role == trace.Fails {
 		l.failures = append(l.failures, s)
 	}
-	ofAnotherPod := s.Combined() && s.At.Before(facts.LastSeen(*s.Event).Truncate(time.Second))
-	if s.Pod != "" && !ofAnotherPod {
-		pod := workload.Subject{Kind: "Pod", Namespace: object.Namespace, Name: s.Pod}
-		l.events[pod] = append(l.events[pod], s)
+	if kind, name := s.Names(); name != "" {
+		named := workload.Subject{Kind: kind, Namespace: object.Namespace, Name: name}
+		l.events[named] = append(l.events[named], s)
 	}
 }
 
@@ -286,40 +216,90 @@ func subjectOf(subject workload.Subject) report.Subject {
 	return report.Subject{Kind: subject.Kind, Namespace: subject.Namespace, Name: subject.Name}
 }
 
+func keyOf(subject report.Subject) workload.Subject {
+	return workload.Subject{Kind: subject.Kind, Namespace: subject.Namespace, Name: subject.Name}
+}
+
+func podKey(pod *corev1.Pod) workload.Subject {
+	return workload.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}
+}
+
+// sortedKeys makes the order of the joins the same in every run.
+func sortedKeys[V any](all map[workload.Subject]V) []workload.Subject {
+	return slices.SortedFunc(maps.Keys(all), func(left, right workload.Subject) int {
+		return cmp.Or(cmp.Compare(left.Namespace, right.Namespace), cmp.Compare(left.Name, right.Name), cmp.Compare(left.Kind, right.Kind))
+	})
+}
+
 // PodRemovals returns the removal records of all pods, oldest first. Callers must not modify the result of any method of Log.
 func (l *Log) PodRemovals() []Record { return l.pods }
 
-// PodRemovalsOfWorkload returns the removal records of a workload's pods, oldest first, except for pods that are still running.
+// PodRemovalsOfWorkload returns the removal records of a workload's pods, oldest first, except for pods that still run or had finished.
 func (l *Log) PodRemovalsOfWorkload(subject report.Subject) []Record {
-	return l.byWorkload[workload.Subject{Kind: subject.Kind, Namespace: subject.Namespace, Name: subject.Name}]
+	return l.byWorkload[keyOf(subject)]
 }
 
 // PodRemovalsOnNode returns the removal records of the pods that ran on the named node, oldest first.
 func (l *Log) PodRemovalsOnNode(name string) []Record { return l.byNode[name] }
 
-// LastPodRemoval returns the latest removal record of the named pod, and whether there is one. An empty namespace or UID matches any.
-func (l *Log) LastPodRemoval(namespace, name string, uid types.UID) (Record, bool) {
+// LastPodRemoval returns the latest removal record of the named pod, and whether there is one. An empty namespace matches any.
+func (l *Log) LastPodRemoval(namespace, name string) (Record, bool) {
 	for _, r := range slices.Backward(l.pods) {
-		sameUID := uid == "" || r.UID == "" || r.UID == uid
-		if r.Subject.Name == name && cmp.Or(namespace, r.Subject.Namespace) == r.Subject.Namespace && sameUID {
+		if r.Subject.Name == name && cmp.Or(namespace, r.Subject.Namespace) == r.Subject.Namespace {
 			return r, true
 		}
 	}
 	return Record{}, false
 }
 
-// WorkloadOf returns the workload that owns a pod, as removal records identify it, or the pod itself if it has no controller.
-func (l *Log) WorkloadOf(pod *corev1.Pod) report.Subject {
-	if by := metav1.GetControllerOfNoCopy(pod); by != nil && by.Kind != "Node" {
-		return subjectOf(l.owners.Workload(workload.Subject{Kind: by.Kind, Namespace: pod.Namespace, Name: by.Name}))
+// OfPod returns the record of a pod that exists, if its status or its events show that it is being removed or was.
+func OfPod(pod *facts.Pod) (Record, bool) {
+	status, inStatus := trace.OfStatus(pod.Object)
+	stopped := pod.Object.DeletionTimestamp != nil || pod.Ended() || OnlyEventsShow(pod.Object)
+	if !stopped || pod.Snap == nil {
+		return Record{}, false
 	}
-	return report.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}
+	l := Read(pod.Snap, pod.At)
+	for _, instance := range slices.Backward(l.instances[podKey(pod.Object)]) {
+		isPod := instance.uid == pod.Object.UID || OnlyEventsShow(pod.Object)
+		if isPod && instance.record != nil && !pod.WithoutEvents {
+			return *instance.record, true
+		}
+	}
+	if !inStatus {
+		return Record{}, false
+	}
+	instance := &podInstance{name: podKey(pod.Object), uid: pod.Object.UID, object: pod.Object, node: pod.Object.Spec.NodeName, controller: controllerOfObject(pod.Object)}
+	instance.status = &Sign{status, facts.LastSeen(*status.Event)}
+	l.attributeFromTrace(instance, *instance.status)
+	return *instance.record, true
 }
 
-// WorkloadObject returns the workload object that w refers to, or nil if the snapshot does not have it.
+// WorkloadOf returns the workload that owns a pod, as removal records identify it, or the pod itself if it has no controller.
+func (l *Log) WorkloadOf(pod *corev1.Pod) report.Subject {
+	if controller := controllerOfObject(pod); controller.Name != "" {
+		return subjectOf(l.owners.Workload(controller))
+	}
+	return subjectOf(podKey(pod))
+}
+
+// WorkloadObject returns the workload that a subject names, or nil if the snapshot does not have it.
 func (l *Log) WorkloadObject(subject report.Subject) *facts.Workload {
-	if owner, ok := l.objects[workload.Subject{Kind: subject.Kind, Namespace: subject.Namespace, Name: subject.Name}]; ok {
+	if owner, ok := l.objects[keyOf(subject)]; ok {
 		return &owner
 	}
 	return nil
+}
+
+// ActivePods returns the pods of a controller that have not terminated and are not being deleted, the oldest first.
+func (l *Log) ActivePods(of workload.Subject) (pods []*corev1.Pod) {
+	if l.controllers[of] == nil {
+		return nil
+	}
+	for _, pod := range l.controllers[of].byBirth {
+		if pod.isRunning() {
+			pods = append(pods, pod.object)
+		}
+	}
+	return pods
 }

@@ -1,64 +1,40 @@
 package removals_test
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
-	"time"
-
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
-	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals/removalstest"
 )
 
-var start = time.Date(2026, 12, 22, 11, 0, 0, 0, time.UTC)
-
-const objects = `{"kind":"List","apiVersion":"v1","items":[%s]}`
-
-// logOf reads events of the form "SECOND[-LAST] KIND/NAME[/UID] COMPONENT[@HOST] REASON MESSAGE", beside the workloads web and db.
+// logOf reads a scene beside the workloads web, once and db, unless it has them itself.
 func logOf(t *testing.T, lines ...string) *removals.Log {
 	t.Helper()
-	var list corev1.EventList
-	for i, line := range lines {
-		words := strings.SplitN(line, " ", 5)
-		var times []metav1.Time
-		for second := range strings.SplitSeq(words[0], "-") {
-			after, err := time.ParseDuration(second + "s")
-			if err != nil {
-				t.Fatal(err)
-			}
-			times = append(times, metav1.NewTime(start.Add(after)))
-		}
-		object := append(strings.Split(words[1], "/"), "")
-		component, host, _ := strings.Cut(words[2], "@")
-		list.Items = append(list.Items, corev1.Event{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: fmt.Sprint("e", i)},
-			FirstTimestamp: times[0], LastTimestamp: times[len(times)-1], Count: int32(len(times)),
-			InvolvedObject: corev1.ObjectReference{Kind: object[0], Namespace: "shop", Name: object[1], UID: types.UID(object[2])},
-			Source:         corev1.EventSource{Component: component, Host: host}, Reason: words[3], Message: words[4]})
-	}
-	events, _ := json.Marshal(list.Items)
-	b := snapshot.NewBuilder()
-	for resource, items := range map[string]string{
-		"events": strings.Trim(string(events), "[]"), "pods": "",
-		"deployments":  `{"metadata":{"namespace":"shop","name":"web"}},{"metadata":{"namespace":"shop","name":"once"},"spec":{"strategy":{"type":"Recreate"}}}`,
-		"statefulsets": `{"metadata":{"namespace":"shop","name":"db"},"spec":{"replicas":2}}`,
-		"horizontalpodautoscalers": `{"metadata":{"namespace":"shop","name":"scaler"},"spec":{"maxReplicas":9,"scaleTargetRef":{"kind":"Deployment","name":"web"}}},
-			{"metadata":{"namespace":"shop","name":"other"},"spec":{"maxReplicas":9,"scaleTargetRef":{"kind":"Deployment","name":"other"}}}`,
-	} {
-		if err := b.Add("cluster/"+resource+".json", fmt.Appendf(nil, objects, items)); err != nil {
-			t.Fatal(err)
+	for _, object := range []string{"Deployment/web {}", "Deployment/once {spec: {strategy: {type: Recreate}}}", "StatefulSet/db {spec: {replicas: 2}}",
+		"HorizontalPodAutoscaler/scaler {spec: {maxReplicas: 9, scaleTargetRef: {kind: Deployment, name: web}}}",
+		"HorizontalPodAutoscaler/other {spec: {maxReplicas: 9, scaleTargetRef: {kind: StatefulSet, name: db}}}"} {
+		name := strings.Fields(object)[0] + " "
+		if !slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line, name) }) {
+			lines = append(slices.Clip(lines), object)
 		}
 	}
-	s, err := b.Build(snapshot.Manifest{CapturedAt: start.Add(time.Hour)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return removals.Read(s, start.Add(time.Hour))
+	return removals.Read(removalstest.Snapshot(t, lines...), removalstest.Now)
+}
+
+// running is a pod that has run on n1 since before the scene.
+func running(name, owner string) string {
+	return fmt.Sprintf("Pod/%s {metadata: {creationTimestamp: @-999, labels: {app: %[1]s}, owner: %s}, spec: {nodeName: n1}, status: {phase: Running}}", name, owner)
+}
+
+func replicaSet(name string, revision, created int) string {
+	return fmt.Sprintf(`ReplicaSet/%s {metadata: {creationTimestamp: @%d, annotations: {deployment.kubernetes.io/revision: "%d"}, owner: Deployment/web}}`, name, created, revision)
+}
+
+func revisionOfDB(number, created int) string {
+	return fmt.Sprintf("ControllerRevision/db-r%d {revision: %[1]d, metadata: {creationTimestamp: @%d, owner: StatefulSet/db}}", number, created)
 }
 
 func spell(r removals.Record) string {
@@ -78,6 +54,15 @@ const (
 	dbStops    = "100 Pod/db-1/u1 kubelet@n1 Killing Stopping container db"
 	dbDelete   = "100 StatefulSet/db - SuccessfulDelete delete Pod db-1 in StatefulSet db successful"
 	dbCreate   = "130 StatefulSet/db - SuccessfulCreate create Pod db-1 in StatefulSet db successful"
+	dbBack     = "130 Pod/db-1/u2 - Scheduled Successfully assigned shop/db-1 to n2"
+
+	// replaced is the scheduler's event for a pod that replaces the stopped one.
+	replaced = "101 Pod/web-5d8f-ccccc/u2 - Scheduled Successfully assigned shop/web-5d8f-ccccc to n2"
+	// spent and ownerSpent use up the events that client-go lets the ReplicaSet and the Deployment write.
+	spent      = "1-9x25 ReplicaSet/web-5d8f - SuccessfulCreate (combined from similar events): Created pod: web-5d8f-zzzzz"
+	ownerSpent = "1-9x25 Deployment/web - ScalingReplicaSet (combined from similar events): Scaled up replica set web-5d8f from 29 to 30"
+	otherStops = "101 Pod/db-0/u9 kubelet@n1 Killing Stopping container db"
+	noPDBs     = "PodDisruptionBudget"
 )
 
 func TestPods(t *testing.T) {
@@ -118,14 +103,63 @@ func TestPods(t *testing.T) {
 		"scaled to zero afterwards": {[]string{scheduled, strings.Replace(down, "to 2", "to 0", 1), "50" + removing}, []string{"web n1 NodeDeleted likely"}},
 		"unnamed deletions before": {[]string{scheduled, "99-130 ReplicaSet/web-5d8f - SuccessfulDelete (combined from similar events): Deleted pod: web-5d8f-ccccc", "900" + removing},
 			[]string{"web Deployment DeletedByOwner proven", "web n1 NodeDeleted possible"}},
-		"its Job completed before":      {[]string{jobCreates, jobRuns, "60 Job/import job-controller Completed Job completed", "900" + removing}, nil},
+		"its Job completed before":      {[]string{jobCreates, jobRuns, "60 Job/import job-controller Completed Job completed", "900" + removing}, []string{"import n1 Job Completed proven"}},
 		"a pod that may have completed": {[]string{jobCreates, jobRuns, "900" + removing}, []string{"import n1 NodeDeleted possible"}},
 		"its name was reused before":    {[]string{"10 Pod/db-1/u1 - Scheduled Successfully assigned shop/db-1 to n1", "130 Pod/db-1/u2 - Scheduled Successfully assigned shop/db-1 to n2", "900" + removing}, nil},
 
-		"a StatefulSet's rollout":  {[]string{dbStops, dbDelete, dbCreate}, []string{"db n1 StatefulSet Rollout likely"}},
+		"a StatefulSet's rollout":   {[]string{dbStops, dbDelete, dbCreate, dbBack, revisionOfDB(1, -9999), revisionOfDB(2, 99)}, []string{"db n1 StatefulSet Rollout likely"}},
+		"one without its revisions": {[]string{dbStops, dbDelete, dbCreate, dbBack}, []string{"db n1 StatefulSet DeletedByOwner proven"}},
+		"one that a higher pod outlasts": {[]string{dbStops, dbDelete, dbCreate, dbBack, running("db-2", "StatefulSet/db"), "StatefulSet/db {spec: {replicas: 3}}"},
+			[]string{"db n1 StatefulSet Rollout likely"}},
+		"a StatefulSet scales in and out": {[]string{dbStops, dbDelete, dbCreate, dbBack, revisionOfDB(1, -9999)}, []string{"db n1 StatefulSet ScaledIn likely"}},
+		"its HPA scales in and out": {[]string{dbStops, dbDelete, "460" + dbCreate[3:], "460" + dbBack[3:], "100 HorizontalPodAutoscaler/other - SuccessfulRescale New size: 1; reason: low",
+			"460 HorizontalPodAutoscaler/other - SuccessfulRescale New size: 2; reason: high"}, []string{"db n1 HorizontalPodAutoscaler ScaledIn proven"}},
+		"a StatefulSet's pod after a shutdown": {[]string{dbStops, "103" + dbDelete[3:], dbCreate, dbBack, "99 Node/n1 kubelet@n1 Shutdown Shutdown manager detected shutdown event"},
+			[]string{"db n1 Kubelet Shutdown likely"}},
+		"a StatefulSet's rejected pod": {[]string{"100 Pod/db-1/u1 kubelet@n1 UnexpectedAdmissionError Allocate failed", dbDelete, dbCreate, dbBack}, []string{"db n1 Kubelet Rejected proven"}},
+		"a StatefulSet clears away an evicted pod": {[]string{dbStops, "100 Pod/db-1/u1 kubelet@n1 Evicted The node was low on resource: memory.", "115" + dbDelete[3:], dbBack},
+			[]string{"db n1 Kubelet NodePressure proven"}},
 		"a StatefulSet's scale-in": {[]string{strings.ReplaceAll(dbDelete, "db-1", "db-2")}, []string{"db StatefulSet ScaledIn proven"}},
 		"a StatefulSet clears away a drained pod": {[]string{dbStops, dbDelete, dbCreate, "100 StatefulSet/db - RecreatingTerminatedPod StatefulSet shop/db is recreating terminated Pod db-1", "95" + cordon},
 			[]string{"db n1 Drained likely"}},
+
+		"a scale-in whose events were dropped": {[]string{stopped, down, spent}, []string{"web n1 Deployment ScaledIn likely"}},
+		"a deletion beside it": {[]string{stopped, "85" + down[3:], spent, replaced, "85 Pod/web-5d8f-ddddd/u3 kubelet@n2 Killing Stopping container app"},
+			[]string{"web n2 Deployment ScaledIn likely", "web n1 Unknown likely"}},
+		"more stops than it explains":         {[]string{stopped, down, "100 Pod/web-5d8f-ddddd/u3 kubelet@n2 Killing Stopping container app"}, []string{"web n1 Unknown likely", "web n2 Unknown likely"}},
+		"a rollout whose events were dropped": {[]string{stopped, spent, replicaSet("web-5d8f", 1, 0), replicaSet("web-77c9", 2, 90)}, []string{"web n1 Deployment Rollout likely"}},
+		"a deletion during it":                {[]string{stopped, spent, replaced, replicaSet("web-5d8f", 1, 0), replicaSet("web-77c9", 2, 90)}, []string{"web n1 Unknown likely"}},
+		"a rollback":                          {[]string{stopped, deleted, replicaSet("web-5d8f", 2, 0), replicaSet("web-77c9", 3, -999), "98 Pod/web-77c9-bbbbb/u2 - Scheduled Successfully assigned shop/web to n2"}, []string{"web n1 Deployment Rollout proven"}},
+		"a scale-in before a rollback": {[]string{stopped, deleted, down, replicaSet("web-5d8f", 2, 0), replicaSet("web-77c9", 3, -999), "300 Pod/web-77c9-bbbbb/u2 - Scheduled Successfully assigned shop/web to n2"},
+			[]string{"web n1 Deployment ScaledIn proven"}},
+		"all events were dropped": {[]string{stopped, spent, ownerSpent}, []string{"web n1 Deployment ScaledIn possible"}},
+		"a recreated Deployment":  {[]string{stopped, "90" + cordon, "Deployment/web {metadata: {creationTimestamp: @110}}"}, []string{"web n1 WorkloadDeleted likely"}},
+		"a ReplicationController": {[]string{"100 ReplicationController/old - SuccessfulDelete Deleted pod: old-bbbbb"}, []string{"old ReplicationController ScaledIn proven"}},
+		"KEDA scales to zero": {[]string{stopped, deleted, strings.Replace(down, "to 2", "to 0", 1), "100 ScaledObject/queue keda-operator KEDAScaleTargetDeactivated Deactivated apps/v1.Deployment shop/web from 3 to 0"},
+			[]string{"web n1 KEDA ScaledIn proven"}},
+		"a device taint": {[]string{stopped, "100 " + pod + " - DeviceTaintManagerEviction Marking for deletion"}, []string{"web n1 DeviceTaintManager DeviceTainted proven"}},
+		"a sizeLimit":    {[]string{stopped, "100 " + pod + ` kubelet@n1 Evicted Usage of EmptyDir volume "tmp" exceeds the limit "1Gi". `}, []string{"web n1 Kubelet StorageLimit proven"}},
+		"a condition": {[]string{"Pod/web-5d8f-bbbbb {metadata: {deletionTimestamp: @130, owner: ReplicaSet/web-5d8f}, spec: {nodeName: n1}, " +
+			`status: {phase: Running, conditions: [{type: DisruptionTarget, status: "True", reason: EvictionByEvictionAPI, lastTransitionTime: @100}]}}`}, []string{"web n1 Evicted proven"}},
+		"a stale condition": {[]string{"Pod/web-5d8f-bbbbb {metadata: {owner: ReplicaSet/web-5d8f}, spec: {nodeName: n1}, " +
+			`status: {phase: Running, conditions: [{type: DisruptionTarget, status: "True", reason: EvictionByEvictionAPI, lastTransitionTime: @100}]}}`}, nil},
+		"a CronJob replaces its Job": {[]string{"100 Pod/report-29976128-bbbbb/u1 kubelet@n1 Killing Stopping container app", "100 CronJob/report - SuccessfulDelete Deleted job report-29976128"},
+			[]string{"report n1 CronJob Replaced likely"}},
+
+		"a cordon that spares a pod":        {[]string{stopped, "90" + cordon, noPDBs, running("db-0", "StatefulSet/db")}, []string{"web n1 Unknown likely"}},
+		"a pod whose budgets were not read": {[]string{stopped, "90" + cordon, running("db-0", "StatefulSet/db")}, []string{"web n1 Cordoned likely"}},
+		"a pod that its budget holds": {[]string{stopped, "90" + cordon, running("db-0", "StatefulSet/db"), "PodDisruptionBudget/db {spec: {maxUnavailable: 0, selector: {matchLabels: {app: db-0}}}}"},
+			[]string{"web n1 Cordoned likely"}},
+		"a drain in progress": {[]string{stopped, otherStops, "90" + cordon, running("db-1", "StatefulSet/db")}, []string{"web n1 Drained likely", "db n1 Drained likely"}},
+		"a drain after a single deletion": {[]string{stopped, "90" + cordon, "400" + otherStops[3:], "400 Pod/once-5d8f-bbbbb/u8 kubelet@n1 Killing Stopping container app"},
+			[]string{"web n1 Cordoned likely", "db n1 Drained likely", "once n1 Drained likely"}},
+		"a DaemonSet's pod stays":           {[]string{stopped, "90" + cordon, noPDBs, running("logs-bbbbb", "DaemonSet/logs")}, []string{"web n1 Drained likely"}},
+		"a drain too short for its event":   {[]string{stopped, "108" + removing}, []string{"web n1 Drained likely"}},
+		"a deletion just before the node's": {[]string{stopped, "108" + removing, "10 Pod/db-0/u9 - Scheduled Successfully assigned shop/db-0 to n1"}, []string{"web n1 Unknown likely", "db n1 NodeDeleted likely"}},
+		"kured waits for its lock": {[]string{stopped, "90" + cordon, "200 Node/n1 kubelet@n1 Rebooted boot id", "Node/n1 {metadata: {annotations: {weave.works/kured-most-recent-reboot-needed: @-7200}}}"},
+			[]string{"web n1 Kured Rebooted likely"}},
+		"a drain after kured's reboot": {[]string{stopped, "90" + cordon, "Node/n1 {metadata: {annotations: {weave.works/kured-most-recent-reboot-needed: @-7200}}}"}, []string{"web n1 Drained likely"}},
+
 		"two pods of one name": {[]string{dbStops, "100 Pod/db-1/u1 - Preempted Preempted by a pod on node n1", "130 Pod/db-1/u2 - Scheduled Successfully assigned shop/db-1 to n2",
 			"900 Pod/db-1 - TaintManagerEviction Marking for deletion Pod"}, []string{"db n1 Scheduler Preempted proven", "db n2 TaintManager Tainted proven"}},
 		"a name that starts with the workload's": {[]string{strings.ReplaceAll(stopped, "web-", "web-api-")}, []string{"n1 Unknown likely"}},
@@ -149,10 +183,15 @@ func TestNodes(t *testing.T) {
 		events []string
 		want   string
 	}{
-		"empty":                       {[]string{empty}, "n1 Karpenter Empty proven"},
-		"emptied by a rollout":        {[]string{empty, stopped, deleted, "99 Deployment/web - ScalingReplicaSet Scaled up replica set web-77c9 to 1"}, "n1 Karpenter Empty Rollout proven"},
-		"emptied by a drain":          {[]string{empty, "100" + cordon}, "n1 Karpenter Empty Drained proven"},
-		"emptied by the handler":      {[]string{empty, "100" + cordon, "95 Node/n1 karpenter SpotRebalanceRecommendation risk"}, "n1 Karpenter Empty RebalanceRecommendation proven"},
+		"empty":                  {[]string{empty}, "n1 Karpenter Empty proven"},
+		"emptied by a rollout":   {[]string{empty, stopped, deleted, "99 Deployment/web - ScalingReplicaSet Scaled up replica set web-77c9 to 1"}, "n1 Karpenter Empty Rollout proven"},
+		"emptied by a drain":     {[]string{empty, "100" + cordon}, "n1 Karpenter Empty Drained proven"},
+		"emptied by the handler": {[]string{empty, "100" + cordon, "95 Node/n1 karpenter SpotRebalanceRecommendation risk"}, "n1 Karpenter Empty RebalanceRecommendation proven"},
+		"drained by the autoscaler after a rollout": {[]string{scaleDown, stopped, deleted, "99 Deployment/web - ScalingReplicaSet Scaled up replica set web-77c9 to 1",
+			"305 Pod/web-77c9-bbbbb/u2 cluster-autoscaler ScaleDown deleting pod", "305 Pod/web-77c9-bbbbb/u2 kubelet@n1 Killing Stopping container app"}, "n1 ClusterAutoscaler ScaleDown proven"},
+		"cordoned, and deleted with its pods": {[]string{scheduled, "100" + cordon}, "n1 NodeDeleted proven"},
+		"a spot eviction on Azure": {[]string{"299 Node/n1 karpenter PreemptionScheduled Status condition transitioned, Type: PreemptionScheduled, Status: False -> True, Reason: Spot",
+			"300 Node/n1 karpenter TerminationGracePeriodExpiring All pods will be deleted"}, "n1 Karpenter Interrupted likely"},
 		"the autoscaler's own cordon": {[]string{scaleDown, "303" + cordon}, "n1 ClusterAutoscaler ScaleDown proven"},
 		"a scale-down that failed":    {[]string{scaleDown, "320 Node/n1 cluster-autoscaler ScaleDownFailed failed to drain"}, "n1 NodeDeleted proven"},
 		"a drain, then a shutdown":    {[]string{"100" + cordon, "300 Node/n1 kubelet@n1 Shutdown Shutdown manager detected shutdown event"}, "n1 Drained likely"},

@@ -6,7 +6,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	resourcehelper "k8s.io/component-helpers/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/eviction"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -53,10 +52,7 @@ func evictedLocalStorage(pod *facts.Pod) []check.Finding {
 			headline = "an emptyDir volume exceeded its sizeLimit"
 			remedies[0].Summary = "Raise the sizeLimit of the busiest emptyDir volume."
 		} else if size, ok := twice(limit); ok {
-			remedies = []check.Remedy{fix.ChangeVolume(pod, evicted.Volume, fmt.Sprintf("Raise sizeLimit to %s. The size is a guess, so check usage afterwards.", size.String()), size)}
-			if all := resourcehelper.PodLimits(pod.Object, resourcehelper.PodResourcesOptions{})[corev1.ResourceEphemeralStorage]; !all.IsZero() && all.Cmp(size) <= 0 {
-				remedies[0].Summary += fmt.Sprintf(" Also raise limits.ephemeral-storage (%s), which includes the volume.", all.String())
-			}
+			remedies = []check.Remedy{doubleSizeLimit(pod, evicted.Volume, size)}
 		}
 		remedies[0].Effect = "The kubelet measures usage at most every 10s and evicts the whole pod. sizeLimit does not block writes, except with medium: Memory, where it sets the tmpfs size."
 	case eviction.PodStorageLimit:

@@ -1,30 +1,76 @@
 package evictions
 
 import (
+	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	resourcehelper "k8s.io/component-helpers/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/cgroup/eviction"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// SizeAfterEvictions adds a sized request to the finding about a workload whose earlier pods were evicted for node pressure.
+// SizeAfterEvictions adds a size to the finding about a workload whose earlier pods the kubelet evicted.
 var SizeAfterEvictions = check.Combiner[*facts.Pod]{Combine: func(pod *facts.Pod, findings []check.Finding) []check.Finding {
-	i := slices.IndexFunc(findings, func(f check.Finding) bool { return f.OfWorkload && f.Reason == trace.NodePressure })
-	if i < 0 || slices.ContainsFunc(findings, func(f check.Finding) bool { return f.Code == report.EvictedNodePressure }) { // which has the request
+	i := slices.IndexFunc(findings, func(f check.Finding) bool {
+		return f.OfWorkload && (f.Reason == trace.NodePressure || f.Reason == trace.StorageLimit)
+	})
+	if i < 0 {
 		return findings
 	}
-	if eviction, ok := largestEviction(pod); ok {
+	code := report.EvictedNodePressure
+	if findings[i].Reason == trace.StorageLimit {
+		code = report.EvictedLocalStorage
+	}
+	if own := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Code == code }); own >= 0 { // which has the size
+		findings[own].Explains = append(findings[own].Explains, report.WorkloadEvicted)
+	} else if code == report.EvictedLocalStorage {
+		findings[i].Remedies = withStorageLimit(pod, findings[i].Remedies)
+	} else if eviction, ok := largestEviction(pod); ok {
 		findings[i].Remedies = withRequest(pod, eviction, findings[i].Remedies)
 	}
 	return findings
 }}
+
+// withStorageLimit replaces the advice by a change of the limit for which a replica was last evicted, if the message names it.
+func withStorageLimit(pod *facts.Pod, advice []check.Remedy) []check.Remedy {
+	log := removals.Read(pod.Snap, pod.At)
+	for _, r := range slices.Backward(log.PodRemovalsOfWorkload(log.WorkloadOf(pod.Object))) {
+		if r.Cause != trace.StorageLimit {
+			continue
+		}
+		message := eviction.ParseMessage(r.Own.Event.Message)
+		limit := asLimit(message.Limit)
+		size, known := twice(limit)
+		hasVolume := slices.ContainsFunc(pod.Object.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == message.Volume && v.EmptyDir != nil })
+		_, hasContainer := pod.ContainerNamed(message.Container)
+		switch {
+		case known && hasVolume:
+			return []check.Remedy{doubleSizeLimit(pod, message.Volume, size)}
+		case known && hasContainer:
+			return moreStorage(pod, message.Container, limit, advice[0].Summary)
+		}
+		break
+	}
+	return advice
+}
+
+// doubleSizeLimit raises the sizeLimit of an emptyDir volume to size.
+func doubleSizeLimit(pod *facts.Pod, volume string, size resource.Quantity) check.Remedy {
+	remedy := fix.ChangeVolume(pod, volume, fmt.Sprintf("Raise sizeLimit to %s. Demand above the current limit is unknown, so check usage afterwards.", size.String()), size)
+	if all := resourcehelper.PodLimits(pod.Object, resourcehelper.PodResourcesOptions{})[corev1.ResourceEphemeralStorage]; !all.IsZero() && all.Cmp(size) <= 0 {
+		remedy.Summary += fmt.Sprintf(" Also raise limits.ephemeral-storage (%s), which includes the volume.", all.String())
+	}
+	return remedy
+}
 
 // largestEviction is the eviction of a replica with the highest usage that this pod's requests do not cover.
 func largestEviction(pod *facts.Pod) (largest nodepressure.Eviction, ok bool) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -15,7 +14,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/nodepressure"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -258,35 +259,19 @@ func graceFix(seconds int64) string {
 	return endOnSIGTERM
 }
 
-// endedByKubelet tells pods that were ended as a whole, by their status.
+// endedByKubelet explains a pod that the kubelet terminated as a whole.
 func endedByKubelet(pod *facts.Pod) (sigkillCause, bool) {
-	s := pod.Object.Status
-	because := []report.Evidence{pod.PodField("status.reason", s.Reason, s.Message)}
-	for _, cond := range s.Conditions {
-		if cond.Type == corev1.DisruptionTarget && cond.Status == corev1.ConditionTrue {
-			e := pod.PodField("status.conditions[DisruptionTarget]", cond.Reason, cond.Message)
-			e.At = cond.LastTransitionTime
-			because = append(because, e)
-		}
-	}
-	text := ""
-	fix := "No change to the container is needed: the kubelet terminated the whole pod."
-	switch eviction, _ := nodepressure.LastEviction(pod); {
-	case eviction.Done, s.Reason == facts.ReasonEvicted:
-		text = "the kubelet evicted the pod"
-	case s.Reason == "DeadlineExceeded":
-		text = "the pod exceeded activeDeadlineSeconds"
-		fix = "Raise activeDeadlineSeconds if the pod needs more time."
-		if d := pod.Object.Spec.ActiveDeadlineSeconds; d != nil {
-			because = append(because, pod.PodField("spec.activeDeadlineSeconds", fmt.Sprint(*d), "s"))
-		}
-	case s.Reason == "NodeShutdown", s.Reason == "Terminated" && strings.Contains(s.Message, "shutdown"):
-		text = "the node shut down, and the kubelet terminated its pods"
-	case s.Reason == "Preempting", s.Reason == "Preempted":
-		text = "the kubelet preempted the pod to admit a critical pod"
-		fix = "Keep free capacity on the node for critical pods. The kubelet preempts other pods when a critical pod does not fit."
-	default:
+	r, ok := removals.OfPod(pod)
+	if !ok || r.Status == nil || r.Actor != trace.Kubelet || r.Row().ForLeftover == "" {
 		return sigkillCause{}, false
 	}
-	return sigkillCause{reason: report.Reason(cmp.Or(s.Reason, facts.ReasonEvicted)), text: text, headline: text, fix: fix, sure: true, evidence: because}, true
+	because := slices.Clone(r.Because)
+	if deadline := pod.Object.Spec.ActiveDeadlineSeconds; deadline != nil && r.Cause == trace.DeadlineExceeded {
+		because = append(because, pod.PodField("spec.activeDeadlineSeconds", fmt.Sprint(*deadline), "s"))
+	}
+	reason := report.Reason(cmp.Or(pod.Object.Status.Reason, r.Status.Event.Reason))
+	if r.Cause == trace.NodePressure || r.Cause == trace.StorageLimit { // some kubelets lose status.reason
+		reason = facts.ReasonEvicted
+	}
+	return sigkillCause{reason: reason, text: "the pod was " + r.Words(), headline: check.Headline(r.Words()), fix: r.Row().ForLeftover, sure: true, evidence: because}, true
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -27,7 +29,7 @@ func nodeNotReady(pod *facts.Pod) []check.Finding {
 	if cond == nil || pod.Ended() {
 		return nil
 	}
-	if len(podDisrupted(pod)) > 0 || len(podNotGone(pod)) > 0 {
+	if exits.IsDisrupted(pod) || len(podNotGone(pod)) > 0 {
 		return nil
 	}
 	// only a kubelet writes it
@@ -152,7 +154,7 @@ func nodeBeingRemoved(pod *facts.Pod) (by string, why []report.Evidence, removin
 			by = " by Karpenter"
 		}
 	}
-	if s, ok := logOf(pod.Node).LastRemovalEvent(node.Name); ok && s.Actor == trace.Karpenter {
+	if s, ok := removals.Read(pod.Snap, pod.At).LastRemovalEvent(node.Name); ok && s.Actor == trace.Karpenter {
 		by = " by Karpenter"
 		if s.Cause != trace.Unknown {
 			by += ", reason: " + strings.ToLower(string(s.Cause))

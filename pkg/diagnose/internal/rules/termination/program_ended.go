@@ -19,7 +19,7 @@ func init() { podRule(programEnded, report.ProgramEnded) }
 // programEnded reports a container whose program chose its exit code: one that is terminated, or one that runs and keeps exiting.
 func programEnded(pod *facts.Pod) []check.Finding {
 	_, evicted := nodepressure.LastEviction(pod)
-	if evicted || pod.Object.DeletionTimestamp != nil || len(podDisrupted(pod)) > 0 {
+	if evicted || pod.Object.DeletionTimestamp != nil || exits.IsDisrupted(pod) {
 		return nil
 	}
 	var out []check.Finding

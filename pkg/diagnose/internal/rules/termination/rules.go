@@ -1,5 +1,5 @@
-// Package termination explains why containers and pods terminate for causes other than an OOM kill: probes, signals,
-// their own exit, and deletion by the control plane.
+// Package termination explains why containers and pods terminate for causes other than an OOM kill: probes, signals
+// and their own exit.
 package termination
 
 import (

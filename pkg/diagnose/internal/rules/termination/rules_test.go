@@ -10,6 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/memory"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/removed"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/rules/termination"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -37,7 +38,7 @@ func findings(b *bundletest.Bundle, node bool) []report.Finding {
 		found = check.Apply(memory.NodeRules, facts.NewNode(b.Open(), b.Node, time.Time{}))
 	} else {
 		n := facts.NewNode(b.Open(), b.Pod().Spec.NodeName, time.Time{})
-		found = check.Apply(slices.Concat(termination.PodRules, memory.PodRules), facts.NewPod(n, b.Pod()))
+		found = check.Apply(slices.Concat(termination.PodRules, removed.PodRules, memory.PodRules), facts.NewPod(n, b.Pod()))
 	}
 	check.Order(found)
 	out := check.Output(found)

@@ -20,7 +20,8 @@ func (c churning) explainEmptier(f *check.Finding) (cause string) {
 	f.CapCause(report.Likely)
 	switch e.Cause {
 	case trace.Rebalanced:
-		f.Remedies = []check.Remedy{{Summary: "Set enableRebalanceDraining: false in aws-node-termination-handler, or remove the handler if Karpenter has an interruption queue." + noTimer,
+		f.Remedies = []check.Remedy{{Summary: "Set enableRebalanceDraining: false in aws-node-termination-handler, or in queue mode delete its EventBridge rule for rebalance recommendations. " +
+			"Remove the handler if Karpenter has an interruption queue.",
 			Short: "stop draining on rebalance", Cautions: report.Warn(report.CautionSideEffect, "Pods then leave a spot node only at its interruption notice, with two minutes to stop.")}}
 		if e.Actor == trace.TerminationHandler {
 			return "the termination handler drained " + nodes + " after a rebalance recommendation"

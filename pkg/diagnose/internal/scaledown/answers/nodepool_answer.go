@@ -31,6 +31,9 @@ func describePool(poolTitle string, result scaledown.PoolFindings, findings []ch
 	if note := turnoverNote(pool.Turnover); note != "" {
 		out.Figures = append(out.Figures, report.Figure{Kind: report.FigureNote, Name: "note", Text: note, Wide: mayFreeNodes(out.Remedies)})
 	}
+	if pool.Turnover != nil && len(pool.Turnover.Surges) > 0 {
+		out.Figures = slices.Insert(out.Figures, 1, report.Figure{Kind: report.FigureNote, Name: "surge", ShownAs: screen.Detail, Text: surgeNote(pool.Turnover.Surges)})
+	}
 	for i, other := range findings {
 		listed := slices.ContainsFunc(pool.Causes, func(c report.PoolCause) bool { return c.Code == other.Code })
 		moot := other.Code.Has(report.Liftable) && other.Role == report.RoleContext
@@ -186,6 +189,15 @@ func isSmaller(after, now report.PlanSize) bool {
 		return *after.HourlyCost < *now.HourlyCost
 	}
 	return after.Nodes <= now.Nodes
+}
+
+// surgeNote names the workloads whose rollouts launched a node for a few minutes.
+func surgeNote(workloads []report.Subject) string {
+	var names []string
+	for _, workload := range workloads {
+		names = append(names, workload.Namespace+"/"+workload.Name)
+	}
+	return "The surge of a rollout of " + screen.FirstNames(names) + " launched a node, which consolidation then removed. A longer consolidateAfter or maxSurge: 0 avoids that."
 }
 
 // turnoverNote returns a sentence that counts the pool's disrupted nodes by reason. It is empty if turnover is high, because a finding then

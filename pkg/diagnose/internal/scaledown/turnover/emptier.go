@@ -1,6 +1,8 @@
 package turnover
 
 import (
+	"slices"
+
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -36,7 +38,7 @@ func (p *Pool) findEmptier(log *removals.Log, lifecycles []*nodeLifecycle) {
 			find = log.NodeRemoval
 		}
 		r, _ := find(l.name)
-		loadPaused := r.EmptiedBy == trace.ScaledIn || r.EmptiedBy == trace.DeletedByOwner || r.EmptiedActor == "Job"
+		loadPaused := r.EmptiedBy != trace.Rollout && trace.CauseOf(r.EmptiedBy, r.EmptiedActor, "").Routine
 		if r.EmptiedBy == "" || loadPaused {
 			continue
 		}
@@ -49,4 +51,17 @@ func (p *Pool) findEmptier(log *removals.Log, lifecycles []*nodeLifecycle) {
 		r := last[causes[0]]
 		p.Emptier = &Emptier{Cause: r.EmptiedBy, Actor: r.EmptiedActor, Nodes: counts[r.EmptiedBy], Of: unneeded, Because: r.Because}
 	}
+}
+
+// findSurges sets p.Surges to the workloads whose rollouts launched the nodes that consolidation then removed.
+func (p *Pool) findSurges(log *removals.Log, lifecycles []*nodeLifecycle) {
+	for _, l := range lifecycles {
+		if l.reason != Empty && l.reason != Underutilized {
+			continue
+		}
+		if surge, ok := log.SurgeOf(l.name); ok && !slices.Contains(p.Surges, surge.Workload) {
+			p.Surges = append(p.Surges, surge.Workload)
+		}
+	}
+	slices.SortFunc(p.Surges, compareSubjects)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -34,7 +33,8 @@ const sameScan = 30 * time.Second
 // name a removed node's group, so it is inferred from the node's name, or from a drop in the group's size between two scale-ups.
 func ReadGroups(s *snapshot.Snapshot, groups []autoscaler.Group, history *prometheus.Autoscaler, at time.Time) []*Pool {
 	events, _ := s.Events()
-	scaleUps, removed := parseScalingEvents(events, at)
+	scaleUps := parseScaleUps(events, at)
+	removed := scaledDownNodes(removals.Read(s, at))
 	for _, l := range removed {
 		if i := autoscaler.NamedAfter(l.name, groups); i >= 0 {
 			l.pool = groups[i].Name
@@ -59,45 +59,35 @@ func ReadGroups(s *snapshot.Snapshot, groups []autoscaler.Group, history *promet
 	return out
 }
 
-// parseScalingEvents returns the scale-ups by node group and the removed nodes from Cluster Autoscaler's events up to at, sorted by time.
-func parseScalingEvents(events []corev1.Event, at time.Time) (scaleUps map[string][]scaleUp, removals []*nodeLifecycle) {
-	scaleUps = map[string][]scaleUp{}
-	byNode := map[string]*nodeLifecycle{}
-	failed := map[string]time.Time{}
-	for i := range events {
-		e := &events[i]
-		seen := facts.LastSeen(*e)
-		name := e.InvolvedObject.Name
-		switch {
-		case cmp.Or(e.Source.Component, e.ReportingController) != autoscaler.EventSource, seen.After(at):
-			continue
-		case e.Reason == "TriggeredScaleUp":
-			for _, m := range grownGroup().FindAllStringSubmatch(e.Message, -1) {
-				from, _ := strconv.Atoi(m[2])
-				to, _ := strconv.Atoi(m[3])
-				scaleUps[m[1]] = append(scaleUps[m[1]], scaleUp{seen, from, to})
-			}
-		case e.InvolvedObject.Kind != "Node":
-			continue
-		case e.Reason == "ScaleDownFailed" && seen.After(failed[name]):
-			failed[name] = seen
-		case e.Reason == "ScaleDown" && (byNode[name] == nil || seen.Before(byNode[name].removed)):
-			byNode[name] = &nodeLifecycle{name: name, removed: seen, reason: ScaleDown, event: e}
+// scaledDownNodes returns the nodes that Cluster Autoscaler has removed or is removing, sorted by time.
+func scaledDownNodes(log *removals.Log) (removed []*nodeLifecycle) {
+	for _, r := range log.NodeRemovals() {
+		if r.Cause == ScaleDown {
+			removed = append(removed, &nodeLifecycle{name: r.Node, removed: r.At.Time, reason: ScaleDown, event: r.Announced.Event})
 		}
 	}
-	for name, l := range byNode {
-		if failed[name].Before(l.removed) {
-			removals = append(removals, l)
+	return removed
+}
+
+// parseScaleUps returns the scale-ups by node group from Cluster Autoscaler's events up to at, sorted by time.
+func parseScaleUps(events []corev1.Event, at time.Time) map[string][]scaleUp {
+	scaleUps := map[string][]scaleUp{}
+	for _, e := range events {
+		seen := facts.LastSeen(e)
+		if e.Reason != "TriggeredScaleUp" || cmp.Or(e.Source.Component, e.ReportingController) != autoscaler.EventSource || seen.After(at) {
+			continue
+		}
+		for _, m := range grownGroup().FindAllStringSubmatch(e.Message, -1) {
+			from, _ := strconv.Atoi(m[2])
+			to, _ := strconv.Atoi(m[3])
+			scaleUps[m[1]] = append(scaleUps[m[1]], scaleUp{seen, from, to})
 		}
 	}
-	slices.SortFunc(removals, func(left, right *nodeLifecycle) int {
-		return cmp.Or(left.removed.Compare(right.removed), strings.Compare(left.name, right.name))
-	})
 	for name, ups := range scaleUps {
 		slices.SortStableFunc(ups, func(left, right scaleUp) int { return left.at.Compare(right.at) })
 		scaleUps[name] = slices.CompactFunc(ups, func(left, right scaleUp) bool { return left.to == right.to && left.at.Sub(right.at).Abs() <= sameScan })
 	}
-	return scaleUps, removals
+	return scaleUps
 }
 
 // assignRemovalsToGroup assigns removals without a known group to g. If g shrank by n nodes between two scale-ups, it gets up to n of the

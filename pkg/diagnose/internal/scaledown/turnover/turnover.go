@@ -145,6 +145,7 @@ func Read(in Input) map[string]*Pool {
 		p.findExpiringWorkloads(pool, lifecycles[name])
 		p.countEvents(lifecycles[name], in.At)
 		p.findEmptier(log, lifecycles[name])
+		p.findSurges(log, lifecycles[name])
 		if in.History != nil {
 			p.countHistory(in.History)
 		}

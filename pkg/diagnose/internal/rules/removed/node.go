@@ -1,4 +1,4 @@
-package termination
+package removed
 
 import (
 	"fmt"
@@ -11,29 +11,35 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
-	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// NodeRemoved explains a node or a NodeClaim that is gone. pods are the records of all that ran on it.
-func NodeRemoved(n *facts.Node, r removals.Record, pods []removals.Record) check.Finding {
+// leftWithin is how long before the recorded removal of a node its drain can have begun.
+const leftWithin = 15 * time.Minute
+
+// Node explains a node or a NodeClaim that is gone. pods are the records of all that ran on it.
+func Node(n *facts.Node, r removals.Record, pods []removals.Record) check.Finding {
 	pods = slices.DeleteFunc(slices.Clone(pods), func(pod removals.Record) bool {
-		leftEarlier := pod.DeletedByController() || pod.At.Time.Before(r.At.Add(-leftWithin))
-		return leftEarlier || pod.Controller.Kind == workload.DaemonSet.Kind
+		leftEarlier := pod.At.Time.Before(r.At.Add(-leftWithin)) || (pod.At.Before(&r.At) && !pod.Row().OfNode && !pod.Unexplained())
+		return pod.Routine() || pod.Work == trace.Daemon || leftEarlier
 	})
-	text := summaryOf(r)
-	f := removalFinding(report.NodeRemoved, r.Subject, r, fmt.Sprintf("%s %s no longer exists: at %s it was %s.", r.Subject.Kind, r.Subject.Name, check.UTC(r.At.Time), text))
+	f := newFinding(report.NodeRemoved, r.Subject, r, fmt.Sprintf("%s %s no longer exists: at %s it was %s.", r.Subject.Kind, r.Subject.Name, check.UTC(r.At.Time), r.Words()))
 	f.Reason = r.Cause
 	f.Key = r.Actor
-	f.Headline = check.Headline(text)
-	f.Remedies = nodeAdvice(r)
-	f.Figures = []report.Figure{timeFigure(n, r)}
-	if r.EmptiedBy != "" {
+	f.Headline = check.Headline(r.Words())
+	f.Figures = timeFigure(n, r)
+	advice := r.Row().ForNode
+	if origin := logOf(n).OriginOf(r); origin.Text != "" {
+		f.Figures = append(f.Figures, report.FigureCause.Row(origin.Text))
+		f.Because = append(f.Because, origin.Because...)
+	} else if r.EmptiedBy != "" {
 		emptier := removals.Record{Removal: report.Removal{Subject: report.Subject{Kind: "Pod"}, Actor: r.EmptiedActor, Cause: r.EmptiedBy, Confidence: report.Likely}}
-		f.Figures = append(f.Figures, report.FigureCause.Row("its last pods were "+summaryOf(emptier)))
+		f.Figures = append(f.Figures, report.FigureCause.Row("its last pods were "+emptier.Words()))
 		if r.EmptiedBy == trace.Rebalanced {
-			f.Remedies = nodeAdvice(emptier)
+			advice = emptier.Row().ForNode
 		}
 	}
+	remedy, _ := newPreventer(n, r).build(advice)
+	f.Remedies = []check.Remedy{remedy}
 	if r.Subject.Kind == "NodeClaim" && r.Node != "" {
 		f.Figures = append(f.Figures, report.Figure{Name: "node", Text: r.Node})
 	} else if r.Subject.Kind == "Node" && r.NodeClaim != "" {
@@ -42,19 +48,8 @@ func NodeRemoved(n *facts.Node, r removals.Record, pods []removals.Record) check
 	f.Figures = append(f.Figures, report.Figure{Name: "pods", Text: podsText(pods)})
 	all := append(pods, r)
 	removals.Sort(all)
-	attach(&f, all[max(0, len(all)-maxRecords):], n.At.Add(-removals.EventTTL), n.At)
+	attachLastHour(&f, n, all...)
 	return f
-}
-
-// leftWithin is how long before the recorded removal of a node its drain can have begun.
-const leftWithin = 15 * time.Minute
-
-func timeFigure(n *facts.Node, r removals.Record) report.Figure {
-	text := n.Clocks([]time.Time{r.At.Time})
-	if r.FromHistory {
-		text = "last seen at " + text
-	}
-	return report.Figure{Name: "time", Text: text}
 }
 
 func podsText(pods []removals.Record) string {

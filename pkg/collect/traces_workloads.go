@@ -1,0 +1,383 @@
+package collect
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// This file reads what explains the removed pods of a workload. A cause that no event names follows from the other pods, such as whether
+// one replaced the removed pod, so the traces of all pods of the workload are stored.
+
+// workloadTraces has a list of traces by the workload that they are about. A pod without a known controller is its own workload.
+type workloadTraces struct {
+	all        []traceEvent
+	owners     *workload.Owners
+	byWorkload map[workload.Subject][]traceEvent
+}
+
+// groupByWorkload adds the workloads that the events name to those in owners, and groups the events.
+func groupByWorkload(events []traceEvent, owners *workload.Owners) workloadTraces {
+	for _, t := range events {
+		if t.OfWorkload() {
+			owners.Add(t.involvedObject())
+		}
+	}
+	traces := workloadTraces{events, owners, map[workload.Subject][]traceEvent{}}
+	for _, t := range events {
+		owner := traces.workloadOf(t)
+		traces.byWorkload[owner] = append(traces.byWorkload[owner], t)
+	}
+	return traces
+}
+
+func (traces workloadTraces) workloadOf(t traceEvent) workload.Subject {
+	if t.Role == trace.Rescales && t.Name != "" {
+		return workload.Subject{Kind: t.Kind, Namespace: t.involvedObject().Namespace, Name: t.Name}
+	}
+	return traces.owners.Workload(traces.controllerOf(t))
+}
+
+// controllerOf returns the controller of an event's pod if that is known, and otherwise the event's object.
+func (traces workloadTraces) controllerOf(t traceEvent) workload.Subject {
+	object := t.involvedObject()
+	if object.Kind != "Pod" {
+		return object
+	}
+	if controller, known := traces.owners.Controller(object.Namespace, object.Name); known {
+		return controller
+	}
+	return object
+}
+
+// addCreator adds the CronJob that a Job's name suggests, so that its other Jobs count as the same workload.
+func addCreator(owners *workload.Owners, controller workload.Subject) {
+	if name, scheduled := workload.CronJobOf(controller.Name); scheduled && controller.Kind == workload.Job.Kind {
+		owners.Add(workload.Subject{Kind: workload.CronJob.Kind, Namespace: controller.Namespace, Name: name})
+	}
+}
+
+// readPeerRemovals reads what shows why earlier pods of the same workload as pod were removed. allListed means that all of the
+// workload's pods were collected, so that a missing pod counts as deleted.
+func (c *collector) readPeerRemovals(ctx context.Context, pod *metav1.ObjectMeta, allListed bool) {
+	subject := workload.SubjectOf(pod)
+	if subject.Kind == "Pod" || !c.firstTime(fmt.Sprint("removals of ", subject)) {
+		return
+	}
+	owners := &workload.Owners{}
+	owners.AddPod(pod)
+	addCreator(owners, subject)
+	traces := groupByWorkload(c.listPodRemovalEvents(ctx, pod.Namespace), owners)
+	owner := owners.Workload(subject)
+	if !allListed {
+		readLastStoppedPods(ctx, c, traces.byWorkload[owner])
+	}
+	readRemovals(ctx, c, traces, owner, removedPods(c, traces, owner, allListed))
+}
+
+// readLastStoppedPods reads, in the background, the last pods that were stopped without an event of an actor. While such a pod exists,
+// its conditions can show the cause.
+func readLastStoppedPods(ctx context.Context, c *collector, events []traceEvent) {
+	const most = 3
+	skipped := map[string]bool{}
+	for _, t := range events {
+		skipped[t.PodName()] = skipped[t.PodName()] || t.Role == trace.Removes || t.Role == trace.Deletes
+	}
+	count := 0
+	for _, t := range latestFirst(events) {
+		if t.Role == trace.Stops && !skipped[t.PodName()] && count < most {
+			skipped[t.PodName()] = true
+			count++
+			c.work.Go(func() { fetchObject(ctx, c, "pods", podsPath(t.podKey().Namespace), t.podKey()) })
+		}
+	}
+}
+
+func latestFirst(events []traceEvent) []traceEvent {
+	return slices.SortedStableFunc(slices.Values(events), func(left, right traceEvent) int { return right.lastSeen().Compare(left.lastSeen()) })
+}
+
+// readEmptyWorkload reads the removals of a workload that has no pods. For a Job, which may be gone too, it also stores how it ended.
+func readEmptyWorkload(ctx context.Context, c *collector, ref workload.Ref) {
+	subject := workload.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}
+	owners := &workload.Owners{}
+	owners.Add(subject)
+	addCreator(owners, subject)
+	c.touch("pods") // an empty list records that it has none
+	traces := groupByWorkload(c.listPodRemovalEvents(ctx, ref.Namespace), owners)
+	if subject.Kind == workload.Job.Kind {
+		c.storeMatchingEvents(traces.all, func(t traceEvent) bool { return traces.controllerOf(t) == subject })
+	}
+	owner := owners.Workload(subject)
+	readRemovals(ctx, c, traces, owner, removedPods(c, traces, owner, true))
+}
+
+// readDeletedPod reads the traces of a deleted pod, and the workloads that may have owned it, which a fix would edit.
+// If no event names the pod, it stores nothing unless Prometheus history is also read (withHistory).
+func (c *collector) readDeletedPod(ctx context.Context, name types.NamespacedName, withHistory bool) {
+	events := c.listPodRemovalEvents(ctx, name.Namespace)
+	if !withHistory && !slices.ContainsFunc(events, func(t traceEvent) bool { return t.PodName() == name.Name }) {
+		return
+	}
+	owners := &workload.Owners{}
+	controller, isKnown := groupByWorkload(events, owners).owners.Controller(name.Namespace, name.Name)
+	for _, ref := range workload.PossibleOwners(name.Namespace, name.Name) {
+		guess := workload.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}
+		mayOwnSet := guess.Kind == workload.Deployment.Kind && owners.Workload(controller) == controller && controller.Kind == workload.ReplicaSet.Kind
+		if !isKnown || mayOwnSet {
+			owners.Add(guess)
+			addCreator(owners, guess)
+			c.readOwner(ctx, ref)
+		}
+	}
+	addCreator(owners, controller)
+	traces := groupByWorkload(events, owners)
+	pod := workload.Subject{Kind: "Pod", Namespace: name.Namespace, Name: name.Name}
+	if controller, isKnown = owners.Controller(name.Namespace, name.Name); !isKnown {
+		controller = pod
+	}
+	readWorkload(ctx, c, controller)
+	c.storeMatchingEvents(events, func(t traceEvent) bool { return t.PodName() == name.Name })
+	readRemovals(ctx, c, traces, owners.Workload(controller), map[string]bool{name.Name: true})
+}
+
+// removedPods returns the names of a workload's pods that an event shows as removed. A pod that is lost with its node leaves only its
+// scheduling event, so if all pods were collected (allListed), it is enough that the pod is not among them and its Job has not ended.
+func removedPods(c *collector, traces workloadTraces, owner workload.Subject, allListed bool) map[string]bool {
+	ended := map[workload.Subject]bool{}
+	for _, t := range traces.byWorkload[owner] {
+		ended[t.involvedObject()] = ended[t.involvedObject()] || (t.Role == trace.Ends && t.Cause == trace.Completed)
+	}
+	removed := map[string]bool{}
+	for _, t := range traces.byWorkload[owner] {
+		switch t.Role {
+		case trace.Removes, trace.Attempts, trace.Stops, trace.Deletes:
+			removed[t.PodName()] = true
+		case trace.Begins, trace.Fails:
+			mayBeLost := allListed && owner.Kind != workload.DaemonSet.Kind && !ended[traces.controllerOf(t)]
+			if mayBeLost && c.storedObject("pods", t.podKey()) == nil {
+				removed[t.PodName()] = true
+			}
+		}
+	}
+	return removed
+}
+
+// readRemovals stores the traces of a workload of which pods were removed. It also reads its revisions, preempting pods, the objects
+// that fixes need and, if the traces do not show the cause of a removal, those of the pod's node.
+func readRemovals(ctx context.Context, c *collector, traces workloadTraces, owner workload.Subject, removed map[string]bool) {
+	if len(removed) == 0 {
+		return
+	}
+	events := traces.byWorkload[owner]
+	storeTracesOf(c, traces, map[workload.Subject]bool{owner: true})
+	readWorkload(ctx, c, owner)
+	c.work.Go(func() { readRevisionsOf(ctx, c, traces, owner) })
+	c.work.Go(func() { readJobsOf(ctx, c, traces, owner, removed) })
+	c.readPDBsAndVPAs(ctx, events, removed)
+	if slices.ContainsFunc(events, func(t traceEvent) bool { return t.Actor == trace.VPA }) || owner.Kind == workload.Job.Kind {
+		c.work.Go(func() { readNewestPod(ctx, c, events) }) // it shows whether the VPA changes new pods, and a fix may annotate it
+	}
+	explained := map[string]bool{}
+	for _, t := range events {
+		namesCause := t.Role == trace.Deletes || (t.Role == trace.Removes && !trace.NodeMayExplain(t.Cause))
+		// A consolidated node may have been launched for a rollout.
+		consolidated := t.Cause == trace.Underutilized
+		if namesCause && !consolidated && owner.Kind != workload.StatefulSet.Kind { // which reuses names
+			explained[t.PodName()] = true
+		}
+	}
+	want := nodeTraceFilter{names: map[string]bool{}, neighbors: &traces}
+	for _, t := range events {
+		switch {
+		case !removed[t.PodName()]:
+			continue
+		case t.Actor == trace.Scheduler && t.Event.Related == nil && t.Node != "" && t.Detail != "":
+			c.work.Go(func() { c.readPreemptor(ctx, t.Node, types.UID(t.Detail)) })
+		case explained[t.PodName()]:
+			continue
+		case t.Node != "":
+			want.names[t.Node] = true
+		case t.Role == trace.Fails:
+			want.failed = true
+		}
+	}
+	c.readNodeRemovalEvents(ctx, want)
+}
+
+// storeTracesOf stores the traces of some workloads, and those of the HPAs in their namespaces, which do not name their targets.
+func storeTracesOf(c *collector, traces workloadTraces, wanted map[workload.Subject]bool) {
+	namespaces := map[string]bool{}
+	for owner := range wanted {
+		namespaces[owner.Namespace] = true
+		c.storeMatchingEvents(traces.byWorkload[owner], func(traceEvent) bool { return true })
+	}
+	c.storeMatchingEvents(traces.all, func(t traceEvent) bool { return t.Actor == trace.HPA && namespaces[t.involvedObject().Namespace] })
+}
+
+// readWorkload reads, in the background, a workload of a built-in kind.
+func readWorkload(ctx context.Context, c *collector, subject workload.Subject) {
+	if kind, builtIn := workload.Selectable(subject.Kind); builtIn {
+		c.readOwner(ctx, workload.Ref{Kind: kind, Namespace: subject.Namespace, Name: subject.Name})
+	}
+}
+
+// mostControllers limits how many ReplicaSets or Jobs of one workload are read for its removals.
+const mostControllers = 12
+
+// latestControllers returns the ReplicaSets or Jobs that the latest of a workload's events are about.
+func latestControllers(traces workloadTraces, owner workload.Subject, kind string, wanted func(traceEvent) bool) (found []workload.Subject) {
+	for _, t := range latestFirst(traces.byWorkload[owner]) {
+		controller := traces.controllerOf(t)
+		if t.Set != "" {
+			controller = workload.Subject{Kind: workload.ReplicaSet.Kind, Namespace: owner.Namespace, Name: t.Set}
+		}
+		if controller.Kind == kind && wanted(t) && len(found) < mostControllers && !slices.Contains(found, controller) {
+			found = append(found, controller)
+		}
+	}
+	return found
+}
+
+func (t traceEvent) lastSeen() time.Time {
+	if t.Event.LastTimestamp.IsZero() {
+		return t.Event.EventTime.Time
+	}
+	return t.Event.LastTimestamp.Time
+}
+
+// readRevisionsOf reads what shows whether and how a workload's template changed. Without that, a rollout is reported as a deletion by
+// the controller, so a failed read is no gap.
+func readRevisionsOf(ctx context.Context, c *collector, traces workloadTraces, owner workload.Subject) {
+	for _, set := range latestControllers(traces, owner, workload.ReplicaSet.Kind, func(traceEvent) bool { return true }) {
+		readWorkload(ctx, c, set)
+	}
+	if owner.Kind != workload.StatefulSet.Kind && owner.Kind != workload.DaemonSet.Kind {
+		return
+	}
+	kind, _ := workload.KindOf(owner.Kind)
+	name := types.NamespacedName{Namespace: owner.Namespace, Name: owner.Name}
+	if fetchObject(ctx, c, kind.Resource, resourcePath(kind, owner.Namespace), name) != nil {
+		_ = readRevisions(ctx, c, workload.Ref{Kind: kind, Namespace: owner.Namespace, Name: owner.Name})
+	}
+}
+
+// readJobsOf reads the Jobs of removed pods, and the ScaledJob that a Job's name suggests. Most clusters have no such kind, and a fix
+// then only lacks its command, so a failed read of it is no gap.
+func readJobsOf(ctx context.Context, c *collector, traces workloadTraces, owner workload.Subject, removed map[string]bool) {
+	for _, job := range latestControllers(traces, owner, workload.Job.Kind, func(t traceEvent) bool { return removed[t.PodName()] }) {
+		readWorkload(ctx, c, job)
+		var guess workload.Owners
+		creator := workload.Subject{Kind: trace.ScaledJob, Namespace: job.Namespace, Name: job.Name[:max(0, strings.LastIndexByte(job.Name, '-'))]}
+		guess.Add(creator)
+		if guess.Workload(job) == creator && c.firstTime(fmt.Sprint("removals of ", creator)) {
+			path := "/apis/keda.sh/v1alpha1/namespaces/" + url.PathEscape(job.Namespace) + "/scaledjobs"
+			fetchObject(ctx, c, trace.ScaledJobs, path, types.NamespacedName{Namespace: creator.Namespace, Name: creator.Name})
+		}
+	}
+}
+
+// fetchObject returns an object that is stored, or else reads and stores it. It returns nil if that fails.
+func fetchObject(ctx context.Context, c *collector, resource, listPath string, name types.NamespacedName) []byte {
+	if data := c.storedObject(resource, name); data != nil || validatePathSegments(name.Namespace, name.Name) != nil {
+		return data
+	}
+	data, err := c.client.get(ctx, listPath+"/"+url.PathEscape(name.Name), nil)
+	if err != nil || c.keepAsked(resource, name, data) != nil {
+		return nil
+	}
+	return data
+}
+
+// readNewestPod reads the pod that was scheduled last, of those that still exist. It returns nil if none of the last few does.
+func readNewestPod(ctx context.Context, c *collector, events []traceEvent) []byte {
+	const attempts = 3
+	scheduled := slices.DeleteFunc(latestFirst(events), func(t traceEvent) bool { return t.Role != trace.Begins && t.Role != trace.Creates })
+	tried := map[types.NamespacedName]bool{}
+	for _, t := range scheduled {
+		if tried[t.podKey()] || len(tried) == attempts {
+			continue
+		}
+		tried[t.podKey()] = true
+		if data := fetchObject(ctx, c, "pods", podsPath(t.podKey().Namespace), t.podKey()); data != nil {
+			return data
+		}
+	}
+	return nil
+}
+
+// readRepeatedRemovals reads, for a scan, the workloads of which one actor has removed several pods, and a pod of each. Their present
+// pods can all look healthy.
+func readRepeatedRemovals(ctx context.Context, c *collector, namespace string) {
+	const (
+		leastRemovals = 3
+		mostWorkloads = 20
+	)
+	events, err := c.listRemovalEvents(ctx, namespace, notOfNodes)
+	if err != nil {
+		c.recordGap("cluster/events.json", err, permissionToListEvents(namespace))
+	}
+	owners := &workload.Owners{}
+	for _, t := range events {
+		if t.Actor != "" && t.involvedObject().Kind == "Pod" {
+			addLikelyOwner(owners, t.podKey())
+		}
+	}
+	traces := groupByWorkload(events, owners)
+	counts := map[workload.Subject]int{}
+	for owner, own := range traces.byWorkload {
+		if count := mostRemovalsByOneActor(own); count >= leastRemovals && owner.Kind != "Pod" {
+			counts[owner] = count
+		}
+	}
+	worstFirst := slices.SortedFunc(maps.Keys(counts), func(left, right workload.Subject) int {
+		if counts[left] != counts[right] {
+			return counts[right] - counts[left]
+		}
+		return strings.Compare(fmt.Sprint(left), fmt.Sprint(right))
+	})
+	for _, owner := range worstFirst[:min(len(worstFirst), mostWorkloads)] {
+		c.work.Go(func() {
+			if readNewestPod(ctx, c, traces.byWorkload[owner]) != nil {
+				c.readNamespaceConstraints(ctx, owner.Namespace)
+				readRemovals(ctx, c, traces, owner, removedPods(c, traces, owner, false))
+			}
+		})
+	}
+}
+
+// addLikelyOwner adds the Deployment or StatefulSet that a pod's name suggests. A workload that nobody changed has no events of its own.
+func addLikelyOwner(owners *workload.Owners, pod types.NamespacedName) {
+	for _, ref := range workload.PossibleOwners(pod.Namespace, pod.Name) {
+		if ref.Kind.Kind == workload.Deployment.Kind || ref.Kind.Kind == workload.StatefulSet.Kind {
+			owners.Add(workload.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name})
+		}
+	}
+}
+
+// mostRemovalsByOneActor counts the events in which an actor removed a pod, or a CronJob replaced its Job. The pods of a DaemonSet go
+// with their nodes.
+func mostRemovalsByOneActor(events []traceEvent) (most int) {
+	counts := map[string]int{}
+	ofDaemonSet := slices.ContainsFunc(events, func(t traceEvent) bool { return t.involvedObject().Kind == workload.DaemonSet.Kind })
+	ofCronJob := slices.ContainsFunc(events, func(t traceEvent) bool { return t.Role == trace.DeletesJob })
+	for _, t := range events {
+		evicts := t.Role == trace.Removes || t.Role == trace.Attempts
+		withNode := ofDaemonSet && trace.CauseOf(t.Cause, t.Actor, t.Detail).OfNode
+		if (evicts && !withNode) || (ofCronJob && t.Role == trace.Stops && !strings.Contains(t.Event.InvolvedObject.FieldPath, "initContainers")) {
+			counts[t.Actor]++
+			most = max(most, counts[t.Actor])
+		}
+	}
+	return most
+}

@@ -1,0 +1,119 @@
+package removals
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// Record is one removal. Its Summary is empty until [Record.Output].
+type Record struct {
+	report.Removal
+	UID        types.UID
+	Controller workload.Subject
+	Work       trace.Work
+	// Own is a pod's own trace, if that names the actor or the way of the removal. Announced is the actor's event about a node.
+	Own, Announced *Sign
+	// Status is the trace in the status of a pod that still exists.
+	Status *Sign
+	// Pool is the NodePool of the node, if that is known.
+	Pool string
+	// EmptiedActor is the actor of EmptiedBy.
+	EmptiedActor string
+	// Running is set if the pod still runs in spite of its trace.
+	Running bool
+	// Unconfirmed is set if only the pod's absence from the snapshot shows that it was removed.
+	Unconfirmed bool
+	// Unread is what could not be read of the node's traces.
+	Unread string
+	// FromHistory is set if the record is from Prometheus.
+	FromHistory bool
+
+	// born is zero if it is not known.
+	born time.Time
+	// stopSeen is set if a kubelet reported that it stopped the pod.
+	stopSeen bool
+	// finished is set if the pod had ended with its Job, so that nothing was removed from its workload or its node.
+	finished bool
+	links
+}
+
+// links are the traces of what made the actor act.
+type links struct {
+	// revision is the change of the template that a rollout applied.
+	revision *revisionChange
+	// rescale is the autoscaler's decision that a scale-in followed.
+	rescale *Sign
+}
+
+// Row returns the record's row in the table of causes.
+func (r Record) Row() *trace.Cause { return trace.CauseOf(r.Cause, r.Actor, r.Detail) }
+
+// Routine reports whether the removal is part of the normal life of the pod's workload.
+func (r Record) Routine() bool {
+	return r.Row().Routine || r.wentWithNode()
+}
+
+func (r Record) wentWithNode() bool { return r.Work == trace.Daemon && r.Row().OfNode }
+
+// Unexplained reports whether no trace shows an actor or a cause.
+func (r Record) Unexplained() bool { return r.Actor == "" && r.Cause == trace.Unknown }
+
+// Output returns the record as a report has it.
+func (r Record) Output() report.Removal {
+	r.Summary = r.Words()
+	return r.Removal
+}
+
+// Sort sorts removal records by time, oldest first, and then by namespace, name and UID.
+func Sort(all []Record) {
+	slices.SortFunc(all, func(left, right Record) int {
+		return cmp.Or(left.At.Compare(right.At.Time), cmp.Compare(left.Subject.Namespace, right.Subject.Namespace), cmp.Compare(left.Subject.Name, right.Subject.Name), cmp.Compare(left.UID, right.UID))
+	})
+}
+
+// attribution is who removed a pod or node and why, with the evidence.
+type attribution struct {
+	actor      string
+	cause      report.Reason
+	detail     string
+	confidence report.Confidence
+	because    []report.Evidence
+	links
+}
+
+// attributionOf returns the actor and cause of a removal that a trace names, with proven confidence and the trace as evidence.
+func attributionOf(s Sign) attribution {
+	return attribution{actor: s.Actor, cause: s.Cause, detail: s.Detail, confidence: report.Proven, because: []report.Evidence{s.evidence()}}
+}
+
+// withEvidence returns a copy with more evidence. It does not modify the slice, which other records may share.
+func (a attribution) withEvidence(more ...report.Evidence) attribution {
+	a.because = slices.Concat(a.because, more)
+	return a
+}
+
+// capConfidence returns a copy whose confidence is no higher than limit.
+func (a attribution) capConfidence(limit report.Confidence) attribution {
+	if limit.Rank() > a.confidence.Rank() {
+		a.confidence = limit
+	}
+	return a
+}
+
+func (r *Record) setAttribution(at time.Time, removal attribution) {
+	r.At = metav1.NewTime(at)
+	r.Actor = removal.actor
+	r.Cause = removal.cause
+	r.Detail = removal.detail
+	r.Confidence = removal.confidence
+	r.Because = removal.because
+	r.links = removal.links
+}

@@ -1,0 +1,266 @@
+package removals
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// revision is a moment at which a template became the workload's current one. A rollout needs one.
+type revision struct {
+	at time.Time
+	// name is that of the ReplicaSet or ControllerRevision. It is "" if only the time is known.
+	name string
+	// number is 0 and template is nil if they are not known.
+	number   int64
+	template *corev1.PodTemplateSpec
+	evidence report.Evidence
+	// byBirth is set if only a new pod shows it, which comes a little later.
+	byBirth bool
+}
+
+// revisionChange is the revision that a rollout applied, and the template of the pods that it replaced. old may be nil.
+type revisionChange struct {
+	revision
+	old *corev1.PodTemplateSpec
+}
+
+// explain makes the rollout the cause of a controller's deletion.
+func (c *revisionChange) explain(removal attribution) attribution {
+	removal.cause = trace.Rollout
+	removal.revision = c
+	if c.number > 0 {
+		removal.detail = strconv.FormatInt(c.number, 10)
+	}
+	return removal.withEvidence(c.evidence)
+}
+
+// readRevisions finds the revisions of each workload that has lost a pod or was scaled up.
+func (l *Log) readRevisions() {
+	sets := map[workload.Subject][]workload.Subject{}
+	affected := map[workload.Subject]bool{}
+	for _, name := range sortedKeys(l.controllers) {
+		owner := l.owners.Workload(name)
+		sets[owner] = append(sets[owner], name)
+		affected[owner] = affected[owner] || len(l.controllers[name].byStop)+len(l.events[name])+len(l.events[owner]) > 0
+	}
+	for owner, isAffected := range affected {
+		var all []revision
+		switch {
+		case !isAffected:
+			continue
+		case owner.Kind == workload.StatefulSet.Kind || owner.Kind == workload.DaemonSet.Kind:
+			all = l.controllerRevisions(owner)
+		default:
+			all = l.replicaSetRevisions(owner, sets[owner])
+		}
+		slices.SortStableFunc(all, func(left, right revision) int {
+			return cmp.Or(left.at.Compare(right.at), cmp.Compare(left.number, right.number))
+		})
+		l.revisions[owner] = all
+	}
+}
+
+func revisionOf(set facts.Workload) int64 {
+	if set.Meta == nil {
+		return 0
+	}
+	number, _ := strconv.ParseInt(cmp.Or(set.Meta.Annotations["deployment.kubernetes.io/revision"], set.Meta.Annotations["rollout.argoproj.io/revision"]), 10, 64)
+	return number
+}
+
+// isReused reports whether a rollback has made a ReplicaSet the current one again, at a time that it does not record.
+func (l *Log) isReused(set facts.Workload, owner workload.Subject) bool {
+	return set.Meta.Annotations["deployment.kubernetes.io/revision-history"] != "" || slices.ContainsFunc(l.sets[owner], func(other facts.Workload) bool {
+		return other.Meta.CreationTimestamp.After(set.Meta.CreationTimestamp.Time) && revisionOf(other) < revisionOf(set)
+	})
+}
+
+// isNewestSet reports whether a ReplicaSet was read, and has the highest revision of its owner.
+func (l *Log) isNewestSet(name workload.Subject) bool {
+	set, wasRead := l.objects[name]
+	owner := l.owners.Workload(name)
+	isNewer := func(other facts.Workload) bool { return revisionOf(other) > revisionOf(set) }
+	return wasRead && revisionOf(set) > 0 && !isNewer(l.objects[owner]) && !slices.ContainsFunc(l.sets[owner], isNewer)
+}
+
+// replicaSetRevisions returns when each ReplicaSet of an owner took over: at its creation, or, if it was not read or was used again,
+// when it grew. controllers are the ReplicaSets that had pods.
+func (l *Log) replicaSetRevisions(owner workload.Subject, controllers []workload.Subject) (all []revision) {
+	creationTells := map[string]bool{}
+	add := func(name string, at time.Time, evidence report.Evidence, byBirth bool) {
+		set := l.objects[workload.Subject{Kind: workload.ReplicaSet.Kind, Namespace: owner.Namespace, Name: name}]
+		all = append(all, revision{at: at, name: name, number: revisionOf(set), template: set.Template, evidence: evidence, byBirth: byBirth})
+	}
+	for _, set := range l.sets[owner] {
+		creationTells[set.Name] = !l.isReused(set, owner)
+		created := set.Meta.CreationTimestamp
+		add(set.Name, created.Time, report.Evidence{Source: sourceOf(set), Field: "revision", Value: strconv.FormatInt(revisionOf(set), 10), Means: "a newer ReplicaSet existed by then", At: created}, false)
+	}
+	for _, s := range l.events[owner] {
+		// A scale-up during a rollout also adds pods to the old ReplicaSet.
+		if s.Role == trace.ScalesUp && (!creationTells[s.Set] || s.From == "0") {
+			add(s.Set, s.At, s.evidence(), false)
+		}
+	}
+	for _, name := range controllers {
+		if name == owner || name.Kind != workload.ReplicaSet.Kind || creationTells[name.Name] {
+			continue
+		}
+		c := l.controllers[name]
+		for _, pod := range c.bornBetween(l.at.Add(-EventTTL), forever) {
+			if isReplacement := len(c.stoppedBetween(pod.born.Add(-sameActionWindow), pod.born.Add(sameActionWindow))) > 0; !isReplacement {
+				add(name.Name, pod.born, report.Evidence{Source: "api:pods/" + pod.name.Namespace + "/" + pod.name.Name, Field: "metadata.ownerReferences", Value: name.Name,
+					Means: "another ReplicaSet had begun to create pods", At: metav1.NewTime(pod.born)}, true)
+			}
+		}
+	}
+	return all
+}
+
+// supersededBy returns the revision that had taken over from a pod's ReplicaSet at a time, or nil.
+func (l *Log) supersededBy(pod *podInstance, at time.Time) *revisionChange {
+	owner := l.owners.Workload(pod.controller)
+	own, wasRead := l.objects[pod.controller]
+	between := func(from, until time.Time) []revision {
+		return within(l.revisions[owner], func(r revision) time.Time { return r.at }, from, until)
+	}
+	// Without a surge, the old pods go first.
+	until := at.Add(time.Second)
+	if earlier := between(distantPast, until); len(earlier) > 0 {
+		current := earlier[len(earlier)-1]
+		// A ReplicaSet that was not read may be newer than all that were.
+		isNewer := wasRead || (current.at.After(pod.born) && l.at.Sub(current.at) <= EventTTL)
+		if current.name != pod.controller.Name && isNewer {
+			return &revisionChange{current, own.Template}
+		}
+	}
+	for _, next := range between(until, at.Add(l.timeToStop(owner))) {
+		if next.name == pod.controller.Name {
+			break
+		}
+		if (next.byBirth && next.at.Sub(at) <= sameActionWindow) || l.wasRecreating(pod, at, next.at) {
+			return &revisionChange{next, own.Template}
+		}
+	}
+	return nil
+}
+
+// wasRecreating reports whether a pod's Deployment has the strategy Recreate, and removed all pods of its ReplicaSet with this one.
+// next is when the next revision began.
+func (l *Log) wasRecreating(pod *podInstance, at, next time.Time) bool {
+	deployment := l.objects[l.owners.Workload(pod.controller)].Deployment
+	if deployment == nil || deployment.Spec.Strategy.Type != appsv1.RecreateDeploymentStrategyType {
+		return false
+	}
+	if down, ok := l.scaleDownOf(pod.controller, at); ok {
+		return down.Size == "0"
+	}
+	return len(l.controllers[pod.controller].stoppedBetween(at.Add(sameActionWindow), next)) == 0
+}
+
+// controllerRevisions returns when the template of a StatefulSet or DaemonSet changed: by its ControllerRevisions, or else by the
+// traces of a restart.
+func (l *Log) controllerRevisions(owner workload.Subject) (all []revision) {
+	object, wasRead := l.objects[owner]
+	if wasRead {
+		for _, r := range object.Revisions(l.snap) {
+			all = append(all, revision{at: r.Created, name: r.Name, number: r.Number, template: r.Template, evidence: report.Evidence{
+				Source: "api:" + workload.ControllerRevisions + "/" + owner.Namespace + "/" + r.Name, Field: "revision", Value: strconv.FormatInt(r.Number, 10),
+				Means: "the template changed while the pod ran", At: metav1.NewTime(r.Created)}})
+		}
+	}
+	if len(all) > 0 {
+		return all
+	}
+	for _, s := range l.events[owner] {
+		if s.Role == trace.Revises {
+			all = append(all, revision{at: s.At, evidence: s.evidence()})
+		}
+	}
+	if wasRead {
+		const restartedAt = "kubectl.kubernetes.io/restartedAt"
+		if at, err := time.Parse(time.RFC3339, object.Template.Annotations[restartedAt]); err == nil {
+			all = append(all, revision{at: at, evidence: report.Evidence{Source: sourceOf(object), Field: restartedAt, Value: at.UTC().Format(time.RFC3339), At: metav1.NewTime(at)}})
+		}
+	}
+	return all
+}
+
+// knowsAllRevisions reports whether the ControllerRevisions of a workload were read, and each was created when it took over. A rollback
+// only renumbers an old one.
+func (l *Log) knowsAllRevisions(owner workload.Subject) bool {
+	all := l.revisions[owner]
+	for i, r := range all {
+		if r.number == 0 || (i > 0 && r.number != all[i-1].number+1) {
+			return false
+		}
+	}
+	return len(all) > 0
+}
+
+// outdatedBy returns the change of the template of a StatefulSet or DaemonSet between a pod's creation and a time, or nil. It is also nil
+// if the update strategy leaves the pod alone.
+func (l *Log) outdatedBy(pod *podInstance, at time.Time) *revisionChange {
+	if !l.rollsOutTo(pod) {
+		return nil
+	}
+	born := pod.born
+	if born.IsZero() { // it is older than the events
+		born = l.at.Add(-EventTTL)
+	}
+	all := l.revisions[pod.controller]
+	later := slices.IndexFunc(all, func(r revision) bool { return r.at.After(born) && r.number != 1 })
+	if later < 0 || all[later].at.After(at.Add(time.Second)) {
+		return nil
+	}
+	change := &revisionChange{}
+	for _, r := range all[later:] {
+		if !r.at.After(at.Add(time.Second)) {
+			change.revision = r
+		}
+	}
+	if later > 0 {
+		change.old = all[later-1].template
+	}
+	return change
+}
+
+// rollsOutTo reports whether a StatefulSet or DaemonSet replaces this pod when its template changes.
+func (l *Log) rollsOutTo(pod *podInstance) bool {
+	object := l.objects[pod.controller]
+	if object.DaemonSet != nil {
+		return object.DaemonSet.Spec.UpdateStrategy.Type != appsv1.OnDeleteDaemonSetStrategyType
+	}
+	if object.StatefulSet == nil {
+		return true
+	}
+	strategy := object.StatefulSet.Spec.UpdateStrategy
+	ordinal, _ := ordinalOf(pod.name.Name)
+	held := strategy.RollingUpdate != nil && ordinal < int(ptr.Deref(strategy.RollingUpdate.Partition, 0))
+	return strategy.Type != appsv1.OnDeleteStatefulSetStrategyType && !held
+}
+
+// IsUntracedReplacement reports whether a pod is younger than its workload's revision, and no event shows its creation. It may then
+// have replaced a pod whose events have expired.
+func (l *Log) IsUntracedReplacement(pod *corev1.Pod) bool {
+	const rollout = 30 * time.Second
+	controller := controllerOfObject(pod)
+	object, wasRead := l.objects[controller]
+	if !wasRead || workOf(podKey(pod), controller, true) != trace.Service || len(l.events[podKey(pod)]) > 0 {
+		return false
+	}
+	created := object.Meta.CreationTimestamp
+	return !created.IsZero() && pod.CreationTimestamp.Sub(created.Time) > rollout
+}

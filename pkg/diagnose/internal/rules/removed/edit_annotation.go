@@ -1,0 +1,81 @@
+package removed
+
+import (
+	"fmt"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/autoscaler"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+// protection is an annotation of a pod that keeps an autoscaler from evicting it.
+type protection struct{ key, value, short string }
+
+var protections = map[trace.Edit]protection{
+	trace.DoNotDisrupt:   {karpenter.DoNotDisruptAnnotation, "true", "do-not-disrupt"},
+	trace.NotSafeToEvict: {autoscaler.SafeToEvict, "false", "safe-to-evict"},
+}
+
+// annotate sets the annotation in the object that makes the next pod. The measure's text is its cost.
+func (a protection) annotate(p preventer, r check.Remedy) (check.Remedy, bool) {
+	r.Warn(report.CautionSideEffect, r.Summary)
+	r.Summary = fmt.Sprintf("To prevent the eviction, annotate %s with %s: %q.", templateOf(p), a.key, a.value)
+	switch {
+	case p.owner == nil:
+		return r, true
+	case p.owner.Template.Annotations[a.key] == a.value:
+		return check.NoChange(fmt.Sprintf("Its pod template now has %s: %q.", a.key, a.value)), true
+	case p.owner.Job != nil:
+		return a.annotateRunningPods(p, r), true
+	case p.owner.Kind == trace.ScaledJob:
+		return fix.AnnotateScaledJob(p.next, p.owner, a.key, a.value, r), true
+	}
+	return fix.EditHealthyTemplate(p.next, p.owner, fix.AnnotationPatch(a.key, a.value), r), true
+}
+
+// templateOf names the place from which the next pod gets its annotations.
+func templateOf(p preventer) string {
+	name := facts.KindAndName(p.Workload.Kind, p.Workload.Name)
+	switch {
+	case p.Work == trace.Standalone:
+		return "the pod in its manifest"
+	case p.Workload.Name == "":
+		return "the pod template"
+	case p.Workload.Kind != workload.Job.Kind:
+		return "the pod template of " + name
+	}
+	if p.owner != nil && facts.CustomResourceOwner(p.owner.Meta) != nil {
+		creator := facts.CustomResourceOwner(p.owner.Meta)
+		return "the pod template in " + facts.KindAndName(creator.Kind, creator.Name)
+	}
+	if cronJob, scheduled := workload.CronJobOf(p.Workload.Name); scheduled && p.owner == nil {
+		return "the pod template of " + facts.KindAndName(workload.CronJob.Kind, cronJob)
+	}
+	return "spec.template in the Job's manifest"
+}
+
+// annotateRunningPods protects the present run of a Job, whose template cannot be changed.
+func (a protection) annotateRunningPods(p preventer, r check.Remedy) check.Remedy {
+	const most = 5
+	var names []string
+	for _, pod := range p.log.ActivePods(p.Controller) {
+		if pod.Annotations[a.key] != a.value {
+			names = append(names, pod.Name)
+		}
+	}
+	if len(p.log.ActivePods(p.Controller)) == 0 {
+		r.Summary += " Then create the Job again."
+	}
+	if len(names) == 0 || len(names) > most {
+		return r
+	}
+	r.Summary = fmt.Sprintf("To prevent another eviction, annotate the running %s with %s: %q, and for later runs %s.", check.Noun(len(names), "pod"), a.key, a.value, templateOf(p))
+	r.Steps = change.AnnotatePods(p.Subject.Namespace, names, a.key, a.value)
+	return r
+}

@@ -1,0 +1,78 @@
+package removed
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+const slowerDrains = "Drains take longer, and wait while a replica is not ready."
+
+// stayAvailable gives a service a PodDisruptionBudget, and a second replica if it has only one.
+func stayAvailable(p preventer, r check.Remedy) (check.Remedy, bool) {
+	replicas, known := p.owner.Replicas()
+	if !known || replicas == 0 {
+		return r, true
+	}
+	existing, create := fix.PDBFor(p.next, p.owner)
+	switch {
+	case replicas == 1:
+		return addReplica(p, r, existing != "", create)
+	case existing != "":
+		return check.NoChange("No change is needed: PodDisruptionBudget " + existing + " limits how many replicas are evicted at once."), true
+	case len(create) == 0:
+		r.Summary = "To lose only one replica at a time, use a PodDisruptionBudget with maxUnavailable: 1."
+		return r, true
+	}
+	r.Summary = "To lose only one replica at a time, create a PodDisruptionBudget with maxUnavailable: 1."
+	r.Short = "create a PDB"
+	r.Steps = create
+	r.Warn(report.CautionSideEffect, slowerDrains)
+	return r, true
+}
+
+// addReplica has commands only if the workload's own rollouts run two pods side by side, because not every application supports that.
+func addReplica(p preventer, r check.Remedy, hasPDB bool, createPDB change.Steps) (check.Remedy, bool) {
+	if mustRunAlone(p.owner) {
+		return r, false
+	}
+	r.Short = "add a replica and a PDB"
+	if hpa := facts.HPAOf(p.host.Snap, p.owner.Object); hpa != nil {
+		r.Summary = fmt.Sprintf("To stay available during evictions, set minReplicas: 2 in HPA %s, and add a PodDisruptionBudget.", hpa.Name)
+		return r, true
+	}
+	_, hpasUnread := p.host.Snap.HorizontalPodAutoscalers()
+	if hpasUnread != nil || !surges(p.owner) || (len(createPDB) == 0 && !hasPDB) {
+		r.Summary = "To stay available during evictions, run a second replica with a PodDisruptionBudget, if the application supports that."
+		return r, true
+	}
+	r.Summary = "To stay available during evictions, run a second replica with a PodDisruptionBudget."
+	r.Steps = change.Scale(p.owner.Object, 2).Then(createPDB)
+	r.Warn(report.CautionSideEffect, "Two pods then run all the time, as they do now only during a rollout: skip this if the application must run alone.")
+	return fix.RedirectToManager(facts.ManagerOf(p.owner.Meta, nil), p.owner.Object, r), true
+}
+
+// mustRunAlone reports whether a Deployment stops its pod before it starts another, or has a claim that both would have to mount.
+func mustRunAlone(w *facts.Workload) bool {
+	if w.Deployment == nil {
+		return false
+	}
+	return w.RolloutCausesDowntime() || slices.ContainsFunc(w.Template.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil })
+}
+
+// surges reports whether a Deployment's rollout starts a new pod while the old one runs.
+func surges(w *facts.Workload) bool {
+	if w.Deployment == nil || w.Deployment.Spec.Strategy.RollingUpdate == nil {
+		return w.Deployment != nil
+	}
+	surge, _ := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(w.Deployment.Spec.Strategy.RollingUpdate.MaxSurge, intstr.FromString("25%")), 1, true)
+	return surge > 0
+}

@@ -1,0 +1,11 @@
+package removed
+
+import "testing"
+
+func TestEveryEditHasABuilder(t *testing.T) {
+	for edit, build := range builders {
+		if build == nil {
+			t.Errorf("edit %d of package trace has no builder", edit)
+		}
+	}
+}

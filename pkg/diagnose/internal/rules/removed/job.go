@@ -1,0 +1,80 @@
+package removed
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// Job explains a Job that has no pods, or that is gone itself. It returns false if there is nothing to add to its status.
+func Job(n *facts.Node, end removals.Record) (check.Finding, bool) {
+	log := logOf(n)
+	job := log.WorkloadObject(end.Subject)
+	failed := end.Cause != trace.Completed && end.Cause != trace.Suspended
+	if !failed && job != nil {
+		return check.Finding{}, false
+	}
+	pods := slices.DeleteFunc(removals.Listed(log.PodRemovalsOfWorkload(end.Workload)), func(pod removals.Record) bool { return pod.Controller != end.Controller })
+	text := describeEnd(end, job)
+	cause := removals.Group{Records: []removals.Record{end}}
+	if last, ok := removalThatFailed(end, pods); ok {
+		text = "the removal of its pod made the Job fail"
+		cause = log.GroupOf(last)
+	}
+	if job == nil {
+		text += ", and it was deleted"
+	}
+	f := newFinding(report.JobEnded, end.Subject, end, fmt.Sprintf("Job %s has no pods: %s (%s).", end.Subject.Name, text, end.Cause))
+	f.Reason = end.Cause
+	f.Title = check.Truncate(string(end.Cause), 40)
+	f.Headline = check.Headline(text)
+	if !failed {
+		f.Severity = report.Info
+	}
+	origin := prevent(&f, n, cause)
+	last := cause.Last()
+	if last.Subject.Kind == "Pod" {
+		words := strings.TrimSuffix(last.Words()+"; "+origin, "; ")
+		f.Figures = []report.Figure{report.FigureCause.Row("pod " + last.Subject.Name + " was " + words)}
+	}
+	f.Figures = append(f.Figures, timeFigure(n, last)...)
+	attachLastHour(&f, n, pods...)
+	end.Summary = text
+	f.Removals = append(f.Removals, end.Removal)
+	return f, true
+}
+
+// removalThatFailed returns the removal of the pod whose failure ended a Job. The Job counts a pod when it has terminated.
+func removalThatFailed(end removals.Record, pods []removals.Record) (removals.Record, bool) {
+	const terminating = 3 * time.Minute
+	countsFailures := end.Cause == trace.BackoffLimitExceeded || end.Cause == trace.PodFailurePolicy
+	for _, pod := range slices.Backward(pods) {
+		if before := end.At.Sub(pod.At.Time); countsFailures && !pod.Routine() && before >= -5*time.Second && before <= terminating {
+			return pod, true
+		}
+	}
+	return removals.Record{}, false
+}
+
+func describeEnd(end removals.Record, job *facts.Workload) string {
+	switch {
+	case end.Cause == trace.DeadlineExceeded && job != nil && job.Job.Spec.ActiveDeadlineSeconds != nil:
+		return fmt.Sprintf("the Job ran for longer than activeDeadlineSeconds: %d", *job.Job.Spec.ActiveDeadlineSeconds)
+	case end.Cause == trace.DeadlineExceeded:
+		return "the Job ran for longer than its activeDeadlineSeconds"
+	case end.Cause == trace.BackoffLimitExceeded:
+		return "the Job's pods failed more often than its backoffLimit allows"
+	case end.Cause == trace.Completed:
+		return "the Job completed"
+	case end.Cause == trace.Suspended:
+		return "the Job was suspended"
+	}
+	return "the Job failed"
+}

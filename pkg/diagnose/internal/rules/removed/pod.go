@@ -1,0 +1,188 @@
+package removed
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/cgroup/eviction"
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/passing"
+	"github.com/noderes/kubectl-noderes/pkg/internal/input/fragment"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
+)
+
+func init() { podRule(podDisrupted, report.PodDisrupted) }
+
+// podDisrupted reports the removal of a pod that the input still has. The exit codes of its containers are only a consequence.
+func podDisrupted(pod *facts.Pod) []check.Finding {
+	if removals.OnlyEventsShow(pod.Object) {
+		if r, ok := removals.OfPod(pod); ok && !r.Unexplained() {
+			return []check.Finding{Pod(pod.Node, r)}
+		}
+		return nil
+	}
+	r, ok := exits.Disruption(pod)
+	switch {
+	case !ok:
+		return nil
+	case exits.DeletedByControlPlane(pod):
+		return []check.Finding{beingDeleted(pod, r)}
+	}
+	return []check.Finding{leftOver(pod, r)}
+}
+
+// beingDeleted reports a pod that the control plane terminates.
+func beingDeleted(pod *facts.Pod, r removals.Record) check.Finding {
+	f := check.NewFinding(report.PodDisrupted, report.Proven, pod.Subject(""), fmt.Sprintf("The pod was %s. This was not a failure of the pod or an OOM kill.", r.Words()), slices.Clone(r.Because)...)
+	if r.Confidence != report.Proven {
+		f.CapCause(r.Confidence)
+	}
+	f.Headline = check.Headline(r.Words())
+	f.Reason = trace.Actors[r.Actor].Condition
+	if r.Status != nil && r.Status.OfCondition() {
+		f.Reason = report.Reason(r.Status.Event.Reason)
+	}
+	f.Figures = preemptorFigure(pod.Node, r)
+	if origin := prevent(&f, pod.Node, logOf(pod.Node).GroupOf(r)); origin != "" {
+		f.Figures = append(f.Figures, report.FigureCause.Row(origin))
+	}
+	if f.Reason == trace.ByEvictionAPI {
+		f.Key = cmp.Or(trace.Actors[r.Actor].Key, r.Actor)
+		if isBeingReplaced(pod) {
+			passing.Mark(&f) // evictions that repeat are workload-evicted
+		}
+	}
+	attachLastHour(&f, pod.Node, r)
+	return f
+}
+
+// isBeingReplaced reports whether a pod terminates on time, and has a controller that creates another.
+func isBeingReplaced(pod *facts.Pod) bool {
+	deadline := pod.Object.DeletionTimestamp
+	if deadline == nil || metav1.GetControllerOfNoCopy(pod.Object) == nil {
+		return false
+	}
+	return pod.At.Sub(deadline.Time) < passing.PodCleanup
+}
+
+// leftOver reports a failed pod by its status.reason.
+func leftOver(pod *facts.Pod, r removals.Record) check.Finding {
+	f := check.NewFinding(report.PodDisrupted, report.Proven, pod.Subject(""), fmt.Sprintf("The pod was %s. This was not an OOM kill.", r.Words()), slices.Clone(r.Because)...)
+	f.Reason = report.Reason(pod.Object.Status.Reason)
+	f.State = "ended"
+	f.Headline = check.Headline(r.Words())
+	remedy := check.Remedy{Summary: r.Row().ForLeftover}
+	owner := metav1.GetControllerOfNoCopy(pod.Object)
+	needsItsLog := r.Cause == trace.DeadlineExceeded
+	if owner != nil && !needsItsLog {
+		remedy.Summary += fmt.Sprintf(" %s %s creates a replacement, so delete this leftover pod.", owner.Kind, owner.Name)
+		remedy.Steps = change.Delete(change.Pod(pod.Object.Namespace, pod.Object.Name))
+		remedy.Warn(report.CautionDataLoss, "Deleting the pod also deletes its status and logs.")
+	} else if !needsItsLog && !facts.IsStatic(pod.Object) {
+		remedy = fix.RestartPod(pod, remedy.Summary+" No controller recreates it.")
+	}
+	f.Remedies = []check.Remedy{remedy}
+	return f
+}
+
+// Pod explains the removal of a pod that only traces show. It is a warning if the pod's own event names an actor that disrupts
+// workloads, or if the removal repeats.
+func Pod(n *facts.Node, r removals.Record) check.Finding {
+	code := report.PodDisrupted
+	if r.Unexplained() {
+		code = report.EvidenceMissing
+	}
+	summary := fmt.Sprintf("At %s, the pod was %s.", check.UTC(r.At.Time), r.Words())
+	if r.At.IsZero() {
+		summary = fmt.Sprintf("The pod was %s.", r.Words())
+	}
+	f := newFinding(code, r.Subject, r, summary)
+	f.State = "gone"
+	f.Headline = check.Headline(r.Words())
+	f.Reason = r.Cause
+	group := logOf(n).GroupOf(r)
+	switch actor := trace.Actors[r.Actor]; {
+	case r.Unexplained():
+		f.Reason = "Stopping"
+	case actor.Condition != "" && r.Own != nil:
+		f.Reason = actor.Condition
+		f.Key = actor.Key
+		if r.Routine() {
+			f.Severity = report.Info
+		}
+	default:
+		f.Key = r.Actor
+		if group.Harm != removals.Repeating {
+			f.Severity = report.Info
+		}
+	}
+	if origin := prevent(&f, n, group); origin != "" {
+		f.Figures = []report.Figure{report.FigureCause.Row(origin)}
+	}
+	f.Figures = report.Figures(slices.Concat(f.Figures, podFigures(n, r, group))).Top(report.MaxFigures)
+	if sized := sizeByWorkload(n, r); sized != nil {
+		f.Remedies = sized
+	}
+	attachLastHour(&f, n, r)
+	return f
+}
+
+func podFigures(n *facts.Node, r removals.Record, group removals.Group) []report.Figure {
+	figures := append(preemptorFigure(n, r), timeFigure(n, r)...)
+	if r.Node != "" && !fragment.IsUnknown(r.Node) {
+		figures = append(figures, report.Figure{Name: "node", Text: check.Truncate(r.Node, 253)})
+	}
+	if group.Harm == removals.Repeating {
+		figures = append(figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%d of %s were removed in this way", len(group.Records), facts.KindAndName(r.Workload.Kind, r.Workload.Name))})
+	}
+	figures = append(figures, missingFigure(r)...)
+	if r.Own != nil && r.Actor == trace.Kubelet {
+		figures = append(figures, report.FigureMessage.Row(check.Clip(r.Own.Event.Message)))
+	}
+	return figures
+}
+
+// sizeByWorkload refers to the workload's answer, because a request is sized and checked with a pod that exists.
+func sizeByWorkload(n *facts.Node, r removals.Record) []check.Remedy {
+	replicas, _ := logOf(n).WorkloadObject(r.Workload).Replicas()
+	if r.Cause != trace.NodePressure || r.Own == nil || replicas == 0 || len(eviction.ParseMessage(r.Own.Event.Message).Consumers) == 0 {
+		return nil
+	}
+	return []check.Remedy{{Summary: r.Row().ByWork[r.Work][0].Text + " To size the requests, explain the workload.", Short: "explain the workload", Steps: explainWorkload(r)}}
+}
+
+// explainWorkload returns the command that explains a record's workload, or its pod if it has none of a built-in kind.
+func explainWorkload(r removals.Record) change.Steps {
+	kind, builtIn := workload.Selectable(r.Workload.Kind)
+	if !builtIn {
+		return change.ExplainPod(r.Subject.Namespace, r.Subject.Name)
+	}
+	return change.Plugin("explain", workload.Ref{Kind: kind, Name: r.Workload.Name}.Argument(), "-n", r.Workload.Namespace)
+}
+
+// preemptorFigure describes the pod that preempted another, with its priority if it still exists.
+func preemptorFigure(n *facts.Node, r removals.Record) []report.Figure {
+	if r.Actor != trace.Scheduler || r.Detail == "" {
+		return nil
+	}
+	text := check.Clip(r.Detail)
+	pods, _ := n.Snap.Pods()
+	if i := slices.IndexFunc(pods, func(pod corev1.Pod) bool { return pod.Namespace+"/"+pod.Name == r.Detail }); i >= 0 && pods[i].Spec.Priority != nil {
+		text += fmt.Sprintf(", priority %d", *pods[i].Spec.Priority)
+	}
+	if r.Node != "" {
+		text += ", on " + r.Node
+	}
+	return []report.Figure{{Name: "preemptor", Text: text}}
+}

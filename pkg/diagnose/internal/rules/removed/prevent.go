@@ -1,0 +1,102 @@
+package removed
+
+import (
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// This file chooses among the measures of a cause.
+
+// prevent sets the remedies of a finding about a group of removals. It returns a clause on what made the actor act, or "", and adds
+// the evidence for it.
+func prevent(f *check.Finding, n *facts.Node, group removals.Group) (origin string) {
+	log := logOf(n)
+	last := group.Records[len(group.Records)-1]
+	link := log.OriginOf(last)
+	if last.Cause == trace.Resized && group.Harm == removals.Repeating {
+		if pod := log.UnappliedRequests(group.Records); pod != nil {
+			last.Detail = trace.NotApplied
+			link = unappliedRequests(pod)
+			f.CapCause(report.Likely)
+		}
+	}
+	measures := measuresFor(last, group.Harm)
+	if misplaced, ok := misplacedAnnotation(log, last, measures); ok {
+		link = misplaced
+	}
+	needsFix := group.Harm >= removals.Harmful || last.Routine()
+	f.Remedies = newPreventer(n, last).remedies(measures, needsFix)
+	f.Because = append(f.Because, link.Because...)
+	return link.Text
+}
+
+// measuresFor returns what prevents a removal, best first. A loop is ended at its source, unless an annotation protects work that ends.
+func measuresFor(r removals.Record, harm removals.Harm) []trace.Measure {
+	if pastDeadline(r) {
+		return []trace.Measure{trace.LongerGrace}
+	}
+	byWork := r.Row().ByWork[r.Work]
+	_, isProtected := protections[byWork[0].Edit]
+	if harm == removals.Repeating && !(r.Work == trace.Batch && isProtected) {
+		return r.Row().Loop
+	}
+	return byWork
+}
+
+// pastDeadline reports whether Karpenter deleted a pod at the node's terminationGracePeriod. Node repair sets a deadline of its own.
+func pastDeadline(r removals.Record) bool {
+	mayBeRepair := r.Cause == trace.Unhealthy || r.Cause == trace.Deleted
+	return r.Own != nil && r.Own.Event.Reason == "Disrupted" && !mayBeRepair && r.Cause != trace.Interrupted && r.Work != trace.Daemon
+}
+
+// remedies builds the measures that apply. Unless a fix is needed, changes are only offered: a replica that moves now and then is the
+// normal operation of a cluster.
+func (p preventer) remedies(measures []trace.Measure, needsFix bool) []check.Remedy {
+	var all []check.Remedy
+	for _, measure := range measures {
+		remedy, applies := p.build(measure)
+		if applies && (len(all) == 0 || !remedy.NoChange) {
+			remedy.Alternative = true
+			all = append(all, remedy)
+		}
+	}
+	note := p.Row().Note
+	switch {
+	case len(all) == 0:
+		return []check.Remedy{check.NoChange(check.Sentences(note, "No change to the workload prevents this."))}
+	case all[0].Action == report.ActionFix && !needsFix:
+		return slices.Insert(all, 0, check.NoChange(check.Sentences("No change is needed if the workload tolerates evictions.", note)))
+	case !all[0].NoChange && measures[0].Edit != trace.StayAvailable: // which limits the harm, whatever prevents the removal
+		all[0].Summary = check.Sentences(all[0].Summary, note)
+	}
+	all[0].Alternative = false
+	return all
+}
+
+// misplacedAnnotation finds the annotation of a measure on an object where the autoscaler does not look for it.
+func misplacedAnnotation(log *removals.Log, r removals.Record, measures []trace.Measure) (removals.Origin, bool) {
+	for _, measure := range measures {
+		annotation, isProtection := protections[measure.Edit]
+		if !isProtection {
+			continue
+		}
+		if place, evidence := log.MisplacedAnnotation(r, annotation.key, annotation.value); place != "" {
+			return removals.Origin{Text: fmt.Sprintf("%s is in %s, where it has no effect", annotation.short, place), Because: []report.Evidence{evidence}}, true
+		}
+	}
+	return removals.Origin{}, false
+}
+
+func unappliedRequests(replacement *corev1.Pod) removals.Origin {
+	return removals.Origin{Text: "new pods keep the old requests, because the VPA's admission webhook does not change them",
+		Because: []report.Evidence{{Source: "api:pods/" + replacement.Namespace + "/" + replacement.Name, Field: "metadata.annotations[vpaUpdates]", Value: "not set",
+			Means: "the webhook sets it on every pod that it changes", At: replacement.CreationTimestamp}}}
+}

@@ -1,0 +1,84 @@
+// Package removed reports pods, nodes and Jobs that were removed, and what prevents that. The records are those of facts/removals. The
+// wording and the measures for each cause are in the table of package trace.
+package removed
+
+import (
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// The rules about a pod and a node that exist.
+var (
+	PodRules  []check.Rule[*facts.Pod]
+	NodeRules []check.Rule[*facts.Node]
+)
+
+// podRule and nodeRule register a rule, from its own file.
+var (
+	podRule  = check.Registry(&PodRules)
+	nodeRule = check.Registry(&NodeRules)
+)
+
+// logOf has the removals up to the moment of a question.
+func logOf(n *facts.Node) *removals.Log { return removals.Read(n.Snap, n.At) }
+
+// newFinding is proven if the pod's own trace names the actor, even if the cause is inferred.
+func newFinding(code report.Code, subject report.Subject, r removals.Record, summary string) check.Finding {
+	f := check.NewFinding(code, report.Proven, subject, summary, slices.Clone(r.Because)...)
+	if r.Own == nil {
+		f.Cap(r.Confidence)
+	} else if r.Confidence != report.Proven {
+		f.CapCause(r.Confidence)
+	}
+	return f
+}
+
+// maxRecords bounds those of a finding. The latest are kept.
+const maxRecords = 100
+
+// attach adds the records and their timeline to a finding.
+func attach(f *check.Finding, all []removals.Record, from, until time.Time) {
+	for _, r := range all[max(0, len(all)-maxRecords):] {
+		f.Removals = append(f.Removals, r.Output())
+	}
+	if len(all) == 0 || all[0].At.IsZero() {
+		return
+	}
+	f.Course = &report.Course{From: metav1.NewTime(slices.MinFunc([]time.Time{from, all[0].At.Time}, time.Time.Compare)), To: metav1.NewTime(until)}
+	for _, r := range f.Removals {
+		f.Course.Spans = append(f.Course.Spans, report.Span{From: r.At, To: r.At, What: report.SpanRemoved})
+	}
+}
+
+// attachLastHour is [attach] for records from events.
+func attachLastHour(f *check.Finding, n *facts.Node, all ...removals.Record) {
+	attach(f, all, n.At.Add(-removals.EventTTL), n.At)
+}
+
+// timeFigure is empty for pasted events, which have only ages.
+func timeFigure(n *facts.Node, r removals.Record) []report.Figure {
+	if r.At.IsZero() {
+		return nil
+	}
+	text := n.Clocks([]time.Time{r.At.Time})
+	if r.FromHistory {
+		text = "last seen at " + text
+	}
+	return []report.Figure{{Name: "time", Text: text}}
+}
+
+// missingFigure says which traces were not read for any of the records. The screen has them as a gap.
+func missingFigure(all ...removals.Record) []report.Figure {
+	i := slices.IndexFunc(all, func(r removals.Record) bool { return r.Unread != "" })
+	if i < 0 {
+		return nil
+	}
+	return []report.Figure{{Name: "missing", Text: check.Clip(all[i].Unread), Wide: true}}
+}

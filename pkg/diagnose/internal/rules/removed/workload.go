@@ -1,0 +1,138 @@
+package removed
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/removals"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+func init() { podRule(workloadEvicted, report.WorkloadEvicted) }
+
+// workloadEvicted reports what removed earlier pods of the workload, as far as events and the pods' conditions show.
+func workloadEvicted(pod *facts.Pod) []check.Finding {
+	if !hasEarlierPods(pod) {
+		return nil
+	}
+	log := logOf(pod.Node)
+	all := earlierPods(pod, log.PodRemovalsOfWorkload(log.WorkloadOf(pod.Object)))
+	return removedPods(pod.Node, pod.Subject(""), all, periodOfEvents(pod.Node, all))
+}
+
+// WithHistory replaces the finding of [workloadEvicted] by one for the time range of a history.
+func WithHistory(pod *facts.Pod, findings []check.Finding, h *removals.History) []check.Finding {
+	if h == nil || !hasEarlierPods(pod) {
+		return findings
+	}
+	subject := logOf(pod.Node).WorkloadOf(pod.Object)
+	all := earlierPods(pod, h.Select(func(r removals.Record) bool { return r.Workload == subject }))
+	found := removedPods(pod.Node, pod.Subject(""), all, periodOfHistory(pod.Node, h))
+	if len(found) == 0 {
+		return findings
+	}
+	return append(slices.DeleteFunc(findings, func(f check.Finding) bool { return f.OfWorkload }), found...)
+}
+
+// EmptyWorkload reports what removed the pods of a workload that has none left. h may be nil.
+func EmptyWorkload(n *facts.Node, subject report.Subject, h *removals.History) (check.Finding, bool) {
+	all := removals.Listed(logOf(n).PodRemovalsOfWorkload(subject))
+	when := periodOfEvents(n, all)
+	if past := removals.Listed(h.Select(func(r removals.Record) bool { return r.Workload == subject })); len(past) > 0 {
+		all = past
+		when = periodOfHistory(n, h)
+	}
+	found := removedPods(n, subject, all, when)
+	if len(found) == 0 {
+		return check.Finding{}, false
+	}
+	if replicas, known := logOf(n).WorkloadObject(subject).Replicas(); known && replicas == 0 {
+		found[0].Figures = append(found[0].Figures, report.Figure{Name: "pods", Text: "none now: spec.replicas is 0"})
+	}
+	return found[0], true
+}
+
+func hasEarlierPods(pod *facts.Pod) bool {
+	return !pod.WithoutEvents && pod.Object.DeletionTimestamp == nil && metav1.GetControllerOfNoCopy(pod.Object) != nil
+}
+
+// earlierPods leaves out the pod itself.
+func earlierPods(pod *facts.Pod, all []removals.Record) []removals.Record {
+	return slices.DeleteFunc(removals.Listed(all), func(r removals.Record) bool {
+		mayBeItself := r.UID == "" && !r.At.Before(&pod.Object.CreationTimestamp)
+		return r.Subject.Name == pod.Object.Name && (r.UID == pod.Object.UID || mayBeItself)
+	})
+}
+
+// period is the time that a list of removals covers.
+type period struct {
+	from, until time.Time
+	text        string
+}
+
+func periodOfEvents(n *facts.Node, all []removals.Record) period {
+	p := period{n.At.Add(-removals.EventTTL), n.At, "in the last hour"}
+	if len(all) > 0 && all[0].At.Time.Before(p.from) { // this API server keeps events for longer
+		p.text = "since " + n.Clocks([]time.Time{all[0].At.Time})
+	}
+	return p
+}
+
+func periodOfHistory(n *facts.Node, h *removals.History) period {
+	if n.At.Sub(h.Until) > removals.EventTTL {
+		return period{h.From, h.Until, "until " + n.Clocks([]time.Time{h.Until})}
+	}
+	return period{h.From, h.Until, "since " + n.Clocks([]time.Time{h.From})}
+}
+
+// removedPods lists the removals of a workload. Its reason and its fix are those of the cause that did most harm.
+func removedPods(n *facts.Node, subject report.Subject, all []removals.Record, when period) []check.Finding {
+	if len(all) == 0 {
+		return nil
+	}
+	groups := logOf(n).ByCause(all)
+	main := groups[0]
+	last := main.Last()
+	headline := workloadHeadline(main, len(all), when)
+	f := newFinding(report.WorkloadEvicted, subject, last, fmt.Sprintf("%s %s: %s. At %s, pod %s was %s.",
+		last.Workload.Kind, last.Workload.Name, headline, check.UTC(last.At.Time), last.Subject.Name, last.Words()))
+	f.OfWorkload = true
+	f.Reason = last.Cause
+	f.Key = last.Workload.Name
+	f.Headline = check.Headline(headline)
+	f.Harm = float64(len(all))
+	if origin := prevent(&f, n, main); origin != "" {
+		f.Figures = []report.Figure{report.FigureCause.Row(origin)}
+	}
+	f.Figures = append(f.Figures, missingFigure(all...)...)
+	attach(&f, all, when.from, when.until)
+	if !slices.ContainsFunc(all, func(r removals.Record) bool { return r.Row().Evicts }) {
+		f.State = "removed"
+	}
+	if main.Harm == removals.Routine {
+		f.Role = report.RoleContext
+	}
+	if main.Harm != removals.Repeating {
+		f.Severity = report.Info
+	}
+	return []check.Finding{f}
+}
+
+// workloadHeadline names who removed the pods of the main group, unless that would claim too much.
+func workloadHeadline(main removals.Group, total int, when period) string {
+	last := main.Last()
+	agent := cmp.Or(last.Row().Agent, last.ActorName())
+	switch count := len(main.Records); {
+	case agent == "" || (last.Confidence != report.Proven && last.Own == nil):
+		return fmt.Sprintf("%d of its pods %s removed %s", total, check.Verb(total, "was", "were"), when.text)
+	case count < total:
+		return fmt.Sprintf("%d of its pods were removed %s, %d by %s", total, when.text, count, agent)
+	}
+	return fmt.Sprintf("%s removed %d of its pods %s", agent, total, when.text)
+}
