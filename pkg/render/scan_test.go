@@ -169,12 +169,12 @@ func TestJUnitSkipsWhatWasNotChecked(t *testing.T) {
 	}
 }
 
-// A narrow terminal folds a row between its cells; a pipe gets one line for each row.
+// A narrow terminal folds a row between its cells, and loses none.
 func TestScanTableFolds(t *testing.T) {
 	r := scanOf("web")
 	r.Scan.Rows[0].Owner = ""
 	r.Scan.Rows[0].Answer = &report.Answer{Title: "TopologyAffinityError"}
-	for width, lines := range map[int]int{0: 2, 80: 2, 40: 3} {
+	for width, lines := range map[int]int{0: 2, 80: 2, 40: 5} {
 		var b bytes.Buffer
 		if err := Scan(&b, r, false, Style{Width: width}); err != nil {
 			t.Fatal(err)

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/demo"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
 	"github.com/noderes/kubectl-noderes/pkg/render/page"
@@ -113,6 +115,9 @@ func TestBudgetsPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	at := func(hour int) metav1.Time { return metav1.Date(2026, time.March, 2, hour, 0, 0, 0, time.UTC) }
+	blocked.Timeline = nil
+	blocked.Calendar = []report.CalendarSegment{{From: at(3), To: at(9), Nodes: "0"}, {From: at(9), To: at(27), Nodes: "10%"}}
 	healthy := report.Report{Kind: report.BudgetReport, Metadata: report.Metadata{Name: "np-healthy"}}
 	got := written(t, []report.Report{healthy, blocked}, page.Options{})
 	if !strings.Contains(got, "<title>Disruption budgets of 2 NodePools") || strings.Index(got, "np-healthy") < strings.Index(got, "np-ceil") {
