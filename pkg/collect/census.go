@@ -59,6 +59,10 @@ type censusState struct {
 	counted chan struct{}
 }
 
+func newCensusState(want Census) *censusState {
+	return &censusState{want: want, nodesWithPods: map[string]bool{}, scannedBefore: map[string]bool{}, keepAllKnown: make(chan struct{}), counted: make(chan struct{})}
+}
+
 // setKeepAll says whether a trimmed copy of every pod is stored. Call it once. It does nothing without a scan.
 func (c *censusState) setKeepAll(keepAll bool) {
 	if c != nil {
@@ -89,7 +93,7 @@ const maxOwnerChains = 50
 
 // countPods lists the pods for a scan, counts the selected pods by symptom, and stores the pods of sampled nodes.
 // After setKeepAll(true), it stores a trimmed copy of every pod in the cluster, which the scale-down rules need.
-func (c *collector) countPods(ctx context.Context) {
+func countPods(ctx context.Context, c *collector) {
 	state := c.counting
 	defer close(state.counted)
 	if state.want.Pods == nil && !state.keepsAll() {
@@ -97,7 +101,7 @@ func (c *collector) countPods(ctx context.Context) {
 	}
 	if state.want.NodePool != "" {
 		state.poolNodes = map[string]bool{}
-		names, err := c.nodesWith(ctx, labels.SelectorFromSet(labels.Set{poolLabel: state.want.NodePool}))
+		names, err := nodesWith(ctx, c.client, labels.SelectorFromSet(labels.Set{poolLabel: state.want.NodePool}))
 		state.err = err
 		if err != nil {
 			return
@@ -106,7 +110,7 @@ func (c *collector) countPods(ctx context.Context) {
 			state.poolNodes[name] = true
 		}
 	}
-	for _, name := range c.previouslyScannedNodes() {
+	for _, name := range previouslyScannedNodes(c) {
 		state.scannedBefore[name] = true
 	}
 	namespace := ""
@@ -128,7 +132,7 @@ func (c *collector) countPods(ctx context.Context) {
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)*3/4)
 		defer cancel()
 	}
-	err := c.listPodsIn(withoutIdleTimeout(ctx), namespace, query, func(l listed) error {
+	err := listPodsIn(withoutIdleTimeout(ctx), c, namespace, query, func(l listed) error {
 		keepAll := state.keepsAll()
 		pod, err := state.decodeListedPod(l, keepAll)
 		if err != nil {
@@ -170,11 +174,9 @@ func (c *collector) countPods(ctx context.Context) {
 		state.census.Partial = true
 		c.recordGap("cluster/pods.json", err, "list pods of all namespaces")
 	}
-	c.putAll("pods", items)
+	c.store.putAll("pods", items)
 	if state.keepsAll() {
-		c.mu.Lock()
-		c.complete["pods"] = err == nil
-		c.mu.Unlock()
+		c.store.setComplete("pods", err == nil)
 	}
 	if state.want.Pods != nil {
 		state.census.Of = state.want.Pods.String()
@@ -214,7 +216,7 @@ func (c *censusState) trySampleNode(pod *corev1.Pod) bool {
 
 // listPodsIn calls visit for each pod of a namespace, or of all namespaces if it is "". If RBAC denies the cluster-wide list, it lists
 // the namespaces one by one.
-func (c *collector) listPodsIn(ctx context.Context, namespace string, query url.Values, visit func(listed) error) error {
+func listPodsIn(ctx context.Context, c *collector, namespace string, query url.Values, visit func(listed) error) error {
 	if namespace == "" {
 		err := c.client.each(ctx, "/api/v1/pods", query, protobuf, visit)
 		if !hasStatus(err, http.StatusForbidden) {
@@ -224,7 +226,7 @@ func (c *collector) listPodsIn(ctx context.Context, namespace string, query url.
 		names := c.client.names(ctx, "/api/v1/namespaces")
 		read := 0
 		for _, name := range names {
-			if err = c.listPodsIn(ctx, name, query, visit); err == nil {
+			if err = listPodsIn(ctx, c, name, query, visit); err == nil {
 				read++
 			}
 		}
@@ -241,7 +243,7 @@ func (c *collector) listPodsIn(ctx context.Context, namespace string, query url.
 }
 
 // previouslyScannedNodes returns the nodes that were read by the scan that is being resumed, if any.
-func (c *collector) previouslyScannedNodes() []string {
+func previouslyScannedNodes(c *collector) []string {
 	if c.counting.want.Earlier == nil {
 		return nil
 	}
@@ -264,16 +266,16 @@ func (c *censusState) selectsPod(pod *corev1.Pod) bool {
 
 // storeCensus stores a scan's pod counts and example pods, and reads their owners, policies and events.
 // It also chooses the nodes whose usage or files should be read, and adds them to nodesToRead.
-func (c *collector) storeCensus(ctx context.Context, nodesToRead map[string]bool) error {
+func storeCensus(ctx context.Context, c *collector, nodesToRead map[string]bool) error {
 	state := c.counting
 	if state.want.Nodes {
 		c.work.Go(func() { listScannedNodes(withoutIdleTimeout(ctx), c) })
 	}
 	if state.want.Pods != nil {
 		if namespace := state.want.Pods.Namespace; namespace != "" {
-			c.readNamespaceConstraints(ctx, namespace)
+			readNamespaceConstraints(ctx, c, namespace)
 		} else {
-			c.readAllPolicies(withNarrowPolicy(ctx))
+			readAllPolicies(withNarrowPolicy(ctx), c)
 		}
 	}
 	state.waitUntilCounted()
@@ -283,7 +285,7 @@ func (c *collector) storeCensus(ctx context.Context, nodesToRead map[string]bool
 	keptPods := state.keptPods()
 	c.events.needs.setSelectedPods(keptPods)
 	if state.want.NodePool == "" {
-		c.work.Go(func() { c.readRejectedControllers(ctx, state.want.Pods.Namespace) })
+		c.work.Go(func() { readRejectedControllers(ctx, c, state.want.Pods.Namespace) })
 	}
 	listsNodes := state.want.Nodes || state.keepsAll()
 	owners := map[workload.Subject]bool{}
@@ -291,15 +293,15 @@ func (c *collector) storeCensus(ctx context.Context, nodesToRead map[string]bool
 		pod.TypeMeta = kinds["pods"]
 		raw, err := json.Marshal(pod)
 		if err == nil {
-			err = c.keep("pods", raw)
+			err = c.store.keep("pods", raw)
 		}
 		if err != nil {
 			return err
 		}
 		if owner := workload.SubjectOf(&pod.ObjectMeta); !owners[owner] && len(owners) < maxOwnerChains {
 			owners[owner] = true
-			c.readOwnerChain(ctx, &pod.ObjectMeta)
-			c.readNamespaceConstraints(ctx, pod.Namespace)
+			readOwnerChain(ctx, c, &pod.ObjectMeta)
+			readNamespaceConstraints(ctx, c, pod.Namespace)
 		}
 		if pod.Spec.NodeName == "" && !listsNodes {
 			listsNodes = true
@@ -320,12 +322,12 @@ func (c *collector) storeCensus(ctx context.Context, nodesToRead map[string]bool
 	state.chosen = state.chooseNodes()
 	for _, name := range state.chosen {
 		nodesToRead[name] = true
-		c.putAll("pods", state.sample.pods[name])
+		c.store.putAll("pods", state.sample.pods[name])
 	}
 	if c.nodes.access == AccessExec {
-		c.selectExecPods(state.chosen, state.selectsPod)
+		selectExecPods(c, state.chosen, state.selectsPod)
 	}
-	for _, name := range c.previouslyScannedNodes() {
+	for _, name := range previouslyScannedNodes(c) {
 		if !state.nodesWithPods[name] { // it no longer runs selected pods
 			continue
 		}
@@ -335,7 +337,7 @@ func (c *collector) storeCensus(ctx context.Context, nodesToRead map[string]bool
 		if !listsNodes && validatePathSegments(name) == nil {
 			c.work.Go(func() { // without the Node object, fixes for its pods are marked unchecked
 				if data, err := c.client.get(ctx, nodePath(name), nil); err == nil {
-					_ = c.keepAsked("nodes", types.NamespacedName{Name: name}, data)
+					_ = c.store.keepAsked("nodes", types.NamespacedName{Name: name}, data)
 				}
 			})
 		}

@@ -8,12 +8,10 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -93,68 +91,62 @@ type Request struct {
 	Now time.Time
 }
 
-// collector is one run.
+// collector is one run. Each theme has a type for its own state, and the functions that read objects take the collector as an argument.
 type collector struct {
 	client  *Client
 	builder *snapshot.Builder
-	work    sync.WaitGroup
+	store   *objectStore
+	failed  *subjectErrors
+
+	// work has the reads that run in the background.
+	work sync.WaitGroup
 	// wholePods are the reads that replace the selected pods as they were listed.
 	wholePods sync.WaitGroup
-
-	mu    sync.Mutex
-	lists map[string]map[string]item // by resource, then by namespace and name
-	// complete are the resources that were read whole, or were to be.
-	complete map[string]bool
-	server   string
-	failed   map[string]error // subjects that could not be read
-	// kubelets are the nodes whose kubelet told anything.
-	kubelets map[string]bool
-	// unmeasured are the nodes of which neither the kubelet nor a debug pod reported usage.
-	unmeasured map[string]bool
-	// kubeletFailed says that one did not report usage to a table.
-	kubeletFailed atomic.Bool
-	// counted are metrics of kubelets that were asked before their nodes are read.
-	counted map[string][]byte
-
 	// asked holds the requests that are made once in a run.
 	asked sync.Map
+	// removed is closed when what decides whether nodes go has been read.
+	removed chan struct{}
 
-	nodes  *nodeAccess
-	events *eventLists
-	// earlyUsage is nil unless the usage of a pod was requested together with its kubelet's.
-	earlyUsage *earlyPodUsage
+	events   *eventLists
+	nodes    *nodeAccess
+	kubelets *kubeletReader
+	usage    *usageReader
+	pending  *pendingPods
 	// counting is nil without a census.
 	counting *censusState
-	// unscheduled: a pod that was asked for found no node.
-	unscheduled bool
-	// unbound are the namespaces of those that lack a volume.
-	unbound map[string]bool
-	// holders are the namespaces whose pods were read for who holds a volume.
-	holders map[string]bool
+	// kubeletFailed says that one did not report usage to a table.
+	kubeletFailed atomic.Bool
+
+	mu sync.Mutex
 	// managers are the custom resources that the subjects are generated from.
 	managers []values.Source
 	// listedPods are the scopes whose pods were all listed.
 	listedPods podscope.Record
+
 	// objectsOnly is that of the request.
 	objectsOnly bool
 	// readsReleases is Releases of the request.
 	readsReleases bool
 	// readsRemoval is set if the request reads what decides whether nodes go.
 	readsRemoval bool
-	// removed is closed when what decides whether nodes go has been read.
-	removed chan struct{}
 }
 
 func newCollector(ctx context.Context, client *Client, want Request) *collector {
+	builder := snapshot.NewBuilder()
+	store := newObjectStore()
 	c := &collector{
-		client: client, builder: snapshot.NewBuilder(), nodes: newNodeAccess(ctx, client, want), removed: make(chan struct{}), objectsOnly: want.ObjectsOnly,
-		lists: map[string]map[string]item{}, complete: map[string]bool{}, unbound: map[string]bool{}, holders: map[string]bool{}, failed: map[string]error{}, kubelets: map[string]bool{}, unmeasured: map[string]bool{}, counted: map[string][]byte{},
+		client: client, builder: builder, store: store, failed: newSubjectErrors(), removed: make(chan struct{}),
+
+		events:   &eventLists{client: client, needs: newEventNeeds(want)},
+		nodes:    newNodeAccess(ctx, client, want),
+		kubelets: newKubeletReader(client, builder),
+		usage:    &usageReader{client: client, builder: builder, store: store, unmeasured: map[string]bool{}},
+		pending:  &pendingPods{volumeNamespaces: map[string]bool{}},
+
+		objectsOnly: want.ObjectsOnly, readsReleases: want.Releases, readsRemoval: want.Removal != NoRemoval,
 	}
-	c.readsRemoval, c.readsReleases = want.Removal != NoRemoval, want.Releases
-	c.events = &eventLists{client: client, needs: newEventNeeds(want)}
 	if want.Census != nil {
-		c.counting = &censusState{want: *want.Census, nodesWithPods: map[string]bool{}, scannedBefore: map[string]bool{},
-			keepAllKnown: make(chan struct{}), counted: make(chan struct{})}
+		c.counting = newCensusState(*want.Census)
 	}
 	return c
 }
@@ -174,44 +166,20 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 		p.narrow = want.Census == nil && want.Removal == NoRemoval && len(want.Nodes) == 0 && want.NodeLabels == nil
 	})
 	c := newCollector(ctx, client, want)
+	var version string
 	if !want.ObjectsOnly {
-		c.work.Go(func() { c.version(withNarrowPolicy(ctx)) })
+		c.work.Go(func() { version = serverVersion(withNarrowPolicy(ctx), client) })
 	}
-	c.work.Go(func() {
-		defer close(c.removed)
-		if want.Removal != NoRemoval {
-			c.removal(ctx, want)
-		} else {
-			c.counting.setKeepAll(false)
-		}
-	})
-	if want.Census != nil {
-		c.work.Go(func() { c.countPods(ctx) })
-	}
-	if want.Census != nil || want.Select != nil {
-		startEventLists(ctx, c)
-	}
-	nodes := map[string]bool{}
-	for _, name := range want.Nodes {
-		nodes[name] = true
-	}
+	startClusterReads(ctx, c, want)
 	if want.Census != nil {
 		markSubjectRead() // its pods are a required read
 	}
-	chosen, err := c.resolve(ctx, want, nodes)
-	c.events.needs.setSelectedPods(nil) // unless resolve has set some
-	withHistory := chosen
-	if err == nil && want.Watched != nil {
-		withHistory, err = c.readWatchedObjects(ctx, *want.Watched)
-		if err == nil && want.EarlierFailures {
-			c.readRestartEvents(ctx, *want.Watched)
-			readWatchedManagers(ctx, c, *want.Watched)
-		}
-	}
+
+	found, err := findSubjects(ctx, c, want)
 	if len(want.Pods)+len(want.Templates)+len(want.Nodes) == 0 {
 		markSubjectRead()
 	}
-	if unknown := c.checkNamespaceExists(ctx, want); unknown != nil {
+	if unknown := checkSelectedNamespace(ctx, c, want); unknown != nil {
 		err = unknown
 	}
 	switch {
@@ -220,111 +188,31 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 	case err != nil:
 		return nil, nil, err
 	}
-	if len(want.Nodes) > 0 || want.NodeLabels != nil || want.Removal != NoRemoval {
-		c.readPermissions(ctx, metav1.NamespaceDefault)
-	}
-	for _, pod := range chosen {
-		c.work.Go(func() { c.readPodEvents(ctx, pod.name) })
-		c.work.Go(func() { c.readPeerRemovals(ctx, &pod.pod.ObjectMeta, len(want.Select.Workloads) > 0) })
-		c.readOwnerChain(ctx, &pod.pod.ObjectMeta)
-		c.readNamespaceConstraints(ctx, pod.name.Namespace)
-		c.notePendingPod(pod.name.Namespace, &pod.pod.Spec, &pod.pod.Status)
-		if pod.node != "" {
-			c.nodes.subjects.add(pod.node, pod.name)
-		}
-	}
-	var mu sync.Mutex
-	var pods sync.WaitGroup
-	for _, pod := range slices.Compact(slices.SortedFunc(slices.Values(want.Pods), func(a, b types.NamespacedName) int { return strings.Compare(a.String(), b.String()) })) {
-		c.work.Go(func() { c.readPodEventsOnce(ctx, pod) })
-		pods.Go(func() {
-			node, err := c.readNamedPod(ctx, pod)
-			if err != nil {
-				if c.recordSubjectError(pod.String(), err); IsGone(err) && !want.Whole {
-					c.work.Go(func() { c.readDeletedPod(ctx, pod, want.History != nil && want.History.Since > 0) })
-				}
-				return
-			}
-			c.work.Go(func() {
-				c.readPodEventsOnce(ctx, pod)
-				c.readAttachConflicts(ctx, pod)
-			})
-			mu.Lock()
-			defer mu.Unlock()
-			if node != "" {
-				nodes[node] = true
-				c.nodes.subjects.add(node, pod)
-			}
-		})
-	}
-	for _, pod := range want.Templates {
-		pods.Go(func() {
-			if _, err := c.readNamedPod(ctx, pod); err != nil {
-				c.recordSubjectError(pod.String(), err)
-			}
-		})
-	}
-	pods.Wait()
-	if c.unscheduled && !want.ObjectsOnly && want.Removal != WholeCluster { // which has them
-		for _, list := range cluster[:2] {
-			c.work.Go(func() { _ = c.whole(ctx, list.resource, list.path, "") })
-		}
-	}
-	c.readVolumeClaims(ctx, want.Removal == WholeCluster)
-	objects := c.nodeObjects(ctx, nodes, want.Nodes)
+
+	startSubjectReads(ctx, c, want, found.selected)
+	readNamedPods(ctx, c, want, found.nodes)
+	startPendingPodReads(ctx, c, want)
+	nodes := c.nodeObjects(ctx, found.nodes, want.Nodes)
 	markSubjectRead()
-	if err := c.missing(ctx, want); err != nil {
+	if err := missingSubjects(ctx, c, want); err != nil {
 		return nil, nil, err
 	}
-	if want.Removals {
-		c.work.Go(func() { c.readDeletedNodes(ctx, want) })
-	}
-	if want.History != nil {
-		c.work.Go(func() { c.collectHistory(ctx, want, withHistory, false) })
-		if want.History.Peaks && want.History.Since > 0 {
-			c.work.Go(func() { c.collectHistory(ctx, want, nil, true) })
-		}
-	}
-	tell := func(read int32) {
-		if want.Progress != nil {
-			want.Progress(int(read), len(objects))
-		}
-	}
-	var read atomic.Int32
-	tell(0)
-	defer requestUsageEarly(ctx, c, objects)()
-	var nodeReads sync.WaitGroup
-	for name, object := range objects {
-		nodeReads.Go(func() {
-			c.node(ctx, name, object)
-			tell(read.Add(1))
-		})
-	}
-	nodeReads.Wait()
-	var usageRead sync.WaitGroup
-	usageRead.Go(func() { c.readFallbackMetrics(ctx) })
-	c.work.Wait()
-	c.wholePods.Wait()
-	c.work.Go(func() { c.readFailedPodEvents(ctx, want.Nodes) })
-	c.readDRAObjects(ctx, objects)
-	usageRead.Wait()
-	if err := c.missing(ctx, want); err != nil {
+
+	startPastReads(ctx, c, want, found.withHistory)
+	readNodesAndWait(ctx, c, want, nodes)
+	if err := missingSubjects(ctx, c, want); err != nil {
 		return nil, nil, err
 	}
-	if err := c.finish(); err != nil {
+	s, err := buildSnapshot(c, snapshot.Manifest{Tool: want.Tool, Server: version, Context: want.Context}, want.Now)
+	if err != nil {
 		return nil, nil, err
 	}
-	at := c.client.serverTime()
-	if at.IsZero() {
-		at = want.Now.UTC()
-	}
-	s, err := c.builder.Build(snapshot.Manifest{CapturedAt: at, Tool: want.Tool, Server: c.server, Context: want.Context})
-	return s, c.failed, err
+	return s, c.failed.all(), nil
 }
 
-// missing is the error of a run that was interrupted, and of a request that wants all
+// missingSubjects is the error of a run that was interrupted, and of a request that wants all
 // of its subjects and lacks some.
-func (c *collector) missing(ctx context.Context, want Request) error {
+func missingSubjects(ctx context.Context, c *collector, want Request) error {
 	if errors.Is(ctx.Err(), context.Canceled) && !want.KeepInterrupted {
 		return errInterrupted
 	}
@@ -340,24 +228,21 @@ func (c *collector) missing(ctx context.Context, want Request) error {
 			subjects = append(subjects, ref.String())
 		}
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	var errs []error
 	for _, subject := range subjects {
-		errs = append(errs, c.failed[subject])
+		errs = append(errs, c.failed.of(subject))
 	}
 	return errors.Join(errs...)
 }
 
-// version asks for the server's; a bundle does without.
-func (c *collector) version(ctx context.Context) {
-	data, err := c.client.get(ctx, "/version", nil)
+// serverVersion asks for the server's; a bundle does without.
+func serverVersion(ctx context.Context, client *Client) string {
+	data, err := client.get(ctx, "/version", nil)
 	var v struct {
 		GitVersion string `json:"gitVersion"`
 	}
-	if err == nil && json.Unmarshal(data, &v) == nil {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.server = v.GitVersion
+	if err != nil || json.Unmarshal(data, &v) != nil {
+		return ""
 	}
+	return v.GitVersion
 }

@@ -18,18 +18,18 @@ import (
 const maxConfigMaps = 16
 
 // readConfigMaps reads, in the background, the ConfigMaps that may configure the selected containers on a node.
-func (c *collector) readConfigMaps(ctx context.Context, node string) {
+func readConfigMaps(ctx context.Context, c *collector, node string) {
 	if !c.nodes.programs.inspect {
 		return
 	}
-	for _, pod := range c.selectedPodsOn(node) {
+	for _, pod := range selectedPodsOn(c, node) {
 		for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
 			if !c.nodes.programs.selectsContainer(container.Name) {
 				continue
 			}
 			names := program.ConfigMapsOf(&pod.Spec, &container)
 			for _, name := range names[:min(len(names), maxConfigMaps)] {
-				c.readConfigMap(ctx, types.NamespacedName{Namespace: pod.Namespace, Name: name}, &container)
+				readConfigMap(ctx, c, types.NamespacedName{Namespace: pod.Namespace, Name: name}, &container)
 			}
 		}
 	}
@@ -37,7 +37,7 @@ func (c *collector) readConfigMaps(ctx context.Context, node string) {
 
 // readConfigMap fetches a ConfigMap once, in the background, and stores a redacted copy with only its known program settings and the
 // keys that this container uses as settings. A missing ConfigMap is not recorded as a failure.
-func (c *collector) readConfigMap(ctx context.Context, name types.NamespacedName, container *corev1.Container) {
+func readConfigMap(ctx context.Context, c *collector, name types.NamespacedName, container *corev1.Container) {
 	path := "/api/v1/namespaces/" + url.PathEscape(name.Namespace) + "/" + program.ConfigMaps + "/" + url.PathEscape(name.Name)
 	if validatePathSegments(name.Namespace, name.Name) != nil {
 		return
@@ -45,7 +45,7 @@ func (c *collector) readConfigMap(ctx context.Context, name types.NamespacedName
 	read, _ := c.asked.LoadOrStore(path, onceValue(func() (whole configMap) {
 		data, err := c.client.get(ctx, path, nil)
 		if err == nil {
-			err = errors.Join(c.keepAsked(program.ConfigMaps, name, data), json.Unmarshal(data, &whole))
+			err = errors.Join(c.store.keepAsked(program.ConfigMaps, name, data), json.Unmarshal(data, &whole))
 		}
 		if err != nil && !hasStatus(err, http.StatusNotFound) {
 			c.recordGap(program.ConfigMapsFile, err, "get "+program.ConfigMaps+" in namespace "+name.Namespace)
@@ -54,11 +54,7 @@ func (c *collector) readConfigMap(ctx context.Context, name types.NamespacedName
 	}))
 	c.work.Go(func() {
 		settings := read.(func() configMap)().settingsFor(container)
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if it, kept := c.lists[program.ConfigMaps][name.String()]; kept {
-			c.lists[program.ConfigMaps][name.String()] = item{withConfigMapData(it.object, settings), it.rank}
-		}
+		c.store.update(program.ConfigMaps, name, func(stored *item) { stored.object = withConfigMapData(stored.object, settings) })
 	})
 }
 

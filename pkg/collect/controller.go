@@ -34,7 +34,7 @@ func (c *collector) controllers(ctx context.Context, metrics bool) {
 	data, err := c.client.get(ctx, "/api/v1/pods", url.Values{"labelSelector": {controllerLabels}})
 	var pods []corev1.Pod
 	if err == nil {
-		pods, err = c.keepControllers(data)
+		pods, err = keepControllers(c.store, data)
 	}
 	if err != nil {
 		c.recordGap("cluster/pods.json", err, "list pods of all namespaces")
@@ -51,7 +51,7 @@ func (c *collector) controllers(ctx context.Context, metrics bool) {
 }
 
 // keepControllers keeps the pods of a list; those returned run.
-func (c *collector) keepControllers(data []byte) ([]corev1.Pod, error) {
+func keepControllers(store *objectStore, data []byte) ([]corev1.Pod, error) {
 	var list struct {
 		Items []json.RawMessage `json:"items"`
 	}
@@ -68,7 +68,7 @@ func (c *collector) keepControllers(data []byte) ([]corev1.Pod, error) {
 		if err != nil {
 			return nil, err
 		}
-		c.putAll("pods", map[string]item{key: {object, ofNode}})
+		store.putAll("pods", map[string]item{key: {object, ofNode}})
 		if pod.Status.Phase == corev1.PodRunning && pod.DeletionTimestamp == nil {
 			pods = append(pods, pod)
 		}
@@ -86,7 +86,7 @@ func (c *collector) metrics(ctx context.Context, pods []corev1.Pod) error {
 		c.builder.Gap(snapshot.Gap{Path: karpenterMetrics, Reason: snapshot.ReasonUnreadable, Detail: "no pod with the label " + controllerLabels + " is running: the controller may run outside the cluster"})
 		return nil
 	}
-	leader, err := c.leader(ctx, pods)
+	leader, err := findLeader(ctx, c.client, pods)
 	if err != nil {
 		c.recordGap(karpenterMetrics, err, "get leases.coordination.k8s.io/"+leaderLease+" in namespace "+pods[0].Namespace)
 		return nil
@@ -104,11 +104,11 @@ func (c *collector) metrics(ctx context.Context, pods []corev1.Pod) error {
 	return nil
 }
 
-// leader is the controller that holds the lease. The holder is named after its
+// findLeader is the controller that holds the lease. The holder is named after its
 // pod, an underscore and a random part.
-func (c *collector) leader(ctx context.Context, pods []corev1.Pod) (*corev1.Pod, error) {
+func findLeader(ctx context.Context, client *Client, pods []corev1.Pod) (*corev1.Pod, error) {
 	namespace := pods[0].Namespace
-	data, err := c.client.get(ctx, "/apis/coordination.k8s.io/v1/namespaces/"+url.PathEscape(namespace)+"/leases/"+leaderLease, nil)
+	data, err := client.get(ctx, "/apis/coordination.k8s.io/v1/namespaces/"+url.PathEscape(namespace)+"/leases/"+leaderLease, nil)
 	if hasStatus(err, http.StatusNotFound) && len(pods) == 1 {
 		return &pods[0], nil // leader election is off
 	}

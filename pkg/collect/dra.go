@@ -72,13 +72,12 @@ func (p draPod) mayBeDriver() bool {
 	return registers && cdi
 }
 
-// readDRAObjects reads the ResourceClaims of the pods on the given nodes, the ResourceSlices of those nodes, and the DeviceClasses.
-// It makes no request unless one of the pods has a claim or looks like a DRA driver.
-func (c *collector) readDRAObjects(ctx context.Context, nodes map[string]nodeObject) {
+// readDRAObjects reads, in the background, the ResourceClaims of the pods on the given nodes, the ResourceSlices of those nodes, and the
+// DeviceClasses. It makes no request unless one of the pods has a claim or looks like a DRA driver.
+func readDRAObjects(ctx context.Context, c *collector, nodes map[string]nodeObject) {
 	claims := map[types.NamespacedName]bool{}
 	nodesUsingDRA := map[string]bool{}
-	c.mu.Lock()
-	for _, it := range c.lists["pods"] {
+	for _, it := range c.store.all("pods") {
 		var pod draPod
 		if !mentionsDRA(it.object) || json.Unmarshal(it.object, &pod) != nil || isTerminalPhase(pod.Status.Phase) {
 			continue
@@ -94,14 +93,13 @@ func (c *collector) readDRAObjects(ctx context.Context, nodes map[string]nodeObj
 			nodesUsingDRA[pod.Spec.NodeName] = true
 		}
 	}
-	c.mu.Unlock()
 	for name := range claims {
-		c.work.Go(func() { c.readResourceClaim(ctx, name) })
+		c.work.Go(func() { readResourceClaim(ctx, c, name) })
 	}
 	for node := range nodesUsingDRA {
 		c.work.Go(func() {
 			query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("spec.nodeName", node).String()}}
-			c.recordDRAGap(resourceSlices, c.list(ctx, resourceSlices, draAPI+resourceSlices, query, own), "list resourceslices")
+			recordDRAGap(c, resourceSlices, c.list(ctx, resourceSlices, draAPI+resourceSlices, query, own), "list resourceslices")
 		})
 	}
 	if len(nodesUsingDRA) > 0 {
@@ -110,7 +108,6 @@ func (c *collector) readDRAObjects(ctx context.Context, nodes map[string]nodeObj
 			c.settle(deviceClasses, err)
 		})
 	}
-	c.work.Wait()
 }
 
 // mentionsDRA reports whether a pod's JSON mentions a ResourceClaim or a CDI path. This cheap check avoids decoding every pod in the
@@ -120,24 +117,24 @@ func mentionsDRA(pod []byte) bool {
 }
 
 // readResourceClaim fetches and stores a ResourceClaim, or records why it could not be read.
-func (c *collector) readResourceClaim(ctx context.Context, name types.NamespacedName) {
+func readResourceClaim(ctx context.Context, c *collector, name types.NamespacedName) {
 	if validatePathSegments(name.Namespace, name.Name) != nil {
 		return
 	}
 	data, err := c.client.get(ctx, draAPI+"namespaces/"+url.PathEscape(name.Namespace)+"/"+resourceClaims+"/"+url.PathEscape(name.Name), nil)
 	if err == nil {
-		err = c.keepAsked(resourceClaims, name, data)
+		err = c.store.keepAsked(resourceClaims, name, data)
 	}
 	// A 404 names the object if the object is missing, but not if the API itself is not served.
 	if hasStatus(err, http.StatusNotFound) && strings.Contains(err.Error(), `"`+name.Name+`"`) {
 		c.builder.Gap(snapshot.Gap{Path: path.Join("cluster", resourceClaims, name.Namespace, name.Name), Reason: snapshot.ReasonNotFound, Detail: "no such ResourceClaim"})
 		return
 	}
-	c.recordDRAGap(resourceClaims, err, "get resourceclaims in namespace "+name.Namespace)
+	recordDRAGap(c, resourceClaims, err, "get resourceclaims in namespace "+name.Namespace)
 }
 
 // recordDRAGap records why a DRA resource could not be read, unless err is nil. A 404 means that the API is not served.
-func (c *collector) recordDRAGap(resource string, err error, permission string) {
+func recordDRAGap(c *collector, resource string, err error, permission string) {
 	switch file := "cluster/" + resource + ".json"; {
 	case err == nil:
 		return

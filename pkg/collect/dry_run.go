@@ -39,7 +39,7 @@ func DryRun(ctx context.Context, client *Client, want Request, server bool) (Pla
 		return Plan{}, err
 	}
 	for _, pod := range want.Pods {
-		node, err := c.readNamedPod(ctx, pod)
+		node, err := readNamedPod(ctx, c, pod)
 		if err != nil {
 			return Plan{}, err
 		}
@@ -51,7 +51,7 @@ func DryRun(ctx context.Context, client *Client, want Request, server bool) (Pla
 		c.nodeObjects(ctx, there, want.Nodes)
 	}
 	want.Whole = true
-	if err := c.missing(ctx, want); err != nil {
+	if err := missingSubjects(ctx, c, want); err != nil {
 		return Plan{}, err
 	}
 	if len(there) == 0 {

@@ -13,9 +13,9 @@ import (
 	"k8s.io/apimachinery/pkg/fields"
 )
 
-// checkNamespaceExists returns an error if the selected namespace does not exist. Listing its pods succeeds anyway, so a typo would look
+// checkSelectedNamespace returns an error if the selected namespace does not exist. Listing its pods succeeds anyway, so a typo would look
 // like a healthy result. A namespace that the user cannot read is assumed to exist.
-func (c *collector) checkNamespaceExists(ctx context.Context, want Request) error {
+func checkSelectedNamespace(ctx context.Context, c *collector, want Request) error {
 	selection := want.Select
 	if want.Census != nil {
 		selection = want.Census.Pods
@@ -23,14 +23,10 @@ func (c *collector) checkNamespaceExists(ctx context.Context, want Request) erro
 	if selection == nil || selection.Namespace == "" || validatePathSegments(selection.Namespace) != nil {
 		return nil
 	}
-	c.mu.Lock()
-	hasPods := false
-	for key := range c.lists["pods"] {
-		hasPods = hasPods || strings.HasPrefix(key, selection.Namespace+"/")
-	}
-	c.mu.Unlock()
-	if hasPods {
-		return nil
+	for key := range c.store.all("pods") {
+		if strings.HasPrefix(key, selection.Namespace+"/") {
+			return nil
+		}
 	}
 	err := c.client.getNamespace(ctx, selection.Namespace)
 	c.recordGapUnlessDenied("cluster/namespaces.json", err, "get namespaces")

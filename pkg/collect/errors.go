@@ -55,13 +55,6 @@ func isConnectionFailure(err error) bool {
 	return ended || errors.As(err, new(*serverError)) || (isStatusError(err) && !refuses(err))
 }
 
-// recordSubjectError records why an object that the user named could not be read.
-func (c *collector) recordSubjectError(subject string, err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.failed[subject] = err
-}
-
 // wrapRequestError adds the request's RBAC permission, such as "list pods", to its error, as the permission needed or as the request
 // that failed. notFound, if set, replaces the message of a 404. It returns nil if err is nil.
 func wrapRequestError(err error, notFound, permission string) error {

@@ -15,7 +15,7 @@ import (
 const eventsFile = "cluster/events.json"
 
 // storeEvents stores events in the snapshot, which then has a list of events even if there are none.
-func (c *collector) storeEvents(events []*corev1.Event, as rank) error {
+func storeEvents(store *objectStore, events []*corev1.Event, as rank) error {
 	items := make(map[string]item, len(events))
 	for _, event := range events {
 		data, err := json.Marshal(event)
@@ -28,7 +28,7 @@ func (c *collector) storeEvents(events []*corev1.Event, as rank) error {
 		}
 		items[key] = item{object, as}
 	}
-	c.putAll("events", items)
+	store.putAll("events", items)
 	return nil
 }
 
@@ -36,7 +36,7 @@ func (c *collector) storeEvents(events []*corev1.Event, as rank) error {
 func readMatchingEvents(ctx context.Context, c *collector, namespace string, wanted func(*corev1.Event) bool) {
 	events, err := c.events.matching(ctx, namespace, wanted)
 	if err == nil {
-		err = c.storeEvents(events, own)
+		err = storeEvents(c.store, events, own)
 	}
 	if err != nil {
 		c.recordGap(eventsFile, err, permissionToListEvents(namespace))
@@ -46,7 +46,7 @@ func readMatchingEvents(ctx context.Context, c *collector, namespace string, wan
 // storeFoundEvents stores the events that a list yielded, even if it then failed with listErr, and records that failure.
 func storeFoundEvents(c *collector, namespace string, events []*corev1.Event, as rank, listErr error) {
 	if len(events) > 0 {
-		if err := c.storeEvents(events, as); err != nil {
+		if err := storeEvents(c.store, events, as); err != nil {
 			c.recordGap(eventsFile, err, permissionToListEvents(namespace))
 		}
 	}
@@ -66,7 +66,7 @@ func fromSource(component string) func(*corev1.Event) bool {
 }
 
 // readObjectEvents reads the events of one object. Node events are in the default namespace.
-func (c *collector) readObjectEvents(ctx context.Context, namespace, kind, name string) {
+func readObjectEvents(ctx context.Context, c *collector, namespace, kind, name string) {
 	object := workload.Subject{Kind: kind, Namespace: namespace, Name: name}
 	if c.events.needs.bySelector {
 		readEventsBySelector(ctx, c, object)
@@ -74,7 +74,7 @@ func (c *collector) readObjectEvents(ctx context.Context, namespace, kind, name 
 	}
 	events, err := c.events.about(ctx, object)
 	if err == nil {
-		err = c.storeEvents(events, own)
+		err = storeEvents(c.store, events, own)
 	}
 	recordObjectEventsGap(c, object, err)
 }
@@ -99,16 +99,16 @@ func recordObjectEventsGap(c *collector, object workload.Subject, err error) {
 }
 
 // readPodEvents reads a pod's events. If one is FailedAttachVolume, it also reads the other users of the pod's volumes.
-func (c *collector) readPodEvents(ctx context.Context, name types.NamespacedName) {
-	c.readObjectEvents(ctx, name.Namespace, "Pod", name.Name)
-	c.readAttachConflicts(ctx, name)
+func readPodEvents(ctx context.Context, c *collector, name types.NamespacedName) {
+	readObjectEvents(ctx, c, name.Namespace, "Pod", name.Name)
+	readAttachConflicts(ctx, c, name)
 }
 
 // readPodEventsOnce reads a pod's events once per run. Concurrent callers wait for that read.
-func (c *collector) readPodEventsOnce(ctx context.Context, name types.NamespacedName) {
+func readPodEventsOnce(ctx context.Context, c *collector, name types.NamespacedName) {
 	if validatePathSegments(name.Namespace, name.Name) == nil {
 		read, _ := c.asked.LoadOrStore("events of "+name.String(), onceValue(func() bool {
-			c.readObjectEvents(ctx, name.Namespace, "Pod", name.Name)
+			readObjectEvents(ctx, c, name.Namespace, "Pod", name.Name)
 			return true
 		}))
 		read.(func() bool)()
@@ -117,9 +117,9 @@ func (c *collector) readPodEventsOnce(ctx context.Context, name types.Namespaced
 
 // readAttachConflicts reads the other users of a pod's volumes if it has a FailedAttachVolume event. The pod and its events must have been
 // read.
-func (c *collector) readAttachConflicts(ctx context.Context, name types.NamespacedName) {
-	if c.hasEvent(name, "FailedAttachVolume") {
-		c.readVolumeHolders(ctx, name)
+func readAttachConflicts(ctx context.Context, c *collector, name types.NamespacedName) {
+	if hasEvent(c.store, name, "FailedAttachVolume") {
+		readVolumeHolders(ctx, c, name)
 	}
 }
 
@@ -127,7 +127,7 @@ func (c *collector) readAttachConflicts(ctx context.Context, name types.Namespac
 func readDebugPodEvents(ctx context.Context, c *collector) {
 	events, err := c.events.matching(ctx, "", func(event *corev1.Event) bool { return event.InvolvedObject.FieldPath == debugContainerPath })
 	if err == nil {
-		_ = c.storeEvents(events, own)
+		_ = storeEvents(c.store, events, own)
 	}
 }
 

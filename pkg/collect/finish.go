@@ -4,24 +4,29 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/podscope"
 	"github.com/noderes/kubectl-noderes/pkg/internal/records/values"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// finish writes the collected lists to the snapshot, without debug pods, and marks all other data as not requested.
-func (c *collector) finish() error {
-	for resource, items := range c.lists {
-		if resource == "pods" {
-			maps.DeleteFunc(items, func(_ string, i item) bool { return isNodePod(i.object) })
-		}
-		if err := c.builder.Add("cluster/"+resource+".json", encodeList(items)); err != nil {
-			return err
-		}
-		if _, known := c.complete[resource]; !known { // otherwise the list is complete, or already has a gap
-			c.builder.Gap(snapshot.Gap{Path: "cluster/" + resource + ".json", Reason: snapshot.ReasonRefused, Detail: "only the objects related to the selected pods and nodes"})
-		}
+// buildSnapshot ends a collection. now is its time, unless the API server has told its own.
+func buildSnapshot(c *collector, manifest snapshot.Manifest, now time.Time) (*snapshot.Snapshot, error) {
+	if err := writeCollected(c); err != nil {
+		return nil, err
+	}
+	manifest.CapturedAt = c.client.serverTime()
+	if manifest.CapturedAt.IsZero() {
+		manifest.CapturedAt = now.UTC()
+	}
+	return c.builder.Build(manifest)
+}
+
+// writeCollected writes the collected lists to the snapshot, without debug pods, and marks all other data as not requested.
+func writeCollected(c *collector) error {
+	if err := c.store.writeTo(c.builder); err != nil {
+		return err
 	}
 	if len(c.listedPods) > 0 {
 		slices.SortStableFunc(c.listedPods, func(left, right podscope.Scope) int { return strings.Compare(left.Fields, right.Fields) })

@@ -55,7 +55,7 @@ type History struct {
 
 // collectHistory queries Prometheus and stores the history of the selected pods or, if peaks is set, the peak usage of all workloads.
 // A failure is recorded in the snapshot instead of being returned.
-func (c *collector) collectHistory(ctx context.Context, want Request, chosen []selectedPod, peaks bool) {
+func collectHistory(ctx context.Context, c *collector, want Request, chosen []selectedPod, peaks bool) {
 	h := want.History
 	if peaks {
 		<-c.removed // the pods name the namespaces
@@ -67,7 +67,7 @@ func (c *collector) collectHistory(ctx context.Context, want Request, chosen []s
 	since := h.Since
 	timeout := implicitHistoryTimeout
 	if since == 0 {
-		since = c.lookbackForKills(want, chosen, until)
+		since = lookbackForKills(c.store, want, chosen, until)
 		if since == 0 {
 			return
 		}
@@ -82,15 +82,15 @@ func (c *collector) collectHistory(ctx context.Context, want Request, chosen []s
 		folder = prometheus.PeaksFolder
 		ask.Window = prometheus.NewPeakWindow(until, since)
 		ask.Metrics = prometheus.PeakMetrics()
-		ask.Subjects = c.peakSubjects(h.Match, ask.UIDs)
+		ask.Subjects = peakSubjects(c.store, h.Match, ask.UIDs)
 	} else {
-		ask.Subjects = c.historySubjects(want, chosen, ask.UIDs)
+		ask.Subjects = historySubjects(c.store, want, chosen, ask.UIDs)
 		ask.Nodes = h.Since > 0 && want.Watched == nil
 	}
 	if len(ask.Subjects) == 0 {
 		return
 	}
-	answers, server, err := c.readHistory(ctx, h.Server, ask)
+	answers, server, err := readHistory(ctx, c, h.Server, ask)
 	if err != nil && h.Since == 0 && h.Server == nil {
 		return // the cluster may have no Prometheus, and the report lists what is missing
 	}
@@ -136,7 +136,7 @@ func (h *History) notifyLost(why string) {
 
 // lookbackForKills returns how far back to query Prometheus without --since: far enough to cover each container's last kill whose
 // events have expired, or 24 hours for want.EarlierFailures. It returns 0 if no query is needed.
-func (c *collector) lookbackForKills(want Request, chosen []selectedPod, now time.Time) time.Duration {
+func lookbackForKills(store *objectStore, want Request, chosen []selectedPod, now time.Time) time.Duration {
 	const (
 		minRange = 12 * time.Hour
 		maxRange = 7 * 24 * time.Hour
@@ -148,14 +148,12 @@ func (c *collector) lookbackForKills(want Request, chosen []selectedPod, now tim
 	for _, p := range chosen {
 		pods = append(pods, *p.pod)
 	}
-	c.mu.Lock()
 	for _, name := range want.Pods {
 		var pod corev1.Pod
-		if json.Unmarshal(c.lists["pods"][name.String()].object, &pod) == nil {
+		if json.Unmarshal(store.object("pods", name), &pod) == nil {
 			pods = append(pods, pod)
 		}
 	}
-	c.mu.Unlock()
 	since := time.Duration(0)
 	for i := range pods {
 		for _, status := range pods[i].Status.ContainerStatuses {
@@ -178,7 +176,7 @@ func wasKilled(end *corev1.ContainerStateTerminated) bool {
 
 // historySubjects returns the Prometheus selectors for the requested pods and for other pods of their workloads. It adds the UIDs of the
 // collected pods to uids.
-func (c *collector) historySubjects(want Request, chosen []selectedPod, uids map[types.UID]bool) []prometheus.Subject {
+func historySubjects(store *objectStore, want Request, chosen []selectedPod, uids map[types.UID]bool) []prometheus.Subject {
 	names := map[string][]string{} // by namespace
 	for _, pod := range want.Pods {
 		names[pod.Namespace] = append(names[pod.Namespace], prometheus.Named(pod.Name))
@@ -208,12 +206,10 @@ func (c *collector) historySubjects(want Request, chosen []selectedPod, uids map
 	for _, pod := range chosen {
 		uids[pod.pod.UID] = true
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	peers := map[string][]string{} // by namespace
 	for _, name := range want.Pods {
 		var pod metav1.PartialObjectMetadata
-		if json.Unmarshal(c.lists["pods"][name.String()].object, &pod) == nil {
+		if json.Unmarshal(store.object("pods", name), &pod) == nil {
 			uids[pod.UID] = true
 			if peerPattern := workload.PeerNames(&pod.ObjectMeta); peerPattern != "" && !slices.Contains(peers[name.Namespace], peerPattern) {
 				peers[name.Namespace] = append(peers[name.Namespace], peerPattern)
@@ -243,7 +239,7 @@ func (c *collector) historySubjects(want Request, chosen []selectedPod, uids map
 
 // readHistory queries the named Prometheus server or, if named is nil, the discovered servers until one has data for the pods.
 // It also returns the name of the server that answered.
-func (c *collector) readHistory(ctx context.Context, named *history.Server, ask history.Ask) (history.Answers, string, error) {
+func readHistory(ctx context.Context, c *collector, named *history.Server, ask history.Ask) (history.Answers, string, error) {
 	return queryServers(ctx, c.client, named, c.nodes.access != AccessAPI, func(server history.Server) (history.Answers, error) { return history.Read(ctx, server, ask) })
 }
 

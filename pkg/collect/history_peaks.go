@@ -14,14 +14,13 @@ import (
 
 // peakSubjects returns a Prometheus selector for all pods of each namespace that runs a Deployment or StatefulSet.
 // It adds a few pod UIDs per namespace to uids, which is enough to tell this cluster's series from those of other clusters.
-func (c *collector) peakSubjects(match []string, uids map[types.UID]bool) (out []prometheus.Subject) {
+func peakSubjects(store *objectStore, match []string, uids map[types.UID]bool) (out []prometheus.Subject) {
 	const few = 3
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	pods := maps.Collect(store.all("pods"))
 	found := map[string]int{}
-	for _, name := range slices.Sorted(maps.Keys(c.lists["pods"])) {
+	for _, name := range slices.Sorted(maps.Keys(pods)) {
 		var pod metav1.PartialObjectMetadata
-		if json.Unmarshal(c.lists["pods"][name].object, &pod) != nil || found[pod.Namespace] == few {
+		if json.Unmarshal(pods[name].object, &pod) != nil || found[pod.Namespace] == few {
 			continue
 		}
 		if ref, _ := workload.Of(&pod.ObjectMeta); ref.Kind.Kind == workload.Deployment.Kind || ref.Kind.Kind == workload.StatefulSet.Kind {

@@ -7,7 +7,6 @@ import (
 	"net/url"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -57,21 +56,9 @@ func (c *collector) list(ctx context.Context, resource, path string, query url.V
 		return nil
 	})
 	if err == nil {
-		c.putAll(resource, items)
+		c.store.putAll(resource, items)
 	}
 	return err
-}
-
-// putAll puts a list's items there, or that it is empty.
-func (c *collector) putAll(resource string, items map[string]item) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.lists[resource] == nil {
-		c.lists[resource] = map[string]item{}
-	}
-	for key, it := range items {
-		c.put(resource, key, it)
-	}
 }
 
 // kinds are those of the items, which a typed list leaves out.
@@ -99,38 +86,5 @@ var kinds = map[string]metav1.TypeMeta{
 func init() {
 	for _, k := range append(workload.Kinds(), workload.CronJob) {
 		kinds[k.Resource] = metav1.TypeMeta{APIVersion: k.APIVersion(), Kind: k.Kind}
-	}
-}
-
-// keep redacts an object and puts it on its list.
-func (c *collector) keep(resource string, data []byte) error {
-	return c.keepAsked(resource, types.NamespacedName{}, data)
-}
-
-// keepAsked is keep of the answer to a request for one object; another would leave
-// out of the report, without a word, what was asked for.
-func (c *collector) keepAsked(resource string, asked types.NamespacedName, data []byte) error {
-	object, key, err := redact(data, resource, own)
-	if err != nil {
-		return fmt.Errorf("an item of %s: %w", resource, err)
-	}
-	if asked.Name != "" && key != asked.String() {
-		return fmt.Errorf("requested %q of %s, but the API server returned %q", asked.Name, resource, key)
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.put(resource, key, item{object, own})
-	return nil
-}
-
-func (c *collector) put(resource, key string, it item) {
-	if c.lists[resource] == nil {
-		c.lists[resource] = map[string]item{}
-	}
-	known, ok := c.lists[resource][key]
-	// A repeated event keeps its name, and only the later reading has its new count and time.
-	repeated := resource == "events" && known.rank == it.rank
-	if !ok || known.rank < it.rank || repeated {
-		c.lists[resource][key] = it
 	}
 }

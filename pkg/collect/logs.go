@@ -28,21 +28,21 @@ var errLogGone = errors.New("the kubelet no longer has this log")
 
 // readLogs reads, in the background, the log tails of the selected containers on a node. It does nothing if kubeletErr is set.
 // Call it after the pods were last read, because their status decides which run is current and which is previous.
-func (c *collector) readLogs(ctx context.Context, node string, kubeletErr error) {
+func readLogs(ctx context.Context, c *collector, node string, kubeletErr error) {
 	if !c.nodes.programs.inspect || kubeletErr != nil {
 		return
 	}
-	for _, pod := range c.selectedPodsOn(node) {
+	for _, pod := range selectedPodsOn(c, node) {
 		for _, s := range c.nodes.programs.selectedStatuses(pod) {
 			if validatePathSegments(pod.Namespace, pod.Name, s.Name) != nil {
 				continue
 			}
 			justCrashed := s.State.Terminated != nil && hasCrashed(s)
 			if s.State.Running != nil || justCrashed {
-				c.work.Go(func() { c.readLog(ctx, pod, s, false) })
+				c.work.Go(func() { readLog(ctx, c, pod, s, false) })
 			}
 			if s.State.Terminated == nil && s.LastTerminationState.Terminated != nil {
-				c.work.Go(func() { c.readLog(ctx, pod, s, true) })
+				c.work.Go(func() { readLog(ctx, c, pod, s, true) })
 			}
 		}
 	}
@@ -50,7 +50,7 @@ func (c *collector) readLogs(ctx context.Context, node string, kubeletErr error)
 
 // readLog reads a container's current or previous log, and stores only which known messages it contains.
 // No text of the response reaches the snapshot, even on an error.
-func (c *collector) readLog(ctx context.Context, pod *corev1.Pod, s corev1.ContainerStatus, previous bool) {
+func readLog(ctx context.Context, c *collector, pod *corev1.Pod, s corev1.ContainerStatus, previous bool) {
 	c.nodes.programs.logSlot <- struct{}{} // cannot block forever: slot holders end with ctx
 	defer func() { <-c.nodes.programs.logSlot }()
 	file := program.LogFile(pod.Namespace, pod.Name, s.Name, previous)

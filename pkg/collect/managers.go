@@ -26,7 +26,7 @@ var argoNamespaces = []string{"argocd", "openshift-gitops"}
 
 // readManagers follows, in the background, the chain of custom resources that manage an object, such as an Argo CD Application, and
 // stores a summary of each. A failed read does not make the report incomplete: only fixes need this data, and they report the failure.
-func (c *collector) readManagers(ctx context.Context, object *metav1.ObjectMeta) {
+func readManagers(ctx context.Context, c *collector, object *metav1.ObjectMeta) {
 	if !c.objectsOnly {
 		followManagers(ctx, c, object, 0)
 	}
@@ -35,7 +35,7 @@ func (c *collector) readManagers(ctx context.Context, object *metav1.ObjectMeta)
 // readWatchedManagers reads the managers of a watched workload, which show whether and how long to wait for a sync.
 func readWatchedManagers(ctx context.Context, c *collector, ref workload.Ref) {
 	var object metav1.PartialObjectMetadata
-	data := c.storedObject(ref.Kind.Resource, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name})
+	data := c.store.fullObject(ref.Kind.Resource, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name})
 	if json.Unmarshal(data, &object) == nil {
 		followManagers(ctx, c, &object.ObjectMeta, 0)
 	}
@@ -50,7 +50,7 @@ func followManagers(ctx context.Context, c *collector, object *metav1.ObjectMeta
 			continue
 		}
 		c.work.Go(func() {
-			source := c.fetchManager(ctx, ref)
+			source := fetchManager(ctx, c.client, ref)
 			c.mu.Lock()
 			c.managers = append(c.managers, source)
 			c.mu.Unlock()
@@ -63,12 +63,12 @@ func followManagers(ctx context.Context, c *collector, object *metav1.ObjectMeta
 
 // fetchManager fetches a custom resource that manages a workload, such as an Argo CD Application, and returns a summary of its values.
 // On failure, the result's Unread field says why.
-func (c *collector) fetchManager(ctx context.Context, ref objectref.Object) values.Source {
+func fetchManager(ctx context.Context, client *Client, ref objectref.Object) values.Source {
 	var source values.Source
 	var data []byte
-	api, resource, err := c.discoverResource(ctx, ref)
+	api, resource, err := discoverResource(ctx, client, ref)
 	if err == nil {
-		data, err = c.getCustomObject(ctx, api, resource, ref)
+		data, err = getCustomObject(ctx, client, api, resource, ref)
 	}
 	if err == nil {
 		source, err = values.FromObject(data)
@@ -89,12 +89,12 @@ var errNoManager = errors.New("it was not found in this cluster")
 
 // discoverResource uses API discovery to find the API path and the resource for a reference's kind.
 // If the reference has no version, the group's preferred version is used.
-func (c *collector) discoverResource(ctx context.Context, ref objectref.Object) (api string, resource metav1.APIResource, err error) {
+func discoverResource(ctx context.Context, client *Client, ref objectref.Object) (api string, resource metav1.APIResource, err error) {
 	group, version, _ := strings.Cut(ref.APIVersion, "/")
 	api = "/apis/" + url.PathEscape(group)
 	if version == "" {
 		var served metav1.APIGroup
-		if err := c.getJSON(ctx, api, nil, &served); err != nil {
+		if err := getJSON(ctx, client, api, nil, &served); err != nil {
 			return "", resource, err
 		}
 		version = served.PreferredVersion.Version
@@ -102,7 +102,7 @@ func (c *collector) discoverResource(ctx context.Context, ref objectref.Object) 
 	var list metav1.APIResourceList
 	api += "/" + url.PathEscape(version)
 	if err = validatePathSegments(version); err == nil {
-		err = c.getJSON(ctx, api, nil, &list)
+		err = getJSON(ctx, client, api, nil, &list)
 	}
 	for _, r := range list.APIResources {
 		if r.Kind == ref.Kind && validatePathSegments(r.Name) == nil { // a subresource has a slash
@@ -114,19 +114,19 @@ func (c *collector) discoverResource(ctx context.Context, ref objectref.Object) 
 
 // getCustomObject fetches a custom resource. If its namespace is unknown, it searches all namespaces by name, and then tries the
 // namespaces in which Argo CD is usually installed.
-func (c *collector) getCustomObject(ctx context.Context, api string, resource metav1.APIResource, ref objectref.Object) ([]byte, error) {
+func getCustomObject(ctx context.Context, client *Client, api string, resource metav1.APIResource, ref objectref.Object) ([]byte, error) {
 	plural := "/" + url.PathEscape(resource.Name)
 	getIn := func(namespace string) ([]byte, error) {
-		return c.client.get(ctx, api+"/namespaces/"+url.PathEscape(namespace)+plural+"/"+url.PathEscape(ref.Name), nil)
+		return client.get(ctx, api+"/namespaces/"+url.PathEscape(namespace)+plural+"/"+url.PathEscape(ref.Name), nil)
 	}
 	switch {
 	case !resource.Namespaced:
-		return c.client.get(ctx, api+plural+"/"+url.PathEscape(ref.Name), nil)
+		return client.get(ctx, api+plural+"/"+url.PathEscape(ref.Name), nil)
 	case ref.Namespace != "":
 		return getIn(ref.Namespace)
 	}
 	var list struct{ Items []json.RawMessage }
-	err := c.getJSON(ctx, api+plural, url.Values{"fieldSelector": {"metadata.name=" + ref.Name}}, &list)
+	err := getJSON(ctx, client, api+plural, url.Values{"fieldSelector": {"metadata.name=" + ref.Name}}, &list)
 	if err == nil && len(list.Items) == 1 {
 		return list.Items[0], nil
 	}
@@ -138,8 +138,8 @@ func (c *collector) getCustomObject(ctx context.Context, api string, resource me
 	return nil, cmp.Or(err, errNoManager)
 }
 
-func (c *collector) getJSON(ctx context.Context, path string, query url.Values, into any) error {
-	data, err := c.client.get(ctx, path, query)
+func getJSON(ctx context.Context, client *Client, path string, query url.Values, into any) error {
+	data, err := client.get(ctx, path, query)
 	if err == nil && json.Unmarshal(data, into) != nil {
 		return errors.New("the response is not valid JSON")
 	}

@@ -37,18 +37,18 @@ func policyAPIPath(resource string) string {
 }
 
 // readNamespaceConstraints reads, in the background, the RBAC permissions and policies that a fix in the namespace is checked against.
-func (c *collector) readNamespaceConstraints(ctx context.Context, name string) {
+func readNamespaceConstraints(ctx context.Context, c *collector, name string) {
 	if c.objectsOnly {
 		return
 	}
-	c.readPermissions(ctx, name)
+	readPermissions(ctx, c, name)
 	for _, resource := range policies {
-		c.readNamespacePolicy(ctx, resource, name)
+		readNamespacePolicy(ctx, c, resource, name)
 	}
 }
 
 // readNamespacePolicy lists a namespace's LimitRanges, ResourceQuotas or HPAs in the background, unless they were already listed.
-func (c *collector) readNamespacePolicy(ctx context.Context, resource, namespace string) {
+func readNamespacePolicy(ctx context.Context, c *collector, resource, namespace string) {
 	path := policyAPIPath(resource) + "namespaces/" + url.PathEscape(namespace) + "/" + resource
 	// Only a successful cluster-wide list counts: RBAC may deny that list but allow this one.
 	if _, inAll := c.asked.Load(policyAPIPath(resource) + resource); inAll || validatePathSegments(namespace) != nil || !c.firstTime(path) {
@@ -57,7 +57,7 @@ func (c *collector) readNamespacePolicy(ctx context.Context, resource, namespace
 	c.work.Go(func() {
 		if err := c.list(ctx, resource, path, nil, own); err != nil {
 			c.recordGap("cluster/"+resource+".json", err, "list "+resource+" in namespace "+namespace)
-		} else if len(c.storedInNamespace(resource, namespace)) == 0 { // else an empty namespace would look like one that was not listed
+		} else if len(c.store.inNamespace(resource, namespace)) == 0 { // else an empty namespace would look like one that was not listed
 			c.builder.Gap(snapshot.Gap{Path: "cluster/" + resource + "/" + namespace, Reason: snapshot.ReasonNotFound, Detail: "the namespace has none"})
 		}
 	})
@@ -65,7 +65,7 @@ func (c *collector) readNamespacePolicy(ctx context.Context, resource, namespace
 
 // readAllPolicies lists LimitRanges, ResourceQuotas and HPAs cluster-wide. If that fails, readNamespacePolicy lists them in each relevant
 // namespace.
-func (c *collector) readAllPolicies(ctx context.Context) {
+func readAllPolicies(ctx context.Context, c *collector) {
 	var reading sync.WaitGroup
 	for _, resource := range policies {
 		reading.Go(func() {
@@ -80,7 +80,7 @@ func (c *collector) readAllPolicies(ctx context.Context) {
 
 // readPermissions stores, in the background, the user's RBAC rules in a namespace, using a SelfSubjectRulesReview, which the API server
 // does not persist. A failure is ignored: it only means that no fix is marked as forbidden.
-func (c *collector) readPermissions(ctx context.Context, namespace string) {
+func readPermissions(ctx context.Context, c *collector, namespace string) {
 	if validatePathSegments(namespace) != nil || !c.firstTime(rulesReviews+"/"+namespace) {
 		return
 	}
@@ -96,7 +96,7 @@ func (c *collector) readPermissions(ctx context.Context, namespace string) {
 		review["status"] = map[string]any{"resourceRules": sortedRules(answer.Status.ResourceRules), "incomplete": answer.Status.Incomplete}
 		data, err = json.Marshal(review)
 		if err == nil {
-			_ = c.keep(rulesReviews, data)
+			_ = c.store.keep(rulesReviews, data)
 		}
 	})
 }

@@ -42,7 +42,7 @@ func (c *collector) nodeObjects(ctx context.Context, names map[string]bool, aske
 	for name := range names {
 		each.Go(func() {
 			if err := validatePathSegments(name); err != nil {
-				c.recordSubjectError(name, err)
+				c.failed.record(name, err)
 				return
 			}
 			object := nodeObject{asked: slices.Contains(asked, name)}
@@ -50,11 +50,11 @@ func (c *collector) nodeObjects(ctx context.Context, names map[string]bool, aske
 				object.data, object.err = c.getNode(withoutIdleTimeout(ctx), name)
 			}
 			if hasStatus(object.err, http.StatusNotFound) {
-				c.recordSubjectError(name, nodeGoneError(fmt.Sprintf("nodes %q not found", name)))
+				c.failed.record(name, nodeGoneError(fmt.Sprintf("nodes %q not found", name)))
 				return
 			}
 			if err := object.err; err != nil && !isStatusError(err) {
-				c.recordSubjectError(name, wrapRequestError(err, "", "get nodes"))
+				c.failed.record(name, wrapRequestError(err, "", "get nodes"))
 				return
 			}
 			mu.Lock()
@@ -69,7 +69,7 @@ func (c *collector) nodeObjects(ctx context.Context, names map[string]bool, aske
 func (c *collector) getNode(ctx context.Context, name string) ([]byte, error) {
 	data, err := c.client.get(ctx, nodePath(name), nil)
 	if err == nil {
-		err = c.keepAsked("nodes", types.NamespacedName{Name: name}, data)
+		err = c.store.keepAsked("nodes", types.NamespacedName{Name: name}, data)
 	}
 	return data, err
 }
@@ -83,7 +83,7 @@ func (c *collector) poolsFor(ctx context.Context, node []byte) {
 		return
 	}
 	if c.firstTime(NodePools) {
-		c.work.Go(func() { _, _ = c.readNodePools(ctx) }) // a failure leaves a gap
+		c.work.Go(func() { _, _ = readNodePools(ctx, c) }) // a failure leaves a gap
 	}
 }
 
@@ -102,15 +102,15 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 			c.poolsFor(ctx, object.data)
 		}
 	})
-	c.readConfigMaps(ctx, name)
+	readConfigMaps(ctx, c, name)
 	// Without files to read first, nothing on the node depends on another read.
 	atOnce := c.nodes.access == AccessAPI && c.counting == nil
 	if atOnce {
-		c.readLogs(ctx, name, nil)
+		readLogs(ctx, c, name, nil)
 	}
 	needsOnlyUsage := c.counting.needsOnlyUsage(name)
 	if !needsOnlyUsage {
-		part.Go(func() { c.readObjectEvents(ctx, "default", "Node", name) })
+		part.Go(func() { readObjectEvents(ctx, c, "default", "Node", name) })
 	}
 	part.Go(func() {
 		if needsOnlyUsage { // its pods are there
@@ -137,11 +137,12 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	if counts {
 		asked[metricsFile] = "metrics/cadvisor"
 	}
+	var mu sync.Mutex
 	for file, endpoint := range asked {
 		part.Go(func() {
-			data, err := c.kubelet(ctx, name, file, endpoint, keptOf[endpoint])
-			c.mu.Lock()
-			defer c.mu.Unlock()
+			data, err := c.kubelets.read(ctx, name, file, endpoint)
+			mu.Lock()
+			defer mu.Unlock()
 			switch {
 			case err != nil:
 				silent = cmp.Or(silent, unanswered(err))
@@ -156,67 +157,32 @@ func (c *collector) node(ctx context.Context, name string, object nodeObject) {
 	}
 	part.Wait()
 	c.wholePods.Wait()
-	if c.told(name) { // some of it: what takes long on a busy node is no silence
+	if c.kubelets.hasAnswered(name) { // some of it: what takes long on a busy node is no silence
 		silent = nil
 	}
 	if len(metrics) > 0 && !atOnce {
-		c.useSingleSampleIfPossible(name, configz, metrics, received)
+		useSingleSampleIfPossible(c, name, configz, metrics, received)
 	}
 	all := c.nodeFiles(ctx, name, object.data, configz, silent)
 	if c.nodes.access != AccessAPI {
-		c.refreshPods(ctx, name)
+		refreshPods(ctx, c, name)
 	}
 	if !atOnce {
-		c.readLogs(ctx, name, silent)
+		readLogs(ctx, c, name, silent)
 	}
 	if !all && !measured {
-		c.mu.Lock()
-		c.unmeasured[name] = true
-		c.mu.Unlock()
+		c.usage.markUnmeasured(name)
 	}
 	switch {
 	case all, counts:
 	case silent != nil:
 		c.recordGap("nodes/"+name+"/"+metricsFile, silent, proxyRight)
 	case object.asked:
-		_, _ = c.kubelet(ctx, name, metricsFile, "metrics/cadvisor", trimMetrics)
+		_, _ = c.kubelets.read(ctx, name, metricsFile, metricsEndpoint)
 	default: // the Metrics API need not wait for it
-		c.work.Go(func() { _, _ = c.kubelet(ctx, name, metricsFile, "metrics/cadvisor", trimMetrics) })
+		c.work.Go(func() { _, _ = c.kubelets.read(ctx, name, metricsFile, metricsEndpoint) })
 	}
-	if object.err != nil && object.asked && !c.told(name) {
-		c.recordSubjectError(name, wrapRequestError(object.err, "", "get nodes"))
+	if object.err != nil && object.asked && !c.kubelets.hasAnswered(name) {
+		c.failed.record(name, wrapRequestError(object.err, "", "get nodes"))
 	}
-}
-
-// kubelet asks a node's kubelet for one file and keeps of it what keep does; an
-// error has left a gap.
-func (c *collector) kubelet(ctx context.Context, node, file, endpoint string, keep func([]byte) ([]byte, error)) ([]byte, error) {
-	c.mu.Lock()
-	data, err := c.counted[node], error(nil)
-	c.mu.Unlock()
-	if file != metricsFile || data == nil {
-		ctx, cancel := context.WithTimeout(ctx, kubeletTimeout)
-		defer cancel()
-		if data, err = c.client.get(ctx, nodePath(node)+"/proxy/"+endpoint, nil); err == nil {
-			data, err = keep(data)
-		}
-	}
-	if err == nil {
-		err = c.builder.Add("nodes/"+node+"/"+file, data)
-	}
-	if err != nil {
-		c.recordGap("nodes/"+node+"/"+file, err, proxyRight)
-		return nil, err
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.kubelets[node] = true
-	return data, nil
-}
-
-// told says whether the kubelet of a node told anything.
-func (c *collector) told(node string) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.kubelets[node]
 }

@@ -68,11 +68,11 @@ func scopeOf(want Request) reader.Scope {
 // All says that a node pod read them.
 func (c *collector) nodeFiles(ctx context.Context, node string, object, configz []byte, silent error) (all bool) {
 	// Covers what nothing below names.
-	c.builder.Gap(snapshot.Gap{Path: "nodes/" + node, Reason: snapshot.ReasonRefused, Detail: c.nodes.bound(c.platformOf(node))})
+	c.builder.Gap(snapshot.Gap{Path: "nodes/" + node, Reason: snapshot.ReasonRefused, Detail: c.nodes.bound(platformOf(c.store, node))})
 	var err error
 	switch c.nodes.access {
 	case AccessNode:
-		if c.shouldSkipDebugPod(node) {
+		if shouldSkipDebugPod(c, node) {
 			c.missingNode(node, &refusedError{text: sparedTimer})
 			return false
 		}
@@ -99,7 +99,7 @@ func (c *collector) nodeFiles(ctx context.Context, node string, object, configz 
 
 // failedOnNode records a debug pod that failed.
 func (c *collector) failedOnNode(path string, err error, request string) {
-	if c.isFailedRead(err) {
+	if c.nodes.isFailedRead(err) {
 		reason, detail := failureOf(err)
 		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: path, Reason: reason, Detail: detail}, Request: request})
 	}
@@ -107,10 +107,10 @@ func (c *collector) failedOnNode(path string, err error, request string) {
 
 // isFailedRead judges the error of a debug pod or an exec. With the default access, they are used only where the cluster allows it,
 // so only a failure of the connection counts.
-func (c *collector) isFailedRead(err error) bool {
+func (a *nodeAccess) isFailedRead(err error) bool {
 	var refused *refusedError
 	impossible := errors.As(err, &refused) && refused.code == 0 // by the platform or on a full node
-	return err != nil && (isConnectionFailure(err) || (c.nodes.required && !impossible))
+	return err != nil && (isConnectionFailure(err) || (a.required && !impossible))
 }
 
 // readNode reads a node by a node pod. It is an error only if that told nothing.
@@ -137,22 +137,20 @@ func (c *collector) readNode(ctx context.Context, node string, object []byte) er
 
 // options are what is read of a node.
 func (c *collector) options(node string) reader.Options {
-	o := reader.Options{Scope: c.nodes.scope, Programs: c.programsToInspect(node), Mark: c.nodes.mark}
+	o := reader.Options{Scope: c.nodes.scope, Programs: programsToInspect(c, node), Mark: c.nodes.mark}
 	o.Sample, _ = c.nodes.pauses.forNode(node)
 	if o.Scope == reader.Pods {
 		for _, name := range c.nodes.subjects.on(node) {
-			o.Pods = append(o.Pods, c.podUID(name))
+			o.Pods = append(o.Pods, podUID(c.store, name))
 		}
 	}
 	return o
 }
 
 // podUID is what the names of a pod's cgroups have of it.
-func (c *collector) podUID(name types.NamespacedName) string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func podUID(store *objectStore, name types.NamespacedName) string {
 	var pod corev1.Pod
-	_ = json.Unmarshal(c.lists["pods"][name.Namespace+"/"+name.Name].object, &pod) // it has told its node before
+	_ = json.Unmarshal(store.object("pods", name), &pod) // it has told its node before
 	return cgroup.PodUID(&pod)
 }
 
@@ -175,18 +173,18 @@ func noDebugPod(p platform.Platform) string {
 	return p.Name + " allows no debug pod, so only the containers' own cgroups can be read"
 }
 
-// nodeObject is a node that this run has read, or nil.
-func (c *collector) nodeObject(name string) *corev1.Node {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+// storedNode is a node that this run has read, or nil.
+func storedNode(store *objectStore, name string) *corev1.Node {
 	var node corev1.Node
-	if json.Unmarshal(c.lists["nodes"]["/"+name].object, &node) != nil {
+	if json.Unmarshal(store.object("nodes", types.NamespacedName{Name: name}), &node) != nil {
 		return nil
 	}
 	return &node
 }
 
-func (c *collector) platformOf(node string) platform.Platform { return platform.Of(c.nodeObject(node)) }
+func platformOf(store *objectStore, node string) platform.Platform {
+	return platform.Of(storedNode(store, node))
+}
 
 // unanswered is the error of a request to a kubelet that nobody answered; nil for
 // every other.

@@ -11,7 +11,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 )
 
-const metricsFile = "metrics-cadvisor.txt"
+const (
+	metricsFile     = "metrics-cadvisor.txt"
+	metricsEndpoint = "metrics/cadvisor"
+)
 
 // maxCounterAge is the maximum age of kubelet counters that replace the first of two samples of a node's files.
 const maxCounterAge = time.Minute
@@ -59,7 +62,7 @@ func (a *nodeAccess) readsCountersFirst() bool {
 
 // useSingleSampleIfPossible schedules one sample of a node instead of two if the kubelet's recent counters for all selected pods can
 // serve as the first, and no pod is short of memory. That sample is taken one interval after the counters, by the node's clock.
-func (c *collector) useSingleSampleIfPossible(node string, configz, metrics []byte, received time.Time) {
+func useSingleSampleIfPossible(c *collector, node string, configz, metrics []byte, received time.Time) {
 	interval, _ := c.nodes.pauses.forNode(node)
 	groups, _ := kubeletstats.ReadPaths(string(metrics))
 	var nodeNow time.Time
@@ -75,9 +78,7 @@ func (c *collector) useSingleSampleIfPossible(node string, configz, metrics []by
 	}
 	last := nodeNow.Add(-interval)
 	for _, name := range c.nodes.subjects.on(node) {
-		c.mu.Lock()
-		object := c.lists["pods"][name.Namespace+"/"+name.Name].object
-		c.mu.Unlock()
+		object := c.store.object("pods", name)
 		for _, path := range cgroupPathsOf(targetsOf(name, object, configz)) {
 			counters, found := groups[path]
 			if !found || nodeNow.Sub(counters.At) > maxCounterAge || isShortOfMemory(counters) {

@@ -66,12 +66,12 @@ func TestPauses(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					run.lists["pods"] = map[string]item{name.String(): {object: object}}
+					run.store.putAll("pods", map[string]item{name.String(): {object: object}})
 				}
 			}
-			run.version(t.Context()) // tells the time
+			serverVersion(t.Context(), run.client) // tells the time
 			if run.nodes.readsCountersFirst() {
-				run.useSingleSampleIfPossible("n1", nil, []byte(c.metrics), now)
+				useSingleSampleIfPossible(run, "n1", nil, []byte(c.metrics), now)
 			}
 			pause, after := run.nodes.pauses.forNode("n1")
 			if pause != c.pause || (pause == 0 && after.Sub(now) != c.wait) {

@@ -56,9 +56,7 @@ type target struct {
 func (c *collector) readContainers(ctx context.Context, node string, configz []byte) {
 	var targets []target
 	for _, name := range c.nodes.subjects.on(node) {
-		c.mu.Lock()
-		object := c.lists["pods"][name.Namespace+"/"+name.Name].object
-		c.mu.Unlock()
+		object := c.store.object("pods", name)
 		targets = append(targets, targetsOf(name, object, configz)...)
 	}
 	sample, after := c.nodes.pauses.forNode(node)
@@ -78,7 +76,7 @@ func (c *collector) readContainers(ctx context.Context, node string, configz []b
 			}
 			c.nodes.execSlot <- struct{}{} // those that hold one end with ctx
 			defer func() { <-c.nodes.execSlot }()
-			readings[i], errs[i] = c.readContainer(ctx, t, configz, reader.Options{Sample: sample, Programs: c.programsForExec(node, t, len(targets) == 1)})
+			readings[i], errs[i] = c.readContainer(ctx, t, configz, reader.Options{Sample: sample, Programs: programsForExec(c, node, t, len(targets) == 1)})
 		})
 	}
 	all.Wait()
@@ -103,13 +101,13 @@ func (c *collector) keepContainer(node string, t target, r reader.Reading, faile
 		reason, detail := failureOf(failed)
 		if reason != snapshot.ReasonForbidden {
 			detail = fmt.Sprintf("container %s of pod %s: %s", t.container, t.pod, detail)
-			if c.nodes.access == AccessExec && !c.platformOf(node).NoDebugPod {
+			if c.nodes.access == AccessExec && !platformOf(c.store, node).NoDebugPod {
 				detail += "; --access=node reads it from the node"
 			}
 		}
 		read := snapshot.FailedRead{Gap: snapshot.Gap{Path: path.Join(base, "root", t.folder), Reason: reason, Detail: detail}}
 		inPlaceOfDebugPod := c.nodes.access != AccessExec
-		if isConnectionFailure(failed) || (!inPlaceOfDebugPod && c.isFailedRead(failed)) {
+		if isConnectionFailure(failed) || (!inPlaceOfDebugPod && c.nodes.isFailedRead(failed)) {
 			read.Request = "exec in a container"
 		}
 		c.builder.FailedRead(read)
@@ -119,14 +117,14 @@ func (c *collector) keepContainer(node string, t target, r reader.Reading, faile
 	if err != nil {
 		return false
 	}
-	c.storeContainerProcFiles(base+"/root", t, r.Once)
+	storeContainerProcFiles(c, base+"/root", t, r.Once)
 	timed := false
 	for k, sample := range r.Samples {
 		if !sample.Whole {
 			continue
 		}
 		folder := fmt.Sprintf("samples/%d", k)
-		c.storeContainerProcFiles(base+"/"+folder+"/root", t, sample.Files)
+		storeContainerProcFiles(c, base+"/"+folder+"/root", t, sample.Files)
 		for _, f := range sample.Files {
 			if !strings.HasPrefix(f.Path, cgroupFolder) {
 				continue

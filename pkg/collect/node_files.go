@@ -42,15 +42,16 @@ var errNoGroups = errors.New("the node's cgroups are not visible")
 
 // nodeTree is one node's part of the snapshot, as it is filled.
 type nodeTree struct {
-	*collector
-	node string
-	base string
-	more string          // may read what could not be read
-	here map[string]bool // what is there, or was and could not be read
+	builder *snapshot.Builder
+	store   *objectStore
+	node    string
+	base    string
+	more    string          // may read what could not be read
+	here    map[string]bool // what is there, or was and could not be read
 }
 
 func (c *collector) treeOf(node string, o NodePods) nodeTree {
-	return nodeTree{c, node, "nodes/" + node + "/", o.more(), map[string]bool{}}
+	return nodeTree{c.builder, c.store, node, "nodes/" + node + "/", o.more(), map[string]bool{}}
 }
 
 // more names what may read a file that could not be read; "" if this run has tried it all.
@@ -67,7 +68,7 @@ func (o NodePods) more() string {
 // denied is the gap of a file that the node refused to show. It is Forbidden only if another run may read the file.
 func (t nodeTree) denied(f reader.Failure) (reason, detail string) {
 	switch {
-	case f.Path == reader.KernelLog && t.inUserNamespace(t.node):
+	case f.Path == reader.KernelLog && inUserNamespace(t.store, t.node):
 		return snapshot.ReasonUnreadable, f.Message + "; no pod can read the kernel log on a node that runs in a user namespace"
 	case t.more == "":
 		return snapshot.ReasonUnreadable, f.Message + ", even in a privileged pod"
@@ -76,8 +77,8 @@ func (t nodeTree) denied(f reader.Failure) (reason, detail string) {
 }
 
 // inUserNamespace reports whether a node is rootless. Capabilities in such a namespace do not count for the kernel log.
-func (c *collector) inUserNamespace(name string) bool {
-	node := c.nodeObject(name)
+func inUserNamespace(store *objectStore, name string) bool {
+	node := storedNode(store, name)
 	return node != nil && ptr.Deref(node.Status.NodeInfo.RunningInUserNamespace, false)
 }
 
@@ -87,7 +88,7 @@ func (t nodeTree) missing(name, reason, detail string) {
 
 func (t nodeTree) add(name string, data []byte) {
 	if err := t.builder.Add(t.base+name, maskNodeFile(name, data)); err != nil {
-		t.recordGap(t.base+name, err, "")
+		t.builder.FailedRead(newFailedRead(t.base+name, err, ""))
 		return
 	}
 	t.here[name] = true

@@ -1,7 +1,6 @@
 package collect
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"sync"
@@ -21,14 +20,11 @@ var podControllers = []struct{ kind, resource, path string }{
 
 // readClusterAutoscalerInputs lists the controller kinds that pods refer to, and the DRA objects. Call it after listing the pods, or a new pod
 // would seem to have lost its controller.
-func (c *collector) readClusterAutoscalerInputs(ctx context.Context) {
+func readClusterAutoscalerInputs(ctx context.Context, c *collector) {
 	var part sync.WaitGroup
 	defer part.Wait()
 	for _, list := range podControllers {
-		c.mu.Lock()
-		read := c.complete[list.resource]
-		c.mu.Unlock()
-		if !read && c.anyObjectContains("pods", `"kind":"`+list.kind+`"`) {
+		if !c.store.isComplete(list.resource) && c.store.anyContains("pods", `"kind":"`+list.kind+`"`) {
 			part.Go(func() { _ = c.whole(ctx, list.resource, list.path, "") })
 		}
 	}
@@ -37,21 +33,9 @@ func (c *collector) readClusterAutoscalerInputs(ctx context.Context) {
 		return
 	}
 	c.settle(resourceSlices, nil)
-	if c.anyObjectContains(resourceSlices, `"nodeName"`) {
+	if c.store.anyContains(resourceSlices, `"nodeName"`) {
 		_ = c.whole(ctx, resourceClaims, draAPI+resourceClaims, "")
 	}
-}
-
-// anyObjectContains reports whether the JSON of any collected object of a resource contains the text.
-func (c *collector) anyObjectContains(resource, text string) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, it := range c.lists[resource] {
-		if bytes.Contains(it.object, []byte(text)) {
-			return true
-		}
-	}
-	return false
 }
 
 // trimReplicaSet returns the key and redacted JSON of a listed ReplicaSet. It drops the pod spec before the costly redaction, because a

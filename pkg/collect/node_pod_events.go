@@ -14,8 +14,8 @@ const maxFailureReasons = 4
 
 // readFailedPodEvents reads the events of pods that the given nodes rejected or evicted. Controllers delete such pods, so only events
 // show how many there were. It reads nothing unless the nodes have a failed pod or met an eviction threshold.
-func (c *collector) readFailedPodEvents(ctx context.Context, nodes []string) {
-	reasons := c.failureReasons(nodes)
+func readFailedPodEvents(ctx context.Context, c *collector, nodes []string) {
+	reasons := failureReasons(c.store, nodes)
 	if len(reasons) == 0 {
 		return
 	}
@@ -26,14 +26,12 @@ func (c *collector) readFailedPodEvents(ctx context.Context, nodes []string) {
 }
 
 // failureReasons returns the status reasons of the failed pods on the nodes, plus Evicted if a node met an eviction threshold.
-func (c *collector) failureReasons(nodes []string) []string {
+func failureReasons(store *objectStore, nodes []string) []string {
 	if len(nodes) == 0 {
 		return nil
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	reasons := map[string]bool{}
-	for _, it := range c.lists["pods"] {
+	for _, it := range store.all("pods") {
 		var pod struct {
 			Spec   struct{ NodeName string }
 			Status struct{ Phase, Reason string }
@@ -46,7 +44,7 @@ func (c *collector) failureReasons(nodes []string) []string {
 			reasons[pod.Status.Reason] = true
 		}
 	}
-	for _, it := range c.lists["events"] {
+	for _, it := range store.all("events") {
 		var event corev1.Event
 		if json.Unmarshal(it.object, &event) == nil && event.Reason == "EvictionThresholdMet" && slices.Contains(nodes, event.InvolvedObject.Name) {
 			reasons["Evicted"] = true

@@ -14,13 +14,13 @@ const sparedTimer = "no debug pod was started, because it would restart consolid
 
 // shouldSkipDebugPod reports whether to skip the debug pod on a healthy Karpenter node, where a new pod would reset the consolidateAfter
 // timer. It skips only if the SparedTimer callback is set, and then calls it.
-func (c *collector) shouldSkipDebugPod(name string) bool {
+func shouldSkipDebugPod(c *collector, name string) bool {
 	pods := c.nodes.pods
-	node := c.nodeObject(name)
+	node := storedNode(c.store, name)
 	if pods.SparedTimer == nil || node == nil || node.Labels[poolLabel] == "" {
 		return false
 	}
-	if slices.ContainsFunc(node.Status.Conditions, isUnhealthyCondition) || c.hasUnhealthyPod(name) {
+	if slices.ContainsFunc(node.Status.Conditions, isUnhealthyCondition) || hasUnhealthyPod(c.store, name) {
 		return false
 	}
 	pods.SparedTimer(name)
@@ -39,10 +39,8 @@ func isUnhealthyCondition(c corev1.NodeCondition) bool {
 	return false
 }
 
-func (c *collector) hasUnhealthyPod(node string) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, item := range c.lists["pods"] {
+func hasUnhealthyPod(store *objectStore, node string) bool {
+	for _, item := range store.all("pods") {
 		var pod corev1.Pod
 		if !bytes.Contains(item.object, []byte(node)) || json.Unmarshal(item.object, &pod) != nil {
 			continue

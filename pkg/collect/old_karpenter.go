@@ -18,7 +18,7 @@ const (
 
 // readNodePools reads Karpenter's NodePools in the version that the API server serves, and returns that version's API path. Before
 // Karpenter 0.32 it reads Provisioners.
-func (c *collector) readNodePools(ctx context.Context) (apiPath string, err error) {
+func readNodePools(ctx context.Context, c *collector) (apiPath string, err error) {
 	apiPath = karpenterGroup + "/v1"
 	err = c.list(ctx, NodePools, nodePoolsPath, nil, ofCluster)
 	if hasStatus(err, http.StatusForbidden) { // RBAC also denies a resource that does not exist, but every user can read discovery
@@ -26,7 +26,7 @@ func (c *collector) readNodePools(ctx context.Context) (apiPath string, err erro
 			err = groupErr
 		}
 	} else if hasStatus(err, http.StatusNotFound) {
-		switch served, discoveryErr := c.karpenterVersions(ctx); {
+		switch served, discoveryErr := karpenterVersions(ctx, c.client); {
 		case discoveryErr != nil && !refuses(discoveryErr):
 			err = discoveryErr
 		case strings.Contains(served, "/v1beta1 "):
@@ -42,8 +42,8 @@ func (c *collector) readNodePools(ctx context.Context) (apiPath string, err erro
 }
 
 // karpenterVersions returns the served group versions of karpenter.sh, each followed by a space.
-func (c *collector) karpenterVersions(ctx context.Context) (string, error) {
-	data, err := c.client.get(ctx, karpenterGroup, nil)
+func karpenterVersions(ctx context.Context, client *Client) (string, error) {
+	data, err := client.get(ctx, karpenterGroup, nil)
 	var group struct {
 		Versions []struct {
 			GroupVersion string `json:"groupVersion"`

@@ -17,28 +17,28 @@ import (
 
 // readOwnerChain reads, in the background, a pod's controllers, their owners and the namespace's VPAs.
 // Their templates and update strategies decide whether a fix reaches the pod.
-func (c *collector) readOwnerChain(ctx context.Context, pod *metav1.ObjectMeta) {
-	c.readController(ctx, pod)
-	c.readVPAs(ctx, pod)
+func readOwnerChain(ctx context.Context, c *collector, pod *metav1.ObjectMeta) {
+	readController(ctx, c, pod)
+	readVPAs(ctx, c, pod)
 	// The pod's name and labels lead to its Deployment even if the ReplicaSet cannot be read.
 	if ref, owned := workload.Of(pod); owned {
-		c.readOwner(ctx, ref)
+		readOwner(ctx, c, ref)
 	}
 }
 
 const vpas = "verticalpodautoscalers"
 
 // readVPAs lists, in the background, the VerticalPodAutoscalers in a pod's namespace, if the pod has a controller.
-func (c *collector) readVPAs(ctx context.Context, pod *metav1.ObjectMeta) {
+func readVPAs(ctx context.Context, c *collector, pod *metav1.ObjectMeta) {
 	name, _ := workload.VPAUpdates(pod)
 	if metav1.GetControllerOfNoCopy(pod) != nil {
-		c.listVPAs(ctx, pod.Namespace, name, name != "" || pod.Annotations["vpaInPlaceUpdated"] != "")
+		listVPAs(ctx, c, pod.Namespace, name, name != "" || pod.Annotations["vpaInPlaceUpdated"] != "")
 	}
 }
 
 // listVPAs lists a namespace's VerticalPodAutoscalers in the background. If that fails, it fetches the named VPA, which needs only get.
 // Without VPA installed, RBAC denies most users, so a denial is recorded only if a VPA has updated the pod (podWasUpdated).
-func (c *collector) listVPAs(ctx context.Context, namespace, name string, podWasUpdated bool) {
+func listVPAs(ctx context.Context, c *collector, namespace, name string, podWasUpdated bool) {
 	path := "/apis/autoscaling.k8s.io/v1/namespaces/" + url.PathEscape(namespace) + "/" + vpas
 	if validatePathSegments(namespace) != nil || !c.firstTime(fmt.Sprint(path, name, podWasUpdated)) {
 		return
@@ -49,7 +49,7 @@ func (c *collector) listVPAs(ctx context.Context, namespace, name string, podWas
 			var data []byte
 			data, err = c.client.get(ctx, path+"/"+url.PathEscape(name), nil)
 			if err == nil {
-				err = c.keepAsked(vpas, types.NamespacedName{Namespace: namespace, Name: name}, data)
+				err = c.store.keepAsked(vpas, types.NamespacedName{Namespace: namespace, Name: name}, data)
 			}
 		}
 		if err != nil && (podWasUpdated || !refuses(err)) && !hasStatus(err, http.StatusNotFound) {
@@ -59,8 +59,8 @@ func (c *collector) listVPAs(ctx context.Context, namespace, name string, podWas
 }
 
 // readController reads, in the background, an object's built-in controller and the custom resources that manage the object.
-func (c *collector) readController(ctx context.Context, object *metav1.ObjectMeta) {
-	c.readManagers(ctx, object)
+func readController(ctx context.Context, c *collector, object *metav1.ObjectMeta) {
+	readManagers(ctx, c, object)
 	controller := metav1.GetControllerOfNoCopy(object)
 	if controller == nil {
 		return
@@ -68,26 +68,26 @@ func (c *collector) readController(ctx context.Context, object *metav1.ObjectMet
 	group, _, _ := strings.Cut(controller.APIVersion, "/")
 	for _, kind := range append(workload.Kinds(), workload.CronJob) {
 		if kind.Kind == controller.Kind && kind.Group == group {
-			c.readOwner(ctx, workload.Ref{Kind: kind, Namespace: object.Namespace, Name: controller.Name})
+			readOwner(ctx, c, workload.Ref{Kind: kind, Namespace: object.Namespace, Name: controller.Name})
 		}
 	}
 }
 
 // readOwner reads a workload in the background, and then its own controller and the other workloads of its Helm release.
 // A deleted workload is not recorded as a failure.
-func (c *collector) readOwner(ctx context.Context, ref workload.Ref) {
+func readOwner(ctx context.Context, c *collector, ref workload.Ref) {
 	path := resourcePath(ref.Kind, ref.Namespace) + "/" + url.PathEscape(ref.Name)
 	if validatePathSegments(ref.Namespace, ref.Name) != nil || !c.firstTime(path) {
 		return
 	}
 	c.work.Go(func() {
 		name := types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}
-		data := c.storedObject(ref.Kind.Resource, name)
+		data := c.store.fullObject(ref.Kind.Resource, name)
 		if data == nil {
 			var err error
 			data, err = c.client.get(ctx, path, nil)
 			if err == nil {
-				err = c.keepAsked(ref.Kind.Resource, name, data)
+				err = c.store.keepAsked(ref.Kind.Resource, name, data)
 			}
 			if err != nil {
 				if !hasStatus(err, http.StatusNotFound) {
@@ -98,21 +98,11 @@ func (c *collector) readOwner(ctx context.Context, ref workload.Ref) {
 		}
 		var object metav1.PartialObjectMetadata
 		if json.Unmarshal(data, &object) == nil {
-			c.readController(ctx, &object.ObjectMeta)
-			c.readReleaseWorkloads(ctx, &object.ObjectMeta)
+			readController(ctx, c, &object.ObjectMeta)
+			readReleaseWorkloads(ctx, c, &object.ObjectMeta)
 			readHeldRevisions(ctx, c, ref, data)
 		}
 	})
-}
-
-// storedObject returns the JSON of an object that was already read in full, or nil.
-func (c *collector) storedObject(resource string, name types.NamespacedName) []byte {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if it := c.lists[resource][name.String()]; it.rank == own {
-		return it.object
-	}
-	return nil
 }
 
 // onceValue is like sync.OnceValue, except that concurrent callers wait on a channel, which tests with a simulated clock require.

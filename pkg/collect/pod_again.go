@@ -13,15 +13,15 @@ import (
 
 // refreshPods reads the selected pods on a node again, because a container can be killed in the seconds that it takes to read the node's
 // files. If a pod is deleted, recreated or unreadable, the first copy is kept.
-func (c *collector) refreshPods(ctx context.Context, node string) {
+func refreshPods(ctx context.Context, c *collector, node string) {
 	var each sync.WaitGroup
 	for _, name := range c.nodes.subjects.on(node) {
 		each.Go(func() {
 			data, err := c.client.get(ctx, "/api/v1/namespaces/"+url.PathEscape(name.Namespace)+"/pods/"+url.PathEscape(name.Name), nil)
-			if err == nil && c.replacePod(name, data) {
+			if err == nil && replacePod(c.store, name, data) {
 				// The shared list is older than this status.
 				readEventsBySelector(ctx, c, workload.Subject{Kind: "Pod", Namespace: name.Namespace, Name: name.Name})
-				c.readAttachConflicts(ctx, name)
+				readAttachConflicts(ctx, c, name)
 			}
 		})
 	}
@@ -29,23 +29,29 @@ func (c *collector) refreshPods(ctx context.Context, node string) {
 }
 
 // replacePod stores a newer copy of a pod if it has the same UID and a different status, and reports whether it did.
-func (c *collector) replacePod(name types.NamespacedName, data []byte) bool {
+func replacePod(store *objectStore, name types.NamespacedName, data []byte) bool {
 	object, key, err := redact(data, "pods", own)
 	if err != nil || key != name.String() {
 		return false
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	replaced := false
+	store.update("pods", name, func(stored *item) {
+		if hasNewStatus(stored.object, object) {
+			*stored = item{object, own}
+			replaced = true
+		}
+	})
+	return replaced
+}
+
+// hasNewStatus reports whether two copies of a pod have the same UID and different statuses.
+func hasNewStatus(storedJSON, freshJSON []byte) bool {
 	var stored, fresh struct {
 		Metadata struct{ UID types.UID }
 		Status   json.RawMessage
 	}
-	if json.Unmarshal(c.lists["pods"][key].object, &stored) != nil || json.Unmarshal(object, &fresh) != nil {
+	if json.Unmarshal(storedJSON, &stored) != nil || json.Unmarshal(freshJSON, &fresh) != nil {
 		return false
 	}
-	if stored.Metadata.UID != fresh.Metadata.UID || string(stored.Status) == string(fresh.Status) {
-		return false
-	}
-	c.lists["pods"][key] = item{object, own}
-	return true
+	return stored.Metadata.UID == fresh.Metadata.UID && string(stored.Status) != string(fresh.Status)
 }

@@ -24,43 +24,63 @@ const (
 	maxMetricsLists = 20
 )
 
-// readFallbackMetrics reads pod usage from the Metrics API for the nodes where neither the kubelet nor a debug pod reported usage.
-// It covers the selected pods and, in a scan, all scanned pods on those nodes.
-func (c *collector) readFallbackMetrics(ctx context.Context) {
+// usageReader reads the usage of pods from the Metrics API.
+type usageReader struct {
+	client  *Client
+	builder *snapshot.Builder
+	store   *objectStore
+	// early is nil unless the usage of a pod was requested together with its kubelet's.
+	early *earlyPodUsage
+	// requested has the pods whose usage was read, or tried.
+	requested sync.Map
+
+	mu sync.Mutex
+	// unmeasured has the nodes for which neither the kubelet nor a debug pod reported usage.
+	unmeasured map[string]bool
+}
+
+func (u *usageReader) markUnmeasured(node string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.unmeasured[node] = true
+}
+
+// readFallback reads the usage of the selected pods on the unmeasured nodes and, in a scan, of all scanned pods on those nodes. scan is nil
+// otherwise. Call it after all nodes have been read.
+func (u *usageReader) readFallback(ctx context.Context, selected *subjects, scan *censusState) {
 	var wanted []types.NamespacedName
-	for node := range c.unmeasured {
-		wanted = append(wanted, c.nodes.subjects.on(node)...)
+	for node := range u.unmeasured {
+		wanted = append(wanted, selected.on(node)...)
 	}
-	if c.counting != nil && len(c.unmeasured) > 0 {
-		c.mu.Lock()
-		for _, it := range c.lists["pods"] {
+	if scan != nil && len(u.unmeasured) > 0 {
+		for _, stored := range u.store.all("pods") {
 			var pod corev1.Pod
-			if json.Unmarshal(it.object, &pod) == nil && c.unmeasured[pod.Spec.NodeName] && c.counting.selectsPod(&pod) {
+			if json.Unmarshal(stored.object, &pod) == nil && u.unmeasured[pod.Spec.NodeName] && scan.selectsPod(&pod) {
 				wanted = append(wanted, types.NamespacedName{Namespace: pod.Namespace, Name: pod.Name})
 			}
 		}
-		c.mu.Unlock()
 	}
-	c.readPodMetrics(ctx, wanted)
+	u.read(ctx, wanted)
 }
 
-// readPodMetrics reads the pods' usage from the Metrics API, which the built-in view role allows, and skips pods that were read before.
+// read reads the pods' usage from the Metrics API, which the built-in view role allows, and skips pods that were read before.
 // It sends one list per namespace. For many namespaces, it tries a cluster-wide list first.
-func (c *collector) readPodMetrics(ctx context.Context, pods []types.NamespacedName) {
+func (u *usageReader) read(ctx context.Context, pods []types.NamespacedName) {
 	ctx, cancel := context.WithTimeout(ctx, kubeletTimeout) // metrics-server may be down
 	defer cancel()
 	wanted := map[types.NamespacedName]bool{}
 	namesByNamespace := map[string][]string{}
 	for _, pod := range pods {
-		if validatePathSegments(pod.Namespace) == nil && c.firstTime(kubeletstats.PodMetrics+"/"+pod.String()) {
+		_, readBefore := u.requested.LoadOrStore(pod, true)
+		if !readBefore && validatePathSegments(pod.Namespace) == nil {
 			wanted[pod] = true
 			namesByNamespace[pod.Namespace] = append(namesByNamespace[pod.Namespace], pod.Name)
 		}
 	}
 	read := func(path string, query url.Values) error {
-		items, err := c.earlyUsage.resultOr(path, query, func() ([]json.RawMessage, error) { return listPodMetrics(ctx, c.client, path, query, wanted) })
+		items, err := u.early.resultOr(path, query, func() ([]json.RawMessage, error) { return listPodMetrics(ctx, u.client, path, query, wanted) })
 		for _, item := range items {
-			if err := c.keep(kubeletstats.PodMetrics, item); err != nil {
+			if err := u.store.keep(kubeletstats.PodMetrics, item); err != nil {
 				return err
 			}
 		}
@@ -68,7 +88,7 @@ func (c *collector) readPodMetrics(ctx context.Context, pods []types.NamespacedN
 	}
 	if len(namesByNamespace) > maxMetricsLists {
 		if err := read("/pods", nil); !hasStatus(err, http.StatusForbidden) {
-			c.recordMetricsGap(kubeletstats.PodMetrics, err, " of all namespaces")
+			recordMetricsGap(u.builder, kubeletstats.PodMetrics, err, " of all namespaces")
 			return
 		}
 	}
@@ -80,7 +100,7 @@ func (c *collector) readPodMetrics(ctx context.Context, pods []types.NamespacedN
 	}
 	reading.Wait()
 	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
-		c.recordMetricsGap(kubeletstats.PodMetrics, errs[i], " in namespace "+namespaces[i])
+		recordMetricsGap(u.builder, kubeletstats.PodMetrics, errs[i], " in namespace "+namespaces[i])
 	}
 }
 
@@ -109,63 +129,20 @@ func listPodMetrics(ctx context.Context, client *Client, path string, query url.
 	return items, err
 }
 
-// earlyPodUsage is a request to the Metrics API that was sent before its response was known to be needed.
-type earlyPodUsage struct {
-	path  string
-	query url.Values
-	// done is closed when items and err are set.
-	done  chan struct{}
-	items []json.RawMessage
-	err   error
-}
-
-// requestUsageEarly asks the Metrics API together with the kubelet, if the question is about one pod and may use only the API. Such a user
-// often may not read the kubelet, and the request is small. The response is stored only if readFallbackMetrics needs it.
-func requestUsageEarly(ctx context.Context, c *collector, nodes map[string]nodeObject) (cancel func()) {
-	var pods []types.NamespacedName
-	for node := range nodes {
-		pods = append(pods, c.nodes.subjects.on(node)...)
-	}
-	if c.nodes.access != AccessAPI || len(pods) != 1 || validatePathSegments(pods[0].Namespace) != nil {
-		return func() {}
-	}
-	pod := pods[0]
-	early := &earlyPodUsage{done: make(chan struct{})}
-	early.path, early.query = podMetricsRequest(pod.Namespace, []string{pod.Name})
-	c.earlyUsage = early
-	ctx, cancel = context.WithTimeout(ctx, kubeletTimeout)
-	go func() {
-		defer close(early.done)
-		early.items, early.err = listPodMetrics(ctx, c.client, early.path, early.query, map[types.NamespacedName]bool{pod: true})
-	}()
-	return cancel
-}
-
-// resultOr returns the response of the early request if it had this path and query, and otherwise calls list.
-func (e *earlyPodUsage) resultOr(path string, query url.Values, list func() ([]json.RawMessage, error)) ([]json.RawMessage, error) {
-	if e == nil || e.path != path || e.query.Encode() != query.Encode() {
-		return list()
-	}
-	<-e.done
-	return e.items, e.err
-}
-
 // recordMetricsGap records in the snapshot why a Metrics API read failed, if err is not nil. where is the scope, such as " in namespace x".
-func (c *collector) recordMetricsGap(resource string, err error, where string) {
+func recordMetricsGap(builder *snapshot.Builder, resource string, err error, where string) {
 	switch file := "cluster/" + resource + ".json"; {
 	case hasStatus(err, http.StatusNotFound):
-		c.builder.Gap(snapshot.Gap{Path: file, Reason: snapshot.ReasonNotFound, Detail: "the cluster has no metrics-server"})
+		builder.Gap(snapshot.Gap{Path: file, Reason: snapshot.ReasonNotFound, Detail: "the cluster has no metrics-server"})
 	case err != nil:
-		c.recordGap(file, err, "list "+resource+where)
+		builder.FailedRead(newFailedRead(file, err, "list "+resource+where))
 	}
 }
 
 // storedPodMetrics returns the usage that has been read from the Metrics API so far, by container.
-func (c *collector) storedPodMetrics() map[kubeletstats.Cgroup]corev1.ResourceList {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func storedPodMetrics(store *objectStore) map[kubeletstats.Cgroup]corev1.ResourceList {
 	var items []json.RawMessage
-	for _, it := range c.lists[kubeletstats.PodMetrics] {
+	for _, it := range store.all(kubeletstats.PodMetrics) {
 		items = append(items, it.object)
 	}
 	data, err := json.Marshal(map[string]any{"items": items})

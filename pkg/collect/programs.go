@@ -59,15 +59,13 @@ func (a *programAccess) processOptions(node string, ids []string) reader.Program
 }
 
 // selectedPodsOn returns the selected pods on a node, or nil if this run does not read container processes.
-func (c *collector) selectedPodsOn(node string) []*corev1.Pod {
+func selectedPodsOn(c *collector, node string) []*corev1.Pod {
 	if !c.nodes.programs.enabled {
 		return nil
 	}
 	var pods []*corev1.Pod
 	for _, name := range slices.Compact(c.nodes.subjects.on(node)) {
-		c.mu.Lock()
-		object := c.lists["pods"][name.String()].object
-		c.mu.Unlock()
+		object := c.store.object("pods", name)
 		if pod := new(corev1.Pod); json.Unmarshal(object, pod) == nil {
 			pods = append(pods, pod)
 		}
@@ -77,10 +75,10 @@ func (c *collector) selectedPodsOn(node string) []*corev1.Pod {
 
 // programsToInspect returns the options for reading the processes of the selected containers on a node. A crashed container has no
 // processes, so the same container of a running replica on that node is read instead.
-func (c *collector) programsToInspect(node string) reader.Programs {
+func programsToInspect(c *collector, node string) reader.Programs {
 	access := c.nodes.programs
 	var ids []string
-	for _, pod := range c.selectedPodsOn(node) {
+	for _, pod := range selectedPodsOn(c, node) {
 		statuses := access.selectedStatuses(pod)
 		// The pod's UID also selects a container that restarts before the node is read.
 		allSelected := len(statuses) == len(pod.Spec.InitContainers)+len(pod.Spec.Containers) && len(pod.Spec.EphemeralContainers) == 0
@@ -92,7 +90,7 @@ func (c *collector) programsToInspect(node string) reader.Programs {
 			case s.State.Running != nil && !allSelected:
 				ids = append(ids, cgroup.ContainerID(s.ContainerID))
 			case s.State.Running == nil && hasCrashed(s):
-				ids = append(ids, c.replicaContainerID(node, pod, s.Name))
+				ids = append(ids, replicaContainerID(c, node, pod, s.Name))
 			}
 		}
 	}
@@ -109,19 +107,17 @@ func hasCrashed(s corev1.ContainerStatus) bool {
 }
 
 // replicaContainerID returns the ID of the named container in the first running replica of pod on the node, or "" if there is none.
-func (c *collector) replicaContainerID(node string, pod *corev1.Pod, container string) string {
+func replicaContainerID(c *collector, node string, pod *corev1.Pod, container string) string {
 	owner := metav1.GetControllerOfNoCopy(pod)
 	if owner == nil {
 		return ""
 	}
 	candidates := map[string]json.RawMessage{}
-	c.mu.Lock()
-	for key, it := range c.lists["pods"] {
+	for key, it := range c.store.all("pods") {
 		if strings.HasPrefix(key, pod.Namespace+"/"+owner.Name[:min(len(owner.Name), 50)]) { // a long name is truncated in its pods' names
 			candidates[key] = it.object
 		}
 	}
-	c.mu.Unlock()
 	for _, key := range slices.Sorted(maps.Keys(candidates)) {
 		var replica corev1.Pod
 		if json.Unmarshal(candidates[key], &replica) != nil || replica.Spec.NodeName != node || !program.StandsIn(&replica, pod, container) {
@@ -138,7 +134,7 @@ func (c *collector) replicaContainerID(node string, pod *corev1.Pod, container s
 
 // programsForExec returns the options for reading a container's processes through exec. Threads are read twice only if the container is the
 // node's only exec target, because a sample stores the timestamps of only one container.
-func (c *collector) programsForExec(node string, t target, onlyTarget bool) reader.Programs {
+func programsForExec(c *collector, node string, t target, onlyTarget bool) reader.Programs {
 	if !c.nodes.programs.selectsContainer(t.container) {
 		return reader.Programs{}
 	}
@@ -151,7 +147,7 @@ func (c *collector) programsForExec(node string, t target, onlyTarget bool) read
 
 // storeContainerProcFiles stores the /proc files that were read inside a container in a folder of that container below root.
 // They are kept apart from the node's /proc, because the PIDs differ.
-func (c *collector) storeContainerProcFiles(root string, t target, files []reader.File) {
+func storeContainerProcFiles(c *collector, root string, t target, files []reader.File) {
 	for _, f := range files {
 		dest := path.Join(root, program.ContainerFolder(t.id), f.Path)
 		switch {

@@ -21,12 +21,12 @@ func TestProgramsOnANode(t *testing.T) {
 	for container, want := range map[string][]string{"": {"uid-web-0", "app-web-4"}, "app": {"app-web-4"}, "side": {"side-web-0"}} {
 		c := newCollector(t.Context(), nil, Request{Pods: web.Pods, Container: container})
 		c.nodes.subjects.add("n1", web.Pods[0])
-		c.lists["pods"] = map[string]item{
+		c.store.lists["pods"] = map[string]item{
 			"shop/web-0": pod("web-0", "web", "n1", "waiting"), "shop/web-1": pod("web-1", "web", "n1", "waiting"),
 			"shop/web-2": pod("web-2", "web", "n2", "running"), "shop/web-3": pod("web-3", "older", "n1", "running"),
 			"shop/web-4": pod("web-4", "web", "n1", "running"), "shop/web-5": pod("web-5", "web", "n1", "running"),
 		}
-		if got := c.programsToInspect("n1"); !slices.Equal(got.IDs, want) || got.CommandLines {
+		if got := programsToInspect(c, "n1"); !slices.Equal(got.IDs, want) || got.CommandLines {
 			t.Errorf("container %q: %+v, want %v", container, got, want)
 		}
 	}

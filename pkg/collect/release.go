@@ -13,7 +13,7 @@ import (
 
 // readReleaseWorkloads reads, in the background, the other workloads of an object's Helm release in its namespace.
 // Errors are ignored: a fix does not claim to know all that the chart renders, and its preview command shows these workloads too.
-func (c *collector) readReleaseWorkloads(ctx context.Context, object *metav1.ObjectMeta) {
+func readReleaseWorkloads(ctx context.Context, c *collector, object *metav1.ObjectMeta) {
 	release := values.ReleaseOf(object)
 	if !c.readsReleases || release == "" || validatePathSegments(object.Namespace) != nil || !c.firstTime("release "+release+" in "+object.Namespace) {
 		return
@@ -26,7 +26,7 @@ func (c *collector) readReleaseWorkloads(ctx context.Context, object *metav1.Obj
 				if json.Unmarshal(l.data, &other) != nil || values.ReleaseOf(&other.ObjectMeta) != release || other.UID == object.UID {
 					return nil
 				}
-				return c.keep(kind.Resource, l.data)
+				return c.store.keep(kind.Resource, l.data)
 			})
 		})
 	}

@@ -83,9 +83,9 @@ func (c *collector) removal(ctx context.Context, want Request) {
 		part.Go(func() { autoscaler() })
 		part.Go(func() { _ = c.whole(ctx, hpas, policyAPIPath(hpas)+hpas, "") }) // one would undo a fix that adds a replica
 	}
-	version, karpenter := c.readNodePools(withNarrowPolicy(ctx))
+	version, karpenter := readNodePools(withNarrowPolicy(ctx), c)
 	if err := karpenter; err != nil && !hasStatus(err, http.StatusNotFound) {
-		c.recordSubjectError(NodePools, wrapRequestError(err, "", "list "+NodePools))
+		c.failed.record(NodePools, wrapRequestError(err, "", "list "+NodePools))
 	}
 	served := !hasStatus(karpenter, http.StatusNotFound)
 	if want.Removal == BudgetsOnly {
@@ -123,7 +123,7 @@ func (c *collector) removal(ctx context.Context, want Request) {
 		}
 	}
 	for _, kind := range want.Compared {
-		part.Go(func() { c.readComparedKind(ctx, kind) })
+		part.Go(func() { readComparedKind(ctx, c, kind) })
 	}
 	if autoscaled {
 		part.Go(func() { readMatchingEvents(ctx, c, "", fromSource(autoscalerSource)) })
@@ -131,15 +131,15 @@ func (c *collector) removal(ctx context.Context, want Request) {
 	if served {
 		part.Go(func() {
 			_ = c.whole(ctx, "nodeclaims.karpenter.sh", version+"/nodeclaims", "")
-			c.readNodeClasses(ctx, want.NodeClasses)
+			readNodeClasses(ctx, c, want.NodeClasses)
 		})
 	}
 	if h := want.History; h != nil && h.Since > 0 && !want.Removals {
 		if served {
-			part.Go(func() { c.readControllerHistory(ctx, want, ofKarpenter, h.NodePools) })
+			part.Go(func() { readControllerHistory(ctx, c, want, ofKarpenter, h.NodePools) })
 		}
 		if autoscaled {
-			part.Go(func() { c.readControllerHistory(ctx, want, ofAutoscaler, h.NodePools && !served) })
+			part.Go(func() { readControllerHistory(ctx, c, want, ofAutoscaler, h.NodePools && !served) })
 		}
 	}
 	// Both only add detail, so that a failure leaves no gap.
@@ -156,9 +156,9 @@ func (c *collector) removal(ctx context.Context, want Request) {
 		part.Go(func() { c.controllers(ctx, true) })
 	}
 	if part.Wait(); autoscaled {
-		c.readClusterAutoscalerInputs(ctx)
+		readClusterAutoscalerInputs(ctx, c)
 	}
-	c.readEmptiedNodeEvents(ctx, want.NodeUsage)
+	readEmptiedNodeEvents(ctx, c, want.NodeUsage)
 }
 
 // budgets reads what the budgets of some pools, or of all, are counted over.
@@ -174,7 +174,7 @@ func (c *collector) budgets(ctx context.Context, version string, pools []string)
 	part.Go(func() { _ = c.whole(ctx, "nodes", "/api/v1/nodes", selector) })
 	part.Go(func() {
 		_ = c.whole(ctx, "nodeclaims.karpenter.sh", version+"/nodeclaims", selector)
-		c.readPodsOfShortLivedNodes(ctx)
+		readPodsOfShortLivedNodes(ctx, c)
 	})
 	for _, kind := range []string{"NodePool", "NodeClaim"} {
 		part.Go(func() { readMatchingEvents(ctx, c, metav1.NamespaceDefault, ofKind(kind)) })
@@ -197,9 +197,7 @@ func (c *collector) whole(ctx context.Context, resource, path, selector string) 
 
 // settle notes whether a list was read whole.
 func (c *collector) settle(resource string, err error) {
-	c.mu.Lock()
-	c.complete[resource] = err == nil
-	c.mu.Unlock()
+	c.store.setComplete(resource, err == nil)
 	file := "cluster/" + resource + ".json"
 	switch {
 	case err == nil:
@@ -228,12 +226,12 @@ func rightToList(resource string) string {
 // its lease, which charts and OpenShift have in a namespace of their own.
 func (c *collector) autoscaler(ctx context.Context) bool {
 	namespace := autoscalerNamespace
-	data, err := c.statusIn(ctx, namespace)
+	data, err := fetchAutoscalerStatus(ctx, c.client, namespace)
 	leased := ""
 	if hasStatus(err, http.StatusNotFound) {
 		if leased = c.leasedIn(ctx); leased != "" && leased != namespace {
 			namespace = leased
-			data, err = c.statusIn(ctx, namespace)
+			data, err = fetchAutoscalerStatus(ctx, c.client, namespace)
 		}
 	}
 	if err == nil {
@@ -250,10 +248,10 @@ func (c *collector) autoscaler(ctx context.Context) bool {
 	return leased != "" // --write-status-configmap=false leaves only its arguments and events
 }
 
-// statusIn is the status as a bundle has it: its text, or a ConfigMap with nothing else
+// fetchAutoscalerStatus is the status as a bundle has it: its text, or a ConfigMap with nothing else
 // where its namespace has to be told.
-func (c *collector) statusIn(ctx context.Context, namespace string) ([]byte, error) {
-	data, err := c.client.get(ctx, "/api/v1/namespaces/"+url.PathEscape(namespace)+"/configmaps/"+autoscalerStatus, nil)
+func fetchAutoscalerStatus(ctx context.Context, client *Client, namespace string) ([]byte, error) {
+	data, err := client.get(ctx, "/api/v1/namespaces/"+url.PathEscape(namespace)+"/configmaps/"+autoscalerStatus, nil)
 	if err != nil {
 		return nil, err
 	}

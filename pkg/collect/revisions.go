@@ -16,7 +16,7 @@ func readRevisions(ctx context.Context, c *collector, ref workload.Ref) error {
 	const resource = workload.ControllerRevisions
 	var object workload.Object
 	query := url.Values{}
-	if workload.Decode(c.storedObject(ref.Kind.Resource, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}), &object) == nil && object.Selects() != nil {
+	if workload.Decode(c.store.fullObject(ref.Kind.Resource, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}), &object) == nil && object.Selects() != nil {
 		query.Set("labelSelector", object.Selects().String())
 	}
 	return c.client.each(ctx, "/apis/apps/v1/namespaces/"+url.PathEscape(ref.Namespace)+"/"+resource, query, wholeObjects, func(l listed) error {
@@ -24,7 +24,7 @@ func readRevisions(ctx context.Context, c *collector, ref workload.Ref) error {
 		if err := l.decode(&revision); err != nil || !metav1.IsControlledBy(&revision, &object) {
 			return err
 		}
-		return c.keep(resource, l.data)
+		return c.store.keep(resource, l.data)
 	})
 }
 

@@ -48,7 +48,7 @@ func (c *collector) choose(ctx context.Context, sel workload.Selection) ([]selec
 	var all selected
 	var whole podscope.Record
 	if len(sel.Workloads) == 0 {
-		c.readNamespaceConstraints(ctx, sel.Namespace)
+		readNamespaceConstraints(ctx, c, sel.Namespace)
 		query := url.Values{}
 		if sel.Labels != nil && !sel.Labels.Empty() {
 			query.Set("labelSelector", sel.Labels.String())
@@ -56,23 +56,23 @@ func (c *collector) choose(ctx context.Context, sel workload.Selection) ([]selec
 		if sel.Fields != nil && !sel.Fields.Empty() {
 			query.Set("fieldSelector", sel.Fields.String())
 		}
-		if err := c.selectPods(ctx, sel.Namespace, query, &all, func(*metav1.ObjectMeta) bool { return true }); err != nil {
+		if err := selectPods(ctx, c.client, sel.Namespace, query, &all, func(*metav1.ObjectMeta) bool { return true }); err != nil {
 			return nil, err
 		}
 		whole = append(whole, podscope.OfSelectors(sel))
 		switch byField := query.Has("fieldSelector"); { // which no pod matches that was never created
 		case all.total > 0 && !byField:
-			c.work.Go(func() { c.readRejectedControllers(ctx, sel.Namespace) })
+			c.work.Go(func() { readRejectedControllers(ctx, c, sel.Namespace) })
 		case all.total > 0:
-		case !byField && c.checkForRejectedPods(ctx, sel.Namespace, query.Has("labelSelector")):
-			c.touch("pods")
+		case !byField && checkForRejectedPods(ctx, c, sel.Namespace, query.Has("labelSelector")):
+			c.store.touch("pods")
 		default:
-			return nil, &workload.NoPodsError{Selection: &sel, Why: workload.OtherValues(sel.Labels, c.labelsThere(ctx, sel))}
+			return nil, &workload.NoPodsError{Selection: &sel, Why: workload.OtherValues(sel.Labels, labelsThere(ctx, c.client, sel))}
 		}
 	}
 	for _, ref := range sel.Workloads {
 		if err := c.workload(ctx, ref, &all); err != nil {
-			c.recordSubjectError(ref.String(), err)
+			c.failed.record(ref.String(), err)
 			if jobIsGone := ref.Kind.Kind == workload.Job.Kind && IsGone(err); jobIsGone || errors.As(err, new(*workload.NoPodsError)) {
 				c.work.Go(func() { readEmptyWorkload(ctx, c, ref) })
 			}
@@ -81,19 +81,19 @@ func (c *collector) choose(ctx context.Context, sel workload.Selection) ([]selec
 		}
 	}
 	if all.total <= mostKept {
-		c.noteListedPods(whole...)
+		noteListedPods(c, whole...)
 	}
 	all.cut(mostKept)
 	c.events.needs.setSelectedPods(all.names())
 	if len(all.pods) > max(sel.Most, 1) {
-		c.rankBySlowness(ctx, all.pods)
+		rankBySlowness(ctx, c, all.pods)
 	}
 	chosen := all.pods[:min(len(all.pods), max(sel.Most, 1))]
 	if err := c.keepSelected(all); err != nil {
 		return nil, err
 	}
 	for _, pod := range chosen {
-		asListed := c.storedObject("pods", pod.name)
+		asListed := c.store.fullObject("pods", pod.name)
 		c.wholePods.Go(func() { c.readWhole(ctx, pod, asListed) })
 	}
 	return chosen, nil
@@ -104,7 +104,7 @@ func (c *collector) keepSelected(all selected) error {
 	for _, pod := range all.pods {
 		raw, err := json.Marshal(pod.pod)
 		if err == nil {
-			err = c.keep("pods", raw)
+			err = c.store.keep("pods", raw)
 		}
 		if err != nil {
 			return err
@@ -128,11 +128,14 @@ func (c *collector) readWhole(ctx context.Context, pod selectedPod, asListed []b
 		return
 	}
 	object, key, err := redact(data, "pods", own)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if err == nil && key == pod.name.String() && bytes.Equal(c.lists["pods"][key].object, asListed) {
-		c.lists["pods"][key] = item{object, own}
+	if err != nil || key != pod.name.String() {
+		return
 	}
+	c.store.update("pods", pod.name, func(stored *item) {
+		if bytes.Equal(stored.object, asListed) {
+			*stored = item{object, own}
+		}
+	})
 }
 
 // workload reads one workload with the ReplicaSets by which it has its pods, and
@@ -142,9 +145,9 @@ func (c *collector) workload(ctx context.Context, ref workload.Ref, all *selecte
 		return err
 	}
 	if ref.Kind.IsCustom() {
-		return c.readCustomWorkloadPods(ctx, ref, all)
+		return readCustomWorkloadPods(ctx, c, ref, all)
 	}
-	c.readNamespaceConstraints(ctx, ref.Namespace)
+	readNamespaceConstraints(ctx, c, ref.Namespace)
 	data, err := c.client.get(withoutIdleTimeout(ctx), resourcePath(ref.Kind, ref.Namespace)+"/"+url.PathEscape(ref.Name), nil)
 	if hasStatus(err, http.StatusNotFound) {
 		return &workload.NotFoundError{Ref: ref, Nearest: workload.Nearest(c.client.names(ctx, resourcePath(ref.Kind, ref.Namespace)), ref.Name),
@@ -157,7 +160,7 @@ func (c *collector) workload(ctx context.Context, ref workload.Ref, all *selecte
 	if err := workload.Decode(data, &object); err != nil || object.UID == "" {
 		return fmt.Errorf("%s: the response is not a %s", ref, ref.Kind.Kind)
 	}
-	if err := c.keepAsked(ref.Kind.Resource, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}, data); err != nil {
+	if err := c.store.keepAsked(ref.Kind.Resource, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}, data); err != nil {
 		return err
 	}
 	// The selector only spares us the rest of the namespace: a controller lets go
@@ -174,18 +177,18 @@ func (c *collector) workload(ctx context.Context, ref workload.Ref, all *selecte
 			owner.Sets, waitingJob, err = c.controlled(withoutIdleTimeout(ctx), owner, through, query)
 		}
 		if waitingJob != "" {
-			c.work.Go(func() { c.readObjectEvents(ctx, ref.Namespace, through.Kind, waitingJob) }) // why its pod is not created
+			c.work.Go(func() { readObjectEvents(ctx, c, ref.Namespace, through.Kind, waitingJob) }) // why its pod is not created
 		}
 		return err
 	})
 	c.work.Go(func() { _ = listSets() }) // together with the pods
 	before := all.total
-	err = c.selectPods(ctx, ref.Namespace, query, all, func(pod *metav1.ObjectMeta) bool { return listSets() == nil && owner.Owns(pod) })
+	err = selectPods(ctx, c.client, ref.Namespace, query, all, func(pod *metav1.ObjectMeta) bool { return listSets() == nil && owner.Owns(pod) })
 	if err = cmp.Or(listSets(), err); err != nil {
 		return err
 	}
 	if found := all.total - before; !indirect && (found == 0 || found < desiredPodCount(&object, data)) {
-		c.work.Go(func() { c.readObjectEvents(ctx, ref.Namespace, ref.Kind.Kind, ref.Name) }) // why the others are not created
+		c.work.Go(func() { readObjectEvents(ctx, c, ref.Namespace, ref.Kind.Kind, ref.Name) }) // why the others are not created
 	}
 	if all.total == before {
 		return &workload.NoPodsError{Workload: ref, Why: object.WhyNoPods()}
@@ -210,7 +213,7 @@ func (c *collector) controlled(ctx context.Context, owner workload.Owner, kind w
 		if kind.Kind == workload.Job.Kind && !set.CreationTimestamp.Before(&waiting.CreationTimestamp) && jobWaitsForPod(l.data) {
 			waiting = set.ObjectMeta
 		}
-		return c.keep(kind.Resource, l.data)
+		return c.store.keep(kind.Resource, l.data)
 	})
 	if err != nil {
 		return nil, "", wrapRequestError(err, "", fmt.Sprintf("list %s in namespace %q", kind.QualifiedResource(), owner.Ref.Namespace))
@@ -220,7 +223,7 @@ func (c *collector) controlled(ctx context.Context, owner workload.Owner, kind w
 
 // selectPods adds the pods of a list that are wanted. Of the list no more than a
 // page and the worst are held.
-func (c *collector) selectPods(ctx context.Context, namespace string, query url.Values, all *selected, wanted func(*metav1.ObjectMeta) bool) error {
+func selectPods(ctx context.Context, client *Client, namespace string, query url.Values, all *selected, wanted func(*metav1.ObjectMeta) bool) error {
 	path, where := "/api/v1/pods", "of all namespaces"
 	if namespace != "" {
 		if err := validatePathSegments(namespace); err != nil {
@@ -228,7 +231,7 @@ func (c *collector) selectPods(ctx context.Context, namespace string, query url.
 		}
 		path, where = "/api/v1/namespaces/"+url.PathEscape(namespace)+"/pods", fmt.Sprintf("in namespace %q", namespace)
 	}
-	err := eachPod(withoutIdleTimeout(ctx), c.client, path, query, func(pod *corev1.Pod) error {
+	err := eachPod(withoutIdleTimeout(ctx), client, path, query, func(pod *corev1.Pod) error {
 		if !wanted(&pod.ObjectMeta) {
 			return nil
 		}
@@ -260,7 +263,7 @@ func (s *selected) cut(most int) {
 }
 
 // labelsThere are those of the pods where a selection found none.
-func (c *collector) labelsThere(ctx context.Context, sel workload.Selection) []labels.Set {
+func labelsThere(ctx context.Context, client *Client, sel workload.Selection) []labels.Set {
 	if sel.Labels == nil || sel.Labels.Empty() {
 		return nil
 	}
@@ -269,7 +272,7 @@ func (c *collector) labelsThere(ctx context.Context, sel workload.Selection) []l
 		path = "/api/v1/namespaces/" + url.PathEscape(sel.Namespace) + "/pods"
 	}
 	var sets []labels.Set
-	c.client.metadata(ctx, path, func(o *metav1.ObjectMeta) { sets = append(sets, o.Labels) })
+	client.metadata(ctx, path, func(o *metav1.ObjectMeta) { sets = append(sets, o.Labels) })
 	return sets
 }
 

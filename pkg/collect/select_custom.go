@@ -12,10 +12,10 @@ import (
 
 // readCustomWorkloadPods adds the pods that a custom resource controls to all, and fails if there are none. The resource itself is not
 // read.
-func (c *collector) readCustomWorkloadPods(ctx context.Context, ref workload.Ref, all *selected) error {
-	c.readNamespaceConstraints(ctx, ref.Namespace)
+func readCustomWorkloadPods(ctx context.Context, c *collector, ref workload.Ref, all *selected) error {
+	readNamespaceConstraints(ctx, c, ref.Namespace)
 	before := all.total
-	if err := c.selectPods(ctx, ref.Namespace, url.Values{}, all, workload.Owner{Ref: ref}.Owns); err != nil {
+	if err := selectPods(ctx, c.client, ref.Namespace, url.Values{}, all, workload.Owner{Ref: ref}.Owns); err != nil {
 		return err
 	}
 	if all.total == before {

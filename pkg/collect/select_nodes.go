@@ -16,7 +16,7 @@ import (
 // that its selection chose, see choose.
 func (c *collector) resolve(ctx context.Context, want Request, nodes map[string]bool) ([]selectedPod, error) {
 	if want.NodeLabels != nil {
-		names, err := c.nodesWith(ctx, want.NodeLabels)
+		names, err := nodesWith(ctx, c.client, want.NodeLabels)
 		if err != nil {
 			return nil, err
 		}
@@ -25,7 +25,7 @@ func (c *collector) resolve(ctx context.Context, want Request, nodes map[string]
 		}
 	}
 	if want.Census != nil {
-		return nil, c.storeCensus(ctx, nodes)
+		return nil, storeCensus(ctx, c, nodes)
 	}
 	if want.Select == nil {
 		return nil, nil
@@ -44,10 +44,10 @@ const maxNodes = 5000
 
 // nodesWith are the names of the nodes that a selector matches. It is an error if
 // there are none.
-func (c *collector) nodesWith(ctx context.Context, selector labels.Selector) ([]string, error) {
+func nodesWith(ctx context.Context, client *Client, selector labels.Selector) ([]string, error) {
 	var names []string
 	query := url.Values{"labelSelector": {selector.String()}, "resourceVersion": {"0"}}
-	err := c.client.each(withoutIdleTimeout(ctx), "/api/v1/nodes", query, metadataOnly, func(l listed) error {
+	err := client.each(withoutIdleTimeout(ctx), "/api/v1/nodes", query, metadataOnly, func(l listed) error {
 		var node metav1.PartialObjectMetadata
 		if err := l.decode(&node); err != nil {
 			return errors.New("a list item is not a node")
@@ -61,7 +61,7 @@ func (c *collector) nodesWith(ctx context.Context, selector labels.Selector) ([]
 		return names, wrapRequestError(err, "", "list nodes")
 	}
 	var there []labels.Set
-	c.client.metadata(ctx, "/api/v1/nodes", func(o *metav1.ObjectMeta) { there = append(there, o.Labels) })
+	client.metadata(ctx, "/api/v1/nodes", func(o *metav1.ObjectMeta) { there = append(there, o.Labels) })
 	text := fmt.Sprintf("no node has labels that match %q", selector)
 	if values := workload.OtherValues(selector, there); values != "" {
 		text += "; " + values

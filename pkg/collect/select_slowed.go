@@ -29,7 +29,7 @@ const (
 
 // rankBySlowness sorts pods by how urgent their problems are, including CPU throttling and CPU wait time, which only kubelet metrics show.
 // The Metrics API is the fallback. The measurements are stored in the snapshot, so that a bundle gives the same order.
-func (c *collector) rankBySlowness(ctx context.Context, pods []selectedPod) {
+func rankBySlowness(ctx context.Context, c *collector, pods []selectedPod) {
 	podsPerNode := map[string]int{}
 	for _, pod := range pods {
 		if pod.node != "" && validatePathSegments(pod.node) == nil && !isTerminalPhase(pod.pod.Status.Phase) {
@@ -44,17 +44,11 @@ func (c *collector) rankBySlowness(ctx context.Context, pods []selectedPod) {
 	var wg sync.WaitGroup
 	for i := range countersByNode {
 		wg.Go(func() {
-			data, err := c.client.get(kubeletCtx, nodePath(nodes[i])+"/proxy/metrics/cadvisor", nil)
-			if err == nil {
-				data, err = trimMetrics(data)
-			}
+			data, err := c.kubelets.fetchMetricsEarly(kubeletCtx, nodes[i])
 			if err != nil {
 				return // a report of the node will say why
 			}
 			countersByNode[i], _ = kubeletstats.Read(string(data))
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			c.counted[nodes[i]] = data
 		})
 	}
 	wg.Wait()
@@ -76,7 +70,7 @@ func (c *collector) rankBySlowness(ctx context.Context, pods []selectedPod) {
 			found.Pods[pod.name.String()] = s
 		}
 	}
-	maps.Copy(found.Pods, c.findPodsNearLimits(ctx, unanswered))
+	maps.Copy(found.Pods, findPodsNearLimits(ctx, c, unanswered))
 	if data, err := json.Marshal(found); err == nil {
 		_ = c.builder.Add(workload.SlowedFile, data)
 	}
@@ -87,14 +81,14 @@ func (c *collector) rankBySlowness(ctx context.Context, pods []selectedPod) {
 }
 
 // findPodsNearLimits returns the pods with a container at 90% or more of its CPU or memory limit, according to the Metrics API.
-func (c *collector) findPodsNearLimits(ctx context.Context, pods []selectedPod) map[string]workload.Slowness {
+func findPodsNearLimits(ctx context.Context, c *collector, pods []selectedPod) map[string]workload.Slowness {
 	const near = 0.9
 	names := make([]types.NamespacedName, len(pods))
 	for i, pod := range pods {
 		names[i] = pod.name
 	}
-	c.readPodMetrics(ctx, names)
-	usage := c.storedPodMetrics()
+	c.usage.read(ctx, names)
+	usage := storedPodMetrics(c.store)
 	found := map[string]workload.Slowness{}
 	for _, pod := range pods {
 		switch cpu, memory, _ := kubeletstats.SharesOfLimits(usage, pod.pod); {

@@ -109,7 +109,7 @@ func (t *Top) Read(ctx context.Context, now time.Time) (TopReading, error) {
 		for _, n := range asked {
 			names = append(names, n.name)
 		}
-		c.selectExecPods(names, func(*corev1.Pod) bool { return true })
+		selectExecPods(c, names, func(*corev1.Pod) bool { return true })
 	}
 	var mu sync.Mutex
 	used, noPods := map[string][]byte{}, map[string]error{}
@@ -132,15 +132,8 @@ func (t *Top) Read(ctx context.Context, now time.Time) (TopReading, error) {
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return TopReading{}, errInterrupted
 	}
-	if err := c.finish(); err != nil {
-		return TopReading{}, err
-	}
-	at := c.client.serverTime()
-	if at.IsZero() {
-		at = now.UTC()
-	}
-	s, err := c.builder.Build(snapshot.Manifest{CapturedAt: at, Tool: t.want.Tool})
-	return TopReading{s, c.failed, left, noPods}, err
+	s, err := buildSnapshot(c, snapshot.Manifest{Tool: t.want.Tool}, now)
+	return TopReading{s, c.failed.all(), left, noPods}, err
 }
 
 // DryRun is what a reading would make on the nodes, as [DryRun] tells it.
@@ -202,12 +195,12 @@ func (t *Top) nodes(ctx context.Context, c *collector) ([]topNode, error) {
 			if nodes = append(nodes, topNode{name: node.Name}); len(nodes) > max(t.want.MostNodes, 1) {
 				return nil
 			}
-			return c.keepNode(&node)
+			return keepNode(c.store, &node)
 		})
 		if err != nil {
 			return nil, wrapRequestError(err, "", "list nodes")
 		}
-		c.touch("nodes")
+		c.store.touch("nodes")
 	}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(t.want.Names))) {
 		err := validatePathSegments(name)
@@ -216,10 +209,10 @@ func (t *Top) nodes(ctx context.Context, c *collector) ([]topNode, error) {
 			_, err = c.client.one(ctx, "/api/v1/nodes", name, &node)
 		}
 		if err == nil {
-			err = c.keepNode(&node)
+			err = keepNode(c.store, &node)
 		}
 		if err != nil {
-			c.recordSubjectError(name, wrapRequestError(err, fmt.Sprintf("nodes %q not found", name), "get nodes"))
+			c.failed.record(name, wrapRequestError(err, fmt.Sprintf("nodes %q not found", name), "get nodes"))
 			continue
 		}
 		nodes = append(nodes, topNode{name: name})
@@ -237,10 +230,10 @@ func (t *Top) nodes(ctx context.Context, c *collector) ([]topNode, error) {
 				if err != nil {
 					return err
 				}
-				return c.keep("pods", slim)
+				return c.store.keep("pods", slim)
 			})
 			if err == nil {
-				c.touch("pods")
+				c.store.touch("pods")
 			}
 			if err != nil {
 				c.recordGap("nodes/"+n.name+"/pods.json", err, "list pods of all namespaces")
@@ -252,28 +245,12 @@ func (t *Top) nodes(ctx context.Context, c *collector) ([]topNode, error) {
 }
 
 // keepNode keeps what a table needs of a node.
-func (c *collector) keepNode(node *corev1.Node) error {
+func keepNode(store *objectStore, node *corev1.Node) error {
 	slim := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node.Name, UID: node.UID}}
 	slim.Status.Capacity, slim.Status.Allocatable, slim.Status.NodeInfo = node.Status.Capacity, node.Status.Allocatable, node.Status.NodeInfo
 	data, err := json.Marshal(slim)
 	if err != nil {
 		return err
 	}
-	return c.keep("nodes", data)
-}
-
-// hold puts an object on its list that was made for it.
-func (c *collector) hold(resource, key string, object json.RawMessage) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.put(resource, key, item{object, own})
-}
-
-// touch makes a list that may be empty one that was read.
-func (c *collector) touch(resource string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.lists[resource] == nil {
-		c.lists[resource] = map[string]item{}
-	}
+	return store.keep("nodes", data)
 }

@@ -22,7 +22,7 @@ func (t *Top) readMetricsAPI(ctx context.Context, c *collector) {
 		path = "/namespaces/" + url.PathEscape(t.want.Namespace) + "/pods"
 		where = " in namespace " + t.want.Namespace
 	}
-	c.recordMetricsGap(resource, c.list(ctx, resource, metricsAPI+path, t.labelled(), own), where)
+	recordMetricsGap(c.builder, resource, c.list(ctx, resource, metricsAPI+path, t.labelled(), own), where)
 }
 
 // UsesMetricsAPI reports whether figures come from the Metrics API.

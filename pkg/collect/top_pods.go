@@ -48,7 +48,7 @@ func (t *Top) chooseNodes(ctx context.Context, c *collector) (chosen []topNode, 
 	for i := range nodes {
 		for _, pod := range nodes[i].listed {
 			if i >= nodeLimit || pod.received.data == nil {
-				c.hold("pods", pod.key, pod.headJSON)
+				c.store.hold("pods", pod.key, pod.headJSON)
 			} else if err := nodes[i].addListedPod(c, pod.received); err != nil {
 				return nil, 0, err
 			}
@@ -81,7 +81,7 @@ func (n *topNode) addPod(c *collector, pod *corev1.Pod) error {
 		return err
 	}
 	n.pods = append(n.pods, cgroup.PodUID(pod))
-	c.hold("pods", pod.Namespace+"/"+pod.Name, object)
+	c.store.hold("pods", pod.Namespace+"/"+pod.Name, object)
 	return nil
 }
 
@@ -153,7 +153,7 @@ func (t *Top) listByNode(ctx context.Context, c *collector) ([]topNode, error) {
 			return nil, wrapRequestError(err, fmt.Sprintf("nodes %q not found", t.want.Node), "get nodes")
 		}
 	}
-	c.touch("pods")
+	c.store.touch("pods")
 	var nodes []topNode
 	for name, n := range table.nodes {
 		if name != "" && validatePathSegments(name) == nil {
@@ -162,7 +162,7 @@ func (t *Top) listByNode(ctx context.Context, c *collector) ([]topNode, error) {
 		}
 		for _, pod := range n.listed { // pods without a valid node name
 			if pod.received.data == nil {
-				c.hold("pods", pod.key, pod.headJSON)
+				c.store.hold("pods", pod.key, pod.headJSON)
 			} else if err := n.addListedPod(c, pod.received); err != nil {
 				return nil, err
 			}
@@ -184,7 +184,7 @@ func (t *Top) getNamedPods(ctx context.Context, c *collector, path string, add f
 			}
 		}
 		if err != nil {
-			c.recordSubjectError(name, err)
+			c.failed.record(name, err)
 			continue
 		}
 		received := listed{data: data}

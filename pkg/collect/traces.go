@@ -33,12 +33,12 @@ func (t traceEvent) podKey() types.NamespacedName {
 
 // listRemovalEvents returns the events that can show who removed a pod or node, in one namespace or in all (""), if their object's kind
 // matches a field selector. They come from the collection's shared list.
-func (c *collector) listRemovalEvents(ctx context.Context, namespace, kindSelector string) ([]traceEvent, error) {
+func listRemovalEvents(ctx context.Context, lists *eventLists, namespace, kindSelector string) ([]traceEvent, error) {
 	selector, err := fields.ParseSelector(kindSelector)
 	if err != nil {
 		return nil, err
 	}
-	list := c.events.covering(ctx, namespace)
+	list := lists.covering(ctx, namespace)
 	object := fields.Set{}
 	var found []traceEvent
 	for _, t := range list.removals[namespace] {
@@ -54,8 +54,8 @@ const notOfNodes = "involvedObject.kind!=Node,involvedObject.kind!=NodeClaim"
 
 // listPodRemovalEvents returns the pod and workload events in a namespace that can show who removed a pod.
 // An error is recorded in the snapshot, not returned.
-func (c *collector) listPodRemovalEvents(ctx context.Context, namespace string) []traceEvent {
-	all, err := c.listRemovalEvents(ctx, namespace, notOfNodes)
+func listPodRemovalEvents(ctx context.Context, c *collector, namespace string) []traceEvent {
+	all, err := listRemovalEvents(ctx, c.events, namespace, notOfNodes)
 	if err != nil && c.firstTime("gap of the traces in "+namespace) {
 		c.recordGap("cluster/events.json", err, "list events in namespace "+namespace)
 	}
@@ -63,7 +63,7 @@ func (c *collector) listPodRemovalEvents(ctx context.Context, namespace string) 
 }
 
 // storeMatchingEvents stores in the snapshot the events for which wanted returns true.
-func (c *collector) storeMatchingEvents(events []traceEvent, wanted func(traceEvent) bool) {
+func storeMatchingEvents(c *collector, events []traceEvent, wanted func(traceEvent) bool) {
 	var found []*corev1.Event
 	for _, t := range events {
 		if wanted(t) {
@@ -75,23 +75,23 @@ func (c *collector) storeMatchingEvents(events []traceEvent, wanted func(traceEv
 
 // readPDBsAndVPAs reads, in the background, the PodDisruptionBudgets in the namespaces of the removed pods, and the VerticalPodAutoscalers
 // if a VPA evicted a pod. A fix for an eviction edits these objects or must not conflict with them.
-func (c *collector) readPDBsAndVPAs(ctx context.Context, events []traceEvent, removedPods map[string]bool) {
+func readPDBsAndVPAs(ctx context.Context, c *collector, events []traceEvent, removedPods map[string]bool) {
 	for _, t := range events {
 		if !removedPods[t.PodName()] || c.objectsOnly {
 			continue
 		}
 		if !c.readsRemoval { // the scale-down collector lists those of all namespaces
-			c.readNamespacePolicy(ctx, pdbs, t.podKey().Namespace)
+			readNamespacePolicy(ctx, c, pdbs, t.podKey().Namespace)
 		}
 		if t.Actor == trace.VPA {
-			c.listVPAs(ctx, t.podKey().Namespace, "", false)
+			listVPAs(ctx, c, t.podKey().Namespace, "", false)
 		}
 	}
 }
 
 // readPreemptor finds the preempting pod among a node's pods and stores it, because the preemption event gives only its UID.
 // Errors are ignored, since the report would only lack the pod's name.
-func (c *collector) readPreemptor(ctx context.Context, node string, uid types.UID) {
+func readPreemptor(ctx context.Context, c *collector, node string, uid types.UID) {
 	if !c.firstTime("preemptor " + string(uid)) {
 		return
 	}
@@ -102,7 +102,7 @@ func (c *collector) readPreemptor(ctx context.Context, node string, uid types.UI
 		}
 		object, key, err := redact(l.data, "pods", ofNode)
 		if err == nil {
-			c.putAll("pods", map[string]item{key: {object, ofNode}})
+			c.store.putAll("pods", map[string]item{key: {object, ofNode}})
 		}
 		return err
 	})

@@ -42,11 +42,11 @@ type nodeTraceFilter struct {
 
 // readNodeRemovalEvents reads the events that show who drained or removed the selected nodes, and the Node objects that still exist.
 // If Karpenter or an EKS node group upgrade may be the cause, it also reads NodeClaim events or a node that the upgrade tainted.
-func (c *collector) readNodeRemovalEvents(ctx context.Context, want nodeTraceFilter) {
+func readNodeRemovalEvents(ctx context.Context, c *collector, want nodeTraceFilter) {
 	if len(want.names) == 0 && !want.failed {
 		return
 	}
-	events, err := c.listRemovalEvents(ctx, metav1.NamespaceDefault, "involvedObject.kind=Node")
+	events, err := listRemovalEvents(ctx, c.events, metav1.NamespaceDefault, "involvedObject.kind=Node")
 	if err != nil {
 		for _, name := range slices.Sorted(maps.Keys(want.names)) {
 			c.recordNodeGap(name, "cluster/events.json", err, "list events in namespace default")
@@ -58,7 +58,7 @@ func (c *collector) readNodeRemovalEvents(ctx context.Context, want nodeTraceFil
 			want.names[t.involvedObject().Name] = true
 		}
 	}
-	c.storeMatchingEvents(events, func(t traceEvent) bool { return want.names[t.involvedObject().Name] })
+	storeMatchingEvents(c, events, func(t traceEvent) bool { return want.names[t.involvedObject().Name] })
 	gone := map[string]bool{}
 	cordoned := map[string]bool{}
 	byKarpenter := false
@@ -82,10 +82,10 @@ func (c *collector) readNodeRemovalEvents(ctx context.Context, want nodeTraceFil
 		storeTracesOnNodes(c, *want.neighbors, gone)
 	}
 	if byKarpenter && !c.readsRemoval { // the scale-down collector already reads all Karpenter events
-		wg.Go(func() { c.readRemovedNodeClaims(ctx) })
+		wg.Go(func() { readRemovedNodeClaims(ctx, c) })
 	}
 	if byNodeGroup {
-		wg.Go(func() { c.readEKSUpgradeNode(ctx) })
+		wg.Go(func() { readEKSUpgradeNode(ctx, c) })
 	}
 }
 
@@ -102,12 +102,12 @@ func readOldNode(ctx context.Context, c *collector, name string, wasCordoned boo
 	storeTracesOnNodes(c, *neighbors, map[string]bool{name: true})
 	scope := podscope.OfNode(name)
 	if c.firstTime(scope.Fields) && c.list(ctx, "pods", "/api/v1/pods", url.Values{"fieldSelector": {scope.Fields}, "resourceVersion": {"0"}}, ofCluster) == nil {
-		c.noteListedPods(scope)
+		noteListedPods(c, scope)
 	}
 }
 
 // noteListedPods records that the snapshot has all pods of some scopes.
-func (c *collector) noteListedPods(scopes ...podscope.Scope) {
+func noteListedPods(c *collector, scopes ...podscope.Scope) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.listedPods = append(c.listedPods, scopes...)
@@ -126,11 +126,11 @@ func storeTracesOnNodes(c *collector, traces workloadTraces, nodes map[string]bo
 
 // readRemovedNodeClaims stores the events of removed NodeClaims. It also reads the NodePools, because only their expireAfter shows that a
 // node expired.
-func (c *collector) readRemovedNodeClaims(ctx context.Context) {
+func readRemovedNodeClaims(ctx context.Context, c *collector) {
 	if c.firstTime(NodePools) {
-		c.work.Go(func() { _, _ = c.readNodePools(ctx) }) // a failure leaves a gap
+		c.work.Go(func() { _, _ = readNodePools(ctx, c) }) // a failure leaves a gap
 	}
-	all, err := c.listRemovalEvents(ctx, metav1.NamespaceDefault, "involvedObject.kind=NodeClaim")
+	all, err := listRemovalEvents(ctx, c.events, metav1.NamespaceDefault, "involvedObject.kind=NodeClaim")
 	if err != nil {
 		c.recordGap("cluster/events.json", err, "list events in namespace default")
 	}
@@ -138,24 +138,24 @@ func (c *collector) readRemovedNodeClaims(ctx context.Context) {
 	for _, t := range all {
 		removed[t.involvedObject().Name] = removed[t.involvedObject().Name] || t.Role == trace.Removes || t.Role == trace.Terminates
 	}
-	c.storeMatchingEvents(all, func(t traceEvent) bool { return removed[t.involvedObject().Name] })
+	storeMatchingEvents(c, all, func(t traceEvent) bool { return removed[t.involvedObject().Name] })
 }
 
 // readEKSUpgradeNode stores the first node that has the taint of an EKS node group upgrade, if there is such a node.
-func (c *collector) readEKSUpgradeNode(ctx context.Context) {
+func readEKSUpgradeNode(ctx context.Context, c *collector) {
 	errFound := errors.New("found")
 	_ = c.client.each(ctx, "/api/v1/nodes", url.Values{"labelSelector": {trace.EKSNodeGroup}}, wholeObjects, func(l listed) error {
 		var node corev1.Node
 		if l.decode(&node) != nil || !slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == trace.EKSNodeGroup }) {
 			return nil
 		}
-		return errors.Join(c.keep("nodes", l.data), errFound)
+		return errors.Join(c.store.keep("nodes", l.data), errFound)
 	})
 }
 
 // readPodRemovalEventsOnNodes reads the traces of the pods that ran on the given nodes, and of their workloads.
-func (c *collector) readPodRemovalEventsOnNodes(ctx context.Context, nodes map[string]bool) {
-	events, err := c.listRemovalEvents(ctx, "", notOfNodes)
+func readPodRemovalEventsOnNodes(ctx context.Context, c *collector, nodes map[string]bool) {
+	events, err := listRemovalEvents(ctx, c.events, "", notOfNodes)
 	if err != nil {
 		c.recordGap("cluster/events.json", err, "list events of all namespaces")
 	}
@@ -165,7 +165,7 @@ func (c *collector) readPodRemovalEventsOnNodes(ctx context.Context, nodes map[s
 // readPodsRemovedFrom does the same for those nodes that exist and on which a pod was stopped. The answer about such a node does not
 // depend on them, so a failed read is no gap.
 func readPodsRemovedFrom(ctx context.Context, c *collector, nodes map[string]bool) {
-	events, _ := c.listRemovalEvents(ctx, "", notOfNodes)
+	events, _ := listRemovalEvents(ctx, c.events, "", notOfNodes)
 	affected := map[string]bool{}
 	for _, t := range events {
 		if nodes[t.Node] && t.Role == trace.Stops {
@@ -190,18 +190,16 @@ func groupOnNodes(events []traceEvent, nodes map[string]bool) workloadTraces {
 
 // readDeletedNodes reads the events and history that show who removed the requested nodes and NodeClaims that no longer exist, and
 // what removed pods from the nodes that do.
-func (c *collector) readDeletedNodes(ctx context.Context, want Request) {
+func readDeletedNodes(ctx context.Context, c *collector, want Request) {
 	names := map[string]bool{}
 	present := map[string]bool{}
-	c.mu.Lock()
 	for _, name := range want.Nodes {
-		if IsNodeGone(c.failed[name]) {
+		if IsNodeGone(c.failed.of(name)) {
 			names[name] = true
-		} else if c.failed[name] == nil {
+		} else if c.failed.of(name) == nil {
 			present[name] = true
 		}
 	}
-	c.mu.Unlock()
 	if len(present) > 0 {
 		c.work.Go(func() { readPodsRemovedFrom(ctx, c, present) })
 	}
@@ -211,37 +209,38 @@ func (c *collector) readDeletedNodes(ctx context.Context, want Request) {
 	if h := want.History; h != nil && h.Since > 0 && len(names) > 0 {
 		sortedNames := slices.Sorted(maps.Keys(names))
 		c.work.Go(func() {
-			c.readControllerHistory(ctx, want, controllerMetrics{prometheus.NodesIndexFile, prometheus.NewWindow,
+			readControllerHistory(ctx, c, want, controllerMetrics{prometheus.NodesIndexFile, prometheus.NewWindow,
 				func(ctx context.Context, server history.Server, w prometheus.Window, match []string) (map[string][]byte, error) {
 					return history.ReadNodes(ctx, server, w, sortedNames, match)
 				}}, true)
 		})
 	}
 	if len(want.GoneClaims) > 0 { // no event of a NodeClaim names its node
-		c.readRemovedNodeClaims(ctx)
-		all, _ := c.listRemovalEvents(ctx, metav1.NamespaceDefault, "involvedObject.kind=Node") // readNodeRemovalEvents reports a failure
+		readRemovedNodeClaims(ctx, c)
+		all, _ := listRemovalEvents(ctx, c.events, metav1.NamespaceDefault, "involvedObject.kind=Node") // readNodeRemovalEvents reports a failure
 		for _, t := range all {
 			names[t.involvedObject().Name] = names[t.involvedObject().Name] || t.Actor == trace.Karpenter
 		}
 		maps.DeleteFunc(names, func(_ string, wanted bool) bool { return !wanted })
 	}
-	c.readNodeRemovalEvents(ctx, nodeTraceFilter{names: names})
+	readNodeRemovalEvents(ctx, c, nodeTraceFilter{names: names})
 	if len(names) == 0 {
 		return
 	}
-	if all, _ := c.listRemovalEvents(ctx, metav1.NamespaceDefault, "involvedObject.kind=Node"); slices.ContainsFunc(all, func(t traceEvent) bool { return names[t.involvedObject().Name] }) {
-		c.readPodRemovalEventsOnNodes(ctx, names)
+	all, _ := listRemovalEvents(ctx, c.events, metav1.NamespaceDefault, "involvedObject.kind=Node")
+	if slices.ContainsFunc(all, func(t traceEvent) bool { return names[t.involvedObject().Name] }) {
+		readPodRemovalEventsOnNodes(ctx, c, names)
 	}
 }
 
 // readEmptiedNodeEvents reads the events of nodes that an autoscaler removed as empty or unneeded, if there are enough of them to suggest a
 // scale-up and scale-down loop. With withPods, it also reads the events of their pods, and those of consolidated nodes, which a rollout
 // may have launched.
-func (c *collector) readEmptiedNodeEvents(ctx context.Context, withPods bool) {
+func readEmptiedNodeEvents(ctx context.Context, c *collector, withPods bool) {
 	const leastLoops = 3
 	consolidated := map[string]bool{}
 	names := map[string]bool{}
-	for _, raw := range c.storedInNamespace("events", metav1.NamespaceDefault) {
+	for _, raw := range c.store.inNamespace("events", metav1.NamespaceDefault) {
 		var e corev1.Event
 		if !bytes.Contains(raw, []byte(`"Node"`)) || json.Unmarshal(raw, &e) != nil || e.InvolvedObject.Kind != "Node" {
 			continue
@@ -261,8 +260,8 @@ func (c *collector) readEmptiedNodeEvents(ctx context.Context, withPods bool) {
 	if len(names) == 0 {
 		return
 	}
-	c.readNodeRemovalEvents(ctx, nodeTraceFilter{names: names})
+	readNodeRemovalEvents(ctx, c, nodeTraceFilter{names: names})
 	if withPods {
-		c.readPodRemovalEventsOnNodes(ctx, names)
+		readPodRemovalEventsOnNodes(ctx, c, names)
 	}
 }

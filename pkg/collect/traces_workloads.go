@@ -69,7 +69,7 @@ func addCreator(owners *workload.Owners, controller workload.Subject) {
 
 // readPeerRemovals reads what shows why earlier pods of the same workload as pod were removed. allListed means that all of the
 // workload's pods were collected, so that a missing pod counts as deleted.
-func (c *collector) readPeerRemovals(ctx context.Context, pod *metav1.ObjectMeta, allListed bool) {
+func readPeerRemovals(ctx context.Context, c *collector, pod *metav1.ObjectMeta, allListed bool) {
 	subject := workload.SubjectOf(pod)
 	if subject.Kind == "Pod" || !c.firstTime(fmt.Sprint("removals of ", subject)) {
 		return
@@ -77,7 +77,7 @@ func (c *collector) readPeerRemovals(ctx context.Context, pod *metav1.ObjectMeta
 	owners := &workload.Owners{}
 	owners.AddPod(pod)
 	addCreator(owners, subject)
-	traces := groupByWorkload(c.listPodRemovalEvents(ctx, pod.Namespace), owners)
+	traces := groupByWorkload(listPodRemovalEvents(ctx, c, pod.Namespace), owners)
 	owner := owners.Workload(subject)
 	if !allListed {
 		readLastStoppedPods(ctx, c, traces.byWorkload[owner])
@@ -113,10 +113,10 @@ func readEmptyWorkload(ctx context.Context, c *collector, ref workload.Ref) {
 	owners := &workload.Owners{}
 	owners.Add(subject)
 	addCreator(owners, subject)
-	c.touch("pods") // an empty list records that it has none
-	traces := groupByWorkload(c.listPodRemovalEvents(ctx, ref.Namespace), owners)
+	c.store.touch("pods") // an empty list records that it has none
+	traces := groupByWorkload(listPodRemovalEvents(ctx, c, ref.Namespace), owners)
 	if subject.Kind == workload.Job.Kind {
-		c.storeMatchingEvents(traces.all, func(t traceEvent) bool { return traces.controllerOf(t) == subject })
+		storeMatchingEvents(c, traces.all, func(t traceEvent) bool { return traces.controllerOf(t) == subject })
 	}
 	owner := owners.Workload(subject)
 	readRemovals(ctx, c, traces, owner, removedPods(c, traces, owner, true))
@@ -124,8 +124,8 @@ func readEmptyWorkload(ctx context.Context, c *collector, ref workload.Ref) {
 
 // readDeletedPod reads the traces of a deleted pod, and the workloads that may have owned it, which a fix would edit.
 // If no event names the pod, it stores nothing unless Prometheus history is also read (withHistory).
-func (c *collector) readDeletedPod(ctx context.Context, name types.NamespacedName, withHistory bool) {
-	events := c.listPodRemovalEvents(ctx, name.Namespace)
+func readDeletedPod(ctx context.Context, c *collector, name types.NamespacedName, withHistory bool) {
+	events := listPodRemovalEvents(ctx, c, name.Namespace)
 	if !withHistory && !slices.ContainsFunc(events, func(t traceEvent) bool { return t.PodName() == name.Name }) {
 		return
 	}
@@ -137,7 +137,7 @@ func (c *collector) readDeletedPod(ctx context.Context, name types.NamespacedNam
 		if !isKnown || mayOwnSet {
 			owners.Add(guess)
 			addCreator(owners, guess)
-			c.readOwner(ctx, ref)
+			readOwner(ctx, c, ref)
 		}
 	}
 	addCreator(owners, controller)
@@ -147,7 +147,7 @@ func (c *collector) readDeletedPod(ctx context.Context, name types.NamespacedNam
 		controller = pod
 	}
 	readWorkload(ctx, c, controller)
-	c.storeMatchingEvents(events, func(t traceEvent) bool { return t.PodName() == name.Name })
+	storeMatchingEvents(c, events, func(t traceEvent) bool { return t.PodName() == name.Name })
 	readRemovals(ctx, c, traces, owners.Workload(controller), map[string]bool{name.Name: true})
 }
 
@@ -165,7 +165,7 @@ func removedPods(c *collector, traces workloadTraces, owner workload.Subject, al
 			removed[t.PodName()] = true
 		case trace.Begins, trace.Fails:
 			mayBeLost := allListed && owner.Kind != workload.DaemonSet.Kind && !ended[traces.controllerOf(t)]
-			if mayBeLost && c.storedObject("pods", t.podKey()) == nil {
+			if mayBeLost && c.store.fullObject("pods", t.podKey()) == nil {
 				removed[t.PodName()] = true
 			}
 		}
@@ -184,7 +184,7 @@ func readRemovals(ctx context.Context, c *collector, traces workloadTraces, owne
 	readWorkload(ctx, c, owner)
 	c.work.Go(func() { readRevisionsOf(ctx, c, traces, owner) })
 	c.work.Go(func() { readJobsOf(ctx, c, traces, owner, removed) })
-	c.readPDBsAndVPAs(ctx, events, removed)
+	readPDBsAndVPAs(ctx, c, events, removed)
 	if slices.ContainsFunc(events, func(t traceEvent) bool { return t.Actor == trace.VPA }) || owner.Kind == workload.Job.Kind {
 		c.work.Go(func() { readNewestPod(ctx, c, events) }) // it shows whether the VPA changes new pods, and a fix may annotate it
 	}
@@ -203,7 +203,7 @@ func readRemovals(ctx context.Context, c *collector, traces workloadTraces, owne
 		case !removed[t.PodName()]:
 			continue
 		case t.Actor == trace.Scheduler && t.Event.Related == nil && t.Node != "" && t.Detail != "":
-			c.work.Go(func() { c.readPreemptor(ctx, t.Node, types.UID(t.Detail)) })
+			c.work.Go(func() { readPreemptor(ctx, c, t.Node, types.UID(t.Detail)) })
 		case explained[t.PodName()]:
 			continue
 		case t.Node != "":
@@ -212,7 +212,7 @@ func readRemovals(ctx context.Context, c *collector, traces workloadTraces, owne
 			want.failed = true
 		}
 	}
-	c.readNodeRemovalEvents(ctx, want)
+	readNodeRemovalEvents(ctx, c, want)
 }
 
 // storeTracesOf stores the traces of some workloads, and those of the HPAs in their namespaces, which do not name their targets.
@@ -220,15 +220,15 @@ func storeTracesOf(c *collector, traces workloadTraces, wanted map[workload.Subj
 	namespaces := map[string]bool{}
 	for owner := range wanted {
 		namespaces[owner.Namespace] = true
-		c.storeMatchingEvents(traces.byWorkload[owner], func(traceEvent) bool { return true })
+		storeMatchingEvents(c, traces.byWorkload[owner], func(traceEvent) bool { return true })
 	}
-	c.storeMatchingEvents(traces.all, func(t traceEvent) bool { return t.Actor == trace.HPA && namespaces[t.involvedObject().Namespace] })
+	storeMatchingEvents(c, traces.all, func(t traceEvent) bool { return t.Actor == trace.HPA && namespaces[t.involvedObject().Namespace] })
 }
 
 // readWorkload reads, in the background, a workload of a built-in kind.
 func readWorkload(ctx context.Context, c *collector, subject workload.Subject) {
 	if kind, builtIn := workload.Selectable(subject.Kind); builtIn {
-		c.readOwner(ctx, workload.Ref{Kind: kind, Namespace: subject.Namespace, Name: subject.Name})
+		readOwner(ctx, c, workload.Ref{Kind: kind, Namespace: subject.Namespace, Name: subject.Name})
 	}
 }
 
@@ -289,11 +289,11 @@ func readJobsOf(ctx context.Context, c *collector, traces workloadTraces, owner 
 
 // fetchObject returns an object that is stored, or else reads and stores it. It returns nil if that fails.
 func fetchObject(ctx context.Context, c *collector, resource, listPath string, name types.NamespacedName) []byte {
-	if data := c.storedObject(resource, name); data != nil || validatePathSegments(name.Namespace, name.Name) != nil {
+	if data := c.store.fullObject(resource, name); data != nil || validatePathSegments(name.Namespace, name.Name) != nil {
 		return data
 	}
 	data, err := c.client.get(ctx, listPath+"/"+url.PathEscape(name.Name), nil)
-	if err != nil || c.keepAsked(resource, name, data) != nil {
+	if err != nil || c.store.keepAsked(resource, name, data) != nil {
 		return nil
 	}
 	return data
@@ -323,7 +323,7 @@ func readRepeatedRemovals(ctx context.Context, c *collector, namespace string) {
 		leastRemovals = 3
 		mostWorkloads = 20
 	)
-	events, err := c.listRemovalEvents(ctx, namespace, notOfNodes)
+	events, err := listRemovalEvents(ctx, c.events, namespace, notOfNodes)
 	if err != nil {
 		c.recordGap("cluster/events.json", err, permissionToListEvents(namespace))
 	}
@@ -349,7 +349,7 @@ func readRepeatedRemovals(ctx context.Context, c *collector, namespace string) {
 	for _, owner := range worstFirst[:min(len(worstFirst), mostWorkloads)] {
 		c.work.Go(func() {
 			if readNewestPod(ctx, c, traces.byWorkload[owner]) != nil {
-				c.readNamespaceConstraints(ctx, owner.Namespace)
+				readNamespaceConstraints(ctx, c, owner.Namespace)
 				readRemovals(ctx, c, traces, owner, removedPods(c, traces, owner, false))
 			}
 		})

@@ -24,12 +24,11 @@ const (
 )
 
 // storedNodeClaims returns the collected NodeClaims, sorted by name.
-func (c *collector) storedNodeClaims() (out []karpenter.NodeClaim) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, key := range slices.Sorted(maps.Keys(c.lists[NodeClaims])) {
+func storedNodeClaims(store *objectStore) (out []karpenter.NodeClaim) {
+	claims := maps.Collect(store.all(NodeClaims))
+	for _, key := range slices.Sorted(maps.Keys(claims)) {
 		var claim karpenter.NodeClaim
-		if json.Unmarshal(c.lists[NodeClaims][key].object, &claim) == nil {
+		if json.Unmarshal(claims[key].object, &claim) == nil {
 			out = append(out, claim)
 		}
 	}
@@ -38,11 +37,11 @@ func (c *collector) storedNodeClaims() (out []karpenter.NodeClaim) {
 
 // readPodsOfShortLivedNodes reads the pods of a few nodes per NodePool that have a short expireAfter. Frequent expiry is a problem only if
 // the nodes run long-lived services.
-func (c *collector) readPodsOfShortLivedNodes(ctx context.Context) {
+func readPodsOfShortLivedNodes(ctx context.Context, c *collector) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	nodesPerPool := map[string]int{}
-	for _, claim := range c.storedNodeClaims() {
+	for _, claim := range storedNodeClaims(c.store) {
 		pool := claim.Labels[poolLabel]
 		if !disruption.ExpiresSoon(claim.Spec) || claim.Status.NodeName == "" || nodesPerPool[pool] == maxShortLivedNodes {
 			continue
@@ -70,7 +69,7 @@ var (
 
 // readControllerHistory queries Prometheus for the --since history of an autoscaler or of deleted nodes, and stores it in the snapshot.
 // With announce, it tells the user which server answered, or why none did.
-func (c *collector) readControllerHistory(ctx context.Context, want Request, metrics controllerMetrics, announce bool) {
+func readControllerHistory(ctx context.Context, c *collector, want Request, metrics controllerMetrics, announce bool) {
 	h := want.History
 	if end, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc

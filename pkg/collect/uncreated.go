@@ -19,7 +19,7 @@ const maxRejectedControllers = 100
 
 // readRejectedControllers reads the controllers whose pods the API server rejected, in one namespace or in all (""). Such pods do not
 // exist, so the controllers are found by their events. It reports whether there are any, and whether listing events failed.
-func (c *collector) readRejectedControllers(ctx context.Context, namespace string) (found, failed bool) {
+func readRejectedControllers(ctx context.Context, c *collector, namespace string) (found, failed bool) {
 	failures, err := c.events.matching(ctx, namespace, isCreateFailure)
 	if err != nil {
 		c.recordGap(eventsFile, err, permissionToListEvents(namespace))
@@ -37,7 +37,7 @@ func (c *collector) readRejectedControllers(ctx context.Context, namespace strin
 	var reading sync.WaitGroup
 	for i, controller := range controllers {
 		reading.Go(func() {
-			if i < maxRejectedControllers && !c.readControllerIfExists(ctx, controller) {
+			if i < maxRejectedControllers && !readControllerIfExists(ctx, c, controller) {
 				return
 			}
 			storeFoundEvents(c, namespace, events[controller], own, nil)
@@ -58,15 +58,15 @@ func isCreateFailure(event *corev1.Event) bool {
 
 // checkForRejectedPods reads the controllers whose pods the API server rejected. It reports whether a selection without pods still needs a
 // report: if there are such controllers, or the read failed. With byLabel a failed read is ignored, in favor of the "no match" error.
-func (c *collector) checkForRejectedPods(ctx context.Context, namespace string, byLabel bool) bool {
+func checkForRejectedPods(ctx context.Context, c *collector, namespace string, byLabel bool) bool {
 	c.events.needs.setSelectedPods(nil)
-	found, failed := c.readRejectedControllers(ctx, namespace)
+	found, failed := readRejectedControllers(ctx, c, namespace)
 	return found || (failed && !byLabel)
 }
 
 // readControllerIfExists reads the controller that an event refers to, and its owners. It returns false if the controller has since been
 // deleted or recreated. After any other read error, it assumes that the controller exists.
-func (c *collector) readControllerIfExists(ctx context.Context, ref corev1.ObjectReference) (exists bool) {
+func readControllerIfExists(ctx context.Context, c *collector, ref corev1.ObjectReference) (exists bool) {
 	kind, _ := workload.KindOf(ref.Kind)
 	if validatePathSegments(ref.Namespace, ref.Name) != nil {
 		return false
@@ -81,15 +81,15 @@ func (c *collector) readControllerIfExists(ctx context.Context, ref corev1.Objec
 		return false
 	}
 	if err == nil {
-		err = c.keepAsked(kind.Resource, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}, data)
+		err = c.store.keepAsked(kind.Resource, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}, data)
 	}
 	if err != nil {
 		c.recordGap("cluster/"+kind.Resource+".json", err, "get "+kind.QualifiedResource()+" in namespace "+ref.Namespace)
 		return true
 	}
-	c.readController(ctx, &object.ObjectMeta)
+	readController(ctx, c, &object.ObjectMeta)
 	if object.Spec.Replicas == nil { // only a later event shows that a Job or DaemonSet has recovered
-		c.readObjectEvents(ctx, ref.Namespace, ref.Kind, ref.Name)
+		readObjectEvents(ctx, c, ref.Namespace, ref.Kind, ref.Name)
 	}
 	return true
 }

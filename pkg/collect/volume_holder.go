@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"net/url"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -13,19 +12,15 @@ import (
 
 // readVolumeHolders reads the pods that share a PVC with the named pod, and their nodes. If the pod's volume cannot be attached, it is
 // usually still attached to one of these nodes.
-func (c *collector) readVolumeHolders(ctx context.Context, name types.NamespacedName) {
-	c.mu.Lock()
-	alreadyListed := c.holders[name.Namespace] || c.counting != nil // a census has read all pods
-	c.holders[name.Namespace] = true
-	c.mu.Unlock()
-	if !alreadyListed {
+func readVolumeHolders(ctx context.Context, c *collector, name types.NamespacedName) {
+	if c.counting == nil && c.firstTime("volume holders in "+name.Namespace) { // a scan has read all pods
 		if err := c.list(ctx, "pods", "/api/v1/namespaces/"+url.PathEscape(name.Namespace)+"/pods", url.Values{"resourceVersion": {"0"}}, ofNode); err != nil {
 			c.recordGap("cluster/pods.json", err, "list pods in namespace "+name.Namespace)
 			return
 		}
 	}
 	pods := map[string]corev1.Pod{}
-	for key, object := range c.storedInNamespace("pods", name.Namespace) {
+	for key, object := range c.store.inNamespace("pods", name.Namespace) {
 		var pod corev1.Pod
 		if json.Unmarshal(object, &pod) == nil {
 			pods[key] = pod
@@ -41,7 +36,7 @@ func (c *collector) readVolumeHolders(ctx context.Context, name types.Namespaced
 			continue
 		}
 		if data, err := c.client.get(ctx, nodePath(node), nil); err == nil {
-			_ = c.keepAsked("nodes", types.NamespacedName{Name: node}, data)
+			_ = c.store.keepAsked("nodes", types.NamespacedName{Name: node}, data)
 		}
 	}
 }
@@ -57,8 +52,8 @@ func pvcNames(pod *corev1.Pod) []string {
 }
 
 // hasEvent reports whether a pod has an event with the reason.
-func (c *collector) hasEvent(pod types.NamespacedName, reason string) bool {
-	for _, item := range c.storedInNamespace("events", pod.Namespace) {
+func hasEvent(store *objectStore, pod types.NamespacedName, reason string) bool {
+	for _, item := range store.inNamespace("events", pod.Namespace) {
 		var event corev1.Event
 		if json.Unmarshal(item, &event) != nil {
 			continue
@@ -68,17 +63,4 @@ func (c *collector) hasEvent(pod types.NamespacedName, reason string) bool {
 		}
 	}
 	return false
-}
-
-// storedInNamespace returns the objects collected so far for a resource in a namespace, keyed by namespace/name.
-func (c *collector) storedInNamespace(resource, namespace string) map[string]json.RawMessage {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	out := map[string]json.RawMessage{}
-	for key, item := range c.lists[resource] {
-		if strings.HasPrefix(key, namespace+"/") {
-			out[key] = item.object
-		}
-	}
-	return out
 }

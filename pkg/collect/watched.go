@@ -15,16 +15,16 @@ import (
 
 // readWatchedObjects reads a pod, or a workload with its revisions and pods, but no node data. It returns the workload's pods.
 // A workload without pods is not an error, because its rollout may be about to create them.
-func (c *collector) readWatchedObjects(ctx context.Context, ref workload.Ref) ([]selectedPod, error) {
+func readWatchedObjects(ctx context.Context, c *collector, ref workload.Ref) ([]selectedPod, error) {
 	if ref.IsPod() {
-		_, err := c.readNamedPod(ctx, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name})
+		_, err := readNamedPod(ctx, c, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name})
 		return nil, err
 	}
 	var all selected
 	if err := c.workload(ctx, ref, &all); err != nil && !errors.As(err, new(*workload.NoPodsError)) {
 		return nil, err
 	}
-	c.touch("pods")
+	c.store.touch("pods")
 	all.cut(mostKept)
 	if ref.Kind.Kind == workload.StatefulSet.Kind || ref.Kind.Kind == workload.DaemonSet.Kind {
 		c.work.Go(func() {
@@ -33,12 +33,12 @@ func (c *collector) readWatchedObjects(ctx context.Context, ref workload.Ref) ([
 			}
 		})
 	}
-	c.work.Go(func() { c.readFailedCreateEvents(ctx, ref) })
+	c.work.Go(func() { readFailedCreateEvents(ctx, c, ref) })
 	return all.pods, c.keepSelected(all)
 }
 
 // readFailedCreateEvents reads the FailedCreate events of a workload and of its ReplicaSets or Jobs.
-func (c *collector) readFailedCreateEvents(ctx context.Context, ref workload.Ref) {
+func readFailedCreateEvents(ctx context.Context, c *collector, ref workload.Ref) {
 	const reason = "FailedCreate"
 	isOfWorkload := func(event *corev1.Event) bool {
 		return event.Reason == reason && strings.HasPrefix(event.InvolvedObject.Name+"-", ref.Name+"-")
@@ -63,7 +63,7 @@ var restartReasons = []string{"Started", "Killing", "SandboxChanged"}
 
 // readRestartEvents reads, in the background, the events that show restarts of a workload's pods, including deleted pods.
 // Earlier restarts can extend how long the workload is watched.
-func (c *collector) readRestartEvents(ctx context.Context, ref workload.Ref) {
+func readRestartEvents(ctx context.Context, c *collector, ref workload.Ref) {
 	podNames := c.events.needs.earlierPods
 	if podNames == nil {
 		return

@@ -1,0 +1,76 @@
+package collect
+
+import (
+	"context"
+	"sync"
+
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
+)
+
+// kubeletReader reads kubelets through the API server, and remembers which of them answered. It is safe for concurrent use.
+type kubeletReader struct {
+	client  *Client
+	builder *snapshot.Builder
+
+	mu       sync.Mutex
+	answered map[string]bool // by node
+	// earlierMetrics are cAdvisor metrics that were read to rank pods, by node.
+	earlierMetrics map[string][]byte
+}
+
+func newKubeletReader(client *Client, builder *snapshot.Builder) *kubeletReader {
+	return &kubeletReader{client: client, builder: builder, answered: map[string]bool{}, earlierMetrics: map[string][]byte{}}
+}
+
+// read stores the reduced response of a kubelet's endpoint as a file of its node, and returns it. An error has left a gap.
+func (k *kubeletReader) read(ctx context.Context, node, file, endpoint string) ([]byte, error) {
+	path := "nodes/" + node + "/" + file
+	data, err := k.fetch(ctx, node, endpoint)
+	if err == nil {
+		err = k.builder.Add(path, data)
+	}
+	if err != nil {
+		k.builder.FailedRead(newFailedRead(path, err, proxyRight))
+		return nil, err
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.answered[node] = true
+	return data, nil
+}
+
+// fetch returns the reduced response of a kubelet's endpoint. It reuses the metrics that fetchMetricsEarly has read.
+func (k *kubeletReader) fetch(ctx context.Context, node, endpoint string) ([]byte, error) {
+	k.mu.Lock()
+	metrics := k.earlierMetrics[node]
+	k.mu.Unlock()
+	if endpoint == metricsEndpoint && metrics != nil {
+		return metrics, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, kubeletTimeout)
+	defer cancel()
+	data, err := k.client.get(ctx, nodePath(node)+"/proxy/"+endpoint, nil)
+	if err != nil {
+		return nil, err
+	}
+	return keptOf[endpoint](data)
+}
+
+// fetchMetricsEarly returns a node's cAdvisor metrics before it is known whether the node is read, and saves them for that case.
+func (k *kubeletReader) fetchMetricsEarly(ctx context.Context, node string) ([]byte, error) {
+	data, err := k.fetch(ctx, node, metricsEndpoint)
+	if err != nil {
+		return nil, err
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.earlierMetrics[node] = data
+	return data, nil
+}
+
+// hasAnswered reports whether any response of a node's kubelet was stored.
+func (k *kubeletReader) hasAnswered(node string) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.answered[node]
+}

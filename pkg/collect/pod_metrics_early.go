@@ -1,0 +1,50 @@
+package collect
+
+import (
+	"context"
+	"encoding/json"
+	"net/url"
+
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// earlyPodUsage is a request to the Metrics API that was sent before its response was known to be needed.
+type earlyPodUsage struct {
+	path  string
+	query url.Values
+	// done is closed when items and err are set.
+	done  chan struct{}
+	items []json.RawMessage
+	err   error
+}
+
+// requestUsageEarly asks the Metrics API together with the kubelet, if the question is about one pod and may use only the API. Such a user
+// often may not read the kubelet, and the request is small. The response is stored only if readFallback needs it.
+func requestUsageEarly(ctx context.Context, c *collector, nodes map[string]nodeObject) (cancel func()) {
+	var pods []types.NamespacedName
+	for node := range nodes {
+		pods = append(pods, c.nodes.subjects.on(node)...)
+	}
+	if c.nodes.access != AccessAPI || len(pods) != 1 || validatePathSegments(pods[0].Namespace) != nil {
+		return func() {}
+	}
+	pod := pods[0]
+	early := &earlyPodUsage{done: make(chan struct{})}
+	early.path, early.query = podMetricsRequest(pod.Namespace, []string{pod.Name})
+	c.usage.early = early
+	ctx, cancel = context.WithTimeout(ctx, kubeletTimeout)
+	go func() {
+		defer close(early.done)
+		early.items, early.err = listPodMetrics(ctx, c.client, early.path, early.query, map[types.NamespacedName]bool{pod: true})
+	}()
+	return cancel
+}
+
+// resultOr returns the response of the early request if it had this path and query, and otherwise calls list.
+func (e *earlyPodUsage) resultOr(path string, query url.Values, list func() ([]json.RawMessage, error)) ([]json.RawMessage, error) {
+	if e == nil || e.path != path || e.query.Encode() != query.Encode() {
+		return list()
+	}
+	<-e.done
+	return e.items, e.err
+}

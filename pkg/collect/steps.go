@@ -1,0 +1,183 @@
+package collect
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+)
+
+// This file has the steps of Collect, in their order. A function whose name begins with start only starts reads in the background.
+
+// startClusterReads starts the reads that depend on no other: what decides scale-down, the pods of a scan, and shared lists of events.
+func startClusterReads(ctx context.Context, c *collector, want Request) {
+	c.work.Go(func() {
+		defer close(c.removed)
+		if want.Removal != NoRemoval {
+			c.removal(ctx, want)
+		} else {
+			c.counting.setKeepAll(false)
+		}
+	})
+	if want.Census != nil {
+		c.work.Go(func() { countPods(ctx, c) })
+	}
+	if want.Census != nil || want.Select != nil {
+		startEventLists(ctx, c)
+	}
+}
+
+// foundSubjects is what a request's selectors lead to.
+type foundSubjects struct {
+	// nodes has the names of the nodes to read.
+	nodes map[string]bool
+	// selected are the pods of a selection that are explained in full.
+	selected []selectedPod
+	// withHistory are those pods, or the pods of a watched workload.
+	withHistory []selectedPod
+}
+
+// findSubjects reads the selection, the scan or the watched workload of a request.
+func findSubjects(ctx context.Context, c *collector, want Request) (foundSubjects, error) {
+	found := foundSubjects{nodes: map[string]bool{}}
+	for _, name := range want.Nodes {
+		found.nodes[name] = true
+	}
+	var err error
+	found.selected, err = c.resolve(ctx, want, found.nodes)
+	c.events.needs.setSelectedPods(nil) // unless resolve has set some
+	found.withHistory = found.selected
+	if err != nil || want.Watched == nil {
+		return found, err
+	}
+	found.withHistory, err = readWatchedObjects(ctx, c, *want.Watched)
+	if err == nil && want.EarlierFailures {
+		readRestartEvents(ctx, c, *want.Watched)
+		readWatchedManagers(ctx, c, *want.Watched)
+	}
+	return found, err
+}
+
+// startSubjectReads starts reading the events, owners and policies of the selected pods, and the permissions for fixes of nodes.
+func startSubjectReads(ctx context.Context, c *collector, want Request, selected []selectedPod) {
+	if len(want.Nodes) > 0 || want.NodeLabels != nil || want.Removal != NoRemoval {
+		readPermissions(ctx, c, metav1.NamespaceDefault)
+	}
+	for _, pod := range selected {
+		c.work.Go(func() { readPodEvents(ctx, c, pod.name) })
+		c.work.Go(func() { readPeerRemovals(ctx, c, &pod.pod.ObjectMeta, len(want.Select.Workloads) > 0) })
+		readOwnerChain(ctx, c, &pod.pod.ObjectMeta)
+		readNamespaceConstraints(ctx, c, pod.name.Namespace)
+		c.pending.note(pod.name.Namespace, &pod.pod.Spec, &pod.pod.Status)
+		if pod.node != "" {
+			c.nodes.subjects.add(pod.node, pod.name)
+		}
+	}
+}
+
+// readNamedPods reads the pods and templates that a request names, and adds the nodes of the pods to nodes.
+func readNamedPods(ctx context.Context, c *collector, want Request, nodes map[string]bool) {
+	byName := func(left, right types.NamespacedName) int { return strings.Compare(left.String(), right.String()) }
+	pods := slices.Compact(slices.SortedFunc(slices.Values(want.Pods), byName))
+	nodeOfPod := make([]string, len(pods))
+	var reads sync.WaitGroup
+	for i, pod := range pods {
+		reads.Go(func() { nodeOfPod[i] = readPodWithEvents(ctx, c, want, pod) })
+	}
+	for _, pod := range want.Templates {
+		reads.Go(func() {
+			if _, err := readNamedPod(ctx, c, pod); err != nil {
+				c.failed.record(pod.String(), err)
+			}
+		})
+	}
+	reads.Wait()
+	for i, node := range nodeOfPod {
+		if node != "" {
+			nodes[node] = true
+			c.nodes.subjects.add(node, pods[i])
+		}
+	}
+}
+
+// readPodWithEvents reads a named pod, starts reading its events, and returns its node. That is "" if the pod has none or was not read.
+func readPodWithEvents(ctx context.Context, c *collector, want Request, pod types.NamespacedName) (node string) {
+	c.work.Go(func() { readPodEventsOnce(ctx, c, pod) })
+	node, err := readNamedPod(ctx, c, pod)
+	if err != nil {
+		c.failed.record(pod.String(), err)
+		if IsGone(err) && !want.Whole {
+			withHistory := want.History != nil && want.History.Since > 0
+			c.work.Go(func() { readDeletedPod(ctx, c, pod, withHistory) })
+		}
+		return ""
+	}
+	c.work.Go(func() {
+		readPodEventsOnce(ctx, c, pod) // waits for the read above
+		readAttachConflicts(ctx, c, pod)
+	})
+	return node
+}
+
+// startPendingPodReads starts reading what explains why a pod has no node or waits for a volume.
+func startPendingPodReads(ctx context.Context, c *collector, want Request) {
+	clusterIsListed := want.Removal == WholeCluster
+	if c.pending.unschedulable && !want.ObjectsOnly && !clusterIsListed {
+		for _, list := range cluster[:2] {
+			c.work.Go(func() { _ = c.whole(ctx, list.resource, list.path, "") })
+		}
+	}
+	readVolumeClaims(ctx, c, clusterIsListed)
+}
+
+// startPastReads starts reading who removed nodes, and the history of the pods.
+func startPastReads(ctx context.Context, c *collector, want Request, pods []selectedPod) {
+	if want.Removals {
+		c.work.Go(func() { readDeletedNodes(ctx, c, want) })
+	}
+	if want.History == nil {
+		return
+	}
+	c.work.Go(func() { collectHistory(ctx, c, want, pods, false) })
+	if want.History.Peaks && want.History.Since > 0 {
+		c.work.Go(func() { collectHistory(ctx, c, want, nil, true) })
+	}
+}
+
+// readNodesAndWait reads the nodes, and then what depends on their pods. It returns when every read of the collection has ended.
+func readNodesAndWait(ctx context.Context, c *collector, want Request, nodes map[string]nodeObject) {
+	cancelEarlyUsage := requestUsageEarly(ctx, c, nodes)
+	defer cancelEarlyUsage()
+	readNodes(ctx, c, nodes, want.Progress)
+
+	var usageRead sync.WaitGroup
+	defer usageRead.Wait()
+	usageRead.Go(func() { c.usage.readFallback(ctx, &c.nodes.subjects, c.counting) })
+	c.work.Wait()
+	c.wholePods.Wait()
+
+	c.work.Go(func() { readFailedPodEvents(ctx, c, want.Nodes) })
+	readDRAObjects(ctx, c, nodes)
+	c.work.Wait()
+}
+
+// readNodes reads the nodes at the same time. progress may be nil.
+func readNodes(ctx context.Context, c *collector, nodes map[string]nodeObject, progress func(read, of int)) {
+	if progress == nil {
+		progress = func(int, int) {}
+	}
+	progress(0, len(nodes))
+	var done atomic.Int32
+	var reads sync.WaitGroup
+	for name, object := range nodes {
+		reads.Go(func() {
+			c.node(ctx, name, object)
+			progress(int(done.Add(1)), len(nodes))
+		})
+	}
+	reads.Wait()
+}

@@ -1,0 +1,33 @@
+package collect
+
+import (
+	"maps"
+	"sync"
+)
+
+// subjectErrors records why objects that the user named could not be read. It is safe for concurrent use.
+type subjectErrors struct {
+	mu     sync.Mutex
+	byName map[string]error
+}
+
+func newSubjectErrors() *subjectErrors { return &subjectErrors{byName: map[string]error{}} }
+
+func (s *subjectErrors) record(subject string, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.byName[subject] = err
+}
+
+// of returns the error of a subject, or nil.
+func (s *subjectErrors) of(subject string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.byName[subject]
+}
+
+func (s *subjectErrors) all() map[string]error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return maps.Clone(s.byName)
+}
