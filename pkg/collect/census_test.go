@@ -228,3 +228,17 @@ func TestCensusBesideKarpenter(t *testing.T) {
 		}
 	}
 }
+
+func TestDryRunOfAScanNamesItsNodes(t *testing.T) {
+	s := troubled(t)
+	synctest.Test(t, func(t *testing.T) {
+		want := all(3)
+		want.Access = AccessNode
+		want.Removal = WholeCluster
+		want.NodePods.RunID = func() string { return "run" }
+		plan, err := DryRun(t.Context(), s.directClient(), want, false)
+		if err != nil || len(plan.Pods) != 3 {
+			t.Errorf("got %d debug pods and the error %v, want 3: %q", len(plan.Pods), err, plan.Notes)
+		}
+	})
+}

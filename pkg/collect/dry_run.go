@@ -35,6 +35,10 @@ func DryRun(ctx context.Context, client *Client, want Request, server bool) (Pla
 		there[name] = true
 	}
 	c := newCollector(ctx, client, want)
+	if want.Census != nil { // resolve waits for its pods
+		c.counting.setKeepAll(false)
+		countPods(ctx, c)
+	}
 	if _, err := c.resolve(ctx, want, there); err != nil {
 		return Plan{}, err
 	}
