@@ -65,7 +65,7 @@ func withStorageLimit(pod *facts.Pod, advice []check.Remedy) []check.Remedy {
 
 // doubleSizeLimit raises the sizeLimit of an emptyDir volume to size.
 func doubleSizeLimit(pod *facts.Pod, volume string, size resource.Quantity) check.Remedy {
-	remedy := fix.ChangeVolume(pod, volume, fmt.Sprintf("Raise sizeLimit to %s. Demand above the current limit is unknown, so check usage afterwards.", size.String()), size)
+	remedy := fix.ChangeVolume(pod, volume, fmt.Sprintf("Raise sizeLimit to %s. The size is a guess, so check usage afterwards.", size.String()), size)
 	if all := resourcehelper.PodLimits(pod.Object, resourcehelper.PodResourcesOptions{})[corev1.ResourceEphemeralStorage]; !all.IsZero() && all.Cmp(size) <= 0 {
 		remedy.Summary += fmt.Sprintf(" Also raise limits.ephemeral-storage (%s), which includes the volume.", all.String())
 	}
