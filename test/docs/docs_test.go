@@ -1,4 +1,4 @@
-// Package docs checks the links of the documentation.
+// Package docs checks the links and the form of the documentation.
 package docs
 
 import (
@@ -81,6 +81,24 @@ func TestReadmeLinksEveryPage(t *testing.T) {
 	for path := range read(t, "docs/*.md") {
 		if name := "docs/" + filepath.Base(path); !strings.Contains(readme, "("+name) {
 			t.Errorf("the README does not link %s", name)
+		}
+	}
+}
+
+func TestReadmeIsShort(t *testing.T) {
+	const maxWords = 1100
+	readme := read(t, "README.md")[filepath.Join(root, "README.md")]
+	if words := len(strings.Fields(readme)); words > maxWords {
+		t.Errorf("the README has %d words, want at most %d; move details to a page in docs", words, maxWords)
+	}
+}
+
+// A screen that needs a filter to be shown is too long, and the filter would hide that.
+func TestExamplesShowWholeOutput(t *testing.T) {
+	filtered := regexp.MustCompile(`(?m)^\$ .*\| *(grep|head|tail|sed|awk|cut)\b.*`)
+	for path, page := range read(t, "README.md", "docs/*.md") {
+		for _, command := range filtered.FindAllString(page, -1) {
+			t.Errorf("%s shows only a part of the output of: %s", path, command)
 		}
 	}
 }
