@@ -15,7 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// recordedCluster is a generated cluster, and what the real Cluster Autoscaler did with it (docs/measurements.md).
+// recordedCluster is a generated cluster, and what the real Cluster Autoscaler did with it (docs/development/measurements.md).
 type recordedCluster struct {
 	ID string
 	// Files are those of a bundle.
