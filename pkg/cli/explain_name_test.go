@@ -73,7 +73,7 @@ func TestUnreadPodIsNotReplacedByAWorkload(t *testing.T) {
 
 func TestServiceNamesTheCommandForItsPods(t *testing.T) {
 	for answer, want := range map[string]string{
-		`{"spec":{"selector":{"tier":"front","app":"web"}}}`: "explain pods -l app=web,tier=front --kubeconfig CONFIG -n shop\n",
+		`{"spec":{"selector":{"tier":"front","app":"web"}}}`: "explain pods -l app=web,tier=front --kubeconfig CONFIG -n shop --access=api\n",
 		`{"spec":{"selector":{"app":"$(id)"}}}`:              "-l 'app=$(id)' ",
 		`{"spec":{}}`:                                        "no selector",
 		`[]`:                                                 "not a Service",

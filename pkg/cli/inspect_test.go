@@ -30,7 +30,7 @@ func TestInspectKeepsNoSecret(t *testing.T) {
 		for _, format := range []string{"wide", "json"} {
 			args := []string{"explain", "pod", "web-0", "-n", "shop", "-o", format}
 			out, errOut := run(t, ExitReport, append(append(args, "--save-bundle", bundle), live...)...)
-			from, _ := run(t, ExitReport, append(args, asLive(bundle, live[1])...)...)
+			from, _ := run(t, ExitReport, append(args, asLive(bundle, live[1], "--access=api")...)...)
 			if out != from || strings.Contains(out+errOut, "MARKER") {
 				t.Errorf("%s %s: %s\nlive:\n%s\nfrom:\n%s", c.log, c.flag, errOut, out, from)
 			}

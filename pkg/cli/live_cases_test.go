@@ -64,7 +64,7 @@ func TestLiveRunsFindWhatBundlesTell(t *testing.T) {
 			if question.Args[1] != "pod" {
 				args = append(args, pricesAsFile(t, dir)...)
 			}
-			from, why := answered(t, append(args, asLive(dir, config)...)...)
+			from, why := answered(t, append(args, asLive(dir, config, "--access=api")...)...)
 			live, errOut := answered(t, append(args, "--access=api", "--kubeconfig", config)...)
 			if strings.HasPrefix(from, "eviction-unfinished ") {
 				return // it is told by events about the pods of a node, which are read only of a pod that was asked for

@@ -111,7 +111,7 @@ func TestLiveIsWhatTheBundleTells(t *testing.T) {
 		for _, format := range []string{"text", "wide", "markdown", "json"} {
 			args := append(append([]string{}, c...), "-o", format)
 			live, errOut := run(t, ExitReport, append(args, "--kubeconfig", config, "--access=api")...)
-			from, _ := run(t, ExitReport, append(args, asLive(bundle, config)...)...)
+			from, _ := run(t, ExitReport, append(args, asLive(bundle, config, "--access=api")...)...)
 			if live != from || errOut != "" || format != "text" && !strings.Contains(live, "n1") {
 				t.Errorf("%v: %s\nlive:\n%s\nfrom:\n%s", args, errOut, live, from)
 			}
@@ -127,7 +127,7 @@ func TestSaveBundle(t *testing.T) {
 	bundle := filepath.Join(dir, "b.tar.gz")
 	for _, c := range [][]string{{"explain", "pod", "web-0", "-o", "wide"}, {"explain", "node", "n1", "-o", "json"}, {"placement", "n1", "-o", "wide"}} {
 		live, errOut := run(t, ExitReport, append(c, "--kubeconfig", config, "--access=api", "--save-bundle", bundle)...)
-		from, _ := run(t, ExitReport, append(c, asLive(bundle, config)...)...)
+		from, _ := run(t, ExitReport, append(c, asLive(bundle, config, "--access=api")...)...)
 		if live != from || errOut != "" || !strings.Contains(live, "n1") {
 			t.Errorf("%v: %s\nlive:\n%s\nfrom:\n%s", c, errOut, live, from)
 		}
@@ -277,7 +277,7 @@ func TestLiveWhatIf(t *testing.T) {
 	for _, nodes := range [][]string{{"--node=n1"}, {"-l", "pool=pinned"}} {
 		args := append([]string{"whatif", "pod/web-0", "-o", "wide"}, nodes...)
 		live, errOut := run(t, ExitReport, append(args, "--kubeconfig", config, "--access=api", "--save-bundle", bundle)...)
-		from, _ := run(t, ExitReport, append(args, asLive(bundle, config)...)...)
+		from, _ := run(t, ExitReport, append(args, asLive(bundle, config, "--access=api")...)...)
 		if live != from || errOut != "" || !strings.Contains(live, "n1") {
 			t.Errorf("%v: %s\nlive:\n%s\nfrom:\n%s", args, errOut, live, from)
 		}
@@ -493,7 +493,7 @@ func TestSaveBundleOfDeletedPod(t *testing.T) {
 	}
 }
 
-// asLive asks a bundle with the connection flags of a live run, so that the commands of both reports are the same.
-func asLive(bundle, config string) []string {
-	return []string{"--from", bundle, "--kubeconfig", config, "--context="}
+// asLive asks a bundle with the connection and access flags of a live run, so that the commands of both reports are the same.
+func asLive(bundle, config string, accessFlags ...string) []string {
+	return append([]string{"--from", bundle, "--kubeconfig", config, "--context="}, accessFlags...)
 }

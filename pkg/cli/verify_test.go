@@ -172,7 +172,7 @@ func (s *scene) verify(ctx context.Context, t *testing.T, args ...string) (out, 
 func steady(float64) float64 { return 150 }
 
 // connectionFlag is all that a live report and that of its bundle differ in.
-var connectionFlag = regexp.MustCompile(` --(kubeconfig|context) [^ "]+`)
+var connectionFlag = regexp.MustCompile(` --((kubeconfig|context) [^ "]+|access=api|check=local)`)
 
 func TestVerify(t *testing.T) {
 	leak := func(age float64) float64 { return 10 + age }

@@ -183,7 +183,7 @@ func (o *WhatIfOptions) Run(ctx context.Context) (err error) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		r, err := diagnose.WhatIf(s, pod, nodes, diagnose.WhatIfOptions{At: o.at, Set: o.settings, AllNodes: o.selector == diagnose.AllNodesSelector, Args: o.args(nodes)})
+		r, err := diagnose.WhatIf(s, pod, nodes, diagnose.WhatIfOptions{At: o.at, Set: o.settings, AllNodes: o.selector == diagnose.AllNodesSelector, Args: o.args(pod.Pod.Namespace, nodes)})
 		if err != nil {
 			return err
 		}
@@ -197,7 +197,7 @@ func (o *WhatIfOptions) Run(ctx context.Context) (err error) {
 }
 
 // args ask the same question again. There are none for a manifest from standard input, which a command cannot repeat.
-func (o *WhatIfOptions) args(nodes []string) (args []string) {
+func (o *WhatIfOptions) args(podNamespace string, nodes []string) (args []string) {
 	if slices.Contains(o.manifests.files, "-") {
 		return nil
 	}
@@ -212,6 +212,8 @@ func (o *WhatIfOptions) args(nodes []string) (args []string) {
 	}
 	if o.namespaceFlag != "" {
 		args = append(args, "-n", o.namespaceFlag)
+	} else if len(o.pods) > 0 { // a bundle finds a pod by its name alone, and a cluster does not
+		args = append(args, "-n", podNamespace)
 	}
 	for _, setting := range o.set {
 		args = append(args, "--set", setting)
