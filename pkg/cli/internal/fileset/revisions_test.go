@@ -171,3 +171,26 @@ func TestAPatchOfALocalObjectLeavesARemoteBaseUnchanged(t *testing.T) {
 		t.Errorf("the digest changes from %s to %s", before, after)
 	}
 }
+
+func TestAnOutputOfARemoteModuleChangesWithTheArgumentOfItsName(t *testing.T) {
+	objectWith := func(role, queue string) string {
+		inTree(t, tree{"main.tf": `module "nodes" {
+  source     = "example/nodes/aws"
+  role_name  = "` + role + `"
+  queue_name = "` + queue + `"
+}
+resource "kubernetes_manifest" "class" { manifest = {kind = "A", metadata = {name = "a"}, spec = {role = module.nodes.role_name}} }`})
+		files, err := readAll(".")
+		if err != nil || len(files.Objects) != 1 {
+			t.Fatalf("got %s, want one object", summary(files, err))
+		}
+		return string(files.Objects[0].JSON)
+	}
+	before := objectWith("node", "events")
+	if after := objectWith("worker", "events"); after == before {
+		t.Errorf("another role leaves the object as it was: %s", after)
+	}
+	if after := objectWith("node", "notices"); after != before {
+		t.Errorf("another queue gives %s, want %s", after, before)
+	}
+}

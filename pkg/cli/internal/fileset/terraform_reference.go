@@ -159,7 +159,7 @@ func hasOptionalAttributes(variableType hclsyntax.Expression) (found bool) {
 	return found
 }
 
-// output returns an output of a local module.
+// output returns an output of a module.
 func (s scope) output(name, moduleName, outputName string) (value any, isDefined bool) {
 	call := s.module.named["module."+moduleName]
 	if call == nil {
@@ -167,7 +167,9 @@ func (s scope) output(name, moduleName, outputName string) (value any, isDefined
 	}
 	child := s.child(call, "")
 	if child == nil {
-		return nil, false // a change of the remote module is reported for the module itself
+		// A remote module often returns the argument of the same name. Its other changes are reported for the module itself.
+		argument, _ := s.attribute(call.attributes, outputName)
+		return mark(name, name, argument), true
 	}
 	output := child.module.named["output."+outputName]
 	if output == nil { // the reference names one instance of several
