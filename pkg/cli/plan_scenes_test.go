@@ -212,6 +212,8 @@ func TestOrdinaryChangesOfWorkloads(t *testing.T) {
 		"no autoscaler, a fatal limit":        {cluster: "static", head: fatalLimit, want: "finding:memory-near-limit"},
 		"no autoscaler, one more replica":     {cluster: "static", head: edits(replicas(3)), want: "pending"},
 		"no autoscaler, a new app with data":  {cluster: "static", head: edits(workloadFile("Deployment", "notes", claim+requesting("100m"))), want: "passes"},
+		"a renamed container":                 {head: edits(inWeb("name: main", "name: app")), want: "passes"},
+		"one with a fatal limit":              {head: append(edits(inWeb("name: main", "name: app")), fatalLimit...), want: "unknown"},
 		"a request above the limit":           {head: edits(inWeb("6Gi", "3Gi")), want: "finding:pod-not-created"},
 		"a node group grows":                  {cluster: "groups", head: edits(replicas(3)), want: "cost"},
 		"up to its maximum":                   {cluster: "groups", stored: edits(atMaximum), head: edits(replicas(4)), want: "pending"},
@@ -284,13 +286,17 @@ func TestUnknownValues(t *testing.T) {
 	variables := edits(inKarpenter("node-shop", "node-${cluster}"), inKarpenter("discovery: shop", "discovery: ${cluster}"), inKarpenter("discovery: shop", "discovery: ${cluster}"),
 		inKarpenter("cluster: shop", "cluster: ${cluster}"), inWeb("replicas: 2", "replicas: ${replicas}"),
 		newFile("settings.yaml", "{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {cluster: shop, replicas: '2', timezone: UTC}}"))
+	inline := slices.Concat(variables, edits(newFile("flux.yaml",
+		"{apiVersion: kustomize.toolkit.fluxcd.io/v1, kind: Kustomization, metadata: {name: all}, spec: {postBuild: {substitute: {replicas: '2'}}}}")))
 	const bothUnknown = "unknown unknown"
 	runScenes(t, map[string]pullScene{
-		"a comment":                    {base: variables, head: edits(inKarpenter("spec:", "spec: # reviewed")), want: "passes", withoutBase: bothUnknown},
-		"an AMI beside them":           {base: variables, head: edits(newAMI), want: "drift", withoutBase: "drift " + bothUnknown},
-		"one more subnet beside them":  {base: variables, head: edits(inKarpenter("  securityGroupSelectorTerms:", "    - id: subnet-1\n  securityGroupSelectorTerms:")), want: "passes", withoutBase: bothUnknown},
-		"another variable":             {base: variables, head: edits(inKarpenter("node-${cluster}", "${role}")), want: "unknown", withoutBase: bothUnknown},
-		"another value of a variable":  {base: variables, head: edits(fileEdit{"settings.yaml", "'2'", "'9'"}), want: "unknown", withoutBase: bothUnknown},
+		"a comment":                   {base: variables, head: edits(inKarpenter("spec:", "spec: # reviewed")), want: "passes", withoutBase: bothUnknown},
+		"an AMI beside them":          {base: variables, head: edits(newAMI), want: "drift", withoutBase: "drift " + bothUnknown},
+		"one more subnet beside them": {base: variables, head: edits(inKarpenter("  securityGroupSelectorTerms:", "    - id: subnet-1\n  securityGroupSelectorTerms:")), want: "passes", withoutBase: bothUnknown},
+		"another variable":            {base: variables, head: edits(inKarpenter("node-${cluster}", "${role}")), want: "unknown", withoutBase: bothUnknown},
+		"another value of a variable": {base: variables, head: edits(fileEdit{"settings.yaml", "'2'", "'9'"}), want: "unknown", withoutBase: bothUnknown},
+		"one that Flux sets inline": {base: inline, head: edits(fileEdit{"flux.yaml", "'2'", "'9'"}), flags: []string{"--accept", "unrendered"},
+			want: "(unrendered) " + bothUnknown}, // the digests of the class's tags hide which variables they have
 		"a variable that none uses":    {base: variables, head: edits(fileEdit{"settings.yaml", "UTC", "CET"}), want: "passes", withoutBase: bothUnknown},
 		"a variable in an image":       {head: edits(inWeb("web:1.0", "web:${tag}")), want: "passes"},
 		"a variable of a shell script": {head: edits(inWeb("          resources:", "          args: [sh, -c, 'run ${HOME}']\n          resources:")), want: "passes"},
@@ -333,6 +339,13 @@ func TestReleasesAndOperators(t *testing.T) {
 	inInput := func(file, old, with, want string) pullScene {
 		return pullScene{base: referring, head: edits(fileEdit{file, old, with}), want: want, withoutBase: "unrendered"}
 	}
+	inSecret := func(targetPath, want string) pullScene {
+		base := edits(
+			newFile("app.yaml", "{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: app}, spec: {valuesFrom: [{kind: Secret, name: values"+targetPath+"}]}}"),
+			newFile("secret.yaml", "{apiVersion: v1, kind: Secret, metadata: {name: values}, stringData: {values.yaml: first}}"))
+		return pullScene{base: base, head: edits(fileEdit{"secret.yaml", "first", "second"}), want: want, withoutBase: "unrendered"}
+	}
+	database := newFile("database.yaml", "{apiVersion: postgresql.cnpg.io/v1, kind: Cluster, metadata: {name: orders}, spec: {instances: 1, logLevel: info}}")
 	kafka := newFile("kafka.yaml", "{apiVersion: kafka.strimzi.io/v1, kind: Kafka, metadata: {name: events}, spec: {image: 'kafka:1', resources: {limits: {memory: 1Gi}}}}")
 	runScenes(t, map[string]pullScene{
 		"an unchanged release":       {base: edits(release), head: edits(newImage), want: "passes"},
@@ -341,6 +354,8 @@ func TestReleasesAndOperators(t *testing.T) {
 		"a log level in env":         inRelease("values: {", "values: {env: {LOG_FORMAT: json}, ", "passes"),
 		"a heap in env":              inRelease("values: {", "values: {env: {JAVA_OPTS: -Xmx9g}, ", "unrendered"),
 		"the replicas of an ingress": inRelease("values: {", "values: {ingress: {replicas: 9}, ", "unrendered"),
+		"the PDB of a service":       inRelease("values: {", "values: {service: {pdb: {maxUnavailable: 0}}, ", "unrendered"),
+		"the image of a NodeClass":   inRelease("values: {", "values: {nodeClass: {image: al2023}, ", "unrendered"),
 		"a limit":                    inRelease("1Gi", "2Gi", "unrendered"),
 		"a removed limit":            inRelease("resources: {limits: {memory: 1Gi}}", "", "unrendered"),
 		"the chart's version":        inRelease("1.2.3", "1.3.0", "unrendered"),
@@ -351,6 +366,10 @@ func TestReleasesAndOperators(t *testing.T) {
 		"the interval of that":       inInput("chart.yaml", "1h", "2h", "passes"),
 		"replicas in its valuesFrom": inInput("settings.yaml", "replicaCount: 2", "replicaCount: 9", "unrendered"),
 		"an image in its valuesFrom": inInput("settings.yaml", "tag: v1", "tag: v2", "passes"),
+		"values in a Secret":         inSecret("", "unrendered"),
+		"a password in a Secret":     inSecret(", targetPath: auth.password", "passes"),
+		"an operator's instances":    {base: edits(database), head: edits(fileEdit{"database.yaml", "instances: 1", "instances: 9"}), want: "unrendered", withoutBase: "passes"},
+		"another field of that":      {base: edits(database), head: edits(fileEdit{"database.yaml", "info", "debug"}), want: "passes"},
 		"an operator's image":        {base: edits(kafka), head: edits(fileEdit{"kafka.yaml", "kafka:1", "kafka:2"}), want: "passes", withoutBase: "unrendered"},
 		"an operator's limit":        {base: edits(kafka), head: edits(fileEdit{"kafka.yaml", "1Gi", "2Gi"}), want: "unrendered"},
 	})
@@ -372,5 +391,40 @@ func TestSeveralDefinitionsOfOneObject(t *testing.T) {
 		"the other one changes":      {base: other("1"), head: inOther, want: "passes", withoutBase: "error"},
 		"this one changes":           {base: other("1"), head: fatalLimit, want: "finding:memory-near-limit", withoutBase: "error"},
 		"nothing says which it runs": {base: other("2"), head: inOther, want: "unknown", withoutBase: "error"},
+	})
+}
+
+func TestAnEditThatOverlaysRepeatIsListedOnce(t *testing.T) {
+	t.Parallel()
+	const release = "{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: cache, namespace: shop}, spec: {values: {replicas: 1, memory: 1Gi}}}"
+	arguments, base := pullScene{
+		base: edits(newFile("prod.yaml", release), newFile("staging.yaml", release)),
+		head: edits(fileEdit{"prod.yaml", "replicas: 1", "replicas: 2"}, fileEdit{"staging.yaml", "replicas: 1, memory: 1Gi", "replicas: 2, memory: 2Gi"}),
+	}.arguments(t)
+	var out, errOut strings.Builder
+	Main(t.Context(), append(arguments, "--base", base, "-o", "json"), streamsOf(&out, &errOut))
+	outcome, applied := outcomeOf(t, out.String())
+	if outcome != "unrendered" || len(applied.Changed) != 1 || len(applied.Changed[0].Keys) != 2 {
+		t.Errorf("got %q and %+v, want one unrendered release with two keys", outcome, applied.Changed)
+	}
+}
+
+func TestTemplatesOfALocalChart(t *testing.T) {
+	t.Parallel()
+	const (
+		role     = "apiVersion: rbac.authorization.k8s.io/v1\nkind: ClusterRole\nmetadata: {name: reader}\n"
+		workload = "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: reader}\n"
+	)
+	const template = "chart/templates/resources.yaml"
+	chart := fileEdit{"chart/Chart.yaml", "", "name: access\nversion: 1.0.0\n"}
+	changes := func(old, next, want string) pullScene {
+		return pullScene{base: edits(chart, fileEdit{template, "", old}), head: edits(fileEdit{template, "", next}), want: want, withoutBase: "unrendered"}
+	}
+	runScenes(t, map[string]pullScene{
+		"a new role":                    {base: edits(chart), head: edits(fileEdit{template, "", role}), want: "passes", withoutBase: "unrendered"},
+		"an edited role":                changes(role, role+"rules: []\n", "passes"),
+		"a workload beside it":          changes(role, role+"---\n"+workload, "unrendered"),
+		"a workload in its place":       changes(role, workload, "unrendered"),
+		"a role in place of a workload": changes(workload, role, "unrendered"),
 	})
 }

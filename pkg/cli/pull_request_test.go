@@ -32,6 +32,9 @@ func editedCopy(t *testing.T, from string, edits ...fileEdit) string {
 			}
 			text = strings.Replace(string(data), e.old, e.with, 1)
 		}
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}

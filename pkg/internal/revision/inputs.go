@@ -3,6 +3,8 @@ package revision
 import (
 	"bytes"
 	"cmp"
+	"crypto/sha256"
+	"fmt"
 	"slices"
 
 	"sigs.k8s.io/yaml"
@@ -31,54 +33,74 @@ func withInputs(base, head []Manifest) (baseCopy, headCopy []Manifest) {
 
 var variable = lazyregexp.New(`\$\{[A-Za-z_][A-Za-z0-9_]*`)
 
-// changedVariables returns the keys of ConfigMaps and Secrets whose values differ. Flux substitutes variables from those.
+// assignment is a value that an object gives to a variable of Flux.
+type assignment struct {
+	variable, value string
+	source          variableSource
+}
+
+// variableSource is an object that has variables.
+type variableSource struct{ kind, name string }
+
+// changedVariables returns the variables to which the two revisions assign different values.
 func changedVariables(base, head []Manifest) map[string]bool {
-	difference := map[[3]string]int{}
-	count := func(manifests []Manifest, step int) {
-		for i := range manifests {
-			if kind := manifests[i].Kind; kind != "ConfigMap" && kind != "Secret" {
-				continue
-			}
-			fields := manifests[i].Fields()
-			for _, section := range []string{"data", "stringData"} {
-				for key, value := range MapAt(fields, section) {
-					difference[[3]string{key, manifests[i].Name, string(Encode(value))}] += step
-				}
-			}
-		}
+	difference := map[assignment]int{}
+	for _, assigned := range assignments(base) {
+		difference[assigned]--
 	}
-	count(base, -1)
-	count(head, 1)
+	for _, assigned := range assignments(head) {
+		difference[assigned]++
+	}
 	changed := map[string]bool{}
 	sources := substitutionSources(head)
-	for entry, surplus := range difference {
+	for assigned, surplus := range difference {
 		if surplus != 0 {
-			changed[entry[0]] = true
-			changed[digestVariable] = changed[digestVariable] || sources[entry[1]]
+			changed[assigned.variable] = true
+			changed[digestVariable] = changed[digestVariable] || sources[assigned.source]
 		}
 	}
 	return changed
 }
 
+// variableFields are the maps from which Flux substitutes variables, by kind.
+var variableFields = map[string][]Path{
+	"ConfigMap":     {{"data"}},
+	"Secret":        {{"data"}, {"stringData"}},
+	"Kustomization": {{"spec", "postBuild", "substitute"}},
+}
+
+func assignments(manifests []Manifest) (all []assignment) {
+	for i := range manifests {
+		source := variableSource{kind: manifests[i].Kind, name: manifests[i].Name}
+		for _, path := range variableFields[manifests[i].Kind] {
+			for name, value := range MapAt(manifests[i].Fields(), path...) {
+				all = append(all, assignment{variable: name, value: string(Encode(value)), source: source})
+			}
+		}
+	}
+	return all
+}
+
 // digestVariable is how a digest of a text with variables looks. It hides their names, so any variable of Flux may change it.
 const digestVariable = "sha256"
 
-// substitutionSources returns the names of the ConfigMaps and Secrets that Flux's Kustomizations take variables from.
-func substitutionSources(manifests []Manifest) map[string]bool {
-	names := map[string]bool{}
+// substitutionSources returns the objects that Flux's Kustomizations take variables from, which include themselves.
+func substitutionSources(manifests []Manifest) map[variableSource]bool {
+	sources := map[variableSource]bool{}
 	for i := range manifests {
 		if manifests[i].Kind != "Kustomization" {
 			continue
 		}
+		sources[variableSource{kind: manifests[i].Kind, name: manifests[i].Name}] = true
 		for _, source := range ListAt(manifests[i].Fields(), "spec", "postBuild", "substituteFrom") {
-			names[TextAt(source, "name")] = true
+			sources[variableSource{kind: TextAt(source, "kind"), name: TextAt(source, "name")}] = true
 		}
 	}
-	return names
+	return sources
 }
 
-// withReleaseInputs returns a copy of the manifests in which each HelmRelease has the content of the ConfigMaps of its valuesFrom, and the
-// version of its chartRef.
+// withReleaseInputs returns a copy of the manifests in which each HelmRelease has the values of its valuesFrom, and the version of its
+// chartRef.
 func withReleaseInputs(manifests []Manifest) []Manifest {
 	named := map[[2]string][]*Manifest{}
 	for i := range manifests {
@@ -121,17 +143,30 @@ func expandRelease(release map[string]any, find func(reference any) map[string]a
 		}
 	}
 	for _, item := range ListAt(release, "spec", "valuesFrom") {
-		text, found := At(find(item), "data", cmp.Or(TextAt(item, "valuesKey"), "values.yaml")).(string)
-		if !found {
-			continue
-		}
 		reference := MapAt(item)
-		delete(reference, "name") // a generator puts a hash of the content there
-		var values any
-		if yaml.Unmarshal([]byte(text), &values) != nil {
-			values = text
+		if values := referencedValues(reference, find(item)); values != nil {
+			delete(reference, "name") // a generator puts a hash of the content there
+			reference["values"] = values
 		}
-		reference["values"] = values
 	}
 	return release
+}
+
+// referencedValues returns what an item of valuesFrom takes from its source, or nil. It gives only a digest for a Secret.
+func referencedValues(reference, source map[string]any) any {
+	key := cmp.Or(TextAt(reference, "valuesKey"), "values.yaml")
+	text := cmp.Or(TextAt(source, "stringData", key), TextAt(source, "data", key))
+	isSecret := TextAt(reference, "kind") == "Secret"
+	isCredential := isSecret && TextAt(reference, "targetPath") != ""
+	switch {
+	case text == "", isCredential:
+		return nil
+	case isSecret:
+		return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(text)))
+	}
+	var values any
+	if yaml.Unmarshal([]byte(text), &values) != nil {
+		return text
+	}
+	return values
 }

@@ -53,6 +53,9 @@ type Unread struct {
 	Err error
 }
 
+// InertTemplate is the key in [Unread.Content] below a template of a chart whose kinds concern neither nodes nor resources.
+const InertTemplate = "(no pods)"
+
 // Ref identifies the object, with the namespace that its file has.
 func (m *Manifest) Ref() objectref.Object {
 	return objectref.Object{APIVersion: m.APIVersion, Kind: m.Kind, Namespace: m.Namespace, Name: m.Name}

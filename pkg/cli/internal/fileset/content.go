@@ -122,6 +122,8 @@ func (r *reader) directoryContent(dir string) map[string]any {
 			files[name] = outside(realPath(path))
 		case isDir(path):
 			files[name] = r.linkedContent(path)
+		case strings.HasPrefix(name, "templates/"):
+			files[name] = templateContent(path)
 		case !strings.Contains(name, "/") || strings.Contains(name, "values"):
 			files[name] = r.content(dir, path)
 		default:

@@ -65,6 +65,7 @@ func (a *assessment) judgeRollouts(rollouts []*Rollout) {
 			a.addFindingOf(rollout.Subject(finding.Subject.Container), finding)
 		}
 		a.checkUsageWasRead(rollout)
+		a.checkRenamedContainers(rollout)
 	}
 }
 
@@ -82,6 +83,33 @@ func (a *assessment) checkUsageWasRead(rollout *Rollout) {
 				container.Name, container.Resources.Limits.Memory()))
 		}
 	}
+}
+
+// checkRenamedContainers adds a gap for a new container whose memory limit is below the usage of a removed one. The files do not say
+// whether both run the same program.
+func (a *assessment) checkRenamedContainers(rollout *Rollout) {
+	if rollout.Used == nil {
+		return
+	}
+	for _, removed := range containersOnlyIn(rollout.Before, rollout.After) {
+		used, measured := rollout.Used(removed.Name, corev1.ResourceMemory)
+		for _, added := range containersOnlyIn(rollout.After, rollout.Before) {
+			limit := added.Resources.Limits.Memory()
+			if measured && !limit.IsZero() && limit.AsApproximateFloat64() < used {
+				a.addUnchecked(rollout.String(), fmt.Sprintf("container %s may replace %s, which used more than the new limits.memory of %s", added.Name, removed.Name, limit))
+			}
+		}
+	}
+}
+
+// containersOnlyIn returns the long-running containers of a pod that another pod lacks.
+func containersOnlyIn(pod, other *corev1.Pod) (only []facts.Container) {
+	for _, container := range facts.ContainersOf(pod) {
+		if !container.RunsToCompletion() && facts.ContainerIn(&other.Spec, container.Name) == nil {
+			only = append(only, container)
+		}
+	}
+	return only
 }
 
 // judgePools runs the rules about a NodePool on those that the change edits or drifts.

@@ -110,13 +110,23 @@ func identity(object objectref.Object, namespace string) objectref.Object {
 	return objectref.Object{APIVersion: object.GroupResource().Group, Kind: object.Kind, Namespace: namespace, Name: object.Name}
 }
 
-// roleOf returns the role of a pair. An operator's resource has one if either revision sets resources.
+// roleOf returns the role of a pair. An operator's resource has one if either revision sets resources, or if the change scales it.
 func roleOf(pair revision.Pair) revision.Role {
 	role := pair.Latest().Role()
 	if role == revision.Ignored && pair.Base != nil {
-		return pair.Base.Role()
+		role = pair.Base.Role()
+	}
+	if role == revision.Ignored && slices.ContainsFunc(pair.Keys, isPodCount) {
+		return revision.Unrendered
 	}
 	return role
+}
+
+// isPodCount reports whether a key sets the number of an operator's pods.
+func isPodCount(key revision.Key) bool {
+	_, isNumber := key.New.(float64)
+	isCount := key.Path[0] == "spec" && slices.Contains([]string{"replicas", "instances"}, key.Path.Last())
+	return isCount && (isNumber || key.IsUnknown())
 }
 
 // compareObject adds what the files change of one object.
@@ -137,8 +147,8 @@ func (d *differ) compareObject(object *definitions) error {
 		}
 		return nil
 	case revision.Unmodelled, revision.Unrendered:
-		for _, edit := range edits {
-			d.compareOpaque(object, edit)
+		for _, change := range d.opaqueChanges(object, edits) {
+			d.addOpaque(object, change)
 		}
 		return nil
 	}

@@ -22,8 +22,9 @@ var reconciliationFields = []string{
 }
 
 var (
-	// sizingWord is in the name of a field that sizes or places pods.
-	sizingWord = lazyregexp.New(`(?i)resources|replica|requests|limits|cpu|memory|heap|affinity|toleration|nodeSelector|autoscaling`)
+	// sizingWord is in the name of a field that sizes, places or protects pods, or that configures nodes.
+	sizingWord = lazyregexp.New(`(?i)resources|replica|requests|limits|cpu|memory|heap|affinity|toleration|nodeSelector|autoscaling|` +
+		`topologySpread|priorityClass|pdb|disrupt|evict|nodeClass|nodePool`)
 	// heapOption sets a heap, whichever variable has it.
 	heapOption = lazyregexp.New(`-Xm[sx]|RAMPercentage|max-old-space-size`)
 	// release is a version with its patch number, which is not captured.
@@ -34,13 +35,16 @@ var (
 func isHarmless(key revision.Key) bool {
 	reconciles := len(key.Path) > 1 && key.Path[0] == "spec" && slices.Contains(reconciliationFields, key.Path[1])
 	switch {
-	case key.Path[0] == "metadata", key.Path[0] == "apiVersion", reconciles, isPatchRelease(key):
+	case key.Path[0] == "metadata", key.Path[0] == "apiVersion", reconciles, isPatchRelease(key), isInertTemplate(key):
 		return true
 	case slices.ContainsFunc(key.Path, sizesPods), heapOption().Match(revision.Encode([]any{key.Old, key.New})):
 		return false
 	}
 	return key.Path.Has(imageFields...) || key.Path.Has(harmlessFields...)
 }
+
+// isInertTemplate reports whether a key is a template of a chart that has no pods in either revision.
+func isInertTemplate(key revision.Key) bool { return key.Path.Last() == revision.InertTemplate }
 
 // sizesPods reports whether a step of a path is a field or an environment variable that sizes or places pods.
 func sizesPods(step string) bool {

@@ -12,28 +12,60 @@ import (
 
 // This file compares what is not simulated: releases, operators' resources, and inputs that were not read. Only their keys are known.
 
-// compareOpaque lists a changed object that is not simulated, and adds a gap unless all its changed keys are harmless.
-func (d *differ) compareOpaque(object *definitions, edit revision.Pair) {
-	action := actionOf(edit)
-	keys := edit.Keys
-	if edit.Base == nil {
-		action, keys = d.compareOpaqueWithCluster(object, edit.Head)
+// opaqueChange is what the files do to an object that is not simulated.
+type opaqueChange struct {
+	action report.ObjectAction
+	keys   []revision.Key
+	// advice is empty for an operator's resource.
+	advice string
+}
+
+// opaqueChanges returns one change for each action, because the overlays of several clusters often repeat an edit.
+func (d *differ) opaqueChanges(object *definitions, edits []revision.Pair) (changes []opaqueChange) {
+	for _, edit := range edits {
+		change := opaqueChange{action: actionOf(edit), keys: edit.Keys, advice: edit.Latest().Advice}
+		if edit.Base == nil {
+			change.action, change.keys = d.compareOpaqueWithCluster(object, edit.Head)
+		}
+		if change.action == report.ObjectChanged && len(change.keys) == 0 {
+			continue
+		}
+		earlier := slices.IndexFunc(changes, func(other opaqueChange) bool { return other.action == change.action })
+		if earlier < 0 {
+			changes = append(changes, change)
+		} else {
+			changes[earlier].keys = unionOfKeys(changes[earlier].keys, change.keys)
+		}
 	}
-	if action == report.ObjectChanged && len(keys) == 0 {
-		return
+	return changes
+}
+
+// unionOfKeys returns each key once. A path occurs twice if its values differ.
+func unionOfKeys(first, second []revision.Key) (union []revision.Key) {
+	seen := map[string]bool{}
+	for _, key := range slices.Concat(first, second) {
+		if text := string(revision.Encode(key)); !seen[text] {
+			seen[text] = true
+			union = append(union, key)
+		}
 	}
+	return union
+}
+
+// addOpaque lists a changed object that is not simulated, and adds a gap unless all its changed keys are harmless.
+func (d *differ) addOpaque(object *definitions, change opaqueChange) {
 	kind := report.ConsequenceUnrendered
-	advice := cmp.Or(edit.Latest().Advice, "its operator makes the pods")
+	advice := cmp.Or(change.advice, "its operator makes the pods")
 	if object.role == revision.Unmodelled {
 		kind = report.ConsequenceUnknown
 		advice = "this kind is not simulated"
 	}
-	d.list(object, action, keys)
+	d.list(object, change.action, change.keys)
 	d.Listed[len(d.Listed)-1].NotRendered = object.role == revision.Unrendered
-	if onlyRemovesPods := action == report.ObjectDeleted && object.role == revision.Unrendered && edit.Base.Advice == ""; onlyRemovesPods {
+	if onlyRemovesPods := change.action == report.ObjectDeleted && object.role == revision.Unrendered && change.advice == ""; onlyRemovesPods {
 		return
 	}
-	if what := unsettled(action, keys); what != "" {
+	if what := unsettled(change.action, change.keys); what != "" {
 		d.addUnchecked(object.String(), kind, what+"; "+advice)
 	}
 }
@@ -57,7 +89,8 @@ func unsettled(action report.ObjectAction, keys []revision.Key) string {
 	if len(paths) == 0 {
 		return ""
 	}
-	return "it changes " + scaledown.JoinFirstFew(paths)
+	slices.Sort(paths)
+	return "it changes " + scaledown.JoinFirstFew(slices.Compact(paths))
 }
 
 // compareOpaqueWithCluster compares the spec of an object that has no base with the cluster's.

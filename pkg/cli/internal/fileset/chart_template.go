@@ -1,0 +1,70 @@
+package fileset
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
+	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
+)
+
+// inertKinds grant access, route traffic or configure monitoring. They create, size and place no pod.
+var inertKinds = []string{
+	"ServiceAccount", "Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding",
+	"Service", "Ingress", "HTTPRoute", "NetworkPolicy",
+	"ServiceMonitor", "PodMonitor", "PrometheusRule",
+}
+
+var (
+	documentStart = lazyregexp.New(`(?m)^---`)
+	kindLine      = lazyregexp.New(`(?m)^kind:[ \t]*(.*?)[ \t\r]*$`)
+	// controlLine has one action, which prints nothing.
+	controlLine = lazyregexp.New(`^\{\{-?\s*(?:(?:if|else|end|range|with)\b|/\*|\$\w+\s*:=)[^{}]*\}\}\s*$`)
+	// sharedState is an action that can change what other templates print.
+	sharedState = lazyregexp.New(`\{\{[^}]*\b(?:define|block|set|unset|merge|mergeOverwrite|mustMerge|mustMergeOverwrite)\b`)
+)
+
+// templateContent describes a template of a chart by its digest, and says whether it has only inert kinds.
+func templateContent(path string) any {
+	text, err := readFile(path)
+	if err != nil || !isInertTemplate(text) {
+		return fileDigest(path)
+	}
+	return map[string]string{revision.InertTemplate: digestOf(text)}
+}
+
+// isInertTemplate reports whether each document of a template names an inert kind, and no action stands where it could print another.
+func isInertTemplate(text []byte) bool {
+	if sharedState().Match(text) || !kindLine().Match(text) {
+		return false
+	}
+	for _, document := range documentStart().Split(string(text), -1) {
+		if !isInertDocument([]byte(document)) {
+			return false
+		}
+	}
+	return true
+}
+
+func isInertDocument(document []byte) bool {
+	hasKind := false
+	hasContent := false
+	for line := range bytes.Lines(document) {
+		trimmed := bytes.TrimSpace(line)
+		isComment := bytes.HasPrefix(trimmed, []byte("#")) && !bytes.Contains(line, []byte("{{"))
+		if len(trimmed) == 0 || isComment || controlLine().Match(trimmed) {
+			continue
+		}
+		hasContent = true
+		if bytes.HasPrefix(line, []byte("{{")) {
+			return false
+		}
+		if kind := kindLine().FindSubmatch(line); kind != nil {
+			hasKind = true
+			if !slices.Contains(inertKinds, string(kind[1])) {
+				return false
+			}
+		}
+	}
+	return hasKind || !hasContent
+}
