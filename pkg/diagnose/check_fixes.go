@@ -28,7 +28,7 @@ func finalizeFixes(s *snapshot.Snapshot, findings []check.Finding) {
 func finalizePodFixes(pod *facts.Pod, findings []check.Finding) {
 	checkPodFixes(pod, findings)
 	router := managed.NewRouter(pod.Snap, allSteps(findings))
-	router.Rerun = pod.Rerun()
+	router.Rerun = rerunCommand(pod)
 	deliverFixes(pod.Snap, router, findings)
 }
 

@@ -7,7 +7,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/diagnosis"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -143,7 +142,7 @@ func describePod(c *facts.Pod, findings []check.Finding, d *check.Draft) {
 	coverage.DescribeUnchecked(c, findings, d)
 	describeVersion(c.Node, d)
 	if !c.Snap.Unnamed() && !fragment.IsUnknown(c.Object.Name) && !fragment.IsUnknown(c.Object.Namespace) {
-		d.Again = change.ExplainPod(c.Object.Namespace, c.Object.Name)
+		d.Again = rerunCommand(c)
 	}
 	d.About = fragmentSubjectText(c, d.Subject, d.About)
 	describeRemovals(d)

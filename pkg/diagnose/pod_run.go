@@ -197,7 +197,7 @@ func suggestWait(pod *facts.Pod, draft *check.Draft) {
 		return
 	}
 	container := pod.Containers()[index]
-	command := draft.Again
+	command := change.ExplainPod(pod.Object.Namespace, pod.Object.Name)
 	end := container.End()
 	if end == nil || end.StartedAt.Unix() <= 0 {
 		return

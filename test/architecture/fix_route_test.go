@@ -18,12 +18,12 @@ var callers = map[string][]string{
 	"change.OrderContainers": {"fix."},
 	"change.InTemplate":      {"fix."},
 	"change.StrategicPatch":  {"fix.", "managed."},
-	"fix.followUpOf":         {"fix.EditTemplate", "fix.planRollout", "fix.planNotRolledOut", "fix.withPendingChanges", "fix.planRestart"},
+	"fix.followUpOf":         {"fix.EditTemplate", "fix.planRollout", "fix.planNotRolledOut", "fix.withPendingChanges", "fix.planRestart", "fix.stepsAfterSource", "fix.resizeAgainstRollback"},
 	"fix.CheckChange":        {"diagnose.checkPodFixes"},
 	"managed.Route":          {"managed.Deliver"},
 	"fix.Undo":               {"managed.Deliver"},
-	"managed.Deliver":        {"diagnose.finalizeFixes", "plan.fillPlan"},
-	"fix.Changes":            {"diagnose.finalizeFixes", "managed.routeToOperator"},
+	"managed.Deliver":        {"diagnose.deliverFixes", "plan.fillPlan"},
+	"fix.Changes":            {"diagnose.deliverFixes", "managed.routeToOperator"},
 }
 
 func TestEveryFixTakesOneRoute(t *testing.T) {
@@ -98,6 +98,7 @@ func TestChangesAndUndoAreDerived(t *testing.T) {
 }
 
 // Rules and the route work on a check.Remedy. The report's type is filled from that, in one place.
+// Package brief chooses the screen from the finished report.
 func TestRemedyIsOutputOnly(t *testing.T) {
 	filled := 0
 	eachPackage(t, func(p *packages.Package, report func(ast.Node, string)) {
@@ -110,7 +111,7 @@ func TestRemedyIsOutputOnly(t *testing.T) {
 				return
 			}
 			_, literal := e.(*ast.CompositeLit)
-			belowDriver := strings.HasPrefix(p.PkgPath, internal) && p.Name != "check" && p.Name != "scaledown"
+			belowDriver := strings.HasPrefix(p.PkgPath, internal) && !slices.Contains([]string{"check", "scaledown", "brief"}, p.Name)
 			switch {
 			case literal && function == "check.Output":
 				filled++

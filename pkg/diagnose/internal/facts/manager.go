@@ -87,11 +87,9 @@ func (m Manager) Release() string { return m.release }
 
 // describedBy adds what the tool's own object shows: its namespace, which Flux needs to find it, and its repository.
 func (m Manager) describedBy(deployer *values.Source) Manager {
-	tool := Flux
-	if deployer.Object.Kind == values.Application {
-		tool = ArgoCD
-	}
-	if m.Tool != tool {
+	isApplication := deployer.Object.Kind == values.Application
+	isOfTool := (m.Tool == ArgoCD && isApplication) || (m.Tool == Flux && !isApplication)
+	if !isOfTool {
 		return m
 	}
 	if m.Tool == Flux && deployer.Object.Namespace != "" {

@@ -65,11 +65,12 @@ func (s summary) poolsToExplain() []string {
 
 func neededReads(gaps []report.Gap) (reads []string) {
 	for _, gap := range gaps {
-		if gap.Fix != "" && !slices.Contains(reads, gap.Fix) {
+		if gap.Fix != "" {
 			reads = append(reads, gap.Fix)
 		}
 	}
-	return reads
+	slices.Sort(reads)
+	return slices.Compact(reads)
 }
 
 func turnoverPools(all []report.Turnover) string {

@@ -38,6 +38,11 @@ func (n Need) Cause() report.PoolCause {
 	return report.PoolCause{Code: n.Code, Summary: "needed: " + n.Reason, Nodes: len(n.Nodes)}
 }
 
+// Row returns the blocker as a row of a pool's causes.
+func (b Blocking) Row() report.PoolCause {
+	return report.PoolCause{Code: b.Code, Summary: b.Name, Nodes: b.Nodes, Needed: b.Nodes - b.Freeable, Object: b.Object}
+}
+
 // AddNode records a node's verdict, and adds its CPUs and hourly cost to the pool's totals.
 func (t *Tally) AddNode(v report.NodeVerdict, cores float64) {
 	t.nodes = append(t.nodes, v)
@@ -129,7 +134,7 @@ func (t *Tally) Summary() (out *report.PoolSummary, blocking []Blocking) {
 		return cmp.Or(right.Nodes-left.Nodes, severityRank(left.Code)-severityRank(right.Code), cmp.Compare(left.Name, right.Name))
 	})
 	for _, b := range blocking {
-		out.Causes = append(out.Causes, report.PoolCause{Code: b.Code, Summary: b.Name, Nodes: b.Nodes, Needed: b.Nodes - b.Freeable, Object: b.Object})
+		out.Causes = append(out.Causes, b.Row())
 	}
 	for cause, nodes := range t.others {
 		cause.Nodes = nodes

@@ -49,17 +49,18 @@ func addDriftDelay(blocking []scaledown.Blocking, d *check.Draft) {
 // not for blockers whose removal would free none of them.
 func causesBehind(result scaledown.PoolFindings, lead check.Finding) []report.PoolCause {
 	causes := slices.Clone(result.Summary.Causes)
-	treated := ""
+	var treated report.PoolCause
 	if need, known := needOf(result, lead); known && isNodeNeededFinding(lead) {
 		causes = withNeeds(causes, result.Needs)
-		treated = need.Cause().Summary
+		treated = need.Cause()
 	}
 	if i := slices.IndexFunc(result.Blocking, func(b scaledown.Blocking) bool { return b.Code == lead.Code && b.Key == lead.Key }); i >= 0 {
-		treated = result.Blocking[i].Name
+		treated = result.Blocking[i].Row()
 	}
 	distance := func(cause report.PoolCause) int {
+		cause.Saves = nil // the plan adds it later, and it does not tell rows apart
 		switch {
-		case cause.Summary == treated:
+		case cause == treated:
 			return 0
 		case cause.Code == lead.Code:
 			return 1
@@ -76,7 +77,7 @@ func withNeeds(causes []report.PoolCause, needs []scaledown.Need) (out []report.
 		out = append(out, need.Cause())
 	}
 	for _, cause := range causes {
-		isNeed := slices.ContainsFunc(needs, func(need scaledown.Need) bool { return need.Cause().Summary == cause.Summary })
+		isNeed := slices.ContainsFunc(needs, func(need scaledown.Need) bool { return need.Code == cause.Code })
 		if !isNeed && cause.Needed < cause.Nodes {
 			out = append(out, cause)
 		}
