@@ -86,7 +86,7 @@ func (s statusReasons) restartsText(killsInHeadline uint64) string {
 	case n == 0, n == killsInHeadline, awaitsRestart:
 		return ""
 	case killsInHeadline > n:
-		return check.Plural(n, "restart") + " (some kills caused none)"
+		return check.Plural(n, "restart") + " (not every kill caused a restart)"
 	}
 	return check.Plural(n, "restart")
 }

@@ -70,7 +70,7 @@ var figureRows = map[string]figureRow{
 
 	"pod":     {Pods, "%s"},
 	"pods":    {Pods, "%s"},
-	"evicted": {Pods, "evicted: %s"},
+	"evicted": {Pods, "evicted %s"},
 	"runs":    {Pods, "%s"},
 
 	"node":    {Node, "%s"},
@@ -86,6 +86,7 @@ var figureRows = map[string]figureRow{
 	"rank":      {Detail, "%s"},
 	"rate":      {Detail, "%s"},
 	"loop":      {Detail, "%s"},
+	"saving":    {Detail, "removing it saves %s"},
 	"seasons":   {Detail, "%s"},
 	"NodeClaim": {Detail, "NodeClaim %s"},
 	"legend":    {NoLabel, "%s"},

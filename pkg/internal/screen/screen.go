@@ -61,6 +61,8 @@ type Brief struct {
 	Headline string
 	Facts    []Row
 	Table    *Table
+	// OmittedFacts are those that the screen has no room for, or that only support it.
+	OmittedFacts []Row
 	// Advice is the action of an answer that has no fix. It is empty if the title says it all.
 	Advice Row
 	// Instead is one alternative to the fix, with its harm.

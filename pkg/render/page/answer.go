@@ -38,7 +38,7 @@ func (w *writer) answer(s section, v render.View) {
 	w.subject(s.Report, v)
 	w.Shut()
 	if s.Answer != nil {
-		w.restOfAnswer(s.Report, shown)
+		w.restOfAnswer(s.Report)
 	}
 }
 
@@ -60,11 +60,9 @@ func sameFindingsRow(s section) screen.Row {
 }
 
 // restOfAnswer folds the facts, gaps, checks and alternatives of an answer that its screen does not show, and the undo.
-func (w *writer) restOfAnswer(r report.Report, shown screen.Screen) {
+func (w *writer) restOfAnswer(r report.Report) {
 	answer := *r.Answer
-	rows := compose.Facts(slices.DeleteFunc(render.FiguresOf(answer), func(figure report.Figure) bool {
-		return slices.ContainsFunc(shown.Facts, func(row screen.Row) bool { return row.Text == figure.Text && row.Marks == figure.Marks })
-	}))
+	rows := compose.OmittedFacts(answer)
 	if answer.Unread != "" && !r.HasReadError() {
 		rows = append(rows, screen.Row{Label: screen.Missing, Text: answer.Unread, Command: answer.UnreadCommand})
 	}
@@ -116,9 +114,7 @@ func (w *writer) fixOf(remedy report.Remedy) {
 	fix := remedy.AsFix()
 	safer := screen.Note.Row(fix.Safer)
 	fix.Safer = ""
-	answer := report.Answer{Fix: &fix, Action: remedy.Action}
-	action := compose.WithAllSteps(compose.Answer(answer, report.Info), answer).Action
-	w.rows("fix", slices.Concat([]screen.Row{safer}, action, detailsOfFix(fix))...)
+	w.rows("fix", slices.Concat([]screen.Row{safer}, compose.WholeFix(fix, remedy.Action), detailsOfFix(fix))...)
 	w.undo(fix.Undo)
 }
 

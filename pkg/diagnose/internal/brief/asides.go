@@ -81,7 +81,8 @@ func notesOf(r report.Report) (limits, others []screen.Row) {
 func contextNotes(r report.Report) (notes []screen.Row) {
 	for i, finding := range r.Findings {
 		isContext := finding.Severity == report.Info && finding.Headline != "" && len(finding.Removals) == 0
-		isGap := finding.Code == report.EvidenceMissing
+		isUnchecked := finding.Code.Has(report.Coverage) && finding.Code.Role() == report.RoleUnknown
+		isGap := isUnchecked || finding.Code == report.PriceUnknown
 		if i != r.LeadIndex() && isContext && !isGap && !finding.Repeats {
 			notes = append(notes, screen.Note.Row(withSubject(finding, r)))
 		}

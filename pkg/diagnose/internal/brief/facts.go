@@ -33,11 +33,13 @@ func chooseFacts(brief *screen.Brief, r report.Report) {
 	if brief.Table != nil || hasDiff(answer) { // which take the place of a picture
 		figures = slices.DeleteFunc(figures, compose.IsPicture)
 	}
-	if brief.Table != nil || hasDiff(answer) || hasLongFix(answer) || slices.ContainsFunc(figures, compose.IsPicture) {
+	if brief.Table != nil || hasDiff(answer) || slices.ContainsFunc(figures, compose.IsPicture) {
 		room = screen.MaxFactsBesideTable
 	}
 	figures = mostImportant(figures, room)
 	brief.Facts = compose.Facts(figures)
+	isShown := func(figure report.Figure) bool { return slices.Contains(figures, figure) }
+	brief.OmittedFacts = compose.Facts(slices.DeleteFunc(compose.Figures(answer.Status, answer.Figures), isShown))
 	brief.HasMore = len(figures) < all || (answer.Table != nil && (brief.Table == nil || brief.Table.Omitted > 0))
 }
 
@@ -54,15 +56,17 @@ func hasDiff(answer report.Answer) bool {
 func withClausesJoined(answer report.Answer) (headline string, figures []report.Figure) {
 	headline = answer.Headline
 	status := answer.Status
+	headlineHasTime := false
 	for _, figure := range answer.Figures {
 		switch {
 		case figure.Clause == "":
 			figures = append(figures, figure)
 		case figure.Kind == report.FigureKilled && utf8.RuneCountInString(headline+figure.Clause) <= check.LongestHeadline:
 			headline += figure.Clause
+			headlineHasTime = true
 		case figure.Kind == report.FigureUptime && status != "" && utf8.RuneCountInString(status+figure.Clause) <= rowCells:
 			status += figure.Clause
-		case figure.Kind == report.FigureUptime && headline != answer.Headline: // it is not worth a row of its own
+		case figure.Kind == report.FigureUptime && headlineHasTime: // it is not worth a row of its own
 			figure.Wide = true
 			figures = append(figures, figure)
 		default:

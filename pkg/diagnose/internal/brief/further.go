@@ -28,6 +28,7 @@ func chooseFurtherProblems(brief *screen.Brief, r report.Report) {
 			texts = append(texts, removalsText(finding, r))
 		}
 	}
+	texts = slices.Compact(texts) // such as the same wrong limit in the cgroups of a container and of its pod
 	shown := min(len(texts), screen.MaxAlso)
 	for _, text := range texts[:shown] {
 		brief.Also = append(brief.Also, screen.Also.Row(text))

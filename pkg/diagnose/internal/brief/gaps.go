@@ -49,11 +49,20 @@ func gapOf(r report.Report) screen.Row {
 	if answer.Unread == "" || isTheAction || r.HasReadError() { // a failed read has its own line
 		return screen.Row{}
 	}
-	couldChangeAction := answer.Gap.Needed && answer.Confidence != report.Proven
+	if checksOnlyBudgets(r) {
+		return screen.Row{}
+	}
+	isSettled := answer.Confidence == report.Proven && answer.CauseConfidence != report.Possible
+	couldChangeAction := answer.Gap.Needed && !isSettled
 	if !couldChangeAction && !isAllClear(answer) {
 		return screen.Row{}
 	}
 	return screen.Missing.Row(gapText(answer))
+}
+
+// checksOnlyBudgets reports whether an all-clear is about the budgets of a NodePool without known nodes. No other data bears on it.
+func checksOnlyBudgets(r report.Report) bool {
+	return r.Kind == report.BudgetReport && r.Answer.Role == report.RoleHealthy && len(r.Budgets) > 0 && r.Budgets[0].Nodes == nil
 }
 
 func isAllClear(answer *report.Answer) bool {

@@ -139,7 +139,8 @@ func asideFaults(s screen.Screen, answer report.Answer) (faults []string) {
 	if n := countRows(rows, func(row screen.Row) bool { return row.Label == screen.Also }); n > screen.MaxAlso {
 		faults = append(faults, fmt.Sprintf("%d further problems", n))
 	}
-	isSettled := answer.Confidence == report.Proven && answer.Role == report.RoleCause && answer.Record == nil
+	isProven := answer.Confidence == report.Proven && answer.CauseConfidence != report.Possible
+	isSettled := isProven && answer.Role == report.RoleCause && answer.Record == nil
 	if isSettled && textOf(s, screen.Missing) != "" {
 		faults = append(faults, "a proven answer asks for more: "+textOf(s, screen.Missing))
 	}

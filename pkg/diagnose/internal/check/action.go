@@ -41,11 +41,14 @@ func actionOf(d Draft, lacksData bool) report.Action {
 		}
 		return primary[i].Does()
 	}
+	isOpenProblem := d.Severity != report.Info && d.Confidence != report.Proven
 	switch {
 	case d.Role == report.RoleUnknown && lacksData:
 		return report.ActionNext
 	case d.Passing:
 		return report.ActionWait
+	case isOpenProblem && lacksData:
+		return report.ActionNext
 	}
 	return report.ActionOK
 }

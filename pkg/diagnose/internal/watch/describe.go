@@ -177,7 +177,7 @@ func (v *Verdict) Describe(d *check.Draft) {
 	}
 	if i := slices.IndexFunc(all, func(container report.WatchedContainer) bool { return container.Samples > 0 }); i >= 0 && Owns(d.Finding) {
 		from := map[Source]string{FromCgroup: "cgroup files", FromKubelet: "kubelet counters", FromMetrics: "the Metrics API"}[Source(all[i].Source)]
-		d.Proof = fmt.Sprintf("pod status, %s of %s", check.Plural(all[i].Samples, "sample"), from)
+		d.Proof = fmt.Sprintf("%s of %s, pod status", check.Plural(all[i].Samples, "sample"), from)
 	} else if Owns(d.Finding) {
 		d.Proof = "pod status"
 	}

@@ -28,7 +28,7 @@ func Answer(answer report.Answer, severity report.Severity) screen.Screen {
 	}
 	var form fixForm
 	if answer.Fix != nil {
-		form = formOf(answer)
+		form = formOf(*answer.Fix, answer.Action)
 		s.Action = append(form.rows, screen.Instead.Row(brief.Instead))
 	}
 	s.Action = withoutEmpty(s.Action)

@@ -93,29 +93,15 @@ func withComment(lines []screen.DiffLine, comment string) []screen.DiffLine {
 	return lines
 }
 
-// WeekSentence says at which hours a change to budgets allows something else, as in "Underutilized: 0 → 10% daily 20:00-07:00 UTC."
+// weekFields says at which hours a change to budgets allows something else, as in "daily 20:00-07:00 UTC  Underutilized: 0 → 10%".
 // It names the first few changes, and counts the rest.
-func WeekSentence(week []report.WeekChange) string {
-	const maxNamed = 3
-	var parts []string
-	for i, change := range week[:min(len(week), maxNamed)] {
-		if i > 0 && allowsTheSame(week[i-1], change) {
-			parts[len(parts)-1] += " and " + hoursOf(change)
-			continue
-		}
-		parts = append(parts, fmt.Sprintf("%s: %s → %s %s", strings.Join(change.Reasons, ", "), change.Old, change.New, hoursOf(change)))
+func weekFields(week []report.WeekChange) (fields []screen.Field) {
+	const maxLines = 3
+	for _, change := range week {
+		values := fmt.Sprintf("%s: %s → %s", strings.Join(change.Reasons, ", "), change.Old, change.New)
+		fields = append(fields, screen.Field{Name: hoursOf(change), Values: values})
 	}
-	if more := len(week) - maxNamed; more > 0 {
-		parts = append(parts, fmt.Sprintf("and %d more", more))
-	}
-	if len(parts) == 0 {
-		return ""
-	}
-	return strings.Join(parts, "; ") + "."
-}
-
-func allowsTheSame(left, right report.WeekChange) bool {
-	return left.Old == right.Old && left.New == right.New && slices.Equal(left.Reasons, right.Reasons)
+	return firstFields(fields, maxLines)
 }
 
 func hoursOf(change report.WeekChange) string {

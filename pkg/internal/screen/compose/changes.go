@@ -75,10 +75,17 @@ func fieldsRow(changes []change.FieldChange, nameObjects bool) (row screen.Row) 
 	} else {
 		row.Fields = SizedFields(changes, nameObjects)
 	}
-	if more := len(row.Fields) - (maxFields - 1); more > 1 {
-		row.Fields = append(row.Fields[:maxFields-1], screen.Field{Name: fmt.Sprintf("and %d more, in -o wide", more)})
-	}
+	row.Fields = firstFields(row.Fields, maxFields)
 	return row
+}
+
+// firstFields returns at most maxLines fields, of which the last counts the others if there are more.
+func firstFields(fields []screen.Field, maxLines int) []screen.Field {
+	if len(fields) <= maxLines {
+		return fields
+	}
+	named := maxLines - 1
+	return append(fields[:named], screen.Field{Name: fmt.Sprintf("and %d more, in -o wide", len(fields)-named)})
 }
 
 func isOneFieldOfWorkloads(changes []change.FieldChange) bool {

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
@@ -23,19 +24,36 @@ func Figures(status string, all []report.Figure) (figures []report.Figure) {
 	return figures
 }
 
-// Facts returns a row for each figure. Rows that follow each other share their label.
-func Facts(figures []report.Figure) (rows []screen.Row) {
-	above := screen.Row{}
+// Facts returns a row for each figure. Rows with the same label stand together, below the first of them, which alone shows it.
+func Facts(figures []report.Figure) []screen.Row {
+	var groups [][]screen.Row
+	current := -1
 	for _, figure := range figures {
 		row := factOf(figure)
-		repeatsLabel := row.Label == above.Label && row.Number == above.Number
-		above = row
-		if repeatsLabel {
-			row.Label = screen.NoLabel
+		if isLegend := row.Label == screen.NoLabel; !isLegend {
+			current = slices.IndexFunc(groups, func(group []screen.Row) bool { return belongTogether(group[0], row) })
 		}
-		rows = append(rows, row)
+		if current < 0 {
+			current = len(groups)
+			groups = append(groups, []screen.Row{row})
+			continue
+		}
+		row.Label = screen.NoLabel
+		row.Number = ""
+		groups[current] = append(groups[current], row)
 	}
-	return rows
+	return slices.Concat(groups...)
+}
+
+// belongTogether reports whether two rows have the same label. The rows of a timeline keep their place, because one is the axis of the next.
+func belongTogether(first, row screen.Row) bool {
+	isTimeline := row.Marks != "" && (row.Label == screen.When || row.Label == screen.Budget)
+	return first.Name() == row.Name() && !isTimeline
+}
+
+// OmittedFacts returns the facts of an answer that its screen does not show.
+func OmittedFacts(answer report.Answer) []screen.Row {
+	return slices.Clone(briefOf(answer).OmittedFacts)
 }
 
 func factOf(figure report.Figure) screen.Row {

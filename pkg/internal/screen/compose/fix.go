@@ -27,10 +27,9 @@ func ActionLabel(action report.Action) screen.Label {
 	return screen.Fix
 }
 
-// formOf returns the rows of an answer's fix, in an order that is safe to paste from top to bottom.
-func formOf(answer report.Answer) fixForm {
-	fix := *answer.Fix
-	label := ActionLabel(answer.Action)
+// formOf returns the rows of a fix, in an order that is safe to paste from top to bottom.
+func formOf(fix report.Fix, action report.Action) fixForm {
+	label := ActionLabel(action)
 	switch {
 	case fix.Safer != "":
 		instead := sentences(strings.TrimRight(fix.Summary, ":.")+".", routineText(fix), fix.Cautions.Harmful().String())
@@ -39,18 +38,27 @@ func formOf(answer report.Answer) fixForm {
 		return fixForm{rows: []screen.Row{label.Row(fix.Summary), screen.Warning.Row(warningOf(fix))}, omitted: commandOf(fix)}
 	}
 	steps := stepsOf(fix)
-	summary := sentences(fix.Summary, WeekSentence(fix.Week), effectOf(answer), routineText(fix))
-	if label == screen.Fix && fix.Investigates && !strings.HasSuffix(summary, ":") {
-		summary += " To investigate:"
-	}
-	rows := []screen.Row{label.Row(summary)}
+	summary := sentences(fix.Summary, effectOf(fix), routineText(fix))
+	rows := []screen.Row{{Label: label, Text: summary, Fields: weekFields(fix.Week)}}
 	rows = append(rows, changeRows(fix, steps)...)
-	rows = append(rows, screen.Warning.Row(warningOf(fix)))
+	rows = withoutEmpty(append(rows, screen.Warning.Row(warningOf(fix))))
+	if label == screen.Fix && fix.Investigates && !strings.HasSuffix(summary, ":") {
+		rows = withLeadIn(rows, "To investigate:")
+	}
 	rows = append(rows, steps.rows...)
 	if fix.Verify != "" {
 		rows = append(rows, screen.Row{Label: screen.Verify, Text: fix.VerifyWhen, Command: fix.Verify})
 	}
 	return fixForm{rows: rows, checked: checkedText(fix.Check), omitted: steps.omitted}
+}
+
+// withLeadIn adds the words that introduce the command below the rows. They continue the action, unless another row is in between.
+func withLeadIn(rows []screen.Row, words string) []screen.Row {
+	if len(rows) > 1 {
+		return append(rows, screen.Step.Row(words))
+	}
+	rows[0].Text = sentences(rows[0].Text, words)
+	return rows
 }
 
 func commandOf(fix report.Fix) string {
@@ -61,11 +69,11 @@ func commandOf(fix report.Fix) string {
 }
 
 // effectOf returns the simulated effect of a fix that frees nodes.
-func effectOf(answer report.Answer) string {
-	if answer.Fix.Check == nil {
+func effectOf(fix report.Fix) string {
+	if fix.Check == nil {
 		return ""
 	}
-	return answer.Fix.Check.Effect
+	return fix.Check.Effect
 }
 
 // routineText returns the clause on a routine restart, which needs no warning.

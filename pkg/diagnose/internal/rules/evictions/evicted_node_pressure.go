@@ -170,9 +170,6 @@ func evictionFigures(pod *facts.Pod, eviction nodepressure.Eviction) []report.Fi
 	if free, ok := signalFigure(pod.Node, eviction); ok {
 		out = append(out, free)
 	}
-	if grace := pod.Object.Spec.TerminationGracePeriodSeconds; atHardThreshold(pod, eviction) && grace != nil && *grace > 1 {
-		out = append(out, report.Figure{Name: "grace", Text: fmt.Sprintf("1s instead of the pod's %ds, because the threshold is hard", *grace)})
-	}
 	if consumer, ok := eviction.LargestConsumer(); ok {
 		text := fmt.Sprintf("%s by %s, which requested %s", eviction.FormatAmount(consumer.Usage), consumer.Name, eviction.FormatAmount(consumer.Request))
 		if consumer.Pod {
@@ -201,6 +198,9 @@ func evictionFigures(pod *facts.Pod, eviction nodepressure.Eviction) []report.Fi
 			text += ": other workloads filled the node"
 		}
 		out = append(out, report.Figure{Name: "usage", Text: text})
+	}
+	if grace := pod.Object.Spec.TerminationGracePeriodSeconds; atHardThreshold(pod, eviction) && grace != nil && *grace > 1 {
+		out = append(out, report.Figure{Name: "grace", Text: fmt.Sprintf("1s instead of the pod's %ds, because the threshold is hard", *grace)})
 	}
 	return out
 }

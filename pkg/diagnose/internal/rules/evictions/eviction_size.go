@@ -99,7 +99,7 @@ func requestUse(pod *facts.Pod, eviction nodepressure.Eviction) ([]check.Remedy,
 	case usedLittle(pod, atMost(pod, eviction)):
 		r.Warn(report.CautionSideEffect, "The kubelet then evicts other pods first: limit those that are far above their requests.")
 	case mostOfNode(pod, used):
-		return r.WithInstead(limitInstead(pod, consumer.Name)), ok
+		return r.WithInstead(check.Sentences("If it keeps growing, run it on a larger node.", limitInstead(pod, consumer.Name))), ok
 	}
 	return []check.Remedy{r}, ok
 }

@@ -67,7 +67,7 @@ func dayLegend(seen map[int]bool) string {
 	amount := check.Plural(most, "node")
 	switch {
 	case least == budget.Unlimited:
-		amount = "no limit"
+		amount = "allowed"
 	case most == budget.Unlimited:
 		amount = fmt.Sprintf("%d or more nodes", least)
 	case least < most:

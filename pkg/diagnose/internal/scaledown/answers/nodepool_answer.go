@@ -91,14 +91,11 @@ func rewordNeed(result scaledown.PoolFindings, f check.Finding, out *check.Draft
 	}
 	need, known := needOf(result, f)
 	nodes := len(need.Nodes)
-	switch {
-	case !known:
+	if !known {
 		nodes = scaledown.CountNeededNodes(result.Summary)
 		return shareOfPool(result.Summary, nodes) + check.Verb(nodes, " is", " are") + " needed: " + check.HeadlineOf(f)
-	case hasFix:
-		return shareOfPool(result.Summary, nodes) + check.Verb(nodes, " stays: ", " stay: ") + need.Reason
 	}
-	return shareOfPool(result.Summary, nodes) + ": " + need.Reason
+	return shareOfPool(result.Summary, nodes) + check.Verb(nodes, " stays: ", " stay: ") + need.Reason
 }
 
 // needOf returns the need that a finding reports: that of its node, or else the most common one with its code.
