@@ -170,6 +170,7 @@ func (o ownText) searches(call *ast.CallExpr) string {
 var textReaders = map[string]string{
 	"gap.decoded":          "decodes the reason of a gap that a Go caller read from JSON",
 	"brief.withHarm":       "adds to an alternative only the warnings that it does not state",
+	"brief.problemText":    "does not repeat the title of the screen in a row",
 	"brief.countSentences": "leaves out an alternative that is too long",
 	"render.gaps":          "prints a long reason only once",
 	"render.scanReason":    "matches the kubelet's own waiting reason, which a title carries unchanged",
