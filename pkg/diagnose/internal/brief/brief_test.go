@@ -110,22 +110,40 @@ func TestAGapHasARowOnlyIfItCouldChangeTheAction(t *testing.T) {
 	for name, c := range map[string]struct {
 		code       report.Code
 		confidence report.Confidence
+		ofCause    report.Confidence
 		hasFix     bool
 		action     report.Action
 		missing    bool
 	}{
-		"a proven fix":  {report.ContainerMemoryLimitOOM, report.Proven, true, report.ActionFix, false},
-		"a likely fix":  {report.ContainerMemoryLimitOOM, report.Likely, true, report.ActionFix, true},
-		"an all-clear":  {report.MemoryHealthy, report.Proven, false, report.ActionOK, true},
-		"nothing known": {report.EvidenceMissing, report.Proven, false, report.ActionNext, false},
+		"a proven fix":                        {report.ContainerMemoryLimitOOM, report.Proven, "", true, report.ActionFix, false},
+		"a likely fix":                        {report.ContainerMemoryLimitOOM, report.Likely, "", true, report.ActionFix, true},
+		"a proven kill with a possible cause": {report.ContainerMemoryLimitOOM, report.Proven, report.Possible, true, report.ActionFix, true},
+		"a likely problem without a fix":      {report.ContainerMemoryLimitOOM, report.Likely, "", false, report.ActionNext, false},
+		"an all-clear":                        {report.MemoryHealthy, report.Proven, "", false, report.ActionOK, true},
+		"nothing known":                       {report.EvidenceMissing, report.Proven, "", false, report.ActionNext, false},
 	} {
 		finding := check.NewFinding(c.code, c.confidence, pod, "Something.")
 		if c.hasFix {
 			finding.Remedies = []check.Remedy{{Summary: "Raise the limit."}}
 		}
-		answer := reportOf([]check.Finding{finding}, func(draft *check.Draft) { draft.Unread = "kernel log: not read" }).Answer
+		answer := reportOf([]check.Finding{finding}, func(draft *check.Draft) {
+			draft.Unread = "kernel log: not read"
+			draft.CauseConfidence = c.ofCause
+		}).Answer
 		if missing := answer.Brief.Note.Label == screen.Missing; answer.Action != c.action || missing != c.missing {
 			t.Errorf("%s: got %s and a Missing row %t, want %s and %t", name, answer.Action, missing, c.action, c.missing)
+		}
+	}
+}
+
+func TestEveryFactIsShownOrOmitted(t *testing.T) {
+	for seed := range uint64(200) {
+		finding := randomFinding(rand.New(rand.NewPCG(seed, 2)))
+		answer := reportOf([]check.Finding{finding}, func(*check.Draft) {}).Answer
+		shown := len(answer.Brief.Facts)
+		omitted := len(answer.Brief.OmittedFacts)
+		if want := min(len(answer.Figures), screen.MaxFacts); shown != want || shown+omitted != len(answer.Figures) {
+			t.Fatalf("seed %d: %d facts shown and %d omitted, want %d shown of %d", seed, shown, omitted, want, len(answer.Figures))
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 var (
 	shareOfTime    = lazyregexp.New(`([\d.]+)% of (the time|the last|CFS periods|the \S+ \S+ sample|[\d.]+ s)`)
-	usageUnchecked = lazyregexp.New(`memory usage (was|were) not (checked|read)|its usage was not read`)
+	usageUnchecked = lazyregexp.New(`memory usage (was|were) not (checked|read)`)
 	memoryAmount   = lazyregexp.New(`^(peak )?\d.* of `)
 	exitAndCount   = lazyregexp.New(`exited with code \d+, \d+ restarts`)
 	fillOfLimit    = lazyregexp.New(`^\d.* of [\d.]+\w+ .*\(`)
