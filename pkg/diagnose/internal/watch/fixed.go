@@ -76,7 +76,7 @@ func (v *Verdict) Conclusion() check.Remedy {
 	case v.outgrewOldLimit():
 		summary = "The new limit holds what the old one did not."
 	}
-	return check.Remedy{Summary: summary, Action: report.ActionOK}
+	return check.Remedy{Summary: summary, NoChange: true, Action: report.ActionOK}
 }
 
 // timesOldLimit compares a usage with the limit before the fix. It is "" unless the fix raised that limit and the usage exceeds it.

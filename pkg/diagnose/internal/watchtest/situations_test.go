@@ -262,7 +262,8 @@ func TestRaisedLimitWithoutPeakIsNamed(t *testing.T) {
 	}{"init-container-not-sampled": {"seed", false}, "finished-init-container": {"site", true}} {
 		a := recorded(t, file, workload.Deployment, c.name).Answer
 		named := slices.ContainsFunc(a.Figures, func(f report.Figure) bool { return f.Name == "sizing" })
-		if a.State != report.StateFixed || named == c.measured || (a.Fix != nil) != c.measured {
+		resizes := a.Fix != nil && !a.Fix.NoChange
+		if a.State != report.StateFixed || named == c.measured || resizes != c.measured {
 			t.Errorf("%s: %s, figures %+v, fix %+v", file, a.State, a.Figures, a.Fix)
 		}
 	}

@@ -48,7 +48,7 @@
   key: $1
   headline: the usage of ResourceQuota $1 is not computed yet
   fix: The controller retries. If this persists, check that kube-controller-manager can discover all APIs, which its quota controller needs.
-  shortFix: check the quota controller
+  shortFix: wait for the quota status
   step: DescribeQuotas
   examples:
     - 'pods "a" is forbidden: status unknown for quota: compute, resources: limits.cpu,pods'
