@@ -25,7 +25,7 @@ const (
 func (p *Pool) day(s ReasonState) []report.Figure {
 	from := p.At.In(p.ClockZone())
 	from = from.Add(-time.Duration(from.Minute())*time.Minute - time.Duration(from.Second())*time.Second - time.Duration(from.Nanosecond()))
-	segments := p.Spec.Timeline(s.Reason, p.counted(s.Usage), from, from.Add(dayCells*dayCell))
+	segments := p.Spec.Timeline(s.Reason, p.budgets.counted(s.Usage), from, from.Add(dayCells*dayCell))
 	if !p.NodesKnown() || len(segments) < 2 {
 		return nil
 	}
@@ -89,7 +89,7 @@ func (p *Pool) spare() []report.Figure {
 		needed = max(needed, f.Nodes)
 	}
 	nodes := len(pool.Nodes)
-	if needed == 0 || needed >= nodes || nodes != p.total() {
+	if needed == 0 || needed >= nodes || nodes != p.budgets.total() {
 		return nil
 	}
 	return []report.Figure{report.FigureNote.Row(fmt.Sprintf("Pod requests need at least %d of the %d nodes.", needed, nodes))}
@@ -128,10 +128,10 @@ func (p *Pool) whyZero(group []ReasonState) report.Figure {
 		case entry.Dated:
 			text += " until " + p.Clock(w.To)
 		default:
-			text += " " + p.timesText(entry.Times)
+			text += " " + p.clock.timesText(entry.Times)
 		}
 	}
-	if b.Reasons == nil && len(group) < len(p.States) {
+	if b.Reasons == nil && len(group) < len(p.budgets.states) {
 		text += "; it lists no reasons, so it covers " + named(group)
 	} else if b.Reasons == nil {
 		text += " for every reason"
@@ -145,12 +145,12 @@ func (p *Pool) whyZero(group []ReasonState) report.Figure {
 // zeroHeadline says which reasons the budgets block, and until when.
 func (p *Pool) zeroHeadline(group []ReasonState, until string) string {
 	blocked := "all disruption"
-	if len(group) < len(p.States) {
+	if len(group) < len(p.budgets.states) {
 		blocked = named(group)
 	}
 	nodes := ""
-	if p.NodesKnown() && p.total() > 0 {
-		nodes = " (" + p.nodeCount() + ")"
+	if p.NodesKnown() && p.budgets.total() > 0 {
+		nodes = " (" + nodeCount(p.budgets) + ")"
 	}
 	text := "a disruption budget blocks " + blocked + until + nodes
 	if until == "" {

@@ -18,11 +18,11 @@ func init() { budgetRule(budgetDefaultReplaced, report.BudgetDefaultReplaced) }
 
 // budgetDefaultReplaced: at some times nothing limits a reason, because any list of budgets replaces the default of 10%.
 func budgetDefaultReplaced(p *Pool) []check.Finding {
-	if p.hasInvalid() || p.Object.Spec.Disruption == nil {
+	if p.budgets.hasInvalid() || p.Object.Spec.Disruption == nil {
 		return nil
 	}
 	w := p.Week()
-	open := p.unlimited(w)
+	open := p.corrector.unlimited(w)
 	if len(open) == 0 {
 		return nil
 	}
@@ -35,7 +35,7 @@ func budgetDefaultReplaced(p *Pool) []check.Finding {
 	case len(w.Entries) == 0:
 		f.Summary = fmt.Sprintf("NodePool %s has an empty list of disruption budgets, so there is no limit for any reason at any time: the default of 10%% applies only if the list is absent.", p.Object.Name)
 		f.Headline = "there is no limit on disruptions: spec.disruption.budgets is empty"
-	case len(p.windows()) == 0:
+	case len(p.budgets.windows()) == 0:
 		f.Summary = fmt.Sprintf("NodePool %s has no limit for %s: custom disruption budgets replace the default of 10%%.", p.Object.Name, joinReasons(open))
 		f.Headline = "no disruption budget limits " + joinReasons(open)
 	}
@@ -54,9 +54,9 @@ func budgetDefaultReplaced(p *Pool) []check.Finding {
 	}
 	switch {
 	case !fixable:
-		f.Remedies = []check.Remedy{{Summary: "Add a disruption budget without a schedule. It also limits the windows that allow more.", Steps: p.openEditor()}}
+		f.Remedies = []check.Remedy{{Summary: "Add a disruption budget without a schedule. It also limits the windows that allow more.", Steps: p.editor.openEditor()}}
 	case onlyEmpty(open):
-		f.Remedies = []check.Remedy{p.remedy(own)}
+		f.Remedies = []check.Remedy{p.editor.remedy(own)}
 	default:
 		f.Remedies = append([]check.Remedy{p.fixOfWarnings(own)}, p.otherReadings(w, open)...)
 	}
@@ -68,9 +68,9 @@ func onlyEmpty(reasons []karpenter.Reason) bool {
 }
 
 // unlimited are the reasons that the pool can be disrupted for and that have no limit at some time.
-func (p *Pool) unlimited(w week.Week) []karpenter.Reason {
+func (c corrector) unlimited(w week.Week) []karpenter.Reason {
 	return slices.DeleteFunc(slices.Clone(w.Reasons), func(reason karpenter.Reason) bool {
-		unused := reason == karpenter.Underutilized && p.OnlyEmpty()
+		unused := reason == karpenter.Underutilized && c.onlyEmpty
 		return unused || !hasGap(w, reason)
 	})
 }
@@ -91,9 +91,9 @@ func hasGap(w week.Week, reason karpenter.Reason) bool {
 	})
 }
 
-func (p *Pool) limitTheRest(w week.Week) (weekEdit, bool) {
-	open := p.unlimited(w)
-	if len(open) == 0 || onlyEmpty(open) || p.inValues() {
+func (c corrector) limitTheRest(w week.Week) (weekEdit, bool) {
+	open := c.unlimited(w)
+	if len(open) == 0 || onlyEmpty(open) || c.inValues {
 		return weekEdit{}, false
 	}
 	return addLimits(w, open, true)
@@ -165,7 +165,7 @@ func (p *Pool) otherReadings(w week.Week, open []karpenter.Reason) []check.Remed
 		e, ok := addLimits(w, open, false)
 		e.summary = "If disruptions are also intended outside the window, allow 10% there."
 		if ok {
-			return []check.Remedy{p.instead(e)}
+			return []check.Remedy{p.editor.instead(e)}
 		}
 		return nil
 	}
@@ -179,7 +179,7 @@ func (p *Pool) otherReadings(w week.Week, open []karpenter.Reason) []check.Remed
 		}
 	}
 	readings := p.reading("To evict pods only in the windows:", "--allow-only", windows, reasons)
-	if len(p.windows()) == 1 {
+	if len(p.budgets.windows()) == 1 {
 		readings = append(readings, p.reading("To evict no pods in the window:", "--block", windows, reasons)...)
 	}
 	return readings

@@ -21,25 +21,25 @@ func (p *Pool) openAlways(group []ReasonState) check.Remedy {
 			reasons = append(reasons, s.Reason)
 		}
 	}
-	byHand := check.Remedy{Summary: "Give each disruption budget of 0 a higher value, a schedule and duration, or a list of reasons.", Steps: p.openEditor()}
+	byHand := check.Remedy{Summary: "Give each disruption budget of 0 a higher value, a schedule and duration, or a list of reasons.", Steps: p.editor.openEditor()}
 	if len(reasons) == 0 {
 		return byHand
 	}
 	if slices.Contains(reasons, karpenter.Underutilized) && !slices.Contains(reasons, karpenter.Drifted) {
 		reasons = []karpenter.Reason{karpenter.Underutilized}
 	}
-	nodes := max(1, p.counted(group[0].Usage))
+	nodes := max(1, p.budgets.counted(group[0].Usage))
 	opened, fix, ok := p.fixes().OpenWeek(p.Object, nodes, nil, reasons...)
 	if !ok {
 		return byHand
 	}
 	r := p.fixOfBlocker(weekEdit{opened, fix.Summary})
-	after := p.budgetsAfter(r)
+	after := p.editor.budgetsAfter(r)
 	for _, s := range after.Timeline(reasons[len(reasons)-1], nodes, p.At, p.At.Add(oneWeek)) {
 		if s.Allowed > 0 {
 			r.Risk = fix.Risk
 			r.Cautions = fix.Cautions
-			r.Effect = strings.TrimPrefix(p.evaluated(after, s.From)+"; a schedule with a duration, or a list of reasons, keeps the 0 where it is needed", "; ")
+			r.Effect = strings.TrimPrefix(allowanceText(p.budgets, after, s.From)+"; a schedule with a duration, or a list of reasons, keeps the 0 where it is needed", "; ")
 			return r
 		}
 	}
@@ -48,18 +48,18 @@ func (p *Pool) openAlways(group []ReasonState) check.Remedy {
 
 // allowTwo raises the budgets that allow one node at a moment to two.
 func (p *Pool) allowTwo(at time.Time, others string) check.Remedy {
-	if fix, ok := p.fixes().AllowTwo(p.Object, p.total(), at); ok {
-		fix.Effect = p.evaluated(p.budgetsAfter(fix.Remedy), at) + "; " + others
+	if fix, ok := p.fixes().AllowTwo(p.Object, p.budgets.total(), at); ok {
+		fix.Effect = allowanceText(p.budgets, p.editor.budgetsAfter(fix.Remedy), at) + "; " + others
 		return fix.Remedy
 	}
-	return check.Remedy{Summary: "Allow at least 2 disruptions for Underutilized.", Steps: p.openEditor(), Effect: others}
+	return check.Remedy{Summary: "Allow at least 2 disruptions for Underutilized.", Steps: p.editor.openEditor(), Effect: others}
 }
 
 // repairSchedule corrects an invalid schedule, and every other one too, because a single invalid schedule blocks the whole pool.
 func (p *Pool) repairSchedule(i int) check.Remedy {
 	w := p.Week()
 	edit := weekEdit{w, scheduleAdvice(w.Entries[i].ScheduleText())}
-	byHand := check.Remedy{Summary: edit.summary, Steps: p.openEditor()}
+	byHand := check.Remedy{Summary: edit.summary, Steps: p.editor.openEditor()}
 	var written []string
 	zones := map[int]string{}
 	for k := range w.Entries {
@@ -86,7 +86,7 @@ func (p *Pool) repairSchedule(i int) check.Remedy {
 		if zones[k] == "" {
 			continue
 		}
-		moved, ok := p.inUTC(edit.week, k, zones[k])
+		moved, ok := p.corrector.inUTC(edit.week, k, zones[k])
 		if !ok || edit.week.Invalid() {
 			return byHand
 		}
@@ -96,7 +96,7 @@ func (p *Pool) repairSchedule(i int) check.Remedy {
 		}
 	}
 	r := p.fixOfBlocker(edit)
-	r.Effect = p.evaluated(p.budgetsAfter(r), p.At)
+	r.Effect = allowanceText(p.budgets, p.editor.budgetsAfter(r), p.At)
 	if len(written) > 0 {
 		r.Effect = strings.TrimSuffix("the schedule is then "+check.Join(written)+"; "+r.Effect, "; ")
 	}

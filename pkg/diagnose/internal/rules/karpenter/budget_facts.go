@@ -15,16 +15,16 @@ import (
 func (p *Pool) BudgetFacts() report.NodePoolBudgets {
 	out := report.NodePoolBudgets{NodePool: p.Object.Name, Budgets: []report.Budget{}, Reasons: []report.BudgetReason{}}
 	for i := range p.Spec.Budgets {
-		out.Budgets = append(out.Budgets, p.budgetFact(i))
+		out.Budgets = append(out.Budgets, budgetFact(p.budgets, p.clock, i))
 	}
-	for _, s := range p.States {
+	for _, s := range p.budgets.states {
 		r := report.BudgetReason{Reason: string(s.Reason), DecidedBy: s.Allowance.DecidedBy}
 		if p.NodesKnown() {
 			total := s.Usage.Total
 			out.Nodes = &total
 			r.Used = len(s.Usage.Consumers)
 		}
-		if p.told(s) {
+		if p.budgets.told(s) {
 			r.Allowed = limit(s.Allowance.Allowed)
 		} else {
 			r.Value = p.Week().At(s.Reason, p.At).String()
@@ -40,15 +40,15 @@ func (p *Pool) BudgetFacts() report.NodePoolBudgets {
 		}
 		out.Reasons = append(out.Reasons, r)
 	}
-	out.Disruptions = p.disruptionFacts()
-	for _, c := range p.consumers() {
+	out.Disruptions = disruptionFacts(p.budgets, p.recent())
+	for _, c := range p.budgets.consumers() {
 		out.Consumers = append(out.Consumers, report.BudgetConsumer{Node: c.Node.Name(), Why: consumptions(c)})
 	}
 	return out
 }
 
-func (p *Pool) budgetFact(i int) report.Budget {
-	b := &p.Spec.Budgets[i]
+func budgetFact(budgets *evaluatedBudgets, clock viewerClock, i int) report.Budget {
+	b := &budgets.spec.Budgets[i]
 	fact := report.Budget{Index: i, Nodes: b.Nodes}
 	if b.Schedule != nil {
 		fact.Schedule = *b.Schedule
@@ -63,31 +63,31 @@ func (p *Pool) budgetFact(i int) report.Budget {
 		}
 		fact.Reasons = &reasons
 	}
-	active, err := b.Active(p.At)
+	active, err := b.Active(budgets.at)
 	if err != nil {
 		fact.Error = err.Error()
 		return fact
 	}
 	fact.Active = &active
-	allowed, err := b.Allowed(p.total(), p.At)
+	allowed, err := b.Allowed(budgets.total(), budgets.at)
 	if err != nil {
 		fact.Error = err.Error()
 		allowed = 0
 	}
-	if p.tells(i) || !active {
+	if budgets.tells(i) || !active {
 		fact.Allowed = limit(allowed)
 	}
 	if b.Schedule == nil {
 		return fact
 	}
-	if next, ok := b.NextChange(p.At); ok {
+	if next, ok := b.NextChange(budgets.at); ok {
 		if active {
 			fact.Closes = metav1.NewTime(next)
 		} else {
 			fact.Opens = metav1.NewTime(next)
 		}
 	}
-	fact.Window = p.windowText(b)
+	fact.Window = clock.windowText(b)
 	return fact
 }
 
@@ -106,24 +106,13 @@ func (p *Pool) Timeline(length time.Duration) []report.TimelineSegment {
 		return nil
 	}
 	var out []report.TimelineSegment
-	for _, s := range p.States {
+	for _, s := range p.budgets.states {
 		for _, segment := range p.Spec.Timeline(s.Reason, s.Usage.Total, p.At, p.At.Add(length)) {
 			out = append(out, report.TimelineSegment{NodePool: p.Object.Name, Reason: string(s.Reason), From: metav1.NewTime(segment.From),
 				To: metav1.NewTime(segment.To), Allowed: *limit(segment.Allowed), DecidedBy: segment.DecidedBy})
 		}
 	}
 	return out
-}
-
-// consumers are those of any reason. Those of Unhealthy are part of the others'.
-func (p *Pool) consumers() []disruption.Consumer {
-	var most []disruption.Consumer
-	for _, s := range p.States {
-		if len(s.Usage.Consumers) > len(most) {
-			most = s.Usage.Consumers
-		}
-	}
-	return most
 }
 
 func consumptions(c disruption.Consumer) []string {

@@ -47,7 +47,7 @@ func budgetInert(p *Pool) []check.Finding {
 		f.Headline = fmt.Sprintf("disruption budget [%d] has no effect: %s", i, why)
 		f.Reason = reason
 		f.Key = budgetPath(i, "")
-		f.Remedies = []check.Remedy{{Summary: remedy, Steps: p.openEditor()}}
+		f.Remedies = []check.Remedy{{Summary: remedy, Steps: p.editor.openEditor()}}
 		out = append(out, f)
 	}
 	return out

@@ -42,7 +42,7 @@ func BudgetInvalid(p *Pool) []check.Finding {
 			f.Reason = "InvalidNodes"
 			f.Key = budgetPath(i, "")
 			f.ShortFix = "fix the number of nodes"
-			f.Remedies = []check.Remedy{{Summary: "Set nodes to a percentage or an integer below 2147483648.", Steps: p.openEditor()}}
+			f.Remedies = []check.Remedy{{Summary: "Set nodes to a percentage or an integer below 2147483648.", Steps: p.editor.openEditor()}}
 		default:
 			continue
 		}

@@ -33,7 +33,7 @@ func budgetNeverFires(p *Pool) []check.Finding {
 			p.Field(budgetPath(i, "schedule"), *b.Schedule, "matches no date"))
 		f.Headline = fmt.Sprintf("schedule %q never matches, so its budget of %s always applies", check.Truncate(*b.Schedule, 30), check.Truncate(b.Nodes, 12))
 		f.Key = budgetPath(i, "")
-		f.Remedies = []check.Remedy{{Summary: "Use a day that exists in that month.", Steps: p.openEditor()}, check.Instead("If the disruption budget is not needed, remove it.")}
+		f.Remedies = []check.Remedy{{Summary: "Use a day that exists in that month.", Steps: p.editor.openEditor()}, check.Instead("If the disruption budget is not needed, remove it.")}
 		out = append(out, f)
 	}
 	return out
@@ -47,15 +47,11 @@ func isZero(nodes string) bool {
 	return err == nil && n <= 0
 }
 
-func (p *Pool) hasInvalid() bool {
-	return slices.ContainsFunc(p.Spec.Budgets, func(b budget.Budget) bool { return b.ScheduleError() != nil || b.NodesError() != nil })
-}
-
 // BudgetOneBarsMultiNode: a pool that allows one node at a time gives
 // multi-node consolidation one candidate, and it needs two.
 func BudgetOneBarsMultiNode(p *Pool) []check.Finding {
-	total := p.total()
-	if !p.NodesKnown() || p.hasInvalid() || total < 2 || p.Object.IsStatic() || p.Object.Disruption().ConsolidationPolicy == karpenter.WhenEmpty || !p.Object.Disruption().ConsolidateAfter.Set {
+	total := p.budgets.total()
+	if !p.NodesKnown() || p.budgets.hasInvalid() || total < 2 || p.Object.IsStatic() || p.Object.Disruption().ConsolidationPolicy == karpenter.WhenEmpty || !p.Object.Disruption().ConsolidateAfter.Set {
 		return nil
 	}
 	most := 0
@@ -107,8 +103,8 @@ func budgetLocalTime(p *Pool) []check.Finding {
 	}
 	_, other := shift.In(p.Zone).Zone()
 	var moving []int
-	for _, i := range p.windows() {
-		if w := p.windowText(&p.Spec.Budgets[i]); w != "" {
+	for _, i := range p.budgets.windows() {
+		if w := p.clock.windowText(&p.Spec.Budgets[i]); w != "" {
 			moving = append(moving, i)
 		}
 	}
@@ -117,7 +113,7 @@ func budgetLocalTime(p *Pool) []check.Finding {
 	}
 	f := check.NewFinding(report.BudgetLocalTime, report.Proven, p.Subject(),
 		fmt.Sprintf("The budget schedules of NodePool %s are in UTC and shift by %s in %s local time when the clocks change, within a day before %s: %s.", p.Object.Name,
-			scaledown.FormatDuration(time.Duration(max(other-offset, offset-other))*time.Second), p.Zone, check.UTC(shift), p.budgetTexts(moving)),
+			scaledown.FormatDuration(time.Duration(max(other-offset, offset-other))*time.Second), p.Zone, check.UTC(shift), budgetTexts(p.Spec, moving)),
 		p.BudgetEvidence(moving, "")...)
 	f.Headline = fmt.Sprintf("disruption budget windows shift by %s when the clocks change in %s", scaledown.FormatDuration(time.Duration(max(other-offset, offset-other))*time.Second), p.ZoneName())
 	f.Remedies = []check.Remedy{{Summary: "To keep local hours all year, write the budgets with --block or --allow-only, which cover both seasons."}}

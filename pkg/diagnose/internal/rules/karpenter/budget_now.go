@@ -19,8 +19,8 @@ import (
 // It shrinks by empty and by underutilized nodes; a drifted one is replaced.
 func (p *Pool) keeps(group []ReasonState) string {
 	closed := func(reason karpenter.Reason) bool {
-		i := slices.IndexFunc(p.States, func(s ReasonState) bool { return s.Reason == reason })
-		return i >= 0 && (p.AtZero(p.States[i]) || p.IsUsedUp(p.States[i]))
+		i := slices.IndexFunc(p.budgets.states, func(s ReasonState) bool { return s.Reason == reason })
+		return i >= 0 && (p.budgets.AtZero(p.budgets.states[i]) || p.budgets.IsUsedUp(p.budgets.states[i]))
 	}
 	of := func(reason karpenter.Reason) bool {
 		return slices.ContainsFunc(group, func(s ReasonState) bool { return s.Reason == reason })
@@ -72,7 +72,7 @@ func (p *Pool) moot(group []ReasonState) bool {
 
 // Now shows the allowed disruptions and until when they hold. Its text is empty if they are unknown, or 0, which has its own finding.
 func (p *Pool) Now() report.Figure {
-	if empty := p.total() == 0 && p.NodesKnown(); empty || p.hasInvalid() {
+	if empty := p.budgets.total() == 0 && p.NodesKnown(); empty || p.budgets.hasInvalid() {
 		return report.Figure{}
 	}
 	text, open := p.nowText()
@@ -90,17 +90,17 @@ func (p *Pool) nowText() (text string, open bool) {
 		states        []ReasonState
 	}
 	var groups []group
-	for _, s := range p.States {
+	for _, s := range p.budgets.states {
 		if s.Reason == karpenter.Underutilized && p.OnlyEmpty() {
 			continue // no node of the pool goes for it
 		}
-		amount := p.amountNow(s)
+		amount := amountNow(p.budgets, s)
 		until := ""
 		if s.changes {
 			until = " until " + p.Clock(s.until)
 		}
-		usedUp := p.NodesKnown() && p.total() > 0 && RemainingOf(s) <= 0
-		closed := p.AtZero(s) || usedUp
+		usedUp := p.NodesKnown() && p.budgets.total() > 0 && RemainingOf(s) <= 0
+		closed := p.budgets.AtZero(s) || usedUp
 		open = open || !closed
 		i := slices.IndexFunc(groups, func(g group) bool { return g.amount == amount && g.until == until })
 		if i < 0 {
@@ -138,27 +138,27 @@ func (p *Pool) nowText() (text string, open bool) {
 const none = "none"
 
 // amountNow describes the allowed disruptions for a reason. If the nodes are not known, it quotes the budgets' values.
-func (p *Pool) amountNow(s ReasonState) string {
-	if p.AtZero(s) {
+func amountNow(budgets *evaluatedBudgets, s ReasonState) string {
+	if budgets.AtZero(s) {
 		return none
 	}
-	if p.NodesKnown() && p.total() > 0 {
-		of := check.Plural(p.total(), "node")
+	if budgets.nodesKnown && budgets.total() > 0 {
+		of := check.Plural(budgets.total(), "node")
 		switch n := RemainingOf(s); {
 		case n <= 0:
 			return none
-		case p.total() == 1:
+		case budgets.total() == 1:
 			return "1 of 1 node"
-		case n == budget.Unlimited || n >= p.total():
+		case n == budget.Unlimited || n >= budgets.total():
 			return "all " + of
 		default:
 			return fmt.Sprintf("%d of %s", n, of)
 		}
 	}
 	var values []string
-	for i := range p.Spec.Budgets {
-		b := &p.Spec.Budgets[i]
-		if active, _ := b.Active(p.At); active && b.AppliesTo(s.Reason) && !slices.Contains(values, b.Nodes) {
+	for i := range budgets.spec.Budgets {
+		b := &budgets.spec.Budgets[i]
+		if active, _ := b.Active(budgets.at); active && b.AppliesTo(s.Reason) && !slices.Contains(values, b.Nodes) {
 			values = append(values, b.Nodes)
 		}
 	}

@@ -3,7 +3,6 @@ package karpenter
 import (
 	"time"
 
-	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
@@ -20,9 +19,14 @@ type Pool struct {
 	At      time.Time
 	Members []*disruption.Node // by name
 	Spec    budget.Pool
-	States  []ReasonState // of every reason
 	// WithoutPods: the question is of budgets alone, for which a cluster's pods are not read. A bundle that has them gives the same answer.
 	WithoutPods bool
+
+	budgets   *evaluatedBudgets
+	clock     viewerClock
+	wish      *zonedWish // nil without --block and --allow-only
+	editor    poolEditor
+	corrector corrector
 
 	week     *week.Week    // see Week
 	allFixes *check.Remedy // see fixOfWarnings
@@ -30,7 +34,7 @@ type Pool struct {
 
 // Usage counts the pool's nodes for a reason of Karpenter's version.
 func (p *Pool) Usage(reason karpenter.Reason) disruption.Usage {
-	for _, s := range p.States {
+	for _, s := range p.budgets.states {
 		if s.Reason == reason {
 			return s.Usage
 		}
@@ -54,17 +58,4 @@ func (p *Pool) Static() bool { return p.Object.IsStatic() && p.Release.Rules.Sta
 func (p *Pool) OnlyEmpty() bool {
 	d := p.Object.Disruption()
 	return !p.Static() && d.ConsolidateAfter.Set && d.ConsolidationPolicy == karpenter.WhenEmpty
-}
-
-// set patches one field of the pool's spec.
-func (p *Pool) set(value any, path ...string) change.Steps {
-	return change.MergePatch(change.NodePool(p.Object.Name), change.Field(change.Field(value, path...), "spec"))
-}
-
-// openEditor is for a change of the pool that only its owner can decide. A pool from a file has no such command.
-func (p *Pool) openEditor() change.Steps {
-	if p.Stated(p.Object.Name) {
-		return nil
-	}
-	return change.OpenEditor(change.NodePool(p.Object.Name))
 }

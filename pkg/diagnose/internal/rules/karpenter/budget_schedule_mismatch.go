@@ -17,7 +17,7 @@ func init() { budgetRule(budgetScheduleMismatch, report.BudgetScheduleMismatch) 
 
 // budgetScheduleMismatch: a budget is active at other times than it reads.
 func budgetScheduleMismatch(p *Pool) (out []check.Finding) {
-	if p.hasInvalid() {
+	if p.budgets.hasInvalid() {
 		return nil
 	}
 	w := p.Week()
@@ -77,7 +77,7 @@ func (p *Pool) hourRange(i int, e *week.Entry, s stretch) check.Finding {
 	length := scaledown.FormatDuration(e.Duration.Duration)
 	headline := fmt.Sprintf("a range of hours stretches the window of budgets[%d]", i)
 	if !e.Dated {
-		headline += " to " + p.timesText(e.Times)
+		headline += " to " + p.clock.timesText(e.Times)
 	}
 	minutes, hours := e.Starts()
 	_, first := s.once.Starts()
@@ -90,11 +90,11 @@ func (p *Pool) hourRange(i int, e *week.Entry, s stretch) check.Finding {
 			f.Severity = report.Info // a short overlap may be meant
 		}
 		f.Remedies = []check.Remedy{{Summary: "Write the hours either in the schedule or in the duration."},
-			p.instead(weekEdit{p.Week().Edit(i, s.once), fmt.Sprintf("For one window of %s, set schedule: %q.", length, *s.once.Schedule)}),
-			p.instead(weekEdit{p.Week().Edit(i, e.WithDuration(time.Hour)), "For the hours of the range, set duration: 1h."})}
+			p.editor.instead(weekEdit{p.Week().Edit(i, s.once), fmt.Sprintf("For one window of %s, set schedule: %q.", length, *s.once.Schedule)}),
+			p.editor.instead(weekEdit{p.Week().Edit(i, e.WithDuration(time.Hour)), "For the hours of the range, set duration: 1h."})}
 		return f
 	}
-	own, _ := p.startOnce(p.Week())
+	own, _ := startOnce(p.Week())
 	f.Remedies = []check.Remedy{p.fixOfWarnings(own)}
 	switch now := week.MinuteOf(p.At); {
 	case e.Value != week.Zero:
@@ -108,7 +108,7 @@ func (p *Pool) hourRange(i int, e *week.Entry, s stretch) check.Finding {
 }
 
 // startOnce gives each stretched window its first start only.
-func (p *Pool) startOnce(w week.Week) (edit weekEdit, found bool) {
+func startOnce(w week.Week) (edit weekEdit, found bool) {
 	edit.week = w
 	var schedules []string
 	for i := range w.Entries {
@@ -132,7 +132,7 @@ func (p *Pool) startOnce(w week.Week) (edit weekEdit, found bool) {
 
 // blocksForGood reports whether a window of 0 that never closes is already a warning, that of budget-zero-always.
 func (p *Pool) blocksForGood(e *week.Entry) bool {
-	return e.Value == week.Zero && !p.moot(slices.DeleteFunc(slices.Clone(p.States), func(s ReasonState) bool { return !e.AppliesTo(s.Reason) }))
+	return e.Value == week.Zero && !p.moot(slices.DeleteFunc(slices.Clone(p.budgets.states), func(s ReasonState) bool { return !e.AppliesTo(s.Reason) }))
 }
 
 func (p *Pool) neverCloses(i int, e *week.Entry) check.Finding {
@@ -140,13 +140,13 @@ func (p *Pool) neverCloses(i int, e *week.Entry) check.Finding {
 	f := p.mismatch(i, "NeverCloses", fmt.Sprintf("the window of budgets[%d] never closes, so %s always applies", i, e.Value),
 		fmt.Sprintf("%q starts it again before its %s are over", check.Truncate(*e.Schedule, 60), length),
 		p.Field(budgetPath(i, "duration"), e.DurationText, "lasts until the next start"))
-	f.Remedies = p.shorten(i, e)
+	f.Remedies = shorten(p.editor, p.Week(), i, e)
 	return f
 }
 
-func (p *Pool) shorten(i int, e *week.Entry) []check.Remedy {
+func shorten(editor poolEditor, w week.Week, i int, e *week.Entry) []check.Remedy {
 	return []check.Remedy{{Summary: "Shorten the duration to the hours in which the budget must apply."},
-		p.instead(weekEdit{p.Week().Edit(i, e.WithoutSchedule()), "If it must always apply, remove its schedule and duration."})}
+		editor.instead(weekEdit{w.Edit(i, e.WithoutSchedule()), "If it must always apply, remove its schedule and duration."})}
 }
 
 // meantToClose reports whether a window never closes although its schedule names a time. One that starts at each midnight or in each
@@ -181,17 +181,17 @@ func (p *Pool) unknownField(i int, e *week.Entry) check.Finding {
 	f := p.mismatch(i, "UnknownField", fmt.Sprintf("budgets[%d] sets %s, a field that Karpenter does not have", i, check.Truncate(name, 40)), detail,
 		p.Field(budgetPath(i, name), check.Truncate(e.Unknown[name], 200), "is not a field of the NodePool CRD"))
 	f.ShortFix = "remove the field"
-	f.Remedies = []check.Remedy{{Summary: "Remove the field and write the schedule in UTC.", Steps: p.openEditor()}}
-	if own, ok := p.withoutUnknown(p.Week(), i); ok {
+	f.Remedies = []check.Remedy{{Summary: "Remove the field and write the schedule in UTC.", Steps: p.editor.openEditor()}}
+	if own, ok := p.corrector.withoutUnknown(p.Week(), i); ok {
 		f.Remedies = []check.Remedy{p.fixOfWarnings(own)}
 	}
 	return f
 }
 
-func (p *Pool) removeUnknownFields(w week.Week) (edit weekEdit, found bool) {
+func (c corrector) removeUnknownFields(w week.Week) (edit weekEdit, found bool) {
 	edit.week = w
 	for i := range w.Entries {
-		if one, ok := p.withoutUnknown(edit.week, i); ok {
+		if one, ok := c.withoutUnknown(edit.week, i); ok {
 			if found {
 				one.summary = "Remove the fields that Karpenter does not have, and convert windows with a time zone to UTC, covering daylight saving time."
 			}
@@ -203,7 +203,7 @@ func (p *Pool) removeUnknownFields(w week.Week) (edit weekEdit, found bool) {
 }
 
 // withoutUnknown removes the unknown fields of an entry. It fails for a time zone that it cannot turn into a schedule in UTC.
-func (p *Pool) withoutUnknown(w week.Week, i int) (weekEdit, bool) {
+func (c corrector) withoutUnknown(w week.Week, i int) (weekEdit, bool) {
 	e := w.Entries[i]
 	names := check.Truncate(check.Join(slices.Sorted(maps.Keys(e.Unknown))), 80)
 	field := zoneField(&e)
@@ -213,24 +213,23 @@ func (p *Pool) withoutUnknown(w week.Week, i int) (weekEdit, bool) {
 	if field == "" {
 		return weekEdit{w.Edit(i, e), "Remove " + names + "."}, unknown
 	}
-	edit, ok := p.inUTC(w.Edit(i, e), i, zone)
+	edit, ok := c.inUTC(w.Edit(i, e), i, zone)
 	edit.summary = "Remove " + names + ". " + edit.summary
 	return edit, ok
 }
 
 // inUTC moves a window that was written in the hours of a time zone. With daylight saving time, a window that restricts covers the hours
 // of both seasons, and one that allows more only those common to both.
-func (p *Pool) inUTC(w week.Week, i int, zoneName string) (weekEdit, bool) {
+func (c corrector) inUTC(w week.Week, i int, zoneName string) (weekEdit, bool) {
 	e := &w.Entries[i]
-	load := scaledown.BudgetQuestionOf(p.Cluster.Cluster).LoadZone
-	if load == nil || e.Dated || zoneName == "" {
+	if c.loadZone == nil || e.Dated || zoneName == "" {
 		return weekEdit{}, false
 	}
-	zone, err := load(zoneName)
+	zone, err := c.loadZone(zoneName)
 	if err != nil {
 		return weekEdit{}, false
 	}
-	offsets := week.OffsetsOf(zone, p.At)
+	offsets := week.OffsetsOf(zone, c.at)
 	restricts := e.Value == week.Zero || slices.ContainsFunc(w.Entries, func(other week.Entry) bool { return other.Schedule == nil && e.Value.Below(other.Value) })
 	times := offsets.InAll(e.Times)
 	seasons := ", for the hours common to summer and winter time"

@@ -16,8 +16,8 @@ import (
 
 // amountOf is what is allowed, in words: of nodes that are not known only
 // whether there is a limit.
-func (p *Pool) amountOf(a budget.Allowance) string {
-	if !p.NodesKnown() && slices.ContainsFunc(a.DecidedBy, func(i int) bool { return !p.tells(i) }) {
+func amountOf(budgets *evaluatedBudgets, a budget.Allowance) string {
+	if !budgets.nodesKnown && slices.ContainsFunc(a.DecidedBy, func(i int) bool { return !budgets.tells(i) }) {
 		return "more than 0"
 	}
 	return Amount(a.Allowed)
@@ -31,11 +31,11 @@ func Amount(n int) string {
 }
 
 // nodeCount is the number of counted nodes in words.
-func (p *Pool) nodeCount() string {
-	if !p.NodesKnown() {
+func nodeCount(budgets *evaluatedBudgets) string {
+	if !budgets.nodesKnown {
 		return "an unknown number of nodes"
 	}
-	return check.Plural(p.total(), "node")
+	return check.Plural(budgets.total(), "node")
 }
 
 // named are reasons of the same state, in one text.
@@ -66,8 +66,8 @@ func budgetPath(i int, field string) string {
 }
 
 // budgetText is a budget in a few words: its value and its window.
-func (p *Pool) budgetText(i int) string {
-	b := &p.Spec.Budgets[i]
+func budgetText(spec budget.Pool, i int) string {
+	b := &spec.Budgets[i]
 	text := fmt.Sprintf("budgets[%d] (nodes %q", i, b.Nodes)
 	if b.Schedule != nil {
 		text += fmt.Sprintf(" at %q", *b.Schedule)
@@ -85,38 +85,13 @@ func (p *Pool) budgetText(i int) string {
 	return text + ")"
 }
 
-// windowText is the open or the next window by the clock, in UTC and in the
-// viewer's zone; "" where it is as long as a day or not known.
-func (p *Pool) windowText(b *budget.Budget) string {
-	w, ok := b.Current(p.At)
-	if !ok {
-		from, opens := b.NextChange(p.At)
-		if !opens {
-			return ""
-		}
-		w, ok = b.Current(from)
-		if !ok {
-			return ""
-		}
-	}
-	if w.From.IsZero() || w.To.IsZero() || w.To.Sub(w.From) >= 24*time.Hour {
-		return ""
-	}
-	const clock = "15:04"
-	text := w.From.UTC().Format(clock) + "-" + w.To.UTC().Format(clock) + " UTC"
-	if p.Zone != nil {
-		text += ", " + w.From.In(p.Zone).Format(clock) + "-" + w.To.In(p.Zone).Format(clock) + " " + p.Zone.String()
-	}
-	return text
-}
-
 // BudgetEvidence quotes the budgets, with the window of each.
 func (p *Pool) BudgetEvidence(indexes []int, means string) []report.Evidence {
 	var out []report.Evidence
 	for _, i := range indexes {
 		b := &p.Spec.Budgets[i]
 		says := means
-		if window := p.windowText(b); window != "" {
+		if window := p.clock.windowText(b); window != "" {
 			says = strings.TrimPrefix(says+"; window "+window, "; ")
 		}
 		if b.Schedule != nil {

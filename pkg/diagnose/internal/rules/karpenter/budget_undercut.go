@@ -11,7 +11,7 @@ import (
 )
 
 // letWiderWin lifts the lower budgets within each window that they undercut.
-func (p *Pool) letWiderWin(w week.Week) (edit weekEdit, found bool) {
+func letWiderWin(w week.Week) (edit weekEdit, found bool) {
 	edit.week = w
 	for i := range w.Entries {
 		if u := undercutOf(w, i, week.Value.Below); len(u.by) > 0 && w.Entries[i].IsWindow() {
@@ -95,10 +95,10 @@ func (p *Pool) windowUnderZero(i int) (f check.Finding, found bool) {
 	f.Key = budgetPath(i, "reasons")
 	if evictsNothing := slices.Contains(frozen, karpenter.Underutilized) && slices.Contains(frozen, karpenter.Drifted); !evictsNothing || p.OnlyEmpty() {
 		f.Severity = report.Info
-		f.Remedies = []check.Remedy{p.remedy(lift), p.keepZero(i, u)}
+		f.Remedies = []check.Remedy{p.editor.remedy(lift), keepZero(p.editor, w, i, u)}
 		return f, true
 	}
-	f.Remedies = []check.Remedy{p.fixOfBlocker(lift), p.keepZero(i, u)}
+	f.Remedies = []check.Remedy{p.fixOfBlocker(lift), keepZero(p.editor, w, i, u)}
 	f.Explains = u.explained(w)
 	return f, true
 }
@@ -107,9 +107,9 @@ func (p *Pool) neverDecides(i int) (f check.Finding, found bool) {
 	w := p.Week()
 	e := &w.Entries[i]
 	u := undercutOf(w, i, week.Value.Below)
-	bySize := len(u.by) == 0 && e.Schedule != nil && p.NodesKnown() && p.total() > 0
+	bySize := len(u.by) == 0 && e.Schedule != nil && p.NodesKnown() && p.budgets.total() > 0
 	if bySize {
-		u = undercutOf(w, i, func(left, right week.Value) bool { return left.Of(p.total()) < right.Of(p.total()) })
+		u = undercutOf(w, i, func(left, right week.Value) bool { return left.Of(p.budgets.total()) < right.Of(p.budgets.total()) })
 	}
 	inFile := p.Stated(p.Object.Name)
 	if len(u.by) == 0 || (e.Schedule == nil && ((e.Reasons == nil && !inFile) || len(u.frozen) > 0)) {
@@ -119,8 +119,8 @@ func (p *Pool) neverDecides(i int) (f check.Finding, found bool) {
 	fix := p.fixOfWarnings
 	if bySize {
 		f.Severity = report.Info
-		f.Summary = f.Summary + " This holds for the current " + p.nodeCount() + "."
-		fix = p.remedy
+		f.Summary = f.Summary + " This holds for the current " + nodeCount(p.budgets) + "."
+		fix = p.editor.remedy
 	}
 	switch {
 	case e.Schedule == nil && e.Reasons == nil:
@@ -128,7 +128,7 @@ func (p *Pool) neverDecides(i int) (f check.Finding, found bool) {
 		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Remove budgets[%d], or give the lower budget a schedule or reasons.", i)}}
 	case e.Schedule == nil:
 		f.ShortFix = "list the other reasons"
-		f.Remedies = []check.Remedy{p.remedy(lifted(w, i, u))}
+		f.Remedies = []check.Remedy{p.editor.remedy(lifted(w, i, u))}
 		if !inFile {
 			f.Severity = report.Info // in a cluster it is no fault, because the stricter budget holds
 		}
@@ -141,23 +141,22 @@ func (p *Pool) neverDecides(i int) (f check.Finding, found bool) {
 		f.Remedies = []check.Remedy{r}
 		f.Explains = u.explained(w)
 		if len(u.frozen) > 0 {
-			f.Remedies = append(f.Remedies, p.keepZero(i, u))
+			f.Remedies = append(f.Remedies, keepZero(p.editor, w, i, u))
 		}
 	default:
-		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Schedule the disruption budget of %s for the time outside that window only.", w.Entries[u.by[0]].Nodes), Steps: p.openEditor()}}
+		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Schedule the disruption budget of %s for the time outside that window only.", w.Entries[u.by[0]].Nodes), Steps: p.editor.openEditor()}}
 	}
 	return f, true
 }
 
 // keepZero is the alternative for a 0 that is meant to win over a window.
-func (p *Pool) keepZero(i int, u undercutting) check.Remedy {
-	w := p.Week()
+func keepZero(editor poolEditor, w week.Week, i int, u undercutting) check.Remedy {
 	e := w.Entries[i]
 	e.Reasons = slices.DeleteFunc(week.Sorted(w.ReasonsOf(i)), func(reason karpenter.Reason) bool { return slices.Contains(u.frozen, reason) })
 	if len(e.Reasons) == 0 {
 		return check.Instead(fmt.Sprintf("If the 0 must apply in the window too, remove budgets[%d].", i))
 	}
-	return p.instead(weekEdit{w.Edit(i, e), fmt.Sprintf("If the 0 must apply in the window too, limit budgets[%d] to %s.", i, joinReasons(e.Reasons))})
+	return editor.instead(weekEdit{w.Edit(i, e), fmt.Sprintf("If the 0 must apply in the window too, limit budgets[%d] to %s.", i, joinReasons(e.Reasons))})
 }
 
 func (p *Pool) undercutFinding(i int, u undercutting) check.Finding {

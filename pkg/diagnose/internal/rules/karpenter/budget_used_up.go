@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -18,12 +19,12 @@ func init() { budgetRule(budgetUsedUp, report.BudgetUsedUp) }
 
 // budgetUsedUp: the budgets leave some, and nodes under way or not ready take
 // all of it. Karpenter says nothing of that.
-func budgetUsedUp(p *Pool) []check.Finding { return p.UsedUp(p.States) }
+func budgetUsedUp(p *Pool) []check.Finding { return p.UsedUp(p.budgets.states) }
 
 func (p *Pool) UsedUp(states []ReasonState) []check.Finding {
 	const most = 10
 	var out []check.Finding
-	for _, group := range grouped(states, p.IsUsedUp) {
+	for _, group := range grouped(states, p.budgets.IsUsedUp) {
 		first := group[0]
 		var names []string
 		for _, c := range first.Usage.Consumers {
@@ -43,7 +44,7 @@ func (p *Pool) UsedUp(states []ReasonState) []check.Finding {
 		f.Arithmetic = fmt.Sprintf("max(0, %d - %d) = %d", first.Allowance.Allowed, len(names), first.remaining)
 		f.State = p.keeps(group)
 		f.Key = reasonsKey(group)
-		if p.goingOn(first.Usage.Consumers) {
+		if goingOn(p.At, first.Usage.Consumers) {
 			passing.Mark(&f)
 		}
 		if p.judgedAsWritten() {
@@ -62,11 +63,11 @@ func (p *Pool) UsedUp(states []ReasonState) []check.Finding {
 }
 
 // goingOn: the nodes that count against a budget were chosen a moment ago.
-func (p *Pool) goingOn(consumers []disruption.Consumer) bool {
+func goingOn(at time.Time, consumers []disruption.Consumer) bool {
 	return !slices.ContainsFunc(consumers, func(c disruption.Consumer) bool {
 		claim := c.Node.NodeClaim
 		if slices.Contains(c.Why, disruption.Reboot) {
-			return p.At.Sub(claim.Condition(karpenter.ConditionRebooting).LastTransitionTime.Time) > passing.Reboot
+			return at.Sub(claim.Condition(karpenter.ConditionRebooting).LastTransitionTime.Time) > passing.Reboot
 		}
 		if slices.Contains(c.Why, disruption.NotReady) || claim == nil {
 			return true
@@ -76,7 +77,7 @@ func (p *Pool) goingOn(consumers []disruption.Consumer) bool {
 			since = &chosen.LastTransitionTime
 		}
 		// Karpenter taints a node before it records the reason, and removes a taint that no command needs in its next pass.
-		return since != nil && p.At.Sub(since.Time) > passing.Drain
+		return since != nil && at.Sub(since.Time) > passing.Drain
 	})
 }
 

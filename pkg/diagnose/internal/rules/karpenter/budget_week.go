@@ -9,6 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/week"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -31,20 +33,10 @@ func (p *Pool) weekFacts() *report.BudgetWeek {
 	}
 	for i := range w.Entries {
 		if e := &w.Entries[i]; e.Dated {
-			out.Dated = append(out.Dated, report.DatedBudget{Index: i, Next: p.nextDates(e)})
+			out.Dated = append(out.Dated, report.DatedBudget{Index: i, Next: p.clock.nextDates(e)})
 		}
 	}
 	return out
-}
-
-func (p *Pool) nextDates(e *week.Entry) (dates []string) {
-	const maxDates = 3
-	for at, more := p.At, true; more && len(dates) < maxDates; at, more = e.NextChange(at) {
-		if window, open := e.Current(at); open && !window.From.IsZero() && !window.To.IsZero() {
-			dates = append(dates, window.From.In(p.ClockZone()).Format("Mon 2 Jan 2006 15:04")+" for "+scaledown.FormatDuration(window.To.Sub(window.From)))
-		}
-	}
-	return dates
 }
 
 // weekNotes are all notes on the week: its remarks, and what the default screen says elsewhere or leaves out.
@@ -54,7 +46,7 @@ func (p *Pool) weekNotes() (notes []string) {
 	}
 	notes = append(notes, p.weekRemarks()...)
 	if scaledown.BudgetQuestionOf(p.Cluster.Cluster).Wish == nil {
-		notes = append(notes, p.expiryNote()...)
+		notes = append(notes, expiryNote(p.Object, p.Spec)...)
 	}
 	return notes
 }
@@ -66,7 +58,7 @@ func (p *Pool) weekRemarks() (remarks []string) {
 	if wish != nil {
 		remarks = append(remarks, wish.Doubts...)
 	}
-	remarks = append(remarks, p.utcNote()...)
+	remarks = append(remarks, p.clock.utcNote(p.Week().Entries)...)
 	if p.OnlyEmpty() {
 		remarks = append(remarks, "Underutilized does not apply: consolidationPolicy is WhenEmpty.")
 	}
@@ -74,33 +66,14 @@ func (p *Pool) weekRemarks() (remarks []string) {
 		remarks = append(remarks, fmt.Sprintf("A budget is not a rate: while budgets[%d] is active, the next node is disrupted as soon as one is done.", i))
 	}
 	if wish != nil {
-		remarks = append(remarks, p.expiryNote()...)
+		remarks = append(remarks, expiryNote(p.Object, p.Spec)...)
 	}
 	return remarks
 }
 
-func (p *Pool) expiryNote() []string {
-	if age, ok := p.expiresDespiteBudgets(); ok {
+func expiryNote(pool *karpenter.NodePool, spec budget.Pool) []string {
+	if age, ok := expiresDespiteBudgets(pool, spec); ok {
 		return []string{fmt.Sprintf("Expiration ignores budgets: nodes are deleted after %s (expireAfter).", scaledown.FormatDuration(age))}
-	}
-	return nil
-}
-
-// utcNote translates the first window, for a viewer whose clock differs from UTC.
-func (p *Pool) utcNote() []string {
-	for i, e := range p.Week().Entries {
-		if !e.IsWindow() || scaledown.UTCOffset(p.Cluster.Cluster) == 0 {
-			continue
-		}
-		w, open := e.Current(p.At)
-		if next, ok := e.NextChange(p.At); !open && ok {
-			w, _ = e.Current(next)
-		}
-		if shorterThanDay(w) {
-			const clock = "15:04"
-			return []string{fmt.Sprintf("Schedules are in UTC: budgets[%d] (%s to %s) is %s to %s in %s.", i, w.From.Format(clock), w.To.Format(clock),
-				w.From.In(p.Zone).Format(clock), w.To.In(p.Zone).Format(clock), p.ZoneName())}
-		}
 	}
 	return nil
 }

@@ -18,30 +18,30 @@ func init() { budgetRule(budgetWithoutReasons, report.BudgetWithoutReasons) }
 // budgetWithoutReasons: a window that is meant to keep pods where they are keeps empty nodes too.
 func budgetWithoutReasons(p *Pool) []check.Finding {
 	w := p.Week()
-	own, found := p.exemptEmpty(w)
+	own, found := p.corrector.exemptEmpty(w)
 	if !found {
 		return nil
 	}
 	windows := stopsEmpty(w)
-	blocked := p.emptyBlockedText(w)
+	blocked := emptyBlockedText(w)
 	f := check.NewFinding(report.BudgetWithoutReasons, report.Proven, p.Subject(),
-		fmt.Sprintf("%s of NodePool %s %s no reasons, so it also blocks Empty %s, although removing an empty node moves no pod.", p.budgetTexts(windows),
+		fmt.Sprintf("%s of NodePool %s %s no reasons, so it also blocks Empty %s, although removing an empty node moves no pod.", budgetTexts(p.Spec, windows),
 			p.Object.Name, check.Verb(len(windows), "lists", "list"), blocked),
 		p.BudgetEvidence(windows, "no reasons: limits every reason")...)
-	if s, ok := p.stateOf(karpenter.Empty); ok {
+	if s, ok := p.budgets.stateOf(karpenter.Empty); ok {
 		f.Figures = p.day(s)
 	}
 	f.Headline = "a disruption budget blocks even empty nodes " + blocked
 	fix := p.fixOfWarnings
 	if !blocksEmptyLong(w) {
 		f.Severity = report.Info
-		fix = p.remedy
+		fix = p.editor.remedy
 	}
 	f.Remedies = []check.Remedy{p.withEmptyEffect(fix(own), own.week)}
 	// A short opening is usually a maintenance window.
 	if open := week.Always.Without(w.Blocked(karpenter.Empty)); !open.IsEmpty() && open.Length() < oneWeek/2 && !p.OnlyEmpty() {
-		summary := fmt.Sprintf("If only drift must wait for %s, set reasons: [Drifted].", p.timesText(open))
-		f.Remedies = append(f.Remedies, p.instead(weekEdit{narrowed(w, windows, []karpenter.Reason{karpenter.Drifted}), summary}))
+		summary := fmt.Sprintf("If only drift must wait for %s, set reasons: [Drifted].", p.clock.timesText(open))
+		f.Remedies = append(f.Remedies, p.editor.instead(weekEdit{narrowed(w, windows, []karpenter.Reason{karpenter.Drifted}), summary}))
 	}
 	if f.Severity != report.Info && p.WithoutPods { // only the question about budgets fails on it
 		all := strings.Join(scaledown.ReasonNames(week.Sorted(w.Reasons)), ", ")
@@ -70,9 +70,8 @@ func blocksEmptyLong(w week.Week) bool {
 }
 
 // exemptEmpty keeps the protected hours, and lets empty nodes be removed in them.
-func (p *Pool) exemptEmpty(w week.Week) (weekEdit, bool) {
-	wish := scaledown.BudgetQuestionOf(p.Cluster.Cluster).Wish
-	wanted := wish != nil && slices.Contains(wish.Reasons, karpenter.Empty)
+func (c corrector) exemptEmpty(w week.Week) (weekEdit, bool) {
+	wanted := c.wish != nil && slices.Contains(c.wish.Reasons, karpenter.Empty)
 	windows := stopsEmpty(w)
 	if len(windows) == 0 || w.Invalid() || wanted {
 		return weekEdit{}, false
@@ -81,8 +80,8 @@ func (p *Pool) exemptEmpty(w week.Week) (weekEdit, bool) {
 	return weekEdit{narrowed(w, windows, others), "Exempt empty nodes from the disruption budget."}, true
 }
 
-func (p *Pool) exemptEmptyIfCostly(w week.Week) (weekEdit, bool) {
-	e, found := p.exemptEmpty(w)
+func (c corrector) exemptEmptyIfCostly(w week.Week) (weekEdit, bool) {
+	e, found := c.exemptEmpty(w)
 	return e, found && blocksEmptyLong(w)
 }
 
@@ -103,15 +102,15 @@ func narrowed(w week.Week, indexes []int, reasons []karpenter.Reason) week.Week 
 }
 
 func (p *Pool) withEmptyEffect(r check.Remedy, after week.Week) check.Remedy {
-	r.Effect = fmt.Sprintf("Empty is blocked %s instead of %s", p.emptyBlockedText(after), p.emptyBlockedText(p.Week()))
-	if text := p.evaluated(p.budgetsAfter(r), p.At); text != "" {
+	r.Effect = fmt.Sprintf("Empty is blocked %s instead of %s", emptyBlockedText(after), emptyBlockedText(p.Week()))
+	if text := allowanceText(p.budgets, p.editor.budgetsAfter(r), p.At); text != "" {
 		r.Effect += "; " + text
 	}
 	return r
 }
 
 // emptyBlockedText is for how long empty nodes are blocked: "for 8 of 24 hours", or a share of the week.
-func (p *Pool) emptyBlockedText(w week.Week) string {
+func emptyBlockedText(w week.Week) string {
 	blocked := w.Blocked(karpenter.Empty)
 	switch {
 	case blocked.IsEmpty() && len(stopsEmpty(w)) > 0:

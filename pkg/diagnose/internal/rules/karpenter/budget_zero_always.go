@@ -10,17 +10,17 @@ import (
 func init() { budgetRule(budgetZeroAlways, report.BudgetZeroAlways) }
 
 // budgetZeroAlways: the budgets come to 0 for some reasons at all times.
-func budgetZeroAlways(p *Pool) []check.Finding { return p.withSpare(p.ZeroAlways(p.States)) }
+func budgetZeroAlways(p *Pool) []check.Finding { return p.withSpare(p.ZeroAlways(p.budgets.states)) }
 
 func (p *Pool) ZeroAlways(states []ReasonState) []check.Finding {
 	var out []check.Finding
-	for _, group := range grouped(states, func(s ReasonState) bool { return p.AtZero(s) && !s.changes }) {
+	for _, group := range grouped(states, func(s ReasonState) bool { return p.budgets.AtZero(s) && !s.changes }) {
 		first := group[0]
 		f := check.NewFinding(report.BudgetZeroAlways, report.Proven, p.Subject(),
 			fmt.Sprintf("NodePool %s never allows a disruption for %s: %s allows 0 of %s at all times.", p.Object.Name, named(group),
-				p.budgetTexts(first.Allowance.DecidedBy), p.nodeCount()),
+				budgetTexts(p.Spec, first.Allowance.DecidedBy), nodeCount(p.budgets)),
 			append(p.BudgetEvidence(first.Allowance.DecidedBy, "allows 0 at all times"), p.blockingEvents(group)...)...)
-		f.Arithmetic = fmt.Sprintf("minimum of the active budgets over %s = 0, with no change in the nine years searched", p.nodeCount())
+		f.Arithmetic = fmt.Sprintf("minimum of the active budgets over %s = 0, with no change in the nine years searched", nodeCount(p.budgets))
 		f.State = p.keeps(group)
 		f.Key = reasonsKey(group)
 		f.Headline = p.zeroHeadline(group, "")
@@ -42,7 +42,7 @@ func (p *Pool) zeroAlwaysRemedies(group []ReasonState) []check.Remedy {
 	w := p.Week()
 	for _, i := range group[0].Allowance.DecidedBy {
 		if e := &w.Entries[i]; meantToClose(e) {
-			return p.shorten(i, e)
+			return shorten(p.editor, p.Week(), i, e)
 		}
 	}
 	for i := range w.Entries {

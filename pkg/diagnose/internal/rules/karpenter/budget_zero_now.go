@@ -8,6 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/week"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -17,7 +18,7 @@ func init() { budgetRule(budgetZeroNow, report.BudgetZeroNow) }
 
 // budgetZeroNow: the budgets come to 0 for some reasons, until a window closes.
 func budgetZeroNow(p *Pool) []check.Finding {
-	found := p.ZeroNow(p.States)
+	found := p.ZeroNow(p.budgets.states)
 	if len(found) > 0 {
 		found[0].Figures = append(found[0].Figures, p.expiringWhileClosed()...)
 	}
@@ -27,8 +28,8 @@ func budgetZeroNow(p *Pool) []check.Finding {
 // expiringWhileClosed counts the nodes that expire before the budgets open again, because expiry ignores budgets.
 func (p *Pool) expiringWhileClosed() []report.Figure {
 	var opens time.Time
-	for _, s := range p.States {
-		if p.AtZero(s) && s.changes {
+	for _, s := range p.budgets.states {
+		if p.budgets.AtZero(s) && s.changes {
 			opens = Later(opens, s.until)
 		}
 	}
@@ -50,19 +51,19 @@ func (p *Pool) expiringWhileClosed() []report.Figure {
 
 func (p *Pool) ZeroNow(states []ReasonState) []check.Finding {
 	var out []check.Finding
-	for _, group := range grouped(states, func(s ReasonState) bool { return p.AtZero(s) && s.changes }) {
+	for _, group := range grouped(states, func(s ReasonState) bool { return p.budgets.AtZero(s) && s.changes }) {
 		first := group[0]
 		f := check.NewFinding(report.BudgetZeroNow, report.Proven, p.Subject(),
-			fmt.Sprintf("NodePool %s allows disruption of 0 of %s for %s until %s, set by %s%s.", p.Object.Name, p.nodeCount(), named(group),
-				p.Instant(first.until), p.budgetTexts(first.Allowance.DecidedBy), p.relief(first)),
+			fmt.Sprintf("NodePool %s allows disruption of 0 of %s for %s until %s, set by %s%s.", p.Object.Name, nodeCount(p.budgets), named(group),
+				p.Instant(first.until), budgetTexts(p.Spec, first.Allowance.DecidedBy), relief(p.budgets, first)),
 			p.BudgetEvidence(first.Allowance.DecidedBy, "allows 0 now")...)
-		for _, i := range p.windows() {
+		for _, i := range p.budgets.windows() {
 			if !slices.Contains(first.Allowance.DecidedBy, i) {
 				f.Because = append(f.Because, p.BudgetEvidence([]int{i}, "")...)
 			}
 		}
 		f.Because = append(f.Because, p.blockingEvents(group)...)
-		f.Arithmetic = fmt.Sprintf("minimum of the active budgets over %s = 0; from %s: %s", p.nodeCount(), check.UTC(first.until), p.amountOf(first.next))
+		f.Arithmetic = fmt.Sprintf("minimum of the active budgets over %s = 0; from %s: %s", nodeCount(p.budgets), check.UTC(first.until), amountOf(p.budgets, first.next))
 		f.State = p.keeps(group)
 		f.Key = reasonsKey(group)
 		f.Headline = p.zeroHeadline(group, " until "+p.Clock(first.until))
@@ -87,20 +88,20 @@ func (p *Pool) ZeroNow(states []ReasonState) []check.Finding {
 
 // relief are the budgets that keep the 0 up to its end, where the window of
 // those that decide now closes before.
-func (p *Pool) relief(s ReasonState) string {
-	last := p.Spec.Allowed(s.Reason, max(1, p.counted(s.Usage)), s.until.Add(-1)).DecidedBy
+func relief(budgets *evaluatedBudgets, s ReasonState) string {
+	last := budgets.spec.Allowed(s.Reason, max(1, budgets.counted(s.Usage)), s.until.Add(-1)).DecidedBy
 	last = slices.DeleteFunc(slices.Clone(last), func(i int) bool { return slices.Contains(s.Allowance.DecidedBy, i) })
 	if len(last) == 0 {
 		return ""
 	}
-	return " now, and later by " + p.budgetTexts(last)
+	return " now, and later by " + budgetTexts(budgets.spec, last)
 }
 
 // budgetTexts are the budgets that decide.
-func (p *Pool) budgetTexts(indexes []int) string {
+func budgetTexts(spec budget.Pool, indexes []int) string {
 	var out []string
 	for _, i := range indexes {
-		out = append(out, p.budgetText(i))
+		out = append(out, budgetText(spec, i))
 	}
 	return scaledown.JoinFirstFew(out)
 }
@@ -139,7 +140,7 @@ func (p *Pool) zeroRemedies(states []ReasonState) []check.Remedy {
 		return slices.ContainsFunc(states, func(s ReasonState) bool { return s.Reason == reason })
 	}
 	var exempt []check.Remedy
-	if e, ok := p.exemptEmpty(p.Week()); ok && blocks(karpenter.Empty) {
+	if e, ok := p.corrector.exemptEmpty(p.Week()); ok && blocks(karpenter.Empty) {
 		fix := p.fixOfBlocker
 		if p.WithoutPods && blocksEmptyLong(p.Week()) {
 			fix = p.fixOfWarnings
@@ -154,12 +155,12 @@ func (p *Pool) zeroRemedies(states []ReasonState) []check.Remedy {
 		return append([]check.Remedy{wait}, exempt...)
 	}
 	if consolidates := blocks(karpenter.Underutilized) && !p.WithoutPods && p.PodsErr == nil && !p.OnlyEmpty(); !consolidates {
-		return []check.Remedy{wait, {Summary: "To allow disruptions sooner, lower the duration of that budget.", Steps: p.openEditor(), Alternative: true}}
+		return []check.Remedy{wait, {Summary: "To allow disruptions sooner, lower the duration of that budget.", Steps: p.editor.openEditor(), Alternative: true}}
 	}
-	open := p.remedy(weekEdit{scaledown.RaiseBudgets(p.Week(), []karpenter.Reason{karpenter.Underutilized}, week.Default, func(e *week.Entry) bool {
+	open := p.editor.remedy(weekEdit{scaledown.RaiseBudgets(p.Week(), []karpenter.Reason{karpenter.Underutilized}, week.Default, func(e *week.Entry) bool {
 		return e.Value == week.Zero && e.Times.Has(week.MinuteOf(p.At))
 	}), "Allow 10% for Underutilized during the window."})
-	open.Effect = p.evaluated(p.budgetsAfter(open), p.At)
+	open.Effect = allowanceText(p.budgets, p.editor.budgetsAfter(open), p.At)
 	open.Risk = report.PodsMove
 	open.Warn(report.CautionRestart, "Pods are then evicted during the hours that the window protects.")
 	return append([]check.Remedy{wait, open}, exempt...)

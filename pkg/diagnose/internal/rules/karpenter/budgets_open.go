@@ -12,12 +12,12 @@ func init() { budgetRule(budgetsOpen, report.BudgetsOpen) }
 // budgetsOpen says what each reason may do now where no budget stands in the
 // way of any.
 func budgetsOpen(p *Pool) []check.Finding {
-	if p.hasInvalid() {
+	if p.budgets.hasInvalid() {
 		return nil
 	}
 	if !p.NodesKnown() {
-		for _, s := range p.States {
-			if p.AtZero(s) && !p.moot([]ReasonState{s}) {
+		for _, s := range p.budgets.states {
+			if p.budgets.AtZero(s) && !p.moot([]ReasonState{s}) {
 				return nil
 			}
 		}
@@ -28,8 +28,8 @@ func budgetsOpen(p *Pool) []check.Finding {
 		because = []report.Evidence{}
 	)
 	next := ""
-	for _, s := range p.States {
-		if (p.AtZero(s) || p.IsUsedUp(s)) && !p.moot([]ReasonState{s}) {
+	for _, s := range p.budgets.states {
+		if (p.budgets.AtZero(s) || p.budgets.IsUsedUp(s)) && !p.moot([]ReasonState{s}) {
 			return nil
 		}
 		now = append(now, fmt.Sprintf("%s %s", s.Reason, Amount(RemainingOf(s))))
@@ -41,16 +41,16 @@ func budgetsOpen(p *Pool) []check.Finding {
 	if len(because) == 0 {
 		because = append(because, p.Field("spec.disruption.budgets", check.Plural(len(p.Spec.Budgets), "budget"), "no budget is active now"))
 	}
-	for _, i := range p.windows() {
+	for _, i := range p.budgets.windows() {
 		because = append(because, p.BudgetEvidence([]int{i}, "")...)
 	}
 	f := check.NewFinding(report.BudgetsOpen, report.Proven, p.Subject(),
-		fmt.Sprintf("The disruption budgets of NodePool %s (%s) currently allow: %s%s.", p.Object.Name, check.Plural(p.total(), "node"), check.Join(now), next), unique(because)...)
+		fmt.Sprintf("The disruption budgets of NodePool %s (%s) currently allow: %s%s.", p.Object.Name, check.Plural(p.budgets.total(), "node"), check.Join(now), next), unique(because)...)
 	if p.noNodes() {
 		f.Summary = fmt.Sprintf("NodePool %s has no nodes, so there is nothing to disrupt.", p.Object.Name)
 	}
 	f.Headline = p.openHeadline()
-	if consumers := p.consumers(); len(consumers) > 0 {
+	if consumers := p.budgets.consumers(); len(consumers) > 0 {
 		f.Arithmetic = fmt.Sprintf("allowed disruptions, minus %s already counted against the budgets", check.Plural(len(consumers), "node"))
 	}
 	return []check.Finding{f}
@@ -109,7 +109,7 @@ func (p *Pool) openHeadline() string {
 	case p.noNodes():
 		text, _ := p.nowText()
 		return noNodesNow + text
-	case p.total() == 0:
+	case p.budgets.total() == 0:
 		return "no node is initialized, so none counts toward the disruption budgets"
 	}
 	text, _ := p.nowText()

@@ -33,7 +33,7 @@ func (p *Pool) capacityFacts() []report.NodePoolCapacity {
 		out.Needed = max(out.Needed, f.Nodes)
 		told[f.By]++
 		if i == 0 || f.Nodes > 1 && told[f.By] <= mostFloors {
-			out.Floors = append(out.Floors, p.floorFact(pool, f))
+			out.Floors = append(out.Floors, floorFact(pool, f))
 		}
 	}
 	if n := p.waiting; n > 0 {
@@ -79,7 +79,7 @@ func sizesOf(nodes []*disruption.Node) []report.NodeSize {
 	return out
 }
 
-func (p *Pool) floorFact(pool *floor.Pool, f floor.Floor) report.NodeFloor {
+func floorFact(pool *floor.Pool, f floor.Floor) report.NodeFloor {
 	fact := report.NodeFloor{Nodes: f.Nodes, By: string(f.By)}
 	first := f.Pods[0]
 	switch f.By {

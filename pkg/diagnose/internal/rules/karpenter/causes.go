@@ -38,7 +38,7 @@ func (n *nodeCase) causes() []scaledown.Cause {
 			out = append(out, cause)
 		}
 	}
-	keys := map[report.Code]string{report.SeveralPDBs: n.overlappingPDBs()} // of the findings that stand for several blocks
+	keys := map[report.Code]string{report.SeveralPDBs: overlappingPDBs(n.blocked(disruption.CheckSeveralPDBs))} // of the findings that stand for several blocks
 	for _, b := range n.fixes().BlocksOf(n.State, n.blockers) {
 		cause := b.Cause()
 		refined := slices.ContainsFunc(refinedChecks, func(r refinedCheck) bool { return scaledown.BlockerOf(r.check).Code == cause.Code })
@@ -66,10 +66,8 @@ func (n *nodeCase) causes() []scaledown.Cause {
 		return out
 	case len(need.waitsFor) > 0:
 		add(n.block(scaledown.Check(placement.ByConsolidateAfter)).Cause())
-	case need.why == placement.NoPlace && n.drifted():
-		if pool, resource := n.limitedBy(need); pool != nil {
-			add(n.limitBlock(pool, resource).Cause())
-		}
+	case need.limitedPool != nil && n.drifted():
+		add(limitBlock(n.State, need).Cause())
 	}
 	return out
 }
@@ -93,11 +91,11 @@ func (n *nodeCase) poolCauses() (out []scaledown.Cause) {
 		reasons = append(reasons, karpenter.Drifted)
 	}
 	for _, reason := range reasons {
-		s, _ := p.stateOf(reason)
+		s, _ := p.budgets.stateOf(reason)
 		cause := n.block(scaledown.CheckBudget).Cause()
 		cause.Key = string(reason)
 		switch {
-		case !p.closed(reason):
+		case !p.budgets.closed(reason):
 			continue
 		case s.Allowance.Err != nil:
 			cause.Code = report.BudgetInvalid
@@ -105,7 +103,7 @@ func (n *nodeCase) poolCauses() (out []scaledown.Cause) {
 			cause.Name = "an invalid disruption budget"
 			cause.Ends = "the budget is corrected"
 			return append(out, cause)
-		case p.IsUsedUp(s):
+		case p.budgets.IsUsedUp(s):
 			cause.Code = report.BudgetUsedUp
 			cause.Name = fmt.Sprintf("disruption budget for %s is used up", reason)
 			cause.Ends = "other disruptions end"

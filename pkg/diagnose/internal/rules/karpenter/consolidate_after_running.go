@@ -149,7 +149,7 @@ func (n *nodeCase) explainGaps(f *check.Finding, after time.Duration) {
 	}
 	f.Remedies = []check.Remedy{{
 		Summary:  fmt.Sprintf("Lower consolidateAfter to %s. The longest interval between pod events was %s.", scaledown.FormatDuration(shorter), scaledown.FormatDuration(longest)),
-		Steps:    n.pool.set(scaledown.FormatDuration(shorter), "disruption", "consolidateAfter"),
+		Steps:    n.pool.editor.set(scaledown.FormatDuration(shorter), "disruption", "consolidateAfter"),
 		Effect:   fmt.Sprintf("with %s the timer would have elapsed once between the known pod events", scaledown.FormatDuration(shorter)),
 		Cautions: report.Warn(report.CautionSideEffect, "This applies to every node in the NodePool, and may make others consolidation candidates."),
 	}, check.Instead(moveShortLived)}

@@ -41,7 +41,7 @@ func (n *nodeCase) consolidationRecheckDue() (f check.Finding, due bool) {
 	if !ok {
 		return f, false
 	}
-	s, _ := n.pool.stateOf(karpenter.Underutilized)
+	s, _ := n.pool.budgets.stateOf(karpenter.Underutilized)
 	moves := n.outcome().Moves
 	f = check.NewFinding(report.ConsolidationRecheckDue, report.Likely, n.Subject(),
 		fmt.Sprintf("No known blocker applies to node %s, and its pods fit on other nodes (%s). It became consolidatable at %s, after Karpenter evaluated node %s and found nothing to do. Karpenter retries at about %s, 5m after the last cluster change, or at the next change.",
@@ -92,7 +92,7 @@ func (c *Cluster) consolidatable() []*nodeCase {
 		if !k.candidate() || k.Empty() {
 			continue
 		}
-		if s, ok := k.pool.stateOf(karpenter.Underutilized); ok && RemainingOf(s) > 0 {
+		if s, ok := k.pool.budgets.stateOf(karpenter.Underutilized); ok && RemainingOf(s) > 0 {
 			out = append(out, k)
 		}
 	}

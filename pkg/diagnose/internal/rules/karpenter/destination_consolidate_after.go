@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -43,7 +44,7 @@ func (n *nodeCase) destinationConsolidateAfter(need *placement.Need, protected [
 		check.Verb(len(protected), "this node", "these nodes"), check.UTC(first), scaledown.FormatDuration(first.Sub(n.At)), scaledown.FormatDuration(last.Sub(n.At)))
 	f.Headline = "the pods fit only on nodes whose consolidateAfter has not elapsed"
 	until := last
-	if n.podsToMove() == 1 {
+	if podsToMove(n.State.Pods) == 1 {
 		until = need.Constraint.Until
 		f.Arithmetic += "; the first node that fits the pod becomes a destination at " + check.UTC(until)
 	}
@@ -60,8 +61,8 @@ func (n *nodeCase) outlastedBy(destinations []*disruption.Node) bool {
 	})
 }
 
-func (n *nodeCase) podsToMove() (pods int) {
-	for _, pod := range n.State.Pods {
+func podsToMove(onNode []*corev1.Pod) (pods int) {
+	for _, pod := range onNode {
 		if disruption.IsReschedulable(pod) {
 			pods++
 		}

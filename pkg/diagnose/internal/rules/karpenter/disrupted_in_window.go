@@ -27,25 +27,25 @@ func (p *Pool) recent() []turnover.Disruption {
 }
 
 // budgeted reports whether budgets limit disruptions for a reason.
-func (p *Pool) budgeted(reason report.Reason) bool {
-	_, limited := p.stateOf(karpenter.Reason(reason))
+func (e *evaluatedBudgets) budgeted(reason report.Reason) bool {
+	_, limited := e.stateOf(karpenter.Reason(reason))
 	return limited
 }
 
-// allowanceFor evaluates today's budgets and size at the time of a disruption.
-func (p *Pool) allowanceFor(d turnover.Disruption) budget.Allowance {
-	return p.Spec.Allowed(karpenter.Reason(d.Reason), max(1, p.counted(p.Usage(karpenter.Reason(d.Reason)))), d.At)
+// allowanceFor evaluates today's budgets and size at the time of a disruption whose reason they limit.
+func (e *evaluatedBudgets) allowanceFor(d turnover.Disruption) budget.Allowance {
+	s, _ := e.stateOf(karpenter.Reason(d.Reason))
+	return e.spec.Allowed(s.Reason, max(1, e.counted(s.Usage)), d.At)
 }
 
 // maxDisruptionFacts bounds the disruptions that a report lists.
 const maxDisruptionFacts = 50
 
-func (p *Pool) disruptionFacts() (out []report.BudgetDisruption) {
-	recent := p.recent()
+func disruptionFacts(budgets *evaluatedBudgets, recent []turnover.Disruption) (out []report.BudgetDisruption) {
 	for _, d := range recent[max(0, len(recent)-maxDisruptionFacts):] {
-		fact := report.BudgetDisruption{NodeClaim: d.NodeClaim, At: metav1.NewTime(d.At), Reason: d.Reason, Budgeted: p.budgeted(d.Reason)}
+		fact := report.BudgetDisruption{NodeClaim: d.NodeClaim, At: metav1.NewTime(d.At), Reason: d.Reason, Budgeted: budgets.budgeted(d.Reason)}
 		if fact.Budgeted {
-			fact.DecidedBy = p.allowanceFor(d).DecidedBy
+			fact.DecidedBy = budgets.allowanceFor(d).DecidedBy
 		}
 		out = append(out, fact)
 	}
@@ -53,17 +53,17 @@ func (p *Pool) disruptionFacts() (out []report.BudgetDisruption) {
 }
 
 // allowedBy says what let a disruption happen.
-func (p *Pool) allowedBy(d turnover.Disruption) string {
-	if !p.budgeted(d.Reason) {
+func allowedBy(budgets *evaluatedBudgets, d turnover.Disruption) string {
+	if !budgets.budgeted(d.Reason) {
 		return "which budgets do not apply to"
 	}
-	switch a := p.allowanceFor(d); {
+	switch a := budgets.allowanceFor(d); {
 	case a.Err != nil, a.Allowed <= 0:
 		return "which the present budgets would not allow"
 	case len(a.DecidedBy) == 0:
 		return "with no budget in force"
 	default:
-		return fmt.Sprintf("allowed by budgets[%d]=%s", a.DecidedBy[0], check.Truncate(p.Spec.Budgets[a.DecidedBy[0]].Nodes, 12))
+		return fmt.Sprintf("allowed by budgets[%d]=%s", a.DecidedBy[0], check.Truncate(budgets.spec.Budgets[a.DecidedBy[0]].Nodes, 12))
 	}
 }
 
@@ -79,7 +79,7 @@ func (p *Pool) disruptionsFigure(all []turnover.Disruption) report.Figure {
 	var latest []turnover.Disruption
 	counts := map[kind]int{}
 	for _, d := range slices.Backward(all) {
-		k := kind{d.Reason, p.allowedBy(d)}
+		k := kind{d.Reason, allowedBy(p.budgets, d)}
 		counts[k]++
 		if counts[k] == 1 {
 			latest = append(latest, d)
@@ -87,7 +87,7 @@ func (p *Pool) disruptionsFigure(all []turnover.Disruption) report.Figure {
 	}
 	var parts []string
 	for _, d := range latest[:min(len(latest), scaledown.MostNamed)] {
-		why := p.allowedBy(d)
+		why := allowedBy(p.budgets, d)
 		nodes := counts[kind{d.Reason, why}]
 		parts = append(parts, fmt.Sprintf("%d %s%s %s, %s", nodes, d.Reason, check.Verb(nodes, " at", ", last at"), p.Clock(d.At), why))
 	}
@@ -95,12 +95,12 @@ func (p *Pool) disruptionsFigure(all []turnover.Disruption) report.Figure {
 }
 
 // blockingWindow is the index of a scheduled budget of 0 that was active during a disruption and does not cover its reason, or -1.
-func (p *Pool) blockingWindow(d turnover.Disruption) int {
-	if p.budgeted(d.Reason) && p.allowanceFor(d).Allowed <= 0 {
+func (e *evaluatedBudgets) blockingWindow(d turnover.Disruption) int {
+	if e.budgeted(d.Reason) && e.allowanceFor(d).Allowed <= 0 {
 		return -1 // the budgets have changed since
 	}
-	for _, i := range p.windows() {
-		b := &p.Spec.Budgets[i]
+	for _, i := range e.windows() {
+		b := &e.spec.Budgets[i]
 		_, ends := b.NextChange(d.At)
 		if active, _ := b.Active(d.At); active && ends && isZero(b.Nodes) {
 			return i
@@ -112,32 +112,32 @@ func (p *Pool) blockingWindow(d turnover.Disruption) int {
 // disruptedInWindow answers "why was that allowed?" for nodes that were removed while a window allowed 0. Only budgets asks that:
 // to explain nodepool, a removal is what the user wants.
 func disruptedInWindow(p *Pool) []check.Finding {
-	if !p.WithoutPods || p.hasInvalid() {
+	if !p.WithoutPods || p.budgets.hasInvalid() {
 		return nil
 	}
 	// A deletion without a recorded reason may be an administrator's, which says nothing about the window.
 	inside := slices.DeleteFunc(slices.Clone(p.recent()), func(d turnover.Disruption) bool {
-		return d.Reason == turnover.Deleted || p.blockingWindow(d) < 0
+		return d.Reason == turnover.Deleted || p.budgets.blockingWindow(d) < 0
 	})
 	if len(inside) == 0 {
 		return nil
 	}
 	last := inside[len(inside)-1]
-	i := p.blockingWindow(last)
-	inside = slices.DeleteFunc(inside, func(d turnover.Disruption) bool { return p.blockingWindow(d) != i })
+	i := p.budgets.blockingWindow(last)
+	inside = slices.DeleteFunc(inside, func(d turnover.Disruption) bool { return p.budgets.blockingWindow(d) != i })
 	removed := p.disruptionsFigure(inside)
 	f := check.NewFinding(report.DisruptedInWindow, report.Likely, p.Subject(),
-		fmt.Sprintf("NodePool %s removed %s while %s was active: %s.", p.Object.Name, check.Plural(len(inside), "node"), p.budgetText(i), removed.Text),
+		fmt.Sprintf("NodePool %s removed %s while %s was active: %s.", p.Object.Name, check.Plural(len(inside), "node"), budgetText(p.Spec, i), removed.Text),
 		append(p.BudgetEvidence([]int{i}, "was active"), last.Evidence)...)
 	f.Headline = check.Plural(len(inside), "node") + " removed inside a window that allows 0"
 	f.Key = budgetPath(i, "")
 	window := fmt.Sprintf("budgets[%d]", i)
-	if text := p.windowText(&p.Spec.Budgets[i]); text != "" {
+	if text := p.clock.windowText(&p.Spec.Budgets[i]); text != "" {
 		window += " (" + text + ")"
 	}
 	var open []karpenter.Reason
 	for _, d := range inside {
-		if reason := karpenter.Reason(d.Reason); p.budgeted(d.Reason) && !slices.Contains(open, reason) {
+		if reason := karpenter.Reason(d.Reason); p.budgets.budgeted(d.Reason) && !slices.Contains(open, reason) {
 			open = append(open, reason)
 		}
 	}
@@ -167,13 +167,13 @@ func notBudgetedAdvice(reason report.Reason) []check.Remedy {
 func (p *Pool) closeWindowFor(i int, reasons []karpenter.Reason, inside []turnover.Disruption) []check.Remedy {
 	e := p.Week().Entries[i]
 	e.Reasons = slices.Concat(e.Reasons, reasons)
-	r := p.remedy(weekEdit{p.Week().Edit(i, e), fmt.Sprintf("If no node may be removed in that window, add %s to the reasons of budgets[%d].", joinReasons(reasons), i)})
+	r := p.editor.remedy(weekEdit{p.Week().Edit(i, e), fmt.Sprintf("If no node may be removed in that window, add %s to the reasons of budgets[%d].", joinReasons(reasons), i)})
 	r.Short = "add the reason"
 	r.Warn(report.CautionSideEffect, "Such nodes are then kept, and billed, until the window ends.")
-	after := p.budgetsAfter(r)
+	after := p.editor.budgetsAfter(r)
 	blocked := 0
 	for _, d := range inside {
-		if p.budgeted(d.Reason) && after.Allowed(karpenter.Reason(d.Reason), manyNodes, d.At).Allowed <= 0 {
+		if p.budgets.budgeted(d.Reason) && after.Allowed(karpenter.Reason(d.Reason), manyNodes, d.At).Allowed <= 0 {
 			blocked++
 		}
 	}

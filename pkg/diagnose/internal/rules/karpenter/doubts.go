@@ -26,19 +26,19 @@ type doubt struct {
 // unclaimed is the doubt about a node that looks like Karpenter's but has
 // no known NodeClaim. Karpenter's methods leave out a node without one
 // (Karpenter 1.14, pkg/controllers/state/statenode.go: ValidateNodeDisruptable).
-func (n *nodeCase) unclaimed() []doubt {
-	sign := n.Field("metadata.labels["+karpenter.NodePoolLabel+"]", check.Truncate(n.State.Node.Labels[karpenter.NodePoolLabel], 100), "marks a Karpenter node")
-	if n.State.Node.Labels[karpenter.NodePoolLabel] == "" {
-		sign = n.Field("spec.taints", scaledown.UnregisteredTaint, "marks an unregistered Karpenter node")
+func unclaimed(node *scaledown.Node, claimsErr error) []doubt {
+	sign := node.Field("metadata.labels["+karpenter.NodePoolLabel+"]", check.Truncate(node.State.Node.Labels[karpenter.NodePoolLabel], 100), "marks a Karpenter node")
+	if node.State.Node.Labels[karpenter.NodePoolLabel] == "" {
+		sign = node.Field("spec.taints", scaledown.UnregisteredTaint, "marks an unregistered Karpenter node")
 	}
 	text := "it looks like a Karpenter node, but no NodeClaim has its providerID, so Karpenter does not disrupt it; the cloud provider may or may not garbage-collect the instance"
 	switch {
-	case n.State.Node.Spec.ProviderID == "":
+	case node.State.Node.Spec.ProviderID == "":
 		text = "it looks like a Karpenter node but has no spec.providerID, which links it to its NodeClaim, so Karpenter does not disrupt it yet"
-	case n.ClaimsErr != nil:
+	case claimsErr != nil:
 		text = "it looks like a Karpenter node, but its NodeClaim, which records its state and last pod event, could not be read"
 	}
-	return []doubt{{text: text, evidence: []report.Evidence{sign, n.Field("spec.providerID", cmp.Or(check.Truncate(n.State.Node.Spec.ProviderID, 100), "(absent)"), "links a NodeClaim to its node")}}}
+	return []doubt{{text: text, evidence: []report.Evidence{sign, node.Field("spec.providerID", cmp.Or(check.Truncate(node.State.Node.Spec.ProviderID, 100), "(absent)"), "links a NodeClaim to its node")}}}
 }
 
 // doubts lists the missing information about a node without a known blocker.
@@ -76,7 +76,7 @@ func (n *nodeCase) doubts() []doubt {
 				evidence: []report.Evidence{n.Field("metadata.labels[node.kubernetes.io/instance-type]", check.Truncate(n.State.Labels()["node.kubernetes.io/instance-type"], 60), "not among the offerings in Karpenter's metrics")}})
 		}
 	}
-	s, known := n.pool.stateOf(n.disruptionReason())
+	s, known := n.pool.budgets.stateOf(n.disruptionReason())
 	if uncounted := !n.pool.NodesKnown() && s.Allowance.Allowed != budget.Unlimited; !known || uncounted || s.Allowance.Allowed == 0 {
 		add("allowed disruptions for %s cannot be computed without all nodes and NodeClaims", n.disruptionReason())
 	}
@@ -98,7 +98,7 @@ const maxDoubts = 6
 func (n *nodeCase) undecided() []doubt {
 	v := n.outcome()
 	if need := n.need(); need != nil && need.Need != nil {
-		open := doubt{text: fmt.Sprintf("it cannot be deleted, because pod %s fits on no other node (%s); %s", scaledown.PodName(need.Pod), scaledown.ConstraintsText(need.Need), n.replacementText(need))}
+		open := doubt{text: fmt.Sprintf("it cannot be deleted, because pod %s fits on no other node (%s); %s", scaledown.PodName(need.Pod), scaledown.ConstraintsText(need.Need), replacementText(need))}
 		open.headline, open.detail = scaledown.UnmovablePodText(need.Need)
 		open.evidence, open.sum = scaledown.UnmovablePodEvidence(n.Node, need.Need)
 		return []doubt{open}

@@ -65,10 +65,10 @@ func driftLoop(p *Pool) []check.Finding {
 		if before < 0 && !born {
 			continue
 		}
-		because := []report.Evidence{p.driftedAt(late)}
+		because := []report.Evidence{driftedAt(late)}
 		how := "it was drifted from the start"
 		if before >= 0 {
-			because = append(because, p.driftedAt(marked[before]))
+			because = append(because, driftedAt(marked[before]))
 			how = fmt.Sprintf("it was created after %s had drifted for the same reason", marked[before].claim.Name)
 		}
 		f := check.NewFinding(report.DriftLoop, report.Likely, p.Subject(),
@@ -85,7 +85,7 @@ func driftLoop(p *Pool) []check.Finding {
 	return nil
 }
 
-func (p *Pool) driftedAt(d drifted) report.Evidence {
+func driftedAt(d drifted) report.Evidence {
 	return report.Evidence{Source: "api:nodeclaims.karpenter.sh/" + d.claim.Name, Field: "status.conditions[" + karpenter.ConditionDrifted + "]", Value: cmp.Or(d.reason, "True"),
 		Means: fmt.Sprintf("created at %s, drifted %s later", check.UTC(d.claim.CreationTimestamp.Time), scaledown.FormatDuration(d.age())), At: d.at}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
-	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -24,7 +23,7 @@ func driftQueued(n *nodeCase) []check.Finding {
 		return nil
 	}
 	claim := n.State.NodeClaim
-	computed := n.unmarkedDrift()
+	computed := unmarkedDrift(n.Karpenter.DriftOf(n.pool.Object, claim, n.At), n.pool.Object, claim)
 	reason := string(computed)
 	confidence := report.Likely
 	when := "according to its objects, although Karpenter has not marked it yet (it checks every 5m)"
@@ -40,63 +39,33 @@ func driftQueued(n *nodeCase) []check.Finding {
 	if reason == "" {
 		return nil
 	}
-	because = append(because, n.driftEvidence(reason)...)
-	queue, sums, proof := n.driftQueue()
+	because = append(because, driftEvidence(n.pool, claim, reason)...)
+	queue := n.driftQueue()
+	because = append(because, queue.evidence(n.pool, n.events)...)
 	f := check.NewFinding(report.DriftQueued, confidence, n.Subject(),
-		fmt.Sprintf("%s is due for replacement because it is drifted (%s) %s; %s.", n.Title(), check.Truncate(reason, 60), when, queue), append(because, proof...)...)
-	f.Arithmetic = sums
+		fmt.Sprintf("%s is due for replacement because it is drifted (%s) %s; %s.", n.Title(), check.Truncate(reason, 60), when, queue.text(n.pool.Spec, n.At)), because...)
+	f.Arithmetic = queue.arithmetic()
 	f.Key = check.Truncate(reason, 60)
 	f.Headline = "drifted (" + check.Truncate(reason, 40) + ") and waiting for replacement"
-	if n.leftOutOfDrift() {
+	if queue.skipsEmpty {
 		f.Reason = "EmptyNodeSkipped"
 		f.Headline = "drifted (" + check.Truncate(reason, 40) + "), but this Karpenter version skips empty nodes"
 		f.Remedies = []check.Remedy{{Summary: "Delete the NodeClaim.", Steps: change.Delete(change.NodeClaim(claim.Name)),
 			Cautions: report.Warn(report.CautionAvailability, "The node is drained and its instance terminated; no replacement is launched first.")},
 			check.Instead("For all such nodes, upgrade Karpenter to 1.5.4, 1.6.2 or later.")}
 	}
-	if n.driftAllowed() && n.lacksRoom() {
+	if n.drifted() && queue.lacksRoom() {
 		f.Reason = "NodeLimitReached"
 		f.Headline = "drifted (" + check.Truncate(reason, 40) + "), but spec.limits.nodes prevents a replacement"
-		f.Remedies = n.pool.roomForReplacement()
+		f.Remedies = queue.limit.raise(n.pool.editor)
 	}
 	return []check.Finding{f}
-}
-
-// leftOutOfDrift: some releases leave an empty node to Emptiness, which the pool's policy,
-// timer or budgets may stop (Karpenter 1.6.0, pkg/controllers/disruption/drift.go).
-func (n *nodeCase) leftOutOfDrift() bool {
-	return n.Release.Rules.DriftSkipsEmpty && n.PodsErr == nil && !slices.ContainsFunc(n.State.Pods, disruption.IsReschedulable)
-}
-
-// goesByDrift: the node is marked as drifted, and nothing known keeps Karpenter from
-// replacing it for that, whatever the pool's policy of consolidation is.
-func (n *nodeCase) goesByDrift() bool { return n.driftAllowed() && !n.lacksRoom() }
-
-// lacksRoom: no node can be started to take the place of this one, and it does not
-// go before that.
-func (n *nodeCase) lacksRoom() bool {
-	_, at := n.pool.atNodeLimit()
-	return at && !n.goesFirst()
-}
-
-// driftAllowed: neither the node, its pods nor the budgets keep it from being replaced.
-func (n *nodeCase) driftAllowed() bool {
-	if n.pool == nil || !n.State.Managed() || n.going() || !n.State.NodeClaim.IsTrue(karpenter.ConditionDrifted) || n.leftOutOfDrift() || n.PodsErr != nil || n.PDBsErr != nil || !n.pool.NodesKnown() {
-		return false
-	}
-	_, blocker := n.Karpenter.Candidate(n.State, disruption.Eventual, n.At)
-	usage := n.pool.Usage(karpenter.Drifted)
-	allowance := n.pool.Spec.Allowed(karpenter.Drifted, usage.Total, n.At)
-	return blocker == nil && allowance.Err == nil && allowance.Remaining(len(usage.Consumers)) > 0
 }
 
 // unmarkedDrift is drift that the objects show. A label that a NodeClaim lacks
 // is none: each has those of its pool's requirements from its launch on, so that
 // the bundle holds it in part.
-func (n *nodeCase) unmarkedDrift() disruption.DriftReason {
-	claim := n.State.NodeClaim
-	pool := n.pool.Object
-	computed := n.Karpenter.DriftOf(pool, claim, n.At)
+func unmarkedDrift(computed disruption.DriftReason, pool *karpenter.NodePool, claim *karpenter.NodeClaim) disruption.DriftReason {
 	if computed != disruption.RequirementsDrifted {
 		return computed
 	}
@@ -120,13 +89,11 @@ func driftMeans(reason string) string {
 	return "detected by the cloud provider"
 }
 
-func (n *nodeCase) driftEvidence(reason string) []report.Evidence {
-	claim := n.State.NodeClaim
-	pool := n.pool
+func driftEvidence(pool *Pool, claim *karpenter.NodeClaim, reason string) []report.Evidence {
 	switch disruption.DriftReason(reason) {
 	case disruption.NodePoolDrifted:
 		field := "metadata.annotations[" + karpenter.NodePoolHashAnnotation + "]"
-		return []report.Evidence{n.claimField(field, cmp.Or(check.Truncate(claim.Annotations[karpenter.NodePoolHashAnnotation], 80), "(absent)"), "hash of the template at creation"),
+		return []report.Evidence{claimEvidence(claim, field, cmp.Or(check.Truncate(claim.Annotations[karpenter.NodePoolHashAnnotation], 80), "(absent)"), "hash of the template at creation"),
 			pool.Field(field, cmp.Or(check.Truncate(pool.Object.Annotations[karpenter.NodePoolHashAnnotation], 80), "(absent)"), "hash of the current template")}
 	case disruption.RequirementsDrifted:
 		var out []report.Evidence
@@ -145,66 +112,6 @@ func (n *nodeCase) driftEvidence(reason string) []report.Evidence {
 		return out
 	}
 	return nil
-}
-
-// driftQueue says where the node stands in the way of its replacement: first its
-// own blockers, then the budgets.
-func (n *nodeCase) driftQueue() (text, sums string, because []report.Evidence) {
-	usage := n.pool.Usage(karpenter.Drifted)
-	allowance := n.pool.Spec.Allowed(karpenter.Drifted, usage.Total, n.At)
-	remaining := allowance.Remaining(len(usage.Consumers))
-	sums = fmt.Sprintf("budgets for Drifted: %s allowed of %s, %d consumed, %s remaining", allowed(allowance.Allowed), check.Plural(usage.Total, "node"), len(usage.Consumers), allowed(remaining))
-	for _, i := range allowance.DecidedBy {
-		if len(because) < scaledown.MostNamed {
-			because = append(because, n.pool.Field(fmt.Sprintf("spec.disruption.budgets[%d].nodes", i), n.pool.Spec.Budgets[i].Nodes, "decides for Drifted"))
-		}
-	}
-	if !n.pool.NodesKnown() {
-		return "allowed disruptions are unknown because the nodes were not read", "", because
-	}
-	if _, blocker := n.Karpenter.Candidate(n.State, disruption.Eventual, n.At); blocker != nil {
-		return "a blocker must be removed first (" + check.Truncate(blocker.Text, 200) + ")", sums, because
-	}
-	if n.PodsErr != nil || n.PDBsErr != nil {
-		return "whether a pod blocks it is unknown", sums, because
-	}
-	switch {
-	case n.leftOutOfDrift():
-		return "this Karpenter version skips empty nodes for drift and leaves them to consolidation", sums, because
-	case allowance.Err != nil:
-		return "its disruption budgets are invalid, which allows 0", sums, because
-	case allowance.Allowed == 0:
-		until := "at all times"
-		if at, ok := n.pool.Spec.NextChange(karpenter.Drifted, usage.Total, n.At); ok {
-			until = "until " + check.UTC(at)
-		}
-		return "the budgets allow 0 for Drifted, " + until, sums, because
-	case remaining == 0:
-		return fmt.Sprintf("the budget of %s for Drifted is used up by nodes that are being disrupted or NotReady", check.Plural(allowance.Allowed, "node")), sums, because
-	}
-	if limit, at := n.pool.atNodeLimit(); at {
-		because = append(append(because, n.pool.nodeLimitEvidence()...), n.quote(disruptionBlocked, karpenter.StaticAtLimit)...)
-		if n.goesFirst() {
-			return fmt.Sprintf("its NodePool is at its limit of %s, so Karpenter deletes it before launching a replacement", check.Plural(limit, "node")), sums, because
-		}
-		return fmt.Sprintf("its NodePool is at its limit of %s, so no replacement can be launched", check.Plural(limit, "node")), sums, because
-	}
-	if n.pool.Static() {
-		return "the budgets allow it, so Karpenter replaces it as soon as the new node is ready", sums, because
-	}
-	first := ""
-	if n.goesFirst() && n.State.Labels()[karpenter.CapacityTypeLabel] == "reserved" {
-		first = "; it is terminated first if the replacement needs its slot in a full capacity reservation"
-	}
-	return "the budgets allow it, so Karpenter replaces it if its pods fit on other nodes or a new one: one drifted node per pass, empty nodes first, then the longest drifted" + first, sums, because
-}
-
-// goesFirst: where no replacement can be started beside the node, Karpenter deletes
-// it all the same if its pool can make nodes (1.15,
-// pkg/controllers/disruption/staticdrift.go; off unless set).
-func (n *nodeCase) goesFirst() bool {
-	on, _, _ := n.FeatureGate(karpenter.GateTerminateFirstDrift)
-	return on && n.Release.Rules.Has(support.TerminateFirstDrift) && n.pool.canLaunch()
 }
 
 // adviseOnDrift adds to a pool's findings how to keep a new image from replacing its nodes again. With high turnover, that finding does.

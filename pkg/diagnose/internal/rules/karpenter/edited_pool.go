@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
@@ -20,14 +21,14 @@ var unsuitablePool = lazyregexp.New(`incompatible requirements|did not tolerate|
 
 // simulatedWithoutPool reports whether Karpenter found no place for a pod only because the node's NodePool was not Ready then. That
 // happens for a few seconds after every edit of a NodePool, and the event hides the next results for 15 minutes.
-func (n *nodeCase) simulatedWithoutPool(s *statement) bool {
-	if s.why != placement.NoPlace || n.pool == nil || !placement.PoolReady(n.pool.Object) {
+func simulatedWithoutPool(pool *karpenter.NodePool, s *statement) bool {
+	if s.why != placement.NoPlace || !placement.PoolReady(pool) {
 		return false
 	}
-	changedSince := slices.ContainsFunc(n.pool.Object.Status.Conditions, func(c metav1.Condition) bool {
+	changedSince := slices.ContainsFunc(pool.Status.Conditions, func(c metav1.Condition) bool {
 		return c.Type == "Ready" && !c.LastTransitionTime.Add(readyLag).Before(facts.LastSeen(s.Event))
 	})
-	return changedSince && onlyOtherPools(s.Message, n.pool.Object.Name)
+	return changedSince && onlyOtherPools(s.Message, pool.Name)
 }
 
 // onlyOtherPools reports whether a message lists only failures of NodePools that are not meant for the pod, and does not name its own.

@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -33,7 +34,11 @@ func expiryIgnoresBudget(n *nodeCase) []check.Finding {
 	if !ok || claim.CreationTimestamp.IsZero() || (deleted != nil && deleted.Time.Before(at)) {
 		return nil
 	}
-	then, closed := n.allowedAt(at)
+	var then string
+	var closed bool
+	if n.pool != nil {
+		then, closed = allowedAt(n.pool.budgets, at)
+	}
 	if !closed && at.Sub(n.At) > expiryNear {
 		return nil
 	}
@@ -103,8 +108,8 @@ func (n *nodeCase) outlasts(f check.Finding, expiry time.Time) bool {
 	near := expiry.Sub(n.At) <= expiryNear
 	switch f.Code {
 	case report.BudgetZeroNow:
-		return n.pool != nil && !slices.ContainsFunc(n.pool.States, func(s ReasonState) bool {
-			return slices.Contains(n.reasons(), s.Reason) && n.pool.AtZero(s) && s.changes && s.until.Before(expiry)
+		return n.pool != nil && !slices.ContainsFunc(n.pool.budgets.states, func(s ReasonState) bool {
+			return slices.Contains(n.reasons(), s.Reason) && n.pool.budgets.AtZero(s) && s.changes && s.until.Before(expiry)
 		})
 	case report.ConsolidateAfterRunning:
 		return n.timer().Ends.After(expiry)
@@ -120,17 +125,16 @@ func (n *nodeCase) outlasts(f check.Finding, expiry time.Time) bool {
 
 // allowedAt is what the pool's budgets allow at a moment, for the nodes that it
 // has now, and whether that is 0 for every reason.
-func (n *nodeCase) allowedAt(at time.Time) (text string, closed bool) {
-	if n.pool == nil || !n.pool.NodesKnown() {
+func allowedAt(budgets *evaluatedBudgets, at time.Time) (text string, closed bool) {
+	if !budgets.nodesKnown {
 		return "", false
 	}
 	var parts []string
 	closed = true
-	for _, reason := range n.Release.Rules.Reasons() {
-		total := n.pool.Usage(reason).Total
-		a := n.pool.Spec.Allowed(reason, total, at)
-		closed = closed && total > 0 && a.Allowed == 0
-		parts = append(parts, fmt.Sprintf("%s %s", reason, allowed(a.Allowed)))
+	for _, s := range budgets.states {
+		a := budgets.spec.Allowed(s.Reason, s.Usage.Total, at)
+		closed = closed && s.Usage.Total > 0 && a.Allowed == 0
+		parts = append(parts, fmt.Sprintf("%s %s", s.Reason, allowed(a.Allowed)))
 	}
 	return " (at that moment " + strings.Join(parts, ", ") + ")", closed
 }
@@ -144,15 +148,15 @@ func allowed(nodes int) string {
 }
 
 // expiresDespiteBudgets reports whether the pool has an expireAfter, and budgets that seem to say when nodes are disrupted.
-func (p *Pool) expiresDespiteBudgets() (time.Duration, bool) {
-	age := p.Object.Spec.Template.Spec.ExpireAfter
-	return age.Duration, age.Set && age.Duration > 0 && slices.ContainsFunc(p.Spec.Budgets, func(b budget.Budget) bool { return b.Schedule != nil || b.Nodes == "0" || b.Nodes == "0%" })
+func expiresDespiteBudgets(pool *karpenter.NodePool, spec budget.Pool) (time.Duration, bool) {
+	age := pool.Spec.Template.Spec.ExpireAfter
+	return age.Duration, age.Set && age.Duration > 0 && slices.ContainsFunc(spec.Budgets, func(b budget.Budget) bool { return b.Schedule != nil || b.Nodes == "0" || b.Nodes == "0%" })
 }
 
 // expiryOfPool: who closes hours by budgets wants to know that the age limit asks none.
 func (p *Pool) expiryOfPool() []check.Finding {
 	age := p.Object.Spec.Template.Spec.ExpireAfter
-	if _, ok := p.expiresDespiteBudgets(); !ok {
+	if _, ok := expiresDespiteBudgets(p.Object, p.Spec); !ok {
 		return nil
 	}
 	f := check.NewFinding(report.ExpiryIgnoresBudget, report.Proven, p.Subject(),

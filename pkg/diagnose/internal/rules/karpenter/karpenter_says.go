@@ -50,8 +50,8 @@ func (n *nodeCase) byEvents() (check.Finding, bool) {
 		fmt.Sprintf("Karpenter reported a blocker for %s %s ago: %s.", lowerTitle(n), scaledown.FormatDuration(age), m.Headline),
 		n.EventEvidence(event, "Karpenter reports only the first blocker"))
 	m.Describe(&f)
-	f.Remedies = []check.Remedy{{Summary: m.Fix, Steps: n.describeNamed(m)}}
-	if pod := n.pendingIn(event.Message); pod != "" && code == report.PodsFitNowhere {
+	f.Remedies = []check.Remedy{{Summary: m.Fix, Steps: describeNamed(n.State.Labels()[karpenter.NodePoolLabel], m)}}
+	if pod := pendingIn(n.Pods, event.Message); pod != "" && code == report.PodsFitNowhere {
 		f.Reason = "PendingPod"
 		f.ShortFix = "fix the pending pod"
 		f.Headline = "unschedulable pod " + pod + " blocks consolidation"
@@ -67,9 +67,9 @@ func ReportedCode(message string) (code report.Code, known bool) {
 }
 
 // pendingIn is a pod without a node that a message names.
-func (n *nodeCase) pendingIn(message string) string {
-	for i := range n.Pods {
-		p := &n.Pods[i]
+func pendingIn(pods []corev1.Pod, message string) string {
+	for i := range pods {
+		p := &pods[i]
 		if name := p.Namespace + "/" + p.Name; p.Spec.NodeName == "" && facts.IsActivePod(p) && strings.Contains(message, name+" =>") {
 			return name
 		}
@@ -78,9 +78,9 @@ func (n *nodeCase) pendingIn(message string) string {
 }
 
 // describeNamed describes the object that a message names.
-func (n *nodeCase) describeNamed(m signatures.Match) change.Steps {
+func describeNamed(pool string, m signatures.Match) change.Steps {
 	namespace, name, named := strings.Cut(m.Values["object"], "/")
-	switch pool := n.State.Labels()[karpenter.NodePoolLabel]; {
+	switch {
 	case m.Step == "describeNodePool" && pool != "":
 		return change.Describe(change.NodePool(pool))
 	case m.Step == "describePDB" && named:

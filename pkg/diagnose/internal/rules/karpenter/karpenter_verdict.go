@@ -44,10 +44,10 @@ func (n *nodeCase) statement() *statement {
 		})
 		s = parseStatement(e)
 	}
-	if !ok || (s.pod != "" && n.PodsErr == nil && n.podCalled(s.pod) == nil) {
+	if !ok || (s.pod != "" && n.PodsErr == nil && podCalled(n.Node, s.pod) == nil) {
 		return nil
 	}
-	if n.blamesLaunch(s.Message) || n.simulatedWithoutPool(s) {
+	if n.blamesLaunch(s.Message) || (n.pool != nil && simulatedWithoutPool(n.pool.Object, s)) {
 		return nil
 	}
 	return s
@@ -65,9 +65,9 @@ func parseStatement(e corev1.Event) *statement {
 }
 
 // podCalled is the node's pod with a namespace/name, nil without one.
-func (n *nodeCase) podCalled(key string) *corev1.Pod {
+func podCalled(node *scaledown.Node, key string) *corev1.Pod {
 	namespace, name, _ := strings.Cut(key, "/")
-	return n.PodNamed(namespace, name)
+	return node.PodNamed(namespace, name)
 }
 
 // repeated is how long a verdict of consolidation can stay unsaid while it still
@@ -114,8 +114,8 @@ func (n *nodeCase) blockedSince(verdict time.Time) bool {
 	})
 }
 
-func (n *nodeCase) verdictEvidence(e corev1.Event) report.Evidence {
+func (events nodeEvents) verdictEvidence(e corev1.Event) report.Evidence {
 	seen := facts.LastSeen(e)
 	return report.Evidence{Source: "api:events/" + e.Namespace + "/" + e.Name, Field: "message", Value: check.Clip(e.Message), At: metav1.NewTime(seen),
-		Means: fmt.Sprintf("last seen %s ago; Karpenter deduplicates this event for up to 15m", scaledown.FormatDuration(n.At.Sub(seen)))}
+		Means: fmt.Sprintf("last seen %s ago; Karpenter deduplicates this event for up to 15m", scaledown.FormatDuration(events.at.Sub(seen)))}
 }

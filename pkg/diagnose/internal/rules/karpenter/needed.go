@@ -30,6 +30,13 @@ type need struct {
 	reported *statement
 	// waitsFor are the nodes that take the pods once their own consolidateAfter has elapsed.
 	waitsFor []*disruption.Node
+	// limitedPool is the NodePool whose limit of limitedResource prevents a new node, or nil.
+	limitedPool     *Pool
+	limitedResource corev1.ResourceName
+	// gateIsMoot is set if the prices show that a spot node would stay with SpotToSpotConsolidation too.
+	gateIsMoot bool
+	// onlyGivenPrices is set if --prices is the only source of instance types.
+	onlyGivenPrices bool
 }
 
 // explained reports whether a finding says why the node stays. Otherwise it cannot be deleted, and its replacement is in doubt.
@@ -60,7 +67,7 @@ func (n *nodeCase) need() *need {
 
 func (n *nodeCase) findNeed(v *placement.Verdict) *need {
 	need := &need{Need: v.Need, verdict: v, why: v.Why, reported: n.statement()}
-	if need.reported != nil && n.refutedByLaunch(need.reported, v) {
+	if need.reported != nil && n.pool != nil && refutedByLaunch(n.pool.Members, need.reported, v) {
 		need.reported = nil
 	}
 	// That the pods do not fit is outdated once they do. Prices, which only Karpenter knows, are not.
@@ -83,17 +90,22 @@ func (n *nodeCase) findNeed(v *placement.Verdict) *need {
 			need.Need = lasting
 		}
 	}
+	if need.why == placement.NoPlace {
+		need.limitedPool, need.limitedResource = n.limitedBy(need)
+	}
+	need.gateIsMoot = v.Why == placement.SpotToSpotOff && n.Karpenter.Types != nil && v.Cheaper < placement.MinSpotTypes
+	need.onlyGivenPrices = n.Karpenter.Types == nil && len(n.Karpenter.Prices) > 0
 	return need
 }
 
 // refutedByLaunch reports whether an event that no node can be launched for the pods is outdated: the simulation finds no obstacle, and the
 // NodePool has launched a node since.
-func (n *nodeCase) refutedByLaunch(s *statement, v *placement.Verdict) bool {
+func refutedByLaunch(members []*disruption.Node, s *statement, v *placement.Verdict) bool {
 	launchable := v.Why != placement.NoPlace && !slices.ContainsFunc(v.Doubts, ofPlacement)
-	if s.why != placement.NoPlace || !launchable || n.pool == nil {
+	if s.why != placement.NoPlace || !launchable {
 		return false
 	}
-	return slices.ContainsFunc(n.pool.Members, func(node *disruption.Node) bool {
+	return slices.ContainsFunc(members, func(node *disruption.Node) bool {
 		return node.NodeClaim != nil && node.NodeClaim.CreationTimestamp.After(facts.LastSeen(s.Event))
 	})
 }
@@ -144,7 +156,7 @@ func needed(n *nodeCase) []check.Finding {
 // needFinding has what all findings of a need share. It is never proven: Karpenter breaks ties at random.
 func (n *nodeCase) needFinding(code report.Code, need *need) check.Finding {
 	f := check.NewFinding(code, report.Likely, n.Subject(), "")
-	rest := n.replacementText(need)
+	rest := replacementText(need)
 	f.Headline = rest
 	f.Summary = fmt.Sprintf("Consolidation keeps node %s: %s.", n.State.Name(), rest)
 	if need.Need != nil {
@@ -159,7 +171,7 @@ func (n *nodeCase) needFinding(code report.Code, need *need) check.Finding {
 		f.Figures = append(f.Figures, scaledown.LargestRequests(moving, corev1.ResourceName(need.Constraint.Key))...)
 	}
 	if need.reported != nil {
-		f.Because = append([]report.Evidence{n.verdictEvidence(need.reported.Event)}, f.Because...)
+		f.Because = append([]report.Evidence{n.events.verdictEvidence(need.reported.Event)}, f.Because...)
 		f.Summary += " Karpenter reported this at " + check.UTC(facts.LastSeen(need.reported.Event)) + "."
 		if need.verdict.Decision == placement.Delete || need.verdict.Decision == placement.Replace {
 			f.Summary += " The simulation would remove the node, but Karpenter's own result takes precedence."

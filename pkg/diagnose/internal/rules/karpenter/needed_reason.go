@@ -26,7 +26,7 @@ func (n *nodeCase) reasonFinding(need *need) check.Finding {
 		return n.podsFitNowhere(need)
 	case placement.SeveralNodes:
 		f = n.needFinding(report.NeedsSeveralReplacements, need)
-		if pod, key := n.prefersApart(); pod != nil {
+		if pod, key := prefersApart(n.State.Pods); pod != nil {
 			f.Reason = "PreferredAntiAffinity"
 			f.Key = scaledown.WorkloadName(pod)
 			preferred = true
@@ -35,7 +35,7 @@ func (n *nodeCase) reasonFinding(need *need) check.Finding {
 	case placement.SpotToSpotOff:
 		f = n.needFinding(report.SpotToSpotBarred, need)
 		f.Reason = "SpotToSpotDisabled"
-		if !n.gateIsMoot(need) || !scaledown.Settable(n.Cluster.Cluster, support.SpotToSpot) {
+		if !need.gateIsMoot || !scaledown.Settable(n.Cluster.Cluster, support.SpotToSpot) {
 			f.Remedies = remediesFor(n, need.why)
 		}
 	case placement.TooFewSpot:
@@ -63,9 +63,9 @@ func (n *nodeCase) reasonFinding(need *need) check.Finding {
 }
 
 // prefersApart is one of two or more pods of the node with a preferred anti-affinity or a ScheduleAnyway spread on the same key.
-func (n *nodeCase) prefersApart() (*corev1.Pod, string) {
+func prefersApart(onNode []*corev1.Pod) (*corev1.Pod, string) {
 	seen := map[string]bool{}
-	for _, pod := range n.State.Pods {
+	for _, pod := range onNode {
 		key := ""
 		if a := pod.Spec.Affinity; a != nil && a.PodAntiAffinity != nil && len(a.PodAntiAffinity.PreferredDuringSchedulingIgnoredDuringExecution) > 0 {
 			key = a.PodAntiAffinity.PreferredDuringSchedulingIgnoredDuringExecution[0].PodAffinityTerm.TopologyKey
@@ -117,7 +117,8 @@ func (n *nodeCase) podsFitNowhere(need *need) check.Finding {
 	f := n.needFinding(report.PodsFitNowhere, need)
 	f.Reason = "PodWouldNotSchedule"
 	f.ShortFix = "see the Karpenter event"
-	if pool, name := n.limitedBy(need); pool != nil {
+	if pool := need.limitedPool; pool != nil {
+		name := need.limitedResource
 		limit := pool.Object.Spec.Limits[name]
 		f.Reason = limitsExceeded
 		f.Key = string(name)
@@ -125,11 +126,14 @@ func (n *nodeCase) podsFitNowhere(need *need) check.Finding {
 		f.Because = append(f.Because, pool.Field("spec.limits."+string(name), limit.String(), "Karpenter launches no node that would exceed this limit"))
 		total := n.fixes().UsedCapacity(pool.Object, name)
 		f.Arithmetic = strings.TrimPrefix(fmt.Sprintf("%s; %s of NodePool %s: its nodes have %s of the limit of %s", f.Arithmetic, name, pool.Object.Name, &total, &limit), "; ")
-		f.Remedies = append(n.fixes().Remedies(n.limitBlock(pool, name)), keep(need))
+		f.Remedies = append(n.fixes().Remedies(limitBlock(n.State, need)), keep(need))
 		return f
 	}
 	if need.Need != nil {
-		n.nameNoFit(&f, need)
+		nameNoFit(&f, need.Constraint)
+		if need.Constraint.Kind == placement.ByNodeAffinity {
+			f.Remedies = n.fixes().Remedies(scaledown.ConstraintBlock(n.State, need.Need))
+		}
 	}
 	if need.reported != nil {
 		if rule, ok := unmet(need.reported.Message); ok {
@@ -138,7 +142,7 @@ func (n *nodeCase) podsFitNowhere(need *need) check.Finding {
 			f.Reason = "UnsatisfiableTopology"
 			f.Key = rule.key
 			f.ShortFix = "loosen the constraint"
-			if pod := n.podCalled(need.reported.pod); pod != nil {
+			if pod := podCalled(n.Node, need.reported.pod); pod != nil {
 				f.Remedies = append([]check.Remedy{n.loosen(rule, pod)}, f.Remedies...)
 			}
 		}
@@ -149,8 +153,8 @@ func (n *nodeCase) podsFitNowhere(need *need) check.Finding {
 }
 
 // nameNoFit gives the finding the reason and key of the closest constraint.
-func (n *nodeCase) nameNoFit(f *check.Finding, need *need) {
-	switch c := need.Constraint; c.Kind {
+func nameNoFit(f *check.Finding, c placement.Constraint) {
+	switch c.Kind {
 	case placement.ByResources:
 		f.Reason = "InsufficientResource"
 		f.Key = c.Key
@@ -169,7 +173,6 @@ func (n *nodeCase) nameNoFit(f *check.Finding, need *need) {
 		f.Reason = "NodeAffinity"
 		f.Key = c.Key
 		f.ShortFix = "loosen the node selector"
-		f.Remedies = n.fixes().Remedies(scaledown.ConstraintBlock(n.State, need.Need))
 	case "":
 		f.Reason = "NoOtherNode"
 		f.ShortFix = "add capacity for the pod"
@@ -203,6 +206,6 @@ func (n *nodeCase) limitedBy(need *need) (*Pool, corev1.ResourceName) {
 	return nil, ""
 }
 
-func (n *nodeCase) limitBlock(pool *Pool, name corev1.ResourceName) scaledown.Block {
-	return scaledown.Block{Check: scaledown.Check(placement.ByLimits), Node: n.State, Pool: pool.Object, Key: string(name)}
+func limitBlock(node *disruption.Node, need *need) scaledown.Block {
+	return scaledown.Block{Check: scaledown.Check(placement.ByLimits), Node: node, Pool: need.limitedPool.Object, Key: string(need.limitedResource)}
 }

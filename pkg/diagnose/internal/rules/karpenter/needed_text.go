@@ -9,18 +9,18 @@ import (
 )
 
 // replacementText says why no new node takes the node's place.
-func (n *nodeCase) replacementText(need *need) string {
+func replacementText(need *need) string {
 	switch need.why {
 	case "":
 		return "whether a cheaper node could replace this one is not known: " + string(need.verdict.Doubts[0].Why)
 	case placement.NoPlace:
-		return n.noNewNodeText(need)
+		return noNewNodeText(need)
 	case placement.SeveralNodes:
 		return fmt.Sprintf("the pods would need %s new nodes, and Karpenter launches at most 1", need.count(need.verdict.NewNodes))
 	case placement.SpotToSpotOff:
-		if n.gateIsMoot(need) && need.verdict.Cheaper == 0 {
+		if need.gateIsMoot && need.verdict.Cheaper == 0 {
 			return "no cheaper instance type fits, so enabling SpotToSpotConsolidation would not replace this node by itself"
-		} else if n.gateIsMoot(need) {
+		} else if need.gateIsMoot {
 			return fmt.Sprintf("%s, too few to replace a single spot node; multi-node consolidation has no such minimum", cheaperTypes(fmt.Sprint(need.verdict.Cheaper)))
 		}
 		return "the replacement would be spot, and SpotToSpotConsolidation is disabled"
@@ -34,7 +34,7 @@ func (n *nodeCase) replacementText(need *need) string {
 	if need.reported != nil {
 		return "Karpenter found no cheaper replacement node"
 	}
-	if n.Karpenter.Types == nil && len(n.Karpenter.Prices) > 0 {
+	if need.onlyGivenPrices {
 		return "no cheaper instance type in --prices fits the pods that would move"
 	}
 	return "no cheaper instance type fits the pods that would move"
@@ -55,14 +55,9 @@ func (n *need) count(simulated int) string {
 	return fmt.Sprint(simulated)
 }
 
-// gateIsMoot reports whether the prices show that the spot node would stay with the feature gate too.
-func (n *nodeCase) gateIsMoot(need *need) bool {
-	return need.verdict.Why == placement.SpotToSpotOff && n.Karpenter.Types != nil && need.verdict.Cheaper < placement.MinSpotTypes
-}
-
-func (n *nodeCase) noNewNodeText(need *need) string {
-	if pool, resource := n.limitedBy(need); pool != nil {
-		return fmt.Sprintf("a new node would exceed spec.limits.%s of NodePool %s", resource, pool.Object.Name)
+func noNewNodeText(need *need) string {
+	if need.limitedPool != nil {
+		return fmt.Sprintf("a new node would exceed spec.limits.%s of NodePool %s", need.limitedResource, need.limitedPool.Object.Name)
 	}
 	if need.Need == nil || need.Pools == nil {
 		if need.reported != nil && need.reported.pod != "" {

@@ -23,6 +23,8 @@ type nodeCase struct {
 	// as pods and their budgets are known.
 	blockers []disruption.Blocker
 
+	events nodeEvents
+
 	// The rest is computed when it is first asked for.
 	decided *verdict
 	needs   **need
@@ -52,7 +54,7 @@ func (n *nodeCase) withVerdict(found []check.Finding) []check.Finding {
 		}
 	}
 	if n.verdict().drifts {
-		n.describeDrift(found)
+		describeDrift(n.State.NodeClaim, n.blockers, found)
 	}
 	if n.aboutToGo() {
 		found = slices.DeleteFunc(found, func(f check.Finding) bool { return slices.Contains(budgetCodes, f.Code) })
@@ -70,14 +72,14 @@ func (n *nodeCase) withVerdict(found []check.Finding) []check.Finding {
 }
 
 // describeDrift turns what only blocks consolidation into notes, on a node that drift replaces.
-func (n *nodeCase) describeDrift(found []check.Finding) {
+func describeDrift(claim *karpenter.NodeClaim, blockers []disruption.Blocker, found []check.Finding) {
 	for i := range found {
 		f := &found[i]
 		if scaledown.BlocksRemoval(*f) && f.Code.Has(report.Liftable|report.Need) {
 			f.Severity = report.Info
 			f.Role = report.RoleContext
 		}
-		if grace := n.State.NodeClaim.Spec.TerminationGracePeriod; f.Code == report.DriftQueued && grace != nil && slices.ContainsFunc(n.blockers, disruption.Blocker.OfPod) {
+		if grace := claim.Spec.TerminationGracePeriod; f.Code == report.DriftQueued && grace != nil && slices.ContainsFunc(blockers, disruption.Blocker.OfPod) {
 			f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("Protected pods delay its drain by up to %s (terminationGracePeriod), and are then deleted.", scaledown.FormatDuration(grace.Duration))))
 		}
 	}
@@ -93,6 +95,7 @@ func (c *Cluster) Awaited(name string) []check.Finding {
 	for i := range nodes {
 		if nodes[i].Name == name && nodes[i].Labels[karpenter.NodePoolLabel] != "" {
 			node := &nodeCase{Cluster: c, Node: c.NodeOf(&disruption.Node{Node: &nodes[i]})}
+			node.events = eventsOf(c.Cluster, node.Node)
 			return c.capConfidence(node.conclusion())
 		}
 	}
@@ -112,6 +115,7 @@ func (c *Cluster) nodeOf(n *disruption.Node) *nodeCase {
 
 func (c *Cluster) nodeCase(n *disruption.Node) *nodeCase {
 	node := &nodeCase{Cluster: c, Node: c.NodeOf(n), blockers: c.Karpenter.Blockers(n, c.At)}
+	node.events = eventsOf(c.Cluster, node.Node)
 	node.blockers = append(node.blockers, c.behindAnnotations(n, node.blockers)...)
 	if n.Managed() && n.NodeClaim.DeletionTimestamp != nil {
 		// Pods keep nobody from choosing a node that is being deleted. What they do to its drain stands with that.
@@ -175,5 +179,9 @@ func (n *nodeCase) missing() {
 }
 
 func (n *nodeCase) claimField(field, value, means string) report.Evidence {
-	return report.Evidence{Source: "api:nodeclaims.karpenter.sh/" + n.State.NodeClaim.Name, Field: field, Value: value, Means: means}
+	return claimEvidence(n.State.NodeClaim, field, value, means)
+}
+
+func claimEvidence(claim *karpenter.NodeClaim, field, value, means string) report.Evidence {
+	return report.Evidence{Source: "api:nodeclaims.karpenter.sh/" + claim.Name, Field: field, Value: value, Means: means}
 }

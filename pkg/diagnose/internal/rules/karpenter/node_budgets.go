@@ -23,7 +23,7 @@ func nodeBudgets(n *nodeCase) []check.Finding {
 	}
 	wanted := n.reasons()
 	var states []ReasonState
-	for _, s := range n.pool.States {
+	for _, s := range n.pool.budgets.states {
 		if slices.Contains(wanted, s.Reason) {
 			states = append(states, s)
 		}

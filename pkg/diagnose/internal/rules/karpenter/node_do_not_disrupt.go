@@ -33,7 +33,7 @@ func nodeDoNotDisrupt(n *nodeCase) []check.Finding {
 		f.Reason = "NodePoolTemplate"
 	}
 	f.Summary = fmt.Sprintf("%s is annotated %s: \"true\"%s, which blocks all voluntary disruption.", n.Title(), key, from)
-	f.Because = append(f.Because, n.quote(disruptionBlocked, karpenter.BlockedEvent(karpenter.NodeDoNotDisrupt, n.Release.Rules))...)
+	f.Because = append(f.Because, n.events.quote(disruptionBlocked, karpenter.BlockedEvent(karpenter.NodeDoNotDisrupt, n.Release.Rules))...)
 	f.Headline = "the node is annotated karpenter.sh/do-not-disrupt"
 	return []check.Finding{f}
 }

@@ -3,42 +3,54 @@ package karpenter
 import (
 	"fmt"
 
+	"k8s.io/apimachinery/pkg/api/resource"
+
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 const nodesResource = "nodes" // of spec.limits
 
-// atNodeLimit: a static pool has as many nodes as its limit lets it have, so that
-// none can be started to take the place of another (Karpenter 1.8 to 1.15,
-// pkg/controllers/disruption/staticdrift.go). Those that go count until they are gone.
-func (p *Pool) atNodeLimit() (limit int64, at bool) {
-	q, ok := p.Object.Spec.Limits[nodesResource]
+// nodeLimit is the spec.limits.nodes that a static pool has reached, so that no node can be launched to replace another
+// (Karpenter 1.8 to 1.15, pkg/controllers/disruption/staticdrift.go).
+type nodeLimit struct {
+	limit resource.Quantity
+	// nodeClaims include those that are terminating.
+	nodeClaims int64
+}
+
+// reachedNodeLimit is nil unless the pool is static and known to be at its limit.
+func (p *Pool) reachedNodeLimit() *nodeLimit {
+	limit, ok := p.Object.Spec.Limits[nodesResource]
 	if !ok || !p.Static() || p.ClaimsErr != nil {
-		return 0, false
+		return nil
 	}
-	return q.Value(), p.nodeClaims() >= q.Value()
-}
-
-func (p *Pool) nodeClaims() int64 {
 	s := disruption.StaticOf(p.Object, p.nodesOf[p.Object.Name])
-	return int64(s.Running + s.Pending + s.Deleting)
+	nodeClaims := int64(s.Running + s.Pending + s.Deleting)
+	if nodeClaims < limit.Value() {
+		return nil
+	}
+	return &nodeLimit{limit: limit, nodeClaims: nodeClaims}
 }
 
-// canLaunch reports whether the pool is neither being deleted nor NotReady.
-func (p *Pool) canLaunch() bool {
-	return p.Object.DeletionTimestamp == nil && placement.PoolReady(p.Object)
+// canLaunch reports whether a pool is neither being deleted nor NotReady.
+func canLaunch(pool *karpenter.NodePool) bool {
+	return pool.DeletionTimestamp == nil && placement.PoolReady(pool)
 }
 
-func (p *Pool) nodeLimitEvidence() []report.Evidence {
-	q := p.Object.Spec.Limits[nodesResource]
-	return []report.Evidence{p.Field("spec.limits.nodes", q.String(), fmt.Sprintf("the NodePool has %d, including terminating nodes", p.nodeClaims()))}
+func (l *nodeLimit) text() string { return check.Plural(l.limit.Value(), "node") }
+
+// evidence quotes the limit, and Karpenter's event about it.
+func (l *nodeLimit) evidence(pool *Pool, events nodeEvents) []report.Evidence {
+	limit := pool.Field("spec.limits.nodes", l.limit.String(), fmt.Sprintf("the NodePool has %d, including terminating nodes", l.nodeClaims))
+	return append([]report.Evidence{limit}, events.quote(disruptionBlocked, karpenter.StaticAtLimit)...)
 }
 
-// roomForReplacement lets the pool have one node more than its replicas for a time.
-func (p *Pool) roomForReplacement() []check.Remedy {
-	return []check.Remedy{{Summary: "Raise spec.limits.nodes by one so that Karpenter can launch the replacement.", Steps: p.set(fmt.Sprint(p.nodeClaims()+1), "limits", nodesResource),
+// raise lets the pool have one node more than its replicas for a time.
+func (l *nodeLimit) raise(editor poolEditor) []check.Remedy {
+	return []check.Remedy{{Summary: "Raise spec.limits.nodes by one so that Karpenter can launch the replacement.", Steps: editor.set(fmt.Sprint(l.nodeClaims+1), "limits", nodesResource),
 		Effect: "one node is replaced at a time; spec.replicas does not change"}}
 }

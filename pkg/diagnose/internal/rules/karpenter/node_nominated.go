@@ -38,7 +38,7 @@ func nodeNominated(n *nodeCase) []check.Finding {
 	var until time.Time
 	pods := map[types.NamespacedName]bool{}
 	for _, e := range n.nominations()[n.State.Node.Name] {
-		if !n.withinNomination(e) {
+		if !n.events.withinNomination(e) {
 			continue
 		}
 		pods[types.NamespacedName{Namespace: e.InvolvedObject.Namespace, Name: e.InvolvedObject.Name}] = true
@@ -50,8 +50,8 @@ func nodeNominated(n *nodeCase) []check.Finding {
 			because = append(because, n.EventEvidence(e, "Karpenter nominated the node for this pod"))
 		}
 	}
-	last, reported := n.nominatedEvent()
-	if reported && n.withinNomination(last) {
+	last, reported := n.events.nominatedEvent()
+	if reported && n.events.withinNomination(last) {
 		because = append(because, n.EventEvidence(last, "the node was nominated at that time; the start is not recorded"))
 		until = Later(until, facts.LastSeen(last).Add(window))
 	}
@@ -90,21 +90,21 @@ func (n *nodeCase) nominated() bool {
 		return false
 	}
 	const often = 3
-	e, reported := n.nominatedEvent()
+	e, reported := n.events.nominatedEvent()
 	repeated := e.Count >= often && !e.FirstTimestamp.IsZero() && facts.LastSeen(e).Sub(e.FirstTimestamp.Time) >= patience && n.At.Sub(facts.LastSeen(e)) <= freshEvent
-	return (reported && (repeated || n.withinNomination(e))) || slices.ContainsFunc(n.nominations()[n.State.Node.Name], n.withinNomination)
+	return (reported && (repeated || n.events.withinNomination(e))) || slices.ContainsFunc(n.nominations()[n.State.Node.Name], n.events.withinNomination)
 }
 
-func (n *nodeCase) withinNomination(e corev1.Event) bool {
-	age := n.At.Sub(facts.LastSeen(e))
+func (events nodeEvents) withinNomination(e corev1.Event) bool {
+	age := events.at.Sub(facts.LastSeen(e))
 	return age >= 0 && age < disruption.NominationWindow(batchMaxDuration)
 }
 
 // nominatedEvent is Karpenter's last word on the node, if that is a nomination.
-func (n *nodeCase) nominatedEvent() (corev1.Event, bool) {
-	text := karpenter.BlockedEvent(karpenter.Nominated, n.Release.Rules)
-	e, ok := n.LastEvent(func(e corev1.Event) bool { return e.Reason == disruptionBlocked && e.Message == text })
-	return e, ok && !n.saidSince(e)
+func (events nodeEvents) nominatedEvent() (corev1.Event, bool) {
+	text := karpenter.BlockedEvent(karpenter.Nominated, events.rules)
+	e, ok := events.last(func(e corev1.Event) bool { return e.Reason == disruptionBlocked && e.Message == text })
+	return e, ok && !events.saidSince(e)
 }
 
 // keepsBeingNominated: each nomination is short, but Karpenter has found the node nominated again and again, and still does.

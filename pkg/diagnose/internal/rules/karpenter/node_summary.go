@@ -6,7 +6,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -53,20 +55,19 @@ func (n *nodeCase) summary() report.NodeVerdict {
 		out.NeededBy = scaledown.PodName(need.Pod)
 		out.Constraint = scaledown.ConstraintName(need.Constraint)
 	case need == nil && v.fate != report.FateUnknown && out.Verdict != report.FateUnknown:
-		n.describeRemoval(&out)
+		describeRemoval(&out, n.outcome(), n.staysAfter(), n.mergedWith())
 	}
 	return out
 }
 
 // describeRemoval adds what replaces a node that consolidation removes, and what that saves.
-func (n *nodeCase) describeRemoval(out *report.NodeVerdict) {
-	v := n.outcome()
-	if empty := n.staysAfter(); empty != nil {
-		out.StaysAfter = empty.Name()
+func describeRemoval(out *report.NodeVerdict, v *placement.Verdict, staysAfter *disruption.Node, merged *placement.Command) {
+	if staysAfter != nil {
+		out.StaysAfter = staysAfter.Name()
 	} else if v.Priced {
 		out.HourlySaving = new(scaledown.Rounded(v.Saving))
 	}
-	if merged := n.mergedWith(); merged != nil && len(merged.Launched) > 0 {
+	if merged != nil && len(merged.Launched) > 0 {
 		out.Replacement = merged.Launched[0].InstanceType
 	} else if v.Replacement != nil {
 		out.Replacement = v.Replacement.InstanceType

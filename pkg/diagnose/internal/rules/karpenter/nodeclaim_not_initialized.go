@@ -32,7 +32,8 @@ func nodeClaimNotInitialized(n *nodeCase) []check.Finding {
 		return nil
 	}
 	claim := n.State.NodeClaim
-	held, because := n.awaits()
+	progress := initializationOf(n.State)
+	held, because := awaits(n.Node, progress)
 	since := "since its launch"
 	for _, name := range []string{karpenter.ConditionRegistered, karpenter.ConditionInitialized} {
 		condition := claim.Condition(name)
@@ -51,7 +52,7 @@ func nodeClaimNotInitialized(n *nodeCase) []check.Finding {
 	confidence := report.Proven
 	state := fmt.Sprintf("is not initialized %s, waiting on %s", since, check.Join(held))
 	switch {
-	case n.lost():
+	case progress.lost:
 		state = "no longer has a Node, although one registered"
 		if c := claim.Condition(karpenter.ConditionRegistered); !c.LastTransitionTime.IsZero() {
 			state += " at " + check.UTC(c.LastTransitionTime.Time)
@@ -65,31 +66,36 @@ func nodeClaimNotInitialized(n *nodeCase) []check.Finding {
 	f := check.NewFinding(report.NodeClaimNotInitialized, confidence, n.Subject(),
 		fmt.Sprintf("%s %s: %s applies to it, and it does not count toward disruption budgets.", n.Title(), state, n.lookers()), because...)
 	blockers := append(n.blocked(disruption.CheckNotInitialized), n.blocked(disruption.CheckNoNode)...)
-	f.Because = append(f.Because, n.quote(disruptionBlocked, karpenter.BlockedEvent(blockers[0].Text, n.Release.Rules))...)
+	f.Because = append(f.Because, n.events.quote(disruptionBlocked, karpenter.BlockedEvent(blockers[0].Text, n.Release.Rules))...)
 	f.Headline = "the NodeClaim is not initialized"
 	switch {
-	case n.lost():
+	case progress.lost:
 		f.Headline = "the Node was deleted, but its NodeClaim remains"
-	case n.State.Node != nil && len(n.leftTaints()) > 0:
-		f.Headline = check.Headline("not initialized: startup taint " + n.leftTaints()[0].Key + " is still on the node")
+	case n.State.Node != nil && len(progress.leftTaints) > 0:
+		f.Headline = check.Headline("not initialized: startup taint " + progress.leftTaints[0].Key + " is still on the node")
 	case n.State.Node != nil && n.State.Registered() && n.State.ReadyStatus() != corev1.ConditionTrue:
 		f.Headline = "not initialized: the node is not Ready"
 	case len(held) > 0:
 		f.Headline = "not initialized: " + check.CutAtWord(held[0], 60)
 	}
-	f.Remedies = n.initialize()
-	switch m, known := n.waitsFor(); {
-	case n.lost():
+	f.Remedies = remediesFor(n, scaledown.CheckDeadNode)
+	if len(f.Remedies) > 0 {
+		f.Remedies[0].Warn(report.CautionNote, "If new nodes fail to initialize too, explain one of them for the cause.")
+	} else {
+		f.Remedies = initializationRemedies(n.State, progress)
+	}
+	switch {
+	case progress.lost:
 		f.Reason = "NodeDeleted"
 	case n.State.Node == nil:
 		f.Reason = "NodeNotFound"
-	case len(n.leftTaints()) > 0:
+	case len(progress.leftTaints) > 0:
 		f.Reason = "StartupTaintsExist"
-		f.Key = n.leftTaints()[0].Key
-	case known:
-		f.Reason = m.Reason
-		f.Key = m.Key
-		f.ShortFix = m.ShortFix
+		f.Key = progress.leftTaints[0].Key
+	case progress.wait != nil:
+		f.Reason = progress.wait.Reason
+		f.Key = progress.wait.Key
+		f.ShortFix = progress.wait.ShortFix
 	}
 	return []check.Finding{f}
 }
@@ -103,88 +109,84 @@ func (n *nodeCase) lookers() string {
 	return "no disruption method"
 }
 
-// lost: a node had registered, and is not there any more.
-func (n *nodeCase) lost() bool {
-	return n.State.Node == nil && n.State.NodeClaim.IsTrue(karpenter.ConditionRegistered)
+// initialization is how far a node has got that Karpenter has not initialized.
+type initialization struct {
+	// lost: a node had registered, and is gone.
+	lost bool
+	// leftTaints are the startup taints that are still on the node.
+	leftTaints []corev1.Taint
+	// wait is what the condition Initialized waits for, or nil if its message is not recognized.
+	wait *signatures.Match
 }
 
-// leftTaints are startup taints that are still on the node.
-func (n *nodeCase) leftTaints() []corev1.Taint {
-	var out []corev1.Taint
-	if n.State.Node == nil {
-		return nil
-	}
-	for _, t := range n.State.NodeClaim.Spec.StartupTaints {
-		if slices.ContainsFunc(n.State.Node.Spec.Taints, func(on corev1.Taint) bool { return on.Key == t.Key && on.Effect == t.Effect }) {
-			out = append(out, t)
+func initializationOf(node *disruption.Node) (progress initialization) {
+	claim := node.NodeClaim
+	progress.lost = node.Node == nil && claim.IsTrue(karpenter.ConditionRegistered)
+	for _, startup := range claim.Spec.StartupTaints {
+		same := func(t corev1.Taint) bool { return t.Key == startup.Key && t.Effect == startup.Effect }
+		if node.Node != nil && slices.ContainsFunc(node.Node.Spec.Taints, same) {
+			progress.leftTaints = append(progress.leftTaints, startup)
 		}
 	}
-	return out
+	if c := claim.Condition(karpenter.ConditionInitialized); c != nil && c.Status != "True" {
+		if match, known := initializationWaits.Match(c.Message); known {
+			progress.wait = &match
+		}
+	}
+	return progress
 }
 
 // awaits is what the objects themselves show to be missing.
-func (n *nodeCase) awaits() (held []string, because []report.Evidence) {
-	if n.State.Node == nil {
-		return []string{"no node has joined"}, []report.Evidence{n.claimField("status.nodeName", cmp.Or(n.State.NodeClaim.Status.NodeName, "(absent)"), "no Node has its providerID "+check.Truncate(n.State.NodeClaim.Status.ProviderID, 100))}
+func awaits(node *scaledown.Node, progress initialization) (held []string, because []report.Evidence) {
+	if node.State.Node == nil {
+		return []string{"no node has joined"}, []report.Evidence{claimEvidence(node.State.NodeClaim, "status.nodeName", cmp.Or(node.State.NodeClaim.Status.NodeName, "(absent)"), "no Node has its providerID "+check.Truncate(node.State.NodeClaim.Status.ProviderID, 100))}
 	}
-	if !n.State.Registered() {
+	if !node.State.Registered() {
 		held = append(held, "the node's registration")
-		because = append(because, n.Field("metadata.labels["+karpenter.RegisteredLabel+"]", cmp.Or(n.State.Node.Labels[karpenter.RegisteredLabel], "(absent)"), "Karpenter sets it to true once it has matched the node to its NodeClaim"))
+		because = append(because, node.Field("metadata.labels["+karpenter.RegisteredLabel+"]", cmp.Or(node.State.Node.Labels[karpenter.RegisteredLabel], "(absent)"), "Karpenter sets it to true once it has matched the node to its NodeClaim"))
 	}
-	for _, t := range n.leftTaints() {
+	for _, t := range progress.leftTaints {
 		held = append(held, "the startup taint "+t.ToString())
-		because = append(because, n.Field("spec.taints", t.ToString(), "a startup taint that is still on the node; its agent must remove it, Karpenter never does"))
+		because = append(because, node.Field("spec.taints", t.ToString(), "a startup taint that is still on the node; its agent must remove it, Karpenter never does"))
 	}
-	if status := n.State.ReadyStatus(); status != corev1.ConditionTrue {
+	if status := node.State.ReadyStatus(); status != corev1.ConditionTrue {
 		held = append(held, fmt.Sprintf("the node's condition Ready (%s)", cmp.Or(string(status), "absent")))
-		because = append(because, n.Field("status.conditions[Ready]", cmp.Or(string(status), "(absent)"), "the node must become Ready once"))
+		because = append(because, node.Field("status.conditions[Ready]", cmp.Or(string(status), "(absent)"), "the node must become Ready once"))
 	}
 	return held, because
 }
 
 var initializationWaits = signatures.Load("karpenter-initialization")
 
-// waitsFor recognizes the message of the condition Initialized.
-func (n *nodeCase) waitsFor() (signatures.Match, bool) {
-	if c := n.State.NodeClaim.Condition(karpenter.ConditionInitialized); c != nil && c.Status != "True" {
-		return initializationWaits.Match(c.Message)
-	}
-	return signatures.Match{}, false
-}
-
-func (n *nodeCase) initialize() []check.Remedy {
-	if dead := remediesFor(n, scaledown.CheckDeadNode); len(dead) > 0 {
-		dead[0].Warn(report.CautionNote, "If new nodes fail to initialize too, explain one of them for the cause.")
-		return dead
-	}
+func initializationRemedies(node *disruption.Node, progress initialization) []check.Remedy {
 	var out []check.Remedy
-	for _, t := range n.leftTaints() {
+	for _, t := range progress.leftTaints {
 		out = append(out, check.Remedy{
 			Summary:  "Check the agent or DaemonSet that should remove taint " + t.Key + ". Remove the taint yourself only once that agent works.",
-			Steps:    change.RemoveTaint(n.State.Node, t.Key, t.Effect),
+			Steps:    change.RemoveTaint(node.Node, t.Key, t.Effect),
 			Cautions: report.Warn(report.CautionAvailability, "If you remove the taint earlier, pods can be scheduled before the agent is ready."),
 		})
 	}
-	if n.lost() {
+	if progress.lost {
 		return []check.Remedy{{
 			Summary:  "If the instance still exists, delete the NodeClaim. Otherwise Karpenter garbage-collects it; it checks every 2 minutes.",
-			Steps:    change.Delete(change.NodeClaim(n.State.NodeClaim.Name)),
+			Steps:    change.Delete(change.NodeClaim(node.NodeClaim.Name)),
 			Cautions: report.Warn(report.CautionDataLoss, "The instance is terminated with everything that runs on it."),
 		}}
 	}
-	if n.State.Node == nil {
+	if node.Node == nil {
 		out = append(out, check.Remedy{
 			Action: report.ActionNext, Summary: "Check the node role's access entry or aws-auth, the route to the API server, and the kubelet log. Karpenter replaces the instance after 15 minutes, and the next one fails the same way.",
-			Steps: change.Describe(change.NodeClaim(n.State.NodeClaim.Name)),
+			Steps: change.Describe(change.NodeClaim(node.NodeClaim.Name)),
 		})
 	}
-	if match, known := n.waitsFor(); known {
-		out = append(out, check.Remedy{Summary: match.Fix, Steps: change.Inspect("", "get", "pods", "-A", "-o", "wide", "--field-selector", "spec.nodeName="+n.State.Name())})
+	if progress.wait != nil {
+		out = append(out, check.Remedy{Summary: progress.wait.Fix, Steps: change.Inspect("", "get", "pods", "-A", "-o", "wide", "--field-selector", "spec.nodeName="+node.Name())})
 	}
 	if len(out) == 0 {
 		out = append(out, check.Remedy{
 			Summary:  "If the node cannot recover, delete its NodeClaim.",
-			Steps:    change.Delete(change.NodeClaim(n.State.NodeClaim.Name)),
+			Steps:    change.Delete(change.NodeClaim(node.NodeClaim.Name)),
 			Cautions: report.Warn(report.CautionRestart, "The instance is terminated and the pods on it are evicted."),
 		})
 	}

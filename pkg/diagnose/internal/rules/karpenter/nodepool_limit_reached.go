@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
@@ -27,7 +28,7 @@ func nodePoolLimitReached(p *Pool) []check.Finding {
 	exceeded := false
 	for _, name := range sortedResources(p.Object.Spec.Limits) {
 		limit := p.Object.Spec.Limits[name]
-		used, ok := p.used(name)
+		used, ok := used(p.Object, name)
 		if !ok {
 			p.Gaps.AddText("status.resources of NodePool "+p.Object.Name, "no "+string(name)+" in it", "whether spec.limits."+string(name)+" is reached is not known", "collect nodepools.karpenter.sh with its status")
 			continue
@@ -60,7 +61,7 @@ func nodePoolLimitReached(p *Pool) []check.Finding {
 	f.Key = strings.Join(resources, ",")
 	f.Remedies = []check.Remedy{{
 		Summary: "Raise spec.limits by at least the smallest allowed node, so that Karpenter can launch replacements.",
-		Steps:   p.openEditor(),
+		Steps:   p.editor.openEditor(),
 		Effect:  "a limit never removes nodes, so lowering it does not scale down",
 	}}
 	f.Headline = "spec.limits reached: " + check.Join(reached)
@@ -74,12 +75,12 @@ func nodePoolLimitReached(p *Pool) []check.Finding {
 }
 
 // used is what the pool's status counts of a resource.
-func (p *Pool) used(name corev1.ResourceName) (resource.Quantity, bool) {
-	if q, ok := p.Object.Status.Resources[name]; ok {
+func used(pool *karpenter.NodePool, name corev1.ResourceName) (resource.Quantity, bool) {
+	if q, ok := pool.Status.Resources[name]; ok {
 		return q, true
 	}
-	if name == "nodes" && p.Object.Status.Nodes != nil {
-		return *resource.NewQuantity(*p.Object.Status.Nodes, resource.DecimalSI), true
+	if name == "nodes" && pool.Status.Nodes != nil {
+		return *resource.NewQuantity(*pool.Status.Nodes, resource.DecimalSI), true
 	}
 	return resource.Quantity{}, false
 }
@@ -97,7 +98,7 @@ func sortedResources(list corev1.ResourceList) []corev1.ResourceName {
 func (p *Pool) raiseLimits() (check.Remedy, bool) {
 	limits := map[corev1.ResourceName]string{}
 	for _, name := range sortedResources(p.Object.Spec.Limits) {
-		used, ok := p.used(name)
+		used, ok := used(p.Object, name)
 		if !ok || used.Cmp(p.Object.Spec.Limits[name]) < 0 {
 			continue
 		}
@@ -120,6 +121,6 @@ func (p *Pool) raiseLimits() (check.Remedy, bool) {
 		used.Add(least)
 		limits[name] = used.String()
 	}
-	return check.Remedy{Summary: "To let the NodePool grow, raise spec.limits by the size of its smallest node.", Steps: p.set(limits, "limits"),
+	return check.Remedy{Summary: "To let the NodePool grow, raise spec.limits by the size of its smallest node.", Steps: p.editor.set(limits, "limits"),
 		Effect: "one more node can be launched; a limit never removes nodes, so lowering it does not scale down"}, len(limits) > 0
 }

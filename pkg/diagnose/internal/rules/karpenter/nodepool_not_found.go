@@ -47,7 +47,7 @@ func nodePoolNotFound(n *nodeCase) []check.Finding {
 		}
 		return []check.Finding{f}
 	case n.pool == nil:
-		owner := n.ownedBy(name)
+		owner := ownedBy(n.State.NodeClaim, name)
 		goes := "so it remains until it is deleted"
 		if owner != "" {
 			goes = "but the garbage collector deletes its NodeClaim, which the NodePool owned, regardless of disruption budgets"
@@ -58,7 +58,7 @@ func nodePoolNotFound(n *nodeCase) []check.Finding {
 		f.Headline = "NodePool " + check.Truncate(name, 63) + " no longer exists"
 		f.Reason = "NodePoolDeleted"
 		f.Key = name
-		f.Because = append(f.Because, n.quote(disruptionBlocked, karpenter.BlockedEvent(karpenter.NodePoolNotFound(name), n.Release.Rules))...)
+		f.Because = append(f.Because, n.events.quote(disruptionBlocked, karpenter.BlockedEvent(karpenter.NodePoolNotFound(name), n.Release.Rules))...)
 		f.Remedies = []check.Remedy{{Summary: "If the node is no longer wanted, delete its NodeClaim.", Steps: change.Delete(change.NodeClaim(n.State.NodeClaim.Name)),
 			Cautions: report.Warn(report.CautionAvailability, "The node is drained and its instance terminated; no replacement is launched first.")},
 			check.Instead("To keep the node, recreate its NodePool.")}
@@ -68,7 +68,7 @@ func nodePoolNotFound(n *nodeCase) []check.Finding {
 		}
 		return []check.Finding{f}
 	}
-	event, _ := n.poolNotFoundEvent()
+	event, _ := n.events.poolNotFound(n.pool.Object.Name)
 	f := check.NewFinding(report.NodePoolNotFound, report.Likely, n.Subject(),
 		fmt.Sprintf("Karpenter reports NodePool %s as not found for %s although it exists: it cannot list the instance types, because the NodeClass or the cloud provider is failing.", name, n.Title()),
 		n.EventEvidence(event, "Karpenter reports this both for a deleted NodePool and when it cannot list instance types"))
@@ -93,32 +93,24 @@ func (n *nodeCase) poolUnusable() bool {
 	if n.pool == nil {
 		return n.PoolsErr == nil
 	}
-	_, current := n.poolNotFoundEvent()
+	_, current := n.events.poolNotFound(n.pool.Object.Name)
 	return current
 }
 
-func (n *nodeCase) poolNotFoundEvent() (event corev1.Event, current bool) {
-	event, ok := n.LastEvent(func(e corev1.Event) bool {
-		return e.Reason == disruptionBlocked && strings.EqualFold(strings.TrimPrefix(e.Message, "Cannot disrupt Node: "), karpenter.NodePoolNotFound(n.pool.Object.Name))
+func (events nodeEvents) poolNotFound(pool string) (event corev1.Event, current bool) {
+	event, ok := events.last(func(e corev1.Event) bool {
+		return e.Reason == disruptionBlocked && strings.EqualFold(strings.TrimPrefix(e.Message, "Cannot disrupt Node: "), karpenter.NodePoolNotFound(pool))
 	})
-	return event, ok && n.At.Sub(facts.LastSeen(event)) <= freshEvent && !n.saidSince(event)
+	return event, ok && events.at.Sub(facts.LastSeen(event)) <= freshEvent && !events.saidSince(event)
 }
 
 // ownedBy is the UID of the NodePool that the NodeClaim names as its owner, ""
 // where it names none, as after a deletion that leaves what it owns alone.
-func (n *nodeCase) ownedBy(pool string) string {
-	for _, o := range n.State.NodeClaim.OwnerReferences {
+func ownedBy(claim *karpenter.NodeClaim, pool string) string {
+	for _, o := range claim.OwnerReferences {
 		if o.Kind == "NodePool" && o.Name == pool {
 			return cmp.Or(string(o.UID), "(no UID)")
 		}
 	}
 	return ""
-}
-
-// saidSince: Karpenter has judged the node otherwise after the event.
-func (n *nodeCase) saidSince(event corev1.Event) bool {
-	_, ok := n.LastEvent(func(e corev1.Event) bool {
-		return (e.Reason == disruptionBlocked || e.Reason == unconsolidatable) && e.Message != event.Message && facts.LastSeen(e).After(facts.LastSeen(event))
-	})
-	return ok
 }

@@ -56,14 +56,14 @@ func (c constraint) String() string {
 func (n *nodeCase) loosen(c constraint, pod *corev1.Pod) check.Remedy {
 	r := n.PatchTemplate(pod, nil, check.Remedy{Summary: fmt.Sprintf("Make the %s in %s a preference.", c, scaledown.WorkloadName(pod)),
 		Effect: "Karpenter can then launch a node for the pod, unless another constraint prevents it"})
-	if c.kind == "pod affinity" && n.needsDaemonSetPod(pod, c.key) {
+	if c.kind == "pod affinity" && needsDaemonSetPod(n.State.Pods, pod, c.key) {
 		r.Summary = fmt.Sprintf("Remove the %s from %s: Karpenter ignores DaemonSet pods when it simulates a new node.", c, scaledown.WorkloadName(pod))
 	}
 	return r
 }
 
 // needsDaemonSetPod reports whether the pod has a required affinity to a DaemonSet's pod.
-func (n *nodeCase) needsDaemonSetPod(pod *corev1.Pod, key string) bool {
+func needsDaemonSetPod(onNode []*corev1.Pod, pod *corev1.Pod, key string) bool {
 	if pod.Spec.Affinity == nil || pod.Spec.Affinity.PodAffinity == nil {
 		return false
 	}
@@ -72,7 +72,7 @@ func (n *nodeCase) needsDaemonSetPod(pod *corev1.Pod, key string) bool {
 			continue
 		}
 		selector, err := metav1.LabelSelectorAsSelector(term.LabelSelector)
-		if err == nil && slices.ContainsFunc(n.State.Pods, func(other *corev1.Pod) bool {
+		if err == nil && slices.ContainsFunc(onNode, func(other *corev1.Pod) bool {
 			return disruption.IsDaemonSetPod(other) && selector.Matches(labels.Set(other.Labels))
 		}) {
 			return true

@@ -52,10 +52,10 @@ func (c *Cluster) provisionerNamed(name string) *provisioner {
 }
 
 // provisionerKeeps reports a Provisioner that removes no node, or only empty ones.
-func (n *nodeCase) provisionerKeeps(p *provisioner) (check.Finding, bool) {
+func provisionerKeeps(node *scaledown.Node, p *provisioner) (check.Finding, bool) {
 	consolidates := p.Spec.Consolidation != nil && p.Spec.Consolidation.Enabled != nil && *p.Spec.Consolidation.Enabled
 	stay := 0
-	for _, pod := range n.State.Pods {
+	for _, pod := range node.State.Pods {
 		if disruption.IsReschedulable(pod) {
 			stay++
 		}
@@ -70,15 +70,15 @@ func (n *nodeCase) provisionerKeeps(p *provisioner) (check.Finding, bool) {
 		return check.Finding{}, false
 	case p.Spec.TTLSecondsAfterEmpty == nil:
 		f := check.NewFinding(report.ConsolidationNever, report.Proven, report.Subject{Kind: "Provisioner", Name: p.Metadata.Name},
-			fmt.Sprintf("%s is not removed: Provisioner %s sets neither ttlSecondsAfterEmpty nor consolidation, so Karpenter keeps even empty nodes.", n.Title(), name),
+			fmt.Sprintf("%s is not removed: Provisioner %s sets neither ttlSecondsAfterEmpty nor consolidation, so Karpenter keeps even empty nodes.", node.Title(), name),
 			report.Evidence{Source: source, Field: "spec.consolidation.enabled", Value: "(absent)", Means: "nodes are not consolidated"},
 			report.Evidence{Source: source, Field: "spec.ttlSecondsAfterEmpty", Value: "(absent)", Means: "empty nodes are not removed"})
 		f.Headline = "neither consolidation nor ttlSecondsAfterEmpty is set, so no node is removed"
 		f.Remedies = []check.Remedy{turnOn}
 		return f, true
-	case stay > 0 && n.OwnPodsErr() == nil:
-		f := check.NewFinding(report.PolicyWhenEmpty, report.Proven, n.Subject(),
-			fmt.Sprintf("%s is not removed: Provisioner %s removes only empty nodes, and %s on it.", n.Title(), name, check.Verb(stay, "a pod is", fmt.Sprintf("%d pods are", stay))),
+	case stay > 0 && node.OwnPodsErr() == nil:
+		f := check.NewFinding(report.PolicyWhenEmpty, report.Proven, node.Subject(),
+			fmt.Sprintf("%s is not removed: Provisioner %s removes only empty nodes, and %s on it.", node.Title(), name, check.Verb(stay, "a pod is", fmt.Sprintf("%d pods are", stay))),
 			report.Evidence{Source: source, Field: "spec.ttlSecondsAfterEmpty", Value: fmt.Sprint(*p.Spec.TTLSecondsAfterEmpty), Means: "pods of DaemonSets do not count"})
 		f.Headline = fmt.Sprintf("Provisioner %s removes only empty nodes, and %s on this one", name, check.Verb(stay, "a pod is", fmt.Sprintf("%d pods are", stay)))
 		f.Remedies = []check.Remedy{turnOn}
@@ -133,7 +133,7 @@ func ofProvisioner(n *nodeCase) []check.Finding {
 	}
 	made := report.Evidence{Source: "api:nodes/" + n.State.Name(), Field: "metadata.labels[" + scaledown.ProvisionerLabel + "]", Value: check.Truncate(name, 100), Means: "launched by a Karpenter version that predates NodePools"}
 	if p := n.provisionerNamed(name); p != nil {
-		if f, ok := n.provisionerKeeps(p); ok {
+		if f, ok := provisionerKeeps(n.Node, p); ok {
 			f.Because = append(f.Because, made)
 			return []check.Finding{f}
 		}

@@ -30,13 +30,13 @@ func (n *nodeCase) markPassing(found []check.Finding) []check.Finding {
 		case report.ConsolidateAfterRunning:
 			// The rule suggests a change only for a timer that keeps being reset.
 			// A short one runs on every node after a rollout, so only known resets make it last.
-			noResetsKnown := len(f.Remedies) > 0 && len(f.Remedies[0].Steps) == 0 && n.hasShortTimer()
+			noResetsKnown := len(f.Remedies) > 0 && len(f.Remedies[0].Steps) == 0 && hasShortTimer(n.pool.Object)
 			f.Passing = len(f.Remedies) == 0 || f.Reason == "DebugPod" || noResetsKnown
 			if len(f.Remedies) == 0 {
 				f.Remedies = []check.Remedy{check.Wait("The timer elapses at " + n.Clock(n.timer().Ends) + ", unless a pod is added or removed first.")}
 			}
 		case report.DestinationConsolidateAfter:
-			if !slices.ContainsFunc(n.need().waitsFor, func(to *disruption.Node) bool { return !n.nodeOf(to).hasShortTimer() }) {
+			if !slices.ContainsFunc(n.need().waitsFor, func(to *disruption.Node) bool { return !hasShortTimer(n.nodeOf(to).pool.Object) }) {
 				passing.Wait(f, "Those nodes accept pods once their consolidateAfter has elapsed.")
 			}
 		case report.NodeNominated:
@@ -48,8 +48,8 @@ func (n *nodeCase) markPassing(found []check.Finding) []check.Finding {
 	return found
 }
 
-func (n *nodeCase) hasShortTimer() bool {
-	return n.pool.Object.Disruption().ConsolidateAfter.Duration <= passing.Timer
+func hasShortTimer(pool *karpenter.NodePool) bool {
+	return pool.Disruption().ConsolidateAfter.Duration <= passing.Timer
 }
 
 // onlyNewJobs reports whether every pod with do-not-disrupt belongs to a new Job.

@@ -41,7 +41,7 @@ func podEventNotRecorded(n *nodeCase) []check.Finding {
 		counts = "became"
 	}
 	timer := disruption.TimerOf(n.pool.Object, claim, at)
-	events := slices.DeleteFunc(append(n.podEvents(), n.stoppedSince(recorded)...), func(e podEvent) bool { return e.at.After(at) })
+	events := slices.DeleteFunc(append(n.podEvents(), stoppedSince(n.Node, n.podLives(), recorded)...), func(e podEvent) bool { return e.at.After(at) })
 	slices.SortStableFunc(events, func(left, right podEvent) int { return left.at.Compare(right.at) })
 	if recorded.IsZero() || len(events) == 0 || (timer.State != disruption.TimerRunning && timer.State != disruption.TimerElapsed) {
 		return nil
@@ -69,16 +69,15 @@ func podEventNotRecorded(n *nodeCase) []check.Finding {
 
 // stoppedSince are pods that are gone and that the kubelet stopped after a moment, by
 // its events. Only a pod whose binding was that moment is surely none of a DaemonSet.
-func (n *nodeCase) stoppedSince(recorded time.Time) []podEvent {
-	if n.State.Node == nil {
+func stoppedSince(node *scaledown.Node, lives *podLives, recorded time.Time) []podEvent {
+	if node.State.Node == nil {
 		return nil
 	}
-	lives := n.podLives()
 	var out []podEvent
-	for _, e := range lives.killed[n.State.Node.Name] {
+	for _, e := range lives.killed[node.State.Node.Name] {
 		name := eventPod(e)
 		bound := slices.ContainsFunc(lives.bound[name], func(at time.Time) bool { return at.Sub(recorded).Abs() <= 2*time.Second })
-		if !bound || n.PodNamed(name.Namespace, name.Name) != nil {
+		if !bound || node.PodNamed(name.Namespace, name.Name) != nil {
 			continue
 		}
 		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: name.Namespace, Name: name.Name}}

@@ -102,7 +102,14 @@ func (c *Cluster) poolOf(pool *karpenter.NodePool) *Pool {
 		}
 	}
 	p := &Pool{Cluster: c, Object: pool, At: scaledown.BudgetEvaluationTime(c.Cluster, pool.Name), Members: nodes, Spec: budget.NewPool(pool.Disruption())}
-	p.States = p.evaluate()
+	question := scaledown.BudgetQuestionOf(c.Cluster)
+	p.budgets = evaluateBudgets(p)
+	p.clock = viewerClock{at: p.At, zone: c.ClockZone(), chosen: c.Zone != nil, name: c.ZoneName(), offset: scaledown.UTCOffset(c.Cluster)}
+	if question.Wish != nil {
+		p.wish = &zonedWish{Wish: question.Wish, clock: p.clock}
+	}
+	p.editor = poolEditor{pool: pool, spec: p.Spec, rules: c.Release.Rules, fromFile: c.Stated(pool.Name)}
+	p.corrector = corrector{at: p.At, onlyEmpty: p.OnlyEmpty(), inValues: p.inValues(), wish: p.wish, loadZone: question.LoadZone}
 	c.pools[pool.Name] = p
 	return p
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
 	"github.com/noderes/kubectl-noderes/pkg/internal/support"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -28,7 +29,7 @@ const patience = 10 * time.Minute
 // have places by a plan. It is never more than likely: Karpenter takes its pods
 // and targets in its own order, and keeps nominations in its memory.
 func (n *nodeCase) probablyRemovable() check.Finding {
-	s, _ := n.pool.stateOf(n.disruptionReason())
+	s, _ := n.pool.budgets.stateOf(n.disruptionReason())
 	leaves := fmt.Sprintf("the disruption budgets of NodePool %s allow %s for %s", n.pool.Object.Name, Amount(RemainingOf(s)), s.Reason)
 	c := n.contradicted()
 	but := c.clause
@@ -38,14 +39,14 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 		headline = "the node is empty and has no known blocker"
 		outlook = "the node is empty"
 		empty := "it is empty, with no pod to move"
-		if cheap, proof := n.costNothing(); cheap > 0 {
+		if cheap, proof := costNothing(n.State.Pods, n.Release.Rules); cheap > 0 {
 			empty = fmt.Sprintf("Karpenter treats it as empty, because evicting its %s has no disruption cost, and does not simulate rescheduling", check.Plural(cheap, "pod"))
 			because = append(proof, because...)
 		}
 		summary = fmt.Sprintf("No known blocker applies to %s: %s, and %s, so Karpenter will probably remove it%s.", lowerTitle(n), empty, leaves, but)
 	} else {
 		var plan string
-		outlook, plan = n.planText()
+		outlook, plan = planText(n.outcome(), n.mergedWith())
 		headline = check.Headline("no known blocker, and " + outlook)
 		summary = fmt.Sprintf("No known blocker applies to %s: in the simulation %s, and %s, so Karpenter will probably consolidate it, alone or with other nodes%s.", lowerTitle(n), plan, leaves, but)
 		proof, room := scaledown.MovesEvidence(n.outcome().Moves)
@@ -54,7 +55,7 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 	}
 	because = append(because, n.pool.BudgetEvidence(s.Allowance.DecidedBy, "decides for "+string(s.Reason))...)
 	because = append(because, n.clockEvidence())
-	if sticks, proof := n.drainSticks(); sticks != "" {
+	if sticks, proof := drainSticks(n.Karpenter, n.State, n.At); sticks != "" {
 		summary = strings.TrimSuffix(summary, ".") + sticks + "."
 		because = append(because, proof...)
 	}
@@ -108,9 +109,8 @@ func (n *nodeCase) describeStaysAfter(f *check.Finding, empty *disruption.Node) 
 }
 
 // planText says where the pods of a node go, briefly and in full.
-func (n *nodeCase) planText() (brief, clause string) {
-	v := n.outcome()
-	if merged := n.mergedWith(); merged != nil {
+func planText(v *placement.Verdict, merged *placement.Command) (brief, clause string) {
+	if merged != nil {
 		others := check.Plural(len(merged.Removed)-1, "other node")
 		return "it can be consolidated together with " + others, "it is needed alone, but multi-node consolidation removes it together with " + others
 	}
@@ -129,11 +129,10 @@ func (n *nodeCase) planText() (brief, clause string) {
 // drainSticks: a version that knows no rule of several budgets on one pod chooses
 // the node, and the eviction API then refuses the pod (Kubernetes 1.37,
 // pkg/registry/core/pod/storage/eviction.go).
-func (n *nodeCase) drainSticks() (text string, because []report.Evidence) {
-	evictions := n.Karpenter
+func drainSticks(evictions disruption.Cluster, node *disruption.Node, at time.Time) (text string, because []report.Evidence) {
 	evictions.Rules.SeveralPDBsBlock = true
 	var pods []string
-	for _, b := range evictions.PodBlockers(n.State, n.At) {
+	for _, b := range evictions.PodBlockers(node, at) {
 		if b.Check != disruption.CheckSeveralPDBs {
 			continue
 		}
@@ -151,7 +150,7 @@ func (n *nodeCase) drainSticks() (text string, because []report.Evidence) {
 		return "", nil
 	}
 	ends := "indefinitely, as there is no terminationGracePeriod"
-	if tgp := n.State.NodeClaim.Spec.TerminationGracePeriod; tgp != nil {
+	if tgp := node.NodeClaim.Spec.TerminationGracePeriod; tgp != nil {
 		ends = "for " + scaledown.FormatDuration(tgp.Duration) + " (terminationGracePeriod)"
 	}
 	return fmt.Sprintf("; its drain may then wait %s, because more than one PodDisruptionBudget selects %s, which the eviction API rejects", ends, scaledown.JoinFirstFew(pods)), because
@@ -160,8 +159,8 @@ func (n *nodeCase) drainSticks() (text string, because []report.Evidence) {
 // costNothing counts the pods of an empty node that would have to be moved if
 // their eviction cost anything (Karpenter 1.14, pkg/utils/disruption:
 // EvictionCost).
-func (n *nodeCase) costNothing() (pods int, because []report.Evidence) {
-	for _, p := range n.State.Pods {
+func costNothing(onNode []*corev1.Pod, rules karpenter.Rules) (pods int, because []report.Evidence) {
+	for _, p := range onNode {
 		if !disruption.IsReschedulable(p) {
 			continue
 		}
@@ -169,8 +168,8 @@ func (n *nodeCase) costNothing() (pods int, because []report.Evidence) {
 		if pods > scaledown.MostNamed {
 			continue
 		}
-		cost := fmt.Sprintf("eviction cost %.4g, no more than 0", disruption.EvictionCost(p, n.Release.Rules))
-		annotation, value := disruption.StatedCost(p, n.Release.Rules)
+		cost := fmt.Sprintf("eviction cost %.4g, no more than 0", disruption.EvictionCost(p, rules))
+		annotation, value := disruption.StatedCost(p, rules)
 		e := scaledown.PodFieldEvidence(p, "metadata.annotations["+annotation+"]", check.Truncate(value, 60), cost)
 		if e.Value == "" && p.Spec.Priority != nil {
 			e = scaledown.PodFieldEvidence(p, "spec.priority", fmt.Sprint(*p.Spec.Priority), cost)
@@ -205,8 +204,9 @@ func (n *nodeCase) contradicted() contradiction {
 	}
 	ends := n.timer().Ends
 	condition := n.State.NodeClaim.Condition(karpenter.ConditionConsolidatable)
-	e, refused := n.refused()
-	switch since := Later(ends, n.LastChange().At); {
+	since := Later(ends, n.LastChange().At)
+	e, refused := n.events.refused(since, n.Empty())
+	switch {
 	case refused:
 		c.because = append(c.because, n.EventEvidence(e, "the objects do not show this blocker, or it has since cleared"))
 		c.clause = fmt.Sprintf("; but at %s Karpenter reported %q, which the objects do not show", check.UTC(facts.LastSeen(e)), check.Truncate(e.Message, 200))
@@ -214,7 +214,7 @@ func (n *nodeCase) contradicted() contradiction {
 	case (condition == nil || condition.Status != metav1.ConditionTrue) && n.At.Sub(ends) >= time.Minute:
 		c.clause = fmt.Sprintf(", once it sets the Consolidatable condition, which is missing although consolidateAfter elapsed at %s", check.UTC(ends))
 		c.headline = "no known blocker, but Karpenter has not marked the node Consolidatable"
-	case n.At.Sub(since) > patience && n.open(n.At.Add(-patience)):
+	case n.At.Sub(since) > patience && n.pool.budgets.openThroughout(n.disruptionReason(), n.At.Add(-patience), n.At):
 		c.clause = fmt.Sprintf("; but Karpenter has not acted since %s (for %s) although it retries every 5m, so there may be another blocker", check.UTC(since), scaledown.FormatDuration(n.At.Sub(since)))
 		c.headline = "no known blocker, but Karpenter has not acted for " + scaledown.FormatDuration(n.At.Sub(since).Truncate(time.Minute))
 	default:
@@ -227,35 +227,24 @@ func (n *nodeCase) contradicted() contradiction {
 // refused is Karpenter's last event that something keeps the node, if nothing
 // that counts has changed since, and it is not so old that it would have been
 // said again.
-func (n *nodeCase) refused() (corev1.Event, bool) {
-	nominated := karpenter.BlockedEvent(karpenter.Nominated, n.Release.Rules)
+func (events nodeEvents) refused(lastChange time.Time, empty bool) (corev1.Event, bool) {
+	nominated := karpenter.BlockedEvent(karpenter.Nominated, events.rules)
 	// These speak of what repair or drift cannot do, and of nothing that keeps a node from consolidation.
 	others := []string{nominated, karpenter.DoNotRepair, karpenter.EndlessRepair, karpenter.StaticAtLimit}
-	e, ok := n.LastEvent(func(e corev1.Event) bool {
+	e, ok := events.last(func(e corev1.Event) bool {
 		return (e.Reason == disruptionBlocked || e.Reason == unconsolidatable) && !slices.Contains(others, e.Message)
 	})
-	if !ok || facts.LastSeen(e).Before(Later(n.timer().Ends, n.LastChange().At)) {
+	if !ok || facts.LastSeen(e).Before(lastChange) {
 		return corev1.Event{}, false
 	}
 	age := freshEvent
 	if e.Reason == unconsolidatable {
 		age = repeated
 	}
-	if n.Empty() && e.Reason == unconsolidatable {
+	if empty && e.Reason == unconsolidatable {
 		return corev1.Event{}, false // it spoke of pods that are gone
 	}
-	return e, n.At.Sub(facts.LastSeen(e)) <= age
-}
-
-// open: the budgets have left something for the node's way out ever since.
-func (n *nodeCase) open(since time.Time) bool {
-	s, _ := n.pool.stateOf(n.disruptionReason())
-	for _, segment := range n.pool.Spec.Timeline(s.Reason, s.Usage.Total, since, n.At) {
-		if segment.Allowed == 0 {
-			return false
-		}
-	}
-	return true
+	return e, events.at.Sub(facts.LastSeen(e)) <= age
 }
 
 // clockEvidence is when the node became consolidatable.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/gap"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
@@ -39,7 +40,7 @@ func repairIgnoresBudget(n *nodeCase) []check.Finding {
 	if_ := ""
 	if !known {
 		confidence = report.Possible
-		if_ = n.repairUnknown()
+		if_ = repairUnknown(n.Gaps)
 	}
 	pool, _ := n.State.NodePool()
 	breaker := disruption.BreakerOf(pool, n.nodesOf[pool], disruption.AWSRepairPolicies)
@@ -68,7 +69,7 @@ func repairIgnoresBudget(n *nodeCase) []check.Finding {
 
 // repairUnknown notes that nothing tells whether Karpenter repairs nodes, and
 // puts that as a condition.
-func (n *nodeCase) repairUnknown() string {
-	n.Gaps.AddText("feature gates of Karpenter", "no FEATURE_GATES in the controller's pods or Deployment", "whether unhealthy nodes are repaired is not known", "collect Karpenter's Deployment")
+func repairUnknown(gaps *gap.Log) string {
+	gaps.AddText("feature gates of Karpenter", "no FEATURE_GATES in the controller's pods or Deployment", "whether unhealthy nodes are repaired is not known", "collect Karpenter's Deployment")
 	return " if the NodeRepair feature gate is enabled, which is not known (off by default)"
 }

@@ -3,6 +3,7 @@ package karpenter
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
@@ -35,7 +36,7 @@ func repairQueued(n *nodeCase) []check.Finding {
 	condition := ""
 	if !known {
 		confidence = report.Possible
-		condition = n.repairUnknown()
+		condition = repairUnknown(n.Gaps)
 	}
 	when := "due for repair at " + check.UTC(plan.At)
 	if !plan.At.After(n.At) {
@@ -43,7 +44,7 @@ func repairQueued(n *nodeCase) []check.Finding {
 	}
 	held := n.repairHeld(plan)
 	f := check.NewFinding(report.RepairQueued, confidence, n.Subject(),
-		fmt.Sprintf("%s is unhealthy (%s %s since %s) and %s%s: %s; %s.", n.Title(), plan.Policy.Type, plan.Policy.Status, check.UTC(plan.Since), when, condition, n.repairText(plan), held.text),
+		fmt.Sprintf("%s is unhealthy (%s %s since %s) and %s%s: %s; %s.", n.Title(), plan.Policy.Type, plan.Policy.Status, check.UTC(plan.Since), when, condition, repairText(plan), held.text),
 		n.Field(fmt.Sprintf("status.conditions[%s]", plan.Policy.Type), string(plan.Policy.Status), "since "+check.UTC(plan.Since)))
 	if known {
 		f.Because = append(f.Because, proof)
@@ -65,7 +66,7 @@ func repairQueued(n *nodeCase) []check.Finding {
 }
 
 // repairText is how the node is repaired, and what becomes of its pods.
-func (n *nodeCase) repairText(plan disruption.RepairPlan) string {
+func repairText(plan disruption.RepairPlan) string {
 	ends := "with no time limit"
 	after := ""
 	if plan.Drain != nil {
@@ -99,7 +100,7 @@ func (n *nodeCase) repairHeld(plan disruption.RepairPlan) held {
 	if blocker != nil && blocker.Check == disruption.CheckDoNotRepair {
 		key := karpenter.DoNotRepairAnnotation
 		return held{text: "but the annotation " + key + " on the node blocks repair", reason: "DoNotRepair", headline: "do-not-repair annotation",
-			because:  append([]report.Evidence{n.Field("metadata.annotations["+key+"]", "true", "blocks repair regardless of disruption budgets")}, n.quote(disruptionBlocked, karpenter.DoNotRepair)...),
+			because:  append([]report.Evidence{n.Field("metadata.annotations["+key+"]", "true", "blocks repair regardless of disruption budgets")}, n.events.quote(disruptionBlocked, karpenter.DoNotRepair)...),
 			remedies: []check.Remedy{{Summary: "Remove the annotation once you no longer need to preserve the node.", Steps: change.RemoveAnnotation(change.Node(n.State.Node.Name), key)}}}
 	}
 	poolUnread := blocker != nil && blocker.Check == disruption.CheckNodePoolNotFound && n.PoolsErr != nil
@@ -113,16 +114,16 @@ func (n *nodeCase) repairHeld(plan disruption.RepairPlan) held {
 		return h
 	}
 	if n.State.Initialized() {
-		if h, closed := n.repairBudgets(); closed {
+		if h, closed := repairBudgets(n.pool, n.At); closed {
 			return h
 		}
 	}
-	if limit, at := n.pool.atNodeLimit(); at {
-		if on, _, _ := n.FeatureGate(karpenter.GateTerminateFirstRepair); on && !plan.Reboot && n.pool.canLaunch() {
-			return held{text: fmt.Sprintf("its NodePool is at its limit of %s, so the node is terminated before its replacement launches", check.Plural(limit, "node"))}
+	if limit := n.pool.reachedNodeLimit(); limit != nil {
+		if on, _, _ := n.FeatureGate(karpenter.GateTerminateFirstRepair); on && !plan.Reboot && canLaunch(n.pool.Object) {
+			return held{text: fmt.Sprintf("its NodePool is at its limit of %s, so the node is terminated before its replacement launches", limit.text())}
 		} else if !plan.Reboot {
-			return held{text: fmt.Sprintf("but its NodePool is at its limit of %s, so no replacement can be launched", check.Plural(limit, "node")), reason: "NodeLimitReached", headline: "spec.limits.nodes reached",
-				because: append(n.pool.nodeLimitEvidence(), n.quote(disruptionBlocked, karpenter.StaticAtLimit)...), remedies: n.pool.roomForReplacement()}
+			return held{text: fmt.Sprintf("but its NodePool is at its limit of %s, so no replacement can be launched", limit.text()), reason: "NodeLimitReached", headline: "spec.limits.nodes reached",
+				because: limit.evidence(n.pool, n.events), remedies: limit.raise(n.pool.editor)}
 		}
 	}
 	return held{text: "no known blocker applies: Karpenter repairs one node per pass, longest waiting first"}
@@ -137,22 +138,22 @@ func (n *nodeCase) repairStopped() (held, bool) {
 	if !breaker.Open() {
 		return held{}, false
 	}
-	return held{sum: sum, reason: "TooManyUnhealthy", headline: "too many unhealthy nodes", because: n.quote("NodeRepairBlocked", karpenter.RepairStopped(pool)),
+	return held{sum: sum, reason: "TooManyUnhealthy", headline: "too many unhealthy nodes", because: n.events.quote("NodeRepairBlocked", karpenter.RepairStopped(pool)),
 		text:     fmt.Sprintf("but Karpenter pauses repair while more than 20%% of a NodePool is unhealthy: %d of %s are, and %d may be", breaker.Unhealthy, check.Plural(breaker.Nodes, "node"), breaker.Allowed),
 		remedies: []check.Remedy{{Summary: "Find the common cause of the unhealthy nodes. To replace a single node, delete its NodeClaim.", Steps: change.Delete(change.NodeClaim(n.State.NodeClaim.Name)), Cautions: report.Warn(report.CautionAvailability, "No replacement is launched first.")}}}, true
 }
 
 // repairBudgets: the pool's budgets leave nothing for Unhealthy.
-func (n *nodeCase) repairBudgets() (held, bool) {
-	s, _ := n.pool.stateOf(karpenter.Unhealthy)
+func repairBudgets(pool *Pool, now time.Time) (held, bool) {
+	s, _ := pool.budgets.stateOf(karpenter.Unhealthy)
 	if RemainingOf(s) > 0 {
 		return held{}, false
 	}
-	h := held{reason: "BudgetExhausted", headline: "0 allowed disruptions", because: n.pool.BudgetEvidence(s.Allowance.DecidedBy, "decides for "+string(karpenter.Unhealthy)),
+	h := held{reason: "BudgetExhausted", headline: "0 allowed disruptions", because: pool.BudgetEvidence(s.Allowance.DecidedBy, "decides for "+string(karpenter.Unhealthy)),
 		sum:      fmt.Sprintf("; budgets for Unhealthy: %s allowed of %s, %d consumed", allowed(s.Allowance.Allowed), check.Plural(s.Usage.Total, "node"), len(s.Usage.Consumers)),
-		remedies: []check.Remedy{{Summary: "Check the NodePool's allowed disruptions and when they change.", Steps: change.Plugin("budgets", n.pool.Object.Name)}}}
+		remedies: []check.Remedy{{Summary: "Check the NodePool's allowed disruptions and when they change.", Steps: change.Plugin("budgets", pool.Object.Name)}}}
 	until := " at all times"
-	if at, ok := n.pool.Spec.NextChange(karpenter.Unhealthy, s.Usage.Total, n.At); ok {
+	if at, ok := pool.Spec.NextChange(karpenter.Unhealthy, s.Usage.Total, now); ok {
 		until = " until " + check.UTC(at)
 	}
 	switch {

@@ -60,15 +60,15 @@ func severalPDBs(n *nodeCase) []check.Finding {
 		fmt.Sprintf("%s is blocked by pods that more than one PodDisruptionBudget selects; the eviction API always rejects such pods: %s.", n.Title(), scaledown.JoinFirstFew(texts)), because...)
 	f.Because = append(f.Because, n.blockedEvent("multiple PDBs")...)
 	f.Remedies = append(remediesFor(n, disruption.CheckSeveralPDBs, pods...), remedies...)
-	f.Key = n.overlappingPDBs()
+	f.Key = overlappingPDBs(blockers)
 	f.Headline = scaledown.PodsClause(held, "has", "have") + " multiple PodDisruptionBudgets and cannot be evicted"
 	return []check.Finding{f}
 }
 
 // overlappingPDBs lists the first PodDisruptionBudgets that share a pod on the node; "" without any.
-func (n *nodeCase) overlappingPDBs() string {
+func overlappingPDBs(blockers []disruption.Blocker) string {
 	var names []string
-	for _, b := range n.blocked(disruption.CheckSeveralPDBs) {
+	for _, b := range blockers {
 		for _, key := range b.PDBs {
 			names = append(names, key.String())
 		}

@@ -34,7 +34,7 @@ func (n *nodeCase) shrinkBlockerUnknown(doubts []doubt) check.Finding {
 	f.Headline = "the data does not show whether Karpenter can consolidate the node"
 	if confidence == report.Likely {
 		f.Headline = doubts[0].headline
-		f.Figures = []report.Figure{report.FigureCause.Row(scaledown.JoinSentences(doubts[0].detail, check.Capitalize(n.replacementText(n.need()))+"."))}
+		f.Figures = []report.Figure{report.FigureCause.Row(scaledown.JoinSentences(doubts[0].detail, check.Capitalize(replacementText(n.need()))+"."))}
 	}
 	if e, ok := n.LastEvent(consolidates); ok {
 		f.Because = append(f.Because, n.EventEvidence(e, "the last consolidation event for the node; it may be out of date"))

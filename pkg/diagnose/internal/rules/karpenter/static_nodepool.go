@@ -35,7 +35,7 @@ func staticNodePool(p *Pool) []check.Finding {
 	fewer := max(s.Replicas-1, 0)
 	r := check.Remedy{
 		Summary:  fmt.Sprintf("Lower spec.replicas to %d to remove one node.", fewer),
-		Steps:    p.set(fewer, "replicas"),
+		Steps:    p.editor.set(fewer, "replicas"),
 		Cautions: report.Warn(report.CautionAvailability, "Karpenter picks the surplus nodes and deletes them immediately, regardless of disruption budgets."),
 	}
 	if p.ClaimsErr == nil {

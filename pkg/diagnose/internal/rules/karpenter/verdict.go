@@ -47,7 +47,7 @@ func (n *nodeCase) verdict() *verdict {
 	case !n.State.Managed():
 		v.kept = n.NotKarpenters() || n.DeletionOverdue()
 		if !v.kept {
-			v.doubts = n.unclaimed()
+			v.doubts = unclaimed(n.Node, n.ClaimsErr)
 		}
 	case n.going():
 		v.fate = report.FateLeaving
@@ -147,15 +147,9 @@ func (n *nodeCase) kept() bool {
 		return n.pool.Static() || !d.ConsolidateAfter.Set || (n.pool.OnlyEmpty() && n.PodsErr == nil && !empty)
 	}
 	if n.PodsErr != nil {
-		return n.pool.closed(karpenter.Empty) && n.pool.closed(karpenter.Underutilized)
+		return n.pool.budgets.closed(karpenter.Empty) && n.pool.budgets.closed(karpenter.Underutilized)
 	}
-	return n.pool.closed(n.disruptionReason()) || slices.ContainsFunc(n.left(), func(b disruption.Blocker) bool { return b.Check != disruption.CheckInstanceTypeNotFound })
-}
-
-// closed: the budgets leave nothing for the reason now.
-func (p *Pool) closed(reason karpenter.Reason) bool {
-	s, known := p.stateOf(reason)
-	return known && (s.Allowance.Err != nil || p.AtZero(s) || p.IsUsedUp(s))
+	return n.pool.budgets.closed(n.disruptionReason()) || slices.ContainsFunc(n.left(), func(b disruption.Blocker) bool { return b.Check != disruption.CheckInstanceTypeNotFound })
 }
 
 // timer is the node's clock of consolidateAfter. Karpenter's condition of it
@@ -187,14 +181,6 @@ func (n *nodeCase) left() []disruption.Blocker {
 		}
 	}
 	return nil
-}
-
-func (p *Pool) stateOf(reason karpenter.Reason) (ReasonState, bool) {
-	i := slices.IndexFunc(p.States, func(s ReasonState) bool { return s.Reason == reason })
-	if i < 0 {
-		return ReasonState{}, false
-	}
-	return p.States[i], true
 }
 
 // outcome is the result of the simulation. Where the pods would move to an empty node that Karpenter removes first, it is the result
@@ -243,7 +229,7 @@ func (c *Cluster) goesEmpty(node *disruption.Node) bool {
 	if !nodeCase.Empty() || !nodeCase.candidate() {
 		return false
 	}
-	s, ok := nodeCase.pool.stateOf(karpenter.Empty)
+	s, ok := nodeCase.pool.budgets.stateOf(karpenter.Empty)
 	return ok && RemainingOf(s) > 0
 }
 

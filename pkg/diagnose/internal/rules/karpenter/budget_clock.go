@@ -1,0 +1,100 @@
+package karpenter
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/week"
+)
+
+// viewerClock words the windows of budgets in the viewer's time zone.
+type viewerClock struct {
+	at   time.Time
+	zone *time.Location
+	// chosen is false if the zone is UTC only by default.
+	chosen bool
+	name   string
+	// offset is the zone's distance from UTC, in minutes.
+	offset int
+}
+
+// timesText names some times of the week in the viewer's time zone.
+func (c viewerClock) timesText(times week.Times) string {
+	if times == week.Always {
+		return "the whole week"
+	}
+	return check.Join(week.Summarize(times, c.offset)) + " " + c.name
+}
+
+// openText names the times at which a week allows each of the reasons.
+func (c viewerClock) openText(w week.Week, reasons []karpenter.Reason) string {
+	var parts []string
+	for _, reason := range reasons {
+		blocked := w.Blocked(reason)
+		alike := slices.DeleteFunc(slices.Clone(reasons), func(other karpenter.Reason) bool { return w.Blocked(other) != blocked })
+		if alike[0] == reason {
+			parts = append(parts, joinReasons(alike)+" only "+c.timesText(week.Always.Without(blocked)))
+		}
+	}
+	return strings.Join(parts, ", and ")
+}
+
+// windowText is the open or the next window by the clock, in UTC and in the
+// viewer's zone; "" where it is as long as a day or not known.
+func (c viewerClock) windowText(b *budget.Budget) string {
+	w, ok := b.Current(c.at)
+	if !ok {
+		from, opens := b.NextChange(c.at)
+		if !opens {
+			return ""
+		}
+		w, ok = b.Current(from)
+		if !ok {
+			return ""
+		}
+	}
+	if w.From.IsZero() || w.To.IsZero() || w.To.Sub(w.From) >= 24*time.Hour {
+		return ""
+	}
+	const clock = "15:04"
+	text := w.From.UTC().Format(clock) + "-" + w.To.UTC().Format(clock) + " UTC"
+	if c.chosen {
+		text += ", " + w.From.In(c.zone).Format(clock) + "-" + w.To.In(c.zone).Format(clock) + " " + c.zone.String()
+	}
+	return text
+}
+
+func (c viewerClock) nextDates(e *week.Entry) (dates []string) {
+	const maxDates = 3
+	for at, more := c.at, true; more && len(dates) < maxDates; at, more = e.NextChange(at) {
+		if window, open := e.Current(at); open && !window.From.IsZero() && !window.To.IsZero() {
+			dates = append(dates, window.From.In(c.zone).Format("Mon 2 Jan 2006 15:04")+" for "+scaledown.FormatDuration(window.To.Sub(window.From)))
+		}
+	}
+	return dates
+}
+
+// utcNote translates the first window, for a viewer whose clock differs from UTC.
+func (c viewerClock) utcNote(entries []week.Entry) []string {
+	for i, e := range entries {
+		if !e.IsWindow() || c.offset == 0 {
+			continue
+		}
+		w, open := e.Current(c.at)
+		if next, ok := e.NextChange(c.at); !open && ok {
+			w, _ = e.Current(next)
+		}
+		if shorterThanDay(w) {
+			const clock = "15:04"
+			return []string{fmt.Sprintf("Schedules are in UTC: budgets[%d] (%s to %s) is %s to %s in %s.", i, w.From.Format(clock), w.To.Format(clock),
+				w.From.In(c.zone).Format(clock), w.To.In(c.zone).Format(clock), c.name)}
+		}
+	}
+	return nil
+}

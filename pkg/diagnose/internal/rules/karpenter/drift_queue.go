@@ -1,0 +1,150 @@
+package karpenter
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/internal/support"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// driftObstacle is the first thing that keeps Karpenter from replacing a drifted node, or that keeps us from knowing.
+type driftObstacle int
+
+const (
+	noDriftObstacle driftObstacle = iota
+	driftNodesUnread
+	driftNodeBlocked
+	driftPodsUnread
+	driftSkipsEmptyNode
+	driftBudgetInvalid
+	driftBudgetZero
+	driftBudgetUsedUp
+	driftAtNodeLimit
+)
+
+// driftQueue is where a drifted node stands on the way to its replacement: first its own blockers, then the budgets.
+type driftQueue struct {
+	obstacle  driftObstacle
+	blocker   *disruption.Blocker
+	usage     disruption.Usage
+	allowance budget.Allowance
+	remaining int
+	limit     *nodeLimit
+	// skipsEmpty: some releases leave an empty node to Emptiness, which the pool's policy, timer or budgets may stop
+	// (Karpenter 1.6.0, pkg/controllers/disruption/drift.go).
+	skipsEmpty bool
+	// goesFirst: if no replacement can be launched beside the node, Karpenter deletes it first
+	// (Karpenter 1.15, pkg/controllers/disruption/staticdrift.go; off unless set).
+	goesFirst        bool
+	static, reserved bool
+}
+
+// driftQueue needs a managed node with a known pool.
+func (n *nodeCase) driftQueue() driftQueue {
+	terminateFirst, _, _ := n.FeatureGate(karpenter.GateTerminateFirstDrift)
+	q := driftQueue{
+		usage:      n.pool.Usage(karpenter.Drifted),
+		limit:      n.pool.reachedNodeLimit(),
+		skipsEmpty: n.Release.Rules.DriftSkipsEmpty && n.PodsErr == nil && !slices.ContainsFunc(n.State.Pods, disruption.IsReschedulable),
+		goesFirst:  terminateFirst && n.Release.Rules.Has(support.TerminateFirstDrift) && canLaunch(n.pool.Object),
+		static:     n.pool.Static(),
+		reserved:   n.State.Labels()[karpenter.CapacityTypeLabel] == "reserved",
+	}
+	q.allowance = n.pool.Spec.Allowed(karpenter.Drifted, q.usage.Total, n.At)
+	q.remaining = q.allowance.Remaining(len(q.usage.Consumers))
+	_, q.blocker = n.Karpenter.Candidate(n.State, disruption.Eventual, n.At)
+	switch {
+	case !n.pool.NodesKnown():
+		q.obstacle = driftNodesUnread
+	case q.blocker != nil:
+		q.obstacle = driftNodeBlocked
+	case n.PodsErr != nil || n.PDBsErr != nil:
+		q.obstacle = driftPodsUnread
+	case q.skipsEmpty:
+		q.obstacle = driftSkipsEmptyNode
+	case q.allowance.Err != nil:
+		q.obstacle = driftBudgetInvalid
+	case q.allowance.Allowed == 0:
+		q.obstacle = driftBudgetZero
+	case q.remaining == 0:
+		q.obstacle = driftBudgetUsedUp
+	case q.limit != nil:
+		q.obstacle = driftAtNodeLimit
+	}
+	return q
+}
+
+// goesByDrift: the node is marked as drifted, and nothing known keeps Karpenter from
+// replacing it for that, whatever the pool's policy of consolidation is.
+func (n *nodeCase) goesByDrift() bool {
+	if n.pool == nil || !n.State.Managed() || n.going() || !n.drifted() {
+		return false
+	}
+	q := n.driftQueue()
+	return q.obstacle == noDriftObstacle || (q.obstacle == driftAtNodeLimit && q.goesFirst)
+}
+
+// lacksRoom reports whether only the pool's limit of nodes prevents the replacement.
+func (q driftQueue) lacksRoom() bool { return q.obstacle == driftAtNodeLimit && !q.goesFirst }
+
+func (q driftQueue) text(spec budget.Pool, now time.Time) string {
+	switch q.obstacle {
+	case driftNodesUnread:
+		return "allowed disruptions are unknown because the nodes were not read"
+	case driftNodeBlocked:
+		return "a blocker must be removed first (" + check.Truncate(q.blocker.Text, 200) + ")"
+	case driftPodsUnread:
+		return "whether a pod blocks it is unknown"
+	case driftSkipsEmptyNode:
+		return "this Karpenter version skips empty nodes for drift and leaves them to consolidation"
+	case driftBudgetInvalid:
+		return "its disruption budgets are invalid, which allows 0"
+	case driftBudgetZero:
+		until := "at all times"
+		if at, ok := spec.NextChange(karpenter.Drifted, q.usage.Total, now); ok {
+			until = "until " + check.UTC(at)
+		}
+		return "the budgets allow 0 for Drifted, " + until
+	case driftBudgetUsedUp:
+		return fmt.Sprintf("the budget of %s for Drifted is used up by nodes that are being disrupted or NotReady", check.Plural(q.allowance.Allowed, "node"))
+	case driftAtNodeLimit:
+		if q.goesFirst {
+			return fmt.Sprintf("its NodePool is at its limit of %s, so Karpenter deletes it before launching a replacement", q.limit.text())
+		}
+		return fmt.Sprintf("its NodePool is at its limit of %s, so no replacement can be launched", q.limit.text())
+	}
+	if q.static {
+		return "the budgets allow it, so Karpenter replaces it as soon as the new node is ready"
+	}
+	text := "the budgets allow it, so Karpenter replaces it if its pods fit on other nodes or a new one: one drifted node per pass, empty nodes first, then the longest drifted"
+	if q.goesFirst && q.reserved {
+		text += "; it is terminated first if the replacement needs its slot in a full capacity reservation"
+	}
+	return text
+}
+
+func (q driftQueue) arithmetic() string {
+	if q.obstacle == driftNodesUnread {
+		return ""
+	}
+	return fmt.Sprintf("budgets for Drifted: %s allowed of %s, %d consumed, %s remaining",
+		allowed(q.allowance.Allowed), check.Plural(q.usage.Total, "node"), len(q.usage.Consumers), allowed(q.remaining))
+}
+
+func (q driftQueue) evidence(pool *Pool, events nodeEvents) (because []report.Evidence) {
+	deciding := q.allowance.DecidedBy
+	for _, i := range deciding[:min(len(deciding), scaledown.MostNamed)] {
+		because = append(because, pool.Field(budgetPath(i, "nodes"), pool.Spec.Budgets[i].Nodes, "decides for Drifted"))
+	}
+	if q.obstacle == driftAtNodeLimit {
+		because = append(because, q.limit.evidence(pool, events)...)
+	}
+	return because
+}

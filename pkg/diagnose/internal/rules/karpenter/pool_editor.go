@@ -1,0 +1,62 @@
+package karpenter
+
+import (
+	"github.com/noderes/kubectl-noderes/pkg/change"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/budget"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// poolEditor writes the commands that change one NodePool.
+type poolEditor struct {
+	pool     *karpenter.NodePool
+	spec     budget.Pool
+	rules    karpenter.Rules
+	fromFile bool
+}
+
+// set patches one field of the pool's spec.
+func (editor poolEditor) set(value any, path ...string) change.Steps {
+	return change.MergePatch(change.NodePool(editor.pool.Name), change.Field(change.Field(value, path...), "spec"))
+}
+
+// openEditor is for a change of the pool that only its owner can decide. A pool from a file has no such command.
+func (editor poolEditor) openEditor() change.Steps {
+	if editor.fromFile {
+		return nil
+	}
+	return change.OpenEditor(change.NodePool(editor.pool.Name))
+}
+
+// remedy is the patch for an edit. If there is none, the user gets an editor.
+func (editor poolEditor) remedy(e weekEdit) check.Remedy {
+	r := check.Remedy{Summary: e.summary}
+	var err error
+	r.Steps, err = scaledown.BudgetPatch(editor.pool, editor.rules, e.week)
+	if err != nil {
+		r.Warn(report.CautionPrecondition, "No patch is given: "+err.Error()+".")
+	}
+	if len(r.Steps) == 0 {
+		r.Steps = editor.openEditor()
+	}
+	return r
+}
+
+// instead is an edit that is offered as an alternative.
+func (editor poolEditor) instead(e weekEdit) check.Remedy {
+	r := editor.remedy(e)
+	r.Alternative = true
+	return r
+}
+
+// budgetsAfter are the budgets that a remedy's patch results in, or the present ones without a patch.
+func (editor poolEditor) budgetsAfter(r check.Remedy) budget.Pool {
+	if edits := r.Steps.Edits(); len(edits) > 0 {
+		if patched, err := scaledown.PatchedNodePool(editor.pool, edits[0]); err == nil {
+			return budget.NewPool(patched.Disruption())
+		}
+	}
+	return editor.spec
+}
