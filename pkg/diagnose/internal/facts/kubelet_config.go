@@ -39,10 +39,10 @@ func (n *Node) KubeletConfig() (data []byte, file string, err error) {
 	}
 	for _, file := range configFiles {
 		config := map[string]any{}
-		if !n.addConfigFile(config, file) {
-			n.addConfigDir(config, file)
+		if !addConfigFile(n.FS, config, file) {
+			addConfigDir(n.FS, config, file)
 		} else if strings.HasSuffix(file, ".json") {
-			n.addConfigDir(config, file+".d")
+			addConfigDir(n.FS, config, file+".d")
 		}
 		if len(config) == 0 {
 			continue
@@ -55,8 +55,8 @@ func (n *Node) KubeletConfig() (data []byte, file string, err error) {
 }
 
 // addConfigFile merges a KubeletConfiguration file into config. It returns false if the file is unreadable or of another kind.
-func (n *Node) addConfigFile(config map[string]any, file string) bool {
-	data, err := fs.ReadFile(n.FS, file)
+func addConfigFile(files fs.FS, config map[string]any, file string) bool {
+	data, err := fs.ReadFile(files, file)
 	if err != nil {
 		return false
 	}
@@ -70,14 +70,14 @@ func (n *Node) addConfigFile(config map[string]any, file string) bool {
 }
 
 // addConfigDir merges a drop-in directory into config in lexical order, as the kubelet's mergeKubeletConfigurations does.
-func (n *Node) addConfigDir(config map[string]any, folder string) {
-	entries, err := fs.ReadDir(n.FS, folder)
+func addConfigDir(files fs.FS, config map[string]any, folder string) {
+	entries, err := fs.ReadDir(files, folder)
 	if err != nil {
 		return
 	}
 	for _, e := range entries {
 		if path.Ext(e.Name()) == ".conf" {
-			n.addConfigFile(config, folder+"/"+e.Name())
+			addConfigFile(files, config, folder+"/"+e.Name())
 		}
 	}
 }

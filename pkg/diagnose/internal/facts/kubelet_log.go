@@ -56,7 +56,7 @@ func (n *Node) readKubeletLogTail() []string {
 	var out []string
 	var end time.Time
 	for _, line := range slices.Backward(slices.Collect(LogTail(data, most))) {
-		if at, ok := n.parseLogTime(line); ok {
+		if at, ok := parseLogTime(n.At, line); ok {
 			if end.IsZero() {
 				end = at
 			}
@@ -74,7 +74,7 @@ var logTime = lazyregexp.New(`\b[IWEF]([0-9]{4} [0-9:]{8})|"ts": ?([0-9]{10})`)
 
 // parseLogTime returns the timestamp of a klog or JSON log line. A klog timestamp has no year or time zone, so the year is inferred and UTC
 // is assumed.
-func (n *Node) parseLogTime(line string) (time.Time, bool) {
+func parseLogTime(now time.Time, line string) (time.Time, bool) {
 	m := logTime().FindStringSubmatch(line)
 	if m == nil {
 		return time.Time{}, false
@@ -83,8 +83,8 @@ func (n *Node) parseLogTime(line string) (time.Time, bool) {
 		return time.Unix(seconds, 0), true
 	}
 	at, err := time.Parse("0102 15:04:05", m[1])
-	at = at.AddDate(n.At.Year(), 0, 0)
-	if at.Sub(n.At) > 24*time.Hour {
+	at = at.AddDate(now.Year(), 0, 0)
+	if at.Sub(now) > 24*time.Hour {
 		at = at.AddDate(-1, 0, 0)
 	}
 	return at, err == nil

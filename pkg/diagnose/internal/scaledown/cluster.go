@@ -63,7 +63,7 @@ type Cluster struct {
 	changed    *Change
 	workloads  facts.Workloads
 	replicas   map[change.Object][]*corev1.Pod // by workload
-	injected   map[injectedVolume]map[string]bool
+	injected   *injectedVolumes
 	annotated  map[string]int // workloads whose pods have an annotation that their template lacks
 	autoscaler *Autoscaler
 	groups     *Groups

@@ -93,7 +93,7 @@ func (o *Overlay) evictionFixFor(h placement.Hold) evictionFix {
 		return evictionFix{FixOption{Action: "remove safe-to-evict", Planned: true, Remedy: check.Remedy{Summary: fmt.Sprintf("Remove the safe-to-evict annotation from pod %s once it is safe to move.", name),
 			Risk: report.Protection, Cautions: report.Warn(report.CautionPrecondition, askOwner)}}, autoscaler.SafeToEvict, ""}
 	case autoscaler.LocalStorage:
-		if !Supports(o.in, support.SafeLocalVolumes) || o.in.injectorOverwritesSafeVolumes(h.Pod) {
+		if !Supports(o.in, support.SafeLocalVolumes) || o.in.injectedVolumes().injectorOverwritesSafeVolumes(h.Pod) {
 			return allowEvictionDespite(h.Pod, []placement.Hold{h})
 		}
 		names := strings.FieldsFunc(h.Pod.Annotations[autoscaler.SafeLocalVolumes], func(r rune) bool { return r == ',' })

@@ -1,6 +1,7 @@
 package scaledown
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -45,10 +46,24 @@ type injectedVolume struct {
 	name string
 }
 
-// volumeInjector returns the webhook that added the emptyDir volume v to a pod, or nil if v is not an emptyDir, is in the workload's
+// injectedVolumes finds the emptyDirs that webhooks added to a cluster's pods.
+type injectedVolumes struct {
+	pods      []corev1.Pod
+	workloads facts.Workloads
+	users     map[injectedVolume]map[string]bool // see workloadsByVolume
+}
+
+func (c *Cluster) injectedVolumes() *injectedVolumes {
+	if c.injected == nil {
+		c.injected = &injectedVolumes{pods: c.Pods, workloads: c.allWorkloads()}
+	}
+	return c.injected
+}
+
+// injectorOf returns the webhook that added the emptyDir volume v to a pod, or nil if v is not an emptyDir, is in the workload's
 // template, or has an unknown origin.
-func (c *Cluster) volumeInjector(pod *corev1.Pod, v corev1.Volume) *Injector {
-	w, _ := c.workloadOf(pod)
+func (all *injectedVolumes) injectorOf(pod *corev1.Pod, v corev1.Volume) *Injector {
+	w := cmp.Or(all.workloads.Of(pod), &facts.Workload{})
 	inTemplate := w.Spec != nil && slices.ContainsFunc(w.Spec.Volumes, func(own corev1.Volume) bool { return own.Name == v.Name })
 	if v.EmptyDir == nil || inTemplate {
 		return nil
@@ -64,34 +79,34 @@ func (c *Cluster) volumeInjector(pod *corev1.Pod, v corev1.Volume) *Injector {
 	return nil
 }
 
-// workloadsByInjectedVolume returns, for each disk-backed emptyDir that a webhook injected, the names of the workloads whose pods have it.
+// workloadsByVolume returns, for each disk-backed emptyDir that a webhook injected, the names of the workloads whose pods have it.
 // The result is cached.
-func (c *Cluster) workloadsByInjectedVolume() map[injectedVolume]map[string]bool {
-	if c.injected != nil {
-		return c.injected
+func (all *injectedVolumes) workloadsByVolume() map[injectedVolume]map[string]bool {
+	if all.users != nil {
+		return all.users
 	}
-	c.injected = map[injectedVolume]map[string]bool{}
-	for i := range c.Pods {
-		pod := &c.Pods[i]
+	all.users = map[injectedVolume]map[string]bool{}
+	for i := range all.pods {
+		pod := &all.pods[i]
 		for _, v := range pod.Spec.Volumes {
 			if v.EmptyDir == nil || v.EmptyDir.Medium == corev1.StorageMediumMemory {
 				continue
 			}
-			if key := (injectedVolume{c.volumeInjector(pod, v), v.Name}); key.by != nil {
-				if c.injected[key] == nil {
-					c.injected[key] = map[string]bool{}
+			if key := (injectedVolume{all.injectorOf(pod, v), v.Name}); key.by != nil {
+				if all.users[key] == nil {
+					all.users[key] = map[string]bool{}
 				}
-				c.injected[key][WorkloadName(pod)] = true
+				all.users[key][WorkloadName(pod)] = true
 			}
 		}
 	}
-	return c.injected
+	return all.users
 }
 
 // sharedInjector returns the webhook that injected a pod's volume, or nil unless other workloads have that volume too. If only one
 // workload has the volume, its template may just be newer than its pods.
-func (c *Cluster) sharedInjector(pod *corev1.Pod, v corev1.Volume) *Injector {
-	if injector := c.volumeInjector(pod, v); injector != nil && len(c.workloadsByInjectedVolume()[injectedVolume{injector, v.Name}]) > 1 {
+func (all *injectedVolumes) sharedInjector(pod *corev1.Pod, v corev1.Volume) *Injector {
+	if injector := all.injectorOf(pod, v); injector != nil && len(all.workloadsByVolume()[injectedVolume{injector, v.Name}]) > 1 {
 		return injector
 	}
 	return nil
@@ -101,7 +116,7 @@ func (c *Cluster) sharedInjector(pod *corev1.Pod, v corev1.Volume) *Injector {
 // prefers one with a setting for annotations, because that can list the volumes of the others too.
 func InjectorOf(c *Cluster, h placement.Hold) (chosen *Injector) {
 	for _, v := range h.Volumes {
-		injector := c.sharedInjector(h.Pod, v)
+		injector := c.injectedVolumes().sharedInjector(h.Pod, v)
 		if injector == nil {
 			return nil
 		}
@@ -114,9 +129,9 @@ func InjectorOf(c *Cluster, h placement.Hold) (chosen *Injector) {
 
 // injectorOverwritesSafeVolumes reports whether a safe-to-evict-local-volumes annotation in the pod's template would be overwritten,
 // because a sidecar injector already sets that annotation or another fix advises it to.
-func (c *Cluster) injectorOverwritesSafeVolumes(pod *corev1.Pod) bool {
+func (all *injectedVolumes) injectorOverwritesSafeVolumes(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
-		by := c.sharedInjector(pod, v)
+		by := all.sharedInjector(pod, v)
 		return by != nil && by.setting != ""
 	})
 }
@@ -175,7 +190,7 @@ func (o *Overlay) ReleaseInjected(injector *Injector) FixOption {
 	var volumes []string
 	pods := map[string][]string{}
 	injects := injector.Name + " injects"
-	for v := range o.in.workloadsByInjectedVolume() {
+	for v := range o.in.injectedVolumes().workloadsByVolume() {
 		if v.by == injector {
 			volumes = append(volumes, v.name)
 		}
@@ -187,7 +202,7 @@ func (o *Overlay) ReleaseInjected(injector *Injector) FixOption {
 			}
 			pods[pod.Namespace] = append(pods[pod.Namespace], pod.Name)
 			for _, v := range pod.Spec.Volumes {
-				if other := o.in.sharedInjector(pod, v); other != nil && other != injector {
+				if other := o.in.injectedVolumes().sharedInjector(pod, v); other != nil && other != injector {
 					volumes = append(volumes, v.Name)
 					injects = injector.Name + " and other webhooks inject"
 				}

@@ -49,28 +49,39 @@ func (c *Cluster) readPrices() {
 	c.Karpenter.Prices = c.options.Prices
 	c.Karpenter.PoolCosts = c.Metrics.PoolCosts
 	for _, n := range c.Karpenter.Nodes {
-		if value, source := c.findPrice(n); source.Source != "" {
+		if value, source := priceSourcesOf(c).findPrice(n); source.Source != "" {
 			n.OwnPrice = &value
 		}
 	}
 }
 
+// priceSources are what gives nodes a price and a size: Karpenter's metrics, and the user's prices and rates.
+type priceSources struct {
+	types, prices disruption.InstanceTypes
+	rates         price.Rates
+	sizes         map[string]disruption.InstanceSize
+}
+
+func priceSourcesOf(c *Cluster) priceSources {
+	return priceSources{types: c.Karpenter.Types, prices: c.Karpenter.Prices, rates: c.options.Rates, sizes: c.Metrics.Sizes}
+}
+
 // findPrice returns a node's hourly price from the first source that has one: Karpenter's metrics, the user's prices, the node's label, or
 // the user's rates. source is zero if none does.
-func (c *Cluster) findPrice(n *disruption.Node) (_ float64, source report.Evidence) {
+func (s priceSources) findPrice(n *disruption.Node) (_ float64, source report.Evidence) {
 	const means = "hourly price of the node's offering"
 	name, offering := offeringOf(n)
-	if value, ok := c.Karpenter.Types.Price(name, offering); ok {
+	if value, ok := s.types.Price(name, offering); ok {
 		return value, report.Evidence{Source: MetricsSource, Field: price.OfferingPrice, Means: means}
 	}
-	if value, ok := c.Karpenter.Prices.Price(name, offering); ok {
+	if value, ok := s.prices.Price(name, offering); ok {
 		return value, report.Evidence{Source: "flag:--prices", Field: "usd_per_hour", Means: means}
 	}
 	if value, err := strconv.ParseFloat(n.Labels()[OwnPriceLabel], 64); err == nil && value >= 0 && !math.IsInf(value, 0) {
 		return value, report.Evidence{Source: "api:nodes/" + n.Name(), Field: "metadata.labels[" + OwnPriceLabel + "]", Means: "hourly price of the launched offering"}
 	}
-	if size := c.instanceSize(n); len(c.options.Rates) > 0 && !hasGPUs(n) { // a GPU costs more than the rest of its node
-		if value, ok := c.options.Rates.Of(size, offering); ok {
+	if size := s.instanceSize(n); len(s.rates) > 0 && !hasGPUs(n) { // a GPU costs more than the rest of its node
+		if value, ok := s.rates.Of(size, offering); ok {
 			return Rounded(value), report.Evidence{Source: "flag:--prices", Field: price.PerCPU + ", " + price.PerGiB, Means: "hourly price of " + sizeText(size)}
 		}
 	}
@@ -79,7 +90,7 @@ func (c *Cluster) findPrice(n *disruption.Node) (_ float64, source report.Eviden
 
 // PriceEvidence returns evidence with the node's hourly price and its source.
 func PriceEvidence(n *Node) report.Evidence {
-	value, source := n.in.findPrice(n.State)
+	value, source := priceSourcesOf(n.in).findPrice(n.State)
 	source.Value = strconv.FormatFloat(value, 'f', -1, 64)
 	return source
 }
@@ -105,8 +116,8 @@ func offeringOf(n *disruption.Node) (instanceType string, o disruption.Offering)
 }
 
 // instanceSize returns the CPUs and memory of the node's instance type, or the node's capacity if that type's size is not known.
-func (c *Cluster) instanceSize(n *disruption.Node) disruption.InstanceSize {
-	if size := c.Metrics.Sizes[n.Labels()[corev1.LabelInstanceTypeStable]]; size.Cores > 0 && size.MemoryBytes > 0 {
+func (s priceSources) instanceSize(n *disruption.Node) disruption.InstanceSize {
+	if size := s.sizes[n.Labels()[corev1.LabelInstanceTypeStable]]; size.Cores > 0 && size.MemoryBytes > 0 {
 		return size
 	}
 	var capacity corev1.ResourceList
@@ -156,9 +167,9 @@ func PriceFile(c *Cluster) string {
 	for _, l := range slices.SortedFunc(maps.Keys(nodes), func(left, right line) int {
 		return cmp.Or(cmp.Compare(left.instanceType, right.instanceType), cmp.Compare(left.capacityType, right.capacityType))
 	}) {
-		prices := c.pricesByZone(nodes[l])
+		prices := pricesByZone(&c.Karpenter, nodes[l])
 		for _, zone := range slices.Sorted(maps.Keys(prices)) {
-			fmt.Fprintf(&out, "%s,%s,%s,%s,, # %s\n", l.instanceType, zone, l.capacityType, prices[zone], sizeText(c.instanceSize(nodes[l][0])))
+			fmt.Fprintf(&out, "%s,%s,%s,%s,, # %s\n", l.instanceType, zone, l.capacityType, prices[zone], sizeText(priceSourcesOf(c).instanceSize(nodes[l][0])))
 		}
 	}
 	out.WriteString("# Or price the remaining nodes by their size, unless they have GPUs:\n")
@@ -170,12 +181,12 @@ func PriceFile(c *Cluster) string {
 
 // pricesByZone returns the nodes' hourly price in each zone as text, or "" where it is unknown. If all zones have the same price, the only
 // key is "*".
-func (c *Cluster) pricesByZone(nodes []*disruption.Node) map[string]string {
+func pricesByZone(cluster *disruption.Cluster, nodes []*disruption.Node) map[string]string {
 	prices := map[string]string{}
 	for _, n := range nodes {
 		zone := n.Labels()[corev1.LabelTopologyZone]
 		text := ""
-		if value, known := c.Karpenter.Price(n); known {
+		if value, known := cluster.Price(n); known {
 			text = strconv.FormatFloat(value, 'f', -1, 64)
 		}
 		if !isLabelValue(zone) {

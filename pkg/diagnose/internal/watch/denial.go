@@ -105,10 +105,9 @@ func (v *Verdict) denied() bool {
 }
 
 // deniedFor reports whether a changed field can be what a policy denies.
-func (v *Verdict) deniedFor(d facts.Difference) bool {
+func (s symptom) deniedFor(d facts.Difference) bool {
 	if d.Kind == facts.OfResources {
-		return v.log.denial.ConcernsResources()
+		return s.log.denial.ConcernsResources()
 	}
-	resized := slices.ContainsFunc(v.changes, func(difference facts.Difference) bool { return difference.Kind == facts.OfResources })
-	return !resized || !v.log.denial.ConcernsResources()
+	return !s.resized || !s.log.denial.ConcernsResources()
 }

@@ -34,7 +34,8 @@ func (v *Verdict) blame() {
 		v.State = report.StateWorse
 		return
 	}
-	if v.oldPodsFailAlike() {
+	s := v.symptom()
+	if s.oldPodsFailAlike() {
 		return
 	}
 	for _, d := range v.changes {
@@ -43,14 +44,14 @@ func (v *Verdict) blame() {
 			return d.Kind == facts.OfResources && difference.Container == d.Container && difference.Resource == d.Resource
 		}
 		if slices.ContainsFunc(v.changes, func(difference facts.Difference) bool {
-			return (difference == d || sameResource(difference)) && v.canCause(difference)
+			return (difference == d || sameResource(difference)) && s.canCause(difference)
 		}) {
 			v.State = report.StateWorse
 			v.suspects = append(v.suspects, d)
 		}
 	}
 	// A limit that explains the failure clears an image or a setting that changed with it.
-	if len(v.suspects) > 0 && v.suspects[0].Kind == facts.OfResources && !v.failsProbe() && !v.log.denial.Lasting {
+	if len(v.suspects) > 0 && v.suspects[0].Kind == facts.OfResources && !s.failsProbe() && !v.log.denial.Lasting {
 		v.suspects = slices.DeleteFunc(v.suspects, func(d facts.Difference) bool { return d.Kind == facts.OfImage || d.Kind == facts.OfProgram })
 	}
 }
@@ -64,25 +65,51 @@ func (l *Log) changedRecently() bool {
 	return l.Now.Sub(l.changed) < day || slices.ContainsFunc(l.pods(false), func(p *Pod) bool { return p.WasLive })
 }
 
+// symptom is how the latest revision fails, with what is known of the revision before. It decides which changed fields can be the cause.
+type symptom struct {
+	reason report.Reason
+	// pod, container and end are nil if the failure has none.
+	pod       *Pod
+	container *Container
+	end       *End
+	// lacksMemory and lacksCPU are what the rules found to be the cause.
+	lacksMemory, lacksCPU bool
+	// memoryRaised is set if the change raised the container's memory limit, and resized if it changed any resources.
+	memoryRaised, resized bool
+
+	before baseline
+	log    *Log
+}
+
+func (v *Verdict) symptom() symptom {
+	s := symptom{reason: v.Reason, pod: v.Pod, container: v.Container, end: v.end, lacksMemory: v.lacksMemory, lacksCPU: v.lacksCPU, before: v.before, log: v.log}
+	s.resized = slices.ContainsFunc(v.changes, func(d facts.Difference) bool { return d.Kind == facts.OfResources })
+	if v.Container != nil {
+		memory, _ := v.limitsOf(v.Container)
+		s.memoryRaised = memory.raised()
+	}
+	return s
+}
+
 // oldPodsFailAlike reports whether the same failure also occurs without the change. An earlier OOM kill that took much longer is another one.
-func (v *Verdict) oldPodsFailAlike() bool {
-	if v.end == nil {
+func (s symptom) oldPodsFailAlike() bool {
+	if s.end == nil {
 		return false
 	}
 	// Events have no exit code, so a restart of a pod that is gone counts by its time alone.
-	if gone := v.log.uncuredFailure(); gone != nil && gone.Container == v.end.Container && !v.muchSoonerThan(gone.Lasted()) {
+	if gone := s.log.uncuredFailure(); gone != nil && gone.Container == s.end.Container && !s.muchSoonerThan(gone.Lasted()) {
 		return true
 	}
 	alike := func(e End) bool {
-		if e.Container != v.end.Container || e.OOM() != v.end.OOM() {
+		if e.Container != s.end.Container || e.OOM() != s.end.OOM() {
 			return false
 		}
 		if !e.OOM() {
-			return e.ExitCode == v.end.ExitCode
+			return e.ExitCode == s.end.ExitCode
 		}
-		return !e.At.Before(v.log.Started) || !v.muchSoonerThan(e.Lasted())
+		return !e.At.Before(s.log.Started) || !s.muchSoonerThan(e.Lasted())
 	}
-	return slices.ContainsFunc(v.before.old, func(p *Pod) bool { return slices.ContainsFunc(p.Ends, alike) })
+	return slices.ContainsFunc(s.before.old, func(p *Pod) bool { return slices.ContainsFunc(p.Ends, alike) })
 }
 
 // uncuredFailure is the failure of gone pods, unless the previous revision came after it and then lasted longer without one.
@@ -96,36 +123,36 @@ func (l *Log) uncuredFailure() *End {
 	return l.StoredFailure
 }
 
-func (v *Verdict) muchSoonerThan(lasted time.Duration) bool { return lasted > 2*v.end.Lasted()+startup }
+func (s symptom) muchSoonerThan(lasted time.Duration) bool { return lasted > 2*s.end.Lasted()+startup }
 
 // canCause reports whether a changed field can cause the failure.
-func (v *Verdict) canCause(d facts.Difference) bool {
+func (s symptom) canCause(d facts.Difference) bool {
 	switch {
-	case v.Reason == RolloutStuck && (v.Pod == nil || !v.Pod.Scheduled):
-		return v.keepsPodsOut(d)
-	case v.Pod == nil:
+	case s.reason == RolloutStuck && (s.pod == nil || !s.pod.Scheduled):
+		return s.keepsPodsOut(d)
+	case s.pod == nil:
 		return false
-	case slices.Contains(pullErrors, v.Pod.Waiting):
+	case slices.Contains(pullErrors, s.pod.Waiting):
 		return d.Kind == facts.OfImage
-	case v.Container != nil && d.Container != "" && d.Container != v.Container.Name:
+	case s.container != nil && d.Container != "" && d.Container != s.container.Name:
 		return false
 	case d.Kind == facts.OfResources:
-		return v.limitIsTooLow(d)
+		return s.limitIsTooLow(d)
 	}
-	return d.Kind != facts.OfPlacement && v.failsFromTheStart()
+	return d.Kind != facts.OfPlacement && s.failsFromTheStart()
 }
 
 // keepsPodsOut reports whether a field can be why new pods are rejected or cannot be scheduled.
-func (v *Verdict) keepsPodsOut(d facts.Difference) bool {
+func (s symptom) keepsPodsOut(d facts.Difference) bool {
 	before, now := d.Amounts()
 	raised := d.Kind == facts.OfResources && now > before
-	if v.Pod == nil && v.log.denial.Lasting {
-		return v.deniedFor(d)
+	if s.pod == nil && s.log.denial.Lasting {
+		return s.deniedFor(d)
 	}
-	if v.Pod == nil {
-		return raised && facts.ParseDenial(v.log.Rollout.Refused).ConcernsResources()
+	if s.pod == nil {
+		return raised && facts.ParseDenial(s.log.Rollout.Refused).ConcernsResources()
 	}
-	return d.Kind == facts.OfPlacement || (raised && v.log.setsRequest(d))
+	return d.Kind == facts.OfPlacement || (raised && s.log.setsRequest(d))
 }
 
 // setsRequest reports whether a field is a request, or a limit to which a missing request defaults.
@@ -142,49 +169,49 @@ func (l *Log) setsRequest(d facts.Difference) bool {
 }
 
 // limitIsTooLow reports whether a limit was lowered, and the container fails for lack of that resource.
-func (v *Verdict) limitIsTooLow(d facts.Difference) bool {
+func (s symptom) limitIsTooLow(d facts.Difference) bool {
 	if before, now := d.Amounts(); !d.Limit || !isLower(whole(1000*now), whole(1000*before)) {
 		return false
 	}
 	switch d.Resource {
 	case corev1.ResourceMemory:
-		return v.lacksMemory || slices.Contains([]report.Reason{OOMKilled, ProcessOOMKilled, Thrashing, OutOfMemoryLogged}, v.Reason)
+		return s.lacksMemory || slices.Contains([]report.Reason{OOMKilled, ProcessOOMKilled, Thrashing, OutOfMemoryLogged}, s.reason)
 	case corev1.ResourceCPU:
-		slowerThanOldPods := v.failsProbe() && v.before.stillHealthy()
-		return v.lacksCPU || v.Reason == Throttled || slowerThanOldPods
+		slowerThanOldPods := s.failsProbe() && s.before.stillHealthy()
+		return s.lacksCPU || s.reason == Throttled || slowerThanOldPods
 	}
 	return false
 }
 
 // failsProbe reports whether a container runs without becoming Ready, or was stopped by a signal as after a failed probe.
-func (v *Verdict) failsProbe() bool {
+func (s symptom) failsProbe() bool {
 	const exitSIGTERM = 143
-	if v.end == nil {
-		return v.Reason == RolloutStuck && v.Pod != nil && v.Pod.Ran
+	if s.end == nil {
+		return s.reason == RolloutStuck && s.pod != nil && s.pod.Ran
 	}
-	return !v.end.OOM() && (v.end.ExitCode == exits.SIGKILL || v.end.ExitCode == exitSIGTERM)
+	return !s.end.OOM() && (s.end.ExitCode == exits.SIGKILL || s.end.ExitCode == exitSIGTERM)
 }
 
 // failsFromTheStart reports whether the new pods cannot start where the old ones could. A later failure may have any cause.
-func (v *Verdict) failsFromTheStart() bool {
-	if v.Reason == RolloutStuck {
-		return v.before.healthy()
+func (s symptom) failsFromTheStart() bool {
+	if s.reason == RolloutStuck {
+		return s.before.healthy()
 	}
-	if v.end == nil || v.Container == nil {
+	if s.end == nil || s.container == nil {
 		return false
 	}
-	if memory, _ := v.limitsOf(v.Container); v.end.OOM() && memory.raised() {
+	if s.end.OOM() && s.memoryRaised {
 		return false
 	}
-	atStart := v.end.Lasted() < startup
-	if v.before.healthy() {
-		return !v.Pod.WasReady || (atStart && v.before.stillHealthy())
+	atStart := s.end.Lasted() < startup
+	if s.before.healthy() {
+		return !s.pod.WasReady || (atStart && s.before.stillHealthy())
 	}
-	return atStart && !v.Pod.WasReady && v.oldPodsRanLonger()
+	return atStart && !s.pod.WasReady && s.oldPodsRanLonger()
 }
 
-func (v *Verdict) oldPodsRanLonger() bool {
-	return v.before.replaced && v.muchSoonerThan(v.before.lasted())
+func (s symptom) oldPodsRanLonger() bool {
+	return s.before.replaced && s.muchSoonerThan(s.before.lasted())
 }
 
 // Undo is the fix for the state worse. c is the pod that decides, or nil.

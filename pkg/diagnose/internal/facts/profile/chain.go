@@ -53,13 +53,13 @@ func (p *Profile) usesValueFrom(name string) bool {
 func (p *Profile) IsSetOutsidePodSpec(name string) bool {
 	o, _ := program.OptionsNamed(name)
 	onlyInLog := !p.hasEnv(name) && p.hasLogged(o.Logged)
-	return p.usesValueFrom(name) || p.inConfigMap(name) || onlyInLog
+	return p.usesValueFrom(name) || p.environment().inConfigMap(name) || onlyInLog
 }
 
 // HasUnreadOptions reports whether the container gets environment variables that may contain runtime flags from a source that
 // was not read, such as a Secret.
 func (p *Profile) HasUnreadOptions() bool {
-	return p.hasUnreadEnvFrom() || len(p.unreadVariables()) > 0
+	return p.environment().hasUnreadEnvFrom() || len(p.environment().unreadVariables()) > 0
 }
 
 // MayHaveHiddenOptions reports whether the runtime may get flags from an unread object, or from a variable that is set outside the pod
@@ -86,7 +86,7 @@ func (p *Profile) IsKnownEffective(f *Flag) bool {
 		if o.Overrides && p.IsSetOutsidePodSpec(o.Name) {
 			return false
 		}
-		if !o.Script && p.usesValueFrom(o.Name) && !p.inConfigMap(o.Name) && !outranks(inScript) {
+		if !o.Script && p.usesValueFrom(o.Name) && !p.environment().inConfigMap(o.Name) && !outranks(inScript) {
 			return false
 		}
 	}
@@ -133,14 +133,14 @@ func (p *Profile) CanSetVariable(s program.Setting) bool {
 		}
 	}
 	reads := p.Basis > ByImage && slices.ContainsFunc(slices.Concat(p.Runtime.Settings, p.AppOrRuntime().Settings), func(own program.Setting) bool { return own.Name == s.Name })
-	return reads && !p.hasEnv(s.Name) && !p.hasUnreadEnvFrom()
+	return reads && !p.hasEnv(s.Name) && !p.environment().hasUnreadEnvFrom()
 }
 
 // OverwriteWarning returns a warning that setting the named environment variable may replace a value from outside the pod spec,
 // such as the image's. It returns nil if the pod spec already gives the variable a literal value.
 func (p *Profile) OverwriteWarning(name string) report.Cautions {
 	source := "the image"
-	if p.hasUnreadEnvFrom() {
+	if p.environment().hasUnreadEnvFrom() {
 		source = "the image or envFrom"
 	}
 	text := fmt.Sprintf("If %s sets %s, this replaces that value.", source, name)

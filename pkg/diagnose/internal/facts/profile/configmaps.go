@@ -38,56 +38,66 @@ var configMaps = facts.MemoizePerNode(func(n *facts.Node) map[types.NamespacedNa
 	return index
 })
 
+// environment is a container's variables, with the ConfigMaps that were read for them.
+type environment struct {
+	pod       *facts.Pod
+	container *corev1.Container
+}
+
+func (p *Profile) environment() environment {
+	return environment{pod: p.Pod, container: &p.Container.Container}
+}
+
 // configMap returns the data of the named ConfigMap in the pod's namespace. read is false if the snapshot does not have it.
-func (p *Profile) configMap(name string) (data map[string]string, read bool) {
-	data, read = configMaps(p.Pod.Node)[types.NamespacedName{Namespace: p.Pod.Object.Namespace, Name: name}]
+func (env environment) configMap(name string) (data map[string]string, read bool) {
+	data, read = configMaps(env.pod.Node)[types.NamespacedName{Namespace: env.pod.Object.Namespace, Name: name}]
 	return data, read
 }
 
-func (p *Profile) configMapEvidence(name, key, value string) report.Evidence {
-	return report.Evidence{Source: "api:configmaps/" + p.Pod.Object.Namespace + "/" + name, Field: "data[" + key + "]", Value: value, Means: "sizes the program"}
+func (env environment) configMapEvidence(name, key, value string) report.Evidence {
+	return report.Evidence{Source: "api:configmaps/" + env.pod.Object.Namespace + "/" + name, Field: "data[" + key + "]", Value: value, Means: "sizes the program"}
 }
 
 // configMapValue returns the value of a ConfigMap key, and whether the snapshot has that key.
-func (p *Profile) configMapValue(key program.DataKey) (string, bool) {
-	data, _ := p.configMap(key.ConfigMap)
+func (env environment) configMapValue(key program.DataKey) (string, bool) {
+	data, _ := env.configMap(key.ConfigMap)
 	value, has := data[key.Key]
 	return value, has
 }
 
 // inConfigMap reports whether a variable's value was read from a ConfigMap.
-func (p *Profile) inConfigMap(name string) bool {
-	_, key := program.FromConfigMap(&p.Container.Container, name, p.configMapValue)
+func (env environment) inConfigMap(name string) bool {
+	_, key := program.FromConfigMap(env.container, name, env.configMapValue)
 	return key.ConfigMap != ""
 }
 
 // expandedContainer returns the container's spec with its $(VAR) references replaced, where their values are known.
-func (p *Profile) expandedContainer() corev1.Container {
-	return program.Expand(p.Container.Container, p.configMapValue)
+func (env environment) expandedContainer() corev1.Container {
+	return program.Expand(*env.container, env.configMapValue)
 }
 
 // hasUnreadEnvFrom reports whether the container takes variables from a Secret, or from a ConfigMap that was not read.
-func (p *Profile) hasUnreadEnvFrom() bool {
-	return slices.ContainsFunc(p.Container.EnvFrom, func(from corev1.EnvFromSource) bool {
+func (env environment) hasUnreadEnvFrom() bool {
+	return slices.ContainsFunc(env.container.EnvFrom, func(from corev1.EnvFromSource) bool {
 		if from.ConfigMapRef == nil || from.Prefix != "" {
 			return true
 		}
-		_, read := p.configMap(from.ConfigMapRef.Name)
+		_, read := env.configMap(from.ConfigMapRef.Name)
 		return !read
 	})
 }
 
 // unreadVariables returns the env entries that may contain runtime flags or their values, and whose valueFrom source was not read.
-func (p *Profile) unreadVariables() []corev1.EnvVar {
-	return slices.DeleteFunc(program.Indirect(&p.Container.Container), func(e corev1.EnvVar) bool {
-		return p.inConfigMap(e.Name) || (program.IsVariable(e.Name) && e.ValueFrom.SecretKeyRef == nil)
+func (env environment) unreadVariables() []corev1.EnvVar {
+	return slices.DeleteFunc(program.Indirect(env.container), func(e corev1.EnvVar) bool {
+		return env.inConfigMap(e.Name) || (program.IsVariable(e.Name) && e.ValueFrom.SecretKeyRef == nil)
 	})
 }
 
 // UnreadFlagSource names the unread source that most likely contains runtime flags, such as "JAVA_OPTS from Secret jvm".
 // It returns "" if there is no such source.
 func (p *Profile) UnreadFlagSource() string {
-	if unread := p.unreadVariables(); len(unread) > 0 {
+	if unread := p.environment().unreadVariables(); len(unread) > 0 {
 		return describeEnvSource(unread[0])
 	}
 	for _, from := range slices.Backward(p.Container.EnvFrom) {
@@ -101,7 +111,7 @@ func (p *Profile) UnreadFlagSource() string {
 // SecretVariable describes the first environment variable that may size the program and comes from a Secret, such as
 // "JAVA_OPTS from Secret jvm". It returns "" if there is no such variable.
 func (p *Profile) SecretVariable() string {
-	for _, e := range p.unreadVariables() {
+	for _, e := range p.environment().unreadVariables() {
 		if e.ValueFrom.SecretKeyRef != nil {
 			return describeEnvSource(e)
 		}
@@ -133,7 +143,7 @@ func (p *Profile) mountedFileFlags() []Flag {
 	entry, _ := p.TableEntry()
 	var out []Flag
 	for _, mount := range program.MountsOf(&p.Pod.Object.Spec, &p.Container.Container) {
-		data, _ := p.configMap(mount.ConfigMap)
+		data, _ := p.environment().configMap(mount.ConfigMap)
 		for _, key := range slices.DeleteFunc(slices.Sorted(maps.Keys(data)), func(key string) bool { return !mount.Has(key) }) {
 			var inFile []Flag
 			for _, line := range program.ParseFile(key, data[key]) {
@@ -142,7 +152,7 @@ func (p *Profile) mountedFileFlags() []Flag {
 				}
 				inFile = slices.DeleteFunc(inFile, func(f Flag) bool { return f.Name == line.Name && f.Role != program.Buffer })
 				inFile = append(inFile, Flag{Flag: line.Flag, Source: ConfigMap, ConfigMap: mount.ConfigMap, Key: key, Written: line.Text, rank: inMountedFile,
-					Evidence: p.configMapEvidence(mount.ConfigMap, key, line.Text)})
+					Evidence: p.environment().configMapEvidence(mount.ConfigMap, key, line.Text)})
 			}
 			out = append(out, inFile...)
 		}
@@ -164,7 +174,7 @@ func (p *Profile) recordUnreadConfigMaps() {
 		return
 	}
 	unread := slices.DeleteFunc(program.ConfigMapsOf(&p.Pod.Object.Spec, &p.Container.Container), func(name string) bool {
-		_, read := p.configMap(name)
+		_, read := p.environment().configMap(name)
 		return read
 	})
 	if len(unread) > 0 {

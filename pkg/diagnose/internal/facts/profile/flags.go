@@ -203,7 +203,7 @@ type specCommand struct {
 // because short options depend on it. A launcher's name is not, because a script may come between the launcher and the args.
 func (p *Profile) parseSpecCommand() []specCommand {
 	container := p.Container
-	container.Container = p.expandedContainer()
+	container.Container = p.environment().expandedContainer()
 	line := container.Command
 	if !program.Launches(p.Program) {
 		line = slices.Concat([]string{p.Program}, line)
@@ -221,17 +221,17 @@ func (p *Profile) specFlags() []Flag {
 	add := func(f program.Flag, source Source, field, variable string, precedence flagPrecedence) {
 		out = append(out, Flag{Flag: f, Source: source, Variable: variable, rank: precedence, Evidence: p.Pod.PodField(field, f.String(), "sizes the program")})
 	}
-	env := p.expandedContainer().Env
+	env := p.environment().expandedContainer().Env
 	// addEnv adds the flags that parse finds in a variable.
 	addEnv := func(name string, precedence flagPrecedence, parse func(name, value string) []program.Flag) {
 		e, _ := lookupEnv(env, name)
 		for _, f := range parse(name, e.Value) {
 			add(f, Env, fmt.Sprintf("%s.env[%s]", p.Container.Field("spec"), name), name, precedence)
 		}
-		value, from := program.FromConfigMap(&p.Container.Container, name, p.configMapValue)
+		value, from := program.FromConfigMap(&p.Container.Container, name, p.environment().configMapValue)
 		for _, f := range parse(name, value) {
 			out = append(out, Flag{Flag: f, Source: ConfigMap, Variable: name, ConfigMap: from.ConfigMap, Key: from.Key, Written: f.String(), rank: precedence,
-				Evidence: p.configMapEvidence(from.ConfigMap, from.Key, f.String())})
+				Evidence: p.environment().configMapEvidence(from.ConfigMap, from.Key, f.String())})
 		}
 	}
 	for _, r := range program.Runtimes() {

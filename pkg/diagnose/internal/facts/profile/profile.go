@@ -107,14 +107,14 @@ func (p *Profile) PodCgroup() (g cgroup.Group, alone, ok bool) {
 	return p.Pod.Groups.Pod, len(p.Pod.Containers()) == 1, p.Pod.GroupsErr == nil
 }
 
-// detectProgram sets the runtime, program and application from the strongest evidence: processes, the OOM report, the log, the spec, then
-// the image.
+// detectProgram sets the runtime, program and application.
 func (p *Profile) detectProgram() {
 	p.Runtime = program.Lookup("")
-	for _, detect := range []func() bool{p.detectFromProcesses, p.detectFromOOMReport, p.detectFromLog, p.detectFromSpec, p.detectFromImage} {
-		if detect() {
-			break
-		}
+	if found := p.detect(); found != nil {
+		p.Runtime = program.Lookup(found.runtime)
+		p.Basis = found.basis
+		p.Because = []report.Evidence{found.evidence}
+		p.Program = found.program
 	}
 	onlyInterpreter := p.Runtime.Language && slices.Contains(p.Runtime.Programs, p.Program)
 	if p.Program == "" || onlyInterpreter {
@@ -127,97 +127,120 @@ func (p *Profile) detectProgram() {
 	p.recognizeApp()
 }
 
-// setRuntime records the detected runtime and the evidence for it. It always returns true, so that a detector can return its result.
-func (p *Profile) setRuntime(name program.Name, basis Basis, evidence report.Evidence) bool {
-	p.Runtime = program.Lookup(name)
-	p.Basis = basis
-	p.Because = []report.Evidence{evidence}
-	return true
+// detection is a runtime that one kind of evidence shows.
+type detection struct {
+	runtime  program.Name
+	basis    Basis
+	evidence report.Evidence
+	// program is "" if the evidence names only the runtime.
+	program string
+}
+
+// detect returns the runtime by the strongest evidence: processes, the OOM report, the log, the spec, then the image. It is nil if
+// nothing shows one.
+func (p *Profile) detect() *detection {
+	if found := detectInProcesses(p.ProcessSource(), p.Container.Name); found != nil {
+		return found
+	}
+	if p.Container.End() != nil {
+		if kill, ok := p.LastOOMKill(); ok {
+			if found := detectInOOMReport(kill, p.Container.Name); found != nil {
+				return found
+			}
+		}
+	}
+	if found := detectInLogs(p.LastLog(), p.CurrentLog()); found != nil {
+		return found
+	}
+	if found := detectInCommand(p.Pod, p.Container); found != nil {
+		return found
+	}
+	if found := detectInFlags(p.specFlags()); found != nil {
+		return found
+	}
+	if r, _ := program.OfImage(p.Container.Image); program.Lookup(r.Base()).Language && p.runsImageProgram(r) {
+		return &detection{runtime: r.Base(), basis: ByImage, evidence: p.imageEvidence(r.Base())}
+	}
+	return nil
 }
 
 // isMajorProcess reports whether a process has at least a quarter of the RSS of all[0], the largest. That excludes a Go or Python wrapper
 // of another program.
 func isMajorProcess(process Process, all []Process) bool { return process.RSS >= all[0].RSS/4 }
 
-// detectFromProcesses sets the runtime from the largest recognized process, and reports whether it did.
-func (p *Profile) detectFromProcesses() bool {
-	from := p.ProcessSource()
+// detectInProcesses returns the runtime of the largest recognized process of a profile, which may be nil.
+func detectInProcesses(from *Profile, container string) *detection {
 	if from == nil {
-		return false
+		return nil
 	}
 	for _, process := range from.Processes {
 		if process.Runtime == "" || !isMajorProcess(process, from.Processes) {
 			continue
 		}
-		p.Program = process.Program
-		means := fmt.Sprintf("process %d of container %s in pod %s, %s resident", process.PID, p.Container.Name, from.podName(), check.Bytes(process.RSS))
+		means := fmt.Sprintf("process %d of container %s in pod %s, %s resident", process.PID, container, from.podName(), check.Bytes(process.RSS))
 		if process.Runtime == program.Go {
 			means += "; its signal handlers (SigCgt) are those of the Go runtime"
 		}
-		return p.setRuntime(process.Runtime, ByProcess, from.processEvidence(process, "status", "Name", check.Clip(process.Name), means))
+		evidence := from.processEvidence(process, "status", "Name", check.Clip(process.Name), means)
+		return &detection{runtime: process.Runtime, basis: ByProcess, evidence: evidence, program: process.Program}
 	}
-	return false
+	return nil
 }
 
-// detectFromOOMReport sets the runtime from the processes at the container's last OOM kill, and reports whether it did.
-func (p *Profile) detectFromOOMReport() bool {
-	if p.Container.End() == nil {
-		return false
-	}
-	kill, ok := p.LastOOMKill()
-	if !ok {
-		return false
-	}
+// detectInOOMReport returns the runtime of the processes at an OOM kill.
+func detectInOOMReport(kill Kill, container string) *detection {
 	for _, process := range kill.Processes {
 		if process.Runtime != "" && isMajorProcess(process, kill.Processes) {
-			p.Program = process.Program
-			return p.setRuntime(process.Runtime, ByOOMReport, report.Evidence{
-				Source: "kernel:log", Field: fmt.Sprintf("line %d", kill.Line), Value: "task=" + check.Clip(process.Name), Means: "a process of container " + p.Container.Name + " at its last OOM kill",
-			})
+			return &detection{runtime: process.Runtime, basis: ByOOMReport, program: process.Program, evidence: report.Evidence{
+				Source: "kernel:log", Field: fmt.Sprintf("line %d", kill.Line), Value: "task=" + check.Clip(process.Name), Means: "a process of container " + container + " at its last OOM kill",
+			}}
 		}
 	}
-	return false
+	return nil
 }
 
-// detectFromLog sets the runtime from a known message in the container's log, and reports whether it did.
-func (p *Profile) detectFromLog() bool {
-	for _, log := range []Log{p.LastLog(), p.CurrentLog()} {
+// detectInLogs returns the runtime of the first known message.
+func detectInLogs(logs ...Log) *detection {
+	for _, log := range logs {
 		for _, m := range log.Matches {
-			if name := m.Signature().Runtime; name != "" {
-				if m.Reason == program.WorkerBooted {
-					p.Program = "gunicorn"
-				}
-				return p.setRuntime(name, ByLog, log.Evidence(m, "a message of "+string(name)))
+			name := m.Signature().Runtime
+			if name == "" {
+				continue
 			}
+			found := &detection{runtime: name, basis: ByLog, evidence: log.Evidence(m, "a message of "+string(name))}
+			if m.Reason == program.WorkerBooted {
+				found.program = "gunicorn"
+			}
+			return found
 		}
 	}
-	return false
+	return nil
 }
 
-// detectFromSpec sets the runtime from the executable or the flags in the container's spec, and reports whether it did.
-func (p *Profile) detectFromSpec() bool {
+// detectInCommand returns the runtime that a container's spec runs directly.
+func detectInCommand(pod *facts.Pod, container facts.Container) *detection {
 	field := "command"
-	line := p.Container.Command
+	line := container.Command
 	if line == nil { // entrypoints run their arguments
 		field = "args"
-		line = p.Container.Args
+		line = container.Args
 	}
-	if command := program.Parse(line...); command.Direct {
-		runtime, _, _ := program.Recognize(command.Programs[0])
-		return p.setRuntime(runtime, BySetting, p.Pod.PodField(p.Container.Field("spec")+"."+field, command.Programs[0], "the container's executable"))
+	command := program.Parse(line...)
+	if !command.Direct {
+		return nil
 	}
-	for _, f := range slices.Backward(p.specFlags()) {
-		if f.Runtime != "" {
-			return p.setRuntime(f.Runtime, BySetting, f.Evidence)
-		}
-	}
-	return false
+	runtime, _, _ := program.Recognize(command.Programs[0])
+	return &detection{runtime: runtime, basis: BySetting, evidence: pod.PodField(container.Field("spec")+"."+field, command.Programs[0], "the container's executable")}
 }
 
-// detectFromImage sets the language runtime that the image name suggests, and reports whether it did.
-func (p *Profile) detectFromImage() bool {
-	r, _ := program.OfImage(p.Container.Image)
-	return program.Lookup(r.Base()).Language && p.runsImageProgram(r) && p.setRuntime(r.Base(), ByImage, p.imageEvidence(r.Base()))
+// detectInFlags returns the runtime of the last flag that belongs to one.
+func detectInFlags(flags []Flag) *detection {
+	for _, f := range slices.Backward(flags) {
+		if f.Runtime != "" {
+			return &detection{runtime: f.Runtime, basis: BySetting, evidence: f.Evidence}
+		}
+	}
+	return nil
 }
 
 func (p *Profile) imageEvidence(name program.Name) report.Evidence {

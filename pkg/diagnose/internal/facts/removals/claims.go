@@ -9,6 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
@@ -64,8 +65,8 @@ func Expired(spec karpenter.NodeClaimSpec, launched, removed time.Time) bool {
 }
 
 // decodeList decodes a list of custom resources from the snapshot, ignoring errors.
-func decodeList[T any](l *Log, resource string, decode func([]byte) ([]T, error)) []T {
-	data, err := l.snap.CustomList(resource)
+func decodeList[T any](s *snapshot.Snapshot, resource string, decode func([]byte) ([]T, error)) []T {
+	data, err := s.CustomList(resource)
 	if err != nil {
 		return nil
 	}
@@ -85,7 +86,7 @@ func (l *Log) readClaims() {
 		return
 	}
 	pools := map[string]*karpenter.NodePool{}
-	for _, pool := range decodeList(l, "nodepools.karpenter.sh", karpenter.DecodeNodePools) {
+	for _, pool := range decodeList(l.snap, "nodepools.karpenter.sh", karpenter.DecodeNodePools) {
 		pools[PoolPrefix(pool.Name)] = &pool
 	}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
@@ -99,7 +100,7 @@ func (l *Log) readClaims() {
 		}
 		l.claims = append(l.claims, c)
 	}
-	for _, object := range decodeList(l, "nodeclaims.karpenter.sh", karpenter.DecodeNodeClaims) {
+	for _, object := range decodeList(l.snap, "nodeclaims.karpenter.sh", karpenter.DecodeNodeClaims) {
 		if c := byName[object.Name]; c != nil {
 			c.spec = &object.Spec
 			c.launched = object.CreationTimestamp.Time
@@ -107,7 +108,7 @@ func (l *Log) readClaims() {
 		}
 	}
 	slices.SortStableFunc(l.claims, func(left, right *nodeClaim) int { return left.removed.Compare(right.removed) })
-	l.linkClaimsByTime()
+	l.claims.linkByTime(l.nodes)
 }
 
 // newClaim builds a nodeClaim from an object's events. It returns nil if the object is not a NodeClaim or the events show no removal.
@@ -137,13 +138,16 @@ func linkClaimToNode(c *nodeClaim, n *nodeTimeline) {
 	}
 }
 
-// linkClaimsByTime links a node to a NodeClaim if the time and reason of their removal match, and neither has another match.
+// nodeClaims are sorted by the time of their removal.
+type nodeClaims []*nodeClaim
+
+// linkByTime links a node to a NodeClaim if the time and reason of their removal match, and neither has another match.
 // This works because Karpenter records its events for both objects at the same time.
-func (l *Log) linkClaimsByTime() {
+func (claims nodeClaims) linkByTime(nodes map[string]*nodeTimeline) {
 	nodesByClaim := map[*nodeClaim][]*nodeTimeline{}
 	claimCount := map[*nodeTimeline]int{}
-	for _, n := range l.nodes {
-		for _, c := range l.candidateClaims(n) {
+	for _, n := range nodes {
+		for _, c := range claims.candidatesFor(n) {
 			nodesByClaim[c] = append(nodesByClaim[c], n)
 			claimCount[n] = claimCount[n] + 1
 		}
@@ -155,8 +159,8 @@ func (l *Log) linkClaimsByTime() {
 	}
 }
 
-// candidateClaims returns the NodeClaims that may belong to the node, by the time and reason of their removal.
-func (l *Log) candidateClaims(n *nodeTimeline) (out []*nodeClaim) {
+// candidatesFor returns the NodeClaims that may belong to the node, by the time and reason of their removal.
+func (claims nodeClaims) candidatesFor(n *nodeTimeline) (out []*nodeClaim) {
 	if n.claim != nil {
 		return []*nodeClaim{n.claim}
 	}
@@ -172,8 +176,8 @@ func (l *Log) candidateClaims(n *nodeTimeline) (out []*nodeClaim) {
 	} else if !n.gone.IsZero() {
 		until = n.gone
 	}
-	first, _ := slices.BinarySearchFunc(l.claims, begin.At.Add(-time.Second), func(c *nodeClaim, t time.Time) int { return c.removed.Compare(t) })
-	for _, c := range l.claims[first:] {
+	first, _ := slices.BinarySearchFunc(claims, begin.At.Add(-time.Second), func(c *nodeClaim, t time.Time) int { return c.removed.Compare(t) })
+	for _, c := range claims[first:] {
 		if c.removed.After(until) {
 			break
 		}
@@ -186,7 +190,7 @@ func (l *Log) candidateClaims(n *nodeTimeline) (out []*nodeClaim) {
 
 // terminationEpisodes returns the period in which Karpenter drained the node, if it did. The cause is inferred, for use when
 // Karpenter announced none: expiration, node repair, or a deletion by a client.
-func (l *Log) terminationEpisodes(n *nodeTimeline) []episode {
+func (claims nodeClaims) terminationEpisodes(n *nodeTimeline) []episode {
 	s, ok := n.events.first(trace.Terminates, distantPast, forever)
 	if !ok {
 		return nil
@@ -194,13 +198,13 @@ func (l *Log) terminationEpisodes(n *nodeTimeline) []episode {
 	removal := attributionOf(s)
 	removal.cause = trace.Deleted
 	removal.detail = trace.NotInterrupted
-	claims := l.candidateClaims(n)
+	candidates := claims.candidatesFor(n)
 	if condemned, ok := n.events.last(trace.Condemns, s.At.Add(-time.Minute), s.At.Add(sameActionWindow)); ok {
 		removal.cause = condemned.Cause
 		removal.detail = condemned.Detail
 		removal = removal.capConfidence(report.Likely).withEvidence(condemned.evidence())
-	} else if len(claims) > 0 && !slices.ContainsFunc(claims, func(c *nodeClaim) bool { return !c.expiredAt(s.At) }) {
-		removal = claims[0].attributeToExpiry(removal)
+	} else if len(candidates) > 0 && !slices.ContainsFunc(candidates, func(c *nodeClaim) bool { return !c.expiredAt(s.At) }) {
+		removal = candidates[0].attributeToExpiry(removal)
 	} else if failed, ok := n.activeFailure(s.At); ok && s.At.Sub(failed.At) >= RepairToleration {
 		removal.cause = trace.Unhealthy
 		removal.detail = failed.Detail

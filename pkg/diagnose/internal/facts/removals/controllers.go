@@ -22,8 +22,8 @@ func (l *Log) mayHaveDroppedEvents(object workload.Subject) bool {
 }
 
 // combinedDeletion returns the controller's event that stands for several deletions around a time. It names only the last pod.
-func (l *Log) combinedDeletion(controller workload.Subject, at time.Time) (Sign, bool) {
-	for _, s := range timeline(l.combined[controller]).between(at.Add(-skew), forever) {
+func combinedDeletion(combined timeline, at time.Time) (Sign, bool) {
+	for _, s := range combined.between(at.Add(-skew), forever) {
 		if s.Role == trace.Deletes && !facts.FirstSeen(*s.Event).After(at.Add(sameActionWindow)) {
 			return s, true
 		}
@@ -187,7 +187,7 @@ func (l *Log) explainReplicaStop(pod *podInstance, removal attribution) (attribu
 		return removal, false
 	}
 	at := pod.stop.At
-	if combined, ok := l.combinedDeletion(pod.controller, at); ok {
+	if combined, ok := combinedDeletion(l.combined[pod.controller], at); ok {
 		return l.explainReplicaDeletion(pod, at, removal.withEvidence(combined.evidence())), true
 	}
 	_, wasScaledDown := l.scaleDownOf(pod.controller, at)
@@ -204,7 +204,7 @@ func (l *Log) attributeToUnrecordedScaleIn(pod *podInstance) bool {
 	at := pod.stop.At
 	wait := sameActionWindow
 	if pod.controller.Kind == workload.StatefulSet.Kind {
-		wait = l.timeToStop(owner)
+		wait = timeToStop(l.objects[owner])
 	}
 	scales := workOf(pod.name, pod.controller, false) == trace.Service
 	if !scales || !l.mayHaveDroppedEvents(pod.controller) || !l.mayHaveDroppedEvents(owner) || l.wasReplaced(pod, at, wait) {
@@ -221,9 +221,9 @@ func (l *Log) attributeToUnrecordedScaleIn(pod *podInstance) bool {
 }
 
 // timeToStop is how long after its deletion a pod of a workload is gone at the latest.
-func (l *Log) timeToStop(owner workload.Subject) time.Duration {
+func timeToStop(owner facts.Workload) time.Duration {
 	grace := 30 * time.Second
-	if spec := l.objects[owner].Spec; spec != nil && spec.TerminationGracePeriodSeconds != nil {
+	if spec := owner.Spec; spec != nil && spec.TerminationGracePeriodSeconds != nil {
 		grace = time.Duration(min(*spec.TerminationGracePeriodSeconds, int64(drainTime.Seconds()))) * time.Second
 	}
 	return grace + skew

@@ -33,16 +33,16 @@ type drainEvidence struct {
 }
 
 // weighDrains looks at the pods of a node for each of its cordons. It also adds a drain that the kubelet had no time to report.
-func (l *Log) weighDrains(n *nodeTimeline) {
+func (n *nodeTimeline) weighDrains(s *snapshot.Snapshot, now time.Time) {
 	if unreported, ok := n.unreportedDrain(); ok {
-		unreported.cordon = l.weighCordon(n, unreported)
+		unreported.cordon = n.weighCordon(s, now, unreported)
 		if unreported.cordon.stops > 0 && unreported.cordon.showsDrain(n.gone) {
 			n.episodes = append(n.episodes, unreported)
 		}
 	}
 	for i, e := range n.episodes {
 		if e.cordon != nil && !e.unreported {
-			n.episodes[i].cordon = l.weighCordon(n, e)
+			n.episodes[i].cordon = n.weighCordon(s, now, e)
 		}
 	}
 }
@@ -59,9 +59,9 @@ func (n *nodeTimeline) unreportedDrain() (episode, bool) {
 	return episode{attribution: deletion.capConfidence(report.Likely), strength: observed, from: begin, at: begin, until: n.gone, unreported: true}, true
 }
 
-func (l *Log) weighCordon(n *nodeTimeline, e episode) *drainEvidence {
+func (n *nodeTimeline) weighCordon(s *snapshot.Snapshot, now time.Time, e episode) *drainEvidence {
 	goneInCordon := !n.gone.IsZero() && e.covers(n.gone)
-	evidence := &drainEvidence{complete: goneInCordon || l.knowsPodsOf(n.name)}
+	evidence := &drainEvidence{complete: goneInCordon || knowsPodsOf(s, n.name)}
 	var stopped []*podInstance
 	for _, pod := range n.pods {
 		if pod.controller.Kind == workload.DaemonSet.Kind || (pod.object != nil && facts.IsStatic(pod.object)) {
@@ -78,8 +78,8 @@ func (l *Log) weighCordon(n *nodeTimeline, e episode) *drainEvidence {
 			evidence.lastLeft = left
 		}
 		const drainStart = 2 * time.Minute
-		hadTime := !e.until.Equal(forever) || l.at.Sub(e.at) >= drainStart
-		evidence.spared = evidence.spared || (hadTime && pod.isRunning() && l.isEvictable(pod.object))
+		hadTime := !e.until.Equal(forever) || now.Sub(e.at) >= drainStart
+		evidence.spared = evidence.spared || (hadTime && pod.isRunning() && isEvictable(s, pod.object))
 	}
 	evidence.stops = len(stopped)
 	evidence.began = firstStopTogether(stopped)
@@ -173,29 +173,29 @@ func (n *nodeTimeline) cordonExplains(e episode, pod *podInstance, at time.Time)
 }
 
 // knowsPodsOf reports whether the snapshot has every pod of a node.
-func (l *Log) knowsPodsOf(node string) bool {
-	if _, err := l.snap.Pods(); err != nil || l.snap.Partial("nodes/"+node+"/pods.json") != nil {
+func knowsPodsOf(s *snapshot.Snapshot, node string) bool {
+	if _, err := s.Pods(); err != nil || s.Partial("nodes/"+node+"/pods.json") != nil {
 		return false
 	}
-	record, _ := l.snap.File(podscope.File) // without it, no list is known to be whole
-	return l.snap.Partial("cluster/pods.json") == nil || podscope.Decode(record).Has(podscope.OfNode(node))
+	record, _ := s.File(podscope.File) // without it, no list is known to be whole
+	return s.Partial("cluster/pods.json") == nil || podscope.Decode(record).Has(podscope.OfNode(node))
 }
 
 // isEvictable reports whether kubectl drain evicts a pod at once: it has a controller, and is known to have no PodDisruptionBudget.
-func (l *Log) isEvictable(pod *corev1.Pod) bool {
-	all, err := l.snap.PodDisruptionBudgets()
+func isEvictable(s *snapshot.Snapshot, pod *corev1.Pod) bool {
+	all, err := s.PodDisruptionBudgets()
 	if err != nil || controllerOfObject(pod).Name == "" {
 		return false
 	}
 	own := slices.DeleteFunc(slices.Clone(all), func(pdb policyv1.PodDisruptionBudget) bool { return pdb.Namespace != pod.Namespace })
 	budgets, err := disruption.NewPDBs(own)
-	return err == nil && len(budgets.Matching(pod)) == 0 && (len(own) > 0 || l.knowsNoPDBsIn(pod.Namespace))
+	return err == nil && len(budgets.Matching(pod)) == 0 && (len(own) > 0 || knowsNoPDBsIn(s, pod.Namespace))
 }
 
 // knowsNoPDBsIn tells a namespace without PodDisruptionBudgets from one whose budgets were not listed.
-func (l *Log) knowsNoPDBsIn(namespace string) bool {
-	gaps, _ := l.snap.Gaps()
-	return l.snap.Partial("cluster/poddisruptionbudgets.json") == nil || slices.ContainsFunc(gaps, func(g snapshot.Gap) bool {
+func knowsNoPDBsIn(s *snapshot.Snapshot, namespace string) bool {
+	gaps, _ := s.Gaps()
+	return s.Partial("cluster/poddisruptionbudgets.json") == nil || slices.ContainsFunc(gaps, func(g snapshot.Gap) bool {
 		return g.Reason == snapshot.ReasonNotFound && g.Path == "cluster/poddisruptionbudgets/"+namespace
 	})
 }

@@ -106,7 +106,7 @@ func (l *Log) harmOf(records []Record) Harm {
 	switch {
 	case longestChain(witnessed) >= leastRepeats || l.outnumberReplicas(witnessed):
 		return Repeating
-	case last.Row().Forced || last.Work == trace.Batch || last.Work == trace.Standalone || l.leftNoReplica(records):
+	case last.Row().Forced || last.Work == trace.Batch || last.Work == trace.Standalone || leftNoReplica(l.WorkloadObject(records[0].Workload), records):
 		return Harmful
 	}
 	return Tolerated
@@ -152,8 +152,8 @@ func (l *Log) outnumberReplicas(records []Record) bool {
 }
 
 // leftNoReplica reports whether as many pods as the workload has replicas were removed at once.
-func (l *Log) leftNoReplica(records []Record) bool {
-	replicas, _ := l.WorkloadObject(records[0].Workload).Replicas()
+func leftNoReplica(owner *facts.Workload, records []Record) bool {
+	replicas, _ := owner.Replicas()
 	for i := replicas - 1; i >= 0 && i < len(records); i++ {
 		if records[i].At.Sub(records[i-replicas+1].At.Time) <= sameActionWindow {
 			return true

@@ -96,9 +96,9 @@ func (l *Log) readInstances() (all []*podInstance) {
 	}
 	for _, name := range sortedKeys(names) {
 		owner := l.controllerOf(name)
-		l.instances[name] = l.splitByInstance(name, owner)
+		l.instances[name] = splitByInstance(l.events[name], l.present[name], l.at, name, owner)
 		for _, pod := range l.instances[name] {
-			pod.node = l.nodeOf(pod)
+			pod.node = nodeOf(l.failures, pod)
 			all = append(all, pod)
 		}
 	}
@@ -122,7 +122,7 @@ func (l *Log) readInstances() (all []*podInstance) {
 
 // splitByInstance groups the events of all pods with the same name by UID, the oldest pod first. An event without a UID is assigned to
 // the pod that stopped at the event's time, or else to the pod that was running.
-func (l *Log) splitByInstance(name, controller workload.Subject) []*podInstance {
+func splitByInstance(events timeline, object *corev1.Pod, now time.Time, name, controller workload.Subject) []*podInstance {
 	var instances []*podInstance
 	byUID := map[types.UID]*podInstance{}
 	instanceOf := func(uid types.UID) *podInstance {
@@ -132,15 +132,15 @@ func (l *Log) splitByInstance(name, controller workload.Subject) []*podInstance 
 		}
 		return byUID[uid]
 	}
-	for _, s := range l.events[name] {
+	for _, s := range events {
 		if uid := podUID(s); uid != "" {
 			instanceOf(uid).noteLife(s)
 		}
 	}
-	if object := l.present[name]; object != nil {
-		instanceOf(object.UID).setObject(object, l.at)
+	if object != nil {
+		instanceOf(object.UID).setObject(object, now)
 	}
-	for _, s := range l.events[name] {
+	for _, s := range events {
 		pod := byUID[podUID(s)]
 		if podUID(s) == "" {
 			pod = instanceAt(instances, s)
@@ -229,7 +229,7 @@ func controllerOfObject(pod *corev1.Pod) workload.Subject {
 
 // nodeOf returns the name of a pod's node, from its spec or events, or "" if unknown. A dead kubelet records no events, so the
 // last resort is the single node that was marked NotReady at the same time as the pod.
-func (l *Log) nodeOf(pod *podInstance) string {
+func nodeOf(failures timeline, pod *podInstance) string {
 	if pod.object != nil && pod.object.Spec.NodeName != "" && !fragment.IsUnknown(pod.object.Spec.NodeName) {
 		return pod.object.Spec.NodeName
 	}
@@ -243,7 +243,7 @@ func (l *Log) nodeOf(pod *podInstance) string {
 		return ""
 	}
 	name := ""
-	for _, s := range l.failures.between(marked.At.Add(-sameActionWindow), marked.At.Add(sameActionWindow)) {
+	for _, s := range failures.between(marked.At.Add(-sameActionWindow), marked.At.Add(sameActionWindow)) {
 		if name != "" && name != involvedObject(s).Name {
 			return ""
 		}

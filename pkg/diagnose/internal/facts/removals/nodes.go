@@ -139,7 +139,7 @@ func (l *Log) readNodes(pods []*podInstance) {
 	l.readClaims()
 	actors := l.findSilentDrainers()
 	for _, n := range l.nodes {
-		n.episodes = slices.Concat(n.announcedEpisodes(), l.terminationEpisodes(n), n.cordonEpisodes(actors), n.deletionEpisodes())
+		n.episodes = slices.Concat(n.announcedEpisodes(), l.claims.terminationEpisodes(n), n.cordonEpisodes(actors), n.deletionEpisodes())
 		slices.SortStableFunc(n.episodes, func(left, right episode) int { return left.at.Compare(right.at) })
 	}
 }

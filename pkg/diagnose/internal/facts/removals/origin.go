@@ -33,7 +33,8 @@ type Origin struct {
 func (l *Log) OriginOf(r Record) Origin {
 	switch {
 	case r.revision != nil:
-		return l.originOfRollout(keyOf(r.Workload), r.revision)
+		owner := keyOf(r.Workload)
+		return originOfRollout(l.objects[owner], l.events[owner], r.revision)
 	case r.rescale != nil && r.rescale.Detail != "":
 		by := r.rescale.Event.InvolvedObject
 		kind := strings.Replace(by.Kind, trace.HPA, "HPA", 1)
@@ -47,8 +48,8 @@ func (l *Log) OriginOf(r Record) Origin {
 }
 
 // originOfRollout says in what the two templates differ, and which tool wrote that.
-func (l *Log) originOfRollout(owner workload.Subject, change *revisionChange) Origin {
-	if reloaded, ok := l.events[owner].last(trace.Revises, change.at.Add(-sameActionWindow), change.at.Add(sameActionWindow)); ok {
+func originOfRollout(owner facts.Workload, events timeline, change *revisionChange) Origin {
+	if reloaded, ok := events.last(trace.Revises, change.at.Add(-sameActionWindow), change.at.Add(sameActionWindow)); ok {
 		name, kind, _ := strings.Cut(reloaded.Detail, "' of type '")
 		return Origin{reloadedText(kind, name), []report.Evidence{reloaded.evidence()}}
 	}
@@ -59,7 +60,7 @@ func (l *Log) originOfRollout(owner workload.Subject, change *revisionChange) Or
 	annotations := differingKeys(change.old.Annotations, change.template.Annotations)
 	switch {
 	case len(fields) > 0:
-		return Origin{Text: describeFields(fields) + l.writerOf(owner, change, fields[0])}
+		return Origin{Text: describeFields(fields) + writerOf(owner, change, fields[0])}
 	case len(annotations) > 0:
 		return Origin{Text: describeAnnotations(annotations, change.template.Annotations)}
 	}
@@ -125,9 +126,8 @@ func reloadedText(kind, name string) string {
 }
 
 // writerOf names the field manager that wrote a field of the workload's present template: its only one, or the only one of an image.
-func (l *Log) writerOf(owner workload.Subject, change *revisionChange, field facts.Difference) string {
-	object, wasRead := l.objects[owner]
-	if !wasRead || object.Spec == nil || len(facts.PodSpecDifferences(object.Spec, &change.template.Spec)) > 0 {
+func writerOf(object facts.Workload, change *revisionChange, field facts.Difference) string {
+	if object.Spec == nil || len(facts.PodSpecDifferences(object.Spec, &change.template.Spec)) > 0 {
 		return ""
 	}
 	writers := slices.DeleteFunc(slices.Clone(object.Meta.ManagedFields), func(entry metav1.ManagedFieldsEntry) bool {

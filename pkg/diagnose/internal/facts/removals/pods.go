@@ -30,7 +30,7 @@ func (l *Log) attributePods(all []*podInstance) {
 		}
 	}
 	for _, n := range l.nodes {
-		l.weighDrains(n)
+		n.weighDrains(l.snap, l.at)
 		n.setFinalEpisode()
 	}
 	for _, pod := range all {
@@ -136,7 +136,7 @@ func (l *Log) attributeFromTrace(pod *podInstance, own Sign) {
 	e, during := n.episodeAt(own.At)
 	switch {
 	case own.Actor == trace.Scheduler:
-		removal.detail = l.preemptor(own)
+		removal.detail = preemptor(l.byUID, own)
 	case own.Actor == trace.Descheduler && own.Event.Reason != "Descheduled":
 		removal.detail = own.Event.Reason // the strategy
 	case own.Actor == trace.TaintManager:
@@ -166,8 +166,8 @@ func (l *Log) refineEviction(pod *podInstance) {
 
 // preemptor returns the namespace/name of the pod that caused a Preempted event, or "" if it is unknown.
 // The event identifies that pod by UID or by name.
-func (l *Log) preemptor(s Sign) string {
-	if pod := l.byUID[types.UID(s.Detail)]; pod != nil && s.Detail != "" && s.Event.Related == nil {
+func preemptor(byUID map[types.UID]*corev1.Pod, s Sign) string {
+	if pod := byUID[types.UID(s.Detail)]; pod != nil && s.Detail != "" && s.Event.Related == nil {
 		return pod.Namespace + "/" + pod.Name
 	}
 	if by := s.Event.Related; by != nil && by.Name != "" {

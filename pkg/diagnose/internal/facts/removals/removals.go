@@ -55,7 +55,7 @@ type Log struct {
 	// revisions are by workload, the oldest first.
 	revisions map[workload.Subject][]revision
 
-	claims []*nodeClaim
+	claims nodeClaims
 	nodes  map[string]*nodeTimeline
 
 	pods       []Record
@@ -101,7 +101,7 @@ func buildLog(s *snapshot.Snapshot, at time.Time) *Log {
 	l.readRevisions()
 	l.attributePods(all)
 	for _, pod := range all {
-		if pod.record != nil && !l.isLeftOver(pod) {
+		if pod.record != nil && !isLeftOver(l.at, pod) {
 			l.pods = append(l.pods, *pod.record)
 		}
 	}
@@ -117,8 +117,8 @@ func buildLog(s *snapshot.Snapshot, at time.Time) *Log {
 
 // isLeftOver reports whether only the status of a pod shows its removal, which was before the time that events cover. Failed pods can
 // stay for weeks.
-func (l *Log) isLeftOver(pod *podInstance) bool {
-	return len(pod.events) == 0 && l.at.Sub(pod.record.At.Time) > EventTTL
+func isLeftOver(now time.Time, pod *podInstance) bool {
+	return len(pod.events) == 0 && now.Sub(pod.record.At.Time) > EventTTL
 }
 
 // indexObjects indexes the snapshot's workloads and pods, and their owners.

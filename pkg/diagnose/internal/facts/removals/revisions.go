@@ -81,8 +81,8 @@ func revisionOf(set facts.Workload) int64 {
 }
 
 // isReused reports whether a rollback has made a ReplicaSet the current one again, at a time that it does not record.
-func (l *Log) isReused(set facts.Workload, owner workload.Subject) bool {
-	return set.Meta.Annotations["deployment.kubernetes.io/revision-history"] != "" || slices.ContainsFunc(l.sets[owner], func(other facts.Workload) bool {
+func isReused(siblings []facts.Workload, set facts.Workload) bool {
+	return set.Meta.Annotations["deployment.kubernetes.io/revision-history"] != "" || slices.ContainsFunc(siblings, func(other facts.Workload) bool {
 		return other.Meta.CreationTimestamp.After(set.Meta.CreationTimestamp.Time) && revisionOf(other) < revisionOf(set)
 	})
 }
@@ -104,7 +104,7 @@ func (l *Log) replicaSetRevisions(owner workload.Subject, controllers []workload
 		all = append(all, revision{at: at, name: name, number: revisionOf(set), template: set.Template, evidence: evidence, byBirth: byBirth})
 	}
 	for _, set := range l.sets[owner] {
-		creationTells[set.Name] = !l.isReused(set, owner)
+		creationTells[set.Name] = !isReused(l.sets[owner], set)
 		created := set.Meta.CreationTimestamp
 		add(set.Name, created.Time, report.Evidence{Source: sourceOf(set), Field: "revision", Value: strconv.FormatInt(revisionOf(set), 10), Means: "a newer ReplicaSet existed by then", At: created}, false)
 	}
@@ -146,7 +146,7 @@ func (l *Log) supersededBy(pod *podInstance, at time.Time) *revisionChange {
 			return &revisionChange{current, own.Template}
 		}
 	}
-	for _, next := range between(until, at.Add(l.timeToStop(owner))) {
+	for _, next := range between(until, at.Add(timeToStop(l.objects[owner]))) {
 		if next.name == pod.controller.Name {
 			break
 		}
@@ -200,8 +200,7 @@ func (l *Log) controllerRevisions(owner workload.Subject) (all []revision) {
 
 // knowsAllRevisions reports whether the ControllerRevisions of a workload were read, and each was created when it took over. A rollback
 // only renumbers an old one.
-func (l *Log) knowsAllRevisions(owner workload.Subject) bool {
-	all := l.revisions[owner]
+func knowsAllRevisions(all []revision) bool {
 	for i, r := range all {
 		if r.number == 0 || (i > 0 && r.number != all[i-1].number+1) {
 			return false
@@ -213,7 +212,7 @@ func (l *Log) knowsAllRevisions(owner workload.Subject) bool {
 // outdatedBy returns the change of the template of a StatefulSet or DaemonSet between a pod's creation and a time, or nil. It is also nil
 // if the update strategy leaves the pod alone.
 func (l *Log) outdatedBy(pod *podInstance, at time.Time) *revisionChange {
-	if !l.rollsOutTo(pod) {
+	if !rollsOutTo(l.objects[pod.controller], pod) {
 		return nil
 	}
 	born := pod.born
@@ -238,8 +237,7 @@ func (l *Log) outdatedBy(pod *podInstance, at time.Time) *revisionChange {
 }
 
 // rollsOutTo reports whether a StatefulSet or DaemonSet replaces this pod when its template changes.
-func (l *Log) rollsOutTo(pod *podInstance) bool {
-	object := l.objects[pod.controller]
+func rollsOutTo(object facts.Workload, pod *podInstance) bool {
 	if object.DaemonSet != nil {
 		return object.DaemonSet.Spec.UpdateStrategy.Type != appsv1.OnDeleteDaemonSetStrategyType
 	}

@@ -39,7 +39,7 @@ func (l *Log) attributeStatefulSetDeletion(pod *podInstance, at time.Time, remov
 	case wasRunning && l.isRollingUpdate(pod, at):
 		removal = removal.capConfidence(report.Likely)
 		removal.cause = trace.Rollout
-	case wasRunning && l.knowsAllRevisions(pod.controller) && change == nil:
+	case wasRunning && knowsAllRevisions(l.revisions[pod.controller]) && change == nil:
 		removal = removal.capConfidence(report.Likely)
 		removal.cause = trace.ScaledIn
 	}
@@ -94,7 +94,7 @@ func ordinalOf(pod string) (int, bool) {
 
 // isRecreatedAtOnce is also true while the replacement is still to come.
 func (l *Log) isRecreatedAtOnce(pod *podInstance, at time.Time) bool {
-	return pod.next == nil || pod.next.born.Sub(at) <= l.timeToStop(pod.controller)
+	return pod.next == nil || pod.next.born.Sub(at) <= timeToStop(l.objects[pod.controller])
 }
 
 // isRollingUpdate reports whether a StatefulSet deleted a running pod while the next higher one stayed, which no scale-in does, or did
