@@ -87,71 +87,107 @@ func question(r report.Report, nodes []nodeAnswer, was *corev1.Pod, args []strin
 	return q
 }
 
-// describeWhatIf words the answer for all nodes. A simulated rejection must not read like one that happened.
+// admissions counts the answers of the nodes.
+type admissions struct{ admitting, rejecting, unknown int }
+
+func countAdmissions(nodes []nodeAnswer) (count admissions) {
+	for _, a := range nodes {
+		switch {
+		case a.admits():
+			count.admitting++
+		case a.fact.Admitted == nil:
+			count.unknown++
+		default:
+			count.rejecting++
+		}
+	}
+	return count
+}
+
+// describeWhatIf gives the answer for all nodes. A simulated rejection must not read like one that happened.
 func describeWhatIf(findings []check.Finding, nodes []nodeAnswer, was *corev1.Pod, out *check.Draft) {
 	out.More = 0
-	if i := slices.IndexFunc(nodes, func(a nodeAnswer) bool { return a.version != "" }); i >= 0 {
-		note := nodes[i].version
-		if len(nodes) > 1 {
-			note = "on " + nodes[i].fact.Node + ", " + note
-		}
+	if note := versionNote(nodes); note != "" {
 		out.Proof = strings.TrimPrefix(out.Proof+"; "+note, "; ")
 	}
-	admitting := 0
-	unknown := 0
-	for _, a := range nodes {
-		if a.admits() {
-			admitting++
-		} else if a.fact.Admitted == nil {
-			unknown++
-		}
-	}
+	count := countAdmissions(nodes)
+	admitted := count.admitting > 0
 	code := report.WouldBeRefusedNow
-	if admitting > 0 {
+	if admitted {
 		code = report.WouldBeAdmittedNow
 	}
 	i := check.Index(findings, code)
-	if kubeletFails := admitting == 0 && out.Subject.Kind == "Node"; i < 0 || kubeletFails {
+	if kubeletFails := !admitted && out.Subject.Kind == "Node"; i < 0 || kubeletFails {
 		return // no node's answer is known, or the kubelet would not start
 	}
 	out.SetState(code.State())
-	if admitting == 0 {
+	if !admitted {
 		out.Remedies = nearestFix(byProspect(nodes), out.Remedies)
 	} else if was == nil || !canBeMadeOn(was) {
 		out.Remedies = nil
 	}
-	if len(nodes) == 1 {
-		if a := nodes[0]; a.admits() {
-			out.Headline = "on node " + a.fact.Node
-			out.Figures = placeFigures(a.fact.Containers)
-			if text := replicasText(nodes); text != "" {
-				out.Headline = text + ", " + out.Headline
-			}
-			if len(a.prospect.lacks) > 0 {
-				out.Headline = "by the kubelet on " + a.fact.Node + ", but without its devices"
-			}
-			if r := a.fact.Replicas; r != nil && r.Reason != "" {
-				out.Figures = append(out.Figures, report.FigureOthers.Row(check.Clip(r.Reason+": "+r.Message)))
-			}
-			for _, text := range a.drawbacks() {
-				out.Figures = append(out.Figures, report.FigureNote.Row(text))
-			}
+	if len(nodes) > 1 {
+		out.About = check.SubjectText(findings[i].Subject) // the pod, without a container
+		out.Headline = admissionsHeadline(count, nodes)
+		out.Figures = nodeFigures(nodes)
+	} else if admitted {
+		out.Headline = admittingHeadline(nodes[0])
+		out.Figures = admittingFigures(nodes[0])
+	}
+}
+
+// versionNote names the first node that was simulated with the rules of another kubelet version, or is "".
+func versionNote(nodes []nodeAnswer) string {
+	i := slices.IndexFunc(nodes, func(a nodeAnswer) bool { return a.version != "" })
+	switch {
+	case i < 0:
+		return ""
+	case len(nodes) > 1:
+		return "on " + nodes[i].fact.Node + ", " + nodes[i].version
+	}
+	return nodes[i].version
+}
+
+// admissionsHeadline says how many of several nodes give the answer.
+func admissionsHeadline(count admissions, nodes []nodeAnswer) string {
+	var headline string
+	switch {
+	case count.admitting > 0:
+		headline = fmt.Sprintf("by %d of %d nodes", count.admitting, len(nodes))
+		if replicas := replicasText(nodes); replicas != "" {
+			headline = replicas + ", " + headline
 		}
-		return
+	case count.unknown > 0:
+		headline = fmt.Sprintf("by %d of %d nodes", count.rejecting, len(nodes))
+	default:
+		headline = fmt.Sprintf("by each of %d nodes", len(nodes))
 	}
-	out.About = check.SubjectText(findings[i].Subject) // the pod, without a container
-	out.Headline = fmt.Sprintf("by %d of %d nodes", admitting, len(nodes))
-	if admitting == 0 && unknown > 0 {
-		out.Headline = fmt.Sprintf("by %d of %d nodes", len(nodes)-unknown, len(nodes))
-	} else if admitting == 0 {
-		out.Headline = fmt.Sprintf("by each of %d nodes", len(nodes))
-	} else if text := replicasText(nodes); text != "" {
-		out.Headline = text + ", " + out.Headline
+	if count.unknown > 0 {
+		headline += fmt.Sprintf("; not known for %d", count.unknown)
 	}
-	if unknown > 0 {
-		out.Headline += fmt.Sprintf("; not known for %d", unknown)
+	return headline
+}
+
+// admittingHeadline is for the only node that was asked, which admits the pod.
+func admittingHeadline(a nodeAnswer) string {
+	if len(a.prospect.lacks) > 0 {
+		return "by the kubelet on " + a.fact.Node + ", but without its devices"
 	}
-	out.Figures = nodeFigures(nodes)
+	if replicas := replicasText([]nodeAnswer{a}); replicas != "" {
+		return replicas + ", on node " + a.fact.Node
+	}
+	return "on node " + a.fact.Node
+}
+
+func admittingFigures(a nodeAnswer) []report.Figure {
+	figures := placeFigures(a.fact.Containers)
+	if r := a.fact.Replicas; r != nil && r.Reason != "" {
+		figures = append(figures, report.FigureOthers.Row(check.Clip(r.Reason+": "+r.Message)))
+	}
+	for _, text := range a.drawbacks() {
+		figures = append(figures, report.FigureNote.Row(text))
+	}
+	return figures
 }
 
 // bestNode is the first that admits the pod, and of these one without drawbacks if there is any.

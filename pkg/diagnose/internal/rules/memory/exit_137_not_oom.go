@@ -48,67 +48,101 @@ func exit137NotOOM(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range pod.Containers() {
 		end := container.End()
-		if end == nil || end.ExitCode != exits.SIGKILL || end.Reason == "ContainerStatusUnknown" {
+		switch kill := sigkillOf(pod, container, end); {
+		case kill == nil:
 			continue
+		case kill.notOOM || kill.senderKnown:
+			out = append(out, sigkillFinding(pod, container, end, kill))
+		case !explainedElsewhere(pod, container, end):
+			out = append(out, unexplained(pod, container, end))
 		}
-		if _, stale := oomOf(pod).killsBefore(end); end.Reason == facts.ReasonOOMKilled && !stale {
-			continue
-		}
-		if killedByOOMD(pod, container, end) {
-			continue // systemd-oomd-kill
-		}
-		noKill, because := noOOMKill(pod, container, end)
-		if noKill == facts.No {
-			continue
-		}
-		cause, found := whoKilled(pod, container, end)
-		if noKill == facts.Unknown && !found {
-			if !endedWithNodeOOM(pod, container, end) && !endedWithBareKill(pod, container, end) && !endedAtPeak(pod, container, end) && !exits.DeletedByControlPlane(pod) {
-				out = append(out, unexplained(pod, container, end))
-			}
-			continue
-		}
-		confidence := report.Likely
-		if (noKill == facts.Yes && found && cause.sure) || (noKill == facts.Yes && !found && end.Reason != facts.ReasonOOMKilled) {
-			confidence = report.Proven
-		}
-		summary := fmt.Sprintf("Container %s was terminated by SIGKILL (exit code 137) at %s, and no OOM kill explains it", container.Name, check.UTC(end.FinishedAt.Time))
-		if noKill == facts.Unknown {
-			summary = fmt.Sprintf("Container %s was terminated by SIGKILL (exit code 137) at %s", container.Name, check.UTC(end.FinishedAt.Time))
-		}
-		if found {
-			summary += ": " + cause.text
-		} else {
-			summary += "; the sender of the signal is unknown"
-		}
-		f := check.NewFinding(report.Exit137NotOOM, confidence, pod.Subject(container.Name), summary+".")
-		f.Harm = float64(endings(container))
-		f.Headline = cause.headline
-		f.Figures = append(exits.TerminationFigures(pod, container, "killed", cause.after()), cause.figures...)
-		f.Reason = cause.reason
-		f.Key = cause.key
-		f.ShortFix = cause.shortFix
-		if !found {
-			f.Reason = "UnknownSender"
-			// A bundle of another pod has the events of that one alone.
-			if err := pod.Snap.Partial("cluster/events.json"); err != nil && len(pod.PodEvents("Scheduled", "Pulled", "Created", "Started", "Killing", "Unhealthy", "BackOff")) == 0 {
-				pod.Gaps.AddError("cluster/events.json (of this pod)", err, "whether a failed probe or a pod shutdown terminated the container", "collect a bundle for this pod")
-			}
-			f.Headline = "SIGKILL from an unknown sender, not an OOM kill"
-			cause.fix = "Check the container's last log lines, then look on the node for a process that sends SIGKILL."
-		}
-		if eviction, _ := nodepressure.LastEviction(pod); eviction.Done {
-			// the finding of the eviction tells the cause and what helps
-			f.Severity = report.Info
-			f.Headline = ""
-		}
-		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, cause.fix)}
-		f.Because = append(f.Because, pod.EndEvidence(container, "137 = 128 + 9 is SIGKILL"))
-		f.Because = append(f.Because, cause.evidence...)
-		f.Because = append(f.Because, because...)
-		out = append(out, f)
 	}
 	return out
+}
+
+// sigkill is what is known of an exit by SIGKILL that is not known to be an OOM kill.
+type sigkill struct {
+	// notOOM is set if the evidence in because excludes an OOM kill.
+	notOOM  bool
+	because []report.Evidence
+	// sender is zero unless senderKnown.
+	sender      sigkillCause
+	senderKnown bool
+}
+
+// sigkillOf is nil if a container did not end by SIGKILL, or if the data point to an OOM kill.
+func sigkillOf(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) *sigkill {
+	if end == nil || end.ExitCode != exits.SIGKILL || end.Reason == "ContainerStatusUnknown" {
+		return nil
+	}
+	if _, stale := oomOf(pod).killsBefore(end); end.Reason == facts.ReasonOOMKilled && !stale {
+		return nil
+	}
+	if killedByOOMD(pod, container, end) {
+		return nil // systemd-oomd-kill
+	}
+	noKill, because := noOOMKill(pod, container, end)
+	if noKill == facts.No {
+		return nil
+	}
+	kill := &sigkill{notOOM: noKill == facts.Yes, because: because}
+	kill.sender, kill.senderKnown = whoKilled(pod, container, end)
+	return kill
+}
+
+// explainedElsewhere reports whether another rule has an explanation for a SIGKILL without a known sender.
+func explainedElsewhere(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) bool {
+	return endedWithNodeOOM(pod, container, end) || endedWithBareKill(pod, container, end) || endedAtPeak(pod, container, end) || exits.DeletedByControlPlane(pod)
+}
+
+func (k *sigkill) confidence(end *corev1.ContainerStateTerminated) report.Confidence {
+	certain := end.Reason != facts.ReasonOOMKilled
+	if k.senderKnown {
+		certain = k.sender.sure
+	}
+	if k.notOOM && certain {
+		return report.Proven
+	}
+	return report.Likely
+}
+
+func sigkillFinding(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated, kill *sigkill) check.Finding {
+	cause := kill.sender
+	summary := fmt.Sprintf("Container %s was terminated by SIGKILL (exit code 137) at %s, and no OOM kill explains it", container.Name, check.UTC(end.FinishedAt.Time))
+	if !kill.notOOM {
+		summary = fmt.Sprintf("Container %s was terminated by SIGKILL (exit code 137) at %s", container.Name, check.UTC(end.FinishedAt.Time))
+	}
+	if kill.senderKnown {
+		summary += ": " + cause.text
+	} else {
+		summary += "; the sender of the signal is unknown"
+	}
+	f := check.NewFinding(report.Exit137NotOOM, kill.confidence(end), pod.Subject(container.Name), summary+".")
+	f.Harm = float64(endings(container))
+	f.Headline = cause.headline
+	f.Figures = append(exits.TerminationFigures(pod, container, "killed", cause.after()), cause.figures...)
+	f.Reason = cause.reason
+	f.Key = cause.key
+	f.ShortFix = cause.shortFix
+	if !kill.senderKnown {
+		f.Reason = "UnknownSender"
+		// A bundle of another pod has the events of that one alone.
+		if err := pod.Snap.Partial("cluster/events.json"); err != nil && len(pod.PodEvents("Scheduled", "Pulled", "Created", "Started", "Killing", "Unhealthy", "BackOff")) == 0 {
+			pod.Gaps.AddError("cluster/events.json (of this pod)", err, "whether a failed probe or a pod shutdown terminated the container", "collect a bundle for this pod")
+		}
+		f.Headline = "SIGKILL from an unknown sender, not an OOM kill"
+		cause.fix = "Check the container's last log lines, then look on the node for a process that sends SIGKILL."
+	}
+	if eviction, _ := nodepressure.LastEviction(pod); eviction.Done {
+		// the finding of the eviction tells the cause and what helps
+		f.Severity = report.Info
+		f.Headline = ""
+	}
+	f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, cause.fix)}
+	f.Because = append(f.Because, pod.EndEvidence(container, "137 = 128 + 9 is SIGKILL"))
+	f.Because = append(f.Because, cause.evidence...)
+	f.Because = append(f.Because, kill.because...)
+	return f
 }
 
 // after is what the moment of the kill is followed by.

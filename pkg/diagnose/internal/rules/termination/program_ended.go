@@ -24,70 +24,97 @@ func programEnded(pod *facts.Pod) []check.Finding {
 	}
 	var out []check.Finding
 	for _, container := range pod.Containers() {
-		end := container.End()
-		if end == nil || end.FinishedAt.IsZero() {
-			continue
+		if exit := ownExitOf(pod, container); exit != nil {
+			out = append(out, ownExitFinding(pod, container, exit))
 		}
-		terminated := container.Status.State.Terminated != nil
-		keepsExiting := container.Running() && !pod.Ended() && exitsRepeatedly(pod, container)
-		completed := end.ExitCode == 0 && end.Reason == "Completed"
-		exitsCleanly := keepsExiting && completed && restarts(pod, container)
-		if !exitedByItself(end) && !exitsCleanly {
-			continue
-		}
-		crashLooping := terminated && container.Status.RestartCount >= 2 && restarts(pod, container) // crash-loop-backoff reports it
-		if current := keepsExiting || terminated; !current || crashLooping {
-			continue
-		}
-		if _, exhausted := exitResourceError(pod, container); exhausted {
-			continue // program-lacked-memory
-		}
-		probe, probeFailed := exits.FindProbeFailure(pod, container, end)
-		if probeFailed && probe.InRun {
-			continue // restarted-by-probe
-		}
-		again := "It will not be restarted."
-		switch {
-		case keepsExiting:
-			again = fmt.Sprintf("It was restarted, and had been restarted %s before.", check.Times(uint64(container.Status.RestartCount-1)))
-		case restarts(pod, container) && !pod.Ended():
-			again = "It will be restarted soon."
-		}
-		f := check.NewFinding(report.ProgramEnded, report.Proven, pod.Subject(container.Name), fmt.Sprintf(
-			"The main process of container %s exited at %s with code %d. The program set that code itself; an OOM kill or another signal would not produce it. %s",
-			container.Name, check.UTC(end.FinishedAt.Time), end.ExitCode, again), pod.EndEvidence(container, "the program set this exit code; no signal produces it"))
-		f.Reason = report.Reason(end.Reason)
-		f.Key = fmt.Sprint(end.ExitCode)
-		advice := "Check the log for the cause of the exit. An unavailable dependency is a common cause."
-		f.Headline = fmt.Sprintf("the main process exited with code %d", end.ExitCode)
-		if container.Init && !container.Sidecar {
-			f.Headline = fmt.Sprintf("the init container exited with code %d; the other containers never started", end.ExitCode)
-		}
-		if shell, ok := shellCodes[end.ExitCode]; ok {
-			f.Headline = fmt.Sprintf("%s (exit code %d)", shell.said, end.ExitCode)
-			advice = shell.fix
-		}
-		if terminated {
-			f.State = "ended"
-		}
-		if end.Message != "" {
-			f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(lastLine(end.Message)))}
-		}
-		f.Figures = append(f.Figures, exits.TerminationFigures(pod, container, "exited", "")...)
-		if exitsCleanly {
-			f.Headline = "the main process exits successfully (exit code 0) and is restarted"
-			advice = "Use a long-running command, or run the workload as a Job. If the process should keep running, check the log for why it exits."
-		}
-		if exitsCleanly && probeFailed { // 0 is also the usual answer to SIGTERM, and repeated events are not all recorded
-			f.Cap(report.Possible)
-			advice = fmt.Sprintf("Its %s failed in an earlier run. Check the log for a shutdown on SIGTERM, which means that it failed again.", probe.Name())
-		}
-		advice = exitAdvice(pod, &f, container, end, advice)
-		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, advice)}
-		f.RunShows = runShows(pod, container)
-		out = append(out, f)
 	}
 	return out
+}
+
+// ownExit is how a container's program ended by itself.
+type ownExit struct {
+	// terminated: it has not been restarted yet. keepsExiting: it runs again, after several exits.
+	terminated, keepsExiting bool
+	willRestart              bool
+	// exitsCleanly: it keeps exiting with code 0.
+	exitsCleanly bool
+	// earlierProbe names a probe that failed in an earlier run, or is "".
+	earlierProbe string
+}
+
+// ownExitOf is nil if the program did not choose its exit, if that is past, or if another rule explains it.
+func ownExitOf(pod *facts.Pod, container facts.Container) *ownExit {
+	end := container.End()
+	if end == nil || end.FinishedAt.IsZero() {
+		return nil
+	}
+	terminated := container.Status.State.Terminated != nil
+	keepsExiting := container.Running() && !pod.Ended() && exitsRepeatedly(pod, container)
+	completed := end.ExitCode == 0 && end.Reason == "Completed"
+	exitsCleanly := keepsExiting && completed && restarts(pod, container)
+	if !exitedByItself(end) && !exitsCleanly {
+		return nil
+	}
+	crashLooping := terminated && container.Status.RestartCount >= 2 && restarts(pod, container) // crash-loop-backoff reports it
+	if current := keepsExiting || terminated; !current || crashLooping {
+		return nil
+	}
+	if _, exhausted := exitResourceError(pod, container); exhausted {
+		return nil // program-lacked-memory
+	}
+	probe, probeFailed := exits.FindProbeFailure(pod, container, end)
+	if probeFailed && probe.InRun {
+		return nil // restarted-by-probe
+	}
+	exit := &ownExit{terminated: terminated, keepsExiting: keepsExiting, willRestart: restarts(pod, container) && !pod.Ended(), exitsCleanly: exitsCleanly}
+	if probeFailed {
+		exit.earlierProbe = probe.Name()
+	}
+	return exit
+}
+
+func ownExitFinding(pod *facts.Pod, container facts.Container, exit *ownExit) check.Finding {
+	end := container.End()
+	again := "It will not be restarted."
+	switch {
+	case exit.keepsExiting:
+		again = fmt.Sprintf("It was restarted, and had been restarted %s before.", check.Times(uint64(container.Status.RestartCount-1)))
+	case exit.willRestart:
+		again = "It will be restarted soon."
+	}
+	f := check.NewFinding(report.ProgramEnded, report.Proven, pod.Subject(container.Name), fmt.Sprintf(
+		"The main process of container %s exited at %s with code %d. The program set that code itself; an OOM kill or another signal would not produce it. %s",
+		container.Name, check.UTC(end.FinishedAt.Time), end.ExitCode, again), pod.EndEvidence(container, "the program set this exit code; no signal produces it"))
+	f.Reason = report.Reason(end.Reason)
+	f.Key = fmt.Sprint(end.ExitCode)
+	advice := "Check the log for the cause of the exit. An unavailable dependency is a common cause."
+	f.Headline = fmt.Sprintf("the main process exited with code %d", end.ExitCode)
+	if container.Init && !container.Sidecar {
+		f.Headline = fmt.Sprintf("the init container exited with code %d; the other containers never started", end.ExitCode)
+	}
+	if shell, ok := shellCodes[end.ExitCode]; ok {
+		f.Headline = fmt.Sprintf("%s (exit code %d)", shell.said, end.ExitCode)
+		advice = shell.fix
+	}
+	if exit.terminated {
+		f.State = "ended"
+	}
+	if end.Message != "" {
+		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(lastLine(end.Message)))}
+	}
+	f.Figures = append(f.Figures, exits.TerminationFigures(pod, container, "exited", "")...)
+	if exit.exitsCleanly {
+		f.Headline = "the main process exits successfully (exit code 0) and is restarted"
+		advice = "Use a long-running command, or run the workload as a Job. If the process should keep running, check the log for why it exits."
+	}
+	if exit.exitsCleanly && exit.earlierProbe != "" { // 0 is also the usual answer to SIGTERM, and repeated events are not all recorded
+		f.Cap(report.Possible)
+		advice = fmt.Sprintf("Its %s failed in an earlier run. Check the log for a shutdown on SIGTERM, which means that it failed again.", exit.earlierProbe)
+	}
+	advice = exitAdvice(pod, &f, container, end, advice)
+	f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, advice)}
+	f.RunShows = runShows(pod, container)
+	return f
 }
 
 // exitedByItself reports whether the program chose its exit code. Signals give codes from 129 on, and exit(-1) gives 255.
