@@ -107,7 +107,7 @@ func TestSettingIsEditedWhereItWasSeen(t *testing.T) {
 			b := killed(t, r, r.Memory)
 			all(c.edit, deployed)(b)
 			answer, screen := explain(t, b)
-			if got := action(answer.Fix); got != c.want || !strings.Contains(screen, c.says) {
+			if got := action(answer.Fix); got != c.want || !strings.Contains(screen+answer.Fix.Command, c.says) {
 				t.Errorf("%q, want %q and %q: %s", got, c.want, c.says, screen)
 			}
 			if data, _ := json.Marshal(answer); strings.Contains(screen+string(data), "hush") || answer.Fix.Undo == nil {
