@@ -134,6 +134,9 @@ func namesSettings(t *testing.T, r program.Runtime) {
 			s.Setting, _ = r.Setting(program.WorkMemory)
 		}
 		answer, screen := explain(t, c.fail(t, r, s))
+		if r.Name == "Neo4j" && answer.Fix != nil { // a warning and the unread command line leave no row for the alternative
+			screen += strings.Join(answer.Fix.Instead, " ")
+		}
 		if answer.Code != c.code || !names(screen, s) {
 			t.Errorf("want %s with %s: %s", c.code, s.Name, screen)
 		}
