@@ -59,13 +59,19 @@ func TestOnlyTheEditIsReported(t *testing.T) {
 	h.expectOnly(t, fileChange{name: "no edit"}, base, base)
 	counts := map[string]int{}
 	for i, app := range apps {
-		edit := pickOne(random, app.edits()...)
+		edit := pickOne(random, leastTried(app.edits(), counts)...)
 		counts[edit.name]++
 		edited := slices.Clone(apps)
 		edited[i] = edit.app
 		h.expectOnly(t, edit, writeApps(t, edited), base)
 	}
 	t.Logf("seed %d, edits: %v", *generatedSeed, counts)
+}
+
+// leastTried returns the edits with the lowest count, so that a small sample has many kinds.
+func leastTried(edits []fileChange, counts map[string]int) []fileChange {
+	rarest := slices.MinFunc(edits, func(left, right fileChange) int { return counts[left.name] - counts[right.name] })
+	return slices.DeleteFunc(edits, func(edit fileChange) bool { return counts[edit.name] > counts[rarest.name] })
 }
 
 func (h *hungry) addLargeNode(t *testing.T, name string) {
