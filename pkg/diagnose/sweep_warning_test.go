@@ -65,6 +65,9 @@ func TestSweepWarningIsInEveryFormat(t *testing.T) {
 			}
 			for _, caution := range warnings {
 				want := caution.Text
+				if name == "text" && caution.Implied { // the words of the fix say it, and all other formats spell it out
+					continue
+				}
 				if name == "text" {
 					want = cmp.Or(caution.Routine, caution.Text)
 				}

@@ -112,7 +112,8 @@ func alternativesOf(r report.Report) (complete []string, all int) {
 	return complete, all
 }
 
-const maxInsteadSentences = 2
+// maxInsteadSentences is one for the alternative, and two for its harm.
+const maxInsteadSentences = 3
 
 // withHarm returns the summary of an alternative with the warnings that it does not state itself.
 func withHarm(summary string, r report.Report) string {
