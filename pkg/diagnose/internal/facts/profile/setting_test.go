@@ -90,7 +90,7 @@ func TestSettingIsEditedWhereItWasSeen(t *testing.T) {
 	}{
 		"a file":                         {"MariaDB", mounts("my.cnf", "innodb_buffer_pool_size=1G"), "configMap: innodb_buffer_pool_size=1G > innodb_buffer_pool_size=96M; rollout restart", "key my.cnf"},
 		"a file with a size that fits":   {"MariaDB", mounts("my.cnf", "innodb_buffer_pool_size=32M"), "set resources", ""},
-		"the args override the file":     {"MariaDB", all(mounts("my.cnf", "innodb_buffer_pool_size=32M"), args("--innodb-buffer-pool-size=1G", "@2:--innodb-buffer-pool-size:1G")), "args: --innodb-buffer-pool-size=1G > --innodb-buffer-pool-size=96M; --type=json", `/args/2", "value":"96M"`},
+		"the args override the file":     {"MariaDB", all(mounts("my.cnf", "innodb_buffer_pool_size=32M"), args("--innodb-buffer-pool-size=1G", "@2:--innodb-buffer-pool-size:1G")), "args: --innodb-buffer-pool-size=1G > --innodb-buffer-pool-size=96M; --type=json", `/args/2","value":"96M"`},
 		"args without their places":      {"MariaDB", args("--innodb-buffer-pool-size=1G"), "args: --innodb-buffer-pool-size=1G > --innodb-buffer-pool-size=96M", ""},
 		"the file of another program":    {"Memcached", mounts("redis.conf", "maxmemory 1gb"), "set resources", ""},
 		"a start script's variable":      {"Varnish", env("VARNISH_SIZE", "1G"), "set env", "VARNISH_SIZE=96M"},
