@@ -81,6 +81,18 @@ func TestPastedEventsGetAnAnswer(t *testing.T) {
 	}
 }
 
+func TestAListHasManyRemovalsOnce(t *testing.T) {
+	out, _ := run(t, ExitReport, "explain", "deploy/web", "-n", "big", "--max-pods=3", "-o", "json",
+		"--from", "../diagnose/testdata/removals/1502-scale-in-after-spam-filter/bundle.tar.gz")
+	var got []int
+	for _, finding := range removalFindings(t, out) {
+		got = append(got, len(finding.Removals))
+	}
+	if want := []int{10, 1, 1}; !slices.Equal(got, want) {
+		t.Errorf("the reports have %v records, want %v", got, want)
+	}
+}
+
 // removalsIn spells the records of a report or a list.
 func removalsIn(t *testing.T, out string) string {
 	t.Helper()

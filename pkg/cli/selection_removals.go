@@ -1,0 +1,52 @@
+package cli
+
+import (
+	"slices"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// mostRepeatedRemovals is how many removal records every replica's report repeats in a list.
+const mostRepeatedRemovals = 5
+
+// withoutRepeatedRemovals returns a copy of a list in which a long series of removals is listed once for its workload, and not for each
+// replica. The later reports keep the latest record, and any that no earlier report has.
+func withoutRepeatedRemovals(list report.List) report.List {
+	listed := map[removalKey]bool{}
+	list.Items = slices.Clone(list.Items)
+	for i := range list.Items {
+		findings := slices.Clone(list.Items[i].Findings)
+		for j, finding := range findings {
+			if finding.OfWorkload && len(finding.Removals) > mostRepeatedRemovals {
+				findings[j] = withoutListedRemovals(finding, listed)
+			}
+		}
+		list.Items[i].Findings = findings
+	}
+	return list
+}
+
+// removalKey has the time, because a StatefulSet reuses the names of its pods.
+type removalKey struct {
+	pod types.NamespacedName
+	at  int64
+}
+
+// withoutListedRemovals also adds the finding's records to listed. A finding that loses records loses their timeline too.
+func withoutListedRemovals(finding report.Finding, listed map[removalKey]bool) report.Finding {
+	var kept []report.Removal
+	for i, removal := range finding.Removals {
+		key := removalKey{types.NamespacedName{Namespace: removal.Subject.Namespace, Name: removal.Subject.Name}, removal.At.Unix()}
+		if isLatest := i == len(finding.Removals)-1; isLatest || !listed[key] {
+			kept = append(kept, removal)
+		}
+		listed[key] = true
+	}
+	if len(kept) < len(finding.Removals) {
+		finding.Course = nil
+	}
+	finding.Removals = kept
+	return finding
+}
