@@ -73,6 +73,9 @@ func alternativeRemedies(requested check.Remedy, original verdict) []check.Remed
 		if len(out) > 1 {
 			return out
 		}
+		if isMemoryRequestCutByNode(v.intent, violation) {
+			out[0].Summary = check.Sentences(out[0].Summary, "If that is not enough, use a larger node.")
+		}
 	}
 	keptRequests := violation != nil && v.intent.setsSameLimits(original.intent, violation.Resource)
 	fullSize := v.rejected == nil && (keptRequests || equality.Semantic.DeepEqual(v.intent.want, original.intent.want))
@@ -100,6 +103,12 @@ func alternativeRemedies(requested check.Remedy, original verdict) []check.Remed
 		out[0].Summary = check.Sentences(out[0].Summary, fmt.Sprintf("If that is not enough, %s and set %s.", raisePolicy.Short, &amount))
 	}
 	return append(out, raisePolicy)
+}
+
+// isMemoryRequestCutByNode reports whether a fix that raises only a memory request had to be lowered to what the node has left.
+func isMemoryRequestCutByNode(in intent, violation *policy.Violation) bool {
+	kind, _, _ := in.resourceChange(violation.Resource)
+	return in.lowered && kind == "request" && violation.Resource == corev1.ResourceMemory && violation.Reason == NodeAllocatable
 }
 
 // adjustedRemedy returns the fix that was adjusted to avoid a violation, with the result of its check.

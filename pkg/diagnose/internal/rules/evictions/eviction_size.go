@@ -85,7 +85,9 @@ func requestUse(pod *facts.Pod, eviction nodepressure.Eviction) ([]check.Remedy,
 		r := check.Remedy{Short: "use a larger node", Summary: fmt.Sprintf("Run the pod on a larger node, with requests.memory of %s: %s.", memsize.Quantity(uint64(want)), reason)}
 		return r.WithInstead(limitInstead(pod, consumer.Name)), true
 	}
-	if room, known := roomOnEmptyNode(pod, consumer.Name); known && want > room {
+	room, known := roomOnEmptyNode(pod, consumer.Name)
+	fillsNode := known && want > room
+	if fillsNode {
 		const reserve = 50 // a fiftieth stays free, in case a daemon's request grows
 		want = (room - room/reserve) &^ (fix.WholeSteps - 1)
 		why = why + " The new request is the most that this type of node can hold."
@@ -95,6 +97,9 @@ func requestUse(pod *facts.Pod, eviction nodepressure.Eviction) ([]check.Remedy,
 		return []check.Remedy{r}, ok
 	}
 	r, ok := requestOf(pod, consumer.Name, name, used, want, why)
+	if fillsNode {
+		r.Warn(report.CautionSideEffect, "If its usage grows further, the pod needs a larger node.")
+	}
 	switch {
 	case usedLittle(pod, atMost(pod, eviction)):
 		r.Warn(report.CautionSideEffect, "The kubelet then evicts other pods first: limit those that are far above their requests.")
