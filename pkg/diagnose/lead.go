@@ -27,7 +27,7 @@ func podTiers(r check.Ranking, healthy bool) []check.Tier {
 			return check.TierOver // the restart is the harm; SlowedStart decides whose fix applies
 		case problem:
 			return tier
-		case f.OfWorkload && role == report.RoleCause:
+		case f.OfWorkload && role == report.RoleCause && !healthy:
 			return check.TierOver + 1 // a removal that is not routine happened, whatever the present pods show
 		case f.Past && f.Code.Role() == report.RoleContext:
 			return check.TierLast // such as the CPUs of a completed init container

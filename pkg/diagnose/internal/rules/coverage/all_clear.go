@@ -9,7 +9,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/managers"
+	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
 	"github.com/noderes/kubectl-noderes/pkg/report"
+	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
 // passed reports whether the check of a group ran and found no current problem.
@@ -25,11 +27,21 @@ func Healthy(pod *facts.Pod, findings []check.Finding) bool {
 	notable := func(f check.Finding) bool {
 		role := f.Plays()
 		benign := role == report.RoleHealthy || role == report.RoleContext || f.Code.Has(report.Harmless)
-		return f.Severity != report.Info || !benign
+		return f.Severity != report.Info || (!benign && !isPlainDeletion(f))
 	}
 	checked := passed(findings, report.GroupCPU) && passed(findings, report.GroupMemory)
 	allClear := checked && !slices.ContainsFunc(findings, notable)
 	return allClear && (pod.PodReady() || awaitsReadiness(pod))
+}
+
+// isPlainDeletion reports whether a finding is about one pod that was deleted without a trace, as a user does to apply a fix.
+func isPlainDeletion(f check.Finding) bool {
+	if !f.OfWorkload || len(f.Removals) != 1 {
+		return false
+	}
+	removal := f.Removals[0]
+	interruptsJob := slices.Contains([]string{workload.Job.Kind, workload.CronJob.Kind, trace.ScaledJob}, removal.Workload.Kind)
+	return removal.Actor == "" && removal.Cause == trace.Unknown && !interruptsJob
 }
 
 // awaitsReadiness reports whether a running container has yet to pass its readiness probe.
