@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/trace"
@@ -150,6 +152,9 @@ func (claims nodeClaims) linkByTime(nodes map[string]*nodeTimeline) {
 		for _, c := range claims.candidatesFor(n) {
 			nodesByClaim[c] = append(nodesByClaim[c], n)
 			claimCount[n] = claimCount[n] + 1
+			if !slices.Contains(n.possiblePools, c.poolName()) {
+				n.possiblePools = append(n.possiblePools, c.poolName())
+			}
 		}
 	}
 	for c, nodes := range nodesByClaim {
@@ -157,6 +162,17 @@ func (claims nodeClaims) linkByTime(nodes map[string]*nodeTimeline) {
 			linkClaimToNode(c, nodes[0])
 		}
 	}
+}
+
+// onlyPool returns the one of the possible pools in which a workload's pod can have run, or "". spec may be nil.
+func onlyPool(possible []string, spec *corev1.PodSpec) string {
+	if len(possible) == 1 {
+		return possible[0]
+	}
+	if spec != nil && slices.Contains(possible, spec.NodeSelector[karpenter.NodePoolLabel]) {
+		return spec.NodeSelector[karpenter.NodePoolLabel]
+	}
+	return ""
 }
 
 // candidatesFor returns the NodeClaims that may belong to the node, by the time and reason of their removal.

@@ -19,6 +19,8 @@ type nodeTimeline struct {
 	object *corev1.Node // nil if it is gone or was not read
 	events timeline
 	claim  *nodeClaim
+	// possiblePools are those of the NodeClaims that were removed at the same time, if it is not known which was its own.
+	possiblePools []string
 	// pods are all that are known to have run on it.
 	pods []*podInstance
 	// gone is when it was deleted, or zero.

@@ -66,6 +66,8 @@ func (l *Log) addNodeDetails(r *Record) {
 	if n := l.nodes[r.Node]; n != nil && n.claim != nil {
 		r.NodeClaim = n.claim.name
 		r.Pool = n.claim.poolName()
+	} else if n != nil {
+		r.Pool = onlyPool(n.possiblePools, l.objects[keyOf(r.Workload)].Spec)
 	}
 	if trace.NodeMayExplain(r.Cause) {
 		r.Unread = l.unread[r.Node]

@@ -116,7 +116,11 @@ func TestPods(t *testing.T) {
 			"460 HorizontalPodAutoscaler/other - SuccessfulRescale New size: 2; reason: high"}, []string{"db n1 HorizontalPodAutoscaler ScaledIn proven"}},
 		"a StatefulSet's pod after a shutdown": {[]string{dbStops, "103" + dbDelete[3:], dbCreate, dbBack, "99 Node/n1 kubelet@n1 Shutdown Shutdown manager detected shutdown event"},
 			[]string{"db n1 Kubelet Shutdown likely"}},
-		"a StatefulSet's rejected pod": {[]string{"100 Pod/db-1/u1 kubelet@n1 UnexpectedAdmissionError Allocate failed", dbDelete, dbCreate, dbBack}, []string{"db n1 Kubelet Rejected proven"}},
+		"a StatefulSet's pod on a deleted node": {[]string{dbStops, dbDelete, dbCreate, dbBack, revisionOfDB(1, -9999), "45" + removing}, []string{"db n1 NodeDeleted likely"}},
+		"one without a kubelet": {[]string{"10 Pod/db-1/u1 - Scheduled Successfully assigned shop/db-1 to n1", dbDelete, dbCreate, dbBack, "45" + removing},
+			[]string{"db n1 NodeDeleted likely"}},
+		"one that is recreated at once": {[]string{dbStops, dbDelete, "101" + dbCreate[3:], "101" + dbBack[3:], revisionOfDB(1, -9999)}, []string{"db n1 StatefulSet DeletedByOwner proven"}},
+		"a StatefulSet's rejected pod":  {[]string{"100 Pod/db-1/u1 kubelet@n1 UnexpectedAdmissionError Allocate failed", dbDelete, dbCreate, dbBack}, []string{"db n1 Kubelet Rejected proven"}},
 		"a StatefulSet clears away an evicted pod": {[]string{dbStops, "100 Pod/db-1/u1 kubelet@n1 Evicted The node was low on resource: memory.", "115" + dbDelete[3:], dbBack},
 			[]string{"db n1 Kubelet NodePressure proven"}},
 		"a StatefulSet's scale-in": {[]string{strings.ReplaceAll(dbDelete, "db-1", "db-2")}, []string{"db StatefulSet ScaledIn proven"}},
@@ -170,6 +174,25 @@ func TestPods(t *testing.T) {
 		}
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+// Nodes that are removed together cannot be matched with their NodeClaims, but a fix needs only the NodePool.
+func TestPoolOfNodesThatWentTogether(t *testing.T) {
+	const terminating = " karpenter TerminationGracePeriodExpiring All pods will be deleted"
+	scene := []string{stopped, "99 Node/n1" + terminating, "99 Node/n2" + terminating, "99 NodeClaim/general-bbbbb" + terminating, "NodePool/general {}", "NodePool/gpu {}"}
+	ofOtherPool := "99 NodeClaim/gpu-ccccc" + terminating
+	for name, c := range map[string]struct {
+		more []string
+		want string
+	}{
+		"one pool":        {[]string{"99 NodeClaim/general-ccccc" + terminating}, "general"},
+		"two pools":       {[]string{ofOtherPool}, ""},
+		"a node selector": {[]string{ofOtherPool, "Deployment/web {spec: {template: {spec: {containers: [{name: app}], nodeSelector: {karpenter.sh/nodepool: gpu}}}}}"}, "gpu"},
+	} {
+		if got := logOf(t, slices.Concat(scene, c.more)...).PodRemovals(); len(got) != 1 || got[0].Pool != c.want {
+			t.Errorf("%s: got %+v, want one record with the pool %q", name, got, c.want)
 		}
 	}
 }

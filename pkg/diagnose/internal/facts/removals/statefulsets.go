@@ -27,11 +27,13 @@ func (l *Log) attributeStatefulSetDeletion(pod *podInstance, at time.Time, remov
 		l.attributeFromTrace(pod, rejected)
 		return
 	}
-	if e, ok := l.nodes[pod.node].episodeAt(at); ok && e.cause == trace.Shutdown && pod.stop != nil {
+	if endedWithNode(pod, l.nodes[pod.node], at) {
 		return
 	}
 	const clockError = time.Second
 	wasRunning := pod.stop != nil && !pod.stop.At.Before(at.Add(-clockError))
+	// The pod of a deleted node is stopped, deleted and recreated at one moment.
+	mayBeCleanup := pod.next != nil && (pod.next.born.Sub(at) <= sameActionWindow || l.unread[pod.node] != "")
 	change := l.outdatedBy(pod, at)
 	switch {
 	case change != nil && l.isRecreatedAtOnce(pod, at):
@@ -39,11 +41,21 @@ func (l *Log) attributeStatefulSetDeletion(pod *podInstance, at time.Time, remov
 	case wasRunning && l.isRollingUpdate(pod, at):
 		removal = removal.capConfidence(report.Likely)
 		removal.cause = trace.Rollout
-	case wasRunning && knowsAllRevisions(l.revisions[pod.controller]) && change == nil:
+	case wasRunning && knowsAllRevisions(l.revisions[pod.controller]) && change == nil && !mayBeCleanup:
 		removal = removal.capConfidence(report.Likely)
 		removal.cause = trace.ScaledIn
 	}
 	l.setRecord(pod, at, removal)
+}
+
+// endedWithNode reports whether the shutdown or deletion of a pod's node had terminated it by a time. The node may be nil.
+func endedWithNode(pod *podInstance, node *nodeTimeline, at time.Time) bool {
+	e, ok := node.episodeAt(at)
+	if !ok {
+		return false
+	}
+	wasDeleted := !node.gone.IsZero() && at.After(node.gone)
+	return wasDeleted || (e.cause == trace.Shutdown && pod.stop != nil)
 }
 
 // explainStatefulSetStop explains a stopped pod whose deletion may have left no event: it was dropped, or counted in that of an earlier
