@@ -12,7 +12,7 @@ import (
 )
 
 // The cause of a removed pod is found without reading the events of the other pods.
-func TestRemovedPods(t *testing.T) {
+func TestGrowthOfRemovedPods(t *testing.T) {
 	const pods = 1000
 	explain := []string{"explain", "deploy/web", "-n", "shop"}
 	few, many := sideBySide(t, command{explain, busyDeployment(t, pods)}, command{explain, busyDeployment(t, 10*pods)})
@@ -60,6 +60,7 @@ func busyDeployment(t *testing.T, count int) string {
 		"bundle.json":         map[string]any{"formatVersion": 1, "capturedAt": now},
 		"cluster/events.json": corev1.EventList{Items: events},
 		"cluster/deployments.json": appsv1.DeploymentList{Items: []appsv1.Deployment{{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "web"},
+			TypeMeta: metav1.TypeMeta{APIVersion: "apps/v1", Kind: "Deployment"},
 			Spec: appsv1.DeploymentSpec{Selector: &metav1.LabelSelector{MatchLabels: map[string]string{"app": "web"}},
 				Template: corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: spec}}}}},
 		"cluster/pods.json": corev1.PodList{Items: []corev1.Pod{{Spec: spec, Status: corev1.PodStatus{Phase: corev1.PodRunning},

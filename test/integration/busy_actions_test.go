@@ -73,7 +73,9 @@ func (h *busyHour) claim(by blame, most int, fits func(*corev1.Pod) bool) (pods 
 		}
 	}
 	slices.SortFunc(pods, func(left, right *corev1.Pod) int { return strings.Compare(left.Name, right.Name) })
-	h.random.Shuffle(len(pods), func(i, j int) { pods[i], pods[j] = pods[j], pods[i] })
+	// The scheduler decides how many fit, so only one number is drawn. The later actions then depend on the seed alone.
+	first := int(h.random.Uint32()) % max(1, len(pods))
+	pods = slices.Concat(pods[first:], pods[:first])
 	pods = pods[:min(len(pods), most)]
 	for _, pod := range pods {
 		h.claimed[pod.UID] = truth{blame: by, at: time.Now()}

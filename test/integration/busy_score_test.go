@@ -239,7 +239,9 @@ func isVaguer(said blame, was truth) bool {
 	case "Cordoned":
 		return was.cordoned
 	case "DeletedByOwner":
-		return byController || (was.workload.kind == "DaemonSet" && was.cause == "Tainted")
+		// A StatefulSet does delete the failed pod of a deleted node.
+		cleanedUp := was.workload.kind == "StatefulSet" && was.cause == "NodeDeleted"
+		return byController || cleanedUp || (was.workload.kind == "DaemonSet" && was.cause == "Tainted")
 	case "ScaledIn": // without the HPA
 		return was.cause == "ScaledIn" && said.actor == was.workload.kind
 	}

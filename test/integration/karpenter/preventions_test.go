@@ -26,8 +26,16 @@ import (
 
 var (
 	jobs       = schema.GroupVersionResource{Group: "batch", Version: "v1", Resource: "jobs"}
+	cronJobs   = schema.GroupVersionResource{Group: "batch", Version: "v1", Resource: "cronjobs"}
 	scaledJobs = schema.GroupVersionResource{Group: "keda.sh", Version: "v1alpha1", Resource: "scaledjobs"}
 )
+
+const poolLabel = "karpenter.sh/nodepool"
+
+func podTemplate(app, pool, image, cpu, annotations, more string) string {
+	return fmt.Sprintf(`{"metadata":{"labels":{"app":%q},"annotations":{%s}},"spec":{%s"nodeSelector":{%q:%q},"containers":[{"name":"app","image":%q,
+		"resources":{"requests":{"cpu":%q,"memory":"256Mi"},"limits":{"memory":"256Mi"}}}]}}`, app, annotations, more, poolLabel, pool, image, cpu)
+}
 
 // prevention is a removal by Karpenter, and the change that the plugin offers against it.
 type prevention struct {
@@ -63,7 +71,7 @@ func TestPreventions(t *testing.T) {
 	if _, err := exec.LookPath("kubectl"); err != nil {
 		prerequisite.Missing(t, "there is no kubectl to run the printed commands with")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*limit)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*limit)
 	defer cancel()
 	c := start(ctx, t)
 	c.create(ctx, t, definitions, "", `{"metadata":{"name":"scaledjobs.keda.sh"},"spec":{"group":"keda.sh","scope":"Namespaced",
@@ -73,17 +81,52 @@ func TestPreventions(t *testing.T) {
 		_, err := c.dynamic.Resource(scaledJobs).List(ctx, metav1.ListOptions{})
 		return err == nil
 	})
-	// The cases mostly wait, so all run at once, whatever -parallel is.
-	var all sync.WaitGroup
-	for _, p := range preventions {
-		all.Go(func() { t.Run(p.name, func(t *testing.T) { p.try(ctx, t, c) }) })
+	evicted := watchEvictions(ctx, t, c)
+	// The cases mostly wait, so those of a group run at once, whatever -parallel is. Nodes that keep expiring would delay Karpenter's
+	// voluntary disruptions, so they come last.
+	for _, group := range []string{"voluntary", "forceful"} {
+		t.Run(group, func(t *testing.T) {
+			var all sync.WaitGroup
+			for _, p := range preventions {
+				if p.group() == group {
+					all.Go(func() { t.Run(p.name, func(t *testing.T) { p.try(ctx, t, c, evicted) }) })
+				}
+			}
+			all.Wait()
+		})
 	}
-	all.Wait()
 }
 
-func (p prevention) try(ctx context.Context, t *testing.T, c *cluster) {
-	fixed := &tenant{cluster: c, prevention: p, pool: p.name + "-fixed"}
-	twin := &tenant{cluster: c, prevention: p, pool: p.name + "-twin"}
+func (p prevention) group() string {
+	if p.cause == "Expired" || p.cause == "Interrupted" {
+		return "forceful"
+	}
+	return "voluntary"
+}
+
+// watchEvictions returns the set of the names of the pods that Karpenter has evicted, which it keeps up to date.
+func watchEvictions(ctx context.Context, t *testing.T, c *cluster) *sync.Map {
+	t.Helper()
+	changes, err := c.dynamic.Resource(events).Namespace(namespace).Watch(ctx, metav1.ListOptions{FieldSelector: "reason=Evicted"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(changes.Stop)
+	var evicted sync.Map
+	go func() {
+		for change := range changes.ResultChan() {
+			if event, isEvent := change.Object.(*unstructured.Unstructured); isEvent {
+				pod, _, _ := unstructured.NestedString(event.Object, "involvedObject", "name")
+				evicted.Store(pod, true)
+			}
+		}
+	}()
+	return &evicted
+}
+
+func (p prevention) try(ctx context.Context, t *testing.T, c *cluster, evictedPods *sync.Map) {
+	fixed := &tenant{cluster: c, prevention: p, evictedPods: evictedPods, pool: p.name + "-fixed"}
+	twin := &tenant{cluster: c, prevention: p, evictedPods: evictedPods, pool: p.name + "-twin"}
 	both := []*tenant{fixed, twin}
 	for _, w := range both {
 		w.begin(ctx, t)
@@ -98,8 +141,8 @@ func (p prevention) try(ctx context.Context, t *testing.T, c *cluster) {
 	fixed.applyRemedy(ctx, t)
 	fixed.awaitChange(ctx, t)
 
-	before := fixed.evictions(ctx, t)
-	twinBefore := twin.evictions(ctx, t)
+	before := fixed.evictions()
+	twinBefore := twin.evictions()
 	outages := fixed.watchOutages(ctx, t)
 	twinOutages := twin.watchOutages(ctx, t)
 	for _, w := range both {
@@ -110,8 +153,8 @@ func (p prevention) try(ctx context.Context, t *testing.T, c *cluster) {
 		fixed.awaitEviction(ctx, t, before)
 	}
 	time.Sleep(stays)
-	evicted := fixed.evictions(ctx, t) - before
-	t.Logf("with the change: %d evictions, %d outages; without it: %d and %d", evicted, outages.Load(), twin.evictions(ctx, t)-twinBefore, twinOutages.Load())
+	evicted := fixed.evictions() - before
+	t.Logf("with the change: %d evictions, %d outages; without it: %d and %d", evicted, outages.Load(), twin.evictions()-twinBefore, twinOutages.Load())
 	if outages.Load() > 0 || (evicted > 0 && !p.staysAvailable) {
 		t.Errorf("got %d evictions and %d outages after the change, want none", evicted, outages.Load())
 	}
@@ -124,8 +167,9 @@ func (p prevention) try(ctx context.Context, t *testing.T, c *cluster) {
 type tenant struct {
 	*cluster
 	prevention
-	pool     string
-	provoked int
+	evictedPods *sync.Map
+	pool        string
+	provoked    int
 }
 
 func (w *tenant) begin(ctx context.Context, t *testing.T) {
@@ -147,7 +191,10 @@ func (w *tenant) begin(ctx context.Context, t *testing.T) {
 		w.until(ctx, t, "the load runs", acts, func() bool { return w.places(ctx, t)[w.pool+"-load"] != "" })
 	}
 	w.createWorkload(ctx, t)
-	w.until(ctx, t, "the pods run", acts, func() bool { return len(w.readyPods(ctx, t)) == w.replicas })
+	w.until(ctx, t, "the pods run", acts, func() bool {
+		time.Sleep(time.Second)
+		return len(w.readyPods(ctx, t)) == w.replicas
+	})
 	w.open(ctx, t, s)
 }
 
@@ -192,6 +239,7 @@ func (w *tenant) startScaledJob(ctx context.Context, t *testing.T) {
 func (w *tenant) provoke(ctx context.Context, t *testing.T) {
 	t.Helper()
 	w.provoked++
+	t.Log(time.Now().Format(time.TimeOnly), "provoking the removal in", w.pool)
 	switch w.cause {
 	case "Drifted":
 		w.patch(ctx, t, nodePools, w.pool, fmt.Sprintf(`{"spec":{"template":{"metadata":{"annotations":{"release":"%d"}}}}}`, w.provoked))
@@ -209,22 +257,19 @@ func (w *tenant) interruptSpotNodes(ctx context.Context, t *testing.T) {
 		if labels := claim.GetLabels(); labels[poolLabel] != w.pool || labels["karpenter.sh/capacity-type"] != "spot" {
 			continue
 		}
-		w.create(ctx, t, events, namespace, fmt.Sprintf(`{"kind":"Event","metadata":{"generateName":"spot."},"involvedObject":{"kind":"Node","name":%q},"type":"Warning","count":1,
-			"reason":"SpotInterrupted","message":"Spot interruption warning was triggered","source":{"component":"karpenter"},"firstTimestamp":%[2]q,"lastTimestamp":%[2]q}`,
-			node, time.Now().UTC().Format(time.RFC3339)))
+		for kind, name := range map[string]string{"Node": node, "NodeClaim": claim.GetName()} {
+			w.create(ctx, t, events, namespace, fmt.Sprintf(`{"kind":"Event","metadata":{"generateName":"spot."},"involvedObject":{"kind":%q,"name":%q},"type":"Warning","count":1,
+				"reason":"SpotInterrupted","message":"Spot interruption warning was triggered","source":{"component":"karpenter"},"firstTimestamp":%[3]q,"lastTimestamp":%[3]q}`,
+				kind, name, time.Now().UTC().Format(time.RFC3339)))
+		}
 		w.remove(ctx, t, nodeClaims, "", claim.GetName())
 	}
 }
 
 // evictions counts the workload's pods that Karpenter has evicted.
-func (w *tenant) evictions(ctx context.Context, t *testing.T) (count int) {
-	t.Helper()
-	list, err := w.dynamic.Resource(events).Namespace(namespace).List(ctx, metav1.ListOptions{FieldSelector: "reason=Evicted"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, event := range list.Items {
-		if strings.HasPrefix(event.GetName(), w.pool+"-") && !strings.HasPrefix(event.GetName(), w.pool+"-load") {
+func (w *tenant) evictions() (count int) {
+	for key := range w.evictedPods.Range {
+		if pod, _ := key.(string); strings.HasPrefix(pod, w.pool+"-") && !strings.HasPrefix(pod, w.pool+"-load") {
 			count++
 		}
 	}
@@ -236,7 +281,7 @@ func (w *tenant) awaitEviction(ctx context.Context, t *testing.T, before int) {
 	t.Helper()
 	w.until(ctx, t, w.pool+" is evicted and replaced", 2*acts, func() bool {
 		time.Sleep(time.Second)
-		return w.evictions(ctx, t) >= before+w.replicas && len(w.readyPods(ctx, t)) >= w.replicas
+		return w.evictions() >= before+w.replicas && len(w.readyPods(ctx, t)) >= w.replicas
 	})
 }
 

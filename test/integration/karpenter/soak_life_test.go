@@ -16,7 +16,6 @@ import (
 )
 
 var (
-	cronJobs    = schema.GroupVersionResource{Group: "batch", Version: "v1", Resource: "cronjobs"}
 	daemonSets  = schema.GroupVersionResource{Group: "apps", Version: "v1", Resource: "daemonsets"}
 	autoscalers = schema.GroupVersionResource{Group: "autoscaling", Version: "v2", Resource: "horizontalpodautoscalers"}
 )
@@ -29,8 +28,6 @@ const (
 	pinnedPool  = "pinned"
 )
 
-const poolLabel = "karpenter.sh/nodepool"
-
 // A life is what people and controllers do to the cluster, one step after the other.
 type life struct {
 	*cluster
@@ -39,11 +36,6 @@ type life struct {
 	draining string
 	// shrunk has the times at which a workload was scaled down.
 	shrunk []time.Time
-}
-
-func podTemplate(app, pool, image, cpu, annotations, more string) string {
-	return fmt.Sprintf(`{"metadata":{"labels":{"app":%q},"annotations":{%s}},"spec":{%s"nodeSelector":{%q:%q},"containers":[{"name":"app","image":%q,
-		"resources":{"requests":{"cpu":%q,"memory":"256Mi"},"limits":{"memory":"256Mi"}}}]}}`, app, annotations, more, poolLabel, pool, image, cpu)
 }
 
 func (l *life) addDeployment(ctx context.Context, t *testing.T, name, pool, image, cpu string, replicas int, annotations string) {

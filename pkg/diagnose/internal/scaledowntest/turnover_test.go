@@ -259,7 +259,8 @@ func TestWorkloadEvicted(t *testing.T) {
 	for i := range twice {
 		node := fmt.Sprint("old-", i)
 		withTheirNodes.Events[i].Source.Host = node
-		withTheirNodes.event("Node", node, "RemovingNode", "Removing Node "+node, minutes(4*(i+1))).Events[len(twice)+i].Source.Component = "node-controller"
+		deleted := minutes(4*(i+1) + 1) // its pods are collected a minute later
+		withTheirNodes.event("Node", node, "RemovingNode", "Removing Node "+node, deleted).Events[len(twice)+i].Source.Component = "node-controller"
 	}
 	scaledSince := evicted("karpenter", "Evicted", "Evicted pod: Underutilized", twice...)
 	scaledSince.files["cluster/horizontalpodautoscalers.json"] = `{"kind":"List","items":[{"metadata":{"name":"web","namespace":"shop"},
