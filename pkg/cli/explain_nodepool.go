@@ -87,7 +87,7 @@ func (o *ExplainNodePoolOptions) Validate(cmd *cobra.Command) error {
 
 // Run explains each NodePool.
 func (o *ExplainNodePoolOptions) Run(ctx context.Context) (err error) {
-	defer setGCPercent(50)() // as plan does: each simulation leaves garbage as large as the cluster
+	defer collectGarbageSooner()() // as plan does: each simulation leaves garbage as large as the cluster
 	defer o.withUnsaved(&err)
 	want := collect.Request{Removal: collect.WholeCluster, NodeUsage: true, Plan: true}
 	if o.from == "" && o.history.since > 0 {

@@ -6,8 +6,9 @@ import "runtime/debug"
 // other's settings.
 var tunesCollector = true
 
-// setGCPercent sets the garbage collection target percentage until restore is called. It does nothing in tests.
-func setGCPercent(percent int) (restore func()) {
+// collectGarbageSooner trades CPU time for a smaller heap, until restore is called. It does nothing in tests.
+func collectGarbageSooner() (restore func()) {
+	const percent = 50
 	if !tunesCollector {
 		return func() {}
 	}

@@ -112,7 +112,7 @@ func (o *planOptions) completeAndValidate(args []string) (err error) {
 func (o *planOptions) run(ctx context.Context) (err error) {
 	defer o.withUnsaved(&err)
 	// All pods stay in memory, and each simulation leaves garbage.
-	defer setGCPercent(50)()
+	defer collectGarbageSooner()()
 	line := newProgressLine(o.ErrOut)
 	options := diagnose.PlanOptions{NodePools: o.names, Since: o.history.since, Until: o.history.until, Windows: o.windows, Progress: func(simulations int) error {
 		line.say(fmt.Sprintf("simulating consolidation: run %d", simulations))

@@ -281,7 +281,7 @@ func (o *ScanOptions) printText(w io.Writer, r report.Report) error {
 func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	defer o.withUnsaved(&err)
 	// Each page of a list becomes garbage as soon as it is counted.
-	defer setGCPercent(50)()
+	defer collectGarbageSooner()()
 	if o.from != "" { // all pods stay in memory: collect garbage earlier as they near 1 GB
 		defer limitMemory(750 << 20)()
 	}

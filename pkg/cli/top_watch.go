@@ -90,7 +90,7 @@ func (o *topOptions) live(ctx context.Context, q topQuery) error {
 	q.want.MostNodes, q.want.Tool = o.watch.maxNodes, "kubectl-noderes "+versionInfo().Version
 	// A large cluster has tens of thousands of rows, and what they are made from is
 	// soon garbage.
-	defer setGCPercent(50)()
+	defer collectGarbageSooner()()
 	top := collect.NewTop(client, q.want)
 	defer top.Close()
 	if dry, server := o.cluster.access.dry(); dry {

@@ -113,18 +113,7 @@ func countPods(ctx context.Context, c *collector) {
 	for _, name := range previouslyScannedNodes(c) {
 		state.scannedBefore[name] = true
 	}
-	namespace := ""
-	query := url.Values{}
-	if sel := state.want.Pods; sel != nil {
-		byLabel := sel.Labels != nil && !sel.Labels.Empty()
-		// A list of all pods is the same request either way, so it does not wait for the discovery of autoscalers.
-		if (sel.Namespace != "" || byLabel) && !state.keepsAll() {
-			namespace = sel.Namespace
-			if byLabel {
-				query.Set("labelSelector", sel.Labels.String())
-			}
-		}
-	}
+	namespace, query := state.listScope()
 	items := map[string]item{}
 	// Leave a quarter of the time to read the kept pods' owners and nodes.
 	if deadline, ok := ctx.Deadline(); ok {
@@ -182,6 +171,24 @@ func countPods(ctx context.Context, c *collector) {
 		state.census.Of = state.want.Pods.String()
 	}
 	state.census.Close()
+}
+
+// listScope returns the namespace and the query of the scan's list of pods.
+func (c *censusState) listScope() (namespace string, query url.Values) {
+	query = url.Values{}
+	selection := c.want.Pods
+	if selection == nil {
+		return "", query
+	}
+	byLabel := selection.Labels != nil && !selection.Labels.Empty()
+	// A list of all pods is the same request either way, so it does not wait for the discovery of autoscalers.
+	if (selection.Namespace == "" && !byLabel) || c.keepsAll() {
+		return "", query
+	}
+	if byLabel {
+		query.Set("labelSelector", selection.Labels.String())
+	}
+	return selection.Namespace, query
 }
 
 // decodeListedPod decodes a pod of a list response. Unless keepAll is set, it may skip the spec of a pod that is only counted.
