@@ -32,7 +32,7 @@ GOLANGCI_LINT ?= github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 LINTED_SINCE ?= c5af32a
 APIDIFF ?= golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
 # The last commit whose Go API is promised.
-RELEASED ?= 7c5ff6aa
+RELEASED ?= 5f38de1b
 DIST ?= dist
 # Where `make install` puts the plugin.
 BINDIR ?= $(HOME)/.local/bin
