@@ -37,7 +37,7 @@ func TestExec(t *testing.T) {
 	if err != nil || len(errs) > 0 {
 		t.Fatalf("%v\n%s", err, errs)
 	}
-	want, errs, err := live.noderes(t, "", append(args, "--from", bundle)...)
+	want, errs, err := live.noderes(t, "", append(args, "--access=exec", "--from", bundle)...)
 	if err != nil || !bytes.Equal(got, want) {
 		t.Errorf("%v %s: live\n%s\nfrom the bundle\n%s", err, errs, got, want)
 	}

@@ -76,6 +76,10 @@ type linkTrial struct {
 	waits func()
 }
 
+func (trial linkTrial) forbidsDryRun() bool {
+	return trial.fault.name == "403" && strings.Contains(trial.request, dryRunQuery)
+}
+
 // linkOutcome is what a user sees, with its white space collapsed.
 type linkOutcome struct {
 	screen, errors string
@@ -273,6 +277,12 @@ func TestEachRequestFails(t *testing.T) {
 				trial := trials[i]
 				trial.waits = sync.OnceFunc(func() { <-busy })
 				defer trial.waits()
+				args := args
+				truth := truth
+				if trial.forbidsDryRun() { // the default screen only says how far the fix was checked
+					args = append(slices.Clone(args), "-o=wide")
+					truth, _ = linkTrial{}.run(t, c.proxy, args)
+				}
 				got, _ := trial.run(t, c.proxy, args)
 				wrong := trial.judge(truth, got)
 				if wrong != "" {

@@ -164,9 +164,11 @@ func (c *cluster) client(user string, groups ...string) (kubernetes.Interface, e
 }
 
 // noderes runs the plugin, and gives what it printed. A cluster is read through the API server alone where no --access is given.
+// A run from a bundle gets the same flag, because the printed commands repeat it.
 func (c *cluster) noderes(t *testing.T, kubeconfig string, args ...string) (stdout, stderr []byte, err error) {
 	t.Helper()
-	if kubeconfig != "" && !slices.ContainsFunc(args, func(arg string) bool {
+	hasInput := kubeconfig != "" || slices.Contains(args, "--from")
+	if hasInput && !slices.ContainsFunc(args, func(arg string) bool {
 		return strings.HasPrefix(arg, "--access") || arg == "cleanup" || arg == "budgets" || arg == "top"
 	}) {
 		args = append(slices.Clone(args), "--access=api")

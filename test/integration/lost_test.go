@@ -78,10 +78,10 @@ func TestConnectionLost(t *testing.T) {
 			}
 			all.Go(func() {
 				defer pods.Stop()
-				go func() {
+				all.Go(func() {
 					reached(t, pods.ResultChan())
 					fault(w)
-				}()
+				})
 				bundle := filepath.Join(t.TempDir(), "bundle.tar.gz")
 				begin := time.Now()
 				_, errs, err := live.within(t, 8*time.Second, user, "collect", recording, "-o", bundle, "--access=node", "--sample=1s", "--node-pod-namespace="+namespace)

@@ -159,7 +159,7 @@ func TestNodePod(t *testing.T) {
 		if err != nil || len(errs) > 0 {
 			t.Fatalf("%v: %v\n%s", args, err, errs)
 		}
-		want, errs, err := live.noderes(t, "", append(args, "--from", bundle)...)
+		want, errs, err := live.noderes(t, "", append(args, "--access=node", "--from", bundle)...)
 		if err != nil {
 			t.Fatalf("%v: %v\n%s", args, err, errs)
 		}
