@@ -27,6 +27,7 @@ func TestFlux(t *testing.T) {
 		"sts-no-remediation":     deletesAfterUpgrade,
 		"suspended":              leadsWithSuspension,
 		"failed-image":           leadsWithFailedUpgrade,
+		"invalid-values":         leadsWithInvalidValues,
 		"manifest":               verifyWaitsForSync,
 		"sts-kustomization":      deletesAfterSync,
 		"patches":                fixesKustomizationPatch,
@@ -102,7 +103,7 @@ func (s *fluxScene) wantText(text string, parts ...string) {
 func (s *fluxScene) wantObstacle(answer syncedAnswer, parts ...string) {
 	s.t.Helper()
 	s.wantText(answer.Fix.Summary+" "+answer.Fix.Caution, parts...)
-	if answer.Action != "next" || len(answer.Fix.Steps) > 0 || !strings.Contains(answer.Fix.Command, " describe ") {
+	if answer.Action != "Next" || len(answer.Fix.Steps) > 0 || !strings.Contains(answer.Fix.Command, " describe ") {
 		s.t.Errorf("got action %q and command %q, want a look at the deployer", answer.Action, answer.Fix.Command)
 	}
 	s.must(s.t, answer.Fix.Command)
@@ -273,6 +274,16 @@ func leadsWithFailedUpgrade(s *fluxScene) {
 	s.await(shopRelease, "Stalled")
 	s.starve()
 	s.wantObstacle(s.explain("deploy/web"), "rolled back", "app:"+brokenTag)
+
+	s.patchRelease(`{"spec": {"values": {"image": null, "resources": {"limits": {"memory": "1Gi"}}}}}`)
+	s.wantReleased("deploy/web")
+}
+
+func leadsWithInvalidValues(s *fluxScene) {
+	s.install("Deployment", inlineValues)
+	s.patchRelease(`{"spec": {"values": {"image": "no mapping"}}}`)
+	s.await(shopRelease, "Ready=False")
+	s.wantObstacle(s.explain("deploy/web"), "UpgradeFailed")
 
 	s.patchRelease(`{"spec": {"values": {"image": null, "resources": {"limits": {"memory": "1Gi"}}}}}`)
 	s.wantReleased("deploy/web")

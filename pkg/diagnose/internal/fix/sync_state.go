@@ -50,6 +50,9 @@ func SyncTroubleOf(s *snapshot.Snapshot, origin facts.Origin, owner *facts.Workl
 	case values.Blocked:
 		trouble.State = fmt.Sprintf("%s fails to sync (%s).", name, sync.Reason)
 		trouble.Advice = "Correct that first."
+	case values.Stuck:
+		trouble.State = "A sync of " + name + " does not end, and no other starts until it does."
+		trouble.Advice = "Find out what it waits for."
 	case values.Unhealthy:
 		trouble.State = fmt.Sprintf("The last sync of %s failed (%s).", name, sync.Reason)
 	default:

@@ -1,6 +1,7 @@
 package fixtest_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -29,6 +30,11 @@ const (
 
 func failing(reason string) string {
 	return "observedGeneration: 2, conditions: [{type: Ready, status: 'False', reason: " + reason + ", message: 'password: plumtiger'}]"
+}
+
+// syncing is the status of an Application whose sync has been running for some minutes, with further fields of the operation.
+func syncing(minutes int, fields string) string {
+	return fmt.Sprintf("reconciledAt: '2026-01-01T11:%02d:00Z', operationState: {%s phase: Running, startedAt: '2026-01-01T11:00:00Z'}", minutes, fields)
 }
 
 func release(spec, status string, more ...string) scene {
@@ -96,7 +102,8 @@ func syncCases() map[string]syncCase {
 		"other values under a healthy release": {release(merged, applied), fix, nil, []string{"already has", "do not have the key"}},
 		"rolled back":                          {release(remediate+values, reverted), next, []string{"rolled back"}, nil},
 		"no chart":                             {release(values, failing("ArtifactFailed")), next, []string{"ArtifactFailed"}, nil},
-		"failed for its pods":                  {release(values, failing("UpgradeFailed")), fix, []string{"UpgradeFailed", "memory: 1Gi"}, nil},
+		"failed for its pods":                  {release(values, failing("UpgradeFailed")+", history: [{status: failed}]"), fix, []string{"UpgradeFailed", "memory: 1Gi"}, nil},
+		"values that do not render":            {release(values, failing("UpgradeFailed")+", history: [{status: deployed}]"), next, []string{"UpgradeFailed"}, nil},
 
 		"crashing under remediation": {release(remediate+values, applied).crashing(), fix, []string{resize, "memory: 1Gi"}, []string{"delete pod"}},
 		"crashing and merged":        {release(remediate+merged, reverted).crashing(), fix, []string{resize, "already has"}, []string{"Merge this"}},
@@ -120,7 +127,16 @@ func syncCases() map[string]syncCase {
 		"automation disabled": {application("", "syncPolicy: {automated: {enabled: false}},"+inGit, ""), next, []string{"is suspended"}, nil},
 		"reconciliation skipped": {application("annotations: {argocd.argoproj.io/skip-reconcile: 'true'},", automated+inGit, ""), next,
 			[]string{"is suspended"}, nil},
-		"failed sync":            {application("", automated+inGit, outOfSync+"operationState: {phase: Failed}"), next, []string{"SyncFailed", "ConfigMap flags"}, nil},
+		"failed sync":      {application("", automated+inGit, outOfSync+"operationState: {phase: Failed}"), next, []string{"SyncFailed", "ConfigMap flags"}, nil},
+		"running sync":     {application("", automated+inGit, syncing(2, "")), fix, nil, []string{"does not end"}},
+		"stuck sync":       {application("", automated+inGit, syncing(30, "")).crashing(), next, []string{"does not end"}, []string{"delete pod"}},
+		"retried sync":     {application("", automated+inGit, outOfSync+syncing(2, "retryCount: 2,")), next, []string{"SyncFailed", "ConfigMap flags"}, []string{"Service old"}},
+		"retried for ever": {application("", automated+inGit, syncing(30, "retryCount: 12,")), next, []string{"does not end"}, nil},
+		"retried with new commits": {application("", automated+inGit, syncing(30, "retryCount: 12, operation: {retry: {refresh: true}},")), fix,
+			[]string{"SyncFailed"}, []string{"does not end"}},
+		"pruning disabled for one object": {application("", "syncPolicy: {automated: {prune: true}},"+inGit, outOfSync), fix, nil, []string{"Service old"}},
+		"suspended before pruning": {application("", "syncPolicy: {automated: {prune: true, enabled: false}},"+inGit, outOfSync), next,
+			[]string{"ConfigMap flags and Service old"}, nil},
 		"no manifests":           {application("", automated+inGit, "conditions: [{type: ComparisonError, message: plumtiger}]"), next, []string{"ComparisonError"}, nil},
 		"merged in Application":  {application("", chart(raised), outOfSync), fix, []string{"already has a memory limit of 1Gi", "no automated sync"}, []string{"Merge this"}},
 		"patched by Application": {application("", automated+"source: {path: web, kustomize: {"+limitPatch("256Mi")+"}},", ""), fix, []string{"spec.source.kustomize.patches[0]"}, nil},

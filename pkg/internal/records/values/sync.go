@@ -21,6 +21,8 @@ const (
 	RolledBack SyncState = "rolledBack"
 	// Blocked: the last attempt ended before it had applied everything.
 	Blocked SyncState = "blocked"
+	// Stuck: a sync does not end, and the tool starts no other until it does.
+	Stuck SyncState = "stuck"
 	// Unhealthy: the last attempt applied everything, and then failed a health check, a hook or a test.
 	Unhealthy SyncState = "unhealthy"
 	// Behind: there are changes that the tool has not applied yet.
@@ -62,7 +64,9 @@ type Sync struct {
 }
 
 // Stops reports whether a new change does not arrive, or arrives together with one that has failed.
-func (s SyncState) Stops() bool { return s == Suspended || s == RolledBack || s == Blocked }
+func (s SyncState) Stops() bool {
+	return s == Suspended || s == RolledBack || s == Blocked || s == Stuck
+}
 
 const (
 	maxOutOfSync = 3

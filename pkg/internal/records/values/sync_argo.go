@@ -6,10 +6,15 @@ import (
 	"time"
 )
 
-// The rules in this file are those of Argo CD 3.6: autoSync and canProcessApp in controller/appcontroller.go.
+// The rules in this file are those of Argo CD 3.6: autoSync, processRequestedAppOperation and canProcessApp in
+// controller/appcontroller.go.
 
 // argoInterval is the default of timeout.reconciliation with its jitter. An Application does not show the setting.
 const argoInterval = 3 * time.Minute
+
+// longestSync is the time after which a sync counts as stuck. By default Argo CD has no timeout, and a sync wave waits for a failing
+// StatefulSet for ever.
+const longestSync = 10 * time.Minute
 
 func applicationSync(annotations map[string]string, spec, status Tree) Sync {
 	automated := at(spec, "syncPolicy", "automated")
@@ -18,19 +23,20 @@ func applicationSync(annotations map[string]string, spec, status Tree) Sync {
 	types, _ := status["sourceTypes"].([]any)
 	sync.Kustomize = slices.Contains(append(types, status["sourceType"]), any("Kustomize"))
 
-	outOfSync := textAt(status, "sync", "status") == "OutOfSync"
-	if outOfSync {
-		sync.OutOfSync = objectsToSync(status)
-	}
+	changed, obsolete := objectsToSync(status)
+	sync.OutOfSync = changed
 	skipped, _ := strconv.ParseBool(annotations["argocd.argoproj.io/skip-reconcile"])
-	phase := textAt(status, "operationState", "phase")
-	syncFailed := phase == "Failed" || phase == "Error"
+	operation := status["operationState"]
+	phase := textAt(operation, "phase")
+	syncFailed := phase == "Failed" || phase == "Error" || isRetrying(operation)
 	switch renderError := renderErrorOf(status); {
 	case skipped, at(automated, "enabled") == false:
 		sync.State = Suspended
 	case renderError != "":
 		sync.State = Blocked
 		sync.Reason = renderError
+	case isStuck(operation, textAt(status, "reconciledAt")):
+		sync.State = Stuck
 	case syncFailed && len(sync.OutOfSync) > 0:
 		sync.State = Blocked
 		sync.Reason = "SyncFailed"
@@ -40,7 +46,30 @@ func applicationSync(annotations map[string]string, spec, status Tree) Sync {
 	case len(sync.OutOfSync) > 0:
 		sync.State = Behind
 	}
+	// If syncs work, an obsolete object that is still there is exempt from pruning.
+	if sync.State.Stops() && at(automated, "prune") == true {
+		sync.OutOfSync = append(sync.OutOfSync, obsolete...)
+	}
 	return sync
+}
+
+// isRetrying reports whether a sync has failed and is tried again. Its phase is then still Running.
+func isRetrying(operation any) bool {
+	return textAt(operation, "phase") == "Running" && numberAt(operation, "retryCount") > 0
+}
+
+// isStuck reports whether a sync had been running for too long when Argo CD last compared the Application with Git.
+func isStuck(operation any, reconciledAt string) bool {
+	retriesWithNewCommits := isRetrying(operation) && at(operation, "operation", "retry", "refresh") == true
+	if textAt(operation, "phase") != "Running" || retriesWithNewCommits {
+		return false
+	}
+	started, err := time.Parse(time.RFC3339, textAt(operation, "startedAt"))
+	if err != nil {
+		return false
+	}
+	reconciled, err := time.Parse(time.RFC3339, reconciledAt)
+	return err == nil && reconciled.Sub(started) > longestSync
 }
 
 // renderErrorOf returns the type of the condition with which Argo CD cannot compute the manifests, or "".
@@ -53,18 +82,27 @@ func renderErrorOf(status Tree) string {
 	return ""
 }
 
-// objectsToSync names the objects that differ from Git. One that only awaits pruning starts no sync, and a sync keeps it by default.
-func objectsToSync(status Tree) (names []string) {
+// objectsToSync names the objects that differ from Git, and those that Git no longer has. A sync deletes the latter only if it prunes.
+func objectsToSync(status Tree) (changed, obsolete []string) {
+	if textAt(status, "sync", "status") != "OutOfSync" {
+		return nil, nil
+	}
 	resources, _ := status["resources"].([]any)
+	if len(resources) == 0 {
+		return []string{"the objects that are OutOfSync"}, nil
+	}
 	for _, resource := range resources {
-		if textAt(resource, "status") == "OutOfSync" && at(resource, "requiresPruning") != true {
-			names = append(names, textAt(resource, "kind")+" "+textAt(resource, "name"))
+		if textAt(resource, "status") != "OutOfSync" {
+			continue
+		}
+		name := textAt(resource, "kind") + " " + textAt(resource, "name")
+		if at(resource, "requiresPruning") == true {
+			obsolete = append(obsolete, name)
+		} else {
+			changed = append(changed, name)
 		}
 	}
-	if len(resources) == 0 {
-		return []string{"the objects that are OutOfSync"}
-	}
-	return names
+	return changed, obsolete
 }
 
 // applicationRepository returns the Git source of an Application, if it has exactly one.

@@ -55,14 +55,22 @@ func helmReleaseSync(generation int64, spec, status Tree) Sync {
 	sync := fluxSync(generation, spec, status)
 	sync.AwaitsPods = at(spec, "upgrade", "disableWait") != true
 	sync.Remediation = remediationOf(at(spec, "upgrade"))
+	var latest any
+	if history, _ := status["history"].([]any); len(history) > 0 {
+		latest = history[0]
+	}
+	// An upgrade that cannot render the chart stores no release, and applies nothing.
+	if sync.Reason == "UpgradeFailed" && textAt(latest, "status") == "deployed" {
+		sync.State = Blocked
+	}
 	// Between two retries, Ready is Unknown.
 	remediated := condition(status, "Remediated") != nil && textAt(condition(status, "Ready"), "status") != "True"
 	if remediated && sync.State != Suspended {
 		sync.State = RolledBack
 		sync.Reason = failureReason(condition(status, "Released"))
 	}
-	if history, _ := status["history"].([]any); len(history) > 0 && sync.State.Stops() {
-		sync.Revision = newChartVersion(spec, status, textAt(history[0], "chartVersion"))
+	if latest != nil && sync.State.Stops() {
+		sync.Revision = newChartVersion(spec, status, textAt(latest, "chartVersion"))
 	}
 	return sync
 }
