@@ -38,7 +38,7 @@ type setUp struct {
 	limit string
 	// outcome is admissible if empty.
 	outcome, reason string
-	// edit is "Kind/name patch" of the only edit of a fix without a command, and where a part of its summary.
+	// edit is "Kind/name patch" of the only edit of a fix without a command, and where a part of its summary or its steps.
 	edit, where string
 	// warns is a part of the fix's cautions.
 	warns string
@@ -169,6 +169,7 @@ type printedFix struct {
 		Kind, Name, Type string
 		Patch            json.RawMessage
 	}
+	Steps []struct{ Manual string }
 	Undo  struct{ Command, Irreversible string }
 	Check struct {
 		Outcome, Reason string
@@ -319,8 +320,15 @@ func (s setUp) wantsNoCommand(t *testing.T, fix printedFix) {
 		}
 		edits = append(edits, fmt.Sprintf("%s/%s %s", e.Kind, e.Name, patch))
 	}
-	if got := strings.Join(edits, "\n"); fix.Command != "" || got != s.edit || !strings.Contains(fix.Summary, s.where) {
-		t.Errorf("want no command, a summary with %q and the edit\n%s\ngot\n%s", s.where, s.edit, got)
+	if got := strings.Join(edits, "\n"); fix.Command != "" || got != s.edit {
+		t.Errorf("want no command, and the edit\n%s\ngot %q and\n%s", s.edit, fix.Command, got)
+	}
+	text := fix.Summary
+	for _, step := range fix.Steps {
+		text += " " + step.Manual
+	}
+	if !strings.Contains(text, s.where) {
+		t.Errorf("got %q, want it to name %q", text, s.where)
 	}
 }
 

@@ -149,12 +149,12 @@ func TestOperatorPatch(t *testing.T) {
 	}
 }
 
-// TestKustomizePatch adds -o patch to a kustomization as it is, whether the base or the overlay sets the namespace.
+// TestKustomizePatch adds -o patch to the patches of a kustomization as it is, whether the base or the overlay sets the namespace.
 func TestKustomizePatch(t *testing.T) {
 	h := startHungry(t)
-	for namespace, c := range map[string]struct{ metadata, overlay, patch string }{
-		"in-base":    {"namespace: in-base,", "", "{path: fix.yaml}"},
-		"in-overlay": {"", "namespace: in-overlay\n", "{path: fix.yaml, target: {kind: Deployment, name: web}}"},
+	for namespace, c := range map[string]struct{ metadata, overlay string }{
+		"in-base":    {"namespace: in-base,", ""},
+		"in-overlay": {"", "namespace: in-overlay\n"},
 	} {
 		t.Run(namespace, func(t *testing.T) {
 			terminal := h.withHelm(t, namespace)
@@ -165,11 +165,12 @@ func TestKustomizePatch(t *testing.T) {
 			explain := "kubectl noderes explain pod " + h.killedPod(t, namespace, "web") + " -n " + namespace + " --access=api"
 			before := h.containers(t, namespace)
 			fix := terminal.fixOf(t, explain)
-			if fix.Command != "" || !strings.Contains(fix.Steps[0].Manual, "Kustomize") {
+			if fix.Command != "" || !strings.Contains(fix.Steps[0].Manual, "Flux Kustomization apps") {
 				t.Errorf("%+v", fix)
 			}
-			terminal.withoutSecret(t, explain+" -o patch >fix.yaml")
-			terminal.write(t, "kustomization.yaml", c.overlay+"resources: [web.yaml]\npatches: ["+c.patch+"]")
+			item, err := yaml.YAMLToJSON([]byte(terminal.withoutSecret(t, explain+" -o patch")))
+			noError(t, err)
+			terminal.write(t, "kustomization.yaml", c.overlay+"resources: [web.yaml]\npatches: ["+string(item)+"]")
 			terminal.must(t, apply)
 			wantOnlyRaised(t, "web", before, h.containers(t, namespace))
 			terminal.wantNoFailure(t, fix)

@@ -112,7 +112,8 @@ func denied(permission string) []string { return []string{"^error: .*" + permiss
 var roleCases = []roleCase{
 	{"explain pod oom", []string{"^OOMKilled "}, nil},
 	{"explain pod throttled", []string{"^CPU throttled ", "likely from Metrics API", "needs create pods/exec in namespace shop"}, []string{"^CPU throttled ", "cpu.stat"}},
-	{"explain pod excl-a --access=api", []string{"memory-near-limit", "Metrics API"}, nil},
+	{"explain pod excl-a --access=api", []string{"memory-near-limit"}, nil},
+	{"explain pod excl-a --access=api -o jsonpath={.answer.proof}", []string{"Metrics API"}, nil},
 	{"explain pod excl-b", []string{"^Not checked ", "needs create pods/exec in namespace shop"}, []string{"excl-b"}},
 	{"explain pod oom --since 1h", []string{"list services"}, nil},
 	{"explain pods --max-pods 3 --access=api", []string{"shop/"}, nil},
