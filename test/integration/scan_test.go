@@ -57,6 +57,7 @@ func TestScanByNodePod(t *testing.T) {
 	}
 	live.noLeftover(t)
 	next, errs, err := live.noderes(t, user, args...)
+	next = bytes.ReplaceAll(next, []byte(" --access=api"), nil) // printed commands repeat the flag
 	if err != nil || !bytes.Equal(first, next) {
 		t.Errorf("%v\n%s\nfirst\n%s\nthen\n%s", err, errs, first, next)
 	}
