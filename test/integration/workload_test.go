@@ -164,7 +164,7 @@ func TestWorkloadBundle(t *testing.T) {
 	if _, errs, err := live.noderes(t, user, "collect", "deploy/live", "-n", "default", "-o", bundle); err != nil {
 		t.Fatalf("%v\n%s", err, errs)
 	}
-	for _, format := range []string{"text", "json"} {
+	for format, subject := range map[string]string{"text": "default/live-", "json": "deployment default/live"} {
 		args := []string{"explain", "deploy/live", "-n", "default", "-o", format, "--at", "2026-01-02T03:04:05Z"}
 		got, errs, err := live.noderes(t, user, args...)
 		if err != nil {
@@ -174,7 +174,7 @@ func TestWorkloadBundle(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%v\n%s", err, errs)
 		}
-		if !bytes.Equal(got, want) || !bytes.Contains(got, []byte("deployment default/live")) {
+		if !bytes.Equal(got, want) || !bytes.Contains(got, []byte(subject)) {
 			t.Errorf("%s: live\n%s\nfrom the bundle\n%s", format, got, want)
 		}
 	}
