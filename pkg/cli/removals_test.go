@@ -157,8 +157,9 @@ func TestLiveRunsFindTheSameRemovals(t *testing.T) {
 			if got := removalsIn(t, live); got != want || want == "map[]" {
 				t.Errorf("live %s, from the dump %s\n%s", got, want, errOut)
 			}
-			if got, want := adviceIn(t, live), adviceIn(t, from); !slices.Equal(got, want) {
-				t.Errorf("live %q, from the dump %q", got, want)
+			wantAdvice := adviceIn(t, from)
+			if got := adviceIn(t, live); !slices.Equal(got, wantAdvice) {
+				t.Errorf("live %q, from the dump %q", got, wantAdvice)
 			}
 			if strings.Contains(want, "/Rollout") && readsAllNodes.Load() {
 				t.Error("the events of nodes were read for a rollout")

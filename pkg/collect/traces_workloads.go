@@ -143,7 +143,8 @@ func readDeletedPod(ctx context.Context, c *collector, name types.NamespacedName
 	addCreator(owners, controller)
 	traces := groupByWorkload(events, owners)
 	pod := workload.Subject{Kind: "Pod", Namespace: name.Namespace, Name: name.Name}
-	if controller, isKnown = owners.Controller(name.Namespace, name.Name); !isKnown {
+	controller, isKnown = owners.Controller(name.Namespace, name.Name)
+	if !isKnown {
 		controller = pod
 	}
 	readWorkload(ctx, c, controller)

@@ -128,7 +128,6 @@ func decodeList[T any, P object[T]](r io.Reader, want schema.GroupVersionKind, l
 	default:
 		return nil, fmt.Errorf("no List of %ss", want.Kind)
 	}
-	return d.takeItems(), nil
 }
 
 // listDecoder is implemented by every [decoder], whatever the type of its items.

@@ -85,8 +85,8 @@ func (h *busyHour) wentWithNode(uid types.UID) bool {
 	return removal.workload.kind == "DaemonSet" && removal.cause == "NodeDeleted"
 }
 
-func (r truth) String() string {
-	return fmt.Sprintf("%s on %s at %s (%s %s)", r.pod, r.node, r.at.UTC().Format(time.TimeOnly), r.actor, r.cause)
+func (t truth) String() string {
+	return fmt.Sprintf("%s on %s at %s (%s %s)", t.pod, t.node, t.at.UTC().Format(time.TimeOnly), t.actor, t.cause)
 }
 
 // busyScore is what one user's answers say of an hour.

@@ -128,14 +128,14 @@ func (p prevention) try(ctx context.Context, t *testing.T, c *cluster, evictedPo
 	fixed := &tenant{cluster: c, prevention: p, evictedPods: evictedPods, pool: p.name + "-fixed"}
 	twin := &tenant{cluster: c, prevention: p, evictedPods: evictedPods, pool: p.name + "-twin"}
 	both := []*tenant{fixed, twin}
-	for _, w := range both {
-		w.begin(ctx, t)
+	for _, tenant := range both {
+		tenant.begin(ctx, t)
 	}
-	for _, w := range both {
-		w.provoke(ctx, t)
+	for _, tenant := range both {
+		tenant.provoke(ctx, t)
 	}
-	for _, w := range both {
-		w.awaitEviction(ctx, t, 0)
+	for _, tenant := range both {
+		tenant.awaitEviction(ctx, t, 0)
 	}
 
 	fixed.applyRemedy(ctx, t)
@@ -145,8 +145,8 @@ func (p prevention) try(ctx context.Context, t *testing.T, c *cluster, evictedPo
 	twinBefore := twin.evictions()
 	outages := fixed.watchOutages(ctx, t)
 	twinOutages := twin.watchOutages(ctx, t)
-	for _, w := range both {
-		w.provoke(ctx, t)
+	for _, tenant := range both {
+		tenant.provoke(ctx, t)
 	}
 	twin.awaitEviction(ctx, t, twinBefore)
 	if p.staysAvailable {
@@ -172,104 +172,104 @@ type tenant struct {
 	provoked    int
 }
 
-func (w *tenant) begin(ctx context.Context, t *testing.T) {
+func (tenant *tenant) begin(ctx context.Context, t *testing.T) {
 	t.Helper()
-	s := situation{name: w.pool, policy: "WhenEmpty"}
-	switch w.cause {
+	s := situation{name: tenant.pool, policy: "WhenEmpty"}
+	switch tenant.cause {
 	case "Underutilized":
-		s = situation{name: w.pool, after: "0s", types: spare}
+		s = situation{name: tenant.pool, after: "0s", types: spare}
 	case "Expired":
 		s.spec = `{"expireAfter":"90s"}`
 	case "Interrupted":
 		s.spec = `{"requirements":[{"key":"node.kubernetes.io/instance-type","operator":"In","values":["` + fourCPUs + `"]},
 			{"key":"karpenter.sh/capacity-type","operator":"In","values":["spot","on-demand"]}]}`
 	}
-	w.create(ctx, t, nodePools, "", s.nodePool(t))
-	if w.cause == "Underutilized" { // the workload starts beside a load, whose end leaves the node too large
+	tenant.create(ctx, t, nodePools, "", s.nodePool(t))
+	if tenant.cause == "Underutilized" { // the workload starts beside a load, whose end leaves the node too large
 		load := workload{name: "load", cpu: five}
-		w.deploy(ctx, t, s, load)
-		w.until(ctx, t, "the load runs", acts, func() bool { return w.places(ctx, t)[w.pool+"-load"] != "" })
+		tenant.deploy(ctx, t, s, load)
+		tenant.until(ctx, t, "the load runs", acts, func() bool { return tenant.places(ctx, t)[tenant.pool+"-load"] != "" })
 	}
-	w.createWorkload(ctx, t)
-	w.until(ctx, t, "the pods run", acts, func() bool {
+	tenant.createWorkload(ctx, t)
+	tenant.until(ctx, t, "the pods run", acts, func() bool {
 		time.Sleep(time.Second)
-		return len(w.readyPods(ctx, t)) == w.replicas
+		return len(tenant.readyPods(ctx, t)) == tenant.replicas
 	})
-	w.open(ctx, t, s)
+	tenant.open(ctx, t, s)
 }
 
-func (w *tenant) createWorkload(ctx context.Context, t *testing.T) {
+func (tenant *tenant) createWorkload(ctx context.Context, t *testing.T) {
 	t.Helper()
-	head := fmt.Sprintf(`"kind":%q,"metadata":{"name":%q}`, w.kind, w.pool)
-	ending := podTemplate(w.pool, w.pool, "app.invalid/app:1", small, "", `"restartPolicy":"Never",`)
-	switch w.kind {
+	head := fmt.Sprintf(`"kind":%q,"metadata":{"name":%q}`, tenant.kind, tenant.pool)
+	ending := podTemplate(tenant.pool, tenant.pool, "app.invalid/app:1", small, "", `"restartPolicy":"Never",`)
+	switch tenant.kind {
 	case "Deployment":
-		w.create(ctx, t, deployments, namespace, fmt.Sprintf(`{%s,"spec":{"replicas":%d,"selector":{"matchLabels":{"app":%q}},"template":%s}}`,
-			head, w.replicas, w.pool, podTemplate(w.pool, w.pool, "app.invalid/app:1", small, "", "")))
+		tenant.create(ctx, t, deployments, namespace, fmt.Sprintf(`{%s,"spec":{"replicas":%d,"selector":{"matchLabels":{"app":%q}},"template":%s}}`,
+			head, tenant.replicas, tenant.pool, podTemplate(tenant.pool, tenant.pool, "app.invalid/app:1", small, "", "")))
 	case "Job":
-		w.create(ctx, t, jobs, namespace, fmt.Sprintf(`{%s,"spec":{"backoffLimit":20,"template":%s}}`, head, ending))
+		tenant.create(ctx, t, jobs, namespace, fmt.Sprintf(`{%s,"spec":{"backoffLimit":20,"template":%s}}`, head, ending))
 	case "CronJob":
-		w.create(ctx, t, cronJobs, namespace, fmt.Sprintf(`{%s,"spec":{"schedule":"* * * * *","concurrencyPolicy":"Forbid","jobTemplate":{"spec":{"template":%s}}}}`, head, ending))
+		tenant.create(ctx, t, cronJobs, namespace, fmt.Sprintf(`{%s,"spec":{"schedule":"* * * * *","concurrencyPolicy":"Forbid","jobTemplate":{"spec":{"template":%s}}}}`, head, ending))
 	case "ScaledJob":
-		w.create(ctx, t, scaledJobs, namespace, fmt.Sprintf(`{%s,"spec":{"jobTargetRef":{"template":%s}}}`, head, ending))
-		w.startScaledJob(ctx, t)
+		tenant.create(ctx, t, scaledJobs, namespace, fmt.Sprintf(`{%s,"spec":{"jobTargetRef":{"template":%s}}}`, head, ending))
+		tenant.startScaledJob(ctx, t)
 	}
 }
 
 // startScaledJob creates a Job as KEDA does.
-func (w *tenant) startScaledJob(ctx context.Context, t *testing.T) {
+func (tenant *tenant) startScaledJob(ctx context.Context, t *testing.T) {
 	t.Helper()
-	scaledJob, err := w.dynamic.Resource(scaledJobs).Namespace(namespace).Get(ctx, w.pool, metav1.GetOptions{})
+	scaledJob, err := tenant.dynamic.Resource(scaledJobs).Namespace(namespace).Get(ctx, tenant.pool, metav1.GetOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	spec, _, _ := unstructured.NestedMap(scaledJob.Object, "spec", "jobTargetRef")
-	if err := unstructured.SetNestedField(spec, w.pool, "template", "metadata", "labels", "scaledjob.keda.sh/name"); err != nil {
+	if err := unstructured.SetNestedField(spec, tenant.pool, "template", "metadata", "labels", "scaledjob.keda.sh/name"); err != nil {
 		t.Fatal(err)
 	}
-	job, err := json.Marshal(map[string]any{"kind": "Job", "spec": spec, "metadata": metav1.ObjectMeta{GenerateName: w.pool + "-",
+	job, err := json.Marshal(map[string]any{"kind": "Job", "spec": spec, "metadata": metav1.ObjectMeta{GenerateName: tenant.pool + "-",
 		OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(scaledJob, scaledJob.GroupVersionKind())}}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.create(ctx, t, jobs, namespace, string(job))
+	tenant.create(ctx, t, jobs, namespace, string(job))
 }
 
 // provoke gives Karpenter a reason to remove the workload's node. Nodes expire without help.
-func (w *tenant) provoke(ctx context.Context, t *testing.T) {
+func (tenant *tenant) provoke(ctx context.Context, t *testing.T) {
 	t.Helper()
-	w.provoked++
-	t.Log(time.Now().Format(time.TimeOnly), "provoking the removal in", w.pool)
-	switch w.cause {
+	tenant.provoked++
+	t.Log(time.Now().Format(time.TimeOnly), "provoking the removal in", tenant.pool)
+	switch tenant.cause {
 	case "Drifted":
-		w.patch(ctx, t, nodePools, w.pool, fmt.Sprintf(`{"spec":{"template":{"metadata":{"annotations":{"release":"%d"}}}}}`, w.provoked))
+		tenant.patch(ctx, t, nodePools, tenant.pool, fmt.Sprintf(`{"spec":{"template":{"metadata":{"annotations":{"release":"%d"}}}}}`, tenant.provoked))
 	case "Underutilized": // when the load returns, the pod fits on its node
-		w.scale(ctx, t, w.pool+"-load", 1-w.provoked%2)
+		tenant.scale(ctx, t, tenant.pool+"-load", 1-tenant.provoked%2)
 	case "Interrupted":
-		w.interruptSpotNodes(ctx, t)
+		tenant.interruptSpotNodes(ctx, t)
 	}
 }
 
 // interruptSpotNodes does what the interruption controller of AWS's provider does, which the kwok provider lacks.
-func (w *tenant) interruptSpotNodes(ctx context.Context, t *testing.T) {
+func (tenant *tenant) interruptSpotNodes(ctx context.Context, t *testing.T) {
 	t.Helper()
-	for node, claim := range w.claims(ctx, t) {
-		if labels := claim.GetLabels(); labels[poolLabel] != w.pool || labels["karpenter.sh/capacity-type"] != "spot" {
+	for node, claim := range tenant.claims(ctx, t) {
+		if labels := claim.GetLabels(); labels[poolLabel] != tenant.pool || labels["karpenter.sh/capacity-type"] != "spot" {
 			continue
 		}
 		for kind, name := range map[string]string{"Node": node, "NodeClaim": claim.GetName()} {
-			w.create(ctx, t, events, namespace, fmt.Sprintf(`{"kind":"Event","metadata":{"generateName":"spot."},"involvedObject":{"kind":%q,"name":%q},"type":"Warning","count":1,
+			tenant.create(ctx, t, events, namespace, fmt.Sprintf(`{"kind":"Event","metadata":{"generateName":"spot."},"involvedObject":{"kind":%q,"name":%q},"type":"Warning","count":1,
 				"reason":"SpotInterrupted","message":"Spot interruption warning was triggered","source":{"component":"karpenter"},"firstTimestamp":%[3]q,"lastTimestamp":%[3]q}`,
 				kind, name, time.Now().UTC().Format(time.RFC3339)))
 		}
-		w.remove(ctx, t, nodeClaims, "", claim.GetName())
+		tenant.remove(ctx, t, nodeClaims, "", claim.GetName())
 	}
 }
 
 // evictions counts the workload's pods that Karpenter has evicted.
-func (w *tenant) evictions() (count int) {
-	for key := range w.evictedPods.Range {
-		if pod, _ := key.(string); strings.HasPrefix(pod, w.pool+"-") && !strings.HasPrefix(pod, w.pool+"-load") {
+func (tenant *tenant) evictions() (count int) {
+	for key := range tenant.evictedPods.Range {
+		if pod, _ := key.(string); strings.HasPrefix(pod, tenant.pool+"-") && !strings.HasPrefix(pod, tenant.pool+"-load") {
 			count++
 		}
 	}
@@ -277,17 +277,17 @@ func (w *tenant) evictions() (count int) {
 }
 
 // awaitEviction waits until each replica has been evicted once more, and is replaced.
-func (w *tenant) awaitEviction(ctx context.Context, t *testing.T, before int) {
+func (tenant *tenant) awaitEviction(ctx context.Context, t *testing.T, before int) {
 	t.Helper()
-	w.until(ctx, t, w.pool+" is evicted and replaced", 2*acts, func() bool {
+	tenant.until(ctx, t, tenant.pool+" is evicted and replaced", 2*acts, func() bool {
 		time.Sleep(time.Second)
-		return w.evictions() >= before+w.replicas && len(w.readyPods(ctx, t)) >= w.replicas
+		return tenant.evictions() >= before+tenant.replicas && len(tenant.readyPods(ctx, t)) >= tenant.replicas
 	})
 }
 
-func (w *tenant) listPods(ctx context.Context, t *testing.T) *unstructured.UnstructuredList {
+func (tenant *tenant) listPods(ctx context.Context, t *testing.T) *unstructured.UnstructuredList {
 	t.Helper()
-	list, err := w.dynamic.Resource(pods).Namespace(namespace).List(ctx, metav1.ListOptions{LabelSelector: "app=" + w.pool})
+	list, err := tenant.dynamic.Resource(pods).Namespace(namespace).List(ctx, metav1.ListOptions{LabelSelector: "app=" + tenant.pool})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -298,16 +298,16 @@ func serves(pod unstructured.Unstructured) bool {
 	return is(pod, "Ready") && pod.GetDeletionTimestamp() == nil
 }
 
-func (w *tenant) readyPods(ctx context.Context, t *testing.T) []unstructured.Unstructured {
+func (tenant *tenant) readyPods(ctx context.Context, t *testing.T) []unstructured.Unstructured {
 	t.Helper()
-	return slices.DeleteFunc(w.listPods(ctx, t).Items, func(pod unstructured.Unstructured) bool { return !serves(pod) })
+	return slices.DeleteFunc(tenant.listPods(ctx, t).Items, func(pod unstructured.Unstructured) bool { return !serves(pod) })
 }
 
 // watchOutages counts, from now on, how often the workload loses its last Ready pod.
-func (w *tenant) watchOutages(ctx context.Context, t *testing.T) *atomic.Int32 {
+func (tenant *tenant) watchOutages(ctx context.Context, t *testing.T) *atomic.Int32 {
 	t.Helper()
-	list := w.listPods(ctx, t)
-	changes, err := w.dynamic.Resource(pods).Namespace(namespace).Watch(ctx, metav1.ListOptions{LabelSelector: "app=" + w.pool, ResourceVersion: list.GetResourceVersion()})
+	list := tenant.listPods(ctx, t)
+	changes, err := tenant.dynamic.Resource(pods).Namespace(namespace).Watch(ctx, metav1.ListOptions{LabelSelector: "app=" + tenant.pool, ResourceVersion: list.GetResourceVersion()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -339,58 +339,58 @@ func (w *tenant) watchOutages(ctx context.Context, t *testing.T) *atomic.Int32 {
 }
 
 // applyRemedy asks about the workload, and pastes the remedy into a shell.
-func (w *tenant) applyRemedy(ctx context.Context, t *testing.T) {
+func (tenant *tenant) applyRemedy(ctx context.Context, t *testing.T) {
 	t.Helper()
-	r := w.reports(ctx, t, w.pool, "explain", strings.ToLower(w.kind)+"/"+w.pool, "--access=api")[0]
+	r := tenant.reports(ctx, t, tenant.pool, "explain", strings.ToLower(tenant.kind)+"/"+tenant.pool, "--access=api")[0]
 	lead := slices.IndexFunc(r.Findings, func(f noderes.Finding) bool { return f.Lead })
-	if r.Answer.Code != noderes.WorkloadEvicted || r.Answer.Reason != w.cause {
-		t.Fatalf("got %s %s (%s), want workload-evicted %s", r.Answer.Code, r.Answer.Reason, r.Answer.Headline, w.cause)
+	if r.Answer.Code != noderes.WorkloadEvicted || r.Answer.Reason != tenant.cause {
+		t.Fatalf("got %s %s (%s), want workload-evicted %s", r.Answer.Code, r.Answer.Reason, r.Answer.Headline, tenant.cause)
 	}
 	remedies := r.Findings[lead].Remedies
 	i := slices.IndexFunc(remedies, func(remedy noderes.Remedy) bool {
-		return strings.Contains(remedy.Command, w.offer) || (w.byHand != "" && strings.Contains(remedy.Summary, w.offer))
+		return strings.Contains(remedy.Command, tenant.offer) || (tenant.byHand != "" && strings.Contains(remedy.Summary, tenant.offer))
 	})
-	if i < 0 || (w.leads && r.Answer.Fix.Command != remedies[i].Command) {
-		t.Fatalf("want a remedy with %q (as the fix: %t), got %+v", w.offer, w.leads, remedies)
+	if i < 0 || (tenant.leads && r.Answer.Fix.Command != remedies[i].Command) {
+		t.Fatalf("want a remedy with %q (as the fix: %t), got %+v", tenant.offer, tenant.leads, remedies)
 	}
 	t.Log(remedies[i].Summary, remedies[i].Command)
-	if w.byHand != "" {
-		w.patch(ctx, t, nodePools, w.pool, w.byHand)
+	if tenant.byHand != "" {
+		tenant.patch(ctx, t, nodePools, tenant.pool, tenant.byHand)
 		return
 	}
 	shell := exec.CommandContext(ctx, "/bin/bash", "-e", "-o", "pipefail", "-c", remedies[i].Command)
-	shell.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir(), "KUBECONFIG=" + w.kubeconfig}
+	shell.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir(), "KUBECONFIG=" + tenant.kubeconfig}
 	if out, err := shell.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", remedies[i].Command, err, out)
 	}
 }
 
 // awaitChange waits until the change has reached the pods. It starts the next run of work that ends.
-func (w *tenant) awaitChange(ctx context.Context, t *testing.T) {
+func (tenant *tenant) awaitChange(ctx context.Context, t *testing.T) {
 	t.Helper()
-	if w.kind == "CronJob" || w.kind == "ScaledJob" {
-		w.remove(ctx, t, jobs, namespace, w.readyPods(ctx, t)[0].GetOwnerReferences()[0].Name)
+	if tenant.kind == "CronJob" || tenant.kind == "ScaledJob" {
+		tenant.remove(ctx, t, jobs, namespace, tenant.readyPods(ctx, t)[0].GetOwnerReferences()[0].Name)
 	}
-	if w.kind == "ScaledJob" {
-		w.startScaledJob(ctx, t)
+	if tenant.kind == "ScaledJob" {
+		tenant.startScaledJob(ctx, t)
 	}
-	replicas := w.replicas
-	if w.staysAvailable {
+	replicas := tenant.replicas
+	if tenant.staysAvailable {
 		replicas = 2
 	}
-	w.until(ctx, t, "the change reaches the pods", 2*acts, func() bool {
+	tenant.until(ctx, t, "the change reaches the pods", 2*acts, func() bool {
 		time.Sleep(time.Second)
-		all := w.listPods(ctx, t).Items
-		claims := w.claims(ctx, t)
+		all := tenant.listPods(ctx, t).Items
+		claims := tenant.claims(ctx, t)
 		return len(all) == replicas && !slices.ContainsFunc(all, func(pod unstructured.Unstructured) bool {
 			node, _, _ := unstructured.NestedString(pod.Object, "spec", "nodeName")
-			return !serves(pod) || !w.hasChange(pod, claims[node])
+			return !serves(pod) || !tenant.hasChange(pod, claims[node])
 		})
 	})
 }
 
-func (w *tenant) hasChange(pod, claim unstructured.Unstructured) bool {
-	switch w.offer {
+func (tenant *tenant) hasChange(pod, claim unstructured.Unstructured) bool {
+	switch tenant.offer {
 	case "do-not-disrupt":
 		return pod.GetAnnotations()["karpenter.sh/do-not-disrupt"] == "true"
 	case "on-demand":

@@ -123,7 +123,9 @@ func confirmationStep(f Finding, usable []Remedy) []Remedy {
 	if corroborated := proven && len(sources) > 1; corroborated || len(steps) == 0 {
 		return nil
 	}
-	return []Remedy{{Summary: strings.TrimRight(usable[i].Summary, ":.") + ". The fix cannot be undone, so confirm the cause first.", Short: usable[0].Short, Steps: steps}}
+	fix := strings.TrimRight(usable[i].Summary, ":.") + "."
+	summary := Sentences("Confirm the cause first, because this fix cannot be undone:", fix, usable[i].Cautions.Harmful().String())
+	return []Remedy{{Summary: summary, Short: usable[0].Short, Steps: steps}}
 }
 
 // sortMatching sorts the fixes for which match returns true by the outcome of their checks, and leaves the others in their positions.

@@ -167,7 +167,7 @@ func jobIsOver(job *batchv1.Job) bool {
 
 // deletePodsFollowUp returns one command that deletes the pods, with its explanation and cautions. pods must not be empty.
 func deletePodsFollowUp(why string, pods ...*corev1.Pod) rolloutFollowUp {
-	f := rolloutFollowUp{why: fmt.Sprintf("%s Delete %s the change.", why, check.Verb(len(pods), "the pod, so that its replacement gets", "the pods, so that their replacements get"))}
+	f := rolloutFollowUp{why: fmt.Sprintf("%s, so delete the %s.", strings.TrimSuffix(why, "."), check.Noun(len(pods), "pod"))}
 	var names []string
 	var edits []change.Edit
 	for _, p := range pods {

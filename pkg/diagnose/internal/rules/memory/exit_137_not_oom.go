@@ -95,12 +95,12 @@ func explainedElsewhere(pod *facts.Pod, container facts.Container, end *corev1.C
 	return endedWithNodeOOM(pod, container, end) || endedWithBareKill(pod, container, end) || endedAtPeak(pod, container, end) || exits.DeletedByControlPlane(pod)
 }
 
-func (k *sigkill) confidence(end *corev1.ContainerStateTerminated) report.Confidence {
+func (s *sigkill) confidence(end *corev1.ContainerStateTerminated) report.Confidence {
 	certain := end.Reason != facts.ReasonOOMKilled
-	if k.senderKnown {
-		certain = k.sender.sure
+	if s.senderKnown {
+		certain = s.sender.sure
 	}
-	if k.notOOM && certain {
+	if s.notOOM && certain {
 		return report.Proven
 	}
 	return report.Likely

@@ -23,20 +23,20 @@ var protections = map[trace.Edit]protection{
 }
 
 // annotate sets the annotation in the object that makes the next pod. The measure's text is its cost.
-func (a protection) annotate(p preventer, r check.Remedy) (check.Remedy, bool) {
+func (guard protection) annotate(p preventer, r check.Remedy) (check.Remedy, bool) {
 	r.Warn(report.CautionSideEffect, r.Summary)
-	r.Summary = fmt.Sprintf("To prevent the eviction, annotate %s with %s: %q.", templateOf(p), a.key, a.value)
+	r.Summary = fmt.Sprintf("To prevent the eviction, annotate %s with %s: %q.", templateOf(p), guard.key, guard.value)
 	switch {
 	case p.owner == nil:
 		return r, true
-	case p.owner.Template.Annotations[a.key] == a.value:
-		return check.NoChange(fmt.Sprintf("Its pod template now has %s: %q.", a.key, a.value)), true
+	case p.owner.Template.Annotations[guard.key] == guard.value:
+		return check.NoChange(fmt.Sprintf("Its pod template now has %s: %q.", guard.key, guard.value)), true
 	case p.owner.Job != nil:
-		return a.annotateRunningPods(p, r), true
+		return guard.annotateRunningPods(p, r), true
 	case p.owner.Kind == trace.ScaledJob:
-		return fix.AnnotateScaledJob(p.next, p.owner, a.key, a.value, r), true
+		return fix.AnnotateScaledJob(p.next, p.owner, guard.key, guard.value, r), true
 	}
-	return fix.EditHealthyTemplate(p.next, p.owner, fix.AnnotationPatch(a.key, a.value), r), true
+	return fix.EditHealthyTemplate(p.next, p.owner, fix.AnnotationPatch(guard.key, guard.value), r), true
 }
 
 // templateOf names the place from which the next pod gets its annotations.
@@ -61,11 +61,11 @@ func templateOf(p preventer) string {
 }
 
 // annotateRunningPods protects the present run of a Job, whose template cannot be changed.
-func (a protection) annotateRunningPods(p preventer, r check.Remedy) check.Remedy {
+func (guard protection) annotateRunningPods(p preventer, r check.Remedy) check.Remedy {
 	const most = 5
 	var names []string
 	for _, pod := range p.log.ActivePods(p.Controller) {
-		if pod.Annotations[a.key] != a.value {
+		if pod.Annotations[guard.key] != guard.value {
 			names = append(names, pod.Name)
 		}
 	}
@@ -75,7 +75,7 @@ func (a protection) annotateRunningPods(p preventer, r check.Remedy) check.Remed
 	if len(names) == 0 || len(names) > most {
 		return r
 	}
-	r.Summary = fmt.Sprintf("To prevent another eviction, annotate the running %s with %s: %q, and for later runs %s.", check.Noun(len(names), "pod"), a.key, a.value, templateOf(p))
-	r.Steps = change.AnnotatePods(p.Subject.Namespace, names, a.key, a.value)
+	r.Summary = fmt.Sprintf("To prevent another eviction, annotate the running %s with %s: %q, and for later runs %s.", check.Noun(len(names), "pod"), guard.key, guard.value, templateOf(p))
+	r.Steps = change.AnnotatePods(p.Subject.Namespace, names, guard.key, guard.value)
 	return r
 }
