@@ -96,13 +96,27 @@ func (g *generated) addVariants(rng *rand.Rand) {
 	if hasController {
 		g.user = pick(rng, "", "", "editor", "patcher")
 	}
+	if g.admission != "" && g.admission != capsWorkloads {
+		g.allowDryRun()
+	}
+}
+
+// allowDryRun drops the variants that forbid the dry run of the pod, or end it early. No answer could then know what admission does.
+func (g *generated) allowDryRun() {
+	if g.user == "patcher" {
+		g.user = "editor"
+	}
+	g.requestQuota = false
+	if g.quota || g.limitRange == "max" {
+		g.others = nil
+	}
 }
 
 // otherLimit is that of the further containers, in MiB.
 const otherLimit = 64
 
 // restrictedVerbs are what a user may do with workloads and pods, in the workload's namespace alone.
-var restrictedVerbs = map[string][]string{"editor": {"get", "list", "create", "patch", "delete"}, "patcher": {"get", "list", "patch"}}
+var restrictedVerbs = map[string][]string{"editor": {"get", "list", "create", "patch", "delete"}, "patcher": {"get", "list", "patch", "delete"}}
 
 // restrict gives the workload's user a Role, and returns the flags that act as that user.
 func (g *guarded) restrict(t *testing.T, generated *generated) []string {
