@@ -23,6 +23,9 @@ const (
 	remediate = "upgrade: {remediation: {retries: 3}},"
 	reverted  = "observedGeneration: 2, conditions: [{type: Ready, status: 'False', reason: RollbackSucceeded}, {type: Remediated, status: 'True'}, {type: Released, status: 'False', reason: UpgradeFailed}]"
 
+	// notRendered is the status while an upgrade that stored no release is tried again.
+	notRendered = "conditions: [{type: Ready, status: Unknown}, {type: Released, status: 'False', reason: UpgradeFailed}], history: [{status: deployed}]"
+
 	automated = "syncPolicy: {automated: {}},"
 	inGit     = "source: {repoURL: 'https://deploy:plumtiger@git.example.com/team/apps.git', path: prod/web},"
 	outOfSync = "sync: {status: OutOfSync}, resources: [{kind: ConfigMap, name: flags, status: OutOfSync}, {kind: Service, name: old, status: OutOfSync, requiresPruning: true}],"
@@ -103,7 +106,7 @@ func syncCases() map[string]syncCase {
 		"rolled back":                          {release(remediate+values, reverted), next, []string{"rolled back"}, nil},
 		"no chart":                             {release(values, failing("ArtifactFailed")), next, []string{"ArtifactFailed"}, nil},
 		"failed for its pods":                  {release(values, failing("UpgradeFailed")+", history: [{status: failed}]"), fix, []string{"UpgradeFailed", "memory: 1Gi"}, nil},
-		"values that do not render":            {release(values, failing("UpgradeFailed")+", history: [{status: deployed}]"), next, []string{"UpgradeFailed"}, nil},
+		"values that do not render":            {release(values, notRendered), next, []string{"UpgradeFailed"}, nil},
 
 		"crashing under remediation": {release(remediate+values, applied).crashing(), fix, []string{resize, "memory: 1Gi"}, []string{"delete pod"}},
 		"crashing and merged":        {release(remediate+merged, reverted).crashing(), fix, []string{resize, "already has"}, []string{"Merge this"}},

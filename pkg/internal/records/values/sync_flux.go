@@ -60,14 +60,16 @@ func helmReleaseSync(generation int64, spec, status Tree) Sync {
 		latest = history[0]
 	}
 	// An upgrade that cannot render the chart stores no release, and applies nothing.
-	if sync.Reason == "UpgradeFailed" && textAt(latest, "status") == "deployed" {
-		sync.State = Blocked
-	}
+	released := condition(status, "Released")
+	notRendered := textAt(released, "reason") == "UpgradeFailed" && textAt(latest, "status") == "deployed"
 	// Between two retries, Ready is Unknown.
-	remediated := condition(status, "Remediated") != nil && textAt(condition(status, "Ready"), "status") != "True"
-	if remediated && sync.State != Suspended {
+	keepsFailing := textAt(condition(status, "Ready"), "status") != "True" && sync.State != Suspended
+	if keepsFailing && condition(status, "Remediated") != nil {
 		sync.State = RolledBack
-		sync.Reason = failureReason(condition(status, "Released"))
+		sync.Reason = failureReason(released)
+	} else if keepsFailing && notRendered {
+		sync.State = Blocked
+		sync.Reason = failureReason(released)
 	}
 	if latest != nil && sync.State.Stops() {
 		sync.Revision = newChartVersion(spec, status, textAt(latest, "chartVersion"))
