@@ -61,7 +61,7 @@ func (q Question) Answer() ([]Finding, *report.Answer) {
 		q.CheckFixes(findings)
 	}
 	for i := range findings {
-		rankRemedies(&findings[i])
+		rankFixes(&findings[i])
 	}
 	Mark(findings, lead)
 

@@ -60,9 +60,9 @@ func ChangesKubelet(r Remedy) bool {
 // isActionable reports whether a remedy has steps or settings, and is not only advice.
 func isActionable(r Remedy) bool { return len(r.Steps)+len(r.Settings) > 0 }
 
-// rankRemedies sorts a finding's fixes by the outcome of their checks, with alternatives and failed fixes last. A fix without a check keeps
+// rankFixes sorts a finding's fixes by the outcome of their checks, with alternatives and failed fixes last. A fix without a check keeps
 // the position that its rule gave it. If all fixes failed, a note that says so comes first.
-func rankRemedies(f *Finding) {
+func rankFixes(f *Finding) {
 	if len(f.Remedies) == 0 {
 		return
 	}

@@ -15,7 +15,7 @@ func TestDestructiveSteps(t *testing.T) {
 	} {
 		for _, steps := range all {
 			f := Finding{Finding: report.Finding{Confidence: report.Likely}, Remedies: []Remedy{{Steps: steps}}}
-			rankRemedies(&f)
+			rankFixes(&f)
 			if (f.Remedies[0].Steps.Effect() == change.Reads) != want {
 				t.Errorf("%s is preceded by %s", steps, f.Remedies[0].Steps)
 			}
@@ -37,7 +37,7 @@ func TestDestructiveFixNeedsTwoSources(t *testing.T) {
 		"not proven":  {report.Likely, []report.Evidence{file, log}, change.Reads},
 	} {
 		f := Finding{Finding: report.Finding{Confidence: c.confidence, Because: c.because}, Remedies: []Remedy{{Steps: steps}}}
-		rankRemedies(&f)
+		rankFixes(&f)
 		first := f.Remedies[0].Steps
 		last := f.Remedies[len(f.Remedies)-1].Steps
 		if !first.Runnable() || first.Effect() != c.first || !last.Equal(steps) {

@@ -19,8 +19,8 @@ type Cause struct {
 	Alternatives []check.Remedy
 }
 
-// Remedies are the fix and its alternatives.
-func (c Cause) Remedies() []check.Remedy { return append([]check.Remedy{c.Remedy}, c.Alternatives...) }
+// Fixes are the fix and its alternatives.
+func (c Cause) Fixes() []check.Remedy { return append([]check.Remedy{c.Remedy}, c.Alternatives...) }
 
 // Describe copies the cause into a finding and replaces the finding's remedies.
 func (c Cause) Describe(f *check.Finding) {
@@ -28,7 +28,7 @@ func (c Cause) Describe(f *check.Finding) {
 	f.Key = c.Key
 	f.Headline = c.Headline
 	f.ShortFix = c.ShortFix
-	f.Remedies = c.Remedies()
+	f.Remedies = c.Fixes()
 	if c.Confidence != "" {
 		f.Cap(c.Confidence)
 	}
@@ -37,7 +37,7 @@ func (c Cause) Describe(f *check.Finding) {
 // CauseOf is the cause that a matched signature stands for on this node.
 func CauseOf(n *facts.Node, m signatures.Match) Cause {
 	return Cause{Reason: m.Reason, Key: m.Key, Headline: m.Headline, ShortFix: m.ShortFix, Confidence: m.Confidence,
-		Remedy: nodefix.RemedyFor(n, m), Alternatives: check.Alternatives(m.Instead)}
+		Remedy: nodefix.FixFor(n, m), Alternatives: check.Alternatives(m.Instead)}
 }
 
 // Recognize returns the cause of a message by the first table that knows it.

@@ -25,32 +25,32 @@ func CheckChange(r check.Remedy) []check.Remedy {
 		return []check.Remedy{r}
 	}
 	result := in.evaluate()
-	return append(checkedRemedies(r, result), result.rolloutAlternatives()...)
+	return append(checkedFixes(r, result), result.rolloutAlternatives()...)
 }
 
-// checkedRemedies returns the fix r with the result of its check. If the check failed, r is preceded by alternative fixes or by
+// checkedFixes returns the fix r with the result of its check. If the check failed, r is preceded by alternative fixes or by
 // advice on what to change first.
-func checkedRemedies(r check.Remedy, result verdict) []check.Remedy {
+func checkedFixes(r check.Remedy, result verdict) []check.Remedy {
 	if result.plan.delivery == unknownDelivery {
 		if result.unchecked != nil {
 			r.Check = result.checkResult(r.Check)
 		}
 		return []check.Remedy{result.withHPAWarnings(r)}
 	}
-	return append(alternativeRemedies(r, result), remediesAfterDryRun(result, func(v verdict) check.Remedy { return v.withCheck(r) })...)
+	return append(alternativeFixes(r, result), fixesAfterDryRun(result, func(v verdict) check.Remedy { return v.withCheck(r) })...)
 }
 
-// remediesAfterDryRun checks a fix against the API server's dry-run results and converts it with toRemedy. If the server rejects the
+// fixesAfterDryRun checks a fix against the API server's dry-run results and converts it with toRemedy. If the server rejects the
 // fix, it is preceded by the closest fix that passes, or else by advice on what to change first.
-func remediesAfterDryRun(v verdict, toRemedy func(verdict) check.Remedy) []check.Remedy {
+func fixesAfterDryRun(v verdict, toRemedy func(verdict) check.Remedy) []check.Remedy {
 	checked, alternative := checkOnServer(v)
 	switch {
 	case v.rejected != nil, checked.rejected == nil:
 		return []check.Remedy{toRemedy(checked)}
 	case alternative != nil:
-		return []check.Remedy{alternative.adjustedRemedy(checked.rejected), toRemedy(checked)}
+		return []check.Remedy{alternative.adjustedFix(checked.rejected), toRemedy(checked)}
 	}
-	precondition, blocked := checked.unblockAdmissionRemedy()
+	precondition, blocked := checked.unblockAdmissionFix()
 	if !blocked {
 		precondition = check.Remedy{Summary: checked.preconditionText(), Short: "change the admission policy"}
 		if d := checked.server.denial; d != nil && d.ByQuota {
@@ -62,14 +62,14 @@ func remediesAfterDryRun(v verdict, toRemedy func(verdict) check.Remedy) []check
 	return []check.Remedy{precondition, toRemedy(checked)}
 }
 
-// alternativeRemedies returns the fixes to offer if the requested fix fails the local checks, best first: adjusted values, a raised
+// alternativeFixes returns the fixes to offer if the requested fix fails the local checks, best first: adjusted values, a raised
 // LimitRange or ResourceQuota, or advice on what to change first.
-func alternativeRemedies(requested check.Remedy, original verdict) []check.Remedy {
+func alternativeFixes(requested check.Remedy, original verdict) []check.Remedy {
 	v, violation := adjustToFit(original)
 	var out []check.Remedy
 	if v.rejected == nil && violation != nil {
 		// A policy that denies this size also denies the full one, whatever LimitRange or quota is raised.
-		out = remediesAfterDryRun(v, func(v verdict) check.Remedy { return v.adjustedRemedy(violation) })
+		out = fixesAfterDryRun(v, func(v verdict) check.Remedy { return v.adjustedFix(violation) })
 		if len(out) > 1 {
 			return out
 		}
@@ -82,7 +82,7 @@ func alternativeRemedies(requested check.Remedy, original verdict) []check.Remed
 	if fullSize || original.rejected == nil {
 		return out
 	}
-	raisePolicy, mayEdit, ok := raisePolicyRemedy(requested, original)
+	raisePolicy, mayEdit, ok := raisePolicyFix(requested, original)
 	switch {
 	case ok && check.Failed(raisePolicy) && len(out) == 0 && raisePolicy.Check.Reason != DeniedByAdmission:
 		return []check.Remedy{{Summary: check.Sentences(raisePolicy.Check.Detail, "Correct that first.", v.preconditionText())}, raisePolicy}
@@ -111,9 +111,9 @@ func isMemoryRequestCutByNode(in intent, violation *policy.Violation) bool {
 	return in.lowered && kind == "request" && violation.Resource == corev1.ResourceMemory && violation.Reason == NodeAllocatable
 }
 
-// adjustedRemedy returns the fix that was adjusted to avoid a violation, with the result of its check.
+// adjustedFix returns the fix that was adjusted to avoid a violation, with the result of its check.
 // If the fix is admissible, that result names the violation as the reason for the adjustment.
-func (v verdict) adjustedRemedy(avoided *policy.Violation) check.Remedy {
+func (v verdict) adjustedFix(avoided *policy.Violation) check.Remedy {
 	r := v.plan.toRemedy() // what the rule added is about the values that it asked for
 	r.Short = v.intent.shortFix(v.plan)
 	r = v.withCheck(r)

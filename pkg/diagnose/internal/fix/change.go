@@ -24,23 +24,23 @@ const WholeSteps = 16 << 20
 // to roll it out. If no command can do that, the fix says where to make the edit. summary gives the reason for the values.
 // [CheckChange] adds a fix with lower values if these would be rejected.
 func Change(pod *facts.Pod, container, summary string, requests, limits corev1.ResourceList) check.Remedy {
-	return intent{pod: pod, want: containerChange(pod, container, requests, limits), summary: summary}.buildRemedy()
+	return intent{pod: pod, want: containerChange(pod, container, requests, limits), summary: summary}.buildFix()
 }
 
 // ChangePod returns a fix that sets pod-level requests and limits.
 func ChangePod(pod *facts.Pod, summary string, requests, limits corev1.ResourceList) check.Remedy {
 	want := change.Resources{Pod: corev1.ResourceRequirements{Requests: requestsKeepingQOS(pod, requests, limits), Limits: limits}}
-	return intent{pod: pod, want: want, summary: summary}.buildRemedy()
+	return intent{pod: pod, want: want, summary: summary}.buildFix()
 }
 
 // ChangeVolume returns a fix that sets the sizeLimit of an emptyDir volume.
 func ChangeVolume(pod *facts.Pod, volume, summary string, size resource.Quantity) check.Remedy {
-	return intent{pod: pod, want: change.Resources{Volume: volume, SizeLimit: size}, summary: summary}.buildRemedy()
+	return intent{pod: pod, want: change.Resources{Volume: volume, SizeLimit: size}, summary: summary}.buildFix()
 }
 
 // Configure returns a fix that applies want. Unlike [Change], it can also set environment variables, probes or an emptyDir volume.
 func Configure(pod *facts.Pod, summary string, want change.Resources) check.Remedy {
-	return intent{pod: pod, want: withImpliedResources(pod, want), summary: summary}.buildRemedy()
+	return intent{pod: pod, want: withImpliedResources(pod, want), summary: summary}.buildFix()
 }
 
 // withImpliedResources adds to want the requests and limits that must change with it, such as the requests that keep a pod Guaranteed.
@@ -60,23 +60,23 @@ func CompleteResources(pod *facts.Pod, container string, amounts corev1.Resource
 // Recreate returns a fix that sets a container's requests and limits in a new pod, for values that take effect at pod admission. Unlike
 // [Change], it never resizes in place, and its values are not lowered.
 func Recreate(pod *facts.Pod, container, summary string, requests, limits corev1.ResourceList) check.Remedy {
-	return intent{pod: pod, want: containerChange(pod, container, requests, limits), summary: summary, newPod: true}.buildRemedy()
+	return intent{pod: pod, want: containerChange(pod, container, requests, limits), summary: summary, newPod: true}.buildFix()
 }
 
 // Shrink returns a fix that recreates a healthy pod with a container's requests and limits lowered to amounts. Nothing can verify that
 // the application works with less, so the fix is never reported as checked, and keeps the position that its rule gives it.
 func Shrink(pod *facts.Pod, container, summary string, amounts corev1.ResourceList) check.Remedy {
-	return intent{pod: pod, want: containerChange(pod, container, amounts, amounts), summary: summary, newPod: true, shrinks: true}.buildRemedy()
+	return intent{pod: pod, want: containerChange(pod, container, amounts, amounts), summary: summary, newPod: true, shrinks: true}.buildFix()
 }
 
 // Restart returns a fix that recreates the pod unchanged, by a rollout restart of its whole workload where possible.
 func Restart(pod *facts.Pod, summary string) check.Remedy {
-	return intent{pod: pod, summary: summary, newPod: true, allReplicas: true}.buildRemedy()
+	return intent{pod: pod, summary: summary, newPod: true, allReplicas: true}.buildFix()
 }
 
 // RestartPod returns a fix that recreates only this pod, unchanged.
 func RestartPod(pod *facts.Pod, summary string) check.Remedy {
-	return intent{pod: pod, summary: summary, newPod: true}.buildRemedy()
+	return intent{pod: pod, summary: summary, newPod: true}.buildFix()
 }
 
 // containerChange builds the change of a container's requests and limits. It adds the values that must change with them, so that the pod
@@ -184,8 +184,8 @@ func notChecked(reason report.Reason, format string, args ...any) *report.Check 
 	return &report.Check{Outcome: report.NotChecked, Reason: reason, Detail: fmt.Sprintf(format, args...)}
 }
 
-// buildRemedy plans the requested change and returns it as an unchecked fix. The fix stores the request for [CheckChange].
-func (in intent) buildRemedy() check.Remedy {
+// buildFix plans the requested change and returns it as an unchecked fix. The fix stores the request for [CheckChange].
+func (in intent) buildFix() check.Remedy {
 	p := in.buildPlan()
 	r := p.toRemedy()
 	in.alreadyInTemplate = p.alreadyInTemplate

@@ -90,7 +90,7 @@ func withOtherRaises(r check.Remedy, raises []intent) check.Remedy {
 	}
 	// What the rule has added to its remedy stays.
 	before := own.buildPlan()
-	joint := in.buildRemedy()
+	joint := in.buildFix()
 	ofRule := slices.DeleteFunc(slices.Clone(r.Cautions), func(c report.Caution) bool { return slices.Contains(before.cautions, c) })
 	r.Summary = joint.Summary
 	r.Steps = joint.Steps

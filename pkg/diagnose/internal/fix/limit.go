@@ -20,7 +20,7 @@ func RaiseLimit(pod *facts.Pod, container, summary string, name corev1.ResourceN
 		in.short = "raise the CPU limit"
 	}
 	if pod.Object.Spec.Resources != nil {
-		return in.buildRemedy()
+		return in.buildFix()
 	}
 	if _, follows := in.want.Own.Requests[name]; follows {
 		changed := changedPod(pod.Object, in.want)
@@ -28,11 +28,11 @@ func RaiseLimit(pod *facts.Pod, container, summary string, name corev1.ResourceN
 		mayFit := !known || len(fit.Insufficient(changed)) == 0 || canProvisionNode(pod, changed)
 		if mayFit || hasStaticManager(pod) || in.resizesInPlace() {
 			in.summary = check.Sentences(in.summary, "The request changes too, so that the pod stays Guaranteed.")
-			return in.buildRemedy()
+			return in.buildFix()
 		}
 	}
 	in.want.Own.Requests = nil
-	return in.buildRemedy()
+	return in.buildFix()
 }
 
 // hasStaticManager reports whether the static CPU or Memory Manager runs, so that the QoS class decides the pod's placement.
@@ -62,7 +62,7 @@ func RemoveLimit(pod *facts.Pod, container, summary string, name corev1.Resource
 		return check.Remedy{}, false
 	}
 	v := in.evaluate()
-	return in.buildRemedy(), v.rejected == nil && v.plan.delivery != unknownDelivery
+	return in.buildFix(), v.rejected == nil && v.plan.delivery != unknownDelivery
 }
 
 // resizesInPlace reports whether the pod is bare and accepts the change without being recreated.

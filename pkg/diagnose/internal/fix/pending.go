@@ -212,9 +212,9 @@ func (v verdict) rolloutAlternatives() []check.Remedy {
 	// the leading fix has the summary
 	in.releases = true
 	in.summary = ""
-	r := in.buildRemedy()
+	r := in.buildFix()
 	r.Intent = nil
-	remedies := checkedRemedies(r, in.evaluate())
+	remedies := checkedFixes(r, in.evaluate())
 	for i := range remedies {
 		remedies[i].Alternative = true
 		remedies[i].Summary = check.Sentences("If the pending template changes are ready, roll them out with the fix (-o wide has the steps).", remedies[i].Summary)

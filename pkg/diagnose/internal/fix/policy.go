@@ -35,10 +35,10 @@ func evaluateWithRaisedBounds(original verdict) (v verdict, bounds []policy.Boun
 	return v, bounds, v.rejected == nil && len(bounds) > 0
 }
 
-// raisePolicyRemedy returns a fix that first raises the LimitRanges and ResourceQuotas that reject the requested values, then sets them.
+// raisePolicyFix returns a fix that first raises the LimitRanges and ResourceQuotas that reject the requested values, then sets them.
 // Its check fails if the API server denies it. ok is false if raising those maxima does not help. mayEdit is false if the user is
 // known to lack permission to edit them, or a tool would revert the edit.
-func raisePolicyRemedy(requested check.Remedy, original verdict) (r check.Remedy, mayEdit, ok bool) {
+func raisePolicyFix(requested check.Remedy, original verdict) (r check.Remedy, mayEdit, ok bool) {
 	v, bounds, ok := evaluateWithRaisedBounds(original)
 	if !ok || original.intent.want.Empty() {
 		return r, false, false
@@ -47,7 +47,7 @@ func raisePolicyRemedy(requested check.Remedy, original verdict) (r check.Remedy
 	if alternative != nil { // a policy allows less, so the bounds need not rise as far
 		lowered := alternative.intent
 		lowered.policies = nil
-		r, mayEdit, ok = raisePolicyRemedy(lowered.buildPlan().toRemedy(), lowered.evaluate())
+		r, mayEdit, ok = raisePolicyFix(lowered.buildPlan().toRemedy(), lowered.evaluate())
 		if ok && r.Check.Outcome == report.Admissible {
 			r.Check.Reason = v.rejected.Reason
 			r.Check.Detail = check.Sentences(r.Check.Detail, "Adjusted: "+v.rejected.String()+".")

@@ -54,7 +54,7 @@ func TestAlternativeStaysAtTheTemplatesLimit(t *testing.T) {
 	alternative := func(pod *facts.Pod) check.Remedy {
 		p := profile.ForContainerName(pod, "app")
 		heap, _ := p.ConfiguredHeap(memsize.Gi)
-		return memsize.Choice{Edit: memsize.SetHeap(p, heap, 1200*memsize.Mi), Need: &memsize.Need{Limit: 3 * memsize.Gi}}.Remedies(p)[1]
+		return memsize.Choice{Edit: memsize.SetHeap(p, heap, 1200*memsize.Mi), Need: &memsize.Need{Limit: 3 * memsize.Gi}}.Fixes(p)[1]
 	}
 	s := scene{metadata: ofStatefulSet, resources: java("1"), ask: alternative, lists: map[string]string{"statefulsets": web("", "", java("2"), "updateRevision: new")}}
 	if got := s.remedies(t)[0].Summary; !strings.HasPrefix(got, memsize.StayAtText(2*memsize.Gi)) {

@@ -36,7 +36,7 @@ func Rollback(s *snapshot.Snapshot, regression Regression, pod *facts.Pod) check
 	w := regression.Workload
 	r := check.Remedy{Summary: "Restore " + describeRestoredFields(regression.Fields) + "."}
 	if want, ok := oldResources(regression.Fields); ok && pod != nil {
-		return intent{pod: pod, want: want, summary: r.Summary, restores: true}.buildRemedy()
+		return intent{pod: pod, want: want, summary: r.Summary, restores: true}.buildFix()
 	}
 	if denied := regression.rollbackViolation(s); denied != nil {
 		older, ok := regression.newestAdmissibleRollback(s)

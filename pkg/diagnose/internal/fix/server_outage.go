@@ -64,9 +64,9 @@ func (v verdict) withOutageCheck() verdict {
 	return v
 }
 
-// unblockAdmissionRemedy returns advice on what to repair first, for a fix that was rejected because its dry run failed or denied even
+// unblockAdmissionFix returns advice on what to repair first, for a fix that was rejected because its dry run failed or denied even
 // the unchanged pod. It returns false for any other rejection.
-func (v verdict) unblockAdmissionRemedy() (check.Remedy, bool) {
+func (v verdict) unblockAdmissionFix() (check.Remedy, bool) {
 	var d *facts.Denial
 	var short, bypass string
 	switch v.rejected.Reason {

@@ -28,7 +28,7 @@ func ChangeProgramSettings(pod *facts.Pod, summary string, want change.Resources
 		in.newPod = true
 		in.allReplicas = true
 	}
-	return in.buildRemedy()
+	return in.buildFix()
 }
 
 // SetsProgramSetting reports whether a fix changes a setting of the container's program. It is false if the template already has the

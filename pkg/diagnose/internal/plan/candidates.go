@@ -23,8 +23,8 @@ const (
 	lastResort
 )
 
-// proposal is one change that the search may make.
-type proposal struct {
+// candidateFix is one fix that the search may use.
+type candidateFix struct {
 	// target names the object, and action says what is done to it.
 	target, action string
 	// advice is the sentence of explain, if it has one.
@@ -40,43 +40,43 @@ type proposal struct {
 	// nothing to change.
 	steps func(*world) change.Steps
 
-	// removes is the blocker that the proposal was made for or, if forNeed is set, the reason why a node is needed. A proposal that lowers
-	// requests has sizing instead.
+	// removes is the blocker that the candidate fix was made for or, if forNeed is set, the reason why a node is needed. A candidate fix
+	// that lowers requests has sizing instead.
 	removes scaledown.Cause
 	forNeed bool
 	sizing  *rightsizing
 	// next is the fix to use in its place if it does not help.
-	next *proposal
+	next *candidateFix
 }
 
-// summary returns "target: action", which also identifies the proposal.
-func (p *proposal) summary() string { return p.target + ": " + p.action }
+// summary returns "target: action", which also identifies the candidate fix.
+func (f *candidateFix) summary() string { return f.target + ": " + f.action }
 
-// candidates turns the fixes in the table of blockers into proposals for one world, each once.
+// candidates turns the fixes in the table of blockers into candidate fixes for one world, each once.
 type candidates struct {
 	facts     *scaledown.Cluster
 	fixer     *scaledown.Fixer
-	byBlock   map[scaledown.BlockID][]*proposal
-	bySummary map[string]*proposal
+	byBlock   map[scaledown.BlockID][]*candidateFix
+	bySummary map[string]*candidateFix
 }
 
-// newCandidates returns a builder of proposed fixes for the simulated cluster state in o.
-func (s *search) newCandidates(o *outcome) *candidates {
-	fixer := scaledown.NewFixer(&o.world.Overlay)
+// newCandidates returns a builder of proposed fixes for the simulated cluster state in f.
+func (s *search) newCandidates(f *forecast) *candidates {
+	fixer := scaledown.NewFixer(&f.world.Overlay)
 	fixer.Sizes = map[string]int{}
 	fixer.Windows = s.Windows
-	for _, pool := range o.Pools {
+	for _, pool := range f.Pools {
 		fixer.Sizes[pool.Name] = pool.Settled.Nodes
 	}
 	if s.node == "" { // one node is no reason for a flag that exposes the pods of all
-		_, fixer.Groups = o.verdicts()
+		_, fixer.Groups = f.verdicts()
 	}
-	return &candidates{facts: s.facts, fixer: fixer, byBlock: map[scaledown.BlockID][]*proposal{}, bySummary: map[string]*proposal{}}
+	return &candidates{facts: s.facts, fixer: fixer, byBlock: map[scaledown.BlockID][]*candidateFix{}, bySummary: map[string]*candidateFix{}}
 }
 
-// proposalsFor returns the proposed fixes for a scale-down blocker, the most routine first, and caches them. A blocker that expires by
+// fixesFor returns the proposed fixes for a scale-down blocker, the most routine first, and caches them. A blocker that expires by
 // itself has none. isNeed means that b is a reason why the node's capacity is needed, rather than a protection of the node.
-func (c *candidates) proposalsFor(b scaledown.Block, isNeed bool) []*proposal {
+func (c *candidates) fixesFor(b scaledown.Block, isNeed bool) []*candidateFix {
 	if !b.Until.IsZero() || b.Blocker().Fixes == nil {
 		return nil
 	}
@@ -86,31 +86,32 @@ func (c *candidates) proposalsFor(b scaledown.Block, isNeed bool) []*proposal {
 		return all
 	}
 	for _, option := range c.fixer.Options(c.fixer.ExpandToWorkload(b)) {
-		if proposal := c.newProposal(option); proposal != nil {
-			proposal.removes = b.Cause()
-			proposal.forNeed = isNeed
+		if candidate := c.newCandidateFix(option); candidate != nil {
+			candidate.removes = b.Cause()
+			candidate.forNeed = isNeed
 			if option.CoversAll {
-				proposal.removes.Object = proposal.target
-				proposal.removes.Key = ""
+				candidate.removes.Object = candidate.target
+				candidate.removes.Key = ""
 			}
-			all = append(all, proposal)
+			all = append(all, candidate)
 		}
 	}
-	slices.SortStableFunc(all, func(left, right *proposal) int { return cmp.Compare(left.tier, right.tier) })
-	for i, proposal := range slices.Backward(all) {
-		if i+1 < len(all) && all[i+1].tier == proposal.tier {
-			proposal.next = all[i+1]
+	slices.SortStableFunc(all, func(left, right *candidateFix) int { return cmp.Compare(left.tier, right.tier) })
+	for i, candidate := range slices.Backward(all) {
+		if i+1 < len(all) && all[i+1].tier == candidate.tier {
+			candidate.next = all[i+1]
 		}
-		all[i] = cmp.Or(c.bySummary[proposal.summary()], proposal)
-		c.bySummary[proposal.summary()] = all[i]
+		all[i] = cmp.Or(c.bySummary[candidate.summary()], candidate)
+		c.bySummary[candidate.summary()] = all[i]
 	}
 	c.byBlock[id] = all
 	return all
 }
 
-// newProposal converts a fix option to a proposal for the search, and rates it as routine, unusual or a last resort. It returns nil for an
-// option that has no edits, deletes a pod, failed its check, or edits an add-on that the cluster's provider would revert.
-func (c *candidates) newProposal(option scaledown.FixOption) *proposal {
+// newCandidateFix converts a fix from the table of blockers to a candidate for the search, and rates it as routine, unusual or a last
+// resort. It returns nil for a fix that has no edits, deletes a pod, failed its check, or edits an add-on that the cluster's provider would
+// revert.
+func (c *candidates) newCandidateFix(option scaledown.FixOption) *candidateFix {
 	edits := option.Steps.Edits()
 	deletesPod := slices.ContainsFunc(edits, func(e change.Edit) bool { return e.Kind == "Pod" && e.Type == change.TypeDelete })
 	rejected := option.Check != nil && option.Check.Outcome != report.Clears && option.Check.Outcome != report.Admissible
@@ -118,35 +119,35 @@ func (c *candidates) newProposal(option scaledown.FixOption) *proposal {
 		return nil
 	}
 	r := scaledown.RedirectToSource(c.facts, option.Remedy)
-	proposal := &proposal{advice: r.Summary, risk: cmp.Or(r.Risk, report.Protection), cautions: r.Cautions,
+	candidate := &candidateFix{advice: r.Summary, risk: cmp.Or(r.Risk, report.Protection), cautions: r.Cautions,
 		target: cmp.Or(option.Target, edits[len(edits)-1].Object.String()), action: cmp.Or(option.Action, r.Short, strings.TrimSuffix(r.Summary, ".")),
 		steps: func(*world) change.Steps { return r.Steps }}
-	proposal.setting = proposal.risk.Rank() <= report.ClusterSetting.Rank() && scaledown.EditsOnlyAutoscalerSettings(c.facts, edits)
+	candidate.setting = candidate.risk.Rank() <= report.ClusterSetting.Rank() && scaledown.EditsOnlyAutoscalerSettings(c.facts, edits)
 	if option.Rebuild != nil {
-		proposal.steps = func(w *world) change.Steps {
+		candidate.steps = func(w *world) change.Steps {
 			return scaledown.RedirectToSource(c.facts, check.Remedy{Steps: option.Rebuild(&w.Overlay)}).Steps
 		}
 	}
 	if onlyPods := edits[len(edits)-1].Kind == "Pod"; onlyPods && len(edits) == 1 { // its siblings get fixes of their own
-		proposal.target = edits[0].Object.String()
+		candidate.target = edits[0].Object.String()
 	}
-	proposal.irreplaceable = !option.Planned && (c.fixer.ExposesIrreplaceable(edits) || r.Cautions.Has(report.CautionDataLoss))
+	candidate.irreplaceable = !option.Planned && (c.fixer.ExposesIrreplaceable(edits) || r.Cautions.Has(report.CautionDataLoss))
 	switch {
 	case option.Planned:
-		return proposal
-	case proposal.irreplaceable, option.OnlySooner, proposal.risk.Rank() >= report.WeakerPDB.Rank():
-		proposal.tier = lastResort
+		return candidate
+	case candidate.irreplaceable, option.OnlySooner, candidate.risk.Rank() >= report.WeakerPDB.Rank():
+		candidate.tier = lastResort
 	default:
-		proposal.tier = unusual
+		candidate.tier = unusual
 	}
-	return proposal
+	return candidate
 }
 
-// appendUnique appends the proposals whose target and action are not in fixes yet.
-func appendUnique(fixes []*proposal, more ...*proposal) []*proposal {
+// appendUnique appends the candidate fixes whose target and action are not in fixes yet.
+func appendUnique(fixes []*candidateFix, more ...*candidateFix) []*candidateFix {
 	fixes = slices.Clip(fixes)
 	for _, proposed := range more {
-		if !slices.ContainsFunc(fixes, func(have *proposal) bool { return have.target == proposed.target && have.action == proposed.action }) {
+		if !slices.ContainsFunc(fixes, func(have *candidateFix) bool { return have.target == proposed.target && have.action == proposed.action }) {
 			fixes = append(fixes, proposed)
 		}
 	}

@@ -72,7 +72,7 @@ var stayTexts = map[report.Reason]string{
 // rightsizing is the decision on a workload's requests: the fix that lowers them, or why they stay unchanged.
 type rightsizing struct {
 	*demand
-	fix      *proposal // nil: nothing
+	fix      *candidateFix // nil: nothing
 	requests []report.PlanRequest
 	// peaks: every request is lowered by a day's history or more, the shortest of which is covered.
 	peaks   bool
@@ -197,7 +197,7 @@ func (s *search) rightsize(d *demand) *rightsizing {
 		remedy.Warn(report.CautionAvailability, name+" is down while it restarts.")
 	}
 	remedy = scaledown.RedirectToSource(s.facts, remedy)
-	result.fix = &proposal{target: name, action: "lower requests", sizing: result, removes: scaledown.Cause{Object: name}, forNeed: true, risk: risk, cautions: remedy.Cautions, steps: func(*world) change.Steps { return remedy.Steps }}
+	result.fix = &candidateFix{target: name, action: "lower requests", sizing: result, removes: scaledown.Cause{Object: name}, forNeed: true, risk: risk, cautions: remedy.Cautions, steps: func(*world) change.Steps { return remedy.Steps }}
 	return result
 }
 

@@ -17,7 +17,7 @@ import (
 
 // recordDataGaps records what the plan could not read or simulate, so that the report can list it. current is the cluster's present size,
 // and last is the forecast after the plan's last step.
-func (s *search) recordDataGaps(current placement.Size, last *outcome, plan *report.Plan) {
+func (s *search) recordDataGaps(current placement.Size, last *forecast, plan *report.Plan) {
 	c := s.facts
 	known := &s.start.world.Known
 	for _, list := range []struct {
@@ -91,7 +91,7 @@ func (s *search) recordKarpenterGaps() {
 
 // recordAutoscalerGaps notes for the report what the forecast does not know about Cluster Autoscaler: its flags, its current status, or
 // why it keeps some nodes.
-func (s *search) recordAutoscalerGaps(last *outcome, plan *report.Plan) {
+func (s *search) recordAutoscalerGaps(last *forecast, plan *report.Plan) {
 	c := s.facts
 	a := s.facts.Autoscaler()
 	if !a.FlagsKnown {

@@ -11,7 +11,7 @@ import (
 // goal is what one run of the search has to reach. The search's question says for which pools or node.
 type goal struct {
 	// start is the forecast without a change: now, or once wait has come.
-	start *outcome
+	start *forecast
 	wait  moment
 	// minSaving is what a step has to save, and maxTier which changes it may make.
 	minSaving float64
@@ -57,7 +57,7 @@ func (s *search) sizeUnchangedUntil(wait moment) bool {
 // nodeWaitTimes yields the later times at which to retry freeing the target node: when its budget windows and timers stop blocking it, and
 // the start time of each pool plan that has to wait.
 func (s *search) nodeWaitTimes(yield func(moment) bool) {
-	if until := s.candidateMoves(s.start).waiting[s.node]; !until.IsZero() && !yield(moment{at: until.UTC()}) {
+	if until := s.candidateFixSets(s.start).waiting[s.node]; !until.IsZero() && !yield(moment{at: until.UTC()}) {
 		return
 	}
 	for r := range s.poolPlans() {
@@ -67,36 +67,36 @@ func (s *search) nodeWaitTimes(yield func(moment) bool) {
 	}
 }
 
-// reachesGoal reports whether applying the fixes in m frees the target node or, for pools, saves enough for a plan step. before and after
-// are the forecasts without and with m. after may be nil.
-func (s *search) reachesGoal(before *outcome, m *move, after *outcome) bool {
+// reachesGoal reports whether applying the fixes in set frees the target node or, for pools, saves enough for a plan step. before and after
+// are the forecasts without and with set. after may be nil.
+func (s *search) reachesGoal(before *forecast, set *fixSet, after *forecast) bool {
 	e := s.effect(before, after)
 	switch {
 	case !e.Known || e.AddsPending:
 		return false
 	case s.node != "" && after.Removed(s.node) && scaledown.HasDrifted(s.facts, s.node): // whatever its replacement costs
 		return true
-	case s.node != "" && m.unblocks:
+	case s.node != "" && set.unblocks:
 		return e.EndsSmaller() && (after.Removed(s.node) || s.removableAlone(after))
 	case s.node != "":
 		return after.Removed(s.node) && s.savesEnough(before, after)
 	}
 	// A saving on other nodes than the intended ones may hang on the order in which the autoscaler happens to act. That is no reason
 	// to give up a protection, and a small one that removes no node may be no more than a shift in the packing.
-	needsOwnNode := m.removesProtection() || (e.Saving < s.minStepSaving && e.Saves.Nodes == 0)
-	return e.Saving >= s.goal.minSaving && (!needsOwnNode || after.removesAny(m.nodes))
+	needsOwnNode := set.removesProtection() || (e.Saving < s.minStepSaving && e.Saves.Nodes == 0)
+	return e.Saving >= s.goal.minSaving && (!needsOwnNode || after.removesAny(set.nodes))
 }
 
 // savesEnough reports whether the forecast after saves at least the goal's minimum, compared with before. after may be nil.
-func (s *search) savesEnough(before, after *outcome) bool {
+func (s *search) savesEnough(before, after *forecast) bool {
 	e := s.effect(before, after)
 	return e.Worthwhile && e.Saving >= s.goal.minSaving
 }
 
-// removableAlone reports whether the autoscaler would remove the target node in o if that were its only candidate. The full forecast may
+// removableAlone reports whether the autoscaler would remove the target node in f if that were its only candidate. The full forecast may
 // keep the node because it removes other nodes first.
-func (s *search) removableAlone(o *outcome) bool {
-	n := s.facts.With(o.world.Overlay).NodeNamed(s.node)
+func (s *search) removableAlone(f *forecast) bool {
+	n := s.facts.With(f.world.Overlay).NodeNamed(s.node)
 	if n == nil {
 		return false
 	}
@@ -109,14 +109,14 @@ func (s *search) removableAlone(o *outcome) bool {
 	}
 	needsEmptyNode := slices.ContainsFunc(v.Moves, func(m placement.Move) bool { // which is removed first
 		to := s.facts.NodeNamed(m.To.Name())
-		return to != nil && to.Empty() && o.Removed(m.To.Name())
+		return to != nil && to.Empty() && f.Removed(m.To.Name())
 	})
 	return !needsEmptyNode && (v.Decision == placement.Delete || v.Decision == placement.Replace)
 }
 
-func (o *outcome) removesAny(nodes map[string]bool) bool {
+func (f *forecast) removesAny(nodes map[string]bool) bool {
 	for name := range nodes {
-		if o.Removed(name) {
+		if f.Removed(name) {
 			return true
 		}
 	}

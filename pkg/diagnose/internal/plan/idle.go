@@ -142,7 +142,7 @@ const (
 
 // summarizeRequests returns the plan's table of requests: the total requests and usage, and a row for each of the workloads with the most
 // unused requests.
-func (s *search) summarizeRequests(steps []step) *report.PlanRequests {
+func (s *search) summarizeRequests(steps []planStep) *report.PlanRequests {
 	out := &report.PlanRequests{Requested: s.demands.requested.toPlanAmount()}
 	var requested, used amounts
 	measured := 0
@@ -169,13 +169,13 @@ func (s *search) summarizeRequests(steps []step) *report.PlanRequests {
 }
 
 // workloadRow returns a workload's row in the plan: its requests, its usage, and the step that lowers the requests or why none does.
-func (s *search) workloadRow(d *demand, steps []step) report.PlanWorkload {
+func (s *search) workloadRow(d *demand, steps []planStep) report.PlanWorkload {
 	out := report.PlanWorkload{Kind: d.object.Kind, Namespace: d.object.Namespace, Name: d.object.Name, Pods: d.measured, Requested: d.requested.toPlanAmount(), Used: d.used.toPlanAmount()}
 	if hpa := s.hpas.Of(d.object); hpa != nil {
 		out.HPA = hpa.Name
 	}
 	sizing := s.sizings[d.object]
-	out.Step = 1 + slices.IndexFunc(steps, func(st step) bool { return sizing.fix != nil && slices.Contains(st.fixes, sizing.fix) })
+	out.Step = 1 + slices.IndexFunc(steps, func(st planStep) bool { return sizing.fix != nil && slices.Contains(st.fixes, sizing.fix) })
 	stays := sizing.stays[d.mostIdle]
 	if stays == "" && out.Step == 0 {
 		stays = staysNoSaving

@@ -13,8 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// keptNodesByCause counts the nodes that remain in o by the reason that they are not removed, the largest count first.
-func (s *search) keptNodesByCause(o *outcome) []report.PlanKept {
+// keptNodesByCause counts the nodes that remain in f by the reason that they are not removed, the largest count first.
+func (s *search) keptNodesByCause(f *forecast) []report.PlanKept {
 	counts := map[report.PlanKept]int{}
 	ofReason := map[report.Reason]int{}
 	countNode := func(causes []report.PlanKept) {
@@ -25,8 +25,8 @@ func (s *search) keptNodesByCause(o *outcome) []report.PlanKept {
 			}
 		}
 	}
-	fixer := s.newCandidates(o).fixer
-	ofKarpenter, inGroups := o.verdicts()
+	fixer := s.newCandidates(f).fixer
+	ofKarpenter, inGroups := f.verdicts()
 	for _, v := range ofKarpenter {
 		countNode(karpenterCauses(fixer, v))
 	}

@@ -56,7 +56,7 @@ func (s *search) nextBlockerExpiries() []moment {
 }
 
 // forecastAt returns the cached forecast for the unedited cluster at a later time. The zero moment means now.
-func (p *Planner) forecastAt(m moment) *outcome {
+func (p *Planner) forecastAt(m moment) *forecast {
 	if m.at.IsZero() {
 		return p.start
 	}

@@ -1,8 +1,8 @@
 // Package plan forecasts where NodePools and node groups settle, and searches for the few changes that free the most nodes. Every figure
 // comes from the simulator in pkg/disruption/placement, run on the cluster with the plan's own edits applied.
 //
-// There is one search (search.go). It takes its moves from the table of blockers (candidates.go, moves.go, rounds.go) and a goal
-// (goal.go), and [scaledown.Judge] says what each move saves. [Make] shows its result as a plan, and a [Planner] gives it to explain and
+// There is one search (search.go). It takes its fix sets from the table of blockers (candidates.go, fix_sets.go, rounds.go) and a goal
+// (goal.go), and [scaledown.Judge] says what each fix set saves. [Make] shows its result as a plan, and a [Planner] gives it to explain and
 // scan. An [Outlook] is the same forecast for the user's own changes.
 package plan
 
@@ -64,7 +64,7 @@ func Make(c *scaledown.Cluster, o Options) (*report.Plan, error) {
 	}
 	s.finishPlan(out, last)
 	if s.start.Simulated {
-		out.Later = s.laterSavings() // last, for it moves the start's clock
+		out.Later = s.laterSavings() // last, because it moves the start's clock
 	}
 	out.Bounded = s.bounded || last.Bounded
 	return out, s.err
@@ -80,7 +80,7 @@ func (s *search) newPlan() *report.Plan {
 }
 
 // finishPlan adds what follows from the forecast after the last step, and records the gaps.
-func (s *search) finishPlan(plan *report.Plan, last *outcome) {
+func (s *search) finishPlan(plan *report.Plan, last *forecast) {
 	if whole := s.measure(s.start.size); last != s.start {
 		plan.Saves = new(scaledown.Saving(s.start.size, last.size))
 		if whole > 0 {
@@ -104,8 +104,8 @@ func newPlanSearch(c *scaledown.Cluster, o Options, start *scaledown.Overlay) *s
 	return p.newSearch(question{pools: strings.Join(o.NodePools, "\n")}, effort.Limit)
 }
 
-// fillPlan writes the result's steps, commands and savings to out, and returns the outcome after the last step.
-func (r *result) fillPlan(out *report.Plan) *outcome {
+// fillPlan writes the result's steps, commands and savings to out, and returns the forecast after the last step.
+func (r *result) fillPlan(out *report.Plan) *forecast {
 	current := r.start
 	undoer := fix.NewUndoer(r.facts.Snap)
 	var all change.Steps
@@ -129,19 +129,19 @@ func (r *result) fillPlan(out *report.Plan) *outcome {
 		described.Command = st.steps.String()
 		described.YAML = st.steps.Snippet()
 		described.Edits = st.steps.Edits()
-		described.Budgets = r.changedBudgets(current, st.outcome)
+		described.Budgets = r.changedBudgets(current, st.forecast)
 		described.NeedsOwner = i >= settingSteps
 		if wait := r.goal.wait; !wait.at.IsZero() {
 			described.From = new(metav1.NewTime(wait.at))
 			described.Warnings = r.waitWarning(wait).And(described.Warnings)
 		}
-		out.Steps = append(out.Steps, withSimulatedResult(described, current, st.outcome))
+		out.Steps = append(out.Steps, withSimulatedResult(described, current, st.forecast))
 		out.Severity = report.Info
-		current = st.outcome
+		current = st.forecast
 	}
 	afterSettings := r.start
 	if settingSteps > 0 {
-		afterSettings = r.steps[settingSteps-1].outcome
+		afterSettings = r.steps[settingSteps-1].forecast
 		out.SettingsSave = new(scaledown.Saving(r.start.size, afterSettings.size))
 	}
 	if settingSteps < len(r.steps) {
@@ -155,19 +155,19 @@ func (r *result) fillPlan(out *report.Plan) *outcome {
 
 // safeSteps returns the commands of a plan step. If the step can lose a pod or its data permanently, it returns manual instructions
 // instead, because scripts run a plan's commands unattended.
-func (r *result) safeSteps(from *outcome, st step) change.Steps {
-	if !slices.ContainsFunc(st.fixes, func(proposal *proposal) bool { return proposal.irreplaceable }) {
+func (r *result) safeSteps(from *forecast, st planStep) change.Steps {
+	if !slices.ContainsFunc(st.fixes, func(candidate *candidateFix) bool { return candidate.irreplaceable }) {
 		return st.steps
 	}
 	text := "Ask the owner whether the pod and its local data can be lost."
-	if freed := r.effect(from, st.outcome).Frees; len(freed) > 0 {
+	if freed := r.effect(from, st.forecast).Frees; len(freed) > 0 {
 		text += " For the command, run: " + change.ExplainNode(freed[0]).String()
 	}
 	return st.steps.Manual().Then(change.ByHand(text))
 }
 
 // changedBudgets returns the NodePool disruption budgets that differ between two forecasts, with their weekly schedules.
-func (s *search) changedBudgets(before, after *outcome) (out []report.PlanBudgets) {
+func (s *search) changedBudgets(before, after *forecast) (out []report.PlanBudgets) {
 	pools := after.world.Cluster.Pools
 	for _, name := range slices.Sorted(maps.Keys(pools)) {
 		if was := before.world.Cluster.Pools[name]; was != nil && was != pools[name] {
@@ -181,40 +181,40 @@ func (s *search) changedBudgets(before, after *outcome) (out []report.PlanBudget
 
 // describeFixes returns a plan step with the changes, risk, warnings and requests of the fixes. usage names the source of the usage data if
 // they lower requests.
-func (s *search) describeFixes(fixes []*proposal) (planStep report.PlanStep, usage string) {
+func (s *search) describeFixes(fixes []*candidateFix) (described report.PlanStep, usage string) {
 	var lowered []*rightsizing
-	for _, proposal := range fixes {
-		if proposal.sizing != nil {
-			lowered = append(lowered, proposal.sizing)
-		} else if !slices.Contains(planStep.Changes, proposal.summary()) {
-			planStep.Changes = append(planStep.Changes, proposal.summary())
+	for _, candidate := range fixes {
+		if candidate.sizing != nil {
+			lowered = append(lowered, candidate.sizing)
+		} else if !slices.Contains(described.Changes, candidate.summary()) {
+			described.Changes = append(described.Changes, candidate.summary())
 		}
 	}
 	if len(lowered) > 0 {
-		usage = s.addRequestChanges(lowered, &planStep)
+		usage = s.addRequestChanges(lowered, &described)
 	}
-	planStep.Risk = highestRisk(fixes)
-	planStep.Warnings = planStep.Warnings.And(mergedWarnings(fixes))
-	return planStep, usage
+	described.Risk = highestRisk(fixes)
+	described.Warnings = described.Warnings.And(mergedWarnings(fixes))
+	return described, usage
 }
 
 // withSimulatedResult returns the step with its summary, resulting size, saving and eviction warnings. Evicting a pod that nothing
 // recreates raises its risk to downtime.
-func withSimulatedResult(planStep report.PlanStep, before, after *outcome) report.PlanStep {
+func withSimulatedResult(described report.PlanStep, before, after *forecast) report.PlanStep {
 	lost := evictionWarnings(before, after)
 	if lost.Has(report.CautionDataLoss) {
-		planStep.Risk = scaledown.HigherRisk(planStep.Risk, report.Downtime)
+		described.Risk = scaledown.HigherRisk(described.Risk, report.Downtime)
 	}
-	planStep.Summary = strings.Join(planStep.Changes, "; ")
-	planStep.After = scaledown.ToPlanSize(after.size)
-	planStep.Saves = scaledown.Saving(before.size, after.size)
-	planStep.Warnings = lost.And(planStep.Warnings)
-	planStep.Cautions = planStep.Warnings.Texts()
-	return planStep
+	described.Summary = strings.Join(described.Changes, "; ")
+	described.After = scaledown.ToPlanSize(after.size)
+	described.Saves = scaledown.Saving(before.size, after.size)
+	described.Warnings = lost.And(described.Warnings)
+	described.Cautions = described.Warnings.Texts()
+	return described
 }
 
 // evictionWarnings warns of Job pods and pods without a controller on the nodes that are removed in after but not in before.
-func evictionWarnings(before, after *outcome) (cautions report.Cautions) {
+func evictionWarnings(before, after *forecast) (cautions report.Cautions) {
 	earlier := before.removedNodes()
 	var bare, jobs []string
 	for name, n := range after.removedNodes() {
@@ -241,9 +241,9 @@ func evictionWarnings(before, after *outcome) (cautions report.Cautions) {
 }
 
 // removedNodes returns the nodes that the forecast removes, by name.
-func (o *outcome) removedNodes() map[string]*disruption.Node {
+func (f *forecast) removedNodes() map[string]*disruption.Node {
 	out := map[string]*disruption.Node{}
-	for _, c := range o.Commands {
+	for _, c := range f.Commands {
 		for _, n := range c.Removed {
 			out[n.Name()] = n
 		}
@@ -252,15 +252,15 @@ func (o *outcome) removedNodes() map[string]*disruption.Node {
 }
 
 // usesEstimatedSizes reports whether the forecast launches a node whose allocatable resources are an estimate.
-func (o *outcome) usesEstimatedSizes() bool {
-	return slices.ContainsFunc(o.Commands, func(c placement.Command) bool {
+func (f *forecast) usesEstimatedSizes() bool {
+	return slices.ContainsFunc(f.Commands, func(c placement.Command) bool {
 		return slices.ContainsFunc(c.Launched, func(r placement.Replacement) bool { return r.Estimated })
 	})
 }
 
 // poolRows returns the size of each NodePool and node group: now, as forecast without any change, and after the plan. start and last are
 // the forecasts before and after the plan. The pools are taken from last, so that those added by a manifest are included.
-func poolRows(start, last *outcome) []report.PlanPool {
+func poolRows(start, last *forecast) []report.PlanPool {
 	out := []report.PlanPool{}
 	for i, pool := range slices.Concat(last.Pools, last.Groups) {
 		p := report.PlanPool{Name: pool.Name, NodeGroup: i >= len(last.Pools), Now: scaledown.ToPlanSize(pool.Now)}

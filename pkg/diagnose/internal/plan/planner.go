@@ -18,13 +18,13 @@ import (
 
 // limits bound how much the search tries. They are lower in a large cluster, where each simulation costs more.
 type limits struct {
-	// singleMoves is how many moves of one level are tried one by one. More are tried as one.
-	singleMoves int
-	// followUps is how many unblocking moves are simulated to find out what else their nodes need.
+	// maxSingleSets is how many fix sets of one level are tried one by one. More are tried as one.
+	maxSingleSets int
+	// followUps is how many unblocking fix sets are simulated to find out what else their nodes need.
 	followUps int
 	// trims is how many fixes of a plan are each left out, to see whether it needs them.
 	trims int
-	// postpone puts off the moves that are unlikely to help until nothing else does: those that failed before the last step, and
+	// postpone puts off the fix sets that are unlikely to help until nothing else does: those that failed before the last step, and
 	// the mild fixes for the needs of a node that is still blocked.
 	postpone bool
 	// brief ends the search for a pool's answer before a later step that is costly to find, and that the answer does not show.
@@ -32,8 +32,8 @@ type limits struct {
 }
 
 var (
-	smallLimits = limits{singleMoves: math.MaxInt, followUps: 6, trims: math.MaxInt}
-	largeLimits = limits{singleMoves: 6, followUps: 1, postpone: true, brief: true}
+	smallLimits = limits{maxSingleSets: math.MaxInt, followUps: 6, trims: math.MaxInt}
+	largeLimits = limits{maxSingleSets: 6, followUps: 1, postpone: true, brief: true}
 )
 
 // Planner searches one cluster, at most once for each question. plan, explain and scan show its results.
@@ -42,7 +42,7 @@ type Planner struct {
 	facts  *scaledown.Cluster
 	effort *scaledown.Effort
 	limits limits
-	start  *outcome
+	start  *forecast
 	// measure is what is saved. least is the smallest difference that counts. A step has to save minStepSaving, which is
 	// more in a large cluster: any change there shifts the packing, and with it the cost, by a fraction of a node.
 	measure              func(placement.Size) float64
@@ -57,7 +57,7 @@ type Planner struct {
 
 	results map[question]*result
 	// futures are the forecasts without a change at later moments.
-	futures              map[time.Time]*outcome
+	futures              map[time.Time]*forecast
 	simulations, started int   // started counts the searches
 	err                  error // why the search was cancelled
 }
@@ -73,9 +73,9 @@ func NewPlanner(c *scaledown.Cluster) *Planner {
 	return newPlanner(c, Options{}, scaledown.EffortOf(c), c.Settlement())
 }
 
-func newPlanner(c *scaledown.Cluster, o Options, effort *scaledown.Effort, forecast *scaledown.Settlement) *Planner {
+func newPlanner(c *scaledown.Cluster, o Options, effort *scaledown.Effort, settlement *scaledown.Settlement) *Planner {
 	p := &Planner{Options: o, facts: c, effort: effort, limits: smallLimits, workloads: readWorkloads(c.Snap), podsOf: map[string][]*corev1.Pod{},
-		results: map[question]*result{}, futures: map[time.Time]*outcome{}}
+		results: map[question]*result{}, futures: map[time.Time]*forecast{}}
 	w := world{scaledown.OverlayOf(c)}
 	w.Known = scaledown.InputsWithGroups(&w.Overlay)
 	if len(w.Cluster.Nodes) > scaledown.LargeCluster {
@@ -86,7 +86,7 @@ func newPlanner(c *scaledown.Cluster, o Options, effort *scaledown.Effort, forec
 			p.podsOf[workloadName(ref)] = append(p.podsOf[workloadName(ref)], pod)
 		}
 	}
-	p.start = p.newOutcome(w, forecast)
+	p.start = p.newForecast(w, settlement)
 	now := p.start.initialSize()
 	p.measure = scaledown.SizeScorer(now)
 	average := p.measure(now) / float64(max(now.Nodes, 1))
@@ -124,7 +124,7 @@ func (p *Planner) StepsFor(pools []string) (steps []Step, bounded bool) {
 	current := r.goal.start
 	for _, st := range r.steps {
 		steps = append(steps, r.toStep(current, st))
-		current = st.outcome
+		current = st.forecast
 	}
 	return steps, r.bounded
 }
@@ -142,8 +142,8 @@ func (p *Planner) StepFor(node string) (step *Step, bounded bool) {
 	}
 }
 
-// outcome is a forecast: the result of simulating a cluster until the autoscalers have nothing left to do.
-type outcome struct {
+// forecast is the result of simulating a cluster until the autoscalers have nothing left to do.
+type forecast struct {
 	world world
 	*scaledown.Settlement
 	size placement.Size
@@ -153,29 +153,29 @@ type outcome struct {
 	verdicts func() ([]*placement.Verdict, []*placement.GroupVerdict)
 }
 
-// complete reports whether the simulation ran to its end. o may be nil.
-func (o *outcome) complete() bool { return o != nil && o.Complete() }
+// complete reports whether the simulation ran to its end. f may be nil.
+func (f *forecast) complete() bool { return f != nil && f.Complete() }
 
 // initialSize returns the size of the cluster before the simulation.
-func (o *outcome) initialSize() placement.Size {
-	now, _ := scaledown.TotalSizes(o.Settlement.Settlement)
+func (f *forecast) initialSize() placement.Size {
+	now, _ := scaledown.TotalSizes(f.Settlement.Settlement)
 	return now
 }
 
 // simulate runs the autoscalers on w until they have nothing left to do.
-func (p *Planner) simulate(w world) *outcome {
-	return p.newOutcome(w, scaledown.Forecast(&w.Overlay, nil, p.effort))
+func (p *Planner) simulate(w world) *forecast {
+	return p.newForecast(w, scaledown.Forecast(&w.Overlay, nil, p.effort))
 }
 
-// newOutcome wraps a forecast in an outcome, counts the simulation and reports progress.
-func (p *Planner) newOutcome(w world, forecast *scaledown.Settlement) *outcome {
-	o := &outcome{world: w, Settlement: forecast, size: settledSize(forecast.Settlement)}
-	o.verdicts = sync.OnceValues(func() ([]*placement.Verdict, []*placement.GroupVerdict) { return o.Verdicts(), o.GroupVerdicts() })
+// newForecast wraps the simulator's result in a forecast, counts the simulation and reports progress.
+func (p *Planner) newForecast(w world, settlement *scaledown.Settlement) *forecast {
+	f := &forecast{world: w, Settlement: settlement, size: settledSize(settlement.Settlement)}
+	f.verdicts = sync.OnceValues(func() ([]*placement.Verdict, []*placement.GroupVerdict) { return f.Verdicts(), f.GroupVerdicts() })
 	p.simulations++
 	if p.Progress != nil && p.err == nil {
 		p.err = p.Progress(p.simulations)
 	}
-	return o
+	return f
 }
 
 // settledSize returns the size of the cluster once the simulated autoscalers have nothing left to do.
@@ -184,12 +184,12 @@ func settledSize(s *placement.Settlement) placement.Size {
 	return settled
 }
 
-// effect returns the saving and the freed nodes of outcome to, compared with from. It is empty if to is nil.
-func (p *Planner) effect(from, to *outcome) scaledown.Effect {
+// effect returns the saving and the freed nodes of forecast to, compared with from. It is empty if to is nil.
+func (p *Planner) effect(from, to *forecast) scaledown.Effect {
 	if to == nil {
 		return scaledown.Effect{}
 	}
 	return scaledown.Judge(p.facts, from.Settlement, to.Settlement)
 }
 
-func (p *Planner) saving(from, to *outcome) float64 { return p.effect(from, to).Saving }
+func (p *Planner) saving(from, to *forecast) float64 { return p.effect(from, to).Saving }

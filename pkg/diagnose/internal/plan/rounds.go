@@ -9,68 +9,68 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 )
 
-// maxSingleSteps are chosen one by one. After that, the moves of one level are one step.
+// maxSingleSteps are chosen one by one. After that, the fix sets of one level are one step.
 const maxSingleSteps = 12
 
-// moveBatches yields the candidate moves (sets of fixes) for the next plan step, in batches, the most preferred first. Batches are built
+// fixSetBatches yields the candidate fix sets for the next plan step, in batches, the most preferred first. Batches are built
 // lazily, so the caller can stop at the first that works. current is the forecast after the stepsTaken steps so far.
-func (s *search) moveBatches(current *outcome, stepsTaken int) iter.Seq[[]*move] {
-	return func(yield func([]*move) bool) {
-		all := s.candidateMoves(current).moves
-		var later [][]*move
+func (s *search) fixSetBatches(current *forecast, stepsTaken int) iter.Seq[[]*fixSet] {
+	return func(yield func([]*fixSet) bool) {
+		all := s.candidateFixSets(current).fixSets
+		var later [][]*fixSet
 		for tier := routine; tier <= s.goal.maxTier; tier++ {
-			for _, moves := range groupByLevel(all, tier) {
-				if many := len(moves) > s.limits.singleMoves || stepsTaken >= maxSingleSteps; many && s.node == "" {
-					moves = []*move{mergeMoves(moves)}
+			for _, sets := range groupByLevel(all, tier) {
+				if many := len(sets) > s.limits.maxSingleSets || stepsTaken >= maxSingleSteps; many && s.node == "" {
+					sets = []*fixSet{mergeFixSets(sets)}
 				}
-				fresh := slices.DeleteFunc(slices.Clone(moves), func(m *move) bool { return s.limits.postpone && s.triedBefore[m.key] })
-				later = append(later, moves)
+				fresh := slices.DeleteFunc(slices.Clone(sets), func(set *fixSet) bool { return s.limits.postpone && s.triedBefore[set.key] })
+				later = append(later, sets)
 				if !yield(fresh) {
 					return
 				}
 			}
-			if slices.ContainsFunc(later, func(moves []*move) bool { return !yield(moves) }) {
+			if slices.ContainsFunc(later, func(sets []*fixSet) bool { return !yield(sets) }) {
 				return
 			}
 			later = nil
-			for moves := range s.followUpMoves(current, tier) {
-				if !yield(moves) {
+			for sets := range s.followUpFixSets(current, tier) {
+				if !yield(sets) {
 					return
 				}
 			}
 		}
 		if s.node != "" {
-			s.movesFromPoolPlans(yield)
+			s.fixSetsFromPoolPlans(yield)
 		}
 	}
 }
 
-// groupByLevel returns the moves of one tier, grouped by equal search order (see [level]). The moves must already be sorted.
-func groupByLevel(moves []*move, wanted tier) (levels [][]*move) {
-	for i, m := range moves {
-		if m.level.tier != wanted {
+// groupByLevel returns the fix sets of one tier, grouped by equal search order (see [level]). The fix sets must already be sorted.
+func groupByLevel(sets []*fixSet, wanted tier) (levels [][]*fixSet) {
+	for i, set := range sets {
+		if set.level.tier != wanted {
 			continue
 		}
-		if i == 0 || m.level != moves[i-1].level {
+		if i == 0 || set.level != sets[i-1].level {
 			levels = append(levels, nil)
 		}
-		levels[len(levels)-1] = append(levels[len(levels)-1], m)
+		levels[len(levels)-1] = append(levels[len(levels)-1], set)
 	}
 	return levels
 }
 
-// followUpMoves yields moves that combine the fixes that unblock a node with the fixes that the node needs next. A blocked node is not
-// simulated, so its further needs show only once it is unblocked. Only the first few unblocking moves of each tier are extended.
-func (s *search) followUpMoves(current *outcome, wanted tier) iter.Seq[[]*move] {
-	return func(yield func([]*move) bool) {
+// followUpFixSets yields fix sets that combine the fixes that unblock a node with the fixes that the node needs next. A blocked node is not
+// simulated, so its further needs show only once it is unblocked. Only the first few unblocking fix sets of each tier are extended.
+func (s *search) followUpFixSets(current *forecast, wanted tier) iter.Seq[[]*fixSet] {
+	return func(yield func([]*fixSet) bool) {
 		tried := map[tier]int{}
-		for _, first := range s.candidateMoves(current).moves {
+		for _, first := range s.candidateFixSets(current).fixSets {
 			if !first.unblocks || first.level.tier > wanted || tried[first.level.tier] == s.limits.followUps || s.shouldStop() {
 				continue
 			}
 			tried[first.level.tier]++
-			for _, moves := range groupByLevel(s.combineWithFollowUps(current, first), wanted) {
-				if !yield(moves) {
+			for _, sets := range groupByLevel(s.combineWithFollowUps(current, first), wanted) {
+				if !yield(sets) {
 					return
 				}
 			}
@@ -78,34 +78,34 @@ func (s *search) followUpMoves(current *outcome, wanted tier) iter.Seq[[]*move] 
 	}
 }
 
-// combineWithFollowUps returns pairs of moves, which are candidate sets of fixes. Each pair is the given move and one that targets
-// one of the same nodes after that move was simulated. The result is cached.
-func (s *search) combineWithFollowUps(current *outcome, first *move) []*move {
+// combineWithFollowUps returns pairs of fix sets. Each pair is the given fix set and one that targets
+// one of the same nodes after that fix set was simulated. The result is cached.
+func (s *search) combineWithFollowUps(current *forecast, first *fixSet) []*fixSet {
 	joined, known := s.joined[first]
 	if known {
 		return joined
 	}
 	if afterFirst := s.simulateFixes(current, first.fixes); afterFirst.complete() {
-		for _, second := range s.candidateMoves(afterFirst).moves {
-			m := newMove(appendUnique(first.fixes, second.fixes...))
-			affordable := len(m.fixes) <= max(maxFixesPerNode, len(first.fixes)+1)
-			if !second.divisible && second.sharesNode(first) && affordable && s.candidateMoves(current).byKey[m.key] == nil {
-				m.nodes = first.nodes
-				m.worth = first.worth
-				joined = append(joined, m)
+		for _, second := range s.candidateFixSets(afterFirst).fixSets {
+			set := newFixSet(appendUnique(first.fixes, second.fixes...))
+			affordable := len(set.fixes) <= max(maxFixesPerNode, len(first.fixes)+1)
+			if !second.divisible && second.sharesNode(first) && affordable && s.candidateFixSets(current).byKey[set.key] == nil {
+				set.nodes = first.nodes
+				set.worth = first.worth
+				joined = append(joined, set)
 			}
 		}
-		delete(s.movers, afterFirst) // it holds a whole simulation
+		delete(s.collectors, afterFirst) // it holds a whole simulation
 	}
-	slices.SortStableFunc(joined, func(left, right *move) int {
+	slices.SortStableFunc(joined, func(left, right *fixSet) int {
 		return cmp.Or(left.level.compare(right.level), len(left.fixes)-len(right.fixes))
 	})
 	s.joined[first] = joined
 	return joined
 }
 
-func (m *move) sharesNode(other *move) bool {
-	for name := range m.nodes {
+func (s *fixSet) sharesNode(other *fixSet) bool {
+	for name := range s.nodes {
 		if other.nodes[name] {
 			return true
 		}
@@ -113,20 +113,20 @@ func (m *move) sharesNode(other *move) bool {
 	return false
 }
 
-// movesFromPoolPlans reuses each pool's plan that removes the target node, possibly as a side effect. For each such plan it yields the
+// fixSetsFromPoolPlans reuses each pool's plan that removes the target node, possibly as a side effect. For each such plan it yields the
 // fixes of the step that removes the node, and then the fixes of all steps up to that one.
-func (s *search) movesFromPoolPlans(yield func([]*move) bool) {
+func (s *search) fixSetsFromPoolPlans(yield func([]*fixSet) bool) {
 	for r := range s.poolPlans() {
-		last := slices.IndexFunc(r.steps, func(st step) bool { return st.Removed(s.node) })
+		last := slices.IndexFunc(r.steps, func(st planStep) bool { return st.Removed(s.node) })
 		if last < 0 || r.goal.start != s.goal.start {
 			continue
 		}
-		var all []*proposal
+		var all []*candidateFix
 		for _, st := range r.steps[:last+1] {
 			all = append(all, st.fixes...)
 		}
-		for _, fixes := range [][]*proposal{r.steps[last].fixes, all} {
-			if !yield([]*move{{fixes: fixes, level: levelOf(fixes), key: fmt.Sprint("path ", r.pools, len(fixes))}}) {
+		for _, fixes := range [][]*candidateFix{r.steps[last].fixes, all} {
+			if !yield([]*fixSet{{fixes: fixes, level: levelOf(fixes), key: fmt.Sprint("path ", r.pools, len(fixes))}}) {
 				return
 			}
 		}

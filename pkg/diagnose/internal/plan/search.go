@@ -25,13 +25,13 @@ type search struct {
 	oversized   []*rightsizing
 	oversizedOn map[string][]*rightsizing
 
-	movers map[*outcome]*moveCollector
-	joined map[*move][]*move
-	// failed has the saving of each move that was tried and is no step, so that only a goal which asks for less tries it again.
+	collectors map[*forecast]*fixSetCollector
+	joined     map[*fixSet][]*fixSet
+	// failed has the saving of each fix set that was tried and is no step, so that only a goal which asks for less tries it again.
 	failed map[attemptKey]float64
-	// triedBefore are the keys of the moves that were tried before the last step.
+	// triedBefore are the keys of the fix sets that were tried before the last step.
 	triedBefore map[string]bool
-	// doubts are those of the moves that were tried, each kind once: one may have saved more than was simulated.
+	// doubts are those of the fix sets that were tried, each kind once: one may have saved more than was simulated.
 	doubts []placement.Doubt
 
 	// limit is the effort at which the search stops, and bounded says that it or a simulation has.
@@ -39,28 +39,28 @@ type search struct {
 	bounded bool
 }
 
-// attemptKey identifies a move that was tried from an outcome.
+// attemptKey identifies a fix set that was tried from a forecast.
 type attemptKey struct {
-	from *outcome
+	from *forecast
 	key  string
 }
 
-// step is a set of fixes, with the forecast after they and all earlier steps are applied.
-type step struct {
-	fixes []*proposal
-	*outcome
+// planStep is an accepted fix set, with the forecast after it and all earlier plan steps are applied.
+type planStep struct {
+	fixes []*candidateFix
+	*forecast
 }
 
 // result is a finished search. Without steps, its goal is the first one.
 type result struct {
 	*search
-	steps []step
+	steps []planStep
 }
 
 // newSearch returns a search for the pools or the node in q. It stops when the total simulation work exceeds limit.
 func (p *Planner) newSearch(q question, limit int) *search {
 	s := &search{Planner: p, node: q.node, brief: q.brief, goal: goal{start: p.start}, limit: limit, bounded: p.start.Bounded,
-		movers: map[*outcome]*moveCollector{}, joined: map[*move][]*move{}, failed: map[attemptKey]float64{}}
+		collectors: map[*forecast]*fixSetCollector{}, joined: map[*fixSet][]*fixSet{}, failed: map[attemptKey]float64{}}
 	if q.pools != "" {
 		s.pools = strings.Split(q.pools, "\n")
 	}
@@ -112,39 +112,39 @@ func (s *search) mayFreeNode() bool {
 }
 
 // findSteps greedily chooses steps toward the current goal. A search for one node returns at most one step.
-func (s *search) findSteps() (steps []step) {
+func (s *search) findSteps() (steps []planStep) {
 	s.triedBefore = map[string]bool{}
 	for current := s.goal.start; current.complete() && !s.shouldStop(); {
-		m, after := s.nextMove(current, len(steps))
-		if m == nil {
+		set, after := s.nextFixSet(current, len(steps))
+		if set == nil {
 			break
 		}
 		if s.node != "" {
-			return []step{s.minimalStep(m, after)}
+			return []planStep{s.minimalStep(set, after)}
 		}
-		steps = append(steps, step{m.fixes, after})
+		steps = append(steps, planStep{set.fixes, after})
 		current = after
 	}
 	return s.simplifySteps(steps)
 }
 
-// nextMove picks the fixes for the next plan step. It returns the best move, with its forecast, from the first batch of candidates in
+// nextFixSet picks the fixes for the next plan step. It returns the best fix set, with its forecast, from the first batch of candidates in
 // which one reaches the goal, or nil if none does. current is the forecast after the stepsTaken steps so far.
-func (s *search) nextMove(current *outcome, stepsTaken int) (*move, *outcome) {
-	var tried []*move
-	for moves := range s.moveBatches(current, stepsTaken) {
-		if s.brief && stepsTaken > 0 && slices.ContainsFunc(moves, func(m *move) bool { return m.divisible }) {
+func (s *search) nextFixSet(current *forecast, stepsTaken int) (*fixSet, *forecast) {
+	var tried []*fixSet
+	for sets := range s.fixSetBatches(current, stepsTaken) {
+		if s.brief && stepsTaken > 0 && slices.ContainsFunc(sets, func(set *fixSet) bool { return set.divisible }) {
 			break
 		}
-		best, after := s.bestMove(current, moves)
-		tried = append(tried, moves...)
+		best, after := s.bestFixSet(current, sets)
+		tried = append(tried, sets...)
 		if best == nil && !s.shouldStop() {
 			continue
 		}
-		for _, m := range tried {
-			_, failed := s.failed[attemptKey{current, m.key}]
-			for _, part := range append(m.parts, m) {
-				s.triedBefore[part.key] = s.triedBefore[part.key] || failed || len(m.parts) > 0
+		for _, set := range tried {
+			_, failed := s.failed[attemptKey{current, set.key}]
+			for _, part := range append(set.parts, set) {
+				s.triedBefore[part.key] = s.triedBefore[part.key] || failed || len(set.parts) > 0
 			}
 		}
 		return best, after
@@ -152,72 +152,72 @@ func (s *search) nextMove(current *outcome, stepsTaken int) (*move, *outcome) {
 	return nil, nil
 }
 
-// bestMove simulates the moves (sets of fixes) and returns the one that saves the most per change, with its forecast. A search for one node
-// returns the first move that frees the node, which has the fewest changes.
-func (s *search) bestMove(from *outcome, moves []*move) (best *move, after *outcome) {
+// bestFixSet simulates the fix sets and returns the one that saves the most per change, with its forecast. A search for one node
+// returns the first fix set that frees the node, which has the fewest changes.
+func (s *search) bestFixSet(from *forecast, sets []*fixSet) (best *fixSet, after *forecast) {
 	var bestSaving float64
-	for _, m := range moves {
-		cannotWin := best != nil && (s.node != "" || m.worth/m.changeCount() <= bestSaving)
+	for _, set := range sets {
+		cannotWin := best != nil && (s.node != "" || set.worth/set.changeCount() <= bestSaving)
 		if cannotWin || s.shouldStop() {
 			break
 		}
-		if m, o := s.tryMove(from, m); m != nil && (best == nil || s.saving(from, o)/m.changeCount() > bestSaving) {
-			best = m
-			after = o
-			bestSaving = s.saving(from, o) / m.changeCount()
+		if set, f := s.tryFixSet(from, set); set != nil && (best == nil || s.saving(from, f)/set.changeCount() > bestSaving) {
+			best = set
+			after = f
+			bestSaving = s.saving(from, f) / set.changeCount()
 		}
 	}
 	return best, after
 }
 
-// tryMove simulates a move (a set of fixes) and returns it with the resulting forecast, or nil if it does not reach the goal. A move that
+// tryFixSet simulates a fix set and returns it with the resulting forecast, or nil if it does not reach the goal. A fix set that
 // can be applied in part is trimmed to the fixes that are needed.
-func (s *search) tryMove(from *outcome, m *move) (*move, *outcome) {
-	key := attemptKey{from, m.key}
+func (s *search) tryFixSet(from *forecast, set *fixSet) (*fixSet, *forecast) {
+	key := attemptKey{from, set.key}
 	if saving, failed := s.failed[key]; failed && saving < s.goal.minSaving {
 		return nil, nil
 	}
-	trimmed := *m
-	o := s.simulateFixes(from, m.fixes)
-	if o == nil && m.divisible {
-		trimmed.fixes = applicableFixes(from.world, m.fixes)
-		o = s.simulateFixes(from, trimmed.fixes)
+	trimmed := *set
+	f := s.simulateFixes(from, set.fixes)
+	if f == nil && set.divisible {
+		trimmed.fixes = applicableFixes(from.world, set.fixes)
+		f = s.simulateFixes(from, trimmed.fixes)
 	}
-	if o != nil {
-		s.addDoubts(o.Doubts)
+	if f != nil {
+		s.addDoubts(f.Doubts)
 	}
-	if !s.reachesGoal(from, m, o) {
-		s.failed[key] = s.saving(from, o)
+	if !s.reachesGoal(from, set, f) {
+		s.failed[key] = s.saving(from, f)
 		if s.failed[key] >= s.goal.minSaving {
 			s.failed[key] = 0 // it did not fail for its saving
 		}
 		return nil, nil
 	}
-	if m.divisible {
-		trimmed.fixes, o = s.shortestPrefix(from, trimmed.fixes, o)
-		trimmed.fixes, o = s.dropUnusedFixes(from, &trimmed, o)
+	if set.divisible {
+		trimmed.fixes, f = s.shortestPrefix(from, trimmed.fixes, f)
+		trimmed.fixes, f = s.dropUnusedFixes(from, &trimmed, f)
 	}
-	return &trimmed, o
+	return &trimmed, f
 }
 
-// simulateFixes applies the fixes to an outcome's cluster and returns the new forecast, or nil if they cannot be applied.
-func (s *search) simulateFixes(from *outcome, fixes []*proposal) *outcome {
+// simulateFixes applies the fixes to a forecast's cluster and returns the new forecast, or nil if they cannot be applied.
+func (s *search) simulateFixes(from *forecast, fixes []*candidateFix) *forecast {
 	w, steps, ok := applyFixes(from.world, fixes)
 	if !ok {
 		return nil
 	}
-	o := s.newOutcome(w, scaledown.Forecast(&w.Overlay, from.Settlement, s.effort))
-	o.steps = steps
-	s.bounded = s.bounded || o.Bounded
-	return o
+	f := s.newForecast(w, scaledown.Forecast(&w.Overlay, from.Settlement, s.effort))
+	f.steps = steps
+	s.bounded = s.bounded || f.Bounded
+	return f
 }
 
 // applyFixes returns the simulated cluster w with the fixes applied, and the steps that were applied, which are exactly those that the plan
 // prints. ok is false if a fix cannot be applied.
-func applyFixes(w world, fixes []*proposal) (_ world, all change.Steps, ok bool) {
+func applyFixes(w world, fixes []*candidateFix) (_ world, all change.Steps, ok bool) {
 	var edits []change.Edit
-	for i, proposal := range fixes {
-		steps := proposal.steps(&w)
+	for i, candidate := range fixes {
+		steps := candidate.steps(&w)
 		if len(steps) == 0 {
 			return w, nil, false
 		}
@@ -246,9 +246,9 @@ func applyFixes(w world, fixes []*proposal) (_ world, all change.Steps, ok bool)
 }
 
 // applicableFixes returns the fixes without those that conflict with an earlier one.
-func applicableFixes(w world, fixes []*proposal) (out []*proposal) {
+func applicableFixes(w world, fixes []*candidateFix) (out []*candidateFix) {
 	for _, proposed := range fixes {
-		if next, _, ok := applyFixes(w, []*proposal{proposed}); ok {
+		if next, _, ok := applyFixes(w, []*candidateFix{proposed}); ok {
 			w = next
 			out = append(out, proposed)
 		}

@@ -20,10 +20,10 @@ type Step struct {
 }
 
 // toStep converts a step of the search into a [Step], with its summary and its effect compared with from.
-func (r *result) toStep(from *outcome, st step) Step {
+func (r *result) toStep(from *forecast, st planStep) Step {
 	described, _ := r.describeFixes(st.fixes)
-	described = withSimulatedResult(described, from, st.outcome)
-	out := Step{Remedy: check.Remedy{Steps: st.steps, Risk: described.Risk, Cautions: described.Warnings}, Effect: r.effect(from, st.outcome),
+	described = withSimulatedResult(described, from, st.forecast)
+	out := Step{Remedy: check.Remedy{Steps: st.steps, Risk: described.Risk, Cautions: described.Warnings}, Effect: r.effect(from, st.forecast),
 		Starts: cmp.Or(st.world.Starts(), r.goal.wait.at)}
 	if first := st.fixes[0]; len(described.Changes) > 1 {
 		targets := describeByTarget(st.fixes)
@@ -37,9 +37,9 @@ func (r *result) toStep(from *outcome, st step) Step {
 		out.Short = first.action
 	}
 	for _, needs := range []bool{false, true} {
-		for _, proposal := range st.fixes {
-			if proposal.forNeed == needs {
-				out.Lifts = append(out.Lifts, proposal.removes)
+		for _, candidate := range st.fixes {
+			if candidate.forNeed == needs {
+				out.Lifts = append(out.Lifts, candidate.removes)
 			}
 		}
 	}
@@ -48,18 +48,18 @@ func (r *result) toStep(from *outcome, st step) Step {
 
 // describeByTarget returns "object (change; change)" for each object that the fixes edit. Workloads whose requests are lowered share one
 // entry, and so do many objects with the same changes.
-func describeByTarget(fixes []*proposal) (out []string) {
+func describeByTarget(fixes []*candidateFix) (out []string) {
 	var targets, lowered []string
 	actions := map[string][]string{}
-	for _, proposal := range fixes {
-		if proposal.sizing != nil {
-			lowered = append(lowered, proposal.target)
+	for _, candidate := range fixes {
+		if candidate.sizing != nil {
+			lowered = append(lowered, candidate.target)
 			continue
 		}
-		if actions[proposal.target] == nil {
-			targets = append(targets, proposal.target)
+		if actions[candidate.target] == nil {
+			targets = append(targets, candidate.target)
 		}
-		actions[proposal.target] = append(actions[proposal.target], proposal.action)
+		actions[candidate.target] = append(actions[candidate.target], candidate.action)
 	}
 	alike := map[string][]string{}
 	for _, target := range targets {

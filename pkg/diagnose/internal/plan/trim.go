@@ -2,20 +2,20 @@ package plan
 
 import "slices"
 
-// halvings is how often the fixes of a move are halved in the search for the fewest.
+// halvings is how often the fixes of a fix set are halved in the search for the fewest.
 const halvings = 4
 
 // shortestPrefix uses a bounded binary search to find the shortest prefix of the fixes that saves about as much as all of them. It returns
 // the prefix with its forecast. withAll is the forecast with all the fixes.
-func (s *search) shortestPrefix(from *outcome, fixes []*proposal, withAll *outcome) ([]*proposal, *outcome) {
+func (s *search) shortestPrefix(from *forecast, fixes []*candidateFix, withAll *forecast) ([]*candidateFix, *forecast) {
 	low := 0
 	high := len(fixes)
 	best := withAll
 	for i := 0; i < halvings && high-low > 1 && s.err == nil; i++ {
 		middle := (low + high) / 2
-		if o := s.simulateFixes(from, fixes[:middle]); s.savesAboutAsMuch(from, o, withAll) {
+		if f := s.simulateFixes(from, fixes[:middle]); s.savesAboutAsMuch(from, f, withAll) {
 			high = middle
-			best = o
+			best = f
 		} else {
 			low = middle
 		}
@@ -23,48 +23,48 @@ func (s *search) shortestPrefix(from *outcome, fixes []*proposal, withAll *outco
 	return fixes[:high:high], best
 }
 
-// dropUnusedFixes removes from a merged move each fix that frees none of its target nodes, unless that lowers the saving. It returns the
+// dropUnusedFixes removes from a merged fix set each fix that frees none of its target nodes, unless that lowers the saving. It returns the
 // remaining fixes with their forecast.
-func (s *search) dropUnusedFixes(from *outcome, m *move, after *outcome) ([]*proposal, *outcome) {
-	used := map[*proposal]bool{}
-	for _, part := range m.parts {
-		for _, proposal := range part.fixes {
-			used[proposal] = used[proposal] || after.removesAny(part.nodes)
+func (s *search) dropUnusedFixes(from *forecast, set *fixSet, after *forecast) ([]*candidateFix, *forecast) {
+	used := map[*candidateFix]bool{}
+	for _, part := range set.parts {
+		for _, candidate := range part.fixes {
+			used[candidate] = used[candidate] || after.removesAny(part.nodes)
 		}
 	}
-	fewer := slices.DeleteFunc(slices.Clone(m.fixes), func(proposal *proposal) bool { return !used[proposal] && proposal.sizing == nil })
-	if len(fewer) > 0 && len(fewer) < len(m.fixes) {
-		if o := s.simulateFixes(from, fewer); s.savesAboutAsMuch(from, o, after) {
-			return fewer, o
+	fewer := slices.DeleteFunc(slices.Clone(set.fixes), func(candidate *candidateFix) bool { return !used[candidate] && candidate.sizing == nil })
+	if len(fewer) > 0 && len(fewer) < len(set.fixes) {
+		if f := s.simulateFixes(from, fewer); s.savesAboutAsMuch(from, f, after) {
+			return fewer, f
 		}
 	}
-	return m.fixes, after
+	return set.fixes, after
 }
 
 // savesAboutAsMuch reports whether candidate saves enough for a plan step, and nearly as much as reference. Both are compared with from.
 // The tolerance covers differences that come from the order of bin packing.
-func (s *search) savesAboutAsMuch(from, candidate, reference *outcome) bool {
+func (s *search) savesAboutAsMuch(from, candidate, reference *forecast) bool {
 	return s.savesEnough(from, candidate) && s.saving(candidate, reference) < max(s.goal.minSaving, s.saving(from, reference)/50)
 }
 
 // maxTrimmedPath is the largest number of fixes for which minimalStep checks whether each fix can be left out.
 const maxTrimmedPath = 8
 
-// minimalStep returns the move as a step, without the fixes that are not needed to free the searched node.
-func (s *search) minimalStep(m *move, after *outcome) step {
-	smallest := step{m.fixes, after}
-	for i := len(m.fixes) - 1; i >= 0 && !m.unblocks && len(m.fixes) <= maxTrimmedPath && len(smallest.fixes) > 1 && !s.shouldStop(); i-- {
+// minimalStep returns the fix set as a step, without the fixes that are not needed to free the searched node.
+func (s *search) minimalStep(set *fixSet, after *forecast) planStep {
+	smallest := planStep{set.fixes, after}
+	for i := len(set.fixes) - 1; i >= 0 && !set.unblocks && len(set.fixes) <= maxTrimmedPath && len(smallest.fixes) > 1 && !s.shouldStop(); i-- {
 		without := slices.Delete(slices.Clone(smallest.fixes), i, i+1)
-		if o := s.simulateFixes(s.goal.start, without); s.reachesGoal(s.goal.start, m, o) {
-			smallest = step{without, o}
+		if f := s.simulateFixes(s.goal.start, without); s.reachesGoal(s.goal.start, set, f) {
+			smallest = planStep{without, f}
 		}
 	}
 	return smallest
 }
 
 // countSettingSteps counts the leading steps that change only NodePool or autoscaler settings, and so need no workload's owner.
-func countSettingSteps(steps []step) int {
-	if i := slices.IndexFunc(steps, func(st step) bool { return levelOf(st.fixes).needsOwner }); i >= 0 {
+func countSettingSteps(steps []planStep) int {
+	if i := slices.IndexFunc(steps, func(st planStep) bool { return levelOf(st.fixes).needsOwner }); i >= 0 {
 		return i
 	}
 	return len(steps)
@@ -72,47 +72,47 @@ func countSettingSteps(steps []step) int {
 
 // simplifySteps drops the fixes that are not needed, gathers all lowered requests in the first step that has any, and simulates the changed
 // steps again.
-func (s *search) simplifySteps(steps []step) (out []step) {
+func (s *search) simplifySteps(steps []planStep) (out []planStep) {
 	// The steps that only change settings may be all that gets applied, so a later step does not make one of them unnecessary.
 	settings := countSettingSteps(steps)
-	needed := map[*proposal]bool{}
+	needed := map[*candidateFix]bool{}
 	kept := s.appendNeededFixes(nil, steps[:settings])
-	for _, proposal := range s.appendNeededFixes(kept, steps[settings:]) {
-		needed[proposal] = true
+	for _, candidate := range s.appendNeededFixes(kept, steps[settings:]) {
+		needed[candidate] = true
 	}
-	lists := make([][]*proposal, len(steps))
+	lists := make([][]*candidateFix, len(steps))
 	firstWithRequests := -1
 	for i, st := range steps {
-		for _, proposal := range st.fixes {
+		for _, candidate := range st.fixes {
 			switch {
-			case !needed[proposal]:
+			case !needed[candidate]:
 				continue
-			case proposal.sizing == nil:
-				lists[i] = append(lists[i], proposal)
+			case candidate.sizing == nil:
+				lists[i] = append(lists[i], candidate)
 			default:
 				if firstWithRequests < 0 {
 					firstWithRequests = i
 				}
-				lists[firstWithRequests] = append(lists[firstWithRequests], proposal)
+				lists[firstWithRequests] = append(lists[firstWithRequests], candidate)
 			}
 		}
 	}
-	var fixes []*proposal // those of a step that no longer saves anything alone join the next
+	var fixes []*candidateFix // those of a step that no longer saves anything alone join the next
 	current := s.goal.start
 	unchanged := true
 	for i, list := range lists {
-		o := steps[i].outcome
+		f := steps[i].forecast
 		unchanged = unchanged && slices.Equal(list, steps[i].fixes)
 		fixes = append(fixes, list...)
 		if len(list) == 0 {
 			continue
 		}
 		if !unchanged {
-			o = s.simulateFixes(current, fixes)
+			f = s.simulateFixes(current, fixes)
 		}
-		if s.savesEnough(current, o) {
-			out = append(out, step{fixes, o})
-			current = o
+		if s.savesEnough(current, f) {
+			out = append(out, planStep{fixes, f})
+			current = f
 			fixes = nil
 		}
 	}
@@ -121,7 +121,7 @@ func (s *search) simplifySteps(steps []step) (out []step) {
 
 // appendNeededFixes appends the fixes of steps to before, and leaves out each fix that a simulation shows to add no real saving. It tests
 // the fixes from last to first.
-func (s *search) appendNeededFixes(before []*proposal, steps []step) []*proposal {
+func (s *search) appendNeededFixes(before []*candidateFix, steps []planStep) []*candidateFix {
 	kept := slices.Clip(before)
 	for _, st := range steps {
 		kept = append(kept, st.fixes...)
@@ -134,7 +134,7 @@ func (s *search) appendNeededFixes(before []*proposal, steps []step) []*proposal
 			continue // it was chosen for what it adds
 		}
 		without := slices.Delete(slices.Clone(kept), i, i+1)
-		if o := s.simulateFixes(s.goal.start, without); o.complete() && s.saving(o, last.outcome) < s.goal.minSaving {
+		if f := s.simulateFixes(s.goal.start, without); f.complete() && s.saving(f, last.forecast) < s.goal.minSaving {
 			kept = without
 		}
 	}

@@ -12,7 +12,7 @@ const minAlike = 3
 
 // mergedWarnings returns the warnings of the fixes without duplicates. If the same action gives similar warnings for three or more objects,
 // they are merged into one warning that names the other objects.
-func mergedWarnings(fixes []*proposal) (out report.Cautions) {
+func mergedWarnings(fixes []*candidateFix) (out report.Cautions) {
 	type alike struct {
 		cautions report.Cautions
 		targets  []string
@@ -24,20 +24,20 @@ func mergedWarnings(fixes []*proposal) (out report.Cautions) {
 	}
 	var order []*alike
 	byForm := map[form]*alike{}
-	for _, proposal := range fixes {
+	for _, candidate := range fixes {
 		kinds := ""
-		for _, c := range proposal.cautions {
+		for _, c := range candidate.cautions {
 			kinds += string(c.Kind) + " "
 		}
-		for i, c := range proposal.cautions {
-			form := form{proposal.action, kinds, i}
+		for i, c := range candidate.cautions {
+			form := form{candidate.action, kinds, i}
 			if byForm[form] == nil {
 				byForm[form] = &alike{}
 				order = append(order, byForm[form])
 			}
 			if a := byForm[form]; !slices.Contains(a.cautions, c) {
 				a.cautions = append(a.cautions, c)
-				a.targets = append(a.targets, proposal.target)
+				a.targets = append(a.targets, candidate.target)
 			}
 		}
 	}

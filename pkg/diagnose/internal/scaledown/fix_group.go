@@ -32,9 +32,9 @@ const (
 	maxGrowth = 6
 )
 
-// LargerMachinesRemedy returns the fix that moves a small node group to a larger machine type, so that it needs one node less. It applies
+// LargerMachinesFix returns the fix that moves a small node group to a larger machine type, so that it needs one node less. It applies
 // if pods that users cannot shrink, such as add-ons or DaemonSet pods, fill the nodes. The fix also removes the node's other blockers.
-func LargerMachinesRemedy(member *Membership) (check.Remedy, bool) {
+func LargerMachinesFix(member *Membership) (check.Remedy, bool) {
 	c := member.node.in
 	v := member.Verdict()
 	if !member.needsLargerMachines(v) {

@@ -43,8 +43,8 @@ func removeSelectorPatch(pod *corev1.Pod, label string) any {
 	return change.Field(nil, "nodeSelector", label)
 }
 
-// ZonalVolumeRemedies returns the advice for a pod that cannot leave a zone because its volume is there.
-func ZonalVolumeRemedies(zone string) []check.Remedy {
+// ZonalVolumeFixes returns the advice for a pod that cannot leave a zone because its volume is there.
+func ZonalVolumeFixes(zone string) []check.Remedy {
 	return []check.Remedy{{Summary: fmt.Sprintf("To free the node, make room for the pod on another node in %s.", zone)},
 		check.Instead("To move the pod to another zone, copy its data to a new volume there.")}
 }

@@ -213,8 +213,8 @@ func PriceFileIfNeeded(c *Cluster, size report.PlanSize) string {
 	return PriceFile(c)
 }
 
-// MissingPricesRemedy returns the advice to fill in a price file and pass it in --prices.
-func MissingPricesRemedy() check.Remedy {
+// MissingPricesFix returns the advice to fill in a price file and pass it in --prices.
+func MissingPricesFix() check.Remedy {
 	return check.Remedy{Summary: "Print a price file for this cluster, fill it in, and pass it in --prices.", Steps: change.Plugin("plan", "-o", "prices")}
 }
 

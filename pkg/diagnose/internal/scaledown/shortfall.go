@@ -101,9 +101,9 @@ func (s *Shortfall) Evidence() []report.Evidence {
 	}
 }
 
-// Remedies returns advice to correct Karpenter's estimate of allocatable and, as an alternative, to lower the pod's request. Neither has a
+// Fixes returns advice to correct Karpenter's estimate of allocatable and, as an alternative, to lower the pod's request. Neither has a
 // command, because the node class's reservations are not read.
-func (s *Shortfall) Remedies() []check.Remedy {
+func (s *Shortfall) Fixes() []check.Remedy {
 	ref := s.node.NodeClaim.Spec.NodeClassRef
 	missing := FormatMilliRounded(s.Resource, s.claimed.MilliValue()-s.actual.MilliValue())
 	where := "the kubelet settings of the node class"

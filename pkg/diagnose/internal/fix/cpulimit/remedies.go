@@ -19,13 +19,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Remedies returns the fixes for the CPU throttling of a container or pod, starting with the cheapest that is expected to work.
-func Remedies(pod *facts.Pod, m cputime.Measurement) []check.Remedy {
-	return demandOf(pod, m).remedies(pod)
+// Fixes returns the fixes for the CPU throttling of a container or pod, starting with the cheapest that is expected to work.
+func Fixes(pod *facts.Pod, m cputime.Measurement) []check.Remedy {
+	return demandOf(pod, m).fixes(pod)
 }
 
-// remedies returns the fixes for the throttling, best first: raise the CPU limit, remove it, or run fewer threads.
-func (d demand) remedies(pod *facts.Pod) []check.Remedy {
+// fixes returns the fixes for the throttling, best first: raise the CPU limit, remove it, or run fewer threads.
+func (d demand) fixes(pod *facts.Pod) []check.Remedy {
 	if !d.Limited() {
 		return nil
 	}
@@ -45,16 +45,16 @@ func (d demand) remedies(pod *facts.Pod) []check.Remedy {
 	} else if atOnce, _ := d.concurrentCPUs(); !tooMany {
 		alternatives = d.threads.shorterStallsAdvice(atOnce, d.LimitCPUs())
 	}
-	raise := d.raiseLimitRemedy(pod, len(alternatives) == 0)
+	raise := d.raiseLimitFix(pod, len(alternatives) == 0)
 	if d.Container.Name == "" || pod.Sandboxed {
 		return append([]check.Remedy{raise}, alternatives...)
 	}
-	remove, removable := d.removeLimitRemedy(pod)
+	remove, removable := d.removeLimitFix(pod)
 	if settable {
-		return []check.Remedy{d.threads.withOverwriteWarnings(d.poolRemedy(pod, pool, n), pool), raise, remove}
+		return []check.Remedy{d.threads.withOverwriteWarnings(d.poolFix(pod, pool, n), pool), raise, remove}
 	}
 	if tooMany && d.LimitCPUs() >= 1 {
-		if fewer := d.manualPoolRemedy(pool, n); len(fewer.Settings)+len(fewer.Steps) > 0 {
+		if fewer := d.manualPoolFix(pool, n); len(fewer.Settings)+len(fewer.Steps) > 0 {
 			return []check.Remedy{fewer, raise, remove}
 		}
 	}
@@ -73,9 +73,9 @@ func (d demand) remedies(pod *facts.Pod) []check.Remedy {
 	return append(out, alternatives...)
 }
 
-// raiseLimitRemedy returns the fix that raises the CPU limit to the proposed value. If mentionPool is set, it also suggests shrinking
+// raiseLimitFix returns the fix that raises the CPU limit to the proposed value. If mentionPool is set, it also suggests shrinking
 // a thread pool that is larger than the new limit and that no command can resize.
-func (d demand) raiseLimitRemedy(pod *facts.Pod, mentionPool bool) check.Remedy {
+func (d demand) raiseLimitFix(pod *facts.Pod, mentionPool bool) check.Remedy {
 	newLimit, enough := d.proposedLimit()
 	n, how := d.concurrentCPUs()
 	summary := fmt.Sprintf("Raise limits.cpu, so that %s can run without throttling.", check.Plural(newLimit, "thread"))
@@ -100,14 +100,14 @@ func (d demand) raiseLimitRemedy(pod *facts.Pod, mentionPool bool) check.Remedy 
 	if n > 0 && !d.Sampled() && d.Periods > 0 && d.Window != cputime.HistoryPeak {
 		effect += " This is based on averages over the cgroup's lifetime, which mix busy and idle times."
 	}
-	r := setLimitRemedy(pod, d.Container.Name, summary, effect, float64(newLimit), resized.env(newLimit)...)
+	r := setLimitFix(pod, d.Container.Name, summary, effect, float64(newLimit), resized.env(newLimit)...)
 	r.Guessed = !enough
 	return d.threads.withOverwriteWarnings(r, resized)
 }
 
-// removeLimitRemedy returns the fix that removes limits.cpu. If it is not known that the new pod would be admitted and stay without a
+// removeLimitFix returns the fix that removes limits.cpu. If it is not known that the new pod would be admitted and stay without a
 // limit, the fix is advice without a command, and the second result is false.
-func (d demand) removeLimitRemedy(pod *facts.Pod) (check.Remedy, bool) {
+func (d demand) removeLimitFix(pod *facts.Pod) (check.Remedy, bool) {
 	const effect = "Without a quota there is no throttling. Runtimes that size their threads by the limit then count the node's CPUs."
 	summary := "Remove limits.cpu. Busy CPUs are still shared by requests.cpu."
 	if !d.Steady() && d.HasUsage {
@@ -149,9 +149,9 @@ func (d demand) poolAlternative(pool threadPool, n int) check.Remedy {
 	}
 }
 
-// manualPoolRemedy returns a fix that keeps the CPU limit and reduces a thread pool to n threads, for a pool whose size cannot safely
+// manualPoolFix returns a fix that keeps the CPU limit and reduces a thread pool to n threads, for a pool whose size cannot safely
 // be set as an environment variable.
-func (d demand) manualPoolRemedy(pool threadPool, n int) check.Remedy {
+func (d demand) manualPoolFix(pool threadPool, n int) check.Remedy {
 	r := check.Remedy{Short: "run fewer threads", Effect: d.poolEffect(n),
 		Summary: fmt.Sprintf("Keep the limit, and set %s to %d, so that the threads fit it.", check.Join(pool.variables), n)}
 	for _, v := range pool.env(n) {
@@ -178,11 +178,11 @@ func (d demand) poolEffect(n int) string {
 		n, check.Usec(float64(d.Max.Period)), check.Usec(float64(d.Max.Quota)), check.Cores(d.averageUsage()))
 }
 
-// poolRemedy returns a fix that sets a thread pool's environment variables to n threads. If the limit is below one CPU, the fix sets
+// poolFix returns a fix that sets a thread pool's environment variables to n threads. If the limit is below one CPU, the fix sets
 // one thread and raises the limit to one CPU.
-func (d demand) poolRemedy(pod *facts.Pod, pool threadPool, n int) check.Remedy {
+func (d demand) poolFix(pod *facts.Pod, pool threadPool, n int) check.Remedy {
 	if d.LimitCPUs() < 1 {
-		return setLimitRemedy(pod, d.Container.Name, fmt.Sprintf("Set %s to 1 and raise limits.cpu to 1 CPU, which one thread cannot exceed.", check.Join(pool.variables)),
+		return setLimitFix(pod, d.Container.Name, fmt.Sprintf("Set %s to 1 and raise limits.cpu to 1 CPU, which one thread cannot exceed.", check.Join(pool.variables)),
 			fmt.Sprintf("One thread can deliver the average usage of %s, and a burst ends sooner than it does under the present quota.", check.Cores(d.averageUsage())), 1, pool.env(1)...)
 	}
 	summary := fmt.Sprintf("Set %s to %d, so that its threads fit the limit.", check.Join(pool.variables), n)
@@ -208,9 +208,9 @@ func threadAdvice(d demand) []check.Remedy {
 	return []check.Remedy{{Summary: fmt.Sprintf("Run no more than %s at once in container %s: %s.", check.Plural(fits, "thread"), d.Container.Name, d.threads.Advice(counted)), Effect: effect}}
 }
 
-// setLimitRemedy returns a fix that sets the CPU limit that applies: the container's, or else the pod-level limit. If the pod's limit
+// setLimitFix returns a fix that sets the CPU limit that applies: the container's, or else the pod-level limit. If the pod's limit
 // is only the sum of its containers' limits, the fix raises that of the busiest container.
-func setLimitRemedy(pod *facts.Pod, container, summary, effect string, cpus float64, env ...corev1.EnvVar) check.Remedy {
+func setLimitFix(pod *facts.Pod, container, summary, effect string, cpus float64, env ...corev1.EnvVar) check.Remedy {
 	if static, _ := pod.StaticCPU(); static && cpus == math.Trunc(cpus) && alloc.QOSClass(pod.Object, pod.Rules) == corev1.PodQOSGuaranteed {
 		effect += " In a Guaranteed pod, a whole number gives the container exclusive CPUs, which have no quota."
 	}

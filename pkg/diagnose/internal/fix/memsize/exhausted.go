@@ -151,7 +151,7 @@ func heapFullAdvice(p *profile.Profile, log profile.Log, limit uint64) (Advice, 
 		return Advice{}, false
 	}
 	if current.unread {
-		return Advice{Cause: "The heap's ceiling is unknown: variables from a ConfigMap or Secret may set it", Because: current.because, Remedies: []check.Remedy{PrintHeapEnvRemedy(p)}, Assumed: true}, true
+		return Advice{Cause: "The heap's ceiling is unknown: variables from a ConfigMap or Secret may set it", Because: current.because, Remedies: []check.Remedy{PrintHeapEnvFix(p)}, Assumed: true}, true
 	}
 	a := Advice{Cause: "The heap is capped at " + current.text, Because: current.because, Assumed: current.Flag == nil || current.overridden}
 	heap := p.MaxHeapForLimit(limit)
@@ -191,16 +191,16 @@ func heapFullAdvice(p *profile.Profile, log profile.Log, limit uint64) (Advice, 
 		a.Arithmetic = ""
 		a.Remedies = []check.Remedy{fix.Configure(p.Pod, "Raise limits.memory. The heap grows with it.", change.Resources{Container: p.Container.Name, Own: ResourcesForLimit(p.Container.Resources, raised)})}
 	} else {
-		a.Remedies = largerHeapRemedies(p, current, heap, goal, limit, raised)
+		a.Remedies = largerHeapFixes(p, current, heap, goal, limit, raised)
 	}
 	a.Remedies[0].Guessed = raised > limit
 	a.Remedies[0].Warn(report.CautionNote, "If the larger heap fills too, look for a leak in a heap dump.")
 	return a, true
 }
 
-// largerHeapRemedies returns fixes that set the maximum heap to heap bytes, in the place that most likely determines its current size.
+// largerHeapFixes returns fixes that set the maximum heap to heap bytes, in the place that most likely determines its current size.
 // goal is the summary of the fix. raised is the new memory limit, or 0 to keep the limit.
-func largerHeapRemedies(p *profile.Profile, current heapCeiling, heap uint64, goal string, limit, raised uint64) []check.Remedy {
+func largerHeapFixes(p *profile.Profile, current heapCeiling, heap uint64, goal string, limit, raised uint64) []check.Remedy {
 	s, _ := p.Runtime.Setting(program.HeapMax)
 	_, misplaced := p.IgnoredHeapFlag()
 	jvm := p.Runtime.Name == program.JVM
@@ -222,12 +222,12 @@ func largerHeapRemedies(p *profile.Profile, current heapCeiling, heap uint64, go
 			edit = setting.InVariable(p, "JAVA_TOOL_OPTIONS", nil, setting.Option{Setting: percent, Value: fmt.Sprintf("%d.0", (heap*100+Mi)/max(raised, limit))}).AdviceUnless(false)
 		}
 	}
-	remedies := []check.Remedy{SettingRemedy(p, edit.AsIncrease(), goal, raised)}
+	remedies := []check.Remedy{SettingFix(p, edit.AsIncrease(), goal, raised)}
 	runtimeDefault := current.Flag == nil && !current.OfApp && p.Runtime.HeapPercent > 0
 	if followsLimit := current.FollowsLimit() || runtimeDefault; raised == 0 && followsLimit && !misplaced {
 		// The default heap is about the same under all smaller limits.
 		need := Need{Limit: max(2*min(limit, maxBytes), Gi), Why: "the heap grows with it."}
-		remedies = Choice{Edit: edit.AsIncrease(), Goal: goal, Leads: true, Need: &need, If: "To leave the heap options as they are"}.Remedies(p)
+		remedies = Choice{Edit: edit.AsIncrease(), Goal: goal, Leads: true, Need: &need, If: "To leave the heap options as they are"}.Fixes(p)
 	}
 	assumedDefault := !current.observed && current.Flag == nil && !current.hidden
 	if assumedDefault && !misplaced && !cannotShrink {
@@ -246,8 +246,8 @@ func DescribeIgnoredHeapFlag(p *profile.Profile) (string, report.Evidence, bool)
 	return fmt.Sprintf("%s has no effect, because it comes after %s", f, p.Runtime.Launcher.Main), f.Evidence, true
 }
 
-// PrintHeapEnvRemedy returns a remedy whose kubectl exec command prints the environment variables that can set the heap size.
-func PrintHeapEnvRemedy(p *profile.Profile) check.Remedy {
+// PrintHeapEnvFix returns a remedy whose kubectl exec command prints the environment variables that can set the heap size.
+func PrintHeapEnvFix(p *profile.Profile) check.Remedy {
 	pod := p.Pod.Object
 	command := []string{"exec", pod.Name, "-c", p.Container.Name, "--", "printenv"}
 	for _, o := range slices.Concat(p.Runtime.Options, p.App.Options) {
@@ -290,7 +290,7 @@ func jvmPoolAdvice(p *profile.Profile, role program.Role, poolName string, limit
 		goal = "Raise the cap, and limits.memory to hold it."
 		a.Arithmetic = fmt.Sprintf("limit %s + (%s − %s) ≈ %s", FormatSize(limit), FormatSize(size), FormatSize(currentCap), FormatSize(raised))
 	}
-	a.Remedies = []check.Remedy{SettingRemedy(p, setJVMOptions(p, flag, nil, setting.SizeOption(s, size)).AdviceUnless(p.IsKnownEffective(flag)).AsIncrease(), goal, raised)}
+	a.Remedies = []check.Remedy{SettingFix(p, setJVMOptions(p, flag, nil, setting.SizeOption(s, size)).AdviceUnless(p.IsKnownEffective(flag)).AsIncrease(), goal, raised)}
 	return a, true
 }
 
@@ -312,7 +312,7 @@ func phpMemoryAdvice(p *profile.Profile, limit, loggedScriptLimit uint64) (Advic
 		raised = WithHeadroom(size)
 		goal = fmt.Sprintf("Raise %s, and limits.memory to hold it.", s.Name)
 	}
-	a.Remedies = []check.Remedy{WithSideEffect(SettingRemedy(p, setting.Set(p, setting.SizeOption(s, size)).AsIncrease(), goal, raised), "Each PHP process may use that much.")}
+	a.Remedies = []check.Remedy{WithSideEffect(SettingFix(p, setting.Set(p, setting.SizeOption(s, size)).AsIncrease(), goal, raised), "Each PHP process may use that much.")}
 	return a, true
 }
 

@@ -31,7 +31,7 @@ func RestoreHeap(p *profile.Profile, current profile.Heap, before uint64, raiseL
 		s := heapSetting(p, f)
 		edit = setting.InVariable(p, f.Variable, heapRoles(), append(dependentOptions(p, s, current.Bytes, heap), setting.SizeOption(s, heap))...)
 	}
-	r := SettingRemedy(p, edit.AsIncrease(), goal, raised)
+	r := SettingFix(p, edit.AsIncrease(), goal, raised)
 	r.Guessed = before == 0
 	return r
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// SettingRemedy returns a fix that makes an edit of the program's settings, and sets the container's memory limit too unless limit is 0.
+// SettingFix returns a fix that makes an edit of the program's settings, and sets the container's memory limit too unless limit is 0.
 // goal is its summary.
-func SettingRemedy(p *profile.Profile, e setting.Edit, goal string, limit uint64) check.Remedy {
+func SettingFix(p *profile.Profile, e setting.Edit, goal string, limit uint64) check.Remedy {
 	var resources corev1.ResourceRequirements
 	if limit > 0 {
 		resources = ResourcesForLimit(p.Container.Resources, limit)
@@ -35,12 +35,12 @@ type Choice struct {
 	If string
 }
 
-// Remedies returns the fix that edits the program's setting and, if possible, a fix that raises the memory limit. The edit comes first
+// Fixes returns the fix that edits the program's setting and, if possible, a fix that raises the memory limit. The edit comes first
 // if ch.Leads is set and the edit is known to take effect.
-func (ch Choice) Remedies(p *profile.Profile) []check.Remedy {
+func (ch Choice) Fixes(p *profile.Profile) []check.Remedy {
 	pod := p.Pod
 	container := p.Container
-	edit := SettingRemedy(p, ch.Edit, ch.Goal, 0)
+	edit := SettingFix(p, ch.Edit, ch.Goal, 0)
 	if node := Allocatable(pod); ch.Need == nil || (node > 0 && ch.Need.Limit > node) {
 		return []check.Remedy{edit}
 	}

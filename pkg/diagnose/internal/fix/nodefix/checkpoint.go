@@ -11,9 +11,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// PolicyChangeRemedies returns the fix that deletes a kubelet checkpoint written under another policy. A node without a shell needs a debug
+// PolicyChangeFixes returns the fix that deletes a kubelet checkpoint written under another policy. A node without a shell needs a debug
 // pod for that, which runs only once the kubelet's old settings are restored.
-func PolicyChangeRemedies(n *managers.Node, file string) []check.Remedy {
+func PolicyChangeFixes(n *managers.Node, file string) []check.Remedy {
 	if steps := DeleteWithDebugPod(n.Node, file); steps != nil {
 		if kubeletDown(n) {
 			return []check.Remedy{{
@@ -23,12 +23,12 @@ func PolicyChangeRemedies(n *managers.Node, file string) []check.Remedy {
 			}}
 		}
 	}
-	return CheckpointRemedies(n, file)
+	return CheckpointFixes(n, file)
 }
 
-// CheckpointRemedies returns the fix that deletes a rejected checkpoint and restarts the kubelet. It drains the node first, unless the
+// CheckpointFixes returns the fix that deletes a rejected checkpoint and restarts the kubelet. It drains the node first, unless the
 // kubelet is down.
-func CheckpointRemedies(n *managers.Node, file string) []check.Remedy {
+func CheckpointFixes(n *managers.Node, file string) []check.Remedy {
 	consequence := "keep CPUs that the kubelet can then assign to other pods"
 	if file == "/"+facts.MemoryStatePath {
 		consequence = "stay on NUMA nodes whose memory the kubelet can then allocate to other pods"

@@ -12,15 +12,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// ConfigRemedies returns the fixes for a kubelet's error message about its configuration. For an unknown message, it returns general advice
+// ConfigFixes returns the fixes for a kubelet's error message about its configuration. For an unknown message, it returns general advice
 // and false.
-func ConfigRemedies(n *managers.Node, message string) ([]check.Remedy, bool) {
+func ConfigFixes(n *managers.Node, message string) ([]check.Remedy, bool) {
 	_, known := managers.ConfigErrors.Match(message)
-	return FaultRemedies(n, managers.StartFault{Message: message}), known
+	return FaultFixes(n, managers.StartFault{Message: message}), known
 }
 
-// FaultRemedies returns the fixes for a setting that keeps the kubelet from starting.
-func FaultRemedies(n *managers.Node, fault managers.StartFault) []check.Remedy {
+// FaultFixes returns the fixes for a setting that keeps the kubelet from starting.
+func FaultFixes(n *managers.Node, fault managers.StartFault) []check.Remedy {
 	configLocation, flagsLocation := n.KubeletSettings()
 	fromSetFlag := n.Supposed.Has(fault.Field)
 	if fromSetFlag {

@@ -13,7 +13,7 @@ import (
 func TestConfigErrorPatches(t *testing.T) {
 	n := managers.Of(&facts.Node{Name: "n1", ConfigErr: facts.ErrNoNode})
 	for _, s := range managers.ConfigErrors.Signatures() {
-		remedies, known := ConfigRemedies(n, s.Examples[0])
+		remedies, known := ConfigFixes(n, s.Examples[0])
 		edit, edits := ConfigEdit(remedies[0].Steps)
 		if !known || edits != (s.Values["patch"] != "") || strings.Contains(string(edit.Patch), "$") {
 			t.Errorf("%s: known %v, patch %s", s.Reason, known, edit.Patch)

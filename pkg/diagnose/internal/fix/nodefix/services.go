@@ -135,11 +135,11 @@ func expandPlaceholders(n *facts.Node, template string) string {
 	).Replace(template)
 }
 
-// RenewCredentialsRemedy is the fix for a kubelet certificate that the API server rejects. kubeadm issues a new one; other
+// RenewCredentialsFix is the fix for a kubelet certificate that the API server rejects. kubeadm issues a new one; other
 // distributions renew it themselves and only need a kubelet restart.
-func RenewCredentialsRemedy(n *facts.Node) check.Remedy {
+func RenewCredentialsFix(n *facts.Node) check.Remedy {
 	if rejoinAdvice(n) != "" {
-		return RestartKubeletRemedy(n)
+		return RestartKubeletFix(n)
 	}
 	return check.Remedy{Steps: change.Run(change.Modifies, "kubeadm", "kubeconfig", "user", "--org", "system:nodes", "--client-name", "system:node:"+n.Name).To("kubelet.conf").Irreversible("A certificate cannot be revoked.")}
 }

@@ -9,20 +9,20 @@ import (
 
 // nodeSteps are the commands that a signature can name. They depend on the node's distribution.
 var nodeSteps = map[string]func(*facts.Node) check.Remedy{
-	"ListPods":                 ListPodsRemedy,
-	"ExplainNode":              ExplainNodeRemedy,
-	"RestartKubelet":           RestartKubeletRemedy,
-	"EnableKubelet":            EnableKubeletRemedy,
-	"ReadKubeletLog":           ReadKubeletLogRemedy,
-	"RestartRuntime":           RestartRuntimeRemedy,
-	"RestartRuntimeAndKubelet": RestartRuntimeAndKubeletRemedy,
-	"RepairRuntime":            RepairRuntimeRemedy,
-	"ShareMounts":              shareMountsRemedy,
-	"RenewCredentials":         RenewCredentialsRemedy,
+	"ListPods":                 ListPodsFix,
+	"ExplainNode":              ExplainNodeFix,
+	"RestartKubelet":           RestartKubeletFix,
+	"EnableKubelet":            EnableKubeletFix,
+	"ReadKubeletLog":           ReadKubeletLogFix,
+	"RestartRuntime":           RestartRuntimeFix,
+	"RestartRuntimeAndKubelet": RestartRuntimeAndKubeletFix,
+	"RepairRuntime":            RepairRuntimeFix,
+	"ShareMounts":              shareMountsFix,
+	"RenewCredentials":         RenewCredentialsFix,
 	"ExplainNetworkPod":        explainNetworkPod,
 	"DeleteNetworkPod":         deleteNetworkPod,
 	"ReadNetworkLog":           readNetworkLog,
-	"ReadUnreadKills":          readOOMKillsRemedy,
+	"ReadUnreadKills":          readOOMKillsFix,
 	"ListCSRs":                 func(*facts.Node) check.Remedy { return check.Remedy{Steps: change.Inspect("", "get", "csr")} },
 	"CreateJoinToken": func(*facts.Node) check.Remedy {
 		return check.Remedy{Steps: change.Run(change.Modifies, "kubeadm", "token", "create", "--print-join-command").Transient()} // the token expires
@@ -36,16 +36,16 @@ var nodeSteps = map[string]func(*facts.Node) check.Remedy{
 	"ReadKills": func(n *facts.Node) check.Remedy { return check.Remedy{Steps: ReadOOMKills(n)} },
 }
 
-// readOOMKillsRemedy returns a remedy that shows the kernel's OOM kill reports, or an empty one if the snapshot already has some.
-func readOOMKillsRemedy(n *facts.Node) check.Remedy {
+// readOOMKillsFix returns a remedy that shows the kernel's OOM kill reports, or an empty one if the snapshot already has some.
+func readOOMKillsFix(n *facts.Node) check.Remedy {
 	if log, err := n.KernelLog(); err == nil && len(log.Kills) > 0 {
 		return check.Remedy{}
 	}
 	return check.Remedy{Steps: ReadOOMKills(n)}
 }
 
-// RemedyFor returns the fix for a recognized error message, with the commands and wording for this node's distribution.
-func RemedyFor(n *facts.Node, m signatures.Match) check.Remedy {
+// FixFor returns the fix for a recognized error message, with the commands and wording for this node's distribution.
+func FixFor(n *facts.Node, m signatures.Match) check.Remedy {
 	var r check.Remedy
 	if step := nodeSteps[m.Step]; step != nil && n.Name != "" {
 		r = step(n)
@@ -60,45 +60,45 @@ func TopMemory(n *facts.Node) change.Steps {
 	return change.Plugin("top", "pods", "--sort-by", "memory", "--node", n.Name)
 }
 
-// ListPodsRemedy returns a remedy that lists the pods of a node, among them its plugins.
-func ListPodsRemedy(n *facts.Node) check.Remedy {
+// ListPodsFix returns a remedy that lists the pods of a node, among them its plugins.
+func ListPodsFix(n *facts.Node) check.Remedy {
 	return check.Remedy{Steps: change.Inspect("", "get", "pods", "-A", "-o", "wide", "--field-selector", "spec.nodeName="+n.Name)}
 }
 
-func RestartKubeletRemedy(n *facts.Node) check.Remedy { return check.Remedy{Steps: RestartKubelet(n)} }
+func RestartKubeletFix(n *facts.Node) check.Remedy { return check.Remedy{Steps: RestartKubelet(n)} }
 
-func EnableKubeletRemedy(n *facts.Node) check.Remedy { return check.Remedy{Steps: EnableKubelet(n)} }
+func EnableKubeletFix(n *facts.Node) check.Remedy { return check.Remedy{Steps: EnableKubelet(n)} }
 
-func ReadKubeletLogRemedy(n *facts.Node) check.Remedy { return check.Remedy{Steps: ReadKubeletLog(n)} }
+func ReadKubeletLogFix(n *facts.Node) check.Remedy { return check.Remedy{Steps: ReadKubeletLog(n)} }
 
-func RestartRuntimeRemedy(n *facts.Node) check.Remedy {
+func RestartRuntimeFix(n *facts.Node) check.Remedy {
 	return check.Remedy{Steps: RestartRuntime(n), Cautions: runtimeRestartCautions(n)}
 }
 
-// RestartRuntimeAndKubeletRemedy returns a remedy that restarts the container runtime and the kubelet, with one command if that restarts
+// RestartRuntimeAndKubeletFix returns a remedy that restarts the container runtime and the kubelet, with one command if that restarts
 // both.
-func RestartRuntimeAndKubeletRemedy(n *facts.Node) check.Remedy {
-	r := RestartRuntimeRemedy(n)
+func RestartRuntimeAndKubeletFix(n *facts.Node) check.Remedy {
+	r := RestartRuntimeFix(n)
 	if kubelet := RestartKubelet(n); !n.IsTalos() && !kubelet.Equal(r.Steps) {
 		r.Steps = r.Steps.Then(kubelet)
 	}
 	return r
 }
 
-// RepairRuntimeRemedy returns a remedy that shows the container runtime's log and restarts the runtime. If that takes a reboot, or the
+// RepairRuntimeFix returns a remedy that shows the container runtime's log and restarts the runtime. If that takes a reboot, or the
 // runtime is not known, it only shows the log.
-func RepairRuntimeRemedy(n *facts.Node) check.Remedy {
+func RepairRuntimeFix(n *facts.Node) check.Remedy {
 	if n.IsTalos() || n.Described() == nil {
 		return check.Remedy{Steps: ReadRuntimeLog(n)}
 	}
 	return check.Remedy{Steps: ReadRuntimeLog(n).Then(RestartRuntime(n)), Cautions: runtimeRestartCautions(n)}
 }
 
-// shareMountsRemedy returns a remedy that sets shared propagation on all mounts of the node.
-func shareMountsRemedy(n *facts.Node) check.Remedy {
+// shareMountsFix returns a remedy that sets shared propagation on all mounts of the node.
+func shareMountsFix(n *facts.Node) check.Remedy {
 	return check.Remedy{Steps: Shell(n, change.Modifies, "mount --make-rshared /").Irreversible("The earlier propagation of each mount was not read; a reboot restores it.")}
 }
 
-func ExplainNodeRemedy(n *facts.Node) check.Remedy {
+func ExplainNodeFix(n *facts.Node) check.Remedy {
 	return check.Remedy{Steps: change.ExplainNode(n.Name)}
 }

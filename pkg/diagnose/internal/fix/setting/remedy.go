@@ -22,12 +22,12 @@ func (e Edit) Remedy(goal string, resources corev1.ResourceRequirements) check.R
 	if !e.HasValue() {
 		goal = check.Sentences(goal, check.Capitalize(e.Clause())+".")
 	}
-	return e.buildRemedy(goal, resources)
+	return e.buildFix(goal, resources)
 }
 
-// buildRemedy returns the fix that makes the edit and sets the resources, with a command where possible, and warns of its risks. It leaves
+// buildFix returns the fix that makes the edit and sets the resources, with a command where possible, and warns of its risks. It leaves
 // the setting alone if the template already has it, or has a lower limit that the fix does not change.
-func (e Edit) buildRemedy(summary string, resources corev1.ResourceRequirements) check.Remedy {
+func (e Edit) buildFix(summary string, resources corev1.ResourceRequirements) check.Remedy {
 	pod := e.profile.Pod
 	want := change.Resources{Container: e.profile.Container.Name, Own: resources}
 	resizes := !want.Empty()
@@ -62,7 +62,7 @@ func (e Edit) buildRemedy(summary string, resources corev1.ResourceRequirements)
 // AsAlternative returns the edit as an alternative to another fix. intro starts its summary, such as "To stay at 1Gi". The summary includes
 // the risks, because the output shows nothing else of an alternative.
 func (e Edit) AsAlternative(intro string) check.Remedy {
-	r := e.WithNote("").buildRemedy(check.Sentences(intro+", "+e.Clause()+".", strings.Join(e.risks(), " ")), corev1.ResourceRequirements{})
+	r := e.WithNote("").buildFix(check.Sentences(intro+", "+e.Clause()+".", strings.Join(e.risks(), " ")), corev1.ResourceRequirements{})
 	r.Alternative = true
 	return r
 }

@@ -269,7 +269,7 @@ func (p *podView) deviceRemedies(d deviceRefusal, s deviceState) []check.Remedy 
 	if devicePluginErrors.Is(d.pluginError, "SchedulerMismatch") {
 		look.Summary += " The plugin seems to disagree with its scheduler, so check the pod's schedulerName."
 	}
-	look.Steps = nodefix.DevicePluginLogRemedy(p.Node.Name, p.Pods, d.resource).Steps
+	look.Steps = nodefix.DevicePluginLogFix(p.Node.Name, p.Pods, d.resource).Steps
 	cordon := check.Remedy{Summary: "Cordon the node until its devices work again. Look for the error in the device plugin's log and the kernel log.", Steps: change.Cordon(p.Node.Name)}
 	if p.host.cordoned(p.Node.Name) {
 		return []check.Remedy{look}

@@ -52,7 +52,7 @@ func noPlace(node *Node) []check.Finding {
 		f.Key = c.Key
 		f.ShortFix = "lower the requests"
 		f.Figures = append(f.Figures, scaledown.LargestRequests(node.verdict.Pods, corev1.ResourceName(c.Key))...)
-		if r, ok := scaledown.LargerMachinesRemedy(node.Membership); ok {
+		if r, ok := scaledown.LargerMachinesFix(node.Membership); ok {
 			f.Remedies = []check.Remedy{r}
 		}
 		f.Remedies = append(f.Remedies, check.NoChange("The node can only be scaled down if its pods, or those on other nodes, request less."))
@@ -149,7 +149,7 @@ func (n *Node) confinedByVolume(f *check.Finding) {
 	key := n.verdict.Need.Constraint.Key
 	place := cmp.Or(check.Truncate(n.State.Node.Labels[key], 100), "its zone")
 	f.Headline = check.Headline(fmt.Sprintf("a volume confines pod %s to %s, where no other node fits", scaledown.PodName(pod), place))
-	f.Remedies = scaledown.ZonalVolumeRemedies(place)
+	f.Remedies = scaledown.ZonalVolumeFixes(place)
 	if key == corev1.LabelHostname {
 		place = n.State.Name()
 		f.Reason = "LocalVolume"

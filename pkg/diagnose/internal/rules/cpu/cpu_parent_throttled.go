@@ -87,7 +87,7 @@ func (p *Pod) parentRemedies(m Measurement) []check.Remedy {
 			r.Effect += fmt.Sprintf(" %s used %s.", container.Name, check.Cores(t.UsedCPUs))
 		}
 	}
-	return append(cpulimit.Remedies(p.Pod, m), r)
+	return append(cpulimit.Fixes(p.Pod, m), r)
 }
 
 // sharersEvidence says what the pod's other containers used of its quota.

@@ -36,7 +36,7 @@ func cpuSandboxThrottled(pod *Pod) []check.Finding {
 func (p *Pod) sandboxRemedies(m Measurement) []check.Remedy {
 	if k := p.Object.Spec.Containers; len(k) == 1 && !k[0].Resources.Limits.Cpu().IsZero() {
 		m.Container.Name = k[0].Name
-		return cpulimit.Remedies(p.Pod, m)
+		return cpulimit.Fixes(p.Pod, m)
 	}
 	return []check.Remedy{{
 		Summary: "Raise limits.cpu of the busy container; the sandbox's limit is the sum of all. Which one is busy is not visible from outside the sandbox.",

@@ -154,7 +154,7 @@ func imageGCFailing(n *facts.Node) []check.Finding {
 	f.State = "images stay"
 	f.Headline = "the kubelet cannot delete unused images (ImageGCFailed)"
 	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(last.Message))}
-	f.Remedies = []check.Remedy{nodefix.RestartRuntimeAndKubeletRemedy(n)}
+	f.Remedies = []check.Remedy{nodefix.RestartRuntimeAndKubeletFix(n)}
 	f.Remedies[0].Summary = "Restart the container runtime, then the kubelet. The kubelet gets image and disk stats from the runtime."
 	return []check.Finding{f}
 }

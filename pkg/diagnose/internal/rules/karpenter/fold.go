@@ -107,7 +107,7 @@ func (p *Pool) inOne(code report.Code, of []check.Finding) check.Finding {
 	case report.PriceUnknown:
 		headline = "the prices of %d of %d nodes are unknown"
 		text = "The prices of %d of the %s of NodePool %s are not known; the savings from removing them, their rank among candidates and whether other types are cheaper cannot be computed: %s."
-		remedy = scaledown.MissingPricesRemedy()
+		remedy = scaledown.MissingPricesFix()
 	default:
 		headline = "the data does not show whether %d of %d nodes can be consolidated"
 		text = "For %d of the %s of NodePool %s, the data does not show whether Karpenter can remove them: %s."

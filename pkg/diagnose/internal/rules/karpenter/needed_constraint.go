@@ -63,6 +63,6 @@ func (n *nodeCase) volumeZone(need *need) check.Finding {
 			f.Because = append([]report.Evidence{{Source: "api:persistentvolumes/" + v.Name, Field: "spec.nodeAffinity", Value: zone, Means: "where the volume is"}}, f.Because...)
 		}
 	}
-	f.Remedies = scaledown.ZonalVolumeRemedies(zone)
+	f.Remedies = scaledown.ZonalVolumeFixes(zone)
 	return f
 }

@@ -37,6 +37,6 @@ func priceUnknown(n *nodeCase) []check.Finding {
 		fmt.Sprintf("The price of node %s is not known; %s cannot be computed.", n.State.Name(), what),
 		n.Field("metadata.labels", n.State.Labels()["node.kubernetes.io/instance-type"]+" "+n.State.Labels()["topology.kubernetes.io/zone"]+" "+n.State.Labels()[karpenter.CapacityTypeLabel],
 			"instance type, zone and capacity type: no price in Karpenter's metrics, the node's labels or --prices"))
-	f.Remedies = []check.Remedy{scaledown.MissingPricesRemedy()}
+	f.Remedies = []check.Remedy{scaledown.MissingPricesFix()}
 	return []check.Finding{f}
 }

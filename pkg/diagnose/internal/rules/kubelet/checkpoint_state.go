@@ -69,7 +69,7 @@ func (n *nodeView) cpuStateFinding(fault managers.StartFault) check.Finding {
 	}
 	f.Because = append(f.Because, n.managers.LogEvidence(fault.Message)...)
 	f.Because = append(f.Because, n.ReadyEvidence()...)
-	f.Remedies = nodefix.CheckpointRemedies(n.managers, "/"+facts.CPUStatePath)
+	f.Remedies = nodefix.CheckpointFixes(n.managers, "/"+facts.CPUStatePath)
 	twice, _ := n.overlaps()
 	if whole, split := n.wholeReserved(); split && !n.Rules.GroupsByOwnSize && !twice.Intersection(reserved).IsEmpty() {
 		f.Headline = "a pod holds reserved CPUs, which stops the kubelet" + n.managers.StartFailureSuffix()
@@ -123,7 +123,7 @@ func (n *nodeView) memoryStateFinding(fault managers.StartFault) check.Finding {
 	f.Because[0].Means += "; the kubelet's message: " + fault.Message
 	f.Because = append(f.Because, n.managers.LogEvidence(fault.Message)...)
 	f.Because = append(f.Because, n.ReadyEvidence()...)
-	f.Remedies = nodefix.CheckpointRemedies(n.managers, "/"+facts.MemoryStatePath)
+	f.Remedies = nodefix.CheckpointFixes(n.managers, "/"+facts.MemoryStatePath)
 	n.weakenState(&f, fault, false)
 	return f
 }

@@ -30,7 +30,7 @@ func devicesUnhealthy(n *nodeView) []check.Finding {
 			n.APIEvidence("status.allocatable["+string(name)+"]", healthy.String(), "healthy devices"))
 		f.Key = string(name)
 		f.Headline = fmt.Sprintf("%d of %s %s not allocatable", all.Value()-healthy.Value(), all.String(), name)
-		f.Remedies = []check.Remedy{nodefix.DevicePluginLogRemedy(n.Name, n.Pods, name)}
+		f.Remedies = []check.Remedy{nodefix.DevicePluginLogFix(n.Name, n.Pods, name)}
 		out = append(out, f)
 	}
 	return out

@@ -58,7 +58,7 @@ func (n *nodeView) checkpointFinding(fault managers.CheckpointFault) check.Findi
 	f := check.NewFinding(report.KubeletCheckpointInvalid, report.Proven, n.Subject(), "")
 	f.Reason = fault.Reason
 	f.Key = path.Base(file)
-	f.Remedies = nodefix.CheckpointRemedies(n.managers, file)
+	f.Remedies = nodefix.CheckpointFixes(n.managers, file)
 	switch fault.Reason {
 	case managers.CheckpointCorrupt:
 		f.Summary = fmt.Sprintf("The %s's checkpoint %s is corrupt (%v). The kubelet rejects it at its next start.", manager, file, fault.Err)
@@ -85,7 +85,7 @@ func (n *nodeView) checkpointFinding(fault managers.CheckpointFault) check.Findi
 		f.Because = append(f.Because, n.managers.LogEvidence(reason)...)
 		f.Headline = fmt.Sprintf("%s changed from %s to %s", fault.Field, fault.Written, fault.Configured)
 		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("%s still records policy %s", path.Base(file), fault.Written))}
-		f.Remedies = nodefix.PolicyChangeRemedies(n.managers, file)
+		f.Remedies = nodefix.PolicyChangeFixes(n.managers, file)
 	case managers.CheckpointFormatUnsupported:
 		f.Summary = fmt.Sprintf("The %s's checkpoint %s has format %d (%s). Kubelet 1.%d cannot read it and will not start.", manager, file, fault.Version, fault.Format, n.Rules.Minor)
 		f.Because = append(f.Because, n.FileEvidence(at, "form", fmt.Sprint(fault.Version), notRestored(checkpoint.ErrCorrupt.Error(), manager, file)))

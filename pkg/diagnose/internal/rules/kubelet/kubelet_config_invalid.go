@@ -38,7 +38,7 @@ func kubeletConfigInvalid(n *nodeView) []check.Finding {
 		f.Explains = []report.Code{report.KubeletCheckpointInvalid}
 		f.Headline = "the kubelet rejects " + cmp.Or(fault.Field, "its configuration") + n.managers.StartFailureSuffix()
 		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(fault.Message))}
-		f.Remedies = nodefix.FaultRemedies(n.managers, fault)
+		f.Remedies = nodefix.FaultFixes(n.managers, fault)
 		out = append(out, f)
 	}
 	return out

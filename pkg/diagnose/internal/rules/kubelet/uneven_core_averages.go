@@ -120,7 +120,7 @@ func (n *nodeView) unevenRemedies(f *check.Finding, sizes map[int]cpuset.Set, la
 			Effect: "Existing assignments remain: a CPU stays assigned twice until one of its pods is recreated."})
 	}
 	if lost {
-		out = append(out, nodefix.CheckpointRemedies(n.managers, "/"+facts.CPUStatePath)...)
+		out = append(out, nodefix.CheckpointFixes(n.managers, "/"+facts.CPUStatePath)...)
 	}
 	if len(out) == 0 {
 		out = append(out, check.Remedy{Summary: "Delete one of the pods that share the CPUs. Its replacement gets different CPUs."})

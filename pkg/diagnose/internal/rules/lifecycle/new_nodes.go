@@ -89,7 +89,7 @@ func newNodeOf(pod *facts.Pod, w Wait) (n newNode) {
 	if insufficientResource().MatchString(w.message) || !strings.HasSuffix(text, "if a new node is added)") { // older autoscalers give no reason
 		if m, ok := scaleUpErrors.Match(text); ok {
 			n.headline = m.Headline
-			n.remedy = nodefix.RemedyFor(pod.Node, m)
+			n.remedy = nodefix.FixFor(pod.Node, m)
 			n.shortFix = m.ShortFix
 			n.namesLabels = m.Values["names"] != ""
 		}
@@ -111,7 +111,7 @@ func newNodeOf(pod *facts.Pod, w Wait) (n newNode) {
 		}
 		if s := scaledown.ShortfallOfClaim(pod.Snap, m[1], pod.Object); s != nil {
 			n.says = s.Text()
-			n.remedy = s.Remedies()[0]
+			n.remedy = s.Fixes()[0]
 			n.because = append(n.because, s.Evidence()...)
 			n.headline = "each new node is smaller than its NodeClaim"
 			n.shortFix = n.remedy.Short

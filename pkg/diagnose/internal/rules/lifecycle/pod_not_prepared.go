@@ -131,7 +131,7 @@ func waitsForVolume(pod *facts.Pod, message string) (headline string, r check.Re
 	case v.NFS != nil:
 		return headline, inspectNFS(v.NFS)
 	case v.CSI != nil:
-		r = nodefix.ListPodsRemedy(pod.Node)
+		r = nodefix.ListPodsFix(pod.Node)
 		r.Summary = fmt.Sprintf("Check whether the pod of the storage driver %s runs on the node, and what it logs.", v.CSI.Driver)
 		return headline, r
 	}
@@ -197,7 +197,7 @@ func whyNoSandbox(pod *facts.Pod, w Wait) detail {
 	case known:
 		return detailOf(cause)
 	case networkError().MatchString(w.message):
-		remedy := nodefix.ListPodsRemedy(pod.Node)
+		remedy := nodefix.ListPodsFix(pod.Node)
 		remedy.Summary = fmt.Sprintf("Check that the network plugin runs on %s.", pod.Object.Spec.NodeName)
 		return detail{shortFix: "check the network plugin", remedy: remedy}
 	}

@@ -346,7 +346,7 @@ func pendingResize(podFacts *facts.Pod, node string, name corev1.ResourceName) (
 // inspectDevicePlugin is the advice to inspect the device plugin of a resource on a node.
 func inspectDevicePlugin(pod *facts.Pod, node string, name corev1.ResourceName) check.Remedy {
 	pods, _ := pod.Snap.PodsOf(node)
-	return nodefix.DevicePluginLogRemedy(node, pods, name)
+	return nodefix.DevicePluginLogFix(node, pods, name)
 }
 
 // nodeWithIdlePlugin is a node on which the resource's device plugin runs and offers nothing.

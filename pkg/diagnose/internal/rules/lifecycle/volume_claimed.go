@@ -115,7 +115,7 @@ func inspectStorage(pod *facts.Pod, of volumeRef) check.Remedy {
 		at := of.stored.Spec.CSI.VolumeAttributes
 		return inspectNFS(&corev1.NFSVolumeSource{Server: at["server"], Path: cmp.Or(at["share"], "its share")})
 	case driver != "":
-		r := nodefix.ListPodsRemedy(pod.Node)
+		r := nodefix.ListPodsFix(pod.Node)
 		r.Summary = fmt.Sprintf("Check whether the pod of the storage driver %s runs on the node, and what it logs.", driver)
 		return r
 	case of.claim != nil && of.claim.Status.Phase == corev1.ClaimBound:

@@ -219,7 +219,7 @@ func driverNotRunning(pod *facts.Pod, message string) (d detail, ok bool) {
 	driver := cmp.Or(m[1], m[2], m[3])
 	d = d.identified("CSIDriverNotRegistered", driver, "check the CSI driver")
 	d.headline = check.Headline(fmt.Sprintf("the storage driver %s does not run on the node", driver))
-	d.remedy = nodefix.ListPodsRemedy(pod.Node)
+	d.remedy = nodefix.ListPodsFix(pod.Node)
 	d.remedy.Summary = "Check why its pod does not run there: it may not tolerate the node's taints."
 	pods, err := pod.Snap.Pods()
 	if err != nil {

@@ -102,7 +102,7 @@ func sharedBuffers(exhausted exhaustedLimit) (cause, bool) {
 		why.because = append(slices.Clip(why.because), flag.Evidence)
 		choice.Need = needOfCache(flag.Bytes)
 	}
-	why.remedies = choice.Remedies(exhausted.Profile)
+	why.remedies = choice.Fixes(exhausted.Profile)
 	return why, true
 }
 
@@ -129,7 +129,7 @@ func cacheTooLarge(exhausted exhaustedLimit) (cause, bool) {
 			return why, true
 		}
 		goal := "Raise limits.memory, and give the cache half of it."
-		why.remedies = []check.Remedy{memsize.SettingRemedy(exhausted.Profile, setting.Set(exhausted.Profile, setting.SizeOption(flag.Setting, raised/2)), goal, raised)}
+		why.remedies = []check.Remedy{memsize.SettingFix(exhausted.Profile, setting.Set(exhausted.Profile, setting.SizeOption(flag.Setting, raised/2)), goal, raised)}
 		return why, true
 	}
 	why.arithmetic = fmt.Sprintf("50%% of %s = %s", memsize.FormatSize(exhausted.limit), memsize.FormatSize(fits))
@@ -140,7 +140,7 @@ func cacheTooLarge(exhausted exhaustedLimit) (cause, bool) {
 		why.arithmetic += fmt.Sprintf(", which the program would round up; the next lower size is %s", memsize.FormatSize(fits))
 	}
 	why.remedies = memsize.Choice{Edit: setting.Set(exhausted.Profile, setting.SizeOption(flag.Setting, fits)), Goal: goal,
-		Leads: exhausted.BehaviorAtCap(flag.Setting).KeepsServing(), Need: needOfCache(flag.Bytes), If: "To keep its size"}.Remedies(exhausted.Profile)
+		Leads: exhausted.BehaviorAtCap(flag.Setting).KeepsServing(), Need: needOfCache(flag.Bytes), If: "To keep its size"}.Fixes(exhausted.Profile)
 	return why, true
 }
 
@@ -179,7 +179,7 @@ func unboundedCache(exhausted exhaustedLimit) (cause, bool) {
 	// A policy that was chosen stays, and with noeviction the cap would reject writes.
 	evicts := !chosen || exhausted.BehaviorAtCap(size).KeepsServing()
 	why.remedies = memsize.Choice{Edit: setting.Set(exhausted.Profile, options...), Goal: "Cap the data set at half of the memory limit.", Leads: evicts, Need: &memsize.Need{},
-		If: "If Redis must keep all keys"}.Remedies(exhausted.Profile)
+		If: "If Redis must keep all keys"}.Fixes(exhausted.Profile)
 	if !chosen {
 		why.remedies[0].Warn(report.CautionDataLoss, "allkeys-lru deletes keys, so use it only if Redis is a cache.")
 	}

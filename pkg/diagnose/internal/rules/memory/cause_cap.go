@@ -65,7 +65,7 @@ func (e exhaustedLimit) keepHeap(heap profile.Heap, raised uint64) (check.Remedy
 	} else {
 		edit = memsize.SetHeap(e.Profile, heap, size)
 	}
-	r := memsize.SettingRemedy(e.Profile, edit, goal, raised)
+	r := memsize.SettingFix(e.Profile, edit, goal, raised)
 	if !isPercentage && heap.Percent > 0 && !edit.Reliable() {
 		// An option that was not read may set a larger heap, which a fixed size would shrink.
 		r = e.raise(memsize.Need{Limit: raised, Why: "an option that was not read may set the heap size."})[0]
@@ -90,7 +90,7 @@ func (e exhaustedLimit) raiseWithHeap(why string) (check.Remedy, bool) {
 	if tooLarge := node > 0 && raised > node; tooLarge || size <= heap.Bytes || !edit.Reliable() {
 		return check.Remedy{}, false
 	}
-	r := memsize.SettingRemedy(e.Profile, edit, "Raise limits.memory, and the heap with it. "+why, raised)
+	r := memsize.SettingFix(e.Profile, edit, "Raise limits.memory, and the heap with it. "+why, raised)
 	r.Guessed = true
 	return r, true
 }

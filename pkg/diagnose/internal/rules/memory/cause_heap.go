@@ -122,10 +122,10 @@ func (e exhaustedLimit) withHeapFix(why cause, heap profile.Heap, choice memsize
 			return why
 		}
 		goal := "Raise limits.memory, and cap the heap to fit it."
-		why.remedies = []check.Remedy{memsize.SettingRemedy(e.Profile, memsize.SetHeap(e.Profile, heap, fits), goal, limit)}
+		why.remedies = []check.Remedy{memsize.SettingFix(e.Profile, memsize.SetHeap(e.Profile, heap, fits), goal, limit)}
 	} else {
 		choice.Edit = memsize.SetHeap(e.Profile, heap, fits)
-		why.remedies = choice.Remedies(e.Profile)
+		why.remedies = choice.Fixes(e.Profile)
 	}
 	why.arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", memsize.FormatSize(limit), memsize.FormatSize(limit-fits), e.Runtime.OffHeap, memsize.FormatSize(fits))
 	capAt := len(why.remedies) - 1
@@ -169,7 +169,7 @@ func offHeap(exhausted exhaustedLimit) (cause, bool) {
 		why.reason = reasonLiveHeap
 		why.text = fmt.Sprintf("Usage exceeded %s, so it is live data, not garbage", by)
 		goal := "Raise limits.memory, and GOMEMLIMIT with it."
-		why.remedies = []check.Remedy{memsize.SettingRemedy(exhausted.Profile, memsize.SetHeap(exhausted.Profile, heap, memsize.HeapFor(program.Go, raised)).AsIncrease(), goal, raised)}
+		why.remedies = []check.Remedy{memsize.SettingFix(exhausted.Profile, memsize.SetHeap(exhausted.Profile, heap, memsize.HeapFor(program.Go, raised)).AsIncrease(), goal, raised)}
 		why.remedies[0].Guessed = true
 		return why, true
 	}
@@ -206,7 +206,7 @@ func heapNotSeen(exhausted exhaustedLimit) (cause, bool) {
 	if s, _ := exhausted.MemorySizing(); memsize.DefaultHeapGrows(exhausted.Profile, exhausted.limit, memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit)) {
 		need.Why = fmt.Sprintf("the heap grows with it, unless %s is set.", s.Label())
 	}
-	why.remedies = append(exhausted.raise(need), memsize.PrintHeapEnvRemedy(exhausted.Profile))
+	why.remedies = append(exhausted.raise(need), memsize.PrintHeapEnvFix(exhausted.Profile))
 	return why, true
 }
 
@@ -269,6 +269,6 @@ func goIgnoresLimit(exhausted exhaustedLimit) (cause, bool) {
 	if tuned && gc.Number == 0 { // without collections, garbage fills any limit
 		choice.Need = nil
 	}
-	why.remedies = choice.Remedies(exhausted.Profile)
+	why.remedies = choice.Fixes(exhausted.Profile)
 	return why, true
 }

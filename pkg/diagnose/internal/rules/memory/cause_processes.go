@@ -202,7 +202,7 @@ func workersPerCPU(exhausted exhaustedLimit) (cause, bool) {
 	if pool.each > 0 {
 		choice.Need = &memsize.Need{Limit: memsize.WithHeadroom(pool.workers*pool.each + pool.parent), Why: fmt.Sprintf("it has to hold %d workers.", pool.workers)}
 	}
-	why.remedies = choice.Remedies(p)
+	why.remedies = choice.Fixes(p)
 	return why, true
 }
 
@@ -246,7 +246,7 @@ func manyWorkers(exhausted exhaustedLimit) (cause, bool) {
 	}
 	// Only a worker's full size shows how many fit, and a single one would block health checks.
 	why.remedies = memsize.Choice{Edit: setting.Set(exhausted.program(), setting.Option{Setting: s, Value: fmt.Sprint(want)}), Leads: pool.grown && want >= 2, Need: &need,
-		Goal: fmt.Sprintf("Run %s, which fit in the limit. Extra work waits for a free worker.", check.Plural(want, "worker")), If: "If that is too slow"}.Remedies(exhausted.program())
+		Goal: fmt.Sprintf("Run %s, which fit in the limit. Extra work waits for a free worker.", check.Plural(want, "worker")), If: "If that is too slow"}.Fixes(exhausted.program())
 	why.shortFix = "run fewer workers"
 	return why, true
 }

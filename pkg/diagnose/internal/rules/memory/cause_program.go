@@ -62,7 +62,7 @@ func (e exhaustedLimit) bySetting(choice memsize.Choice) []check.Remedy {
 	if choice.Need == nil {
 		choice.Need = new(e.more())
 	}
-	return choice.Remedies(e.program())
+	return choice.Fixes(e.program())
 }
 
 // sizedByNode: the program's default follows the node, not the container's limit. A file in the image may set another value, so that

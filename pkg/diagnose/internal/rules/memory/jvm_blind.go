@@ -142,14 +142,14 @@ func jvmIgnoresLimit(exhausted exhaustedLimit) (cause, bool) {
 		larger := exhausted.MaxHeapForLimit(raised)
 		goal := "Raise limits.memory and cap the heap. Without a cap, the heap would fill any limit."
 		why.shortFix = "raise the limit, cap the heap"
-		why.remedies = []check.Remedy{memsize.SettingRemedy(exhausted.Profile, memsize.SetHeap(exhausted.Profile, profile.Heap{}, larger), goal, raised), capped.AsAlternative(memsize.StayAtText(exhausted.limit)), upgrade}
+		why.remedies = []check.Remedy{memsize.SettingFix(exhausted.Profile, memsize.SetHeap(exhausted.Profile, profile.Heap{}, larger), goal, raised), capped.AsAlternative(memsize.StayAtText(exhausted.limit)), upgrade}
 		why.remedies[0].Guessed = true
 		exhausted.warnOfCap(&why.remedies[0], larger)
 		exhausted.warnOfCap(&why.remedies[1], heap)
 		return why, true
 	}
 	goal := fmt.Sprintf("Cap the heap at %s. Uncapped, it would also fill a higher limit.", memsize.FormatSize(heap))
-	why.remedies = []check.Remedy{memsize.SettingRemedy(exhausted.Profile, capped, goal, 0), upgrade}
+	why.remedies = []check.Remedy{memsize.SettingFix(exhausted.Profile, capped, goal, 0), upgrade}
 	exhausted.warnOfCap(&why.remedies[0], heap)
 	return why, true
 }

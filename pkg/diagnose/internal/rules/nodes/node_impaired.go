@@ -65,7 +65,7 @@ func nodeImpaired(n *Node) []check.Finding {
 		e.At = cond.LastTransitionTime
 		r := check.Remedy{Summary: fault.fix}
 		if cond.Type == corev1.NodeNetworkUnavailable {
-			r.Steps = nodefix.ListPodsRemedy(n.Node).Steps
+			r.Steps = nodefix.ListPodsFix(n.Node).Steps
 		}
 		add(report.Reason(cond.Type), fault.headline, r, []report.Figure{report.FigureMessage.Row(check.Clip(strings.TrimSpace(cond.Reason + ": " + cond.Message)))}, e)
 	}
@@ -89,8 +89,8 @@ var recurringEvents = []struct {
 }{
 	{"Rebooted", "", 3, "it was rebooted %s", "Check the kernel log and the machine's console for the cause of the reboots: a panic, a watchdog, power, or a program that reboots nodes.",
 		func(n *facts.Node) (r check.Remedy) { r.Steps = nodefix.ReadLastBootLog(n); return r }},
-	{"NodeNotReady", "", 5, "it was not ready %s", "Check the kubelet's log for the cause: an unresponsive runtime or API server, or a lack of CPU or memory.", nodefix.ReadKubeletLogRemedy},
-	{"Starting", "kubelet", 5, "its kubelet was started %s", "Check the kubelet's log for why it exits or what restarts it.", nodefix.ReadKubeletLogRemedy},
+	{"NodeNotReady", "", 5, "it was not ready %s", "Check the kubelet's log for the cause: an unresponsive runtime or API server, or a lack of CPU or memory.", nodefix.ReadKubeletLogFix},
+	{"Starting", "kubelet", 5, "its kubelet was started %s", "Check the kubelet's log for why it exits or what restarts it.", nodefix.ReadKubeletLogFix},
 }
 
 // flaps reports a Ready node that was NotReady several times in a day, most recently within the last hour.

@@ -157,7 +157,7 @@ func (n *Node) startErrorMeans(words string) (report.Code, diagnosis.Cause, []ch
 			[]check.Remedy{reservedCgroupRemedy(strings.ToLower(m[1]), m[2], words, nodefix.RestartKubelet(n.Node))}
 	}
 	if cause, known := diagnosis.Recognize(n.Node, words, startErrors); known {
-		return report.NodeNotReady, cause, cause.Remedies()
+		return report.NodeNotReady, cause, cause.Fixes()
 	}
 	m, known := stateErrors.Match(words)
 	switch code := report.Code(m.Values["code"]); {
@@ -166,9 +166,9 @@ func (n *Node) startErrorMeans(words string) (report.Code, diagnosis.Cause, []ch
 		return code, cause, remedies
 	case known && code != report.KubeletConfigInvalid:
 		cause := diagnosis.CauseOf(n.Node, m)
-		return code, cause, cause.Remedies()
+		return code, cause, cause.Fixes()
 	}
-	if remedies, isSetting := nodefix.ConfigRemedies(managers.Of(n.Node), words); isSetting || known {
+	if remedies, isSetting := nodefix.ConfigFixes(managers.Of(n.Node), words); isSetting || known {
 		return report.KubeletConfigInvalid, diagnosis.Cause{Reason: "ConfigRejected", Headline: managers.ConfigErrorHeadline(words)}, remedies
 	}
 	return report.NodeNotReady, diagnosis.Cause{Reason: "KubeletStartFailed", ShortFix: "check the kubelet's log", Headline: "the kubelet exits at startup"},
@@ -187,13 +187,13 @@ func (n *Node) rejectedCheckpoint(m signatures.Match, words string) (diagnosis.C
 	cause := diagnosis.Cause{Reason: m.Reason, Key: name, Headline: name + " " + m.Values["problem"]}
 	switch m.Reason {
 	case "PolicyChanged":
-		return cause, nodefix.PolicyChangeRemedies(managers.Of(n.Node), file)
+		return cause, nodefix.PolicyChangeFixes(managers.Of(n.Node), file)
 	case "MachineStateChanged":
 		cause.Headline = "memory_manager_state " + m.Values["problem"]
-		return cause, append(nodefix.CheckpointRemedies(managers.Of(n.Node), file), check.Remedy{
+		return cause, append(nodefix.CheckpointFixes(managers.Of(n.Node), file), check.Remedy{
 			Summary: "Delete the file after each boot, before the kubelet starts.", Effect: "The kernel reserves a different amount of each NUMA node's memory at every boot, and the kubelet compares exactly."})
 	}
-	return cause, nodefix.CheckpointRemedies(managers.Of(n.Node), file)
+	return cause, nodefix.CheckpointFixes(managers.Of(n.Node), file)
 }
 
 // reservedCgroup matches the error of a kubelet that cannot enforce a reservation on its cgroup.

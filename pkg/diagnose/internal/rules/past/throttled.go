@@ -135,7 +135,7 @@ func (p *Pod) throttledBy(cgroup, subject string) (check.Finding, bool) {
 	f.Figures = report.Figures(append(strip, f.Figures...)).Top(report.MaxFigures)
 	if cgroup == "" && p.Object.Spec.Resources != nil {
 		m.Container = cputime.Container{} // the pod-level limit is the one to raise
-		f.Remedies = cpulimit.Remedies(p.Pod, m)
+		f.Remedies = cpulimit.Fixes(p.Pod, m)
 	}
 	// The alternatives depend on the threads and the limit of now, so they are left to the finding about now.
 	f.Remedies = slices.Clip(f.Remedies[:min(1, len(f.Remedies))])

@@ -50,7 +50,7 @@ func (c churning) explainRelaunches(f *check.Finding) (cause string) {
 	cause = "Each node is launched for pod " + scaledown.PodName(pod) + ", which stays Pending."
 	if s := scaledown.ShortfallOf(c.cluster.Nodes, c.NodePool, pod); s != nil {
 		f.Key = keySmallerNode
-		f.Remedies = s.Remedies()
+		f.Remedies = s.Fixes()
 		f.Because = append(s.Evidence(), f.Because...)
 		return cause + " " + s.Text()
 	}

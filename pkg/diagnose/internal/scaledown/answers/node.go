@@ -72,18 +72,18 @@ func (q *NodeQuestion) Try(findings []check.Finding, i int) {
 	case len(step.Steps) == 0:
 		if len(c.blockers(name, findings)) > 1 { // a single blocker says itself when it ends
 			q.waitsUntil = step.Starts
-			prependRemedies(&findings[i], c.waitRemedy(name, step.Starts))
+			prependFixes(&findings[i], c.waitFix(name, step.Starts))
 			findings[i].Remedies = markAlternatives(findings[i].Remedies)
 		}
 	case isRemovableFinding(findings[i]):
-		prependRemedies(&findings[i], withWaitFirst(c.remedyFromStep(name, *step))...)
+		prependFixes(&findings[i], withWaitFirst(c.fixFromStep(name, *step))...)
 	default:
-		prependRemedies(&findings[findingIndexForStep(*step, findings, i)], c.remedyFromStep(name, *step))
+		prependFixes(&findings[findingIndexForStep(*step, findings, i)], c.fixFromStep(name, *step))
 	}
 }
 
-// waitRemedy returns the advice to wait for a node whose blockers end by themselves, so that the autoscaler can remove it after from.
-func (c *Cluster) waitRemedy(node string, from time.Time) check.Remedy {
+// waitFix returns the advice to wait for a node whose blockers end by themselves, so that the autoscaler can remove it after from.
+func (c *Cluster) waitFix(node string, from time.Time) check.Remedy {
 	if scaledown.HasDrifted(c.Cluster, node) {
 		return scaledown.WaitWithoutChange("Karpenter can replace the drifted node from " + c.Clock(from) + ". Any remaining blockers prevent only consolidation.")
 	}

@@ -51,12 +51,12 @@ func (c *Cluster) attachPlanFix(pool string, summary *report.PoolSummary, findin
 	fix.Check = &report.Check{Outcome: report.Clears, Reason: scaledown.ReasonPlanStep}
 	c.recordSaving(fix.Check, first.Effect)
 	c.addAssumptions(fix.Check, first.Steps.Edits(), first.Starts)
-	prependRemedies(&findings[i], fix)
+	prependFixes(&findings[i], fix)
 	return findings
 }
 
-// remedyFromStep converts the plan step that frees a node into a remedy, with the simulated outcome as its check.
-func (c *Cluster) remedyFromStep(node string, step plan.Step) check.Remedy {
+// fixFromStep converts the plan step that frees a node into a remedy, with the simulated outcome as its check.
+func (c *Cluster) fixFromStep(node string, step plan.Step) check.Remedy {
 	fix := step.Remedy
 	fix.Check = &report.Check{Outcome: report.Clears, Reason: scaledown.ReasonPlanStep}
 	if len(step.Lifts) > 1 && !slices.ContainsFunc(step.Lifts, func(cause scaledown.Cause) bool { return !isBlocker(cause) }) {
@@ -133,9 +133,9 @@ func addSavings(causes []report.PoolCause, steps []plan.Step) {
 	}
 }
 
-// prependRemedies puts remedies at the front of the finding's list, and drops their duplicates. The advice to wait for a budget window to
+// prependFixes puts remedies at the front of the finding's list, and drops their duplicates. The advice to wait for a budget window to
 // end stays first.
-func prependRemedies(f *check.Finding, first ...check.Remedy) {
+func prependFixes(f *check.Finding, first ...check.Remedy) {
 	if f.Code == report.BudgetZeroNow && len(f.Remedies) > 0 && f.Remedies[0].NoChange && !first[0].NoChange {
 		first = slices.Concat(f.Remedies[:1], first)
 		f.Remedies = f.Remedies[1:]

@@ -1,0 +1,301 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/placement"
+	"github.com/noderes/kubectl-noderes/pkg/report"
+)
+
+// maxFixesPerNode bounds the fixes that a plan makes to free one node. A question about that node has no such limit.
+const maxFixesPerNode = 5
+
+// fixSet is a set of fixes that the search tries together, as a candidate for one plan step.
+type fixSet struct {
+	fixes []*candidateFix
+	level level
+	key   string
+	// nodes are those that it is meant for, and worth is what they cost: about the most that it can save.
+	nodes map[string]bool
+	worth float64
+	// divisible: the fixes are in the order of their worth, and the first ones may be enough. parts are the fix sets that it unites.
+	divisible bool
+	parts     []*fixSet
+	// unblocks: the fix set lifts all blockers of one of its nodes, and does no more.
+	unblocks bool
+}
+
+// level is the search order of a fix set: first by tier, then changes of settings before those that need a workload's owner, then by risk.
+type level struct {
+	tier       tier
+	needsOwner bool
+	risk       report.Risk
+}
+
+// levelOf returns the search order of a set of fixes: their highest tier and risk, and whether any of them needs a workload's owner.
+func levelOf(fixes []*candidateFix) level {
+	l := level{risk: highestRisk(fixes)}
+	for _, candidate := range fixes {
+		l.tier = max(l.tier, candidate.tier)
+		l.needsOwner = l.needsOwner || !candidate.setting
+	}
+	return l
+}
+
+// compare returns a negative number if the search should try l before other, a positive number if after, and otherwise 0.
+func (l level) compare(other level) int {
+	rank := func(l level) int {
+		if l.needsOwner {
+			return l.risk.Rank() + report.ClusterSetting.Rank() + 1
+		}
+		return l.risk.Rank()
+	}
+	return cmp.Or(cmp.Compare(l.tier, other.tier), rank(l)-rank(other))
+}
+
+func highestRisk(fixes []*candidateFix) report.Risk {
+	return slices.MaxFunc(fixes, func(left, right *candidateFix) int { return left.risk.Rank() - right.risk.Rank() }).risk
+}
+
+// removesProtection reports whether the fixes weaken a protection that a workload may rely on, such as a PodDisruptionBudget.
+func (s *fixSet) removesProtection() bool {
+	return s.level.needsOwner && (s.level.tier > routine || s.level.risk.Rank() > report.LowerRequests.Rank())
+}
+
+// changeCount returns the number of fixes in the fix set, which is used to rank fix sets by saving per change. A fix set that can be
+// applied in part, such as lowering the requests of many workloads, counts as one change.
+func (s *fixSet) changeCount() float64 {
+	if s.divisible {
+		return 1
+	}
+	return float64(len(s.fixes))
+}
+
+// newFixSet sorts the fixes, so that equal sets get the same key.
+func newFixSet(fixes []*candidateFix) *fixSet {
+	fixes = slices.SortedStableFunc(slices.Values(fixes), func(left, right *candidateFix) int {
+		return cmp.Or(left.risk.Rank()-right.risk.Rank(), cmp.Compare(left.summary(), right.summary()))
+	})
+	var summaries []string
+	for _, candidate := range fixes {
+		summaries = append(summaries, candidate.summary())
+	}
+	return &fixSet{fixes: fixes, level: levelOf(fixes), key: strings.Join(summaries, "\n"), nodes: map[string]bool{}}
+}
+
+// mergeFixSets combines the fixes of several fix sets into one fix set that can later be trimmed. Testing the merged fix set takes only a few
+// simulations, however many fix sets it contains.
+func mergeFixSets(sets []*fixSet) *fixSet {
+	merged := &fixSet{level: sets[0].level, key: fmt.Sprint("all of ", sets[0].level), nodes: map[string]bool{}, divisible: true, parts: sets}
+	seen := map[*candidateFix]bool{}
+	for _, set := range sets {
+		for _, candidate := range set.fixes {
+			if !seen[candidate] {
+				seen[candidate] = true
+				merged.fixes = append(merged.fixes, candidate)
+			}
+		}
+		maps.Copy(merged.nodes, set.nodes)
+	}
+	merged.fixes = slices.DeleteFunc(merged.fixes, func(candidate *candidateFix) bool { return seen[candidate.next] })
+	return merged
+}
+
+// fixSetCollector collects the fix sets of one forecast, each once.
+type fixSetCollector struct {
+	*search
+	*candidates
+	world *world
+	byKey map[string]*fixSet
+	// fixSets are sorted by level, and within a level by worth per change.
+	fixSets []*fixSet
+	// protections are the routine fixes that lift one. The value says whether a node that it protects also waits for a time.
+	protections map[*candidateFix]bool
+	// waiting has the time until which a window or a timer holds a node. postponed are those nodes that need a fix as well.
+	waiting   map[string]time.Time
+	postponed []string
+}
+
+// candidateFixSets returns the fix sets that could free the nodes that remain in a forecast, in search order, and caches them.
+func (s *search) candidateFixSets(from *forecast) *fixSetCollector {
+	if s.collectors[from] != nil {
+		return s.collectors[from]
+	}
+	collector := &fixSetCollector{search: s, candidates: s.newCandidates(from), world: &from.world, byKey: map[string]*fixSet{}, protections: map[*candidateFix]bool{}, waiting: map[string]time.Time{}}
+	ofKarpenter, inGroups := from.verdicts()
+	for _, v := range ofKarpenter {
+		if pool, _ := v.Node.NodePool(); s.includesNode(pool, v.Node) && from.world.Cluster.Pools[pool] != nil {
+			collector.addKarpenterNode(v)
+		}
+	}
+	for _, v := range inGroups {
+		if s.includesNode(v.Group.Name, v.Node) {
+			blocks, needs := collector.fixer.GroupBlocks(v)
+			collector.addNode(v.Node, blocks, needs)
+		}
+	}
+	collector.addLowerRequestSets()
+	slices.SortFunc(collector.fixSets, func(left, right *fixSet) int {
+		return cmp.Or(left.level.compare(right.level), cmp.Compare(right.worth/right.changeCount(), left.worth/left.changeCount()), cmp.Compare(left.key, right.key))
+	})
+	s.collectors[from] = collector
+	return collector
+}
+
+// addKarpenterNode adds the fix sets that could let Karpenter remove the node of verdict v.
+func (c *fixSetCollector) addKarpenterNode(v *placement.Verdict) {
+	dead := c.fixesFor(scaledown.Block{Check: scaledown.CheckDeadNode, Node: v.Node}, false)
+	if len(dead) > 0 {
+		c.addFixSet(dead, v.Node)
+	}
+	// Replacing a drifted node saves nothing, so only a question about that node looks for it.
+	if blocks, drifted := c.fixer.DriftBlocks(v); drifted && c.node != "" && len(blocks) > 0 {
+		c.addNode(v.Node, blocks, nil)
+		return
+	}
+	c.addNode(v.Node, c.fixer.ConsolidationBlocks(v), c.fixer.ReasonsNeeded(v))
+}
+
+// addNode adds the fix sets that remove all blockers of a node: the first fix of each blocker, then the second, and so on.
+// needs are the reasons why the node's pods cannot move elsewhere. A node whose blocker expires by itself is only recorded as waiting.
+func (c *fixSetCollector) addNode(n *disruption.Node, blocks, needs []scaledown.Block) {
+	var fixesPerBlocker [][]*candidateFix
+	var until time.Time
+	longest := 1
+	removable := true
+	for _, b := range blocks {
+		if list := c.fixesFor(b, false); len(list) > 0 {
+			fixesPerBlocker = append(fixesPerBlocker, list)
+			longest = max(longest, len(list))
+		} else {
+			removable = removable && !b.Until.IsZero()
+			if b.Until.After(until) {
+				until = b.Until
+			}
+		}
+	}
+	c.recordProtections(fixesPerBlocker, !until.IsZero())
+	switch {
+	case !removable:
+		return
+	case !until.IsZero():
+		c.waiting[n.Name()] = until
+		if len(fixesPerBlocker) > 0 {
+			c.postponed = append(c.postponed, n.Name())
+		}
+		return
+	}
+	var fixesPerNeed [][]*candidateFix
+	for _, b := range needs {
+		fixesPerNeed = append(fixesPerNeed, c.fixesFor(b, true))
+	}
+	for i := range longest {
+		var unblocking []*candidateFix
+		for _, list := range fixesPerBlocker {
+			unblocking = appendUnique(unblocking, list[min(i, len(list)-1)])
+		}
+		c.addCombinations(n, unblocking, fixesPerNeed)
+	}
+}
+
+// recordProtections records, for each blocker of a node, the routine fix that would remove a protection such as a PodDisruptionBudget.
+// waits means that the node must also wait for a timer or budget window.
+func (c *fixSetCollector) recordProtections(fixesPerBlocker [][]*candidateFix, waits bool) {
+	for _, list := range fixesPerBlocker {
+		if candidate := cmp.Or(list[0].next, list[0]); candidate.tier == routine && candidate.risk.Rank() > report.LowerRequests.Rank() {
+			c.protections[candidate] = c.protections[candidate] || waits
+		}
+	}
+}
+
+// addCombinations adds fix sets for node n: the unblocking fixes alone, together with each single fix that helps the node's
+// pods move elsewhere, and together with the first routine fix from every list in helping.
+func (c *fixSetCollector) addCombinations(n *disruption.Node, unblocking []*candidateFix, helping [][]*candidateFix) {
+	singleHelpers := slices.Concat(helping...)
+	blocked := len(unblocking) > 0
+	oversized := c.oversizedOn[n.Name()]
+	if i := slices.IndexFunc(oversized, func(rightsizing *rightsizing) bool {
+		return rightsizing.worth >= c.minStepSaving && rightsizing.podSpecUnchangedIn(c.world)
+	}); i >= 0 && blocked {
+		singleHelpers = append(singleHelpers, oversized[i].fix)
+	}
+	if blocked && c.limits.postpone {
+		singleHelpers = slices.DeleteFunc(singleHelpers, func(candidate *candidateFix) bool { return candidate.risk.Rank() <= highestRisk(unblocking).Rank() })
+		helping = nil
+	}
+	all := unblocking
+	for _, list := range helping {
+		if len(list) > 0 && list[0].tier == routine {
+			all = appendUnique(all, list[0])
+		}
+	}
+	sets := [][]*candidateFix{unblocking, all}
+	for _, candidate := range singleHelpers {
+		sets = append(sets, appendUnique(unblocking, candidate))
+	}
+	for i, fixes := range sets {
+		if len(fixes) > 0 && ((i == 0 && c.node != "") || len(fixes) <= maxFixesPerNode) {
+			added := c.addFixSet(fixes, n)
+			added.unblocks = added.unblocks || i == 0
+		}
+	}
+}
+
+// addLowerRequestSets adds one fix set that lowers the requests of the oversized workloads, and another that includes those whose rollout
+// causes downtime. They make room for the pods of any node.
+func (c *fixSetCollector) addLowerRequestSets() {
+	for _, risk := range []report.Risk{report.LowerRequests, report.Downtime} {
+		candidate := &fixSet{level: level{needsOwner: true, risk: risk}, key: "requests " + string(risk), nodes: map[string]bool{}, divisible: true}
+		for _, rightsizing := range c.oversized {
+			if rightsizing.fix.risk.Rank() <= risk.Rank() && rightsizing.podSpecUnchangedIn(c.world) {
+				candidate.fixes = append(candidate.fixes, rightsizing.fix)
+				c.addTargetNodes(candidate, rightsizing.on...)
+			}
+		}
+		if len(candidate.fixes) > 0 && highestRisk(candidate.fixes) == risk {
+			c.fixSets = append(c.fixSets, candidate)
+		}
+	}
+}
+
+// addFixSet finds or adds the fix set with these fixes, and makes n one of its target nodes.
+func (c *fixSetCollector) addFixSet(fixes []*candidateFix, n *disruption.Node) *fixSet {
+	candidate := newFixSet(fixes)
+	if c.byKey[candidate.key] == nil {
+		c.byKey[candidate.key] = candidate
+		c.fixSets = append(c.fixSets, candidate)
+	}
+	c.addTargetNodes(c.byKey[candidate.key], n)
+	return c.byKey[candidate.key]
+}
+
+// addTargetNodes records that candidate aims to free the nodes, and adds their cost to the fix set's possible saving.
+func (c *fixSetCollector) addTargetNodes(candidate *fixSet, nodes ...*disruption.Node) {
+	for _, n := range nodes {
+		if !candidate.nodes[n.Name()] {
+			candidate.nodes[n.Name()] = true
+			candidate.worth += c.nodeCost(n)
+		}
+	}
+}
+
+// nodeCost returns a node's cost in the unit of savings: dollars an hour, or CPUs if no price is known.
+func (p *Planner) nodeCost(n *disruption.Node) float64 {
+	var size placement.Size
+	if n.Node != nil {
+		size.Cores = n.Node.Status.Capacity.Cpu().AsApproximateFloat64()
+	}
+	var priced bool
+	size.Cost, priced = p.start.world.Cluster.Price(n)
+	if !priced {
+		size.UnpricedCores = size.Cores
+	}
+	return p.measure(size)
+}
