@@ -60,7 +60,7 @@ func TemplateOf(pod *corev1.Pod) (Template, error) { return admission.TemplateOf
 func Templates(objects []manifest.Object) ([]Template, error) { return admission.Templates(objects) }
 
 // HoldsPod reports whether objects of a kind have a pod template.
-func HoldsPod(kind string) bool { return admission.HoldsPod(kind) }
+func HoldsPod(kind string) bool { return admission.HasPodTemplate(kind) }
 
 // WhatIf simulates kubelet admission of a pod on the nodes. The report says which nodes would admit it, and with which CPUs and memory.
 func WhatIf(s *snapshot.Snapshot, t Template, nodes []string, o WhatIfOptions) (report.Report, error) {

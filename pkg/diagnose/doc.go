@@ -10,6 +10,6 @@
 //   - Which pods --wait records, and when it ends: [Wait].
 //   - The usual duration of a state that ends by itself: package passing.
 //   - The messages of other programs: the tables of package signatures.
-//   - Whether a container is short of CPU, as the cause of a failed probe: cpuShortage in rules/termination.
+//   - Whether a container is short of CPU, as the cause of a failed probe: findCPUShortage in rules/termination.
 //   - The connection flags in commands: report.Report.Connect, which package cli calls.
 package diagnose

@@ -41,14 +41,14 @@ func fragmentSubjectText(pod *facts.Pod, subject report.Subject, fullText string
 // describeMissingFields makes the answer list the pod fields that a partial input lacks. They replace the note on unread node data,
 // because they matter more.
 func describeMissingFields(pod *facts.Pod, draft *check.Draft) {
-	if unseen := coverage.Unseen(pod, draft.Subject.Container); unseen != "" {
+	if unseen := coverage.MissingFields(pod, draft.Subject.Container); unseen != "" {
 		draft.Unread = unseen + ": not in the input; kubectl get pod -o yaml has them"
 	}
 }
 
 // addMissingFieldsGap adds the pod fields that a partial input lacks to the report's list of missing data.
 func addMissingFieldsGap(pod *facts.Pod, r *report.Report) {
-	unseen := coverage.Unseen(pod, r.Findings[r.LeadIndex()].Subject.Container)
+	unseen := coverage.MissingFields(pod, r.Findings[r.LeadIndex()].Subject.Container)
 	if unseen == "" {
 		return
 	}

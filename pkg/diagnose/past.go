@@ -75,7 +75,7 @@ func GonePods(s *snapshot.Snapshot, o Options) []report.Report {
 		return nil
 	}
 	var out []report.Report
-	for _, pod := range past.GonePods(h, pods) {
+	for _, pod := range past.DeletedPods(h, pods) {
 		if r := explainByHistory(s, o, h, &pod); hadProblem(r) {
 			out = append(out, r)
 		}
@@ -98,7 +98,7 @@ func hadProblem(r report.Report) bool {
 // pod.
 func explainDeletedPod(s *snapshot.Snapshot, existing []corev1.Pod, namespace, name string, o Options) (report.Report, bool) {
 	if h := o.podHistory(s, &gap.Log{}); h != nil {
-		for _, pod := range past.GonePods(h, existing) {
+		for _, pod := range past.DeletedPods(h, existing) {
 			if pod.Name == name && (namespace == "" || pod.Namespace == namespace) {
 				return explainByHistory(s, o, h, &pod), true
 			}
@@ -147,9 +147,9 @@ func explainByEvents(s *snapshot.Snapshot, o Options, namespace, name string) (r
 	deleted := listErr == nil
 	var findings []check.Finding
 	if !wasRemoved || removal.Own == nil { // a failure of the pod may be why it was deleted
-		findings = lifecycle.ByEvents(podFacts, deleted)
+		findings = lifecycle.FindingsFromEvents(podFacts, deleted)
 		if len(findings) == 0 && deleted {
-			findings = termination.LastSeen(podFacts)
+			findings = termination.DeletedPodFindings(podFacts)
 		}
 	}
 	if wasRemoved {
@@ -189,13 +189,13 @@ func explainByHistory(s *snapshot.Snapshot, o Options, h *prometheus.History, po
 	n := facts.NewNode(s, pod.Spec.NodeName, o.At)
 	removal, wasRemoved := o.findPodRemoval(n, pod.Namespace, pod.Name)
 	if len(pod.OwnerReferences) == 0 {
-		past.Adopt(pod, removal)
+		past.SetControllerFromRecord(pod, removal)
 	}
 	existing, _ := s.Pods()
-	gonePod := past.NewGonePod(facts.NewPodWithoutCgroups(n, pod), h, existing)
+	gonePod := past.NewDeletedPod(facts.NewPodWithoutCgroups(n, pod), h, existing)
 	gaps := &gap.Log{}
 	o.podHistory(s, gaps)
-	found := gonePod.FindingsOfGone(o.Container)
+	found := gonePod.FindingsOfDeleted(o.Container)
 	if wasRemoved {
 		found = mergeRemovalFinding(found, removed.Pod(n, removal))
 	}

@@ -57,7 +57,7 @@ func Placement(s *snapshot.Snapshot, name string, o Options) (report.Report, err
 
 // placementFindings are the replay of a node, its faults that bear on placement, and the alignment of its pods.
 func placementFindings(n *facts.Node) []check.Finding {
-	findings := append(placement.Replayed(n), applyOnly(nodeRules, n, func(code report.Code) bool {
+	findings := append(placement.ReplaySummary(n), applyOnly(nodeRules, n, func(code report.Code) bool {
 		replayed := code == report.PlacementDiffers
 		return code.Group() == report.GroupPlacement && !replayed || code.Has(report.StopsKubelet)
 	})...)

@@ -34,8 +34,8 @@ var (
 var (
 	// presentCombiners complete what is known of a pod now, and podCombiners see its history too.
 	presentCombiners = []check.Combiner[*facts.Pod]{coverage.WeighCgroupV1, lifecycle.StillWaiting, coverage.EvidenceMissing, {Combine: onlyContainer}, cpu.UnmeasuredQuota}
-	podCombiners     = []check.Combiner[*facts.Pod]{cpu.RecentPast, coverage.PodUsage, coverage.NodePressure, memory.ShowUntiedKill, termination.SlowedStart, evictions.SizeAfterEvictions, {Combine: setStatusTitles}}
-	nodeCombiners    = []check.Combiner[*facts.Node]{nodes.Healthy, nodes.SilentAfterOOM, coverage.NodeUsage}
+	podCombiners     = []check.Combiner[*facts.Pod]{cpu.RecheckAllClear, coverage.PodUsage, coverage.NodePressure, memory.ShowPossibleOOMKill, termination.SlowedStart, evictions.SizeAfterEvictions, {Combine: setStatusTitles}}
+	nodeCombiners    = []check.Combiner[*facts.Node]{nodes.Healthy, nodes.UnreachableAfterOOM, coverage.NodeUsage}
 )
 
 // simulator answers whatif and --set.

@@ -38,7 +38,7 @@ func NotCreated(s *snapshot.Snapshot, sel workload.Selection, o Options) []repor
 }
 
 // rejectionReport builds the report for a workload whose pods the API server rejects.
-func rejectionReport(n *facts.Node, r lifecycle.Refusal) report.Report {
+func rejectionReport(n *facts.Node, r lifecycle.CreateRejection) report.Report {
 	findings, answer := questionOf(n.Snap, []check.Finding{lifecycle.NotCreated(n, r)}).Answer()
 	return brief.Add(report.Report{
 		APIVersion: report.APIVersion,
@@ -69,14 +69,14 @@ func (s *scanner) addRejectedPods() {
 
 // rejectionsOf returns the latest rejected pod creation of each selected workload. A label selector is matched against the pod template.
 // A field selector matches nothing, because there is no pod.
-func rejectionsOf(s *snapshot.Snapshot, n *facts.Node, sel workload.Selection) []lifecycle.Refusal {
+func rejectionsOf(s *snapshot.Snapshot, n *facts.Node, sel workload.Selection) []lifecycle.CreateRejection {
 	byLabel := sel.Labels != nil && !sel.Labels.Empty()
 	byField := sel.Fields != nil && !sel.Fields.Empty()
 	if byField {
 		return nil
 	}
 	templates := templateLabels{s: s}
-	return slices.DeleteFunc(latestRejections(s, n, sel.Workloads), func(r lifecycle.Refusal) bool {
+	return slices.DeleteFunc(latestRejections(s, n, sel.Workloads), func(r lifecycle.CreateRejection) bool {
 		if byLabel {
 			if set := templates.lookup(r); set == nil || !sel.Labels.Matches(set) {
 				return true
@@ -116,10 +116,10 @@ func WithoutExplained(err error, reports []report.Report) error {
 
 // latestRejections returns the last rejected pod creation of each top-level workload that still lacks pods, from events and ReplicaFailure
 // conditions. A ReplicaSet or Job in requested is reported itself, instead of its owner.
-func latestRejections(s *snapshot.Snapshot, n *facts.Node, requested []workload.Ref) []lifecycle.Refusal {
-	var out []lifecycle.Refusal
-	add := func(r lifecycle.Refusal) {
-		i := slices.IndexFunc(out, func(refusal lifecycle.Refusal) bool { return refusal.Of.String() == r.Of.String() })
+func latestRejections(s *snapshot.Snapshot, n *facts.Node, requested []workload.Ref) []lifecycle.CreateRejection {
+	var out []lifecycle.CreateRejection
+	add := func(r lifecycle.CreateRejection) {
+		i := slices.IndexFunc(out, func(refusal lifecycle.CreateRejection) bool { return refusal.Of.String() == r.Of.String() })
 		if i < 0 {
 			out = append(out, r)
 			return
@@ -153,7 +153,7 @@ func latestRejections(s *snapshot.Snapshot, n *facts.Node, requested []workload.
 		if object != nil && needsNoMorePods(object) {
 			continue
 		}
-		r := lifecycle.Refusal{Of: subjectOf(controllerRef), By: controllerRef, Says: e.Message, At: at, SetLacksPods: isReplicaSetMissingPods(kind, object),
+		r := lifecycle.CreateRejection{Of: subjectOf(controllerRef), By: controllerRef, Message: e.Message, At: at, SetLacksPods: isReplicaSetMissingPods(kind, object),
 			Because: []report.Evidence{facts.EventEvidence(e, "the controller's last attempt")}}
 		if kind.Kind == workload.DaemonSet.Kind {
 			if d := daemonSets()[types.NamespacedName{Namespace: controllerRef.Namespace, Name: controllerRef.Name}]; d != nil && !setDaemonSetCounts(&r, d) {
@@ -167,7 +167,7 @@ func latestRejections(s *snapshot.Snapshot, n *facts.Node, requested []workload.
 			o := &objectsByKind[k.Kind][i]
 			if message := o.Refused(); message != "" && !needsNoMorePods(o) {
 				controllerRef := workload.Ref{Kind: k, Namespace: o.Namespace, Name: o.Name}
-				add(lifecycle.Refusal{Of: subjectOf(controllerRef), By: controllerRef, Says: message, SetLacksPods: isReplicaSetMissingPods(k, o),
+				add(lifecycle.CreateRejection{Of: subjectOf(controllerRef), By: controllerRef, Message: message, SetLacksPods: isReplicaSetMissingPods(k, o),
 					Because: []report.Evidence{{Source: "api:" + k.Resource + "/" + o.Namespace + "/" + o.Name, Field: "status.conditions[ReplicaFailure]", Value: message}}})
 			}
 		}
@@ -181,7 +181,7 @@ func latestRejections(s *snapshot.Snapshot, n *facts.Node, requested []workload.
 		}
 		r.Down = r.Wants > 0 && (r.Has == 0 || hasNoReadyPod(typed()[facts.ObjectRefOf(r.Of)]))
 	}
-	return slices.DeleteFunc(out, func(r lifecycle.Refusal) bool { return r.HasAllReplicas() && !r.SetLacksPods })
+	return slices.DeleteFunc(out, func(r lifecycle.CreateRejection) bool { return r.HasAllReplicas() && !r.SetLacksPods })
 }
 
 func hasNoReadyPod(owner *facts.Workload) bool {
@@ -208,7 +208,7 @@ func upToDateDaemonSets(s *snapshot.Snapshot) map[types.NamespacedName]*appsv1.D
 
 // setDaemonSetCounts copies a DaemonSet's desired and current pod counts into r, and reports whether it still lacks a pod.
 // With maxSurge, a rollout lacks pods even while every node has an old pod.
-func setDaemonSetCounts(r *lifecycle.Refusal, d *appsv1.DaemonSet) (lacksPod bool) {
+func setDaemonSetCounts(r *lifecycle.CreateRejection, d *appsv1.DaemonSet) (lacksPod bool) {
 	r.Wants = int64(d.Status.DesiredNumberScheduled)
 	r.Has = int64(d.Status.CurrentNumberScheduled)
 	r.SetLacksPods = d.Spec.UpdateStrategy.Type != appsv1.OnDeleteDaemonSetStrategyType && d.Status.UpdatedNumberScheduled < d.Status.DesiredNumberScheduled
@@ -246,7 +246,7 @@ type templateLabels struct {
 }
 
 // lookup returns the pod template labels of a workload whose pods were rejected, or nil if the workload was not read.
-func (t *templateLabels) lookup(r lifecycle.Refusal) labels.Set {
+func (t *templateLabels) lookup(r lifecycle.CreateRejection) labels.Set {
 	ref := r.Of
 	if ref.Kind.Kind == workload.CronJob.Kind { // its Job has the pod template
 		ref = r.By

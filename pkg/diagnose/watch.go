@@ -273,7 +273,7 @@ func rightsizingRemedies(pod *facts.Pod, verdict *watch.Verdict, findings []chec
 			findings[i].Remedies = nil
 		}
 	}
-	memoryFixes := memory.Settle(pod, verdict.Demands())
+	memoryFixes := memory.LowerLimitFixes(pod, verdict.Demands())
 	conclusion := []check.Remedy{verdict.Conclusion()}
 	if verdict.RaisedCPU() || len(memoryFixes) == 0 {
 		return slices.Concat(conclusion, cpuFixes, memoryFixes)

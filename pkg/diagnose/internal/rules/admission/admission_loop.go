@@ -253,7 +253,7 @@ func (n *nodeView) loop(g refusedGroup, subject report.Subject) (check.Finding, 
 // stopLoop ends the loop: at the node where it is to blame, else at the workload.
 func (n *nodeView) stopLoop(g refusedGroup) []check.Remedy {
 	last := g.pods[len(g.pods)-1]
-	if d, ok := deviceRefused(last); ok && (d.asked > 0 || d.cause != devicesAbsent) && (d.cause != devicesTaken || n.deviceState(d).unhealthy > 0) {
+	if d, ok := parseDeviceRejection(last); ok && (d.requested > 0 || d.cause != noHealthyDevices) && (d.cause != insufficientDevices || n.deviceState(d).unhealthy > 0) {
 		if n.cordoned(last.Spec.NodeName) {
 			return []check.Remedy{{Summary: "Keep the node cordoned until its devices work again."}}
 		}

@@ -58,9 +58,9 @@ func (n *nodeView) initTrap(a *admissionReplay, container string, subject report
 	f.Figures = a.figures(a.cpuWish(need), report.FigureCause.Row(fmt.Sprintf("container %s must reuse the CPUs of %s, and needs %d", container, check.Join(dropped), need)))
 	f.Arithmetic = fmt.Sprintf("NUMA node %s: %d free or reusable < %d", ids(nodes), here, need)
 	if len(dropped) == 1 {
-		f.Remedies = a.requestRemedy(n, dropped[0], corev1.ResourceCPU, cpuQuantity(need))
-		f.Remedies = append(f.Remedies, a.requestRemedy(n, dropped[0], corev1.ResourceCPU, milliQuantity(int64(a.container(dropped[0]).CPUs)*1000-1))...)
+		f.Remedies = a.changeRequestFixes(n, dropped[0], corev1.ResourceCPU, cpuQuantity(need))
+		f.Remedies = append(f.Remedies, a.changeRequestFixes(n, dropped[0], corev1.ResourceCPU, milliQuantity(int64(a.container(dropped[0]).CPUs)*1000-1))...)
 	}
-	f.Remedies = append(f.Remedies, a.policyRemedies(n)...)
+	f.Remedies = append(f.Remedies, a.topologyPolicyFixes(n)...)
 	return []check.Finding{f}
 }

@@ -19,12 +19,12 @@ import (
 
 func init() {
 	podRule(deviceHintsHang, report.KubeletWouldHang)
-	podRule(notBegun, report.KubeletWouldHang)
+	podRule(podNotPickedUp, report.KubeletWouldHang)
 	nodeRule(nodeWouldHang, report.KubeletWouldHang)
 }
 
-// nodeWouldHang speaks of a kubelet whose start does not come to an end: the
-// choice of the reserved CPUs by distribute-cpus-across-numa.
+// nodeWouldHang reports a kubelet that never finishes starting, because distribute-cpus-across-numa loops while it chooses the reserved
+// CPUs.
 func nodeWouldHang(n *nodeView) []check.Finding {
 	var out []check.Finding
 	for _, fault := range n.managers.StartFaults() {
@@ -50,12 +50,11 @@ func nodeWouldHang(n *nodeView) []check.Finding {
 	return out
 }
 
-// deviceHintsHang speaks of a pod with devices on a machine of many NUMA nodes: before
-// 1.37 the kubelet weighs every set of them, also of those without CPUs, as GPUs with
-// memory of their own are.
+// deviceHintsHang reports a pod with devices on a machine with many NUMA nodes. Before 1.37, the kubelet evaluates every subset of them,
+// including those without CPUs, such as GPUs with their own memory.
 func deviceHintsHang(pod *podView) []check.Finding {
 	if pod.Ended() || pod.Object.Status.StartTime != nil || pod.Object.Spec.NodeName == "" || pod.ConfigErr != nil || pod.Rules.Minor >= 37 ||
-		pod.Config.TopologyManagerPolicy == "none" || len(devicesOf(pod.Object)) == 0 {
+		pod.Config.TopologyManagerPolicy == "none" || len(requestedDevices(pod.Object)) == 0 {
 		return nil
 	}
 	topo, err := pod.Topology()
@@ -86,12 +85,11 @@ func deviceHintsHang(pod *podView) []check.Finding {
 	return []check.Finding{f}
 }
 
-// begins is how long a kubelet may take until it has seen a new pod.
-const begins = 3 * time.Minute
+// podPickupTimeout is how long a kubelet may take to notice a new pod.
+const podPickupTimeout = 3 * time.Minute
 
-// notBegun speaks of a pod that the kubelet of its node has never taken: one that does not
-// run, or that hangs over this pod or another.
-func notBegun(pod *podView) []check.Finding {
+// podNotPickedUp reports a pod that its node's kubelet has never picked up, because the kubelet is down or hangs on this pod or another.
+func podNotPickedUp(pod *podView) []check.Finding {
 	s := pod.Object.Status
 	i := slices.IndexFunc(s.Conditions, func(cond corev1.PodCondition) bool {
 		return cond.Type == corev1.PodScheduled && cond.Status == corev1.ConditionTrue
@@ -100,7 +98,7 @@ func notBegun(pod *podView) []check.Finding {
 		return nil
 	}
 	waits := pod.At.Sub(s.Conditions[i].LastTransitionTime.Time)
-	if waits < begins || len(deviceHintsHang(pod)) > 0 {
+	if waits < podPickupTimeout || len(deviceHintsHang(pod)) > 0 {
 		return nil
 	}
 	f := check.NewFinding(report.KubeletWouldHang, report.Likely, pod.Subject(""),
@@ -116,8 +114,7 @@ func notBegun(pod *podView) []check.Finding {
 	return []check.Finding{f}
 }
 
-// readmissionHangs speaks of a pod whose admission at the kubelet's next start
-// hangs, or ends the kubelet.
+// readmissionHangs reports a pod whose admission would hang or crash the kubelet at its next start.
 func (n *nodeView) readmissionHangs() []check.Finding {
 	_, refused, crash, err := n.restart()
 	if err != nil || crash == nil {

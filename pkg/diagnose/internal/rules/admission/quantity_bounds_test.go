@@ -36,12 +36,12 @@ func TestWhatIfAmongUncountable(t *testing.T) {
 
 // The sum of two amounts that int64 holds is shown whole.
 func TestMisfitSum(t *testing.T) {
-	m := misfit{resource: corev1.ResourceMemory, used: 5 << 60, requested: 5 << 60}
-	if got := m.sum(); got != "10Ei" {
+	m := fitFailure{resource: corev1.ResourceMemory, used: 5 << 60, requested: 5 << 60}
+	if got := m.formatTotal(); got != "10Ei" {
 		t.Error(got)
 	}
-	m = misfit{resource: corev1.ResourceCPU, used: 1500, requested: 500}
-	if got := m.sum(); got != "2" {
+	m = fitFailure{resource: corev1.ResourceCPU, used: 1500, requested: 500}
+	if got := m.formatTotal(); got != "2" {
 		t.Error(got)
 	}
 }

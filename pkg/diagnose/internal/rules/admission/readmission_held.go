@@ -107,7 +107,7 @@ type heldRefusal struct {
 // refusedWithHeld tells whether what is booked for the refused pod explains the
 // refusal at a restart.
 func (c *podView) refusedWithHeld() (heldRefusal, bool) {
-	if _, again, _ := c.refusedAgain(); !again || byFitCheck(c.Object.Status) {
+	if _, again, _ := c.refusedAgain(); !again || rejectedByFitCheck(c.Object.Status) {
 		return heldRefusal{}, false
 	}
 	m, err := c.managers.ReplayInput()
@@ -160,7 +160,7 @@ func (c *podView) heldTopology(h heldRefusal) check.Finding {
 	f.Because = append(f.Because, h.evidence()...)
 	f.Headline = "the pod's existing allocation violates policy " + k.TopologyManagerPolicy
 	f.Figures = []report.Figure{{Name: "allocated", Text: check.Clip(held)}}
-	f.Remedies = []check.Remedy{c.afresh()}
+	f.Remedies = []check.Remedy{c.recreateFix()}
 	f.Remedies[0].Effect = "The kubelet releases the old allocation and places the new pod under the current policy."
 	return f
 }

@@ -156,16 +156,16 @@ func readmissionRefused(c *podView) []check.Finding {
 	}
 	f.Reason, f.Key = rejectionIdentity(s)
 	f.Headline = "the kubelet on " + c.Node.Name + " restarted and rejected the running pod"
-	if d, ok := deviceRefused(c.Object); ok {
+	if d, ok := parseDeviceRejection(c.Object); ok {
 		state := c.host.deviceState(d)
 		f.Reason, f.Key = d.cause, string(d.resource)
 		var why string
 		f.Headline, why = c.describeDeviceRejection(d, state, true)
 		f.Summary = fmt.Sprintf("The kubelet on %s restarted and rejected a pod that it had admitted before: %s.", c.Node.Name, why)
-		f.Remedies = c.deviceRemedies(d, state)
+		f.Remedies = c.deviceRejectionFixes(d, state)
 		return []check.Finding{f}
 	}
-	f.Remedies = []check.Remedy{c.afresh()}
+	f.Remedies = []check.Remedy{c.recreateFix()}
 	f.Remedies[0].Effect = "The containers were killed, and their CPUs return to the shared pool."
 	if c.smtCheckedFirst() {
 		f.Remedies = append(f.Remedies, check.Remedy{
@@ -194,7 +194,7 @@ func (c *podView) readmissionCause() string {
 		return "The existing allocation violates a Topology Manager policy that took effect with the restart, or differs from the containers' requests."
 	case s.Reason == "NodeAffinity":
 		return "The node's labels no longer match the pod. The scheduler does not recheck them, but the kubelet does at startup."
-	case strings.HasPrefix(s.Reason, "OutOf") && byFitCheck(s):
+	case strings.HasPrefix(s.Reason, "OutOf") && rejectedByFitCheck(s):
 		return "The node's allocatable resources no longer cover the requests of all its pods."
 	}
 	return "At startup the kubelet readmits every pod in creation order, and this pod no longer passed."

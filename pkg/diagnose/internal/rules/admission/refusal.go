@@ -32,7 +32,7 @@ import (
 //	findings := n.refusals(a, subject)    // none where the managers admit the pod
 //
 // and what its own fit check, which comes after them, by n.fitCheck and
-// n.fitRefusal.
+// n.fitRejectionFinding.
 type admissionReplay struct {
 	from     managers.ReplayInput
 	pod      node.Pod
@@ -141,7 +141,7 @@ func (n *nodeView) refusals(a *admissionReplay, subject report.Subject) []check.
 		f.Headline = reason
 		out = append(out, f)
 	}
-	return a.helped(n, out)
+	return a.withGeneralFixes(n, out)
 }
 
 // managerReasons are the same whether a rejection is replayed or only read from the pod's status.

@@ -18,31 +18,31 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// candidate is a remedy that follows from a rejected pod's status and spec, with the pod that it produces. It is offered at
-// every access level. A replay records its outcome and adds further remedies, but never removes it.
-type candidate struct {
+// candidateFix is a fix that follows from a rejected pod's status and spec, with the pod that it produces. It is offered at every access
+// level. A replay records its outcome and adds further fixes, but never removes it.
+type candidateFix struct {
 	check.Remedy
 	pod *corev1.Pod
 }
 
-// candidates are those for the kubelet's message.
-func (p *podView) candidates() []candidate {
+// candidateFixes returns the fixes that follow from the kubelet's rejection message.
+func (p *podView) candidateFixes() []candidateFix {
 	words := p.refusedWords()
 	pod := managers.KubeletPod(p.Object).Pod
 	if m := unalignedCPUs().FindStringSubmatch(words); m != nil {
 		perCore, _ := strconv.ParseInt(m[2], 10, 64)
-		return slices.Concat(p.wholeCores(pod, perCore, true), p.wholeCores(pod, perCore, false))
+		return slices.Concat(p.wholeCoreFixes(pod, perCore, true), p.wholeCoreFixes(pod, perCore, false))
 	}
 	_, restarted, _ := p.refusedAgain()
 	switch failure := facts.ManagerErrorReason(words); {
 	case failure == facts.InsufficientCPUs && (restarted || len(p.justTerminated()) > 0), failure == facts.InsufficientMemory && restarted:
-		return []candidate{{p.afresh(), pod}} // what it lacked has been released since
+		return []candidateFix{{p.recreateFix(), pod}} // what it lacked has been released since
 	}
 	return nil
 }
 
-// wholeCores rounds the CPUs of all containers up or down to whole cores. One container that is left out rejects the pod.
-func (p *podView) wholeCores(pod *corev1.Pod, perCore int64, up bool) []candidate {
+// wholeCoreFixes rounds the CPUs of all containers up or down to whole cores. A single container with a partial core gets the pod rejected.
+func (p *podView) wholeCoreFixes(pod *corev1.Pod, perCore int64, up bool) []candidateFix {
 	if perCore < 2 {
 		return nil
 	}
@@ -63,10 +63,10 @@ func (p *podView) wholeCores(pod *corev1.Pod, perCore int64, up bool) []candidat
 		whole := cpuQuantity(int(count))
 		cpus := corev1.ResourceList{corev1.ResourceCPU: whole}
 		size := fmt.Sprintf("%d CPUs (whole cores) in container %s", count, container.Name)
-		r := withCut(fix.Recreate(p.Pod, container.Name, "Request "+size+".", cpus, cpus), pod, container.Name, corev1.ResourceCPU, whole)
+		r := withRequestCut(fix.Recreate(p.Pod, container.Name, "Request "+size+".", cpus, cpus), pod, container.Name, corev1.ResourceCPU, whole)
 		each = append(each, r)
 		sizes = append(sizes, size)
-		pod = requesting(pod, container.Name, corev1.ResourceCPU, whole)
+		pod = podWithRequest(pod, container.Name, corev1.ResourceCPU, whole)
 	}
 	switch machine := p.VirtualMachine(); {
 	case len(each) == 0:
@@ -76,9 +76,9 @@ func (p *podView) wholeCores(pod *corev1.Pod, perCore int64, up bool) []candidat
 		if up {
 			summary = fmt.Sprintf("Make the vCPUs of VirtualMachine %s, plus one for isolateEmulatorThread, a multiple of %d. KubeVirt's AlignCPUs gate with the annotation alpha.kubevirt.io/EmulatorThreadCompleteToEvenParity rounds up for you.", machine, perCore)
 		}
-		return []candidate{{check.Remedy{Summary: summary}, pod}}
+		return []candidateFix{{check.Remedy{Summary: summary}, pod}}
 	case len(each) == 1:
-		return []candidate{{each[0], pod}}
+		return []candidateFix{{each[0], pod}}
 	}
 	all := check.Remedy{Summary: "Request " + check.Join(sizes) + ".", Cut: each[0].Cut}
 	if metav1.GetControllerOfNoCopy(p.Object) != nil { // a copy of a bare pod has the change of only one container
@@ -92,23 +92,23 @@ func (p *podView) wholeCores(pod *corev1.Pod, perCore int64, up bool) []candidat
 			all.Cautions = all.Cautions.And(p.Manager().Warning("the pod's workload"))
 		}
 	}
-	return []candidate{{all, pod}}
+	return []candidateFix{{all, pod}}
 }
 
-func uncheckedRemedies(candidates []candidate) (out []check.Remedy) {
+func uncheckedFixes(candidates []candidateFix) (out []check.Remedy) {
 	for _, candidate := range candidates {
 		out = append(out, candidate.Remedy)
 	}
 	return out
 }
 
-// checkedRemedies replays each candidate on the node's present state. One that the replay cannot decide stays unchecked.
-func (a *admissionReplay) checkedRemedies(n *nodeView, candidates []candidate) (out []check.Remedy) {
+// checkedFixes replays each candidate on the node's present state. One that the replay cannot decide stays unchecked.
+func (a *admissionReplay) checkedFixes(n *nodeView, candidates []candidateFix) (out []check.Remedy) {
 	for _, candidate := range candidates {
-		switch answer, rejection := n.admission(a.remedied(), node.Pod{Pod: candidate.pod}); answer {
+		switch answer, rejection := n.simulateAdmission(a.remedied(), node.Pod{Pod: candidate.pod}); answer {
 		case facts.Yes:
 			candidate.Effect = replayedEffect
-			candidate.Check = a.admitted()
+			candidate.Check = a.admittedCheck()
 		case facts.No:
 			candidate.Remedy = check.Remedy{Summary: candidate.Summary, Check: &report.Check{Outcome: report.Fails, Reason: nodefix.PodWouldBeRejected,
 				Detail: fmt.Sprintf("Node %s would reject that pod now: %s.", n.Name, rejection)}}
@@ -118,11 +118,11 @@ func (a *admissionReplay) checkedRemedies(n *nodeView, candidates []candidate) (
 	return out
 }
 
-// assumesEmptyNode reports that the checkpoints were not read. A rejection is then certain, but an admission is not.
+// assumesEmptyNode reports whether the checkpoints were not read. A rejection is then certain, but an admission is not.
 func (a *admissionReplay) assumesEmptyNode() bool { return a.past && a.present == nil }
 
-// admitted is the check of a remedy whose pod the replay admits.
-func (a *admissionReplay) admitted() *report.Check {
+// admittedCheck returns the check result for a fix whose pod the replay admits.
+func (a *admissionReplay) admittedCheck() *report.Check {
 	if a.assumesEmptyNode() {
 		return nodefix.NotChecked(nodefix.ReplayUnavailable, "An empty node would admit the pod, but the allocations of other pods were not read.")
 	}
@@ -130,6 +130,6 @@ func (a *admissionReplay) admitted() *report.Check {
 	return &report.Check{Outcome: report.Clears, Passed: passed, Detail: report.PassedText(passed)}
 }
 
-func anyUsable(remedies []check.Remedy) bool {
+func anyUsableFix(remedies []check.Remedy) bool {
 	return slices.ContainsFunc(remedies, func(r check.Remedy) bool { return !check.Failed(r) })
 }

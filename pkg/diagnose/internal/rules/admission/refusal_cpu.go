@@ -36,22 +36,22 @@ func (n *nodeView) smtRefused(a *admissionReplay, smt cpumanager.SMTAlignmentErr
 		f.Headline = fmt.Sprintf("requests %s, but full-pcpus-only needs a multiple of %d", check.Plural(smt.Requested, "CPU"), per)
 		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("%s assigns only whole cores (full-pcpus-only)", n.Name))}
 		f.Arithmetic = fmt.Sprintf("%d mod %d = %d, not 0", smt.Requested, per, smt.Requested%per)
-		if anyUsable(a.offered) {
+		if anyUsableFix(a.offered) {
 			return f
 		}
 		if len(a.offered) == 0 { // the pod is from a file, or its status has no figures
 			for _, size := range []int{less, more} {
-				f.Remedies = append(f.Remedies, a.requestRemedy(n, container, corev1.ResourceCPU, cpuQuantity(size))...)
+				f.Remedies = append(f.Remedies, a.changeRequestFixes(n, container, corev1.ResourceCPU, cpuQuantity(size))...)
 			}
 		}
 		if fraction := (smt.Requested-1)*1000 + 999; len(f.Remedies) == 0 {
-			f.Remedies = a.requestRemedy(n, container, corev1.ResourceCPU, milliQuantity(int64(fraction)))
+			f.Remedies = a.changeRequestFixes(n, container, corev1.ResourceCPU, milliQuantity(int64(fraction)))
 			for i := range f.Remedies {
 				f.Remedies[i].Summary = fmt.Sprintf("Rounding up to %s (whole cores) would also be rejected. %s", check.Plural(more, "CPU"), f.Remedies[i].Summary)
 			}
 		}
 		if len(f.Remedies) == 0 {
-			f.Remedies = a.roomRemedies(n)
+			f.Remedies = a.removeOtherPodFixes(n)
 		}
 		return f
 	}
@@ -77,7 +77,7 @@ func (n *nodeView) smtRefused(a *admissionReplay, smt cpumanager.SMTAlignmentErr
 	}
 	f.Figures = a.figures(a.cpuWish(smt.Requested), report.FigureCause.Row(rule))
 	f.Arithmetic = fmt.Sprintf("shared pool %s without cores %s = %s: %d < %d", pool, reserved, setOrNone(free), free.Size(), smt.Requested)
-	f.Remedies = append(a.cpuRemedies(n, container, min(free.Size(), smt.Requested-1)/per*per, -per), a.roomRemedies(n)...)
+	f.Remedies = append(a.cpuCountFixes(n, container, min(free.Size(), smt.Requested-1)/per*per, -per), a.removeOtherPodFixes(n)...)
 	return f
 }
 
@@ -91,10 +91,10 @@ func (n *nodeView) cpusExhausted(a *admissionReplay, container string, subject r
 		a.requestEvidence(container, corev1.ResourceCPU, fmt.Sprint(need)),
 		n.defaultSetEvidence(a, a.node.CPU.State.Default, "the shared pool"),
 		n.setAsideEvidence(a, "never assigned exclusively"))
-	f.Headline = fmt.Sprintf("requests %s, but %s on %s", check.Plural(need, "CPU"), onlyFree(fmt.Sprint(all.Size())), n.Name)
+	f.Headline = fmt.Sprintf("requests %s, but %s on %s", check.Plural(need, "CPU"), onlyFreeText(fmt.Sprint(all.Size())), n.Name)
 	f.Figures = a.figures(a.cpuWish(need), report.FigureCause.Row("a Guaranteed pod with an integer CPU request needs exclusive CPUs"))
 	f.Arithmetic = fmt.Sprintf("shared pool %s without the reserved %s = %s: %d < %d", a.node.CPU.State.Default, a.node.CPU.Reserved, setOrNone(free), all.Size(), need)
-	f.Remedies = append(a.cpuRemedies(n, container, min(all.Size(), need-1), -1), a.roomRemedies(n)...)
+	f.Remedies = append(a.cpuCountFixes(n, container, min(all.Size(), need-1), -1), a.removeOtherPodFixes(n)...)
 	n.heldForInit(&f, need-all.Size())
 	return f
 }

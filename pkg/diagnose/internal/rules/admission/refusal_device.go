@@ -20,10 +20,10 @@ import (
 
 // Why the kubelet's device manager rejected a pod.
 const (
-	devicesAbsent    report.Reason = "NoHealthyDevices"
-	devicesLost      report.Reason = "AllocatedDevicesUnhealthy"
-	devicesTaken     report.Reason = "InsufficientDevices"
-	devicePluginGone report.Reason = "DevicePluginUnavailable"
+	noHealthyDevices          report.Reason = "NoHealthyDevices"
+	allocatedDevicesUnhealthy report.Reason = "AllocatedDevicesUnhealthy"
+	insufficientDevices       report.Reason = "InsufficientDevices"
+	devicePluginUnavailable   report.Reason = "DevicePluginUnavailable"
 )
 
 var (
@@ -31,43 +31,43 @@ var (
 	devicePluginErrors  = signatures.Load("device-plugin")
 )
 
-// deviceRefusal is the kubelet's message about a device that it could not allocate, parsed.
-type deviceRefusal struct {
+// deviceRejection is the kubelet's message about a device that it could not allocate, parsed.
+type deviceRejection struct {
 	cause    report.Reason
 	shortFix string
 	// resource is "" if neither the message nor the pod's limits identify it.
-	resource    corev1.ResourceName
-	asked, free int64
-	pluginError string
+	resource        corev1.ResourceName
+	requested, free int64
+	pluginError     string
 }
 
-// deviceRefused parses a rejection's message. It returns false if the message is not about devices.
-func deviceRefused(pod *corev1.Pod) (deviceRefusal, bool) {
+// parseDeviceRejection parses a rejection's message. It returns false if the message is not about devices.
+func parseDeviceRejection(pod *corev1.Pod) (deviceRejection, bool) {
 	words := strings.TrimSuffix(strings.TrimSuffix(pod.Status.Message, "."), ", which is unexpected")
 	if s, ok := ReadShortage(words); ok {
 		// The fit check uses the node's allocatable, which is 0 until the device plugin registers.
-		d := deviceRefusal{cause: devicesAbsent, shortFix: "check the device plugin", resource: corev1.ResourceName(s.Resource), asked: int64(s.Requested)}
+		d := deviceRejection{cause: noHealthyDevices, shortFix: "check the device plugin", resource: corev1.ResourceName(s.Resource), requested: int64(s.Requested)}
 		return d, facts.IsExtendedResource(d.resource) && s.Capacity == 0
 	}
 	m, ok := deviceManagerErrors.Match(words)
-	d := deviceRefusal{cause: m.Reason, shortFix: m.ShortFix, resource: corev1.ResourceName(m.Key), pluginError: m.Values["error"]}
-	if d.cause == devicesTaken {
-		d.asked, _ = strconv.ParseInt(m.Values["requested"], 10, 64)
+	d := deviceRejection{cause: m.Reason, shortFix: m.ShortFix, resource: corev1.ResourceName(m.Key), pluginError: m.Values["error"]}
+	if d.cause == insufficientDevices {
+		d.requested, _ = strconv.ParseInt(m.Values["requested"], 10, 64)
 		d.free, _ = strconv.ParseInt(m.Values["available"], 10, 64)
 		return d, true
 	}
-	asked := devicesOf(pod)
+	asked := requestedDevices(pod)
 	if d.resource == "" && len(asked) == 1 {
 		for name := range asked {
 			d.resource = name
 		}
 	}
-	d.asked = asked[d.resource]
+	d.requested = asked[d.resource]
 	return d, ok
 }
 
-// devicesOf counts the devices that a pod requests: the sum over its containers, or the largest init container's request if that is more.
-func devicesOf(pod *corev1.Pod) map[corev1.ResourceName]int64 {
+// requestedDevices counts the devices that a pod requests: the sum over its containers, or the largest init container's request if that is more.
+func requestedDevices(pod *corev1.Pod) map[corev1.ResourceName]int64 {
 	out := map[corev1.ResourceName]int64{}
 	for i := range pod.Spec.Containers {
 		for name, q := range pod.Spec.Containers[i].Resources.Limits {
@@ -86,8 +86,8 @@ func devicesOf(pod *corev1.Pod) map[corev1.ResourceName]int64 {
 	return out
 }
 
-// device names the resource.
-func (d deviceRefusal) device() string { return cmp.Or(string(d.resource), "a device") }
+// resourceName names the resource.
+func (d deviceRejection) resourceName() string { return cmp.Or(string(d.resource), "a device") }
 
 // deviceState is the current state of one device resource on a node.
 type deviceState struct {
@@ -97,7 +97,7 @@ type deviceState struct {
 	plugin            *corev1.Pod
 }
 
-func (n *nodeView) deviceState(d deviceRefusal) deviceState {
+func (n *nodeView) deviceState(d deviceRejection) deviceState {
 	s := deviceState{plugin: facts.DevicePlugin(n.Pods, d.resource)}
 	if n.Object == nil || d.resource == "" {
 		return s
@@ -110,30 +110,30 @@ func (n *nodeView) deviceState(d deviceRefusal) deviceState {
 	}
 	for i := range n.Pods {
 		if p := &n.Pods[i]; facts.IsActivePod(p) {
-			s.held += devicesOf(p)[d.resource]
+			s.held += requestedDevices(p)[d.resource]
 		}
 	}
 	return s
 }
 
-// holdersOf are the active pods of the node that ask for a device.
-func (n *nodeView) holdersOf(resource corev1.ResourceName) []string {
+// podsRequesting returns the names of the node's active pods that request a device.
+func (n *nodeView) podsRequesting(resource corev1.ResourceName) []string {
 	var out []string
 	for i := range n.Pods {
-		if p := &n.Pods[i]; facts.IsActivePod(p) && devicesOf(p)[resource] > 0 {
+		if p := &n.Pods[i]; facts.IsActivePod(p) && requestedDevices(p)[resource] > 0 {
 			out = append(out, p.Namespace+"/"+p.Name)
 		}
 	}
 	return out
 }
 
-// enough reports whether the node now has as many free devices as the pod requests.
-func (s deviceState) enough(d deviceRefusal) bool {
-	return s.known && d.asked > 0 && s.allocatable-s.held >= d.asked
+// hasEnoughFor reports whether the node now has as many free devices as the pod requests.
+func (s deviceState) hasEnoughFor(d deviceRejection) bool {
+	return s.known && d.requested > 0 && s.allocatable-s.held >= d.requested
 }
 
 // deviceFinding explains a rejection for lack of a device. again means that a restarted kubelet rejected a pod it had admitted.
-func (p *podView) deviceFinding(d deviceRefusal, again bool) check.Finding {
+func (p *podView) deviceFinding(d deviceRejection, again bool) check.Finding {
 	state := p.host.deviceState(d)
 	headline, why := p.describeDeviceRejection(d, state, again)
 	f := check.NewFinding(report.RefusalUnexplained, report.Proven, p.Subject(""),
@@ -142,20 +142,20 @@ func (p *podView) deviceFinding(d deviceRefusal, again bool) check.Finding {
 	f.Key = string(d.resource)
 	f.ShortFix = d.shortFix
 	f.Headline = headline
-	if d.cause == devicesTaken && state.enough(d) && p.PodsErr == nil {
+	if d.cause == insufficientDevices && state.hasEnoughFor(d) && p.PodsErr == nil {
 		f.Figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("%d of %d are free now; they may have been unhealthy or allocated to deleted pods", state.allocatable-state.held, state.allocatable))}
 	}
-	if holders := p.host.holdersOf(d.resource); d.cause == devicesTaken && !state.enough(d) && len(holders) > 0 {
+	if holders := p.host.podsRequesting(d.resource); d.cause == insufficientDevices && !state.hasEnoughFor(d) && len(holders) > 0 {
 		text := strings.Join(holders[:min(2, len(holders))], ", ")
 		if more := len(holders) - 2; more > 0 {
 			text += fmt.Sprintf(" and %s", check.Plural(more, "other pod"))
 		}
 		f.Figures = []report.Figure{{Name: "used by", Text: text}}
 	}
-	if d.cause == devicesTaken {
+	if d.cause == insufficientDevices {
 		p.noteCustomScheduler(&f)
 	}
-	if d.cause == devicesAbsent && state.enough(d) {
+	if d.cause == noHealthyDevices && state.hasEnoughFor(d) {
 		f.Figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("the node now has %d; the device plugin had probably not registered yet", state.allocatable))}
 	}
 	if d.pluginError != "" {
@@ -177,25 +177,25 @@ func (p *podView) deviceFinding(d deviceRefusal, again bool) check.Finding {
 		}
 		f.Because = append(f.Because, report.Evidence{Source: "api:pods/" + pod.Namespace + "/" + pod.Name, Field: "status.containerStatuses[].restartCount", Value: fmt.Sprint(restarts), Means: "the device plugin, judging by its name"})
 	}
-	f.Remedies = p.deviceRemedies(d, state)
+	f.Remedies = p.deviceRejectionFixes(d, state)
 	return f
 }
 
 // describeDeviceRejection returns the headline and the explanation of a rejection for lack of a device.
-func (p *podView) describeDeviceRejection(d deviceRefusal, s deviceState, again bool) (headline, why string) {
-	device := d.device()
+func (p *podView) describeDeviceRejection(d deviceRejection, s deviceState, again bool) (headline, why string) {
+	device := d.resourceName()
 	node := p.Node.Name
 	switch d.cause {
-	case devicesTaken:
-		headline = fmt.Sprintf("requests %d %s, but %s on %s", d.asked, device, onlyFree(fmt.Sprint(d.free)), node)
-		why = fmt.Sprintf("the pod requests %d %s, and the kubelet counted %d free", d.asked, device, d.free)
-		if s.enough(d) && p.PodsErr == nil {
+	case insufficientDevices:
+		headline = fmt.Sprintf("requests %d %s, but %s on %s", d.requested, device, onlyFreeText(fmt.Sprint(d.free)), node)
+		why = fmt.Sprintf("the pod requests %d %s, and the kubelet counted %d free", d.requested, device, d.free)
+		if s.hasEnoughFor(d) && p.PodsErr == nil {
 			why += fmt.Sprintf("; the requests of the active pods leave %d of %d free, so the devices were unhealthy or allocated to terminating or deleted pods", s.allocatable-s.held, s.allocatable)
 		}
-	case devicesLost:
+	case allocatedDevicesUnhealthy:
 		headline = fmt.Sprintf("the pod's %s is no longer healthy", device)
 		why = fmt.Sprintf("the device plugin no longer reports the pod's %s as healthy", device)
-	case devicesAbsent:
+	case noHealthyDevices:
 		headline = fmt.Sprintf("%s had no healthy %s at admission", node, device)
 		why = fmt.Sprintf("no device plugin was advertising a healthy %s", device)
 		if again {
@@ -205,16 +205,16 @@ func (p *podView) describeDeviceRejection(d deviceRefusal, s deviceState, again 
 		if noneHealthy := s.known && s.allocatable == 0 && s.unhealthy > 0; noneHealthy && again {
 			headline = check.Headline(fmt.Sprintf("none of %d %s is healthy after a kubelet restart", s.unhealthy, device))
 		}
-	case devicePluginGone:
+	case devicePluginUnavailable:
 		headline = fmt.Sprintf("the device plugin for %s stopped responding on %s", cmp.Or(string(d.resource), "the pod's device"), node)
 		why = "the device plugin did not complete the call: it crashed, restarted or timed out"
 	default:
 		headline = "a device plugin on " + node + " returned an error"
 		why = "the device plugin returned an error"
 	}
-	if next := p.successor(); next != nil && !again {
+	if next := p.runningReplacement(); next != nil && !again {
 		state := "free"
-		if d.cause == devicesAbsent {
+		if d.cause == noHealthyDevices {
 			state = "registered"
 		}
 		headline = fmt.Sprintf("%s was not %s yet; pod %s has it now", device, state, next.Name)
@@ -223,8 +223,8 @@ func (p *podView) describeDeviceRejection(d deviceRefusal, s deviceState, again 
 	return headline, why
 }
 
-// successor is a later pod of the same controller that runs on the node with such a device.
-func (p *podView) successor() *corev1.Pod {
+// runningReplacement is a later pod of the same controller that runs on the node with such a device.
+func (p *podView) runningReplacement() *corev1.Pod {
 	owner := metav1.GetControllerOf(p.Object)
 	if owner == nil {
 		return nil
@@ -234,36 +234,36 @@ func (p *podView) successor() *corev1.Pod {
 		if o := metav1.GetControllerOf(pod); o == nil || o.UID != owner.UID {
 			continue
 		}
-		if pod.Status.Phase == corev1.PodRunning && len(devicesOf(pod)) > 0 && pod.CreationTimestamp.After(p.Object.CreationTimestamp.Time) {
+		if pod.Status.Phase == corev1.PodRunning && len(requestedDevices(pod)) > 0 && pod.CreationTimestamp.After(p.Object.CreationTimestamp.Time) {
 			return pod
 		}
 	}
 	return nil
 }
 
-// deviceRemedies repair the node's devices, or recreate the pod if they are available now.
-func (p *podView) deviceRemedies(d deviceRefusal, s deviceState) []check.Remedy {
-	recreate := p.afresh()
-	if p.successor() != nil {
+// deviceRejectionFixes repairs the node's devices, or recreates the pod if they are available now.
+func (p *podView) deviceRejectionFixes(d deviceRejection, s deviceState) []check.Remedy {
+	recreate := p.recreateFix()
+	if p.runningReplacement() != nil {
 		return []check.Remedy{{Summary: "Delete the failed pods. The kubelet does not retry them.",
 			Steps:    deleteFailedPods(p.Object.Namespace, p.Node.Name),
 			Cautions: report.Warn(report.CautionDataLoss, "This deletes every failed pod of the namespace on that node.")}}
 	}
 	named := slices.ContainsFunc(p.Containers(), func(container facts.Container) bool { _, ok := container.Resources.Limits[d.resource]; return ok })
 	switch {
-	case d.cause == devicesAbsent && named && d.asked == 0:
+	case d.cause == noHealthyDevices && named && d.requested == 0:
 		return []check.Remedy{{Summary: fmt.Sprintf("Remove %s: 0 from the pod's resources. The kubelet requires a healthy device even for a request of 0.", d.resource)}}
-	case d.cause == devicesAbsent && s.enough(d):
-		recreate.Effect = fmt.Sprintf("The node now has %d %s.", s.allocatable, d.device())
+	case d.cause == noHealthyDevices && s.hasEnoughFor(d):
+		recreate.Effect = fmt.Sprintf("The node now has %d %s.", s.allocatable, d.resourceName())
 		return []check.Remedy{recreate}
-	case d.cause == devicesTaken && s.unhealthy == 0 && s.enough(d) && p.PodsErr == nil:
+	case d.cause == insufficientDevices && s.unhealthy == 0 && s.hasEnoughFor(d) && p.PodsErr == nil:
 		recreate.Summary += " If new pods are also rejected, read the device plugin's log, then restart the kubelet."
 		return []check.Remedy{recreate, {
 			Summary: "Recreate the pod. If new pods are also rejected, restart the kubelet to release devices of deleted pods.",
 			Steps:   nodefix.RestartKubelet(p.Pod.Node), Effect: "Running pods keep running, and the kubelet readmits them.",
 		}}
-	case d.cause == devicesTaken && s.unhealthy == 0:
-		return p.elsewhere(makeRoom)
+	case d.cause == insufficientDevices && s.unhealthy == 0:
+		return p.retryOnOtherNodeFixes(freeCapacityAdvice)
 	}
 	look := check.Remedy{Action: report.ActionNext, Summary: "Read the device plugin's log, fix or restart the plugin, then recreate the pod."}
 	if devicePluginErrors.Is(d.pluginError, "SchedulerMismatch") {
@@ -275,7 +275,7 @@ func (p *podView) deviceRemedies(d deviceRefusal, s deviceState) []check.Remedy 
 		return []check.Remedy{look}
 	}
 	partlyUnhealthy := s.unhealthy > 0 && s.allocatable > 0
-	if devicePluginErrors.Is(d.pluginError, "DeviceBroken") || d.cause == devicesTaken || partlyUnhealthy {
+	if devicePluginErrors.Is(d.pluginError, "DeviceBroken") || d.cause == insufficientDevices || partlyUnhealthy {
 		return []check.Remedy{cordon, look}
 	}
 	return []check.Remedy{look, cordon}

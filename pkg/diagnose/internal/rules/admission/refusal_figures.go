@@ -23,7 +23,7 @@ func (a *admissionReplay) hasOrHad() string {
 	return "has"
 }
 
-// headline is why the policy says no for this resource, in one clause.
+// headline says in one clause why the policy rejects the request for this resource.
 func (r resourceHints) headline(a *admissionReplay, node string) string {
 	nodes := "no NUMA node " + a.hasOrHad()
 	if policy := a.from.Config.Kubelet.TopologyManagerPolicy; policy != "single-numa-node" {
@@ -35,16 +35,16 @@ func (r resourceHints) headline(a *admissionReplay, node string) string {
 	case r.free == nil:
 		return nodes + " " + r.text() + " free"
 	case r.sum() < r.need:
-		return fmt.Sprintf("requests %s, but %s on %s", r.text(), onlyFree(r.amount(r.sum())), node)
+		return fmt.Sprintf("requests %s, but %s on %s", r.text(), onlyFreeText(r.amount(r.sum())), node)
 	}
-	if most, at := r.most(r.fewest(a)); most >= r.need {
+	if most, at := r.most(r.allowedNUMANodeCount(a)); most >= r.need {
 		return fmt.Sprintf("%s free on %s, but the pod cannot be placed there", r.text(), numaText(at))
 	}
 	return nodes + " " + r.text() + " free"
 }
 
-// fewest is the size of the sets of NUMA nodes that the policy admits.
-func (r resourceHints) fewest(a *admissionReplay) int {
+// allowedNUMANodeCount returns how many NUMA nodes the policy lets the request span.
+func (r resourceHints) allowedNUMANodeCount(a *admissionReplay) int {
 	if least, known := r.least(); known && a.from.Config.Kubelet.TopologyManagerPolicy != "single-numa-node" {
 		return least
 	}
@@ -55,8 +55,8 @@ func (r resourceHints) fewest(a *admissionReplay) int {
 func (a *admissionReplay) figures(hints resourceHints, first report.Figure) []report.Figure {
 	out := []report.Figure{first}
 	if !hints.hasLinePerNode() {
-		for _, nodes := range hints.alike(maxFigures - 1) {
-			out = append(out, hints.share(nodes))
+		for _, nodes := range hints.groupEqualNodes(maxFigures - 1) {
+			out = append(out, hints.allocationFigure(nodes))
 		}
 		return out
 	}
@@ -66,7 +66,7 @@ func (a *admissionReplay) figures(hints resourceHints, first report.Figure) []re
 			out = append(out, cpus.Figure(node))
 			continue
 		}
-		out = append(out, hints.share([]int{id}))
+		out = append(out, hints.allocationFigure([]int{id}))
 	}
 	return out
 }
@@ -74,8 +74,8 @@ func (a *admissionReplay) figures(hints resourceHints, first report.Figure) []re
 // hasLinePerNode reports whether each NUMA node gets its own line.
 func (r resourceHints) hasLinePerNode() bool { return len(r.free) < maxFigures }
 
-// alike groups the NUMA nodes with equal free and total amounts, and keeps the groups with the most free.
-func (r resourceHints) alike(most int) [][]int {
+// groupEqualNodes groups the NUMA nodes with equal free and total amounts, and keeps the groups with the most free.
+func (r resourceHints) groupEqualNodes(most int) [][]int {
 	groups := map[[2]uint64][]int{}
 	for _, id := range r.nodes() {
 		key := [2]uint64{r.free[id], r.total[id]}
@@ -93,19 +93,19 @@ func (r resourceHints) alike(most int) [][]int {
 	return out
 }
 
-// short formats an amount without the resource's name, where the unit implies it.
-func (r resourceHints) short(v uint64) string {
+// formatShort formats an amount without the resource's name, where the unit implies it.
+func (r resourceHints) formatShort(v uint64) string {
 	if r.name == "cpu" {
 		return r.amountOf(v)
 	}
 	return r.amount(v)
 }
 
-// share is the figure for a group of equal NUMA nodes.
-func (r resourceHints) share(nodes []int) report.Figure {
+// allocationFigure is the figure for a group of equal NUMA nodes.
+func (r resourceHints) allocationFigure(nodes []int) report.Figure {
 	free := r.free[nodes[0]]
 	total := r.total[nodes[0]]
-	f := report.Figure{Name: "NUMA " + ids(nodes), Text: fmt.Sprintf("%s of %s allocated, %s free", r.amount(total-min(free, total)), r.short(total), r.amount(free))}
+	f := report.Figure{Name: "NUMA " + ids(nodes), Text: fmt.Sprintf("%s of %s allocated, %s free", r.amount(total-min(free, total)), r.formatShort(total), r.amount(free))}
 	if len(nodes) > 1 {
 		f.Text += " on each"
 	}
@@ -148,18 +148,18 @@ func (r resourceHints) freeText() string {
 
 // requirementText describes the alignment that the policy required for a resource.
 func (r resourceHints) requirementText(a *admissionReplay, node string) string {
-	return fmt.Sprintf("%s on %s of %s (%s)%s", r.text(), oneOrMore(r.fewest(a)), node, a.from.Config.Kubelet.TopologyManagerPolicy, r.freeText())
+	return fmt.Sprintf("%s on %s of %s (%s)%s", r.text(), numaNodeCountText(r.allowedNUMANodeCount(a)), node, a.from.Config.Kubelet.TopologyManagerPolicy, r.freeText())
 }
 
-func oneOrMore(nodes int) string {
+func numaNodeCountText(nodes int) string {
 	if nodes == 1 {
 		return "one NUMA node"
 	}
 	return check.Plural(nodes, "NUMA node")
 }
 
-// onlyFree completes "requests 4 CPUs, but".
-func onlyFree(amount string) string {
+// onlyFreeText completes "requests 4 CPUs, but".
+func onlyFreeText(amount string) string {
 	if amount == "0" {
 		return "none is free"
 	}

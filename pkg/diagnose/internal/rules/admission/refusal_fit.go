@@ -17,8 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// byFitCheck reports whether the kubelet's fit check rejected a pod.
-func byFitCheck(s corev1.PodStatus) bool {
+// rejectedByFitCheck reports whether the kubelet's fit check rejected a pod.
+func rejectedByFitCheck(s corev1.PodStatus) bool {
 	reason := facts.RejectionReason(s)
 	switch reason {
 	case "NodeAffinity", "NodeName", "NodePorts", "TaintToleration", "PodOSNotSupported":
@@ -30,26 +30,27 @@ func byFitCheck(s corev1.PodStatus) bool {
 // fitsNow is a rejection by a fit check that the pod would pass now.
 const fitsNow report.Reason = "FitsNow"
 
-// fitRefused explains a rejection by the kubelet's fit check, from the current requests if they still cause it, or else from its message.
-func (p *podView) fitRefused() []check.Finding {
+// explainFitRejection explains a rejection by the kubelet's fit check, from the current requests if they still cause it, or else from its
+// message.
+func (p *podView) explainFitRejection() []check.Finding {
 	s := p.Object.Status
 	s.Reason = facts.RejectionReason(s)
 	source := "api:pods/" + p.Object.Namespace + "/" + p.Object.Name
 	pod := managers.KubeletPod(p.Object).Pod
 	if misfits, known := p.host.fitCheck(pod, source); known {
-		if i := slices.IndexFunc(misfits, func(m misfit) bool {
-			return m.reason == s.Reason || (s.Reason == facts.OutOfCapacity && isCPUOrMemory(m.resource))
+		if i := slices.IndexFunc(misfits, func(failure fitFailure) bool {
+			return failure.reason == s.Reason || (s.Reason == facts.OutOfCapacity && isCPUOrMemory(failure.resource))
 		}); i >= 0 {
 			first := misfits[i]
 			rest := slices.Delete(slices.Clone(misfits), i, i+1)
-			f := p.host.fitRefusal(append([]misfit{first}, rest...), pod, p.Subject(""), source)
-			search := elsewhere(p.Pod)
-			if r, ok := p.neverFits(&f, first); ok {
+			f := p.host.fitRejectionFinding(append([]fitFailure{first}, rest...), pod, p.Subject(""), source)
+			search := otherNodeFixes(p.Pod)
+			if r, ok := p.explainExceedsAllocatable(&f, first); ok {
 				f.Remedies = r
-				search = onLargerNode(p.Pod)
+				search = largerNodeFixes(p.Pod)
 			}
 			if !p.unrelatedToCapacity(first) {
-				f.Remedies = rankByLoss(append(f.Remedies, search...))
+				f.Remedies = rankByCost(append(f.Remedies, search...))
 			}
 			return []check.Finding{f}
 		}
@@ -66,41 +67,41 @@ func (p *podView) fitRefused() []check.Finding {
 		f.Headline = short.Headline()
 		f.Summary = fmt.Sprintf("The kubelet rejected the pod in its fit check, which runs after the resource managers (%s): %s.", s.Reason, short.Why())
 		if name := corev1.ResourceName(short.Resource); short.Used > 0 && isCPUOrMemory(name) {
-			f.Figures = []report.Figure{{Name: "requests", Text: fmt.Sprintf("other pods requested %s of %s %s, whether used or not", short.short(short.Used), short.short(short.Capacity), name)}}
+			f.Figures = []report.Figure{{Name: "requests", Text: fmt.Sprintf("other pods requested %s of %s %s, whether used or not", short.formatShort(short.Used), short.formatShort(short.Capacity), name)}}
 		}
 		if short.Used > 0 && len(f.Figures) == 0 {
-			f.Figures = []report.Figure{{Name: "requests", Text: fmt.Sprintf("other pods requested %s of %s", short.short(short.Used), short.short(short.Capacity))}}
+			f.Figures = []report.Figure{{Name: "requests", Text: fmt.Sprintf("other pods requested %s of %s", short.formatShort(short.Used), short.formatShort(short.Capacity))}}
 		}
 		if short.Resource == string(corev1.ResourcePods) {
-			f.Figures = []report.Figure{{Name: "maxPods", Text: short.short(short.Capacity)}}
+			f.Figures = []report.Figure{{Name: "maxPods", Text: short.formatShort(short.Capacity)}}
 		}
 		if short.Used > short.Capacity {
 			// No scheduler fills a node so far: pods that have ended are in the sum.
 			f.Headline = "the kubelet probably still counted terminated pods"
-			f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("the kubelet counted requests of %s, but allocatable is %s", short.short(short.Used), short.short(short.Capacity)))}
+			f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("the kubelet counted requests of %s, but allocatable is %s", short.formatShort(short.Used), short.formatShort(short.Capacity)))}
 			p.noteTerminatedPodBug(&f)
 		}
 	}
 
-	f.Remedies = p.elsewhere(makeRoom)
+	f.Remedies = p.retryOnOtherNodeFixes(freeCapacityAdvice)
 	if short, ok := ReadShortage(s.Message); ok && short.Capacity > 0 && short.Requested > short.Capacity {
 		f.Reason = facts.ExceedsAllocatable
-		f.ShortFix = neverFitsShort
-		f.Remedies = onLargerNode(p.Pod)
+		f.ShortFix = neverFitsShortFix
+		f.Remedies = largerNodeFixes(p.Pod)
 	}
 	if s.Reason == "OutOfpods" {
 		f.Remedies = append(f.Remedies, check.Instead("Raise maxPods on this node."))
 	}
 	if s.Reason == "PodOSNotSupported" {
-		f.Remedies = p.host.predicateRemedies(misfit{reason: s.Reason}, pod)
+		f.Remedies = p.host.failedPredicateFixes(fitFailure{reason: s.Reason}, pod)
 	}
 	capacityKnown := strings.HasPrefix(s.Reason, "OutOf") && p.PodsErr == nil && p.hasAdmittedPods()
-	if then, ok := fitsByNow[s.Reason]; (ok || capacityKnown) && p.fits(pod, source) {
-		f.Remedies = []check.Remedy{p.afresh()}
+	if then, ok := fitsByNow[s.Reason]; (ok || capacityKnown) && p.passesFitCheck(pod, source) {
+		f.Remedies = []check.Remedy{p.recreateFix()}
 		f.Remedies[0].Effect = "The requests of the active pods now leave enough free capacity."
 		f.Reason = fitsNow
 		f.Key = cmp.Or(f.Key, s.Reason)
-		f.ShortFix = recreateShort
+		f.ShortFix = recreateShortFix
 		f.Figures = append(f.Figures, report.FigureNote.Row(p.Node.Name+" now has enough free capacity"))
 		if ok {
 			f.Headline = p.nodeText() + " " + then
@@ -129,70 +130,70 @@ func (p *podView) explainUnregistered(f *check.Finding) bool {
 		return false
 	}
 	f.Reason = "ResourceNotYetReported"
-	f.ShortFix = recreateShort
+	f.ShortFix = recreateShortFix
 	f.Headline = check.Headline("the kubelet had no " + short.Resource + " registered, as after a restart")
-	f.Figures = []report.Figure{report.FigureNote.Row("the node now has " + short.amount(uint64(max(check.CountedAmount(corev1.ResourceName(short.Resource), has), 0))))}
+	f.Figures = []report.Figure{report.FigureNote.Row("the node now has " + short.formatAmount(uint64(max(check.CountedAmount(corev1.ResourceName(short.Resource), has), 0))))}
 	f.Because = append(f.Because, p.APIEvidence("status.allocatable["+short.Resource+"]", has.String(), "the current value"))
-	f.Remedies = []check.Remedy{p.afresh()}
+	f.Remedies = []check.Remedy{p.recreateFix()}
 	return true
 }
 
-// unrelatedToCapacity reports whether a rejection is unrelated to capacity, so that searching other nodes is not the first remedy.
-func (p *podView) unrelatedToCapacity(m misfit) bool {
-	noHugePages := strings.HasPrefix(string(m.resource), corev1.ResourceHugePagesPrefix) && m.allocatable == 0
-	return m.reason == "TaintToleration" || m.reason == "PodOSNotSupported" || noHugePages
+// unrelatedToCapacity reports whether a rejection is unrelated to capacity, so that a search of other nodes is not the first fix.
+func (p *podView) unrelatedToCapacity(failure fitFailure) bool {
+	noHugePages := strings.HasPrefix(string(failure.resource), corev1.ResourceHugePagesPrefix) && failure.allocatable == 0
+	return failure.reason == "TaintToleration" || failure.reason == "PodOSNotSupported" || noHugePages
 }
 
-// neverFits explains a pod that requests more than its node has left after its daemons. If only one container has a
-// request, the remedy lowers that to what is free.
-func (p *podView) neverFits(f *check.Finding, m misfit) ([]check.Remedy, bool) {
-	if !isCPUOrMemory(m.resource) {
+// explainExceedsAllocatable explains a pod that requests more than its node has left after its daemons. If only one container has a
+// request, the fix lowers it to what is free.
+func (p *podView) explainExceedsAllocatable(f *check.Finding, failure fitFailure) ([]check.Remedy, bool) {
+	if !isCPUOrMemory(failure.resource) {
 		return nil, false
 	}
-	most := facts.KubeletFit(p.Node.Object, p.managers.OtherActivePods(p.Object), p.managers.CountedRequests).Emptied().Free(m.resource)
-	if m.requested <= most || most <= 0 {
+	most := facts.KubeletFit(p.Node.Object, p.managers.OtherActivePods(p.Object), p.managers.CountedRequests).Emptied().Free(failure.resource)
+	if failure.requested <= most || most <= 0 {
 		return nil, false
 	}
-	requested := sizeText(m.resource, resource.MustParse(m.amount(m.requested)))
-	f.Headline = fmt.Sprintf("requests %s, but allocatable on %s is only %s", requested, p.Node.Name, m.amount(m.allocatable))
-	if m.requested <= m.allocatable {
-		f.Headline = check.Headline(fmt.Sprintf("requests %s, but the daemons on %s leave only %s", requested, p.Node.Name, m.rounded(most)))
+	requested := sizeText(failure.resource, resource.MustParse(failure.formatAmount(failure.requested)))
+	f.Headline = fmt.Sprintf("requests %s, but allocatable on %s is only %s", requested, p.Node.Name, failure.formatAmount(failure.allocatable))
+	if failure.requested <= failure.allocatable {
+		f.Headline = check.Headline(fmt.Sprintf("requests %s, but the daemons on %s leave only %s", requested, p.Node.Name, failure.formatRounded(most)))
 	}
 	f.Reason = facts.ExceedsAllocatable
 	f.ShortFix = "lower the request"
-	left := m.allocatable - m.used
+	left := failure.allocatable - failure.used
 	if left <= 0 {
-		return check.Remedy{Summary: "Use a larger node."}.WithInstead(fmt.Sprintf("To stay on this node, request at most %s of %s and free that much.", m.rounded(most), m.resource)), true
+		return check.Remedy{Summary: "Use a larger node."}.WithInstead(fmt.Sprintf("To stay on this node, request at most %s of %s and free that much.", failure.formatRounded(most), failure.resource)), true
 	}
 	var asking []facts.Container
 	for _, container := range p.Containers() {
-		if q, ok := container.Resources.Requests[m.resource]; ok && !q.IsZero() {
+		if q, ok := container.Resources.Requests[failure.resource]; ok && !q.IsZero() {
 			asking = append(asking, container)
 		}
 	}
-	q := resource.MustParse(m.amount(left))
-	if m.resource == corev1.ResourceCPU && q.MilliValue() >= 1000 {
+	q := resource.MustParse(failure.formatAmount(left))
+	if failure.resource == corev1.ResourceCPU && q.MilliValue() >= 1000 {
 		q = cpuQuantity(int(q.MilliValue() / 1000))
 	}
-	summary := fmt.Sprintf("Request at most %s, which this node has free.", sizeText(m.resource, q))
+	summary := fmt.Sprintf("Request at most %s, which this node has free.", sizeText(failure.resource, q))
 	if len(asking) != 1 {
 		return []check.Remedy{check.Instead(summary)}, true
 	}
-	requests := corev1.ResourceList{m.resource: q}
+	requests := corev1.ResourceList{failure.resource: q}
 	limits := corev1.ResourceList{}
-	if _, limited := asking[0].Resources.Limits[m.resource]; limited {
+	if _, limited := asking[0].Resources.Limits[failure.resource]; limited {
 		limits = requests
 	}
-	return []check.Remedy{withCut(fix.Recreate(p.Pod, asking[0].Name, summary, requests, limits), p.Object, asking[0].Name, m.resource, q)}, true
+	return []check.Remedy{withRequestCut(fix.Recreate(p.Pod, asking[0].Name, summary, requests, limits), p.Object, asking[0].Name, failure.resource, q)}, true
 }
 
-// fits reports whether the pod would pass the kubelet's fit check now.
-func (p *podView) fits(pod *corev1.Pod, source string) bool {
+// passesFitCheck reports whether the pod would pass the kubelet's fit check now.
+func (p *podView) passesFitCheck(pod *corev1.Pod, source string) bool {
 	misfits, known := p.host.fitCheck(pod, source)
 	return known && len(misfits) == 0
 }
 
-const recreateShort = "recreate the pod"
+const recreateShortFix = "recreate the pod"
 
 func isCPUOrMemory(name corev1.ResourceName) bool {
 	return name == corev1.ResourceCPU || name == corev1.ResourceMemory

@@ -20,7 +20,7 @@ func (n *nodeView) memoryRefused(a *admissionReplay, container string, subject r
 	other, bound := a.withoutGroups()
 	if byRule := other.Admit || (a.needsGroup(container) && !facts.IsMemoryManagerError(other.Message)); facts.ManagerErrorReason(a.result.Message) == facts.NUMAGroupConflict || (bound && byRule) {
 		f := n.groupConflict(a, container, subject)
-		f.Remedies = append(f.Remedies, a.policyRemedies(n)...)
+		f.Remedies = append(f.Remedies, a.topologyPolicyFixes(n)...)
 		if bound && !other.Admit {
 			f.Because = append(f.Because, n.ConfigEvidence("topologyManagerPolicy", a.from.Config.Kubelet.TopologyManagerPolicy,
 				fmt.Sprintf("if the NUMA nodes could be grouped, the replay would give %s", other.Reason)))
@@ -63,7 +63,7 @@ func (n *nodeView) memoryRefused(a *admissionReplay, container string, subject r
 	f := n.refusal(a, report.MemoryExhausted, subject, fmt.Sprintf("%s requests %s.", who(container), strings.Join(texts, "; ")), because...)
 	f.Headline, f.Figures = cmp.Or(headline, "no NUMA node "+a.hasOrHad()+" all the requested memory free"), figures
 	f.Arithmetic = strings.Join(sums, "; ")
-	f.Remedies = slices.Concat(a.orderRemedies(n, container), a.memoryRemedies(n, container), a.roomRemedies(n), a.policyRemedies(n))
+	f.Remedies = slices.Concat(a.reorderContainersFixes(n, container), a.lessMemoryFixes(n, container), a.removeOtherPodFixes(n), a.topologyPolicyFixes(n))
 	return f
 }
 
@@ -140,7 +140,7 @@ func (n *nodeView) groupConflict(a *admissionReplay, container string, subject r
 		fmt.Sprintf("%s requests %s. The NUMA nodes that together have enough cannot form a group: %s.", who(container), check.Join(texts), strings.Join(bound, ", ")), because...)
 	f.Headline, f.Figures = headline, figures
 	f.Arithmetic = strings.Join(sums, "; ")
-	f.Remedies = append(slices.Concat(a.orderRemedies(n, container), a.memoryRemedies(n, container), a.roomRemedies(n)),
+	f.Remedies = append(slices.Concat(a.reorderContainersFixes(n, container), a.lessMemoryFixes(n, container), a.removeOtherPodFixes(n)),
 		check.Remedy{Summary: "Spread reservedMemory so that every NUMA node has the same allocatable memory.", Cautions: report.Warn(report.CautionPrecondition, "Drain the node and delete memory_manager_state before restarting the kubelet.")})
 	return f
 }
@@ -148,7 +148,7 @@ func (n *nodeView) groupConflict(a *admissionReplay, container string, subject r
 // groupFigures are those of the memory, with what binds each NUMA node.
 func (a *admissionReplay) groupFigures(w resourceHints, node string) []report.Figure {
 	figures := a.figures(w, report.FigureCause.Row(fmt.Sprintf("the Memory Manager on %s allocates memory per NUMA node", node)))
-	rows := w.alike(maxFigures - 1)
+	rows := w.groupEqualNodes(maxFigures - 1)
 	if w.hasLinePerNode() {
 		rows = slices.Collect(slices.Chunk(w.nodes(), 1))
 	}

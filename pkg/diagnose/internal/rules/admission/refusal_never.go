@@ -10,15 +10,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// neverReasons are the codes that lack of room causes, with their reason if the pod never fits this machine type.
-var neverReasons = map[report.Code]report.Reason{
+// neverFitsReasons maps each code for a lack of capacity to its reason for a pod that never fits this machine type.
+var neverFitsReasons = map[report.Code]report.Reason{
 	report.TopologyAffinityRefused: facts.ExceedsNUMANode,
 	report.SMTAlignmentRefused:     facts.ExceedsAllocatable,
 	report.CPUsExhausted:           facts.ExceedsAllocatable,
 	report.MemoryExhausted:         facts.ExceedsAllocatable,
 }
 
-const neverFitsShort = "resize the pod or the node"
+const neverFitsShortFix = "resize the pod or the node"
 
 // rejectedWhenEmpty reports whether the managers reject the pod even if the node runs only its daemons.
 func (a *admissionReplay) rejectedWhenEmpty(n *nodeView) bool {
@@ -36,12 +36,12 @@ func (a *admissionReplay) rejectedWhenEmpty(n *nodeView) bool {
 
 // markNeverFits changes the reason of a finding about lack of room. It is false for a finding with a more specific cause.
 func (a *admissionReplay) markNeverFits(f *check.Finding) bool {
-	reason, aboutRoom := neverReasons[f.Code]
+	reason, aboutRoom := neverFitsReasons[f.Code]
 	if !aboutRoom || f.Reason != managerReasons[f.Code] {
 		return false
 	}
 	f.Reason = reason
-	f.ShortFix = neverFitsShort
+	f.ShortFix = neverFitsShortFix
 	f.Summary += " The node would reject the pod even if it ran only its DaemonSet and static pods."
 	if !a.assumesEmptyNode() { // otherwise the figures show an empty node, and say so
 		f.Figures = append(report.Figures(f.Figures).Top(maxFigures-1), report.FigureNote.Row("the node rejects the pod even when empty"))
@@ -49,9 +49,9 @@ func (a *admissionReplay) markNeverFits(f *check.Finding) bool {
 	return true
 }
 
-// onLargerNode replaces [elsewhere] for a pod that no freed capacity lets onto its node.
-func onLargerNode(pod *facts.Pod) []check.Remedy {
-	r := elsewhere(pod)[0]
+// largerNodeFixes replaces [otherNodeFixes] for a pod that its node would reject even if capacity were freed.
+func largerNodeFixes(pod *facts.Pod) []check.Remedy {
+	r := otherNodeFixes(pod)[0]
 	if !r.Steps.Runnable() {
 		return check.Remedy{Summary: "Lower the pod's requests. A DaemonSet pod cannot move to another node, and freeing capacity does not help."}.WithInstead("Exclude this machine type from the DaemonSet.")
 	}

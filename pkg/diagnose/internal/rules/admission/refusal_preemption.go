@@ -27,7 +27,7 @@ func (p *podView) preemptionFailed() []check.Finding {
 	for _, m := range preemptionShortfall().FindAllStringSubmatch(words, maxFigures) {
 		name := corev1.ResourceName(m[1])
 		short, _ := strconv.ParseInt(m[2], 10, 64)
-		text := misfit{resource: name}.amount(short) + " of " + m[1]
+		text := fitFailure{resource: name}.formatAmount(short) + " of " + m[1]
 		if name == corev1.ResourcePods {
 			text = "a pod slot"
 		}
@@ -50,6 +50,6 @@ func (p *podView) preemptionFailed() []check.Finding {
 	f.Reason = facts.PreemptionFailed
 	f.ShortFix = "move pods off the node"
 	f.Figures = figures
-	f.Remedies = append([]check.Remedy{{Summary: "Move pods off the node. The kubelet preempts only lower-priority pods, and only if that frees enough."}, check.Instead("Increase the node's allocatable resources.")}, elsewhere(p.Pod)...)
+	f.Remedies = append([]check.Remedy{{Summary: "Move pods off the node. The kubelet preempts only lower-priority pods, and only if that frees enough."}, check.Instead("Increase the node's allocatable resources.")}, otherNodeFixes(p.Pod)...)
 	return []check.Finding{f}
 }

@@ -23,9 +23,9 @@ import (
 
 const replayedEffect = "Simulated: the resource managers then admit the pod."
 
-// asker is the container whose request a remedy can change: the refused one, or
-// of the whole pod the only one that asks for the resource.
-func (a *admissionReplay) asker(container string, name corev1.ResourceName) (string, bool) {
+// containerToResize returns the container whose request a fix can change: the rejected one or, if the whole pod was rejected, the only one
+// that requests the resource.
+func (a *admissionReplay) containerToResize(container string, name corev1.ResourceName) (string, bool) {
 	if container != "" {
 		return container, true
 	}
@@ -43,9 +43,8 @@ func (a *admissionReplay) asker(container string, name corev1.ResourceName) (str
 	return asking[0], true
 }
 
-// requesting is a pod with another request of a container; a limit that equals
-// the request goes along.
-func requesting(pod *corev1.Pod, container string, name corev1.ResourceName, q resource.Quantity) *corev1.Pod {
+// podWithRequest returns a copy of pod with a new request for one container. A limit that equaled the request changes with it.
+func podWithRequest(pod *corev1.Pod, container string, name corev1.ResourceName, q resource.Quantity) *corev1.Pod {
 	p := pod.DeepCopy()
 	for _, list := range [][]corev1.Container{p.Spec.InitContainers, p.Spec.Containers} {
 		for i := range list {
@@ -57,9 +56,9 @@ func requesting(pod *corev1.Pod, container string, name corev1.ResourceName, q r
 	return p
 }
 
-// admission is the answer of the managers and the fit check once the pods gone have ended. It is Unknown if it depends on
-// devices that were not located. Without the Node object only the managers are asked.
-func (n *nodeView) admission(input managers.ReplayInput, pod node.Pod, gone ...types.UID) (answer facts.Answer, rejection string) {
+// simulateAdmission runs the resource managers and the fit check for a pod, without the pods in gone. The answer is Unknown if it depends
+// on devices whose NUMA nodes are not known. Without the Node object, only the managers run.
+func (n *nodeView) simulateAdmission(input managers.ReplayInput, pod node.Pod, gone ...types.UID) (answer facts.Answer, rejection string) {
 	answer, rejection = managersAdmit(input, n.managers.WithCurrentDeviceHints(pod, gone...))
 	if answer != facts.Yes {
 		return answer, rejection
@@ -77,33 +76,32 @@ func (n *nodeView) admission(input managers.ReplayInput, pod node.Pod, gone ...t
 
 // wouldAdmit reports whether the node is known to admit a pod.
 func (n *nodeView) wouldAdmit(input managers.ReplayInput, pod node.Pod, gone ...types.UID) bool {
-	answer, _ := n.admission(input, pod, gone...)
+	answer, _ := n.simulateAdmission(input, pod, gone...)
 	return answer == facts.Yes
 }
 
-// requestRemedy is a request with which the pod would be admitted; none if it
-// would not.
-func (a *admissionReplay) requestRemedy(n *nodeView, container string, name corev1.ResourceName, q resource.Quantity) []check.Remedy {
-	container, ok := a.asker(container, name)
-	if !ok || q.Sign() <= 0 || !n.wouldAdmit(a.remedied(), node.Pod{Pod: requesting(a.pod.Pod, container, name, q)}) {
+// changeRequestFixes returns a fix that sets a request to q, or nothing if the pod would still be rejected.
+func (a *admissionReplay) changeRequestFixes(n *nodeView, container string, name corev1.ResourceName, q resource.Quantity) []check.Remedy {
+	container, ok := a.containerToResize(container, name)
+	if !ok || q.Sign() <= 0 || !n.wouldAdmit(a.remedied(), node.Pod{Pod: podWithRequest(a.pod.Pod, container, name, q)}) {
 		return nil
 	}
-	r := a.resized(container, name, q, fmt.Sprintf("Request %s in container %s, the nearest size that %s admits%s.", sizeText(name, q), container, n.Name, a.whyMore(container, name, q)))
+	r := a.resizeFix(container, name, q, fmt.Sprintf("Request %s in container %s, the nearest size that %s admits%s.", sizeText(name, q), container, n.Name, a.explainLargerRequest(container, name, q)))
 	r.Effect = replayedEffect
 	if r.Intent != nil {
-		r.Check = a.admitted()
+		r.Check = a.admittedCheck()
 	}
 	if name == corev1.ResourceCPU && q.MilliValue()%1000 != 0 {
 		r.Summary = fmt.Sprintf("Request %s in container %s, which then runs in the shared pool.", sizeText(name, q), container)
 		r.Short = "request fractional CPUs"
 		r.Effect = "Simulated: the container runs in the shared pool and the pod is admitted."
 	}
-	return []check.Remedy{withCut(r, a.pod.Pod, container, name, q)}
+	return []check.Remedy{withRequestCut(r, a.pod.Pod, container, name, q)}
 }
 
-// whyMore explains why a larger request is admitted where a smaller one is not: the policy
+// explainLargerRequest explains why a larger request is admitted where a smaller one is not: the policy
 // prefers no more NUMA nodes than could hold it if all were free.
-func (a *admissionReplay) whyMore(container string, name corev1.ResourceName, q resource.Quantity) string {
+func (a *admissionReplay) explainLargerRequest(container string, name corev1.ResourceName, q resource.Quantity) string {
 	need := a.container(container).CPUs
 	if name != corev1.ResourceCPU || need == 0 || q.Value() <= int64(need) {
 		return ""
@@ -116,7 +114,7 @@ func (a *admissionReplay) whyMore(container string, name corev1.ResourceName, q 
 	return fmt.Sprintf(": it may span %d NUMA nodes, while %d CPUs must fit on %d", after, need, before)
 }
 
-// sizeText is "4 CPUs", "999m CPU" or "2Gi of memory".
+// sizeText formats a request, such as "4 CPUs", "999m CPU" or "2Gi of memory".
 func sizeText(name corev1.ResourceName, q resource.Quantity) string {
 	if name == corev1.ResourceCPU && q.MilliValue()%1000 == 0 {
 		return check.Plural(int(q.Value()), "CPU")
@@ -130,9 +128,9 @@ func sizeText(name corev1.ResourceName, q resource.Quantity) string {
 	return q.String() + " of " + string(name)
 }
 
-// resized is a remedy that gives a container another request, and a limit that equals
-// it likewise: at the pod's owner, or in words where a file has the pod.
-func (a *admissionReplay) resized(container string, name corev1.ResourceName, q resource.Quantity, summary string) check.Remedy {
+// resizeFix returns a fix that changes a container's request, and its limit if the two are equal. It edits the pod's owner, or has only
+// text if the pod comes from a file.
+func (a *admissionReplay) resizeFix(container string, name corev1.ResourceName, q resource.Quantity, summary string) check.Remedy {
 	changeable := name == corev1.ResourceCPU || name == corev1.ResourceMemory || name == corev1.ResourceEphemeralStorage || facts.IsExtendedResource(name)
 	if a.object == nil || !changeable {
 		return check.Remedy{Summary: summary}
@@ -151,18 +149,17 @@ func (a *admissionReplay) resized(container string, name corev1.ResourceName, q 
 	return fix.Change(a.object, container, summary, requests, limits)
 }
 
-// replacing are controllers of other groups than Kubernetes' own that make a new pod for one that
-// failed.
-var replacing = []string{"CloneSet", "StatefulSet", "DaemonSet"}
+// kindsThatReplaceFailedPods are the kinds of third-party controllers that create a new pod for a failed one.
+var kindsThatReplaceFailedPods = []string{"CloneSet", "StatefulSet", "DaemonSet"}
 
-// afresh makes a refused pod anew: by its controller where it has one.
-func (p *podView) afresh() check.Remedy {
+// recreateFix returns the fix that recreates a rejected pod, through its controller if it has one.
+func (p *podView) recreateFix() check.Remedy {
 	pod := p.Object
 	if facts.IsStatic(pod) {
 		return check.Remedy{Summary: fix.StaticPodAdvice(pod)}
 	}
 	if owner := metav1.GetControllerOf(pod); owner != nil {
-		if _, known := workload.Of(&pod.ObjectMeta); !known && !slices.Contains(replacing, owner.Kind) {
+		if _, known := workload.Of(&pod.ObjectMeta); !known && !slices.Contains(kindsThatReplaceFailedPods, owner.Kind) {
 			return check.Remedy{Summary: fmt.Sprintf("Rerun the pod through %s %s. The kubelet does not retry a rejected pod.", owner.Kind, owner.Name)}
 		}
 		summary := fmt.Sprintf("Delete the pod. %s %s creates replacements.", owner.Kind, owner.Name)
@@ -175,17 +172,16 @@ func (p *podView) afresh() check.Remedy {
 	return fix.RestartPod(p.Pod, "Recreate the pod. The kubelet does not retry a rejected pod.")
 }
 
-// AllNodesSelector selects the nodes that can be asked.
+// AllNodesSelector selects the nodes that whatif can check.
 const AllNodesSelector = "kubernetes.io/os=linux"
 
-const askNodesSummary = "Find a node that admits the pod (runs a debug pod on each node)."
+const searchNodesSummary = "Find a node that admits the pod (runs a debug pod on each node)."
 
-// askNodes has the kubelets of all nodes asked about a pod. What their managers have given
-// away only their files tell, which a pod on each node reads. The answer has the command that
-// makes a refused pod where it gets in.
-func askNodes(selector string, what ...string) check.Remedy {
+// searchNodesFix returns a fix that runs whatif for a pod on all nodes that match selector. The managers' assignments are only in node
+// files, which a debug pod reads on each node. Its answer has the command that recreates a rejected pod on a node that admits it.
+func searchNodesFix(selector string, what ...string) check.Remedy {
 	return check.Remedy{
-		Summary: askNodesSummary,
+		Summary: searchNodesSummary,
 		Steps:   change.Plugin(slices.Concat([]string{"whatif"}, what, []string{"-l", selector})...),
 	}
 }
@@ -194,9 +190,9 @@ func admittedWithSetting() *report.Check {
 	return &report.Check{Outcome: report.Clears, Detail: "Simulated: the kubelet admits the pod with this setting."}
 }
 
-// elsewhere asks all nodes, for where nothing that was tried lets the pod in here. A pod that
-// belongs on this one needs room here.
-func elsewhere(podFacts *facts.Pod) []check.Remedy {
+// otherNodeFixes proposes a search of all nodes, for when no other fix gets the pod admitted here. A DaemonSet pod needs capacity on this
+// node instead.
+func otherNodeFixes(podFacts *facts.Pod) []check.Remedy {
 	pod := podFacts.Object
 	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && owner.Kind == "DaemonSet" {
 		return check.Remedy{Summary: "Free capacity on this node. A DaemonSet pod cannot move to another node."}.WithInstead("Lower the pod's requests.")
@@ -205,18 +201,19 @@ func elsewhere(podFacts *facts.Pod) []check.Remedy {
 	if node := podFacts.Node.Object; node != nil && node.Labels[corev1.LabelOSStable] == "" && node.Labels["beta."+corev1.LabelOSStable] != "" { // before 1.14
 		selector = "beta." + selector
 	}
-	r := askNodes(selector, "pod/"+pod.Name, "-n", pod.Namespace)
+	r := searchNodesFix(selector, "pod/"+pod.Name, "-n", pod.Namespace)
 	if platform.IsControlPlane(podFacts.Node.Object) {
 		r.Summary += " If this is the only node, add a node or lower its pods' requests."
 	}
 	return []check.Remedy{r}
 }
 
-const makeRoom = "free capacity or lower the requests"
+const freeCapacityAdvice = "free capacity or lower the requests"
 
-// elsewhere says first that a refused pod is over, for no room that is found brings it back. then is what to do if a new one fares no better.
-func (p *podView) elsewhere(then string) []check.Remedy {
-	search := elsewhere(p.Pod)
+// retryOnOtherNodeFixes is [otherNodeFixes], and first says that the kubelet does not retry a rejected pod. then is what to do if the new
+// pod is rejected too.
+func (p *podView) retryOnOtherNodeFixes(then string) []check.Remedy {
+	search := otherNodeFixes(p.Pod)
 	r := search[0]
 	if !r.Steps.Runnable() {
 		return search
@@ -229,45 +226,45 @@ func (p *podView) elsewhere(then string) []check.Remedy {
 	return r.WithInstead(retry + ". If the new pod is also rejected, " + then + ".")
 }
 
-// canBeMadeOn says whether a refused pod can be made again on a node that is chosen: nothing
-// makes it anew by itself.
-func canBeMadeOn(pod *corev1.Pod) bool {
+// canRecreateOnChosenNode reports whether a rejected pod can be recreated on a chosen node. That requires that no controller or kubelet
+// recreates it.
+func canRecreateOnChosenNode(pod *corev1.Pod) bool {
 	return metav1.GetControllerOfNoCopy(pod) == nil && !facts.IsStatic(pod) && pod.Status.Phase == corev1.PodFailed
 }
 
-// makeOn makes a refused pod again on a node that would take it.
-func makeOn(pod *corev1.Pod, node string) check.Remedy {
+// recreateOnNodeFix returns the fix that recreates a rejected pod on a node that would admit it.
+func recreateOnNodeFix(pod *corev1.Pod, node string) check.Remedy {
 	steps, cautions := fix.CopyToNode(pod, node)
 	return check.Remedy{Summary: fmt.Sprintf("Recreate the pod on %s.", node), Steps: steps, Cautions: cautions}
 }
 
-// others asks all nodes about a pod that was only supposed, where it was read.
-func (a *admissionReplay) others() []check.Remedy {
+// searchOtherNodesFixes proposes a search of all nodes for a hypothetical pod, with the file or API object that it was read from.
+func (a *admissionReplay) searchOtherNodesFixes() []check.Remedy {
 	kind, where, _ := strings.Cut(a.source, ":")
 	switch kind {
 	case "file":
-		return []check.Remedy{askNodes(AllNodesSelector, "-f", where)}
+		return []check.Remedy{searchNodesFix(AllNodesSelector, "-f", where)}
 	case "api":
 		if part := strings.Split(where, "/"); len(part) == 3 {
-			return []check.Remedy{askNodes(AllNodesSelector, "pod/"+part[2], "-n", part[1])}
+			return []check.Remedy{searchNodesFix(AllNodesSelector, "pod/"+part[2], "-n", part[1])}
 		}
 	}
 	return []check.Remedy{{Action: report.ActionNext, Summary: "Find a node that would admit the pod."}}
 }
 
-// helped completes the remedies of a replayed rejection with those that do not depend on its cause: the candidates, or
-// recreating the pod if it fits by now, and a search for another node.
-func (a *admissionReplay) helped(n *nodeView, findings []check.Finding) []check.Finding {
+// withGeneralFixes adds the fixes that do not depend on the cause of a replayed rejection: the candidates, or recreating the pod if it fits
+// now, and a search for another node.
+func (a *admissionReplay) withGeneralFixes(n *nodeView, findings []check.Finding) []check.Finding {
 	if !a.past || a.object == nil {
 		for i := range findings {
 			if f := &findings[i]; len(f.Remedies) == 0 {
-				f.Remedies = a.others()
+				f.Remedies = a.searchOtherNodesFixes()
 			}
-			findings[i].Remedies = rankByLoss(findings[i].Remedies)
+			findings[i].Remedies = rankByCost(findings[i].Remedies)
 		}
 		return findings
 	}
-	now := a.admittedByNow(n)
+	now := a.recreateIfAdmittedNow(n)
 	first := now
 	if len(now) == 0 {
 		first = a.offered
@@ -275,24 +272,24 @@ func (a *admissionReplay) helped(n *nodeView, findings []check.Finding) []check.
 	never := len(now) == 0 && a.rejectedWhenEmpty(n)
 	for i := range findings {
 		f := &findings[i]
-		search := elsewhere(a.object)
+		search := otherNodeFixes(a.object)
 		if never && a.markNeverFits(f) {
-			search = onLargerNode(a.object)
+			search = largerNodeFixes(a.object)
 		}
 		f.Remedies = slices.Concat(first, f.Remedies)
 		if len(now) > 0 {
 			continue
 		}
-		if sameOnOtherNodes := f.Reason == notWholeCores && anyUsable(f.Remedies); !sameOnOtherNodes {
+		if sameOnOtherNodes := f.Reason == notWholeCores && anyUsableFix(f.Remedies); !sameOnOtherNodes {
 			f.Remedies = append(f.Remedies, search...)
 		}
-		f.Remedies = rankByLoss(f.Remedies)
+		f.Remedies = rankByCost(f.Remedies)
 	}
 	return findings
 }
 
-// admittedByNow says that the node would admit a refused pod by now.
-func (a *admissionReplay) admittedByNow(n *nodeView) []check.Remedy {
+// recreateIfAdmittedNow proposes to recreate a rejected pod, if the node would admit it now.
+func (a *admissionReplay) recreateIfAdmittedNow(n *nodeView) []check.Remedy {
 	if len(n.managers.ResourcesWithUnlocatedDevices(a.pod.Pod)) > 0 || !n.wouldAdmit(a.remedied(), a.pod) {
 		return nil
 	}
@@ -306,50 +303,49 @@ func (a *admissionReplay) admittedByNow(n *nodeView) []check.Remedy {
 	} else {
 		r = fix.RestartPod(a.object, r.Summary)
 		r.Effect = replayedEffect
-		r.Check = a.admitted()
+		r.Check = a.admittedCheck()
 	}
 	return []check.Remedy{r}
 }
 
-// cpuRemedies try whole numbers of CPUs from a first one on in steps.
-func (a *admissionReplay) cpuRemedies(n *nodeView, container string, first, step int) []check.Remedy {
+// cpuCountFixes tries whole numbers of CPUs, from first in increments of step, and returns a fix for the first that is admitted.
+func (a *admissionReplay) cpuCountFixes(n *nodeView, container string, first, step int) []check.Remedy {
 	const most = 64
 	for size, tries := first, 0; size > 0 && size <= a.from.Config.Topology.NumCPUs && tries < most; size, tries = size+step, tries+1 {
-		if r := a.requestRemedy(n, container, corev1.ResourceCPU, cpuQuantity(size)); len(r) > 0 {
+		if r := a.changeRequestFixes(n, container, corev1.ResourceCPU, cpuQuantity(size)); len(r) > 0 {
 			return r
 		}
 	}
 	return nil
 }
 
-// deviceRemedies try fewer devices of a resource.
-func (a *admissionReplay) deviceRemedies(n *nodeView, container string, hints resourceHints) []check.Remedy {
+// fewerDevicesFixes proposes the largest smaller number of devices with which the pod is admitted.
+func (a *admissionReplay) fewerDevicesFixes(n *nodeView, container string, hints resourceHints) []check.Remedy {
 	const most = 17
 	for count := min(hints.need, most); count > 1; count-- {
-		if r := a.requestRemedy(n, container, corev1.ResourceName(hints.name), *resource.NewQuantity(int64(count-1), resource.DecimalSI)); len(r) > 0 {
+		if r := a.changeRequestFixes(n, container, corev1.ResourceName(hints.name), *resource.NewQuantity(int64(count-1), resource.DecimalSI)); len(r) > 0 {
 			return r
 		}
 	}
 	return nil
 }
 
-// memoryRemedies try the most that a NUMA node has free, of each type of memory
-// of which it is less than asked for.
-func (a *admissionReplay) memoryRemedies(n *nodeView, container string) []check.Remedy {
+// lessMemoryFixes lowers each memory request that no single NUMA node can satisfy to the most that one has free.
+func (a *admissionReplay) lessMemoryFixes(n *nodeView, container string) []check.Remedy {
 	var out []check.Remedy
 	for _, r := range a.container(container).Memory {
 		hints := resourceHints{name: string(r.Type), need: r.Size}
 		hints.free, hints.total = a.memoryByNode(hints.name)
 		if most, _ := hints.most(1); most < r.Size && most < 1<<62 {
 			most &^= 1<<20 - 1 // whole Mi, as people write it
-			out = append(out, a.requestRemedy(n, container, r.Type, *resource.NewQuantity(int64(most), resource.BinarySI))...)
+			out = append(out, a.changeRequestFixes(n, container, r.Type, *resource.NewQuantity(int64(most), resource.BinarySI))...)
 		}
 	}
 	return out
 }
 
-// policyRemedies are other settings of the Topology Manager, on the same state.
-func (a *admissionReplay) policyRemedies(n *nodeView) []check.Remedy {
+// topologyPolicyFixes proposes other Topology Manager settings with which the pod is admitted.
+func (a *admissionReplay) topologyPolicyFixes(n *nodeView) []check.Remedy {
 	var out []check.Remedy
 	try := func(field, value string) {
 		input := a.remedied()
@@ -361,7 +357,7 @@ func (a *admissionReplay) policyRemedies(n *nodeView) []check.Remedy {
 		if n.wouldAdmit(input, a.pod) {
 			outcome := admittedWithSetting()
 			if a.assumesEmptyNode() {
-				outcome = a.admitted()
+				outcome = a.admittedCheck()
 			}
 			steps := change.KubeletConfig(n.Name, change.Field(value, field))
 			if a.past {
@@ -390,9 +386,8 @@ func cpuQuantity(cpus int) resource.Quantity {
 	return *resource.NewQuantity(int64(cpus), resource.DecimalSI)
 }
 
-// roomMakers are the active pods of which each alone, once deleted, would let
-// the pod in: found by running it.
-func (a *admissionReplay) roomMakers(n *nodeView) []string {
+// podsWhoseRemovalAdmits returns the active pods whose deletion alone would get the pod admitted, according to a replay.
+func (a *admissionReplay) podsWhoseRemovalAdmits(n *nodeView) []string {
 	const most = 64
 	var names []string
 	tried := 0
@@ -414,10 +409,10 @@ func (a *admissionReplay) roomMakers(n *nodeView) []string {
 	return names
 }
 
-// roomRemedies name the pods whose removal would make room. They are alternatives, because another workload pays for them.
-func (a *admissionReplay) roomRemedies(n *nodeView) []check.Remedy {
+// removeOtherPodFixes names the pods whose removal would make room. They are alternatives, because another workload pays for them.
+func (a *admissionReplay) removeOtherPodFixes(n *nodeView) []check.Remedy {
 	const most = 6
-	names := a.roomMakers(n)
+	names := a.podsWhoseRemovalAdmits(n)
 	switch shown := names[:min(most, len(names))]; {
 	case len(names) == 1:
 		return []check.Remedy{{Summary: "Delete or move pod " + names[0] + ".", Alternative: true, Effect: replayedEffect}}

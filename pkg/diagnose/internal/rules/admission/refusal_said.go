@@ -63,7 +63,7 @@ func (p *podView) rejectionFromStatus(now string) []check.Finding {
 		text = "a container requested more CPUs than were free: " + words
 		headline = "too few CPUs were free on " + p.Node.Name
 		if m := missingCPUs().FindStringSubmatch(words); m != nil {
-			headline = fmt.Sprintf("requests %s CPUs, but %s on %s", m[1], onlyFree(m[2]), p.Node.Name)
+			headline = fmt.Sprintf("requests %s CPUs, but %s on %s", m[1], onlyFreeText(m[2]), p.Node.Name)
 		}
 	case failure == facts.NUMAGroupConflict:
 		code = report.MemoryGroupConflict
@@ -91,7 +91,7 @@ func (p *podView) rejectionFromStatus(now string) []check.Finding {
 		return []check.Finding{f}
 	}
 	f.Headline = headline
-	then := makeRoom
+	then := freeCapacityAdvice
 	if code == report.TopologyAffinityRefused {
 		f.Figures = p.alignedRequestFigures()
 		then = "lower the requests to fit one NUMA node, or set topologyManagerPolicy=best-effort"
@@ -101,9 +101,9 @@ func (p *podView) rejectionFromStatus(now string) []check.Finding {
 			}
 		}
 	}
-	f.Remedies = p.elsewhere(then)
+	f.Remedies = p.retryOnOtherNodeFixes(then)
 	f.Remedies[0].Effect = strings.TrimSpace(now)
-	offered := uncheckedRemedies(p.candidates())
+	offered := uncheckedFixes(p.candidateFixes())
 	f.Remedies = slices.Concat(offered, f.Remedies)
 	if code == report.CPUsExhausted {
 		p.noteJustTerminated(&f, " the CPU Manager releases their CPUs after a delay.", "the kubelet had probably not released their CPUs yet")
@@ -121,7 +121,7 @@ func (p *podView) rejectionFromStatus(now string) []check.Finding {
 		asked, _ := strconv.Atoi(m[1])
 		f.Headline = fmt.Sprintf("requests %s, but full-pcpus-only needs a multiple of %s", check.Plural(asked, "CPU"), m[2])
 		if len(offered) > 0 {
-			f.Remedies = rankByLoss(offered) // other nodes have the same cores, as a rule
+			f.Remedies = rankByCost(offered) // other nodes have the same cores, as a rule
 		}
 	}
 	if confidence != report.Proven {
@@ -162,7 +162,7 @@ func (p *podView) alignedRequestFigures() []report.Figure {
 	if memory := p.managers.CountedRequests(p.Object)[corev1.ResourceMemory]; p.Config.MemoryManagerPolicy == "Static" && !memory.IsZero() {
 		asks = append(asks, sizeText(corev1.ResourceMemory, memory))
 	}
-	devices := devicesOf(p.Object)
+	devices := requestedDevices(p.Object)
 	for _, name := range slices.Sorted(maps.Keys(devices)) {
 		asks = append(asks, fmt.Sprintf("%d %s", devices[name], name))
 	}

@@ -63,22 +63,22 @@ func (n *nodeView) topologyRefused(a *admissionReplay, subject report.Subject) [
 	var sizes []check.Remedy
 	for _, w := range wishes {
 		if w.name == "cpu" {
-			sizes = a.cpuRemedies(n, container, int(w.need)-1, -1)
+			sizes = a.cpuCountFixes(n, container, int(w.need)-1, -1)
 			if len(sizes) == 0 {
-				sizes = a.cpuRemedies(n, container, int(w.need)+1, 1)
+				sizes = a.cpuCountFixes(n, container, int(w.need)+1, 1)
 			}
 		}
 	}
 	for _, w := range wishes {
 		if w.isDevice() {
-			sizes = append(sizes, a.deviceRemedies(n, container, w)...)
+			sizes = append(sizes, a.fewerDevicesFixes(n, container, w)...)
 		}
 	}
 	if cpus := a.container(container).CPUs; len(sizes) == 0 && cpus > 0 && a.hasDevices() {
-		sizes = a.requestRemedy(n, container, corev1.ResourceCPU, milliQuantity(int64(cpus)*1000-1))
+		sizes = a.changeRequestFixes(n, container, corev1.ResourceCPU, milliQuantity(int64(cpus)*1000-1))
 	}
-	sizes = append(a.orderRemedies(n, container), sizes...)
-	room, policies := a.roomRemedies(n), a.policyRemedies(n)
+	sizes = append(a.reorderContainersFixes(n, container), sizes...)
+	room, policies := a.removeOtherPodFixes(n), a.topologyPolicyFixes(n)
 	f.Remedies = slices.Concat(sizes, room, policies)
 	out := append(n.hiddenPoolRefusal(a, subject), f)
 	for _, w := range wishes {

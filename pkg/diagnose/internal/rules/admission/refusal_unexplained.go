@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// everStarted says whether any container ran: then it is no refusal.
+// everStarted reports whether any container of the pod ever ran.
 func everStarted(pod *corev1.Pod) bool {
 	for _, container := range facts.ContainersOf(pod) {
 		if container.Status == nil {

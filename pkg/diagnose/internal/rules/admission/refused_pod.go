@@ -63,11 +63,11 @@ func refusedPod(c *podView) []check.Finding {
 	}
 	var out []check.Finding
 	now := ""
-	if d, ok := deviceRefused(c.Object); ok {
+	if d, ok := parseDeviceRejection(c.Object); ok {
 		_, again, _ := c.refusedAgain()
 		out = []check.Finding{c.deviceFinding(d, again)}
-	} else if s := c.Object.Status; byFitCheck(s) {
-		out = c.fitRefused()
+	} else if s := c.Object.Status; rejectedByFitCheck(s) {
+		out = c.explainFitRejection()
 		if strings.HasPrefix(s.Reason, "OutOf") && !c.explainUnregistered(&out[0]) {
 			c.explainBinding(&out[0])
 		}
@@ -81,14 +81,14 @@ func refusedPod(c *podView) []check.Finding {
 		out = []check.Finding{c.unexplained(now)}
 	}
 	_, again, _ := c.refusedAgain()
-	if at := c.refusedAt(); !at.IsZero() && len(out[0].Figures) < maxFigures {
+	if at := c.rejectedAt(); !at.IsZero() && len(out[0].Figures) < maxFigures {
 		out[0].Figures = append(out[0].Figures, report.Figure{Name: "rejected", Text: c.Clocks([]time.Time{at})})
 	}
 	for i := range out {
 		if out[i].Because = append(c.statusEvidence(), out[i].Because...); again && out[i].Code == report.SMTAlignmentRefused && c.smtCheckedFirst() {
 			out[i].Headline = "the restarted kubelet requires free cores, although the pod has its CPUs"
-			out[i].Reason, out[i].ShortFix = "RejectedAtRestart", recreateShort
-			out[i].Remedies = []check.Remedy{c.afresh()}
+			out[i].Reason, out[i].ShortFix = "RejectedAtRestart", recreateShortFix
+			out[i].Remedies = []check.Remedy{c.recreateFix()}
 		}
 	}
 	return out
@@ -300,7 +300,7 @@ func (c *podView) explained(a *admissionReplay) []check.Finding {
 	if m, err := c.managers.ReplayInput(); err == nil {
 		a.present = &m
 	}
-	a.offered = a.checkedRemedies(c.host, c.candidates())
+	a.offered = a.checkedFixes(c.host, c.candidateFixes())
 	out := c.host.refusals(a, c.Subject(""))
 	out = slices.DeleteFunc(out, func(f check.Finding) bool { return f.Code == report.RefusalUnexplained })
 	for i := range out {
@@ -338,7 +338,7 @@ func (c *podView) unexplained(now string) check.Finding {
 	if cause, known := diagnosis.Recognize(c.Pod.Node, s.Reason+": "+c.refusedWords(), facts.AdmissionErrors); known {
 		f.Summary = fmt.Sprintf("The kubelet on %s rejected the pod: %s (%s).", c.Node.Name, cause.Headline, s.Reason)
 		cause.Describe(&f)
-		if anew := c.afresh(); cause.Remedy.Summary == "" {
+		if anew := c.recreateFix(); cause.Remedy.Summary == "" {
 			f.Remedies = []check.Remedy{anew}
 		}
 	}

@@ -17,8 +17,8 @@ import (
 // largeCut is the share of a request above which a workload is unlikely to run as before.
 const largeCut = 0.25
 
-// withCut records the share of its request that a container loses. An init container that runs only at the start loses nothing.
-func withCut(r check.Remedy, pod *corev1.Pod, container string, name corev1.ResourceName, q resource.Quantity) check.Remedy {
+// withRequestCut records the share of its request that a container loses. An init container that runs only at the start loses nothing.
+func withRequestCut(r check.Remedy, pod *corev1.Pod, container string, name corev1.ResourceName, q resource.Quantity) check.Remedy {
 	for _, containerFacts := range facts.ContainersOf(pod) {
 		was := containerFacts.Resources.Requests[name]
 		if runsOnce := containerFacts.Init && !containerFacts.Sidecar; containerFacts.Name != container || runsOnce || was.Cmp(q) <= 0 {
@@ -33,24 +33,24 @@ func withCut(r check.Remedy, pod *corev1.Pod, container string, name corev1.Reso
 	return r
 }
 
-// loss orders the remedies of a rejected pod by what its workload gives up.
-type loss int
+// fixCost orders the fixes of a rejected pod by what its workload gives up.
+type fixCost int
 
 const (
-	podKeepsSize loss = iota
+	podKeepsSize fixCost = iota
 	kubeletSetting
-	smallCut
+	smallRequestCut
 	adviceOnly
 	anotherNode
-	cutByMuch
+	largeRequestCut
 )
 
-func lossOf(r check.Remedy) loss {
+func costOf(r check.Remedy) fixCost {
 	switch {
 	case r.Cut > largeCut:
-		return cutByMuch
+		return largeRequestCut
 	case r.Cut > 0:
-		return smallCut
+		return smallRequestCut
 	case check.ChangesKubelet(r):
 		return kubeletSetting
 	case check.IsNodeSearch(r):
@@ -61,30 +61,31 @@ func lossOf(r check.Remedy) loss {
 	return podKeepsSize
 }
 
-// rankByLoss puts the remedies that keep the pod's size first. A cut is only an alternative to them, and a large one to any other remedy.
-func rankByLoss(remedies []check.Remedy) []check.Remedy {
+// rankByCost puts the fixes that keep the pod's size first. A lower request is only an alternative to those, and a much lower one is an
+// alternative to any other fix.
+func rankByCost(remedies []check.Remedy) []check.Remedy {
 	var ranked []check.Remedy
 	for _, r := range remedies { // several causes can propose the same
 		if len(r.Steps) == 0 || !slices.ContainsFunc(ranked, func(other check.Remedy) bool { return other.Steps.Equal(r.Steps) }) {
 			ranked = append(ranked, r)
 		}
 	}
-	slices.SortStableFunc(ranked, func(left, right check.Remedy) int { return int(lossOf(left) - lossOf(right)) })
+	slices.SortStableFunc(ranked, func(left, right check.Remedy) int { return int(costOf(left) - costOf(right)) })
 	first := slices.IndexFunc(ranked, func(r check.Remedy) bool { return !check.Failed(r) })
 	if first < 0 {
 		return ranked
 	}
-	least := lossOf(ranked[first])
+	least := costOf(ranked[first])
 	for i, r := range ranked {
-		if own := lossOf(r); own > least && (r.Cut > 0 || own == kubeletSetting) {
+		if own := costOf(r); own > least && (r.Cut > 0 || own == kubeletSetting) {
 			ranked[i].Alternative = true
 		}
 	}
 	return ranked
 }
 
-// orderRemedies list the rejected container first, if the node then admits the pod.
-func (a *admissionReplay) orderRemedies(n *nodeView, container string) []check.Remedy {
+// reorderContainersFixes proposes to list the rejected container first, if the node then admits the pod.
+func (a *admissionReplay) reorderContainersFixes(n *nodeView, container string) []check.Remedy {
 	i := slices.IndexFunc(a.pod.Spec.Containers, func(spec corev1.Container) bool { return spec.Name == container })
 	if i <= 0 {
 		return nil
@@ -103,6 +104,6 @@ func (a *admissionReplay) orderRemedies(n *nodeView, container string) []check.R
 	}
 	r := fix.ReorderContainers(a.object, fmt.Sprintf("List container %s first, so that the kubelet places it before %s.", container, check.Join(names(all[:i]))), names(all), names(pod.Spec.Containers))
 	r.Effect = replayedEffect
-	r.Check = a.admitted()
+	r.Check = a.admittedCheck()
 	return []check.Remedy{r}
 }

@@ -51,7 +51,7 @@ func resizeStates(c *podView) []check.Finding {
 	if ok {
 		out = append(out, c.resizeInProgress(progress))
 	} else if !waits {
-		out = append(out, c.resizeUnseen()...)
+		out = append(out, c.resizeNotObserved()...)
 	}
 	return out
 }
@@ -151,7 +151,7 @@ func (c *podView) citeStaticPolicy(r *resizeRule, field, policy, gate string) {
 
 // shortageRule is that of a node with too little room.
 func shortageRule(s Shortage) resizeRule {
-	r := resizeRule{reason: "InsufficientResources", key: s.Resource, shortFix: "free capacity on the node", never: s.Never(), headline: s.Headline(), why: s.Why(), arithmetic: s.Arithmetic()}
+	r := resizeRule{reason: "InsufficientResources", key: s.Resource, shortFix: "free capacity on the node", never: s.ExceedsCapacity(), headline: s.Headline(), why: s.Why(), arithmetic: s.Arithmetic()}
 	switch {
 	case s.Resource == string(corev1.ResourcePods):
 	case r.never:

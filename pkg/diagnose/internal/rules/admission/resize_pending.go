@@ -17,7 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// resizeDeferred speaks of a resize that waits for room.
+// resizeDeferred reports a resize that waits for capacity.
 func (p *podView) resizeDeferred(cond corev1.PodCondition, rule resizeRule) check.Finding {
 	changes := p.resizeChanges()
 	f := check.NewFinding(report.ResizePending, report.Proven, p.Subject(changes.container()),
@@ -38,8 +38,8 @@ func (p *podView) resizeDeferred(cond corev1.PodCondition, rule resizeRule) chec
 	return f
 }
 
-// oldResizeStatus is what kubelets before 1.33 say of a resize, in one word, as the
-// condition that later ones give. The reason is found by the node's own figures.
+// oldResizeStatus converts status.resize, which kubelets before 1.33 set, into the condition that later ones set. The message is derived
+// from the node's allocatable resources.
 func (p *podView) oldResizeStatus() (corev1.PodCondition, bool) {
 	said := p.Object.Status.Resize //nolint:staticcheck // of older kubelets it is all there is
 	cond := corev1.PodCondition{Type: "resize", Status: corev1.ConditionTrue, Reason: string(said)}
@@ -49,11 +49,11 @@ func (p *podView) oldResizeStatus() (corev1.PodCondition, bool) {
 	if p.Node.Object == nil {
 		return cond, true
 	}
-	wants := p.managers.CountedRequests(asked(p.Object))
+	wants := p.managers.CountedRequests(podWithoutStatus(p.Object))
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
 		want := check.CountedAmount(name, wants[name])
 		has := check.CountedAmount(name, p.Node.Object.Status.Allocatable[name])
-		used := p.host.requestedBut(name, p.Object)
+		used := p.host.requestedByOthers(name, p.Object)
 		if want > has || (said == corev1.PodResizeStatusDeferred && want > has-used) {
 			cond.Message = fmt.Sprintf("Node didn't have enough resource: %s, requested: %d, used: %d, capacity: %d", name, want, used, has)
 			return cond, true
@@ -66,21 +66,21 @@ func (p *podView) oldResizeStatus() (corev1.PodCondition, bool) {
 	return cond, true
 }
 
-// asked is the pod as its spec wants it, whatever it was allocated.
-func asked(pod *corev1.Pod) *corev1.Pod {
+// podWithoutStatus returns a copy of pod without its status, so that only the resources in its spec count.
+func podWithoutStatus(pod *corev1.Pod) *corev1.Pod {
 	p := pod.DeepCopy()
 	p.Status = corev1.PodStatus{}
 	return p
 }
 
-// resizeInProgress speaks of a resize that was granted and is on its way to the
-// cgroups, or failed there: which files have not followed.
+// resizeInProgress reports a resize that the kubelet has accepted, but has not yet applied to the cgroups or has failed to apply. It names
+// the files that still differ.
 func (p *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
-	lag := p.lagging()
+	lag := p.outdatedFiles()
 	var subject string
-	for i, l := range lag {
-		subject = l.container
-		if i > 0 && lag[0].container != l.container {
+	for i, file := range lag {
+		subject = file.container
+		if i > 0 && lag[0].container != file.container {
 			subject = ""
 			break
 		}
@@ -94,7 +94,7 @@ func (p *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
 		if resizeErrors.Is(cond.Message, limitBelowUsage) {
 			f.Reason = limitBelowUsage
 		}
-		f.Remedies = errorRemedies(f.Reason)
+		f.Remedies = resizeErrorFixes(f.Reason)
 	case len(lag) == 0 && p.GroupsErr != nil:
 		f.Summary = "The resize is in progress; the cgroups were not read, so its progress is unknown"
 		f.Cap(report.Likely)
@@ -105,21 +105,21 @@ func (p *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
 	}
 	if len(lag) > 0 {
 		var parts []string
-		for _, l := range lag {
-			parts = append(parts, fmt.Sprintf("%s of %s is %q and should be %s", l.file, l.who, l.has, l.wants))
+		for _, file := range lag {
+			parts = append(parts, fmt.Sprintf("%s of %s is %q and should be %s", file.file, file.who, file.has, file.wants))
 		}
 		f.Summary += "; not yet applied: " + strings.Join(parts, ", ")
 	}
 	f.Summary += "."
 	f.Because = append(f.Because, p.conditionEvidence(cond, "granted"))
 	f.Because = append(f.Because, p.generationEvidence(cond)...)
-	for _, l := range lag {
-		f.Because = append(f.Because, p.FileEvidence(l.group.File(l.file), "", l.has, l.who+" should have "+l.wants))
-		if l.arithmetic != "" {
+	for _, file := range lag {
+		f.Because = append(f.Because, p.FileEvidence(file.group.File(file.file), "", file.has, file.who+" should have "+file.wants))
+		if file.arithmetic != "" {
 			if f.Arithmetic != "" {
 				f.Arithmetic += "; "
 			}
-			f.Arithmetic += l.arithmetic
+			f.Arithmetic += file.arithmetic
 		}
 	}
 	f.Headline = "the resize was accepted and is still in progress"
@@ -127,13 +127,13 @@ func (p *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
 		f.Headline = "the resize was accepted, but applying it fails"
 		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(cond.Message))}
 	}
-	if container, has, ok := p.memoryLowered(); ok && cond.Type == "resize" && len(f.Remedies) == 0 {
+	if container, has, ok := p.pendingMemoryDecrease(); ok && cond.Type == "resize" && len(f.Remedies) == 0 {
 		f.Cap(report.Likely)
 		f.Headline = fmt.Sprintf("%s keeps its %s memory limit: usage is above the new limit", container.Name, has.String())
 		f.Summary += fmt.Sprintf(" The kubelet does not lower a memory limit below current usage: the limit of container %s is still %s, and the desired limit is %s.", container.Name, has.String(), container.Resources.Limits.Memory().String())
 		f.Because = append(f.Because, p.PodField(container.Field("status")+".resources.limits[memory]", has.String(), "the current limit"))
 		f.Reason = limitBelowUsage
-		f.Remedies = errorRemedies(limitBelowUsage)
+		f.Remedies = resizeErrorFixes(limitBelowUsage)
 	}
 	if cond.Type == "resize" && len(f.Remedies) == 0 && len(lag) == 0 {
 		f.Headline = "the resize was accepted, but the kubelet does not complete it"
@@ -146,8 +146,8 @@ func (p *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
 	return f
 }
 
-// memoryLowered is a container whose memory limit is still above the one it is to have.
-func (p *podView) memoryLowered() (container facts.Container, has resource.Quantity, ok bool) {
+// pendingMemoryDecrease returns a container whose current memory limit is still above the one in its spec.
+func (p *podView) pendingMemoryDecrease() (container facts.Container, has resource.Quantity, ok bool) {
 	for _, containerFacts := range p.Containers() {
 		if containerFacts.Status == nil || containerFacts.Status.Resources == nil {
 			continue
@@ -165,7 +165,7 @@ const limitBelowUsage report.Reason = "MemoryLimitBelowUsage"
 
 var resizeErrors = signatures.Load("resize-errors")
 
-func errorRemedies(reason report.Reason) []check.Remedy {
+func resizeErrorFixes(reason report.Reason) []check.Remedy {
 	if reason == limitBelowUsage {
 		return []check.Remedy{{
 			Summary: "Set a limit above the container's memory usage.",
@@ -175,8 +175,8 @@ func errorRemedies(reason report.Reason) []check.Remedy {
 	return []check.Remedy{{Action: report.ActionNext, Summary: "Look for the failed write in the kubelet and runtime logs."}, check.Instead("Recreate the pod with the new resources.")}
 }
 
-// lagFile is a cgroup file that has not the value of the granted resources.
-type lagFile struct {
+// outdatedFile is a cgroup file whose value does not match the allocated resources.
+type outdatedFile struct {
 	group      cgroup.Group
 	who        string
 	container  string
@@ -185,12 +185,12 @@ type lagFile struct {
 	arithmetic string
 }
 
-// lagging are the files that do not have what the granted resources give.
-func (p *podView) lagging() []lagFile {
+// outdatedFiles returns the cgroup files whose values do not match the allocated resources.
+func (p *podView) outdatedFiles() []outdatedFile {
 	if p.GroupsErr != nil {
 		return nil
 	}
-	var out []lagFile
+	var out []outdatedFile
 	look := func(g cgroup.Group, who, container string, files func(cgroup.Settings) []cgroup.FileValues) {
 		var wants []cgroup.FileValues
 		for _, s := range p.QuotaViews() {
@@ -206,7 +206,7 @@ func (p *podView) lagging() []lagFile {
 			if _, ok := want.Accepts(has); err != nil || ok || len(want.Accept) == 0 {
 				continue
 			}
-			out = append(out, lagFile{group: g, who: who, container: container, file: want.File, has: has, wants: diagnosis.Alternatives(want.Accept), arithmetic: want.Accept[0].Arithmetic})
+			out = append(out, outdatedFile{group: g, who: who, container: container, file: want.File, has: has, wants: diagnosis.Alternatives(want.Accept), arithmetic: want.Accept[0].Arithmetic})
 		}
 	}
 	view := cgroup.Allocated
@@ -222,9 +222,9 @@ func (p *podView) lagging() []lagFile {
 	return out
 }
 
-// resizeUnseen speaks of a spec that asks for other requests than allocated
-// where no condition says that the kubelet has looked at it.
-func (p *podView) resizeUnseen() []check.Finding {
+// resizeNotObserved reports a spec whose requests differ from the allocated ones, if no condition shows that the kubelet has seen the
+// change.
+func (p *podView) resizeNotObserved() []check.Finding {
 	var changes resizeChanges
 	for _, ch := range p.resizeChanges() {
 		if ch.list == "requests" { // limits of the status are the runtime's figures

@@ -88,7 +88,7 @@ func (n *nodeView) refit(pod *corev1.Pod, older []*corev1.Pod, requests managers
 	if n.Object == nil || managers.IsCritical(pod) {
 		return "", "", nil
 	}
-	misfits, _ := n.fitAmong(pod, "api:pods/"+pod.Namespace+"/"+pod.Name, older, requests)
+	misfits, _ := n.fitCheckWithPods(pod, "api:pods/"+pod.Namespace+"/"+pod.Name, older, requests)
 	for _, m := range misfits {
 		if m.reason == string(facts.NodeAffinity) {
 			return m.reason, m.message, m.evidence
@@ -96,8 +96,8 @@ func (n *nodeView) refit(pod *corev1.Pod, older []*corev1.Pod, requests managers
 		if _, told := n.Object.Status.Allocatable[m.resource]; !told {
 			continue
 		}
-		return m.reason, m.message, []report.Evidence{n.APIEvidence("status.allocatable."+string(m.resource), m.amount(m.allocatable),
-			fmt.Sprintf("older pods on the node request %s, this pod requests %s", m.amount(m.used), m.amount(m.requested)))}
+		return m.reason, m.message, []report.Evidence{n.APIEvidence("status.allocatable."+string(m.resource), m.formatAmount(m.allocatable),
+			fmt.Sprintf("older pods on the node request %s, this pod requests %s", m.formatAmount(m.used), m.formatAmount(m.requested)))}
 	}
 	return "", "", nil
 }
@@ -178,7 +178,7 @@ var startCodes = []report.Code{
 // start as it is.
 func (sim Simulator) Restart(present *facts.Node, set facts.Settings, findings []check.Finding) ([]check.Finding, *facts.Node, error) {
 	n := nodeOf(present)
-	c, err := n.with(set)
+	c, err := n.withSettings(set)
 	if err != nil {
 		return nil, nil, fmt.Errorf("--set: %w", err)
 	}
@@ -200,7 +200,7 @@ func (sim Simulator) Restart(present *facts.Node, set facts.Settings, findings [
 		found = c.supposedRestart(n, supposed)
 	} else if mended, ok := withoutGates(set, found); ok {
 		// What the kubelet does once the gates are out that keep it from starting.
-		if later, err := n.with(mended); err == nil {
+		if later, err := n.withSettings(mended); err == nil {
 			found = append(found, slices.DeleteFunc(later.supposedRestart(n, supposed), func(f check.Finding) bool { return f.Code == report.WouldBeAdmittedNow })...)
 		}
 	}
@@ -265,7 +265,7 @@ func (n *nodeView) supposedRestart(present *nodeView, supposed string) []check.F
 		out = append(out, f, now)
 	}
 	changes, all := present.recreationChanges(n, refused)
-	out = append(out, n.recreatedOtherwise(changes, supposed)...)
+	out = append(out, n.changedOnRecreation(changes, supposed)...)
 	if len(refused) > 0 {
 		return out
 	}
@@ -278,6 +278,6 @@ func (n *nodeView) supposedRestart(present *nodeView, supposed string) []check.F
 		f.Summary += " Each pod would also get the same placement if recreated."
 		f.Figures = []report.Figure{report.FigureNote.Row("each pod would get the same CPUs and memory if recreated")}
 	}
-	f.Because = append(f.Because, present.switchedGates(n)...)
+	f.Because = append(f.Because, present.changedGateDefaults(n)...)
 	return append(out, f)
 }

@@ -28,12 +28,12 @@ type Simulator struct {
 	Placement []check.Rule[*facts.Pod]
 }
 
-// startFindings are those of a kubelet that does not start.
+// startFindings returns the findings about a kubelet that does not start.
 func (sim Simulator) startFindings(n *nodeView) []check.Finding {
 	found := slices.Concat(check.Apply(sim.Start, n.Node), nodeWouldHang(n), cgroupV1AfterUpgrade(n))
 	if len(n.Supposed) > 0 {
 		for i := range found {
-			supposeFixes(n, &found[i])
+			adaptFixesToSimulatedSettings(n, &found[i])
 		}
 	}
 	return found

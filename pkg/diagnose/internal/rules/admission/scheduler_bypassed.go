@@ -42,7 +42,7 @@ func (p *podView) explainBinding(f *check.Finding) {
 		f.Summary += " The node was new, and the scheduler counts static pods only after the kubelet creates their mirror pods."
 		f.Because = append(f.Because, e, report.Evidence{Source: "api:nodes/" + p.Node.Name, Field: "metadata.creationTimestamp", Value: check.UTC(p.Node.Object.CreationTimestamp.Time), Means: "just before the rejection; static pods: " + strings.Join(static, ", ")})
 		f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("the node was new, and the scheduler did not count its static pods yet (%s)", static[0])))
-		f.Remedies = append([]check.Remedy{p.afresh()}, f.Remedies...)
+		f.Remedies = append([]check.Remedy{p.recreateFix()}, f.Remedies...)
 		return
 	}
 	if p.noteJustTerminated(f, " the scheduler no longer counts them, but the kubelet does until it has cleaned them up.", "the kubelet still counted them") {
@@ -111,8 +111,8 @@ func (p *podView) staticPodsOfNewNode() []string {
 	return out
 }
 
-// refusedAt is the time of the rejection's event or, once that has expired, the start time of a pod that never ran.
-func (p *podView) refusedAt() time.Time {
+// rejectedAt is the time of the rejection's event or, once that has expired, the start time of a pod that never ran.
+func (p *podView) rejectedAt() time.Time {
 	if e, ok := p.refusalEvent(); ok {
 		return facts.LastSeen(e)
 	}
@@ -124,7 +124,7 @@ func (p *podView) refusedAt() time.Time {
 
 // justTerminated returns the node's pods that terminated in the minute before the rejection.
 func (p *podView) justTerminated() []string {
-	at := p.refusedAt()
+	at := p.rejectedAt()
 	if at.IsZero() || p.PodsErr != nil {
 		return nil
 	}

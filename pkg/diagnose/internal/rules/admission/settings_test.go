@@ -130,7 +130,7 @@ func TestSupposedNodeDoubtsItsMachineAnew(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if n, err = n.with(set); err != nil {
+				if n, err = n.withSettings(set); err != nil {
 					t.Fatal(err)
 				}
 				if _, err := n.managers.ReplayInput(); text == ask.supposed && (err == nil) != ask.known {

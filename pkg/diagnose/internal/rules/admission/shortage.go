@@ -11,15 +11,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
-// Shortage is a resource of which a node has too little for a pod, as the kubelet
-// counted when it refused the pod or a resize. CPU is in millicores, memory in bytes.
+// Shortage is a resource of which a node has too little for a pod, as the kubelet counted it when it rejected the pod or a resize. CPU is
+// in millicores, memory in bytes.
 type Shortage struct {
 	Resource                  string
 	Requested, Used, Capacity uint64
 }
 
-// shortageMessage are the kubelet's: in 1.34 and 1.35 a resize beyond the node is
-// Infeasible and names no use; from 1.36 on the fit check answers for it.
+// shortageMessage matches the kubelet's message about a shortage. In 1.34 and 1.35, the message for an Infeasible resize has no "used"
+// figure. From 1.36, the fit check writes it.
 var shortageMessage = lazyregexp.New(`Node didn't have enough (?:capacity|resource): ([A-Za-z0-9./_-]+), requested: ([0-9]{1,18}), (?:used: ([0-9]{1,18}), )?capacity: ([0-9]{1,18})`)
 
 // ReadShortage parses a shortage from a kubelet message.
@@ -35,12 +35,12 @@ func ReadShortage(message string) (Shortage, bool) {
 	return s, true
 }
 
-// Never reports whether the request exceeds even an empty node.
-func (s Shortage) Never() bool {
+// ExceedsCapacity reports whether the request exceeds even an empty node.
+func (s Shortage) ExceedsCapacity() bool {
 	return s.Requested > s.Capacity && s.Resource != string(corev1.ResourcePods)
 }
 
-func (s Shortage) amount(n uint64) string {
+func (s Shortage) formatAmount(n uint64) string {
 	switch {
 	case s.Resource == "cpu":
 		return check.Cores(float64(n) / 1000)
@@ -52,11 +52,11 @@ func (s Shortage) amount(n uint64) string {
 	return fmt.Sprintf("%d %s", n, s.Resource)
 }
 
-func (s Shortage) short(n uint64) string {
+func (s Shortage) formatShort(n uint64) string {
 	if s.Resource == "memory" {
 		return check.Bytes(n)
 	}
-	return s.amount(n)
+	return s.formatAmount(n)
 }
 
 // Headline is the shortage in a few words.
@@ -64,10 +64,10 @@ func (s Shortage) Headline() string {
 	switch {
 	case s.Resource == string(corev1.ResourcePods):
 		return fmt.Sprintf("the node had %d of %d pods", s.Used, s.Capacity)
-	case s.Never():
-		return fmt.Sprintf("requests %s, but allocatable is %s", s.short(s.Requested), s.short(s.Capacity))
+	case s.ExceedsCapacity():
+		return fmt.Sprintf("requests %s, but allocatable is %s", s.formatShort(s.Requested), s.formatShort(s.Capacity))
 	}
-	return fmt.Sprintf("requests %s, but %s", s.short(s.Requested), onlyFree(s.short(s.Capacity-min(s.Used, s.Capacity))))
+	return fmt.Sprintf("requests %s, but %s", s.formatShort(s.Requested), onlyFreeText(s.formatShort(s.Capacity-min(s.Used, s.Capacity))))
 }
 
 // Why describes the shortage as a clause.
@@ -75,10 +75,10 @@ func (s Shortage) Why() string {
 	switch {
 	case s.Resource == string(corev1.ResourcePods):
 		return fmt.Sprintf("the node allows %d pods and had %d", s.Capacity, s.Used)
-	case s.Never():
-		return fmt.Sprintf("the pod would request %s, more than the node's allocatable %s", s.amount(s.Requested), s.amount(s.Capacity))
+	case s.ExceedsCapacity():
+		return fmt.Sprintf("the pod would request %s, more than the node's allocatable %s", s.formatAmount(s.Requested), s.formatAmount(s.Capacity))
 	}
-	return fmt.Sprintf("the pod would request %s, and of the node's allocatable %s other pods request %s", s.amount(s.Requested), s.amount(s.Capacity), s.amount(s.Used))
+	return fmt.Sprintf("the pod would request %s, and of the node's allocatable %s other pods request %s", s.formatAmount(s.Requested), s.formatAmount(s.Capacity), s.formatAmount(s.Used))
 }
 
 // Arithmetic compares the request with the capacity.
@@ -86,7 +86,7 @@ func (s Shortage) Arithmetic() string {
 	switch {
 	case s.Resource == string(corev1.ResourcePods):
 		return fmt.Sprintf("%d + %d > %d", s.Requested, s.Used, s.Capacity)
-	case s.Never():
+	case s.ExceedsCapacity():
 		return fmt.Sprintf("%d > %d", s.Requested, s.Capacity)
 	}
 	return fmt.Sprintf("%d + %d = %d > %d", s.Requested, s.Used, s.Requested+s.Used, s.Capacity)

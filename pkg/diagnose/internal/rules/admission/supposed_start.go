@@ -11,9 +11,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// supposeFixes adapts the fixes of a start that fails only with the settings of --set. An edit belongs in those settings, so it has
-// no command for the node. An upgrade, however, meets the node's own configuration.
-func supposeFixes(n *nodeView, f *check.Finding) {
+// adaptFixesToSimulatedSettings adapts the fixes of a kubelet that fails to start only with the settings of --set. An edit belongs in those
+// settings, so it has no command for the node. If only the version is simulated, the fixes still apply to the node's own configuration.
+func adaptFixesToSimulatedSettings(n *nodeView, f *check.Finding) {
 	onlyVersion := len(n.Supposed) == 1 && n.SupposedVersion != ""
 	f.Remedies = slices.Clone(f.Remedies)
 	for i := range f.Remedies {

@@ -21,8 +21,8 @@ type podView struct {
 
 func podOf(p *facts.Pod) *podView { return &podView{p, nodeOf(p.Node), managers.Of(p.Node)} }
 
-// with is the node as if its kubelet had these settings; the node itself without any.
-func (n *nodeView) with(set facts.Settings) (*nodeView, error) {
+// withSettings returns the node as if its kubelet had these settings, or n itself if there are none.
+func (n *nodeView) withSettings(set facts.Settings) (*nodeView, error) {
 	if len(set) == 0 {
 		return n, nil
 	}

@@ -69,7 +69,7 @@ func (sim Simulator) WhatIf(s *snapshot.Snapshot, t Template, nodes []string, o 
 		if o.AllNodes {
 			dropAskNodes(findings)
 		}
-		answers = append(answers, nodeAnswer{fact, findings, q.changes, q.prospect(), n.UnknownVersion()})
+		answers = append(answers, nodeAnswer{fact, findings, q.changes, q.suitability(), n.UnknownVersion()})
 		r.WhatIf = append(r.WhatIf, fact)
 		// Admission depends on neither cgroups nor events.
 		for _, g := range gap.Without(n.Gaps.List(), report.SourceCgroupTree, report.SourceCgroupFile, report.SourceEvents) {
@@ -87,11 +87,11 @@ func (sim Simulator) WhatIf(s *snapshot.Snapshot, t Template, nodes []string, o 
 		r.Metadata.Node = nodes[0]
 	}
 	r.Gaps = gaps.List()
-	was := t.was
+	was := t.original
 	if len(o.Set) > 0 {
 		was = nil // the nodes do not have these settings
 	}
-	return r, question(r, answers, was, o.Args), nil
+	return r, whatIfQuestion(r, answers, was, o.Args), nil
 }
 
 // dropAskNodes takes out the advice that was just followed.
@@ -144,7 +144,7 @@ type whatIf struct {
 }
 
 func newWhatIf(n *nodeView, t Template, set facts.Settings) (*whatIf, error) {
-	changed, err := n.with(set)
+	changed, err := n.withSettings(set)
 	if err != nil {
 		return nil, err
 	}
@@ -158,7 +158,7 @@ func (q *whatIf) subject() report.Subject {
 // trial is one run of the whole admission: managers, then fit check.
 type trial struct {
 	*admissionReplay // nil where the node has no managers to ask
-	misfits          []misfit
+	misfits          []fitFailure
 	// fitKnown false: without the node object no fit check was made.
 	fitKnown bool
 }
@@ -171,9 +171,9 @@ func (t trial) admitted() bool {
 // ended.
 func (q *whatIf) run(n *nodeView, w world, pod *corev1.Pod, gone ...types.UID) (trial, error) {
 	a, err := n.managers.Admit(w.Host, pod, gone...)
-	t := trial{misfits: n.describeMisfits(a.Misfits, pod, q.source), fitKnown: a.FitKnown}
+	t := trial{misfits: n.describeFitFailures(a.Misfits, pod, q.source), fitKnown: a.FitKnown}
 	if len(a.Pressure) > 0 {
-		t.misfits, t.fitKnown = []misfit{n.describePressure(a.Pressure)}, true
+		t.misfits, t.fitKnown = []fitFailure{n.describePressure(a.Pressure)}, true
 	}
 	if a.Managers != nil {
 		t.admissionReplay = replayOf(a.Managers)
@@ -194,14 +194,14 @@ func (q *whatIf) answer() (report.WhatIf, []check.Finding) {
 	if err != nil {
 		return fact, []check.Finding{q.unknown(err)}
 	}
-	if fact, findings, ok := q.undecided(fact, t, w); ok {
+	if fact, findings, ok := q.answerForUnlocatedDevices(fact, t, w); ok {
 		return fact, findings
 	}
 	if !t.admitted() {
 		return q.rejected(fact, t, w)
 	}
-	t, agreed := q.agreedPlaces(t, w)
-	fact.Admitted, fact.Containers, fact.Replicas = new(true), q.places(t), q.replicas(t, w)
+	t, agreed := q.placementInAllLayouts(t, w)
+	fact.Admitted, fact.Containers, fact.Replicas = new(true), q.places(t), q.admitReplicas(t, w)
 	if !agreed {
 		for i, c := range fact.Containers {
 			fact.Containers[i] = report.WhatIfContainer{Name: c.Name, Init: c.Init, Exclusive: c.Exclusive}
@@ -212,7 +212,7 @@ func (q *whatIf) answer() (report.WhatIf, []check.Finding) {
 	if !q.taken(t).IsEmpty() {
 		findings = append(findings, check.Apply(q.rules.Cores, q.changed.Node)...)
 	}
-	return fact, append(findings, q.predicted(t, w)...)
+	return fact, append(findings, q.predictedFindings(t, w)...)
 }
 
 // rejected is the answer where the managers or the fit check reject the pod.
@@ -294,7 +294,7 @@ func (q *whatIf) refusals(t trial, w world) []check.Finding {
 	if t.admissionReplay != nil && (t.crash != nil || !t.result.Admit) {
 		out = q.changed.refusals(t.admissionReplay, q.subject())
 	} else {
-		out = []check.Finding{q.changed.fitRefusal(t.misfits, q.pod, q.subject(), q.source)}
+		out = []check.Finding{q.changed.fitRejectionFinding(t.misfits, q.pod, q.subject(), q.source)}
 	}
 	confidence, _ := q.confidence(t, w)
 	for i := range out {

@@ -15,12 +15,12 @@ import (
 
 // nodeAnswer is the predicted verdict of one node's kubelet, with its findings.
 type nodeAnswer struct {
-	fact     report.WhatIf
-	findings []check.Finding
-	changes  []nearChange
-	prospect prospect
-	// version says that the rules are those of another kubelet, "" if they are its own.
-	version string
+	fact        report.WhatIf
+	findings    []check.Finding
+	changes     []nearChange
+	suitability nodeSuitability
+	// versionNote says that the rules of another kubelet version were used, or is "".
+	versionNote string
 }
 
 func (a nodeAnswer) admits() bool { return a.fact.Admitted != nil && *a.fact.Admitted }
@@ -40,8 +40,8 @@ func (a nodeAnswer) rank() int {
 func (a nodeAnswer) drawbacks() []string {
 	const most = 2
 	var out []string
-	if len(a.prospect.lacks) > 0 {
-		out = append(out, "the node has no "+check.Join(a.prospect.lacks)+", so the scheduler would not place the pod there")
+	if len(a.suitability.lacks) > 0 {
+		out = append(out, "the node has no "+check.Join(a.suitability.lacks)+", so the scheduler would not place the pod there")
 	}
 	for _, f := range a.findings {
 		if slices.Contains(predictedCodes, f.Code) && f.Severity != report.Info && len(out) < most {
@@ -51,11 +51,11 @@ func (a nodeAnswer) drawbacks() []string {
 	return out
 }
 
-// question asks whether the pod would be admitted, and where. A pod that was rejected elsewhere can be recreated where it is admitted.
-func question(r report.Report, nodes []nodeAnswer, was *corev1.Pod, args []string) check.Question {
+// whatIfQuestion asks whether the pod would be admitted, and where. A pod that was rejected elsewhere can be recreated where it is admitted.
+func whatIfQuestion(r report.Report, nodes []nodeAnswer, was *corev1.Pod, args []string) check.Question {
 	q := check.Question{
 		Run: func() (findings []check.Finding) {
-			for _, a := range byProspect(nodes) {
+			for _, a := range sortedBySuitability(nodes) {
 				findings = append(findings, a.findings...)
 			}
 			return findings
@@ -76,10 +76,10 @@ func question(r report.Report, nodes []nodeAnswer, was *corev1.Pod, args []strin
 			}
 		},
 	}
-	if was != nil && canBeMadeOn(was) {
+	if was != nil && canRecreateOnChosenNode(was) {
 		q.Combine = append(q.Combine, func(findings []check.Finding) []check.Finding {
 			if i := check.Index(findings, report.WouldBeAdmittedNow); i >= 0 {
-				findings[i].Remedies = slices.Insert(findings[i].Remedies, 0, makeOn(was, bestNode(nodes)))
+				findings[i].Remedies = slices.Insert(findings[i].Remedies, 0, recreateOnNodeFix(was, bestNode(nodes)))
 			}
 			return findings
 		})
@@ -122,8 +122,8 @@ func describeWhatIf(findings []check.Finding, nodes []nodeAnswer, was *corev1.Po
 	}
 	out.SetState(code.State())
 	if !admitted {
-		out.Remedies = nearestFix(byProspect(nodes), out.Remedies)
-	} else if was == nil || !canBeMadeOn(was) {
+		out.Remedies = nearestFix(sortedBySuitability(nodes), out.Remedies)
+	} else if was == nil || !canRecreateOnChosenNode(was) {
 		out.Remedies = nil
 	}
 	if len(nodes) > 1 {
@@ -138,14 +138,14 @@ func describeWhatIf(findings []check.Finding, nodes []nodeAnswer, was *corev1.Po
 
 // versionNote names the first node that was simulated with the rules of another kubelet version, or is "".
 func versionNote(nodes []nodeAnswer) string {
-	i := slices.IndexFunc(nodes, func(a nodeAnswer) bool { return a.version != "" })
+	i := slices.IndexFunc(nodes, func(a nodeAnswer) bool { return a.versionNote != "" })
 	switch {
 	case i < 0:
 		return ""
 	case len(nodes) > 1:
-		return "on " + nodes[i].fact.Node + ", " + nodes[i].version
+		return "on " + nodes[i].fact.Node + ", " + nodes[i].versionNote
 	}
-	return nodes[i].version
+	return nodes[i].versionNote
 }
 
 // admissionsHeadline says how many of several nodes give the answer.
@@ -170,7 +170,7 @@ func admissionsHeadline(count admissions, nodes []nodeAnswer) string {
 
 // admittingHeadline is for the only node that was asked, which admits the pod.
 func admittingHeadline(a nodeAnswer) string {
-	if len(a.prospect.lacks) > 0 {
+	if len(a.suitability.lacks) > 0 {
 		return "by the kubelet on " + a.fact.Node + ", but without its devices"
 	}
 	if replicas := replicasText([]nodeAnswer{a}); replicas != "" {
@@ -180,7 +180,7 @@ func admittingHeadline(a nodeAnswer) string {
 }
 
 func admittingFigures(a nodeAnswer) []report.Figure {
-	figures := placeFigures(a.fact.Containers)
+	figures := placementFigures(a.fact.Containers)
 	if r := a.fact.Replicas; r != nil && r.Reason != "" {
 		figures = append(figures, report.FigureOthers.Row(check.Clip(r.Reason+": "+r.Message)))
 	}
@@ -206,12 +206,12 @@ func bestNode(nodes []nodeAnswer) string {
 	return best
 }
 
-// nearestFix is the first change with which a node would take the pod, else the fix for the most promising node.
-// A node that the scheduler would not choose counts only if there is no other.
+// nearestFix returns the first change with which a node would admit the pod, or else the fix for the most promising node. A node that the
+// scheduler would not choose counts only if there is no other.
 func nearestFix(nodes []nodeAnswer, otherwise []check.Remedy) []check.Remedy {
 	best := nodes[0]
 	for _, a := range nodes {
-		if avoided := a.prospect.excluded && !best.prospect.excluded; len(a.changes) == 0 || avoided {
+		if avoided := a.suitability.excluded && !best.suitability.excluded; len(a.changes) == 0 || avoided {
 			continue
 		}
 		c := a.changes[0]
@@ -236,8 +236,8 @@ func nearestFix(nodes []nodeAnswer, otherwise []check.Remedy) []check.Remedy {
 	return findings[0].Remedies
 }
 
-// placeFigures are the CPUs and memory that the first containers would get.
-func placeFigures(containers []report.WhatIfContainer) []report.Figure {
+// placementFigures shows the CPUs and memory that the first containers would get.
+func placementFigures(containers []report.WhatIfContainer) []report.Figure {
 	var out []report.Figure
 	for _, c := range containers[:min(maxFigures, len(containers))] {
 		out = append(out, report.Figure{Name: "container", ShownAs: screen.CPU, Text: "container " + c.Name + " " + placeText(c)})
@@ -245,7 +245,7 @@ func placeFigures(containers []report.WhatIfContainer) []report.Figure {
 	return out
 }
 
-// nodeFigures are the answers of the first nodes, those that admit the pod first.
+// nodeFigures shows the verdicts of the first nodes, starting with those that admit the pod.
 func nodeFigures(nodes []nodeAnswer) []report.Figure {
 	sorted := slices.Clone(nodes)
 	slices.SortStableFunc(sorted, func(left, right nodeAnswer) int {

@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// layoutFigures give the verdict for each possibility.
+// layoutFigures shows the verdict for each possible NUMA layout of the devices.
 func layoutFigures(p managers.Possibilities) []report.Figure {
 	if len(p.Admitted)+len(p.Rejected) == 0 {
 		return []report.Figure{{Name: "unknown", Text: "the device manager's checkpoint was not read, or leaves too many possibilities to replay"}}
@@ -39,9 +39,9 @@ func layoutsText(list []managers.Possibility) string {
 	return strings.Join(texts, ", or ")
 }
 
-// undecided is the answer for a pod that is admitted only as far as its devices and claims are left out. If every layout of the
-// devices rejects it, the question is asked again of one of them.
-func (w *whatIf) undecided(fact report.WhatIf, without trial, world world) (report.WhatIf, []check.Finding, bool) {
+// answerForUnlocatedDevices answers for a pod that is admitted only if its devices and claims are ignored. If every NUMA layout of the
+// devices rejects the pod, one of those layouts explains the rejection.
+func (w *whatIf) answerForUnlocatedDevices(fact report.WhatIf, without trial, world world) (report.WhatIf, []check.Finding, bool) {
 	rejectedAnyway := !without.admitted()
 	if a := without.admissionReplay; a != nil {
 		rejectedAnyway = a.crash != nil || !a.result.Admit
@@ -60,9 +60,9 @@ func (w *whatIf) undecided(fact report.WhatIf, without trial, world world) (repo
 		fact, findings := w.rejected(fact, t, world)
 		headline := "rejected wherever the free devices are"
 		figures := layoutFigures(p)
-		if i := slices.IndexFunc(without.misfits, func(m misfit) bool { return slices.Contains(p.Resources, string(m.resource)) }); i >= 0 {
-			m := without.misfits[i]
-			headline = check.Headline(fmt.Sprintf("requests %d %s, and the node has %d free", m.requested, m.resource, max(m.allocatable-m.used, 0)))
+		if i := slices.IndexFunc(without.misfits, func(failure fitFailure) bool { return slices.Contains(p.Resources, string(failure.resource)) }); i >= 0 {
+			failure := without.misfits[i]
+			headline = check.Headline(fmt.Sprintf("requests %d %s, and the node has %d free", failure.requested, failure.resource, max(failure.allocatable-failure.used, 0)))
 			figures = nil
 		}
 		for i := range findings {
@@ -97,8 +97,9 @@ func (w *whatIf) undecided(fact report.WhatIf, without trial, world world) (repo
 	return fact, []check.Finding{f}, true
 }
 
-// agreedPlaces are the containers' places if every layout of the devices gives the same.
-func (w *whatIf) agreedPlaces(t trial, world world) (trial, bool) {
+// placementInAllLayouts returns a trial with the containers' placement, and whether every NUMA layout of the devices gives that same
+// placement.
+func (w *whatIf) placementInAllLayouts(t trial, world world) (trial, bool) {
 	all := w.changed.managers.ReplayDeviceLayouts(world.ReplayInput, w.pod).Admitted
 	if len(all) == 0 {
 		return t, true

@@ -204,12 +204,12 @@ func (q *whatIf) fitEvidence() ([]report.Evidence, string) {
 		if !ok {
 			continue
 		}
-		m := misfit{resource: name, used: n.requestedBut(name, q.pod)}
+		m := fitFailure{resource: name, used: n.requestedByOthers(name, q.pod)}
 		wanted := n.managers.CountedRequests(q.pod)
 		m.requested, m.allocatable = check.CountedAmount(name, wanted[name]), check.CountedAmount(name, allocatable)
-		out = append(out, n.APIEvidence("status.allocatable."+string(name), m.amount(m.allocatable),
-			fmt.Sprintf("active pods request %s, this pod requests %s", m.amount(m.used), m.amount(m.requested))))
-		sums = append(sums, fmt.Sprintf("%s: %s + %s = %s ≤ %s", name, m.amount(m.used), m.amount(m.requested), m.amount(addClipped(m.used, m.requested)), m.amount(m.allocatable)))
+		out = append(out, n.APIEvidence("status.allocatable."+string(name), m.formatAmount(m.allocatable),
+			fmt.Sprintf("active pods request %s, this pod requests %s", m.formatAmount(m.used), m.formatAmount(m.requested))))
+		sums = append(sums, fmt.Sprintf("%s: %s + %s = %s ≤ %s", name, m.formatAmount(m.used), m.formatAmount(m.requested), m.formatAmount(addWithoutOverflow(m.used, m.requested)), m.formatAmount(m.allocatable)))
 	}
 	return out, strings.Join(sums, "; ")
 }

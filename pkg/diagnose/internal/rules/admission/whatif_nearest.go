@@ -64,7 +64,7 @@ func (s *search) more() bool {
 
 // blocked: a selector, port or taint, which no size mends.
 func (s *search) blocked() bool {
-	return slices.ContainsFunc(s.refused.misfits, func(m misfit) bool { return m.resource == "" || m.resource == corev1.ResourcePods })
+	return slices.ContainsFunc(s.refused.misfits, func(m fitFailure) bool { return m.resource == "" || m.resource == corev1.ResourcePods })
 }
 
 // target is the container to change: the one at which the pod was refused, else
@@ -137,7 +137,7 @@ func (s *search) request(container string, name corev1.ResourceName) (resource.Q
 }
 
 func (s *search) with(container string, name corev1.ResourceName, q resource.Quantity) *corev1.Pod {
-	return requesting(s.pod, container, name, q)
+	return podWithRequest(s.pod, container, name, q)
 }
 
 // cpus are those of the container, where the refusal is for CPUs.
@@ -176,7 +176,7 @@ func (s *search) fewerCPUs(container string) {
 	fraction := milli - 1
 	if n := s.changed; n.Object != nil {
 		if room, ok := n.Object.Status.Allocatable[corev1.ResourceCPU]; ok {
-			fraction = min(fraction, room.MilliValue()-n.requestedBut(corev1.ResourceCPU, s.pod))
+			fraction = min(fraction, room.MilliValue()-n.requestedByOthers(corev1.ResourceCPU, s.pod))
 		}
 	}
 	if fraction%1000 == 0 {
@@ -195,7 +195,7 @@ func (s *search) fewerCPUs(container string) {
 // fewerDevices is the largest number of each of the container's devices that is admitted.
 func (s *search) fewerDevices(container string) {
 	const most = 16
-	for _, name := range slices.Sorted(maps.Keys(devicesOf(s.pod))) {
+	for _, name := range slices.Sorted(maps.Keys(requestedDevices(s.pod))) {
 		was, _ := s.request(container, name)
 		for n := min(was.Value()-1, most); n > 0; n-- {
 			if q := *resource.NewQuantity(n, resource.DecimalSI); s.try(s.world, s.with(container, name, q), changeText(container, name, was, q)) {

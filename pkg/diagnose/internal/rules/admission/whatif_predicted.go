@@ -8,11 +8,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// predictedCodes are the codes that [whatIf.predicted] can return.
+// predictedCodes are the codes that [whatIf.predictedFindings] can return.
 var predictedCodes = []report.Code{report.SMTSiblingShared, report.IsolatedCPUsInSet, report.NUMASplit, report.UncoreCacheSplit, report.MemoryRemote}
 
-// predicted runs the placement rules on the CPUs and memory that the pod would get.
-func (w *whatIf) predicted(t trial, world world) []check.Finding {
+// predictedFindings runs the placement rules on the CPUs and memory that the pod would get.
+func (w *whatIf) predictedFindings(t trial, world world) []check.Finding {
 	if t.admissionReplay == nil || t.from.Config.Kubelet.CPUManagerPolicy != "static" {
 		return nil
 	}

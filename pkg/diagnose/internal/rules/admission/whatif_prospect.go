@@ -8,8 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// prospect is how near a node comes to running the pod.
-type prospect struct {
+// nodeSuitability says how close a node is to being able to run the pod.
+type nodeSuitability struct {
 	// excluded is set if a selector, taint, port, anti-affinity or cordon rules the node out, whatever the pod requests.
 	excluded bool
 	// missing is the largest share of a request that exceeds the node's free allocatable.
@@ -18,38 +18,38 @@ type prospect struct {
 	lacks []string
 }
 
-func (w *whatIf) prospect() prospect {
-	var p prospect
+func (w *whatIf) suitability() nodeSuitability {
+	var suitability nodeSuitability
 	n := w.changed
 	if n.Object == nil {
-		return p
+		return suitability
 	}
 	misfits, _ := n.fitCheck(w.pod, w.source)
-	for _, m := range misfits {
-		if m.isPredicate() {
-			p.excluded = true
+	for _, failure := range misfits {
+		if failure.isPredicate() {
+			suitability.excluded = true
 		} else {
-			p.missing = max(p.missing, 1-float64(m.allocatable-m.used)/float64(m.requested))
+			suitability.missing = max(suitability.missing, 1-float64(failure.allocatable-failure.used)/float64(failure.requested))
 		}
 	}
-	if w.pod.Spec.NodeName == "" && !p.excluded {
-		p.excluded = slices.ContainsFunc(facts.Filter(w.pod, facts.SchedulerFit(n.Object, n.managers.OtherActivePods(w.pod))), func(m facts.Misfit) bool { return m.Predicate != facts.NodeResources })
+	if w.pod.Spec.NodeName == "" && !suitability.excluded {
+		suitability.excluded = slices.ContainsFunc(facts.Filter(w.pod, facts.SchedulerFit(n.Object, n.managers.OtherActivePods(w.pod))), func(m facts.Misfit) bool { return m.Predicate != facts.NodeResources })
 	}
-	for _, name := range slices.Sorted(maps.Keys(devicesOf(w.pod))) {
+	for _, name := range slices.Sorted(maps.Keys(requestedDevices(w.pod))) {
 		if n.managers.LacksResource(string(name)) {
-			p.lacks = append(p.lacks, string(name))
+			suitability.lacks = append(suitability.lacks, string(name))
 		}
 	}
-	return p
+	return suitability
 }
 
-// byProspect puts the most promising node first.
-func byProspect(nodes []nodeAnswer) []nodeAnswer {
+// sortedBySuitability puts the most promising node first.
+func sortedBySuitability(nodes []nodeAnswer) []nodeAnswer {
 	return slices.SortedStableFunc(slices.Values(nodes), func(left, right nodeAnswer) int {
 		switch {
-		case left.prospect.excluded == right.prospect.excluded:
-			return cmp.Compare(left.prospect.missing, right.prospect.missing)
-		case left.prospect.excluded:
+		case left.suitability.excluded == right.suitability.excluded:
+			return cmp.Compare(left.suitability.missing, right.suitability.missing)
+		case left.suitability.excluded:
 			return 1
 		}
 		return -1

@@ -15,7 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// maxReplicas bounds the admissions of one workload: no node takes more pods.
+// maxReplicas bounds the simulated admissions of one workload. No node runs more pods.
 const maxReplicas = 1000
 
 // replicasOf is the number of pods that a workload runs at once. It is 1 for a pod, and for a DaemonSet, which runs one per node.
@@ -63,9 +63,9 @@ func replicasOf(o manifest.Object) (int, error) {
 	return int(max(n, 1)), nil // a workload scaled to zero is checked with one pod
 }
 
-// replicas admits a workload's remaining pods one by one, after the first was admitted in t. Device allocation is not simulated,
+// admitReplicas admits a workload's remaining pods one by one, after the first was admitted in t. Device allocation is not simulated,
 // so the count stays unknown for pods with devices.
-func (w *whatIf) replicas(t trial, world world) *report.WhatIfReplicas {
+func (w *whatIf) admitReplicas(t trial, world world) *report.WhatIfReplicas {
 	if w.wanted <= 1 {
 		return nil
 	}
@@ -116,13 +116,14 @@ func (w *whatIf) admitsAnother(kubelet *node.Node, pod *corev1.Pod, others []*co
 			return result.Reason, result.Message, false
 		}
 	}
-	if misfits, _ := w.changed.fitAmong(pod, w.source, others, w.changed.managers.Requests()); len(misfits) > 0 {
+	if misfits, _ := w.changed.fitCheckWithPods(pod, w.source, others, w.changed.managers.Requests()); len(misfits) > 0 {
 		return misfits[0].reason, misfits[0].message, false
 	}
 	return "", "", true
 }
 
-// replicasText says how many of a workload's pods nodes take together: "all 3 of its pods", "2 of its 3 pods"; "" for a pod alone.
+// replicasText says how many of a workload's pods the nodes admit in total, such as "all 3 of its pods" or "2 of its 3 pods". It is "" for
+// a single pod.
 func replicasText(nodes []nodeAnswer) string {
 	wanted := 0
 	admitted := 0

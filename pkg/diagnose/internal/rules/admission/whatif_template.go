@@ -20,40 +20,40 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// Template is a pod that could come, and where it was read.
+// Template is a pod to simulate, and where it was read.
 type Template struct {
 	*corev1.Pod
 	// Source as evidence names it: "file:pod.yaml", "api:pods/NS/NAME".
 	Source string
-	// File is where in its file it stands, and Ignored are fields there that this version does not know.
+	// File is the pod's position in its file. Ignored are the fields there that this version does not know.
 	File    string
 	Ignored []string
 	// Replicas is how many such pods the workload has, 1 for a pod alone.
 	Replicas int
 
-	was *corev1.Pod // of a cluster, nil for a file's
+	original *corev1.Pod // of a cluster, nil for a file's
 }
 
-// podTemplates are the kinds that hold a pod, and where it stands.
-var podTemplates = map[string][]string{
+// podTemplatePaths maps each kind that contains a pod to the path of that pod in the object.
+var podTemplatePaths = map[string][]string{
 	"Pod": {}, "PodTemplate": {"template"}, "CronJob": {"spec", "jobTemplate", "spec", "template"},
 	"Deployment": {"spec", "template"}, "ReplicaSet": {"spec", "template"}, "StatefulSet": {"spec", "template"}, "DaemonSet": {"spec", "template"},
 	"Job": {"spec", "template"}, "ReplicationController": {"spec", "template"},
 }
 
-// wholeKinds are those whose fields beside the pod count too, such as replicas.
-var wholeKinds = map[string]any{
+// workloadTypes are the kinds whose fields outside the pod, such as replicas, are checked too.
+var workloadTypes = map[string]any{
 	"Deployment": appsv1.Deployment{}, "ReplicaSet": appsv1.ReplicaSet{}, "StatefulSet": appsv1.StatefulSet{}, "DaemonSet": appsv1.DaemonSet{},
 	"Job": batchv1.Job{}, "CronJob": batchv1.CronJob{}, "ReplicationController": corev1.ReplicationController{},
 }
 
-// notServed are old versions of these kinds, and what took their place.
-var notServed = map[string]string{
+// removedAPIVersions maps the removed API versions of these kinds to their replacements.
+var removedAPIVersions = map[string]string{
 	"extensions/v1beta1": "apps/v1", "apps/v1beta1": "apps/v1", "apps/v1beta2": "apps/v1", "batch/v1beta1": "batch/v1", "batch/v2alpha1": "batch/v1",
 }
 
-// versionOf is the apiVersion of a kind that holds a pod.
-func versionOf(kind string) string {
+// apiVersionOf is the apiVersion of a kind that holds a pod.
+func apiVersionOf(kind string) string {
 	switch kind {
 	case "Pod", "PodTemplate", "ReplicationController":
 		return "v1"
@@ -65,10 +65,10 @@ func versionOf(kind string) string {
 
 const maxTemplates = 64
 
-// HoldsPod says whether objects of a kind have a pod to ask about.
-func HoldsPod(kind string) bool { return podTemplates[kind] != nil }
+// HasPodTemplate reports whether objects of a kind are a pod or have a pod template.
+func HasPodTemplate(kind string) bool { return podTemplatePaths[kind] != nil }
 
-// Templates are the pods of files: Pods, PodTemplates, and the pod templates of workloads. Objects of other kinds are passed over.
+// Templates returns the pods in manifests: Pods, PodTemplates, and the pod templates of workloads. It skips objects of other kinds.
 func Templates(objects []manifest.Object) ([]Template, error) {
 	var out []Template
 	for _, o := range objects {
@@ -91,9 +91,9 @@ func Templates(objects []manifest.Object) ([]Template, error) {
 
 // templateIn is the pod or the pod template of an object; has is false for a kind without one.
 func templateIn(o manifest.Object) (t Template, has bool, err error) {
-	path, has := podTemplates[o.Kind]
+	path, has := podTemplatePaths[o.Kind]
 	if !has {
-		for kind := range podTemplates {
+		for kind := range podTemplatePaths {
 			if strings.EqualFold(kind, o.Kind) {
 				return t, false, o.Wrap(fmt.Errorf("unknown kind %s: did you mean %s?", o.Kind, kind))
 			}
@@ -108,10 +108,10 @@ func templateIn(o manifest.Object) (t Template, has bool, err error) {
 }
 
 func templateAt(o manifest.Object, path []string) (Template, error) {
-	if now := notServed[o.APIVersion]; now != "" {
+	if now := removedAPIVersions[o.APIVersion]; now != "" {
 		return Template{}, fmt.Errorf("%s is no longer served: use apiVersion %s", o.APIVersion, now)
 	}
-	if version := versionOf(o.Kind); o.APIVersion != "" && o.APIVersion != version {
+	if version := apiVersionOf(o.Kind); o.APIVersion != "" && o.APIVersion != version {
 		return Template{}, fmt.Errorf("no kind %s in %s: use apiVersion %s", o.Kind, check.Clip(o.APIVersion), version)
 	}
 	if err := snapshot.CheckQuantities(o.JSON); err != nil {
@@ -130,7 +130,7 @@ func templateAt(o manifest.Object, path []string) (Template, error) {
 	}
 	t := Template{Pod: &corev1.Pod{}, Source: "file:" + o.File, File: o.Place}
 	var err error
-	whole, known := wholeKinds[o.Kind]
+	whole, known := workloadTypes[o.Kind]
 	if known {
 		t.Ignored, err = manifest.CheckFields(o.JSON, "", whole)
 	} else {
@@ -156,23 +156,23 @@ func templateAt(o manifest.Object, path []string) (Template, error) {
 		pod.Namespace = cmp.Or(o.Namespace, corev1.NamespaceDefault)
 	}
 	managers.RoundUp(pod)
-	return t, valid(pod)
+	return t, validatePod(pod)
 }
 
-// TemplateOf makes a template of a pod of the snapshot: another one like it.
+// TemplateOf returns a template for another pod like one in the snapshot.
 func TemplateOf(pod *corev1.Pod) (Template, error) {
 	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, Labels: pod.Labels}, Spec: *pod.Spec.DeepCopy()}
 	p.Spec.NodeName = ""
 	managers.RoundUp(p)
-	if err := valid(p); err != nil {
+	if err := validatePod(p); err != nil {
 		return Template{}, fmt.Errorf("pod %s/%s: %w", pod.Namespace, pod.Name, err)
 	}
-	return Template{Pod: p, Source: "api:pods/" + pod.Namespace + "/" + pod.Name, was: pod}, nil
+	return Template{Pod: p, Source: "api:pods/" + pod.Namespace + "/" + pod.Name, original: pod}, nil
 }
 
-// valid refuses what the API server would, where the managers' sums hang on it,
-// and amounts that these sums do not hold.
-func valid(pod *corev1.Pod) error {
+// validatePod rejects what the API server would reject, as far as the managers' sums depend on it, and amounts that would overflow those
+// sums.
+func validatePod(pod *corev1.Pod) error {
 	if pod.Name == "" {
 		return errors.New("metadata.name is missing")
 	}
@@ -193,12 +193,12 @@ func valid(pod *corev1.Pod) error {
 				return fmt.Errorf("%s[%d].name %q is a duplicate", list.field, i, check.Clip(c.Name))
 			}
 			seen[c.Name] = true
-			if err := validResources(c.Resources); err != nil {
+			if err := validateResources(c.Resources); err != nil {
 				return fmt.Errorf("%s[%s].%w", list.field, check.Clip(c.Name), err)
 			}
 		}
 	}
-	if err := validResources(managers.PodResources(pod)); err != nil {
+	if err := validateResources(managers.PodResources(pod)); err != nil {
 		return fmt.Errorf("spec.%w", err)
 	}
 	if err := managers.ValidAmounts("spec.overhead", pod.Spec.Overhead); err != nil {
@@ -207,7 +207,7 @@ func valid(pod *corev1.Pod) error {
 	return managers.CountableRequests(pod)
 }
 
-func validResources(r corev1.ResourceRequirements) error {
+func validateResources(r corev1.ResourceRequirements) error {
 	for _, list := range []struct {
 		name string
 		of   corev1.ResourceList

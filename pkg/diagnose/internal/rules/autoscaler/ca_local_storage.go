@@ -14,22 +14,22 @@ import (
 
 func init() { nodeRule(caLocalStorage, report.CALocalStorage) }
 
-// caLocalStorage: a pod with an emptyDir on disk or a hostPath holds its node
-// (Cluster Autoscaler 1.36, simulator/drainability/rules/localstorage).
+// caLocalStorage reports pods whose emptyDir on disk or hostPath blocks the scale-down of their node (Cluster Autoscaler 1.36,
+// simulator/drainability/rules/localstorage).
 func caLocalStorage(node *Node) []check.Finding {
-	pods := node.heldBy(func(b autoscaler.Blocker) bool { return b.Reason == autoscaler.LocalStorage })
+	pods := node.podsBlockingBy(func(b autoscaler.Blocker) bool { return b.Reason == autoscaler.LocalStorage })
 	if len(pods) == 0 {
 		return nil
 	}
 	var texts []string
-	for _, h := range pods {
-		texts = append(texts, fmt.Sprintf("%s/%s (%s)", h.pod.Namespace, h.pod.Name, scaledown.JoinFirstFew(volumeTexts(h.blockers[0].Volumes))))
+	for _, pod := range pods {
+		texts = append(texts, fmt.Sprintf("%s/%s (%s)", pod.pod.Namespace, pod.pod.Name, scaledown.JoinFirstFew(volumeTexts(pod.blockers[0].Volumes))))
 	}
-	f := node.podsFinding(report.CALocalStorage, node.FlagConfidence(autoscaler.FlagSkipLocalStorage),
+	f := node.blockingPodsFinding(report.CALocalStorage, node.FlagConfidence(autoscaler.FlagSkipLocalStorage),
 		scaledown.PodsClause(podNames(pods), "uses local storage (emptyDir or hostPath)", "use local storage (emptyDir or hostPath)"),
-		fmt.Sprintf("%s is blocked by %s with local storage: %s.", node.kept(), check.Plural(len(pods), "pod"), scaledown.JoinFirstFew(texts)), pods,
-		func(h heldPod) report.Evidence {
-			return scaledown.PodFieldEvidence(h.pod, "spec.volumes", scaledown.JoinFirstFew(volumeTexts(h.blockers[0].Volumes)), "the data would be lost with the node, so Cluster Autoscaler does not evict the pod")
+		fmt.Sprintf("%s is blocked by %s with local storage: %s.", node.qualifiedTitle(), check.Plural(len(pods), "pod"), scaledown.JoinFirstFew(texts)), pods,
+		func(pod blockingPod) report.Evidence {
+			return scaledown.PodFieldEvidence(pod.pod, "spec.volumes", scaledown.JoinFirstFew(volumeTexts(pod.blockers[0].Volumes)), "the data would be lost with the node, so Cluster Autoscaler does not evict the pod")
 		})
 	f.Because = append(f.Because, node.Setting(autoscaler.FlagSkipLocalStorage, "true", "whether local storage blocks scale-down"))
 	by := scaledown.InjectorOf(node.Cluster.Cluster, placement.Hold{Pod: pods[0].pod, Blocker: pods[0].blockers[0]})

@@ -19,8 +19,8 @@ func init() {
 	nodeRule(caMinReplicas, report.CAMinSize)
 }
 
-// caMinSize: the node group has no more nodes than it must have (Cluster
-// Autoscaler 1.36, core/scaledown/planner: NodeGroupMinSizeReached).
+// caMinSize reports a node whose node group is at its minimum size (Cluster Autoscaler 1.36, core/scaledown/planner:
+// NodeGroupMinSizeReached).
 func caMinSize(node *Node) []check.Finding {
 	g := node.Group
 	if node.AllAtMinimum() {
@@ -29,13 +29,13 @@ func caMinSize(node *Node) []check.Finding {
 	if g == nil || !node.verdict.Barred(placement.MinSizeReached) || !atMinimum(*g) {
 		return nil
 	}
-	f := node.groupMinSize(*g)
+	f := node.groupMinSizeFinding(*g)
 	f.Subject = node.Subject()
 	f.Cap(node.Belongs)
-	f.Summary = fmt.Sprintf("%s is not scaled down while its node group is at its minimum size: %s.", node.kept(), groupText(*g))
+	f.Summary = fmt.Sprintf("%s is not scaled down while its node group is at its minimum size: %s.", node.qualifiedTitle(), groupText(*g))
 	if node.Group == nil {
 		f.Headline = fmt.Sprintf("each of the %d node groups that it can be in is at its minimum size", len(node.OneOf))
-		f.Summary = fmt.Sprintf("%s is not scaled down: %s, such as %s.", node.kept(), f.Headline, groupText(*g))
+		f.Summary = fmt.Sprintf("%s is not scaled down: %s, such as %s.", node.qualifiedTitle(), f.Headline, groupText(*g))
 		f.Remedies = []check.Remedy{{Summary: "Look up the node's group at the provider, and lower its minimum size."}}
 	}
 	f.Because = append(f.Because, node.Tie)
@@ -49,7 +49,8 @@ func (n *Node) neededByPods() bool {
 	return n.verdict.Need != nil || n.verdict.Barred(placement.NotUnderutilized)
 }
 
-// caMinCapacity: the cluster would have fewer CPUs or GPUs or less memory than a flag requires (core/scaledown/unneeded).
+// caMinCapacity reports a node without which the cluster would have fewer CPUs or GPUs, or less memory, than a flag requires
+// (core/scaledown/unneeded).
 func caMinCapacity(node *Node) []check.Finding {
 	var flag, unit string
 	var left float64
@@ -74,9 +75,9 @@ func caMinCapacity(node *Node) []check.Finding {
 	default:
 		return nil
 	}
-	rest := number(math.Floor(left*10) / 10)
+	rest := formatNumber(math.Floor(left*10) / 10)
 	f := check.NewFinding(report.CAMinSize, check.MinConfidence(report.Likely, node.Belongs), node.Subject(),
-		fmt.Sprintf("%s is not scaled down: the cluster would have %s %s, and --%s requires at least %d.", node.kept(), rest, unit, flag, least),
+		fmt.Sprintf("%s is not scaled down: the cluster would have %s %s, and --%s requires at least %d.", node.qualifiedTitle(), rest, unit, flag, least),
 		node.Setting(flag, fmt.Sprint(least), "the least and the most of all nodes together"), node.Tie)
 	f.Headline = fmt.Sprintf("--%s keeps the cluster at %d %s or more", flag, least, unit)
 	f.Reason = "MinimalResourceLimitExceeded"
@@ -87,12 +88,12 @@ func caMinCapacity(node *Node) []check.Finding {
 	if how, ok := node.howToSet(flag, int64(left)); ok {
 		f.Remedies = []check.Remedy{{Summary: "To free the node, " + how + "."}}
 	}
-	return needed(f)
+	return asNeededFinding(f)
 }
 
-// caMinReplicas: a flag protects the pods of ReplicaSets with few replicas (simulator/drainability/rules/replicacount).
+// caMinReplicas reports pods that a flag protects because their ReplicaSet has few replicas (simulator/drainability/rules/replicacount).
 func caMinReplicas(node *Node) []check.Finding {
-	pods := node.heldBy(func(b autoscaler.Blocker) bool { return b.Reason == autoscaler.MinReplicasReached })
+	pods := node.podsBlockingBy(func(b autoscaler.Blocker) bool { return b.Reason == autoscaler.MinReplicasReached })
 	if len(pods) == 0 {
 		return nil
 	}
@@ -100,7 +101,7 @@ func caMinReplicas(node *Node) []check.Finding {
 	least := node.Settings.MinReplicaCount
 	workload := scaledown.WorkloadName(pods[0].pod)
 	f := check.NewFinding(report.CAMinSize, node.Belongs, node.Subject(),
-		fmt.Sprintf("%s is not scaled down: with --%s=%d, Cluster Autoscaler evicts no pod of a ReplicaSet with fewer replicas: %s.", node.kept(), flag, least, scaledown.JoinFirstFew(podNames(pods))),
+		fmt.Sprintf("%s is not scaled down: with --%s=%d, Cluster Autoscaler evicts no pod of a ReplicaSet with fewer replicas: %s.", node.qualifiedTitle(), flag, least, scaledown.JoinFirstFew(podNames(pods))),
 		node.Setting(flag, fmt.Sprint(least), "the least replicas of a ReplicaSet whose pods are evicted"), node.Tie)
 	f.Headline = check.Headline(fmt.Sprintf("%s has fewer replicas than --%s=%d", workload, flag, least))
 	f.Reason = report.Reason(autoscaler.MinReplicasReached)
@@ -113,18 +114,18 @@ func caMinReplicas(node *Node) []check.Finding {
 	return []check.Finding{f}
 }
 
-// atMinimum: the status has a minimum, and no more nodes are wanted than that.
+// atMinimum reports whether a node group has a minimum size, and its target size is not above it.
 func atMinimum(g autoscaler.Group) bool { return g.Min > 0 && g.Size() > 0 && g.Room() == 0 }
 
-func (c Cluster) groupMinSize(g autoscaler.Group) check.Finding {
+func (c Cluster) groupMinSizeFinding(g autoscaler.Group) check.Finding {
 	confidence := report.Proven
 	if c.Autoscaler().Stale(c.At) || g.Declared {
 		confidence = report.Likely
 	}
 	f := check.NewFinding(report.CAMinSize, confidence, GroupSubject(g),
 		fmt.Sprintf("Node group %s is at its minimum size: the target is %d nodes and the minimum is %d, so no node is scaled down, even an empty one.", check.Truncate(g.Name, 200), g.Size(), g.Min),
-		c.groupField(g, "health.cloudProviderTarget", fmt.Sprint(g.Size()), "the target size at the cloud provider"),
-		c.groupField(g, "health.minSize", fmt.Sprint(g.Min), "its minimum"))
+		c.groupStatusEvidence(g, "health.cloudProviderTarget", fmt.Sprint(g.Size()), "the target size at the cloud provider"),
+		c.groupStatusEvidence(g, "health.minSize", fmt.Sprint(g.Min), "its minimum"))
 	f.Headline = fmt.Sprintf("the node group is at its minimum size of %s", check.Plural(g.Min, "node"))
 	f.Title = report.TitleNeeded
 	f.Arithmetic = fmt.Sprintf("%d target - %d minimum = %d removable", g.Size(), g.Min, g.Room())
@@ -139,8 +140,8 @@ func GroupSubject(g autoscaler.Group) report.Subject {
 	return report.Subject{Kind: "NodeGroup", Name: check.Truncate(g.Name, 250)}
 }
 
-// groupField is evidence from the autoscaler's status.
-func (c Cluster) groupField(g autoscaler.Group, field, value, means string) report.Evidence {
+// groupStatusEvidence quotes a field of a node group in the autoscaler's status, or the flag that declares the group.
+func (c Cluster) groupStatusEvidence(g autoscaler.Group, field, value, means string) report.Evidence {
 	if g.Declared {
 		e := c.Autoscaler().Setting(autoscaler.FlagNodes, "", "declares the node group; "+check.Plural(g.Health.Total, "node")+" matched it")
 		e.Value = fmt.Sprintf("%d:%d:%s", g.Min, g.Max, check.Truncate(g.Name, 200))
@@ -149,7 +150,7 @@ func (c Cluster) groupField(g autoscaler.Group, field, value, means string) repo
 	return report.Evidence{Source: c.Autoscaler().StatusSource(), Field: "status.nodeGroups[" + check.Truncate(g.Name, 200) + "]." + field, Value: value, Means: means}
 }
 
-// groupText is a group with its sizes.
+// groupText formats a node group's name with its target, minimum and maximum size.
 func groupText(g autoscaler.Group) string {
 	return fmt.Sprintf("%s (target %d nodes, minimum %d, maximum %d)", check.Truncate(g.Name, 200), g.Size(), g.Min, g.Max)
 }

@@ -15,16 +15,16 @@ func init() { nodeRule(caPodNotSafeToEvict, report.CAPodNotSafeToEvict) }
 // once it has run to its end (Cluster Autoscaler 1.36,
 // simulator/drainability/rules/notsafetoevict).
 func caPodNotSafeToEvict(a *Node) []check.Finding {
-	pods := a.heldBy(func(b autoscaler.Blocker) bool {
+	pods := a.podsBlockingBy(func(b autoscaler.Blocker) bool {
 		return b.Reason == autoscaler.NotSafeToEvict || b.Reason == autoscaler.OnCompletion
 	})
 	if len(pods) == 0 {
 		return nil
 	}
-	return []check.Finding{a.podsFinding(report.CAPodNotSafeToEvict, report.Proven,
+	return []check.Finding{a.blockingPodsFinding(report.CAPodNotSafeToEvict, report.Proven,
 		scaledown.PodsClause(podNames(pods), "is annotated as not safe to evict", "are annotated as not safe to evict"),
-		fmt.Sprintf("%s is blocked by %s with the annotation %s: %s.", a.kept(), check.Plural(len(pods), "pod"), autoscaler.SafeToEvict, scaledown.JoinFirstFew(podNames(pods))), pods,
-		func(h heldPod) report.Evidence {
+		fmt.Sprintf("%s is blocked by %s with the annotation %s: %s.", a.qualifiedTitle(), check.Plural(len(pods), "pod"), autoscaler.SafeToEvict, scaledown.JoinFirstFew(podNames(pods))), pods,
+		func(h blockingPod) report.Evidence {
 			means := "blocks scale-down until the annotation or the pod is removed"
 			if h.blockers[0].Reason == autoscaler.OnCompletion {
 				means = "blocks scale-down until the pod completes"

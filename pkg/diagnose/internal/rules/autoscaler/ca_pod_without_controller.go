@@ -18,7 +18,7 @@ func init() { nodeRule(caPodWithoutController, report.CAPodWithoutController) }
 // the autoscaler does not know (Cluster Autoscaler 1.36,
 // simulator/drainability/rules/replicated and customcontroller).
 func caPodWithoutController(a *Node) []check.Finding {
-	pods := a.heldBy(func(b autoscaler.Blocker) bool {
+	pods := a.podsBlockingBy(func(b autoscaler.Blocker) bool {
 		return b.Reason == autoscaler.NotReplicated || b.Reason == autoscaler.ControllerNotFound
 	})
 	if len(pods) == 0 {
@@ -36,10 +36,10 @@ func caPodWithoutController(a *Node) []check.Finding {
 	if bare < len(pods) {
 		what = fmt.Sprintf("%s without a known controller (%d without any controller)", check.Plural(len(pods), "pod"), bare)
 	}
-	f := a.podsFinding(report.CAPodWithoutController, confidence,
+	f := a.blockingPodsFinding(report.CAPodWithoutController, confidence,
 		remadeByNobody(pods),
-		fmt.Sprintf("%s is blocked by %s: %s.", a.kept(), what, scaledown.JoinFirstFew(podNames(pods))), pods,
-		func(h heldPod) report.Evidence {
+		fmt.Sprintf("%s is blocked by %s: %s.", a.qualifiedTitle(), what, scaledown.JoinFirstFew(podNames(pods))), pods,
+		func(h blockingPod) report.Evidence {
 			b := h.blockers[0]
 			controller := metav1.GetControllerOf(h.pod)
 			switch {
@@ -57,7 +57,7 @@ func caPodWithoutController(a *Node) []check.Finding {
 
 // remadeByNobody says it in a few words. A pod of an operator is made again, which the
 // autoscaler does not know.
-func remadeByNobody(pods []heldPod) string {
+func remadeByNobody(pods []blockingPod) string {
 	kinds := map[string]bool{}
 	for _, h := range pods {
 		if c := metav1.GetControllerOf(h.pod); c != nil && (h.blockers[0].Reason == autoscaler.NotReplicated || scaledown.IsCustomController(c)) {

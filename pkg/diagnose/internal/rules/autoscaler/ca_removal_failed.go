@@ -17,21 +17,20 @@ import (
 
 func init() { nodeRule(caRemovalFailed, report.CARemovalFailed) }
 
-// failureValidity is how long a failed removal explains why the node still exists. The autoscaler retries once the node has been
+// maxFailureAge is how long a failed removal explains why the node still exists. The autoscaler retries once the node has been
 // unneeded for long enough again.
-const failureValidity = 3 * time.Hour
+const maxFailureAge = 3 * time.Hour
 
 var removalErrors = signatures.Load("autoscaler-removal")
 
-// caRemovalFailed: the autoscaler has chosen the node, and did not get rid of it
-// (Cluster Autoscaler 1.36, core/scaledown/actuation).
+// caRemovalFailed reports a node that the autoscaler chose, but failed to remove (Cluster Autoscaler 1.36, core/scaledown/actuation).
 func caRemovalFailed(node *Node) []check.Finding {
 	event, ok := node.LastEvent(func(e corev1.Event) bool { return scaledown.IsAutoscalerEvent(e) && e.Reason == "ScaleDownFailed" })
-	if !ok || node.At.Sub(facts.LastSeen(event)) > failureValidity {
+	if !ok || node.At.Sub(facts.LastSeen(event)) > maxFailureAge {
 		return nil
 	}
 	age := scaledown.FormatDuration(node.At.Sub(facts.LastSeen(event)))
-	why := node.whyFailed(event.Message)
+	why := node.failureCause(event.Message)
 	failure, recognized := removalErrors.Match(why)
 	drainFailed := recognized && (failure.Step == "readLog" || failure.Reason == "EvictionRejected")
 	if drainFailed && scaledown.UnblockedByEdits(node.Node) {
@@ -50,7 +49,7 @@ func caRemovalFailed(node *Node) []check.Finding {
 		f.Reason = m.Reason
 		what = m.Fix
 		if logs := node.Logs(); (logs != nil || node.Hosted) && m.Step == "readLog" { // the message names no pod
-			what = "Find the blocking pod in " + node.log() + ": a PodDisruptionBudget protects it, or it terminates too slowly."
+			what = "Find the blocking pod in " + node.logName() + ": a PodDisruptionBudget protects it, or it terminates too slowly."
 			if logs != nil {
 				see = logs.Flags("--since=1h")
 			}
@@ -60,8 +59,8 @@ func caRemovalFailed(node *Node) []check.Finding {
 	return []check.Finding{f}
 }
 
-// whyFailed returns the cause in the message of a ScaleDownFailed event.
-func (n *Node) whyFailed(message string) string {
+// failureCause returns the cause in the message of a ScaleDownFailed event.
+func (n *Node) failureCause(message string) string {
 	if _, why, ok := strings.Cut(message, "failed to delete "+n.State.Node.Name+": "); ok {
 		return why
 	}

@@ -11,21 +11,20 @@ import (
 
 func init() { nodeRule(caScaleDownDisabled, report.CAScaleDownDisabled) }
 
-// caScaleDownDisabled: an annotation excepts the node, with the exact value
-// "true" (Cluster Autoscaler 1.36, core/scaledown/eligibility), or a flag keeps
-// the autoscaler from removing any node.
+// caScaleDownDisabled reports a node that an annotation with the exact value "true" excludes from scale-down (Cluster Autoscaler 1.36,
+// core/scaledown/eligibility), and a flag that disables scale-down for all nodes.
 func caScaleDownDisabled(node *Node) []check.Finding {
 	var out []check.Finding
 	if autoscaler.ScaleDownDisabledOn(node.State.Node) {
 		f := check.NewFinding(report.CAScaleDownDisabled, node.Belongs, node.Subject(),
-			fmt.Sprintf("%s is annotated %s: \"true\", which blocks scale-down.", node.kept(), autoscaler.ScaleDownDisabled),
+			fmt.Sprintf("%s is annotated %s: \"true\", which blocks scale-down.", node.qualifiedTitle(), autoscaler.ScaleDownDisabled),
 			node.Field("metadata.annotations["+autoscaler.ScaleDownDisabled+"]", "true", "excludes the node from scale-down, even when empty"), node.Tie)
 		f.Headline = "the node is annotated scale-down-disabled"
 		f.Reason = "ScaleDownDisabledAnnotation"
-		f.Remedies = node.remediesFor(placement.ScaleDownDisabled)
+		f.Remedies = node.fixesFor(placement.ScaleDownDisabled)
 		out = append(out, f)
 	}
-	if f, ok := node.scaleDownOff(); ok {
+	if f, ok := node.scaleDownDisabledFinding(); ok {
 		f.Cap(node.Belongs)
 		f.Because = append(f.Because, node.Tie)
 		out = append(out, f)
@@ -33,8 +32,8 @@ func caScaleDownDisabled(node *Node) []check.Finding {
 	return out
 }
 
-// scaleDownOff: a flag keeps the autoscaler from removing any node.
-func (c Cluster) scaleDownOff() (check.Finding, bool) {
+// scaleDownDisabledFinding reports a flag that disables scale-down for the whole cluster.
+func (c Cluster) scaleDownDisabledFinding() (check.Finding, bool) {
 	scaler := c.Autoscaler()
 	if scaler.Settings.ScaleDownEnabled {
 		return check.Finding{}, false

@@ -11,18 +11,17 @@ import (
 
 func init() { nodeRule(caSystemPodWithoutPDB, report.CASystemPodWithoutPDB) }
 
-// caSystemPodWithoutPDB: a pod of kube-system that no PodDisruptionBudget
-// selects holds its node, since 1.33 only for a time after its creation (Cluster
-// Autoscaler 1.36, simulator/drainability/rules/system). One for which that time
-// is over is told as possible, since a group of an older autoscaler waits on.
+// caSystemPodWithoutPDB reports kube-system pods that block scale-down because no PodDisruptionBudget selects them. Since 1.33 they block
+// only for a time after their creation (Cluster Autoscaler 1.36, simulator/drainability/rules/system). After that time the finding is only
+// Possible, because an older autoscaler keeps waiting.
 func caSystemPodWithoutPDB(node *Node) []check.Finding {
-	pods := node.heldBy(func(b autoscaler.Blocker) bool { return b.Reason == autoscaler.UnmovableSystemPod })
+	pods := node.podsBlockingBy(func(b autoscaler.Blocker) bool { return b.Reason == autoscaler.UnmovableSystemPod })
 	if len(pods) == 0 {
 		return nil
 	}
 	over := 0
-	for _, h := range pods {
-		if h.blockers[0].Over {
+	for _, pod := range pods {
+		if pod.blockers[0].Over {
 			over++
 		}
 	}
@@ -44,16 +43,16 @@ func caSystemPodWithoutPDB(node *Node) []check.Finding {
 			lasts = fmt.Sprintf("since 1.33 each blocks scale-down for only %s after the pod's creation, which has elapsed; an older version, or a longer --%s, still blocks", scaledown.FormatDuration(timeout), autoscaler.FlagSystemPodTimeout)
 		}
 	}
-	f := node.podsFinding(report.CASystemPodWithoutPDB, confidence,
+	f := node.blockingPodsFinding(report.CASystemPodWithoutPDB, confidence,
 		scaledown.PodsClause(podNames(pods), "has no PodDisruptionBudget", "in kube-system have no PodDisruptionBudget"),
-		fmt.Sprintf("%s %s %s in kube-system without a PodDisruptionBudget: %s; %s.", node.kept(), kept, check.Plural(len(pods), "pod"), scaledown.JoinFirstFew(podNames(pods)), lasts), pods,
-		func(h heldPod) report.Evidence {
-			b := h.blockers[0]
+		fmt.Sprintf("%s %s %s in kube-system without a PodDisruptionBudget: %s; %s.", node.qualifiedTitle(), kept, check.Plural(len(pods), "pod"), scaledown.JoinFirstFew(podNames(pods)), lasts), pods,
+		func(pod blockingPod) report.Evidence {
+			b := pod.blockers[0]
 			means := "no PodDisruptionBudget selects the pod, and it is not a DaemonSet or static pod"
 			if !b.Until.IsZero() {
 				means += "; in this version it blocks scale-down until " + check.UTC(b.Until)
 			}
-			return scaledown.PodFieldEvidence(h.pod, "metadata.creationTimestamp", check.UTC(h.pod.CreationTimestamp.Time), means)
+			return scaledown.PodFieldEvidence(pod.pod, "metadata.creationTimestamp", check.UTC(pod.pod.CreationTimestamp.Time), means)
 		})
 	if over == len(pods) {
 		f.Severity = report.Info

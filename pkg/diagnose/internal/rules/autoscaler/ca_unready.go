@@ -14,15 +14,14 @@ import (
 
 func init() { nodeRule(caUnready, report.CAUnready) }
 
-// caUnready: a node that is not ready goes later than others, or never, and too
-// many of them stop the autoscaler for the whole cluster (Cluster Autoscaler
-// 1.36, core/scaledown/unneeded, clusterstate: IsClusterHealthy).
+// caUnready reports an unready node, which is removed later than others or never, and a cluster with so many unready nodes that the
+// autoscaler stops (Cluster Autoscaler 1.36, core/scaledown/unneeded, clusterstate: IsClusterHealthy).
 func caUnready(node *Node) []check.Finding {
 	var out []check.Finding
-	if f, ok := node.nodeUnready(); ok {
+	if f, ok := node.nodeUnreadyFinding(); ok {
 		out = append(out, f)
 	}
-	if f, ok := node.clusterUnhealthy(); ok {
+	if f, ok := node.clusterUnhealthyFinding(); ok {
 		f.Cap(node.Belongs)
 		f.Because = append(f.Because, node.Tie)
 		out = append(out, f)
@@ -30,7 +29,7 @@ func caUnready(node *Node) []check.Finding {
 	return out
 }
 
-func (n *Node) nodeUnready() (check.Finding, bool) {
+func (n *Node) nodeUnreadyFinding() (check.Finding, bool) {
 	why := check.Truncate(autoscaler.Unready(n.State.Node), 200)
 	if why == "" {
 		return check.Finding{}, false
@@ -54,7 +53,7 @@ func (n *Node) nodeUnready() (check.Finding, bool) {
 			break
 		}
 	}
-	f := check.NewFinding(report.CAUnready, check.MinConfidence(confidence, n.Belongs), n.Subject(), n.kept()+" "+text+".", proof, flag, n.Tie)
+	f := check.NewFinding(report.CAUnready, check.MinConfidence(confidence, n.Belongs), n.Subject(), n.qualifiedTitle()+" "+text+".", proof, flag, n.Tie)
 	f.Headline = fmt.Sprintf("the node is not ready, so scale-down waits %s instead of %s", scaledown.FormatDuration(n.Settings.UnreadyTime), scaledown.FormatDuration(n.Settings.UnneededTime))
 	f.Reason = "NodeUnready"
 	if !n.Settings.UnreadyEnabled {
@@ -64,8 +63,8 @@ func (n *Node) nodeUnready() (check.Finding, bool) {
 	return f, true
 }
 
-// clusterUnhealthy: the autoscaler does nothing at all.
-func (c Cluster) clusterUnhealthy() (check.Finding, bool) {
+// clusterUnhealthyFinding reports that the autoscaler has stopped all scaling, because too many nodes are unready.
+func (c Cluster) clusterUnhealthyFinding() (check.Finding, bool) {
 	scaler := c.Autoscaler()
 	h := scaler.Status.Health
 	if h.Status != autoscaler.Unhealthy {
@@ -78,7 +77,7 @@ func (c Cluster) clusterUnhealthy() (check.Finding, bool) {
 	f := check.NewFinding(report.CAUnready, confidence, report.Subject{Kind: "ClusterAutoscaler", Name: "cluster-autoscaler"},
 		fmt.Sprintf("Cluster Autoscaler has paused all scaling: it considers the cluster unhealthy, with %d of %d nodes ready.", h.Ready, h.Total),
 		report.Evidence{Source: scaler.StatusSource(), Field: "status.clusterWide.health.status", Value: h.Status, Means: "since " + check.UTC(h.Since)},
-		scaler.Setting(autoscaler.FlagMaxUnreadyPercentage, number(scaler.Settings.MaxUnreadyPercentage), "the percentage of unready nodes tolerated"),
+		scaler.Setting(autoscaler.FlagMaxUnreadyPercentage, formatNumber(scaler.Settings.MaxUnreadyPercentage), "the percentage of unready nodes tolerated"),
 		scaler.Setting(autoscaler.FlagOKUnreadyCount, fmt.Sprint(scaler.Settings.OKUnreadyCount), "the number of unready nodes always tolerated"))
 	f.Headline = fmt.Sprintf("Cluster Autoscaler is paused while %d of %d nodes are not ready", h.Total-h.Ready, h.Total)
 	f.Reason = "ClusterUnhealthy"

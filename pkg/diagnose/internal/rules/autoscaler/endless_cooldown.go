@@ -12,32 +12,32 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// endlessAfter is the number of cooldowns after which an unbroken one is not expected to end.
-const endlessAfter = 3
+// endlessAfterCooldowns is the number of consecutive cooldown periods after which a cooldown is not expected to end.
+const endlessAfterCooldowns = 3
 
-// scaleUps is a series of them, each within the cooldown of the one before.
-type scaleUps struct {
-	all        []pause // the latest first
+// scaleUpSeries is a series of scale-ups, each within the cooldown of the previous one.
+type scaleUpSeries struct {
+	all        []cooldown // the latest first
 	longestGap time.Duration
 }
 
-// unbrokenScaleUps is the series that keeps the present cooldown going.
-func (c Cluster) unbrokenScaleUps() (out scaleUps) {
-	pauses := slices.DeleteFunc(c.pauses(), func(p pause) bool { return p.flag != autoscaler.FlagDelayAfterAdd })
-	slices.SortStableFunc(pauses, func(left, right pause) int { return right.from.Compare(left.from) })
+// currentScaleUpSeries is the series that keeps the present cooldown going.
+func (c Cluster) currentScaleUpSeries() (out scaleUpSeries) {
+	pauses := slices.DeleteFunc(c.cooldowns(), func(period cooldown) bool { return period.flag != autoscaler.FlagDelayAfterAdd })
+	slices.SortStableFunc(pauses, func(left, right cooldown) int { return right.from.Compare(left.from) })
 	next := c.At
-	for _, p := range pauses {
-		if !p.until().After(next) {
+	for _, period := range pauses {
+		if !period.until().After(next) {
 			break
 		}
-		out.all = append(out.all, p)
-		out.longestGap = max(out.longestGap, next.Sub(p.from))
-		next = p.from
+		out.all = append(out.all, period)
+		out.longestGap = max(out.longestGap, next.Sub(period.from))
+		next = period.from
 	}
 	return out
 }
 
-// overdueGroups has the group of each node that has been unneeded for long enough. The name is empty where the group is not known.
+// overdueGroups returns the node group of each node that has been unneeded for long enough. The name is empty if the group is unknown.
 func (c Cluster) overdueGroups() (names []string) {
 	for _, n := range c.Nodes {
 		if n.Node == nil {
@@ -56,22 +56,22 @@ func (c Cluster) overdueGroups() (names []string) {
 	return names
 }
 
-// describeEndless turns the finding of a cooldown into a warning with a fix, if scale-ups keep restarting it while a node waits.
-func (c Cluster) describeEndless(f *check.Finding) {
+// describeEndlessCooldown turns the finding of a cooldown into a warning with a fix, if scale-ups keep restarting it while a node waits.
+func (c Cluster) describeEndlessCooldown(f *check.Finding) {
 	s := c.Autoscaler().Settings
-	ups := c.unbrokenScaleUps()
+	ups := c.currentScaleUpSeries()
 	if len(ups.all) == 0 {
 		return
 	}
 	first := ups.all[len(ups.all)-1]
 	lasted := c.At.Sub(first.from)
-	if lasted < endlessAfter*s.DelayAfterAdd {
+	if lasted < endlessAfterCooldowns*s.DelayAfterAdd {
 		return
 	}
 	groups := c.overdueGroups()
 	// The events name the group that grew.
 	grew := func(group string) bool {
-		return slices.ContainsFunc(ups.all, func(p pause) bool { return strings.Contains(p.message, group) })
+		return slices.ContainsFunc(ups.all, func(period cooldown) bool { return strings.Contains(period.message, group) })
 	}
 	ownGroupGrew := slices.ContainsFunc(groups, grew)
 	if len(groups) == 0 || (s.DelayTypeLocal && !ownGroupGrew) {
@@ -84,11 +84,11 @@ func (c Cluster) describeEndless(f *check.Finding) {
 	cause := fmt.Sprintf("Scale-ups are at most %s apart, and each stops scale-down for %s.", scaledown.FormatDuration(ups.longestGap), scaledown.FormatDuration(s.DelayAfterAdd))
 	f.Summary = f.Summary + " " + cause
 	f.Figures = []report.Figure{report.FigureCause.Row(cause)}
-	f.Because = append(f.Because, first.proof)
+	f.Because = append(f.Because, first.evidence)
 	if !ownGroupGrew {
-		f.Remedies = c.setFlag(autoscaler.FlagDelayTypeLocal, false, true, "so that a scale-up pauses only its own node group")
+		f.Remedies = c.setFlagFixes(autoscaler.FlagDelayTypeLocal, false, true, "so that a scale-up pauses only its own node group")
 	}
-	shorter := c.setFlag(autoscaler.FlagDelayAfterAdd, scaledown.FormatDuration(s.DelayAfterAdd), scaledown.FormatDuration((ups.longestGap / 2).Truncate(10*time.Second)), "so that the cooldown ends between scale-ups")
+	shorter := c.setFlagFixes(autoscaler.FlagDelayAfterAdd, scaledown.FormatDuration(s.DelayAfterAdd), scaledown.FormatDuration((ups.longestGap / 2).Truncate(10*time.Second)), "so that the cooldown ends between scale-ups")
 	for _, r := range shorter {
 		r.Alternative = len(f.Remedies) > 0
 		f.Remedies = append(f.Remedies, r)
@@ -98,8 +98,8 @@ func (c Cluster) describeEndless(f *check.Finding) {
 	}
 }
 
-// setFlag is the fix that sets a flag, with a command if the Deployment can take one. There is none if the flag cannot be set.
-func (c Cluster) setFlag(flag string, was, value any, purpose string) []check.Remedy {
+// setFlagFixes returns the fix that sets a flag, with a command if the Deployment can take one. There is none if the flag cannot be set.
+func (c Cluster) setFlagFixes(flag string, was, value any, purpose string) []check.Remedy {
 	how, ok := c.howToSet(flag, value)
 	if !ok {
 		return nil
@@ -109,6 +109,6 @@ func (c Cluster) setFlag(flag string, was, value any, purpose string) []check.Re
 
 // EndlessCooldown returns the finding of a cooldown that scale-ups keep restarting. No forecast knows when that ends.
 func (c Cluster) EndlessCooldown() (check.Finding, bool) {
-	f, ok := c.pausing()
+	f, ok := c.cooldownFinding()
 	return f, ok && scaledown.StopsScaleDown(f)
 }

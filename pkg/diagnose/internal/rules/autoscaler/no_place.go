@@ -16,22 +16,22 @@ import (
 )
 
 func init() {
-	nodeRule(noPlace, report.PodsFitNowhere, report.TopologySpreadFloor, report.AntiAffinityFloor, report.VolumeZone)
+	nodeRule(podFitsNoOtherNode, report.PodsFitNowhere, report.TopologySpreadFloor, report.AntiAffinityFloor, report.VolumeZone)
 }
 
-// noPlace: the Cluster Autoscaler removes a node only if each of its pods fits on a node that stays. It adds none for them (Cluster
-// Autoscaler 1.36, simulator/cluster.go: findPlaceFor).
-func noPlace(node *Node) []check.Finding {
+// podFitsNoOtherNode reports a node with a pod that fits on no remaining node. Cluster Autoscaler adds no node in order to remove one
+// (Cluster Autoscaler 1.36, simulator/cluster.go: findPlaceFor).
+func podFitsNoOtherNode(node *Node) []check.Finding {
 	need := node.verdict.Need
 	if need == nil {
 		return nil
 	}
-	if node.Belongs == report.Possible && needCode(need.Constraint) == report.VolumeZone {
+	if node.Belongs == report.Possible && constraintCode(need.Constraint) == report.VolumeZone {
 		return nil // the rules of drains report it
 	}
 	c := need.Constraint
 	workload := scaledown.WorkloadName(need.Pod)
-	f := check.NewFinding(needCode(c), check.MinConfidence(node.needConfidence(), node.Belongs), node.Subject(),
+	f := check.NewFinding(constraintCode(c), check.MinConfidence(node.needConfidence(), node.Belongs), node.Subject(),
 		fmt.Sprintf("Cluster Autoscaler keeps node %s: pod %s fits on no other node (%s).", node.State.Name(), scaledown.PodName(need.Pod), scaledown.ConstraintsText(need)))
 	f.Because, f.Arithmetic = scaledown.UnmovablePodEvidence(node.Node, need)
 	f.Because = append(f.Because, node.Tie)
@@ -58,7 +58,7 @@ func noPlace(node *Node) []check.Finding {
 		f.Remedies = append(f.Remedies, check.NoChange("The node can only be scaled down if its pods, or those on other nodes, request less."))
 	case placement.BySpread:
 		f.Key = workload
-		node.emptiedNodeCounts(&f)
+		node.explainEmptiedNodeInSpread(&f)
 		advise("If availability allows, raise maxSkew of the topology spread of %s.", workload)
 	case placement.ByPodAntiAffinity:
 		f.Key = workload
@@ -68,7 +68,7 @@ func noPlace(node *Node) []check.Finding {
 		f.Key = workload
 		advise("To free the node, narrow the anti-affinity of the pods on %s that selects %s.", c.Example.Name(), workload)
 	case placement.ByVolume:
-		node.confinedByVolume(&f)
+		node.describeVolumeConstraint(&f)
 	case placement.ByHostPort:
 		f.Reason = "NodePorts"
 		f.Key = workload
@@ -79,7 +79,7 @@ func noPlace(node *Node) []check.Finding {
 		f.Reason = "UntoleratedTaint"
 		f.Key = c.Key
 		f.ShortFix = "tolerate the taint"
-		f.Remedies = node.constraintRemedies()
+		f.Remedies = node.constraintFixes()
 		if len(f.Remedies) > 0 {
 			break
 		}
@@ -88,7 +88,7 @@ func noPlace(node *Node) []check.Finding {
 		f.Reason = "NodeAffinity"
 		f.Key = c.Key
 		f.ShortFix = "loosen the node selector"
-		f.Remedies = node.constraintRemedies()
+		f.Remedies = node.constraintFixes()
 		advise("To free the node, let %s run on nodes with another value of %s.", workload, check.Truncate(c.Key, 100))
 	default:
 		f.Reason = "NoOtherNode"
@@ -96,10 +96,10 @@ func noPlace(node *Node) []check.Finding {
 		f.ShortFix = "add capacity for the pod"
 		f.Remedies = []check.Remedy{check.NoChange(fmt.Sprintf("The node can only be scaled down if %s runs with fewer scheduling constraints.", workload))}
 	}
-	return needed(f)
+	return asNeededFinding(f)
 }
 
-func needCode(c placement.Constraint) report.Code {
+func constraintCode(c placement.Constraint) report.Code {
 	switch c.Kind {
 	case placement.BySpread:
 		return report.TopologySpreadFloor
@@ -113,7 +113,8 @@ func needCode(c placement.Constraint) report.Code {
 	return report.PodsFitNowhere
 }
 
-// needConfidence is proven only if no order of placing the pods gives another result, and the autoscaler gets as far as trying.
+// needConfidence returns Proven only if no other order of placing the pods gives another result, and no blocker stops the autoscaler before
+// its simulation.
 func (n *Node) needConfidence() report.Confidence {
 	fixed := []placement.ConstraintKind{placement.ByTaint, placement.ByNodeAffinity, placement.ByVolume, placement.ByHostPort}
 	if len(n.verdict.Holds) > 0 || slices.ContainsFunc(n.verdict.Need.All, func(c placement.Constraint) bool { return !slices.Contains(fixed, c.Kind) }) {
@@ -122,9 +123,9 @@ func (n *Node) needConfidence() report.Confidence {
 	return report.Proven
 }
 
-// emptiedNodeCounts: some releases keep the node that they would remove in their simulation. A topology spread then counts it as a
-// domain without pods, so that no other node may take a second one.
-func (n *Node) emptiedNodeCounts(f *check.Finding) {
+// explainEmptiedNodeInSpread explains a bug of some releases, which keep the node that they would remove in their simulation. A topology
+// spread constraint then counts it as a domain without pods, so that no other node may take a second pod.
+func (n *Node) explainEmptiedNodeInSpread(f *check.Finding) {
 	if !n.verdict.EmptiedNodeCounts {
 		return
 	}
@@ -132,7 +133,7 @@ func (n *Node) emptiedNodeCounts(f *check.Finding) {
 	f.Summary += " Its topology spread counts the emptied node as a domain with 0 pods, so another pod on any other node exceeds maxSkew."
 	f.Figures = append(f.Figures, report.FigureCause.Row("Cluster Autoscaler's simulation counts the emptied node as a domain with 0 pods."))
 	if n.EmptiedNode() != autoscaler.Stays {
-		f.Remedies = append(f.Remedies, n.constraintRemedies()...)
+		f.Remedies = append(f.Remedies, n.constraintFixes()...)
 		return
 	}
 	remedy := check.Remedy{Effect: "the drained node no longer counts as a topology domain",
@@ -143,8 +144,8 @@ func (n *Node) emptiedNodeCounts(f *check.Finding) {
 	f.Remedies = append(f.Remedies, remedy)
 }
 
-// confinedByVolume names the volume that ties the pod to its zone or to the node.
-func (n *Node) confinedByVolume(f *check.Finding) {
+// describeVolumeConstraint names the volume that ties the pod to its zone or to the node.
+func (n *Node) describeVolumeConstraint(f *check.Finding) {
 	pod := n.verdict.Need.Pod
 	key := n.verdict.Need.Constraint.Key
 	place := cmp.Or(check.Truncate(n.State.Node.Labels[key], 100), "its zone")

@@ -17,26 +17,26 @@ import (
 // Cluster is a cluster as the Cluster Autoscaler sees it.
 type Cluster struct{ *scaledown.Cluster }
 
-// howToSet is the advice for a flag at the cluster's provider; ok is false if it cannot be set there.
+// howToSet returns the advice for setting a flag at the cluster's provider. ok is false if it cannot be set there.
 func (c Cluster) howToSet(flag string, value any) (advice string, ok bool) {
 	return scaledown.HowToSet(c.Cluster, support.Feature(flag), fmt.Sprint(value))
 }
 
-func (c Cluster) fixes() *scaledown.Fixer { return scaledown.FixerOf(c.Cluster) }
+func (c Cluster) fixer() *scaledown.Fixer { return scaledown.FixerOf(c.Cluster) }
 
-// remediesFor are the fixes that the table of blockers has for a reason that keeps the node.
-func (n *Node) remediesFor(why placement.Why) []check.Remedy {
-	return n.fixes().Remedies(scaledown.Block{Check: scaledown.Check(why), Node: n.State, Group: n.verdict})
+// fixesFor returns the fixes that the table of blockers has for a blocker of the node.
+func (n *Node) fixesFor(why placement.Why) []check.Remedy {
+	return n.fixer().Remedies(scaledown.Block{Check: scaledown.Check(why), Node: n.State, Group: n.verdict})
 }
 
-// constraintRemedies are the same for the constraint that keeps a pod off the other nodes.
-func (n *Node) constraintRemedies() []check.Remedy {
+// constraintFixes returns the fixes for the constraint that keeps a pod off the other nodes.
+func (n *Node) constraintFixes() []check.Remedy {
 	b := scaledown.ConstraintBlock(n.State, n.verdict.Need)
 	b.Group = n.verdict
-	return n.fixes().Remedies(b)
+	return n.fixer().Remedies(b)
 }
 
-func (c Cluster) log() string {
+func (c Cluster) logName() string {
 	return scaledown.AutoscalerLogName(c.Cluster, support.ClusterAutoscaler)
 }
 
@@ -47,12 +47,11 @@ type Node struct {
 	*scaledown.Membership
 	// verdict is what the findings describe.
 	verdict *placement.GroupVerdict
-	// held are the pods that hold the node, with every rule that does. It stays
-	// empty where the pods are not known.
-	held []heldPod
+	// blockingPods are the pods that block the node's scale-down, each with all of its blockers. It is empty if the pods are unknown.
+	blockingPods []blockingPod
 }
 
-// NodeOf is nil where nothing ties the node to the Cluster Autoscaler.
+// NodeOf returns nil if nothing shows that Cluster Autoscaler manages the node.
 func (c Cluster) NodeOf(n *scaledown.Node) *Node {
 	membership := n.Autoscaled()
 	if membership == nil {
@@ -60,35 +59,34 @@ func (c Cluster) NodeOf(n *scaledown.Node) *Node {
 	}
 	node := &Node{Node: n, Cluster: c, Membership: membership, verdict: membership.Verdict()}
 	for _, h := range slices.Concat(node.verdict.Holds, node.verdict.Expired) {
-		i := slices.IndexFunc(node.held, func(held heldPod) bool { return held.pod == h.Pod })
+		i := slices.IndexFunc(node.blockingPods, func(held blockingPod) bool { return held.pod == h.Pod })
 		if i < 0 {
-			i = len(node.held)
-			node.held = append(node.held, heldPod{pod: h.Pod})
+			i = len(node.blockingPods)
+			node.blockingPods = append(node.blockingPods, blockingPod{pod: h.Pod})
 		}
-		node.held[i].blockers = append(node.held[i].blockers, h.Blocker)
+		node.blockingPods[i].blockers = append(node.blockingPods[i].blockers, h.Blocker)
 	}
 	return node
 }
 
-type heldPod struct {
+type blockingPod struct {
 	pod      *corev1.Pod
 	blockers []autoscaler.Blocker
 }
 
-// Goes: the Cluster Autoscaler is removing the node, so that nothing keeps it
-// from choosing it any more.
-func (n *Node) Goes() bool {
+// IsBeingRemoved reports whether Cluster Autoscaler is already removing the node, so that its blockers no longer matter.
+func (n *Node) IsBeingRemoved() bool {
 	_, _, ok := autoscaler.TaintOf(n.State.Node, autoscaler.ToBeDeletedTaint)
 	return ok
 }
 
-// heldBy are the pods that a rule holds, each with what it says.
-func (n *Node) heldBy(is func(autoscaler.Blocker) bool) []heldPod {
-	var out []heldPod
-	for _, h := range n.held {
-		for _, b := range h.blockers {
+// podsBlockingBy returns the pods with a blocker that matches, each with only the first such blocker.
+func (n *Node) podsBlockingBy(is func(autoscaler.Blocker) bool) []blockingPod {
+	var out []blockingPod
+	for _, pod := range n.blockingPods {
+		for _, b := range pod.blockers {
 			if is(b) {
-				out = append(out, heldPod{h.pod, []autoscaler.Blocker{b}})
+				out = append(out, blockingPod{pod.pod, []autoscaler.Blocker{b}})
 				break
 			}
 		}
@@ -96,22 +94,22 @@ func (n *Node) heldBy(is func(autoscaler.Blocker) bool) []heldPod {
 	return out
 }
 
-func podNames(pods []heldPod) []string {
+func podNames(pods []blockingPod) []string {
 	var out []string
-	for _, h := range pods {
-		out = append(out, h.pod.Namespace+"/"+h.pod.Name)
+	for _, pod := range pods {
+		out = append(out, pod.pod.Namespace+"/"+pod.pod.Name)
 	}
 	return out
 }
 
-// needed marks a finding as the reason for which the node stays whatever blocks it.
-func needed(f check.Finding) []check.Finding {
+// asNeededFinding marks a finding as the reason why the node is needed, regardless of its blockers.
+func asNeededFinding(f check.Finding) []check.Finding {
 	f.Title = report.TitleNeeded
 	return []check.Finding{f}
 }
 
-// kept is the subject with the confidence that it is the autoscaler's at all.
-func (n *Node) kept() string {
+// qualifiedTitle returns the node's title, with a caveat if it may be in none of Cluster Autoscaler's node groups.
+func (n *Node) qualifiedTitle() string {
 	if n.Belongs == report.Possible {
 		return n.Title() + ", if it is in one of the Cluster Autoscaler's node groups,"
 	}

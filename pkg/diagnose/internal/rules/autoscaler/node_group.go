@@ -14,33 +14,34 @@ import (
 // Rules names the rules that answers about node groups follow.
 const Rules = "cluster-autoscaler 1.36 rules"
 
-// Bounds are what holds for the groups of one node pool as a whole: what blocks their scale-down, or how many nodes can be removed.
-func (c Cluster) Bounds(groups []*autoscaler.Group) []check.Finding {
+// GroupLevelFindings returns the findings about the groups of one node pool as a whole: what blocks their scale-down, or how many nodes can
+// be removed.
+func (c Cluster) GroupLevelFindings(groups []*autoscaler.Group) []check.Finding {
 	c.NoteAutoscaler()
 	c.Gaps.AddError("cluster/events.json", c.EventsErr, "a scale-down cooldown after a scale-up or a failed scale-down cannot be detected", "collect events (list) of all namespaces")
 	var out []check.Finding
-	if f, ok := c.scaleDownOff(); ok {
+	if f, ok := c.scaleDownDisabledFinding(); ok {
 		out = append(out, f)
 	}
-	if f, ok := c.pausing(); ok {
+	if f, ok := c.cooldownFinding(); ok {
 		out = append(out, f)
 	}
-	if f, ok := c.clusterUnhealthy(); ok {
+	if f, ok := c.clusterUnhealthyFinding(); ok {
 		out = append(out, f)
 	}
 	open := len(out) == 0
 	for _, g := range groups {
 		if atMinimum(*g) {
-			out = append(out, c.groupMinSize(*g))
+			out = append(out, c.groupMinSizeFinding(*g))
 		} else if open {
-			out = append(out, c.groupOpen(*g))
+			out = append(out, c.groupCanShrinkFinding(*g))
 		}
 	}
 	return out
 }
 
-// groupOpen says how many nodes the group may lose, which no budget bounds.
-func (c Cluster) groupOpen(g autoscaler.Group) check.Finding {
+// groupCanShrinkFinding reports how many nodes the group can lose. Cluster Autoscaler has no disruption budget.
+func (c Cluster) groupCanShrinkFinding(g autoscaler.Group) check.Finding {
 	scaler := c.Autoscaler()
 	atOnce := max(0, scaler.Settings.ScaleDownParallelism)
 	drained := max(0, scaler.Settings.DrainParallelism)
@@ -50,9 +51,9 @@ func (c Cluster) groupOpen(g autoscaler.Group) check.Finding {
 	}
 	f := check.NewFinding(report.BudgetsOpen, confidence, GroupSubject(g),
 		fmt.Sprintf("Node group %s can scale down by %d of %d nodes, to its minimum of %d. Cluster Autoscaler has no disruption budgets: across the cluster it removes at most %d nodes at once, and drains at most %d.", check.Truncate(g.Name, 200), g.Room(), g.Size(), g.Min, atOnce, min(drained, atOnce)),
-		c.groupField(g, "health.cloudProviderTarget", fmt.Sprint(g.Size()), "the target size at the cloud provider"),
-		c.groupField(g, "health.minSize", fmt.Sprint(g.Min), "its minimum; its maximum is "+fmt.Sprint(g.Max)),
-		c.groupField(g, "scaleDown.candidates", fmt.Sprint(g.ScaleDown.Candidates), "nodes that it found unneeded"),
+		c.groupStatusEvidence(g, "health.cloudProviderTarget", fmt.Sprint(g.Size()), "the target size at the cloud provider"),
+		c.groupStatusEvidence(g, "health.minSize", fmt.Sprint(g.Min), "its minimum; its maximum is "+fmt.Sprint(g.Max)),
+		c.groupStatusEvidence(g, "scaleDown.candidates", fmt.Sprint(g.ScaleDown.Candidates), "nodes that it found unneeded"),
 		scaler.Setting(autoscaler.FlagScaleDownParallelism, fmt.Sprint(atOnce), "nodes removed in parallel"),
 		scaler.Setting(autoscaler.FlagDrainParallelism, fmt.Sprint(drained), "nodes drained in parallel"))
 	f.Headline = fmt.Sprintf("scale-down can remove %d of %s, down to the minimum size of %d", g.Room(), check.Plural(g.Size(), "node"), g.Min)
@@ -60,10 +61,10 @@ func (c Cluster) groupOpen(g autoscaler.Group) check.Finding {
 	return f
 }
 
-// NodeGroup has the bounds of the groups of one node pool, the folded findings of their nodes, and their forecast. find applies all rules
+// NodeGroup returns the group-level findings of one node pool, the merged findings of its nodes, and its forecast. find applies all rules
 // to one node.
 func (c Cluster) NodeGroup(name string, groups []*autoscaler.Group, find func(*scaledown.Node) []check.Finding) scaledown.PoolFindings {
-	result := scaledown.PoolFindings{Findings: c.Bounds(groups)}
+	result := scaledown.PoolFindings{Findings: c.GroupLevelFindings(groups)}
 	c.Gaps.AddError("cluster/nodes.json", c.NodesErr, "which nodes are in the node group is not known", "list nodes")
 	c.Gaps.AddError("cluster/pods.json", c.PodsErr, "pods that block scale-down are unknown", "collect pods (list) of all namespaces")
 	if c.TooManyTies(c.Autoscaler().Status.Groups) {
@@ -81,31 +82,31 @@ func (c Cluster) NodeGroup(name string, groups []*autoscaler.Group, find func(*s
 	for _, g := range groups {
 		nodes := c.members(g)
 		members = append(members, nodes...)
-		f, lacks := c.notMatched(g, len(nodes))
+		f, lacks := c.unidentifiedNodesFinding(g, len(nodes))
 		complete = complete && !lacks
 		if lacks && check.Has(result.Findings, report.BudgetsOpen) { // otherwise the cause is known
-			result.Findings = append(doubtOpen(result.Findings), f)
+			result.Findings = append(capCanShrinkFindings(result.Findings), f)
 		}
 	}
 	for _, node := range members {
 		found := find(node.Node)
 		if summary := node.Summary(found); summary != nil {
-			node.count(&tally, *summary, found)
+			node.addToTally(&tally, *summary, found)
 		} else {
 			complete = false
 		}
-		d, m := node.ofGroup(found)
+		d, m := node.findingsForGroupReport(found)
 		decisive = append(decisive, d...)
 		moot = append(moot, m...)
 	}
 	tally.SortFindings(decisive)
-	result.Findings = append(result.Findings, c.WeighThresholds(scaledown.CollapseFindings(subject, append(decisive, moot...)))...)
+	result.Findings = append(result.Findings, c.DropUselessThresholdFixes(scaledown.CollapseFindings(subject, append(decisive, moot...)))...)
 	if complete && len(members) > 0 {
 		result.Summary, result.Blocking = tally.Summary()
 		result.Needs = tally.Needs()
-		c.forecast(&result, subject, members)
+		c.addForecast(&result, subject, members)
 		scaledown.AddTurnover(c.Cluster, name, result.Summary)
-		weighMinimum(result.Findings, members)
+		dropUselessMinSizeFixes(result.Findings, members)
 		if unpriced := scaledown.CountNodes(result.Summary, func(v report.NodeVerdict) bool { return v.HourlyCost == nil }); unpriced > 0 {
 			c.Gaps.AddText("prices of node groups", "no price for "+check.Plural(unpriced, "node"), "the cost of these nodes, and what removing them saves, is unknown", scaledown.PricesHint)
 		}
@@ -126,8 +127,8 @@ func (c Cluster) members(g *autoscaler.Group) (out []*Node) {
 	return out
 }
 
-// notMatched reports a group of which some nodes are not identified, and names the nodes that can be in it.
-func (c Cluster) notMatched(g *autoscaler.Group, matched int) (check.Finding, bool) {
+// unidentifiedNodesFinding reports a group of which some nodes are not identified, and names the nodes that can be in it.
+func (c Cluster) unidentifiedNodesFinding(g *autoscaler.Group, matched int) (check.Finding, bool) {
 	var candidates []string
 	for _, node := range c.Nodes {
 		if membership := c.Cluster.NodeOf(node).Autoscaled(); membership != nil && membership.Group == nil && !scaledown.IsControlPlane(node.Node) {
@@ -149,7 +150,7 @@ func (c Cluster) notMatched(g *autoscaler.Group, matched int) (check.Finding, bo
 	}
 	f := check.NewFinding(report.ShrinkBlockerUnknown, report.Possible, GroupSubject(*g),
 		fmt.Sprintf("What keeps node group %s is not known: %s. %s", check.Truncate(g.Name, 200), headline, why),
-		c.groupField(*g, "health.nodeCounts.registered.total", fmt.Sprint(g.Health.Total), fmt.Sprintf("%d were identified", matched)))
+		c.groupStatusEvidence(*g, "health.nodeCounts.registered.total", fmt.Sprint(g.Health.Total), fmt.Sprintf("%d were identified", matched)))
 	f.Reason = "NodesNotMatched"
 	f.Headline = headline
 	f.Figures = []report.Figure{report.FigureCause.Row(why)}
@@ -160,8 +161,9 @@ func (c Cluster) notMatched(g *autoscaler.Group, matched int) (check.Finding, bo
 	return f, true
 }
 
-// doubtOpen keeps the room above a group's minimum from standing as proof that its nodes can go.
-func doubtOpen(findings []check.Finding) []check.Finding {
+// capCanShrinkFindings lowers the confidence that a group can shrink: being above its minimum size does not prove that its nodes can be
+// removed.
+func capCanShrinkFindings(findings []check.Finding) []check.Finding {
 	for i := range findings {
 		if findings[i].Code == report.BudgetsOpen {
 			findings[i].Cap(report.Likely)
@@ -170,10 +172,11 @@ func doubtOpen(findings []check.Finding) []check.Finding {
 	return findings
 }
 
-// ofGroup selects the node's findings for the report of its group. moot are the blockers of a node that is needed regardless.
-func (n *Node) ofGroup(found []check.Finding) (decisive, moot []check.Finding) {
+// findingsForGroupReport selects the node's findings for the report of its group. moot are the blockers of a node that is needed
+// regardless.
+func (n *Node) findingsForGroupReport(found []check.Finding) (decisive, moot []check.Finding) {
 	for _, f := range found {
-		ofBounds := f.Subject.Kind == "ClusterAutoscaler" || isGroupMinimum(f)
+		ofBounds := f.Subject.Kind == "ClusterAutoscaler" || isGroupMinSizeFinding(f)
 		switch {
 		case ofBounds, f.Code == report.ProbablyRemovable, f.Code == report.CACooldown: // the forecast stands for the nodes that can go
 			continue
@@ -188,19 +191,19 @@ func (n *Node) ofGroup(found []check.Finding) (decisive, moot []check.Finding) {
 	return decisive, moot
 }
 
-// weighMinimum withdraws the advice to lower the minimum size of a group whose nodes are all needed for their pods.
-func weighMinimum(findings []check.Finding, members []*Node) {
+// dropUselessMinSizeFixes withdraws the advice to lower the minimum size of a group whose nodes are all needed for their pods.
+func dropUselessMinSizeFixes(findings []check.Finding, members []*Node) {
 	for i, f := range findings {
 		frees := func(node *Node) bool { return GroupSubject(*node.Group) == f.Subject && !node.neededByPods() }
-		if isGroupMinimum(f) && !slices.ContainsFunc(members, frees) {
+		if isGroupMinSizeFinding(f) && !slices.ContainsFunc(members, frees) {
 			findings[i].Severity = report.Info
 			findings[i].Remedies = []check.Remedy{check.NoChange("The pods keep every node with a lower minimum size too.")}
 		}
 	}
 }
 
-// forecast adds where the group settles, and a finding if nodes can be removed.
-func (c Cluster) forecast(result *scaledown.PoolFindings, subject report.Subject, members []*Node) {
+// addForecast adds the group's forecast size, and a finding if nodes can be removed.
+func (c Cluster) addForecast(result *scaledown.PoolFindings, subject report.Subject, members []*Node) {
 	summary := result.Summary
 	s := c.Settlement()
 	var left scaledown.Tally
@@ -221,10 +224,10 @@ func (c Cluster) forecast(result *scaledown.PoolFindings, subject report.Subject
 		return
 	}
 	first := members[slices.IndexFunc(summary.Nodes, func(v report.NodeVerdict) bool { return v.Name == names[0] })]
-	_, setting := first.Unneeded()
+	_, setting := first.UnneededTime()
 	f := check.NewFinding(report.ProbablyRemovable, report.Likely, subject,
 		fmt.Sprintf("No known blocker applies to %s of node group %s, each taken alone: %s.", check.Plural(len(names), "node"), subject.Name, scaledown.JoinFirstFew(names)),
-		c.groupField(*first.Group, "scaleDown.candidates", fmt.Sprint(first.Group.ScaleDown.Candidates), "nodes that it found unneeded"), setting)
+		c.groupStatusEvidence(*first.Group, "scaleDown.candidates", fmt.Sprint(first.Group.ScaleDown.Candidates), "nodes that it found unneeded"), setting)
 	f.Headline = "no known blocker on " + check.Plural(len(names), "node")
 	result.Findings = append(result.Findings, f)
 	if summary.Settled != nil && summary.Settled.Nodes < summary.Now.Nodes {
@@ -232,4 +235,4 @@ func (c Cluster) forecast(result *scaledown.PoolFindings, subject report.Subject
 	}
 }
 
-func isGroupMinimum(f check.Finding) bool { return f.Code == report.CAMinSize && f.Reason == "" }
+func isGroupMinSizeFinding(f check.Finding) bool { return f.Code == report.CAMinSize && f.Reason == "" }

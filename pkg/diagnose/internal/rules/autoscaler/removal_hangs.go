@@ -18,18 +18,18 @@ import (
 )
 
 func init() {
-	removalRule((*Node).hangs, report.DrainStuck)
-	removalRule(func(node *Node) []check.Finding { return []check.Finding{removedByAutoscaler(node)} }, report.AlreadyDisrupting)
+	removalRule((*Node).stuckRemovalFindings, report.DrainStuck)
+	removalRule(func(node *Node) []check.Finding { return []check.Finding{beingRemovedFinding(node)} }, report.AlreadyDisrupting)
 }
 
-// hangs reports a node that has had the taint ToBeDeletedByClusterAutoscaler for far longer than a removal takes.
-func (n *Node) hangs() []check.Finding {
+// stuckRemovalFindings reports a node that has had the taint ToBeDeletedByClusterAutoscaler for far longer than a removal takes.
+func (n *Node) stuckRemovalFindings() []check.Finding {
 	taint, since, ok := autoscaler.TaintOf(n.State.Node, autoscaler.ToBeDeletedTaint)
 	age := n.At.Sub(since)
 	if !ok || since.IsZero() || age < placement.LateRemoval {
 		return nil
 	}
-	if silentSince(n.State.Node, since) {
+	if unreachableSince(n.State.Node, since) {
 		f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
 			fmt.Sprintf("Cluster Autoscaler has been removing %s %s, and its kubelet has stopped reporting, but the Node object remains: the cloud controller manager should delete it.", "node "+n.State.Name(), n.Since(metav1.NewTime(since))),
 			n.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when scale-down began"), n.Field("status.conditions[Ready]", "Unknown", "the kubelet stopped reporting"))
@@ -41,7 +41,7 @@ func (n *Node) hangs() []check.Finding {
 			Cautions: report.Warn(report.CautionDataLoss, "If the instance is still running, its pods are deleted from the API but keep running there.")}}
 		return []check.Finding{f}
 	}
-	if f, ok := n.refilled(taint, since); ok {
+	if f, ok := n.rescheduledOntoNodeFinding(taint, since); ok {
 		return []check.Finding{f}
 	}
 	left := 0
@@ -64,7 +64,7 @@ func (n *Node) hangs() []check.Finding {
 	f.Reason = "RemovalOverdue"
 	f.ShortFix = "read the autoscaler's log"
 	f.Figures = []report.Figure{{Name: "remaining", Text: what}}
-	see := check.Remedy{Action: report.ActionNext, Summary: "Check " + n.log() + " and the cloud provider to see why the instance is not terminated.", Steps: n.Logs()}
+	see := check.Remedy{Action: report.ActionNext, Summary: "Check " + n.logName() + " and the cloud provider to see why the instance is not terminated.", Steps: n.Logs()}
 	f.Remedies = []check.Remedy{see}
 	if n.Writes() {
 		return []check.Finding{f}
@@ -74,9 +74,9 @@ func (n *Node) hangs() []check.Finding {
 	return []check.Finding{f}
 }
 
-// refilled: a pod tolerates the taint of the scale-down and was created after it began, so each replacement of an evicted pod can be
-// scheduled on the node again.
-func (n *Node) refilled(taint corev1.Taint, since time.Time) (check.Finding, bool) {
+// rescheduledOntoNodeFinding reports a pod that tolerates the scale-down taint and was created after the drain began. Each replacement of
+// such a pod can be scheduled on the node again.
+func (n *Node) rescheduledOntoNodeFinding(taint corev1.Taint, since time.Time) (check.Finding, bool) {
 	for _, pod := range n.State.Pods {
 		i := slices.IndexFunc(pod.Spec.Tolerations, func(t corev1.Toleration) bool {
 			coversKey := t.Key == "" || t.Key == taint.Key
@@ -104,31 +104,29 @@ func (n *Node) refilled(taint corev1.Taint, since time.Time) (check.Finding, boo
 	return check.Finding{}, false
 }
 
-// silentSince reports whether the node's Ready condition became Unknown at or after a time.
-func silentSince(node *corev1.Node, since time.Time) bool {
+// unreachableSince reports whether the node's Ready condition became Unknown at or after a time.
+func unreachableSince(node *corev1.Node, since time.Time) bool {
 	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionUnknown && !c.LastTransitionTime.Time.Before(since)
 	})
 }
 
-// Removed reports whether the Cluster Autoscaler has removed the node's machine, by all
-// that can be seen, so that the node cannot be ready.
-func (c Cluster) Removed(node string) bool {
+// IsMachineRemoved reports whether Cluster Autoscaler appears to have removed the node's machine, so that the node cannot be ready.
+func (c Cluster) IsMachineRemoved(node string) bool {
 	for _, n := range c.Nodes {
 		if n.Node == nil || n.Node.Name != node {
 			continue
 		}
 		_, since, ok := autoscaler.TaintOf(n.Node, autoscaler.ToBeDeletedTaint)
 		overdue := ok && !since.IsZero() && c.At.Sub(since) >= placement.LateRemoval
-		return overdue && silentSince(n.Node, since)
+		return overdue && unreachableSince(n.Node, since)
 	}
 	return false
 }
 
-// removedByAutoscaler: the Cluster Autoscaler taints a node before it drains it,
-// and takes the taint off if it fails (Cluster Autoscaler 1.36,
-// core/scaledown/actuation).
-func removedByAutoscaler(node *Node) check.Finding {
+// beingRemovedFinding reports a node that Cluster Autoscaler is removing. It taints a node before the drain, and removes the taint if the
+// drain fails (Cluster Autoscaler 1.36, core/scaledown/actuation).
+func beingRemovedFinding(node *Node) check.Finding {
 	taint, since, _ := autoscaler.TaintOf(node.State.Node, autoscaler.ToBeDeletedTaint)
 	when := ""
 	if !since.IsZero() {

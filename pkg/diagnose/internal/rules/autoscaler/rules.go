@@ -12,10 +12,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// rules are those of nodes that the Cluster Autoscaler may remove and does not.
+// rules apply to nodes that Cluster Autoscaler manages and is not removing.
 var rules []check.Rule[*Node]
 
-// removalRules are those of nodes that it is removing.
+// removalRules apply to nodes that it is removing.
 var removalRules []check.Rule[*Node]
 
 // The functions with which a rule's file registers it.
@@ -24,7 +24,7 @@ var (
 	removalRule = check.Registry(&removalRules)
 )
 
-// Codes are those that the rules can give.
+// Codes returns the finding codes of all rules.
 func Codes() []report.Code {
 	var out []report.Code
 	for _, r := range slices.Concat(rules, removalRules) {
@@ -33,10 +33,9 @@ func Codes() []report.Code {
 	return out
 }
 
-// Find applies the rules, unless the node is going: then nothing keeps the
-// autoscaler from choosing it any more.
+// Find applies the rules to the node. For a node that is already being removed, it applies only the removal rules.
 func (n *Node) Find() []check.Finding {
-	if n.Goes() {
+	if n.IsBeingRemoved() {
 		return check.Apply(removalRules, n)
 	}
 	return check.Apply(rules, n)

@@ -13,7 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Summary is the verdict as a report has it, given what the rules found of the node. It is nil if the node may be in no node group.
+// Summary converts the node's verdict and findings into a report's NodeVerdict. It is nil if the node may be in no node group.
 func (n *Node) Summary(found []check.Finding) *report.NodeVerdict {
 	if n.Belongs == report.Possible {
 		return nil
@@ -25,7 +25,7 @@ func (n *Node) Summary(found []check.Finding) *report.NodeVerdict {
 		out.HourlyCost = &price
 	}
 	switch {
-	case n.Goes():
+	case n.IsBeingRemoved():
 		out.Verdict = report.FateLeaving
 		return out
 	case v.Needed():
@@ -57,7 +57,7 @@ func (n *Node) Blockers(found []check.Finding) (out []scaledown.Cause) {
 			out = append(out, cause)
 		}
 	}
-	blocks, _ := n.fixes().GroupBlocks(n.verdict)
+	blocks, _ := n.fixer().GroupBlocks(n.verdict)
 	for _, b := range blocks {
 		if cause := n.causeOf(b); cause.Code != "" && !cause.Code.Has(report.Need) {
 			add(cause)
@@ -92,20 +92,20 @@ func (n *Node) causeOf(b scaledown.Block) scaledown.Cause {
 	return cause
 }
 
-// count adds the node to the tally of its group. A needed node counts for its need, whatever else blocks it.
-func (n *Node) count(t *scaledown.Tally, summary report.NodeVerdict, found []check.Finding) {
+// addToTally adds the node to the tally of its group. A needed node counts for its need, whatever else blocks it.
+func (n *Node) addToTally(t *scaledown.Tally, summary report.NodeVerdict, found []check.Finding) {
 	t.AddNode(summary, n.cores())
 	switch v := n.verdict; {
-	case n.Goes():
+	case n.IsBeingRemoved():
 		return
 	case v.Barred(placement.NotUnderutilized):
-		t.AddNeeded(summary.Name, report.CANotUnderutilized, fmt.Sprintf("requests of %s above the threshold of %s", check.Truncate(string(v.Utilization.Resource), 60), share(v.Utilization.Threshold)))
+		t.AddNeeded(summary.Name, report.CANotUnderutilized, fmt.Sprintf("requests of %s above the threshold of %s", check.Truncate(string(v.Utilization.Resource), 60), formatPercent(v.Utilization.Threshold)))
 	case v.Barred(placement.MinSizeReached):
 		t.AddNeeded(summary.Name, report.CAMinSize, "the minimum size of the node group")
 	case v.Need != nil && (v.Need.Constraint.Kind == placement.ByResources || v.Need.Constraint.Kind == ""):
 		t.AddNeeded(summary.Name, report.PodsFitNowhere, "the pods fit on no other node")
 	case v.Need != nil:
-		t.AddNeeded(summary.Name, needCode(v.Need.Constraint), summary.Constraint+" of "+scaledown.WorkloadName(v.Need.Pod))
+		t.AddNeeded(summary.Name, constraintCode(v.Need.Constraint), summary.Constraint+" of "+scaledown.WorkloadName(v.Need.Pod))
 	case v.Needed():
 		t.AddNeeded(summary.Name, report.CAMinSize, "a minimum in Cluster Autoscaler's flags")
 	case summary.Verdict == report.FateBlocked:

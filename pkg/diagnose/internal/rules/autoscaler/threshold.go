@@ -10,23 +10,23 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// WeighThresholds withdraws, in place, the advice to change a utilization setting for each node that would stay anyway. It simulates each
-// such node, so a pool calls it only for the findings that its report keeps.
-func (c Cluster) WeighThresholds(findings []check.Finding) []check.Finding {
+// DropUselessThresholdFixes withdraws, in place, the advice to change a utilization setting for each node that would stay anyway. It
+// simulates each such node, so a pool calls it only for the findings that its report keeps.
+func (c Cluster) DropUselessThresholdFixes(findings []check.Finding) []check.Finding {
 	for i, f := range findings {
 		if f.Code != report.CANotUnderutilized || f.Subject.Kind != "Node" {
 			continue
 		}
 		if node := c.NodeOf(c.NodeNamed(f.Subject.Name)); node != nil {
-			node.weighThreshold(&findings[i])
+			node.dropUselessThresholdFix(&findings[i])
 		}
 	}
 	return findings
 }
 
-// weighThreshold says in f what else keeps the node. A fix with edits stays, because its own simulation judges it, and the search may
-// combine it with others.
-func (n *Node) weighThreshold(f *check.Finding) {
+// dropUselessThresholdFix adds to f what else prevents the node's scale-down. A fix with edits is kept, because its own simulation judges
+// it, and the search may combine it with others.
+func (n *Node) dropUselessThresholdFix(f *check.Finding) {
 	if offersChange := slices.ContainsFunc(f.Remedies, func(r check.Remedy) bool { return !r.NoChange }); !offersChange {
 		return
 	}
@@ -34,14 +34,14 @@ func (n *Node) weighThreshold(f *check.Finding) {
 	if !verdict.Kept() {
 		return
 	}
-	cause := report.FigureCause.Row("A higher threshold alone would not free the node: " + n.whatElseKeeps(verdict) + ".")
+	cause := report.FigureCause.Row("A higher threshold alone would not free the node: " + n.firstReasonToKeep(verdict) + ".")
 	f.Figures = append(slices.Clip(f.Figures), cause)
 	f.Remedies = slices.DeleteFunc(slices.Clone(f.Remedies), func(r check.Remedy) bool { return len(r.Steps) == 0 })
 	f.Remedies = append(f.Remedies, check.NoChange(scaleDownCondition(verdict)))
 }
 
-// whatElseKeeps words the first reason for which a verdict keeps the node.
-func (n *Node) whatElseKeeps(verdict *placement.GroupVerdict) string {
+// firstReasonToKeep describes the first reason why a verdict keeps the node.
+func (n *Node) firstReasonToKeep(verdict *placement.GroupVerdict) string {
 	switch {
 	case verdict.Need != nil && verdict.Need.Constraint.Kind == "":
 		return "pod " + scaledown.PodName(verdict.Need.Pod) + " has no other node to move to"
@@ -58,7 +58,7 @@ func (n *Node) whatElseKeeps(verdict *placement.GroupVerdict) string {
 func scaleDownCondition(verdict *placement.GroupVerdict) string {
 	need := verdict.Need
 	if need == nil || need.Constraint.Kind == placement.ByResources || need.Constraint.Kind == "" {
-		return requestLess
+		return lowerRequestsAdvice
 	}
 	return "The node can only be scaled down if its pods request less, and " + scaledown.WorkloadName(need.Pod) + " can run on another node."
 }

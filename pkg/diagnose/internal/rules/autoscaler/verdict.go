@@ -13,8 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Conclude completes what all rules found of the node. That it can be removed is never more than likely: what the autoscaler found
-// last is in its memory.
+// Conclude completes the findings of all rules about the node. That the node can be removed is at most Likely, because the autoscaler keeps
+// its latest result only in memory.
 func (n *Node) Conclude(found []check.Finding) []check.Finding {
 	v := n.verdict
 	if n.Considered() == nil {
@@ -24,7 +24,7 @@ func (n *Node) Conclude(found []check.Finding) []check.Finding {
 	for i, f := range found {
 		blocksOnlyScaleDown := f.Code.Has(report.Liftable) && !f.Code.Has(report.BlocksEviction)
 		switch {
-		case f.Code == report.CACooldown && n.removable(found):
+		case f.Code == report.CACooldown && n.isRemovable(found):
 			found[i].State = "can go"
 		case f.Code == report.CACooldown && !v.Barred(placement.Overdue) && v.Kept():
 			found[i].Role = report.RoleContext // the node stays after the wait too
@@ -40,31 +40,31 @@ func (n *Node) Conclude(found []check.Finding) []check.Finding {
 	case check.Has(found, report.CACooldown) && (v.Removable() || v.Barred(placement.Overdue)):
 		return found
 	case v.Barred(placement.Overdue):
-		return append(found, n.overdue())
+		return append(found, n.overdueFinding())
 	case v.Barred(placement.NotACandidate):
-		return append(found, n.notACandidate())
-	case n.removable(found) && n.EventsErr == nil && !check.Has(found, report.CAUnready):
-		return append(found, n.probablyRemovable())
-	case !v.Kept() && len(v.Doubts) > 0 && !slices.ContainsFunc(v.Doubts, isUnread):
-		return append(found, n.notSimulated(v.Doubts[0]))
+		return append(found, n.notACandidateFinding())
+	case n.isRemovable(found) && n.EventsErr == nil && !check.Has(found, report.CAUnready):
+		return append(found, n.probablyRemovableFinding())
+	case !v.Kept() && len(v.Doubts) > 0 && !slices.ContainsFunc(v.Doubts, isAboutUnreadList):
+		return append(found, n.notSimulatedFinding(v.Doubts[0]))
 	}
 	return found
 }
 
-// removable: the verdict removes the node, and neither a failed attempt nor a stuck drain says otherwise.
-func (n *Node) removable(found []check.Finding) bool {
+// isRemovable reports whether the verdict removes the node, and neither a failed attempt nor a stuck drain contradicts that.
+func (n *Node) isRemovable(found []check.Finding) bool {
 	return n.verdict.Removable() && !slices.ContainsFunc(found, func(f check.Finding) bool {
 		return f.Severity != report.Info && !slices.Contains([]report.Code{report.CAUnready, report.BarePodLost, report.DoNotDisruptIgnored}, f.Code)
 	})
 }
 
-// isUnread reports whether a doubt is about a list, which a gap names.
-func isUnread(d placement.Doubt) bool {
+// isAboutUnreadList reports whether a doubt is about a list that was not read, which a gap already reports.
+func isAboutUnreadList(d placement.Doubt) bool {
 	return d.Why == placement.DoubtNodes || d.Why == placement.DoubtPods || d.Why == placement.DoubtPDBs
 }
 
-func (n *Node) probablyRemovable() check.Finding {
-	length, setting := n.Unneeded()
+func (n *Node) probablyRemovableFinding() check.Finding {
+	length, setting := n.UnneededTime()
 	what := "it has no pod to move"
 	headline := "the node is empty and has no known blocker"
 	var because []report.Evidence
@@ -85,7 +85,7 @@ func (n *Node) probablyRemovable() check.Finding {
 		fmt.Sprintf("No known blocker applies to %s: %s, %s Cluster Autoscaler will probably remove it once it has been unneeded for %s.", "node "+n.State.Name(), what, group, scaledown.FormatDuration(length)), append(because, setting, n.Tie)...)
 	f.Headline = headline
 	f.Arithmetic = sum
-	f.Figures = n.overruled()
+	f.Figures = n.taintOverrulesSettingsNote()
 	if cost, known := n.Cluster.Karpenter.Price(n.State); known {
 		f.Figures = append(f.Figures, report.FigureNote.Row("Removing the node saves "+scaledown.FormatMonthlyCost(cost)+"."))
 		f.Because = append(f.Because, scaledown.PriceEvidence(n.Node))
@@ -99,15 +99,15 @@ func (n *Node) probablyRemovable() check.Finding {
 	return f
 }
 
-// overruled notes that the autoscaler's taint was believed over the settings.
-func (n *Node) overruled() []report.Figure {
+// taintOverrulesSettingsNote notes that the autoscaler's taint was trusted over the known settings.
+func (n *Node) taintOverrulesSettingsNote() []report.Figure {
 	if !n.verdict.Overruled {
 		return nil
 	}
 	return []report.Figure{report.FigureNote.Row("The known settings would keep the node, but Cluster Autoscaler has marked it. Pass its real settings in --autoscaler-args.")}
 }
 
-func (n *Node) notSimulated(d placement.Doubt) check.Finding {
+func (n *Node) notSimulatedFinding(d placement.Doubt) check.Finding {
 	why := string(d.Why)
 	proof := n.Tie
 	if d.Pod != nil {
@@ -122,11 +122,12 @@ func (n *Node) notSimulated(d placement.Doubt) check.Finding {
 	return f
 }
 
-// overdue: the node has been a candidate for far longer than it needs to be, and nothing known holds it, so waiting does not help.
-func (n *Node) overdue() check.Finding {
+// overdueFinding reports a node that has been unneeded for far longer than required and has no known blocker, so that waiting does not
+// help.
+func (n *Node) overdueFinding() check.Finding {
 	taint, since, _ := autoscaler.TaintOf(n.State.Node, autoscaler.DeletionCandidateTaint)
 	age := n.Snap.Manifest().CapturedAt.Sub(since) // a later --at does not show that nothing happened
-	length, setting := n.Unneeded()
+	length, setting := n.UnneededTime()
 	if autoscaler.Unready(n.State.Node) != "" {
 		length = max(length, n.Settings.UnreadyTime)
 	}
@@ -139,15 +140,15 @@ func (n *Node) overdue() check.Finding {
 	f.ShortFix = "read the autoscaler's log"
 	f.Headline = fmt.Sprintf("unneeded for %s, but scale-down was due after %s", scaledown.FormatDuration(age.Truncate(time.Minute)), scaledown.FormatDuration(length))
 	f.Figures = []report.Figure{report.FigureCause.Row("No blocker was found, but Cluster Autoscaler has not removed the node.")}
-	f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Search " + n.log() + " for the node.", Steps: n.Logs()}}
+	f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Search " + n.logName() + " for the node.", Steps: n.Logs()}}
 	if !n.Hosted {
 		f.Remedies[0].Summary += " Check that its version matches the cluster's, and whether the node group overrides the unneeded time."
 	}
 	return f
 }
 
-// notACandidate: the simulation removes the node, and the autoscaler has long said that it finds none to remove.
-func (n *Node) notACandidate() check.Finding {
+// notACandidateFinding reports a node that the simulation removes, although the autoscaler has long reported that it has no candidates.
+func (n *Node) notACandidateFinding() check.Finding {
 	down := n.Status.ScaleDown
 	age := scaledown.FormatDuration(n.Snap.Manifest().CapturedAt.Sub(down.Since).Truncate(time.Minute))
 	f := check.NewFinding(report.ShrinkBlockerUnknown, report.Likely, n.Subject(),
@@ -158,18 +159,18 @@ func (n *Node) notACandidate() check.Finding {
 	f.Role = report.RoleCause
 	f.ShortFix = "read the autoscaler's log"
 	f.Headline = "no known blocker, but Cluster Autoscaler has had no candidates for " + age
-	cause := "A setting that the cluster does not show may keep the node, such as " + n.likelySetting() + "."
+	cause := "A setting that the cluster does not show may keep the node, such as " + n.likelyBlockingFlag() + "."
 	fix := "Look up the autoscaler's settings at your provider, and pass them in --autoscaler-args. Its log names the reason for each node."
 	if n.Hosted {
-		fix = "Search " + n.log() + " for the node. " + check.Capitalize(scaledown.ProviderOf(n.Cluster.Cluster, support.ClusterAutoscaler).Settings) + "."
+		fix = "Search " + n.logName() + " for the node. " + check.Capitalize(scaledown.ProviderOf(n.Cluster.Cluster, support.ClusterAutoscaler).Settings) + "."
 	}
 	if g := n.Unfilled(); g != nil {
 		f.Reason = "TargetSizeMismatch"
 		f.Key = check.Truncate(g.Name, 200)
 		f.Headline = fmt.Sprintf("a node group's target size is %d, but it has %s", g.Target, check.Plural(g.Health.Total, "node"))
-		f.Because = append(f.Because, n.groupField(*g, "health.cloudProviderTarget", fmt.Sprint(g.Target), fmt.Sprintf("%d nodes are registered, and no scale-up is in progress", g.Health.Total)))
+		f.Because = append(f.Because, n.groupStatusEvidence(*g, "health.cloudProviderTarget", fmt.Sprint(g.Target), fmt.Sprintf("%d nodes are registered, and no scale-up is in progress", g.Health.Total)))
 		cause = fmt.Sprintf("If Cluster Autoscaler cannot correct the target of %s, it skips scale-down. It has had no candidates for %s.", f.Key, age)
-		fix = "Search " + n.log() + ` for "Failed to fix node group sizes". Set the group's size at the provider to its number of nodes. If the error persists, restart the autoscaler.`
+		fix = "Search " + n.logName() + ` for "Failed to fix node group sizes". Set the group's size at the provider to its number of nodes. If the error persists, restart the autoscaler.`
 	}
 	f.Summary = f.Summary + " " + cause
 	f.Figures = []report.Figure{report.FigureCause.Row(cause)}
@@ -181,8 +182,8 @@ func (n *Node) notACandidate() check.Finding {
 	return f
 }
 
-// likelySetting is the first flag whose other value would keep the node.
-func (n *Node) likelySetting() string {
+// likelyBlockingFlag names the first flag that would keep the node if it had another value.
+func (n *Node) likelyBlockingFlag() string {
 	if pod := scaledown.PodBlockedByLocalStorage(n.Cluster.Cluster, n.verdict); pod != nil {
 		return "--" + autoscaler.FlagSkipLocalStorage + "=true, for pod " + scaledown.PodName(pod)
 	}
@@ -190,5 +191,5 @@ func (n *Node) likelySetting() string {
 		return "a longer --" + autoscaler.FlagSystemPodTimeout
 	}
 	u := n.verdict.Utilization
-	return fmt.Sprintf("a --%s below the node's %s", u.ThresholdFlag, share(u.Ratio))
+	return fmt.Sprintf("a --%s below the node's %s", u.ThresholdFlag, formatPercent(u.Ratio))
 }

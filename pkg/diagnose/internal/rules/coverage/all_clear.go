@@ -14,8 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// passed reports whether the check of a group ran and found no current problem.
-func passed(findings []check.Finding, group report.Group) bool {
+// checkPassed reports whether the check of a group ran and found no current problem.
+func checkPassed(findings []check.Finding, group report.Group) bool {
 	return slices.ContainsFunc(findings, func(f check.Finding) bool {
 		return f.Code.Has(report.AllClear) && f.Code.Group() == group && f.Role != report.RoleUnknown
 	})
@@ -29,7 +29,7 @@ func Healthy(pod *facts.Pod, findings []check.Finding) bool {
 		benign := role == report.RoleHealthy || role == report.RoleContext || f.Code.Has(report.Harmless)
 		return f.Severity != report.Info || (!benign && !isPlainDeletion(f))
 	}
-	checked := passed(findings, report.GroupCPU) && passed(findings, report.GroupMemory)
+	checked := checkPassed(findings, report.GroupCPU) && checkPassed(findings, report.GroupMemory)
 	allClear := checked && !slices.ContainsFunc(findings, notable)
 	return allClear && (pod.PodReady() || awaitsReadiness(pod))
 }
@@ -100,12 +100,12 @@ func DescribeUnchecked(pod *facts.Pod, findings []check.Finding, d *check.Draft)
 		d.Headline = headline
 		d.Cap(report.Likely)
 	}
-	cpu := passed(findings, report.GroupCPU)
-	memory := passed(findings, report.GroupMemory)
+	cpu := checkPassed(findings, report.GroupCPU)
+	memory := checkPassed(findings, report.GroupMemory)
 	oneChecked := cpu != memory && d.Code != report.NothingHappened
 	switch {
 	case oneChecked && cpu:
-		withdraw("no CPU throttling now; " + memoryUnchecked(d.Figures))
+		withdraw("no CPU throttling now; " + memoryUncheckedText(d.Figures))
 		d.Title = check.TitlePartlyChecked
 		if requestDiffers { // the figure has that advice, which is an option and not a fix
 			d.Remedies = nil
@@ -138,8 +138,8 @@ func DescribeUnchecked(pod *facts.Pod, findings []check.Finding, d *check.Draft)
 	}
 }
 
-// memoryUnchecked says what is unknown of a pod's memory: all of it, or only what a figure of its usage cannot show.
-func memoryUnchecked(figures report.Figures) string {
+// memoryUncheckedText says what is unknown of a pod's memory: all of it, or only what a figure of its usage cannot show.
+func memoryUncheckedText(figures report.Figures) string {
 	if figures.Has(report.FigureMemory) {
 		return "OOM kills and memory pressure were not checked"
 	}

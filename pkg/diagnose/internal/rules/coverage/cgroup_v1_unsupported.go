@@ -18,10 +18,9 @@ func init() {
 	nodeRule(nodeCgroupV1, report.CgroupV1Unsupported)
 }
 
-// podCgroupV1 and nodeCgroupV1 name a node whose controllers are on cgroup v1
-// (or hybrid): of its figures only those of CPU time, CPU sets and the use of memory are read, and only where a
-// person kept them, for no node pod does. What the API says still holds.
-// Kubelets refuse to start there by default since 1.35 (failCgroupV1).
+// podCgroupV1 and nodeCgroupV1 report a node on cgroup v1 or in hybrid mode. Only its CPU time, cpusets and memory usage are read, and only
+// from files that a user saved, because the debug pod does not collect them. API data still applies. Since 1.35, kubelets do not start on
+// such a node by default (failCgroupV1).
 func podCgroupV1(pod *facts.Pod) []check.Finding { return cgroupV1(pod.Node, pod.Subject("")) }
 
 func nodeCgroupV1(n *facts.Node) []check.Finding { return cgroupV1(n, n.Subject()) }
@@ -51,20 +50,20 @@ func cgroupV1(n *facts.Node, subject report.Subject) []check.Finding {
 	return []check.Finding{f}
 }
 
-// weighCgroupV1 makes little of the cgroup version where the files that were kept of it gave an answer. Else it leaves it open
-// whether a container runs on the CPUs that the checkpoint gives it.
+// weighCgroupV1 lowers the cgroup v1 finding to Info if saved cgroup v1 files gave an answer. Without such evidence, it is only Likely that
+// a container runs on the CPUs in the checkpoint.
 func weighCgroupV1(_ *facts.Pod, findings []check.Finding) []check.Finding {
 	i := check.Index(findings, report.CgroupV1Unsupported)
 	if i < 0 {
 		return findings
 	}
-	if slices.ContainsFunc(findings, quotesV1) {
+	if slices.ContainsFunc(findings, usesCgroupV1Evidence) {
 		findings[i].Severity = report.Info
 		findings[i].Headline = ""
 		findings[i].Summary += " The files in the bundle were read."
 	}
 	for i := range findings {
-		if f := &findings[i]; f.Code == report.ExclusiveCPUs && f.Confidence == report.Proven && !quotesV1(*f) {
+		if f := &findings[i]; f.Code == report.ExclusiveCPUs && f.Confidence == report.Proven && !usesCgroupV1Evidence(*f) {
 			f.Cap(report.Likely)
 			f.Summary += " This is according to the checkpoint; the container's cgroup was not read."
 		}
@@ -72,8 +71,8 @@ func weighCgroupV1(_ *facts.Pod, findings []check.Finding) []check.Finding {
 	return findings
 }
 
-// quotesV1 says whether a finding rests on a file of a controller of cgroup v1.
-func quotesV1(f check.Finding) bool {
+// usesCgroupV1Evidence reports whether a finding's evidence includes a cgroup v1 file.
+func usesCgroupV1Evidence(f check.Finding) bool {
 	return slices.ContainsFunc(f.Because, func(e report.Evidence) bool {
 		return strings.Contains(e.Source, "/sys/fs/cgroup/cpu") || strings.Contains(e.Source, "/sys/fs/cgroup/memory/")
 	})

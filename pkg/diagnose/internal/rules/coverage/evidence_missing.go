@@ -25,10 +25,10 @@ func evidenceMissing(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	if slices.ContainsFunc(findings, answers) {
 		return findings
 	}
-	return append(findings, notChecked(pod))
+	return append(findings, notCheckedFinding(pod))
 }
 
-func notChecked(pod *facts.Pod) check.Finding {
+func notCheckedFinding(pod *facts.Pod) check.Finding {
 	what := "its cgroups on node " + pod.Object.Spec.NodeName + " were not read"
 	switch {
 	case pod.Object.Spec.NodeName == "":
@@ -45,8 +45,8 @@ func notChecked(pod *facts.Pod) check.Finding {
 		what = "the cgroup files that were read are not sufficient"
 	}
 	f := check.NewFinding(report.EvidenceMissing, report.Proven, pod.Subject(""),
-		fmt.Sprintf("There is not enough data to diagnose this pod: %s%s. The gaps list what is missing.", what, endsText(pod, "; ")),
-		append([]report.Evidence{pod.PodField("status.phase", string(pod.Object.Status.Phase), "")}, endsEvidence(pod)...)...)
+		fmt.Sprintf("There is not enough data to diagnose this pod: %s%s. The gaps list what is missing.", what, exitsText(pod, "; ")),
+		append([]report.Evidence{pod.PodField("status.phase", string(pod.Object.Status.Phase), "")}, exitsEvidence(pod)...)...)
 	f.Reason = check.ReasonNotChecked
 	f.Headline = "CPU throttling and memory usage were not checked"
 	if text := limitsText(pod); text != "" {
@@ -116,12 +116,12 @@ func limitsText(pod *facts.Pod) string {
 
 // endedWithoutCause describes a terminated pod by its status.
 func endedWithoutCause(pod *facts.Pod) check.Finding {
-	summary := fmt.Sprintf("The pod has terminated (phase %s) and its cgroups are gone; the available data do not show why%s.", pod.Object.Status.Phase, endsText(pod, ": "))
+	summary := fmt.Sprintf("The pod has terminated (phase %s) and its cgroups are gone; the available data do not show why%s.", pod.Object.Status.Phase, exitsText(pod, ": "))
 	if pod.Object.Status.Phase == corev1.PodSucceeded {
 		summary = "The pod completed (phase Succeeded) and its cgroups are gone."
 	}
 	f := check.NewFinding(report.EvidenceMissing, report.Proven, pod.Subject(""), summary,
-		append([]report.Evidence{pod.PodField("status.phase", string(pod.Object.Status.Phase), pod.Object.Status.Reason)}, endsEvidence(pod)...)...)
+		append([]report.Evidence{pod.PodField("status.phase", string(pod.Object.Status.Phase), pod.Object.Status.Reason)}, exitsEvidence(pod)...)...)
 	f.Reason = "TerminatedWithoutCause"
 	f.Headline = "the pod terminated, and the available data do not show why"
 	if says := strings.Trim(pod.Object.Status.Reason+": "+pod.Object.Status.Message, ": "); says != "" {
@@ -151,10 +151,10 @@ func endedWithoutCause(pod *facts.Pod) check.Finding {
 	return f
 }
 
-func endsText(pod *facts.Pod, before string) string {
+func exitsText(pod *facts.Pod, before string) string {
 	var parts []string
 	for _, container := range pod.FailedContainers() {
-		parts = append(parts, fmt.Sprintf("container %s exited with code %d%s", container.Name, container.End().ExitCode, exitMeans(container.End())))
+		parts = append(parts, fmt.Sprintf("container %s exited with code %d%s", container.Name, container.End().ExitCode, explainExitCode(container.End())))
 	}
 	if len(parts) == 0 {
 		return ""
@@ -162,7 +162,7 @@ func endsText(pod *facts.Pod, before string) string {
 	return before + strings.Join(parts, ", ")
 }
 
-func endsEvidence(pod *facts.Pod) []report.Evidence {
+func exitsEvidence(pod *facts.Pod) []report.Evidence {
 	var out []report.Evidence
 	for _, container := range pod.FailedContainers() {
 		out = append(out, pod.EndEvidence(container, "the last exit"))
@@ -170,8 +170,8 @@ func endsEvidence(pod *facts.Pod) []report.Evidence {
 	return out
 }
 
-// exitMeans says what an exit code above 128 is: a signal, whoever sent it.
-func exitMeans(end *corev1.ContainerStateTerminated) string {
+// explainExitCode names the signal behind an exit code above 128.
+func explainExitCode(end *corev1.ContainerStateTerminated) string {
 	if end.Reason == "ContainerStatusUnknown" {
 		return " (a placeholder: the kubelet could not get the container's status; it does not indicate an OOM kill)"
 	}

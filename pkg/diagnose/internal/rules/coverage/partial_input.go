@@ -39,8 +39,8 @@ func SpecOnly(pod *facts.Pod) check.Finding {
 	return f
 }
 
-// Unseen names what a fragment does not show of a pod and of a container, or of any container for "". It is "" if it shows all.
-func Unseen(pod *facts.Pod, container string) string {
+// MissingFields names what a fragment does not show of a pod and of a container, or of any container for "". It is "" if it shows all.
+func MissingFields(pod *facts.Pod, container string) string {
 	inContainer := func(field func(string) fragment.Field) bool {
 		return slices.ContainsFunc(pod.Containers(), func(containerFacts facts.Container) bool {
 			return (container == "" || containerFacts.Name == container) && pod.Unseen(field(containerFacts.Name))

@@ -35,8 +35,8 @@ func addUsage(f *check.Finding, figures []report.Figure, because []report.Eviden
 	return true
 }
 
-// unexplained is the finding that will lead because no rule found a problem or a cause, or nil.
-func unexplained(findings []check.Finding) *check.Finding {
+// leadWithoutCause is the finding that will lead because no rule found a problem or a cause, or nil.
+func leadWithoutCause(findings []check.Finding) *check.Finding {
 	gap := -1
 	passed := -1
 	for i := range findings {
@@ -59,9 +59,9 @@ func unexplained(findings []check.Finding) *check.Finding {
 	return nil
 }
 
-// podUsage shows what a pod uses where no cause was found, and what stands out of that.
+// podUsage adds a pod's current usage, and anything notable about it, if no cause was found.
 func podUsage(pod *facts.Pod, findings []check.Finding) []check.Finding {
-	f := unexplained(findings)
+	f := leadWithoutCause(findings)
 	if f == nil {
 		return findings
 	}

@@ -8,23 +8,23 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 )
 
-// Node is a node whose CPU time is asked about.
+// Node is a node with the CPU facts that the rules share.
 type Node struct {
 	*facts.Node
-	// Pool is the shared pool with who wants its CPUs.
+	// Pool returns the shared pool and the containers that compete for its CPUs.
 	Pool func() (PoolState, bool)
-	// Time is what became of the CPU time of the whole node.
-	Time func() (nodeTime, bool)
+	// Time returns how the CPU time of the whole node was used.
+	Time func() (nodeCPUUsage, bool)
 }
 
 var nodeOf = facts.MemoizePerNode(func(node *facts.Node) *Node {
 	n := &Node{Node: node}
 	n.Pool = sync.OnceValues(n.sharedPoolState)
-	n.Time = sync.OnceValues(n.readTime)
+	n.Time = sync.OnceValues(n.readCPUUsage)
 	return n
 })
 
-// Pod is a pod on such a node.
+// Pod is a pod with the CPU facts that the rules share.
 type Pod struct {
 	*facts.Pod
 	Host *Node
@@ -45,7 +45,7 @@ type (
 	Measurement = cputime.Measurement
 )
 
-// CPU is what is known of each container's CPU time.
+// CPU returns the CPU time facts of each container.
 func (p *Pod) CPU() []Container { return cputime.Containers(p.Pod) }
 
 // throttledNow reports whether any level of the pod's containers throttles.

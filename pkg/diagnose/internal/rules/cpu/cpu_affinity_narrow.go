@@ -17,24 +17,24 @@ import (
 
 func init() { podRule(cpuAffinityNarrow, report.CPUAffinityNarrow) }
 
-// startsContainers are processes of which a container's can take over the CPU affinity.
-var startsContainers = lazyregexp.New(`^(?:containerd|containerd-shim.*|crio|conmon|dockerd|k3s.*|rke2|k0s|kubelite)$`)
+// runtimeProcessNames matches the processes from which a container can inherit its CPU affinity.
+var runtimeProcessNames = lazyregexp.New(`^(?:containerd|containerd-shim.*|crio|conmon|dockerd|k3s.*|rke2|k0s|kubelite)$`)
 
-// cpuAffinityNarrow reports containers whose processes may run on fewer CPUs than their cgroup has, as they took over the affinity of
-// the service that started them (CPUAffinity of systemd). Newer kernels keep it when the cgroup's set is written. What a program sets
-// for itself is its own affair.
+// cpuAffinityNarrow reports containers whose processes may run on fewer CPUs than their cgroup has, because they inherited the affinity of
+// the service that started them (systemd's CPUAffinity). Newer kernels keep that affinity when the cgroup's cpuset is written. An affinity
+// that a program sets for itself is not reported.
 func cpuAffinityNarrow(pod *Pod) []check.Finding {
 	if pod.Ended() {
 		return nil
 	}
-	starter, wanted, ok := pod.Host.narrowService()
+	starter, wanted, ok := pod.Host.runtimeWithNarrowAffinity()
 	if !ok {
 		return nil
 	}
 	var out []check.Finding
 	for _, container := range pod.Containers() {
 		processes := procs.Of(pod.Pod, container)
-		all, known := pod.allowedBy(container)
+		all, known := pod.allowedCPUs(container)
 		narrow := wanted.Intersection(all)
 		properSubset := narrow.Size() > 0 && narrow != all
 		if !known || len(processes) == 0 || !properSubset {
@@ -67,8 +67,8 @@ func cpuAffinityNarrow(pod *Pod) []check.Finding {
 	return out
 }
 
-// allowedBy are the CPUs that a container's cgroup lets it run on.
-func (p *Pod) allowedBy(container facts.Container) (cpuset.Set, bool) {
+// allowedCPUs returns the CPUs that a container's cgroup lets it run on.
+func (p *Pod) allowedCPUs(container facts.Container) (cpuset.Set, bool) {
 	if g, ok := p.ContainerGroup(container.Name); ok {
 		if set, err := g.CPUSetCPUsEffective(); err == nil && !set.IsEmpty() {
 			return set, true
@@ -80,8 +80,8 @@ func (p *Pod) allowedBy(container facts.Container) (cpuset.Set, bool) {
 	return p.OnlineCPUs()
 }
 
-// narrowService is a service that starts containers and may not run on all CPUs of the node.
-func (n *Node) narrowService() (cgroup.Process, cpuset.Set, bool) {
+// runtimeWithNarrowAffinity is a service that starts containers and may not run on all CPUs of the node.
+func (n *Node) runtimeWithNarrowAffinity() (cgroup.Process, cpuset.Set, bool) {
 	online, ok := n.OnlineCPUs()
 	processes, err := n.Processes()
 	if !ok || err != nil {
@@ -90,7 +90,7 @@ func (n *Node) narrowService() (cgroup.Process, cpuset.Set, bool) {
 	for _, p := range processes {
 		set, err := cpuset.Parse(p.CPUsAllowed)
 		restricted := err == nil && !set.IsEmpty() && !online.IsSubsetOf(set)
-		if restricted && startsContainers().MatchString(p.Name) && cgroup.ParsePath(p.Cgroup).Level == cgroup.Other {
+		if restricted && runtimeProcessNames().MatchString(p.Name) && cgroup.ParsePath(p.Cgroup).Level == cgroup.Other {
 			return p, set, true
 		}
 	}

@@ -13,11 +13,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/kubeletstats"
 )
 
-// boundTimes says how busy CPUs were where /proc/stat was read once: by what the
-// cgroups used that may run on them. The kubelet reports that of the whole node and of
-// its own tree, not which CPUs it was. Where the bounds do not decide, the CPUs'
-// use is not known.
-func (p *Pod) boundTimes(contention *Contention) {
+// estimateBusyFromCgroups estimates how busy a container's CPUs were if /proc/stat was read only once, from the usage of the cgroups that
+// may run on them. The kubelet reports the usage of the node and of kubepods, but not per CPU. If the bounds are inconclusive, the result
+// stays unknown.
+func (p *Pod) estimateBusyFromCgroups(contention *Contention) {
 	root := cgroup.Group{FS: p.FS, Path: "/"}
 	between, ok := p.ReadingsOf(root.Path)
 	now, errTimes := cgroup.ReadCPUTimes(p.FS)
@@ -25,7 +24,7 @@ func (p *Pod) boundTimes(contention *Contention) {
 	if !ok || errTimes != nil || errStat != nil {
 		return
 	}
-	if !p.countsWhole(root) {
+	if !p.rootUsageIsComplete(root) {
 		return
 	}
 	total, ok := p.usageGrowth(root, between)
@@ -75,10 +74,9 @@ func (p *Pod) boundTimes(contention *Contention) {
 	}
 }
 
-// countsWhole reports whether the root has counted about as much as the groups below it
-// have together. Theirs is the scheduler's time, the root's is counted in ticks, of
-// which a machine can lose many that is itself a guest.
-func (p *Pod) countsWhole(root cgroup.Group) bool {
+// rootUsageIsComplete reports whether the root cgroup has counted about as much CPU time as its children together. The children count
+// scheduler time, but the root counts ticks, and a virtual machine can lose many of them.
+func (p *Pod) rootUsageIsComplete(root cgroup.Group) bool {
 	all, ok := usedTotal(root)
 	names, err := root.Children()
 	if !ok || err != nil {

@@ -193,7 +193,7 @@ func (c *Pod) readPressure(w *Contention) bool {
 // readTimes reads how busy the CPUs were.
 func (c *Pod) readTimes(w *Contention) {
 	if c.First == nil {
-		c.boundTimes(w)
+		c.estimateBusyFromCgroups(w)
 		return
 	}
 	before, err := cgroup.ReadCPUTimes(c.First.Files)
@@ -264,5 +264,5 @@ func (w *Contention) outweighed() bool {
 // The same holds if it has most of them and wants more than there are.
 func (w *Contention) fills() bool {
 	cpus := float64(w.set.Size())
-	return w.usedKnown && w.setKnown && (w.used >= busyShare*cpus || w.used > cpus/2 && w.wants() > cpus)
+	return w.usedKnown && w.setKnown && (w.used >= busyShare*cpus || w.used > cpus/2 && w.minDemandCPUs() > cpus)
 }

@@ -136,7 +136,7 @@ func TestSettlesAfterAGenerousStep(t *testing.T) {
 // A sibling that uses less than its share leaves the rest to those that want more.
 func TestClaim(t *testing.T) {
 	level := weightLevel{weight: 20, rivals: []rival{{weight: 40, cpus: 1.4}, {weight: 100, cpus: 0.2}}}
-	if got := level.claim(2); got < 0.599 || got > 0.601 {
+	if got := level.fairShareCPUs(2); got < 0.599 || got > 0.601 {
 		t.Errorf("%v, want (2 − 0.2) × 20 / 60", got)
 	}
 }

@@ -29,27 +29,27 @@ func init() {
 func cpuFilesDifferFromSpec(pod *Pod) []check.Finding {
 	out := diagnosis.FilesDiffer(pod.Pod, report.CPUFilesDifferFromSpec, "cpu.max", "cpu.weight")
 	for i := range out {
-		if f := &out[i]; strings.Contains(f.Because[0].Source, "/cpu.max") && pod.leastForNone(f.Subject.Container) {
-			f.Headline = leastForNoneHeadline
-			f.Remedies = otherRuntime()
+		if f := &out[i]; strings.Contains(f.Because[0].Source, "/cpu.max") && pod.hasMinimumQuotaBug(f.Subject.Container) {
+			f.Headline = minimumQuotaBugHeadline
+			f.Remedies = minimumQuotaBugFixes()
 		}
 	}
-	return slices.Concat(out, pod.limitsNotEnforced(), pod.usesBeyondLimit())
+	return slices.Concat(out, pod.limitsNotEnforced(), pod.usageAboveLimitFindings())
 }
 
-const leastForNoneHeadline = "the runtime limits it to 10m, although it should have no CFS quota"
+const minimumQuotaBugHeadline = "the runtime limits it to 10m, although it should have no CFS quota"
 
-// otherRuntime fixes that. A new pod or another limit would not.
-func otherRuntime() []check.Remedy {
+// minimumQuotaBugFixes returns the fixes for that runtime bug. A new pod or another limit would not help.
+func minimumQuotaBugFixes() []check.Remedy {
 	return check.Remedy{
 		Summary: "Upgrade crun and CRI-O on the node. This runtime would set the same quota on a new pod.",
 		Effect:  "Up to kubelet 1.36, the feature gate DisableCPUQuotaWithExclusiveCPUs=false makes the kubelet set the limit as the quota.",
 	}.WithInstead("Run the pod with runc.")
 }
 
-// leastForNone reports whether a container of CRI-O that is to have no quota has the least there is. The kubelet asks for none
-// with -1, which some versions of crun hand to systemd as an amount.
-func (p *Pod) leastForNone(container string) bool {
+// hasMinimumQuotaBug reports whether a CRI-O container that should have no quota has the minimum quota. The kubelet requests no quota with
+// -1, which some versions of crun pass to systemd as an amount.
+func (p *Pod) hasMinimumQuotaBug(container string) bool {
 	const least = 1000 // µs
 	g, ok := p.QuotaGroup(container)
 	if !ok || !strings.Contains(g.Path, "/crio-") {
@@ -63,8 +63,9 @@ func (p *Pod) leastForNone(container string) bool {
 	})
 }
 
-// usesBeyondLimit reports containers whose quota was not read, and which use far more than their limit by the kubelet's figures.
-func (p *Pod) usesBeyondLimit() []check.Finding {
+// usageAboveLimitFindings reports containers whose quota was not read, and which use far more than their limit according to the kubelet's
+// stats.
+func (p *Pod) usageAboveLimitFindings() []check.Finding {
 	if p.GroupsErr == nil || cputime.QuotaDisabled(p.Pod) || len(cputime.V1Totals(p.Pod)) > 0 {
 		return nil
 	}
@@ -73,7 +74,7 @@ func (p *Pod) usesBeyondLimit() []check.Finding {
 		used, e, known := inuse.CPUUsageOf(p.Pod, container)
 		limit := container.Resources.Limits.Cpu()
 		const least = 0.05 // CPUs: the least quota and its rounding are above tiny limits
-		limitInForce := !limit.IsZero() && !resized(container)
+		limitInForce := !limit.IsZero() && !isCPUResizePending(container)
 		if !known || !limitInForce || used < max(cputime.BeyondQuota*limit.AsApproximateFloat64(), least) {
 			continue
 		}
@@ -89,8 +90,8 @@ func (p *Pod) usesBeyondLimit() []check.Finding {
 	return out
 }
 
-// resized reports whether a container that runs has another CPU limit than its spec, as while a resize is on its way.
-func resized(container facts.Container) bool {
+// isCPUResizePending reports whether a running container's CPU limit differs from its spec, as during a resize.
+func isCPUResizePending(container facts.Container) bool {
 	return container.Status != nil && container.Status.Resources != nil && container.Status.Resources.Limits.Cpu().Cmp(*container.Resources.Limits.Cpu()) != 0
 }
 
@@ -99,7 +100,7 @@ func (p *Pod) limitsNotEnforced() []check.Finding {
 	var out []check.Finding
 	for _, total := range cputime.V1Totals(p.Pod) {
 		limit := total.Container.Resources.Limits.Cpu()
-		if limit.IsZero() || resized(total.Container.Container) || total.Max.Period == 0 {
+		if limit.IsZero() || isCPUResizePending(total.Container.Container) || total.Max.Period == 0 {
 			continue
 		}
 		own, _ := alloc.GuaranteedCPUs(p.Object, total.Container.Name, p.Rules)
@@ -128,7 +129,7 @@ func (p *Pod) limitsNotEnforced() []check.Finding {
 	return out
 }
 
-// nodeCPUFilesDiffer compares the files of kubepods with what capacity less reservation makes the kubelet write.
+// nodeCPUFilesDiffer compares the CPU files of kubepods with the values that follow from the node's capacity minus its reservations.
 func nodeCPUFilesDiffer(n *Node) []check.Finding {
 	return diagnosis.KubepodsDiffer(n.Node, report.CPUFilesDifferFromSpec, "cpu.max", "cpu.weight")
 }

@@ -28,7 +28,7 @@ func cpuInitThrottled(c *Pod) []check.Finding {
 		return nil
 	}
 	out := c.goneInitThrottled()
-	for _, m := range c.throttled() {
+	for _, m := range c.throttledByOwnLimit() {
 		if k := m.Container; k.Init && !k.Sidecar && len(k.Levels) > 0 {
 			out = append(out, c.runningInitThrottled(m))
 		}
@@ -74,7 +74,7 @@ func (c *Pod) startThrottled(k Container) (time.Duration, bool) {
 	if age < 0 || age > startWindow || own.Rate.Throttled != 0 || own.Rate.Periods < cgroup.LeastPeriods {
 		return 0, false
 	}
-	state, _ := c.notThrottled(k)
+	state, _ := c.checkNotThrottled(k)
 	return age, state == facts.Yes && own.Recurrence() == cputime.Over
 }
 

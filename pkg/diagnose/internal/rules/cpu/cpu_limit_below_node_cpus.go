@@ -13,9 +13,8 @@ import (
 
 func init() { podRule(cpuLimitBelowNodeCPUs, report.CPULimitBelowNodeCPUs) }
 
-// cpuLimitBelowNodeCPUs says, where no counters say more, what a runtime that
-// counts the node's CPUs would do to a smaller limit: N threads spend the
-// quota in 1/N of its length and stand still for the rest of the period.
+// cpuLimitBelowNodeCPUs reports, if there are no counters, how a limit below the node's CPU count would throttle a runtime that starts a
+// thread per CPU: N threads use the quota in 1/N of its length, and are throttled for the rest of the period.
 func cpuLimitBelowNodeCPUs(podFacts *Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range podFacts.CPU() {
@@ -57,9 +56,9 @@ func cpuLimitBelowNodeCPUs(podFacts *Pod) []check.Finding {
 	return out
 }
 
-// SpentByAll says of the smallest CPU limit of the pod how soon threads on all CPUs of the node use it up. A limit is time, not CPUs,
-// and many programs start a thread for each CPU that they see.
-func SpentByAll(pod *facts.Pod) []report.Figure {
+// QuotaExhaustionFigures shows how quickly threads on all of the node's CPUs would use up the pod's smallest CPU limit. A limit is CPU
+// time, not a number of CPUs, and many programs start a thread for each CPU that they see.
+func QuotaExhaustionFigures(pod *facts.Pod) []report.Figure {
 	podFacts := podOf(pod)
 	if podFacts.Node.Object == nil {
 		return nil

@@ -13,27 +13,24 @@ import (
 
 func init() { podRule(cpuNotThrottled, report.CPUNotThrottled) }
 
-// cpuNotThrottled says that no quota holds a container back now, with the
-// numbers that show it: no quota at any level that was read, or none that
-// throttled in the sample.
-//
-// Where cgroups were not read the kubelet's own counters stand in.
+// cpuNotThrottled reports that no quota throttles a container now, with the figures that show it: no cgroup that was read has a quota, or
+// none throttled during the sample. If cgroups were not read, it uses the kubelet's counters.
 func cpuNotThrottled(pod *Pod) []check.Finding {
-	out := pod.quietByTotals()
+	out := pod.notThrottledByTotals()
 	for _, container := range pod.CPU() {
 		if t, _ := container.OwnLevel().RateOrLifetime(); t.Ratio >= cputime.ThrottledShare && pod.OwnsCPUs(pod.UID, container.Name) {
 			continue // cpu-quota-on-exclusive-cpus
 		}
-		if state, f := pod.notThrottled(container); state == facts.Yes && !wasThrottled(container.OwnLevel().MeasureLifetime()) {
-			pod.settle(container, &f)
+		if state, f := pod.checkNotThrottled(container); state == facts.Yes && !wasThrottled(container.OwnLevel().MeasureLifetime()) {
+			pod.suggestRequest(container, &f)
 			out = append(out, f)
 		}
 	}
 	return out
 }
 
-// quietByTotals reports the containers without cgroup v2 files that have no quota or were hardly ever throttled.
-func (p *Pod) quietByTotals() []check.Finding {
+// notThrottledByTotals reports the containers without cgroup v2 files that have no quota or were hardly ever throttled.
+func (p *Pod) notThrottledByTotals() []check.Finding {
 	var out []check.Finding
 	for _, t := range cputime.Totals(p.Pod) {
 		container := t.Container
@@ -49,26 +46,26 @@ func (p *Pod) quietByTotals() []check.Finding {
 			out = append(out, f)
 		case t.Max.Max:
 			out = append(out, quiet("its cgroup has no quota, regardless of its limit", t.Evidence()...))
-		case t.Limited() && t.Conclusive() && !cputime.IsSignificantThrottling(t.Throttle) && p.podQuiet(t.Pod):
-			f := quiet(countText(t.Measurement), t.Evidence()...)
-			f.Figures = quietFigures(t.Measurement)
+		case t.Limited() && t.Conclusive() && !cputime.IsSignificantThrottling(t.Throttle) && p.podQuotaDoesNotThrottle(t.Pod):
+			f := quiet(throttledCountText(t.Measurement), t.Evidence()...)
+			f.Figures = notThrottledFigures(t.Measurement)
 			out = append(out, f)
 		}
 	}
 	return out
 }
 
-// podQuiet reports that the pod's quota does not throttle either. If it was not read, it has to be that of the only container.
-func (p *Pod) podQuiet(pod *Measurement) bool {
+// podQuotaDoesNotThrottle reports whether the pod's quota does not throttle either. If that quota was not read, it has to be the quota of
+// the only container.
+func (p *Pod) podQuotaDoesNotThrottle(pod *Measurement) bool {
 	if pod == nil {
 		return len(p.Object.Spec.Containers) == 1 && p.Object.Spec.Resources == nil
 	}
 	return !pod.Limited() || (pod.Periods > 0 && !cputime.IsSignificantThrottling(pod.Throttle))
 }
 
-// notThrottled says whether every level of the container is known not to throttle,
-// and gives the finding that says so.
-func (p *Pod) notThrottled(container Container) (facts.Answer, check.Finding) {
+// checkNotThrottled reports whether none of the container's cgroups throttles it, and returns the finding that says so.
+func (p *Pod) checkNotThrottled(container Container) (facts.Answer, check.Finding) {
 	var because []report.Evidence
 	why := "neither its cgroup nor a parent has a quota"
 	known := false
@@ -118,31 +115,31 @@ func (p *Pod) notThrottled(container Container) (facts.Answer, check.Finding) {
 			because = append(because, l.Evidence()...)
 		}
 		if i == 0 {
-			why = countText(m)
+			why = throttledCountText(m)
 		}
 	}
 	if !known {
 		return facts.Unknown, check.Finding{}
 	}
-	return facts.Yes, p.quietFinding(container, confidence, why, because)
+	return facts.Yes, p.notThrottledFinding(container, confidence, why, because)
 }
 
-func (p *Pod) quietFinding(container Container, confidence report.Confidence, why string, because []report.Evidence) check.Finding {
+func (p *Pod) notThrottledFinding(container Container, confidence report.Confidence, why string, because []report.Evidence) check.Finding {
 	if container.OwnLevel().HasQuota() && (container.OwnLevel().Assumed || p.SubgroupUnread(container.Name)) {
 		confidence = report.Likely
 	}
 	f := check.NewFinding(report.CPUNotThrottled, confidence, p.Subject(container.Name),
-		fmt.Sprintf("Container %s is not throttled: %s%s.", container.Name, why, usedText(container.OwnLevel())), because...)
+		fmt.Sprintf("Container %s is not throttled: %s%s.", container.Name, why, usageText(container.OwnLevel())), because...)
 	if container.OwnLevel().HasQuota() {
-		f.Figures = quietFigures(container.OwnLevel().Measure())
+		f.Figures = notThrottledFigures(container.OwnLevel().Measure())
 	} else if !p.OwnsCPUs(p.UID, container.Name) {
 		p.addJavaNote(container, &f)
 	}
 	return f
 }
 
-// quietFigures show a limit, and how little it throttled.
-func quietFigures(m Measurement) []report.Figure {
+// notThrottledFigures shows a limit, and how little it throttled.
+func notThrottledFigures(m Measurement) []report.Figure {
 	text := fmt.Sprintf("%s, reached in %d of %s", check.Cores(m.LimitCPUs()), m.Throttled, check.Plural(m.Periods, "period"))
 	if !m.Sampled() {
 		text += " since start"
@@ -161,15 +158,15 @@ func (p *Pod) addJavaNote(container Container, f *check.Finding) {
 	}
 }
 
-func countText(m Measurement) string {
+func throttledCountText(m Measurement) string {
 	if !m.Limited() {
 		return "throttled in " + m.CountsText()
 	}
 	return fmt.Sprintf("its limit of %s was reached in %s", check.Cores(m.LimitCPUs()), m.CountsText())
 }
 
-// usedText says how far the use is from the limit; "" where it was read once.
-func usedText(l *Level) string {
+// usageText says how much of the limit is used, or returns "" without a sample.
+func usageText(l *Level) string {
 	t, sampled := l.RateOrLifetime()
 	if !sampled || !t.HasUsage || (!l.HasQuota() && t.UsedCPUs < 0.001) {
 		return ""

@@ -48,12 +48,12 @@ func cpuParentThrottled(pod *Pod) []check.Finding {
 		by := "a parent cgroup's quota"
 		if worst.Level.Kind == cgroup.Pod {
 			by = "the pod-level limit"
-			f.Because = append(f.Because, pod.sharersEvidence(container)...)
+			f.Because = append(f.Because, pod.otherContainersUsageEvidence(container)...)
 		}
 		cpulimit.DescribeThrottling(pod.Pod, &f, worst.WithContainer(pod.Pod, container), by)
 		f.Harm *= pod.waitingShare(container) // the parent's counters are the same for all its containers
-		f.Because = append(f.Because, pod.scaledEvidence(worst.Level)...)
-		f.Remedies = pod.parentRemedies(worst)
+		f.Because = append(f.Because, pod.scaledPeriodEvidence(worst.Level)...)
+		f.Remedies = pod.parentQuotaFixes(worst)
 		out = append(out, f)
 	}
 	return out
@@ -70,7 +70,7 @@ func (p *Pod) waitingShare(container Container) float64 {
 	return 1
 }
 
-func (p *Pod) parentRemedies(m Measurement) []check.Remedy {
+func (p *Pod) parentQuotaFixes(m Measurement) []check.Remedy {
 	if l := m.Level; l.Kind != cgroup.Pod {
 		return []check.Remedy{{
 			Summary: "Find what set a CPU quota on " + l.Name + ". The kubelet sets none above a pod.",
@@ -90,8 +90,8 @@ func (p *Pod) parentRemedies(m Measurement) []check.Remedy {
 	return append(cpulimit.Fixes(p.Pod, m), r)
 }
 
-// sharersEvidence says what the pod's other containers used of its quota.
-func (p *Pod) sharersEvidence(container Container) []report.Evidence {
+// otherContainersUsageEvidence says what the pod's other containers used of its quota.
+func (p *Pod) otherContainersUsageEvidence(container Container) []report.Evidence {
 	var out []report.Evidence
 	for _, ctr := range p.CPU() {
 		t, sampled := ctr.OwnLevel().RateOrLifetime()

@@ -21,31 +21,31 @@ func init() {
 	podRule(cpuPressureByKubelet, report.CPUStarvedByWeight, report.CPUSharedPoolCrowded)
 }
 
-// pressuredShare is the part of the time from which one 10-second average is taken for contention.
-// It is above WaitingShare, because nothing confirms it.
-const pressuredShare = 0.25
+// contentionPressureShare is the share of time from which a single 10-second PSI average counts as contention. It is above WaitingShare,
+// because nothing confirms it.
+const contentionPressureShare = 0.25
 
-var recentOf = facts.MemoizePerNode(func(n *facts.Node) map[kubeletstats.Cgroup]kubeletstats.Recent {
+var recentStatsOf = facts.MemoizePerNode(func(n *facts.Node) map[kubeletstats.Cgroup]kubeletstats.Recent {
 	stats, _ := n.Stats()
 	return stats.Recent()
 })
 
-// cpuPressureByKubelet reports containers that wait for a CPU according to the kubelet's PSI, where cgroups were not
-// read. PSI also counts throttling and a container's own threads, so it takes one without a limit that uses little.
+// cpuPressureByKubelet reports containers that wait for a CPU according to the kubelet's PSI, if cgroups were not read. PSI also counts
+// throttling and a container's own threads, so only containers without a limit and with low usage are reported.
 func cpuPressureByKubelet(pod *Pod) []check.Finding {
 	if pod.GroupsErr == nil || pod.Node.Name == "" || pod.Object.Spec.Resources != nil {
 		return nil
 	}
 	var out []check.Finding
 	for _, container := range pod.Containers() {
-		recent := recentOf(pod.Node)[kubeletstats.Cgroup{Namespace: pod.Object.Namespace, Pod: pod.Object.Name, Container: container.Name}]
+		recent := recentStatsOf(pod.Node)[kubeletstats.Cgroup{Namespace: pod.Object.Namespace, Pod: pod.Object.Name, Container: container.Name}]
 		measured := recent.CPU != nil && recent.NanoCores != nil
 		if !container.Running() || !container.Resources.Limits.Cpu().IsZero() || !measured {
 			continue
 		}
 		waited := min(*recent.CPU/100, 1)
 		used := float64(*recent.NanoCores) / 1e9
-		if waited >= pressuredShare && used < busyShare {
+		if waited >= contentionPressureShare && used < busyShare {
 			out = append(out, pod.pressureFinding(container, waited, used))
 		}
 	}
@@ -53,11 +53,11 @@ func cpuPressureByKubelet(pod *Pod) []check.Finding {
 }
 
 func (p *Pod) pressureFinding(container facts.Container, waited, used float64) check.Finding {
-	t, known := p.Host.Time()
+	usage, known := p.Host.Time()
 	static, _ := p.StaticCPU()
 	code := report.CPUStarvedByWeight
 	why := "other containers use the CPUs"
-	if static && known && t.used < (1-idleShare)*t.cpus {
+	if static && known && usage.used < (1-idleShare)*usage.cpus {
 		code = report.CPUSharedPoolCrowded
 		why = "the node has idle CPUs, which the static CPU Manager policy probably keeps out of the shared pool"
 	}
@@ -71,13 +71,13 @@ func (p *Pod) pressureFinding(container facts.Container, waited, used float64) c
 	f.Starved = cputime.IsStarved(waited, used)
 	// PSI shows the wait, but not for whom. Only a node without idle CPUs points to other containers.
 	f.Harm = waited
-	if known && t.used >= busyShare*t.cpus {
+	if known && usage.used >= busyShare*usage.cpus {
 		f.CapCause(report.Likely)
 	} else {
 		f.CapCause(report.Possible)
 	}
 	if known {
-		f.Because = append(f.Because, t.because...)
+		f.Because = append(f.Because, usage.because...)
 	}
 	// It ran for the rest of the time, at this rate; one thread can use one CPU at most.
 	wanted := min(used/max(1-waited, 0.01), 1)

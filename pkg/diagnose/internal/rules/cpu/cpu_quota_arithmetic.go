@@ -13,17 +13,16 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
 )
 
-// quotaArithmetic is how the counters of a quota that throttles a container add up.
+// quotaArithmetic shows the calculations behind the counters of a quota that throttles a container.
 func (p *Pod) quotaArithmetic(m Measurement) string {
-	parts := slices.Concat([]string{m.CalculationText()}, p.threadsText(m), p.metersText(m))
-	for _, above := range p.throttledAbove(m) {
+	parts := slices.Concat([]string{m.CalculationText()}, p.threadsText(m), p.doubleThrottlingText(m))
+	for _, above := range p.throttlingAncestors(m) {
 		parts = append(parts, fmt.Sprintf("its parent, %s, throttles as well, in %s, at %s", above.Label(), above.Measure().CountsText(), above.Max))
 	}
-	return strings.Join(slices.Concat(parts, p.unusedText(m), p.waitText(m)), "; ")
+	return strings.Join(slices.Concat(parts, p.unusedQuotaText(m), p.waitBoundsText(m)), "; ")
 }
 
-// threadsText says how T threads share one quota: it lasts quota/T, then
-// all of them stand still until the period ends.
+// threadsText explains how T threads share one quota: it lasts quota/T, and then all of them are throttled until the period ends.
 func (p *Pod) threadsText(m Measurement) []string {
 	var out []string
 	quota := float64(m.Max.Quota)
@@ -47,11 +46,9 @@ func (p *Pod) threadsText(m Measurement) []string {
 	return out
 }
 
-// metersText says what two throttling controllers in series mean: the pod's
-// and the container's periods begin at different instants, so each refill of
-// the one finds the other still dry, and each books only its own part of the
-// wait.
-func (p *Pod) metersText(m Measurement) []string {
+// doubleThrottlingText explains throttling by both the pod's and the container's quota. Their periods start at different times, so when one
+// is refilled the other may still be used up, and each counts only its own part of the wait.
+func (p *Pod) doubleThrottlingText(m Measurement) []string {
 	var parts []string
 	for _, l := range cputime.LevelsEnforcingLimit(p.Pod, m.Container) {
 		if measurement := l.Measure(); measurement.IsThrottled() {
@@ -64,8 +61,8 @@ func (p *Pod) metersText(m Measurement) []string {
 	return []string{"two controllers in series with the same quota and unaligned periods, each counting only its own throttling: " + strings.Join(parts, ", ")}
 }
 
-// unusedText says why periods can be throttled while quota is left: CPUs keep unused slices.
-func (p *Pod) unusedText(m Measurement) []string {
+// unusedQuotaText says why periods can be throttled while quota is left: CPUs keep unused slices.
+func (p *Pod) unusedQuotaText(m Measurement) []string {
 	cpus := cputime.UsableCPUs(p.Pod, m.Container.Name)
 	stranded := cgroup.StrandedUsec(cpus)
 	if !m.HasUsage || m.AtLimit() || stranded == 0 {
@@ -78,8 +75,8 @@ func (p *Pod) unusedText(m Measurement) []string {
 	return []string{fmt.Sprintf("%s of the quota were left per period: each CPU that goes idle may keep 1 ms of it, up to %s on %d CPUs, so that a small quota is never used up", check.Usec(left), check.Usec(float64(stranded)), cpus)}
 }
 
-// waitText says between what the wait of a thread lies.
-func (p *Pod) waitText(m Measurement) []string {
+// waitBoundsText gives the lower and upper bounds of a thread's wait.
+func (p *Pod) waitBoundsText(m Measurement) []string {
 	own := m.Container.OwnLevel()
 	some, okSome := p.GrowthOf(own.Group, facts.PressureSome)
 	full, okFull := p.GrowthOf(own.Group, facts.PressureFull)

@@ -19,11 +19,9 @@ const (
 	neverThrottled report.Reason = "NeverThrottled"
 )
 
-// cpuQuotaOnExclusiveCPUs speaks of containers that own their CPUs and have a
-// CFS quota all the same. Since Kubernetes 1.33 (gate
-// DisableCPUQuotaWithExclusiveCPUs, locked on in 1.37) the kubelet sets none;
-// a quota there is left from an older kubelet, from the gate being off, or not
-// the kubelet's. Accounting at clock ticks then throttles a fully used CPU.
+// cpuQuotaOnExclusiveCPUs reports containers that have exclusive CPUs and also a CFS quota. Since Kubernetes 1.33 the kubelet sets none
+// (feature gate DisableCPUQuotaWithExclusiveCPUs, locked on in 1.37). So the quota comes from an older kubelet, from the gate being off, or
+// from something else. Accounting at clock ticks then throttles a fully used CPU.
 func cpuQuotaOnExclusiveCPUs(pod *Pod) []check.Finding {
 	var out []check.Finding
 	for _, m := range cputime.Measurements(pod.Pod) {
@@ -58,18 +56,18 @@ func cpuQuotaOnExclusiveCPUs(pod *Pod) []check.Finding {
 			f.Cap(report.Likely) // a corrupt checkpoint says it
 			f.Because = append(f.Because, pod.FileEvidence(facts.CPUStatePath, "entries["+pod.UID+"]["+container.Name+"]", state.Entries[pod.UID][container.Name].String(), "the CPU Manager's checkpoint, which its own checksum contradicts"))
 		}
-		pod.liftQuota(&f)
+		pod.addRemoveQuotaFix(&f)
 		out = append(out, f)
 	}
 	return out
 }
 
-// liftQuota says how CPUs of a container's own come to have no quota.
-func (p *Pod) liftQuota(f *check.Finding) {
+// addRemoveQuotaFix adds the fix that removes the quota from a container with exclusive CPUs.
+func (p *Pod) addRemoveQuotaFix(f *check.Finding) {
 	switch {
-	case p.leastForNone(f.Subject.Container):
-		f.Headline = leastForNoneHeadline
-		f.Remedies = otherRuntime()
+	case p.hasMinimumQuotaBug(f.Subject.Container):
+		f.Headline = minimumQuotaBugHeadline
+		f.Remedies = minimumQuotaBugFixes()
 	case p.RulesKnown && p.Rules.Before(33):
 		f.Because = append(f.Because, p.APIEvidence("status.nodeInfo.kubeletVersion", p.Versions().Kubelet, "kubelets before 1.33 set the quota of exclusive CPUs"))
 		f.Remedies = []check.Remedy{{Summary: "Upgrade the kubelet to 1.33 or later, then recreate the pod.", Effect: "Exclusive CPUs then get no quota, at container and pod level."}}

@@ -12,11 +12,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// quotaReadings are the cgroup files that bear on a measurement, apart from its own counters.
-func (p *Pod) quotaReadings(m Measurement) []report.Evidence {
+// quotaEvidenceFromFiles quotes the cgroup files that affect a measurement, apart from its own counters.
+func (p *Pod) quotaEvidenceFromFiles(m Measurement) []report.Evidence {
 	container := m.Container
 	var out []report.Evidence
-	for _, l := range slices.Concat(cputime.LevelsEnforcingLimit(p.Pod, container), p.throttledAbove(m)) {
+	for _, l := range slices.Concat(cputime.LevelsEnforcingLimit(p.Pod, container), p.throttlingAncestors(m)) {
 		if l != m.Level {
 			out = append(out, l.Evidence()...)
 		}
@@ -28,11 +28,11 @@ func (p *Pod) quotaReadings(m Measurement) []report.Evidence {
 	case m.Level.Assumed:
 		out = append(out, p.PodField(container.Field("spec")+".resources.limits.cpu", check.QuantityOrNone(container.Resources.Limits, corev1.ResourceCPU), "used in place of cpu.max"))
 	}
-	return slices.Concat(out, p.burstEvidence(m.Level), p.scaledEvidence(m.Level), p.waitEvidence(container))
+	return slices.Concat(out, p.burstEvidence(m.Level), p.scaledPeriodEvidence(m.Level), p.waitEvidence(container))
 }
 
-// throttledAbove are the levels above a container that throttle by another limit.
-func (p *Pod) throttledAbove(m Measurement) []*Level {
+// throttlingAncestors returns the cgroups above a container that throttle it by another limit.
+func (p *Pod) throttlingAncestors(m Measurement) []*Level {
 	above := m.Container.Levels[len(cputime.LevelsEnforcingLimit(p.Pod, m.Container)):]
 	return slices.DeleteFunc(slices.Clone(above), func(l *Level) bool { return !l.Measure().IsThrottled() })
 }
@@ -50,9 +50,9 @@ func (p *Pod) burstEvidence(l *Level) []report.Evidence {
 	return out
 }
 
-// scaledEvidence shows that the kernel itself has changed a level's period and
+// scaledPeriodEvidence shows that the kernel itself has changed a level's period and
 // quota, if its log has a line with these values. The line names no cgroup.
-func (p *Pod) scaledEvidence(l *Level) []report.Evidence {
+func (p *Pod) scaledPeriodEvidence(l *Level) []report.Evidence {
 	if e, ok := p.ScaledPeriod(l.Max); ok {
 		return []report.Evidence{e}
 	}

@@ -18,8 +18,8 @@ func init() { podRule(cpuQuotaThrottled, report.CPUQuotaThrottled, report.CPUQuo
 // cpuQuotaThrottled reports containers that their own CPU limit throttles, from whichever source was read.
 func cpuQuotaThrottled(pod *Pod) []check.Finding {
 	var out []check.Finding
-	for _, m := range pod.throttled() {
-		if pod.starved(m.Container) || (m.CoversEarlierRuns() && !pod.killedWhileThrottled(m)) {
+	for _, m := range pod.throttledByOwnLimit() {
+		if pod.isStarved(m.Container) || (m.CoversEarlierRuns() && !pod.killedWhileThrottled(m)) {
 			continue
 		}
 		f := cpulimit.Finding(pod.Pod, m)
@@ -33,7 +33,7 @@ func cpuQuotaThrottled(pod *Pod) []check.Finding {
 		if m.Window == cputime.EarlierUsage {
 			f.RunShows = "how much it is throttled"
 		}
-		if container := m.Container.Container; m.Reason() == check.ReasonSustainedThrottling && pod.gaveUp(container) {
+		if container := m.Container.Container; m.Reason() == check.ReasonSustainedThrottling && pod.mayHaveTimedOut(container) {
 			f.Explains = append(f.Explains, report.ProgramEnded)
 			f.Figures = append(report.Figures(f.Figures).Top(report.MaxFigures-1), report.FigureNote.Row("Its last run was CPU-bound until it exited, so a timeout may have expired. If its log shows another error, fix that first."))
 		}
@@ -42,8 +42,9 @@ func cpuQuotaThrottled(pod *Pod) []check.Finding {
 	return out
 }
 
-// throttled are the containers that their own limit throttles. A quota on exclusive CPUs has a code of its own.
-func (p *Pod) throttled() []Measurement {
+// throttledByOwnLimit returns the measurements of the containers that their own limit throttles. A quota on exclusive CPUs has its own
+// finding.
+func (p *Pod) throttledByOwnLimit() []Measurement {
 	return slices.DeleteFunc(slices.Clone(cputime.Measurements(p.Pod)), func(m Measurement) bool {
 		return !m.IsThrottled() || p.OwnsCPUs(p.UID, m.Container.Name)
 	})
@@ -56,12 +57,12 @@ func (p *Pod) killedWhileThrottled(m Measurement) bool {
 	if m.Reason() != check.ReasonSustainedThrottling {
 		return false
 	}
-	return (failed && probeFailure.MayBeCausedByCPUShortage()) || p.gaveUp(container)
+	return (failed && probeFailure.MayBeCausedByCPUShortage()) || p.mayHaveTimedOut(container)
 }
 
-// gaveUp reports whether a container exited with an error after a run that it spent on a CPU or waiting for one, as a program does
-// whose own timeout expires. A run of a few seconds is rather a failed start.
-func (p *Pod) gaveUp(container facts.Container) bool {
+// mayHaveTimedOut reports whether a container exited with an error after a run that it spent on a CPU or waiting for one, as a program does
+// when its own timeout expires. A run of a few seconds is more likely a failed start.
+func (p *Pod) mayHaveTimedOut(container facts.Container) bool {
 	const leastRun = 10 * time.Second
 	end := container.End()
 	if end == nil || end.Reason != "Error" || end.StartedAt.IsZero() {
@@ -76,14 +77,14 @@ func (p *Pod) gaveUp(container facts.Container) bool {
 
 // addCgroupDetails adds what only the files of a running container show.
 func (p *Pod) addCgroupDetails(f *check.Finding, m Measurement) {
-	f.Because = slices.Insert(f.Because, len(m.Evidence()), p.quotaReadings(m)...) // ahead of the threads
+	f.Because = slices.Insert(f.Because, len(m.Evidence()), p.quotaEvidenceFromFiles(m)...) // ahead of the threads
 	f.Arithmetic = p.quotaArithmetic(m)
 	if p.mayExpireSlices(m.Throttle) {
 		f.Cap(report.Likely)
 		f.CapCause(report.Possible) // kernel-quota-bug looks like bursts
 	}
-	if p.leastForNone(m.Container.Name) {
-		f.Remedies = otherRuntime()
+	if p.hasMinimumQuotaBug(m.Container.Name) {
+		f.Remedies = minimumQuotaBugFixes()
 	}
 }
 

@@ -12,8 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// RecentPast withdraws the all-clear of a container's CPU time if it holds for the sample, but not for the minutes before.
-var RecentPast = check.Combiner[*facts.Pod]{Combine: recentPast}
+// RecheckAllClear withdraws the all-clear of a container's CPU time if it holds for the sample, but not for the minutes before.
+var RecheckAllClear = check.Combiner[*facts.Pod]{Combine: recheckAllClear}
 
 // Reasons of a withdrawn all-clear.
 const (
@@ -21,7 +21,7 @@ const (
 	reasonUnexplainedWait report.Reason = "UnexplainedWait"
 )
 
-func recentPast(pod *facts.Pod, findings []check.Finding) []check.Finding {
+func recheckAllClear(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	podFacts := podOf(pod)
 	for _, container := range podFacts.CPU() {
 		ofCPU := func(f check.Finding) bool {
@@ -38,7 +38,7 @@ func recentPast(pod *facts.Pod, findings []check.Finding) []check.Finding {
 			f := &findings[i]
 			f.Headline = fmt.Sprintf("not throttled, but waited for a CPU %.0f%% of %s", 100*share, when)
 			f.Summary += fmt.Sprintf(" A thread waited for a CPU %.0f%% of %s, and the data do not show why.", 100*share, when)
-			podFacts.withdraw(f, reasonUnexplainedWait, evidence)
+			podFacts.withdrawAllClear(f, reasonUnexplainedWait, evidence)
 		}
 	}
 	return findings
@@ -67,7 +67,7 @@ func (p *Pod) withdrawAsMayRecur(container Container, f *check.Finding) {
 	own := container.OwnLevel()
 	totals := own.MeasureLifetime().WithContainer(p.Pod, container)
 	f.Headline = fmt.Sprintf("throttled in %s of CFS periods since start, but not in this sample", check.Percent(totals.Ratio))
-	f.Figures = quietFigures(totals)
+	f.Figures = notThrottledFigures(totals)
 	var evidence []report.Evidence
 	if share, window := own.RecentWaitShare(); window > 0 {
 		text := fmt.Sprintf("waited for a CPU %s of the last %s", check.Percent(share), check.Duration(window))
@@ -76,11 +76,11 @@ func (p *Pod) withdrawAsMayRecur(container Container, f *check.Finding) {
 	}
 	f.Summary += " The data do not show whether the throttling has ended or recurs between samples."
 	f.Figures = append(f.Figures, report.FigureNote.Row("The data do not show whether the throttling has ended or recurs."))
-	p.withdraw(f, reasonMayRecur, evidence)
+	p.withdrawAllClear(f, reasonMayRecur, evidence)
 }
 
-// withdraw turns an all-clear into an open question, with the command that decides it.
-func (p *Pod) withdraw(f *check.Finding, reason report.Reason, evidence []report.Evidence) {
+// withdrawAllClear turns an all-clear into an open question, with the command that decides it.
+func (p *Pod) withdrawAllClear(f *check.Finding, reason report.Reason, evidence []report.Evidence) {
 	f.Figures = report.Figures(f.Figures).Without(cputime.SettleFigure)
 	f.Role = report.RoleUnknown
 	f.Reason = reason

@@ -23,17 +23,17 @@ func cpuSandboxThrottled(pod *Pod) []check.Finding {
 		f := check.NewFinding(report.CPUParentThrottled, m.Ceiling, pod.Subject(""),
 			fmt.Sprintf("The pod's sandbox, in which all of its containers run, was throttled in %s by the pod's limit of %s.", m.CountsText(), check.Cores(m.LimitCPUs())), m.Evidence()...)
 		cpulimit.DescribeThrottling(pod.Pod, &f, m, "the pod's total CPU limit")
-		f.Remedies = pod.sandboxRemedies(m)
+		f.Remedies = pod.sandboxLimitFixes(m)
 		return []check.Finding{f}
-	case l.MaxErr == nil && (l.Max.Max || sampledEnough(m)):
+	case l.MaxErr == nil && (l.Max.Max || hasEnoughSampledPeriods(m)):
 		return []check.Finding{check.NewFinding(report.CPUNotThrottled, report.Proven, pod.Subject(""),
 			fmt.Sprintf("The pod's sandbox, in which all of its containers run, is not throttled: %s.", m.CountsText()), m.Evidence()...)}
 	}
 	return nil
 }
 
-// sandboxRemedies raise the limit of the only container, for the pod's is the sum of theirs.
-func (p *Pod) sandboxRemedies(m Measurement) []check.Remedy {
+// sandboxLimitFixes raises the limit of the only container, because the pod's limit is the sum of its containers' limits.
+func (p *Pod) sandboxLimitFixes(m Measurement) []check.Remedy {
 	if k := p.Object.Spec.Containers; len(k) == 1 && !k[0].Resources.Limits.Cpu().IsZero() {
 		m.Container.Name = k[0].Name
 		return cpulimit.Fixes(p.Pod, m)
@@ -43,6 +43,6 @@ func (p *Pod) sandboxRemedies(m Measurement) []check.Remedy {
 	}}
 }
 
-func sampledEnough(m cputime.Measurement) bool {
+func hasEnoughSampledPeriods(m cputime.Measurement) bool {
 	return m.Sampled() && m.Periods >= 1 && !cputime.ThrottledInTooFewPeriods(m.Throttle)
 }

@@ -13,20 +13,20 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// minSettledUsage is the usage, in CPUs, below which no request is worth a suggestion.
-const minSettledUsage = 0.1
+// minUsageToSuggestRequest is the usage, in CPUs, below which no request is worth a suggestion.
+const minUsageToSuggestRequest = 0.1
 
-// settle adds the request to settle on to the finding that a container is not throttled, if its request is far from its usage, as it
-// is after a generous step. The kernel keeps no peak of CPU usage, so the larger of two averages stands in. A limit reserves
-// nothing and absorbs bursts, so it is lowered only where it is also the request.
-func (p *Pod) settle(container Container, f *check.Finding) {
+// suggestRequest adds a recommended request to the finding that a container is not throttled, if its request is far from its usage, as
+// after a generous increase. The kernel keeps no peak of CPU usage, so the larger of two averages is used. A limit reserves nothing and
+// absorbs bursts, so it is lowered only if it equals the request.
+func (p *Pod) suggestRequest(container Container, f *check.Finding) {
 	t, sampled := container.OwnLevel().RateOrLifetime()
-	measured := sampled && t.HasUsage && t.UsedCPUs >= minSettledUsage
+	measured := sampled && t.HasUsage && t.UsedCPUs >= minUsageToSuggestRequest
 	longRunning := container.Running() && (!container.Init || container.Sidecar)
 	if !measured || !longRunning {
 		return
 	}
-	if p.Object.Spec.Resources != nil || p.OwnsCPUs(p.UID, container.Name) || p.starved(container) {
+	if p.Object.Spec.Resources != nil || p.OwnsCPUs(p.UID, container.Name) || p.isStarved(container) {
 		return
 	}
 	peak := max(t.UsedCPUs, container.OwnLevel().MeasureLifetime().WithContainer(p.Pod, container).UsedCPUs)

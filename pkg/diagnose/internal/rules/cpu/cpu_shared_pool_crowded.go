@@ -25,7 +25,7 @@ func cpuSharedPoolCrowded(c *Pod) []check.Finding {
 	waits := map[string]bool{}
 	for _, w := range c.Contended() {
 		waits[w.Name] = true
-		byWeight, confidence := c.judge(w)
+		byWeight, confidence := c.classifyContention(w)
 		if confidence == "" {
 			continue
 		}
@@ -103,7 +103,7 @@ func (c *Pod) heldAnywhere(k Container) bool {
 }
 
 func (c *Pod) crowdedFinding(w Contention, p PoolState, confidence report.Confidence) check.Finding {
-	summary := fmt.Sprintf("Container %s waits for a CPU %s of the time (%s), %s: it shares %s", w.Name, check.Percent(w.waited), w.window, w.besideQuota(), p.text())
+	summary := fmt.Sprintf("Container %s waits for a CPU %s of the time (%s), %s: it shares %s", w.Name, check.Percent(w.waited), w.window, w.quotaClause(), p.text())
 	switch {
 	case p.tooSmall():
 		summary += fmt.Sprintf(" with requests of %s, which exceed the pool", milliText(p.milli))
@@ -114,9 +114,9 @@ func (c *Pod) crowdedFinding(w Contention, p PoolState, confidence report.Confid
 	f.Headline, f.Figures = fmt.Sprintf("waits for a CPU %.0f%% of the time in a shared pool of %s", w.waited*100, check.Plural(int64(p.shared.Size()), "CPU")), append(w.waitFigures(), p.figure())
 	f.Because = append(f.Because, w.pressure...)
 	f.Because = append(f.Because, w.times...)
-	f.Because = append(f.Because, c.usedEvidence(w)...)
+	f.Because = append(f.Because, c.usageEvidence(w)...)
 	f.Because = append(f.Because, c.quotaEvidence(w)...)
-	f.Because = append(f.Because, c.setEvidence(w)...)
+	f.Because = append(f.Because, c.cpusetEvidence(w)...)
 	f.Because = append(f.Because, c.Host.poolEvidence(p)...)
 	f.Arithmetic, f.Harm = p.arithmetic(), w.waited
 	f.Remedies = poolRemedies(p)

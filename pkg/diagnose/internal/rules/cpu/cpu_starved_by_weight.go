@@ -21,12 +21,9 @@ import (
 
 func init() { podRule(cpuStarvedByWeight, report.CPUStarvedByWeight) }
 
-// cpuStarvedByWeight speaks of containers that wait for CPUs while no quota
-// holds them back: the CPUs are busy with siblings, and cpu.weight decides who
-// gets them. The part a container is sure of is the product of its shares at
-// every level, among the siblings that ran in the sample (cgroup-v2, cpu.weight).
-//
-// Where the pod shares a pool too small for it, that is cpu-shared-pool-crowded.
+// cpuStarvedByWeight reports containers that wait for a CPU although no quota throttles them: sibling cgroups keep the CPUs busy, and
+// cpu.weight decides who gets them. A container's guaranteed share is the product of its shares at every level, among the siblings that ran
+// during the sample (cgroup-v2, cpu.weight). A shared pool that is too small is cpu-shared-pool-crowded instead.
 func cpuStarvedByWeight(pod *Pod) []check.Finding {
 	var out []check.Finding
 	for _, s := range pod.starvations() {
@@ -47,32 +44,31 @@ type starvation struct {
 func (p *Pod) starvations() []starvation {
 	var out []starvation
 	for _, contention := range p.Contended() {
-		if confidence, _ := p.judge(contention); confidence != "" {
+		if confidence, _ := p.classifyContention(contention); confidence != "" {
 			out = append(out, starvation{contention.Name, contention.waited, func(whose string) check.Finding { return p.starvedFinding(contention, confidence, whose) }})
 		}
 	}
 	return append(out, p.starvedInEarlierRuns(out)...)
 }
 
-// starved says whether a container waits for CPUs that others use longer than for its
-// quota: without a limit it would wait all the same.
-func (p *Pod) starved(container Container) bool {
+// isStarved reports whether a container waits longer for CPUs that others use than for its quota, so that it would also wait without a
+// limit.
+func (p *Pod) isStarved(container Container) bool {
 	return slices.ContainsFunc(p.Contended(), func(contention Contention) bool {
-		byWeight, crowded := p.judge(contention)
+		byWeight, crowded := p.classifyContention(contention)
 		return contention.Name == container.Name && (byWeight != "" || crowded != "")
 	})
 }
 
-// judge tells the two causes of waiting without throttling apart: the weight of
-// the container, and a shared pool that exclusive CPUs have left too small. An
-// empty confidence is no finding.
-func (p *Pod) judge(contention Contention) (byWeight, crowded report.Confidence) {
+// classifyContention distinguishes the two causes of waiting without throttling: the container's weight, and a shared pool that exclusive
+// CPUs have left too small. An empty confidence means no finding.
+func (p *Pod) classifyContention(contention Contention) (byWeight, crowded report.Confidence) {
 	if contention.busyKnown && contention.busy < busyShare {
 		return "", "" // CPUs were free: it waits for something else
 	}
-	if t, ok := p.Host.Time(); ok && t.usedOutsidePods() {
+	if usage, ok := p.Host.Time(); ok && usage.usedOutsidePods() {
 		return "", "" // by nobody whom a weight holds back
-	} else if ok && t.sampled && t.used < busyShare {
+	} else if ok && usage.sampled && usage.used < busyShare {
 		return "", "" // not one CPU of the node was busy
 	}
 	known := contention.sure && contention.together && contention.busyKnown && contention.setKnown && contention.complete()
@@ -88,9 +84,9 @@ func (p *Pod) judge(contention Contention) (byWeight, crowded report.Confidence)
 	fits := !contention.fills() && (rivals || !contention.complete())
 	if fits && weightsKnown && contention.usedKnown && contention.setKnown && contention.complete() {
 		// What it is sure of would have been enough.
-		fits = part*float64(contention.set.Size()) < contention.wants()
+		fits = part*float64(contention.set.Size()) < contention.minDemandCPUs()
 	}
-	fits = fits && !contention.keepsUp()
+	fits = fits && !contention.getsEnoughCPU()
 	idleElsewhere := contention.nodeIdleKnown && contention.nodeIdle > idleShare && !contention.others.IsEmpty()
 	switch {
 	case !idleElsewhere || !inPool || contention.idleOf(pool.exclusive) < 1:
@@ -110,9 +106,9 @@ func (p *Pod) judge(contention Contention) (byWeight, crowded report.Confidence)
 	return "", ""
 }
 
-// keepsUp reports that the container uses clearly less than its request and its weight would give it, and has idle time. Its waits
+// getsEnoughCPU reports whether the container uses clearly less than its request and its weight would give it, and has idle time. Its waits
 // are then the scheduling delay of any busy node, and no work is left undone.
-func (c *Contention) keepsUp() bool {
+func (c *Contention) getsEnoughCPU() bool {
 	const (
 		clearly = 0.8
 		always  = 0.95
@@ -122,14 +118,14 @@ func (c *Contention) keepsUp() bool {
 	}
 	claim := float64(c.set.Size())
 	for _, level := range slices.Backward(c.rungs) {
-		claim = level.claim(claim)
+		claim = level.fairShareCPUs(claim)
 	}
 	return c.used < clearly*min(claim, c.Resources.Requests.Cpu().AsApproximateFloat64())
 }
 
-// claim is how many of its parent's CPUs the level would get if it were always runnable. A sibling that uses less than its share
+// fairShareCPUs is how many of its parent's CPUs the level would get if it were always runnable. A sibling that uses less than its share
 // leaves the rest to the others.
-func (w weightLevel) claim(cpus float64) float64 {
+func (w weightLevel) fairShareCPUs(cpus float64) float64 {
 	if w.idle || w.weight == 0 {
 		return 0
 	}
@@ -150,9 +146,9 @@ func (w weightLevel) claim(cpus float64) float64 {
 	return cpus * float64(w.weight) / weights
 }
 
-// wants is how many CPUs the container would have used at least: what it used,
+// minDemandCPUs is how many CPUs the container would have used at least: what it used,
 // and one more for the time in which a thread waited, up to its limit.
-func (c *Contention) wants() float64 {
+func (c *Contention) minDemandCPUs() float64 {
 	if len(c.Levels) == 0 { // it has no cgroup now
 		return min(c.used+c.waited, cmp.Or(c.Resources.Limits.Cpu().AsApproximateFloat64(), math.Inf(1)))
 	}
@@ -162,16 +158,16 @@ func (c *Contention) wants() float64 {
 	return c.used + c.waited
 }
 
-// upToLimit says that the limit bounds what is wanted.
-func (c *Contention) upToLimit() string {
-	if c.wants() < c.used+c.waited {
+// limitClause returns the clause that says that the limit caps the demand, or "".
+func (c *Contention) limitClause() string {
+	if c.minDemandCPUs() < c.used+c.waited {
 		return ", which is its limit"
 	}
 	return ""
 }
 
-// besideQuota says whether a quota is a cause of the waiting too.
-func (c *Contention) besideQuota() string {
+// quotaClause returns the clause that says whether a quota also causes the waiting.
+func (c *Contention) quotaClause() string {
 	if c.quota > 0 {
 		return fmt.Sprintf("for others, and for a quota %s at most", check.Percent(c.quota))
 	}
@@ -179,11 +175,11 @@ func (c *Contention) besideQuota() string {
 }
 
 func (p *Pod) starvedFinding(contention Contention, confidence report.Confidence, whose string) check.Finding {
-	summary := fmt.Sprintf("Container %s waits for a CPU %s of the time (%s), %s", contention.Name, check.Percent(contention.waited), contention.window, contention.besideQuota())
+	summary := fmt.Sprintf("Container %s waits for a CPU %s of the time (%s), %s", contention.Name, check.Percent(contention.waited), contention.window, contention.quotaClause())
 	part, known := contention.due()
 	if known && contention.setKnown && part < 1 {
 		summary += fmt.Sprintf(": its CPU weights guarantee %s of CPUs %s, that is %s, while ", check.Percent(part), contention.set, check.Cores(part*float64(contention.set.Size())))
-		if slices.ContainsFunc(contention.rungs, weightLevel.unread) {
+		if slices.ContainsFunc(contention.rungs, weightLevel.hasUnreadSibling) {
 			summary += "all its siblings run"
 		} else {
 			summary += "its siblings are busy"
@@ -194,36 +190,36 @@ func (p *Pod) starvedFinding(contention Contention, confidence report.Confidence
 	if contention.usedKnown {
 		summary += fmt.Sprintf("; it got %s", check.Cores(contention.used))
 	}
-	if names := contention.biggest(); len(names) > 0 {
+	if names := contention.describeTopSiblings(); len(names) > 0 {
 		summary += "; most went to " + check.Join(names)
 	}
 	f := check.NewFinding(report.CPUStarvedByWeight, confidence, p.Subject(contention.Name), summary+".")
 	f.Headline = fmt.Sprintf("waits for a CPU %.0f%% of the time behind other containers", contention.waited*100)
 	f.Figures = contention.waitFigures()
-	if names := contention.mostUsed(); names != "" {
+	if names := contention.topSiblingsShortText(); names != "" {
 		f.Figures = slices.Insert(f.Figures, 1, report.FigureCause.Row(fmt.Sprintf("It requests %s. The CPUs are busy with %s.", requestText(contention.Resources.Requests.Cpu()), names)))
 	}
 	f.Because = append(f.Because, contention.pressure...)
 	f.Because = append(f.Because, contention.times...)
-	f.Because = append(f.Because, p.usedEvidence(contention)...)
+	f.Because = append(f.Because, p.usageEvidence(contention)...)
 	f.Because = append(f.Because, p.quotaEvidence(contention)...)
-	f.Because = append(f.Because, p.setEvidence(contention)...)
+	f.Because = append(f.Because, p.cpusetEvidence(contention)...)
 	for _, level := range contention.rungs {
-		f.Because = append(f.Because, p.rungEvidence(level)...)
+		f.Because = append(f.Because, p.weightEvidence(level)...)
 	}
-	f.Arithmetic = contention.shareText()
+	f.Arithmetic = contention.shareArithmetic()
 	f.Harm = contention.waited
 	used := 1.0 // the most that one thread can use
 	if contention.usedKnown {
 		used = contention.used
 	}
 	f.Starved = cputime.IsStarved(contention.waited, used)
-	if contention.mostUsed() == "" {
+	if contention.topSiblingsShortText() == "" {
 		f.CapCause(report.Possible) // no busy sibling was seen
 	} else {
 		f.CapCause(confidence)
 	}
-	f.Remedies = p.starvedRemedies(contention, whose)
+	f.Remedies = p.starvedFixes(contention, whose)
 	if !contention.sampled || !contention.complete() {
 		p.Gaps.AddText("nodes/"+p.Node.Name+"/samples", "the usage or weight of some siblings was not read twice", "which siblings of "+contention.OwnLevel().Label()+" use the CPUs, and how much", "two samples")
 	}
@@ -237,8 +233,8 @@ func requestText(q *resource.Quantity) string {
 	return check.Cores(q.AsApproximateFloat64())
 }
 
-// mostUsed names the two siblings that used most, in a few words.
-func (c *Contention) mostUsed() string {
+// topSiblingsShortText names the two siblings that used most, in a few words.
+func (c *Contention) topSiblingsShortText() string {
 	var parts []string
 	for _, seen := range c.rivalsByUse() {
 		if seen.cpus >= runnableShare && len(parts) < 2 {
@@ -249,27 +245,27 @@ func (c *Contention) mostUsed() string {
 	return strings.Join(parts, ", ")
 }
 
-// seen is a sibling with the weight that it stands against.
-type seen struct {
+// weighedSibling is a sibling cgroup, with the weight of the cgroup that it competes against.
+type weighedSibling struct {
 	rival
 	against uint64
 }
 
-func (c *Contention) rivalsByUse() []seen {
-	var all []seen
+func (c *Contention) rivalsByUse() []weighedSibling {
+	var all []weighedSibling
 	for _, level := range c.rungs {
 		for _, rival := range level.rivals {
 			if !rival.unread {
-				all = append(all, seen{rival, level.weight})
+				all = append(all, weighedSibling{rival, level.weight})
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(left, right seen) int { return compareDesc(left.cpus, right.cpus) })
+	slices.SortStableFunc(all, func(left, right weighedSibling) int { return compareDesc(left.cpus, right.cpus) })
 	return all
 }
 
-// biggest names the siblings that used most.
-func (c *Contention) biggest() []string {
+// describeTopSiblings names the siblings that used most.
+func (c *Contention) describeTopSiblings() []string {
 	all := c.rivalsByUse()
 	var out []string
 	for _, seen := range all[:min(len(all), 3)] {
@@ -278,7 +274,7 @@ func (c *Contention) biggest() []string {
 	return out
 }
 
-func (p *Pod) usedEvidence(contention Contention) []report.Evidence {
+func (p *Pod) usageEvidence(contention Contention) []report.Evidence {
 	total, ok := contention.OwnLevel().Stat.UsageUsec()
 	if !contention.usedKnown || !ok {
 		return nil
@@ -299,17 +295,17 @@ func (p *Pod) quotaEvidence(contention Contention) []report.Evidence {
 	return append(contention.OwnLevel().Evidence(), local.Evidence(p.Host, "run-queue time under a quota, its own or one above, summed over CPUs: no thread waited longer for one")...)
 }
 
-func (p *Pod) setEvidence(contention Contention) []report.Evidence {
+func (p *Pod) cpusetEvidence(contention Contention) []report.Evidence {
 	if !contention.setKnown {
 		return nil
 	}
 	return []report.Evidence{p.FileEvidence(contention.OwnLevel().Group.File("cpuset.cpus.effective"), "", contention.set.String(), "the CPUs it may run on")}
 }
 
-// shownRivals bounds the siblings that a report shows of one level.
-const shownRivals = 3
+// maxShownSiblings bounds the siblings that a report shows of one level.
+const maxShownSiblings = 3
 
-func (p *Pod) rungEvidence(level weightLevel) []report.Evidence {
+func (p *Pod) weightEvidence(level weightLevel) []report.Evidence {
 	if len(level.rivals) == 0 && !level.idle {
 		return nil
 	}
@@ -320,7 +316,7 @@ func (p *Pod) rungEvidence(level weightLevel) []report.Evidence {
 	if level.idle {
 		out = append(out, p.FileEvidence(level.level.Group.File("cpu.idle"), "", "1", level.level.Label()+" runs only when nothing else is runnable; the kubelet never sets it"))
 	}
-	for _, rival := range level.rivals[:min(len(level.rivals), shownRivals)] {
+	for _, rival := range level.rivals[:min(len(level.rivals), maxShownSiblings)] {
 		out = append(out, p.FileEvidence(rival.group.File("cpu.weight"), "", fmt.Sprint(rival.weight), "weight of its sibling, "+rival.name))
 		if stat, err := rival.group.CPUStat(); err == nil && !rival.unread {
 			if total, ok := stat.UsageUsec(); ok {
@@ -332,12 +328,12 @@ func (p *Pod) rungEvidence(level weightLevel) []report.Evidence {
 	return out
 }
 
-func (w weightLevel) unread() bool {
+func (w weightLevel) hasUnreadSibling() bool {
 	return slices.ContainsFunc(w.rivals, func(rival rival) bool { return rival.unread })
 }
 
-// shareText writes out the product of the shares.
-func (c *Contention) shareText() string {
+// shareArithmetic writes out the product of the shares.
+func (c *Contention) shareArithmetic() string {
 	var parts, factors []string
 	for _, level := range c.rungs {
 		if len(level.rivals) == 0 || level.weightErr != nil {
@@ -347,7 +343,7 @@ func (c *Contention) shareText() string {
 		rest := uint64(0)
 		more := 0
 		for i, rival := range level.rivals {
-			if i < shownRivals {
+			if i < maxShownSiblings {
 				terms = append(terms, fmt.Sprint(rival.weight))
 			} else {
 				rest += rival.weight
@@ -358,7 +354,7 @@ func (c *Contention) shareText() string {
 			terms = append(terms, fmt.Sprintf("%d of %d others", rest, more))
 		}
 		text := fmt.Sprintf("%s: %d / (%s) = %s", level.level.Label(), level.weight, strings.Join(terms, " + "), check.Percent(level.share))
-		if level.unread() {
+		if level.hasUnreadSibling() {
 			text += ", if all siblings run: how much they use was not read"
 		}
 		parts = append(parts, text)
@@ -375,12 +371,12 @@ func (c *Contention) shareText() string {
 		parts = append(parts, fmt.Sprintf("%s × %s = %s", check.Percent(part), check.Plural(int64(c.set.Size()), "CPU"), check.Cores(part*float64(c.set.Size()))))
 	}
 	if c.usedKnown {
-		parts = append(parts, fmt.Sprintf("%s used + %s waited ≥ %s wanted%s", check.Cores(c.used), check.Percent(c.waited), check.Cores(c.wants()), c.upToLimit()))
+		parts = append(parts, fmt.Sprintf("%s used + %s waited ≥ %s wanted%s", check.Cores(c.used), check.Percent(c.waited), check.Cores(c.minDemandCPUs()), c.limitClause()))
 	}
 	return strings.Join(parts, "; ")
 }
 
-func (p *Pod) starvedRemedies(contention Contention, whose string) []check.Remedy {
+func (p *Pod) starvedFixes(contention Contention, whose string) []check.Remedy {
 	var out []check.Remedy
 	for _, level := range contention.rungs {
 		if level.idle {
@@ -392,7 +388,7 @@ func (p *Pod) starvedRemedies(contention Contention, whose string) []check.Remed
 		}
 	}
 	if len(out) == 0 {
-		out = append(out, p.moreWeight(contention, whose))
+		out = append(out, p.raiseRequestFix(contention, whose))
 	}
 	return append(out, check.Remedy{
 		Alternative: true,
@@ -401,13 +397,13 @@ func (p *Pod) starvedRemedies(contention Contention, whose string) []check.Remed
 	})
 }
 
-// moreWeight is the request that gives a container the weight for what it wants.
-func (p *Pod) moreWeight(contention Contention, whose string) check.Remedy {
+// raiseRequestFix raises a container's CPU request, so that its weight covers its demand.
+func (p *Pod) raiseRequestFix(contention Contention, whose string) check.Remedy {
 	request := contention.Resources.Requests.Cpu()
 	r := check.Remedy{Summary: "Raise requests.cpu of container " + contention.Name + whose + ". Its share of busy CPUs is proportional to the request."}
 	if !contention.usedKnown {
 		r.Summary += " No value is suggested, because the container's demand was not measured."
-	} else if contention.wants() > request.AsApproximateFloat64() {
+	} else if contention.minDemandCPUs() > request.AsApproximateFloat64() {
 		want := cpulimit.RoundedQuantity(p.generousRequest(contention))
 		r = fix.Change(p.Pod, contention.Name, fmt.Sprintf("Raise requests.cpu%s. Busy CPUs are shared in proportion to requests.", whose), corev1.ResourceList{corev1.ResourceCPU: want}, nil)
 	}
@@ -416,25 +412,25 @@ func (p *Pod) moreWeight(contention Contention, whose string) check.Remedy {
 	return r
 }
 
-// generousRequest goes from what the container wants at least towards what its runnable threads can use, as far as the node can
-// hold. The first alone may be too little: PSI counts a thread that moves between CPUs only in part.
+// generousRequest returns a request between the container's minimum demand and what its runnable threads can use, as far as the node has
+// room. The minimum alone may be too little, because PSI only partly counts a thread that moves between CPUs.
 func (p *Pod) generousRequest(contention Contention) float64 {
-	most := min(contention.runnable, max(1, 2*contention.wants()))
+	most := min(contention.runnable, max(1, 2*contention.minDemandCPUs()))
 	if limit := contention.Resources.Limits.Cpu(); !limit.IsZero() {
 		most = min(most, limit.AsApproximateFloat64())
 	}
 	if free, known := p.Unrequested(corev1.ResourceCPU); known {
 		most = min(most, float64(free/100)/10)
 	}
-	return max(contention.wants(), most)
+	return max(contention.minDemandCPUs(), most)
 }
 
-// waitFigures are what a container got of what it wants, and how long it waited.
+// waitFigures shows how much of its demand a container got, and how long it waited.
 func (c *Contention) waitFigures() []report.Figure {
 	out := []report.Figure{{Name: "waiting", ShownAs: screen.CPU, Share: &c.waited, Text: "waited " + check.Percent(c.waited) + " of " + c.window}}
-	if c.usedKnown && c.wants() > 0 {
-		got := min(c.used/c.wants(), 1)
-		out = slices.Insert(out, 0, report.Figure{Name: "usage", Share: &got, Text: fmt.Sprintf("%s, but it needs at least %s", check.Cores(c.used), check.Cores(c.wants()))})
+	if c.usedKnown && c.minDemandCPUs() > 0 {
+		got := min(c.used/c.minDemandCPUs(), 1)
+		out = slices.Insert(out, 0, report.Figure{Name: "usage", Share: &got, Text: fmt.Sprintf("%s, but it needs at least %s", check.Cores(c.used), check.Cores(c.minDemandCPUs()))})
 	}
 	return out
 }

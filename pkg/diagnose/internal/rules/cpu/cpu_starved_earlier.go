@@ -18,13 +18,13 @@ func (p *Pod) starvedInEarlierRuns(sampled []starvation) []starvation {
 	var out []starvation
 	for _, container := range p.Containers() {
 		seen := slices.ContainsFunc(sampled, func(s starvation) bool { return s.container == container.Name })
-		if seen || !p.stoppedByProbeLately(container) {
+		if seen || !p.recentlyStoppedByProbe(container) {
 			continue
 		}
 		w, waited := cputime.CPUStarvedAcrossRuns(p.Pod, container)
-		t, known := p.Host.Time()
+		usage, known := p.Host.Time()
 		requestCoversDemand := container.Resources.Requests.Cpu().AsApproximateFloat64() >= w.Used+w.Share
-		if !waited || requestCoversDemand || (known && t.usedOutsidePods()) {
+		if !waited || requestCoversDemand || (known && usage.usedOutsidePods()) {
 			continue
 		}
 		out = append(out, starvation{container: container.Name, waited: w.Share, finding: func(whose string) check.Finding { return p.starvedEarlierFinding(container, w, whose) }})
@@ -32,8 +32,8 @@ func (p *Pod) starvedInEarlierRuns(sampled []starvation) []starvation {
 	return out
 }
 
-// stoppedByProbeLately reports whether a probe failed in a way that a lack of CPU explains, and no later run has outlived that one.
-func (p *Pod) stoppedByProbeLately(container facts.Container) bool {
+// recentlyStoppedByProbe reports whether a probe failed in a way that a lack of CPU explains, and no later run has outlived that one.
+func (p *Pod) recentlyStoppedByProbe(container facts.Container) bool {
 	end := container.End()
 	if end == nil || end.Reason == facts.ReasonOOMKilled {
 		return false
@@ -54,14 +54,14 @@ func (p *Pod) starvedEarlierFinding(container facts.Container, w cputime.Waited,
 	f.Starved = true
 	cause := fmt.Sprintf("It requests %s. The node may have been busy then.", request)
 	confidence := report.Possible
-	if t, known := p.Host.Time(); known && t.used >= busyShare*t.cpus {
-		cause = fmt.Sprintf("It requests %s, and %.1f of the node's %.3g CPUs are in use.", request, t.used, t.cpus)
+	if usage, known := p.Host.Time(); known && usage.used >= busyShare*usage.cpus {
+		cause = fmt.Sprintf("It requests %s, and %.1f of the node's %.3g CPUs are in use.", request, usage.used, usage.cpus)
 		confidence = report.Likely
-		f.Because = append(f.Because, t.because...)
+		f.Because = append(f.Because, usage.because...)
 	}
 	f.CapCause(confidence)
 	f.Figures = []report.Figure{{Name: "waiting", ShownAs: screen.CPU, Share: &w.Share, Text: "waited " + check.Percent(w.Share) + " of the time, in all runs"}, report.FigureCause.Row(cause)}
 	demand := Contention{Container: Container{Container: container}, waited: w.Share, used: w.Used, usedKnown: true}
-	f.Remedies = p.starvedRemedies(demand, whose)
+	f.Remedies = p.starvedFixes(demand, whose)
 	return f
 }

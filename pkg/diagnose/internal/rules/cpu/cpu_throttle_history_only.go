@@ -21,7 +21,7 @@ func cpuThrottleHistoryOnly(pod *Pod) []check.Finding {
 	var out []check.Finding
 	for _, m := range cputime.Measurements(pod.Pod) {
 		if m.Level == nil && m.Stopped && wasThrottled(m) && !pod.OwnsCPUs(pod.UID, m.Container.Name) {
-			out = append(out, pod.idleNow(m))
+			out = append(out, pod.idleNowFinding(m))
 		}
 	}
 	for _, container := range pod.CPU() {
@@ -30,24 +30,24 @@ func cpuThrottleHistoryOnly(pod *Pod) []check.Finding {
 		if !wasThrottled(totals) {
 			continue
 		}
-		state, quiet := pod.notThrottled(container)
+		state, quiet := pod.checkNotThrottled(container)
 		if _, start := pod.startThrottled(container); start || state != facts.Yes {
 			continue
 		}
 		var f check.Finding
 		switch m := own.Measure(); {
 		case m.Sampled():
-			f = pod.throttledEarlier(totals, quiet.Confidence, fmt.Sprintf("in %d of %s of %s", m.Throttled, check.Plural(m.Periods, "period"), own.Between.Timed()), m.Evidence())
+			f = pod.throttledEarlierFinding(totals, quiet.Confidence, fmt.Sprintf("in %d of %s of %s", m.Throttled, check.Plural(m.Periods, "period"), own.Between.Timed()), m.Evidence())
 			if !m.Conclusive() {
 				f.Cap(report.Likely) // an idle moment does not show what the next burst meets
 			}
 		case m.Stopped:
-			f = pod.throttledEarlier(totals, report.Likely, "it has not waited for a CPU in the last 5 minutes",
+			f = pod.throttledEarlierFinding(totals, report.Likely, "it has not waited for a CPU in the last 5 minutes",
 				append(m.Evidence(), pod.FileEvidence(own.Group.File("cpu.pressure"), "some avg300", "below 0.1", "percent of the time in which a thread waited")))
 		default:
 			continue
 		}
-		pod.settle(container, &f)
+		pod.suggestRequest(container, &f)
 		out = append(out, f)
 	}
 	return out
@@ -58,7 +58,7 @@ func wasThrottled(m Measurement) bool {
 	return m.Conclusive() && cputime.IsSignificantThrottling(m.Throttle)
 }
 
-func (p *Pod) throttledEarlier(totals Measurement, confidence report.Confidence, now string, because []report.Evidence) check.Finding {
+func (p *Pod) throttledEarlierFinding(totals Measurement, confidence report.Confidence, now string, because []report.Evidence) check.Finding {
 	name := totals.Container.Name
 	f := check.NewFinding(report.CPUThrottleHistoryOnly, confidence, p.Subject(name), fmt.Sprintf("Container %s was throttled in %s, but %s.", name, totals.CountsText(), now), because...)
 	f.Arithmetic = totals.CalculationText()
@@ -67,12 +67,12 @@ func (p *Pod) throttledEarlier(totals Measurement, confidence report.Confidence,
 	return f
 }
 
-// idleNow is the finding for a container that hardly uses its quota by the recent average.
-func (p *Pod) idleNow(m Measurement) check.Finding {
+// idleNowFinding is the finding for a container that hardly uses its quota by the recent average.
+func (p *Pod) idleNowFinding(m Measurement) check.Finding {
 	used, e, _ := inuse.CPUUsageOf(p.Pod, m.Container.Container)
-	f := p.throttledEarlier(m, m.Ceiling, fmt.Sprintf("uses only %s of its limit of %s now", check.Cores(used), check.Cores(m.LimitCPUs())), append(m.Evidence(), e))
+	f := p.throttledEarlierFinding(m, m.Ceiling, fmt.Sprintf("uses only %s of its limit of %s now", check.Cores(used), check.Cores(m.LimitCPUs())), append(m.Evidence(), e))
 	f.Headline = fmt.Sprintf("throttled in %s of periods since start, but nearly idle now", check.Percent(m.Ratio))
-	f.Figures = append(quietFigures(m), report.Figure{Name: "usage", Text: check.Cores(used) + " now"})
+	f.Figures = append(notThrottledFigures(m), report.Figure{Name: "usage", Text: check.Cores(used) + " now"})
 	f.Remedies[0].Summary += " If short bursts of work take too long, raise or remove limits.cpu."
 	return f
 }

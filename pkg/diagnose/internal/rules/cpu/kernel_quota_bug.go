@@ -29,7 +29,7 @@ func kernelQuotaBug(c *Pod) []check.Finding {
 		return nil
 	}
 	var out []check.Finding
-	for _, m := range c.throttled() {
+	for _, m := range c.throttledByOwnLimit() {
 		k, t := m.Container, m.Throttle
 		if len(k.Levels) == 0 || !expiresSlices(t) {
 			continue

@@ -25,16 +25,16 @@ func init() {
 
 // nodeCPUBusy reports a node whose CPU time is used up: by pods and services, by interrupts, or taken by the hypervisor.
 func nodeCPUBusy(n *Node) []check.Finding {
-	t, ok := n.Time()
+	usage, ok := n.Time()
 	if !ok {
 		return nil
 	}
-	return n.shortOfCPU(t, n.Subject(), n.waits(t))
+	return n.cpuShortageFindings(usage, n.Subject(), n.hasWaitingThreads(usage))
 }
 
-// waits reports whether PSI shows threads that wait for a CPU. A node that is fully used while nothing waits is no problem.
-func (n *Node) waits(t nodeTime) facts.Answer {
-	if !t.sampled {
+// hasWaitingThreads reports whether PSI shows threads that wait for a CPU. A node that is fully used while nothing waits is no problem.
+func (n *Node) hasWaitingThreads(usage nodeCPUUsage) facts.Answer {
+	if !usage.sampled {
 		stats, err := n.Stats()
 		switch {
 		case err != nil, stats.Node.CPU == nil, stats.Node.CPU.PSI == nil:
@@ -60,40 +60,39 @@ func (n *Node) waits(t nodeTime) facts.Answer {
 	return facts.No
 }
 
-// podCPUBusy says the same of a pod that waits for CPUs on such a node. Where it is not known whether it waits, the node's use by the
-// kubelet's figures makes it possible.
+// podCPUBusy reports a pod that waits for a CPU on a busy node. If it is unknown whether the pod waits, the finding is only Possible.
 func podCPUBusy(pod *Pod) []check.Finding {
-	if pod.Ended() || !pod.runs() {
+	if pod.Ended() || !pod.hasRun() {
 		return nil
 	}
-	t, ok := pod.Host.Time()
+	usage, ok := pod.Host.Time()
 	if !ok {
 		return nil
 	}
-	if t.sampled {
+	if usage.sampled {
 		fills := func(contention Contention) bool {
-			return contention.fills() && contention.setKnown && float64(contention.set.Size()) >= t.cpus
+			return contention.fills() && contention.setKnown && float64(contention.set.Size()) >= usage.cpus
 		}
-		if own, known := pod.takes(t); known && slices.ContainsFunc(pod.Contended(), fills) {
-			return pod.fillsNode(t, own)
+		if own, known := pod.ownUsage(usage); known && slices.ContainsFunc(pod.Contended(), fills) {
+			return pod.fillsNodeFindings(usage, own)
 		}
-		if !t.usedOutsidePods() || len(pod.Contended()) == 0 {
+		if !usage.usedOutsidePods() || len(pod.Contended()) == 0 {
 			return nil // cpu-starved-by-weight has the rest
 		}
-		return pod.Host.shortOfCPU(t, pod.Subject(""), facts.Yes)
+		return pod.Host.cpuShortageFindings(usage, pod.Subject(""), facts.Yes)
 	}
-	if own, known := pod.takes(t); known && own.cpus >= 0.5*t.cpus {
-		return pod.fillsNode(t, own)
+	if own, known := pod.ownUsage(usage); known && own.cpus >= 0.5*usage.cpus {
+		return pod.fillsNodeFindings(usage, own)
 	}
-	out := pod.Host.shortOfCPU(t, pod.Subject(""), pod.Host.waits(t))
+	out := pod.Host.cpuShortageFindings(usage, pod.Subject(""), pod.Host.hasWaitingThreads(usage))
 	for i := range out {
 		out[i].Cap(report.Possible)
 	}
 	return out
 }
 
-// runs reports whether a container of the pod is running, or failed its probes while it ran. Only then can it have waited for a CPU.
-func (p *Pod) runs() bool {
+// hasRun reports whether a container of the pod is running, or failed its probes while it ran. Only then can it have waited for a CPU.
+func (p *Pod) hasRun() bool {
 	for _, container := range p.Containers() {
 		if container.Running() || (container.End() != nil && len(exits.ContainerEvents(p.Pod, container, "Unhealthy")) > 0) {
 			return true
@@ -102,38 +101,38 @@ func (p *Pod) runs() bool {
 	return false
 }
 
-// takes is what the pod itself uses.
-func (p *Pod) takes(t nodeTime) (taker, bool) {
-	for _, taker := range t.takers {
-		if taker.pod != nil && taker.pod.UID == p.Object.UID {
-			return taker, true
+// ownUsage returns the pod's own entry among the node's consumers.
+func (p *Pod) ownUsage(usage nodeCPUUsage) (cpuConsumer, bool) {
+	for _, consumer := range usage.consumers {
+		if consumer.pod != nil && consumer.pod.UID == p.Object.UID {
+			return consumer, true
 		}
 	}
-	return taker{}, false
+	return cpuConsumer{}, false
 }
 
-// fillsNode reports a pod that uses most of its node's CPUs itself.
-func (p *Pod) fillsNode(t nodeTime, own taker) []check.Finding {
-	if t.used < busyShare*t.cpus {
+// fillsNodeFindings reports a pod that uses most of its node's CPUs itself.
+func (p *Pod) fillsNodeFindings(usage nodeCPUUsage, own cpuConsumer) []check.Finding {
+	if usage.used < busyShare*usage.cpus {
 		return nil
 	}
-	f := check.NewFinding(report.NodeCPUBusy, report.Likely, p.Subject(""), fmt.Sprintf("The pod uses %s of the %.3g CPUs of its node, which has no idle CPU time.", check.Cores(own.cpus), t.cpus), t.because...)
-	f.Harm = t.used / t.cpus
-	f.Headline = fmt.Sprintf("the pod itself uses %.1f of its node's %.3g CPUs, and none are idle", own.cpus, t.cpus)
+	f := check.NewFinding(report.NodeCPUBusy, report.Likely, p.Subject(""), fmt.Sprintf("The pod uses %s of the %.3g CPUs of its node, which has no idle CPU time.", check.Cores(own.cpus), usage.cpus), usage.because...)
+	f.Harm = usage.used / usage.cpus
+	f.Headline = fmt.Sprintf("the pod itself uses %.1f of its node's %.3g CPUs, and none are idle", own.cpus, usage.cpus)
 	f.Remedies = []check.Remedy{{Summary: "Run the pod on a node with more CPUs."}, check.Instead("To spread the load, add replicas."), check.Instead("If this usage is unexpected, profile the program.")}
 	return []check.Finding{f}
 }
 
 // usedOutsidePods reports whether the hypervisor, interrupts or a system service use CPU time that no pod request can reserve.
-func (t nodeTime) usedOutsidePods() bool {
-	largestIsService := len(t.takers) > 0 && t.takers[0].pod == nil && t.takers[0].unit != ""
-	service := largestIsService && t.takers[0].cpus >= serviceShare*t.cpus && t.used >= busyShare*t.cpus
-	return service || t.stolen >= stolenShare*t.cpus || t.interrupts >= interruptsShare*t.cpus
+func (u nodeCPUUsage) usedOutsidePods() bool {
+	largestIsService := len(u.consumers) > 0 && u.consumers[0].pod == nil && u.consumers[0].unit != ""
+	service := largestIsService && u.consumers[0].cpus >= serviceShare*u.cpus && u.used >= busyShare*u.cpus
+	return service || u.stolen >= stolenShare*u.cpus || u.interrupts >= interruptsShare*u.cpus
 }
 
-func (n *Node) shortOfCPU(t nodeTime, subject report.Subject, waits facts.Answer) []check.Finding {
+func (n *Node) cpuShortageFindings(usage nodeCPUUsage, subject report.Subject, waits facts.Answer) []check.Finding {
 	confidence := report.Likely
-	if t.sampled && waits == facts.Yes {
+	if usage.sampled && waits == facts.Yes {
 		confidence = report.Proven
 	}
 	whose := "The node"
@@ -141,45 +140,45 @@ func (n *Node) shortOfCPU(t nodeTime, subject report.Subject, waits facts.Answer
 		whose = "Node " + n.Name + ", which the pod is on,"
 	}
 	finding := func(code report.Code, headline string, figures []report.Figure, fix ...check.Remedy) []check.Finding {
-		f := check.NewFinding(code, confidence, subject, fmt.Sprintf("%s is short of CPU time: %s within %s.", whose, headline, t.window), t.because...)
+		f := check.NewFinding(code, confidence, subject, fmt.Sprintf("%s is short of CPU time: %s within %s.", whose, headline, usage.window), usage.because...)
 		f.Headline = headline
 		f.Figures = figures
 		f.Remedies = fix
-		f.Harm = t.used / t.cpus
+		f.Harm = usage.used / usage.cpus
 		if code == report.NodeCPUSlowed {
-			f.Harm = t.stolen / t.cpus
+			f.Harm = usage.stolen / usage.cpus
 		}
 		return []check.Finding{f}
 	}
 	bar := func(name string, part float64, text string) report.Figure {
-		share := min(part/t.cpus, 1)
+		share := min(part/usage.cpus, 1)
 		return report.Figure{Name: name, Share: &share, Text: text}
 	}
 	switch {
-	case t.stolen >= stolenShare*t.cpus:
-		return finding(report.NodeCPUSlowed, fmt.Sprintf("the hypervisor withholds %s of the node's CPU time", check.Percent(t.stolen/t.cpus)),
-			[]report.Figure{bar("steal", t.stolen, fmt.Sprintf("%.2f of %.3g CPUs, as steal time", t.stolen, t.cpus))}, n.unstolen()...)
-	case t.interrupts >= interruptsShare*t.cpus:
-		return finding(report.NodeCPUBusy, fmt.Sprintf("interrupts take %s of the node's CPU time", check.Percent(t.interrupts/t.cpus)),
-			[]report.Figure{bar("IRQs", t.interrupts, fmt.Sprintf("%.2f of %.3g CPUs", t.interrupts, t.cpus))}, n.interruptRemedy())
-	case subject.Kind == "Node" && len(t.interrupted) > 0 && len(t.interrupted) < int(t.cpus):
-		return finding(report.NodeCPUBusy, fmt.Sprintf("interrupts take all of CPU %d, while other CPUs are idle", t.interrupted[0]), nil, n.interruptRemedy())
-	case t.used < busyShare*t.cpus || waits == facts.No:
+	case usage.stolen >= stolenShare*usage.cpus:
+		return finding(report.NodeCPUSlowed, fmt.Sprintf("the hypervisor withholds %s of the node's CPU time", check.Percent(usage.stolen/usage.cpus)),
+			[]report.Figure{bar("steal", usage.stolen, fmt.Sprintf("%.2f of %.3g CPUs, as steal time", usage.stolen, usage.cpus))}, n.stealTimeFixes()...)
+	case usage.interrupts >= interruptsShare*usage.cpus:
+		return finding(report.NodeCPUBusy, fmt.Sprintf("interrupts take %s of the node's CPU time", check.Percent(usage.interrupts/usage.cpus)),
+			[]report.Figure{bar("IRQs", usage.interrupts, fmt.Sprintf("%.2f of %.3g CPUs", usage.interrupts, usage.cpus))}, n.interruptFix())
+	case subject.Kind == "Node" && len(usage.interruptBoundCPUs) > 0 && len(usage.interruptBoundCPUs) < int(usage.cpus):
+		return finding(report.NodeCPUBusy, fmt.Sprintf("interrupts take all of CPU %d, while other CPUs are idle", usage.interruptBoundCPUs[0]), nil, n.interruptFix())
+	case usage.used < busyShare*usage.cpus || waits == facts.No:
 		return nil
 	}
-	figures := []report.Figure{bar("usage", t.used, fmt.Sprintf("%.2f of %.3g CPUs", t.used, t.cpus))}
-	if shown := t.shown(); shown != "" {
+	figures := []report.Figure{bar("usage", usage.used, fmt.Sprintf("%.2f of %.3g CPUs", usage.used, usage.cpus))}
+	if shown := usage.topConsumersText(); shown != "" {
 		figures = append(figures, report.FigureCause.Row("top users: "+shown))
 	}
-	var most taker
-	if len(t.takers) > 0 {
-		most = t.takers[0]
+	var most cpuConsumer
+	if len(usage.consumers) > 0 {
+		most = usage.consumers[0]
 	}
 	left := "no"
-	if t.used < 0.95*t.cpus {
+	if usage.used < 0.95*usage.cpus {
 		left = "little"
 	}
-	out := finding(report.NodeCPUBusy, fmt.Sprintf("the node has %s idle CPU: %.1f of %.3g are in use", left, t.used, t.cpus), figures, n.lessOf(most)...)
+	out := finding(report.NodeCPUBusy, fmt.Sprintf("the node has %s idle CPU: %.1f of %.3g are in use", left, usage.used, usage.cpus), figures, n.topConsumerFixes(most)...)
 	if subject.Kind == "Node" {
 		n.addStarvedPods(&out[0])
 	}
@@ -190,32 +189,32 @@ func (n *Node) shortOfCPU(t nodeTime, subject report.Subject, waits facts.Answer
 	return out
 }
 
-// interruptRemedy spreads the work of the kernel that packets and disks make.
-func (n *Node) interruptRemedy() check.Remedy {
+// interruptFix tells the user to find the source of the interrupts, which is usually the network or a disk.
+func (n *Node) interruptFix() check.Remedy {
 	return check.Remedy{
 		Summary: "Find the source of the interrupts, usually the NIC. Spread them over the CPUs (irqbalance, more queues, RPS), and look for a pod with a high packet rate.",
 		Steps:   nodefix.Shell(n.Node, change.Reads, "grep -E 'CPU|NET_RX|NET_TX|BLOCK|TIMER' /proc/softirqs"),
 	}
 }
 
-// burstable are machine types that get a part of their CPUs only, once their credits are used up.
-var burstable = lazyregexp.New(`^(?:t2|t3|t3a|t4g)\.|^Standard_B|^(?:e2-(?:micro|small|medium)|f1-micro|g1-small)$`)
+// burstableInstanceTypes matches the instance types that get only a part of their CPUs once their credits are used up.
+var burstableInstanceTypes = lazyregexp.New(`^(?:t2|t3|t3a|t4g)\.|^Standard_B|^(?:e2-(?:micro|small|medium)|f1-micro|g1-small)$`)
 
-// unstolen gets a machine the CPU time that its host keeps from it.
-func (n *Node) unstolen() []check.Remedy {
+// stealTimeFixes returns the fixes for a virtual machine that loses CPU time to its hypervisor.
+func (n *Node) stealTimeFixes() []check.Remedy {
 	if n.Object != nil {
-		if kind := n.Object.Labels[corev1.LabelInstanceTypeStable]; burstable().MatchString(kind) {
+		if kind := n.Object.Labels[corev1.LabelInstanceTypeStable]; burstableInstanceTypes().MatchString(kind) {
 			return []check.Remedy{{Summary: fmt.Sprintf("Use a non-burstable instance type: this %s has spent its CPU credits. On AWS you can also enable unlimited credits.", kind)}}
 		}
 	}
 	return check.Remedy{Summary: "Move the VM off its overcommitted host. In a cloud, stop and start it."}.WithInstead("Use an instance type with dedicated CPUs.")
 }
 
-// ofKubelet are services without which no pod runs, so that none of them is to be limited.
-var ofKubelet = lazyregexp.New(`^(?:kubelet|containerd|docker|crio?|cri-docker|k3s|rke2|k0s|snap\.microk8s)\b`)
+// essentialServices matches the services that every pod depends on, and that must therefore not be limited.
+var essentialServices = lazyregexp.New(`^(?:kubelet|containerd|docker|crio?|cri-docker|k3s|rke2|k0s|snap\.microk8s)\b`)
 
-// lessOf says how the one that uses most leaves others their share.
-func (n *Node) lessOf(most taker) []check.Remedy {
+// topConsumerFixes returns the fixes that stop the largest consumer from taking the CPU time of others.
+func (n *Node) topConsumerFixes(most cpuConsumer) []check.Remedy {
 	switch {
 	case most.pod != nil && len(most.pod.Spec.Containers) > 0:
 		p := podOf(facts.NewPodWithoutCgroups(n.Node, most.pod))
@@ -227,7 +226,7 @@ func (n *Node) lessOf(most taker) []check.Remedy {
 			return r.WithInstead("If that pod should use less, set a limit on its CPU.")
 		}
 		return check.Remedy{Summary: fmt.Sprintf("Set a CPU limit on %s.", strings.TrimPrefix(most.name, "pod "))}.WithInstead("Move that pod to a dedicated node.")
-	case ofKubelet().MatchString(most.unit):
+	case essentialServices().MatchString(most.unit):
 		return []check.Remedy{{
 			Summary: fmt.Sprintf("Check the log of %s. Frequent exec probes and restarting containers are common causes of its CPU usage.", most.unit),
 			Steps:   nodefix.Shell(n.Node, change.Reads, "journalctl -u "+change.Quote(most.unit)+" -n 100 --no-pager"),

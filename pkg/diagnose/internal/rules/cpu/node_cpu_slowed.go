@@ -20,21 +20,21 @@ func init() {
 
 // How long ago a line of the kernel log may be to count as current: for the node, and for a pod on it, which may have been well since.
 const (
-	slowedLately = time.Hour
-	slowsPod     = 10 * time.Minute
+	maxLogAgeForNode = time.Hour
+	maxLogAgeForPod  = 10 * time.Minute
 )
 
-// stuckFor is how long a CPU stood still, as the kernel says it.
-var stuckFor = lazyregexp.New(`CPU#(\d{1,5}) stuck for (\d{1,7})s`)
+// softLockupPattern matches the kernel's message about how long a CPU was stuck.
+var softLockupPattern = lazyregexp.New(`CPU#(\d{1,5}) stuck for (\d{1,7})s`)
 
-// slowing are the kernel's words for CPUs that are there and do not get on.
-var slowing = []struct {
+// slowdownMessages are the kernel's messages about CPUs that are slowed down or stuck.
+var slowdownMessages = []struct {
 	kind     kernlog.NoteKind
 	headline func(kernlog.Note) string
 	fix      string
 }{
 	{kernlog.CPUStuck, func(note kernlog.Note) string {
-		if m := stuckFor().FindStringSubmatch(note.Text); m != nil {
+		if m := softLockupPattern().FindStringSubmatch(note.Text); m != nil {
 			return fmt.Sprintf("soft lockup: CPU %s was stuck for %s s", m[1], m[2])
 		}
 		return "a CPU was stuck for 10 s or more"
@@ -45,24 +45,24 @@ var slowing = []struct {
 		"Find the task (ps -eo class,rtprio,pcpu,comm, class FF or RR), and stop its busy loop or remove its real-time priority."},
 }
 
-// nodeCPUSlowed reports a node whose kernel says that its CPUs are held up.
-func nodeCPUSlowed(n *Node) []check.Finding { return n.slowed(n.Subject(), slowedLately) }
+// nodeCPUSlowed reports a node whose kernel log says that its CPUs are slowed down or stuck.
+func nodeCPUSlowed(n *Node) []check.Finding { return n.slowdownFindings(n.Subject(), maxLogAgeForNode) }
 
-// podCPUSlowed says so of a pod that was there when a CPU stood still.
+// podCPUSlowed reports a pod on a node with a recently stuck CPU.
 func podCPUSlowed(pod *Pod) []check.Finding {
-	if pod.Ended() || !pod.runs() {
+	if pod.Ended() || !pod.hasRun() {
 		return nil
 	}
-	return slices.DeleteFunc(pod.Host.slowed(pod.Subject(""), slowsPod), func(f check.Finding) bool { return f.Confidence != report.Proven })
+	return slices.DeleteFunc(pod.Host.slowdownFindings(pod.Subject(""), maxLogAgeForPod), func(f check.Finding) bool { return f.Confidence != report.Proven })
 }
 
-func (n *Node) slowed(subject report.Subject, lately time.Duration) []check.Finding {
+func (n *Node) slowdownFindings(subject report.Subject, lately time.Duration) []check.Finding {
 	log, err := n.KernelLog()
 	if err != nil {
 		return nil
 	}
 	var out []check.Finding
-	for _, s := range slowing {
+	for _, s := range slowdownMessages {
 		i := slices.IndexFunc(log.Notes, func(note kernlog.Note) bool { return note.Kind == s.kind })
 		if i < 0 {
 			continue

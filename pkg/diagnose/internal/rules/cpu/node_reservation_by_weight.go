@@ -17,9 +17,8 @@ import (
 
 func init() { nodeRule(nodeReservationByWeight, report.NodeReservationByWeight) }
 
-// nodeReservationByWeight says how reserved CPU is kept: kubepods gets a weight
-// for the allocatable CPUs and no quota, by design. It matters only against
-// system.slice and only while both want more than there is.
+// nodeReservationByWeight explains how reserved CPU is enforced: by design, kubepods gets a weight for the allocatable CPUs and no quota.
+// That weight matters only against system.slice, and only while both together demand more than the node has.
 func nodeReservationByWeight(n *Node) []check.Finding {
 	g, ok := n.Kubepods()
 	if !ok || keepsPodsOffReservedCPUs(n) {
@@ -62,7 +61,7 @@ func nodeReservationByWeight(n *Node) []check.Finding {
 			}
 		}
 	}
-	n.underReserved(&f, weight, other)
+	n.describeWeakReservation(&f, weight, other)
 	return []check.Finding{f}
 }
 
@@ -75,9 +74,9 @@ func keepsPodsOffReservedCPUs(n *Node) bool {
 	return err == nil && strict
 }
 
-// underReserved says what the weights leave of the reserved CPU while all is busy, where
-// that is less than was reserved, and which weight would keep it.
-func (n *Node) underReserved(f *check.Finding, pods, system uint64) {
+// describeWeakReservation adds to a finding how much CPU system services get under full load, if that is less than was reserved, and the
+// weight that would guarantee the reservation.
+func (n *Node) describeWeakReservation(f *check.Finding, pods, system uint64) {
 	if n.Object == nil || n.ConfigErr != nil {
 		return
 	}

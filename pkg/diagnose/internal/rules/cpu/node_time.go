@@ -14,21 +14,21 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// nodeTime is what became of the CPU time of a node, counted in CPUs.
-type nodeTime struct {
+// nodeCPUUsage is how a node's CPU time was used, in CPUs.
+type nodeCPUUsage struct {
 	cpus, used float64
 	// Those are known only from two readings of /proc/stat.
 	interrupts, stolen float64
-	// interrupted are CPUs that do hardly anything but interrupts.
-	interrupted []int
-	sampled     bool
-	window      string
-	takers      []taker // who used most comes first
-	because     []report.Evidence
+	// interruptBoundCPUs are CPUs that do hardly anything but interrupts.
+	interruptBoundCPUs []int
+	sampled            bool
+	window             string
+	consumers          []cpuConsumer // who used most comes first
+	because            []report.Evidence
 }
 
-// taker is a pod or a service of the node with the CPUs that it used.
-type taker struct {
+// cpuConsumer is a pod or a service of the node, with the CPUs that it used.
+type cpuConsumer struct {
 	name string
 	pod  *corev1.Pod // nil for what is no pod
 	unit string      // the systemd unit of what is none, "" where it has none
@@ -43,78 +43,78 @@ const (
 	serviceShare     = 0.3  // of all CPUs, used by one service
 )
 
-// readTime says what became of the node's CPU time: by two samples, else by the kubelet's own average of the last 10 to 15 seconds.
-func (n *Node) readTime() (nodeTime, bool) {
+// readCPUUsage measures the node's CPU usage from two samples, or else from the kubelet's average of the last 10 to 15 seconds.
+func (n *Node) readCPUUsage() (nodeCPUUsage, bool) {
 	if n.First != nil {
-		return n.sampledTime()
+		return n.usageFromSamples()
 	}
-	return n.timeFromKubelet()
+	return n.usageFromKubelet()
 }
 
-func (n *Node) sampledTime() (nodeTime, bool) {
+func (n *Node) usageFromSamples() (nodeCPUUsage, bool) {
 	const file = "proc/stat"
 	before, errA := cgroup.ReadCPUTimes(n.First.Files)
 	after, errB := cgroup.ReadCPUTimes(n.Last.Files)
 	if errA != nil || errB != nil {
-		return nodeTime{}, false
+		return nodeCPUUsage{}, false
 	}
 	all := after.CPUs()
 	u, ok := before.Usage(after, all)
 	total := float64(u.Busy + u.Idle + u.Stolen)
 	if !ok || total == 0 {
-		return nodeTime{}, false
+		return nodeCPUUsage{}, false
 	}
-	t := nodeTime{cpus: float64(all.Size()), sampled: true, window: check.Usec(float64(n.WallUsec))}
-	part := func(ticks uint64) float64 { return t.cpus * float64(ticks) / total }
-	t.used = part(u.Busy)
-	t.interrupts = part(u.Interrupts)
-	t.stolen = part(u.Stolen)
-	t.because = []report.Evidence{n.FileEvidence(file, "cpu", fmt.Sprintf("+%d busy, +%d of it in interrupts, +%d idle, +%d stolen", u.Busy, u.Interrupts, u.Idle, u.Stolen), "ticks in the sample, of all CPUs")}
+	usage := nodeCPUUsage{cpus: float64(all.Size()), sampled: true, window: check.Usec(float64(n.WallUsec))}
+	part := func(ticks uint64) float64 { return usage.cpus * float64(ticks) / total }
+	usage.used = part(u.Busy)
+	usage.interrupts = part(u.Interrupts)
+	usage.stolen = part(u.Stolen)
+	usage.because = []report.Evidence{n.FileEvidence(file, "cpu", fmt.Sprintf("+%d busy, +%d of it in interrupts, +%d idle, +%d stolen", u.Busy, u.Interrupts, u.Idle, u.Stolen), "ticks in the sample, of all CPUs")}
 	for _, id := range all.List() {
 		cpuTime := before[id]
 		time := after[id]
 		spent := time.Busy - cpuTime.Busy + time.Idle - min(cpuTime.Idle, time.Idle)
 		if float64(time.Interrupts-min(cpuTime.Interrupts, time.Interrupts)) >= interruptedShare*float64(max(spent, 1)) {
-			t.interrupted = append(t.interrupted, id)
+			usage.interruptBoundCPUs = append(usage.interruptBoundCPUs, id)
 		}
 	}
 	if n.TreeErr == nil && n.Mode == cgroup.V2 {
-		t.takers = n.takersBelow(cgroup.Group{FS: n.FS, Path: "/"}, 0)
-		sortTakers(t.takers)
+		usage.consumers = n.consumersBelow(cgroup.Group{FS: n.FS, Path: "/"}, 0)
+		sortConsumers(usage.consumers)
 	}
-	return t, true
+	return usage, true
 }
 
-func (n *Node) timeFromKubelet() (nodeTime, bool) {
+func (n *Node) usageFromKubelet() (nodeCPUUsage, bool) {
 	stats, err := n.Stats()
 	hasUsage := err == nil && stats.Node.CPU != nil && stats.Node.CPU.NanoCores != nil
 	if !hasUsage || n.Object == nil {
-		return nodeTime{}, false
+		return nodeCPUUsage{}, false
 	}
-	t := nodeTime{cpus: n.Object.Status.Capacity.Cpu().AsApproximateFloat64(), used: float64(*stats.Node.CPU.NanoCores) / 1e9, window: "the last 10 to 15 s"}
-	t.because = []report.Evidence{{Source: "kubelet:/stats/summary", Field: "node.cpu.usageNanoCores", Value: fmt.Sprint(*stats.Node.CPU.NanoCores), Means: "billionths of a CPU that the node uses"}}
-	rest := t.used
+	usage := nodeCPUUsage{cpus: n.Object.Status.Capacity.Cpu().AsApproximateFloat64(), used: float64(*stats.Node.CPU.NanoCores) / 1e9, window: "the last 10 to 15 s"}
+	usage.because = []report.Evidence{{Source: "kubelet:/stats/summary", Field: "node.cpu.usageNanoCores", Value: fmt.Sprint(*stats.Node.CPU.NanoCores), Means: "billionths of a CPU that the node uses"}}
+	rest := usage.used
 	for _, p := range stats.Pods {
 		if p.CPU == nil || p.CPU.NanoCores == nil {
 			continue
 		}
 		used := float64(*p.CPU.NanoCores) / 1e9
 		rest -= used
-		t.takers = append(t.takers, taker{name: "pod " + p.PodRef.Namespace + "/" + p.PodRef.Name, pod: n.podOf(p.PodRef.UID), cpus: used})
+		usage.consumers = append(usage.consumers, cpuConsumer{name: "pod " + p.PodRef.Namespace + "/" + p.PodRef.Name, pod: n.podByUID(p.PodRef.UID), cpus: used})
 	}
-	if len(t.takers) > 0 {
-		t.takers = append(t.takers, taker{name: "processes outside pods", cpus: max(rest, 0)})
+	if len(usage.consumers) > 0 {
+		usage.consumers = append(usage.consumers, cpuConsumer{name: "processes outside pods", cpus: max(rest, 0)})
 	}
-	sortTakers(t.takers)
-	return t, t.cpus > 0
+	sortConsumers(usage.consumers)
+	return usage, usage.cpus > 0
 }
 
-func sortTakers(list []taker) {
-	slices.SortStableFunc(list, func(left, right taker) int { return compareDesc(left.cpus, right.cpus) })
+func sortConsumers(list []cpuConsumer) {
+	slices.SortStableFunc(list, func(left, right cpuConsumer) int { return compareDesc(left.cpus, right.cpus) })
 }
 
-// podOf is the pod with that UID of the kubelet's, nil for none.
-func (n *Node) podOf(uid string) *corev1.Pod {
+// podByUID returns the pod whose cgroup has a given UID, or nil.
+func (n *Node) podByUID(uid string) *corev1.Pod {
 	for i := range n.Pods {
 		if cgroup.PodUID(&n.Pods[i]) == uid {
 			return &n.Pods[i]
@@ -123,19 +123,19 @@ func (n *Node) podOf(uid string) *corev1.Pod {
 	return nil
 }
 
-// takersBelow are the pods and services below a group with what they used in the sample.
-func (n *Node) takersBelow(g cgroup.Group, depth int) []taker {
+// consumersBelow returns the pods and services below a cgroup, with their usage during the sample.
+func (n *Node) consumersBelow(g cgroup.Group, depth int) []cpuConsumer {
 	const deepest = 6
 	names, err := g.Children()
 	if err != nil || depth == deepest {
 		return nil
 	}
-	var out []taker
+	var out []cpuConsumer
 	for _, name := range names[:min(len(names), maxSiblings)] {
 		child := g.Child(name)
 		at := cgroup.ParsePath(child.Path)
 		if at.Level != cgroup.Pod && (at.Level != cgroup.Other || strings.HasPrefix(n.Tree.Kubepods+"/", child.Path+"/")) {
-			out = append(out, n.takersBelow(child, depth+1)...)
+			out = append(out, n.consumersBelow(child, depth+1)...)
 			continue
 		}
 		usec, ok := n.Grown(child, usedTotal)
@@ -144,20 +144,20 @@ func (n *Node) takersBelow(g cgroup.Group, depth int) []taker {
 			continue
 		}
 		if at.Level == cgroup.Pod {
-			t := taker{name: "a pod that the API server does not list (" + at.PodUID + ")", pod: n.podOf(at.PodUID), cpus: used}
-			if t.pod != nil {
-				t.name = "pod " + t.pod.Namespace + "/" + t.pod.Name
+			consumer := cpuConsumer{name: "a pod that the API server does not list (" + at.PodUID + ")", pod: n.podByUID(at.PodUID), cpus: used}
+			if consumer.pod != nil {
+				consumer.name = "pod " + consumer.pod.Namespace + "/" + consumer.pod.Name
 			}
-			out = append(out, t)
+			out = append(out, consumer)
 			continue
 		}
-		out = append(out, n.service(child, used))
+		out = append(out, n.serviceConsumer(child, used))
 	}
 	return out
 }
 
-// service names the group below one outside of pods that used nearly all of it.
-func (n *Node) service(g cgroup.Group, used float64) taker {
+// serviceConsumer attributes the usage of a cgroup outside the pods to its deepest descendant that accounts for nearly all of it.
+func (n *Node) serviceConsumer(g cgroup.Group, used float64) cpuConsumer {
 	const (
 		nearlyAll = 0.7
 		deepest   = 6
@@ -173,20 +173,20 @@ func (n *Node) service(g cgroup.Group, used float64) taker {
 		}
 		g = g.Child(names[i])
 	}
-	t := taker{name: strings.TrimPrefix(g.Path, "/"), cpus: used}
+	consumer := cpuConsumer{name: strings.TrimPrefix(g.Path, "/"), cpus: used}
 	if unit := path.Base(g.Path); strings.HasSuffix(unit, ".service") || strings.HasSuffix(unit, ".scope") || strings.HasSuffix(unit, ".slice") {
-		t.name = unit
-		t.unit = unit
+		consumer.name = unit
+		consumer.unit = unit
 	}
-	return t
+	return consumer
 }
 
-// shown names those who used most, in a few words.
-func (t nodeTime) shown() string {
+// topConsumersText names the largest consumers in a few words.
+func (u nodeCPUUsage) topConsumersText() string {
 	var parts []string
-	for _, taker := range t.takers[:min(len(t.takers), 3)] {
-		if taker.cpus >= 0.05*t.cpus {
-			parts = append(parts, fmt.Sprintf("%s (%s)", taker.name, check.Cores(taker.cpus)))
+	for _, consumer := range u.consumers[:min(len(u.consumers), 3)] {
+		if consumer.cpus >= 0.05*u.cpus {
+			parts = append(parts, fmt.Sprintf("%s (%s)", consumer.name, check.Cores(consumer.cpus)))
 		}
 	}
 	return strings.Join(parts, ", ")

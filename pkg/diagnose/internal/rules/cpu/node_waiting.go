@@ -40,7 +40,7 @@ func (n *Node) mayWait(pod *corev1.Pod) bool {
 	if share, sampled := n.sampledWait(pod); sampled {
 		return share >= WaitingShare
 	}
-	group, read := n.podGroup(pod)
+	group, read := n.podCgroup(pod)
 	if !read || !inBackOff(pod) {
 		return true
 	}
@@ -57,7 +57,7 @@ func inBackOff(pod *corev1.Pod) bool {
 
 // sampledWait is the part of the sample in which a pod waited for a CPU. A sample says nothing about a pod in back-off.
 func (n *Node) sampledWait(pod *corev1.Pod) (float64, bool) {
-	group, read := n.podGroup(pod)
+	group, read := n.podCgroup(pod)
 	if !read || inBackOff(pod) {
 		return 0, false
 	}
@@ -65,7 +65,7 @@ func (n *Node) sampledWait(pod *corev1.Pod) (float64, bool) {
 	return some.Share(), measured
 }
 
-func (n *Node) podGroup(pod *corev1.Pod) (cgroup.Group, bool) {
+func (n *Node) podCgroup(pod *corev1.Pod) (cgroup.Group, bool) {
 	if n.TreeErr != nil || n.Mode != cgroup.V2 {
 		return cgroup.Group{}, false
 	}
@@ -90,7 +90,7 @@ func (n *Node) waitingPods() []*corev1.Pod {
 func (n *Node) starvedContainers() []starvedContainer {
 	var out []starvedContainer
 	read := slices.DeleteFunc(n.waitingPods(), func(pod *corev1.Pod) bool {
-		_, ok := n.podGroup(pod)
+		_, ok := n.podCgroup(pod)
 		return !ok
 	})
 	for _, pod := range read[:min(len(read), maxExamined)] {

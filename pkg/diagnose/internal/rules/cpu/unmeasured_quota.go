@@ -11,7 +11,7 @@ var UnmeasuredQuota = check.Combiner[*facts.Pod]{Combine: unmeasuredQuota}
 
 func unmeasuredQuota(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	if i := check.Index(findings, report.EvidenceMissing); i >= 0 && findings[i].Reason == check.ReasonNotChecked && !check.Has(findings, report.ExclusiveCPUs) {
-		findings[i].Figures = append(findings[i].Figures, SpentByAll(pod)...)
+		findings[i].Figures = append(findings[i].Figures, QuotaExhaustionFigures(pod)...)
 	}
 	return findings
 }

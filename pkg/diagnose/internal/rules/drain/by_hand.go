@@ -12,8 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// HeldText counts what is in the way of a drain.
-func HeldText(p drain.Plan) string {
+// ObstaclesText counts the pods that obstruct a drain, as the end of a sentence.
+func ObstaclesText(p drain.Plan) string {
 	var parts []string
 	if len(p.Held) > 0 {
 		parts = append(parts, fmt.Sprintf("%d blocked by PodDisruptionBudgets", len(p.Held)))
@@ -30,7 +30,7 @@ func HeldText(p drain.Plan) string {
 	return ", including " + check.Join(parts)
 }
 
-// Evidence is what of each pod decides.
+// Evidence quotes the field of each pod that affects the drain.
 func Evidence(p drain.Plan) []report.Evidence {
 	var out []report.Evidence
 	for i, pod := range p.Lost {
@@ -40,7 +40,7 @@ func Evidence(p drain.Plan) []report.Evidence {
 	}
 	for i, pod := range p.Emptied {
 		if i < scaledown.MostNamed {
-			out = append(out, scaledown.PodFieldEvidence(pod, "spec.volumes", "emptyDir "+scaledown.JoinFirstFew(cutAll(drain.EmptyDirs(pod))), "lost with the pod: a drain needs "+p.EmptyDirFlag))
+			out = append(out, scaledown.PodFieldEvidence(pod, "spec.volumes", "emptyDir "+scaledown.JoinFirstFew(truncateAll(drain.EmptyDirs(pod))), "lost with the pod: a drain needs "+p.EmptyDirFlag))
 		}
 	}
 	for i, h := range p.Held {
@@ -70,7 +70,7 @@ func labelText(labels map[string]string) string {
 	return "(none)"
 }
 
-func cutAll(texts []string) []string {
+func truncateAll(texts []string) []string {
 	for i := range texts {
 		texts[i] = check.Truncate(texts[i], 70)
 	}
@@ -93,7 +93,7 @@ func namesOf(pods []*corev1.Pod) []string {
 	return out
 }
 
-// Effect says what the command does with the pods that are there.
+// Effect says what the drain command does with the node's pods.
 func (n *Node) Effect(p drain.Plan) string {
 	text := fmt.Sprintf("evicts %s", check.Plural(len(p.Evicted), "pod"))
 	if len(p.Evicted) > 0 {
@@ -117,7 +117,7 @@ func (n *Node) Effect(p drain.Plan) string {
 	if len(refused) > 0 {
 		text += fmt.Sprintf("; fails on %s with multiple PodDisruptionBudgets: %s", check.Plural(len(refused), "pod"), scaledown.JoinFirstFew(refused))
 	}
-	for _, queue := range n.oneByOne(p) {
+	for _, queue := range n.slowingPDBs(p) {
 		text += "; " + queue
 	}
 	if n.PDBsErr != nil {
@@ -126,8 +126,8 @@ func (n *Node) Effect(p drain.Plan) string {
 	return text
 }
 
-// oneByOne are the budgets that allow some of the node's pods and not all at once.
-func (n *Node) oneByOne(p drain.Plan) []string {
+// slowingPDBs describes the PodDisruptionBudgets that allow some of the node's pods to be evicted, but not all at once.
+func (n *Node) slowingPDBs(p drain.Plan) []string {
 	if n.PDBsErr != nil {
 		return nil
 	}
@@ -150,8 +150,8 @@ func (n *Node) oneByOne(p drain.Plan) []string {
 	return out
 }
 
-// Losses says what each flag of the command gives up.
-func Losses(p drain.Plan) report.Cautions {
+// Warnings returns a warning for each flag of the drain command about what it deletes or skips.
+func Warnings(p drain.Plan) report.Cautions {
 	var out report.Cautions
 	for _, flag := range p.Flags {
 		switch flag {
@@ -160,7 +160,7 @@ func Losses(p drain.Plan) report.Cautions {
 		case p.EmptyDirFlag:
 			var texts []string
 			for _, pod := range p.Emptied {
-				texts = append(texts, pod.Namespace+"/"+pod.Name+" ("+scaledown.JoinFirstFew(cutAll(drain.EmptyDirs(pod)))+")")
+				texts = append(texts, pod.Namespace+"/"+pod.Name+" ("+scaledown.JoinFirstFew(truncateAll(drain.EmptyDirs(pod)))+")")
 			}
 			out = out.Warn(report.CautionDataLoss, fmt.Sprintf("A drain with %s deletes the emptyDir data of %s: %s.", flag, check.Plural(len(p.Emptied), "pod"), scaledown.JoinFirstFew(texts)))
 		case drain.Force:

@@ -6,20 +6,20 @@ import (
 )
 
 func init() {
-	nodeRule(leaving, report.DrainStuck)
+	nodeRule(stuckRemoval, report.DrainStuck)
 	nodeRule(nodeUpdateFailed, report.NodeUpdateFailed)
 }
 
-// leaving reports a deletion or drain that does not finish. Karpenter's rules cover nodes with a NodeClaim.
-func leaving(n *Node) []check.Finding {
+// stuckRemoval reports a deletion or drain that does not finish. Karpenter's rules cover nodes with a NodeClaim.
+func stuckRemoval(n *Node) []check.Finding {
 	if n.State.Node == nil || n.State.Managed() {
 		return nil
 	}
-	out := n.NotGone(n.KarpenterStopped())
+	out := n.StuckOnFinalizers(n.KarpenterStopped())
 	if len(out) > 0 || !n.NotKarpenters() {
 		return out
 	}
-	out = n.PodsNotGone()
+	out = n.PodsStuckTerminating()
 	if len(out) == 0 && len(n.Plan().Held) == 0 {
 		out = n.DrainFails()
 	}
@@ -28,7 +28,7 @@ func leaving(n *Node) []check.Finding {
 
 // nodeUpdateFailed omits a failed drain that a PodDisruptionBudget explains, because that has its own finding.
 func nodeUpdateFailed(n *Node) []check.Finding {
-	out := n.ConfigFailed()
+	out := n.MachineConfigFailed()
 	if len(out) > 0 && out[0].Reason == "DrainFailed" && len(n.Plan().Held) > 0 {
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Node is a node as whoever drains it sees it.
+// Node is a node with the cluster data that a drain depends on.
 type Node struct {
 	*scaledown.Cluster
 	*scaledown.Node
@@ -27,7 +27,7 @@ func Find(c *scaledown.Cluster, n *scaledown.Node) []check.Finding {
 	return check.Apply(rules, &Node{c, n})
 }
 
-// Codes are those that the rules can give.
+// Codes returns the finding codes of all rules.
 func Codes() []report.Code {
 	var out []report.Code
 	for _, r := range rules {

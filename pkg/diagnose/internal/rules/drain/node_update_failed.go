@@ -27,8 +27,8 @@ var (
 	drainErrors  = signatures.Load("drain")
 )
 
-// ConfigFailed: OpenShift's operator says that it cannot update the node, and why.
-func (n *Node) ConfigFailed() []check.Finding {
+// MachineConfigFailed reports that OpenShift's Machine Config Operator cannot update the node, and why.
+func (n *Node) MachineConfigFailed() []check.Finding {
 	node := n.State.Node
 	if node == nil || !slices.Contains([]string{"Degraded", "Unreconcilable"}, node.Annotations[configState]) {
 		return nil
@@ -62,7 +62,7 @@ func (n *Node) DrainFails() []check.Finding {
 		return nil
 	}
 	if !ok || n.At.Sub(facts.LastSeen(event)) > scaledown.LastDrain {
-		return n.talosDrain()
+		return n.talosDrainFailed()
 	}
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
 		fmt.Sprintf("The controller that updates or removes %s cannot drain it: %s.", n.Title(), check.Clip(event.Message)), n.EventEvidence(event, "by "+check.Truncate(event.Source.Component, 60)))
@@ -77,11 +77,11 @@ func (n *Node) DrainFails() []check.Finding {
 	return []check.Finding{f}
 }
 
-// talosEvicts is what Talos writes into the kernel log where it cannot empty its node before an upgrade.
-var talosEvicts = lazyregexp.New(`\[talos\].*failed to evict pod ([\w.-]+/[\w.-]+): (.+)`)
+// talosEvictionError matches what Talos writes to the kernel log if it cannot drain its node before an upgrade.
+var talosEvictionError = lazyregexp.New(`\[talos\].*failed to evict pod ([\w.-]+/[\w.-]+): (.+)`)
 
-// talosDrain reports a failed drain by Talos, which records it only in the kernel log.
-func (n *Node) talosDrain() []check.Finding {
+// talosDrainFailed reports a failed drain by Talos, which records it only in the kernel log.
+func (n *Node) talosDrainFailed() []check.Finding {
 	node := n.State.Node
 	if !strings.HasPrefix(node.Status.NodeInfo.OSImage, "Talos") {
 		return nil
@@ -90,7 +90,7 @@ func (n *Node) talosDrain() []check.Finding {
 	if err != nil {
 		return nil
 	}
-	found := talosEvicts().FindAllSubmatch(log, -1)
+	found := talosEvictionError().FindAllSubmatch(log, -1)
 	if len(found) == 0 {
 		return nil
 	}

@@ -15,11 +15,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// karpenterFinalizer is on nodes of Karpenter's: it ends the instance before it takes it off.
+// karpenterFinalizer is on Karpenter's nodes. Karpenter removes it once the instance is terminated.
 const karpenterFinalizer = "karpenter.sh/termination"
 
-// NotGone reports a deleted Node that finalizers keep. idle means that Karpenter is not running to remove its own.
-func (n *Node) NotGone(idle bool) []check.Finding {
+// StuckOnFinalizers reports a deleted Node that finalizers keep. idle means that Karpenter is not running to remove its own.
+func (n *Node) StuckOnFinalizers(idle bool) []check.Finding {
 	node := n.State.Node
 	if !n.DeletionOverdue() {
 		return nil
@@ -58,8 +58,8 @@ func (n *Node) NotGone(idle bool) []check.Finding {
 	return []check.Finding{f}
 }
 
-// PodsNotGone reports pods that are stuck in Terminating on a cordoned node.
-func (n *Node) PodsNotGone() []check.Finding {
+// PodsStuckTerminating reports pods that are stuck in Terminating on a cordoned node.
+func (n *Node) PodsStuckTerminating() []check.Finding {
 	if n.State.Node == nil || !n.State.Node.Spec.Unschedulable {
 		return nil
 	}

@@ -18,9 +18,8 @@ import (
 
 func init() { nodeRule(notManaged, report.NotManaged) }
 
-// notManaged: neither Karpenter nor the Cluster Autoscaler has the node, so that
-// only a person removes it. It is never proven: an autoscaler may run outside of
-// the cluster and write no status.
+// notManaged reports a node that neither Karpenter nor Cluster Autoscaler manages, so that only a person removes it. It is never proven,
+// because an autoscaler may run outside the cluster and write no status.
 func notManaged(n *Node) []check.Finding {
 	if !n.Unmanaged() {
 		return nil
@@ -32,7 +31,7 @@ func notManaged(n *Node) []check.Finding {
 	label := report.Evidence{Source: "api:nodes/" + n.State.Name(), Field: "metadata.labels[" + karpenter.NodePoolLabel + "]", Value: "(absent)", Means: "every Karpenter node has this label"}
 	because := []report.Evidence{label}
 	if n.ClaimsErr == nil {
-		because = append(because, report.Evidence{Source: "api:nodeclaims.karpenter.sh", Field: "items", Value: fmt.Sprint(n.claims()), Means: "NodeClaims, none of them with the node's provider ID"})
+		because = append(because, report.Evidence{Source: "api:nodeclaims.karpenter.sh", Field: "items", Value: fmt.Sprint(n.nodeClaimCount()), Means: "NodeClaims, none of them with the node's provider ID"})
 	} else if n.NodePoolsNotServed() {
 		because = append(because, report.Evidence{Source: "api:nodepools.karpenter.sh", Field: "items", Value: "NotFound", Means: "the API server serves no NodePools: Karpenter is not installed"})
 	} else {
@@ -76,10 +75,10 @@ func notManaged(n *Node) []check.Finding {
 	}
 	n.Gaps.AddError("cluster/poddisruptionbudgets.json", n.PDBsErr, "whether a PodDisruptionBudget blocks evictions from the node is not known", "collect poddisruptionbudgets (list) of all namespaces")
 	plan := n.Plan()
-	f.Summary = fmt.Sprintf("%s %s removed only manually: %s; draining it would evict %s%s.", n.Title(), removed, by, check.Plural(len(plan.Evicted), "pod"), HeldText(plan))
+	f.Summary = fmt.Sprintf("%s %s removed only manually: %s; draining it would evict %s%s.", n.Title(), removed, by, check.Plural(len(plan.Evicted), "pod"), ObstaclesText(plan))
 	f.Because = append(f.Because, Evidence(plan)...)
 	f.Arithmetic = fmt.Sprintf("%s = %d evicted + %d of DaemonSets + %d static", check.Plural(len(n.State.Pods), "pod"), len(plan.Evicted), len(plan.KeptDaemonSet), len(plan.KeptStatic))
-	f.Remedies = []check.Remedy{{Summary: "To remove the node, drain it first.", NoChange: true, Effect: n.Effect(plan), Cautions: Losses(plan)}}
+	f.Remedies = []check.Remedy{{Summary: "To remove the node, drain it first.", NoChange: true, Effect: n.Effect(plan), Cautions: Warnings(plan)}}
 	if resource, namespace, machine, ok := machineOf(n.State.Node); ok {
 		f.Headline = "the node is removed only together with Machine " + check.Truncate(machine, 80)
 		f.Reason = "Machine"
@@ -89,7 +88,7 @@ func notManaged(n *Node) []check.Finding {
 	return []check.Finding{f}
 }
 
-// machineOf is the Machine of the node: OpenShift's, or that of Cluster API.
+// machineOf returns the node's Machine, from OpenShift or Cluster API.
 func machineOf(node *corev1.Node) (resource, namespace, name string, ok bool) {
 	namespace, name, ok = strings.Cut(node.Annotations["machine.openshift.io/machine"], "/")
 	if ok {
@@ -115,8 +114,8 @@ func (n *Node) otherAutoscaler() (string, bool) {
 	return "", false
 }
 
-// claims is how many NodeClaims there are.
-func (n *Node) claims() int {
+// nodeClaimCount is how many NodeClaims there are.
+func (n *Node) nodeClaimCount() int {
 	total := len(n.Unlaunched)
 	for _, n := range n.Karpenter.Nodes {
 		if n.NodeClaim != nil {

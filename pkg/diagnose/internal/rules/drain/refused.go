@@ -13,11 +13,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-func init() { nodeRule(evictionRefused, report.PDBBlocks, report.SeveralPDBs) }
+func init() { nodeRule(evictionRejected, report.PDBBlocks, report.SeveralPDBs) }
 
-// Refused are the pods that the eviction API refuses by their PodDisruptionBudgets,
-// whoever asks.
-func (n *Node) Refused() []check.Finding {
+// BlockedByPDBs reports the pods whose eviction the API server rejects because of their PodDisruptionBudgets.
+func (n *Node) BlockedByPDBs() []check.Finding {
 	var out []check.Finding
 	pods := map[*policyv1.PodDisruptionBudget][]string{}
 	for _, h := range n.Budgeted() {
@@ -52,22 +51,22 @@ func (n *Node) Refused() []check.Finding {
 	}
 	for i := 0; i < len(n.PDBs) && len(pods) > 0; i++ {
 		if held := pods[&n.PDBs[i]]; len(held) > 0 {
-			out = append(out, n.PDBFinding(&n.PDBs[i], held, n.policyIgnored(&n.PDBs[i])))
+			out = append(out, n.PDBFinding(&n.PDBs[i], held, n.unhealthyPolicyIgnoredText(&n.PDBs[i])))
 		}
 	}
 	return out
 }
 
-func (n *Node) policyIgnored(pdb *policyv1.PodDisruptionBudget) string {
+func (n *Node) unhealthyPolicyIgnoredText(pdb *policyv1.PodDisruptionBudget) string {
 	if n.Considered() == nil || !scaledown.AlwaysAllowsUnhealthyEviction(pdb) {
 		return ""
 	}
 	return "; Cluster Autoscaler ignores unhealthyPodEvictionPolicy"
 }
 
-// evictionRefused: on a node that is not Karpenter's the eviction API refuses pods by their PodDisruptionBudgets,
-// whoever asks: the Cluster Autoscaler, or a person. Of a cordoned node it does not matter who else may remove it.
-func evictionRefused(n *Node) []check.Finding {
+// evictionRejected reports pods whose PodDisruptionBudgets block their eviction by Cluster Autoscaler or a person, on a node that is not
+// Karpenter's. For a cordoned node, it does not matter who manages it.
+func evictionRejected(n *Node) []check.Finding {
 	cordoned := n.NotKarpenters() && n.State.Node.Spec.Unschedulable
 	if n.PDBsErr != nil {
 		return nil
@@ -75,5 +74,5 @@ func evictionRefused(n *Node) []check.Finding {
 	if n.Autoscaled() == nil && !n.Unmanaged() && !cordoned {
 		return nil
 	}
-	return n.Refused()
+	return n.BlockedByPDBs()
 }

@@ -11,8 +11,8 @@ import (
 
 func init() { nodeRule(volumeZone, report.VolumeZone) }
 
-// volumeZone: a volume keeps a pod in its zone. Nodes elsewhere pass every other check, and those in the zone fail one. For the nodes
-// of an autoscaler its own simulation says so.
+// volumeZone reports a pod that a volume keeps in its zone: nodes elsewhere pass every other check, and those in the zone fail one. For an
+// autoscaler's nodes, its own simulation reports this.
 func volumeZone(n *Node) []check.Finding {
 	if !n.NotKarpenters() || n.Considered() != nil {
 		return nil
@@ -21,14 +21,14 @@ func volumeZone(n *Node) []check.Finding {
 	for _, pod := range answer.Stuck() {
 		for _, r := range pod.Reasons {
 			if r.Check == placement.VolumeZone {
-				return []check.Finding{n.keptInZone(answer, pod, r)}
+				return []check.Finding{n.volumeZoneFinding(answer, pod, r)}
 			}
 		}
 	}
 	return nil
 }
 
-func (n *Node) keptInZone(answer *placement.Answer, pod placement.Pod, r placement.Reason) check.Finding {
+func (n *Node) volumeZoneFinding(answer *placement.Answer, pod placement.Pod, r placement.Reason) check.Finding {
 	elsewhere := pod.Failed[placement.VolumeZone]
 	inZone := answer.Targets - elsewhere
 	rest := fmt.Sprintf("the other %s fails another scheduling check", check.Plural(inZone, "node"))

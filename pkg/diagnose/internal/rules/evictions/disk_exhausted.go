@@ -40,7 +40,7 @@ func diskExhausted(n *facts.Node) []check.Finding {
 		f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("the kubelet has no eviction threshold for %s, so it evicts no pods", s.Name)))
 		f.Because = append(f.Because, n.ConfigEvidence("evictionHard", check.Join(nodepressure.SignalsWithThresholds(n)), "no threshold for "+s.Name))
 	}
-	f.Remedies = append(unguardedDiskRemedies(n, s.CountsInodes()), check.Remedy{
+	f.Remedies = append(diskWithoutThresholdFixes(n, s.CountsInodes()), check.Remedy{
 		Summary: fmt.Sprintf("Set an evictionHard threshold for %s, so that the kubelet deletes unused images and evicts pods in time.", s.Name),
 		Effect:  "Setting evictionHard replaces all defaults, so list every signal that you need.",
 	})
@@ -60,7 +60,7 @@ func pidsExhausted(n *facts.Node) []check.Finding {
 		f := check.NewFinding(report.PIDsLimitReached, report.Proven, n.Subject(), fmt.Sprintf(
 			"The node has %d of %d PIDs available. Starting a process or thread on it fails.", max(s.Available, 0), s.Capacity), s.Evidence...)
 		f.Headline = fmt.Sprintf("only %d of %d PIDs are available", max(s.Available, 0), s.Capacity)
-		f.Remedies = []check.Remedy{findForker}
+		f.Remedies = []check.Remedy{findProcessLeakFix}
 		if whose, count, ok := podWithMostProcesses(n); ok {
 			f.Figures = []report.Figure{{Name: "largest", Text: fmt.Sprintf("%d processes in pod %s", count, whose)}}
 		}

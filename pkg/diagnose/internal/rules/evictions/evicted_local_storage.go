@@ -17,10 +17,9 @@ import (
 
 func init() { podRule(evictedLocalStorage, report.EvictedLocalStorage) }
 
-// evictedLocalStorage speaks of a pod that the kubelet ended because of a limit
-// of its own for the node's disk, whatever room the node had: sizeLimit of an
-// emptyDir volume, limits.ephemeral-storage of one container, or of all together
-// (kubelet 1.34 to 1.38, localStorageEviction).
+// evictedLocalStorage reports a pod that the kubelet evicted for exceeding its own local storage limit, regardless of the node's free
+// space: the sizeLimit of an emptyDir volume, or limits.ephemeral-storage of one container or of all together (kubelet 1.34 to 1.38,
+// localStorageEviction).
 func evictedLocalStorage(pod *facts.Pod) []check.Finding {
 	evicted, ok := nodepressure.LastEviction(pod)
 	if !ok || !evicted.Done {
@@ -28,7 +27,7 @@ func evictedLocalStorage(pod *facts.Pod) []check.Finding {
 	}
 	subject := pod.Subject("")
 	counted := ""
-	limit := asLimit(evicted.Limit)
+	limit := formatLimit(evicted.Limit)
 	var because []report.Evidence
 	var arithmetic string
 	var remedies []check.Remedy
@@ -45,14 +44,14 @@ func evictedLocalStorage(pod *facts.Pod) []check.Finding {
 			if v.EmptyDir.SizeLimit != nil {
 				size = v.EmptyDir.SizeLimit.String()
 			}
-			because = append(because, pod.PodField(fmt.Sprintf("spec.volumes[%d].emptyDir.sizeLimit", i), size, "volume "+v.Name+mediumText(v.EmptyDir.Medium)+mountedBy(pod, v.Name)))
+			because = append(because, pod.PodField(fmt.Sprintf("spec.volumes[%d].emptyDir.sizeLimit", i), size, "volume "+v.Name+mediumText(v.EmptyDir.Medium)+writersText(pod, v.Name)))
 		}
 		remedies = check.Remedy{Summary: fmt.Sprintf("Raise the sizeLimit of volume %s.", evicted.Volume)}.WithInstead("Write the data to a PersistentVolumeClaim.")
 		if evicted.Volume == "" {
 			headline = "an emptyDir volume exceeded its sizeLimit"
 			remedies[0].Summary = "Raise the sizeLimit of the busiest emptyDir volume."
-		} else if size, ok := twice(limit); ok {
-			remedies = []check.Remedy{doubleSizeLimit(pod, evicted.Volume, size)}
+		} else if size, ok := parseAndDouble(limit); ok {
+			remedies = []check.Remedy{raiseSizeLimitFix(pod, evicted.Volume, size)}
 		}
 		remedies[0].Effect = "The kubelet measures usage at most every 10s and evicts the whole pod. sizeLimit does not block writes, except with medium: Memory, where it sets the tmpfs size."
 	case eviction.PodStorageLimit:
@@ -73,7 +72,7 @@ func evictedLocalStorage(pod *facts.Pod) []check.Finding {
 			only = of[0]
 			headline = fmt.Sprintf("the pod exceeded %s of ephemeral-storage, the limit set only on %s", limit, only)
 		}
-		remedies = moreStorage(pod, only, limit, "Raise limits.ephemeral-storage of the container that writes the most. The kubelet does not report which container that is.")
+		remedies = doubleStorageLimitFixes(pod, only, limit, "Raise limits.ephemeral-storage of the container that writes the most. The kubelet does not report which container that is.")
 		remedies[0].Effect = "The sum of the containers' limits applies to the whole pod, including emptyDir volumes."
 	case eviction.ContainerStorageLimit:
 		counted = "the writable layer and logs"
@@ -87,7 +86,7 @@ func evictedLocalStorage(pod *facts.Pod) []check.Finding {
 				because = append(because, pod.PodField(container.Field("spec")+".resources.limits.ephemeral-storage", check.QuantityOrNone(container.Resources.Limits, corev1.ResourceEphemeralStorage), ""))
 			}
 		}
-		remedies = moreStorage(pod, evicted.Container, limit, "Raise limits.ephemeral-storage of container "+evicted.Container+".")
+		remedies = doubleStorageLimitFixes(pod, evicted.Container, limit, "Raise limits.ephemeral-storage of container "+evicted.Container+".")
 		remedies[0].Effect = "Volumes count toward the pod's total limit, but not toward a single container's limit."
 	default:
 		return nil
@@ -110,7 +109,8 @@ func evictedLocalStorage(pod *facts.Pod) []check.Finding {
 	return []check.Finding{f}
 }
 
-// runningWithStorageLimit leaves out init containers, which have ended, and whose limits are not added to the pod's.
+// runningWithStorageLimit names the containers with an ephemeral-storage limit. It leaves out init containers, which have exited, and whose
+// limits are not added to the pod's.
 func runningWithStorageLimit(pod *facts.Pod) (names []string) {
 	for _, container := range pod.Containers() {
 		if _, limited := container.Resources.Limits[corev1.ResourceEphemeralStorage]; limited && (!container.Init || container.Sidecar) {
@@ -120,19 +120,19 @@ func runningWithStorageLimit(pod *facts.Pod) (names []string) {
 	return names
 }
 
-// moreStorage doubles a container's limit for the node's disk; otherwise is what to do
-// where the limit cannot be read, or is not one container's.
-func moreStorage(pod *facts.Pod, container, limit, otherwise string) []check.Remedy {
-	size, ok := twice(limit)
+// doubleStorageLimitFixes doubles a container's ephemeral-storage limit. otherwise is the advice if the limit cannot be parsed, or does not
+// belong to one container.
+func doubleStorageLimitFixes(pod *facts.Pod, container, limit, otherwise string) []check.Remedy {
+	size, ok := parseAndDouble(limit)
 	if !ok || container == "" {
 		return check.Remedy{Summary: otherwise}.WithInstead("Keep fewer temporary files and logs in the container.")
 	}
 	return []check.Remedy{fix.Change(pod, container, "Raise limits.ephemeral-storage. The size is a guess, so check usage afterwards.", nil, corev1.ResourceList{corev1.ResourceEphemeralStorage: size})}
 }
 
-// asLimit is a limit of the kubelet's message as people write it: the kubelet adds up the
-// containers' limits, and gives 1Gi as 1073741824.
-func asLimit(text string) string {
+// formatLimit formats a limit from the kubelet's message as a manifest would. The kubelet adds up the containers' limits, and prints 1Gi as
+// 1073741824.
+func formatLimit(text string) string {
 	q, err := resource.ParseQuantity(text)
 	if err != nil {
 		return text
@@ -143,8 +143,8 @@ func asLimit(text string) string {
 	return text
 }
 
-// twice is double a limit.
-func twice(text string) (resource.Quantity, bool) {
+// parseAndDouble returns twice the quantity in text.
+func parseAndDouble(text string) (resource.Quantity, bool) {
 	q, err := resource.ParseQuantity(text)
 	if err != nil || q.Sign() <= 0 {
 		return q, false
@@ -161,8 +161,8 @@ func mediumText(m corev1.StorageMedium) string {
 	return ", medium " + string(m)
 }
 
-// mountedBy names the containers that can write to a volume.
-func mountedBy(pod *facts.Pod, volume string) string {
+// writersText names the containers that can write to a volume.
+func writersText(pod *facts.Pod, volume string) string {
 	var names []string
 	for _, container := range pod.Containers() {
 		for _, m := range container.VolumeMounts {

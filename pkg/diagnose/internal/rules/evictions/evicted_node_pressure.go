@@ -24,14 +24,12 @@ import (
 
 func init() { podRule(evictedNodePressure, report.EvictedNodePressure) }
 
-// evictedNodePressure speaks of a pod that the kubelet ended, or refused, because
-// the node was short of memory, disk space, inodes or process numbers (kubelet 1.34 to
-// 1.37, eviction manager). Only a pod that has ended was evicted; the
-// event alone is an attempt.
+// evictedNodePressure reports a pod that the kubelet evicted or rejected because the node was low on memory, disk space, inodes or PIDs
+// (kubelet 1.34 to 1.37, eviction manager). Only a terminated pod counts as evicted; the event alone is an attempt.
 func evictedNodePressure(pod *facts.Pod) []check.Finding {
 	evicted, ok := nodepressure.LastEviction(pod)
 	if !ok {
-		return namesakeEvicted(pod)
+		return predecessorEvicted(pod)
 	}
 	if !evicted.Done {
 		return nil
@@ -43,9 +41,9 @@ func evictedNodePressure(pod *facts.Pod) []check.Finding {
 	return nil
 }
 
-// namesakeEvicted speaks of the pod that had this one's name before, as a StatefulSet makes them. Only its events are left.
-func namesakeEvicted(pod *facts.Pod) []check.Finding {
-	events := evictionsOfName(pod)
+// predecessorEvicted reports the eviction of an earlier pod with the same name, as in a StatefulSet. Only its events are left.
+func predecessorEvicted(pod *facts.Pod) []check.Finding {
+	events := evictionEventsByPodName(pod)
 	for _, e := range slices.Backward(events) {
 		eviction := nodepressure.Eviction{Message: eviction.ParseMessage(e.Message), At: facts.LastSeen(e)}
 
@@ -59,9 +57,9 @@ func namesakeEvicted(pod *facts.Pod) []check.Finding {
 			f.Severity = report.Warning
 			f.Harm = float64(n)
 			f.Headline = check.Headline(fmt.Sprintf("evicted %d times: %s", n, eviction.Headline()))
-			f.Remedies = evictionRemedies(pod.Node, eviction)
+			f.Remedies = evictionFixes(pod.Node, eviction)
 		}
-		if more, ok := requestUse(pod, eviction); ok {
+		if more, ok := requestAboveUsageFixes(pod, eviction); ok {
 			f.Remedies = more
 		}
 		return []check.Finding{f}
@@ -82,7 +80,7 @@ func evictedFinding(pod *facts.Pod, evicted nodepressure.Eviction) check.Finding
 	if who := evicted.ConsumersText(); who != "" {
 		summary += "; " + who
 	}
-	rank, because := rank(pod, evicted)
+	rank, because := explainEvictionRank(pod, evicted)
 	if rank != "" {
 		summary += "; " + rank
 	}
@@ -93,14 +91,14 @@ func evictedFinding(pod *facts.Pod, evicted nodepressure.Eviction) check.Finding
 	if evicted.Kind == eviction.Unknown {
 		f.Cap(report.Likely)
 	}
-	f.Headline, _ = shortage(pod.Node, evicted)
+	f.Headline, _ = describeShortage(pod.Node, evicted)
 	f.Figures = evictionFigures(pod, evicted)
 	f.Because = append(evictionEvidence(pod, evicted), because...)
 	addSignal(pod.Node, &f, evicted)
-	f.Because = append(f.Because, noOOM(pod)...)
-	f.Remedies = evictionRemedies(pod.Node, evicted)
+	f.Because = append(f.Because, oomKillEvidence(pod)...)
+	f.Remedies = evictionFixes(pod.Node, evicted)
 	if disk, ok := freedSince(pod.Node, evicted); ok {
-		disk.describe(pod, evicted, &f)
+		disk.addTo(pod, evicted, &f)
 	}
 	if evicted.Resource == string(corev1.ResourceMemory) && len(evicted.Consumers) == 0 && evicted.Threshold != "" && signal != nodepressure.SignalAllocatable && alloc.QOSClass(pod.Object, pod.Rules) == corev1.PodQOSGuaranteed {
 		f.Remedies = []check.Remedy{{Summary: "Free memory on the node. A Guaranteed pod is evicted only because of other usage, such as system services."}, check.Instead("To have other pods evicted first, raise the pod's priority."), check.Instead("If the eviction threshold is higher than the node needs, lower it.")}
@@ -119,41 +117,41 @@ func evictedFinding(pod *facts.Pod, evicted nodepressure.Eviction) check.Finding
 			f.Remedies = append([]check.Remedy{beside.remedy}, f.Remedies...)
 		}
 	}
-	if lower, because, ok := strictThreshold(pod.Node, nodepressure.IdentifySignal(pod.Node, evicted).Signals...); ok {
-		if _, sized := requestUse(pod, evicted); sized && !evicted.IsForDisk() {
+	if lower, because, ok := lowerThresholdFix(pod.Node, nodepressure.IdentifySignal(pod.Node, evicted).Signals...); ok {
+		if _, sized := requestAboveUsageFixes(pod, evicted); sized && !evicted.IsForDisk() {
 			lower.Alternative = true
 		}
 		f.Remedies = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}
 		f.Because = append(f.Because, because)
 	}
-	if own, ok := ownDoing(evicted); ok {
+	if own, ok := fixesForCulpritPod(evicted); ok {
 		f.Remedies = own
 	}
-	f.Remedies = withRequest(pod, evicted, f.Remedies)
-	if n := evictionCount(pod); n > 1 && len(evictionsOfName(pod)) > 1 {
+	f.Remedies = withRequestFix(pod, evicted, f.Remedies)
+	if n := evictionCount(pod); n > 1 && len(evictionEventsByPodName(pod)) > 1 {
 		f.Headline = check.Headline(fmt.Sprintf("evicted %d times: %s", n, f.Headline))
 	}
 	diagnosis.CountOtherFailures(pod, &f)
 	return f
 }
 
-// withRequest adds the answer to why this pod was chosen: it was above its request. That leads unless other usage filled the disk,
-// where a request only has the kubelet evict another pod.
-func withRequest(pod *facts.Pod, eviction nodepressure.Eviction, remedies []check.Remedy) []check.Remedy {
-	request, ok := requestUse(pod, eviction)
+// withRequestFix adds a higher request to the fixes, because the kubelet chose this pod for exceeding its request. That fix comes first,
+// unless something else filled the disk: a request then only makes the kubelet evict another pod.
+func withRequestFix(pod *facts.Pod, eviction nodepressure.Eviction, remedies []check.Remedy) []check.Remedy {
+	request, ok := requestAboveUsageFixes(pod, eviction)
 	switch {
 	case !ok:
 		return remedies
 	case !eviction.IsForDisk():
 		remedies = slices.DeleteFunc(remedies, func(r check.Remedy) bool { return len(r.Steps) == 0 && !r.Alternative })
-	case !eviction.PodCausedPressure() && (eviction.Threshold != "" || !wroteMuch(pod, eviction)):
-		return append(remedies, diskRequestInstead(pod, eviction)...)
+	case !eviction.PodCausedPressure() && (eviction.Threshold != "" || !usedMuchDisk(pod, eviction)):
+		return append(remedies, diskRequestAlternative(pod, eviction)...)
 	}
 	return append(request, remedies...)
 }
 
-// wroteMuch says whether the pod held so much of the disk that it matters. Old kubelets do not say how much was missing.
-func wroteMuch(pod *facts.Pod, eviction nodepressure.Eviction) bool {
+// usedMuchDisk reports whether the pod used a significant part of the disk. Old kubelets do not report how much space was missing.
+func usedMuchDisk(pod *facts.Pod, eviction nodepressure.Eviction) bool {
 	disk, _ := nodepressure.Capacity(pod.Node, "nodefs.available")
 	much := max(1<<30, disk/100)
 	consumer, ok := eviction.LargestConsumer()
@@ -161,7 +159,7 @@ func wroteMuch(pod *facts.Pod, eviction nodepressure.Eviction) bool {
 	return ok && err == nil && used.Value() >= much
 }
 
-// evictionFigures are when it was, how far the node was down, and what the pod used.
+// evictionFigures shows when the eviction happened, how little the node had left, and what the pod used.
 func evictionFigures(pod *facts.Pod, eviction nodepressure.Eviction) []report.Figure {
 	var out []report.Figure
 	if !eviction.At.IsZero() {
@@ -175,7 +173,7 @@ func evictionFigures(pod *facts.Pod, eviction nodepressure.Eviction) []report.Fi
 		if consumer.Pod {
 			text = fmt.Sprintf("%s, with a request of %s", eviction.FormatAmount(consumer.Usage), eviction.FormatAmount(consumer.Request))
 		}
-		if unit := counted[eviction.Resource]; unit != "" {
+		if unit := countedResources[eviction.Resource]; unit != "" {
 			text = fmt.Sprintf("%s %s by %s", eviction.FormatAmount(consumer.Usage), unit, consumer.Name)
 		}
 		for _, other := range eviction.Consumers {
@@ -184,17 +182,17 @@ func evictionFigures(pod *facts.Pod, eviction nodepressure.Eviction) []report.Fi
 				break
 			}
 		}
-		most := atMost(pod, eviction)
+		most := withUnlistedContainers(pod, eviction)
 		if eviction.IsForDisk() && !consumer.Pod && hasEmptyDir(pod) {
 			text += "; emptyDir usage is additional and not reported"
-		} else if eviction.IsForDisk() && ((eviction.Threshold != "" && !most.PodCausedPressure()) || (eviction.Threshold == "" && !wroteMuch(pod, most))) {
+		} else if eviction.IsForDisk() && ((eviction.Threshold != "" && !most.PodCausedPressure()) || (eviction.Threshold == "" && !usedMuchDisk(pod, most))) {
 			if used, _ := resource.ParseQuantity(consumer.Usage); used.Value() < 10<<20 && eviction.Resource != "inodes" {
 				text += ": too little to have filled the disk"
 			} else {
 				text += ": other usage also filled the disk"
 			}
 		}
-		if eviction.Resource == string(corev1.ResourceMemory) && usedLittle(pod, most) {
+		if eviction.Resource == string(corev1.ResourceMemory) && usedLittleMemory(pod, most) {
 			text += ": other workloads filled the node"
 		}
 		out = append(out, report.Figure{Name: "usage", Text: text})
@@ -212,11 +210,12 @@ func hasEmptyDir(pod *facts.Pod) bool {
 	})
 }
 
-// counted are resources that are no sizes, and nobody can ask for.
-var counted = map[string]string{"pids": "processes", "inodes": "files"}
+// countedResources are the resources that are counts instead of sizes, and that a pod cannot request.
+var countedResources = map[string]string{"pids": "processes", "inodes": "files"}
 
-// atMost adds the containers that the kubelet does not list, as they stayed below their requests: each may have used that much.
-func atMost(pod *facts.Pod, evicted nodepressure.Eviction) nodepressure.Eviction {
+// withUnlistedContainers adds the containers that the kubelet does not list because they stayed below their requests. Each may have used up
+// to its request.
+func withUnlistedContainers(pod *facts.Pod, evicted nodepressure.Eviction) nodepressure.Eviction {
 	listed := evicted.Consumers
 	evicted.Consumers = slices.Clone(listed)
 	for _, container := range pod.Containers() {
@@ -228,8 +227,8 @@ func atMost(pod *facts.Pod, evicted nodepressure.Eviction) nodepressure.Eviction
 	return evicted
 }
 
-// usedLittle says whether the pod held so little memory that any node is filled by others.
-func usedLittle(pod *facts.Pod, eviction nodepressure.Eviction) bool {
+// usedLittleMemory reports whether the pod used so little memory that other pods must have filled the node.
+func usedLittleMemory(pod *facts.Pod, eviction nodepressure.Eviction) bool {
 	least := int64(2 << 30) // of a node
 	if pod.Node.Object != nil && !pod.Node.Object.Status.Capacity.Memory().IsZero() {
 		least = pod.Node.Object.Status.Capacity.Memory().Value()
@@ -243,27 +242,27 @@ func usedLittle(pod *facts.Pod, eviction nodepressure.Eviction) bool {
 	return used > 0 && used < least/20
 }
 
-// mostOfNode says whether so many bytes are more than half of the node's memory.
-func mostOfNode(pod *facts.Pod, bytes int64) bool {
+// exceedsHalfOfNodeMemory says whether so many bytes are more than half of the node's memory.
+func exceedsHalfOfNodeMemory(pod *facts.Pod, bytes int64) bool {
 	return pod.Node.Object != nil && !pod.Node.Object.Status.Capacity.Memory().IsZero() && bytes > pod.Node.Object.Status.Capacity.Memory().Value()/2
 }
 
-func unlimited(pod *facts.Pod, container string) bool {
+func lacksMemoryLimit(pod *facts.Pod, container string) bool {
 	return slices.ContainsFunc(pod.Containers(), func(containerFacts facts.Container) bool {
 		return containerFacts.Name == container && containerFacts.Resources.Limits.Memory().IsZero()
 	})
 }
 
-// findForker is for a node that runs out of process numbers.
-var findForker = check.Remedy{Action: report.ActionNext, Summary: "Find the pod that leaks processes or threads. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs."}
+// findProcessLeakFix is the fix for a node that runs out of PIDs.
+var findProcessLeakFix = check.Remedy{Action: report.ActionNext, Summary: "Find the pod that leaks processes or threads. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs."}
 
-func evictionRemedies(n *facts.Node, evicted nodepressure.Eviction) []check.Remedy {
+func evictionFixes(n *facts.Node, evicted nodepressure.Eviction) []check.Remedy {
 	switch {
 	case evicted.Kind == eviction.NodeCondition:
 		const effect = "The condition remains for evictionPressureTransitionPeriod (5m by default) after the pressure clears."
 		switch {
 		case strings.Contains(evicted.Conditions, string(corev1.NodeDiskPressure)):
-			remedies := diskRemedies(n, false)
+			remedies := fullDiskFixes(n, false)
 			r := &remedies[0]
 			r.Summary = "Free disk space on the node, which admits only critical pods until then. " + r.Summary
 			r.Effect = effect
@@ -281,26 +280,26 @@ func evictionRemedies(n *facts.Node, evicted nodepressure.Eviction) []check.Reme
 			Effect:   "Pods below their request are evicted only after all pods above theirs.",
 			Cautions: report.Warn(report.CautionSideEffect, "The evicted pod may not be the one that filled the node: the kubelet ranks by priority and usage above the request, not by size."),
 		}}
-		if lower, ok := reservationRemedy(n); ok && nodepressure.IdentifySignal(n, evicted).Signal() == nodepressure.SignalAllocatable {
+		if lower, ok := lowerReservationFix(n); ok && nodepressure.IdentifySignal(n, evicted).Signal() == nodepressure.SignalAllocatable {
 			out = append(out, lower)
 		}
 		return out
-	case onOwnImageDisk(n, nodepressure.IdentifySignal(n, evicted)):
-		return imageDiskRemedies(n)
+	case isSeparateImageFsSignal(n, nodepressure.IdentifySignal(n, evicted)):
+		return imageDiskFixes(n)
 	case evicted.IsForDisk():
 		if disk, freed := freedSince(n, evicted); freed {
-			return disk.remedies()
+			return disk.fixes()
 		}
-		return diskRemedies(n, evicted.Resource == "inodes")
+		return fullDiskFixes(n, evicted.Resource == "inodes")
 	}
 	if evicted.Resource == "pids" {
-		return []check.Remedy{findForker}
+		return []check.Remedy{findProcessLeakFix}
 	}
 	return []check.Remedy{{Action: report.ActionNext, Summary: "Find what uses the resource on the node, and raise the priority of pods that must not be evicted."}}
 }
 
-// newBarePod is a pod of which only the API is asked.
-func newBarePod(n *facts.Node, pod *corev1.Pod) *facts.Pod {
+// podWithoutCgroups returns the facts of a pod from the API alone.
+func podWithoutCgroups(n *facts.Node, pod *corev1.Pod) *facts.Pod {
 	return facts.NewPodWithoutCgroups(n, pod)
 }
 
@@ -308,8 +307,8 @@ func newBarePod(n *facts.Node, pod *corev1.Pod) *facts.Pod {
 // the kubelet waits that long for the pod to be gone (podCleanupTimeout).
 const evictionGrace = 30 * time.Second
 
-// ownDoing is what to do about a pod that held most of what was missing of a resource that nobody can ask for.
-func ownDoing(eviction nodepressure.Eviction) ([]check.Remedy, bool) {
+// fixesForCulpritPod returns the fixes for a pod that itself caused a shortage of PIDs or inodes, which cannot be requested.
+func fixesForCulpritPod(eviction nodepressure.Eviction) ([]check.Remedy, bool) {
 	consumer, ok := eviction.LargestConsumer()
 	if !ok || !eviction.PodCausedPressure() {
 		return nil, false

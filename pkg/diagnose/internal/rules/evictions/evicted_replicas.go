@@ -33,38 +33,38 @@ var SizeAfterEvictions = check.Combiner[*facts.Pod]{Combine: func(pod *facts.Pod
 	if own := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Code == code }); own >= 0 { // which has the size
 		findings[own].Explains = append(findings[own].Explains, report.WorkloadEvicted)
 	} else if code == report.EvictedLocalStorage {
-		findings[i].Remedies = withStorageLimit(pod, findings[i].Remedies)
+		findings[i].Remedies = withStorageLimitFix(pod, findings[i].Remedies)
 	} else if eviction, ok := largestEviction(pod); ok {
-		findings[i].Remedies = withRequest(pod, eviction, findings[i].Remedies)
+		findings[i].Remedies = withRequestFix(pod, eviction, findings[i].Remedies)
 	}
 	return findings
 }}
 
-// withStorageLimit replaces the advice by a change of the limit for which a replica was last evicted, if the message names it.
-func withStorageLimit(pod *facts.Pod, advice []check.Remedy) []check.Remedy {
+// withStorageLimitFix replaces the advice by a change of the limit for which a replica was last evicted, if the message names it.
+func withStorageLimitFix(pod *facts.Pod, advice []check.Remedy) []check.Remedy {
 	log := removals.Read(pod.Snap, pod.At)
 	for _, r := range slices.Backward(log.PodRemovalsOfWorkload(log.WorkloadOf(pod.Object))) {
 		if r.Cause != trace.StorageLimit {
 			continue
 		}
 		message := eviction.ParseMessage(r.Own.Event.Message)
-		limit := asLimit(message.Limit)
-		size, known := twice(limit)
+		limit := formatLimit(message.Limit)
+		size, known := parseAndDouble(limit)
 		hasVolume := slices.ContainsFunc(pod.Object.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == message.Volume && v.EmptyDir != nil })
 		_, hasContainer := pod.ContainerNamed(message.Container)
 		switch {
 		case known && hasVolume:
-			return []check.Remedy{doubleSizeLimit(pod, message.Volume, size)}
+			return []check.Remedy{raiseSizeLimitFix(pod, message.Volume, size)}
 		case known && hasContainer:
-			return moreStorage(pod, message.Container, limit, advice[0].Summary)
+			return doubleStorageLimitFixes(pod, message.Container, limit, advice[0].Summary)
 		}
 		break
 	}
 	return advice
 }
 
-// doubleSizeLimit raises the sizeLimit of an emptyDir volume to size.
-func doubleSizeLimit(pod *facts.Pod, volume string, size resource.Quantity) check.Remedy {
+// raiseSizeLimitFix raises the sizeLimit of an emptyDir volume to size.
+func raiseSizeLimitFix(pod *facts.Pod, volume string, size resource.Quantity) check.Remedy {
 	remedy := fix.ChangeVolume(pod, volume, fmt.Sprintf("Raise sizeLimit to %s. The size is a guess, so check usage afterwards.", size.String()), size)
 	if all := resourcehelper.PodLimits(pod.Object, resourcehelper.PodResourcesOptions{})[corev1.ResourceEphemeralStorage]; !all.IsZero() && all.Cmp(size) <= 0 {
 		remedy.Summary += fmt.Sprintf(" Also raise limits.ephemeral-storage (%s), which includes the volume.", all.String())

@@ -13,7 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// evictionEvidence quotes status, event and what the node says of it.
+// evictionEvidence quotes the pod's status, the event, and the node's data about an eviction.
 func evictionEvidence(pod *facts.Pod, evicted nodepressure.Eviction) []report.Evidence {
 	var out []report.Evidence
 	s := pod.Object.Status
@@ -58,8 +58,7 @@ func evictionEvidence(pod *facts.Pod, evicted nodepressure.Eviction) []report.Ev
 	return out
 }
 
-// thresholdEvidence is the threshold of the configuration that the message
-// names.
+// thresholdEvidence quotes the configured threshold that the message refers to.
 func thresholdEvidence(pod *facts.Pod, eviction nodepressure.Eviction) []report.Evidence {
 	threshold := nodepressure.IdentifySignal(pod.Node, eviction).Threshold
 	if threshold == nil {
@@ -72,17 +71,16 @@ func thresholdEvidence(pod *facts.Pod, eviction nodepressure.Eviction) []report.
 	return []report.Evidence{pod.ConfigEvidence(threshold.Field, threshold.Text, "the threshold that was met; "+means)}
 }
 
-// atHardThreshold says whether the kubelet gave the pod no time of its own to end.
+// atHardThreshold reports whether a hard threshold caused the eviction, so that the pod's own grace period did not apply.
 func atHardThreshold(pod *facts.Pod, eviction nodepressure.Eviction) bool {
 	threshold := nodepressure.IdentifySignal(pod.Node, eviction).Threshold
 	return threshold != nil && !threshold.Soft
 }
 
-// rank says why this pod: by the kubelet's own list in its log, or by what the
-// event shows of the rule.
-func rank(pod *facts.Pod, evicted nodepressure.Eviction) (string, []report.Evidence) {
+// explainEvictionRank says why the kubelet chose this pod, from the ranking in its log or else from the event.
+func explainEvictionRank(pod *facts.Pod, evicted nodepressure.Eviction) (string, []report.Evidence) {
 	name := pod.Object.Namespace + "/" + pod.Object.Name
-	if list, line, ok := rankedInLog(pod.Node, evicted.At); ok {
+	if list, line, ok := rankingFromLog(pod.Node, evicted.At); ok {
 		if i := slices.Index(list, name); i >= 0 {
 			const most = 5
 			return fmt.Sprintf("the kubelet ranked it %d of %d", i+1, len(list)), []report.Evidence{{Source: "kubelet:log", Field: fmt.Sprintf("line %d, pods ranked for eviction", line),
@@ -100,9 +98,8 @@ func rank(pod *facts.Pod, evicted nodepressure.Eviction) (string, []report.Evide
 	return "", nil
 }
 
-// rankedInLog is the last list of pods that the kubelet's log has up to 30 s
-// after a moment, and not more than a minute before it.
-func rankedInLog(n *facts.Node, at time.Time) (pods []string, line int, ok bool) {
+// rankingFromLog returns the last eviction ranking in the kubelet's log from a minute before a given time until 30s after it.
+func rankingFromLog(n *facts.Node, at time.Time) (pods []string, line int, ok bool) {
 	if at.IsZero() {
 		return nil, 0, false
 	}
@@ -141,9 +138,8 @@ func logTime(line string) (time.Time, error) {
 	return t, err
 }
 
-// noOOM sets the eviction apart from an OOM kill, with what the pod's counters
-// and containers show.
-func noOOM(pod *facts.Pod) []report.Evidence {
+// oomKillEvidence distinguishes the eviction from an OOM kill, with the pod's counters and its containers' exits.
+func oomKillEvidence(pod *facts.Pod) []report.Evidence {
 	var out []report.Evidence
 	if pod.GroupsErr == nil {
 		events, err := pod.Groups.Pod.MemoryEvents()

@@ -13,8 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// loggedRound is the eviction manager's last reclaim attempt in the kubelet's log.
-type loggedRound struct {
+// reclaimAttempt is the eviction manager's last reclaim attempt in the kubelet's log.
+type reclaimAttempt struct {
 	nodepressure.Eviction
 	line     string
 	pod      string // the evicted pod
@@ -26,7 +26,7 @@ var (
 	loggedResource = lazyregexp.New(`to reclaim(?:" resourceName="?| )([A-Za-z-]{1,30})`)
 )
 
-func lastRound(n *facts.Node) (r loggedRound, ok bool) {
+func lastReclaimAttempt(n *facts.Node) (r reclaimAttempt, ok bool) {
 	for _, line := range n.LastOfKubelet() {
 		if !strings.Contains(line, "viction manager: ") {
 			continue
@@ -45,7 +45,7 @@ func lastRound(n *facts.Node) (r loggedRound, ok bool) {
 }
 
 // addReclaimOutcome adds the outcome of the attempt to a finding.
-func addReclaimOutcome(n *facts.Node, f *check.Finding, r loggedRound) {
+func addReclaimOutcome(n *facts.Node, f *check.Finding, r reclaimAttempt) {
 	f.Because = append(f.Because, facts.KubeletLogEvidence(r.line, "the kubelet started reclaiming"))
 	if r.pod != "" {
 		f.Figures = append(f.Figures, report.Figure{Name: "evicted", Text: "pod " + r.pod})
@@ -59,9 +59,9 @@ func addReclaimOutcome(n *facts.Node, f *check.Finding, r loggedRound) {
 	}
 }
 
-// evictedByLog reports node pressure that only the kubelet's log shows, so its age is unknown.
-func evictedByLog(n *facts.Node) []check.Finding {
-	r, ok := lastRound(n)
+// pressureFromLog reports node pressure that only the kubelet's log shows, so its age is unknown.
+func pressureFromLog(n *facts.Node) []check.Finding {
+	r, ok := lastReclaimAttempt(n)
 	if !ok || len(n.EventsOf(n.IsNodeEvent, "EvictionThresholdMet")) > 0 || len(nodeEvictions(n)) > 0 {
 		return nil
 	}
@@ -69,7 +69,7 @@ func evictedByLog(n *facts.Node) []check.Finding {
 	f.Severity = report.Info
 	f.State = "was short"
 	f.Headline = "the node was low on " + nodepressure.ResourceDisplayName(r.Resource) + ", according to the kubelet log"
-	f.Remedies = evictionRemedies(n, r.Eviction)
+	f.Remedies = evictionFixes(n, r.Eviction)
 	addReclaimOutcome(n, &f, r)
 	return []check.Finding{f}
 }

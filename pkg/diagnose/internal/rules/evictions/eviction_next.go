@@ -20,17 +20,16 @@ func init() {
 	nodeRule(nodeEvictionNext, report.EvictionNext)
 }
 
-// nodeEvictionNext says which pod the kubelet would evict next, where a signal
-// stands at its threshold or near it: signals, thresholds and the ranking are the
-// eviction manager's (kubelet 1.34 to 1.38, pkg/kubelet/eviction).
+// nodeEvictionNext reports the pod that the kubelet would evict next, if a signal is at or near its threshold. The signals, thresholds and
+// ranking are those of the eviction manager (kubelet 1.34 to 1.38, pkg/kubelet/eviction).
 func nodeEvictionNext(n *facts.Node) []check.Finding {
 	if f, _, ok := evictionNext(n); ok {
 		return []check.Finding{f}
 	}
-	return pressureUnranked(n)
+	return pressureWithoutRanking(n)
 }
 
-// podEvictionNext says it on the report of the pod that goes next.
+// podEvictionNext is [nodeEvictionNext] for the report of the pod that would be evicted.
 func podEvictionNext(pod *facts.Pod) []check.Finding {
 	if f, uid, ok := evictionNext(pod.Node); ok && uid == pod.UID {
 		return []check.Finding{f}
@@ -67,7 +66,7 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 		when = "The kubelet evicts this pod next"
 	}
 	f := check.NewFinding(report.EvictionNext, report.Likely, report.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name},
-		fmt.Sprintf("%s: %s; pod %s/%s %s, and ranks first of %s%s.", when, p.Text(), pod.Namespace, pod.Name, why(p, next), check.Plural(len(q.order), "pod"), tied(p, q, place)))
+		fmt.Sprintf("%s: %s; pod %s/%s %s, and ranks first of %s%s.", when, p.Text(), pod.Namespace, pod.Name, describeRank(p, next), check.Plural(len(q.order), "pod"), tieText(p, q, place)))
 	f.Reason = report.Reason(nodepressure.ConditionOf(p.Name))
 	if len(q.unknown) > 0 {
 		f.Cap(report.Possible)
@@ -75,9 +74,9 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 			"another pod may be evicted before this one", facts.KubeletEndpointAdvice(statsErr(n), "/stats/summary"))
 	}
 	f.Headline = fmt.Sprintf("the node has %s; it evicts below %s", freeText(n, p), p.FormatAmount(p.Level))
-	f.Figures = []report.Figure{{Name: "signal", Text: fmt.Sprintf("%s: %s of %s", p.Name, p.FormatAmount(p.Available), p.FormatAmount(p.Capacity))}, {Name: "rank", Text: "this pod is evicted first, because it " + why(p, next)}}
+	f.Figures = []report.Figure{{Name: "signal", Text: fmt.Sprintf("%s: %s of %s", p.Name, p.FormatAmount(p.Available), p.FormatAmount(p.Capacity))}, {Name: "rank", Text: "this pod is evicted first, because it " + describeRank(p, next)}}
 	f.Because = append(f.Because, p.Evidence...)
-	f.Because = append(f.Because, n.ConfigEvidence(p.Threshold.Field, p.Threshold.Text, thresholdMeans(n, p)))
+	f.Because = append(f.Because, n.ConfigEvidence(p.Threshold.Field, p.Threshold.Text, describeThreshold(n, p)))
 	if condition, ok := nodepressure.ConditionEvidence(n, p.Name); ok {
 		f.Because = append(f.Because, condition)
 	}
@@ -91,32 +90,32 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 		f.Because = append(f.Because, n.ConfigEvidence("evictionMinimumReclaim["+p.Threshold.Signal+"]", p.Threshold.MinReclaim,
 			"once met, the threshold stays met until "+p.FormatAmount(p.Threshold.Until(p.Capacity))+" is free"))
 	}
-	if !q.measured {
+	if !q.fromKubeletStats {
 		n.Gaps.AddError("nodes/"+n.Name+"/stats-summary.json", statsErr(n), "the ranking uses cgroup stats instead of the kubelet's stats", facts.KubeletEndpointAdvice(statsErr(n), "/stats/summary"))
 	}
 	f.Remedies = []check.Remedy{{
 		Summary: "Set requests close to actual usage. Pods above their requests are evicted first.",
 		Effect:  "The kubelet evicts one pod every 10s: first pods without stats (no running container), then pods above their request, then by lower priority, then by larger excess.",
 	}}
-	f.Remedies = append(requestOfNext(newBarePod(n, pod), p, next), f.Remedies...)
+	f.Remedies = append(nextVictimRequestFixes(podWithoutCgroups(n, pod), p, next), f.Remedies...)
 	if nodepressure.ConditionOf(p.Name) == corev1.NodeDiskPressure && p.ThresholdMet() {
-		disk := diskRemedies(n, p.CountsInodes())
+		disk := fullDiskFixes(n, p.CountsInodes())
 		if !p.CountsInodes() && onImageDisk(n, p) {
 			disk[0].Summary = "Enlarge the disk that holds the runtime's root directory. It stores images and writable container layers."
 			disk = disk[0].WithInstead("Move the runtime's root directory to a larger disk.")
 		}
 		f.Remedies = append(disk, f.Remedies...)
 	}
-	if holds, ok := diskBreakdownFigure(n); ok && resourceOf(p.Name) == string(corev1.ResourceEphemeralStorage) {
+	if holds, ok := diskBreakdownFigure(n); ok && resourceOfSignal(p.Name) == string(corev1.ResourceEphemeralStorage) {
 		f.Figures = append(f.Figures, holds)
 	}
 	if p.Name == nodepressure.SignalPIDs {
-		f.Remedies = append([]check.Remedy{findForker}, f.Remedies...)
+		f.Remedies = append([]check.Remedy{findProcessLeakFix}, f.Remedies...)
 		if next.Usage > p.Capacity/4 {
 			f.Remedies[0].Summary = fmt.Sprintf("Find what starts so many processes or threads in pod %s/%s. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs.", pod.Namespace, pod.Name)
 		}
 	}
-	if lower, because, ok := strictThreshold(n, p.Name); ok && p.ThresholdMet() && p.Available > p.Capacity/5 {
+	if lower, because, ok := lowerThresholdFix(n, p.Name); ok && p.ThresholdMet() && p.Available > p.Capacity/5 {
 		f.Remedies = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}
 		f.Because = append(f.Because, because)
 	}
@@ -131,8 +130,9 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 	return f
 }
 
-// requestOfNext sizes the request of a pod that is next because it is above it. Once a disk is full, freeing it comes first.
-func requestOfNext(pod *facts.Pod, p nodepressure.Pressure, next eviction.Candidate) []check.Remedy {
+// nextVictimRequestFixes raises the request of a pod that would be evicted next because it exceeds that request. Once a disk is full,
+// freeing it comes first.
+func nextVictimRequestFixes(pod *facts.Pod, p nodepressure.Pressure, next eviction.Candidate) []check.Remedy {
 	if !next.Exceeds() || len(pod.Object.Spec.Containers) == 0 {
 		return nil
 	}
@@ -140,17 +140,17 @@ func requestOfNext(pod *facts.Pod, p nodepressure.Pressure, next eviction.Candid
 	var r check.Remedy
 	var ok bool
 	switch container := pod.Object.Spec.Containers[0]; {
-	case resourceOf(p.Name) == string(corev1.ResourceEphemeralStorage):
+	case resourceOfSignal(p.Name) == string(corev1.ResourceEphemeralStorage):
 		// The kubelet compares the pod's usage with the sum of its requests, so one container can request the excess.
 		used := min(next.Excess(), maxUsage) + min(container.Resources.Requests.StorageEphemeral().Value(), maxUsage)
 		if p.ThresholdMet() {
-			return requestInstead(pod, container.Name, used, "")
+			return storageRequestAlternative(pod, container.Name, used, "")
 		}
-		r, ok = requestOf(pod, container.Name, corev1.ResourceEphemeralStorage, used, int64(memsize.WithHeadroom(uint64(max(used, 0)))), fmt.Sprintf(why, corev1.ResourceEphemeralStorage))
+		r, ok = containerRequestFix(pod, container.Name, corev1.ResourceEphemeralStorage, used, int64(memsize.WithHeadroom(uint64(max(used, 0)))), fmt.Sprintf(why, corev1.ResourceEphemeralStorage))
 	case nodepressure.ConditionOf(p.Name) == corev1.NodeMemoryPressure && pod.OnlyContainerName() != "":
-		r, ok = requestOf(pod, container.Name, corev1.ResourceMemory, next.Usage, next.Usage, fmt.Sprintf(why, corev1.ResourceMemory))
-		if ok && mostOfNode(pod, next.Usage) {
-			return r.WithInstead(limitInstead(pod, container.Name))
+		r, ok = containerRequestFix(pod, container.Name, corev1.ResourceMemory, next.Usage, next.Usage, fmt.Sprintf(why, corev1.ResourceMemory))
+		if ok && exceedsHalfOfNodeMemory(pod, next.Usage) {
+			return r.WithInstead(limitAlternativeText(pod, container.Name))
 		}
 	}
 	if !ok {
@@ -159,8 +159,8 @@ func requestOfNext(pod *facts.Pod, p nodepressure.Pressure, next eviction.Candid
 	return []check.Remedy{r}
 }
 
-// mostMemory names the pod that uses most of the node's memory, if that is a quarter at least.
-func mostMemory(n *facts.Node) (report.Figure, bool) {
+// topMemoryPodFigure names the pod that uses most of the node's memory, if that is a quarter at least.
+func topMemoryPodFigure(n *facts.Node) (report.Figure, bool) {
 	stats, err := n.Stats()
 	if err != nil || stats.Node.Memory == nil || stats.Node.Memory.WorkingSet == nil {
 		return report.Figure{}, false
@@ -176,8 +176,8 @@ func mostMemory(n *facts.Node) (report.Figure, bool) {
 	return report.Figure{Name: "largest", Text: fmt.Sprintf("%s by pod %s", check.Bytes(most), whose)}, most > *stats.Node.Memory.WorkingSet/4
 }
 
-// resourceOf is what the kubelet calls the resource of a signal when it evicts.
-func resourceOf(signal string) string {
+// resourceOfSignal returns the kubelet's name for the resource that a signal measures.
+func resourceOfSignal(signal string) string {
 	for _, resource := range []string{"memory", "ephemeral-storage", "inodes"} {
 		if slices.Contains(eviction.Signals(resource), signal) {
 			return resource
@@ -186,7 +186,7 @@ func resourceOf(signal string) string {
 	return ""
 }
 
-// freeText says how much of what is free.
+// freeText says how much of a signal's resource is free.
 func freeText(n *facts.Node, p nodepressure.Pressure) string {
 	free := p.FormatAmount(p.Available)
 	switch {
@@ -203,16 +203,16 @@ func freeText(n *facts.Node, p nodepressure.Pressure) string {
 	return free + " of disk free"
 }
 
-// tied says whether the pod's place is shared.
-func tied(p nodepressure.Pressure, q evictionQueue, place int) string {
+// tieText notes that the pod shares its rank with the next one, or returns "".
+func tieText(p nodepressure.Pressure, q evictionQueue, place int) string {
 	if place+1 < len(q.order) && eviction.Tied(q.order[place], q.order[place+1], p.Name == nodepressure.SignalPIDs) {
 		return " (tied with the next pod, so either can be evicted)"
 	}
 	return ""
 }
 
-// why a pod stands where it does in the queue.
-func why(p nodepressure.Pressure, c eviction.Candidate) string {
+// describeRank explains a pod's position in the eviction order.
+func describeRank(p nodepressure.Pressure, c eviction.Candidate) string {
 	runs := slices.ContainsFunc(facts.ContainersOf(c.Pod), facts.Container.Running)
 	switch {
 	case !c.Known && runs:
@@ -230,7 +230,7 @@ func why(p nodepressure.Pressure, c eviction.Candidate) string {
 	}
 }
 
-func thresholdMeans(n *facts.Node, p nodepressure.Pressure) string {
+func describeThreshold(n *facts.Node, p nodepressure.Pressure) string {
 	means := fmt.Sprintf("hard threshold of %s, with a 1s grace period", p.FormatAmount(p.Level))
 	if p.Threshold.Soft {
 		means = fmt.Sprintf("soft threshold of %s, which must be met for %s; the pod's grace period applies, up to evictionMaxPodGracePeriod (%ds)",
@@ -264,11 +264,11 @@ func rankEvidence(p nodepressure.Pressure, q evictionQueue) (out []report.Eviden
 		e, measured := q.evidence[cgroup.PodUID(c.Pod)]
 		if !measured {
 			e = report.Evidence{Source: "api:pods/" + c.Pod.Namespace + "/" + c.Pod.Name, Field: "status.phase", Value: string(c.Pod.Status.Phase)}
-			if q.measured {
+			if q.fromKubeletStats {
 				e = report.Evidence{Source: nodepressure.StatsSource, Field: "pods[" + c.Pod.Namespace + "/" + c.Pod.Name + "]", Value: "absent"}
 			}
 		}
-		e.Means = fmt.Sprintf("rank %d: pod %s/%s %s", i+1, c.Pod.Namespace, c.Pod.Name, why(p, c))
+		e.Means = fmt.Sprintf("rank %d: pod %s/%s %s", i+1, c.Pod.Namespace, c.Pod.Name, describeRank(p, c))
 		if eviction.Critical(c.Pod) {
 			e.Means += "; critical, never evicted"
 		}

@@ -22,13 +22,13 @@ type evictionQueue struct {
 	order []eviction.Candidate
 	// evidence of each pod's use, by UID.
 	evidence map[string]report.Evidence
-	// measured: the kubelet's own summary was there; else the cgroups stand in.
-	measured bool
+	// fromKubeletStats is set if the usage comes from the kubelet's summary. Otherwise it comes from the cgroups.
+	fromKubeletStats bool
 	// unknown are pods whose use could not be read at all.
 	unknown []string
 }
 
-// next is the pod that goes: the first that is not critical.
+// next returns the pod that would be evicted: the first that is not critical.
 func (q evictionQueue) next() (eviction.Candidate, int, bool) {
 	for i, c := range q.order {
 		if !eviction.Critical(c.Pod) {
@@ -43,9 +43,9 @@ func (q evictionQueue) next() (eviction.Candidate, int, bool) {
 func rankForEviction(n *facts.Node, s nodepressure.Signal) (evictionQueue, bool) {
 	q := evictionQueue{evidence: map[string]report.Evidence{}}
 	stats, err := n.Stats()
-	q.measured = err == nil
+	q.fromKubeletStats = err == nil
 	memory := s.Name == nodepressure.SignalMemory || s.Name == nodepressure.SignalAllocatable
-	if !q.measured && !memory {
+	if !q.fromKubeletStats && !memory {
 		return q, false
 	}
 	disks, _ := eviction.DisksOf(stats)
@@ -56,14 +56,14 @@ func rankForEviction(n *facts.Node, s nodepressure.Signal) (evictionQueue, bool)
 			continue
 		}
 		c := eviction.Candidate{Pod: pod, Request: evictionRequest(n, pod, s)}
-		if q.measured {
+		if q.fromKubeletStats {
 			p, known := stats.Pod(cgroup.PodUID(pod))
 			c.Known = known
 			if known {
 				c.Usage = eviction.Usage(p, s.Name, eviction.LocalVolumes(pod), disks)
 				q.evidence[cgroup.PodUID(pod)] = report.Evidence{Source: nodepressure.StatsSource, Field: "pods[" + pod.Namespace + "/" + pod.Name + "]", Value: fmt.Sprint(c.Usage)}
 			}
-		} else if !weighByCgroup(n, &c, &q) {
+		} else if !readUsageFromCgroup(n, &c, &q) {
 			q.unknown = append(q.unknown, pod.Namespace+"/"+pod.Name)
 			continue
 		}
@@ -84,10 +84,9 @@ func evictionRequest(n *facts.Node, pod *corev1.Pod, s nodepressure.Signal) int6
 	}
 }
 
-// weighByCgroup takes a pod's working set from its cgroup. A pod of which no
-// container runs, by the API or the cgroups, has no statistics: recorded nodes
-// leave such pods out of the summary. It is false where nothing can be said.
-func weighByCgroup(n *facts.Node, c *eviction.Candidate, q *evictionQueue) bool {
+// readUsageFromCgroup takes a pod's working set from its cgroup. A pod without a running container has no stats, because kubelets leave
+// such pods out of the summary. It is false if the usage is unknown.
+func readUsageFromCgroup(n *facts.Node, c *eviction.Candidate, q *evictionQueue) bool {
 	if n.TreeErr != nil || n.Mode != cgroup.V2 {
 		return false
 	}
@@ -129,17 +128,17 @@ func thresholdsFigure(n *facts.Node, resource string) (report.Figure, bool) {
 	return report.Figure{Name: "threshold", Text: "below " + strings.Join(parts, " or ")}, n.ConfigErr == nil && len(parts) > 0
 }
 
-// tellThresholds says of a pressure that was not measured where it begins. A threshold far above the usual one brings it about
-// on a node that is not full.
-func tellThresholds(n *facts.Node, f *check.Finding, signal string) {
-	resource := resourceOf(signal)
+// describeThresholds adds the eviction thresholds to a finding about pressure that was not measured. A threshold far above the default
+// causes pressure on a node that is not full.
+func describeThresholds(n *facts.Node, f *check.Finding, signal string) {
+	resource := resourceOfSignal(signal)
 	if len(f.Figures) > 0 || reclaimsInodes(n) {
 		return
 	}
 	if below, ok := thresholdsFigure(n, resource); ok {
 		f.Figures = append(f.Figures, below)
 	}
-	if lower, because, ok := strictThreshold(n, eviction.Signals(resource)...); ok {
+	if lower, because, ok := lowerThresholdFix(n, eviction.Signals(resource)...); ok {
 		f.Headline = "the kubelet evicts pods for " + nodepressure.ResourceDisplayName(resource) + " at an unusually high threshold"
 		f.Remedies = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}
 		f.Because = append(f.Because, because)

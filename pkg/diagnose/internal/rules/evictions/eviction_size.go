@@ -41,18 +41,18 @@ func usageToRequest(eviction nodepressure.Eviction) (consumer eviction.Consumer,
 	return consumer, used, whose
 }
 
-// diskRequestInstead is the request for a pod that did not fill the disk, as an alternative to freeing it.
-func diskRequestInstead(pod *facts.Pod, eviction nodepressure.Eviction) []check.Remedy {
+// diskRequestAlternative is the request for a pod that did not fill the disk, as an alternative to freeing it.
+func diskRequestAlternative(pod *facts.Pod, eviction nodepressure.Eviction) []check.Remedy {
 	consumer, used, _ := usageToRequest(eviction)
 	plus := ""
 	if hasEmptyDir(pod) {
 		plus = ", plus what its emptyDir holds"
 	}
-	return requestInstead(pod, consumer.Name, used, plus)
+	return storageRequestAlternative(pod, consumer.Name, used, plus)
 }
 
-// requestInstead requests ephemeral storage with headroom, and is empty if the container has that already. plus ends the sentence.
-func requestInstead(pod *facts.Pod, container string, used int64, plus string) []check.Remedy {
+// storageRequestAlternative requests ephemeral storage with headroom, and is empty if the container has that already. plus ends the sentence.
+func storageRequestAlternative(pod *facts.Pod, container string, used int64, plus string) []check.Remedy {
 	const name = corev1.ResourceEphemeralStorage
 	containerFacts, _ := pod.ContainerNamed(container)
 	want := memsize.Quantity(memsize.WithHeadroom(uint64(max(used, 0))))
@@ -60,7 +60,7 @@ func requestInstead(pod *facts.Pod, container string, used int64, plus string) [
 		want = &limit
 	}
 	summary := fmt.Sprintf("To have other pods evicted first, set requests.%s of container %s to %s%s.", name, container, want, plus)
-	r, ok := requestOf(pod, container, name, used, want.Value(), summary)
+	r, ok := containerRequestFix(pod, container, name, used, want.Value(), summary)
 	r.Alternative = true
 	if !ok {
 		return nil
@@ -68,8 +68,9 @@ func requestInstead(pod *facts.Pod, container string, used int64, plus string) [
 	return []check.Remedy{r}
 }
 
-// requestUse raises the request of the container that used the most above its usage at the eviction, which is a lower bound of its need.
-func requestUse(pod *facts.Pod, eviction nodepressure.Eviction) ([]check.Remedy, bool) {
+// requestAboveUsageFixes raises the request of the container that used the most above its usage at the eviction, which is a lower bound of
+// its need.
+func requestAboveUsageFixes(pod *facts.Pod, eviction nodepressure.Eviction) ([]check.Remedy, bool) {
 	name := corev1.ResourceName(eviction.Resource)
 	consumer, used, whose := usageToRequest(eviction)
 	if used <= 0 {
@@ -78,12 +79,12 @@ func requestUse(pod *facts.Pod, eviction nodepressure.Eviction) ([]check.Remedy,
 	want := int64(memsize.WithHeadroom(uint64(used)))
 	why := fmt.Sprintf("Raise requests.%s above the %s that %s used, because pods below their request are evicted last.", name, check.Bytes(uint64(used)), whose)
 	if name != corev1.ResourceMemory {
-		r, ok := requestOf(pod, consumer.Name, name, used, want, why)
+		r, ok := containerRequestFix(pod, consumer.Name, name, used, want, why)
 		return r.WithInstead("Write the data to a persistent volume."), ok
 	}
-	if reason := needsLargerNode(pod, consumer.Name, used); reason != "" {
+	if reason := whyLargerNodeIsNeeded(pod, consumer.Name, used); reason != "" {
 		r := check.Remedy{Short: "use a larger node", Summary: fmt.Sprintf("Run the pod on a larger node, with requests.memory of %s: %s.", memsize.Quantity(uint64(want)), reason)}
-		return r.WithInstead(limitInstead(pod, consumer.Name)), true
+		return r.WithInstead(limitAlternativeText(pod, consumer.Name)), true
 	}
 	room, known := roomOnEmptyNode(pod, consumer.Name)
 	fillsNode := known && want > room
@@ -93,18 +94,18 @@ func requestUse(pod *facts.Pod, eviction nodepressure.Eviction) ([]check.Remedy,
 		why = why + " The new request is the most that this type of node can hold."
 	}
 	if consumer.Pod {
-		r, ok := podRequestOf(pod, want, why)
+		r, ok := podRequestFix(pod, want, why)
 		return []check.Remedy{r}, ok
 	}
-	r, ok := requestOf(pod, consumer.Name, name, used, want, why)
+	r, ok := containerRequestFix(pod, consumer.Name, name, used, want, why)
 	if fillsNode {
 		r.Warn(report.CautionSideEffect, "If its usage grows further, the pod needs a larger node.")
 	}
 	switch {
-	case usedLittle(pod, atMost(pod, eviction)):
+	case usedLittleMemory(pod, withUnlistedContainers(pod, eviction)):
 		r.Warn(report.CautionSideEffect, "The kubelet then evicts other pods first: limit those that are far above their requests.")
-	case mostOfNode(pod, used):
-		return r.WithInstead(check.Sentences("If it keeps growing, run it on a larger node.", limitInstead(pod, consumer.Name))), ok
+	case exceedsHalfOfNodeMemory(pod, used):
+		return r.WithInstead(check.Sentences("If it keeps growing, run it on a larger node.", limitAlternativeText(pod, consumer.Name))), ok
 	}
 	return []check.Remedy{r}, ok
 }
@@ -121,9 +122,9 @@ func othersExcess(eviction nodepressure.Eviction, container string) (excess int6
 	return excess
 }
 
-// limitInstead is the alternative for a container that should not have used so much. It is "" if the container has a limit.
-func limitInstead(pod *facts.Pod, container string) string {
-	if !unlimited(pod, container) {
+// limitAlternativeText is the alternative for a container that should not have used so much. It is "" if the container has a limit.
+func limitAlternativeText(pod *facts.Pod, container string) string {
+	if !lacksMemoryLimit(pod, container) {
 		return ""
 	}
 	return fmt.Sprintf("If %s should not use so much, set limits.memory to what it should use.", container)
@@ -147,8 +148,8 @@ func roomOnEmptyNode(pod *facts.Pod, container string) (room int64, known bool) 
 	return room, room >= own.Resources.Requests.Memory().Value() // otherwise the node has changed since it admitted the pod
 }
 
-// needsLargerNode returns why no request helps on this type of node, or "".
-func needsLargerNode(pod *facts.Pod, container string, used int64) string {
+// whyLargerNodeIsNeeded returns why no request helps on this type of node, or "".
+func whyLargerNodeIsNeeded(pod *facts.Pod, container string, used int64) string {
 	room, known := roomOnEmptyNode(pod, container)
 	const minHeadroom = 20 // a twentieth
 	switch count := evictionCount(pod); {
@@ -162,8 +163,8 @@ func needsLargerNode(pod *facts.Pod, container string, used int64) string {
 	return ""
 }
 
-// evictionsOfName are the kubelet's eviction events for this pod and for earlier ones of its name, as a StatefulSet creates them.
-func evictionsOfName(pod *facts.Pod) []corev1.Event {
+// evictionEventsByPodName are the kubelet's eviction events for this pod and for earlier ones of its name, as a StatefulSet creates them.
+func evictionEventsByPodName(pod *facts.Pod) []corev1.Event {
 	events := pod.EventsOf(func(e *corev1.Event) bool {
 		return e.InvolvedObject.Kind == "Pod" && e.InvolvedObject.Namespace == pod.Object.Namespace && e.InvolvedObject.Name == pod.Object.Name
 	}, facts.ReasonEvicted)
@@ -173,7 +174,7 @@ func evictionsOfName(pod *facts.Pod) []corev1.Event {
 // evictionCount counts the pods of this name, and the other pods of the workload on this node, that node pressure evicted.
 func evictionCount(pod *facts.Pod) int {
 	evicted := map[types.UID]bool{}
-	for _, e := range evictionsOfName(pod) {
+	for _, e := range evictionEventsByPodName(pod) {
 		evicted[e.InvolvedObject.UID] = true
 	}
 	for _, p := range append([]*corev1.Pod{pod.Object}, facts.ReplicasOf(pod)...) {
@@ -184,7 +185,9 @@ func evictionCount(pod *facts.Pod) int {
 	return len(evicted)
 }
 
-func podRequestOf(pod *facts.Pod, bytes int64, why string) (check.Remedy, bool) {
+// podRequestFix raises the pod-level memory request, up to the pod's limit. It is false if the pod has no pod-level resources, or if the
+// request would not rise.
+func podRequestFix(pod *facts.Pod, bytes int64, why string) (check.Remedy, bool) {
 	shared := pod.Object.Spec.Resources
 	if shared == nil {
 		return check.Remedy{}, false
@@ -196,8 +199,8 @@ func podRequestOf(pod *facts.Pod, bytes int64, why string) (check.Remedy, bool) 
 	return fix.ChangePod(pod, why, corev1.ResourceList{corev1.ResourceMemory: want}, nil), want.Cmp(*shared.Requests.Memory()) > 0
 }
 
-// requestOf requests an amount for a container that used so much, rounded up, but no more than its limit.
-func requestOf(pod *facts.Pod, container string, name corev1.ResourceName, used, bytes int64, why string) (check.Remedy, bool) {
+// containerRequestFix raises a container's request to bytes, rounded up and capped at its limit. It is false if the request would not rise.
+func containerRequestFix(pod *facts.Pod, container string, name corev1.ResourceName, used, bytes int64, why string) (check.Remedy, bool) {
 	containerFacts, ok := pod.ContainerNamed(container)
 	if !ok || bytes <= 0 || bytes > 1<<60 {
 		return check.Remedy{}, false

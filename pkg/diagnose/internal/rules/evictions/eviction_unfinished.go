@@ -20,30 +20,29 @@ func init() {
 	nodeRule(nodeEvictionUnfinished, report.EvictionUnfinished)
 }
 
-// evictionUnfinished speaks of an event Evicted whose pod runs on: the kubelet
-// sends the event first and writes phase Failed, reason Evicted only once the pod
-// is dead (kubelet 1.34 to 1.38, evictPod and killPodNow). On a node that thrashes
-// it may never get there.
+// evictionUnfinished reports an Evicted event whose pod is still running. The kubelet emits the event first, and sets phase Failed with
+// reason Evicted only once the pod has stopped (kubelet 1.34 to 1.38, evictPod and killPodNow). On a node that thrashes, that may never
+// happen.
 func evictionUnfinished(pod *facts.Pod) []check.Finding {
-	if f, ok := unfinished(pod); ok {
+	if f, ok := unfinishedEvictionFinding(pod); ok {
 		return []check.Finding{f}
 	}
 	return nil
 }
 
-// nodeEvictionUnfinished says it of every pod of the node.
+// nodeEvictionUnfinished is [evictionUnfinished] for the pods of a node.
 func nodeEvictionUnfinished(n *facts.Node) []check.Finding {
 	const most = 5
 	var out []check.Finding
 	for i := range n.Pods {
-		if f, ok := unfinished(newBarePod(n, &n.Pods[i])); ok && len(out) < most {
+		if f, ok := unfinishedEvictionFinding(podWithoutCgroups(n, &n.Pods[i])); ok && len(out) < most {
 			out = append(out, f)
 		}
 	}
 	return out
 }
 
-func unfinished(pod *facts.Pod) (check.Finding, bool) {
+func unfinishedEvictionFinding(pod *facts.Pod) (check.Finding, bool) {
 	evicted, ok := nodepressure.LastEviction(pod)
 	if !ok || evicted.Done || pod.Ended() || evicted.Kind == eviction.NodeCondition {
 		return check.Finding{}, false
@@ -78,7 +77,7 @@ func unfinished(pod *facts.Pod) (check.Finding, bool) {
 		f.Headline = "the kubelet tried to evict the pod for " + nodepressure.ResourceDisplayName(evicted.Resource) + ", but it is not evicted yet"
 	}
 	if evicted.Kind == eviction.EmptyDirLimit {
-		cause = fmt.Sprintf("volume %s exceeded its sizeLimit of %s", evicted.Volume, asLimit(evicted.Limit))
+		cause = fmt.Sprintf("volume %s exceeded its sizeLimit of %s", evicted.Volume, formatLimit(evicted.Limit))
 	}
 	f.Figures = append([]report.Figure{report.FigureCause.Row(cause)}, f.Figures...)
 	if underWay {
@@ -91,7 +90,7 @@ func unfinished(pod *facts.Pod) (check.Finding, bool) {
 	if len(exceeded) > 0 {
 		f.Because = append(f.Because, facts.EventEvidence(exceeded[len(exceeded)-1], "the pod was still running 10s, or 1.5 grace periods, after the attempt"))
 	}
-	if ready, ok := nodeReady(pod.Node); ok && ready.Value != "True" {
+	if ready, ok := readyConditionEvidence(pod.Node); ok && ready.Value != "True" {
 		f.Cap(report.Likely) // it may be done, and the kubelet cannot say so
 		f.Because = append(f.Because, ready)
 	}
@@ -103,17 +102,17 @@ func unfinished(pod *facts.Pod) (check.Finding, bool) {
 			f.Because = append(f.Because, pod.PodField(container.Field("status")+".state.running.startedAt", check.UTC(container.Status.State.Running.StartedAt.Time), "started after the attempt, so the kubelet abandoned the eviction"))
 		}
 	}
-	rank, because := rank(pod, evicted)
+	rank, because := explainEvictionRank(pod, evicted)
 	if rank != "" {
 		f.Because = append(f.Because, because...)
 		f.Arithmetic = "Eviction order: " + rank
 	}
-	f.Because = append(f.Because, noOOM(pod)...)
-	f.Remedies = unfinishedRemedies(pod, evicted)
+	f.Because = append(f.Because, oomKillEvidence(pod)...)
+	f.Remedies = unfinishedEvictionFixes(pod, evicted)
 	return f, true
 }
 
-func unfinishedRemedies(pod *facts.Pod, evicted nodepressure.Eviction) []check.Remedy {
+func unfinishedEvictionFixes(pod *facts.Pod, evicted nodepressure.Eviction) []check.Remedy {
 	if evicted.Kind != eviction.NodeLow || evicted.Resource != "memory" {
 		return []check.Remedy{{Summary: "Check the pod and the node again. The kubelet retries every 10s while the cause persists.", Steps: change.Inspect(pod.Object.Namespace, "get", "pod", pod.Object.Name, "-o", "wide")}}
 	}
@@ -121,28 +120,28 @@ func unfinishedRemedies(pod *facts.Pod, evicted nodepressure.Eviction) []check.R
 		Summary: "Free memory on the node by stopping the workload that is growing, which may not be this pod.",
 		Effect:  "A node in constant reclaim is too slow to kill pods. Prevent this with pod memory limits and an evictionHard memory.available well above zero.",
 	}
-	if limit, ok := limitOfAll(pod); ok {
+	if limit, ok := podMemoryLimit(pod); ok {
 		remedy.Warn(report.CautionSideEffect, fmt.Sprintf("The pod's memory limit is %s, so evicting it frees no more than that.", check.Bytes(limit)))
 	}
-	if names := unlimitedOnNode(pod.Node); len(names) > 0 {
+	if names := podsWithoutMemoryLimit(pod.Node); len(names) > 0 {
 		remedy.Summary += " Pods without a memory limit: " + check.Join(names) + "."
 	}
 	return []check.Remedy{remedy}
 }
 
-// limitOfAll is the most memory that the pod can hold by its spec.
-func limitOfAll(pod *facts.Pod) (uint64, bool) {
+// podMemoryLimit is the most memory that the pod can hold by its spec.
+func podMemoryLimit(pod *facts.Pod) (uint64, bool) {
 	limit, ok := pod.MemoryLimit()
 	return limit, ok && limit > 0
 }
 
-// unlimitedOnNode are running pods of the node without a memory limit, at most eight.
-func unlimitedOnNode(n *facts.Node) []string {
+// podsWithoutMemoryLimit are running pods of the node without a memory limit, at most eight.
+func podsWithoutMemoryLimit(n *facts.Node) []string {
 	const most = 8
 	var out []string
 	for i := range n.Pods {
-		pod := newBarePod(n, &n.Pods[i])
-		if _, limited := limitOfAll(pod); limited || !facts.IsActivePod(pod.Object) || strings.HasPrefix(pod.Object.Namespace, "kube-") || len(out) == most {
+		pod := podWithoutCgroups(n, &n.Pods[i])
+		if _, limited := podMemoryLimit(pod); limited || !facts.IsActivePod(pod.Object) || strings.HasPrefix(pod.Object.Namespace, "kube-") || len(out) == most {
 			continue
 		}
 		out = append(out, pod.Object.Namespace+"/"+pod.Object.Name)
@@ -150,8 +149,8 @@ func unlimitedOnNode(n *facts.Node) []string {
 	return out
 }
 
-// nodeReady is the node's condition Ready.
-func nodeReady(n *facts.Node) (report.Evidence, bool) {
+// readyConditionEvidence quotes the node's Ready condition.
+func readyConditionEvidence(n *facts.Node) (report.Evidence, bool) {
 	if n.Object == nil {
 		return report.Evidence{}, false
 	}

@@ -26,31 +26,32 @@ func signalFigure(n *facts.Node, eviction nodepressure.Eviction) (report.Figure,
 	// The reader compares the value with what free and df show, which is another pool.
 	if other, ok := nodepressure.CurrentSignal(n, nodepressure.SignalMemory); ok && fired.Signal() == nodepressure.SignalAllocatable {
 		text += fmt.Sprintf("; the node itself has %s available now", other.FormatAmount(other.Available))
-	} else if onOwnImageDisk(n, fired) {
+	} else if isSeparateImageFsSignal(n, fired) {
 		text += "; imagefs is a separate disk"
 	}
 	return report.Figure{Name: "signal", Text: text}, true
 }
 
-// onOwnImageDisk reports that the signal is of an image filesystem that is not the kubelet's.
-func onOwnImageDisk(n *facts.Node, fired nodepressure.Fired) bool {
+// isSeparateImageFsSignal reports whether the signal measures an image filesystem that is separate from the kubelet's.
+func isSeparateImageFsSignal(n *facts.Node, fired nodepressure.Fired) bool {
 	stats, _ := n.Stats()
 	disks, _ := eviction.DisksOf(stats)
 	return strings.HasPrefix(fired.Signal(), "imagefs.") && disks != eviction.OneDisk
 }
 
-// shortage says what was short, and whether that is something other than the node's own memory or disk.
-func shortage(n *facts.Node, eviction nodepressure.Eviction) (text string, other bool) {
+// describeShortage says what was short, and whether that is something other than the node's own memory or disk.
+func describeShortage(n *facts.Node, eviction nodepressure.Eviction) (text string, other bool) {
 	switch fired := nodepressure.IdentifySignal(n, eviction); {
 	case fired.Signal() == nodepressure.SignalAllocatable:
 		return "pods used up the node's allocatable memory", true
-	case onOwnImageDisk(n, fired):
+	case isSeparateImageFsSignal(n, fired):
 		return "the image filesystem was low on " + nodepressure.ResourceDisplayName(eviction.Resource), true
 	}
 	return eviction.Headline(), false
 }
 
-// addSignal adds what the choice of the signal rests on. A headline that goes beyond the kubelet's message is only as sure as that.
+// addSignal adds the evidence for which signal fired. A headline that goes beyond the kubelet's message is only as certain as that
+// inference.
 func addSignal(n *facts.Node, f *check.Finding, eviction nodepressure.Eviction) {
 	fired := nodepressure.IdentifySignal(n, eviction)
 	if len(fired.Signals) == 0 {
@@ -65,13 +66,13 @@ func addSignal(n *facts.Node, f *check.Finding, eviction nodepressure.Eviction) 
 		second := fired.Evidence[1]
 		f.Arithmetic = fmt.Sprintf("now %s is %s of %s, and %s is %s of %s", first.Name, first.FormatAmount(first.Available), first.FormatAmount(first.Capacity), second.Name, second.FormatAmount(second.Available), second.FormatAmount(second.Capacity))
 	}
-	if _, other := shortage(n, eviction); other && fired.Inferred {
+	if _, other := describeShortage(n, eviction); other && fired.Inferred {
 		f.Cap(report.Likely)
 	}
 }
 
-// imageDiskRemedies is for an image filesystem of its own, which cleaning up the kubelet's disk does not relieve.
-func imageDiskRemedies(n *facts.Node) []check.Remedy {
+// imageDiskFixes returns the fixes for a separate image filesystem, which a cleanup of the kubelet's disk does not relieve.
+func imageDiskFixes(n *facts.Node) []check.Remedy {
 	stats, _ := n.Stats()
 	if disks, _ := eviction.DisksOf(stats); disks == eviction.ImageDisk {
 		return check.Remedy{Summary: "Enlarge the image filesystem. The kubelet already deleted unused images. List the others by size:",
@@ -81,8 +82,8 @@ func imageDiskRemedies(n *facts.Node) []check.Remedy {
 		Steps: nodefix.Shell(n, change.Reads, "crictl stats")}.WithInstead("Move what containers write to volumes.")
 }
 
-// reservationRemedy is for a node that had memory to spare when its pods reached the allocatable.
-func reservationRemedy(n *facts.Node) (check.Remedy, bool) {
+// lowerReservationFix is for a node that had memory to spare when its pods reached the allocatable.
+func lowerReservationFix(n *facts.Node) (check.Remedy, bool) {
 	node, okNode := nodepressure.CurrentSignal(n, nodepressure.SignalMemory)
 	pods, okPods := nodepressure.CurrentSignal(n, nodepressure.SignalAllocatable)
 	unused := node.Available - pods.Available

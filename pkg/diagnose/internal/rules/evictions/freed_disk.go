@@ -21,7 +21,7 @@ type freedDisk struct {
 func freedSince(n *facts.Node, eviction nodepressure.Eviction) (freedDisk, bool) {
 	then, err := resource.ParseQuantity(eviction.Available)
 	now, measured := nodepressure.CurrentSignal(n, "nodefs.available")
-	if eviction.Resource != string(corev1.ResourceEphemeralStorage) || err != nil || !measured || onOwnImageDisk(n, nodepressure.IdentifySignal(n, eviction)) {
+	if eviction.Resource != string(corev1.ResourceEphemeralStorage) || err != nil || !measured || isSeparateImageFsSignal(n, nodepressure.IdentifySignal(n, eviction)) {
 		return freedDisk{}, false
 	}
 	const noticeable = 20 // a twentieth of the disk
@@ -33,8 +33,8 @@ func freedSince(n *facts.Node, eviction nodepressure.Eviction) (freedDisk, bool)
 	return freedDisk{now, uint64(freed)}, usageOutsidePods(n).bytes < uint64(freed)
 }
 
-// describe adds the size of the disk, and what the evicted pod may have had on it.
-func (d freedDisk) describe(pod *facts.Pod, eviction nodepressure.Eviction, f *check.Finding) {
+// addTo adds the size of the disk, and what the evicted pod may have had on it.
+func (d freedDisk) addTo(pod *facts.Pod, eviction nodepressure.Eviction, f *check.Finding) {
 	size := d.now.FormatAmount(d.now.Capacity)
 	f.Figures = append(f.Figures, report.Figure{Name: "disk", Text: fmt.Sprintf("%s in all; %s were freed since, so its usage now does not show what filled it", size, check.Bytes(d.bytes))})
 	f.Because = check.DedupeEvidence(append(f.Because, d.now.Evidence...))
@@ -43,7 +43,7 @@ func (d freedDisk) describe(pod *facts.Pod, eviction nodepressure.Eviction, f *c
 		arithmetic = f.Arithmetic + "; " + arithmetic
 	}
 	f.Arithmetic = arithmetic
-	f.Remedies = d.remedies()
+	f.Remedies = d.fixes()
 	if hasEmptyDir(pod) {
 		f.Remedies[0].Summary += " The pod's emptyDir was on this disk, and may have held the freed space."
 		f.Remedies = f.Remedies[0].WithInstead("Replace the emptyDir with a persistent or generic ephemeral volume.")
@@ -52,7 +52,7 @@ func (d freedDisk) describe(pod *facts.Pod, eviction nodepressure.Eviction, f *c
 	}
 }
 
-func (d freedDisk) remedies() []check.Remedy {
+func (d freedDisk) fixes() []check.Remedy {
 	return check.Remedy{
 		Short: "use larger node disks", Summary: fmt.Sprintf("Use node disks larger than %s.", d.now.FormatAmount(d.now.Capacity)),
 		Effect: "The kubelet deletes unused images before it evicts, and the files of a pod after it.",

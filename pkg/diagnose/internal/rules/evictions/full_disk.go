@@ -17,8 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// diskRemedies is for a node whose disk is full.
-func diskRemedies(n *facts.Node, inodes bool) []check.Remedy {
+// fullDiskFixes is for a node whose disk is full.
+func fullDiskFixes(n *facts.Node, inodes bool) []check.Remedy {
 	pod, used, ok := largestWriter(n)
 	// The kubelet deletes a terminated pod's files, and kubectl exec cannot reach it.
 	ok = ok && !slices.ContainsFunc(n.Pods, func(p corev1.Pod) bool { return string(p.UID) == pod.PodRef.UID && !facts.IsActivePod(&p) })
@@ -28,14 +28,14 @@ func diskRemedies(n *facts.Node, inodes bool) []check.Remedy {
 			Effect:  "Deleting the pod frees the inodes immediately.",
 		}.WithInstead("Move the files to a dedicated volume.")
 	}
-	if images, ok := imagesShare(n); ok && !inodes {
+	if images, ok := dominantImageUsage(n); ok && !inodes {
 		return check.Remedy{
 			Summary: fmt.Sprintf("Use larger node disks. Images use %s of this disk, and the kubelet deletes the unused ones before it evicts.", check.Bytes(images)),
 		}.WithInstead("Run fewer or smaller images on the node.")
 	}
 	noPodDominates := !ok || usageOutsidePods(n).bytes > used
 	if tool := containerTool(n); tool != "" && !inodes && noPodDominates {
-		return []check.Remedy{sharedDiskRemedy(tool)}
+		return []check.Remedy{sharedDiskFix(tool)}
 	}
 	if otherFiles := usageOutsidePods(n); otherFiles.bytes > used && !inodes {
 		where := "outside pods and images."
@@ -43,7 +43,7 @@ func diskRemedies(n *facts.Node, inodes bool) []check.Remedy {
 			where = "outside pods, in images or other files."
 		}
 		return []check.Remedy{{
-			Summary: fmt.Sprintf("Check files on the host: at least %s of the node's disk usage is %s%s List the largest directories:", check.Bytes(otherFiles.bytes), where, onNodeDisk(otherFiles.claims)),
+			Summary: fmt.Sprintf("Check files on the host: at least %s of the node's disk usage is %s%s List the largest directories:", check.Bytes(otherFiles.bytes), where, claimsOnNodeDiskText(otherFiles.claims)),
 			Steps:   nodefix.Shell(n, change.Reads, "du -xkd 4 / | sort -n | tail -20"),
 		}}
 	}
@@ -58,7 +58,7 @@ func diskRemedies(n *facts.Node, inodes bool) []check.Remedy {
 		}}
 	}
 	if ok && !inodes {
-		if logs := logsOf(pod); logs > used/2 {
+		if logs := logUsage(pod); logs > used/2 {
 			return []check.Remedy{{
 				Summary: fmt.Sprintf("Reduce the logging of pod %s/%s, whose logs use %s of the disk. The kubelet's containerLogMaxSize and containerLogMaxFiles cap log size.",
 					pod.PodRef.Namespace, pod.PodRef.Name, check.Bytes(logs)),
@@ -74,16 +74,16 @@ func diskRemedies(n *facts.Node, inodes bool) []check.Remedy {
 	}
 	return check.Remedy{
 		Summary: "Find what fills the node's disk. If pod logs, emptyDir volumes and writable layers are small, check images and host files.",
-		Steps:   diskUse(n, inodes),
+		Steps:   listLargestDirsSteps(n, inodes),
 		Effect:  "The kubelet deletes unused images before it evicts. Pods below their requests.ephemeral-storage are evicted only after pods above theirs.",
 	}.WithInstead("Enlarge the node's disk.")
 }
 
-// unguardedDiskRemedies is for a full disk without an eviction threshold. Only there has the kubelet not tried to delete unused images.
-func unguardedDiskRemedies(n *facts.Node, inodes bool) []check.Remedy {
-	images, most := imagesShare(n)
+// diskWithoutThresholdFixes is for a full disk without an eviction threshold. Only there has the kubelet not tried to delete unused images.
+func diskWithoutThresholdFixes(n *facts.Node, inodes bool) []check.Remedy {
+	images, most := dominantImageUsage(n)
 	if !most || inodes {
-		return diskRemedies(n, inodes)
+		return fullDiskFixes(n, inodes)
 	}
 	return check.Remedy{
 		Summary: fmt.Sprintf("Delete unused images. Images use %s of this disk.", check.Bytes(images)),
@@ -112,8 +112,8 @@ func fullerDisk(n *facts.Node) (short, other nodepressure.Signal, ok bool) {
 	return disks[0], disks[1], true
 }
 
-// strictThreshold is a threshold of these signals that the configuration sets well above the default.
-func strictThreshold(n *facts.Node, signals ...string) (check.Remedy, report.Evidence, bool) {
+// lowerThresholdFix proposes to lower a threshold for these signals that is set well above the default.
+func lowerThresholdFix(n *facts.Node, signals ...string) (check.Remedy, report.Evidence, bool) {
 	if n.ConfigErr != nil {
 		return check.Remedy{}, report.Evidence{}, false
 	}
@@ -184,7 +184,7 @@ func diskBreakdown(n *facts.Node) (images, pods, rest uint64, ok bool) {
 	if err != nil || disk == nil || disk.Used == nil {
 		return 0, 0, 0, false
 	}
-	if r := stats.Node.Runtime; r == nil || !usageOn(disk, r.ImageFs) {
+	if r := stats.Node.Runtime; r == nil || !hasUsageOnDisk(disk, r.ImageFs) {
 		return 0, 0, 0, false
 	}
 	images = min(*stats.Node.Runtime.ImageFs.Used, *disk.Used)
@@ -199,8 +199,8 @@ func diskBreakdown(n *facts.Node) (images, pods, rest uint64, ok bool) {
 	return images, pods, *disk.Used - min(*disk.Used, images+pods), sound
 }
 
-// imagesShare is what images take of the node's disk, if that is most of what is used.
-func imagesShare(n *facts.Node) (uint64, bool) {
+// dominantImageUsage is what images take of the node's disk, if that is most of what is used.
+func dominantImageUsage(n *facts.Node) (uint64, bool) {
 	images, pods, rest, ok := diskBreakdown(n)
 	return images, ok && images > pods+rest
 }
@@ -227,8 +227,8 @@ func diskBreakdownFigure(n *facts.Node) (report.Figure, bool) {
 	return report.Figure{Name: "disk", Text: strings.Join(text, ", ")}, ok && len(text) > 0
 }
 
-// logsOf is what the logs of a pod's containers take.
-func logsOf(p kubeletstats.PodStats) uint64 {
+// logUsage returns the bytes that the logs of a pod's containers use.
+func logUsage(p kubeletstats.PodStats) uint64 {
 	var sum uint64
 	for _, stats := range p.Containers {
 		if stats.Logs != nil && stats.Logs.Used != nil {
@@ -319,7 +319,7 @@ func sameDisk(left, right *kubeletstats.FsStats) bool {
 	return max(*left.Available, *right.Available)-min(*left.Available, *right.Available) <= *left.Capacity/50
 }
 
-func onNodeDisk(claims []string) string {
+func claimsOnNodeDiskText(claims []string) string {
 	const most = 3
 	if len(claims) == 0 {
 		return ""
@@ -331,20 +331,22 @@ func onNodeDisk(claims []string) string {
 	return fmt.Sprintf(" These PersistentVolumeClaims are on the disk and can exceed their requested size: %s%s.", strings.Join(claims[:min(most, len(claims))], ", "), more)
 }
 
-// diskUse lists the directories of the node that hold the most bytes or inodes.
-func diskUse(n *facts.Node, inodes bool) change.Steps {
+// listLargestDirsSteps lists the directories of the node that hold the most bytes or inodes.
+func listLargestDirsSteps(n *facts.Node, inodes bool) change.Steps {
 	if inodes {
 		return nodefix.Shell(n, change.Reads, "du --inodes -xd 4 / | sort -n | tail -20")
 	}
 	return nodefix.Shell(n, change.Reads, "du -xkd 4 / | sort -n | tail -20")
 }
 
-// diskSpace shows the free bytes and inodes of the node's file systems.
-func diskSpace(n *facts.Node) change.Steps { return nodefix.Shell(n, change.Reads, "df -h", "df -i") }
+// showFreeSpaceSteps shows the free bytes and inodes of the node's file systems.
+func showFreeSpaceSteps(n *facts.Node) change.Steps {
+	return nodefix.Shell(n, change.Reads, "df -h", "df -i")
+}
 
 func hasSize(fs *kubeletstats.FsStats) bool { return fs.Capacity != nil && fs.Available != nil }
 
-// usageOn reports whether fs has a usage figure and is on the given disk.
-func usageOn(disk, fs *kubeletstats.FsStats) bool {
+// hasUsageOnDisk reports whether fs has a usage figure and is on the given disk.
+func hasUsageOnDisk(disk, fs *kubeletstats.FsStats) bool {
 	return fs != nil && fs.Used != nil && sameDisk(disk, fs)
 }

@@ -19,9 +19,9 @@ type hostMemoryUse struct {
 	remedy   check.Remedy
 }
 
-// onlyPodsShort reports whether allocatableMemory.available is near its threshold while memory.available is not. Freeing host memory
+// onlyAllocatableIsLow reports whether allocatableMemory.available is near its threshold while memory.available is not. Freeing host memory
 // does not help then.
-func onlyPodsShort(n *facts.Node) bool {
+func onlyAllocatableIsLow(n *facts.Node) bool {
 	pressures := nodepressure.CompareWithThresholds(n)
 	near := func(signal string) bool {
 		return slices.ContainsFunc(pressures, func(p nodepressure.Pressure) bool { return p.Name == signal && p.NearThreshold() })
@@ -33,7 +33,7 @@ func onlyPodsShort(n *facts.Node) bool {
 func memoryOutsidePods(n *facts.Node) (hostMemoryUse, bool) {
 	stats, err := n.Stats()
 	m := stats.Node.Memory
-	if measured := err == nil && m != nil && m.WorkingSet != nil; !measured || len(stats.Pods) == 0 || onlyPodsShort(n) {
+	if measured := err == nil && m != nil && m.WorkingSet != nil; !measured || len(stats.Pods) == 0 || onlyAllocatableIsLow(n) {
 		return hostMemoryUse{}, false
 	}
 	used := *m.WorkingSet

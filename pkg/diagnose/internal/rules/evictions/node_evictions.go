@@ -27,7 +27,7 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 	var names []string
 	var because []report.Evidence
 	for i := range n.Pods {
-		pod := newBarePod(n, &n.Pods[i])
+		pod := podWithoutCgroups(n, &n.Pods[i])
 		evicted, ok := nodepressure.LastEviction(pod)
 		if !ok || !evicted.Done || evicted.Kind != eviction.NodeLow {
 			continue
@@ -62,7 +62,7 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 	}
 	f := check.NewFinding(report.EvictedNodePressure, report.Proven, n.Subject(), fmt.Sprintf(
 		"The kubelet evicted %s%s: %s; %s%s.", check.Plural(len(names), "pod"), when, newest.CauseText(), check.Join(names[:min(rows, len(names))]), more), because...)
-	short, _ := shortage(n, newest)
+	short, _ := describeShortage(n, newest)
 	f.Headline = fmt.Sprintf("%s evicted because %s", check.Plural(len(names), "pod"), short)
 	addSignal(n, &f, newest)
 	markOngoing(n, &f, newest, len(names))
@@ -79,12 +79,12 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 		f.Because = append(f.Because, e)
 		f.Figures = append(f.Figures, imageGCFigure)
 	}
-	f.Remedies = evictionRemedies(n, newest)
-	if lower, because, ok := strictThreshold(n, nodepressure.IdentifySignal(n, newest).Signals...); ok {
+	f.Remedies = evictionFixes(n, newest)
+	if lower, because, ok := lowerThresholdFix(n, nodepressure.IdentifySignal(n, newest).Signals...); ok {
 		f.Remedies = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}
 		f.Because = append(f.Because, because)
 	}
-	if most, ok := mostMemory(n); ok && f.State == "low on memory" {
+	if most, ok := topMemoryPodFigure(n); ok && f.State == "low on memory" {
 		f.Figures = append(f.Figures, most)
 	}
 	if f.State == "" {

@@ -20,8 +20,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// pressureUnranked reports evictions when only the node's condition is known, so that the next pod cannot be named.
-func pressureUnranked(n *facts.Node) []check.Finding {
+// pressureWithoutRanking reports evictions when only the node's condition is known, so that the next pod cannot be named.
+func pressureWithoutRanking(n *facts.Node) []check.Finding {
 	var out []check.Finding
 	for _, signal := range []string{nodepressure.SignalMemory, "nodefs.available", nodepressure.SignalPIDs} {
 		condition, ok := nodepressure.ConditionEvidence(n, signal)
@@ -44,7 +44,7 @@ func pressureUnranked(n *facts.Node) []check.Finding {
 			if inodes {
 				f.Headline = "DiskPressure: the disk is almost out of inodes, so the kubelet evicts pods"
 			}
-			f.Remedies = diskRemedies(n, inodes)
+			f.Remedies = fullDiskFixes(n, inodes)
 			if holds, ok := diskBreakdownFigure(n); ok {
 				f.Figures = append(f.Figures, holds)
 			}
@@ -59,7 +59,7 @@ func pressureUnranked(n *facts.Node) []check.Finding {
 			}
 		case corev1.NodePIDPressure:
 			f.Headline = "PIDPressure: almost all PIDs are in use, so the kubelet evicts pods"
-			f.Remedies = []check.Remedy{findForker}
+			f.Remedies = []check.Remedy{findProcessLeakFix}
 		default:
 			if e, ok := impossibleMemorySignal(n); ok {
 				f.Headline = "false MemoryPressure: the kubelet logs negative available memory"
@@ -73,7 +73,7 @@ func pressureUnranked(n *facts.Node) []check.Finding {
 				Summary: "Stop or move pods that have no memory limit or are far above their request. If all pods are small, check the node's system services.",
 				Steps:   nodefix.TopMemory(n),
 			}}
-			if most, ok := mostMemory(n); ok {
+			if most, ok := topMemoryPodFigure(n); ok {
 				f.Figures = append(f.Figures, most)
 			}
 			if beside, ok := memoryOutsidePods(n); ok {
@@ -82,7 +82,7 @@ func pressureUnranked(n *facts.Node) []check.Finding {
 				f.Remedies = []check.Remedy{beside.remedy}
 			}
 		}
-		tellThresholds(n, &f, signal)
+		describeThresholds(n, &f, signal)
 		if i := slices.IndexFunc(nodepressure.Signals(n), func(s nodepressure.Signal) bool { return s.Name == signal }); i >= 0 && len(f.Figures) == 0 && !reclaimsInodes(n) {
 			p := nodepressure.Pressure{Signal: nodepressure.Signals(n)[i]}
 			f.Figures = []report.Figure{{Name: "free", Text: p.FormatAmount(p.Available) + " of " + p.FormatAmount(p.Capacity)}}
@@ -92,7 +92,7 @@ func pressureUnranked(n *facts.Node) []check.Finding {
 				f.Headline = "the node rejects new pods, although free space is above the default thresholds"
 				f.Figures = append(f.Figures, report.FigureCause.Row("possibly inodes, another disk, a custom threshold, or pressure that cleared in the last 5m"))
 				f.Remedies = []check.Remedy{{Summary: "Check free space and inodes on both nodefs and imagefs, and clean up the one that is low.",
-					Steps: diskSpace(n)}}
+					Steps: showFreeSpaceSteps(n)}}
 			}
 		}
 		addPressureHistory(n, &f, signal, condition.At.Time)
@@ -101,12 +101,12 @@ func pressureUnranked(n *facts.Node) []check.Finding {
 	if len(out) > 0 {
 		return out
 	}
-	return slices.Concat(outOfDisk(n), evictedLately(n), evictedByLog(n), imageGCInsufficient(n), imageGCFailing(n))
+	return slices.Concat(outOfDisk(n), recentPressureFromEvents(n), pressureFromLog(n), imageGCInsufficient(n), imageGCFailing(n))
 }
 
 // addPressureHistory adds what the kubelet has done about a pressure, and how long it has lasted.
 func addPressureHistory(n *facts.Node, f *check.Finding, signal string, since time.Time) {
-	if r, ok := lastRound(n); ok && slices.ContainsFunc(eviction.Signals(r.Resource), func(s string) bool { return nodepressure.ConditionOf(s) == nodepressure.ConditionOf(signal) }) {
+	if r, ok := lastReclaimAttempt(n); ok && slices.ContainsFunc(eviction.Signals(r.Resource), func(s string) bool { return nodepressure.ConditionOf(s) == nodepressure.ConditionOf(signal) }) {
 		addReclaimOutcome(n, f, r)
 	}
 	if since.IsZero() || len(f.Figures) > 2 {
@@ -127,7 +127,7 @@ func reclaimsInodes(n *facts.Node) bool {
 		return true
 	}
 	events := n.EventsOf(n.IsNodeEvent, "EvictionThresholdMet")
-	if r, ok := lastRound(n); ok && len(events) == 0 {
+	if r, ok := lastReclaimAttempt(n); ok && len(events) == 0 {
 		return r.Resource == "inodes"
 	}
 	return len(events) > 0 && strings.Contains(strings.ToLower(events[len(events)-1].Message), "inodes")
@@ -182,7 +182,7 @@ func imageGCInsufficient(n *facts.Node) []check.Finding {
 	if diskEvents.Is(kept.Value, "NoUnusedImages") {
 		f.Headline = "image garbage collection finds no unused images to delete"
 	}
-	f.Remedies = diskRemedies(n, false)
+	f.Remedies = fullDiskFixes(n, false)
 	return []check.Finding{f}
 }
 
@@ -197,14 +197,14 @@ func outOfDisk(n *facts.Node) []check.Finding {
 		}
 		f := check.NewFinding(report.DiskExhausted, report.Proven, n.Subject(), "The node reports OutOfDisk. The kubelet rejects new pods until disk space is freed.", n.APIEvidence("status.conditions[OutOfDisk]", string(c.Status), c.Message))
 		f.Headline = "the node reports OutOfDisk and rejects new pods"
-		f.Remedies = diskRemedies(n, false)
+		f.Remedies = fullDiskFixes(n, false)
 		return []check.Finding{f}
 	}
 	return nil
 }
 
-// evictedLately reports cleared pressure from the kubelet's events, which are kept for an hour.
-func evictedLately(n *facts.Node) []check.Finding {
+// recentPressureFromEvents reports cleared pressure from the kubelet's events, which are kept for an hour.
+func recentPressureFromEvents(n *facts.Node) []check.Finding {
 	events := n.EventsOf(n.IsNodeEvent, "EvictionThresholdMet")
 	if len(events) == 0 || len(nodeEvictions(n)) > 0 || n.At.Sub(facts.LastSeen(events[len(events)-1])) > time.Hour {
 		return nil
@@ -224,7 +224,7 @@ func evictedLately(n *facts.Node) []check.Finding {
 		f.Because = append(f.Because, e)
 		f.Figures = append(f.Figures, imageGCFigure)
 	}
-	f.Remedies = evictionRemedies(n, evicted)
+	f.Remedies = evictionFixes(n, evicted)
 	return []check.Finding{f}
 }
 

@@ -26,8 +26,8 @@ func containerTool(n *facts.Node) string {
 	return ""
 }
 
-// sharedDiskRemedy is for a node that has no disk of its own.
-func sharedDiskRemedy(tool string) check.Remedy {
+// sharedDiskFix is for a node that has no disk of its own.
+func sharedDiskFix(tool string) check.Remedy {
 	return check.Remedy{
 		Summary: fmt.Sprintf("Free disk space on the host: this node is a container and shares the host's disk. Show what %s uses:", tool),
 		Steps:   change.Run(change.Reads, tool, "system", "df"),

@@ -29,7 +29,7 @@ func volumeFull(podFacts *facts.Pod) []check.Finding {
 	for _, v := range pod.Volumes {
 		// A local volume is full when the node's disk is, and one that is only read may well be.
 		onNodefs := stats.Node.Fs != nil && sameDisk(stats.Node.Fs, &v.FsStats)
-		if v.Claim == nil || mountedBy(podFacts, v.Name) == "" || onNodefs {
+		if v.Claim == nil || writersText(podFacts, v.Name) == "" || onNodefs {
 			continue
 		}
 		left := v.Available
@@ -37,14 +37,14 @@ func volumeFull(podFacts *facts.Pod) []check.Finding {
 		field := "availableBytes"
 		unit := func(n uint64) string { return check.Bytes(n) }
 		what := "space"
-		if usedUp(v.InodesFree, v.Inodes) {
+		if isAlmostFull(v.InodesFree, v.Inodes) {
 			left = v.InodesFree
 			all = v.Inodes
 			field = "inodesFree"
 			unit = func(n uint64) string { return fmt.Sprintf("%d inodes", n) }
 			what = "inodes"
 		}
-		if !usedUp(left, all) {
+		if !isAlmostFull(left, all) {
 			continue
 		}
 		f := check.NewFinding(report.VolumeFull, report.Proven, podFacts.Subject(""), fmt.Sprintf(
@@ -54,14 +54,14 @@ func volumeFull(podFacts *facts.Pod) []check.Finding {
 		if what == "inodes" && hasSize(&v.FsStats) && *v.Available > *v.Capacity/20 {
 			f.Figures = []report.Figure{{Name: "space", Text: check.Bytes(*v.Available) + " free, but new files also need inodes"}}
 		}
-		f.Remedies = expandClaim(v, what)
+		f.Remedies = expandClaimFixes(v, what)
 		out = append(out, f)
 	}
 	return out
 }
 
-// usedUp reports whether less than 0.5% is left.
-func usedUp(left, all *uint64) bool {
+// isAlmostFull reports whether less than 0.5% is left.
+func isAlmostFull(left, all *uint64) bool {
 	const halfPercent = 200
 	if left == nil || all == nil {
 		return false
@@ -69,8 +69,8 @@ func usedUp(left, all *uint64) bool {
 	return *all >= halfPercent && *left < *all/halfPercent
 }
 
-// expandClaim expands the claim by half. A larger filesystem also has more inodes.
-func expandClaim(v kubeletstats.VolumeStats, what string) []check.Remedy {
+// expandClaimFixes expands the claim by half. A larger filesystem also has more inodes.
+func expandClaimFixes(v kubeletstats.VolumeStats, what string) []check.Remedy {
 	instead := "Delete files from the volume."
 	r := check.Remedy{
 		Summary: "Expand the PersistentVolumeClaim, if its StorageClass allows it.",

@@ -20,7 +20,7 @@ func init() { nodeRule(alreadyDisrupting, report.AlreadyDisrupting) }
 // that time it consumes budget.
 func alreadyDisrupting(n *nodeCase) []check.Finding {
 
-	if !n.State.Managed() || !n.going() {
+	if !n.State.Managed() || !n.isLeaving() {
 		return nil
 	}
 	claim := n.State.NodeClaim

@@ -13,8 +13,8 @@ import (
 
 func init() { nodeRule(balancedScoreBelow, report.BalancedScoreBelow) }
 
-// balancedScoreBelow: not even the node's deletion would be approved, so no
-// replacement would. Karpenter skips it without an event.
+// balancedScoreBelow reports a node whose deletion scores below the Balanced policy's threshold, so that no replacement can pass either.
+// Karpenter skips it without an event.
 func balancedScoreBelow(n *nodeCase) []check.Finding {
 	if !n.scoresTooLow() {
 		return nil
@@ -22,14 +22,14 @@ func balancedScoreBelow(n *nodeCase) []check.Finding {
 	candidate, _ := n.Karpenter.Candidate(n.State, disruption.Graceful, n.At)
 	totals := n.totals()[n.pool.Object.Name]
 	score := disruption.ScoreDelete(candidate, totals)
-	_, priced, _ := n.savings()
+	_, priced, _ := n.costText()
 	f := check.NewFinding(report.BalancedScoreBelow, report.Likely, n.Subject(),
 		fmt.Sprintf("Deleting node %s would score %.2f, below the %.2f that consolidationPolicy Balanced requires, and a replacement scores less: it saves %.1f%% of the NodePool's cost for %.1f%% of its disruption cost.",
 			n.State.Name(), score.Value(), score.Threshold(), 100*score.SavingsFraction, 100*score.DisruptionFraction),
 		append(priced, n.pool.Field("spec.disruption.consolidationPolicy", string(karpenter.Balanced), "weighs savings against disruption cost across the NodePool"))...)
-	f.Arithmetic = fmt.Sprintf("(%s / %s) / (%s / %s) = %.3f < %.2f", dollars(candidate.Price), dollars(totals.Cost), dollars(candidate.RescheduleDisruptionCost), dollars(totals.Disruption),
+	f.Arithmetic = fmt.Sprintf("(%s / %s) / (%s / %s) = %.3f < %.2f", formatDollars(candidate.Price), formatDollars(totals.Cost), formatDollars(candidate.RescheduleDisruptionCost), formatDollars(totals.Disruption),
 		score.Value(), score.Threshold())
-	f.Remedies = append(remediesFor(n, placement.BelowThreshold), check.NoChange("The node stays because its saving is small for the pods that would move."))
+	f.Remedies = append(fixesFor(n, placement.BelowThreshold), check.NoChange("The node stays because its saving is small for the pods that would move."))
 	if n.Metrics.PoolCosts == nil {
 		n.Gaps.AddError(scaledown.MetricsFile, n.MetricsErr, "the NodePool's cost is the sum of the known prices of its nodes, not Karpenter's own figure", "get pods/proxy of Karpenter's controller")
 	}
@@ -38,9 +38,9 @@ func balancedScoreBelow(n *nodeCase) []check.Finding {
 }
 
 func (n *nodeCase) scoresTooLow() bool {
-	if !n.weighs() || !n.Release.Rules.BalancedPolicy || n.pool.Object.Disruption().ConsolidationPolicy != karpenter.Balanced {
+	if !n.priceMatters() || !n.Release.Rules.BalancedPolicy || n.pool.Object.Disruption().ConsolidationPolicy != karpenter.Balanced {
 		return false
 	}
 	candidate, blocker := n.Karpenter.Candidate(n.State, disruption.Graceful, n.At)
-	return blocker == nil && candidate.PriceKnown && !disruption.CanPassThreshold(candidate, n.totals()) && n.mergedWith() == nil
+	return blocker == nil && candidate.PriceKnown && !disruption.CanPassThreshold(candidate, n.totals()) && n.multiNodeCommand() == nil
 }

@@ -13,8 +13,7 @@ import (
 
 func init() { nodeRule(barePodLost, report.BarePodLost) }
 
-// barePodLost: a pod that nothing makes again keeps no node of Karpenter's, as
-// it keeps those of the Cluster Autoscaler; it goes with its node for good.
+// barePodLost reports pods without a controller. Unlike Cluster Autoscaler, Karpenter removes their node, and the pods are not recreated.
 func barePodLost(n *nodeCase) []check.Finding {
 	if !n.State.Managed() {
 		return nil

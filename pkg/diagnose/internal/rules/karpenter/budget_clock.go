@@ -13,7 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/week"
 )
 
-// viewerClock words the windows of budgets in the viewer's time zone.
+// viewerClock formats the windows of budgets in the viewer's time zone.
 type viewerClock struct {
 	at   time.Time
 	zone *time.Location
@@ -45,8 +45,7 @@ func (c viewerClock) openText(w week.Week, reasons []karpenter.Reason) string {
 	return strings.Join(parts, ", and ")
 }
 
-// windowText is the open or the next window by the clock, in UTC and in the
-// viewer's zone; "" where it is as long as a day or not known.
+// windowText formats the current or next window in UTC and in the viewer's zone. It is "" if the window is unknown, or lasts a day or more.
 func (c viewerClock) windowText(b *budget.Budget) string {
 	w, ok := b.Current(c.at)
 	if !ok {

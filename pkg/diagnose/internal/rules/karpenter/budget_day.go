@@ -19,13 +19,12 @@ const (
 	dayCells = 48
 )
 
-// day are two figures: the hours from the moment on, and the half hours in which a reason
-// has allowed disruptions. There are none if all or none of the day is blocked, or a
-// percentage is of nodes that are not known.
-func (p *Pool) day(s ReasonState) []report.Figure {
+// dayTimelineFigures returns two figures for the next 24 hours: the hours, and the half hours in which a reason allows disruptions. It is
+// empty if the allowance does not change, or if the nodes are unknown.
+func (p *Pool) dayTimelineFigures(s ReasonState) []report.Figure {
 	from := p.At.In(p.ClockZone())
 	from = from.Add(-time.Duration(from.Minute())*time.Minute - time.Duration(from.Second())*time.Second - time.Duration(from.Nanosecond()))
-	segments := p.Spec.Timeline(s.Reason, p.budgets.counted(s.Usage), from, from.Add(dayCells*dayCell))
+	segments := p.Spec.Timeline(s.Reason, p.budgets.nodeCountFor(s.Usage), from, from.Add(dayCells*dayCell))
 	if !p.NodesKnown() || len(segments) < 2 {
 		return nil
 	}
@@ -76,11 +75,10 @@ func dayLegend(seen map[int]bool) string {
 	return "# " + amount + ", . none"
 }
 
-// spare is a figure of how many of the pool's nodes its pods need at least; none
-// where they need all of them, or not all is known.
-func (p *Pool) spare() []report.Figure {
-	podsKnown := !p.WithoutPods && p.PodsErr == nil
-	if !podsKnown || !p.NodesKnown() || p.waiting > 0 {
+// neededNodesNote says how many of the pool's nodes its pods need at least. It is empty if they need all of them, or if data is missing.
+func (p *Pool) neededNodesNote() []report.Figure {
+	podsKnown := !p.BudgetsOnly && p.PodsErr == nil
+	if !podsKnown || !p.NodesKnown() || p.pendingPods > 0 {
 		return nil
 	}
 	pool := floor.Of(p.Members)
@@ -95,17 +93,17 @@ func (p *Pool) spare() []report.Figure {
 	return []report.Figure{report.FigureNote.Row(fmt.Sprintf("Pod requests need at least %d of the %d nodes.", needed, nodes))}
 }
 
-// withSpare adds to the first finding of a pool how many nodes it needs.
-func (p *Pool) withSpare(findings []check.Finding) []check.Finding {
+// withNeededNodesNote adds to the first finding of a pool how many nodes it needs.
+func (p *Pool) withNeededNodesNote(findings []check.Finding) []check.Finding {
 	const mostFigures = 4
 	if len(findings) > 0 && len(findings[0].Figures) < mostFigures {
-		findings[0].Figures = append(findings[0].Figures, p.spare()...)
+		findings[0].Figures = append(findings[0].Figures, p.neededNodesNote()...)
 	}
 	return findings
 }
 
-// whyZero names the budget that decides, and an empty node that it keeps.
-func (p *Pool) whyZero(group []ReasonState) report.Figure {
+// zeroBudgetFigure names the deciding budget, and an empty node that it keeps.
+func (p *Pool) zeroBudgetFigure(group []ReasonState) report.Figure {
 	i := group[0].Allowance.DecidedBy[0]
 	b := &p.Spec.Budgets[i]
 	text := fmt.Sprintf("spec.disruption.budgets[%d] allows %s nodes", i, strings.Replace(b.Nodes, "%", "% of", 1))
@@ -132,10 +130,10 @@ func (p *Pool) whyZero(group []ReasonState) report.Figure {
 		}
 	}
 	if b.Reasons == nil && len(group) < len(p.budgets.states) {
-		text += "; it lists no reasons, so it covers " + named(group)
+		text += "; it lists no reasons, so it covers " + joinStateReasons(group)
 	} else if b.Reasons == nil {
 		text += " for every reason"
-		if name := p.emptyNode(); name != "" && !p.WithoutPods {
+		if name := p.emptyNode(); name != "" && !p.BudgetsOnly {
 			text += ", so even empty node " + name + " is not removed"
 		}
 	}
@@ -146,18 +144,18 @@ func (p *Pool) whyZero(group []ReasonState) report.Figure {
 func (p *Pool) zeroHeadline(group []ReasonState, until string) string {
 	blocked := "all disruption"
 	if len(group) < len(p.budgets.states) {
-		blocked = named(group)
+		blocked = joinStateReasons(group)
 	}
 	nodes := ""
 	if p.NodesKnown() && p.budgets.total() > 0 {
-		nodes = " (" + nodeCount(p.budgets) + ")"
+		nodes = " (" + nodeCountText(p.budgets) + ")"
 	}
 	text := "a disruption budget blocks " + blocked + until + nodes
 	if until == "" {
 		text = "a disruption budget always blocks " + blocked + nodes
 	}
-	if p.noNodes() {
-		return noNodesNow + text
+	if p.hasNoNodes() {
+		return noNodesPrefix + text
 	}
 	return text
 }

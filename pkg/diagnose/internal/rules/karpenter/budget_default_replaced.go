@@ -16,13 +16,13 @@ import (
 
 func init() { budgetRule(budgetDefaultReplaced, report.BudgetDefaultReplaced) }
 
-// budgetDefaultReplaced: at some times nothing limits a reason, because any list of budgets replaces the default of 10%.
+// budgetDefaultReplaced reports a reason that has no limit at some times, because any list of budgets replaces the default of 10%.
 func budgetDefaultReplaced(p *Pool) []check.Finding {
 	if p.budgets.hasInvalid() || p.Object.Spec.Disruption == nil {
 		return nil
 	}
 	w := p.Week()
-	open := p.corrector.unlimited(w)
+	open := p.corrector.unlimitedReasons(w)
 	if len(open) == 0 {
 		return nil
 	}
@@ -35,49 +35,49 @@ func budgetDefaultReplaced(p *Pool) []check.Finding {
 	case len(w.Entries) == 0:
 		f.Summary = fmt.Sprintf("NodePool %s has an empty list of disruption budgets, so there is no limit for any reason at any time: the default of 10%% applies only if the list is absent.", p.Object.Name)
 		f.Headline = "there is no limit on disruptions: spec.disruption.budgets is empty"
-	case len(p.budgets.windows()) == 0:
+	case len(p.budgets.scheduledBudgets()) == 0:
 		f.Summary = fmt.Sprintf("NodePool %s has no limit for %s: custom disruption budgets replace the default of 10%%.", p.Object.Name, joinReasons(open))
 		f.Headline = "no disruption budget limits " + joinReasons(open)
 	}
-	if p.inValues() {
+	if p.isFromHelmValues() {
 		f.Cap(report.Possible)
 		f.Severity = report.Info
 		f.Summary = f.Summary + " That holds only if the chart adds no budget to these values."
 		f.Title = "Not checked"
 		f.Headline = "unless the chart adds a budget, " + f.Headline
-		f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Check the rendered NodePool: " + renderChart}}
+		f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Check the rendered NodePool: " + renderChartCommand}}
 		return []check.Finding{f}
 	}
 	own, fixable := addLimits(w, open, true)
-	if onlyEmpty(open) {
+	if isOnlyEmptyReason(open) {
 		f.Severity = report.Info // no pod moves
 	}
 	switch {
 	case !fixable:
 		f.Remedies = []check.Remedy{{Summary: "Add a disruption budget without a schedule. It also limits the windows that allow more.", Steps: p.editor.openEditor()}}
-	case onlyEmpty(open):
-		f.Remedies = []check.Remedy{p.editor.remedy(own)}
+	case isOnlyEmptyReason(open):
+		f.Remedies = []check.Remedy{p.editor.patchFix(own)}
 	default:
-		f.Remedies = append([]check.Remedy{p.fixOfWarnings(own)}, p.otherReadings(w, open)...)
+		f.Remedies = append([]check.Remedy{p.sharedWarningFix(own)}, p.otherIntentAlternatives(w, open)...)
 	}
 	return []check.Finding{f}
 }
 
-func onlyEmpty(reasons []karpenter.Reason) bool {
+func isOnlyEmptyReason(reasons []karpenter.Reason) bool {
 	return slices.Equal(reasons, []karpenter.Reason{karpenter.Empty})
 }
 
-// unlimited are the reasons that the pool can be disrupted for and that have no limit at some time.
-func (c corrector) unlimited(w week.Week) []karpenter.Reason {
+// unlimitedReasons returns the reasons that can disrupt the pool and that have no limit at some time.
+func (c corrector) unlimitedReasons(w week.Week) []karpenter.Reason {
 	return slices.DeleteFunc(slices.Clone(w.Reasons), func(reason karpenter.Reason) bool {
 		unused := reason == karpenter.Underutilized && c.onlyEmpty
-		return unused || !hasGap(w, reason)
+		return unused || !hasUnlimitedTime(w, reason)
 	})
 }
 
-// hasGap reports whether the dated budgets too leave a reason without a limit. It looks at a fixed leap year, so that the answer
-// does not depend on the clock.
-func hasGap(w week.Week, reason karpenter.Reason) bool {
+// hasUnlimitedTime reports whether a reason has no limit at some time, even with the dated budgets. It looks at a fixed leap year, so that
+// the answer does not depend on the clock.
+func hasUnlimitedTime(w week.Week, reason karpenter.Reason) bool {
 	gaps := w.Unlimited(reason)
 	var dated budget.Pool
 	for i := range w.Entries {
@@ -91,9 +91,9 @@ func hasGap(w week.Week, reason karpenter.Reason) bool {
 	})
 }
 
-func (c corrector) limitTheRest(w week.Week) (weekEdit, bool) {
-	open := c.unlimited(w)
-	if len(open) == 0 || onlyEmpty(open) || c.inValues {
+func (c corrector) limitUnlimitedTimes(w week.Week) (weekEdit, bool) {
+	open := c.unlimitedReasons(w)
+	if len(open) == 0 || isOnlyEmptyReason(open) || c.fromHelmValues {
 		return weekEdit{}, false
 	}
 	return addLimits(w, open, true)
@@ -113,7 +113,7 @@ func addLimits(w week.Week, open []karpenter.Reason, onlyThen bool) (e weekEdit,
 			confined = append(confined, reason)
 		case isOpen && !exists:
 			return e, false
-		case !exists, !hasGap(w, reason):
+		case !exists, !hasUnlimitedTime(w, reason):
 			continue
 		default: // an unused reason gets the limit too, which keeps the list short
 			limited[value] = append(limited[value], reason)
@@ -159,13 +159,13 @@ func hasOwnWindow(w week.Week, reason karpenter.Reason, open []karpenter.Reason)
 	return !slices.ContainsFunc(open, func(other karpenter.Reason) bool { return other != reason && own[0].AppliesTo(other) })
 }
 
-// otherReadings are what the windows that allow some nodes may have been meant for, besides what the fix assumes.
-func (p *Pool) otherReadings(w week.Week, open []karpenter.Reason) []check.Remedy {
+// otherIntentAlternatives returns the fixes for other things that the user may have meant by a window that allows some nodes.
+func (p *Pool) otherIntentAlternatives(w week.Week, open []karpenter.Reason) []check.Remedy {
 	if slices.ContainsFunc(open, func(reason karpenter.Reason) bool { return hasOwnWindow(w, reason, open) }) {
 		e, ok := addLimits(w, open, false)
 		e.summary = "If disruptions are also intended outside the window, allow 10% there."
 		if ok {
-			return []check.Remedy{p.editor.instead(e)}
+			return []check.Remedy{p.editor.alternativeFix(e)}
 		}
 		return nil
 	}
@@ -178,9 +178,9 @@ func (p *Pool) otherReadings(w week.Week, open []karpenter.Reason) []check.Remed
 			reasons = append(reasons, reason)
 		}
 	}
-	readings := p.reading("To evict pods only in the windows:", "--allow-only", windows, reasons)
-	if len(p.budgets.windows()) == 1 {
-		readings = append(readings, p.reading("To evict no pods in the window:", "--block", windows, reasons)...)
+	readings := p.intentAlternative("To evict pods only in the windows:", "--allow-only", windows, reasons)
+	if len(p.budgets.scheduledBudgets()) == 1 {
+		readings = append(readings, p.intentAlternative("To evict no pods in the window:", "--block", windows, reasons)...)
 	}
 	return readings
 }

@@ -12,12 +12,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
 
-// openAlways opens the budgets that are 0 at all times, where that is enough for the reasons that they stop.
-func (p *Pool) openAlways(group []ReasonState) check.Remedy {
+// liftPermanentZeroFix raises the budgets that are 0 at all times, if that is enough to unblock their reasons.
+func (p *Pool) liftPermanentZeroFix(group []ReasonState) check.Remedy {
 	// As in a plan, only what a node can be waiting for is opened: the 0 may be there to hold back an image.
 	var reasons []karpenter.Reason
 	for _, s := range group {
-		if !p.moot([]ReasonState{s}) {
+		if !p.blocksNoNode([]ReasonState{s}) {
 			reasons = append(reasons, s.Reason)
 		}
 	}
@@ -28,12 +28,12 @@ func (p *Pool) openAlways(group []ReasonState) check.Remedy {
 	if slices.Contains(reasons, karpenter.Underutilized) && !slices.Contains(reasons, karpenter.Drifted) {
 		reasons = []karpenter.Reason{karpenter.Underutilized}
 	}
-	nodes := max(1, p.budgets.counted(group[0].Usage))
-	opened, fix, ok := p.fixes().OpenWeek(p.Object, nodes, nil, reasons...)
+	nodes := max(1, p.budgets.nodeCountFor(group[0].Usage))
+	opened, fix, ok := p.fixer().OpenWeek(p.Object, nodes, nil, reasons...)
 	if !ok {
 		return byHand
 	}
-	r := p.fixOfBlocker(weekEdit{opened, fix.Summary})
+	r := p.blockerFix(weekEdit{opened, fix.Summary})
 	after := p.editor.budgetsAfter(r)
 	for _, s := range after.Timeline(reasons[len(reasons)-1], nodes, p.At, p.At.Add(oneWeek)) {
 		if s.Allowed > 0 {
@@ -46,17 +46,17 @@ func (p *Pool) openAlways(group []ReasonState) check.Remedy {
 	return byHand
 }
 
-// allowTwo raises the budgets that allow one node at a moment to two.
-func (p *Pool) allowTwo(at time.Time, others string) check.Remedy {
-	if fix, ok := p.fixes().AllowTwo(p.Object, p.budgets.total(), at); ok {
+// allowTwoFix raises the budgets that allow one node at a moment to two.
+func (p *Pool) allowTwoFix(at time.Time, others string) check.Remedy {
+	if fix, ok := p.fixer().AllowTwo(p.Object, p.budgets.total(), at); ok {
 		fix.Effect = allowanceText(p.budgets, p.editor.budgetsAfter(fix.Remedy), at) + "; " + others
 		return fix.Remedy
 	}
 	return check.Remedy{Summary: "Allow at least 2 disruptions for Underutilized.", Steps: p.editor.openEditor(), Effect: others}
 }
 
-// repairSchedule corrects an invalid schedule, and every other one too, because a single invalid schedule blocks the whole pool.
-func (p *Pool) repairSchedule(i int) check.Remedy {
+// repairScheduleFix corrects an invalid schedule, and every other one too, because a single invalid schedule blocks the whole pool.
+func (p *Pool) repairScheduleFix(i int) check.Remedy {
 	w := p.Week()
 	edit := weekEdit{w, scheduleAdvice(w.Entries[i].ScheduleText())}
 	byHand := check.Remedy{Summary: edit.summary, Steps: p.editor.openEditor()}
@@ -86,7 +86,7 @@ func (p *Pool) repairSchedule(i int) check.Remedy {
 		if zones[k] == "" {
 			continue
 		}
-		moved, ok := p.corrector.inUTC(edit.week, k, zones[k])
+		moved, ok := p.corrector.convertToUTC(edit.week, k, zones[k])
 		if !ok || edit.week.Invalid() {
 			return byHand
 		}
@@ -95,7 +95,7 @@ func (p *Pool) repairSchedule(i int) check.Remedy {
 			edit.summary = moved.summary + " Budget schedules do not support time zones."
 		}
 	}
-	r := p.fixOfBlocker(edit)
+	r := p.blockerFix(edit)
 	r.Effect = allowanceText(p.budgets, p.editor.budgetsAfter(r), p.At)
 	if len(written) > 0 {
 		r.Effect = strings.TrimSuffix("the schedule is then "+check.Join(written)+"; "+r.Effect, "; ")
@@ -112,11 +112,11 @@ func cutZone(schedule string) (zone, rest string) {
 	return "", schedule
 }
 
-// overSunday splits a range of weekdays that wraps around, such as sat-sun, in two: a cron week begins on Sunday.
-func overSunday(days string) string {
+// splitRangeAtSunday splits a range of weekdays that wraps around, such as sat-sun, in two: a cron week begins on Sunday.
+func splitRangeAtSunday(days string) string {
 	from, to, isRange := strings.Cut(days, "-")
-	a := weekday(from)
-	b := weekday(to)
+	a := parseWeekday(from)
+	b := parseWeekday(to)
 	if wraps := b >= 0 && a > b; !isRange || !wraps {
 		return days
 	}
@@ -129,8 +129,8 @@ func overSunday(days string) string {
 	return all(a, 6) + "," + all(0, b)
 }
 
-// weekday is the number of a day by its name or number, -1 for none.
-func weekday(text string) int {
+// parseWeekday returns the number of a day by its name or number, -1 for none.
+func parseWeekday(text string) int {
 	if n, err := strconv.Atoi(text); err == nil && n >= 0 && n <= 6 {
 		return n
 	}
@@ -157,7 +157,7 @@ func repairedSchedule(schedule string) (string, bool) {
 		case isRange && slices.Contains([]string{"2", "3", "4", "5", "6"}, from):
 			days[i] = from + "-6,0"
 		default:
-			days[i] = overSunday(day)
+			days[i] = splitRangeAtSunday(day)
 		}
 	}
 	fields[4] = strings.Join(days, ",")

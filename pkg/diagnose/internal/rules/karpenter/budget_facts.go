@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// BudgetFacts are the pool's budgets as a report shows them.
+// BudgetFacts returns the pool's budgets as a report shows them.
 func (p *Pool) BudgetFacts() report.NodePoolBudgets {
 	out := report.NodePoolBudgets{NodePool: p.Object.Name, Budgets: []report.Budget{}, Reasons: []report.BudgetReason{}}
 	for i := range p.Spec.Budgets {
@@ -24,25 +24,25 @@ func (p *Pool) BudgetFacts() report.NodePoolBudgets {
 			out.Nodes = &total
 			r.Used = len(s.Usage.Consumers)
 		}
-		if p.budgets.told(s) {
-			r.Allowed = limit(s.Allowance.Allowed)
+		if p.budgets.isAllowanceKnown(s) {
+			r.Allowed = toReportLimit(s.Allowance.Allowed)
 		} else {
 			r.Value = p.Week().At(s.Reason, p.At).String()
 		}
 		if p.NodesKnown() || s.Allowance.Allowed == budget.Unlimited {
-			r.Remaining = limit(RemainingOf(s))
+			r.Remaining = toReportLimit(RemainingOf(s))
 		}
 		if s.changes {
 			r.Until = metav1.NewTime(s.until)
 			if p.NodesKnown() {
-				r.NextChange = limit(s.next.Allowed)
+				r.NextChange = toReportLimit(s.next.Allowed)
 			}
 		}
 		out.Reasons = append(out.Reasons, r)
 	}
-	out.Disruptions = disruptionFacts(p.budgets, p.recent())
+	out.Disruptions = disruptionFacts(p.budgets, p.recentDisruptions())
 	for _, c := range p.budgets.consumers() {
-		out.Consumers = append(out.Consumers, report.BudgetConsumer{Node: c.Node.Name(), Why: consumptions(c)})
+		out.Consumers = append(out.Consumers, report.BudgetConsumer{Node: c.Node.Name(), Why: consumerReasons(c)})
 	}
 	return out
 }
@@ -74,8 +74,8 @@ func budgetFact(budgets *evaluatedBudgets, clock viewerClock, i int) report.Budg
 		fact.Error = err.Error()
 		allowed = 0
 	}
-	if budgets.tells(i) || !active {
-		fact.Allowed = limit(allowed)
+	if budgets.canEvaluate(i) || !active {
+		fact.Allowed = toReportLimit(allowed)
 	}
 	if b.Schedule == nil {
 		return fact
@@ -91,16 +91,15 @@ func budgetFact(budgets *evaluatedBudgets, clock viewerClock, i int) report.Budg
 	return fact
 }
 
-// limit writes Karpenter's largest number as no limit.
-func limit(n int) *report.Limit {
+// toReportLimit converts an allowance for a report, in which Karpenter's largest number means unlimited.
+func toReportLimit(n int) *report.Limit {
 	if n == budget.Unlimited {
 		return &report.Limit{Unlimited: true}
 	}
 	return &report.Limit{Value: uint64(max(0, n))}
 }
 
-// Timeline is what the budgets allow for each reason from the moment on; none
-// where the nodes are not known.
+// Timeline returns what the budgets allow for each reason from now on. It is nil if the nodes are unknown.
 func (p *Pool) Timeline(length time.Duration) []report.TimelineSegment {
 	if !p.NodesKnown() {
 		return nil
@@ -109,13 +108,13 @@ func (p *Pool) Timeline(length time.Duration) []report.TimelineSegment {
 	for _, s := range p.budgets.states {
 		for _, segment := range p.Spec.Timeline(s.Reason, s.Usage.Total, p.At, p.At.Add(length)) {
 			out = append(out, report.TimelineSegment{NodePool: p.Object.Name, Reason: string(s.Reason), From: metav1.NewTime(segment.From),
-				To: metav1.NewTime(segment.To), Allowed: *limit(segment.Allowed), DecidedBy: segment.DecidedBy})
+				To: metav1.NewTime(segment.To), Allowed: *toReportLimit(segment.Allowed), DecidedBy: segment.DecidedBy})
 		}
 	}
 	return out
 }
 
-func consumptions(c disruption.Consumer) []string {
+func consumerReasons(c disruption.Consumer) []string {
 	var why []string
 	for _, consumption := range c.Why {
 		why = append(why, string(consumption))

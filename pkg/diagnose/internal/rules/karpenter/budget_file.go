@@ -16,20 +16,20 @@ func (p *Pool) source() scaledown.PoolSource {
 	return scaledown.BudgetQuestionOf(p.Cluster.Cluster).Sources[p.Object.Name]
 }
 
-// inValues reports whether a template may add to the budgets, so that nothing follows from the lack of one.
-func (p *Pool) inValues() bool { return p.source().ValuesKey != "" }
+// isFromHelmValues reports whether the budgets come from Helm values. The chart may then add more, so a missing budget proves nothing.
+func (p *Pool) isFromHelmValues() bool { return p.source().ValuesKey != "" }
 
-const renderChart = "helm template CHART -f VALUES | kubectl noderes budgets -f -"
+const renderChartCommand = "helm template CHART -f VALUES | kubectl noderes budgets -f -"
 
 // valuesNote says that the budgets in a chart's values may not be all.
 func (p *Pool) valuesNote() []string {
-	if !p.inValues() {
+	if !p.isFromHelmValues() {
 		return nil
 	}
-	return []string{fmt.Sprintf("This is only %s of the values, and the chart may add budgets. For the whole list, run: %s", p.source().ValuesKey, renderChart)}
+	return []string{fmt.Sprintf("This is only %s of the values, and the chart may add budgets. For the whole list, run: %s", p.source().ValuesKey, renderChartCommand)}
 }
 
-// nodePoolInvalid: a field outside the budgets is invalid, which has no bearing on the week.
+// nodePoolInvalid reports an invalid field outside the budgets, which does not affect what they allow.
 func nodePoolInvalid(p *Pool) []check.Finding {
 	why := p.source().Invalid
 	if why == "" {
@@ -43,7 +43,7 @@ func nodePoolInvalid(p *Pool) []check.Finding {
 	return []check.Finding{f}
 }
 
-// unknownFields: the file has a field that the API server drops or rejects, unless a newer Karpenter defines it.
+// unknownFields reports fields in the file that the API server drops or rejects, unless a newer Karpenter defines them.
 func unknownFields(p *Pool) []check.Finding {
 	fields := check.Clip(p.source().UnknownFields)
 	if fields == "" {
@@ -60,8 +60,8 @@ func unknownFields(p *Pool) []check.Finding {
 	return []check.Finding{f}
 }
 
-// withVerdict adds the verdict of a file without mistakes, which would otherwise be answered by the state of the minute.
-func (p *Pool) withVerdict(findings []check.Finding) []check.Finding {
+// withFileVerdict adds the finding that a file has no mistakes. Without it, the answer would depend on the current time.
+func (p *Pool) withFileVerdict(findings []check.Finding) []check.Finding {
 	answers := func(f check.Finding) bool { return f.Severity != report.Info || f.Code.Has(report.Decisive) }
 	if !p.Stated(p.Object.Name) || slices.ContainsFunc(findings, answers) {
 		return findings
@@ -73,7 +73,7 @@ func (p *Pool) withVerdict(findings []check.Finding) []check.Finding {
 		fmt.Sprintf("No mistakes were found in the disruption budgets of NodePool %s.", p.Object.Name),
 		p.Field("spec.disruption.budgets", check.Plural(len(p.Spec.Budgets), "budget"), "checked in every minute of the week"))
 	f.Headline = "its disruption budgets passed all checks"
-	if p.inValues() {
+	if p.isFromHelmValues() {
 		f.Headline = "the budgets in the values passed all checks"
 		f.Cap(report.Likely)
 	}

@@ -37,19 +37,19 @@ type correction struct {
 
 // corrector fixes the mistakes in a week of budgets. It has the settings of the pool that decide what is a mistake.
 type corrector struct {
-	at                  time.Time
-	onlyEmpty, inValues bool
-	wish                *zonedWish
-	loadZone            func(name string) (*time.Location, error)
+	at                        time.Time
+	onlyEmpty, fromHelmValues bool
+	wish                      *requestedWindows
+	loadZone                  func(name string) (*time.Location, error)
 }
 
 // corrections are those of the warnings, in the order to apply them: a window gets its right hours before other budgets are built on it.
 func (c corrector) corrections() []correction {
-	return []correction{{startOnce, 0}, {c.exemptEmptyIfCostly, 3}, {c.removeUnknownFields, 1}, {letWiderWin, 2}, {c.limitTheRest, 4}}
+	return []correction{{keepFirstStartOnly, 0}, {c.exemptEmptyIfCostly, 3}, {c.removeUnknownFields, 1}, {liftOverridingBudgets, 2}, {c.limitUnlimitedTimes, 4}}
 }
 
-// corrected lints the result of an edit and adds the fix of each warning, so that one patch has all edits.
-func (c corrector) corrected(first weekEdit) weekEdit {
+// applyCorrections lints the result of an edit and adds the fix of each warning, so that one patch has all edits.
+func (c corrector) applyCorrections(first weekEdit) weekEdit {
 	w, err := first.week.Write()
 	if err != nil || w.Invalid() {
 		return first
@@ -73,31 +73,32 @@ func (c corrector) corrected(first weekEdit) weekEdit {
 	return weekEdit{w, strings.Join(slices.DeleteFunc(slices.Insert(sentences, 0, first.summary), func(s string) bool { return s == "" }), " ")}
 }
 
-// fixOfWarnings is the one remedy that all warnings about the list share. own is the edit of the finding that asks.
-func (p *Pool) fixOfWarnings(own weekEdit) check.Remedy {
+// sharedWarningFix returns the one fix that all warnings about the budgets share. own is the edit for the calling finding alone.
+func (p *Pool) sharedWarningFix(own weekEdit) check.Remedy {
 	if scaledown.BudgetQuestionOf(p.Cluster.Cluster).SingleFixes {
-		return p.editor.remedy(own)
+		return p.editor.patchFix(own)
 	}
 	if p.allFixes == nil {
-		p.allFixes = new(p.editor.remedy(p.corrector.corrected(weekEdit{week: p.Week()})))
+		p.allFixes = new(p.editor.patchFix(p.corrector.applyCorrections(weekEdit{week: p.Week()})))
 		p.allFixes.Effect = allowanceText(p.budgets, p.editor.budgetsAfter(*p.allFixes), p.At)
 	}
 	if p.allFixes.Summary == "" {
-		return p.editor.remedy(own)
+		return p.editor.patchFix(own)
 	}
 	return *p.allFixes
 }
 
-// fixOfBlocker is the remedy for budgets that block. The question about budgets also gets the other edits; explain keeps to the blocker.
-func (p *Pool) fixOfBlocker(e weekEdit) check.Remedy {
-	if p.WithoutPods {
-		e = p.corrector.corrected(e)
+// blockerFix returns the fix for budgets that block. The budgets command also includes the other corrections; explain only removes the
+// blocker.
+func (p *Pool) blockerFix(e weekEdit) check.Remedy {
+	if p.BudgetsOnly {
+		e = p.corrector.applyCorrections(e)
 	}
-	return p.editor.remedy(e)
+	return p.editor.patchFix(e)
 }
 
-// reading is an alternative that names the command for one possible intention. flag is --block or --allow-only.
-func (p *Pool) reading(summary, flag string, times week.Times, reasons []karpenter.Reason) []check.Remedy {
+// intentAlternative is an alternative that names the command for one possible intention. flag is --block or --allow-only.
+func (p *Pool) intentAlternative(summary, flag string, times week.Times, reasons []karpenter.Reason) []check.Remedy {
 	const maxWindows = 4
 	windows := week.Describe(times, scaledown.UTCOffset(p.Cluster.Cluster))
 	if len(windows) == 0 || len(windows) > maxWindows {
@@ -119,14 +120,14 @@ func (p *Pool) reading(summary, flag string, times week.Times, reasons []karpent
 	return []check.Remedy{{Summary: summary, Steps: change.Plugin(args...), Alternative: true}}
 }
 
-// allowanceText is what budgets would allow at a moment; "" where the nodes are not known.
+// allowanceText says what budgets would allow at a moment. It is "" if the nodes are unknown.
 func allowanceText(budgets *evaluatedBudgets, pool budget.Pool, at time.Time) string {
 	if !budgets.nodesKnown {
 		return ""
 	}
 	var values []string
 	for _, s := range budgets.states {
-		values = append(values, fmt.Sprintf("%s %s", s.Reason, Amount(pool.Allowed(s.Reason, s.Usage.Total, at).Allowed)))
+		values = append(values, fmt.Sprintf("%s %s", s.Reason, FormatAmount(pool.Allowed(s.Reason, s.Usage.Total, at).Allowed)))
 	}
 	return fmt.Sprintf("evaluated over %s at %s: %s", check.Plural(budgets.total(), "node"), check.UTC(at), check.Join(values))
 }

@@ -10,8 +10,7 @@ import (
 
 func init() { budgetRule(budgetInert, report.BudgetInert) }
 
-// budgetInert: a budget limits nothing, because it names no reason or because
-// its windows have no length.
+// budgetInert reports a budget that limits nothing, because it names no reason or because its duration is zero.
 func budgetInert(p *Pool) []check.Finding {
 	var out []check.Finding
 	for i := range p.Spec.Budgets {
@@ -36,7 +35,7 @@ func budgetInert(p *Pool) []check.Finding {
 			}
 			proof = p.Field(budgetPath(i, "duration"), duration, "the schedule never opens a window")
 		default:
-			if f, ok := p.undercut(i); ok {
+			if f, ok := p.overriddenBudgetFinding(i); ok {
 				out = append(out, f)
 			}
 			out = append(out, p.nodesOmitted(i)...)
@@ -53,8 +52,8 @@ func budgetInert(p *Pool) []check.Finding {
 	return out
 }
 
-// nodesOmitted: a budget with a schedule or reasons and no nodes looks like a block, but the API server sets nodes to 10%.
-// Only a NodePool that has not been applied yet shows that.
+// nodesOmitted reports a budget with a schedule or reasons but no nodes. It looks like a block, but the API server sets nodes to 10%. Only
+// a NodePool that has not been applied yet can show this.
 func (p *Pool) nodesOmitted(i int) []check.Finding {
 	b := &p.Spec.Budgets[i]
 	if unscoped := b.Schedule == nil && b.Reasons == nil; unscoped || !slices.Contains(p.Object.OmitsNodes, i) {

@@ -11,8 +11,7 @@ import (
 
 func init() { budgetRule(BudgetInvalid, report.BudgetInvalid) }
 
-// BudgetInvalid: one budget that cannot be evaluated closes every reason of the
-// pool, those that it does not name too.
+// BudgetInvalid reports a budget that cannot be evaluated. It blocks every reason of the pool, even those that it does not name.
 func BudgetInvalid(p *Pool) []check.Finding {
 	var out []check.Finding
 	for i := range p.Spec.Budgets {
@@ -30,7 +29,7 @@ func BudgetInvalid(p *Pool) []check.Finding {
 			f.Headline = fmt.Sprintf("invalid disruption budget schedule %q blocks all disruption", check.Truncate(schedule, 30))
 			f.Reason = "InvalidSchedule"
 			f.Key = budgetPath(i, "")
-			repair := p.repairSchedule(i)
+			repair := p.repairScheduleFix(i)
 			const unreported = "The API server accepts an invalid schedule, and no NodePool condition reports it."
 			repair.Cautions = repair.Cautions.And(scaledown.Implied(report.CautionPrecondition, unreported))
 			f.Remedies = []check.Remedy{repair}
@@ -51,7 +50,7 @@ func BudgetInvalid(p *Pool) []check.Finding {
 	return out
 }
 
-// scheduleAdvice says what is wrong with a schedule in the terms of its dialect.
+// scheduleAdvice says how to correct a schedule that was written for another cron dialect.
 func scheduleAdvice(schedule string) string {
 	fields := strings.Fields(schedule)
 	switch {
@@ -59,8 +58,8 @@ func scheduleAdvice(schedule string) string {
 		return "Remove the time zone and write the hours in UTC. Budget schedules do not support time zones."
 	case len(fields) == 5 && strings.Contains(fields[4], "7"):
 		return "Write the weekday as 0 to 6: Sunday is 0, and there is no 7."
-	case len(fields) == 5 && overSunday(fields[4]) != fields[4]:
-		return fmt.Sprintf("Write the weekdays %s as %s: a range cannot wrap past Sunday, the first day of the week.", fields[4], overSunday(fields[4]))
+	case len(fields) == 5 && splitRangeAtSunday(fields[4]) != fields[4]:
+		return fmt.Sprintf("Write the weekdays %s as %s: a range cannot wrap past Sunday, the first day of the week.", fields[4], splitRangeAtSunday(fields[4]))
 	case len(fields) == 6:
 		return "Write five fields: minute, hour, day, month, weekday; there are no seconds."
 	}

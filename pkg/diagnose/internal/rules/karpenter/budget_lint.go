@@ -19,8 +19,7 @@ func init() {
 	budgetRule(budgetLocalTime, report.BudgetLocalTime)
 }
 
-// budgetNeverFires: a schedule without any hit is taken for one that is always
-// open.
+// budgetNeverFires reports a schedule that matches no date, which Karpenter treats as always active.
 func budgetNeverFires(p *Pool) []check.Finding {
 	var out []check.Finding
 	for i := range p.Spec.Budgets {
@@ -39,16 +38,16 @@ func budgetNeverFires(p *Pool) []check.Finding {
 	return out
 }
 
-// isZero: the value allows none of any number of nodes; a number that wraps
-// below 0 allows none either.
-func isZero(nodes string) bool {
+// allowsNoNodes reports whether a budget's nodes value allows no disruption in a pool of any size. That includes a number that overflows to
+// below 0.
+func allowsNoNodes(nodes string) bool {
 	whole := budget.New(karpenter.Budget{Nodes: nodes})
 	n, err := whole.Allowed(1000, time.Time{})
 	return err == nil && n <= 0
 }
 
-// BudgetOneBarsMultiNode: a pool that allows one node at a time gives
-// multi-node consolidation one candidate, and it needs two.
+// BudgetOneBarsMultiNode reports a pool that allows one disruption at a time, which prevents multi-node consolidation: that needs two
+// candidates.
 func BudgetOneBarsMultiNode(p *Pool) []check.Finding {
 	total := p.budgets.total()
 	if !p.NodesKnown() || p.budgets.hasInvalid() || total < 2 || p.Object.IsStatic() || p.Object.Disruption().ConsolidationPolicy == karpenter.WhenEmpty || !p.Object.Disruption().ConsolidateAfter.Set {
@@ -80,12 +79,12 @@ func BudgetOneBarsMultiNode(p *Pool) []check.Finding {
 		effects = append(effects, fmt.Sprintf("%q gives %d", value, n))
 	}
 	f.Headline = fmt.Sprintf("1 allowed disruption for %d nodes; multi-node consolidation needs 2", total)
-	f.Remedies = []check.Remedy{p.allowTwo(at, fmt.Sprintf("of %d nodes %s", total, check.Join(effects)))}
+	f.Remedies = []check.Remedy{p.allowTwoFix(at, fmt.Sprintf("of %d nodes %s", total, check.Join(effects)))}
 	return []check.Finding{f}
 }
 
-// budgetLocalTime: schedules are in UTC, so a window moves by the clock of a
-// zone with daylight saving. It is told where a zone was asked for.
+// budgetLocalTime reports windows that shift in local time with daylight saving, because schedules are in UTC. It applies only if the user
+// gave a time zone.
 func budgetLocalTime(p *Pool) []check.Finding {
 	if p.Zone == nil || scaledown.BudgetQuestionOf(p.Cluster.Cluster).Wish != nil { // a wish covers both seasons
 		return nil
@@ -103,7 +102,7 @@ func budgetLocalTime(p *Pool) []check.Finding {
 	}
 	_, other := shift.In(p.Zone).Zone()
 	var moving []int
-	for _, i := range p.budgets.windows() {
+	for _, i := range p.budgets.scheduledBudgets() {
 		if w := p.clock.windowText(&p.Spec.Budgets[i]); w != "" {
 			moving = append(moving, i)
 		}

@@ -15,21 +15,21 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// keeps is what a pool does not do while its budgets leave nothing for some reasons.
-// It shrinks by empty and by underutilized nodes; a drifted one is replaced.
-func (p *Pool) keeps(group []ReasonState) string {
+// blockedStateText says what a pool cannot do while its budgets allow nothing for some reasons. Empty and Underutilized shrink a pool;
+// Drifted replaces nodes.
+func (p *Pool) blockedStateText(group []ReasonState) string {
 	closed := func(reason karpenter.Reason) bool {
 		i := slices.IndexFunc(p.budgets.states, func(s ReasonState) bool { return s.Reason == reason })
-		return i >= 0 && (p.budgets.AtZero(p.budgets.states[i]) || p.budgets.IsUsedUp(p.budgets.states[i]))
+		return i >= 0 && (p.budgets.IsZero(p.budgets.states[i]) || p.budgets.IsUsedUp(p.budgets.states[i]))
 	}
 	of := func(reason karpenter.Reason) bool {
 		return slices.ContainsFunc(group, func(s ReasonState) bool { return s.Reason == reason })
 	}
 	empty := closed(karpenter.Empty)
-	used := closed(karpenter.Underutilized) || p.OnlyEmpty()
+	used := closed(karpenter.Underutilized) || p.ConsolidatesOnlyEmpty()
 	aboutConsolidation := of(karpenter.Empty) || of(karpenter.Underutilized)
 	switch {
-	case p.noNodes(), aboutConsolidation && empty && used:
+	case p.hasNoNodes(), aboutConsolidation && empty && used:
 		return ""
 	case of(karpenter.Empty):
 		return "keeps empty nodes"
@@ -41,11 +41,11 @@ func (p *Pool) keeps(group []ReasonState) string {
 	return "keeps unhealthy nodes"
 }
 
-// moot reports whether no node is waiting for any of the reasons, so that budgets of 0 for them block nothing.
-func (p *Pool) moot(group []ReasonState) bool {
+// blocksNoNode reports whether no node is waiting for any of the reasons, so that budgets of 0 for them block nothing.
+func (p *Pool) blocksNoNode(group []ReasonState) bool {
 	for _, s := range group {
 		switch {
-		case s.Reason == karpenter.Underutilized && p.OnlyEmpty():
+		case s.Reason == karpenter.Underutilized && p.ConsolidatesOnlyEmpty():
 			continue
 		case s.Reason == karpenter.Drifted:
 			if scaledown.BudgetQuestionOf(p.Cluster.Cluster).ExpectsDrift || slices.ContainsFunc(p.Members, func(n *disruption.Node) bool {
@@ -70,8 +70,9 @@ func (p *Pool) moot(group []ReasonState) bool {
 	return true
 }
 
-// Now shows the allowed disruptions and until when they hold. Its text is empty if they are unknown, or 0, which has its own finding.
-func (p *Pool) Now() report.Figure {
+// AllowedNowFigure shows the allowed disruptions and until when they hold. Its text is empty if they are unknown, or 0, which has its own
+// finding.
+func (p *Pool) AllowedNowFigure() report.Figure {
 	if empty := p.budgets.total() == 0 && p.NodesKnown(); empty || p.budgets.hasInvalid() {
 		return report.Figure{}
 	}
@@ -91,7 +92,7 @@ func (p *Pool) nowText() (text string, open bool) {
 	}
 	var groups []group
 	for _, s := range p.budgets.states {
-		if s.Reason == karpenter.Underutilized && p.OnlyEmpty() {
+		if s.Reason == karpenter.Underutilized && p.ConsolidatesOnlyEmpty() {
 			continue // no node of the pool goes for it
 		}
 		amount := amountNow(p.budgets, s)
@@ -100,7 +101,7 @@ func (p *Pool) nowText() (text string, open bool) {
 			until = " until " + p.Clock(s.until)
 		}
 		usedUp := p.NodesKnown() && p.budgets.total() > 0 && RemainingOf(s) <= 0
-		closed := p.budgets.AtZero(s) || usedUp
+		closed := p.budgets.IsZero(s) || usedUp
 		open = open || !closed
 		i := slices.IndexFunc(groups, func(g group) bool { return g.amount == amount && g.until == until })
 		if i < 0 {
@@ -130,7 +131,7 @@ func (p *Pool) nowText() (text string, open bool) {
 		if i == 0 {
 			verb = " can be disrupted "
 		}
-		out = append(out, g.amount+verb+"for "+named(g.states)+g.until)
+		out = append(out, g.amount+verb+"for "+joinStateReasons(g.states)+g.until)
 	}
 	return strings.Join(out, ", "), open
 }
@@ -139,7 +140,7 @@ const none = "none"
 
 // amountNow describes the allowed disruptions for a reason. If the nodes are not known, it quotes the budgets' values.
 func amountNow(budgets *evaluatedBudgets, s ReasonState) string {
-	if budgets.AtZero(s) {
+	if budgets.IsZero(s) {
 		return none
 	}
 	if budgets.nodesKnown && budgets.total() > 0 {
@@ -162,7 +163,7 @@ func amountNow(budgets *evaluatedBudgets, s ReasonState) string {
 			values = append(values, b.Nodes)
 		}
 	}
-	values = leastOf(values)
+	values = lowestValues(values)
 	switch {
 	case len(values) == 0:
 		return "any number of nodes"
@@ -176,8 +177,8 @@ func amountNow(budgets *evaluatedBudgets, s ReasonState) string {
 	return values[0] + " nodes"
 }
 
-// leastOf returns the lowest percentage and the lowest number among budget values.
-func leastOf(values []string) []string {
+// lowestValues returns the lowest percentage and the lowest number among budget values.
+func lowestValues(values []string) []string {
 	least := map[bool]string{}
 	amount := func(value string) float64 {
 		n, err := strconv.ParseFloat(strings.TrimSuffix(value, "%"), 64)

@@ -19,17 +19,17 @@ type Pool struct {
 	At      time.Time
 	Members []*disruption.Node // by name
 	Spec    budget.Pool
-	// WithoutPods: the question is of budgets alone, for which a cluster's pods are not read. A bundle that has them gives the same answer.
-	WithoutPods bool
+	// BudgetsOnly is set if the question is only about budgets, for which pods are not read. A bundle that has pods gives the same answer.
+	BudgetsOnly bool
 
 	budgets   *evaluatedBudgets
 	clock     viewerClock
-	wish      *zonedWish // nil without --block and --allow-only
+	wish      *requestedWindows // nil without --block and --allow-only
 	editor    poolEditor
 	corrector corrector
 
 	week     *week.Week    // see Week
-	allFixes *check.Remedy // see fixOfWarnings
+	allFixes *check.Remedy // see sharedWarningFix
 }
 
 // Usage counts the pool's nodes for a reason of Karpenter's version.
@@ -46,16 +46,16 @@ func (p *Pool) Subject() report.Subject {
 	return report.Subject{Kind: "NodePool", Name: p.Object.Name}
 }
 
-// Field is evidence from the pool's API object.
+// Field quotes a field of the NodePool.
 func (p *Pool) Field(field, value, means string) report.Evidence {
 	return report.Evidence{Source: "api:nodepools.karpenter.sh/" + p.Object.Name, Field: field, Value: value, Means: means}
 }
 
-// Static: the pool has a fixed number of nodes, in a version that knows of such.
-func (p *Pool) Static() bool { return p.Object.IsStatic() && p.Release.Rules.StaticPools }
+// IsStatic reports whether the pool has a fixed number of nodes, in a Karpenter version that supports that.
+func (p *Pool) IsStatic() bool { return p.Object.IsStatic() && p.Release.Rules.StaticPools }
 
-// OnlyEmpty: nothing but Emptiness consolidates the pool.
-func (p *Pool) OnlyEmpty() bool {
+// ConsolidatesOnlyEmpty reports whether only empty nodes of the pool are consolidated.
+func (p *Pool) ConsolidatesOnlyEmpty() bool {
 	d := p.Object.Disruption()
-	return !p.Static() && d.ConsolidateAfter.Set && d.ConsolidationPolicy == karpenter.WhenEmpty
+	return !p.IsStatic() && d.ConsolidateAfter.Set && d.ConsolidationPolicy == karpenter.WhenEmpty
 }

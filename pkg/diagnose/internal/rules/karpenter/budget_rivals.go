@@ -7,48 +7,48 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/week"
 )
 
-// undercutting is what keeps a budget from deciding.
-type undercutting struct {
-	// reasons are those for which it never decides, and frozen those of them for which a 0 must be lifted.
-	reasons, frozen []karpenter.Reason
+// override describes the stricter budgets that keep a budget from ever applying.
+type override struct {
+	// reasons are those for which the budget never applies, and blockedReasons those among them that a budget of 0 blocks.
+	reasons, blockedReasons []karpenter.Reason
 	// by are the budgets to lift, those of 0 first.
 	by []int
 }
 
-// rivals are the stricter budgets that overlap one budget.
-type rivals struct {
+// stricterBudgets are the stricter budgets that overlap one budget.
+type stricterBudgets struct {
 	week    week.Week
 	times   week.Times
 	indexes []int
 }
 
-func rivalsOf(w week.Week, i int, stricter func(left, right week.Value) bool) rivals {
+func stricterBudgetsOf(w week.Week, i int, stricter func(left, right week.Value) bool) stricterBudgets {
 	e := &w.Entries[i]
-	r := rivals{week: w, times: week.Always}
+	budgets := stricterBudgets{week: w, times: week.Always}
 	if e.IsWindow() {
-		r.times = e.Times
+		budgets.times = e.Times
 	}
 	for k := range w.Entries {
 		other := &w.Entries[k]
 		// A budget that lies within the window is an exception to it, which lifting would delete.
 		overlaps := e.IsWindow() && !other.Times.And(e.Times).IsEmpty() && !other.Times.Within(e.Times)
 		if (overlaps || other.Times == week.Always) && stricter(other.Value, e.Value) {
-			r.indexes = append(r.indexes, k)
+			budgets.indexes = append(budgets.indexes, k)
 		}
 	}
-	return r
+	return budgets
 }
 
-func (r rivals) where(is func(*week.Entry) bool) []int {
-	return slices.DeleteFunc(slices.Clone(r.indexes), func(k int) bool { return !is(&r.week.Entries[k]) })
+func (b stricterBudgets) filter(is func(*week.Entry) bool) []int {
+	return slices.DeleteFunc(slices.Clone(b.indexes), func(k int) bool { return !is(&b.week.Entries[k]) })
 }
 
-// covered are the reasons for which some budgets together apply at all of the times.
-func (r rivals) covered(indexes []int, reasons []karpenter.Reason) []karpenter.Reason {
+// coveredReasons returns the reasons for which the given budgets together apply at all of the times.
+func (b stricterBudgets) coveredReasons(indexes []int, reasons []karpenter.Reason) []karpenter.Reason {
 	return slices.DeleteFunc(slices.Clone(reasons), func(reason karpenter.Reason) bool {
-		left := r.times
+		left := b.times
 		for _, k := range indexes {
-			if e := &r.week.Entries[k]; e.AppliesTo(reason) {
+			if e := &b.week.Entries[k]; e.AppliesTo(reason) {
 				left = left.Without(e.Times)
 			}
 		}
@@ -56,39 +56,39 @@ func (r rivals) covered(indexes []int, reasons []karpenter.Reason) []karpenter.R
 	})
 }
 
-// undercutOf finds the budgets that keep one from ever deciding: for all its reasons, or with 0 for a reason that its schedule names.
-func undercutOf(w week.Week, i int, stricter func(left, right week.Value) bool) (u undercutting) {
+// overrideOf finds the budgets that keep budget i from ever applying: for all its reasons, or with 0 for a reason that it names.
+func overrideOf(w week.Week, i int, stricter func(left, right week.Value) bool) (o override) {
 	e := &w.Entries[i]
 	all := w.ReasonsOf(i)
 	if w.Invalid() || len(all) == 0 || e.NeverActive() {
-		return u
+		return o
 	}
-	r := rivalsOf(w, i, stricter)
-	zeros := r.where(func(other *week.Entry) bool { return other.Value == week.Zero })
-	if frozen := r.covered(zeros, all); len(frozen) == len(all) || (e.Schedule != nil && e.Reasons != nil) {
-		u.frozen = frozen
+	budgets := stricterBudgetsOf(w, i, stricter)
+	zeros := budgets.filter(func(other *week.Entry) bool { return other.Value == week.Zero })
+	if frozen := budgets.coveredReasons(zeros, all); len(frozen) == len(all) || (e.Schedule != nil && e.Reasons != nil) {
+		o.blockedReasons = frozen
 	}
-	u.reasons = r.covered(r.indexes, all)
-	if len(u.reasons) < len(all) {
-		u.reasons = u.frozen
+	o.reasons = budgets.coveredReasons(budgets.indexes, all)
+	if len(o.reasons) < len(all) {
+		o.reasons = o.blockedReasons
 	}
-	u.by = r.where(func(other *week.Entry) bool {
-		return other.Value == week.Zero && slices.ContainsFunc(u.frozen, other.AppliesTo)
+	o.by = budgets.filter(func(other *week.Entry) bool {
+		return other.Value == week.Zero && slices.ContainsFunc(o.blockedReasons, other.AppliesTo)
 	})
 
 	// A stricter budget for only some of the times or reasons is an exception. It stays if the budget can still decide somewhere.
-	kept := slices.DeleteFunc(zeros, func(k int) bool { return slices.Contains(u.by, k) })
+	kept := slices.DeleteFunc(zeros, func(k int) bool { return slices.Contains(o.by, k) })
 	for _, scope := range []struct{ allTimes, allReasons bool }{{false, false}, {true, false}, {false, true}, {true, true}} {
-		group := r.where(func(other *week.Entry) bool {
-			allReasons := !slices.ContainsFunc(u.reasons, func(reason karpenter.Reason) bool { return !other.AppliesTo(reason) })
-			inScope := r.times.Within(other.Times) == scope.allTimes && allReasons == scope.allReasons
-			return inScope && other.Value != week.Zero && slices.ContainsFunc(u.reasons, other.AppliesTo)
+		group := budgets.filter(func(other *week.Entry) bool {
+			allReasons := !slices.ContainsFunc(o.reasons, func(reason karpenter.Reason) bool { return !other.AppliesTo(reason) })
+			inScope := budgets.times.Within(other.Times) == scope.allTimes && allReasons == scope.allReasons
+			return inScope && other.Value != week.Zero && slices.ContainsFunc(o.reasons, other.AppliesTo)
 		})
-		if with := slices.Concat(kept, group); len(r.covered(with, u.reasons)) < len(u.reasons) {
+		if with := slices.Concat(kept, group); len(budgets.coveredReasons(with, o.reasons)) < len(o.reasons) {
 			kept = with
 		} else {
-			u.by = append(u.by, group...)
+			o.by = append(o.by, group...)
 		}
 	}
-	return u
+	return o
 }

@@ -15,7 +15,7 @@ import (
 
 func init() { budgetRule(budgetScheduleMismatch, report.BudgetScheduleMismatch) }
 
-// budgetScheduleMismatch: a budget is active at other times than it reads.
+// budgetScheduleMismatch reports a budget that is active at other times than its schedule suggests.
 func budgetScheduleMismatch(p *Pool) (out []check.Finding) {
 	if p.budgets.hasInvalid() {
 		return nil
@@ -24,18 +24,18 @@ func budgetScheduleMismatch(p *Pool) (out []check.Finding) {
 	for i := range w.Entries {
 		e := &w.Entries[i]
 		if len(e.Unknown) > 0 {
-			out = append(out, p.unknownField(i, e))
+			out = append(out, p.unknownFieldFinding(i, e))
 		}
-		if s, ok := stretchOf(e); ok {
-			out = append(out, p.hourRange(i, e, s))
-		} else if e.Schedule != nil && e.Times == week.Always && !e.NeverFires() && !p.blocksForGood(e) {
-			out = append(out, p.neverCloses(i, e))
+		if s, ok := hourRangeScheduleOf(e); ok {
+			out = append(out, p.hourRangeFinding(i, e, s))
+		} else if e.Schedule != nil && e.Times == week.Always && !e.NeverFires() && !p.isReportedAsAlwaysZero(e) {
+			out = append(out, p.neverClosesFinding(i, e))
 		}
 	}
 	return out
 }
 
-func (p *Pool) mismatch(i int, reason report.Reason, headline, detail string, because report.Evidence) check.Finding {
+func (p *Pool) scheduleMismatchFinding(i int, reason report.Reason, headline, detail string, because report.Evidence) check.Finding {
 	f := check.NewFinding(report.BudgetScheduleMismatch, report.Proven, p.Subject(), fmt.Sprintf("In NodePool %s, %s: %s.", p.Object.Name, headline, detail), because)
 	f.Reason = reason
 	f.Key = budgetPath(i, "")
@@ -44,19 +44,19 @@ func (p *Pool) mismatch(i int, reason report.Reason, headline, detail string, be
 	return f
 }
 
-// stretch is a schedule with a range of hours, each of which starts a window of more than an hour.
-type stretch struct {
+// hourRangeSchedule is a schedule with a range of hours, each of which starts a window of more than an hour.
+type hourRangeSchedule struct {
 	// once is the entry with only the first start, and span the time from that to the last hour of the range.
 	once week.Entry
 	span time.Duration
 }
 
-// clear reports whether the duration repeats the range, so that both name the same hours.
-func (s stretch) clear() bool {
+// hasClearIntent reports whether the duration repeats the range, so that both name the same hours.
+func (s hourRangeSchedule) hasClearIntent() bool {
 	return s.once.Duration.Duration >= s.span && s.once.Duration.Duration <= s.span+time.Hour
 }
 
-func stretchOf(e *week.Entry) (s stretch, ok bool) {
+func hourRangeScheduleOf(e *week.Entry) (s hourRangeSchedule, ok bool) {
 	minutes, hours := e.Starts()
 	fields := strings.Fields(e.ScheduleText())
 	if len(hours) < 2 || len(fields) != 5 || e.Duration == nil || e.Duration.Duration <= time.Hour {
@@ -68,12 +68,12 @@ func stretchOf(e *week.Entry) (s stretch, ok bool) {
 		return s, false
 	}
 	first := append(firsts, 0)[0]
-	s = stretch{e.WithSchedule(fmt.Sprintf("%d %d %s", minutes[0], first, strings.Join(fields[2:], " "))), time.Duration(len(hours)-1) * time.Hour}
+	s = hourRangeSchedule{e.WithSchedule(fmt.Sprintf("%d %d %s", minutes[0], first, strings.Join(fields[2:], " "))), time.Duration(len(hours)-1) * time.Hour}
 	everyHour := len(hours) == 24 && e.Times == week.Always
 	return s, e.Dated || (s.once.Times != e.Times && !everyHour)
 }
 
-func (p *Pool) hourRange(i int, e *week.Entry, s stretch) check.Finding {
+func (p *Pool) hourRangeFinding(i int, e *week.Entry, s hourRangeSchedule) check.Finding {
 	length := scaledown.FormatDuration(e.Duration.Duration)
 	headline := fmt.Sprintf("a range of hours stretches the window of budgets[%d]", i)
 	if !e.Dated {
@@ -83,19 +83,19 @@ func (p *Pool) hourRange(i int, e *week.Entry, s stretch) check.Finding {
 	_, first := s.once.Starts()
 	lastStart := time.Duration(first[0]+len(hours)-1)*time.Hour + time.Duration(minutes[len(minutes)-1])*time.Minute
 	end := p.At.Truncate(24 * time.Hour).Add(lastStart + e.Duration.Duration).In(p.ClockZone()).Format("15:04")
-	f := p.mismatch(i, "HourRange", headline, fmt.Sprintf("each hour of %q starts a window of %s, and the last one ends at %s %s", check.Truncate(*e.Schedule, 60), length, end, p.ZoneName()),
+	f := p.scheduleMismatchFinding(i, "HourRange", headline, fmt.Sprintf("each hour of %q starts a window of %s, and the last one ends at %s %s", check.Truncate(*e.Schedule, 60), length, end, p.ZoneName()),
 		p.Field(budgetPath(i, "schedule"), *e.Schedule, "each start opens a window of "+length))
-	if !s.clear() {
+	if !s.hasClearIntent() {
 		if 2*e.Duration.Duration < s.span {
 			f.Severity = report.Info // a short overlap may be meant
 		}
 		f.Remedies = []check.Remedy{{Summary: "Write the hours either in the schedule or in the duration."},
-			p.editor.instead(weekEdit{p.Week().Edit(i, s.once), fmt.Sprintf("For one window of %s, set schedule: %q.", length, *s.once.Schedule)}),
-			p.editor.instead(weekEdit{p.Week().Edit(i, e.WithDuration(time.Hour)), "For the hours of the range, set duration: 1h."})}
+			p.editor.alternativeFix(weekEdit{p.Week().Edit(i, s.once), fmt.Sprintf("For one window of %s, set schedule: %q.", length, *s.once.Schedule)}),
+			p.editor.alternativeFix(weekEdit{p.Week().Edit(i, e.WithDuration(time.Hour)), "For the hours of the range, set duration: 1h."})}
 		return f
 	}
-	own, _ := startOnce(p.Week())
-	f.Remedies = []check.Remedy{p.fixOfWarnings(own)}
+	own, _ := keepFirstStartOnly(p.Week())
+	f.Remedies = []check.Remedy{p.sharedWarningFix(own)}
 	switch now := week.MinuteOf(p.At); {
 	case e.Value != week.Zero:
 		return f
@@ -107,14 +107,14 @@ func (p *Pool) hourRange(i int, e *week.Entry, s stretch) check.Finding {
 	return f
 }
 
-// startOnce gives each stretched window its first start only.
-func startOnce(w week.Week) (edit weekEdit, found bool) {
+// keepFirstStartOnly reduces each schedule with a range of hours to its first start.
+func keepFirstStartOnly(w week.Week) (edit weekEdit, found bool) {
 	edit.week = w
 	var schedules []string
 	for i := range w.Entries {
 		e := &w.Entries[i]
-		s, ok := stretchOf(e)
-		if !ok || !s.clear() {
+		s, ok := hourRangeScheduleOf(e)
+		if !ok || !s.hasClearIntent() {
 			continue
 		}
 		edit.week = edit.week.Edit(i, s.once)
@@ -130,23 +130,23 @@ func startOnce(w week.Week) (edit weekEdit, found bool) {
 	return edit, len(schedules) > 0
 }
 
-// blocksForGood reports whether a window of 0 that never closes is already a warning, that of budget-zero-always.
-func (p *Pool) blocksForGood(e *week.Entry) bool {
-	return e.Value == week.Zero && !p.moot(slices.DeleteFunc(slices.Clone(p.budgets.states), func(s ReasonState) bool { return !e.AppliesTo(s.Reason) }))
+// isReportedAsAlwaysZero reports whether a window of 0 that never closes is already a warning, that of budget-zero-always.
+func (p *Pool) isReportedAsAlwaysZero(e *week.Entry) bool {
+	return e.Value == week.Zero && !p.blocksNoNode(slices.DeleteFunc(slices.Clone(p.budgets.states), func(s ReasonState) bool { return !e.AppliesTo(s.Reason) }))
 }
 
-func (p *Pool) neverCloses(i int, e *week.Entry) check.Finding {
+func (p *Pool) neverClosesFinding(i int, e *week.Entry) check.Finding {
 	length := scaledown.FormatDuration(e.Duration.Duration)
-	f := p.mismatch(i, "NeverCloses", fmt.Sprintf("the window of budgets[%d] never closes, so %s always applies", i, e.Value),
+	f := p.scheduleMismatchFinding(i, "NeverCloses", fmt.Sprintf("the window of budgets[%d] never closes, so %s always applies", i, e.Value),
 		fmt.Sprintf("%q starts it again before its %s are over", check.Truncate(*e.Schedule, 60), length),
 		p.Field(budgetPath(i, "duration"), e.DurationText, "lasts until the next start"))
-	f.Remedies = shorten(p.editor, p.Week(), i, e)
+	f.Remedies = shortenWindowFixes(p.editor, p.Week(), i, e)
 	return f
 }
 
-func shorten(editor poolEditor, w week.Week, i int, e *week.Entry) []check.Remedy {
+func shortenWindowFixes(editor poolEditor, w week.Week, i int, e *week.Entry) []check.Remedy {
 	return []check.Remedy{{Summary: "Shorten the duration to the hours in which the budget must apply."},
-		editor.instead(weekEdit{w.Edit(i, e.WithoutSchedule()), "If it must always apply, remove its schedule and duration."})}
+		editor.alternativeFix(weekEdit{w.Edit(i, e.WithoutSchedule()), "If it must always apply, remove its schedule and duration."})}
 }
 
 // meantToClose reports whether a window never closes although its schedule names a time. One that starts at each midnight or in each
@@ -170,7 +170,7 @@ func zoneField(e *week.Entry) string {
 	return ""
 }
 
-func (p *Pool) unknownField(i int, e *week.Entry) check.Finding {
+func (p *Pool) unknownFieldFinding(i int, e *week.Entry) check.Finding {
 	name := zoneField(e)
 	detail := "the API server rejects or drops it"
 	if name == "" {
@@ -178,12 +178,12 @@ func (p *Pool) unknownField(i int, e *week.Entry) check.Finding {
 	} else {
 		detail += ", and the schedule is in UTC, not in " + check.Truncate(e.Unknown[name], 40)
 	}
-	f := p.mismatch(i, "UnknownField", fmt.Sprintf("budgets[%d] sets %s, a field that Karpenter does not have", i, check.Truncate(name, 40)), detail,
+	f := p.scheduleMismatchFinding(i, "UnknownField", fmt.Sprintf("budgets[%d] sets %s, a field that Karpenter does not have", i, check.Truncate(name, 40)), detail,
 		p.Field(budgetPath(i, name), check.Truncate(e.Unknown[name], 200), "is not a field of the NodePool CRD"))
 	f.ShortFix = "remove the field"
 	f.Remedies = []check.Remedy{{Summary: "Remove the field and write the schedule in UTC.", Steps: p.editor.openEditor()}}
 	if own, ok := p.corrector.withoutUnknown(p.Week(), i); ok {
-		f.Remedies = []check.Remedy{p.fixOfWarnings(own)}
+		f.Remedies = []check.Remedy{p.sharedWarningFix(own)}
 	}
 	return f
 }
@@ -213,14 +213,14 @@ func (c corrector) withoutUnknown(w week.Week, i int) (weekEdit, bool) {
 	if field == "" {
 		return weekEdit{w.Edit(i, e), "Remove " + names + "."}, unknown
 	}
-	edit, ok := c.inUTC(w.Edit(i, e), i, zone)
+	edit, ok := c.convertToUTC(w.Edit(i, e), i, zone)
 	edit.summary = "Remove " + names + ". " + edit.summary
 	return edit, ok
 }
 
-// inUTC moves a window that was written in the hours of a time zone. With daylight saving time, a window that restricts covers the hours
+// convertToUTC moves a window that was written in the hours of a time zone. With daylight saving time, a window that restricts covers the hours
 // of both seasons, and one that allows more only those common to both.
-func (c corrector) inUTC(w week.Week, i int, zoneName string) (weekEdit, bool) {
+func (c corrector) convertToUTC(w week.Week, i int, zoneName string) (weekEdit, bool) {
 	e := &w.Entries[i]
 	if c.loadZone == nil || e.Dated || zoneName == "" {
 		return weekEdit{}, false

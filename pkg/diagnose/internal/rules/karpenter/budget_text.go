@@ -14,32 +14,31 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// amountOf is what is allowed, in words: of nodes that are not known only
-// whether there is a limit.
-func amountOf(budgets *evaluatedBudgets, a budget.Allowance) string {
-	if !budgets.nodesKnown && slices.ContainsFunc(a.DecidedBy, func(i int) bool { return !budgets.tells(i) }) {
+// formatAllowance formats an allowance. For a percentage of an unknown number of nodes, it says only that it is above 0.
+func formatAllowance(budgets *evaluatedBudgets, a budget.Allowance) string {
+	if !budgets.nodesKnown && slices.ContainsFunc(a.DecidedBy, func(i int) bool { return !budgets.canEvaluate(i) }) {
 		return "more than 0"
 	}
-	return Amount(a.Allowed)
+	return FormatAmount(a.Allowed)
 }
 
-func Amount(n int) string {
+func FormatAmount(n int) string {
 	if n == budget.Unlimited {
 		return "unlimited"
 	}
 	return fmt.Sprint(max(0, n))
 }
 
-// nodeCount is the number of counted nodes in words.
-func nodeCount(budgets *evaluatedBudgets) string {
+// nodeCountText is the number of counted nodes in words.
+func nodeCountText(budgets *evaluatedBudgets) string {
 	if !budgets.nodesKnown {
 		return "an unknown number of nodes"
 	}
 	return check.Plural(budgets.total(), "node")
 }
 
-// named are reasons of the same state, in one text.
-func named(states []ReasonState) string {
+// joinStateReasons joins the reasons of the states into one text.
+func joinStateReasons(states []ReasonState) string {
 	var out []string
 	for _, s := range states {
 		out = append(out, string(s.Reason))
@@ -114,7 +113,7 @@ func (p *Pool) BudgetEvidence(indexes []int, means string) []report.Evidence {
 	return out
 }
 
-// blockingEvents quotes what Karpenter said of the pool's budgets, by reason.
+// blockingEvents quotes Karpenter's events about the pool's budgets for these reasons.
 func (p *Pool) blockingEvents(states []ReasonState) []report.Evidence {
 	var out []report.Evidence
 	for _, e := range p.EventsOn("NodePool", p.Object.Name) {
@@ -140,8 +139,8 @@ func (p *Pool) blockingEvents(states []ReasonState) []report.Evidence {
 	return out
 }
 
-// hours is a duration in hours, with up to two decimals, and in minutes below one.
-func hours(d time.Duration) string {
+// formatHours returns a duration in hours, with up to two decimals, and in minutes below one.
+func formatHours(d time.Duration) string {
 	if d > 0 && d < time.Hour {
 		return check.Plural(int(max(1, d.Minutes())), "minute")
 	}

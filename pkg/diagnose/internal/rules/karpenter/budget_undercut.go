@@ -10,12 +10,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// letWiderWin lifts the lower budgets within each window that they undercut.
-func letWiderWin(w week.Week) (edit weekEdit, found bool) {
+// liftOverridingBudgets lifts the lower budgets within each window that they override.
+func liftOverridingBudgets(w week.Week) (edit weekEdit, found bool) {
 	edit.week = w
 	for i := range w.Entries {
-		if u := undercutOf(w, i, week.Value.Below); len(u.by) > 0 && w.Entries[i].IsWindow() {
-			one := lifted(edit.week, i, u)
+		if o := overrideOf(w, i, week.Value.Below); len(o.by) > 0 && w.Entries[i].IsWindow() {
+			one := liftOverride(edit.week, i, o)
 			if found {
 				one.summary = "Apply the lower budgets only outside the windows that allow more."
 			}
@@ -26,101 +26,102 @@ func letWiderWin(w week.Week) (edit weekEdit, found bool) {
 	return edit, found
 }
 
-func lifted(w week.Week, i int, u undercutting) weekEdit {
+func liftOverride(w week.Week, i int, o override) weekEdit {
 	e := &w.Entries[i]
 	var values []string
-	for _, k := range u.by {
+	for _, k := range o.by {
 		value := w.Entries[k].Value
-		reasons := u.reasons
+		reasons := o.reasons
 		if value == week.Zero {
-			reasons = u.frozen
+			reasons = o.blockedReasons
 		}
 		w = w.Lift(k, e.Times, reasons...)
 		if !slices.Contains(values, value.String()) {
 			values = append(values, value.String())
 		}
 	}
-	lower := check.Verb(len(u.by), "the budget of ", "the budgets of ") + check.Join(values)
+	lower := check.Verb(len(o.by), "the budget of ", "the budgets of ") + check.Join(values)
 	if e.Schedule == nil {
-		return weekEdit{w, fmt.Sprintf("To allow %s for %s, exempt it from %s.", e.Value, joinReasons(u.reasons), lower)}
+		return weekEdit{w, fmt.Sprintf("To allow %s for %s, exempt it from %s.", e.Value, joinReasons(o.reasons), lower)}
 	}
-	return weekEdit{w, fmt.Sprintf("Lift %s during the window, so that %s applies%s.", lower, e.Value, u.scope(w, i))}
+	return weekEdit{w, fmt.Sprintf("Lift %s during the window, so that %s applies%s.", lower, e.Value, o.reasonsSuffix(w, i))}
 }
 
-// scope names the reasons, unless they are all those of the budget.
-func (u undercutting) scope(w week.Week, i int) string {
-	if len(u.reasons) == len(w.ReasonsOf(i)) {
+// reasonsSuffix names the reasons, unless they are all those of the budget.
+func (o override) reasonsSuffix(w week.Week, i int) string {
+	if len(o.reasons) == len(w.ReasonsOf(i)) {
 		return ""
 	}
-	return " for " + joinReasons(u.reasons)
+	return " for " + joinReasons(o.reasons)
 }
 
-// explained is budget-zero-always if lifting opens every reason that is always blocked.
-func (u undercutting) explained(w week.Week) []report.Code {
+// explainedCodes returns budget-zero-always if lifting the override unblocks every reason that is always blocked.
+func (o override) explainedCodes(w week.Week) []report.Code {
 	blocked := slices.DeleteFunc(slices.Clone(w.Reasons), func(reason karpenter.Reason) bool { return w.Blocked(reason) != week.Always })
-	if len(blocked) == 0 || slices.ContainsFunc(blocked, func(reason karpenter.Reason) bool { return !slices.Contains(u.frozen, reason) }) {
+	if len(blocked) == 0 || slices.ContainsFunc(blocked, func(reason karpenter.Reason) bool { return !slices.Contains(o.blockedReasons, reason) }) {
 		return nil
 	}
 	return []report.Code{report.BudgetZeroAlways}
 }
 
-// undercut: a budget is meant to allow more in a window or for a reason, but the most restrictive budget applies.
-func (p *Pool) undercut(i int) (check.Finding, bool) {
+// overriddenBudgetFinding reports a budget that is meant to allow more in a window or for a reason, although the most restrictive budget
+// always applies.
+func (p *Pool) overriddenBudgetFinding(i int) (check.Finding, bool) {
 	unclear, isUnclear := p.windowUnderZero(i)
 	if isUnclear && unclear.Severity != report.Info {
 		return unclear, true
 	}
-	if f, found := p.neverDecides(i); found {
+	if f, found := p.neverAppliesFinding(i); found {
 		return f, true
 	}
 	return unclear, isUnclear
 }
 
-// windowUnderZero: a window lists no reasons, and some reasons are 0 at all times. It may be meant to open them, or only to set the
-// pace of the others. That is a warning only if the window lets no pod be evicted.
+// windowUnderZero reports a window without reasons while some reasons are 0 at all times. The window may be meant to unblock them, or only
+// to limit the others. It is a warning only if the window lets no pod be evicted.
 func (p *Pool) windowUnderZero(i int) (f check.Finding, found bool) {
 	w := p.Week()
 	if e := &w.Entries[i]; w.Invalid() || !e.IsWindow() || e.Reasons != nil {
 		return f, false
 	}
-	r := rivalsOf(w, i, week.Value.Below)
-	zeros := r.where(func(other *week.Entry) bool { return other.Value == week.Zero && other.Times == week.Always })
-	frozen := r.covered(zeros, w.Reasons)
+	budgets := stricterBudgetsOf(w, i, week.Value.Below)
+	zeros := budgets.filter(func(other *week.Entry) bool { return other.Value == week.Zero && other.Times == week.Always })
+	frozen := budgets.coveredReasons(zeros, w.Reasons)
 	if len(frozen) == 0 || len(frozen) == len(w.Reasons) {
 		return f, false
 	}
-	u := undercutting{frozen, frozen, zeros}
-	lift := weekEdit{lifted(w, i, u).week, fmt.Sprintf("If the window is meant to allow %s, lift the budget of 0 during it.", joinReasons(frozen))}
-	f = p.undercutFinding(i, u)
+	o := override{frozen, frozen, zeros}
+	lift := weekEdit{liftOverride(w, i, o).week, fmt.Sprintf("If the window is meant to allow %s, lift the budget of 0 during it.", joinReasons(frozen))}
+	f = p.overrideFinding(i, o)
 	f.Key = budgetPath(i, "reasons")
-	if evictsNothing := slices.Contains(frozen, karpenter.Underutilized) && slices.Contains(frozen, karpenter.Drifted); !evictsNothing || p.OnlyEmpty() {
+	if evictsNothing := slices.Contains(frozen, karpenter.Underutilized) && slices.Contains(frozen, karpenter.Drifted); !evictsNothing || p.ConsolidatesOnlyEmpty() {
 		f.Severity = report.Info
-		f.Remedies = []check.Remedy{p.editor.remedy(lift), keepZero(p.editor, w, i, u)}
+		f.Remedies = []check.Remedy{p.editor.patchFix(lift), keepZeroAlternative(p.editor, w, i, o)}
 		return f, true
 	}
-	f.Remedies = []check.Remedy{p.fixOfBlocker(lift), keepZero(p.editor, w, i, u)}
-	f.Explains = u.explained(w)
+	f.Remedies = []check.Remedy{p.blockerFix(lift), keepZeroAlternative(p.editor, w, i, o)}
+	f.Explains = o.explainedCodes(w)
 	return f, true
 }
 
-func (p *Pool) neverDecides(i int) (f check.Finding, found bool) {
+func (p *Pool) neverAppliesFinding(i int) (f check.Finding, found bool) {
 	w := p.Week()
 	e := &w.Entries[i]
-	u := undercutOf(w, i, week.Value.Below)
-	bySize := len(u.by) == 0 && e.Schedule != nil && p.NodesKnown() && p.budgets.total() > 0
+	o := overrideOf(w, i, week.Value.Below)
+	bySize := len(o.by) == 0 && e.Schedule != nil && p.NodesKnown() && p.budgets.total() > 0
 	if bySize {
-		u = undercutOf(w, i, func(left, right week.Value) bool { return left.Of(p.budgets.total()) < right.Of(p.budgets.total()) })
+		o = overrideOf(w, i, func(left, right week.Value) bool { return left.Of(p.budgets.total()) < right.Of(p.budgets.total()) })
 	}
 	inFile := p.Stated(p.Object.Name)
-	if len(u.by) == 0 || (e.Schedule == nil && ((e.Reasons == nil && !inFile) || len(u.frozen) > 0)) {
+	if len(o.by) == 0 || (e.Schedule == nil && ((e.Reasons == nil && !inFile) || len(o.blockedReasons) > 0)) {
 		return f, false
 	}
-	f = p.undercutFinding(i, u)
-	fix := p.fixOfWarnings
+	f = p.overrideFinding(i, o)
+	fix := p.sharedWarningFix
 	if bySize {
 		f.Severity = report.Info
-		f.Summary = f.Summary + " This holds for the current " + nodeCount(p.budgets) + "."
-		fix = p.editor.remedy
+		f.Summary = f.Summary + " This holds for the current " + nodeCountText(p.budgets) + "."
+		fix = p.editor.patchFix
 	}
 	switch {
 	case e.Schedule == nil && e.Reasons == nil:
@@ -128,43 +129,43 @@ func (p *Pool) neverDecides(i int) (f check.Finding, found bool) {
 		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Remove budgets[%d], or give the lower budget a schedule or reasons.", i)}}
 	case e.Schedule == nil:
 		f.ShortFix = "list the other reasons"
-		f.Remedies = []check.Remedy{p.editor.remedy(lifted(w, i, u))}
+		f.Remedies = []check.Remedy{p.editor.patchFix(liftOverride(w, i, o))}
 		if !inFile {
 			f.Severity = report.Info // in a cluster it is no fault, because the stricter budget holds
 		}
 	case e.IsWindow():
-		r := fix(lifted(w, i, u))
+		r := fix(liftOverride(w, i, o))
 		if len(r.Steps.Edits()) == 0 && len(r.Cautions) == 0 { // an exception or --block covers the whole window
 			f.Remedies = []check.Remedy{{Summary: "Remove the window, or move it to hours in which no stricter budget applies."}}
 			break
 		}
 		f.Remedies = []check.Remedy{r}
-		f.Explains = u.explained(w)
-		if len(u.frozen) > 0 {
-			f.Remedies = append(f.Remedies, keepZero(p.editor, w, i, u))
+		f.Explains = o.explainedCodes(w)
+		if len(o.blockedReasons) > 0 {
+			f.Remedies = append(f.Remedies, keepZeroAlternative(p.editor, w, i, o))
 		}
 	default:
-		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Schedule the disruption budget of %s for the time outside that window only.", w.Entries[u.by[0]].Nodes), Steps: p.editor.openEditor()}}
+		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Schedule the disruption budget of %s for the time outside that window only.", w.Entries[o.by[0]].Nodes), Steps: p.editor.openEditor()}}
 	}
 	return f, true
 }
 
-// keepZero is the alternative for a 0 that is meant to win over a window.
-func keepZero(editor poolEditor, w week.Week, i int, u undercutting) check.Remedy {
+// keepZeroAlternative is the alternative for a 0 that is meant to win over a window.
+func keepZeroAlternative(editor poolEditor, w week.Week, i int, o override) check.Remedy {
 	e := w.Entries[i]
-	e.Reasons = slices.DeleteFunc(week.Sorted(w.ReasonsOf(i)), func(reason karpenter.Reason) bool { return slices.Contains(u.frozen, reason) })
+	e.Reasons = slices.DeleteFunc(week.Sorted(w.ReasonsOf(i)), func(reason karpenter.Reason) bool { return slices.Contains(o.blockedReasons, reason) })
 	if len(e.Reasons) == 0 {
 		return check.Instead(fmt.Sprintf("If the 0 must apply in the window too, remove budgets[%d].", i))
 	}
-	return editor.instead(weekEdit{w.Edit(i, e), fmt.Sprintf("If the 0 must apply in the window too, limit budgets[%d] to %s.", i, joinReasons(e.Reasons))})
+	return editor.alternativeFix(weekEdit{w.Edit(i, e), fmt.Sprintf("If the 0 must apply in the window too, limit budgets[%d] to %s.", i, joinReasons(e.Reasons))})
 }
 
-func (p *Pool) undercutFinding(i int, u undercutting) check.Finding {
+func (p *Pool) overrideFinding(i int, o override) check.Finding {
 	w := p.Week()
 	e := &w.Entries[i]
-	k := u.by[0]
+	k := o.by[0]
 	lower := &w.Entries[k]
-	scope := u.scope(w, i)
+	scope := o.reasonsSuffix(w, i)
 	where := "in its window"
 	when := "at all times"
 	applies := "always applies"
@@ -174,7 +175,7 @@ func (p *Pool) undercutFinding(i int, u undercutting) check.Finding {
 	}
 	headline := fmt.Sprintf("the scheduled disruption budget of %s has no effect%s: %s %s", e.Nodes, scope, lower.Nodes, applies)
 	if e.Schedule == nil {
-		where = "for " + joinReasons(u.reasons)
+		where = "for " + joinReasons(o.reasons)
 		headline = fmt.Sprintf("the budget of %s %s has no effect: %s applies too", e.Nodes, where, lower.Nodes)
 	}
 	cause := fmt.Sprintf("budgets[%d] allows %s %s", k, lower.Nodes, when)

@@ -17,44 +17,44 @@ import (
 
 func init() { budgetRule(budgetUsedUp, report.BudgetUsedUp) }
 
-// budgetUsedUp: the budgets leave some, and nodes under way or not ready take
-// all of it. Karpenter says nothing of that.
-func budgetUsedUp(p *Pool) []check.Finding { return p.UsedUp(p.budgets.states) }
+// budgetUsedUp reports budgets that allow some disruptions, all of which are taken by nodes that are being disrupted or are NotReady.
+// Karpenter emits no event for this.
+func budgetUsedUp(p *Pool) []check.Finding { return p.UsedUpFindings(p.budgets.states) }
 
-func (p *Pool) UsedUp(states []ReasonState) []check.Finding {
+func (p *Pool) UsedUpFindings(states []ReasonState) []check.Finding {
 	const most = 10
 	var out []check.Finding
-	for _, group := range grouped(states, p.budgets.IsUsedUp) {
+	for _, group := range groupStates(states, p.budgets.IsUsedUp) {
 		first := group[0]
 		var names []string
 		for _, c := range first.Usage.Consumers {
-			names = append(names, c.Node.Name()+" ("+strings.Join(consumptions(c), ", ")+")")
+			names = append(names, c.Node.Name()+" ("+strings.Join(consumerReasons(c), ", ")+")")
 		}
 		f := check.NewFinding(report.BudgetUsedUp, report.Proven, p.Subject(),
-			fmt.Sprintf("NodePool %s allows %d for %s, and %s %s the whole disruption budget: %s.", p.Object.Name, first.Allowance.Allowed, named(group),
-				check.Plural(len(names), "node"), takes(len(names)), scaledown.JoinFirstFew(names)),
+			fmt.Sprintf("NodePool %s allows %d for %s, and %s %s the whole disruption budget: %s.", p.Object.Name, first.Allowance.Allowed, joinStateReasons(group),
+				check.Plural(len(names), "node"), usesVerb(len(names)), scaledown.JoinFirstFew(names)),
 			p.BudgetEvidence(first.Allowance.DecidedBy, fmt.Sprintf("allows %d of %s", first.Allowance.Allowed, check.Plural(first.Usage.Total, "node")))...)
 		for i, c := range first.Usage.Consumers {
 			if i == most {
 				break
 			}
-			f.Because = append(f.Because, report.Evidence{Source: "api:nodes/" + c.Node.Name(), Field: "status", Value: strings.Join(consumptions(c), ", "),
+			f.Because = append(f.Because, report.Evidence{Source: "api:nodes/" + c.Node.Name(), Field: "status", Value: strings.Join(consumerReasons(c), ", "),
 				Means: "counts against every disruption budget of its NodePool"})
 		}
 		f.Arithmetic = fmt.Sprintf("max(0, %d - %d) = %d", first.Allowance.Allowed, len(names), first.remaining)
-		f.State = p.keeps(group)
+		f.State = p.blockedStateText(group)
 		f.Key = reasonsKey(group)
-		if goingOn(p.At, first.Usage.Consumers) {
+		if disruptionsAreRecent(p.At, first.Usage.Consumers) {
 			passing.Mark(&f)
 		}
-		if p.judgedAsWritten() {
+		if p.isAboutSpecOnly() {
 			f.Severity = report.Info
 		}
 		budget := "the disruption budget"
 		if len(group) < len(states) {
-			budget = "budget for " + named(group)
+			budget = "budget for " + joinStateReasons(group)
 		}
-		f.Headline = check.Headline(budget + " is used up: " + busy(first.Usage.Consumers))
+		f.Headline = check.Headline(budget + " is used up: " + describeConsumers(first.Usage.Consumers))
 		f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Check node " + check.Truncate(first.Usage.Consumers[0].Node.Name(), 80) + ": a node counts against the budget until it is gone or Ready again.",
 			Steps: change.ExplainNode(first.Usage.Consumers[0].Node.Name())}}
 		out = append(out, f)
@@ -62,8 +62,8 @@ func (p *Pool) UsedUp(states []ReasonState) []check.Finding {
 	return out
 }
 
-// goingOn: the nodes that count against a budget were chosen a moment ago.
-func goingOn(at time.Time, consumers []disruption.Consumer) bool {
+// disruptionsAreRecent reports whether all nodes that count against a budget were chosen for disruption recently.
+func disruptionsAreRecent(at time.Time, consumers []disruption.Consumer) bool {
 	return !slices.ContainsFunc(consumers, func(c disruption.Consumer) bool {
 		claim := c.Node.NodeClaim
 		if slices.Contains(c.Why, disruption.Reboot) {
@@ -81,8 +81,8 @@ func goingOn(at time.Time, consumers []disruption.Consumer) bool {
 	})
 }
 
-// busy says what the nodes that count against a budget do.
-func busy(consumers []disruption.Consumer) string {
+// describeConsumers says why nodes count against a budget.
+func describeConsumers(consumers []disruption.Consumer) string {
 	unready := 0
 	restarting := 0
 	for _, c := range consumers {
@@ -107,7 +107,7 @@ func busy(consumers []disruption.Consumer) string {
 	return fmt.Sprintf("%d are being disrupted or NotReady", n)
 }
 
-func takes(n int) string {
+func usesVerb(n int) string {
 	if n == 1 {
 		return "uses"
 	}

@@ -51,7 +51,8 @@ func (p *Pool) weekNotes() (notes []string) {
 	return notes
 }
 
-// weekRemarks correct the beliefs that a pool's settings can suggest. That nodes expire anyway matters to a user who wants a freeze.
+// weekRemarks returns notes on what a pool's settings may wrongly suggest. For example, a user who wants a freeze needs to know that nodes
+// still expire.
 func (p *Pool) weekRemarks() (remarks []string) {
 	wish := scaledown.BudgetQuestionOf(p.Cluster.Cluster).Wish
 	remarks = slices.Concat(p.valuesNote(), week.ZoneDoubts(p.ClockZone(), p.At))
@@ -59,10 +60,10 @@ func (p *Pool) weekRemarks() (remarks []string) {
 		remarks = append(remarks, wish.Doubts...)
 	}
 	remarks = append(remarks, p.clock.utcNote(p.Week().Entries)...)
-	if p.OnlyEmpty() {
+	if p.ConsolidatesOnlyEmpty() {
 		remarks = append(remarks, "Underutilized does not apply: consolidationPolicy is WhenEmpty.")
 	}
-	if i := slices.IndexFunc(p.Week().Entries, readsAsRate); i >= 0 {
+	if i := slices.IndexFunc(p.Week().Entries, looksLikeRate); i >= 0 {
 		remarks = append(remarks, fmt.Sprintf("A budget is not a rate: while budgets[%d] is active, the next node is disrupted as soon as one is done.", i))
 	}
 	if wish != nil {
@@ -78,9 +79,9 @@ func expiryNote(pool *karpenter.NodePool, spec budget.Pool) []string {
 	return nil
 }
 
-// readsAsRate reports whether a budget looks like "one node an hour": it allows some nodes in a short window, or in one that repeats
+// looksLikeRate reports whether a budget looks like "one node an hour": it allows some nodes in a short window, or in one that repeats
 // without a break.
-func readsAsRate(e week.Entry) bool {
+func looksLikeRate(e week.Entry) bool {
 	if e.Value == week.Zero || e.Duration == nil || e.ScheduleError() != nil || e.NeverActive() || e.NeverFires() {
 		return false
 	}

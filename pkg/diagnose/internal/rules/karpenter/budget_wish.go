@@ -30,7 +30,7 @@ func budgetWish(p *Pool) []check.Finding {
 			fmt.Sprintf("The disruption budgets of NodePool %s block %s at all requested times.", p.Object.Name, joinReasons(wish.Reasons)), proof)
 		f.Headline = "the budgets " + wish.text(w, "block", "allow")
 		f.Figures = wish.figures(w, offsets)
-		if other := openOverlap(p.editor, wish, w, w); other != nil {
+		if other := unblockAllowedTimesFixes(p.editor, wish, w, w); other != nil {
 			f.Remedies = append([]check.Remedy{check.NoChange("Keep the other budgets if they are meant to block a part of the window.")}, other...)
 		}
 		return []check.Finding{f}
@@ -62,25 +62,27 @@ func budgetWish(p *Pool) []check.Finding {
 	}
 	f.Headline = headline
 	f.Figures = wish.figures(edit.week, offsets)
-	r := p.editor.remedy(edit)
+	r := p.editor.patchFix(edit)
 	r.Effect = allowanceText(p.budgets, p.editor.budgetsAfter(r), p.At)
 	if slices.ContainsFunc(wish.Reasons, func(reason karpenter.Reason) bool { return !w.Blocked(reason).Within(edit.week.Blocked(reason)) }) {
 		r.Warn(report.CautionSideEffect, "This opens an allowed window that the present budgets block entirely.")
 	}
-	f.Remedies = append([]check.Remedy{r}, openOverlap(p.editor, wish, w, edit.week)...)
+	f.Remedies = append([]check.Remedy{r}, unblockAllowedTimesFixes(p.editor, wish, w, edit.week)...)
 	return []check.Finding{f}
 }
 
-// zonedWish is what --block and --allow-only ask for, with the time zone in which they are meant.
-type zonedWish struct {
+// requestedWindows is what --block and --allow-only request, with their time zone.
+type requestedWindows struct {
 	*week.Wish
 	clock viewerClock
 }
 
-func (wish *zonedWish) offsets() week.Offsets { return week.OffsetsOf(wish.clock.zone, wish.clock.at) }
+func (wish *requestedWindows) offsets() week.Offsets {
+	return week.OffsetsOf(wish.clock.zone, wish.clock.at)
+}
 
 // edit changes a week so that it meets the wish. unmet is false if it already does, or there is no wish.
-func (wish *zonedWish) edit(w week.Week) (edit weekEdit, unmet bool) {
+func (wish *requestedWindows) edit(w week.Week) (edit weekEdit, unmet bool) {
 	if wish == nil {
 		return edit, false
 	}
@@ -96,12 +98,12 @@ func (wish *zonedWish) edit(w week.Week) (edit weekEdit, unmet bool) {
 }
 
 // allowedTimes are the times in UTC that --allow-only asks for.
-func (wish *zonedWish) allowedTimes() week.Times {
+func (wish *requestedWindows) allowedTimes() week.Times {
 	return wish.offsets().InAll(wish.Allowed())
 }
 
-// overlapped are the reasons for which a week blocks a part of the times of --allow-only.
-func (wish *zonedWish) overlapped(w week.Week) []karpenter.Reason {
+// blockedInAllowedTimes returns the reasons that a week blocks during a part of the times of --allow-only.
+func (wish *requestedWindows) blockedInAllowedTimes(w week.Week) []karpenter.Reason {
 	if len(wish.AllowOnly) == 0 {
 		return nil
 	}
@@ -109,19 +111,19 @@ func (wish *zonedWish) overlapped(w week.Week) []karpenter.Reason {
 	return slices.DeleteFunc(slices.Clone(wish.Reasons), func(reason karpenter.Reason) bool { return allowed.And(w.Blocked(reason)).IsEmpty() })
 }
 
-// openOverlap is the alternative that allows all times of --allow-only, if the week after the fix still blocks some.
-func openOverlap(editor poolEditor, wish *zonedWish, before, after week.Week) []check.Remedy {
-	reasons := wish.overlapped(after)
+// unblockAllowedTimesFixes returns the alternative that allows all times of --allow-only, if the week after the fix still blocks some.
+func unblockAllowedTimesFixes(editor poolEditor, wish *requestedWindows, before, after week.Week) []check.Remedy {
+	reasons := wish.blockedInAllowedTimes(after)
 	if len(reasons) == 0 {
 		return nil
 	}
 	allowed := wish.allowedTimes()
 	opened := before.Open(allowed, wish.Reasons...).Limit(week.Always.Without(allowed), week.Zero, wish.Reasons...)
-	return []check.Remedy{editor.instead(weekEdit{opened, fmt.Sprintf("To allow %s in all of %s, lift the budgets of 0 at those times.", joinReasons(reasons), wish.clock.timesText(allowed))})}
+	return []check.Remedy{editor.alternativeFix(weekEdit{opened, fmt.Sprintf("To allow %s in all of %s, lift the budgets of 0 at those times.", joinReasons(reasons), wish.clock.timesText(allowed))})}
 }
 
 // text says what a week that meets the wish does.
-func (wish *zonedWish) text(w week.Week, block, allow string) string {
+func (wish *requestedWindows) text(w week.Week, block, allow string) string {
 	if len(wish.Dates) == 0 {
 		return wish.weeklyText(w, block, allow)
 	}
@@ -136,8 +138,8 @@ func (wish *zonedWish) text(w week.Week, block, allow string) string {
 	return wish.weeklyText(w, block, allow) + ", and block " + dates
 }
 
-func (wish *zonedWish) weeklyText(w week.Week, block, allow string) string {
-	if len(wish.overlapped(w)) > 0 {
+func (wish *requestedWindows) weeklyText(w week.Week, block, allow string) string {
+	if len(wish.blockedInAllowedTimes(w)) > 0 {
 		return allow + " " + wish.clock.openText(w, wish.Reasons)
 	}
 	verb := block
@@ -155,7 +157,7 @@ func (wish *zonedWish) weeklyText(w week.Week, block, allow string) string {
 }
 
 // figures say where a week that meets the wish blocks more than was asked for.
-func (wish *zonedWish) figures(w week.Week, offsets week.Offsets) (figures []report.Figure) {
+func (wish *requestedWindows) figures(w week.Week, offsets week.Offsets) (figures []report.Figure) {
 	if len(offsets) > 1 && wish.Allowed() != week.Always {
 		hours := "block the hours of both seasons"
 		if len(wish.AllowOnly) > 0 {
@@ -163,7 +165,7 @@ func (wish *zonedWish) figures(w week.Week, offsets week.Offsets) (figures []rep
 		}
 		figures = append(figures, report.Figure{Name: "seasons", Text: fmt.Sprintf("%s has daylight saving time and Karpenter uses UTC, so the budgets %s", wish.clock.name, hours)})
 	}
-	if reasons := wish.overlapped(w); len(reasons) > 0 {
+	if reasons := wish.blockedInAllowedTimes(w); len(reasons) > 0 {
 		closed := wish.allowedTimes().And(w.Blocked(reasons[0]))
 		alike := slices.DeleteFunc(reasons, func(reason karpenter.Reason) bool { return !closed.Within(w.Blocked(reason)) })
 		figures = append(figures, report.Figure{Name: "overlap", ShownAs: screen.Budget, Text: fmt.Sprintf("other budgets still block %s %s", joinReasons(alike), wish.clock.timesText(closed))})

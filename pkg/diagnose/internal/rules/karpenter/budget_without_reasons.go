@@ -15,43 +15,43 @@ import (
 
 func init() { budgetRule(budgetWithoutReasons, report.BudgetWithoutReasons) }
 
-// budgetWithoutReasons: a window that is meant to keep pods where they are keeps empty nodes too.
+// budgetWithoutReasons reports a window that is meant to protect pods, but also keeps empty nodes because it lists no reasons.
 func budgetWithoutReasons(p *Pool) []check.Finding {
 	w := p.Week()
 	own, found := p.corrector.exemptEmpty(w)
 	if !found {
 		return nil
 	}
-	windows := stopsEmpty(w)
+	windows := windowsBlockingEmpty(w)
 	blocked := emptyBlockedText(w)
 	f := check.NewFinding(report.BudgetWithoutReasons, report.Proven, p.Subject(),
 		fmt.Sprintf("%s of NodePool %s %s no reasons, so it also blocks Empty %s, although removing an empty node moves no pod.", budgetTexts(p.Spec, windows),
 			p.Object.Name, check.Verb(len(windows), "lists", "list"), blocked),
 		p.BudgetEvidence(windows, "no reasons: limits every reason")...)
 	if s, ok := p.budgets.stateOf(karpenter.Empty); ok {
-		f.Figures = p.day(s)
+		f.Figures = p.dayTimelineFigures(s)
 	}
 	f.Headline = "a disruption budget blocks even empty nodes " + blocked
-	fix := p.fixOfWarnings
+	fix := p.sharedWarningFix
 	if !blocksEmptyLong(w) {
 		f.Severity = report.Info
-		fix = p.editor.remedy
+		fix = p.editor.patchFix
 	}
 	f.Remedies = []check.Remedy{p.withEmptyEffect(fix(own), own.week)}
 	// A short opening is usually a maintenance window.
-	if open := week.Always.Without(w.Blocked(karpenter.Empty)); !open.IsEmpty() && open.Length() < oneWeek/2 && !p.OnlyEmpty() {
+	if open := week.Always.Without(w.Blocked(karpenter.Empty)); !open.IsEmpty() && open.Length() < oneWeek/2 && !p.ConsolidatesOnlyEmpty() {
 		summary := fmt.Sprintf("If only drift must wait for %s, set reasons: [Drifted].", p.clock.timesText(open))
-		f.Remedies = append(f.Remedies, p.editor.instead(weekEdit{narrowed(w, windows, []karpenter.Reason{karpenter.Drifted}), summary}))
+		f.Remedies = append(f.Remedies, p.editor.alternativeFix(weekEdit{withReasons(w, windows, []karpenter.Reason{karpenter.Drifted}), summary}))
 	}
-	if f.Severity != report.Info && p.WithoutPods { // only the question about budgets fails on it
+	if f.Severity != report.Info && p.BudgetsOnly { // only the question about budgets fails on it
 		all := strings.Join(scaledown.ReasonNames(week.Sorted(w.Reasons)), ", ")
 		f.Remedies = append(f.Remedies, check.Instead("If blocking empty nodes is intended, state that with reasons: ["+all+"]."))
 	}
 	return []check.Finding{f}
 }
 
-// stopsEmpty are the scheduled budgets of 0 that list no reasons.
-func stopsEmpty(w week.Week) (indexes []int) {
+// windowsBlockingEmpty returns the indexes of the scheduled budgets of 0 that list no reasons.
+func windowsBlockingEmpty(w week.Week) (indexes []int) {
 	for i := range w.Entries {
 		if e := &w.Entries[i]; e.Schedule != nil && e.Reasons == nil && !e.NeverActive() && e.Value == week.Zero {
 			indexes = append(indexes, i)
@@ -63,7 +63,7 @@ func stopsEmpty(w week.Week) (indexes []int) {
 // blocksEmptyLong is false for up to two hours a day, which cost little.
 func blocksEmptyLong(w week.Week) bool {
 	const long = oneWeek / 12
-	return w.Blocked(karpenter.Empty).Length() > long || slices.ContainsFunc(stopsEmpty(w), func(i int) bool {
+	return w.Blocked(karpenter.Empty).Length() > long || slices.ContainsFunc(windowsBlockingEmpty(w), func(i int) bool {
 		e := &w.Entries[i]
 		return e.Dated && e.Duration != nil && e.Duration.Duration > long
 	})
@@ -72,12 +72,12 @@ func blocksEmptyLong(w week.Week) bool {
 // exemptEmpty keeps the protected hours, and lets empty nodes be removed in them.
 func (c corrector) exemptEmpty(w week.Week) (weekEdit, bool) {
 	wanted := c.wish != nil && slices.Contains(c.wish.Reasons, karpenter.Empty)
-	windows := stopsEmpty(w)
+	windows := windowsBlockingEmpty(w)
 	if len(windows) == 0 || w.Invalid() || wanted {
 		return weekEdit{}, false
 	}
 	others := slices.DeleteFunc(week.Sorted(w.Reasons), func(r karpenter.Reason) bool { return r == karpenter.Empty })
-	return weekEdit{narrowed(w, windows, others), "Exempt empty nodes from the disruption budget."}, true
+	return weekEdit{withReasons(w, windows, others), "Exempt empty nodes from the disruption budget."}, true
 }
 
 func (c corrector) exemptEmptyIfCostly(w week.Week) (weekEdit, bool) {
@@ -85,8 +85,8 @@ func (c corrector) exemptEmptyIfCostly(w week.Week) (weekEdit, bool) {
 	return e, found && blocksEmptyLong(w)
 }
 
-// narrowed gives some budgets a list of reasons. A reason that had a limit at all times keeps one.
-func narrowed(w week.Week, indexes []int, reasons []karpenter.Reason) week.Week {
+// withReasons gives some budgets a list of reasons. A reason that had a limit at all times keeps one.
+func withReasons(w week.Week, indexes []int, reasons []karpenter.Reason) week.Week {
 	after := w
 	for _, i := range indexes {
 		e := w.Entries[i]
@@ -113,12 +113,12 @@ func (p *Pool) withEmptyEffect(r check.Remedy, after week.Week) check.Remedy {
 func emptyBlockedText(w week.Week) string {
 	blocked := w.Blocked(karpenter.Empty)
 	switch {
-	case blocked.IsEmpty() && len(stopsEmpty(w)) > 0:
+	case blocked.IsEmpty() && len(windowsBlockingEmpty(w)) > 0:
 		return "on some dates"
 	case blocked.Shift(week.Day) == blocked:
-		return "for " + hours(blocked.Length()/7) + " of 24 hours"
+		return "for " + formatHours(blocked.Length()/7) + " of 24 hours"
 	}
-	return "for " + hours(blocked.Length()) + " of 168 hours a week"
+	return "for " + formatHours(blocked.Length()) + " of 168 hours a week"
 }
 
 const oneWeek = week.Minutes * time.Minute

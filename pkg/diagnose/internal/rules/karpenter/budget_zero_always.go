@@ -9,24 +9,26 @@ import (
 
 func init() { budgetRule(budgetZeroAlways, report.BudgetZeroAlways) }
 
-// budgetZeroAlways: the budgets come to 0 for some reasons at all times.
-func budgetZeroAlways(p *Pool) []check.Finding { return p.withSpare(p.ZeroAlways(p.budgets.states)) }
+// budgetZeroAlways reports budgets that allow 0 for some reasons at all times.
+func budgetZeroAlways(p *Pool) []check.Finding {
+	return p.withNeededNodesNote(p.ZeroAlwaysFindings(p.budgets.states))
+}
 
-func (p *Pool) ZeroAlways(states []ReasonState) []check.Finding {
+func (p *Pool) ZeroAlwaysFindings(states []ReasonState) []check.Finding {
 	var out []check.Finding
-	for _, group := range grouped(states, func(s ReasonState) bool { return p.budgets.AtZero(s) && !s.changes }) {
+	for _, group := range groupStates(states, func(s ReasonState) bool { return p.budgets.IsZero(s) && !s.changes }) {
 		first := group[0]
 		f := check.NewFinding(report.BudgetZeroAlways, report.Proven, p.Subject(),
-			fmt.Sprintf("NodePool %s never allows a disruption for %s: %s allows 0 of %s at all times.", p.Object.Name, named(group),
-				budgetTexts(p.Spec, first.Allowance.DecidedBy), nodeCount(p.budgets)),
+			fmt.Sprintf("NodePool %s never allows a disruption for %s: %s allows 0 of %s at all times.", p.Object.Name, joinStateReasons(group),
+				budgetTexts(p.Spec, first.Allowance.DecidedBy), nodeCountText(p.budgets)),
 			append(p.BudgetEvidence(first.Allowance.DecidedBy, "allows 0 at all times"), p.blockingEvents(group)...)...)
-		f.Arithmetic = fmt.Sprintf("minimum of the active budgets over %s = 0, with no change in the nine years searched", nodeCount(p.budgets))
-		f.State = p.keeps(group)
+		f.Arithmetic = fmt.Sprintf("minimum of the active budgets over %s = 0, with no change in the nine years searched", nodeCountText(p.budgets))
+		f.State = p.blockedStateText(group)
 		f.Key = reasonsKey(group)
 		f.Headline = p.zeroHeadline(group, "")
-		f.Figures = []report.Figure{p.whyZero(group)}
-		f.Remedies = p.zeroAlwaysRemedies(group)
-		if p.moot(group) {
+		f.Figures = []report.Figure{p.zeroBudgetFigure(group)}
+		f.Remedies = p.zeroAlwaysFixes(group)
+		if p.blocksNoNode(group) {
 			// the pool is open for all that counts
 			f.Severity = report.Info
 			f.Headline = ""
@@ -37,18 +39,18 @@ func (p *Pool) ZeroAlways(states []ReasonState) []check.Finding {
 	return out
 }
 
-// zeroAlwaysRemedies open the whole week only if the budgets do not say which hours were meant.
-func (p *Pool) zeroAlwaysRemedies(group []ReasonState) []check.Remedy {
+// zeroAlwaysFixes unblocks the whole week only if the budgets do not show which hours were meant.
+func (p *Pool) zeroAlwaysFixes(group []ReasonState) []check.Remedy {
 	w := p.Week()
 	for _, i := range group[0].Allowance.DecidedBy {
 		if e := &w.Entries[i]; meantToClose(e) {
-			return shorten(p.editor, p.Week(), i, e)
+			return shortenWindowFixes(p.editor, p.Week(), i, e)
 		}
 	}
 	for i := range w.Entries {
-		if f, found := p.undercut(i); found && len(f.Explains) > 0 {
+		if f, found := p.overriddenBudgetFinding(i); found && len(f.Explains) > 0 {
 			return f.Remedies
 		}
 	}
-	return []check.Remedy{p.openAlways(group)}
+	return []check.Remedy{p.liftPermanentZeroFix(group)}
 }

@@ -16,20 +16,20 @@ import (
 
 func init() { budgetRule(budgetZeroNow, report.BudgetZeroNow) }
 
-// budgetZeroNow: the budgets come to 0 for some reasons, until a window closes.
+// budgetZeroNow reports budgets that allow 0 for some reasons until a window closes.
 func budgetZeroNow(p *Pool) []check.Finding {
-	found := p.ZeroNow(p.budgets.states)
+	found := p.ZeroNowFindings(p.budgets.states)
 	if len(found) > 0 {
 		found[0].Figures = append(found[0].Figures, p.expiringWhileClosed()...)
 	}
-	return p.withSpare(found)
+	return p.withNeededNodesNote(found)
 }
 
 // expiringWhileClosed counts the nodes that expire before the budgets open again, because expiry ignores budgets.
 func (p *Pool) expiringWhileClosed() []report.Figure {
 	var opens time.Time
 	for _, s := range p.budgets.states {
-		if p.budgets.AtZero(s) && s.changes {
+		if p.budgets.IsZero(s) && s.changes {
 			opens = Later(opens, s.until)
 		}
 	}
@@ -49,35 +49,35 @@ func (p *Pool) expiringWhileClosed() []report.Figure {
 		check.Plural(len(expiries), "node"), check.Verb(len(expiries), "expires", "expire"), p.Clock(slices.MinFunc(expiries, time.Time.Compare))))}
 }
 
-func (p *Pool) ZeroNow(states []ReasonState) []check.Finding {
+func (p *Pool) ZeroNowFindings(states []ReasonState) []check.Finding {
 	var out []check.Finding
-	for _, group := range grouped(states, func(s ReasonState) bool { return p.budgets.AtZero(s) && s.changes }) {
+	for _, group := range groupStates(states, func(s ReasonState) bool { return p.budgets.IsZero(s) && s.changes }) {
 		first := group[0]
 		f := check.NewFinding(report.BudgetZeroNow, report.Proven, p.Subject(),
-			fmt.Sprintf("NodePool %s allows disruption of 0 of %s for %s until %s, set by %s%s.", p.Object.Name, nodeCount(p.budgets), named(group),
-				p.Instant(first.until), budgetTexts(p.Spec, first.Allowance.DecidedBy), relief(p.budgets, first)),
+			fmt.Sprintf("NodePool %s allows disruption of 0 of %s for %s until %s, set by %s%s.", p.Object.Name, nodeCountText(p.budgets), joinStateReasons(group),
+				p.Instant(first.until), budgetTexts(p.Spec, first.Allowance.DecidedBy), laterBlockingBudgetsText(p.budgets, first)),
 			p.BudgetEvidence(first.Allowance.DecidedBy, "allows 0 now")...)
-		for _, i := range p.budgets.windows() {
+		for _, i := range p.budgets.scheduledBudgets() {
 			if !slices.Contains(first.Allowance.DecidedBy, i) {
 				f.Because = append(f.Because, p.BudgetEvidence([]int{i}, "")...)
 			}
 		}
 		f.Because = append(f.Because, p.blockingEvents(group)...)
-		f.Arithmetic = fmt.Sprintf("minimum of the active budgets over %s = 0; from %s: %s", nodeCount(p.budgets), check.UTC(first.until), amountOf(p.budgets, first.next))
-		f.State = p.keeps(group)
+		f.Arithmetic = fmt.Sprintf("minimum of the active budgets over %s = 0; from %s: %s", nodeCountText(p.budgets), check.UTC(first.until), formatAllowance(p.budgets, first.next))
+		f.State = p.blockedStateText(group)
 		f.Key = reasonsKey(group)
 		f.Headline = p.zeroHeadline(group, " until "+p.Clock(first.until))
-		f.Figures = slices.Concat(p.day(first), []report.Figure{p.whyZero(group)})
+		f.Figures = slices.Concat(p.dayTimelineFigures(first), []report.Figure{p.zeroBudgetFigure(group)})
 		switch {
-		case p.moot(group):
+		case p.blocksNoNode(group):
 			// the pool is open for all that counts
 			f.Severity = report.Info
 			f.Headline = ""
-		case p.judgedAsWritten():
+		case p.isAboutSpecOnly():
 			f.Severity = report.Info
 		default:
-			f.Remedies = p.zeroRemedies(group)
-			if !p.WithoutPods {
+			f.Remedies = p.zeroNowFixes(group)
+			if !p.BudgetsOnly {
 				f.Title = "Paused"
 			}
 		}
@@ -86,10 +86,9 @@ func (p *Pool) ZeroNow(states []ReasonState) []check.Finding {
 	return out
 }
 
-// relief are the budgets that keep the 0 up to its end, where the window of
-// those that decide now closes before.
-func relief(budgets *evaluatedBudgets, s ReasonState) string {
-	last := budgets.spec.Allowed(s.Reason, max(1, budgets.counted(s.Usage)), s.until.Add(-1)).DecidedBy
+// laterBlockingBudgetsText names the budgets that keep the allowance at 0 after the current window closes, or returns "".
+func laterBlockingBudgetsText(budgets *evaluatedBudgets, s ReasonState) string {
+	last := budgets.spec.Allowed(s.Reason, max(1, budgets.nodeCountFor(s.Usage)), s.until.Add(-1)).DecidedBy
 	last = slices.DeleteFunc(slices.Clone(last), func(i int) bool { return slices.Contains(s.Allowance.DecidedBy, i) })
 	if len(last) == 0 {
 		return ""
@@ -97,7 +96,7 @@ func relief(budgets *evaluatedBudgets, s ReasonState) string {
 	return " now, and later by " + budgetTexts(budgets.spec, last)
 }
 
-// budgetTexts are the budgets that decide.
+// budgetTexts describes the budgets with these indexes.
 func budgetTexts(spec budget.Pool, indexes []int) string {
 	var out []string
 	for _, i := range indexes {
@@ -106,9 +105,9 @@ func budgetTexts(spec budget.Pool, indexes []int) string {
 	return scaledown.JoinFirstFew(out)
 }
 
-// grouped puts states together that the same budgets decide, until the same
-// moment and, where they leave any, with the same consumers.
-func grouped(states []ReasonState, wanted func(ReasonState) bool) [][]ReasonState {
+// groupStates groups the wanted states that have the same deciding budgets, the same end and, if they allow any disruption, the same number
+// of consumers.
+func groupStates(states []ReasonState, wanted func(ReasonState) bool) [][]ReasonState {
 	var out [][]ReasonState
 	for _, s := range states {
 		if !wanted(s) {
@@ -128,36 +127,36 @@ func grouped(states []ReasonState, wanted func(ReasonState) bool) [][]ReasonStat
 	return out
 }
 
-// judgedAsWritten reports whether the question is about the list of budgets and not about this moment, so that the verdict must be the
+// isAboutSpecOnly reports whether the question is about the list of budgets and not about this moment, so that the verdict must be the
 // same at every hour.
-func (p *Pool) judgedAsWritten() bool {
-	return p.WithoutPods && (p.Stated(p.Object.Name) || scaledown.BudgetQuestionOf(p.Cluster.Cluster).Wish != nil)
+func (p *Pool) isAboutSpecOnly() bool {
+	return p.BudgetsOnly && (p.Stated(p.Object.Name) || scaledown.BudgetQuestionOf(p.Cluster.Cluster).Wish != nil)
 }
 
-// zeroRemedies are what helps while a window is open. The window is deliberate, so waiting comes before opening it.
-func (p *Pool) zeroRemedies(states []ReasonState) []check.Remedy {
+// zeroNowFixes returns the fixes while a window of 0 is active. The window is deliberate, so waiting comes before lifting it.
+func (p *Pool) zeroNowFixes(states []ReasonState) []check.Remedy {
 	blocks := func(reason karpenter.Reason) bool {
 		return slices.ContainsFunc(states, func(s ReasonState) bool { return s.Reason == reason })
 	}
 	var exempt []check.Remedy
 	if e, ok := p.corrector.exemptEmpty(p.Week()); ok && blocks(karpenter.Empty) {
-		fix := p.fixOfBlocker
-		if p.WithoutPods && blocksEmptyLong(p.Week()) {
-			fix = p.fixOfWarnings
+		fix := p.blockerFix
+		if p.BudgetsOnly && blocksEmptyLong(p.Week()) {
+			fix = p.sharedWarningFix
 		}
 		exempt = []check.Remedy{p.withEmptyEffect(fix(e), e.week)}
 	}
-	if exempt != nil && (p.WithoutPods || len(states) == 1) {
+	if exempt != nil && (p.BudgetsOnly || len(states) == 1) {
 		return exempt
 	}
 	wait := scaledown.WaitWithoutChange("The window ends at " + p.Clock(states[0].until) + ", as scheduled.")
 	if exempt != nil && p.emptyNode() != "" {
 		return append([]check.Remedy{wait}, exempt...)
 	}
-	if consolidates := blocks(karpenter.Underutilized) && !p.WithoutPods && p.PodsErr == nil && !p.OnlyEmpty(); !consolidates {
+	if consolidates := blocks(karpenter.Underutilized) && !p.BudgetsOnly && p.PodsErr == nil && !p.ConsolidatesOnlyEmpty(); !consolidates {
 		return []check.Remedy{wait, {Summary: "To allow disruptions sooner, lower the duration of that budget.", Steps: p.editor.openEditor(), Alternative: true}}
 	}
-	open := p.editor.remedy(weekEdit{scaledown.RaiseBudgets(p.Week(), []karpenter.Reason{karpenter.Underutilized}, week.Default, func(e *week.Entry) bool {
+	open := p.editor.patchFix(weekEdit{scaledown.RaiseBudgets(p.Week(), []karpenter.Reason{karpenter.Underutilized}, week.Default, func(e *week.Entry) bool {
 		return e.Value == week.Zero && e.Times.Has(week.MinuteOf(p.At))
 	}), "Allow 10% for Underutilized during the window."})
 	open.Effect = allowanceText(p.budgets, p.editor.budgetsAfter(open), p.At)

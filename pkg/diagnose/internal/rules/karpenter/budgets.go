@@ -31,43 +31,42 @@ type evaluatedBudgets struct {
 	states     []ReasonState // of every reason
 }
 
-// AtZero: the budgets themselves come to 0, whatever consumes them. A
-// percentage of no nodes does not tell, nor one of nodes that are not known.
-func (e *evaluatedBudgets) AtZero(s ReasonState) bool {
+// IsZero reports whether the budgets themselves allow 0, regardless of their consumers. A percentage that is 0 only because the pool has no
+// nodes, or none are known, does not count.
+func (e *evaluatedBudgets) IsZero(s ReasonState) bool {
 	if s.Allowance.Err != nil || s.Allowance.Allowed > 0 {
 		return false
 	}
-	return slices.ContainsFunc(s.Allowance.DecidedBy, func(i int) bool { return isZero(e.spec.Budgets[i].Nodes) })
+	return slices.ContainsFunc(s.Allowance.DecidedBy, func(i int) bool { return allowsNoNodes(e.spec.Budgets[i].Nodes) })
 }
 
-// usedUp: the budgets leave some, and the consumers take all of it.
+// IsUsedUp reports whether the budgets allow some disruptions, and the consumers take all of them.
 func (e *evaluatedBudgets) IsUsedUp(s ReasonState) bool {
 	return e.nodesKnown && s.Allowance.Err == nil && s.Allowance.Allowed > 0 && s.remaining == 0
 }
 
-// NodesKnown: the pool's nodes can be counted. Otherwise a percentage tells
-// nothing but whether it is 0 %.
+// NodesKnown reports whether the pool's nodes can be counted. Otherwise only a percentage of 0% can be evaluated.
 func (p *Pool) NodesKnown() bool { return p.NodesErr == nil && p.ClaimsErr == nil }
 
-// tells: the value does not depend on how many nodes there are, or they are known.
-func (e *evaluatedBudgets) tells(i int) bool {
+// canEvaluate reports whether the value of budget i is known: it does not depend on the number of nodes, or that number is known.
+func (e *evaluatedBudgets) canEvaluate(i int) bool {
 	nodes := e.spec.Budgets[i].Nodes
-	return e.nodesKnown || !strings.HasSuffix(nodes, "%") || isZero(nodes)
+	return e.nodesKnown || !strings.HasSuffix(nodes, "%") || allowsNoNodes(nodes)
 }
 
-// told: nothing that holds for the reason now depends on nodes that are not known.
-func (e *evaluatedBudgets) told(s ReasonState) bool {
+// isAllowanceKnown reports whether the current allowance for a reason is known, despite any unknown number of nodes.
+func (e *evaluatedBudgets) isAllowanceKnown(s ReasonState) bool {
 	for i := range e.spec.Budgets {
 		b := &e.spec.Budgets[i]
-		if active, _ := b.Active(e.at); active && b.AppliesTo(s.Reason) && !e.tells(i) {
-			return e.AtZero(s)
+		if active, _ := b.Active(e.at); active && b.AppliesTo(s.Reason) && !e.canEvaluate(i) {
+			return e.IsZero(s)
 		}
 	}
 	return true
 }
 
-// NoteNodes leaves gaps where the pool's nodes cannot be counted.
-func NoteNodes(c *scaledown.Cluster) {
+// RecordNodeGaps records gaps if the pool's nodes cannot be counted.
+func RecordNodeGaps(c *scaledown.Cluster) {
 	const costs = "node counts, disruptions in progress and the value of percentage budgets are unknown"
 	c.Gaps.AddError("cluster/nodes.json", c.NodesErr, costs, "list nodes")
 	c.Gaps.AddError("cluster/nodeclaims.karpenter.sh.json", c.ClaimsErr, costs, "list nodeclaims.karpenter.sh")
@@ -84,7 +83,7 @@ func evaluateBudgets(p *Pool) *evaluatedBudgets {
 
 func (e *evaluatedBudgets) evaluate(reason karpenter.Reason, usage disruption.Usage) ReasonState {
 	s := ReasonState{Reason: reason, Usage: usage}
-	total := e.counted(usage)
+	total := e.nodeCountFor(usage)
 	s.Allowance = e.spec.Allowed(reason, total, e.at)
 	// Every percentage of no nodes is 0. What would stop the first node is the cause, and says when that ends.
 	deciding := total
@@ -100,19 +99,18 @@ func (e *evaluatedBudgets) evaluate(reason karpenter.Reason, usage disruption.Us
 	return s
 }
 
-// manyNodes stand in for nodes that are not known: of them no percentage but
-// 0 % comes to 0, and none is less for rounding.
-const manyNodes = 100
+// assumedNodeCount stands in for an unknown number of nodes. With 100, only 0% comes to 0, and no percentage is rounded.
+const assumedNodeCount = 100
 
-// counted is over how many nodes the budgets are evaluated.
-func (e *evaluatedBudgets) counted(u disruption.Usage) int {
+// nodeCountFor returns the number of nodes over which the budgets are evaluated.
+func (e *evaluatedBudgets) nodeCountFor(u disruption.Usage) int {
 	if !e.nodesKnown {
-		return manyNodes
+		return assumedNodeCount
 	}
 	return u.Total
 }
 
-// RemainingOf is unlimited where the allowance is.
+// RemainingOf returns how many more disruptions a reason allows now, which may be budget.Unlimited.
 func RemainingOf(s ReasonState) int {
 	if s.Allowance.Allowed == budget.Unlimited {
 		return budget.Unlimited
@@ -128,8 +126,8 @@ func (e *evaluatedBudgets) total() int {
 	return e.states[0].Usage.Total
 }
 
-// windows are the budgets that have a schedule and can be evaluated.
-func (e *evaluatedBudgets) windows() []int {
+// scheduledBudgets returns the indexes of the budgets with a valid schedule.
+func (e *evaluatedBudgets) scheduledBudgets() []int {
 	var out []int
 	for i := range e.spec.Budgets {
 		if b := &e.spec.Budgets[i]; b.Schedule != nil && b.ScheduleError() == nil {
@@ -150,10 +148,10 @@ func (e *evaluatedBudgets) hasInvalid() bool {
 	return slices.ContainsFunc(e.spec.Budgets, func(b budget.Budget) bool { return b.ScheduleError() != nil || b.NodesError() != nil })
 }
 
-// closed: the budgets leave nothing for the reason now.
-func (e *evaluatedBudgets) closed(reason karpenter.Reason) bool {
+// isBlocked reports whether the budgets allow no more disruptions for a reason now.
+func (e *evaluatedBudgets) isBlocked(reason karpenter.Reason) bool {
 	s, known := e.stateOf(reason)
-	return known && (s.Allowance.Err != nil || e.AtZero(s) || e.IsUsedUp(s))
+	return known && (s.Allowance.Err != nil || e.IsZero(s) || e.IsUsedUp(s))
 }
 
 func (e *evaluatedBudgets) stateOf(reason karpenter.Reason) (ReasonState, bool) {
@@ -164,7 +162,7 @@ func (e *evaluatedBudgets) stateOf(reason karpenter.Reason) (ReasonState, bool) 
 	return e.states[i], true
 }
 
-// consumers are those of any reason. Those of Unhealthy are part of the others'.
+// consumers returns the nodes that count against the budgets of any reason. Those of Unhealthy are a subset of the others.
 func (e *evaluatedBudgets) consumers() []disruption.Consumer {
 	var most []disruption.Consumer
 	for _, s := range e.states {

@@ -9,19 +9,18 @@ import (
 
 func init() { budgetRule(budgetsOpen, report.BudgetsOpen) }
 
-// budgetsOpen says what each reason may do now where no budget stands in the
-// way of any.
+// budgetsOpen reports the allowed disruptions for each reason, if no budget blocks any of them.
 func budgetsOpen(p *Pool) []check.Finding {
 	if p.budgets.hasInvalid() {
 		return nil
 	}
 	if !p.NodesKnown() {
 		for _, s := range p.budgets.states {
-			if p.budgets.AtZero(s) && !p.moot([]ReasonState{s}) {
+			if p.budgets.IsZero(s) && !p.blocksNoNode([]ReasonState{s}) {
 				return nil
 			}
 		}
-		return []check.Finding{p.openAsWritten()}
+		return []check.Finding{p.openFindingFromSpec()}
 	}
 	var (
 		now     = []string{}
@@ -29,24 +28,24 @@ func budgetsOpen(p *Pool) []check.Finding {
 	)
 	next := ""
 	for _, s := range p.budgets.states {
-		if (p.budgets.AtZero(s) || p.budgets.IsUsedUp(s)) && !p.moot([]ReasonState{s}) {
+		if (p.budgets.IsZero(s) || p.budgets.IsUsedUp(s)) && !p.blocksNoNode([]ReasonState{s}) {
 			return nil
 		}
-		now = append(now, fmt.Sprintf("%s %s", s.Reason, Amount(RemainingOf(s))))
+		now = append(now, fmt.Sprintf("%s %s", s.Reason, FormatAmount(RemainingOf(s))))
 		if s.changes && next == "" {
-			next = fmt.Sprintf("; %s becomes %s at %s", s.Reason, Amount(s.next.Allowed), p.Instant(s.until))
+			next = fmt.Sprintf("; %s becomes %s at %s", s.Reason, FormatAmount(s.next.Allowed), p.Instant(s.until))
 		}
-		because = append(because, p.BudgetEvidence(s.Allowance.DecidedBy, fmt.Sprintf("decides for %s: %s of %s", s.Reason, Amount(s.Allowance.Allowed), check.Plural(s.Usage.Total, "node")))...)
+		because = append(because, p.BudgetEvidence(s.Allowance.DecidedBy, fmt.Sprintf("decides for %s: %s of %s", s.Reason, FormatAmount(s.Allowance.Allowed), check.Plural(s.Usage.Total, "node")))...)
 	}
 	if len(because) == 0 {
 		because = append(because, p.Field("spec.disruption.budgets", check.Plural(len(p.Spec.Budgets), "budget"), "no budget is active now"))
 	}
-	for _, i := range p.budgets.windows() {
+	for _, i := range p.budgets.scheduledBudgets() {
 		because = append(because, p.BudgetEvidence([]int{i}, "")...)
 	}
 	f := check.NewFinding(report.BudgetsOpen, report.Proven, p.Subject(),
-		fmt.Sprintf("The disruption budgets of NodePool %s (%s) currently allow: %s%s.", p.Object.Name, check.Plural(p.budgets.total(), "node"), check.Join(now), next), unique(because)...)
-	if p.noNodes() {
+		fmt.Sprintf("The disruption budgets of NodePool %s (%s) currently allow: %s%s.", p.Object.Name, check.Plural(p.budgets.total(), "node"), check.Join(now), next), uniqueEvidence(because)...)
+	if p.hasNoNodes() {
 		f.Summary = fmt.Sprintf("NodePool %s has no nodes, so there is nothing to disrupt.", p.Object.Name)
 	}
 	f.Headline = p.openHeadline()
@@ -56,9 +55,8 @@ func budgetsOpen(p *Pool) []check.Finding {
 	return []check.Finding{f}
 }
 
-// openAsWritten is what budgets say, whatever the pool's nodes are: it is how a pool in a
-// file is read.
-func (p *Pool) openAsWritten() check.Finding {
+// openFindingFromSpec reports what the budgets allow regardless of the pool's nodes, as for a pool in a file.
+func (p *Pool) openFindingFromSpec() check.Finding {
 	var active []int
 	for i := range p.Spec.Budgets {
 		if is, _ := p.Spec.Budgets[i].Active(p.At); is {
@@ -84,8 +82,8 @@ func (p *Pool) openAsWritten() check.Finding {
 	return f
 }
 
-// unique keeps the first evidence of each field of an object.
-func unique(list []report.Evidence) []report.Evidence {
+// uniqueEvidence keeps the first evidence of each field of an object.
+func uniqueEvidence(list []report.Evidence) []report.Evidence {
 	seen := map[[2]string]bool{}
 	var out []report.Evidence
 	for _, e := range list {
@@ -97,18 +95,18 @@ func unique(list []report.Evidence) []report.Evidence {
 	return out
 }
 
-// noNodesNow comes before what the budgets would allow.
-const noNodesNow = "no nodes now; "
+// noNodesPrefix comes before what the budgets would allow.
+const noNodesPrefix = "no nodes now; "
 
-// noNodes: the pool is known to be empty.
-func (p *Pool) noNodes() bool { return p.NodesKnown() && len(p.Members) == 0 }
+// hasNoNodes reports whether the pool is known to have no nodes.
+func (p *Pool) hasNoNodes() bool { return p.NodesKnown() && len(p.Members) == 0 }
 
-// openHeadline says how many nodes may go at a time now.
+// openHeadline says how many nodes can be disrupted at a time now.
 func (p *Pool) openHeadline() string {
 	switch {
-	case p.noNodes():
+	case p.hasNoNodes():
 		text, _ := p.nowText()
-		return noNodesNow + text
+		return noNodesPrefix + text
 	case p.budgets.total() == 0:
 		return "no node is initialized, so none counts toward the disruption budgets"
 	}

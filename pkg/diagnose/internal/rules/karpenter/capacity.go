@@ -36,7 +36,7 @@ func (p *Pool) capacityFacts() []report.NodePoolCapacity {
 			out.Floors = append(out.Floors, floorFact(pool, f))
 		}
 	}
-	if n := p.waiting; n > 0 {
+	if n := p.pendingPods; n > 0 {
 		p.Gaps.AddText("placement of pending pods", check.Plural(n, "pod")+" pending", "NodePool "+p.Object.Name+" may need more nodes than its running pods do", "")
 	}
 	return []report.NodePoolCapacity{out}

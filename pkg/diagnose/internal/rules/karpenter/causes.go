@@ -12,12 +12,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// refinedChecks take more than the objects to decide, such as Karpenter's events. Every other check counts as pkg/disruption reports it.
+// refinedChecks need more than the objects, such as Karpenter's events. Every other check counts as pkg/disruption reports it.
 var refinedChecks = []refinedCheck{
 	{disruption.CheckNodePoolNotFound, (*nodeCase).poolUnusable},
 	{disruption.CheckInstanceTypeNotFound, (*nodeCase).lacksPriceLabels},
 	{disruption.CheckNotInitialized, (*nodeCase).uninitialized},
-	{disruption.CheckNominated, (*nodeCase).nominated},
+	{disruption.CheckNominated, (*nodeCase).isNominated},
 }
 
 type refinedCheck struct {
@@ -38,8 +38,8 @@ func (n *nodeCase) causes() []scaledown.Cause {
 			out = append(out, cause)
 		}
 	}
-	keys := map[report.Code]string{report.SeveralPDBs: overlappingPDBs(n.blocked(disruption.CheckSeveralPDBs))} // of the findings that stand for several blocks
-	for _, b := range n.fixes().BlocksOf(n.State, n.blockers) {
+	keys := map[report.Code]string{report.SeveralPDBs: overlappingPDBs(n.blockersOf(disruption.CheckSeveralPDBs))} // of the findings that stand for several blocks
+	for _, b := range n.fixer().BlocksOf(n.State, n.blockers) {
 		cause := b.Cause()
 		refined := slices.ContainsFunc(refinedChecks, func(r refinedCheck) bool { return scaledown.BlockerOf(r.check).Code == cause.Code })
 		if cause.Code == "" || refined {
@@ -66,7 +66,7 @@ func (n *nodeCase) causes() []scaledown.Cause {
 		return out
 	case len(need.waitsFor) > 0:
 		add(n.block(scaledown.Check(placement.ByConsolidateAfter)).Cause())
-	case need.limitedPool != nil && n.drifted():
+	case need.limitedPool != nil && n.isDrifted():
 		add(limitBlock(n.State, need).Cause())
 	}
 	return out
@@ -79,15 +79,15 @@ func (n *nodeCase) poolCauses() (out []scaledown.Cause) {
 	switch {
 	case p == nil:
 		return nil
-	case p.Static():
+	case p.IsStatic():
 		return []scaledown.Cause{setting(disruption.CheckStaticNodePool)}
 	case !p.Object.Disruption().ConsolidateAfter.Set:
 		out = append(out, setting(disruption.CheckConsolidationNever))
-	case p.OnlyEmpty() && n.PodsErr == nil && !n.Empty():
+	case p.ConsolidatesOnlyEmpty() && n.PodsErr == nil && !n.Empty():
 		out = append(out, setting(disruption.CheckPolicyWhenEmpty))
 	}
 	reasons := []karpenter.Reason{n.disruptionReason()}
-	if n.drifted() {
+	if n.isDrifted() {
 		reasons = append(reasons, karpenter.Drifted)
 	}
 	for _, reason := range reasons {
@@ -95,7 +95,7 @@ func (n *nodeCase) poolCauses() (out []scaledown.Cause) {
 		cause := n.block(scaledown.CheckBudget).Cause()
 		cause.Key = string(reason)
 		switch {
-		case !p.budgets.closed(reason):
+		case !p.budgets.isBlocked(reason):
 			continue
 		case s.Allowance.Err != nil:
 			cause.Code = report.BudgetInvalid
@@ -122,6 +122,6 @@ func (n *nodeCase) poolCauses() (out []scaledown.Cause) {
 	return out
 }
 
-func (n *nodeCase) drifted() bool {
+func (n *nodeCase) isDrifted() bool {
 	return n.State.NodeClaim != nil && n.State.NodeClaim.IsTrue(karpenter.ConditionDrifted)
 }

@@ -22,16 +22,16 @@ import (
 type Cluster struct {
 	*scaledown.Cluster
 
-	nodesOf    map[string][]*disruption.Node // by the NodePool that one of their objects names
-	pdbsOf     map[types.NamespacedName]int  // indexes of PDBs
-	pools      map[string]*Pool              // by name, as they are asked for
-	poolTotals map[string]disruption.Totals  // nil: not asked for yet
-	nominees   map[string][]corev1.Event
-	nodeCases  map[*disruption.Node]*nodeCase
-	waiting    int                // pods that need a node and have none yet
-	without    *placement.Planner // that of the nodes without empty ones that go; nil: not asked for yet
-	candidates *[]*nodeCase       // of consolidation; nil: not asked for yet
-	lives      *podLives          // nil: not asked for yet
+	nodesOf             map[string][]*disruption.Node // by the NodePool that one of their objects names
+	pdbsOf              map[types.NamespacedName]int  // indexes of PDBs
+	pools               map[string]*Pool              // by name, as they are asked for
+	poolTotals          map[string]disruption.Totals  // nil: not asked for yet
+	nominees            map[string][]corev1.Event
+	nodeCases           map[*disruption.Node]*nodeCase
+	pendingPods         int                // pods that need a node and have none yet
+	plannerWithoutEmpty *placement.Planner // that of the nodes without empty ones that go; nil: not asked for yet
+	candidates          *[]*nodeCase       // of consolidation; nil: not asked for yet
+	lives               *podEventIndex     // nil: not asked for yet
 }
 
 // Of indexes a cluster for Karpenter's rules.
@@ -41,12 +41,12 @@ func Of(shared *scaledown.Cluster) *Cluster {
 	return c
 }
 
-// fixes lists the fixes for blockers.
-func (c *Cluster) fixes() *scaledown.Fixer { return scaledown.FixerOf(c.Cluster) }
+// fixer returns the builder of fixes for blockers.
+func (c *Cluster) fixer() *scaledown.Fixer { return scaledown.FixerOf(c.Cluster) }
 
-// remediesFor are the fixes that the table of blockers has for a check of the pool.
-func (p *Pool) remediesFor(failed disruption.Check) []check.Remedy {
-	return p.fixes().Remedies(scaledown.Block{Check: scaledown.Check(failed), Pool: p.Object})
+// fixesFor returns the fixes that the table of blockers has for a check of the pool.
+func (p *Pool) fixesFor(failed disruption.Check) []check.Remedy {
+	return p.fixer().Remedies(scaledown.Block{Check: scaledown.Check(failed), Pool: p.Object})
 }
 
 // block is a check that the node fails, for some of its pods or for none.
@@ -58,12 +58,12 @@ func (n *nodeCase) block(failed scaledown.Check, pods ...*corev1.Pod) scaledown.
 	return b
 }
 
-// remediesFor are the fixes that the table of blockers has for a check of the node.
-func remediesFor[C ~string](n *nodeCase, failed C, pods ...*corev1.Pod) []check.Remedy {
-	return n.fixes().Remedies(n.block(scaledown.Check(failed), pods...))
+// fixesFor returns the fixes that the table of blockers has for a check of the node.
+func fixesFor[C ~string](n *nodeCase, failed C, pods ...*corev1.Pod) []check.Remedy {
+	return n.fixer().Remedies(n.block(scaledown.Check(failed), pods...))
 }
 
-// index sorts the objects by what rules ask them by.
+// index builds the lookup tables that the rules use.
 func (c *Cluster) index() {
 	c.nodesOf = map[string][]*disruption.Node{}
 	for _, n := range c.Karpenter.Nodes {
@@ -85,5 +85,5 @@ func (c *Cluster) index() {
 			c.pdbsOf[key] = i
 		}
 	}
-	c.waiting = pending(c.Pods)
+	c.pendingPods = pending(c.Pods)
 }

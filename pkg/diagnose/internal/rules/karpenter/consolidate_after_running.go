@@ -26,7 +26,7 @@ func init() { nodeRule(consolidateAfterRunning, report.ConsolidateAfterRunning) 
 // Consolidatable, which is what Karpenter's methods go by, is set aside the
 // clock where it is there.
 func consolidateAfterRunning(n *nodeCase) []check.Finding {
-	if n.pool == nil || !n.State.Managed() || n.going() {
+	if n.pool == nil || !n.State.Managed() || n.isLeaving() {
 		return nil
 	}
 	claim, pool := n.State.NodeClaim, n.pool.Object
@@ -86,7 +86,7 @@ func (n *nodeCase) resetByDebugPod() (corev1.Event, bool) {
 	if _, other := recordedEvent(n.podEvents(), recorded); other || recorded.IsZero() {
 		return corev1.Event{}, false
 	}
-	for _, e := range n.podLives().debugged[n.State.Name()] {
+	for _, e := range n.indexPodEvents().debugged[n.State.Name()] {
 		if after := recorded.Sub(facts.LastSeen(e)); after > -10*time.Second && after < life {
 			return e, true
 		}
@@ -149,7 +149,7 @@ func (n *nodeCase) explainGaps(f *check.Finding, after time.Duration) {
 	}
 	f.Remedies = []check.Remedy{{
 		Summary:  fmt.Sprintf("Lower consolidateAfter to %s. The longest interval between pod events was %s.", scaledown.FormatDuration(shorter), scaledown.FormatDuration(longest)),
-		Steps:    n.pool.editor.set(scaledown.FormatDuration(shorter), "disruption", "consolidateAfter"),
+		Steps:    n.pool.editor.patchSpec(scaledown.FormatDuration(shorter), "disruption", "consolidateAfter"),
 		Effect:   fmt.Sprintf("with %s the timer would have elapsed once between the known pod events", scaledown.FormatDuration(shorter)),
 		Cautions: report.Warn(report.CautionSideEffect, "This applies to every node in the NodePool, and may make others consolidation candidates."),
 	}, check.Instead(moveShortLived)}

@@ -20,7 +20,7 @@ func init() {
 // consolidation.go: ShouldDisrupt).
 func consolidationNever(p *Pool) []check.Finding {
 	after := p.Object.Disruption().ConsolidateAfter
-	if p.Static() || after.Set {
+	if p.IsStatic() || after.Set {
 		return nil
 	}
 	value, says, detail := after.Text, "consolidateAfter is Never", ""
@@ -31,7 +31,7 @@ func consolidationNever(p *Pool) []check.Finding {
 		fmt.Sprintf("NodePool %s never consolidates empty or underutilized nodes: %s.", p.Object.Name, says+detail),
 		p.Field("spec.disruption.consolidateAfter", value, "no node of the NodePool becomes Consolidatable"))
 	f.Because = append(f.Because, p.quotes(unconsolidatable, karpenter.ConsolidationDisabled(p.Object.Name))...)
-	f.Remedies = p.remediesFor(disruption.CheckConsolidationNever)
+	f.Remedies = p.fixesFor(disruption.CheckConsolidationNever)
 	f.Headline = "consolidation is disabled: " + says
 	return []check.Finding{f}
 }

@@ -29,7 +29,7 @@ const (
 // after consolidation had looked at others and found nothing to do. That a clock
 // runs out is no change that it counts.
 func (n *nodeCase) consolidationRecheckDue() (f check.Finding, due bool) {
-	if n.Empty() || n.outcome().Decision != placement.Delete || n.staysAfter() != nil || n.NodesErr != nil || n.PodsErr != nil || n.ClaimsErr != nil || n.EventsErr != nil {
+	if n.Empty() || n.simulatedVerdict().Decision != placement.Delete || n.requiredEmptyNode() != nil || n.NodesErr != nil || n.PodsErr != nil || n.ClaimsErr != nil || n.EventsErr != nil {
 		return f, false
 	}
 	last, ends := n.LastChange(), n.timer().Ends
@@ -42,16 +42,16 @@ func (n *nodeCase) consolidationRecheckDue() (f check.Finding, due bool) {
 		return f, false
 	}
 	s, _ := n.pool.budgets.stateOf(karpenter.Underutilized)
-	moves := n.outcome().Moves
+	moves := n.simulatedVerdict().Moves
 	f = check.NewFinding(report.ConsolidationRecheckDue, report.Likely, n.Subject(),
 		fmt.Sprintf("No known blocker applies to node %s, and its pods fit on other nodes (%s). It became consolidatable at %s, after Karpenter evaluated node %s and found nothing to do. Karpenter retries at about %s, 5m after the last cluster change, or at the next change.",
 			n.State.Name(), scaledown.MovesText(moves), check.UTC(ends), other.State.Name(), check.UTC(next)),
-		n.clockEvidence(), last.Evidence)
-	e := other.clockEvidence()
+		n.timerEvidence(), last.Evidence)
+	e := other.timerEvidence()
 	e.Means += ", and still existed when this node became consolidatable"
 	f.Because = append(f.Because, e)
 	proof, room := scaledown.MovesEvidence(moves)
-	f.Because = append(append(f.Because, proof...), n.pool.BudgetEvidence(s.Allowance.DecidedBy, fmt.Sprintf("decides for Underutilized: %s left", Amount(RemainingOf(s))))...)
+	f.Because = append(append(f.Because, proof...), n.pool.BudgetEvidence(s.Allowance.DecidedBy, fmt.Sprintf("decides for Underutilized: %s left", FormatAmount(RemainingOf(s))))...)
 	f.Arithmetic = fmt.Sprintf("%s + %s = %s, and up to %s until the next pass", check.UTC(last.At), scaledown.FormatDuration(recheck), check.UTC(next), scaledown.FormatDuration(polling))
 	if room != "" {
 		f.Arithmetic += "; " + room
@@ -89,7 +89,7 @@ func (c *Cluster) consolidatable() []*nodeCase {
 	out := []*nodeCase{}
 	for _, node := range c.Karpenter.Nodes {
 		k := c.nodeOf(node)
-		if !k.candidate() || k.Empty() {
+		if !k.isCandidate() || k.Empty() {
 			continue
 		}
 		if s, ok := k.pool.budgets.stateOf(karpenter.Underutilized); ok && RemainingOf(s) > 0 {

@@ -27,7 +27,7 @@ const (
 	lateInstance = 30 * time.Minute
 )
 
-// terminationFinalizer is Karpenter's on nodes and NodeClaims.
+// terminationFinalizer is Karpenter's finalizer on nodes and NodeClaims.
 const terminationFinalizer = "karpenter.sh/termination"
 
 // deletionLate reports a deletion that makes no progress although no pod blocks it.
@@ -35,11 +35,11 @@ func (n *nodeCase) deletionLate(d disruption.Drain) []check.Finding {
 	var f *check.Finding
 	switch d.Stage {
 	case disruption.DrainPods:
-		f = n.notEvicted(d)
+		f = n.podsNotEvictedFinding(d)
 	case disruption.DrainVolumes:
-		f = n.notDetached(d)
+		f = n.volumesNotDetachedFinding(d)
 	case disruption.DrainInstance:
-		f = n.notTerminated()
+		f = n.instanceNotTerminatedFinding()
 	}
 	if n.KarpenterStopped() && n.At.Sub(d.Started) > lateEviction {
 		f = n.karpenterNotRunning(d)
@@ -74,9 +74,9 @@ func (n *nodeCase) karpenterNotRunning(d disruption.Drain) *check.Finding {
 	return &f
 }
 
-// notEvicted: pods that no budget and no annotation holds are evicted within
-// seconds by a Karpenter that works.
-func (n *nodeCase) notEvicted(d disruption.Drain) *check.Finding {
+// podsNotEvictedFinding reports pods that are still there although no PodDisruptionBudget or annotation protects them. A working Karpenter
+// evicts such pods within seconds.
+func (n *nodeCase) podsNotEvictedFinding(d disruption.Drain) *check.Finding {
 	graceElapsed := !d.Ends.IsZero() && !d.Ends.After(n.At)
 	if n.PDBsErr != nil || n.At.Sub(d.Started) < lateEviction || graceElapsed {
 		return nil
@@ -117,12 +117,12 @@ func (n *nodeCase) notEvicted(d disruption.Drain) *check.Finding {
 	return &f
 }
 
-// attachments are the names in Karpenter's event, which has at most five.
-var attachments = lazyregexp.New(`^Awaiting deletion of bound volumeattachments \(([^)]*)\)`)
+// volumeAttachmentsPattern captures the names in Karpenter's event, which has at most five.
+var volumeAttachmentsPattern = lazyregexp.New(`^Awaiting deletion of bound volumeattachments \(([^)]*)\)`)
 
-// notDetached: the pods are gone, and VolumeAttachments of the node are not
-// (Karpenter 1.6 to 1.15, pkg/controllers/node/termination/controller.go).
-func (n *nodeCase) notDetached(d disruption.Drain) *check.Finding {
+// volumesNotDetachedFinding reports a drained node that still has VolumeAttachments (Karpenter 1.6 to 1.15,
+// pkg/controllers/node/termination/controller.go).
+func (n *nodeCase) volumesNotDetachedFinding(d disruption.Drain) *check.Finding {
 	claim := n.State.NodeClaim
 	waits := claim.Condition(karpenter.ConditionVolumesDetached)
 	if waits == nil {
@@ -138,10 +138,10 @@ func (n *nodeCase) notDetached(d disruption.Drain) *check.Finding {
 	which := "VolumeAttachments"
 	steps := change.Inspect("", "get", "volumeattachments")
 	named := false
-	event, recorded := n.LastEvent(func(e corev1.Event) bool { return attachments().MatchString(e.Message) })
+	event, recorded := n.LastEvent(func(e corev1.Event) bool { return volumeAttachmentsPattern().MatchString(e.Message) })
 	if recorded {
 		because = append(because, n.EventEvidence(event, "the remaining VolumeAttachments"))
-		if names := strings.Split(attachments().FindStringSubmatch(event.Message)[1], ", "); names[0] != "" {
+		if names := strings.Split(volumeAttachmentsPattern().FindStringSubmatch(event.Message)[1], ", "); names[0] != "" {
 			names[0] = check.Truncate(names[0], 100)
 			which = "VolumeAttachment " + names[0]
 			steps = change.InspectNamed("", "describe", []string{"volumeattachments", names[0]})
@@ -172,8 +172,8 @@ func (n *nodeCase) notDetached(d disruption.Drain) *check.Finding {
 	return &f
 }
 
-// drainedNotDeleted: before 1.6 no condition says what a deletion waits for once the pods
-// are gone. The node's own status has the volumes that are attached.
+// drainedNotDeleted reports a drained node that still exists. Before 1.6, no condition says what its deletion waits for, but the node's
+// status has the attached volumes.
 func (n *nodeCase) drainedNotDeleted(d disruption.Drain) *check.Finding {
 	since := Later(d.Started, n.State.NodeClaim.Status.LastPodEventTime.Time)
 	if n.PodsErr != nil || n.State.Node == nil || n.At.Sub(since) < lateInstance {
@@ -199,8 +199,8 @@ func (n *nodeCase) drainedNotDeleted(d disruption.Drain) *check.Finding {
 	return &f
 }
 
-// notTerminated: Karpenter has asked the provider to take the instance away.
-func (n *nodeCase) notTerminated() *check.Finding {
+// instanceNotTerminatedFinding reports an instance that still exists long after Karpenter asked the provider to terminate it.
+func (n *nodeCase) instanceNotTerminatedFinding() *check.Finding {
 	claim := n.State.NodeClaim
 	i := slices.IndexFunc(claim.Status.Conditions, func(c metav1.Condition) bool {
 		return c.Type == karpenter.ConditionInstanceTerminating && c.Status == metav1.ConditionTrue

@@ -15,9 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// destinationConsolidateAfter: the nodes that the pods would fit on are inside
-// their own consolidateAfter, and since 1.14 consolidation puts no pods on such
-// nodes (pkg/controllers/provisioning/scheduling/scheduler.go:addToExistingNode).
+// destinationConsolidateAfter reports that the nodes on which the pods would fit are within their own consolidateAfter. Since 1.14,
+// consolidation moves no pods to such nodes (pkg/controllers/provisioning/scheduling/scheduler.go:addToExistingNode).
 func (n *nodeCase) destinationConsolidateAfter(need *placement.Need, protected []*disruption.Node) []check.Finding {
 	var first, last time.Time
 	var texts []string
@@ -31,7 +30,7 @@ func (n *nodeCase) destinationConsolidateAfter(need *placement.Need, protected [
 		}
 		texts = append(texts, fmt.Sprintf("%s until %s", to.Name(), check.UTC(timer.Ends)))
 		if len(because) < 2*scaledown.MostNamed {
-			e := n.nodeOf(to).clockEvidence()
+			e := n.nodeOf(to).timerEvidence()
 			e.Means = fmt.Sprintf("with consolidateAfter %s, not a consolidation destination until %s", pool.Object.Disruption().ConsolidateAfter.Text, check.UTC(timer.Ends))
 			e.At = metav1.NewTime(timer.Start)
 			because = append(because, e)
@@ -49,13 +48,13 @@ func (n *nodeCase) destinationConsolidateAfter(need *placement.Need, protected [
 		f.Arithmetic += "; the first node that fits the pod becomes a destination at " + check.UTC(until)
 	}
 	f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("Karpenter moves no pod to a node that had a pod added or removed within consolidateAfter. That lasts until at least %s.", n.Clock(until)))}
-	f.Remedies = n.fixes().Remedies(scaledown.ConstraintBlock(n.State, need))
+	f.Remedies = n.fixer().Remedies(scaledown.ConstraintBlock(n.State, need))
 	return []check.Finding{f}
 }
 
-// outlastedBy reports whether the consolidateAfter of one of the destinations still runs when the node itself could go.
-func (n *nodeCase) outlastedBy(destinations []*disruption.Node) bool {
-	return n.weighs() && slices.ContainsFunc(destinations, func(to *disruption.Node) bool {
+// waitsForDestination reports whether a destination's consolidateAfter is still running when this node's own has elapsed.
+func (n *nodeCase) waitsForDestination(destinations []*disruption.Node) bool {
+	return n.priceMatters() && slices.ContainsFunc(destinations, func(to *disruption.Node) bool {
 		own := n.timer()
 		return own.State != disruption.TimerRunning || n.nodeOf(to).timer().Ends.After(own.Ends)
 	})

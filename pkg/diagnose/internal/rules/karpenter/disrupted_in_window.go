@@ -18,16 +18,16 @@ import (
 
 func init() { budgetRule(disruptedInWindow, report.DisruptedInWindow) }
 
-// recent are the pool's disruptions that events and NodeClaims still show, the oldest first.
-func (p *Pool) recent() []turnover.Disruption {
+// recentDisruptions returns the pool's disruptions that events and NodeClaims still show, oldest first.
+func (p *Pool) recentDisruptions() []turnover.Disruption {
 	if pool := scaledown.TurnoverOf(p.Cluster.Cluster, p.Object.Name); pool != nil {
 		return pool.Recent
 	}
 	return nil
 }
 
-// budgeted reports whether budgets limit disruptions for a reason.
-func (e *evaluatedBudgets) budgeted(reason report.Reason) bool {
+// limitsReason reports whether budgets limit disruptions for a reason.
+func (e *evaluatedBudgets) limitsReason(reason report.Reason) bool {
 	_, limited := e.stateOf(karpenter.Reason(reason))
 	return limited
 }
@@ -35,7 +35,7 @@ func (e *evaluatedBudgets) budgeted(reason report.Reason) bool {
 // allowanceFor evaluates today's budgets and size at the time of a disruption whose reason they limit.
 func (e *evaluatedBudgets) allowanceFor(d turnover.Disruption) budget.Allowance {
 	s, _ := e.stateOf(karpenter.Reason(d.Reason))
-	return e.spec.Allowed(s.Reason, max(1, e.counted(s.Usage)), d.At)
+	return e.spec.Allowed(s.Reason, max(1, e.nodeCountFor(s.Usage)), d.At)
 }
 
 // maxDisruptionFacts bounds the disruptions that a report lists.
@@ -43,7 +43,7 @@ const maxDisruptionFacts = 50
 
 func disruptionFacts(budgets *evaluatedBudgets, recent []turnover.Disruption) (out []report.BudgetDisruption) {
 	for _, d := range recent[max(0, len(recent)-maxDisruptionFacts):] {
-		fact := report.BudgetDisruption{NodeClaim: d.NodeClaim, At: metav1.NewTime(d.At), Reason: d.Reason, Budgeted: budgets.budgeted(d.Reason)}
+		fact := report.BudgetDisruption{NodeClaim: d.NodeClaim, At: metav1.NewTime(d.At), Reason: d.Reason, Budgeted: budgets.limitsReason(d.Reason)}
 		if fact.Budgeted {
 			fact.DecidedBy = budgets.allowanceFor(d).DecidedBy
 		}
@@ -52,9 +52,9 @@ func disruptionFacts(budgets *evaluatedBudgets, recent []turnover.Disruption) (o
 	return out
 }
 
-// allowedBy says what let a disruption happen.
-func allowedBy(budgets *evaluatedBudgets, d turnover.Disruption) string {
-	if !budgets.budgeted(d.Reason) {
+// whyAllowedText says what let a disruption happen.
+func whyAllowedText(budgets *evaluatedBudgets, d turnover.Disruption) string {
+	if !budgets.limitsReason(d.Reason) {
 		return "which budgets do not apply to"
 	}
 	switch a := budgets.allowanceFor(d); {
@@ -79,7 +79,7 @@ func (p *Pool) disruptionsFigure(all []turnover.Disruption) report.Figure {
 	var latest []turnover.Disruption
 	counts := map[kind]int{}
 	for _, d := range slices.Backward(all) {
-		k := kind{d.Reason, allowedBy(p.budgets, d)}
+		k := kind{d.Reason, whyAllowedText(p.budgets, d)}
 		counts[k]++
 		if counts[k] == 1 {
 			latest = append(latest, d)
@@ -87,7 +87,7 @@ func (p *Pool) disruptionsFigure(all []turnover.Disruption) report.Figure {
 	}
 	var parts []string
 	for _, d := range latest[:min(len(latest), scaledown.MostNamed)] {
-		why := allowedBy(p.budgets, d)
+		why := whyAllowedText(p.budgets, d)
 		nodes := counts[kind{d.Reason, why}]
 		parts = append(parts, fmt.Sprintf("%d %s%s %s, %s", nodes, d.Reason, check.Verb(nodes, " at", ", last at"), p.Clock(d.At), why))
 	}
@@ -96,27 +96,27 @@ func (p *Pool) disruptionsFigure(all []turnover.Disruption) report.Figure {
 
 // blockingWindow is the index of a scheduled budget of 0 that was active during a disruption and does not cover its reason, or -1.
 func (e *evaluatedBudgets) blockingWindow(d turnover.Disruption) int {
-	if e.budgeted(d.Reason) && e.allowanceFor(d).Allowed <= 0 {
+	if e.limitsReason(d.Reason) && e.allowanceFor(d).Allowed <= 0 {
 		return -1 // the budgets have changed since
 	}
-	for _, i := range e.windows() {
+	for _, i := range e.scheduledBudgets() {
 		b := &e.spec.Budgets[i]
 		_, ends := b.NextChange(d.At)
-		if active, _ := b.Active(d.At); active && ends && isZero(b.Nodes) {
+		if active, _ := b.Active(d.At); active && ends && allowsNoNodes(b.Nodes) {
 			return i
 		}
 	}
 	return -1
 }
 
-// disruptedInWindow answers "why was that allowed?" for nodes that were removed while a window allowed 0. Only budgets asks that:
-// to explain nodepool, a removal is what the user wants.
+// disruptedInWindow explains why nodes were removed during a window that allowed 0. Only the budgets command reports this; for explain
+// nodepool, a removal is what the user wants.
 func disruptedInWindow(p *Pool) []check.Finding {
-	if !p.WithoutPods || p.budgets.hasInvalid() {
+	if !p.BudgetsOnly || p.budgets.hasInvalid() {
 		return nil
 	}
 	// A deletion without a recorded reason may be an administrator's, which says nothing about the window.
-	inside := slices.DeleteFunc(slices.Clone(p.recent()), func(d turnover.Disruption) bool {
+	inside := slices.DeleteFunc(slices.Clone(p.recentDisruptions()), func(d turnover.Disruption) bool {
 		return d.Reason == turnover.Deleted || p.budgets.blockingWindow(d) < 0
 	})
 	if len(inside) == 0 {
@@ -137,23 +137,23 @@ func disruptedInWindow(p *Pool) []check.Finding {
 	}
 	var open []karpenter.Reason
 	for _, d := range inside {
-		if reason := karpenter.Reason(d.Reason); p.budgets.budgeted(d.Reason) && !slices.Contains(open, reason) {
+		if reason := karpenter.Reason(d.Reason); p.budgets.limitsReason(d.Reason) && !slices.Contains(open, reason) {
 			open = append(open, reason)
 		}
 	}
 	if len(open) == 0 {
 		f.Reason = "NotBudgeted"
-		f.Remedies = notBudgetedAdvice(last.Reason)
+		f.Remedies = unbudgetedReasonFixes(last.Reason)
 		f.Figures = []report.Figure{removed, report.FigureCause.Row(window + " cannot delay expiration, interruptions or repairs")}
 		return []check.Finding{f}
 	}
 	f.Reason = "ReasonNotListed"
-	f.Remedies = p.closeWindowFor(i, open, inside)
+	f.Remedies = p.addReasonsToWindowFixes(i, open, inside)
 	f.Figures = []report.Figure{removed, report.FigureCause.Row(fmt.Sprintf("%s does not list %s among its reasons", window, joinReasons(open)))}
 	return []check.Finding{f}
 }
 
-func notBudgetedAdvice(reason report.Reason) []check.Remedy {
+func unbudgetedReasonFixes(reason report.Reason) []check.Remedy {
 	switch reason {
 	case turnover.Expired:
 		return []check.Remedy{{Summary: "Set expireAfter: Never in the NodePool, and renew its nodes by drift, which the window does limit.", Short: "replace nodes by drift"}}
@@ -163,17 +163,17 @@ func notBudgetedAdvice(reason report.Reason) []check.Remedy {
 	return []check.Remedy{{Action: report.ActionNext, Summary: "Check the audit log and Karpenter's log for what deleted the nodes.", Short: "find what deletes nodes"}}
 }
 
-// closeWindowFor adds reasons to a budget of 0, which can only lower what the budgets allow.
-func (p *Pool) closeWindowFor(i int, reasons []karpenter.Reason, inside []turnover.Disruption) []check.Remedy {
+// addReasonsToWindowFixes adds reasons to a budget of 0, which can only lower what the budgets allow.
+func (p *Pool) addReasonsToWindowFixes(i int, reasons []karpenter.Reason, inside []turnover.Disruption) []check.Remedy {
 	e := p.Week().Entries[i]
 	e.Reasons = slices.Concat(e.Reasons, reasons)
-	r := p.editor.remedy(weekEdit{p.Week().Edit(i, e), fmt.Sprintf("If no node may be removed in that window, add %s to the reasons of budgets[%d].", joinReasons(reasons), i)})
+	r := p.editor.patchFix(weekEdit{p.Week().Edit(i, e), fmt.Sprintf("If no node may be removed in that window, add %s to the reasons of budgets[%d].", joinReasons(reasons), i)})
 	r.Short = "add the reason"
 	r.Warn(report.CautionSideEffect, "Such nodes are then kept, and billed, until the window ends.")
 	after := p.editor.budgetsAfter(r)
 	blocked := 0
 	for _, d := range inside {
-		if p.budgets.budgeted(d.Reason) && after.Allowed(karpenter.Reason(d.Reason), manyNodes, d.At).Allowed <= 0 {
+		if p.budgets.limitsReason(d.Reason) && after.Allowed(karpenter.Reason(d.Reason), assumedNodeCount, d.At).Allowed <= 0 {
 			blocked++
 		}
 	}

@@ -16,17 +16,16 @@ import (
 
 // doubt is missing information that prevents a verdict.
 type doubt struct {
-	text     string
-	evidence []report.Evidence
-	sum      string
+	text       string
+	evidence   []report.Evidence
+	arithmetic string
 	// headline and detail are set where it is known that the node cannot be deleted.
 	headline, detail string
 }
 
-// unclaimed is the doubt about a node that looks like Karpenter's but has
-// no known NodeClaim. Karpenter's methods leave out a node without one
-// (Karpenter 1.14, pkg/controllers/state/statenode.go: ValidateNodeDisruptable).
-func unclaimed(node *scaledown.Node, claimsErr error) []doubt {
+// missingNodeClaimDoubts returns the doubt about a node that looks like Karpenter's but has no known NodeClaim. Karpenter does not disrupt
+// a node without one (Karpenter 1.14, pkg/controllers/state/statenode.go: ValidateNodeDisruptable).
+func missingNodeClaimDoubts(node *scaledown.Node, claimsErr error) []doubt {
 	sign := node.Field("metadata.labels["+karpenter.NodePoolLabel+"]", check.Truncate(node.State.Node.Labels[karpenter.NodePoolLabel], 100), "marks a Karpenter node")
 	if node.State.Node.Labels[karpenter.NodePoolLabel] == "" {
 		sign = node.Field("spec.taints", scaledown.UnregisteredTaint, "marks an unregistered Karpenter node")
@@ -70,7 +69,7 @@ func (n *nodeCase) doubts() []doubt {
 	if !n.Release.Rules.KnowsPolicy(policy) {
 		add("%s do not support consolidationPolicy %q", n.RulesName(), check.Truncate(string(policy), 60))
 	}
-	for _, b := range n.left() {
+	for _, b := range n.methodBlockers() {
 		if b.Check == disruption.CheckInstanceTypeNotFound {
 			out = append(out, doubt{text: fmt.Sprintf("Karpenter's metrics list no instance type %s, and consolidation skips nodes of unknown type", check.Truncate(n.State.Labels()["node.kubernetes.io/instance-type"], 60)),
 				evidence: []report.Evidence{n.Field("metadata.labels[node.kubernetes.io/instance-type]", check.Truncate(n.State.Labels()["node.kubernetes.io/instance-type"], 60), "not among the offerings in Karpenter's metrics")}})
@@ -88,22 +87,22 @@ func (n *nodeCase) doubts() []doubt {
 			add("consolidationPolicy Balanced depends on its price, which is not known")
 		}
 	}
-	return append(out, n.undecided()...)
+	return append(out, n.simulationDoubts()...)
 }
 
 // maxDoubts bounds the doubts that are listed.
 const maxDoubts = 6
 
-// undecided is why the simulation does not show that the node is deleted or replaced.
-func (n *nodeCase) undecided() []doubt {
-	v := n.outcome()
+// simulationDoubts says why the simulation does not show that the node is deleted or replaced.
+func (n *nodeCase) simulationDoubts() []doubt {
+	v := n.simulatedVerdict()
 	if need := n.need(); need != nil && need.Need != nil {
 		open := doubt{text: fmt.Sprintf("it cannot be deleted, because pod %s fits on no other node (%s); %s", scaledown.PodName(need.Pod), scaledown.ConstraintsText(need.Need), replacementText(need))}
 		open.headline, open.detail = scaledown.UnmovablePodText(need.Need)
-		open.evidence, open.sum = scaledown.UnmovablePodEvidence(n.Node, need.Need)
+		open.evidence, open.arithmetic = scaledown.UnmovablePodEvidence(n.Node, need.Need)
 		return []doubt{open}
 	}
-	if removes(v) || n.mergedWith() != nil {
+	if removesNode(v) || n.multiNodeCommand() != nil {
 		return nil
 	}
 	var out []doubt

@@ -14,7 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// driftObstacle is the first thing that keeps Karpenter from replacing a drifted node, or that keeps us from knowing.
+// driftObstacle is the first thing that keeps Karpenter from replacing a drifted node, or the missing data that leaves this unknown.
 type driftObstacle int
 
 const (
@@ -40,9 +40,9 @@ type driftQueue struct {
 	// skipsEmpty: some releases leave an empty node to Emptiness, which the pool's policy, timer or budgets may stop
 	// (Karpenter 1.6.0, pkg/controllers/disruption/drift.go).
 	skipsEmpty bool
-	// goesFirst: if no replacement can be launched beside the node, Karpenter deletes it first
+	// terminatesFirst: if no replacement can be launched beside the node, Karpenter deletes it first
 	// (Karpenter 1.15, pkg/controllers/disruption/staticdrift.go; off unless set).
-	goesFirst        bool
+	terminatesFirst  bool
 	static, reserved bool
 }
 
@@ -50,12 +50,12 @@ type driftQueue struct {
 func (n *nodeCase) driftQueue() driftQueue {
 	terminateFirst, _, _ := n.FeatureGate(karpenter.GateTerminateFirstDrift)
 	q := driftQueue{
-		usage:      n.pool.Usage(karpenter.Drifted),
-		limit:      n.pool.reachedNodeLimit(),
-		skipsEmpty: n.Release.Rules.DriftSkipsEmpty && n.PodsErr == nil && !slices.ContainsFunc(n.State.Pods, disruption.IsReschedulable),
-		goesFirst:  terminateFirst && n.Release.Rules.Has(support.TerminateFirstDrift) && canLaunch(n.pool.Object),
-		static:     n.pool.Static(),
-		reserved:   n.State.Labels()[karpenter.CapacityTypeLabel] == "reserved",
+		usage:           n.pool.Usage(karpenter.Drifted),
+		limit:           n.pool.reachedNodeLimit(),
+		skipsEmpty:      n.Release.Rules.DriftSkipsEmpty && n.PodsErr == nil && !slices.ContainsFunc(n.State.Pods, disruption.IsReschedulable),
+		terminatesFirst: terminateFirst && n.Release.Rules.Has(support.TerminateFirstDrift) && canLaunch(n.pool.Object),
+		static:          n.pool.IsStatic(),
+		reserved:        n.State.Labels()[karpenter.CapacityTypeLabel] == "reserved",
 	}
 	q.allowance = n.pool.Spec.Allowed(karpenter.Drifted, q.usage.Total, n.At)
 	q.remaining = q.allowance.Remaining(len(q.usage.Consumers))
@@ -81,18 +81,20 @@ func (n *nodeCase) driftQueue() driftQueue {
 	return q
 }
 
-// goesByDrift: the node is marked as drifted, and nothing known keeps Karpenter from
-// replacing it for that, whatever the pool's policy of consolidation is.
-func (n *nodeCase) goesByDrift() bool {
-	if n.pool == nil || !n.State.Managed() || n.going() || !n.drifted() {
+// willBeReplacedForDrift reports whether the node is drifted, and nothing known keeps Karpenter from replacing it. The pool's consolidation
+// policy does not matter for that.
+func (n *nodeCase) willBeReplacedForDrift() bool {
+	if n.pool == nil || !n.State.Managed() || n.isLeaving() || !n.isDrifted() {
 		return false
 	}
 	q := n.driftQueue()
-	return q.obstacle == noDriftObstacle || (q.obstacle == driftAtNodeLimit && q.goesFirst)
+	return q.obstacle == noDriftObstacle || (q.obstacle == driftAtNodeLimit && q.terminatesFirst)
 }
 
-// lacksRoom reports whether only the pool's limit of nodes prevents the replacement.
-func (q driftQueue) lacksRoom() bool { return q.obstacle == driftAtNodeLimit && !q.goesFirst }
+// blockedByNodeLimit reports whether only the pool's limit of nodes prevents the replacement.
+func (q driftQueue) blockedByNodeLimit() bool {
+	return q.obstacle == driftAtNodeLimit && !q.terminatesFirst
+}
 
 func (q driftQueue) text(spec budget.Pool, now time.Time) string {
 	switch q.obstacle {
@@ -115,7 +117,7 @@ func (q driftQueue) text(spec budget.Pool, now time.Time) string {
 	case driftBudgetUsedUp:
 		return fmt.Sprintf("the budget of %s for Drifted is used up by nodes that are being disrupted or NotReady", check.Plural(q.allowance.Allowed, "node"))
 	case driftAtNodeLimit:
-		if q.goesFirst {
+		if q.terminatesFirst {
 			return fmt.Sprintf("its NodePool is at its limit of %s, so Karpenter deletes it before launching a replacement", q.limit.text())
 		}
 		return fmt.Sprintf("its NodePool is at its limit of %s, so no replacement can be launched", q.limit.text())
@@ -124,7 +126,7 @@ func (q driftQueue) text(spec budget.Pool, now time.Time) string {
 		return "the budgets allow it, so Karpenter replaces it as soon as the new node is ready"
 	}
 	text := "the budgets allow it, so Karpenter replaces it if its pods fit on other nodes or a new one: one drifted node per pass, empty nodes first, then the longest drifted"
-	if q.goesFirst && q.reserved {
+	if q.terminatesFirst && q.reserved {
 		text += "; it is terminated first if the replacement needs its slot in a full capacity reservation"
 	}
 	return text
@@ -135,7 +137,7 @@ func (q driftQueue) arithmetic() string {
 		return ""
 	}
 	return fmt.Sprintf("budgets for Drifted: %s allowed of %s, %d consumed, %s remaining",
-		allowed(q.allowance.Allowed), check.Plural(q.usage.Total, "node"), len(q.usage.Consumers), allowed(q.remaining))
+		formatAllowed(q.allowance.Allowed), check.Plural(q.usage.Total, "node"), len(q.usage.Consumers), formatAllowed(q.remaining))
 }
 
 func (q driftQueue) evidence(pool *Pool, events nodeEvents) (because []report.Evidence) {

@@ -15,11 +15,10 @@ import (
 
 func init() { nodeRule(driftQueued, report.DriftQueued) }
 
-// driftQueued: the node is to be replaced because it no longer is what its pool
-// asks for. Marking asks no budget, replacing does, one node of a dynamic pool
-// in a pass (Karpenter 1.14, pkg/controllers/disruption/drift.go).
+// driftQueued reports a node that is to be replaced because it no longer matches its NodePool. Budgets limit the replacement, but not the
+// marking. A dynamic pool replaces one node per pass (Karpenter 1.14, pkg/controllers/disruption/drift.go).
 func driftQueued(n *nodeCase) []check.Finding {
-	if n.pool == nil || !n.State.Managed() || n.going() {
+	if n.pool == nil || !n.State.Managed() || n.isLeaving() {
 		return nil
 	}
 	claim := n.State.NodeClaim
@@ -32,7 +31,7 @@ func driftQueued(n *nodeCase) []check.Finding {
 		reason = c.Reason
 		confidence = report.Proven
 		when = n.Since(c.LastTransitionTime)
-		e := n.claimField("status.conditions["+karpenter.ConditionDrifted+"]", c.Reason, driftMeans(reason))
+		e := n.claimField("status.conditions["+karpenter.ConditionDrifted+"]", c.Reason, explainDriftReason(reason))
 		e.At = c.LastTransitionTime
 		because = append(because, e)
 	}
@@ -54,17 +53,16 @@ func driftQueued(n *nodeCase) []check.Finding {
 			Cautions: report.Warn(report.CautionAvailability, "The node is drained and its instance terminated; no replacement is launched first.")},
 			check.Instead("For all such nodes, upgrade Karpenter to 1.5.4, 1.6.2 or later.")}
 	}
-	if n.drifted() && queue.lacksRoom() {
+	if n.isDrifted() && queue.blockedByNodeLimit() {
 		f.Reason = "NodeLimitReached"
 		f.Headline = "drifted (" + check.Truncate(reason, 40) + "), but spec.limits.nodes prevents a replacement"
-		f.Remedies = queue.limit.raise(n.pool.editor)
+		f.Remedies = queue.limit.raiseFixes(n.pool.editor)
 	}
 	return []check.Finding{f}
 }
 
-// unmarkedDrift is drift that the objects show. A label that a NodeClaim lacks
-// is none: each has those of its pool's requirements from its launch on, so that
-// the bundle holds it in part.
+// unmarkedDrift returns the drift that the objects show. A label that the NodeClaim lacks does not count: every NodeClaim has the labels of
+// its pool's requirements from its launch, so the bundle must be incomplete.
 func unmarkedDrift(computed disruption.DriftReason, pool *karpenter.NodePool, claim *karpenter.NodeClaim) disruption.DriftReason {
 	if computed != disruption.RequirementsDrifted {
 		return computed
@@ -77,7 +75,7 @@ func unmarkedDrift(computed disruption.DriftReason, pool *karpenter.NodePool, cl
 	return ""
 }
 
-func driftMeans(reason string) string {
+func explainDriftReason(reason string) string {
 	switch disruption.DriftReason(reason) {
 	case disruption.NodePoolDrifted:
 		return "the NodePool template changed after the NodeClaim was created"
@@ -114,8 +112,9 @@ func driftEvidence(pool *Pool, claim *karpenter.NodeClaim, reason string) []repo
 	return nil
 }
 
-// adviseOnDrift adds to a pool's findings how to keep a new image from replacing its nodes again. With high turnover, that finding does.
-func (p *Pool) adviseOnDrift(found []check.Finding) {
+// addPinImageFix adds to a pool's findings how to keep a new image from replacing its nodes again. With high turnover, that finding has the
+// fix instead.
+func (p *Pool) addPinImageFix(found []check.Finding) {
 	i := slices.IndexFunc(found, func(f check.Finding) bool { return f.Code == report.DriftQueued })
 	if i < 0 || len(found[i].Remedies) > 0 || scaledown.HasDisruptiveTurnover(p.Cluster.Cluster, p.Object.Name) {
 		return

@@ -21,14 +21,14 @@ var unsuitablePool = lazyregexp.New(`incompatible requirements|did not tolerate|
 
 // simulatedWithoutPool reports whether Karpenter found no place for a pod only because the node's NodePool was not Ready then. That
 // happens for a few seconds after every edit of a NodePool, and the event hides the next results for 15 minutes.
-func simulatedWithoutPool(pool *karpenter.NodePool, s *statement) bool {
-	if s.why != placement.NoPlace || !placement.PoolReady(pool) {
+func simulatedWithoutPool(pool *karpenter.NodePool, result *reportedResult) bool {
+	if result.why != placement.NoPlace || !placement.PoolReady(pool) {
 		return false
 	}
 	changedSince := slices.ContainsFunc(pool.Status.Conditions, func(c metav1.Condition) bool {
-		return c.Type == "Ready" && !c.LastTransitionTime.Add(readyLag).Before(facts.LastSeen(s.Event))
+		return c.Type == "Ready" && !c.LastTransitionTime.Add(readyLag).Before(facts.LastSeen(result.Event))
 	})
-	return changedSince && onlyOtherPools(s.Message, pool.Name)
+	return changedSince && onlyOtherPools(result.Message, pool.Name)
 }
 
 // onlyOtherPools reports whether a message lists only failures of NodePools that are not meant for the pod, and does not name its own.

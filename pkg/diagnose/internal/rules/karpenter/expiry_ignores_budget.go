@@ -17,13 +17,11 @@ import (
 
 func init() { nodeRule(expiryIgnoresBudget, report.ExpiryIgnoresBudget) }
 
-// expiryNear is how far ahead an expiry is told of even where no budget says
-// otherwise.
+// expiryNear is how long before an expiry it is reported, even if no budget is 0 at that time.
 const expiryNear = 24 * time.Hour
 
-// expiryIgnoresBudget: a NodeClaim is deleted at its age limit whatever the
-// budgets say (Karpenter 1.14, pkg/controllers/nodeclaim/expiration). It is told
-// where that is near, or where the budgets come to 0 for every reason then.
+// expiryIgnoresBudget reports that a NodeClaim is deleted at its expireAfter regardless of budgets (Karpenter 1.14,
+// pkg/controllers/nodeclaim/expiration). It is reported if the expiry is near, or if the budgets are 0 for every reason at that time.
 func expiryIgnoresBudget(n *nodeCase) []check.Finding {
 	if !n.State.Managed() {
 		return nil
@@ -37,7 +35,7 @@ func expiryIgnoresBudget(n *nodeCase) []check.Finding {
 	var then string
 	var closed bool
 	if n.pool != nil {
-		then, closed = allowedAt(n.pool.budgets, at)
+		then, closed = allowanceAt(n.pool.budgets, at)
 	}
 	if !closed && at.Sub(n.At) > expiryNear {
 		return nil
@@ -58,7 +56,7 @@ func expiryIgnoresBudget(n *nodeCase) []check.Finding {
 		confidence = report.Likely
 	case !at.After(n.At):
 		when = fmt.Sprintf("expired at %s, %s ago, and is deleted when Karpenter next reconciles it", check.UTC(at), scaledown.FormatDuration(n.At.Sub(at)))
-		if n.At.Sub(at) > patience && n.At.Equal(n.Snap.Manifest().CapturedAt) {
+		if n.At.Sub(at) > maxReactionTime && n.At.Equal(n.Snap.Manifest().CapturedAt) {
 			when += ", which is overdue: Karpenter may not be running"
 		}
 	}
@@ -80,16 +78,16 @@ func expiryIgnoresBudget(n *nodeCase) []check.Finding {
 	return []check.Finding{f}
 }
 
-// expiresFirst makes an expiry the answer where it comes before the node's blockers end: the node does not stay.
-func (n *nodeCase) expiresFirst(expiry *check.Finding, found []check.Finding) {
+// promoteExpiry makes an expiry the answer if it comes before the node's blockers end.
+func (n *nodeCase) promoteExpiry(expiry *check.Finding, found []check.Finding) {
 	claim := n.State.NodeClaim
 	at, _ := disruption.ExpiresAt(claim)
 	// An expiry that is long overdue says that Karpenter does not act.
-	if n.going() || n.At.Sub(at) > patience {
+	if n.isLeaving() || n.At.Sub(at) > maxReactionTime {
 		return
 	}
 	for _, f := range found {
-		if n.outlasts(f, at) && !slices.Contains(expiry.Explains, f.Code) {
+		if n.blockerOutlastsExpiry(f, at) && !slices.Contains(expiry.Explains, f.Code) {
 			expiry.Explains = append(expiry.Explains, f.Code)
 		}
 	}
@@ -102,14 +100,14 @@ func (n *nodeCase) expiresFirst(expiry *check.Finding, found []check.Finding) {
 	expiry.Remedies = []check.Remedy{check.NoChange("Karpenter launches no replacement first, so the pods are Pending until a new node is ready.")}
 }
 
-// outlasts reports whether a blocker still holds at the node's expiry and cannot stop it.
+// blockerOutlastsExpiry reports whether a blocker still holds at the node's expiry and cannot stop it.
 // One without an end counts only for a near expiry.
-func (n *nodeCase) outlasts(f check.Finding, expiry time.Time) bool {
+func (n *nodeCase) blockerOutlastsExpiry(f check.Finding, expiry time.Time) bool {
 	near := expiry.Sub(n.At) <= expiryNear
 	switch f.Code {
 	case report.BudgetZeroNow:
 		return n.pool != nil && !slices.ContainsFunc(n.pool.budgets.states, func(s ReasonState) bool {
-			return slices.Contains(n.reasons(), s.Reason) && n.pool.budgets.AtZero(s) && s.changes && s.until.Before(expiry)
+			return slices.Contains(n.reasons(), s.Reason) && n.pool.budgets.IsZero(s) && s.changes && s.until.Before(expiry)
 		})
 	case report.ConsolidateAfterRunning:
 		return n.timer().Ends.After(expiry)
@@ -123,9 +121,9 @@ func (n *nodeCase) outlasts(f check.Finding, expiry time.Time) bool {
 	return false
 }
 
-// allowedAt is what the pool's budgets allow at a moment, for the nodes that it
+// allowanceAt is what the pool's budgets allow at a moment, for the nodes that it
 // has now, and whether that is 0 for every reason.
-func allowedAt(budgets *evaluatedBudgets, at time.Time) (text string, closed bool) {
+func allowanceAt(budgets *evaluatedBudgets, at time.Time) (text string, closed bool) {
 	if !budgets.nodesKnown {
 		return "", false
 	}
@@ -134,13 +132,13 @@ func allowedAt(budgets *evaluatedBudgets, at time.Time) (text string, closed boo
 	for _, s := range budgets.states {
 		a := budgets.spec.Allowed(s.Reason, s.Usage.Total, at)
 		closed = closed && s.Usage.Total > 0 && a.Allowed == 0
-		parts = append(parts, fmt.Sprintf("%s %s", s.Reason, allowed(a.Allowed)))
+		parts = append(parts, fmt.Sprintf("%s %s", s.Reason, formatAllowed(a.Allowed)))
 	}
 	return " (at that moment " + strings.Join(parts, ", ") + ")", closed
 }
 
-// allowed is a number of nodes, as budgets allow them.
-func allowed(nodes int) string {
+// formatAllowed formats a number of allowed disruptions.
+func formatAllowed(nodes int) string {
 	if nodes == budget.Unlimited {
 		return "unlimited"
 	}
@@ -153,8 +151,8 @@ func expiresDespiteBudgets(pool *karpenter.NodePool, spec budget.Pool) (time.Dur
 	return age.Duration, age.Set && age.Duration > 0 && slices.ContainsFunc(spec.Budgets, func(b budget.Budget) bool { return b.Schedule != nil || b.Nodes == "0" || b.Nodes == "0%" })
 }
 
-// expiryOfPool: who closes hours by budgets wants to know that the age limit asks none.
-func (p *Pool) expiryOfPool() []check.Finding {
+// poolExpiryFindings tells a user who blocks hours with budgets that expireAfter ignores them.
+func (p *Pool) poolExpiryFindings() []check.Finding {
 	age := p.Object.Spec.Template.Spec.ExpireAfter
 	if _, ok := expiresDespiteBudgets(p.Object, p.Spec); !ok {
 		return nil

@@ -10,12 +10,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// ofNodes are the findings of the pool's nodes, folded, and their verdicts.
-// Rules whose codes the pool's own rules give are left to those.
-func (p *Pool) ofNodes(others func(*scaledown.Node) []check.Finding, nodes *scaledown.Tally) []check.Finding {
+// mergedNodeFindings returns the merged findings and verdicts of the pool's nodes. It skips the node rules whose codes the pool's own rules
+// report.
+func (p *Pool) mergedNodeFindings(others func(*scaledown.Node) []check.Finding, nodes *scaledown.Tally) []check.Finding {
 	var rules []check.Rule[*nodeCase]
 	for _, r := range nodeRules {
-		if !saidOfPools(r.Codes) {
+		if !reportedByPoolRules(r.Codes) {
 			rules = append(rules, r)
 		}
 	}
@@ -26,10 +26,10 @@ func (p *Pool) ofNodes(others func(*scaledown.Node) []check.Finding, nodes *scal
 			continue // of what is not known of it nothing follows
 		}
 		n := p.nodeOf(node)
-		n.missing()
-		ofNode := append(n.markPassing(check.Apply(rules, n)), others(n.Node)...)
-		verdicts = append(verdicts, n.conclusion()...)
-		n.count(nodes, ofNode)
+		n.recordGaps()
+		ofNode := append(n.markTransient(check.Apply(rules, n)), others(n.Node)...)
+		verdicts = append(verdicts, n.verdictFindings()...)
+		n.addToTally(nodes, ofNode)
 		for _, f := range ofNode {
 			if f.Code == report.PriceUnknown {
 				verdicts = append(verdicts, f)
@@ -42,11 +42,11 @@ func (p *Pool) ofNodes(others func(*scaledown.Node) []check.Finding, nodes *scal
 		}
 	}
 	nodes.SortFindings(found)
-	p.adviseOnDrift(found)
-	return append(scaledown.CollapseFindings(p.Subject(), found), p.together(verdicts)...)
+	p.addPinImageFix(found)
+	return append(scaledown.CollapseFindings(p.Subject(), found), p.mergeByCode(verdicts)...)
 }
 
-func saidOfPools(codes []report.Code) bool {
+func reportedByPoolRules(codes []report.Code) bool {
 	for _, code := range codes {
 		said := false
 		for _, r := range poolRules {
@@ -62,9 +62,8 @@ func saidOfPools(codes []report.Code) bool {
 	return true
 }
 
-// together puts what is said of single nodes of the pool in one finding for each
-// code: the verdicts, and that a price is not known.
-func (p *Pool) together(findings []check.Finding) []check.Finding {
+// mergeByCode merges the verdicts of single nodes, and their findings of an unknown price, into one finding for each code.
+func (p *Pool) mergeByCode(findings []check.Finding) []check.Finding {
 	var out []check.Finding
 	for _, code := range append(slices.Clone(verdictCodes), report.PriceUnknown) {
 		var of []check.Finding
@@ -78,13 +77,13 @@ func (p *Pool) together(findings []check.Finding) []check.Finding {
 		case 1:
 			out = append(out, of...)
 		default:
-			out = append(out, p.inOne(code, of))
+			out = append(out, p.mergeFindings(code, of))
 		}
 	}
 	return out
 }
 
-func (p *Pool) inOne(code report.Code, of []check.Finding) check.Finding {
+func (p *Pool) mergeFindings(code report.Code, of []check.Finding) check.Finding {
 	var names []string
 	confidence := report.Proven
 	for _, f := range of {

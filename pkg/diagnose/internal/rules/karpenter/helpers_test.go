@@ -52,7 +52,7 @@ func TestUnmet(t *testing.T) {
 		"Not all pods would schedule, shop/p => unsatisfiable topology constraint for topology spread, key=topology.kubernetes.io/zone":            "topology spread on topology.kubernetes.io/zone",
 		"Not all pods would schedule, shop/p => exceeds":                                                                                           "",
 	} {
-		got, ok := unmet(message)
+		got, ok := unmetConstraint(message)
 		if ok != (want != "") || (ok && got.String() != want) {
 			t.Errorf("%s: %v, want %q", message, got, want)
 		}

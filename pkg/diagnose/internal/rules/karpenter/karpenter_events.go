@@ -30,7 +30,7 @@ func eventsOf(c *scaledown.Cluster, node *scaledown.Node) nodeEvents {
 	return nodeEvents{at: c.At, rules: c.Release.Rules, last: node.LastEvent, evidence: c.EventEvidence}
 }
 
-// quote is Karpenter's event with exactly this message, if there is one.
+// quote returns the evidence of Karpenter's event with exactly this message, if there is one.
 func (events nodeEvents) quote(reason, message string) []report.Evidence {
 	e, ok := events.last(func(e corev1.Event) bool { return e.Reason == reason && e.Message == message })
 	if !ok {
@@ -43,8 +43,8 @@ func containsFold(text, phrase string) bool {
 	return strings.Contains(strings.ToLower(text), strings.ToLower(phrase))
 }
 
-// saidSince: Karpenter has judged the node otherwise after the event.
-func (events nodeEvents) saidSince(event corev1.Event) bool {
+// isSuperseded reports whether Karpenter has given another verdict on the node after the event.
+func (events nodeEvents) isSuperseded(event corev1.Event) bool {
 	_, ok := events.last(func(e corev1.Event) bool {
 		return (e.Reason == disruptionBlocked || e.Reason == unconsolidatable) && e.Message != event.Message && facts.LastSeen(e).After(facts.LastSeen(event))
 	})

@@ -31,8 +31,8 @@ func isBlockerEvent(e corev1.Event) bool {
 // blockerEventValidity is how long such an event counts. Karpenter repeats it every 15 minutes.
 const blockerEventValidity = 3 * time.Hour
 
-// byEvents returns the blocker in Karpenter's latest event, for a node whose deciding objects were not read.
-func (n *nodeCase) byEvents() (check.Finding, bool) {
+// blockerFromEvents returns the blocker in Karpenter's latest event, for a node whose deciding objects were not read.
+func (n *nodeCase) blockerFromEvents() (check.Finding, bool) {
 	event, ok := n.LastEvent(isBlockerEvent)
 	if !ok || n.At.Sub(facts.LastSeen(event)) > blockerEventValidity {
 		return check.Finding{}, false
@@ -50,8 +50,8 @@ func (n *nodeCase) byEvents() (check.Finding, bool) {
 		fmt.Sprintf("Karpenter reported a blocker for %s %s ago: %s.", lowerTitle(n), scaledown.FormatDuration(age), m.Headline),
 		n.EventEvidence(event, "Karpenter reports only the first blocker"))
 	m.Describe(&f)
-	f.Remedies = []check.Remedy{{Summary: m.Fix, Steps: describeNamed(n.State.Labels()[karpenter.NodePoolLabel], m)}}
-	if pod := pendingIn(n.Pods, event.Message); pod != "" && code == report.PodsFitNowhere {
+	f.Remedies = []check.Remedy{{Summary: m.Fix, Steps: describeObjectSteps(n.State.Labels()[karpenter.NodePoolLabel], m)}}
+	if pod := pendingPodIn(n.Pods, event.Message); pod != "" && code == report.PodsFitNowhere {
 		f.Reason = "PendingPod"
 		f.ShortFix = "fix the pending pod"
 		f.Headline = "unschedulable pod " + pod + " blocks consolidation"
@@ -60,14 +60,14 @@ func (n *nodeCase) byEvents() (check.Finding, bool) {
 	return f, true
 }
 
-// ReportedCode is the code of the blocker that an event of Karpenter's names.
+// ReportedCode returns the code of the blocker that a Karpenter event names.
 func ReportedCode(message string) (code report.Code, known bool) {
 	m, known := blockedMessages.Match(message)
 	return report.Code(m.Values["code"]), known
 }
 
-// pendingIn is a pod without a node that a message names.
-func pendingIn(pods []corev1.Pod, message string) string {
+// pendingPodIn returns the pending pod that a message names, or "".
+func pendingPodIn(pods []corev1.Pod, message string) string {
 	for i := range pods {
 		p := &pods[i]
 		if name := p.Namespace + "/" + p.Name; p.Spec.NodeName == "" && facts.IsActivePod(p) && strings.Contains(message, name+" =>") {
@@ -77,8 +77,8 @@ func pendingIn(pods []corev1.Pod, message string) string {
 	return ""
 }
 
-// describeNamed describes the object that a message names.
-func describeNamed(pool string, m signatures.Match) change.Steps {
+// describeObjectSteps describes the object that a message names.
+func describeObjectSteps(pool string, m signatures.Match) change.Steps {
 	namespace, name, named := strings.Cut(m.Values["object"], "/")
 	switch {
 	case m.Step == "describeNodePool" && pool != "":

@@ -55,7 +55,7 @@ func karpenterUnsynced(c *Cluster) []check.Finding {
 	f.Headline = "the NodeClaim has had no instance for " + scaledown.FormatDuration(c.At.Sub(oldest.CreationTimestamp.Time))
 	f.Remedies = []check.Remedy{{Summary: "Find out why the launch is stuck.", Steps: change.Describe(change.NodeClaim(oldest.Name))}, {Summary: "If the NodeClaim cannot launch, delete it.", Steps: change.Delete(change.NodeClaim(oldest.Name)),
 		Effect: "the cluster state syncs once every NodeClaim has a providerID", Cautions: report.Warn(report.CautionNote, "Karpenter provisions again for the pods that were waiting for it.")}}
-	c.noInstance(&f, oldest)
+	c.explainLaunchFailure(&f, oldest)
 	return []check.Finding{f}
 }
 

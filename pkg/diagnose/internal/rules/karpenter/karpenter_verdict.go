@@ -19,66 +19,65 @@ import (
 
 const noCheaper = "Can't replace with a cheaper node"
 
-// statement is Karpenter's own result of simulating a node, from an event that can still hold.
-type statement struct {
+// reportedResult is the result of Karpenter's own simulation of a node, from an event that may still be valid.
+type reportedResult struct {
 	corev1.Event
 	why placement.Why
 	// count is that of new nodes or of cheaper instance types, and pod the one that would not schedule, as namespace/name.
 	count, pod string
 }
 
-// statementReasons are the messages that report a simulation, by their reason in the table of signatures.
-var statementReasons = map[report.Reason]placement.Why{
+// simulationReasons are the messages that report a simulation, by their reason in the table of signatures.
+var simulationReasons = map[report.Reason]placement.Why{
 	"NoCheaperNode": placement.NoCheaper, "SpotToSpotDisabled": placement.SpotToSpotOff, "TooFewSpotTypes": placement.TooFewSpot,
 	"SeveralReplacements": placement.SeveralNodes, "PodWouldNotSchedule": placement.NoPlace,
 }
 
-// statement is nil where Karpenter has reported none, or where the pod that it names has left the node.
-func (n *nodeCase) statement() *statement {
-	e, ok := n.lastVerdict()
-	s := parseStatement(e)
-	if !ok || s == nil {
+// lastReportedResult is nil where Karpenter has reported none, or where the pod that it names has left the node.
+func (n *nodeCase) lastReportedResult() *reportedResult {
+	e, ok := n.lastVerdictEvent()
+	result := parseReportedResult(e)
+	if !ok || result == nil {
 		// Drift reports a failed simulation as a blocker, in each pass.
 		e, ok = n.LastEvent(func(e corev1.Event) bool {
-			return e.Reason == disruptionBlocked && n.At.Sub(facts.LastSeen(e)) <= freshEvent && blockedMessages.Is(e.Message, "PodWouldNotSchedule")
+			return e.Reason == disruptionBlocked && n.At.Sub(facts.LastSeen(e)) <= maxEventAge && blockedMessages.Is(e.Message, "PodWouldNotSchedule")
 		})
-		s = parseStatement(e)
+		result = parseReportedResult(e)
 	}
-	if !ok || (s.pod != "" && n.PodsErr == nil && podCalled(n.Node, s.pod) == nil) {
+	if !ok || (result.pod != "" && n.PodsErr == nil && podByKey(n.Node, result.pod) == nil) {
 		return nil
 	}
-	if n.blamesLaunch(s.Message) || (n.pool != nil && simulatedWithoutPool(n.pool.Object, s)) {
+	if n.failedForStartingNode(result.Message) || (n.pool != nil && simulatedWithoutPool(n.pool.Object, result)) {
 		return nil
 	}
-	return s
+	return result
 }
 
-func parseStatement(e corev1.Event) *statement {
+func parseReportedResult(e corev1.Event) *reportedResult {
 	if e.Message == "" {
 		return nil
 	}
 	m, _ := blockedMessages.Match(e.Message)
-	if statementReasons[m.Reason] == "" {
+	if simulationReasons[m.Reason] == "" {
 		return nil
 	}
-	return &statement{Event: e, why: statementReasons[m.Reason], count: check.Truncate(m.Values["count"], 10), pod: m.Values["object"]}
+	return &reportedResult{Event: e, why: simulationReasons[m.Reason], count: check.Truncate(m.Values["count"], 10), pod: m.Values["object"]}
 }
 
-// podCalled is the node's pod with a namespace/name, nil without one.
-func podCalled(node *scaledown.Node, key string) *corev1.Pod {
+// podByKey is the node's pod with a namespace/name, nil without one.
+func podByKey(node *scaledown.Node, key string) *corev1.Pod {
 	namespace, name, _ := strings.Cut(key, "/")
 	return node.PodNamed(namespace, name)
 }
 
-// repeated is how long a verdict of consolidation can stay unsaid while it still
-// holds: its event is kept back for 15 min, and Karpenter looks again after 5.
-const repeated = 20*time.Minute + 10*time.Second
+// verdictRepeatInterval is the longest time between two events with the same consolidation verdict. Karpenter suppresses a repeat for 15
+// minutes, and checks again after 5.
+const verdictRepeatInterval = 20*time.Minute + 10*time.Second
 
-// lastVerdict is the last thing that consolidation said of the node, if it can
-// still hold: said after the node became consolidatable, and not so long ago
-// that it would have been said again. Of an empty node it says nothing: what was
-// said was of pods that are gone.
-func (n *nodeCase) lastVerdict() (last corev1.Event, ok bool) {
+// lastVerdictEvent returns consolidation's last event about the node, if it may still be valid: it came after the node became
+// consolidatable, and is not so old that Karpenter would have repeated it. For an empty node there is none, because the event was about
+// pods that are gone.
+func (n *nodeCase) lastVerdictEvent() (last corev1.Event, ok bool) {
 	if n.PodsErr == nil && n.pool != nil && n.Empty() {
 		return corev1.Event{}, false
 	}
@@ -91,7 +90,7 @@ func (n *nodeCase) lastVerdict() (last corev1.Event, ok bool) {
 	}
 	for _, e := range append(n.EventsOn("NodeClaim", n.State.NodeClaim.Name), n.EventsOn("Node", n.State.Node.Name)...) {
 		seen := facts.LastSeen(e)
-		if (e.Reason != "Unconsolidatable" && e.Reason != "ConsolidationCandidate") || seen.After(n.At) || seen.Before(timer.Ends.Truncate(time.Second)) || (n.At.Sub(seen) > repeated && !n.blockedSince(seen)) {
+		if (e.Reason != "Unconsolidatable" && e.Reason != "ConsolidationCandidate") || seen.After(n.At) || seen.Before(timer.Ends.Truncate(time.Second)) || (n.At.Sub(seen) > verdictRepeatInterval && !n.blockedSince(seen)) {
 			continue
 		}
 		if !ok || !seen.Before(facts.LastSeen(last)) {
@@ -102,15 +101,15 @@ func (n *nodeCase) lastVerdict() (last corev1.Event, ok bool) {
 	return last, ok && last.Reason == "Unconsolidatable"
 }
 
-// blockedSince: something has kept the node from being looked at ever since, so that
-// Karpenter's silence does not take back what it said.
+// blockedSince reports whether a blocker has kept Karpenter from evaluating the node ever since a verdict. The lack of a newer event then
+// does not invalidate that verdict.
 func (n *nodeCase) blockedSince(verdict time.Time) bool {
 	if len(n.blockers) == 0 {
 		return false
 	}
 	return slices.ContainsFunc(n.EventsOn("Node", n.State.Node.Name), func(e corev1.Event) bool {
 		first := e.FirstTimestamp.Time
-		return e.Reason == disruptionBlocked && first.After(verdict) && first.Sub(verdict) <= repeated && !facts.LastSeen(e).After(n.At)
+		return e.Reason == disruptionBlocked && first.After(verdict) && first.Sub(verdict) <= verdictRepeatInterval && !facts.LastSeen(e).After(n.At)
 	})
 }
 

@@ -33,8 +33,8 @@ func (c *Cluster) launchError(claim *karpenter.NodeClaim) string {
 	return last.Reason + ": " + last.Message
 }
 
-// noInstance names the cause in a finding on a NodeClaim without an instance.
-func (c *Cluster) noInstance(f *check.Finding, claim *karpenter.NodeClaim) {
+// explainLaunchFailure names the cause in a finding on a NodeClaim without an instance.
+func (c *Cluster) explainLaunchFailure(f *check.Finding, claim *karpenter.NodeClaim) {
 	words := c.launchError(claim)
 	if words == "" {
 		return

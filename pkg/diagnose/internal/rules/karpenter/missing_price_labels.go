@@ -15,11 +15,10 @@ import (
 func init() { nodeRule(missingPriceLabels, report.MissingPriceLabels) }
 
 func (n *nodeCase) lacksPriceLabels() bool {
-	return n.weighs() && n.State.Initialized() && slices.ContainsFunc(scaledown.PriceLabels, func(label string) bool { _, has := n.State.Labels()[label]; return !has })
+	return n.priceMatters() && n.State.Initialized() && slices.ContainsFunc(scaledown.PriceLabels, func(label string) bool { _, has := n.State.Labels()[label]; return !has })
 }
 
-// missingPriceLabels: consolidation leaves out a node whose price it cannot
-// look up.
+// missingPriceLabels reports a node that consolidation skips because it cannot look up its price.
 func missingPriceLabels(n *nodeCase) []check.Finding {
 	if !n.lacksPriceLabels() {
 		return nil
@@ -36,16 +35,16 @@ func missingPriceLabels(n *nodeCase) []check.Finding {
 		fmt.Sprintf("Node %s lacks %s, so consolidation skips it: Karpenter cannot look up its price.", n.State.Name(), check.Join(missing)), because...)
 	f.Headline = "Karpenter cannot price the node without " + check.Join(missing)
 	f.Key = strings.Join(missing, ",")
-	f.Remedies = remediesFor(n, disruption.CheckInstanceTypeNotFound)
+	f.Remedies = fixesFor(n, disruption.CheckInstanceTypeNotFound)
 	if len(f.Remedies) == 0 {
 		f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Find out what removed the labels. The cloud provider sets them when the node joins."}}
 	}
 	return []check.Finding{f}
 }
 
-// weighs: consolidation weighs the node's price. It does not for empty nodes,
-// static pools, WhenEmpty and consolidateAfter Never.
-func (n *nodeCase) weighs() bool {
+// priceMatters reports whether consolidation considers the node's price. It does not for empty nodes, static pools, WhenEmpty and
+// consolidateAfter Never.
+func (n *nodeCase) priceMatters() bool {
 	if n.pool == nil || !n.State.Managed() || n.State.Node == nil || n.PodsErr != nil || n.Empty() {
 		return false
 	}

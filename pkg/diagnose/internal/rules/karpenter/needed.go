@@ -14,7 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-func init() { nodeRule(needed, neededCodes...) }
+func init() { nodeRule(neededFindings, neededCodes...) }
 
 // neededCodes say why consolidation keeps a node even if nothing blocks it.
 var neededCodes = []report.Code{report.PodsFitNowhere, report.NoCheaperReplacement, report.SpotToSpotBarred, report.NeedsSeveralReplacements, report.BalancedScoreBelow,
@@ -27,26 +27,26 @@ type need struct {
 	verdict         *placement.Verdict
 	// why is "" where it is not known whether a cheaper node could replace it.
 	why      placement.Why
-	reported *statement
+	reported *reportedResult
 	// waitsFor are the nodes that take the pods once their own consolidateAfter has elapsed.
 	waitsFor []*disruption.Node
 	// limitedPool is the NodePool whose limit of limitedResource prevents a new node, or nil.
 	limitedPool     *Pool
 	limitedResource corev1.ResourceName
-	// gateIsMoot is set if the prices show that a spot node would stay with SpotToSpotConsolidation too.
-	gateIsMoot bool
+	// spotGateWouldNotHelp is set if the prices show that a spot node would stay with SpotToSpotConsolidation too.
+	spotGateWouldNotHelp bool
 	// onlyGivenPrices is set if --prices is the only source of instance types.
 	onlyGivenPrices bool
 }
 
-// explained reports whether a finding says why the node stays. Otherwise it cannot be deleted, and its replacement is in doubt.
-func (n *need) explained() bool {
+// isExplained reports whether a finding says why the node stays. Otherwise it cannot be deleted, and its replacement is in doubt.
+func (n *need) isExplained() bool {
 	constrained := n.Need != nil && slices.Contains(floorConstraints, n.Constraint.Kind)
 	return n.why != "" || len(n.waitsFor) > 0 || constrained
 }
 
-// movable reports whether consolidation would have to find other nodes for the node's pods.
-func (n *nodeCase) movable() bool {
+// hasPodsToMove reports whether consolidation would have to find other nodes for the node's pods.
+func (n *nodeCase) hasPodsToMove() bool {
 	static := n.pool != nil && n.pool.Object.IsStatic()
 	if !n.inService() || static {
 		return false
@@ -56,7 +56,7 @@ func (n *nodeCase) movable() bool {
 
 // need is nil where the node can be deleted or replaced, and where too little is known.
 func (n *nodeCase) need() *need {
-	if !n.movable() {
+	if !n.hasPodsToMove() {
 		return nil
 	}
 	if v := n.Consolidation(); n.needs == nil { // the call notes the question's gaps
@@ -66,58 +66,58 @@ func (n *nodeCase) need() *need {
 }
 
 func (n *nodeCase) findNeed(v *placement.Verdict) *need {
-	need := &need{Need: v.Need, verdict: v, why: v.Why, reported: n.statement()}
+	need := &need{Need: v.Need, verdict: v, why: v.Why, reported: n.lastReportedResult()}
 	if need.reported != nil && n.pool != nil && refutedByLaunch(n.pool.Members, need.reported, v) {
 		need.reported = nil
 	}
 	// That the pods do not fit is outdated once they do. Prices, which only Karpenter knows, are not.
 	aboutFit := need.reported != nil && (need.reported.why == placement.NoPlace || need.reported.why == placement.SeveralNodes)
 	outdated := aboutFit && v.Decision == placement.Delete
-	probablyNeeded := v.Decision == placement.Undecided && v.Need != nil && !slices.ContainsFunc(v.Doubts, ofPlacement)
+	probablyNeeded := v.Decision == placement.Undecided && v.Need != nil && !slices.ContainsFunc(v.Doubts, isPlacementDoubt)
 	switch {
 	case need.reported != nil && !outdated:
 		need.why = need.reported.why
-	case v.Decision == placement.Needed && n.mergedWith() == nil:
+	case v.Decision == placement.Needed && n.multiNodeCommand() == nil:
 		need.reported = nil
 	case !probablyNeeded:
 		return nil
 	}
 	if need.Need != nil && need.Constraint.Kind == placement.ByConsolidateAfter {
 		protected, lasting := n.Planner().AfterTimers(n.State)
-		if n.outlastedBy(protected) {
+		if n.waitsForDestination(protected) {
 			need.waitsFor = protected
 		} else if lasting != nil {
 			need.Need = lasting
 		}
 	}
 	if need.why == placement.NoPlace {
-		need.limitedPool, need.limitedResource = n.limitedBy(need)
+		need.limitedPool, need.limitedResource = n.limitingPool(need)
 	}
-	need.gateIsMoot = v.Why == placement.SpotToSpotOff && n.Karpenter.Types != nil && v.Cheaper < placement.MinSpotTypes
+	need.spotGateWouldNotHelp = v.Why == placement.SpotToSpotOff && n.Karpenter.Types != nil && v.Cheaper < placement.MinSpotTypes
 	need.onlyGivenPrices = n.Karpenter.Types == nil && len(n.Karpenter.Prices) > 0
 	return need
 }
 
 // refutedByLaunch reports whether an event that no node can be launched for the pods is outdated: the simulation finds no obstacle, and the
 // NodePool has launched a node since.
-func refutedByLaunch(members []*disruption.Node, s *statement, v *placement.Verdict) bool {
-	launchable := v.Why != placement.NoPlace && !slices.ContainsFunc(v.Doubts, ofPlacement)
-	if s.why != placement.NoPlace || !launchable {
+func refutedByLaunch(members []*disruption.Node, result *reportedResult, v *placement.Verdict) bool {
+	launchable := v.Why != placement.NoPlace && !slices.ContainsFunc(v.Doubts, isPlacementDoubt)
+	if result.why != placement.NoPlace || !launchable {
 		return false
 	}
 	return slices.ContainsFunc(members, func(node *disruption.Node) bool {
-		return node.NodeClaim != nil && node.NodeClaim.CreationTimestamp.After(facts.LastSeen(s.Event))
+		return node.NodeClaim != nil && node.NodeClaim.CreationTimestamp.After(facts.LastSeen(result.Event))
 	})
 }
 
-// ofPlacement reports whether a doubt is about where pods fit, and not only about what could replace the node.
-func ofPlacement(d placement.Doubt) bool {
+// isPlacementDoubt reports whether a doubt is about where pods fit, and not only about what could replace the node.
+func isPlacementDoubt(d placement.Doubt) bool {
 	return !slices.Contains([]placement.DoubtReason{placement.DoubtPrices, placement.DoubtSizes, placement.DoubtTypeLabels, placement.DoubtReserved}, d.Why)
 }
 
-// mergedWith is Karpenter's next command if that consolidates the node together with others, although it is needed alone.
-func (n *nodeCase) mergedWith() *placement.Command {
-	if v := n.Consolidation(); !neededUnblocked(v) || n.statement() != nil {
+// multiNodeCommand is Karpenter's next command if that consolidates the node together with others, although it is needed alone.
+func (n *nodeCase) multiNodeCommand() *placement.Command {
+	if v := n.Consolidation(); !isOnlyNeeded(v) || n.lastReportedResult() != nil {
 		return nil
 	}
 	s := n.Settlement()
@@ -127,9 +127,9 @@ func (n *nodeCase) mergedWith() *placement.Command {
 	return nil
 }
 
-// needed explains a node that consolidation keeps for its pods (Karpenter 1.15, pkg/controllers/disruption/consolidation.go). There is
+// neededFindings explains a node that consolidation keeps for its pods (Karpenter 1.15, pkg/controllers/disruption/consolidation.go). There is
 // a finding for Karpenter's reason, and one that explains it where a constraint of the pod is the cause.
-func needed(n *nodeCase) []check.Finding {
+func neededFindings(n *nodeCase) []check.Finding {
 	need := n.need()
 	if need == nil {
 		return nil
@@ -141,19 +141,19 @@ func needed(n *nodeCase) []check.Finding {
 			return cause
 		}
 	} else if need.Need != nil && need.why != placement.BelowThreshold {
-		cause = n.constrained(need)
+		cause = n.constraintFindings(need)
 	}
 	if need.why == "" || (need.why == placement.BelowThreshold && n.scoresTooLow()) {
 		return cause
 	}
-	f := n.reasonFinding(need)
+	f := n.noReplacementFinding(need)
 	if len(cause) > 0 && f.Reason != limitsExceeded {
 		cause[0].Explains = []report.Code{f.Code}
 	}
 	return append(cause, f)
 }
 
-// needFinding has what all findings of a need share. It is never proven: Karpenter breaks ties at random.
+// needFinding builds the part that all findings about a need share. It is never proven, because Karpenter breaks ties at random.
 func (n *nodeCase) needFinding(code report.Code, need *need) check.Finding {
 	f := check.NewFinding(code, report.Likely, n.Subject(), "")
 	rest := replacementText(need)
@@ -177,14 +177,14 @@ func (n *nodeCase) needFinding(code report.Code, need *need) check.Finding {
 			f.Summary += " The simulation would remove the node, but Karpenter's own result takes precedence."
 		}
 	}
-	if cost, priced, known := n.savings(); known {
+	if cost, priced, known := n.costText(); known {
 		f.Summary = f.Summary + " The node costs " + cost + "."
 		f.Because = append(f.Because, priced...)
 	}
-	if need.why != "" && !n.drifted() {
+	if need.why != "" && !n.isDrifted() {
 		f.Title = report.TitleNeeded
 	}
-	if need.reported == nil && neededUnblocked(need.verdict) {
+	if need.reported == nil && isOnlyNeeded(need.verdict) {
 		if n.Settlement().Removed(n.State.Name()) {
 			f.Figures = append(f.Figures, report.FigureNote.Row("The simulation removes the node later, after other nodes."))
 		}
@@ -192,8 +192,8 @@ func (n *nodeCase) needFinding(code report.Code, need *need) check.Finding {
 	return f
 }
 
-// keep is the remedy of a node that is needed.
-func keep(need *need) check.Remedy {
+// neededNodeAdvice returns the advice for a node that is needed.
+func neededNodeAdvice(need *need) check.Remedy {
 	switch {
 	case need.why == "":
 		return check.Remedy{Action: report.ActionNext, Summary: "Pass --prices FILE to see whether a cheaper node could replace this one. plan -o prices prints a file to fill in."}
@@ -203,10 +203,12 @@ func keep(need *need) check.Remedy {
 	return check.NoChange("The node can only be scaled down if the pods run with lower requests or fewer scheduling constraints.")
 }
 
-// neededUnblocked reports whether only its pods keep a node.
-func neededUnblocked(v *placement.Verdict) bool {
+// isOnlyNeeded reports whether a node is needed for its pods, and has no blocker.
+func isOnlyNeeded(v *placement.Verdict) bool {
 	return v.Decision == placement.Needed && len(v.Blockers) == 0 && !v.NoBudget
 }
 
 // inService reports whether the node has registered with Karpenter and is not being removed.
-func (n *nodeCase) inService() bool { return n.State.Managed() && n.State.Node != nil && !n.going() }
+func (n *nodeCase) inService() bool {
+	return n.State.Managed() && n.State.Node != nil && !n.isLeaving()
+}

@@ -9,11 +9,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// floorConstraints are those that have a finding of their own.
+// floorConstraints are the scheduling constraints that have their own finding.
 var floorConstraints = []placement.ConstraintKind{placement.BySpread, placement.ByPodAntiAffinity, placement.ByOthersAntiAffinity, placement.ByVolume}
 
-// constrained is the finding of a topology spread, an anti-affinity or a volume that keeps the pod off nodes with enough capacity.
-func (n *nodeCase) constrained(need *need) []check.Finding {
+// constraintFindings returns the finding of a topology spread, an anti-affinity or a volume that keeps the pod off nodes with enough capacity.
+func (n *nodeCase) constraintFindings(need *need) []check.Finding {
 	var f check.Finding
 	c := need.Constraint
 	workload := scaledown.WorkloadName(need.Pod)
@@ -21,7 +21,7 @@ func (n *nodeCase) constrained(need *need) []check.Finding {
 	case placement.BySpread:
 		f = n.needFinding(report.TopologySpreadFloor, need)
 		f.Key = workload
-		f.Remedies = n.fixes().Remedies(scaledown.ConstraintBlock(n.State, need.Need))
+		f.Remedies = n.fixer().Remedies(scaledown.ConstraintBlock(n.State, need.Need))
 	case placement.ByPodAntiAffinity:
 		f = n.needFinding(report.AntiAffinityFloor, need)
 		f.Key = workload
@@ -33,7 +33,7 @@ func (n *nodeCase) constrained(need *need) []check.Finding {
 		f.Key = workload
 		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("To free the node, narrow the anti-affinity of the pods on %s that selects %s.", c.Example.Name(), workload)}}
 	case placement.ByVolume:
-		f = n.volumeZone(need)
+		f = n.volumeZoneFinding(need)
 	default:
 		return nil
 	}
@@ -41,15 +41,15 @@ func (n *nodeCase) constrained(need *need) []check.Finding {
 		f.Reason = "Preferred"
 		f.Severity = report.Info
 		f.Summary += " Karpenter treats a preference as required if a new node could satisfy it."
-		f.Remedies = remediesFor(n, scaledown.CheckPreference)
+		f.Remedies = fixesFor(n, scaledown.CheckPreference)
 	}
 	if len(f.Remedies) == 0 || len(f.Remedies[0].Steps) > 0 {
-		f.Remedies = append(f.Remedies, keep(need))
+		f.Remedies = append(f.Remedies, neededNodeAdvice(need))
 	}
 	return []check.Finding{f}
 }
 
-func (n *nodeCase) volumeZone(need *need) check.Finding {
+func (n *nodeCase) volumeZoneFinding(need *need) check.Finding {
 	f := n.needFinding(report.VolumeZone, need)
 	zone := check.Truncate(n.State.Labels()[need.Constraint.Key], 100)
 	if zone == "" {

@@ -17,8 +17,8 @@ import (
 
 const limitsExceeded report.Reason = "LimitsExceeded"
 
-// reasonFinding is why the node is not replaced, with the changes that may alter that. The driver drops those that do not.
-func (n *nodeCase) reasonFinding(need *need) check.Finding {
+// noReplacementFinding says why the node is not replaced, with the changes that may alter that. The driver drops those that do not.
+func (n *nodeCase) noReplacementFinding(need *need) check.Finding {
 	var f check.Finding
 	preferred := need.Need != nil && need.Constraint.Preferred
 	switch need.why {
@@ -26,7 +26,7 @@ func (n *nodeCase) reasonFinding(need *need) check.Finding {
 		return n.podsFitNowhere(need)
 	case placement.SeveralNodes:
 		f = n.needFinding(report.NeedsSeveralReplacements, need)
-		if pod, key := prefersApart(n.State.Pods); pod != nil {
+		if pod, key := podPreferringSpread(n.State.Pods); pod != nil {
 			f.Reason = "PreferredAntiAffinity"
 			f.Key = scaledown.WorkloadName(pod)
 			preferred = true
@@ -35,8 +35,8 @@ func (n *nodeCase) reasonFinding(need *need) check.Finding {
 	case placement.SpotToSpotOff:
 		f = n.needFinding(report.SpotToSpotBarred, need)
 		f.Reason = "SpotToSpotDisabled"
-		if !need.gateIsMoot || !scaledown.Settable(n.Cluster.Cluster, support.SpotToSpot) {
-			f.Remedies = remediesFor(n, need.why)
+		if !need.spotGateWouldNotHelp || !scaledown.Settable(n.Cluster.Cluster, support.SpotToSpot) {
+			f.Remedies = fixesFor(n, need.why)
 		}
 	case placement.TooFewSpot:
 		f = n.needFinding(report.SpotToSpotBarred, need)
@@ -46,24 +46,24 @@ func (n *nodeCase) reasonFinding(need *need) check.Finding {
 	case placement.BelowThreshold:
 		f = n.needFinding(report.BalancedScoreBelow, need)
 		if n.pool != nil {
-			f.Remedies = remediesFor(n, need.why)
+			f.Remedies = fixesFor(n, need.why)
 		}
 	default:
 		f = n.needFinding(report.NoCheaperReplacement, need)
 		if need.why == placement.TooFewValues {
 			f.Reason = "MinValues"
 		}
-		n.excludedByRequirement(&f, need)
+		n.explainExcludingRequirement(&f, need)
 	}
 	if preferred {
-		f.Remedies = append(f.Remedies, remediesFor(n, scaledown.CheckPreference)...)
+		f.Remedies = append(f.Remedies, fixesFor(n, scaledown.CheckPreference)...)
 	}
-	f.Remedies = append(f.Remedies, keep(need))
+	f.Remedies = append(f.Remedies, neededNodeAdvice(need))
 	return f
 }
 
-// prefersApart is one of two or more pods of the node with a preferred anti-affinity or a ScheduleAnyway spread on the same key.
-func prefersApart(onNode []*corev1.Pod) (*corev1.Pod, string) {
+// podPreferringSpread is one of two or more pods of the node with a preferred anti-affinity or a ScheduleAnyway spread on the same key.
+func podPreferringSpread(onNode []*corev1.Pod) (*corev1.Pod, string) {
 	seen := map[string]bool{}
 	for _, pod := range onNode {
 		key := ""
@@ -86,8 +86,8 @@ func prefersApart(onNode []*corev1.Pod) (*corev1.Pod, string) {
 	return nil, ""
 }
 
-// excludedByRequirement names a requirement of the NodePool, such as a floor on instance-cpu, that excludes every cheaper type.
-func (n *nodeCase) excludedByRequirement(f *check.Finding, need *need) {
+// explainExcludingRequirement names a requirement of the NodePool, such as a floor on instance-cpu, that excludes every cheaper type.
+func (n *nodeCase) explainExcludingRequirement(f *check.Finding, need *need) {
 	if need.verdict.Why != placement.NoCheaper || n.pool == nil {
 		return
 	}
@@ -112,7 +112,7 @@ func (n *nodeCase) excludedByRequirement(f *check.Finding, need *need) {
 	f.Remedies = scaledown.Remedies(fix)
 }
 
-// podsFitNowhere: a pod fits on no other node, and no NodePool can launch one for it.
+// podsFitNowhere reports a pod that fits on no other node, and for which no NodePool can launch one.
 func (n *nodeCase) podsFitNowhere(need *need) check.Finding {
 	f := n.needFinding(report.PodsFitNowhere, need)
 	f.Reason = "PodWouldNotSchedule"
@@ -124,36 +124,36 @@ func (n *nodeCase) podsFitNowhere(need *need) check.Finding {
 		f.Key = string(name)
 		f.ShortFix = ""
 		f.Because = append(f.Because, pool.Field("spec.limits."+string(name), limit.String(), "Karpenter launches no node that would exceed this limit"))
-		total := n.fixes().UsedCapacity(pool.Object, name)
+		total := n.fixer().UsedCapacity(pool.Object, name)
 		f.Arithmetic = strings.TrimPrefix(fmt.Sprintf("%s; %s of NodePool %s: its nodes have %s of the limit of %s", f.Arithmetic, name, pool.Object.Name, &total, &limit), "; ")
-		f.Remedies = append(n.fixes().Remedies(limitBlock(n.State, need)), keep(need))
+		f.Remedies = append(n.fixer().Remedies(limitBlock(n.State, need)), neededNodeAdvice(need))
 		return f
 	}
 	if need.Need != nil {
-		nameNoFit(&f, need.Constraint)
+		setConstraintReason(&f, need.Constraint)
 		if need.Constraint.Kind == placement.ByNodeAffinity {
-			f.Remedies = n.fixes().Remedies(scaledown.ConstraintBlock(n.State, need.Need))
+			f.Remedies = n.fixer().Remedies(scaledown.ConstraintBlock(n.State, need.Need))
 		}
 	}
 	if need.reported != nil {
-		if rule, ok := unmet(need.reported.Message); ok {
+		if rule, ok := unmetConstraint(need.reported.Message); ok {
 			f.Headline = check.Headline(fmt.Sprintf("pod %s cannot be rescheduled because of its %s", need.reported.pod, rule))
 			f.Figures = nil
 			f.Reason = "UnsatisfiableTopology"
 			f.Key = rule.key
 			f.ShortFix = "loosen the constraint"
-			if pod := podCalled(n.Node, need.reported.pod); pod != nil {
-				f.Remedies = append([]check.Remedy{n.loosen(rule, pod)}, f.Remedies...)
+			if pod := podByKey(n.Node, need.reported.pod); pod != nil {
+				f.Remedies = append([]check.Remedy{n.loosenConstraintFix(rule, pod)}, f.Remedies...)
 			}
 		}
 		f.Remedies = append(f.Remedies, check.Remedy{Summary: "Read Karpenter's event for the scheduling failure in each NodePool.", Steps: change.Describe(change.Node(n.State.Node.Name))})
 	}
-	f.Remedies = append(f.Remedies, keep(need))
+	f.Remedies = append(f.Remedies, neededNodeAdvice(need))
 	return f
 }
 
-// nameNoFit gives the finding the reason and key of the closest constraint.
-func nameNoFit(f *check.Finding, c placement.Constraint) {
+// setConstraintReason gives the finding the reason and key of the closest constraint.
+func setConstraintReason(f *check.Finding, c placement.Constraint) {
 	switch c.Kind {
 	case placement.ByResources:
 		f.Reason = "InsufficientResource"
@@ -183,8 +183,8 @@ func nameNoFit(f *check.Finding, c placement.Constraint) {
 	}
 }
 
-// limitedBy is the NodePool whose limit prevents a new node, by the simulation or by Karpenter's event; nil where there is none.
-func (n *nodeCase) limitedBy(need *need) (*Pool, corev1.ResourceName) {
+// limitingPool is the NodePool whose limit prevents a new node, by the simulation or by Karpenter's event; nil where there is none.
+func (n *nodeCase) limitingPool(need *need) (*Pool, corev1.ResourceName) {
 	if need.Need != nil {
 		for _, r := range need.Pools {
 			if r.Kind == placement.ByLimits {
@@ -197,7 +197,7 @@ func (n *nodeCase) limitedBy(need *need) (*Pool, corev1.ResourceName) {
 	}
 	// The event does not name the resource: it is one of which another node like this would be too much.
 	for _, name := range sortedResources(n.pool.Object.Spec.Limits) {
-		with := n.fixes().UsedCapacity(n.pool.Object, name)
+		with := n.fixer().UsedCapacity(n.pool.Object, name)
 		with.Add(scaledown.CapacityOf(n.State, name))
 		if with.Cmp(n.pool.Object.Spec.Limits[name]) > 0 {
 			return n.pool, name

@@ -18,14 +18,14 @@ func replacementText(need *need) string {
 	case placement.SeveralNodes:
 		return fmt.Sprintf("the pods would need %s new nodes, and Karpenter launches at most 1", need.count(need.verdict.NewNodes))
 	case placement.SpotToSpotOff:
-		if need.gateIsMoot && need.verdict.Cheaper == 0 {
+		if need.spotGateWouldNotHelp && need.verdict.Cheaper == 0 {
 			return "no cheaper instance type fits, so enabling SpotToSpotConsolidation would not replace this node by itself"
-		} else if need.gateIsMoot {
-			return fmt.Sprintf("%s, too few to replace a single spot node; multi-node consolidation has no such minimum", cheaperTypes(fmt.Sprint(need.verdict.Cheaper)))
+		} else if need.spotGateWouldNotHelp {
+			return fmt.Sprintf("%s, too few to replace a single spot node; multi-node consolidation has no such minimum", cheaperTypesText(fmt.Sprint(need.verdict.Cheaper)))
 		}
 		return "the replacement would be spot, and SpotToSpotConsolidation is disabled"
 	case placement.TooFewSpot:
-		return fmt.Sprintf("%s; spot-to-spot consolidation requires %d", cheaperTypes(need.count(need.verdict.Cheaper)), placement.MinSpotTypes)
+		return fmt.Sprintf("%s; spot-to-spot consolidation requires %d", cheaperTypesText(need.count(need.verdict.Cheaper)), placement.MinSpotTypes)
 	case placement.TooFewValues:
 		return "too few instance types are cheaper to satisfy the NodePool's minValues"
 	case placement.BelowThreshold:
@@ -40,7 +40,7 @@ func replacementText(need *need) string {
 	return "no cheaper instance type fits the pods that would move"
 }
 
-func cheaperTypes(count string) string {
+func cheaperTypesText(count string) string {
 	if count == "1" {
 		return "1 cheaper instance type fits"
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// nodeCase is one node as whatever could remove it sees it.
+// nodeCase is one node with the data that Karpenter's rules need.
 type nodeCase struct {
 	*Cluster
 	*scaledown.Node
@@ -26,16 +26,16 @@ type nodeCase struct {
 	events nodeEvents
 
 	// The rest is computed when it is first asked for.
-	decided *verdict
-	needs   **need
-	rest    *placement.Verdict // see withoutEmpty
+	decided             *verdict
+	needs               **need
+	verdictWithoutEmpty *placement.Verdict // see withoutEmpty
 }
 
 // Find applies the rules to one node.
 func (c *Cluster) Find(n *scaledown.Node) []check.Finding {
 	node := c.nodeOf(n.State)
-	node.missing()
-	return node.markPassing(check.Apply(nodeRules, node))
+	node.recordGaps()
+	return node.markTransient(check.Apply(nodeRules, node))
 }
 
 // Conclude adds the verdict to what all rules found of a node that is Karpenter's, or looks like it.
@@ -43,10 +43,9 @@ func (c *Cluster) Conclude(n *scaledown.Node, found []check.Finding) []check.Fin
 	return c.capConfidence(c.nodeOf(n.State).withVerdict(found))
 }
 
-// withVerdict adds the verdict to what was found. Budgets that leave nothing for a drifted
-// node do not keep one that goes by another way.
+// withVerdict adds the verdict to the findings. A budget of 0 for Drifted does not keep a node that consolidation removes.
 func (n *nodeCase) withVerdict(found []check.Finding) []check.Finding {
-	if n.goesByDrift() {
+	if n.willBeReplacedForDrift() {
 		for i := range found {
 			if c := found[i].Code; c == report.ConsolidationNever || c == report.PolicyWhenEmpty {
 				found[i].Severity = report.Info
@@ -56,22 +55,22 @@ func (n *nodeCase) withVerdict(found []check.Finding) []check.Finding {
 	if n.verdict().drifts {
 		describeDrift(n.State.NodeClaim, n.blockers, found)
 	}
-	if n.aboutToGo() {
+	if n.willBeConsolidated() {
 		found = slices.DeleteFunc(found, func(f check.Finding) bool { return slices.Contains(budgetCodes, f.Code) })
 	}
-	found = append(found, n.conclusion()...)
+	found = append(found, n.verdictFindings()...)
 	for i := range found {
 		switch found[i].Code {
 		case report.NodePoolLimitReached:
 			found[i].Role = report.RoleContext // where the limit keeps the node, pods-fit-nowhere says so
 		case report.ExpiryIgnoresBudget:
-			n.expiresFirst(&found[i], found)
+			n.promoteExpiry(&found[i], found)
 		}
 	}
 	return found
 }
 
-// describeDrift turns what only blocks consolidation into notes, on a node that drift replaces.
+// describeDrift turns the findings that only block consolidation into notes, for a node that is replaced for drift.
 func describeDrift(claim *karpenter.NodeClaim, blockers []disruption.Blocker, found []check.Finding) {
 	for i := range found {
 		f := &found[i]
@@ -85,9 +84,9 @@ func describeDrift(claim *karpenter.NodeClaim, blockers []disruption.Blocker, fo
 	}
 }
 
-// Awaited is the word on a node that Karpenter has and leaves out of its state:
-// without a providerID nothing ties it to its NodeClaim.
-func (c *Cluster) Awaited(name string) []check.Finding {
+// FindingsWithoutProviderID returns the findings for a Karpenter node that is missing from Karpenter's state: without a providerID, nothing
+// ties it to its NodeClaim.
+func (c *Cluster) FindingsWithoutProviderID(name string) []check.Finding {
 	nodes, err := c.Snap.Nodes()
 	if err != nil {
 		return nil
@@ -96,7 +95,7 @@ func (c *Cluster) Awaited(name string) []check.Finding {
 		if nodes[i].Name == name && nodes[i].Labels[karpenter.NodePoolLabel] != "" {
 			node := &nodeCase{Cluster: c, Node: c.NodeOf(&disruption.Node{Node: &nodes[i]})}
 			node.events = eventsOf(c.Cluster, node.Node)
-			return c.capConfidence(node.conclusion())
+			return c.capConfidence(node.verdictFindings())
 		}
 	}
 	return nil
@@ -116,7 +115,7 @@ func (c *Cluster) nodeOf(n *disruption.Node) *nodeCase {
 func (c *Cluster) nodeCase(n *disruption.Node) *nodeCase {
 	node := &nodeCase{Cluster: c, Node: c.NodeOf(n), blockers: c.Karpenter.Blockers(n, c.At)}
 	node.events = eventsOf(c.Cluster, node.Node)
-	node.blockers = append(node.blockers, c.behindAnnotations(n, node.blockers)...)
+	node.blockers = append(node.blockers, c.pdbsHiddenByAnnotations(n, node.blockers)...)
 	if n.Managed() && n.NodeClaim.DeletionTimestamp != nil {
 		// Pods keep nobody from choosing a node that is being deleted. What they do to its drain stands with that.
 		node.blockers = slices.DeleteFunc(node.blockers, disruption.Blocker.OfPod)
@@ -129,8 +128,8 @@ func (c *Cluster) nodeCase(n *disruption.Node) *nodeCase {
 	return node
 }
 
-// behindAnnotations are the PodDisruptionBudgets that would only show once do-not-disrupt is removed from their pods.
-func (c *Cluster) behindAnnotations(n *disruption.Node, blockers []disruption.Blocker) (hidden []disruption.Blocker) {
+// pdbsHiddenByAnnotations are the PodDisruptionBudgets that would only show once do-not-disrupt is removed from their pods.
+func (c *Cluster) pdbsHiddenByAnnotations(n *disruption.Node, blockers []disruption.Blocker) (hidden []disruption.Blocker) {
 	for _, b := range blockers {
 		if b.Check != disruption.CheckPodDoNotDisrupt {
 			continue
@@ -139,7 +138,7 @@ func (c *Cluster) behindAnnotations(n *disruption.Node, blockers []disruption.Bl
 		if pod == nil {
 			continue
 		}
-		for _, behind := range c.fixes().BehindAnnotation(pod) {
+		for _, behind := range c.fixer().BehindAnnotation(pod) {
 			if !slices.ContainsFunc(blockers, func(known disruption.Blocker) bool { return known.Check == behind.Check && known.Pod == behind.Pod }) {
 				behind.Forgiven = b.Forgiven
 				hidden = append(hidden, behind)
@@ -149,12 +148,11 @@ func (c *Cluster) behindAnnotations(n *disruption.Node, blockers []disruption.Bl
 	return hidden
 }
 
-// going: the node is deleting or a command has chosen it, so that what keeps
-// others is past for it.
-func (n *nodeCase) going() bool { return n.State.MarkedForDeletion() }
+// isLeaving reports whether the node is being deleted or was chosen for disruption, so that its blockers no longer matter.
+func (n *nodeCase) isLeaving() bool { return n.State.MarkedForDeletion() }
 
-// blocked are its blockers by one check.
-func (n *nodeCase) blocked(check disruption.Check) []disruption.Blocker {
+// blockersOf returns the node's blockers from one check.
+func (n *nodeCase) blockersOf(check disruption.Check) []disruption.Blocker {
 	var out []disruption.Blocker
 	for _, b := range n.blockers {
 		if b.Check == check {
@@ -164,8 +162,8 @@ func (n *nodeCase) blocked(check disruption.Check) []disruption.Blocker {
 	return out
 }
 
-// missing notes what could not be read of what Karpenter looks at.
-func (n *nodeCase) missing() {
+// recordGaps records the data that Karpenter uses and that could not be read.
+func (n *nodeCase) recordGaps() {
 	if !n.State.Managed() {
 		if !n.NotKarpenters() {
 			n.Gaps.AddError("cluster/nodeclaims.karpenter.sh.json", n.ClaimsErr, "Karpenter's handling of the node is unknown without its NodeClaim", "collect nodeclaims.karpenter.sh (list)")

@@ -18,7 +18,7 @@ var budgetCodes = []report.Code{report.BudgetZeroNow, report.BudgetZeroAlways, r
 // nodeBudgets are the budgets of the node's pool, for the reasons for which
 // this node could go; none count for one that goes already.
 func nodeBudgets(n *nodeCase) []check.Finding {
-	if n.pool == nil || !n.State.Managed() || n.going() {
+	if n.pool == nil || !n.State.Managed() || n.isLeaving() {
 		return nil
 	}
 	wanted := n.reasons()
@@ -28,7 +28,7 @@ func nodeBudgets(n *nodeCase) []check.Finding {
 			states = append(states, s)
 		}
 	}
-	return slices.Concat(BudgetInvalid(n.pool), n.pool.ZeroNow(states), n.pool.ZeroAlways(states), n.pool.UsedUp(states))
+	return slices.Concat(BudgetInvalid(n.pool), n.pool.ZeroNowFindings(states), n.pool.ZeroAlwaysFindings(states), n.pool.UsedUpFindings(states))
 }
 
 // reasons are those for which Karpenter could disrupt the node as it is; where
@@ -37,7 +37,7 @@ func (n *nodeCase) reasons() []karpenter.Reason {
 	var out []karpenter.Reason
 	switch {
 	case n.pool.Object.IsStatic():
-	case n.pool.OnlyEmpty():
+	case n.pool.ConsolidatesOnlyEmpty():
 		out = append(out, karpenter.Empty) // with pods once they are gone
 	case n.PodsErr != nil:
 		out = append(out, karpenter.Empty, karpenter.Underutilized)
@@ -55,7 +55,7 @@ func (n *nodeCase) reasons() []karpenter.Reason {
 // nodeBudgetOneBarsMultiNode: the node cannot go by itself, and only a budget of 1
 // keeps Karpenter from trying it together with others.
 func nodeBudgetOneBarsMultiNode(n *nodeCase) []check.Finding {
-	if e, ok := n.lastVerdict(); !ok || e.Message != noCheaper || len(n.blockers) > 0 {
+	if e, ok := n.lastVerdictEvent(); !ok || e.Message != noCheaper || len(n.blockers) > 0 {
 		return nil
 	}
 	return BudgetOneBarsMultiNode(n.pool)

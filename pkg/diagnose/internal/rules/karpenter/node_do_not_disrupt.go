@@ -11,11 +11,10 @@ import (
 
 func init() { nodeRule(nodeDoNotDisrupt, report.NodeDoNotDisrupt) }
 
-// nodeDoNotDisrupt: the annotation on the node itself stops every method, with
-// the exact value "true" (Karpenter 1.14,
-// pkg/controllers/state/statenode.go: ValidateNodeDisruptable).
+// nodeDoNotDisrupt reports the do-not-disrupt annotation on the node. With the exact value "true", it blocks every disruption method
+// (Karpenter 1.14, pkg/controllers/state/statenode.go: ValidateNodeDisruptable).
 func nodeDoNotDisrupt(n *nodeCase) []check.Finding {
-	if len(n.blocked(disruption.CheckNodeDoNotDisrupt)) == 0 {
+	if len(n.blockersOf(disruption.CheckNodeDoNotDisrupt)) == 0 {
 		return nil
 	}
 	key := karpenter.DoNotDisruptAnnotation
@@ -26,8 +25,8 @@ func nodeDoNotDisrupt(n *nodeCase) []check.Finding {
 		proof = n.Field(field, "true", proof.Means)
 	}
 	f := check.NewFinding(report.NodeDoNotDisrupt, report.Proven, n.Subject(), "", proof)
-	f.Remedies = remediesFor(n, disruption.CheckNodeDoNotDisrupt)
-	if n.fixes().InheritsDoNotDisrupt(n.State) {
+	f.Remedies = fixesFor(n, disruption.CheckNodeDoNotDisrupt)
+	if n.fixer().InheritsDoNotDisrupt(n.State) {
 		from = ", inherited from the template of NodePool " + n.pool.Object.Name
 		f.Because = append(f.Because, n.pool.Field("spec.template.metadata.annotations["+key+"]", "true", "every new NodeClaim and node inherits it"))
 		f.Reason = "NodePoolTemplate"

@@ -25,7 +25,7 @@ type nodeLimit struct {
 // reachedNodeLimit is nil unless the pool is static and known to be at its limit.
 func (p *Pool) reachedNodeLimit() *nodeLimit {
 	limit, ok := p.Object.Spec.Limits[nodesResource]
-	if !ok || !p.Static() || p.ClaimsErr != nil {
+	if !ok || !p.IsStatic() || p.ClaimsErr != nil {
 		return nil
 	}
 	s := disruption.StaticOf(p.Object, p.nodesOf[p.Object.Name])
@@ -49,8 +49,8 @@ func (l *nodeLimit) evidence(pool *Pool, events nodeEvents) []report.Evidence {
 	return append([]report.Evidence{limit}, events.quote(disruptionBlocked, karpenter.StaticAtLimit)...)
 }
 
-// raise lets the pool have one node more than its replicas for a time.
-func (l *nodeLimit) raise(editor poolEditor) []check.Remedy {
-	return []check.Remedy{{Summary: "Raise spec.limits.nodes by one so that Karpenter can launch the replacement.", Steps: editor.set(fmt.Sprint(l.nodeClaims+1), "limits", nodesResource),
+// raiseFixes lets the pool have one node more than its replicas for a time.
+func (l *nodeLimit) raiseFixes(editor poolEditor) []check.Remedy {
+	return []check.Remedy{{Summary: "Raise spec.limits.nodes by one so that Karpenter can launch the replacement.", Steps: editor.patchSpec(fmt.Sprint(l.nodeClaims+1), "limits", nodesResource),
 		Effect: "one node is replaced at a time; spec.replicas does not change"}}
 }

@@ -21,15 +21,13 @@ import (
 
 func init() { nodeRule(nodeNominated, report.NodeNominated) }
 
-// batchMaxDuration is the default of Karpenter's BATCH_MAX_DURATION, by which it
-// reckons how long a nomination lasts.
+// batchMaxDuration is the default of Karpenter's BATCH_MAX_DURATION, from which it computes how long a nomination lasts.
 const batchMaxDuration = 10 * time.Second
 
-// nodeNominated: Karpenter has planned a pending pod onto the node. That is in
-// its memory only; from outside it shows by events, within the time that a
-// nomination lasts.
+// nodeNominated reports a node that Karpenter has nominated for a pending pod. Karpenter keeps nominations in memory, so only recent events
+// show them.
 func nodeNominated(n *nodeCase) []check.Finding {
-	if !n.nominated() {
+	if !n.isNominated() {
 		return nil
 	}
 	window := disruption.NominationWindow(batchMaxDuration)
@@ -84,14 +82,14 @@ func nodeNominated(n *nodeCase) []check.Finding {
 	return []check.Finding{f}
 }
 
-// nominated reports whether events show a nomination that lasts, or one that is renewed again and again.
-func (n *nodeCase) nominated() bool {
-	if !n.State.Managed() || n.going() || n.State.Node == nil {
+// isNominated reports whether events show a nomination that lasts, or one that is renewed again and again.
+func (n *nodeCase) isNominated() bool {
+	if !n.State.Managed() || n.isLeaving() || n.State.Node == nil {
 		return false
 	}
 	const often = 3
 	e, reported := n.events.nominatedEvent()
-	repeated := e.Count >= often && !e.FirstTimestamp.IsZero() && facts.LastSeen(e).Sub(e.FirstTimestamp.Time) >= patience && n.At.Sub(facts.LastSeen(e)) <= freshEvent
+	repeated := e.Count >= often && !e.FirstTimestamp.IsZero() && facts.LastSeen(e).Sub(e.FirstTimestamp.Time) >= maxReactionTime && n.At.Sub(facts.LastSeen(e)) <= maxEventAge
 	return (reported && (repeated || n.events.withinNomination(e))) || slices.ContainsFunc(n.nominations()[n.State.Node.Name], n.events.withinNomination)
 }
 
@@ -100,14 +98,14 @@ func (events nodeEvents) withinNomination(e corev1.Event) bool {
 	return age >= 0 && age < disruption.NominationWindow(batchMaxDuration)
 }
 
-// nominatedEvent is Karpenter's last word on the node, if that is a nomination.
+// nominatedEvent returns Karpenter's last event about the node, if that is a nomination.
 func (events nodeEvents) nominatedEvent() (corev1.Event, bool) {
 	text := karpenter.BlockedEvent(karpenter.Nominated, events.rules)
 	e, ok := events.last(func(e corev1.Event) bool { return e.Reason == disruptionBlocked && e.Message == text })
-	return e, ok && !events.saidSince(e)
+	return e, ok && !events.isSuperseded(e)
 }
 
-// keepsBeingNominated: each nomination is short, but Karpenter has found the node nominated again and again, and still does.
+// keepsBeingNominated reports a node that Karpenter has nominated repeatedly and still does, although each nomination is short.
 func (n *nodeCase) keepsBeingNominated(e corev1.Event) []check.Finding {
 	span := facts.LastSeen(e).Sub(e.FirstTimestamp.Time)
 	f := check.NewFinding(report.NodeNominated, report.Likely, n.Subject(),
@@ -120,7 +118,7 @@ func (n *nodeCase) keepsBeingNominated(e corev1.Event) []check.Finding {
 	return []check.Finding{f}
 }
 
-// pendingFor is how long a pod waits for a node; 0 where it has one, or is not known.
+// pendingFor returns how long a pod has waited for a node. It is 0 if the pod is scheduled or unknown.
 func (c *Cluster) pendingFor(name types.NamespacedName) time.Duration {
 	for i := range c.Pods {
 		if p := &c.Pods[i]; p.Name == name.Name && p.Namespace == name.Namespace && p.Spec.NodeName == "" {
@@ -130,7 +128,7 @@ func (c *Cluster) pendingFor(name types.NamespacedName) time.Duration {
 	return 0
 }
 
-// nominations are the events Nominated of pods, by the node that they name.
+// nominations returns the Nominated events of pods, by the node that they name.
 func (c *Cluster) nominations() map[string][]corev1.Event {
 	if c.nominees != nil {
 		return c.nominees

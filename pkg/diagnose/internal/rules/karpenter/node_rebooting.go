@@ -16,9 +16,8 @@ func init() { nodeRule(nodeRebooting, report.NodeRebooting) }
 // rebootIssued is the condition's reason once the provider restarts the instance.
 const rebootIssued = "RebootIssued"
 
-// Restarts reports whether Karpenter has the node's instance restarted at the
-// moment, so that the node cannot be ready.
-func (c *Cluster) Restarts(node string) bool {
+// IsRebooting reports whether Karpenter is rebooting the node's instance, so that the node cannot be ready.
+func (c *Cluster) IsRebooting(node string) bool {
 	return slices.ContainsFunc(c.Karpenter.Nodes, func(n *disruption.Node) bool {
 		if n.Node == nil || n.Node.Name != node {
 			return false
@@ -27,11 +26,10 @@ func (c *Cluster) Restarts(node string) bool {
 	})
 }
 
-// nodeRebooting: repair restarts the node's instance instead of replacing it.
-// Until it is back it is a candidate of no method and counts against every budget
-// (Karpenter 1.15, pkg/controllers/nodeclaim/reboot).
+// nodeRebooting reports that node repair reboots the node's instance instead of replacing it. Until it is back, no disruption method
+// considers it, and it counts against every budget (Karpenter 1.15, pkg/controllers/nodeclaim/reboot).
 func nodeRebooting(n *nodeCase) []check.Finding {
-	if !n.Release.Rules.Reboots || !n.State.Rebooting() || n.going() {
+	if !n.Release.Rules.Reboots || !n.State.Rebooting() || n.isLeaving() {
 		return nil
 	}
 	c := n.State.NodeClaim.Condition(karpenter.ConditionRebooting)

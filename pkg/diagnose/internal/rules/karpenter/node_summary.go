@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Summary is the verdict on a node of Karpenter's as a report has it; nil for any other node.
+// Summary converts the verdict on a Karpenter node into a report's NodeVerdict. It is nil for any other node.
 func (c *Cluster) Summary(n *scaledown.Node) *report.NodeVerdict {
 	if !n.State.Managed() {
 		return nil
@@ -32,7 +32,7 @@ func (n *nodeCase) summary() report.NodeVerdict {
 		return out
 	}
 	for _, cause := range v.causes {
-		if !slices.Contains(out.Blockers, cause.Code) && !n.aboutToGo() {
+		if !slices.Contains(out.Blockers, cause.Code) && !n.willBeConsolidated() {
 			out.Blockers = append(out.Blockers, cause.Code)
 		}
 	}
@@ -55,7 +55,7 @@ func (n *nodeCase) summary() report.NodeVerdict {
 		out.NeededBy = scaledown.PodName(need.Pod)
 		out.Constraint = scaledown.ConstraintName(need.Constraint)
 	case need == nil && v.fate != report.FateUnknown && out.Verdict != report.FateUnknown:
-		describeRemoval(&out, n.outcome(), n.staysAfter(), n.mergedWith())
+		describeRemoval(&out, n.simulatedVerdict(), n.requiredEmptyNode(), n.multiNodeCommand())
 	}
 	return out
 }

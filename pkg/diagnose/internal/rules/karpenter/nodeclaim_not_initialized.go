@@ -20,20 +20,19 @@ import (
 func init() { nodeRule(nodeClaimNotInitialized, report.NodeClaimNotInitialized) }
 
 func (n *nodeCase) uninitialized() bool {
-	return n.State.NodeClaim != nil && n.State.NodeClaim.DeletionTimestamp == nil && len(n.blocked(disruption.CheckRebooting)) == 0 &&
-		len(n.blocked(disruption.CheckNotInitialized))+len(n.blocked(disruption.CheckNoNode)) > 0
+	return n.State.NodeClaim != nil && n.State.NodeClaim.DeletionTimestamp == nil && len(n.blockersOf(disruption.CheckRebooting)) == 0 &&
+		len(n.blockersOf(disruption.CheckNotInitialized))+len(n.blockersOf(disruption.CheckNoNode)) > 0
 }
 
-// nodeClaimNotInitialized: a node that Karpenter does not take for ready is
-// never a candidate, and counts in no budget (Karpenter 1.14,
-// pkg/controllers/nodeclaim/lifecycle/initialization.go).
+// nodeClaimNotInitialized reports a node that Karpenter has not initialized. It is never a candidate for disruption, and counts in no
+// budget (Karpenter 1.14, pkg/controllers/nodeclaim/lifecycle/initialization.go).
 func nodeClaimNotInitialized(n *nodeCase) []check.Finding {
 	if !n.uninitialized() {
 		return nil
 	}
 	claim := n.State.NodeClaim
 	progress := initializationOf(n.State)
-	held, because := awaits(n.Node, progress)
+	held, because := pendingInitializationSteps(n.Node, progress)
 	since := "since its launch"
 	for _, name := range []string{karpenter.ConditionRegistered, karpenter.ConditionInitialized} {
 		condition := claim.Condition(name)
@@ -64,34 +63,34 @@ func nodeClaimNotInitialized(n *nodeCase) []check.Finding {
 		confidence = report.Likely
 	}
 	f := check.NewFinding(report.NodeClaimNotInitialized, confidence, n.Subject(),
-		fmt.Sprintf("%s %s: %s applies to it, and it does not count toward disruption budgets.", n.Title(), state, n.lookers()), because...)
-	blockers := append(n.blocked(disruption.CheckNotInitialized), n.blocked(disruption.CheckNoNode)...)
+		fmt.Sprintf("%s %s: %s applies to it, and it does not count toward disruption budgets.", n.Title(), state, n.methodsForUninitializedText()), because...)
+	blockers := append(n.blockersOf(disruption.CheckNotInitialized), n.blockersOf(disruption.CheckNoNode)...)
 	f.Because = append(f.Because, n.events.quote(disruptionBlocked, karpenter.BlockedEvent(blockers[0].Text, n.Release.Rules))...)
 	f.Headline = "the NodeClaim is not initialized"
 	switch {
 	case progress.lost:
 		f.Headline = "the Node was deleted, but its NodeClaim remains"
-	case n.State.Node != nil && len(progress.leftTaints) > 0:
-		f.Headline = check.Headline("not initialized: startup taint " + progress.leftTaints[0].Key + " is still on the node")
+	case n.State.Node != nil && len(progress.remainingTaints) > 0:
+		f.Headline = check.Headline("not initialized: startup taint " + progress.remainingTaints[0].Key + " is still on the node")
 	case n.State.Node != nil && n.State.Registered() && n.State.ReadyStatus() != corev1.ConditionTrue:
 		f.Headline = "not initialized: the node is not Ready"
 	case len(held) > 0:
 		f.Headline = "not initialized: " + check.CutAtWord(held[0], 60)
 	}
-	f.Remedies = remediesFor(n, scaledown.CheckDeadNode)
+	f.Remedies = fixesFor(n, scaledown.CheckDeadNode)
 	if len(f.Remedies) > 0 {
 		f.Remedies[0].Warn(report.CautionNote, "If new nodes fail to initialize too, explain one of them for the cause.")
 	} else {
-		f.Remedies = initializationRemedies(n.State, progress)
+		f.Remedies = initializationFixes(n.State, progress)
 	}
 	switch {
 	case progress.lost:
 		f.Reason = "NodeDeleted"
 	case n.State.Node == nil:
 		f.Reason = "NodeNotFound"
-	case len(progress.leftTaints) > 0:
+	case len(progress.remainingTaints) > 0:
 		f.Reason = "StartupTaintsExist"
-		f.Key = progress.leftTaints[0].Key
+		f.Key = progress.remainingTaints[0].Key
 	case progress.wait != nil:
 		f.Reason = progress.wait.Reason
 		f.Key = progress.wait.Key
@@ -100,21 +99,21 @@ func nodeClaimNotInitialized(n *nodeCase) []check.Finding {
 	return []check.Finding{f}
 }
 
-// lookers are the methods of Karpenter that look at a node that it does not take
-// for ready. Since 1.15 repair does, once the node has registered.
-func (n *nodeCase) lookers() string {
+// methodsForUninitializedText names the disruption methods that consider an uninitialized node. Since 1.15, repair does, once the node has
+// registered.
+func (n *nodeCase) methodsForUninitializedText() string {
 	if on, _, _ := n.FeatureGate(karpenter.GateNodeRepair); on && n.Release.Rules.RepairByMethod && n.State.Node != nil && n.State.Registered() {
 		return "no disruption method except repair"
 	}
 	return "no disruption method"
 }
 
-// initialization is how far a node has got that Karpenter has not initialized.
+// initialization is the progress of a node that Karpenter has not initialized.
 type initialization struct {
 	// lost: a node had registered, and is gone.
 	lost bool
-	// leftTaints are the startup taints that are still on the node.
-	leftTaints []corev1.Taint
+	// remainingTaints are the startup taints that are still on the node.
+	remainingTaints []corev1.Taint
 	// wait is what the condition Initialized waits for, or nil if its message is not recognized.
 	wait *signatures.Match
 }
@@ -125,7 +124,7 @@ func initializationOf(node *disruption.Node) (progress initialization) {
 	for _, startup := range claim.Spec.StartupTaints {
 		same := func(t corev1.Taint) bool { return t.Key == startup.Key && t.Effect == startup.Effect }
 		if node.Node != nil && slices.ContainsFunc(node.Node.Spec.Taints, same) {
-			progress.leftTaints = append(progress.leftTaints, startup)
+			progress.remainingTaints = append(progress.remainingTaints, startup)
 		}
 	}
 	if c := claim.Condition(karpenter.ConditionInitialized); c != nil && c.Status != "True" {
@@ -136,8 +135,8 @@ func initializationOf(node *disruption.Node) (progress initialization) {
 	return progress
 }
 
-// awaits is what the objects themselves show to be missing.
-func awaits(node *scaledown.Node, progress initialization) (held []string, because []report.Evidence) {
+// pendingInitializationSteps lists what the objects show to be missing for the node's initialization.
+func pendingInitializationSteps(node *scaledown.Node, progress initialization) (held []string, because []report.Evidence) {
 	if node.State.Node == nil {
 		return []string{"no node has joined"}, []report.Evidence{claimEvidence(node.State.NodeClaim, "status.nodeName", cmp.Or(node.State.NodeClaim.Status.NodeName, "(absent)"), "no Node has its providerID "+check.Truncate(node.State.NodeClaim.Status.ProviderID, 100))}
 	}
@@ -145,7 +144,7 @@ func awaits(node *scaledown.Node, progress initialization) (held []string, becau
 		held = append(held, "the node's registration")
 		because = append(because, node.Field("metadata.labels["+karpenter.RegisteredLabel+"]", cmp.Or(node.State.Node.Labels[karpenter.RegisteredLabel], "(absent)"), "Karpenter sets it to true once it has matched the node to its NodeClaim"))
 	}
-	for _, t := range progress.leftTaints {
+	for _, t := range progress.remainingTaints {
 		held = append(held, "the startup taint "+t.ToString())
 		because = append(because, node.Field("spec.taints", t.ToString(), "a startup taint that is still on the node; its agent must remove it, Karpenter never does"))
 	}
@@ -158,9 +157,9 @@ func awaits(node *scaledown.Node, progress initialization) (held []string, becau
 
 var initializationWaits = signatures.Load("karpenter-initialization")
 
-func initializationRemedies(node *disruption.Node, progress initialization) []check.Remedy {
+func initializationFixes(node *disruption.Node, progress initialization) []check.Remedy {
 	var out []check.Remedy
-	for _, t := range progress.leftTaints {
+	for _, t := range progress.remainingTaints {
 		out = append(out, check.Remedy{
 			Summary:  "Check the agent or DaemonSet that should remove taint " + t.Key + ". Remove the taint yourself only once that agent works.",
 			Steps:    change.RemoveTaint(node.Node, t.Key, t.Effect),

@@ -18,17 +18,15 @@ func init() {
 	poolRule(nodePoolLimitReached, report.NodePoolLimitReached)
 }
 
-// nodePoolLimitReached: the pool uses all of a limit, so that no node is
-// launched for it beside those it has (Karpenter 1.14,
-// pkg/controllers/provisioning/scheduling and pkg/apis/v1/nodepool.go:
-// ExceededBy). A limit never removes a node.
+// nodePoolLimitReached reports a pool that has reached a limit, so that Karpenter launches no further node for it (Karpenter 1.14,
+// pkg/controllers/provisioning/scheduling and pkg/apis/v1/nodepool.go: ExceededBy). A limit never removes a node.
 func nodePoolLimitReached(p *Pool) []check.Finding {
 	var resources, reached, sums []string
 	var because []report.Evidence
 	exceeded := false
 	for _, name := range sortedResources(p.Object.Spec.Limits) {
 		limit := p.Object.Spec.Limits[name]
-		used, ok := used(p.Object, name)
+		used, ok := usedByPool(p.Object, name)
 		if !ok {
 			p.Gaps.AddText("status.resources of NodePool "+p.Object.Name, "no "+string(name)+" in it", "whether spec.limits."+string(name)+" is reached is not known", "collect nodepools.karpenter.sh with its status")
 			continue
@@ -68,14 +66,14 @@ func nodePoolLimitReached(p *Pool) []check.Finding {
 	if exceeded {
 		f.Headline = "spec.limits exceeded: " + check.Join(reached)
 	}
-	if r, ok := p.raiseLimits(); ok {
+	if r, ok := p.raiseLimitsFix(); ok {
 		f.Remedies[0] = r
 	}
 	return []check.Finding{f}
 }
 
-// used is what the pool's status counts of a resource.
-func used(pool *karpenter.NodePool, name corev1.ResourceName) (resource.Quantity, bool) {
+// usedByPool is what the pool's status counts of a resource.
+func usedByPool(pool *karpenter.NodePool, name corev1.ResourceName) (resource.Quantity, bool) {
 	if q, ok := pool.Status.Resources[name]; ok {
 		return q, true
 	}
@@ -94,11 +92,11 @@ func sortedResources(list corev1.ResourceList) []corev1.ResourceName {
 	return names
 }
 
-// raiseLimits leaves room for one more node as small as the smallest of the pool.
-func (p *Pool) raiseLimits() (check.Remedy, bool) {
+// raiseLimitsFix leaves room for one more node as small as the smallest of the pool.
+func (p *Pool) raiseLimitsFix() (check.Remedy, bool) {
 	limits := map[corev1.ResourceName]string{}
 	for _, name := range sortedResources(p.Object.Spec.Limits) {
-		used, ok := used(p.Object, name)
+		used, ok := usedByPool(p.Object, name)
 		if !ok || used.Cmp(p.Object.Spec.Limits[name]) < 0 {
 			continue
 		}
@@ -121,6 +119,6 @@ func (p *Pool) raiseLimits() (check.Remedy, bool) {
 		used.Add(least)
 		limits[name] = used.String()
 	}
-	return check.Remedy{Summary: "To let the NodePool grow, raise spec.limits by the size of its smallest node.", Steps: p.editor.set(limits, "limits"),
+	return check.Remedy{Summary: "To let the NodePool grow, raise spec.limits by the size of its smallest node.", Steps: p.editor.patchSpec(limits, "limits"),
 		Effect: "one more node can be launched; a limit never removes nodes, so lowering it does not scale down"}, len(limits) > 0
 }

@@ -20,15 +20,14 @@ import (
 
 func init() { nodeRule(nodePoolNotFound, report.NodePoolNotFound) }
 
-// freshEvent is how old an event may be to tell of a state that the objects do
-// not show: Karpenter repeats it every two minutes while the state lasts.
-const freshEvent = 5 * time.Minute
+// maxEventAge is how old an event may be to prove a state that the objects do not show. Karpenter repeats it every two minutes while the
+// state lasts.
+const maxEventAge = 5 * time.Minute
 
-// nodePoolNotFound: the node's pool is gone, or Karpenter cannot list the
-// instance types for it, which it says in the same words (Karpenter 1.14,
-// pkg/controllers/disruption/types.go: NewCandidate).
+// nodePoolNotFound reports a node whose NodePool is gone, or whose instance types Karpenter cannot list. Karpenter uses the same message
+// for both (Karpenter 1.14, pkg/controllers/disruption/types.go: NewCandidate).
 func nodePoolNotFound(n *nodeCase) []check.Finding {
-	if !n.State.Managed() || n.going() || !n.poolUnusable() {
+	if !n.State.Managed() || n.isLeaving() || !n.poolUnusable() {
 		return nil
 	}
 	name, labelled := n.State.NodePool()
@@ -43,11 +42,11 @@ func nodePoolNotFound(n *nodeCase) []check.Finding {
 		f.Remedies = []check.Remedy{{Summary: "Label the node with the name of its NodePool. No object records which NodePool that was."}}
 		if pool := n.State.NodeClaim.Labels[karpenter.NodePoolLabel]; pool != "" && n.State.Node != nil {
 			f.Because = append(f.Because, n.claimField("metadata.labels["+karpenter.NodePoolLabel+"]", pool, "the correct value of the node's label"))
-			f.Remedies = remediesFor(n, disruption.CheckNoNodePoolLabel)
+			f.Remedies = fixesFor(n, disruption.CheckNoNodePoolLabel)
 		}
 		return []check.Finding{f}
 	case n.pool == nil:
-		owner := ownedBy(n.State.NodeClaim, name)
+		owner := ownerPoolUID(n.State.NodeClaim, name)
 		goes := "so it remains until it is deleted"
 		if owner != "" {
 			goes = "but the garbage collector deletes its NodeClaim, which the NodePool owned, regardless of disruption budgets"
@@ -88,7 +87,7 @@ func nodePoolNotFound(n *nodeCase) []check.Finding {
 // poolUnusable reports whether the node names no NodePool, one that is gone, or one that Karpenter reports as not found.
 func (n *nodeCase) poolUnusable() bool {
 	if _, labelled := n.State.NodePool(); !labelled {
-		return len(n.blocked(disruption.CheckNoNodePoolLabel)) > 0
+		return len(n.blockersOf(disruption.CheckNoNodePoolLabel)) > 0
 	}
 	if n.pool == nil {
 		return n.PoolsErr == nil
@@ -101,12 +100,12 @@ func (events nodeEvents) poolNotFound(pool string) (event corev1.Event, current 
 	event, ok := events.last(func(e corev1.Event) bool {
 		return e.Reason == disruptionBlocked && strings.EqualFold(strings.TrimPrefix(e.Message, "Cannot disrupt Node: "), karpenter.NodePoolNotFound(pool))
 	})
-	return event, ok && events.at.Sub(facts.LastSeen(event)) <= freshEvent && !events.saidSince(event)
+	return event, ok && events.at.Sub(facts.LastSeen(event)) <= maxEventAge && !events.isSuperseded(event)
 }
 
-// ownedBy is the UID of the NodePool that the NodeClaim names as its owner, ""
-// where it names none, as after a deletion that leaves what it owns alone.
-func ownedBy(claim *karpenter.NodeClaim, pool string) string {
+// ownerPoolUID returns the UID of the NodePool that owns the NodeClaim. It is "" without such an owner, as after a deletion that orphans
+// dependents.
+func ownerPoolUID(claim *karpenter.NodeClaim, pool string) string {
 	for _, o := range claim.OwnerReferences {
 		if o.Kind == "NodePool" && o.Name == pool {
 			return cmp.Or(string(o.UID), "(no UID)")

@@ -25,9 +25,9 @@ var (
 // constraint is a rule of a pod that Karpenter could not meet with a new node.
 type constraint struct{ kind, key string }
 
-// unmet returns the only constraint that Karpenter's message names for its first pod. The message lists a failure for each NodePool,
+// unmetConstraint returns the only constraint that Karpenter's message names for its first pod. The message lists a failure for each NodePool,
 // so the constraint is not the cause if another NodePool failed on its limits or instance types.
-func unmet(message string) (constraint, bool) {
+func unmetConstraint(message string) (constraint, bool) {
 	_, of, _ := strings.Cut(message, " => ")
 	if next := nextPod().FindStringIndex(of); next != nil {
 		of = of[:next[0]]
@@ -51,9 +51,9 @@ func (c constraint) String() string {
 	return fmt.Sprintf("%s on %s", c.kind, check.Truncate(strings.TrimPrefix(c.key, "kubernetes.io/"), 60))
 }
 
-// loosen is what to do about it. Karpenter puts no pods of DaemonSets on the
-// nodes that it thinks up, so a pod that has to be beside one fits on none.
-func (n *nodeCase) loosen(c constraint, pod *corev1.Pod) check.Remedy {
+// loosenConstraintFix returns the fix for an unmet constraint. Karpenter's simulated nodes have no DaemonSet pods, so a pod with an
+// affinity to one fits on none of them.
+func (n *nodeCase) loosenConstraintFix(c constraint, pod *corev1.Pod) check.Remedy {
 	r := n.PatchTemplate(pod, nil, check.Remedy{Summary: fmt.Sprintf("Make the %s in %s a preference.", c, scaledown.WorkloadName(pod)),
 		Effect: "Karpenter can then launch a node for the pod, unless another constraint prevents it"})
 	if c.kind == "pod affinity" && needsDaemonSetPod(n.State.Pods, pod, c.key) {

@@ -15,13 +15,13 @@ import (
 )
 
 func init() {
-	nodeRule(ofProvisioner, report.NotManaged, report.ConsolidationNever, report.PolicyWhenEmpty, report.PodDoNotDisrupt)
+	nodeRule(provisionerNodeFindings, report.NotManaged, report.ConsolidationNever, report.PolicyWhenEmpty, report.PodDoNotDisrupt)
 }
 
-// doNotEvict is what do-not-disrupt was called then.
-const doNotEvict = "karpenter.sh/do-not-evict"
+// doNotEvictAnnotation is the name of do-not-disrupt before Karpenter 0.32.
+const doNotEvictAnnotation = "karpenter.sh/do-not-evict"
 
-// provisioner is what decides over removing nodes in a Provisioner (karpenter-core 0.31, pkg/apis/v1alpha5/provisioner.go).
+// provisioner has the fields of a Provisioner that control node removal (karpenter-core 0.31, pkg/apis/v1alpha5/provisioner.go).
 type provisioner struct {
 	Metadata struct{ Name string }
 	Spec     struct {
@@ -51,8 +51,8 @@ func (c *Cluster) provisionerNamed(name string) *provisioner {
 	return nil
 }
 
-// provisionerKeeps reports a Provisioner that removes no node, or only empty ones.
-func provisionerKeeps(node *scaledown.Node, p *provisioner) (check.Finding, bool) {
+// provisionerPolicyFinding reports a Provisioner that removes no node, or only empty ones.
+func provisionerPolicyFinding(node *scaledown.Node, p *provisioner) (check.Finding, bool) {
 	consolidates := p.Spec.Consolidation != nil && p.Spec.Consolidation.Enabled != nil && *p.Spec.Consolidation.Enabled
 	stay := 0
 	for _, pod := range node.State.Pods {
@@ -87,12 +87,12 @@ func provisionerKeeps(node *scaledown.Node, p *provisioner) (check.Finding, bool
 	return check.Finding{}, false
 }
 
-// doNotEvict: a pod is marked so that Karpenter leaves its node.
-func (n *nodeCase) doNotEvict() (check.Finding, bool) {
+// doNotEvictFinding reports pods whose do-not-evict annotation blocks the node's removal.
+func (n *nodeCase) doNotEvictFinding() (check.Finding, bool) {
 	var marked []*corev1.Pod
 	var names []string
 	for _, p := range n.State.Pods {
-		if p.Annotations[doNotEvict] == "true" && facts.IsActivePod(p) {
+		if p.Annotations[doNotEvictAnnotation] == "true" && facts.IsActivePod(p) {
 			marked = append(marked, p)
 			names = append(names, p.Namespace+"/"+p.Name)
 		}
@@ -100,21 +100,21 @@ func (n *nodeCase) doNotEvict() (check.Finding, bool) {
 	if len(marked) == 0 {
 		return check.Finding{}, false
 	}
-	f := check.NewFinding(report.PodDoNotDisrupt, report.Proven, n.Subject(), fmt.Sprintf("%s is blocked by pods annotated %s: %s.", n.Title(), doNotEvict, scaledown.JoinFirstFew(names)))
+	f := check.NewFinding(report.PodDoNotDisrupt, report.Proven, n.Subject(), fmt.Sprintf("%s is blocked by pods annotated %s: %s.", n.Title(), doNotEvictAnnotation, scaledown.JoinFirstFew(names)))
 	for i, p := range marked {
 		if i < scaledown.MostPods {
-			f.Because = append(f.Because, scaledown.PodFieldEvidence(p, "metadata.annotations["+doNotEvict+"]", "true", "Karpenter removes no node with such a pod"))
+			f.Because = append(f.Because, scaledown.PodFieldEvidence(p, "metadata.annotations["+doNotEvictAnnotation+"]", "true", "Karpenter removes no node with such a pod"))
 		}
 	}
 	f.Headline = scaledown.PodsClause(names, "is annotated karpenter.sh/do-not-evict", "are annotated karpenter.sh/do-not-evict")
 	f.Reason = "DoNotEvict"
 	f.Key = scaledown.WorkloadName(marked[0])
-	f.Remedies = []check.Remedy{n.AnnotatePods(scaledown.Annotations(marked, doNotEvict, ""), check.Remedy{Summary: "Once the pod is safe to move, remove the annotation from the pod and its template."})}
+	f.Remedies = []check.Remedy{n.AnnotatePods(scaledown.Annotations(marked, doNotEvictAnnotation, ""), check.Remedy{Summary: "Once the pod is safe to move, remove the annotation from the pod and its template."})}
 	return f, true
 }
 
-// ofProvisioner explains a node of a Karpenter before 0.32 from its pods, its Provisioner and Karpenter's events.
-func ofProvisioner(n *nodeCase) []check.Finding {
+// provisionerNodeFindings explains a node of a Karpenter before 0.32 from its pods, its Provisioner and Karpenter's events.
+func provisionerNodeFindings(n *nodeCase) []check.Finding {
 	if !n.Unmanaged() {
 		return nil
 	}
@@ -125,7 +125,7 @@ func ofProvisioner(n *nodeCase) []check.Finding {
 	if n.State.Node.DeletionTimestamp != nil {
 		return nil
 	}
-	if f, ok := n.doNotEvict(); ok {
+	if f, ok := n.doNotEvictFinding(); ok {
 		return []check.Finding{f}
 	}
 	if n.PDBsErr == nil && len(n.Plan().Held) > 0 {
@@ -133,12 +133,12 @@ func ofProvisioner(n *nodeCase) []check.Finding {
 	}
 	made := report.Evidence{Source: "api:nodes/" + n.State.Name(), Field: "metadata.labels[" + scaledown.ProvisionerLabel + "]", Value: check.Truncate(name, 100), Means: "launched by a Karpenter version that predates NodePools"}
 	if p := n.provisionerNamed(name); p != nil {
-		if f, ok := provisionerKeeps(n.Node, p); ok {
+		if f, ok := provisionerPolicyFinding(n.Node, p); ok {
 			f.Because = append(f.Because, made)
 			return []check.Finding{f}
 		}
 	}
-	if f, ok := n.byEvents(); ok {
+	if f, ok := n.blockerFromEvents(); ok {
 		f.Because = append(f.Because, made)
 		return []check.Finding{f}
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// markPassing marks the findings of a node that describe a state which ends by itself.
-func (n *nodeCase) markPassing(found []check.Finding) []check.Finding {
+// markTransient marks the findings of a node that describe a state which ends by itself.
+func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 	for i := range found {
 		f := &found[i]
 		switch f.Code {
@@ -54,14 +54,14 @@ func hasShortTimer(pool *karpenter.NodePool) bool {
 
 // onlyNewJobs reports whether every pod with do-not-disrupt belongs to a new Job.
 func (n *nodeCase) onlyNewJobs() bool {
-	return !slices.ContainsFunc(n.blocked(disruption.CheckPodDoNotDisrupt), func(b disruption.Blocker) bool {
+	return !slices.ContainsFunc(n.blockersOf(disruption.CheckPodDoNotDisrupt), func(b disruption.Blocker) bool {
 		pod := n.PodNamed(b.Pod.Namespace, b.Pod.Name)
 		return pod == nil || !n.IsNewJob(pod)
 	})
 }
 
-// blamesLaunch reports whether Karpenter's message is about a simulation that failed only for a node that was starting then.
-func (c *Cluster) blamesLaunch(message string) bool {
+// failedForStartingNode reports whether Karpenter's message is about a simulation that failed only for a node that was starting then.
+func (c *Cluster) failedForStartingNode(message string) bool {
 	stuck := func(n *disruption.Node) bool {
 		if !n.Managed() || n.Initialized() || c.Launching(n) {
 			return false

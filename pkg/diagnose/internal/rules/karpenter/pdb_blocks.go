@@ -14,13 +14,12 @@ import (
 
 func init() { nodeRule(pdbBlocks, report.PDBBlocks) }
 
-// pdbBlocks: a PodDisruptionBudget that allows no eviction now keeps the node
-// of every pod that it selects (Karpenter 1.14, pkg/utils/pdb/pdb.go). One
-// finding for each budget.
+// pdbBlocks reports each PodDisruptionBudget that allows no eviction now, and so blocks the node of every pod that it selects (Karpenter
+// 1.14, pkg/utils/pdb/pdb.go).
 func pdbBlocks(n *nodeCase) []check.Finding {
 	pods := map[types.NamespacedName][]string{}
 	forgiven := false
-	for _, b := range n.blocked(disruption.CheckPDB) {
+	for _, b := range n.blockersOf(disruption.CheckPDB) {
 		pods[b.PDBs[0]] = append(pods[b.PDBs[0]], b.Pod.String())
 		forgiven = forgiven || b.Forgiven
 	}
@@ -39,7 +38,7 @@ func pdbBlocks(n *nodeCase) []check.Finding {
 
 // blockingPDBs allow no eviction of some pod on the node.
 func (n *nodeCase) blockingPDBs() (keys []types.NamespacedName) {
-	for _, b := range n.blocked(disruption.CheckPDB) {
+	for _, b := range n.blockersOf(disruption.CheckPDB) {
 		keys = append(keys, b.PDBs[0])
 	}
 	slices.SortFunc(keys, func(left, right types.NamespacedName) int { return cmp.Compare(n.pdbsOf[left], n.pdbsOf[right]) })

@@ -23,7 +23,7 @@ func init() {
 // taken away or, where it is a duration, has passed (Karpenter 1.14,
 // pkg/utils/pod/scheduling.go: IsDoNotDisruptActive).
 func podDoNotDisrupt(n *nodeCase) []check.Finding {
-	blockers := n.blocked(disruption.CheckPodDoNotDisrupt)
+	blockers := n.blockersOf(disruption.CheckPodDoNotDisrupt)
 	if len(blockers) == 0 {
 		return nil
 	}
@@ -78,7 +78,7 @@ func podDoNotDisrupt(n *nodeCase) []check.Finding {
 	}
 	f.Because = append(f.Because, n.blockedEvent("pod has \"karpenter.sh/do-not-disrupt\" annotation")...)
 	if len(pods) > 0 {
-		f.Reason, f.Key, f.Remedies = "PodAnnotated", scaledown.WorkloadName(pods[0]), remediesFor(n, disruption.CheckPodDoNotDisrupt, pods...)
+		f.Reason, f.Key, f.Remedies = "PodAnnotated", scaledown.WorkloadName(pods[0]), fixesFor(n, disruption.CheckPodDoNotDisrupt, pods...)
 	}
 	return []check.Finding{f}
 }

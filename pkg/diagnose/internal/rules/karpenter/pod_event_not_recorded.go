@@ -20,10 +20,9 @@ import (
 
 func init() { nodeRule(podEventNotRecorded, report.PodEventNotRecorded) }
 
-// podEventNotRecorded: a pod event later than status.lastPodEventTime restarted
-// no clock. Within 10 s of the recorded one that is by design (Karpenter 1.14,
-// pkg/controllers/nodeclaim/podevents). It is told while it makes the node count
-// as quiet too early.
+// podEventNotRecorded reports a pod event after status.lastPodEventTime, which did not reset the consolidateAfter timer. Within 10s of the
+// recorded event, that is by design (Karpenter 1.14, pkg/controllers/nodeclaim/podevents). It is reported while it makes the node
+// consolidatable too early.
 func podEventNotRecorded(n *nodeCase) []check.Finding {
 	if n.pool == nil || !n.State.Managed() || n.PodsErr != nil {
 		return nil
@@ -33,7 +32,7 @@ func podEventNotRecorded(n *nodeCase) []check.Finding {
 	// Of a node that goes the question is why it went so early.
 	at := n.At
 	counts := "becomes"
-	if n.going() {
+	if n.isLeaving() {
 		if claim.DeletionTimestamp == nil || claim.DeletionTimestamp.After(n.At) {
 			return nil
 		}
@@ -41,7 +40,7 @@ func podEventNotRecorded(n *nodeCase) []check.Finding {
 		counts = "became"
 	}
 	timer := disruption.TimerOf(n.pool.Object, claim, at)
-	events := slices.DeleteFunc(append(n.podEvents(), stoppedSince(n.Node, n.podLives(), recorded)...), func(e podEvent) bool { return e.at.After(at) })
+	events := slices.DeleteFunc(append(n.podEvents(), stoppedSince(n.Node, n.indexPodEvents(), recorded)...), func(e podEvent) bool { return e.at.After(at) })
 	slices.SortStableFunc(events, func(left, right podEvent) int { return left.at.Compare(right.at) })
 	if recorded.IsZero() || len(events) == 0 || (timer.State != disruption.TimerRunning && timer.State != disruption.TimerElapsed) {
 		return nil
@@ -67,9 +66,9 @@ func podEventNotRecorded(n *nodeCase) []check.Finding {
 	return []check.Finding{f}
 }
 
-// stoppedSince are pods that are gone and that the kubelet stopped after a moment, by
-// its events. Only a pod whose binding was that moment is surely none of a DaemonSet.
-func stoppedSince(node *scaledown.Node, lives *podLives, recorded time.Time) []podEvent {
+// stoppedSince returns the deleted pods that the kubelet stopped after the recorded time, from its events. Only a pod that was bound at
+// that time is certain not to belong to a DaemonSet.
+func stoppedSince(node *scaledown.Node, lives *podEventIndex, recorded time.Time) []podEvent {
 	if node.State.Node == nil {
 		return nil
 	}
@@ -86,9 +85,8 @@ func stoppedSince(node *scaledown.Node, lives *podLives, recorded time.Time) []p
 	return out
 }
 
-// podLives are the events that tell of pods on nodes, in the order in which they came: where the kubelet of a
-// node stopped one, and when one was bound.
-type podLives struct {
+// podEventIndex has the events in which a kubelet stopped a pod, by node, and the times at which pods were bound, in order.
+type podEventIndex struct {
 	killed   map[string][]corev1.Event
 	debugged map[string][]corev1.Event // of the plugin's debug pods, by node
 	bound    map[types.NamespacedName][]time.Time
@@ -98,10 +96,10 @@ func eventPod(e corev1.Event) types.NamespacedName {
 	return types.NamespacedName{Namespace: e.InvolvedObject.Namespace, Name: e.InvolvedObject.Name}
 }
 
-// podLives looks at the events once for all nodes.
-func (c *Cluster) podLives() *podLives {
+// indexPodEvents builds the index once for all nodes.
+func (c *Cluster) indexPodEvents() *podEventIndex {
 	if c.lives == nil {
-		c.lives = &podLives{map[string][]corev1.Event{}, map[string][]corev1.Event{}, map[types.NamespacedName][]time.Time{}}
+		c.lives = &podEventIndex{map[string][]corev1.Event{}, map[string][]corev1.Event{}, map[types.NamespacedName][]time.Time{}}
 		for _, e := range c.Events {
 			if strings.HasPrefix(e.InvolvedObject.Name, debugpod.NamePrefix) && e.InvolvedObject.FieldPath == "spec.containers{reader}" {
 				c.lives.debugged[e.Source.Host] = append(c.lives.debugged[e.Source.Host], e)

@@ -15,11 +15,10 @@ func init() {
 	poolRule(policyWhenEmpty, report.PolicyWhenEmpty)
 }
 
-// policyWhenEmpty: the pool gives up only nodes with nothing to move on them,
-// and these have something (Karpenter 1.14,
+// policyWhenEmpty reports a pool that consolidates only empty nodes, and has nodes with pods to move (Karpenter 1.14,
 // pkg/controllers/disruption/consolidation.go: ShouldDisrupt).
 func policyWhenEmpty(p *Pool) []check.Finding {
-	if !p.OnlyEmpty() || p.PodsErr != nil {
+	if !p.ConsolidatesOnlyEmpty() || p.PodsErr != nil {
 		return nil
 	}
 	var busy []string
@@ -35,13 +34,13 @@ func policyWhenEmpty(p *Pool) []check.Finding {
 		fmt.Sprintf("NodePool %s consolidates only empty nodes (consolidationPolicy WhenEmpty), and %d of its %s have pods to move: %s.", p.Object.Name, len(busy), check.Plural(len(p.Members), "node"), scaledown.JoinFirstFew(busy)),
 		p.Field("spec.disruption.consolidationPolicy", string(karpenter.WhenEmpty), "nodes with pods to reschedule are never consolidated, however underutilized"))
 	f.Because = append(f.Because, p.quotes(unconsolidatable, karpenter.PolicyWhenEmpty(p.Object.Name, p.Release.Rules))...)
-	f.Remedies = p.remediesFor(disruption.CheckPolicyWhenEmpty)
+	f.Remedies = p.fixesFor(disruption.CheckPolicyWhenEmpty)
 	f.Headline = fmt.Sprintf("consolidationPolicy is WhenEmpty, and %d of %d nodes run pods", len(busy), len(p.Members))
 	return []check.Finding{f}
 }
 
 func nodePolicyWhenEmpty(n *nodeCase) []check.Finding {
-	if n.pool == nil || !n.State.Managed() || n.going() || !n.pool.OnlyEmpty() || n.PodsErr != nil || disruption.IsEmpty(n.State.Pods, n.Release.Rules) {
+	if n.pool == nil || !n.State.Managed() || n.isLeaving() || !n.pool.ConsolidatesOnlyEmpty() || n.PodsErr != nil || disruption.IsEmpty(n.State.Pods, n.Release.Rules) {
 		return nil
 	}
 	var pods []string
@@ -63,7 +62,7 @@ func nodePolicyWhenEmpty(n *nodeCase) []check.Finding {
 		fmt.Sprintf("%s is not empty, and NodePool %s consolidates only empty nodes (consolidationPolicy WhenEmpty): %s would have to be moved, %s.", n.Title(), n.pool.Object.Name, check.Plural(len(pods), "pod"), scaledown.JoinFirstFew(pods)),
 		n.pool.Field("spec.disruption.consolidationPolicy", string(karpenter.WhenEmpty), "nodes with pods to reschedule are never consolidated, however underutilized"))
 	f.Because = append(append(f.Because, because...), n.events.quote(unconsolidatable, karpenter.PolicyWhenEmpty(n.pool.Object.Name, n.Release.Rules))...)
-	f.Remedies = remediesFor(n, disruption.CheckPolicyWhenEmpty)
+	f.Remedies = fixesFor(n, disruption.CheckPolicyWhenEmpty)
 	f.Headline = "consolidationPolicy is WhenEmpty, and the node runs " + check.Plural(len(pods), "pod")
 	return []check.Finding{f}
 }

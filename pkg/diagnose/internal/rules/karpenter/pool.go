@@ -12,25 +12,24 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// NodePool applies the rules to one pool, and those of nodes to its nodes: what
-// holds of many is told of a few of them and counted for the others. others applies the rules of other
-// packages to a node. ok is false where there is no such pool.
+// NodePool applies the pool rules to one pool, and the node rules to its nodes. A finding that applies to many nodes names a few and counts
+// the others. others applies the rules of other packages to a node. ok is false if there is no such pool.
 func (c *Cluster) NodePool(name string, others func(*scaledown.Node) []check.Finding) (answer scaledown.PoolFindings, ok bool) {
 	pool := c.Karpenter.Pools[name]
 	if pool == nil {
 		return scaledown.PoolFindings{}, false
 	}
 	p := c.poolOf(pool)
-	p.WithoutPods = false
-	NoteNodes(c.Cluster)
+	p.BudgetsOnly = false
+	RecordNodeGaps(c.Cluster)
 	capacity := p.capacityFacts()
 	findings := append(check.Apply(poolRules, p), check.Apply(budgetRules, p)...)
 	nodes := &scaledown.Tally{}
-	findings = p.withUnread(append(findings, p.ofNodes(others, nodes)...))
+	findings = p.withUnreadDataCaveat(append(findings, p.mergedNodeFindings(others, nodes)...))
 	summary, blocking := p.summarize(nodes)
 	answer.Findings = c.capConfidence(findings)
 	answer.Needs = nodes.Needs()
-	answer.PoolResult = scaledown.PoolResult{UID: string(pool.UID), Budgets: []report.NodePoolBudgets{p.BudgetFacts()}, Capacity: capacity, Now: p.Now(), Summary: summary, Blocking: blocking}
+	answer.PoolResult = scaledown.PoolResult{UID: string(pool.UID), Budgets: []report.NodePoolBudgets{p.BudgetFacts()}, Capacity: capacity, Now: p.AllowedNowFigure(), Summary: summary, Blocking: blocking}
 	return answer, true
 }
 
@@ -42,8 +41,8 @@ func (c *Cluster) Settings(name string) []check.Finding {
 	return nil
 }
 
-// withUnread keeps open budgets from standing as an all-clear where what blocks the pool's nodes was not read.
-func (p *Pool) withUnread(findings []check.Finding) []check.Finding {
+// withUnreadDataCaveat keeps open budgets from counting as an all-clear if the data on what blocks the pool's nodes was not read.
+func (p *Pool) withUnreadDataCaveat(findings []check.Finding) []check.Finding {
 	var unread []string
 	var because []report.Evidence
 	for _, list := range []struct {
@@ -56,7 +55,7 @@ func (p *Pool) withUnread(findings []check.Finding) []check.Finding {
 		}
 	}
 	open := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Code == report.BudgetsOpen })
-	if len(unread) == 0 || open < 0 || p.noNodes() {
+	if len(unread) == 0 || open < 0 || p.hasNoNodes() {
 		return findings
 	}
 	findings[open].Cap(report.Likely)
@@ -78,14 +77,14 @@ func (c *Cluster) Budgets(name string) (answer scaledown.PoolFindings, ok bool) 
 		return scaledown.PoolFindings{}, false
 	}
 	p := c.poolOf(pool)
-	p.WithoutPods = true
-	NoteNodes(c.Cluster)
+	p.BudgetsOnly = true
+	RecordNodeGaps(c.Cluster)
 	facts := p.BudgetFacts()
 	facts.Week = p.weekFacts()
 	answer.WeekRemarks = p.weekRemarks()
-	answer.Findings = c.capConfidence(p.withVerdict(append(check.Apply(budgetRules, p), p.expiryOfPool()...)))
+	answer.Findings = c.capConfidence(p.withFileVerdict(append(check.Apply(budgetRules, p), p.poolExpiryFindings()...)))
 	answer.PoolResult = scaledown.PoolResult{UID: string(pool.UID), Budgets: []report.NodePoolBudgets{facts},
-		Timeline: p.Timeline(c.Ahead), Calendar: p.Calendar(c.Ahead), Now: p.Now(), Recent: p.disruptionsFigure(p.recent())}
+		Timeline: p.Timeline(c.Ahead), Calendar: p.Calendar(c.Ahead), Now: p.AllowedNowFigure(), Recent: p.disruptionsFigure(p.recentDisruptions())}
 	return answer, true
 }
 
@@ -106,21 +105,21 @@ func (c *Cluster) poolOf(pool *karpenter.NodePool) *Pool {
 	p.budgets = evaluateBudgets(p)
 	p.clock = viewerClock{at: p.At, zone: c.ClockZone(), chosen: c.Zone != nil, name: c.ZoneName(), offset: scaledown.UTCOffset(c.Cluster)}
 	if question.Wish != nil {
-		p.wish = &zonedWish{Wish: question.Wish, clock: p.clock}
+		p.wish = &requestedWindows{Wish: question.Wish, clock: p.clock}
 	}
 	p.editor = poolEditor{pool: pool, spec: p.Spec, rules: c.Release.Rules, fromFile: c.Stated(pool.Name)}
-	p.corrector = corrector{at: p.At, onlyEmpty: p.OnlyEmpty(), inValues: p.inValues(), wish: p.wish, loadZone: question.LoadZone}
+	p.corrector = corrector{at: p.At, onlyEmpty: p.ConsolidatesOnlyEmpty(), fromHelmValues: p.isFromHelmValues(), wish: p.wish, loadZone: question.LoadZone}
 	c.pools[pool.Name] = p
 	return p
 }
 
-// emptyNode is one that only its budgets keep Karpenter from looking at.
+// emptyNode returns an empty node without blockers of its own, which only the budgets can keep, or "".
 func (p *Pool) emptyNode() string {
 	if p.PodsErr != nil {
 		return ""
 	}
 	for _, node := range p.Members {
-		if nodeCase := p.nodeOf(node); node.Node != nil && node.Managed() && !nodeCase.going() && len(nodeCase.blockers) == 0 && nodeCase.Empty() {
+		if nodeCase := p.nodeOf(node); node.Node != nil && node.Managed() && !nodeCase.isLeaving() && len(nodeCase.blockers) == 0 && nodeCase.Empty() {
 			return node.Name()
 		}
 	}

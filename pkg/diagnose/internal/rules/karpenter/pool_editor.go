@@ -17,8 +17,8 @@ type poolEditor struct {
 	fromFile bool
 }
 
-// set patches one field of the pool's spec.
-func (editor poolEditor) set(value any, path ...string) change.Steps {
+// patchSpec patches one field of the pool's spec.
+func (editor poolEditor) patchSpec(value any, path ...string) change.Steps {
 	return change.MergePatch(change.NodePool(editor.pool.Name), change.Field(change.Field(value, path...), "spec"))
 }
 
@@ -30,8 +30,8 @@ func (editor poolEditor) openEditor() change.Steps {
 	return change.OpenEditor(change.NodePool(editor.pool.Name))
 }
 
-// remedy is the patch for an edit. If there is none, the user gets an editor.
-func (editor poolEditor) remedy(e weekEdit) check.Remedy {
+// patchFix returns the fix with the patch for an edit. If there is no patch, the fix opens an editor.
+func (editor poolEditor) patchFix(e weekEdit) check.Remedy {
 	r := check.Remedy{Summary: e.summary}
 	var err error
 	r.Steps, err = scaledown.BudgetPatch(editor.pool, editor.rules, e.week)
@@ -44,14 +44,14 @@ func (editor poolEditor) remedy(e weekEdit) check.Remedy {
 	return r
 }
 
-// instead is an edit that is offered as an alternative.
-func (editor poolEditor) instead(e weekEdit) check.Remedy {
-	r := editor.remedy(e)
+// alternativeFix is an edit that is offered as an alternative.
+func (editor poolEditor) alternativeFix(e weekEdit) check.Remedy {
+	r := editor.patchFix(e)
 	r.Alternative = true
 	return r
 }
 
-// budgetsAfter are the budgets that a remedy's patch results in, or the present ones without a patch.
+// budgetsAfter returns the budgets after a fix's patch, or the present ones if it has no patch.
 func (editor poolEditor) budgetsAfter(r check.Remedy) budget.Pool {
 	if edits := r.Steps.Edits(); len(edits) > 0 {
 		if patched, err := scaledown.PatchedNodePool(editor.pool, edits[0]); err == nil {

@@ -12,15 +12,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// count adds a node of Karpenter's to the tally of its pool.
-func (n *nodeCase) count(t *scaledown.Tally, found []check.Finding) {
+// addToTally adds a node of Karpenter's to the tally of its pool.
+func (n *nodeCase) addToTally(t *scaledown.Tally, found []check.Finding) {
 	if !n.State.Managed() {
 		return
 	}
 	v := n.summary()
 	cpus := scaledown.CapacityOf(n.State, corev1.ResourceCPU)
 	t.AddNode(v, cpus.AsApproximateFloat64())
-	if n.drifted() && !n.going() {
+	if n.isDrifted() && !n.isLeaving() {
 		t.Drifted++
 	}
 	if n.verdict().drifts { // its blockers will apply to its replacement too
@@ -29,7 +29,7 @@ func (n *nodeCase) count(t *scaledown.Tally, found []check.Finding) {
 	need := slices.IndexFunc(found, func(f check.Finding) bool { return scaledown.IsNeed(f.Code) })
 	switch v.Verdict {
 	case report.FateBlocked:
-		t.AddBlocked(v.Name, n.verdict().causes, v.Unblocked != report.FateNeeded || n.drifted())
+		t.AddBlocked(v.Name, n.verdict().causes, v.Unblocked != report.FateNeeded || n.isDrifted())
 		if need >= 0 && v.Unblocked == report.FateNeeded {
 			t.NoteNeed(v.Name, found[need].Code, needReason(found[need], v))
 		}

@@ -12,16 +12,15 @@ import (
 
 func init() { nodeRule(priceUnknown, report.PriceUnknown) }
 
-// priceUnknown: what the node costs is told by nothing, so neither its savings
-// nor its place in the order can be computed.
+// priceUnknown reports a node without a known price, so that neither its saving nor its rank among the candidates can be computed.
 func priceUnknown(n *nodeCase) []check.Finding {
-	if !n.weighs() {
+	if !n.priceMatters() {
 		return nil
 	}
 	if _, known := n.Karpenter.Price(n.State); known {
 		return nil
 	}
-	if _, judged := n.lastVerdict(); judged {
+	if _, judged := n.lastVerdictEvent(); judged {
 		return nil // Karpenter, which knows the prices, has said what came of them
 	}
 	what := "the savings from removing it, its rank among candidates and whether another type is cheaper"

@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// totals are what moves of each pool are measured against.
+// totals returns each pool's totals, against which the Balanced policy scores a consolidation.
 func (c *Cluster) totals() map[string]disruption.Totals {
 	if c.poolTotals == nil {
 		c.poolTotals = c.Karpenter.Totals(c.Karpenter.Candidates(disruption.Graceful, c.At))
@@ -17,14 +17,14 @@ func (c *Cluster) totals() map[string]disruption.Totals {
 	return c.poolTotals
 }
 
-// savings is what the node costs an hour, in words and as evidence. ok is false
+// costText is what the node costs an hour, in words and as evidence. ok is false
 // where its price is not known.
-func (n *nodeCase) savings() (text string, proof []report.Evidence, ok bool) {
+func (n *nodeCase) costText() (text string, proof []report.Evidence, ok bool) {
 	cost, ok := n.Karpenter.Price(n.State)
 	if !ok {
 		return "", nil, false
 	}
-	return fmt.Sprintf("$%s an hour, $%.2f in 730 hours", dollars(cost), cost*730), []report.Evidence{scaledown.PriceEvidence(n.Node)}, true
+	return fmt.Sprintf("$%s an hour, $%.2f in 730 hours", formatDollars(cost), cost*730), []report.Evidence{scaledown.PriceEvidence(n.Node)}, true
 }
 
-func dollars(v float64) string { return strconv.FormatFloat(v, 'f', -1, 64) }
+func formatDollars(v float64) string { return strconv.FormatFloat(v, 'f', -1, 64) }

@@ -19,19 +19,16 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// patience is within how long Karpenter acts on a node that nothing keeps: it
-// looks anew after 5 min at the latest, tries several nodes for 1 min and single
-// ones for 3, and waits 15 s before it acts (Karpenter 1.14,
-// pkg/controllers/disruption).
-const patience = 10 * time.Minute
+// maxReactionTime is how long Karpenter may take to act on a node without blockers. It checks again within 5 minutes, tries multi-node
+// consolidation for 1 minute and single nodes for 3, and waits 15s before it acts (Karpenter 1.14, pkg/controllers/disruption).
+const maxReactionTime = 10 * time.Minute
 
-// probablyRemovable: nothing known keeps the node, and its pods, if it has any,
-// have places by a plan. It is never more than likely: Karpenter takes its pods
-// and targets in its own order, and keeps nominations in its memory.
+// probablyRemovable reports a node without a known blocker whose pods, if any, fit elsewhere in the simulation. It is at most Likely,
+// because Karpenter orders pods and destinations in its own way, and keeps nominations in memory.
 func (n *nodeCase) probablyRemovable() check.Finding {
 	s, _ := n.pool.budgets.stateOf(n.disruptionReason())
-	leaves := fmt.Sprintf("the disruption budgets of NodePool %s allow %s for %s", n.pool.Object.Name, Amount(RemainingOf(s)), s.Reason)
-	c := n.contradicted()
+	leaves := fmt.Sprintf("the disruption budgets of NodePool %s allow %s for %s", n.pool.Object.Name, FormatAmount(RemainingOf(s)), s.Reason)
+	c := n.evidenceAgainstRemoval()
 	but := c.clause
 	because := c.because
 	var summary, headline, outlook, sum string
@@ -39,27 +36,27 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 		headline = "the node is empty and has no known blocker"
 		outlook = "the node is empty"
 		empty := "it is empty, with no pod to move"
-		if cheap, proof := costNothing(n.State.Pods, n.Release.Rules); cheap > 0 {
+		if cheap, proof := podsWithoutEvictionCost(n.State.Pods, n.Release.Rules); cheap > 0 {
 			empty = fmt.Sprintf("Karpenter treats it as empty, because evicting its %s has no disruption cost, and does not simulate rescheduling", check.Plural(cheap, "pod"))
 			because = append(proof, because...)
 		}
 		summary = fmt.Sprintf("No known blocker applies to %s: %s, and %s, so Karpenter will probably remove it%s.", lowerTitle(n), empty, leaves, but)
 	} else {
 		var plan string
-		outlook, plan = planText(n.outcome(), n.mergedWith())
+		outlook, plan = planText(n.simulatedVerdict(), n.multiNodeCommand())
 		headline = check.Headline("no known blocker, and " + outlook)
 		summary = fmt.Sprintf("No known blocker applies to %s: in the simulation %s, and %s, so Karpenter will probably consolidate it, alone or with other nodes%s.", lowerTitle(n), plan, leaves, but)
-		proof, room := scaledown.MovesEvidence(n.outcome().Moves)
+		proof, room := scaledown.MovesEvidence(n.simulatedVerdict().Moves)
 		because = append(proof, because...)
 		sum = room
 	}
 	because = append(because, n.pool.BudgetEvidence(s.Allowance.DecidedBy, "decides for "+string(s.Reason))...)
-	because = append(because, n.clockEvidence())
-	if sticks, proof := drainSticks(n.Karpenter, n.State, n.At); sticks != "" {
+	because = append(because, n.timerEvidence())
+	if sticks, proof := drainBlockedBySeveralPDBs(n.Karpenter, n.State, n.At); sticks != "" {
 		summary = strings.TrimSuffix(summary, ".") + sticks + "."
 		because = append(because, proof...)
 	}
-	text, priced, known := n.savings()
+	text, priced, known := n.costText()
 	if known {
 		because = append(because, priced...)
 		summary = strings.TrimSuffix(summary, ".") + "; it costs " + text + "."
@@ -68,14 +65,14 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 	f.Headline = headline
 	f.Arithmetic = sum
 	f.Reason = report.Reason(s.Reason)
-	if v := n.outcome(); v.Priced {
+	if v := n.simulatedVerdict(); v.Priced {
 		f.Figures = []report.Figure{{Name: "saving", Text: scaledown.FormatMonthlyCost(v.Saving) + " (simulated)"}}
 		if v.Replacement != nil {
-			f.Arithmetic = scaledown.JoinSentences(fmt.Sprintf("$%s - $%s = $%s an hour.", dollars(scaledown.Rounded(v.Saving+v.Replacement.Price)), dollars(v.Replacement.Price), dollars(scaledown.Rounded(v.Saving))), sum)
+			f.Arithmetic = scaledown.JoinSentences(fmt.Sprintf("$%s - $%s = $%s an hour.", formatDollars(scaledown.Rounded(v.Saving+v.Replacement.Price)), formatDollars(v.Replacement.Price), formatDollars(scaledown.Rounded(v.Saving))), sum)
 		}
 	}
-	if empty := n.staysAfter(); empty != nil {
-		n.describeStaysAfter(&f, empty)
+	if empty := n.requiredEmptyNode(); empty != nil {
+		n.describeNeedsEmptyNode(&f, empty)
 		return f
 	}
 	if s := n.Settlement(); !n.Empty() && s.Complete() && len(s.Doubts) == 0 && !s.Removed(n.State.Name()) && len(s.Commands) > 0 {
@@ -90,8 +87,8 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 	return f
 }
 
-// describeStaysAfter is for a node that Karpenter would remove alone, but only by using an empty node that it removes before.
-func (n *nodeCase) describeStaysAfter(f *check.Finding, empty *disruption.Node) {
+// describeNeedsEmptyNode describes a node whose pods fit only on an empty node that Karpenter removes first.
+func (n *nodeCase) describeNeedsEmptyNode(f *check.Finding, empty *disruption.Node) {
 	f.Cap(report.Possible)
 	f.Title = "Removable, but likely to stay"
 	f.Reason = "NeedsEmptyNode"
@@ -102,7 +99,7 @@ func (n *nodeCase) describeStaysAfter(f *check.Finding, empty *disruption.Node) 
 		then = fmt.Sprintf("Afterwards pod %s fits on no other node (%s).", scaledown.PodName(rest.Need.Pod), scaledown.ConstraintName(rest.Need.Constraint))
 	}
 	f.Summary = fmt.Sprintf("No known blocker applies to %s, and its pods fit elsewhere (%s), but only by using %s, which is empty and is removed first. %s",
-		lowerTitle(n), scaledown.MovesText(n.outcome().Moves), empty.Name(), then)
+		lowerTitle(n), scaledown.MovesText(n.simulatedVerdict().Moves), empty.Name(), then)
 	f.Figures = []report.Figure{report.FigureCause.Row("Karpenter removes empty nodes before it consolidates others. " + then)}
 	f.Arithmetic = ""
 	f.Remedies = []check.Remedy{check.NoChange("Karpenter removes the empty node instead.")}
@@ -126,10 +123,9 @@ func planText(v *placement.Verdict, merged *placement.Command) (brief, clause st
 		fmt.Sprintf("%s (%s)", check.Verb(pods, "its pod fits on another node", fmt.Sprintf("its %d pods fit on other nodes", pods)), scaledown.MovesText(v.Moves))
 }
 
-// drainSticks: a version that knows no rule of several budgets on one pod chooses
-// the node, and the eviction API then refuses the pod (Kubernetes 1.37,
-// pkg/registry/core/pod/storage/eviction.go).
-func drainSticks(evictions disruption.Cluster, node *disruption.Node, at time.Time) (text string, because []report.Evidence) {
+// drainBlockedBySeveralPDBs explains that a Karpenter version without the check for several PodDisruptionBudgets on one pod chooses the
+// node, and that the eviction API then rejects the pod (Kubernetes 1.37, pkg/registry/core/pod/storage/eviction.go).
+func drainBlockedBySeveralPDBs(evictions disruption.Cluster, node *disruption.Node, at time.Time) (text string, because []report.Evidence) {
 	evictions.Rules.SeveralPDBsBlock = true
 	var pods []string
 	for _, b := range evictions.PodBlockers(node, at) {
@@ -156,10 +152,10 @@ func drainSticks(evictions disruption.Cluster, node *disruption.Node, at time.Ti
 	return fmt.Sprintf("; its drain may then wait %s, because more than one PodDisruptionBudget selects %s, which the eviction API rejects", ends, scaledown.JoinFirstFew(pods)), because
 }
 
-// costNothing counts the pods of an empty node that would have to be moved if
+// podsWithoutEvictionCost counts the pods of an empty node that would have to be moved if
 // their eviction cost anything (Karpenter 1.14, pkg/utils/disruption:
 // EvictionCost).
-func costNothing(onNode []*corev1.Pod, rules karpenter.Rules) (pods int, because []report.Evidence) {
+func podsWithoutEvictionCost(onNode []*corev1.Pod, rules karpenter.Rules) (pods int, because []report.Evidence) {
 	for _, p := range onNode {
 		if !disruption.IsReschedulable(p) {
 			continue
@@ -182,19 +178,19 @@ func costNothing(onNode []*corev1.Pod, rules karpenter.Rules) (pods int, because
 	return pods, because
 }
 
-// contradiction is what speaks against the removal of a node that nothing blocks. It has a headline if the removal is not imminent.
+// contradiction is the evidence against the removal of a node that nothing blocks. It has a headline if the removal is not imminent.
 type contradiction struct {
 	confidence       report.Confidence
 	clause, headline string
 	because          []report.Evidence
 }
 
-func (n *nodeCase) contradicted() contradiction {
+func (n *nodeCase) evidenceAgainstRemoval() contradiction {
 	c := contradiction{confidence: report.Likely}
 	if n.EventsErr != nil {
 		c.confidence = report.Possible
 	}
-	if e, ok := n.LastEvent(consolidates); ok && e.Reason == "ConsolidationRejected" && n.At.Sub(facts.LastSeen(e)) <= patience {
+	if e, ok := n.LastEvent(consolidates); ok && e.Reason == "ConsolidationRejected" && n.At.Sub(facts.LastSeen(e)) <= maxReactionTime {
 		c.confidence = report.Possible
 		c.headline = "no known blocker, but Karpenter abandoned its last attempt"
 		c.because = append(c.because, n.EventEvidence(e, "Karpenter abandoned a consolidation before acting, and recomputes it in later passes"))
@@ -205,7 +201,7 @@ func (n *nodeCase) contradicted() contradiction {
 	ends := n.timer().Ends
 	condition := n.State.NodeClaim.Condition(karpenter.ConditionConsolidatable)
 	since := Later(ends, n.LastChange().At)
-	e, refused := n.events.refused(since, n.Empty())
+	e, refused := n.events.currentBlockerEvent(since, n.Empty())
 	switch {
 	case refused:
 		c.because = append(c.because, n.EventEvidence(e, "the objects do not show this blocker, or it has since cleared"))
@@ -214,7 +210,7 @@ func (n *nodeCase) contradicted() contradiction {
 	case (condition == nil || condition.Status != metav1.ConditionTrue) && n.At.Sub(ends) >= time.Minute:
 		c.clause = fmt.Sprintf(", once it sets the Consolidatable condition, which is missing although consolidateAfter elapsed at %s", check.UTC(ends))
 		c.headline = "no known blocker, but Karpenter has not marked the node Consolidatable"
-	case n.At.Sub(since) > patience && n.pool.budgets.openThroughout(n.disruptionReason(), n.At.Add(-patience), n.At):
+	case n.At.Sub(since) > maxReactionTime && n.pool.budgets.openThroughout(n.disruptionReason(), n.At.Add(-maxReactionTime), n.At):
 		c.clause = fmt.Sprintf("; but Karpenter has not acted since %s (for %s) although it retries every 5m, so there may be another blocker", check.UTC(since), scaledown.FormatDuration(n.At.Sub(since)))
 		c.headline = "no known blocker, but Karpenter has not acted for " + scaledown.FormatDuration(n.At.Sub(since).Truncate(time.Minute))
 	default:
@@ -224,10 +220,9 @@ func (n *nodeCase) contradicted() contradiction {
 	return c
 }
 
-// refused is Karpenter's last event that something keeps the node, if nothing
-// that counts has changed since, and it is not so old that it would have been
-// said again.
-func (events nodeEvents) refused(lastChange time.Time, empty bool) (corev1.Event, bool) {
+// currentBlockerEvent returns Karpenter's last event that something keeps the node, if nothing relevant has changed since, and it is not so
+// old that Karpenter would have repeated it.
+func (events nodeEvents) currentBlockerEvent(lastChange time.Time, empty bool) (corev1.Event, bool) {
 	nominated := karpenter.BlockedEvent(karpenter.Nominated, events.rules)
 	// These speak of what repair or drift cannot do, and of nothing that keeps a node from consolidation.
 	others := []string{nominated, karpenter.DoNotRepair, karpenter.EndlessRepair, karpenter.StaticAtLimit}
@@ -237,9 +232,9 @@ func (events nodeEvents) refused(lastChange time.Time, empty bool) (corev1.Event
 	if !ok || facts.LastSeen(e).Before(lastChange) {
 		return corev1.Event{}, false
 	}
-	age := freshEvent
+	age := maxEventAge
 	if e.Reason == unconsolidatable {
-		age = repeated
+		age = verdictRepeatInterval
 	}
 	if empty && e.Reason == unconsolidatable {
 		return corev1.Event{}, false // it spoke of pods that are gone
@@ -247,8 +242,8 @@ func (events nodeEvents) refused(lastChange time.Time, empty bool) (corev1.Event
 	return e, events.at.Sub(facts.LastSeen(e)) <= age
 }
 
-// clockEvidence is when the node became consolidatable.
-func (n *nodeCase) clockEvidence() report.Evidence {
+// timerEvidence shows when the node became consolidatable.
+func (n *nodeCase) timerEvidence() report.Evidence {
 	timer := n.timer()
 	e := n.claimField("status.lastPodEventTime", check.UTC(timer.Start), "")
 	if !timer.LastPodEvent {

@@ -15,14 +15,12 @@ import (
 
 func init() { nodeRule(repairIgnoresBudget, report.RepairIgnoresBudget) }
 
-// repairIgnoresBudget: an unhealthy node is replaced after a time, without
-// asking budgets or sparing pods, unless too many of its pool are unhealthy
-// (Karpenter 1.6 to 1.14, pkg/controllers/node/health, and later with the flag
-// --legacy-node-repair). The policies are the provider's, and the feature gate is
-// off unless set.
+// repairIgnoresBudget reports an unhealthy node that is replaced after a time, regardless of budgets and pod protections, unless too many
+// nodes of its pool are unhealthy (Karpenter 1.6 to 1.14, pkg/controllers/node/health, and later with the flag --legacy-node-repair). The
+// policies are the provider's, and the feature gate is off by default.
 func repairIgnoresBudget(n *nodeCase) []check.Finding {
 	rules := n.Release.Rules
-	if !n.State.Managed() || n.State.Node == nil || n.going() || rules.RepairByMethod || !rules.Has(support.RepairPolicies) {
+	if !n.State.Managed() || n.State.Node == nil || n.isLeaving() || rules.RepairByMethod || !rules.Has(support.RepairPolicies) {
 		return nil
 	}
 	if !strings.HasPrefix(n.State.Node.Spec.ProviderID, "aws://") {
@@ -40,7 +38,7 @@ func repairIgnoresBudget(n *nodeCase) []check.Finding {
 	if_ := ""
 	if !known {
 		confidence = report.Possible
-		if_ = repairUnknown(n.Gaps)
+		if_ = recordRepairGateGap(n.Gaps)
 	}
 	pool, _ := n.State.NodePool()
 	breaker := disruption.BreakerOf(pool, n.nodesOf[pool], disruption.AWSRepairPolicies)
@@ -67,9 +65,8 @@ func repairIgnoresBudget(n *nodeCase) []check.Finding {
 	return []check.Finding{f}
 }
 
-// repairUnknown notes that nothing tells whether Karpenter repairs nodes, and
-// puts that as a condition.
-func repairUnknown(gaps *gap.Log) string {
+// recordRepairGateGap records that it is unknown whether node repair is enabled, and returns that as a condition for a sentence.
+func recordRepairGateGap(gaps *gap.Log) string {
 	gaps.AddText("feature gates of Karpenter", "no FEATURE_GATES in the controller's pods or Deployment", "whether unhealthy nodes are repaired is not known", "collect Karpenter's Deployment")
 	return " if the NodeRepair feature gate is enabled, which is not known (off by default)"
 }

@@ -15,10 +15,9 @@ import (
 
 func init() { nodeRule(repairQueued, report.RepairQueued) }
 
-// repairQueued: an unhealthy node is repaired by the first method of a pass, which
-// asks the budgets for Unhealthy and starts a replacement before it empties the
-// node (Karpenter 1.15, pkg/controllers/disruption/repair.go). The policies are
-// the provider's, and the feature gate is off unless set.
+// repairQueued reports an unhealthy node that is repaired by the first disruption method of a pass. That method respects the budgets for
+// Unhealthy, and launches a replacement before it drains the node (Karpenter 1.15, pkg/controllers/disruption/repair.go). The policies are
+// the provider's, and the feature gate is off by default.
 func repairQueued(n *nodeCase) []check.Finding {
 	repairs := n.Release.Rules.RepairByMethod && !n.Release.Rules.NoRepair
 	if !repairs || !n.inService() || n.State.Rebooting() {
@@ -36,13 +35,13 @@ func repairQueued(n *nodeCase) []check.Finding {
 	condition := ""
 	if !known {
 		confidence = report.Possible
-		condition = repairUnknown(n.Gaps)
+		condition = recordRepairGateGap(n.Gaps)
 	}
 	when := "due for repair at " + check.UTC(plan.At)
 	if !plan.At.After(n.At) {
 		when = "due for repair since " + check.UTC(plan.At)
 	}
-	held := n.repairHeld(plan)
+	held := n.firstRepairBlocker(plan)
 	f := check.NewFinding(report.RepairQueued, confidence, n.Subject(),
 		fmt.Sprintf("%s is unhealthy (%s %s since %s) and %s%s: %s; %s.", n.Title(), plan.Policy.Type, plan.Policy.Status, check.UTC(plan.Since), when, condition, repairText(plan), held.text),
 		n.Field(fmt.Sprintf("status.conditions[%s]", plan.Policy.Type), string(plan.Policy.Status), "since "+check.UTC(plan.Since)))
@@ -50,7 +49,7 @@ func repairQueued(n *nodeCase) []check.Finding {
 		f.Because = append(f.Because, proof)
 	}
 	f.Because = append(f.Because, held.because...)
-	f.Arithmetic = fmt.Sprintf("%s + %s (policy of the AWS provider) = %s%s", check.UTC(plan.Since), scaledown.FormatDuration(plan.Policy.Toleration), check.UTC(plan.At), held.sum)
+	f.Arithmetic = fmt.Sprintf("%s + %s (policy of the AWS provider) = %s%s", check.UTC(plan.Since), scaledown.FormatDuration(plan.Policy.Toleration), check.UTC(plan.At), held.arithmetic)
 	f.Headline = fmt.Sprintf("%s=%s since %s and queued for repair", plan.Policy.Type, plan.Policy.Status, n.Clock(plan.Since))
 	f.Key = string(plan.Policy.Type)
 	switch {
@@ -58,14 +57,14 @@ func repairQueued(n *nodeCase) []check.Finding {
 		f.Reason = held.reason
 		f.Headline = fmt.Sprintf("%s=%s, but repair is blocked: %s", plan.Policy.Type, plan.Policy.Status, held.headline)
 		f.State = "stays"
-		f.Remedies = held.remedies
+		f.Remedies = held.fixes
 	case !known:
 		f.Headline = fmt.Sprintf("%s=%s since %s; repaired only if NodeRepair is enabled", plan.Policy.Type, plan.Policy.Status, n.Clock(plan.Since))
 	}
 	return []check.Finding{f}
 }
 
-// repairText is how the node is repaired, and what becomes of its pods.
+// repairText says how the node is repaired, and what happens to its pods.
 func repairText(plan disruption.RepairPlan) string {
 	ends := "with no time limit"
 	after := ""
@@ -79,17 +78,16 @@ func repairText(plan disruption.RepairPlan) string {
 	return "Karpenter launches a replacement if the pods need one, then evicts them, respecting PodDisruptionBudgets, " + ends + after
 }
 
-// held is what keeps a node from its repair: in a sentence, and as a headline.
-// Its reason is "" where nothing does.
-type held struct {
-	text, headline, sum string
-	because             []report.Evidence
-	reason              report.Reason
-	remedies            []check.Remedy
+// repairBlocker is what prevents a node's repair, as a sentence and as a headline. Its reason is "" if nothing does.
+type repairBlocker struct {
+	text, headline, arithmetic string
+	because                    []report.Evidence
+	reason                     report.Reason
+	fixes                      []check.Remedy
 }
 
-// repairHeld names the first thing that keeps the node when it is due.
-func (n *nodeCase) repairHeld(plan disruption.RepairPlan) held {
+// firstRepairBlocker returns the first thing that prevents the repair when it is due.
+func (n *nodeCase) firstRepairBlocker(plan disruption.RepairPlan) repairBlocker {
 	when := Later(n.At, plan.At)
 	candidate, blocker := n.Karpenter.Candidate(n.State, disruption.Repairing, when)
 	if blocker == nil {
@@ -99,70 +97,70 @@ func (n *nodeCase) repairHeld(plan disruption.RepairPlan) held {
 	}
 	if blocker != nil && blocker.Check == disruption.CheckDoNotRepair {
 		key := karpenter.DoNotRepairAnnotation
-		return held{text: "but the annotation " + key + " on the node blocks repair", reason: "DoNotRepair", headline: "do-not-repair annotation",
-			because:  append([]report.Evidence{n.Field("metadata.annotations["+key+"]", "true", "blocks repair regardless of disruption budgets")}, n.events.quote(disruptionBlocked, karpenter.DoNotRepair)...),
-			remedies: []check.Remedy{{Summary: "Remove the annotation once you no longer need to preserve the node.", Steps: change.RemoveAnnotation(change.Node(n.State.Node.Name), key)}}}
+		return repairBlocker{text: "but the annotation " + key + " on the node blocks repair", reason: "DoNotRepair", headline: "do-not-repair annotation",
+			because: append([]report.Evidence{n.Field("metadata.annotations["+key+"]", "true", "blocks repair regardless of disruption budgets")}, n.events.quote(disruptionBlocked, karpenter.DoNotRepair)...),
+			fixes:   []check.Remedy{{Summary: "Remove the annotation once you no longer need to preserve the node.", Steps: change.RemoveAnnotation(change.Node(n.State.Node.Name), key)}}}
 	}
 	poolUnread := blocker != nil && blocker.Check == disruption.CheckNodePoolNotFound && n.PoolsErr != nil
 	if blocker != nil && !poolUnread {
-		return held{text: "but another blocker must clear first (" + check.Truncate(blocker.Text, 200) + ")", reason: "Blocked", headline: check.Truncate(blocker.Text, 60)}
+		return repairBlocker{text: "but another blocker must clear first (" + check.Truncate(blocker.Text, 200) + ")", reason: "Blocked", headline: check.Truncate(blocker.Text, 60)}
 	}
 	if n.pool == nil || !n.pool.NodesKnown() {
-		return held{text: "whether the disruption budgets and other nodes allow the repair is not known"}
+		return repairBlocker{text: "whether the disruption budgets and other nodes allow the repair is not known"}
 	}
-	if h, closed := n.repairStopped(); closed {
-		return h
+	if b, closed := n.tooManyUnhealthyBlocker(); closed {
+		return b
 	}
 	if n.State.Initialized() {
-		if h, closed := repairBudgets(n.pool, n.At); closed {
-			return h
+		if b, closed := repairBudgetBlocker(n.pool, n.At); closed {
+			return b
 		}
 	}
 	if limit := n.pool.reachedNodeLimit(); limit != nil {
 		if on, _, _ := n.FeatureGate(karpenter.GateTerminateFirstRepair); on && !plan.Reboot && canLaunch(n.pool.Object) {
-			return held{text: fmt.Sprintf("its NodePool is at its limit of %s, so the node is terminated before its replacement launches", limit.text())}
+			return repairBlocker{text: fmt.Sprintf("its NodePool is at its limit of %s, so the node is terminated before its replacement launches", limit.text())}
 		} else if !plan.Reboot {
-			return held{text: fmt.Sprintf("but its NodePool is at its limit of %s, so no replacement can be launched", limit.text()), reason: "NodeLimitReached", headline: "spec.limits.nodes reached",
-				because: limit.evidence(n.pool, n.events), remedies: limit.raise(n.pool.editor)}
+			return repairBlocker{text: fmt.Sprintf("but its NodePool is at its limit of %s, so no replacement can be launched", limit.text()), reason: "NodeLimitReached", headline: "spec.limits.nodes reached",
+				because: limit.evidence(n.pool, n.events), fixes: limit.raiseFixes(n.pool.editor)}
 		}
 	}
-	return held{text: "no known blocker applies: Karpenter repairs one node per pass, longest waiting first"}
+	return repairBlocker{text: "no known blocker applies: Karpenter repairs one node per pass, longest waiting first"}
 }
 
-// repairStopped: too many nodes of the pool are unhealthy at once, which looks
-// like a fault that new nodes would have too.
-func (n *nodeCase) repairStopped() (held, bool) {
+// tooManyUnhealthyBlocker reports that too many nodes of the pool are unhealthy at once, which suggests a fault that new nodes would have
+// too.
+func (n *nodeCase) tooManyUnhealthyBlocker() (repairBlocker, bool) {
 	pool := n.pool.Object.Name
 	breaker := disruption.BreakerOf(pool, n.nodesOf[pool], n.Karpenter.RepairPolicies)
 	sum := fmt.Sprintf("; ceil(20%% of %d nodes) = %d may be unhealthy, %d are", breaker.Nodes, breaker.Allowed, breaker.Unhealthy)
 	if !breaker.Open() {
-		return held{}, false
+		return repairBlocker{}, false
 	}
-	return held{sum: sum, reason: "TooManyUnhealthy", headline: "too many unhealthy nodes", because: n.events.quote("NodeRepairBlocked", karpenter.RepairStopped(pool)),
-		text:     fmt.Sprintf("but Karpenter pauses repair while more than 20%% of a NodePool is unhealthy: %d of %s are, and %d may be", breaker.Unhealthy, check.Plural(breaker.Nodes, "node"), breaker.Allowed),
-		remedies: []check.Remedy{{Summary: "Find the common cause of the unhealthy nodes. To replace a single node, delete its NodeClaim.", Steps: change.Delete(change.NodeClaim(n.State.NodeClaim.Name)), Cautions: report.Warn(report.CautionAvailability, "No replacement is launched first.")}}}, true
+	return repairBlocker{arithmetic: sum, reason: "TooManyUnhealthy", headline: "too many unhealthy nodes", because: n.events.quote("NodeRepairBlocked", karpenter.RepairStopped(pool)),
+		text:  fmt.Sprintf("but Karpenter pauses repair while more than 20%% of a NodePool is unhealthy: %d of %s are, and %d may be", breaker.Unhealthy, check.Plural(breaker.Nodes, "node"), breaker.Allowed),
+		fixes: []check.Remedy{{Summary: "Find the common cause of the unhealthy nodes. To replace a single node, delete its NodeClaim.", Steps: change.Delete(change.NodeClaim(n.State.NodeClaim.Name)), Cautions: report.Warn(report.CautionAvailability, "No replacement is launched first.")}}}, true
 }
 
-// repairBudgets: the pool's budgets leave nothing for Unhealthy.
-func repairBudgets(pool *Pool, now time.Time) (held, bool) {
+// repairBudgetBlocker reports that the pool's budgets allow nothing for Unhealthy.
+func repairBudgetBlocker(pool *Pool, now time.Time) (repairBlocker, bool) {
 	s, _ := pool.budgets.stateOf(karpenter.Unhealthy)
 	if RemainingOf(s) > 0 {
-		return held{}, false
+		return repairBlocker{}, false
 	}
-	h := held{reason: "BudgetExhausted", headline: "0 allowed disruptions", because: pool.BudgetEvidence(s.Allowance.DecidedBy, "decides for "+string(karpenter.Unhealthy)),
-		sum:      fmt.Sprintf("; budgets for Unhealthy: %s allowed of %s, %d consumed", allowed(s.Allowance.Allowed), check.Plural(s.Usage.Total, "node"), len(s.Usage.Consumers)),
-		remedies: []check.Remedy{{Summary: "Check the NodePool's allowed disruptions and when they change.", Steps: change.Plugin("budgets", pool.Object.Name)}}}
+	blocker := repairBlocker{reason: "BudgetExhausted", headline: "0 allowed disruptions", because: pool.BudgetEvidence(s.Allowance.DecidedBy, "decides for "+string(karpenter.Unhealthy)),
+		arithmetic: fmt.Sprintf("; budgets for Unhealthy: %s allowed of %s, %d consumed", formatAllowed(s.Allowance.Allowed), check.Plural(s.Usage.Total, "node"), len(s.Usage.Consumers)),
+		fixes:      []check.Remedy{{Summary: "Check the NodePool's allowed disruptions and when they change.", Steps: change.Plugin("budgets", pool.Object.Name)}}}
 	until := " at all times"
 	if at, ok := pool.Spec.NextChange(karpenter.Unhealthy, s.Usage.Total, now); ok {
 		until = " until " + check.UTC(at)
 	}
 	switch {
 	case s.Allowance.Err != nil:
-		h.text = "but its disruption budgets are invalid, which allows 0"
+		blocker.text = "but its disruption budgets are invalid, which allows 0"
 	case s.Allowance.Allowed == 0:
-		h.text = "but the budgets allow 0 for Unhealthy" + until
+		blocker.text = "but the budgets allow 0 for Unhealthy" + until
 	default:
-		h.text = fmt.Sprintf("but the budget of %s for Unhealthy is used up by disruptions in progress", check.Plural(s.Allowance.Allowed, "node"))
+		blocker.text = fmt.Sprintf("but the budget of %s for Unhealthy is used up by disruptions in progress", check.Plural(s.Allowance.Allowed, "node"))
 	}
-	return h, true
+	return blocker, true
 }

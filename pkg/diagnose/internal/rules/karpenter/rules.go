@@ -20,7 +20,7 @@ var (
 	budgetRule = check.Registry(&budgetRules)
 )
 
-// Codes are those that the registered rules can give, each once.
+// Codes returns the finding codes of the registered rules, each once.
 func Codes() []report.Code {
 	var out []report.Code
 	for _, r := range nodeRules {

@@ -18,12 +18,10 @@ import (
 
 func init() { nodeRule(severalPDBs, report.SeveralPDBs) }
 
-// severalPDBs: the eviction API refuses a pod that more than one
-// PodDisruptionBudget selects, whatever they allow, and so Karpenter takes it
-// for one that cannot go (Karpenter 1.14, pkg/utils/pdb/pdb.go; 1.6 and before
-// have no such rule).
+// severalPDBs reports pods that more than one PodDisruptionBudget selects. The eviction API rejects them whatever the budgets allow, so
+// Karpenter treats them as blockers (Karpenter 1.14, pkg/utils/pdb/pdb.go; 1.6 and earlier have no such check).
 func severalPDBs(n *nodeCase) []check.Finding {
-	blockers := n.blocked(disruption.CheckSeveralPDBs)
+	blockers := n.blockersOf(disruption.CheckSeveralPDBs)
 	if len(blockers) == 0 {
 		return nil
 	}
@@ -59,7 +57,7 @@ func severalPDBs(n *nodeCase) []check.Finding {
 	f := check.NewFinding(report.SeveralPDBs, report.Proven, n.Subject(),
 		fmt.Sprintf("%s is blocked by pods that more than one PodDisruptionBudget selects; the eviction API always rejects such pods: %s.", n.Title(), scaledown.JoinFirstFew(texts)), because...)
 	f.Because = append(f.Because, n.blockedEvent("multiple PDBs")...)
-	f.Remedies = append(remediesFor(n, disruption.CheckSeveralPDBs, pods...), remedies...)
+	f.Remedies = append(fixesFor(n, disruption.CheckSeveralPDBs, pods...), remedies...)
 	f.Key = overlappingPDBs(blockers)
 	f.Headline = scaledown.PodsClause(held, "has", "have") + " multiple PodDisruptionBudgets and cannot be evicted"
 	return []check.Finding{f}

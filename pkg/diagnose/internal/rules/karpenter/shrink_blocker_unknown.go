@@ -21,8 +21,8 @@ func (n *nodeCase) shrinkBlockerUnknown(doubts []doubt) check.Finding {
 	for _, d := range doubts {
 		texts = append(texts, d.text)
 		because = append(because, d.evidence...)
-		if d.sum != "" {
-			sums = append(sums, d.sum)
+		if d.arithmetic != "" {
+			sums = append(sums, d.arithmetic)
 		}
 		if d.headline != "" && len(doubts) == 1 {
 			confidence = report.Likely

@@ -17,7 +17,7 @@ func init() {
 // consolidated; only spec.replicas shrinks it (Karpenter 1.14,
 // pkg/controllers/static).
 func staticNodePool(p *Pool) []check.Finding {
-	if !p.Static() {
+	if !p.IsStatic() {
 		return nil
 	}
 	s := disruption.StaticOf(p.Object, p.nodesOf[p.Object.Name])
@@ -35,7 +35,7 @@ func staticNodePool(p *Pool) []check.Finding {
 	fewer := max(s.Replicas-1, 0)
 	r := check.Remedy{
 		Summary:  fmt.Sprintf("Lower spec.replicas to %d to remove one node.", fewer),
-		Steps:    p.editor.set(fewer, "replicas"),
+		Steps:    p.editor.patchSpec(fewer, "replicas"),
 		Cautions: report.Warn(report.CautionAvailability, "Karpenter picks the surplus nodes and deletes them immediately, regardless of disruption budgets."),
 	}
 	if p.ClaimsErr == nil {

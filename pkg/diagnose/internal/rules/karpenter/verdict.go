@@ -11,8 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// verdictCodes close the findings on a node of Karpenter's that no other
-// finding says what keeps. A node gets one of them at most.
+// verdictCodes are the codes of the verdict on a Karpenter node that no other finding explains. A node gets at most one of them.
 var verdictCodes = []report.Code{report.ConsolidationRecheckDue, report.ProbablyRemovable, report.ShrinkBlockerUnknown}
 
 // verdict is what Karpenter does with one node, alone and now. It follows from the objects and the simulator; the findings describe it.
@@ -33,8 +32,10 @@ func (v *verdict) removable() bool {
 	return !v.kept && len(v.doubts) == 0 && v.fate != report.FateLeaving
 }
 
-// aboutToGo reports whether consolidation removes the node, so that a budget for Drifted does not matter.
-func (n *nodeCase) aboutToGo() bool { return n.verdict().removable() && n.staysAfter() == nil }
+// willBeConsolidated reports whether consolidation removes the node, so that a budget for Drifted does not matter.
+func (n *nodeCase) willBeConsolidated() bool {
+	return n.verdict().removable() && n.requiredEmptyNode() == nil
+}
 
 // verdict is computed once.
 func (n *nodeCase) verdict() *verdict {
@@ -47,21 +48,21 @@ func (n *nodeCase) verdict() *verdict {
 	case !n.State.Managed():
 		v.kept = n.NotKarpenters() || n.DeletionOverdue()
 		if !v.kept {
-			v.doubts = unclaimed(n.Node, n.ClaimsErr)
+			v.doubts = missingNodeClaimDoubts(n.Node, n.ClaimsErr)
 		}
-	case n.going():
+	case n.isLeaving():
 		v.fate = report.FateLeaving
 	default:
 		v.causes = n.causes()
 		v.fate = n.fate()
-		v.kept = n.State.Node == nil || n.kept()
+		v.kept = n.State.Node == nil || n.isKept()
 		if !v.kept {
 			v.doubts = n.doubts()
 		}
-		v.drifts = v.kept && n.goesByDrift() && n.podsHaveAPlace() && len(n.hangingClaims()) == 0 && !n.nominated() && !n.poolUnusable()
+		v.drifts = v.kept && n.willBeReplacedForDrift() && n.podsFitSomewhere() && len(n.hangingClaims()) == 0 && !n.isNominated() && !n.poolUnusable()
 	}
 	if len(v.doubts) > 0 && (n.pool == nil || n.PodsErr != nil) {
-		if f, told := n.byEvents(); told {
+		if f, told := n.blockerFromEvents(); told {
 			v.reported = &f
 			if n.State.Managed() && f.Code.Has(report.Blocker) && !f.Code.Has(report.Need) {
 				v.causes = append(v.causes, scaledown.Cause{Code: f.Code, Key: f.Key, Name: check.HeadlineOf(f)})
@@ -71,8 +72,8 @@ func (n *nodeCase) verdict() *verdict {
 	return v
 }
 
-// conclusion is the finding of a verdict that no rule describes.
-func (n *nodeCase) conclusion() []check.Finding {
+// verdictFindings returns the finding of a verdict that no rule describes.
+func (n *nodeCase) verdictFindings() []check.Finding {
 	switch v := n.verdict(); {
 	case v.reported != nil:
 		return []check.Finding{*v.reported}
@@ -102,8 +103,8 @@ func (n *nodeCase) fate() report.Fate {
 			return report.FateNeeded
 		}
 	}
-	v := n.outcome()
-	merged := n.mergedWith()
+	v := n.simulatedVerdict()
+	merged := n.multiNodeCommand()
 	switch {
 	case v.Decision == placement.Replace, merged != nil && len(merged.Launched) > 0:
 		return report.FateReplaced
@@ -113,22 +114,22 @@ func (n *nodeCase) fate() report.Fate {
 	return report.FateUnknown
 }
 
-// podsHaveAPlace reports whether the simulation finds nodes for the pods, old or new and at any price.
-func (n *nodeCase) podsHaveAPlace() bool {
+// podsFitSomewhere reports whether the simulation finds nodes for the pods, old or new and at any price.
+func (n *nodeCase) podsFitSomewhere() bool {
 	if need := n.need(); need != nil {
 		return need.why != placement.NoPlace
 	}
-	return (n.movable() && removes(n.outcome())) || n.Empty()
+	return (n.hasPodsToMove() && removesNode(n.simulatedVerdict())) || n.Empty()
 }
 
-// kept reports whether a blocker or a need is known that keeps the node from consolidation.
-func (n *nodeCase) kept() bool {
-	if len(n.hangingClaims()) > 0 || n.nominated() || n.poolUnusable() || n.uninitialized() {
+// isKept reports whether a blocker or a need is known that keeps the node from consolidation.
+func (n *nodeCase) isKept() bool {
+	if len(n.hangingClaims()) > 0 || n.isNominated() || n.poolUnusable() || n.uninitialized() {
 		return true
 	}
 	// Nothing is weighed, and no place looked for, where there is nothing to move.
 	empty := n.pool != nil && n.PodsErr == nil && n.Empty()
-	if need := n.need(); !empty && ((need != nil && need.explained()) || n.lacksPriceLabels() || n.scoresTooLow()) {
+	if need := n.need(); !empty && ((need != nil && need.isExplained()) || n.lacksPriceLabels() || n.scoresTooLow()) {
 		return true
 	}
 	if slices.ContainsFunc(n.blockers, func(b disruption.Blocker) bool {
@@ -144,22 +145,21 @@ func (n *nodeCase) kept() bool {
 		return true
 	case disruption.TimerStatic:
 		d := n.pool.Object.Disruption()
-		return n.pool.Static() || !d.ConsolidateAfter.Set || (n.pool.OnlyEmpty() && n.PodsErr == nil && !empty)
+		return n.pool.IsStatic() || !d.ConsolidateAfter.Set || (n.pool.ConsolidatesOnlyEmpty() && n.PodsErr == nil && !empty)
 	}
 	if n.PodsErr != nil {
-		return n.pool.budgets.closed(karpenter.Empty) && n.pool.budgets.closed(karpenter.Underutilized)
+		return n.pool.budgets.isBlocked(karpenter.Empty) && n.pool.budgets.isBlocked(karpenter.Underutilized)
 	}
-	return n.pool.budgets.closed(n.disruptionReason()) || slices.ContainsFunc(n.left(), func(b disruption.Blocker) bool { return b.Check != disruption.CheckInstanceTypeNotFound })
+	return n.pool.budgets.isBlocked(n.disruptionReason()) || slices.ContainsFunc(n.methodBlockers(), func(b disruption.Blocker) bool { return b.Check != disruption.CheckInstanceTypeNotFound })
 }
 
-// timer is the node's clock of consolidateAfter. Karpenter's condition of it
-// comes up to a second later, and in a bundle that is asked about a later moment
-// not at all.
+// timer returns the node's consolidateAfter timer. Karpenter's Consolidatable condition lags up to a second behind it, and is missing in a
+// bundle that is evaluated for a later time.
 func (n *nodeCase) timer() disruption.Timer {
 	return disruption.TimerOf(n.pool.Object, n.State.NodeClaim, n.At)
 }
 
-// disruptionReason is the reason for which the node would go.
+// disruptionReason returns the reason for which consolidation would remove the node.
 func (n *nodeCase) disruptionReason() karpenter.Reason {
 	if n.Empty() {
 		return karpenter.Empty
@@ -167,9 +167,8 @@ func (n *nodeCase) disruptionReason() karpenter.Reason {
 	return karpenter.Underutilized
 }
 
-// left is for what the method of its way out leaves the node, the condition
-// Consolidatable aside.
-func (n *nodeCase) left() []disruption.Blocker {
+// methodBlockers returns why the disruption method that applies to the node skips it, apart from the Consolidatable condition.
+func (n *nodeCase) methodBlockers() []disruption.Blocker {
 	candidate, blocker := n.Karpenter.Candidate(n.State, disruption.Graceful, n.At)
 	if blocker != nil {
 		return []disruption.Blocker{*blocker}
@@ -183,58 +182,60 @@ func (n *nodeCase) left() []disruption.Blocker {
 	return nil
 }
 
-// outcome is the result of the simulation. Where the pods would move to an empty node that Karpenter removes first, it is the result
+// simulatedVerdict is the result of the simulation. Where the pods would move to an empty node that Karpenter removes first, it is the result
 // without such nodes, if that removes the node too.
-func (n *nodeCase) outcome() *placement.Verdict {
-	if rest := n.withoutEmpty(); rest != nil && removes(rest) {
+func (n *nodeCase) simulatedVerdict() *placement.Verdict {
+	if rest := n.withoutEmpty(); rest != nil && removesNode(rest) {
 		return rest
 	}
 	return n.Consolidation()
 }
 
-func removes(v *placement.Verdict) bool {
+func removesNode(v *placement.Verdict) bool {
 	return v.Decision == placement.Delete || v.Decision == placement.Replace
 }
 
 // withoutEmpty is nil unless the pods would move to an empty node that Karpenter removes first.
 func (n *nodeCase) withoutEmpty() *placement.Verdict {
-	if n.rest != nil || n.emptyTarget(n.Consolidation().Moves) == nil {
-		return n.rest
+	if n.verdictWithoutEmpty != nil || n.emptyTarget(n.Consolidation().Moves) == nil {
+		return n.verdictWithoutEmpty
 	}
-	if n.without == nil {
+	if n.plannerWithoutEmpty == nil {
 		rest := n.Karpenter
-		rest.Nodes = slices.DeleteFunc(slices.Clone(rest.Nodes), n.goesEmpty)
-		n.without = n.Planner().With(&rest, n.PlacementInputs())
+		rest.Nodes = slices.DeleteFunc(slices.Clone(rest.Nodes), n.willBeRemovedAsEmpty)
+		n.plannerWithoutEmpty = n.Planner().With(&rest, n.PlacementInputs())
 	}
-	n.rest = n.without.Consolidate(n.State)
-	return n.rest
+	n.verdictWithoutEmpty = n.plannerWithoutEmpty.Consolidate(n.State)
+	return n.verdictWithoutEmpty
 }
 
-// staysAfter is the empty node without which the simulation does not remove this one; nil where there is none.
-func (n *nodeCase) staysAfter() *disruption.Node { return n.emptyTarget(n.outcome().Moves) }
+// requiredEmptyNode is the empty node without which the simulation does not remove this one; nil where there is none.
+func (n *nodeCase) requiredEmptyNode() *disruption.Node {
+	return n.emptyTarget(n.simulatedVerdict().Moves)
+}
 
-// emptyTarget is a target that goes because it is empty, if there is one.
+// emptyTarget returns a destination that Karpenter removes because it is empty, or nil.
 func (n *nodeCase) emptyTarget(moves []placement.Move) *disruption.Node {
 	for _, m := range moves {
-		if n.goesEmpty(m.To) {
+		if n.willBeRemovedAsEmpty(m.To) {
 			return m.To
 		}
 	}
 	return nil
 }
 
-// goesEmpty: nothing known keeps Emptiness from the node.
-func (c *Cluster) goesEmpty(node *disruption.Node) bool {
+// willBeRemovedAsEmpty reports whether nothing known keeps Karpenter from removing the node as empty.
+func (c *Cluster) willBeRemovedAsEmpty(node *disruption.Node) bool {
 	nodeCase := c.nodeOf(node)
-	if !nodeCase.Empty() || !nodeCase.candidate() {
+	if !nodeCase.Empty() || !nodeCase.isCandidate() {
 		return false
 	}
 	s, ok := nodeCase.pool.budgets.stateOf(karpenter.Empty)
 	return ok && RemainingOf(s) > 0
 }
 
-// candidate: no check of the node, of its pods or of the method of its way out
-// fails, and its clock has run out.
-func (n *nodeCase) candidate() bool {
-	return n.pool != nil && n.State.Managed() && n.State.Node != nil && !n.going() && len(n.blockers) == 0 && n.timer().State == disruption.TimerElapsed && len(n.left()) == 0
+// isCandidate reports whether the node passes all checks of itself, its pods and its disruption method, and its consolidateAfter has
+// elapsed.
+func (n *nodeCase) isCandidate() bool {
+	return n.pool != nil && n.State.Managed() && n.State.Node != nil && !n.isLeaving() && len(n.blockers) == 0 && n.timer().State == disruption.TimerElapsed && len(n.methodBlockers()) == 0
 }

@@ -12,10 +12,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// stateFindings speak of checkpoints that can be read and whose content the
-// kubelet refuses at its start: other CPUs or memory than the machine's, another
-// reservation, sets that overlap.
-func (n *nodeView) stateFindings() []check.Finding {
+// checkpointMismatchFindings reports readable checkpoints whose content the kubelet rejects at startup: other CPUs or memory than the
+// machine's, another reservation, or overlapping sets.
+func (n *nodeView) checkpointMismatchFindings() []check.Finding {
 	var out []check.Finding
 	for _, fault := range n.managers.StartFaults() {
 		switch {
@@ -70,8 +69,8 @@ func (n *nodeView) cpuStateFinding(fault managers.StartFault) check.Finding {
 	f.Because = append(f.Because, n.managers.LogEvidence(fault.Message)...)
 	f.Because = append(f.Because, n.ReadyEvidence()...)
 	f.Remedies = nodefix.CheckpointFixes(n.managers, "/"+facts.CPUStatePath)
-	twice, _ := n.overlaps()
-	if whole, split := n.wholeReserved(); split && !n.Rules.GroupsByOwnSize && !twice.Intersection(reserved).IsEmpty() {
+	twice, _ := n.doublyAssignedCPUs()
+	if whole, split := n.reservedCores(); split && !n.Rules.GroupsByOwnSize && !twice.Intersection(reserved).IsEmpty() {
 		f.Headline = "a pod holds reserved CPUs, which stops the kubelet" + n.managers.StartFailureSuffix()
 		f.Remedies[0].Summary = fmt.Sprintf("Reserve whole cores (reservedSystemCPUs: %q), or the problem recurs. ", whole) + f.Remedies[0].Summary
 		f.Remedies[0].Steps = n.reserveCPUs(whole).Then(f.Remedies[0].Steps)
@@ -81,13 +80,13 @@ func (n *nodeView) cpuStateFinding(fault managers.StartFault) check.Finding {
 	if n.strictReservation() && missing.IsEmpty() && state.Default.IsEmpty() && len(state.Assignments()) > 0 {
 		n.explainFullPool(&f, state)
 	}
-	n.weakenState(&f, fault, !missing.IsEmpty() && all.Difference(n.machineCPUs()).IsEmpty())
+	n.capMismatchConfidence(&f, fault, !missing.IsEmpty() && all.Difference(n.machineCPUs()).IsEmpty())
 	return f
 }
 
-// weakenState lowers the confidence where the file may be right all the same:
-// between two writes of one operation CPUs are in neither set.
-func (n *nodeView) weakenState(f *check.Finding, fault managers.StartFault, between bool) {
+// capMismatchConfidence lowers the confidence if the checkpoint may be valid after all. For example, between two writes of one operation,
+// CPUs are in neither set.
+func (n *nodeView) capMismatchConfidence(f *check.Finding, fault managers.StartFault, between bool) {
 	_, up, known := n.Ready()
 	switch {
 	case fault.Nondeterministic:
@@ -124,6 +123,6 @@ func (n *nodeView) memoryStateFinding(fault managers.StartFault) check.Finding {
 	f.Because = append(f.Because, n.managers.LogEvidence(fault.Message)...)
 	f.Because = append(f.Because, n.ReadyEvidence()...)
 	f.Remedies = nodefix.CheckpointFixes(n.managers, "/"+facts.MemoryStatePath)
-	n.weakenState(&f, fault, false)
+	n.capMismatchConfidence(&f, fault, false)
 	return f
 }

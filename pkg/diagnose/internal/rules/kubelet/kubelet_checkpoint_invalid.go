@@ -26,7 +26,7 @@ func checkpointInvalid(n *nodeView) []check.Finding {
 		out = append(out, n.checkpointFinding(fault))
 	}
 	if len(out) == 0 {
-		out = append(out, n.stateFindings()...)
+		out = append(out, n.checkpointMismatchFindings()...)
 	}
 	if len(out) == 0 {
 		return nil
@@ -62,7 +62,7 @@ func (n *nodeView) checkpointFinding(fault managers.CheckpointFault) check.Findi
 	switch fault.Reason {
 	case managers.CheckpointCorrupt:
 		f.Summary = fmt.Sprintf("The %s's checkpoint %s is corrupt (%v). The kubelet rejects it at its next start.", manager, file, fault.Err)
-		f.Because = append(f.Because, n.FileEvidence(at, "checksum", fault.Err.Error(), notRestored("checkpoint is corrupted", manager, file)))
+		f.Because = append(f.Because, n.FileEvidence(at, "checksum", fault.Err.Error(), restoreErrorText("checkpoint is corrupted", manager, file)))
 		f.Because = append(f.Because, n.managers.LogEvidence("checkpoint is corrupted")...)
 		f.Headline = path.Base(file) + " is corrupt"
 	case managers.CheckpointUnreadable:
@@ -81,14 +81,14 @@ func (n *nodeView) checkpointFinding(fault managers.CheckpointFault) check.Findi
 			reason = "[memorymanager] " + reason
 		}
 		f.Summary = fmt.Sprintf("The %s's checkpoint %s was written with policy %q, but the kubelet is configured for %q and will not start.", manager, file, fault.Written, fault.Configured)
-		f.Because = append(f.Because, n.FileEvidence(at, "policyName", fault.Written, notRestored(reason, manager, file)), n.ConfigEvidence(fault.Field, fault.Configured, ""))
+		f.Because = append(f.Because, n.FileEvidence(at, "policyName", fault.Written, restoreErrorText(reason, manager, file)), n.ConfigEvidence(fault.Field, fault.Configured, ""))
 		f.Because = append(f.Because, n.managers.LogEvidence(reason)...)
 		f.Headline = fmt.Sprintf("%s changed from %s to %s", fault.Field, fault.Written, fault.Configured)
 		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("%s still records policy %s", path.Base(file), fault.Written))}
 		f.Remedies = nodefix.PolicyChangeFixes(n.managers, file)
 	case managers.CheckpointFormatUnsupported:
 		f.Summary = fmt.Sprintf("The %s's checkpoint %s has format %d (%s). Kubelet 1.%d cannot read it and will not start.", manager, file, fault.Version, fault.Format, n.Rules.Minor)
-		f.Because = append(f.Because, n.FileEvidence(at, "form", fmt.Sprint(fault.Version), notRestored(checkpoint.ErrCorrupt.Error(), manager, file)))
+		f.Because = append(f.Because, n.FileEvidence(at, "form", fmt.Sprint(fault.Version), restoreErrorText(checkpoint.ErrCorrupt.Error(), manager, file)))
 		if n.Object != nil {
 			f.Because = append(f.Because, n.APIEvidence("status.nodeInfo.kubeletVersion", n.Object.Status.NodeInfo.KubeletVersion, fmt.Sprintf("the rules of 1.%d apply", n.Rules.Minor)))
 		}
@@ -97,7 +97,7 @@ func (n *nodeView) checkpointFinding(fault managers.CheckpointFault) check.Findi
 	return f
 }
 
-// notRestored is the kubelet's message for a checkpoint that it cannot restore.
-func notRestored(reason, manager, file string) string {
+// restoreErrorText is the kubelet's message for a checkpoint that it cannot restore.
+func restoreErrorText(reason, manager, file string) string {
 	return fmt.Sprintf("could not restore state from checkpoint: %s, please drain this node and delete the %s checkpoint file %q before restarting Kubelet", reason, manager, file)
 }

@@ -13,8 +13,8 @@ import (
 
 func init() { startRule(tooManyNUMANodes, report.TooManyNUMANodes) }
 
-// tooManyNUMANodes speaks of a machine with more NUMA nodes than the Topology
-// Manager takes: 8, unless max-allowable-numa-nodes says more.
+// tooManyNUMANodes reports a machine with more NUMA nodes than the Topology Manager supports: 8, unless max-allowable-numa-nodes raises
+// that.
 func tooManyNUMANodes(n *nodeView) []check.Finding {
 	topo, err := n.Topology()
 	if err != nil {

@@ -23,11 +23,9 @@ func init() {
 	coreRule(unevenCoreAverages, report.UnevenCoreAverages)
 }
 
-// unevenCoreAverages says that the kubelet's CPUs per core, an average rounded
-// down, is no core's true size on this machine. To 1.37 a core with as many free
-// threads as the average counts as free, and all its threads are taken, those of
-// others too (cpu_assignment.go). From 1.38 on each core counts by its own size,
-// and only what was given out twice before is left.
+// unevenCoreAverages reports a machine whose cores differ from the kubelet's CPUs per core, which is an average rounded down. Up to 1.37, a
+// core with that many free threads counts as free, and all its threads are assigned, even those already in use (cpu_assignment.go). From
+// 1.38, each core counts by its own size, and only earlier double assignments remain.
 func unevenCoreAverages(n *nodeView) []check.Finding {
 	topo, err := n.Topology()
 	if err != nil || n.ConfigErr != nil || n.Config.CPUManagerPolicy != "static" || topo.NumCores == 0 {
@@ -43,8 +41,8 @@ func unevenCoreAverages(n *nodeView) []check.Finding {
 		largest = max(largest, size)
 		smallest = min(smallest, size)
 	}
-	overlap, who := n.overlaps()
-	lost, whose := n.lostCPUs()
+	overlap, who := n.doublyAssignedCPUs()
+	lost, whose := n.leakedCPUs()
 	averaged := !n.Rules.GroupsByOwnSize
 	if (largest == smallest && largest == average) || (!averaged && overlap.IsEmpty() && lost.IsEmpty()) {
 		return nil
@@ -77,27 +75,27 @@ func unevenCoreAverages(n *nodeView) []check.Finding {
 		f.Reason = "CPUsLeaked"
 		f.Headline = fmt.Sprintf("%s %s %s unavailable to all pods", check.Noun(lost.Size(), "CPU"), lost, check.Verb(lost.Size(), "is", "are"))
 	default:
-		next, ok := n.nextTwice()
+		next, ok := n.nextDoubleAssignment()
 		if !ok {
 			break
 		}
-		asked := check.Plural(next.asked, "CPU")
+		asked := check.Plural(next.requested, "CPU")
 		f.Headline = fmt.Sprintf("the next pod that requests %s gets %s", asked, next.whose)
-		f.Summary += fmt.Sprintf(" The next pod that requests %s would get %s, including %s.", asked, next.given, next.whose)
-		f.Because = append(f.Because, n.FileEvidence(facts.CPUStatePath, "replayed answer", next.given.String(), "the CPUs that a pod requesting "+asked+" would get"))
+		f.Summary += fmt.Sprintf(" The next pod that requests %s would get %s, including %s.", asked, next.assigned, next.whose)
+		f.Because = append(f.Because, n.FileEvidence(facts.CPUStatePath, "replayed answer", next.assigned.String(), "the CPUs that a pod requesting "+asked+" would get"))
 	}
 	if !lost.IsEmpty() {
 		f.Summary += fmt.Sprintf(" %s %s %s leaked: a pod with pod-level resources was rejected partway through allocation. Leaked CPUs belong to neither the shared pool nor a pod, and a restart does not release them.",
 			check.Noun(lost.Size(), "CPU"), lost, check.Verb(lost.Size(), "is", "are"))
 		f.Because = append(f.Because, n.FileEvidence(facts.CPUStatePath, "podEntries", lost.String(), "allocated to "+whose+", which matches no pod on the node"))
 	}
-	f.Remedies = n.unevenRemedies(&f, sizes, largest, averaged, !lost.IsEmpty())
+	f.Remedies = n.unevenCoreFixes(&f, sizes, largest, averaged, !lost.IsEmpty())
 	return []check.Finding{f}
 }
 
-func (n *nodeView) unevenRemedies(f *check.Finding, sizes map[int]cpuset.Set, largest int, averaged, lost bool) []check.Remedy {
+func (n *nodeView) unevenCoreFixes(f *check.Finding, sizes map[int]cpuset.Set, largest int, averaged, lost bool) []check.Remedy {
 	var out []check.Remedy
-	if whole, split := n.wholeReserved(); split && averaged {
+	if whole, split := n.reservedCores(); split && averaged {
 		r := nodefix.WhileDrained(n.Node, "Reserve whole cores with reservedSystemCPUs.", nodefix.DeleteCheckpoint(n.Node, "/"+n.OnNode(facts.CPUStatePath)))
 		r.Steps = n.reserveCPUs(whole).Then(r.Steps)
 		r.Effect = "Pods can still get threads of cores that other pods partly hold, so request whole cores as well."
@@ -128,9 +126,9 @@ func (n *nodeView) unevenRemedies(f *check.Finding, sizes map[int]cpuset.Set, la
 	return out
 }
 
-// wholeReserved are the cores that the reserved CPUs are of; split says that the kubelet gives pods what is missing of them, and the
-// reserved threads with it, as it takes a core for smaller than it is.
-func (n *nodeView) wholeReserved() (whole cpuset.Set, split bool) {
+// reservedCores returns the cores that contain reserved CPUs. split is set if the kubelet underestimates the size of such a core, so that
+// it gives pods its free threads together with the reserved ones.
+func (n *nodeView) reservedCores() (whole cpuset.Set, split bool) {
 	reserved, known := n.managers.ReservedCPUs()
 	topo, err := n.Topology()
 	if !known || err != nil || topo.NumCores == 0 {
@@ -145,59 +143,59 @@ func (n *nodeView) wholeReserved() (whole cpuset.Set, split bool) {
 	return whole, split
 }
 
-// twice is what a pod would get that others have or the node reserves.
-type twice struct {
-	asked int
-	given cpuset.Set
-	whose string // "CPU 0, which the node reserves"
+// doubleAssignment is a CPU assignment that includes CPUs which another pod has or the node reserves.
+type doubleAssignment struct {
+	requested int
+	assigned  cpuset.Set
+	whose     string // "CPU 0, which the node reserves"
 }
 
-// nextTwice finds the smallest pod that the CPU Manager would give such CPUs as things stand.
-func (n *nodeView) nextTwice() (twice, bool) {
+// nextDoubleAssignment finds the smallest pod to which the CPU Manager would now assign such CPUs.
+func (n *nodeView) nextDoubleAssignment() (doubleAssignment, bool) {
 	input, err := n.managers.ReplayInput()
 	if err != nil || n.Rules.GroupsByOwnSize {
-		return twice{}, false
+		return doubleAssignment{}, false
 	}
 	const most = 64
 	for asked := 1; asked <= most && input.Budget.TrySpend(input.Config); asked++ {
 		nd, err := input.Start()
 		if err != nil {
-			return twice{}, false
+			return doubleAssignment{}, false
 		}
 		free := nd.CPU.State.Default.Difference(nd.CPU.Reserved)
 		if asked > free.Size() {
 			break
 		}
-		if _, err := nd.Admit(probe(asked), nil); err != nil {
+		if _, err := nd.Admit(trialPod(asked), nil); err != nil {
 			break
 		}
-		given, own := nd.CPU.Get(probeName, probeName)
+		given, own := nd.CPU.Get(trialPodName, trialPodName)
 		if taken := given.Difference(free); own && !taken.IsEmpty() {
 			whose := "which other pods hold"
 			if taken.IsSubsetOf(nd.CPU.Reserved) {
 				whose = "which the node reserves"
 			}
-			return twice{asked, given, fmt.Sprintf("%s %s, %s", check.Noun(taken.Size(), "CPU"), taken, whose)}, true
+			return doubleAssignment{asked, given, fmt.Sprintf("%s %s, %s", check.Noun(taken.Size(), "CPU"), taken, whose)}, true
 		}
 	}
-	return twice{}, false
+	return doubleAssignment{}, false
 }
 
-const probeName = "probe"
+const trialPodName = "probe"
 
-// probe is a Guaranteed pod of so many CPUs and little memory.
-func probe(cpus int) node.Pod {
+// trialPod returns a Guaranteed pod with that many CPUs and little memory.
+func trialPod(cpus int) node.Pod {
 	list := corev1.ResourceList{corev1.ResourceCPU: *resource.NewQuantity(int64(cpus), resource.DecimalSI), corev1.ResourceMemory: resource.MustParse("1Mi")}
 	p := &corev1.Pod{}
-	p.UID = probeName
-	p.Name = probeName
-	p.Spec.Containers = []corev1.Container{{Name: probeName, Resources: corev1.ResourceRequirements{Requests: list, Limits: list}}}
+	p.UID = trialPodName
+	p.Name = trialPodName
+	p.Spec.Containers = []corev1.Container{{Name: trialPodName, Resources: corev1.ResourceRequirements{Requests: list, Limits: list}}}
 	return node.Pod{Pod: p}
 }
 
-// lostCPUs are those that the checkpoint books for pods which the node does not have and which no container holds: so kubelets to 1.37
-// leave what a pod with pod-level resources had got when one of its containers was refused.
-func (n *nodeView) lostCPUs() (lost cpuset.Set, whose string) {
+// leakedCPUs returns the CPUs that the checkpoint assigns to pods that are no longer on the node, and to none of their containers. Kubelets
+// up to 1.37 leak them when they reject a container of a pod with pod-level resources.
+func (n *nodeView) leakedCPUs() (lost cpuset.Set, whose string) {
 	state, ok := n.CPUCheckpoint()
 	if !ok || n.PodsErr != nil {
 		return cpuset.Set{}, ""
@@ -215,9 +213,8 @@ func (n *nodeView) lostCPUs() (lost cpuset.Set, whose string) {
 	return lost, check.Join(uids)
 }
 
-// overlaps are CPUs that a container owns beside the reservation, the shared
-// pool or another pod.
-func (n *nodeView) overlaps() (cpuset.Set, string) {
+// doublyAssignedCPUs returns the exclusive CPUs that are also reserved, in the shared pool, or assigned to another pod.
+func (n *nodeView) doublyAssignedCPUs() (cpuset.Set, string) {
 	state, ok := n.CPUCheckpoint()
 	if !ok {
 		return cpuset.Set{}, ""
@@ -235,12 +232,12 @@ func (n *nodeView) overlaps() (cpuset.Set, string) {
 	return twice, fmt.Sprintf("%s %s assigned to a container and also to another container, the shared pool or the reservation", check.Noun(twice.Size(), "CPU")+" "+twice.String(), check.Verb(twice.Size(), "is", "are"))
 }
 
-// podUnevenCores says it of a pod that got CPUs which others have as well.
+// podUnevenCores is [unevenCoreAverages] for a pod whose CPUs are also assigned elsewhere.
 func podUnevenCores(pod *podView) []check.Finding {
 	if !facts.IsActivePod(pod.Object) {
 		return nil
 	}
-	twice, _ := pod.host.overlaps()
+	twice, _ := pod.host.doublyAssignedCPUs()
 	reserved, _ := pod.managers.ReservedCPUs()
 	for _, container := range pod.Containers() {
 		set, ok := pod.OwnedCPUs(pod.UID, container.Name)

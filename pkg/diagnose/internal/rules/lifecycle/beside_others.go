@@ -32,7 +32,7 @@ func conflictingTerm(pod *corev1.Pod, other scheduledPod, at *corev1.Node) *core
 }
 
 // antiAffinityConflict names the pods that conflict with this one, by its anti-affinity or by theirs.
-func antiAffinityConflict(pod *facts.Pod) (detail, bool) {
+func antiAffinityConflict(pod *facts.Pod) (explanation, bool) {
 	rooms, _ := eligibleNodes(pod)
 	nodes, _ := pod.Snap.Nodes()
 	others := scheduledPods(pod, nodes)
@@ -59,13 +59,13 @@ func antiAffinityConflict(pod *facts.Pod) (detail, bool) {
 		}
 	}
 	if len(holders) == 0 {
-		return detail{}, false
+		return explanation{}, false
 	}
 	first := holders[0].pod
-	d := detail{figures: []report.Figure{report.FigureCause.Row(check.Truncate("anti-affinity with "+names(texts, 3), maxReasonLength/2))},
+	e := explanation{figures: []report.Figure{report.FigureCause.Row(check.Truncate("anti-affinity with "+joinDistinct(texts, 3), maxReasonLength/2))},
 		because: []report.Evidence{pod.PodField("spec.affinity.podAntiAffinity", key, "not beside "+first.Namespace+"/"+first.Name)}}
 	if theirs {
-		d.because = []report.Evidence{{Source: "api:pods/" + first.Namespace + "/" + first.Name, Field: "spec.affinity.podAntiAffinity", Value: key, Means: "not beside this pod"}}
+		e.because = []report.Evidence{{Source: "api:pods/" + first.Namespace + "/" + first.Name, Field: "spec.affinity.podAntiAffinity", Value: key, Means: "not beside this pod"}}
 	}
 	place := "node"
 	if key != corev1.LabelHostname {
@@ -75,26 +75,26 @@ func antiAffinityConflict(pod *facts.Pod) (detail, bool) {
 	other, _ := workload.Of(&first.ObjectMeta)
 	switch {
 	case owned && other.String() == ref.String() && len(holders) == len(rooms):
-		d.headline = fmt.Sprintf("each node that it may be on has a pod of the same %s already", ref.Kind.Kind)
+		e.headline = fmt.Sprintf("each node that it may be on has a pod of the same %s already", ref.Kind.Kind)
 		if hash := appsv1.DefaultDeploymentUniqueLabelKey; ref.Kind.Kind == workload.Deployment.Kind && pod.Object.Labels[hash] != first.Labels[hash] {
-			d.remedy = terminateOldPodsFirst(ref)
-			return d, true
+			e.remedy = terminateOldPodsFirstFix(ref)
+			return e, true
 		}
-		d.remedy = check.Remedy{Summary: fmt.Sprintf("The pod's anti-affinity allows one replica per %s. Add a node, run fewer replicas, or make the anti-affinity preferred.", place)}
+		e.remedy = check.Remedy{Summary: fmt.Sprintf("The pod's anti-affinity allows one replica per %s. Add a node, run fewer replicas, or make the anti-affinity preferred.", place)}
 	case theirs:
-		d.remedy = check.Remedy{Summary: fmt.Sprintf("The anti-affinity of %s/%s excludes this pod. Add a node, or make that anti-affinity preferred.", first.Namespace, first.Name)}
+		e.remedy = check.Remedy{Summary: fmt.Sprintf("The anti-affinity of %s/%s excludes this pod. Add a node, or make that anti-affinity preferred.", first.Namespace, first.Name)}
 	default:
-		d.remedy = check.Remedy{Summary: fmt.Sprintf("The pod's anti-affinity excludes every %s with such a pod. Add a node, or make the anti-affinity preferred.", place)}
+		e.remedy = check.Remedy{Summary: fmt.Sprintf("The pod's anti-affinity excludes every %s with such a pod. Add a node, or make the anti-affinity preferred.", place)}
 	}
-	return d, true
+	return e, true
 }
 
 // podAffinityTargets reports where the pods that its pod affinity selects run, or that there are none.
-func podAffinityTargets(pod *facts.Pod) (detail, bool) {
+func podAffinityTargets(pod *facts.Pod) (explanation, bool) {
 	a := pod.Object.Spec.Affinity
 	nodes, known := clusterNodes(pod)
 	if a == nil || a.PodAffinity == nil || !known {
-		return detail{}, false
+		return explanation{}, false
 	}
 	others := scheduledPods(pod, nodes)
 	for _, term := range a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
@@ -108,18 +108,18 @@ func podAffinityTargets(pod *facts.Pod) (detail, bool) {
 		because := []report.Evidence{pod.PodField("spec.affinity.podAffinity", selects, "pods that have to be in the same "+term.TopologyKey)}
 		switch {
 		case len(at) > 0:
-			return detail{figures: []report.Figure{report.FigureCause.Row(check.Truncate("pod affinity requires a node with "+names(at, 3), maxReasonLength/2))}, because: because,
+			return explanation{figures: []report.Figure{report.FigureCause.Row(check.Truncate("pod affinity requires a node with "+joinDistinct(at, 3), maxReasonLength/2))}, because: because,
 				remedy: check.Remedy{Summary: "Free capacity on the nodes of those pods, or make the pod affinity preferred."}}, true
 		case allPodsKnown(pod) && !facts.TermMatches(&term, pod.Object, pod.Object): // the first pod of a self-affine group may run anywhere
-			return detail{headline: fmt.Sprintf("its affinity wants it beside a pod with %s, and none runs", selects), because: because,
+			return explanation{headline: fmt.Sprintf("its affinity wants it beside a pod with %s, and none runs", selects), because: because,
 				remedy: check.Remedy{Summary: "Start those pods first, correct the labels in the pod affinity, or make it preferred."}}, true
 		}
 	}
-	return detail{}, false
+	return explanation{}, false
 }
 
-// terminateOldPodsFirst changes a rollout to terminate old pods before it creates new ones, which conflict with them.
-func terminateOldPodsFirst(ref workload.Ref) check.Remedy {
+// terminateOldPodsFirstFix changes a rollout to terminate old pods before it creates new ones, which conflict with them.
+func terminateOldPodsFirstFix(ref workload.Ref) check.Remedy {
 	strategy := "strategy"
 	if ref.Kind.Kind == workload.DaemonSet.Kind {
 		strategy = "updateStrategy"

@@ -17,7 +17,7 @@ import (
 )
 
 func init() {
-	podRule(unusual(report.ContainerNotCreated, containerNotCreated), report.ContainerNotCreated)
+	podRule(forUnusualWaits(report.ContainerNotCreated, containerNotCreated), report.ContainerNotCreated)
 }
 
 var containerErrors = signatures.Load("container-creation")
@@ -35,19 +35,19 @@ func containerNotCreatedAs(pod *facts.Pod, w Wait, code report.Code) check.Findi
 		w.message = events[len(events)-1].Message
 		because = []report.Evidence{facts.EventEvidence(events[len(events)-1], "why")}
 	}
-	d := whyNotCreated(pod, w)
-	d.because = append(d.because, because...)
-	return w.finding(pod, code, d)
+	e := whyNotCreated(pod, w)
+	e.because = append(e.because, because...)
+	return w.finding(pod, code, e)
 }
 
-func whyNotCreated(pod *facts.Pod, w Wait) detail {
-	if d, ok := missingReference(pod, w.message); ok {
-		return d
+func whyNotCreated(pod *facts.Pod, w Wait) explanation {
+	if e, ok := missingReference(pod, w.message); ok {
+		return e
 	}
 	own, isOwn := recognize(pod, w.reason+": "+w.message, containerErrors)
 	if isOwn && own.reason != "CPUManagerUpdateFailed" {
 		if own.reason == "InsufficientExclusiveCPUs" && metav1.GetControllerOf(pod.Object) != nil {
-			own.remedy = deletePod(pod.Object, "Delete the pod: its replacement may be scheduled on a node with more free CPUs.")
+			own.remedy = deletePodFix(pod.Object, "Delete the pod: its replacement may be scheduled on a node with more free CPUs.")
 		}
 		return own
 	}
@@ -57,14 +57,14 @@ func whyNotCreated(pod *facts.Pod, w Wait) detail {
 	}
 	switch {
 	case cause.Reason == "ServicesNotSynced" && pod.NewerThanServer():
-		return detail{reason: "KubeletNewerThanAPIServer", shortFix: "update the API server", headline: "the node's kubelet is newer than the API server",
+		return explanation{reason: "KubeletNewerThanAPIServer", shortFix: "update the API server", headline: "the node's kubelet is newer than the API server",
 			remedy: check.Remedy{Summary: "Update all API servers first, or downgrade the kubelet: from 1.31 it lists Services in a way that older API servers reject."}}
 	case known && cause.Remedy.Summary != "":
-		return detailOf(cause)
+		return explanationOf(cause)
 	case isOwn:
 		return own
 	}
-	return detail{remedy: check.Remedy{Summary: "Fix the error that the runtime reports, in the pod template or on the node. Its log has more.", Steps: nodefix.ReadRuntimeLog(pod.Node)}}
+	return explanation{remedy: check.Remedy{Summary: "Fix the error that the runtime reports, in the pod template or on the node. Its log has more.", Steps: nodefix.ReadRuntimeLog(pod.Node)}}
 }
 
 // Messages of the kubelet about what a pod refers to.
@@ -87,39 +87,39 @@ func isEarlyHookPod(pod *facts.Pod) bool {
 var generatedObjects = signatures.Load("generated-objects")
 
 // missingReference names the ConfigMap or Secret, or the key of one, that the message says is missing.
-func missingReference(pod *facts.Pod, message string) (detail, bool) {
+func missingReference(pod *facts.Pod, message string) (explanation, bool) {
 	if m := notFound().FindStringSubmatch(message); m != nil {
 		kind := "Secret"
 		name := m[2]
 		if strings.EqualFold(m[1], "configmap") {
 			kind = "ConfigMap"
 		}
-		d := missingObject(kind, pod.Object.Namespace, name)
+		e := missingObject(kind, pod.Object.Namespace, name)
 		if m, ok := generatedObjects.Match(kind + "/" + name); ok {
-			d.remedy.Summary = m.Fix
+			e.remedy.Summary = m.Fix
 		} else if isEarlyHookPod(pod) {
-			d.remedy.Summary = fmt.Sprintf("The Job appears to be a Helm hook, which runs before the chart's objects are created. If the chart creates %s %s, that is too late: update the chart, or create it first.", kind, name)
+			e.remedy.Summary = fmt.Sprintf("The Job appears to be a Helm hook, which runs before the chart's objects are created. If the chart creates %s %s, that is too late: update the chart, or create it first.", kind, name)
 		}
-		return d, true
+		return e, true
 	}
 	if m := noKeyOf().FindStringSubmatch(message); m != nil {
 		return missingKey(m[2], m[3], m[4], m[1]), true
 	}
 	if m := noKey().FindStringSubmatch(message); m != nil {
-		return detail{reason: "KeyNotFound", key: m[1], shortFix: "add the missing key", headline: "the ConfigMap or Secret of a volume has no key " + m[1],
+		return explanation{reason: "KeyNotFound", key: m[1], shortFix: "add the missing key", headline: "the ConfigMap or Secret of a volume has no key " + m[1],
 			remedy: check.Remedy{Summary: fmt.Sprintf("Add key %s, or correct its name in the pod template.", m[1])}}, true
 	}
-	return detail{}, false
+	return explanation{}, false
 }
 
-func missingObject(kind, namespace, name string) detail {
-	return detail{reason: report.Reason(kind + "NotFound"), key: namespace + "/" + name, shortFix: "create the " + kind, headline: fmt.Sprintf("there is no %s %s", kind, name),
+func missingObject(kind, namespace, name string) explanation {
+	return explanation{reason: report.Reason(kind + "NotFound"), key: namespace + "/" + name, shortFix: "create the " + kind, headline: fmt.Sprintf("there is no %s %s", kind, name),
 		remedy: check.Remedy{Summary: fmt.Sprintf("Create %s %s in namespace %s, or correct its name in the pod template. These exist:", kind, name, namespace),
 			Steps: change.Inspect(namespace, "get", strings.ToLower(kind)+"s")}}
 }
 
-func missingKey(kind, namespace, name, key string) detail {
-	return detail{reason: "KeyNotFound", key: namespace + "/" + name + "/" + key, shortFix: "add the missing key", headline: fmt.Sprintf("%s %s has no key %s", kind, name, key),
+func missingKey(kind, namespace, name, key string) explanation {
+	return explanation{reason: "KeyNotFound", key: namespace + "/" + name + "/" + key, shortFix: "add the missing key", headline: fmt.Sprintf("%s %s has no key %s", kind, name, key),
 		remedy: check.Remedy{Summary: fmt.Sprintf("Add key %s to %s %s, or correct its name in the pod template. These keys exist:", key, kind, name),
 			Steps: change.Inspect(namespace, "describe", strings.ToLower(kind)+"/"+name)}}
 }

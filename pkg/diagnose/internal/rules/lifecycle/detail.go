@@ -12,8 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// detail is a cause with its evidence and fix. Empty fields fall back on what Kubernetes itself says.
-type detail struct {
+// explanation is a cause with its evidence and fix. Empty fields default to what Kubernetes itself reports.
+type explanation struct {
 	reason        report.Reason
 	key, shortFix string
 	headline      string
@@ -25,40 +25,42 @@ type detail struct {
 	alternatives []check.Remedy
 }
 
-func (d detail) remedies() []check.Remedy { return append([]check.Remedy{d.remedy}, d.alternatives...) }
-
-func detailOf(c diagnosis.Cause) detail {
-	return detail{reason: c.Reason, key: c.Key, shortFix: c.ShortFix, headline: c.Headline, confidence: c.Confidence, remedy: c.Remedy, alternatives: c.Alternatives}
+func (e explanation) fixes() []check.Remedy {
+	return append([]check.Remedy{e.remedy}, e.alternatives...)
 }
 
-// matched is the cause that a signature stands for.
-func matched(pod *facts.Pod, m signatures.Match) detail {
-	d := detailOf(diagnosis.CauseOf(pod.Node, m))
-	if step := steps[m.Step]; step != nil {
-		d.remedy.Steps = step(pod)
+func explanationOf(c diagnosis.Cause) explanation {
+	return explanation{reason: c.Reason, key: c.Key, shortFix: c.ShortFix, headline: c.Headline, confidence: c.Confidence, remedy: c.Remedy, alternatives: c.Alternatives}
+}
+
+// explainSignature returns the explanation that a matched signature stands for.
+func explainSignature(pod *facts.Pod, m signatures.Match) explanation {
+	e := explanationOf(diagnosis.CauseOf(pod.Node, m))
+	if step := signatureSteps[m.Step]; step != nil {
+		e.remedy.Steps = step(pod)
 	}
-	return d
+	return e
 }
 
 // recognize returns the cause of a message by the first table that knows it.
-func recognize(pod *facts.Pod, message string, tables ...*signatures.Table) (detail, bool) {
+func recognize(pod *facts.Pod, message string, tables ...*signatures.Table) (explanation, bool) {
 	for _, table := range tables {
 		if m, ok := table.Match(message); ok {
-			return matched(pod, m), true
+			return explainSignature(pod, m), true
 		}
 	}
-	return detail{}, false
+	return explanation{}, false
 }
 
-// identified gives a detail the identity by which scan groups it.
-func (d detail) identified(reason report.Reason, key, shortFix string) detail {
-	d.reason = reason
-	d.key = key
-	d.shortFix = shortFix
-	return d
+// withIdentity sets the reason, key and short fix, by which scan groups findings.
+func (e explanation) withIdentity(reason report.Reason, key, shortFix string) explanation {
+	e.reason = reason
+	e.key = key
+	e.shortFix = shortFix
+	return e
 }
 
-// clusterNodes are all nodes; false where some may not be known.
+// clusterNodes returns all nodes. It is false if the list may be incomplete.
 func clusterNodes(pod *facts.Pod) ([]corev1.Node, bool) {
 	nodes, err := pod.Snap.Nodes()
 	return nodes, err == nil && len(nodes) > 0 && pod.Snap.Partial("cluster/nodes.json") == nil
@@ -91,11 +93,11 @@ func scheduledPods(pod *facts.Pod, nodes []corev1.Node) []scheduledPod {
 
 // allPodsKnown reports whether the pods of the whole cluster were read, so that a missing pod does not exist.
 func allPodsKnown(pod *facts.Pod) bool {
-	return pod.Snap.Partial("cluster/pods.json") == nil && allNamespaces(pod)
+	return pod.Snap.Partial("cluster/pods.json") == nil && hasPodsOfAllNamespaces(pod)
 }
 
-// names joins the distinct words of a list, up to a maximum.
-func names(list []string, most int) string {
+// joinDistinct joins the distinct words of a list, up to a maximum.
+func joinDistinct(list []string, most int) string {
 	list = slices.Compact(slices.Sorted(slices.Values(list)))
 	if len(list) > most {
 		list = append(list[:most:most], "others")

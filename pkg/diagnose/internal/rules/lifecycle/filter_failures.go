@@ -33,8 +33,8 @@ const (
 	pvcNotFound           report.Reason = "PVCNotFound"
 )
 
-// failure is one reason why the scheduler's filters rejected nodes, or the pod itself.
-type failure struct {
+// filterFailure is one reason why the scheduler's filters rejected nodes, or the pod itself.
+type filterFailure struct {
 	signatures.Match
 	// nodes is 0 for a reason about the pod.
 	nodes int
@@ -44,29 +44,30 @@ type failure struct {
 
 // Ranks of failures. From excluded on, the pod is not meant for these nodes.
 const (
-	ofPod = iota
-	ofCandidates
-	excluded
-	controlPlane
-	// incidental nodes would not accept the pod even if their state changed.
-	incidental
+	rankPod = iota
+	rankCandidateNodes
+	rankExcludedNodes
+	rankControlPlane
+	// rankIncidental is for nodes that would not accept the pod even if their state changed.
+	rankIncidental
 )
 
-// failures is a parsed message of the scheduler, with the most relevant reason first.
-type failures struct {
-	list []failure
-	// all is the number of nodes, 0 if the message does not say.
-	all int
+// filterFailures is a parsed message of the scheduler, with the most relevant reason first.
+type filterFailures struct {
+	list []filterFailure
+	// totalNodes is the number of nodes, 0 if the message does not say.
+	totalNodes int
 	// unknown is set if the message has a reason that no signature knows.
 	unknown bool
 }
 
-func (fs failures) leads(reasons ...report.Reason) bool {
+// leadsWith reports whether the most relevant reason is one of these.
+func (fs filterFailures) leadsWith(reasons ...report.Reason) bool {
 	return len(fs.list) > 0 && slices.Contains(reasons, fs.list[0].Reason)
 }
 
-func (fs failures) has(reason report.Reason) bool {
-	return slices.ContainsFunc(fs.list, func(f failure) bool { return f.Reason == reason })
+func (fs filterFailures) has(reason report.Reason) bool {
+	return slices.ContainsFunc(fs.list, func(f filterFailure) bool { return f.Reason == reason })
 }
 
 var (
@@ -85,10 +86,10 @@ var (
 	ofOneAffinity = lazyregexp.New(`satisfy existing pods|match pod (?:anti-)?affinity rules|AffinityRulesNotMatch`)
 )
 
-func parseFailures(message string) failures {
-	var fs failures
+func parseFailures(message string) filterFailures {
+	var fs filterFailures
 	if m := ofAll().FindStringSubmatch(message); m != nil {
-		fs.all, _ = strconv.Atoi(m[1])
+		fs.totalNodes, _ = strconv.Atoi(m[1])
 	}
 	message = taintValue().ReplaceAllString(message, "$1 }")
 	add := func(count, words string) {
@@ -116,7 +117,7 @@ func parseFailures(message string) failures {
 		for _, m := range fits {
 			add("1", m[1])
 		}
-		fs.all = max(fs.all, len(fits))
+		fs.totalNodes = max(fs.totalNodes, len(fits))
 	} else if len(parts) == 0 {
 		for _, m := range countedBehind().FindAllStringSubmatch(list, -1) {
 			add(m[2], m[1])
@@ -129,23 +130,23 @@ func parseFailures(message string) failures {
 	return fs
 }
 
-func (fs *failures) add(nodes int, words string) {
+func (fs *filterFailures) add(nodes int, words string) {
 	m, ok := schedulerMessages.Match(words)
 	if !ok {
 		fs.unknown = true
 		return
 	}
-	f := failure{m, nodes, ofCandidates}
+	f := filterFailure{m, nodes, rankCandidateNodes}
 	switch {
 	case m.Values["controlPlane"] != "":
-		f.rank = controlPlane
+		f.rank = rankControlPlane
 	case m.Values["excludes"] != "":
-		f.rank = excluded
+		f.rank = rankExcludedNodes
 	case m.Values["plural"] == "" || nodes == 0: // before 1.19 a reason about the pod was counted for each node
 		f.nodes = 0
-		f.rank = ofPod
+		f.rank = rankPod
 	}
-	i := slices.IndexFunc(fs.list, func(failure failure) bool {
+	i := slices.IndexFunc(fs.list, func(failure filterFailure) bool {
 		return failure.Pattern == f.Pattern && (failure.Key == f.Key || f.Reason == untoleratedTaint)
 	})
 	if i < 0 {
@@ -164,24 +165,24 @@ func (fs *failures) add(nodes int, words string) {
 	}
 }
 
-func (fs failures) sort() {
-	slices.SortStableFunc(fs.list, func(left, right failure) int {
+func (fs filterFailures) sort() {
+	slices.SortStableFunc(fs.list, func(left, right filterFailure) int {
 		return cmp.Or(cmp.Compare(left.rank, right.rank), cmp.Compare(right.nodes, left.nodes))
 	})
 }
 
 // failuresOf parses the message and checks it against the nodes. The scheduler names only the first filter that a
 // node fails, so a cordoned node is no cause if it would reject the pod anyway.
-func failuresOf(pod *facts.Pod, message string) failures {
+func failuresOf(pod *facts.Pod, message string) filterFailures {
 	fs := parseFailures(message)
-	i := slices.IndexFunc(fs.list, func(f failure) bool { return f.Reason == nodeUnschedulable })
+	i := slices.IndexFunc(fs.list, func(f filterFailure) bool { return f.Reason == nodeUnschedulable })
 	if i < 0 || len(fs.list) == 1 {
 		return fs
 	}
 	nodes, _ := pod.Snap.Nodes()
 	cordoned := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !n.Spec.Unschedulable })
 	if len(cordoned) >= fs.list[i].nodes && !slices.ContainsFunc(cordoned, func(n corev1.Node) bool { return uncordonHelps(pod, n) }) {
-		fs.list[i].rank = incidental
+		fs.list[i].rank = rankIncidental
 		fs.sort()
 	}
 	return fs
@@ -194,16 +195,16 @@ func uncordonHelps(pod *facts.Pod, n corev1.Node) bool {
 	return facts.IsNodeEligible(pod.Object, &n) && !platform.IsControlPlane(&n)
 }
 
-// of completes a subject such as "2 nodes".
-func (f failure) of(nodes string) string {
+// describeFor appends the reason to a subject such as "2 nodes".
+func (f filterFailure) describeFor(nodes string) string {
 	if f.nodes == 1 {
 		return nodes + " " + f.Headline
 	}
 	return nodes + " " + f.Values["plural"]
 }
 
-// clause is the scheduler's message in one clause, "" if no reason is known.
-func (fs failures) clause() string {
+// headlineText is the scheduler's message in one clause, "" if no reason is known.
+func (fs filterFailures) headlineText() string {
 	if len(fs.list) == 0 {
 		return ""
 	}
@@ -212,31 +213,31 @@ func (fs failures) clause() string {
 		return first.Headline
 	case first.nodes == 0:
 		return check.Headline("each node " + first.Headline)
-	case first.nodes != fs.all:
-		return check.Headline(fs.counts())
-	case fs.all == 1:
-		return check.Headline(first.of("the only node"))
+	case first.nodes != fs.totalNodes:
+		return check.Headline(fs.countsText())
+	case fs.totalNodes == 1:
+		return check.Headline(first.describeFor("the only node"))
 	case first.Values["all"] != "":
 		return first.Values["all"]
-	case fs.all == 2:
-		return check.Headline(first.of("both nodes"))
+	case fs.totalNodes == 2:
+		return check.Headline(first.describeFor("both nodes"))
 	default:
-		return check.Headline(first.of(fmt.Sprintf("all %d nodes", fs.all)))
+		return check.Headline(first.describeFor(fmt.Sprintf("all %d nodes", fs.totalNodes)))
 	}
 }
 
-// counts lists as many reasons as fit into a headline.
-func (fs failures) counts() string {
+// countsText lists as many reasons as fit into a headline.
+func (fs filterFailures) countsText() string {
 	first := fs.list[0]
-	text := first.of(check.Plural(first.nodes, "node"))
-	if fs.all > 0 {
-		text = first.of(fmt.Sprintf("%d of %d nodes", first.nodes, fs.all))
+	text := first.describeFor(check.Plural(first.nodes, "node"))
+	if fs.totalNodes > 0 {
+		text = first.describeFor(fmt.Sprintf("%d of %d nodes", first.nodes, fs.totalNodes))
 	}
 	rest := 0
 	others := 0
 	for _, f := range fs.list[1:] {
-		switch joined := text + ", " + f.of(strconv.Itoa(f.nodes)); {
-		case f.rank >= excluded && first.rank < excluded:
+		switch joined := text + ", " + f.describeFor(strconv.Itoa(f.nodes)); {
+		case f.rank >= rankExcludedNodes && first.rank < rankExcludedNodes:
 			others += f.nodes
 		case rest == 0 && len(joined) <= check.LongestHeadline:
 			text = joined
@@ -244,8 +245,8 @@ func (fs failures) counts() string {
 			rest += f.nodes
 		}
 	}
-	if fs.all > 0 { // a node can be counted for several reasons
-		others = min(others, fs.all-first.nodes)
+	if fs.totalNodes > 0 { // a node can be counted for several reasons
+		others = min(others, fs.totalNodes-first.nodes)
 	}
 	more := ""
 	if rest > 0 {
@@ -259,49 +260,49 @@ func (fs failures) counts() string {
 	return text
 }
 
-// brief is the leading reason in a few words, to precede why no node is added. It is "" if that would add little.
-func (fs failures) brief(n newNode) string {
+// shortCause is the leading reason in a few words, to precede why no node is added. It is "" if that would add little.
+func (fs filterFailures) shortCause(status scaleUpStatus) string {
 	switch {
-	case fs.leads(nodeAffinityMismatch) && !n.namesLabels:
+	case fs.leadsWith(nodeAffinityMismatch) && !status.namesLabels:
 		return "no node matches"
-	case fs.leads(insufficientResources) && fs.list[0].nodes > 0:
+	case fs.leadsWith(insufficientResources) && fs.list[0].nodes > 0:
 		return "insufficient " + cmp.Or(shortName(corev1.ResourceName(fs.list[0].Key)), "resources")
 	}
 	return ""
 }
 
-// cause is the leading reason with its generic fix.
-func (fs failures) cause(pod *facts.Pod) detail {
+// explain returns the leading reason with its generic fix.
+func (fs filterFailures) explain(pod *facts.Pod) explanation {
 	if len(fs.list) == 0 {
-		return detail{remedy: check.Remedy{Action: report.ActionNext, Summary: "Read the scheduler's message. The scheduler retries when the cluster changes."}}
+		return explanation{remedy: check.Remedy{Action: report.ActionNext, Summary: "Read the scheduler's message. The scheduler retries when the cluster changes."}}
 	}
-	d := matched(pod, fs.list[0].Match)
-	d.headline = fs.clause()
+	e := explainSignature(pod, fs.list[0].Match)
+	e.headline = fs.headlineText()
 	for _, f := range fs.list[1:] {
 		if also := f.Values["also"]; also != "" {
-			d.remedy.Summary += " " + also
+			e.remedy.Summary += " " + also
 		}
 	}
-	return d
+	return e
 }
 
-// details find what the scheduler's reason leaves out: the label, the PVC or the other pod.
-var details = map[string]func(*facts.Pod) (detail, bool){
+// explainers look up what the scheduler's reason leaves out: the label, the PVC or the other pod.
+var explainers = map[string]func(*facts.Pod) (explanation, bool){
 	"NodeLabels":       missingNodeLabel,
 	"AntiAffinity":     antiAffinityConflict,
 	"Affinity":         podAffinityTargets,
 	"Spread":           unevenSpread,
-	"VolumeTopology":   volumeOutOfReach,
+	"VolumeTopology":   explainVolumeTopology,
 	"UnboundClaim":     unboundClaim,
 	"ClaimInUse":       readWriteOncePodHolder,
 	"StatefulSetClaim": deletedStatefulSetClaim,
 }
 
-// withDetail adds what the objects say about the first reason on which they say anything. If that is the leading
-// reason, it also returns their fix.
-func (fs failures) withDetail(pod *facts.Pod, d detail) (detail, []check.Remedy) {
+// withObjectDetails adds what the objects show about the first reason for which they show anything. If that is the leading reason, it also
+// returns their fixes.
+func (fs filterFailures) withObjectDetails(pod *facts.Pod, e explanation) (explanation, []check.Remedy) {
 	for i, f := range fs.list {
-		find := details[f.Values["detail"]]
+		find := explainers[f.Values["detail"]]
 		if find == nil {
 			continue
 		}
@@ -309,19 +310,19 @@ func (fs failures) withDetail(pod *facts.Pod, d detail) (detail, []check.Remedy)
 		if !ok {
 			continue
 		}
-		d.figures = append(d.figures, more.figures...)
-		d.because = append(d.because, more.because...)
+		e.figures = append(e.figures, more.figures...)
+		e.because = append(e.because, more.because...)
 		if i > 0 {
 			break
 		}
 		if more.reason != "" {
-			d = d.identified(more.reason, more.key, more.shortFix)
+			e = e.withIdentity(more.reason, more.key, more.shortFix)
 		}
-		d.headline = cmp.Or(more.headline, d.headline)
-		d.confidence = more.confidence
-		return d, more.remedies()
+		e.headline = cmp.Or(more.headline, e.headline)
+		e.confidence = more.confidence
+		return e, more.fixes()
 	}
-	return d, nil
+	return e, nil
 }
 
 // selectorKeys are the node labels that the pod requires.

@@ -36,11 +36,11 @@ func TestParseFailures(t *testing.T) {
 		{"0/1 nodes are available: 1 MatchInterPodAffinity, 1 ExistingPodsAntiAffinityRulesNotMatch", "PodAntiAffinityConflict", "", "the only node is excluded by another pod's anti-affinity"},
 	} {
 		fs := parseFailures(c.message)
-		if !fs.leads(c.reason) || fs.list[0].Key != c.key || fs.clause() != c.clause {
-			t.Errorf("%s\ngot %q from %+v", c.message, fs.clause(), fs.list)
+		if !fs.leadsWith(c.reason) || fs.list[0].Key != c.key || fs.headlineText() != c.clause {
+			t.Errorf("%s\ngot %q from %+v", c.message, fs.headlineText(), fs.list)
 		}
 	}
-	if fs := parseFailures("0/2 nodes are available: 2 something new"); !fs.unknown || fs.clause() != "" {
+	if fs := parseFailures("0/2 nodes are available: 2 something new"); !fs.unknown || fs.headlineText() != "" {
 		t.Errorf("an unknown reason was read as %+v", fs)
 	}
 }
@@ -51,10 +51,10 @@ func TestTablesNameKnownSteps(t *testing.T) {
 	pod := facts.NewPod(facts.NewNode(b.Open(), b.Node, time.Time{}), b.Pod())
 	for _, table := range []*signatures.Table{schedulerMessages, claimErrors, volumeErrors, volumeTimeouts, genericVolumeErrors, imagePullErrors, deviceClaimErrors, diagnosis.RuntimeErrors, diagnosis.NetworkErrors} {
 		for _, s := range table.Signatures() {
-			if s.Step != "" && !matched(pod, signatures.Match{Signature: s}).remedy.Steps.Runnable() {
+			if s.Step != "" && !explainSignature(pod, signatures.Match{Signature: s}).remedy.Steps.Runnable() {
 				t.Errorf("%s: no command for step %s", s.Reason, s.Step)
 			}
-			if name := s.Values["detail"]; name != "" && details[name] == nil {
+			if name := s.Values["detail"]; name != "" && explainers[name] == nil {
 				t.Errorf("%s: no detail %s", s.Reason, name)
 			}
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// networksAnnotation names the networks that Multus gives a pod besides the cluster's own.
+// networksAnnotation names the networks that Multus attaches to a pod in addition to the cluster network.
 const networksAnnotation = "k8s.v1.cni.cncf.io/networks"
 
 // additionalNetwork explains a pod that got the default network but not its additional ones. Multus emits an event for each interface that it

@@ -55,8 +55,8 @@ func PodOfEvents(namespace, name string, events []corev1.Event) *corev1.Pod {
 	return pod
 }
 
-// ByEvents explains why a pod from [PodOfEvents] does not start, or did not before it was deleted.
-func ByEvents(pod *facts.Pod, deleted bool) []check.Finding {
+// FindingsFromEvents explains why a pod from [PodOfEvents] does not start, or did not before it was deleted.
+func FindingsFromEvents(pod *facts.Pod, deleted bool) []check.Finding {
 	if len(pod.PodEvents(append([]string{"Failed", "FailedScheduling"}, setupFailureReasons...)...)) == 0 {
 		return nil
 	}

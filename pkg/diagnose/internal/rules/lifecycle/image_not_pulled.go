@@ -21,7 +21,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-func init() { podRule(unusual(report.ImageNotPulled, imageNotPulled), report.ImageNotPulled) }
+func init() { podRule(forUnusualWaits(report.ImageNotPulled, imageNotPulled), report.ImageNotPulled) }
 
 var (
 	imagePullErrors = signatures.Load("image-pull")
@@ -48,78 +48,78 @@ func imageOf(pod *facts.Pod, container string) string {
 
 func imageNotPulled(pod *facts.Pod, w Wait) check.Finding {
 	image := imageOf(pod, w.Container)
-	d := whyNotPulled(pod, w, image)
-	if d.key == "" {
-		d.key = image
-		blamesRegistry := slices.ContainsFunc([]string{"Registry", "Mirror", "Proxy"}, func(p string) bool { return strings.HasPrefix(string(d.reason), p) })
+	e := whyNotPulled(pod, w, image)
+	if e.key == "" {
+		e.key = image
+		blamesRegistry := slices.ContainsFunc([]string{"Registry", "Mirror", "Proxy"}, func(p string) bool { return strings.HasPrefix(string(e.reason), p) })
 		if blamesRegistry {
 			registry, _, _ := splitImage(image)
-			d.key = cmp.Or(registry, "docker.io")
+			e.key = cmp.Or(registry, "docker.io")
 		}
 	}
 	if image != "" && !strings.Contains(facts.InnermostError(w.message), image) {
-		d.figures = append(d.figures, report.Figure{Name: "image", Text: image})
+		e.figures = append(e.figures, report.Figure{Name: "image", Text: image})
 	}
-	if d.reason == imageAccessDenied || d.reason == imageNotFound {
+	if e.reason == imageAccessDenied || e.reason == imageNotFound {
 		if m, ok := movedImages.Match(image); ok && pod.At.UTC().Format(time.DateOnly) > m.Values["since"] {
 			// a wrong tag looks the same
-			d.remedy.Summary = m.Fix
-			d.confidence = report.Likely
+			e.remedy.Summary = m.Fix
+			e.confidence = report.Likely
 		}
 	}
-	f := w.finding(pod, w.Code, d)
-	if back, ok := rollBackImage(pod, w.Container, image); ok && w.reason != pulling {
+	f := w.finding(pod, w.Code, e)
+	if back, ok := rollBackImageFix(pod, w.Container, image); ok && w.reason != pulling {
 		f.Remedies = append([]check.Remedy{back}, f.Remedies...)
 	}
 	return f
 }
 
-// whyNotPulled goes by the kubelet's message. The cluster has no data on what a registry holds, so most fixes have no command.
-func whyNotPulled(pod *facts.Pod, w Wait, image string) detail {
+// whyNotPulled finds the cause from the kubelet's message. The cluster has no data on what a registry holds, so most fixes have no command.
+func whyNotPulled(pod *facts.Pod, w Wait, image string) explanation {
 	message := withoutImage(w.message, image)
 	switch w.reason {
 	case pulling:
-		return detail{shortFix: "wait for the pull", headline: "its image is still being pulled", remedy: check.Remedy{Steps: nodefix.ReadRuntimeLog(pod.Node),
+		return explanation{shortFix: "wait for the pull", headline: "its image is still being pulled", remedy: check.Remedy{Steps: nodefix.ReadRuntimeLog(pod.Node),
 			Summary: "The image may be large, the registry slow, or another pull ahead of it: pulls are serial unless serializeImagePulls is false. Check the container runtime's log."}}
 	case "ErrImageNeverPull":
-		return detail{shortFix: "change imagePullPolicy", headline: "the image is not on the node, and imagePullPolicy is Never",
+		return explanation{shortFix: "change imagePullPolicy", headline: "the image is not on the node, and imagePullPolicy is Never",
 			remedy: check.Remedy{Summary: "Set imagePullPolicy to IfNotPresent, or load the image onto the node."}}
 	case "InvalidImageName":
-		if d, ok := recognize(pod, w.message, imageNameErrors); ok {
-			return d
+		if e, ok := recognize(pod, w.message, imageNameErrors); ok {
+			return e
 		}
-		return detail{shortFix: "correct the image name", headline: "the image name is invalid", remedy: check.Remedy{Summary: "Correct the image name: look for a space or a second colon."}}
+		return explanation{shortFix: "correct the image name", headline: "the image name is invalid", remedy: check.Remedy{Summary: "Correct the image name: look for a space or a second colon."}}
 	case "ImageInspectError": // no registry is involved
-		if d, ok := recognize(pod, message, imagePullErrors, diagnosis.RuntimeErrors); ok {
-			return d
+		if e, ok := recognize(pod, message, imagePullErrors, diagnosis.RuntimeErrors); ok {
+			return e
 		}
 	}
 	denial, denied := imageDenials.Match(message)
 	if denied && denial.Reason != imageAccessDenied {
-		return wrongPlatform(pod, matched(pod, denial), message)
+		return explainWrongPlatform(pod, explainSignature(pod, denial), message)
 	}
 	if events := pod.PodEvents("FailedToRetrieveImagePullSecret"); denied && len(events) > 0 {
 		last := events[len(events)-1]
-		if d, ok := recognize(pod, last.Message, imagePullErrors); ok {
-			d.key = pod.Object.Namespace + "/" + d.key
-			d.because = []report.Evidence{facts.EventEvidence(last, "it pulls without the secret")}
-			return d
+		if e, ok := recognize(pod, last.Message, imagePullErrors); ok {
+			e.key = pod.Object.Namespace + "/" + e.key
+			e.because = []report.Evidence{facts.EventEvidence(last, "it pulls without the secret")}
+			return e
 		}
 	}
-	if d, ok := recognize(pod, message, imagePullErrors); ok {
-		return d
+	if e, ok := recognize(pod, message, imagePullErrors); ok {
+		return e
 	}
 	if denied {
-		return deniedImage(pod, matched(pod, denial), w.message, image)
+		return explainDeniedPull(pod, explainSignature(pod, denial), w.message, image)
 	}
-	if d, ok := recognize(pod, message, registryErrors); ok {
-		return d
+	if e, ok := recognize(pod, message, registryErrors); ok {
+		return e
 	}
 	if !strings.Contains(w.message, ": ") { // an old kubelet, whose events have expired
-		return detail{shortFix: "check the image name", headline: "the kubelet cannot pull its image, and no event says why",
+		return explanation{shortFix: "check the image name", headline: "the kubelet cannot pull its image, and no event says why",
 			remedy: check.Remedy{Action: report.ActionNext, Summary: "Check the image name, and that the node reaches the registry. The events of a new pod show the error."}}
 	}
-	return detail{remedy: check.Remedy{Action: report.ActionNext, Summary: "Check the image name, and that the node reaches the registry. The kubelet retries."}}
+	return explanation{remedy: check.Remedy{Action: report.ActionNext, Summary: "Check the image name, and that the node reaches the registry. The kubelet retries."}}
 }
 
 // splitImage splits an image reference. The registry is empty for Docker Hub's short names.
@@ -154,41 +154,41 @@ func withoutImage(message, image string) string {
 // officialImage is how runtimes name an image that they looked for among Docker Hub's official images.
 var officialImage = lazyregexp.New(`pull access denied for [^/\s,]+,|docker\.io/library/`)
 
-// deniedImage chooses the advice for a denied pull. Private and unknown images look alike.
-func deniedImage(pod *facts.Pod, d detail, message, image string) detail {
+// explainDeniedPull chooses the advice for a denied pull. Private and unknown images look alike.
+func explainDeniedPull(pod *facts.Pod, e explanation, message, image string) explanation {
 	if !strings.Contains(image, "/") && officialImage().MatchString(message) {
-		d.remedy.Summary = "Give the image's full name, with its registry or account: a short name means one of Docker Hub's official images, which need no secret. " +
+		e.remedy.Summary = "Give the image's full name, with its registry or account: a short name means one of Docker Hub's official images, which need no secret. " +
 			"If you built it locally, push it, or load it onto the node and set imagePullPolicy to IfNotPresent."
 	} else if s := pod.Object.Spec.ImagePullSecrets; len(s) > 0 {
-		d.remedy.Summary = fmt.Sprintf("Check the image name: registries also deny unknown images. If it is correct, renew secret %s, or give its account access to this image.", s[0].Name)
+		e.remedy.Summary = fmt.Sprintf("Check the image name: registries also deny unknown images. If it is correct, renew secret %s, or give its account access to this image.", s[0].Name)
 	} else if m, ok := registryAccess.Match(image); ok {
-		d.remedy.Summary = m.Fix
-		d.alternatives = check.Alternatives(m.Instead)
+		e.remedy.Summary = m.Fix
+		e.alternatives = check.Alternatives(m.Instead)
 	}
-	return d
+	return e
 }
 
-// wrongPlatform names the platform that the image would have to be built for.
-func wrongPlatform(pod *facts.Pod, d detail, message string) detail {
+// explainWrongPlatform names the platform that the image would have to be built for.
+func explainWrongPlatform(pod *facts.Pod, e explanation, message string) explanation {
 	var info corev1.NodeSystemInfo
 	if pod.Node.Object != nil {
 		info = pod.Node.Object.Status.NodeInfo
 	}
 	switch {
 	case info.OperatingSystem == "windows":
-		d.headline = "its image is not built for the node's version of Windows"
-		d.remedy.Summary = "Select Linux nodes if the image is for Linux (nodeSelector kubernetes.io/os: linux). A Windows image must match the node's version."
+		e.headline = "its image is not built for the node's version of Windows"
+		e.remedy.Summary = "Select Linux nodes if the image is for Linux (nodeSelector kubernetes.io/os: linux). A Windows image must match the node's version."
 	case strings.Contains(message, "windows"):
-		d.headline = "its image is for Windows, and the node runs Linux"
-		d.remedy.Summary = "Select Windows nodes in the pod template (nodeSelector kubernetes.io/os: windows)."
+		e.headline = "its image is for Windows, and the node runs Linux"
+		e.remedy.Summary = "Select Windows nodes in the pod template (nodeSelector kubernetes.io/os: windows)."
 	case info.Architecture != "":
-		d.headline = "its image is not built for the node's architecture, " + check.Truncate(info.Architecture, 20)
+		e.headline = "its image is not built for the node's architecture, " + check.Truncate(info.Architecture, 20)
 	}
-	return d
+	return e
 }
 
-// rollBackImage undoes a rollout where other pods of the workload run with another image.
-func rollBackImage(pod *facts.Pod, container, image string) (check.Remedy, bool) {
+// rollBackImageFix proposes to undo a rollout if older pods of the workload run with another image.
+func rollBackImageFix(pod *facts.Pod, container, image string) (check.Remedy, bool) {
 	ref, ok := workload.Of(&pod.Object.ObjectMeta)
 	if !ok || !slices.Contains([]string{workload.Deployment.Kind, workload.StatefulSet.Kind, workload.DaemonSet.Kind}, ref.Kind.Kind) || pod.Manager().Known() {
 		return check.Remedy{}, false

@@ -16,8 +16,8 @@ import (
 // unnamedTaints matches the messages of schedulers that do not name the taint: before 1.18, and since 1.34.
 var unnamedTaints = lazyregexp.New(`([0-9]{1,9}) (?:node\(s\) had (?:untolerated taint\(s\)|taints that the pod didn't tolerate)|PodToleratesNodeTaints)|PodToleratesNodeTaints \(([0-9]{1,9})\)`)
 
-// withTaints adds the nodes' taints to such a message. It is unchanged unless as many nodes have them as the scheduler counted.
-func withTaints(pod *facts.Pod, message string) string {
+// withTaintNames adds the nodes' taints to such a message. It is unchanged unless as many nodes have them as the scheduler counted.
+func withTaintNames(pod *facts.Pod, message string) string {
 	m := unnamedTaints().FindStringSubmatch(message)
 	nodes, known := clusterNodes(pod)
 	if m == nil || !known {

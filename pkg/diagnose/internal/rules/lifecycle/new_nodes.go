@@ -19,12 +19,12 @@ import (
 
 // Reasons of the events that node autoscalers emit for a pod.
 const (
-	caAddsNode          = "TriggeredScaleUp"
-	caAddsNone          = "NotTriggerScaleUp"
-	caFails             = "FailedScaleUp"
-	karpenterAddsNode   = "Nominated"
-	karpenterAddsNone   = "FailedScheduling" // the scheduler has the same reason
-	karpenterSourceName = "karpenter"
+	caScaleUpReason          = "TriggeredScaleUp"
+	caNoScaleUpReason        = "NotTriggerScaleUp"
+	caFailedScaleUpReason    = "FailedScaleUp"
+	karpenterNominatedReason = "Nominated"
+	karpenterFailedReason    = "FailedScheduling" // the scheduler has the same reason
+	karpenterSourceName      = "karpenter"
 )
 
 // lastAutoscalerEvent returns the last Cluster Autoscaler or Karpenter event for the pod, and whether a node may be coming. Without events, one
@@ -33,11 +33,11 @@ func lastAutoscalerEvent(pod *facts.Pod) (says *corev1.Event, comes bool) {
 	if _, err := pod.Snap.Events(); err != nil || pod.Object.Status.NominatedNodeName != "" {
 		return nil, true
 	}
-	for _, e := range slices.Backward(pod.PodEvents(caAddsNode, caAddsNone, caFails, karpenterAddsNode, karpenterAddsNone)) {
-		if e.Reason == karpenterAddsNone && e.Source.Component != karpenterSourceName && e.ReportingController != karpenterSourceName {
+	for _, e := range slices.Backward(pod.PodEvents(caScaleUpReason, caNoScaleUpReason, caFailedScaleUpReason, karpenterNominatedReason, karpenterFailedReason)) {
+		if e.Reason == karpenterFailedReason && e.Source.Component != karpenterSourceName && e.ReportingController != karpenterSourceName {
 			continue
 		}
-		return &e, e.Reason == caAddsNode || e.Reason == karpenterAddsNode
+		return &e, e.Reason == caScaleUpReason || e.Reason == karpenterNominatedReason
 	}
 	return nil, false
 }
@@ -56,71 +56,71 @@ var (
 // karpenterMessagePrefix matches the prefix and the DaemonSet overhead that precede the reason in Karpenter's message.
 var karpenterMessagePrefix = lazyregexp.New(`(?:^Failed to schedule pod, )|daemonset overhead=\{[^}]{0,300}\}, `)
 
-func inspectNodeClaim(name string) check.Remedy {
+func inspectNodeClaimFix(name string) check.Remedy {
 	return check.Remedy{Summary: fmt.Sprintf("Check why the node of NodeClaim %s does not become Ready. Karpenter launched it for this pod.", name), Steps: change.Describe(change.NodeClaim(name))}
 }
 
-// newNode is what an autoscaler does for a pending pod, with the fix if it adds no node.
-type newNode struct {
-	headline, says, shortFix string
+// scaleUpStatus is what an autoscaler does for a pending pod, with the fix if it adds no node.
+type scaleUpStatus struct {
+	headline, message, shortFix string
 	// namesLabels is set if the headline says that labels do not match.
 	namesLabels bool
 	because     []report.Evidence
 	remedy      check.Remedy
 }
 
-func newNodeOf(pod *facts.Pod, w Wait) (n newNode) {
+func scaleUpStatusOf(pod *facts.Pod, w Wait) (status scaleUpStatus) {
 	says, comes := lastAutoscalerEvent(pod)
 	if says == nil {
 		return ignoredByAutoscaler(pod, comes)
 	}
 	who := "Cluster Autoscaler"
-	if says.Reason == karpenterAddsNode || says.Reason == karpenterAddsNone {
+	if says.Reason == karpenterNominatedReason || says.Reason == karpenterFailedReason {
 		who = "Karpenter"
 	}
 	text := says.Message
 	if scaleUpErrors.Is(text, "ScaleUpBackoff") { // the earlier failure is more specific
-		if failed := pod.EventsOf(func(*corev1.Event) bool { return true }, caFails); len(failed) > 0 {
+		if failed := pod.EventsOf(func(*corev1.Event) bool { return true }, caFailedScaleUpReason); len(failed) > 0 {
 			text = failed[len(failed)-1].Message
-			n.because = append(n.because, facts.EventEvidence(failed[len(failed)-1], "why the last node could not be launched"))
+			status.because = append(status.because, facts.EventEvidence(failed[len(failed)-1], "why the last node could not be launched"))
 		}
 	}
-	n.says = fmt.Sprintf("%s: %s", who, karpenterMessagePrefix().ReplaceAllString(text, ""))
+	status.message = fmt.Sprintf("%s: %s", who, karpenterMessagePrefix().ReplaceAllString(text, ""))
 	if insufficientResource().MatchString(w.message) || !strings.HasSuffix(text, "if a new node is added)") { // older autoscalers give no reason
 		if m, ok := scaleUpErrors.Match(text); ok {
-			n.headline = m.Headline
-			n.remedy = nodefix.FixFor(pod.Node, m)
-			n.shortFix = m.ShortFix
-			n.namesLabels = m.Values["names"] != ""
+			status.headline = m.Headline
+			status.remedy = nodefix.FixFor(pod.Node, m)
+			status.shortFix = m.ShortFix
+			status.namesLabels = m.Values["names"] != ""
 		}
 	}
-	n.remedy = newNodeForVolume(pod, text, n.remedy)
+	status.remedy = newNodeInVolumeZoneFix(pod, text, status.remedy)
 	if at := nodeThatFitsIfEmpty(pod); at != "" && strings.HasSuffix(text, "if a new node is added)") {
-		n.headline = ""
-		n.shortFix = "check the node groups"
-		n.remedy = check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check which node groups the autoscaler has (--nodes, --node-group-auto-discovery), and the labels and taints of their nodes: an empty node like %s would fit the pod.", at)}
+		status.headline = ""
+		status.shortFix = "check the node groups"
+		status.remedy = check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check which node groups the autoscaler has (--nodes, --node-group-auto-discovery), and the labels and taints of their nodes: an empty node like %s would fit the pod.", at)}
 	}
 	if !comes {
-		n.because = append(n.because, facts.EventEvidence(*says, "why no node is added"))
-		return n
+		status.because = append(status.because, facts.EventEvidence(*says, "why no node is added"))
+		return status
 	}
 	if m := newNodeClaim().FindStringSubmatch(text); m != nil {
-		n.remedy = inspectNodeClaim(m[1])
+		status.remedy = inspectNodeClaimFix(m[1])
 		if m := nominatedNode().FindStringSubmatch(text); m != nil {
-			n.remedy = check.Remedy{Summary: fmt.Sprintf("Check why the scheduler rejects %s, which Karpenter nominated for this pod.", m[1]), Steps: whatIf(pod, "--node", m[1])}
+			status.remedy = check.Remedy{Summary: fmt.Sprintf("Check why the scheduler rejects %s, which Karpenter nominated for this pod.", m[1]), Steps: whatIfSteps(pod, "--node", m[1])}
 		}
 		if s := scaledown.ShortfallOfClaim(pod.Snap, m[1], pod.Object); s != nil {
-			n.says = s.Text()
-			n.remedy = s.Fixes()[0]
-			n.because = append(n.because, s.Evidence()...)
-			n.headline = "each new node is smaller than its NodeClaim"
-			n.shortFix = n.remedy.Short
+			status.message = s.Text()
+			status.remedy = s.Fixes()[0]
+			status.because = append(status.because, s.Evidence()...)
+			status.headline = "each new node is smaller than its NodeClaim"
+			status.shortFix = status.remedy.Short
 		}
 	} else if m := grownGroup().FindStringSubmatch(text); m != nil && !nodeCreatedSince(pod, *says) {
-		n.headline = fmt.Sprintf("a new node was requested %s ago and has not joined", check.Duration(pod.At.Sub(facts.LastSeen(*says))))
-		n.remedy = check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check with the cloud provider why the new instance of node group %s did not launch, or in its log why it has not joined.", m[1])}
+		status.headline = fmt.Sprintf("a new node was requested %s ago and has not joined", check.Duration(pod.At.Sub(facts.LastSeen(*says))))
+		status.remedy = check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check with the cloud provider why the new instance of node group %s did not launch, or in its log why it has not joined.", m[1])}
 	}
-	return n
+	return status
 }
 
 // nodeCreatedSince reports whether a node was created after an event. It is true if the nodes were not read.
@@ -133,17 +133,17 @@ func nodeCreatedSince(pod *facts.Pod, e corev1.Event) bool {
 const expendablePriorityCutoff = -10
 
 // ignoredByAutoscaler explains an expendable pod, for which Cluster Autoscaler adds no node.
-func ignoredByAutoscaler(pod *facts.Pod, comes bool) (n newNode) {
+func ignoredByAutoscaler(pod *facts.Pod, comes bool) (status scaleUpStatus) {
 	priority := pod.Object.Spec.Priority
 	expendable := priority != nil && *priority < expendablePriorityCutoff
 	if comes || !expendable || !hasAutoscaler(pod) {
-		return n
+		return status
 	}
-	n.headline = fmt.Sprintf("no node is added for a priority of %d", *priority)
-	n.shortFix = "raise the pod's priority"
-	n.because = []report.Evidence{pod.PodField("spec.priority", fmt.Sprint(*priority), fmt.Sprintf("the Cluster Autoscaler adds no nodes for pods below %d", expendablePriorityCutoff))}
-	n.remedy = check.Remedy{Summary: fmt.Sprintf("If the pod is to run in any case, give it a priorityClassName of %d or more: the Cluster Autoscaler adds no nodes for pods below (--expendable-pods-priority-cutoff).", expendablePriorityCutoff)}
-	return n
+	status.headline = fmt.Sprintf("no node is added for a priority of %d", *priority)
+	status.shortFix = "raise the pod's priority"
+	status.because = []report.Evidence{pod.PodField("spec.priority", fmt.Sprint(*priority), fmt.Sprintf("the Cluster Autoscaler adds no nodes for pods below %d", expendablePriorityCutoff))}
+	status.remedy = check.Remedy{Summary: fmt.Sprintf("If the pod is to run in any case, give it a priorityClassName of %d or more: the Cluster Autoscaler adds no nodes for pods below (--expendable-pods-priority-cutoff).", expendablePriorityCutoff)}
+	return status
 }
 
 // hasAutoscaler reports whether the Cluster Autoscaler runs in the cluster, by its pods or its events.
@@ -152,5 +152,5 @@ func hasAutoscaler(pod *facts.Pod) bool {
 	return slices.ContainsFunc(pods, func(p corev1.Pod) bool {
 		return facts.IsActivePod(&p) && strings.Contains(p.Name, "cluster-autoscaler")
 	}) ||
-		len(pod.EventsOf(func(*corev1.Event) bool { return true }, caAddsNode, caAddsNone, caFails)) > 0
+		len(pod.EventsOf(func(*corev1.Event) bool { return true }, caScaleUpReason, caNoScaleUpReason, caFailedScaleUpReason)) > 0
 }

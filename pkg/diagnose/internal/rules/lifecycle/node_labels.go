@@ -34,26 +34,26 @@ var renamedLabels = map[string]string{
 var machineLabels = []string{corev1.LabelHostname, corev1.LabelOSStable, corev1.LabelArchStable, corev1.LabelTopologyZone, corev1.LabelTopologyRegion, corev1.LabelInstanceTypeStable,
 	corev1.LabelFailureDomainBetaZone, corev1.LabelFailureDomainBetaRegion, corev1.LabelInstanceType, "beta.kubernetes.io/os", "beta.kubernetes.io/arch"}
 
-const matchLabels = "match a node's labels"
+const matchLabelsShortFix = "match a node's labels"
 
 // requiredLabel is a node label that a pod requires.
 type requiredLabel struct {
-	field string
-	is    corev1.NodeSelectorRequirement
+	field       string
+	requirement corev1.NodeSelectorRequirement
 }
 
 func (r requiredLabel) text() string {
 	switch {
-	case r.is.Operator == corev1.NodeSelectorOpIn && len(r.is.Values) == 1:
-		return r.is.Key + "=" + r.is.Values[0]
-	case r.is.Operator == corev1.NodeSelectorOpExists:
-		return r.is.Key
+	case r.requirement.Operator == corev1.NodeSelectorOpIn && len(r.requirement.Values) == 1:
+		return r.requirement.Key + "=" + r.requirement.Values[0]
+	case r.requirement.Operator == corev1.NodeSelectorOpExists:
+		return r.requirement.Key
 	}
-	return fmt.Sprintf("%s %s (%s)", r.is.Key, r.is.Operator, strings.Join(r.is.Values, ", "))
+	return fmt.Sprintf("%s %s (%s)", r.requirement.Key, r.requirement.Operator, strings.Join(r.requirement.Values, ", "))
 }
 
 func (r requiredLabel) metBy(n *corev1.Node) bool {
-	s, err := nodeaffinity.NewNodeSelector(&corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchExpressions: []corev1.NodeSelectorRequirement{r.is}}}})
+	s, err := nodeaffinity.NewNodeSelector(&corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{MatchExpressions: []corev1.NodeSelectorRequirement{r.requirement}}}})
 	return err != nil || s.Match(n)
 }
 
@@ -73,20 +73,20 @@ func requiredLabels(pod *corev1.Pod) []requiredLabel {
 	return out
 }
 
-// selectedTainted explains a pod whose selected nodes all have an untolerated taint.
-func selectedTainted(pod *facts.Pod, selected []corev1.Node) (detail, bool) {
+// explainSelectedNodesTainted explains a pod whose selected nodes all have an untolerated taint.
+func explainSelectedNodesTainted(pod *facts.Pod, selected []corev1.Node) (explanation, bool) {
 	var first corev1.Taint
 	for i := range selected {
 		taint, barred := facts.UntoleratedTaint(pod.Object, &selected[i])
 		if _, passes := conditionTaints[taint.Key]; !barred || passes {
-			return detail{}, false
+			return explanation{}, false
 		}
 		if i == 0 {
 			first = taint
 		}
 	}
 	n := &selected[0]
-	out := detail{reason: untoleratedTaint, key: first.Key, shortFix: "add a toleration", headline: fmt.Sprintf("%s, which it selects, has a taint that it does not tolerate", n.Name),
+	out := explanation{reason: untoleratedTaint, key: first.Key, shortFix: "add a toleration", headline: fmt.Sprintf("%s, which it selects, has a taint that it does not tolerate", n.Name),
 		figures: []report.Figure{{Name: "taint", Text: check.Truncate(first.ToString(), maxReasonLength/2)}},
 		because: []report.Evidence{{Source: "api:nodes/" + n.Name, Field: "spec.taints", Value: first.ToString(), Means: "the pod has no toleration for it"}},
 		remedy:  check.Remedy{Summary: fmt.Sprintf("If the pod is meant for it, give its template a toleration for %s; else select another node.", first.Key)}}
@@ -98,13 +98,13 @@ func selectedTainted(pod *facts.Pod, selected []corev1.Node) (detail, bool) {
 }
 
 // missingNodeLabel names a required label that no node has, and the values that the nodes have instead.
-func missingNodeLabel(pod *facts.Pod) (detail, bool) {
+func missingNodeLabel(pod *facts.Pod) (explanation, bool) {
 	nodes, ok := clusterNodes(pod)
 	if !ok {
-		return detail{}, false
+		return explanation{}, false
 	}
 	if selected := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !facts.MatchesNodeAffinity(pod.Object, &n) }); len(selected) > 0 {
-		return selectedTainted(pod, selected) // by now one has them
+		return explainSelectedNodesTainted(pod, selected) // by now one has them
 	}
 	demands := requiredLabels(pod.Object)
 	i := slices.IndexFunc(demands, func(label requiredLabel) bool {
@@ -112,42 +112,42 @@ func missingNodeLabel(pod *facts.Pod) (detail, bool) {
 	})
 	if i < 0 {
 		if len(demands) < 2 {
-			return detail{}, false
+			return explanation{}, false
 		}
 		var texts []string
 		for _, label := range demands {
 			texts = append(texts, label.text())
 		}
-		return detail{reason: nodeAffinityMismatch, key: strings.Join(texts, ", "), shortFix: matchLabels, headline: "no node has all the labels that it selects", figures: []report.Figure{{Name: "selector", Text: check.Truncate(strings.Join(texts, ", ")+": each is on some node, but no node has all", maxReasonLength/2)}},
+		return explanation{reason: nodeAffinityMismatch, key: strings.Join(texts, ", "), shortFix: matchLabelsShortFix, headline: "no node has all the labels that it selects", figures: []report.Figure{{Name: "selector", Text: check.Truncate(strings.Join(texts, ", ")+": each is on some node, but no node has all", maxReasonLength/2)}},
 			because: []report.Evidence{pod.PodField("spec.nodeSelector", check.Clip(strings.Join(texts, ", ")), "what its node has to have")},
 			remedy:  check.Remedy{Action: report.ActionFix, Summary: "Add all of these labels to one node, or remove one from the pod template.", Steps: listLabels(pod)}}, true
 	}
 	label := demands[i]
-	key := label.is.Key
+	key := label.requirement.Key
 	values := map[string]int{}
 	for j := range nodes {
 		if value, has := nodes[j].Labels[key]; has {
 			values[value]++
 		}
 	}
-	out := detail{reason: nodeAffinityMismatch, key: label.text(), shortFix: matchLabels, headline: fmt.Sprintf("no node has the label %s that it selects", label.text()), because: []report.Evidence{pod.PodField(label.field, label.text(), "no node has it")}}
-	if key == corev1.LabelHostname && len(label.is.Values) == 1 {
-		out.headline = fmt.Sprintf("it selects the node %s, and there is none of that name", label.is.Values[0])
+	out := explanation{reason: nodeAffinityMismatch, key: label.text(), shortFix: matchLabelsShortFix, headline: fmt.Sprintf("no node has the label %s that it selects", label.text()), because: []report.Evidence{pod.PodField(label.field, label.text(), "no node has it")}}
+	if key == corev1.LabelHostname && len(label.requirement.Values) == 1 {
+		out.headline = fmt.Sprintf("it selects the node %s, and there is none of that name", label.requirement.Values[0])
 	}
 	var has []string
 	for _, value := range slices.SortedFunc(maps.Keys(values), func(a, b string) int { return cmp.Or(cmp.Compare(values[b], values[a]), cmp.Compare(a, b)) }) {
 		has = append(has, cmp.Or(value, `""`))
 	}
-	out.remedy = labelRemedy(pod, nodes, label, has)
+	out.remedy = missingLabelFix(pod, nodes, label, has)
 	if len(has) > 0 {
 		out.figures = []report.Figure{{Name: "labels", Text: check.Truncate(fmt.Sprintf("nodes have %s: %s", key, strings.Join(has, ", ")), maxReasonLength/2)}}
 	}
 	return out, true
 }
 
-// labelRemedy corrects the pod's selector if nodes have the label with another value, and otherwise labels a node.
-func labelRemedy(pod *facts.Pod, nodes []corev1.Node, label requiredLabel, has []string) check.Remedy {
-	key := label.is.Key
+// missingLabelFix corrects the pod's selector if nodes have the label with another value, and otherwise labels a node.
+func missingLabelFix(pod *facts.Pod, nodes []corev1.Node, label requiredLabel, has []string) check.Remedy {
+	key := label.requirement.Key
 	if now := renamedLabels[key]; now != "" && len(has) == 0 && slices.ContainsFunc(nodes, func(n corev1.Node) bool { _, ok := n.Labels[now]; return ok }) {
 		return check.Remedy{Summary: fmt.Sprintf("Select %s instead, in the pod template: that is what the label is called by now.", now), Steps: change.Inspect("", "get", "nodes", "-L", now)}
 	}
@@ -158,10 +158,10 @@ func labelRemedy(pod *facts.Pod, nodes []corev1.Node, label requiredLabel, has [
 		return check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("Add a node with %s, or select in the pod template what the nodes have.", label.text()), Steps: listLabels(pod)}
 	case len(has) > 0 && len(has) <= 3:
 		return check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("If the pod should run on a node with %s, correct the selector in the pod template. Otherwise, add the label to a node.", check.Join(has)), Steps: listLabels(pod)}
-	case label.is.Operator == corev1.NodeSelectorOpIn || label.is.Operator == corev1.NodeSelectorOpExists:
+	case label.requirement.Operator == corev1.NodeSelectorOpIn || label.requirement.Operator == corev1.NodeSelectorOpExists:
 		value := ""
-		if len(label.is.Values) > 0 {
-			value = label.is.Values[0]
+		if len(label.requirement.Values) > 0 {
+			value = label.requirement.Values[0]
 		}
 		if pool := commonPoolLabel(nodes); pool != "" {
 			return check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("Add the label %s to the node pool (%s) for this pod, so that new nodes get it too, or remove it from the pod template.", label.text(), pool), Steps: listLabels(pod)}

@@ -12,41 +12,41 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// quantity shows a counted amount in bytes, or as people write it.
-func quantity(name corev1.ResourceName, v int64) string {
+// formatRounded formats an amount as a quantity, and rounds bytes that are not a whole number of Mi.
+func formatRounded(name corev1.ResourceName, v int64) string {
 	const whole = 1 << 20
-	if inBytes(name) && v > whole && v%whole != 0 {
+	if isCountedInBytes(name) && v > whole && v%whole != 0 {
 		return check.Bytes(uint64(v))
 	}
 	return amountText(name, v)
 }
 
-// sized formats an amount with the name of its resource.
-func sized(name corev1.ResourceName, v int64) string {
+// formatWithResource formats an amount with the name of its resource.
+func formatWithResource(name corev1.ResourceName, v int64) string {
 	switch {
 	case name == corev1.ResourceCPU:
-		return quantity(name, v) + " CPU"
-	case inBytes(name):
-		return quantity(name, v) + " of " + string(name)
+		return formatRounded(name, v) + " CPU"
+	case isCountedInBytes(name):
+		return formatRounded(name, v) + " of " + string(name)
 	}
-	return quantity(name, v) + " " + string(name)
+	return formatRounded(name, v) + " " + string(name)
 }
 
 // exceedsEveryNode explains a pod that requests more of a resource than any eligible node has. most is the largest amount on one.
 func exceedsEveryNode(pod *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, wants, most int64) (headline, text string, remedy check.Remedy) {
-	asks := "requests " + quantity(name, wants) + requestBreakdown(pod, name, wants)
-	if n, all := unhealthy(rooms, name); n != nil {
-		return "", fmt.Sprintf("%s; %s has %s, and %s can be used", asks, n.Name, quantity(name, all), quantity(name, check.CountedAmount(name, n.Status.Allocatable[name]))), inspectDevicePlugin(pod, n.Name, name)
+	asks := "requests " + formatRounded(name, wants) + requestBreakdown(pod, name, wants)
+	if n, all := nodeWithUnhealthyDevices(rooms, name); n != nil {
+		return "", fmt.Sprintf("%s; %s has %s, and %s can be used", asks, n.Name, formatRounded(name, all), formatRounded(name, check.CountedAmount(name, n.Status.Allocatable[name]))), inspectDevicePluginFix(pod, n.Name, name)
 	}
 	if n, why, fix := ineligibleLargeNode(pod, name, wants); n != nil {
 		if facts.IsExtendedResource(name) {
 			headline = check.Headline(fmt.Sprintf("%s, which has %s, %s", n.Name, name, why))
 		}
-		return headline, fmt.Sprintf("%s; %s has %s, and %s", asks, n.Name, quantity(name, check.CountedAmount(name, n.Status.Allocatable[name])), why), fix
+		return headline, fmt.Sprintf("%s; %s has %s, and %s", asks, n.Name, formatRounded(name, check.CountedAmount(name, n.Status.Allocatable[name])), why), fix
 	}
 	if most > 0 {
-		return check.Headline(fmt.Sprintf("the pod requests %s, and its eligible nodes have at most %s", sized(name, wants), quantity(name, most))),
-			fmt.Sprintf("%s; the largest node has %s for pods other than its daemons", asks, quantity(name, most)),
+		return check.Headline(fmt.Sprintf("the pod requests %s, and its eligible nodes have at most %s", formatWithResource(name, wants), formatRounded(name, most))),
+			fmt.Sprintf("%s; the largest node has %s for pods other than its daemons", asks, formatRounded(name, most)),
 			check.Remedy{Summary: fmt.Sprintf("Request less %s, or add a larger node: the pod fits none of the current nodes, even when empty.", name)}
 	}
 	if size, huge := strings.CutPrefix(string(name), corev1.ResourceHugePagesPrefix); huge {
@@ -59,7 +59,7 @@ func exceedsEveryNode(pod *facts.Pod, rooms []facts.Fit, name corev1.ResourceNam
 	}
 	headline = check.Headline(fmt.Sprintf("no eligible node offers %s", name))
 	if at := nodeWithIdlePlugin(pod, rooms, name); at != "" {
-		return headline, fmt.Sprintf("%s; %s offers none, though a device plugin runs there", asks, at), inspectDevicePlugin(pod, at, name)
+		return headline, fmt.Sprintf("%s; %s offers none, though a device plugin runs there", asks, at), inspectDevicePluginFix(pod, at, name)
 	}
 	return headline, text, check.Remedy{Summary: fmt.Sprintf("Add a node with %s, or start what offers it on the nodes (a device plugin).", name)}
 }

@@ -14,12 +14,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// Refusal is the API server's last rejection of a pod that a controller tried to create.
-type Refusal struct {
+// CreateRejection is the API server's last rejection of a pod that a controller tried to create.
+type CreateRejection struct {
 	Of workload.Ref
 	// By is the controller whose request was rejected: Of itself, or its ReplicaSet or Job.
 	By      workload.Ref
-	Says    string
+	Message string
 	At      time.Time // zero where it is not known
 	Because []report.Evidence
 	// Has and Wants are how many pods the workload has and wants; Wants is 0 where that is not known.
@@ -31,26 +31,26 @@ type Refusal struct {
 }
 
 // HasAllReplicas is also true while only the surge pods of a rollout are rejected.
-func (r Refusal) HasAllReplicas() bool { return r.Wants > 0 && r.Has >= r.Wants }
+func (r CreateRejection) HasAllReplicas() bool { return r.Wants > 0 && r.Has >= r.Wants }
 
 // controllerErrorPrefix matches the prefix that a controller adds to the API server's error.
 var controllerErrorPrefix = lazyregexp.New(`^(?:Error creating: |Failed to create new replica set "[^"]{1,253}": |create \w{1,20} \S{1,253}(?: for Pod \S{1,253})? in StatefulSet \S{1,253} failed error: )`)
 
-// webhookService has the namespace of the service behind a webhook.
+// webhookService captures the namespace of the service behind a webhook.
 var webhookService = lazyregexp.New(`Post "?https://[a-z0-9-]{1,63}\.([a-z0-9-]{1,63})\.svc`)
 
-// forbidden is what the API server puts before its reason.
-var forbidden = lazyregexp.New(`^\S{1,60} "[^"]{0,253}" is forbidden: `)
+// forbiddenPrefix matches the prefix that the API server puts before its reason.
+var forbiddenPrefix = lazyregexp.New(`^\S{1,60} "[^"]{0,253}" is forbidden: `)
 
 const maxMessageLength = 200
 
 // NotCreated explains why a workload's pods are not created.
-func NotCreated(n *facts.Node, r Refusal) check.Finding {
+func NotCreated(n *facts.Node, r CreateRejection) check.Finding {
 	subject := report.Subject{Kind: r.Of.Kind.Kind, Namespace: r.Of.Namespace, Name: r.Of.Name}
-	says := controllerErrorPrefix().ReplaceAllString(r.Says, "")
+	says := controllerErrorPrefix().ReplaceAllString(r.Message, "")
 	f := check.NewFinding(report.PodNotCreated, report.Proven, subject, fmt.Sprintf("The API server rejects pods of %s: %s.", r.Of, strings.TrimSuffix(check.Clip(says), ".")), r.Because...)
 	cause := diagnosis.Cause{Reason: "FailedCreate", ShortFix: "see the API error", Remedy: check.Remedy{Summary: "Correct what the message names."},
-		Headline: check.Headline(strings.TrimSuffix(forbidden().ReplaceAllString(says, ""), "."))}
+		Headline: check.Headline(strings.TrimSuffix(forbiddenPrefix().ReplaceAllString(says, ""), "."))}
 	if m, ok := facts.CreationErrors.Match(says); ok {
 		cause = diagnosis.CauseOf(n, m)
 		cause.Remedy.Steps = inspectRejection(m.Step, r.Of.Namespace, says)

@@ -19,8 +19,8 @@ import (
 )
 
 func init() {
-	podRule(unusual(report.VolumeNotMounted, volumeNotMounted), report.VolumeNotMounted)
-	podRule(unusual(report.SandboxNotCreated, sandboxNotCreated), report.SandboxNotCreated)
+	podRule(forUnusualWaits(report.VolumeNotMounted, volumeNotMounted), report.VolumeNotMounted)
+	podRule(forUnusualWaits(report.SandboxNotCreated, sandboxNotCreated), report.SandboxNotCreated)
 }
 
 // tokenVolumeName matches the name of the injected service account token volume.
@@ -41,60 +41,60 @@ func withoutVolumeNames(message string) string {
 }
 
 func volumeNotMounted(pod *facts.Pod, w Wait) check.Finding {
-	if w.found != nil { // no event is left, see volumeCauseWithoutEvents
-		d := *w.found
-		d.confidence = report.Likely
-		return w.finding(pod, w.Code, d)
+	if w.explanation != nil { // no event is left, see volumeCauseWithoutEvents
+		e := *w.explanation
+		e.confidence = report.Likely
+		return w.finding(pod, w.Code, e)
 	}
-	if says := volumeInLog(pod, w.message); says != "" {
+	if says := volumeErrorInLog(pod, w.message); says != "" {
 		w.message = says
 		w.because = append(slices.Clip(w.because), facts.KubeletLogEvidence(says, "the kubelet's message about the volume"))
 	}
 	return w.finding(pod, w.Code, whyNotMounted(pod, w.message))
 }
 
-func whyNotMounted(pod *facts.Pod, message string) detail {
-	if headline, figures, remedy, held := heldElsewhere(pod, message); held {
+func whyNotMounted(pod *facts.Pod, message string) explanation {
+	if headline, figures, remedy, held := explainMultiAttach(pod, message); held {
 		return volumeInUse(headline, figures, remedy)
 	}
-	for _, find := range []func(*facts.Pod, string) (detail, bool){unusableClaim, volumeAffinityConflict, driverNotRunning, applyingFSGroup, missingVolumeReference} {
-		if d, ok := find(pod, message); ok {
-			return d
+	for _, find := range []func(*facts.Pod, string) (explanation, bool){unusableClaim, volumeAffinityConflict, driverNotRunning, applyingFSGroup, missingVolumeReference} {
+		if e, ok := find(pod, message); ok {
+			return e
 		}
 	}
 	for _, table := range []*signatures.Table{volumeErrors, volumeTimeouts, diagnosis.RuntimeErrors, genericVolumeErrors} {
-		d, ok := recognize(pod, withoutVolumeNames(message), table)
+		e, ok := recognize(pod, withoutVolumeNames(message), table)
 		if !ok {
 			continue
 		}
 		if table == volumeTimeouts || table == genericVolumeErrors { // these name no cause
-			d.key = namedVolume(pod, message).driver()
-			if advice, ok := storageDrivers.Match(d.key); ok {
-				d.remedy.Summary = advice.Fix
+			e.key = namedVolume(pod, message).driver()
+			if advice, ok := storageDrivers.Match(e.key); ok {
+				e.remedy.Summary = advice.Fix
 			}
 		}
-		return d
+		return e
 	}
-	headline, remedy := waitsForVolume(pod, message)
-	return detail{key: namedVolume(pod, message).driver(), shortFix: "see the mount error", headline: headline, remedy: remedy}
+	headline, remedy := adviceForVolumeTimeout(pod, message)
+	return explanation{key: namedVolume(pod, message).driver(), shortFix: "see the mount error", headline: headline, remedy: remedy}
 }
 
 var storageDrivers = signatures.Load("storage-drivers")
 
-func volumeInUse(headline string, figures []report.Figure, remedy check.Remedy) detail {
-	return detail{reason: "VolumeInUse", shortFix: "detach the volume", headline: headline, figures: figures, remedy: remedy}
+func volumeInUse(headline string, figures []report.Figure, remedy check.Remedy) explanation {
+	return explanation{reason: "VolumeInUse", shortFix: "detach the volume", headline: headline, figures: figures, remedy: remedy}
 }
 
-// unmounted captures the first volume in the kubelet's mount timeout message.
-var unmounted = lazyregexp.New(`(?:unmounted volumes=|list of (?:unmounted|unattached/unmounted) volumes=)\[([^\]\s]{1,100})`)
+// unmountedVolume captures the first volume in the kubelet's mount timeout message.
+var unmountedVolume = lazyregexp.New(`(?:unmounted volumes=|list of (?:unmounted|unattached/unmounted) volumes=)\[([^\]\s]{1,100})`)
 
-// waitsForVolume gives advice by the type of the volume, if no message has the cause.
-func waitsForVolume(pod *facts.Pod, message string) (headline string, r check.Remedy) {
+// adviceForVolumeTimeout gives advice by the type of the volume, if no message has the cause.
+func adviceForVolumeTimeout(pod *facts.Pod, message string) (headline string, r check.Remedy) {
 	namespace := pod.Object.Namespace
-	m := unmounted().FindStringSubmatch(message)
+	m := unmountedVolume().FindStringSubmatch(message)
 	if m == nil {
 		if slices.ContainsFunc(pod.Object.Spec.Volumes, isClaim) {
-			return "", inspectStorage(pod, namedVolume(pod, message))
+			return "", inspectStorageFix(pod, namedVolume(pod, message))
 		}
 		return "", check.Remedy{Summary: "Fix the error in the message, in the pod template or on the node. The kubelet retries."}
 	}
@@ -116,20 +116,20 @@ func waitsForVolume(pod *facts.Pod, message string) (headline string, r check.Re
 		}
 		of := namedVolume(pod, message)
 		if of.claim != nil && of.claim.Status.Phase == corev1.ClaimPending {
-			if d, ok := unboundClaim(pod); ok {
-				return d.headline, d.remedy
+			if e, ok := unboundClaim(pod); ok {
+				return e.headline, e.remedy
 			}
 		}
 		if len(pod.PodEvents("SuccessfulAttachVolume")) > 0 && of.claim != nil {
 			headline = check.Headline(fmt.Sprintf("its volume %s is attached, and not mounted in time", name))
 		}
-		return headline, inspectStorage(pod, of)
+		return headline, inspectStorageFix(pod, of)
 	case v.ConfigMap != nil:
 		return headline, check.Remedy{Summary: fmt.Sprintf("Check whether ConfigMap %s exists and has the keys that the volume names.", v.ConfigMap.Name), Steps: change.Inspect(namespace, "describe", "configmap/"+v.ConfigMap.Name)}
 	case v.Secret != nil:
 		return headline, check.Remedy{Summary: fmt.Sprintf("Check whether Secret %s exists and has the keys that the volume names.", v.Secret.SecretName), Steps: change.Inspect(namespace, "describe", "secret/"+v.Secret.SecretName)}
 	case v.NFS != nil:
-		return headline, inspectNFS(v.NFS)
+		return headline, inspectNFSFix(v.NFS)
 	case v.CSI != nil:
 		r = nodefix.ListPodsFix(pod.Node)
 		r.Summary = fmt.Sprintf("Check whether the pod of the storage driver %s runs on the node, and what it logs.", v.CSI.Driver)
@@ -166,44 +166,44 @@ func sandboxNotCreated(podFacts *facts.Pod, w Wait) check.Finding {
 		return f
 	}
 	if w.cause == nodeRestarted {
-		d := detail{shortFix: "recreate the pod", confidence: report.Likely,
+		e := explanation{shortFix: "recreate the pod", confidence: report.Likely,
 			remedy: fix.RestartPod(podFacts, "Recreate the pod to get a new sandbox. If that does not start either, its events and the kubelet's log say why.")}
 		for _, container := range podFacts.Containers() {
 			if facts.TerminatedByNodeRestart(container.End()) {
-				d.because = append(d.because, podFacts.EndEvidence(container, "its runtime found it dead, and has no exit code for it"))
+				e.because = append(e.because, podFacts.EndEvidence(container, "its runtime found it dead, and has no exit code for it"))
 			}
 		}
-		return w.finding(podFacts, w.Code, d)
+		return w.finding(podFacts, w.Code, e)
 	}
-	d := whyNoSandbox(podFacts, w)
+	e := whyNoSandbox(podFacts, w)
 	if pod, trouble := podFacts.NetworkPod(); trouble != "" && networkError().MatchString(w.message) {
 		name := pod.Namespace + "/" + pod.Name
-		d.figures = append(d.figures, report.Figure{Name: "plugin", Text: check.Truncate(name+" "+trouble, maxReasonLength/2)})
-		d.because = append(d.because, report.Evidence{Source: "api:pods/" + name, Field: "status.containerStatuses", Value: check.Clip(trouble), Means: "the network plugin's pod on the node"})
+		e.figures = append(e.figures, report.Figure{Name: "plugin", Text: check.Truncate(name+" "+trouble, maxReasonLength/2)})
+		e.because = append(e.because, report.Evidence{Source: "api:pods/" + name, Field: "status.containerStatuses", Value: check.Clip(trouble), Means: "the network plugin's pod on the node"})
 	}
-	return w.finding(podFacts, w.Code, d)
+	return w.finding(podFacts, w.Code, e)
 }
 
-func whyNoSandbox(pod *facts.Pod, w Wait) detail {
+func whyNoSandbox(pod *facts.Pod, w Wait) explanation {
 	cause, known := diagnosis.Recognize(pod.Node, w.message, deviceClaimErrors, diagnosis.NetworkErrors)
 	if !known {
 		cause, known = diagnosis.RuntimeCause(pod, w.message)
 	}
 	// If the cluster network was set up, an error of "the" network plugin is that of an additional network.
 	if headline, remedy, because, ok := additionalNetwork(pod, w); ok && (!known || strings.HasPrefix(string(cause.Reason), "CNI")) {
-		return detail{reason: "AdditionalNetworkFailed", shortFix: "check the attachment", headline: headline, remedy: remedy, because: because}
+		return explanation{reason: "AdditionalNetworkFailed", shortFix: "check the attachment", headline: headline, remedy: remedy, because: because}
 	}
 	switch {
 	case known:
-		return detailOf(cause)
+		return explanationOf(cause)
 	case networkError().MatchString(w.message):
 		remedy := nodefix.ListPodsFix(pod.Node)
 		remedy.Summary = fmt.Sprintf("Check that the network plugin runs on %s.", pod.Object.Spec.NodeName)
-		return detail{shortFix: "check the network plugin", remedy: remedy}
+		return explanation{shortFix: "check the network plugin", remedy: remedy}
 	}
-	d := detail{shortFix: "check the kubelet's log", remedy: check.Remedy{Summary: "Check the kubelet's log for the container runtime's error.", Steps: nodefix.ReadKubeletLog(pod.Node)}}
+	e := explanation{shortFix: "check the kubelet's log", remedy: check.Remedy{Summary: "Check the kubelet's log for the container runtime's error.", Steps: nodefix.ReadKubeletLog(pod.Node)}}
 	if strings.HasSuffix(strings.TrimSpace(w.message), "pod sandbox.") { // kubelets before 1.10 say no more
-		d.headline = "the node cannot create the sandbox, and no event says why"
+		e.headline = "the node cannot create the sandbox, and no event says why"
 	}
-	return d
+	return e
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// portTaken names the pod that holds the host port: an older pod of the same rollout, or one of another workload.
-func portTaken(pod *facts.Pod, rooms []facts.Fit) (f report.Figure, because report.Evidence, remedy check.Remedy, taken bool) {
+// explainHostPortConflict names the pod that holds the host port: an older pod of the same rollout, or one of another workload.
+func explainHostPortConflict(pod *facts.Pod, rooms []facts.Fit) (f report.Figure, because report.Evidence, remedy check.Remedy, taken bool) {
 	for _, fit := range rooms {
 		port, holder := facts.PortConflict(pod.Object, fit.Pods)
 		if holder == nil {
@@ -41,12 +41,12 @@ func portTaken(pod *facts.Pod, rooms []facts.Fit) (f report.Figure, because repo
 		if strategy == "" || sameDeploymentRevision {
 			return f, because, check.Remedy{Summary: "Each node can have only one such pod: add a node, or have fewer of them."}, true
 		}
-		return f, because, terminateOldPodsFirst(ref), true
+		return f, because, terminateOldPodsFirstFix(ref), true
 	}
 	return f, because, remedy, false
 }
 
-func running(pods []corev1.Pod) (out []*corev1.Pod) {
+func activePods(pods []corev1.Pod) (out []*corev1.Pod) {
 	for i := range pods {
 		if facts.IsActivePod(&pods[i]) {
 			out = append(out, &pods[i])

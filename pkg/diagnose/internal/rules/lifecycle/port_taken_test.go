@@ -37,12 +37,12 @@ func TestPortTaken(t *testing.T) {
 		{"another workload", pod("a", "DaemonSet", "web", ""), pod("b", "DaemonSet", "proxy", ""),
 			"443 is taken on n1 by net/b", "Only one of the two can have the port on a node: remove one, or give it another hostPort.", ""},
 	} {
-		f, because, remedy, taken := portTaken(&facts.Pod{Object: c.pod}, []facts.Fit{{Node: node}, {Node: node, Pods: []*corev1.Pod{c.holder}}})
+		f, because, remedy, taken := explainHostPortConflict(&facts.Pod{Object: c.pod}, []facts.Fit{{Node: node}, {Node: node, Pods: []*corev1.Pod{c.holder}}})
 		if !taken || f.Text != c.port || because.Source != "api:pods/net/"+c.holder.Name || !strings.Contains(remedy.Summary, c.fix) || !strings.Contains(remedy.Steps.String(), c.command) || (c.command == "") != (remedy.Steps.String() == "") {
 			t.Errorf("%s: %q, %+v, %+v", c.name, f.Text, because, remedy)
 		}
 	}
-	if _, _, _, taken := portTaken(&facts.Pod{Object: pod("a", "DaemonSet", "web", "")}, []facts.Fit{{Node: node}}); taken {
+	if _, _, _, taken := explainHostPortConflict(&facts.Pod{Object: pod("a", "DaemonSet", "web", "")}, []facts.Fit{{Node: node}}); taken {
 		t.Error("nobody has it")
 	}
 }

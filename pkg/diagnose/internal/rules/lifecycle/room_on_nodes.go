@@ -38,16 +38,16 @@ func namedResources(pod *facts.Pod, message string) []corev1.ResourceName {
 	return out
 }
 
-// capacity is what the nodes' own figures say about an unschedulable pod.
-type capacity struct {
+// capacityAnalysis is what the nodes' allocatable resources and requests show about an unschedulable pod.
+type capacityAnalysis struct {
 	headline string
 	figures  []report.Figure
 	because  []report.Evidence
 	remedies []check.Remedy
 	// fits is set if a node has room for the pod, whatever the scheduler says.
 	fits bool
-	// never is a resource of which the pod requests more than any eligible node has left after its daemons.
-	never corev1.ResourceName
+	// neverFits is a resource of which the pod requests more than any eligible node has left after its daemons.
+	neverFits corev1.ResourceName
 }
 
 // maxFigures is the number of figures shown in addition to the scheduler's message.
@@ -55,43 +55,43 @@ const maxFigures = 3
 
 // explainCapacity uses allocatable and requests to show why the pod fits no eligible node, and what would help. It is empty if the nodes or
 // their pods were not read.
-func explainCapacity(pod *facts.Pod, message string) capacity {
+func explainCapacity(pod *facts.Pod, message string) capacityAnalysis {
 	fs := failuresOf(pod, message)
 	rooms, states := eligibleNodes(pod)
-	if slices.ContainsFunc(fs.list, func(f failure) bool { return f.rank == incidental }) {
-		states = slices.DeleteFunc(states, func(s nodeState) bool { return s.taint.Key == corev1.TaintNodeUnschedulable })
+	if slices.ContainsFunc(fs.list, func(f filterFailure) bool { return f.rank == rankIncidental }) {
+		states = slices.DeleteFunc(states, func(node unavailableNode) bool { return node.taint.Key == corev1.TaintNodeUnschedulable })
 	}
-	figures, because, remedies := describeStates(pod, fs, states)
+	figures, because, remedies := describeUnavailableNodes(pod, fs, states)
 	headline := ""
 	fits := false
 	never := corev1.ResourceName("")
 	if len(rooms) == 0 {
-		return capacity{figures: figures, because: because, remedies: remedies}
+		return capacityAnalysis{figures: figures, because: because, remedies: remedies}
 	}
-	if fs.leads(hostPortConflict) {
-		if f, e, r, taken := portTaken(pod, rooms); taken {
+	if fs.leadsWith(hostPortConflict) {
+		if f, e, r, taken := explainHostPortConflict(pod, rooms); taken {
 			figures = append(figures, f)
 			because = append(because, e)
 			remedies = append(remedies, r)
 		}
 	}
-	all := allNamespaces(pod) // otherwise only allocatable is reliable
-	if !all && !knowsNodesOf(pod, message) {
-		return capacity{figures: figures, because: because, remedies: remedies}
+	all := hasPodsOfAllNamespaces(pod) // otherwise only allocatable is reliable
+	if !all && !hasAllCountedNodes(pod, message) {
+		return capacityAnalysis{figures: figures, because: because, remedies: remedies}
 	}
 	if all && fs.has(tooManyPods) {
-		if fit, ok := fullest(rooms); ok {
+		if fit, ok := nodeWithoutPodSlots(rooms); ok {
 			most := fit.Node.Status.Allocatable[corev1.ResourcePods]
 			figures = append(figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%s has %d of %d", fit.Node.Name, len(fit.Pods), most.Value())})
 			because = append(because, report.Evidence{Source: "api:nodes/" + fit.Node.Name, Field: "status.allocatable.pods", Value: most.String(), Means: fmt.Sprintf("it has %s", check.Plural(len(fit.Pods), "pod"))})
-			remedies = append(remedies, raiseMaxPods(pod, fit.Node)...)
+			remedies = append(remedies, raiseMaxPodsFixes(pod, fit.Node)...)
 		}
 	}
 	for _, name := range namedResources(pod, message) {
 		if name == corev1.ResourcePods || len(figures) >= maxFigures {
 			continue
 		}
-		h, f, e, r := shortfall(pod, rooms, name, all)
+		h, f, e, r := describeShortfall(pod, rooms, name, all)
 		headline = cmp.Or(headline, h)
 		if most := maxFreeIfEmpty(rooms, name); most > 0 && check.CountedAmount(name, requestsOf(pod.Object)[name]) > most {
 			never = cmp.Or(never, name)
@@ -110,31 +110,31 @@ func explainCapacity(pod *facts.Pod, message string) capacity {
 		figures = append(figures, report.FigureNote.Row(fmt.Sprintf("by pod requests, %s has enough free capacity", at)))
 		remedies = []check.Remedy{{Action: report.ActionWait, Summary: "The scheduler tries again within 5 minutes. If the pod is still Pending then, run this again: the node may have pods that were not read."}}
 	}
-	return capacity{headline, figures, because, remedies, fits, never}
+	return capacityAnalysis{headline, figures, because, remedies, fits, never}
 }
 
-// nodeState is a node that accepts no pods, by the taint that says so.
-type nodeState struct {
+// unavailableNode is a node that accepts no pods, by the taint that says so.
+type unavailableNode struct {
 	node  string
 	taint corev1.Taint
 }
 
-// describeStates names the first nodes that accept no pods, with a fix if their state is the cause.
-func describeStates(pod *facts.Pod, fs failures, states []nodeState) (figures []report.Figure, because []report.Evidence, remedies []check.Remedy) {
-	for _, s := range states[:min(2, len(states))] {
-		text := s.node + " " + conditionTaints[s.taint.Key]
+// describeUnavailableNodes names the first nodes that accept no pods, with a fix if their state is the cause.
+func describeUnavailableNodes(pod *facts.Pod, fs filterFailures, states []unavailableNode) (figures []report.Figure, because []report.Evidence, remedies []check.Remedy) {
+	for _, node := range states[:min(2, len(states))] {
+		text := node.node + " " + conditionTaints[node.taint.Key]
 		figures = append(figures, report.Figure{Name: "node", Text: text})
-		because = append(because, report.Evidence{Source: "api:nodes/" + s.node, Field: "spec.taints", Value: s.taint.ToString(), Means: text})
+		because = append(because, report.Evidence{Source: "api:nodes/" + node.node, Field: "spec.taints", Value: node.taint.ToString(), Means: text})
 		switch {
 		case len(remedies) > 0:
 			continue
-		case s.taint.Key == corev1.TaintNodeUnschedulable && fs.leads(nodeUnschedulable):
-			remedies = []check.Remedy{{Summary: "Uncordon the node if it can accept pods again. It was cordoned manually or by an upgrade.", Steps: change.Uncordon(s.node)}}
-		case s.taint.Key == corev1.TaintNodeUnreachable && fs.leads(nodeUnreachable):
-			remedies = []check.Remedy{{Summary: fmt.Sprintf("Check why the kubelet of %s does not respond, or replace the node.", s.node), Steps: change.ExplainNode(s.node)}}
-		case s.taint.Key == corev1.TaintNodeNotReady:
-			remedies = []check.Remedy{{Summary: fmt.Sprintf("See why node %s is not ready, if it does not recover.", s.node), Steps: change.ExplainNode(s.node)}}
-			if said := notReadyMessage(pod, s.node); said != "" {
+		case node.taint.Key == corev1.TaintNodeUnschedulable && fs.leadsWith(nodeUnschedulable):
+			remedies = []check.Remedy{{Summary: "Uncordon the node if it can accept pods again. It was cordoned manually or by an upgrade.", Steps: change.Uncordon(node.node)}}
+		case node.taint.Key == corev1.TaintNodeUnreachable && fs.leadsWith(nodeUnreachable):
+			remedies = []check.Remedy{{Summary: fmt.Sprintf("Check why the kubelet of %s does not respond, or replace the node.", node.node), Steps: change.ExplainNode(node.node)}}
+		case node.taint.Key == corev1.TaintNodeNotReady:
+			remedies = []check.Remedy{{Summary: fmt.Sprintf("See why node %s is not ready, if it does not recover.", node.node), Steps: change.ExplainNode(node.node)}}
+			if said := notReadyMessage(pod, node.node); said != "" {
 				figures = append(figures, report.Figure{Name: "kubelet", Text: check.Truncate(said, maxReasonLength/2)})
 				if withoutNetwork().MatchString(said) {
 					remedies[0].Summary = "Install a network plugin, or see why its pods do not run: until then no node is ready."
@@ -162,8 +162,8 @@ func notReadyMessage(pod *facts.Pod, name string) string {
 	return ""
 }
 
-// raiseMaxPods explains how to raise maxPods on the node's platform.
-func raiseMaxPods(pod *facts.Pod, n *corev1.Node) []check.Remedy {
+// raiseMaxPodsFixes explains how to raise maxPods on the node's platform.
+func raiseMaxPodsFixes(pod *facts.Pod, n *corev1.Node) []check.Remedy {
 	has := func(label string) bool { _, ok := n.Labels[label]; return ok }
 	version := n.Status.NodeInfo.KubeletVersion
 	room := fmt.Sprintf("Remove pods from %s, or add a node.", n.Name)
@@ -185,8 +185,8 @@ func raiseMaxPods(pod *facts.Pod, n *corev1.Node) []check.Remedy {
 }
 
 // verifiableFromNodes reports whether every reason of the scheduler can be checked again from the nodes' resources, labels and taints.
-func verifiableFromNodes(fs failures) bool {
-	return len(fs.list) > 0 && !fs.unknown && !slices.ContainsFunc(fs.list, func(f failure) bool { return f.Values["checkable"] == "" })
+func verifiableFromNodes(fs filterFailures) bool {
+	return len(fs.list) > 0 && !fs.unknown && !slices.ContainsFunc(fs.list, func(f filterFailure) bool { return f.Values["checkable"] == "" })
 }
 
 // nodeThatFitsNow is a node that passes the scheduler's filters, "" if none does.
@@ -220,7 +220,7 @@ var conditionTaints = map[string]string{
 }
 
 // eligibleNodes returns the nodes that are eligible except for resources, with their known pods. states are the nodes that accept no pods.
-func eligibleNodes(pod *facts.Pod) (out []facts.Fit, states []nodeState) {
+func eligibleNodes(pod *facts.Pod) (out []facts.Fit, states []unavailableNode) {
 	nodes, err := pod.Snap.Nodes()
 	if err != nil || pod.Snap.Partial("cluster/nodes.json") != nil || pod.Snap.Partial("cluster/pods.json") != nil {
 		return nil, nil
@@ -232,7 +232,7 @@ func eligibleNodes(pod *facts.Pod) (out []facts.Fit, states []nodeState) {
 		}
 		if taint, barred := facts.UntoleratedTaint(pod.Object, n); barred {
 			if _, ok := conditionTaints[taint.Key]; ok {
-				states = append(states, nodeState{n.Name, taint})
+				states = append(states, unavailableNode{n.Name, taint})
 			}
 			continue
 		}
@@ -240,22 +240,22 @@ func eligibleNodes(pod *facts.Pod) (out []facts.Fit, states []nodeState) {
 		if err != nil {
 			return nil, nil
 		}
-		out = append(out, facts.SchedulerFit(n, running(pods)))
+		out = append(out, facts.SchedulerFit(n, activePods(pods)))
 	}
 	return out, states
 }
 
-// allNamespaces reports whether the pods seem to be those of the whole cluster: a bundle made
-// by hand may have those of one namespace, whose sums would say too little.
-func allNamespaces(pod *facts.Pod) bool {
+// hasPodsOfAllNamespaces reports whether the snapshot seems to have the pods of the whole cluster. A handmade bundle may have only one
+// namespace, and its sums would be too low.
+func hasPodsOfAllNamespaces(pod *facts.Pod) bool {
 	pods, err := pod.Snap.Pods()
 	return err == nil && slices.ContainsFunc(pods, func(p corev1.Pod) bool {
 		return p.Namespace == "kube-system" || strings.HasPrefix(p.Namespace, "openshift-")
 	})
 }
 
-// knowsNodesOf reports whether the snapshot has as many nodes as the scheduler counted in "0/3 nodes are available".
-func knowsNodesOf(pod *facts.Pod, message string) bool {
+// hasAllCountedNodes reports whether the snapshot has as many nodes as the scheduler counted in "0/3 nodes are available".
+func hasAllCountedNodes(pod *facts.Pod, message string) bool {
 	nodes, err := pod.Snap.Nodes()
 	count, ok := strings.CutPrefix(message, "0/")
 	count, _, _ = strings.Cut(count, " ")
@@ -264,8 +264,8 @@ func knowsNodesOf(pod *facts.Pod, message string) bool {
 	return err == nil && counted && n == len(nodes)
 }
 
-// fullest returns the node with the fewest free pod slots, or false if it has a free one.
-func fullest(rooms []facts.Fit) (facts.Fit, bool) {
+// nodeWithoutPodSlots returns the node with the fewest free pod slots, or false if it has a free one.
+func nodeWithoutPodSlots(rooms []facts.Fit) (facts.Fit, bool) {
 	left := func(fit facts.Fit) int64 {
 		q := fit.Node.Status.Allocatable[corev1.ResourcePods]
 		return q.Value() - int64(len(fit.Pods))
@@ -285,8 +285,8 @@ func maxFreeIfEmpty(rooms []facts.Fit, name corev1.ResourceName) int64 {
 	return cmp.Or(left, allocatable)
 }
 
-// shortfall compares the pod's request with the largest allocatable, and with the most that is free if all pods are known.
-func shortfall(pod *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, all bool) (headline string, figures []report.Figure, because []report.Evidence, remedies []check.Remedy) {
+// describeShortfall compares the pod's request with the largest allocatable, and with the most that is free if all pods are known.
+func describeShortfall(pod *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, all bool) (headline string, figures []report.Figure, because []report.Evidence, remedies []check.Remedy) {
 	wants := check.CountedAmount(name, requestsOf(pod.Object)[name])
 	freest := slices.MaxFunc(rooms, func(left, right facts.Fit) int { return cmp.Compare(left.Free(name), right.Free(name)) })
 	most := maxFreeIfEmpty(rooms, name)
@@ -295,7 +295,7 @@ func shortfall(pod *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, all 
 	if wants == 0 || mayFit {
 		return "", nil, nil, nil // by now there is room, or another check rules these nodes out
 	}
-	amount := func(v int64) string { return quantity(name, v) }
+	amount := func(v int64) string { return formatRounded(name, v) }
 	figure := report.Figure{Name: shortName(name), Text: fmt.Sprintf("requests %s%s; at most %s is free, on %s", amount(wants), requestBreakdown(pod, name, wants), amount(free), freest.Node.Name)}
 	because = []report.Evidence{
 		pod.PodField("requests."+string(name), amount(wants), "as the scheduler counts the pod"),
@@ -343,13 +343,13 @@ func pendingResize(podFacts *facts.Pod, node string, name corev1.ResourceName) (
 	return "", ""
 }
 
-// inspectDevicePlugin is the advice to inspect the device plugin of a resource on a node.
-func inspectDevicePlugin(pod *facts.Pod, node string, name corev1.ResourceName) check.Remedy {
+// inspectDevicePluginFix is the advice to inspect the device plugin of a resource on a node.
+func inspectDevicePluginFix(pod *facts.Pod, node string, name corev1.ResourceName) check.Remedy {
 	pods, _ := pod.Snap.PodsOf(node)
 	return nodefix.DevicePluginLogFix(node, pods, name)
 }
 
-// nodeWithIdlePlugin is a node on which the resource's device plugin runs and offers nothing.
+// nodeWithIdlePlugin returns a node on which the resource's device plugin runs, but advertises no devices.
 func nodeWithIdlePlugin(pod *facts.Pod, rooms []facts.Fit, name corev1.ResourceName) string {
 	for _, fit := range rooms {
 		if pods, err := pod.Snap.PodsOf(fit.Node.Name); err == nil && facts.IsExtendedResource(name) && facts.DevicePlugin(pods, name) != nil {
@@ -359,28 +359,28 @@ func nodeWithIdlePlugin(pod *facts.Pod, rooms []facts.Fit, name corev1.ResourceN
 	return ""
 }
 
-// requestsOf is what the scheduler counts of a pod.
+// requestsOf returns a pod's requests as the scheduler counts them.
 func requestsOf(pod *corev1.Pod) corev1.ResourceList {
 	return facts.SchedulerRequests(pod)
 }
 
-func inBytes(name corev1.ResourceName) bool {
+func isCountedInBytes(name corev1.ResourceName) bool {
 	return name == corev1.ResourceMemory || name == corev1.ResourceEphemeralStorage || strings.HasPrefix(string(name), corev1.ResourceHugePagesPrefix)
 }
 
-// amountText shows a counted amount as people write it.
+// amountText formats an amount in the scheduler's unit as a quantity.
 func amountText(name corev1.ResourceName, v int64) string {
 	switch {
 	case name == corev1.ResourceCPU:
 		return resource.NewMilliQuantity(v, resource.DecimalSI).String()
-	case inBytes(name):
+	case isCountedInBytes(name):
 		return resource.NewQuantity(v, resource.BinarySI).String()
 	}
 	return fmt.Sprint(v)
 }
 
-// unhealthy returns the node with the most unhealthy devices, and its total of devices.
-func unhealthy(rooms []facts.Fit, name corev1.ResourceName) (node *corev1.Node, all int64) {
+// nodeWithUnhealthyDevices returns the node with the most unhealthy devices, and its total of devices.
+func nodeWithUnhealthyDevices(rooms []facts.Fit, name corev1.ResourceName) (node *corev1.Node, all int64) {
 	for _, fit := range rooms {
 		has := check.CountedAmount(name, fit.Node.Status.Capacity[name])
 		if facts.IsExtendedResource(name) && has > all && has > check.CountedAmount(name, fit.Node.Status.Allocatable[name]) {

@@ -12,12 +12,12 @@ var PodRules []check.Rule[*facts.Pod]
 // podRule registers a rule, from its own file.
 var podRule = check.Registry(&PodRules)
 
-// unusual runs a rule on each wait of its code that lasts longer than a healthy pod's.
-func unusual(code report.Code, rule func(*facts.Pod, Wait) check.Finding) func(*facts.Pod) []check.Finding {
+// forUnusualWaits returns a rule that applies rule to each wait with this code that lasts longer than a healthy pod's.
+func forUnusualWaits(code report.Code, rule func(*facts.Pod, Wait) check.Finding) func(*facts.Pod) []check.Finding {
 	return func(pod *facts.Pod) []check.Finding {
 		var out []check.Finding
 		for _, w := range WaitsOf(pod) {
-			if w.Code == code && w.Unusual(pod) {
+			if w.Code == code && w.IsUnusual(pod) {
 				out = append(out, rule(pod, w))
 			}
 		}

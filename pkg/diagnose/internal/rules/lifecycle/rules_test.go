@@ -100,7 +100,7 @@ func TestGone(t *testing.T) {
 		b := bundletest.OOMPod(t)
 		b.Events = []corev1.Event{e}
 		pod := PodOfEvents("shop", "web", b.Events)
-		found := ByEvents(facts.NewPodWithoutCgroups(facts.NewNode(b.Open(), pod.Spec.NodeName, time.Time{}), pod), true)
+		found := FindingsFromEvents(facts.NewPodWithoutCgroups(facts.NewNode(b.Open(), pod.Spec.NodeName, time.Time{}), pod), true)
 		if (len(found) > 0) != (m[3] != "") || (len(found) > 0 && (found[0].State != "gone" || string(found[0].Reason) != m[3])) {
 			t.Errorf("%s: %+v", m[2], found)
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// gate is a well-known scheduling gate.
-type gate struct {
+// knownGate is a well-known scheduling gate.
+type knownGate struct {
 	// name is the full name, or a prefix that ends in a slash.
 	name     string
 	waits    string // a clause of its own
@@ -20,7 +20,7 @@ type gate struct {
 	resource string // the objects to inspect in the pod's namespace
 }
 
-var gates = []gate{
+var knownGates = []knownGate{
 	{"kueue.x-k8s.io/admission", "Kueue has not admitted it yet", "Check its Workload. Usually it waits for ClusterQueue quota, or its LocalQueue is missing or stopped.", "workloads.kueue.x-k8s.io,localqueues.kueue.x-k8s.io"},
 	{"kueue.x-k8s.io/", "Kueue has not assigned it nodes yet", "Check what its Workload is waiting for.", "workloads.kueue.x-k8s.io"},
 	{"multiarch.openshift.io/", "the Multiarch Tuning Operator has not looked at its images yet", "Check whether the operator's pods run, and reach the registry of the images.", ""},
@@ -29,9 +29,9 @@ var gates = []gate{
 	{"networking.gke.io/", "GKE has not prepared its network yet", "Check the pod's events.", ""},
 }
 
-// gated names the controller behind a scheduling gate, and where to see its reason.
-func gated(pod *facts.Pod, name string) (message string, remedy check.Remedy) {
-	for _, g := range gates {
+// explainSchedulingGate names the controller behind a scheduling gate, and where to see its reason.
+func explainSchedulingGate(pod *facts.Pod, name string) (message string, remedy check.Remedy) {
+	for _, g := range knownGates {
 		if name != g.name && !(strings.HasSuffix(g.name, "/") && strings.HasPrefix(name, g.name)) {
 			continue
 		}

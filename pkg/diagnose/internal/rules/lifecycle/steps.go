@@ -14,8 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// steps are the commands that this package's signatures can name, in addition to those on a node.
-var steps = map[string]func(*facts.Pod) change.Steps{
+// signatureSteps are the commands that this package's signatures can name, in addition to those on a node.
+var signatureSteps = map[string]func(*facts.Pod) change.Steps{
 	"CheckAPIServer":        inCluster("get", "--raw", "/readyz?verbose"),
 	"DescribeAttachments":   inCluster("describe", "volumeattachments"),
 	"DescribeClaims":        describeClaims,
@@ -37,7 +37,7 @@ var steps = map[string]func(*facts.Pod) change.Steps{
 	"ListTaints":            inCluster("get", "nodes", "-o", "custom-columns=NODE:.metadata.name,TAINTS:.spec.taints[*].key"),
 	"ListWebhooks":          listWebhooks,
 	"UntaintControlPlane":   untaintControlPlane,
-	"WhatIf":                func(pod *facts.Pod) change.Steps { return whatIf(pod, "-l", "kubernetes.io/os=linux") },
+	"WhatIf":                func(pod *facts.Pod) change.Steps { return whatIfSteps(pod, "-l", "kubernetes.io/os=linux") },
 }
 
 var (
@@ -60,8 +60,8 @@ func listFilteringEvents(pod *facts.Pod) change.Steps {
 	return change.Inspect(pod.Object.Namespace, "get", "events", "--field-selector", "reason=FilteringFailed,involvedObject.name="+pod.Object.Name)
 }
 
-// whatIf replays the pod on the nodes that the flags select.
-func whatIf(pod *facts.Pod, flags ...string) change.Steps {
+// whatIfSteps returns the command that replays the pod on the nodes that the flags select.
+func whatIfSteps(pod *facts.Pod, flags ...string) change.Steps {
 	return change.Plugin("whatif", "pod/"+pod.Object.Name, "-n", pod.Object.Namespace).Flags(flags...).Flags("--access=api")
 }
 
@@ -90,8 +90,8 @@ func untaintControlPlane(pod *facts.Pod) change.Steps {
 	return listNodes(pod)
 }
 
-// deletePod is a fix that works by making a controller recreate a pod.
-func deletePod(p *corev1.Pod, summary string) check.Remedy {
+// deletePodFix is a fix that works by making a controller recreate a pod.
+func deletePodFix(p *corev1.Pod, summary string) check.Remedy {
 	cautions := report.Warn(report.CautionAvailability, "The pod is unavailable until its controller has recreated it.")
 	if metav1.GetControllerOfNoCopy(p) == nil {
 		cautions = report.Warn(report.CautionDataLoss, "No controller recreates this pod: save its manifest first.")

@@ -23,7 +23,7 @@ func stillWaiting(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	}
 	for _, w := range WaitsOf(pod) {
 		otherContainer := pod.Only != "" && w.Container != "" && pod.Only != w.Container
-		if w.Unusual(pod) || otherContainer {
+		if w.IsUnusual(pod) || otherContainer {
 			continue
 		}
 		f := w.Finding(pod, report.EvidenceMissing)

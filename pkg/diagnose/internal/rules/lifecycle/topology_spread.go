@@ -16,17 +16,17 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// domain is a topology domain, such as a zone or a node.
-type domain struct {
+// topologyDomain is a topology domain, such as a zone or a node.
+type topologyDomain struct {
 	pods  int
 	nodes []*corev1.Node
-	// open is set if the pod is eligible for one of its nodes.
-	open bool
+	// eligible is set if the pod is eligible for one of its nodes.
+	eligible bool
 }
 
-// spreadOver counts the pods of a topology spread constraint by domain, as the scheduler does:
+// countPodsByDomain counts the pods of a topology spread constraint by domain, as the scheduler does:
 // nodes that the pod does not select are left out, and tainted ones are not unless it says so.
-func spreadOver(pod *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []corev1.Node, others []scheduledPod) map[string]*domain {
+func countPodsByDomain(pod *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []corev1.Node, others []scheduledPod) map[string]*topologyDomain {
 	selector, err := metav1.LabelSelectorAsSelector(s.LabelSelector)
 	if err != nil {
 		return nil
@@ -44,7 +44,7 @@ func spreadOver(pod *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []core
 		}
 		return usual == corev1.NodeInclusionPolicyHonor
 	}
-	out := map[string]*domain{}
+	out := map[string]*topologyDomain{}
 	for i := range nodes {
 		n := &nodes[i]
 		value, ok := n.Labels[s.TopologyKey]
@@ -56,11 +56,11 @@ func spreadOver(pod *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []core
 		}
 		d := out[value]
 		if d == nil {
-			d = &domain{}
+			d = &topologyDomain{}
 			out[value] = d
 		}
 		d.nodes = append(d.nodes, n)
-		d.open = d.open || facts.IsNodeEligible(pod.Object, n)
+		d.eligible = d.eligible || facts.IsNodeEligible(pod.Object, n)
 		for _, scheduled := range others {
 			counted := scheduled.pod.Namespace == pod.Object.Namespace && scheduled.pod.DeletionTimestamp == nil
 			if scheduled.node == n && counted && selector.Matches(labels.Set(scheduled.pod.Labels)) {
@@ -72,15 +72,15 @@ func spreadOver(pod *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []core
 }
 
 // unevenSpread counts the pods per domain for the constraint that excludes the most nodes, and names the domains that remain.
-func unevenSpread(pod *facts.Pod) (detail, bool) {
+func unevenSpread(pod *facts.Pod) (explanation, bool) {
 	nodes, ok := clusterNodes(pod)
 	if !ok || pod.Snap.Partial("cluster/pods.json") != nil {
-		return detail{}, false
+		return explanation{}, false
 	}
 	others := scheduledPods(pod, nodes)
 	for i := range pod.Object.Spec.TopologySpreadConstraints {
 		s := &pod.Object.Spec.TopologySpreadConstraints[i]
-		domains := spreadOver(pod, s, nodes, others)
+		domains := countPodsByDomain(pod, s, nodes, others)
 		if s.WhenUnsatisfiable != corev1.DoNotSchedule || len(domains) == 0 {
 			continue
 		}
@@ -102,7 +102,7 @@ func unevenSpread(pod *facts.Pod) (detail, bool) {
 			counts = append(counts, fmt.Sprintf("%s %d", name, d.pods))
 			if d.pods+self-least <= int(s.MaxSkew) {
 				may = append(may, name)
-				open = open || d.open
+				open = open || d.eligible
 			} else {
 				barred++
 			}
@@ -110,36 +110,36 @@ func unevenSpread(pod *facts.Pod) (detail, bool) {
 		if barred == 0 {
 			continue
 		}
-		return spreadDetail(pod, s, counts, may, open), true
+		return explainSpread(pod, s, counts, may, open), true
 	}
-	return detail{}, false
+	return explanation{}, false
 }
 
-func spreadDetail(pod *facts.Pod, s *corev1.TopologySpreadConstraint, counts, may []string, open bool) detail {
+func explainSpread(pod *facts.Pod, s *corev1.TopologySpreadConstraint, counts, may []string, open bool) explanation {
 	const most = 4
 	if len(counts) > most {
 		counts = append(counts[:most:most], "…")
 	}
-	where := names(may, 2)
-	d := detail{
+	where := joinDistinct(may, 2)
+	e := explanation{
 		figures: []report.Figure{{Name: "spread", Text: check.Truncate(fmt.Sprintf("%s; maxSkew %d", strings.Join(counts, ", "), s.MaxSkew), maxReasonLength/2)}},
 		because: []report.Evidence{pod.PodField("spec.topologySpreadConstraints["+s.TopologyKey+"]", fmt.Sprintf("maxSkew %d", s.MaxSkew), "pods by "+s.TopologyKey+": "+strings.Join(counts, ", "))},
 	}
 	switch {
 	case len(may) == 0:
-		d.remedy = check.Remedy{Summary: fmt.Sprintf("Its spread wants more places (minDomains): add a node with another %s, or set whenUnsatisfiable to ScheduleAnyway.", s.TopologyKey)}
+		e.remedy = check.Remedy{Summary: fmt.Sprintf("Its spread wants more places (minDomains): add a node with another %s, or set whenUnsatisfiable to ScheduleAnyway.", s.TopologyKey)}
 	case !open:
 		// Tainted nodes count as empty domains, although the pod cannot run there.
-		d.headline = fmt.Sprintf("topology spread requires %s, whose taints it does not tolerate", where)
-		d.remedy = check.Remedy{Summary: "Set nodeTaintsPolicy: Honor in its topology spread constraint, so that nodes whose taints it does not tolerate no longer count (Kubernetes 1.26 on)."}
+		e.headline = fmt.Sprintf("topology spread requires %s, whose taints it does not tolerate", where)
+		e.remedy = check.Remedy{Summary: "Set nodeTaintsPolicy: Honor in its topology spread constraint, so that nodes whose taints it does not tolerate no longer count (Kubernetes 1.26 on)."}
 	default:
-		d.headline = fmt.Sprintf("topology spread requires %s, where no node fits it", where)
+		e.headline = fmt.Sprintf("topology spread requires %s, where no node fits it", where)
 		room := fmt.Sprintf("Free capacity on %s or add a node there", where)
 		if len(facts.AntiAffinity(pod.Object)) > 0 {
 			room = fmt.Sprintf("Add a node to %s, because its anti-affinity may exclude the existing ones", where)
 		}
-		d.remedy = check.Remedy{Summary: room + "."}
-		d.alternatives = check.Alternatives("Raise maxSkew, or set whenUnsatisfiable to ScheduleAnyway.")
+		e.remedy = check.Remedy{Summary: room + "."}
+		e.alternatives = check.Alternatives("Raise maxSkew, or set whenUnsatisfiable to ScheduleAnyway.")
 	}
-	return d
+	return e
 }

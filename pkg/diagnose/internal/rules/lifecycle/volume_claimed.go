@@ -25,95 +25,95 @@ var (
 )
 
 // unusableClaim explains a PVC that is missing, unbound, owned by another pod or in use.
-func unusableClaim(pod *facts.Pod, message string) (detail, bool) {
+func unusableClaim(pod *facts.Pod, message string) (explanation, bool) {
 	namespace := pod.Object.Namespace
 	if readWriteOncePodError().MatchString(message) {
 		return readWriteOncePodHolder(pod)
 	}
 	if m := noClaim().FindStringSubmatch(message); m != nil {
-		d, ok := deletedStatefulSetClaim(pod)
+		e, ok := deletedStatefulSetClaim(pod)
 		if !ok {
-			d.remedy = check.Remedy{Action: report.ActionFix, Summary: "Create it, or correct its name in the pod template. These are there:", Steps: listClaims(pod)}
+			e.remedy = check.Remedy{Action: report.ActionFix, Summary: "Create it, or correct its name in the pod template. These are there:", Steps: listClaims(pod)}
 		}
-		d.headline = check.Headline("there is no PersistentVolumeClaim " + m[1])
-		return d.identified(pvcNotFound, m[1], "create the PVC"), true
+		e.headline = check.Headline("there is no PersistentVolumeClaim " + m[1])
+		return e.withIdentity(pvcNotFound, m[1], "create the PVC"), true
 	}
 	if claimFree().MatchString(message) {
-		d, ok := unboundClaim(pod)
+		e, ok := unboundClaim(pod)
 		if !ok {
-			d.remedy = check.Remedy{Summary: "Check why no volume was provisioned for the PVC. Its StorageClass may be missing, or the provisioner may be down.", Steps: describeClaims(pod)}
+			e.remedy = check.Remedy{Summary: "Check why no volume was provisioned for the PVC. Its StorageClass may be missing, or the provisioner may be down.", Steps: describeClaims(pod)}
 		}
-		return orUnbound(d), true
+		return withUnboundDefaults(e), true
 	}
 	if m := notItsOwner().FindStringSubmatch(message); m != nil {
-		return detail{reason: "EphemeralPVCConflict", shortFix: "rename the volume", headline: check.Headline(fmt.Sprintf("the claim %s of its volume belongs to something else", m[1])),
+		return explanation{reason: "EphemeralPVCConflict", shortFix: "rename the volume", headline: check.Headline(fmt.Sprintf("the claim %s of its volume belongs to something else", m[1])),
 			remedy: check.Remedy{Summary: "Rename that PVC or the pod's volume. The PVC of an ephemeral volume is created automatically, with the name POD-VOLUME.",
 				Steps: change.InspectNamed(namespace, "get", []string{"persistentvolumeclaim", m[1]}, "-o", "yaml")}}, true
 	}
-	return detail{}, false
+	return explanation{}, false
 }
 
-// orUnbound completes a detail that says no more than that the PVC is not bound.
-func orUnbound(d detail) detail {
-	d.reason = cmp.Or(d.reason, unboundPVC)
-	d.shortFix = cmp.Or(d.shortFix, "bind the PVC")
-	d.headline = cmp.Or(d.headline, "the pod's PVC is not bound")
-	return d
+// withUnboundDefaults fills the empty fields of an explanation with those for an unbound PVC.
+func withUnboundDefaults(e explanation) explanation {
+	e.reason = cmp.Or(e.reason, unboundPVC)
+	e.shortFix = cmp.Or(e.shortFix, "bind the PVC")
+	e.headline = cmp.Or(e.headline, "the pod's PVC is not bound")
+	return e
 }
 
 var volumeAffinityError = lazyregexp.New(`no matching NodeSelectorTerms|NodeAffinity check failed`)
 
 // volumeAffinityConflict explains a pod that bypassed the scheduler, on a node outside its volume's node affinity.
-func volumeAffinityConflict(pod *facts.Pod, message string) (detail, bool) {
+func volumeAffinityConflict(pod *facts.Pod, message string) (explanation, bool) {
 	of := namedVolume(pod, message)
-	if !volumeAffinityError().MatchString(message) || of.stored == nil || pod.Node.Object == nil {
-		return detail{}, false
+	if !volumeAffinityError().MatchString(message) || of.persistentVolume == nil || pod.Node.Object == nil {
+		return explanation{}, false
 	}
-	key, values := placeOf(of.stored)
+	key, values := volumeTopology(of.persistentVolume)
 	if len(values) == 0 {
-		return detail{}, false
+		return explanation{}, false
 	}
-	d := detail{reason: "VolumeNodeAffinityConflict", shortFix: "reschedule the pod", because: []report.Evidence{{Source: "api:persistentvolumes/" + of.stored.Name, Field: "spec.nodeAffinity", Value: key + "=" + check.Join(values), Means: "where the volume is"}},
+	e := explanation{reason: "VolumeNodeAffinityConflict", shortFix: "reschedule the pod", because: []report.Evidence{{Source: "api:persistentvolumes/" + of.persistentVolume.Name, Field: "spec.nodeAffinity", Value: key + "=" + check.Join(values), Means: "where the volume is"}},
 		remedy: check.Remedy{Summary: "Delete the pod, so that the scheduler puts it where the volume is. If nodeName or a DaemonSet pins it to this node, remove nodeName or use a volume that all nodes can reach."}}
-	at := placeLabel(pod.Node.Object, key)
+	at := topologyLabelValue(pod.Node.Object, key)
 	switch {
 	case key == corev1.LabelHostname:
-		d.headline = fmt.Sprintf("its volume is on node %s, not on this one", check.Join(values[:min(len(values), 3)]))
+		e.headline = fmt.Sprintf("its volume is on node %s, not on this one", check.Join(values[:min(len(values), 3)]))
 	case at == "":
-		d.headline = fmt.Sprintf("its volume is in %s, and the node has no label %s", check.Join(values[:min(len(values), 3)]), key)
-		d.remedy = check.Remedy{Summary: "The node has lost that label, or never got it from the cloud's controller: give it the zone in which its machine is.", Steps: change.Inspect("", "get", "nodes", "-L", key)}
+		e.headline = fmt.Sprintf("its volume is in %s, and the node has no label %s", check.Join(values[:min(len(values), 3)]), key)
+		e.remedy = check.Remedy{Summary: "The node has lost that label, or never got it from the cloud's controller: give it the zone in which its machine is.", Steps: change.Inspect("", "get", "nodes", "-L", key)}
 	default:
-		d.headline = fmt.Sprintf("its volume is in %s, and the node in %s", check.Join(values[:min(len(values), 3)]), at)
+		e.headline = fmt.Sprintf("its volume is in %s, and the node in %s", check.Join(values[:min(len(values), 3)]), at)
 	}
-	d.headline = check.Headline(d.headline)
-	return d, true
+	e.headline = check.Headline(e.headline)
+	return e, true
 }
 
 // fsGroupInProgress is the reason of the event that the kubelet emits while it applies fsGroup to a volume.
 const fsGroupInProgress = "VolumePermissionChangeInProgress"
 
 // applyingFSGroup explains a volume with so many files that applying fsGroup exceeds the mount timeout.
-func applyingFSGroup(pod *facts.Pod, _ string) (detail, bool) {
+func applyingFSGroup(pod *facts.Pod, _ string) (explanation, bool) {
 	events := pod.PodEvents(fsGroupInProgress)
 	if len(events) == 0 || pod.At.Sub(facts.LastSeen(events[len(events)-1])) > passing.Rollout {
-		return detail{}, false
+		return explanation{}, false
 	}
-	return detail{reason: fsGroupInProgress, shortFix: "set fsGroupChangePolicy", headline: "the kubelet still changes the owner of all files on its volume",
+	return explanation{reason: fsGroupInProgress, shortFix: "set fsGroupChangePolicy", headline: "the kubelet still changes the owner of all files on its volume",
 		because: []report.Evidence{facts.EventEvidence(events[len(events)-1], "it gives them to the pod's fsGroup")},
 		remedy:  check.Remedy{Action: report.ActionWait, Summary: "The pod starts when the ownership change has finished. To skip it next time, set securityContext.fsGroupChangePolicy: OnRootMismatch in the pod template."}}, true
 }
 
-// inspectStorage gives advice by storage type, for a mount that times out without a cause.
-func inspectStorage(pod *facts.Pod, of volumeRef) check.Remedy {
-	if r, ok := slowFSGroup(pod, of); ok {
+// inspectStorageFix gives advice by storage type, for a mount that times out without a cause.
+func inspectStorageFix(pod *facts.Pod, of volumeRef) check.Remedy {
+	if r, ok := fsGroupPolicyFix(pod, of); ok {
 		return r
 	}
 	switch driver := of.driver(); {
-	case of.stored != nil && of.stored.Spec.NFS != nil:
-		return inspectNFS(of.stored.Spec.NFS)
-	case of.stored != nil && of.stored.Spec.CSI != nil && of.stored.Spec.CSI.VolumeAttributes["server"] != "": // of csi-driver-nfs
-		at := of.stored.Spec.CSI.VolumeAttributes
-		return inspectNFS(&corev1.NFSVolumeSource{Server: at["server"], Path: cmp.Or(at["share"], "its share")})
+	case of.persistentVolume != nil && of.persistentVolume.Spec.NFS != nil:
+		return inspectNFSFix(of.persistentVolume.Spec.NFS)
+	case of.persistentVolume != nil && of.persistentVolume.Spec.CSI != nil && of.persistentVolume.Spec.CSI.VolumeAttributes["server"] != "": // of csi-driver-nfs
+		at := of.persistentVolume.Spec.CSI.VolumeAttributes
+		return inspectNFSFix(&corev1.NFSVolumeSource{Server: at["server"], Path: cmp.Or(at["share"], "its share")})
 	case driver != "":
 		r := nodefix.ListPodsFix(pod.Node)
 		r.Summary = fmt.Sprintf("Check whether the pod of the storage driver %s runs on the node, and what it logs.", driver)
@@ -124,12 +124,12 @@ func inspectStorage(pod *facts.Pod, of volumeRef) check.Remedy {
 	return check.Remedy{Summary: "Check whether its PVCs are bound, and the storage driver's events for them.", Steps: describeClaims(pod)}
 }
 
-func inspectNFS(v *corev1.NFSVolumeSource) check.Remedy {
+func inspectNFSFix(v *corev1.NFSVolumeSource) check.Remedy {
 	return check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check whether the node reaches the NFS server %s (port 2049), and whether it exports %s to the node.", v.Server, v.Path)}
 }
 
-// slowFSGroup suggests fsGroupChangePolicy if an attached volume times out and the kubelet applies fsGroup to every file.
-func slowFSGroup(pod *facts.Pod, of volumeRef) (check.Remedy, bool) {
+// fsGroupPolicyFix suggests fsGroupChangePolicy if an attached volume times out and the kubelet applies fsGroup to every file.
+func fsGroupPolicyFix(pod *facts.Pod, of volumeRef) (check.Remedy, bool) {
 	s := pod.Object.Spec.SecurityContext
 	hasFSGroup := s != nil && s.FSGroup != nil
 	always := hasFSGroup && (s.FSGroupChangePolicy == nil || *s.FSGroupChangePolicy == corev1.FSGroupChangeAlways)
@@ -158,22 +158,22 @@ func mountedSince(pod *facts.Pod, failure, later corev1.Event) bool {
 }
 
 // volumeCauseWithoutEvents finds a PVC that is missing, unbound or in use elsewhere from the objects, after the events have expired.
-func volumeCauseWithoutEvents(pod *facts.Pod) (d detail, ok bool) {
+func volumeCauseWithoutEvents(pod *facts.Pod) (e explanation, ok bool) {
 	claims, err := pod.Snap.PersistentVolumeClaims()
 	if err != nil {
-		return d, false
+		return e, false
 	}
-	for _, name := range unboundOf(pod) {
+	for _, name := range unboundClaimNames(pod) {
 		if slices.ContainsFunc(claims, func(p corev1.PersistentVolumeClaim) bool {
 			return p.Namespace == pod.Object.Namespace && p.Name == name
 		}) {
-			d, ok = unboundClaim(pod)
-			return orUnbound(d), ok
+			e, ok = unboundClaim(pod)
+			return withUnboundDefaults(e), ok
 		}
 	}
-	holder := holderOfVolume(pod)
+	holder := claimUserOnOtherNode(pod)
 	if holder == nil {
-		return d, false
+		return e, false
 	}
 	held := claimNames(holder)
 	volumes, _ := pod.Snap.PersistentVolumes()
@@ -186,10 +186,10 @@ func volumeCauseWithoutEvents(pod *facts.Pod) (d detail, ok bool) {
 		if k >= 0 && len(volumes[k].Spec.AccessModes) > 0 && !slices.ContainsFunc(volumes[k].Spec.AccessModes, func(m corev1.PersistentVolumeAccessMode) bool {
 			return m == corev1.ReadWriteMany || m == corev1.ReadOnlyMany
 		}) {
-			d = volumeInUse(heldBy(pod, holder))
-			d.because = []report.Evidence{{Source: "api:persistentvolumes/" + volumes[k].Name, Field: "spec.accessModes", Value: string(volumes[k].Spec.AccessModes[0]), Means: "one node at a time can have it"}}
-			return d, true
+			e = volumeInUse(explainAttachedForPod(pod, holder))
+			e.because = []report.Evidence{{Source: "api:persistentvolumes/" + volumes[k].Name, Field: "spec.accessModes", Value: string(volumes[k].Spec.AccessModes[0]), Means: "one node at a time can have it"}}
+			return e, true
 		}
 	}
-	return d, false
+	return e, false
 }

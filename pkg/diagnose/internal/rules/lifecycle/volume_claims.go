@@ -22,7 +22,7 @@ import (
 
 var claimErrors = signatures.Load("volume-claims")
 
-// claimNames are those of the pod's volume claims.
+// claimNames returns the names of the pod's PVCs.
 func claimNames(pod *corev1.Pod) []string {
 	var out []string
 	for i := range pod.Spec.Volumes {
@@ -40,14 +40,14 @@ const maxProvisionerRetry = 15 * time.Minute
 var provisionerErrorPrefix = lazyregexp.New(`^(?i:failed to provision volume with StorageClass "[^"]{1,253}": )?(?:rpc error: code = \w+ desc = )?`)
 
 // unboundClaim explains an unbound PVC from its events, or else from the available PersistentVolumes.
-func unboundClaim(pod *facts.Pod) (detail, bool) {
-	claims := unboundOf(pod)
+func unboundClaim(pod *facts.Pod) (explanation, bool) {
+	claims := unboundClaimNames(pod)
 	events := pod.EventsOf(func(e *corev1.Event) bool {
 		o := e.InvolvedObject
 		return o.Kind == "PersistentVolumeClaim" && o.Namespace == pod.Object.Namespace && slices.Contains(claims, o.Name)
 	}, "ProvisioningFailed", "FailedBinding", "ExternalProvisioning", "VolumeMismatch", "ProvisioningCleanupFailed")
-	if d, ok := waitsForScheduler(pod, claims); ok {
-		return d, true
+	if why, ok := claimWaitsForScheduler(pod, claims); ok {
+		return why, true
 	}
 	if len(events) > 0 {
 		last := facts.LastSeen(events[len(events)-1])
@@ -55,7 +55,7 @@ func unboundClaim(pod *facts.Pod) (detail, bool) {
 	}
 	// The table is in order of precedence, over all events.
 	order := claimErrors.Signatures()
-	var best detail
+	var best explanation
 	rank := len(order)
 	for _, e := range slices.Backward(events) {
 		m, ok := claimErrors.Match(e.Message)
@@ -63,7 +63,7 @@ func unboundClaim(pod *facts.Pod) (detail, bool) {
 		if !ok || i >= rank {
 			continue
 		}
-		best = matched(pod, m)
+		best = explainSignature(pod, m)
 		rank = i
 		best.because = []report.Evidence{facts.EventEvidence(e, "of claim "+e.InvolvedObject.Name)}
 		best.figures = []report.Figure{{Name: "claim", Text: check.Truncate(e.InvolvedObject.Name+": "+provisionerErrorPrefix().ReplaceAllString(e.Message, ""), maxReasonLength/2)}}
@@ -72,30 +72,30 @@ func unboundClaim(pod *facts.Pod) (detail, bool) {
 		return best, true
 	}
 	// That event only says that no volume matches; the objects show why.
-	if d, ok := unmatchedClaim(pod, claims); ok && (best.reason == "" || d.reason != unboundPVC) {
-		return d, true
+	if why, ok := unmatchedClaim(pod, claims); ok && (best.reason == "" || why.reason != unboundPVC) {
+		return why, true
 	}
 	return best, best.reason != ""
 }
 
-// waitsForScheduler explains a WaitForFirstConsumer PVC whose pod bypassed the scheduler.
-func waitsForScheduler(pod *facts.Pod, claims []string) (detail, bool) {
+// claimWaitsForScheduler explains a WaitForFirstConsumer PVC whose pod bypassed the scheduler.
+func claimWaitsForScheduler(pod *facts.Pod, claims []string) (explanation, bool) {
 	events := pod.EventsOf(func(e *corev1.Event) bool {
 		o := e.InvolvedObject
 		return o.Kind == "PersistentVolumeClaim" && o.Namespace == pod.Object.Namespace && slices.Contains(claims, o.Name)
 	}, "WaitForFirstConsumer")
 	if len(events) == 0 || pod.Object.Spec.NodeName == "" {
-		return detail{}, false
+		return explanation{}, false
 	}
 	last := events[len(events)-1]
-	return detail{reason: "WaitForFirstConsumer", shortFix: "remove nodeName", headline: "its PVC waits for the scheduler, which nodeName bypasses",
+	return explanation{reason: "WaitForFirstConsumer", shortFix: "remove nodeName", headline: "its PVC waits for the scheduler, which nodeName bypasses",
 		because: []report.Evidence{facts.EventEvidence(last, "of claim "+last.InvolvedObject.Name), pod.PodField("spec.nodeName", pod.Object.Spec.NodeName, "a scheduler binds the claim before it sets it")},
 		remedy: check.Remedy{Summary: fmt.Sprintf("Remove nodeName from the pod template; the volume is provisioned only after scheduling. To keep this node, use the nodeSelector %s: %s.",
 			corev1.LabelHostname, pod.Object.Spec.NodeName)}}, true
 }
 
-// unboundOf lists the pod's PVCs that are not known to be bound.
-func unboundOf(pod *facts.Pod) []string {
+// unboundClaimNames lists the pod's PVCs that are not known to be bound.
+func unboundClaimNames(pod *facts.Pod) []string {
 	claims, _ := pod.Snap.PersistentVolumeClaims()
 	return slices.DeleteFunc(claimNames(pod.Object), func(name string) bool {
 		return slices.ContainsFunc(claims, func(p corev1.PersistentVolumeClaim) bool {
@@ -105,10 +105,10 @@ func unboundOf(pod *facts.Pod) []string {
 }
 
 // deletedStatefulSetClaim explains a StatefulSet pod whose PVC was deleted. Older controllers create PVCs only when they create the pod.
-func deletedStatefulSetClaim(pod *facts.Pod) (detail, bool) {
+func deletedStatefulSetClaim(pod *facts.Pod) (explanation, bool) {
 	owner := metav1.GetControllerOfNoCopy(pod.Object)
 	if owner == nil || owner.Kind != workload.StatefulSet.Kind {
-		return detail{}, false
+		return explanation{}, false
 	}
 	claims, err := pod.Snap.PersistentVolumeClaims()
 	for _, name := range claimNames(pod.Object) {
@@ -116,10 +116,10 @@ func deletedStatefulSetClaim(pod *facts.Pod) (detail, bool) {
 			return p.Namespace == pod.Object.Namespace && p.Name == name
 		})
 		if !there && strings.HasSuffix(name, "-"+pod.Object.Name) {
-			return detail{reason: pvcNotFound, shortFix: "recreate the pod", remedy: deletePod(pod.Object, fmt.Sprintf("Delete the pod. StatefulSet %s recreates it and its PVCs.", owner.Name))}, true
+			return explanation{reason: pvcNotFound, shortFix: "recreate the pod", remedy: deletePodFix(pod.Object, fmt.Sprintf("Delete the pod. StatefulSet %s recreates it and its PVCs.", owner.Name))}, true
 		}
 	}
-	return detail{}, false
+	return explanation{}, false
 }
 
 // provisionerAnnotations are the annotations that name a PVC's provisioner, the second up to 1.22.
@@ -137,16 +137,16 @@ func classOf(claim *corev1.PersistentVolumeClaim) (class string, named bool) {
 }
 
 // unmatchedClaim compares an unbound PVC with the available PersistentVolumes.
-func unmatchedClaim(pod *facts.Pod, names []string) (detail, bool) {
+func unmatchedClaim(pod *facts.Pod, names []string) (explanation, bool) {
 	claims, err := pod.Snap.PersistentVolumeClaims()
 	if err != nil {
-		return detail{}, false
+		return explanation{}, false
 	}
 	i := slices.IndexFunc(claims, func(p corev1.PersistentVolumeClaim) bool {
 		return p.Namespace == pod.Object.Namespace && slices.Contains(names, p.Name) && p.Status.Phase != corev1.ClaimLost
 	})
 	if i < 0 {
-		return detail{}, false
+		return explanation{}, false
 	}
 	claim := &claims[i]
 	class, named := classOf(claim)
@@ -155,29 +155,29 @@ func unmatchedClaim(pod *facts.Pod, names []string) (detail, bool) {
 	if !named {
 		wants = size.String() + ", and names no StorageClass"
 	}
-	d := detail{reason: unboundPVC, key: class, shortFix: "bind the PVC", because: []report.Evidence{{Source: "api:persistentvolumeclaims/" + claim.Namespace + "/" + claim.Name, Field: "status.phase", Value: cmp.Or(string(claim.Status.Phase), "Pending"), Means: "requests " + wants}},
+	e := explanation{reason: unboundPVC, key: class, shortFix: "bind the PVC", because: []report.Evidence{{Source: "api:persistentvolumeclaims/" + claim.Namespace + "/" + claim.Name, Field: "status.phase", Value: cmp.Or(string(claim.Status.Phase), "Pending"), Means: "requests " + wants}},
 		figures: []report.Figure{{Name: "claim", Text: check.Truncate(fmt.Sprintf("%s requests %s", claim.Name, wants), maxReasonLength/2)}},
 		remedy: check.Remedy{Summary: fmt.Sprintf("Create a PersistentVolume of class %s with %s at least, or check why the provisioner created none.", cmp.Or(class, `""`), size.String()),
 			Steps: change.Inspect("", "get", "persistentvolumes,storageclasses")}}
 	if !named {
-		d.remedy = check.Remedy{Summary: "Make a StorageClass the default, or recreate the PVC with a storageClassName. Without any, create a PersistentVolume that fits.", Steps: change.Inspect("", "get", "storageclasses")}
+		e.remedy = check.Remedy{Summary: "Make a StorageClass the default, or recreate the PVC with a storageClassName. Without any, create a PersistentVolume that fits.", Steps: change.Inspect("", "get", "storageclasses")}
 	}
 	for _, key := range provisionerAnnotations {
 		if by := claim.Annotations[key]; by != "" {
-			d.headline = check.Headline(fmt.Sprintf("%s has not provisioned a volume for PVC %s", by, claim.Name))
-			d.remedy = check.Remedy{Summary: fmt.Sprintf("Check whether the pods of %s run, and what they log.", by), Steps: listAllPods(pod)}
-			return d.identified("ExternalProvisioning", by, "check the provisioner"), true
+			e.headline = check.Headline(fmt.Sprintf("%s has not provisioned a volume for PVC %s", by, claim.Name))
+			e.remedy = check.Remedy{Summary: fmt.Sprintf("Check whether the pods of %s run, and what they log.", by), Steps: listAllPods(pod)}
+			return e.withIdentity("ExternalProvisioning", by, "check the provisioner"), true
 		}
 	}
 	volumes, err := pod.Snap.PersistentVolumes()
 	if err != nil {
-		return d, true
+		return e, true
 	}
-	d.headline = check.Headline(fmt.Sprintf("no volume is free for its claim %s", claim.Name))
+	e.headline = check.Headline(fmt.Sprintf("no volume is free for its claim %s", claim.Name))
 	if claim.Spec.VolumeName != "" && !slices.ContainsFunc(volumes, func(v corev1.PersistentVolume) bool { return v.Name == claim.Spec.VolumeName }) {
-		d.headline = check.Headline(fmt.Sprintf("there is no volume %s, which its claim names", claim.Spec.VolumeName))
-		d.remedy = check.Remedy{Summary: "Create that PersistentVolume, or recreate the PVC with an existing volumeName or none.", Steps: change.Inspect("", "get", "persistentvolumes")}
-		return d.identified("PersistentVolumeNotFound", claim.Spec.VolumeName, "create the volume"), true
+		e.headline = check.Headline(fmt.Sprintf("there is no volume %s, which its claim names", claim.Spec.VolumeName))
+		e.remedy = check.Remedy{Summary: "Create that PersistentVolume, or recreate the PVC with an existing volumeName or none.", Steps: change.Inspect("", "get", "persistentvolumes")}
+		return e.withIdentity("PersistentVolumeNotFound", claim.Spec.VolumeName, "create the volume"), true
 	}
 	for j := range volumes {
 		v := &volumes[j]
@@ -186,23 +186,23 @@ func unmatchedClaim(pod *facts.Pod, names []string) (detail, bool) {
 		}
 		if bars := bindingMismatches(v, claim); len(bars) == 1 {
 			if its := cmp.Or(v.Spec.StorageClassName, v.Annotations[corev1.BetaStorageClassAnnotation]); !named && its != "" {
-				d.headline = check.Headline(fmt.Sprintf("its claim %s names no StorageClass, and there is no default one", claim.Name))
-				d.remedy.Summary = fmt.Sprintf("Make a StorageClass the default, or recreate the PVC with a storageClassName. Volume %s is free in class %s.", v.Name, its)
-				return d.identified("NoStorageClass", "", "set a StorageClass"), true
+				e.headline = check.Headline(fmt.Sprintf("its claim %s names no StorageClass, and there is no default one", claim.Name))
+				e.remedy.Summary = fmt.Sprintf("Make a StorageClass the default, or recreate the PVC with a storageClassName. Volume %s is free in class %s.", v.Name, its)
+				return e.withIdentity("NoStorageClass", "", "set a StorageClass"), true
 			}
-			d.headline = check.Headline(bars[0].headline)
-			d.remedy = bars[0].remedy
-			d.because = append(d.because, report.Evidence{Source: "api:persistentvolumes/" + v.Name, Field: "status.phase", Value: string(v.Status.Phase)})
-			return d.identified("VolumeMismatch", v.Name, "match the PVC to its PV"), true
+			e.headline = check.Headline(bars[0].headline)
+			e.remedy = bars[0].remedy
+			e.because = append(e.because, report.Evidence{Source: "api:persistentvolumes/" + v.Name, Field: "status.phase", Value: string(v.Status.Phase)})
+			return e.withIdentity("VolumeMismatch", v.Name, "match the PVC to its PV"), true
 		}
 	}
-	return d, true
+	return e, true
 }
 
 // bindingMismatches lists why a PersistentVolume cannot bind to a PVC. It is nil for a bound volume.
-func bindingMismatches(v *corev1.PersistentVolume, claim *corev1.PersistentVolumeClaim) (bars []detail) {
+func bindingMismatches(v *corev1.PersistentVolume, claim *corev1.PersistentVolumeClaim) (bars []explanation) {
 	add := func(headline, fix string) {
-		bars = append(bars, detail{headline: headline, remedy: check.Remedy{Summary: fix}})
+		bars = append(bars, explanation{headline: headline, remedy: check.Remedy{Summary: fix}})
 	}
 	of := v.Spec.ClaimRef
 	has := v.Spec.Capacity[corev1.ResourceStorage]
@@ -212,7 +212,7 @@ func bindingMismatches(v *corev1.PersistentVolume, claim *corev1.PersistentVolum
 	case v.Status.Phase == corev1.VolumeBound:
 		return nil
 	case v.Status.Phase == corev1.VolumeReleased && of != nil:
-		bars = append(bars, detail{headline: fmt.Sprintf("volume %s would fit, and is still bound to a deleted PVC", v.Name),
+		bars = append(bars, explanation{headline: fmt.Sprintf("volume %s would fit, and is still bound to a deleted PVC", v.Name),
 			remedy: check.Remedy{Summary: "If the new PVC can have its data, remove its claimRef.", Cautions: report.Warn(report.CautionSideEffect, "The old PVC's data is still on the volume."),
 				Steps: change.MergePatch(change.Object{APIVersion: "v1", Kind: "PersistentVolume", Name: v.Name}, change.Field(nil, "spec", "claimRef"))}})
 	case of != nil && (of.Name != claim.Name || of.Namespace != claim.Namespace):

@@ -23,12 +23,12 @@ var multiAttachError = lazyregexp.New(`Multi-Attach error|^Waiting for detach|RE
 
 // These capture the volume's holder in messages of the attach-detach controller and of cloud providers.
 var (
-	usedByPods    = lazyregexp.New(`already used by pod\(s\) ([a-z0-9.-]{1,253})`)
-	ofOtherWorld  = lazyregexp.New(`already used by \d+ pod\(s\) in different namespaces`)
-	usedByMachine = lazyregexp.New(`(?:attached to|still (?:mounted|attached|in use) on) (?:node|instance|vm)s?[:( ]+"?(?:[^\s()"]{1,300}/)?([A-Za-z0-9._-]{1,253})|used by '[^']{0,300}/instances/([^'/]{1,253})'`)
+	usedByPods           = lazyregexp.New(`already used by pod\(s\) ([a-z0-9.-]{1,253})`)
+	usedInOtherNamespace = lazyregexp.New(`already used by \d+ pod\(s\) in different namespaces`)
+	usedByMachine        = lazyregexp.New(`(?:attached to|still (?:mounted|attached|in use) on) (?:node|instance|vm)s?[:( ]+"?(?:[^\s()"]{1,300}/)?([A-Za-z0-9._-]{1,253})|used by '[^']{0,300}/instances/([^'/]{1,253})'`)
 )
 
-// stillMounted is what a driver says that mounts without attaching: there is no VolumeAttachment to delete.
+// stillMounted matches the error of a driver that mounts without attaching, so that there is no VolumeAttachment to delete.
 var stillMounted = lazyregexp.New(`still mounted on`)
 
 const doubleMountWarning = "Only if the machine is surely off: two that write to one volume destroy its files."
@@ -36,8 +36,8 @@ const doubleMountWarning = "Only if the machine is surely off: two that write to
 // outOfServiceTaintSince is the first version that detaches the volumes of a node with the out-of-service taint by default.
 var outOfServiceTaintSince = version.MustParseGeneric("1.26")
 
-// heldElsewhere names the pod that holds a ReadWriteOnce volume on another node, and how to release it.
-func heldElsewhere(pod *facts.Pod, message string) (headline string, figures []report.Figure, r check.Remedy, held bool) {
+// explainMultiAttach names the pod that holds a ReadWriteOnce volume on another node, and how to release it.
+func explainMultiAttach(pod *facts.Pod, message string) (headline string, figures []report.Figure, r check.Remedy, held bool) {
 	if !multiAttachError().MatchString(message) {
 		return "", nil, r, false
 	}
@@ -46,30 +46,30 @@ func heldElsewhere(pod *facts.Pod, message string) (headline string, figures []r
 	}
 	if m := usedByMachine().FindStringSubmatch(message); m != nil && isThisNode(m[1]+m[2]) {
 		return "the cloud has its disk attached to this node already, and the cluster has not", nil,
-			deletePod(pod.Object, "Delete the pod, so that its volume is detached and reattached. If that does not help, detach the disk with the cloud provider."), true
+			deletePodFix(pod.Object, "Delete the pod, so that its volume is detached and reattached. If that does not help, detach the disk with the cloud provider."), true
 	}
-	holder := holderOfVolume(pod)
+	holder := claimUserOnOtherNode(pod)
 	if holder == nil {
-		headline, figures, r = heldWithoutPod(pod, message)
+		headline, figures, r = explainAttachedWithoutPod(pod, message)
 		return headline, figures, r, true
 	}
-	headline, figures, r = heldBy(pod, holder)
+	headline, figures, r = explainAttachedForPod(pod, holder)
 	return headline, figures, r, true
 }
 
-// heldBy explains how to release a volume that a pod on another node uses.
-func heldBy(pod *facts.Pod, holder *corev1.Pod) (headline string, figures []report.Figure, r check.Remedy) {
+// explainAttachedForPod explains how to release a volume that a pod on another node uses.
+func explainAttachedForPod(pod *facts.Pod, holder *corev1.Pod) (headline string, figures []report.Figure, r check.Remedy) {
 	on := holder.Spec.NodeName
 	name := holder.Name
 	figures = []report.Figure{{Name: "used by", Text: fmt.Sprintf("%s on %s", name, on)}}
 	if node, err := pod.Snap.NodeNamed(on); err == nil && node != nil && isUnreachable(node) {
 		headline = check.Headline(fmt.Sprintf("node %s has its volume and does not answer", on))
-		return headline, figures, detachFromUnreachable(pod, node, name)
+		return headline, figures, detachFromUnreachableFix(pod, node, name)
 	}
 	headline = check.Headline(fmt.Sprintf("pod %s still has its volume on another node", name))
 	ref, owned := workload.Of(&pod.Object.ObjectMeta)
 	other, _ := workload.Of(&holder.ObjectMeta)
-	ends, old := useRecreateStrategy(pod, holder)
+	ends, old := recreateStrategyFix(pod, holder)
 	switch {
 	case holder.DeletionTimestamp != nil:
 		return headline, figures, check.Remedy{Summary: "That pod is terminating. Check why that takes so long.", Steps: change.ExplainPod(pod.Object.Namespace, name)}
@@ -81,19 +81,19 @@ func heldBy(pod *facts.Pod, holder *corev1.Pod) (headline string, figures []repo
 	return headline, figures, check.Remedy{Summary: "Only one node at a time can have the volume: end that pod, have both on one node, or use a volume of ReadWriteMany."}
 }
 
-// heldWithoutPod is a volume that another node has, where no pod is known that uses it there.
-func heldWithoutPod(pod *facts.Pod, message string) (headline string, figures []report.Figure, r check.Remedy) {
+// explainAttachedWithoutPod explains a volume that is attached to another node, on which no known pod uses it.
+func explainAttachedWithoutPod(pod *facts.Pod, message string) (headline string, figures []report.Figure, r check.Remedy) {
 	if m := usedByPods().FindStringSubmatch(message); m != nil {
 		return check.Headline(fmt.Sprintf("pod %s still has its volume on another node", m[1])), nil, check.Remedy{
 			Summary: "Only one node at a time can have the volume: end that pod, have both on one node, or use a volume of ReadWriteMany.",
 			Steps:   change.InspectNamed(pod.Object.Namespace, "get", []string{"pod", m[1]}, "-o", "wide")}
 	}
-	if ofOtherWorld().MatchString(message) {
+	if usedInOtherNamespace().MatchString(message) {
 		return "a pod of another namespace has the disk of its volume", nil, check.Remedy{
 			Summary: "Two PersistentVolumes name the same disk: give each claim a disk of its own, or end the other pod.", Steps: change.Inspect("", "get", "persistentvolumes", "-o", "wide")}
 	}
 	of := namedVolume(pod, message)
-	on, there := machineWith(pod, of, message)
+	on, there := machineWithVolume(pod, of, message)
 	attachments := check.Remedy{
 		Summary: "Stop the pod that uses the volume there. If there is none or the node is gone, find that node's stale VolumeAttachment by the volume's name and delete it.",
 		Steps:   change.Inspect("", "get", "volumeattachments")}
@@ -109,7 +109,7 @@ func heldWithoutPod(pod *facts.Pod, message string) (headline string, figures []
 		attachments.Summary = "Detach the disk from that machine in the cloud, if it is still there, and delete what is left over of it here: its VolumeAttachment."
 		return check.Headline(fmt.Sprintf("%s still has its volume, and is no node of the cluster", on)), figures, attachments
 	case isUnreachable(there):
-		return check.Headline(fmt.Sprintf("node %s has its volume and does not answer", on)), figures, detachFromUnreachable(pod, there, "")
+		return check.Headline(fmt.Sprintf("node %s has its volume and does not answer", on)), figures, detachFromUnreachableFix(pod, there, "")
 	}
 	if stillMounted().MatchString(message) {
 		return check.Headline(fmt.Sprintf("node %s still has its volume mounted", on)), figures, check.Remedy{
@@ -120,8 +120,8 @@ func heldWithoutPod(pod *facts.Pod, message string) (headline string, figures []
 	return check.Headline(fmt.Sprintf("node %s still has its volume, though no pod there is known to use it", on)), figures, attachments
 }
 
-// detachFromUnreachable explains how to release a volume from an unreachable node, and from its pod there if one is known.
-func detachFromUnreachable(podFacts *facts.Pod, node *corev1.Node, pod string) check.Remedy {
+// detachFromUnreachableFix explains how to release a volume from an unreachable node, and from its pod there if one is known.
+func detachFromUnreachableFix(podFacts *facts.Pod, node *corev1.Node, pod string) check.Remedy {
 	if v, err := version.ParseGeneric(node.Status.NodeInfo.KubeletVersion); err == nil && v.LessThan(outOfServiceTaintSince) {
 		if pod == "" {
 			return check.Remedy{Summary: "Bring that node back. If its machine is off for good, delete the node: the volume comes free some 6 minutes later.", Steps: change.Delete(change.Node(node.Name)), Cautions: report.Warn(report.CautionDataLoss, doubleMountWarning)}
@@ -138,9 +138,9 @@ func detachFromUnreachable(podFacts *facts.Pod, node *corev1.Node, pod string) c
 		Cautions: report.Warn(report.CautionDataLoss, doubleMountWarning)}
 }
 
-// machineWith finds the machine that has the volume attached, from the message or the nodes' status. node is nil if it is not in the
+// machineWithVolume finds the machine that has the volume attached, from the message or the nodes' status. node is nil if it is not in the
 // cluster.
-func machineWith(pod *facts.Pod, of volumeRef, message string) (name string, node *corev1.Node) {
+func machineWithVolume(pod *facts.Pod, of volumeRef, message string) (name string, node *corev1.Node) {
 	nodes, known := clusterNodes(pod)
 	if m := usedByMachine().FindStringSubmatch(message); m != nil {
 		name = m[1] + m[2]
@@ -154,12 +154,12 @@ func machineWith(pod *facts.Pod, of volumeRef, message string) (name string, nod
 		}
 		return name, nil
 	}
-	if of.stored == nil || of.stored.Spec.CSI == nil {
+	if of.persistentVolume == nil || of.persistentVolume.Spec.CSI == nil {
 		return "", nil
 	}
 	for i := range nodes {
 		if nodes[i].Name != pod.Object.Spec.NodeName && slices.ContainsFunc(nodes[i].Status.VolumesAttached, func(v corev1.AttachedVolume) bool {
-			return strings.HasSuffix(string(v.Name), "/"+of.stored.Spec.CSI.Driver+"^"+of.stored.Spec.CSI.VolumeHandle)
+			return strings.HasSuffix(string(v.Name), "/"+of.persistentVolume.Spec.CSI.Driver+"^"+of.persistentVolume.Spec.CSI.VolumeHandle)
 		}) {
 			return nodes[i].Name, &nodes[i]
 		}
@@ -169,19 +169,19 @@ func machineWith(pod *facts.Pod, of volumeRef, message string) (name string, nod
 
 // attachmentName computes the name of the VolumeAttachment for a CSI volume and a node.
 func attachmentName(of volumeRef, node string) string {
-	if of.stored == nil || of.stored.Spec.CSI == nil {
+	if of.persistentVolume == nil || of.persistentVolume.Spec.CSI == nil {
 		return ""
 	}
-	return fmt.Sprintf("csi-%x", sha256.Sum256([]byte(of.stored.Spec.CSI.VolumeHandle+of.stored.Spec.CSI.Driver+node)))
+	return fmt.Sprintf("csi-%x", sha256.Sum256([]byte(of.persistentVolume.Spec.CSI.VolumeHandle+of.persistentVolume.Spec.CSI.Driver+node)))
 }
 
-// holderOfVolume is a pod on another node that uses one of the pod's claims.
-func holderOfVolume(pod *facts.Pod) *corev1.Pod {
-	return sharesClaim(pod, func(p *corev1.Pod) bool { return p.Spec.NodeName != pod.Object.Spec.NodeName })
+// claimUserOnOtherNode is a pod on another node that uses one of the pod's claims.
+func claimUserOnOtherNode(pod *facts.Pod) *corev1.Pod {
+	return otherPodUsingClaim(pod, func(p *corev1.Pod) bool { return p.Spec.NodeName != pod.Object.Spec.NodeName })
 }
 
-// sharesClaim is another pod that runs and uses one of the pod's claims.
-func sharesClaim(pod *facts.Pod, match func(*corev1.Pod) bool) *corev1.Pod {
+// otherPodUsingClaim is another pod that runs and uses one of the pod's claims.
+func otherPodUsingClaim(pod *facts.Pod, match func(*corev1.Pod) bool) *corev1.Pod {
 	pods, err := pod.Snap.Pods()
 	if err != nil {
 		return nil
@@ -204,24 +204,24 @@ func sharesClaim(pod *facts.Pod, match func(*corev1.Pod) bool) *corev1.Pod {
 var readWriteOncePodError = lazyregexp.New(`uses the ReadWriteOncePod access mode and is already in use`)
 
 // readWriteOncePodHolder names the pod that uses a ReadWriteOncePod volume.
-func readWriteOncePodHolder(pod *facts.Pod) (detail, bool) {
-	d := detail{reason: "ReadWriteOncePodConflict", shortFix: "stop the other pod", headline: "another pod uses its volume, which only one at a time may",
+func readWriteOncePodHolder(pod *facts.Pod) (explanation, bool) {
+	e := explanation{reason: "ReadWriteOncePodConflict", shortFix: "stop the other pod", headline: "another pod uses its volume, which only one at a time may",
 		remedy: check.Remedy{Summary: "Stop the other pod, or recreate the PVC as ReadWriteOnce (shared on one node) or ReadWriteMany."}}
-	other := sharesClaim(pod, func(*corev1.Pod) bool { return true })
+	other := otherPodUsingClaim(pod, func(*corev1.Pod) bool { return true })
 	if other == nil {
-		return d, true
+		return e, true
 	}
-	d.headline = check.Headline(fmt.Sprintf("pod %s uses its volume, which only one at a time may", other.Name))
-	d.because = []report.Evidence{{Source: "api:pods/" + other.Namespace + "/" + other.Name, Field: "spec.volumes", Value: names(claimNames(other), 3), Means: "the same claim"}}
-	d.figures = []report.Figure{{Name: "used by", Text: fmt.Sprintf("%s on %s", other.Name, other.Spec.NodeName)}}
-	if remedy, ok := useRecreateStrategy(pod, other); ok {
-		d.remedy = remedy
+	e.headline = check.Headline(fmt.Sprintf("pod %s uses its volume, which only one at a time may", other.Name))
+	e.because = []report.Evidence{{Source: "api:pods/" + other.Namespace + "/" + other.Name, Field: "spec.volumes", Value: joinDistinct(claimNames(other), 3), Means: "the same claim"}}
+	e.figures = []report.Figure{{Name: "used by", Text: fmt.Sprintf("%s on %s", other.Name, other.Spec.NodeName)}}
+	if remedy, ok := recreateStrategyFix(pod, other); ok {
+		e.remedy = remedy
 	}
-	return d, true
+	return e, true
 }
 
-// useRecreateStrategy switches a Deployment to Recreate if its old pod holds the volume.
-func useRecreateStrategy(pod *facts.Pod, holder *corev1.Pod) (r check.Remedy, ok bool) {
+// recreateStrategyFix switches a Deployment to Recreate if its old pod holds the volume.
+func recreateStrategyFix(pod *facts.Pod, holder *corev1.Pod) (r check.Remedy, ok bool) {
 	ref, owned := workload.Of(&pod.Object.ObjectMeta)
 	other, _ := workload.Of(&holder.ObjectMeta)
 	const hash = appsv1.DefaultDeploymentUniqueLabelKey

@@ -26,15 +26,15 @@ var (
 
 // volumeRef is the volume that a message refers to, with the objects that were found for it.
 type volumeRef struct {
-	volume *corev1.Volume // of the pod
-	claim  *corev1.PersistentVolumeClaim
-	stored *corev1.PersistentVolume
+	volume           *corev1.Volume // of the pod
+	claim            *corev1.PersistentVolumeClaim
+	persistentVolume *corev1.PersistentVolume
 }
 
 // namedVolume finds the volume that a message refers to, or else the pod's only one.
 func namedVolume(pod *facts.Pod, message string) volumeRef {
 	name := ""
-	for _, re := range []*regexp.Regexp{volumeSpecName(), volumeName(), unmounted()} {
+	for _, re := range []*regexp.Regexp{volumeSpecName(), volumeName(), unmountedVolume()} {
 		if m := re.FindStringSubmatch(message); m != nil {
 			name = m[1]
 			break
@@ -52,7 +52,7 @@ func namedVolume(pod *facts.Pod, message string) volumeRef {
 			}); k >= 0 {
 				found.claim = &claims[k]
 				if k := slices.IndexFunc(volumes, func(p corev1.PersistentVolume) bool { return p.Name == found.claim.Spec.VolumeName }); k >= 0 {
-					found.stored = &volumes[k]
+					found.persistentVolume = &volumes[k]
 				}
 			}
 			if only.volume == nil {
@@ -73,8 +73,8 @@ func namedVolume(pod *facts.Pod, message string) volumeRef {
 	return out
 }
 
-// volumeInLog returns the kubelet log's error for a volume whose event has only a timeout, or "".
-func volumeInLog(pod *facts.Pod, message string) string {
+// volumeErrorInLog returns the kubelet log's error for a volume whose event has only a timeout, or "".
+func volumeErrorInLog(pod *facts.Pod, message string) string {
 	if !genericVolumeTimeout().MatchString(message) || pod.Files == nil {
 		return ""
 	}
@@ -89,8 +89,8 @@ func volumeInLog(pod *facts.Pod, message string) string {
 			keys = append(keys, pod.Object.Namespace+"/"+name)
 		}
 	}
-	if of.stored != nil {
-		keys = append(keys, of.stored.Name)
+	if of.persistentVolume != nil {
+		keys = append(keys, of.persistentVolume.Name)
 	}
 	lines := strings.Split(string(data), "\n")
 	for _, line := range slices.Backward(lines) {
@@ -112,11 +112,11 @@ var (
 	ofMount       = lazyregexp.New(`(?:Mount|Map|Attach|Verify)\w*\.\w+ failed|(?i:couldn't get (?:configmap|secret))|failed to provision`)
 )
 
-// driver is what stores the volume, "" where that is not known.
+// driver returns the volume's CSI driver, or "" if it is unknown.
 func (v volumeRef) driver() string {
 	switch {
-	case v.stored != nil && v.stored.Spec.CSI != nil:
-		return v.stored.Spec.CSI.Driver
+	case v.persistentVolume != nil && v.persistentVolume.Spec.CSI != nil:
+		return v.persistentVolume.Spec.CSI.Driver
 	case v.volume != nil && v.volume.CSI != nil:
 		return v.volume.CSI.Driver
 	}
@@ -143,23 +143,23 @@ var (
 )
 
 // missingVolumeReference names the missing object that the volume or its storage refers to.
-func missingVolumeReference(pod *facts.Pod, message string) (detail, bool) {
+func missingVolumeReference(pod *facts.Pod, message string) (explanation, bool) {
 	if m := storageSecretError().FindStringSubmatch(message); m != nil {
 		namespace := m[1] + m[4]
 		name := m[2] + m[3]
-		d := missingObject("Secret", namespace, name)
-		d.headline += ", which its storage needs"
-		d.remedy.Summary = fmt.Sprintf("Create it in namespace %s, or correct its name in the StorageClass and the PersistentVolume. These exist:", namespace)
-		return d, true
+		e := missingObject("Secret", namespace, name)
+		e.headline += ", which its storage needs"
+		e.remedy.Summary = fmt.Sprintf("Create it in namespace %s, or correct its name in the StorageClass and the PersistentVolume. These exist:", namespace)
+		return e, true
 	}
 	neededByStorage := func(secret string) bool {
-		return !namesSecret(pod.Object, secret) && slices.ContainsFunc(pod.Object.Spec.Volumes, isClaim) && !tokenVolumeName().MatchString(secret)
+		return !mountsSecret(pod.Object, secret) && slices.ContainsFunc(pod.Object.Spec.Volumes, isClaim) && !tokenVolumeName().MatchString(secret)
 	}
 	if m := missingSecret().FindStringSubmatch(message); m != nil && neededByStorage(m[1]) {
-		d := missingObject("Secret", pod.Object.Namespace, m[1])
-		d.headline += ", which its storage needs"
-		d.remedy = check.Remedy{Summary: "Create it where the PersistentVolume says, or correct its name there and in the StorageClass.", Steps: change.Inspect("", "get", "persistentvolumes", "-o", "yaml")}
-		return d, true
+		e := missingObject("Secret", pod.Object.Namespace, m[1])
+		e.headline += ", which its storage needs"
+		e.remedy = check.Remedy{Summary: "Create it where the PersistentVolume says, or correct its name there and in the StorageClass.", Steps: change.Inspect("", "get", "persistentvolumes", "-o", "yaml")}
+		return e, true
 	}
 	if m := nonExistentKey().FindStringSubmatch(message); m != nil {
 		if v := namedVolume(pod, message).volume; v != nil {
@@ -195,8 +195,8 @@ func sourceOfKey(v *corev1.Volume, secret bool, key string) (kind, name string) 
 	return "", ""
 }
 
-// namesSecret reports whether the pod itself mounts a Secret of that name.
-func namesSecret(pod *corev1.Pod, name string) bool {
+// mountsSecret reports whether the pod itself mounts a Secret of that name.
+func mountsSecret(pod *corev1.Pod, name string) bool {
 	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
 		direct := v.Secret != nil && v.Secret.SecretName == name
 		projected := v.Projected != nil && slices.ContainsFunc(v.Projected.Sources, func(projection corev1.VolumeProjection) bool {
@@ -207,23 +207,23 @@ func namesSecret(pod *corev1.Pod, name string) bool {
 	})
 }
 
-// missingDriver has the name of a storage driver that the kubelet does not find.
+// missingDriver captures the name of a storage driver that the kubelet does not find.
 var missingDriver = lazyregexp.New(`driver name (\S{1,100}) not found in the list of registered CSI drivers|does not contain driver (\S{1,100})|dial unix \S*/plugins/([^/\s]{1,100})/\S*: connect`)
 
 // driverNotRunning explains why the CSI driver is not running on the pod's node, from the driver's pods if they were read.
-func driverNotRunning(pod *facts.Pod, message string) (d detail, ok bool) {
+func driverNotRunning(pod *facts.Pod, message string) (e explanation, ok bool) {
 	m := missingDriver().FindStringSubmatch(message)
 	if m == nil {
-		return d, false
+		return e, false
 	}
 	driver := cmp.Or(m[1], m[2], m[3])
-	d = d.identified("CSIDriverNotRegistered", driver, "check the CSI driver")
-	d.headline = check.Headline(fmt.Sprintf("the storage driver %s does not run on the node", driver))
-	d.remedy = nodefix.ListPodsFix(pod.Node)
-	d.remedy.Summary = "Check why its pod does not run there: it may not tolerate the node's taints."
+	e = e.withIdentity("CSIDriverNotRegistered", driver, "check the CSI driver")
+	e.headline = check.Headline(fmt.Sprintf("the storage driver %s does not run on the node", driver))
+	e.remedy = nodefix.ListPodsFix(pod.Node)
+	e.remedy.Summary = "Check why its pod does not run there: it may not tolerate the node's taints."
 	pods, err := pod.Snap.Pods()
 	if err != nil {
-		return d, true
+		return e, true
 	}
 	var elsewhere *corev1.Pod
 	for i := range pods {
@@ -235,32 +235,32 @@ func driverNotRunning(pod *facts.Pod, message string) (d detail, ok bool) {
 			elsewhere = p
 			continue
 		}
-		d.because = []report.Evidence{{Source: "api:pods/" + p.Namespace + "/" + p.Name, Field: "status.phase", Value: string(p.Status.Phase), Means: "the driver's pod on the node"}}
-		d.figures = []report.Figure{{Name: "driver", Text: check.Truncate(fmt.Sprintf("pod %s/%s is on the node", p.Namespace, p.Name), maxReasonLength/2)}}
-		d.remedy = check.Remedy{Summary: "Check why its pod there is not ready.", Steps: change.ExplainPod(p.Namespace, p.Name)}
+		e.because = []report.Evidence{{Source: "api:pods/" + p.Namespace + "/" + p.Name, Field: "status.phase", Value: string(p.Status.Phase), Means: "the driver's pod on the node"}}
+		e.figures = []report.Figure{{Name: "driver", Text: check.Truncate(fmt.Sprintf("pod %s/%s is on the node", p.Namespace, p.Name), maxReasonLength/2)}}
+		e.remedy = check.Remedy{Summary: "Check why its pod there is not ready.", Steps: change.ExplainPod(p.Namespace, p.Name)}
 		if slices.ContainsFunc(p.Status.Conditions, func(podCondition corev1.PodCondition) bool {
 			return podCondition.Type == corev1.PodReady && podCondition.Status == corev1.ConditionTrue
 		}) {
-			d.headline = check.Headline(fmt.Sprintf("the kubelet does not know the storage driver %s", driver))
-			d.remedy = deletePod(p, "The driver's pod is running. If this persists, delete that pod so that it registers with the kubelet again.")
+			e.headline = check.Headline(fmt.Sprintf("the kubelet does not know the storage driver %s", driver))
+			e.remedy = deletePodFix(p, "The driver's pod is running. If this persists, delete that pod so that it registers with the kubelet again.")
 		}
-		return d, true
+		return e, true
 	}
 	if !allPodsKnown(pod) {
-		return d, true
+		return e, true
 	}
 	if elsewhere == nil {
-		d.remedy = check.Remedy{Summary: "No pod of it is in the cluster: install the driver, with its add-on or chart. Removed by an upgrade, it comes back so too.", Steps: change.Inspect("", "get", "csidrivers")}
-		return d, true
+		e.remedy = check.Remedy{Summary: "No pod of it is in the cluster: install the driver, with its add-on or chart. Removed by an upgrade, it comes back so too.", Steps: change.Inspect("", "get", "csidrivers")}
+		return e, true
 	}
-	d.figures = []report.Figure{{Name: "driver", Text: check.Truncate(fmt.Sprintf("pod %s/%s runs on %s, none on %s", elsewhere.Namespace, elsewhere.Name, elsewhere.Spec.NodeName, pod.Object.Spec.NodeName), maxReasonLength/2)}}
-	d.remedy = check.Remedy{Summary: "Its DaemonSet leaves the node out: let it tolerate the node's taints, and correct its node selector.", Steps: change.Inspect(elsewhere.Namespace, "get", "daemonsets")}
+	e.figures = []report.Figure{{Name: "driver", Text: check.Truncate(fmt.Sprintf("pod %s/%s runs on %s, none on %s", elsewhere.Namespace, elsewhere.Name, elsewhere.Spec.NodeName, pod.Object.Spec.NodeName), maxReasonLength/2)}}
+	e.remedy = check.Remedy{Summary: "Its DaemonSet leaves the node out: let it tolerate the node's taints, and correct its node selector.", Steps: change.Inspect(elsewhere.Namespace, "get", "daemonsets")}
 	if pod.Node.Object != nil {
 		if taint, barred := facts.UntoleratedTaint(elsewhere, pod.Node.Object); barred {
-			d.remedy.Summary = fmt.Sprintf("Its DaemonSet does not tolerate the node's taint %s: add that to its tolerations.", taint.Key)
+			e.remedy.Summary = fmt.Sprintf("Its DaemonSet does not tolerate the node's taint %s: add that to its tolerations.", taint.Key)
 		}
 	}
-	return d, true
+	return e, true
 }
 
 // servesDriver reports whether a pod is a CSI driver's node plugin, by its mount of the driver's socket directory.

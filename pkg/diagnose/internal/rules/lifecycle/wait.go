@@ -30,32 +30,32 @@ type Wait struct {
 	reason, message string
 	// cause is set for a wait that Kubernetes gives no reason for.
 	cause report.Reason
-	// found is what the objects say about such a wait, if anything.
-	found *detail
-	// says is the scheduler's original message, if message rewords it.
-	says    string
-	remedy  check.Remedy // for a wait without a code, which no rule handles
-	because []report.Evidence
-	// comes is an autoscaler's message about the node that it is launching for the pod.
-	comes string
-	since time.Time
-	usual time.Duration
+	// explanation is what the objects show about such a wait, if anything.
+	explanation *explanation
+	// originalMessage is the scheduler's original message, if message rewords it.
+	originalMessage string
+	remedy          check.Remedy // for a wait without a code, which no rule handles
+	because         []report.Evidence
+	// scaleUpMessage is an autoscaler's message about the node that it is launching for the pod.
+	scaleUpMessage string
+	since          time.Time
+	usualDuration  time.Duration
 }
 
-// Unusual reports whether the wait is a problem: it is longer than that of a healthy pod, or its cause is permanent.
+// IsUnusual reports whether the wait is a problem: it is longer than that of a healthy pod, or its cause is permanent.
 // A wait whose start is unknown is not too long. Without a clock, every reported failure counts.
-func (w Wait) Unusual(pod *facts.Pod) bool {
+func (w Wait) IsUnusual(pod *facts.Pod) bool {
 	if w.Code == "" || pod.Object.DeletionTimestamp != nil {
 		return false
 	}
-	failed := w.cause == "" && w.comes == "" // Kubernetes reports a failure, not work in progress
-	overdue := !w.since.IsZero() && pod.At.Sub(w.since) > w.usual
+	failed := w.cause == "" && w.scaleUpMessage == "" // Kubernetes reports a failure, not work in progress
+	overdue := !w.since.IsZero() && pod.At.Sub(w.since) > w.usualDuration
 	untimedFailure := failed && pod.NoClock
-	return overdue || untimedFailure || w.permanent(pod)
+	return overdue || untimedFailure || w.isPermanent(pod)
 }
 
-// permanent reports whether the kubelet's retries fail the same way until somebody changes the pod or the registry.
-func (w Wait) permanent(pod *facts.Pod) bool {
+// isPermanent reports whether the kubelet's retries fail the same way until somebody changes the pod or the registry.
+func (w Wait) isPermanent(pod *facts.Pod) bool {
 	switch w.Code {
 	case report.ImageNotPulled:
 		return w.reason == "InvalidImageName" || whyNotPulled(pod, w, imageOf(pod, w.Container)).reason == imageNotFound
@@ -72,7 +72,7 @@ func WaitsOf(pod *facts.Pod) []Wait {
 		return nil
 	}
 	if pod.Object.Spec.NodeName == "" {
-		return waitsForNode(pod)
+		return schedulingWaits(pod)
 	}
 	var out []Wait
 	for _, container := range pod.Containers() {
@@ -86,7 +86,7 @@ func WaitsOf(pod *facts.Pod) []Wait {
 	if len(out) > 0 {
 		return out
 	}
-	for _, find := range []func(*facts.Pod) []Wait{waitsForInit, waitsForPull, waitsForVolumesOrSandbox, waitsAfterFailed, waitsWithoutEvent} {
+	for _, find := range []func(*facts.Pod) []Wait{initContainerWaits, imagePullWaits, volumeOrSandboxWaits, failedDaemonPodWaits, unexplainedWaits} {
 		if out := find(pod); len(out) > 0 {
 			return out
 		}
@@ -114,12 +114,12 @@ func codeOf(reason string) report.Code {
 
 func waitOfContainer(pod *facts.Pod, container facts.Container, code report.Code) Wait {
 	w := container.Status.State.Waiting
-	out := Wait{Code: code, Container: container.Name, reason: w.Reason, message: w.Message, since: beganToStart(pod, container), usual: passing.ContainerCreation,
+	out := Wait{Code: code, Container: container.Name, reason: w.Reason, message: w.Message, since: earliestStart(pod, container), usualDuration: passing.ContainerCreation,
 		because: []report.Evidence{pod.PodField(container.Field("status")+".state.waiting", w.Reason, w.Message)}}
 	if s := pod.Object.Status; w.Reason == "Blocked" && s.Message != "" { // by checks of older kubelets that leave a pod Pending
 		out.reason = s.Reason
 		out.message = s.Message
-		out.usual = 0
+		out.usualDuration = 0
 		out.because = append(out.because, pod.PodField("status.message", s.Message, "why it is blocked"))
 	} else if strings.Contains(w.Reason, " ") { // old kubelets put the error there, and the step that failed into the message
 		out.reason = w.Message
@@ -136,9 +136,9 @@ func waitOfContainer(pod *facts.Pod, container facts.Container, code report.Code
 	return out
 }
 
-// beganToStart is the earliest time at which a container could have started: after its pod reached the node, its last exit, and the init
+// earliestStart is the earliest time at which a container could have started: after its pod reached the node, its last exit, and the init
 // containers before it.
-func beganToStart(pod *facts.Pod, container facts.Container) time.Time {
+func earliestStart(pod *facts.Pod, container facts.Container) time.Time {
 	last := onNodeSince(pod)
 	for _, containerFacts := range pod.Containers() {
 		precedes := containerFacts.RunsToCompletion() && (!container.Init || containerFacts.Index < container.Index)
@@ -176,8 +176,8 @@ const (
 	notScheduled  report.Reason = "NoSchedulerResponse"
 )
 
-// waitsForVolumesOrSandbox quotes the volume or sandbox failure of a pod in which no container can start. That can recur after a node reboot.
-func waitsForVolumesOrSandbox(pod *facts.Pod) []Wait {
+// volumeOrSandboxWaits quotes the volume or sandbox failure of a pod in which no container can start. That can recur after a node reboot.
+func volumeOrSandboxWaits(pod *facts.Pod) []Wait {
 	since := onNodeSince(pod)
 	lost := false
 	for _, container := range pod.Containers() {
@@ -196,7 +196,7 @@ func waitsForVolumesOrSandbox(pod *facts.Pod) []Wait {
 			since = end.FinishedAt.Time
 		}
 	}
-	w := Wait{since: since, usual: passing.PodSetup}
+	w := Wait{since: since, usualDuration: passing.PodSetup}
 	events := slices.DeleteFunc(pod.PodEvents(setupFailureReasons...), func(e corev1.Event) bool { return facts.LastSeen(e).Before(since) })
 	if len(events) == 0 {
 		if !lost {
@@ -240,65 +240,65 @@ func (w Wait) Finding(pod *facts.Pod, code report.Code) check.Finding {
 	switch {
 	case w.Code == report.ContainerNotCreated && w.message != "":
 		f = containerNotCreatedAs(pod, w, code)
-	case w.comes != "":
-		return w.nodeOnItsWay(pod, code)
+	case w.scaleUpMessage != "":
+		return w.waitingForNewNodeFinding(pod, code)
 	case w.Code == report.PodUnschedulable && len(parseFailures(w.message).list) > 0:
 		fs := failuresOf(pod, w.message)
-		d, remedies := fs.withDetail(pod, fs.cause(pod))
-		f = w.finding(pod, code, d)
+		e, remedies := fs.withObjectDetails(pod, fs.explain(pod))
+		f = w.finding(pod, code, e)
 		if len(remedies) > 0 {
 			f.Remedies = remedies
 		}
 	default:
-		return w.finding(pod, code, detail{})
+		return w.finding(pod, code, explanation{})
 	}
 	f.Remedies[0].Action = report.ActionWait
 	f.Remedies[0].Summary = "This can take a few minutes. If the pod still has not started then: " + f.Remedies[0].Summary
 	return f
 }
 
-func (w Wait) nodeOnItsWay(pod *facts.Pod, code report.Code) check.Finding {
-	d := detail{reason: "WaitingForNewNode", shortFix: "wait for the new node", headline: "a node is on its way for it, as is usual",
-		figures: []report.Figure{{Name: "node", Text: check.Truncate(w.comes, maxReasonLength/2)}}}
+func (w Wait) waitingForNewNodeFinding(pod *facts.Pod, code report.Code) check.Finding {
+	e := explanation{reason: "WaitingForNewNode", shortFix: "wait for the new node", headline: "a node is on its way for it, as is usual",
+		figures: []report.Figure{{Name: "node", Text: check.Truncate(w.scaleUpMessage, maxReasonLength/2)}}}
 	if waited := pod.At.Sub(w.since); waited > passing.Join {
-		d.headline = "a new node is launching for it, and is taking unusually long: " + check.Duration(waited)
-		if m := newNodeClaim().FindStringSubmatch(w.comes); m != nil {
-			d.remedy = inspectNodeClaim(m[1])
+		e.headline = "a new node is launching for it, and is taking unusually long: " + check.Duration(waited)
+		if m := newNodeClaim().FindStringSubmatch(w.scaleUpMessage); m != nil {
+			e.remedy = inspectNodeClaimFix(m[1])
 		}
 	}
-	return w.finding(pod, code, d)
+	return w.finding(pod, code, e)
 }
 
 // kubernetesReason excludes the free text that old kubelets put into a reason field.
 var kubernetesReason = lazyregexp.New(`^[A-Z][A-Za-z0-9]{1,63}$`)
 
 // finding reports the wait with a cause. Kubernetes' own message is always shown: as the headline if the cause has none.
-func (w Wait) finding(pod *facts.Pod, code report.Code, d detail) check.Finding {
+func (w Wait) finding(pod *facts.Pod, code report.Code, e explanation) check.Finding {
 	text := w.message
 	if w.reason != "" {
 		text = strings.TrimSuffix(w.reason+": "+w.message, ": ")
 	}
 	f := check.NewFinding(code, report.Proven, pod.Subject(w.Container),
-		fmt.Sprintf("%s%s: %s.", w.what(), w.lasts(pod), strings.TrimSuffix(check.Clip(text), ".")), slices.Concat(w.because, d.because)...)
-	f.Reason = cmp.Or(d.reason, w.cause, report.Reason(kubernetesReason().FindString(w.reason)), "Pending")
-	f.Key = d.key
-	f.ShortFix = cmp.Or(d.shortFix, "see the pod's events")
-	f.Headline = check.Headline(d.headline)
-	if d.confidence != "" {
-		f.Cap(d.confidence)
+		fmt.Sprintf("%s%s: %s.", w.subjectText(), w.durationText(pod), strings.TrimSuffix(check.Clip(text), ".")), slices.Concat(w.because, e.because)...)
+	f.Reason = cmp.Or(e.reason, w.cause, report.Reason(kubernetesReason().FindString(w.reason)), "Pending")
+	f.Key = e.key
+	f.ShortFix = cmp.Or(e.shortFix, "see the pod's events")
+	f.Headline = check.Headline(e.headline)
+	if e.confidence != "" {
+		f.Cap(e.confidence)
 	}
-	if d.remedy.Summary != "" {
-		f.Remedies = d.remedies()
+	if e.remedy.Summary != "" {
+		f.Remedies = e.fixes()
 	} else if w.remedy.Summary != "" {
 		f.Remedies = []check.Remedy{w.remedy}
 		if w.Code == report.InitContainerRuns { // it may be at another part of its script
 			f.Cap(report.Likely)
 		}
 	}
-	f.Figures = report.Figures(d.figures).Top(maxFigures)
-	says := facts.InnermostError(cmp.Or(w.says, w.message))
+	f.Figures = report.Figures(e.figures).Top(maxFigures)
+	says := facts.InnermostError(cmp.Or(w.originalMessage, w.message))
 	quoted := w.cause == "" && w.message != ""
-	if d.headline == "" {
+	if e.headline == "" {
 		line, _, _ := strings.Cut(says, "\n")
 		f.Headline = check.Truncate(line, maxHeadlineReason)
 		quoted = true
@@ -318,12 +318,12 @@ func (w Wait) finding(pod *facts.Pod, code report.Code, d detail) check.Finding 
 
 // limitTooSmall reports a container or sandbox that cannot be created within its memory limit.
 func (w Wait) limitTooSmall(pod *facts.Pod, code report.Code) (check.Finding, bool) {
-	f := w.finding(pod, code, detail{headline: "the memory limit is too small"})
+	f := w.finding(pod, code, explanation{headline: "the memory limit is too small"})
 	ok := diagnosis.LimitTooSmall(pod, w.Container, w.message, &f)
 	return f, ok
 }
 
-func (w Wait) what() string {
+func (w Wait) subjectText() string {
 	switch w.Code {
 	case report.ImageNotPulled:
 		return "Container " + w.Container + " has waited for its image"
@@ -341,7 +341,7 @@ func (w Wait) what() string {
 	return "The pod has waited for a node"
 }
 
-func (w Wait) lasts(pod *facts.Pod) string {
+func (w Wait) durationText(pod *facts.Pod) string {
 	if w.since.IsZero() || pod.At.Before(w.since) {
 		return ""
 	}

@@ -28,12 +28,12 @@ func requestBreakdown(pod *facts.Pod, name corev1.ResourceName, wants int64) str
 				return fmt.Sprintf(" (for init container %s)", container.Name)
 			}
 		default:
-			parts = append(parts, container.Name+" "+quantity(name, asks))
+			parts = append(parts, container.Name+" "+formatRounded(name, asks))
 			sum = sum + asks
 		}
 	}
 	if overhead := check.CountedAmount(name, pod.Object.Spec.Overhead[name]); overhead > 0 {
-		parts = append(parts, "overhead of its RuntimeClass "+quantity(name, overhead))
+		parts = append(parts, "overhead of its RuntimeClass "+formatRounded(name, overhead))
 		sum = sum + overhead
 	}
 	const most = 3
@@ -62,9 +62,9 @@ func largestRequests(fit facts.Fit, name corev1.ResourceName) (f report.Figure, 
 	const most = 2
 	var parts []string
 	for _, h := range holders[:min(most, len(holders))] {
-		parts = append(parts, fmt.Sprintf("%s %s", h.name, quantity(name, h.asks)))
+		parts = append(parts, fmt.Sprintf("%s %s", h.name, formatRounded(name, h.asks)))
 	}
-	text := fmt.Sprintf("its pods request %s of %s, used or not: %s", quantity(name, fit.Used[name]), quantity(name, check.CountedAmount(name, fit.Node.Status.Allocatable[name])), strings.Join(parts, ", "))
+	text := fmt.Sprintf("its pods request %s of %s, used or not: %s", formatRounded(name, fit.Used[name]), formatRounded(name, check.CountedAmount(name, fit.Node.Status.Allocatable[name])), strings.Join(parts, ", "))
 	if more := len(holders) - most; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}
@@ -72,11 +72,11 @@ func largestRequests(fit facts.Fit, name corev1.ResourceName) (f report.Figure, 
 }
 
 // preemptionInProgress explains a pod that waits for the victims of its preemption to terminate.
-func preemptionInProgress(pod *facts.Pod) (detail, bool) {
+func preemptionInProgress(pod *facts.Pod) (explanation, bool) {
 	node := pod.Object.Status.NominatedNodeName
 	pods, err := pod.Snap.PodsOf(node)
 	if node == "" || err != nil {
-		return detail{}, false
+		return explanation{}, false
 	}
 	for i := range pods {
 		p := &pods[i]
@@ -84,16 +84,16 @@ func preemptionInProgress(pod *facts.Pod) (detail, bool) {
 			continue
 		}
 		name := p.Namespace + "/" + p.Name
-		d := detail{headline: check.Headline(fmt.Sprintf("preempted pod %s on %s is still terminating", name, node)),
+		e := explanation{headline: check.Headline(fmt.Sprintf("preempted pod %s on %s is still terminating", name, node)),
 			because: []report.Evidence{pod.PodField("status.nominatedNodeName", node, "where the scheduler preempts pods"),
 				{Source: "api:pods/" + name, Field: "metadata.deletionTimestamp", Value: check.UTC(p.DeletionTimestamp.Time), Means: "when its grace period is over"}}}
 		if left := p.DeletionTimestamp.Sub(pod.At); left > 0 {
-			d.figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("its grace period ends in %s", check.Duration(left)))}
-			d.remedy = check.Remedy{Action: report.ActionWait, Summary: "The pod is scheduled once that one has terminated. To shorten such waits, give that workload a shorter terminationGracePeriodSeconds."}
+			e.figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("its grace period ends in %s", check.Duration(left)))}
+			e.remedy = check.Remedy{Action: report.ActionWait, Summary: "The pod is scheduled once that one has terminated. To shorten such waits, give that workload a shorter terminationGracePeriodSeconds."}
 		} else {
-			d.remedy = check.Remedy{Summary: fmt.Sprintf("Check why %s has not terminated after its grace period.", name), Steps: change.ExplainPod(p.Namespace, p.Name)}
+			e.remedy = check.Remedy{Summary: fmt.Sprintf("Check why %s has not terminated after its grace period.", name), Steps: change.ExplainPod(p.Namespace, p.Name)}
 		}
-		return d, true
+		return e, true
 	}
-	return detail{}, false
+	return explanation{}, false
 }

@@ -23,22 +23,22 @@ import (
 )
 
 func init() {
-	podRule(unusual(report.InitContainerRuns, initContainerRuns), report.InitContainerRuns)
+	podRule(forUnusualWaits(report.InitContainerRuns, initContainerRuns), report.InitContainerRuns)
 }
 
-// waitsForInit returns the wait of a pod whose init container is still running.
-func waitsForInit(pod *facts.Pod) []Wait {
+// initContainerWaits returns the wait of a pod whose init container is still running.
+func initContainerWaits(pod *facts.Pod) []Wait {
 	for _, container := range pod.Containers() {
 		if !container.Init || container.Sidecar || !container.Running() {
 			continue
 		}
 		since := container.Status.State.Running.StartedAt.Time
-		w := Wait{Code: report.InitContainerRuns, Container: container.Name, cause: "InitContainerRunning", message: "the pod waits for it: it still runs", since: since, usual: passing.Rollout,
+		w := Wait{Code: report.InitContainerRuns, Container: container.Name, cause: "InitContainerRunning", message: "the pod waits for it: it still runs", since: since, usualDuration: passing.Rollout,
 			because: []report.Evidence{pod.PodField(container.Field("status")+".state.running.startedAt", check.UTC(since), "the containers after it start when it completes")}}
 		if what, host := polledTarget(&container.Container); what != "" {
 			w.message = "it waits for " + what
 			w.because = append(w.because, pod.PodField(container.Field("spec")+".command", what, "what it polls until it gets a response"))
-			w.remedy = inspectService(pod, what, host)
+			w.remedy = inspectServiceFix(pod, what, host)
 		}
 		if again := container.Status.RestartCount; again > 0 { // some give up, and are started again
 			w.since = onNodeSince(pod)
@@ -49,8 +49,8 @@ func waitsForInit(pod *facts.Pod) []Wait {
 	return nil
 }
 
-// inspectService is the advice to inspect the host that an init container polls.
-func inspectService(pod *facts.Pod, what, host string) check.Remedy {
+// inspectServiceFix is the advice to inspect the host that an init container polls.
+func inspectServiceFix(pod *facts.Pod, what, host string) check.Remedy {
 	service, namespace := serviceOf(host, pod.Object.Namespace)
 	if service == "" {
 		return check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check whether %s exists and responds to the node's pods.", what)}
@@ -63,9 +63,9 @@ func inspectService(pod *facts.Pod, what, host string) check.Remedy {
 func initContainerRuns(pod *facts.Pod, w Wait) check.Finding {
 	lasts := check.Duration(pod.At.Sub(w.since))
 	if w.remedy.Summary != "" {
-		return w.finding(pod, w.Code, detail{shortFix: "check what it waits for", headline: fmt.Sprintf("%s, for %s so far", w.message, lasts)})
+		return w.finding(pod, w.Code, explanation{shortFix: "check what it waits for", headline: fmt.Sprintf("%s, for %s so far", w.message, lasts)})
 	}
-	return w.finding(pod, w.Code, detail{shortFix: "read the init log", headline: "the pod waits for it: it runs for " + lasts,
+	return w.finding(pod, w.Code, explanation{shortFix: "read the init log", headline: "the pod waits for it: it runs for " + lasts,
 		remedy: check.Remedy{Summary: "Check its log. If it waits for a service, check that the service is running.",
 			Steps: change.Inspect(pod.Object.Namespace, "logs", pod.Object.Name, "-c", w.Container, "--tail=50")}})
 }
@@ -82,13 +82,13 @@ var pollCommands = sync.OnceValue(func() []*regexp.Regexp {
 	}
 })
 
-var variable = lazyregexp.New(`\$(?:\w+|\{\w+\}|\(\w+\))`)
+var variablePattern = lazyregexp.New(`\$(?:\w+|\{\w+\}|\(\w+\))`)
 
 // polledTarget returns the target that a container's script polls, and its host; "" if unknown.
 func polledTarget(container *corev1.Container) (what, host string) {
 	script := strings.Join(slices.Concat(container.Command, container.Args), " ")
 	expand := func(text string) string {
-		return variable().ReplaceAllStringFunc(text, func(name string) string {
+		return variablePattern().ReplaceAllStringFunc(text, func(name string) string {
 			i := slices.IndexFunc(container.Env, func(e corev1.EnvVar) bool { return e.Name == strings.Trim(name, "${}()") })
 			if i < 0 {
 				return name
@@ -113,7 +113,7 @@ func polledTarget(container *corev1.Container) (what, host string) {
 	return "", ""
 }
 
-// serviceOf is the Service that a host's name stands for within the cluster, "" for another host.
+// serviceOf returns the Service that a host name refers to within the cluster, or "" for another host.
 func serviceOf(host, namespace string) (service, in string) {
 	parts := strings.Split(host, ".")
 	switch {
@@ -130,8 +130,8 @@ func serviceOf(host, namespace string) (service, in string) {
 // pulling is the reason of the event with which the kubelet begins to pull an image.
 const pulling = "Pulling"
 
-// waitsForPull returns the wait of a container whose last event is Pulling.
-func waitsForPull(pod *facts.Pod) []Wait {
+// imagePullWaits returns the wait of a container whose last event is Pulling.
+func imagePullWaits(pod *facts.Pod) []Wait {
 	events := pod.PodEvents(append([]string{pulling, "Pulled", "Failed", "BackOff", "Created"}, setupFailureReasons...)...)
 	if len(events) == 0 || events[len(events)-1].Reason != pulling {
 		return nil
@@ -143,15 +143,15 @@ func waitsForPull(pod *facts.Pod) []Wait {
 	if i < 0 {
 		return nil
 	}
-	return []Wait{{Code: report.ImageNotPulled, Container: pod.Containers()[i].Name, reason: pulling, cause: pulling, message: "its image is still being pulled", since: facts.LastSeen(last), usual: passing.Rollout,
+	return []Wait{{Code: report.ImageNotPulled, Container: pod.Containers()[i].Name, reason: pulling, cause: pulling, message: "its image is still being pulled", since: facts.LastSeen(last), usualDuration: passing.Rollout,
 		because: []report.Evidence{facts.EventEvidence(last, "the kubelet's last word about it")}}}
 }
 
 // maxDaemonSetBackoff is the DaemonSet controller's longest back-off after failed pods.
 const maxDaemonSetBackoff = 15 * time.Minute
 
-// waitsAfterFailed returns the wait of a DaemonSet pod whose predecessors on the node failed and were deleted. Only they had the reason.
-func waitsAfterFailed(pod *facts.Pod) []Wait {
+// failedDaemonPodWaits returns the wait of a DaemonSet pod whose predecessors on the node failed and were deleted. Only they had the reason.
+func failedDaemonPodWaits(pod *facts.Pod) []Wait {
 	by := metav1.GetControllerOfNoCopy(pod.Object)
 	ofDaemonSet := by != nil && by.Kind == "DaemonSet"
 	if !ofDaemonSet || pod.Object.Status.Phase != corev1.PodPending || slices.ContainsFunc(pod.Containers(), facts.Container.Running) {
@@ -173,8 +173,8 @@ func waitsAfterFailed(pod *facts.Pod) []Wait {
 		because: []report.Evidence{facts.EventEvidence(last, "its DaemonSet creates a new pod for each that fails")}}}
 }
 
-// waitsWithoutEvent returns the wait of a pod that is stuck without an event that explains it. Events expire after an hour.
-func waitsWithoutEvent(pod *facts.Pod) []Wait {
+// unexplainedWaits returns the wait of a pod that is stuck without an event that explains it. Events expire after an hour.
+func unexplainedWaits(pod *facts.Pod) []Wait {
 	all := pod.Containers()
 	creating := func(container facts.Container) bool {
 		if container.Status == nil || container.Status.State.Waiting == nil {
@@ -198,8 +198,8 @@ func waitsWithoutEvent(pod *facts.Pod) []Wait {
 	}
 	if last, ok := lastWarning(pod); ok { // of a reason that is not known here
 		message = last.Reason + ": " + last.Message
-	} else if d, ok := volumeCauseWithoutEvents(pod); ok {
-		return []Wait{{Code: report.VolumeNotMounted, cause: d.reason, message: d.headline, found: &d, since: since, usual: passing.PodSetup, remedy: d.remedy,
+	} else if e, ok := volumeCauseWithoutEvents(pod); ok {
+		return []Wait{{Code: report.VolumeNotMounted, cause: e.reason, message: e.headline, explanation: &e, since: since, usualDuration: passing.PodSetup, remedy: e.remedy,
 			because: []report.Evidence{pod.PodField("status.phase", string(corev1.PodPending), "its containers are still being created")}}}
 	}
 	return []Wait{{cause: "ContainerCreating", message: message, since: since,
@@ -223,24 +223,24 @@ func lastWarning(pod *facts.Pod) (corev1.Event, bool) {
 	return events[len(events)-1], true
 }
 
-// noScheduler returns the wait of a pod that no scheduler has tried to schedule.
-func noScheduler(pod *facts.Pod) []Wait {
+// noSchedulerWaits returns the wait of a pod that no scheduler has tried to schedule.
+func noSchedulerWaits(pod *facts.Pod) []Wait {
 	since := pod.Object.CreationTimestamp.Time
 	if pod.Object.Status.Phase != corev1.PodPending || since.IsZero() || len(pod.Object.Spec.SchedulingGates) > 0 {
 		return nil
 	}
-	return []Wait{{Code: report.PodUnschedulable, cause: notScheduled, message: "no scheduler has looked at it", since: since, usual: passing.Scheduling,
+	return []Wait{{Code: report.PodUnschedulable, cause: notScheduled, message: "no scheduler has looked at it", since: since, usualDuration: passing.Scheduling,
 		because: []report.Evidence{pod.PodField("status.conditions[PodScheduled]", "", "each scheduler writes there why it finds no node")}}}
 }
 
-// withoutScheduler names the scheduler that should have handled the pod.
-func withoutScheduler(pod *facts.Pod, w Wait) check.Finding {
-	d := detail{key: cmp.Or(pod.Object.Spec.SchedulerName, corev1.DefaultSchedulerName), shortFix: "check the scheduler", confidence: report.Likely,
+// noSchedulerFinding names the scheduler that should have handled the pod.
+func noSchedulerFinding(pod *facts.Pod, w Wait) check.Finding {
+	e := explanation{key: cmp.Or(pod.Object.Spec.SchedulerName, corev1.DefaultSchedulerName), shortFix: "check the scheduler", confidence: report.Likely,
 		remedy: check.Remedy{Summary: "Check that kube-scheduler runs, and its log.", Steps: change.Inspect("kube-system", "get", "pods", "-l", "component=kube-scheduler")}}
-	if d.key != corev1.DefaultSchedulerName {
-		d.headline = fmt.Sprintf("its scheduler %s has not looked at it", d.key)
-		d.because = []report.Evidence{pod.PodField("spec.schedulerName", d.key, "the only one that may place it")}
-		d.remedy = check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check that the scheduler %s runs, or remove schedulerName from the pod template.", d.key)}
+	if e.key != corev1.DefaultSchedulerName {
+		e.headline = fmt.Sprintf("its scheduler %s has not looked at it", e.key)
+		e.because = []report.Evidence{pod.PodField("spec.schedulerName", e.key, "the only one that may place it")}
+		e.remedy = check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check that the scheduler %s runs, or remove schedulerName from the pod template.", e.key)}
 	}
-	return w.finding(pod, w.Code, d)
+	return w.finding(pod, w.Code, e)
 }

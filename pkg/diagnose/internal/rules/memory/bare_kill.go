@@ -20,17 +20,17 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// limitFromBareKill takes the limit from a "Killed process" line without its OOM report, as left by grep or by the kernel's rate
+// limitFromUnattributedKill takes the limit from a "Killed process" line without its OOM report, as left by grep or by the kernel's rate
 // limit. The line names no cgroup, but shows whether a cgroup's limit was hit or the node ran out of memory.
-func limitFromBareKill(pod *facts.Pod, e oomEvidence, v *oomVerdict) bool {
+func limitFromUnattributedKill(pod *facts.Pod, e oomEvidence, v *oomVerdict) bool {
 	end := v.container.End()
 	if end == nil {
 		return false
 	}
-	var of *loneKill
+	var of *unattributedKill
 	for i := range e.lone {
 		k := &e.lone[i]
-		if !mayHaveEnded(pod, k.Kill, v.container, end) {
+		if !killMatchesExit(pod, k.Kill, v.container, end) {
 			continue
 		}
 		if of != nil && of.Global != k.Global {
@@ -39,7 +39,7 @@ func limitFromBareKill(pod *facts.Pod, e oomEvidence, v *oomVerdict) bool {
 		of = k
 	}
 	sure := report.Likely
-	if i := slices.IndexFunc(e.lone, func(kill loneKill) bool { return onlyCandidate(pod, kill.Kill, v.container, end) }); of == nil && i >= 0 {
+	if i := slices.IndexFunc(e.lone, func(kill unattributedKill) bool { return isOnlyPossibleVictim(pod, kill.Kill, v.container, end) }); of == nil && i >= 0 {
 		of = &e.lone[i]
 		sure = report.Possible
 		if end.Reason == facts.ReasonOOMKilled && !of.Global { // the status alone would make that likely
@@ -47,7 +47,7 @@ func limitFromBareKill(pod *facts.Pod, e oomEvidence, v *oomVerdict) bool {
 		}
 	}
 	if of == nil {
-		earlier, confidence, ok := killedEarlier(pod, v.container)
+		earlier, confidence, ok := killOfEarlierRun(pod, v.container)
 		if !ok {
 			return false
 		}
@@ -67,40 +67,40 @@ func limitFromBareKill(pod *facts.Pod, e oomEvidence, v *oomVerdict) bool {
 	}
 	v.confidence = sure
 	v.line = &of.Kill
-	v.because = append(v.because, of.quote("the only record of the kill"))
+	v.because = append(v.because, of.evidence("the only record of the kill"))
 	return true
 }
 
-// killedEarlier returns the last kill without a cgroup that most likely terminated an earlier run, which the status no longer shows.
-func killedEarlier(pod *facts.Pod, container facts.Container) (loneKill, report.Confidence, bool) {
+// killOfEarlierRun returns the last kill without a cgroup that most likely terminated an earlier run, which the status no longer shows.
+func killOfEarlierRun(pod *facts.Pod, container facts.Container) (unattributedKill, report.Confidence, bool) {
 	end := container.End()
 	if pod.GroupsErr == nil || end == nil || container.Status.RestartCount == 0 {
-		return loneKill{}, "", false
+		return unattributedKill{}, "", false
 	}
 	if end.Reason == facts.ReasonOOMKilled || end.ExitCode == exits.SIGKILL {
-		return loneKill{}, "", false
+		return unattributedKill{}, "", false
 	}
 	for _, kill := range slices.Backward(oomOf(pod).lone) {
 		at := kill.Time
 		afterLastRun := !end.StartedAt.IsZero() && at.Wall.After(end.FinishedAt.Time)
 		outsideRuns := at.HasWall && (at.Wall.Before(pod.Object.CreationTimestamp.Time) || afterLastRun)
-		if outsideRuns || !mayHaveFilled(pod, kill.Kill, container) {
+		if outsideRuns || !victimFitsLimit(pod, kill.Kill, container) {
 			continue
 		}
-		s := signsOf(pod.Object, pod.Node, container, kill.Kill)
-		if !s.strong() || s.scored == facts.No {
+		match := matchKill(pod.Object, pod.Node, container, kill.Kill)
+		if !match.isStrong() || match.sameScoreAdj == facts.No {
 			continue
 		}
-		if othersFit(pod, kill.Kill, s) {
+		if matchesOtherPod(pod, kill.Kill, match) {
 			return kill, report.Possible, true
 		}
 		return kill, report.Likely, true
 	}
-	return loneKill{}, "", false
+	return unattributedKill{}, "", false
 }
 
-// mayHaveFilled reports whether the victim's memory fits in the container's limit. It is always true for a node OOM.
-func mayHaveFilled(pod *facts.Pod, kill kernlog.Kill, container facts.Container) bool {
+// victimFitsLimit reports whether the victim's memory fits in the container's limit. It is always true for a node OOM.
+func victimFitsLimit(pod *facts.Pod, kill kernlog.Kill, container facts.Container) bool {
 	if kill.Global {
 		return true
 	}
@@ -112,17 +112,18 @@ func mayHaveFilled(pod *facts.Pod, kill kernlog.Kill, container facts.Container)
 	return limited && (len(kill.Victims) == 0 || kill.Victims[0].AnonRSSKB <= limit>>10)
 }
 
-// loneKill is a kill whose victim's cgroup is unknown: a single line of the kernel log, or an event of node-problem-detector.
-type loneKill struct {
+// unattributedKill is a kill whose victim's cgroup is unknown: a single line of the kernel log, or an event of node-problem-detector.
+type unattributedKill struct {
 	kernlog.Kill
 	event *corev1.Event
 }
 
-func isBare(k kernlog.Kill) bool { return victimGroup(k) == "" }
+// lacksVictimCgroup reports whether the kernel log does not name the cgroup of a kill's victim.
+func lacksVictimCgroup(k kernlog.Kill) bool { return victimCgroup(k) == "" }
 
-// victimGroup is the victim's cgroup or one of its ancestors, "" if the log has none. The cgroup of the limit serves where the line
-// with the victim's own is truncated.
-func victimGroup(k kernlog.Kill) string {
+// victimCgroup returns the victim's cgroup or one of its ancestors, or "" if the log has none. If the line with the victim's cgroup is
+// truncated, it returns the cgroup whose limit was hit.
+func victimCgroup(k kernlog.Kill) string {
 	for _, group := range []string{k.TaskMemcg, k.GroupKill, k.OOMMemcg} {
 		if cgroup.ParsePath(group).PodUID != "" {
 			return group
@@ -131,7 +132,8 @@ func victimGroup(k kernlog.Kill) string {
 	return cmp.Or(k.TaskMemcg, k.GroupKill)
 }
 
-func (k loneKill) quote(means string) report.Evidence {
+// evidence quotes the log line or event of the kill. means explains it to the user.
+func (k unattributedKill) evidence(means string) report.Evidence {
 	if k.event != nil {
 		return facts.EventEvidence(*k.event, means)
 	}
@@ -143,54 +145,54 @@ func (k loneKill) quote(means string) report.Evidence {
 	return ev
 }
 
-// loneKills are those of the kernel log, and those of events where there is no log.
-var loneKills = facts.MemoizePerNode(func(n *facts.Node) []loneKill {
-	var out []loneKill
+// unattributedKills returns the kills without a cgroup in the kernel log or, if there is no log, in events.
+var unattributedKills = facts.MemoizePerNode(func(n *facts.Node) []unattributedKill {
+	var out []unattributedKill
 	if log, err := n.KernelLog(); err == nil {
 		for _, k := range log.Kills {
-			if isBare(k) {
-				out = append(out, loneKill{Kill: k})
+			if lacksVictimCgroup(k) {
+				out = append(out, unattributedKill{Kill: k})
 			}
 		}
 		return out
 	}
-	return eventKills(n)
+	return killsFromEvents(n)
 })
 
-// eventKills parses the kernel lines in node-problem-detector's events, under its default reason and a common custom one.
-func eventKills(n *facts.Node) []loneKill {
-	var out []loneKill
+// killsFromEvents parses the kernel lines in node-problem-detector's events, under its default reason and a common custom one.
+func killsFromEvents(n *facts.Node) []unattributedKill {
+	var out []unattributedKill
 	for _, e := range n.EventsOf(n.IsNodeEvent, "OOMKilling", "PodOOMKilling") {
 		head := fmt.Sprintf("%s %s kernel: ", facts.LastSeen(e).UTC().Format(time.RFC3339), n.Name)
 		line := head + strings.Replace(strings.ReplaceAll(e.Message, "\n", " "), "sacrifice child Killed", "sacrifice child\n"+head+"Killed", 1) + "\n"
 		if log, err := kernlog.Parse(strings.NewReader(line), kernlog.Clock{}); err == nil && len(log.Kills) == 1 {
-			out = append(out, loneKill{Kill: log.Kills[0], event: &e})
+			out = append(out, unattributedKill{Kill: log.Kills[0], event: &e})
 		}
 	}
 	return out
 }
 
-// lastBareKill quotes the last kill whose victim may have been in any pod.
-func lastBareKill(e oomEvidence) (report.Evidence, bool) {
+// lastUnattributedKill quotes the last kill whose victim may have been in any pod.
+func lastUnattributedKill(e oomEvidence) (report.Evidence, bool) {
 	if len(e.lone) == 0 {
 		return report.Evidence{}, false
 	}
 	last := e.lone[len(e.lone)-1]
 	if last.Global {
-		return last.quote("latest kill: no cgroup limit was reached; the log does not name the pod"), true
+		return last.evidence("latest kill: no cgroup limit was reached; the log does not name the pod"), true
 	}
-	return last.quote("latest kill: a cgroup limit was reached; the log does not name the pod"), true
+	return last.evidence("latest kill: a cgroup limit was reached; the log does not name the pod"), true
 }
 
-// UntiedKill returns the last kill that the log attributes to no pod, if it may have been in this pod and no counter excludes that.
-func UntiedKill(pod *facts.Pod) (report.Figure, report.Evidence, bool) {
+// PossibleOOMKill returns the last kill that the log attributes to no pod, if it may have been in this pod and no counter excludes that.
+func PossibleOOMKill(pod *facts.Pod) (report.Figure, report.Evidence, bool) {
 	if pod.GroupsErr == nil || pod.Node.Name == "" {
 		return report.Figure{}, report.Evidence{}, false
 	}
 	lone := oomOf(pod).lone
 	for _, k := range slices.Backward(lone[max(0, len(lone)-maxAttributed):]) {
 		fits := slices.ContainsFunc(pod.Containers(), func(in facts.Container) bool {
-			return (k.Constraint != kernlog.ConstraintMemcg || mayHaveFilled(pod, k.Kill, in)) && signsOf(pod.Object, pod.Node, in, k.Kill).scored != facts.No
+			return (k.Constraint != kernlog.ConstraintMemcg || victimFitsLimit(pod, k.Kill, in)) && matchKill(pod.Object, pod.Node, in, k.Kill).sameScoreAdj != facts.No
 		})
 		tooOld := k.Time.HasWall && (k.Time.Wall.Before(pod.Object.CreationTimestamp.Time) || pod.At.Sub(k.Time.Wall) > 24*time.Hour)
 		if !fits || tooOld || matchesOtherExit(pod, k.Kill) {
@@ -200,21 +202,21 @@ func UntiedKill(pod *facts.Pod) (report.Figure, report.Evidence, bool) {
 		if k.Global {
 			text += " when the node ran out of memory"
 		}
-		return report.FigureNote.Row(text + "; the log does not name the pod"), k.quote("the process may have belonged to this pod"), true
+		return report.FigureNote.Row(text + "; the log does not name the pod"), k.evidence("the process may have belonged to this pod"), true
 	}
 	return report.Figure{}, report.Evidence{}, false
 }
 
-// mayHaveEnded reports whether a kill without a cgroup matches a container's exit: within two seconds, or less closely but with the
+// killMatchesExit reports whether a kill without a cgroup matches a container's exit: within two seconds, or less closely but with the
 // oom_score_adj that the kubelet assigned.
-func mayHaveEnded(pod *facts.Pod, kill kernlog.Kill, container facts.Container, end *corev1.ContainerStateTerminated) bool {
+func killMatchesExit(pod *facts.Pod, kill kernlog.Kill, container facts.Container, end *corev1.ContainerStateTerminated) bool {
 	if kill.Time.HasWall && !end.FinishedAt.IsZero() {
 		apart := check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall))
 		if apart <= 2*time.Second || apart > killLag {
 			return apart <= killLag
 		}
 	}
-	if !kill.Time.HasWall && signsOf(pod.Object, pod.Node, container, kill).named && mayHaveFilled(pod, kill, container) {
+	if !kill.Time.HasWall && matchKill(pod.Object, pod.Node, container, kill).sameName && victimFitsLimit(pod, kill, container) {
 		return end.Reason == facts.ReasonOOMKilled || end.ExitCode == exits.SIGKILL
 	}
 	if len(kill.Victims) == 0 || !kill.Victims[0].HasOOMScoreAdj || pod.Node.Object == nil {
@@ -225,12 +227,12 @@ func mayHaveEnded(pod *facts.Pod, kill kernlog.Kill, container facts.Container, 
 	return err == nil && adj == kill.Victims[0].OOMScoreAdj
 }
 
-// onlyCandidate reports whether a kill without a timestamp fits this container, and no other on the node exited by SIGKILL.
-func onlyCandidate(pod *facts.Pod, kill kernlog.Kill, container facts.Container, end *corev1.ContainerStateTerminated) bool {
+// isOnlyPossibleVictim reports whether a kill without a timestamp fits this container, and no other on the node exited by SIGKILL.
+func isOnlyPossibleVictim(pod *facts.Pod, kill kernlog.Kill, container facts.Container, end *corev1.ContainerStateTerminated) bool {
 	if kill.Time.HasWall || end.ExitCode != exits.SIGKILL {
 		return false
 	}
-	if !mayHaveFilled(pod, kill, container) || signsOf(pod.Object, pod.Node, container, kill).scored == facts.No {
+	if !victimFitsLimit(pod, kill, container) || matchKill(pod.Object, pod.Node, container, kill).sameScoreAdj == facts.No {
 		return false
 	}
 	for i := range pod.Pods {
@@ -244,55 +246,55 @@ func onlyCandidate(pod *facts.Pod, kill kernlog.Kill, container facts.Container,
 	return true
 }
 
-// endedWithBareKill reports whether a container's SIGKILL matches a kill without a cgroup, and has no other known cause. It is false
+// exitedByUnattributedKill reports whether a container's SIGKILL matches a kill without a cgroup, and has no other known cause. It is false
 // if the pod's counters were read, because they decide.
-func endedWithBareKill(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) bool {
+func exitedByUnattributedKill(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) bool {
 	e := oomOf(pod)
 	if _, counted := e.Slice.SubtreeCount("oom_kill"); counted || end.ExitCode != exits.SIGKILL {
 		return false
 	}
-	fits := slices.ContainsFunc(e.lone, func(kill loneKill) bool {
-		s := signsOf(pod.Object, pod.Node, container, kill.Kill)
-		if onlyCandidate(pod, kill.Kill, container, end) {
+	fits := slices.ContainsFunc(e.lone, func(kill unattributedKill) bool {
+		match := matchKill(pod.Object, pod.Node, container, kill.Kill)
+		if isOnlyPossibleVictim(pod, kill.Kill, container, end) {
 			return true
 		}
-		corroborated := kill.Time.HasWall || s.strong()
-		return mayHaveEnded(pod, kill.Kill, container, end) && s.scored != facts.No && corroborated
+		corroborated := kill.Time.HasWall || match.isStrong()
+		return killMatchesExit(pod, kill.Kill, container, end) && match.sameScoreAdj != facts.No && corroborated
 	})
 	if !fits {
 		return false
 	}
-	cause, found := whoKilled(pod, container, end)
-	return !found || !cause.sure
+	cause, found := findSIGKILLSender(pod, container, end)
+	return !found || !cause.duringThisRun
 }
 
-// ownBareKill returns the last kill without a cgroup that may have been in a container that is still running, with the reason and
-// the confidence.
-func ownBareKill(pod *facts.Pod, container facts.Container) (loneKill, string, report.Confidence, bool) {
+// unattributedKillWhileRunning returns the last kill without a cgroup that may have been in a container that is still running, with the
+// reason and the confidence.
+func unattributedKillWhileRunning(pod *facts.Pod, container facts.Container) (unattributedKill, string, report.Confidence, bool) {
 	e := oomOf(pod)
 	if pod.GroupsErr == nil || !container.Running() {
-		return loneKill{}, "", "", false
+		return unattributedKill{}, "", "", false
 	}
-	var last loneKill
+	var last unattributedKill
 	var why string
 	sure := report.Confidence("")
 	for _, kill := range slices.Backward(e.lone) {
 		// Of processes that were killed together, the largest is the best evidence.
-		if sure != "" && (!within(kill.Kill, last.Kill, 2*time.Second) || victimBytes(kill.Kill) <= victimBytes(last.Kill)) {
+		if sure != "" && (!killedWithin(kill.Kill, last.Kill, 2*time.Second) || victimBytes(kill.Kill) <= victimBytes(last.Kill)) {
 			continue
 		}
 		switch {
-		case !mayHaveFilled(pod, kill.Kill, container):
+		case !victimFitsLimit(pod, kill.Kill, container):
 			continue
 		case !kill.Time.HasWall && container.Status.RestartCount > 0:
 			continue // it may have been of an earlier run
 		case kill.Time.HasWall && (kill.Time.Wall.Before(container.Status.State.Running.StartedAt.Time) || kill.Time.Wall.After(pod.At)):
 			continue
 		}
-		s := signsOf(pod.Object, pod.Node, container, kill.Kill)
-		s.named = s.named || slices.ContainsFunc(procs.Of(pod, container), func(p cgroup.Process) bool { return p.Name == kill.Task })
-		unsupported := !s.strong() && !s.sized
-		contradicted := s.scored == facts.No && !s.named
+		match := matchKill(pod.Object, pod.Node, container, kill.Kill)
+		match.sameName = match.sameName || slices.ContainsFunc(procs.Of(pod, container), func(p cgroup.Process) bool { return p.Name == kill.Task })
+		unsupported := !match.isStrong() && !match.nearLimit
+		contradicted := match.sameScoreAdj == facts.No && !match.sameName
 		if unsupported || contradicted || matchesOtherExit(pod, kill.Kill) {
 			continue
 		}
@@ -300,15 +302,15 @@ func ownBareKill(pod *facts.Pod, container facts.Container) (loneKill, string, r
 		why = "the process name matches the container's program"
 		sure = report.Possible
 		switch {
-		case !s.strong():
+		case !match.isStrong():
 			why = "the process used almost as much memory as the container's limit"
-		case !s.named:
+		case !match.sameName:
 			why = "the process had the oom_score_adj that the kubelet assigned to the container"
 		}
 		// At a limit the largest process dies: a small one is of this container only if it has very many.
 		small := !kill.Global && victimBytes(kill.Kill) > 0 && victimBytes(kill.Kill) < uint64(container.Resources.Limits.Memory().Value())/50
-		wellMatched := s.strong() && kill.Time.HasWall && !small
-		if wellMatched && !othersFit(pod, kill.Kill, s) {
+		wellMatched := match.isStrong() && kill.Time.HasWall && !small
+		if wellMatched && !matchesOtherPod(pod, kill.Kill, match) {
 			sure = report.Likely
 		}
 	}
@@ -324,13 +326,14 @@ func victimBytes(k kernlog.Kill) uint64 {
 	return min(kb, 1<<50) << 10
 }
 
-func within(left, right kernlog.Kill, d time.Duration) bool {
+// killedWithin reports whether two kills have timestamps that are at most d apart.
+func killedWithin(left, right kernlog.Kill, d time.Duration) bool {
 	return left.Time.HasWall && right.Time.HasWall && check.AbsDuration(left.Time.Wall.Sub(right.Time.Wall)) <= d
 }
 
-// victimByLine reports a running container that most likely lost a process, judging by a log line without a cgroup.
-func victimByLine(pod *facts.Pod, container facts.Container) (check.Finding, bool) {
-	kill, why, sure, ok := ownBareKill(pod, container)
+// childKillFromLogLine reports a running container that most likely lost a process, judging by a log line without a cgroup.
+func childKillFromLogLine(pod *facts.Pod, container facts.Container) (check.Finding, bool) {
+	kill, why, sure, ok := unattributedKillWhileRunning(pod, container)
 	if !ok {
 		return check.Finding{}, false
 	}
@@ -341,7 +344,7 @@ func victimByLine(pod *facts.Pod, container facts.Container) (check.Finding, boo
 	}
 	if kill.Global {
 		where = "when the node ran out of memory"
-		remedies = nodeOOMRemedies(pod.Node)
+		remedies = nodeOOMFixes(pod.Node)
 	}
 	likely := "most likely"
 	if sure == report.Possible {
@@ -350,7 +353,7 @@ func victimByLine(pod *facts.Pod, container facts.Container) (check.Finding, boo
 	f := check.NewFinding(report.OOMVictimChild, sure, pod.Subject(container.Name), fmt.Sprintf(
 		"The kernel killed process %d (%s) %s. The log does not name the container. The process %s belonged to container %s, which is still running: %s.", kill.PID, quoteName(kill.Task), where, likely, container.Name, why))
 	f.Headline = fmt.Sprintf("still running, but %s lost its process %s %s", likely, quoteName(kill.Task), where)
-	f.Because = []report.Evidence{kill.quote(why), pod.PodField(container.Field("status")+".state.running.startedAt", check.UTC(container.Status.State.Running.StartedAt.Time), "start of the running container")}
+	f.Because = []report.Evidence{kill.evidence(why), pod.PodField(container.Field("status")+".state.running.startedAt", check.UTC(container.Status.State.Running.StartedAt.Time), "start of the running container")}
 	if kill.Time.HasWall {
 		f.Figures = []report.Figure{{Kind: report.FigureKilled, Name: "killed", Text: pod.Clocks([]time.Time{kill.Time.Wall})}}
 	}

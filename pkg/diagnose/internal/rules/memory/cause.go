@@ -26,21 +26,21 @@ type exhaustedLimit struct {
 	podLevel bool
 	// killed is false for a container that is only near the limit.
 	killed bool
-	// stalled is set for one that thrashes, so that its demand is unknown too.
-	stalled bool
+	// thrashing is set for a container that thrashes, so that its demand is unknown too.
+	thrashing bool
 	// fill and processes are from the kill, where the kernel logged it. They are the same while running and in back-off.
 	fill      fill
 	processes []profile.Process
 	// kill is the kernel's report, if it has one.
 	kill    profile.Kill
 	swapped uint64
-	// life is how long the killed run lasted, 0 if unknown.
-	life time.Duration
+	// runDuration is how long the killed run lasted, 0 if unknown.
+	runDuration time.Duration
 	// trend is that of the current run, if sampled.
 	trend   memcg.Trend
 	sampled bool
-	// shape is that of the killed run, if it was recorded.
-	shape lastrun.Shape
+	// usageShape is how usage developed in the killed run, if that run was recorded.
+	usageShape lastrun.Shape
 }
 
 // cause is why a limit is full, with its fix.
@@ -51,16 +51,16 @@ type cause struct {
 	// confidence is the highest confidence in the cause, whatever that in the kill. It is "" for a cause that was measured.
 	confidence report.Confidence
 	because    []report.Evidence
-	remedies   []check.Remedy
-	// runShows is what a recorded run would settle.
-	runShows string
-	// runDecides is set if the fix depends on that.
-	runDecides bool
-	// flagUnseen is set if the cause rests on the absence of a flag.
-	flagUnseen bool
+	fixes      []check.Remedy
+	// recordingWouldShow is what a recorded run would reveal.
+	recordingWouldShow string
+	// fixNeedsRecording is set if the fix depends on a recorded run.
+	fixNeedsRecording bool
+	// assumesFlagUnset is set if the cause depends on a flag being absent.
+	assumesFlagUnset bool
 }
 
-// provenIf is the confidence in a cause that the evidence fits, and for which it may exclude the others.
+// provenIf returns Proven if the evidence excludes every other cause, and otherwise Likely.
 func provenIf(exclusive bool) report.Confidence {
 	if exclusive {
 		return report.Proven
@@ -72,32 +72,33 @@ func provenIf(exclusive bool) report.Confidence {
 // that explains the usage before growth, which a cache or a heap also shows on the way to its ceiling.
 var (
 	// sharedCauses do not depend on which container's program is to blame.
-	sharedCauses  = []func(exhaustedLimit) (cause, bool){kernelMemory, memoryVolume, pinnedCache}
+	sharedCauses  = []func(exhaustedLimit) (cause, bool){kernelMemoryCause, memoryVolumeCause, pinnedPageCacheCause}
 	programCauses = []func(exhaustedLimit) (cause, bool){
-		execCopy, savedDataSet, sharedBuffers, cacheTooLarge, measuredForkCopy, forkCopy, sparkOverhead, jvmIgnoresLimit, heapTooLarge, workersPerCPU,
-		unboundedCache, sizedByNode, poolTooLarge, sessionMemory, sharedMemory, recordedGrowth, unboundedGrowth, offHeap, heapNotSeen, ownSoftLimit, goIgnoresLimit, manyWorkers,
+		execProbeCause, redisDataSetCause, sharedBuffersCause, oversizedCacheCause, measuredForkCopyCause, forkCopyCause, sparkOverheadCause, limitUnawareJVMCause, oversizedHeapCause, workersPerCPUCause,
+		unboundedCacheCause, sizedByNodeCause, oversizedBufferPoolCause, sessionMemoryCause, sharedMemoryCause, recordedGrowthCause, unboundedGrowthCause, offHeapCause, defaultHeapCause, autoGoMemLimitCause, missingGoMemLimitCause, manyWorkersCause,
 	}
 )
 
-func (e exhaustedLimit) cause() cause {
+// diagnose returns the cause of the full limit, with notes on memory settings that were ignored or not read.
+func (e exhaustedLimit) diagnose() cause {
 	why := e.firstCause()
-	why.runShows = e.runShows(why)
+	why.recordingWouldShow = e.whatRecordingWouldShow(why)
 	if text, because, ok := memsize.DescribeIgnoredHeapFlag(e.Profile); ok && !e.podLevel {
-		why.remark(text)
+		why.addSettingNote(text)
 		why.because = append(slices.Clip(why.because), because)
 	}
 	source := e.SecretVariable()
-	if why.flagUnseen {
+	if why.assumesFlagUnset {
 		source = cmp.Or(source, e.UnreadFlagSource())
 	}
 	if source != "" && !e.podLevel {
-		why.remark(source + " may hold a memory setting, but was not read")
+		why.addSettingNote(source + " may hold a memory setting, but was not read")
 	}
 	return why
 }
 
-// remark adds a sentence about a setting, which by itself says nothing of what filled the limit.
-func (why *cause) remark(text string) {
+// addSettingNote adds a sentence about a setting, which by itself says nothing of what filled the limit.
+func (why *cause) addSettingNote(text string) {
 	if why.text == "" {
 		why.confidence = report.Possible
 	} else {
@@ -106,8 +107,9 @@ func (why *cause) remark(text string) {
 	why.text += text
 }
 
+// firstCause returns the highest-ranked cause that applies, or else unknown demand.
 func (e exhaustedLimit) firstCause() cause {
-	ranked := slices.Concat(sharedCauses, []func(exhaustedLimit) (cause, bool){sharedMemory})
+	ranked := slices.Concat(sharedCauses, []func(exhaustedLimit) (cause, bool){sharedMemoryCause})
 	if !e.podLevel && e.limit > 0 {
 		ranked = slices.Concat(sharedCauses, programCauses)
 	}
@@ -116,14 +118,14 @@ func (e exhaustedLimit) firstCause() cause {
 			return found
 		}
 	}
-	return unknownDemand(e)
+	return unknownDemandCause(e)
 }
 
 // maxFigures is the most figures that a finding may have.
 const maxFigures = 4
 
-// describe adds the cause to a finding, below its first figure if that is a measurement.
-func (why cause) describe(f *check.Finding) {
+// addTo adds the cause to a finding, below its first figure if that is a measurement.
+func (why cause) addTo(f *check.Finding) {
 	if why.reason != "" {
 		f.Reason = why.reason
 		f.ShortFix = why.shortFix
@@ -143,15 +145,15 @@ func (why cause) describe(f *check.Finding) {
 	}
 	f.Because = check.DedupeEvidence(append(f.Because, why.because...))
 	f.Arithmetic = strings.Trim(why.arithmetic+"; "+f.Arithmetic, "; ")
-	f.Remedies = why.remedies
-	f.RunShows = why.runShows
-	f.RunDecides = why.runDecides
+	f.Remedies = why.fixes
+	f.RunShows = why.recordingWouldShow
+	f.RunDecides = why.fixNeedsRecording
 }
 
-// fullAtKill describes a kill at a container's or a pod's limit.
-func fullAtKill(pod *facts.Pod, v oomVerdict) exhaustedLimit {
+// exhaustedLimitAtKill collects the facts about an OOM kill at a container's or a pod's limit.
+func exhaustedLimitAtKill(pod *facts.Pod, v oomVerdict) exhaustedLimit {
 	container := v.container
-	exhausted := exhaustedLimit{Profile: profile.ForContainerName(pod, container.Name), limit: metLimit(pod, v), killed: true, swapped: v.swapped(), life: lifeOf(pod, v)}
+	exhausted := exhaustedLimit{Profile: profile.ForContainerName(pod, container.Name), limit: reachedLimitBytes(pod, v), killed: true, swapped: v.swappedBytes(), runDuration: killedRunDuration(pod, v)}
 	exhausted.podLevel = v.limit == limitPod || len(memcg.ContainerLimits(container)) == 0
 	exhausted.fill, _ = fillOf(pod, v)
 	if kill, ok := exhausted.LastOOMKill(); ok {
@@ -159,15 +161,15 @@ func fullAtKill(pod *facts.Pod, v oomVerdict) exhaustedLimit {
 		exhausted.processes = kill.Processes
 	}
 	exhausted.trend, exhausted.sampled = memcg.TrendOf(pod, container)
-	exhausted = exhausted.withRun()
+	exhausted = exhausted.withRecordedRun()
 	if exhausted.Runtime.Name == "" { // the status may not show the kill yet
-		exhausted.Profile = exhausted.program()
+		exhausted.Profile = exhausted.dominantProfile()
 	}
 	return exhausted
 }
 
-// fullNow describes a running container. name is "" for a limit that several share.
-func fullNow(pod *facts.Pod, name string, limit uint64) exhaustedLimit {
+// exhaustedLimitNow collects the facts about a running container near its limit. name is "" for a limit that several containers share.
+func exhaustedLimitNow(pod *facts.Pod, name string, limit uint64) exhaustedLimit {
 	exhausted := exhaustedLimit{Profile: profile.ForContainerName(pod, name), limit: limit}
 	exhausted.podLevel = len(memcg.ContainerLimits(exhausted.Container)) == 0
 	exhausted.processes = exhausted.Processes
@@ -180,14 +182,14 @@ func fullNow(pod *facts.Pod, name string, limit uint64) exhaustedLimit {
 	return exhausted
 }
 
-// startup is how long a program without a probe is assumed to be starting.
-const startup = lastrun.Startup
+// startupPeriod is how long a program without a probe is assumed to be starting.
+const startupPeriod = lastrun.Startup
 
-// neverReady is the evidence of a kill during startup: the killed run never passed its readiness or startup probe.
-func (e exhaustedLimit) neverReady() bool {
+// killedBeforeReady reports whether the killed run never passed its readiness or startup probe, which shows a kill during startup.
+func (e exhaustedLimit) killedBeforeReady() bool {
 	container := e.Container
 	probed := container.ReadinessProbe != nil || container.StartupProbe != nil
-	if e.life == 0 || !probed {
+	if e.runDuration == 0 || !probed {
 		return false
 	}
 	if len(e.Pod.Object.Spec.Containers) != 1 || container.End() == nil {
@@ -199,11 +201,13 @@ func (e exhaustedLimit) neverReady() bool {
 	})
 }
 
-// shortRun reports whether the killed run may still have been starting. That is a reason for caution, not evidence of a start.
-func (e exhaustedLimit) shortRun() bool { return (e.life > 0 && e.life < startup) || e.neverReady() }
+// mayHaveBeenStarting reports whether the killed run may still have been starting. That is a reason for caution, not evidence of a start.
+func (e exhaustedLimit) mayHaveBeenStarting() bool {
+	return (e.runDuration > 0 && e.runDuration < startupPeriod) || e.killedBeforeReady()
+}
 
-// raise is the fix that sets a higher limit, with its alternatives.
-func (e exhaustedLimit) raise(need memsize.Need, instead ...check.Remedy) []check.Remedy {
+// raiseLimitFixes returns the fix that sets a higher limit, followed by the alternatives in instead.
+func (e exhaustedLimit) raiseLimitFixes(need memsize.Need, instead ...check.Remedy) []check.Remedy {
 	r, ok := memsize.RaiseLimit(e.Pod, e.Container, e.podLevel, need)
 	if !ok {
 		r = check.Remedy{Summary: "Raise limits.memory or reduce memory usage."}
@@ -211,26 +215,26 @@ func (e exhaustedLimit) raise(need memsize.Need, instead ...check.Remedy) []chec
 	return append([]check.Remedy{r}, instead...)
 }
 
-// toStay is the alternative to a higher limit.
-func (e exhaustedLimit) toStay(clause string) check.Remedy {
+// keepLimitAlternative returns the alternative to a higher limit. clause says what to do instead.
+func (e exhaustedLimit) keepLimitAlternative(clause string) check.Remedy {
 	return check.Instead(memsize.StayAtText(e.limit) + ", " + clause + ".")
 }
 
-// more is the need of a container whose demand is unknown.
-func (e exhaustedLimit) more() memsize.Need {
+// estimatedNeed estimates the memory that a container needs when its demand was not measured. The zero value means unknown.
+func (e exhaustedLimit) estimatedNeed() memsize.Need {
 	if held := e.limit + e.swapped; memsize.WithHeadroom(held) > memsize.NextLimitOnNode(e.Pod, e.limit) {
 		return memsize.Need{Limit: memsize.WithHeadroom(held), Why: fmt.Sprintf("including swap, the container already used %s.", check.Bytes(held))}
 	}
-	if !e.killed && !e.stalled {
+	if !e.killed && !e.thrashing {
 		return memsize.HeadroomNeed(e.limit)
 	}
 	return memsize.Need{}
 }
 
-// experiment is one raise that distinguishes bounded from unbounded growth. It is empty if no higher limit can be set.
-func (e exhaustedLimit) experiment(bounded, find string) []check.Remedy {
+// trialRaiseFixes returns a one-time increase of the limit that shows whether growth is bounded. It is empty if no higher limit can be set.
+func (e exhaustedLimit) trialRaiseFixes(bounded, find string) []check.Remedy {
 	why := fmt.Sprintf("Do this once, as a test. If usage levels off, %s. If usage keeps growing, it is a leak that no limit fixes: %s.", bounded, find)
-	r, ok := e.raiseWithHeap(why)
+	r, ok := e.raiseLimitAndHeap(why)
 	if !ok {
 		r, ok = memsize.RaiseLimit(e.Pod, e.Container, e.podLevel, memsize.Need{Why: why})
 	}
@@ -240,14 +244,14 @@ func (e exhaustedLimit) experiment(bounded, find string) []check.Remedy {
 	return []check.Remedy{r}
 }
 
-// unknownDemand is what remains: the program needs more than the limit, and nothing shows how much.
-func unknownDemand(exhausted exhaustedLimit) cause {
-	why := cause{remedies: exhausted.raise(exhausted.more(), exhausted.settingInstead()...)}
+// unknownDemandCause is the cause if no other applies: the program needs more than the limit, and nothing shows how much.
+func unknownDemandCause(exhausted exhaustedLimit) cause {
+	why := cause{fixes: exhausted.raiseLimitFixes(exhausted.estimatedNeed(), exhausted.settingAlternatives()...)}
 	if !exhausted.killed {
 		return why
 	}
-	subject := exhausted.name()
-	_, named := exhausted.holder()
+	subject := exhausted.programName()
+	_, named := exhausted.dominantGroup()
 	if named {
 		subject = "The " + subject + " process" // a bare name, such as node, can be misread
 	}
@@ -256,14 +260,14 @@ func unknownDemand(exhausted exhaustedLimit) cause {
 	switch {
 	case exhausted.podLevel:
 		return why
-	case named && exhausted.Pod.VirtualMachine() != "" && strings.HasPrefix(exhausted.name(), "qemu"):
+	case named && exhausted.Pod.VirtualMachine() != "" && strings.HasPrefix(exhausted.programName(), "qemu"):
 		why.text = "The limit is the guest's memory plus a fixed overhead, and QEMU most likely needs more overhead"
 		why.confidence = report.Likely
-	case exhausted.byShape(needs) != "":
-		why.text = exhausted.byShape(needs)
-		why.because = exhausted.shape.Because
+	case exhausted.describeUsageShape(needs) != "":
+		why.text = exhausted.describeUsageShape(needs)
+		why.because = exhausted.usageShape.Because
 		why.confidence = report.Likely
-	case exhausted.neverReady():
+	case exhausted.killedBeforeReady():
 		// A pod that was never ready also fits a leak, or load that arrives at once.
 		why.text = needs + " at startup: it never became ready"
 		why.confidence = report.Likely
@@ -271,35 +275,35 @@ func unknownDemand(exhausted exhaustedLimit) cause {
 		why.text = fmt.Sprintf("Most likely a spike: between kills, usage is flat at %s", memsize.FormatSize(exhausted.trend.Now))
 		why.because = exhausted.trend.Because
 		why.confidence = report.Likely
-	case exhausted.life >= 24*time.Hour && !exhausted.finishes():
+	case exhausted.runDuration >= 24*time.Hour && !exhausted.runsToCompletion():
 		why.text = "An occasional spike or a slow leak"
 		why.confidence = report.Possible
-	case exhausted.shortRun():
+	case exhausted.mayHaveBeenStarting():
 		why.text = needs + " as it starts"
 		why.confidence = report.Likely
 	case named:
 		why.text = needs
 		why.confidence = report.Likely
 	}
-	if others, ok := exhausted.severalHolders(); ok {
+	if others, ok := exhausted.describeLargestPrograms(); ok {
 		why.text = others
 		why.confidence = report.Likely
 	}
-	if hint, ok := exhausted.reservedByNode(); ok && why.text != "" {
+	if hint, ok := exhausted.largeAddressSpaceHint(); ok && why.text != "" {
 		why.text += ". " + hint
 	}
-	servedBeforeKill := exhausted.life > 0 && !exhausted.finishes() && !exhausted.neverReady()
-	if noLeak := flat || exhausted.shape.Kind == report.ShapeSpike || exhausted.shape.Kind == report.ShapeLevel; servedBeforeKill && !noLeak {
-		why.remedies[0].Warn(report.CautionNote, "If usage keeps growing afterwards, it is a leak, which no limit fixes.")
+	servedBeforeKill := exhausted.runDuration > 0 && !exhausted.runsToCompletion() && !exhausted.killedBeforeReady()
+	if noLeak := flat || exhausted.usageShape.Kind == report.ShapeSpike || exhausted.usageShape.Kind == report.ShapeLevel; servedBeforeKill && !noLeak {
+		why.fixes[0].Warn(report.CautionNote, "If usage keeps growing afterwards, it is a leak, which no limit fixes.")
 	}
-	if goLimit, ok := exhausted.goLimit(); ok {
-		why.remedies = append(why.remedies, check.Instead(fmt.Sprintf("If the live heap is smaller than the limit, %s alone is enough.", goLimit)))
+	if goLimit, ok := exhausted.suggestedGoMemLimit(); ok {
+		why.fixes = append(why.fixes, check.Instead(fmt.Sprintf("If the live heap is smaller than the limit, %s alone is enough.", goLimit)))
 	}
 	return why
 }
 
-// finishes reports whether the container runs to completion, so that its growth ends with its input.
-func (e exhaustedLimit) finishes() bool {
+// runsToCompletion reports whether the container runs to completion, so that its growth ends with its input.
+func (e exhaustedLimit) runsToCompletion() bool {
 	policy := e.Pod.Object.Spec.RestartPolicy
 	inBatchPod := policy == corev1.RestartPolicyNever || policy == corev1.RestartPolicyOnFailure
 	return !e.Container.Sidecar && (e.Container.Init || inBatchPod)
@@ -307,8 +311,8 @@ func (e exhaustedLimit) finishes() bool {
 
 // mayBeSpike reports whether a server was killed within its first hour, but not while it was starting.
 func (e exhaustedLimit) mayBeSpike() bool {
-	if e.life <= 0 || e.life >= time.Hour || e.finishes() {
+	if e.runDuration <= 0 || e.runDuration >= time.Hour || e.runsToCompletion() {
 		return false
 	}
-	return !e.shortRun() || e.trend.Age > e.life
+	return !e.mayHaveBeenStarting() || e.trend.Age > e.runDuration
 }

@@ -19,20 +19,20 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// memoryVolume: files in a memory-backed emptyDir count against the limit, and outlive the container.
-func memoryVolume(exhausted exhaustedLimit) (cause, bool) {
+// memoryVolumeCause finds files in a memory-backed emptyDir, which count against the limit and outlive the container.
+func memoryVolumeCause(exhausted exhaustedLimit) (cause, bool) {
 	v, ok := fullestVolume(exhausted.Pod)
 	mapped := slices.ContainsFunc(exhausted.processes, func(p profile.Process) bool { return p.Shmem > exhausted.fill.shmem/2 })
 	used, measured := volumeUse(exhausted.Pod, v.Name)
 	sharedSegment := mapped && (!measured || used < exhausted.fill.shmem/2)
-	if !ok || exhausted.fill.largest() != shmemMember || sharedSegment {
+	if !ok || exhausted.fill.largestKind() != shmemKind || sharedSegment {
 		return cause{}, false
 	}
 	why := cause{reason: reasonVolumeFull, because: volumeEvidence(exhausted.Pod),
 		text: fmt.Sprintf("Files in memory-backed volume %s count against the limit and survive restarts", v.Name)}
 	var fix check.Remedy
 	fix, why.shortFix = volumeFix(exhausted.Pod, exhausted.Container, v, exhausted.limit)
-	why.remedies = []check.Remedy{fix}
+	why.fixes = []check.Remedy{fix}
 	return why, true
 }
 
@@ -50,7 +50,7 @@ func fullestVolume(pod *facts.Pod) (corev1.Volume, bool) {
 	return fullest, fullest.Name != ""
 }
 
-func atDevShm(pod *facts.Pod, v corev1.Volume) bool {
+func isMountedAtDevShm(pod *facts.Pod, v corev1.Volume) bool {
 	return slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool {
 		return slices.ContainsFunc(container.VolumeMounts, func(m corev1.VolumeMount) bool {
 			return m.Name == v.Name && strings.TrimSuffix(m.MountPath, "/") == memsize.DevShm
@@ -58,13 +58,14 @@ func atDevShm(pod *facts.Pod, v corev1.Volume) bool {
 	})
 }
 
-// volumeFix adds a volume's size to the limit. One that can fill the whole limit moves to disk, unless it has to be in memory.
+// volumeFix returns the fix for a full memory-backed volume: add its size to the limit. A volume that can fill the whole limit moves to
+// disk instead, unless it has to be in memory.
 func volumeFix(pod *facts.Pod, container facts.Container, v corev1.Volume, limit uint64) (remedy check.Remedy, shortFix string) {
 	size := uint64(0)
 	if v.EmptyDir.SizeLimit != nil {
 		size = uint64(max(v.EmptyDir.SizeLimit.Value(), 0))
 	}
-	if belowLimit := size > 0 && size < limit; belowLimit || atDevShm(pod, v) {
+	if belowLimit := size > 0 && size < limit; belowLimit || isMountedAtDevShm(pod, v) {
 		var need memsize.Need
 		if size > 0 {
 			need = memsize.Need{Limit: limit + size, Why: fmt.Sprintf("the increase equals the volume's sizeLimit of %s.", v.EmptyDir.SizeLimit)}
@@ -78,12 +79,12 @@ func volumeFix(pod *facts.Pod, container facts.Container, v corev1.Volume, limit
 	return memsize.WithSideEffect(remedy, "The files then go to the node's disk: delete old ones, and keep secrets out of them."), "move the volume to disk"
 }
 
-// sharedBuffers: PostgreSQL's buffer pool is shared memory, which the kernel cannot reclaim.
-func sharedBuffers(exhausted exhaustedLimit) (cause, bool) {
+// sharedBuffersCause finds a PostgreSQL buffer pool that is too large. The pool is shared memory, which the kernel cannot reclaim.
+func sharedBuffersCause(exhausted exhaustedLimit) (cause, bool) {
 	flag, presence := exhausted.Flag(program.SharedBuffers)
 	seen := presence == profile.Set
 	fits := memsize.RoundDown(exhausted.limit / 4)
-	filled := exhausted.fill.largest() == shmemMember
+	filled := exhausted.fill.largestKind() == shmemKind
 	if exhausted.Runtime.Name != program.PostgreSQL || fits == 0 {
 		return cause{}, false
 	}
@@ -100,19 +101,20 @@ func sharedBuffers(exhausted exhaustedLimit) (cause, bool) {
 	if seen {
 		why.text = setting.DescribeFlag(flag) + " is too large for the limit"
 		why.because = append(slices.Clip(why.because), flag.Evidence)
-		choice.Need = needOfCache(flag.Bytes)
+		choice.Need = needForCache(flag.Bytes)
 	}
-	why.remedies = choice.Fixes(exhausted.Profile)
+	why.fixes = choice.Fixes(exhausted.Profile)
 	return why, true
 }
 
-// needOfCache is the limit that holds a cache of a fixed size.
-func needOfCache(size uint64) *memsize.Need {
+// needForCache returns the limit that a cache of a fixed size requires.
+func needForCache(size uint64) *memsize.Need {
 	return &memsize.Need{Limit: memsize.RoundUp(size / 2 * 3), Why: fmt.Sprintf("it has to hold the %s, and half as much for the rest of the program.", memsize.FormatSize(size))}
 }
 
-// cacheTooLarge: a cache fills the size that it is given. Half of the limit leaves the rest for connections, fragmentation and forks.
-func cacheTooLarge(exhausted exhaustedLimit) (cause, bool) {
+// oversizedCacheCause finds a cache whose configured size is too close to the limit. The fix gives it half of the limit, which leaves the
+// rest for connections, fragmentation and forks.
+func oversizedCacheCause(exhausted exhaustedLimit) (cause, bool) {
 	flag, presence := exhausted.Flag(program.CacheMax)
 	seen := presence == profile.Set
 	fits := memsize.RoundDown(exhausted.limit / 2)
@@ -125,11 +127,11 @@ func cacheTooLarge(exhausted exhaustedLimit) (cause, bool) {
 		raised := max(memsize.RoundUp(2*minimum), memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit))
 		why.shortFix = "raise the memory limit"
 		if flag.Bytes <= raised/2 {
-			why.remedies = exhausted.raise(memsize.Need{Limit: raised, Why: fmt.Sprintf("the cache cannot be smaller than %s.", memsize.FormatSize(minimum))})
+			why.fixes = exhausted.raiseLimitFixes(memsize.Need{Limit: raised, Why: fmt.Sprintf("the cache cannot be smaller than %s.", memsize.FormatSize(minimum))})
 			return why, true
 		}
 		goal := "Raise limits.memory, and give the cache half of it."
-		why.remedies = []check.Remedy{memsize.SettingFix(exhausted.Profile, setting.Set(exhausted.Profile, setting.SizeOption(flag.Setting, raised/2)), goal, raised)}
+		why.fixes = []check.Remedy{memsize.SettingFix(exhausted.Profile, setting.Set(exhausted.Profile, setting.SizeOption(flag.Setting, raised/2)), goal, raised)}
 		return why, true
 	}
 	why.arithmetic = fmt.Sprintf("50%% of %s = %s", memsize.FormatSize(exhausted.limit), memsize.FormatSize(fits))
@@ -139,18 +141,19 @@ func cacheTooLarge(exhausted exhaustedLimit) (cause, bool) {
 		goal = "Give the cache at most half of the limit."
 		why.arithmetic += fmt.Sprintf(", which the program would round up; the next lower size is %s", memsize.FormatSize(fits))
 	}
-	why.remedies = memsize.Choice{Edit: setting.Set(exhausted.Profile, setting.SizeOption(flag.Setting, fits)), Goal: goal,
-		Leads: exhausted.BehaviorAtCap(flag.Setting).KeepsServing(), Need: needOfCache(flag.Bytes), If: "To keep its size"}.Fixes(exhausted.Profile)
+	why.fixes = memsize.Choice{Edit: setting.Set(exhausted.Profile, setting.SizeOption(flag.Setting, fits)), Goal: goal,
+		Leads: exhausted.BehaviorAtCap(flag.Setting).KeepsServing(), Need: needForCache(flag.Bytes), If: "To keep its size"}.Fixes(exhausted.Profile)
 	return why, true
 }
 
-// unboundedCache: Redis has no maxmemory by default. It overwrites its command line, so a value in the image is never visible.
-func unboundedCache(exhausted exhaustedLimit) (cause, bool) {
+// unboundedCacheCause finds a Redis without maxmemory, which is the default. Redis overwrites its command line, so a value in the image is
+// never visible.
+func unboundedCacheCause(exhausted exhaustedLimit) (cause, bool) {
 	flag, presence := exhausted.Flag(program.CacheMax)
 	seen := presence == profile.Set
 	fits := memsize.RoundDown(exhausted.limit / 2)
 	// maxmemory does not apply while a saved data set is loaded.
-	loading := exhausted.shortRun() && slices.ContainsFunc(exhausted.Pod.Object.Spec.Volumes, func(v corev1.Volume) bool {
+	loading := exhausted.mayHaveBeenStarting() && slices.ContainsFunc(exhausted.Pod.Object.Spec.Volumes, func(v corev1.Volume) bool {
 		survivesRestart := v.EmptyDir != nil || v.Ephemeral != nil
 		return survivesRestart || v.PersistentVolumeClaim != nil || v.HostPath != nil
 	})
@@ -165,8 +168,8 @@ func unboundedCache(exhausted exhaustedLimit) (cause, bool) {
 	why := cause{reason: reasonUnboundedCache, shortFix: "set maxmemory", confidence: report.Likely, because: exhausted.Because,
 		text:       "Most likely Redis has no maxmemory below the limit, so its data fills any limit",
 		arithmetic: fmt.Sprintf("50%% of %s = %s; the rest is for %s", memsize.FormatSize(exhausted.limit), memsize.FormatSize(fits), exhausted.Runtime.OffHeap)}
-	if exhausted.growsAsBefore() {
-		why.text += "; it grows " + rate(exhausted.trend)
+	if exhausted.growsLikeKilledRun() {
+		why.text += "; it grows " + formatGrowthRate(exhausted.trend)
 		why.because = slices.Concat(why.because, exhausted.trend.Because)
 	}
 	size, _ := exhausted.Runtime.Setting(program.CacheMax)
@@ -178,10 +181,10 @@ func unboundedCache(exhausted exhaustedLimit) (cause, bool) {
 	}
 	// A policy that was chosen stays, and with noeviction the cap would reject writes.
 	evicts := !chosen || exhausted.BehaviorAtCap(size).KeepsServing()
-	why.remedies = memsize.Choice{Edit: setting.Set(exhausted.Profile, options...), Goal: "Cap the data set at half of the memory limit.", Leads: evicts, Need: &memsize.Need{},
+	why.fixes = memsize.Choice{Edit: setting.Set(exhausted.Profile, options...), Goal: "Cap the data set at half of the memory limit.", Leads: evicts, Need: &memsize.Need{},
 		If: "If Redis must keep all keys"}.Fixes(exhausted.Profile)
 	if !chosen {
-		why.remedies[0].Warn(report.CautionDataLoss, "allkeys-lru deletes keys, so use it only if Redis is a cache.")
+		why.fixes[0].Warn(report.CautionDataLoss, "allkeys-lru deletes keys, so use it only if Redis is a cache.")
 	}
 	return why, true
 }

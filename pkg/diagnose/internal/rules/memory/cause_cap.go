@@ -12,9 +12,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// capLeads reports whether a lower heap may be the first fix. A cap is a bet that the live data fit, and a program that loses it fails
-// at every start. Neither -Xms nor a long run says how much is live.
-func (e exhaustedLimit) capLeads(heap, capped uint64) bool {
+// prefersHeapCap reports whether a lower heap may be the first fix. If the live data do not fit in the cap, the program fails at every
+// start. Neither -Xms nor a long run shows how much is live.
+func (e exhaustedLimit) prefersHeapCap(heap, capped uint64) bool {
 	maximum := uint64(e.AppOrRuntime().Memory.Maximum)
 	aboveDocumentedMaximum := maximum > 0 && heap > maximum
 	return e.liveDataFit(capped) || aboveDocumentedMaximum || !memsize.CanRaise(e.Pod, e.limit)
@@ -23,17 +23,17 @@ func (e exhaustedLimit) capLeads(heap, capped uint64) bool {
 // liveDataFit reports whether the data show that a program works with a heap of this size: its recorded run served with less, or it is
 // a Go program, whose limit is soft, and GOGC explains the garbage.
 func (e exhaustedLimit) liveDataFit(heap uint64) bool {
-	flatBelow := e.shape.Kind == report.ShapeSpike && !e.shape.Unsampled && e.shape.From <= heap
-	return e.collectsLazily() || (flatBelow && !e.finishes() && !e.shortRun())
+	flatBelow := e.usageShape.Kind == report.ShapeSpike && !e.usageShape.Unsampled && e.usageShape.From <= heap
+	return e.collectsLazily() || (flatBelow && !e.runsToCompletion() && !e.mayHaveBeenStarting())
 }
 
-// servedLong reports whether a server worked within its limit for long after its start.
-func (e exhaustedLimit) servedLong() bool {
+// ranLongWithinLimit reports whether a server worked within its limit for long after its start.
+func (e exhaustedLimit) ranLongWithinLimit() bool {
 	const long = 10 * time.Minute
 	if !e.killed && e.Container.Running() {
 		return e.Pod.At.Sub(e.Container.Status.State.Running.StartedAt.Time) >= long
 	}
-	return !e.finishes() && !e.neverReady() && e.life >= long
+	return !e.runsToCompletion() && !e.killedBeforeReady() && e.runDuration >= long
 }
 
 // collectsLazily reports whether GOGC lets garbage fill the heap, whatever is live.
@@ -42,8 +42,8 @@ func (e exhaustedLimit) collectsLazily() bool {
 	return presence == profile.Set && (gc.Number == 0 || gc.Number > 100)
 }
 
-// warnOfCap says how the program fails if its live data exceed a heap cap.
-func (e exhaustedLimit) warnOfCap(r *check.Remedy, heap uint64) {
+// addHeapCapWarning says how the program fails if its live data exceed a heap cap.
+func (e exhaustedLimit) addHeapCapWarning(r *check.Remedy, heap uint64) {
 	failure, fails := map[program.Name]string{program.JVM: "OutOfMemoryError", program.NodeJS: "a heap error", program.DotNet: "OutOfMemoryException"}[e.Runtime.Name]
 	if !fails || !fix.SetsProgramSetting(*r) {
 		return
@@ -55,8 +55,9 @@ func (e exhaustedLimit) warnOfCap(r *check.Remedy, heap uint64) {
 	r.Warn(report.CautionSideEffect, risk)
 }
 
-// keepHeap raises the limit, and keeps a heap that would follow it at its present size. It is false if the setting has no known value.
-func (e exhaustedLimit) keepHeap(heap profile.Heap, raised uint64) (check.Remedy, bool) {
+// raiseLimitKeepingHeap raises the limit, and keeps a heap that would follow it at its present size. It is false if the setting has no
+// known value.
+func (e exhaustedLimit) raiseLimitKeepingHeap(heap profile.Heap, raised uint64) (check.Remedy, bool) {
 	size := heap.Bytes &^ (memsize.Mi - 1)
 	goal := fmt.Sprintf("Raise limits.memory and keep the heap at %s, which leaves room for off-heap memory.", memsize.FormatSize(size))
 	edit, isPercentage := memsize.ScalePercentages(e.Profile, heap, e.limit, raised)
@@ -68,19 +69,19 @@ func (e exhaustedLimit) keepHeap(heap profile.Heap, raised uint64) (check.Remedy
 	r := memsize.SettingFix(e.Profile, edit, goal, raised)
 	if !isPercentage && heap.Percent > 0 && !edit.Reliable() {
 		// An option that was not read may set a larger heap, which a fixed size would shrink.
-		r = e.raise(memsize.Need{Limit: raised, Why: "an option that was not read may set the heap size."})[0]
+		r = e.raiseLimitFixes(memsize.Need{Limit: raised, Why: "an option that was not read may set the heap size."})[0]
 		r.Summary = check.Sentences(r.Summary, "If none does, also "+edit.Clause()+", or the heap grows with the limit.")
 	}
 	r.Short = "raise the memory limit"
 	return r, edit.HasValue()
 }
 
-// raiseWithHeap raises the limit by a step, and with it a fixed heap that takes most of it. If that heap is what grows, the limit alone
+// raiseLimitAndHeap raises the limit by a step, and with it a fixed heap that takes most of it. If that heap is what grows, the limit alone
 // would only turn the OOM kill into a heap error or constant garbage collection. why is a sentence that follows the goal.
-func (e exhaustedLimit) raiseWithHeap(why string) (check.Remedy, bool) {
+func (e exhaustedLimit) raiseLimitAndHeap(why string) (check.Remedy, bool) {
 	heap, known := e.Heap(e.limit)
 	isFixed := known && heap.Flag != nil && !heap.FollowsLimit()
-	if !isFixed || heap.Bytes < e.limit/2 || heap.Bytes >= e.limit || e.podLevel || !e.heapFills() {
+	if !isFixed || heap.Bytes < e.limit/2 || heap.Bytes >= e.limit || e.podLevel || !e.heapMayFillLimit() {
 		return check.Remedy{}, false
 	}
 	raised := memsize.NextLimitOnNode(e.Pod, e.limit)

@@ -17,8 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// execFields names the probes and hooks that run a command in the container, and so in its cgroup. atOnce is how many can overlap.
-func execFields(container facts.Container) (fields []string, atOnce uint64) {
+// execProbesAndHooks names the probes and hooks that run a command in the container, and so in its cgroup. atOnce is how many can overlap.
+func execProbesAndHooks(container facts.Container) (fields []string, atOnce uint64) {
 	for _, p := range []struct {
 		field string
 		probe *corev1.Probe
@@ -40,16 +40,16 @@ func execFields(container facts.Container) (fields []string, atOnce uint64) {
 	return fields, max(atOnce, 1)
 }
 
-// execCopy: the command of an exec probe or hook is a large program, often a second copy of the application.
-func execCopy(exhausted exhaustedLimit) (cause, bool) {
-	fields, atOnce := execFields(exhausted.Container)
+// execProbeCause finds an exec probe or hook whose command is a large program, often a second copy of the application.
+func execProbeCause(exhausted exhaustedLimit) (cause, bool) {
+	fields, atOnce := execProbesAndHooks(exhausted.Container)
 	large := slices.DeleteFunc(slices.Clone(exhausted.processes), func(p profile.Process) bool { return p.PrivateMemory() < exhausted.limit/8 })
 	severalProcesses := len(large) > 0 && len(exhausted.processes) >= 2
 	if len(fields) == 0 || !severalProcesses || !exhausted.fill.mayBeAnon() {
 		return cause{}, false
 	}
 	slices.SortFunc(large, func(left, right profile.Process) int { return left.PID - right.PID })
-	entered, because := exhausted.enteredByExec(large)
+	entered, because := exhausted.processesStartedByExec(large)
 	if len(entered) == 0 || len(entered) == len(exhausted.processes) {
 		return cause{}, false
 	}
@@ -67,24 +67,24 @@ func execCopy(exhausted exhaustedLimit) (cause, bool) {
 	by := "exec " + strings.Join(fields, " or ")
 	why := cause{reason: reasonExecProbeCopy, shortFix: "raise the memory limit", confidence: report.Likely, because: because,
 		text: fmt.Sprintf("The %s most likely starts %s, which held %s beside the application's %s", by, quoteName(second.Name), memsize.FormatSize(second.PrivateMemory()), memsize.FormatSize(application))}
-	need := exhausted.more()
+	need := exhausted.estimatedNeed()
 	if original > 0 {
 		why.text = fmt.Sprintf("The %s most likely starts a second %s, which held %s beside the first one's %s", by, quoteName(second.Name), memsize.FormatSize(second.PrivateMemory()), memsize.FormatSize(original))
 	}
 	// The copy was still loading, so the original is the better measure, unless that may have been loading too.
-	if copies := max(atOnce, uint64(len(entered))); original > second.PrivateMemory()/4*5 && !exhausted.neverReady() && original < exhausted.limit {
+	if copies := max(atOnce, uint64(len(entered))); original > second.PrivateMemory()/4*5 && !exhausted.killedBeforeReady() && original < exhausted.limit {
 		need.Limit = min(memsize.WithHeadroom(saturated(application, copies*original)), memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit))
 		need.Why = "it has to hold the application and its copies."
 		why.arithmetic = fmt.Sprintf("%s + %d × %s + 25%% ≈ %s", memsize.FormatSize(application), copies, memsize.FormatSize(original), memsize.FormatSize(need.Limit))
 	}
-	why.remedies = exhausted.raise(need, exhausted.toStay(fmt.Sprintf("replace the %s with a check that starts no large program, such as an httpGet probe", by)))
+	why.fixes = exhausted.raiseLimitFixes(need, exhausted.keepLimitAlternative(fmt.Sprintf("replace the %s with a check that starts no large program, such as an httpGet probe", by)))
 	return why, true
 }
 
-// enteredByExec picks, of some processes in the order of their PIDs, those that the container's main process did not start.
-func (e exhaustedLimit) enteredByExec(large []profile.Process) ([]profile.Process, []report.Evidence) {
+// processesStartedByExec returns the processes in large that the container's main process did not start. large is sorted by PID.
+func (e exhaustedLimit) processesStartedByExec(large []profile.Process) ([]profile.Process, []report.Evidence) {
 	if !e.killed {
-		return e.withoutMainAncestor(large)
+		return e.processesOutsideMainTree(large)
 	}
 	// Some runtimes leave an exec'd process the oom_score_adj of their shim. A program can raise its children's, but not lower it.
 	const unkillable = -1000
@@ -103,7 +103,7 @@ func (e exhaustedLimit) enteredByExec(large []profile.Process) ([]profile.Proces
 	for _, p := range e.processes {
 		sum = saturated(sum, p.PrivateMemory())
 	}
-	if _, atOnce := execFields(e.Container); !e.kill.Complete || uint64(len(large)) > 1+atOnce || sum > e.limit+e.limit/20 {
+	if _, atOnce := execProbesAndHooks(e.Container); !e.kill.Complete || uint64(len(large)) > 1+atOnce || sum > e.limit+e.limit/20 {
 		return nil, nil
 	}
 	failed, ok := e.execFailedAtKill()
@@ -120,7 +120,7 @@ func (e exhaustedLimit) execFailedAtKill() (corev1.Event, bool) {
 	if e.kill.Time.HasWall {
 		at = append(at, e.kill.Time.Wall)
 	}
-	if end := e.Container.End(); end != nil && e.life > 0 {
+	if end := e.Container.End(); end != nil && e.runDuration > 0 {
 		at = append(at, end.FinishedAt.Time)
 	}
 	for _, reason := range []string{"Unhealthy", "FailedPostStartHook", "FailedPreStopHook"} {
@@ -135,8 +135,8 @@ func (e exhaustedLimit) execFailedAtKill() (corev1.Event, bool) {
 	return corev1.Event{}, false
 }
 
-// withoutMainAncestor picks the running processes that do not descend from the container's first process.
-func (e exhaustedLimit) withoutMainAncestor(large []profile.Process) ([]profile.Process, []report.Evidence) {
+// processesOutsideMainTree picks the running processes that do not descend from the container's first process.
+func (e exhaustedLimit) processesOutsideMainTree(large []profile.Process) ([]profile.Process, []report.Evidence) {
 	parents := map[int]int{}
 	for _, p := range e.processes {
 		parents[p.PID] = p.Parent
@@ -153,7 +153,7 @@ func (e exhaustedLimit) withoutMainAncestor(large []profile.Process) ([]profile.
 	first := root(oldest.PID)
 	entered := slices.DeleteFunc(slices.Clone(large), func(p profile.Process) bool { return root(p.PID) == first })
 	// Without parents, or with the pod's PID namespace adopting orphans, every worker looks like this.
-	if _, atOnce := execFields(e.Container); uint64(len(entered)) > atOnce || oldest.Parent == 0 || ptr.Deref(e.Pod.Object.Spec.ShareProcessNamespace, false) {
+	if _, atOnce := execProbesAndHooks(e.Container); uint64(len(entered)) > atOnce || oldest.Parent == 0 || ptr.Deref(e.Pod.Object.Spec.ShareProcessNamespace, false) {
 		return nil, nil
 	}
 	return entered, e.Because

@@ -16,11 +16,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// growsAsBefore reports whether the current run grows at a rate that would end it after about as long as the killed one.
-func (e exhaustedLimit) growsAsBefore() bool {
+// growsLikeKilledRun reports whether the current run grows at a rate that would end it after about as long as the killed one.
+func (e exhaustedLimit) growsLikeKilledRun() bool {
 	expected := e.trend.Age + e.trend.TimeToLimit(e.limit)
-	pastStartup := e.life > 0 && !e.shortRun()
-	similar := expected >= e.life/3 && expected/3 <= e.life
+	pastStartup := e.runDuration > 0 && !e.mayHaveBeenStarting()
+	similar := expected >= e.runDuration/3 && expected/3 <= e.runDuration
 	growing := e.sampled && e.trend.Growing()
 	return growing && pastStartup && similar
 }
@@ -29,50 +29,51 @@ func (e exhaustedLimit) growsAsBefore() bool {
 func (e exhaustedLimit) growsSinceStart() bool {
 	ready := e.Container.Running() && e.Container.Status.Ready
 	steady := e.sampled && e.trend.Steady()
-	return ready && steady && e.trend.Age >= startup
+	return ready && steady && e.trend.Age >= startupPeriod
 }
 
-func rate(t memcg.Trend) string {
+func formatGrowthRate(t memcg.Trend) string {
 	return memsize.FormatSize(uint64(t.BytesPerSecond()*60)) + " a minute"
 }
 
-// unboundedGrowth needs two measurements that agree: the slope between the samples, and either the length of the killed run or
-// the growth since the start. A cache that fills shows the same, until a higher limit lets it level off.
-func unboundedGrowth(exhausted exhaustedLimit) (cause, bool) {
-	if grows := exhausted.growsAsBefore() || exhausted.growsSinceStart(); exhausted.finishes() || !grows {
+// unboundedGrowthCause finds usage that grows without a bound. Two measurements must agree: the slope between the samples, and either the
+// duration of the killed run or the growth since the start. A cache that fills looks the same, until a higher limit lets it level off.
+func unboundedGrowthCause(exhausted exhaustedLimit) (cause, bool) {
+	if grows := exhausted.growsLikeKilledRun() || exhausted.growsSinceStart(); exhausted.runsToCompletion() || !grows {
 		return cause{}, false
 	}
 	t := exhausted.trend
 	tool := cmp.Or(exhausted.Runtime.Profiler, "a heap profiler")
-	either := exhausted.leakOrCache()
+	either := exhausted.describeGrowthCause()
 	why := cause{reason: reasonUnboundedGrowth, shortFix: "find the memory leak", confidence: report.Likely, because: t.Because,
-		text: fmt.Sprintf("%s: usage grows %s, from %s now to the limit in about %s", either, rate(t), memsize.FormatSize(t.Now), check.Duration(t.TimeToLimit(exhausted.limit))),
+		text: fmt.Sprintf("%s: usage grows %s, from %s now to the limit in about %s", either, formatGrowthRate(t), memsize.FormatSize(t.Now), check.Duration(t.TimeToLimit(exhausted.limit))),
 		arithmetic: fmt.Sprintf("(%d − %d) / %.1f s = %.0f bytes/s; (%d − %d) / %.0f = %.0f s",
 			t.Now, t.Before, t.Over.Seconds(), t.BytesPerSecond(), exhausted.limit, t.Now, t.BytesPerSecond(), t.TimeToLimit(exhausted.limit).Seconds()),
-		remedies: []check.Remedy{findGrowth(tool)},
+		fixes: []check.Remedy{profileMemoryFix(tool)},
 	}
 	if !exhausted.killed {
-		why.text = fmt.Sprintf("%s: usage has grown %s since the start %s ago", either, rate(t), check.Duration(t.Age))
+		why.text = fmt.Sprintf("%s: usage has grown %s since the start %s ago", either, formatGrowthRate(t), check.Duration(t.Age))
 	}
 	if exhausted.killed || float64(t.Now) >= nearLimit*float64(exhausted.limit) { // with room left, the present limit is the test
-		why.remedies = append(exhausted.experiment("it was a cache", "find it with "+tool), why.remedies...)
+		why.fixes = append(exhausted.trialRaiseFixes("it was a cache", "find it with "+tool), why.fixes...)
 		why.shortFix = "raise the limit as a test"
-		if _, sized := exhausted.sizing(); sized {
-			why.remedies = append(why.remedies, exhausted.settingInstead()...)
+		if _, sized := exhausted.memorySetting(); sized {
+			why.fixes = append(why.fixes, exhausted.settingAlternatives()...)
 		}
 	}
 	return why, true
 }
 
-// leakOrCache names what steady growth can be.
-func (e exhaustedLimit) leakOrCache() string {
-	if s, sized := e.sizing(); sized && s.Fills {
+// describeGrowthCause names the possible causes of steady growth.
+func (e exhaustedLimit) describeGrowthCause() string {
+	if s, sized := e.memorySetting(); sized && s.Fills {
 		return fmt.Sprintf("Most likely %s is still filling its %s", s.Program, s.Label())
 	}
 	return "A leak, or a cache that is still filling"
 }
 
-func findGrowth(tool string) check.Remedy {
+// profileMemoryFix tells the user to find what grows with a profiling tool.
+func profileMemoryFix(tool string) check.Remedy {
 	return check.Remedy{
 		Action:  report.ActionNext,
 		Summary: fmt.Sprintf("Find what grows, with %s. If usage does not level off, a higher limit only delays the kill.", tool),
@@ -80,9 +81,9 @@ func findGrowth(tool string) check.Remedy {
 	}
 }
 
-// bounded reports whether the program has a ceiling of its own, which it approaches by design. fits is set if that is known to be
+// hasMemoryCeiling reports whether the program has a ceiling of its own, which it approaches by design. fits is set if that is known to be
 // below the limit.
-func bounded(p *profile.Profile, limit uint64) (has, fits bool) {
+func hasMemoryCeiling(p *profile.Profile, limit uint64) (has, fits bool) {
 	if cache, presence := p.Flag(program.CacheMax); presence == profile.Set && cache.Bytes > 0 {
 		return true, cache.Bytes < limit
 	}
@@ -93,8 +94,8 @@ func bounded(p *profile.Profile, limit uint64) (has, fits bool) {
 	return p.Runtime.Bounded || (known && s.Fills), false
 }
 
-// growing reports a container that has not reached its limit, but will if it keeps growing as it has since its start.
-func growing(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
+// growthFinding reports a container that has not reached its limit, but will if it keeps growing as it has since its start.
+func growthFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	const (
 		warmUp = 3 * time.Minute
 		soon   = 15 * time.Minute
@@ -107,31 +108,31 @@ func growing(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	if t, ok := memcg.TrendOf(pod, container); !ok || !t.Steady() || t.TimeToLimit(group.Limit.Bytes) > ever {
 		return check.Finding{}, false
 	}
-	exhausted := fullNow(pod, group.Container, group.Limit.Bytes)
-	ceiling, fits := bounded(exhausted.Profile, exhausted.limit)
-	if _, grows := unboundedGrowth(exhausted); !grows || fits {
+	exhausted := exhaustedLimitNow(pod, group.Container, group.Limit.Bytes)
+	ceiling, fits := hasMemoryCeiling(exhausted.Profile, exhausted.limit)
+	if _, grows := unboundedGrowthCause(exhausted); !grows || fits {
 		return check.Finding{}, false
 	}
 	t := exhausted.trend
 	left := exhausted.trend.TimeToLimit(exhausted.limit)
 	f := check.NewFinding(report.MemoryNearLimit, report.Likely, pod.Subject(container.Name), fmt.Sprintf(
 		"Container %s uses %s of its limit of %s and grows %s, as it has on average since it started %s ago. At that rate it is OOM-killed in %s.",
-		container.Name, check.BytesWithExact(t.Now), check.BytesWithExact(exhausted.limit), rate(t), check.Duration(t.Age), check.Duration(left)),
+		container.Name, check.BytesWithExact(t.Now), check.BytesWithExact(exhausted.limit), formatGrowthRate(t), check.Duration(t.Age), check.Duration(left)),
 		pod.FileEvidence(group.Group.File("memory.max"), "", group.Limit.String(), group.Who))
 	f.Headline = fmt.Sprintf("memory grows steadily; at this rate, an OOM kill in %s", check.Duration(left))
 	share := min(float64(t.Now)/float64(exhausted.limit), 1)
 	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: memsize.FormatPartOf(t.Now, exhausted.limit) + " now (unreclaimable)"}}
 	// a short run says little about a much longer time
-	why := exhausted.cause()
+	why := exhausted.diagnose()
 	early := t.Age < warmUp && left/2 > t.Age
 	if early && why.reason == reasonUnboundedGrowth {
-		why.text = fmt.Sprintf("Usage has grown %s since the start %s ago: too early to tell a leak from warm-up", rate(t), check.Duration(t.Age))
+		why.text = fmt.Sprintf("Usage has grown %s since the start %s ago: too early to tell a leak from warm-up", formatGrowthRate(t), check.Duration(t.Age))
 		why.shortFix = "check again later"
-		why.remedies = []check.Remedy{{Summary: "Watch whether the usage levels off.", Steps: watch.Command(watch.PodRef(pod), 0)}}
+		why.fixes = []check.Remedy{{Summary: "Watch whether the usage levels off.", Steps: watch.Command(watch.PodRef(pod), 0)}}
 	}
 	why.because = append(why.because, t.Because...)
 	f.Harm = share
-	why.describe(&f)
+	why.addTo(&f)
 	if ceiling || early || left > soon { // it may level off
 		f.Severity = report.Info
 		f.Cap(report.Possible)
@@ -139,8 +140,8 @@ func growing(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	return f, true
 }
 
-// flat reports whether a container that nearly fills its limit stays there: it does not grow, and has never used much more.
-func flat(pod *facts.Pod, name string, limit uint64) bool {
+// isUsageFlat reports whether a container that nearly fills its limit stays there: it does not grow, and has never used much more.
+func isUsageFlat(pod *facts.Pod, name string, limit uint64) bool {
 	const (
 		settled = 30 * time.Second
 		lasts   = time.Hour
@@ -158,7 +159,7 @@ func flat(pod *facts.Pod, name string, limit uint64) bool {
 		return false
 	}
 	peak, measured := memcg.PeakOf(pod, g)
-	ceiling, _ := bounded(p, limit)
+	ceiling, _ := hasMemoryCeiling(p, limit)
 	levelsOff := t.TimeToLimit(limit) >= lasts || (ceiling && t.GrowthBytes() <= limit/500)
 	return measured && inuse.IsFlatBelowLimit(peak.Bytes, t.Now, limit) && levelsOff
 }

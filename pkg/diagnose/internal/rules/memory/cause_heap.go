@@ -15,8 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// heapFills reports whether a heap can be what filled the limit: the usage is anonymous memory, and not that of another program.
-func (e exhaustedLimit) heapFills() bool {
+// heapMayFillLimit reports whether a heap can be what filled the limit: the usage is anonymous memory, and not that of another program.
+func (e exhaustedLimit) heapMayFillLimit() bool {
 	if !e.SizedByHeap() || e.fill.anon < e.fill.total/2 {
 		return false
 	}
@@ -29,9 +29,9 @@ func (e exhaustedLimit) heapFills() bool {
 	return renamed || e.Runtime.Name == program.Go || e.Basis == profile.ByProcess
 }
 
-// heapTooLarge: the heap ceiling leaves too little for what the runtime keeps outside the heap. A runtime collects garbage by its
-// ceiling, so it fills the limit even if little is live.
-func heapTooLarge(exhausted exhaustedLimit) (cause, bool) {
+// oversizedHeapCause finds a maximum heap size that leaves too little for off-heap memory. A runtime lets garbage grow up to that maximum,
+// so it fills the limit even if little is live.
+func oversizedHeapCause(exhausted exhaustedLimit) (cause, bool) {
 	runtime := exhausted.Runtime.Name
 	heap, known := exhausted.Heap(exhausted.limit)
 	fits := exhausted.MaxHeapForLimit(exhausted.limit)
@@ -39,11 +39,11 @@ func heapTooLarge(exhausted exhaustedLimit) (cause, bool) {
 	killedJVM := runtime == program.JVM && exhausted.Basis > profile.ByImage && exhausted.killed
 	unseen := killedJVM && heap.Flag == nil && !exhausted.CommandLineKnown()
 	oversized := known && heap.Flag != nil && heap.Bytes > fits+fits/10
-	if !exhausted.heapFills() || (!unseen && !oversized) {
+	if !exhausted.heapMayFillLimit() || (!unseen && !oversized) {
 		return cause{}, false
 	}
 	if unseen {
-		return exhausted.unseenHeap(), true
+		return exhausted.unreadJVMHeapCause(), true
 	}
 	why := cause{reason: reasonHeapExceedsLimit, shortFix: "fit the heap to the limit", because: append(slices.Clip(exhausted.Because), heap.Flag.Evidence)}
 	switch source := setting.DescribeFlag(*heap.Flag); {
@@ -62,48 +62,48 @@ func heapTooLarge(exhausted exhaustedLimit) (cause, bool) {
 	fits = exhausted.MaxHeapForLimit(present)
 	edited, _ := exhausted.Present().ConfiguredHeap(present)
 	alreadyCapped := edited.Bytes < heap.Bytes && edited.Bytes <= fits+fits/10
-	choice := memsize.Choice{Leads: fits > 0 && (alreadyCapped || exhausted.capLeads(heap.Bytes, fits))}
+	choice := memsize.Choice{Leads: fits > 0 && (alreadyCapped || exhausted.prefersHeapCap(heap.Bytes, fits))}
 	if !heap.FollowsLimit() {
 		size := max(heap.Bytes, edited.Bytes)
-		choice.Need = exhausted.needOfHeap(size)
+		choice.Need = exhausted.needForHeap(size)
 		choice.If = "If the app needs all " + memsize.FormatSize(size)
 		return exhausted.withHeapFix(why, heap, choice), true
 	}
 	raised := memsize.LimitForHeap(exhausted.Profile, heap.Bytes&^(memsize.Mi-1))
 	node := memsize.Allocatable(exhausted.Pod)
-	kept, hasValue := exhausted.keepHeap(heap, raised)
+	kept, hasValue := exhausted.raiseLimitKeepingHeap(heap, raised)
 	if helps := raised > present && (node == 0 || raised <= node); choice.Leads || !helps || !hasValue {
 		return exhausted.withHeapFix(why, heap, choice), true
 	}
 	why.arithmetic = exhausted.limitArithmetic(heap.Bytes, raised)
-	why.remedies = []check.Remedy{kept}
+	why.fixes = []check.Remedy{kept}
 	if fits > 0 {
-		why.remedies = append(why.remedies, memsize.SetHeap(exhausted.Profile, heap, fits).AsAlternative(memsize.StayAtText(present)))
-		exhausted.warnOfCap(&why.remedies[1], fits)
+		why.fixes = append(why.fixes, memsize.SetHeap(exhausted.Profile, heap, fits).AsAlternative(memsize.StayAtText(present)))
+		exhausted.addHeapCapWarning(&why.fixes[1], fits)
 	}
 	return why, true
 }
 
-// unseenHeap is the cause for a JVM whose command line was not read, and whose pod spec sets no heap.
-func (e exhaustedLimit) unseenHeap() cause {
-	why := cause{reason: reasonHeapExceedsLimit, shortFix: "fit the heap to the limit", because: e.Because, confidence: report.Likely, flagUnseen: true,
+// unreadJVMHeapCause is the cause for a JVM whose command line was not read, and whose pod spec sets no heap.
+func (e exhaustedLimit) unreadJVMHeapCause() cause {
+	why := cause{reason: reasonHeapExceedsLimit, shortFix: "fit the heap to the limit", because: e.Because, confidence: report.Likely, assumesFlagUnset: true,
 		text: "Most likely -Xmx or MaxRAMPercentage lets the JVM outgrow the limit; its command line was not read"}
 	fits := e.MaxHeapForLimit(memsize.CurrentLimit(e.Profile, e.limit))
-	choice := memsize.Choice{Leads: e.capLeads(0, fits), Need: &memsize.Need{}, If: "If the app needs a larger heap"}
+	choice := memsize.Choice{Leads: e.prefersHeapCap(0, fits), Need: &memsize.Need{}, If: "If the app needs a larger heap"}
 	s, _ := e.MemorySizing()
 	switch size := s.FixedSize(); {
 	case size > fits && s.Flag == nil:
-		choice.Need = e.needOfHeap(size)
+		choice.Need = e.needForHeap(size)
 		why.text = fmt.Sprintf("%s, which is too large for the limit; its command line was not read", s.OriginText())
 	case s.DefaultsToNodeSize():
 		choice.Need = nil
 		why.text = s.OriginText() + "; its command line was not read"
 	default:
-		why.runDecides = true // a size needs a higher limit, and a percentage has to be lowered too
+		why.fixNeedsRecording = true // a size needs a higher limit, and a percentage has to be lowered too
 	}
 	why = e.withHeapFix(why, profile.Heap{}, choice)
-	if why.runDecides && !choice.Leads {
-		why.remedies[0].Warn(report.CautionPrecondition, "If the heap is a percentage of the limit, lower that percentage too.")
+	if why.fixNeedsRecording && !choice.Leads {
+		why.fixes[0].Warn(report.CautionPrecondition, "If the heap is a percentage of the limit, lower that percentage too.")
 	}
 	return why
 }
@@ -118,24 +118,24 @@ func (e exhaustedLimit) withHeapFix(why cause, heap profile.Heap, choice memsize
 		fits = e.MaxHeapForLimit(limit)
 		if choice.Need != nil || fits == 0 {
 			why.shortFix = "raise the memory limit"
-			why.remedies = e.raise(*cmp.Or(choice.Need, &memsize.Need{}))
+			why.fixes = e.raiseLimitFixes(*cmp.Or(choice.Need, &memsize.Need{}))
 			return why
 		}
 		goal := "Raise limits.memory, and cap the heap to fit it."
-		why.remedies = []check.Remedy{memsize.SettingFix(e.Profile, memsize.SetHeap(e.Profile, heap, fits), goal, limit)}
+		why.fixes = []check.Remedy{memsize.SettingFix(e.Profile, memsize.SetHeap(e.Profile, heap, fits), goal, limit)}
 	} else {
 		choice.Edit = memsize.SetHeap(e.Profile, heap, fits)
-		why.remedies = choice.Fixes(e.Profile)
+		why.fixes = choice.Fixes(e.Profile)
 	}
 	why.arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", memsize.FormatSize(limit), memsize.FormatSize(limit-fits), e.Runtime.OffHeap, memsize.FormatSize(fits))
-	capAt := len(why.remedies) - 1
+	capAt := len(why.fixes) - 1
 	if choice.Leads && choice.Edit.Reliable() {
 		capAt = 0
 	}
 	if capAt > 0 && heap.Bytes > 0 && choice.Need.Limit > heap.Bytes {
 		why.arithmetic = e.limitArithmetic(heap.Bytes, choice.Need.Limit) + "; " + why.arithmetic
 	}
-	e.warnOfCap(&why.remedies[capAt], fits)
+	e.addHeapCapWarning(&why.fixes[capAt], fits)
 	return why
 }
 
@@ -143,9 +143,9 @@ func (e exhaustedLimit) limitArithmetic(heap, limit uint64) string {
 	return fmt.Sprintf("heap %s + %s for %s = limit %s", memsize.FormatSize(heap), memsize.FormatSize(limit-heap), e.Runtime.OffHeap, memsize.FormatSize(limit))
 }
 
-// needOfHeap is the limit that holds a heap of a fixed size. A ceiling far above the limit was not chosen for this container, and shows
-// no need, unless the JVM touches its whole heap at the start.
-func (e exhaustedLimit) needOfHeap(heap uint64) *memsize.Need {
+// needForHeap returns the limit that a heap of a fixed size requires. A maximum far above the limit was not chosen for this container and
+// shows no need, unless the JVM touches its whole heap at startup.
+func (e exhaustedLimit) needForHeap(heap uint64) *memsize.Need {
 	initial, _ := e.Flag(program.HeapInitial)
 	_, preTouch := e.Flag(program.PreTouch)
 	touchedAtStart := preTouch == profile.Set && memsize.LimitForHeap(e.Profile, initial.Bytes) > memsize.NextLimitOnNode(e.Pod, e.limit)
@@ -155,11 +155,11 @@ func (e exhaustedLimit) needOfHeap(heap uint64) *memsize.Need {
 	return &memsize.Need{Limit: memsize.LimitForHeap(e.Profile, heap), Why: "it has to hold the heap and off-heap memory."}
 }
 
-// offHeap: the heap ceiling fits, so the rest of the runtime needs more than it was left.
-func offHeap(exhausted exhaustedLimit) (cause, bool) {
+// offHeapCause finds a runtime whose maximum heap fits in the limit, so that its off-heap memory must have exceeded the rest.
+func offHeapCause(exhausted exhaustedLimit) (cause, bool) {
 	heap, known := exhausted.Heap(exhausted.limit)
 	setBelowLimit := known && heap.Flag != nil && heap.Bytes < exhausted.limit
-	if !exhausted.killed || !setBelowLimit || !exhausted.heapFills() {
+	if !exhausted.killed || !setBelowLimit || !exhausted.heapMayFillLimit() {
 		return cause{}, false
 	}
 	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", confidence: report.Likely, because: append(slices.Clip(exhausted.Because), heap.Flag.Evidence)}
@@ -169,82 +169,83 @@ func offHeap(exhausted exhaustedLimit) (cause, bool) {
 		why.reason = reasonLiveHeap
 		why.text = fmt.Sprintf("Usage exceeded %s, so it is live data, not garbage", by)
 		goal := "Raise limits.memory, and GOMEMLIMIT with it."
-		why.remedies = []check.Remedy{memsize.SettingFix(exhausted.Profile, memsize.SetHeap(exhausted.Profile, heap, memsize.HeapFor(program.Go, raised)).AsIncrease(), goal, raised)}
-		why.remedies[0].Guessed = true
+		why.fixes = []check.Remedy{memsize.SettingFix(exhausted.Profile, memsize.SetHeap(exhausted.Profile, heap, memsize.HeapFor(program.Go, raised)).AsIncrease(), goal, raised)}
+		why.fixes[0].Guessed = true
 		return why, true
 	}
 	rest := exhausted.limit - heap.Bytes
 	raised := min(memsize.RoundUp(heap.Bytes+memsize.NextLimit(rest)), memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit))
 	why.text = fmt.Sprintf("The heap is at most %s (%s), so %s need more than %s", memsize.FormatSize(heap.Bytes), by, exhausted.Runtime.OffHeap, memsize.FormatSize(rest))
 	why.arithmetic = fmt.Sprintf("heap %s + off-heap %s, up from %s = limit %s", memsize.FormatSize(heap.Bytes), memsize.FormatSize(raised-heap.Bytes), memsize.FormatSize(rest), memsize.FormatSize(raised))
-	why.remedies = exhausted.raise(memsize.Need{Limit: raised, Why: "leave the heap as it is."})
+	why.fixes = exhausted.raiseLimitFixes(memsize.Need{Limit: raised, Why: "leave the heap as it is."})
 	// A percentage or a computed size would grow with the limit, and an unread command line may set a larger heap than the pod spec.
 	mayBeOverridden := !exhausted.CommandLineKnown() && heap.Flag.Source == profile.Env
 	if exhausted.Runtime.Name == program.JVM && (heap.FollowsLimit() || mayBeOverridden) {
-		why.remedies[0], _ = exhausted.keepHeap(heap, raised)
+		why.fixes[0], _ = exhausted.raiseLimitKeepingHeap(heap, raised)
 	}
-	why.remedies[0].Guessed = true
+	why.fixes[0].Guessed = true
 	return why, true
 }
 
-// heapNotSeen: the command line has no heap flag, but the environment may. Only the limit is safe to change, as an override of an
-// assumed size could shrink the real heap.
-func heapNotSeen(exhausted exhaustedLimit) (cause, bool) {
+// defaultHeapCause applies if the command line has no heap flag, although the environment may have one. Only the limit is safe to change,
+// because overriding an assumed size could shrink the real heap.
+func defaultHeapCause(exhausted exhaustedLimit) (cause, bool) {
 	byDefault, hasDefault := exhausted.ConfiguredHeap(exhausted.limit)
 	noHeapFlag := hasDefault && byDefault.Flag == nil && exhausted.CommandLineKnown()
-	if !exhausted.killed || !noHeapFlag || !exhausted.heapFills() {
+	if !exhausted.killed || !noHeapFlag || !exhausted.heapMayFillLimit() {
 		return cause{}, false
 	}
-	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", confidence: report.Likely, because: exhausted.Because, flagUnseen: true,
+	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", confidence: report.Likely, because: exhausted.Because, assumesFlagUnset: true,
 		text: fmt.Sprintf("No heap option was seen. If the default heap of %s applies, off-heap memory filled the rest", memsize.FormatSize(byDefault.Bytes))}
 	if _, plausible := exhausted.Heap(exhausted.limit); !plausible {
 		why.reason = ""
 		why.confidence = report.Possible
-		why.text = fmt.Sprintf("The heap's ceiling is unknown: %s held %s, so an option that was not seen may set it", exhausted.name(), memsize.FormatSize(exhausted.MaxResident()))
+		why.text = fmt.Sprintf("The heap's ceiling is unknown: %s held %s, so an option that was not seen may set it", exhausted.programName(), memsize.FormatSize(exhausted.MaxResident()))
 	}
 	var need memsize.Need
 	if s, _ := exhausted.MemorySizing(); memsize.DefaultHeapGrows(exhausted.Profile, exhausted.limit, memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit)) {
 		need.Why = fmt.Sprintf("the heap grows with it, unless %s is set.", s.Label())
 	}
-	why.remedies = append(exhausted.raise(need), memsize.PrintHeapEnvFix(exhausted.Profile))
+	why.fixes = append(exhausted.raiseLimitFixes(need), memsize.PrintHeapEnvFix(exhausted.Profile))
 	return why, true
 }
 
-// ownSoftLimit: a Go program that derives GOMEMLIMIT from the limit has collected its garbage before it is killed.
-func ownSoftLimit(exhausted exhaustedLimit) (cause, bool) {
+// autoGoMemLimitCause finds a Go program that derives GOMEMLIMIT from the limit. It has collected its garbage before it is killed, so its
+// usage is live data.
+func autoGoMemLimitCause(exhausted exhaustedLimit) (cause, bool) {
 	app := exhausted.AppOrRuntime()
 	_, limited := exhausted.Heap(exhausted.limit)
 	derivesLimit := exhausted.Runtime.Name == program.Go && app.SizesItself && !limited
-	if !exhausted.killed || !derivesLimit || !exhausted.heapFills() {
+	if !exhausted.killed || !derivesLimit || !exhausted.heapMayFillLimit() {
 		return cause{}, false
 	}
-	return cause{reason: reasonLiveHeap, shortFix: "raise the memory limit", confidence: report.Likely, because: exhausted.Because, remedies: unknownDemand(exhausted).remedies,
+	return cause{reason: reasonLiveHeap, shortFix: "raise the memory limit", confidence: report.Likely, because: exhausted.Because, fixes: unknownDemandCause(exhausted).fixes,
 		text: fmt.Sprintf("%s sets GOMEMLIMIT from the limit, so the usage is most likely live data", app.Name)}, true
 }
 
-// goLimit is the GOMEMLIMIT for a Go program that has none.
-func (e exhaustedLimit) goLimit() (string, bool) {
+// suggestedGoMemLimit is the GOMEMLIMIT for a Go program that has none.
+func (e exhaustedLimit) suggestedGoMemLimit() (string, bool) {
 	heap := memsize.HeapFor(program.Go, e.limit)
 	_, limited := e.Heap(e.limit)
 	derived := slices.ContainsFunc(e.Container.Env, func(envVar corev1.EnvVar) bool { return envVar.Name == "GOMEMLIMIT" && envVar.ValueFrom != nil })
 	if hasLimit := limited || derived || e.AppOrRuntime().SizesItself; e.Runtime.Name != program.Go || hasLimit {
 		return "", false
 	}
-	if heap == 0 || e.podLevel || !e.heapFills() {
+	if heap == 0 || e.podLevel || !e.heapMayFillLimit() {
 		return "", false
 	}
 	s, _ := e.Runtime.Setting(program.HeapMax)
 	return s.Format(s.Value(heap)), true
 }
 
-// goIgnoresLimit: Go lets its heap grow to twice the live data, whatever the limit. At startup the live data may not fit at all,
-// and GOMEMLIMIT would only make the collector spin, unless GOGC explains the garbage.
-func goIgnoresLimit(exhausted exhaustedLimit) (cause, bool) {
+// missingGoMemLimitCause finds a Go program without GOMEMLIMIT, whose heap grows to twice the live data regardless of the limit. At startup
+// the live data may not fit at all, and GOMEMLIMIT would only make the collector spin, unless GOGC explains the garbage.
+func missingGoMemLimitCause(exhausted exhaustedLimit) (cause, bool) {
 	gc, presence := exhausted.Flag(program.GCPercent)
 	tuned := presence == profile.Set
 	lazy := exhausted.collectsLazily()
-	mayBeStarting := exhausted.killed && (exhausted.life == 0 || exhausted.shortRun())
-	if _, ok := exhausted.goLimit(); !ok || (mayBeStarting && !lazy) {
+	mayBeStarting := exhausted.killed && (exhausted.runDuration == 0 || exhausted.mayHaveBeenStarting())
+	if _, ok := exhausted.suggestedGoMemLimit(); !ok || (mayBeStarting && !lazy) {
 		return cause{}, false
 	}
 	if row, _ := exhausted.TableEntry(); row.GrowsWith != "" && !lazy && len(exhausted.Processes) == 0 {
@@ -259,16 +260,16 @@ func goIgnoresLimit(exhausted exhaustedLimit) (cause, bool) {
 		why.text = fmt.Sprintf("%s delays garbage collection, and without GOMEMLIMIT Go ignores the limit", gc)
 	}
 	// A leak or growing live data look the same, unless the usage was measured or the program ran for long.
-	supported := !exhausted.killed || exhausted.sampled || exhausted.shape.Kind != "" || exhausted.liveDataFit(heap) || exhausted.servedLong()
+	supported := !exhausted.killed || exhausted.sampled || exhausted.usageShape.Kind != "" || exhausted.liveDataFit(heap) || exhausted.ranLongWithinLimit()
 	if !supported {
 		why.confidence = report.Possible
-		why.runDecides = true
+		why.fixNeedsRecording = true
 	}
 	choice := memsize.Choice{Edit: memsize.SetHeap(exhausted.Profile, profile.Heap{}, heap), Leads: supported, Need: &memsize.Need{},
 		Goal: "Set GOMEMLIMIT, so that Go collects garbage before it reaches the limit.", If: "If the live heap is above " + memsize.FormatSize(heap)}
 	if tuned && gc.Number == 0 { // without collections, garbage fills any limit
 		choice.Need = nil
 	}
-	why.remedies = choice.Fixes(exhausted.Profile)
+	why.fixes = choice.Fixes(exhausted.Profile)
 	return why, true
 }

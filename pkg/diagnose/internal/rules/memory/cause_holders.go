@@ -12,18 +12,18 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
-// holder is the processes of one program, largest first.
-type holder struct {
+// processGroup is the processes of one program, largest first.
+type processGroup struct {
 	processes []profile.Process
 	// bytes is an upper bound, because forked processes share pages.
 	bytes uint64
 }
 
-func (h holder) name() string { return quoteName(h.processes[0].Name) }
+func (g processGroup) name() string { return quoteName(g.processes[0].Name) }
 
-// holders groups the processes by name, largest group first. Workers that only differ in a number are one group.
-func (e exhaustedLimit) holders() []holder {
-	var out []holder
+// processGroups groups the processes by name, largest group first. Workers that only differ in a number are one group.
+func (e exhaustedLimit) processGroups() []processGroup {
+	var out []processGroup
 	index := map[string]int{}
 	for _, p := range e.processes {
 		key := strings.TrimRight(p.Name, "0123456789")
@@ -34,55 +34,55 @@ func (e exhaustedLimit) holders() []holder {
 		if !seen {
 			i = len(out)
 			index[key] = len(out)
-			out = append(out, holder{bytes: p.Shmem})
+			out = append(out, processGroup{bytes: p.Shmem})
 		}
-		out[i] = holder{append(out[i].processes, p), saturated(out[i].bytes, p.PrivateMemory())}
+		out[i] = processGroup{append(out[i].processes, p), saturated(out[i].bytes, p.PrivateMemory())}
 	}
-	slices.SortStableFunc(out, func(left, right holder) int { return cmp.Compare(right.bytes, left.bytes) })
+	slices.SortStableFunc(out, func(left, right processGroup) int { return cmp.Compare(right.bytes, left.bytes) })
 	return out
 }
 
-// family are the processes of the largest group.
-func (e exhaustedLimit) family() []profile.Process {
-	if all := e.holders(); len(all) > 0 {
+// largestGroupProcesses returns the processes of the largest group.
+func (e exhaustedLimit) largestGroupProcesses() []profile.Process {
+	if all := e.processGroups(); len(all) > 0 {
 		return all[0].processes
 	}
 	return nil
 }
 
-// holder is the program that holds most of the memory, if one does.
-func (e exhaustedLimit) holder() (holder, bool) {
-	all := e.holders()
+// dominantGroup returns the processes of the program that uses most of the memory, if one does.
+func (e exhaustedLimit) dominantGroup() (processGroup, bool) {
+	all := e.processGroups()
 	if len(all) == 0 {
-		return holder{}, false
+		return processGroup{}, false
 	}
 	var rest uint64
-	for _, h := range all[1:] {
-		rest = saturated(rest, h.bytes)
+	for _, group := range all[1:] {
+		rest = saturated(rest, group.bytes)
 	}
 	return all[0], all[0].bytes > rest && (all[0].bytes >= e.limit/2 || len(all[0].processes) > 2)
 }
 
-// name is what to call the program.
-func (e exhaustedLimit) name() string {
-	if h, ok := e.holder(); ok {
-		return h.name()
+// programName returns the name of the program that uses most of the memory, or "The program".
+func (e exhaustedLimit) programName() string {
+	if group, ok := e.dominantGroup(); ok {
+		return group.name()
 	}
 	return "The program"
 }
 
-// severalHolders lists the largest programs where a second one holds a quarter of the limit, or none holds most of it.
-func (e exhaustedLimit) severalHolders() (string, bool) {
+// describeLargestPrograms lists the largest programs if a second one uses a quarter of the limit, or if none uses most of it.
+func (e exhaustedLimit) describeLargestPrograms() (string, bool) {
 	const maxShown = 3
-	all := slices.DeleteFunc(e.holders(), func(h holder) bool { return h.bytes < e.limit/10 })
-	if _, dominant := e.holder(); len(all) < 2 || (dominant && all[1].bytes < e.limit/4) {
+	all := slices.DeleteFunc(e.processGroups(), func(group processGroup) bool { return group.bytes < e.limit/10 })
+	if _, dominant := e.dominantGroup(); len(all) < 2 || (dominant && all[1].bytes < e.limit/4) {
 		return "", false
 	}
 	var parts []string
-	for _, h := range all[:min(len(all), maxShown)] {
-		part := fmt.Sprintf("%s (%s)", h.name(), memsize.FormatSize(h.bytes))
-		if n := len(h.processes); n > 1 {
-			part = fmt.Sprintf("%d × %s (up to %s)", n, h.name(), memsize.FormatSize(h.bytes))
+	for _, group := range all[:min(len(all), maxShown)] {
+		part := fmt.Sprintf("%s (%s)", group.name(), memsize.FormatSize(group.bytes))
+		if n := len(group.processes); n > 1 {
+			part = fmt.Sprintf("%d × %s (up to %s)", n, group.name(), memsize.FormatSize(group.bytes))
 		}
 		parts = append(parts, part)
 	}

@@ -18,8 +18,9 @@ func (e exhaustedLimit) loggedSize(reason program.Reason, number string) (progra
 	return m, uint64(min(m.Numbers[number], maxMiB) * memsize.Mi)
 }
 
-// savedDataSet: Redis logs the size of a saved data set before it loads it, and maxmemory does not apply while it does.
-func savedDataSet(exhausted exhaustedLimit) (cause, bool) {
+// redisDataSetCause finds a saved Redis data set that does not fit. Redis logs its size before loading it, and maxmemory does not apply
+// while it loads.
+func redisDataSetCause(exhausted exhaustedLimit) (cause, bool) {
 	m, size := exhausted.loggedSize(program.RedisDatasetLoaded, "usedMiB")
 	if size <= exhausted.limit/10*9 {
 		return cause{}, false
@@ -29,23 +30,23 @@ func savedDataSet(exhausted exhaustedLimit) (cause, bool) {
 		text:       fmt.Sprintf("Redis loads a saved data set of %s, whatever its maxmemory is", memsize.FormatSize(size)),
 		because:    []report.Evidence{exhausted.LastLog().Evidence(m, "the memory that the data set needed when it was saved")},
 		arithmetic: fmt.Sprintf("%s + 25%% ≈ %s", memsize.FormatSize(size), memsize.FormatSize(need)),
-		remedies:   exhausted.raise(memsize.Need{Limit: need, Why: "it has to hold the data set. A snapshot under writes needs more."}),
+		fixes:      exhausted.raiseLimitFixes(memsize.Need{Limit: need, Why: "it has to hold the data set. A snapshot under writes needs more."}),
 	}, true
 }
 
-// measuredForkCopy is [forkCopy] with the size of the copies that Redis logged for an earlier snapshot.
-func measuredForkCopy(exhausted exhaustedLimit) (cause, bool) {
+// measuredForkCopyCause is [forkCopyCause] with the copy-on-write size that Redis logged for an earlier snapshot.
+func measuredForkCopyCause(exhausted exhaustedLimit) (cause, bool) {
 	m, copied := exhausted.loggedSize(program.RedisCopyOnWrite, "peakMiB")
-	why, forked := forkCopy(exhausted)
+	why, forked := forkCopyCause(exhausted)
 	if !forked || copied == 0 {
 		return cause{}, false
 	}
 	why.text += fmt.Sprintf("; an earlier snapshot copied %s", memsize.FormatSize(copied))
 	why.because = append(why.because, exhausted.LastLog().Evidence(m, "the pages that an earlier snapshot copied"))
-	if len(exhausted.processes) == 0 && copied > exhausted.limit/5*3 { // more than forkCopy assumes without the sizes of the processes
+	if len(exhausted.processes) == 0 && copied > exhausted.limit/5*3 { // more than forkCopyCause assumes without the sizes of the processes
 		need := memsize.WithHeadroom(exhausted.limit + copied)
 		why.arithmetic = fmt.Sprintf("%s + %s + 25%% ≈ %s", memsize.FormatSize(exhausted.limit), memsize.FormatSize(copied), memsize.FormatSize(need))
-		why.remedies = exhausted.raise(memsize.Need{Limit: need, Why: "it has to hold the data set and those copies."})
+		why.fixes = exhausted.raiseLimitFixes(memsize.Need{Limit: need, Why: "it has to hold the data set and those copies."})
 	}
 	return why, true
 }

@@ -13,44 +13,44 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// member is a kind of memory in memory.stat. Each has its own remedy.
-type member int
+// memoryKind is a kind of memory in memory.stat. Each has its own fix.
+type memoryKind int
 
 const (
-	unknownMember member = iota
-	anonMember
-	fileMember
-	shmemMember
-	kernelMember
+	unknownKind memoryKind = iota
+	anonKind
+	fileKind
+	shmemKind
+	kernelKind
 )
 
-// largest is the member that holds the most.
-func (f fill) largest() member {
+// largestKind returns the kind of memory with the highest usage.
+func (f fill) largestKind() memoryKind {
 	switch most := max(f.anon, f.shmem, f.file, f.kernel); most {
 	case 0:
-		return unknownMember
+		return unknownKind
 	case f.anon:
-		return anonMember
+		return anonKind
 	case f.shmem:
-		return shmemMember
+		return shmemKind
 	case f.kernel:
-		return kernelMember
+		return kernelKind
 	}
-	return fileMember
+	return fileKind
 }
 
-// mayBeAnon reports whether the program's own allocations are the largest member, or no member is known.
-func (f fill) mayBeAnon() bool { return f.largest() <= anonMember }
+// mayBeAnon reports whether anonymous memory is the largest kind, or the largest kind is unknown.
+func (f fill) mayBeAnon() bool { return f.largestKind() <= anonKind }
 
-// kernelMemory names the part of kernel memory that fills the limit.
-func kernelMemory(exhausted exhaustedLimit) (cause, bool) {
+// kernelMemoryCause names the part of kernel memory that fills the limit.
+func kernelMemoryCause(exhausted exhaustedLimit) (cause, bool) {
 	f := exhausted.fill
 	// Each worker has page tables and sockets of its own.
-	if _, crowded := workersPerCPU(exhausted); (crowded && !exhausted.podLevel) || f.largest() != kernelMember {
+	if _, crowded := workersPerCPUCause(exhausted); (crowded && !exhausted.podLevel) || f.largestKind() != kernelKind {
 		return cause{}, false
 	}
 	if strings.HasPrefix(exhausted.Pod.Versions().Kernel, "3.10.") {
-		return cause{reason: reasonKernelMemory, shortFix: "upgrade the node's kernel", confidence: report.Likely, remedies: []check.Remedy{{
+		return cause{reason: reasonKernelMemory, shortFix: "upgrade the node's kernel", confidence: report.Likely, fixes: []check.Remedy{{
 			Summary: "Upgrade the node's kernel. Linux 3.10 leaks kernel memory charged to containers and would also fill a higher limit.",
 			Effect:  "Until then, recreating the pod resets the leaked memory charge.",
 		}, check.Instead("To keep this kernel, boot it with cgroup.memory=nokmem.")}}, true
@@ -63,7 +63,7 @@ func kernelMemory(exhausted exhaustedLimit) (cause, bool) {
 	advice := ""
 	switch max(objects, sock, tables, stacks) {
 	case objects:
-		return kernelObjects(exhausted, objects)
+		return kernelObjectsCause(exhausted, objects)
 	case sock:
 		why.reason = reasonSocketBuffers
 		why.text = fmt.Sprintf("Socket buffers hold %s: data that a peer or the program has not read yet", memsize.FormatSize(sock))
@@ -77,51 +77,51 @@ func kernelMemory(exhausted exhaustedLimit) (cause, bool) {
 		why.text = fmt.Sprintf("Kernel stacks hold %s: each thread and process has one", memsize.FormatSize(stacks))
 		advice = "run fewer threads"
 	}
-	why.remedies = exhausted.raise(exhausted.more(), exhausted.toStay(advice))
+	why.fixes = exhausted.raiseLimitFixes(exhausted.estimatedNeed(), exhausted.keepLimitAlternative(advice))
 	return why, true
 }
 
-// kernelObjects are the slab caches and pipe buffers. The counters do not show whether their number is bounded.
-func kernelObjects(exhausted exhaustedLimit, bytes uint64) (cause, bool) {
+// kernelObjectsCause is the cause for slab caches and pipe buffers. The counters do not show whether their number is bounded.
+func kernelObjectsCause(exhausted exhaustedLimit, bytes uint64) (cause, bool) {
 	if exhausted.fill.kernel < exhausted.fill.limit/3 { // a report that was cut lacks the other members
 		return cause{}, false
 	}
-	why := cause{reason: reasonKernelMemory, shortFix: "find the kernel objects", remedies: []check.Remedy{{
+	why := cause{reason: reasonKernelMemory, shortFix: "find the kernel objects", fixes: []check.Remedy{{
 		Summary: "Find the kernel objects that fill the limit, and make the program create fewer files, sockets or threads. A higher limit may only delay the kill.",
 		Steps:   nodefix.Shell(exhausted.Pod.Node, change.Reads, "slabtop -o -s c"),
 	}}}
 	if exhausted.fill.stat("anon") > 0 { // cgroup v1 counts kernel memory without its parts, and may leak it
 		why.text = fmt.Sprintf("Kernel objects, such as open files, inodes and pipe buffers, hold %s", memsize.FormatSize(bytes))
-		why.remedies = append(exhausted.experiment("the number of objects is bounded", "find them with slabtop on the node"), why.remedies...)
+		why.fixes = append(exhausted.trialRaiseFixes("the number of objects is bounded", "find them with slabtop on the node"), why.fixes...)
 		why.shortFix = "raise the limit as a test"
 	}
 	return why, true
 }
 
-// sharedMemory is tmpfs that no volume explains. Pages that no process maps are files.
-func sharedMemory(exhausted exhaustedLimit) (cause, bool) {
-	if exhausted.fill.largest() != shmemMember {
+// sharedMemoryCause finds tmpfs usage that no volume explains. Pages that no process maps are files.
+func sharedMemoryCause(exhausted exhaustedLimit) (cause, bool) {
+	if exhausted.fill.largestKind() != shmemKind {
 		return cause{}, false
 	}
 	why := cause{reason: reasonSharedMemory, shortFix: "raise the memory limit", confidence: report.Likely,
 		text: fmt.Sprintf("Shared memory or files in a tmpfs such as /dev/shm hold %s, which the kernel cannot reclaim", memsize.FormatSize(exhausted.fill.shmem))}
-	instead := []check.Remedy{exhausted.toStay("delete the files or write them to disk")}
+	instead := []check.Remedy{exhausted.keepLimitAlternative("delete the files or write them to disk")}
 	if i := slices.IndexFunc(exhausted.processes, func(p profile.Process) bool { return p.Shmem > exhausted.fill.shmem/2 }); i >= 0 {
 		why.text = fmt.Sprintf("%s maps %s of shared memory, which the kernel cannot reclaim", quoteName(exhausted.processes[i].Name), memsize.FormatSize(exhausted.processes[i].Shmem))
-		instead = exhausted.settingInstead()
+		instead = exhausted.settingAlternatives()
 		if len(instead) == 0 {
-			instead = []check.Remedy{exhausted.toStay("configure a smaller shared memory segment")}
+			instead = []check.Remedy{exhausted.keepLimitAlternative("configure a smaller shared memory segment")}
 		}
 	}
-	why.remedies = exhausted.raise(exhausted.more(), instead...)
+	why.fixes = exhausted.raiseLimitFixes(exhausted.estimatedNeed(), instead...)
 	return why, true
 }
 
-// pinnedCache: page cache causes a kill only if the kernel cannot free it in time.
-func pinnedCache(exhausted exhaustedLimit) (cause, bool) {
+// pinnedPageCacheCause finds page cache that the kernel could not free in time. Other page cache causes no kill.
+func pinnedPageCacheCause(exhausted exhaustedLimit) (cause, bool) {
 	f := exhausted.fill
 	splitAtKill := f.group == nil && !f.unsplit
-	if !exhausted.killed || !splitAtKill || f.largest() != fileMember {
+	if !exhausted.killed || !splitAtKill || f.largestKind() != fileKind {
 		return cause{}, false
 	}
 	why := cause{reason: reasonPinnedPageCache, shortFix: "raise the memory limit", confidence: report.Likely}
@@ -138,9 +138,9 @@ func pinnedCache(exhausted exhaustedLimit) (cause, bool) {
 	default:
 		why.text = fmt.Sprintf("Files in use hold %s, of which %s is mapped, and reclaim did not keep up", memsize.FormatSize(f.file), memsize.FormatSize(f.stat("file_mapped")))
 	}
-	why.remedies = exhausted.raise(exhausted.more())
+	why.fixes = exhausted.raiseLimitFixes(exhausted.estimatedNeed())
 	if advice != "" {
-		why.remedies = append(why.remedies, exhausted.toStay(advice))
+		why.fixes = append(why.fixes, exhausted.keepLimitAlternative(advice))
 	}
 	return why, true
 }

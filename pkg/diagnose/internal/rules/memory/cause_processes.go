@@ -15,20 +15,21 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// forkCopy: two processes that each hold more than half of the limit must share pages, and every page that one writes is copied.
-func forkCopy(exhausted exhaustedLimit) (cause, bool) {
+// forkCopyCause finds copy-on-write after a fork. Two processes that each use more than half of the limit must share pages, and every page
+// that one of them writes is copied.
+func forkCopyCause(exhausted exhaustedLimit) (cause, bool) {
 	if exhausted.fill.anon < exhausted.fill.total/2 || exhausted.Runtime.Name == program.PostgreSQL {
 		return cause{}, false
 	}
 	why := cause{reason: reasonForkCopy, shortFix: "raise the memory limit", confidence: provenIf(exhausted.killed)}
 	var need uint64
-	if all := exhausted.family(); len(all) >= 2 && all[1].PrivateMemory() > exhausted.limit/20*11 {
+	if all := exhausted.largestGroupProcesses(); len(all) >= 2 && all[1].PrivateMemory() > exhausted.limit/20*11 {
 		size := all[0].PrivateMemory()
 		copies := uint64(len(profile.WorkerPool(all)))
 		need = min(size*copies, memsize.NextLimit(exhausted.limit))
-		why.text = fmt.Sprintf("%s forked with %s in use, and copy-on-write duplicated the pages that changed", exhausted.name(), memsize.FormatSize(size))
+		why.text = fmt.Sprintf("%s forked with %s in use, and copy-on-write duplicated the pages that changed", exhausted.programName(), memsize.FormatSize(size))
 		why.arithmetic = fmt.Sprintf("%d processes × %s + 25%% ≈ %s", copies, memsize.FormatSize(size), memsize.FormatSize(memsize.WithHeadroom(need)))
-	} else if m, saving := exhausted.saving(); saving && exhausted.killed && len(exhausted.processes) == 0 {
+	} else if m, saving := exhausted.redisSnapshotInProgress(); saving && exhausted.killed && len(exhausted.processes) == 0 {
 		need = exhausted.limit / 5 * 8
 		why.confidence = report.Likely
 		why.text = "Redis forked for a snapshot, and copy-on-write duplicated the pages that changed"
@@ -40,44 +41,45 @@ func forkCopy(exhausted exhaustedLimit) (cause, bool) {
 	if exhausted.Runtime.Name == program.Redis {
 		advice = "a snapshot or AOF rewrite can need twice the data set."
 	}
-	why.remedies = exhausted.raise(memsize.Need{Limit: memsize.WithHeadroom(need), Why: advice})
+	why.fixes = exhausted.raiseLimitFixes(memsize.Need{Limit: memsize.WithHeadroom(need), Why: advice})
 	return why, true
 }
 
-// saving finds a Redis snapshot that was in progress when the last run ended.
-func (e exhaustedLimit) saving() (program.Match, bool) {
+// redisSnapshotInProgress finds a Redis snapshot that was in progress when the last run ended.
+func (e exhaustedLimit) redisSnapshotInProgress() (program.Match, bool) {
 	log := e.LastLog()
 	started, begun := log.Find(program.RedisSaveKilled, program.RedisSaveStarted)
 	finished, done := log.Find(program.RedisSaveFinished)
 	return started, begun == profile.Set && (done == profile.Unset || finished.FromEnd > started.FromEnd)
 }
 
-// pool is a server's worker processes.
-type pool struct {
+// workerPool is a server's worker processes.
+type workerPool struct {
 	server string
-	// workers is their number. each and parent are sizes, 0 if no process was seen.
-	workers, each, parent uint64
-	flag                  profile.Flag
-	configured            bool
-	// grown is set if each is a worker's full size. Otherwise it is a lower bound.
-	grown bool
+	// workers is the number of workers. workerBytes and parentBytes are 0 if no process was seen.
+	workers, workerBytes, parentBytes uint64
+	flag                              profile.Flag
+	configured                        bool
+	// fullSizeKnown is set if workerBytes is a worker's full size. Otherwise it is a lower bound.
+	fullSizeKnown bool
 }
 
-func (e exhaustedLimit) pool() (pool, bool) {
-	pool := pool{server: cmp.Or(e.Program, e.name())}
-	if all := e.family(); len(all) >= 3 {
+// findWorkerPool returns the server's worker processes, if they can be what filled the limit.
+func (e exhaustedLimit) findWorkerPool() (workerPool, bool) {
+	pool := workerPool{server: cmp.Or(e.Program, e.programName())}
+	if all := e.largestGroupProcesses(); len(all) >= 3 {
 		pool.workers = uint64(len(all) - 1)
-		pool.each = all[0].PrivateMemory()
-		pool.parent = all[len(all)-1].PrivateMemory()
+		pool.workerBytes = all[0].PrivateMemory()
+		pool.parentBytes = all[len(all)-1].PrivateMemory()
 		// Two workers at the same size beside one that is still growing show the size at which they level off.
-		pool.grown = all[1].PrivateMemory() >= pool.each/20*19 && all[len(all)-2].PrivateMemory() < pool.each/4*3
-		if e.fill.largest() == kernelMember {
-			pool.each += e.fill.kernel / uint64(len(all))
+		pool.fullSizeKnown = all[1].PrivateMemory() >= pool.workerBytes/20*19 && all[len(all)-2].PrivateMemory() < pool.workerBytes/4*3
+		if e.fill.largestKind() == kernelKind {
+			pool.workerBytes += e.fill.kernel / uint64(len(all))
 		}
-		if uint64(len(profile.WorkerPool(all)))*pool.each < e.limit/2 || pool.each > e.limit/5*3 {
+		if uint64(len(profile.WorkerPool(all)))*pool.workerBytes < e.limit/2 || pool.workerBytes > e.limit/5*3 {
 			return pool, false // they are not what filled the limit, or only one of them did
 		}
-		pool.each -= min(e.sharedWithParent(all), pool.parent) / 2 // a worker may yet write to the other half
+		pool.workerBytes -= min(e.sharedWithParent(all), pool.parentBytes) / 2 // a worker may yet write to the other half
 	} else if len(all) > 0 && all[0].PrivateMemory() > e.limit/2 {
 		return pool, false
 	}
@@ -95,7 +97,8 @@ func (e exhaustedLimit) pool() (pool, bool) {
 	return pool, e.fill.shmem <= e.fill.total/2
 }
 
-// sharedWithParent is what a worker still shares since its fork: the processes' sizes add up to that much more than was charged.
+// sharedWithParent returns the memory that each worker still shares with its parent. The sizes of the processes exceed the cgroup's usage
+// by these shared pages.
 func (e exhaustedLimit) sharedWithParent(family []profile.Process) uint64 {
 	var sum uint64
 	for _, p := range family {
@@ -108,15 +111,15 @@ func (e exhaustedLimit) sharedWithParent(family []profile.Process) uint64 {
 }
 
 // workerSetting is what sizes a pool: the flag that was seen, or else the setting of its server.
-func (e exhaustedLimit) workerSetting(pool pool) (program.Setting, bool) {
+func (e exhaustedLimit) workerSetting(pool workerPool) (program.Setting, bool) {
 	if pool.configured {
 		return pool.flag.Setting, true
 	}
 	if s, ok := e.App.Setting(program.Workers); ok && pool.server == string(e.App.RunsOn) {
 		return s, true
 	}
-	row, _ := e.program().TableEntry()
-	s, ok := e.program().WorkerSizing()
+	row, _ := e.dominantProfile().TableEntry()
+	s, ok := e.dominantProfile().WorkerSizing()
 	appliesToServer := row.Spawns || len(s.Programs) == 0 || slices.Contains(s.Programs, pool.server)
 	if ok && !s.Guess && appliesToServer {
 		return s.Setting, true
@@ -132,23 +135,23 @@ func (e exhaustedLimit) nodeCPUs() uint64 {
 	return uint64(max(e.Pod.Node.Object.Status.Capacity.Cpu().Value(), 0))
 }
 
-// followsCPUs reports whether a number of workers is one of the usual formulas for so many CPUs.
-func followsCPUs(workers, cpus uint64) bool {
+// derivesFromCPUCount reports whether a number of workers is one of the usual formulas for so many CPUs.
+func derivesFromCPUCount(workers, cpus uint64) bool {
 	return cpus > 0 && slices.Contains([]uint64{cpus, cpus + 1, 2 * cpus, 2*cpus + 1}, workers)
 }
 
-// fitting is how many workers of the present size fit in 85% of a limit.
-func (p pool) fitting(limit uint64) uint64 {
+// workersThatFit is how many workers of the present size fit in 85% of a limit.
+func (p workerPool) workersThatFit(limit uint64) uint64 {
 	spare := limit / 100 * 85
-	return (spare - min(spare, p.parent)) / max(p.each, 1)
+	return (spare - min(spare, p.parentBytes)) / max(p.workerBytes, 1)
 }
 
-// workersPerCPU: the number of workers follows the node's CPUs, so any limit is too low on a larger node.
-func workersPerCPU(exhausted exhaustedLimit) (cause, bool) {
-	pool, ok := exhausted.pool()
+// workersPerCPUCause finds a worker count that follows the node's CPUs, so that any limit is too low on a larger node.
+func workersPerCPUCause(exhausted exhaustedLimit) (cause, bool) {
+	pool, ok := exhausted.findWorkerPool()
 	s, known := program.SettingOf(pool.server, program.Workers)
 	perCPU := program.RowOf(pool.server).Memory.Follows == program.NodeCPUs
-	switch own, sized := exhausted.program().WorkerSizing(); {
+	switch own, sized := exhausted.dominantProfile().WorkerSizing(); {
 	case sized && own.Follows == program.Limit:
 		perCPU = false
 	case sized && !own.Guess && own.DefaultsToNodeSize():
@@ -164,16 +167,16 @@ func workersPerCPU(exhausted exhaustedLimit) (cause, bool) {
 		return cause{}, false
 	}
 	cpus := exhausted.nodeCPUs()
-	want := exhausted.ownCPUs()
+	want := exhausted.containerCPUs()
 	counted := pool.workers > 0
 	const many = 8 // workers for each CPU that the container can use
 	byDefault := perCPU && pool.flag.Number == 0 && cpus >= many*want
-	plausibleUnseen := !exhausted.Container.Resources.Limits.Cpu().IsZero() && (pool.server != "nginx" || exhausted.shortRun())
+	plausibleUnseen := !exhausted.Container.Resources.Limits.Cpu().IsZero() && (pool.server != "nginx" || exhausted.mayHaveBeenStarting())
 	killedWhileStarting := byDefault && pool.workers >= many*want
 	switch {
 	case pool.workers == 0 && byDefault && plausibleUnseen:
 		pool.workers = cpus
-	case !killedWhileStarting && !followsCPUs(pool.workers, cpus):
+	case !killedWhileStarting && !derivesFromCPUCount(pool.workers, cpus):
 		return cause{}, false
 	}
 	if pool.server != "nginx" {
@@ -181,10 +184,10 @@ func workersPerCPU(exhausted exhaustedLimit) (cause, bool) {
 	}
 	why := cause{reason: reasonWorkerPerCPU, shortFix: "run fewer workers", confidence: report.Likely, because: exhausted.Because,
 		text: fmt.Sprintf("%s most likely starts one worker for each of the node's %d CPUs", pool.server, cpus)}
-	if pool.each > 0 {
-		want = min(want, pool.fitting(exhausted.limit))
-		why.text = fmt.Sprintf("%s runs %d workers of up to %s each, most likely sized by the node's %d CPUs", pool.server, pool.workers, memsize.FormatSize(pool.each), cpus)
-		why.arithmetic = fmt.Sprintf("%d × %s + parent %s ≤ 85%% of %s", want, memsize.FormatSize(pool.each), memsize.FormatSize(pool.parent), memsize.FormatSize(exhausted.limit))
+	if pool.workerBytes > 0 {
+		want = min(want, pool.workersThatFit(exhausted.limit))
+		why.text = fmt.Sprintf("%s runs %d workers of up to %s each, most likely sized by the node's %d CPUs", pool.server, pool.workers, memsize.FormatSize(pool.workerBytes), cpus)
+		why.arithmetic = fmt.Sprintf("%d × %s + parent %s ≤ 85%% of %s", want, memsize.FormatSize(pool.workerBytes), memsize.FormatSize(pool.parentBytes), memsize.FormatSize(exhausted.limit))
 	}
 	if want == 0 || want > pool.workers/2 {
 		return cause{}, false
@@ -192,28 +195,28 @@ func workersPerCPU(exhausted exhaustedLimit) (cause, bool) {
 	if pool.configured {
 		why.because = append(slices.Clip(why.because), pool.flag.Evidence)
 	}
-	p := exhausted.program()
+	p := exhausted.dominantProfile()
 	if p.Basis == profile.Unknown && pool.server == "nginx" { // by its image alone
 		p = &profile.Profile{Pod: p.Pod, Container: p.Container, Runtime: program.Lookup(program.Nginx), App: p.App}
 	}
 	s, _ = exhausted.workerSetting(pool)
 	choice := memsize.Choice{Edit: setting.Set(p, setting.Option{Setting: s, Value: fmt.Sprint(want)}), Leads: counted, Need: &memsize.Need{},
 		Goal: fmt.Sprintf("Run %s, to match the CPUs that the container can use.", check.Plural(want, "worker")), If: fmt.Sprintf("If the app needs all %d workers", pool.workers)}
-	if pool.each > 0 {
-		choice.Need = &memsize.Need{Limit: memsize.WithHeadroom(pool.workers*pool.each + pool.parent), Why: fmt.Sprintf("it has to hold %d workers.", pool.workers)}
+	if pool.workerBytes > 0 {
+		choice.Need = &memsize.Need{Limit: memsize.WithHeadroom(pool.workers*pool.workerBytes + pool.parentBytes), Why: fmt.Sprintf("it has to hold %d workers.", pool.workers)}
 	}
-	why.remedies = choice.Fixes(p)
+	why.fixes = choice.Fixes(p)
 	return why, true
 }
 
-// manyWorkers: the workers fit one by one, but not together.
-func manyWorkers(exhausted exhaustedLimit) (cause, bool) {
+// manyWorkersCause finds workers that each fit in the limit, but not together.
+func manyWorkersCause(exhausted exhaustedLimit) (cause, bool) {
 	const (
 		several = 3
 		minCPUs = 4
 	)
-	pool, ok := exhausted.pool()
-	if harmed := exhausted.killed || exhausted.stalled; !ok || !harmed || pool.workers < several {
+	pool, ok := exhausted.findWorkerPool()
+	if harmed := exhausted.killed || exhausted.thrashing; !ok || !harmed || pool.workers < several {
 		return cause{}, false
 	}
 	why := cause{reason: reasonManyWorkers, shortFix: "raise the memory limit", confidence: report.Likely, text: fmt.Sprintf("%d workers share the limit", pool.workers)}
@@ -222,31 +225,31 @@ func manyWorkers(exhausted exhaustedLimit) (cause, bool) {
 	}
 	s, known := exhausted.workerSetting(pool)
 	var need memsize.Need
-	if pool.each > 0 {
-		why.text = fmt.Sprintf("%d %s processes of up to %s each share the limit", pool.workers, exhausted.holders()[0].name(), memsize.FormatSize(pool.each))
+	if pool.workerBytes > 0 {
+		why.text = fmt.Sprintf("%d %s processes of up to %s each share the limit", pool.workers, exhausted.processGroups()[0].name(), memsize.FormatSize(pool.workerBytes))
 		// They were killed while they grew, so their sizes are a lower bound.
-		all := memsize.WithHeadroom(pool.workers*pool.each + pool.parent)
-		if measured := pool.grown && known && all > exhausted.limit; measured || all > memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit) {
+		all := memsize.WithHeadroom(pool.workers*pool.workerBytes + pool.parentBytes)
+		if measured := pool.fullSizeKnown && known && all > exhausted.limit; measured || all > memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit) {
 			need = memsize.Need{Limit: all, Why: fmt.Sprintf("it has to hold %d workers.", pool.workers)}
-			why.arithmetic = fmt.Sprintf("%d × %s + %s + 25%% ≈ %s", pool.workers, memsize.FormatSize(pool.each), memsize.FormatSize(pool.parent), memsize.FormatSize(all))
+			why.arithmetic = fmt.Sprintf("%d × %s + %s + 25%% ≈ %s", pool.workers, memsize.FormatSize(pool.workerBytes), memsize.FormatSize(pool.parentBytes), memsize.FormatSize(all))
 		}
 	}
 	want := pool.workers / 2 // to try, where no size was measured
-	if pool.each > 0 {
-		want = max(min(pool.fitting(exhausted.limit), pool.workers/3*2), 1)
+	if pool.workerBytes > 0 {
+		want = max(min(pool.workersThatFit(exhausted.limit), pool.workers/3*2), 1)
 	}
 	if !known {
 		// On a small node, many numbers match by chance.
-		if cpus := exhausted.nodeCPUs(); cpus >= minCPUs && (followsCPUs(pool.workers, cpus) || pool.workers+1 == cpus) {
+		if cpus := exhausted.nodeCPUs(); cpus >= minCPUs && (derivesFromCPUCount(pool.workers, cpus) || pool.workers+1 == cpus) {
 			why.reason = reasonWorkerPerCPU
 			why.text = fmt.Sprintf("%s, most likely sized by the node's %d CPUs", why.text, cpus)
 		}
-		why.remedies = exhausted.raise(need, exhausted.toStay("run at most "+check.Plural(want, "worker")))
+		why.fixes = exhausted.raiseLimitFixes(need, exhausted.keepLimitAlternative("run at most "+check.Plural(want, "worker")))
 		return why, true
 	}
 	// Only a worker's full size shows how many fit, and a single one would block health checks.
-	why.remedies = memsize.Choice{Edit: setting.Set(exhausted.program(), setting.Option{Setting: s, Value: fmt.Sprint(want)}), Leads: pool.grown && want >= 2, Need: &need,
-		Goal: fmt.Sprintf("Run %s, which fit in the limit. Extra work waits for a free worker.", check.Plural(want, "worker")), If: "If that is too slow"}.Fixes(exhausted.program())
+	why.fixes = memsize.Choice{Edit: setting.Set(exhausted.dominantProfile(), setting.Option{Setting: s, Value: fmt.Sprint(want)}), Leads: pool.fullSizeKnown && want >= 2, Need: &need,
+		Goal: fmt.Sprintf("Run %s, which fit in the limit. Extra work waits for a free worker.", check.Plural(want, "worker")), If: "If that is too slow"}.Fixes(exhausted.dominantProfile())
 	why.shortFix = "run fewer workers"
 	return why, true
 }

@@ -16,34 +16,35 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// program is the profile of the processes that hold most of the memory.
-func (e exhaustedLimit) program() *profile.Profile {
-	if h, ok := e.holder(); ok {
-		return e.ForProcessName(h.processes[0].Name)
+// dominantProfile is the profile of the processes that hold most of the memory.
+func (e exhaustedLimit) dominantProfile() *profile.Profile {
+	if group, ok := e.dominantGroup(); ok {
+		return e.ForProcessName(group.processes[0].Name)
 	}
 	return e.Profile
 }
 
-// sizing is the setting that sizes the program by the table of programs. A heap has causes of its own.
-func (e exhaustedLimit) sizing() (profile.Sizing, bool) {
-	s, ok := e.program().MemorySizing()
+// memorySetting returns the setting that controls the program's memory, from the table of programs. It is false for a heap, which has its
+// own causes.
+func (e exhaustedLimit) memorySetting() (profile.Sizing, bool) {
+	s, ok := e.dominantProfile().MemorySizing()
 	if !ok || e.podLevel || s.Role == program.HeapMax {
 		return s, false
 	}
-	return s, s.Role != program.SharedBuffers || e.fill.largest() != anonMember
+	return s, s.Role != program.SharedBuffers || e.fill.largestKind() != anonKind
 }
 
-// settingInstead names that setting as the alternative to a higher limit, if there is one.
-func (e exhaustedLimit) settingInstead() []check.Remedy {
-	s, ok := e.sizing()
+// settingAlternatives returns a change of the program's memory setting as the alternative to a higher limit, if there is such a setting.
+func (e exhaustedLimit) settingAlternatives() []check.Remedy {
+	s, ok := e.memorySetting()
 	isHeap := s.Role == program.HeapMax && !e.podLevel
-	row, _ := e.program().TableEntry()
+	row, _ := e.dominantProfile().TableEntry()
 	// GOMEMLIMIT has an alternative of its own, because it does not bound live data.
-	heapFilled := e.killed && e.heapFills() && e.Runtime.Name != program.Go
+	heapFilled := e.killed && e.heapMayFillLimit() && e.Runtime.Name != program.Go
 	alreadyFew := s.Flag == nil && s.Unit == 0 && s.Follows == program.Limit
 	switch {
 	case isHeap && row.GrowsWith != "":
-		return []check.Remedy{e.toStay("reduce " + row.GrowsWith)}
+		return []check.Remedy{e.keepLimitAlternative("reduce " + row.GrowsWith)}
 	case s.AtMinimum(e.limit), alreadyFew && e.Container.Resources.Limits.Cpu().Value() == 1:
 		return nil
 	case ok, isHeap && heapFilled:
@@ -52,29 +53,31 @@ func (e exhaustedLimit) settingInstead() []check.Remedy {
 	return nil
 }
 
-// immediate reports whether the killed run ended within seconds, before a pool could fill.
-func (e exhaustedLimit) immediate() bool { return e.life > 0 && e.life <= 5*time.Second }
-
-// bySetting chooses between a setting at the present limit and a higher limit. A pod that completed has to be run again, which only
-// the command of the higher limit does.
-func (e exhaustedLimit) bySetting(choice memsize.Choice) []check.Remedy {
-	choice.Leads = choice.Leads && e.Pod.Object.Status.Phase != corev1.PodSucceeded
-	if choice.Need == nil {
-		choice.Need = new(e.more())
-	}
-	return choice.Fixes(e.program())
+// killedWithinSeconds reports whether the killed run ended within seconds, before a pool could fill.
+func (e exhaustedLimit) killedWithinSeconds() bool {
+	return e.runDuration > 0 && e.runDuration <= 5*time.Second
 }
 
-// sizedByNode: the program's default follows the node, not the container's limit. A file in the image may set another value, so that
-// is never proven, and the setting leads only if the address space or the number of threads matches the default.
-func sizedByNode(exhausted exhaustedLimit) (cause, bool) {
-	s, ok := exhausted.sizing()
-	if byNode := ok && s.DefaultsToNodeSize(); !byNode || !exhausted.fill.mayBeAnon() || !exhausted.filled() {
+// settingOrLimitFixes chooses between a setting at the present limit and a higher limit. A pod that completed has to be run again, which only
+// the command of the higher limit does.
+func (e exhaustedLimit) settingOrLimitFixes(choice memsize.Choice) []check.Remedy {
+	choice.Leads = choice.Leads && e.Pod.Object.Status.Phase != corev1.PodSucceeded
+	if choice.Need == nil {
+		choice.Need = new(e.estimatedNeed())
+	}
+	return choice.Fixes(e.dominantProfile())
+}
+
+// sizedByNodeCause finds a program whose default size follows the node, not the container's limit. A file in the image may set another
+// value, so this is never proven. The setting is the first fix only if the address space or the number of threads matches the default.
+func sizedByNodeCause(exhausted exhaustedLimit) (cause, bool) {
+	s, ok := exhausted.memorySetting()
+	if byNode := ok && s.DefaultsToNodeSize(); !byNode || !exhausted.fill.mayBeAnon() || !exhausted.killedOrMeasured() {
 		return cause{}, false
 	}
 	why := cause{reason: reasonSizedByNode, shortFix: "set " + s.Label(), confidence: report.Likely, because: s.Because, text: s.OriginText()}
 	edit := setting.FitToLimit(s, exhausted.limit)
-	virtual := exhausted.virtual()
+	virtual := exhausted.virtualSize()
 	matches := false
 	switch s.Follows {
 	case program.NodeMemory:
@@ -82,12 +85,12 @@ func sizedByNode(exhausted exhaustedLimit) (cause, bool) {
 		matches = s.Role != program.MemoryMax && virtual/2 >= exhausted.limit && virtual >= nodeMemory(exhausted.Pod)/10 // a mere ceiling reserves nothing
 		why.text += fmt.Sprintf(", and the node has %s", memsize.FormatSize(nodeMemory(exhausted.Pod)))
 	case program.OpenFiles: // a usual limit on open files costs little
-		ok = virtual/4 >= exhausted.limit || (virtual == 0 && exhausted.immediate())
+		ok = virtual/4 >= exhausted.limit || (virtual == 0 && exhausted.killedWithinSeconds())
 		matches = ok && (virtual > 0 || !s.Guess)
 		why.text += " (nofile), which some runtimes set to a billion"
 	default:
-		threads, counted := exhausted.program().CPUSizing()
-		want := exhausted.ownCPUs()
+		threads, counted := exhausted.dominantProfile().CPUSizing()
+		want := exhausted.containerCPUs()
 		sizesThreads := counted && threads.Name == s.Name && s.Role != program.Workers
 		ok = sizesThreads && !s.Guess && exhausted.nodeCPUs() >= 4*want
 		matches = slices.ContainsFunc(exhausted.Processes, func(p profile.Process) bool { return uint64(p.Threads) >= exhausted.nodeCPUs() })
@@ -104,51 +107,52 @@ func sizedByNode(exhausted exhaustedLimit) (cause, bool) {
 		why.confidence = report.Possible
 	}
 	if exhausted.killed && virtual/4 >= exhausted.limit {
-		why.text += fmt.Sprintf(". %s had reserved %s", exhausted.name(), memsize.FormatSize(virtual))
+		why.text += fmt.Sprintf(". %s had reserved %s", exhausted.programName(), memsize.FormatSize(virtual))
 	}
 	usualDefault := s.Follows == program.OpenFiles && s.Count > 0 // as on a host with an ordinary open-file limit
-	why.remedies = exhausted.bySetting(memsize.Choice{Edit: edit, Leads: matches && (s.KeepsServing() || usualDefault), If: "If it is set already",
+	why.fixes = exhausted.settingOrLimitFixes(memsize.Choice{Edit: edit, Leads: matches && (s.KeepsServing() || usualDefault), If: "If it is set already",
 		Goal: fmt.Sprintf("Set %s, so that %s no longer derives it from the node.", s.Label(), s.Program)})
 	return why, true
 }
 
-// virtual is the address space of the largest process of the largest program, 0 if unknown.
-func (e exhaustedLimit) virtual() uint64 {
-	if h, ok := e.holder(); ok {
-		return h.processes[0].Virtual
+// virtualSize is the address space of the largest process of the largest program, 0 if unknown.
+func (e exhaustedLimit) virtualSize() uint64 {
+	if group, ok := e.dominantGroup(); ok {
+		return group.processes[0].Virtual
 	}
 	return 0
 }
 
-// ownCPUs is how many CPUs the container can count on.
-func (e exhaustedLimit) ownCPUs() uint64 {
+// containerCPUs returns the larger of the container's CPU limit and request, rounded up, and at least 1.
+func (e exhaustedLimit) containerCPUs() uint64 {
 	resources := e.Container.Resources
 	return uint64(max(resources.Limits.Cpu().Value(), resources.Requests.Cpu().Value(), 1))
 }
 
-// reservedByNode is a hint for a program outside the table. Language runtimes reserve a few Gi that they never use, so it needs far
-// more than that, and a kill within seconds.
-func (e exhaustedLimit) reservedByNode() (string, bool) {
+// largeAddressSpaceHint suggests that a program outside the table sizes itself by the node. Language runtimes reserve a few Gi that they
+// never use, so it requires a far larger address space, and a kill within seconds.
+func (e exhaustedLimit) largeAddressSpaceHint() (string, bool) {
 	const beyondRuntimes = 4 * memsize.Gi
-	virtual := e.virtual()
+	virtual := e.virtualSize()
 	farBeyondLimit := virtual >= beyondRuntimes && virtual/16 >= e.limit
-	if e.program().Runtime.Name != "" || !e.immediate() || !farBeyondLimit {
+	if e.dominantProfile().Runtime.Name != "" || !e.killedWithinSeconds() || !farBeyondLimit {
 		return "", false
 	}
 	return fmt.Sprintf("It had reserved %s, so it may size itself by the node's memory or open-file limit", memsize.FormatSize(virtual)), true
 }
 
-// poolTooLarge: the program fills a pool or buffer by design, and its size is unlimited or leaves too little for the rest. Growth
-// toward that size is no leak. A size that was not seen needs evidence: the program itself holds the limit, and the pool is its cache.
-func poolTooLarge(exhausted exhaustedLimit) (cause, bool) {
-	s, ok := exhausted.sizing()
-	h, named := exhausted.holder()
+// oversizedBufferPoolCause finds a program that fills a pool or buffer by design, whose size is unlimited or leaves too little for the
+// rest. Growth toward that size is no leak. If the size was not read, the program itself must fill the limit, and the pool must be its
+// cache.
+func oversizedBufferPoolCause(exhausted exhaustedLimit) (cause, bool) {
+	s, ok := exhausted.memorySetting()
+	group, named := exhausted.dominantGroup()
 	// Redis and PostgreSQL have causes of their own, and a kill at once came before any pool was full.
-	own := s.Role == program.Workers || s.Role == program.SharedBuffers || exhausted.program().Runtime.Name == program.Redis
+	own := s.Role == program.Workers || s.Role == program.SharedBuffers || exhausted.dominantProfile().Runtime.Name == program.Redis
 	if !ok || own || s.Guess {
 		return cause{}, false
 	}
-	if otherMemory := (len(exhausted.processes) > 0 && !named) || exhausted.fill.largest() == fileMember; otherMemory || !exhausted.filled() || exhausted.immediate() {
+	if otherMemory := (len(exhausted.processes) > 0 && !named) || exhausted.fill.largestKind() == fileKind; otherMemory || !exhausted.killedOrMeasured() || exhausted.killedWithinSeconds() {
 		return cause{}, false
 	}
 	why := cause{reason: reasonCacheExceedsLimit, shortFix: "lower " + s.Label(), confidence: report.Likely, because: s.Because}
@@ -164,7 +168,7 @@ func poolTooLarge(exhausted exhaustedLimit) (cause, bool) {
 		choice.Goal = fmt.Sprintf("Cap %s.", s.Label())
 	case seenTooLarge && (fits || !s.Confirmed()):
 		why.text = setting.DescribeFlag(*s.Flag) + " leaves too little of the limit for the rest of the program"
-		choice.Need = needOfCache(s.Flag.Bytes)
+		choice.Need = needForCache(s.Flag.Bytes)
 	case s.Flag == nil && named && exhausted.mayBeFullCache(s):
 		why.text = fmt.Sprintf("Most likely %s's %s is too large for the limit", s.Program, s.Label())
 		// Only a value up to the default is sure not to enlarge a cache that nobody has set.
@@ -173,9 +177,9 @@ func poolTooLarge(exhausted exhaustedLimit) (cause, bool) {
 		return cause{}, false
 	}
 	if named {
-		why.text += fmt.Sprintf(": %s holds %s", h.name(), memsize.FormatSize(min(h.bytes, exhausted.limit)))
+		why.text += fmt.Sprintf(": %s holds %s", group.name(), memsize.FormatSize(min(group.bytes, exhausted.limit)))
 	}
-	why.remedies = exhausted.bySetting(choice)
+	why.fixes = exhausted.settingOrLimitFixes(choice)
 	return why, true
 }
 
@@ -188,33 +192,33 @@ func (e exhaustedLimit) mayBeFullCache(s profile.Sizing) bool {
 	return s.Role == program.CacheMax && s.Follows != program.Limit && s.Unit > 0
 }
 
-// sessionMemory: a database's sessions each have memory of their own for sorts and hashes, beside the shared pool.
-func sessionMemory(exhausted exhaustedLimit) (cause, bool) {
+// sessionMemoryCause finds database sessions that each use private memory for sorts and hashes, in addition to the shared pool.
+func sessionMemoryCause(exhausted exhaustedLimit) (cause, bool) {
 	const usual = 4 * memsize.Mi // PostgreSQL's default
-	p := exhausted.program()
+	p := exhausted.dominantProfile()
 	s, ok := p.Runtime.Setting(program.WorkMemory)
-	h, named := exhausted.holder()
-	if isPostgres := ok && p.Runtime.Name == program.PostgreSQL; !isPostgres || !named || exhausted.fill.largest() != anonMember {
+	group, named := exhausted.dominantGroup()
+	if isPostgres := ok && p.Runtime.Name == program.PostgreSQL; !isPostgres || !named || exhausted.fill.largestKind() != anonKind {
 		return cause{}, false
 	}
-	largest := slices.MaxFunc(h.processes, func(left, right profile.Process) int { return cmp.Compare(left.PrivateMemory(), right.PrivateMemory()) })
+	largest := slices.MaxFunc(group.processes, func(left, right profile.Process) int { return cmp.Compare(left.PrivateMemory(), right.PrivateMemory()) })
 	why := cause{reason: reasonSessionMemory, shortFix: "raise the memory limit", confidence: report.Likely, because: exhausted.Because,
-		text: fmt.Sprintf("%s holds %s outside the shared pool, and each sort or hash may use %s", h.name(), memsize.FormatSize(exhausted.fill.anon), s.Name)}
+		text: fmt.Sprintf("%s holds %s outside the shared pool, and each sort or hash may use %s", group.name(), memsize.FormatSize(exhausted.fill.anon), s.Name)}
 	now := p.EffectiveValue(s)
 	if now.Flag != nil {
-		why.text = fmt.Sprintf("%s holds %s outside the shared pool: %s applies to each sort or hash", h.name(), memsize.FormatSize(exhausted.fill.anon), setting.DescribeFlag(*now.Flag))
+		why.text = fmt.Sprintf("%s holds %s outside the shared pool: %s applies to each sort or hash", group.name(), memsize.FormatSize(exhausted.fill.anon), setting.DescribeFlag(*now.Flag))
 		why.because = append(slices.Clip(why.because), now.Flag.Evidence)
 	}
 	largeSession := largest.HasParts && largest.PrivateMemory() >= 6*usual
 	if alreadySmall := now.Flag != nil && now.Bytes <= usual; alreadySmall || (now.Flag == nil && !largeSession) {
-		why.remedies = exhausted.raise(exhausted.more(), exhausted.toStay("lower max_connections"))
+		why.fixes = exhausted.raiseLimitFixes(exhausted.estimatedNeed(), exhausted.keepLimitAlternative("lower max_connections"))
 		return why, true
 	}
 	why.shortFix = "lower " + s.Name
-	why.remedies = exhausted.bySetting(memsize.Choice{Edit: setting.Set(p, setting.SizeOption(s, usual)), Goal: "Let large sorts use the disk, as PostgreSQL's default does.",
-		Leads: largeSession || now.Bytes*uint64(len(h.processes)) > exhausted.limit, If: "If the sorts must stay in memory"})
+	why.fixes = exhausted.settingOrLimitFixes(memsize.Choice{Edit: setting.Set(p, setting.SizeOption(s, usual)), Goal: "Let large sorts use the disk, as PostgreSQL's default does.",
+		Leads: largeSession || now.Bytes*uint64(len(group.processes)) > exhausted.limit, If: "If the sorts must stay in memory"})
 	return why, true
 }
 
-// filled reports whether the container was killed, or its usage was measured.
-func (e exhaustedLimit) filled() bool { return e.killed || e.fill.total > 0 }
+// killedOrMeasured reports whether the container was killed, or its usage was measured.
+func (e exhaustedLimit) killedOrMeasured() bool { return e.killed || e.fill.total > 0 }

@@ -13,14 +13,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// withRun adds the recording of a run that was killed as the last one was. It replaces the trend of the current run, which is a
-// measurement after the event and depends on the moment.
-func (e exhaustedLimit) withRun() exhaustedLimit {
+// withRecordedRun adds the recording of a run that was killed in the same way as the last one. It replaces the trend of the current run,
+// which was measured after the kill and depends on timing.
+func (e exhaustedLimit) withRecordedRun() exhaustedLimit {
 	r, ok := lastrun.OfLastTermination(e.Pod, e.Container)
-	if !ok || e.life == 0 {
+	if !ok || e.runDuration == 0 {
 		return e
 	}
-	e.shape = r.Shape()
+	e.usageShape = r.Shape()
 	e.trend = memcg.Trend{}
 	e.sampled = false
 	if seen := profile.ProcessesIn(r); !e.kill.Complete && len(seen) > len(e.processes) {
@@ -29,8 +29,8 @@ func (e exhaustedLimit) withRun() exhaustedLimit {
 	return e
 }
 
-// runShows is what a recorded run would settle of a cause or its fix, "" for nothing.
-func (e exhaustedLimit) runShows(why cause) string {
+// whatRecordingWouldShow says what a recorded run would reveal about a cause or its fix, or returns "".
+func (e exhaustedLimit) whatRecordingWouldShow(why cause) string {
 	hasHeapFlags := e.Runtime.Name == program.JVM || e.Runtime.Name == program.NodeJS
 	switch {
 	case !e.killed || e.podLevel:
@@ -43,26 +43,27 @@ func (e exhaustedLimit) runShows(why cause) string {
 	return ""
 }
 
-// recordedGrowth: the killed run grew at one rate long after its start. A cache that fills shows the same, until a higher limit lets it
-// level off.
-func recordedGrowth(exhausted exhaustedLimit) (cause, bool) {
-	if exhausted.shape.Kind != report.ShapeGrowth || exhausted.finishes() {
+// recordedGrowthCause finds a killed run that grew at a steady rate long after its start. A cache that fills looks the same, until a higher
+// limit lets it level off.
+func recordedGrowthCause(exhausted exhaustedLimit) (cause, bool) {
+	if exhausted.usageShape.Kind != report.ShapeGrowth || exhausted.runsToCompletion() {
 		return cause{}, false
 	}
 	tool := cmp.Or(exhausted.Runtime.Profiler, "a heap profiler")
-	why := cause{reason: reasonUnboundedGrowth, shortFix: "raise the limit as a test", confidence: report.Likely, because: exhausted.shape.Because,
-		text:       fmt.Sprintf("%s: usage grew steadily, by %s, until the kill", exhausted.leakOrCache(), memsize.FormatRate(exhausted.shape.PerSecond)),
-		arithmetic: fmt.Sprintf("from %d bytes in %.1f s = %.0f bytes/s", exhausted.shape.From, exhausted.shape.Over.Seconds(), exhausted.shape.PerSecond),
-		remedies:   append(exhausted.experiment("it was a cache", "find it with "+tool), findGrowth(tool))}
-	if _, sized := exhausted.sizing(); sized {
-		why.remedies = append(why.remedies, exhausted.settingInstead()...)
+	why := cause{reason: reasonUnboundedGrowth, shortFix: "raise the limit as a test", confidence: report.Likely, because: exhausted.usageShape.Because,
+		text:       fmt.Sprintf("%s: usage grew steadily, by %s, until the kill", exhausted.describeGrowthCause(), memsize.FormatRate(exhausted.usageShape.PerSecond)),
+		arithmetic: fmt.Sprintf("from %d bytes in %.1f s = %.0f bytes/s", exhausted.usageShape.From, exhausted.usageShape.Over.Seconds(), exhausted.usageShape.PerSecond),
+		fixes:      append(exhausted.trialRaiseFixes("it was a cache", "find it with "+tool), profileMemoryFix(tool))}
+	if _, sized := exhausted.memorySetting(); sized {
+		why.fixes = append(why.fixes, exhausted.settingAlternatives()...)
 	}
 	return why, true
 }
 
-// byShape says what the recorded run shows of an unknown demand, "" for nothing. needs is the clause that it needs more than the limit.
-func (e exhaustedLimit) byShape(needs string) string {
-	switch s := e.shape; s.Kind {
+// describeUsageShape says what the recorded run shows about an unknown demand, or returns "". needs is the clause that says that the
+// program needs more than the limit.
+func (e exhaustedLimit) describeUsageShape(needs string) string {
+	switch s := e.usageShape; s.Kind {
 	case report.ShapeSpike:
 		if s.Unsampled {
 			return fmt.Sprintf("Most likely a spike: usage was %s at the last sample, and the rise to the limit was not sampled", memsize.FormatSize(s.From))
@@ -71,7 +72,7 @@ func (e exhaustedLimit) byShape(needs string) string {
 	case report.ShapeLevel:
 		return fmt.Sprintf("%s: it stayed at the limit for %s before the kill", needs, check.Duration(s.Over))
 	case report.ShapeStartup:
-		if !e.finishes() {
+		if !e.runsToCompletion() {
 			return needs + " at startup: usage rose from the start until the kill"
 		}
 	}

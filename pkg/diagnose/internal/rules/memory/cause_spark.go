@@ -35,10 +35,10 @@ func (e exhaustedLimit) sparkHeap(role string) (uint64, report.Evidence) {
 	return 0, report.Evidence{}
 }
 
-// sparkOverhead: Spark fixes the heap, and computes the limit from that and an overhead. So what lies beside the heap has outgrown the
-// overhead, and neither the heap nor the pod's resources are the setting to change. The fix is an absolute overhead, because the
-// default factor depends on the application's language, and a minimum may hide it.
-func sparkOverhead(exhausted exhaustedLimit) (cause, bool) {
+// sparkOverheadCause finds a Spark pod whose off-heap memory exceeded its overhead. Spark fixes the heap and computes the limit as heap
+// plus overhead, so neither the heap nor the pod's resources should be changed. The fix sets an absolute overhead, because the default
+// factor depends on the application's language, and a minimum may override it.
+func sparkOverheadCause(exhausted exhaustedLimit) (cause, bool) {
 	role, ok := exhausted.sparkRole()
 	if !exhausted.killed || !ok {
 		return cause{}, false
@@ -54,6 +54,6 @@ func sparkOverhead(exhausted exhaustedLimit) (cause, bool) {
 		why.arithmetic = fmt.Sprintf("2 × (limit %dMi − heap %dMi) = overhead %dMi", exhausted.limit/memsize.Mi, heap/memsize.Mi, 2*rest)
 		why.because = append(why.because, because)
 	}
-	why.remedies = []check.Remedy{{Summary: summary, Effect: fmt.Sprintf("Spark then raises the limit and keeps the heap. A larger %s would go to the heap.", memory)}}
+	why.fixes = []check.Remedy{{Summary: summary, Effect: fmt.Sprintf("Spark then raises the limit and keeps the heap. A larger %s would go to the heap.", memory)}}
 	return why, true
 }

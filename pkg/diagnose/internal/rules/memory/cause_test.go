@@ -319,8 +319,8 @@ func TestHolder(t *testing.T) {
 		"":        {process("server", 40), process("indexer", 35), process("shipper", 25)},
 	} {
 		got := ""
-		if h, ok := (exhaustedLimit{limit: 100 << 20, processes: processes}).holder(); ok {
-			got = h.processes[0].Name
+		if group, ok := (exhaustedLimit{limit: 100 << 20, processes: processes}).dominantGroup(); ok {
+			got = group.processes[0].Name
 		}
 		if got != want {
 			t.Errorf("%q holds most of the memory, want %q", got, want)

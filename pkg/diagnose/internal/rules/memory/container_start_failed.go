@@ -19,7 +19,7 @@ func containerStartFailed(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range pod.Containers() {
 		end := container.End()
-		if end == nil || !exits.StartFailed(pod, container) || startOOM(pod, container) {
+		if end == nil || !exits.StartFailed(pod, container) || startFailedByOOM(pod, container) {
 			continue
 		}
 		message := facts.InnermostError(end.Message)
@@ -32,7 +32,7 @@ func containerStartFailed(pod *facts.Pod) []check.Finding {
 				Remedy: check.Remedy{Summary: "Fix the error that the runtime reports. The container has no log because its program never ran."}}
 		}
 		cause.Describe(&f)
-		if diedUnexplained(pod, container) {
+		if initDiedWithoutMessage(pod, container) {
 			f.Cap(report.Likely)
 		}
 		if message != "" {
@@ -42,11 +42,11 @@ func containerStartFailed(pod *facts.Pod) []check.Finding {
 		diagnosis.LimitTooSmall(pod, container.Name, end.Message, &f)
 		out = append(out, f)
 	}
-	return startedSince(pod, out)
+	return markPastIfRunning(pod, out)
 }
 
-// startedSince marks a failed start as past if the container is running now.
-func startedSince(pod *facts.Pod, failed []check.Finding) []check.Finding {
+// markPastIfRunning marks a failed start as past if the container is running now.
+func markPastIfRunning(pod *facts.Pod, failed []check.Finding) []check.Finding {
 	for _, container := range pod.Containers() {
 		for i := range failed {
 			if f := &failed[i]; f.Subject.Container == container.Name && container.Running() {
@@ -61,8 +61,8 @@ func startedSince(pod *facts.Pod, failed []check.Finding) []check.Finding {
 	return failed
 }
 
-// startOOM reports whether a start failed for lack of memory, which container-start-oom covers.
-func startOOM(pod *facts.Pod, container facts.Container) bool {
+// startFailedByOOM reports whether a start failed for lack of memory, which container-start-oom covers.
+func startFailedByOOM(pod *facts.Pod, container facts.Container) bool {
 	ooms, _ := oomOf(pod).Slice.SubtreeCount("oom")
-	return ooms > 0 || saidOOM(container)
+	return ooms > 0 || startErrorIndicatesOOM(container)
 }

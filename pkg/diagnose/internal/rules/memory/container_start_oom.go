@@ -19,30 +19,29 @@ import (
 
 func init() { podRule(containerStartOOM, report.ContainerStartOOM) }
 
-// leastLimit is the least limit to propose.
-const leastLimit = 64 << 20
+// minProposedLimit is the smallest limit that a fix proposes.
+const minProposedLimit = 64 << 20
 
 const (
 	reasonVolumeFull report.Reason = "MemoryVolumeFull"
 	reasonPodFull    report.Reason = "PodMemoryFull"
 )
 
-// containerStartOOM speaks of containers that the runtime cannot even start:
-// what a container before left behind, a memory-backed emptyDir above all, is
-// still charged to the pod and leaves too little under the limit.
+// containerStartOOM reports containers that the runtime cannot start for lack of memory. What an earlier container left behind, usually in
+// a memory-backed emptyDir, is still charged to the pod and leaves too little below the limit.
 func containerStartOOM(podFacts *facts.Pod) []check.Finding {
 	e := oomOf(podFacts)
 	var out []check.Finding
 	for _, container := range podFacts.Containers() {
 		if !exits.StartFailed(podFacts, container) {
-			out = append(out, runtimeKilled(podFacts, container)...)
+			out = append(out, runtimeOOMKilledAtStart(podFacts, container)...)
 			continue
 		}
-		said := saidOOM(container)
+		said := startErrorIndicatesOOM(container)
 		ooms, known := e.Slice.SubtreeCount("oom")
 		if (!known || ooms == 0) && !said {
-			if volume, ok := mayFill(podFacts, container); ok && diedUnexplained(podFacts, container) {
-				out = append(out, volumeMayFill(podFacts, container, volume))
+			if volume, ok := volumeThatMayFillLimit(podFacts, container); ok && initDiedWithoutMessage(podFacts, container) {
+				out = append(out, suspectedFullVolumeFinding(podFacts, container, volume))
 			}
 			continue
 		}
@@ -73,7 +72,7 @@ func containerStartOOM(podFacts *facts.Pod) []check.Finding {
 		}
 		f := check.NewFinding(report.ContainerStartOOM, report.Proven, podFacts.Subject(container.Name),
 			fmt.Sprintf("Container %s %s: before it runs, the pod already uses %s of its memory limit of %s (%s), including %s of tmpfs%s.",
-				container.Name, cannotStart(container), check.Bytes(current), check.BytesWithExact(limit), check.Percent(float64(current)/float64(limit)), check.BytesWithExact(shmem), volumesText(podFacts, ", in ")))
+				container.Name, cannotStartText(container), check.Bytes(current), check.BytesWithExact(limit), check.Percent(float64(current)/float64(limit)), check.BytesWithExact(shmem), volumesText(podFacts, ", in ")))
 		f.Reason = reasonVolumeFull
 		if float64(shmem) < tmpfsShare*float64(limit) {
 			f.Reason = reasonPodFull
@@ -101,26 +100,26 @@ func containerStartOOM(podFacts *facts.Pod) []check.Finding {
 			Effect:  "Writes beyond sizeLimit fail with ENOSPC instead of filling the pod's memory.",
 		}, check.Instead("If the volume must hold that much, raise limits.memory by its size.")}
 		if f.Reason == reasonVolumeFull {
-			fixVolume(podFacts, container, &f, limit)
+			addVolumeFix(podFacts, container, &f, limit)
 		}
 		out = append(out, f)
 	}
-	return startedSince(podFacts, out)
+	return markPastIfRunning(podFacts, out)
 }
 
-// fixVolume gives a failed start the same fix as the kill that left the volume full. Recreating the pod helps only until the
+// addVolumeFix gives a failed start the same fix as the kill that left the volume full. Recreating the pod helps only until the
 // volume fills again.
-func fixVolume(pod *facts.Pod, container facts.Container, f *check.Finding, limit uint64) {
-	if v, ok := fullestVolume(pod); ok && !atDevShm(pod, v) {
+func addVolumeFix(pod *facts.Pod, container facts.Container, f *check.Finding, limit uint64) {
+	if v, ok := fullestVolume(pod); ok && !isMountedAtDevShm(pod, v) {
 		var fix check.Remedy
 		fix, f.ShortFix = volumeFix(pod, container, v, limit)
 		f.Remedies = []check.Remedy{fix, f.Remedies[0]}
 	}
 }
 
-// runtimeKilled speaks of a container with a tiny limit that has never run, where the kernel log alone tells that the runtime's
-// own process was killed at a limit.
-func runtimeKilled(pod *facts.Pod, container facts.Container) []check.Finding {
+// runtimeOOMKilledAtStart reports a container with a tiny limit that has never run, if only the kernel log shows that the runtime's own
+// process was OOM-killed.
+func runtimeOOMKilledAtStart(pod *facts.Pod, container facts.Container) []check.Finding {
 	if container.Status == nil || container.Status.State.Waiting == nil || container.Status.State.Waiting.Reason != "ContainerCreating" || container.End() != nil {
 		return nil
 	}
@@ -132,7 +131,7 @@ func runtimeKilled(pod *facts.Pod, container facts.Container) []check.Finding {
 			continue
 		}
 		f := check.NewFinding(report.ContainerStartOOM, report.Likely, pod.Subject(container.Name),
-			fmt.Sprintf("Container %s does not start, and the kernel killed a runtime process at a memory limit.", container.Name), kill.quote("the log line names no pod"))
+			fmt.Sprintf("Container %s does not start, and the kernel killed a runtime process at a memory limit.", container.Name), kill.evidence("the log line names no pod"))
 		if diagnosis.LimitTooSmall(pod, container.Name, "OOM-killed", &f) {
 			return []check.Finding{f}
 		}
@@ -140,16 +139,17 @@ func runtimeKilled(pod *facts.Pod, container facts.Container) []check.Finding {
 	return nil
 }
 
-// saidOOM says whether the runtime's words on a failed start are of memory.
-func saidOOM(container facts.Container) bool {
+// startErrorIndicatesOOM reports whether the runtime's error for a failed start points to a lack of memory.
+func startErrorIndicatesOOM(container facts.Container) bool {
 	message := container.End().Message
 	limit := container.Resources.Limits.Memory()
 	return facts.StartKills.Is(message, "OOMKilled") || (!limit.IsZero() && limit.Value() < facts.NeededToStart && facts.KilledAtStart(message))
 }
 
-// mayFill names a memory-backed volume of the container that may hold all of its limit, where the limit is far above what a start takes.
-func mayFill(pod *facts.Pod, container facts.Container) (string, bool) {
-	const ample = 2 * leastLimit
+// volumeThatMayFillLimit returns a memory-backed volume of the container that can fill its whole limit, if the limit is far above what a
+// start needs.
+func volumeThatMayFillLimit(pod *facts.Pod, container facts.Container) (string, bool) {
+	const ample = 2 * minProposedLimit
 	limit := container.Resources.Limits.Memory()
 	if limit.Value() < ample {
 		return "", false
@@ -164,13 +164,12 @@ func mayFill(pod *facts.Pod, container facts.Container) (string, bool) {
 	return "", false
 }
 
-// startLimitTooLow speaks of a start that the runtime itself calls an OOM where
-// nothing is known to be left behind: the limit is too small for the start.
+// startLimitTooLow reports a limit that is too small to start the container: the runtime reports an OOM, and no leftover memory is known.
 func startLimitTooLow(pod *facts.Pod, container facts.Container) check.Finding {
 	e := oomOf(pod)
 	limit := check.QuantityOrNone(container.Resources.Limits, corev1.ResourceMemory)
 	f := check.NewFinding(report.ContainerStartOOM, report.Likely, pod.Subject(container.Name),
-		fmt.Sprintf("Container %s %s: the runtime reports that its init process was OOM-killed, or that the limit could not be set. The memory limit of %s is too low to start a container, or leftover files fill it.", container.Name, cannotStart(container), limit),
+		fmt.Sprintf("Container %s %s: the runtime reports that its init process was OOM-killed, or that the limit could not be set. The memory limit of %s is too low to start a container, or leftover files fill it.", container.Name, cannotStartText(container), limit),
 		pod.EndEvidence(container, check.Clip(container.End().Message)),
 		pod.PodField(container.Field("spec")+".resources.limits.memory", limit, "the runtime needs a few MiB to start a container"))
 	f.Because = append(f.Because, eventsEvidence(pod.Node, e.Slice, false, "the pod's cgroup", "oom", "oom_kill")...)
@@ -178,14 +177,14 @@ func startLimitTooLow(pod *facts.Pod, container facts.Container) check.Finding {
 		f.Because = append(f.Because, killEvidence(kills[len(kills)-1], "the latest kill in the kernel log"))
 	}
 	if container.Resources.Limits.Memory().IsZero() {
-		f.Summary = fmt.Sprintf("Container %s %s: the runtime reports that its init process was OOM-killed. The container has no memory limit, so the pod reached its limit or the node ran out of memory.", container.Name, cannotStart(container))
+		f.Summary = fmt.Sprintf("Container %s %s: the runtime reports that its init process was OOM-killed. The container has no memory limit, so the pod reached its limit or the node ran out of memory.", container.Name, cannotStartText(container))
 		f.Reason = "NoContainerLimit"
 		f.ShortFix = "read the kernel log"
 		f.Headline = "the runtime's init process was OOM-killed; the container has no memory limit"
 		f.Remedies = catchNextOOM(pod)
 		return f
 	}
-	if volume, ok := mayFill(pod, container); ok {
+	if volume, ok := volumeThatMayFillLimit(pod, container); ok {
 		f.Reason = reasonVolumeFull
 		f.Key = volume
 		f.Headline = fmt.Sprintf("files in memory-backed volume %s fill the %s memory limit", volume, limit)
@@ -193,10 +192,10 @@ func startLimitTooLow(pod *facts.Pod, container facts.Container) check.Finding {
 		recreate := fix.Restart(pod, "Recreate the pod to empty its memory-backed emptyDir. To prevent a repeat, set emptyDir.sizeLimit well below limits.memory.")
 		recreate.Effect = "The new pod starts with an empty volume."
 		f.Remedies = []check.Remedy{recreate}
-		fixVolume(pod, container, &f, memsize.Bytes(container.Resources.Limits))
+		addVolumeFix(pod, container, &f, memsize.Bytes(container.Resources.Limits))
 		return f
 	}
-	const ample = 2 * leastLimit // far above what a start takes
+	const ample = 2 * minProposedLimit // far above what a start takes
 	if container.Resources.Limits.Memory().Value() >= ample {
 		f.Reason = reasonPodFull
 		f.Headline = fmt.Sprintf("the %s memory limit is full before the container starts", limit)
@@ -208,7 +207,7 @@ func startLimitTooLow(pod *facts.Pod, container facts.Container) check.Finding {
 	f.Reason = "MemoryLimitTooSmall"
 	f.ShortFix = "raise limits.memory"
 	f.Headline = "limits.memory of " + limit + " is too low to start a container"
-	more, ok := memsize.RaiseLimit(pod, container, false, memsize.Need{Limit: max(leastLimit, 2*memsize.Bytes(container.Resources.Limits)), Why: "the runtime needs a few MiB to start a container."})
+	more, ok := memsize.RaiseLimit(pod, container, false, memsize.Need{Limit: max(minProposedLimit, 2*memsize.Bytes(container.Resources.Limits)), Why: "the runtime needs a few MiB to start a container."})
 	if !ok {
 		more.Summary = "Raise limits.memory. The runtime needs a few MiB to start a container."
 	}
@@ -217,20 +216,20 @@ func startLimitTooLow(pod *facts.Pod, container facts.Container) check.Finding {
 	return f
 }
 
-// diedUnexplained reports whether the runtime's first process died without an error message, as it does at a
+// initDiedWithoutMessage reports whether the runtime's first process died without an error message, as it does at a
 // memory limit, and the counters that would tell were not read.
-func diedUnexplained(pod *facts.Pod, container facts.Container) bool {
+func initDiedWithoutMessage(pod *facts.Pod, container facts.Container) bool {
 	_, counted := oomOf(pod).Slice.SubtreeCount("oom")
 	_, died := facts.StartKills.Match(container.End().Message)
 	return died && !counted
 }
 
-// volumeMayFill offers a memory-backed volume as the cause of a start that the runtime does not explain.
-func volumeMayFill(pod *facts.Pod, container facts.Container, volume string) check.Finding {
+// suspectedFullVolumeFinding offers a memory-backed volume as the cause of a start that the runtime does not explain.
+func suspectedFullVolumeFinding(pod *facts.Pod, container facts.Container, volume string) check.Finding {
 	limit := container.Resources.Limits.Memory()
 	f := check.NewFinding(report.ContainerStartOOM, report.Likely, pod.Subject(container.Name), fmt.Sprintf(
 		"Container %s %s: the runtime's init process exited without an error message. Memory-backed volume %s can fill the memory limit of %s and survives restarts, so the process was most likely OOM-killed. The pod's cgroup would confirm this but was not read.",
-		container.Name, cannotStart(container), volume, limit), append([]report.Evidence{pod.EndEvidence(container, check.Clip(container.End().Message))}, volumeEvidence(pod)...)...)
+		container.Name, cannotStartText(container), volume, limit), append([]report.Evidence{pod.EndEvidence(container, check.Clip(container.End().Message))}, volumeEvidence(pod)...)...)
 	f.Reason = reasonVolumeFull
 	f.Key = volume
 	f.Explains = []report.Code{report.ContainerStartFailed}
@@ -241,8 +240,8 @@ func volumeMayFill(pod *facts.Pod, container facts.Container, volume string) che
 	return f
 }
 
-// cannotStart is in the past tense for a container that has started since.
-func cannotStart(container facts.Container) string {
+// cannotStartText returns "cannot start", or "could not start" for a container that has started since.
+func cannotStartText(container facts.Container) string {
 	if container.Running() {
 		return "could not start"
 	}

@@ -22,7 +22,7 @@ import (
 
 func init() { podRule(exit137NotOOM, report.Exit137NotOOM, report.SIGKILLUnexplained) }
 
-// sigkillCause is who sent SIGKILL, as far as the API tells.
+// sigkillCause is the sender of a SIGKILL, as far as the API shows it.
 type sigkillCause struct {
 	reason   report.Reason
 	key      string
@@ -32,15 +32,14 @@ type sigkillCause struct {
 	fix      string
 	evidence []report.Evidence
 	figures  []report.Figure
-	// sure: the event falls into this very run of the container.
-	sure bool
-	// deaf: it was told to stop first, and the headline does not say so.
-	deaf bool
+	// duringThisRun is set if the event happened during this run of the container.
+	duringThisRun bool
+	// ignoredSIGTERM is set if the container received SIGTERM first, and the headline does not say so.
+	ignoredSIGTERM bool
 }
 
-// exit137NotOOM speaks of exit code 137 (128 + SIGKILL) that no OOM kill
-// explains: a failed probe, a stop whose grace period ran out, an eviction, or
-// a signal from elsewhere.
+// exit137NotOOM reports exit code 137 (128 + SIGKILL) that no OOM kill explains: a failed probe, an expired grace period, an eviction, or a
+// signal from elsewhere.
 func exit137NotOOM(pod *facts.Pod) []check.Finding {
 	if s := pod.Object.Status; s.Phase == corev1.PodFailed && facts.RejectedByKubelet(s) && s.Reason != "NodeShutdown" {
 		return nil // a restarted kubelet did not take the pod again, as its refusal says
@@ -54,7 +53,7 @@ func exit137NotOOM(pod *facts.Pod) []check.Finding {
 		case kill.notOOM || kill.senderKnown:
 			out = append(out, sigkillFinding(pod, container, end, kill))
 		case !explainedElsewhere(pod, container, end):
-			out = append(out, unexplained(pod, container, end))
+			out = append(out, unexplainedSIGKILLFinding(pod, container, end))
 		}
 	}
 	return out
@@ -81,24 +80,24 @@ func sigkillOf(pod *facts.Pod, container facts.Container, end *corev1.ContainerS
 	if killedByOOMD(pod, container, end) {
 		return nil // systemd-oomd-kill
 	}
-	noKill, because := noOOMKill(pod, container, end)
+	noKill, because := oomKillRuledOut(pod, container, end)
 	if noKill == facts.No {
 		return nil
 	}
 	kill := &sigkill{notOOM: noKill == facts.Yes, because: because}
-	kill.sender, kill.senderKnown = whoKilled(pod, container, end)
+	kill.sender, kill.senderKnown = findSIGKILLSender(pod, container, end)
 	return kill
 }
 
 // explainedElsewhere reports whether another rule has an explanation for a SIGKILL without a known sender.
 func explainedElsewhere(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) bool {
-	return endedWithNodeOOM(pod, container, end) || endedWithBareKill(pod, container, end) || endedAtPeak(pod, container, end) || exits.DeletedByControlPlane(pod)
+	return exitedAtNodeOOM(pod, container, end) || exitedByUnattributedKill(pod, container, end) || sigkilledAtPeak(pod, container, end) || exits.DeletedByControlPlane(pod)
 }
 
 func (s *sigkill) confidence(end *corev1.ContainerStateTerminated) report.Confidence {
 	certain := end.Reason != facts.ReasonOOMKilled
 	if s.senderKnown {
-		certain = s.sender.sure
+		certain = s.sender.duringThisRun
 	}
 	if s.notOOM && certain {
 		return report.Proven
@@ -118,9 +117,9 @@ func sigkillFinding(pod *facts.Pod, container facts.Container, end *corev1.Conta
 		summary += "; the sender of the signal is unknown"
 	}
 	f := check.NewFinding(report.Exit137NotOOM, kill.confidence(end), pod.Subject(container.Name), summary+".")
-	f.Harm = float64(endings(container))
+	f.Harm = float64(exitCount(container))
 	f.Headline = cause.headline
-	f.Figures = append(exits.TerminationFigures(pod, container, "killed", cause.after()), cause.figures...)
+	f.Figures = append(exits.TerminationFigures(pod, container, "killed", cause.sigtermSuffix()), cause.figures...)
 	f.Reason = cause.reason
 	f.Key = cause.key
 	f.ShortFix = cause.shortFix
@@ -145,16 +144,16 @@ func sigkillFinding(pod *facts.Pod, container facts.Container, end *corev1.Conta
 	return f
 }
 
-// after is what the moment of the kill is followed by.
-func (s sigkillCause) after() string {
-	if s.deaf {
+// sigtermSuffix returns the clause that follows the time of the kill if the container ignored SIGTERM, or "".
+func (s sigkillCause) sigtermSuffix() string {
+	if s.ignoredSIGTERM {
 		return ", after ignoring SIGTERM"
 	}
 	return ""
 }
 
-// noOOMKill says whether this exit is known not to be an OOM kill.
-func noOOMKill(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) (facts.Answer, []report.Evidence) {
+// oomKillRuledOut says whether this exit is known not to be an OOM kill.
+func oomKillRuledOut(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) (facts.Answer, []report.Evidence) {
 	e := oomOf(pod)
 	id := cgroup.ContainerID(end.ContainerID)
 	if last, stale := e.killsBefore(end); stale {
@@ -174,7 +173,7 @@ func noOOMKill(pod *facts.Pod, container facts.Container, end *corev1.ContainerS
 		}
 	}
 	if e.logErr == nil && !e.log.Sifted && id != "" && e.log.First.HasWall && e.log.Last.HasWall &&
-		e.log.First.Wall.Before(end.StartedAt.Time) && !e.bareKill(end) && len(e.kills) > 0 && (e.log.Last.Wall.After(end.FinishedAt.Time) || kills == uint64(len(e.kills))) {
+		e.log.First.Wall.Before(end.StartedAt.Time) && !e.hasUnattributedKillDuring(end) && len(e.kills) > 0 && (e.log.Last.Wall.After(end.FinishedAt.Time) || kills == uint64(len(e.kills))) {
 		return facts.Yes, []report.Evidence{{Source: "kernel:log", Field: fmt.Sprintf("lines from %s to %s", check.UTC(e.log.First.Wall), check.UTC(e.log.Last.Wall)),
 			Value: check.Plural(len(e.kills), "OOM kill") + " in this pod", Means: "none in this container"}}
 	}
@@ -184,7 +183,8 @@ func noOOMKill(pod *facts.Pod, container facts.Container, end *corev1.ContainerS
 	return facts.Unknown, nil
 }
 
-// sandboxKilled says whether the pod's sandbox was OOM-killed right before an end: the runtime then ends the pod's containers.
+// sandboxKilled reports whether the pod's sandbox was OOM-killed just before a container's exit. The runtime then stops the pod's
+// containers.
 func (e oomEvidence) sandboxKilled(end *corev1.ContainerStateTerminated) bool {
 	return slices.ContainsFunc(e.kills, func(k podKill) bool {
 		after := end.FinishedAt.Sub(k.Time.Wall)
@@ -192,18 +192,18 @@ func (e oomEvidence) sandboxKilled(end *corev1.ContainerStateTerminated) bool {
 	})
 }
 
-// bareKill says whether the log has, within a container's run, a kill without
-// its report, which names no cgroup: it may be this container's.
-func (e oomEvidence) bareKill(end *corev1.ContainerStateTerminated) bool {
+// hasUnattributedKillDuring reports whether the log has a kill without a cgroup during a container's run. It may have been in this
+// container.
+func (e oomEvidence) hasUnattributedKillDuring(end *corev1.ContainerStateTerminated) bool {
 	return slices.ContainsFunc(e.noVictimCgroup, func(k kernlog.Kill) bool {
 		return !k.Time.HasWall ||
 			(!k.Time.Wall.Before(end.StartedAt.Time) && !k.Time.Wall.After(end.FinishedAt.Add(2*time.Second)))
 	})
 }
 
-// whoKilled looks for the sender of SIGKILL in status and events.
-func whoKilled(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) (sigkillCause, bool) {
-	if cause, ok := endedByKubelet(pod); ok {
+// findSIGKILLSender looks for the sender of SIGKILL in status and events.
+func findSIGKILLSender(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) (sigkillCause, bool) {
+	if cause, ok := podTerminatedByKubelet(pod); ok {
 		return cause, true
 	}
 	var stop *corev1.Event
@@ -220,10 +220,10 @@ func whoKilled(pod *facts.Pod, container facts.Container, end *corev1.ContainerS
 	if stop != nil && exits.DuringRun(end, facts.LastSeen(*stop)) {
 		at := facts.LastSeen(*stop)
 		took := end.FinishedAt.Sub(at).Round(time.Second)
-		cause := sigkillCause{reason: "GracePeriodExceeded", shortFix: "exit on SIGTERM", sure: true, headline: fmt.Sprintf("did not exit within the %ds grace period after SIGTERM", grace), fix: graceFix(grace),
+		cause := sigkillCause{reason: "GracePeriodExceeded", shortFix: "exit on SIGTERM", duringThisRun: true, headline: fmt.Sprintf("did not exit within the %ds grace period after SIGTERM", grace), fix: gracePeriodAdvice(grace),
 			text:     fmt.Sprintf("the kubelet sent SIGTERM at %s, the container did not exit within the %ds grace period, and SIGKILL followed %s later", check.UTC(at), grace, took),
 			evidence: []report.Evidence{facts.EventEvidence(*stop, "SIGTERM was sent"), graceEvidence}}
-		if hook, ok := hookTookAll(pod, container, at.Add(time.Duration(grace)*time.Second)); ok {
+		if hook, ok := preStopHookTimedOut(pod, container, at.Add(time.Duration(grace)*time.Second)); ok {
 			cause.reason = "FailedPreStopHook"
 			cause.shortFix = "raise the grace period"
 			cause.headline = fmt.Sprintf("the preStop hook used the whole %ds grace period", grace)
@@ -241,21 +241,21 @@ func whoKilled(pod *facts.Pod, container facts.Container, end *corev1.ContainerS
 		return cause, true
 	}
 	if hook, failed := exits.FindHookFailure(pod, container); failed {
-		return sigkillCause{reason: "FailedPostStartHook", shortFix: exits.HookShortFix, deaf: true, sure: hook.InRun, headline: exits.HookHeadline, fix: exits.HookFix, figures: hook.Figures,
+		return sigkillCause{reason: "FailedPostStartHook", shortFix: exits.HookShortFix, ignoredSIGTERM: true, duringThisRun: hook.InRun, headline: exits.HookHeadline, fix: exits.HookFix, figures: hook.Figures,
 			text:     "the postStart hook failed, the container ignored SIGTERM, and SIGKILL followed after the grace period",
 			evidence: []report.Evidence{hook.Evidence, graceEvidence}}, true
 	}
 	if s, ok := exits.FindKubeletRestart(pod, container, end); ok {
-		return sigkillCause{reason: s.Reason, shortFix: s.ShortFix, text: s.Headline, headline: s.Headline, fix: s.Fix, sure: s.Sure, evidence: []report.Evidence{s.Event}}, true
+		return sigkillCause{reason: s.Reason, shortFix: s.ShortFix, text: s.Headline, headline: s.Headline, fix: s.Fix, duringThisRun: s.Sure, evidence: []report.Evidence{s.Event}}, true
 	}
 	if p, failed := exits.FindProbeFailure(pod, container, end); failed {
-		cause := sigkillCause{reason: "ProbeFailed", key: exits.ProbeKind(p.Reason), shortFix: "check the failing probe", deaf: p.InRun, sure: p.InRun, headline: "the " + p.Name() + " failed", fix: p.Fix(), figures: p.Figure(),
+		cause := sigkillCause{reason: "ProbeFailed", key: exits.ProbeKind(p.Reason), shortFix: "check the failing probe", ignoredSIGTERM: p.InRun, duringThisRun: p.InRun, headline: "the " + p.Name() + " failed", fix: p.Fix(), figures: p.Figure(),
 			text: "the " + p.Name() + " failed, the container ignored SIGTERM, and SIGKILL followed after the grace period"}
 		if p.Stopped != nil && exits.DuringRun(end, facts.LastSeen(*p.Stopped)) {
 			at := facts.LastSeen(*p.Stopped)
 			cause.text = fmt.Sprintf("the %s failed: the kubelet sent SIGTERM at %s, the container ignored it, and SIGKILL followed %s later (grace period %ds)", p.Name(), check.UTC(at), end.FinishedAt.Sub(at).Round(time.Second), grace)
 		}
-		if !cause.sure {
+		if !cause.duringThisRun {
 			cause.headline = "most likely " + cause.headline
 			cause.text += "; the events are from earlier runs (not every repeated event is recorded), and this run most likely failed the same way"
 		}
@@ -266,15 +266,15 @@ func whoKilled(pod *facts.Pod, container facts.Container, end *corev1.ContainerS
 	// exit did not cause it.
 	if t := pod.Object.DeletionTimestamp; t != nil && !t.Add(-time.Duration(grace)*time.Second).After(end.FinishedAt.Time) {
 		return sigkillCause{reason: "GracePeriodExceeded", shortFix: "exit on SIGTERM", text: "the pod is being deleted and did not exit within its grace period",
-			headline: fmt.Sprintf("did not exit within the %ds grace period after SIGTERM", grace), fix: graceFix(grace),
+			headline: fmt.Sprintf("did not exit within the %ds grace period after SIGTERM", grace), fix: gracePeriodAdvice(grace),
 			evidence: []report.Evidence{pod.PodField("metadata.deletionTimestamp", check.UTC(t.Time), ""), graceEvidence}}, true
 	}
 	return sigkillCause{}, false
 }
 
-// hookTookAll says whether the container's preStop hook was cut off when the grace period was over:
-// it fails then, and not before.
-func hookTookAll(pod *facts.Pod, container facts.Container, over time.Time) (report.Evidence, bool) {
+// preStopHookTimedOut reports whether the container's preStop hook was still running when the grace period expired: it failed then, and not
+// earlier.
+func preStopHookTimedOut(pod *facts.Pod, container facts.Container, over time.Time) (report.Evidence, bool) {
 	events := exits.ContainerEvents(pod, container, "FailedPreStopHook")
 	if len(events) == 0 || container.Lifecycle == nil || container.Lifecycle.PreStop == nil || facts.LastSeen(events[len(events)-1]).Before(over.Add(-2*time.Second)) {
 		return report.Evidence{}, false
@@ -282,19 +282,19 @@ func hookTookAll(pod *facts.Pod, container facts.Container, over time.Time) (rep
 	return facts.EventEvidence(events[len(events)-1], "the hook was still running when the grace period elapsed"), true
 }
 
-// endOnSIGTERM is for the program to mend: a longer grace period only delays the kill.
-const endOnSIGTERM = "Make the main process exit on SIGTERM. A longer grace period only delays the kill."
+// exitOnSIGTERMAdvice asks for a change of the program, because a longer grace period only delays the kill.
+const exitOnSIGTERMAdvice = "Make the main process exit on SIGTERM. A longer grace period only delays the kill."
 
-// graceFix blames the program only if it had the time to exit.
-func graceFix(seconds int64) string {
+// gracePeriodAdvice blames the program only if it had the time to exit.
+func gracePeriodAdvice(seconds int64) string {
 	if seconds < 5 {
 		return "Raise terminationGracePeriodSeconds (the default is 30), and check that the main process exits on SIGTERM."
 	}
-	return endOnSIGTERM
+	return exitOnSIGTERMAdvice
 }
 
-// endedByKubelet explains a pod that the kubelet terminated as a whole.
-func endedByKubelet(pod *facts.Pod) (sigkillCause, bool) {
+// podTerminatedByKubelet explains a pod that the kubelet terminated as a whole.
+func podTerminatedByKubelet(pod *facts.Pod) (sigkillCause, bool) {
 	r, ok := removals.OfPod(pod)
 	if !ok || r.Status == nil || r.Actor != trace.Kubelet || r.Row().ForLeftover == "" {
 		return sigkillCause{}, false
@@ -307,5 +307,5 @@ func endedByKubelet(pod *facts.Pod) (sigkillCause, bool) {
 	if r.Cause == trace.NodePressure || r.Cause == trace.StorageLimit { // some kubelets lose status.reason
 		reason = facts.ReasonEvicted
 	}
-	return sigkillCause{reason: reason, text: "the pod was " + r.Words(), headline: check.Headline(r.Words()), fix: r.Row().ForLeftover, sure: true, evidence: because}, true
+	return sigkillCause{reason: reason, text: "the pod was " + r.Words(), headline: check.Headline(r.Words()), fix: r.Row().ForLeftover, duringThisRun: true, evidence: because}, true
 }

@@ -13,12 +13,12 @@ import (
 )
 
 // SpecRules are the rules that need only a pod's spec. Nothing was observed, so they report only what cannot work.
-var SpecRules = []check.Rule[*facts.Pod]{{Codes: []report.Code{report.ContainerStartOOM, report.MemoryNearLimit}, Find: limitsInSpec}}
+var SpecRules = []check.Rule[*facts.Pod]{{Codes: []report.Code{report.ContainerStartOOM, report.MemoryNearLimit}, Find: checkLimitsInSpec}}
 
 // minStartableLimit is the smallest limit that Docker accepts. runc alone takes about as much to start a container.
 const minStartableLimit = 6 << 20
 
-func limitsInSpec(pod *facts.Pod) []check.Finding {
+func checkLimitsInSpec(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range pod.Containers() {
 		switch limit := memsize.Bytes(container.Resources.Limits); {
@@ -31,21 +31,21 @@ func limitsInSpec(pod *facts.Pod) []check.Finding {
 				out = append(out, f)
 			}
 		default:
-			out = append(out, heapInSpec(pod, container, limit)...)
+			out = append(out, checkHeapInSpec(pod, container, limit)...)
 		}
 	}
 	return out
 }
 
-// heapInSpec reports a heap that alone can fill the limit. GOMEMLIMIT covers all of Go's memory, so it may equal the limit.
-func heapInSpec(pod *facts.Pod, container facts.Container, limit uint64) []check.Finding {
+// checkHeapInSpec reports a heap that alone can fill the limit. GOMEMLIMIT covers all of Go's memory, so it may equal the limit.
+func checkHeapInSpec(pod *facts.Pod, container facts.Container, limit uint64) []check.Finding {
 	exhausted := exhaustedLimit{Profile: profile.Of(pod, container), limit: limit}
 	heap, known := exhausted.Heap(limit)
 	fits := heap.Bytes < limit || (heap.Bytes == limit && exhausted.Runtime.Name == program.Go)
 	if !known || heap.Flag == nil || fits {
 		return nil
 	}
-	why, tooLarge := heapTooLarge(exhausted)
+	why, tooLarge := oversizedHeapCause(exhausted)
 	if !tooLarge {
 		return nil
 	}
@@ -54,6 +54,6 @@ func heapInSpec(pod *facts.Pod, container facts.Container, limit uint64) []check
 		pod.PodField(container.Field("spec")+".resources.limits.memory", container.Resources.Limits.Memory().String(), ""))
 	f.Title = "Heap too large"
 	f.Headline = fmt.Sprintf("a heap of %s does not fit in the %s memory limit", memsize.FormatSize(heap.Bytes), memsize.FormatSize(limit))
-	why.describe(&f)
+	why.addTo(&f)
 	return []check.Finding{f}
 }

@@ -44,7 +44,7 @@ func largestPrograms(k kernlog.Kill) string {
 			}
 		}
 	}
-	single, _ := largest(k)
+	single, _ := largestProcess(k)
 	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(pages[b], pages[a]) })
 	var parts []string
 	for _, name := range names[:min(maxShown, len(names))] {
@@ -66,8 +66,8 @@ func largestPrograms(k kernlog.Kill) string {
 	return strings.Join(parts, ", ")
 }
 
-// largest is the process that held most of those that a report names, and how many bytes.
-func largest(k kernlog.Kill) (name string, bytes uint64) {
+// largestProcess returns the name and the resident bytes of the largest process in an OOM report.
+func largestProcess(k kernlog.Kill) (name string, bytes uint64) {
 	page := k.PageKB() << 10
 	for _, t := range k.Tasks {
 		if held := min(t.RSS, maxPages) * page; held > bytes {
@@ -84,8 +84,8 @@ func largest(k kernlog.Kill) (name string, bytes uint64) {
 	return name, bytes
 }
 
-// heldAs is what the processes of one name held at most, in bytes.
-func heldAs(k kernlog.Kill, name string) uint64 {
+// rssOfProgram returns the total resident bytes of the processes with a given name. They may share pages, so it is an upper bound.
+func rssOfProgram(k kernlog.Kill, name string) uint64 {
 	var pages uint64
 	for _, t := range k.Tasks {
 		if t.Name == name {
@@ -95,24 +95,24 @@ func heldAs(k kernlog.Kill, name string) uint64 {
 	return pages * k.PageKB() << 10
 }
 
-// killed names the victims of a kill, which must have at least one.
-func killed(k kernlog.Kill) string {
+// describeVictims names the victims of a kill, which must have at least one.
+func describeVictims(k kernlog.Kill) string {
 	if more := len(k.Victims) - 1; more > 0 {
 		return fmt.Sprintf("%s and %d other %s", quoteName(k.Victims[0].Comm), more, check.Verb(more, "process", "processes"))
 	}
 	return quoteName(k.Victims[0].Comm)
 }
 
-// unfreed is node memory that killing a process does not free.
-type unfreed struct {
+// nonProcessMemory is node memory that killing a process does not free.
+type nonProcessMemory struct {
 	pages       uint64
 	what, field string
 	fix, shows  string // what helps, and a command on the node for it
 }
 
-// describeUnfreed adds to a node OOM finding what held more than half of the memory, if that was not a process. Pod limits and
+// describeNonProcessMemory adds to a node OOM finding what held more than half of the memory, if that was not a process. Pod limits and
 // requests do not help then.
-func describeUnfreed(n *facts.Node, k kernlog.Kill, f *check.Finding) {
+func describeNonProcessMemory(n *facts.Node, k kernlog.Kill, f *check.Finding) {
 	plausibleRAM := k.HasRAM && k.RAMPages > k.ReservedPages && k.RAMPages <= maxPages
 	if !plausibleRAM || k.HighMemPages > 0 {
 		return
@@ -122,13 +122,13 @@ func describeUnfreed(n *facts.Node, k kernlog.Kill, f *check.Finding) {
 	slab, _ := k.MemInfo.Get("slab_unreclaimable")
 	shmem, _ := k.MemInfo.Get("shmem")
 	huge := k.HugeKB / k.PageKB()
-	largest := slices.MaxFunc([]unfreed{
+	largest := slices.MaxFunc([]nonProcessMemory{
 		{slab, "unreclaimable kernel slab", "slab_unreclaimable", "Find the kernel slab cache that grows: OOM kills do not free it. Reboot the node, and update its kernel or the leaking driver.", "slabtop -o -s c"},
 		{shmem, "tmpfs and shared memory", "shmem", "Find the full tmpfs and limit its size (sizeLimit for an emptyDir). Its files remain after the writer exits.", "df -h -t tmpfs"},
 		{huge, "reserved for huge pages", "hugepages_total × hugepages_size", "Reserve fewer huge pages. Ordinary allocations cannot use huge pages.", "grep -i huge /proc/meminfo"},
-		{uncounted(k.MemInfo, all-min(all, huge)), "not accounted for by the kernel", "pages RAM − reserved − huge pages − " + strings.Join(accounted, " − "),
+		{unaccountedPages(k.MemInfo, all-min(all, huge)), "not accounted for by the kernel", "pages RAM − reserved − huge pages − " + strings.Join(disjointMemInfoKeys, " − "),
 			"Look for memory that the kernel does not account for: a hypervisor balloon, the ZFS cache, socket buffers or a driver.", "cat /proc/net/sockstat /proc/meminfo"},
-	}, func(left, right unfreed) int { return cmp.Compare(left.pages, right.pages) })
+	}, func(left, right nonProcessMemory) int { return cmp.Compare(left.pages, right.pages) })
 	if largest.pages <= all/2 || largest.pages > all {
 		return
 	}
@@ -138,12 +138,12 @@ func describeUnfreed(n *facts.Node, k kernlog.Kill, f *check.Finding) {
 	f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: largest.fix, Steps: nodefix.Shell(n, change.Reads, largest.shows)})
 }
 
-// accounted are the counts of Mem-Info that share no page.
-var accounted = []string{"active_anon", "inactive_anon", "active_file", "inactive_file", "unevictable", "slab_reclaimable", "slab_unreclaimable", "pagetables", "free"}
+// disjointMemInfoKeys are the counters of the kernel's Mem-Info that share no page.
+var disjointMemInfoKeys = []string{"active_anon", "inactive_anon", "active_file", "inactive_file", "unevictable", "slab_reclaimable", "slab_unreclaimable", "pagetables", "free"}
 
-// uncounted is the pages that those counts leave unexplained, 0 unless the report has all counts.
-func uncounted(info kernlog.Stats, pages uint64) uint64 {
-	for _, key := range accounted {
+// unaccountedPages returns the pages that the Mem-Info counters do not explain. It is 0 unless the report has all counters.
+func unaccountedPages(info kernlog.Stats, pages uint64) uint64 {
+	for _, key := range disjointMemInfoKeys {
 		value, ok := info.Get(key)
 		if !ok {
 			return 0

@@ -34,7 +34,7 @@ func TestTellUnfreed(t *testing.T) {
 			t.Fatalf("%d kills, %v", len(log.Kills), err)
 		}
 		var f check.Finding
-		describeUnfreed(&facts.Node{Name: "n1"}, log.Kills[0], &f)
+		describeNonProcessMemory(&facts.Node{Name: "n1"}, log.Kills[0], &f)
 		got := ""
 		if len(f.Figures) > 0 {
 			got = f.Figures[0].Text

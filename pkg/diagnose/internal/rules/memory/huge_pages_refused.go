@@ -24,16 +24,16 @@ func init() { podRule(hugePagesRefused, report.HugePagesRefused) }
 func hugePagesRefused(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
 	for _, h := range memcg.RefusedHugePages(pod) {
-		if container, end, ok := afterSIGBUS(pod); ok {
+		if container, end, ok := containerHitBySIGBUS(pod); ok {
 			out = append(out, hugePagesFinding(pod, h, container, end))
 		}
 	}
 	return out
 }
 
-// afterSIGBUS returns the container that exited with SIGBUS, or else one that exited with an error: its main process may have
+// containerHitBySIGBUS returns the container that exited with SIGBUS, or else one that exited with an error: its main process may have
 // outlived the one that received the signal.
-func afterSIGBUS(pod *facts.Pod) (container facts.Container, sure, ok bool) {
+func containerHitBySIGBUS(pod *facts.Pod) (container facts.Container, sure, ok bool) {
 	for _, one := range pod.Containers() {
 		switch end := one.End(); {
 		case end == nil || end.ExitCode == 0:
@@ -42,7 +42,7 @@ func afterSIGBUS(pod *facts.Pod) (container facts.Container, sure, ok bool) {
 			return one, true, true
 		case ok || end.Reason == facts.ReasonOOMKilled:
 			continue
-		case end.ExitCode < 128 && mayHaveTouched(pod, one):
+		case end.ExitCode < 128 && childMayHaveReceivedSIGBUS(pod, one):
 			container = one
 			ok = true
 		}
@@ -50,9 +50,9 @@ func afterSIGBUS(pod *facts.Pod) (container facts.Container, sure, ok bool) {
 	return container, false, ok
 }
 
-// mayHaveTouched reports whether a container's other processes can have received SIGBUS. On a node without huge pages the mapping
+// childMayHaveReceivedSIGBUS reports whether a container's other processes can have received SIGBUS. On a node without huge pages the mapping
 // itself fails, and a program such as PostgreSQL goes on without them.
-func mayHaveTouched(pod *facts.Pod, container facts.Container) bool {
+func childMayHaveReceivedSIGBUS(pod *facts.Pod, container facts.Container) bool {
 	if _, logged := profile.Of(pod, container).LastLog().Find(program.BusError); logged != profile.Unread {
 		return logged == profile.Set
 	}

@@ -14,10 +14,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// blindJVM is a JVM that does not detect its container's memory limit, and sizes its heap by the node's memory. JDK 8 to 24 look
+// limitUnawareJVM is a JVM that does not detect its container's memory limit, and sizes its heap by the node's memory. JDK 8 to 24 look
 // for the memory controller in /proc/cgroups, where kernels from 6.12 on list it only with CONFIG_MEMCG_V1. JDKs older than
 // 8u372 or 11.0.16 do not support cgroup v2.
-type blindJVM struct {
+type limitUnawareJVM struct {
 	heap     uint64 // its maximum
 	percent  float64
 	because  report.Evidence
@@ -28,54 +28,54 @@ type blindJVM struct {
 // defaultRAMPercentage is the default of MaxRAMPercentage.
 const defaultRAMPercentage = 25
 
-// findBlindJVM detects such a JVM by its address space at the kill, which includes the reserved heap, or else by /proc/cgroups.
-func findBlindJVM(pod *facts.Pod, container facts.Container, limit uint64) (blindJVM, bool) {
+// findLimitUnawareJVM detects such a JVM by its address space at the kill, which includes the reserved heap, or else by /proc/cgroups.
+func findLimitUnawareJVM(pod *facts.Pod, container facts.Container, limit uint64) (limitUnawareJVM, bool) {
 	p := profile.Of(pod, container)
 	if p.Runtime.Name != program.JVM || limit == 0 {
-		return blindJVM{}, false
+		return limitUnawareJVM{}, false
 	}
 	_, sized := p.Flag(program.HeapMax)
 	if _, visible := p.Flag(program.VisibleMemory); sized == profile.Set || visible == profile.Set {
-		return blindJVM{}, false
+		return limitUnawareJVM{}, false
 	}
-	b := blindJVM{percent: defaultRAMPercentage}
+	jvm := limitUnawareJVM{percent: defaultRAMPercentage}
 	if f, presence := p.Flag(program.HeapPercent); presence == profile.Set && f.Number <= 100 {
-		b.percent = f.Number
+		jvm.percent = f.Number
 	}
-	b.heap = uint64(b.percent / 100 * float64(nodeMemory(pod)))
-	if b.heap <= limit {
-		return blindJVM{}, false
+	jvm.heap = uint64(jvm.percent / 100 * float64(nodeMemory(pod)))
+	if jvm.heap <= limit {
+		return limitUnawareJVM{}, false
 	}
 	if f, off := p.Flag(program.IgnoresLimits); off == profile.Set {
-		b.because = f.Evidence
-		return b, true
+		jvm.because = f.Evidence
+		return jvm, true
 	}
 	if space, because, logged := jvmAddressSpace(pod, container); logged {
-		reservesHeap := space >= b.heap && space > uint64(b.percent/100*float64(limit))+besideJVMHeap(pod)
+		reservesHeap := space >= jvm.heap && space > uint64(jvm.percent/100*float64(limit))+maxJVMNonHeapAddressSpace(pod)
 		// An -Xmx that was not read reserves address space too, but is rarely more than twice the limit.
-		mayBeXmx := sized == profile.Unread && space <= 2*limit+besideJVMHeap(pod)
+		mayBeXmx := sized == profile.Unread && space <= 2*limit+maxJVMNonHeapAddressSpace(pod)
 		if !reservesHeap || !mayBeXmx {
-			b.because = because
-			return b, reservesHeap
+			jvm.because = because
+			return jvm, reservesHeap
 		}
 	}
 	if program.JVMSeesNoLimit(container.Image, pod.Mode == cgroup.V2) {
-		b.old = true
-		b.because = pod.PodField(container.Field("spec")+".image", container.Image, "a JVM version that does not detect container limits")
-		return b, true
+		jvm.old = true
+		jvm.because = pod.PodField(container.Field("spec")+".image", container.Image, "a JVM version that does not detect container limits")
+		return jvm, true
 	}
 	list, err := fs.ReadFile(pod.FS, "proc/cgroups")
 	if err != nil || !bytes.HasPrefix(list, []byte("#subsys_name")) {
-		return blindJVM{}, false
+		return limitUnawareJVM{}, false
 	}
 	for _, controller := range []string{"memory", "cpuset"} { // without either, the JVM turns container support off
 		if !bytes.Contains(list, []byte("\n"+controller+"\t")) {
-			b.inferred = true
-			b.because = pod.FileEvidence("proc/cgroups", controller, "not listed", "where JDK 8 to 24 look for the controller")
-			return b, true
+			jvm.inferred = true
+			jvm.because = pod.FileEvidence("proc/cgroups", controller, "not listed", "where JDK 8 to 24 look for the controller")
+			return jvm, true
 		}
 	}
-	return blindJVM{}, false
+	return limitUnawareJVM{}, false
 }
 
 // jvmAddressSpace is the virtual size of a JVM at its kill.
@@ -91,9 +91,9 @@ func jvmAddressSpace(pod *facts.Pod, container facts.Container) (uint64, report.
 	return 0, report.Evidence{}, false
 }
 
-// besideJVMHeap is the address space that a JVM has beside its heap at confidence: class space and code cache, and eight arenas of
-// malloc for each CPU.
-func besideJVMHeap(pod *facts.Pod) uint64 {
+// maxJVMNonHeapAddressSpace returns an upper bound on a JVM's address space outside its heap: class space, code cache, and eight malloc
+// arenas per CPU.
+func maxJVMNonHeapAddressSpace(pod *facts.Pod) uint64 {
 	const (
 		classes = 2 << 30
 		arenas  = 8 * 64 << 20
@@ -105,7 +105,7 @@ func besideJVMHeap(pod *facts.Pod) uint64 {
 	return classes + arenas*uint64(min(max(cpus, 1), 4096))
 }
 
-// nodeMemory is all that the node has, 0 where it is not known.
+// nodeMemory returns the node's memory capacity in bytes, or 0 if it is unknown.
 func nodeMemory(pod *facts.Pod) uint64 {
 	if pod.Node.Object != nil && !pod.Node.Object.Status.Capacity.Memory().IsZero() {
 		return uint64(pod.Node.Object.Status.Capacity.Memory().Value())
@@ -116,40 +116,40 @@ func nodeMemory(pod *facts.Pod) uint64 {
 	return 0
 }
 
-// jvmIgnoresLimit caps the heap: such a JVM would also fill a higher limit. Unless it has served within the present limit,
-// the limit rises too.
-func jvmIgnoresLimit(exhausted exhaustedLimit) (cause, bool) {
-	b, ok := findBlindJVM(exhausted.Pod, exhausted.Container, exhausted.limit)
+// limitUnawareJVMCause finds a JVM that does not detect its limit. The fix caps the heap, because such a JVM would also fill a higher
+// limit. Unless it has run well within the present limit, the fix raises the limit too.
+func limitUnawareJVMCause(exhausted exhaustedLimit) (cause, bool) {
+	jvm, ok := findLimitUnawareJVM(exhausted.Pod, exhausted.Container, exhausted.limit)
 	heap := exhausted.MaxHeapForLimit(exhausted.limit)
 	if !ok || heap == 0 {
 		return cause{}, false
 	}
-	why := cause{reason: reasonJVMIgnoresLimit, shortFix: "fit the heap to the limit", confidence: provenIf(!b.inferred && exhausted.CommandLineRead && !exhausted.HasUnreadOptions()),
-		because: []report.Evidence{b.because},
+	why := cause{reason: reasonJVMIgnoresLimit, shortFix: "fit the heap to the limit", confidence: provenIf(!jvm.inferred && exhausted.CommandLineRead && !exhausted.HasUnreadOptions()),
+		because: []report.Evidence{jvm.because},
 	}
 	misses := "does not detect"
 	if why.confidence != report.Proven {
 		misses = "most likely " + misses
 	}
-	why.text = fmt.Sprintf("The JVM %s the limit, and sizes its heap at %g%% of node memory, %s", misses, b.percent, check.Bytes(b.heap))
+	why.text = fmt.Sprintf("The JVM %s the limit, and sizes its heap at %g%% of node memory, %s", misses, jvm.percent, check.Bytes(jvm.heap))
 	newer := "JDK 25 or later"
-	if b.old || exhausted.Pod.Mode == cgroup.V1 {
+	if jvm.old || exhausted.Pod.Mode == cgroup.V1 {
 		newer = "a newer JDK (8u372, 11.0.16, 17)"
 	}
 	upgrade := check.Instead(fmt.Sprintf("To let the heap follow the limit, use %s.", newer))
 	capped := memsize.SetHeap(exhausted.Profile, profile.Heap{}, heap)
-	if raised := memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit); !exhausted.capLeads(0, heap) && !exhausted.servedLong() {
+	if raised := memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit); !exhausted.prefersHeapCap(0, heap) && !exhausted.ranLongWithinLimit() {
 		larger := exhausted.MaxHeapForLimit(raised)
 		goal := "Raise limits.memory and cap the heap. Without a cap, the heap would fill any limit."
 		why.shortFix = "raise the limit, cap the heap"
-		why.remedies = []check.Remedy{memsize.SettingFix(exhausted.Profile, memsize.SetHeap(exhausted.Profile, profile.Heap{}, larger), goal, raised), capped.AsAlternative(memsize.StayAtText(exhausted.limit)), upgrade}
-		why.remedies[0].Guessed = true
-		exhausted.warnOfCap(&why.remedies[0], larger)
-		exhausted.warnOfCap(&why.remedies[1], heap)
+		why.fixes = []check.Remedy{memsize.SettingFix(exhausted.Profile, memsize.SetHeap(exhausted.Profile, profile.Heap{}, larger), goal, raised), capped.AsAlternative(memsize.StayAtText(exhausted.limit)), upgrade}
+		why.fixes[0].Guessed = true
+		exhausted.addHeapCapWarning(&why.fixes[0], larger)
+		exhausted.addHeapCapWarning(&why.fixes[1], heap)
 		return why, true
 	}
 	goal := fmt.Sprintf("Cap the heap at %s. Uncapped, it would also fill a higher limit.", memsize.FormatSize(heap))
-	why.remedies = []check.Remedy{memsize.SettingFix(exhausted.Profile, capped, goal, 0), upgrade}
-	exhausted.warnOfCap(&why.remedies[0], heap)
+	why.fixes = []check.Remedy{memsize.SettingFix(exhausted.Profile, capped, goal, 0), upgrade}
+	exhausted.addHeapCapWarning(&why.fixes[0], heap)
 	return why, true
 }

@@ -23,9 +23,9 @@ var killIndexOf = facts.MemoizePerNode(func(n *facts.Node) killIndex {
 	index := killIndex{byPod: map[string][]int{}, byInvoker: map[string][]int{}}
 	log, _ := n.KernelLog()
 	for i, kill := range log.Kills {
-		if uid := cgroup.ParsePath(victimGroup(kill)).PodUID; uid != "" {
+		if uid := cgroup.ParsePath(victimCgroup(kill)).PodUID; uid != "" {
 			index.byPod[uid] = append(index.byPod[uid], i)
-		} else if id, ok := invoker(kill); ok {
+		} else if id, ok := invokingContainerID(kill); ok {
 			index.byInvoker[id] = append(index.byInvoker[id], i)
 		}
 		if kill.TaskMemcg == "" && kill.GroupKill == "" {
@@ -35,9 +35,9 @@ var killIndexOf = facts.MemoizePerNode(func(n *facts.Node) killIndex {
 	return index
 })
 
-// invoker is the ID of the container that met a memory limit, for a report that names no other cgroup.
-func invoker(kill kernlog.Kill) (string, bool) {
-	namesNoCgroup := kill.OOMMemcg == "" && isBare(kill)
+// invokingContainerID returns the ID of the container that hit a memory limit, for an OOM report that names no other cgroup.
+func invokingContainerID(kill kernlog.Kill) (string, bool) {
+	namesNoCgroup := kill.OOMMemcg == "" && lacksVictimCgroup(kill)
 	if kill.InvokedIn == "" || kill.Constraint != kernlog.ConstraintMemcg || !namesNoCgroup {
 		return "", false
 	}
@@ -45,8 +45,8 @@ func invoker(kill kernlog.Kill) (string, bool) {
 	return id, ok
 }
 
-// of returns the positions of a pod's kills, oldest first. An invoker counts only if it has a limit of its own.
-func (index killIndex) of(pod *facts.Pod) []int {
+// positionsFor returns the positions of a pod's kills, oldest first. An invoker counts only if it has a limit of its own.
+func (index killIndex) positionsFor(pod *facts.Pod) []int {
 	positions := slices.Clone(index.byPod[pod.UID])
 	for _, container := range pod.Containers() {
 		if len(memcg.ContainerLimits(container)) == 0 {

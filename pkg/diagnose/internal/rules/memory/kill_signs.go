@@ -17,25 +17,25 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/tables/program"
 )
 
-// signs are the evidence that a kill without a cgroup happened in a given container.
-type signs struct {
-	named  bool         // the victim has the name of the container's program
-	scored facts.Answer // it has the container's oom_score_adj; unknown for values that many containers share
-	sized  bool         // it held most of the container's limit
+// killMatch is the evidence that a kill without a cgroup happened in a given container.
+type killMatch struct {
+	sameName     bool         // the victim has the name of the container's program
+	sameScoreAdj facts.Answer // it has the container's oom_score_adj; unknown for values that many containers share
+	nearLimit    bool         // it held most of the container's limit
 }
 
-func (s signs) strong() bool { return s.named || s.scored == facts.Yes }
+func (m killMatch) isStrong() bool { return m.sameName || m.sameScoreAdj == facts.Yes }
 
-// signsOf compares a kill with a container's spec.
-func signsOf(pod *corev1.Pod, n *facts.Node, container facts.Container, kill kernlog.Kill) (s signs) {
-	s.named = slices.ContainsFunc(programsOf(container), func(name string) bool { return isProcessOf(kill.Task, name) })
-	if runtime, name, _ := program.OfProcess(kill.Task); !s.named && runtime != program.Go {
-		s.named = profile.SpecSuggestsRuntime(container, runtime)
-	} else if !s.named {
-		s.named = program.RowOf(name).HasImage(container.Image) // Go programs share no process name
+// matchKill compares a kill with a container's spec.
+func matchKill(pod *corev1.Pod, n *facts.Node, container facts.Container, kill kernlog.Kill) (match killMatch) {
+	match.sameName = slices.ContainsFunc(likelyProcessNames(container), func(name string) bool { return isProcessOf(kill.Task, name) })
+	if runtime, name, _ := program.OfProcess(kill.Task); !match.sameName && runtime != program.Go {
+		match.sameName = profile.SpecSuggestsRuntime(container, runtime)
+	} else if !match.sameName {
+		match.sameName = program.RowOf(name).HasImage(container.Image) // Go programs share no process name
 	}
 	if len(kill.Victims) == 0 {
-		return s
+		return match
 	}
 	victim := kill.Victims[0]
 	if victim.HasOOMScoreAdj && n.Object != nil {
@@ -43,19 +43,19 @@ func signsOf(pod *corev1.Pod, n *facts.Node, container facts.Container, kill ker
 		sharedByMany := adj <= 2 || adj >= 1000
 		switch {
 		case err == nil && adj != victim.OOMScoreAdj:
-			s.scored = facts.No
+			match.sameScoreAdj = facts.No
 		case err == nil && !sharedByMany:
-			s.scored = facts.Yes
+			match.sameScoreAdj = facts.Yes
 		}
 	}
 	held := (victim.AnonRSSKB + victim.FileRSSKB + victim.ShmemRSSKB) << 10
 	limit := uint64(container.Resources.Limits.Memory().Value())
-	s.sized = kill.Constraint == kernlog.ConstraintMemcg && held <= limit && held > limit/10*6
-	return s
+	match.nearLimit = kill.Constraint == kernlog.ConstraintMemcg && held <= limit && held > limit/10*6
+	return match
 }
 
-// programsOf are the names that a container's processes may well have.
-func programsOf(container facts.Container) []string {
+// likelyProcessNames returns the names that a container's processes probably have, from its image, command and arguments.
+func likelyProcessNames(container facts.Container) []string {
 	image, _, _ := strings.Cut(path.Base(container.Image), "@")
 	image, _, _ = strings.Cut(image, ":")
 	out := []string{image}
@@ -69,27 +69,27 @@ func programsOf(container facts.Container) []string {
 
 // matchesOtherExit reports whether a container that was OOM-killed at the same time matches the kill at least as well as this pod's.
 func matchesOtherExit(pod *facts.Pod, kill kernlog.Kill) bool {
-	named := slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool { return signsOf(pod.Object, pod.Node, container, kill).named })
-	return slices.ContainsFunc(oomEnds(pod.Node, kill.Time.Wall), func(o owner) bool {
+	named := slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool { return matchKill(pod.Object, pod.Node, container, kill).sameName })
+	return slices.ContainsFunc(containersOOMKilledAt(pod.Node, kill.Time.Wall), func(o owner) bool {
 		return slices.ContainsFunc(facts.ContainersOf(o.Pod), func(container facts.Container) bool {
-			s := signsOf(o.Pod, pod.Node, container, kill)
-			atLeastAsWell := s.named || !named
-			return container.Name == o.Container && s.scored != facts.No && atLeastAsWell
+			match := matchKill(o.Pod, pod.Node, container, kill)
+			atLeastAsWell := match.sameName || !named
+			return container.Name == o.Container && match.sameScoreAdj != facts.No && atLeastAsWell
 		})
 	})
 }
 
-// othersFit reports whether a container of another pod on the node matches the kill equally well.
-func othersFit(podFacts *facts.Pod, kill kernlog.Kill, own signs) bool {
+// matchesOtherPod reports whether a container of another pod on the node matches the kill equally well.
+func matchesOtherPod(podFacts *facts.Pod, kill kernlog.Kill, own killMatch) bool {
 	for i := range podFacts.Pods {
 		pod := &podFacts.Pods[i]
 		if pod.UID == podFacts.Object.UID {
 			continue
 		}
 		for _, container := range facts.ContainersOf(pod) {
-			s := signsOf(pod, podFacts.Node, container, kill)
-			sameName := s.named && own.named
-			sameScore := s.scored == facts.Yes && own.scored == facts.Yes
+			match := matchKill(pod, podFacts.Node, container, kill)
+			sameName := match.sameName && own.sameName
+			sameScore := match.sameScoreAdj == facts.Yes && own.sameScoreAdj == facts.Yes
 			if sameName || sameScore {
 				return true
 			}
@@ -98,27 +98,27 @@ func othersFit(podFacts *facts.Pod, kill kernlog.Kill, own signs) bool {
 	return false
 }
 
-// likelyOwner is the one container on the node that a kill without a cgroup fits best: one that ended by
-// SIGKILL then, else one that runs such a program or has that oom_score_adj.
-func likelyOwner(n *facts.Node, kill kernlog.Kill) (owner, bool) {
+// likelyVictimContainer returns the one container on the node that best matches a kill without a cgroup: one that exited by SIGKILL at that
+// time, or else one with that program or oom_score_adj.
+func likelyVictimContainer(n *facts.Node, kill kernlog.Kill) (owner, bool) {
 	var ended, runs []owner
 	id, _, invoked := cgroup.ParseContainerDir(kill.InvokedIn)
 	invoked = invoked && kill.Constraint == kernlog.ConstraintMemcg // the process that hits a limit is in that cgroup
 	for i := range n.Pods {
 		pod := &n.Pods[i]
 		for _, container := range facts.ContainersOf(pod) {
-			s := signsOf(pod, n, container, kill)
+			match := matchKill(pod, n, container, kill)
 			end := container.End()
 			o := owner{Pod: pod, PodUID: string(pod.UID), Container: container.Name}
 			killed := end != nil && end.ExitCode == exits.SIGKILL
 			switch {
 			case invoked && slices.Contains(container.IDs(), id):
 				return o, true
-			case s.scored == facts.No:
+			case match.sameScoreAdj == facts.No:
 				continue
 			case killed && kill.Time.HasWall && check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall)) <= 2*time.Second:
 				ended = append(ended, o)
-			case s.strong() && facts.IsActivePod(pod):
+			case match.isStrong() && facts.IsActivePod(pod):
 				runs = append(runs, o)
 			}
 		}
@@ -132,8 +132,8 @@ func likelyOwner(n *facts.Node, kill kernlog.Kill) (owner, bool) {
 	return owner{}, false
 }
 
-// endedBySIGKILL reports whether the container's last exit code was 137.
-func endedBySIGKILL(o owner) bool {
+// exitedBySIGKILL reports whether the container's last exit code was 137.
+func exitedBySIGKILL(o owner) bool {
 	return slices.ContainsFunc(facts.ContainersOf(o.Pod), func(container facts.Container) bool {
 		return container.Name == o.Container && container.End() != nil && container.End().ExitCode == exits.SIGKILL
 	})

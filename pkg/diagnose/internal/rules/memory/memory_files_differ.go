@@ -26,8 +26,8 @@ func memoryFilesDifferFromSpec(pod *facts.Pod) []check.Finding {
 	return slices.Concat(diagnosis.FilesDiffer(pod, report.MemoryFilesDifferFromSpec, "memory.max", "memory.low", "memory.min", "memory.oom.group"), swapDiffers(pod), tooFewHugePages(pod), pidsDiffer(pod))
 }
 
-// harmless lowers differences that have no effect now to Info.
-func harmless(differs []check.Finding) []check.Finding {
+// downgradeToInfo lowers differences that have no effect now to Info.
+func downgradeToInfo(differs []check.Finding) []check.Finding {
 	for i := range differs {
 		differs[i].Severity = report.Info
 	}
@@ -42,7 +42,7 @@ func pidsDiffer(pod *facts.Pod) []check.Finding {
 	}
 	for _, want := range pod.PodWants() {
 		if _, err := pod.Groups.Pod.Text(want.File); want.File == "pids.max" && err == nil {
-			return harmless(diagnosis.CompareFile(pod.Node, report.MemoryFilesDifferFromSpec, pod.Subject(""), "the pod's cgroup", pod.Groups.Pod, want))
+			return downgradeToInfo(diagnosis.CompareFile(pod.Node, report.MemoryFilesDifferFromSpec, pod.Subject(""), "the pod's cgroup", pod.Groups.Pod, want))
 		}
 	}
 	return nil
@@ -60,13 +60,13 @@ func swapDiffers(pod *facts.Pod) []check.Finding {
 		if noSwap := used == 0 && pod.SwapCapacity() <= 0; err != nil || noSwap {
 			continue
 		}
-		for _, want := range swapWants(pod, container.Name) {
+		for _, want := range acceptedSwapValues(pod, container.Name) {
 			if want.File != "memory.swap.max" {
 				continue
 			}
 			differs := diagnosis.CompareFile(pod.Node, report.MemoryFilesDifferFromSpec, pod.Subject(container.Name), "container "+container.Name, g, want)
 			if used == 0 {
-				differs = harmless(differs)
+				differs = downgradeToInfo(differs)
 			} else if limit, err := g.MemorySwapMax(); err == nil && limit.Max && pod.HasDocker() {
 				for i := range differs {
 					differs[i].Headline = fmt.Sprintf("%s is in swap: cri-dockerd does not limit swap", check.Bytes(used))
@@ -82,9 +82,9 @@ func swapDiffers(pod *facts.Pod) []check.Finding {
 	return out
 }
 
-// swapWants are the values that the container's files may have under either swapBehavior and under an older kubelet, because a
+// acceptedSwapValues are the values that the container's files may have under either swapBehavior and under an older kubelet, because a
 // running container keeps what it was started with.
-func swapWants(pod *facts.Pod, container string) []cgroup.FileValues {
+func acceptedSwapValues(pod *facts.Pod, container string) []cgroup.FileValues {
 	wants := pod.ContainerWants(container)
 	other := pod.Settings(pod.UID)
 	if other.Swap == cgroup.LimitedSwap {
@@ -124,7 +124,7 @@ func tooFewHugePages(pod *facts.Pod) []check.Finding {
 			if !enough {
 				out = append(out, diagnosis.CompareFile(pod.Node, report.MemoryFilesDifferFromSpec, pod.Subject(container), who, g, want)...)
 			} else if container == "" && want.Accept[0].Text != "0" {
-				out = append(out, harmless(diagnosis.CompareFile(pod.Node, report.MemoryFilesDifferFromSpec, pod.Subject(""), who, g, want))...)
+				out = append(out, downgradeToInfo(diagnosis.CompareFile(pod.Node, report.MemoryFilesDifferFromSpec, pod.Subject(""), who, g, want))...)
 			}
 		}
 	}

@@ -284,7 +284,7 @@ func cacheHarm(c *facts.Pod, f fill) (string, []report.Evidence) {
 	if f.group == nil {
 		return "", nil
 	}
-	if _, thrashes := thrash(c, *f.group); thrashes {
+	if _, thrashes := thrashFinding(c, *f.group); thrashes {
 		return " The cache is in active use: reclaimed pages are read again (memory-reclaim-thrash).", nil
 	}
 	r := refaultsOf(c, *f.group)

@@ -16,11 +16,10 @@ import (
 
 func init() { podRule(memoryHealthy, report.MemoryHealthy) }
 
-// memoryHealthy says what was checked of a pod's memory and the numbers that
-// show it well: no OOM at any level of the pod, none in its status, nothing
-// throttled by memory.high, and room left that the kernel need not make first.
+// memoryHealthy reports that a pod's memory is healthy, with the figures that show it: no OOM in any of its cgroups or in its status, no
+// throttling by memory.high, and room below the limit.
 func memoryHealthy(pod *facts.Pod) []check.Finding {
-	if pod.GroupsErr != nil || pod.Ended() || memoryTrouble(pod) {
+	if pod.GroupsErr != nil || pod.Ended() || hasMemoryWarning(pod) {
 		return nil
 	}
 	e := oomOf(pod)
@@ -53,7 +52,7 @@ func memoryHealthy(pod *facts.Pod) []check.Finding {
 			continue
 		}
 		scope := e.Scopes[container.Name]
-		text, quoted, well := memoryWell(pod, container.Name, g)
+		text, quoted, well := describeMemoryHeadroom(pod, container.Name, g)
 		if !well {
 			return nil
 		}
@@ -73,7 +72,7 @@ func memoryHealthy(pod *facts.Pod) []check.Finding {
 	if slices.ContainsFunc(memoryGroups(pod), mostlyFull) {
 		f.Cap(report.Likely) // a sample of seconds cannot exclude a slow leak
 	}
-	if podNear == facts.Unknown || !allMeasured(pod) {
+	if podNear == facts.Unknown || !allContainersFreeOfThrashing(pod) {
 		f.Cap(report.Likely)
 	}
 	return []check.Finding{f}
@@ -84,9 +83,8 @@ func mostlyFull(group memcg.Group) bool {
 	return group.HasLimit() && group.StatErr == nil && ok && float64(held.Bytes) >= nearLimit*float64(group.Limit.Bytes)
 }
 
-// memoryTrouble says whether a warning of the pod's memory stands
-// that needs no OOM.
-func memoryTrouble(pod *facts.Pod) bool {
+// hasMemoryWarning reports whether the pod has a memory finding that involves no OOM kill.
+func hasMemoryWarning(pod *facts.Pod) bool {
 	for _, find := range []func(*facts.Pod) []check.Finding{memoryReclaimThrash, memoryHighThrottled, memoryNearLimit} {
 		if len(find(pod)) > 0 {
 			return true
@@ -102,12 +100,12 @@ func podNearLimit(pod *facts.Pod) facts.Answer {
 		m.Limit = limit
 	}
 	m.Swappable = 0 // a pod that has to swap is not healthy
-	m.Flat = m.NearLimit() == facts.Yes && flat(pod, pod.OnlyContainerName(), m.Limit)
+	m.Flat = m.NearLimit() == facts.Yes && isUsageFlat(pod, pod.OnlyContainerName(), m.Limit)
 	return m.NearLimit()
 }
 
-// allMeasured reports whether every running container's cgroup was read, and shows that reclaim costs it nothing.
-func allMeasured(pod *facts.Pod) bool {
+// allContainersFreeOfThrashing reports whether every running container's cgroup was read, and shows that reclaim costs it nothing.
+func allContainersFreeOfThrashing(pod *facts.Pod) bool {
 	for _, container := range pod.Containers() {
 		if _, read := pod.ContainerGroup(container.Name); container.Running() && !read {
 			return false
@@ -116,9 +114,9 @@ func allMeasured(pod *facts.Pod) bool {
 	return !slices.ContainsFunc(memoryGroups(pod), func(group memcg.Group) bool { return !group.IsPod(pod) && mayThrash(pod, group) })
 }
 
-// memoryWell says whether a container has room: what cannot be taken back
-// stays well below its limit, or is flat. Page cache fills a limit without harm.
-func memoryWell(pod *facts.Pod, name string, g cgroup.Group) (string, []report.Evidence, bool) {
+// describeMemoryHeadroom describes a container's usage, and reports whether it has headroom: its unreclaimable memory is well below the
+// limit, or is flat. Page cache fills a limit without harm.
+func describeMemoryHeadroom(pod *facts.Pod, name string, g cgroup.Group) (string, []report.Evidence, bool) {
 	current, err := g.MemoryCurrent()
 	if err != nil {
 		pod.Gaps.AddError(pod.FilePath(g.File("memory.current")), err, "how much memory container "+name+" uses", "")
@@ -153,7 +151,7 @@ func memoryWell(pod *facts.Pod, name string, g cgroup.Group) (string, []report.E
 		text += ", kubectl top shows " + usage.top
 	}
 	if m.NearLimit() != facts.No {
-		if !flat(pod, name, limit.Bytes) {
+		if !isUsageFlat(pod, name, limit.Bytes) {
 			return "", nil, false
 		}
 		text += " and flat"

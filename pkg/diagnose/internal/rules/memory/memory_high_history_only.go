@@ -26,7 +26,7 @@ func memoryHighHistoryOnly(pod *facts.Pod) []check.Finding {
 			continue // reclaim keeps up; otherwise there would be another finding
 		}
 		name := "memory.high"
-		f := check.NewFinding(report.MemoryHighHistoryOnly, report.Proven, pod.Subject(group.Container), "", memoryCount(pod, group, "high", "memory.high throttling events")...)
+		f := check.NewFinding(report.MemoryHighHistoryOnly, report.Proven, pod.Subject(group.Container), "", memoryEventEvidence(pod, group, "high", "memory.high throttling events")...)
 		f.Headline = check.Plural(times, "time") + " throttled by memory.high"
 		if high, err := group.Group.MemoryHigh(); err == nil {
 			f.Because = append(f.Because, pod.FileEvidence(group.Group.File("memory.high"), "", high.String(), group.Who))

@@ -52,7 +52,7 @@ func highOriginOf(c *facts.Pod, m memcg.Group, high cgroup.Limit, highErr error)
 	if bytes, text := lowestLimit(c, m, factor); hasFactor && text != "" {
 		least, effect = bytes, text
 	}
-	raise, ok := limitOfGroup(c, m, memsize.Need{Limit: max(least, 2*m.Limit.Bytes), Why: "a higher limit also raises memory.high."})
+	raise, ok := raiseCgroupLimitFix(c, m, memsize.Need{Limit: max(least, 2*m.Limit.Bytes), Why: "a higher limit also raises memory.high."})
 	var instead string
 	if !ok {
 		raise.Summary = "Raise limits.memory."
@@ -183,7 +183,7 @@ func memoryHighDiffers(c *facts.Pod) []check.Finding {
 			}
 			if times, local, ok := m.EventCount("high"); ok && times > 0 && !(m.IsPod(c) && !local) {
 				f.Summary = fmt.Sprintf("%s memory.high has throttled %s %s.", f.Summary, m.Who, check.Plural(times, "time"))
-				f.Because = append(f.Because, memoryCount(c, m, "high", "memory.high throttling events")...)
+				f.Because = append(f.Because, memoryEventEvidence(c, m, "high", "memory.high throttling events")...)
 			}
 			out = append(out, f)
 		}

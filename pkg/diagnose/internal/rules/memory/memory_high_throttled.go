@@ -14,25 +14,21 @@ import (
 
 func init() { podRule(memoryHighThrottled, report.MemoryHighThrottled) }
 
-// memoryHighThrottled speaks of a group that memory.high holds back: every
-// allocation beyond it has to reclaim and to wait, and where nothing can be
-// reclaimed the group neither runs nor reaches memory.max, so that no OOM kill
-// ends it (Linux, mem_cgroup_handle_over_high). The kubelet writes the file by
-// MemoryQoS and memoryThrottlingFactor.
-//
-// The counter alone proves no harm: page cache above memory.high is taken back
-// at once. PSI tells the two apart, and without it what there is to take.
+// memoryHighThrottled reports cgroups that memory.high throttles. Every allocation above it has to reclaim and wait. If nothing can be
+// reclaimed, the cgroup neither runs nor reaches memory.max, so no OOM kill follows (Linux, mem_cgroup_handle_over_high). The kubelet sets
+// the file from MemoryQoS and memoryThrottlingFactor. The counter alone proves no harm, because page cache above memory.high is reclaimed
+// at once. PSI distinguishes the two cases; without PSI, the amount of reclaimable memory does.
 func memoryHighThrottled(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
 	for _, group := range memoryGroups(pod) {
-		if f, ok := highThrottled(pod, group); ok {
+		if f, ok := memoryHighFinding(pod, group); ok {
 			out = append(out, f)
 		}
 	}
 	return out
 }
 
-func highThrottled(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
+func memoryHighFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	high, highErr := group.Group.MemoryHigh()
 	if highErr == nil && high.Max {
 		return check.Finding{}, false
@@ -45,15 +41,15 @@ func highThrottled(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	if !now {
 		return check.Finding{}, false // in the past, if ever
 	}
-	left, leftKnown := reclaimable(pod, group)
+	left, leftKnown := reclaimableBytes(pod, group)
 	nothingLeft := leftKnown && float64(left) < memcg.LittleLeft*float64(group.Current)
 	psi, psiKnown := memoryStall(pod, group.Group)
 
 	confidence := report.Proven
 	switch {
-	case psiKnown && psi.most() < memcg.StalledShare:
+	case psiKnown && psi.maxShare() < memcg.StalledShare:
 		return check.Finding{}, false // reclaim copes
-	case sampled && grown == 0 && psi.most() < 0.1:
+	case sampled && grown == 0 && psi.maxShare() < 0.1:
 		return check.Finding{}, false // it waits for memory at another level
 	case psiKnown && ((sampled && grown == 0) || !counted || (!sampled && !nothingLeft && psi.full < 0.1)):
 		confidence = report.Likely
@@ -70,8 +66,8 @@ func highThrottled(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	if hit, _, ok := group.EventCount("max"); ok && hit > 0 && group.HasLimit() && float64(group.Current) >= memcg.AtHigh*float64(group.Limit.Bytes) {
 		confidence = check.MinConfidence(confidence, report.Likely) // its limit is met as well
 	}
-	f := check.NewFinding(report.MemoryHighThrottled, confidence, pod.Subject(group.Container), highSummary(group, high, highErr, times, grown, sampled, psi, psiKnown, left, leftKnown))
-	f.Because = memoryCount(pod, group, "high", "memory.high throttling events")
+	f := check.NewFinding(report.MemoryHighThrottled, confidence, pod.Subject(group.Container), memoryHighSummary(group, high, highErr, times, grown, sampled, psi, psiKnown, left, leftKnown))
+	f.Because = memoryEventEvidence(pod, group, "high", "memory.high throttling events")
 	if highErr == nil {
 		f.Because = append(f.Because, pod.FileEvidence(group.Group.File("memory.high"), "", high.String(), group.Who))
 	}
@@ -83,8 +79,8 @@ func highThrottled(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	}
 	f.Because = append(f.Because, psi.evidence...)
 	f.Because = append(f.Because, group.StatEvidence(pod, "anon", memcg.AnonMeans, "file", "page cache, including tmpfs", "shmem", "tmpfs")...)
-	f.Because = append(f.Because, memoryCount(pod, group, "max", "times the limit was reached")...)
-	f.Because = append(f.Because, memoryCount(pod, group, "oom", "OOMs")...)
+	f.Because = append(f.Because, memoryEventEvidence(pod, group, "max", "times the limit was reached")...)
+	f.Because = append(f.Because, memoryEventEvidence(pod, group, "oom", "OOMs")...)
 	if swap, err := group.Group.MemorySwapMax(); err == nil {
 		f.Because = append(f.Because, pod.FileEvidence(group.Group.File("memory.swap.max"), "", swap.String(), "swap limit"))
 	}
@@ -106,20 +102,19 @@ func highThrottled(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	return f, true
 }
 
-// atMemoryHigh says whether a group is at its memory.high now or met it in the sample, which counts how often.
+// atMemoryHigh reports whether a cgroup is at its memory.high now, or reached it during the sample. grown is how often it did.
 func atMemoryHigh(pod *facts.Pod, group memcg.Group) (now bool, grown uint64, sampled bool) {
-	grown, sampled = grownEvent(pod, group, "high")
+	grown, sampled = eventIncrease(pod, group, "high")
 	high, err := group.Group.MemoryHigh()
 	if err != nil && !sampled { // then only a stall tells that it goes on
 		psi, known := memoryStall(pod, group.Group)
-		return known && psi.most() >= memcg.StalledShare, 0, false
+		return known && psi.maxShare() >= memcg.StalledShare, 0, false
 	}
 	return grown > 0 || (err == nil && !high.Max && group.CurrentErr == nil && float64(group.Current) >= memcg.AtHigh*float64(high.Bytes)), grown, sampled
 }
 
-// reclaimable is what the kernel can take from the group: page cache, slab and,
-// as far as there is swap, anonymous memory.
-func reclaimable(pod *facts.Pod, group memcg.Group) (uint64, bool) {
+// reclaimableBytes returns what the kernel can reclaim from the cgroup: page cache, slab and, up to the available swap, anonymous memory.
+func reclaimableBytes(pod *facts.Pod, group memcg.Group) (uint64, bool) {
 	if group.StatErr != nil || group.CurrentErr != nil {
 		return 0, false
 	}
@@ -136,7 +131,7 @@ func reclaimable(pod *facts.Pod, group memcg.Group) (uint64, bool) {
 	return left + min(swap, anon+min(shmem, math.MaxUint64-anon)), true
 }
 
-func highSummary(group memcg.Group, high cgroup.Limit, highErr error, times, grown uint64, sampled bool, psi stall, psiKnown bool, left uint64, leftKnown bool) string {
+func memoryHighSummary(group memcg.Group, high cgroup.Limit, highErr error, times, grown uint64, sampled bool, psi stall, psiKnown bool, left uint64, leftKnown bool) string {
 	var b strings.Builder
 	limit := "memory.high, whose value was not read"
 	if highErr == nil {
@@ -150,7 +145,7 @@ func highSummary(group memcg.Group, high cgroup.Limit, highErr error, times, gro
 		}
 	}
 	if psiKnown {
-		fmt.Fprintf(&b, "; for %s %s at least one thread waited for memory, and for %s all threads did", check.Percent(psi.some), psi.over, check.Percent(psi.full))
+		fmt.Fprintf(&b, "; for %s %s at least one thread waited for memory, and for %s all threads did", check.Percent(psi.some), psi.period, check.Percent(psi.full))
 	}
 	if group.CurrentErr == nil {
 		fmt.Fprintf(&b, ". Current usage is %s", check.BytesWithExact(group.Current))

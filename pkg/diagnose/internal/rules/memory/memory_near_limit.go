@@ -21,7 +21,7 @@ func memoryNearLimit(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
 	covered := map[string]bool{} // containers whose limit another finding is about
 	for _, container := range pod.Containers() {
-		if m, ok := withoutCgroupLimit(pod, container); ok {
+		if m, ok := usageWithoutCgroupLimit(pod, container); ok {
 			if f, near := nearLimitWithCause(pod, m, container.Name, "container "+container.Name); near && !pod.KilledSinceStatus(container) {
 				covered[container.Name] = true
 				out = append(out, f)
@@ -37,11 +37,11 @@ func memoryNearLimit(pod *facts.Pod) []check.Finding {
 			out = append(out, f)
 		}
 		// The pod's cgroup repeats what holds for its only container.
-		if !g.HasLimit() || oomKnown(pod, g) || (g.Container != "" && covered[g.Container]) {
+		if !g.HasLimit() || hasRecordedOOM(pod, g) || (g.Container != "" && covered[g.Container]) {
 			continue
 		}
-		_, throttled := highThrottled(pod, g)
-		if _, thrashing := thrash(pod, g); throttled || thrashing {
+		_, throttled := memoryHighFinding(pod, g)
+		if _, thrashing := thrashFinding(pod, g); throttled || thrashing {
 			covered[g.Container] = true
 		} else if f, ok := groupNearLimit(pod, g); ok {
 			covered[g.Container] = true
@@ -51,8 +51,8 @@ func memoryNearLimit(pod *facts.Pod) []check.Finding {
 	return out
 }
 
-// withoutCgroupLimit measures a container whose memory.max was not read, unless its last run ended in an OOM kill.
-func withoutCgroupLimit(pod *facts.Pod, container facts.Container) (inuse.Memory, bool) {
+// usageWithoutCgroupLimit measures a container whose memory.max was not read, unless its last run ended in an OOM kill.
+func usageWithoutCgroupLimit(pod *facts.Pod, container facts.Container) (inuse.Memory, bool) {
 	if g, exists := pod.ContainerGroup(container.Name); exists {
 		if _, err := g.MemoryMax(); err == nil {
 			return inuse.Memory{}, false
@@ -68,7 +68,7 @@ func withoutCgroupLimit(pod *facts.Pod, container facts.Container) (inuse.Memory
 func nearLimitWithCause(pod *facts.Pod, m inuse.Memory, container, who string) (check.Finding, bool) {
 	f, near := diagnosis.NearLimitFinding(m, pod.Subject(container), who)
 	if near {
-		fullNow(pod, container, m.Limit).cause().describe(&f)
+		exhaustedLimitNow(pod, container, m.Limit).diagnose().addTo(&f)
 	}
 	return f, near
 }
@@ -81,23 +81,23 @@ func groupNearLimit(pod *facts.Pod, g memcg.Group) (check.Finding, bool) {
 	}
 	f, near := nearLimitWithCause(pod, m, g.Container, g.Who)
 	if !near {
-		return growing(pod, g)
+		return growthFinding(pod, g)
 	}
 	// A container's flat usage says nothing about files that an earlier run left in a volume.
-	if leftBehind := g.IsPod(pod) && f.Reason == reasonVolumeFull; !leftBehind && flat(pod, g.Container, m.Limit) {
+	if leftBehind := g.IsPod(pod) && f.Reason == reasonVolumeFull; !leftBehind && isUsageFlat(pod, g.Container, m.Limit) {
 		return check.Finding{}, false
 	}
 	if _, known := memcg.AvailableSwap(pod, g); !known {
 		pod.Gaps.AddFailure(pod.FilePath(g.Group.File("memory.swap.max")), report.FailureNotCollected, "", "whether part of the memory can be swapped out", "")
 	}
 	usage := usageOfGroup(pod, g)
-	f.Because = check.DedupeEvidence(slices.Concat(f.Because, memoryCount(pod, g, "max", "times the limit was reached and reclaim succeeded"), memoryCount(pod, g, "oom", "OOMs"), usage.because))
+	f.Because = check.DedupeEvidence(slices.Concat(f.Because, memoryEventEvidence(pod, g, "max", "times the limit was reached and reclaim succeeded"), memoryEventEvidence(pod, g, "oom", "OOMs"), usage.because))
 	f.Arithmetic += usage.arithmetic
 	return f, true
 }
 
-// oomWithoutKill speaks of a container that met its limit again and again, and lost no process. A few such are usual where a process
-// was ending anyway.
+// oomWithoutKill reports a container that hit its limit many times without losing a process. A few such OOMs are normal if a process was
+// exiting anyway.
 func oomWithoutKill(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	const often = 100
 	ooms, _, _ := group.EventCount("oom")
@@ -106,22 +106,21 @@ func oomWithoutKill(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	}
 	headline := fmt.Sprintf("%s at the %s limit, with no OOM kill", check.Times(ooms), check.Bytes(group.Limit.Bytes))
 	f := check.NewFinding(report.MemoryNearLimit, report.Likely, pod.Subject(group.Container), check.Capitalize(group.Who)+" ran out of memory "+headline+".",
-		append(memoryCount(pod, group, "oom", "OOMs"), memoryCount(pod, group, "oom_kill", "kills")...)...)
+		append(memoryEventEvidence(pod, group, "oom", "OOMs"), memoryEventEvidence(pod, group, "oom_kill", "kills")...)...)
 	f.Reason = "OOMWithoutKill"
 	f.State = "out of memory"
 	f.Headline = "ran out of memory " + headline
 	f.Figures = []report.Figure{report.FigureCause.Row("most likely oom_score_adj is -1000, so processes hang or allocations fail")}
 	f.Harm = float64(ooms)
 	f.CapCause(report.Likely)
-	if more, ok := limitOfGroup(pod, group, memsize.Need{}); ok {
+	if more, ok := raiseCgroupLimitFix(pod, group, memsize.Need{}); ok {
 		f.Remedies = []check.Remedy{more}
 	}
 	return f, true
 }
 
-// oomKnown says whether an OOM of the group, or of its container, is counted or
-// in the kernel log.
-func oomKnown(pod *facts.Pod, group memcg.Group) bool {
+// hasRecordedOOM reports whether the counters or the kernel log show an OOM of the cgroup or of its container.
+func hasRecordedOOM(pod *facts.Pod, group memcg.Group) bool {
 	for _, key := range []string{"oom", "oom_kill"} {
 		if n, ok := group.Events.SubtreeCount(key); ok && n > 0 {
 			return true

@@ -15,15 +15,13 @@ import (
 
 func init() { podRule(memoryReclaimThrash, report.MemoryReclaimThrash) }
 
-// memoryReclaimThrash speaks of a limit that is too small for the page cache
-// (or, with swap, for the heap) that the container works on: it is full again
-// and again, no OOM comes because there is always a page to take, and the pages
-// taken are the ones needed next, so that they are read back (workingset_refault).
-// A limit full of cache that is read once does no harm, and has no refaults.
+// memoryReclaimThrash reports a limit that is too small for the page cache that the container uses or, with swap, for its heap. No OOM kill
+// happens, because the kernel can always reclaim a page, but those pages are needed next and are read back (workingset_refault). A limit
+// that is full of cache which is read once does no harm, and has no refaults.
 func memoryReclaimThrash(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
 	for _, group := range memoryGroups(pod) {
-		f, ok := thrash(pod, group)
+		f, ok := thrashFinding(pod, group)
 		repeats := slices.ContainsFunc(out, func(finding check.Finding) bool {
 			return group.Container != "" && finding.Subject.Container == group.Container
 		})
@@ -34,11 +32,11 @@ func memoryReclaimThrash(pod *facts.Pod) []check.Finding {
 	return out
 }
 
-func thrash(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
+func thrashFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	if group.StatErr != nil || !group.HasLimit() {
 		return check.Finding{}, false
 	}
-	if _, throttled := highThrottled(pod, group); throttled {
+	if _, throttled := memoryHighFinding(pod, group); throttled {
 		return check.Finding{}, false
 	}
 	met, local, ok := group.EventCount("max")
@@ -52,8 +50,8 @@ func thrash(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	psi, psiKnown := memoryStall(pod, group.Group)
 	f := check.NewFinding(report.MemoryReclaimThrash, report.Proven, pod.Subject(group.Container), "")
 	f.Harm = psi.some
-	if psiKnown && (psi.most() < memcg.StalledShare || occasional(group, psi)) {
-		slowed, ok := slowedWhileBusy(pod, group, r)
+	if psiKnown && (psi.maxShare() < memcg.StalledShare || isTransientStall(group, psi)) {
+		slowed, ok := stallsWhileBusy(pod, group, r)
 		if !ok {
 			return check.Finding{}, false // reclaim keeps up
 		}
@@ -62,10 +60,10 @@ func thrash(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	}
 	// Reclaim and refaults run on the CPU quota of the container.
 	f.Explains = []report.Code{report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled, report.CPUInitThrottled}
-	grown, sampled := grownEvent(pod, group, "max")
+	grown, sampled := eventIncrease(pod, group, "max")
 	switch {
 	case sampled && r.sampled:
-		ooms, counted := grownEvent(pod, group, "oom")
+		ooms, counted := eventIncrease(pod, group, "oom")
 		if grown == 0 || ooms > 0 {
 			return check.Finding{}, false
 		}
@@ -77,7 +75,7 @@ func thrash(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 		}
 	default:
 		// One reading: the counters are a life's totals, only PSI is of now.
-		if ooms, _, ok := group.EventCount("oom"); !ok || ooms > 0 || !psiKnown || psi.most() < 0.05 ||
+		if ooms, _, ok := group.EventCount("oom"); !ok || ooms > 0 || !psiKnown || psi.maxShare() < 0.05 ||
 			group.CurrentErr != nil || float64(group.Current) < memcg.NearLimitShare*float64(group.Limit.Bytes) || r.bytes < group.Limit.Bytes {
 			return check.Finding{}, false
 		}
@@ -99,11 +97,11 @@ func thrash(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	f.Summary = fmt.Sprintf("%s reached its limit of %s %s %s without an OOM kill, and %s of reclaimed %s was read again",
 		check.Capitalize(group.Who), check.BytesWithExact(group.Limit.Bytes), check.Plural(times, "time"), over, check.Bytes(r.bytes), what)
 	if psiKnown {
-		f.Summary += fmt.Sprintf("; for %s %s at least one thread waited for memory", check.Percent(psi.some), psi.over)
+		f.Summary += fmt.Sprintf("; for %s %s at least one thread waited for memory", check.Percent(psi.some), psi.period)
 	}
 	f.Summary += ": " + remedy + "."
-	f.Because = append(f.Because, memoryCount(pod, group, "max", "times the limit was reached")...)
-	f.Because = append(f.Because, memoryCount(pod, group, "oom", "OOMs")...)
+	f.Because = append(f.Because, memoryEventEvidence(pod, group, "max", "times the limit was reached")...)
+	f.Because = append(f.Because, memoryEventEvidence(pod, group, "oom", "OOMs")...)
 	f.Because = append(f.Because, r.evidence...)
 	f.Because = append(f.Because, psi.evidence...)
 	f.Because = append(f.Because, pod.FileEvidence(group.Group.File("memory.max"), "", group.Limit.String(), group.Who))
@@ -111,39 +109,39 @@ func thrash(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	f.Arithmetic = fmt.Sprintf("%d pages × %d bytes = %d bytes read again", r.count, memcg.PageSize, r.bytes)
 	f.Headline = fmt.Sprintf("thrashing at the %s memory limit: reread %s from disk", check.Bytes(group.Limit.Bytes), check.Bytes(r.bytes))
 	f.Figures = psi.figures()
-	thrashCause(pod, group, r).describe(&f)
+	thrashCause(pod, group, r).addTo(&f)
 	return f, true
 }
 
-// thrashCause tells files that do not fit from a program whose own memory leaves no room for them.
+// thrashCause distinguishes files that do not fit in the limit from a program whose own memory leaves no room for them.
 func thrashCause(pod *facts.Pod, group memcg.Group, r refaults) cause {
-	more, ok := limitOfGroup(pod, group, memsize.Need{Why: "the pages in active use do not fit in the current limit."})
+	more, ok := raiseCgroupLimitFix(pod, group, memsize.Need{Why: "the pages in active use do not fit in the current limit."})
 	var instead string
 	if !ok {
 		more.Summary = "Raise limits.memory to fit the pages in active use."
 		instead = "To keep the limit, process less data at a time."
 	}
 	more.Effect = "The counters do not show how much more memory is needed."
-	why := cause{remedies: more.WithInstead(instead)}
-	exhausted := fullNow(pod, group.Container, group.Limit.Bytes)
-	exhausted.stalled = true
+	why := cause{fixes: more.WithInstead(instead)}
+	exhausted := exhaustedLimitNow(pod, group.Container, group.Limit.Bytes)
+	exhausted.thrashing = true
 	now, read := fillNow(pod, group.Container, group)
 	switch {
 	case r.anon > 0 || !read:
 		return why
 	case mostlyFull(group):
 		// Such a program can thrash on its own code for minutes before the OOM kill. The causes are those of a kill.
-		why = exhausted.cause()
+		why = exhausted.diagnose()
 		if why.text == "" && why.reason == "" {
 			why.confidence = report.Likely
-			why.text = fmt.Sprintf("%s holds %s of anonymous memory, which leaves %s for its code and files. An OOM kill may follow", exhausted.name(), memsize.FormatSize(now.anon), memsize.FormatSize(now.file))
+			why.text = fmt.Sprintf("%s holds %s of anonymous memory, which leaves %s for its code and files. An OOM kill may follow", exhausted.programName(), memsize.FormatSize(now.anon), memsize.FormatSize(now.file))
 		}
 	default:
 		why.reason = reasonFilesInUse
 		why.shortFix = "raise the memory limit"
 		why.text = fmt.Sprintf("The files in use need more than the %s of page cache that fits beside %s of anonymous memory", memsize.FormatSize(now.file), memsize.FormatSize(now.anon))
-		if instead := exhausted.settingInstead(); len(instead) > 0 && now.anon > now.file {
-			why.remedies = exhausted.raise(exhausted.more(), instead...)
+		if instead := exhausted.settingAlternatives(); len(instead) > 0 && now.anon > now.file {
+			why.fixes = exhausted.raiseLimitFixes(exhausted.estimatedNeed(), instead...)
 		}
 		if mapped := now.stat("file_mapped"); mapped > now.file/2 {
 			why.text += fmt.Sprintf("; %s of the cache is memory-mapped", memsize.FormatSize(mapped))
@@ -152,10 +150,10 @@ func thrashCause(pod *facts.Pod, group memcg.Group, r refaults) cause {
 	return why
 }
 
-// needsPagesAgain tells thrashing from passes over a large file by counters of memory.stat, or their growth: sequential reads
-// cause no major faults, and their pages were not in active use when they were reclaimed. Random reads lose few such pages, but
-// nearly all that they read again was reclaimed only just before, so that the kernel activates it.
-func needsPagesAgain(stat func(key string) (uint64, bool)) bool {
+// refaultsShowThrashing distinguishes thrashing from sequential passes over a large file, by the counters of memory.stat or their increase.
+// Sequential reads cause no major faults, and their pages were not in active use when they were reclaimed. Random reads lose few active
+// pages, but nearly all that they read again was reclaimed just before, so the kernel activates it.
+func refaultsShowThrashing(stat func(key string) (uint64, bool)) bool {
 	const (
 		leastFaults      = 100
 		leastShare       = 4
@@ -169,22 +167,22 @@ func needsPagesAgain(stat func(key string) (uint64, bool)) bool {
 	return faults >= leastFaults || random || (restored >= leastFaults && restored >= reread/leastShare)
 }
 
-// stalledOfBusy is the least time spent waiting for memory, as a share of CPU time, that slows a program.
-const stalledOfBusy = 0.1
+// minStallPerCPUTime is the least time spent waiting for memory, as a share of CPU time, that slows a program.
+const minStallPerCPUTime = 0.1
 
-func usedUsec(g cgroup.Group) (uint64, bool) {
+func cpuUsageUsec(g cgroup.Group) (uint64, bool) {
 	stat, err := g.CPUStat()
 	usage, ok := stat.UsageUsec()
 	return usage, err == nil && ok
 }
 
-// slowedWhileBusy finds thrashing in a program that is mostly idle, so that its stalls are a small share of the sample but not of
+// stallsWhileBusy finds thrashing in a program that is mostly idle, so that its stalls are a small share of the sample but not of
 // its work.
-func slowedWhileBusy(pod *facts.Pod, group memcg.Group, r refaults) (report.Evidence, bool) {
+func stallsWhileBusy(pod *facts.Pod, group memcg.Group, r refaults) (report.Evidence, bool) {
 	stalled, _ := pod.Node.Grown(group.Group, stalledUsec("some"))
-	busy, measured := pod.Node.Grown(group.Group, usedUsec)
-	again := needsPagesAgain(func(key string) (uint64, bool) { return grownStat(pod, group, key) })
-	if !measured || busy == 0 || !again || !r.recur(group) || float64(stalled) < stalledOfBusy*float64(busy) {
+	busy, measured := pod.Node.Grown(group.Group, cpuUsageUsec)
+	again := refaultsShowThrashing(func(key string) (uint64, bool) { return statIncrease(pod, group, key) })
+	if !measured || busy == 0 || !again || !r.areFrequent(group) || float64(stalled) < minStallPerCPUTime*float64(busy) {
 		return report.Evidence{}, false
 	}
 	return pod.FileEvidence(group.Group.File("cpu.stat"), "usage_usec", fmt.Sprintf("+%d", busy),
@@ -198,16 +196,16 @@ func thrashBetweenSamples(pod *facts.Pod, group memcg.Group, r refaults) (check.
 		faultShare = 100 // refaults for each major fault, given readahead
 	)
 	psi, err := group.Group.Pressure("memory")
-	busy, measured := usedUsec(group.Group)
-	if err != nil || psi.Some == nil || psi.Some.Avg60 < recently || !measured || busy == 0 || float64(psi.Some.Total) < stalledOfBusy*float64(busy) {
+	busy, measured := cpuUsageUsec(group.Group)
+	if err != nil || psi.Some == nil || psi.Some.Avg60 < recently || !measured || busy == 0 || float64(psi.Some.Total) < minStallPerCPUTime*float64(busy) {
 		return check.Finding{}, false
 	}
-	worked, sampled := pod.Node.Grown(group.Group, usedUsec)
+	worked, sampled := pod.Node.Grown(group.Group, cpuUsageUsec)
 	faults, _ := group.Stat.Get("pgmajfault")
 	ooms, _, _ := group.EventCount("oom")
 	idle := sampled && worked < pod.WallUsec/100
 	atLimit := group.CurrentErr == nil && float64(group.Current) >= memcg.NearLimitShare*float64(group.Limit.Bytes)
-	if !idle || !atLimit || ooms > 0 || !r.recur(group) || faults < r.lifetime/faultShare {
+	if !idle || !atLimit || ooms > 0 || !r.areFrequent(group) || faults < r.lifetime/faultShare {
 		return check.Finding{}, false
 	}
 	reread := min(r.lifetime, math.MaxUint64/memcg.PageSize) * memcg.PageSize
@@ -221,12 +219,12 @@ func thrashBetweenSamples(pod *facts.Pod, group memcg.Group, r refaults) (check.
 	f.Headline = fmt.Sprintf("thrashing at the %s memory limit: reread %s since start", check.Bytes(group.Limit.Bytes), check.Bytes(reread))
 	f.Harm = min(psi.Some.Avg60/100, 1)
 	f.Arithmetic = fmt.Sprintf("%d µs / %d µs = %s", psi.Some.Total, busy, check.Percent(share))
-	thrashCause(pod, group, r).describe(&f)
+	thrashCause(pod, group, r).addTo(&f)
 	return f, true
 }
 
-// mayThrash reports a container without a finding for which thrashing is not excluded: it has reached its limit, and its refaults
-// are unknown, or recur and were not seen to be free.
+// mayThrash reports whether thrashing cannot be ruled out for a container without a finding: it has reached its limit, and its refaults are
+// unknown, or are frequent and their cost was not measured.
 func mayThrash(pod *facts.Pod, group memcg.Group) bool {
 	if reached, _, counted := group.EventCount("max"); !group.HasLimit() || (counted && reached == 0) {
 		return false
@@ -236,21 +234,21 @@ func mayThrash(pod *facts.Pod, group memcg.Group) bool {
 		return group.CurrentErr != nil || float64(group.Current) >= memcg.NearLimitShare*float64(group.Limit.Bytes)
 	}
 	_, err := group.Group.Pressure("memory")
-	return r.recur(group) && err != nil && !r.sampled
+	return r.areFrequent(group) && err != nil && !r.sampled
 }
 
-// occasional reports whether the sample caught one pass over a large file: the stall is moderate, and the kernel's averages over
+// isTransientStall reports whether the sample caught one pass over a large file: the stall is moderate, and the kernel's averages over
 // 1 and 5 minutes show that it does not last.
-func occasional(group memcg.Group, now stall) bool {
+func isTransientStall(group memcg.Group, now stall) bool {
 	const (
 		moderate = 0.5  // a share
 		lasting  = 10.0 // a percentage
 	)
 	p, err := group.Group.Pressure("memory")
-	return err == nil && p.Some != nil && now.most() < moderate && p.Some.Avg300 > 0 && max(p.Some.Avg60, p.Some.Avg300) < lasting
+	return err == nil && p.Some != nil && now.maxShare() < moderate && p.Some.Avg300 > 0 && max(p.Some.Avg60, p.Some.Avg300) < lasting
 }
 
-// refaults are pages that had been taken back and were needed again.
+// refaults counts pages that were reclaimed and then needed again.
 type refaults struct {
 	file, anon, count, bytes uint64
 	// lifetime is the number of pages since the cgroup was created.
@@ -259,8 +257,8 @@ type refaults struct {
 	evidence       []report.Evidence
 }
 
-// recur reports whether the cgroup has reread its whole limit several times.
-func (r refaults) recur(group memcg.Group) bool {
+// areFrequent reports whether the cgroup has reread its whole limit several times.
+func (r refaults) areFrequent(group memcg.Group) bool {
 	return r.lifetime/3 >= group.Limit.Bytes/memcg.PageSize
 }
 
@@ -277,7 +275,7 @@ func refaultsOf(pod *facts.Pod, group memcg.Group) refaults {
 		r.lifetime = saturated(r.lifetime, total)
 		pages := total
 		means := "pages read again after reclaim since the cgroup was created"
-		if grown, ok := grownStat(pod, group, key); ok {
+		if grown, ok := statIncrease(pod, group, key); ok {
 			pages = grown
 			means = fmt.Sprintf("+%d during the sample: pages read again after reclaim", grown)
 		} else {

@@ -13,7 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// memoryGroups are the groups of the pod's containers, then the pod's own.
+// memoryGroups returns the memory cgroups of the pod's containers, followed by the pod's own.
 func memoryGroups(pod *facts.Pod) []memcg.Group {
 	if pod.GroupsErr != nil || pod.Ended() {
 		return nil
@@ -34,9 +34,8 @@ func memoryGroups(pod *facts.Pod) []memcg.Group {
 	return append(out, memcg.ReadGroup(pod, pod.Groups.Pod, "the pod's cgroup", only, e.Slice))
 }
 
-// countEvidence quotes an event with what was added to it in the sample.
-// memoryCount quotes an event with what the sample added to it.
-func memoryCount(pod *facts.Pod, group memcg.Group, key, what string) []report.Evidence {
+// memoryEventEvidence quotes a counter of memory.events, with its increase during the sample.
+func memoryEventEvidence(pod *facts.Pod, group memcg.Group, key, what string) []report.Evidence {
 	value, local, ok := group.EventCount(key)
 	if !ok {
 		return nil
@@ -46,14 +45,14 @@ func memoryCount(pod *facts.Pod, group memcg.Group, key, what string) []report.E
 		file = "memory.events.local"
 	}
 	means := what + " since the cgroup was created"
-	if grown, ok := grownEvent(pod, group, key); ok {
+	if grown, ok := eventIncrease(pod, group, key); ok {
 		means = fmt.Sprintf("+%d during the sample: %s", grown, what)
 	}
 	return []report.Evidence{pod.FileEvidence(group.Group.File(file), key, fmt.Sprint(value), means)}
 }
 
-// grownEvent is the growth of the counter that count reads.
-func grownEvent(pod *facts.Pod, group memcg.Group, key string) (uint64, bool) {
+// eventIncrease returns the increase of a counter of memory.events during the sample.
+func eventIncrease(pod *facts.Pod, group memcg.Group, key string) (uint64, bool) {
 	_, local, ok := group.EventCount(key)
 	if !ok {
 		return 0, false
@@ -68,8 +67,8 @@ func grownEvent(pod *facts.Pod, group memcg.Group, key string) (uint64, bool) {
 	})
 }
 
-// grownStat is the growth of a key of memory.stat.
-func grownStat(pod *facts.Pod, group memcg.Group, key string) (uint64, bool) {
+// statIncrease returns the increase of a key of memory.stat during the sample.
+func statIncrease(pod *facts.Pod, group memcg.Group, key string) (uint64, bool) {
 	return pod.Node.Grown(group.Group, func(g cgroup.Group) (uint64, bool) {
 		s, err := g.MemoryStat()
 		if err != nil {
@@ -79,11 +78,10 @@ func grownStat(pod *facts.Pod, group memcg.Group, key string) (uint64, bool) {
 	})
 }
 
-// stall is how much of the time tasks of a group waited for memory (PSI):
-// shares of the sample, or without one of the kernel's last 10 seconds.
+// stall is the share of time in which a cgroup's tasks waited for memory (PSI). It covers the sample or, without one, the last 10 seconds.
 type stall struct {
 	some, full float64
-	over       string // "of the sample", "of the last 10 s"
+	period     string // "of the sample", "of the last 10 s"
 	evidence   []report.Evidence
 }
 
@@ -93,18 +91,17 @@ func (s stall) figures() []report.Figure {
 		return nil
 	}
 	share := min(s.some, 1)
-	return []report.Figure{{Name: "waiting", ShownAs: screen.Memory, Share: &share, Text: fmt.Sprintf("stalled %s %s", check.Percent(s.some), s.over)}}
+	return []report.Figure{{Name: "waiting", ShownAs: screen.Memory, Share: &share, Text: fmt.Sprintf("stalled %s %s", check.Percent(s.some), s.period)}}
 }
 
-// memoryStall is false where the kernel keeps no such figures, or they were not
-// read.
+// memoryStall reads a cgroup's memory PSI. It is false if the kernel has no PSI, or if it was not read.
 func memoryStall(pod *facts.Pod, g cgroup.Group) (stall, bool) {
 	now, err := g.Pressure("memory")
 	if err != nil {
 		pod.Gaps.AddError(pod.FilePath(g.File("memory.pressure")), err, "how much time reclaim costs", "")
 		return stall{}, false
 	}
-	s := stall{over: "of the last 10s"}
+	s := stall{period: "of the last 10s"}
 	for _, kind := range []string{"some", "full"} {
 		line := pressureLine(now, kind)
 		if line == nil {
@@ -114,9 +111,9 @@ func memoryStall(pod *facts.Pod, g cgroup.Group) (stall, bool) {
 		share := min(line.Avg10/100, 1)
 		e := pod.FileEvidence(g.File("memory.pressure"), kind+" avg10", fmt.Sprintf("%.2f", line.Avg10), "percentage of 10s in which "+who+" waited for memory")
 		quoted := []report.Evidence{e}
-		if waited, ok := pod.GrowthOf(g, memoryStalls[kind]); ok {
+		if waited, ok := pod.GrowthOf(g, memoryStallMeters[kind]); ok {
 			share = waited.Share()
-			s.over = "of " + waited.Between.Timed()
+			s.period = "of " + waited.Between.Timed()
 			e = pod.FileEvidence(g.File("memory.pressure"), kind+" total", fmt.Sprint(line.Total), fmt.Sprintf("+%d µs in %s: %s waited for memory", waited.Usec, waited.Between.Timed(), who))
 			quoted = append([]report.Evidence{e}, waited.Between.Evidence(waited.Meter.Series)...)
 		}
@@ -130,8 +127,8 @@ func memoryStall(pod *facts.Pod, g cgroup.Group) (stall, bool) {
 	return s, len(s.evidence) > 0
 }
 
-// memoryStalls are the meters of waiting for memory, by the line of PSI.
-var memoryStalls = map[string]facts.WaitMeter{
+// memoryStallMeters measure the time spent waiting for memory, for each line of PSI.
+var memoryStallMeters = map[string]facts.WaitMeter{
 	"some": {File: "memory.pressure", Field: "some total", Read: stalledUsec("some"), Series: kubeletstats.MemoryWaiting},
 	"full": {File: "memory.pressure", Field: "full total", Read: stalledUsec("full"), Series: kubeletstats.MemoryStalled},
 }
@@ -157,11 +154,11 @@ func pressureLine(p cgroup.Pressure, kind string) *cgroup.PressureLine {
 	return p.Full
 }
 
-// most is the larger share: a file may lack a line.
-func (s stall) most() float64 { return max(s.some, s.full) }
+// maxShare returns the larger of the two shares, because a file may lack a line.
+func (s stall) maxShare() float64 { return max(s.some, s.full) }
 
-// limitOfGroup raises the limit of a container's or the pod's cgroup.
-func limitOfGroup(pod *facts.Pod, group memcg.Group, need memsize.Need) (check.Remedy, bool) {
+// raiseCgroupLimitFix raises the limit of a container's or the pod's cgroup.
+func raiseCgroupLimitFix(pod *facts.Pod, group memcg.Group, need memsize.Need) (check.Remedy, bool) {
 	for _, container := range pod.Containers() {
 		if container.Name == group.Container {
 			return memsize.RaiseLimit(pod, container, false, need)

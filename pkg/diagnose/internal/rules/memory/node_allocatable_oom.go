@@ -16,11 +16,11 @@ import (
 // allocatableOOM reports OOMs at the limit of kubepods or of a QoS class, from its counter or the kernel log.
 func allocatableOOM(n *facts.Node, kills []nodeKill) []check.Finding {
 	var out []check.Finding
-	for _, g := range groupsOfAllPods(n, kills) {
+	for _, g := range kubepodsAndQoSCgroups(n, kills) {
 		events := memcg.Events{Group: g}
 		events.Local, events.LocalErr = g.MemoryEventsLocal()
 		oom, _ := events.LocalCount("oom")
-		mine := slices.DeleteFunc(slices.Clone(kills), func(k nodeKill) bool { return !sameGroup(k.OOMMemcg, g.Path) })
+		mine := slices.DeleteFunc(slices.Clone(kills), func(k nodeKill) bool { return !isSameCgroup(k.OOMMemcg, g.Path) })
 		if oom == 0 && len(mine) == 0 {
 			continue
 		}
@@ -33,8 +33,8 @@ func allocatableOOM(n *facts.Node, kills []nodeKill) []check.Finding {
 	return out
 }
 
-// groupsOfAllPods are kubepods and those of the QoS classes, as the tree has them or as kills name them.
-func groupsOfAllPods(n *facts.Node, kills []nodeKill) []cgroup.Group {
+// kubepodsAndQoSCgroups returns the kubepods cgroup and those of the QoS classes, from the cgroup tree and from the kills.
+func kubepodsAndQoSCgroups(n *facts.Node, kills []nodeKill) []cgroup.Group {
 	var groups []cgroup.Group
 	if g, ok := n.Kubepods(); ok {
 		groups = append(groups, g)
@@ -46,7 +46,7 @@ func groupsOfAllPods(n *facts.Node, kills []nodeKill) []cgroup.Group {
 		}
 	}
 	for _, k := range kills {
-		if cgroup.ParsePath(k.OOMMemcg).Nested == "" && !slices.ContainsFunc(groups, func(g cgroup.Group) bool { return sameGroup(k.OOMMemcg, g.Path) }) {
+		if cgroup.ParsePath(k.OOMMemcg).Nested == "" && !slices.ContainsFunc(groups, func(g cgroup.Group) bool { return isSameCgroup(k.OOMMemcg, g.Path) }) {
 			groups = append(groups, cgroup.Group{FS: n.FS, Path: k.OOMMemcg})
 		}
 	}
@@ -81,7 +81,7 @@ func allocatableFinding(n *facts.Node, events memcg.Events, kills []nodeKill) ch
 	if g.Path == n.Tree.Kubepods {
 		f.Arithmetic = allocatableArithmetic(n)
 	}
-	f.Because = append(f.Because, victimOf(n, &f, kills)...)
+	f.Because = append(f.Because, explainVictimChoice(n, &f, kills)...)
 	f.Summary += "."
 	f.Remedies = []check.Remedy{{
 		Summary: "Raise the memory requests of this node's pods to their peak usage, so that the scheduler puts fewer of them on one node.",
@@ -90,8 +90,8 @@ func allocatableFinding(n *facts.Node, events memcg.Events, kills []nodeKill) ch
 	return f
 }
 
-// sameGroup compares a cgroup path in the kernel log with one in the tree. The log has a prefix if the node is a container.
-func sameGroup(logged, path string) bool {
+// isSameCgroup compares a cgroup path in the kernel log with one in the tree. The log has a prefix if the node is a container.
+func isSameCgroup(logged, path string) bool {
 	pathInfo := cgroup.ParsePath(logged)
 	info := cgroup.ParsePath(path)
 	samePlace := pathInfo.Level == info.Level && pathInfo.QOS == info.QOS && pathInfo.PodUID == info.PodUID

@@ -26,7 +26,7 @@ func nodeKillsUnexplained(n *facts.Node) []check.Finding {
 	if err != nil || len(log.Kills) == 0 || slices.ContainsFunc(log.Kills, hasReason) {
 		return nil
 	}
-	if !isOwnLog(n, log) && !mayBeOwnLog(n, log) {
+	if !isLogOfNode(n, log) && !mayBeLogOfNode(n, log) {
 		return nil
 	}
 	last := log.Kills[len(log.Kills)-1]
@@ -41,7 +41,7 @@ func nodeKillsUnexplained(n *facts.Node) []check.Finding {
 		}
 	}
 	f.Figures = nodeKill{Kill: named, victim: owner{Unknown: true}}.figures()
-	f.Because = []report.Evidence{loneKill{Kill: last}.quote("the latest kill")}
+	f.Because = []report.Evidence{unattributedKill{Kill: last}.evidence("the latest kill")}
 	if last.Time.HasWall {
 		f.Figures = append(f.Figures, report.Figure{Name: "last", Text: n.Clocks([]time.Time{last.Time.Wall})})
 	}

@@ -27,22 +27,20 @@ func init() {
 	nodeRule(nodeOOM, report.NodeOOM, report.NodeAllocatableOOM, report.NUMAConstrainedOOM, report.ServiceMemoryLimitOOM)
 }
 
-// nodeOOM speaks on the node's report of memory that ran out above the pods: of
-// the node as a whole, or at the limit of all pods, of a QoS class or of a service. A
-// kill of the kernel log counts only if it is this node's: its victim's pod is known
-// here, the kubelet's event names the process, or the log has the node's name or a kill
-// of one of its pods. A log that tells of no machine at all is likely the node's.
+// nodeOOM reports OOMs above the pod level: of the whole node, or at the limit of kubepods, a QoS class or a service. A kill in the kernel
+// log counts only if it belongs to this node: the victim's pod is known here, the kubelet's event names the process, or the log has the
+// node's name or a kill in one of its pods. A log that identifies no machine is likely to be this node's.
 func nodeOOM(n *facts.Node) []check.Finding {
 	if n.Name == "" {
 		return nil
 	}
 	kills := killsAbovePods(n)
-	return slices.Concat(dated(n, kills.own, ownLimitOOM(n, kills.own)...), dated(n, kills.global, globalOOM(n, kills.global, len(kills.own)+len(kills.numa) > 0)...),
-		dated(n, kills.limited, allocatableOOM(n, kills.limited)...), dated(n, kills.numa, numaOOMOfNode(n, kills.numa)...), serviceOOM(n, kills.services))
+	return slices.Concat(withLastKillTime(n, kills.own, nodeContainerOOM(n, kills.own)...), withLastKillTime(n, kills.global, globalOOM(n, kills.global, len(kills.own)+len(kills.numa) > 0)...),
+		withLastKillTime(n, kills.limited, allocatableOOM(n, kills.limited)...), withLastKillTime(n, kills.numa, numaOOMOfNode(n, kills.numa)...), serviceOOM(n, kills.services))
 }
 
-// dated says in findings when the last of their kills was.
-func dated(n *facts.Node, kills []nodeKill, findings ...check.Finding) []check.Finding {
+// withLastKillTime adds the time of the last kill to each finding.
+func withLastKillTime(n *facts.Node, kills []nodeKill, findings ...check.Finding) []check.Finding {
 	if len(kills) == 0 || !kills[len(kills)-1].Time.HasWall {
 		return findings
 	}
@@ -58,39 +56,40 @@ func dated(n *facts.Node, kills []nodeKill, findings ...check.Finding) []check.F
 	return findings
 }
 
-// largestOfBurst is the kill that freed most of those in the last minute of them: the kernel goes on until one helps.
+// largestOfBurst returns the kill that freed the most memory within a minute of the last one. The kernel keeps killing until enough is
+// free.
 func largestOfBurst(kills []nodeKill) nodeKill {
 	last := kills[len(kills)-1]
 	out := last
 	for _, k := range kills {
-		if within(k.Kill, last.Kill, time.Minute) && victimBytes(k.Kill) > 2*victimBytes(out.Kill) {
+		if killedWithin(k.Kill, last.Kill, time.Minute) && victimBytes(k.Kill) > 2*victimBytes(out.Kill) {
 			out = k
 		}
 	}
 	return out
 }
 
-// limitHolder is what to do about a program that held more than a third of the node's memory.
-func limitHolder(n *facts.Node, k kernlog.Kill) []check.Remedy {
-	name, held := largest(k)
+// limitLargestProcessFixes returns the fixes for a program that used more than a third of the node's memory.
+func limitLargestProcessFixes(n *facts.Node, k kernlog.Kill) []check.Remedy {
+	name, held := largestProcess(k)
 	if n.Object == nil || n.Object.Status.Capacity.Memory().Sign() <= 0 || held <= uint64(n.Object.Status.Capacity.Memory().Value())/3 {
 		return nil
 	}
 	return []check.Remedy{{Summary: fmt.Sprintf("Limit the memory usage of %s, the largest consumer, to what fits the node.", quoteName(name))}, check.Instead("If it needs that much, use a larger node.")}
 }
 
-// nodeKill is a kill of the kernel log that is this node's.
+// nodeKill is a kill in the kernel log that belongs to this node.
 type nodeKill struct {
 	kernlog.Kill
 	victim owner
 	event  *corev1.Event // SystemOOM of this very process
-	// likelyOf names the container that a victim without a cgroup was most likely of, "" if none stands out.
-	likelyOf string
+	// likelyContainer names the container that a victim without a cgroup most likely ran in, or is "" if none stands out.
+	likelyContainer string
 	// unsure: nothing proves that the log is this node's, or the line does not name the cgroup.
 	unsure bool
 }
 
-// confidenceOf is proven where any of the kills is surely this node's, and its report names the victim and what ran out.
+// confidenceOf returns Proven if any of the kills certainly belongs to this node, and its report names the victim and what ran out.
 func confidenceOf(kills []nodeKill) report.Confidence {
 	if slices.ContainsFunc(kills, func(k nodeKill) bool {
 		return !k.unsure && k.Task != "" && (k.Global || k.HasLimit || k.TaskMemcg != "")
@@ -100,23 +99,23 @@ func confidenceOf(kills []nodeKill) report.Confidence {
 	return report.Likely
 }
 
-// aboveKills are the kills that no pod's limit explains: at no limit, at that of a container which the node is, at that of all
-// pods or a QoS class, at a service's, on full NUMA nodes.
-type aboveKills struct{ global, own, limited, services, numa []nodeKill }
+// nodeLevelKills are the kills that no pod's limit explains. They happened at no limit (global), at the limit of a node that is itself a
+// container (own), of kubepods or a QoS class (limited), of a service, or on full NUMA nodes.
+type nodeLevelKills struct{ global, own, limited, services, numa []nodeKill }
 
-func killsAbovePods(n *facts.Node) (out aboveKills) {
+func killsAbovePods(n *facts.Node) (out nodeLevelKills) {
 	log, err := n.KernelLog()
 	if err != nil {
 		return out
 	}
-	ownLog := isOwnLog(n, log)
+	ownLog := isLogOfNode(n, log)
 	events := n.EventsOf(n.IsNodeEvent, "SystemOOM")
 	stands := map[string]bool{}
-	holds := holdsPods(n, log)
+	holds := cgroupsContainingPods(n, log)
 	above := 0
 	foreign := 0
 	for i, k := range log.Kills {
-		if group, ok := reservationMet(n, k); ok && (ownLog || mayBeOwnLog(n, log)) {
+		if group, ok := reservedCgroupThatWasHit(n, k); ok && (ownLog || mayBeLogOfNode(n, log)) {
 			k.OOMMemcg = group
 			out.services = append(out.services, nodeKill{Kill: k, unsure: true})
 			continue
@@ -127,26 +126,26 @@ func killsAbovePods(n *facts.Node) (out aboveKills) {
 			continue
 		}
 		above++
-		path := victimGroup(k)
+		path := victimCgroup(k)
 		kill := nodeKill{Kill: k, victim: ownerOf(n, path), event: eventOfPID(events, k.PID)}
-		fits := mayBeOwnLog(n, log) && !ofOtherNode(n, kill.victim.PodUID)
+		fits := mayBeLogOfNode(n, log) && !isPodOnOtherNode(n, kill.victim.PodUID)
 		if kill.victim.Unknown && i >= len(log.Kills)-maxAttributed {
-			if o, ok := likelyOwner(n, k); ok {
-				kill.likelyOf = ", most likely in " + o.Whose()
-				fits = fits || (isGlobal && endedBySIGKILL(o))
+			if o, ok := likelyVictimContainer(n, k); ok {
+				kill.likelyContainer = ", most likely in " + o.Whose()
+				fits = fits || (isGlobal && exitedBySIGKILL(o))
 			}
 		}
 		uid := kill.victim.PodUID
 		if _, looked := stands[uid]; !looked {
-			stands[uid] = kill.victim.Pod != nil || hasPodGroup(n, uid)
+			stands[uid] = kill.victim.Pod != nil || hasPodCgroup(n, uid)
 		}
 		mine, isNode := holds[k.OOMMemcg]
 		isService := !isGlobal && !isNode && level == cgroup.Other && cgroup.ParsePath(path).Level == cgroup.Other
-		kill.unsure = !stands[uid] && kill.event == nil && !ownLog && !(isService && isOwnService(n, k.OOMMemcg))
+		kill.unsure = !stands[uid] && kill.event == nil && !ownLog && !(isService && isServiceOfNode(n, k.OOMMemcg))
 		switch {
-		case isNode && !mine && (len(holds) > 1 || ofOtherNode(n, uid)):
+		case isNode && !mine && (len(holds) > 1 || isPodOnOtherNode(n, uid)):
 			foreign++ // another node's container on the same machine
-		case isService && n.Platform().SharedKernel && log.NodeCgroup == "" && !isOwnService(n, k.OOMMemcg):
+		case isService && n.Platform().SharedKernel && log.NodeCgroup == "" && !isServiceOfNode(n, k.OOMMemcg):
 			above-- // a container or service of the host
 		case kill.unsure && !fits:
 			foreign++
@@ -181,9 +180,8 @@ func eventOfPID(events []corev1.Event, pid int64) *corev1.Event {
 	return nil
 }
 
-// hasPodGroup says whether a pod's cgroup stands on this node though the API no
-// longer shows the pod.
-func hasPodGroup(n *facts.Node, uid string) bool {
+// hasPodCgroup reports whether a pod's cgroup exists on this node, even if the API no longer has the pod.
+func hasPodCgroup(n *facts.Node, uid string) bool {
 	if uid == "" || n.TreeErr != nil || n.Mode != cgroup.V2 {
 		return false
 	}
@@ -193,8 +191,8 @@ func hasPodGroup(n *facts.Node, uid string) bool {
 
 var eventVictim = lazyregexp.New(`(?:victim process: |Kill(?:ed)? process [0-9]+ \()(.{1,15}?)(?:, pid: [0-9]|\))`)
 
-// victimsOf names the processes of the kubelet's events, each once.
-func victimsOf(events []corev1.Event) string {
+// victimNamesFromEvents names the processes of the kubelet's events, each once.
+func victimNamesFromEvents(events []corev1.Event) string {
 	const most = 4
 	var names []string
 	for _, e := range events {
@@ -208,13 +206,13 @@ func victimsOf(events []corev1.Event) string {
 	return strings.Join(names, ", ")
 }
 
-// globalOOM speaks of a node that ran out of memory as a whole. With explained, events alone do not make it speak: the log has
-// another cause for them.
+// globalOOM reports a node that ran out of memory as a whole. If explained is set, the log has another cause for the events, and events
+// alone give no finding.
 func globalOOM(n *facts.Node, kills []nodeKill, explained bool) []check.Finding {
 	const rows = 4
 	events := n.EventsOf(n.IsNodeEvent, "SystemOOM")
 	if len(kills) == 0 && len(events) == 0 {
-		for _, k := range eventKills(n) {
+		for _, k := range killsFromEvents(n) {
 			if k.Global {
 				events = append(events, *k.event)
 			}
@@ -246,10 +244,10 @@ func globalOOM(n *facts.Node, kills []nodeKill, explained bool) []check.Finding 
 		if n.Replayed(last) {
 			f.Figures = []report.Figure{{Name: "time", Text: "unknown: the kubelet reported it at startup, when it reread the kernel log"}}
 		}
-		if victims := victimsOf(events); victims != "" {
+		if victims := victimNamesFromEvents(events); victims != "" {
 			f.Figures = append(f.Figures, report.Figure{Name: "victims", Text: victims})
 		}
-		f.Remedies = append([]check.Remedy{{Summary: "Check the kernel's OOM reports to find which processes used the memory.", Steps: nodefix.ReadOOMKills(n)}}, nodeOOMRemedies(n)...)
+		f.Remedies = append([]check.Remedy{{Summary: "Check the kernel's OOM reports to find which processes used the memory.", Steps: nodefix.ReadOOMKills(n)}}, nodeOOMFixes(n)...)
 		return []check.Finding{f}
 	}
 	last := kills[len(kills)-1]
@@ -266,32 +264,32 @@ func globalOOM(n *facts.Node, kills []nodeKill, explained bool) []check.Finding 
 	for _, k := range kills[max(0, len(kills)-rows):] {
 		f.Because = append(f.Because, killEvidence(podKill{Kill: k.Kill}, "no cgroup limit; the victim belonged to "+k.victim.Whose()))
 	}
-	f.Because = append(f.Because, victimOf(n, &f, kills)...)
+	f.Because = append(f.Because, explainVictimChoice(n, &f, kills)...)
 	for _, e := range events[max(0, len(events)-rows):] {
 		f.Because = append(f.Because, facts.EventEvidence(e, "the kubelet reports OOM kills outside any cgroup limit"))
 	}
 	f.Summary += "."
-	f.Remedies = append(limitHolder(n, largest.Kill), nodeOOMRemedies(n)...)
-	if low, ok := ranOutOfLow(last.Kill); ok {
+	f.Remedies = append(limitLargestProcessFixes(n, largest.Kill), nodeOOMFixes(n)...)
+	if low, ok := exhaustedLowMemory(last.Kill); ok {
 		f.Reason = reasonLowMemory
 		f.Headline = lowMemoryHeadline("the node's", low)
 		f.Summary += " Other memory was free: a 32-bit kernel can use only " + low + " for its own data."
-		f.Remedies = []check.Remedy{lowMemoryRemedy(low)}
+		f.Remedies = []check.Remedy{lowMemoryFix(low)}
 		return []check.Finding{f}
 	}
-	if spared, ok := sparedMost(last.Kill); ok {
+	if spared, ok := protectedTasksUsedMost(last.Kill); ok {
 		f.Remedies = append([]check.Remedy{{
 			Summary: fmt.Sprintf("Run fewer OOM-protected pods on the node: processes with oom_score_adj %d (Guaranteed and critical pods) used %s. Check that their pods still exist.", spared.adj, check.Bytes(spared.bytes)),
 		}}, f.Remedies...)
 	}
-	if last.Task == "" || (len(last.Tasks) == 0 && len(limitHolder(n, largest.Kill)) == 0 && nodepressure.MayEvictOn(n, nodepressure.SignalMemory)) {
+	if last.Task == "" || (len(last.Tasks) == 0 && len(limitLargestProcessFixes(n, largest.Kill)) == 0 && nodepressure.MayEvictOn(n, nodepressure.SignalMemory)) {
 		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Find the largest consumer in the kernel's full OOM report and limit it.", Steps: nodefix.ReadOOMKills(n)}, check.Instead("If no process is too large, add node memory and set systemReserved."))
 	}
-	describeUnfreed(n, last.Kill, &f)
+	describeNonProcessMemory(n, last.Kill, &f)
 	return []check.Finding{f}
 }
 
-// figures say who died, and who held the memory.
+// figures shows which process was killed, and which used the memory.
 func (k nodeKill) figures() []report.Figure {
 	out := []report.Figure{{Name: "victim", Text: k.victimText()}}
 	if text := largestPrograms(k.Kill); text != "" {
@@ -303,7 +301,7 @@ func (k nodeKill) figures() []report.Figure {
 	return out
 }
 
-// victimName is that of the process which was killed, or what is known where the log lacks that line.
+// victimName returns the name of the killed process, or what is known about it if the log lacks that line.
 func victimName(k kernlog.Kill) string {
 	switch {
 	case len(k.Victims) > 0 && k.Victims[0].Comm != "": // old kernels choose a thread or a parent, and name another
@@ -324,7 +322,7 @@ func (k nodeKill) process() string {
 	return fmt.Sprintf("process %d (%s)", k.PID, quoteName(k.Task))
 }
 
-// victimText names the victim, and for one outside of all pods the service it was of.
+// victimText names the victim and, if it ran outside all pods, its service.
 func (k nodeKill) victimText() string {
 	if k.victim.PodUID != "" {
 		return k.victim.Whose()
@@ -333,7 +331,7 @@ func (k nodeKill) victimText() string {
 		return victimName(k.Kill)
 	}
 	if k.victim.Unknown {
-		return quoteName(k.Task) + k.likelyOf
+		return quoteName(k.Task) + k.likelyContainer
 	}
 	if strings.HasPrefix(k.TaskMemcg, "/user.slice/") {
 		return quoteName(k.Task) + ", in a user session on the node"
@@ -344,8 +342,8 @@ func (k nodeKill) victimText() string {
 	return quoteName(k.Task) + " on the host"
 }
 
-// sparedTasks are processes that the kernel kills last of all.
-type sparedTasks struct {
+// protectedTasks are processes that the kernel kills last of all.
+type protectedTasks struct {
 	adj   int
 	bytes uint64
 }
@@ -353,9 +351,9 @@ type sparedTasks struct {
 // guaranteedAdj is the oom_score_adj that the kubelet gives Guaranteed and critical pods.
 const guaranteedAdj = -997
 
-// sparedMost says whether processes of such pods held more than half of what all held.
-func sparedMost(k kernlog.Kill) (sparedTasks, bool) {
-	out := sparedTasks{adj: guaranteedAdj}
+// protectedTasksUsedMost reports whether the processes of Guaranteed and critical pods used more than half of the memory of all processes.
+func protectedTasksUsedMost(k kernlog.Kill) (protectedTasks, bool) {
+	out := protectedTasks{adj: guaranteedAdj}
 	var all uint64
 	for _, t := range k.Tasks {
 		bytes := min(t.RSS, 1<<40) * k.PageKB() * 1024
@@ -367,8 +365,8 @@ func sparedMost(k kernlog.Kill) (sparedTasks, bool) {
 	return out, out.bytes > all/2
 }
 
-// victimOf explains the newest victim that can be explained.
-func victimOf(n *facts.Node, f *check.Finding, kills []nodeKill) []report.Evidence {
+// explainVictimChoice adds to a finding why the kernel chose the most recent victim whose choice can be replayed, and returns the evidence.
+func explainVictimChoice(n *facts.Node, f *check.Finding, kills []nodeKill) []report.Evidence {
 	for _, k := range slices.Backward(kills) {
 		choice, ok := choiceOf(n, k.Kill)
 		if !ok {
@@ -385,16 +383,16 @@ func victimOf(n *facts.Node, f *check.Finding, kills []nodeKill) []report.Eviden
 	return nil
 }
 
-func nodeOOMRemedies(n *facts.Node) []check.Remedy {
-	return append(evictForMemory(n), check.Remedy{
+func nodeOOMFixes(n *facts.Node) []check.Remedy {
+	return append(evictionThresholdFixes(n), check.Remedy{
 		Summary: "Set limits on the largest consumers and requests close to actual usage. Raise systemReserved, kubeReserved or evictionHard memory.available.",
 		Effect:  "The kubelet checks every 10s and does not count kernel memory. Faster growth, or growth in the kernel, causes an OOM kill instead of an eviction.",
 	})
 }
 
-// evictForMemory gives a kubelet a threshold for memory that has none, as evictionHard replaces the defaults as a whole: K3s names
-// there those of disks alone.
-func evictForMemory(n *facts.Node) []check.Remedy {
+// evictionThresholdFixes proposes a memory eviction threshold for a kubelet that has none. evictionHard replaces all defaults, and K3s sets
+// only the disk thresholds in it.
+func evictionThresholdFixes(n *facts.Node) []check.Remedy {
 	if nodepressure.MayEvictOn(n, nodepressure.SignalMemory) {
 		return nil
 	}

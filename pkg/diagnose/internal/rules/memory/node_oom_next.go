@@ -14,10 +14,9 @@ func init() {
 	nodeRule(nodeOOMNext, report.NodeOOMNext)
 }
 
-// nodeOOMNext says whom the kernel would kill first if the node as a whole ran
-// out of memory now: the process with the highest badness (Linux, oom_badness),
-// computed from /proc. It is no prediction that this will happen, and not the
-// kubelet's order of eviction, which goes by requests and priorities.
+// nodeOOMNext reports the process that the kernel would kill first if the whole node ran out of memory now: the one with the highest
+// badness (Linux, oom_badness), computed from /proc. It does not predict an OOM, and differs from the kubelet's eviction order, which uses
+// requests and priorities.
 func nodeOOMNext(n *facts.Node) []check.Finding {
 	q, ok := rankForOOM(n)
 	if !ok {
@@ -26,7 +25,7 @@ func nodeOOMNext(n *facts.Node) []check.Finding {
 	return []check.Finding{oomNextFinding(n, q)}
 }
 
-// podOOMNext says it on the report of the pod that would be hit.
+// podOOMNext is [nodeOOMNext] for the report of the pod that contains that process.
 func podOOMNext(pod *facts.Pod) []check.Finding {
 	q, ok := rankForOOM(pod.Node)
 	if !ok || q.processes[0].PodUID != pod.UID {

@@ -16,70 +16,70 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// ownLimit is the memory limit of a node that is itself a container, as with kind, minikube and Talos in Docker: its kubelet, its
-// services and all pods share it, while the kubelet counts with the memory of the whole machine.
-type ownLimit struct {
+// nodeContainerLimit is the memory limit of a node that is itself a container, as with kind, minikube and Talos in Docker. Its kubelet, its
+// services and all pods share the limit, but the kubelet reports the memory of the whole machine.
+type nodeContainerLimit struct {
 	group string
 	bytes uint64 // 0: not known
 }
 
-func ownLimitOf(k kernlog.Kill) (ownLimit, bool) {
+func nodeContainerLimitOf(k kernlog.Kill) (nodeContainerLimit, bool) {
 	if k.OOMMemcg == "" || cgroup.ParsePath(k.OOMMemcg).Level != cgroup.Other {
-		return ownLimit{}, false
+		return nodeContainerLimit{}, false
 	}
-	return ownLimit{k.OOMMemcg, podKill{Kill: k}.limitBytes()}, true
+	return nodeContainerLimit{k.OOMMemcg, podKill{Kill: k}.limitBytes()}, true
 }
 
-// findOwnLimit returns the node's own limit if a container was killed at it, by the kernel log or the counters above the pods.
-func findOwnLimit(pod *facts.Pod, v oomVerdict) (ownLimit, bool) {
+// findNodeContainerLimit returns the node's own limit if a container was killed at it, by the kernel log or the counters above the pods.
+func findNodeContainerLimit(pod *facts.Pod, v oomVerdict) (nodeContainerLimit, bool) {
 	if v.limit != limitAbovePods {
-		return ownLimit{}, false
+		return nodeContainerLimit{}, false
 	}
 	for _, kill := range slices.Backward(v.kills) {
-		if l, ok := ownLimitOf(kill.Kill); ok {
+		if l, ok := nodeContainerLimitOf(kill.Kill); ok {
 			return l, true
 		}
 	}
 	for _, e := range oomOf(pod).Above {
 		if oom, ok := e.LocalCount("oom"); ok && oom > 0 && cgroup.ParsePath(e.Group.Path).Level == cgroup.Other {
-			l := ownLimit{group: e.Group.Path}
+			l := nodeContainerLimit{group: e.Group.Path}
 			if limit, err := e.Group.MemoryMax(); err == nil && !limit.Max {
 				l.bytes = limit.Bytes
 			}
 			return l, true
 		}
 	}
-	return ownLimit{}, false
+	return nodeContainerLimit{}, false
 }
 
-// size is how large it is, as part of a sentence.
-func (l ownLimit) size() string {
+// sizeText returns " of " and the limit, or "" if the limit is unknown.
+func (l nodeContainerLimit) sizeText() string {
 	if l.bytes == 0 {
 		return ""
 	}
 	return " of " + check.Bytes(l.bytes)
 }
 
-// met is the predicate of a sentence whose subject is the node.
-func (l ownLimit) met() string {
-	if _, ok := l.container(); ok {
-		return "is itself a container and hit its memory limit" + l.size()
+// hitText says that the limit was hit, as the rest of a sentence that starts with "the node".
+func (l nodeContainerLimit) hitText() string {
+	if _, ok := l.doubleLimitSteps(); ok {
+		return "is itself a container and hit its memory limit" + l.sizeText()
 	}
-	return fmt.Sprintf("runs in cgroup %s and hit its limit%s", check.Truncate(path.Base(l.group), 30), l.size())
+	return fmt.Sprintf("runs in cgroup %s and hit its limit%s", check.Truncate(path.Base(l.group), 30), l.sizeText())
 }
 
 // lxcPattern are containers of LXC: numbered ones as Proxmox has them, and the named ones of LXD and Incus.
 var lxcPattern = lazyregexp.New(`^/lxc(?:\.payload)?[./]([A-Za-z0-9_-]{1,63})(?:/|$)`)
 
-// container is the command that gives the node's container twice the memory.
-func (l ownLimit) container() (steps change.Steps, ok bool) {
-	steps, ok = l.setTo(2 * l.bytes >> 20)
-	back, _ := l.setTo(l.bytes >> 20)
+// doubleLimitSteps returns the command that doubles the memory of the node's container.
+func (l nodeContainerLimit) doubleLimitSteps() (steps change.Steps, ok bool) {
+	steps, ok = l.setLimitSteps(2 * l.bytes >> 20)
+	back, _ := l.setLimitSteps(l.bytes >> 20)
 	return steps.UndoneBy(back), ok
 }
 
-func (l ownLimit) setTo(mib uint64) (steps change.Steps, ok bool) {
-	if id, tool, ok := foreignContainer(l.group); ok {
+func (l nodeContainerLimit) setLimitSteps(mib uint64) (steps change.Steps, ok bool) {
+	if id, tool, ok := parseNonPodContainer(l.group); ok {
 		return change.Run(change.Modifies, tool, "update", "--memory", fmt.Sprintf("%dm", mib), "--memory-swap", fmt.Sprintf("%dm", 2*mib), id[:12]), true
 	}
 	m := lxcPattern().FindStringSubmatch(l.group)
@@ -93,9 +93,9 @@ func (l ownLimit) setTo(mib uint64) (steps change.Steps, ok bool) {
 	}
 }
 
-// ownLimitRemedies raise the limit, or make the kubelet account for it.
-func ownLimitRemedies(n *facts.Node, l ownLimit) []check.Remedy {
-	steps, isContainer := l.container()
+// nodeContainerLimitFixes raises the limit, or makes the kubelet account for it.
+func nodeContainerLimitFixes(n *facts.Node, l nodeContainerLimit) []check.Remedy {
+	steps, isContainer := l.doubleLimitSteps()
 	raise := check.Remedy{Summary: "Raise the memory limit of " + path.Base(l.group) + " on the host that runs this node.", Effect: "The kubelet, node services and all pods share that limit."}
 	var instead string
 	if isContainer && l.bytes >= 1<<20 {
@@ -116,17 +116,17 @@ func ownLimitRemedies(n *facts.Node, l ownLimit) []check.Remedy {
 	return out
 }
 
-// ownLimitOOM reports kills at the limit of a node that is itself a container.
-func ownLimitOOM(n *facts.Node, kills []nodeKill) []check.Finding {
+// nodeContainerOOM reports kills at the limit of a node that is itself a container.
+func nodeContainerOOM(n *facts.Node, kills []nodeKill) []check.Finding {
 	const rows = 4
 	if len(kills) == 0 {
 		return nil
 	}
 	last := kills[len(kills)-1]
-	l, _ := ownLimitOf(last.Kill)
+	l, _ := nodeContainerLimitOf(last.Kill)
 	f := check.NewFinding(report.NodeOOM, confidenceOf(kills), n.Subject(), "")
 	f.Reason = reasonNodeCgroupLimit
-	f.Headline = "the node " + l.met()
+	f.Headline = "the node " + l.hitText()
 	f.Figures = []report.Figure{{Name: "kills", Text: check.Times(uint64(len(kills)))}, {Name: "victim", Text: last.victimText()}}
 	when := ""
 	if last.Time.HasWall {
@@ -135,25 +135,25 @@ func ownLimitOOM(n *facts.Node, kills []nodeKill) []check.Finding {
 	if text := largestPrograms(last.Kill); text != "" {
 		f.Figures = append(f.Figures, report.Figure{Name: "usage", Text: text})
 	}
-	f.Summary = fmt.Sprintf("The node %s (%s in the kernel log%s). The latest victim was %s of %s", l.met(), check.Plural(len(kills), "OOM"), when, last.process(), last.victim.Whose())
+	f.Summary = fmt.Sprintf("The node %s (%s in the kernel log%s). The latest victim was %s of %s", l.hitText(), check.Plural(len(kills), "OOM"), when, last.process(), last.victim.Whose())
 	for _, k := range kills[max(0, len(kills)-rows):] {
 		f.Because = append(f.Because, killEvidence(podKill{Kill: k.Kill}, "the limit for the whole node; the victim belonged to "+k.victim.Whose()))
 	}
 	if l.bytes > 0 {
 		f.Because = append(f.Because, killLimitEvidence(podKill{Kill: last.Kill}))
 	}
-	f.Because = append(f.Because, victimOf(n, &f, kills)...)
+	f.Because = append(f.Because, explainVictimChoice(n, &f, kills)...)
 	f.Summary += "."
-	f.Remedies = ownLimitRemedies(n, l)
+	f.Remedies = nodeContainerLimitFixes(n, l)
 	return []check.Finding{f}
 }
 
-// holdsPods are the groups above the pods that the log shows pods in, and whether a pod of this node is among them.
-// Nodes that are containers share one kernel, whose log has the kills of all.
-func holdsPods(n *facts.Node, log kernlog.Log) map[string]bool {
+// cgroupsContainingPods returns the cgroups above kubepods in which the log shows pods. The value is true if one of those pods is on this
+// node. Nodes that are containers share one kernel, whose log has the kills of all of them.
+func cgroupsContainingPods(n *facts.Node, log kernlog.Log) map[string]bool {
 	out := map[string]bool{}
 	for _, k := range log.Kills {
-		l, ok := ownLimitOf(k)
+		l, ok := nodeContainerLimitOf(k)
 		if !ok {
 			continue
 		}
@@ -168,8 +168,8 @@ func holdsPods(n *facts.Node, log kernlog.Log) map[string]bool {
 	return out
 }
 
-// ofOtherNode reports whether a pod is known to be on another node.
-func ofOtherNode(n *facts.Node, uid string) bool {
+// isPodOnOtherNode reports whether a pod is known to be on another node.
+func isPodOnOtherNode(n *facts.Node, uid string) bool {
 	pods, _ := n.Snap.Pods()
 	for i := range pods {
 		if uid != "" && cgroup.PodUID(&pods[i]) == uid {

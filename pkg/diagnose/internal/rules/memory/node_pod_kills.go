@@ -19,16 +19,16 @@ func init() { nodeRule(nodePodKills, report.PodsOOMKilled) }
 
 // limitKill is an OOM kill at a container's or a pod's limit, from the kernel log or an event of node-problem-detector.
 type limitKill struct {
-	task        string
-	at          time.Time
-	who         string       // the container, "" where it is not known
-	explain     change.Steps // a command that explains its pod
-	unsure      bool         // the log may be another machine's
-	evidence    report.Evidence
-	times       int  // an event may count many
-	ofPod       bool // the limit is known to be a pod's or a container's
-	held, limit uint64
-	gone        string // the UID of its pod, which the API no longer has
+	task          string
+	at            time.Time
+	who           string       // the container, "" where it is not known
+	explain       change.Steps // a command that explains its pod
+	unsure        bool         // the log may be another machine's
+	evidence      report.Evidence
+	times         int  // an event may count many
+	atPodLimit    bool // the limit is known to be a pod's or a container's
+	held, limit   uint64
+	deletedPodUID string // the UID of its pod, which the API no longer has
 }
 
 // nodePodKills reports kills at container and pod limits in the node's report. They are easily mistaken for a node memory shortage.
@@ -46,7 +46,7 @@ func nodePodKills(n *facts.Node) []check.Finding {
 		count += max(k.times, 1)
 	}
 	whose := "containers or pods"
-	anonymous := slices.ContainsFunc(kills, func(k limitKill) bool { return !k.ofPod && k.who == "" })
+	anonymous := slices.ContainsFunc(kills, func(k limitKill) bool { return !k.atPodLimit && k.who == "" })
 	if anonymous {
 		whose = "containers, pods or services"
 	}
@@ -56,7 +56,7 @@ func nodePodKills(n *facts.Node) []check.Finding {
 		f.Cap(report.Likely)
 	}
 	limits := "pod memory limits"
-	if slices.ContainsFunc(kills, func(k limitKill) bool { return !k.ofPod }) {
+	if slices.ContainsFunc(kills, func(k limitKill) bool { return !k.atPodLimit }) {
 		limits = "memory limits"
 	}
 	f.Headline = "the kernel logged " + check.Plural(count, "OOM kill") + " at " + limits
@@ -95,8 +95,8 @@ func nodePodKills(n *facts.Node) []check.Finding {
 		f.Because = append(f.Because, k.evidence)
 	}
 	f.Remedies = []check.Remedy{{Summary: "Raise the pod's memory limit or reduce its usage. Explain the pod to see which limit it hit.", Steps: last.explain}}
-	if last.gone != "" {
-		f.Remedies = []check.Remedy{{Summary: "Raise limits.memory in that pod's workload. To find the pod's name, search the kubelet log for its UID, " + last.gone + "."}}
+	if last.deletedPodUID != "" {
+		f.Remedies = []check.Remedy{{Summary: "Raise limits.memory in that pod's workload. To find the pod's name, search the kubelet log for its UID, " + last.deletedPodUID + "."}}
 	} else if last.explain == nil {
 		f.Remedies = []check.Remedy{{Summary: "Find the cgroup in the kernel's full OOM report and raise its limit. The cgroup path contains a pod UID or a service name.", Steps: nodefix.ReadOOMKills(n)}}
 	}
@@ -123,27 +123,27 @@ func otherVictims(kills []limitKill) string {
 // maxAttributed bounds the kills for which all pods are searched for the owner.
 const maxAttributed = 50
 
-// limitKills are those of the kernel log, else those of node-problem-detector's events.
+// limitKills returns the kills at container and pod limits, from the kernel log or else from node-problem-detector's events.
 func limitKills(n *facts.Node) []limitKill {
 	var out []limitKill
 	if log, err := n.KernelLog(); err == nil {
-		own := isOwnLog(n, log)
+		own := isLogOfNode(n, log)
 		for i, k := range log.Kills {
 			level := cgroup.ParsePath(k.OOMMemcg).Level
 			otherLimit := k.OOMMemcg != "" && level != cgroup.Container && level != cgroup.Pod
 			if k.Constraint != kernlog.ConstraintMemcg || otherLimit {
 				continue
 			}
-			if _, atReservation := reservationMet(n, k); atReservation {
+			if _, atReservation := reservedCgroupThatWasHit(n, k); atReservation {
 				continue
 			}
-			victim := ownerOf(n, victimGroup(k))
-			foreignLog := !own && !mayBeOwnLog(n, log)
-			if victim.Pod == nil && (foreignLog || ofOtherNode(n, victim.PodUID)) {
+			victim := ownerOf(n, victimCgroup(k))
+			foreignLog := !own && !mayBeLogOfNode(n, log)
+			if victim.Pod == nil && (foreignLog || isPodOnOtherNode(n, victim.PodUID)) {
 				continue
 			}
 			unsure := (victim.Pod == nil && !own) || k.Task == ""
-			kill := limitKill{task: victimName(k), ofPod: k.OOMMemcg != "", held: victimBytes(k), limit: podKill{Kill: k}.limitBytes(), unsure: unsure, evidence: killEvidence(podKill{Kill: k}, "a memory limit was reached")}
+			kill := limitKill{task: victimName(k), atPodLimit: k.OOMMemcg != "", held: victimBytes(k), limit: podKill{Kill: k}.limitBytes(), unsure: unsure, evidence: killEvidence(podKill{Kill: k}, "a memory limit was reached")}
 			if k.Time.HasWall {
 				kill.at = k.Time.Wall
 			}
@@ -151,7 +151,7 @@ func limitKills(n *facts.Node) []limitKill {
 				kill.who = victim.Whose()
 				kill.explain = change.ExplainPod(victim.Pod.Namespace, victim.Pod.Name)
 			} else if i >= len(log.Kills)-maxAttributed {
-				nameVictim(n, &kill, k)
+				attributeVictim(n, &kill, k)
 			}
 			out = append(out, kill)
 		}
@@ -159,41 +159,41 @@ func limitKills(n *facts.Node) []limitKill {
 	if len(out) > 0 {
 		return out
 	}
-	for _, k := range eventKills(n) {
+	for _, k := range killsFromEvents(n) {
 		if k.Constraint != kernlog.ConstraintMemcg {
 			continue
 		}
-		kill := limitKill{task: victimName(k.Kill), at: k.Time.Wall, held: victimBytes(k.Kill), times: int(k.event.Count), evidence: k.quote("kernel log line: a memory limit was reached")}
-		nameVictim(n, &kill, k.Kill)
+		kill := limitKill{task: victimName(k.Kill), at: k.Time.Wall, held: victimBytes(k.Kill), times: int(k.event.Count), evidence: k.evidence("kernel log line: a memory limit was reached")}
+		attributeVictim(n, &kill, k.Kill)
 		out = append(out, kill)
 	}
 	return out
 }
 
-// nameVictim attributes a victim whose cgroup belongs to no known pod.
-func nameVictim(n *facts.Node, kill *limitKill, k kernlog.Kill) {
-	if uid := cgroup.ParsePath(victimGroup(k)).PodUID; uid != "" {
+// attributeVictim attributes a victim whose cgroup belongs to no known pod.
+func attributeVictim(n *facts.Node, kill *limitKill, k kernlog.Kill) {
+	if uid := cgroup.ParsePath(victimCgroup(k)).PodUID; uid != "" {
 		kill.who = "the pod with UID " + uid
 		kill.explain = change.Inspect("", "get", "pods", "-A", "--field-selector", "spec.nodeName="+n.Name, "-o", "custom-columns=UID:.metadata.uid,NAMESPACE:.metadata.namespace,NAME:.metadata.name")
 		if n.PodsErr == nil && len(n.Pods) > 0 {
 			kill.who = "a deleted pod"
-			kill.gone = uid
+			kill.deletedPodUID = uid
 		}
 		return
 	}
-	if ended := oomEnds(n, kill.at); len(ended) > 0 {
+	if ended := containersOOMKilledAt(n, kill.at); len(ended) > 0 {
 		kill.who = ended[0].Whose()
 		kill.explain = change.ExplainPod(ended[0].Pod.Namespace, ended[0].Pod.Name)
 		return
 	}
-	if o, ok := likelyOwner(n, k); ok {
+	if o, ok := likelyVictimContainer(n, k); ok {
 		kill.who = o.Whose() + " (most likely)"
 		kill.explain = change.ExplainPod(o.Pod.Namespace, o.Pod.Name)
 	}
 }
 
-// oomEnds are the containers that were OOM-killed at a moment, one for each pod.
-func oomEnds(n *facts.Node, at time.Time) []owner {
+// containersOOMKilledAt returns the containers that were OOM-killed at a given time, one for each pod.
+func containersOOMKilledAt(n *facts.Node, at time.Time) []owner {
 	var out []owner
 	for i := 0; i < len(n.Pods) && !at.IsZero(); i++ {
 		pod := &n.Pods[i]

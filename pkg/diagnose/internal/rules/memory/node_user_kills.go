@@ -60,17 +60,17 @@ func userKillsFinding(n *facts.Node, killer kernlog.Killer, kills []facts.UserKi
 		"%s killed processes on the node %s, most recently because of %s. It runs in user space and does not depend on a memory limit; pod status shows only exit code 137 or 143.", killer, check.Plural(len(kills), "time"), cause))
 	f.CapCause(provenIf(last.Cause != ""))
 	f.Harm = float64(len(kills))
-	f.Reason = killers[killer].reason
+	f.Reason = userKillers[killer].reason
 	f.State = "lost processes"
 	f.Headline = fmt.Sprintf("%s by %s, not at a pod memory limit", check.Plural(len(kills), "kill"), killer)
-	text := userVictim(n, last)
+	text := userKillVictim(n, last)
 	if last.Time.HasWall {
 		f.Summary += " The latest kill was at " + check.UTC(last.Time.Wall) + "."
 		text += ", " + last.Time.Wall.UTC().Format("2006-01-02 15:04") + " UTC"
 	}
 	f.Figures = []report.Figure{report.FigureCause.Row(userKillCause(last.Killer, cause)), {Name: "last", Text: text}}
 	for _, k := range kills[max(0, len(kills)-rows):] {
-		line := report.Evidence{Source: "kernel:log", Field: fmt.Sprintf("line %d", k.Line), Value: check.Clip(k.Text), Means: "in " + userVictim(n, k)}
+		line := report.Evidence{Source: "kernel:log", Field: fmt.Sprintf("line %d", k.Line), Value: check.Clip(k.Text), Means: "in " + userKillVictim(n, k)}
 		if k.File == "kubelet.log" {
 			line.Source = "kubelet:log"
 		}
@@ -79,12 +79,12 @@ func userKillsFinding(n *facts.Node, killer kernlog.Killer, kills []facts.UserKi
 		}
 		f.Because = append(f.Because, line)
 	}
-	f.Remedies = killerRemedies(n, killer)
+	f.Remedies = userKillerFixes(n, killer)
 	return f
 }
 
-// userVictim names the process, pod or cgroup that was killed.
-func userVictim(n *facts.Node, k facts.UserKill) string {
+// userKillVictim names the process, pod or cgroup that was killed.
+func userKillVictim(n *facts.Node, k facts.UserKill) string {
 	if k.PID != 0 {
 		return "process " + quoteName(k.Task)
 	}

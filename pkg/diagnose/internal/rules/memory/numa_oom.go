@@ -68,7 +68,7 @@ func (o numaOOM) cause() string {
 	return text
 }
 
-func (o numaOOM) remedies() []check.Remedy {
+func (o numaOOM) fixes() []check.Remedy {
 	switch o.reason {
 	case reasonPinnedNeighbor:
 		return []check.Remedy{{
@@ -95,7 +95,7 @@ func numaOOMOfNode(n *facts.Node, kills []nodeKill) []check.Finding {
 	f := check.NewFinding(report.NUMAConstrainedOOM, confidenceOf(kills), n.Subject(), summary, killEvidence(podKill{Kill: last.Kill}, o.headline()))
 	f.Reason = o.reason
 	f.Headline = o.headline()
-	f.Remedies = o.remedies()
+	f.Remedies = o.fixes()
 	f.Figures = []report.Figure{report.FigureCause.Row(o.cause()), {Name: "victim", Text: last.victimText()}}
 	return []check.Finding{f}
 }

@@ -15,28 +15,28 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// peak is the peak usage of the pod's cgroup, from the kubelet's metrics. Unlike a container's counters, it survives restarts.
-func peak(pod *facts.Pod) (uint64, report.Evidence, bool) {
+// podPeakUsage is the peak usage of the pod's cgroup, from the kubelet's metrics. Unlike a container's counters, it survives restarts.
+func podPeakUsage(pod *facts.Pod) (uint64, report.Evidence, bool) {
 	counters, measured := inuse.CadvisorCounters(pod, "")
 	peak, whole := kubeletstats.Whole(counters.Peak)
 	return peak, report.Evidence{Source: facts.CadvisorSource, Field: kubeletstats.Peak, Value: fmt.Sprint(peak), Means: "peak memory usage of the pod's cgroup"}, measured && whole && peak > 0
 }
 
-// atLimit is the share of a limit from which a peak counts as reaching it, because pages are charged in batches.
-const atLimit = 0.99
+// peakAtLimitShare is the share of a limit from which a peak counts as reaching it, because pages are charged in batches.
+const peakAtLimitShare = 0.99
 
-// peakAtLimit reports whether the pod has met its limit. Page cache does so too, without a kill.
+// peakAtLimit reports whether the pod's peak usage reached its limit. Page cache can reach it too, without a kill.
 func peakAtLimit(pod *facts.Pod) (report.Evidence, bool) {
-	peak, e, ok := peak(pod)
+	peak, e, ok := podPeakUsage(pod)
 	limit, limited := pod.MemoryLimit()
 	hasLimit := limited && limit > 0
-	return e, ok && hasLimit && float64(peak) >= atLimit*float64(limit)
+	return e, ok && hasLimit && float64(peak) >= peakAtLimitShare*float64(limit)
 }
 
 // peakBelowLimit reports that the whole pod never used as much as this container's limit. A cgroup that was recreated by a reboot,
 // or a limit that was raised in place, would look the same.
 func peakBelowLimit(pod *facts.Pod, container facts.Container) (report.Figure, report.Evidence, bool) {
-	peak, e, ok := peak(pod)
+	peak, e, ok := podPeakUsage(pod)
 	own := memcg.ContainerLimits(container)
 	if !ok || len(own) == 0 || float64(peak) >= nearLimit*float64(slices.Min(own)) {
 		return report.Figure{}, e, false
@@ -44,18 +44,18 @@ func peakBelowLimit(pod *facts.Pod, container facts.Container) (report.Figure, r
 	return report.Figure{Name: "peak", Text: memsize.FormatPartOf(peak, slices.Min(own)) + ", so the container's limit is an unlikely cause"}, e, true
 }
 
-// endedAtPeak reports whether a container exited by SIGKILL in a pod whose peak reached its limit, and nothing else explains it.
-func endedAtPeak(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) bool {
+// sigkilledAtPeak reports whether a container exited by SIGKILL in a pod whose peak reached its limit, and nothing else explains it.
+func sigkilledAtPeak(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) bool {
 	e := oomOf(pod)
 	if _, counted := e.Slice.SubtreeCount("oom_kill"); counted || end.ExitCode != exits.SIGKILL || end.Reason != "Error" {
 		return false
 	}
-	if e.logWouldShow(end) || maybeStopped(pod, container) {
+	if e.logWouldShow(end) || kubeletMayHaveStopped(pod, container) {
 		return false
 	}
 	_, met := peakAtLimit(pod)
-	_, found := whoKilled(pod, container, end)
-	_, short := nodeShort(pod, end)
+	_, found := findSIGKILLSender(pod, container, end)
+	_, short := nodeLowOnMemory(pod, end)
 	otherCause := found || short
 	return met && !otherCause && !killedByOOMD(pod, container, end)
 }

@@ -60,7 +60,7 @@ func remaining(c *facts.Pod, v oomVerdict) string {
 // where events were not collected.
 func systemOOMs(c *facts.Pod) (int, bool) {
 	_, err := c.Snap.Events()
-	return len(systemOOM(c)), err == nil
+	return len(systemOOMEvents(c)), err == nil
 }
 
 func remainingEvidence(c *facts.Pod, v oomVerdict) []report.Evidence {
@@ -68,7 +68,7 @@ func remainingEvidence(c *facts.Pod, v oomVerdict) []report.Evidence {
 	if q, ok := v.container.Resources.Limits[corev1.ResourceMemory]; ok {
 		out = append(out, c.PodField(v.container.Field("spec")+".resources.limits.memory", q.String(), "one of the limits that may have been reached"))
 	}
-	for _, e := range systemOOM(c) {
+	for _, e := range systemOOMEvents(c) {
 		out = append(out, facts.EventEvidence(e, "the kubelet reported an OOM kill outside any cgroup limit: the node or a NUMA node ran out of memory"))
 	}
 	return out

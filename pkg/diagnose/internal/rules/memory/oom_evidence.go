@@ -31,7 +31,7 @@ type oomEvidence struct {
 	kills  []podKill // oldest first
 	log    kernlog.Log
 	logErr error
-	lone   []loneKill // oldest first; each may have been in any pod of the node
+	lone   []unattributedKill // oldest first; each may have been in any pod of the node
 	// noVictimCgroup are the node's kills whose report does not name the victim's cgroup.
 	noVictimCgroup []kernlog.Kill
 }
@@ -43,16 +43,16 @@ func gatherOOM(c *facts.Pod) oomEvidence {
 	if c.Node.Name == "" {
 		return e
 	}
-	e.lone = loneKills(c.Node)
+	e.lone = unattributedKills(c.Node)
 	if e.log, e.logErr = c.KernelLog(); e.logErr != nil {
 		return e
 	}
 	index := killIndexOf(c.Node)
 	e.noVictimCgroup = index.noVictimCgroup
-	for _, i := range index.of(c) {
+	for _, i := range index.positionsFor(c) {
 		kill := e.log.Kills[i]
-		victim := cgroup.ParsePath(victimGroup(kill))
-		if id, ok := invoker(kill); ok {
+		victim := cgroup.ParsePath(victimCgroup(kill))
+		if id, ok := invokingContainerID(kill); ok {
 			victim.ContainerID = id
 		}
 		e.kills = append(e.kills, podKill{Kill: kill, id: victim.ContainerID, container: containerOfKill(c, victim.ContainerID, kill), limit: cgroup.ParsePath(kill.OOMMemcg)})
@@ -137,7 +137,7 @@ func (e oomEvidence) killsBefore(end *corev1.ContainerStateTerminated) (last pod
 		}
 		last, ok = k, true
 	}
-	return last, ok && !e.log.Sifted && !e.bareKill(end)
+	return last, ok && !e.log.Sifted && !e.hasUnattributedKillDuring(end)
 }
 
 // covers says whether the kernel log has all that happened around a container's end.

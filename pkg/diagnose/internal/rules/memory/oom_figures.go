@@ -17,8 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// othersKilled names the other containers that were killed at the pod's limit, where the victim need not be the one that grew.
-func othersKilled(pod *facts.Pod, v oomVerdict, all []oomVerdict) (report.Figure, bool) {
+// othersKilledFigure names the other containers that were killed at the pod's limit, where the victim need not be the one that grew.
+func othersKilledFigure(pod *facts.Pod, v oomVerdict, all []oomVerdict) (report.Figure, bool) {
 	const maxShown = 3
 	var parts []string
 	for _, o := range all {
@@ -26,7 +26,7 @@ func othersKilled(pod *facts.Pod, v oomVerdict, all []oomVerdict) (report.Figure
 			continue
 		}
 		text := "container " + o.container.Name
-		if n, ok := deaths(pod, o); ok {
+		if n, ok := exactKillCount(pod, o); ok {
 			text += " was killed " + check.Times(n)
 		}
 		if end := o.container.End(); end != nil && !end.FinishedAt.IsZero() {
@@ -40,14 +40,14 @@ func othersKilled(pod *facts.Pod, v oomVerdict, all []oomVerdict) (report.Figure
 	return report.FigureOthers.Row(strings.Join(parts, "; ")), len(parts) > 0
 }
 
-// oomFigures are what filled the memory, when it was killed and how long it lived.
+// oomFigures shows what filled the memory, when the container was killed and how long it had run.
 func oomFigures(pod *facts.Pod, v oomVerdict) []report.Figure {
 	var out []report.Figure
-	fill, filled := fillFigure(pod, v)
+	fill, filled := largestUsageFigure(pod, v)
 	if filled {
 		out = append(out, fill)
 	}
-	if swapped := v.swapped(); swapped > metLimit(pod, v)/10 {
+	if swapped := v.swappedBytes(); swapped > reachedLimitBytes(pod, v)/10 {
 		out = append(out, report.Figure{Name: "swap", Text: check.Bytes(swapped) + " more was swapped out"})
 	}
 	if times, known := killTimes(pod, v); known {
@@ -55,7 +55,7 @@ func oomFigures(pod *facts.Pod, v oomVerdict) []report.Figure {
 	}
 	if end := v.container.End(); v.earlier && end != nil {
 		text := fmt.Sprintf("the last run exited with code %d for an unrelated reason", end.ExitCode)
-		if v.mayBeOfLastRun() {
+		if v.mayBeInLastRun() {
 			text = fmt.Sprintf("the last run exited with code %d, possibly because of that kill", end.ExitCode)
 		}
 		if end.Reason == "Unknown" {
@@ -63,7 +63,7 @@ func oomFigures(pod *facts.Pod, v oomVerdict) []report.Figure {
 		}
 		out = append(out, report.FigureNote.Row(text))
 	}
-	if life := lifeOf(pod, v); life > 0 {
+	if life := killedRunDuration(pod, v); life > 0 {
 		uptime := report.FigureUptime.Row(check.Duration(life) + " in the last run")
 		uptime.Clause = "; last run took " + check.Duration(life)
 		out = append(out, uptime)
@@ -81,12 +81,12 @@ func oomFigures(pod *facts.Pod, v oomVerdict) []report.Figure {
 	if others := survivorText(pod, v); others != "" {
 		out = append(out, report.FigureNote.Row("restartPolicy Never prevents a restart, and the pod stays Running while "+others))
 	}
-	if livesOn(pod, v) {
+	if survivedAllKills(pod, v) {
 		out = append(out, report.FigureNote.Row("the last kill did not end the main process"))
 	}
 	// A victim that held almost nothing, such as pause, says nothing about the usage.
-	if held := v.held(); held >= 1<<20 && !filled && len(out) < 4 {
-		out = append(out, report.Figure{Name: "usage", Text: check.Bytes(held) + " by " + killed(v.last()) + " at the kill"})
+	if held := v.victimRSS(); held >= 1<<20 && !filled && len(out) < 4 {
+		out = append(out, report.Figure{Name: "usage", Text: check.Bytes(held) + " by " + describeVictims(v.lastLoggedKill()) + " at the kill"})
 	}
 	return out
 }
@@ -95,7 +95,7 @@ func oomFigures(pod *facts.Pod, v oomVerdict) []report.Figure {
 func runningSinceKill(pod *facts.Pod, v oomVerdict) string {
 	const long = 48 * time.Hour
 	end := v.container.End()
-	if !v.container.Running() || livesOn(pod, v) {
+	if !v.container.Running() || survivedAllKills(pod, v) {
 		return ""
 	}
 	if end == nil || end.FinishedAt.IsZero() || v.container.Status.State.Running.StartedAt.IsZero() {
@@ -122,7 +122,7 @@ func survivorText(pod *facts.Pod, v oomVerdict) string {
 	return ""
 }
 
-// tmpfsText is what a fill by memory-backed volumes is called.
+// tmpfsText is the name of the memory that memory-backed volumes use.
 const tmpfsText = "tmpfs and shared memory"
 
 // fillOf is the memory.stat of the last kill, or the present one if that is mostly tmpfs, which outlives its writer.
@@ -139,8 +139,8 @@ func fillOf(pod *facts.Pod, v oomVerdict) (fill, bool) {
 	return fill{}, false
 }
 
-// fillFigure is the largest part of it.
-func fillFigure(pod *facts.Pod, v oomVerdict) (report.Figure, bool) {
+// largestUsageFigure shows the largest kind of memory in the usage that fillOf returns.
+func largestUsageFigure(pod *facts.Pod, v oomVerdict) (report.Figure, bool) {
 	f, ok := fillOf(pod, v)
 	if !ok {
 		return report.Figure{}, false
@@ -190,7 +190,7 @@ func killTimes(pod *facts.Pod, v oomVerdict) (report.Figure, bool) {
 	figure := report.FigureKilled.Row(pod.Clocks(at))
 	figure.Clause = ", last at " + last
 	switch {
-	case timesKilled(pod, v) > uint64(len(minutes)):
+	case estimatedKillCount(pod, v) > uint64(len(minutes)):
 		figure.Text = "last at " + last
 	case len(at) == 1:
 		figure.Clause = " at " + last
@@ -198,8 +198,8 @@ func killTimes(pod *facts.Pod, v oomVerdict) (report.Figure, bool) {
 	return figure, true
 }
 
-// killCourse is the timeline of the kills in the kernel log, up to the time of collection.
-func killCourse(pod *facts.Pod, v oomVerdict) *report.Course {
+// killTimeline is the timeline of the kills in the kernel log, up to the time of collection.
+func killTimeline(pod *facts.Pod, v oomVerdict) *report.Course {
 	const maxShown = 200
 	var out report.Course
 	for _, k := range v.kills[max(0, len(v.kills)-maxShown):] {
@@ -219,11 +219,11 @@ func killCourse(pod *facts.Pod, v oomVerdict) *report.Course {
 	return &out
 }
 
-// lifeOf is how long the container ran before its last kill, 0 if its last exit is not that kill.
-func lifeOf(pod *facts.Pod, v oomVerdict) time.Duration {
+// killedRunDuration is how long the container ran before its last kill, 0 if its last exit is not that kill.
+func killedRunDuration(pod *facts.Pod, v oomVerdict) time.Duration {
 	end := v.container.End()
 	if end == nil {
-		return lifeOfFirstRun(pod, v)
+		return firstRunDuration(pod, v)
 	}
 	if v.earlier || end.StartedAt.Unix() <= 0 || end.FinishedAt.Before(&end.StartedAt) {
 		return 0
@@ -236,9 +236,9 @@ func lifeOf(pod *facts.Pod, v oomVerdict) time.Duration {
 	return max(end.FinishedAt.Sub(end.StartedAt.Time), time.Second) // the status has whole seconds
 }
 
-// lifeOfFirstRun is from the first Started event to the kill in the kernel log. The status loses its lastState when the kubelet
+// firstRunDuration is from the first Started event to the kill in the kernel log. The status loses its lastState when the kubelet
 // garbage-collects the dead container.
-func lifeOfFirstRun(pod *facts.Pod, v oomVerdict) time.Duration {
+func firstRunDuration(pod *facts.Pod, v oomVerdict) time.Duration {
 	container := v.container
 	started := exits.ContainerEvents(pod, v.container, "Started")
 	secondRun := container.Running() && container.Status.RestartCount == 1
@@ -253,8 +253,8 @@ func lifeOfFirstRun(pod *facts.Pod, v oomVerdict) time.Duration {
 	return max(killed.Sub(facts.FirstSeen(started[0])), 0)
 }
 
-// swapped is what the processes of the group had in swap at the last kill, beyond the limit that they met.
-func (v oomVerdict) swapped() uint64 {
+// swappedBytes returns what the cgroup's processes had in swap at the last kill, in addition to the limit that they hit.
+func (v oomVerdict) swappedBytes() uint64 {
 	if atOwnLimit := v.limit == limitContainer || v.limit == limitPod; len(v.kills) == 0 || !atOwnLimit {
 		return 0
 	}

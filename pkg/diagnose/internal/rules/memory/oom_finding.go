@@ -17,7 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// codeOf names the cause of a verdict.
+// code returns the finding code of a verdict.
 func (v oomVerdict) code() report.Code {
 	switch {
 	case v.limit == limitUnknown && v.container.Init && !v.container.Sidecar:
@@ -39,10 +39,9 @@ func (v oomVerdict) code() report.Code {
 	}[v.limit]
 }
 
-// oomFinding writes a verdict down. A verdict on a nested group is left to the
-// rule that knows the group.
+// oomFinding turns a verdict into a finding. It is false for a nested cgroup, which has its own rule.
 func oomFinding(pod *facts.Pod, v oomVerdict) (check.Finding, bool) {
-	if f, unseen := killWithUnseenLimit(pod, v); unseen {
+	if f, unseen := killWithUnknownLimit(pod, v); unseen {
 		return f, true
 	}
 	code := v.code()
@@ -53,7 +52,7 @@ func oomFinding(pod *facts.Pod, v oomVerdict) (check.Finding, bool) {
 	container := v.container
 	f := check.NewFinding(code, v.confidence, pod.Subject(container.Name), "")
 	f.Reason = oomReason(pod, v)
-	f.Harm = float64(timesKilled(pod, v))
+	f.Harm = float64(estimatedKillCount(pod, v))
 	what := "Container " + container.Name
 	if container.Name == "" {
 		what = "A container of the pod"
@@ -62,8 +61,8 @@ func oomFinding(pod *facts.Pod, v oomVerdict) (check.Finding, bool) {
 		what = "Init container " + container.Name
 	}
 	limit, source := limitText(pod, v)
-	counts := killCounts(e, container)
-	when := lastKill(pod, v)
+	counts := describeKillCounts(e, container)
+	when := describeLastKillTime(pod, v)
 	switch v.limit {
 	case limitUnknown:
 		if code == report.InitContainerOOM {
@@ -83,37 +82,37 @@ func oomFinding(pod *facts.Pod, v oomVerdict) (check.Finding, bool) {
 		f.Summary = fmt.Sprintf("%s was OOM-killed because the node ran out of memory%s%s. No pod or container limit was reached.", what, counts, when)
 		if low, ok := v.lowMemory(); ok {
 			f.Summary = fmt.Sprintf("%s was OOM-killed because the node's 32-bit kernel exhausted its %s of low memory%s%s. No pod or container limit was reached.", what, low, counts, when)
-			f.Remedies = []check.Remedy{lowMemoryRemedy(low)}
+			f.Remedies = []check.Remedy{lowMemoryFix(low)}
 		}
-		if l, ok := findOwnLimit(pod, v); ok {
-			f.Summary = fmt.Sprintf("%s was OOM-killed because its node %s, which all pods and services share%s%s. No pod or container limit was reached.", what, l.met(), counts, when)
+		if l, ok := findNodeContainerLimit(pod, v); ok {
+			f.Summary = fmt.Sprintf("%s was OOM-killed because its node %s, which all pods and services share%s%s. No pod or container limit was reached.", what, l.hitText(), counts, when)
 		}
 	case limitNUMA:
-		o := numaOOMOf(pod.Node, v.last())
+		o := numaOOMOf(pod.Node, v.lastLoggedKill())
 		f.Summary = fmt.Sprintf("%s was OOM-killed because %s%s%s. %s.", what, o.headline(), counts, when, o.cause())
 	}
 	f.Because = append(f.Because, v.because...)
 	f.Because = append(f.Because, source...)
-	f.Because = append(f.Because, countEvidence(pod, e, container)...)
+	f.Because = append(f.Because, oomCounterEvidence(pod, e, container)...)
 	if end := container.End(); end != nil && !slices.ContainsFunc(f.Because, func(evidence report.Evidence) bool { return evidence.Field == container.EndField() }) {
-		f.Because = append(f.Because, pod.EndEvidence(container, endMeans(container, e)))
+		f.Because = append(f.Because, pod.EndEvidence(container, explainExitReason(container, e)))
 	}
 	f.Arithmetic = killArithmetic(e)
 	f.Headline = oomHeadline(pod, v)
 	f.Figures = oomFigures(pod, v)
-	f.Course = killCourse(pod, v)
+	f.Course = killTimeline(pod, v)
 	f.KillsInHeadline = killsInHeadline(pod, v)
 	explainVictim(pod, &f, v)
 	f.Because = append(f.Because, apartFromEviction(pod, v)...)
 	f.Past = runningSinceKill(pod, v) != ""
 	if len(f.Remedies) == 0 {
 		switch {
-		case raisedSince(v):
-			describeRaised(pod, v, &f)
+		case limitRaisedSinceKill(v):
+			describeRaisedLimit(pod, v, &f)
 		case resizedSinceKill(pod, v):
 			describeResized(pod, v, &f)
 		case v.limit == limitContainer || v.limit == limitPod:
-			fullAtKill(pod, v).cause().describe(&f)
+			exhaustedLimitAtKill(pod, v).diagnose().addTo(&f)
 			if v.limit == limitPod {
 				f.Remedies = append(f.Remedies, check.Remedy{
 					Summary: "Set per-container memory limits that add up to no more than the pod's limit.",
@@ -121,19 +120,19 @@ func oomFinding(pod *facts.Pod, v oomVerdict) (check.Finding, bool) {
 				})
 			}
 		case v.limit == limitNUMA:
-			o := numaOOMOf(pod.Node, v.last())
+			o := numaOOMOf(pod.Node, v.lastLoggedKill())
 			f.Figures = append(report.Figures{report.FigureCause.Row(o.cause())}, f.Figures...).Top(report.MaxFigures)
-			f.Remedies = o.remedies()
+			f.Remedies = o.fixes()
 		default:
-			f.Remedies = oomRemedies(pod, v)
+			f.Remedies = fixesForKillAbovePod(pod, v)
 		}
 	}
-	tellOthers(pod, &f, v)
+	describeOtherConsumers(pod, &f, v)
 	return f, true
 }
 
-// endMeans explains a status that does not say OOMKilled.
-func endMeans(container facts.Container, e oomEvidence) string {
+// explainExitReason explains a status that does not say OOMKilled.
+func explainExitReason(container facts.Container, e oomEvidence) string {
 	if end := container.End(); end.Reason == facts.ReasonOOMKilled {
 		return "the runtime reported the kill"
 	}
@@ -146,20 +145,20 @@ func endMeans(container facts.Container, e oomEvidence) string {
 	return "the last exit"
 }
 
-// limitText is the limit that was met and where it was read.
+// limitText returns the size of the limit that was hit, and the evidence for it.
 func limitText(pod *facts.Pod, v oomVerdict) (string, []report.Evidence) {
 	switch v.limit {
 	case limitContainer, limitPod:
 		text := "unknown size"
 		because := []report.Evidence(nil)
 		readings := limitReadings(pod, v)
-		if i := slices.IndexFunc(readings, func(r limitReading) bool { return r.met }); i >= 0 {
+		if i := slices.IndexFunc(readings, func(r limitReading) bool { return r.wasHit }); i >= 0 {
 			text = check.BytesWithExact(readings[i].bytes)
 		}
 		if resizedSinceKill(pod, v) {
 			text = "unknown size"
-			if metLimit(pod, v) > 0 {
-				text = check.BytesWithExact(metLimit(pod, v))
+			if reachedLimitBytes(pod, v) > 0 {
+				text = check.BytesWithExact(reachedLimitBytes(pod, v))
 			}
 		}
 		for _, r := range readings {
@@ -172,16 +171,15 @@ func limitText(pod *facts.Pod, v oomVerdict) (string, []report.Evidence) {
 	return "", nil
 }
 
-// limitReading is one place that tells of a memory limit.
+// limitReading is a memory limit as one source reports it.
 type limitReading struct {
 	bytes uint64
-	// met: this is the limit that was met, not one beside it.
-	met      bool
+	// wasHit is set if this is the limit that was hit.
+	wasHit   bool
 	evidence report.Evidence
 }
 
-// limitReadings are the places that tell of the container's and the pod's limit, the most
-// trusted first.
+// limitReadings returns the container's and the pod's limit from each source, the most reliable first.
 func limitReadings(pod *facts.Pod, v oomVerdict) []limitReading {
 	container := v.container
 	var out []limitReading
@@ -212,10 +210,10 @@ func limitReadings(pod *facts.Pod, v oomVerdict) []limitReading {
 	return out
 }
 
-// allocatableLimit is that of the group above the pods whose limit was met.
+// allocatableLimit returns the limit of the cgroup above the pods that was hit, and the evidence for it.
 func allocatableLimit(pod *facts.Pod, v oomVerdict) (string, []report.Evidence) {
 	for _, e := range oomOf(pod).Above {
-		if met, known := metGroup(pod, v); known && !sameGroup(met, e.Group.Path) {
+		if met, known := metGroup(pod, v); known && !isSameCgroup(met, e.Group.Path) {
 			continue
 		}
 		if l, err := e.Group.MemoryMax(); err == nil && !l.Max {
@@ -234,8 +232,8 @@ func killLimitEvidence(k podKill) report.Evidence {
 	return e
 }
 
-// killCounts are the pod's totals, which outlive its containers.
-func killCounts(e oomEvidence, container facts.Container) string {
+// describeKillCounts describes the pod's OOM counters, which outlive its containers.
+func describeKillCounts(e oomEvidence, container facts.Container) string {
 	var parts []string
 	ooms, okO := e.Slice.SubtreeCount("oom")
 	kills, okK := e.Slice.SubtreeCount("oom_kill")
@@ -259,11 +257,11 @@ func killCounts(e oomEvidence, container facts.Container) string {
 	return "; " + strings.Join(parts, ", ")
 }
 
-// lastKill is when it last happened, by the status and by the kernel log.
-func lastKill(pod *facts.Pod, v oomVerdict) string {
+// describeLastKillTime says when the last kill happened, according to the status and the kernel log.
+func describeLastKillTime(pod *facts.Pod, v oomVerdict) string {
 	end := v.container.End()
 	var parts []string
-	if _, stale := oomOf(pod).killsBefore(orNoEnd(end)); stale {
+	if _, stale := oomOf(pod).killsBefore(terminationOrEmpty(end)); stale {
 		end = nil // that end is not the kill's
 	}
 	if end != nil && !end.FinishedAt.IsZero() && (end.Reason == facts.ReasonOOMKilled || oomOf(pod).ofID(cgroup.ContainerID(end.ContainerID))) {
@@ -278,8 +276,8 @@ func lastKill(pod *facts.Pod, v oomVerdict) string {
 	return "; " + strings.Join(parts, ", ")
 }
 
-// countEvidence are the counters that the summary sums up.
-func countEvidence(pod *facts.Pod, e oomEvidence, container facts.Container) []report.Evidence {
+// oomCounterEvidence quotes the OOM counters that the summary uses.
+func oomCounterEvidence(pod *facts.Pod, e oomEvidence, container facts.Container) []report.Evidence {
 	out := eventsEvidence(pod.Node, e.Slice, false, "the pod's cgroup", "oom", "oom_kill", "oom_group_kill")
 	if e.Slice.LocalErr == nil {
 		out = append(out, eventsEvidence(pod.Node, e.Slice, true, "the pod's cgroup", "oom")...)
@@ -290,7 +288,7 @@ func countEvidence(pod *facts.Pod, e oomEvidence, container facts.Container) []r
 	return check.DedupeEvidence(out)
 }
 
-// killArithmetic takes the double count of group kills apart.
+// killArithmetic shows how the number of killed processes follows from oom_kill, which counts one process twice in each group kill.
 func killArithmetic(e oomEvidence) string {
 	kills, ok := e.Slice.SubtreeCount("oom_kill")
 	groups, okG := e.Slice.SubtreeCount("oom_group_kill")
@@ -303,29 +301,29 @@ func killArithmetic(e oomEvidence) string {
 	return fmt.Sprintf("oom_kill %d − oom_group_kill %d = %s (the kernel counts the first victim of a group kill twice)", kills, groups, check.Plural(kills-groups, "process"))
 }
 
-// oomRemedies are those for a kill above the pod.
-func oomRemedies(pod *facts.Pod, v oomVerdict) []check.Remedy {
+// fixesForKillAbovePod returns the fixes for a kill at a limit above the pod, or for a node OOM.
+func fixesForKillAbovePod(pod *facts.Pod, v oomVerdict) []check.Remedy {
 	switch v.limit {
 	case limitAllocatable:
-		return append(requestHeld(pod, v), check.Remedy{
+		return append(raiseRequestFixes(pod, v), check.Remedy{
 			Summary: "Raise the memory requests of this node's pods to their peak usage, so that the scheduler puts fewer of them on one node.",
 			Effect:  "The kubepods limit is capacity minus kubeReserved and systemReserved. The kubelet did not evict in time.",
 		}, check.Instead("Move some pods to other nodes."))
 	default:
-		if l, ok := findOwnLimit(pod, v); ok {
-			return slices.Concat(limitFirst(pod, v), ownLimitRemedies(pod.Node, l))
+		if l, ok := findNodeContainerLimit(pod, v); ok {
+			return slices.Concat(unlimitedContainerFixes(pod, v), nodeContainerLimitFixes(pod.Node, l))
 		}
-		return append(slices.Concat(requestHeld(pod, v), limitFirst(pod, v), evictForMemory(pod.Node)), check.Remedy{
+		return append(slices.Concat(raiseRequestFixes(pod, v), unlimitedContainerFixes(pod, v), evictionThresholdFixes(pod.Node)), check.Remedy{
 			Summary: "Set requests.memory close to actual usage. On the node, raise systemReserved, kubeReserved or evictionHard memory.available.",
 			Effect:  "The kernel picks the victim by usage above the request, so an accurate request protects the pod.",
 		})
 	}
 }
 
-// requestHeld has a container that held much of the node's memory ask for it.
-func requestHeld(pod *facts.Pod, v oomVerdict) []check.Remedy {
+// raiseRequestFixes raises the request of a container that used much of the node's memory to that usage.
+func raiseRequestFixes(pod *facts.Pod, v oomVerdict) []check.Remedy {
 	const much = 0.2 // of the node's memory
-	held := v.held()
+	held := v.victimRSS()
 	asked := v.container.Resources.Requests.Memory()
 	node := nodeMemory(pod)
 	if held < uint64(max(asked.Value(), 0)) || node == 0 || float64(held) < much*float64(node) || float64(held) > 0.9*float64(node) {
@@ -337,8 +335,9 @@ func requestHeld(pod *facts.Pod, v oomVerdict) []check.Remedy {
 		corev1.ResourceList{corev1.ResourceMemory: *amount}, nil)}
 }
 
-// limitFirst speaks of a container without a memory limit, which can fill the node.
-func limitFirst(pod *facts.Pod, v oomVerdict) []check.Remedy {
+// unlimitedContainerFixes returns the fix for a container that can fill the node, because it has no memory limit or one above the node's
+// memory.
+func unlimitedContainerFixes(pod *facts.Pod, v oomVerdict) []check.Remedy {
 	if beyondNode(pod, v.container) {
 		return []check.Remedy{{Summary: fmt.Sprintf("Reduce memory usage or use a larger node. limits.memory of %s exceeds this node's memory.", v.container.Resources.Limits.Memory())}}
 	}
@@ -351,11 +350,11 @@ func limitFirst(pod *facts.Pod, v oomVerdict) []check.Remedy {
 	}}
 }
 
-// held is the resident memory of the processes that were killed at once, as the kernel's lines have it.
-func (v oomVerdict) held() uint64 { return victimBytes(v.last()) }
+// victimRSS returns the resident bytes of the processes of the last kill, from the kernel log.
+func (v oomVerdict) victimRSS() uint64 { return victimBytes(v.lastLoggedKill()) }
 
-// last is the last kill that the kernel tells of, empty for none.
-func (v oomVerdict) last() kernlog.Kill {
+// lastLoggedKill returns the last kill in the kernel log, or the zero value.
+func (v oomVerdict) lastLoggedKill() kernlog.Kill {
 	switch {
 	case len(v.kills) > 0:
 		return v.kills[len(v.kills)-1].Kill
@@ -365,7 +364,7 @@ func (v oomVerdict) last() kernlog.Kill {
 	return kernlog.Kill{}
 }
 
-func orNoEnd(end *corev1.ContainerStateTerminated) *corev1.ContainerStateTerminated {
+func terminationOrEmpty(end *corev1.ContainerStateTerminated) *corev1.ContainerStateTerminated {
 	if end == nil {
 		return &corev1.ContainerStateTerminated{}
 	}

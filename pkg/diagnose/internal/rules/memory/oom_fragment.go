@@ -7,8 +7,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// killWithUnseenLimit reports a kill of which only the status is known. Without the limit, it proves none and excludes none.
-func killWithUnseenLimit(pod *facts.Pod, v oomVerdict) (check.Finding, bool) {
+// killWithUnknownLimit reports an OOM kill in an input that has the status, but not the limit. It neither proves nor excludes any limit as
+// the cause.
+func killWithUnknownLimit(pod *facts.Pod, v oomVerdict) (check.Finding, bool) {
 	container := v.container
 	if !pod.Unseen(fragment.Limits(container.Name)) || len(v.kills) > 0 || container.End() == nil {
 		return check.Finding{}, false

@@ -10,8 +10,8 @@ import (
 
 func init() { podRule(oomGroupKill, report.OOMGroupKill) }
 
-// oomGroupKill says that memory.oom.group made all processes of a container
-// die together, and why oom_kill counts more than died.
+// oomGroupKill reports that memory.oom.group killed all processes of a container together, and explains why oom_kill is higher than their
+// number.
 func oomGroupKill(pod *facts.Pod) []check.Finding {
 	e := oomOf(pod)
 	groups, ok := e.Slice.SubtreeCount("oom_group_kill")

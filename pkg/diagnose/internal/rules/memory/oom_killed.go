@@ -67,7 +67,7 @@ func oomKilled(c *facts.Pod) []check.Finding {
 		if f.Code == report.ContainerMemoryLimitOOM && !f.Past { // a kill between two samples leaves the first one near the limit
 			f.Explains = append(f.Explains, report.MemoryNearLimit)
 		}
-		if others, ok := othersKilled(c, v, all); ok {
+		if others, ok := othersKilledFigure(c, v, all); ok {
 			f.Figures = append(f.Figures, others)
 		} else {
 			diagnosis.CountOtherFailures(c, &f)
@@ -124,8 +124,8 @@ func oomVictims(c *facts.Pod, e oomEvidence) []facts.Container {
 		if _, spared := e.spared(ended); spared {
 			continue // its reason is oom-reason-stale
 		}
-		_, _, earlier := killedEarlier(c, k)
-		if earlier || len(e.of(k.Name)) > 0 || kills > nestedKills(c, e, k.Name) || ended != nil && (ended.Reason == facts.ReasonOOMKilled || endedWithNodeOOM(c, k, ended) || endedWithBareKill(c, k, ended) || endedAtPeak(c, k, ended)) {
+		_, _, earlier := killOfEarlierRun(c, k)
+		if earlier || len(e.of(k.Name)) > 0 || kills > nestedKills(c, e, k.Name) || ended != nil && (ended.Reason == facts.ReasonOOMKilled || exitedAtNodeOOM(c, k, ended) || exitedByUnattributedKill(c, k, ended) || sigkilledAtPeak(c, k, ended)) {
 			out = append(out, k)
 		}
 	}
@@ -141,7 +141,7 @@ func oomVictims(c *facts.Pod, e oomEvidence) []facts.Container {
 		if end == nil || end.ExitCode != 137 || exits.StartFailed(c, k) {
 			continue
 		}
-		if cause, found := whoKilled(c, k, end); !found || !cause.sure {
+		if cause, found := findSIGKILLSender(c, k, end); !found || !cause.duringThisRun {
 			killed = append(killed, k)
 		}
 	}
@@ -324,7 +324,7 @@ func limitFromCounters(c *facts.Pod, e oomEvidence, v *oomVerdict) {
 	switch {
 	case !hasTree && !hasLocal && ended != nil && len(systemOOMNear(c, ended.FinishedAt.Time)) > 0:
 		limitFromSystemOOM(c, v)
-	case !hasTree && !hasLocal && (limitFromBareKill(c, e, v) || limitFromPeak(c, v) || limitFromOthers(c, v)):
+	case !hasTree && !hasLocal && (limitFromUnattributedKill(c, e, v) || limitFromPeak(c, v) || limitFromSimultaneousKills(c, v)):
 	case !hasTree && !hasLocal && ended != nil && ended.Reason == facts.ReasonOOMKilled && len(memcg.ContainerLimits(k)) > 0 && !beyondNode(c, k) && !e.covers(ended):
 		// The limits above it are the sum of such limits, or all that pods may have.
 		v.limit, v.confidence, v.why = limitContainer, report.Likely, "the runtime reported an OOM kill, and the container's limit is the first that applies"
@@ -338,7 +338,7 @@ func limitFromCounters(c *facts.Pod, e oomEvidence, v *oomVerdict) {
 		}
 	case !hasTree && !hasLocal:
 		v.limit, v.confidence, v.why = limitUnknown, report.Proven, "neither cgroup counters nor a kernel log line for the kill were read"
-		if kill, ok := lastBareKill(e); ok {
+		if kill, ok := lastUnattributedKill(e); ok {
 			v.why = "no cgroup counters were read, and the kills in the kernel log name no cgroup"
 			note(kill)
 		}
@@ -419,7 +419,7 @@ func limitAbove(c *facts.Pod, e oomEvidence, v *oomVerdict) {
 		}
 	}
 	v.limit, v.why = limitNode, "the pod counts kills but no cgroup counts an OOM, so the node or the pod's NUMA nodes ran out of memory"
-	for _, ev := range systemOOM(c) {
+	for _, ev := range systemOOMEvents(c) {
 		v.because = append(v.because, facts.EventEvidence(ev, "the kubelet reported an OOM kill outside any cgroup limit"))
 	}
 }

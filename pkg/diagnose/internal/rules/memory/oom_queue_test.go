@@ -85,7 +85,7 @@ func withKill(name string, change func(*bundletest.Bundle, string) string) func(
 
 func asItIs(_ *bundletest.Bundle, s string) string { return s }
 
-// systemOOM is the kubelet's event about a process.
+// systemOOMEvents is the kubelet's event about a process.
 func systemOOMEvent(pid int) func(*bundletest.Bundle) {
 	return func(b *bundletest.Bundle) {
 		b.Events = append(b.Events, corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: "smt2.oom", Namespace: "default"}, LastTimestamp: metav1.NewTime(bundletest.Captured),

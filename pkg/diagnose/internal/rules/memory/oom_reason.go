@@ -63,12 +63,12 @@ func oomReason(pod *facts.Pod, v oomVerdict) report.Reason {
 		if _, ok := v.lowMemory(); ok {
 			return reasonLowMemory
 		}
-		if _, ok := findOwnLimit(pod, v); ok {
+		if _, ok := findNodeContainerLimit(pod, v); ok {
 			return reasonNodeCgroupLimit
 		}
 		return reasonNodeMemory
 	case limitNUMA:
-		return numaOOMOf(pod.Node, v.last()).reason
+		return numaOOMOf(pod.Node, v.lastLoggedKill()).reason
 	}
 	return ""
 }

@@ -16,9 +16,8 @@ import (
 
 func init() { podRule(oomReasonStale, report.OOMReasonStale) }
 
-// oomReasonStale speaks of a status that says OOMKilled although the container
-// ended otherwise: the runtime keeps the reason of any OOM kill in the
-// container's life, of a child or of an exec'd probe too.
+// oomReasonStale reports a status that says OOMKilled although the container exited for another reason. The runtime keeps that reason after
+// any OOM kill in the container, including that of a child or an exec probe.
 func oomReasonStale(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range pod.Containers() {
@@ -27,7 +26,7 @@ func oomReasonStale(pod *facts.Pod) []check.Finding {
 			continue // an init container counts as failed by the kill, whatever its code
 		}
 		if _, spared := oomOf(pod).spared(end); end.ExitCode == 137 && !spared {
-			if f, ok := staleByTime(pod, container); ok {
+			if f, ok := exitLongAfterOOMKill(pod, container); ok {
 				out = append(out, f)
 			}
 			continue
@@ -38,7 +37,7 @@ func oomReasonStale(pod *facts.Pod) []check.Finding {
 			pod.EndEvidence(container, "the reason does not match the exit code"))
 		f.Reason = "ChildKilled"
 		f.Headline = fmt.Sprintf("exited with code %d after a child process was OOM-killed", end.ExitCode)
-		if kill, ok := oomOf(pod).killAtEnd(end); ok {
+		if kill, ok := oomOf(pod).killAtExit(end); ok {
 			f.Summary = fmt.Sprintf("Container %s exited with code %d at %s, within seconds of the OOM kill of one of its processes (%s). That kill most likely caused the exit.", container.Name, end.ExitCode, check.UTC(end.FinishedAt.Time), quoteName(kill.Task))
 			f.Because = append(f.Because, killEvidence(kill, "the kill just before the exit"))
 		}
@@ -57,8 +56,8 @@ func oomReasonStale(pod *facts.Pod) []check.Finding {
 	return out
 }
 
-// killAtEnd is the log's kill in this very container right before its end.
-func (e oomEvidence) killAtEnd(end *corev1.ContainerStateTerminated) (podKill, bool) {
+// killAtExit returns the logged kill in this container just before its exit.
+func (e oomEvidence) killAtExit(end *corev1.ContainerStateTerminated) (podKill, bool) {
 	const near = 10 * time.Second
 	id := cgroup.ContainerID(end.ContainerID)
 	for _, k := range slices.Backward(e.kills) {
@@ -69,9 +68,8 @@ func (e oomEvidence) killAtEnd(end *corev1.ContainerStateTerminated) (podKill, b
 	return podKill{}, false
 }
 
-// staleByTime speaks of an end by SIGKILL long after the kernel log's last OOM
-// kill in that container.
-func staleByTime(pod *facts.Pod, container facts.Container) (check.Finding, bool) {
+// exitLongAfterOOMKill reports an exit by SIGKILL long after the last OOM kill that the kernel log has for that container.
+func exitLongAfterOOMKill(pod *facts.Pod, container facts.Container) (check.Finding, bool) {
 	end := container.End()
 	last, stale := oomOf(pod).killsBefore(end)
 	if !stale {

@@ -34,7 +34,7 @@ func replacedAfterKill(pod *facts.Pod) []check.Finding {
 		}
 		v := oomVerdict{container: container, limit: limitContainer, kills: kills}
 		last := kills[len(kills)-1]
-		limit := asWritten(pod, container, metLimit(pod, v))
+		limit := formatLimitAsInSpec(pod, container, reachedLimitBytes(pod, v))
 		f := check.NewFinding(report.ContainerMemoryLimitOOM, report.Likely, pod.Subject(container.Name), fmt.Sprintf(
 			"A deleted pod with the same program and the same memory limit of %s was OOM-killed at %s, just before this pod was created. This pod most likely replaced it.", limit, check.UTC(last.Time.Wall)),
 			killEvidence(last, "a kill in a pod that no longer exists"), killLimitEvidence(last), pod.PodField("metadata.creationTimestamp", check.UTC(pod.Object.CreationTimestamp.Time), "just after the kill"))
@@ -70,7 +70,7 @@ func killsOfPredecessors(pod *facts.Pod, container facts.Container) []podKill {
 	var out []podKill
 	seen := map[string]bool{}
 	for _, kill := range slices.Backward(oomOf(pod).log.Kills) {
-		uid := cgroup.ParsePath(victimGroup(kill)).PodUID
+		uid := cgroup.ParsePath(victimCgroup(kill)).PodUID
 		candidate := podKill{Kill: kill}
 		inDeletedPod := uid != "" && podsByUID(pod.Node)[uid] == nil
 		beforeCreation := kill.Time.HasWall && !kill.Time.Wall.After(created.Add(skew))

@@ -11,8 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 )
 
-// pendingFrom is the limit that is still in force while a resize to a higher one is pending, else 0.
-func pendingFrom(container facts.Container) uint64 {
+// limitDuringPendingResize is the limit that is still in force while a resize to a higher one is pending, else 0.
+func limitDuringPendingResize(container facts.Container) uint64 {
 	if own := memcg.ContainerLimits(container); len(own) > 1 && own[1] < own[0] {
 		return own[1]
 	}
@@ -29,7 +29,7 @@ func resizedSinceKill(pod *facts.Pod, v oomVerdict) bool {
 	if n := len(v.kills); n > 0 && v.kills[n-1].limitBytes() > 0 {
 		return v.kills[n-1].limitBytes() < own[0] && facts.WasResized(pod.Object)
 	}
-	if pendingFrom(container) > 0 {
+	if limitDuringPendingResize(container) > 0 {
 		return true
 	}
 	at, resized := facts.MemoryResizedAt(pod.Object, container.Name)
@@ -41,8 +41,8 @@ func resizedSinceKill(pod *facts.Pod, v oomVerdict) bool {
 // describeResized offers no further change, because the new limit has not failed, unless that limit will never be in force.
 func describeResized(pod *facts.Pod, v oomVerdict, f *check.Finding) {
 	limit := v.container.Resources.Limits.Memory()
-	if pendingFrom(v.container) > 0 && fix.ResizeInfeasible(pod) {
-		why := fmt.Sprintf("the resize to %s is infeasible, and demand above %s is unknown.", limit, memsize.FormatSize(pendingFrom(v.container)))
+	if limitDuringPendingResize(v.container) > 0 && fix.ResizeInfeasible(pod) {
+		why := fmt.Sprintf("the resize to %s is infeasible, and demand above %s is unknown.", limit, memsize.FormatSize(limitDuringPendingResize(v.container)))
 		if more, ok := memsize.RaiseLimit(pod, v.container, false, memsize.Need{Why: why}); ok {
 			f.Remedies = []check.Remedy{more}
 			return
@@ -50,7 +50,7 @@ func describeResized(pod *facts.Pod, v oomVerdict, f *check.Finding) {
 	}
 	f.Headline = check.Headline(fmt.Sprintf("%s before the resize to %s", f.Headline, limit))
 	f.ShortFix = "verify the resize"
-	if pendingFrom(v.container) > 0 {
+	if limitDuringPendingResize(v.container) > 0 {
 		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Check the resize to %s, which the kubelet has not applied yet.", limit),
 			Steps: change.Describe(change.Pod(pod.Object.Namespace, pod.Object.Name))}}
 		return

@@ -11,8 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// explainVictim adds to a finding about a kill why it hit this process, where
-// several pods or containers shared the limit that was met.
+// explainVictim adds to a finding why the kernel chose this process, if several pods or containers shared the limit that was hit.
 func explainVictim(pod *facts.Pod, f *check.Finding, v oomVerdict) {
 	switch v.limit {
 	case limitNode, limitAbovePods, limitPod:
@@ -44,17 +43,17 @@ func explainVictim(pod *facts.Pod, f *check.Finding, v oomVerdict) {
 	}
 }
 
-// tellOthers says who filled the memory that all pods share, where that was not the victim.
-func tellOthers(pod *facts.Pod, f *check.Finding, v oomVerdict) {
+// describeOtherConsumers adds to a finding what filled the memory that all pods share, if that was not the victim.
+func describeOtherConsumers(pod *facts.Pod, f *check.Finding, v oomVerdict) {
 	if (v.limit != limitNode && v.limit != limitAllocatable) || len(v.kills) == 0 {
 		return
 	}
-	kill := v.last()
-	if name, ok := largerThanVictim(pod, v); ok {
+	kill := v.lastLoggedKill()
+	if name, ok := processLargerThanVictim(pod, v); ok {
 		f.Figures = slices.Insert(f.Figures, 0, report.Figure{Name: "largest", Text: largestPrograms(kill)})
 		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: fmt.Sprintf("Set a memory limit for %s, the largest process. To protect this container, set requests.memory close to its usage.", quoteName(name))})
 	}
-	describeUnfreed(pod.Node, kill, f)
+	describeNonProcessMemory(pod.Node, kill, f)
 }
 
 func joinText(a, b string) string {
@@ -64,12 +63,12 @@ func joinText(a, b string) string {
 	return a + "; " + b
 }
 
-// largerThanVictim names the process that held far more memory than the victim did.
-func largerThanVictim(pod *facts.Pod, v oomVerdict) (string, bool) {
+// processLargerThanVictim names the process that held far more memory than the victim did.
+func processLargerThanVictim(pod *facts.Pod, v oomVerdict) (string, bool) {
 	if len(v.kills) == 0 {
 		return "", false
 	}
-	kill := v.last()
-	name, most := largest(kill)
-	return name, v.held() > 0 && name != kill.Task && most > 4*max(v.held(), heldAs(kill, kill.Task)) && most > nodeMemory(pod)/8
+	kill := v.lastLoggedKill()
+	name, most := largestProcess(kill)
+	return name, v.victimRSS() > 0 && name != kill.Task && most > 4*max(v.victimRSS(), rssOfProgram(kill, kill.Task)) && most > nodeMemory(pod)/8
 }

@@ -14,19 +14,18 @@ import (
 
 func init() { podRule(oomVictimChild, report.OOMVictimChild) }
 
-// oomVictimChild speaks of containers that live on after an OOM kill in them:
-// memory.oom.group is off (kubelet before 1.28, or SingleProcessOOMKill), so
-// one process died alone. The container's status may show nothing at all: the
-// cgroup of the running container is what tells.
+// oomVictimChild reports containers that keep running after an OOM kill of one of their processes. This happens if memory.oom.group is off
+// (kubelet before 1.28, or SingleProcessOOMKill). The container's status may show nothing, so the evidence is the cgroup of the running
+// container.
 func oomVictimChild(pod *facts.Pod) []check.Finding {
 	e := oomOf(pod)
 	var out []check.Finding
 	for _, container := range pod.Containers() {
-		kills := lostProcesses(pod, container)
+		kills := killedProcessCount(pod, container)
 		if kills == 0 {
-			if f, ok := victimByLine(pod, container); ok {
+			if f, ok := childKillFromLogLine(pod, container); ok {
 				out = append(out, f)
-			} else if f, ok := victimByCounter(pod, container); ok {
+			} else if f, ok := childKillFromCounter(pod, container); ok {
 				out = append(out, f)
 			}
 			continue
@@ -34,7 +33,7 @@ func oomVictimChild(pod *facts.Pod) []check.Finding {
 		scope := e.Scopes[container.Name]
 		f := check.NewFinding(report.OOMVictimChild, report.Proven, pod.Subject(container.Name),
 			fmt.Sprintf("%s OOM-killed in container %s, which has kept running since %s (%s). The container status does not show the kill.",
-				was(kills), container.Name, check.UTC(container.Status.State.Running.StartedAt.Time), check.Plural(int64(container.Status.RestartCount), "restart")))
+				processesWereText(kills), container.Name, check.UTC(container.Status.State.Running.StartedAt.Time), check.Plural(int64(container.Status.RestartCount), "restart")))
 		f.Harm = float64(kills)
 		f.Headline = fmt.Sprintf("the container keeps running without %s that the kernel killed", killsText(kills))
 		f.Because = append(eventsEvidence(pod.Node, scope, false, "the running container's cgroup", "oom_kill", "oom_group_kill"),
@@ -57,8 +56,8 @@ func oomVictimChild(pod *facts.Pod) []check.Finding {
 	return out
 }
 
-// lostProcesses counts those that were killed for memory in a container that still runs.
-func lostProcesses(pod *facts.Pod, container facts.Container) uint64 {
+// killedProcessCount counts the OOM-killed processes of a container that is still running.
+func killedProcessCount(pod *facts.Pod, container facts.Container) uint64 {
 	e := oomOf(pod)
 	scope, stands := e.Scopes[container.Name]
 	kills, ok := scope.SubtreeCount("oom_kill")
@@ -66,7 +65,7 @@ func lostProcesses(pod *facts.Pod, container facts.Container) uint64 {
 		return 0
 	}
 	if pod.GroupsErr != nil {
-		return lostInLog(pod, cgroup.ContainerID(container.Status.ContainerID))
+		return killedProcessCountFromLog(pod, cgroup.ContainerID(container.Status.ContainerID))
 	}
 	if !stands || !ok {
 		return 0
@@ -77,9 +76,9 @@ func lostProcesses(pod *facts.Pod, container facts.Container) uint64 {
 	return kills - min(kills, nestedKills(pod, e, container.Name))
 }
 
-// lostInLog counts by the kernel log the processes that were killed one by one in a container,
-// where no cgroup was read. The status may not show an end of the last few seconds.
-func lostInLog(pod *facts.Pod, id string) uint64 {
+// killedProcessCountFromLog counts the individually killed processes of a container in the kernel log, for when no cgroup was read. It is 0
+// after a kill in the last few seconds, because the status may not show an exit yet.
+func killedProcessCountFromLog(pod *facts.Pod, id string) uint64 {
 	var lost uint64
 	for _, k := range oomOf(pod).kills {
 		if k.Time.HasWall && pod.At.Sub(k.Time.Wall) < killLag {
@@ -92,26 +91,25 @@ func lostInLog(pod *facts.Pod, id string) uint64 {
 	return lost
 }
 
-// livesOn says whether all kills of the pod that a verdict can speak of left its container
-// running.
-func livesOn(pod *facts.Pod, v oomVerdict) bool {
-	if v.last().GroupKill != "" {
+// survivedAllKills reports whether the verdict's container kept running through all OOM kills in the pod.
+func survivedAllKills(pod *facts.Pod, v oomVerdict) bool {
+	if v.lastLoggedKill().GroupKill != "" {
 		return false // the status lags behind the log
 	}
-	lost := lostProcesses(pod, v.container)
+	lost := killedProcessCount(pod, v.container)
 	all, known := oomOf(pod).Slice.SubtreeCount("oom_kill")
 	return lost > 0 && v.limit != limitNested && (!known || all == lost)
 }
 
-func was(n uint64) string {
+func processesWereText(n uint64) string {
 	if n == 1 {
 		return "1 process was"
 	}
 	return fmt.Sprintf("%d processes were", n)
 }
 
-// victimByCounter speaks of processes that were killed in a container which runs on, where no counter of cgroup v2 was read.
-func victimByCounter(pod *facts.Pod, container facts.Container) (check.Finding, bool) {
+// childKillFromCounter reports killed processes in a container that is still running, if no cgroup v2 counter was read.
+func childKillFromCounter(pod *facts.Pod, container facts.Container) (check.Finding, bool) {
 	if pod.GroupsErr == nil {
 		return check.Finding{}, false
 	}
@@ -120,12 +118,12 @@ func victimByCounter(pod *facts.Pod, container facts.Container) (check.Finding, 
 		return check.Finding{}, false
 	}
 	f := check.NewFinding(report.OOMVictimChild, report.Likely, pod.Subject(container.Name), fmt.Sprintf("%s OOM-killed in container %s, which has kept running since %s.",
-		was(kills), container.Name, check.UTC(container.Status.State.Running.StartedAt.Time)),
+		processesWereText(kills), container.Name, check.UTC(container.Status.State.Running.StartedAt.Time)),
 		counted)
 	f.Harm = float64(kills)
 	f.Headline = killsText(kills) + " OOM-killed; the container is still running"
 	if own := memcg.ContainerLimits(container); len(own) > 0 {
-		f.Headline = fmt.Sprintf("still running, but lost %s, most likely at its %s memory limit", killsText(kills), asWritten(pod, container, own[0]))
+		f.Headline = fmt.Sprintf("still running, but lost %s, most likely at its %s memory limit", killsText(kills), formatLimitAsInSpec(pod, container, own[0]))
 		if more, ok := memsize.RaiseLimit(pod, container, false, memsize.Need{}); ok {
 			f.Remedies = []check.Remedy{more}
 		}

@@ -19,8 +19,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// serviceOOM reports processes outside of all pods that were killed at the limit of their own cgroup, such as the kubelet
-// in a slice that its reservation is enforced on. There is a finding for each such limit.
+// serviceOOM reports processes outside all pods that were killed at the limit of their own cgroup, such as a kubelet whose reservation is
+// enforced. Each such limit gets a finding.
 func serviceOOM(n *facts.Node, kills []nodeKill) []check.Finding {
 	var groups []string
 	of := map[string][]nodeKill{}
@@ -32,7 +32,7 @@ func serviceOOM(n *facts.Node, kills []nodeKill) []check.Finding {
 	}
 	var out []check.Finding
 	for _, group := range groups {
-		out = append(out, dated(n, of[group], serviceFinding(n, group, of[group]))...)
+		out = append(out, withLastKillTime(n, of[group], serviceFinding(n, group, of[group]))...)
 	}
 	return out
 }
@@ -55,49 +55,49 @@ func serviceFinding(n *facts.Node, group string, kills []nodeKill) check.Finding
 	victim := cmp.Or(last.Task, "a process")
 	f.Reason = "ServiceLimit"
 	f.Headline = fmt.Sprintf("%s hit its service's memory limit%s", victim, size)
-	if _, tool, ok := foreignContainer(group); ok {
+	if _, tool, ok := parseNonPodContainer(group); ok {
 		f.Reason = "NonPodContainerLimit"
 		f.Headline = fmt.Sprintf("%s hit the memory limit%s of a %s container outside Kubernetes", victim, size, tool)
 	}
 	for _, k := range kills[max(0, len(kills)-rows):] {
 		e := killEvidence(podKill{Kill: k.Kill}, "a service reached its memory limit")
-		if isBare(k.Kill) {
-			e = loneKill{Kill: k.Kill}.quote("a limit was reached, and the victim's oom_score_adj matches no pod")
+		if lacksVictimCgroup(k.Kill) {
+			e = unattributedKill{Kill: k.Kill}.evidence("a limit was reached, and the victim's oom_score_adj matches no pod")
 		}
 		f.Because = append(f.Because, e)
 	}
 	if limit > 0 {
 		f.Because = append(f.Because, killLimitEvidence(podKill{Kill: last.Kill}))
 	}
-	f.Because = append(f.Because, victimOf(n, &f, kills)...)
+	f.Because = append(f.Because, explainVictimChoice(n, &f, kills)...)
 	f.Summary += "."
-	if enforced, ok := enforcedOn(n, group); ok {
+	if enforced, ok := reservationEnforcedOn(n, group); ok {
 		f.Because = append(f.Because, n.ConfigEvidence(enforced.groupField, group, "the cgroup of these services"),
 			n.ConfigEvidence(enforced.field+".memory", cmp.Or(enforced.memory, "none"), "the kubelet sets this as memory.max because enforceNodeAllocatable includes "+enforced.enforce))
 		f.Figures = []report.Figure{{Name: "limit", Text: fmt.Sprintf("%s for all of %s: the kubelet enforces %s", cmp.Or(enforced.memory, "shared"), group, enforced.field)}}
 		f.Reason = "ReservationEnforced"
-		f.Remedies = []check.Remedy{enforced.raise(n.Name, limit)}
+		f.Remedies = []check.Remedy{enforced.raiseFix(n.Name, limit)}
 		return f
 	}
 	f.Figures = []report.Figure{{Name: "cgroup", Text: check.Truncate(path.Base(group), 64)}}
-	f.Remedies = raiseUnit(n, group, limit)
+	f.Remedies = raiseServiceLimitFixes(n, group, limit)
 	return f
 }
 
-// ofNoPod reports whether the victim of a kill without a cgroup has an oom_score_adj that the kubelet gives no container. It assigns
+// hasNonPodScoreAdj reports whether the victim of a kill without a cgroup has an oom_score_adj that the kubelet gives no container. It assigns
 // -997 (-998 in old versions and to sandboxes) and 2 to 1000. A process may change its own, so this is no proof.
-func ofNoPod(k kernlog.Kill) bool {
-	if !isBare(k) || len(k.Victims) == 0 || !k.Victims[0].HasOOMScoreAdj {
+func hasNonPodScoreAdj(k kernlog.Kill) bool {
+	if !lacksVictimCgroup(k) || len(k.Victims) == 0 || !k.Victims[0].HasOOMScoreAdj {
 		return false
 	}
 	adj := k.Victims[0].OOMScoreAdj
 	return adj < 2 && adj != guaranteedAdj && adj != guaranteedAdj-1
 }
 
-// reservationMet returns the cgroup whose limit such a victim most likely hit: one with an enforced memory reservation. The kubelet
-// and the runtime have an oom_score_adj of -999, and run in kubeReservedCgroup if there is one.
-func reservationMet(n *facts.Node, k kernlog.Kill) (group string, ok bool) {
-	if k.Constraint != kernlog.ConstraintMemcg || k.OOMMemcg != "" || !ofNoPod(k) {
+// reservedCgroupThatWasHit returns the cgroup with an enforced memory reservation whose limit a victim outside all pods most likely hit.
+// The kubelet and the runtime have an oom_score_adj of -999, and run in kubeReservedCgroup if there is one.
+func reservedCgroupThatWasHit(n *facts.Node, k kernlog.Kill) (group string, ok bool) {
+	if k.Constraint != kernlog.ConstraintMemcg || k.OOMMemcg != "" || !hasNonPodScoreAdj(k) {
 		return "", false
 	}
 	groups := []string{n.Config.SystemReservedCgroup}
@@ -105,38 +105,38 @@ func reservationMet(n *facts.Node, k kernlog.Kill) (group string, ok bool) {
 		groups = []string{n.Config.KubeReservedCgroup, n.Config.SystemReservedCgroup}
 	}
 	for _, group := range groups {
-		if enforced, ok := enforcedOn(n, group); ok && enforced.memory != "" {
+		if enforced, ok := reservationEnforcedOn(n, group); ok && enforced.memory != "" {
 			return group, true
 		}
 	}
 	return "", false
 }
 
-// enforced is a reservation that the kubelet enforces as a cgroup limit.
-type enforced struct{ field, groupField, enforce, memory string }
+// enforcedReservation is a reservation that the kubelet enforces as a cgroup limit.
+type enforcedReservation struct{ field, groupField, enforce, memory string }
 
-// enforcedOn is the reservation whose limit a cgroup has by the kubelet's configuration.
-func enforcedOn(n *facts.Node, group string) (enforced, bool) {
+// reservationEnforcedOn returns the reservation that the kubelet's configuration enforces on a cgroup.
+func reservationEnforcedOn(n *facts.Node, group string) (enforcedReservation, bool) {
 	if n.ConfigErr != nil {
-		return enforced{}, false
+		return enforcedReservation{}, false
 	}
 	name := func(p string) string { return strings.TrimSuffix(path.Base("/"+p), ".slice") }
 	for _, r := range []struct {
-		enforced
+		enforcedReservation
 		group string
 	}{
-		{enforced{"kubeReserved", "kubeReservedCgroup", "kube-reserved", n.Config.KubeReserved["memory"]}, n.Config.KubeReservedCgroup},
-		{enforced{"systemReserved", "systemReservedCgroup", "system-reserved", n.Config.SystemReserved["memory"]}, n.Config.SystemReservedCgroup},
+		{enforcedReservation{"kubeReserved", "kubeReservedCgroup", "kube-reserved", n.Config.KubeReserved["memory"]}, n.Config.KubeReservedCgroup},
+		{enforcedReservation{"systemReserved", "systemReservedCgroup", "system-reserved", n.Config.SystemReserved["memory"]}, n.Config.SystemReservedCgroup},
 	} {
 		if r.group != "" && name(r.group) == name(group) && slices.Contains(n.Config.EnforceNodeAllocatable, r.enforce) {
-			return r.enforced, true
+			return r.enforcedReservation, true
 		}
 	}
-	return enforced{}, false
+	return enforcedReservation{}, false
 }
 
-// raise doubles the reservation, because demand above a limit is unknown.
-func (e enforced) raise(node string, limit uint64) check.Remedy {
+// raiseFix doubles the reservation, because demand above a limit is unknown.
+func (e enforcedReservation) raiseFix(node string, limit uint64) check.Remedy {
 	out := check.Remedy{
 		Summary:  fmt.Sprintf("Raise %s.memory in the kubelet configuration and restart the kubelet.", e.field),
 		Effect:   fmt.Sprintf("Without %s in enforceNodeAllocatable, the reservation only reduces allocatable memory and is not a limit.", e.enforce),
@@ -149,10 +149,10 @@ func (e enforced) raise(node string, limit uint64) check.Remedy {
 	return out
 }
 
-// raiseUnit doubles the limit that systemd, or whoever made the cgroup, gave a service.
-func raiseUnit(n *facts.Node, group string, limit uint64) []check.Remedy {
+// raiseServiceLimitFixes doubles the limit that systemd, or whoever made the cgroup, gave a service.
+func raiseServiceLimitFixes(n *facts.Node, group string, limit uint64) []check.Remedy {
 	unit := path.Base(group)
-	if id, tool, ok := foreignContainer(group); ok && limit > 0 {
+	if id, tool, ok := parseNonPodContainer(group); ok && limit > 0 {
 		return []check.Remedy{{
 			Summary: "Double that container's memory limit. The size is a guess, so check usage afterwards.",
 			Steps: nodefix.Shell(n, change.Modifies, fmt.Sprintf("%s update --memory %d --memory-swap %d %s", tool, 2*limit, 2*limit, id[:12])).
@@ -171,29 +171,29 @@ func raiseUnit(n *facts.Node, group string, limit uint64) []check.Remedy {
 	}}
 }
 
-var foreignPattern = lazyregexp.New(`/(docker|libpod)[/-]([0-9a-f]{64})(\.scope)?(/container)?$`)
+var nonPodContainerPattern = lazyregexp.New(`/(docker|libpod)[/-]([0-9a-f]{64})(\.scope)?(/container)?$`)
 
-// foreignContainer recognizes the cgroup of a Docker or Podman container outside Kubernetes, and returns its ID and the tool.
-func foreignContainer(group string) (id, tool string, ok bool) {
-	m := foreignPattern().FindStringSubmatch(group)
+// parseNonPodContainer recognizes the cgroup of a Docker or Podman container outside Kubernetes, and returns its ID and the tool.
+func parseNonPodContainer(group string) (id, tool string, ok bool) {
+	m := nonPodContainerPattern().FindStringSubmatch(group)
 	if m == nil || strings.Contains(group, "kubepods") {
 		return "", "", false
 	}
 	return m[2], map[string]string{"docker": "docker", "libpod": "podman"}[m[1]], true
 }
 
-// isOwnService reports whether a cgroup outside the pods belongs to this node: the kubelet configuration names it, or it exists.
-func isOwnService(n *facts.Node, group string) bool {
-	if _, ok := enforcedOn(n, group); ok {
+// isServiceOfNode reports whether a cgroup outside the pods belongs to this node: the kubelet configuration names it, or it exists.
+func isServiceOfNode(n *facts.Node, group string) bool {
+	if _, ok := reservationEnforcedOn(n, group); ok {
 		return true
 	}
 	_, err := fs.Stat(n.FS, cgroup.Group{Path: group}.File(""))
 	return err == nil && n.TreeErr == nil
 }
 
-// isOwnLog reports whether a kernel log is this node's and no other's: it has the node's name, or no name and the release of the
+// isLogOfNode reports whether a kernel log is this node's and no other's: it has the node's name, or no name and the release of the
 // node's kernel, or a kill in one of its pods.
-func isOwnLog(n *facts.Node, log kernlog.Log) bool {
+func isLogOfNode(n *facts.Node, log kernlog.Log) bool {
 	short := func(name string) string { host, _, _ := strings.Cut(name, "."); return host }
 	names := []string{short(n.Name)}
 	if n.Object != nil {
@@ -209,8 +209,8 @@ func isOwnLog(n *facts.Node, log kernlog.Log) bool {
 	return slices.ContainsFunc(log.Kills, func(k kernlog.Kill) bool { return ownerOf(n, k.TaskMemcg).Pod != nil })
 }
 
-// mayBeOwnLog reports whether a log has no sign of another machine: a host name, another kernel, or an end before the node existed.
-func mayBeOwnLog(n *facts.Node, log kernlog.Log) bool {
+// mayBeLogOfNode reports whether a log has no sign of another machine: a host name, another kernel, or an end before the node existed.
+func mayBeLogOfNode(n *facts.Node, log kernlog.Log) bool {
 	unnamed := log.Host == "" || log.Host == "localhost"
 	older := n.Object != nil && log.Last.HasWall && log.Last.Wall.Before(n.Object.CreationTimestamp.Time)
 	otherKernel := log.Release != "" && !slices.Contains([]string{"", log.Release}, n.Versions().Kernel)

@@ -15,25 +15,25 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// sizing is a running container's measured peak, and the limit that would hold it.
-type sizing struct {
+// limitSizing is a running container's measured peak, and the limit that would be enough for it.
+type limitSizing struct {
 	container facts.Container
 	peak      memcg.Peak
 	limit     uint64
-	// enough is 0 unless the limit is more than 1.5 times the peak and can be lowered.
-	enough uint64
-	cached bool // page cache is a large part of its usage
+	// lowerLimit is 0 unless the limit is more than 1.5 times the peak and can be lowered.
+	lowerLimit uint64
+	cached     bool // page cache is a large part of its usage
 }
 
-func sizingOf(pod *facts.Pod, container facts.Container) (sizing, bool) {
+func measureLimitSizing(pod *facts.Pod, container facts.Container) (limitSizing, bool) {
 	g, exists := pod.ContainerGroup(container.Name)
 	if !exists || !container.Running() || container.Status.State.Running.StartedAt.IsZero() {
-		return sizing{}, false
+		return limitSizing{}, false
 	}
 	peak, measured := memcg.PeakOf(pod, g)
-	s := sizing{container: container, peak: peak, limit: memsize.Bytes(container.Resources.Limits)}
+	s := limitSizing{container: container, peak: peak, limit: memsize.Bytes(container.Resources.Limits)}
 	if !measured || s.limit == 0 {
-		return sizing{}, false
+		return limitSizing{}, false
 	}
 	p := profile.Of(pod, container)
 	for _, process := range p.Processes { // a peak before the page cache filled
@@ -41,27 +41,27 @@ func sizingOf(pod *facts.Pod, container facts.Container) (sizing, bool) {
 			s.peak.Bytes = max(s.peak.Bytes, min(process.PeakRSS-process.File, s.limit))
 		}
 	}
-	floor, known := reserved(p, s.limit, s.peak.Bytes)
+	floor, known := limitNeededBySettings(p, s.limit, s.peak.Bytes)
 	files, counted := filesInUse(g, p.Processes, s.limit)
 	s.cached = files > s.peak.Bytes/2
 	t, sampled := memcg.TrendOf(pod, container)
-	enough := holds(s.peak.Bytes, files, floor, cacheSettled(pod, g))
+	enough := sufficientLimit(s.peak.Bytes, files, floor, isPageCacheStable(pod, g))
 	// A run that follows a failure may not have reached what ended the last one.
 	failed := container.End() != nil && container.End().ExitCode != 0
 	stillGrowing := sampled && t.Growing() && t.Now > s.peak.Bytes/10*9
 	oversized := s.limit > saturated(s.peak.Bytes, files)/2*3 && enough < s.limit
 	demandKnown := known && counted && !failed
 	if demandKnown && oversized && !stillGrowing {
-		s.enough = enough
+		s.lowerLimit = enough
 	}
 	return s, true
 }
 
-// cacheSettled reports whether the limit has never forced reclaim, and the page cache did not grow during the sample.
-func cacheSettled(pod *facts.Pod, g cgroup.Group) bool {
+// isPageCacheStable reports whether the limit has never forced reclaim, and the page cache did not grow during the sample.
+func isPageCacheStable(pod *facts.Pod, g cgroup.Group) bool {
 	events, err := g.MemoryEvents()
 	reached, counted := events.Max()
-	grown, sampled := grownStat(pod, memcg.Group{Group: g}, "file")
+	grown, sampled := statIncrease(pod, memcg.Group{Group: g}, "file")
 	neverReclaimed := err == nil && counted && reached == 0
 	return neverReclaimed && sampled && grown < memsize.Mi/4
 }
@@ -86,9 +86,9 @@ func filesInUse(g cgroup.Group, processes []profile.Process, limit uint64) (uint
 	return files, max(reread, rereadBefore59) < limit/memcg.PageSize/10
 }
 
-// reserved is the limit that a program's own settings need, although it may not have used that much yet. It is unknown where they
-// were not seen, or would shrink with the limit.
-func reserved(p *profile.Profile, limit, peak uint64) (uint64, bool) {
+// limitNeededBySettings returns the limit that a program's own settings require, although it may not have used that much yet. It is false
+// if the settings were not read, or would shrink with the limit.
+func limitNeededBySettings(p *profile.Profile, limit, peak uint64) (uint64, bool) {
 	name := p.Runtime.Name
 	if len(exits.MemoryVolumes(p.Pod)) > 0 || name == program.PostgreSQL {
 		return 0, false
@@ -115,8 +115,8 @@ func reserved(p *profile.Profile, limit, peak uint64) (uint64, bool) {
 	return floor, name != program.NodeJS || peak < 200*memsize.Mi
 }
 
-// describe adds the peak to a finding, and the limit to settle on.
-func (s sizing) describe(pod *facts.Pod, f *check.Finding) {
+// addTo adds the peak to a finding, and the lower limit if one is recommended.
+func (s limitSizing) addTo(pod *facts.Pod, f *check.Finding) {
 	container := s.container
 	share := min(float64(s.peak.Bytes)/float64(s.limit), 1)
 	running := max(pod.Snap.Manifest().CapturedAt.Sub(container.Status.State.Running.StartedAt.Time), 0)
@@ -130,29 +130,29 @@ func (s sizing) describe(pod *facts.Pod, f *check.Finding) {
 	}
 	f.Figures = append(f.Figures, report.Figure{Name: "peak", Share: &share, Text: text})
 	f.Because = check.DedupeEvidence(append(f.Because, s.peak.Because...))
-	if s.enough == 0 {
+	if s.lowerLimit == 0 {
 		return
 	}
 	if running >= 24*time.Hour { // a shorter run can miss the daily peak, so only -o wide has its advice
-		enough := memsize.Quantity(s.enough)
+		enough := memsize.Quantity(s.lowerLimit)
 		f.Figures = append(f.Figures, report.Figure{Name: "sizing", Text: fmt.Sprintf("a limit of %s is enough, if the last %s included peak load", enough, uptime)})
 	}
-	r := settleOn(pod, container, s.peak.Bytes, s.enough)
+	r := lowerLimitFix(pod, container, s.peak.Bytes, s.lowerLimit)
 	f.Remedies = []check.Remedy{memsize.WithSideEffect(r, "The peak covers only %s of uptime, so wait until the workload has seen its highest load.", uptime)}
 }
 
-// describeSizing does so for the container whose limit can be lowered most, or else the fullest.
+// describeSizing adds the sizing of one container to a finding: the one whose limit can be lowered most, or else the fullest.
 func describeSizing(pod *facts.Pod, f *check.Finding) {
-	var best sizing
-	spare := func(s sizing) uint64 {
-		if s.enough == 0 {
+	var best limitSizing
+	spare := func(s limitSizing) uint64 {
+		if s.lowerLimit == 0 {
 			return 0
 		}
-		return s.limit - s.enough
+		return s.limit - s.lowerLimit
 	}
-	share := func(s sizing) float64 { return float64(s.peak.Bytes) / float64(max(s.limit, 1)) }
+	share := func(s limitSizing) float64 { return float64(s.peak.Bytes) / float64(max(s.limit, 1)) }
 	for _, container := range pod.Containers() {
-		s, ok := sizingOf(pod, container)
+		s, ok := measureLimitSizing(pod, container)
 		fuller := spare(best) == 0 && share(s) > share(best)
 		if ok && (spare(s) > spare(best) || fuller) {
 			best = s
@@ -161,14 +161,14 @@ func describeSizing(pod *facts.Pod, f *check.Finding) {
 	if best.limit == 0 {
 		return
 	}
-	best.describe(pod, f)
-	if best.enough > 0 {
+	best.addTo(pod, f)
+	if best.lowerLimit > 0 {
 		f.Reason = reasonLimitAbovePeak
 	}
 }
 
-// raisedSince reports whether the container's limit is at least 1.5 times that of its last kill.
-func raisedSince(v oomVerdict) bool {
+// limitRaisedSinceKill reports whether the container's limit is at least 1.5 times that of its last kill.
+func limitRaisedSinceKill(v oomVerdict) bool {
 	s := v.container.Status
 	end := v.container.End()
 	if hasResources := s != nil && s.Resources != nil; v.limit != limitContainer || len(v.kills) == 0 || !hasResources {
@@ -180,15 +180,15 @@ func raisedSince(v oomVerdict) bool {
 	return raised && noLaterExit
 }
 
-// describeRaised describes a kill after which the pod was resized in place. It is no longer a warning once the container runs.
-func describeRaised(pod *facts.Pod, v oomVerdict, f *check.Finding) {
+// describeRaisedLimit describes a kill after which the pod was resized in place. It is no longer a warning once the container runs.
+func describeRaisedLimit(pod *facts.Pod, v oomVerdict, f *check.Finding) {
 	container := v.container
 	f.Remedies = []check.Remedy{check.NoChange(fmt.Sprintf("Monitor the container. limits.memory was raised to %s after the last kill.", container.Status.Resources.Limits.Memory()))}
-	if s, ok := sizingOf(pod, container); ok {
+	if s, ok := measureLimitSizing(pod, container); ok {
 		f.Severity = report.Info
 		f.Past = true
 		f.Figures = nil
 		f.Headline = check.Headline(f.Headline + " before the limit was raised")
-		s.describe(pod, f)
+		s.addTo(pod, f)
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Settle returns a fix for each container whose limit is far above what a watch measured, the largest saving first.
-func Settle(pod *facts.Pod, demands []watch.Demand) []check.Remedy {
+// LowerLimitFixes returns a fix for each container whose limit is far above what a watch measured, the largest saving first.
+func LowerLimitFixes(pod *facts.Pod, demands []watch.Demand) []check.Remedy {
 	type saving struct {
 		bytes  uint64
 		remedy check.Remedy
@@ -30,17 +30,17 @@ func Settle(pod *facts.Pod, demands []watch.Demand) []check.Remedy {
 		counted := true
 		settled := d.Over == 0
 		limit := memsize.Bytes(container.Resources.Limits)
-		if s, ok := sizingOf(pod, container); ok {
+		if s, ok := measureLimitSizing(pod, container); ok {
 			g, _ := pod.ContainerGroup(container.Name)
 			files, counted = filesInUse(g, p.Processes, limit)
-			settled = cacheSettled(pod, g)
+			settled = isPageCacheStable(pod, g)
 			d.Peak = max(d.Peak, s.peak.Bytes)
 			files = max(files, d.Cache)
 		}
-		floor, known := reserved(p, limit, d.Peak)
-		enough := max(holds(d.Peak, files, floor, settled), memsize.WithHeadroom(d.Failed))
+		floor, known := limitNeededBySettings(p, limit, d.Peak)
+		enough := max(sufficientLimit(d.Peak, files, floor, settled), memsize.WithHeadroom(d.Failed))
 		if oversized := limit > d.Peak/2*3 && enough < limit; known && counted && oversized {
-			all = append(all, saving{limit - enough, settleWatched(pod, container, d, enough)})
+			all = append(all, saving{limit - enough, lowerLimitAfterWatchFix(pod, container, d, enough)})
 		}
 	}
 	slices.SortStableFunc(all, func(left, right saving) int { return cmp.Compare(right.bytes, left.bytes) })
@@ -51,8 +51,8 @@ func Settle(pod *facts.Pod, demands []watch.Demand) []check.Remedy {
 	return out
 }
 
-func settleWatched(pod *facts.Pod, container facts.Container, d watch.Demand, enough uint64) check.Remedy {
-	r := settleOn(pod, container, d.Peak, enough)
+func lowerLimitAfterWatchFix(pod *facts.Pod, container facts.Container, d watch.Demand, enough uint64) check.Remedy {
+	r := lowerLimitFix(pod, container, d.Peak, enough)
 	if pod.Workload() == nil && !container.Running() { // its command would run the pod again
 		r = check.Remedy{Summary: fmt.Sprintf("Lower limits.memory to %s for container %s in the pod's manifest.", memsize.Quantity(enough), container.Name)}
 	}
@@ -63,9 +63,9 @@ func settleWatched(pod *facts.Pod, container facts.Container, d watch.Demand, en
 	return memsize.WithSideEffect(r, "The peak covers only a watch of %s, so wait until the workload has seen its highest load.", check.Duration(d.Over))
 }
 
-// holds is the limit for a peak and for the files in use. A limit below those files thrashes instead of killing, so they count
-// twice unless the page cache has settled.
-func holds(peak, files, floor uint64, settled bool) uint64 {
+// sufficientLimit returns a limit that is enough for a peak and for the files in use. A limit below those files causes thrashing instead of
+// a kill, so they count twice unless the page cache is stable.
+func sufficientLimit(peak, files, floor uint64, settled bool) uint64 {
 	spare := files
 	if settled {
 		spare /= 4
@@ -73,8 +73,8 @@ func holds(peak, files, floor uint64, settled bool) uint64 {
 	return max(memsize.WithHeadroom(peak), memsize.RoundUp(saturated(peak, files, spare)), floor, 32*memsize.Mi)
 }
 
-// settleOn lowers a limit, and raises the request to the peak.
-func settleOn(pod *facts.Pod, container facts.Container, peak, enough uint64) check.Remedy {
+// lowerLimitFix lowers a limit, and raises the request to the peak.
+func lowerLimitFix(pod *facts.Pod, container facts.Container, peak, enough uint64) check.Remedy {
 	want := memsize.ResourcesForLimit(container.Resources, enough)
 	if request := memsize.RoundUp(peak); want.Requests == nil && memsize.Bytes(container.Resources.Requests) < request {
 		want.Requests = corev1.ResourceList{corev1.ResourceMemory: *memsize.Quantity(request)}

@@ -17,13 +17,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// unexplained reports a SIGKILL whose sender is unknown, and that may have been an OOM kill.
-func unexplained(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) check.Finding {
+// unexplainedSIGKILLFinding reports a SIGKILL whose sender is unknown, and that may have been an OOM kill.
+func unexplainedSIGKILLFinding(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) check.Finding {
 	f := check.NewFinding(report.SIGKILLUnexplained, report.Proven, pod.Subject(container.Name), fmt.Sprintf(
 		"Container %s was terminated by SIGKILL (exit code 137) at %s, and the available data does not show the sender. Possible causes: an OOM kill that the runtime missed, a stop or failed probe whose event has expired, or a user or process on the node.",
 		container.Name, check.UTC(end.FinishedAt.Time)), pod.EndEvidence(container, "137 = 128 + 9 is SIGKILL; the runtime did not report an OOM kill"))
 	f.Reason = "UnknownSender"
-	f.Harm = float64(endings(container))
+	f.Harm = float64(exitCount(container))
 	f.Headline = "SIGKILL (exit code 137) from an unknown sender"
 	f.Figures = exits.TerminationFigures(pod, container, "killed", "")
 	f.Remedies = catchNextOOM(pod)
@@ -31,11 +31,11 @@ func unexplained(pod *facts.Pod, container facts.Container, end *corev1.Containe
 	if _, err := pod.KernelLog(); err != nil {
 		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Check the kernel log for an OOM kill and the limit that caused it.", Steps: nodefix.ReadOOMKills(pod.Node)})
 	}
-	if maybeStopped(pod, container) || oomOf(pod).logWouldShow(end) {
+	if kubeletMayHaveStopped(pod, container) || oomOf(pod).logWouldShow(end) {
 		return f
 	}
 	const others = "a user or process on the node"
-	short, isShort := nodeShort(pod, end)
+	short, isShort := nodeLowOnMemory(pod, end)
 	peak, peakEvidence, below := peakBelowLimit(pod, container)
 	if below && !isShort {
 		f.Figures = append(f.Figures, peak)
@@ -73,8 +73,8 @@ func (e oomEvidence) logWouldShow(end *corev1.ContainerStateTerminated) bool {
 	return e.covers(end) || (complete && startsBeforeRun)
 }
 
-// nodeShort reports that the node has almost no memory available, within an hour of a container's exit.
-func nodeShort(pod *facts.Pod, end *corev1.ContainerStateTerminated) (report.Evidence, bool) {
+// nodeLowOnMemory reports that the node has almost no memory available, within an hour of a container's exit.
+func nodeLowOnMemory(pod *facts.Pod, end *corev1.ContainerStateTerminated) (report.Evidence, bool) {
 	if pod.Snap.Manifest().CapturedAt.Sub(end.FinishedAt.Time) > time.Hour {
 		return report.Evidence{}, false
 	}
@@ -90,8 +90,8 @@ func nodeShort(pod *facts.Pod, end *corev1.ContainerStateTerminated) (report.Evi
 	return pod.FileEvidence("proc/meminfo", "MemAvailable", fmt.Sprintf("%d kB", free>>10), memsize.FormatPartOf(free, mem["MemTotal"])+" is available now"), true
 }
 
-// maybeStopped reports whether the kubelet can have sent the signal: for a probe, or as the pod was stopped.
-func maybeStopped(pod *facts.Pod, container facts.Container) bool {
+// kubeletMayHaveStopped reports whether the kubelet may have sent the signal, because of a probe or because the pod was stopped.
+func kubeletMayHaveStopped(pod *facts.Pod, container facts.Container) bool {
 	probed := container.LivenessProbe != nil || container.StartupProbe != nil
 	stopping := pod.Object.DeletionTimestamp != nil || pod.Object.Status.Reason != ""
 	return probed || stopping || len(exits.ContainerEvents(pod, container, "Killing")) > 0

@@ -15,8 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// systemOOM are the kubelet's events of OOMs that no cgroup limit explains.
-func systemOOM(pod *facts.Pod) []corev1.Event {
+// systemOOMEvents returns the kubelet's events about OOMs that no cgroup limit explains.
+func systemOOMEvents(pod *facts.Pod) []corev1.Event {
 	return pod.EventsOf(func(e *corev1.Event) bool {
 		return e.InvolvedObject.Kind == "Node" && e.InvolvedObject.Name == pod.Node.Name
 	}, "SystemOOM")
@@ -34,7 +34,7 @@ func overreportsSystemOOM(n *facts.Node) bool {
 	return (err == nil && major >= 5) || strings.Contains(release, ".el8")
 }
 
-// limitFromSystemOOM takes the limit from such an event at the container's end.
+// limitFromSystemOOM sets the verdict's limit from a SystemOOM event at the time of the container's exit.
 func limitFromSystemOOM(pod *facts.Pod, v *oomVerdict) {
 	v.limit = limitNode
 	v.confidence = report.Likely
@@ -50,11 +50,11 @@ func limitFromSystemOOM(pod *facts.Pod, v *oomVerdict) {
 	}
 }
 
-// systemOOMNear are those around a container's end.
+// systemOOMNear returns the SystemOOM events within 15 seconds of a time.
 func systemOOMNear(pod *facts.Pod, at time.Time) []corev1.Event {
 	const near = 15 * time.Second
 	var out []corev1.Event
-	for _, e := range systemOOM(pod) {
+	for _, e := range systemOOMEvents(pod) {
 		if facts.LastSeen(e).Sub(at).Abs() <= near {
 			out = append(out, e)
 		}
@@ -62,19 +62,19 @@ func systemOOMNear(pod *facts.Pod, at time.Time) []corev1.Event {
 	return out
 }
 
-// endedWithNodeOOM reports whether a container exited by SIGKILL at a SystemOOM event, with no other known cause. The runtime does
+// exitedAtNodeOOM reports whether a container exited by SIGKILL at a SystemOOM event, with no other known cause. The runtime does
 // not report every such kill as OOMKilled. It is false if the pod's counters were read, because they decide.
-func endedWithNodeOOM(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) bool {
+func exitedAtNodeOOM(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) bool {
 	if _, counted := oomOf(pod).Slice.SubtreeCount("oom_kill"); counted || end.ExitCode != exits.SIGKILL || len(systemOOMNear(pod, end.FinishedAt.Time)) == 0 {
 		return false
 	}
-	cause, found := whoKilled(pod, container, end)
-	return !found || !cause.sure
+	cause, found := findSIGKILLSender(pod, container, end)
+	return !found || !cause.duringThisRun
 }
 
-// limitFromOthers infers a node OOM if pods of several workloads were OOM-killed at once. Replicas of one workload, and pods that
+// limitFromSimultaneousKills infers a node OOM if pods of several workloads were OOM-killed at once. Replicas of one workload, and pods that
 // started together, may hit their own limits together.
-func limitFromOthers(pod *facts.Pod, v *oomVerdict) bool {
+func limitFromSimultaneousKills(pod *facts.Pod, v *oomVerdict) bool {
 	const several = 3
 	end := v.container.End()
 	if end == nil || end.Reason != facts.ReasonOOMKilled {
@@ -82,7 +82,7 @@ func limitFromOthers(pod *facts.Pod, v *oomVerdict) bool {
 	}
 	workloads := map[workload.Subject]bool{}
 	var because []report.Evidence
-	for _, o := range oomEnds(pod.Node, end.FinishedAt.Time) {
+	for _, o := range containersOOMKilledAt(pod.Node, end.FinishedAt.Time) {
 		young := slices.ContainsFunc(facts.ContainersOf(o.Pod), func(container facts.Container) bool {
 			return container.Name == o.Container && container.End() != nil && container.End().FinishedAt.Sub(container.End().StartedAt.Time) < 10*time.Minute
 		})

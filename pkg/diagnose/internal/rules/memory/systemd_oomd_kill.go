@@ -23,21 +23,18 @@ import (
 
 func init() { podRule(systemdOOMDKill, report.SystemdOOMDKill) }
 
-// oomdKill is what systemd-oomd, or another program that watches memory from outside
-// the kernel, killed of this pod.
+// oomdKill is a kill in this pod by systemd-oomd or another user-space OOM killer.
 type oomdKill struct {
 	facts.UserKill
 	container string // "" for the pod as a whole, or where the id is of an exit that is gone
 }
 
-// oomdSlack is how far the line and the container's end may lie apart: the
-// runtime notices the end of the last process.
+// oomdSlack is the largest delay between the log line and the container's exit. The runtime reports the exit when the last process is gone.
 const oomdSlack = 10 * time.Second
 
-// systemdOOMDKill speaks of containers that systemd-oomd or its like killed, for
-// pressure or swap: a signal from outside the kernel, which oom_kill does not count,
-// so that the status says Error, exit code 137. Lines of the node's log that name a
-// cgroup of this pod tell it; those of other pods, or of another machine, do not.
+// systemdOOMDKill reports containers that systemd-oomd or a similar daemon killed for memory pressure or swap usage. oom_kill does not
+// count a signal from user space, so the status says Error with exit code 137. The evidence is a line in the node's log that names a cgroup
+// of this pod.
 func systemdOOMDKill(pod *facts.Pod) []check.Finding {
 	last := map[string]oomdKill{}
 	count := map[string]int{}
@@ -56,7 +53,7 @@ func systemdOOMDKill(pod *facts.Pod) []check.Finding {
 	return out
 }
 
-// oomdKills are the lines that name a cgroup of this pod, oldest first.
+// oomdKills returns the user-space kills of this pod, oldest first.
 func oomdKills(pod *facts.Pod) []oomdKill {
 	if pod.Node.Name == "" {
 		return nil
@@ -64,12 +61,12 @@ func oomdKills(pod *facts.Pod) []oomdKill {
 	var out []oomdKill
 	for _, k := range pod.UserKills() {
 		if k.Killer == kernlog.EarlyOOM {
-			if name, ok := endedWith(pod, k); ok {
+			if name, ok := containerKilledByEarlyOOM(pod, k); ok {
 				out = append(out, oomdKill{UserKill: k, container: name})
 			}
 			continue
 		}
-		if (k.Killer == kernlog.UnitOOM && holdsNode(pod, k.Cgroup)) || standsBelow(pod, k.Cgroup) {
+		if (k.Killer == kernlog.UnitOOM && unitContainsNode(pod, k.Cgroup)) || isAncestorCgroup(pod, k.Cgroup) {
 			for _, one := range pod.Containers() {
 				if end := one.End(); end != nil && end.ExitCode == exits.SIGKILL && end.Reason != facts.ReasonOOMKilled && k.Time.HasWall && check.AbsDuration(end.FinishedAt.Sub(k.Time.Wall)) <= oomdSlack {
 					out = append(out, oomdKill{UserKill: k, container: one.Name})
@@ -92,15 +89,15 @@ func oomdKills(pod *facts.Pod) []oomdKill {
 	return out
 }
 
-// standsBelow says whether a cgroup is that of all pods, or of the pod's QoS class.
-func standsBelow(pod *facts.Pod, group string) bool {
+// isAncestorCgroup reports whether group is the kubepods cgroup, or that of the pod's QoS class.
+func isAncestorCgroup(pod *facts.Pod, group string) bool {
 	at := cgroup.ParsePath(group)
 	return at.Nested == "" && (at.Level == cgroup.Kubepods || (at.Level == cgroup.QOS && at.QOS == pod.Object.Status.QOSClass))
 }
 
-// holdsNode says whether the node as a whole runs in a unit, as a node of kind or k3d does in a container: a process of a pod
-// was killed below it.
-func holdsNode(pod *facts.Pod, unit string) bool {
+// unitContainsNode reports whether the whole node runs in a systemd unit, as a kind or k3d node runs in a container. The evidence is a
+// pod's process that was killed below that unit.
+func unitContainsNode(pod *facts.Pod, unit string) bool {
 	log, err := pod.KernelLog()
 	return err == nil && slices.ContainsFunc(log.Kills, func(k kernlog.Kill) bool {
 		above, _, ok := strings.Cut(k.TaskMemcg, "/"+unit+"/")
@@ -108,16 +105,16 @@ func holdsNode(pod *facts.Pod, unit string) bool {
 	})
 }
 
-// endedWith is the container that a signal ended when earlyoom killed a process, of
-// which its line tells no cgroup, and nothing else explains the end.
-func endedWith(pod *facts.Pod, kill facts.UserKill) (string, bool) {
+// containerKilledByEarlyOOM returns the container that exited by a signal when earlyoom killed a process, if nothing else explains the
+// exit. The log line of earlyoom names no cgroup.
+func containerKilledByEarlyOOM(pod *facts.Pod, kill facts.UserKill) (string, bool) {
 	for _, container := range pod.Containers() {
 		end := container.End()
 		if end == nil || !kill.Time.HasWall || (end.ExitCode != 137 && end.ExitCode != 143) || end.Reason == facts.ReasonOOMKilled ||
 			check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall)) > oomdSlack {
 			continue
 		}
-		if _, explained := whoKilled(pod, container, end); !explained {
+		if _, explained := findSIGKILLSender(pod, container, end); !explained {
 			return container.Name, true
 		}
 	}
@@ -143,7 +140,7 @@ func oomdFinding(pod *facts.Pod, kill oomdKill) check.Finding {
 	}
 	f := check.NewFinding(report.SystemdOOMDKill, report.Proven, pod.Subject(kill.container),
 		fmt.Sprintf("%s was killed by %s%s because of %s. The killer runs in user space: no pod memory limit was reached, and oom_kill does not count the kill.", what, kill.Killer, at, cause))
-	f.Reason = killers[kill.Killer].reason
+	f.Reason = userKillers[kill.Killer].reason
 	if kill.Killer == kernlog.EarlyOOM {
 		f.Cap(report.Possible)
 		f.Summary = fmt.Sprintf("%s exited when earlyoom killed process %d (%s)%s because of %s. The log line does not name the container, but nothing else explains the exit.", what, kill.PID, quoteName(kill.Task), at, cause)
@@ -169,15 +166,15 @@ func oomdFinding(pod *facts.Pod, kill oomdKill) check.Finding {
 	kills, counted := e.Slice.SubtreeCount("oom_kill")
 	f.Because = append(f.Because, eventsEvidence(pod.Node, e.Slice, false, "kernel OOM kills in the pod's cgroup", "oom_kill")...)
 	for _, container := range pod.Containers() {
-		if end := container.End(); end != nil && (container.Name == kill.container || (kill.container == "" && oomdEnded(end, kill))) {
+		if end := container.End(); end != nil && (container.Name == kill.container || (kill.container == "" && exitMatchesUserKill(end, kill))) {
 			f.Because = append(f.Because, pod.EndEvidence(container, "SIGKILL gives exit code 137"))
-			if container.Name == kill.container && kill.Killer != kernlog.EarlyOOM && oomdEnded(end, kill) && counted && kills == 0 {
+			if container.Name == kill.container && kill.Killer != kernlog.EarlyOOM && exitMatchesUserKill(end, kill) && counted && kills == 0 {
 				confidence = report.Proven
 			}
 		}
 	}
 	f.Cap(confidence)
-	f.Remedies = killerRemedies(pod.Node, kill.Killer)
+	f.Remedies = userKillerFixes(pod.Node, kill.Killer)
 	if limit, all := pod.MemoryLimit(); kill.Killer == kernlog.TalosOOM && all && limit > 0 {
 		f.Remedies[0].Summary = "Find the source of memory pressure on the node. An OOMConfig document in the machine configuration controls when and what Talos kills."
 	} else if names := containersWithoutLimit(pod); kill.Killer == kernlog.TalosOOM && len(names) > 0 {
@@ -187,19 +184,19 @@ func oomdFinding(pod *facts.Pod, kill oomdKill) check.Finding {
 	return f
 }
 
-// killerRemedies keeps a killer from the node's pods.
-func killerRemedies(n *facts.Node, killer kernlog.Killer) []check.Remedy {
-	remedy := check.Remedy{Summary: killers[killer].fix}
-	if script := killers[killer].script; script != "" {
-		remedy.Steps = nodefix.Shell(n, change.Modifies, script).UndoneBy(nodefix.Shell(n, change.Modifies, killers[killer].undo...))
+// userKillerFixes returns the fixes that stop a user-space OOM killer from killing the node's pods.
+func userKillerFixes(n *facts.Node, killer kernlog.Killer) []check.Remedy {
+	remedy := check.Remedy{Summary: userKillers[killer].fix}
+	if script := userKillers[killer].script; script != "" {
+		remedy.Steps = nodefix.Shell(n, change.Modifies, script).UndoneBy(nodefix.Shell(n, change.Modifies, userKillers[killer].undo...))
 	}
 	remedy.Effect = "Kubelet eviction and kernel limits then apply, and both record a reason in the pod's status."
 	remedy.Warn(report.CautionSideEffect, "This does not remove the memory pressure. Find the workload that causes it, and raise its limit or add node memory.")
-	return remedy.WithInstead(killers[killer].instead)
+	return remedy.WithInstead(userKillers[killer].instead)
 }
 
-// killers are the userspace OOM killers, each with the fix that keeps it from pods.
-var killers = map[kernlog.Killer]struct {
+// userKillers are the userspace OOM killers, each with the fix that keeps it from pods.
+var userKillers = map[kernlog.Killer]struct {
 	reason               report.Reason
 	fix, instead, script string
 	undo                 []string
@@ -225,8 +222,8 @@ func userKillCause(killer kernlog.Killer, cause string) string {
 	return check.Clip(cause)
 }
 
-// oomdEnded says whether an exit is the one of the kill.
-func oomdEnded(end *corev1.ContainerStateTerminated, kill oomdKill) bool {
+// exitMatchesUserKill reports whether a user-space kill explains an exit.
+func exitMatchesUserKill(end *corev1.ContainerStateTerminated, kill oomdKill) bool {
 	if kill.Killer == kernlog.EarlyOOM {
 		return kill.container != "" && check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall)) <= oomdSlack
 	}
@@ -235,15 +232,15 @@ func oomdEnded(end *corev1.ContainerStateTerminated, kill oomdKill) bool {
 		(kill.Time.HasWall && check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall)) <= oomdSlack))
 }
 
-// killedByOOMD says whether an exit was systemd-oomd's doing.
+// killedByOOMD reports whether systemd-oomd or another user-space OOM killer caused an exit.
 func killedByOOMD(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) bool {
 	return slices.ContainsFunc(oomdKills(pod), func(kill oomdKill) bool {
 		if !kill.Time.HasWall && kill.container == "" {
-			if _, found := whoKilled(pod, container, end); found {
+			if _, found := findSIGKILLSender(pod, container, end); found {
 				return false // the line may be of any run
 			}
 		}
-		return (kill.container == container.Name || kill.container == "") && oomdEnded(end, kill)
+		return (kill.container == container.Name || kill.container == "") && exitMatchesUserKill(end, kill)
 	})
 }
 

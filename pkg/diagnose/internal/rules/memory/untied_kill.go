@@ -8,16 +8,16 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// ShowUntiedKill shows a kill in the kernel log that belongs to no known pod, beside an exit that nothing explains.
-var ShowUntiedKill = check.Combiner[*facts.Pod]{Combine: showUntiedKill}
+// ShowPossibleOOMKill shows a kill in the kernel log that belongs to no known pod, beside an exit that nothing explains.
+var ShowPossibleOOMKill = check.Combiner[*facts.Pod]{Combine: showPossibleOOMKill}
 
-func showUntiedKill(pod *facts.Pod, findings []check.Finding) []check.Finding {
+func showPossibleOOMKill(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	i := check.Index(findings, report.CrashLoopBackOff, report.EvidenceMissing, report.ProgramEnded)
 	explains := func(f check.Finding) bool { return f.Severity != report.Info && f.Plays() == report.RoleCause }
 	if i < 0 || len(pod.FailedContainers()) == 0 || slices.ContainsFunc(findings[:i], explains) {
 		return findings
 	}
-	if figure, e, ok := UntiedKill(pod); ok {
+	if figure, e, ok := PossibleOOMKill(pod); ok {
 		f := &findings[i]
 		f.Figures = slices.Insert(f.Figures, 0, figure)
 		f.Because = append(f.Because, e)

@@ -15,8 +15,8 @@ import (
 
 func init() { nodeRule(nodeKernelMemory, report.NodeImpaired) }
 
-// kernelTroubles describes the kernel's memory messages other than OOM kills.
-var kernelTroubles = map[kernlog.NoteKind]struct {
+// kernelMemoryMessages describes the kernel's memory messages other than OOM kills.
+var kernelMemoryMessages = map[kernlog.NoteKind]struct {
 	reason        report.Reason
 	headline, fix string
 }{
@@ -52,7 +52,7 @@ func nodeKernelMemory(n *Node) []check.Finding {
 		if !ok || expired || explainedByKill {
 			continue
 		}
-		trouble := kernelTroubles[kind]
+		trouble := kernelMemoryMessages[kind]
 		line := report.Evidence{Source: "kernel:log", Field: fmt.Sprintf("line %d", note.Line), Value: check.Clip(note.Text), Means: "the kernel's own words"}
 		if note.Time.HasWall {
 			line.At = metav1.NewTime(note.Time.Wall)

@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-func init() { nodeRule(kubeletComplains, report.NodeImpaired) }
+func init() { nodeRule(repeatedKubeletWarning, report.NodeImpaired) }
 
 var (
 	kubeletWarnings = signatures.Load("kubelet-warnings")
@@ -21,14 +21,14 @@ var (
 
 var usualAtStart = lazyregexp.New(`invalid capacity 0|in memory cache|failed to get node info|(?i:listAndWatch)`)
 
-// kubeletComplains reports the most severe warning that repeats in the recent log or events. It is only informational: a healthy kubelet
+// repeatedKubeletWarning reports the most severe warning that repeats in the recent log or events. It is only informational: a healthy kubelet
 // logs several of them at startup, and a log does not show whether they continue.
-func kubeletComplains(n *Node) []check.Finding {
+func repeatedKubeletWarning(n *Node) []check.Finding {
 	const again = 3
 	if n.Name == "" || n.NotReady() || len(n.Supposed) > 0 {
 		return nil
 	}
-	if len(n.flaps()) > 0 || len(nodeNotReady(n)) > 0 {
+	if len(n.flappingFindings()) > 0 || len(nodeNotReady(n)) > 0 {
 		return nil
 	}
 	lines := n.LastOfKubelet()

@@ -16,11 +16,11 @@ import (
 
 // logEntry is a line of the kubelet log, with its error stripped of wrapping prefixes.
 type logEntry struct {
-	words, line string
-	times       int // number of occurrences
+	message, line string
+	times         int // number of occurrences
 }
 
-func (l logEntry) known() bool { return l.words != "" }
+func (l logEntry) found() bool { return l.message != "" }
 
 func (l logEntry) evidence(means string) report.Evidence {
 	return facts.KubeletLogEvidence(l.line, means)
@@ -35,7 +35,7 @@ type kubeletLog struct {
 	lastNotReadyCause logEntry // the later of runtime and network, even if it is resolved
 	plugin            logEntry // what is wrong with the pod of its network plugin; words are the pod's namespace and name
 	lastError         string
-	runs              bool // it has started, and none of the above is set
+	running           bool // it has started, and none of the above is set
 }
 
 // fatalPhrases are the phrases that precede the error with which a kubelet exits. Up to 1.23, each startup step had its own.
@@ -117,7 +117,7 @@ var nodeNotFound = lazyregexp.New(`node \\?"([a-z0-9.-]{1,253})\\?" not found`)
 // notRegistered prefixes the error of a kubelet that does not find its own Node.
 const notRegistered = "not registered: "
 
-// awaitsCertificate is a kubelet that has asked for its first certificate.
+// awaitsCertificate matches the messages of a kubelet that has requested its first certificate.
 var awaitsCertificate = lazyregexp.New(`(?i)certificate signing request (?:\S{1,60} )?is approved, waiting to be issued|Waiting for client certificate to be issued`)
 
 // startedPhrases are messages that a kubelet logs only after a successful start.
@@ -129,7 +129,7 @@ var notReadyPhrases = []string{"kipping pod synchronization", "ontainer runtime 
 // becameReady matches the messages of a node that becomes Ready.
 var becameReady = lazyregexp.New(`just became ready|event="?NodeReady\b|Recording NodeReady event`)
 
-// runtimeTimeout is a kubelet's error about a question that its container runtime did not answer in time.
+// runtimeTimeout matches a kubelet's error about a request to its container runtime that timed out.
 var runtimeTimeout = lazyregexp.New(`(?i)(?:sandbox|ListContainers|ContainerStatus|getKubeletContainers|garbage collection|GenericPLEG|ListImages|from (?:runtime|image) service failed).*deadline ?exceeded`)
 
 // logrusLine matches a log line of k3s, RKE2 or k0s.
@@ -138,7 +138,7 @@ var logrusLine = lazyregexp.New(`(?:level=(fatal|error|warning|info) msg=|\b(FAT
 // resolvedAfter is how long a repeating error must be absent to count as resolved.
 const resolvedAfter = 30 * time.Second
 
-// readLog reads the kubelet's log once; all of it is unknown where there is none.
+// readLog parses the kubelet's log. The result is empty if there is no log.
 func (n *Node) readLog() kubeletLog {
 	data, err := n.Files.File("kubelet.log")
 	if err != nil {
@@ -157,18 +157,18 @@ func (n *Node) readLog() kubeletLog {
 // maxLogBytes is how much of the end of a log is read. Older errors are no longer relevant.
 const maxLogBytes = 16 << 20
 
-// logReader goes through the lines of a log.
+// logReader parses a kubelet log line by line.
 type logReader struct {
 	node string
 	log  kubeletLog
-	// whole is the previous error, which the next lines wrap. reason is a more specific cause logged before the last error.
-	whole, reason string
-	service       logEntry // systemd's last message about an exit
-	weight        int      // its priority, by its index in systemdExitMessages
-	off           logEntry // systemd has stopped the unit since
-	disabled      bool     // the unit is not enabled at boot
-	at, runtimeAt time.Time
-	networkAt     time.Time
+	// previousError is the one that the next lines wrap. reason is a more specific cause logged before the last error.
+	previousError, reason string
+	service               logEntry // systemd's last message about an exit
+	servicePriority       int      // its priority, by its index in systemdExitMessages
+	stopped               logEntry // systemd has stopped the unit since
+	disabled              bool     // the unit is not enabled at boot
+	at, runtimeAt         time.Time
+	networkAt             time.Time
 }
 
 func (r *logReader) read(line string) {
@@ -190,7 +190,7 @@ func (r *logReader) read(line string) {
 	}
 	r.readHealth(text, line)
 	r.readAPIError(text, line)
-	r.readEnd(text, line, grave, head)
+	r.readExitError(text, line, grave, head)
 	r.readService(text, line)
 	if head != nil && (grave == "E" || grave == "F") {
 		r.log.lastError = strings.TrimSpace(text[head[1]:])
@@ -199,15 +199,15 @@ func (r *logReader) read(line string) {
 	}
 }
 
-// readHealth looks for what the kubelet says of its node.
+// readHealth looks for the kubelet's messages about the health of its node.
 func (r *logReader) readHealth(text, line string) {
 	for _, sign := range startedPhrases {
 		if strings.Contains(text, sign) {
 			r.log.exitCause = logEntry{}
 			r.service = logEntry{}
-			r.weight = 0
-			r.off = logEntry{}
-			r.log.runs = true
+			r.servicePriority = 0
+			r.stopped = logEntry{}
+			r.log.running = true
 			if strings.HasPrefix(sign, "SyncLoop") { // the sync loop runs only while the runtime is healthy
 				r.log.runtime = logEntry{}
 			}
@@ -219,7 +219,7 @@ func (r *logReader) readHealth(text, line string) {
 	if becameReady().MatchString(text) {
 		r.log.runtime = logEntry{}
 		r.log.network = logEntry{}
-		r.log.runs = true
+		r.log.running = true
 	}
 	for _, phrase := range notReadyPhrases {
 		i := strings.Index(text, phrase)
@@ -243,18 +243,18 @@ func (r *logReader) readHealth(text, line string) {
 	}
 }
 
-// cniPodFailure is a failure with the pod of a network plugin.
+// cniPodFailure matches a failure of a network plugin's pod.
 var cniPodFailure = lazyregexp.New(`(?:Probe failed|Error syncing pod).*\bpod="([a-z0-9-]{1,63}/(?:aws-node|calico-node|canal|rke2-canal|cilium|kube-flannel(?:-ds)?|weave-net|kube-router|antrea-agent|ovnkube-node|kindnet)-[a-z0-9]{5})"`)
 
-// conditions are the ways in which a line of the log has the message of the node's condition.
-var conditions = []lazyregexp.Regexp{
+// conditionPatterns capture the message of the node's condition in the different log formats.
+var conditionPatterns = []lazyregexp.Regexp{
 	lazyregexp.New(`"message":"((?:[^"\\]|\\.){1,1000})`),
 	lazyregexp.New(`\bMessage:(.{1,1000}?)\}`),
 	lazyregexp.New(`(?:err|networkReady|runtimeReady)="((?:[^"\\]|\\.){1,1000})`),
 }
 
 func conditionIn(rest string) string {
-	for _, of := range conditions {
+	for _, of := range conditionPatterns {
 		if m := of().FindStringSubmatch(rest); m != nil {
 			return strings.ReplaceAll(m[1], `\"`, `"`)
 		}
@@ -265,14 +265,14 @@ func conditionIn(rest string) string {
 // podFromAPI shows that the kubelet reaches the API server again: it logs nothing when its lease recovers.
 var podFromAPI = lazyregexp.New(`SyncLoop (?:ADD" source="api" pods=\[[^\]]|\(ADD, "api"\): "[^"])`)
 
-// readAPIError looks for what keeps the kubelet from the API server.
+// readAPIError looks for errors that keep the kubelet from reaching the API server.
 func (r *logReader) readAPIError(text, line string) {
 	line = strings.TrimSpace(line)
 	if strings.Contains(text, startedPhrases[0]) || strings.Contains(text, startedPhrases[1]) || podFromAPI().MatchString(text) {
 		r.log.apiError = logEntry{}
 	}
 	// With a wrong node name this error is permanent. With the right one, it appears until the node is registered.
-	noOtherError := !r.log.apiError.known() || strings.HasPrefix(r.log.apiError.words, notRegistered)
+	noOtherError := !r.log.apiError.found() || strings.HasPrefix(r.log.apiError.message, notRegistered)
 	if m := nodeNotFound().FindStringSubmatch(text); m != nil && (m[1] != r.node || noOtherError) {
 		words := fmt.Sprintf("node %q not found", m[1])
 		if m[1] == r.node {
@@ -292,7 +292,7 @@ func (r *logReader) readAPIError(text, line string) {
 		if strings.Contains(words, "could not find the requested resource") { // of an API server that does not know the kind
 			continue
 		}
-		if _, why, ok := strings.Cut(words, "with API server: "); ok { // addOutageContext structured logs
+		if _, why, ok := strings.Cut(words, "with API server: "); ok { // before structured logs
 			words = why
 		}
 		if _, why, ok := strings.Cut(words, ": "); ok && strings.HasPrefix(phrase, "ailed to list") { // behind the kind of object
@@ -304,19 +304,19 @@ func (r *logReader) readAPIError(text, line string) {
 
 // specificCauses are specific causes that a kubelet logs before a vaguer exit error.
 var specificCauses = []lazyregexp.Regexp{
-	lazyregexp.New(`static policy invalid state: (.{1,1000})`), // addOutageContext 1.19 a panic follows
+	lazyregexp.New(`static policy invalid state: (.{1,1000})`), // before 1.19 a panic follows
 	lazyregexp.New(`(?i)(part of the existing bootstrap client certificate .{1,300}?is expired: [0-9-]+ [0-9:]+)`),
 }
 
-// readEnd looks for the error with which the kubelet ends.
-func (r *logReader) readEnd(text, line, grave string, head []int) {
+// readExitError looks for the error with which the kubelet exits.
+func (r *logReader) readExitError(text, line, grave string, head []int) {
 	line = strings.TrimSpace(line)
 	end := func(words string) {
 		words = strings.TrimSpace(words)
 		if words != "" {
 			r.log.exitCause = logEntry{words, line, 1}
-			r.log.runs = false
-			r.off = logEntry{}
+			r.log.running = false
+			r.stopped = logEntry{}
 		}
 	}
 	if m := legacyExitError().FindStringSubmatch(text); m != nil {
@@ -325,7 +325,7 @@ func (r *logReader) readEnd(text, line, grave string, head []int) {
 	phrased := false
 	for _, phrase := range exitPhrases {
 		if i := strings.Index(text, phrase); i >= 0 {
-			end(untruncated(errorIn(text, i+len(phrase)), r.whole))
+			end(untruncated(errorIn(text, i+len(phrase)), r.previousError))
 			phrased = true
 			break
 		}
@@ -350,35 +350,35 @@ func (r *logReader) readEnd(text, line, grave string, head []int) {
 			r.reason = strings.TrimSpace(m[1])
 		}
 	}
-	if r.reason != "" && (strings.HasPrefix(r.log.exitCause.words, "[cpumanager] static policy invalid state,") || strings.Contains(r.log.exitCause.words, "unable to load bootstrap kubeconfig")) {
-		r.log.exitCause.words = r.reason
+	if r.reason != "" && (strings.HasPrefix(r.log.exitCause.message, "[cpumanager] static policy invalid state,") || strings.Contains(r.log.exitCause.message, "unable to load bootstrap kubeconfig")) {
+		r.log.exitCause.message = r.reason
 	}
 	if _, field, ok := strings.Cut(text, `err="`); ok && !strings.HasSuffix(text, ">") {
-		r.whole = strings.TrimSuffix(field, `"`)
+		r.previousError = strings.TrimSuffix(field, `"`)
 	}
 }
 
-// readService looks for what systemd says of the kubelet's unit.
+// readService looks for systemd's messages about the kubelet's unit.
 func (r *logReader) readService(text, line string) {
 	line = strings.TrimSpace(line)
 	if strings.HasPrefix(text, "Loaded: ") {
 		r.disabled = strings.Contains(text, "; disabled")
 	}
 	if m := unitStateChange().FindStringSubmatch(text); m != nil {
-		r.off = logEntry{}
+		r.stopped = logEntry{}
 		if m[2] == "Stopped" {
-			r.off = logEntry{strings.TrimSpace("it was stopped " + m[1]), line, 1}
+			r.stopped = logEntry{strings.TrimSpace("it was stopped " + m[1]), line, 1}
 		}
 	}
-	for i, of := range systemdExitMessages[:len(systemdExitMessages)-max(r.weight-1, 0)] {
+	for i, of := range systemdExitMessages[:len(systemdExitMessages)-max(r.servicePriority-1, 0)] {
 		m := of().FindStringSubmatch(text)
 		if m == nil || cleanExit().MatchString(m[1]) {
 			continue
 		}
 		r.service = logEntry{strings.TrimSpace(m[1]), line, 1}
-		r.weight = len(systemdExitMessages) - i
+		r.servicePriority = len(systemdExitMessages) - i
 		if r.disabled {
-			r.service.words += ", and disabled"
+			r.service.message += ", and disabled"
 		}
 		return
 	}
@@ -386,17 +386,17 @@ func (r *logReader) readService(text, line string) {
 
 // result drops the errors that have stopped repeating.
 func (r *logReader) result() kubeletLog {
-	if r.log.runtime.known() && r.at.Sub(r.runtimeAt) > resolvedAfter {
+	if r.log.runtime.found() && r.at.Sub(r.runtimeAt) > resolvedAfter {
 		r.log.runtime = logEntry{}
 	}
-	if r.log.network.known() && r.at.Sub(r.networkAt) > resolvedAfter {
+	if r.log.network.found() && r.at.Sub(r.networkAt) > resolvedAfter {
 		r.log.network = logEntry{}
 	}
-	if !r.log.exitCause.known() {
+	if !r.log.exitCause.found() {
 		r.log.exitCause = r.service
 	}
-	if !r.log.exitCause.known() {
-		r.log.exitCause = r.off
+	if !r.log.exitCause.found() {
+		r.log.exitCause = r.stopped
 	}
 	return r.log
 }

@@ -69,15 +69,15 @@ func TestReadLog(t *testing.T) {
 		log := r.result()
 		got := ""
 		switch {
-		case log.exitCause.known():
-			got = "ended: " + log.exitCause.words
-		case log.apiError.known():
-			got = "unheard: " + log.apiError.words
-		case log.runtime.known():
-			got = "runtime: " + log.runtime.words
-		case log.network.known():
-			got = "network: " + log.network.words
-		case log.runs:
+		case log.exitCause.found():
+			got = "ended: " + log.exitCause.message
+		case log.apiError.found():
+			got = "unheard: " + log.apiError.message
+		case log.runtime.found():
+			got = "runtime: " + log.runtime.message
+		case log.network.found():
+			got = "network: " + log.network.message
+		case log.running:
 			got = "runs"
 		}
 		head, words, _ := strings.Cut(c.want, ": ")

@@ -37,7 +37,7 @@ func TestRefusedSettings(t *testing.T) {
 		{`failed to load kubelet config file: no kind "KubeletConfiguration" is registered for version "kubelet.config.k8s.io/v1"`, "apiVersion kubelet.config.k8s.io/v1", "v1beta1"},
 	} {
 		n := newNode(facts.NewNode(bundletest.OOMPod(t).Open(), "n1", time.Time{}))
-		_, cause, remedies := n.startErrorMeans(m[0])
+		_, cause, remedies := n.explainStartError(m[0])
 		headline := cause.Headline
 		if !strings.Contains(headline, m[1]) || len(remedies) != 1 || !strings.Contains(remedies[0].Summary, m[2]) {
 			t.Errorf("%s\n%q: %+v", m[0], headline, remedies)
@@ -74,7 +74,7 @@ func TestRemediesOfDistributions(t *testing.T) {
 		node.Status.NodeInfo.OSImage = c.os
 		n := newNode(facts.NewNode(bundletest.OOMPod(t).Open(), "n1", time.Time{}))
 		n.Object = node
-		if _, _, r := n.startErrorMeans(c.message); !strings.Contains(r[0].Summary, c.want) {
+		if _, _, r := n.explainStartError(c.message); !strings.Contains(r[0].Summary, c.want) {
 			t.Errorf("%s on %s: %s", c.version, c.os, r[0].Summary)
 		}
 	}

@@ -6,9 +6,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// LittleKnown adds the Ready condition or the end of the kubelet log to a finding that evidence is missing. A healthy kubelet logs errors
-// too, so they are only quoted.
-func LittleKnown(node *facts.Node, f *check.Finding) {
+// DescribeMissingEvidence adds the Ready condition or the end of the kubelet log to a finding that evidence is missing. A healthy kubelet
+// logs errors too, so they are only quoted.
+func DescribeMissingEvidence(node *facts.Node, f *check.Finding) {
 	n := nodeOf(node)
 	log := n.log()
 	_, up, known := n.Ready()
@@ -19,7 +19,7 @@ func LittleKnown(node *facts.Node, f *check.Finding) {
 	if known || log.lastError == "" {
 		return
 	}
-	if log.runs {
+	if log.running {
 		f.Headline = "the kubelet runs, and its log has errors of unknown cause"
 	}
 	f.Figures = append(f.Figures, report.Figure{Name: "log", Text: check.Truncate(log.lastError, 300)})

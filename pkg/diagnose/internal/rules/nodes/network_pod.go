@@ -14,11 +14,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// noNetwork finds the fault from the CNI plugin's pods, because the runtime's message is the same for every cause.
-func (n *Node) noNetwork(f *check.Finding) {
+// explainNoNetwork finds the fault from the CNI plugin's pods, because the runtime's message is the same for every cause.
+func (n *Node) explainNoNetwork(f *check.Finding) {
 	pods, err := n.Snap.Pods()
 	if err != nil {
-		n.pluginByLog(f)
+		n.explainCNIPodFromLog(f)
 		return
 	}
 	var here, waits, elsewhere *corev1.Pod
@@ -36,7 +36,7 @@ func (n *Node) noNetwork(f *check.Finding) {
 		case p.Spec.NodeName == n.Name && moreRelevant:
 			here = p
 			why = trouble
-		case p.Spec.NodeName == "" && meantFor(p, n.Name):
+		case p.Spec.NodeName == "" && targetsNode(p, n.Name):
 			waits = p
 		case p.Spec.NodeName != "" && p.Spec.NodeName != n.Name:
 			elsewhere = p
@@ -59,12 +59,12 @@ func (n *Node) noNetwork(f *check.Finding) {
 		f.Remedies = []check.Remedy{{Summary: "Delete the plugin's pod, so that it rewrites its configuration in /etc/cni/net.d. If the files exist, restart the container runtime.",
 			Steps: change.Delete(change.Pod(here.Namespace, here.Name)), Cautions: report.Warn(report.CautionAvailability, "Its DaemonSet recreates the pod; until then new pods get no network.")}}
 	case waits != nil:
-		reason := unscheduled(waits)
+		reason := unschedulableMessage(waits)
 		f.Headline = "its network plugin does not get onto it"
 		tell(waits, "waits: "+reason, "status.conditions[PodScheduled]", "the node's network plugin pod")
 		f.Remedies = []check.Remedy{{Summary: "Check why that pod is not scheduled. The node becomes Ready once it runs.", Steps: change.ExplainPod(waits.Namespace, waits.Name)}}
-	case n.log().plugin.known():
-		n.pluginByLog(f)
+	case n.log().plugin.found():
+		n.explainCNIPodFromLog(f)
 	case elsewhere != nil && whole && n.PodsErr == nil:
 		owner := metav1.GetControllerOfNoCopy(elsewhere).Name
 		f.Headline = "its network plugin has no pod on it"
@@ -82,15 +82,15 @@ func (n *Node) noNetwork(f *check.Finding) {
 	}
 }
 
-// pluginByLog names the CNI pod if only the kubelet log mentions it.
-func (n *Node) pluginByLog(f *check.Finding) {
+// explainCNIPodFromLog names the CNI pod if only the kubelet log mentions it.
+func (n *Node) explainCNIPodFromLog(f *check.Finding) {
 	e := n.log().plugin
-	namespace, name, ok := strings.Cut(e.words, "/")
+	namespace, name, ok := strings.Cut(e.message, "/")
 	if !ok {
 		return
 	}
 	f.Headline = "it has no pod network, for its network plugin does not work"
-	f.Figures = append([]report.Figure{{Name: "pod", Text: e.words + " fails there"}}, f.Figures...)
+	f.Figures = append([]report.Figure{{Name: "pod", Text: e.message + " fails there"}}, f.Figures...)
 	f.Because = append(f.Because, e.evidence("the node's network plugin pod"))
 	f.Remedies = []check.Remedy{{Summary: "Check that pod's log. The node becomes Ready once it works.",
 		Steps: change.InspectNamed(namespace, "logs", []string{name}, "--all-containers", "--tail", "50")}}
@@ -106,8 +106,8 @@ func (n *Node) noneReady() bool {
 	})
 }
 
-// unscheduled returns the scheduler's message for an unschedulable pod.
-func unscheduled(p *corev1.Pod) string {
+// unschedulableMessage returns the scheduler's message for an unschedulable pod.
+func unschedulableMessage(p *corev1.Pod) string {
 	for _, cond := range p.Status.Conditions {
 		if cond.Type == corev1.PodScheduled && cond.Status == corev1.ConditionFalse && cond.Message != "" {
 			first, _, _ := strings.Cut(cond.Message, ". ")
@@ -117,8 +117,8 @@ func unscheduled(p *corev1.Pod) string {
 	return "the scheduler has not taken it yet"
 }
 
-// meantFor reports whether a DaemonSet pod's node affinity targets this node.
-func meantFor(pod *corev1.Pod, node string) bool {
+// targetsNode reports whether a DaemonSet pod's node affinity targets this node.
+func targetsNode(pod *corev1.Pod, node string) bool {
 	a := pod.Spec.Affinity
 	if a == nil || a.NodeAffinity == nil || a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution == nil {
 		return false

@@ -23,8 +23,8 @@ import (
 
 func init() { nodeRule(nodeCordoned, report.NodeCordoned) }
 
-// cordoners are programs that cordon nodes, with the annotation, label or taint that each sets meanwhile, and its values that mean idle.
-var cordoners = []struct {
+// cordoningPrograms are programs that cordon nodes, with the annotation, label or taint that each sets meanwhile, and its values that mean idle.
+var cordoningPrograms = []struct {
 	key, who string
 	idle     []string
 }{
@@ -45,8 +45,8 @@ var cordoners = []struct {
 	{"kubevirt.io/drain", "a NodeMaintenance object", nil},
 }
 
-// marks are a node's annotations and labels, and the values of its taints.
-func marks(node *corev1.Node) map[string]string {
+// nodeMarkers are a node's annotations and labels, and the values of its taints.
+func nodeMarkers(node *corev1.Node) map[string]string {
 	out := maps.Clone(node.Labels)
 	if out == nil {
 		out = map[string]string{}
@@ -77,8 +77,8 @@ func (n *Node) upgradePod() *corev1.Pod {
 
 // cordonedBy returns the program that cordoned the node, and the marker that identifies it.
 func (n *Node) cordonedBy() (who, key, state string) {
-	all := marks(n.Object)
-	for _, c := range cordoners {
+	all := nodeMarkers(n.Object)
+	for _, c := range cordoningPrograms {
 		if state := all[c.key]; state != "" && !slices.Contains(c.idle, state) {
 			return c.who, c.key, state
 		}
@@ -129,10 +129,10 @@ func nodeCordoned(n *Node) []check.Finding {
 		f.Figures = append(f.Figures, report.Figure{Name: "duration", Text: check.Duration(n.At.Sub(facts.LastSeen(last)))})
 		f.Because = append(f.Because, facts.EventEvidence(last, "when its kubelet noticed"))
 	}
-	if stay := n.ownPods(); len(stay) > 0 && n.PodsErr == nil {
+	if stay := n.drainablePods(); len(stay) > 0 && n.PodsErr == nil {
 		f.Figures = append(f.Figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%s remaining: %s", check.Plural(len(stay), "pod"), check.Truncate(strings.Join(stay, ", "), 100))})
 	}
-	drainedByHand := who == "" && !n.onlyControlPlane()
+	drainedByHand := who == "" && !n.isSingleNodeCluster()
 	if stops := n.drainBlockers(); stops != "" && n.PodsErr == nil && drainedByHand {
 		f.Figures = append(f.Figures, report.Figure{Name: "drain", Text: stops})
 		f.Remedies = append(f.Remedies, nodefix.Drain(n.Node, "To empty the node, drain it with the flags that its pods need.", ""))
@@ -146,8 +146,10 @@ func nodeCordoned(n *Node) []check.Finding {
 
 const reasonCordonedByController report.Reason = "CordonedByController"
 
-// CordonEnds reports whether the cordon of a finding is expected to end without any action.
-func CordonEnds(f check.Finding) bool { return f.Passing || f.Reason == reasonCordonedByController }
+// IsTemporaryCordon reports whether the cordon of a finding is expected to end without any action.
+func IsTemporaryCordon(f check.Finding) bool {
+	return f.Passing || f.Reason == reasonCordonedByController
+}
 
 // cordonedAt is when the node lifecycle controller tainted the node for its cordon. It is zero if that is not recorded.
 func (n *Node) cordonedAt() time.Time {
@@ -159,9 +161,9 @@ func (n *Node) cordonedAt() time.Time {
 	return time.Time{}
 }
 
-// onlyControlPlane reports whether the node is a whole cluster, so that its pods have nowhere to go. One worker alone
+// isSingleNodeCluster reports whether the node is a whole cluster, so that its pods have nowhere to go. One worker alone
 // may just be all that was collected.
-func (n *Node) onlyControlPlane() bool {
+func (n *Node) isSingleNodeCluster() bool {
 	nodes, err := n.Snap.Nodes()
 	singleNode := err == nil && len(nodes) == 1
 	return singleNode && platform.IsControlPlane(n.Object)
@@ -194,8 +196,8 @@ func (n *Node) drainBlockers() string {
 	return "needs " + strings.Join(out, "; ")
 }
 
-// ownPods are the running pods of the node that a drain would move.
-func (n *Node) ownPods() []string {
+// drainablePods are the running pods of the node that a drain would move.
+func (n *Node) drainablePods() []string {
 	var out []string
 	for i := range n.Pods {
 		p := &n.Pods[i]

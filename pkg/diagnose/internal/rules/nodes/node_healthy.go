@@ -69,7 +69,7 @@ func nodeHealthy(n *facts.Node, findings []check.Finding) []check.Finding {
 		f := check.NewFinding(report.EvidenceMissing, report.Proven, n.Subject(), "There is not enough data to diagnose this node: "+unreadSources(n)+".")
 		f.Reason = check.ReasonNotChecked
 		f.Headline = "not enough data to diagnose the node"
-		LittleKnown(n, &f)
+		DescribeMissingEvidence(n, &f)
 		return []check.Finding{f}
 	}
 	f := check.NewFinding(report.NodeHealthy, report.Proven, n.Subject(), fmt.Sprintf("No fault found in %s.", check.Join(checked)), because...)
@@ -78,7 +78,7 @@ func nodeHealthy(n *facts.Node, findings []check.Finding) []check.Finding {
 	if active := len(slices.DeleteFunc(slices.Clone(n.Pods), func(p corev1.Pod) bool { return !facts.IsActivePod(&p) })); n.PodsErr == nil && len(n.Pods) > 0 {
 		f.Headline = check.Plural(active, "pod") + ", and " + f.Headline
 	}
-	if missing := notChecked(n); len(missing) > 0 {
+	if missing := missingSources(n); len(missing) > 0 {
 		f.Reason = check.ReasonNotChecked
 		f.Role = report.RoleUnknown
 		f.State = report.EvidenceMissing.State()
@@ -87,7 +87,7 @@ func nodeHealthy(n *facts.Node, findings []check.Finding) []check.Finding {
 		f.Figures = absentLimitNote(n)
 		f.Summary += " Not checked: " + check.Join(missing) + "."
 		f.Cap(report.Likely)
-	} else if missing := notMeasured(n); len(missing) > 0 {
+	} else if missing := unmeasuredUsage(n); len(missing) > 0 {
 		f.Summary += " Not measured: " + check.Join(missing) + "."
 		f.Cap(report.Likely)
 	}
@@ -104,8 +104,8 @@ func absentLimitNote(n *facts.Node) []report.Figure {
 	return nil
 }
 
-// notMeasured lists the usage of the node that neither /proc nor the kubelet's statistics gave.
-func notMeasured(n *facts.Node) (missing []string) {
+// unmeasuredUsage lists the usage of the node that neither /proc nor the kubelet's statistics gave.
+func unmeasuredUsage(n *facts.Node) (missing []string) {
 	_, cpuErr := fs.ReadFile(n.FS, "proc/stat")
 	_, memoryErr := cgroup.ReadMeminfo(n.FS)
 	if cpuErr == nil && memoryErr == nil {
@@ -121,8 +121,8 @@ func notMeasured(n *facts.Node) (missing []string) {
 	return missing
 }
 
-// notChecked lists the sources without which a node cannot be called healthy.
-func notChecked(n *facts.Node) (missing []string) {
+// missingSources lists the sources without which a node cannot be called healthy.
+func missingSources(n *facts.Node) (missing []string) {
 	if n.ConfigErr != nil {
 		missing = append(missing, "kubelet config")
 	}

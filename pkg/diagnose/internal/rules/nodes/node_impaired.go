@@ -76,7 +76,7 @@ func nodeImpaired(n *Node) []check.Finding {
 					Steps: change.Inspect("kube-system", "get", "pods")}, nil, n.APIEvidence("spec.taints", t.Key, string(t.Effect)))
 		}
 	}
-	return slices.Concat(out, n.flaps(), n.underreportsCapacity())
+	return slices.Concat(out, n.flappingFindings(), n.underreportsCapacity())
 }
 
 // recurringEvents are node events that are normal once, and a problem if they recur.
@@ -93,8 +93,8 @@ var recurringEvents = []struct {
 	{"Starting", "kubelet", 5, "its kubelet was started %s", "Check the kubelet's log for why it exits or what restarts it.", nodefix.ReadKubeletLogFix},
 }
 
-// flaps reports a Ready node that was NotReady several times in a day, most recently within the last hour.
-func (n *Node) flaps() []check.Finding {
+// flappingFindings reports a Ready node that was NotReady several times in a day, most recently within the last hour.
+func (n *Node) flappingFindings() []check.Finding {
 	for _, r := range recurringEvents {
 		times := 0
 		span := time.Duration(0)
@@ -125,7 +125,7 @@ func (n *Node) flaps() []check.Finding {
 		remedy := r.step(n.Node)
 		remedy.Summary = r.fix
 		f.Remedies = []check.Remedy{remedy}
-		n.lastNotReadyCause(&f)
+		n.addLastNotReadyCause(&f)
 		return []check.Finding{f}
 	}
 	return nil
@@ -163,19 +163,19 @@ func (n *Node) underreportsCapacity() []check.Finding {
 	return nil
 }
 
-// lastNotReadyCause adds the cause of the last NotReady period, from the kubelet log.
-func (n *Node) lastNotReadyCause(f *check.Finding) {
+// addLastNotReadyCause adds the cause of the last NotReady period, from the kubelet log.
+func (n *Node) addLastNotReadyCause(f *check.Finding) {
 	log := n.log()
 	for _, e := range []struct {
 		logEntry
 		table *signatures.Table
 	}{{log.exitCause, startErrors}, {log.lastNotReadyCause, notReadyMessages}, {log.apiError, apiErrors}} {
-		if !e.known() || justStarted().MatchString(e.words) {
+		if !e.found() || justStarted().MatchString(e.message) {
 			continue
 		}
-		f.Figures = append(f.Figures, report.Figure{Name: "log", Text: check.Clip(e.words)})
+		f.Figures = append(f.Figures, report.Figure{Name: "log", Text: check.Clip(e.message)})
 		f.Because = append(f.Because, e.evidence("why it was not ready, by its kubelet"))
-		if cause, known := diagnosis.Recognize(n.Node, e.words, e.table); known {
+		if cause, known := diagnosis.Recognize(n.Node, e.message, e.table); known {
 			f.Figures = append([]report.Figure{report.FigureNote.Row(f.Headline)}, f.Figures...)
 			cause.Describe(f)
 		}

@@ -33,7 +33,7 @@ var (
 	notReadyMessages = signatures.Load("node-not-ready")
 )
 
-// repairedAfter is how long a node is not ready before Karpenter would repair it, if it does.
+// repairedAfter is how long a node is NotReady before Karpenter repairs it, if node repair is enabled.
 const repairedAfter = 30 * time.Minute
 
 // nodeNotReady explains a NotReady node that no other rule does: from the kubelet log if it failed to start, or else from the Ready
@@ -47,39 +47,39 @@ func nodeNotReady(n *Node) []check.Finding {
 		return nil
 	}
 	log := n.log()
-	if log.exitCause.known() {
-		return []check.Finding{n.startFailed(log.exitCause)}
+	if log.exitCause.found() {
+		return []check.Finding{n.startFailedFinding(log.exitCause)}
 	}
 	if !known {
-		return n.byLogAlone(log)
+		return n.findingsFromLogOnly(log)
 	}
 	if n.Object.DeletionTimestamp != nil {
 		return nil
 	}
 	if _, words, ok := strings.Cut(cond.Message, "Failed to start ContainerManager "); ok {
-		f := n.startFailed(logEntry{words: words, line: cond.Message})
+		f := n.startFailedFinding(logEntry{message: words, line: cond.Message})
 		f.Because = n.ReadyEvidence()
 		return []check.Finding{f}
 	}
-	f := n.notReady(cond, log)
-	if n.stillStarting(cond, &f) {
+	f := n.notReadyFinding(cond, log)
+	if n.explainStillStarting(cond, &f) {
 		passing.Mark(&f)
 	}
 	return []check.Finding{f}
 }
 
-// byLogAlone explains a node from its kubelet log, if the Node or its Ready condition is missing.
-func (n *Node) byLogAlone(log kubeletLog) []check.Finding {
+// findingsFromLogOnly explains a node from its kubelet log, if the Node or its Ready condition is missing.
+func (n *Node) findingsFromLogOnly(log kubeletLog) []check.Finding {
 	const again = 3 // a healthy kubelet logs such errors once or twice
-	if e := log.apiError; e.known() && (e.times >= again || registrationError().MatchString(e.line)) {
-		return []check.Finding{n.cannotPostStatus(e, "")}
+	if e := log.apiError; e.found() && (e.times >= again || registrationError().MatchString(e.line)) {
+		return []check.Finding{n.cannotPostStatusFinding(e, "")}
 	}
 	for _, e := range []logEntry{log.runtime, log.network} {
-		if !e.known() || justStarted().MatchString(e.words) {
+		if !e.found() || justStarted().MatchString(e.message) {
 			continue
 		}
-		f := check.NewFinding(report.NodeNotReady, report.Likely, n.Subject(), fmt.Sprintf("The node cannot run pods, by its kubelet's log: %s.", strings.TrimSuffix(check.Clip(e.words), ".")), e.evidence("the last that the kubelet said of its node"))
-		n.explain(&f, e.words)
+		f := check.NewFinding(report.NodeNotReady, report.Likely, n.Subject(), fmt.Sprintf("The node cannot run pods, by its kubelet's log: %s.", strings.TrimSuffix(check.Clip(e.message), ".")), e.evidence("the last that the kubelet said of its node"))
+		n.explainNotReady(&f, e.message)
 		return []check.Finding{f}
 	}
 	return nil
@@ -88,8 +88,8 @@ func (n *Node) byLogAlone(log kubeletLog) []check.Finding {
 // justStarted matches the Ready messages of a kubelet that has not checked its runtime yet.
 var justStarted = lazyregexp.New(`status check may not have completed yet|has yet to be successful|missing node capacity|network state unknown`)
 
-// stillStarting handles a node that is briefly NotReady after it joined or its kubelet restarted.
-func (n *Node) stillStarting(cond corev1.NodeCondition, f *check.Finding) bool {
+// explainStillStarting handles a node that is briefly NotReady after it joined or its kubelet restarted.
+func (n *Node) explainStillStarting(cond corev1.NodeCondition, f *check.Finding) bool {
 	const starts = 2 * time.Minute
 	age := n.At.Sub(n.Object.CreationTimestamp.Time)
 	since := n.At.Sub(cond.LastTransitionTime.Time)
@@ -118,18 +118,18 @@ const shutdownTaint = "node.cloudprovider.kubernetes.io/shutdown"
 // registrationError matches the errors of a kubelet that cannot register or read its Node. A healthy kubelet briefly logs the other errors too.
 var registrationError = lazyregexp.New(`register node|\*v1\.Node\b|signed certificate|certificate has expired|waiting to be issued|agent configuration`)
 
-// startFailed reports the error with which the kubelet exits at startup.
-func (n *Node) startFailed(e logEntry) check.Finding {
-	code, cause, remedies := n.startErrorMeans(e.words)
+// startFailedFinding reports the error with which the kubelet exits at startup.
+func (n *Node) startFailedFinding(e logEntry) check.Finding {
+	code, cause, remedies := n.explainStartError(e.message)
 	f := check.NewFinding(code, report.Proven, n.Subject(),
-		fmt.Sprintf("The kubelet does not start, by its own log: %s.", strings.TrimSuffix(check.Clip(e.words), ".")), e.evidence("the kubelet's last message before it exited"))
+		fmt.Sprintf("The kubelet does not start, by its own log: %s.", strings.TrimSuffix(check.Clip(e.message), ".")), e.evidence("the kubelet's last message before it exited"))
 	if _, _, known := n.Ready(); !known {
 		f.Cap(report.Likely)
 	}
 	cause.Describe(&f)
-	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(e.words))}
+	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(e.message))}
 	f.Because = append(f.Because, n.ReadyEvidence()...)
-	if strings.Contains(e.words, "memorymanager") {
+	if strings.Contains(e.message, "memorymanager") {
 		f.Because = append(f.Because, managers.Of(n.Node).MemoryCheckpointMismatches()...)
 	}
 	f.Remedies = remedies
@@ -147,14 +147,14 @@ func (n *Node) startFailed(e logEntry) check.Finding {
 	return f
 }
 
-// stateFile is the one that a kubelet asks to delete before it starts again.
+// stateFile captures the checkpoint file that a kubelet asks to delete before it is restarted.
 var stateFile = lazyregexp.New(`checkpoint file "?(/[A-Za-z0-9._/-]{1,200})`)
 
-// startErrorMeans returns the code, the cause and the fixes for an error with which the kubelet exits.
-func (n *Node) startErrorMeans(words string) (report.Code, diagnosis.Cause, []check.Remedy) {
+// explainStartError returns the code, the cause and the fixes for an error with which the kubelet exits.
+func (n *Node) explainStartError(words string) (report.Code, diagnosis.Cause, []check.Remedy) {
 	if m := reservedCgroup().FindStringSubmatch(words); m != nil {
 		return report.KubeletConfigInvalid, diagnosis.Cause{Reason: "ReservedCgroupMissing", Key: m[2], Headline: "the cgroup of what it reserves is not there"},
-			[]check.Remedy{reservedCgroupRemedy(strings.ToLower(m[1]), m[2], words, nodefix.RestartKubelet(n.Node))}
+			[]check.Remedy{reservedCgroupFix(strings.ToLower(m[1]), m[2], words, nodefix.RestartKubelet(n.Node))}
 	}
 	if cause, known := diagnosis.Recognize(n.Node, words, startErrors); known {
 		return report.NodeNotReady, cause, cause.Fixes()
@@ -199,8 +199,8 @@ func (n *Node) rejectedCheckpoint(m signatures.Match, words string) (diagnosis.C
 // reservedCgroup matches the error of a kubelet that cannot enforce a reservation on its cgroup.
 var reservedCgroup = lazyregexp.New(`enforce (System|Kube) Reserved Cgroup Limits on \\?"([^"\\]*)`)
 
-// reservedCgroupRemedy fixes the cgroup of a reservation. who is "system" or "kube".
-func reservedCgroupRemedy(who, group, words string, restart change.Steps) check.Remedy {
+// reservedCgroupFix fixes the cgroup of a reservation. who is "system" or "kube".
+func reservedCgroupFix(who, group, words string, restart change.Steps) check.Remedy {
 	setting := who + "ReservedCgroup"
 	r := check.Remedy{
 		Summary: fmt.Sprintf("Remove %s-reserved from enforceNodeAllocatable, or create %s before the kubelet starts. Then restart the kubelet.", who, group), Steps: restart,
@@ -217,22 +217,22 @@ func reservedCgroupRemedy(who, group, words string, restart change.Steps) check.
 	return r
 }
 
-// notReady reports the node's Ready condition.
-func (n *Node) notReady(cond corev1.NodeCondition, log kubeletLog) check.Finding {
+// notReadyFinding reports the node's Ready condition.
+func (n *Node) notReadyFinding(cond corev1.NodeCondition, log kubeletLog) check.Finding {
 	since := ""
 	if !cond.LastTransitionTime.IsZero() {
 		since = " since " + check.UTC(cond.LastTransitionTime.Time)
 	}
 	if cond.Status == corev1.ConditionUnknown {
-		return n.unreachable(cond, log, since)
+		return n.unreachableFinding(cond, log, since)
 	}
 	f := check.NewFinding(report.NodeNotReady, report.Proven, n.Subject(), fmt.Sprintf("The kubelet reports that the node is not ready%s: %s.", since, strings.TrimSuffix(check.Clip(cond.Message), ".")), n.ReadyEvidence()...)
-	n.explain(&f, cond.Message)
+	n.explainNotReady(&f, cond.Message)
 	return f
 }
 
-// explain describes why a node cannot run pods, by the words of its kubelet.
-func (n *Node) explain(f *check.Finding, words string) {
+// explainNotReady adds why a node cannot run pods, from its kubelet's message.
+func (n *Node) explainNotReady(f *check.Finding, words string) {
 	f.Reason = "KubeletNotReady"
 	f.ShortFix = "check the kubelet's log"
 	f.Headline = "the kubelet reports the node as not ready"
@@ -241,15 +241,15 @@ func (n *Node) explain(f *check.Finding, words string) {
 	if cause, known := diagnosis.Recognize(n.Node, words, notReadyMessages); known {
 		cause.Describe(f)
 		if cause.Reason == "NetworkPluginNotReady" {
-			n.noNetwork(f)
+			n.explainNoNetwork(f)
 		}
 	}
 }
 
-// unreachable reports a node whose kubelet has stopped posting its status, or never did.
-func (n *Node) unreachable(cond corev1.NodeCondition, log kubeletLog, since string) check.Finding {
-	if log.apiError.known() {
-		return n.cannotPostStatus(log.apiError, since)
+// unreachableFinding reports a node whose kubelet has stopped posting its status, or never did.
+func (n *Node) unreachableFinding(cond corev1.NodeCondition, log kubeletLog, since string) check.Finding {
+	if log.apiError.found() {
+		return n.cannotPostStatusFinding(log.apiError, since)
 	}
 	f := check.NewFinding(report.NodeNotReady, report.Proven, n.Subject(), fmt.Sprintf("The node's kubelet has not answered%s: it does not run, or it does not reach the API server.", since), n.ReadyEvidence()...)
 	f.Reason = "NodeStatusUnknown"
@@ -260,7 +260,7 @@ func (n *Node) unreachable(cond corev1.NodeCondition, log kubeletLog, since stri
 		f.Headline = "its kubelet has never answered"
 	}
 	f.Remedies = []check.Remedy{{Summary: "Check whether the machine is up. If it is, read the kubelet's log.", Steps: nodefix.ReadKubeletLog(n.Node)}}
-	if n.Object.Spec.Unschedulable && n.PodsErr == nil && len(n.ownPods()) == 0 {
+	if n.Object.Spec.Unschedulable && n.PodsErr == nil && len(n.drainablePods()) == 0 {
 		f.Figures = []report.Figure{report.FigureNote.Row("the node is cordoned and has only DaemonSet pods")}
 		f.Remedies[0].Summary = "The node was drained, so it was probably shut down on purpose. If not, check the machine and the kubelet's log."
 	}
@@ -274,8 +274,8 @@ func (n *Node) unreachable(cond corev1.NodeCondition, log kubeletLog, since stri
 		return f
 	}
 	for _, e := range []logEntry{log.runtime, log.network} {
-		if e.known() {
-			n.explain(&f, e.words)
+		if e.found() {
+			n.explainNotReady(&f, e.message)
 			f.Cap(report.Likely)
 			f.Because = append(f.Because, e.evidence("the last that the kubelet said of its node"))
 			return f
@@ -313,7 +313,7 @@ func (n *Node) addOutageContext(f *check.Finding, cond corev1.NodeCondition) {
 		}
 	}
 	if len(others) > 0 {
-		f.Headline = fmt.Sprintf("it has not answered since %s, nor %s", check.UTC(at), check.Truncate(otherNodes(others), 20))
+		f.Headline = fmt.Sprintf("it has not answered since %s, nor %s", check.UTC(at), check.Truncate(otherNodesText(others), 20))
 		f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("%d of %s stopped reporting at the same time", len(others)+1, check.Plural(len(nodes), "node"))))
 		f.Remedies[0].Summary = "Look for what these nodes share, not for each: the network or load balancer between them and the API server, a zone, a certificate. Their kubelets' logs name it."
 	}
@@ -324,7 +324,7 @@ func (n *Node) addOutageContext(f *check.Finding, cond corev1.NodeCondition) {
 	}, "SystemOOM", "OOMKilling", "EvictionThresholdMet", "FreeDiskSpaceFailed", "ImageGCFailed", "ContainerGCFailed", "TaskHung", "KernelOops", "Ext4Error", "IOError", "ReadonlyFilesystem")
 	if len(events) == 0 {
 		if len(others) == 0 {
-			n.suspectOf(f, at)
+			n.addSuspect(f, at)
 		}
 		return
 	}
@@ -343,24 +343,24 @@ func (n *Node) addOutageContext(f *check.Finding, cond corev1.NodeCondition) {
 	}
 }
 
-// otherNodes names one node, or says how many there are.
-func otherNodes(names []string) string {
+// otherNodesText names one node, or says how many there are.
+func otherNodesText(names []string) string {
 	if len(names) == 1 {
 		return "has " + names[0]
 	}
 	return fmt.Sprintf("have %d other nodes", len(names))
 }
 
-// cannotPostStatus reports a kubelet that is running, according to its log, but cannot post its status.
-func (n *Node) cannotPostStatus(e logEntry, since string) check.Finding {
-	cause, known := diagnosis.Recognize(n.Node, e.words, apiErrors)
+// cannotPostStatusFinding reports a kubelet that is running, according to its log, but cannot post its status.
+func (n *Node) cannotPostStatusFinding(e logEntry, since string) check.Finding {
+	cause, known := diagnosis.Recognize(n.Node, e.message, apiErrors)
 	if !known {
 		cause = diagnosis.Cause{Reason: "NodeStatusUpdateFailed", ShortFix: "check the kubelet's log", Headline: "the kubelet runs, but cannot update the node's status",
 			Remedy: check.Remedy{Summary: "Fix the error in the message, then restart the kubelet.", Steps: nodefix.RestartKubelet(n.Node)}}
 	}
-	f := check.NewFinding(report.NodeNotReady, report.Likely, n.Subject(), fmt.Sprintf("The node's kubelet runs, and the API server does not accept its status%s: %s.", since, strings.TrimSuffix(check.Clip(e.words), ".")), e.evidence("the kubelet's last message about the API server"))
+	f := check.NewFinding(report.NodeNotReady, report.Likely, n.Subject(), fmt.Sprintf("The node's kubelet runs, and the API server does not accept its status%s: %s.", since, strings.TrimSuffix(check.Clip(e.message), ".")), e.evidence("the kubelet's last message about the API server"))
 	f.Because = append(f.Because, n.ReadyEvidence()...)
 	cause.Describe(&f)
-	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(e.words))}
+	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(e.message))}
 	return f
 }

@@ -18,7 +18,7 @@ type Node struct {
 
 var nodeOf = facts.MemoizePerNode(newNode)
 
-// newNode reads nothing before it is asked.
+// newNode reads the kubelet's log only when it is first needed.
 func newNode(n *facts.Node) *Node {
 	out := &Node{Node: n}
 	out.log = sync.OnceValue(out.readLog)

@@ -9,10 +9,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// SilentAfterOOM joins two findings about a node: a kubelet that does not respond for no known reason, and memory that ran out there.
-var SilentAfterOOM = check.Combiner[*facts.Node]{Combine: silentAfterOOM}
+// UnreachableAfterOOM joins two findings about a node: a kubelet that does not respond for no known reason, and memory that ran out there.
+var UnreachableAfterOOM = check.Combiner[*facts.Node]{Combine: unreachableAfterOOM}
 
-func silentAfterOOM(_ *facts.Node, findings []check.Finding) []check.Finding {
+func unreachableAfterOOM(_ *facts.Node, findings []check.Finding) []check.Finding {
 	oom := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Code == report.NodeOOM && !f.Past })
 	silent := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Code == report.NodeNotReady && len(f.Figures) == 0 })
 	if oom < 0 || silent < 0 {

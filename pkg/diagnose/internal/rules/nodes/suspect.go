@@ -16,12 +16,13 @@ import (
 
 // suspect is a pod without a memory limit that started shortly before the node became unreachable.
 type suspect struct {
-	pod              *corev1.Pod
-	container        string
-	addOutageContext time.Duration
+	pod           *corev1.Pod
+	container     string
+	startedBefore time.Duration
 }
 
-// suspects returns none if many such pods started together, as after a node start, because no pod then stands out.
+// suspects returns the suspect pods. It returns none if many of them started together, as after a node start, because no pod then stands
+// out.
 func (n *Node) suspects(silent time.Time) []suspect {
 	const (
 		shortly = 10 * time.Minute
@@ -55,12 +56,12 @@ func (n *Node) suspects(silent time.Time) []suspect {
 	if len(out) > many {
 		return nil
 	}
-	slices.SortStableFunc(out, func(left, right suspect) int { return cmp.Compare(left.addOutageContext, right.addOutageContext) })
+	slices.SortStableFunc(out, func(left, right suspect) int { return cmp.Compare(left.startedBefore, right.startedBefore) })
 	return out
 }
 
-// suspectOf names a pod that may have made the node unreachable, as a suspicion only.
-func (n *Node) suspectOf(f *check.Finding, silent time.Time) {
+// addSuspect names a pod that may have made the node unreachable, as a suspicion only.
+func (n *Node) addSuspect(f *check.Finding, silent time.Time) {
 	all := n.suspects(silent)
 	if len(all) == 0 {
 		return
@@ -72,7 +73,7 @@ func (n *Node) suspectOf(f *check.Finding, silent time.Time) {
 		more = fmt.Sprintf(", and %d more like it", len(all)-1)
 	}
 	f.Figures = append(f.Figures, report.FigureCause.Row("not determined from the available data"),
-		report.Figure{Name: "suspect", Text: fmt.Sprintf("pod %s has no memory limit, and started %s earlier%s", name, check.Duration(s.addOutageContext), more)})
+		report.Figure{Name: "suspect", Text: fmt.Sprintf("pod %s has no memory limit, and started %s earlier%s", name, check.Duration(s.startedBefore), more)})
 	f.Because = append(f.Because, report.Evidence{Source: "api:pods/" + name, Field: fmt.Sprintf("spec.containers[%s].resources.limits.memory", s.container), Value: "(absent)",
 		Means: "it may have filled the node's memory, so that the kubelet came to a halt; nothing proves it"})
 	f.Remedies[0].Summary = "Check whether the machine answers. If it hangs, restart it in its console, and give that pod a memory limit first: it may do the same to the next node. If it responds, read the kubelet's log."

@@ -31,8 +31,8 @@ func NewPod(pod *facts.Pod, h *prometheus.History) *Pod {
 	return &Pod{Pod: pod, History: h, name: types.NamespacedName{Namespace: pod.Object.Namespace, Name: pod.Object.Name}}
 }
 
-// NewGonePod joins a deleted pod with its history, and finds its successor among the existing pods.
-func NewGonePod(podFacts *facts.Pod, h *prometheus.History, existing []corev1.Pod) *Pod {
+// NewDeletedPod joins a deleted pod with its history, and finds its successor among the existing pods.
+func NewDeletedPod(podFacts *facts.Pod, h *prometheus.History, existing []corev1.Pod) *Pod {
 	p := NewPod(podFacts, h)
 	if i := slices.IndexFunc(existing, func(pod corev1.Pod) bool {
 		return pod.Namespace == p.name.Namespace && sameController(&pod, p.name.Name)
@@ -42,13 +42,14 @@ func NewGonePod(podFacts *facts.Pod, h *prometheus.History, existing []corev1.Po
 	return p
 }
 
-// Gone is the row that shows when a deleted pod was last seen.
-func (p *Pod) Gone() report.Figure {
-	return report.Figure{Name: "pod", Text: "deleted; last seen at " + p.clock(p.History.Last(p.name))}
+// LastSeenFigure is the row that shows when a deleted pod was last seen.
+func (p *Pod) LastSeenFigure() report.Figure {
+	return report.Figure{Name: "pod", Text: "deleted; last seen at " + p.formatTime(p.History.Last(p.name))}
 }
 
-// raised returns the remedy that no change is needed, if the successor's limit is above the one that this pod reached.
-func (p *Pod) raised(container string, r corev1.ResourceName, limitReached float64) (check.Remedy, bool) {
+// successorHasHigherLimit returns a fix that says that no change is needed, if the successor's limit is above the one that this pod
+// reached.
+func (p *Pod) successorHasHigherLimit(container string, r corev1.ResourceName, limitReached float64) (check.Remedy, bool) {
 	if p.successor == nil {
 		return check.Remedy{}, false
 	}
@@ -67,38 +68,38 @@ func (p *Pod) raised(container string, r corev1.ResourceName, limitReached float
 	return check.Remedy{}, false
 }
 
-// source is the evidence source for a metric.
-func source(metric string) string { return "prometheus:" + metric }
+// metricSource is the evidence source for a metric.
+func metricSource(metric string) string { return "prometheus:" + metric }
 
-// since describes the queried time range.
-func (p *Pod) since() string {
-	if p.Over() {
-		return p.between(p.History.From, p.History.Until)
+// timeRangeText describes the queried time range.
+func (p *Pod) timeRangeText() string {
+	if p.IsRangeOver() {
+		return p.betweenText(p.History.From, p.History.Until)
 	}
-	return "since " + p.clock(p.History.From)
+	return "since " + p.formatTime(p.History.From)
 }
 
-func (p *Pod) between(from, until time.Time) string {
-	return fmt.Sprintf("between %s and %s", strings.TrimSuffix(p.clock(from), " UTC"), p.clock(until))
+func (p *Pod) betweenText(from, until time.Time) string {
+	return fmt.Sprintf("between %s and %s", strings.TrimSuffix(p.formatTime(from), " UTC"), p.formatTime(until))
 }
 
-// clock is a time of day, with its date where it is not of the last 24 hours.
-func (p *Pod) clock(t time.Time) string { return p.Clocks([]time.Time{t}) }
+// formatTime formats a time of day, with its date if it is not within the last 24 hours.
+func (p *Pod) formatTime(t time.Time) string { return p.Clocks([]time.Time{t}) }
 
-// Over reports whether the queried time range ended so long ago that the current state says nothing about it.
-func (p *Pod) Over() bool { return p.At.Sub(p.History.Until) > p.History.Silence() }
+// IsRangeOver reports whether the queried time range ended so long ago that the current state says nothing about it.
+func (p *Pod) IsRangeOver() bool { return p.At.Sub(p.History.Until) > p.History.Silence() }
 
-// Quiet returns the finding that the history has no problem, with the metrics and the share of the time that it covers.
-func (p *Pod) Quiet() []check.Finding {
+// NoProblemFindings returns the finding that the history has no problem, with the metrics and the share of the time that it covers.
+func (p *Pod) NoProblemFindings() []check.Finding {
 	if !p.History.Complete(p.name) {
-		f := check.NewFinding(report.EvidenceMissing, report.Proven, p.Subject(""), "The history is incomplete: kills and restarts "+p.since()+" cannot be ruled out.")
+		f := check.NewFinding(report.EvidenceMissing, report.Proven, p.Subject(""), "The history is incomplete: kills and restarts "+p.timeRangeText()+" cannot be ruled out.")
 		f.Headline = "the history is incomplete"
 		f.Reason = "PartialHistory"
 		f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Run this again when the history store answers in full. -o wide has its warning and the time that the data cover."}}
 		return []check.Finding{f}
 	}
 	known := 0
-	for _, seen := range p.History.Seen(p.name, cells) {
+	for _, seen := range p.History.Seen(p.name, timelineCells) {
 		if seen {
 			known++
 		}
@@ -107,21 +108,21 @@ func (p *Pod) Quiet() []check.Finding {
 	var because []report.Evidence
 	if p.History.Tells(prometheus.Restarts, p.name) || p.History.Tells(prometheus.CPUSeconds, p.name) {
 		absent = append(absent, "no OOM kill", "no restart")
-		because = append(because, report.Evidence{Source: source(prometheus.Restarts), Field: "restarts", Value: "none"})
+		because = append(because, report.Evidence{Source: metricSource(prometheus.Restarts), Field: "restarts", Value: "none"})
 	}
 	if p.History.Tells(prometheus.Periods, p.name) {
 		absent = append(absent, "almost no throttling")
-		because = append(because, report.Evidence{Source: source(prometheus.ThrottledPeriods), Field: "throttled", Value: "less than 10 minutes"})
+		because = append(because, report.Evidence{Source: metricSource(prometheus.ThrottledPeriods), Field: "throttled", Value: "less than 10 minutes"})
 	}
 	if known == 0 || len(absent) == 0 {
 		return nil
 	}
 	text := check.Join(absent)
-	f := check.NewFinding(report.NothingHappened, report.Likely, p.Subject(""), fmt.Sprintf("%s of the pod %s recorded %s.", check.Capitalize(text), check.Verb(len(absent), "is", "are"), p.since()), because...)
-	f.Headline = text + " " + p.since()
-	if known < cells*9/10 {
+	f := check.NewFinding(report.NothingHappened, report.Likely, p.Subject(""), fmt.Sprintf("%s of the pod %s recorded %s.", check.Capitalize(text), check.Verb(len(absent), "is", "are"), p.timeRangeText()), because...)
+	f.Headline = text + " " + p.timeRangeText()
+	if known < timelineCells*9/10 {
 		f.Cap(report.Possible)
-		f.Summary = strings.TrimSuffix(f.Summary, ".") + fmt.Sprintf(", but the history covers only %d%% of that time.", 100*known/cells)
+		f.Summary = strings.TrimSuffix(f.Summary, ".") + fmt.Sprintf(", but the history covers only %d%% of that time.", 100*known/timelineCells)
 	}
 	return []check.Finding{f}
 }

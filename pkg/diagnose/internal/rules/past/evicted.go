@@ -29,10 +29,10 @@ func evicted(pod *Pod) []check.Finding {
 		node = " by node " + name
 	}
 	f := check.NewFinding(report.EvictedNodePressure, report.Possible, pod.Subject(""),
-		fmt.Sprintf("The pod was evicted%s %s and has since been %s. The history does not record which node resource or pod limit caused that.", node, pod.when(e), since))
-	f.Headline = fmt.Sprintf("evicted%s %s, and since %s", node, pod.when(e), since)
-	f.Because = []report.Evidence{{Source: source(prometheus.PodReason), Value: "Evicted", At: metav1.NewTime(e.At)}}
-	f.Figures, f.Course = pod.strip("evicted", "", func(cell int) rune { return map[bool]rune{true: killed}[pod.cellOf(e.At) == cell] })
+		fmt.Sprintf("The pod was evicted%s %s and has since been %s. The history does not record which node resource or pod limit caused that.", node, pod.terminationTimeText(e), since))
+	f.Headline = fmt.Sprintf("evicted%s %s, and since %s", node, pod.terminationTimeText(e), since)
+	f.Because = []report.Evidence{{Source: metricSource(prometheus.PodReason), Value: "Evicted", At: metav1.NewTime(e.At)}}
+	f.Figures, f.Course = pod.timeline("evicted", "", func(cell int) rune { return map[bool]rune{true: markKilled}[pod.cellOf(e.At) == cell] })
 	f.Remedies = []check.Remedy{{Summary: "Check whether the node is under pressure now.", Steps: change.ExplainNode(name)}}
 	if name == "" {
 		f.Remedies[0] = check.Remedy{Summary: "Set requests close to the usage. The kubelet first evicts pods that exceed their requests."}

@@ -25,14 +25,14 @@ const (
 	exitSIGKILL = 137
 )
 
-// end is a container termination, with the memory usage before it.
-type end struct {
+// termination is a container termination, with the memory usage before it.
+type termination struct {
 	prometheus.End
 	// limit is the memory limit that was reached, and size its value in bytes.
-	limit limit
+	limit limitKind
 	size  float64
 	// peak is the highest recorded usage before it, and anon the highest anonymous memory.
-	peak highest
+	peak peakSample
 	anon prometheus.Point
 	// oom: it was an OOM kill. reported: the runtime or the kernel said so; otherwise it is inferred.
 	oom, reported bool
@@ -43,28 +43,28 @@ type end struct {
 // startErrors are the reasons of runtimes for a container whose program never ran.
 var startErrors = []string{"StartError", "ContainerCannotRun"}
 
-// highest is a value with the metric that has it.
-type highest struct {
+// peakSample is the highest value of a metric, with that metric's name.
+type peakSample struct {
 	prometheus.Point
 	metric string
 }
 
-type limit int
+type limitKind int
 
 const (
-	noLimitReached limit = iota
+	noLimitReached limitKind = iota
 	ownLimit
 	podLimit
 )
 
-// ends returns a container's terminations and marks the OOM kills. Runtimes miss some, which SIGKILL at the memory limit then reveals.
-func (p *Pod) ends(container string) []end {
-	var out []end
+// terminations returns a container's terminations and marks the OOM kills. Runtimes miss some, which SIGKILL at the memory limit then reveals.
+func (p *Pod) terminations(container string) []termination {
+	var out []termination
 	runStart := p.History.From
 	ends := p.History.Ends(p.name, container)
 	recordsOOM := p.History.NamesOOM(p.name, container) || slices.ContainsFunc(ends, prometheus.End.Killed)
 	for _, e := range ends {
-		end := end{End: e, reported: e.Killed()}
+		end := termination{End: e, reported: e.Killed()}
 		end.limit, end.size, end.peak = p.limitReached(container, runStart, e.At)
 		end.anon, _ = p.History.Highest(prometheus.Anon, p.name, container, runStart, e.At)
 		end.startOOM = end.limit != noLimitReached && slices.Contains(startErrors, e.Reason)
@@ -76,7 +76,7 @@ func (p *Pod) ends(container string) []end {
 }
 
 // inferOOM reports whether an exit at the memory limit was an OOM kill. recordsOOM: the history would have named one.
-func (p *Pod) inferOOM(container string, end end, runStart time.Time, recordsOOM bool) bool {
+func (p *Pod) inferOOM(container string, end termination, runStart time.Time, recordsOOM bool) bool {
 	if end.limit == noLimitReached {
 		return false
 	}
@@ -92,7 +92,7 @@ func (p *Pod) inferOOM(container string, end end, runStart time.Time, recordsOOM
 }
 
 // filledByCache reports whether page cache, which causes no OOM kill, may have filled the limit. Without the metric, it may have.
-func (p *Pod) filledByCache(container string, end end, runStart time.Time) bool {
+func (p *Pod) filledByCache(container string, end termination, runStart time.Time) bool {
 	cgroup := container
 	if end.limit == podLimit {
 		cgroup = ""
@@ -106,8 +106,8 @@ func (p *Pod) filledByCache(container string, end end, runStart time.Time) bool 
 
 // limitReached returns the memory limit that a container reached in a time range. The container's own metrics come first, because the
 // peak of the pod's cgroup outlives its containers.
-func (p *Pod) limitReached(container string, from, until time.Time) (limit, float64, highest) {
-	var peak highest
+func (p *Pod) limitReached(container string, from, until time.Time) (limitKind, float64, peakSample) {
+	var peak peakSample
 	own, bounded := p.History.Limit(string(corev1.ResourceMemory), p.name, container, until)
 	if !bounded {
 		own, bounded = p.specLimit(container, corev1.ResourceMemory)
@@ -115,7 +115,7 @@ func (p *Pod) limitReached(container string, from, until time.Time) (limit, floa
 	for _, metric := range []string{prometheus.Peak, prometheus.WorkingSet, prometheus.Anon} {
 		point, ok := p.History.Highest(metric, p.name, container, from, until)
 		if ok && point.Value > peak.Value {
-			peak = highest{point, metric}
+			peak = peakSample{point, metric}
 		}
 		if ok && bounded && point.Value >= atLimitShare*own {
 			return ownLimit, own, peak
@@ -127,10 +127,10 @@ func (p *Pod) limitReached(container string, from, until time.Time) (limit, floa
 	}
 	if shared := p.Object.Spec.Resources; shared != nil && !shared.Limits.Memory().IsZero() {
 		if size := shared.Limits.Memory().AsApproximateFloat64(); whole.Value >= atLimitShare*size {
-			return podLimit, size, highest{whole, prometheus.Peak}
+			return podLimit, size, peakSample{whole, prometheus.Peak}
 		}
 	} else if bounded && whole.Value >= atLimitShare*own && p.onlyContainer(container, from, until) {
-		return ownLimit, own, highest{whole, prometheus.Peak}
+		return ownLimit, own, peakSample{whole, prometheus.Peak}
 	}
 	return noLimitReached, own, peak
 }
@@ -159,12 +159,12 @@ func (p *Pod) specLimit(container string, r corev1.ResourceName) (float64, bool)
 func oomKills(pod *Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range pod.History.Containers(pod.name) {
-		kills := []end(nil)
+		kills := []termination(nil)
 		count := 0
-		for _, e := range pod.ends(container) {
-			if e.oom {
-				kills = append(kills, e)
-				count += e.Count
+		for _, t := range pod.terminations(container) {
+			if t.oom {
+				kills = append(kills, t)
+				count += t.Count
 			}
 		}
 		if len(kills) > 0 {
@@ -174,7 +174,7 @@ func oomKills(pod *Pod) []check.Finding {
 	return out
 }
 
-func (p *Pod) killFinding(container string, kills []end, count int) check.Finding {
+func (p *Pod) killFinding(container string, kills []termination, count int) check.Finding {
 	last := kills[len(kills)-1]
 	for _, end := range kills { // a kill with a known limit stands in for the others
 		if last.limit == noLimitReached && end.limit != noLimitReached {
@@ -183,9 +183,9 @@ func (p *Pod) killFinding(container string, kills []end, count int) check.Findin
 			last.peak = end.peak
 		}
 	}
-	often := "killed " + p.when(last.End)
+	often := "killed " + p.terminationTimeText(last.End)
 	if count > 1 {
-		often = fmt.Sprintf("%d kills %s", count, p.since())
+		often = fmt.Sprintf("%d kills %s", count, p.timeRangeText())
 	}
 	code := report.OOMCauseUnproven
 	where := " (which limit was hit is unknown)"
@@ -198,10 +198,10 @@ func (p *Pod) killFinding(container string, kills []end, count int) check.Findin
 		where = " at the pod's limit of " + check.Bytes(uint64(last.size))
 	}
 	if last.startOOM {
-		return p.startOOM(container, last, count)
+		return p.startOOMFinding(container, last, count)
 	}
 	f := check.NewFinding(code, report.Likely, p.Subject(container), fmt.Sprintf("Container %s was OOM-killed %s %s%s, the last time %s.",
-		container, check.Times(uint64(count)), p.since(), where, p.when(last.End)))
+		container, check.Times(uint64(count)), p.timeRangeText(), where, p.terminationTimeText(last.End)))
 	if filled := last.anon.Value >= atLimitShare*last.size && last.ExitCode == exitSIGKILL; !last.reported && !filled {
 		f.Cap(report.Possible)
 	}
@@ -209,12 +209,12 @@ func (p *Pod) killFinding(container string, kills []end, count int) check.Findin
 	f.Because = p.killEvidence(container, last)
 	text := ""
 	if count > 1 {
-		text = "last " + p.clock(last.At)
+		text = "last " + p.formatTime(last.At)
 	}
-	f.Figures, f.Course = p.strip("killed", strings.TrimSuffix("x = kill; "+text, "; "), func(cell int) rune {
+	f.Figures, f.Course = p.timeline("killed", strings.TrimSuffix("x = kill; "+text, "; "), func(cell int) rune {
 		for _, end := range kills {
 			if p.cellOf(end.At) == cell {
-				return killed
+				return markKilled
 			}
 		}
 		return 0
@@ -224,16 +224,16 @@ func (p *Pod) killFinding(container string, kills []end, count int) check.Findin
 		f.Figures = append(f.Figures, report.Figure{Name: "memory", Share: &share, Text: check.Bytes(uint64(last.anon.Value)) + " before the kill (anonymous RSS)"})
 	}
 	f.Harm = float64(count)
-	p.moreMemory(&f, container, last, count)
+	p.addMemoryFix(&f, container, last, count)
 	return f
 }
 
-// startOOM reports a container that could not start, because memory-backed volumes keep their data when a container exits.
-func (p *Pod) startOOM(container string, last end, count int) check.Finding {
+// startOOMFinding reports a container that could not start, because memory-backed volumes keep their data when a container exits.
+func (p *Pod) startOOMFinding(container string, last termination, count int) check.Finding {
 	size := check.Bytes(uint64(last.size))
 	f := check.NewFinding(report.ContainerStartOOM, report.Likely, p.Subject(container), fmt.Sprintf(
-		"Container %s could not be started %s %s: memory that outlives the pod's containers filled the limit of %s, the last time %s.", container, check.Times(uint64(count)), p.since(), size, p.when(last.End)))
-	f.Headline = fmt.Sprintf("%s %s: the memory limit of %s was full", check.Plural(count, "failed start"), p.since(), size)
+		"Container %s could not be started %s %s: memory that outlives the pod's containers filled the limit of %s, the last time %s.", container, check.Times(uint64(count)), p.timeRangeText(), size, p.terminationTimeText(last.End)))
+	f.Headline = fmt.Sprintf("%s %s: the memory limit of %s was full", check.Plural(count, "failed start"), p.timeRangeText(), size)
 	f.Because = p.killEvidence(container, last)
 	f.Harm = float64(count)
 	f.Remedies = []check.Remedy{{
@@ -243,19 +243,19 @@ func (p *Pod) startOOM(container string, last end, count int) check.Finding {
 	return f
 }
 
-// when describes the time of a termination: exact, or between two scrapes.
-func (p *Pod) when(e prometheus.End) string {
+// terminationTimeText describes the time of a termination: exact, or between two scrapes.
+func (p *Pod) terminationTimeText(e prometheus.End) string {
 	if e.After.Equal(e.At) {
-		return "at " + p.clock(e.At)
+		return "at " + p.formatTime(e.At)
 	}
-	return p.between(e.After, e.At)
+	return p.betweenText(e.After, e.At)
 }
 
-func (p *Pod) killEvidence(container string, last end) []report.Evidence {
+func (p *Pod) killEvidence(container string, last termination) []report.Evidence {
 	at := metav1.NewTime(last.At)
 	var out []report.Evidence
 	add := func(metric, field, value, means string) {
-		out = append(out, report.Evidence{Source: source(metric), Field: field, Value: value, Means: means, At: at})
+		out = append(out, report.Evidence{Source: metricSource(metric), Field: field, Value: value, Means: means, At: at})
 	}
 	if last.Restarted {
 		add(prometheus.Restarts, "restarts", fmt.Sprintf("+%d", last.Count), "container "+container+" was restarted")
@@ -274,7 +274,7 @@ func (p *Pod) killEvidence(container string, last end) []report.Evidence {
 		if last.limit != noLimitReached {
 			means = fmt.Sprintf("its memory was at the limit of %s", check.BytesWithExact(uint64(last.size)))
 		}
-		out = append(out, report.Evidence{Source: source(last.peak.metric), Field: "memory", Value: check.BytesWithExact(uint64(last.peak.Value)), Means: means, At: metav1.NewTime(last.peak.At())})
+		out = append(out, report.Evidence{Source: metricSource(last.peak.metric), Field: "memory", Value: check.BytesWithExact(uint64(last.peak.Value)), Means: means, At: metav1.NewTime(last.peak.At())})
 	}
 	return out
 }

@@ -26,7 +26,7 @@ var (
 func Merge(pod *facts.Pod, now []check.Finding, h *prometheus.History) []check.Finding {
 	p := NewPod(pod, h)
 	before := check.Apply(PodRules, p)
-	if p.Over() {
+	if p.IsRangeOver() {
 		now = nil
 	}
 	for _, f := range before {
@@ -37,16 +37,16 @@ func Merge(pod *facts.Pod, now []check.Finding, h *prometheus.History) []check.F
 		case supersedes(f, now[i]):
 			// The history has every occurrence, and the present at most the last.
 			f.Because = append(f.Because, now[i].Because...)
-			f.Figures = withStrip(f.Figures, slices.Concat(f.Figures, missingFigures(now[i], f)))
-			f.Remedies = mergedRemedies(now[i], f)
+			f.Figures = withTimelines(f.Figures, slices.Concat(f.Figures, missingFigures(now[i], f)))
+			f.Remedies = mergedFixes(now[i], f)
 			now[i] = f
 		default:
 			now[i].Because = append(now[i].Because, f.Because...)
-			now[i].Figures = withStrip(f.Figures, now[i].Figures)
+			now[i].Figures = withTimelines(f.Figures, now[i].Figures)
 		}
 	}
 	if len(before) == 0 && !h.Unasked {
-		now = append(now, p.Quiet()...)
+		now = append(now, p.NoProblemFindings()...)
 	}
 	return now
 }
@@ -74,9 +74,9 @@ func sameCause(now, before check.Finding) bool {
 	return false
 }
 
-// mergedRemedies replace the first remedy of a current finding by those of the history, which knows the peaks of memory.
-// The demand for CPU and the settings of a program are only known now, so such a remedy stays first.
-func mergedRemedies(now, history check.Finding) []check.Remedy {
+// mergedFixes replaces the first fix of a current finding by those of the history, which has the memory peaks. CPU demand and a program's
+// settings are known only for the present, so a fix that changes those stays first.
+func mergedFixes(now, history check.Finding) []check.Remedy {
 	if len(now.Remedies) == 0 {
 		return history.Remedies
 	}
@@ -100,8 +100,8 @@ func missingFigures(now, replacement check.Finding) []report.Figure {
 	})
 }
 
-// withStrip puts the timelines of the history before other figures, as many as an answer has room for.
-func withStrip(history, others []report.Figure) []report.Figure {
+// withTimelines puts the timelines of the history before other figures, as many as an answer has room for.
+func withTimelines(history, others []report.Figure) []report.Figure {
 	strips := slices.DeleteFunc(slices.Clone(history), func(f report.Figure) bool { return f.Marks == "" })
 	others = slices.DeleteFunc(slices.Clone(others), func(f report.Figure) bool {
 		return slices.Contains(strips, f) || (len(strips) > 0 && f.Kind == report.FigureKilled) // a timeline shows when
@@ -109,24 +109,24 @@ func withStrip(history, others []report.Figure) []report.Figure {
 	return append(strips, report.Figures(others).Top(report.MaxFigures-len(strips))...)
 }
 
-// FindingsOfGone returns the findings of a deleted pod from its history, for one container or with "" for all.
-func (p *Pod) FindingsOfGone(container string) []check.Finding {
+// FindingsOfDeleted returns the findings of a deleted pod from its history, for one container or with "" for all.
+func (p *Pod) FindingsOfDeleted(container string) []check.Finding {
 	findings := check.FilterByContainer(check.Apply(PodRules, p), container)
 	if len(findings) == 0 {
-		findings = p.Quiet()
+		findings = p.NoProblemFindings()
 	}
 	if len(p.Object.OwnerReferences) == 0 {
-		withoutPodCommands(findings)
+		removePodCommands(findings)
 	}
 	check.Order(findings)
 	if len(findings) > 0 && findings[0].Code != report.EvictedNodePressure { // which says so itself
-		findings[0].Figures = append(findings[0].Figures, p.Gone())
+		findings[0].Figures = append(findings[0].Figures, p.LastSeenFigure())
 	}
 	return findings
 }
 
-// withoutPodCommands leaves only the words of the fixes that would read or edit a pod that is gone.
-func withoutPodCommands(findings []check.Finding) {
+// removePodCommands reduces the fixes that would read or edit a deleted pod to their text.
+func removePodCommands(findings []check.Finding) {
 	for _, f := range findings {
 		for i, r := range f.Remedies {
 			if r.Intent != nil {

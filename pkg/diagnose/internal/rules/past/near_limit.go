@@ -19,20 +19,20 @@ func nearMemoryLimit(pod *Pod) []check.Finding {
 	for _, container := range pod.Containers() {
 		_, measuredNow := inuse.MemoryOf(pod.Pod, container)
 		oomKilled := container.End() != nil && container.End().Reason == facts.ReasonOOMKilled
-		if !pod.Over() && (measuredNow || oomKilled) {
+		if !pod.IsRangeOver() && (measuredNow || oomKilled) {
 			continue
 		}
 		peak, last := inuse.MemoryFromHistory(pod.Pod, container, pod.History)
 		f, near := diagnosis.NearLimitFinding(peak, pod.Subject(container.Name), "container "+container.Name)
-		if !near || slices.ContainsFunc(pod.ends(container.Name), func(e end) bool { return e.oom }) {
+		if !near || slices.ContainsFunc(pod.terminations(container.Name), func(t termination) bool { return t.oom }) {
 			continue
 		}
-		f.Headline += " " + pod.since()
+		f.Headline += " " + pod.timeRangeText()
 		if last.NearLimit() != facts.Yes {
 			f.Severity = report.Info
 			f.Past = true
 		}
-		if r, ok := pod.raise(container.Name, false, float64(peak.Limit), memsize.HeadroomNeed(peak.Limit)); ok {
+		if r, ok := pod.raiseLimitFix(container.Name, false, float64(peak.Limit), memsize.HeadroomNeed(peak.Limit)); ok {
 			f.Remedies = []check.Remedy{r}
 		}
 		out = append(out, f)

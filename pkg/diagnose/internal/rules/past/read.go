@@ -39,9 +39,9 @@ func Read(s *snapshot.Snapshot, gaps *gap.Log, since time.Duration, until time.T
 	return h
 }
 
-// GonePods reconstructs deleted pods from the history: their containers and limits, and the owner of an existing pod of the same
+// DeletedPods reconstructs deleted pods from the history: their containers and limits, and the owner of an existing pod of the same
 // controller.
-func GonePods(h *prometheus.History, existing []corev1.Pod) []corev1.Pod {
+func DeletedPods(h *prometheus.History, existing []corev1.Pod) []corev1.Pod {
 	known := map[types.NamespacedName]bool{}
 	for i := range existing {
 		known[types.NamespacedName{Namespace: existing[i].Namespace, Name: existing[i].Name}] = true
@@ -86,8 +86,8 @@ func GonePods(h *prometheus.History, existing []corev1.Pod) []corev1.Pod {
 	return out
 }
 
-// Adopt gives a deleted pod the controller that its record names, so that a fix edits the workload.
-func Adopt(pod *corev1.Pod, r removals.Record) {
+// SetControllerFromRecord gives a deleted pod the controller that its record names, so that a fix edits the workload.
+func SetControllerFromRecord(pod *corev1.Pod, r removals.Record) {
 	kind, known := workload.KindOf(r.Controller.Kind)
 	if !known {
 		return

@@ -17,12 +17,12 @@ func init() { podRule(nonOOMRestarts, report.ContainerRestarted) }
 func nonOOMRestarts(pod *Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range pod.History.Containers(pod.name) {
-		var others []end
+		var others []termination
 		count := 0
-		for _, e := range pod.ends(container) {
-			if !e.oom {
-				others = append(others, e)
-				count += e.Count
+		for _, t := range pod.terminations(container) {
+			if !t.oom {
+				others = append(others, t)
+				count += t.Count
 			}
 		}
 		if len(others) == 0 {
@@ -39,16 +39,16 @@ func nonOOMRestarts(pod *Pod) []check.Finding {
 			how = "for an unknown reason"
 		}
 		f := check.NewFinding(report.ContainerRestarted, report.Likely, pod.Subject(container),
-			fmt.Sprintf("Container %s terminated %s %s, the last time %s, %s.", container, check.Times(uint64(count)), pod.since(), pod.when(last.End), how))
-		f.Headline = fmt.Sprintf("terminated %s %s, last %s", check.Times(uint64(count)), pod.since(), how)
-		f.Because = []report.Evidence{{Source: source(prometheus.Restarts), Field: "restarts", Value: fmt.Sprintf("+%d", count), Means: "restarts", At: metav1.NewTime(last.At)}}
+			fmt.Sprintf("Container %s terminated %s %s, the last time %s, %s.", container, check.Times(uint64(count)), pod.timeRangeText(), pod.terminationTimeText(last.End), how))
+		f.Headline = fmt.Sprintf("terminated %s %s, last %s", check.Times(uint64(count)), pod.timeRangeText(), how)
+		f.Because = []report.Evidence{{Source: metricSource(prometheus.Restarts), Field: "restarts", Value: fmt.Sprintf("+%d", count), Means: "restarts", At: metav1.NewTime(last.At)}}
 		if last.Reason != "" {
-			f.Because = append(f.Because, report.Evidence{Source: source(prometheus.LastReason), Field: "reason", Value: check.Clip(last.Reason), At: metav1.NewTime(last.At)})
+			f.Because = append(f.Because, report.Evidence{Source: metricSource(prometheus.LastReason), Field: "reason", Value: check.Clip(last.Reason), At: metav1.NewTime(last.At)})
 		}
-		f.Figures, f.Course = pod.strip("exited", "", func(cell int) rune {
-			for _, e := range others {
-				if pod.cellOf(e.At) == cell {
-					return ended
+		f.Figures, f.Course = pod.timeline("exited", "", func(cell int) rune {
+			for _, t := range others {
+				if pod.cellOf(t.At) == cell {
+					return markExited
 				}
 			}
 			return 0

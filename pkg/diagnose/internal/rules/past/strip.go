@@ -11,45 +11,45 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// cells is the width of a timeline, which fits beside its label in 80 columns.
-const cells = 48
+// timelineCells is the width of a timeline, which fits beside its label in 80 columns.
+const timelineCells = 48
 
 // Marks of a strip. Nothing is drawn where nothing is known.
 const (
-	quiet   = '.'
-	killed  = 'x'
-	ended   = 'o'
-	partly  = '-'
-	mostly  = '#'
-	unknown = ' '
+	markQuiet   = '.'
+	markKilled  = 'x'
+	markExited  = 'o'
+	markPartly  = '-'
+	markMostly  = '#'
+	markUnknown = ' '
 )
 
-// strip returns a timeline with one mark per cell below a time axis, and the same data as spans.
-func (p *Pod) strip(name, text string, mark func(cell int) rune) ([]report.Figure, *report.Course) {
-	seen := p.History.Seen(p.name, cells)
-	marks := make([]rune, cells)
+// timeline returns a timeline with one mark per cell below a time axis, and the same data as spans.
+func (p *Pod) timeline(name, text string, mark func(cell int) rune) ([]report.Figure, *report.Course) {
+	seen := p.History.Seen(p.name, timelineCells)
+	marks := make([]rune, timelineCells)
 	for i := range marks {
-		marks[i] = unknown
+		marks[i] = markUnknown
 		if m := mark(i); m != 0 {
 			marks[i] = m
 		} else if seen[i] {
-			marks[i] = quiet
+			marks[i] = markQuiet
 		}
 	}
 	axis := p.axis()
-	if slices.Contains(marks, unknown) {
+	if slices.Contains(marks, markUnknown) {
 		axis.Text = "blank = no data"
 	}
-	return []report.Figure{axis, {Name: name, Marks: string(marks), Text: cmp.Or(text, legend(marks))}}, p.course(marks)
+	return []report.Figure{axis, {Name: name, Marks: string(marks), Text: cmp.Or(text, legend(marks))}}, p.timelineSpans(marks)
 }
 
-// legend explains the marks that a strip has.
+// legend explains the marks of a timeline.
 func legend(marks []rune) string {
 	var out []string
 	for _, m := range []struct {
 		mark  rune
 		means string
-	}{{killed, "x = yes"}, {ended, "o = yes"}, {mostly, "# = 50%+"}, {partly, "- = <50%"}, {quiet, ". = no"}} {
+	}{{markKilled, "x = yes"}, {markExited, "o = yes"}, {markMostly, "# = 50%+"}, {markPartly, "- = <50%"}, {markQuiet, ". = no"}} {
 		if slices.Contains(marks, m.mark) && len(out) < 2 {
 			out = append(out, m.means)
 		}
@@ -58,15 +58,15 @@ func legend(marks []rune) string {
 }
 
 // spanKinds maps the marks of a timeline to the spans of the report.
-var spanKinds = map[rune]report.SpanKind{killed: report.SpanKilled, ended: report.SpanEnded, partly: report.SpanPartly, mostly: report.SpanMostly, unknown: report.SpanUnknown}
+var spanKinds = map[rune]report.SpanKind{markKilled: report.SpanKilled, markExited: report.SpanEnded, markPartly: report.SpanPartly, markMostly: report.SpanMostly, markUnknown: report.SpanUnknown}
 
-// course has a span for each run of equal marks, as exact as the cells are.
-func (p *Pod) course(marks []rune) *report.Course {
+// timelineSpans has a span for each run of equal marks, as exact as the cells are.
+func (p *Pod) timelineSpans(marks []rune) *report.Course {
 	length := p.History.Until.Sub(p.History.From)
 	edge := func(cell int) metav1.Time {
-		return metav1.NewTime(p.History.From.Add(length * time.Duration(cell) / cells).Truncate(time.Second))
+		return metav1.NewTime(p.History.From.Add(length * time.Duration(cell) / timelineCells).Truncate(time.Second))
 	}
-	out := &report.Course{From: edge(0), To: edge(cells), Spans: []report.Span{}}
+	out := &report.Course{From: edge(0), To: edge(timelineCells), Spans: []report.Span{}}
 	for start := 0; start < len(marks); {
 		end := start + 1
 		for end < len(marks) && marks[end] == marks[start] {
@@ -82,23 +82,23 @@ func (p *Pod) course(marks []rune) *report.Course {
 
 // cellOf returns the index of the cell that contains t.
 func (p *Pod) cellOf(t time.Time) int {
-	width := p.History.Until.Sub(p.History.From) / cells
-	return min(max(int(t.Sub(p.History.From)/max(width, 1)), 0), cells-1)
+	width := p.History.Until.Sub(p.History.From) / timelineCells
+	return min(max(int(t.Sub(p.History.From)/max(width, 1)), 0), timelineCells-1)
 }
 
-// ticks are how far apart the times on an axis may be, in hours.
-var ticks = []int{1, 2, 3, 6, 12, 24, 48, 7 * 24, 28 * 24}
+// tickHours are how far apart the times on an axis may be, in hours.
+var tickHours = []int{1, 2, 3, 6, 12, 24, 48, 7 * 24, 28 * 24}
 
-// axis has the hours of a day, in UTC, or the days of a longer time.
+// axis returns the time axis of a timeline: hours in UTC, or dates for a longer range.
 func (p *Pod) axis() report.Figure {
 	const apart = 6 // cells from one time to the next
 	length := p.History.Until.Sub(p.History.From)
 	tick := time.Duration(0)
 	name := "UTC"
 	form := "15"
-	for _, hours := range ticks {
+	for _, hours := range tickHours {
 		tick = time.Duration(hours) * time.Hour
-		if length/tick*apart <= cells {
+		if length/tick*apart <= timelineCells {
 			break
 		}
 	}
@@ -113,7 +113,7 @@ func (p *Pod) axis() report.Figure {
 	case length > 24*time.Hour && tick < 24*time.Hour:
 		form = "15:04" // beside dates
 	}
-	marks := []rune(strings.Repeat(" ", cells))
+	marks := []rune(strings.Repeat(" ", timelineCells))
 	first := p.History.From.Truncate(tick)
 	if length < 2*time.Hour {
 		first = p.History.From
@@ -124,7 +124,7 @@ func (p *Pod) axis() report.Figure {
 		if form == "15:04" && length > 24*time.Hour && t.Equal(t.Truncate(24*time.Hour)) {
 			label = []rune(t.UTC().Format("01-02"))
 		}
-		if !t.Before(p.History.From) && at+len(label) <= cells {
+		if !t.Before(p.History.From) && at+len(label) <= timelineCells {
 			copy(marks[at:], label)
 		}
 	}

@@ -19,8 +19,8 @@ import (
 
 func init() { podRule(throttled, report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled) }
 
-// spans sums up the steps in which throttling or waiting reached a threshold.
-type spans struct {
+// stepSummary sums up the steps in which throttling or waiting reached a threshold.
+type stepSummary struct {
 	lasted time.Duration
 	// worst is the step with the most throttled periods, or seconds of waiting, per second.
 	worst prometheus.Share
@@ -28,9 +28,9 @@ type spans struct {
 	all prometheus.Share
 }
 
-// spansOf sums up the steps whose ratio is at least minRatio. Gaps in the history do not count.
-func (p *Pod) spansOf(shares []prometheus.Share, minRatio float64) spans {
-	var s spans
+// summarizeSteps sums up the steps whose ratio is at least minRatio. Gaps in the history do not count.
+func (p *Pod) summarizeSteps(shares []prometheus.Share, minRatio float64) stepSummary {
+	var s stepSummary
 	counts := func(i int) bool {
 		if i < 0 || i >= len(shares) {
 			return false
@@ -65,8 +65,8 @@ func (p *Pod) spansOf(shares []prometheus.Share, minRatio float64) spans {
 
 func perSecond(s prometheus.Share) float64 { return s.Part / max(s.Until.Sub(s.From).Seconds(), 1) }
 
-// steady drops the steps of container startup, unless the throttling continues after it.
-func steady(shares []prometheus.Share) []prometheus.Share {
+// withoutStartup drops the steps of container startup, unless the throttling continues after it.
+func withoutStartup(shares []prometheus.Share) []prometheus.Share {
 	var out []prometheus.Share
 	continues := false
 	for _, s := range slices.Backward(shares) {
@@ -85,33 +85,34 @@ func steady(shares []prometheus.Share) []prometheus.Share {
 func throttled(pod *Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range pod.History.Containers(pod.name) {
-		if f, ok := pod.throttledBy(container, container); ok {
+		if f, ok := pod.throttlingFinding(container, container); ok {
 			out = append(out, f)
 		}
 	}
 	if len(out) == 0 {
-		if f, ok := pod.throttledBy("", pod.OnlyContainerName()); ok {
+		if f, ok := pod.throttlingFinding("", pod.OnlyContainerName()); ok {
 			out = append(out, f)
 		}
 	}
 	return out
 }
 
-// throttledSpans are the steps in which a cgroup was throttled, and whether that lasted longer than a start explains. A history has
+// throttledSteps are the steps in which a cgroup was throttled, and whether that lasted longer than a start explains. A history has
 // no throttled time, so only frequent throttling counts.
-func (p *Pod) throttledSpans(cgroup string) ([]prometheus.Share, spans, bool) {
-	shares := steady(p.History.Throttled(p.name, cgroup))
-	s := p.spansOf(shares, cputime.FrequentShare)
+func (p *Pod) throttledSteps(cgroup string) ([]prometheus.Share, stepSummary, bool) {
+	shares := withoutStartup(p.History.Throttled(p.name, cgroup))
+	s := p.summarizeSteps(shares, cputime.FrequentShare)
 	return shares, s, s.lasted >= cputime.BeyondStartup
 }
 
-// throttledBy judges a subject by the worst step of one cgroup, a container's or for "" the pod's, and adds the course over time.
-func (p *Pod) throttledBy(cgroup, subject string) (check.Finding, bool) {
-	shares, s, long := p.throttledSpans(cgroup)
+// throttlingFinding reports a subject's throttling by the worst step of one cgroup, and adds the timeline. cgroup is a container's name, or
+// "" for the pod.
+func (p *Pod) throttlingFinding(cgroup, subject string) (check.Finding, bool) {
+	shares, s, long := p.throttledSteps(cgroup)
 	if !long {
 		return check.Finding{}, false
 	}
-	m := p.measure(cgroup, subject, s.worst)
+	m := p.measureStep(cgroup, subject, s.worst)
 	f := cpulimit.Finding(p.Pod, m)
 	limit := "its own limit"
 	if cgroup == "" {
@@ -121,16 +122,16 @@ func (p *Pod) throttledBy(cgroup, subject string) (check.Finding, bool) {
 		limit += " of " + check.Cores(m.LimitCPUs())
 	}
 	f.State = "was throttled"
-	f.Headline = fmt.Sprintf("throttled for %s %s by %s", check.Duration(s.lasted), p.since(), limit)
-	f.Summary += fmt.Sprintf(" The peak was at %s. Throttling lasted %s %s, in %s of the periods.", p.clock(s.worst.Until), check.Duration(s.lasted), p.since(), check.Percent(rounded(s.all.Ratio())))
+	f.Headline = fmt.Sprintf("throttled for %s %s by %s", check.Duration(s.lasted), p.timeRangeText(), limit)
+	f.Summary += fmt.Sprintf(" The peak was at %s. Throttling lasted %s %s, in %s of the periods.", p.formatTime(s.worst.Until), check.Duration(s.lasted), p.timeRangeText(), check.Percent(roundToPercent(s.all.Ratio())))
 	f.Harm = s.all.Ratio() * p.shareOfWindow(s.lasted)
 
-	joined := p.History.Join(shares, cells)
+	joined := p.History.Join(shares, timelineCells)
 	var strip []report.Figure
-	strip, f.Course = p.strip("throttled", "", func(cell int) rune { return shareMark(joined[cell], cputime.FrequentShare) })
-	if waits := p.spansOf(p.History.Waited(prometheus.CPUWaiting, p.name, cgroup), cputime.FrequentShare); waits.worst.Whole > 0 {
+	strip, f.Course = p.timeline("throttled", "", func(cell int) rune { return shareMark(joined[cell], cputime.FrequentShare) })
+	if waits := p.summarizeSteps(p.History.Waited(prometheus.CPUWaiting, p.name, cgroup), cputime.FrequentShare); waits.worst.Whole > 0 {
 		share := waits.worst.Ratio()
-		strip = append(strip, report.Figure{Name: "waiting", ShownAs: screen.CPU, Share: &share, Text: "waited " + check.Percent(share) + " of the time at the peak, " + p.clock(waits.worst.Until)})
+		strip = append(strip, report.Figure{Name: "waiting", ShownAs: screen.CPU, Share: &share, Text: "waited " + check.Percent(share) + " of the time at the peak, " + p.formatTime(waits.worst.Until)})
 	}
 	f.Figures = report.Figures(append(strip, f.Figures...)).Top(report.MaxFigures)
 	if cgroup == "" && p.Object.Spec.Resources != nil {
@@ -139,7 +140,7 @@ func (p *Pod) throttledBy(cgroup, subject string) (check.Finding, bool) {
 	}
 	// The alternatives depend on the threads and the limit of now, so they are left to the finding about now.
 	f.Remedies = slices.Clip(f.Remedies[:min(1, len(f.Remedies))])
-	if r, ok := p.raised(subject, corev1.ResourceCPU, m.LimitCPUs()); ok && m.Limited() {
+	if r, ok := p.successorHasHigherLimit(subject, corev1.ResourceCPU, m.LimitCPUs()); ok && m.Limited() {
 		f.Remedies = []check.Remedy{r}
 	}
 	return f, true
@@ -149,21 +150,21 @@ func (p *Pod) shareOfWindow(d time.Duration) float64 {
 	return d.Seconds() / max(p.History.Until.Sub(p.History.From).Seconds(), 1)
 }
 
-// measure is one step of a cgroup's history, under the limit of that time.
-func (p *Pod) measure(group, subject string, step prometheus.Share) cputime.Measurement {
+// measureStep returns one step of a cgroup's history, under the limit of that time.
+func (p *Pod) measureStep(group, subject string, step prometheus.Share) cputime.Measurement {
 	limit, known := p.History.Limit(string(corev1.ResourceCPU), p.name, group, step.Until)
 	if !known {
 		limit, _ = p.specLimit(group, corev1.ResourceCPU)
 	}
 	because := []report.Evidence{
-		{Source: source(prometheus.ThrottledPeriods), Field: "throttled", Value: fmt.Sprintf("+%.0f", step.Part), Means: "throttled periods at the peak, " + p.between(step.From, step.Until)},
-		{Source: source(prometheus.Periods), Field: "periods", Value: fmt.Sprintf("+%.0f", step.Whole), Means: "periods with runnable threads then"},
+		{Source: metricSource(prometheus.ThrottledPeriods), Field: "throttled", Value: fmt.Sprintf("+%.0f", step.Part), Means: "throttled periods at the peak, " + p.betweenText(step.From, step.Until)},
+		{Source: metricSource(prometheus.Periods), Field: "periods", Value: fmt.Sprintf("+%.0f", step.Whole), Means: "periods with runnable threads then"},
 	}
 	used := math.NaN()
 	growths := p.History.Growths(prometheus.CPUSeconds, p.name, group)
 	if i := slices.IndexFunc(growths, func(g prometheus.Growth) bool { return g.From.Equal(step.From) && g.Until.Equal(step.Until) }); i >= 0 {
 		used = growths[i].By
-		because = append(because, report.Evidence{Source: source(prometheus.CPUSeconds), Field: "usage", Value: fmt.Sprintf("+%.1f", used), Means: "seconds of CPU used then"})
+		because = append(because, report.Evidence{Source: metricSource(prometheus.CPUSeconds), Field: "usage", Value: fmt.Sprintf("+%.1f", used), Means: "seconds of CPU used then"})
 	}
 	counters := cputime.CountersFromCadvisor(math.Round(step.Whole), math.Round(min(step.Part, step.Whole)), math.NaN(), used)
 	m := cputime.NewMeasurement(cputime.HistoryPeak, counters, step.Until.Sub(step.From), cputime.QuotaFor(p.Pod, limit), because...)
@@ -174,7 +175,7 @@ func (p *Pod) measure(group, subject string, step prometheus.Share) cputime.Meas
 	return m
 }
 
-func rounded(ratio float64) float64 { return math.Round(ratio*100) / 100 }
+func roundToPercent(ratio float64) float64 { return math.Round(ratio*100) / 100 }
 
 // shareMark returns the timeline mark for a cell's ratio.
 func shareMark(s prometheus.Share, minRatio float64) rune {
@@ -182,9 +183,9 @@ func shareMark(s prometheus.Share, minRatio float64) rune {
 	case s.Whole <= 0:
 		return 0
 	case s.Ratio() >= 0.5:
-		return mostly
+		return markMostly
 	case s.Ratio() >= minRatio:
-		return partly
+		return markPartly
 	}
 	return 0
 }

@@ -32,9 +32,9 @@ func groupName(n *facts.Node, g cgroup.Group) string {
 	return "cgroup " + g.Path
 }
 
-// nodeContainerPIDs raises the limit of a node that is a container itself. The kernel log has its path on the machine, which
-// names the tool that made it.
-func nodeContainerPIDs(n *facts.Node) check.Remedy {
+// nodeContainerPIDsFix raises the PID limit of a node that is itself a container. The kernel log has its cgroup path on the host, which
+// names the tool that created it.
+func nodeContainerPIDsFix(n *facts.Node) check.Remedy {
 	tool := "docker"
 	permanentFix := "pass --pids-limit when you create it"
 	if log, err := n.KernelLog(); err == nil && slices.ContainsFunc(log.Notes, func(note kernlog.Note) bool { return strings.Contains(note.ForkRejectedIn(), "/libpod-") }) {
@@ -56,19 +56,19 @@ func nodeLimitReached(n *facts.Node) []check.Finding {
 	}
 	var out []check.Finding
 	for _, g := range append([]cgroup.Group{kubepods}, kubepods.Ancestors()...) {
-		if p, _ := g.PIDs(); !g.IsRoot() && (positive(p.Local) || p.Full()) {
-			out = append(out, sharedPIDs(n, p))
+		if p, _ := g.PIDs(); !g.IsRoot() && (isPositive(p.Local) || p.Full()) {
+			out = append(out, sharedLimitFinding(n, p))
 		}
 	}
 	if len(out) == 0 {
-		return kernelPIDs(n, n.Subject())
+		return kernelLimitReached(n, n.Subject())
 	}
 	return out
 }
 
-func positive(count *uint64) bool { return count != nil && *count > 0 }
+func isPositive(count *uint64) bool { return count != nil && *count > 0 }
 
-func sharedPIDs(n *facts.Node, p cgroup.PIDs) check.Finding {
+func sharedLimitFinding(n *facts.Node, p cgroup.PIDs) check.Finding {
 	g := p.Group
 	who := "the node's pods"
 	together := "The node's pods together"
@@ -79,7 +79,7 @@ func sharedPIDs(n *facts.Node, p cgroup.PIDs) check.Finding {
 		together = check.Capitalize(groupName(n, g))
 		means = "task limit for everything in this cgroup"
 		if isNodeContainer(g) {
-			remedy = nodeContainerPIDs(n)
+			remedy = nodeContainerPIDsFix(n)
 		}
 	}
 	f := check.NewFinding(report.PIDsLimitReached, report.Proven, n.Subject(), together+" reached the PID limit")
@@ -89,7 +89,7 @@ func sharedPIDs(n *facts.Node, p cgroup.PIDs) check.Finding {
 		f.Summary += fmt.Sprintf(" (pids.max %d)", p.Max.Bytes)
 		f.Because = append(f.Because, n.FileEvidence(g.File("pids.max"), "", p.Max.String(), means))
 	}
-	if positive(p.Local) {
+	if isPositive(p.Local) {
 		f.Summary = fmt.Sprintf("%s reached the PID limit: %s rejected since the cgroup was created", together, forks(*p.Local))
 		f.Because = append(f.Because, n.FileEvidence(g.File("pids.events.local"), "max", fmt.Sprint(*p.Local), "rejected forks"))
 	} else {
@@ -107,9 +107,9 @@ func sharedPIDs(n *facts.Node, p cgroup.PIDs) check.Finding {
 // not reusable at once.
 const nearlyAllPIDs = 0.98
 
-// kernelPIDs looks at the kernel's own limit, the smaller of kernel.pid_max and
+// kernelLimitReached looks at the kernel's own limit, the smaller of kernel.pid_max and
 // kernel.threads-max (kubelet, pidlimit.Stats): no cgroup counts the forks that it rejects.
-func kernelPIDs(n *facts.Node, subject report.Subject) []check.Finding {
+func kernelLimitReached(n *facts.Node, subject report.Subject) []check.Finding {
 	var limit uint64
 	var because []report.Evidence
 	for _, name := range []string{"pid_max", "threads-max"} {
@@ -124,7 +124,7 @@ func kernelPIDs(n *facts.Node, subject report.Subject) []check.Finding {
 			because = append(because, n.FileEvidence("proc/sys/kernel/"+name, "", strings.TrimSpace(string(text)), "the kernel's limit"))
 		}
 	}
-	tasks, ok := tasks(n)
+	tasks, ok := nodeTaskCount(n)
 	if !ok || limit == 0 || float64(tasks) < nearlyAllPIDs*float64(limit) {
 		return nil
 	}
@@ -140,8 +140,8 @@ func kernelPIDs(n *facts.Node, subject report.Subject) []check.Finding {
 	return []check.Finding{f}
 }
 
-// tasks is the second number of the fourth field of /proc/loadavg.
-func tasks(n *facts.Node) (uint64, bool) {
+// nodeTaskCount returns the node's number of tasks, which is the second number in the fourth field of /proc/loadavg.
+func nodeTaskCount(n *facts.Node) (uint64, bool) {
 	text, err := fs.ReadFile(n.FS, "proc/loadavg")
 	if err != nil {
 		return 0, false

@@ -45,7 +45,7 @@ func limitReached(c *facts.Pod) []check.Finding {
 		out = append(out, forkRejectedInLog(c)...)
 	}
 	if len(out) == 0 {
-		out = kernelPIDs(c.Node, c.Subject(""))
+		out = kernelLimitReached(c.Node, c.Subject(""))
 	}
 	return out
 }
@@ -305,7 +305,7 @@ func pidsOrigin(c *facts.Pod, l pidsLevel) (origin string, remedies []check.Reme
 		}
 		return "the limit differs from the kubelet's current podPidsLimit", []check.Remedy{remedy}, because
 	case isNodeContainer(l.Group):
-		return "the node runs inside that cgroup, and no kubelet setting raises its limit", []check.Remedy{nodeContainerPIDs(c.Node)}, nil
+		return "the node runs inside that cgroup, and no kubelet setting raises its limit", []check.Remedy{nodeContainerPIDsFix(c.Node)}, nil
 	default:
 		return "all pods in that cgroup share the limit", check.Remedy{
 			Summary: "Set podPidsLimit so that one pod cannot use all PIDs.",

@@ -19,7 +19,7 @@ func init() {
 	nodeRule(nodeCPUSetDrift, report.CPUSetDrift, report.ClaimedCPUsShared)
 }
 
-// podCPUSetDrift compares each container's cpuset with what its allocator promised.
+// podCPUSetDrift compares each container's cpuset with what its allocator assigned.
 func podCPUSetDrift(pod *podView) []check.Finding {
 	var out []check.Finding
 	claimed := map[string]bool{}
@@ -34,7 +34,7 @@ func podCPUSetDrift(pod *podView) []check.Finding {
 			f.Figures = []report.Figure{{Name: "cpuset", Text: f.Headline}}
 			f.Because = append(f.Because, other.Because)
 			f.Cap(report.Likely) // that it was this allocator
-			pod.conflict(&f, other.Allocator)
+			pod.describeAllocatorConflict(&f, other.Allocator)
 		}
 		if !claimed[f.Subject.Container] {
 			out = append(out, f)
@@ -43,10 +43,8 @@ func podCPUSetDrift(pod *podView) []check.Finding {
 	return out
 }
 
-// checkpointDrift compares the cpuset of each running container's cgroup with
-// the CPU Manager's checkpoint: its own set, or the shared pool. The kubelet
-// repairs a set only when its own wish changes, not when someone else writes
-// the file.
+// checkpointDrift compares the cpuset of each running container with the CPU Manager's checkpoint: its exclusive CPUs, or the shared pool.
+// The kubelet rewrites a cpuset only when its own assignment changes, not when something else writes the file.
 func (p *podView) checkpointDrift() []check.Finding {
 	if managers.CheckpointUnread(p.Node) {
 		return p.cpusetSizeDiffers()
@@ -84,7 +82,7 @@ func (p *podView) checkpointDrift() []check.Finding {
 			}
 		}
 		confidence := report.Proven
-		summary := fmt.Sprintf("Container %s runs on CPUs %s, but the checkpoint assigns %s (%s)", container.Name, orNothing(live), orNothing(want.String()), what)
+		summary := fmt.Sprintf("Container %s runs on CPUs %s, but the checkpoint assigns %s (%s)", container.Name, cpusetOrNone(live), cpusetOrNone(want.String()), what)
 		started := container.Status.State.Running.StartedAt.Time
 		readAt := p.ReadAt(file).Time
 		if readAt.IsZero() {
@@ -102,7 +100,7 @@ func (p *podView) checkpointDrift() []check.Finding {
 			f.Because = append(f.Because, p.FileEvidence(facts.CPUStatePath, "defaultCpuSet", state.Default.String(), "the shared pool"))
 		}
 		f.Reason = "DiffersFromCheckpoint"
-		f.Headline = fmt.Sprintf("runs on CPUs %s, but the kubelet assigned %s", orNothing(live), orNothing(want.String()))
+		f.Headline = fmt.Sprintf("runs on CPUs %s, but the kubelet assigned %s", cpusetOrNone(live), cpusetOrNone(want.String()))
 		again := fix.Restart(p.Pod, "Find what else writes the cpuset (an NRI plugin, a tuning agent, a manual edit), then recreate the pod.")
 		again.Effect = "The kubelet compares against the cpuset it last wrote, not the cgroup, so it will not correct this."
 		f.Remedies = []check.Remedy{again}
@@ -111,7 +109,7 @@ func (p *podView) checkpointDrift() []check.Finding {
 	return out
 }
 
-func orNothing(set string) string {
+func cpusetOrNone(set string) string {
 	if set == "" {
 		return "none"
 	}
@@ -126,7 +124,7 @@ func (n *nodeView) reconcilePeriod() time.Duration {
 	return 10 * time.Second
 }
 
-// nodeCPUSetDrift asks the same of every pod of the node.
+// nodeCPUSetDrift is [podCPUSetDrift] for every pod of the node.
 func nodeCPUSetDrift(n *nodeView) []check.Finding {
 	if static, _ := n.StaticCPU(); !managers.OtherAllocatorOn(n.Node).Runs && (!static || n.TreeErr != nil) {
 		return nil

@@ -19,8 +19,7 @@ func init() {
 	podRule(forAnyAllocator(deviceNUMAMismatch, "CPUs on the NUMA node of its devices", "allocate near the devices"), report.DeviceNUMAMismatch)
 }
 
-// deviceNUMAMismatch says that a container's device is on another NUMA node
-// than its CPUs.
+// deviceNUMAMismatch reports a container whose device is on another NUMA node than its CPUs.
 func deviceNUMAMismatch(pod *podView) []check.Finding {
 	if pod.Object.Status.Phase == corev1.PodRunning {
 		managers.UnreadAllocations(pod.Pod) // for its gaps
@@ -33,7 +32,7 @@ func deviceNUMAMismatch(pod *podView) []check.Finding {
 	var out []check.Finding
 	for _, pinned := range managers.PinnedInTopology(pod.Pod, topo) {
 		nodes := nodeIDs(numaNodesWith(topo, pinned.CPUs))
-		far := pod.farDevices(pinned, nodes)
+		far := pod.devicesOutside(pinned, nodes)
 		if len(far) == 0 {
 			continue
 		}
@@ -53,10 +52,10 @@ func deviceNUMAMismatch(pod *podView) []check.Finding {
 		f.Headline = fmt.Sprintf("CPUs on NUMA %s, %s on NUMA %s", facts.FormatIDList(nodes), check.Clip(far[0].Resource), facts.FormatIDList(far[0].Nodes))
 		if pod.ConfigErr == nil {
 			f.Because = append(f.Because, pod.ConfigEvidence("topologyManagerPolicy", pod.Config.TopologyManagerPolicy, "how strictly the kubelet enforces NUMA alignment"))
-			f.Remedies = pod.onePlaceRemedies()
+			f.Remedies = pod.alignmentFixes()
 		}
-		if on := pod.deviceNodes(pinned); len(on) > 1 {
-			f.Remedies = pod.besideDevices(topo, pinned, len(on))
+		if on := pod.deviceNUMANodes(pinned); len(on) > 1 {
+			f.Remedies = pod.spreadLikeDevicesFixes(topo, pinned, len(on))
 			f.Reason = "DevicesSpanNUMANodes"
 			f.ShortFix = "spread the CPUs too"
 		}
@@ -74,20 +73,19 @@ func deviceNUMAMismatch(pod *podView) []check.Finding {
 	return out
 }
 
-// deviceNodes are the NUMA nodes that the container's devices lie on.
-func (p *podView) deviceNodes(pinned managers.Pinned) []int {
+// deviceNUMANodes returns the NUMA nodes of the container's devices.
+func (p *podView) deviceNUMANodes(pinned managers.Pinned) []int {
 	var on []int
-	for _, d := range p.farDevices(pinned, nil) {
+	for _, d := range p.devicesOutside(pinned, nil) {
 		on = append(on, d.Nodes...)
 	}
 	slices.Sort(on)
 	return slices.Compact(on)
 }
 
-// besideDevices has the CPUs spread as the devices do, which lie on several NUMA nodes
-// themselves: no policy can have them all on one, and the CPU Manager takes as few nodes as
-// hold the CPUs.
-func (p *podView) besideDevices(topo *topology.Topology, pinned managers.Pinned, spread int) []check.Remedy {
+// spreadLikeDevicesFixes spreads a container's CPUs over the NUMA nodes of its devices, if those are on several. No policy can then align
+// all of them, and the CPU Manager uses as few NUMA nodes as the CPUs need.
+func (p *podView) spreadLikeDevicesFixes(topo *topology.Topology, pinned managers.Pinned, spread int) []check.Remedy {
 	reserved, _ := p.managers.ReservedCPUs()
 	var sizes []int
 	all := 0
@@ -111,8 +109,8 @@ func (p *podView) besideDevices(topo *topology.Topology, pinned managers.Pinned,
 	return []check.Remedy{r}
 }
 
-// farDevices are those of the container that have a NUMA node, and none of these.
-func (p *podView) farDevices(pinned managers.Pinned, nodes []int) []managers.Device {
+// devicesOutside returns the container's devices whose NUMA nodes are known, and are not among nodes.
+func (p *podView) devicesOutside(pinned managers.Pinned, nodes []int) []managers.Device {
 	return slices.DeleteFunc(p.managers.DevicesOf(p.Object, pinned.Name), func(d managers.Device) bool {
 		return len(d.Nodes) == 0 || slices.ContainsFunc(d.Nodes, func(id int) bool { return slices.Contains(nodes, id) })
 	})

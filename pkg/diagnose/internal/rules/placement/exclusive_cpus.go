@@ -18,8 +18,8 @@ import (
 
 func init() { podRule(exclusiveCPUs, report.ExclusiveCPUs) }
 
-// exclusiveCPUs says which CPUs a container owns by the CPU Manager's
-// checkpoint, how they lie on the machine, and where its memory is booked.
+// exclusiveCPUs reports a container's exclusive CPUs from the CPU Manager's checkpoint, their place in the topology, and where its memory
+// is allocated.
 func exclusiveCPUs(pod *podView) []check.Finding {
 	if !facts.IsActivePod(pod.Object) {
 		return nil
@@ -35,7 +35,7 @@ func exclusiveCPUs(pod *podView) []check.Finding {
 		f := check.NewFinding(report.ExclusiveCPUs, pinned.Confidence, pod.Subject(container.Name), "")
 		f.Because = pinned.Because
 		if topo, err := pod.Topology(); err == nil {
-			text, because := pod.layout(topo, set)
+			text, because := pod.describeLayout(topo, set)
 			summary += text
 			f.Because = append(f.Because, because...)
 		}
@@ -77,7 +77,7 @@ func exclusiveCPUs(pod *podView) []check.Finding {
 		} else if pinned.By != managers.Kubelet {
 			f.Headline += fmt.Sprintf(", set by %s", pinned.By)
 		}
-		f.Figures = append(pod.ownersBeside(container.Name), pod.host.hostProcessFigures(set)...)
+		f.Figures = append(pod.otherExclusiveContainersNote(container.Name), pod.host.hostProcessFigures(set)...)
 		if _, _, read := pod.LiveCPUs(container.Name); !read && container.Running() {
 			f.Remedies = []check.Remedy{{Summary: "Verify which CPUs the container runs on. The checkpoint is fine, but the cgroup was not read.",
 				Steps: change.Inspect(pod.Object.Namespace, "exec", pod.Object.Name, "-c", container.Name, "--", "grep", "Cpus_allowed_list", "/proc/self/status")}}
@@ -94,9 +94,9 @@ func exclusiveCPUs(pod *podView) []check.Finding {
 
 var rank = map[bool]int{true: 1}
 
-// ownersBeside names the pod's other containers that have CPUs of their own. That a helper has
-// some is seldom wanted: only a fraction in its request makes it share.
-func (p *podView) ownersBeside(name string) []report.Figure {
+// otherExclusiveContainersNote names the pod's other containers that have exclusive CPUs. That is rarely intended for a sidecar, which uses
+// the shared pool only with a fractional request.
+func (p *podView) otherExclusiveContainersNote(name string) []report.Figure {
 	own, _ := p.OwnedCPUs(p.UID, name)
 	var texts []string
 	helper := false
@@ -116,8 +116,8 @@ func (p *podView) ownersBeside(name string) []report.Figure {
 	return []report.Figure{report.FigureNote.Row(text)}
 }
 
-// layout says where a set lies: NUMA nodes and whole cores.
-func (p *podView) layout(topo *topology.Topology, set cpuset.Set) (string, []report.Evidence) {
+// describeLayout says which NUMA nodes and whole cores a cpuset covers.
+func (p *podView) describeLayout(topo *topology.Topology, set cpuset.Set) (string, []report.Evidence) {
 	if beyond := set.Difference(topo.AllCPUs()); !beyond.IsEmpty() {
 		return fmt.Sprintf(", of which the machine does not have %s", beyond), []report.Evidence{
 			{Source: p.managers.CPUsSource(), Field: "CPUs", Value: topo.AllCPUs().String(), Means: "the node's online CPUs"}}

@@ -19,7 +19,7 @@ func guaranteesInSpec(pod *facts.Pod) []check.Finding {
 	}) {
 		return nil
 	}
-	findings := podOf(pod).brokenGuarantees()
+	findings := podOf(pod).notGuaranteedFindings()
 	for i := range findings {
 		f := &findings[i]
 		f.Cap(report.Likely)

@@ -11,18 +11,17 @@ import (
 )
 
 func init() {
-	podRule(podInitHolds, report.InitContainerHoldsCPUs)
-	nodeRule(nodeInitHolds, report.InitContainerHoldsCPUs)
+	podRule(podInitContainerCPUs, report.InitContainerHoldsCPUs)
+	nodeRule(nodeInitContainerCPUs, report.InitContainerHoldsCPUs)
 }
 
-// podInitHolds says that CPUs stay booked for an init container that is done,
-// because no later container of the pod took them over: the kubelet frees them
-// with the pod (policy_static.go, updateCPUsToReuse). A pod that was refused is
-// told of the other pods' too.
-func podInitHolds(pod *podView) []check.Finding {
+// podInitContainerCPUs reports CPUs that stay allocated to a completed init container, because no later container of the pod reused them.
+// The kubelet frees them only with the pod (policy_static.go, updateCPUsToReuse). For a rejected pod, it reports those of the node's other
+// pods.
+func podInitContainerCPUs(pod *podView) []check.Finding {
 	if !facts.IsActivePod(pod.Object) {
-		if refusedByManagers(pod) {
-			return nodeInitHolds(pod.host)
+		if rejectedByManagers(pod) {
+			return nodeInitContainerCPUs(pod.host)
 		}
 		return nil
 	}
@@ -40,20 +39,19 @@ func podInitHolds(pod *podView) []check.Finding {
 	return []check.Finding{f}
 }
 
-// nodeInitHolds asks it of every pod of the node.
-func nodeInitHolds(n *nodeView) []check.Finding {
+// nodeInitContainerCPUs is [podInitContainerCPUs] for every pod of the node.
+func nodeInitContainerCPUs(n *nodeView) []check.Finding {
 	var out []check.Finding
 	for i := range n.Pods {
 		if facts.IsActivePod(&n.Pods[i]) {
-			out = append(out, podInitHolds(n.pod(&n.Pods[i]))...)
+			out = append(out, podInitContainerCPUs(n.pod(&n.Pods[i]))...)
 		}
 	}
 	return out
 }
 
-// refusedByManagers says whether the kubelet's CPU, Memory or Topology Manager
-// refused the pod.
-func refusedByManagers(pod *podView) bool {
+// rejectedByManagers reports whether the kubelet's CPU, Memory or Topology Manager rejected the pod.
+func rejectedByManagers(pod *podView) bool {
 	switch pod.Object.Status.Reason {
 	case "UnexpectedAdmissionError", "SMTAlignmentError", "TopologyAffinityError":
 		return true

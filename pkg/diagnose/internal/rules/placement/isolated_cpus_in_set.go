@@ -11,9 +11,8 @@ import (
 
 func init() { podRule(isolatedCPUsInSet, report.IsolatedCPUsInSet) }
 
-// isolatedCPUsInSet says that a container's CPUs are isolated by the kernel's
-// isolcpus: the scheduler does not move threads between them, all stay where
-// they started. The kubelet does not look at isolcpus.
+// isolatedCPUsInSet reports a container with CPUs that the kernel's isolcpus isolates. The scheduler does not move threads between such
+// CPUs, so they all stay where they started. The kubelet ignores isolcpus.
 func isolatedCPUsInSet(pod *podView) []check.Finding {
 	isolatedCPUs, source, known := pod.managers.IsolatedCPUs()
 	if !known || !facts.IsActivePod(pod.Object) {

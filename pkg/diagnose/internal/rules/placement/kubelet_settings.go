@@ -15,8 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// setKubelet sets one field of the kubelet's configuration.
-func (p *podView) setKubelet(value string, path ...string) change.Steps {
+// setKubeletField sets one field of the kubelet's configuration.
+func (p *podView) setKubeletField(value string, path ...string) change.Steps {
 	return change.KubeletConfig(p.Node.Name, change.Field(value, path...))
 }
 
@@ -40,7 +40,7 @@ func CheckSettings(pod *facts.Pod, findings []check.Finding) {
 			}
 		}
 		if len(f.Remedies) > 0 && !slices.ContainsFunc(f.Remedies, func(r check.Remedy) bool { return !check.Failed(r) }) {
-			findings[at].Remedies = append([]check.Remedy{makeRoomFirst(f.Remedies[0])}, f.Remedies...)
+			findings[at].Remedies = append([]check.Remedy{freeCapacityFirstFix(f.Remedies[0])}, f.Remedies...)
 		}
 	}
 }
@@ -57,7 +57,7 @@ func CheckNodeSettings(n *facts.Node, findings []check.Finding) {
 
 func simulateSetting(pod *facts.Pod, r *check.Remedy, remains func(recreated *facts.Pod) bool) {
 	nodefix.CheckConfig(managers.Of(pod.Node), r, func(after *managers.Node) *report.Check {
-		recreated, failed := recreate(after, pod.Object)
+		recreated, failed := simulateRecreation(after, pod.Object)
 		if failed != nil {
 			return failed
 		}
@@ -74,7 +74,7 @@ func simulateRequest(pod *facts.Pod, r *check.Remedy, remains func(recreated *fa
 	if !ok {
 		return
 	}
-	recreated, failed := recreate(managers.Of(pod.Node), changed)
+	recreated, failed := simulateRecreation(managers.Of(pod.Node), changed)
 	if failed != nil {
 		return
 	}
@@ -85,8 +85,9 @@ func simulateRequest(pod *facts.Pod, r *check.Remedy, remains func(recreated *fa
 	r.Check = &report.Check{Outcome: report.Clears, Detail: "Simulated: the kubelet admits the new pod, and the finding is gone."}
 }
 
-// makeRoomFirst is the advice for a setting under which the node would reject the pod now. It has no edit, which could be applied too early.
-func makeRoomFirst(setting check.Remedy) check.Remedy {
+// freeCapacityFirstFix is the advice for a setting under which the node would reject the pod now. It has no edit, which could be applied
+// too early.
+func freeCapacityFirstFix(setting check.Remedy) check.Remedy {
 	return check.Remedy{Short: "free one NUMA node",
 		Summary: "First free enough on one NUMA node, by moving other pods or lowering this pod's requests: the node would now reject the recreated pod. Only then: " + setting.Summary}
 }
@@ -95,8 +96,8 @@ func wouldBeRejected(reason string) *report.Check {
 	return &report.Check{Outcome: report.Fails, Reason: nodefix.PodWouldBeRejected, Detail: "With this edit the node would reject the recreated pod as it is now: " + reason + "."}
 }
 
-// recreate admits the pod again while the other pods keep their assignments. The check says why that failed.
-func recreate(n *managers.Node, pod *corev1.Pod) (*facts.Pod, *report.Check) {
+// simulateRecreation admits the pod again while the other pods keep their assignments. The check says why that failed.
+func simulateRecreation(n *managers.Node, pod *corev1.Pod) (*facts.Pod, *report.Check) {
 	if n.FailsToStart() {
 		return nil, nodefix.NotChecked("CheckpointMustBeDeleted", "The kubelet starts with this edit only on a drained node without its checkpoint, so the placement is not predicted.")
 	}

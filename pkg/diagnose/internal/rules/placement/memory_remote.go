@@ -31,9 +31,8 @@ const (
 	remoteBytes = 16 << 20
 )
 
-// memoryRemote says that a good part of a container's anonymous memory is on
-// NUMA nodes on which none of its own CPUs are (memory.numa_stat), or that all
-// of it is kept to such nodes (the Memory Manager's checkpoint).
+// memoryRemote reports a container with much of its anonymous memory on NUMA nodes that have none of its exclusive CPUs (memory.numa_stat),
+// or with all of it bound to such nodes (the Memory Manager's checkpoint).
 func memoryRemote(pod *podView) []check.Finding {
 	topo, err := pod.Topology()
 	if err != nil || topo.NumNUMANodes < 2 {
@@ -49,7 +48,7 @@ func memoryRemote(pod *podView) []check.Finding {
 		g, ok := pod.ContainerGroup(pinned.Name)
 		stat, err := g.MemoryNUMAStat()
 		if !ok || err != nil {
-			if f, far := pod.memoryBookedBeyond(pinned, near); far {
+			if f, far := pod.memoryExceedsLocalNodes(pinned, near); far {
 				out = append(out, f)
 				continue
 			}
@@ -90,14 +89,13 @@ func memoryRemote(pod *podView) []check.Finding {
 		f.Headline = fmt.Sprintf("%s of the container's memory is on remote NUMA nodes", check.Percent(share))
 		f.Figures = []report.Figure{{Name: "remote", Share: &share, Text: fmt.Sprintf("%s of %s; the CPUs are on NUMA %s", check.Bytes(remote), check.Bytes(total), facts.FormatIDList(near))}}
 		f.Arithmetic = fmt.Sprintf("%d / %d = %s (thresholds: %s and %s)", remote, total, check.Percent(share), check.Percent(remoteShare), check.Bytes(remoteBytes))
-		f.Remedies = pod.nearMemoryRemedies()
+		f.Remedies = pod.localMemoryFixes()
 		out = append(out, f)
 	}
 	return out
 }
 
-// memoryBoundElsewhere says that the Memory Manager keeps a container's memory
-// to NUMA nodes on which none of its own CPUs are.
+// memoryBoundElsewhere reports that the Memory Manager binds a container's memory to NUMA nodes that have none of its exclusive CPUs.
 func (p *podView) memoryBoundElsewhere(topo *topology.Topology, pinned managers.Pinned, near []int) (check.Finding, bool) {
 	blocks := p.MemoryBlocks(p.UID, pinned.Name)
 	var nodes []int
@@ -132,13 +130,13 @@ func (p *podView) memoryBoundElsewhere(topo *topology.Topology, pinned managers.
 	if p.ConfigErr == nil {
 		f.Because = append(f.Because, p.ConfigEvidence("topologyManagerPolicy", p.Config.TopologyManagerPolicy, "how strictly the kubelet enforces NUMA alignment"))
 	}
-	f.Remedies = p.onePlaceRemedies()
+	f.Remedies = p.alignmentFixes()
 	return f, true
 }
 
-// memoryBookedBeyond says that a container has memory booked on the nodes of its CPUs and on others, and more than the near ones
-// have at all: with its limit in use the rest is far, whatever the kernel prefers. Where pages were counted these tell it.
-func (p *podView) memoryBookedBeyond(pinned managers.Pinned, near []int) (check.Finding, bool) {
+// memoryExceedsLocalNodes reports a container that is allocated more memory than the NUMA nodes of its CPUs have. If it uses its whole
+// limit, the rest is remote, whatever the kernel prefers. Page counts take precedence if they were read.
+func (p *podView) memoryExceedsLocalNodes(pinned managers.Pinned, near []int) (check.Finding, bool) {
 	state, err := p.MemoryState()
 	if err != nil || len(near) == 0 {
 		return check.Finding{}, false
@@ -178,23 +176,22 @@ func (p *podView) memoryBookedBeyond(pinned managers.Pinned, near []int) (check.
 	f.Figures = []report.Figure{{Name: "remote", Share: &share, Text: fmt.Sprintf("at least %s at full usage", check.Bytes(far))}}
 	f.Because = append(f.Because, because...)
 	f.Arithmetic = strings.Join(sums, "; ")
-	f.Remedies = p.onePlaceRemedies()
+	f.Remedies = p.alignmentFixes()
 	if q := pinned.Resources.Limits.Memory(); most > 0 && q.Value() > 0 && uint64(q.Value()) > most {
 		fits := corev1.ResourceList{corev1.ResourceMemory: *resource.NewQuantity(int64(min(most, math.MaxInt64)), resource.BinarySI)}
 		f.Reason = exceedsNUMANode
-		f.ShortFix = largerNUMANode
+		f.ShortFix = largerNUMANodeShortFix
 		less := fix.Shrink(p.Pod, pinned.Name, fmt.Sprintf("Request at most %s, which fits one NUMA node. More replicas can take the rest of the load.", check.Bytes(most)), fits)
 		less.Warn(report.CautionAvailability, "The container is OOM-killed if it needs more than that.")
-		f.Remedies = []check.Remedy{p.largerNode(check.Bytes(uint64(q.Value())) + " of memory"), less}
+		f.Remedies = []check.Remedy{p.largerNUMANodeFix(check.Bytes(uint64(q.Value())) + " of memory"), less}
 	}
 	return f, true
 }
 
-// nearMemoryRemedies name what of the Memory Manager's policy and the Topology
-// Manager's is not set yet.
-func (p *podView) nearMemoryRemedies() []check.Remedy {
+// localMemoryFixes proposes the Memory Manager or Topology Manager policy that is not set yet.
+func (p *podView) localMemoryFixes() []check.Remedy {
 	if p.ConfigErr == nil && p.Config.MemoryManagerPolicy == "Static" {
-		return p.onePlaceRemedies()
+		return p.alignmentFixes()
 	}
 	return []check.Remedy{{
 		Summary:  "Set memoryManagerPolicy to Static, with reservedMemory and a Topology Manager policy. This keeps a Guaranteed pod's memory local to its CPUs.",

@@ -13,18 +13,17 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// insists says whether the Topology Manager's policy refuses a pod that fits no
-// preferred place, rather than place it worse.
-func (n *nodeView) insists() bool {
+// enforcesAlignment reports whether the Topology Manager's policy rejects a pod that it cannot align, instead of admitting it with a worse
+// placement.
+func (n *nodeView) enforcesAlignment() bool {
 	policy := n.Config.TopologyManagerPolicy
 	return policy == "restricted" || policy == "single-numa-node"
 }
 
-// policyLetsThrough completes a sentence about a set that is spread although one
-// place could have done: why the policy did not prevent it.
-func (p *podView) policyLetsThrough() string {
+// whyPolicyAllowedSplit explains why the policy did not prevent a split that one NUMA node could have avoided, as the end of a sentence.
+func (p *podView) whyPolicyAllowedSplit() string {
 	policy := p.Config.TopologyManagerPolicy
-	if !p.host.insists() {
+	if !p.host.enforcesAlignment() {
 		return fmt.Sprintf("topologyManagerPolicy %s does not enforce alignment", policy)
 	}
 	switch _, s, ok := p.pastStep(); {
@@ -37,20 +36,19 @@ func (p *podView) policyLetsThrough() string {
 	}
 }
 
-// onePlaceRemedies say how a pod is kept to one place: by a policy that insists
-// on it, or, where one is set, by making the pod anew.
-func (p *podView) onePlaceRemedies() []check.Remedy {
+// alignmentFixes returns the fixes that align a pod: a policy that enforces alignment or, if one is already set, recreating the pod.
+func (p *podView) alignmentFixes() []check.Remedy {
 	if p.ConfigErr != nil {
 		return nil
 	}
-	if p.host.insists() {
+	if p.host.enforcesAlignment() {
 		again := fix.Restart(p.Pod, fmt.Sprintf("Recreate the pod once one NUMA node has enough free capacity. Until then, policy %s would reject it.", p.Config.TopologyManagerPolicy))
 		again.Warn(report.CautionAvailability, "Without enough free capacity the pod is rejected, and its controller recreates it in a loop.")
 		return []check.Remedy{again}
 	}
 	return []check.Remedy{{
 		Summary:  "Set topologyManagerPolicy to restricted. The kubelet then rejects a pod instead of splitting it.",
-		Steps:    p.setKubelet("restricted", "topologyManagerPolicy"),
+		Steps:    p.setKubeletField("restricted", "topologyManagerPolicy"),
 		Cautions: report.Warn(report.CautionAvailability, "The policy applies only to new pods. A rejected pod fails, and its controller may recreate it in a loop."),
 	}}
 }
@@ -58,10 +56,10 @@ func (p *podView) onePlaceRemedies() []check.Remedy {
 // A container that is larger than any NUMA node cannot be aligned by a policy.
 const exceedsNUMANode = facts.ExceedsNUMANode
 
-const largerNUMANode = "use larger NUMA nodes"
+const largerNUMANodeShortFix = "use larger NUMA nodes"
 
-// largerNode looks for a node on which the container fits into one NUMA node.
-func (p *podView) largerNode(amount string) check.Remedy {
+// largerNUMANodeFix looks for a node on which the container fits into one NUMA node.
+func (p *podView) largerNUMANodeFix(amount string) check.Remedy {
 	return check.Remedy{
 		Summary: fmt.Sprintf("No NUMA node here has %s. If the application is sensitive to memory latency, find a node with larger NUMA nodes.", amount),
 		Steps:   change.Plugin("whatif", "pod/"+p.Object.Name, "-n", p.Object.Namespace, "-l", corev1.LabelOSStable+"=linux"),

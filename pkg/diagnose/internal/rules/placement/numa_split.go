@@ -22,11 +22,11 @@ func init() {
 	podRule(numaAligned, report.NUMAAligned)
 }
 
-// mostFigures is what an answer takes.
-const mostFigures = 4
+// maxFigures is the number of figures that an answer shows.
+const maxFigures = 4
 
-// numaSplit says that a container's own CPUs lie on several NUMA nodes: part of
-// its memory is far from every one of its threads.
+// numaSplit reports a container whose exclusive CPUs are on several NUMA nodes, so that part of its memory is remote for each of its
+// threads.
 func numaSplit(pod *podView) []check.Finding {
 	topo, err := pod.Topology()
 	if err != nil {
@@ -35,7 +35,7 @@ func numaSplit(pod *podView) []check.Finding {
 	var out []check.Finding
 	for _, pinned := range managers.PinnedInTopology(pod.Pod, topo) {
 		nodes := numaNodesWith(topo, pinned.CPUs)
-		if on := pod.deviceNodes(pinned); len(nodes) < 2 || (len(on) > 1 && !slices.ContainsFunc(nodeIDs(nodes), func(id int) bool { return !slices.Contains(on, id) })) {
+		if on := pod.deviceNUMANodes(pinned); len(nodes) < 2 || (len(on) > 1 && !slices.ContainsFunc(nodeIDs(nodes), func(id int) bool { return !slices.Contains(on, id) })) {
 			continue // one node, or beside devices that lie on several themselves
 		}
 		if live, _, ok := pod.LiveCPUs(pinned.Name); ok && live != "" && live != pinned.CPUs.String() && len(podCPUSetDrift(pod)) > 0 {
@@ -50,17 +50,17 @@ func numaSplit(pod *podView) []check.Finding {
 			parts = append(parts, fmt.Sprintf("%s on node %d", here, n.ID))
 			f.Because = append(f.Because, pod.managers.TopologyEvidence(topo, n, here))
 		}
-		f.Summary = fmt.Sprintf("The %d CPUs of container %s span NUMA nodes %s: %s%s.", pinned.CPUs.Size(), pinned.Name, facts.FormatIDList(nodeIDs(nodes)), check.Join(parts), pod.farthest(topo, nodes, &f))
+		f.Summary = fmt.Sprintf("The %d CPUs of container %s span NUMA nodes %s: %s%s.", pinned.CPUs.Size(), pinned.Name, facts.FormatIDList(nodeIDs(nodes)), check.Join(parts), pod.describeMaxDistance(topo, nodes, &f))
 		f.Summary += pod.whySplit(topo, pinned, &f)
 		f.Headline = fmt.Sprintf("the %d exclusive CPUs span NUMA nodes %s", pinned.CPUs.Size(), facts.FormatIDList(nodeIDs(nodes)))
 		if managers.CheckpointUnread(pod.Node) {
-			f.Figures = append([]report.Figure{{Name: "cpuset", Text: check.Join(parts[:min(len(parts), mostFigures)])}}, f.Figures...)
-		} else if rows := pod.managers.CPUMap().Figures(nodes); len(rows) < mostFigures {
+			f.Figures = append([]report.Figure{{Name: "cpuset", Text: check.Join(parts[:min(len(parts), maxFigures)])}}, f.Figures...)
+		} else if rows := pod.managers.CPUMap().Figures(nodes); len(rows) < maxFigures {
 			f.Figures = append(rows, f.Figures...)
 		} else {
 			f.Figures = rows
 		}
-		if beside := pod.ownersBeside(pinned.Name); len(f.Figures)+len(beside) <= mostFigures {
+		if beside := pod.otherExclusiveContainersNote(pinned.Name); len(f.Figures)+len(beside) <= maxFigures {
 			f.Figures = append(f.Figures, beside...)
 		}
 		out = append(out, f)
@@ -68,8 +68,8 @@ func numaSplit(pod *podView) []check.Finding {
 	return out
 }
 
-// farthest names the greatest distance between two of the nodes.
-func (p *podView) farthest(topo *topology.Topology, nodes []topology.NUMANode, f *check.Finding) string {
+// describeMaxDistance names the greatest distance between two of the nodes.
+func (p *podView) describeMaxDistance(topo *topology.Topology, nodes []topology.NUMANode, f *check.Finding) string {
 	most := uint64(0)
 	from := -1
 	for _, numaNode := range nodes {
@@ -91,8 +91,7 @@ func (p *podView) farthest(topo *topology.Topology, nodes []topology.NUMANode, f
 	return fmt.Sprintf(", at a distance of up to %d (10 is local)", most)
 }
 
-// whySplit says whether one node would have done at all, and which setting lets
-// a set spread.
+// whySplit says whether one NUMA node could have held the CPUs, and which setting allows the split.
 func (p *podView) whySplit(topo *topology.Topology, pinned managers.Pinned, f *check.Finding) string {
 	reserved, _ := p.managers.ReservedCPUs()
 	largest := 0
@@ -102,15 +101,15 @@ func (p *podView) whySplit(topo *topology.Topology, pinned managers.Pinned, f *c
 	if pinned.CPUs.Size() > largest {
 		f.Arithmetic = fmt.Sprintf("%d CPUs > %d, the most unreserved CPUs on one NUMA node", pinned.CPUs.Size(), largest)
 		f.Reason = exceedsNUMANode
-		f.ShortFix = largerNUMANode
-		f.Remedies = p.fewerCPUs(pinned, largest)
+		f.ShortFix = largerNUMANodeShortFix
+		f.Remedies = p.fewerCPUsFixes(pinned, largest)
 		if pinned.By != managers.Kubelet {
 			f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Split the workload into containers of at most %s.", check.Plural(largest, "CPU"))}, check.Instead("Use a node with larger NUMA nodes.")}
 		}
 		why := fmt.Sprintf(" No NUMA node has more than %d unreserved CPUs, so one is not enough", largest)
 		if p.ConfigErr == nil && p.Config.TopologyManagerPolicy == "single-numa-node" {
 			f.Because = append(f.Because, p.ConfigEvidence("topologyManagerPolicy", "single-numa-node", "requires a single NUMA node"))
-			return why + ", and " + p.policyLetsThrough() + "."
+			return why + ", and " + p.whyPolicyAllowedSplit() + "."
 		}
 		return why + "."
 	}
@@ -127,23 +126,23 @@ func (p *podView) whySplit(topo *topology.Topology, pinned managers.Pinned, f *c
 	if p.Config.CPUManagerPolicyOptions["distribute-cpus-across-numa"] == "true" && policy != "single-numa-node" {
 		f.Because = append(f.Because, p.ConfigEvidence("cpuManagerPolicyOptions[distribute-cpus-across-numa]", "true", "spreads CPUs evenly when several NUMA nodes are needed"))
 	}
-	f.Remedies = p.onePlaceRemedies()
-	why := "one NUMA node is large enough, but " + p.policyLetsThrough()
-	if on := p.deviceNodes(pinned); len(on) > 0 && policy == "best-effort" {
+	f.Remedies = p.alignmentFixes()
+	why := "one NUMA node is large enough, but " + p.whyPolicyAllowedSplit()
+	if on := p.deviceNUMANodes(pinned); len(on) > 0 && policy == "best-effort" {
 		why = "the devices are on NUMA nodes " + facts.FormatIDList(on)
 		if len(on) == 1 {
-			device := check.Clip(p.farDevices(pinned, nil)[0].Resource)
+			device := check.Clip(p.devicesOutside(pinned, nil)[0].Resource)
 			why = fmt.Sprintf("device %s is on NUMA %d, so policy %s takes that node's free CPUs first and the rest elsewhere", device, on[0], policy)
-			f.Remedies = p.pulledByDevice(topo, pinned, device, on[0], f.Remedies)
+			f.Remedies = p.deviceNodeFullFixes(topo, pinned, device, on[0], f.Remedies)
 		}
 	}
 	f.Figures = []report.Figure{report.FigureCause.Row(why)}
-	return fmt.Sprintf(" One NUMA node is large enough (up to %s), but %s.", check.Plural(largest, "CPU"), p.policyLetsThrough())
+	return fmt.Sprintf(" One NUMA node is large enough (up to %s), but %s.", check.Plural(largest, "CPU"), p.whyPolicyAllowedSplit())
 }
 
-// pulledByDevice adds the remedies for CPUs that are split because the NUMA node of the container's device has too few free.
-// A stricter policy then rejects the pod, which the checkpoint shows without a replay.
-func (p *podView) pulledByDevice(topo *topology.Topology, pinned managers.Pinned, device string, on int, stricter []check.Remedy) []check.Remedy {
+// deviceNodeFullFixes adds the fixes for CPUs that are split because the NUMA node of the container's device has too few free. A stricter
+// policy would reject the pod, which the checkpoint shows without a replay.
+func (p *podView) deviceNodeFullFixes(topo *topology.Topology, pinned managers.Pinned, device string, on int, stricter []check.Remedy) []check.Remedy {
 	if managers.CheckpointUnread(p.Node) {
 		return stricter
 	}
@@ -175,8 +174,8 @@ func (p *podView) pulledByDevice(topo *topology.Topology, pinned managers.Pinned
 	return out
 }
 
-// fewerCPUs lets a container ask for what one NUMA node can give.
-func (p *podView) fewerCPUs(pinned managers.Pinned, most int) []check.Remedy {
+// fewerCPUsFixes lowers a container's request to what one NUMA node has.
+func (p *podView) fewerCPUsFixes(pinned managers.Pinned, most int) []check.Remedy {
 	summary := fmt.Sprintf("Request at most %s to fit one NUMA node. More containers of that size can take the rest of the load.", check.Plural(most, "CPU"))
 	if most == 0 {
 		return []check.Remedy{{Summary: "Reserve fewer CPUs. No NUMA node has an unreserved CPU."}}
@@ -184,11 +183,10 @@ func (p *podView) fewerCPUs(pinned managers.Pinned, most int) []check.Remedy {
 	cpus := corev1.ResourceList{corev1.ResourceCPU: *resource.NewQuantity(int64(most), resource.DecimalSI)}
 	fewer := fix.Shrink(p.Pod, pinned.Name, summary, cpus)
 	fewer.Warn(report.CautionSideEffect, "Fewer CPUs can cost more than remote memory does. A machine type with larger NUMA nodes avoids both.")
-	return []check.Remedy{p.largerNode(check.Plural(pinned.CPUs.Size(), "CPU")), fewer}
+	return []check.Remedy{p.largerNUMANodeFix(check.Plural(pinned.CPUs.Size(), "CPU")), fewer}
 }
 
-// numaAligned says that CPUs, and memory where it is booked, lie on one NUMA
-// node of several, and no device of the container on another.
+// numaAligned reports a container whose CPUs, pinned memory and devices are all on one of several NUMA nodes.
 func numaAligned(pod *podView) []check.Finding {
 	topo, err := pod.Topology()
 	if err != nil || topo.NumNUMANodes < 2 {
@@ -202,7 +200,7 @@ func numaAligned(pod *podView) []check.Finding {
 		}
 		blocks := pod.MemoryBlocks(pod.UID, pinned.Name)
 		elsewhere := slices.ContainsFunc(blocks, func(b report.MemoryBlock) bool { return !slices.Equal(b.NUMANodes, []int{nodes[0].ID}) })
-		if elsewhere || len(pod.farDevices(pinned, nodeIDs(nodes))) > 0 {
+		if elsewhere || len(pod.devicesOutside(pinned, nodeIDs(nodes))) > 0 {
 			continue
 		}
 		f := check.NewFinding(report.NUMAAligned, pinned.Confidence, pod.Subject(pinned.Name), "", pinned.Because...)
@@ -215,10 +213,10 @@ func numaAligned(pod *podView) []check.Finding {
 			}
 			f.Summary = fmt.Sprintf("%s (%s) and its allocated memory are on NUMA node %d.", what, pinned.CPUs, nodes[0].ID)
 		}
-		for _, d := range pod.farDevices(pinned, nil) {
+		for _, d := range pod.devicesOutside(pinned, nil) {
 			f.Because = append(f.Because, d.Evidence())
 		}
-		if count := len(pod.farDevices(pinned, nil)); count > 0 {
+		if count := len(pod.devicesOutside(pinned, nil)); count > 0 {
 			f.Summary += fmt.Sprintf(" So %s %s.", check.Verb(count, "is its", "are its"), check.Noun(count, "device"))
 		}
 		out = append(out, f)

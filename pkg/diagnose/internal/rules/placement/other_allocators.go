@@ -43,19 +43,19 @@ func (p *podView) claimDrift(container facts.Container, claim managers.CPUClaim)
 			f.Summary = fmt.Sprintf("For container %s, %s.", container.Name, promised)
 			f.Figures = []report.Figure{{Name: "claim", Text: promised}}
 		}
-		p.conflict(&f, managers.DRADriver)
+		p.describeAllocatorConflict(&f, managers.DRADriver)
 	case !read:
 		return nil
 	case !claim.Matches(o.CPUs):
 		f.Reason = differsFromClaim
 		f.ShortFix = "check the DRA driver"
 		f.Headline = "does not run on the CPUs of its ResourceClaim"
-		f.Remedies = []check.Remedy{p.checkDriver()}
+		f.Remedies = []check.Remedy{p.checkDriverFix()}
 		if !known {
 			f.Remedies[0].Summary += " The kubelet's cpuManagerPolicy must be none."
 		}
 	default:
-		if !p.neighborsOn(&f, o, claim) {
+		if !p.describeClaimSharers(&f, o, claim) {
 			return nil
 		}
 	}
@@ -65,8 +65,8 @@ func (p *podView) claimDrift(container facts.Container, claim managers.CPUClaim)
 	return []check.Finding{f}
 }
 
-// conflict describes the kubelet's static policy beside another allocator.
-func (p *podView) conflict(f *check.Finding, other managers.Allocator) {
+// describeAllocatorConflict describes the kubelet's static policy beside another allocator.
+func (p *podView) describeAllocatorConflict(f *check.Finding, other managers.Allocator) {
 	f.Reason = twoAllocators
 	f.ShortFix = "set cpuManagerPolicy none"
 	f.Headline = fmt.Sprintf("the static CPU Manager and %s both set its cpuset", other)
@@ -81,13 +81,13 @@ func (p *podView) conflict(f *check.Finding, other managers.Allocator) {
 	}, check.Instead(fmt.Sprintf("Keep the static policy, and remove %s from this node.", other))}
 }
 
-func (p *podView) checkDriver() check.Remedy {
+func (p *podView) checkDriverFix() check.Remedy {
 	return check.Remedy{Summary: "Check that NRI is enabled in the container runtime, then restart the dra.cpu driver on this node, which rewrites all cpusets.",
 		Steps: change.Inspect("", "get", "pods", "-A", "--field-selector", "spec.nodeName="+p.Node.Name)}
 }
 
-// neighborsOn describes the containers that run on a claim's CPUs without using the claim.
-func (p *podView) neighborsOn(f *check.Finding, o managers.Observed, claim managers.CPUClaim) bool {
+// describeClaimSharers describes the containers that run on a claim's CPUs without using the claim.
+func (p *podView) describeClaimSharers(f *check.Finding, o managers.Observed, claim managers.CPUClaim) bool {
 	sharing, _ := o.OverlappingContainers()
 	sharing = slices.DeleteFunc(sharing, func(other managers.Observed) bool {
 		same, ok := managers.CPUClaimOf(other.Pod, other.Container)
@@ -104,7 +104,7 @@ func (p *podView) neighborsOn(f *check.Finding, o managers.Observed, claim manag
 	f.Summary += fmt.Sprintf(" They are not exclusive: %s.", neighbor)
 	f.Figures = []report.Figure{{Name: "claim", Text: fmt.Sprintf("%s has CPUs %s", claim.Name, o.CPUs)}, {Name: "neighbor", Text: neighbor}}
 	f.Because = append(f.Because, first.Evidence())
-	f.Remedies = []check.Remedy{p.checkDriver()}
+	f.Remedies = []check.Remedy{p.checkDriverFix()}
 	return true
 }
 
@@ -117,9 +117,9 @@ func (p *podView) movedByCRIO(container facts.Container, have, want, pool cpuset
 	return p.HasSharedCPUs(container.Name) && want.IsSubsetOf(have) && have.Difference(want).IsSubsetOf(pool.Union(reserved))
 }
 
-// sharedUnderOther replaces the kubelet's reasons for a shared pool where another allocator decides. It gives no finding for a
+// sharedPoolUnderOtherAllocator replaces the kubelet's reasons for a shared pool where another allocator decides. It gives no finding for a
 // container whose exclusive CPUs would not be visible.
-func (p *podView) sharedUnderOther(container facts.Container, static bool) (findings []check.Finding, decides bool) {
+func (p *podView) sharedPoolUnderOtherAllocator(container facts.Container, static bool) (findings []check.Finding, decides bool) {
 	if _, claimed := managers.CPUClaimOf(p.Pod, container); claimed {
 		return nil, true
 	}
@@ -155,7 +155,7 @@ func forAnyAllocator(find func(*podView) []check.Finding, goal, shortFix string)
 			for i := range out {
 				if f := &out[i]; pinned.By != managers.Kubelet && f.Subject.Container == pinned.Name && f.Reason != exceedsNUMANode {
 					f.ShortFix = shortFix
-					f.Remedies = []check.Remedy{allocatorRemedy(pinned.By, goal)}
+					f.Remedies = []check.Remedy{allocatorFix(pinned.By, goal)}
 				}
 			}
 		}
@@ -163,7 +163,7 @@ func forAnyAllocator(find func(*podView) []check.Finding, goal, shortFix string)
 	}
 }
 
-func allocatorRemedy(by managers.Allocator, goal string) check.Remedy {
+func allocatorFix(by managers.Allocator, goal string) check.Remedy {
 	const effect = "The kubelet's CPU and Topology Manager settings do not apply to these CPUs."
 	if by == managers.DRADriver {
 		return check.Remedy{Summary: fmt.Sprintf("Change the ResourceClaim to request %s, for example with a matchAttribute constraint. Then recreate the pod.", goal), Effect: effect}

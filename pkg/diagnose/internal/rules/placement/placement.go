@@ -13,10 +13,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-func init() { nodeRule(nodeDiffers, report.PlacementDiffers) }
+func init() { nodeRule(provenReplayMismatches, report.PlacementDiffers) }
 
-// nodeReplayed sums up the replay of all pods that hold CPUs or memory.
-func nodeReplayed(n *nodeView) []check.Finding {
+// replaySummary sums up the replay of all pods that hold CPUs or memory.
+func replaySummary(n *nodeView) []check.Finding {
 	recordedReplay, err := n.recordedReplay()
 	if err != nil {
 		if errors.Is(err, errRecordInvalid) {
@@ -160,12 +160,12 @@ func (n *nodeView) placementEvidence(holders []history.Step) []report.Evidence {
 	return out
 }
 
-// nodeDiffers is [nodeReplayed] reduced to proven mismatches, for the report on the node itself.
-func nodeDiffers(n *nodeView) []check.Finding {
+// provenReplayMismatches is [replaySummary] reduced to proven mismatches, for the report on the node itself.
+func provenReplayMismatches(n *nodeView) []check.Finding {
 	if n.Config.CPUManagerPolicy != "static" && n.Config.MemoryManagerPolicy != "Static" {
 		return nil
 	}
-	return slices.DeleteFunc(nodeReplayed(n), func(f check.Finding) bool {
+	return slices.DeleteFunc(replaySummary(n), func(f check.Finding) bool {
 		return f.Code != report.PlacementDiffers || f.Confidence != report.Proven
 	})
 }

@@ -17,5 +17,5 @@ var (
 	nodeRule = check.RegistryOf(nodeOf, &NodeRules)
 )
 
-// Replayed sums up the replay of all pods of a node that hold CPUs or memory.
-func Replayed(n *facts.Node) []check.Finding { return nodeReplayed(nodeOf(n)) }
+// ReplaySummary sums up the replay of all pods of a node that hold CPUs or memory.
+func ReplaySummary(n *facts.Node) []check.Finding { return replaySummary(nodeOf(n)) }

@@ -22,8 +22,8 @@ func init() {
 	podRule(sidecarBreaksGuaranteed, report.SidecarBreaksGuaranteed)
 }
 
-// sharedPool says why a container has no CPUs of its own: the first condition
-// of the CPU Manager's static policy that fails (kubelet, guaranteedCPUs).
+// sharedPool reports why a container has no exclusive CPUs: the first condition of the CPU Manager's static policy that it fails (kubelet,
+// guaranteedCPUs).
 func sharedPool(pod *podView) []check.Finding {
 	static, known := pod.StaticCPU()
 	if !facts.IsActivePod(pod.Object) || !known || pod.Node.Name == "" {
@@ -34,7 +34,7 @@ func sharedPool(pod *podView) []check.Finding {
 		if _, owns := pod.OwnedCPUs(pod.UID, container.Name); owns || container.Finished() {
 			continue
 		}
-		if findings, decides := pod.sharedUnderOther(container, static); decides {
+		if findings, decides := pod.sharedPoolUnderOtherAllocator(container, static); decides {
 			out = append(out, findings...)
 			continue
 		}
@@ -46,22 +46,22 @@ func sharedPool(pod *podView) []check.Finding {
 		if code == "" {
 			continue
 		}
-		pool, poolEvidence := pod.poolOf(container)
+		pool, poolEvidence := pod.sharedPoolOf(container)
 		summary := fmt.Sprintf("Container %s has no exclusive CPUs: %s", container.Name, text)
 		if pool != "" {
 			summary += "; it runs on CPUs " + pool
 		}
 		f := check.NewFinding(code, report.Proven, pod.Subject(container.Name), summary+".", append(because, poolEvidence...)...)
 		f.Harm = container.Resources.Requests.Cpu().AsApproximateFloat64()
-		pod.toOwnCPUs(&f, container)
+		pod.addExclusiveCPUsFix(&f, container)
 		out = append(out, f)
 	}
 	return out
 }
 
-// toOwnCPUs says what lacks to a container that looks as if it were to have CPUs of its own: it asks for one or more with a limit as
-// high, and its pod is Guaranteed or misses that by its memory alone.
-func (p *podView) toOwnCPUs(f *check.Finding, container facts.Container) {
+// addExclusiveCPUsFix adds what a container lacks for exclusive CPUs, if it seems meant to have them: it requests at least one CPU with an
+// equal limit, and its pod is Guaranteed, or would be except for its memory.
+func (p *podView) addExclusiveCPUsFix(f *check.Finding, container facts.Container) {
 	request := container.Resources.Requests.Cpu()
 	limit := container.Resources.Limits.Cpu()
 	guaranteed := alloc.QOSClass(p.Object, p.Rules) == corev1.PodQOSGuaranteed
@@ -90,7 +90,7 @@ func (p *podView) toOwnCPUs(f *check.Finding, container facts.Container) {
 			for _, o := range offenders[:min(3, len(offenders))] {
 				f.Figures = append(f.Figures, offenderFigure(o))
 			}
-			f.Remedies = p.guaranteedRemedies(offenders)
+			f.Remedies = p.guaranteedQoSFixes(offenders)
 			f.Remedies[0].Summary = wish + strings.ToLower(f.Remedies[0].Summary[:1]) + f.Remedies[0].Summary[1:]
 		}
 	case report.SharedPodLevel, report.SharedNoLimit:
@@ -116,7 +116,7 @@ func (p *podView) sharedReason(container facts.Container, static bool, why alloc
 	case alloc.NotGuaranteed:
 		text := "the pod is " + string(alloc.QOSClass(p.Object, p.Rules)) + ", not Guaranteed"
 		because := []report.Evidence{p.PodField("status.qosClass", string(alloc.QOSClass(p.Object, p.Rules)), "")}
-		offenders, offences := p.offenders()
+		offenders, offences := p.describeQoSOffenders()
 		if offenders != "" {
 			text += " (" + offenders + ")"
 		}
@@ -142,9 +142,8 @@ func (p *podView) sharedReason(container facts.Container, static bool, why alloc
 	}
 }
 
-// poolOf is the CPU set that a sharing container runs on: the cgroup's, else
-// the checkpoint's default set.
-func (p *podView) poolOf(container facts.Container) (string, []report.Evidence) {
+// sharedPoolOf returns the CPUs of a container in the shared pool, from its cgroup or else from the checkpoint's default set.
+func (p *podView) sharedPoolOf(container facts.Container) (string, []report.Evidence) {
 	if live, file, ok := p.LiveCPUs(container.Name); ok {
 		return live, []report.Evidence{p.FileEvidence(file, "", live, "the cgroup's cpuset")}
 	}
@@ -154,18 +153,17 @@ func (p *podView) poolOf(container facts.Container) (string, []report.Evidence) 
 	return "", nil
 }
 
-// sidecarBreaksGuaranteed speaks of a container that would own CPUs if another
-// one of its pod did not keep the pod from being Guaranteed. Init containers
-// count for the QoS class.
+// sidecarBreaksGuaranteed reports a container that would have exclusive CPUs if another container did not keep its pod from being
+// Guaranteed. Init containers count for the QoS class.
 func sidecarBreaksGuaranteed(pod *podView) []check.Finding {
 	if static, known := pod.StaticCPU(); !facts.IsActivePod(pod.Object) || !static || !known {
 		return nil
 	}
-	return pod.brokenGuarantees()
+	return pod.notGuaranteedFindings()
 }
 
-// brokenGuarantees is what the spec alone decides of that.
-func (p *podView) brokenGuarantees() []check.Finding {
+// notGuaranteedFindings is the part of [sidecarBreaksGuaranteed] that needs only the pod's spec.
+func (p *podView) notGuaranteedFindings() []check.Finding {
 	if alloc.QOSClass(p.Object, p.Rules) == corev1.PodQOSGuaranteed || p.Object.Spec.Resources != nil {
 		return nil
 	}
@@ -186,7 +184,7 @@ func (p *podView) brokenGuarantees() []check.Finding {
 	var out []check.Finding
 	for _, name := range losers {
 		f := check.NewFinding(report.SidecarBreaksGuaranteed, report.Proven, p.Subject(name), "")
-		parts, because := p.offenders()
+		parts, because := p.describeQoSOffenders()
 		f.Because = append(f.Because, because...)
 		f.Summary = fmt.Sprintf("Container %s requests whole CPUs with equal requests and limits, but gets no exclusive CPUs: the pod is %s because of %s.",
 			name, alloc.QOSClass(p.Object, p.Rules), parts)
@@ -196,7 +194,7 @@ func (p *podView) brokenGuarantees() []check.Finding {
 		for _, o := range offenders[:min(most, len(offenders))] {
 			f.Figures = append(f.Figures, offenderFigure(o))
 		}
-		f.Remedies = p.guaranteedRemedies(offenders)
+		f.Remedies = p.guaranteedQoSFixes(offenders)
 		if first.Limit != nil && !first.Limit.IsZero() {
 			f.ShortFix = "raise requests to the limits"
 		}
@@ -205,9 +203,9 @@ func (p *podView) brokenGuarantees() []check.Finding {
 	return out
 }
 
-// guaranteedRemedies make requests and limits equal: by a command where one container is
-// in the way and has limits, to which its requests can be raised without harm to it.
-func (p *podView) guaranteedRemedies(offenders []alloc.Offender) []check.Remedy {
+// guaranteedQoSFixes makes requests and limits equal. The fix has a command if only one container is at fault and it has limits, because
+// its requests can safely be raised to them.
+func (p *podView) guaranteedQoSFixes(offenders []alloc.Offender) []check.Remedy {
 	r := check.Remedy{Summary: "Set CPU and memory requests equal to limits in every container, including init containers."}
 	amounts := corev1.ResourceList{}
 	name := offenders[0].Container
@@ -228,9 +226,9 @@ func (p *podView) guaranteedRemedies(offenders []alloc.Offender) []check.Remedy 
 	return []check.Remedy{r}
 }
 
-// offenders names what keeps the pod from being Guaranteed: the first few, for
+// describeQoSOffenders names what keeps the pod from being Guaranteed: the first few, for
 // a pod may have hundreds of containers.
-func (p *podView) offenders() (string, []report.Evidence) {
+func (p *podView) describeQoSOffenders() (string, []report.Evidence) {
 	const most = 6
 	all := alloc.QOSOffenders(p.Object, p.Rules)
 	var parts []string

@@ -55,7 +55,7 @@ func smtSiblingShared(c *podView) []check.Finding {
 		f.Summary = fmt.Sprintf("Container %s has exclusive %s %s, but not the sibling %s (%s) of the same %s: %s run there and share the core's execution units.",
 			k.Name, check.Noun(mine.Size(), "CPU"), mine, check.Noun(siblings.Size(), "thread"), siblings, check.Noun(mine.Size(), "core"), who)
 		f.Headline = fmt.Sprintf("other workloads can run on sibling %s %s of the container's %s", check.Noun(siblings.Size(), "thread"), siblings, check.Noun(mine.Size(), "core"))
-		f.Remedies = c.wholeCoreRemedies(k.Name)
+		f.Remedies = c.wholeCoreFixes(k.Name)
 		out = append(out, f)
 	}
 	return out

@@ -55,7 +55,7 @@ func uncoreCacheSplit(c *podView) []check.Finding {
 			}
 			f.Because = append(f.Because, c.ConfigEvidence("cpuManagerPolicyOptions["+preferUncore+"]", value, "would prefer CPUs that share a cache"))
 		}
-		f.Remedies = c.oneCacheRemedies(k.Name)
+		f.Remedies = c.sharedCacheFixes(k.Name)
 		out = append(out, f)
 	}
 	return out

@@ -27,19 +27,19 @@ func (p *podView) roundedToCores(container string) (cpus int64, partial bool) {
 	return cpus, cpus != requested
 }
 
-// requestCPUs returns the fix that sets a container's CPU request and limit, which have to stay equal. why follows the instruction.
-func (p *podView) requestCPUs(container string, cpus int64, why string) check.Remedy {
+// requestCPUsFix returns the fix that sets a container's CPU request and limit, which have to stay equal. why follows the instruction.
+func (p *podView) requestCPUsFix(container string, cpus int64, why string) check.Remedy {
 	amount := corev1.ResourceList{corev1.ResourceCPU: *resource.NewQuantity(cpus, resource.DecimalSI)}
 	r := fix.Recreate(p.Pod, container, fmt.Sprintf("Request %d CPUs, which fill whole cores. %s", cpus, why), amount, amount)
 	r.Short = "request whole cores"
 	return r
 }
 
-// wholeCoreRemedies say how a container gets whole cores. The option that enforces them rejects a pod with any other request, so it is
+// wholeCoreFixes says how a container gets whole cores. The option that enforces them rejects a pod with any other request, so it is
 // offered only once the requests are right.
-func (p *podView) wholeCoreRemedies(container string) []check.Remedy {
+func (p *podView) wholeCoreFixes(container string) []check.Remedy {
 	if cpus, partial := p.roundedToCores(container); partial {
-		return []check.Remedy{p.requestCPUs(container, cpus, "Any other number leaves a thread to other pods.")}
+		return []check.Remedy{p.requestCPUsFix(container, cpus, "Any other number leaves a thread to other pods.")}
 	}
 	if p.ConfigErr == nil && p.Config.CPUManagerPolicyOptions[cpumanager.FullPCPUsOnly] == "true" {
 		return []check.Remedy{fix.Restart(p.Pod, "Recreate the pod. full-pcpus-only=true is set, but applies only to pods admitted since.")}
@@ -52,12 +52,12 @@ func (p *podView) wholeCoreRemedies(container string) []check.Remedy {
 		return []check.Remedy{{Summary: "Request whole cores in each container of the pod, and recreate it.", Short: "request whole cores"}}
 	}
 	return []check.Remedy{{Summary: "Set the CPU Manager option full-pcpus-only=true, so that the recreated pod gets whole cores.",
-		Steps:    p.setKubelet("true", "cpuManagerPolicyOptions", cpumanager.FullPCPUsOnly),
+		Steps:    p.setKubeletField("true", "cpuManagerPolicyOptions", cpumanager.FullPCPUsOnly),
 		Cautions: report.Warn(report.CautionSideEffect, "With full-pcpus-only, a request that is not a multiple of the threads per core is rejected.")}}
 }
 
-// oneCacheRemedies say how a container gets CPUs that share a cache.
-func (p *podView) oneCacheRemedies(container string) []check.Remedy {
+// sharedCacheFixes says how a container gets CPUs that share a cache.
+func (p *podView) sharedCacheFixes(container string) []check.Remedy {
 	options := p.Config.CPUManagerPolicyOptions
 	static := p.ConfigErr == nil && p.Config.CPUManagerPolicy == "static"
 	conflicts := options[cpumanager.DistributeAcrossNUMA] == "true" || options[cpumanager.DistributeAcrossCores] == "true"
@@ -68,15 +68,15 @@ func (p *podView) oneCacheRemedies(container string) []check.Remedy {
 	case !static, conflicts:
 		return recreate
 	case options[preferUncore] == "true" && ignoresRequest:
-		return []check.Remedy{p.requestCPUs(container, cpus, "Before kubelet 1.34, "+preferUncore+" ignores an odd number.")}
+		return []check.Remedy{p.requestCPUsFix(container, cpus, "Before kubelet 1.34, "+preferUncore+" ignores an odd number.")}
 	case !cpumanager.HasOption(preferUncore, p.Rules):
 		return []check.Remedy{{Summary: "Upgrade the kubelet to 1.34 or later, and set the CPU Manager option " + preferUncore + "=true."}}
 	case options[preferUncore] != "true" && ignoresRequest:
-		return []check.Remedy{p.requestCPUs(container, cpus, "Before kubelet 1.34, only such a request can be aligned to a cache. Then run this again.")}
+		return []check.Remedy{p.requestCPUsFix(container, cpus, "Before kubelet 1.34, only such a request can be aligned to a cache. Then run this again.")}
 	case options[preferUncore] != "true":
 		return []check.Remedy{{
 			Summary: "Set the kubelet's CPU Manager option " + preferUncore + "=true, then recreate the pod.",
-			Steps:   p.setKubelet("true", "cpuManagerPolicyOptions", preferUncore),
+			Steps:   p.setKubeletField("true", "cpuManagerPolicyOptions", preferUncore),
 			Effect:  "New pods get whole caches where possible. This is a preference, not a guarantee.",
 		}}
 	}

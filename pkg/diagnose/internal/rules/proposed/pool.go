@@ -11,7 +11,7 @@ import (
 // PoolRules report what the forecast shows of a changed NodePool.
 var PoolRules = []check.Rule[*impact.PoolForecast]{{Codes: []report.Code{report.PodsFitNowhere}, Find: launchesNoNode}}
 
-// launchesNoNode: the pool has no instance type, or none of its new nodes would take the pods of its old ones.
+// launchesNoNode reports a pool that has no instance type, or whose new nodes would not accept the pods of its old ones.
 func launchesNoNode(pool *impact.PoolForecast) []check.Finding {
 	finding := check.NewFinding(report.PodsFitNowhere, report.Likely, report.Subject{Kind: "NodePool", Name: pool.Name}, "")
 	finding.Title = "No replacement"

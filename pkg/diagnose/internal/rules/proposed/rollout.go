@@ -18,11 +18,11 @@ import (
 // RolloutRules report what is new in a workload's next pod.
 var RolloutRules = []check.Rule[*impact.Rollout]{
 	{Codes: []report.Code{report.PodNotCreated}, Find: rejected},
-	{Codes: []report.Code{report.MemoryNearLimit, report.EvictionNext}, Find: eachMeasured(corev1.ResourceMemory, memoryBelowUsage)},
-	{Codes: []report.Code{report.CPUQuotaThrottled}, Find: eachMeasured(corev1.ResourceCPU, cpuLimitBelowUsage)},
+	{Codes: []report.Code{report.MemoryNearLimit, report.EvictionNext}, Find: forEachMeasuredContainer(corev1.ResourceMemory, memoryBelowUsage)},
+	{Codes: []report.Code{report.CPUQuotaThrottled}, Find: forEachMeasuredContainer(corev1.ResourceCPU, cpuLimitBelowUsage)},
 }
 
-// rejected: the API server or a LimitRange rejects the next pod, and admits the present one.
+// rejected reports that the API server or a LimitRange would reject the next pod, although it admits the present one.
 func rejected(rollout *impact.Rollout) []check.Finding {
 	violationOf := func(pod *corev1.Pod) *policy.Violation {
 		if violation := policy.Validate(pod); violation != nil {
@@ -42,16 +42,16 @@ func rejected(rollout *impact.Rollout) []check.Finding {
 	return []check.Finding{finding}
 }
 
-// measured is a long-running container of the next pod, with the most that it used of one resource.
-type measured struct {
+// measuredContainer is a long-running container of the next pod, with the most that it used of one resource.
+type measuredContainer struct {
 	rollout *impact.Rollout
 	facts.Container
 	resource corev1.ResourceName
 	used     resource.Quantity
 }
 
-// eachMeasured makes a rule of a condition about one container.
-func eachMeasured(name corev1.ResourceName, judge func(measured) *check.Finding) func(*impact.Rollout) []check.Finding {
+// forEachMeasuredContainer makes a rule of a condition about one container.
+func forEachMeasuredContainer(name corev1.ResourceName, judge func(measuredContainer) *check.Finding) func(*impact.Rollout) []check.Finding {
 	return func(rollout *impact.Rollout) (findings []check.Finding) {
 		if rollout.Used == nil {
 			return nil
@@ -61,7 +61,7 @@ func eachMeasured(name corev1.ResourceName, judge func(measured) *check.Finding)
 			if !known || container.RunsToCompletion() || facts.ContainerIn(&rollout.Before.Spec, container.Name) == nil {
 				continue
 			}
-			if finding := judge(measured{rollout: rollout, Container: container, resource: name, used: roundedUsage(name, used)}); finding != nil {
+			if finding := judge(measuredContainer{rollout: rollout, Container: container, resource: name, used: roundedUsage(name, used)}); finding != nil {
 				findings = append(findings, *finding)
 			}
 		}
@@ -83,7 +83,7 @@ func roundedUsage(name corev1.ResourceName, used float64) resource.Quantity {
 }
 
 // finding describes a new request or limit of the container, and what follows from its usage.
-func (m measured) finding(code report.Code, reason report.Reason, title, field string, amount *resource.Quantity, effect string) *check.Finding {
+func (m measuredContainer) finding(code report.Code, reason report.Reason, title, field string, amount *resource.Quantity, effect string) *check.Finding {
 	setting := fmt.Sprintf("%s.%s of %s", field, m.resource, amount)
 	finding := check.NewFinding(code, report.Likely, m.rollout.Subject(m.Name),
 		fmt.Sprintf("Container %s used %s, and gets %s.", m.Name, &m.used, setting),
@@ -94,15 +94,15 @@ func (m measured) finding(code report.Code, reason report.Reason, title, field s
 	return &finding
 }
 
-func (m measured) shareOf(amount *resource.Quantity) float64 {
+func (m measuredContainer) shareOf(amount *resource.Quantity) float64 {
 	return m.used.AsApproximateFloat64() / amount.AsApproximateFloat64()
 }
 
 // nearLimit is the share of a limit from which a running container is reported as near it.
 const nearLimit = 0.9
 
-// memoryBelowUsage: the change lowers the memory limit to about the usage or below it, or the request below it.
-func memoryBelowUsage(container measured) *check.Finding {
+// memoryBelowUsage reports a change that lowers the memory limit to about the usage or below it, or the request below the usage.
+func memoryBelowUsage(container measuredContainer) *check.Finding {
 	limit := container.Resources.Limits.Memory()
 	request := container.Resources.Requests.Memory()
 	oldRequest := facts.ResourcesIn(&container.rollout.Before.Spec, container.Name).Requests.Memory()
@@ -118,8 +118,8 @@ func memoryBelowUsage(container measured) *check.Finding {
 	return nil
 }
 
-// cpuLimitBelowUsage: the change lowers the CPU limit below the usage.
-func cpuLimitBelowUsage(container measured) *check.Finding {
+// cpuLimitBelowUsage reports a change that lowers the CPU limit below the usage.
+func cpuLimitBelowUsage(container measuredContainer) *check.Finding {
 	limit := container.Resources.Limits.Cpu()
 	if !container.rollout.LowersLimit(container.Name, corev1.ResourceCPU) || container.shareOf(limit) <= 1 {
 		return nil

@@ -23,59 +23,59 @@ var protections = map[trace.Edit]protection{
 }
 
 // annotate sets the annotation in the object that makes the next pod. The measure's text is its cost.
-func (guard protection) annotate(p preventer, r check.Remedy) (check.Remedy, bool) {
+func (guard protection) annotate(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
 	r.Warn(report.CautionSideEffect, r.Summary)
-	r.Summary = fmt.Sprintf("To prevent the eviction, annotate %s with %s: %q.", templateOf(p), guard.key, guard.value)
+	r.Summary = fmt.Sprintf("To prevent the eviction, annotate %s with %s: %q.", templateLocationText(builder), guard.key, guard.value)
 	switch {
-	case p.owner == nil:
+	case builder.owner == nil:
 		return r, true
-	case p.owner.Template.Annotations[guard.key] == guard.value:
+	case builder.owner.Template.Annotations[guard.key] == guard.value:
 		return check.NoChange(fmt.Sprintf("Its pod template now has %s: %q.", guard.key, guard.value)), true
-	case p.owner.Job != nil:
-		return guard.annotateRunningPods(p, r), true
-	case p.owner.Kind == trace.ScaledJob:
-		return fix.AnnotateScaledJob(p.next, p.owner, guard.key, guard.value, r), true
+	case builder.owner.Job != nil:
+		return guard.annotateRunningPods(builder, r), true
+	case builder.owner.Kind == trace.ScaledJob:
+		return fix.AnnotateScaledJob(builder.next, builder.owner, guard.key, guard.value, r), true
 	}
-	return fix.EditHealthyTemplate(p.next, p.owner, fix.AnnotationPatch(guard.key, guard.value), r), true
+	return fix.EditHealthyTemplate(builder.next, builder.owner, fix.AnnotationPatch(guard.key, guard.value), r), true
 }
 
-// templateOf names the place from which the next pod gets its annotations.
-func templateOf(p preventer) string {
-	name := facts.KindAndName(p.Workload.Kind, p.Workload.Name)
+// templateLocationText names the place from which the next pod gets its annotations.
+func templateLocationText(builder fixBuilder) string {
+	name := facts.KindAndName(builder.Workload.Kind, builder.Workload.Name)
 	switch {
-	case p.Work == trace.Standalone:
+	case builder.Work == trace.Standalone:
 		return "the pod in its manifest"
-	case p.Workload.Name == "":
+	case builder.Workload.Name == "":
 		return "the pod template"
-	case p.Workload.Kind != workload.Job.Kind:
+	case builder.Workload.Kind != workload.Job.Kind:
 		return "the pod template of " + name
 	}
-	if p.owner != nil && facts.CustomResourceOwner(p.owner.Meta) != nil {
-		creator := facts.CustomResourceOwner(p.owner.Meta)
+	if builder.owner != nil && facts.CustomResourceOwner(builder.owner.Meta) != nil {
+		creator := facts.CustomResourceOwner(builder.owner.Meta)
 		return "the pod template in " + facts.KindAndName(creator.Kind, creator.Name)
 	}
-	if cronJob, scheduled := workload.CronJobOf(p.Workload.Name); scheduled && p.owner == nil {
+	if cronJob, scheduled := workload.CronJobOf(builder.Workload.Name); scheduled && builder.owner == nil {
 		return "the pod template of " + facts.KindAndName(workload.CronJob.Kind, cronJob)
 	}
 	return "spec.template in the Job's manifest"
 }
 
 // annotateRunningPods protects the present run of a Job, whose template cannot be changed.
-func (guard protection) annotateRunningPods(p preventer, r check.Remedy) check.Remedy {
+func (guard protection) annotateRunningPods(builder fixBuilder, r check.Remedy) check.Remedy {
 	const most = 5
 	var names []string
-	for _, pod := range p.log.ActivePods(p.Controller) {
+	for _, pod := range builder.log.ActivePods(builder.Controller) {
 		if pod.Annotations[guard.key] != guard.value {
 			names = append(names, pod.Name)
 		}
 	}
-	if len(p.log.ActivePods(p.Controller)) == 0 {
+	if len(builder.log.ActivePods(builder.Controller)) == 0 {
 		r.Summary += " Then create the Job again."
 	}
 	if len(names) == 0 || len(names) > most {
 		return r
 	}
-	r.Summary = fmt.Sprintf("To prevent another eviction, annotate the running %s with %s: %q, and for later runs %s.", check.Noun(len(names), "pod"), guard.key, guard.value, templateOf(p))
-	r.Steps = change.AnnotatePods(p.Subject.Namespace, names, guard.key, guard.value)
+	r.Summary = fmt.Sprintf("To prevent another eviction, annotate the running %s with %s: %q, and for later runs %s.", check.Noun(len(names), "pod"), guard.key, guard.value, templateLocationText(builder))
+	r.Steps = change.AnnotatePods(builder.Subject.Namespace, names, guard.key, guard.value)
 	return r
 }

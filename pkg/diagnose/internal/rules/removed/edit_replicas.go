@@ -16,16 +16,16 @@ import (
 
 const slowerDrains = "Drains take longer, and wait while a replica is not ready."
 
-// stayAvailable gives a service a PodDisruptionBudget, and a second replica if it has only one.
-func stayAvailable(p preventer, r check.Remedy) (check.Remedy, bool) {
-	replicas, known := p.owner.Replicas()
+// stayAvailableFix gives a service a PodDisruptionBudget, and a second replica if it has only one.
+func stayAvailableFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
+	replicas, known := builder.owner.Replicas()
 	if !known || replicas == 0 {
 		return r, true
 	}
-	existing, create := fix.PDBFor(p.next, p.owner)
+	existing, create := fix.PDBFor(builder.next, builder.owner)
 	switch {
 	case replicas == 1:
-		return addReplica(p, r, existing != "", create)
+		return addReplicaFix(builder, r, existing != "", create)
 	case existing != "":
 		return check.NoChange("No change is needed: PodDisruptionBudget " + existing + " limits how many replicas are evicted at once."), true
 	case len(create) == 0:
@@ -39,25 +39,25 @@ func stayAvailable(p preventer, r check.Remedy) (check.Remedy, bool) {
 	return r, true
 }
 
-// addReplica has commands only if the workload's own rollouts run two pods side by side, because not every application supports that.
-func addReplica(p preventer, r check.Remedy, hasPDB bool, createPDB change.Steps) (check.Remedy, bool) {
-	if mustRunAlone(p.owner) {
+// addReplicaFix has commands only if the workload's own rollouts run two pods side by side, because not every application supports that.
+func addReplicaFix(builder fixBuilder, r check.Remedy, hasPDB bool, createPDB change.Steps) (check.Remedy, bool) {
+	if mustRunAlone(builder.owner) {
 		return r, false
 	}
 	r.Short = "add a replica and a PDB"
-	if hpa := facts.HPAOf(p.host.Snap, p.owner.Object); hpa != nil {
+	if hpa := facts.HPAOf(builder.host.Snap, builder.owner.Object); hpa != nil {
 		r.Summary = fmt.Sprintf("To stay available during evictions, set minReplicas: 2 in HPA %s, and add a PodDisruptionBudget.", hpa.Name)
 		return r, true
 	}
-	_, hpasUnread := p.host.Snap.HorizontalPodAutoscalers()
-	if hpasUnread != nil || !surges(p.owner) || (len(createPDB) == 0 && !hasPDB) {
+	_, hpasUnread := builder.host.Snap.HorizontalPodAutoscalers()
+	if hpasUnread != nil || !rolloutSurges(builder.owner) || (len(createPDB) == 0 && !hasPDB) {
 		r.Summary = "To stay available during evictions, run a second replica with a PodDisruptionBudget, if the application supports that."
 		return r, true
 	}
 	r.Summary = "To stay available during evictions, run a second replica with a PodDisruptionBudget."
-	r.Steps = change.Scale(p.owner.Object, 2).Then(createPDB)
+	r.Steps = change.Scale(builder.owner.Object, 2).Then(createPDB)
 	r.Warn(report.CautionSideEffect, "Two pods then run all the time, as they do now only during a rollout: skip this if the application must run alone.")
-	return fix.RedirectToManager(facts.ManagerOf(p.owner.Meta, nil), p.owner.Object, r), true
+	return fix.RedirectToManager(facts.ManagerOf(builder.owner.Meta, nil), builder.owner.Object, r), true
 }
 
 // mustRunAlone reports whether a Deployment stops its pod before it starts another, or has a claim that both would have to mount.
@@ -68,8 +68,8 @@ func mustRunAlone(w *facts.Workload) bool {
 	return w.RolloutCausesDowntime() || slices.ContainsFunc(w.Template.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil })
 }
 
-// surges reports whether a Deployment's rollout starts a new pod while the old one runs.
-func surges(w *facts.Workload) bool {
+// rolloutSurges reports whether a Deployment's rollout starts a new pod while the old one runs.
+func rolloutSurges(w *facts.Workload) bool {
 	if w.Deployment == nil || w.Deployment.Spec.Strategy.RollingUpdate == nil {
 		return w.Deployment != nil
 	}

@@ -22,8 +22,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// preventer builds the measures against a removal. Each has edits only if the objects that it depends on were read.
-type preventer struct {
+// fixBuilder builds the fixes that prevent a removal. A fix has edits only if the objects that it depends on were read.
+type fixBuilder struct {
 	removals.Record
 	log *removals.Log
 	// host is the node of the pod that was asked about, which is the replacement in the answer about a workload.
@@ -35,38 +35,39 @@ type preventer struct {
 	pool *karpenter.NodePool
 }
 
-func newPreventer(n *facts.Node, r removals.Record) preventer {
+func newFixBuilder(n *facts.Node, r removals.Record) fixBuilder {
 	log := logOf(n)
-	p := preventer{Record: r, log: log, host: n, owner: log.WorkloadObject(r.Workload), pool: log.NodePool(r.Pool)}
-	if w := p.owner; w != nil {
+	builder := fixBuilder{Record: r, log: log, host: n, owner: log.WorkloadObject(r.Workload), pool: log.NodePool(r.Pool)}
+	if w := builder.owner; w != nil {
 		pod := &corev1.Pod{ObjectMeta: w.Template.ObjectMeta, Spec: w.Template.Spec}
 		pod.Namespace = w.Namespace
 		pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: w.APIVersion, Kind: w.Kind, Name: w.Name, Controller: new(true)}}
-		p.next = facts.NewPodWithoutCgroups(n, pod)
+		builder.next = facts.NewPodWithoutCgroups(n, pod)
 	}
-	return p
+	return builder
 }
 
-// builder completes the remedy of a measure, which has its text. It returns false if the measure does not apply to the workload.
-type builder func(preventer, check.Remedy) (check.Remedy, bool)
+// measureBuilder completes the fix for a measure, which already has its text. It returns false if the measure does not apply to the
+// workload.
+type measureBuilder func(fixBuilder, check.Remedy) (check.Remedy, bool)
 
-var builders = [trace.EditCount]builder{
-	trace.NoEdit:            func(_ preventer, r check.Remedy) (check.Remedy, bool) { return r, true },
-	trace.StayAvailable:     stayAvailable,
+var measureBuilders = [trace.EditCount]measureBuilder{
+	trace.NoEdit:            func(_ fixBuilder, r check.Remedy) (check.Remedy, bool) { return r, true },
+	trace.StayAvailable:     stayAvailableFix,
 	trace.DoNotDisrupt:      protections[trace.DoNotDisrupt].annotate,
 	trace.NotSafeToEvict:    protections[trace.NotSafeToEvict].annotate,
-	trace.OnDemand:          requireOnDemand,
-	trace.LongerExpiry:      raiseExpiry,
-	trace.StopVPA:           stopVPA,
-	trace.ForbidConcurrency: forbidConcurrency,
-	trace.FinishWork:        finishWork,
-	trace.RaiseStorageLimit: raiseStorageLimit,
-	trace.ExplainNode:       explainNode,
-	trace.ExplainPool:       explainPool,
-	trace.AuditLog:          searchAuditLog,
+	trace.OnDemand:          requireOnDemandFix,
+	trace.LongerExpiry:      raiseExpireAfterFix,
+	trace.StopVPA:           stopVPAEvictionsFix,
+	trace.ForbidConcurrency: forbidConcurrencyFix,
+	trace.FinishWork:        finishWorkFix,
+	trace.RaiseStorageLimit: raiseStorageLimitFix,
+	trace.ExplainNode:       explainNodeFix,
+	trace.ExplainPool:       explainPoolFix,
+	trace.AuditLog:          searchAuditLogFix,
 }
 
-func (p preventer) build(measure trace.Measure) (check.Remedy, bool) {
+func (b fixBuilder) build(measure trace.Measure) (check.Remedy, bool) {
 	remedy := check.Remedy{Summary: measure.Text, Short: measure.Short, Action: report.ActionFix}
 	switch measure.Action {
 	case trace.Look:
@@ -74,31 +75,31 @@ func (p preventer) build(measure trace.Measure) (check.Remedy, bool) {
 	case trace.Accept:
 		remedy = check.NoChange(measure.Text)
 	}
-	return builders[measure.Edit](p, remedy)
+	return measureBuilders[measure.Edit](b, remedy)
 }
 
-// requireOnDemand has an edit only if the NodePool can launch such nodes. Otherwise the new pods would stay Pending.
-func requireOnDemand(p preventer, r check.Remedy) (check.Remedy, bool) {
-	if p.Detail != trace.Spot {
+// requireOnDemandFix has an edit only if the NodePool can launch such nodes. Otherwise the new pods would stay Pending.
+func requireOnDemandFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
+	if builder.Detail != trace.Spot {
 		return r, true
 	}
 	const key = karpenter.CapacityTypeLabel
 	selector := map[string]string{key: "on-demand"}
 	r.Summary = "To avoid spot interruptions, require on-demand nodes, which cost more."
 	switch {
-	case p.owner == nil || p.owner.Spec == nil:
+	case builder.owner == nil || builder.owner.Spec == nil:
 		return r, true
-	case p.owner.Spec.NodeSelector[key] == selector[key]:
+	case builder.owner.Spec.NodeSelector[key] == selector[key]:
 		return check.NoChange("Its pod template now requires on-demand nodes."), true
-	case p.pool == nil || constrainsLabel(p.owner.Spec, key):
+	case builder.pool == nil || constrainsLabel(builder.owner.Spec, key):
 		return r, true
-	case slices.Contains(disruption.Unsatisfied(selector, p.pool.Spec.Template.Spec.Requirements), key):
-		r.Summary = "To avoid spot interruptions, allow on-demand nodes in NodePool " + p.pool.Name + " and require them, at a higher price."
+	case slices.Contains(disruption.Unsatisfied(selector, builder.pool.Spec.Template.Spec.Requirements), key):
+		r.Summary = "To avoid spot interruptions, allow on-demand nodes in NodePool " + builder.pool.Name + " and require them, at a higher price."
 		return r, true
 	}
 	r.Summary = "To avoid spot interruptions, require on-demand nodes."
 	r.Warn(report.CautionSideEffect, "Karpenter may launch on-demand nodes for the new pods, at a higher price.")
-	return fix.EditHealthyTemplate(p.next, p.owner, fix.PodSpecPatch(change.Field(selector, "nodeSelector")), r), true
+	return fix.EditHealthyTemplate(builder.next, builder.owner, fix.PodSpecPatch(change.Field(selector, "nodeSelector")), r), true
 }
 
 // constrainsLabel reports whether a node selector for a label could contradict a pod's spec.
@@ -113,44 +114,44 @@ func constrainsLabel(spec *corev1.PodSpec, key string) bool {
 	return spec.NodeSelector[key] != "" || slices.ContainsFunc(spec.TopologySpreadConstraints, func(c corev1.TopologySpreadConstraint) bool { return c.TopologyKey == key })
 }
 
-func raiseExpiry(p preventer, r check.Remedy) (check.Remedy, bool) {
-	if p.pool == nil || !disruption.ExpiresSoon(p.pool.Spec.Template.Spec) {
+func raiseExpireAfterFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
+	if builder.pool == nil || !disruption.ExpiresSoon(builder.pool.Spec.Template.Spec) {
 		return r, true
 	}
-	provider, _ := support.ProviderOf(support.Karpenter, support.Signs{NodeClassGroup: p.pool.Spec.Template.Spec.NodeClassRef.Group})
+	provider, _ := support.ProviderOf(support.Karpenter, support.Signs{NodeClassGroup: builder.pool.Spec.Template.Spec.NodeClassRef.Group})
 	short := r.Short
-	r = scaledown.RaiseExpireAfter(p.pool, provider)
+	r = scaledown.RaiseExpireAfter(builder.pool, provider)
 	r.Short = short
 	r.Action = report.ActionFix
-	r.Warn(report.CautionSideEffect, "All nodes of NodePool "+p.pool.Name+" get older.")
-	return fix.RedirectToManager(facts.ManagerOf(&p.pool.ObjectMeta, nil), change.NodePool(p.pool.Name), r), true
+	r.Warn(report.CautionSideEffect, "All nodes of NodePool "+builder.pool.Name+" get older.")
+	return fix.RedirectToManager(facts.ManagerOf(&builder.pool.ObjectMeta, nil), change.NodePool(builder.pool.Name), r), true
 }
 
-func stopVPA(p preventer, r check.Remedy) (check.Remedy, bool) {
-	if p.owner == nil {
+func stopVPAEvictionsFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
+	if builder.owner == nil {
 		return r, true
 	}
-	return fix.StopVPAEvictions(p.next, r), true
+	return fix.StopVPAEvictions(builder.next, r), true
 }
 
-func forbidConcurrency(p preventer, r check.Remedy) (check.Remedy, bool) {
-	cronJob := facts.FindNamed(p.host.Snap.CronJobs, p.Workload.Namespace, p.Workload.Name)
+func forbidConcurrencyFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
+	cronJob := facts.FindNamed(builder.host.Snap.CronJobs, builder.Workload.Namespace, builder.Workload.Name)
 	r.Warn(report.CautionSideEffect, "A run that hangs then blocks all later ones, unless it has an activeDeadlineSeconds.")
 	switch {
-	case cronJob == nil || p.owner == nil:
+	case cronJob == nil || builder.owner == nil:
 		return r, true
 	case cronJob.Spec.ConcurrencyPolicy != "Replace":
-		return check.NoChange(fmt.Sprintf("%s no longer has concurrencyPolicy: Replace.", p.owner.Title())), true
+		return check.NoChange(fmt.Sprintf("%s no longer has concurrencyPolicy: Replace.", builder.owner.Title())), true
 	}
-	r.Steps = change.MergePatch(p.owner.Object, change.Field("Forbid", "spec", "concurrencyPolicy"))
-	return fix.RedirectToManager(facts.ManagerOf(p.owner.Meta, nil), p.owner.Object, r), true
+	r.Steps = change.MergePatch(builder.owner.Object, change.Field("Forbid", "spec", "concurrencyPolicy"))
+	return fix.RedirectToManager(facts.ManagerOf(builder.owner.Meta, nil), builder.owner.Object, r), true
 }
 
-// finishWork adds KEDA's way to run work that must not be interrupted.
-func finishWork(p preventer, r check.Remedy) (check.Remedy, bool) {
-	byKEDA := p.Actor == trace.KEDA
-	if p.owner != nil {
-		if hpa := facts.HPAOf(p.host.Snap, p.owner.Object); hpa != nil {
+// finishWorkFix adds KEDA's way to run work that must not be interrupted.
+func finishWorkFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
+	byKEDA := builder.Actor == trace.KEDA
+	if builder.owner != nil {
+		if hpa := facts.HPAOf(builder.host.Snap, builder.owner.Object); hpa != nil {
 			byKEDA = byKEDA || slices.ContainsFunc(hpa.OwnerReferences, func(owner metav1.OwnerReference) bool { return owner.Kind == "ScaledObject" })
 		}
 	}
@@ -160,27 +161,27 @@ func finishWork(p preventer, r check.Remedy) (check.Remedy, bool) {
 	return r, true
 }
 
-func raiseStorageLimit(p preventer, r check.Remedy) (check.Remedy, bool) {
-	if p.Detail != "" {
-		r.Summary = fmt.Sprintf("Raise the sizeLimit of volume %s, or write less to it.", check.Truncate(p.Detail, 63))
+func raiseStorageLimitFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
+	if builder.Detail != "" {
+		r.Summary = fmt.Sprintf("Raise the sizeLimit of volume %s, or write less to it.", check.Truncate(builder.Detail, 63))
 	}
 	return r, true
 }
 
-func explainNode(p preventer, r check.Remedy) (check.Remedy, bool) {
-	if p.log.HasNode(p.Node) && !fragment.IsUnknown(p.Node) {
-		r.Steps = change.ExplainNode(p.Node)
+func explainNodeFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
+	if builder.log.HasNode(builder.Node) && !fragment.IsUnknown(builder.Node) {
+		r.Steps = change.ExplainNode(builder.Node)
 	}
 	return r, true
 }
 
-// explainPool takes the pool of the replacement if no trace names that of the old node.
-func explainPool(p preventer, r check.Remedy) (check.Remedy, bool) {
-	pool := p.Pool
-	if pool == "" && p.host.Object != nil {
-		pool = p.host.Object.Labels[karpenter.NodePoolLabel]
+// explainPoolFix takes the pool of the replacement if no trace names that of the old node.
+func explainPoolFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
+	pool := builder.Pool
+	if pool == "" && builder.host.Object != nil {
+		pool = builder.host.Object.Labels[karpenter.NodePoolLabel]
 	}
-	if pool == "" || p.Actor != trace.Karpenter {
+	if pool == "" || builder.Actor != trace.Karpenter {
 		return r, false
 	}
 	r.Short = "explain the NodePool"
@@ -188,14 +189,14 @@ func explainPool(p preventer, r check.Remedy) (check.Remedy, bool) {
 	return r, true
 }
 
-func searchAuditLog(p preventer, r check.Remedy) (check.Remedy, bool) {
+func searchAuditLogFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
 	request := "delete request"
 	switch {
-	case p.Cause == trace.Evicted:
+	case builder.Cause == trace.Evicted:
 		request = "eviction request"
-	case p.Subject.Kind == "Pod":
+	case builder.Subject.Kind == "Pod":
 		request = "delete or eviction request"
 	}
-	r.Summary = fmt.Sprintf("To find the user, search the API server's audit log for the %s of %s %s.", request, strings.ToLower(p.Subject.Kind), check.Truncate(p.Subject.Name, 253))
+	r.Summary = fmt.Sprintf("To find the user, search the API server's audit log for the %s of %s %s.", request, strings.ToLower(builder.Subject.Kind), check.Truncate(builder.Subject.Name, 253))
 	return r, true
 }

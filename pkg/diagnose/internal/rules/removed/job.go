@@ -22,9 +22,9 @@ func Job(n *facts.Node, end removals.Record) (check.Finding, bool) {
 		return check.Finding{}, false
 	}
 	pods := slices.DeleteFunc(removals.Listed(log.PodRemovalsOfWorkload(end.Workload)), func(pod removals.Record) bool { return pod.Controller != end.Controller })
-	text := describeEnd(end, job)
+	text := describeJobEnd(end, job)
 	cause := removals.Group{Records: []removals.Record{end}}
-	if last, ok := removalThatFailed(end, pods); ok {
+	if last, ok := removalThatFailedJob(end, pods); ok {
 		text = "the removal of its pod made the Job fail"
 		cause = log.GroupOf(last)
 	}
@@ -38,7 +38,7 @@ func Job(n *facts.Node, end removals.Record) (check.Finding, bool) {
 	if !failed {
 		f.Severity = report.Info
 	}
-	origin := prevent(&f, n, cause)
+	origin := addPreventionFixes(&f, n, cause)
 	last := cause.Last()
 	if last.Subject.Kind == "Pod" {
 		words := strings.TrimSuffix(last.Words()+"; "+origin, "; ")
@@ -51,8 +51,8 @@ func Job(n *facts.Node, end removals.Record) (check.Finding, bool) {
 	return f, true
 }
 
-// removalThatFailed returns the removal of the pod whose failure ended a Job. The Job counts a pod when it has terminated.
-func removalThatFailed(end removals.Record, pods []removals.Record) (removals.Record, bool) {
+// removalThatFailedJob returns the removal of the pod whose failure ended a Job. The Job counts a pod when it has terminated.
+func removalThatFailedJob(end removals.Record, pods []removals.Record) (removals.Record, bool) {
 	const terminating = 3 * time.Minute
 	countsFailures := end.Cause == trace.BackoffLimitExceeded || end.Cause == trace.PodFailurePolicy
 	for _, pod := range slices.Backward(pods) {
@@ -63,7 +63,7 @@ func removalThatFailed(end removals.Record, pods []removals.Record) (removals.Re
 	return removals.Record{}, false
 }
 
-func describeEnd(end removals.Record, job *facts.Workload) string {
+func describeJobEnd(end removals.Record, job *facts.Workload) string {
 	switch {
 	case end.Cause == trace.DeadlineExceeded && job != nil && job.Job.Spec.ActiveDeadlineSeconds != nil:
 		return fmt.Sprintf("the Job ran for longer than activeDeadlineSeconds: %d", *job.Job.Spec.ActiveDeadlineSeconds)

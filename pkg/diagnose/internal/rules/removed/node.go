@@ -13,13 +13,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// leftWithin is how long before the recorded removal of a node its drain can have begun.
-const leftWithin = 15 * time.Minute
+// maxDrainDuration is how long before the recorded removal of a node its drain can have begun.
+const maxDrainDuration = 15 * time.Minute
 
 // Node explains a node or a NodeClaim that is gone. pods are the records of all that ran on it.
 func Node(n *facts.Node, r removals.Record, pods []removals.Record) check.Finding {
 	pods = slices.DeleteFunc(slices.Clone(pods), func(pod removals.Record) bool {
-		leftEarlier := pod.At.Time.Before(r.At.Add(-leftWithin)) || (pod.At.Before(&r.At) && !pod.Row().OfNode && !pod.Unexplained())
+		leftEarlier := pod.At.Time.Before(r.At.Add(-maxDrainDuration)) || (pod.At.Before(&r.At) && !pod.Row().OfNode && !pod.Unexplained())
 		return pod.Routine() || pod.Work == trace.Daemon || leftEarlier
 	})
 	f := newFinding(report.NodeRemoved, r.Subject, r, fmt.Sprintf("%s %s no longer exists: at %s it was %s.", r.Subject.Kind, r.Subject.Name, check.UTC(r.At.Time), r.Words()))
@@ -38,7 +38,7 @@ func Node(n *facts.Node, r removals.Record, pods []removals.Record) check.Findin
 			advice = emptier.Row().ForNode
 		}
 	}
-	remedy, _ := newPreventer(n, r).build(advice)
+	remedy, _ := newFixBuilder(n, r).build(advice)
 	f.Remedies = []check.Remedy{remedy}
 	if r.Subject.Kind == "NodeClaim" && r.Node != "" {
 		f.Figures = append(f.Figures, report.Figure{Name: "node", Text: r.Node})

@@ -37,7 +37,7 @@ func nodePodsRemoved(n *facts.Node) []check.Finding {
 	f.Key = last.Actor
 	f.Title = "Pods removed"
 	f.Headline = headline
-	f.Remedies = []check.Remedy{check.Next("To see what prevents that for a workload, explain it.", explainWorkload(last))}
+	f.Remedies = []check.Remedy{check.Next("To see what prevents that for a workload, explain it.", explainWorkloadSteps(last))}
 	if last.Cause == trace.Tainted {
 		f.Remedies = taintAdvice(taint)
 	}

@@ -37,13 +37,13 @@ func podDisrupted(pod *facts.Pod) []check.Finding {
 	case !ok:
 		return nil
 	case exits.DeletedByControlPlane(pod):
-		return []check.Finding{beingDeleted(pod, r)}
+		return []check.Finding{beingDeletedFinding(pod, r)}
 	}
-	return []check.Finding{leftOver(pod, r)}
+	return []check.Finding{leftoverPodFinding(pod, r)}
 }
 
-// beingDeleted reports a pod that the control plane terminates.
-func beingDeleted(pod *facts.Pod, r removals.Record) check.Finding {
+// beingDeletedFinding reports a pod that the control plane terminates.
+func beingDeletedFinding(pod *facts.Pod, r removals.Record) check.Finding {
 	f := check.NewFinding(report.PodDisrupted, report.Proven, pod.Subject(""), fmt.Sprintf("The pod was %s. This was not a failure of the pod or an OOM kill.", r.Words()), slices.Clone(r.Because)...)
 	if r.Confidence != report.Proven {
 		f.CapCause(r.Confidence)
@@ -54,7 +54,7 @@ func beingDeleted(pod *facts.Pod, r removals.Record) check.Finding {
 		f.Reason = report.Reason(r.Status.Event.Reason)
 	}
 	f.Figures = preemptorFigure(pod.Node, r)
-	if origin := prevent(&f, pod.Node, logOf(pod.Node).GroupOf(r)); origin != "" {
+	if origin := addPreventionFixes(&f, pod.Node, logOf(pod.Node).GroupOf(r)); origin != "" {
 		f.Figures = append(f.Figures, report.FigureCause.Row(origin))
 	}
 	if f.Reason == trace.ByEvictionAPI {
@@ -76,8 +76,8 @@ func isBeingReplaced(pod *facts.Pod) bool {
 	return pod.At.Sub(deadline.Time) < passing.PodCleanup
 }
 
-// leftOver reports a failed pod by its status.reason.
-func leftOver(pod *facts.Pod, r removals.Record) check.Finding {
+// leftoverPodFinding reports a failed pod by its status.reason.
+func leftoverPodFinding(pod *facts.Pod, r removals.Record) check.Finding {
 	f := check.NewFinding(report.PodDisrupted, report.Proven, pod.Subject(""), fmt.Sprintf("The pod was %s. This was not an OOM kill.", r.Words()), slices.Clone(r.Because)...)
 	f.Reason = report.Reason(pod.Object.Status.Reason)
 	f.State = "ended"
@@ -127,11 +127,11 @@ func Pod(n *facts.Node, r removals.Record) check.Finding {
 			f.Severity = report.Info
 		}
 	}
-	if origin := prevent(&f, n, group); origin != "" {
+	if origin := addPreventionFixes(&f, n, group); origin != "" {
 		f.Figures = []report.Figure{report.FigureCause.Row(origin)}
 	}
 	f.Figures = report.Figures(slices.Concat(f.Figures, podFigures(n, r, group))).Top(report.MaxFigures)
-	if sized := sizeByWorkload(n, r); sized != nil {
+	if sized := sizeByWorkloadFixes(n, r); sized != nil {
 		f.Remedies = sized
 	}
 	attachLastHour(&f, n, r)
@@ -153,17 +153,17 @@ func podFigures(n *facts.Node, r removals.Record, group removals.Group) []report
 	return figures
 }
 
-// sizeByWorkload refers to the workload's answer, because a request is sized and checked with a pod that exists.
-func sizeByWorkload(n *facts.Node, r removals.Record) []check.Remedy {
+// sizeByWorkloadFixes refers to the workload's answer, because a request is sized and checked with a pod that exists.
+func sizeByWorkloadFixes(n *facts.Node, r removals.Record) []check.Remedy {
 	replicas, _ := logOf(n).WorkloadObject(r.Workload).Replicas()
 	if r.Cause != trace.NodePressure || r.Own == nil || replicas == 0 || len(eviction.ParseMessage(r.Own.Event.Message).Consumers) == 0 {
 		return nil
 	}
-	return []check.Remedy{{Summary: r.Row().ByWork[r.Work][0].Text + " To size the requests, explain the workload.", Short: "explain the workload", Steps: explainWorkload(r)}}
+	return []check.Remedy{{Summary: r.Row().ByWork[r.Work][0].Text + " To size the requests, explain the workload.", Short: "explain the workload", Steps: explainWorkloadSteps(r)}}
 }
 
-// explainWorkload returns the command that explains a record's workload, or its pod if it has none of a built-in kind.
-func explainWorkload(r removals.Record) change.Steps {
+// explainWorkloadSteps returns the command that explains a record's workload, or its pod if it has none of a built-in kind.
+func explainWorkloadSteps(r removals.Record) change.Steps {
 	kind, builtIn := workload.Selectable(r.Workload.Kind)
 	if !builtIn {
 		return change.ExplainPod(r.Subject.Namespace, r.Subject.Name)

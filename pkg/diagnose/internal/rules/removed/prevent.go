@@ -15,9 +15,9 @@ import (
 
 // This file chooses among the measures of a cause.
 
-// prevent sets the remedies of a finding about a group of removals. It returns a clause on what made the actor act, or "", and adds
-// the evidence for it.
-func prevent(f *check.Finding, n *facts.Node, group removals.Group) (origin string) {
+// addPreventionFixes sets the fixes of a finding about a group of removals. It returns a clause on what triggered the actor, or "", and
+// adds the evidence for it.
+func addPreventionFixes(f *check.Finding, n *facts.Node, group removals.Group) (origin string) {
 	log := logOf(n)
 	last := group.Records[len(group.Records)-1]
 	link := log.OriginOf(last)
@@ -33,14 +33,14 @@ func prevent(f *check.Finding, n *facts.Node, group removals.Group) (origin stri
 		link = misplaced
 	}
 	needsFix := group.Harm >= removals.Harmful || last.Routine()
-	f.Remedies = newPreventer(n, last).remedies(measures, needsFix)
+	f.Remedies = newFixBuilder(n, last).fixes(measures, needsFix)
 	f.Because = append(f.Because, link.Because...)
 	return link.Text
 }
 
 // measuresFor returns what prevents a removal, best first. A loop is ended at its source, unless an annotation protects work that ends.
 func measuresFor(r removals.Record, harm removals.Harm) []trace.Measure {
-	if pastDeadline(r) {
+	if deletedAtNodeDeadline(r) {
 		return []trace.Measure{trace.LongerGrace}
 	}
 	byWork := r.Row().ByWork[r.Work]
@@ -51,24 +51,24 @@ func measuresFor(r removals.Record, harm removals.Harm) []trace.Measure {
 	return byWork
 }
 
-// pastDeadline reports whether Karpenter deleted a pod at the node's terminationGracePeriod. Node repair sets a deadline of its own.
-func pastDeadline(r removals.Record) bool {
+// deletedAtNodeDeadline reports whether Karpenter deleted a pod at the node's terminationGracePeriod. Node repair sets a deadline of its own.
+func deletedAtNodeDeadline(r removals.Record) bool {
 	mayBeRepair := r.Cause == trace.Unhealthy || r.Cause == trace.Deleted
 	return r.Own != nil && r.Own.Event.Reason == "Disrupted" && !mayBeRepair && r.Cause != trace.Interrupted && r.Work != trace.Daemon
 }
 
-// remedies builds the measures that apply. Unless a fix is needed, changes are only offered: a replica that moves now and then is the
+// fixes builds the measures that apply. Unless a fix is needed, changes are only offered: a replica that moves now and then is the
 // normal operation of a cluster.
-func (p preventer) remedies(measures []trace.Measure, needsFix bool) []check.Remedy {
+func (b fixBuilder) fixes(measures []trace.Measure, needsFix bool) []check.Remedy {
 	var all []check.Remedy
 	for _, measure := range measures {
-		remedy, applies := p.build(measure)
+		remedy, applies := b.build(measure)
 		if applies && (len(all) == 0 || !remedy.NoChange) {
 			remedy.Alternative = true
 			all = append(all, remedy)
 		}
 	}
-	note := p.Row().Note
+	note := b.Row().Note
 	switch {
 	case len(all) == 0:
 		return []check.Remedy{check.NoChange(check.Sentences(note, "No change to the workload prevents this."))}

@@ -26,7 +26,7 @@ var (
 	nodeRule = check.Registry(&NodeRules)
 )
 
-// logOf has the removals up to the moment of a question.
+// logOf returns the log of removals up to the time of the question.
 func logOf(n *facts.Node) *removals.Log { return removals.Read(n.Snap, n.At) }
 
 // newFinding is proven if the pod's own trace names the actor, even if the cause is inferred.
@@ -40,11 +40,11 @@ func newFinding(code report.Code, subject report.Subject, r removals.Record, sum
 	return f
 }
 
-// maxRecords bounds those of a finding. The latest are kept.
+// maxRecords bounds the removals that a finding lists. The latest are kept.
 const maxRecords = 100
 
-// attach adds the records and their timeline to a finding.
-func attach(f *check.Finding, all []removals.Record, from, until time.Time) {
+// attachRemovals adds the records and their timeline to a finding.
+func attachRemovals(f *check.Finding, all []removals.Record, from, until time.Time) {
 	for _, r := range all[max(0, len(all)-maxRecords):] {
 		f.Removals = append(f.Removals, r.Output())
 	}
@@ -57,9 +57,9 @@ func attach(f *check.Finding, all []removals.Record, from, until time.Time) {
 	}
 }
 
-// attachLastHour is [attach] for records from events.
+// attachLastHour is [attachRemovals] for records from events.
 func attachLastHour(f *check.Finding, n *facts.Node, all ...removals.Record) {
-	attach(f, all, n.At.Add(-removals.EventTTL), n.At)
+	attachRemovals(f, all, n.At.Add(-removals.EventTTL), n.At)
 }
 
 // timeFigure is empty for pasted events, which have only ages.

@@ -107,11 +107,11 @@ func removedPods(n *facts.Node, subject report.Subject, all []removals.Record, w
 	f.Key = last.Workload.Name
 	f.Headline = check.Headline(headline)
 	f.Harm = float64(len(all))
-	if origin := prevent(&f, n, main); origin != "" {
+	if origin := addPreventionFixes(&f, n, main); origin != "" {
 		f.Figures = []report.Figure{report.FigureCause.Row(origin)}
 	}
 	f.Figures = append(f.Figures, missingFigure(all...)...)
-	attach(&f, all, when.from, when.until)
+	attachRemovals(&f, all, when.from, when.until)
 	if !slices.ContainsFunc(all, func(r removals.Record) bool { return r.Row().Evicts }) {
 		f.State = "removed"
 	}

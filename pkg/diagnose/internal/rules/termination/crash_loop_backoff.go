@@ -20,10 +20,9 @@ import (
 
 func init() { podRule(crashLoopBackOff, report.CrashLoopBackOff) }
 
-// crashLoopBackOff says when the kubelet starts a container again and by which
-// rule: the delay that its message names, else the one that the number of
-// restarts gives; both count from the container's last end (kubelet 1.34 to 1.38,
-// doBackOff). Init containers and starts that failed count alike.
+// crashLoopBackOff reports when the kubelet restarts a container, and by which rule. The delay comes from the kubelet's message, or else
+// from the restart count, and counts from the container's last exit (kubelet 1.34 to 1.38, doBackOff). Init containers and failed starts
+// are treated alike.
 func crashLoopBackOff(pod *facts.Pod) []check.Finding {
 	if pod.Ended() {
 		return nil
@@ -37,8 +36,8 @@ func crashLoopBackOff(pod *facts.Pod) []check.Finding {
 		switch waiting := container.Status.State.Waiting; {
 		case waiting != nil && waiting.Reason == "CrashLoopBackOff":
 			out = append(out, backOffFinding(pod, container, rule))
-		case waiting == nil && container.Status.State.Terminated != nil && container.Status.RestartCount >= 2 && restarts(pod, container) && !facts.TerminatedByNodeRestart(container.Status.State.Terminated):
-			out = append(out, backOffDue(pod, container, rule))
+		case waiting == nil && container.Status.State.Terminated != nil && container.Status.RestartCount >= 2 && willRestart(pod, container) && !facts.TerminatedByNodeRestart(container.Status.State.Terminated):
+			out = append(out, expectedBackOffFinding(pod, container, rule))
 		}
 	}
 	return out
@@ -54,35 +53,35 @@ func backOffFinding(pod *facts.Pod, container facts.Container, rule kubeletconfi
 		f.Cap(report.Likely)
 		delay = rule.Delay(int(container.Status.RestartCount) + 1)
 	}
-	backOffTimes(pod, &f, container, rule, delay, said, end)
+	describeBackOff(pod, &f, container, rule, delay, said, end)
 	return f
 }
 
-// shellCodes are what a shell, and programs that start others, end with where they could not start one.
-var shellCodes = map[int32]struct{ said, fix string }{
+// shellExitCodes are the exit codes of a shell, or of a similar launcher, that could not start a program.
+var shellExitCodes = map[int32]struct{ said, fix string }{
 	126: {"the command is not executable", "Make the file named in the log executable, and check that it is built for the node's CPU architecture."},
 	127: {"the command was not found", "Correct the path in the container's command, or use an image that contains the program named in the log."},
 }
 
-// backOffDue speaks of a container that ended and is not yet said to wait.
-func backOffDue(pod *facts.Pod, container facts.Container, rule kubeletconfig.RestartBackOff) check.Finding {
+// expectedBackOffFinding reports a container that has exited, and whose status does not show CrashLoopBackOff yet.
+func expectedBackOffFinding(pod *facts.Pod, container facts.Container, rule kubeletconfig.RestartBackOff) check.Finding {
 	f := check.NewFinding(report.CrashLoopBackOff, report.Likely, pod.Subject(container.Name), "")
 	end := container.Status.State.Terminated
 	delay := rule.Delay(int(container.Status.RestartCount) + 1)
-	if ranLong(end) {
+	if resetsBackOff(end) {
 		delay = 0
 	}
-	backOffTimes(pod, &f, container, rule, delay, false, end)
+	describeBackOff(pod, &f, container, rule, delay, false, end)
 	return f
 }
 
-// backOffTimes words the delay, its rule and the next start.
-func backOffTimes(pod *facts.Pod, f *check.Finding, container facts.Container, rule kubeletconfig.RestartBackOff, delay time.Duration, said bool, end *corev1.ContainerStateTerminated) {
+// describeBackOff adds the delay, its rule and the time of the next start to a finding.
+func describeBackOff(pod *facts.Pod, f *check.Finding, container facts.Container, rule kubeletconfig.RestartBackOff, delay time.Duration, said bool, end *corev1.ContainerStateTerminated) {
 	restarts := check.Plural(int64(container.Status.RestartCount), "restart")
 	if pod.Unseen(fragment.Restarts(container.Name)) {
 		restarts = "an unknown number of restarts"
 	}
-	if ranBefore(pod, container) {
+	if isInitContainerRerun(pod, container) {
 		f.Reason = "InitContainerRerun"
 		f.ShortFix = "recreate the pod"
 		f.Headline = "a completed init container is rerun while the app containers are running"
@@ -97,7 +96,7 @@ func backOffTimes(pod *facts.Pod, f *check.Finding, container facts.Container, r
 		f.Because = append(f.Because, hook.Evidence)
 		f.Remedies = []check.Remedy{{Summary: exits.HookFix}}
 	}
-	if end != nil && end.ExitCode != exits.SIGKILL && end.ExitCode != exitSIGTERM && !crashed(end) && !exits.StartFailed(pod, container) && f.Reason == "" { // these have findings of their own
+	if end != nil && end.ExitCode != exits.SIGKILL && end.ExitCode != exitSIGTERM && !isCrashSignal(end) && !exits.StartFailed(pod, container) && f.Reason == "" { // these have findings of their own
 		f.Reason = reasonExited
 		f.Key = fmt.Sprint(end.ExitCode)
 		f.Headline = fmt.Sprintf("exited with code %d, %s", end.ExitCode, restarts)
@@ -109,11 +108,11 @@ func backOffTimes(pod *facts.Pod, f *check.Finding, container facts.Container, r
 		}
 		advice := exitAdvice(pod, f, container, end, "Check the log for the cause of the exit.")
 		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, advice)}
-		f.RunShows = runShows(pod, container)
-		if said := lastLine(end.Message); said != "" {
+		f.RunShows = whatRecordingWouldShow(pod, container)
+		if said := mostInformativeLine(end.Message); said != "" {
 			f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(said)), {Name: "exited", Text: fmt.Sprintf("code %d, %s", end.ExitCode, restarts)}}
 		}
-		if shell, ok := shellCodes[end.ExitCode]; ok {
+		if shell, ok := shellExitCodes[end.ExitCode]; ok {
 			f.Headline = fmt.Sprintf("%s (exit code %d), %s", shell.said, end.ExitCode, restarts)
 			f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, shell.fix)}
 		}
@@ -134,8 +133,8 @@ func backOffTimes(pod *facts.Pod, f *check.Finding, container facts.Container, r
 	if end != nil && end.Reason != "" {
 		ended = fmt.Sprintf(" (%s, exit code %d)", end.Reason, end.ExitCode)
 	}
-	f.Because = append(f.Because, backOffRule(pod, rule)...)
-	f.Because = append(f.Because, restartRules(pod, container, end)...)
+	f.Because = append(f.Because, backOffConfigEvidence(pod, rule)...)
+	f.Because = append(f.Because, matchingRestartRule(pod, container, end)...)
 	if end == nil || end.FinishedAt.IsZero() {
 		f.Cap(report.Likely)
 		addFailedProbe(pod, f)
@@ -185,16 +184,16 @@ func addFailedProbe(pod *facts.Pod, f *check.Finding) {
 	}
 }
 
-// ranBefore says whether an init container runs though the containers that wait for it have started already.
-func ranBefore(pod *facts.Pod, container facts.Container) bool {
+// isInitContainerRerun reports whether an init container runs again although the containers that wait for it have already started.
+func isInitContainerRerun(pod *facts.Pod, container facts.Container) bool {
 	end := container.End()
 	return container.Init && !container.Sidecar && end != nil && slices.ContainsFunc(pod.Containers(), func(containerFacts facts.Container) bool {
 		return !containerFacts.Init && containerFacts.Running() && containerFacts.Status.State.Running.StartedAt.Before(&end.StartedAt)
 	})
 }
 
-// backOffRule names what sets the bounds of the delay.
-func backOffRule(pod *facts.Pod, rule kubeletconfig.RestartBackOff) []report.Evidence {
+// backOffConfigEvidence quotes the settings that bound the delay.
+func backOffConfigEvidence(pod *facts.Pod, rule kubeletconfig.RestartBackOff) []report.Evidence {
 	bounds := fmt.Sprintf("back-off from %s to %s", rule.Initial, rule.Max)
 	if pod.Node.Object == nil && pod.ConfigErr != nil {
 		return nil // not even the kubelet's version is known
@@ -220,8 +219,8 @@ func backOffRule(pod *facts.Pod, rule kubeletconfig.RestartBackOff) []report.Evi
 	return out
 }
 
-// restartRules quotes the container's own rules for restarts.
-func restartRules(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) []report.Evidence {
+// matchingRestartRule quotes the first of the container's restartPolicyRules that matches its exit code.
+func matchingRestartRule(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) []report.Evidence {
 	var out []report.Evidence
 	for i, r := range container.RestartPolicyRules {
 		if r.ExitCodes == nil {
@@ -246,8 +245,8 @@ func restartRules(pod *facts.Pod, container facts.Container, end *corev1.Contain
 	return out
 }
 
-// restarts says whether the kubelet starts the container again after its end.
-func restarts(pod *facts.Pod, container facts.Container) bool {
+// willRestart reports whether the kubelet restarts the container after its last exit.
+func willRestart(pod *facts.Pod, container facts.Container) bool {
 	end := container.End()
 	if pod.Object.DeletionTimestamp != nil || end == nil {
 		return false
@@ -257,7 +256,7 @@ func restarts(pod *facts.Pod, container facts.Container) bool {
 		policy = corev1.RestartPolicy(*container.RestartPolicy)
 	}
 	switch {
-	case len(restartRules(pod, container, end)) > 0: // they come before the policy
+	case len(matchingRestartRule(pod, container, end)) > 0: // they come before the policy
 		return true
 	case container.Init && !container.Sidecar:
 		return end.ExitCode != 0 && policy != corev1.RestartPolicyNever
@@ -269,9 +268,8 @@ func restarts(pod *facts.Pod, container facts.Container) bool {
 	return false
 }
 
-// ranLong says whether the run before an end was long enough for the delays to
-// begin anew.
-func ranLong(end *corev1.ContainerStateTerminated) bool {
+// resetsBackOff reports whether a run was long enough to reset the back-off delay.
+func resetsBackOff(end *corev1.ContainerStateTerminated) bool {
 	return end.StartedAt.Unix() > 0 && end.FinishedAt.Sub(end.StartedAt.Time) > kubeletconfig.RestartBackOffReset
 }
 
@@ -290,7 +288,7 @@ func backOffDelay(message string) (time.Duration, bool) {
 	return d, true
 }
 
-// reasonExited is that of a back-off after an exit that no other finding explains by its code.
+// reasonExited is the reason of a back-off after an exit whose code no other finding explains.
 const reasonExited report.Reason = "Exited"
 
 // RestatesStatus reports whether a finding is a side note that has only the exit code and the restarts.

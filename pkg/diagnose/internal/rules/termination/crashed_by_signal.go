@@ -18,8 +18,8 @@ import (
 
 func init() { podRule(crashedBySignal, report.CrashedBySignal) }
 
-// crashes are the signals that a program brings on itself: what each means, and where to look.
-var crashes = map[int32]struct{ means, fix string }{
+// crashSignals maps the exit code of each signal that a program's own fault raises to its meaning and to advice.
+var crashSignals = map[int32]struct{ means, fix string }{
 	132: {"the program used an instruction that the CPU does not support",
 		"Use an image built for this node's CPU architecture, without instructions that the CPU may lack, such as AVX."},
 	133: {"the program hit a built-in trap", "Check the log for the fatal error. Node.js and Chromium exit this way when their heap is full."},
@@ -32,14 +32,14 @@ var crashes = map[int32]struct{ means, fix string }{
 	159: {"the seccomp profile blocked a system call", "Check which system calls securityContext.seccompProfile blocks, and whether the program is newer than the profile."},
 }
 
-// crashed reports whether a container was terminated by one of these signals.
-func crashed(end *corev1.ContainerStateTerminated) bool {
-	_, ok := crashes[end.ExitCode]
+// isCrashSignal reports whether a container was terminated by one of these signals.
+func isCrashSignal(end *corev1.ContainerStateTerminated) bool {
+	_, ok := crashSignals[end.ExitCode]
 	return ok
 }
 
-// recovered reports whether a container has run for a day since its last exit, so that current problems come first.
-func recovered(pod *facts.Pod, container facts.Container) bool {
+// hasRecovered reports whether a container has run for a day since its last exit, so that current problems come first.
+func hasRecovered(pod *facts.Pod, container facts.Container) bool {
 	end := container.End()
 	return container.Running() && !end.FinishedAt.IsZero() && pod.At.Sub(end.FinishedAt.Time) > 24*time.Hour
 }
@@ -49,7 +49,7 @@ func crashedBySignal(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range pod.Containers() {
 		end := container.End()
-		if end == nil || !crashed(end) {
+		if end == nil || !isCrashSignal(end) {
 			continue
 		}
 		if end.ExitCode == exits.SIGBUS && len(memcg.RefusedHugePages(pod)) > 0 {
@@ -58,13 +58,13 @@ func crashedBySignal(pod *facts.Pod) []check.Finding {
 		if _, exhausted := exitResourceError(pod, container); exhausted {
 			continue // program-lacked-memory
 		}
-		crash := crashes[end.ExitCode]
+		crash := crashSignals[end.ExitCode]
 		signal, _ := facts.SignalOf(end.ExitCode)
 		f := check.NewFinding(report.CrashedBySignal, report.Proven, pod.Subject(container.Name), fmt.Sprintf(
 			"Container %s crashed at %s with %s (exit code %d): %s. It was not OOM-killed or stopped.", container.Name, check.UTC(end.FinishedAt.Time), signal.Name, end.ExitCode, crash.means),
 			pod.EndEvidence(container, fmt.Sprintf("%d = 128 + %d is %s", end.ExitCode, end.ExitCode-128, signal.Name)))
 		f.Reason = report.Reason(signal.Name)
-		f.Past = recovered(pod, container)
+		f.Past = hasRecovered(pod, container)
 		f.Headline = fmt.Sprintf("crashed with %s (exit code %d)", signal.Name, end.ExitCode)
 		f.Figures = append([]report.Figure{report.FigureCause.Row(crash.means)}, exits.TerminationFigures(pod, container, "crashed", "")...)
 		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, crash.fix)}

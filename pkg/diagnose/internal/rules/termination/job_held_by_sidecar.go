@@ -32,7 +32,7 @@ func jobHeldBySidecar(pod *facts.Pod) []check.Finding {
 			continue
 		case container.Running() && sidecarNames().MatchString(container.Name+" "+container.Image):
 			sidecars = append(sidecars, container)
-		case container.Status.State.Terminated != nil && !restarts(pod, container) && pod.At.Sub(container.Status.State.Terminated.FinishedAt.Time) > shutdownTime:
+		case container.Status.State.Terminated != nil && !willRestart(pod, container) && pod.At.Sub(container.Status.State.Terminated.FinishedAt.Time) > shutdownTime:
 			done = append(done, container)
 		default:
 			return nil // a main container has not finished

@@ -29,14 +29,14 @@ func restartedInEvents(pod *facts.Pod) []check.Finding {
 			reason report.Reason
 		}{{"liveness", exits.LivenessProbeFailed}, {"startup", exits.StartupProbeFailed}} {
 			if exits.Stops.Is(stop.Message, probe.reason) {
-				return []check.Finding{probeRestart(pod, stop, probe.name, probe.reason)}
+				return []check.Finding{probeRestartFinding(pod, stop, probe.name, probe.reason)}
 			}
 		}
 	}
 	return nil
 }
 
-func probeRestart(pod *facts.Pod, stop corev1.Event, probe string, reason report.Reason) check.Finding {
+func probeRestartFinding(pod *facts.Pod, stop corev1.Event, probe string, reason report.Reason) check.Finding {
 	headline := fmt.Sprintf("the %s probe failed, and restarted it %s", probe, check.Plural(int(max(stop.Count, 1)), "time"))
 	f := check.NewFinding(report.RestartedByProbe, report.Proven, pod.Subject(pod.OnlyContainerName()), "The kubelet stopped the container: "+headline+".", facts.EventEvidence(stop, "the restart"))
 	f.Reason = reason
@@ -53,8 +53,8 @@ func probeRestart(pod *facts.Pod, stop corev1.Event, probe string, reason report
 	return f
 }
 
-// LastSeen reports the last problem in the events of a deleted pod.
-func LastSeen(pod *facts.Pod) []check.Finding {
+// DeletedPodFindings reports the last problem in the events of a deleted pod.
+func DeletedPodFindings(pod *facts.Pod) []check.Finding {
 	checkReplacement := check.Remedy{Summary: "Check the replacement pod. The logs were deleted with this pod.", Steps: change.Inspect(pod.Object.Namespace, "get", "pods")}
 	for _, t := range []struct {
 		event    string

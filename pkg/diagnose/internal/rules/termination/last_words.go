@@ -93,11 +93,11 @@ func loggedWithin(m program.Match, d time.Duration, t time.Time) bool {
 	return m.Last.IsZero() || t.Sub(m.Last) <= d
 }
 
-// lostChildren are a server's reports of a child that was killed.
-var lostChildren = []program.Reason{program.WorkerKilled, program.PostgresBackendKilled, program.RedisSaveKilled}
+// killedChildReasons are a server's reports of a child that was killed.
+var killedChildReasons = []program.Reason{program.WorkerKilled, program.PostgresBackendKilled, program.RedisSaveKilled}
 
-// survivable are the failures that end only one thread or query.
-var survivable = []program.Reason{program.JVMHeapFull, program.JVMMetaspaceFull, program.JVMDirectMemoryFull, program.SharedMemoryFull}
+// survivableErrors are the failures that end only one thread or query.
+var survivableErrors = []program.Reason{program.JVMHeapFull, program.JVMMetaspaceFull, program.JVMDirectMemoryFull, program.SharedMemoryFull}
 
 // runningResourceError finds a recent error in the log of a container that keeps running. Clients also log the errors of their servers, so the
 // message must be one of the container's own runtime.
@@ -121,8 +121,8 @@ func runningResourceError(pod *facts.Pod, container facts.Container) (resourceEr
 		}
 		postgresImage := p.Basis == profile.Unknown && strings.Contains(container.Image, "postgres")
 		own := from == "" || from == p.Runtime.Name || postgresImage
-		lostChild := !counted && slices.Contains(lostChildren, m.Reason) && !killedForTimeout(log, m)
-		survived := lostChild || slices.Contains(survivable, m.Reason)
+		lostChild := !counted && slices.Contains(killedChildReasons, m.Reason) && !killedForTimeout(log, m)
+		survived := lostChild || slices.Contains(survivableErrors, m.Reason)
 		return survived && own && loggedWithin(m, recent, pod.At)
 	})
 }

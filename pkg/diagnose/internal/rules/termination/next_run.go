@@ -19,11 +19,11 @@ func NextStart(container facts.Container) (time.Time, bool) {
 }
 
 // Restarts reports whether the kubelet starts a container again after its last termination.
-func Restarts(pod *facts.Pod, container facts.Container) bool { return restarts(pod, container) }
+func Restarts(pod *facts.Pod, container facts.Container) bool { return willRestart(pod, container) }
 
-// runShows is what a recorded run would add to an exit with an error: a program that is throttled may give up on a timeout. It is "" if
-// that was measured, or if the run was too short for a timeout.
-func runShows(pod *facts.Pod, container facts.Container) string {
+// whatRecordingWouldShow says what a recorded run would reveal about an exit with an error: a throttled program may exit on a timeout. It
+// is "" if throttling was measured, or if the run was too short for a timeout.
+func whatRecordingWouldShow(pod *facts.Pod, container facts.Container) string {
 	const leastRun = 10 * time.Second
 	end := container.End()
 	if !exitedByItself(end) || container.Resources.Limits.Cpu().IsZero() || end.FinishedAt.Sub(end.StartedAt.Time) < leastRun {

@@ -53,7 +53,7 @@ func podNotGone(podFacts *facts.Pod) []check.Finding {
 		f.Reason = "NodeUnreachable"
 		f.Headline = fmt.Sprintf("node %s is unreachable", name)
 		f.Because = append(f.Because, podFacts.APIEvidence("status.conditions[Ready]", string(corev1.ConditionUnknown), unreachableCondition(podFacts).Message))
-		lostWithNode(podFacts, &f, force)
+		describeStuckOnUnreachableNode(podFacts, &f, force)
 	case len(podFacts.Object.Finalizers) > 0 && !anyRunning(podFacts):
 		f.Headline = check.Truncate("blocked by finalizer "+podFacts.Object.Finalizers[0], check.LongestHeadline)
 		f.Because = append(f.Because, podFacts.PodField("metadata.finalizers", strings.Join(podFacts.Object.Finalizers, ", "), "the API server keeps the pod until these are removed"))
@@ -98,11 +98,11 @@ func sinceNodeRecovered(pod *facts.Pod) time.Duration {
 // outOfServiceMinor is the first minor version in which the out-of-service taint is enabled by default.
 const outOfServiceMinor = 26
 
-// lostWithNode adds whether and when a terminating pod on an unreachable node is replaced, and the fix.
-func lostWithNode(pod *facts.Pod, f *check.Finding, force check.Remedy) {
+// describeStuckOnUnreachableNode adds whether and when a terminating pod on an unreachable node is replaced, and the fix.
+func describeStuckOnUnreachableNode(pod *facts.Pod, f *check.Finding, force check.Remedy) {
 	force.Summary = "Restore the node, and the deletion completes. If the machine is permanently off, force-delete the pod."
 	owner := metav1.GetControllerOfNoCopy(pod.Object)
-	if other := replacement(pod, owner); other != nil {
+	if other := replacementPod(pod, owner); other != nil {
 		f.Figures = append(f.Figures, report.FigureNote.Row(check.Truncate(fmt.Sprintf("replaced by %s on %s", other.Name, other.Spec.NodeName), 150)))
 		force.Summary = "Wait: the deletion completes when the node recovers or is deleted. If the machine is permanently off, force-delete the pod."
 	} else if owner != nil && owner.Kind == "StatefulSet" {
@@ -117,8 +117,8 @@ func lostWithNode(pod *facts.Pod, f *check.Finding, force check.Remedy) {
 	f.Remedies = []check.Remedy{force}
 }
 
-// replacement returns a running pod of the same controller that was created after this one was deleted.
-func replacement(pod *facts.Pod, owner *metav1.OwnerReference) *corev1.Pod {
+// replacementPod returns a running pod of the same controller that was created after this one was deleted.
+func replacementPod(pod *facts.Pod, owner *metav1.OwnerReference) *corev1.Pod {
 	if owner == nil {
 		return nil
 	}
@@ -175,8 +175,8 @@ var failureLine = lazyregexp.New(`(?i)\bfailed\b|\berror\b`)
 // unmountLine matches a line about unmounting a volume. Such a line often names no pod.
 var unmountLine = lazyregexp.New(`(?i)unmount|teardown|GetDeviceMountRefs`)
 
-// volumeNames returns the quoted names of the PersistentVolumes that the pod's claims are bound to.
-func volumeNames(pod *facts.Pod) []string {
+// quotedVolumeNames returns the quoted names of the PersistentVolumes that the pod's claims are bound to.
+func quotedVolumeNames(pod *facts.Pod) []string {
 	var out []string
 	claims, _ := pod.Snap.PersistentVolumeClaims()
 	for _, v := range pod.Object.Spec.Volumes {
@@ -197,7 +197,7 @@ func lastErrorOfPod(pod *facts.Pod) string {
 	if err != nil || pod.UID == "" {
 		return ""
 	}
-	volumes := volumeNames(pod)
+	volumes := quotedVolumeNames(pod)
 	last := ""
 	for line := range strings.SplitSeq(string(data), "\n") {
 		aboutVolume := unmountLine().MatchString(line) && slices.ContainsFunc(volumes, func(name string) bool { return strings.Contains(line, name) })

@@ -39,11 +39,11 @@ func probeFailing(pod *facts.Pod) []check.Finding {
 		switch {
 		case container.StartupProbe != nil && status.Started != nil && !*status.Started:
 			if ran >= passing.Probes {
-				out = append(out, failing(pod, container, exits.StartupProbeFailed, container.StartupProbe, fmt.Sprintf("has run for %s without passing its startup probe", check.Duration(ran)), report.Proven))
+				out = append(out, probeFailingFinding(pod, container, exits.StartupProbeFailed, container.StartupProbe, fmt.Sprintf("has run for %s without passing its startup probe", check.Duration(ran)), report.Proven))
 			}
 		case container.ReadinessProbe != nil && !status.Ready:
-			if ran >= passing.Probes && (ran >= readyBy(container.ReadinessProbe) || len(probeEvents(pod, container, exits.ReadinessProbeFailed)) > 0) {
-				out = append(out, failing(pod, container, exits.ReadinessProbeFailed, container.ReadinessProbe, "is running but fails its readiness probe, so it receives no traffic", report.Proven))
+			if ran >= passing.Probes && (ran >= maxTimeToReady(container.ReadinessProbe) || len(probeEvents(pod, container, exits.ReadinessProbeFailed)) > 0) {
+				out = append(out, probeFailingFinding(pod, container, exits.ReadinessProbeFailed, container.ReadinessProbe, "is running but fails its readiness probe, so it receives no traffic", report.Proven))
 			}
 		case container.LivenessProbe != nil:
 			failures := 0
@@ -54,16 +54,16 @@ func probeFailing(pod *facts.Pod) []check.Finding {
 			}
 			if failures >= 2 && pod.At.Sub(last) <= recentFailure {
 				inRow := cmp.Or(container.LivenessProbe.FailureThreshold, 3)
-				out = append(out, failing(pod, container, exits.LivenessProbeFailed, container.LivenessProbe, fmt.Sprintf("the liveness probe is failing; %d failures in a row trigger a restart", inRow), report.Likely))
+				out = append(out, probeFailingFinding(pod, container, exits.LivenessProbeFailed, container.LivenessProbe, fmt.Sprintf("the liveness probe is failing; %d failures in a row trigger a restart", inRow), report.Likely))
 			}
 		}
 	}
 	return out
 }
 
-// readyBy is the longest that a container can stay unready without failing its probe: the kubelet's probe timer is not aligned with
+// maxTimeToReady is the longest that a container can stay unready without failing its probe: the kubelet's probe timer is not aligned with
 // the initial delay.
-func readyBy(p *corev1.Probe) time.Duration {
+func maxTimeToReady(p *corev1.Probe) time.Duration {
 	runs := int64(min(max(p.SuccessThreshold, 1), 1000)) * int64(cmp.Or(p.PeriodSeconds, 10))
 	return time.Duration(min(int64(p.InitialDelaySeconds)+runs+int64(max(p.TimeoutSeconds, 1)), math.MaxInt32)) * time.Second
 }
@@ -79,7 +79,7 @@ func probeEvents(pod *facts.Pod, container facts.Container, reason report.Reason
 	return out
 }
 
-func failing(pod *facts.Pod, container facts.Container, reason report.Reason, probe *corev1.Probe, headline string, confidence report.Confidence) check.Finding {
+func probeFailingFinding(pod *facts.Pod, container facts.Container, reason report.Reason, probe *corev1.Probe, headline string, confidence report.Confidence) check.Finding {
 	f := check.NewFinding(report.ProbeFailing, confidence, pod.Subject(container.Name), fmt.Sprintf("Container %s %s.", container.Name, headline))
 	name := exits.ProbeKind(reason)
 	f.Reason = reason
@@ -109,7 +109,7 @@ func failing(pod *facts.Pod, container facts.Container, reason report.Reason, pr
 		const longest = 200
 		f.Figures = append(f.Figures, report.FigureMessage.Row(check.TruncateMiddle(p.Failed.Message, longest)))
 	}
-	if hint := imageHint(container, atProbe); hint != "" {
+	if hint := imageHint(container, probeFailureCode); hint != "" {
 		fix += " " + hint
 	}
 	f.Remedies = []check.Remedy{{

@@ -51,11 +51,11 @@ func ownExitOf(pod *facts.Pod, container facts.Container) *ownExit {
 	terminated := container.Status.State.Terminated != nil
 	keepsExiting := container.Running() && !pod.Ended() && exitsRepeatedly(pod, container)
 	completed := end.ExitCode == 0 && end.Reason == "Completed"
-	exitsCleanly := keepsExiting && completed && restarts(pod, container)
+	exitsCleanly := keepsExiting && completed && willRestart(pod, container)
 	if !exitedByItself(end) && !exitsCleanly {
 		return nil
 	}
-	crashLooping := terminated && container.Status.RestartCount >= 2 && restarts(pod, container) // crash-loop-backoff reports it
+	crashLooping := terminated && container.Status.RestartCount >= 2 && willRestart(pod, container) // crash-loop-backoff reports it
 	if current := keepsExiting || terminated; !current || crashLooping {
 		return nil
 	}
@@ -66,7 +66,7 @@ func ownExitOf(pod *facts.Pod, container facts.Container) *ownExit {
 	if probeFailed && probe.InRun {
 		return nil // restarted-by-probe
 	}
-	exit := &ownExit{terminated: terminated, keepsExiting: keepsExiting, willRestart: restarts(pod, container) && !pod.Ended(), exitsCleanly: exitsCleanly}
+	exit := &ownExit{terminated: terminated, keepsExiting: keepsExiting, willRestart: willRestart(pod, container) && !pod.Ended(), exitsCleanly: exitsCleanly}
 	if probeFailed {
 		exit.earlierProbe = probe.Name()
 	}
@@ -92,7 +92,7 @@ func ownExitFinding(pod *facts.Pod, container facts.Container, exit *ownExit) ch
 	if container.Init && !container.Sidecar {
 		f.Headline = fmt.Sprintf("the init container exited with code %d; the other containers never started", end.ExitCode)
 	}
-	if shell, ok := shellCodes[end.ExitCode]; ok {
+	if shell, ok := shellExitCodes[end.ExitCode]; ok {
 		f.Headline = fmt.Sprintf("%s (exit code %d)", shell.said, end.ExitCode)
 		advice = shell.fix
 	}
@@ -100,7 +100,7 @@ func ownExitFinding(pod *facts.Pod, container facts.Container, exit *ownExit) ch
 		f.State = "ended"
 	}
 	if end.Message != "" {
-		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(lastLine(end.Message)))}
+		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(mostInformativeLine(end.Message)))}
 	}
 	f.Figures = append(f.Figures, exits.TerminationFigures(pod, container, "exited", "")...)
 	if exit.exitsCleanly {
@@ -113,7 +113,7 @@ func ownExitFinding(pod *facts.Pod, container facts.Container, exit *ownExit) ch
 	}
 	advice = exitAdvice(pod, &f, container, end, advice)
 	f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, advice)}
-	f.RunShows = runShows(pod, container)
+	f.RunShows = whatRecordingWouldShow(pod, container)
 	return f
 }
 
@@ -123,8 +123,8 @@ func exitedByItself(end *corev1.ContainerStateTerminated) bool {
 	return end.Reason == "Error" && (belowSignals || end.ExitCode == 255)
 }
 
-// runsAs returns the non-root user that the spec sets for a container, or "".
-func runsAs(pod *facts.Pod, container facts.Container) string {
+// nonRootUser returns the non-root user that the spec sets for a container, or "".
+func nonRootUser(pod *facts.Pod, container facts.Container) string {
 	user := (*int64)(nil)
 	if s := pod.Object.Spec.SecurityContext; s != nil {
 		user = s.RunAsUser

@@ -34,7 +34,7 @@ func programLackedMemory(pod *facts.Pod) []check.Finding {
 				logged.evidence, pod.EndEvidence(container, "the process exited by itself"))
 			f.Figures = exits.TerminationFigures(pod, container, "crashed", "")
 			f.Explains = []report.Code{report.CrashLoopBackOff}
-			f.Past = recovered(pod, container)
+			f.Past = hasRecovered(pod, container)
 		} else if running, ok := runningResourceError(pod, container); ok {
 			logged = running
 			f = check.NewFinding(report.ProgramLackedMemory, report.Likely, pod.Subject(container.Name), fmt.Sprintf(
@@ -49,14 +49,14 @@ func programLackedMemory(pod *facts.Pod) []check.Finding {
 		}
 		logged.Describe(&f)
 		f.Figures = append([]report.Figure{report.FigureMessage.Row(check.Clip(logged.line))}, f.Figures...)
-		fixExhausted(pod, container, logged, &f)
+		addExhaustedResourceFix(pod, container, logged, &f)
 		out = append(out, f)
 	}
 	return out
 }
 
-// fixExhausted computes the size that the exhausted resource needs, or else gives the signature's general advice.
-func fixExhausted(pod *facts.Pod, container facts.Container, logged resourceError, f *check.Finding) {
+// addExhaustedResourceFix computes the size that the exhausted resource needs, or else gives the signature's general advice.
+func addExhaustedResourceFix(pod *facts.Pod, container facts.Container, logged resourceError, f *check.Finding) {
 	if a, ok := memsize.ExhaustionAdvice(profile.Of(pod, container), logged.log, program.Reason(logged.Reason)); ok {
 		f.Figures = slices.Insert(f.Figures, 1, report.FigureCause.Row(a.Cause))
 		f.Because = append(f.Because, a.Because...)
@@ -69,7 +69,7 @@ func fixExhausted(pod *facts.Pod, container facts.Container, logged resourceErro
 		return
 	}
 	advice := logged.Fix
-	if volume, ok := volumeAt(pod, container, memsize.DevShm); ok && logged.Reason == "SharedMemoryFull" {
+	if volume, ok := memoryVolumeAt(pod, container, memsize.DevShm); ok && logged.Reason == "SharedMemoryFull" {
 		advice = fmt.Sprintf("Raise limits.memory, which also limits volume %s at /dev/shm.", volume)
 	}
 	if logged.Reason == "ThreadLimit" && pod.ConfigErr == nil && pod.Config.PodPidsLimit > 0 {
@@ -85,8 +85,8 @@ func fixExhausted(pod *facts.Pod, container facts.Container, logged resourceErro
 	}
 }
 
-// volumeAt names the memory-backed volume that a container mounts at a path.
-func volumeAt(pod *facts.Pod, container facts.Container, path string) (string, bool) {
+// memoryVolumeAt names the memory-backed volume that a container mounts at a path.
+func memoryVolumeAt(pod *facts.Pod, container facts.Container, path string) (string, bool) {
 	for _, v := range exits.MemoryVolumes(pod) {
 		if slices.ContainsFunc(container.VolumeMounts, func(m corev1.VolumeMount) bool {
 			return m.Name == v.Name && strings.TrimSuffix(m.MountPath, "/") == path

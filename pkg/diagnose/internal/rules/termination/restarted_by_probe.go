@@ -34,10 +34,10 @@ func restartedByProbe(pod *facts.Pod) []check.Finding {
 		if !inLastRun && end.ExitCode == exitSIGTERM && !endedOrDeleted(pod) {
 			out = append(out, sigtermFinding(pod, container, end))
 		}
-		if inEarlierRun && failsEachRun(pod, container, p) && fitsProbeStop(end, p.Probe) {
+		if inEarlierRun && probeFailsEveryRun(pod, container, p) && exitMatchesProbeStop(end, p.Probe) {
 			out = append(out, repeatedProbeFinding(pod, container, p))
 		}
-		if !inLastRun || crashed(end) {
+		if !inLastRun || isCrashSignal(end) {
 			continue
 		}
 		code := fmt.Sprintf("exit code %d", end.ExitCode)
@@ -63,9 +63,9 @@ func restartedByProbe(pod *facts.Pod) []check.Finding {
 	return out
 }
 
-// failsEachRun reports whether a probe failed often enough for several stops of a container that is restarted again and again, and
+// probeFailsEveryRun reports whether a probe failed often enough for several stops of a container that is restarted again and again, and
 // its last run was long enough for one more. The kubelet drops events of a pod that has had many.
-func failsEachRun(pod *facts.Pod, container facts.Container, p exits.ProbeFailure) bool {
+func probeFailsEveryRun(pod *facts.Pod, container facts.Container, p exits.ProbeFailure) bool {
 	if p.Failed == nil || p.Probe == nil {
 		return false
 	}
@@ -79,8 +79,8 @@ func failsEachRun(pod *facts.Pod, container facts.Container, p exits.ProbeFailur
 	return p.Failed.Count >= 2*failures && end.FinishedAt.Sub(end.StartedAt.Time) >= least
 }
 
-// fitsProbeStop reports whether an exit looks like the response to a SIGTERM after a failed probe.
-func fitsProbeStop(end *corev1.ContainerStateTerminated, probe *corev1.Probe) bool {
+// exitMatchesProbeStop reports whether an exit looks like the response to a SIGTERM after a failed probe.
+func exitMatchesProbeStop(end *corev1.ContainerStateTerminated, probe *corev1.Probe) bool {
 	return end.ExitCode == 0 || ranUntilProbeKill(end, probe)
 }
 

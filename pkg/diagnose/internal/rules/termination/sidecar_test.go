@@ -47,7 +47,7 @@ func TestLastSeen(t *testing.T) {
 		b := bundletest.OOMPod(t)
 		b.Events = []corev1.Event{}
 		b.Event(m[0], "app", m[1], b.Pod().CreationTimestamp.Add(time.Minute))
-		found := termination.LastSeen(facts.NewPodWithoutCgroups(facts.NewNode(b.Open(), "", time.Time{}), b.Pod()))
+		found := termination.DeletedPodFindings(facts.NewPodWithoutCgroups(facts.NewNode(b.Open(), "", time.Time{}), b.Pod()))
 		if (len(found) > 0) != (m[2] != "") || (len(found) > 0 && (found[0].State != "gone" || !strings.Contains(found[0].Headline, m[2]))) {
 			t.Errorf("%s: %+v", m[1], found)
 		}

@@ -35,9 +35,9 @@ func slowedStart(pod *facts.Pod, findings []check.Finding) []check.Finding {
 		}) {
 			f.Figures = report.Figures(f.Figures).Without(report.FigureCPU)
 		}
-		shortage := cpuShortage(findings, f.Subject)
-		if !stillStarting(pod, pod.Containers()[at], f, shortage) && shortage != nil {
-			slowedByCPU(pod, pod.Containers()[at], f, shortage)
+		shortage := findCPUShortage(findings, f.Subject)
+		if !explainSlowStartup(pod, pod.Containers()[at], f, shortage) && shortage != nil {
+			explainProbeByCPUShortage(pod, pod.Containers()[at], f, shortage)
 		}
 		if starved := shortage != nil && isStarved(*shortage); !starved && check.Has(findings, report.NodeCPUBusy) && len(f.Remedies) > 0 {
 			f.Remedies[0].Summary += " The node is busy, so a higher requests.cpu may also help."
@@ -46,9 +46,9 @@ func slowedStart(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	return findings
 }
 
-// cpuShortage is the finding that a container is short of CPU, because of its quota or else its weight. It is nil if
+// findCPUShortage returns the finding that a container is short of CPU, because of its quota or else its weight. It is nil if
 // there is none.
-func cpuShortage(findings []check.Finding, subject report.Subject) *check.Finding {
+func findCPUShortage(findings []check.Finding, subject report.Subject) *check.Finding {
 	for _, short := range []func(check.Finding) bool{mostlyThrottled, isStarved} {
 		for i, f := range findings {
 			actionable := f.Severity != report.Info && len(f.Remedies) > 0
@@ -71,9 +71,9 @@ func mostlyThrottled(f check.Finding) bool {
 	return f.Code == report.CPUQuotaThrottled && f.Reason != check.ReasonOccasionalThrottling
 }
 
-// stillStarting rewrites the finding if the probe never passed and the container was CPU-bound meanwhile. An idle one waits for
+// explainSlowStartup rewrites the finding if the probe never passed and the container was CPU-bound meanwhile. An idle one waits for
 // something else, or listens elsewhere, and its log says which.
-func stillStarting(pod *facts.Pod, container facts.Container, f *check.Finding, shortage *check.Finding) bool {
+func explainSlowStartup(pod *facts.Pod, container facts.Container, f *check.Finding, shortage *check.Finding) bool {
 	if f.Reason == exits.ReadinessProbeFailed {
 		return false
 	}
@@ -124,8 +124,8 @@ func stillStarting(pod *facts.Pod, container facts.Container, f *check.Finding, 
 	return true
 }
 
-// slowedByCPU gives a probe that fails while its container is short of CPU the cause and the fix of that shortage.
-func slowedByCPU(pod *facts.Pod, container facts.Container, f, shortage *check.Finding) {
+// explainProbeByCPUShortage gives a probe that fails while its container is short of CPU the cause and the fix of that shortage.
+func explainProbeByCPUShortage(pod *facts.Pod, container facts.Container, f, shortage *check.Finding) {
 	p, _ := exits.FindNeverPassedProbe(pod, container, f.Code == report.ProbeFailing)
 	if !p.MayBeCausedByCPUShortage() {
 		return
@@ -133,12 +133,12 @@ func slowedByCPU(pod *facts.Pod, container facts.Container, f, shortage *check.F
 	first := slices.Clone(shortage.Remedies[:1])
 	if isStarved(*shortage) {
 		if f.Code != report.ProbeFailing || p.RespondedTooSlowly() || readinessTimedOut(pod, container, f) {
-			starvedProbe(f, shortage)
+			explainProbeByStarvation(f, shortage)
 		}
 		return
 	}
 	if f.Reason != exits.ReadinessProbeFailed && p.Reason == exits.LivenessProbeFailed && p.IsExpensiveExecProbe() {
-		first = slices.Insert(first, 0, costlyProbe(pod, container, f))
+		first = slices.Insert(first, 0, explainExpensiveExecProbe(pod, container, f))
 		shortage.Remedies = slices.Concat(first[:1], shortage.Remedies) // one problem, with one fix
 	}
 	if f.Code == report.ProbeFailing {
@@ -162,8 +162,8 @@ func readinessTimedOut(pod *facts.Pod, container facts.Container, f *check.Findi
 	return len(events) > 0 && exits.ProbeFailure{Failed: &events[len(events)-1]}.RespondedTooSlowly()
 }
 
-// starvedProbe rewrites the finding of a probe that fails because other containers take the CPUs.
-func starvedProbe(f, shortage *check.Finding) {
+// explainProbeByStarvation rewrites the finding of a probe that fails because other containers take the CPUs.
+func explainProbeByStarvation(f, shortage *check.Finding) {
 	if f.Code != report.ProbeFailing {
 		f.Headline += " while the container waited for a CPU"
 	}
@@ -179,8 +179,8 @@ func starvedProbe(f, shortage *check.Finding) {
 	f.Remedies = slices.Concat(shortage.Remedies, f.Remedies)
 }
 
-// costlyProbe states that the probe's own command counts toward the CPU limit, and returns the fix that needs no more CPU.
-func costlyProbe(pod *facts.Pod, container facts.Container, f *check.Finding) check.Remedy {
+// explainExpensiveExecProbe states that the probe's own command counts toward the CPU limit, and returns the fix that needs no more CPU.
+func explainExpensiveExecProbe(pod *facts.Pod, container facts.Container, f *check.Finding) check.Remedy {
 	quota := "the CPU limit"
 	if limit := container.Resources.Limits.Cpu(); !limit.IsZero() {
 		quota = "limits.cpu: " + limit.String()

@@ -23,8 +23,8 @@ var (
 // errorLine matches a log line that names an error. A stack trace often follows it.
 var errorLine = lazyregexp.New(`(?i)panic: |\bfatal\b|error: |exception\b|\[emerg\]`)
 
-// lastLine returns the most informative line of a termination message: a known error, any error, or else the last line.
-func lastLine(message string) string {
+// mostInformativeLine returns the most informative line of a termination message: a known error, any error, or else the last line.
+func mostInformativeLine(message string) string {
 	message = strings.TrimSpace(message)
 	at := len(message)
 	if m := errorLine().FindStringIndex(message); m != nil {
@@ -42,14 +42,14 @@ func lastLine(message string) string {
 	return strings.TrimSpace(line)
 }
 
-// atProbe stands for the exit code of a container that runs and fails its probe.
-const atProbe = -1
+// probeFailureCode stands for the exit code of a container that runs and fails its probe.
+const probeFailureCode = -1
 
 // imageHint returns the usual cause of that exit code for a well-known image, or "".
 func imageHint(container facts.Container, code int32) string {
 	name, _, _ := strings.Cut(container.Image[strings.LastIndexByte(container.Image, '/')+1:], ":")
 	event := fmt.Sprint(code)
-	if code == atProbe {
+	if code == probeFailureCode {
 		event = "probe"
 	}
 	m, _ := imageHints.Match(name + " " + event)
@@ -59,8 +59,8 @@ func imageHint(container facts.Container, code int32) string {
 // architectureInImageName matches a CPU architecture in an image name, in the spelling of Linux, Docker or Go.
 var architectureInImageName = lazyregexp.New(`(?:^|[-_/:.])(amd64|x86[-_]64|arm64v8|arm64|aarch64|arm32v[67]|armv7|armhf)(?:[-_/:.]|$)`)
 
-// otherArchitecture returns the architecture in the image's name if the node cannot run it, or "".
-func otherArchitecture(pod *facts.Pod, container facts.Container) string {
+// incompatibleArchitecture returns the architecture in the image's name if the node cannot run it, or "".
+func incompatibleArchitecture(pod *facts.Pod, container facts.Container) string {
 	m := architectureInImageName().FindStringSubmatch(container.Image)
 	if m == nil || pod.Node.Object == nil || pod.Node.Object.Status.NodeInfo.Architecture == "" {
 		return ""
@@ -83,7 +83,7 @@ func otherArchitecture(pod *facts.Pod, container facts.Container) string {
 // names the cause, that becomes the finding's reason and headline.
 func exitAdvice(pod *facts.Pod, f *check.Finding, container facts.Container, end *corev1.ContainerStateTerminated, otherwise string) string {
 	cause, known := diagnosis.Recognize(pod.Node, end.Message, programErrors)
-	if arch := otherArchitecture(pod, container); !known && arch != "" {
+	if arch := incompatibleArchitecture(pod, container); !known && arch != "" {
 		known = true
 		cause = diagnosis.Cause{Reason: "ExecFormatError", ShortFix: "build for the node's CPU",
 			Headline: fmt.Sprintf("the image is built for %s, but the node is %s", arch, pod.Node.Object.Status.NodeInfo.Architecture),
@@ -104,7 +104,7 @@ func exitAdvice(pod *facts.Pod, f *check.Finding, container facts.Container, end
 	if end.StartedAt.IsZero() || end.FinishedAt.Sub(end.StartedAt.Time) > immediately {
 		return otherwise
 	}
-	if user := runsAs(pod, container); user != "" {
+	if user := nonRootUser(pod, container); user != "" {
 		return fmt.Sprintf("Check the log for why the process exited immediately. \"permission denied\" means that it cannot access its files as %s.", user)
 	}
 	if pod.Node.Object != nil {

@@ -17,7 +17,7 @@ func TestTheLineThatTells(t *testing.T) {
 		{"one\ntwo\n", "two"},
 		{"", ""},
 	} {
-		if got := lastLine(m[0]); got != m[1] {
+		if got := mostInformativeLine(m[0]); got != m[1] {
 			t.Errorf("%q: %q", m[0], got)
 		}
 	}
@@ -30,7 +30,7 @@ func TestOtherArchitecture(t *testing.T) {
 	} {
 		node := &corev1.Node{Status: corev1.NodeStatus{NodeInfo: corev1.NodeSystemInfo{Architecture: m[1]}}}
 		pod := &facts.Pod{Node: &facts.Node{Object: node}}
-		if got := otherArchitecture(pod, facts.Container{Container: corev1.Container{Image: m[0]}}); got != m[2] {
+		if got := incompatibleArchitecture(pod, facts.Container{Container: corev1.Container{Image: m[0]}}); got != m[2] {
 			t.Errorf("%s on %s: %q", m[0], m[1], got)
 		}
 	}
@@ -44,8 +44,8 @@ func TestUsualFaults(t *testing.T) {
 	}{
 		{"registry.k8s.io/coredns/coredns:v1.11.1", 1, "forwards to itself"},
 		{"registry.example:5000/elastic/elasticsearch@sha256:1", 78, "vm.max_map_count"},
-		{"registry.k8s.io/metrics-server/metrics-server:v0.7.0", atProbe, "10250"},
-		{"grafana/grafana:11", atProbe, ""},
+		{"registry.k8s.io/metrics-server/metrics-server:v0.7.0", probeFailureCode, "10250"},
+		{"grafana/grafana:11", probeFailureCode, ""},
 		{"example.com/web:1", 1, ""},
 	} {
 		if got := imageHint(facts.Container{Container: corev1.Container{Image: m.image}}, m.code); !strings.Contains(got, m.says) || (m.says == "" && got != "") {

@@ -20,27 +20,27 @@ import (
 const (
 	day  = 24 * time.Hour
 	week = 7 * day
-	// window is how long a day the proposed budget allows disruptions.
-	window = 4 * time.Hour
+	// dailyWindow is how long per day the proposed budget allows disruptions.
+	dailyWindow = 4 * time.Hour
 )
 
-// brakes are the changes that lower the turnover for its main reason, the mildest first.
-func (c churning) brakes() []check.Remedy {
+// turnoverFixes are the changes that lower the turnover for its main reason, the mildest first.
+func (p highTurnoverPool) turnoverFixes() []check.Remedy {
 	var out []check.Remedy
-	switch c.Reason {
+	switch p.Reason {
 	case turnover.Underutilized:
-		if !c.slowed() {
-			out = slices.Concat(c.longerTimer(), c.onlyEmpty(), c.nightly(karpenter.Underutilized))
+		if !p.isAlreadySlowed() {
+			out = slices.Concat(p.longerConsolidateAfterFixes(), p.whenEmptyPolicyFixes(), p.nightlyWindowFixes(karpenter.Underutilized))
 		}
 	case turnover.Drifted:
-		out = slices.Concat(c.pinImage(), c.nightly(karpenter.Drifted))
+		out = slices.Concat(p.pinImageFixes(), p.nightlyWindowFixes(karpenter.Drifted))
 		if len(out) == 0 {
 			return []check.Remedy{{Summary: "The budgets already limit Drifted to a window. Find what keeps changing the NodePool or its node class.", Short: "find the drift's cause"}}
 		}
 	case turnover.Expired:
-		out = c.longerExpiry()
+		out = p.longerExpireAfterFixes()
 	case turnover.Interrupted:
-		if c.unrelatedToSpot() {
+		if p.unrelatedToSpot() {
 			return []check.Remedy{{Summary: "Check the cloud provider's health events and audit log for why the instances fail or are stopped.", Short: "find why instances stop"}}
 		}
 		return []check.Remedy{{Summary: "Allow more instance types and zones, so that Karpenter can choose spot capacity that is reclaimed less often. " +
@@ -49,67 +49,68 @@ func (c churning) brakes() []check.Remedy {
 		return []check.Remedy{{Summary: "Find out why new nodes become unhealthy: explain the next one before it is replaced.", Short: "find why nodes fail", Steps: change.Plugin("top", "nodes")}}
 	default:
 		out = []check.Remedy{{Summary: "No event records the reason: the nodes expired, were repaired, or were deleted by another program. Karpenter's metrics tell these apart.",
-			Short: "check the history", Steps: change.Plugin("explain", "nodepool", c.NodePool, "--since", "24h")}}
-		if len(c.OtherLabels) > 0 {
+			Short: "check the history", Steps: change.Plugin("explain", "nodepool", p.NodePool, "--since", "24h")}}
+		if len(p.OtherLabels) > 0 {
 			out = []check.Remedy{{Summary: "Search Karpenter's log for that reason, and look it up in the provider's documentation.", Short: "look up the reason"}}
-		} else if c.Source == turnover.FromHistory {
+		} else if p.Source == turnover.FromHistory {
 			out = []check.Remedy{{Summary: "The instances were terminated outside of Karpenter. Check the cloud provider's audit log, and Karpenter's interruption handling.", Short: "find what deletes nodes"}}
 		}
 	}
 	if len(out) == 0 {
-		return alreadySlowed()
+		return alreadySlowedFixes()
 	}
 	return out
 }
 
-// lifetime is how long a node lasts at the present rate.
-func (c churning) lifetime() time.Duration { return time.Duration(float64(day) / c.PerDay) }
+// nodeLifetime is how long a node lasts at the present rate.
+func (p highTurnoverPool) nodeLifetime() time.Duration { return time.Duration(float64(day) / p.PerDay) }
 
-// slowed reports whether the pool's settings have changed so that consolidation cannot keep up its rate. A node lasts at least
+// isAlreadySlowed reports whether the pool's settings have changed so that consolidation cannot keep up its rate. A node lasts at least
 // consolidateAfter; the factor allows for the nodes that were old when the time range began.
-func (c churning) slowed() bool {
-	d := c.object.Disruption()
-	return d.ConsolidationPolicy == karpenter.WhenEmpty || !d.ConsolidateAfter.Set || d.ConsolidateAfter.Duration > 2*c.lifetime()
+func (p highTurnoverPool) isAlreadySlowed() bool {
+	d := p.object.Disruption()
+	return d.ConsolidationPolicy == karpenter.WhenEmpty || !d.ConsolidateAfter.Set || d.ConsolidateAfter.Duration > 2*p.nodeLifetime()
 }
 
-// timers are the values of consolidateAfter that are proposed.
-var timers = []time.Duration{time.Hour, 2 * time.Hour, 4 * time.Hour, 8 * time.Hour, 12 * time.Hour, day}
+// consolidateAfterChoices are the values of consolidateAfter that are proposed.
+var consolidateAfterChoices = []time.Duration{time.Hour, 2 * time.Hour, 4 * time.Hour, 8 * time.Hour, 12 * time.Hour, day}
 
-func (c churning) set(value any, path ...string) change.Steps {
-	return change.MergePatch(change.NodePool(c.NodePool), change.Field(change.Field(value, path...), "spec"))
+func (p highTurnoverPool) patchSpec(value any, path ...string) change.Steps {
+	return change.MergePatch(change.NodePool(p.NodePool), change.Field(change.Field(value, path...), "spec"))
 }
 
-// longerTimer cuts the rate to a quarter at most, because no node is consolidated before consolidateAfter.
-func (c churning) longerTimer() []check.Remedy {
-	after := timers[len(timers)-1]
-	if i := slices.IndexFunc(timers, func(d time.Duration) bool { return d >= 4*c.lifetime() }); i >= 0 {
-		after = timers[i]
+// longerConsolidateAfterFixes raises consolidateAfter so that the rate falls to a quarter or less, because no node is consolidated before
+// that time.
+func (p highTurnoverPool) longerConsolidateAfterFixes() []check.Remedy {
+	after := consolidateAfterChoices[len(consolidateAfterChoices)-1]
+	if i := slices.IndexFunc(consolidateAfterChoices, func(d time.Duration) bool { return d >= 4*p.nodeLifetime() }); i >= 0 {
+		after = consolidateAfterChoices[i]
 	}
-	if after <= c.object.Disruption().ConsolidateAfter.Duration {
+	if after <= p.object.Disruption().ConsolidateAfter.Duration {
 		return nil
 	}
 	text := scaledown.FormatDuration(after)
-	idle := min(c.Idle, float64(c.Nodes[turnover.Underutilized]+c.Nodes[turnover.Empty])*float64(after)/float64(c.Window()))
-	return c.checked(check.Remedy{
-		Summary: fmt.Sprintf("Raise consolidateAfter to %s. A node now lasts about %s.", text, scaledown.FormatDuration(c.lifetime().Round(time.Minute))), Short: "raise consolidateAfter",
-		Steps:    c.set(text, "disruption", "consolidateAfter"),
+	idle := min(p.Idle, float64(p.Nodes[turnover.Underutilized]+p.Nodes[turnover.Empty])*float64(after)/float64(p.Window()))
+	return p.checkFix(check.Remedy{
+		Summary: fmt.Sprintf("Raise consolidateAfter to %s. A node now lasts about %s.", text, scaledown.FormatDuration(p.nodeLifetime().Round(time.Minute))), Short: "raise consolidateAfter",
+		Steps:    p.patchSpec(text, "disruption", "consolidateAfter"),
 		Effect:   "a node is consolidated only after " + text + " without a pod being added or removed",
 		Cautions: report.Warn(report.CautionSideEffect, "Empty nodes are also kept for "+text+"."),
 	}, idle)
 }
 
-func (c churning) onlyEmpty() []check.Remedy {
-	return c.checked(check.Remedy{
+func (p highTurnoverPool) whenEmptyPolicyFixes() []check.Remedy {
+	return p.checkFix(check.Remedy{
 		Summary: "Set consolidationPolicy: WhenEmpty.", Short: "consolidate only empty nodes",
-		Steps:    c.set(karpenter.WhenEmpty, "disruption", "consolidationPolicy"),
+		Steps:    p.patchSpec(karpenter.WhenEmpty, "disruption", "consolidationPolicy"),
 		Effect:   "consolidation evicts no more pods",
 		Cautions: report.Warn(report.CautionSideEffect, "Underutilized nodes are kept until their pods end, so the cost can grow over time."),
-	}, c.Idle)
+	}, p.Idle)
 }
 
-// openTime is for how long in the next week the budgets allow a disruption for a reason.
-func (c churning) openTime(d karpenter.Disruption, reason karpenter.Reason) (open time.Duration) {
-	for _, s := range budget.NewPool(d).Timeline(reason, max(c.Size, 1), c.cluster.At, c.cluster.At.Add(week)) {
+// allowedTimePerWeek is for how long in the next week the budgets allow a disruption for a reason.
+func (p highTurnoverPool) allowedTimePerWeek(d karpenter.Disruption, reason karpenter.Reason) (open time.Duration) {
+	for _, s := range budget.NewPool(d).Timeline(reason, max(p.Size, 1), p.cluster.At, p.cluster.At.Add(week)) {
 		if s.Allowed > 0 {
 			open += s.To.Sub(s.From)
 		}
@@ -117,77 +118,77 @@ func (c churning) openTime(d karpenter.Disruption, reason karpenter.Reason) (ope
 	return open
 }
 
-// nightly adds a budget that blocks a reason outside of one window a day: the first from 02:00 on that the other budgets leave open.
-func (c churning) nightly(reason karpenter.Reason) []check.Remedy {
-	d := c.object.Disruption()
-	before := c.openTime(d, reason)
-	if before <= 7*window {
+// nightlyWindowFixes adds a budget that blocks a reason outside of one window a day: the first from 02:00 on that the other budgets leave open.
+func (p highTurnoverPool) nightlyWindowFixes(reason karpenter.Reason) []check.Remedy {
+	d := p.object.Disruption()
+	before := p.allowedTimePerWeek(d, reason)
+	if before <= 7*dailyWindow {
 		return nil
 	}
-	now := c.cluster.At.In(c.cluster.ClockZone())
-	for hour := 2; hour < 24; hour += int(window / time.Hour) {
+	now := p.cluster.At.In(p.cluster.ClockZone())
+	for hour := 2; hour < 24; hour += int(dailyWindow / time.Hour) {
 		opens := time.Date(now.Year(), now.Month(), now.Day(), hour, 0, 0, 0, now.Location())
-		closes := opens.Add(window)
-		steps, open := c.onlyDaily(reason, opens)
+		closes := opens.Add(dailyWindow)
+		steps, open := p.dailyWindowPatch(reason, opens)
 		if open == 0 {
 			continue
 		}
 		r := check.Remedy{
-			Summary: fmt.Sprintf("Allow %s only from %s to %s %s, with a budget.", reason, opens.Format("15:04"), closes.Format("15:04"), c.cluster.ZoneName()), Short: "add a budget window",
+			Summary: fmt.Sprintf("Allow %s only from %s to %s %s, with a budget.", reason, opens.Format("15:04"), closes.Format("15:04"), p.cluster.ZoneName()), Short: "add a budget window",
 			Steps:  steps,
 			Effect: fmt.Sprintf("the budgets allow %s for %s a week instead of %s", reason, scaledown.FormatDuration(open), scaledown.FormatDuration(before)),
 		}
 		if reason != karpenter.Drifted {
-			return c.checked(r, c.Idle*(1-float64(open)/float64(before)))
+			return p.checkFix(r, p.Idle*(1-float64(open)/float64(before)))
 		}
 		r.Summary += " Then find what keeps changing the NodePool or its node class."
 		r.Warn(report.CautionSideEffect, "New images and settings reach existing nodes only in that window.")
-		return c.checked(r, 0)
+		return p.checkFix(r, 0)
 	}
 	return nil
 }
 
-// onlyDaily is the patch that blocks a reason outside of a daily window, and for how long in a week the reason is then allowed.
-func (c churning) onlyDaily(reason karpenter.Reason, opens time.Time) (steps change.Steps, open time.Duration) {
+// dailyWindowPatch is the patch that blocks a reason outside of a daily window, and for how long in a week the reason is then allowed.
+func (p highTurnoverPool) dailyWindowPatch(reason karpenter.Reason, opens time.Time) (steps change.Steps, open time.Duration) {
 	blocked := weekly.Always
 	for day := range 7 {
-		blocked = blocked.Without(weekly.Span(weekly.MinuteOf(opens)+day*weekly.Day, int(window.Minutes())))
+		blocked = blocked.Without(weekly.Span(weekly.MinuteOf(opens)+day*weekly.Day, int(dailyWindow.Minutes())))
 	}
-	rules := c.cluster.Release.Rules
-	steps, _ = scaledown.BudgetPatch(c.object, rules, weekly.Of(c.object, rules).Limit(blocked, weekly.Zero, reason))
+	rules := p.cluster.Release.Rules
+	steps, _ = scaledown.BudgetPatch(p.object, rules, weekly.Of(p.object, rules).Limit(blocked, weekly.Zero, reason))
 	if len(steps) == 0 {
 		return nil, 0
 	}
-	limited, err := scaledown.PatchedNodePool(c.object, steps.Edits()[0])
+	limited, err := scaledown.PatchedNodePool(p.object, steps.Edits()[0])
 	if err != nil {
 		return nil, 0
 	}
-	return steps, c.openTime(limited.Disruption(), reason)
+	return steps, p.allowedTimePerWeek(limited.Disruption(), reason)
 }
 
-func (c churning) longerExpiry() []check.Remedy {
-	if !disruption.ExpiresSoon(c.object.Spec.Template.Spec) {
+func (p highTurnoverPool) longerExpireAfterFixes() []check.Remedy {
+	if !disruption.ExpiresSoon(p.object.Spec.Template.Spec) {
 		return nil
 	}
-	r := scaledown.RaiseExpireAfter(c.object, scaledown.ProviderOf(c.cluster, support.Karpenter))
+	r := scaledown.RaiseExpireAfter(p.object, scaledown.ProviderOf(p.cluster, support.Karpenter))
 	if len(r.Steps) == 0 {
 		return []check.Remedy{r}
 	}
-	return c.checked(r, 0)
+	return p.checkFix(r, 0)
 }
 
-func alreadySlowed() []check.Remedy {
+func alreadySlowedFixes() []check.Remedy {
 	return []check.Remedy{{Summary: "Wait: the pool's current settings do not allow this rate, so the count falls as the disruptions age.", Short: "wait: already slowed"}}
 }
 
-// pinImage applies if only the image drifts.
-func (c churning) pinImage() []check.Remedy {
-	if len(c.Drift) != 1 {
+// pinImageFixes pins the node image, if nothing else drifts.
+func (p highTurnoverPool) pinImageFixes() []check.Remedy {
+	if len(p.Drift) != 1 {
 		return nil
 	}
-	fixes := scaledown.PinImage(c.cluster, c.object, c.Drift[0])
+	fixes := scaledown.PinImage(p.cluster, p.object, p.Drift[0])
 	if len(fixes) == 0 || len(fixes[0].Steps) == 0 {
 		return fixes
 	}
-	return c.checked(fixes[0], 0)
+	return p.checkFix(fixes[0], 0)
 }

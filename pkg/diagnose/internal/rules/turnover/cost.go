@@ -9,14 +9,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// checked validates a brake and simulates its cost. idle is the mean number of nodes that it keeps between a removal and the next launch.
-func (c churning) checked(r check.Remedy, idle float64) []check.Remedy {
-	r = scaledown.RedirectToSource(c.cluster, r)
-	after, err := c.cluster.After(r.Steps.Edits())
+// checkFix validates a fix and simulates its cost. idle is the mean number of nodes that it keeps between a removal and the next launch.
+func (p highTurnoverPool) checkFix(r check.Remedy, idle float64) []check.Remedy {
+	r = scaledown.RedirectToSource(p.cluster, r)
+	after, err := p.cluster.After(r.Steps.Edits())
 	if err == nil {
 		var violations []karpenter.Violation
-		violations, err = karpenter.DisruptionViolations(after.Karpenter.Pools[c.NodePool].Raw, c.cluster.Release.Rules)
-		if before, _ := karpenter.DisruptionViolations(c.object.Raw, c.cluster.Release.Rules); len(violations) > len(before) {
+		violations, err = karpenter.DisruptionViolations(after.Karpenter.Pools[p.NodePool].Raw, p.cluster.Release.Rules)
+		if before, _ := karpenter.DisruptionViolations(p.object.Raw, p.cluster.Release.Rules); len(violations) > len(before) {
 			r.Check = &report.Check{Outcome: report.Fails, Reason: "InvalidNodePool", Detail: "The API server would reject the changed NodePool."}
 			return []check.Remedy{r}
 		}
@@ -25,14 +25,14 @@ func (c churning) checked(r check.Remedy, idle float64) []check.Remedy {
 		r.Check = &report.Check{Outcome: report.NotChecked, Reason: "EditDoesNotApply", Detail: "The change does not apply to the collected objects: " + check.Clip(err.Error()) + "."}
 		return []check.Remedy{r}
 	}
-	r.Check = c.cost(after, idle)
+	r.Check = p.estimateCost(after, idle)
 	return []check.Remedy{r}
 }
 
-// cost is the larger of two estimates, which overlap: the nodes that Karpenter no longer removes from the cluster as it is now, and
+// estimateCost returns the larger of two estimates, which overlap: the nodes that Karpenter no longer removes from the cluster as it is now, and
 // the idle ones at the recent rate.
-func (c churning) cost(after *scaledown.Cluster, idle float64) *report.Check {
-	was := c.cluster.Settlement()
+func (p highTurnoverPool) estimateCost(after *scaledown.Cluster, idle float64) *report.Check {
+	was := p.cluster.Settlement()
 	is := after.Settlement()
 	if !was.Complete() || !is.Complete() {
 		why := "The cluster is too large to simulate the cost."
@@ -48,7 +48,7 @@ func (c churning) cost(after *scaledown.Cluster, idle float64) *report.Check {
 		nodes = nodes + float64(then.Nodes-pool.Settled.Nodes)
 		cost = cost + then.Cost - pool.Settled.Cost
 		priced = priced && then.Unpriced == pool.Settled.Unpriced
-		if pool.Name == c.NodePool {
+		if pool.Name == p.NodePool {
 			priced = priced && pool.Now.Unpriced == 0 && pool.Now.Nodes > 0
 			price = pool.Now.Cost / float64(max(pool.Now.Nodes, 1))
 		}
@@ -59,7 +59,7 @@ func (c churning) cost(after *scaledown.Cluster, idle float64) *report.Check {
 	if priced {
 		out.HourlyCost = new(scaledown.Rounded(cost))
 	}
-	kept := fmt.Sprintf("keeps %s more %s on average", number(nodes), check.Verb(int(max(nodes, 1)+0.95), "node", "nodes"))
+	kept := fmt.Sprintf("keeps %s more %s on average", formatNumber(nodes), check.Verb(int(max(nodes, 1)+0.95), "node", "nodes"))
 	effect := "costs nothing now, because the number of nodes does not grow."
 	switch costs := cost*report.HoursPerMonth >= 0.5; {
 	case nodes >= 0.05 && priced:

@@ -10,9 +10,9 @@ import (
 )
 
 // explainEmptier sets the key, the cause and the fix of a loop in which something else empties the nodes.
-func (c churning) explainEmptier(f *check.Finding) (cause string) {
-	e := c.Emptier
-	name, _ := c.timer()
+func (p highTurnoverPool) explainEmptier(f *check.Finding) (cause string) {
+	e := p.Emptier
+	name, _ := p.scaleDownDelay()
 	nodes := fmt.Sprintf("%d of the %d nodes", e.Nodes, e.Of)
 	noTimer := " A longer " + name + " would only keep the emptied nodes."
 	f.Key = string(e.Cause)

@@ -26,29 +26,29 @@ const (
 	keySmallerNode = "SmallerNode"
 )
 
-// relaunches reports whether the pool's nodes are removed as unneeded and then needed again, as opposed to being replaced.
-func (c churning) relaunches() bool {
-	return c.Reason == turnover.Empty || c.Reason == turnover.ScaleDown
+// hasRelaunchLoop reports whether the pool's nodes are removed as unneeded and then needed again, as opposed to being replaced.
+func (p highTurnoverPool) hasRelaunchLoop() bool {
+	return p.Reason == turnover.Empty || p.Reason == turnover.ScaleDown
 }
 
 // explainRelaunches sets the key, the cause and the fixes of such a loop.
-func (c churning) explainRelaunches(f *check.Finding) (cause string) {
-	pod := c.neverScheduled()
-	if pod == nil && c.Emptier != nil {
-		return c.explainEmptier(f)
+func (p highTurnoverPool) explainRelaunches(f *check.Finding) (cause string) {
+	pod := p.neverScheduledPod()
+	if pod == nil && p.Emptier != nil {
+		return p.explainEmptier(f)
 	}
 	if pod == nil {
 		f.Key = keyShortTimer
-		f.Remedies = c.outlastCycle()
+		f.Remedies = p.longerDelayFixes()
 		f.CapCause(report.Likely) // a drain can leave no trace
-		name, wait := c.timer()
-		if c.timerRaised() {
-			return fmt.Sprintf("the load returned within %s of each removal", scaledown.FormatDuration(c.LongestGap))
+		name, wait := p.scaleDownDelay()
+		if p.delayMayBeRaised() {
+			return fmt.Sprintf("the load returned within %s of each removal", scaledown.FormatDuration(p.LongestGap))
 		}
-		return fmt.Sprintf("%s is %s, and the load returns within %s of a removal", name, scaledown.FormatDuration(wait), scaledown.FormatDuration(c.LongestGap))
+		return fmt.Sprintf("%s is %s, and the load returns within %s of a removal", name, scaledown.FormatDuration(wait), scaledown.FormatDuration(p.LongestGap))
 	}
 	cause = "Each node is launched for pod " + scaledown.PodName(pod) + ", which stays Pending."
-	if s := scaledown.ShortfallOf(c.cluster.Nodes, c.NodePool, pod); s != nil {
+	if s := scaledown.ShortfallOf(p.cluster.Nodes, p.NodePool, pod); s != nil {
 		f.Key = keySmallerNode
 		f.Remedies = s.Fixes()
 		f.Because = append(s.Evidence(), f.Because...)
@@ -63,9 +63,9 @@ func (c churning) explainRelaunches(f *check.Finding) (cause string) {
 
 var nominatedClaim = lazyregexp.New(`nodeclaim/([a-z0-9.-]+)-[a-z0-9]{5}\b`)
 
-// neverScheduled is a Pending pod for which the autoscaler has launched nodes of the pool again and again.
-func (c churning) neverScheduled() *corev1.Pod {
-	cluster := c.cluster
+// neverScheduledPod is a Pending pod for which the autoscaler has launched nodes of the pool again and again.
+func (p highTurnoverPool) neverScheduledPod() *corev1.Pod {
+	cluster := p.cluster
 	for i := range cluster.Pods {
 		pod := &cluster.Pods[i]
 		if pod.Spec.NodeName != "" || !facts.IsActivePod(pod) {
@@ -75,7 +75,7 @@ func (c churning) neverScheduled() *corev1.Pod {
 		for _, e := range cluster.EventsOn("Pod", pod.Name) {
 			// A StatefulSet's earlier pod has the same name.
 			if e.InvolvedObject.Namespace == pod.Namespace && !facts.FirstSeen(e).Before(pod.CreationTimestamp.Time) {
-				launches += c.launchesIn(e)
+				launches += p.launchesIn(e)
 			}
 		}
 		if launches >= turnover.MinLoops {
@@ -86,89 +86,89 @@ func (c churning) neverScheduled() *corev1.Pod {
 }
 
 // launchesIn counts the launches in the pool that a pod's event records.
-func (c churning) launchesIn(e corev1.Event) int {
-	if c.NodeGroup {
-		if e.Reason == "TriggeredScaleUp" && strings.Contains(e.Message, c.NodePool+" ") {
+func (p highTurnoverPool) launchesIn(e corev1.Event) int {
+	if p.NodeGroup {
+		if e.Reason == "TriggeredScaleUp" && strings.Contains(e.Message, p.NodePool+" ") {
 			return int(max(e.Count, 1))
 		}
 		return 0
 	}
-	if m := nominatedClaim().FindStringSubmatch(e.Message); e.Reason == "Nominated" && m != nil && m[1] == c.NodePool {
+	if m := nominatedClaim().FindStringSubmatch(e.Message); e.Reason == "Nominated" && m != nil && m[1] == p.NodePool {
 		return 1
 	}
 	return 0
 }
 
-// timer is the setting for which an unneeded node is kept.
-func (c churning) timer() (name string, wait time.Duration) {
-	if c.NodeGroup {
-		return "--" + autoscaler.FlagUnneededTime, c.cluster.Autoscaler().Settings.UnneededTime
+// scaleDownDelay returns the name and value of the setting for how long an unneeded node is kept.
+func (p highTurnoverPool) scaleDownDelay() (name string, wait time.Duration) {
+	if p.NodeGroup {
+		return "--" + autoscaler.FlagUnneededTime, p.cluster.Autoscaler().Settings.UnneededTime
 	}
-	return "consolidateAfter", c.object.Disruption().ConsolidateAfter.Duration
+	return "consolidateAfter", p.object.Disruption().ConsolidateAfter.Duration
 }
 
-// timerRaised reports whether the timer may be longer now than it was for the loops.
-func (c churning) timerRaised() bool {
-	_, wait := c.timer()
+// delayMayBeRaised reports whether the timer may be longer now than it was for the loops.
+func (p highTurnoverPool) delayMayBeRaised() bool {
+	_, wait := p.scaleDownDelay()
 	// The ages of a group's removed nodes are only lower bounds, so the age of the autoscaler's pod comes first.
-	if started := c.started(); !started.IsZero() {
-		return started.After(c.LastLoop) && wait > min(c.ShortestLife, 2*c.LongestGap)
+	if started := p.autoscalerStartTime(); !started.IsZero() {
+		return started.After(p.LastLoop) && wait > min(p.ShortestLife, 2*p.LongestGap)
 	}
-	return wait > c.ShortestLife
+	return wait > p.ShortestLife
 }
 
-// started is since when the autoscaler of a node group has had its arguments; zero if that is not known.
-func (c churning) started() time.Time {
-	if !c.NodeGroup {
+// autoscalerStartTime returns since when the autoscaler of a node group has had its arguments, or zero if that is unknown.
+func (p highTurnoverPool) autoscalerStartTime() time.Time {
+	if !p.NodeGroup {
 		return time.Time{}
 	}
-	return c.cluster.Autoscaler().Started
+	return p.cluster.Autoscaler().Started
 }
 
-// pauses are the timers that are proposed to bridge a pause of the load.
-var pauses = []time.Duration{5 * time.Minute, 10 * time.Minute, 15 * time.Minute, 30 * time.Minute, time.Hour, 2 * time.Hour}
+// scaleDownDelayChoices are the delays that are proposed to bridge a pause of the load.
+var scaleDownDelayChoices = []time.Duration{5 * time.Minute, 10 * time.Minute, 15 * time.Minute, 30 * time.Minute, time.Hour, 2 * time.Hour}
 
-// outlastCycle proposes a timer of twice the longest pause of the load. Unless the autoscaler's restart will show that it was raised,
+// longerDelayFixes proposes a timer of twice the longest pause of the load. Unless the autoscaler's restart will show that it was raised,
 // it also exceeds the shortest life of a node, by which a later run recognizes that.
-func (c churning) outlastCycle() []check.Remedy {
-	name, wait := c.timer()
-	disabled := !c.NodeGroup && !c.object.Disruption().ConsolidateAfter.Set
+func (p highTurnoverPool) longerDelayFixes() []check.Remedy {
+	name, wait := p.scaleDownDelay()
+	disabled := !p.NodeGroup && !p.object.Disruption().ConsolidateAfter.Set
 	switch {
-	case c.timerRaised() && !c.started().IsZero():
+	case p.delayMayBeRaised() && !p.autoscalerStartTime().IsZero():
 		return []check.Remedy{{Summary: "Wait: Cluster Autoscaler has restarted since the last of these loops, perhaps with a longer timer. If another follows, run this again.", Short: "wait: autoscaler restarted"}}
-	case c.timerRaised(), disabled:
-		return alreadySlowed()
-	case c.cluster.PodsErr != nil:
+	case p.delayMayBeRaised(), disabled:
+		return alreadySlowedFixes()
+	case p.cluster.PodsErr != nil:
 		return []check.Remedy{{Summary: "Explain the pool, which also reads the pods: a Pending pod can cause this loop, and then no timer ends it.",
-			Short: "explain the pool", Steps: change.Plugin("explain", "nodepool", c.NodePool)}}
+			Short: "explain the pool", Steps: change.Plugin("explain", "nodepool", p.NodePool)}}
 	}
-	i := slices.IndexFunc(pauses, func(d time.Duration) bool {
-		recognizable := d > c.ShortestLife || !c.started().IsZero()
-		return d >= 2*(wait+c.LongestGap) && recognizable
+	i := slices.IndexFunc(scaleDownDelayChoices, func(d time.Duration) bool {
+		recognizable := d > p.ShortestLife || !p.autoscalerStartTime().IsZero()
+		return d >= 2*(wait+p.LongestGap) && recognizable
 	})
-	longer := 2 * (wait + c.LongestGap).Round(time.Minute)
+	longer := 2 * (wait + p.LongestGap).Round(time.Minute)
 	if i >= 0 {
-		longer = pauses[i]
+		longer = scaleDownDelayChoices[i]
 	}
 	text := scaledown.FormatDuration(longer)
 	r := check.Remedy{Summary: fmt.Sprintf("Raise %s from %s to %s, so that a node is kept through a short drop in load.", name, scaledown.FormatDuration(wait), text), Short: "raise " + name,
 		Cautions: report.Warn(report.CautionSideEffect, "Every unneeded node is then kept for "+text+".")}
-	if !c.NodeGroup {
-		r.Steps = c.set(text, "disruption", "consolidateAfter")
-		return c.checked(r, c.Idle)
+	if !p.NodeGroup {
+		r.Steps = p.patchSpec(text, "disruption", "consolidateAfter")
+		return p.checkFix(r, p.Idle)
 	}
-	how, settable := scaledown.HowToSet(c.cluster, support.Feature(autoscaler.FlagUnneededTime), text)
-	r.Steps = scaledown.SetAutoscalerFlag(c.cluster, autoscaler.FlagUnneededTime, scaledown.FormatDuration(wait), text, check.Remedy{}).Steps
+	how, settable := scaledown.HowToSet(p.cluster, support.Feature(autoscaler.FlagUnneededTime), text)
+	r.Steps = scaledown.SetAutoscalerFlag(p.cluster, autoscaler.FlagUnneededTime, scaledown.FormatDuration(wait), text, check.Remedy{}).Steps
 	switch {
 	case !settable:
-		return []check.Remedy{{Summary: fmt.Sprintf("Raise the node group's minimum size to %d while the load recurs: the provider has no setting for the timer.", c.Size), Short: "raise the minimum size"}}
+		return []check.Remedy{{Summary: fmt.Sprintf("Raise the node group's minimum size to %d while the load recurs: the provider has no setting for the timer.", p.Size), Short: "raise the minimum size"}}
 	case r.Steps == nil:
 		r.Summary = fmt.Sprintf("To let a node outlast the pause of its load, %s.", how)
 	default:
-		if source := scaledown.SourceOf(c.cluster, r.Steps.Edits()[0].Object); source != "" {
+		if source := scaledown.SourceOf(p.cluster, r.Steps.Edits()[0].Object); source != "" {
 			r.Steps = change.SetByHand(source, name, scaledown.FormatDuration(wait), text)
 		}
-		r.Check = &report.Check{Outcome: report.Clears, Detail: fmt.Sprintf("Compared with the %s: the longest pause was %s, so none of the %d nodes would have been added again.", c.Source, scaledown.FormatDuration(wait+c.LongestGap), c.Relaunched)}
+		r.Check = &report.Check{Outcome: report.Clears, Detail: fmt.Sprintf("Compared with the %s: the longest pause was %s, so none of the %d nodes would have been added again.", p.Source, scaledown.FormatDuration(wait+p.LongestGap), p.Relaunched)}
 	}
-	return []check.Remedy{scaledown.RedirectToSource(c.cluster, r)}
+	return []check.Remedy{scaledown.RedirectToSource(p.cluster, r)}
 }

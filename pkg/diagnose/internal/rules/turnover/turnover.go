@@ -22,8 +22,8 @@ import (
 // Codes are those that the package reports.
 var Codes = []report.Code{report.HighTurnover}
 
-// churning is a pool with high turnover. object is nil for a node group.
-type churning struct {
+// highTurnoverPool is a pool with high turnover. object is nil for a node group.
+type highTurnoverPool struct {
 	*turnover.Pool
 	cluster *scaledown.Cluster
 	object  *karpenter.NodePool
@@ -37,77 +37,77 @@ func Combine(c *scaledown.Cluster, pool string) func([]check.Finding) []check.Fi
 		if poolTurnover == nil || !poolTurnover.High {
 			return findings
 		}
-		churning := churning{poolTurnover, c, c.Karpenter.Pools[pool]}
+		churning := highTurnoverPool{poolTurnover, c, c.Karpenter.Pools[pool]}
 		if scaledown.HasDisruptiveTurnover(c, pool) {
-			findings = churning.withhold(findings)
+			findings = churning.withholdEvictingFixes(findings)
 		}
 		return append(findings, churning.finding())
 	}
 }
 
-func (c churning) finding() check.Finding {
-	rate := fmt.Sprintf("%s replacements per node per day", number(c.PerDay))
-	window := scaledown.FormatDuration(c.Window())
+func (p highTurnoverPool) finding() check.Finding {
+	rate := fmt.Sprintf("%s replacements per node per day", formatNumber(p.PerDay))
+	window := scaledown.FormatDuration(p.Window())
 	confidence := report.Likely
-	because := c.Removals
-	reasonInferred := c.Source != turnover.FromHistory && (c.Reason == turnover.Deleted || c.Reason == turnover.Expired)
+	because := p.Removals
+	reasonInferred := p.Source != turnover.FromHistory && (p.Reason == turnover.Deleted || p.Reason == turnover.Expired)
 	// No event names the group of a removed node.
-	if counted := c.Recorded && !c.ByExpiry; counted && !reasonInferred && !c.NodeGroup {
+	if counted := p.Recorded && !p.ByExpiry; counted && !reasonInferred && !p.NodeGroup {
 		confidence = report.Proven
 	}
 	switch {
-	case c.Source == turnover.FromHistory && c.NodeGroup:
-		because = []report.Evidence{{Source: "prometheus:" + c.Metric, At: c.Until, Value: check.Plural(c.disrupted(), "removal"),
-			Means: fmt.Sprintf("in %s; a scale-up followed %d of them within %s", window, c.Replaced, scaledown.FormatDuration(turnover.Soon))}}
-	case c.Source == turnover.FromHistory:
-		because = append([]report.Evidence{{Source: "prometheus:karpenter_nodeclaims_disrupted_total", Field: "nodepool=" + c.NodePool, At: c.Until,
-			Value: "+" + strconv.Itoa(c.disrupted()), Means: fmt.Sprintf("in %s; %s launched, and %s evicted in all NodePools", window, check.Plural(c.Launched, "node"), check.Plural(c.Drained, "pod"))}}, because...)
+	case p.Source == turnover.FromHistory && p.NodeGroup:
+		because = []report.Evidence{{Source: "prometheus:" + p.Metric, At: p.Until, Value: check.Plural(p.disruptedNodeCount(), "removal"),
+			Means: fmt.Sprintf("in %s; a scale-up followed %d of them within %s", window, p.Replaced, scaledown.FormatDuration(turnover.Soon))}}
+	case p.Source == turnover.FromHistory:
+		because = append([]report.Evidence{{Source: "prometheus:karpenter_nodeclaims_disrupted_total", Field: "nodepool=" + p.NodePool, At: p.Until,
+			Value: "+" + strconv.Itoa(p.disruptedNodeCount()), Means: fmt.Sprintf("in %s; %s launched, and %s evicted in all NodePools", window, check.Plural(p.Launched, "node"), check.Plural(p.Drained, "pod"))}}, because...)
 	}
-	if n := len(c.Evictions); n > 0 {
-		last := c.Evictions[n-1].Event
+	if n := len(p.Evictions); n > 0 {
+		last := p.Evictions[n-1].Event
 		because = append(because[:len(because):len(because)], facts.EventEvidence(*last, "pod "+last.InvolvedObject.Name+", the last of "+strconv.Itoa(n)))
 	}
-	headline := fmt.Sprintf("%s disrupted in %s: %s", check.Plural(c.disrupted(), "node"), window, scaledown.DisruptionsText(c.Nodes))
-	if reasons := turnover.ReasonsByFrequency(c.Nodes); len(reasons) == 1 {
-		headline = fmt.Sprintf("%s disrupted in %s (%s)", check.Plural(c.disrupted(), "node"), window, reasons[0])
+	headline := fmt.Sprintf("%s disrupted in %s: %s", check.Plural(p.disruptedNodeCount(), "node"), window, scaledown.DisruptionsText(p.Nodes))
+	if reasons := turnover.ReasonsByFrequency(p.Nodes); len(reasons) == 1 {
+		headline = fmt.Sprintf("%s disrupted in %s (%s)", check.Plural(p.disruptedNodeCount(), "node"), window, reasons[0])
 	}
-	subject := report.Subject{Kind: "NodePool", Name: c.NodePool}
+	subject := report.Subject{Kind: "NodePool", Name: p.NodePool}
 	title := "NodePool"
 	withheld := " Fixes that add evictions are withheld."
-	if c.NodeGroup {
+	if p.NodeGroup {
 		subject.Kind = "NodeGroup"
 		title = "Node group"
-		headline = fmt.Sprintf("%s removed and %d added in %s", check.Plural(c.disrupted(), "node"), c.Launched, window)
+		headline = fmt.Sprintf("%s removed and %d added in %s", check.Plural(p.disruptedNodeCount(), "node"), p.Launched, window)
 	}
-	if c.Reason == turnover.Empty {
+	if p.Reason == turnover.Empty {
 		withheld = ""
 	}
-	arithmetic := fmt.Sprintf("%s / %s × 24h / %s = %s", check.Plural(c.Replaced, "replacement"), check.Plural(max(c.Size, 1), "node"), window, number(c.PerDay))
-	if c.ByExpiry {
-		age := c.object.Spec.Template.Spec.ExpireAfter
-		headline = fmt.Sprintf("expireAfter: %s evicts %s %s times a day", scaledown.FormatDuration(age.Duration), check.Plural(len(c.Services), "service"), number(c.PerDay))
-		arithmetic = fmt.Sprintf("24h / %s = %s", scaledown.FormatDuration(age.Duration), number(c.PerDay))
-		because = append([]report.Evidence{c.field("spec.template.spec.expireAfter", age.Text, "each node is drained at this age, regardless of disruption budgets")}, because...)
+	arithmetic := fmt.Sprintf("%s / %s × 24h / %s = %s", check.Plural(p.Replaced, "replacement"), check.Plural(max(p.Size, 1), "node"), window, formatNumber(p.PerDay))
+	if p.ByExpiry {
+		age := p.object.Spec.Template.Spec.ExpireAfter
+		headline = fmt.Sprintf("expireAfter: %s evicts %s %s times a day", scaledown.FormatDuration(age.Duration), check.Plural(len(p.Services), "service"), formatNumber(p.PerDay))
+		arithmetic = fmt.Sprintf("24h / %s = %s", scaledown.FormatDuration(age.Duration), formatNumber(p.PerDay))
+		because = append([]report.Evidence{p.fieldEvidence("spec.template.spec.expireAfter", age.Text, "each node is drained at this age, regardless of disruption budgets")}, because...)
 	}
 	if len(because) == 0 {
-		because = []report.Evidence{{Source: "api:nodeclaims.karpenter.sh", Field: "metadata.deletionTimestamp", Value: "set on " + check.Plural(c.disrupted(), "NodeClaim"), At: metav1.NewTime(c.cluster.At)}}
+		because = []report.Evidence{{Source: "api:nodeclaims.karpenter.sh", Field: "metadata.deletionTimestamp", Value: "set on " + check.Plural(p.disruptedNodeCount(), "NodeClaim"), At: metav1.NewTime(p.cluster.At)}}
 	}
 	f := check.NewFinding(report.HighTurnover, confidence, subject,
 		fmt.Sprintf("%s %s has high turnover: %s. That is %s; the threshold is %s, because %s.%s",
-			title, c.NodePool, headline, rate, number(c.Threshold), c.whyThreshold(), withheld), because...)
-	f.Reason = c.Reason
+			title, p.NodePool, headline, rate, formatNumber(p.Threshold), p.explainThreshold(), withheld), because...)
+	f.Reason = p.Reason
 	f.Headline = check.Headline(headline)
 	f.Arithmetic = arithmetic
-	f.Harm = c.PerDay
+	f.Harm = p.PerDay
 	var cause string
-	if c.relaunches() {
-		cause = c.explainRelaunches(&f)
+	if p.hasRelaunchLoop() {
+		cause = p.explainRelaunches(&f)
 	} else {
-		cause = c.cause()
-		f.Remedies = c.brakes()
+		cause = p.causeText()
+		f.Remedies = p.turnoverFixes()
 	}
-	f.Figures = []report.Figure{report.FigureCause.Row(cause), {Name: "rate", Text: fmt.Sprintf("%s (threshold: %s)", rate, number(c.Threshold))}}
-	for _, figure := range []report.Figure{c.workloads(), c.recurrence()} {
+	f.Figures = []report.Figure{report.FigureCause.Row(cause), {Name: "rate", Text: fmt.Sprintf("%s (threshold: %s)", rate, formatNumber(p.Threshold))}}
+	for _, figure := range []report.Figure{p.workloadsFigure(), p.recurrenceFigure()} {
 		if figure.Text != "" {
 			f.Figures = append(f.Figures, figure)
 		}
@@ -115,70 +115,70 @@ func (c churning) finding() check.Finding {
 	return f
 }
 
-func (c churning) whyThreshold() string {
-	if c.Source == turnover.FromEvents && !c.ByExpiry {
+func (p highTurnoverPool) explainThreshold() string {
+	if p.Source == turnover.FromEvents && !p.ByExpiry {
 		return "an hour of events is a small sample and must replace a quarter of the pool"
 	}
 	return "a daily scale-down or a rollout replaces each node only once"
 }
 
-func (c churning) disrupted() (nodes int) {
-	for _, n := range c.Nodes {
+func (p highTurnoverPool) disruptedNodeCount() (nodes int) {
+	for _, n := range p.Nodes {
 		nodes += n
 	}
 	return nodes
 }
 
-func (c churning) field(path, value, means string) report.Evidence {
-	return report.Evidence{Source: "api:nodepools.karpenter.sh/" + c.NodePool, Field: path, Value: value, Means: means}
+func (p highTurnoverPool) fieldEvidence(path, value, means string) report.Evidence {
+	return report.Evidence{Source: "api:nodepools.karpenter.sh/" + p.NodePool, Field: path, Value: value, Means: means}
 }
 
-func (c churning) cause() string {
-	switch c.Reason {
+func (p highTurnoverPool) causeText() string {
+	switch p.Reason {
 	case turnover.Underutilized:
-		if c.Stockouts > 0 {
-			return fmt.Sprintf("consolidation, while InsufficientCapacityError failed %d of its launches", c.Stockouts)
+		if p.Stockouts > 0 {
+			return fmt.Sprintf("consolidation, while InsufficientCapacityError failed %d of its launches", p.Stockouts)
 		}
-		if after := c.object.Disruption().ConsolidateAfter; after.Set && !c.slowed() {
+		if after := p.object.Disruption().ConsolidateAfter; after.Set && !p.isAlreadySlowed() {
 			return "consolidation, with consolidateAfter: " + scaledown.FormatDuration(after.Duration)
 		}
 		return "consolidation"
 	case turnover.Drifted:
-		if len(c.Drift) == 0 && c.Source == turnover.FromEvents {
+		if len(p.Drift) == 0 && p.Source == turnover.FromEvents {
 			return "drift; add --since 24h to see what drifted"
 		}
-		if len(c.Drift) == 0 {
+		if len(p.Drift) == 0 {
 			return "drift; what drifted is not recorded"
 		}
-		return "drift: " + check.Truncate(scaledown.JoinFirstFew(c.Drift), 100)
+		return "drift: " + check.Truncate(scaledown.JoinFirstFew(p.Drift), 100)
 	case turnover.Expired:
 		return "expiration, which no disruption budget can limit"
 	case turnover.Interrupted:
-		if c.unrelatedToSpot() {
-			return "interruptions (" + scaledown.JoinFirstFew(c.Interruptions) + "), which no disruption budget can limit"
+		if p.unrelatedToSpot() {
+			return "interruptions (" + scaledown.JoinFirstFew(p.Interruptions) + "), which no disruption budget can limit"
 		}
 		return "interruptions, which no disruption budget can limit"
 	case turnover.Unhealthy:
-		if c.cluster.Release.Rules.RepairByMethod {
+		if p.cluster.Release.Rules.RepairByMethod {
 			return "node repair; a budget would only keep unhealthy nodes longer"
 		}
 		return "node repair, which no disruption budget can limit"
 	}
-	if len(c.OtherLabels) > 0 {
-		return "a reason that this version does not know: " + check.Truncate(scaledown.JoinFirstFew(c.OtherLabels), 100)
+	if len(p.OtherLabels) > 0 {
+		return "a reason that this version does not know: " + check.Truncate(scaledown.JoinFirstFew(p.OtherLabels), 100)
 	}
 	return "forceful deletion, which no disruption budget can limit"
 }
 
 // unrelatedToSpot reports whether the metrics name the interruptions, and none reclaimed spot capacity.
-func (c churning) unrelatedToSpot() bool {
-	return len(c.Interruptions) > 0 && !slices.Contains(c.Interruptions, "spot_interrupted")
+func (p highTurnoverPool) unrelatedToSpot() bool {
+	return len(p.Interruptions) > 0 && !slices.Contains(p.Interruptions, "spot_interrupted")
 }
 
-// workloads names those that were evicted, or else those that will be.
-func (c churning) workloads() report.Figure {
+// workloadsFigure names the workloads that were evicted, or else those that will be.
+func (p highTurnoverPool) workloadsFigure() report.Figure {
 	var names []string
-	for _, w := range c.Workloads {
+	for _, w := range p.Workloads {
 		name := w.Namespace + "/" + w.Name
 		if w.Pods > 1 {
 			name += fmt.Sprintf(" (%d)", w.Pods)
@@ -187,20 +187,20 @@ func (c churning) workloads() report.Figure {
 	}
 	if len(names) > 0 {
 		recently := ""
-		if c.Source == turnover.FromHistory || c.ByExpiry {
+		if p.Source == turnover.FromHistory || p.ByExpiry {
 			recently = " recently"
 		}
-		return report.Figure{Name: "evicted", Text: check.Plural(c.Pods, "pod") + recently + ": " + few(names)}
+		return report.Figure{Name: "evicted", Text: check.Plural(p.Pods, "pod") + recently + ": " + joinFirstFew(names)}
 	}
-	if c.ByExpiry {
-		for _, subject := range c.Services {
+	if p.ByExpiry {
+		for _, subject := range p.Services {
 			names = append(names, subject.Namespace+"/"+subject.Name)
 		}
 	}
-	return report.Figure{Name: "services", Text: few(names)}
+	return report.Figure{Name: "services", Text: joinFirstFew(names)}
 }
 
-func few(names []string) string {
+func joinFirstFew(names []string) string {
 	const most = 2
 	if len(names) > most+1 {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
@@ -208,26 +208,26 @@ func few(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// recurrence is the loop, or the next expiration.
-func (c churning) recurrence() report.Figure {
-	if c.Reason == turnover.Expired && c.Next != nil {
-		at, _ := disruption.ExpiresAt(c.Next.NodeClaim)
-		return report.Figure{Name: "expires", Text: "node " + c.Next.Name() + " at " + c.cluster.Clock(at)}
+// recurrenceFigure shows the removal loop, or the next expiration.
+func (p highTurnoverPool) recurrenceFigure() report.Figure {
+	if p.Reason == turnover.Expired && p.Next != nil {
+		at, _ := disruption.ExpiresAt(p.Next.NodeClaim)
+		return report.Figure{Name: "expires", Text: "node " + p.Next.Name() + " at " + p.cluster.Clock(at)}
 	}
 	kind := "node"
-	if c.Type != "" {
-		kind = check.Truncate(c.Type, 40)
+	if p.Type != "" {
+		kind = check.Truncate(p.Type, 40)
 	}
 	switch {
-	case c.Relaunched >= turnover.MinLoops:
-		return report.Figure{Name: "loop", Text: fmt.Sprintf("a new %s followed a removal within %s, %d times", kind, scaledown.FormatDuration(turnover.Soon), c.Relaunched)}
-	case c.Loops >= turnover.MinLoops:
-		return report.Figure{Name: "loop", Text: fmt.Sprintf("%d removals only led to the next %s", c.Loops, kind)}
+	case p.Relaunched >= turnover.MinLoops:
+		return report.Figure{Name: "loop", Text: fmt.Sprintf("a new %s followed a removal within %s, %d times", kind, scaledown.FormatDuration(turnover.Soon), p.Relaunched)}
+	case p.Loops >= turnover.MinLoops:
+		return report.Figure{Name: "loop", Text: fmt.Sprintf("%d removals only led to the next %s", p.Loops, kind)}
 	}
 	return report.Figure{}
 }
 
-func number(v float64) string {
+func formatNumber(v float64) string {
 	if v >= 10 {
 		return strconv.FormatFloat(v, 'f', 0, 64)
 	}

@@ -9,18 +9,18 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// hastening are the codes, besides liftable blockers and needs, whose fixes make Karpenter disrupt nodes sooner or more often.
-var hastening = []report.Code{
+// codesThatAddDisruption are the codes, besides liftable blockers and needs, whose fixes make Karpenter disrupt nodes sooner or more often.
+var codesThatAddDisruption = []report.Code{
 	report.StaticNodePool, report.MissingPriceLabels, report.DestinationConsolidateAfter, report.BudgetUsedUp, report.BudgetInvalid, report.BudgetOneBarsMultiNode,
 	report.DriftQueued, report.ExpiryIgnoresBudget, report.ConsolidationRecheckDue, report.ProbablyRemovable,
 }
 
-// withhold replaces the fixes that add evictions.
-func (c churning) withhold(findings []check.Finding) []check.Finding {
+// withholdEvictingFixes replaces the fixes that add evictions.
+func (p highTurnoverPool) withholdEvictingFixes(findings []check.Finding) []check.Finding {
 	findings = slices.Clone(findings)
 	changes := func(r check.Remedy) bool { return len(r.Steps) > 0 && r.Steps.Effect() != change.Reads }
 	for i, f := range findings {
-		if !c.addsEvictions(f) {
+		if !p.addsEvictions(f) {
 			continue
 		}
 		findings[i].ShortFix = "lower turnover first"
@@ -31,15 +31,15 @@ func (c churning) withhold(findings []check.Finding) []check.Finding {
 	return findings
 }
 
-func (c churning) addsEvictions(f check.Finding) bool {
+func (p highTurnoverPool) addsEvictions(f check.Finding) bool {
 	if f.Code.Has(report.Budgeted) && f.Key == string(karpenter.Empty) {
 		return false
 	}
 	// A drain that has begun must be able to finish.
-	if n := c.cluster.NodeNamed(f.Subject.Name); n != nil && f.Subject.Kind == "Node" && f.Code.Has(report.BlocksEviction) {
+	if n := p.cluster.NodeNamed(f.Subject.Name); n != nil && f.Subject.Kind == "Node" && f.Code.Has(report.BlocksEviction) {
 		if cordoned := n.State.Node != nil && n.State.Node.Spec.Unschedulable; cordoned || n.State.MarkedForDeletion() {
 			return false
 		}
 	}
-	return f.Code.Has(report.Liftable|report.Need) || slices.Contains(hastening, f.Code)
+	return f.Code.Has(report.Liftable|report.Need) || slices.Contains(codesThatAddDisruption, f.Code)
 }

@@ -48,14 +48,14 @@ func (c *Cluster) DiagnoseNode(name string) []check.Finding {
 func (c *Cluster) nodeFindings(name string) []check.Finding {
 	n := c.NodeNamed(name)
 	if n == nil {
-		return c.karpenter.Awaited(name)
+		return c.karpenter.FindingsWithoutProviderID(name)
 	}
 	found := c.runNodeRules(n)
 	if !n.NotKarpenters() {
 		return c.karpenter.Conclude(n, found)
 	}
 	if node := c.autoscaler.NodeOf(n); node != nil {
-		return c.autoscaler.WeighThresholds(node.Conclude(found))
+		return c.autoscaler.DropUselessThresholdFixes(node.Conclude(found))
 	}
 	return found
 }
@@ -117,11 +117,11 @@ func (c *Cluster) DiagnoseGroupLimits(name string) (result scaledown.PoolFinding
 	if len(groups) == 0 {
 		return scaledown.PoolFindings{}, false
 	}
-	return scaledown.PoolFindings{Findings: c.autoscaler.Bounds(groups)}, true
+	return scaledown.PoolFindings{Findings: c.autoscaler.GroupLevelFindings(groups)}, true
 }
 
 // IsRebooting reports whether Karpenter is rebooting the node's instance, so that the node cannot be ready.
-func (c *Cluster) IsRebooting(node string) bool { return c.karpenter.Restarts(node) }
+func (c *Cluster) IsRebooting(node string) bool { return c.karpenter.IsRebooting(node) }
 
 // IsMachineRemoved reports whether the Cluster Autoscaler has removed the node's machine, so that the node cannot be ready.
-func (c *Cluster) IsMachineRemoved(node string) bool { return c.autoscaler.Removed(node) }
+func (c *Cluster) IsMachineRemoved(node string) bool { return c.autoscaler.IsMachineRemoved(node) }

@@ -86,7 +86,7 @@ func isDrainBlocked(findings []check.Finding) bool {
 // The cordon stays first while a drain or a controller is working on the node.
 func rankCordon(r check.Ranking, tiers []check.Tier) {
 	lead := r.Findings[check.Lead(r.Findings, tiers)]
-	if !isCordonFinding(lead) || nodes.CordonEnds(lead) {
+	if !isCordonFinding(lead) || nodes.IsTemporaryCordon(lead) {
 		return
 	}
 	for i, f := range r.Findings {

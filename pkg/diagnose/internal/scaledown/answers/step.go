@@ -133,7 +133,7 @@ func addSavings(causes []report.PoolCause, steps []plan.Step) {
 	}
 }
 
-// prependFixes puts remedies at the front of the finding's list, and drops their duplicates. The advice to wait for a budget window to
+// prependFixes puts fixes at the front of the finding's list, and drops their duplicates. The advice to wait for a budget window to
 // end stays first.
 func prependFixes(f *check.Finding, first ...check.Remedy) {
 	if f.Code == report.BudgetZeroNow && len(f.Remedies) > 0 && f.Remedies[0].NoChange && !first[0].NoChange {

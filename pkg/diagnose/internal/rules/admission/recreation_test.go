@@ -24,7 +24,7 @@ func TestRecreationChanges(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		supposed, err := n.with(settings)
+		supposed, err := n.withSettings(settings)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -68,7 +68,7 @@ func TestRecreatedOtherwise(t *testing.T) {
 		{[]recreationChange{moved}, report.Info, "1 pod would get different CPUs or memory when recreated with these settings"},
 		{[]recreationChange{moved, refused}, report.Warning, "1 pod would be rejected when recreated with these settings"},
 	} {
-		f := n.recreatedOtherwise(c.changes, "kubeletVersion=1.38")[0]
+		f := n.changedOnRecreation(c.changes, "kubeletVersion=1.38")[0]
 		if f.Severity != c.severity || f.Headline != c.headline || len(f.Figures) != len(c.changes) || (len(f.Remedies) > 0) != (c.severity == report.Warning) {
 			t.Errorf("%+v", f)
 		}
@@ -76,7 +76,7 @@ func TestRecreatedOtherwise(t *testing.T) {
 			t.Error(wrong)
 		}
 	}
-	if f := n.recreatedOtherwise([]recreationChange{admitted}, "kubeletVersion=1.38"); f != nil {
+	if f := n.changedOnRecreation([]recreationChange{admitted}, "kubeletVersion=1.38"); f != nil {
 		t.Errorf("a pod that only gains is told of: %+v", f)
 	}
 }

@@ -27,8 +27,8 @@ type recreation struct {
 
 func (r recreation) text() string { return strings.Join(r.parts, "; ") }
 
-// without returns the parts of the verdict that the other one lacks.
-func (r recreation) without(other recreation) string {
+// differenceFrom returns the parts of the verdict that the other one lacks.
+func (r recreation) differenceFrom(other recreation) string {
 	parts := slices.DeleteFunc(slices.Clone(r.parts), func(part string) bool { return slices.Contains(other.parts, part) })
 	return cmp.Or(strings.Join(parts, "; "), "less")
 }
@@ -119,8 +119,8 @@ func (n *nodeView) recreationChanges(supposed *nodeView, refused []readmit) (cha
 	return changes, all
 }
 
-// recreatedOtherwise reports pods that keep their assignments at the restart, but are rejected or placed differently once recreated.
-func (n *nodeView) recreatedOtherwise(changes []recreationChange, supposed string) []check.Finding {
+// changedOnRecreation reports pods that keep their assignments at the restart, but are rejected or placed differently once recreated.
+func (n *nodeView) changedOnRecreation(changes []recreationChange, supposed string) []check.Finding {
 	var refused, moved []recreationChange
 	for _, c := range changes {
 		switch {
@@ -150,7 +150,7 @@ func (n *nodeView) recreatedOtherwise(changes []recreationChange, supposed strin
 		f.Reason = "WouldMove"
 	}
 	for _, c := range affected {
-		text := fmt.Sprintf("%s instead of %s", c.after.without(c.before), c.before.without(c.after))
+		text := fmt.Sprintf("%s instead of %s", c.after.differenceFrom(c.before), c.before.differenceFrom(c.after))
 		if !c.after.admitted {
 			text = "rejected: " + c.after.text()
 		}
@@ -170,8 +170,8 @@ func (n *nodeView) recreatedOtherwise(changes []recreationChange, supposed strin
 	return []check.Finding{f}
 }
 
-// switchedGates quotes the gates that are on by default in one version of the kubelet and off in the other.
-func (n *nodeView) switchedGates(supposed *nodeView) []report.Evidence {
+// changedGateDefaults quotes the gates that are on by default in one version of the kubelet and off in the other.
+func (n *nodeView) changedGateDefaults(supposed *nodeView) []report.Evidence {
 	before := n.Config.Gates(n.Rules.Minor)
 	after := supposed.Config.Gates(supposed.Rules.Minor)
 	var out []report.Evidence
