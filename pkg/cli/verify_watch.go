@@ -289,7 +289,7 @@ func (w *watcher) observe(ctx context.Context, s *snapshot.Snapshot) error {
 	w.sampler.Follow(p.Sample)
 	switch reading, err := w.sampler.Read(ctx, time.Now()); {
 	case err == nil:
-		w.sampleCount = w.sampleCount + 1
+		w.sampleCount++
 		w.unsampled = prefixWatchGaps(reading.Snapshot.FailedReads())
 		w.observer.Sample(reading.Snapshot)
 	case !errors.Is(ctx.Err(), context.Canceled):

@@ -40,8 +40,8 @@ func modelOf(load func(time.Duration) activity, until time.Duration) (k kernelMo
 		waits := 0.0
 		switch load(at) {
 		case wakes:
-			k.counts.Periods = k.counts.Periods + 1
-			k.counts.UsageUsec = k.counts.UsageUsec + 200
+			k.counts.Periods++
+			k.counts.UsageUsec += 200
 		case saturates:
 			k.counts = bundletest.Counts(k.counts.Periods+1, k.counts.Throttled+1, k.counts.ThrottledUsec+95_000, k.counts.UsageUsec+5000)
 			waits = 95

@@ -256,8 +256,8 @@ func (s *scanner) explainGroup(group *workload.Look, examples []*corev1.Pod) {
 			result.Pods = 1
 			result.Down = min(first.Down, 1)
 			result.Nodes = min(len(group.On), 1)
-			first.Pods = first.Pods - result.Pods
-			first.Down = first.Down - result.Down
+			first.Pods -= result.Pods
+			first.Down -= result.Down
 		}
 		s.results = append(s.results, result)
 	}

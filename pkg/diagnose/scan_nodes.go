@@ -48,7 +48,7 @@ func (s *scanner) attributeToNotReadyNodes(group *workload.Look, owner string) *
 			rest.On[node] = pods
 			continue
 		}
-		rest.Pods = rest.Pods - pods
+		rest.Pods -= pods
 		rest.Down = max(0, rest.Down-pods)
 		affected := s.podsOnNotReady[node]
 		if affected == nil {

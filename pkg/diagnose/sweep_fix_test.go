@@ -24,9 +24,9 @@ func TestSweepFixCanBeFollowed(t *testing.T) {
 		if fix == nil {
 			return
 		}
-		fixes = fixes + 1
-		verified = verified + min(len(fix.Verify), 1)
-		manual = manual + min(len(fix.Steps), 1)
+		fixes++
+		verified += min(len(fix.Verify), 1)
+		manual += min(len(fix.Steps), 1)
 		for _, style := range []render.Style{{Width: 80, Height: 24, Unicode: true}, {Width: 120, Height: 40, Unicode: true}} {
 			var b strings.Builder
 			if err := render.Answer(&b, []report.Report{r}, style); err != nil {

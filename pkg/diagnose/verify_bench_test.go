@@ -30,8 +30,8 @@ func BenchmarkFixCheck(b *testing.B) {
 				explained := time.Now()
 				checkPodFixes(podFacts, findings)
 				finalizeFixes(s, findings)
-				explaining = explaining + explained.Sub(start)
-				checking = checking + time.Since(explained)
+				explaining += explained.Sub(start)
+				checking += time.Since(explained)
 			}
 			b.ReportMetric(100*checking.Seconds()/explaining.Seconds(), "%added")
 		})

@@ -94,7 +94,7 @@ func (a *Autoscaler) count(all []Series) {
 		for at, by := range a.increments(s.Points) {
 			if nodes := wholeNodes(by); nodes > 0 {
 				own = append(own, Resize{at, sign * nodes})
-				total = total + nodes
+				total += nodes
 			}
 		}
 		if id := identity(s.Labels, scrapeLabels...); total > totals[id] {

@@ -262,7 +262,7 @@ func (k *Karpenter) setNodeCounts(all []Series) {
 		var sum float64
 		for _, nodes := range byTime {
 			pool.PeakNodes = max(pool.PeakNodes, nodes)
-			sum = sum + nodes
+			sum += nodes
 		}
 		pool.MeanNodes = sum / float64(max(len(byTime), 1))
 	}

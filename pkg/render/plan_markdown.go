@@ -26,8 +26,8 @@ func planTable(b *strings.Builder, t table) {
 	head := "\n|"
 	rule := "|"
 	for _, c := range t.columns {
-		head = head + " " + c.head + " |"
-		rule = rule + map[bool]string{false: "---|", true: "--:|"}[c.figure]
+		head += " " + c.head + " |"
+		rule += map[bool]string{false: "---|", true: "--:|"}[c.figure]
 	}
 	b.WriteString(head + "\n" + rule + "\n")
 	for _, row := range t.rows {

@@ -60,7 +60,7 @@ func shareSlice(v, like reflect.Value) (size int64, equal bool) {
 			other = like.Index(i)
 		}
 		n, same := shareMemory(v.Index(i), other)
-		size = size + n
+		size += n
 		equal = equal && same
 	}
 	if spare := int64(v.Cap()-v.Len()) * int64(v.Type().Elem().Size()); !equal && like.IsValid() && spare > 0 { // the decoder doubles a slice as it grows
@@ -85,7 +85,7 @@ func shareStruct(v, like reflect.Value) (size int64, equal bool) {
 			other = like.Field(i)
 		}
 		n, same := shareMemory(v.Field(i), other)
-		size = size + n
+		size += n
 		equal = equal && same
 	}
 	return size, equal

@@ -69,7 +69,7 @@ func TestOnlyFixPatchesAPodTemplate(t *testing.T) {
 			}
 			if object, ok := call.Args[0].(*ast.CallExpr); !ok || text.callee(object) != "change.NodePool" {
 				patched[function] = n
-				patches = patches + 1
+				patches++
 			}
 		})
 		for function, n := range patched {

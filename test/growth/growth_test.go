@@ -81,7 +81,7 @@ func sideBySide(t *testing.T, small, large command) (ofSmall, ofLarge time.Durat
 		defer close(done)
 		for range largeRuns {
 			took, err := large.cpuTime(t.Context())
-			ofLarge = ofLarge + took
+			ofLarge += took
 			largeErr = errors.Join(largeErr, err)
 		}
 	}()

@@ -187,11 +187,11 @@ func (r *recorder) forward(seen recordedRequest) (answered func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.requests = append(r.requests, seen)
-	r.forwarded = r.forwarded + 1
+	r.forwarded++
 	return func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.forwarded = r.forwarded - 1
+		r.forwarded--
 		r.active = time.Now()
 	}
 }
@@ -234,7 +234,7 @@ func (r *recorder) summary() (writes []string, dryRuns, sequential int) {
 		switch {
 		case one.dryRun:
 			rounds[one.round] = true
-			dryRuns = dryRuns + 1
+			dryRuns++
 		case one.method == http.MethodGet && strings.HasSuffix(one.path, "/web"):
 			reread = &one
 		case one.method != http.MethodGet && !strings.HasPrefix(one.path, "/apis/authorization.k8s.io/"): // a review is not stored

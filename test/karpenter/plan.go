@@ -75,8 +75,8 @@ func comparePlans(plugin string, seed int64, n int, out io.Writer) (failed bool,
 			if err != nil {
 				return true, err
 			}
-			found = found + saved
-			findable = findable + most
+			found += saved
+			findable += most
 			if saved < leastFound*most-1e-9 {
 				fmt.Fprintf(out, "%d-%d: saved $%.3f an hour (%s), the greedy search $%.3f (%s)\n", seed, i, saved, p, most, strings.Join(changes, "; "))
 			}

@@ -62,7 +62,7 @@ func (l *lines) next() ([]byte, bool) {
 	if err != nil && len(line) == 0 {
 		return nil, false
 	}
-	l.number = l.number + 1
+	l.number++
 	l.cut = err != nil
 	return clean(l.unwrap(line)), true
 }

@@ -86,8 +86,8 @@ func (r *row) merge(row *row) {
 		r.Fix = row.Fix
 		r.Examples, row.Examples = row.Examples, r.Examples
 	}
-	r.Pods = r.Pods + row.Pods
-	r.Down = r.Down + row.Down
+	r.Pods += row.Pods
+	r.Down += row.Down
 	r.noPods = r.noPods || row.noPods
 	for node := range row.nodes {
 		r.nodes[node] = true

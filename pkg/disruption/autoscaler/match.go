@@ -160,7 +160,7 @@ func (m *Matches) matchByGroupSize(workers []*corev1.Node, groups []Group) {
 		if free := m.unmatchedCount(groups, i); free > 0 && m.Counts[i] == 0 {
 			vacant = append(vacant, i)
 			sizes = append(sizes, free)
-			total = total + free
+			total += free
 		}
 	}
 	switch {

@@ -138,7 +138,7 @@ func (s *simulator) computeConsolidation(leaving []*host, explain bool) (*Verdic
 	for _, h := range leaving {
 		standing := s.candidateStateOf(h)
 		request.pods = append(request.pods, standing.pods...)
-		v.Saving = v.Saving + standing.price
+		v.Saving += standing.price
 		v.Priced = v.Priced && standing.priced
 	}
 	// A pod that spec.limits keeps pending gets no node until another leaves, so it stays part of the answer.

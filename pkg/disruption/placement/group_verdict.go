@@ -239,8 +239,8 @@ func (s *settler) capacityWithout(leaving *host) (cores, memoryGiB float64) {
 	for _, h := range s.hosts {
 		if h != leaving && countsForTotals(h) {
 			capacity := h.node.Node.Status.Capacity
-			cores = cores + float64(capacity.Cpu().Value())
-			memoryGiB = memoryGiB + float64(capacity.Memory().Value())/(1<<30)
+			cores += float64(capacity.Cpu().Value())
+			memoryGiB += float64(capacity.Memory().Value()) / (1 << 30)
 		}
 	}
 	return cores, memoryGiB

@@ -254,12 +254,12 @@ func (s *settler) sizeOf(hosts []*host) (size Size) {
 		}
 		price, priced := s.cluster.Price(h.node)
 		cores := float64(s.vectorOf(capacityOf(h.node)).at(s.cpu)) / 1000
-		size.Nodes = size.Nodes + 1
-		size.Cores = size.Cores + cores
-		size.Cost = size.Cost + price
+		size.Nodes++
+		size.Cores += cores
+		size.Cost += price
 		if !priced {
-			size.Unpriced = size.Unpriced + 1
-			size.UnpricedCores = size.UnpricedCores + cores
+			size.Unpriced++
+			size.UnpricedCores += cores
 		}
 	}
 	return size

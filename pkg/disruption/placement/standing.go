@@ -108,12 +108,12 @@ func (s *simulator) poolBudgets() map[*pool]*poolBudget {
 		total := 0
 		consuming := 0
 		for _, h := range members[of] {
-			total = total + h.usage.Total
-			consuming = consuming + len(h.usage.Consumers)
+			total += h.usage.Total
+			consuming += len(h.usage.Consumers)
 			if of.Disruption().ConsolidationPolicy == karpenter.Balanced {
 				standing := s.candidateStateOf(h)
-				poolBudget.Cost = poolBudget.Cost + standing.price
-				poolBudget.Disruption = poolBudget.Disruption + standing.cost
+				poolBudget.Cost += standing.price
+				poolBudget.Disruption += standing.cost
 				poolBudget.unpriced = poolBudget.unpriced || !standing.priced
 			}
 		}

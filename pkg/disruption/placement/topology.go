@@ -306,7 +306,7 @@ func (g *group) globalMinimum(own requirement.Values) int {
 	for domain, count := range g.counts {
 		if own.Allows(domain) {
 			least = min(least, count)
-			domains = domains + 1
+			domains++
 		}
 	}
 	if domains < g.minDomains {

@@ -132,7 +132,7 @@ func (r *Recorder) AddNode(s NodeSample) Seen {
 			seen.NewProgram = seen.NewProgram || run.executed(processes[id])
 			run.addProcesses(processes[id])
 		}
-		seen.Tasks = seen.Tasks + tasks
+		seen.Tasks += tasks
 		seen.Youngest = min(seen.Youngest, s.Uptime-run.first)
 	}
 	for _, run := range r.runs {

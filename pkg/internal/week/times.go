@@ -29,8 +29,8 @@ func (t *Times) add(from, length int) {
 		from = wrap(from)
 		n := min(length, 64-from%64, Minutes-from)
 		t[from/64] |= ^uint64(0) >> (64 - n) << (from % 64)
-		from = from + n
-		length = length - n
+		from += n
+		length -= n
 	}
 }
 

@@ -110,8 +110,8 @@ func (r *reading) reserveMemory(size int) error {
 	if r.files == maxNodeFiles || r.bytes+size > maxNodeBytes {
 		return skipError{errNodeBudget}
 	}
-	r.files = r.files + 1
-	r.bytes = r.bytes + size
+	r.files++
+	r.bytes += size
 	return nil
 }
 

@@ -115,8 +115,8 @@ func RolloutOfPods(pods []corev1.Pod) Rollout {
 	for i := range pods {
 		if IsActivePod(&pods[i]) {
 			one := RolloutOfPod(&pods[i])
-			r.Updated = r.Updated + 1
-			r.Ready = r.Ready + one.Ready
+			r.Updated++
+			r.Ready += one.Ready
 			r.Done = r.Done && one.Done && pods[i].DeletionTimestamp == nil
 		}
 	}

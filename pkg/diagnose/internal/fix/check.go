@@ -173,7 +173,7 @@ func quotaReplacement(pod *facts.Pod, p plan, newPod *corev1.Pod) policy.Replace
 	case p.delivery == byRollout:
 		r.Created, r.Removed, r.Surge = rolloutCounts(facts.WorkloadOf(pod))
 		if r.Surge {
-			r.Removed = r.Removed - 1
+			r.Removed--
 			r.Recurs = true
 		} else if facts.WorkloadOf(pod).Kind == "CronJob" && !facts.IsActivePod(pod.Object) {
 			r.Removed = 0 // no quota counts a pod that has ended

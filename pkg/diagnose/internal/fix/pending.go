@@ -174,7 +174,7 @@ func (in intent) planWithoutRollout(heldReason string, alreadyInTemplate bool) p
 		peer.pod = other
 		if sameSize := equality.Semantic.DeepEqual(facts.ResourcesIn(&other.Object.Spec, in.want.Container), own); sameSize && peer.resizeBlocker() == "" {
 			p.steps = p.steps.Then(peer.planResize().steps)
-			pods = pods + 1
+			pods++
 		}
 	}
 	p.summary = check.Sentences(p.summary, heldReason, fmt.Sprintf("This fix therefore resizes %s in place, which lasts until the rollout continues.", check.Plural(pods, "pod")))

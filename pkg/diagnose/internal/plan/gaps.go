@@ -46,7 +46,7 @@ func (s *search) recordDataGaps(current placement.Size, last *forecast, plan *re
 	}
 	if slices.ContainsFunc(s.start.Pools, func(p placement.PoolSizes) bool { return p.Now.Unpriced > 0 }) {
 		source = scaledown.MetricsFile
-		unpriced = unpriced + ", and replacements are not simulated"
+		unpriced += ", and replacements are not simulated"
 		if !scaledown.ProviderOf(c, support.Karpenter).Hosted() {
 			prices = "get pods/proxy on Karpenter's controller, or " + prices
 		}

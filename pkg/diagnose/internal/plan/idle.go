@@ -149,7 +149,7 @@ func (s *search) summarizeRequests(steps []planStep) *report.PlanRequests {
 	for _, d := range s.demands.all {
 		requested.add(d.requested)
 		used.add(d.used)
-		measured = measured + d.measured
+		measured += d.measured
 		out.Peaks = out.Peaks || len(d.peaks) > 0
 		if d.idle >= minListedShare && len(out.Workloads) < maxListed {
 			out.Workloads = append(out.Workloads, s.workloadRow(d, steps))
@@ -232,8 +232,8 @@ func IdleCPU(c *scaledown.Cluster, pods []*corev1.Pod) (used string, idle bool) 
 		if !measured {
 			return "", false
 		}
-		sum = sum + own
-		requested = requested + amountsOf(podresource.PodRequests(pod, podresource.PodResourcesOptions{}))[0]
+		sum += own
+		requested += amountsOf(podresource.PodRequests(pod, podresource.PodResourcesOptions{}))[0]
 	}
 	return new(roundUp(corev1.ResourceCPU, sum, false)).String(), sum <= max(idleCores*float64(len(pods)), idleShare*requested)
 }

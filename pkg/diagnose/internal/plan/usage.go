@@ -173,8 +173,8 @@ func averageLoad(pods []*corev1.Pod, used func(*corev1.Pod, string, corev1.Resou
 				names = longRunningContainers(pod)
 			}
 			if own, measured := sumUsage(names, func(name string) (float64, bool) { return used(pod, name, r) }); measured {
-				sum = sum + own
-				count = count + 1
+				sum += own
+				count++
 			}
 		}
 		return sum / max(count, 1), count > 0

@@ -205,7 +205,7 @@ func (o *Overlay) Selected(pdb *policyv1.PodDisruptionBudget) (pods []*corev1.Po
 func (o *Overlay) countSelected(pdb *policyv1.PodDisruptionBudget) (expected, healthy int32, scalable bool) {
 	scalable = true
 	for _, pod := range o.Selected(pdb) {
-		expected = expected + 1
+		expected++
 		scalable = scalable && hasScalableController(pod)
 		if o.isHealthy(pod) {
 			healthy++

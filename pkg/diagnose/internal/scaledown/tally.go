@@ -46,11 +46,11 @@ func (b Blocking) Row() report.PoolCause {
 // AddNode records a node's verdict, and adds its CPUs and hourly cost to the pool's totals.
 func (t *Tally) AddNode(v report.NodeVerdict, cores float64) {
 	t.nodes = append(t.nodes, v)
-	t.size.Nodes = t.size.Nodes + 1
-	t.size.Cores = t.size.Cores + cores
+	t.size.Nodes++
+	t.size.Cores += cores
 	if v.HourlyCost == nil {
-		t.size.Unpriced = t.size.Unpriced + 1
-		t.size.UnpricedCores = t.size.UnpricedCores + cores
+		t.size.Unpriced++
+		t.size.UnpricedCores += cores
 	} else {
 		t.size.Cost += *v.HourlyCost
 	}
@@ -69,7 +69,7 @@ func (t *Tally) AddBlocked(node string, causes []Cause, freeable bool) {
 		}
 		b.Nodes++
 		if freeable {
-			b.Freeable = b.Freeable + 1
+			b.Freeable++
 			b.Example = cmp.Or(b.Example, node)
 		}
 	}

@@ -92,8 +92,8 @@ func (w *world) mixedDeployment(r *rand.Rand, name string, byKarpenter bool, use
 	for _, node := range r.Perm(len(used)) {
 		if replicas < wanted && used[node]+request <= 4000 {
 			w.pod(fmt.Sprint("n", node), fmt.Sprint(name, "-5d8f7c9b6-", replicas), ownedBy("ReplicaSet", name+"-5d8f7c9b6"), cpus(fmt.Sprint(request, "m")), constrain)
-			used[node] = used[node] + request
-			replicas = replicas + 1
+			used[node] += request
+			replicas++
 		}
 	}
 	if replicas == 0 {
@@ -128,7 +128,7 @@ func TestOneResultBehindEveryCommand(t *testing.T) {
 				}
 				w, pools := mixed(r, byKarpenter, nodes)
 				questions = questions + nodes + len(pools)
-				fixes = fixes + checkOneResult(t, fmt.Sprint("cluster ", i), w, pools)
+				fixes += checkOneResult(t, fmt.Sprint("cluster ", i), w, pools)
 			}
 			t.Logf("%d of %d answers have a fix that frees a node", fixes, questions)
 			if fixes == 0 {

@@ -83,7 +83,7 @@ func meanRun(started *corev1.Event) (time.Duration, bool) {
 	if total/restarts < backOffReset+maxBackOff {
 		delay := firstBackOff
 		for range restarts - 1 { // the first restart is immediate
-			total = total - delay
+			total -= delay
 			delay = min(2*delay, maxBackOff)
 		}
 	}

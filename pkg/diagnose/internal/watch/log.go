@@ -277,7 +277,7 @@ func (l *Log) observeVanished(pods []corev1.Pod) {
 	for _, p := range live {
 		if !exists[p.UID] {
 			p.Vanished = surplus <= 0
-			surplus = surplus - 1
+			surplus--
 		}
 	}
 }

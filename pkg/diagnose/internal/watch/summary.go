@@ -47,8 +47,8 @@ func (v *Verdict) Containers() []report.WatchedContainer {
 
 func (v *Verdict) addTo(sum *report.WatchedContainer, p *Pod, container *Container) {
 	all := container.series(time.Time{})
-	sum.Samples = sum.Samples + len(all)
-	sum.Restarts = sum.Restarts + container.Restarts
+	sum.Samples += len(all)
+	sum.Restarts += container.Restarts
 	if len(all) > 0 {
 		sum.Source = string(all[0].Source)
 	}

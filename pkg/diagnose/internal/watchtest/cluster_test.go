@@ -149,7 +149,7 @@ func (c *cluster) addJob() {
 
 func (c *cluster) remove(p *pod) {
 	if p.started > c.now { // in back-off, so that start never happens
-		p.restarts = p.restarts - 1
+		p.restarts--
 		p.started = p.last.started
 	}
 	c.pods = slices.DeleteFunc(c.pods, func(pod *pod) bool { return pod == p })
@@ -176,7 +176,7 @@ func (c *cluster) advanceTo(duration time.Duration) {
 	for c.now+tick <= duration {
 		c.now += tick
 		if c.latest+1 < len(c.templates) && c.templates[c.latest+1].applied <= c.now {
-			c.latest = c.latest + 1
+			c.latest++
 			c.progressed = c.now
 		}
 		for _, p := range c.pods {
@@ -215,7 +215,7 @@ func (c *cluster) runContainer(p *pod) {
 	if ran >= 10*time.Minute {
 		p.backOff = 0
 	}
-	p.restarts = p.restarts + 1
+	p.restarts++
 	p.started = c.now + p.backOff
 	p.backOff = min(max(2*p.backOff, tick), 5*time.Minute)
 }

@@ -141,7 +141,7 @@ func changed(rng *rand.Rand, t template, applied time.Duration, kind workload.Ki
 	case 3:
 		t.limit -= 10
 	case 4:
-		t.limit = t.limit - 50
+		t.limit -= 50
 		t.failsAfter = oneOf(rng, tick, 40*time.Second, 4*m)
 		t.crashes = false
 		t.harmful = true
@@ -149,13 +149,13 @@ func changed(rng *rand.Rand, t template, applied time.Duration, kind workload.Ki
 	case 6:
 		t.image += "1"
 	case 7:
-		t.image = t.image + "2"
+		t.image += "2"
 		t.failsAfter = tick
 		t.crashes = true
 		t.failEvery = 1
 		t.harmful = true
 	case 8:
-		t.image = t.image + "3"
+		t.image += "3"
 		t.waiting = "ImagePullBackOff"
 		t.harmful = true
 	case 9:

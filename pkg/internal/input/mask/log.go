@@ -59,7 +59,7 @@ func (r *logReader) Read(p []byte) (n int, err error) {
 			r.unread = r.line
 		}
 		copied := copy(p[n:], r.unread)
-		n = n + copied
+		n += copied
 		r.unread = r.unread[copied:]
 	}
 	return n, nil

@@ -164,10 +164,10 @@ func shapeOf(word string) (s shape) {
 const smallLetters = "abcdefghijklmnopqrstuvwxyz"
 
 func (s *shape) add(other shape) {
-	s.lower = s.lower + other.lower
-	s.upper = s.upper + other.upper
-	s.digits = s.digits + other.digits
-	s.pieces = s.pieces + other.pieces
+	s.lower += other.lower
+	s.upper += other.upper
+	s.digits += other.digits
+	s.pieces += other.pieces
 	s.inWords += other.inWords
 }
 

@@ -99,7 +99,7 @@ func ScanLog(text []byte) Log {
 		}
 		m := &found[i]
 		m.Reason = Signatures[i].Reason
-		m.Count = m.Count + 1
+		m.Count++
 		m.FromEnd = log.Lines
 		at = plausible(at)
 		if !at.IsZero() {

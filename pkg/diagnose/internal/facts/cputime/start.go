@@ -93,7 +93,7 @@ func podCounterWithoutOthers(pod *facts.Pod, container facts.Container, counter 
 	total, ok := counter(pod.Groups.Pod)
 	for _, other := range Containers(pod) {
 		if theirs, known := counter(other.OwnLevel().Group); other.Name != container.Name {
-			total = total - min(total, theirs)
+			total -= min(total, theirs)
 			ok = ok && known
 		}
 	}

@@ -147,9 +147,9 @@ func (r Run) ProcessesWithMostGrowth() (Grower, bool) {
 	total := uint64(0)
 	for _, p := range r.Processes {
 		bytes := p.Anon - min(p.Anon, p.AnonBefore)
-		grown[p.Name] = grown[p.Name] + bytes
-		counts[p.Name] = counts[p.Name] + 1
-		total = total + bytes
+		grown[p.Name] += bytes
+		counts[p.Name]++
+		total += bytes
 	}
 	// Memory in tmpfs or the kernel belongs to no process.
 	if low := r.Samples[0].Held; total == 0 || total < (r.Peak-min(r.Peak, low))/2 {

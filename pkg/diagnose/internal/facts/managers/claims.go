@@ -268,7 +268,7 @@ func CPUClaimOf(pod *facts.Pod, container facts.Container) (CPUClaim, bool) {
 				continue
 			}
 			out.Claim = claim
-			out.Count = out.Count + claim.cpuCount(device)
+			out.Count += claim.cpuCount(device)
 			if id, ok := draOf(pod.Node).devices[draDeviceID{device.Driver, device.Pool, device.Device}].intAttribute("cpuID"); ok {
 				out.CPUs.Add(id)
 			}

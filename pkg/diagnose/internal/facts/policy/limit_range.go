@@ -40,7 +40,7 @@ func findLimitRangeViolation(pod, stored *corev1.Pod, ranges []corev1.LimitRange
 				}
 				if v := checkLimitRangeItem(bounds, resources); v != nil {
 					v.By = "LimitRange " + ranges[i].Name
-					v.Detail = v.Detail + " per " + strings.ToLower(string(item.Type))
+					v.Detail += " per " + strings.ToLower(string(item.Type))
 					if b := v.Bound; b != nil {
 						b.Kind = limitRangeKind
 						b.Meta = &ranges[i].ObjectMeta

@@ -151,7 +151,7 @@ func (claims nodeClaims) linkByTime(nodes map[string]*nodeTimeline) {
 	for _, n := range nodes {
 		for _, c := range claims.candidatesFor(n) {
 			nodesByClaim[c] = append(nodesByClaim[c], n)
-			claimCount[n] = claimCount[n] + 1
+			claimCount[n]++
 			if !slices.Contains(n.possiblePools, c.poolName()) {
 				n.possiblePools = append(n.possiblePools, c.poolName())
 			}

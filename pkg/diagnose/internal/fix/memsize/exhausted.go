@@ -162,7 +162,7 @@ func heapFullAdvice(p *profile.Profile, log profile.Log, limit uint64) (Advice, 
 		a.Arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", FormatSize(limit), FormatSize(limit-heap), p.Runtime.OffHeap, FormatSize(heap))
 	}
 	if text, because, ok := DescribeIgnoredHeapFlag(p); ok {
-		a.Cause = a.Cause + ". " + text
+		a.Cause += ". " + text
 		a.Because = append(slices.Clip(a.Because), because)
 	}
 	if heap < current.Bytes/2*3 {

@@ -35,7 +35,7 @@ func caLocalStorage(node *Node) []check.Finding {
 	by := scaledown.InjectorOf(node.Cluster.Cluster, placement.Hold{Pod: pods[0].pod, Blocker: pods[0].blockers[0]})
 	if by != nil {
 		cause := fmt.Sprintf("The volumes of pod %s are injected by %s, as in other workloads.", scaledown.PodName(pods[0].pod), by.Name)
-		f.Summary = f.Summary + " " + cause
+		f.Summary += " " + cause
 		f.Figures = append(f.Figures, report.FigureCause.Row(cause))
 	}
 	// Where a command can set the flag, plan weighs it against the annotations.

@@ -82,7 +82,7 @@ func (c Cluster) describeEndlessCooldown(f *check.Finding) {
 	f.ShortFix = "shorten the cooldown"
 	f.Headline = "scale-ups have kept scale-down in cooldown for " + scaledown.FormatDuration(lasted)
 	cause := fmt.Sprintf("Scale-ups are at most %s apart, and each stops scale-down for %s.", scaledown.FormatDuration(ups.longestGap), scaledown.FormatDuration(s.DelayAfterAdd))
-	f.Summary = f.Summary + " " + cause
+	f.Summary += " " + cause
 	f.Figures = []report.Figure{report.FigureCause.Row(cause)}
 	f.Because = append(f.Because, first.evidence)
 	if !ownGroupGrew {

@@ -172,7 +172,7 @@ func (n *Node) notACandidateFinding() check.Finding {
 		cause = fmt.Sprintf("If Cluster Autoscaler cannot correct the target of %s, it skips scale-down. It has had no candidates for %s.", f.Key, age)
 		fix = "Search " + n.logName() + ` for "Failed to fix node group sizes". Set the group's size at the provider to its number of nodes. If the error persists, restart the autoscaler.`
 	}
-	f.Summary = f.Summary + " " + cause
+	f.Summary += " " + cause
 	f.Figures = []report.Figure{report.FigureCause.Row(cause)}
 	f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: fix, Steps: n.Logs()}}
 	suspected := n.Unfilled() == nil && scaledown.PodBlockedByLocalStorage(n.Cluster.Cluster, n.verdict) != nil

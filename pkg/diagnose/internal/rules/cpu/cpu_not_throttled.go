@@ -153,7 +153,7 @@ func notThrottledFigures(m Measurement) []report.Figure {
 func (p *Pod) addJavaNote(container Container, f *check.Finding) {
 	threads := cpulimit.ThreadsOf(p.Pod, container.Container)
 	if note := threads.JavaNote(container.Container, cputime.UsableCPUs(p.Pod, container.Name)); note != "" {
-		f.Summary = f.Summary + " " + note
+		f.Summary += " " + note
 		f.Because = append(f.Because, threads.Evidence...)
 	}
 }

@@ -140,8 +140,8 @@ func (w weightLevel) fairShareCPUs(cpus float64) float64 {
 		if rival.cpus >= cpus*float64(rival.weight)/weights {
 			break
 		}
-		cpus = cpus - rival.cpus
-		weights = weights - float64(rival.weight)
+		cpus -= rival.cpus
+		weights -= float64(rival.weight)
 	}
 	return cpus * float64(w.weight) / weights
 }

@@ -35,7 +35,7 @@ func usageToRequest(eviction nodepressure.Eviction) (consumer eviction.Consumer,
 	used = min(usage.Value(), maxUsage)
 	whose = "the container"
 	if excess := othersExcess(eviction, consumer.Name); excess > 0 || consumer.Pod { // the kubelet ranks the pod as a whole
-		used = used + excess
+		used += excess
 		whose = "the pod"
 	}
 	return consumer, used, whose
@@ -91,7 +91,7 @@ func requestAboveUsageFixes(pod *facts.Pod, eviction nodepressure.Eviction) ([]c
 	if fillsNode {
 		const reserve = 50 // a fiftieth stays free, in case a daemon's request grows
 		want = (room - room/reserve) &^ (fix.WholeSteps - 1)
-		why = why + " The new request is the most that this type of node can hold."
+		why += " The new request is the most that this type of node can hold."
 	}
 	if consumer.Pod {
 		r, ok := podRequestFix(pod, want, why)

@@ -42,7 +42,7 @@ func budgetDefaultReplaced(p *Pool) []check.Finding {
 	if p.isFromHelmValues() {
 		f.Cap(report.Possible)
 		f.Severity = report.Info
-		f.Summary = f.Summary + " That holds only if the chart adds no budget to these values."
+		f.Summary += " That holds only if the chart adds no budget to these values."
 		f.Title = "Not checked"
 		f.Headline = "unless the chart adds a budget, " + f.Headline
 		f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Check the rendered NodePool: " + renderChartCommand}}

@@ -120,7 +120,7 @@ func (p *Pool) neverAppliesFinding(i int) (f check.Finding, found bool) {
 	fix := p.sharedWarningFix
 	if bySize {
 		f.Severity = report.Info
-		f.Summary = f.Summary + " This holds for the current " + nodeCountText(p.budgets) + "."
+		f.Summary += " This holds for the current " + nodeCountText(p.budgets) + "."
 		fix = p.editor.patchFix
 	}
 	switch {

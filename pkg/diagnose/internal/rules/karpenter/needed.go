@@ -178,7 +178,7 @@ func (n *nodeCase) needFinding(code report.Code, need *need) check.Finding {
 		}
 	}
 	if cost, priced, known := n.costText(); known {
-		f.Summary = f.Summary + " The node costs " + cost + "."
+		f.Summary += " The node costs " + cost + "."
 		f.Because = append(f.Because, priced...)
 	}
 	if need.why != "" && !n.isDrifted() {

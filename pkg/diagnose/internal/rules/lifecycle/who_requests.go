@@ -29,12 +29,12 @@ func requestBreakdown(pod *facts.Pod, name corev1.ResourceName, wants int64) str
 			}
 		default:
 			parts = append(parts, container.Name+" "+formatRounded(name, asks))
-			sum = sum + asks
+			sum += asks
 		}
 	}
 	if overhead := check.CountedAmount(name, pod.Object.Spec.Overhead[name]); overhead > 0 {
 		parts = append(parts, "overhead of its RuntimeClass "+formatRounded(name, overhead))
-		sum = sum + overhead
+		sum += overhead
 	}
 	const most = 3
 	if len(parts) < 2 || len(parts) > most || sum != wants {

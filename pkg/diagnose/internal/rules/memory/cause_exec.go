@@ -25,7 +25,7 @@ func execProbesAndHooks(container facts.Container) (fields []string, atOnce uint
 	}{{"livenessProbe", container.LivenessProbe}, {"readinessProbe", container.ReadinessProbe}} {
 		if p.probe != nil && p.probe.Exec != nil {
 			fields = append(fields, p.field)
-			atOnce = atOnce + 1
+			atOnce++
 		}
 	}
 	if container.StartupProbe != nil && container.StartupProbe.Exec != nil {

@@ -92,7 +92,7 @@ func (p *podView) spreadLikeDevicesFixes(topo *topology.Topology, pinned manager
 	for _, n := range topo.NUMANodes {
 		size := n.CPUs.Difference(reserved).Size()
 		sizes = append(sizes, size)
-		all = all + size
+		all += size
 	}
 	slices.Sort(sizes)
 	per := max(topo.NumCPUs/max(topo.NumCores, 1), 1)

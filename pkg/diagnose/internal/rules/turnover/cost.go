@@ -45,7 +45,7 @@ func (p highTurnoverPool) estimateCost(after *scaledown.Cluster, idle float64) *
 	priced := true
 	for i, pool := range was.Pools {
 		then := is.Pools[i].Settled
-		nodes = nodes + float64(then.Nodes-pool.Settled.Nodes)
+		nodes += float64(then.Nodes - pool.Settled.Nodes)
 		cost = cost + then.Cost - pool.Settled.Cost
 		priced = priced && then.Unpriced == pool.Settled.Unpriced
 		if pool.Name == p.NodePool {

@@ -163,7 +163,7 @@ func (c *Cluster) addAssumptions(out *report.Check, edits []change.Edit, starts 
 	text := "Simulated"
 	if !starts.IsZero() {
 		out.From = new(metav1.NewTime(starts))
-		text = text + " from " + c.Clock(starts)
+		text += " from " + c.Clock(starts)
 		out.Effect = check.Sentences(out.Effect, "It takes effect at "+c.Clock(starts)+".")
 	}
 	if slices.ContainsFunc(edits, scaledown.SetsReplicas) {

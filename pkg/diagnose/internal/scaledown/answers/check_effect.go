@@ -98,10 +98,10 @@ func (c *Cluster) recordFreedNode(out *report.Check, name string, after *report.
 		return
 	case len(effect.Frees) > 1 || out.MayStay:
 		out.HourlySaving = effect.HourlySaving()
-		out.Detail = out.Detail + " In all, the change " + c.savingText(effect)
+		out.Detail += " In all, the change " + c.savingText(effect)
 	case effect.HourlySaving() != nil:
 		out.HourlySaving = effect.HourlySaving()
-		out.Detail = out.Detail + " That saves about " + scaledown.FormatMonthlyCost(*effect.HourlySaving()) + "."
+		out.Detail += " That saves about " + scaledown.FormatMonthlyCost(*effect.HourlySaving()) + "."
 	}
 }
 

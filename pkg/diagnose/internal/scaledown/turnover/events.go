@@ -208,8 +208,8 @@ func findReplacementLoops(reason report.Reason, removals, launches []*nodeLifecy
 		if followed {
 			lastLaunch = launches[0].launched
 			out.last = l.removed
-			out.relaunched = out.relaunched + 1
-			out.absent = out.absent + lastLaunch.Sub(l.removed)
+			out.relaunched++
+			out.absent += lastLaunch.Sub(l.removed)
 			out.longestGap = max(out.longestGap, lastLaunch.Sub(l.removed))
 		}
 		if age := l.removed.Sub(l.launched); !l.launched.IsZero() && age > 0 {

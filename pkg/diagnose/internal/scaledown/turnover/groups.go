@@ -110,7 +110,7 @@ func assignRemovalsToGroup(removals []*nodeLifecycle, g autoscaler.Group, ups []
 		for _, l := range removals[first:end] {
 			if l.pool == "" && missing > 0 {
 				l.pool = g.Name
-				missing = missing - 1
+				missing--
 			}
 		}
 	}
@@ -129,7 +129,7 @@ func (p *Pool) countScaling(removals []*nodeLifecycle, ups []scaleUp, size int, 
 	var launches []*nodeLifecycle
 	for _, up := range ups {
 		launches = append(launches, &nodeLifecycle{launched: up.at})
-		p.Launched = p.Launched + max(0, up.to-up.from)
+		p.Launched += max(0, up.to-up.from)
 		p.Size = max(p.Size, up.to)
 	}
 	if len(removals) == 0 {

@@ -98,11 +98,11 @@ func (p *Pool) countResizes(resizes []prometheus.Resize, step time.Duration) {
 		if r.By > 0 {
 			launches = append(launches, &nodeLifecycle{launched: r.At})
 			lastLaunch = r.At
-			p.Launched = p.Launched + r.By
+			p.Launched += r.By
 			continue
 		}
 		removals = append(removals, &nodeLifecycle{launched: lastLaunch, removed: r.At, reason: ScaleDown, removedWith: -r.By - 1})
-		removed = removed - r.By
+		removed -= r.By
 	}
 	if removed == 0 {
 		return
@@ -110,8 +110,8 @@ func (p *Pool) countResizes(resizes []prometheus.Resize, step time.Duration) {
 	p.Nodes = map[report.Reason]int{ScaleDown: removed}
 	l := findReplacementLoops(ScaleDown, removals, launches)
 	if replaced := min(l.followed, p.Launched); replaced >= 2*p.Size {
-		l.longestGap = l.longestGap + step
-		l.shortestLife = l.shortestLife + step
+		l.longestGap += step
+		l.shortestLife += step
 		p.checkRelaunchRate(l, replaced, threshold)
 	}
 }

@@ -275,7 +275,7 @@ func addEvictions(in Input, log *removals.Log, pools map[string]*Pool, removed [
 			p.displaced = append(p.displaced, subject)
 		}
 		counts[p][subject]++
-		p.Pods = p.Pods + 1
+		p.Pods++
 		p.Evictions = append(p.Evictions, e)
 	}
 	for p, byWorkload := range counts {
