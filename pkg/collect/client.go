@@ -133,7 +133,10 @@ func (c *Client) getAs(ctx context.Context, path string, query url.Values, accep
 	if readPolicyFrom(ctx).narrow {
 		slot = c.narrowSlot
 	}
+	next := forFirstAttempt(ctx)
 	return c.withRetries(ctx, func() ([]byte, time.Duration, error) {
+		attempt := next
+		next = ctx
 		select {
 		case slot <- struct{}{}:
 			defer func() { <-slot }()
@@ -143,7 +146,7 @@ func (c *Client) getAs(ctx context.Context, path string, query url.Values, accep
 		if err := c.recentLoginError(); err != nil { // while this read waited for its slot
 			return nil, -1, err
 		}
-		return c.exchange(ctx, http.MethodGet, path, query, http.Header{"Accept": {accept}}, nil, into)
+		return c.exchange(attempt, http.MethodGet, path, query, http.Header{"Accept": {accept}}, nil, into)
 	})
 }
 

@@ -83,6 +83,15 @@ func withCostlyPolicy(ctx context.Context) context.Context {
 	return withReadPolicy(ctx, func(p *readPolicy) { p.costly = true })
 }
 
+// forFirstAttempt returns the context for the first attempt of a read. No second request covers for a costly read that hangs, so its
+// idle timeout starts at once, even if the subject depends on that read.
+func forFirstAttempt(ctx context.Context) context.Context {
+	if !readPolicyFrom(ctx).costly {
+		return ctx
+	}
+	return withReadPolicy(ctx, func(p *readPolicy) { p.subjectRead = nil })
+}
+
 // withNarrowPolicy returns a context for reads with small responses, so that they do not wait for the slots of large lists.
 func withNarrowPolicy(ctx context.Context) context.Context {
 	return withReadPolicy(ctx, func(p *readPolicy) { p.narrow = true })
