@@ -213,14 +213,17 @@ func (g *generated) compare(t *testing.T, fix shownFix, before, after map[string
 	all := maps.Clone(before)
 	maps.Copy(all, after)
 	for field := range all {
-		if before[field] != after[field] && !shown[field] {
+		if before[field] == after[field] {
+			continue
+		}
+		if !shown[field] {
 			t.Errorf("%s: hidden change %s → %s", field, before[field], after[field])
 		}
+		if g.drift == "corrected" && strings.HasPrefix(field, "app ") { // other killed containers still need their fix
+			t.Errorf("%s: the fix overrides a correction: %s → %s", field, before[field], after[field])
+		}
 	}
-	switch unchanged := maps.Equal(before, after); {
-	case g.drift == "corrected" && !unchanged:
-		t.Error("the fix overrides a correction")
-	case unchanged && g.drift != "corrected" && g.problem != "configmap":
+	if maps.Equal(before, after) && g.drift != "corrected" && g.problem != "configmap" {
 		t.Error("the command changes nothing in the pod")
 	}
 }
