@@ -3,6 +3,7 @@ package brief
 import (
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
@@ -105,15 +106,18 @@ func alternativesOf(r report.Report) (complete []string, all int) {
 		summaries = append(summaries, strings.TrimRight(reading.Manual, ":.")+".")
 	}
 	for _, summary := range summaries {
-		if text := withHarm(summary, r); countSentences(text) <= maxInsteadSentences {
+		if text := withHarm(summary, r); fitsInstead(text) {
 			complete = append(complete, text)
 		}
 	}
 	return complete, all
 }
 
-// maxInsteadSentences is one for the alternative, and two for its harm.
-const maxInsteadSentences = 3
+// fitsInstead reports whether an alternative is short enough for the screen. It may have two sentences, and a third if all fit three rows.
+func fitsInstead(text string) bool {
+	sentences := countSentences(text)
+	return sentences <= 2 || (sentences == 3 && utf8.RuneCountInString(text) <= 3*rowCells)
+}
 
 // withHarm returns the summary of an alternative with the warnings that it does not state itself.
 func withHarm(summary string, r report.Report) string {
