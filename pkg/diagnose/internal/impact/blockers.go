@@ -92,8 +92,8 @@ func subjectOf(pod *corev1.Pod) report.Subject {
 	return report.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}
 }
 
-// samplePods returns one pod of each workload. It prefers one on a node that an autoscaler may remove, and then one that may go to such a
-// node.
+// samplePods returns one pod of each workload. It prefers one on a node that an autoscaler may remove, and then one that can be scheduled to
+// such a node.
 func samplePods(overlay *scaledown.Overlay, hosts map[string]*disruption.Node) map[string]*corev1.Pod {
 	samples := map[string]*corev1.Pod{}
 	for pod := range overlay.Pods {
