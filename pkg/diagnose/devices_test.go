@@ -115,6 +115,9 @@ func TestWhatIfWithDevices(t *testing.T) {
 			if got != c.want || !strings.Contains(screen, c.shows) {
 				t.Errorf("%s, want %s with %q", got, c.want, c.shows)
 			}
+			if summary := r.Findings[0].Summary; c.name == "not located" && !strings.Contains(summary, "The pod is admitted with 1 on NUMA 1.") {
+				t.Errorf("got summary %q, want one with the layout that admits the pod", summary)
+			}
 			if named := slices.ContainsFunc(r.Gaps, func(g report.Gap) bool { return strings.Contains(g.Costs, gpu) }); got == "unknown" && c.name != "a claim" && !named {
 				t.Errorf("no gap: %+v", r.Gaps)
 			}

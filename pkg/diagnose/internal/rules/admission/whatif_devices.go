@@ -83,7 +83,7 @@ func (w *whatIf) answerForUnlocatedDevices(fact report.WhatIf, without trial, wo
 		f.Headline = check.Headline("admission depends on the NUMA nodes of " + check.Join(p.Resources))
 		f.Summary = fmt.Sprintf("Admission by the kubelet on %s depends on the NUMA nodes of %s, which are unknown.", w.now.Name, check.Join(p.Resources))
 		for _, figure := range f.Figures[1:] {
-			f.Summary += fmt.Sprintf(" The pod is %s %s.", figure.Name, figure.Text)
+			f.Summary += " The pod is " + figure.Text + "."
 		}
 	case len(claims) > 0:
 		f.Reason = "ResourceClaimsNotSimulated"
