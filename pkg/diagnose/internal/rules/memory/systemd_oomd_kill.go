@@ -37,9 +37,7 @@ const oomdSlack = 10 * time.Second
 // of this pod.
 func systemdOOMDKill(pod *facts.Pod) []check.Finding {
 	last := map[string]oomdKill{}
-	count := map[string]int{}
 	for _, k := range oomdKills(pod) {
-		count[k.container]++
 		if old, ok := last[k.container]; !ok || k.Cause != "" || old.Cause == "" {
 			last[k.container] = k
 		}

@@ -29,7 +29,7 @@ func nonOOMRestarts(pod *Pod) []check.Finding {
 			continue
 		}
 		last := others[len(others)-1]
-		how := "on its own"
+		var how string
 		switch {
 		case last.ExitCode >= 0:
 			how = fmt.Sprintf("with exit code %d", last.ExitCode)

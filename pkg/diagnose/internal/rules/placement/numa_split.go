@@ -87,7 +87,7 @@ func (p *podView) describeMaxDistance(topo *topology.Topology, nodes []topology.
 	}
 	path := fmt.Sprintf("sys/devices/system/node/node%d/distance", from)
 	node, _ := topo.NUMANode(from)
-	f.Because = append(f.Because, p.FileEvidence(path, "", strings.Trim(strings.ReplaceAll(fmt.Sprint(node.Distances), " ", " "), "[]"), "10 is local memory"))
+	f.Because = append(f.Because, p.FileEvidence(path, "", strings.Trim(fmt.Sprint(node.Distances), "[]"), "10 is local memory"))
 	return fmt.Sprintf(", at a distance of up to %d (10 is local)", most)
 }
 
