@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -25,6 +26,8 @@ const (
 
 // candidateFix is one fix that the search may use.
 type candidateFix struct {
+	// key identifies the fix by its edits.
+	key string
 	// target names the object, and action says what is done to it.
 	target, action string
 	// advice is the sentence of explain, if it has one.
@@ -49,15 +52,25 @@ type candidateFix struct {
 	next *candidateFix
 }
 
-// summary returns "target: action", which also identifies the candidate fix.
+// editsKey returns a string that is equal for equal lists of edits. Keys sort by the object of the last edit, which is the
+// workload if a fix edits both a pod and its template.
+func editsKey(edits []change.Edit) string {
+	var key strings.Builder
+	for _, edit := range slices.Backward(edits) {
+		fmt.Fprintln(&key, edit.Kind, edit.Namespace, edit.Name, edit.APIVersion, edit.Subresource, edit.Type, edit.CopyOf, string(edit.Patch))
+	}
+	return key.String()
+}
+
+// summary returns "target: action".
 func (f *candidateFix) summary() string { return f.target + ": " + f.action }
 
 // candidates turns the fixes in the table of blockers into candidate fixes for one world, each once.
 type candidates struct {
-	facts     *scaledown.Cluster
-	fixer     *scaledown.Fixer
-	byBlock   map[scaledown.BlockID][]*candidateFix
-	bySummary map[string]*candidateFix
+	facts   *scaledown.Cluster
+	fixer   *scaledown.Fixer
+	byBlock map[scaledown.BlockID][]*candidateFix
+	byEdits map[string]*candidateFix
 }
 
 // newCandidates returns a builder of proposed fixes for the simulated cluster state in f.
@@ -71,7 +84,7 @@ func (s *search) newCandidates(f *forecast) *candidates {
 	if s.node == "" { // one node is no reason for a flag that exposes the pods of all
 		_, fixer.Groups = f.verdicts()
 	}
-	return &candidates{facts: s.facts, fixer: fixer, byBlock: map[scaledown.BlockID][]*candidateFix{}, bySummary: map[string]*candidateFix{}}
+	return &candidates{facts: s.facts, fixer: fixer, byBlock: map[scaledown.BlockID][]*candidateFix{}, byEdits: map[string]*candidateFix{}}
 }
 
 // fixesFor returns the proposed fixes for a scale-down blocker, the most routine first, and caches them. A blocker that expires by
@@ -101,8 +114,8 @@ func (c *candidates) fixesFor(b scaledown.Block, isNeed bool) []*candidateFix {
 		if i+1 < len(all) && all[i+1].tier == candidate.tier {
 			candidate.next = all[i+1]
 		}
-		all[i] = cmp.Or(c.bySummary[candidate.summary()], candidate)
-		c.bySummary[candidate.summary()] = all[i]
+		all[i] = cmp.Or(c.byEdits[candidate.key], candidate)
+		c.byEdits[candidate.key] = all[i]
 	}
 	c.byBlock[id] = all
 	return all
@@ -119,7 +132,7 @@ func (c *candidates) newCandidateFix(option scaledown.FixOption) *candidateFix {
 		return nil
 	}
 	r := scaledown.RedirectToSource(c.facts, option.Remedy)
-	candidate := &candidateFix{advice: r.Summary, risk: cmp.Or(r.Risk, report.Protection), cautions: r.Cautions,
+	candidate := &candidateFix{key: editsKey(edits), advice: r.Summary, risk: cmp.Or(r.Risk, report.Protection), cautions: r.Cautions,
 		target: cmp.Or(option.Target, edits[len(edits)-1].Object.String()), action: cmp.Or(option.Action, r.Short, strings.TrimSuffix(r.Summary, ".")),
 		steps: func(*world) change.Steps { return r.Steps }}
 	candidate.setting = candidate.risk.Rank() <= report.ClusterSetting.Rank() && scaledown.EditsOnlyAutoscalerSettings(c.facts, edits)
@@ -143,11 +156,11 @@ func (c *candidates) newCandidateFix(option scaledown.FixOption) *candidateFix {
 	return candidate
 }
 
-// appendUnique appends the candidate fixes whose target and action are not in fixes yet.
+// appendUnique appends the candidate fixes that are not in fixes yet.
 func appendUnique(fixes []*candidateFix, more ...*candidateFix) []*candidateFix {
 	fixes = slices.Clip(fixes)
 	for _, proposed := range more {
-		if !slices.ContainsFunc(fixes, func(have *candidateFix) bool { return have.target == proposed.target && have.action == proposed.action }) {
+		if !slices.ContainsFunc(fixes, func(have *candidateFix) bool { return have.key == proposed.key }) {
 			fixes = append(fixes, proposed)
 		}
 	}

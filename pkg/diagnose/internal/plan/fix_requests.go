@@ -23,9 +23,9 @@ import (
 
 // margins say how far a request is lowered. All are multiples of what the busiest replica uses, but for deepest.
 type margins struct {
-	farAbove float64 // a lower request stays
+	farAbove float64 // a request below this multiple is not lowered
 	headroom float64 // the new request
-	deepest  float64 // the least share of the old request that stays
+	deepest  float64 // the smallest share of the old request that remains
 }
 
 var (
@@ -197,7 +197,8 @@ func (s *search) rightsize(d *demand) *rightsizing {
 		remedy.Warn(report.CautionAvailability, name+" is down while it restarts.")
 	}
 	remedy = scaledown.RedirectToSource(s.facts, remedy)
-	result.fix = &candidateFix{target: name, action: "lower requests", sizing: result, removes: scaledown.Cause{Object: name}, forNeed: true, risk: risk, cautions: remedy.Cautions, steps: func(*world) change.Steps { return remedy.Steps }}
+	result.fix = &candidateFix{key: editsKey(remedy.Steps.Edits()), target: name, action: "lower requests", sizing: result,
+		removes: scaledown.Cause{Object: name}, forNeed: true, risk: risk, cautions: remedy.Cautions, steps: func(*world) change.Steps { return remedy.Steps }}
 	return result
 }
 
@@ -260,15 +261,15 @@ func (s *search) lowerRequest(d *demand, pods []*corev1.Pod, c *corev1.Container
 	}
 	to = roundUp(r, max(margin.headroom*highest/target, margin.deepest*requested), true)
 	used = roundUp(r, highest, false)
-	const worthwhile = 0.8 // of the request, at most, remains
+	const maxRemainingShare = 0.8 // a smaller reduction is not worth a rollout
 	switch {
 	case stays != "":
 		return to, used, stays
 	case r == corev1.ResourceMemory && !p.daily && byPeak.farAbove*highest <= requested:
 		stays = staysNoHistory
-	case to.AsApproximateFloat64() > worthwhile*requested && scaledByHPA && byPeak.farAbove*highest <= requested:
+	case to.AsApproximateFloat64() > maxRemainingShare*requested && scaledByHPA && byPeak.farAbove*highest <= requested:
 		stays = staysHPA
-	case margin.farAbove*highest > requested || to.AsApproximateFloat64() > worthwhile*requested:
+	case margin.farAbove*highest > requested || to.AsApproximateFloat64() > maxRemainingShare*requested:
 		stays = staysUsed
 	case s.violatesLimitRange(d.object.Namespace, r, to, limit):
 		stays = staysLimitRange

@@ -81,13 +81,13 @@ func (s *fixSet) changeCount() float64 {
 // newFixSet sorts the fixes, so that equal sets get the same key.
 func newFixSet(fixes []*candidateFix) *fixSet {
 	fixes = slices.SortedStableFunc(slices.Values(fixes), func(left, right *candidateFix) int {
-		return cmp.Or(left.risk.Rank()-right.risk.Rank(), cmp.Compare(left.summary(), right.summary()))
+		return cmp.Or(left.risk.Rank()-right.risk.Rank(), cmp.Compare(left.key, right.key))
 	})
-	var summaries []string
+	var keys []string
 	for _, candidate := range fixes {
-		summaries = append(summaries, candidate.summary())
+		keys = append(keys, candidate.key)
 	}
-	return &fixSet{fixes: fixes, level: levelOf(fixes), key: strings.Join(summaries, "\n"), nodes: map[string]bool{}}
+	return &fixSet{fixes: fixes, level: levelOf(fixes), key: strings.Join(keys, "\n"), nodes: map[string]bool{}}
 }
 
 // mergeFixSets combines the fixes of several fix sets into one fix set that can later be trimmed. Testing the merged fix set takes only a few

@@ -81,10 +81,10 @@ func (s *search) reachesGoal(before *forecast, set *fixSet, after *forecast) boo
 	case s.node != "":
 		return after.Removed(s.node) && s.savesEnough(before, after)
 	}
-	// A saving on other nodes than the intended ones may hang on the order in which the autoscaler happens to act. That is no reason
-	// to give up a protection, and a small one that removes no node may be no more than a shift in the packing.
-	needsOwnNode := set.removesProtection() || (e.Saving < s.minStepSaving && e.Saves.Nodes == 0)
-	return e.Saving >= s.goal.minSaving && (!needsOwnNode || after.removesAny(set.nodes))
+	// A saving on other nodes than the target nodes can depend on the order in which the autoscaler acts. It does not justify
+	// removing a protection, and if it is small and removes no node, it may only be a different bin packing.
+	mustFreeTargetNode := set.removesProtection() || (e.Saving < s.minStepSaving && e.Saves.Nodes == 0)
+	return e.Saving >= s.goal.minSaving && (!mustFreeTargetNode || after.removesAny(set.nodes))
 }
 
 // savesEnough reports whether the forecast after saves at least the goal's minimum, compared with before. after may be nil.
@@ -107,7 +107,7 @@ func (s *search) removableAlone(f *forecast) bool {
 	if v == nil || len(v.Blockers) > 0 || v.NoBudget {
 		return false
 	}
-	needsEmptyNode := slices.ContainsFunc(v.Moves, func(m placement.Move) bool { // which is removed first
+	needsEmptyNode := slices.ContainsFunc(v.Moves, func(m placement.Move) bool { // the autoscaler removes an empty node first
 		to := s.facts.NodeNamed(m.To.Name())
 		return to != nil && to.Empty() && f.Removed(m.To.Name())
 	})

@@ -31,7 +31,7 @@ func recordGroupGaps(c *scaledown.Cluster) {
 // of a group that was removed from Cluster Autoscaler's configuration.
 func recordUngroupedNodes(c *scaledown.Cluster) {
 	gaps := c.Gaps
-	c.NoteIn(&gap.Log{}) // those of a node's explanation are not the plan's
+	c.NoteIn(&gap.Log{}) // gaps about single nodes do not belong in the plan
 	var names []string
 	for _, state := range c.Nodes {
 		if n := c.NodeOf(state); n.NotKarpenters() && n.Autoscaled() == nil && !scaledown.IsControlPlane(state.Node) {

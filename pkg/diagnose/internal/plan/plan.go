@@ -100,7 +100,8 @@ func (s *search) finishPlan(plan *report.Plan, last *forecast) {
 // work, which is not shared with the diagnostic rules.
 func newPlanSearch(c *scaledown.Cluster, o Options, start *scaledown.Overlay) *search {
 	effort := &scaledown.Effort{Limit: max(minEffort, effortPerPod*len(c.Pods))}
-	p := newPlanner(c, o, effort, scaledown.Forecast(start, nil, effort))
+	p := newPlanner(c, o, effort)
+	p.startFrom(scaledown.Forecast(start, nil, effort))
 	return p.newSearch(question{pools: strings.Join(o.NodePools, "\n")}, effort.Limit)
 }
 

@@ -36,15 +36,17 @@ var (
 	largeLimits = limits{maxSingleSets: 6, followUps: 1, postpone: true, brief: true}
 )
 
-// Planner searches one cluster, at most once for each question. plan, explain and scan show its results.
+// Planner simulates scale-down fixes in one cluster. It tries those that rules propose, and searches for others. It answers each question
+// at most once, and all questions of a command share its limits. plan, explain and scan show its results.
 type Planner struct {
 	Options
 	facts  *scaledown.Cluster
 	effort *scaledown.Effort
 	limits limits
-	start  *forecast
-	// measure is what is saved. least is the smallest difference that counts. A step has to save minStepSaving, which is
-	// more in a large cluster: any change there shifts the packing, and with it the cost, by a fraction of a node.
+	// start is the forecast without a change. It is nil until a question needs it.
+	start *forecast
+	// measure returns the cost of a size, and minDifference is the smallest difference in cost that counts. A step has to save
+	// minStepSaving, which is higher in a large cluster, because any change there shifts the cost by a fraction of a node.
 	measure              func(placement.Size) float64
 	least, minStepSaving float64
 
@@ -56,10 +58,11 @@ type Planner struct {
 	hpasErr   error
 
 	results map[question]*result
+	trials  map[string]*Trial // by editsKey
 	// futures are the forecasts without a change at later moments.
-	futures              map[time.Time]*forecast
-	simulations, started int   // started counts the searches
-	err                  error // why the search was cancelled
+	futures               map[time.Time]*forecast
+	simulations, searches int
+	err                   error // why the search was cancelled
 }
 
 // question is what a search is for: to shrink some pools, whose names are joined by newlines, or to free one node.
@@ -70,17 +73,29 @@ type question struct {
 
 // NewPlanner returns a planner that shares its forecast, and its limit on simulation work, with the diagnostic rules for the cluster.
 func NewPlanner(c *scaledown.Cluster) *Planner {
-	return newPlanner(c, Options{}, scaledown.EffortOf(c), c.Settlement())
+	return newPlanner(c, Options{}, scaledown.EffortOf(c))
 }
 
-func newPlanner(c *scaledown.Cluster, o Options, effort *scaledown.Effort, settlement *scaledown.Settlement) *Planner {
-	p := &Planner{Options: o, facts: c, effort: effort, limits: smallLimits, workloads: readWorkloads(c.Snap), podsOf: map[string][]*corev1.Pod{},
-		results: map[question]*result{}, futures: map[time.Time]*forecast{}}
-	w := world{scaledown.OverlayOf(c)}
-	w.Known = scaledown.InputsWithGroups(&w.Overlay)
-	if len(w.Cluster.Nodes) > scaledown.LargeCluster {
+func newPlanner(c *scaledown.Cluster, o Options, effort *scaledown.Effort) *Planner {
+	p := &Planner{Options: o, facts: c, effort: effort, limits: smallLimits, podsOf: map[string][]*corev1.Pod{},
+		results: map[question]*result{}, trials: map[string]*Trial{}, futures: map[time.Time]*forecast{}}
+	if len(c.Nodes) > scaledown.LargeCluster {
 		p.limits = largeLimits
 	}
+	return p
+}
+
+// prepare makes the cluster's own forecast the start of all questions, unless the planner has a start already.
+func (p *Planner) prepare() {
+	if p.start == nil {
+		p.startFrom(p.facts.Settlement())
+	}
+}
+
+// startFrom sets the forecast without a change, derives the thresholds for savings from it, and indexes the workloads.
+func (p *Planner) startFrom(settlement *scaledown.Settlement) {
+	w := worldOf(new(scaledown.OverlayOf(p.facts)))
+	p.workloads = readWorkloads(p.facts.Snap)
 	for pod := range w.Pods {
 		if ref, ok := workload.Of(&pod.ObjectMeta); ok {
 			p.podsOf[workloadName(ref)] = append(p.podsOf[workloadName(ref)], pod)
@@ -92,26 +107,32 @@ func newPlanner(c *scaledown.Cluster, o Options, effort *scaledown.Effort, settl
 	average := p.measure(now) / float64(max(now.Nodes, 1))
 	p.least = max(average/10, 1e-6)
 	p.minStepSaving = max(p.least, min(p.measure(now)/400, average*0.9))
-	return p
 }
 
-// Each search passes over the whole cluster, so a command about many pools or nodes searches only for the first ones: minSearches, or
-// in a small cluster as many as pass over searchObjects pods and nodes.
+// Each search or trial passes over the whole cluster, so a command about many pools or nodes gets only its first ones: minPasses of each
+// kind, or in a small cluster as many as pass over maxPassedObjects objects in all.
 const (
-	minSearches   = 8
-	searchObjects = 8_000
+	minPasses        = 8
+	maxPassedObjects = 10_000
 )
+
+// passLimit returns how many searches, and how many trials, one command may run.
+func (p *Planner) passLimit() int {
+	objects := 1 + len(p.facts.Pods) + len(p.facts.Nodes) + len(p.facts.Karpenter.Pools)
+	return max(minPasses, maxPassedObjects/objects)
+}
 
 // solve searches for the steps that shrink the pools or free the node in q, and caches the result. Each search may use half of the
 // remaining simulation budget, so that some is left for later searches.
 func (p *Planner) solve(q question) *result {
+	p.prepare()
 	if p.results[q] == nil {
-		p.started++
-		if p.started > max(minSearches, searchObjects/(1+len(p.facts.Pods)+len(p.facts.Nodes))) {
+		p.searches++
+		if p.searches > p.passLimit() {
 			return &result{search: &search{Planner: p, goal: goal{start: p.start}, bounded: true}}
 		}
 		gaps := p.facts.Gaps
-		p.facts.NoteIn(&gap.Log{}) // those of other nodes are not the question's
+		p.facts.NoteIn(&gap.Log{}) // gaps about other nodes do not belong in this report
 		p.results[q] = p.newSearch(q, (p.effort.Spent+p.effort.Limit)/2).solve()
 		p.facts.NoteIn(gaps)
 	}
@@ -135,7 +156,7 @@ func (p *Planner) StepFor(node string) (step *Step, bounded bool) {
 	switch r := p.solve(question{node: node}); {
 	case len(r.steps) > 0:
 		return new(r.toStep(r.goal.start, r.steps[0])), false
-	case r.goal.start != p.start && r.goal.start.Removed(node):
+	case r.goal.start != p.start && r.goal.start.Removed(node): // the node is removed at a later time without any change
 		return &Step{Starts: r.goal.wait.at}, false
 	default:
 		return nil, r.bounded
@@ -165,6 +186,11 @@ func (f *forecast) initialSize() placement.Size {
 // simulate runs the autoscalers on w until they have nothing left to do.
 func (p *Planner) simulate(w world) *forecast {
 	return p.newForecast(w, scaledown.Forecast(&w.Overlay, nil, p.effort))
+}
+
+// forecastAfter simulates the edited cluster w, which was made from the cluster of from. Every fix is simulated here.
+func (p *Planner) forecastAfter(from *forecast, w world) *forecast {
+	return p.newForecast(w, scaledown.Forecast(&w.Overlay, from.Settlement, p.effort))
 }
 
 // newForecast wraps the simulator's result in a forecast, counts the simulation and reports progress.

@@ -189,7 +189,7 @@ func (s *search) tryFixSet(from *forecast, set *fixSet) (*fixSet, *forecast) {
 	if !s.reachesGoal(from, set, f) {
 		s.failed[key] = s.saving(from, f)
 		if s.failed[key] >= s.goal.minSaving {
-			s.failed[key] = 0 // it did not fail for its saving
+			s.failed[key] = 0 // it failed for another reason, so a lower goal does not retry it
 		}
 		return nil, nil
 	}
@@ -206,7 +206,7 @@ func (s *search) simulateFixes(from *forecast, fixes []*candidateFix) *forecast 
 	if !ok {
 		return nil
 	}
-	f := s.newForecast(w, scaledown.Forecast(&w.Overlay, from.Settlement, s.effort))
+	f := s.forecastAfter(from, w)
 	f.steps = steps
 	s.bounded = s.bounded || f.Bounded
 	return f

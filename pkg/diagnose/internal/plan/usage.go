@@ -114,7 +114,7 @@ func (u *usage) peaks(pod *corev1.Pod) map[peakKey]peak {
 	pods := []types.NamespacedName{{Namespace: pod.Namespace, Name: pod.Name}}
 	if ref, owned := workload.Of(&pod.ObjectMeta); owned {
 		if names, err := regexp.Compile("^(?:" + workload.PodNames(ref) + ")$"); err == nil {
-			prefix := ref.Name[:min(len(ref.Name), 40)] // a longer name is cut in those of its pods
+			prefix := ref.Name[:min(len(ref.Name), 40)] // pod names truncate a longer workload name
 			for _, other := range u.pastPods[pod.Namespace] {
 				if strings.HasPrefix(other.Name, prefix) && names.MatchString(other.Name) {
 					pods = append(pods, other)

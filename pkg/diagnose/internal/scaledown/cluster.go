@@ -83,8 +83,8 @@ type Cluster struct {
 	// Of a variant: the cluster that it is made from, and whether its edits change scheduling.
 	base        *Cluster
 	rescheduled bool
-	// continues returns the forecast that a variant's own may start from. It is nil if there is none.
-	continues func() *Settlement
+	// forecast is set if the planner made this copy, and simulates it.
+	forecast func(Overlay) *Settlement
 }
 
 // Read builds the Cluster from a snapshot, evaluated at the given time. Objects that could not be read are recorded in gaps later, when a

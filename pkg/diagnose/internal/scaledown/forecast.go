@@ -113,24 +113,21 @@ func (c *Cluster) Settlement() *Settlement {
 	switch effort := EffortOf(c); {
 	case c.settlement != nil:
 		return c.settlement
-	case c.base == nil:
-		c.settlement = Forecast(new(OverlayOf(c)), nil, effort)
-	case effort.Spent >= effort.Limit:
+	case c.base != nil && effort.Spent >= effort.Limit:
 		c.settlement = &Settlement{Settlement: &placement.Settlement{Bounded: true}}
-	case c.continues != nil:
-		c.settlement = Forecast(c.overlay, c.continues(), effort)
+	case c.forecast != nil:
+		c.settlement = c.forecast(OverlayOf(c))
 	default:
-		c.settlement = Forecast(c.overlay, nil, effort)
+		c.settlement = Forecast(new(OverlayOf(c)), nil, effort)
 	}
 	return c.settlement
 }
 
-// AfterFix returns a copy of c with edits applied, which must only remove blockers. Unlike with [Cluster.After], the copy's forecast may
-// resume from the forecast of c.
-func AfterFix(c *Cluster, edits []change.Edit) (*Cluster, error) {
+// AfterFix is like [Cluster.After], but the copy calls forecast to get its [Cluster.Settlement].
+func AfterFix(c *Cluster, edits []change.Edit, forecast func(Overlay) *Settlement) (*Cluster, error) {
 	after, err := c.After(edits)
 	if err == nil {
-		after.continues = c.Settlement
+		after.forecast = forecast
 	}
 	return after, err
 }

@@ -57,7 +57,7 @@ func (c *Cluster) copyWithOverlay(o *Overlay) *Cluster {
 	after.groups = nil
 	after.fixer = nil
 	after.bars = 0
-	after.continues = nil
+	after.forecast = nil
 	after.Karpenter = o.Cluster
 	after.Nodes = o.Cluster.Nodes
 	after.PDBs = o.PDBs

@@ -131,7 +131,7 @@ func TestEditThatDoesNotApply(t *testing.T) {
 // Questions that share a Removal share its bound on simulations. Asked alone, each is checked.
 func TestSimulationsAreBounded(t *testing.T) {
 	w := newWorld()
-	for i := range 12 {
+	for i := range 120 {
 		w.pool(fmt.Sprint("p", i), never)
 	}
 	s := w.open(t)
@@ -147,10 +147,10 @@ func TestSimulationsAreBounded(t *testing.T) {
 	for _, pool := range w.Pools {
 		last = outcome(pool.Name, shared)
 	}
-	if last.Reason != "TooManyFixes" || !strings.Contains(last.Detail, "kubectl noderes explain nodepool p11") {
+	if last.Reason != "TooManyFixes" || !strings.Contains(last.Detail, "kubectl noderes explain nodepool p119") {
 		t.Errorf("the last of many: %+v", last)
 	}
-	if alone := outcome("p11", diagnose.Options{}); alone.Outcome != report.Clears {
+	if alone := outcome("p119", diagnose.Options{}); alone.Outcome != report.Clears {
 		t.Errorf("alone: %+v", alone)
 	}
 }

@@ -1,7 +1,6 @@
 package answers
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,65 +11,10 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
-
-// maxVariants bounds the distinct sets of edits that one [Cluster] simulates, because each costs a pass over the cluster.
-// The first questions get them, so a command about one node or NodePool checks its own fixes.
-const maxVariants = 8
-
-// variantObjects is how many pods and nodes all variants of a smaller cluster may have together. Those of Karpenter are dearer,
-// because replacements are simulated.
-const (
-	// variantObjects limits the pods and nodes that all edited copies of a smaller cluster may have together. The limit is lower with
-	// Karpenter, because simulating replacement nodes costs more.
-	variantObjects          = 50_000
-	karpenterVariantObjects = 10_000
-)
-
-// variantLimit returns how many distinct sets of edits one command may simulate, which depends on the cluster's size.
-func (c *Cluster) variantLimit() int {
-	objects := variantObjects
-	if len(c.Karpenter.Pools) > 0 || !c.Autoscaler().Runs() {
-		objects = karpenterVariantObjects
-	}
-	return max(maxVariants, min(objects/(1+len(c.Pods)+len(c.Nodes)), maxVariants*len(c.Nodes)))
-}
-
-var errTooManyFixes = errors.New("too many fixes")
-
-// variant is the cluster after the edits that key encodes.
-type variant struct {
-	key string
-	*Cluster
-}
-
-// withEdits returns the cluster with the edits applied, or errTooManyFixes at the limit of simulations. Many nodes have the same fix, so
-// recent results are cached as far as their size allows.
-func (c *Cluster) withEdits(edits []change.Edit) (*Cluster, error) {
-	encoded, err := json.Marshal(edits)
-	if err != nil {
-		return nil, err
-	}
-	key := string(encoded)
-	if i := slices.IndexFunc(c.variants, func(v variant) bool { return v.key == key }); i >= 0 {
-		return c.variants[i].Cluster, nil
-	}
-	if !c.checked[key] && len(c.checked) >= c.variantLimit() {
-		return nil, errTooManyFixes
-	}
-	if len(c.variants) > 0 && (len(c.variants)+1)*(len(c.Pods)+len(c.Nodes)) > variantObjects {
-		c.variants = slices.Delete(c.variants, 0, 1)
-	}
-	edited, err := scaledown.AfterFix(c.Cluster, edits)
-	if err != nil {
-		return nil, err
-	}
-	c.checked[key] = true
-	c.variants = append(c.variants, variant{key, NewCluster(edited)})
-	return c.variants[len(c.variants)-1].Cluster, nil
-}
 
 // fixGoal is what a fix has to achieve in addition to resolving its finding.
 type fixGoal int
@@ -100,7 +44,6 @@ func (c *Cluster) checkFix(about report.Subject, f *check.Finding, shown bool, g
 	if !scaledown.HasSimulatedFixes(*f) {
 		return
 	}
-	ofOtherNode := f.Subject.Kind == "Node" && about.Kind != "Node" && goal == forSubject
 	if f.Subject.Kind == "Node" {
 		about = f.Subject
 	}
@@ -108,14 +51,10 @@ func (c *Cluster) checkFix(about report.Subject, f *check.Finding, shown bool, g
 	for i := range f.Remedies {
 		remedy := &f.Remedies[i]
 		if scaledown.CanSimulate(*f, *remedy) && remedy.Check == nil {
-			switch {
-			case !shown:
+			if shown {
+				remedy.Check = c.tryFix(about, *f, remedy.Steps.Edits(), goal)
+			} else {
 				remedy.Check = &report.Check{Outcome: report.NotChecked, Reason: "NotShown", Detail: "Only the first fix of the answer and of each warning is checked."}
-			case ofOtherNode && len(c.Pods)+len(c.Nodes) > variantObjects/2:
-				remedy.Check = &report.Check{Outcome: report.NotChecked, Reason: scaledown.ReasonTooManyFixes,
-					Detail: "In a cluster of this size, a pool's report does not check the fixes of single nodes. To check this one, run: " + change.ExplainNode(about.Name).String()}
-			default:
-				remedy.Check = c.simulateFix(about, *f, remedy.Steps.Edits(), goal)
 			}
 		}
 		if shown && len(remedy.Steps) > 0 && !check.Failed(*remedy) {
@@ -124,16 +63,17 @@ func (c *Cluster) checkFix(about report.Subject, f *check.Finding, shown bool, g
 	}
 }
 
-// simulateFix applies the edits to a copy of the cluster and runs the rules again. The result says whether that resolves f and frees nodes.
-func (c *Cluster) simulateFix(about report.Subject, f check.Finding, edits []change.Edit, goal fixGoal) *report.Check {
-	after, err := c.withEdits(edits)
+// tryFix has the planner try the edits, and runs the rules on the result. The check says whether the edits resolve f and free nodes.
+func (c *Cluster) tryFix(about report.Subject, f check.Finding, edits []change.Edit, goal fixGoal) *report.Check {
+	trial, err := c.planner().Try(edits)
 	switch {
-	case errors.Is(err, errTooManyFixes):
+	case errors.Is(err, plan.ErrTooManyTrials):
 		return &report.Check{Outcome: report.NotChecked, Reason: scaledown.ReasonTooManyFixes,
-			Detail: fmt.Sprintf("One command checks its first %d fixes. To check this one, run: %s", c.variantLimit(), change.Plugin("explain", strings.ToLower(about.Kind), about.Name))}
+			Detail: "One command checks only its first fixes. To check this one, run: " + change.Plugin("explain", strings.ToLower(about.Kind), about.Name).String()}
 	case err != nil:
 		return &report.Check{Outcome: report.NotChecked, Reason: "EditDoesNotApply", Detail: "The change does not apply to the collected objects: " + check.Clip(err.Error()) + "."}
 	}
+	after := c.rulesAfter(trial)
 	var found []check.Finding
 	switch {
 	case about.Kind == "Node":
@@ -148,13 +88,22 @@ func (c *Cluster) simulateFix(about report.Subject, f check.Finding, edits []cha
 
 	out := checkResolved(f, found)
 	if about.Kind == "Node" && out.Outcome == report.Clears && scaledown.BlocksRemoval(f) {
-		c.recordNodeOutcome(after, about.Name, f, found, out)
+		c.recordNodeOutcome(trial, about.Name, f, found, out)
 	}
 	if goal == forPool && out.Outcome == report.Clears {
-		c.recordPoolOutcome(after, out)
+		c.recordPoolOutcome(trial, out)
 	}
-	c.addAssumptions(out, edits, scaledown.BaseOverlay(after.Cluster).Starts())
+	c.addAssumptions(out, edits, trial.Starts())
 	return out
+}
+
+// rulesAfter returns the Cluster that runs the rules on a trial's edited cluster. It is cached, because nodes that share a fix also
+// share the analysis of their pool.
+func (c *Cluster) rulesAfter(trial *plan.Trial) *Cluster {
+	if c.afterTrial[trial] == nil {
+		c.afterTrial[trial] = NewCluster(trial.Cluster)
+	}
+	return c.afterTrial[trial]
 }
 
 // addAssumptions prefixes the check's detail with what the simulation assumed: a later start time if starts is set, and that the new

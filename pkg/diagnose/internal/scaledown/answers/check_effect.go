@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/plan"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -15,15 +16,10 @@ func freesNode(c *report.Check) bool { return c != nil && (len(c.Frees) > 0 || c
 // fixFreesNode reports whether the finding's displayed fix was checked and makes a node removable.
 func fixFreesNode(f check.Finding) bool { return freesNode(check.FirstFixCheck(f)) }
 
-// effectOf compares the autoscaler forecasts of c and of its edited copy after, and returns the nodes freed and the cost saved.
-func (c *Cluster) effectOf(after *Cluster) scaledown.Effect {
-	return scaledown.Judge(c.Cluster, c.Settlement(), after.Settlement())
-}
-
-// recordNodeOutcome records in out whether the named node is removed or still needed after a fix that resolves f. after is the cluster
-// with the fix applied, and found are the node's findings there.
-func (c *Cluster) recordNodeOutcome(after *Cluster, name string, f check.Finding, found []check.Finding, out *report.Check) {
-	v := after.verdictOf(name, found)
+// recordNodeOutcome records in out whether the named node is removed or still needed after the trial of a fix that resolves f. found
+// are the node's findings with the fix applied.
+func (c *Cluster) recordNodeOutcome(trial *plan.Trial, name string, f check.Finding, found []check.Finding, out *report.Check) {
+	v := c.rulesAfter(trial).verdictOf(name, found)
 	if v == nil || v.Verdict == report.FateLeaving {
 		return
 	}
@@ -32,7 +28,7 @@ func (c *Cluster) recordNodeOutcome(after *Cluster, name string, f check.Finding
 	removableAlone := v.Verdict == report.FateDeleted || v.Verdict == report.FateReplaced
 	var effect scaledown.Effect
 	if unblocked || drifted {
-		effect = c.effectOf(after)
+		effect = trial.Effect()
 	}
 	removed := slices.Contains(effect.Frees, name) || (slices.Contains(effect.Anyway, name) && !isNodeNeededFinding(f))
 	switch {
@@ -122,16 +118,16 @@ func (c *Cluster) freedNodeText(name string, effect scaledown.Effect, mayStay, f
 	return "That frees the node."
 }
 
-// recordPoolOutcome records in out how many nodes a fix frees and what it saves. after is the cluster with the fix applied. All pools
-// count, because pods move between them.
-func (c *Cluster) recordPoolOutcome(after *Cluster, out *report.Check) {
-	e := c.effectOf(after)
+// recordPoolOutcome records in out how many nodes the fix of a trial frees, and what it saves. All pools count, because pods move
+// between them.
+func (c *Cluster) recordPoolOutcome(trial *plan.Trial, out *report.Check) {
+	e := trial.Effect()
 	switch {
 	case !e.Known:
 		return
 	case len(e.Frees) > 0 && (e.Worthwhile || c.allDrifted(e.Frees)):
 		c.recordSaving(out, e)
-	case len(e.Frees)+len(after.Settlement().Doubts) == 0 && !freesNode(out):
+	case len(e.Frees) == 0 && !trial.HasDoubts() && !freesNode(out):
 		out.Reason = scaledown.ReasonFreesNothing
 		if !slices.ContainsFunc(out.Remaining, scaledown.IsNeed) {
 			out.Detail += " That alone removes no node now."

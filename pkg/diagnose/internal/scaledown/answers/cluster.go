@@ -22,15 +22,13 @@ type Cluster struct {
 	karpenter  *karpenter.Cluster
 	autoscaler autoscaler.Cluster
 	planner    func() *plan.Planner
-	// variants caches the edited copies of the cluster for the most recently checked fixes. checked holds the encoded edits of all of them.
-	variants []variant
-	checked  map[string]bool
+	afterTrial map[*plan.Trial]*Cluster
 }
 
 // NewCluster returns a Cluster that answers scale-down questions about shared. It simulates nothing until it is asked.
 func NewCluster(shared *scaledown.Cluster) *Cluster {
 	return &Cluster{Cluster: shared, karpenter: karpenter.Of(shared), autoscaler: autoscaler.Cluster{Cluster: shared},
-		planner: sync.OnceValue(func() *plan.Planner { return plan.NewPlanner(shared) }), checked: map[string]bool{}}
+		planner: sync.OnceValue(func() *plan.Planner { return plan.NewPlanner(shared) }), afterTrial: map[*plan.Trial]*Cluster{}}
 }
 
 // Codes returns the finding codes that the scale-down rules can produce.

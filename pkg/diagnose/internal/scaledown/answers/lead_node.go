@@ -28,13 +28,13 @@ func NodeTiers(r check.Ranking, verdict *report.NodeVerdict, whatIfRestart bool)
 		case isCordonFinding(f) && beingRemoved:
 			return check.TierOpen // the user knows of the cordon, and needs to know what blocks the removal
 		case f.Code.Has(report.Churn):
-			return check.TierLast // see weighChurn
+			return check.TierLast // see rankTurnover
 		case problem && (!scaleDown || tier == check.TierUrgent):
 			return tier
 		case inDrain && f.Code.Has(report.BlocksEviction):
 			return check.TierOver
 		case isRemovableFinding(f):
-			return check.TierDecisive + 1 // not while it is rebooting
+			return check.TierDecisive + 1 // a reboot, which is decisive, ranks first
 		case scaleDown && f.Code.Has(report.Decisive):
 			return check.TierDecisive
 		case role == report.RoleCause && f.Code.Has(report.Minor):

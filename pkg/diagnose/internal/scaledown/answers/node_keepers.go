@@ -50,7 +50,7 @@ func (c *Cluster) addPoolWorkload(pool *report.PoolSummary, lead check.Finding, 
 		if n == nil || (v.Verdict != report.FateBlocked && v.Verdict != report.FateNeeded) {
 			continue
 		}
-		// An ordinary service that fills its nodes is no news.
+		// Skip an ordinary service that fills its nodes.
 		if keepers := scaledown.WorkloadsKeepingNode(n, v); len(keepers) == 1 && (keepers[0].Hold != "" || nearlyEmpty(v)) {
 			counts[joinWorkloadNames(keepers)]++
 		}

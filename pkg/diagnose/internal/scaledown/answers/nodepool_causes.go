@@ -58,7 +58,7 @@ func causesBehind(result scaledown.PoolFindings, lead check.Finding) []report.Po
 		treated = result.Blocking[i].Row()
 	}
 	distance := func(cause report.PoolCause) int {
-		cause.Saves = nil // the plan adds it later, and it does not tell rows apart
+		cause.Saves = nil // the saving is added later, and must not affect the comparison
 		switch {
 		case cause == treated:
 			return 0
