@@ -9,8 +9,8 @@ func (p PodGroups) Sandboxed(pod *corev1.Pod) bool {
 	if !ok || used == 0 {
 		return false
 	}
-	// The pod's cgroup keeps what ended containers have used: where one is only younger than its status, no group
-	// that is left has most of it.
+	// A container that is merely newer than the pod's status also has an unknown cgroup. Unlike a sandbox, that cgroup
+	// lacks most of the pod's CPU time, which includes that of exited containers.
 	holdsMost := len(p.Unknown) == 1
 	if holdsMost {
 		own, ok := p.Unknown[0].usedCPU()

@@ -57,7 +57,7 @@ func Rollout(action string, o Object) Steps {
 	switch action {
 	case "status":
 		return on(Reads, "rollout status", o)
-	case "undo": // the revision that it leaves becomes the previous one
+	case "undo": // a second undo returns to the current revision
 		return steps.UndoneBy(steps)
 	case "restart":
 		return steps.Irreversible("The pods that a restart replaces cannot be restored.")

@@ -79,7 +79,7 @@ func (c Connection) addTo(words []string) []string {
 	if len(words) < 2 {
 		return words
 	}
-	program := strings.TrimPrefix(words[0], "(") // of a guarded step
+	program := strings.TrimPrefix(words[0], "(") // a guarded step starts with a parenthesis
 	if !usesKubeconfig(program) {
 		return words
 	}

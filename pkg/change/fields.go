@@ -56,7 +56,7 @@ func (e Edit) changes(store Store) []FieldChange {
 	switch {
 	case e.Type == TypeDelete, e.Opaque:
 		return nil
-	case e.CopyOf != "": // the rest of the patch only makes the copy acceptable
+	case e.CopyOf != "": // the patch's metadata only serves to make the API server accept the copy
 		w.out = append(w.out, FieldChange{Object: e.Object, Field: "name", Old: e.CopyOf, New: e.Name})
 		patch = withoutGenerated(patch)
 	case e.Type == TypeCreate:

@@ -133,9 +133,10 @@ func (l *Ledger) invert(e Edit, before []byte) (inverse Edit, changes bool, err 
 // rollBack undoes an edit whose old values were not read. The cluster has them only for the template of a workload with revisions.
 func (u *Undo) rollBack(e Edit, before []byte, hasCommand bool) Steps {
 	var stored struct{ Spec struct{ Paused bool } }
-	_ = json.Unmarshal(before, &stored) // without the object, kubectl itself refuses a paused Deployment
+	_ = json.Unmarshal(before, &stored) // without the object, kubectl itself rejects a paused Deployment
 	steps := Rollout("undo", e.Object)
-	alreadyRolledBack := slices.ContainsFunc(u.Steps, func(s Step) bool { return steps.Equal(Steps{s}) }) // two revisions
+	// One rollback cannot undo two revisions.
+	alreadyRolledBack := slices.ContainsFunc(u.Steps, func(s Step) bool { return steps.Equal(Steps{s}) })
 	makesRevision := hasCommand && e.RollsOut() && !stored.Spec.Paused
 	if makesRevision && !alreadyRolledBack {
 		u.Conditions = appendNew(u.Conditions, "It returns to the previous revision, so run it only if the fix made the latest one.")

@@ -72,7 +72,7 @@ func explainFindings(streams genericiooptions.IOStreams, words []string, format 
 			errs = append(errs, errUnknownFinding(word))
 			continue
 		}
-		if i > len(errs) {
+		if printedBefore := i > len(errs); printedBefore {
 			fmt.Fprintln(streams.Out)
 		}
 		var err error

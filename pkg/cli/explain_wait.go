@@ -108,11 +108,12 @@ func (o *ExplainPodOptions) collectWithNextRun(ctx context.Context, want collect
 	}
 	first, failed, client, err := o.cluster.read(ctx, want)
 	lacksOnlyPods := errors.As(errors.Join(err, failed[subject.String()]), new(*workload.NoPodsError))
-	if o.cluster.interrupted || ((err != nil || len(failed) > 0) && !lacksOnlyPods) {
+	readFailed := err != nil || len(failed) > 0
+	if o.cluster.interrupted || (readFailed && !lacksOnlyPods) {
 		return first, failed, client, err
 	}
 	if err == nil && o.container != "" && !hasContainer(first, subject.Namespace, o.container) && !lacksOnlyPods {
-		return first, failed, client, nil // the report has the error
+		return first, failed, client, nil // the report will show that the container is unknown
 	}
 	firstErr := err
 	w := &runWaiter{ExplainPodOptions: o, client: client, line: newProgressLine(o.ErrOut), observer: diagnose.NewWait(subject, o.container), began: time.Now(), shownTopics: map[string]bool{}}

@@ -49,7 +49,7 @@ func formatTwoColumns(rows [][2]string, width int) string {
 
 // alignColumns formats each row as a padded name and a wrapped description, and returns one string per row.
 func alignColumns(rows [][2]string, width int) (aligned []string) {
-	const minIndent = 8 // deeper than any flag starts
+	const minIndent = 8 // wrapped lines must be indented further than a flag's name
 	column := minIndent
 	for _, row := range rows {
 		if n := len(row[0]) + 2; width == 0 || n <= width*2/5 {

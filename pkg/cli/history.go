@@ -75,7 +75,7 @@ func (o *historyOptions) complete() error {
 			return fmt.Errorf("--until=%q is not an RFC 3339 time, such as 2026-11-30T07:00:00Z", o.untilFlag)
 		}
 		o.until = o.until.UTC()
-		if o.until.After(time.Now().Add(time.Hour)) { // clocks differ
+		if o.until.After(time.Now().Add(time.Hour)) { // the hour allows for clock skew
 			return fmt.Errorf("--until=%s is in the future: omit it to end the range now", o.untilFlag)
 		}
 	}

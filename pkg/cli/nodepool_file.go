@@ -97,7 +97,7 @@ func (o *BudgetsOptions) addNodePool(sets []poolSet, object fileset.Object) ([]p
 	ignored = slices.DeleteFunc(ignored, func(field string) bool { return strings.HasPrefix(field, "spec.disruption.budgets[") })
 	if object.ValuesKey == "" {
 		source.UnknownFields = strings.Join(ignored, ", ")
-	} else { // a chart may use them
+	} else { // in Helm values, the chart may use the unknown fields
 		noteUnknownFields(o.ErrOut, object.Place, ignored)
 	}
 	origin := cmp.Or(object.Overlay, path.Dir(object.Source))

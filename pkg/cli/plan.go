@@ -72,7 +72,7 @@ func NewCmdPlan(streams genericiooptions.IOStreams) *cobra.Command {
 	}
 	o.sourceOptions.addFlags(cmd)
 	o.values.addFlag(cmd)
-	o.cluster.addConnectionFlags(cmd) // reads no node
+	o.cluster.addConnectionFlags(cmd) // no debug pod flags, because plan reads no node files
 	o.addFailOnFlag(cmd)
 	o.addFormatFlags(cmd, "text, wide (with the commands), markdown, html, patch, values, prices (a file for --prices), json, yaml",
 		formatText, formatWide, formatMarkdown, formatHTML, formatPatch, formatValues, formatPrices, formatJSON, formatYAML, formatJSONPath)

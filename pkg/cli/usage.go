@@ -70,7 +70,7 @@ func writeUsage(w io.Writer, cmd *cobra.Command) {
 			own.AddFlag(f)
 		case group == connectionFlags, group == debugPodFlags:
 			hasConnectionFlags = true
-		case !strings.HasPrefix(f.Name, "prometheus-"): // which --prometheus stands for
+		case !strings.HasPrefix(f.Name, "prometheus-"): // --prometheus represents these flags
 			sharedFlags = append(sharedFlags, "--"+f.Name)
 		}
 	})

@@ -100,7 +100,7 @@ func newCmdVerify(streams genericiooptions.IOStreams, after func(time.Duration) 
 	o.cluster.check.addFlag(cmd)
 	o.addReportFlags(cmd)
 	o.history.addFlags(cmd)
-	_ = flags.MarkHidden("until") // the history has to reach the watch
+	_ = flags.MarkHidden("until") // the history must extend to the start of the watch
 	mustRegisterCompletion(cmd, "namespace", completeNamespaces(&o.sourceOptions))
 	return cmd
 }
@@ -178,7 +178,7 @@ func (o *verifyOptions) dryRunNextFix(ctx context.Context, s *snapshot.Snapshot)
 		return s
 	}
 	o.cluster.check.reports = func(s *snapshot.Snapshot) []report.Report {
-		r, _ := diagnose.Watched(s, o.watch) // without an answer it wants no dry run
+		r, _ := diagnose.Watched(s, o.watch) // after an error, the empty report requests no dry run
 		return []report.Report{r}
 	}
 	return o.cluster.dryRunFixes(ctx, client, s)

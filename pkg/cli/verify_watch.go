@@ -278,7 +278,7 @@ func (w *watcher) observe(ctx context.Context, s *snapshot.Snapshot) error {
 	toRecord := w.observer.Record(s, w.usage.Runs)
 	p := w.observer.Progress()
 	if dry, _ := w.cluster.access.dry(); !dry && !p.Done {
-		w.sampler.Record(toRecord) // where it fails, the samples below are the fallback
+		w.sampler.Record(toRecord) // if recording fails, the samples below are the fallback
 	}
 	doneWithoutSamples := p.Done && w.sampleCount == 0
 	if dry, _ := w.cluster.access.dry(); dry || len(p.Sample) == 0 || doneWithoutSamples {

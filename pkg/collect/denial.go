@@ -23,7 +23,7 @@ func describeForbidden(message, permission string) (reason, detail string) {
 	}
 	explanation := strings.TrimSpace(m[2])
 	if m[1] != "" {
-		explanation = strings.ReplaceAll(explanation, m[1], "USER") // bundles keep the gap
+		explanation = strings.ReplaceAll(explanation, m[1], "USER") // the text is stored in bundles
 	}
 	lower := strings.ToLower(explanation)
 	if !strings.Contains(lower, "[denied by") && slices.ContainsFunc(grantable, func(word string) bool { return strings.Contains(lower, word) }) {

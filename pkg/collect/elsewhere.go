@@ -67,7 +67,7 @@ func (c *Client) objectExists(ctx context.Context, listPath, name string) bool {
 func (c *Client) namespacesWithObject(ctx context.Context, listPath, name string) (namespaces []string) {
 	const maxNamespaces = 3
 	query := url.Values{"fieldSelector": {fields.OneTermEqualSelector("metadata.name", name).String()}, "resourceVersion": {"0"}}
-	_ = c.each(ctx, listPath, query, metadataOnly, func(l listed) error { // it only adds a hint
+	_ = c.each(ctx, listPath, query, metadataOnly, func(l listed) error { // errors are ignored: this is only a hint
 		var object metav1.PartialObjectMetadata
 		if l.decode(&object) == nil && object.Name == name {
 			namespaces = append(namespaces, object.Namespace)

@@ -58,7 +58,7 @@ type History struct {
 func collectHistory(ctx context.Context, c *collector, want Request, chosen []selectedPod, peaks bool) {
 	h := want.History
 	if peaks {
-		<-c.removed // the pods name the namespaces
+		<-c.removed // wait for the cluster's pods, which determine the namespaces
 	}
 	until := h.Until
 	if until.IsZero() {

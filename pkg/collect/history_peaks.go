@@ -15,12 +15,12 @@ import (
 // peakSubjects returns a Prometheus selector for all pods of each namespace that runs a Deployment or StatefulSet.
 // It adds a few pod UIDs per namespace to uids, which is enough to tell this cluster's series from those of other clusters.
 func peakSubjects(store *objectStore, match []string, uids map[types.UID]bool) (out []prometheus.Subject) {
-	const few = 3
+	const maxUIDs = 3
 	pods := maps.Collect(store.all("pods"))
 	found := map[string]int{}
 	for _, name := range slices.Sorted(maps.Keys(pods)) {
 		var pod metav1.PartialObjectMetadata
-		if json.Unmarshal(pods[name].object, &pod) != nil || found[pod.Namespace] == few {
+		if json.Unmarshal(pods[name].object, &pod) != nil || found[pod.Namespace] == maxUIDs {
 			continue
 		}
 		if ref, _ := workload.Of(&pod.ObjectMeta); ref.Kind.Kind == workload.Deployment.Kind || ref.Kind.Kind == workload.StatefulSet.Kind {

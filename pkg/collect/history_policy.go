@@ -22,7 +22,7 @@ func (c *Client) withRetryPolicy(server history.Server) history.Server {
 			if err != nil && ctx.Err() == nil && isConnectionDropped(err) {
 				return nil, firstBackoff, err
 			}
-			return data, -1, err
+			return data, -1, err // a negative delay means no retry
 		})
 	}
 	return server

@@ -113,7 +113,9 @@ func isShortOfCPU(counters kubeletstats.Counters) bool {
 // isShortOfMemory reports whether a cgroup uses at least 80% of its memory limit, and has either stalled on memory for a second or has no
 // PSI data.
 func isShortOfMemory(counters kubeletstats.Counters) bool {
-	return counters.Limit > 0 && counters.Memory >= shortShare*counters.Limit && !(counters.MemoryWaiting < shortSeconds) // true for NaN: the kubelet reports no PSI
+	nearLimit := counters.Limit > 0 && counters.Memory >= shortShare*counters.Limit
+	stalledOrUnknown := !(counters.MemoryWaiting < shortSeconds) // true for NaN: the kubelet reports no PSI
+	return nearLimit && stalledOrUnknown
 }
 
 // waitUntil sleeps until moment, or returns the error of ctx.

@@ -26,7 +26,7 @@ func readNamedPod(ctx context.Context, c *collector, name types.NamespacedName) 
 	data, err := c.client.get(withoutIdleTimeout(ctx), pods+"/"+url.PathEscape(name.Name), nil)
 	if hasStatus(err, http.StatusNotFound) {
 		notFound := fmt.Sprintf("pods %q not found in namespace %q", name.Name, name.Namespace)
-		// Its events outlive it for an hour. An empty list records that it is gone, and not merely unread.
+		// A pod's events outlive it for an hour. An empty pod list records that the pod is gone, and not merely unread.
 		c.store.touch("pods")
 		c.work.Go(func() { readPodEventsOnce(ctx, c, name) })
 		if others := c.client.namespacesWithObject(ctx, "/api/v1/pods", name.Name); len(others) > 0 {
@@ -68,7 +68,7 @@ func readNamedPod(ctx context.Context, c *collector, name types.NamespacedName) 
 	readOwnerChain(ctx, c, &pod.Metadata)
 	c.work.Go(func() { readPeerRemovals(ctx, c, &pod.Metadata, false) })
 	if by := metav1.GetControllerOfNoCopy(&pod.Metadata); by != nil && by.Kind == "DaemonSet" && pod.Status.Phase == corev1.PodPending {
-		c.work.Go(func() { readObjectEvents(ctx, c, name.Namespace, by.Kind, by.Name) }) // of pods before it that failed
+		c.work.Go(func() { readObjectEvents(ctx, c, name.Namespace, by.Kind, by.Name) }) // they show earlier pods that failed
 	}
 	c.pending.note(name.Namespace, &corev1.PodSpec{NodeName: pod.Spec.NodeName, Volumes: pod.Spec.Volumes},
 		&corev1.PodStatus{Phase: pod.Status.Phase, Conditions: pod.Status.Conditions, InitContainerStatuses: pod.Status.InitContainerStatuses, ContainerStatuses: pod.Status.ContainerStatuses})

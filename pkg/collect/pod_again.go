@@ -19,7 +19,7 @@ func refreshPods(ctx context.Context, c *collector, node string) {
 		each.Go(func() {
 			data, err := c.client.get(ctx, "/api/v1/namespaces/"+url.PathEscape(name.Namespace)+"/pods/"+url.PathEscape(name.Name), nil)
 			if err == nil && replacePod(c.store, name, data) {
-				// The shared list is older than this status.
+				// Read the events again, because the shared list is older than this status.
 				readEventsBySelector(ctx, c, workload.Subject{Kind: "Pod", Namespace: name.Namespace, Name: name.Name})
 				readAttachConflicts(ctx, c, name)
 			}

@@ -272,7 +272,7 @@ func (c *Client) do(req *http.Request, hedge bool) (*http.Response, error) {
 	abandoned := make(chan struct{})
 	defer close(abandoned)
 	c.mu.Lock()
-	c.requests++ // only one of the two is ever answered
+	c.requests++ // counted once, because only one response is used
 	c.mu.Unlock()
 	start := func() {
 		attempt := req.Clone(req.Context())
@@ -305,7 +305,7 @@ func (c *Client) do(req *http.Request, hedge bool) (*http.Response, error) {
 			}
 			return r.resp, r.err
 		case <-hedgeTimer:
-			if c.connects.Load() { // else it would only wait for the same login
+			if c.connects.Load() { // before the first response, a duplicate would only wait for the same login
 				start()
 			}
 		case <-req.Context().Done():

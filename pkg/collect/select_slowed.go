@@ -82,7 +82,7 @@ func rankBySlowness(ctx context.Context, c *collector, pods []selectedPod) {
 
 // findPodsNearLimits returns the pods with a container at 90% or more of its CPU or memory limit, according to the Metrics API.
 func findPodsNearLimits(ctx context.Context, c *collector, pods []selectedPod) map[string]workload.Slowness {
-	const near = 0.9
+	const nearLimit = 0.9
 	names := make([]types.NamespacedName, len(pods))
 	for i, pod := range pods {
 		names[i] = pod.name
@@ -92,9 +92,9 @@ func findPodsNearLimits(ctx context.Context, c *collector, pods []selectedPod) m
 	found := map[string]workload.Slowness{}
 	for _, pod := range pods {
 		switch cpu, memory, _ := kubeletstats.SharesOfLimits(usage, pod.pod); {
-		case memory >= near:
+		case memory >= nearLimit:
 			found[pod.name.String()] = workload.Slowness{State: "NearMemoryLimit", Share: min(memory, 1)}
-		case cpu >= near:
+		case cpu >= nearLimit:
 			found[pod.name.String()] = workload.Slowness{State: "NearCPULimit", Share: min(cpu, 1)}
 		}
 	}

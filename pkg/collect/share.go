@@ -140,7 +140,7 @@ func redactItem(item json.RawMessage, resource string, inScope func(string) bool
 		recordArgumentPositions(o, isUnredacted)
 	}
 	object, _, _ := redactObject(o, resource, level)
-	return intake.Mask(object) // the fields that are kept whole
+	return intake.Mask(object) // masks secrets in the fields that are kept whole
 }
 
 // isOutOfScope reports whether an object is a pod outside the namespaces that inScope selects, or an event about such a pod.

@@ -49,7 +49,7 @@ func findSubjects(ctx context.Context, c *collector, want Request) (foundSubject
 	}
 	var err error
 	found.selected, err = c.resolve(ctx, want, found.nodes)
-	c.events.needs.setSelectedPods(nil) // unless resolve has set some
+	c.events.needs.setSelectedPods(nil) // no effect if resolve has already set them
 	found.withHistory = found.selected
 	if err != nil || want.Watched == nil {
 		return found, err
@@ -127,7 +127,7 @@ func readPodWithEvents(ctx context.Context, c *collector, want Request, pod type
 func startPendingPodReads(ctx context.Context, c *collector, want Request) {
 	clusterIsListed := want.Removal == WholeCluster
 	if c.pending.unschedulable && !want.ObjectsOnly && !clusterIsListed {
-		for _, list := range cluster[:2] {
+		for _, list := range cluster[:2] { // nodes and pods
 			c.work.Go(func() { _ = c.whole(ctx, list.resource, list.path, "") })
 		}
 	}

@@ -299,11 +299,11 @@ func (l listed) decodePodHead() (podHead, error) {
 	var uid, phase string
 	err := eachField(l.data, func(number protowire.Number, field []byte) error {
 		switch number {
-		case 1:
+		case fieldMetadata:
 			return readStrings(field, map[protowire.Number]*string{1: &head.Metadata.Name, 3: &head.Metadata.Namespace, 5: &uid})
-		case 2:
-			return readStrings(field, map[protowire.Number]*string{10: &head.Spec.NodeName})
-		case 3:
+		case fieldSpec:
+			return readStrings(field, map[protowire.Number]*string{fieldNodeName: &head.Spec.NodeName})
+		case fieldStatus:
 			return readStrings(field, map[protowire.Number]*string{1: &phase})
 		}
 		return nil

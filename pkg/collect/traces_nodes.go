@@ -94,7 +94,7 @@ func readNodeRemovalEvents(ctx context.Context, c *collector, want nodeTraceFilt
 func readOldNode(ctx context.Context, c *collector, name string, wasCordoned bool, neighbors *workloadTraces) {
 	var node corev1.Node
 	if data, err := c.getNode(ctx, name); err == nil {
-		_ = json.Unmarshal(data, &node) // it has been decoded
+		_ = json.Unmarshal(data, &node) // getNode has validated it
 	}
 	if neighbors == nil || (!wasCordoned && !node.Spec.Unschedulable) {
 		return
@@ -237,7 +237,7 @@ func readDeletedNodes(ctx context.Context, c *collector, want Request) {
 // scale-up and scale-down loop. With withPods, it also reads the events of their pods, and those of consolidated nodes, which a rollout
 // may have launched.
 func readEmptiedNodeEvents(ctx context.Context, c *collector, withPods bool) {
-	const leastLoops = 3
+	const minEmptiedNodes = 3
 	consolidated := map[string]bool{}
 	names := map[string]bool{}
 	for _, raw := range c.store.inNamespace("events", metav1.NamespaceDefault) {
@@ -253,7 +253,7 @@ func readEmptiedNodeEvents(ctx context.Context, c *collector, withPods bool) {
 			consolidated[e.InvolvedObject.Name] = true
 		}
 	}
-	if len(names) < leastLoops {
+	if len(names) < minEmptiedNodes {
 		clear(names)
 	}
 	maps.Copy(names, consolidated)

@@ -88,14 +88,14 @@ func readPeerRemovals(ctx context.Context, c *collector, pod *metav1.ObjectMeta,
 // readLastStoppedPods reads, in the background, the last pods that were stopped without an event of an actor. While such a pod exists,
 // its conditions can show the cause.
 func readLastStoppedPods(ctx context.Context, c *collector, events []traceEvent) {
-	const most = 3
+	const maxPods = 3
 	skipped := map[string]bool{}
 	for _, t := range events {
 		skipped[t.PodName()] = skipped[t.PodName()] || t.Role == trace.Removes || t.Role == trace.Deletes
 	}
 	count := 0
 	for _, t := range latestFirst(events) {
-		if t.Role == trace.Stops && !skipped[t.PodName()] && count < most {
+		if t.Role == trace.Stops && !skipped[t.PodName()] && count < maxPods {
 			skipped[t.PodName()] = true
 			count++
 			c.work.Go(func() { fetchObject(ctx, c, "pods", podsPath(t.podKey().Namespace), t.podKey()) })
@@ -194,7 +194,7 @@ func readRemovals(ctx context.Context, c *collector, traces workloadTraces, owne
 		namesCause := t.Role == trace.Deletes || (t.Role == trace.Removes && !trace.NodeMayExplain(t.Cause))
 		// A consolidated node may have been launched for a rollout.
 		consolidated := t.Cause == trace.Underutilized
-		if namesCause && !consolidated && owner.Kind != workload.StatefulSet.Kind { // which reuses names
+		if namesCause && !consolidated && owner.Kind != workload.StatefulSet.Kind { // a StatefulSet reuses pod names
 			explained[t.PodName()] = true
 		}
 	}
@@ -321,8 +321,8 @@ func readNewestPod(ctx context.Context, c *collector, events []traceEvent) []byt
 // pods can all look healthy.
 func readRepeatedRemovals(ctx context.Context, c *collector, namespace string) {
 	const (
-		leastRemovals = 3
-		mostWorkloads = 20
+		minRemovals  = 3
+		maxWorkloads = 20
 	)
 	events, err := listRemovalEvents(ctx, c.events, namespace, notOfNodes)
 	if err != nil {
@@ -337,7 +337,7 @@ func readRepeatedRemovals(ctx context.Context, c *collector, namespace string) {
 	traces := groupByWorkload(events, owners)
 	counts := map[workload.Subject]int{}
 	for owner, own := range traces.byWorkload {
-		if count := mostRemovalsByOneActor(own); count >= leastRemovals && owner.Kind != "Pod" {
+		if count := mostRemovalsByOneActor(own); count >= minRemovals && owner.Kind != "Pod" {
 			counts[owner] = count
 		}
 	}
@@ -347,7 +347,7 @@ func readRepeatedRemovals(ctx context.Context, c *collector, namespace string) {
 		}
 		return strings.Compare(fmt.Sprint(left), fmt.Sprint(right))
 	})
-	for _, owner := range worstFirst[:min(len(worstFirst), mostWorkloads)] {
+	for _, owner := range worstFirst[:min(len(worstFirst), maxWorkloads)] {
 		c.work.Go(func() {
 			if readNewestPod(ctx, c, traces.byWorkload[owner]) != nil {
 				readNamespaceConstraints(ctx, c, owner.Namespace)
@@ -375,7 +375,8 @@ func mostRemovalsByOneActor(events []traceEvent) (most int) {
 	for _, t := range events {
 		evicts := t.Role == trace.Removes || t.Role == trace.Attempts
 		withNode := ofDaemonSet && trace.CauseOf(t.Cause, t.Actor, t.Detail).OfNode
-		if (evicts && !withNode) || (ofCronJob && t.Role == trace.Stops && !strings.Contains(t.Event.InvolvedObject.FieldPath, "initContainers")) {
+		stoppedByCronJob := ofCronJob && t.Role == trace.Stops && !strings.Contains(t.Event.InvolvedObject.FieldPath, "initContainers")
+		if (evicts && !withNode) || stoppedByCronJob {
 			counts[t.Actor]++
 			most = max(most, counts[t.Actor])
 		}

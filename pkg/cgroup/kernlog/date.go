@@ -44,7 +44,7 @@ func shaped(text []byte, shape string) bool {
 }
 
 func isLetter(c byte) bool {
-	lower := c | 0x20
+	lower := c | 0x20 // this bit turns an ASCII capital into lowercase
 	return lower >= 'a' && lower <= 'z'
 }
 

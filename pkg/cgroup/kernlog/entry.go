@@ -85,7 +85,7 @@ func (e *entry) begin(in *lines, line []byte) bool {
 		e.form = jsonEntry
 		return true
 	case string(text) == "}", string(text) == "]", string(text) == "[":
-		return true // around the records
+		return true // a bracket that encloses the records
 	case len(text) < 2 || text[0] != '{':
 		return false
 	}
@@ -196,7 +196,7 @@ func (e *entry) record() (head, []byte) {
 	}
 	if e.fromDmesg {
 		if n, ok := parseUint([]byte(e.priority)); ok {
-			h.foreign = n>>3 != 0
+			h.foreign = n>>3 != 0 // the bits above the level are the syslog facility, which is 0 for the kernel
 		}
 		if isSeconds([]byte(e.seconds)) {
 			h.uptime = []byte(e.seconds)

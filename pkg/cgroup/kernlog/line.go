@@ -37,8 +37,7 @@ func (p *parser) line(number int, line []byte) {
 	}
 	indented := p.prior.known && indent > p.prior.indent
 	if indented && (!h.known || p.prior.foreign) {
-		// The rest of a message of several lines, whatever it looks like, or a
-		// record's dictionary.
+		// An indented line continues a multi-line message, or holds the key-value pairs of a /dev/kmsg record.
 		switch {
 		case p.prior.foreign:
 			p.others(&p.prior.head, text)

@@ -33,7 +33,7 @@ const (
 func zoneBetween(local, utc time.Time, slack time.Duration) (time.Duration, bool) {
 	difference := local.Sub(utc)
 	offset := difference.Round(quarter)
-	// Few zones are a quarter of an hour off, so that one is no more likely than a mistake.
+	// Only half hours count: zones with a quarter-hour offset are so rare that a mismatch is as likely.
 	isZone := offset%(2*quarter) == 0 && offset >= westmost && offset <= eastmost
 	if !isZone || (difference-offset).Abs() > slack {
 		return 0, false
@@ -146,8 +146,8 @@ func (p *placer) placeLocal(s *Stamp) {
 	s.Local = local
 	offset, ok := p.offsetAt(local)
 	if s.HasUptime && !p.clock.Wall.IsZero() {
-		// Syslog files span boots: then this is another's uptime, and no zone fits.
-		drift := (s.Uptime - p.clock.Uptime).Abs() / 50000
+		// A syslog file can span reboots. The uptime of an earlier boot fits no zone, and is ignored.
+		drift := (s.Uptime - p.clock.Uptime).Abs() / 50000 // the log's clock drifts by up to 20 ppm
 		if own, fits := zoneBetween(local, p.ofUptime(s.Uptime), 5*time.Second+drift); fits {
 			offset = own
 			ok = true
@@ -201,7 +201,7 @@ func (p *placer) anchorKills(reports []*report) {
 
 // anchorAnyKill anchors kills that name no container, if exactly one zone makes any of them coincide with a termination.
 func (p *placer) anchorAnyKill(reports []*report) {
-	const maxKills = 100 // the more there are, the sooner two lie together by chance
+	const maxKills = 100 // with more kills, a coincidental match becomes likely
 	if len(reports) > maxKills || len(p.clock.OOMKilled) > maxKills {
 		return
 	}
@@ -228,7 +228,7 @@ func (p *placer) anchorEnd(last Stamp) {
 	}
 	const longest = 10 * time.Minute
 	if local, ok := p.dated(last.Local, time.Time{}); ok {
-		// The line was up to ten minutes before, and clocks differ by seconds.
+		// The line may be up to ten minutes older than the collection, and the clocks may differ by seconds.
 		p.anchor(local.Add(longest/2), p.clock.Captured.UTC(), longest/2+5*time.Second)
 	}
 }

@@ -49,7 +49,7 @@ const maxReversed = 16 << 20
 
 // backwards parses all lines, the last record first. Continuation lines stay after their record's first line.
 func (p *parser) backwards(in *lines) {
-	const perLine = 32 // what holding one takes beside its text
+	const perLine = 32 // bytes of overhead for each buffered line
 	type numbered struct {
 		number int
 		text   []byte
@@ -64,7 +64,7 @@ func (p *parser) backwards(in *lines) {
 		}
 		held = append(held, numbered{in.number, bytes.Clone(line)})
 	}
-	// A store that sorts by whole seconds leaves the lines of one in their order.
+	// A log store that sorts by whole seconds keeps the lines within one second in forward order.
 	continues := make([]bool, len(held))
 	sameTime := make([]bool, len(held))
 	var before Stamp
@@ -83,7 +83,7 @@ func (p *parser) backwards(in *lines) {
 			k = beforeKind
 		}
 		if sameTime[i] && beforeKind != kindOther {
-			forward += cmp.Compare(k, beforeKind) // kinds are numbered nearly as a report has them
+			forward += cmp.Compare(k, beforeKind) // kinds are numbered roughly in the order of an OOM report
 		}
 		before = at
 		beforeKind = k

@@ -82,7 +82,7 @@ func (l *lines) field() []byte {
 }
 
 func (l *lines) take(n uint64, kept []byte) []byte {
-	within := false // a line
+	within := false
 	for n > 0 {
 		part, err := l.in.Peek(int(min(n, maxLine)))
 		kept = append(kept, part[:min(maxLine-len(kept), len(part))]...)
@@ -95,7 +95,7 @@ func (l *lines) take(n uint64, kept []byte) []byte {
 		}
 	}
 	if rest, _ := l.in.Peek(1); within && len(rest) == 0 {
-		l.number++ // the last one has no end
+		l.number++ // the last line has no newline
 	}
 	return kept
 }

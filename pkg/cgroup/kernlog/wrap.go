@@ -22,10 +22,10 @@ type wrapping struct {
 // wrapOf detects the wrapping from a log's start. Lines without a head are continuations, and each line before one is as long as the longest
 // line, or had no room for the next word.
 func wrapOf(start []byte) wrapping {
-	start = start[:bytes.LastIndexByte(start, '\n')+1] // the last may not be there to its end
+	start = start[:bytes.LastIndexByte(start, '\n')+1] // the last line may be incomplete
 	longest := 0
 	ofWords := 0
-	// of those that go on, alone and with the next word
+	// The minimum length of the continued lines, without and with the next word.
 	shortest := math.MaxInt
 	room := math.MaxInt
 	headed := 0
@@ -67,7 +67,7 @@ func wrapOf(start []byte) wrapping {
 	case enoughSamples && ofWords < room && inRange(room-1):
 		return wrapping{width: room - 1, words: true}
 	case full >= 3 && inRange(longest):
-		return wrapping{width: longest} // and some are of other programs
+		return wrapping{width: longest} // the shorter lines come from other programs
 	}
 	return wrapping{}
 }
@@ -109,7 +109,7 @@ func (l *lines) unwrap(line []byte) []byte {
 	if l.wrap.words {
 		longest = maxMessage
 	}
-	l.long = append(l.long[:0], piece...) // what comes next may take its place in the buffer
+	l.long = append(l.long[:0], piece...) // copied, because Peek may overwrite the reader's buffer
 	piece = l.long
 	for len(l.long) < maxLine {
 		next, _ := l.in.Peek(longest + len("\r\n"))

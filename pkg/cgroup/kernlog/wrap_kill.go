@@ -13,7 +13,7 @@ func (l *lines) unwrapKill(line []byte) []byte {
 	if !aboutVictim(line) {
 		return line
 	}
-	l.long = append(l.long[:0], line...) // what comes next may take its place in the buffer
+	l.long = append(l.long[:0], line...) // copied, because Peek may overwrite the reader's buffer
 	line = l.long
 	joined := bytes.Clone(bytes.TrimRight(line, "\r\n"))
 	indent := joined[:len(joined)-len(bytes.TrimLeft(joined, " \t>"))]
@@ -105,5 +105,5 @@ func isCompleteKillLine(line []byte) bool {
 		}
 		last = place
 	}
-	return last >= 2
+	return last >= 2 // at least up to file-rss
 }

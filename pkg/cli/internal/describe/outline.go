@@ -92,7 +92,7 @@ func parseLines(text string) []line {
 		}
 	}
 	var lines []line
-	margin := 0 // of the object, which the further lines of a value have too
+	margin := 0 // the object's indentation, which is removed from the continuation lines of a value
 	for i := 0; i < len(raw); i++ {
 		l := line{text: strings.TrimSpace(raw[i]), indent: indentOf(raw[i])}
 		if l.text == "" {
@@ -307,7 +307,7 @@ func (o *outline) addHeadlessState(l line) bool {
 	switch {
 	case !hasExitCode && !slices.Contains(endReasons, reason):
 		if !strings.HasSuffix(reason, "BackOff") {
-			return n > 0 && l.key != "Reason" && l.key != "Message" // a time alone is of no use
+			return n > 0 && l.key != "Reason" && l.key != "Message" // consume and drop a timestamp without its state
 		}
 		o.addContainerField(line{text: "State: Waiting", key: "State"})
 	case beforeLastState:

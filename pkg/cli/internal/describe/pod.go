@@ -97,7 +97,7 @@ func (o *object) inferPodFields(now time.Time) {
 		case c.Type == corev1.PodInitialized && c.Status == corev1.ConditionTrue:
 			initialized = true
 		case c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse && latest != nil:
-			// the scheduler writes the same message to both
+			// The scheduler writes the same message to the event and the condition.
 			c.Reason = corev1.PodReasonUnschedulable
 			c.Message = latest.Message
 		}

@@ -55,7 +55,8 @@ func (o *object) markUnseenContainerFields(name string, fields section, textCont
 	showsEnvironment := fields.has("Mounts") || (textContinues && fields.has("Environment"))
 	endsWhole := textContinues && !fields.has(cutKey)
 	mark(fragment.Requests(name), fields.areResourcesKnown("Requests", textContinues) || (fields.has("Limits") && endsWhole))
-	mark(fragment.Restarts(name), fields.has("Restart Count") || !(fields.has("State") || fields.has("Last State")))
+	hasState := fields.has("State") || fields.has("Last State")
+	mark(fragment.Restarts(name), fields.has("Restart Count") || !hasState)
 	mark(fragment.Settings(name), !fields.has(cutKey) && showsEnvironment)
 }
 

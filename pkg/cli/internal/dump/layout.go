@@ -114,7 +114,7 @@ func (r *reading) visitEntry(layouts []*layout, e entry) error {
 	case errors.Is(e.err, errUnlisted):
 		r.warnSkipped(e.path, e.err)
 		return nil
-	case strings.HasPrefix(base, "._"), parts[0] == "..": // the former are macOS' extended attributes
+	case strings.HasPrefix(base, "._"), parts[0] == "..": // "._" files hold the extended attributes of macOS
 		layouts = nil
 	}
 	for _, l := range layouts {

@@ -83,7 +83,7 @@ var journalHost = lazyregexp.New(`^[A-Z][a-z]{2} [ 0-9]{2} [0-9:.]{8,18} ([A-Za-
 // readJournals splits a kubelet journal that mixes several hosts by host name, and buffers the end of each host's log.
 func readJournals(r *reading, f file) error {
 	logs := map[string]*tail{}
-	var log *tail // that of the last line that named its host
+	var log *tail // the log of the most recently named host
 	in := bufio.NewReaderSize(f, 64<<10)
 	for atLineStart := true; ; {
 		line, err := in.ReadSlice('\n')

@@ -151,7 +151,7 @@ func (p *paste) addYAMLBlock(b unwrap.Block) bool {
 		}
 	}
 	isObject = isObject && !snapshot.IsLog(b.Text)
-	if isObject { // their reader names what is wrong with them
+	if isObject { // keep invalid objects, so that the snapshot reader reports their errors
 		p.objects = append(p.objects, b.Text)
 	}
 	return isObject
@@ -237,7 +237,7 @@ func (p *paste) build(at time.Time) (*snapshot.Snapshot, Summary, error) {
 			r.listed[kind] = true
 		}
 	}
-	// Whole objects have all that their description has.
+	// Drop a described pod if the paste also has its full object, which contains the same data.
 	found.Pods = slices.DeleteFunc(found.Pods, func(described corev1.Pod) bool {
 		return slices.ContainsFunc(p.pods, func(pod corev1.Pod) bool {
 			return pod.Name == described.Name && pod.Namespace == described.Namespace && pod.Status.Phase != ""
@@ -280,8 +280,8 @@ func (p *paste) dropOrphanResources() {
 // or one of its container IDs.
 func (p *paste) addLog(r *reading) error {
 	mentions := func(id string) bool {
-		const shortest = 12
-		return len(id) >= shortest && (bytes.Contains(p.log, []byte(id)) || bytes.Contains(p.log, []byte(strings.ReplaceAll(id, "-", "_"))))
+		const minLen = 12
+		return len(id) >= minLen && (bytes.Contains(p.log, []byte(id)) || bytes.Contains(p.log, []byte(strings.ReplaceAll(id, "-", "_"))))
 	}
 	pods := slices.Concat(p.pods, p.fragments.Pods)
 	podsNode := ""

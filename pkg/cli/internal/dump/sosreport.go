@@ -86,7 +86,7 @@ func finishSosreport(r *reading) {
 	r.updateCaptureTime(parseDate(cmp.Or(fileText("sos_commands/date/date_--utc"), fileText("sos_commands/date/date"))), "its output of date")
 	r.markPartialLists()
 
-	var described bytes.Buffer // of the kinds that there is no JSON of
+	var described bytes.Buffer // only for kinds without a JSON list
 	for _, name := range r.bufferedPaths() {
 		if kind := describedKind(path.Base(name)); kind != "" && !r.listed[kind] {
 			described.Write(r.buffered[name])

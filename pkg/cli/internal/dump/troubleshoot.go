@@ -34,6 +34,7 @@ func kindOfErrorsFile(parts []string) string {
 // readCollectorErrors reads a support bundle's KIND-errors.json, and records whether the collector failed to list that kind.
 func readCollectorErrors(r *reading, f file) error {
 	data, err := r.readIntoMemory(f, snapshot.MaxFileBytes)
+	// Without errors, the file holds null, [] or {}.
 	r.failed[kindOfErrorsFile(f.parts)] = err != nil || strings.Trim(string(data), "[]{}nul \r\n") != ""
 	return err
 }

@@ -123,12 +123,12 @@ func walkZip(r *io.SectionReader, visit visitor) error {
 	}
 	left := uint64(maxUnpackedBytes)
 	for _, f := range archive.File {
-		if f.UncompressedSize64 > left { // the reader holds a file to its stated size
+		if f.UncompressedSize64 > left { // the zip reader enforces the stated size
 			return errTooManyBytes
 		}
 		left -= f.UncompressedSize64
 		name := f.Name
-		if !strings.Contains(name, "/") { // as Windows PowerShell writes them
+		if !strings.Contains(name, "/") { // Windows PowerShell writes paths with backslashes
 			name = strings.ReplaceAll(name, `\`, "/")
 		}
 		if f.Mode().IsDir() || strings.HasSuffix(name, "/") || strings.HasPrefix(name, "__MACOSX/") {

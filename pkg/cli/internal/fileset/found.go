@@ -61,7 +61,7 @@ func (r *reader) readFoundFile(path string, at place) error {
 	if r.used[target] {
 		return nil
 	}
-	r.used[target] = true // a link to it is no second file
+	r.used[target] = true // so that a link to it is not read again
 	r.covered[target] = true
 	shown := r.shown(path)
 	r.watchdog.begin(shown)

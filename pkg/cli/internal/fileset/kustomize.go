@@ -155,7 +155,7 @@ func (r *reader) addUnbuiltOverlay(b *build, err error) {
 		overlay.Err = fmt.Errorf("%w; `%s` shows the details, which can include values", overlay.Err, b.command(shown))
 	}
 	for _, k := range b.graph {
-		if len(k.files) == 0 { // it is not known what the kustomization has
+		if len(k.files) == 0 { // its files are unknown, so the texts would be incomplete
 			overlay.texts = nil
 			break
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 )
 
-// This file tells the edits of local objects from those of the objects that a missing part would give.
+// This file separates the edits of local objects from those of objects that come from a remote base, chart or plugin.
 
 // localObjects are the objects of a build that do not come from a missing part.
 type localObjects struct {
@@ -123,7 +123,7 @@ func (e *editSplitter) localPatches(patches []types.Patch) (local []types.Patch)
 		if patch.Path != "" {
 			text = e.files[resolve(e.dir, patch.Path)]
 		}
-		if target := patch.Target; target != nil { // it may match nothing
+		if target := patch.Target; target != nil { // kustomize accepts a target that matches nothing
 			if !e.local.has(target.Kind, target.Name) {
 				e.addPatch(target.Kind+" "+target.Name, map[string]any{"target": target, "patch": textContent(text)})
 			}
@@ -152,7 +152,7 @@ func (e *editSplitter) localMergePatches(patches []types.PatchStrategicMerge) (l
 func (e *editSplitter) localDocuments(patch []byte) string {
 	objects, err := manifest.Parse(patch, "")
 	if err != nil {
-		return string(patch) // the build reports it
+		return string(patch) // the build will report the error
 	}
 	var local []string
 	for _, object := range objects {

@@ -81,7 +81,7 @@ func (s *scan) decodeConfigurations(field string, text []byte) [][]byte {
 // keepPlugin loads the files of a built-in plugin. It returns false for a plugin that needs a program or the network.
 func (s *scan) keepPlugin(field string, configuration []byte) bool {
 	var fields map[string]any
-	_ = json.Unmarshal(configuration, &fields) // kustomize wrote it
+	_ = json.Unmarshal(configuration, &fields) // valid, because kustomize encoded it
 	kind, _ := fields["kind"].(string)
 	switch {
 	case kind == "HelmChartInflationGenerator":

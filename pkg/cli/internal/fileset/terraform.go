@@ -107,7 +107,7 @@ type use struct {
 
 // usesOf expands count and for_each. If they are unknown, there is one use, and an entry that shows when they change.
 func (i *instance) usesOf(call *block) (uses []use) {
-	const maxUses = 1000
+	const maxInstances = 1000
 	single := use{scope: scope{instance: i}, call: call, name: strings.Join(call.labels, ".")}
 	if call.kind == "module" {
 		single.name = "module." + single.name
@@ -117,12 +117,12 @@ func (i *instance) usesOf(call *block) (uses []use) {
 	number, isNumber := count.(float64)
 	byKey, isCollection := itemsByKey(items)
 	switch {
-	case isNumber && number <= maxUses:
+	case isNumber && number <= maxInstances:
 		for index := range int(number) {
 			uses = append(uses, use{scope: single.with("count", map[string]any{"index": float64(index)}), call: call, name: fmt.Sprintf("%s[%d]", single.name, index)})
 		}
 		return uses
-	case isCollection && len(byKey) <= maxUses:
+	case isCollection && len(byKey) <= maxInstances:
 		for _, key := range sortedKeys(byKey) {
 			uses = append(uses, use{scope: single.with("each", map[string]any{"key": key, "value": byKey[key]}), call: call, name: fmt.Sprintf("%s[%q]", single.name, key)})
 		}

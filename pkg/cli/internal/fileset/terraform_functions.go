@@ -142,7 +142,7 @@ func (s scope) filesOfCall(function string, arguments []any) map[string]any {
 	if function == "fileset" {
 		pattern += "/" + keyText(arguments[len(arguments)-1])
 	}
-	if strings.Trim(markPattern().ReplaceAllString(pattern, ""), "/") == "" { // it can be any file, most likely one of the module
+	if strings.Trim(markPattern().ReplaceAllString(pattern, ""), "/") == "" { // wholly unknown: assume the module's files
 		pattern = relativeTo(s.root.dir, s.module.dir)
 	}
 	return s.filesMatching(pattern)

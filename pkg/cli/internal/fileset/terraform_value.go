@@ -10,14 +10,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
-// A Terraform value is nil, a bool, a float64, a string, a list, a map or [encoded]. What cannot be evaluated is a mark in a string.
-// The mark has a digest of the expression and of what it depends on, and is a plain scalar wherever it stands in YAML.
+// A Terraform value is nil, a bool, a float64, a string, a list, a map or [encoded]. An unknown value is a placeholder in a string.
+// The placeholder has a digest of the expression and of what it depends on, and is a plain scalar wherever it stands in YAML.
 
 const markPrefix = "noderes-unknown("
 
 var markPattern = lazyregexp.New(`noderes-unknown\(([\w.-]*)\)\(([0-9a-f]{16})\)`)
 
-// The names of marks that stand for more than a reference.
+// The names of unknown values that stand for more than a reference.
 const (
 	expressionName = "expression"
 	directiveName  = "directive" // %{ if } or %{ for }, which can change the structure of a text

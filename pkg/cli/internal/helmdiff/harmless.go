@@ -94,7 +94,7 @@ func isSecret(id identity) bool { return strings.HasSuffix(id.kind, "Secret") }
 
 // secretValues returns the values of all Secrets, both encoded and decoded. Values shorter than 6 bytes are left out.
 func secretValues(objects map[identity]tree) (values []string) {
-	const shortest = 6
+	const minLength = 6
 	for id, object := range objects {
 		if !isSecret(id) {
 			continue
@@ -108,5 +108,5 @@ func secretValues(objects map[identity]tree) (values []string) {
 			}
 		}
 	}
-	return slices.DeleteFunc(values, func(value string) bool { return len(value) < shortest })
+	return slices.DeleteFunc(values, func(value string) bool { return len(value) < minLength })
 }
