@@ -35,7 +35,7 @@ func finalizePodFixes(pod *facts.Pod, findings []check.Finding) {
 func deliverFixes(s *snapshot.Snapshot, router *managed.Router, findings []check.Finding) {
 	access := sync.OnceValue(func() facts.Access { return facts.ReadAccess(s) })
 	for i := range findings {
-		remedies := slices.Clone(findings[i].Remedies) // findings can share them
+		remedies := slices.Clone(findings[i].Remedies) // several findings can share this slice
 		for j, r := range remedies {
 			r = fix.CheckReplicas(s, nodefix.RestrictToPlatform(s, nodefix.WithKubeletSteps(s, r)))
 			if check.Failed(r) {

@@ -26,7 +26,7 @@ type readPurpose int
 const (
 	forAnything  readPurpose = iota
 	forFix                   // builds or checks a fix
-	forUsage                 // of pods, in place of a kubelet
+	forUsage                 // pod usage, as a substitute for the kubelet's stats
 	forPools                 // NodePools, which also bound the size of a fix
 	forBudgets               // what else the budgets of NodePools and node groups need
 	forScaleDown             // what else decides whether a node is removed

@@ -24,11 +24,11 @@ func podTiers(r check.Ranking, healthy bool) []check.Tier {
 		case healthy && f.Code.Has(report.AllClear) && group == report.GroupMemory:
 			return check.TierDecisive
 		case problem && crashing && group == report.GroupCPU:
-			return check.TierOver // the restart is the harm; SlowedStart decides whose fix applies
+			return check.TierOver // restarts outrank CPU problems; SlowedStart decides which fix applies
 		case problem:
 			return tier
 		case f.OfWorkload && role == report.RoleCause && !healthy:
-			return check.TierOver + 1 // a removal that is not routine happened, whatever the present pods show
+			return check.TierOver + 1 // an unusual removal matters even if the current pods look fine
 		case f.Past && f.Code.Role() == report.RoleContext:
 			return check.TierLast // such as the CPUs of a completed init container
 		case lifecycle.Waiting(f):
@@ -36,7 +36,7 @@ func podTiers(r check.Ranking, healthy bool) []check.Tier {
 		case f.Code.Has(report.Decisive) && f.Headline != "":
 			return check.TierDecisive
 		case f.Code.Has(report.AllClear) && role == report.RoleUnknown:
-			return check.TierOpen // the all-clear does not hold for the recent past
+			return check.TierOpen // the pod is healthy now, but may not have been recently
 		case f.Code.Has(report.Minor):
 			return check.TierSideNote
 		case role == report.RoleCause && group != report.GroupPlacement:

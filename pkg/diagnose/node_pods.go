@@ -23,7 +23,7 @@ func shouldShowPodProblems(lead check.Finding) bool {
 // describePodProblems rewrites the answer about a node to show the pods that were killed, evicted, rejected, misplaced or not started
 // there, because they are usually why the user asks. The findings, and so the exit status, stay those of the node.
 func describePodProblems(n *facts.Node, problems []check.Finding, draft *check.Draft) {
-	const rows = 3
+	const maxRows = 3
 	original := *draft
 	draft.SetState("pods in trouble")
 	draft.Reason = report.PodsInTrouble
@@ -42,7 +42,7 @@ func describePodProblems(n *facts.Node, problems []check.Finding, draft *check.D
 		}
 	}
 	for i, f := range problems {
-		if len(draft.Figures) < rows && !check.Has(problems[:i], f.Code) {
+		if len(draft.Figures) < maxRows && !check.Has(problems[:i], f.Code) {
 			draft.Figures = append(draft.Figures, report.Figure{Name: "pod", Text: fmt.Sprintf("%s/%s %s: %s", f.Subject.Namespace, f.Subject.Name, f.Heading(), check.HeadlineOf(f))})
 			draft.Cap(f.Confidence)
 		}
@@ -59,8 +59,9 @@ func describePodProblems(n *facts.Node, problems []check.Finding, draft *check.D
 // pods have problems. The answer can then show those pods.
 func demoteMinorFinding(n *facts.Node, findings []check.Finding) []check.Finding {
 	i := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Code.Has(report.Minor) })
-	// A node that was checked leads anyway. The pods are asked on a copy, because their gaps are not the node's.
+	// If the node was fully checked, that result is the answer anyway.
 	unchecked := slices.ContainsFunc(findings, func(f check.Finding) bool { return f.Code.Has(report.Coverage) && f.Code.Role() == report.RoleUnknown })
+	// The pods are checked on a copy of the node, so that their gaps are not reported for the node.
 	if i >= 0 && unchecked && len(podProblems(facts.NewNode(n.Snap, n.Name, n.At))) > 0 {
 		findings[i].Role = report.RoleContext
 	}
@@ -70,7 +71,7 @@ func demoteMinorFinding(n *facts.Node, findings []check.Finding) []check.Finding
 // podProblems returns the most severe resource finding of each pod on a node, worst first. It checks a limited number of failed pods,
 // because a controller can leave thousands. It does not use pod cgroups or events, which are not collected for a node report.
 func podProblems(n *facts.Node) (out []check.Finding) {
-	const maxEnded = 30
+	const maxPerFailureKind = 30
 	countByKind := map[string]int{}
 	for i := range n.Pods {
 		pod := &n.Pods[i]
@@ -78,7 +79,7 @@ func podProblems(n *facts.Node) (out []check.Finding) {
 		if down {
 			failureKind := fmt.Sprint(facts.IsActivePod(pod), facts.RejectedByKubelet(pod.Status), pod.Status.Reason == facts.ReasonEvicted)
 			countByKind[failureKind]++
-			if countByKind[failureKind] > maxEnded {
+			if countByKind[failureKind] > maxPerFailureKind {
 				continue
 			}
 		} else if !facts.IsActivePod(pod) {

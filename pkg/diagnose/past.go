@@ -179,7 +179,7 @@ func mergeRemovalFinding(problems []check.Finding, removal check.Finding) []chec
 		return problems
 	}
 	if len(problems) > 0 && removal.Code.Role() == report.RoleUnknown {
-		return problems // which say that the pod is gone
+		return problems // the other findings already say that the pod is gone
 	}
 	return append(problems, removal)
 }

@@ -55,7 +55,7 @@ func reportedRun(pod *facts.Pod, lead check.Finding) *report.Run {
 		out.ExitCode = new(r.End.ExitCode)
 	}
 	if share, counted := throttledShare(r); counted {
-		out.Throttled = new(math.Round(share*1e4) / 1e4)
+		out.Throttled = new(math.Round(share*1e4) / 1e4) // four decimal places
 	}
 	return out
 }
@@ -121,12 +121,14 @@ func runFigure(r lastrun.Run) report.Figure {
 	marks := []rune(report.RunLevels)
 	fullScale := max(r.MemoryLimit, r.Peak, 1)
 	levels := r.IntervalPeaks(cells)
-	if !slices.ContainsFunc(levels, func(bytes uint64) bool { return bytes >= r.Peak-r.Peak/10 }) && r.End.Failed() {
-		levels[len(levels)-1] = r.Peak // the kernel saw it after the last sample
+	nearPeak := func(bytes uint64) bool { return bytes >= r.Peak-r.Peak/10 } // within 10%
+	if !slices.ContainsFunc(levels, nearPeak) && r.End.Failed() {
+		levels[len(levels)-1] = r.Peak // the kernel recorded the peak after the last sample
 	}
 	var sparkline strings.Builder
 	for _, bytes := range levels {
-		sparkline.WriteRune(marks[min(int(float64(bytes)/float64(fullScale)*float64(len(marks))), len(marks)-1)])
+		height := int(float64(bytes) / float64(fullScale) * float64(len(marks)))
+		sparkline.WriteRune(marks[min(height, len(marks)-1)])
 	}
 	if r.End.Failed() {
 		sparkline.WriteString(report.RunFailed)
@@ -189,8 +191,8 @@ func describeGrowthShare(g lastrun.Grower) string {
 // run is expected to end in time.
 func suggestWait(pod *facts.Pod, draft *check.Draft) {
 	const (
-		longest = 30 * time.Minute
-		backOff = 5 * time.Minute
+		maxRunDuration = 30 * time.Minute
+		maxBackOff     = 5 * time.Minute
 	)
 	index := slices.IndexFunc(pod.Containers(), func(container facts.Container) bool { return container.Name == draft.Subject.Container })
 	if draft.RunShows == "" || index < 0 || len(draft.Again) == 0 || pod.IsFragment() {
@@ -204,7 +206,7 @@ func suggestWait(pod *facts.Pod, draft *check.Draft) {
 	}
 	lasted := end.FinishedAt.Sub(end.StartedAt.Time)
 	outlived := container.Running() && pod.Snap.Manifest().CapturedAt.Sub(container.Status.State.Running.StartedAt.Time) > 2*lasted+time.Minute
-	if lasted > longest || outlived {
+	if lasted > maxRunDuration || outlived {
 		return
 	}
 	if pod.Ended() || !termination.Restarts(pod, container) {
@@ -215,7 +217,7 @@ func suggestWait(pod *facts.Pod, draft *check.Draft) {
 		command = change.Plugin("explain", "cronjob/"+owner.Name, "-n", owner.Namespace)
 	}
 	flag := "--wait"
-	if needed := (backOff + 2*lasted).Round(time.Minute); needed > DefaultWait {
+	if needed := (maxBackOff + 2*lasted).Round(time.Minute); needed > DefaultWait {
 		flag += "=" + watch.Duration(needed)
 	}
 	draft.Record = &report.RunOffer{Shows: draft.RunShows, Command: command.Flags(flag).String(), Decides: draft.RunDecides}

@@ -202,7 +202,7 @@ func (s *scanner) scanPods() error {
 	if census.Of != "" && unfiltered {
 		s.out.Of = census.Of // the selection that the bundle was collected with
 	}
-	if census.Of == "" || census.Of == s.out.Of { // else it counted more than is asked for
+	if census.Of == "" || census.Of == s.out.Of { // otherwise the census covers more pods than the scan
 		s.out.Pods.Total = census.Pods
 		s.out.Pods.AtLeast = census.Partial
 	}
@@ -240,7 +240,7 @@ func (s *scanner) explainGroup(group *workload.Look, examples []*corev1.Pod) {
 		}
 		if since, notReady := s.notReadySince[pod.Spec.NodeName]; notReady && scan.OfNode(r) {
 			result.Since = since
-			if s.scope.Nodes { // the node's row counts these pods, and the next sample stands for the rest
+			if s.scope.Nodes { // the node's row counts these pods, and the next example represents the rest
 				group = s.attributeToNotReadyNodes(group, result.Owner)
 				continue
 			}

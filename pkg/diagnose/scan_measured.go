@@ -36,7 +36,7 @@ func (s *scanner) scanHealthyLookingPods(pods map[string]*corev1.Pod) {
 		node := pod.Spec.NodeName
 		found := podQuestion(facts.NewPod(s.cachedHost(node).Node, pod), s.options).Findings()
 		if measured[pod.Namespace+"/"+pod.Name] && slices.ContainsFunc(found, coverage.Unchecked) {
-			s.out.Pods.Measured-- // it has figures, but too few for the rules
+			s.out.Pods.Measured-- // the pod has usage data, but too little for the rules
 		}
 		warnings := slices.DeleteFunc(found, func(f check.Finding) bool {
 			return f.Severity == report.Info || f.Plays() == report.RoleUnknown
@@ -119,7 +119,7 @@ func (s *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, 
 			names = append(names, name)
 		}
 	}
-	// By node, because the rules read a node's files once for all of its pods.
+	// Sort by node, because the rules read a node's files once for all of its pods.
 	slices.SortFunc(names, func(a, b string) int {
 		return cmp.Or(cmp.Compare(pods[a].Spec.NodeName, pods[b].Spec.NodeName), cmp.Compare(a, b))
 	})

@@ -89,7 +89,7 @@ func (s *scanner) scanNodes() {
 		}
 		s.scanNode(node)
 	}
-	if len(nodes) == 0 && s.scope.NodePool == "" { // of which there are only files, such as a kubelet's log
+	if len(nodes) == 0 && s.scope.NodePool == "" { // the input has only node files, such as a kubelet's log
 		for _, name := range read {
 			s.out.Nodes.Total++
 			s.out.Nodes.Measured++
@@ -102,15 +102,18 @@ func (s *scanner) scanNodes() {
 func (s *scanner) scanNode(node *corev1.Node) {
 	var since time.Time
 	for _, cond := range node.Status.Conditions {
-		if (cond.Type == corev1.NodeReady) != (cond.Status == corev1.ConditionTrue) {
+		// Ready should be True, and no other condition should be.
+		unhealthy := (cond.Type == corev1.NodeReady) != (cond.Status == corev1.ConditionTrue)
+		if unhealthy {
 			since = earliest(since, cond.LastTransitionTime.Time)
 		}
 	}
-	found, answer := nodeQuestion(s.cachedHost(node.Name).Node).Answer() // the rows of its pool say what keeps it
+	found, answer := nodeQuestion(s.cachedHost(node.Name).Node).Answer() // scanPools reports its scale-down blockers
 	if len(found) == 0 {
 		return
 	}
-	if s.lacksPodsOf(node.Name) { // what is otherwise a note beside the pods' own rows is all that is known of them
+	if s.lacksPodsOf(node.Name) {
+		// The pods get no rows of their own, so the node's memory findings are the only sign of their problems.
 		for i := range found {
 			if f := &found[i]; f.Severity == report.Info && f.Plays() == report.RoleCause && f.Code.Group() == report.GroupMemory {
 				f.Severity = report.Warning

@@ -199,7 +199,8 @@ func upToDateDaemonSets(s *snapshot.Snapshot) map[types.NamespacedName]*appsv1.D
 	byName := map[types.NamespacedName]*appsv1.DaemonSet{}
 	for i := range sets {
 		d := &sets[i]
-		if written := d.Status.ObservedGeneration > 0 || d.Status.DesiredNumberScheduled > 0; written && d.Status.ObservedGeneration >= d.Generation {
+		hasStatus := d.Status.ObservedGeneration > 0 || d.Status.DesiredNumberScheduled > 0
+		if hasStatus && d.Status.ObservedGeneration >= d.Generation {
 			byName[types.NamespacedName{Namespace: d.Namespace, Name: d.Name}] = d
 		}
 	}
@@ -279,10 +280,11 @@ func (t *templateLabels) lookup(r lifecycle.CreateRejection) labels.Set {
 func createdPodSince(s *snapshot.Snapshot, n *facts.Node, e corev1.Event) bool {
 	at := facts.LastSeen(e)
 	controller := e.InvolvedObject
-	if len(n.EventsOf(func(event *corev1.Event) bool {
+	isLaterEventOfController := func(event *corev1.Event) bool {
 		sameObject := event.InvolvedObject.Kind == controller.Kind && event.InvolvedObject.Namespace == controller.Namespace && event.InvolvedObject.Name == controller.Name
 		return sameObject && facts.LastSeen(*event).After(at)
-	}, "SuccessfulCreate")) > 0 {
+	}
+	if len(n.EventsOf(isLaterEventOfController, "SuccessfulCreate")) > 0 {
 		return true
 	}
 	pods, _ := s.Pods()

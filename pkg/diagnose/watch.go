@@ -141,7 +141,7 @@ func findWorkloadAndPods(s *snapshot.Snapshot, ref *workload.Ref) (*facts.Worklo
 		found, err := Select(s, workload.Selection{Workloads: []workload.Ref{*ref}})
 		if len(found.Pods) > 0 {
 			ref.Namespace = found.Pods[0].Namespace
-		} else if errors.As(err, new(*workload.NoPodsError)) { // it may be replacing its only pod
+		} else if errors.As(err, new(*workload.NoPodsError)) { // the workload may be replacing its only pod
 			err = nil
 		}
 		return nil, found.Pods, err
@@ -193,7 +193,7 @@ func Watched(s *snapshot.Snapshot, o WatchOptions) (report.Report, error) {
 func (w *Watch) choosePodToReport(s *snapshot.Snapshot, verdict *watch.Verdict) (*facts.Pod, check.Question) {
 	newQuestion := func(pod *corev1.Pod) (*facts.Pod, check.Question) {
 		podFacts := facts.NewPod(facts.NewNode(s, pod.Spec.NodeName, time.Time{}), pod)
-		q := podQuestion(podFacts, Options{History: &History{}}) // the watch has weighed the history
+		q := podQuestion(podFacts, Options{History: &History{}}) // the watch has already evaluated the history
 		q.Combine = append(q.Combine, func(findings []check.Finding) []check.Finding { return w.log.Excuse(podFacts, findings) })
 		return podFacts, q
 	}
@@ -269,7 +269,7 @@ func rightsizingRemedies(pod *facts.Pod, verdict *watch.Verdict, findings []chec
 		if f.Reason == cputime.RequestDiffersFromUsage && verdict.SettlesCPU(f.Subject.Container) {
 			cpuFixes = append(cpuFixes, f.Remedies[0])
 		}
-		if f.Plays() == report.RoleHealthy { // they rest on one sample of one pod
+		if f.Plays() == report.RoleHealthy { // these fixes are based on a single sample of a single pod
 			findings[i].Remedies = nil
 		}
 	}

@@ -52,6 +52,7 @@ func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.
 		}
 	}
 	if probed {
+		// Only a few metrics were probed, so assume that the other metrics of an exporter have the same labels.
 		for _, m := range prometheus.Metrics() {
 			for _, probe := range probes {
 				if labels, ok := out.labels[probe]; ok && exporterPrefix(probe) == exporterPrefix(m.Name) {

@@ -217,7 +217,7 @@ func Sum(ctx context.Context, server Server, ask Ask, totals prometheus.Totals) 
 			continue
 		}
 		for _, failed := range answers.Failed {
-			err = failed // a sum without a part of it would be wrong
+			err = failed // the totals would be wrong if any query is missing
 		}
 		if err != nil {
 			return err

@@ -111,8 +111,8 @@ func Find(services []corev1.Service) []Service {
 	}
 	var all []ranked
 	for _, s := range services {
-		rank := slices.IndexFunc(charts, func(serviceSignature serviceSignature) bool {
-			for key, value := range serviceSignature.labels {
+		rank := slices.IndexFunc(charts, func(signature serviceSignature) bool {
+			for key, value := range signature.labels {
 				if s.Labels[key] != value {
 					return false
 				}
@@ -123,7 +123,9 @@ func Find(services []corev1.Service) []Service {
 		if rank < 0 || !ok || isOtherComponent(s) {
 			continue
 		}
-		all = append(all, ranked{Service{types.NamespacedName{Namespace: s.Namespace, Name: s.Name}, port, charts[rank].path, s.Spec.Selector}, rank})
+		name := types.NamespacedName{Namespace: s.Namespace, Name: s.Name}
+		service := Service{NamespacedName: name, Port: port, Path: charts[rank].path, Selector: s.Spec.Selector}
+		all = append(all, ranked{Service: service, rank: rank})
 	}
 	slices.SortFunc(all, func(left, right ranked) int {
 		return cmp.Or(left.rank-right.rank, strings.Compare(left.String(), right.String()))

@@ -143,7 +143,7 @@ func doRequest(client *http.Client, req *http.Request) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(resp.Body, snapshot.MaxFileBytes+1))
 	switch {
 	case resp.StatusCode < 200 || resp.StatusCode > 299:
-		return nil, &StatusError{resp.StatusCode, errorText(data), resp.Header.Get("Retry-After")}
+		return nil, &StatusError{Code: resp.StatusCode, Text: errorText(data), RetryAfter: resp.Header.Get("Retry-After")}
 	case err != nil:
 		return nil, err
 	case len(data) > snapshot.MaxFileBytes:

@@ -54,16 +54,16 @@ func (v Via) String() string {
 // viaOf returns the Via that selects a pod: its DaemonSet if it has one, or else the pod itself.
 func viaOf(pod *corev1.Pod) Via {
 	if owner, ok := workload.Of(&pod.ObjectMeta); ok && owner.Kind.Kind == workload.DaemonSet.Kind {
-		return Via{true, pod.Namespace, owner.Name}
+		return Via{DaemonSet: true, Namespace: pod.Namespace, Name: owner.Name}
 	}
-	return Via{false, pod.Namespace, pod.Name}
+	return Via{Namespace: pod.Namespace, Name: pod.Name}
 }
 
 // Names reports whether pod is the pod that v refers to, or belongs to the DaemonSet that v refers to.
 func (v Via) Names(pod *corev1.Pod) bool {
 	podVia := viaOf(pod)
 	if !v.DaemonSet {
-		podVia = Via{false, pod.Namespace, pod.Name}
+		podVia = Via{Namespace: pod.Namespace, Name: pod.Name}
 	}
 	inNamespace := v.Namespace == "" || v.Namespace == pod.Namespace
 	return inNamespace && podVia.Name == v.Name && podVia.DaemonSet == v.DaemonSet
@@ -73,7 +73,7 @@ func (v Via) Names(pod *corev1.Pod) bool {
 type View struct {
 	Container    string
 	Root         string // "" for /
-	mountedPaths int    // of the paths that a debug pod mounts
+	mountedPaths int    // how many of a debug pod's host paths the container mounts
 }
 
 // needed are the host paths that a container must mount to be a View.

@@ -52,10 +52,11 @@ func (s *stream) parseErrorLine(line string) (file, message string) {
 // counts as nonexistent, not as a failure.
 func (s *stream) recordReadError(file, message string) {
 	i, opened := s.places[file]
+	// BusyBox reports the read of a removed cgroup's file as an I/O error.
 	goneInBusybox := message == "Input/output error" && opened && !s.cgroupSurvived(file, i)
 	gone := goneInBusybox || slices.Contains([]string{"No such file or directory", "No such device", "No such process"}, message)
 	if opened && i >= 0 {
-		(*s.files())[i].Path = "" // it was opened, and is not empty
+		(*s.files())[i].Path = "" // discard the entry, so that it does not look like an empty file
 		s.places[file] = -1
 	}
 	if !gone {

@@ -30,12 +30,12 @@ const groups = "sys/fs/cgroup"
 
 // scopeFiles lists the files of a scope, as names or as patterns that work in both the shell and [path.Match].
 type scopeFiles struct {
-	own      []string // of the cgroups of the pods asked for, and of those above all pods
-	beside   []string // of the cgroups of other pods, in each sample
-	later    []string // of the same, once
-	levels   string   // how many levels of other pods below the pod's own; "" for no pods
-	changing []string // of the node, in each sample
-	once     []string // of the node
+	own      []string // cgroup files of the selected pods, and of the cgroups above all pods
+	beside   []string // cgroup files of other pods, read in each sample
+	later    []string // cgroup files of other pods, read once
+	levels   string   // how many cgroup levels to read below the cgroup of another pod; "" for no pods
+	changing []string // node files, read in each sample
+	once     []string // node files, read once
 	process  []string // of each process in a pod
 	// checkpoint is the path of the device manager's checkpoint, which the script reduces; "" for none.
 	checkpoint string

@@ -63,8 +63,11 @@ func CutFlag(help string) (missing, flag string) {
 		return help, ""
 	}
 	missing = strings.TrimSuffix(help, m[0])
-	if m[1] != "" {
+	colon := m[1] // set if the advice directly follows the names of the sources
+	if colon != "" {
 		missing += ": not read"
 	}
-	return missing + m[3], m[2]
+	flag = m[2]
+	trailingRemark := m[3]
+	return missing + trailingRemark, flag
 }

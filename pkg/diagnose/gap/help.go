@@ -100,7 +100,7 @@ func bestSupply(gaps []report.Gap, needed []report.GapSource, noDebugPod bool) *
 			continue
 		}
 		if noDebugPod && g.Access == report.AccessPrivileged {
-			g.Access = report.AccessDebugPod // the first thing that it lacks
+			g.Access = report.AccessDebugPod // a debug pod is needed before privileges matter
 		}
 		how := howToSupply(g)
 		name := nameOf(g)
@@ -114,7 +114,7 @@ func bestSupply(gaps []report.Gap, needed []report.GapSource, noDebugPod bool) *
 			byHow[how] = s
 		}
 		s.ofDebugPod = s.ofDebugPod || g.Source == report.SourceCgroupTree
-		// No access supplies a file that does not exist, so it does not outrank one that can be read.
+		// A file that does not exist never counts as needed, so that it does not outrank one that more access would supply.
 		s.add(name, how.Text != "" && slices.Contains(needed, g.Source))
 		if s.beats(best) {
 			best = s

@@ -22,7 +22,7 @@ func chooseFacts(brief *screen.Brief, r report.Report) {
 	if len(listedRemovals(r)) > 0 {
 		figures = withRemovalCauses(figures, leadOf(r))
 	}
-	// Like the evidence, these only support what the screen says, so the screen does not point to them.
+	// These figures are only supporting evidence, so they do not count as omitted.
 	figures = slices.DeleteFunc(figures, func(f report.Figure) bool { return f.Wide || isAutoscalerEvent(f, answer) })
 	all := len(figures)
 
@@ -30,7 +30,7 @@ func chooseFacts(brief *screen.Brief, r report.Report) {
 	if table := answer.Table; table != nil && (table.Essential || !hasLongFix(answer)) {
 		brief.Table = table.First(cmp.Or(table.MaxLines, screen.MaxTableRows))
 	}
-	if brief.Table != nil || hasDiff(answer) { // which take the place of a picture
+	if brief.Table != nil || hasDiff(answer) { // a table or diff replaces the charts
 		figures = slices.DeleteFunc(figures, compose.IsPicture)
 	}
 	if brief.Table != nil || hasDiff(answer) || slices.ContainsFunc(figures, compose.IsPicture) {

@@ -96,7 +96,7 @@ func runOfferOf(answer *report.Answer) screen.Row {
 		return screen.Row{}
 	case offer.Decides:
 		return screen.Missing.Row(offer.Shows + ", which decides the fix: needs --wait")
-	case answer.Action == report.ActionFix: // Verify shows whether the fix is enough
+	case answer.Action == report.ActionFix: // the verify command will show whether the fix is enough
 		return screen.Row{}
 	default:
 		return screen.Missing.Row(offer.Shows + ": needs --wait")

@@ -12,18 +12,20 @@ import (
 // clause, no more figures than there is room for, and something to do.
 func Answered(t testing.TB, findings []report.Finding) {
 	t.Helper()
-	const mostFigures = 4
+	const maxFigures = 4
 	for _, f := range findings {
 		if f.Severity == report.Info {
 			continue
 		}
+		headline := strings.TrimSuffix(f.Headline, "…")
+		isSentence := strings.Contains(f.Headline, ". ") || strings.HasSuffix(f.Headline, ".")
 		switch {
 		case f.Headline == "":
 			t.Errorf("%s has no headline: %s", f.Code, f.Summary)
-		case check.Headline(strings.TrimSuffix(f.Headline, "…")) != strings.TrimSuffix(f.Headline, "…") || strings.Contains(f.Headline, ". ") || strings.HasSuffix(f.Headline, "."):
+		case check.Headline(headline) != headline || isSentence:
 			t.Errorf("%s: no headline: %q", f.Code, f.Headline)
 		}
-		if len(f.Figures) > mostFigures {
+		if len(f.Figures) > maxFigures {
 			t.Errorf("%s has %d figures", f.Code, len(f.Figures))
 		}
 		if len(f.Remedies) == 0 {

@@ -1,4 +1,4 @@
-// Package bundletest makes bundles for the tests of rules: recorded ones, changed in one datum.
+// Package bundletest builds bundles for the tests of rules, usually by changing one value in a recording.
 package bundletest
 
 import (

@@ -23,7 +23,7 @@ func (b *Bundle) Dir(who string) string {
 	switch {
 	case who == PodGroup:
 		return pod
-	case who == QosGroup, who == KubepodsGroup && qos == corev1.PodQOSGuaranteed: // which have no group in between
+	case who == QosGroup, who == KubepodsGroup && qos == corev1.PodQOSGuaranteed: // Guaranteed pods have no QoS cgroup
 		return path.Dir(pod)
 	case who == KubepodsGroup:
 		return path.Dir(path.Dir(pod))

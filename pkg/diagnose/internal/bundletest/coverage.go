@@ -72,7 +72,7 @@ func recorded(t *testing.T, produced, silent map[report.Code]bool) {
 		}
 		for _, run := range expect.Runs {
 			for _, one := range run.Codes {
-				if text, ok := one.(string); ok { // one of several proves none of them
+				if text, ok := one.(string); ok { // a list of alternatives covers none of its codes
 					code, _, _ := strings.Cut(text, "@")
 					produced[report.Code(code)] = true
 				}

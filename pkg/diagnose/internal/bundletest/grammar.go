@@ -65,7 +65,8 @@ func factFaults(s screen.Screen, answer report.Answer) (faults []string) {
 		}
 	}
 	for _, figure := range answer.Figures {
-		if isShownCause := figure.Kind == report.FigureCause && !figure.Wide; isShownCause && !slices.ContainsFunc(s.Facts, func(row screen.Row) bool { return row.Text == figure.Text }) {
+		isShownCause := figure.Kind == report.FigureCause && !figure.Wide
+		if isShownCause && !slices.ContainsFunc(s.Facts, func(row screen.Row) bool { return row.Text == figure.Text }) {
 			faults = append(faults, "the cause is left out: "+figure.Text)
 		}
 	}

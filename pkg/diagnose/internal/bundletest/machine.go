@@ -19,7 +19,7 @@ type CPURow struct{ Core, Node, Cache int }
 func Adjacent(cpus, threads, perNode, perCache int) []CPURow {
 	var rows []CPURow
 	for id := range cpus {
-		rows = append(rows, CPURow{id / threads, id / perNode, id / perCache})
+		rows = append(rows, CPURow{Core: id / threads, Node: id / perNode, Cache: id / perCache})
 	}
 	return rows
 }
@@ -28,7 +28,7 @@ func Adjacent(cpus, threads, perNode, perCache int) []CPURow {
 func Apart(cpus int) []CPURow {
 	var rows []CPURow
 	for id := range cpus {
-		rows = append(rows, CPURow{id % (cpus / 2), 0, 0})
+		rows = append(rows, CPURow{Core: id % (cpus / 2)})
 	}
 	return rows
 }

@@ -37,7 +37,7 @@ func (b *Bundle) Processes(container string, list ...Process) {
 		caught := "0000000000004002"
 		if p.Go {
 			threads = max(2, threads)
-			caught = "fffffffd7fc1feff"
+			caught = "fffffffd7fc1feff" // the Go runtime handles almost every signal
 		}
 		dir := fmt.Sprintf("proc/%d/", pid)
 		b.Files[b.Root(dir+"cgroup")] = "0::" + b.Dir(PodGroup) + "/" + b.ScopeName(id) + "\n"

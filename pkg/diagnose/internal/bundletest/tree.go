@@ -23,6 +23,7 @@ func newTree(files int) Tree {
 // Add adds or replaces a file.
 func (t Tree) Add(file string, data []byte) {
 	t.Files[file] = data
+	// List the file in its folder, and then each new folder in its parent.
 	for isDir := false; ; isDir = true {
 		folder := "."
 		name := file

@@ -80,7 +80,7 @@ func NewAnswer(d Draft) *report.Answer {
 			advice.Needed = false
 		}
 	} else if advice.Flag != "" {
-		advice.Action = advice.Text // no command repeats the flag at its end
+		advice.Action = advice.Text // there is no command to show the flag in, so the text must not be cut
 	}
 	return &report.Answer{
 		State: d.State, Title: d.Heading(), Status: d.Status, Subject: d.About, Headline: d.Headline,

@@ -15,7 +15,7 @@ func Incomplete(r report.Report) *report.Answer {
 	}
 	a := *r.Answer
 	i := slices.IndexFunc(r.Incomplete, func(f report.FailedRead) bool { return !f.LacksPermission() })
-	if i >= 0 { // another run helps before more access does
+	if i >= 0 { // suggest a retry before more permissions
 		read := r.Incomplete[i]
 		a.Unread = "could not " + read.Request + ": " + cmp.Or(read.Error, string(read.Reason))
 		a.UnreadCommand = ""

@@ -28,6 +28,7 @@ func Order(findings []Finding) {
 			continue
 		}
 		if j := slices.IndexFunc(findings[:i], func(f Finding) bool { return f.Severity == cause.Severity && Explains(cause, f) }); j >= 0 {
+			// Move the cause directly before its first effect.
 			copy(findings[j+1:i+1], findings[j:i])
 			findings[j] = cause
 		}
@@ -110,7 +111,7 @@ func Mark(findings []Finding, lead int) {
 	}
 	for i := range findings {
 		if f := &findings[i]; len(f.Alike) == 1 && slices.ContainsFunc(f.Figures, isOthersFigure) {
-			f.Alike = nil // the figure names it
+			f.Alike = nil // a figure already names the other container
 		}
 	}
 }
@@ -125,13 +126,13 @@ func isRedundant(lead, f Finding) bool {
 		return lead.Reason == ReasonHeldByInitContainer
 	case f.Code.Has(report.ChildProcess):
 		return lead.Category() == report.CategoryOOMKill && lead.Subject == f.Subject
-	case f.Code.Has(report.Minor) && f.Code.Group() == report.GroupShrinking: // why a node stays was not the question
+	case f.Code.Has(report.Minor) && f.Code.Group() == report.GroupShrinking: // the user did not ask about scale-down
 		return lead.Severity != report.Info
 	case lead.Code.Has(report.Need | report.Churn):
 		return tunesBudgets
 	case lead.Code.Has(report.Forced) && lead.Subject.Kind == "Node":
 		return tunesBudgets || f.Code.Has(report.PoolWide|report.ConsolidationOnly)
-	case lead.Code.Has(report.Blocker) && lead.Severity == report.Critical: // a removal that is stuck has begun
+	case lead.Code.Has(report.Blocker) && lead.Severity == report.Critical: // a stuck removal implies that the node is being removed
 		return f.Code.Has(report.Forced) && f.Plays() == report.RoleCause && f.Subject == lead.Subject
 	}
 	return false

@@ -66,7 +66,7 @@ func rankFixes(f *Finding) {
 	if len(f.Remedies) == 0 {
 		return
 	}
-	all := slices.Clone(f.Remedies) // findings can share them
+	all := slices.Clone(f.Remedies) // several findings can share this slice
 	preferred := all[0]
 	var usable, failures []Remedy
 	for _, r := range all {
@@ -86,7 +86,7 @@ func rankFixes(f *Finding) {
 	if i, adviceFirst := firstActionable(usable); !adviceFirst {
 		usable = slices.Concat(usable[i:i+1], usable[:i], usable[i+1:])
 	}
-	// The short fix of the finding describes the remedy that its rule put first.
+	// The finding's short fix describes the remedy that its rule preferred, so it must not be shown for another one.
 	first := &usable[0]
 	outranked := isActionable(preferred) && !first.Steps.Equal(preferred.Steps)
 	if displaced := Failed(preferred) || outranked; displaced && first.Short == "" {

@@ -48,7 +48,7 @@ func Registry[S any](lists ...*[]Rule[S]) func(find func(S) []Finding, codes ...
 func RegistryOf[S, V any](convert func(S) V, lists ...*[]Rule[S]) func(find func(V) []Finding, codes ...report.Code) {
 	return func(find func(V) []Finding, codes ...report.Code) {
 		for _, list := range lists {
-			*list = append(*list, Rule[S]{codes, func(s S) []Finding { return find(convert(s)) }})
+			*list = append(*list, Rule[S]{Codes: codes, Find: func(s S) []Finding { return find(convert(s)) }})
 			slices.SortStableFunc(*list, func(left, right Rule[S]) int { return left.Codes[0].Position() - right.Codes[0].Position() })
 		}
 	}

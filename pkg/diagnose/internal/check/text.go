@@ -92,15 +92,15 @@ func Truncate(s string, maxRunes int) string {
 // to type: a long one counts as a word of ordinary length, and the screen wraps.
 func Headline(s string) string {
 	const (
-		ordinaryWord = 16
-		longestName  = 253 + len("/") + 63
+		ordinaryWordLength = 16
+		longestName        = 253 + len("/") + 63 // an object name and a namespace
 	)
 	words := strings.Split(s, " ")
-	length := -1
+	length := -1 // the first word has no space before it
 	for i, word := range words {
 		counted := utf8.RuneCountInString(word)
 		if counted <= longestName && !strings.ContainsFunc(word, func(r rune) bool { return r > unicode.MaxASCII }) {
-			counted = min(counted, ordinaryWord)
+			counted = min(counted, ordinaryWordLength)
 		}
 		length += 1 + counted
 		if isLast := i == len(words)-1; length < LongestHeadline || (isLast && length == LongestHeadline) {

@@ -72,7 +72,7 @@ func CompareFile(n *facts.Node, code report.Code, subject report.Subject, who st
 	}
 	confidence := report.Proven
 	if periodUnknown := want.File == "cpu.max" && n.ConfigErr != nil; periodUnknown || n.ConfigFile != "" {
-		confidence = report.Likely // the period, cpuCFSQuota and reservations may be others
+		confidence = report.Likely // the kubelet's actual period, cpuCFSQuota and reservations may differ
 	}
 	f := check.NewFinding(code, confidence, subject, fmt.Sprintf("%s of %s is %q, where the kubelet and the runtime write %s.", want.File, who, got, Alternatives(want.Accept)),
 		n.FileEvidence(g.File(want.File), "", got, "matches neither the spec, nor the allocated resources, nor what the runtime reports"))
@@ -193,7 +193,7 @@ func fileHeadline(file, got, want string) string {
 			if bytes, err := strconv.ParseUint(text, 10, 64); err == nil && bytes > 0 {
 				return check.Bytes(bytes)
 			}
-			return map[string]string{"max": "none"}[text] + map[string]string{"0": "0"}[text]
+			return map[string]string{"max": "none", "0": "0"}[text]
 		}
 	}
 	if file == "cpu.max" && read(got) == read(want) {

@@ -34,12 +34,20 @@ func (h Hint) Describe(f *check.Finding) {
 // HintOfNode returns the most severe hint about a node.
 func HintOfNode(n *facts.Node) (Hint, bool) {
 	if inuse.NodeMemoryNearlyFull(n) {
-		return Hint{"NodeMemoryNearlyFull", "nearly full", "less than 3% of the node's memory is available", report.Likely,
-			[]check.Remedy{{Summary: "Find the pods that use the most memory.", Steps: nodefix.TopMemory(n)}}}, true
+		return Hint{
+			Reason: "NodeMemoryNearlyFull", State: "nearly full",
+			Headline:   "less than 3% of the node's memory is available",
+			Confidence: report.Likely,
+			Remedies:   []check.Remedy{{Summary: "Find the pods that use the most memory.", Steps: nodefix.TopMemory(n)}},
+		}, true
 	}
 	_, _, high := n.HighLoad()
-	return Hint{"HighLoad", "high load", "the load average is high: many threads wait for a CPU or for disk I/O", report.Likely,
-		[]check.Remedy{{Summary: "List those threads on the node. State R waits for a CPU, and state D for I/O.", Steps: nodefix.Shell(n, change.Reads, "top -b -n 1 -H -i")}}}, high
+	return Hint{
+		Reason: "HighLoad", State: "high load",
+		Headline:   "the load average is high: many threads wait for a CPU or for disk I/O",
+		Confidence: report.Likely,
+		Remedies:   []check.Remedy{{Summary: "List those threads on the node. State R waits for a CPU, and state D for I/O.", Steps: nodefix.Shell(n, change.Reads, "top -b -n 1 -H -i")}},
+	}, high
 }
 
 // HintOf returns the most severe hint about a pod's containers, or about the named one.
@@ -56,14 +64,17 @@ func HintOf(pod *facts.Pod, only string) (Hint, bool) {
 
 // atMemoryLimit reports usage near the limit when only the total is known, which may be page cache.
 func atMemoryLimit(pod *facts.Pod, container facts.Container) (Hint, bool) {
-	const near = 0.85
+	const minShare = 0.85
 	m, _ := inuse.MemoryOf(pod, container)
 	limit := container.Resources.Limits.Memory()
 	share := m.UnreclaimableShare()
 	onlyTotalKnown := m.Basis <= inuse.WorkingSet && m.Cache == 0
-	return Hint{"UsageNearMemoryLimit", "near its limit", fmt.Sprintf("uses %s of limits.memory: %s, including page cache", check.Percent(share), limit), report.Likely,
-		readInside(pod, container, "memory", "Check memory.stat. Page cache is reclaimable; if anon or rss is near the limit, raise limits.memory."),
-	}, limit.Sign() > 0 && onlyTotalKnown && share >= near
+	return Hint{
+		Reason: "UsageNearMemoryLimit", State: "near its limit",
+		Headline:   fmt.Sprintf("uses %s of limits.memory: %s, including page cache", check.Percent(share), limit),
+		Confidence: report.Likely,
+		Remedies:   readInside(pod, container, "memory", "Check memory.stat. Page cache is reclaimable; if anon or rss is near the limit, raise limits.memory."),
+	}, limit.Sign() > 0 && onlyTotalKnown && share >= minShare
 }
 
 // noMemoryLimit reports a container without a memory limit that uses much memory, at least twice its request.
@@ -79,9 +90,13 @@ func noMemoryLimit(pod *facts.Pod, container facts.Container) (Hint, bool) {
 	}
 	_, podLimited := pod.MemoryLimit()
 	unlimited := !podLimited && container.Resources.Limits.Memory().IsZero()
-	return Hint{"NoMemoryLimit", "unbounded", fmt.Sprintf("uses %s of memory, requests %s, and has no limit", check.Bytes(held), check.QuantityOrNone(container.Resources.Requests, corev1.ResourceMemory)), report.Likely,
-		[]check.Remedy{{Summary: fmt.Sprintf("Set requests.memory of container %s close to its usage, and set a limit. The scheduler undercounts it, and it can fill the node.", container.Name)}},
-	}, unlimited && held >= minUsage && held/2 >= uint64(max(container.Resources.Requests.Memory().Value(), 0))
+	usesTwiceRequest := held/2 >= uint64(max(container.Resources.Requests.Memory().Value(), 0))
+	return Hint{
+		Reason: "NoMemoryLimit", State: "unbounded",
+		Headline:   fmt.Sprintf("uses %s of memory, requests %s, and has no limit", check.Bytes(held), check.QuantityOrNone(container.Resources.Requests, corev1.ResourceMemory)),
+		Confidence: report.Likely,
+		Remedies:   []check.Remedy{{Summary: fmt.Sprintf("Set requests.memory of container %s close to its usage, and set a limit. The scheduler undercounts it, and it can fill the node.", container.Name)}},
+	}, unlimited && held >= minUsage && usesTwiceRequest
 }
 
 // underCPULimit reports a container whose average usage is a large share of its CPU limit: the average hides throttled bursts.
@@ -98,8 +113,11 @@ func underCPULimit(pod *facts.Pod, container facts.Container) (Hint, bool) {
 	if node := pod.Node.Object; node != nil && node.Status.Capacity.Cpu().Sign() > 0 && limit.Cmp(*node.Status.Capacity.Cpu()) >= 0 {
 		return Hint{}, false
 	}
-	return Hint{"UsageNearCPULimit", "may be throttled", fmt.Sprintf("averages %s of limits.cpu: %s, so bursts may be throttled", check.Percent(share), limit), report.Possible,
-		readInside(pod, container, "cpu", "If the container is slow and nr_throttled grows, raise or remove limits.cpu."),
+	return Hint{
+		Reason: "UsageNearCPULimit", State: "may be throttled",
+		Headline:   fmt.Sprintf("averages %s of limits.cpu: %s, so bursts may be throttled", check.Percent(share), limit),
+		Confidence: report.Possible,
+		Remedies:   readInside(pod, container, "cpu", "If the container is slow and nr_throttled grows, raise or remove limits.cpu."),
 	}, throttleable && share >= minShare
 }
 
@@ -107,10 +125,14 @@ func underCPULimit(pod *facts.Pod, container facts.Container) (Hint, bool) {
 func aboveCPURequest(pod *facts.Pod, container facts.Container) (Hint, bool) {
 	const minUsage = 0.25
 	used, _, _ := inuse.CPUUsageOf(pod, container)
-	return Hint{"UsageAboveCPURequest", "busy", fmt.Sprintf("uses %s, requests %s, and has no CPU limit", check.Cores(used), check.QuantityOrNone(container.Resources.Requests, corev1.ResourceCPU)), report.Likely,
-		check.Remedy{Summary: fmt.Sprintf("If container %s needs that much CPU, raise requests.cpu.", container.Name)}.
+	unlimited := pod.Object.Spec.Resources == nil && container.Resources.Limits.Cpu().IsZero()
+	return Hint{
+		Reason: "UsageAboveCPURequest", State: "busy",
+		Headline:   fmt.Sprintf("uses %s, requests %s, and has no CPU limit", check.Cores(used), check.QuantityOrNone(container.Resources.Requests, corev1.ResourceCPU)),
+		Confidence: report.Likely,
+		Remedies: check.Remedy{Summary: fmt.Sprintf("If container %s needs that much CPU, raise requests.cpu.", container.Name)}.
 			WithInstead("If it should use less, profile it or set limits.cpu."),
-	}, pod.Object.Spec.Resources == nil && container.Resources.Limits.Cpu().IsZero() && used >= max(minUsage, 1.5*container.Resources.Requests.Cpu().AsApproximateFloat64())
+	}, unlimited && used >= max(minUsage, 1.5*container.Resources.Requests.Cpu().AsApproximateFloat64())
 }
 
 // readInside reads a cgroup controller's statistics with kubectl exec, which needs no node access. The second path is for cgroup v1.

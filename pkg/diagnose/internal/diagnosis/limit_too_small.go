@@ -47,7 +47,9 @@ func LimitTooSmall(pod *facts.Pod, container, message string, f *check.Finding) 
 	f.Headline = fmt.Sprintf("limits.memory: %s is too small for the runtime to start the container", written)
 	f.Because = append(f.Because, pod.PodField(smallest.Field("spec")+".resources.limits.memory", limit.String(), "the runtime's init process and hooks run within this limit"))
 	f.Remedies = []check.Remedy{fix.Change(pod, smallest.Name, "Raise limits.memory to "+enoughToStart+" or more. The runtime starts the container within this limit.", nil, corev1.ResourceList{corev1.ResourceMemory: resource.MustParse(enoughToStart)})}
-	if milli := limit.MilliValue(); milli >= facts.NeededToStart>>20 && milli <= 1<<17 && strings.HasSuffix(limit.String(), "m") {
+	// A limit such as "512m" was probably meant as 512Mi.
+	const maxPlausibleMi = 1 << 17
+	if milli := limit.MilliValue(); milli >= facts.NeededToStart>>20 && milli <= maxPlausibleMi && strings.HasSuffix(limit.String(), "m") {
 		meant := *resource.NewQuantity(milli<<20, resource.BinarySI)
 		f.Remedies = []check.Remedy{fix.Change(pod, smallest.Name, fmt.Sprintf("Set the limit to %s. The suffix m means thousandths of a byte.", &meant), nil, corev1.ResourceList{corev1.ResourceMemory: meant})}
 	}

@@ -60,7 +60,8 @@ var denialPrefix = lazyregexp.New(`^.{0,1000}?denied (?:the )?request: ?|^.{0,70
 func ParseDenial(message string) Denial {
 	message = strings.Join(strings.Fields(message), " ")
 	d := Denial{By: "the API server", Says: cmp.Or(denialPrefix().ReplaceAllString(message, ""), message)}
-	m, ok := CreationErrors.Match(strings.TrimSuffix(message, d.Says)) // a policy's own words can look like any other cause
+	// Match the prefix first, because a policy's text can resemble any other cause.
+	m, ok := CreationErrors.Match(strings.TrimSuffix(message, d.Says))
 	if !ok {
 		m, _ = CreationErrors.Match(message)
 	}

@@ -7,7 +7,7 @@ import "github.com/noderes/kubectl-noderes/pkg/disruption/drain"
 func (n *Node) KubeletMinor() int {
 	if n.Object != nil {
 		if minor := drain.MinorOf(n.Object.Status.NodeInfo.KubeletVersion); minor > 0 {
-			return int(min(minor, 1000))
+			return int(min(minor, 1000)) // the version is untrusted input
 		}
 	}
 	return n.Rules.Minor

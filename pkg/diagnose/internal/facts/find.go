@@ -24,14 +24,14 @@ func (e *NotFoundError) Error() string {
 		in = "the bundle"
 	}
 	msg := fmt.Sprintf("%s %q not found in %s", e.What, e.Name, in)
-	const most = 8
+	const maxNames = 8
 	switch {
 	case len(e.Known) == 0:
 		msg += ", which has none"
-	case len(e.Known) <= most:
+	case len(e.Known) <= maxNames:
 		msg += "; it has " + strings.Join(e.Known, ", ")
 	default:
-		some := e.Known[:most]
+		some := e.Known[:maxNames]
 		if near := similarNames(e.Known, e.Name); len(near) > 0 {
 			some = near
 		}

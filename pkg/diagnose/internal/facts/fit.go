@@ -65,7 +65,7 @@ func (f Fit) withPods(pods []*corev1.Pod) Fit {
 	f.Used = map[corev1.ResourceName]int64{}
 	for _, pod := range pods {
 		for name, q := range f.requests(pod) {
-			if sum := f.Used[name] + check.CountedAmount(name, q); sum >= f.Used[name] {
+			if sum := f.Used[name] + check.CountedAmount(name, q); sum >= f.Used[name] { // ignore an overflow
 				f.Used[name] = sum
 			}
 		}
@@ -115,7 +115,7 @@ func (f Fit) CapacityFor(pod *corev1.Pod) (int64, Insufficient) {
 func (f Fit) demands(pod *corev1.Pod) []Insufficient {
 	var out []Insufficient
 	if maxPods, ok := f.Node.Status.Allocatable[corev1.ResourcePods]; ok {
-		out = append(out, Insufficient{corev1.ResourcePods, 1, int64(len(f.Pods)), maxPods.Value()})
+		out = append(out, Insufficient{Resource: corev1.ResourcePods, Requested: 1, Used: int64(len(f.Pods)), Allocatable: maxPods.Value()})
 	}
 	wanted := f.requests(pod)
 	first := []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory, corev1.ResourceEphemeralStorage}
@@ -128,7 +128,7 @@ func (f Fit) demands(pod *corev1.Pod) []Insufficient {
 			continue
 		}
 		if need := check.CountedAmount(name, wanted[name]); need > 0 {
-			out = append(out, Insufficient{name, need, f.Used[name], f.Allocatable(name)})
+			out = append(out, Insufficient{Resource: name, Requested: need, Used: f.Used[name], Allocatable: f.Allocatable(name)})
 		}
 	}
 	return out

@@ -155,17 +155,20 @@ func (h *HPA) reconcileOnce(pod *corev1.Pod, replicas int, load Load) (out Forec
 			return Forecast{Unknown: true}
 		}
 		if t.Resource == corev1.ResourceCPU {
-			used *= 1000
+			used *= 1000 // requests are in millicores
 		}
+		// The cap prevents an overflow, and the epsilon keeps a whole percentage from being rounded down.
 		currentPercent := min(100*used/request, 1e9) + 1e-9
 		projectedPercent := currentPercent * float64(load.Replicas) / float64(replicas)
 		if t.Resource != corev1.ResourceCPU {
 			projectedPercent = max(projectedPercent, currentPercent)
 		}
 		wanted := replicas
-		if ratio := math.Floor(projectedPercent) / float64(t.Percent); ratio > 1+tolerance(h.scalingRules(true)) && t.Resource != corev1.ResourceCPU {
-			wanted = math.MaxInt32
-		} else if ratio > 1+tolerance(h.scalingRules(true)) || ratio < 1-tolerance(h.scalingRules(false)) {
+		ratio := math.Floor(projectedPercent) / float64(t.Percent)
+		aboveTarget := ratio > 1+tolerance(h.scalingRules(true))
+		if aboveTarget && t.Resource != corev1.ResourceCPU {
+			wanted = math.MaxInt32 // more replicas do not lower the memory usage of each
+		} else if aboveTarget || ratio < 1-tolerance(h.scalingRules(false)) {
 			wanted = int(min(math.Ceil(ratio*float64(replicas)), math.MaxInt32))
 		}
 		if wanted > out.Replicas || out.Resource == "" {

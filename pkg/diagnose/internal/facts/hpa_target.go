@@ -34,10 +34,10 @@ func UtilizationTargets(hpa *autoscalingv2.HorizontalPodAutoscaler) (out []utili
 	}
 	for _, m := range hpa.Spec.Metrics {
 		if r := m.Resource; r != nil && r.Target.AverageUtilization != nil {
-			out = append(out, utilizationTarget{r.Name, "", *r.Target.AverageUtilization})
+			out = append(out, utilizationTarget{Resource: r.Name, Percent: *r.Target.AverageUtilization})
 		}
 		if r := m.ContainerResource; r != nil && r.Target.AverageUtilization != nil {
-			out = append(out, utilizationTarget{r.Name, r.Container, *r.Target.AverageUtilization})
+			out = append(out, utilizationTarget{Resource: r.Name, container: r.Container, Percent: *r.Target.AverageUtilization})
 		}
 	}
 	return out
@@ -46,7 +46,8 @@ func UtilizationTargets(hpa *autoscalingv2.HorizontalPodAutoscaler) (out []utili
 // ScalingPoint returns the pod usage at which the HPA's target is reached, in millicores, or in bytes rounded down to whole MiB.
 // It returns 0 if a request is missing, because the HPA then cannot compute utilization.
 func (t utilizationTarget) ScalingPoint(pod *corev1.Pod) int64 {
-	return int64(min(float64(t.request(pod))*float64(t.Percent)/100, 1<<60)) / RoundingUnit(t.Resource) * RoundingUnit(t.Resource)
+	usage := int64(min(float64(t.request(pod))*float64(t.Percent)/100, 1<<60)) // capped to fit an int64
+	return usage / RoundingUnit(t.Resource) * RoundingUnit(t.Resource)
 }
 
 // request returns the total request that the target is a percentage of, in millicores or bytes, or 0 if a counted container has no request.

@@ -158,7 +158,7 @@ func (n *Node) kernelLogClock() kernlog.Clock {
 					continue
 				}
 				oom := end.Reason == ReasonOOMKilled
-				killed := end.ExitCode == 128+9
+				killed := end.ExitCode == 128+9 // SIGKILL
 				runs[cgroup.ContainerID(end.ContainerID)] = kernlog.Run{Started: end.StartedAt.Time, Finished: end.FinishedAt.Time, OOMKilled: oom && killed}
 				if oom || killed {
 					c.OOMKilled = append(c.OOMKilled, end.FinishedAt.Time)

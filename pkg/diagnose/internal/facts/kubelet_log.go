@@ -19,15 +19,15 @@ var KlogHead = lazyregexp.New(`^.{0,100}?\b([IWEF])([0-9]{4} [0-9]{2}:[0-9]{2}:[
 // LogTail yields the newest lines of a klog file, up to maxBytes, oldest first. It detects and reverses a log that lists the newest line
 // first, as log viewers often do.
 func LogTail(data []byte, maxBytes int) iter.Seq[string] {
-	const look = 16 << 10 // at either end, for a line that has a time
+	const probeBytes = 16 << 10 // how much of each end to search for a timestamp
 	first := ""
 	last := ""
-	for line := range bytes.SplitSeq(data[:min(look, len(data))], []byte("\n")) {
+	for line := range bytes.SplitSeq(data[:min(probeBytes, len(data))], []byte("\n")) {
 		if m := KlogHead().FindSubmatch(line); m != nil && first == "" {
 			first = string(m[2])
 		}
 	}
-	for line := range bytes.SplitSeq(data[max(0, len(data)-look):], []byte("\n")) {
+	for line := range bytes.SplitSeq(data[max(0, len(data)-probeBytes):], []byte("\n")) {
 		if m := KlogHead().FindSubmatch(line); m != nil {
 			last = string(m[2])
 		}
@@ -48,20 +48,20 @@ func isDecember(klogTime string) bool { return strings.HasPrefix(klogTime, "12")
 // days before the node was read.
 func (n *Node) readKubeletLogTail() []string {
 	const (
-		most   = 512 << 10
-		lately = 10 * time.Minute
-		stale  = 48 * time.Hour
+		maxBytes = 512 << 10
+		window   = 10 * time.Minute
+		maxAge   = 48 * time.Hour
 	)
 	data, _ := n.Files.File("kubelet.log")
 	var out []string
 	var end time.Time
-	for _, line := range slices.Backward(slices.Collect(LogTail(data, most))) {
+	for _, line := range slices.Backward(slices.Collect(LogTail(data, maxBytes))) {
 		if at, ok := parseLogTime(n.At, line); ok {
 			if end.IsZero() {
 				end = at
 			}
-			outdated := n.Object != nil && n.At.Sub(at) > stale
-			if end.Sub(at).Abs() > lately || outdated {
+			outdated := n.Object != nil && n.At.Sub(at) > maxAge
+			if end.Sub(at).Abs() > window || outdated {
 				break
 			}
 		}

@@ -64,7 +64,8 @@ func ManagerOf(object *metav1.ObjectMeta, pod *corev1.Pod) Manager {
 	if m.Owner != nil {
 		m.editable = metadata.editableParent(m.Owner, object.Name)
 	}
-	m.builtIn = m.Tool == "eks" && object != nil && object.Namespace == "" && (object.Name == "general-purpose" || object.Name == "system")
+	hasBuiltInPoolName := object != nil && object.Namespace == "" && (object.Name == "general-purpose" || object.Name == "system")
+	m.builtIn = m.Tool == "eks" && hasBuiltInPoolName
 	return m
 }
 

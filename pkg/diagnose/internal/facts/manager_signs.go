@@ -105,20 +105,22 @@ func (s toolSignature) matches(metadata markers) bool {
 func (all markers) detectManager() Manager {
 	if i := slices.IndexFunc(toolSignatures, func(s toolSignature) bool { return s.matches(all) }); i >= 0 {
 		s := toolSignatures[i]
-		name, _, _ := strings.Cut(all.firstValue(s.nameIn...), ":") // a tracking ID continues with the object
+		name, _, _ := strings.Cut(all.firstValue(s.nameIn...), ":") // an Argo CD tracking ID is APPLICATION:OBJECT
 		m := Manager{Tool: s.tool, Name: name, InValues: s.chart, Operator: s.operator}
 		m.release = strings.Replace(s.title, " NAME", strings.TrimRight(" "+name, " "), 1)
 		if s.tool == Helm && name == "" {
 			m.release = "a Helm release"
 		}
-		if s.tool == fleet { // it also wraps plain manifests in a release, and Helm then adds managed-by
+		if s.tool == fleet { // Fleet also wraps plain manifests in a release, and Helm then adds managed-by
 			chart, _ := values.Chart(cmp.Or(all.object, all.pod).Labels)
 			m.InValues = chart != ""
 		}
 		return m
 	}
 	managedByValue := all.firstValue(managedBy)
-	if copied := managedByValue == Helm && !all.isNotOperatorGenerated(); managedByValue != "" && !copied && !strings.EqualFold(managedByValue, "kubectl") && !strings.EqualFold(managedByValue, "kustomize") {
+	copiedByOperator := managedByValue == Helm && !all.isNotOperatorGenerated()
+	appliedByHand := strings.EqualFold(managedByValue, "kubectl") || strings.EqualFold(managedByValue, "kustomize")
+	if managedByValue != "" && !copiedByOperator && !appliedByHand {
 		return Manager{Tool: check.Truncate(managedByValue, 40)}
 	}
 	return Manager{}

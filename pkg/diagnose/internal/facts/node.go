@@ -216,7 +216,7 @@ func (n *Node) readCgroupTree() {
 	if n.TreeErr == nil {
 		return
 	}
-	const costs = "limits and counters of the kernel: throttling, memory, kills"
+	const impact = "limits and counters of the kernel: throttling, memory, kills"
 	fix := "the debug pod, or exec into the container"
 	// A reading that timed out lists only the directories that had arrived, and one that was denied lists none.
 	_, err = fs.Stat(n.FS, "sys/fs/cgroup/kubepods")
@@ -228,9 +228,9 @@ func (n *Node) readCgroupTree() {
 		fix = "the debug pod with --privileged"
 	}
 	if errors.Is(n.TreeErr, fs.ErrNotExist) {
-		n.Gaps.AddFailure(n.FilePath("sys/fs/cgroup"), report.FailureNotFound, "there is no kubepods cgroup", costs, fix)
+		n.Gaps.AddFailure(n.FilePath("sys/fs/cgroup"), report.FailureNotFound, "there is no kubepods cgroup", impact, fix)
 	}
-	n.Gaps.AddError(n.FilePath("sys/fs/cgroup"), n.TreeErr, costs, fix)
+	n.Gaps.AddError(n.FilePath("sys/fs/cgroup"), n.TreeErr, impact, fix)
 }
 
 var errNoTree = errors.New("the directory is not a cgroup hierarchy")
@@ -304,7 +304,7 @@ func (n *Node) readTopology() (*topology.Topology, error) {
 	lscpu, err := n.Files.File("lscpu.txt")
 	if err != nil {
 		lscpu = nil
-	} else if text, err := manifest.Text(lscpu); err == nil { // as a person's shell saved it
+	} else if text, err := manifest.Text(lscpu); err == nil { // the user's shell may have saved it in another encoding
 		lscpu = text
 	}
 	t, err := topology.Read(missingAsAbsent{n.FS}, lscpu)

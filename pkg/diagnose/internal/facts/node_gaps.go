@@ -20,7 +20,8 @@ func KubeletEndpointAdvice(err error, endpoint string) string {
 	switch reason := snapshot.Reason(err); {
 	case reason == snapshot.ReasonForbidden, reason == snapshot.ReasonNotCollected:
 		return "get nodes/proxy (kubelet " + endpoint + ")"
-	case errors.As(err, &gap) && reason == snapshot.ReasonRefused && path.Ext(gap.Path) != "" && strings.Count(gap.Path, "/") > 1: // of the file itself, not of all that was not requested
+		// The gap must name the file itself, not a whole folder that was not requested.
+	case errors.As(err, &gap) && reason == snapshot.ReasonRefused && path.Ext(gap.Path) != "" && strings.Count(gap.Path, "/") > 1:
 		return "an exception from the cluster's policy, for the kubelet's " + endpoint
 	case errors.As(err, &gap) && (reason == snapshot.ReasonTimeout || reason == snapshot.ReasonUnreadable):
 		return "another run, once the kubelet answers " + endpoint
@@ -65,9 +66,9 @@ func (n *Node) readProcesses() ([]cgroup.Process, error) {
 // ShortReadError returns a shortened message for a failed file read. It drops a long detail, which the report's list of missing data
 // already shows, and the path of a damaged file.
 func ShortReadError(err error) string {
-	const long = 100
+	const maxDetailLength = 100
 	var gap *snapshot.GapError
-	if errors.As(err, &gap) && len(gap.Detail) > long {
+	if errors.As(err, &gap) && len(gap.Detail) > maxDetailLength {
 		return strings.Replace(err.Error(), gap.Error(), snapshot.Reason(err), 1)
 	}
 	if gap != nil && gap.Reason == snapshot.ReasonUnreadable && strings.HasPrefix(gap.Detail, path.Base(gap.Path)) {

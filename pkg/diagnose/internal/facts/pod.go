@@ -203,7 +203,7 @@ func (c Container) End() *corev1.ContainerStateTerminated {
 	if t == nil {
 		t = c.Status.LastTerminationState.Terminated
 	}
-	if t != nil && t.Reason == "OOM Killed" { // as the first kubelets wrote it
+	if t != nil && t.Reason == "OOM Killed" { // the spelling of early kubelets
 		normalized := *t
 		normalized.Reason = ReasonOOMKilled
 		return &normalized

@@ -47,7 +47,7 @@ func (p *Pod) PendingFor(pod *corev1.Pod, owner *Workload) Pending {
 // onlyRestarted reports whether kubectl rollout restart made every revision after the pod's. That command changes nothing but its stamp,
 // so a revision with the stamp of its predecessor has another change.
 func onlyRestarted(revisions []Revision, pod *corev1.Pod) bool {
-	hash := pod.Labels[appsv1.ControllerRevisionHashLabelKey] // a StatefulSet's is the whole name
+	hash := pod.Labels[appsv1.ControllerRevisionHashLabelKey] // for a StatefulSet, the label holds the revision's whole name
 	own := slices.IndexFunc(revisions, func(r Revision) bool { return r.Name == hash || strings.HasSuffix(r.Name, "-"+hash) })
 	for i := range max(own, 0) {
 		newer := revisions[i]

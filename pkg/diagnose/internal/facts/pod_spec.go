@@ -83,9 +83,14 @@ func StartupProbeBudget(container *corev1.Container) time.Duration {
 	if probe == nil {
 		return 0
 	}
-	const year = 365 * 24 * 3600
-	seconds := int64(probe.InitialDelaySeconds) + int64(cmp.Or(probe.FailureThreshold, 3))*int64(cmp.Or(probe.PeriodSeconds, 10))
-	return time.Duration(min(max(seconds, 0), year)) * time.Second
+	const yearInSeconds = 365 * 24 * 3600
+	const (
+		defaultFailureThreshold = 3
+		defaultPeriodSeconds    = 10
+	)
+	failures := int64(cmp.Or(probe.FailureThreshold, defaultFailureThreshold))
+	seconds := int64(probe.InitialDelaySeconds) + failures*int64(cmp.Or(probe.PeriodSeconds, defaultPeriodSeconds))
+	return time.Duration(min(max(seconds, 0), yearInSeconds)) * time.Second
 }
 
 // CoversResources reports whether available contains at least the amount of every resource in want.

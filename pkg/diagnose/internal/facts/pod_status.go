@@ -15,10 +15,10 @@ func (p *Pod) PodReady() bool {
 
 // FailedContainers returns up to four containers whose last exit code was not 0.
 func (p *Pod) FailedContainers() []Container {
-	const most = 4
+	const maxContainers = 4
 	var out []Container
 	for _, container := range p.Containers() {
-		if end := container.End(); end != nil && end.ExitCode != 0 && len(out) < most {
+		if end := container.End(); end != nil && end.ExitCode != 0 && len(out) < maxContainers {
 			out = append(out, container)
 		}
 	}

@@ -30,7 +30,7 @@ func RoundUpQuantity(name corev1.ResourceName, value float64) resource.Quantity 
 	if name == corev1.ResourceCPU {
 		value *= 1000
 	}
-	const noise = 1e-9 // of the floating-point product
-	steps := math.Ceil(min(value, 1<<60)/float64(RoundingUnit(name)) - noise)
+	const epsilon = 1e-9 // keeps a floating-point error from rounding up
+	steps := math.Ceil(min(value, 1<<60)/float64(RoundingUnit(name)) - epsilon)
 	return Quantity(name, int64(steps)*RoundingUnit(name))
 }

@@ -54,7 +54,7 @@ func (all Sources) ContainersSharingValuesKey(s *snapshot.Snapshot, owner *Workl
 				if !equality.Semantic.DeepEqual(spec.Resources, *own) {
 					continue
 				}
-				// Equal amounts are evidence by themselves. That both have none is not.
+				// Equal amounts suggest a shared key, but two containers without any amounts need a certain match.
 				theirs := given.Resources(other.valuesTarget(spec.Name))
 				hasAmounts := len(own.Requests)+len(own.Limits) > 0
 				if len(theirs.Entries) > 0 && slices.Equal(theirs.Entries[0].Path, key.Entries[0].Path) && (hasAmounts || theirs.Sure) {

@@ -39,8 +39,8 @@ func ExtractRuncErrors(message string) string {
 func InnermostError(message string) string {
 	message, _, _ = strings.Cut(ExtractRuncErrors(message), ", failed to clean up sandbox")
 	for _, match := range slices.Backward(errorPrefixes().FindAllStringIndex(message, -1)) {
-		const empty = "\\\":.,] \n"
-		if rest := strings.TrimSpace(message[match[1]:]); strings.TrimPrefix(strings.Trim(rest, empty), "unknown") != "" {
+		const punctuation = "\\\":.,] \n"
+		if rest := strings.TrimSpace(message[match[1]:]); strings.TrimPrefix(strings.Trim(rest, punctuation), "unknown") != "" {
 			message = rest
 			break
 		}

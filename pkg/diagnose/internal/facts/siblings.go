@@ -45,7 +45,7 @@ var replicasOf = MemoizePerNode(func(n *Node) replicaIndex {
 	own := *n
 	own.Gaps = &gap.Log{}
 	own.memo = nil
-	return replicaIndex{map[replicaKey][]*Pod{}, map[string]*Node{n.Name: &own}}
+	return replicaIndex{measured: map[replicaKey][]*Pod{}, nodes: map[string]*Node{n.Name: &own}}
 })
 
 // neverTerminated reports whether a container is still in its first run.

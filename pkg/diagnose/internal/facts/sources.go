@@ -22,7 +22,7 @@ func ReadSources(s *snapshot.Snapshot) Sources {
 		sources, _ := values.Decode(data)
 		return sources
 	}
-	return Sources{read(values.GivenFile), read(values.ManagersFile)}
+	return Sources{Given: read(values.GivenFile), Managers: read(values.ManagersFile)}
 }
 
 // ValuesFor returns the --values given for a release. For "" it returns those given without a release name.

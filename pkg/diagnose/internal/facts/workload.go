@@ -257,7 +257,7 @@ func cronJobOf(pod *corev1.Pod, job *Workload) string {
 		return ""
 	}
 	at, _ := strconv.ParseInt(m[2], 10, 64)
-	if len(m[2]) == 8 {
+	if len(m[2]) == 8 { // minutes since the epoch; ten digits are seconds
 		at *= 60
 	}
 	if pod.CreationTimestamp.Sub(time.Unix(at, 0)).Abs() >= 7*24*time.Hour {

@@ -25,6 +25,7 @@ func measureRecordedRun(pod *facts.Pod, container facts.Container) (Measurement,
 	if limit.Quota == 0 {
 		limit = QuotaFor(pod, container.Resources.Limits.Cpu().AsApproximateFloat64())
 	}
+	// The run lasted at least as long as its CFS periods. The cap prevents an overflow.
 	wall = max(wall, time.Duration(min(float64(counters.Periods)*float64(limit.Period), 1e15))*time.Microsecond)
 	m := NewMeasurement(EarlierRuns, counters, wall, limit,
 		run.Evidence("nr_throttled", fmt.Sprint(counters.Throttled), fmt.Sprintf("of %d periods, with %d µs used in %s", counters.Periods, counters.UsageUsec, wall.Round(time.Second))))

@@ -214,7 +214,7 @@ func setRateFromKubeletReading(n *facts.Node, l *Level, current cgroup.CPUCounte
 	reported := l.Between.Kubelet.CPUStat()
 	reportedQuota, reportedPeriod, ok := l.Between.Kubelet.CPUMax()
 	if !reported.HasBandwidth && quota == 0 && reportedQuota == 0 {
-		// The kubelet counts no periods without a quota, and none pass.
+		// Without a quota the kubelet reports no period counters, and they do not advance.
 		reported.Periods = current.Periods
 		reported.Throttled = current.Throttled
 		reported.ThrottledUsec = current.ThrottledUsec
@@ -224,11 +224,12 @@ func setRateFromKubeletReading(n *facts.Node, l *Level, current cgroup.CPUCounte
 		reported, current = current, reported
 	}
 	l.Rate, l.RateErr = cgroup.Throttling(reported, current, l.Between.Usec, quota, period)
-	if ok && l.MaxErr == nil && l.Group.Path != "/" && (reportedQuota != quota || (!l.Max.Max && reportedPeriod != period)) {
+	maxDiffers := reportedQuota != quota || (!l.Max.Max && reportedPeriod != period)
+	if ok && l.MaxErr == nil && l.Group.Path != "/" && maxDiffers {
 		l.RateErr = errMaxChanged
 	}
 	if l.RateErr == nil && resizedSince(n, cgroup.ParsePath(l.Group.Path).PodUID, l.Between.From) {
-		l.RateErr = errMaxChanged // the kubelet tells the limits of now with the counters of before
+		l.RateErr = errMaxChanged // the kubelet reports the new limits with counters from before the resize
 	}
 	l.validateRate()
 	recordRateGap(n, l)
@@ -264,7 +265,9 @@ func expectedCPUMax(expected []cgroup.FileValues, hasPeriods bool) (cgroup.CPUMa
 		}
 		for i, v := range fileValues.Accept {
 			var m cgroup.CPUMax
-			if n, err := fmt.Sscanf(v.Text, "%d %d", &m.Quota, &m.Period); err == nil && n == 2 && m.Quota > 0 && m.Period > 0 && (i == 0 || hasPeriods) {
+			n, err := fmt.Sscanf(v.Text, "%d %d", &m.Quota, &m.Period)
+			isQuota := err == nil && n == 2 && m.Quota > 0 && m.Period > 0
+			if isQuota && (i == 0 || hasPeriods) {
 				return m, true
 			}
 		}

@@ -138,7 +138,8 @@ func IsSignificantThrottling(t cgroup.Throttle) bool {
 // Intermittent reports whether the container was idle for most of the measured time. The kernel counts only the CFS periods in which a
 // container runs, so the counters alone would show it at its limit.
 func (m Measurement) Intermittent() bool {
-	return m.HasUsage && m.ActiveShare > 0 && m.ActiveShare < 0.4
+	const busyActiveShare = 0.4
+	return m.HasUsage && m.ActiveShare > 0 && m.ActiveShare < busyActiveShare
 }
 
 // AtLimit reports whether usage reaches the quota in the periods in which the container ran.
@@ -154,9 +155,10 @@ func (m Measurement) Reason() report.Reason {
 	switch {
 	case m.Window == RecentUsage:
 		return ""
-	case m.Window == EarlierUsage: // it was at its limit, and waited
+	case m.Window == EarlierUsage: // this window is used only if the container was at its limit and waited
 		return check.ReasonSustainedThrottling
-	case m.Ratio >= 0.5, m.AtLimit() && m.Ratio >= 0.25: // the container's and the pod's quota then each count about half of the periods
+		// At the limit, the container's and the pod's cgroup each count only about half of the throttled periods.
+	case m.Ratio >= 0.5, m.AtLimit() && m.Ratio >= 0.25:
 		return check.ReasonSustainedThrottling
 	}
 	return check.ReasonOccasionalThrottling

@@ -45,6 +45,7 @@ func (l *Level) Recurrence() Recurrence {
 	byQuota := life.ThrottledUsec >= p.Some.Total/2
 	lifetimeWaitShare := waited.Seconds() / l.uptime().Seconds()
 	recentWaitShare, _ := l.RecentWaitShare()
+	// The closer the recent wait is to the lifetime average, the more likely the throttling continues.
 	switch {
 	case byQuota && beyondStartup && recentWaitShare >= 0.25*lifetimeWaitShare, byQuota && l.recentWaitMatchesLifetime(p.Some, lifetimeWaitShare):
 		return Recurs
@@ -79,14 +80,14 @@ func (l *Level) throttledTime() time.Duration {
 // The averages decay within minutes, so if only startup was throttled they are less than half of that share.
 func (l *Level) recentWaitMatchesLifetime(some *cgroup.PressureLine, lifetimeShare float64) bool {
 	const (
-		leastPeriods = 30
-		leastShare   = 0.6
+		minPeriods = 30
+		minShare   = 0.6
 	)
 	age := l.uptime()
 	near := func(percent float64, window time.Duration) bool {
-		return age >= 2*window && percent/100 >= leastShare*lifetimeShare
+		return age >= 2*window && percent/100 >= minShare*lifetimeShare
 	}
-	mostlyUnthrottled := l.Lifetime.Throttled >= leastPeriods && l.throttledTime() <= age/2
+	mostlyUnthrottled := l.Lifetime.Throttled >= minPeriods && l.throttledTime() <= age/2
 	return mostlyUnthrottled && (near(some.Avg60, time.Minute) || near(some.Avg300, 5*time.Minute))
 }
 
@@ -98,7 +99,7 @@ func (l *Level) RecentWaitShare() (share float64, window time.Duration) {
 	if err != nil || p.Some == nil || age <= 0 {
 		return 0, 0
 	}
-	// A start is throttled in most of its periods. At worst, all waiting happened at its very end.
+	// Startup is throttled in most of its periods, which bounds its length. Assume that all waiting happened at its end.
 	startupSeconds := min(10+1.5*l.throttledTime().Seconds(), BeyondStartup.Seconds())
 	for _, average := range []struct {
 		percent float64
@@ -107,7 +108,7 @@ func (l *Level) RecentWaitShare() (share float64, window time.Duration) {
 		w := average.window.Seconds()
 		current := average.percent / 100
 		fromStart := min(float64(p.Some.Total)/1e6/w, 1) * math.Exp(-max(age-startupSeconds, 0)/w)
-		filled := 1 - math.Exp(-age/w) // an average begins at 0
+		filled := 1 - math.Exp(-age/w) // a PSI average starts at 0, so it is too low in a young container
 		if current >= leastWait && current > fromStart && current/filled > share {
 			share = min(current/filled, 1)
 			window = average.window

@@ -34,7 +34,7 @@ func measureContainer(pod *facts.Pod, container facts.Container) (Measurement, b
 		}
 		return measureCurrentOrEarlierRuns(pod, withCgroups[i]), true
 	}
-	if len(withCgroups) > 0 { // it is down beside others that run
+	if len(withCgroups) > 0 { // this container has no cgroup, but others of the pod do
 		m, ok := inferThrottlingFromPodUsage(pod, container)
 		return m.WithContainer(pod, Container{Container: container}), ok
 	}
@@ -78,9 +78,9 @@ func measureLifetimeCounters(pod *facts.Pod, container facts.Container) (Measure
 	if m.Limited() && m.Conclusive() && !pod.OwnsCPUs(pod.UID, container.Name) {
 		pod.Gaps.AddText("nodes/"+pod.Node.Name+"/samples", "the counters were read only once", "whether containers are throttled now", all[i].secondReading)
 	}
-	const idle = 0.1 // of the limit
+	const idleShare = 0.1 // of the limit
 	used, _, known := inuse.CPUUsageOf(pod, container)
-	m.Stopped = known && used < idle*m.LimitCPUs()
+	m.Stopped = known && used < idleShare*m.LimitCPUs()
 	return m, m.HasBandwidth || m.Max.Max
 }
 

@@ -64,7 +64,7 @@ func kubeletTotals(podFacts *facts.Pod) []Total {
 		if counters, ok := byID[cgroup.ContainerID(container.Status.ContainerID)]; ok {
 			limit := MeasureKubeletCounters(kubeletstats.Pair{Last: counters}).Max
 			own := lifetimeMeasurement(podFacts, container, CountersFromCadvisor(counters.Periods, counters.Throttled, counters.ThrottledSeconds, counters.CPU), limit, kubeletEvidence(counters, limit.Period > 0))
-			out = append(out, Total{own, pod, "the debug pod, which takes two samples"})
+			out = append(out, Total{Measurement: own, Pod: pod, secondReading: "the debug pod, which takes two samples"})
 		}
 	}
 	return out
@@ -128,7 +128,8 @@ var V1Totals = facts.MemoizePerPod(func(podFacts *facts.Pod) []Total {
 			continue
 		}
 		if counters, limit, evidence := readCgroupV1CPU(podFacts, g); len(evidence) > 0 {
-			out = append(out, Total{lifetimeMeasurement(podFacts, container, counters, limit, evidence), pod, "a second reading of cpu.stat, a few seconds later"})
+			m := lifetimeMeasurement(podFacts, container, counters, limit, evidence)
+			out = append(out, Total{Measurement: m, Pod: pod, secondReading: "a second reading of cpu.stat, a few seconds later"})
 		}
 	}
 	return out

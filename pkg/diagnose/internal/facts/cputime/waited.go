@@ -33,7 +33,7 @@ func CPUStarvedAcrossRuns(pod *facts.Pod, container facts.Container) (Waited, bo
 	podCgroup := pod.Groups.Pod
 	var throttled uint64
 	if limited := !container.Resources.Limits.Cpu().IsZero() || Shared(pod)[0].HasQuota(); limited {
-		// Pressure includes the wait for a quota. A quota that was reached shows in the usage, because a container's own counters are gone.
+		// PSI also counts throttling. The counters of earlier runs are gone, so only high usage shows that the limit was the cause.
 		stat, _ := podCgroup.CPUStat()
 		throttled, _ = stat.ThrottledUsec()
 		limit := container.Resources.Limits.Cpu().AsApproximateFloat64()
@@ -47,7 +47,7 @@ func CPUStarvedAcrossRuns(pod *facts.Pod, container facts.Container) (Waited, bo
 		pod.FileEvidence(podCgroup.File("cpu.stat"), "usage_usec", fmt.Sprint(used), "µs of CPU that it used in that time"),
 	}
 	w.Arithmetic = fmt.Sprintf("(%d µs waited − %d µs throttled) / %.0f s of runs = %.0f%%", waited, throttled, runSeconds, 100*w.Share)
-	// A program with more threads than CPUs waits for itself, but then it also uses much.
+	// A program with more threads than CPUs competes with itself, but then its usage is high too.
 	return w, IsStarved(w.Share, w.Used) && w.Used < w.Share
 }
 

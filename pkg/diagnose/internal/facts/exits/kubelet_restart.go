@@ -23,7 +23,7 @@ type Stop struct {
 // FindKubeletRestart searches the pod's events for a sign that the kubelet caused the termination end, either to apply a change or because
 // the pod sandbox changed.
 func FindKubeletRestart(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) (Stop, bool) {
-	const soon = 2 * time.Minute // until the kubelet sees that a sandbox has ended
+	const maxSandboxDelay = 2 * time.Minute // how long the kubelet may take to notice that a sandbox has ended
 	for _, e := range slices.Concat(pod.PodEvents("Killing"), pod.PodEvents("SandboxChanged")) {
 		m, _ := Stops.Match(e.Message)
 		if m.Fix == "" {
@@ -32,7 +32,7 @@ func FindKubeletRestart(pod *facts.Pod, container facts.Container, end *corev1.C
 		sandbox := m.Reason == "SandboxChanged"
 		explains := namesContainer(e, container.Name) && DuringRun(end, facts.LastSeen(e))
 		if sandbox {
-			explains = facts.LastSeen(e).Sub(end.FinishedAt.Time).Abs() < soon
+			explains = facts.LastSeen(e).Sub(end.FinishedAt.Time).Abs() < maxSandboxDelay
 		}
 		if explains {
 			return Stop{Reason: m.Reason, ShortFix: m.ShortFix, Headline: m.Headline, Fix: m.Fix, Sure: !sandbox, Event: facts.EventEvidence(e, m.Headline)}, true

@@ -17,6 +17,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+// The API server's defaults for a probe.
+const (
+	defaultFailureThreshold = 3
+	defaultPeriodSeconds    = 10
+)
+
 // Reasons for a failed probe.
 const (
 	LivenessProbeFailed  report.Reason = "LivenessProbeFailed"
@@ -120,7 +126,8 @@ func (p ProbeFailure) stoppedBeforeFirstPass(container facts.Container, end *cor
 	if DuringRun(end, facts.LastSeen(*p.Stopped)) {
 		stopped = facts.LastSeen(*p.Stopped)
 	}
-	seconds := p.Probe.InitialDelaySeconds + cmp.Or(p.Probe.FailureThreshold, 3)*cmp.Or(p.Probe.PeriodSeconds, 10)
+	failures := cmp.Or(p.Probe.FailureThreshold, defaultFailureThreshold)
+	seconds := p.Probe.InitialDelaySeconds + failures*cmp.Or(p.Probe.PeriodSeconds, defaultPeriodSeconds)
 	return stopped.Sub(end.StartedAt.Time) < time.Duration(seconds)*time.Second
 }
 
@@ -139,7 +146,7 @@ func (p ProbeFailure) isStale(end *corev1.ContainerStateTerminated) bool {
 	if p.Stopped != nil || p.Probe == nil {
 		return false
 	}
-	belowThreshold := p.Failed.Series == nil && max(p.Failed.Count, 1) < cmp.Or(p.Probe.FailureThreshold, 3)
+	belowThreshold := p.Failed.Series == nil && max(p.Failed.Count, 1) < cmp.Or(p.Probe.FailureThreshold, defaultFailureThreshold)
 	return belowThreshold && end.FinishedAt.Sub(facts.LastSeen(*p.Failed)) > 10*time.Minute
 }
 
@@ -186,9 +193,9 @@ func (p ProbeFailure) ResultAndFix() (text, fix string) {
 	if result.Headline != "" {
 		return result.Headline, fix
 	}
-	const longest = 100
+	const maxLength = 100
 	line, _, _ := strings.Cut(text, "\n")
-	return check.CutAtWord(line, longest), fix
+	return check.CutAtWord(line, maxLength), fix
 }
 
 // probeResultPrefix precedes the result in an Unhealthy event. The kubelet writes "errored" if it could not run the probe.

@@ -28,7 +28,8 @@ func FindNeverPassedProbe(pod *facts.Pod, container facts.Container, current boo
 	// The kubelet drops repeated events, so the length of the run is the better sign.
 	grace := cmp.Or(p.Probe.TerminationGracePeriodSeconds, pod.Object.Spec.TerminationGracePeriodSeconds, new(int64(corev1.DefaultTerminationGracePeriodSeconds)))
 	beyondProbeBudget := end.FinishedAt.Sub(end.StartedAt.Time) - facts.StartupProbeBudget(&container.Container)
-	shortRun := container.StartupProbe == nil && !p.RespondedTooSlowly() && beyondProbeBudget.Seconds() <= float64(*grace)+10
+	const slackSeconds = 10
+	shortRun := container.StartupProbe == nil && !p.RespondedTooSlowly() && beyondProbeBudget.Seconds() <= float64(*grace)+slackSeconds
 	neverPassed := p.Reason == StartupProbeFailed || p.early || p.refusedSoon
 	return p, neverPassed || shortRun
 }

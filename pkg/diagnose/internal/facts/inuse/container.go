@@ -255,7 +255,7 @@ func (m Memory) Text(limit uint64) string {
 
 // PodUsageFigures returns report rows with the CPU and memory usage of up to two containers. If only is set, it names the one to show.
 func PodUsageFigures(pod *facts.Pod, only string) (figures []report.Figure, evidence []report.Evidence) {
-	const most = 2
+	const maxContainers = 2
 	var memory, cpu []string
 	for _, container := range pod.Containers() {
 		if only != "" && container.Name != only {
@@ -265,11 +265,11 @@ func PodUsageFigures(pod *facts.Pod, only string) (figures []report.Figure, evid
 		if len(pod.Object.Spec.Containers) > 1 || container.Init {
 			namePrefix = container.Name + " "
 		}
-		if m, ok := MemoryOf(pod, container); ok && len(memory) < most {
+		if m, ok := MemoryOf(pod, container); ok && len(memory) < maxContainers {
 			memory = append(memory, namePrefix+m.Text(uint64(max(container.Resources.Limits.Memory().Value(), 0))))
 			evidence = append(evidence, m.Because...)
 		}
-		if used, e, ok := CPUUsageOf(pod, container); ok && len(cpu) < most {
+		if used, e, ok := CPUUsageOf(pod, container); ok && len(cpu) < maxContainers {
 			text := namePrefix + check.Cores(used) + ", no limit"
 			if limit := container.Resources.Limits.Cpu(); limit.Sign() > 0 {
 				text = fmt.Sprintf("%s%s, %s of its limit", namePrefix, check.Cores(used), check.Percent(used/limit.AsApproximateFloat64()))

@@ -59,9 +59,9 @@ func NodeUsageFigures(n *facts.Node) (figures []report.Figure, evidence []report
 
 // NodeMemoryNearlyFull reports whether less than 3 % of the node's memory is left.
 func NodeMemoryNearlyFull(n *facts.Node) bool {
-	const little = 0.03
+	const minFreeShare = 0.03
 	info, _ := cgroup.ReadMeminfo(n.FS)
-	if free, ok := info["MemAvailable"]; ok && float64(free) < little*float64(info["MemTotal"]) {
+	if free, ok := info["MemAvailable"]; ok && float64(free) < minFreeShare*float64(info["MemTotal"]) {
 		return true
 	}
 	stats, _ := n.Stats()
@@ -69,7 +69,7 @@ func NodeMemoryNearlyFull(n *facts.Node) bool {
 		return false
 	}
 	all := n.Object.Status.Capacity.Memory().AsApproximateFloat64()
-	return all > 0 && float64(*stats.Node.Memory.WorkingSet) > (1-little)*all
+	return all > 0 && float64(*stats.Node.Memory.WorkingSet) > (1-minFreeShare)*all
 }
 
 // lowAllocatableFigure returns a report row that explains where a node's memory goes, if less than three quarters of it is allocatable.

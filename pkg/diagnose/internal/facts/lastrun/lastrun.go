@@ -98,8 +98,8 @@ func ranInReplica(podFacts *facts.Pod, container facts.Container, r Run) bool {
 // similar time. Any other run is no evidence of why the container terminated.
 func OfLastTermination(pod *facts.Pod, container facts.Container) (Run, bool) {
 	const (
-		similar = 3
-		slack   = 5 * time.Second
+		maxFactor = 3
+		slack     = 5 * time.Second
 	)
 	r, ok := Of(pod, container)
 	end := container.End()
@@ -111,7 +111,7 @@ func OfLastTermination(pod *facts.Pod, container facts.Container) (Run, bool) {
 	}
 	lasted := end.FinishedAt.Sub(end.StartedAt.Time)
 	sameExit := end.Reason == r.End.Reason && end.ExitCode == r.End.ExitCode
-	if sameExit && lasted/similar <= r.Lasted()+slack && r.Lasted()/similar <= lasted+slack {
+	if sameExit && lasted/maxFactor <= r.Lasted()+slack && r.Lasted()/maxFactor <= lasted+slack {
 		return r, true
 	}
 	return Run{}, false
@@ -156,5 +156,5 @@ func (r Run) ProcessesWithMostGrowth() (Grower, bool) {
 		return Grower{}, false
 	}
 	most := slices.MaxFunc(r.Processes, func(left, right runs.Process) int { return cmp.Compare(grown[left.Name], grown[right.Name]) })
-	return Grower{most.Name, counts[most.Name], float64(grown[most.Name]) / float64(total)}, true
+	return Grower{Name: most.Name, Count: counts[most.Name], Share: float64(grown[most.Name]) / float64(total)}, true
 }

@@ -101,13 +101,15 @@ func (r Run) sampledShape() Shape {
 	}
 	base := r.peakBetween(ageAt(0.7), ageAt(0.85))
 	flatFrom := r.peakBetween(ageAt(0.3), ageAt(0.5))
-	flatBeforeEnd := base > 0 && flatFrom > 0 && base <= flatFrom+r.Peak/20
+	flatBeforeEnd := base > 0 && flatFrom > 0 && base <= flatFrom+r.Peak/20 // it grew by at most 5% of the peak
 	minGrowth := max(rise/8, r.Peak/50)
 
 	var s Shape
 	switch {
+	// Usage was flat and well below the peak, and then rose in the last 15% of the run.
 	case span >= leastSpan && flatBeforeEnd && base <= r.Peak/4*3 && r.peakBetween(ageAt(0.85), end) >= r.peakUntil(ageAt(0.85)):
 		s = Shape{Kind: report.ShapeSpike, From: base, Over: max(end-r.lastAgeWithUsageAtMost(base+r.Peak/20), time.Second)}
+		// Usage came within 2% of the peak in the first half of the run.
 	case span >= leastSpan && peakByHalf >= r.Peak-r.Peak/50:
 		return r.withPeakEvidence(Shape{Kind: report.ShapeLevel, From: peakByHalf, Over: end - r.firstAgeWithUsageAtLeast(r.Peak-r.Peak/50)})
 	case pastStartup && span >= leastSpan && isSteadyGrowth(peakByThreeQuarters-peakByHalf, r.peakUntil(end)-peakByThreeQuarters, minGrowth):
