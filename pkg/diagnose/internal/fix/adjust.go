@@ -97,7 +97,7 @@ func alternativeFixes(requested check.Remedy, original verdict) []check.Remedy {
 	case len(out) == 0, mayEdit && !v.stillDoubles(violation):
 		return append([]check.Remedy{raisePolicy}, out...)
 	}
-	if raisePolicy.Check.Reason != DeniedByAdmission { // which has cut the size
+	if raisePolicy.Check.Reason != DeniedByAdmission { // If admission lowered the size, raising the policy would not allow the full amount.
 		_, _, wanted := original.intent.resourceChange(violation.Resource)
 		amount := facts.Quantity(violation.Resource, wanted)
 		out[0].Summary = check.Sentences(out[0].Summary, fmt.Sprintf("If that is not enough, %s and set %s.", raisePolicy.Short, &amount))
@@ -114,7 +114,7 @@ func isMemoryRequestCutByNode(in intent, violation *policy.Violation) bool {
 // adjustedFix returns the fix that was adjusted to avoid a violation, with the result of its check.
 // If the fix is admissible, that result names the violation as the reason for the adjustment.
 func (v verdict) adjustedFix(avoided *policy.Violation) check.Remedy {
-	r := v.plan.toRemedy() // what the rule added is about the values that it asked for
+	r := v.plan.toRemedy() // The rule's own additions refer to the original values, so they are dropped.
 	r.Short = v.intent.shortFix(v.plan)
 	r = v.withCheck(r)
 	if r.Check.Outcome == report.Admissible {
@@ -223,7 +223,8 @@ func adjustToFit(original verdict) (verdict, *policy.Violation) {
 		if withoutCopy, ok := evaluateWithoutCopy(v); ok && withoutCopy.rejected == nil && withoutCopy.unplaced == nil {
 			return withoutCopy, v.unplaced
 		}
-		// Another node may have more, so a lower value is preferred only if it is most of the way, or if the command would be withheld.
+		// An unread node may have more room. A lower value must therefore keep half of the increase, unless the original
+		// command would be withheld.
 		share := 0.0
 		if v.oldPodSurvives && !v.tooLarge {
 			share = 0.5
@@ -285,13 +286,14 @@ func raiseRequestForRatio(v verdict) verdict {
 		return v
 	}
 	request := facts.RoundUpQuantity(name, least)
-	if _, named := in.want.Own.Requests[name]; named && !in.lowered && !in.hasSizedSettings() { // the rule's summary has another request
+	if _, named := in.want.Own.Requests[name]; named && !in.lowered && !in.hasSizedSettings() {
+		// The rule's summary names a request that is now wrong.
 		in.summary = fmt.Sprintf("Raise limits.%s to %s.", name, &limit)
 	}
 	in.want.Own.Requests = facts.MergeResourceLists(in.want.Own.Requests, corev1.ResourceList{name: request})
 	in.summary += fmt.Sprintf(" LimitRange %s then requires a request of %s.", limitRange, &request)
 	raised := in.evaluate()
-	raised.intent = v.intent // lower values need another request
+	raised.intent = v.intent // A later attempt with a lower limit must compute its own request.
 	return raised
 }
 
@@ -319,7 +321,8 @@ func (v verdict) smallerSizes(name corev1.ResourceName, share float64) (sizeRang
 	if s.exclusive {
 		s.step = 1000
 	}
-	s.least = (current+max(current/10, int64(share*float64(wanted-current)), 1)-1)/s.step + 1
+	minIncrease := max(current/10, int64(share*float64(wanted-current)), 1)
+	s.least = (current+minIncrease-1)/s.step + 1 // rounded up
 	s.most = (wanted - 1) / s.step
 	return s, true
 }

@@ -192,7 +192,7 @@ func (in intent) buildFix() check.Remedy {
 	r.Intent = &in
 	r.Short = in.shortFix(p)
 	describedInWords := len(p.steps) == 0 && !p.avoidsRelease && (p.delivery == unknownDelivery || !p.applies.Empty())
-	if describedInWords && !in.want.Empty() && in.pod.VirtualMachine() == "" { // KubeVirt computes the pod's values from others
+	if describedInWords && !in.want.Empty() && in.pod.VirtualMachine() == "" { // KubeVirt derives the pod's values from the VM.
 		r.Changes = in.changesOfPod()
 	}
 	return r

@@ -108,7 +108,7 @@ func (p podFallbackStore) Exact(o change.Object, path []string, value any) bool 
 	if value == nil && p.mayBeOmitted(o, path) {
 		return false
 	}
-	if envValue, _ := value.(string); envValue != "" && slices.Contains(path, "env") { // their order matters to an undo, but not to a reader
+	if envValue, _ := value.(string); envValue != "" && slices.Contains(path, "env") { // Only an undo needs the exact order.
 		return !strings.Contains(envValue, program.Omitted) && isUnredacted(envValue)
 	}
 	return p.snapshotStore.Exact(o, path, value)

@@ -76,7 +76,7 @@ func (in intent) evaluate() verdict {
 	v.result = predictPod(pod, v.plan, policies.ranges)
 	if in.admitted != nil {
 		copyAdmittedResources(&v.result.Spec, in.admitted)
-		v.result.Status.QOSClass = "" // it would decide
+		v.result.Status.QOSClass = "" // QOSClass would otherwise return the old class.
 		v.result.Status.QOSClass = alloc.QOSClass(v.result, pod.Rules)
 	}
 	replacement := quotaReplacement(pod, v.plan, v.result)
@@ -192,7 +192,7 @@ func (v *verdict) checkKubeletAdmission() {
 	pod := v.intent.pod
 	managersOff := pod.ConfigErr == nil && !hasStaticManager(pod)
 	if v.result.Status.QOSClass != corev1.PodQOSGuaranteed || pod.Node.Name == "" || managersOff {
-		return // its managers allocate nothing to this pod
+		return // The kubelet's resource managers allocate nothing to this pod.
 	}
 	deleted := pod.Object
 	if v.plan.delivery == asCopy {
@@ -228,7 +228,7 @@ func (v *verdict) checkKubeletAdmission() {
 // qosChangeText returns a sentence on how the fix changes the pod's QoS class, or "" if it does not.
 func (v verdict) qosChangeText() string {
 	pod := v.intent.pod
-	// By the spec, as the new class is: a class that only the status has is not changed by the fix.
+	// Both classes are computed from the spec, so that a different class in the status does not look like an effect of the fix.
 	if before := alloc.QOSClass(&corev1.Pod{Spec: pod.Object.Spec}, pod.Rules); v.result != nil && v.result.Status.QOSClass != before {
 		return fmt.Sprintf("The pod's QoS class changes from %s to %s.", before, v.result.Status.QOSClass)
 	}

@@ -88,7 +88,7 @@ func withOtherRaises(r check.Remedy, raises []intent) check.Remedy {
 	if len(in.want.Others) == 0 {
 		return r
 	}
-	// What the rule has added to its remedy stays.
+	// Keep the warnings that the rule added to the original fix.
 	before := own.buildPlan()
 	joint := in.buildFix()
 	ofRule := slices.DeleteFunc(slices.Clone(r.Cautions), func(c report.Caution) bool { return slices.Contains(before.cautions, c) })

@@ -89,7 +89,7 @@ func EditHealthyTemplate(pod *facts.Pod, w *facts.Workload, patch TemplatePatch,
 	case w.Kind == workload.CronJob.Kind:
 		r.Steps = patch.build(w.Object)
 		r.Effect = "the next Job gets the change"
-	case !w.ReplacesAllPods() || w.DaemonSet != nil: // the pods of a DaemonSet go with their nodes
+	case !w.ReplacesAllPods() || w.DaemonSet != nil: // DaemonSet pods are removed with their nodes anyway.
 		return r
 	case w.RolloutCausesDowntime() || w.AllowsAllUnavailable():
 		r.Steps = EditTemplate(pod, w, patch, r).Steps.Manual()

@@ -49,9 +49,9 @@ func CheckReplicas(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 		title := hpaKind + " " + hpa.Name
 		minReplicas := int64(ptr.Deref(hpa.Spec.MinReplicas, 1))
 		switch {
-		case replicas == 0 && minReplicas > 0 && facts.CustomResourceOwner(&hpa.ObjectMeta) == nil: // an HPA leaves 0 replicas alone; KEDA, which owns one, does not
-			continue
-		case replicas == 0, replicas < minReplicas, hpa.Spec.MaxReplicas == 0: // an earlier release did not collect the bounds
+		case replicas == 0 && minReplicas > 0 && facts.CustomResourceOwner(&hpa.ObjectMeta) == nil:
+			continue // An HPA does not scale up from 0 replicas, unless KEDA owns it.
+		case replicas == 0, replicas < minReplicas, hpa.Spec.MaxReplicas == 0: // maxReplicas is 0 in older bundles, which lack the bounds.
 			return check.Remedy{Summary: r.Summary, Check: &report.Check{Outcome: report.Fails, Reason: ResetByHPA, Detail: title + " would reset the replicas."}}
 		case replicas == minReplicas:
 			continue

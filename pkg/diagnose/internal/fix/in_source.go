@@ -15,8 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// This file plans the change of a workload that a tool applies. The commands around the edit are aids of manual steps, so that a script
-// which runs the commands of a fix cannot delete a pod for a change that nobody has committed.
+// This file plans the change of a workload that a tool applies. The commands around the edit are shown only as part of manual steps, so
+// that a script that runs a fix's commands cannot delete a pod before the change is committed.
 
 // planInSource plans an edit that the user makes where the workload comes from.
 func (in intent) planInSource(w *facts.Workload, edit change.Steps, where string) plan {

@@ -53,7 +53,7 @@ func RemoveLimit(pod *facts.Pod, container, summary string, name corev1.Resource
 		return check.Remedy{}, false
 	}
 	if written := template.Resources.Limits[name]; written.IsZero() || written.Cmp(current.Resources.Limits[name]) != 0 {
-		return check.Remedy{}, false // admission or a newer revision decides
+		return check.Remedy{}, false // The limit comes from admission, or the template has changed.
 	}
 	in := intent{pod: pod, want: change.Resources{Container: container, Init: current.Init, NoLimit: name}, summary: summary}
 	newPod := changedPod(pod.Object, in.want)

@@ -36,9 +36,9 @@ var pendingInRollout = facts.MemoizePerPod(func(pod *facts.Pod) facts.Pending {
 			continue
 		}
 		compared[revisionHash(p)] = true
-		its := pod.PendingFor(p, owner)
-		all.Unseen = all.Unseen || its.Unseen
-		for _, d := range its.Fields {
+		pending := pod.PendingFor(p, owner)
+		all.Unseen = all.Unseen || pending.Unseen
+		for _, d := range pending.Fields {
 			if !slices.Contains(all.Fields, d) {
 				all.Fields = append(slices.Clip(all.Fields), d)
 			}
@@ -209,9 +209,8 @@ func (v verdict) rolloutAlternatives() []check.Remedy {
 		return nil
 	}
 	in := v.intent
-	// the leading fix has the summary
 	in.releases = true
-	in.summary = ""
+	in.summary = "" // The leading fix already has the summary.
 	r := in.buildFix()
 	r.Intent = nil
 	remedies := checkedFixes(r, in.evaluate())

@@ -44,7 +44,7 @@ func raisePolicyFix(requested check.Remedy, original verdict) (r check.Remedy, m
 		return r, false, false
 	}
 	v, alternative := checkOnServer(v)
-	if alternative != nil { // a policy allows less, so the bounds need not rise as far
+	if alternative != nil { // An admission policy allows only a smaller size, which needs a smaller increase of the bounds.
 		lowered := alternative.intent
 		lowered.policies = nil
 		r, mayEdit, ok = raisePolicyFix(lowered.buildPlan().toRemedy(), lowered.evaluate())
@@ -59,7 +59,7 @@ func raisePolicyFix(requested check.Remedy, original verdict) (r check.Remedy, m
 	}
 	r = requested
 	if !v.plan.steps.Equal(original.plan.steps) {
-		r = v.plan.toRemedy() // a ratio raised the request too
+		r = v.plan.toRemedy() // A maxLimitRequestRatio also required a higher request.
 	}
 	var edits change.Steps
 	var changes, obstacles []string
@@ -67,7 +67,7 @@ func raisePolicyFix(requested check.Remedy, original verdict) (r check.Remedy, m
 	for _, b := range bounds {
 		edits = edits.Then(raiseBound(b))
 		changes = append(changes, b.DescribeIncrease())
-		if v.plan.delivery == inPlace || v.plan.delivery == asCopy { // no controller retries these
+		if v.plan.delivery == inPlace || v.plan.delivery == asCopy { // No controller retries a resize or a copy.
 			edits = edits.Then(waitForQuotaSteps(b))
 		}
 		allowed := facts.AccessOf(v.intent.pod.Node).Allowed("patch", b.Object(), "")
@@ -81,7 +81,7 @@ func raisePolicyFix(requested check.Remedy, original verdict) (r check.Remedy, m
 	}
 	mayEdit = len(obstacles) == 0
 	r.Summary = check.Sentences(fmt.Sprintf("First raise %s.", check.Join(changes)), check.Sentences(slices.Compact(obstacles)...), r.Summary)
-	// Pasted lines all run. If the first is forbidden, the rest must not remove a pod whose replacement is rejected.
+	// A shell runs all pasted commands. If the first is forbidden, the rest must not remove a pod whose replacement is rejected.
 	destructive := !v.oldPodSurvives || r.Steps.Effect() == change.Deletes
 	if risksPod := destructive && !permitted; r.Steps.Runnable() && (!mayEdit || risksPod) {
 		r.Summary = check.Sentences(r.Summary, "After the first change, run this again to get the next command.")

@@ -46,16 +46,17 @@ func ExtendStartupTime(failure exits.ProbeFailure, pod *facts.Pod, container fac
 // at most half of the time.
 func RaiseLivenessTimeout(pod *facts.Pod, container facts.Container) check.Remedy {
 	const (
-		least = 30
-		most  = 3600
+		minTimeout = 30
+		maxValue   = 3600
 	)
 	probe := container.LivenessProbe
-	timeout := max(4*min(probe.TimeoutSeconds, most), least)
+	timeout := max(4*min(probe.TimeoutSeconds, maxValue), minTimeout)
 	period := max(probe.PeriodSeconds, 2*timeout)
 	summary := fmt.Sprintf("Raise livenessProbe.timeoutSeconds to %d and set periodSeconds to %d, so that the probe finishes and uses less of the CPU limit.", timeout, period)
 	r := Configure(pod, summary, change.Resources{Container: container.Name, LivenessProbe: &corev1.Probe{TimeoutSeconds: timeout, PeriodSeconds: period}})
 	r.Effect = "How long the command needs is unknown, because it timed out. An HTTP probe would cost almost nothing."
-	hang := time.Duration(min(cmp.Or(probe.FailureThreshold, 3), most)) * time.Duration(min(period, 24*most)) * time.Second
+	// The caps keep the product from overflowing.
+	hang := time.Duration(min(cmp.Or(probe.FailureThreshold, 3), maxValue)) * time.Duration(min(period, 24*maxValue)) * time.Second
 	r.Warn(report.CautionSideEffect, fmt.Sprintf("A container that hangs is then restarted only after about %s.", check.Duration(hang)))
 	return r
 }

@@ -124,10 +124,10 @@ func copyConflict(pod *corev1.Pod) string {
 
 // copyName returns name with the first suffix -2, -3 and so on that is not taken. It stays within 63 characters, as a Job's name must.
 func copyName(name string, taken func(string) bool) string {
-	const longest = 63
+	const maxLength = 63
 	for n := 2; ; n++ {
 		suffix := "-" + strconv.Itoa(n)
-		if next := strings.TrimRight(name[:min(len(name), longest-len(suffix))], "-.") + suffix; next != name && !taken(next) {
+		if next := strings.TrimRight(name[:min(len(name), maxLength-len(suffix))], "-.") + suffix; next != name && !taken(next) {
 			return next
 		}
 	}

@@ -30,7 +30,8 @@ func ReorderContainers(pod *facts.Pod, summary string, oldOrder, newOrder []stri
 		name := copyName(pod.Object.Name, func(name string) bool { return facts.FindNamed(pod.Snap.Pods, pod.Object.Namespace, name) != nil })
 		r.Steps = change.CopyInOrder(change.Pod(pod.Object.Namespace, pod.Object.Name), name, oldOrder, newOrder)
 		r.Warn(report.CautionSideEffect, fmt.Sprintf("This creates a new pod, %s.", name))
-	case owner == nil, owner.Kind == "Job", owner.Spec == nil, len(owner.Spec.Containers) != len(oldOrder): // the last has injected containers
+	case owner == nil, owner.Kind == "Job", owner.Spec == nil, len(owner.Spec.Containers) != len(oldOrder):
+		// The container counts differ if some were injected.
 		r.Steps = byHand("the manifest that the pod comes from").Then(change.ByHand("Recreate the pod."))
 	case containerNames(owner.Spec)[0] == newOrder[0]:
 		p := planNotRolledOut(pod, owner, fmt.Sprintf("%s already lists container %s first.", owner.Title(), newOrder[0]))

@@ -73,7 +73,7 @@ func (in intent) resizeBlocker() string {
 	container, _ := pod.ContainerNamed(want.Container)
 	class := alloc.QOSClass(pod.Object, pod.Rules)
 	guaranteed := class == corev1.PodQOSGuaranteed && pod.ConfigErr == nil
-	if pod.KubeletMinor() == 33 { // its static policies do not look at which resource changes
+	if pod.KubeletMinor() == 33 { // In 1.33, a static policy forbids the resize of either resource.
 		cpu = true
 		memory = true
 	}

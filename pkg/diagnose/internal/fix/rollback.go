@@ -134,7 +134,7 @@ func describeRestoredFields(fields []facts.Difference) string {
 	const maxNamed = 3
 	var names []string
 	for _, d := range fields[:min(len(fields), maxNamed)] {
-		if d.Kind > facts.OfImage {
+		if neitherResourceNorImage := d.Kind > facts.OfImage; neitherResourceNorImage {
 			names = append(names, check.Truncate(d.Field, 60))
 		} else {
 			names = append(names, d.Field+": "+cmp.Or(check.Truncate(d.Old, 120), "none"))
@@ -172,7 +172,7 @@ func restoringPatch(owner *facts.Workload, fields []facts.Difference) (change.St
 	spec := map[string][]any{}
 	containers := map[string]map[string]any{}
 	for _, d := range fields {
-		if d.Kind > facts.OfImage {
+		if neitherResourceNorImage := d.Kind > facts.OfImage; neitherResourceNorImage {
 			return nil, false
 		}
 		containerPatch := containers[d.Container]

@@ -105,10 +105,10 @@ func deleteFailingPodsFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowU
 // replicasWithSameFailure returns this pod, unless it has terminated, and the replicas of the same revision in which a container last
 // failed with the same reason and exit code.
 var replicasWithSameFailure = facts.MemoizePerPod(func(pod *facts.Pod) []*corev1.Pod {
-	own := lastFailures(pod.Object)
+	failures := lastFailures(pod.Object)
 	return slices.DeleteFunc(slices.Clone(facts.ReplicasOf(pod)), func(p *corev1.Pod) bool {
-		alike := slices.ContainsFunc(lastFailures(p), func(f containerFailure) bool { return slices.Contains(own, f) })
-		return p != pod.Object && (!alike || p.DeletionTimestamp != nil || revisionHash(p) != revisionHash(pod.Object))
+		sameFailure := slices.ContainsFunc(lastFailures(p), func(f containerFailure) bool { return slices.Contains(failures, f) })
+		return p != pod.Object && (!sameFailure || p.DeletionTimestamp != nil || revisionHash(p) != revisionHash(pod.Object))
 	})
 })
 
@@ -130,7 +130,7 @@ func lastFailures(pod *corev1.Pod) (failures []containerFailure) {
 // cronJobFollowUp returns the explanation that a CronJob's next Job gets a template change. It adds a step that deletes the current Job
 // if that Job keeps failing and, with concurrencyPolicy Forbid, blocks the next one.
 func cronJobFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowUp {
-	const repeated = 2
+	const minFailures = 2
 	f := rolloutFollowUp{why: "The next Job of " + w.Title() + " gets the change."}
 	if w.Meta == nil {
 		return f
@@ -145,7 +145,7 @@ func cronJobFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowUp {
 		failures += s.RestartCount
 	}
 	blocks := fmt.Sprintf("With concurrencyPolicy Forbid, it starts only after Job %s", job.Name)
-	if failures < repeated || job.Status.Succeeded > 0 { // it may still get its work done
+	if failures < minFailures || job.Status.Succeeded > 0 { // The Job may still succeed.
 		f.why = check.Sentences(f.why, blocks+" has ended.")
 		return f
 	}
@@ -174,7 +174,7 @@ func deletePodsFollowUp(why string, pods ...*corev1.Pod) rolloutFollowUp {
 		edits = append(edits, change.Delete(change.Pod(p.Namespace, p.Name)).Edits()...)
 		names = append(names, p.Name)
 	}
-	// One command for all: between two, the controller could replace a pod that the second then deletes again.
+	// Use a single command. Between two commands, the controller could recreate a pod that the second one then deletes.
 	f.steps = change.Delete(edits[0].Object).Flags(names[1:]...).Making(change.Deletes, edits...)
 	f.deletion = f.steps
 	f.deleted = pods

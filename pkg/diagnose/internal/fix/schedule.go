@@ -38,7 +38,7 @@ func (v *verdict) checkScheduling(surge bool) {
 		}
 		n, misfit := facts.ReplicasThatFit(v.result, fit)
 		if affinityIgnored := bound && misfit.Predicate == facts.InterPodAffinity; misfit.ExcludesNode() || affinityIgnored {
-			// The pod is on this node in spite of that, or its replacement bypasses the scheduler.
+			// Only capacity counts: the pod already runs here despite this constraint, or its replacement bypasses the scheduler.
 			misfit = facts.Misfit{Predicate: facts.NodeResources}
 			n, misfit.Insufficient = fit.CapacityFor(v.result)
 		}

@@ -90,7 +90,7 @@ func WantedDryRuns(r *report.Report) []dryrun.Request {
 	if r.Answer == nil || len(r.Findings) == 0 {
 		return nil
 	}
-	for _, remedy := range r.Findings[r.LeadIndex()].Remedies { // until the search ends, another remedy may lead
+	for _, remedy := range r.Findings[r.LeadIndex()].Remedies { // Another fix may lead until the search ends.
 		if s := dryRunStateOf(remedy.Check); s.Searching && len(s.Wanted) > 0 {
 			return s.Wanted
 		}
@@ -126,11 +126,11 @@ func (v verdict) dryRunRequest() (dryrun.Request, bool) {
 	if owner := facts.WorkloadOf(pod); owner != nil && v.plan.delivery != inPlace {
 		r.Object = owner.Object
 	}
-	for _, e := range v.plan.steps.Edits() {
-		source := e.Object
-		source.Name = cmp.Or(e.CopyOf, e.Name)
-		if source == r.Object && e.Type != change.TypeDelete {
-			r.Edits = append(r.Edits, e)
+	for _, edit := range v.plan.steps.Edits() {
+		source := edit.Object
+		source.Name = cmp.Or(edit.CopyOf, edit.Name)
+		if source == r.Object && edit.Type != change.TypeDelete {
+			r.Edits = append(r.Edits, edit)
 		}
 	}
 	recreatesUnchanged := r.Object.Kind != "Pod" && v.plan.applies.Empty() && v.plan.steps.Runnable() && v.plan.steps.Effect() != change.Reads
@@ -147,14 +147,14 @@ func (v verdict) dryRunTargets(r dryrun.Request) (targets []dryrun.Target) {
 	if len(r.Edits) == 0 {
 		return targets
 	}
-	e := r.Edits[0]
+	edit := r.Edits[0]
 	verb := "patch"
-	if e.CopyOf != "" {
+	if edit.CopyOf != "" {
 		verb = "create"
 	}
 	// The copy of a pod is the new pod, and the spec of a pod or Job cannot be patched.
-	ownRequest := v.plan.delivery == inPlace || (e.Kind == "Job" && e.CopyOf != "") || (e.Kind != "Job" && e.Kind != "Pod")
-	if ownRequest && access.Allowed(verb, e.Object, e.Subresource) != facts.No {
+	ownRequest := v.plan.delivery == inPlace || (edit.Kind == "Job" && edit.CopyOf != "") || (edit.Kind != "Job" && edit.Kind != "Pod")
+	if ownRequest && access.Allowed(verb, edit.Object, edit.Subresource) != facts.No {
 		targets = append(targets, dryrun.Command)
 	}
 	return targets
@@ -213,7 +213,7 @@ func (s *serverCheck) recordPodResult(v verdict, result, unchanged *dryrun.Resul
 	}
 	s.before = unchanged.Pod
 	s.oldPodAdmitted = v.admitsUnchanged(unchanged)
-	if result == nil { // until it is known, what stops the unchanged pod stops this one too
+	if result == nil { // Until there is a result, assume that what blocks the unchanged pod also blocks the new one.
 		if blocks := unchanged.Verdict == dryrun.Failed || deniedByPolicy(unchanged); !blocks {
 			return
 		}
@@ -225,7 +225,7 @@ func (s *serverCheck) recordPodResult(v verdict, result, unchanged *dryrun.Resul
 		return
 	}
 	d := facts.ParseDenial(result.Message)
-	if d.ByLimitRange && deniedByPolicy(unchanged) { // the LimitRange hides the policy that comes after it
+	if d.ByLimitRange && deniedByPolicy(unchanged) { // The LimitRange denied the pod before the later policy could.
 		d = facts.ParseDenial(unchanged.Message)
 	}
 	if s.dismissDenial(v, d) {
@@ -333,7 +333,7 @@ func (s *serverCheck) dismissDenial(v verdict, d facts.Denial) bool {
 // with a dry run of a much smaller pod, which it queues if there is no result yet. Such a policy does not depend on the user, so it also
 // denies the pods that the workload's controller creates.
 func (s *serverCheck) deniesCurrentSize(v verdict) bool {
-	const fraction = 8
+	const shrinkFactor = 8
 	name, ok := v.intent.mostRaisedResource()
 	r, _ := v.dryRunRequest()
 	if !ok || r.Object.Kind == "Pod" {
@@ -341,7 +341,7 @@ func (s *serverCheck) deniesCurrentSize(v verdict) bool {
 	}
 	_, current, _ := v.intent.resourceChange(name)
 	unit := facts.RoundingUnit(name)
-	small := corev1.ResourceList{name: facts.Quantity(name, max(current/fraction/unit, 1)*unit)}
+	small := corev1.ResourceList{name: facts.Quantity(name, max(current/shrinkFactor/unit, 1)*unit)}
 	want := change.Resources{Container: v.intent.want.Container, Init: v.intent.want.Init, Own: corev1.ResourceRequirements{Requests: small, Limits: small}}
 	r.Edits = change.SetResources(r.Object, want).Edits()
 	result := s.findOrQueue(v.intent.pod, r)

@@ -69,9 +69,10 @@ func (v verdict) overwriteViolation(admitted *dryrun.Pod, predicted map[resource
 		currentAmount := f.numberIn(present)
 		requestedAmount := f.numberIn(predicted)
 		admittedAmount := f.numberIn(got)
-		// As in [findLargestAccepted], less than a tenth is not worth a restart, and a setting was sized for the full amount.
-		useless := admittedAmount == currentAmount || (requestedAmount > currentAmount && admittedAmount > 0 && (admittedAmount < currentAmount+currentAmount/10 || (admittedAmount < requestedAmount && v.intent.hasSizedSettings())))
-		if useless {
+		// An increase below 10% is not worth a restart, and a program setting that was sized for the full amount needs all of it.
+		isIncrease := requestedAmount > currentAmount && admittedAmount > 0
+		tooSmall := admittedAmount < currentAmount+currentAmount/10 || (admittedAmount < requestedAmount && v.intent.hasSizedSettings())
+		if admittedAmount == currentAmount || (isIncrease && tooSmall) {
 			return violation(f.name, fmt.Sprintf("sets %s to %s in every new pod, instead of %s", f, f.textIn(got), f.textIn(predicted)))
 		}
 	}

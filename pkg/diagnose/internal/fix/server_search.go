@@ -34,7 +34,7 @@ func checkOnServer(v verdict) (checked verdict, alternative *verdict) {
 	alternative = search.run()
 	v.server.wanted = search.wanted
 	v.server.searching = true
-	// Helm or a GitOps controller makes that request, and a policy may well allow it to them.
+	// Helm or a GitOps controller will make this change, and the policy may allow that even though it denies the user.
 	if mayDenyOnlyUser := v.server.denied == dryrun.Command && !v.plan.steps.Runnable() && alternative == nil; mayDenyOnlyUser {
 		denied := v.server
 		v.rejected = nil
@@ -76,7 +76,8 @@ func (s *sizeSearch) run() *verdict {
 		if passes {
 			return s.confirm(v)
 		}
-		if v.server.denial != nil && v.server.denial.Says != from.server.denial.Says { // it has met the next rule
+		if v.server.denial != nil && v.server.denial.Says != from.server.denial.Says {
+			// This variant passed the first rule, and another one denied it.
 			from = v
 		}
 	}

@@ -90,7 +90,7 @@ func (in intent) planRollout(w *facts.Workload, edit change.Steps) plan {
 	}
 	if w.Spec == nil {
 		p.unchecked = notChecked(OwnerUnreadable, "%s was not read, so its template and update strategy are not known.", w.Title())
-		if w.Kind == "CronJob" { // only the Job's name says that there is one
+		if w.Kind == "CronJob" { // The CronJob is only inferred from the Job's name.
 			p.summary = in.summaryWithPlaceAndValues(w.Title() + ", which by its name created the Job")
 			p.steps = edit.Manual()
 		}
@@ -194,7 +194,7 @@ func (in intent) planAlreadyInTemplate(w *facts.Workload, alreadySet []string) p
 			p.delivery = fromTemplate
 		}
 	}
-	// A setting that is left to the user is still to be made.
+	// The fix is not complete while the user still has to change a program setting.
 	p.alreadyInTemplate = len(in.program.Settings) == 0 && alreadyApplied
 	return p
 }

@@ -42,7 +42,8 @@ func (u Undoer) Undo(steps change.Steps, cautions report.Cautions, settings ...r
 		}
 		return out, cautions
 	}
-	if !cautions.Has(report.CautionDataLoss, report.CautionRestart, report.CautionAvailability, report.CautionRollout) { // these name the loss
+	if !cautions.Has(report.CautionDataLoss, report.CautionRestart, report.CautionAvailability, report.CautionRollout) {
+		// Warnings of those kinds would already say what is lost.
 		cautions = cautions.Warn(report.CautionNoUndo, strings.Join(undo.Lost, " "))
 	}
 	cautions = cautions.Warn(report.CautionNoUndo, strings.Join(undo.Unknown, " "))
@@ -146,7 +147,7 @@ func (st snapshotStore) Exact(o change.Object, path []string, value any) bool {
 		return value != nil // the API server always sets it
 	case parent == "annotations" && value == nil:
 		return allowlist.KeepsAnnotation(field)
-	case parent == "env" && field == "value": // of several options, some may be dropped or in another order
+	case parent == "env" && field == "value": // The collector may drop or reorder options if there are several.
 		singleOption := isText && text != "" && !strings.ContainsAny(text, " ,")
 		return singleOption && !strings.Contains(text, program.Omitted) && isUnredacted(value)
 	case field == "command", field == "args", parent == "httpGet":

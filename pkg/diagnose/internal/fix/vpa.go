@@ -77,7 +77,7 @@ func activeVPAName(pod *facts.Pod, fromAnnotation string) string {
 	targets := scaleTargets(pod)
 	inNamespace := func(v listedVPA) bool { return v.Metadata.Namespace == pod.Object.Namespace }
 	wasRead := pod.Snap.Partial("cluster/"+listName+".json") == nil && (len(list.Items) == 0 || slices.ContainsFunc(list.Items, inNamespace))
-	// The list decides for a target of a known kind. Another kind may be an owner that was not read.
+	// The list can rule the VPA out only if its target has a known kind. Any other kind may be an owner that was not read.
 	undecided := func(v listedVPA) bool {
 		knownKind := slices.ContainsFunc(targets, func(o change.Object) bool { return o.Kind == v.Spec.TargetRef.Kind })
 		return inNamespace(v) && v.Metadata.Name == fromAnnotation && !knownKind
@@ -186,7 +186,7 @@ func (v *vpa) boundsToSet(name corev1.ResourceName, current, request resource.Qu
 // containerPolicies list, so the patch repeats the other entries if they were read.
 func (v *vpa) patchBounds(container string, bounds map[string]corev1.ResourceList) change.Steps {
 	entry := map[string]any{}
-	maps.Copy(entry, v.policy.fields) // an entry of its own replaces that of "*"
+	maps.Copy(entry, v.policy.fields) // The container's new entry overrides "*", so it must repeat those fields.
 	entry["containerName"] = container
 	for field, old := range map[string]corev1.ResourceList{"minAllowed": v.policy.MinAllowed, "maxAllowed": v.policy.MaxAllowed} {
 		if len(bounds[field]) > 0 {
@@ -225,8 +225,8 @@ func (in intent) planVPAChange(owner *facts.Workload) (p plan, ok bool) {
 		switch wanted, limited := want.Limits[name]; {
 		case limited && scalesLimit:
 			request = facts.RoundUpQuantity(name, currentRequest.AsApproximateFloat64()*wanted.AsApproximateFloat64()/limit.AsApproximateFloat64())
-		case limited && !wanted.Equal(limit), !setsRequest, request.IsZero(): // no request moves a limit that is the template's
-			continue
+		case limited && !wanted.Equal(limit), !setsRequest, request.IsZero():
+			continue // The VPA does not control this value, so it belongs in the template.
 		}
 		for _, field := range v.boundsToSet(name, currentRequest, request) {
 			bounds[field] = facts.MergeResourceLists(bounds[field], corev1.ResourceList{name: request})

@@ -135,7 +135,7 @@ func (n *Node) Admit(host Host, pod *corev1.Pod, terminated ...types.UID) (a Adm
 		}
 	}
 	a.Misfits, a.FitKnown = n.FitFailures(pod, n.OtherActivePods(pod, terminated...), n.Requests())
-	if a.FitKnown && host.PodsUnknown { // labels and taints can be judged without the other pods, but sums cannot
+	if a.FitKnown && host.PodsUnknown { // Labels and taints can be checked without the other pods, but resources cannot.
 		a.FitKnown = slices.ContainsFunc(a.Misfits, func(m facts.Misfit) bool { return m.Predicate != facts.NodeResources })
 	}
 	return a, nil

@@ -57,9 +57,9 @@ func AlignmentFigures(pod *facts.Pod) []report.Figure {
 	if parts := deviceCountTexts(devices, noNUMANode); len(parts) > 0 {
 		out = append(out, report.Figure{Name: "devices", Text: strings.Join(parts, ", ") + " with no known NUMA node"})
 	}
-	const most = 4
-	if len(out) > most {
-		out = append(out[:most-1], report.FigureOthers.Row(fmt.Sprintf("%d more NUMA nodes: -o wide", len(out)-most+1)))
+	const maxRows = 4
+	if len(out) > maxRows {
+		out = append(out[:maxRows-1], report.FigureOthers.Row(fmt.Sprintf("%d more NUMA nodes: -o wide", len(out)-maxRows+1)))
 	}
 	return out
 }
@@ -140,15 +140,15 @@ func freeDevicesFigure(devices []Device, perNUMANode []string) report.Figure {
 // are too large to draw CPU by CPU.
 func (n *Node) compactMachineFigures(m CPUMap) []report.Figure {
 	const (
-		cells    = 8
-		mostRows = 16
+		barWidth = 8
+		maxRows  = 16
 	)
 	out := []report.Figure{{Name: "legend", Text: "allocated/total; the bar shows exclusive and reserved CPUs"}}
 	if m.rest == unknownUse {
 		out[0].Text = "? = CPUs whose assignment was not read"
 	}
 	nodes := m.topology.NUMANodes
-	for _, node := range nodes[:min(len(nodes), mostRows)] {
+	for _, node := range nodes[:min(len(nodes), maxRows)] {
 		size := node.CPUs.Size()
 		taken := size - m.unassigned(node.CPUs).Size()
 		parts := []string{fmt.Sprintf("CPUs %d/%d", taken, size)}
@@ -163,11 +163,11 @@ func (n *Node) compactMachineFigures(m CPUMap) []report.Figure {
 				parts = append(parts, fmt.Sprintf("%s %d/%d", check.Truncate(path.Base(group[0].Resource), 20), allocated, all))
 			}
 		}
-		full := (taken*cells + size - 1) / max(size, 1)
-		out = append(out, report.Figure{Name: numaName(node.ID), Marks: strings.Repeat("#", full) + strings.Repeat(m.unassignedMark(), cells-full), Text: strings.Join(parts, ", ")})
+		full := (taken*barWidth + size - 1) / max(size, 1) // rounded up
+		out = append(out, report.Figure{Name: numaName(node.ID), Marks: strings.Repeat("#", full) + strings.Repeat(m.unassignedMark(), barWidth-full), Text: strings.Join(parts, ", ")})
 	}
-	if len(nodes) > mostRows {
-		out = append(out, report.FigureOthers.Row(fmt.Sprintf("%d more NUMA nodes: -o wide", len(nodes)-mostRows)))
+	if len(nodes) > maxRows {
+		out = append(out, report.FigureOthers.Row(fmt.Sprintf("%d more NUMA nodes: -o wide", len(nodes)-maxRows)))
 	}
 	for group := range byResource(n.AllDevices()) {
 		if _, all := countDevices(group, noNUMANode); all > 0 {

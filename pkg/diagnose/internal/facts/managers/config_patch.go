@@ -47,6 +47,6 @@ func (n *Node) applyPatch(patch []byte) *Node {
 	if err != nil {
 		return nil
 	}
-	after.Gaps = &gap.Log{} // what a check lacks is no gap of the report
+	after.Gaps = &gap.Log{} // Data that only the simulation lacks must not appear as a gap in the report.
 	return after
 }

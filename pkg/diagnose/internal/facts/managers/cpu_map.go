@@ -18,7 +18,7 @@ import (
 type CPUMap struct {
 	topology *topology.Topology
 	reserved cpuset.Set
-	holders  []CPUHolder // in the order of their names, as their letters are
+	holders  []CPUHolder // sorted by name, with one entry in letters for each
 	letters  []string
 	// rest is the use of the CPUs that are neither reserved nor exclusive.
 	rest string
@@ -126,8 +126,8 @@ func (m CPUMap) drawCores(node topology.NUMANode) string {
 // legend explains the characters that the CPU map uses for cpus, such as "R = reserved". If withIDs is set, it also lists their CPU IDs.
 func (m CPUMap) legend(cpus cpuset.Set, withIDs bool) string {
 	const (
-		named       = 4
-		longestList = 11
+		maxHolders      = 4
+		maxIDListLength = 11
 	)
 	var out []string
 	add := func(mark, use string, set cpuset.Set) {
@@ -136,7 +136,7 @@ func (m CPUMap) legend(cpus cpuset.Set, withIDs bool) string {
 			return
 		}
 		which := check.Noun(set.Size(), "CPU") + " " + set.String()
-		if len(set.String()) > longestList {
+		if len(set.String()) > maxIDListLength {
 			which = check.Plural(set.Size(), "CPU")
 		}
 		if withIDs {
@@ -154,8 +154,8 @@ func (m CPUMap) legend(cpus cpuset.Set, withIDs bool) string {
 	}
 	add("R", "reserved", m.reserved.Difference(exclusive))
 	shown := holderIndexes
-	if len(holderIndexes) > named {
-		shown = holderIndexes[:named-1]
+	if len(holderIndexes) > maxHolders {
+		shown = holderIndexes[:maxHolders-1]
 	}
 	for _, i := range shown {
 		add(m.letters[i], m.holders[i].Name, m.holders[i].CPUs)
@@ -176,16 +176,17 @@ func (m CPUMap) unassignedMark() string {
 
 // Figures draws each NUMA node in one report row. If there are more than four, it draws three, preferring those with exclusive CPUs.
 func (m CPUMap) Figures(nodes []topology.NUMANode) []report.Figure {
-	const most = 4
-	omitted := len(nodes) - most
+	const maxRows = 4
+	omitted := len(nodes) - maxRows
 	if omitted > 0 {
 		holderCount := func(n topology.NUMANode) int {
 			return len(slices.DeleteFunc(slices.Clone(m.holders), func(h CPUHolder) bool { return h.CPUs.Intersection(n.CPUs).IsEmpty() }))
 		}
 		nodes = slices.Clone(nodes)
+		// NUMA nodes with at least one holder come first.
 		slices.SortStableFunc(nodes, func(left, right topology.NUMANode) int { return min(holderCount(right), 1) - min(holderCount(left), 1) })
 		omitted++
-		nodes = nodes[:most-1]
+		nodes = nodes[:maxRows-1]
 	}
 	var out []report.Figure
 	for _, n := range nodes {
@@ -305,8 +306,8 @@ func (n *Node) ExclusiveCPUOwnerFigures() []report.Figure {
 	var out []report.Figure
 	all := n.cpuHolders()
 	for i, h := range all {
-		const most = 4
-		if i == most-2 && len(all) >= most {
+		const maxRows = 4
+		if i == maxRows-2 && len(all) >= maxRows {
 			return append(out, report.FigureOthers.Row(fmt.Sprintf("%d more pods", len(all)-i)))
 		}
 		out = append(out, report.Figure{Name: "CPUs", Text: fmt.Sprintf("%s assigned to %s", h.CPUs, h.Name)})

@@ -64,7 +64,7 @@ func (n *Node) WithDeviceHints(p node.Pod, keepsDevices func(namespace, name str
 func (n *Node) WithCurrentDeviceHints(p node.Pod, terminated ...types.UID) node.Pod {
 	keepsDevices := n.keepsDevicesExcept(terminated)
 	return n.WithDeviceHints(p, func(namespace, name string) bool {
-		// A pod that is admitted again has its own devices. A copy of it has another UID.
+		// A pod that is admitted again can reuse its own devices. A new pod with the same name, but another UID, cannot.
 		own := namespace == p.Namespace && name == p.Name && slices.ContainsFunc(n.Pods, func(other corev1.Pod) bool { return types.UID(cgroup.PodUID(&other)) == p.UID })
 		return !own && keepsDevices(namespace, name)
 	})

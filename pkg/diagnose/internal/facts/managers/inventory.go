@@ -207,6 +207,9 @@ func (n *Node) locateFreeDevices(devices []Device) {
 	}
 }
 
+// maxNUMANodeID is the highest NUMA node ID that fits the bit mask of the Topology Manager.
+const maxNUMANodeID = 63
+
 // pciNUMANodes reads numa_node of a device whose ID is a PCI address, as with SR-IOV, or the UUID of an NVIDIA GPU. Replicas of a
 // shared GPU have the suffix ::N.
 func (n *Node) pciNUMANodes(id string) (nodes []int, file string, ok bool) {
@@ -220,7 +223,7 @@ func (n *Node) pciNUMANodes(id string) (nodes []int, file string, ok bool) {
 	file = deviceplugin.PCIDevices + "/" + address + "/numa_node"
 	text, read := n.OneLine(file)
 	node, err := strconv.Atoi(text)
-	if !read || err != nil || node > 63 {
+	if !read || err != nil || node > maxNUMANodeID {
 		return nil, "", false
 	}
 	if node >= 0 {
@@ -255,7 +258,7 @@ func (n *Node) draDevices() []Device {
 		if devices[key] == nil {
 			d := &Device{Device: podresources.Device{Resource: id.driver, ID: id.name}, DRA: true, Source: "api:resourceslices"}
 			node, known := published[id].intAttribute("numaNode", "numaNodeID", "numa")
-			d.Unplaced = !known || node > 63
+			d.Unplaced = !known || node > maxNUMANodeID
 			if !d.Unplaced && node >= 0 {
 				d.Nodes = []int{node}
 			}

@@ -35,9 +35,9 @@ type StartFault struct {
 	Kind FaultKind
 	// Stage is where the start fails; "" before the managers.
 	Stage node.Stage
-	// Field and Value are of the configuration; "" where no single one is at fault.
+	// Field and Value name the configuration setting at fault. They are "" if no single setting is.
 	Field, Value string
-	Message      string // the kubelet's
+	Message      string // the kubelet's error message
 	// Nondeterministic: by the random order of a map the kubelet can start as well.
 	Nondeterministic bool
 }
@@ -58,7 +58,7 @@ func (n *Node) findStartFaults() []StartFault {
 	var faults []StartFault
 	minor := n.Rules.Minor
 	if !n.RulesExact {
-		minor = 0 // the gates of that version are not known
+		minor = 0 // The feature gates of this kubelet version are unknown.
 	}
 	for _, invalid := range n.Config.Invalid(minor) {
 		faults = append(faults, StartFault{Kind: InvalidConfig, Field: invalid.Field, Value: invalid.Value, Message: invalid.Message})
@@ -128,7 +128,7 @@ var startErrors = signatures.Load("resource-managers-start")
 func (n *Node) managerFaults(c node.Config) []StartFault {
 	var faults []StartFault
 	state, readable := n.readableCheckpointState()
-	for range 8 { // each round takes one manager, option or state out
+	for range 8 { // Each round disables one manager or drops one checkpoint.
 		_, err := node.Start(c, state)
 		var startErr *node.StartError
 		if !errors.As(err, &startErr) {
@@ -187,7 +187,7 @@ func (n *Node) managerFaults(c node.Config) []StartFault {
 		case node.CPUManagerStart:
 			fault.Field = "cpu_manager_state"
 			if state.CPUPolicy != kubelet.CPUManagerPolicy {
-				readable.cpu = false // said by the file's own check
+				readable.cpu = false // CheckpointFaults already reports a changed policy.
 			}
 			state.CPU = nil
 			if !readable.cpu {

@@ -26,7 +26,7 @@ func PlacementOf(pod *facts.Pod) *report.Placement {
 	}
 	p.Devices = Of(pod.Node).placementDevices(pod.Object)
 	if p.Policy == "static" || len(PinnedContainers(pod)) > 0 {
-		p.Layout = Of(pod.Node).Layout() // else every pod may use every CPU
+		p.Layout = Of(pod.Node).Layout() // Without pinning, every pod can use every CPU and a layout adds nothing.
 	}
 	return p
 }

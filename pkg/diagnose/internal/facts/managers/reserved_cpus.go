@@ -26,7 +26,7 @@ func (n *Node) pickReservedCPUs() (cpuset.Set, bool) {
 	if err != nil || n.Config.CPUManagerPolicy != "static" {
 		return cpuset.Set{}, false
 	}
-	// The other managers' settings do not bear on it.
+	// The other managers' settings do not affect the reserved CPUs.
 	c.Kubelet.MemoryManagerPolicy = "None"
 	c.Kubelet.TopologyManagerPolicyOptions = nil
 	started, err := node.Start(c, node.State{})

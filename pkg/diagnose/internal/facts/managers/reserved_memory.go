@@ -19,7 +19,7 @@ type MemorySum struct {
 	Name        corev1.ResourceName
 	Given, Want resource.Quantity
 	Reserved    kubeletconfig.Reserved
-	Terms       []string // of given
+	Terms       []string // the formatted amounts of reservedMemory, one for each NUMA node
 }
 
 // CalculationText shows the sum of reservedMemory beside the total reservation that it must equal.

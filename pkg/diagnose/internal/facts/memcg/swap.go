@@ -20,7 +20,7 @@ func AvailableSwap(pod *facts.Pod, group Group) (room uint64, known bool) {
 		if !ok {
 			return 0, false
 		}
-		room += min(own, math.MaxUint64-room)
+		room += min(own, math.MaxUint64-room) // saturates instead of overflowing
 	}
 	if len(pod.Groups.Containers) > 0 {
 		return room, true

@@ -38,7 +38,8 @@ func readUnreclaimableBytes(g cgroup.Group) (uint64, bool) {
 		return 0, false
 	}
 	held, ok := stat.Held()
-	return held.Bytes, ok && held.Bytes < 1<<60
+	const implausibleBytes = 1 << 60
+	return held.Bytes, ok && held.Bytes < implausibleBytes
 }
 
 // Trend is how a container's unreclaimable memory changed between the two samples.
@@ -69,12 +70,13 @@ func TrendOf(pod *facts.Pod, container facts.Container) (Trend, bool) {
 	}
 	before, okBefore := readUnreclaimableBytes(cgroup.Group{FS: pod.First.Files, Path: g.Path})
 	now, okNow := readUnreclaimableBytes(cgroup.Group{FS: pod.Last.Files, Path: g.Path})
-	const sandbox = 1 << 20
-	onlySandbox := !container.Running() && before < sandbox
+	const maxSandboxBytes = 1 << 20
+	onlySandbox := !container.Running() && before < maxSandboxBytes
 	if !okBefore || !okNow || onlySandbox {
 		return Trend{}, false
 	}
-	t := Trend{Before: before, Now: now, Over: time.Duration(min(pod.WallUsec, 1<<50)) * time.Microsecond, Age: max(pod.Last.Time.Sub(started), 0)}
+	const maxUsec = 1 << 50 // keeps the duration from overflowing
+	t := Trend{Before: before, Now: now, Over: time.Duration(min(pod.WallUsec, maxUsec)) * time.Microsecond, Age: max(pod.Last.Time.Sub(started), 0)}
 	t.Because = []report.Evidence{pod.FileEvidence(g.File("memory.stat"), "unreclaimable", fmt.Sprint(now), fmt.Sprintf("%d bytes %s earlier", before, t.Over.Round(time.Millisecond)))}
 	return t, true
 }

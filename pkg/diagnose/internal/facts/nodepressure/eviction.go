@@ -31,7 +31,7 @@ func (e Eviction) PodCausedPressure() bool {
 	var used int64
 	for _, consumer := range e.Consumers {
 		if q, err := resource.ParseQuantity(consumer.Usage); err == nil {
-			used += min(q.Value(), 1<<60)
+			used += min(q.Value(), 1<<60) // capped against overflow
 		}
 	}
 	return used > 0 && used >= threshold.Value()-available.Value() && used >= threshold.Value()/20
@@ -114,7 +114,7 @@ func LastEviction(pod *facts.Pod) (Eviction, bool) {
 		disk, diskPressure := ConditionEvidence(pod.Node, "nodefs.available")
 		conditionUnnamed := fromStatus.Kind == eviction.NodeCondition && !strings.Contains(s.Message, "[")
 		if conditionUnnamed && diskPressure && !disk.At.After(pod.Object.CreationTimestamp.Time) {
-			fromStatus.Conditions = string(corev1.NodeDiskPressure) // kubelet 1.4 has the same words for its disk
+			fromStatus.Conditions = string(corev1.NodeDiskPressure) // Kubelet 1.4 uses the same message for disk pressure.
 		}
 		if vague := fromStatus.Threshold == "" && len(fromStatus.Consumers) == 0 && fromStatus.Limit == ""; !vague || result.Limit == "" {
 			result.Message = fromStatus
@@ -122,10 +122,10 @@ func LastEviction(pod *facts.Pod) (Eviction, bool) {
 		}
 	}
 	condition := KubeletDisruptionCondition(pod)
-	// Kubelets from 1.22 on may lose the reason, and call a pod Succeeded whose containers ended with 0 at the SIGTERM.
+	// Since 1.22, the kubelet may drop the reason and mark the pod Succeeded if its containers exit with 0 on SIGTERM.
 	if pod.Ended() && s.Reason == "" {
 		if condition != nil && eviction.ParseMessage(condition.Message).Kind == eviction.Unknown {
-			condition = nil // a shutdown of the node and a preemption set it too
+			condition = nil // Node shutdown and preemption also set this condition.
 		}
 		if condition != nil && result.Event == nil {
 			result.Message = eviction.ParseMessage(condition.Message)

@@ -61,7 +61,7 @@ func IdentifySignal(n *facts.Node, evicted Eviction) Fired {
 	}
 	matching, unknown := thresholdsMatchingAmount(n, thresholds, evicted.Threshold)
 	f := Fired{Signals: possible}
-	// If no threshold can be the quoted one, the configuration has changed since.
+	// If no configured threshold can match the message, the configuration has changed since the eviction.
 	if candidates := firstNonEmpty(matching, unknown); len(candidates) > 0 {
 		f.Signals = slices.DeleteFunc(possible, func(s string) bool {
 			return !slices.ContainsFunc(candidates, func(threshold kubeletconfig.EvictionThreshold) bool { return threshold.Signal == s })
@@ -111,7 +111,7 @@ func thresholdsMatchingAmount(n *facts.Node, thresholds []kubeletconfig.Eviction
 			matching = append(matching, threshold)
 		}
 	}
-	// The same percentage of a filesystem that was not read may be the same amount.
+	// A threshold with the same percentage may also match, although the capacity of its filesystem is unknown.
 	for _, threshold := range unknown {
 		if threshold.Signal != SignalAllocatable && len(matching) > 0 && threshold.Text == matching[0].Text {
 			matching = append(matching, threshold)
@@ -147,7 +147,7 @@ func (f *Fired) narrowSignals(n *facts.Node, evicted Eviction) {
 		equivalent = noMemoryReserved(n, evicted)
 	}
 	if equivalent {
-		f.Signals = f.Signals[:1] // both measure the same
+		f.Signals = f.Signals[:1] // The signals measure the same amount, so either one will do.
 		return
 	}
 	first, hasFirst := CurrentSignal(n, f.Signals[0])
@@ -160,7 +160,8 @@ func (f *Fired) narrowSignals(n *facts.Node, evicted Eviction) {
 	if evicted.IsForDisk() {
 		difference = float64(second.Available)/float64(second.Capacity) - float64(first.Available)/float64(first.Capacity)
 	}
-	if math.Abs(difference) < 0.02 {
+	const minDifference = 0.02 // as a share of capacity
+	if math.Abs(difference) < minDifference {
 		return
 	}
 	if difference < 0 {

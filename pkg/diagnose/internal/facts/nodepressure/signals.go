@@ -112,8 +112,8 @@ func excludedHugePages(n *facts.Node) (bytes int64, evidence []report.Evidence) 
 	}
 	for _, name := range slices.Sorted(maps.Keys(n.Object.Status.Capacity)) {
 		if q := n.Object.Status.Capacity[name]; strings.HasPrefix(string(name), corev1.ResourceHugePagesPrefix) && q.Sign() > 0 {
-			const most = 1 << 60
-			bytes = min(bytes+min(q.Value(), most), most)
+			const maxBytes = 1 << 60
+			bytes = min(bytes+min(q.Value(), maxBytes), maxBytes)
 			evidence = append(evidence, report.Evidence{Source: "api:nodes/" + n.Name, Field: "status.capacity." + string(name), Value: q.String(), Means: "not available to the kubelet's signal"})
 		}
 	}
@@ -133,7 +133,8 @@ func allocatableSignal(n *facts.Node) (Signal, bool) {
 		return Signal{}, false
 	}
 	working, ok := cgroup.WorkingSet(current, stat)
-	if !ok || limit.Bytes > 1<<62 {
+	const maxPlausibleBytes = 1 << 62
+	if !ok || limit.Bytes > maxPlausibleBytes {
 		return Signal{}, false
 	}
 	inactive, _ := stat.InactiveFile()
@@ -160,7 +161,7 @@ func (p Pressure) margin() int64 { return p.Available - p.Level }
 // NearThreshold reports whether the signal is below its eviction threshold or close above it. By this project's convention, close means
 // within 5% of capacity for memory, and within 2% for other signals.
 func (p Pressure) NearThreshold() bool {
-	if signalRank(p.Name) < signalRank("") {
+	if isMemory := signalRank(p.Name) < signalRank(""); isMemory {
 		return p.margin() < p.Capacity/20
 	}
 	return p.margin() < p.Capacity/50

@@ -138,7 +138,7 @@ func (e Exceeded) Fits(r Replacement, raised corev1.ResourceList) bool {
 		if (r.Surge || r.InPlace) && withFirstPod.Cmp(hardLimit) > 0 {
 			return false
 		}
-		// A quota that uses less than the old pods do does not count them. The denial of a resize has only the increase.
+		// If the quota's usage is below that of the old pods, it does not include them. For a resize, the error has only the increase.
 		if freed := multiply(before[key], r.Removed); freed.Cmp(inUse) <= 0 && !r.InPlace {
 			withAllPods.Sub(freed)
 		}

@@ -80,7 +80,7 @@ func (p *Profile) CommandLineKnown() bool {
 // IsKnownEffective reports whether the JVM or Node.js flag f is known to be in effect, meaning that no unseen flag can override it.
 // If f is nil, it reports whether the runtime is known to have no such flag.
 func (p *Profile) IsKnownEffective(f *Flag) bool {
-	// A size in any place overrides a percentage.
+	// An absolute size overrides a percentage, wherever each of them is set.
 	outranks := func(place flagPrecedence) bool { return f != nil && f.Bytes > 0 && f.rank > place }
 	for _, o := range p.Runtime.Options {
 		if o.Overrides && p.IsSetOutsidePodSpec(o.Name) {
@@ -95,7 +95,7 @@ func (p *Profile) IsKnownEffective(f *Flag) bool {
 		return p.CommandLineKnown() && !p.HasUnreadOptions()
 	case p.mayBeOverriddenByXmx(*f):
 		return false
-	case f.rank == inScript, f.rank == inMountedFile: // no script was seen to pass it on
+	case f.rank == inScript, f.rank == inMountedFile: // The flag was not observed on the command line.
 		return p.readByApp(*f)
 	}
 	return outranks(onCommandLine) || p.CommandLineKnown()
@@ -105,7 +105,7 @@ func (p *Profile) IsKnownEffective(f *Flag) bool {
 func (p *Profile) mayBeOverriddenByXmx(f Flag) bool {
 	weakerThanXmx := []program.Role{program.HeapPercent, program.HeapFraction, program.SmallHeapPercent}
 	_, xmx := p.Flag(program.HeapMax)
-	// The log shows the heap sizes of a variable that only the image sets, so such a variable hides none.
+	// A variable that only the image sets cannot hide -Xmx, because the JVM logs the options in it.
 	mayBeSet := xmx == Set || !p.CommandLineKnown() || p.HasUnreadOptions()
 	return p.Runtime.Name == program.JVM && slices.Contains(weakerThanXmx, f.Role) && mayBeSet
 }

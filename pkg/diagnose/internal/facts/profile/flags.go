@@ -151,7 +151,7 @@ func (p *Profile) ConfiguredHeap(limit uint64) (Heap, bool) {
 	if size.Source == AppDefault && p.Runtime.Name == program.JVM {
 		h = (Heap{Percent: size.Default.DefaultPercent(), OfApp: true})
 		if h.Percent == 0 {
-			return Heap{}, false // it follows the node
+			return Heap{}, false // The default depends on the node's memory, not on the limit.
 		}
 	}
 	if f, presence := p.Flag(program.HeapFraction); presence == Set && f.Number >= 1 {
@@ -171,16 +171,16 @@ func (p *Profile) ConfiguredHeap(limit uint64) (Heap, bool) {
 	h.Bytes = percentOfLimit(h.Percent)
 	if p.Runtime.Name == program.JVM {
 		// HotSpot uses MinRAMPercentage where that gives less than its built-in heap size, and otherwise at least that size.
-		const builtIn = 124 << 20
+		const builtInHeapBytes = 124 << 20
 		small := Heap{Percent: 50}
 		if f, presence := p.Flag(program.SmallHeapPercent); presence == Set && f.Number > 0 && f.Number <= 100 {
 			small = Heap{Percent: f.Number, Flag: &f}
 		}
 		small.Bytes = percentOfLimit(small.Percent)
-		if small.Bytes < builtIn {
+		if small.Bytes < builtInHeapBytes {
 			h = small
-		} else if h.Bytes < builtIn {
-			h.Bytes = builtIn
+		} else if h.Bytes < builtInHeapBytes {
+			h.Bytes = builtInHeapBytes
 			h.Percent = 0
 		}
 		if f, presence := p.Flag(program.HeapInitial); presence == Set && f.Bytes > h.Bytes {
@@ -343,14 +343,14 @@ func (p *Profile) ignoresFlag(f Flag) bool {
 // derivesHeapFromLimit reports whether the application computes its heap size from the memory limit, and heap (in bytes) is close
 // to the size that it would compute.
 func (p *Profile) derivesHeapFromLimit(heap uint64) bool {
-	const tolerance = 12 // percent of the limit, as the share depends on the node's role and on the limit's size
+	const tolerancePercent = 12 // The computed share varies with the server's role and the size of the limit.
 	app := p.AppOrRuntime()
 	limit := p.Container.Resources.Limits.Memory().AsApproximateFloat64()
 	usual := app.Memory.DefaultPercent()
 	if !app.SizesItself || usual == 0 || limit == 0 {
 		return app.SizesItself
 	}
-	return math.Abs(100*float64(heap)/limit-usual) <= tolerance
+	return math.Abs(100*float64(heap)/limit-usual) <= tolerancePercent
 }
 
 // loggedFlags returns the heap flags that a JVM logs at startup, or the GOMAXPROCS that a Go program logs. The log is the only
@@ -394,7 +394,7 @@ func (p *Profile) loggedHeapFlag(reason program.Reason) (Flag, bool) {
 			for _, f := range program.Parse(fmt.Sprintf(forms[name], strconv.FormatFloat(m.Numbers[name], 'f', -1, 64))).Flags {
 				echoesSpec := slices.ContainsFunc(p.specFlags(), func(flag Flag) bool { return flag.Role == f.Role && flag.rank != inScript })
 				if !echoesSpec || reason == program.JVMOverridePickedUp {
-					// People write whole MiB.
+					// A size that is not a whole number of MiB was most likely computed, not written by hand.
 					return Flag{Flag: f, Source: CommandLine, Computed: f.Bytes%(1<<20) != 0, Evidence: log.Evidence(m, "the JVM's environment sets "+f.String())}, true
 				}
 			}

@@ -62,12 +62,12 @@ func (p *Profile) readLog(previous bool) Log {
 		return Log{}
 	}
 	file := program.LogFile(pod.Namespace, pod.Name, p.Container.Name, previous)
-	const costs = "the program's own out-of-memory errors"
+	const missingData = "the program's own out-of-memory errors"
 	data, err := p.Pod.Snap.File(file)
 	if err != nil {
 		// Only a failed attempt is a gap, because a log adds evidence but never clears a container.
 		if failed := (*snapshot.GapError)(nil); errors.As(err, &failed) && failed.Path == file {
-			p.Pod.Gaps.AddError(file, err, costs, "get pods/log")
+			p.Pod.Gaps.AddError(file, err, missingData, "get pods/log")
 		}
 		return Log{}
 	}
@@ -77,7 +77,7 @@ func (p *Profile) readLog(previous bool) Log {
 	}
 	log.Log, err = program.ParseLog(data)
 	log.Read = err == nil
-	p.Pod.Gaps.AddError(file, err, costs, "")
+	p.Pod.Gaps.AddError(file, err, missingData, "")
 	return log
 }
 

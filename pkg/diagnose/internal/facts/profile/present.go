@@ -35,7 +35,7 @@ func (p *Profile) Present() *Profile {
 		next.Container = p.Container
 	}
 	for _, f := range added {
-		if i := slices.IndexFunc(p.Flags, f.sameNameAndSource); i >= 0 { // what was observed of the place still holds
+		if i := slices.IndexFunc(p.Flags, f.sameNameAndSource); i >= 0 { // Only the value changed, so the observed precedence still applies.
 			f.Observed = p.Flags[i].Observed
 			f.rank = p.Flags[i].rank
 		}

@@ -180,7 +180,8 @@ func newKill(kill kernlog.Kill, complete bool) Kill {
 		p.Runtime, p.Program, _ = program.OfProcess(p.Name)
 		list = append(list, p)
 	}
-	size := func(n, kb uint64) uint64 { return min(n, 1<<40) * kb << 10 }
+	const maxUnits = 1 << 40 // prevents an overflow
+	size := func(n, kb uint64) uint64 { return min(n, maxUnits) * kb << 10 }
 	if page := kill.PageKB(); complete {
 		for _, t := range kill.Tasks {
 			if t.Name != "pause" {

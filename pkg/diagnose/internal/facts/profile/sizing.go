@@ -107,13 +107,13 @@ func (p *Profile) MemorySizing() (Sizing, bool) {
 	}
 	s, ok := p.resolveSizing(func(r program.Runtime) program.Sizer { return r.Memory }, program.NodeMemory)
 	if s.Role == program.Workers {
-		const parentAndTwo = 3
+		const parentAndTwoWorkers = 3
 		seen := len(p.Processes)
 		if kill, _ := p.LastOOMKill(); kill.Complete {
 			seen = max(seen, len(kill.Processes))
 		}
 		oneConfigured := s.Flag != nil && s.Flag.Number == 1
-		ok = (seen == 0 || seen >= parentAndTwo) && !oneConfigured
+		ok = (seen == 0 || seen >= parentAndTwoWorkers) && !oneConfigured
 	}
 	return s, ok
 }
@@ -121,14 +121,14 @@ func (p *Profile) MemorySizing() (Sizing, bool) {
 // oomKilledAtStartup reports whether the last run was OOM-killed within seconds, despite a limit in which a server normally starts.
 func (p *Profile) oomKilledAtStartup() bool {
 	const (
-		enough  = 192 << 20
-		seconds = 5 * time.Second
+		sufficientLimit = 192 << 20
+		startupTime     = 5 * time.Second
 	)
 	end := p.Container.End()
 	if end == nil || end.Reason != facts.ReasonOOMKilled {
 		return false
 	}
-	return end.FinishedAt.Sub(end.StartedAt.Time) <= seconds && p.Container.Resources.Limits.Memory().Value() >= enough
+	return end.FinishedAt.Sub(end.StartedAt.Time) <= startupTime && p.Container.Resources.Limits.Memory().Value() >= sufficientLimit
 }
 
 // CPUSizing returns the setting that controls how many threads or workers run at once, and whether the program has one.
@@ -152,7 +152,7 @@ func (p *Profile) WorkerSizing() (Sizing, bool) {
 		own, _ := r.Setting(program.Workers)
 		return program.Sizer{Setting: own}
 	}, program.NodeCPUs)
-	// the caller's count comes from the memory
+	// Callers derive the worker count from memory, so it applies even to workers that mostly wait.
 	s.counts = true
 	s.Waits = false
 	return s, ok

@@ -100,7 +100,8 @@ func parseSchedstat(data []byte, err error) (Thread, bool) {
 	if err != nil || len(fields) != 3 {
 		return Thread{}, false
 	}
-	ran, errRan := strconv.ParseUint(fields[0], 10, 61)
-	waited, errWaited := strconv.ParseUint(fields[1], 10, 61)
+	const bitSize = 61 // leaves room to add durations without an overflow
+	ran, errRan := strconv.ParseUint(fields[0], 10, bitSize)
+	waited, errWaited := strconv.ParseUint(fields[1], 10, bitSize)
 	return Thread{Ran: time.Duration(ran), Waited: time.Duration(waited)}, errRan == nil && errWaited == nil && ran > 0
 }

@@ -52,7 +52,10 @@ func (l *Log) NodePool(name string) *karpenter.NodePool {
 }
 
 // PoolPrefix returns the name prefix of a NodePool's NodeClaims. Nothing else identifies the pool of a deleted NodeClaim.
-func PoolPrefix(pool string) string { return (pool + "-")[:min(len(pool)+1, 58)] }
+func PoolPrefix(pool string) string {
+	const maxPrefixLength = 58 // the API server truncates generateName to this length
+	return (pool + "-")[:min(len(pool)+1, maxPrefixLength)]
+}
 
 // ClaimPrefix returns a NodeClaim's name without its random suffix, for comparison with [PoolPrefix].
 func ClaimPrefix(claim string) string { return claim[:max(0, len(claim)-5)] }
@@ -72,7 +75,7 @@ func decodeList[T any](s *snapshot.Snapshot, resource string, decode func([]byte
 	if err != nil {
 		return nil
 	}
-	all, _ := decode(data) // the rules of NodePools report what cannot be decoded
+	all, _ := decode(data) // The NodePool rules report decoding errors.
 	return all
 }
 

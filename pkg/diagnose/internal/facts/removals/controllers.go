@@ -17,8 +17,8 @@ import (
 // mayHaveDroppedEvents reports whether client-go's spam filter may have dropped events of an object. It passes 25 events and then one in
 // 5 minutes, so an object that has used up its allowance has at least 12 in the last hour.
 func (l *Log) mayHaveDroppedEvents(object workload.Subject) bool {
-	const leastPerHour = 12
-	return l.written[object] >= leastPerHour
+	const minEventsPerHour = 12
+	return l.written[object] >= minEventsPerHour
 }
 
 // combinedDeletion returns the controller's event that stands for several deletions around a time. It names only the last pod.
@@ -102,7 +102,7 @@ type scaleDown struct {
 
 // scaleDowns returns those of a ReplicaSet, merged where their times overlap.
 func (l *Log) scaleDowns(set workload.Subject) (all []scaleDown) {
-	const perPod = 100 * time.Millisecond // twice the time that the controller's rate limit gives a request
+	const perPod = 100 * time.Millisecond // twice the interval of the controller's API rate limit
 	for _, s := range l.events[l.owners.Workload(set)] {
 		before, errBefore := strconv.ParseUint(s.From, 10, 16)
 		after, errAfter := strconv.ParseUint(s.Size, 10, 16)
@@ -232,14 +232,14 @@ func timeToStop(owner facts.Workload) time.Duration {
 // recreationAfter returns the evidence that a pod belonged to an earlier workload of the same name: the present one was created just
 // after the pod stopped, and nothing replaced the pod before.
 func (l *Log) recreationAfter(pod *podInstance) (report.Evidence, bool) {
-	const soon = 2 * time.Minute
+	const maxDelay = 2 * time.Minute
 	owner, wasRead := l.objects[l.owners.Workload(pod.controller)]
 	if !wasRead {
 		return report.Evidence{}, false
 	}
 	created := owner.Meta.CreationTimestamp.Time
 	at := pod.stop.At
-	isNewer := created.After(pod.born) && !created.Before(at.Add(-sameActionWindow)) && created.Sub(at) <= soon
+	isNewer := created.After(pod.born) && !created.Before(at.Add(-sameActionWindow)) && created.Sub(at) <= maxDelay
 	if !isNewer || l.wasReplaced(pod, at, created.Sub(at)-time.Second) {
 		return report.Evidence{}, false
 	}

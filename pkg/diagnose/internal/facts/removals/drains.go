@@ -77,8 +77,8 @@ func (n *nodeTimeline) weighCordon(s *snapshot.Snapshot, now time.Time, e episod
 		if left := pod.leftAt(goneInCordon); left.After(evidence.lastLeft) {
 			evidence.lastLeft = left
 		}
-		const drainStart = 2 * time.Minute
-		hadTime := !e.until.Equal(forever) || now.Sub(e.at) >= drainStart
+		const timeToStartDrain = 2 * time.Minute
+		hadTime := !e.until.Equal(forever) || now.Sub(e.at) >= timeToStartDrain
 		evidence.spared = evidence.spared || (hadTime && pod.isRunning() && isEvictable(s, pod.object))
 	}
 	evidence.stops = len(stopped)
@@ -168,7 +168,7 @@ func (n *nodeTimeline) cordonExplains(e episode, pod *podInstance, at time.Time)
 	if !n.gone.IsZero() && at.After(n.gone) {
 		return false
 	}
-	// Before the kubelet's report, only a drain shows that the node was cordoned.
+	// The kubelet reports a cordon late, so an earlier removal counts only if the other pods show a drain.
 	return e.cordon.showsDrain(at) || (!e.unreported && !at.Before(e.at))
 }
 
@@ -177,7 +177,7 @@ func knowsPodsOf(s *snapshot.Snapshot, node string) bool {
 	if _, err := s.Pods(); err != nil || s.Partial("nodes/"+node+"/pods.json") != nil {
 		return false
 	}
-	record, _ := s.File(podscope.File) // without it, no list is known to be whole
+	record, _ := s.File(podscope.File) // It records the nodes for which a partial pod list is complete.
 	return s.Partial("cluster/pods.json") == nil || podscope.Decode(record).Has(podscope.OfNode(node))
 }
 

@@ -15,7 +15,7 @@ type Harm int
 
 // Harms, the least first.
 const (
-	// Routine removals are the workload's own doing.
+	// Routine removals come from the workload itself, such as a rollout or a scale-in.
 	Routine Harm = iota
 	// Tolerated removals left the workload available.
 	Tolerated
@@ -89,7 +89,7 @@ func (l *Log) GroupOf(r Record) Group {
 // and pods that may still run or may have completed.
 func Listed(all []Record) []Record {
 	return slices.DeleteFunc(slices.Clone(all), func(r Record) bool {
-		// History cannot tell the end of a Job's pod, or of a DaemonSet's with its node, from a deletion.
+		// In Prometheus, a completed Job pod and a DaemonSet pod of a removed node look the same as a deleted pod.
 		mayHaveEnded := r.FromHistory && r.Work != trace.Service && r.Actor == ""
 		return r.Unconfirmed || r.wentWithNode() || mayHaveEnded
 	})
@@ -98,7 +98,7 @@ func Listed(all []Record) []Record {
 // harmOf judges records of one workload, actor and cause.
 func (l *Log) harmOf(records []Record) Harm {
 	last := records[len(records)-1]
-	// History cannot tell a scale-in from any other deletion.
+	// In Prometheus, a scale-in looks the same as any other deletion, so unexplained records from there count as routine.
 	if last.Routine() || !slices.ContainsFunc(records, func(r Record) bool { return !r.FromHistory || !r.Unexplained() }) {
 		return Routine
 	}

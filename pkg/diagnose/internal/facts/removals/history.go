@@ -173,7 +173,7 @@ func (h *History) attributeToNode(name string, end time.Time) (attribution, bool
 	if bestRank < 0 {
 		removal = attribution{cause: trace.NodeDeleted, confidence: report.Likely}
 	}
-	if removal.cause == trace.Drained && !gone { // a cordon alone is no drain
+	if removal.cause == trace.Drained && !gone { // A cordon alone does not prove a drain.
 		removal.cause = trace.Cordoned
 	}
 	if removal.actor == trace.Karpenter && removal.cause == trace.Unknown {

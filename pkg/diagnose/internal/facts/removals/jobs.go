@@ -32,14 +32,14 @@ func (l *Log) explainJobStop(pod *podInstance, removal attribution) (attribution
 		_, hadEnded := l.endOfJob(pod.controller, distantPast)
 		return removal.withEvidence(deleted.evidence()), !hadEnded
 	}
-	// A CronJob that runs every minute uses up its events within minutes. The next run then shows the replacement.
+	// The spam filter soon drops the events of a CronJob that runs every minute. The start of the next Job then shows the replacement.
 	owner := l.owners.Workload(pod.controller)
 	cronJob := facts.FindNamed(l.snap.CronJobs, owner.Namespace, owner.Name)
 	_, jobExists := l.objects[pod.controller]
 	if owner.Kind != workload.CronJob.Kind || cronJob == nil || cronJob.Spec.ConcurrencyPolicy != batchv1.ReplaceConcurrent || jobExists {
 		return removal, false
 	}
-	nextJob := owner.Name + "-" + strconv.FormatInt(at.Unix()/60, 10)
+	nextJob := owner.Name + "-" + strconv.FormatInt(at.Unix()/60, 10) // A CronJob names its Jobs by the scheduled minute.
 	nextRun := l.controllers[workload.Subject{Kind: workload.Job.Kind, Namespace: owner.Namespace, Name: nextJob}]
 	if nextRun == l.controllers[pod.controller] || len(nextRun.bornBetween(at.Add(-skew), at.Add(skew))) == 0 {
 		return removal, false

@@ -161,11 +161,11 @@ func (n *nodeTimeline) setFinalEpisode() {
 // newEpisode returns a pod removal period that starts at the given time. It lasts until shortly after the node is deleted, or until
 // endsEpisode returns true for a later event.
 func (n *nodeTimeline) newEpisode(at time.Time, removal attribution, strength episodeRank, endsEpisode func(Sign) bool) episode {
-	const podGC = 2 * time.Minute // the pods of a deleted node are collected after 40 s
+	const podGCDelay = 2 * time.Minute // the pods of a deleted node are collected after 40 s
 	e := episode{attribution: removal, strength: strength, from: at.Add(-sameActionWindow), at: at, until: forever}
 	for _, later := range n.events.between(at, forever) {
 		if later.Role == trace.Vanishes {
-			e.until = later.At.Add(podGC)
+			e.until = later.At.Add(podGCDelay)
 			break
 		}
 		if later.At.After(at) && endsEpisode(later) {
@@ -285,8 +285,8 @@ func (n *nodeTimeline) cordonEpisodes(drainers silentDrainers) (out []episode) {
 
 // inferCordonCause sets the actor and cause of a drain, such as a rebalance, reboot or upgrade, from the evidence around its cordon.
 func (n *nodeTimeline) inferCordonCause(e *episode, drainers silentDrainers) {
-	const reaction = 2 * time.Minute // of a handler that polls
-	if warned, ok := n.events.last(trace.Warns, e.at.Add(-reaction), e.at.Add(sameActionWindow)); ok {
+	const pollInterval = 2 * time.Minute // how late a polling termination handler can react
+	if warned, ok := n.events.last(trace.Warns, e.at.Add(-pollInterval), e.at.Add(sameActionWindow)); ok {
 		e.cause = trace.Rebalanced
 		e.actor = cmp.Or(e.actor, warned.Actor)
 		e.detail = warned.Detail
@@ -310,10 +310,10 @@ func (n *nodeTimeline) inferCordonCause(e *episode, drainers silentDrainers) {
 		return
 	}
 	if len(drainers.upgrade) > 0 && e.cause == trace.Drained && n.mayBeInEKSNodeGroup() {
-		const drainFirst = 90 * time.Second // EKS cordons a node a minute after it has evicted the pods
+		const drainLeadTime = 90 * time.Second // EKS cordons a node a minute after it has evicted the pods
 		e.actor = trace.EKS
 		e.cause = trace.Upgraded
-		e.from = e.at.Add(-drainFirst)
+		e.from = e.at.Add(-drainLeadTime)
 		e.attribution = e.withEvidence(drainers.upgrade...)
 	}
 	for _, s := range n.events.between(e.at, e.until) {

@@ -20,11 +20,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// This file follows a removal one link further than its actor.
+// This file finds out what made an actor remove a pod or node.
 
 // Origin is what made an actor remove a pod or node.
 type Origin struct {
-	// Text is a clause. It is "" if the data do not have the link.
+	// Text is a clause, or "" if the data do not show the origin.
 	Text    string
 	Because []report.Evidence
 }
@@ -144,7 +144,7 @@ func writerOf(object facts.Workload, change *revisionChange, field facts.Differe
 
 func ownsImage(entry metav1.ManagedFieldsEntry, container string) bool {
 	var fields map[string]any
-	_ = json.Unmarshal(entry.FieldsV1.GetRawBytes(), &fields) // what cannot be read owns nothing
+	_ = json.Unmarshal(entry.FieldsV1.GetRawBytes(), &fields) // An entry that cannot be decoded owns no fields.
 	for _, key := range []string{"f:spec", "f:template", "f:spec", "f:containers", `k:{"name":"` + container + `"}`, "f:image"} {
 		below, ok := fields[key].(map[string]any)
 		if !ok {
@@ -164,7 +164,7 @@ type Surge struct {
 // SurgeOf returns the rollout for which a removed NodeClaim had been launched: it began in the minute before, and one of its pods was
 // scheduled on the new node.
 func (l *Log) SurgeOf(claimName string) (Surge, bool) {
-	const reaction = time.Minute
+	const maxLaunchDelay = time.Minute
 	i := slices.IndexFunc(l.claims, func(c *nodeClaim) bool { return c.name == claimName })
 	if i < 0 || l.claims[i].node == nil || l.claims[i].isReplacement() {
 		return Surge{}, false
@@ -177,7 +177,7 @@ func (l *Log) SurgeOf(claimName string) (Surge, bool) {
 		}
 		all := l.revisions[owner]
 		for j := 1; j < len(all); j++ {
-			if age := launched.Sub(all[j].at); age >= 0 && age <= reaction && all[j].name != all[j-1].name {
+			if age := launched.Sub(all[j].at); age >= 0 && age <= maxLaunchDelay && all[j].name != all[j-1].name {
 				return Surge{subjectOf(owner), all[j].evidence}, true
 			}
 		}

@@ -214,7 +214,7 @@ func (l *Log) attributeStop(pod *podInstance) {
 		l.attributeFromTrace(pod, late)
 		return
 	case pod.object != nil && pod.object.DeletionTimestamp == nil:
-		return // it has ended, and its status says why
+		return // The pod terminated without being deleted, and its status has the reason.
 	case l.attributeToUnrecordedScaleIn(pod):
 		return
 	default:
@@ -256,7 +256,7 @@ func (l *Log) attributeToEndOfNode(pod *podInstance, seen Sign) bool {
 		}
 		return isMarked
 	}
-	// An autoscaler writes an event for each pod that it evicts, so this one had left before.
+	// An autoscaler writes an event for each pod that it evicts, so a pod without that event had already left the node.
 	if byAutoscaler := n.end.actor == trace.Karpenter || n.end.actor == trace.ClusterAutoscaler; byAutoscaler && pod.controller.Kind != workload.DaemonSet.Kind {
 		return false
 	}

@@ -136,7 +136,7 @@ func (l *Log) supersededBy(pod *podInstance, at time.Time) *revisionChange {
 	between := func(from, until time.Time) []revision {
 		return within(l.revisions[owner], func(r revision) time.Time { return r.at }, from, until)
 	}
-	// Without a surge, the old pods go first.
+	// Without a surge, the old pods are deleted slightly before the new ReplicaSet grows.
 	until := at.Add(time.Second)
 	if earlier := between(distantPast, until); len(earlier) > 0 {
 		current := earlier[len(earlier)-1]
@@ -216,7 +216,7 @@ func (l *Log) outdatedBy(pod *podInstance, at time.Time) *revisionChange {
 		return nil
 	}
 	born := pod.born
-	if born.IsZero() { // it is older than the events
+	if born.IsZero() { // The pod is older than the events that are kept.
 		born = l.at.Add(-EventTTL)
 	}
 	all := l.revisions[pod.controller]
@@ -253,12 +253,12 @@ func rollsOutTo(object facts.Workload, pod *podInstance) bool {
 // IsUntracedReplacement reports whether a pod is younger than its workload's revision, and no event shows its creation. It may then
 // have replaced a pod whose events have expired.
 func (l *Log) IsUntracedReplacement(pod *corev1.Pod) bool {
-	const rollout = 30 * time.Second
+	const initialRolloutTime = 30 * time.Second
 	controller := controllerOfObject(pod)
 	object, wasRead := l.objects[controller]
 	if !wasRead || workOf(podKey(pod), controller, true) != trace.Service || len(l.events[podKey(pod)]) > 0 {
 		return false
 	}
 	created := object.Meta.CreationTimestamp
-	return !created.IsZero() && pod.CreationTimestamp.Sub(created.Time) > rollout
+	return !created.IsZero() && pod.CreationTimestamp.Sub(created.Time) > initialRolloutTime
 }

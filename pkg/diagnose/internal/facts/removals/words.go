@@ -39,7 +39,7 @@ func (r Record) Words() string {
 	}
 	doubt := map[report.Confidence]string{report.Likely: "most likely", report.Possible: "possibly"}[r.Confidence]
 	switch {
-	case r.Cause == trace.Cordoned: // its wording has the doubt
+	case r.Cause == trace.Cordoned: // The phrase for this cause already expresses uncertainty.
 		doubt = ""
 	case doubt != "" && r.Own != nil: // only the cause is inferred
 		return what + ", " + doubt + " " + why

@@ -47,7 +47,8 @@ func demandOf(pod *facts.Pod, m cputime.Measurement) demand {
 	}
 	if activity, ok := profile.Of(pod, container.Container).ThreadActivity(); ok {
 		d.runnable = activity.AverageRunnable()
-		d.busyThreads = activity.CountBusy(0.05)
+		const minBusyShare = 0.05
+		d.busyThreads = activity.CountBusy(minBusyShare)
 	}
 	return d
 }
@@ -62,7 +63,7 @@ func (d demand) averageUsage() float64 {
 
 // concurrentCPUs estimates how many CPUs the threads needed at the same time, 0 if unknown. It also returns the calculation as text.
 func (d demand) concurrentCPUs() (int, string) {
-	const clockSkew = 0.1
+	const tolerance = 0.1
 	t := d.Throttle
 	wanted := 0.0
 	calculation := ""
@@ -85,30 +86,33 @@ func (d demand) concurrentCPUs() (int, string) {
 	if wanted == 0 {
 		return 0, ""
 	}
-	n := max(int(math.Ceil(min(wanted, 1<<16)-clockSkew)), 1)
+	n := max(int(math.Ceil(min(wanted, maxCPUs)-tolerance)), 1)
 	for _, upperBound := range []int{d.threads.MaxParallel(), d.cpus} {
-		// Threads that together cannot reach the limit were counted at another moment.
+		// A thread count that is too low to reach the limit must be from another moment, so it is ignored.
 		if float64(upperBound) > d.LimitCPUs() && upperBound < n {
 			n = upperBound
 		}
 	}
-	if float64(n) < wanted-clockSkew {
+	if float64(n) < wanted-tolerance {
 		calculation += fmt.Sprintf(", but it has no more threads or CPUs than %d", n)
 	}
 	return n, calculation
 }
+
+// maxCPUs caps a number of CPUs before it is converted to an integer.
+const maxCPUs = 1 << 16
 
 // modestCPULimit is a limit, in CPUs, that is modest on any node.
 const modestCPULimit = 4
 
 // proposedLimit returns the CPU limit to recommend, in whole CPUs. enough is false if the threads may need even more.
 func (d demand) proposedLimit() (cpus int, enough bool) {
-	nextWholeCPU := int(min(d.LimitCPUs(), 1<<16)) + 1
+	nextWholeCPU := int(min(d.LimitCPUs(), maxCPUs)) + 1
 	concurrent, _ := d.concurrentCPUs()
 	_, fittingThreads, tooMany := d.oversizedPool()
-	switch largestRaise := max(modestCPULimit, 4*int(math.Ceil(min(d.LimitCPUs(), 1<<16)))); {
+	switch largestRaise := max(modestCPULimit, 4*int(math.Ceil(min(d.LimitCPUs(), maxCPUs)))); {
 	case concurrent == 0:
-		cpus = max(nextWholeCPU, int(math.Ceil(2*min(d.LimitCPUs(), 1<<16))))
+		cpus = max(nextWholeCPU, int(math.Ceil(2*min(d.LimitCPUs(), maxCPUs))))
 		if d.cpus >= nextWholeCPU {
 			cpus = min(cpus, d.cpus)
 		}
@@ -125,7 +129,7 @@ func (d demand) proposedLimit() (cpus int, enough bool) {
 // oversized if average usage fits the limit but far more threads run at once, or if it busy-waits. A limit below one CPU must rise
 // even for one thread, so there only a known pool with more concurrent threads than a modest limit has CPUs counts.
 func (d demand) oversizedPool() (pool threadPool, fittingThreads int, ok bool) {
-	fittingThreads = max(int(min(d.LimitCPUs(), 1<<16)), 1)
+	fittingThreads = max(int(min(d.LimitCPUs(), maxCPUs)), 1)
 	concurrent, _ := d.concurrentCPUs()
 	pool, ok = d.threads.findPoolLargerThan(fittingThreads, concurrent, d.cpus)
 	// OpenMP may start a thread for each core, which is half of the CPUs, and not all are runnable at every moment.
@@ -165,7 +169,7 @@ func (d demand) classifyCause() cause {
 	pool, _, tooMany := d.oversizedPool()
 	if tooMany {
 		threads += " (" + pool.origin + ")"
-	} else if p, ok := d.threads.findPoolLargerThan(int(math.Ceil(min(d.LimitCPUs(), 1<<16))), 0, d.cpus); ok && n > 1 {
+	} else if p, ok := d.threads.findPoolLargerThan(int(math.Ceil(min(d.LimitCPUs(), maxCPUs))), 0, d.cpus); ok && n > 1 {
 		threads += " (" + p.origin + ")"
 	} else if d.hasThreadPerCPU() {
 		threads += " (most likely one for each of the node's CPUs)"
@@ -179,7 +183,7 @@ func (d demand) classifyCause() cause {
 		confidence = report.Likely
 	}
 	if totals := d.Window == cputime.Lifetime || d.Window == cputime.EarlierRuns; !d.Steady() && (totals || !d.HasUsage) {
-		confidence = report.Possible // a phase of steady demand among quiet ones looks the same
+		confidence = report.Possible // Steady demand between idle phases would look the same.
 	}
 	switch {
 	case n == 0 && d.Steady():

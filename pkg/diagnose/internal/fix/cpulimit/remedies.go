@@ -59,7 +59,7 @@ func (d demand) fixes(pod *facts.Pod) []check.Remedy {
 		}
 	}
 	out := []check.Remedy{raise, remove}
-	// A limit for the bursts would cap nothing if it is all CPUs, and little if it is many times the usage.
+	// Prefer removing the limit if a limit that covers the bursts would allow all CPUs, or many times the current limit.
 	proposed, enough := d.proposedLimit()
 	capsNothing := d.cpus > 0 && proposed >= d.cpus
 	capsLittle := proposed > modestCPULimit && float64(proposed) > 4*d.LimitCPUs()
@@ -221,7 +221,7 @@ func setLimitFix(pod *facts.Pod, container, summary, effect string, cpus float64
 	case specLimit(pod, "") > 0:
 		r = fix.ChangePod(pod, summary, nil, corev1.ResourceList{corev1.ResourceCPU: RoundedQuantity(cpus)})
 	default:
-		// The pod's limit is the sum of its containers': the one that uses most gets what is missing.
+		// The pod's limit is the sum of its containers': raise the limit of the busiest one.
 		busiest := ""
 		used := -1.0
 		for _, ctr := range cputime.Containers(pod) {

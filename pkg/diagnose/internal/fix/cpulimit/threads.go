@@ -36,9 +36,12 @@ const (
 	javaCount     = "-XX:ActiveProcessorCount"
 )
 
+// maxTasks is the kernel's PID_MAX_LIMIT.
+const maxTasks = 1 << 22
+
 // tasksIn counts the processes and threads of a cgroup, 0 if unknown.
 func tasksIn(g cgroup.Group) int {
-	if n, err := g.PIDsCurrent(); err == nil && n < 1<<22 {
+	if n, err := g.PIDsCurrent(); err == nil && n < maxTasks {
 		return int(n)
 	}
 	return 0
@@ -49,7 +52,7 @@ func ThreadsOf(pod *facts.Pod, container facts.Container) Threads {
 	p := profile.Of(pod, container)
 	threads := Threads{profile: p, runtime: p.Runtime.Name, observed: p.Basis > profile.ByImage, Evidence: slices.Clone(p.Because)}
 	for _, process := range p.Processes {
-		threads.count = min(threads.count+process.Threads, 1<<22)
+		threads.count = min(threads.count+process.Threads, maxTasks)
 		threads.largest = max(threads.largest, process.Threads)
 	}
 	if g, ok := pod.QuotaGroup(container.Name); ok && tasksIn(g) > 0 {
@@ -91,7 +94,9 @@ func (t Threads) settingValue(name string) int {
 // MaxParallel returns how many threads can run at once, or 0 if that is unknown. It is the container's thread count, capped at
 // GOMAXPROCS unless other processes have threads too.
 func (t Threads) MaxParallel() int {
-	if n := t.settingValue(goThreads); n > 0 && (t.count == 0 || (n < t.count && t.count <= t.largest+1) || (t.largest == 0 && n < t.count)) {
+	n := t.settingValue(goThreads)
+	mayBeOneProcess := t.largest == 0 || t.count <= t.largest+1
+	if n > 0 && (t.count == 0 || (n < t.count && mayBeOneProcess)) {
 		return n
 	}
 	return t.count

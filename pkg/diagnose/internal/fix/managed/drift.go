@@ -133,9 +133,9 @@ func (c *releaseChange) manualUpgradeStep() change.Steps {
 
 // describeEdits names up to four edited fields of the object, with the image and replica count that the user needs in order to keep them.
 func (o *managedObject) describeEdits(edits []writers.Edit) string {
-	const mostNamed = 4
+	const maxNamed = 4
 	var names []string
-	for _, e := range edits[:min(len(edits), mostNamed)] {
+	for _, e := range edits[:min(len(edits), maxNamed)] {
 		name := check.Truncate(e.Field, 80)
 		container := facts.ContainerIn(&o.template.Spec, e.Container)
 		switch {
@@ -149,7 +149,7 @@ func (o *managedObject) describeEdits(edits []writers.Edit) string {
 		}
 		names = append(names, name)
 	}
-	if more := len(edits) - mostNamed; more > 0 {
+	if more := len(edits) - maxNamed; more > 0 {
 		names = append(names, fmt.Sprintf("%d more", more))
 	}
 	return check.Join(names) + " in " + o.title()

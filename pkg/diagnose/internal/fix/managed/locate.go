@@ -46,7 +46,7 @@ func (l *keyLocator) setValue(key values.Path, value, old any) {
 // findKey searches the inline Helm values, which take precedence, and then those from --values. Inline values lack the chart's defaults,
 // so only a key with the current value matches there. searched is false if --values is needed but was not given.
 func (l *keyLocator) findKey(find func(values.Outline) values.Match) (_ values.Match, searched bool) {
-	if charts := l.object.Charts; len(charts) == 1 { // of several, equal amounts do not show which one renders the object
+	if charts := l.object.Charts; len(charts) == 1 { // With several charts, a matching value does not prove which one renders the object.
 		if m := find(charts[0].Outline); m.Sure && m.Entries[0].HasValue() {
 			l.chart.field = charts[0].Field
 			return m, true

@@ -33,7 +33,7 @@ func (r *routing) routeToOperator(step change.Step, o *managedObject, edit editP
 	if owner.Unread != "" {
 		return manual(unknownField, title, check.Truncate(owner.Unread, 120))
 	}
-	if o.Manager.Owner != nil { // its own owner was not read
+	if o.Manager.Owner != nil { // The custom resource has an owner itself, which was not read.
 		return manual("Make the change in %s.", o.Manager.Source(title))
 	}
 	if len(edit.resizes) != 1 || len(owner.Parts) != 1 {
@@ -62,7 +62,7 @@ func (r *routing) routeToOperator(step change.Step, o *managedObject, edit editP
 		}
 		r.remedy.Warn(report.CautionSideEffect, shared)
 	}
-	r.remedy.Changes = fix.Changes(r.snap, r.subject, r.remedy) // the container's fields, which read better than the resource's
+	r.remedy.Changes = fix.Changes(r.snap, r.subject, r.remedy) // Show the container's fields, not the custom resource's.
 	field := part.Field.Child(match.Entries[0].Path...)
 	steps := patchResourcesAt(owner.Object, field, resize.old, resize.new)
 	undo := patchResourcesAt(owner.Object, field, resize.new, match.Entries[0].Block())

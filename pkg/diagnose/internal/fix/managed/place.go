@@ -27,7 +27,7 @@ func (c *releaseChange) inlineField() values.Path {
 	case c.field != nil:
 		return c.field
 	case o.Manager.Tool == facts.Flux:
-		return values.Path{"spec", "values"} // it overrides valuesFrom, but for a targetPath
+		return values.Path{"spec", "values"} // It overrides valuesFrom, except for items with a targetPath.
 	case len(o.Charts) == 1 && !o.ValuesInGit():
 		return o.Charts[0].Field
 	}

@@ -68,7 +68,7 @@ func (r *Router) Route(subject report.Subject, remedy check.Remedy) (check.Remed
 	remedy.Routed = true
 	routing := &routing{Router: r, subject: subject, remedy: remedy}
 	pod := r.subjectPod(subject)
-	// The steps will name the values. A plan keeps the warning, because its screen shows no steps.
+	// Steps that edit the Helm values make the revert warning redundant. A plan keeps it, because its screen shows no steps.
 	if subject.Kind != "" && r.editsOnlyValues(remedy.Steps, pod) {
 		routing.remedy.Cautions = slices.DeleteFunc(slices.Clone(remedy.Cautions), func(c report.Caution) bool { return c.Kind == report.CautionReverted })
 	}

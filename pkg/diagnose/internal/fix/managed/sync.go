@@ -22,7 +22,7 @@ func (r *routing) noteSync(o *managedObject) {
 		return
 	}
 	r.troubles = append(r.troubles, trouble.State)
-	if trouble.Stops || r.subject.Kind == "" { // an obstacle leads, and a step of a plan has no summary
+	if trouble.Stops || r.subject.Kind == "" { // A blocking state is shown as a separate fix, and a plan step has no summary.
 		r.remedy.Warn(report.CautionPrecondition, check.Sentences(trouble.State, trouble.Advice))
 	} else {
 		r.remedy.Summary = check.Sentences(trouble.State, r.remedy.Summary)

@@ -115,7 +115,7 @@ func (r *routing) upgradeSteps(c *releaseChange) change.Steps {
 // largeIntegerAssignments returns the --set assignments that keep Helm from rendering large integers as floats. It warns of those that the
 // command cannot repeat.
 func (r *routing) largeIntegerAssignments(c *releaseChange) []string {
-	const mostNamed = 4
+	const maxNamed = 4
 	assignments, byHand := c.given.LongNumbers(c.keys)
 	if c.otherImage { // the given values are those of another revision
 		for _, assignment := range assignments {
@@ -124,8 +124,8 @@ func (r *routing) largeIntegerAssignments(c *releaseChange) []string {
 		}
 		assignments = nil
 	}
-	if more := len(byHand) - mostNamed; more > 0 {
-		byHand = append(byHand[:mostNamed], fmt.Sprintf("%d more", more))
+	if more := len(byHand) - maxNamed; more > 0 {
+		byHand = append(byHand[:maxNamed], fmt.Sprintf("%d more", more))
 	}
 	if len(byHand) > 0 {
 		r.remedy.Warn(report.CautionPrecondition, "If you set "+check.Join(byHand)+" with --set, add that flag again. Otherwise Helm renders a long number as a float.")
@@ -150,18 +150,18 @@ func (c *releaseChange) serverSideApplyFlag() string {
 // undo returns how to restore the release. A null removes a key only if the chart has a default for it, and otherwise fails the chart's
 // schema. So the keys that the fix adds are removed by a rollback, or by hand.
 func (c *releaseChange) undo() report.Undo {
-	const forget = "Take the fix out of your own values file."
+	const removeFromFile = "Take the fix out of your own values file."
 	restored, added := values.WithoutNulls(c.old)
 	undo := report.Undo{Values: change.ValuesYAML(restored), Condition: check.Sentences(c.undoByHand...)}
 	switch byCommand := c.isManagedByHelm() && !c.upgradeMayRevertEdits(); {
 	case byCommand && len(added) == 0:
-		undo.Condition = "Save them as " + c.file + " and run the same upgrade. " + forget
+		undo.Condition = "Save them as " + c.file + " and run the same upgrade. " + removeFromFile
 	case byCommand && c.otherImage:
 		release := c.object.helmRelease()
 		release.Revision = "REVISION"
-		return report.Undo{Command: release.Rollback().String(), Condition: "Replace REVISION as in the upgrade. " + forget}
+		return report.Undo{Command: release.Rollback().String(), Condition: "Replace REVISION as in the upgrade. " + removeFromFile}
 	case byCommand && !c.replacesEdits:
-		return report.Undo{Command: c.object.helmRelease().Rollback().String(), Condition: "It returns to the previous revision, so run it only if the fix made the latest one. " + forget}
+		return report.Undo{Command: c.object.helmRelease().Rollback().String(), Condition: "It returns to the previous revision, so run it only if the fix made the latest one. " + removeFromFile}
 	case len(added) > 0:
 		undo.Condition = check.Sentences("Also remove "+check.Join(added)+" from "+c.valuesLocation()+".", undo.Condition)
 	}

@@ -63,7 +63,7 @@ func Snapshot(t *testing.T, lines ...string) *snapshot.Snapshot {
 	}
 	b := snapshot.NewBuilder()
 	for resource, items := range lists {
-		data, _ := json.Marshal(map[string]any{"apiVersion": "v1", "kind": "List", "items": items}) // they were decoded from text
+		data, _ := json.Marshal(map[string]any{"apiVersion": "v1", "kind": "List", "items": items}) // cannot fail
 		if err := b.Add("cluster/"+resource+".json", data); err != nil {
 			t.Fatal(err)
 		}
