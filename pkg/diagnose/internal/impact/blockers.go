@@ -42,7 +42,7 @@ func (a *assessment) judgeBlockers() {
 			}
 			for _, finding := range found {
 				name := scaledown.WorkloadName(round[node].after)
-				finding.Summary = check.Capitalize(finding.Headline) + "." // its own sentence is about the node that stands in
+				finding.Summary = check.Capitalize(finding.Headline) + "." // the original summary names the probe node
 				a.addFinding(finding, subjectOf(round[node].after), "Scale-down blocked", fmt.Sprintf("%s would keep its nodes", name))
 			}
 		}
@@ -58,9 +58,9 @@ func (a *assessment) probeRounds() (rounds []map[string]probe) {
 	before := samplePods(&a.before, hosts)
 	after := samplePods(&a.after, hosts)
 	names := slices.Sorted(maps.Keys(hosts))
-	probes := map[string]int{} // by node
+	probes := map[string]int{}
 	for _, name := range slices.Sorted(maps.Keys(after)) {
-		pods := probe{before[name], after[name]}
+		pods := probe{before: before[name], after: after[name]}
 		if !disruption.IsReschedulable(pods.after) || (pods.before == pods.after && same(pdbsOf(&a.before, pods.before), pdbsOf(&a.after, pods.after))) {
 			continue
 		}

@@ -36,7 +36,7 @@ func (a *assessment) compareClasses(classes []diff.Change) (map[karpenter.NodeCl
 			if gap != "" {
 				a.addUnchecked(class.String(), gap+", and a change can replace every node that uses it")
 			}
-		default: // classes are read only if nodes use them, so it may well be unchanged
+		default: // a NodeClass without nodes is not read from the cluster, so it may be unchanged
 			a.applied.Changed = slices.DeleteFunc(a.applied.Changed, func(listed report.PlanChange) bool {
 				return listed.Action == report.ObjectApplied && listed.Object == class.String()
 			})

@@ -100,7 +100,8 @@ func (a *assessment) reportSpot(outlook *plan.Outlook, pools []edit[karpenter.No
 	for _, change := range pools {
 		old := a.before.Cluster.Pools[change.Name]
 		widened := old != nil && change.next != nil && allowsSpot(change.next) && !allowsSpot(old)
-		if isNewSpotPool := old == nil && launchesSpot(outlook.After, change.Name); widened || isNewSpotPool {
+		isNewSpotPool := old == nil && launchesSpot(outlook.After, change.Name)
+		if widened || isNewSpotPool {
 			names = append(names, change.String())
 		}
 	}
@@ -111,7 +112,8 @@ func (a *assessment) reportSpot(outlook *plan.Outlook, pools []edit[karpenter.No
 		}
 		old := rollout.Before.Spec.NodeSelector[karpenter.CapacityTypeLabel]
 		selected := rollout.After.Spec.NodeSelector[karpenter.CapacityTypeLabel]
-		if unpinned := selected == "" && old != "" && hasSpot; old != spot && (selected == spot || unpinned) {
+		unpinned := selected == "" && old != "" && hasSpot
+		if old != spot && (selected == spot || unpinned) {
 			names = append(names, rollout.String())
 		}
 	}

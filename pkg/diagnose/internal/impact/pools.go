@@ -106,11 +106,11 @@ func describeMoves(workloads []string) string {
 
 // someOf names the first few, and counts the others.
 func someOf(names []string) string {
-	const most = 3
-	if len(names) <= most {
+	const maxNames = 3
+	if len(names) <= maxNames {
 		return check.Join(names)
 	}
-	return check.Join(append(slices.Clone(names[:most-1]), fmt.Sprintf("%d more", len(names)-most+1)))
+	return check.Join(append(slices.Clone(names[:maxNames-1]), fmt.Sprintf("%d more", len(names)-maxNames+1)))
 }
 
 // notePoolsWithoutFile names the NodePools with nodes that the files lack. A new NodePool may be one of them under another name.

@@ -70,7 +70,7 @@ func (a *assessment) scale(rollout *Rollout, old, hpa *facts.HPA, load facts.Loa
 	if old != nil && present > 0 {
 		unchanged = old.Settle(rollout.Before, present, load)
 	}
-	if forecast.Replicas == unchanged.Replicas { // the HPA would go there anyway
+	if forecast.Replicas == unchanged.Replicas { // the HPA would reach this number without the change too
 		forecast.Replicas = present
 	}
 	rollout.replicas = min(forecast.Replicas, maxReplicas)
@@ -80,7 +80,7 @@ func (a *assessment) scale(rollout *Rollout, old, hpa *facts.HPA, load facts.Loa
 	}
 	a.applied.Replicas = append(a.applied.Replicas, replicas)
 	consequence := describeScaling(rollout, hpa, forecast)
-	// An author who edits only the HPA intends what it then does.
+	// Scaling that follows from an edit of the HPA alone is intended, and needs no warning.
 	grows := forecast.Replicas > max(present, unchanged.Replicas)
 	isSideEffect := rollout.isResized() && (grows || forecast.Unknown)
 	losesRequest := present > 0 && forecast.NoRequest != "" && unchanged.NoRequest == ""

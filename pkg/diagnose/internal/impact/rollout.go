@@ -65,7 +65,8 @@ func (w *workloads) presentRollout(object objectref.Object) *Rollout {
 	rollout := &Rollout{Object: keyOf(object), pods: w.podsOf[keyOf(object)], stored: w.stored[keyOf(object)], LimitRanges: w.limitRanges[object.Namespace]}
 	slices.SortFunc(rollout.pods, func(left, right *corev1.Pod) int {
 		// A controller removes unscheduled pods first, and then the highest ordinals.
-		return cmp.Or(min(len(right.Spec.NodeName), 1)-min(len(left.Spec.NodeName), 1), len(left.Name)-len(right.Name), cmp.Compare(left.Name, right.Name))
+		scheduledFirst := min(len(right.Spec.NodeName), 1) - min(len(left.Spec.NodeName), 1)
+		return cmp.Or(scheduledFirst, len(left.Name)-len(right.Name), cmp.Compare(left.Name, right.Name))
 	})
 	if len(rollout.pods) > 0 {
 		rollout.sample = slices.MaxFunc(rollout.pods, func(left, right *corev1.Pod) int { return left.CreationTimestamp.Compare(right.CreationTimestamp.Time) })
@@ -86,7 +87,8 @@ func (a *assessment) editedRollout(all *workloads, change edit[workloadSpec]) *R
 		rollout.replicas = 0
 		return rollout
 	}
-	if isScaled := change.Before == nil || slices.ContainsFunc(change.Keys, isReplicas); isScaled && change.next.replicas != nil {
+	isScaled := change.Before == nil || slices.ContainsFunc(change.Keys, isReplicas)
+	if isScaled && change.next.replicas != nil {
 		rollout.replicas = int(*change.next.replicas)
 	} else if rollout.stored == nil {
 		rollout.replicas = max(rollout.replicas, 1)

@@ -19,8 +19,9 @@ import (
 type schedule struct {
 	overlay *scaledown.Overlay
 	hosts   map[string]*host
-	// removed are the overlay's pending pods that go, and pending the new pods without a node.
+	// removed has the overlay's pending pods that the change deletes.
 	removed map[*corev1.Pod]bool
+	// pending has the new pods without a node.
 	pending []*corev1.Pod
 	// bound are the claims that have a volume. It is nil if the claims were not read.
 	bound map[[2]string]bool

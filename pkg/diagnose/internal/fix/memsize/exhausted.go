@@ -63,8 +63,10 @@ type heapCeiling struct {
 	profile.Heap
 	text    string
 	because []report.Evidence
-	// assumed: only the runtime's default suggests it. hidden: it is too small for that default, so the image sets it.
-	assumed, hidden bool
+	// assumed is true if the size is only the runtime's default, without a measurement.
+	assumed bool
+	// hidden is true if the size is too small for the runtime's default, so the image must set it.
+	hidden bool
 	// overridden: the image seems to override the variable that sets it.
 	overridden bool
 	// unread: the pod spec has variables that may set it, and usage does not show its size.
@@ -82,7 +84,7 @@ func estimateHeapCeiling(p *profile.Profile, log profile.Log, limit uint64) heap
 	gc, _ := log.Find(program.NodeJSLastGC)
 	lastGC := uint64(min(gc.Numbers["usedMiB"], maxBytes/Mi)) * Mi
 	if known && heap.Flag != nil {
-		// A heap that ended at about that size shows that nothing overrides the flag.
+		// If the heap was within 25% of the flag's value at the last GC, nothing overrides the flag.
 		endedAtFlag := lastGC >= heap.Bytes/4*3 && lastGC <= heap.Bytes/4*5
 		h.observed = h.observed || endedAtFlag
 		h.text = fmt.Sprintf("%s (%s)", FormatSize(heap.Bytes), strings.TrimSuffix(setting.DescribeFlag(*heap.Flag), ","))
@@ -204,7 +206,7 @@ func largerHeapFixes(p *profile.Profile, current heapCeiling, heap uint64, goal 
 	s, _ := p.Runtime.Setting(program.HeapMax)
 	_, misplaced := p.IgnoredHeapFlag()
 	jvm := p.Runtime.Name == program.JVM
-	// The heap that filled was within the limit, so whatever set it, an override of that size cannot shrink it.
+	// The full heap was smaller than the limit, so a new size of at least the limit cannot shrink it.
 	cannotShrink := jvm && limit > 0 && heap >= limit
 	edit := setHeap(p, current.Heap, heap, current.observed)
 	mayOverride := p.App.Name == "" && !fix.IsManaged(p.Pod)

@@ -112,7 +112,7 @@ func setJVMOptions(p *profile.Profile, current *profile.Flag, replaced []program
 	}
 	override := setting.InVariable(p, javaOverride, replaced, options...).WithNote(javaOverride + " overrides the JVM's other options.")
 	appVariable, hasAppVariable := p.AppOptionsVariable()
-	// A chart has no place for a further variable, and an application's tools would read it too.
+	// Avoid adding a variable if a chart may not support one, or if the application's tools would read it too.
 	staysInPlace := hasAppVariable || fix.IsManaged(p.Pod) || p.Pod.IsManifest()
 	switch {
 	case current != nil && current.Source == profile.Args && staysInPlace:
@@ -120,7 +120,7 @@ func setJVMOptions(p *profile.Profile, current *profile.Flag, replaced []program
 	case current != nil && current.Source == profile.Args:
 		return setting.InPlaceOf(p, current, options...).WithFallback(override)
 	case current != nil && current.Source == profile.Env:
-		// The command line beats the variables that the JVM reads by itself, but not those that a start script puts there.
+		// The command line overrides the variables that the JVM reads itself, but not those that a start script expands into it.
 		o, _ := program.OptionsNamed(current.Variable)
 		inPlace := setting.InVariable(p, current.Variable, replaced, options...)
 		wins := p.CommandLineKnown() || o.Script

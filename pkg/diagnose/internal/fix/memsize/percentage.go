@@ -36,7 +36,7 @@ func ScalePercentages(p *profile.Profile, heap profile.Heap, limit, raised uint6
 	case f.Source == profile.Env:
 		return setting.InVariable(p, f.Variable, nil, options...), true
 	case f.Source == profile.CommandLine && p.Runtime.Name == program.JVM && p.IsKnownEffective(f):
-		return setJVMOptions(p, f, nil, options...), true // no command edits an image
+		return setJVMOptions(p, f, nil, options...), true // the flag is in the image, which kubectl cannot edit
 	}
 	return setting.InPlaceOf(p, f, options...), true
 }

@@ -65,19 +65,19 @@ func RaiseLimit(pod *facts.Pod, container facts.Container, podLevel bool, need N
 			want = WithHeadroom(replicas.Peak)
 			need.Why = peaked
 			measured = true
-		} else { // this replica is not like them
+		} else { // the healthy replicas fit in the limit, so their peak does not show this pod's demand
 			need.Why = strings.TrimSuffix(cmp.Or(need.Why, demandUnknown), ".") + "; " + peaked
 		}
 	}
 	if allocatable := Allocatable(pod) &^ (fix.WholeSteps - 1); allocatable > 0 && want > allocatable {
-		const larger = "Reduce memory usage or use a larger node. The limit already covers"
+		const advice = "Reduce memory usage or use a larger node. The limit already covers"
 		_, nodeText := fix.MostMemory(pod)
 		want = allocatable
 		switch {
 		case want <= limit:
-			return check.Remedy{Summary: fmt.Sprintf("%s all allocatable memory of %s.", larger, nodeText)}, true
+			return check.Remedy{Summary: fmt.Sprintf("%s all allocatable memory of %s.", advice, nodeText)}, true
 		case !CanRaise(pod, limit):
-			summary := fmt.Sprintf("%s almost all allocatable memory of %s.", larger, nodeText)
+			summary := fmt.Sprintf("%s almost all allocatable memory of %s.", advice, nodeText)
 			if need.Why != "" {
 				summary += " " + check.Capitalize(need.Why)
 			}
@@ -155,9 +155,10 @@ func healthyReplicaPeak(pod *facts.Pod, container string, history Replicas) Repl
 				continue
 			}
 			if reached, counted := events.Max(); counted && reached == 0 {
-				read = Replicas{read.Count + 1, max(read.Peak, peak)}
+				read = Replicas{Count: read.Count + 1, Peak: max(read.Peak, peak)}
 			}
 		}
 	}
-	return Replicas{max(read.Count, history.Count), max(read.Peak, history.Peak)} // both sources may have the same pods
+	// The counts are not added, because both sources may have the same pods.
+	return Replicas{Count: max(read.Count, history.Count), Peak: max(read.Peak, history.Peak)}
 }

@@ -9,7 +9,7 @@ func FormatRate(perSecond float64) string {
 		bytes = bytes * 60
 	}
 	if bytes < Mi {
-		return FormatSize(bytes&^1023) + per
+		return FormatSize(bytes&^1023) + per // rounded down to whole Ki
 	}
-	return FormatSize((bytes+Mi/2)&^(Mi-1)) + per
+	return FormatSize((bytes+Mi/2)&^(Mi-1)) + per // rounded to the nearest Mi
 }

@@ -40,7 +40,7 @@ func NextLimitOnNode(pod *facts.Pod, limit uint64) uint64 {
 	if isDecimal(limit) && step%Mi != 0 {
 		return step // a multiple of the limit, in the manifest's unit
 	}
-	return (step + Mi - 1) &^ (Mi - 1)
+	return (step + Mi - 1) &^ (Mi - 1) // rounded up to whole Mi
 }
 
 // isDecimal reports whether a size is a whole number of M, such as 460M, and not of Mi.
@@ -109,8 +109,10 @@ func HeapFor(runtime program.Name, limit uint64) uint64 { return program.HeapFor
 func LimitFor(runtime program.Name, heap uint64) uint64 {
 	heap = min(heap, maxBytes)
 	if runtime == program.Go {
+		// The heap gets at most 85% of the limit.
 		return RoundUp(max(heap+12*Mi, heap/85*100))
 	}
+	// A small heap gets 60% of the limit, and a large one 75%. In between, the off-heap memory is 40% of 2Gi.
 	return RoundUp(max(heap+64*Mi, min(heap/3*5, heap+2*Gi/5*2), heap/3*4))
 }
 

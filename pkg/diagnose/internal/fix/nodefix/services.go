@@ -99,7 +99,8 @@ func ReadLastBootLog(n *facts.Node) change.Steps {
 // unit. On Talos the command reboots the node.
 func RestartRuntime(n *facts.Node) change.Steps {
 	if n.IsTalos() {
-		return talosctl(n, change.Modifies, "reboot").Irreversible("The containers that a reboot stops cannot be restored.") // its API restarts no service cri
+		// The Talos API cannot restart the cri service.
+		return talosctl(n, change.Modifies, "reboot").Irreversible("The containers that a reboot stops cannot be restored.")
 	}
 	return Shell(n, change.Modifies, "systemctl restart "+n.RuntimeUnit()).Transient()
 }
@@ -109,7 +110,7 @@ func ReadRuntimeLog(n *facts.Node) change.Steps {
 	if n.IsTalos() {
 		return talosctl(n, change.Reads, "logs", "cri", "--tail", "50")
 	}
-	if n.Described() == nil { // which runtime it has is not known
+	if n.Described() == nil { // the node's runtime is unknown
 		return Shell(n, change.Reads, "journalctl -u containerd -u docker -u crio -n 50 --no-pager")
 	}
 	for versionMarker, program := range map[string]string{"k3s": "k3s", "+rke2": "rke2"} {

@@ -41,7 +41,8 @@ func (e Edit) isAlreadyInTemplate(resizes bool) bool {
 	}
 	want := max(float64(target.Bytes), target.Number)
 	current := numericValue(e.profile, o.Setting)
-	if unchanged := current == numericValue(e.profile.Before, o.Setting); current == 0 || (unchanged && (resizes || e.compareTemplateLimit() <= 0)) {
+	unchanged := current == numericValue(e.profile.Before, o.Setting)
+	if current == 0 || (unchanged && (resizes || e.compareTemplateLimit() <= 0)) {
 		return false
 	}
 	if e.verb == "raise" {

@@ -79,7 +79,7 @@ func (e Edit) risks() []string {
 	}
 	for _, o := range e.options {
 		if e.verb == "raise" && o.Role != program.HeapMax {
-			continue // these are the risks of a lower value
+			continue // the risks below apply only to a lower value
 		}
 		policySet := slices.ContainsFunc(e.options, func(other Option) bool { return other.Name == o.EvictsWith })
 		if harmless := policySet || e.profile.BehaviorAtCap(o.Setting) != o.AtCap; o.Risk != "" && !harmless {

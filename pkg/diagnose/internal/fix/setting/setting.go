@@ -39,8 +39,12 @@ type Edit struct {
 	where, variable string
 	// withheld: the setting may have no effect in that place, so the edit is only advice.
 	withheld bool
-	// verb and how describe a change without a value, or one that the table spells out. condition follows that description.
-	verb, how, condition string
+	// verb describes a change that has no value: "lower", "raise" or "cap".
+	verb string
+	// how replaces the generated description of the edit.
+	how string
+	// condition is appended to the description of the edit.
+	condition string
 	// note says why that place was chosen.
 	note     string
 	cautions report.Cautions
@@ -115,7 +119,7 @@ func InPlaceOf(p *profile.Profile, f *profile.Flag, options ...Option) Edit {
 func (e Edit) argumentEdits() []change.Argument {
 	var out []change.Argument
 	editable := fix.EditableArguments(e.profile.Pod, e.profile.Container.Name)
-	slices.Reverse(editable) // the last one counts
+	slices.Reverse(editable) // the last occurrence of a flag takes effect
 	for _, o := range e.options {
 		f := e.profile.EffectiveValue(o.Setting).Flag
 		i := slices.IndexFunc(editable, func(a facts.Argument) bool { return a.Name == o.Name })
@@ -139,7 +143,7 @@ func setEnvVars(p *profile.Profile, current *profile.Flag, options []Option) Edi
 	e.variable = options[0].Name
 	e.cautions = p.OverwriteWarning(options[0].Name)
 	for _, o := range options {
-		// Adding a variable with a known risk may need others that no command sets.
+		// A new variable with a known risk may require other settings, which the command would not make.
 		riskyAddition := current == nil && o.Risk != ""
 		e.env = append(e.env, corev1.EnvVar{Name: o.Name, Value: o.Value})
 		e.withheld = e.withheld || riskyAddition || !p.CanSetVariable(o.Setting)
@@ -183,7 +187,7 @@ func InVariable(p *profile.Profile, variable string, replaced []program.Role, op
 func optionsInVariable(p *profile.Profile, variable string) (words []string, complete bool) {
 	for _, e := range p.EnvDefinitions(variable) {
 		words = strings.Fields(e.Value)
-		// Anything but a sizing flag is the mark of a redaction, or may be a secret that must not be printed.
+		// Any word other than a sizing flag or a boolean -XX flag was redacted, or may be a secret that must not be printed.
 		if len(words) == 0 || slices.ContainsFunc(words, func(word string) bool {
 			return len(program.ParseOptions(variable, word)) == 0 && !strings.HasPrefix(word, "-XX:+") && !strings.HasPrefix(word, "-XX:-")
 		}) {

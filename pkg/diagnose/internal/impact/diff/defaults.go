@@ -59,7 +59,7 @@ func defaultLimitRangeItem(item map[string]any) {
 	}
 	fill := func(field string, sources ...string) {
 		amounts := map[string]any{}
-		for _, source := range append(sources, field) { // a later one overrides
+		for _, source := range append(sources, field) { // later sources override earlier ones
 			maps.Copy(amounts, revision.MapAt(item, source))
 		}
 		if len(amounts) > 0 {

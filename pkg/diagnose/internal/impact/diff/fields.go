@@ -88,7 +88,7 @@ func unknownFields(object *revision.Manifest) (paths []string, err error) {
 	if provider := nodeclass.Of(object.Kind); provider != nil {
 		class, err := provider.Decode(object.JSON)
 		if err != nil {
-			return nil, nil // its comparison reports that
+			return nil, nil // the comparison of the NodeClasses reports this error
 		}
 		for _, field := range class.UnknownFields() {
 			paths = append(paths, "spec."+field)

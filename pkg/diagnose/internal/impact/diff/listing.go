@@ -90,7 +90,7 @@ func isPlain(object objectref.Object, key revision.Key) bool {
 
 // isCollected reports whether a snapshot has the field, in any form, if the cluster's object does.
 func isCollected(object objectref.Object, path revision.Path) bool {
-	if allowlist.Section(object.Resource()) == nil { // only a bundle that was made by hand has the kind
+	if allowlist.Section(object.Resource()) == nil { // this kind occurs only in hand-written bundles, which keep all fields
 		return true
 	}
 	rule, rest := allowlistRule(object, path)

@@ -123,7 +123,7 @@ func (d *differ) compareUnread(changed []revision.UnreadPair) error {
 		action := report.ObjectChanged
 		var keys []revision.Key
 		switch {
-		case input.Err != nil && pair.Head != nil && pair.Base != nil: // it was invalid before
+		case input.Err != nil && pair.Head != nil && pair.Base != nil: // the input is invalid in the base revision too
 			d.addUnchecked(input.Name, report.ConsequenceUnknown, input.Advice)
 			continue
 		case input.Err != nil && pair.Head != nil:
@@ -137,7 +137,8 @@ func (d *differ) compareUnread(changed []revision.UnreadPair) error {
 			continue
 		case pair.Head == nil:
 			action = report.ObjectDeleted
-			input = &revision.Unread{Name: input.ID, Advice: "its objects were not read"} // its name and advice have the path of the base
+			// The original name and advice contain a path in the base revision.
+			input = &revision.Unread{Name: input.ID, Advice: "its objects were not read"}
 		case pair.Base == nil:
 			action = report.ObjectAdded
 			if !input.OnlyIfChanged {

@@ -121,7 +121,7 @@ func (d *differ) keysAgainstCluster(object *definitions, stored, after map[strin
 // applyWhole puts a manifest in the place of the cluster's object, if they differ.
 func (d *differ) applyWhole(object *definitions, head *revision.Manifest, stored map[string]any, unread bool) {
 	fields := fieldsOf(head)
-	isNewClass := object.role == revision.NodeClass && stored == nil // no verdict rests on its values
+	isNewClass := object.role == revision.NodeClass && stored == nil // its values do not affect the verdict
 	if known := isNewClass || d.checkKnown(object, stored, fields); !known && stored == nil {
 		return
 	}
@@ -144,7 +144,7 @@ func (d *differ) applyEdit(object *definitions, edit revision.Pair, stored map[s
 	head := fieldsOf(edit.Head)
 	before := stored
 	if stored == nil {
-		if isCreated := !unread && object.Kind != "Job"; isCreated { // a Job is gone after each run
+		if isCreated := !unread && object.Kind != "Job"; isCreated { // a Job may be missing only because it has finished
 			d.Notes = append(d.Notes, fmt.Sprintf("%s is not in the cluster, so it is checked as a new object.", object))
 			d.applyWhole(object, edit.Head, nil, false)
 			return

@@ -113,7 +113,11 @@ func (f fitFailure) formatAmount(v int64) string {
 
 // formatRounded is formatAmount for the default screen. It rounds bytes that are not a whole number of Mi.
 func (f fitFailure) formatRounded(v int64) string {
-	if text := f.formatAmount(v); (v > 1<<20 && strings.HasSuffix(text, "Ki")) || (v > 1<<20 && f.resource == corev1.ResourceMemory && v%(1<<10) != 0) {
+	const ki = 1 << 10
+	const mi = 1 << 20
+	shownInKi := strings.HasSuffix(f.formatAmount(v), "Ki")
+	shownInBytes := f.resource == corev1.ResourceMemory && v%ki != 0
+	if v > mi && (shownInKi || shownInBytes) {
 		return check.Bytes(uint64(v))
 	}
 	return f.formatAmount(v)

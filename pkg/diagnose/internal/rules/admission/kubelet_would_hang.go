@@ -107,7 +107,7 @@ func podNotPickedUp(pod *podView) []check.Finding {
 	f.ShortFix = "read the kubelet's log"
 	f.Headline = fmt.Sprintf("the kubelet has not picked up the pod for %s", check.Duration(waits))
 	if _, up, known := pod.Node.Ready(); !known || !up {
-		return nil // that is told of as such
+		return nil // another rule reports a node that is not Ready
 	}
 	f.Because = append(f.Because, pod.PodField("status.startTime", "none", "the kubelet sets this field when it picks up the pod"))
 	f.Remedies = []check.Remedy{{Summary: "Read the kubelet's log.", Steps: nodefix.ReadKubeletLog(pod.Pod.Node)}}
@@ -137,7 +137,9 @@ func (n *nodeView) crashFinding(p *corev1.Pod, crash error) check.Finding {
 		n.ConfigEvidence("cpuManagerPolicyOptions", cmp.Or(managers.FormatOptions(n.Config.CPUManagerPolicyOptions), "none"), ""))
 	if topo, err := n.Topology(); err == nil {
 		f.Because = append(f.Because, n.managers.NUMANodesEvidence(topo))
-		if last := topo.NUMANodes[max(len(topo.NUMANodes)-1, 0):]; panics != nil && len(last) == 1 && last[0].ID >= len(topo.NUMANodes) && n.Config.TopologyManagerPolicyOptions["prefer-closest-numa-nodes"] == "true" {
+		count := len(topo.NUMANodes)
+		hasIDGaps := count > 0 && topo.NUMANodes[count-1].ID >= count
+		if panics != nil && hasIDGaps && n.Config.TopologyManagerPolicyOptions["prefer-closest-numa-nodes"] == "true" {
 			f.Because = append(f.Because, n.ConfigEvidence("topologyManagerPolicyOptions.prefer-closest-numa-nodes", "true",
 				fmt.Sprintf("indexes distances by NUMA node ID, but the kernel lists %d distances and the IDs are not contiguous", len(topo.NUMANodes))))
 		}

@@ -53,7 +53,7 @@ func replayRecreation(input managers.ReplayInput, pod node.Pod) (recreated recre
 	case !result.Admit:
 		return recreation{parts: []string{result.Reason}}, true
 	}
-	return recreation{true, assignments(nd, nd.Requests(string(pod.UID)))}, true
+	return recreation{admitted: true, parts: assignments(nd, nd.Requests(string(pod.UID)))}, true
 }
 
 // assignments lists a pod's assignments: "app CPUs 2-3", "app memory on NUMA node 0".
@@ -112,7 +112,7 @@ func (n *nodeView) recreationChanges(supposed *nodeView, refused []readmit) (cha
 			continue
 		}
 		if !slices.Equal(before.parts, after.parts) && (before.admitted || after.admitted) {
-			changes = append(changes, recreationChange{p.Pod, before, after})
+			changes = append(changes, recreationChange{pod: p.Pod, before: before, after: after})
 		}
 	}
 	supposed.managers.RecordTruncatedSearch(now.Budget.Exhausted() || then.Budget.Exhausted(), "recreated pods", "the placement that each pod would get if recreated")

@@ -36,7 +36,7 @@ func (p *podView) candidateFixes() []candidateFix {
 	_, restarted, _ := p.refusedAgain()
 	switch failure := facts.ManagerErrorReason(words); {
 	case failure == facts.InsufficientCPUs && (restarted || len(p.justTerminated()) > 0), failure == facts.InsufficientMemory && restarted:
-		return []candidateFix{{p.recreateFix(), pod}} // what it lacked has been released since
+		return []candidateFix{{p.recreateFix(), pod}} // the missing CPUs or memory have been released since
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ func (p *podView) wholeCoreFixes(pod *corev1.Pod, perCore int64, up bool) []cand
 		return []candidateFix{{each[0], pod}}
 	}
 	all := check.Remedy{Summary: "Request " + check.Join(sizes) + ".", Cut: each[0].Cut}
-	if metav1.GetControllerOfNoCopy(p.Object) != nil { // a copy of a bare pod has the change of only one container
+	if metav1.GetControllerOfNoCopy(p.Object) != nil { // the steps for a bare pod cannot be combined, because each recreates it
 		var steps change.Steps
 		for _, r := range each {
 			steps = steps.Then(r.Steps)

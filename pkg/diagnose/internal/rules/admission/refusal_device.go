@@ -91,10 +91,11 @@ func (d deviceRejection) resourceName() string { return cmp.Or(string(d.resource
 
 // deviceState is the current state of one device resource on a node.
 type deviceState struct {
-	known             bool
-	allocatable, held int64 // held: by the active pods' limits
-	unhealthy         int64
-	plugin            *corev1.Pod
+	known       bool
+	allocatable int64
+	held        int64 // the sum of the active pods' limits
+	unhealthy   int64
+	plugin      *corev1.Pod
 }
 
 func (n *nodeView) deviceState(d deviceRejection) deviceState {

@@ -76,7 +76,7 @@ func (p *podView) explainFitRejection() []check.Finding {
 			f.Figures = []report.Figure{{Name: "maxPods", Text: short.formatShort(short.Capacity)}}
 		}
 		if short.Used > short.Capacity {
-			// No scheduler fills a node so far: pods that have ended are in the sum.
+			// The scheduler never exceeds allocatable, so the sum must include terminated pods.
 			f.Headline = "the kubelet probably still counted terminated pods"
 			f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("the kubelet counted requests of %s, but allocatable is %s", short.formatShort(short.Used), short.formatShort(short.Capacity)))}
 			p.noteTerminatedPodBug(&f)

@@ -310,8 +310,8 @@ func (a *admissionReplay) recreateIfAdmittedNow(n *nodeView) []check.Remedy {
 
 // cpuCountFixes tries whole numbers of CPUs, from first in increments of step, and returns a fix for the first that is admitted.
 func (a *admissionReplay) cpuCountFixes(n *nodeView, container string, first, step int) []check.Remedy {
-	const most = 64
-	for size, tries := first, 0; size > 0 && size <= a.from.Config.Topology.NumCPUs && tries < most; size, tries = size+step, tries+1 {
+	const maxTries = 64
+	for size, tries := first, 0; size > 0 && size <= a.from.Config.Topology.NumCPUs && tries < maxTries; size, tries = size+step, tries+1 {
 		if r := a.changeRequestFixes(n, container, corev1.ResourceCPU, cpuQuantity(size)); len(r) > 0 {
 			return r
 		}
@@ -321,8 +321,8 @@ func (a *admissionReplay) cpuCountFixes(n *nodeView, container string, first, st
 
 // fewerDevicesFixes proposes the largest smaller number of devices with which the pod is admitted.
 func (a *admissionReplay) fewerDevicesFixes(n *nodeView, container string, hints resourceHints) []check.Remedy {
-	const most = 17
-	for count := min(hints.need, most); count > 1; count-- {
+	const maxCount = 17
+	for count := min(hints.need, maxCount); count > 1; count-- {
 		if r := a.changeRequestFixes(n, container, corev1.ResourceName(hints.name), *resource.NewQuantity(int64(count-1), resource.DecimalSI)); len(r) > 0 {
 			return r
 		}
@@ -337,7 +337,7 @@ func (a *admissionReplay) lessMemoryFixes(n *nodeView, container string) []check
 		hints := resourceHints{name: string(r.Type), need: r.Size}
 		hints.free, hints.total = a.memoryByNode(hints.name)
 		if most, _ := hints.most(1); most < r.Size && most < 1<<62 {
-			most &^= 1<<20 - 1 // whole Mi, as people write it
+			most &^= 1<<20 - 1 // round down to whole Mi
 			out = append(out, a.changeRequestFixes(n, container, r.Type, *resource.NewQuantity(int64(most), resource.BinarySI))...)
 		}
 	}
@@ -368,7 +368,7 @@ func (a *admissionReplay) topologyPolicyFixes(n *nodeView) []check.Remedy {
 				Steps: steps, Check: outcome, Cautions: report.Warn(report.CautionRestart, "This affects all pods on the node.")})
 		}
 	}
-	// Hints of devices are known for the present scope only.
+	// Device hints are known only for the current scope, so a pod with devices cannot be simulated with the other one.
 	if scope := a.from.Config.Kubelet.TopologyManagerScope; !a.hasDevices() {
 		try("topologyManagerScope", map[string]string{"container": "pod", "pod": "container"}[scope])
 	}
@@ -388,7 +388,7 @@ func cpuQuantity(cpus int) resource.Quantity {
 
 // podsWhoseRemovalAdmits returns the active pods whose deletion alone would get the pod admitted, according to a replay.
 func (a *admissionReplay) podsWhoseRemovalAdmits(n *nodeView) []string {
-	const most = 64
+	const maxTries = 64
 	var names []string
 	tried := 0
 	input := a.remedied()
@@ -399,7 +399,7 @@ func (a *admissionReplay) podsWhoseRemovalAdmits(n *nodeView) []string {
 			continue
 		}
 		tried++
-		if tried > most {
+		if tried > maxTries {
 			break
 		}
 		if n.wouldAdmit(input.WithoutPod(uid), a.pod, p.UID) {
@@ -411,15 +411,15 @@ func (a *admissionReplay) podsWhoseRemovalAdmits(n *nodeView) []string {
 
 // removeOtherPodFixes names the pods whose removal would make room. They are alternatives, because another workload pays for them.
 func (a *admissionReplay) removeOtherPodFixes(n *nodeView) []check.Remedy {
-	const most = 6
+	const maxNamed = 6
 	names := a.podsWhoseRemovalAdmits(n)
-	switch shown := names[:min(most, len(names))]; {
+	switch shown := names[:min(maxNamed, len(names))]; {
 	case len(names) == 1:
 		return []check.Remedy{{Summary: "Delete or move pod " + names[0] + ".", Alternative: true, Effect: replayedEffect}}
 	case len(names) > 1:
 		text := strings.Join(shown, ", ")
-		if len(names) > most {
-			text += fmt.Sprintf(" and %d more", len(names)-most)
+		if len(names) > maxNamed {
+			text += fmt.Sprintf(" and %d more", len(names)-maxNamed)
 		}
 		return []check.Remedy{{Summary: "Delete or move any one of " + text + ".", Alternative: true, Effect: "Simulated: the pod is admitted after removing any one of them."}}
 	}

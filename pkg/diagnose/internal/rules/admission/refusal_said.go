@@ -121,7 +121,7 @@ func (p *podView) rejectionFromStatus(now string) []check.Finding {
 		asked, _ := strconv.Atoi(m[1])
 		f.Headline = fmt.Sprintf("requests %s, but full-pcpus-only needs a multiple of %s", check.Plural(asked, "CPU"), m[2])
 		if len(offered) > 0 {
-			f.Remedies = rankByCost(offered) // other nodes have the same cores, as a rule
+			f.Remedies = rankByCost(offered) // other nodes usually have the same threads per core
 		}
 	}
 	if confidence != report.Proven {

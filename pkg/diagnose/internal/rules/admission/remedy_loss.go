@@ -21,7 +21,8 @@ const largeCut = 0.25
 func withRequestCut(r check.Remedy, pod *corev1.Pod, container string, name corev1.ResourceName, q resource.Quantity) check.Remedy {
 	for _, containerFacts := range facts.ContainersOf(pod) {
 		was := containerFacts.Resources.Requests[name]
-		if runsOnce := containerFacts.Init && !containerFacts.Sidecar; containerFacts.Name != container || runsOnce || was.Cmp(q) <= 0 {
+		runsOnce := containerFacts.Init && !containerFacts.Sidecar
+		if containerFacts.Name != container || runsOnce || was.Cmp(q) <= 0 {
 			continue
 		}
 		r.Cut = 1 - q.AsApproximateFloat64()/was.AsApproximateFloat64()
@@ -65,7 +66,7 @@ func costOf(r check.Remedy) fixCost {
 // alternative to any other fix.
 func rankByCost(remedies []check.Remedy) []check.Remedy {
 	var ranked []check.Remedy
-	for _, r := range remedies { // several causes can propose the same
+	for _, r := range remedies { // several causes can propose the same fix
 		if len(r.Steps) == 0 || !slices.ContainsFunc(ranked, func(other check.Remedy) bool { return other.Steps.Equal(r.Steps) }) {
 			ranked = append(ranked, r)
 		}

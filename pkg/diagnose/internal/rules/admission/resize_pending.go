@@ -41,7 +41,7 @@ func (p *podView) resizeDeferred(cond corev1.PodCondition, rule resizeRule) chec
 // oldResizeStatus converts status.resize, which kubelets before 1.33 set, into the condition that later ones set. The message is derived
 // from the node's allocatable resources.
 func (p *podView) oldResizeStatus() (corev1.PodCondition, bool) {
-	said := p.Object.Status.Resize //nolint:staticcheck // of older kubelets it is all there is
+	said := p.Object.Status.Resize //nolint:staticcheck // older kubelets set only this deprecated field
 	cond := corev1.PodCondition{Type: "resize", Status: corev1.ConditionTrue, Reason: string(said)}
 	if said != corev1.PodResizeStatusInfeasible && said != corev1.PodResizeStatusDeferred {
 		return cond, false
@@ -227,7 +227,7 @@ func (p *podView) outdatedFiles() []outdatedFile {
 func (p *podView) resizeNotObserved() []check.Finding {
 	var changes resizeChanges
 	for _, ch := range p.resizeChanges() {
-		if ch.list == "requests" { // limits of the status are the runtime's figures
+		if ch.list == "requests" { // the limits in the status come from the runtime, not from the kubelet's allocation
 			changes = append(changes, ch)
 		}
 	}

@@ -155,7 +155,7 @@ func (p *podView) justTerminated() []string {
 // the latter exists, although Normal events are kept, no scheduler was involved.
 func (p *podView) schedulerBypassed() bool {
 	if _, again, _ := p.refusedAgain(); again {
-		return false // the scheduler's event can be gone by then
+		return false // the Scheduled event may have expired before the kubelet restarted
 	}
 	if p.NamedNode() != "" {
 		return true
@@ -194,7 +194,7 @@ func (p *podView) recommendScheduler(f *check.Finding) {
 		r = fix.EditTemplate(p.Pod, cmp.Or(p.Workload(), &facts.Workload{Object: objectOf(ref)}), fix.RemoveNodeName(), r)
 	}
 	if !r.Steps.Runnable() {
-		f.Remedies = nil // any node would do then
+		f.Remedies = nil // without nodeName, the scheduler finds a node, so the other fixes are not needed
 	}
 	f.Remedies = append([]check.Remedy{r}, f.Remedies...)
 }

@@ -38,13 +38,13 @@ func (a nodeAnswer) rank() int {
 
 // drawbacks summarize the problems of the placement that the node would give.
 func (a nodeAnswer) drawbacks() []string {
-	const most = 2
+	const maxDrawbacks = 2
 	var out []string
 	if len(a.suitability.lacks) > 0 {
 		out = append(out, "the node has no "+check.Join(a.suitability.lacks)+", so the scheduler would not place the pod there")
 	}
 	for _, f := range a.findings {
-		if slices.Contains(predictedCodes, f.Code) && f.Severity != report.Info && len(out) < most {
+		if slices.Contains(predictedCodes, f.Code) && f.Severity != report.Info && len(out) < maxDrawbacks {
 			out = append(out, check.HeadlineOf(f))
 		}
 	}
@@ -231,7 +231,7 @@ func nearestFix(nodes []nodeAnswer, otherwise []check.Remedy) []check.Remedy {
 	findings := slices.Clone(best.findings)
 	check.Order(findings)
 	if fix := check.SelectFix(findings[0].Remedies); fix != nil && len(fix.Edits) > 0 {
-		return otherwise // only those were verified
+		return otherwise // only the lead's edits were verified
 	}
 	return findings[0].Remedies
 }

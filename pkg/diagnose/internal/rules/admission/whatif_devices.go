@@ -28,13 +28,13 @@ func layoutFigures(p managers.Possibilities) []report.Figure {
 }
 
 func layoutsText(list []managers.Possibility) string {
-	const most = 3
+	const maxNamed = 3
 	var texts []string
-	for _, one := range list[:min(len(list), most)] {
+	for _, one := range list[:min(len(list), maxNamed)] {
 		texts = append(texts, one.Text)
 	}
-	if len(list) > most {
-		texts = append(texts, check.Plural(len(list)-most, "other layout"))
+	if len(list) > maxNamed {
+		texts = append(texts, check.Plural(len(list)-maxNamed, "other layout"))
 	}
 	return strings.Join(texts, ", or ")
 }

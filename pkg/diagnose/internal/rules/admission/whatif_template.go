@@ -31,7 +31,7 @@ type Template struct {
 	// Replicas is how many such pods the workload has, 1 for a pod alone.
 	Replicas int
 
-	original *corev1.Pod // of a cluster, nil for a file's
+	original *corev1.Pod // the pod in the cluster, or nil if the template is from a file
 }
 
 // podTemplatePaths maps each kind that contains a pod to the path of that pod in the object.
@@ -146,7 +146,7 @@ func templateAt(o manifest.Object, path []string) (Template, error) {
 	if err != nil {
 		return Template{}, err
 	}
-	if err := kjson.UnmarshalCaseSensitivePreserveInts(text, t.Pod); err != nil { // a pod template has fields of a pod alone
+	if err := kjson.UnmarshalCaseSensitivePreserveInts(text, t.Pod); err != nil { // a pod template has only fields that a pod has too
 		return Template{}, err
 	}
 	pod := t.Pod

@@ -38,7 +38,7 @@ func caLocalStorage(node *Node) []check.Finding {
 		f.Summary += " " + cause
 		f.Figures = append(f.Figures, report.FigureCause.Row(cause))
 	}
-	// Where a command can set the flag, plan weighs it against the annotations.
+	// For a self-managed autoscaler, the plan command proposes this flag and compares it with the annotations.
 	if how, ok := node.howToSet(autoscaler.FlagSkipLocalStorage, false); ok && node.Hosted {
 		f.Remedies = append(f.Remedies, check.Instead("If no pod's local data matters, "+how+"."))
 	}

@@ -49,7 +49,7 @@ func caNotUnderutilized(node *Node) []check.Finding {
 		if p.Resource == u.Resource {
 			f.Figures = []report.Figure{utilizationFigure(p)}
 			for _, largest := range scaledown.LargestRequests(node.verdict.Pods, p.Resource) {
-				largest.Wide = false // no other row names a workload
+				largest.Wide = false // show it on the default screen, where no other row names a workload
 				f.Figures = append(f.Figures, largest)
 			}
 		}
@@ -111,7 +111,7 @@ func (n *Node) utilizationFixes() []check.Remedy {
 			return []check.Remedy{{Summary: fmt.Sprintf("To ignore DaemonSet and static pods, %s. Utilization then drops to %s.", check.Join(advice), formatPercent(less.Ratio)), Cautions: everywhere}, threshold}
 		}
 	}
-	if len(threshold.Steps) > 0 { // its simulation may fail
+	if len(threshold.Steps) > 0 { // keep a fallback in case the simulation of this fix fails
 		return []check.Remedy{threshold, needed}
 	}
 	return []check.Remedy{threshold}

@@ -34,7 +34,7 @@ func caRemovalFailed(node *Node) []check.Finding {
 	failure, recognized := removalErrors.Match(why)
 	drainFailed := recognized && (failure.Step == "readLog" || failure.Reason == "EvictionRejected")
 	if drainFailed && scaledown.UnblockedByEdits(node.Node) {
-		return nil // the simulated fix lifts what failed the drain
+		return nil // the simulated fix removes the cause of the failed drain
 	}
 	f := check.NewFinding(report.CARemovalFailed, report.Proven, node.Subject(),
 		fmt.Sprintf("The Cluster Autoscaler tried to remove %s at %s and failed: %s.", node.Title(), check.UTC(facts.LastSeen(event)), strings.TrimSuffix(check.Truncate(why, 300), ".")),
@@ -64,7 +64,7 @@ func (n *Node) failureCause(message string) string {
 	if _, why, ok := strings.Cut(message, "failed to delete "+n.State.Node.Name+": "); ok {
 		return why
 	}
-	// What failed is often said twice, the second time with the node's name.
+	// The message often wraps an inner error, which follows the node's name.
 	if _, inner, ok := strings.Cut(message, "/"+n.State.Node.Name+": "); ok {
 		message = inner
 	}

@@ -25,8 +25,9 @@ func caSystemPodWithoutPDB(node *Node) []check.Finding {
 			over++
 		}
 	}
-	if over == len(pods) && ((node.Settings.VersionKnown() && node.FlagsKnown) || (node.Settings.Version.Minor > 0 && node.Hosted)) {
-		return nil // this version lets them go
+	timeoutKnown := (node.Settings.VersionKnown() && node.FlagsKnown) || (node.Settings.Version.Minor > 0 && node.Hosted)
+	if over == len(pods) && timeoutKnown {
+		return nil // this version evicts the pods after the timeout
 	}
 	confidence := node.FlagConfidence(autoscaler.FlagSkipSystemPods)
 	kept := "is blocked by"

@@ -27,7 +27,7 @@ func podFitsNoOtherNode(node *Node) []check.Finding {
 		return nil
 	}
 	if node.Belongs == report.Possible && constraintCode(need.Constraint) == report.VolumeZone {
-		return nil // the rules of drains report it
+		return nil // the drain rules report this case
 	}
 	c := need.Constraint
 	workload := scaledown.WorkloadName(need.Pod)

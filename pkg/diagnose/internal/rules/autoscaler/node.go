@@ -86,7 +86,7 @@ func (n *Node) podsBlockingBy(is func(autoscaler.Blocker) bool) []blockingPod {
 	for _, pod := range n.blockingPods {
 		for _, b := range pod.blockers {
 			if is(b) {
-				out = append(out, blockingPod{pod.pod, []autoscaler.Blocker{b}})
+				out = append(out, blockingPod{pod: pod.pod, blockers: []autoscaler.Blocker{b}})
 				break
 			}
 		}

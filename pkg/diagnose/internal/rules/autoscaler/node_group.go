@@ -178,7 +178,7 @@ func (n *Node) findingsForGroupReport(found []check.Finding) (decisive, moot []c
 	for _, f := range found {
 		ofBounds := f.Subject.Kind == "ClusterAutoscaler" || isGroupMinSizeFinding(f)
 		switch {
-		case ofBounds, f.Code == report.ProbablyRemovable, f.Code == report.CACooldown: // the forecast stands for the nodes that can go
+		case ofBounds, f.Code == report.ProbablyRemovable, f.Code == report.CACooldown: // covered at group level
 			continue
 		case f.Code.Has(report.Liftable) && n.verdict.Needed() && !n.State.Node.Spec.Unschedulable:
 			f.Severity = report.Info

@@ -27,11 +27,11 @@ func (n *Node) Conclude(found []check.Finding) []check.Finding {
 		case f.Code == report.CACooldown && n.isRemovable(found):
 			found[i].State = "can go"
 		case f.Code == report.CACooldown && !v.Barred(placement.Overdue) && v.Kept():
-			found[i].Role = report.RoleContext // the node stays after the wait too
+			found[i].Role = report.RoleContext // the node is kept even after the cooldown
 		case f.Code == report.CASystemPodWithoutPDB && f.Severity == report.Info && decidedOtherwise:
-			found[i].Role = report.RoleContext // it has timed out, and another finding decides
+			found[i].Role = report.RoleContext // the blocker has timed out, and another finding explains the verdict
 		case v.Needed() && blocksOnlyScaleDown && f.Subject.Kind == "Node":
-			// lifting it frees nothing, and no drain waits for it
+			// Removing this blocker would not free the node, and it does not block a drain.
 			found[i].Severity = report.Info
 			found[i].Role = report.RoleContext
 		}

@@ -107,15 +107,14 @@ func DescribeUnchecked(pod *facts.Pod, findings []check.Finding, d *check.Draft)
 	case oneChecked && cpu:
 		withdraw("no CPU throttling now; " + memoryUncheckedText(d.Figures))
 		d.Title = check.TitlePartlyChecked
-		if requestDiffers { // the figure has that advice, which is an option and not a fix
+		if requestDiffers { // a figure already suggests another request, which is optional and not a fix
 			d.Remedies = nil
 		}
 		return
 	case oneChecked:
 		withdraw("no memory problem; CPU throttling was not checked")
-		// a lower limit is an option, not a fix
 		d.Title = check.TitlePartlyChecked
-		d.Remedies = nil
+		d.Remedies = nil // a lower memory limit is optional, and not a fix
 		if slices.ContainsFunc(cputime.Containers(pod), hasTooFewPeriods) {
 			d.Unread = "a longer CPU sample: this one has too few CFS periods"
 			d.UnreadFlag = "--sample=60s"

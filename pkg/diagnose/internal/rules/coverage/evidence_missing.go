@@ -88,7 +88,7 @@ func noteNodeRestart(pod *facts.Pod, f *check.Finding) {
 
 // limitsText are the limits of CPU and memory of the pod's containers.
 func limitsText(pod *facts.Pod) string {
-	const most = 3
+	const maxNamed = 3
 	var parts []string
 	all := pod.Containers()
 	for _, container := range all {
@@ -108,8 +108,8 @@ func limitsText(pod *facts.Pod) string {
 		}
 		parts = append(parts, text)
 	}
-	if len(parts) > most {
-		parts = append(parts[:most], fmt.Sprintf("%d more", len(parts)-most))
+	if len(parts) > maxNamed {
+		parts = append(parts[:maxNamed], fmt.Sprintf("%d more", len(parts)-maxNamed))
 	}
 	return strings.Join(parts, "; ")
 }

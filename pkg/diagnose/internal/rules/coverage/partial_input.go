@@ -26,7 +26,8 @@ func SpecOnly(pod *facts.Pod) check.Finding {
 	f.Title = check.TitlePartlyChecked
 	f.Headline = "no problem in the spec; nothing that runs was checked"
 	f.Figures = []report.Figure{{Name: "checked", Text: SpecChecks}}
-	if !slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool { return !pod.Unseen(fragment.Limits(container.Name)) }) {
+	showsLimits := func(container facts.Container) bool { return !pod.Unseen(fragment.Limits(container.Name)) }
+	if !slices.ContainsFunc(pod.Containers(), showsLimits) {
 		f.Summary = "The input shows neither the pod's status nor a memory limit."
 		f.Reason = check.ReasonNotChecked
 		f.Title = ""

@@ -32,8 +32,7 @@ func (p *Pod) estimateBusyFromCgroups(contention *Contention) {
 	if !ok || !okPods {
 		return
 	}
-	// The root's use has the time in it that a hypervisor took; how much of that is
-	// new is not known.
+	// The root's usage includes time that a hypervisor stole. How much of that falls within the sample is unknown.
 	var stolen uint64
 	if used, ok := stat.UsageUsec(); ok {
 		if worked, ok := cputime.UserAndSystemUsec(root); ok {
@@ -85,7 +84,7 @@ func (p *Pod) rootUsageIsComplete(root cgroup.Group) bool {
 	var below uint64
 	for _, name := range names[:min(len(names), maxSiblings)] {
 		used, _ := usedTotal(root.Child(name))
-		below += min(used, math.MaxUint64-below)
+		below += min(used, math.MaxUint64-below) // saturates instead of overflowing
 	}
 	return float64(below) <= 1.1*float64(all)
 }

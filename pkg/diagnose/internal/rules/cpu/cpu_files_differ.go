@@ -50,12 +50,12 @@ func minimumQuotaBugFixes() []check.Remedy {
 // hasMinimumQuotaBug reports whether a CRI-O container that should have no quota has the minimum quota. The kubelet requests no quota with
 // -1, which some versions of crun pass to systemd as an amount.
 func (p *Pod) hasMinimumQuotaBug(container string) bool {
-	const least = 1000 // µs
+	const minQuota = 1000 // µs
 	g, ok := p.QuotaGroup(container)
 	if !ok || !strings.Contains(g.Path, "/crio-") {
 		return false
 	}
-	if now, err := g.CPUMax(); err != nil || now.Max || now.Quota != least {
+	if now, err := g.CPUMax(); err != nil || now.Max || now.Quota != minQuota {
 		return false
 	}
 	return slices.ContainsFunc(p.ContainerWants(container), func(want cgroup.FileValues) bool {
@@ -73,9 +73,9 @@ func (p *Pod) usageAboveLimitFindings() []check.Finding {
 	for _, container := range p.Containers() {
 		used, e, known := inuse.CPUUsageOf(p.Pod, container)
 		limit := container.Resources.Limits.Cpu()
-		const least = 0.05 // CPUs: the least quota and its rounding are above tiny limits
+		const minUsage = 0.05 // in CPUs; the minimum quota and its rounding let usage exceed a tiny limit
 		limitInForce := !limit.IsZero() && !isCPUResizePending(container)
-		if !known || !limitInForce || used < max(cputime.BeyondQuota*limit.AsApproximateFloat64(), least) {
+		if !known || !limitInForce || used < max(cputime.BeyondQuota*limit.AsApproximateFloat64(), minUsage) {
 			continue
 		}
 		headline := fmt.Sprintf("uses %s, so limits.cpu: %s is not enforced", check.Cores(used), limit)

@@ -19,7 +19,7 @@ func cpuNotThrottled(pod *Pod) []check.Finding {
 	out := pod.notThrottledByTotals()
 	for _, container := range pod.CPU() {
 		if t, _ := container.OwnLevel().RateOrLifetime(); t.Ratio >= cputime.ThrottledShare && pod.OwnsCPUs(pod.UID, container.Name) {
-			continue // cpu-quota-on-exclusive-cpus
+			continue // the rule about a quota on exclusive CPUs reports this
 		}
 		if state, f := pod.checkNotThrottled(container); state == facts.Yes && !wasThrottled(container.OwnLevel().MeasureLifetime()) {
 			pod.suggestRequest(container, &f)
@@ -72,8 +72,7 @@ func (p *Pod) checkNotThrottled(container Container) (facts.Answer, check.Findin
 	confidence := report.Proven
 	for i, l := range container.Levels {
 		if i > 0 && l.MaxErr != nil && l.StatErr != nil {
-			// An ancestor that was not read. The kubelet gives a pod a quota, what
-			// is above it gets none; the root cannot have one.
+			// This ancestor was not read. The kubelet may set a quota on the pod's cgroup, but sets none above it.
 			if l.Kind == cgroup.Pod {
 				confidence = report.Likely
 			}

@@ -69,7 +69,7 @@ func (p *Pod) pressureFinding(container facts.Container, waited, used float64) c
 	f.Headline = fmt.Sprintf("waited for a CPU %s of the last 10 s, although it has no CPU limit", check.Percent(waited))
 	f.Figures = []report.Figure{{Name: "waiting", ShownAs: screen.CPU, Share: &waited, Text: "waited " + check.Percent(waited) + " of the time, while using " + check.Cores(used)}}
 	f.Starved = cputime.IsStarved(waited, used)
-	// PSI shows the wait, but not for whom. Only a node without idle CPUs points to other containers.
+	// PSI shows the wait, but not its cause. Other containers are the likely cause only if the node has no idle CPUs.
 	f.Harm = waited
 	if known && usage.used >= busyShare*usage.cpus {
 		f.CapCause(report.Likely)
@@ -79,7 +79,7 @@ func (p *Pod) pressureFinding(container facts.Container, waited, used float64) c
 	if known {
 		f.Because = append(f.Because, usage.because...)
 	}
-	// It ran for the rest of the time, at this rate; one thread can use one CPU at most.
+	// Estimate the demand from the usage in the time that the container did not wait. One thread can use at most one CPU.
 	wanted := min(used/max(1-waited, 0.01), 1)
 	f.Arithmetic = fmt.Sprintf("%s / (1 - %s) = %s wanted, at most 1 CPU", check.Cores(used), check.Percent(waited), check.Cores(wanted))
 	if code == report.CPUSharedPoolCrowded {

@@ -27,8 +27,7 @@ func (p *Pod) threadsText(m Measurement) []string {
 	var out []string
 	quota := float64(m.Max.Quota)
 	period := float64(m.Max.Period)
-	// More stall per throttled period than a period lasts: several CPUs'
-	// run queues were throttled together. A tenth is left to skewed clocks.
+	// If the throttled time per period exceeds the period, several CPUs were throttled together. Allow 10% for clock skew.
 	if m.RunQueueFactor > 1.1 {
 		cpus := math.Ceil(m.RunQueueFactor)
 		out = append(out, fmt.Sprintf("more than one period of %s, so at least %d CPUs were throttled together: %s each",

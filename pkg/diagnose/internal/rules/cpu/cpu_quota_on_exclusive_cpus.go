@@ -53,7 +53,7 @@ func cpuQuotaOnExclusiveCPUs(pod *Pod) []check.Finding {
 			f.Cap(m.Ceiling)
 		}
 		if state, err := pod.CPUState(); err != nil && inFiles {
-			f.Cap(report.Likely) // a corrupt checkpoint says it
+			f.Cap(report.Likely) // the CPU assignment comes from a corrupt checkpoint
 			f.Because = append(f.Because, pod.FileEvidence(facts.CPUStatePath, "entries["+pod.UID+"]["+container.Name+"]", state.Entries[pod.UID][container.Name].String(), "the CPU Manager's checkpoint, which its own checksum contradicts"))
 		}
 		pod.addRemoveQuotaFix(&f)

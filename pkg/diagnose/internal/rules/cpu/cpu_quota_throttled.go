@@ -63,12 +63,12 @@ func (p *Pod) killedWhileThrottled(m Measurement) bool {
 // mayHaveTimedOut reports whether a container exited with an error after a run that it spent on a CPU or waiting for one, as a program does
 // when its own timeout expires. A run of a few seconds is more likely a failed start.
 func (p *Pod) mayHaveTimedOut(container facts.Container) bool {
-	const leastRun = 10 * time.Second
+	const minRunTime = 10 * time.Second
 	end := container.End()
 	if end == nil || end.Reason != "Error" || end.StartedAt.IsZero() {
 		return false
 	}
-	if _, signalled := facts.SignalOf(end.ExitCode); signalled || end.FinishedAt.Sub(end.StartedAt.Time) < leastRun {
+	if _, signalled := facts.SignalOf(end.ExitCode); signalled || end.FinishedAt.Sub(end.StartedAt.Time) < minRunTime {
 		return false
 	}
 	_, busy := cputime.CPUBound(p.Pod, container)
@@ -77,11 +77,11 @@ func (p *Pod) mayHaveTimedOut(container facts.Container) bool {
 
 // addCgroupDetails adds what only the files of a running container show.
 func (p *Pod) addCgroupDetails(f *check.Finding, m Measurement) {
-	f.Because = slices.Insert(f.Because, len(m.Evidence()), p.quotaEvidenceFromFiles(m)...) // ahead of the threads
+	f.Because = slices.Insert(f.Because, len(m.Evidence()), p.quotaEvidenceFromFiles(m)...) // before the evidence about threads
 	f.Arithmetic = p.quotaArithmetic(m)
 	if p.mayExpireSlices(m.Throttle) {
 		f.Cap(report.Likely)
-		f.CapCause(report.Possible) // kernel-quota-bug looks like bursts
+		f.CapCause(report.Possible) // the kernel's slice expiration bug looks the same as bursts
 	}
 	if p.hasMinimumQuotaBug(m.Container.Name) {
 		f.Remedies = minimumQuotaBugFixes()

@@ -45,7 +45,11 @@ func (p *Pod) starvations() []starvation {
 	var out []starvation
 	for _, contention := range p.Contended() {
 		if confidence, _ := p.classifyContention(contention); confidence != "" {
-			out = append(out, starvation{contention.Name, contention.waited, func(whose string) check.Finding { return p.starvedFinding(contention, confidence, whose) }})
+			out = append(out, starvation{
+				container: contention.Name,
+				waited:    contention.waited,
+				finding:   func(whose string) check.Finding { return p.starvedFinding(contention, confidence, whose) },
+			})
 		}
 	}
 	return append(out, p.starvedInEarlierRuns(out)...)
@@ -64,12 +68,12 @@ func (p *Pod) isStarved(container Container) bool {
 // CPUs have left too small. An empty confidence means no finding.
 func (p *Pod) classifyContention(contention Contention) (byWeight, crowded report.Confidence) {
 	if contention.busyKnown && contention.busy < busyShare {
-		return "", "" // CPUs were free: it waits for something else
+		return "", "" // its CPUs had idle time, so it waits for something else
 	}
 	if usage, ok := p.Host.Time(); ok && usage.usedOutsidePods() {
-		return "", "" // by nobody whom a weight holds back
+		return "", "" // the CPU time is used outside pods, where the pod's weight has no effect
 	} else if ok && usage.sampled && usage.used < busyShare {
-		return "", "" // not one CPU of the node was busy
+		return "", "" // the whole node used less than one CPU
 	}
 	known := contention.sure && contention.together && contention.busyKnown && contention.setKnown && contention.complete()
 	pool, inPool := p.poolFor(contention)
@@ -83,7 +87,7 @@ func (p *Pod) classifyContention(contention Contention) (byWeight, crowded repor
 	rivals := slices.ContainsFunc(contention.rungs, func(level weightLevel) bool { return len(level.rivals) > 0 })
 	fits := !contention.fills() && (rivals || !contention.complete())
 	if fits && weightsKnown && contention.usedKnown && contention.setKnown && contention.complete() {
-		// What it is sure of would have been enough.
+		// The weight is the cause only if the guaranteed share is below the demand.
 		fits = part*float64(contention.set.Size()) < contention.minDemandCPUs()
 	}
 	fits = fits && !contention.getsEnoughCPU()
@@ -110,17 +114,17 @@ func (p *Pod) classifyContention(contention Contention) (byWeight, crowded repor
 // are then the scheduling delay of any busy node, and no work is left undone.
 func (c *Contention) getsEnoughCPU() bool {
 	const (
-		clearly = 0.8
-		always  = 0.95
+		maxUsedFraction = 0.8
+		alwaysRunnable  = 0.95
 	)
-	if !c.usedKnown || !c.setKnown || !c.complete() || c.used+c.waited >= always || c.busiest >= always {
+	if !c.usedKnown || !c.setKnown || !c.complete() || c.used+c.waited >= alwaysRunnable || c.busiest >= alwaysRunnable {
 		return false
 	}
 	claim := float64(c.set.Size())
 	for _, level := range slices.Backward(c.rungs) {
 		claim = level.fairShareCPUs(claim)
 	}
-	return c.used < clearly*min(claim, c.Resources.Requests.Cpu().AsApproximateFloat64())
+	return c.used < maxUsedFraction*min(claim, c.Resources.Requests.Cpu().AsApproximateFloat64())
 }
 
 // fairShareCPUs is how many of its parent's CPUs the level would get if it were always runnable. A sibling that uses less than its share
@@ -420,7 +424,7 @@ func (p *Pod) generousRequest(contention Contention) float64 {
 		most = min(most, limit.AsApproximateFloat64())
 	}
 	if free, known := p.Unrequested(corev1.ResourceCPU); known {
-		most = min(most, float64(free/100)/10)
+		most = min(most, float64(free/100)/10) // millicores to CPUs, rounded down to 0.1
 	}
 	return max(contention.minDemandCPUs(), most)
 }

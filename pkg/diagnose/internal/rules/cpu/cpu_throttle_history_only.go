@@ -39,7 +39,7 @@ func cpuThrottleHistoryOnly(pod *Pod) []check.Finding {
 		case m.Sampled():
 			f = pod.throttledEarlierFinding(totals, quiet.Confidence, fmt.Sprintf("in %d of %s of %s", m.Throttled, check.Plural(m.Periods, "period"), own.Between.Timed()), m.Evidence())
 			if !m.Conclusive() {
-				f.Cap(report.Likely) // an idle moment does not show what the next burst meets
+				f.Cap(report.Likely) // an idle sample does not show whether the next burst will be throttled
 			}
 		case m.Stopped:
 			f = pod.throttledEarlierFinding(totals, report.Likely, "it has not waited for a CPU in the last 5 minutes",

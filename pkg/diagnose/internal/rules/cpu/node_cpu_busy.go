@@ -77,7 +77,7 @@ func podCPUBusy(pod *Pod) []check.Finding {
 			return pod.fillsNodeFindings(usage, own)
 		}
 		if !usage.usedOutsidePods() || len(pod.Contended()) == 0 {
-			return nil // cpu-starved-by-weight has the rest
+			return nil // cpuStarvedByWeight reports contention between pods
 		}
 		return pod.Host.cpuShortageFindings(usage, pod.Subject(""), facts.Yes)
 	}

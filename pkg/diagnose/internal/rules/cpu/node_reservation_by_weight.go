@@ -92,8 +92,8 @@ func (n *Node) describeWeakReservation(f *check.Finding, pods, system uint64) {
 	if kept*1000 >= float64(reserved) {
 		return
 	}
-	const most = 10000 // of cpu.weight
-	needs := min(uint64(math.Ceil(float64(pods)*float64(reserved)/float64(all-reserved))), most)
+	const maxWeight = 10000 // of cpu.weight
+	needs := min(uint64(math.Ceil(float64(pods)*float64(reserved)/float64(all-reserved))), maxWeight)
 	f.Headline = fmt.Sprintf("under full load, system services get only %.1f of their %.3g reserved CPUs", kept, float64(reserved)/1000)
 	f.Figures = []report.Figure{
 		{Name: "weights", Text: fmt.Sprintf("%d for all pods, %d for system.slice", pods, system)},

@@ -17,21 +17,21 @@ import (
 // nodeCPUUsage is how a node's CPU time was used, in CPUs.
 type nodeCPUUsage struct {
 	cpus, used float64
-	// Those are known only from two readings of /proc/stat.
+	// interrupts and stolen are known only from two readings of /proc/stat.
 	interrupts, stolen float64
 	// interruptBoundCPUs are CPUs that do hardly anything but interrupts.
 	interruptBoundCPUs []int
 	sampled            bool
 	window             string
-	consumers          []cpuConsumer // who used most comes first
+	consumers          []cpuConsumer // highest usage first
 	because            []report.Evidence
 }
 
 // cpuConsumer is a pod or a service of the node, with the CPUs that it used.
 type cpuConsumer struct {
 	name string
-	pod  *corev1.Pod // nil for what is no pod
-	unit string      // the systemd unit of what is none, "" where it has none
+	pod  *corev1.Pod // nil for a service
+	unit string      // the systemd unit of a service, or ""
 	cpus float64
 }
 
@@ -125,9 +125,9 @@ func (n *Node) podByUID(uid string) *corev1.Pod {
 
 // consumersBelow returns the pods and services below a cgroup, with their usage during the sample.
 func (n *Node) consumersBelow(g cgroup.Group, depth int) []cpuConsumer {
-	const deepest = 6
+	const maxDepth = 6
 	names, err := g.Children()
-	if err != nil || depth == deepest {
+	if err != nil || depth == maxDepth {
 		return nil
 	}
 	var out []cpuConsumer
@@ -160,9 +160,9 @@ func (n *Node) consumersBelow(g cgroup.Group, depth int) []cpuConsumer {
 func (n *Node) serviceConsumer(g cgroup.Group, used float64) cpuConsumer {
 	const (
 		nearlyAll = 0.7
-		deepest   = 6
+		maxDepth  = 6
 	)
-	for range deepest {
+	for range maxDepth {
 		names, _ := g.Children()
 		i := slices.IndexFunc(names[:min(len(names), maxSiblings)], func(name string) bool {
 			usec, ok := n.Grown(g.Child(name), usedTotal)

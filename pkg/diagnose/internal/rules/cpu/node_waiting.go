@@ -46,6 +46,7 @@ func (n *Node) mayWait(pod *corev1.Pod) bool {
 	}
 	pressure, err := group.Pressure("cpu")
 	used, counted := usedTotal(group)
+	// A pod in back-off counts if, over all its runs, it waited longer than it ran.
 	return err != nil || pressure.Some == nil || !counted || pressure.Some.Total > used
 }
 
@@ -111,7 +112,7 @@ func (n *Node) outweighsWaitingPod(pod *corev1.Pod) bool {
 
 // addStarvedPods names the pods that wait on a busy node, and makes the fix of the lightest one the node's.
 func (n *Node) addStarvedPods(f *check.Finding) {
-	const shown = 3
+	const maxNamed = 3
 	starved := n.starvedContainers()
 	if len(starved) == 0 {
 		return
@@ -122,15 +123,15 @@ func (n *Node) addStarvedPods(f *check.Finding) {
 			names = append(names, fmt.Sprintf("%s/%s (%.0f%% of the time)", s.pod.Namespace, s.pod.Name, 100*s.waited))
 		}
 	}
-	text := strings.Join(names[:min(len(names), shown)], ", ")
-	if len(names) > shown {
+	text := strings.Join(names[:min(len(names), maxNamed)], ", ")
+	if len(names) > maxNamed {
 		text += ", and others"
 	}
 	first := starved[0]
 	own := first.finding(" of " + first.pod.Namespace + "/" + first.pod.Name)
 	f.Figures = append(f.Figures, report.Figure{Name: "waiting", ShownAs: screen.Pods, Text: "waiting: " + text})
 	f.Because = check.DedupeEvidence(append(f.Because, own.Because...))
-	// A lighter pod that is down, or that was not read, could not be judged.
+	// The fix could harm a pod with a lower request that was not measured, because it is in back-off or was not read.
 	unjudged := slices.ContainsFunc(n.waitingPods(), func(pod *corev1.Pod) bool {
 		_, sampled := n.sampledWait(pod)
 		return cpuRequest(pod) < cpuRequest(first.pod) && !sampled

@@ -93,11 +93,11 @@ func (n *Node) PodsStuckTerminating() []check.Finding {
 		f.Headline = "a drain waits for " + check.Plural(len(late), "pod") + " stuck in Terminating: the kubelet is unreachable"
 		f.Reason = "NodeUnreachable"
 		f.ShortFix = "taint it out-of-service"
-		const withTaint = 26 // the first minor version that acts on the taint without a gate
+		const outOfServiceMinor = 26 // the first minor version that acts on the taint without a gate
 		r := check.Remedy{Summary: "If the machine is permanently off, taint the node out-of-service. Kubernetes then deletes the pods and detaches their volumes.",
 			Steps:    change.Taint(n.State.Node, corev1.Taint{Key: corev1.TaintNodeOutOfService, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute}),
 			Cautions: report.Warn(report.CautionDataLoss, "Do not do this while the machine is running: its containers would run alongside their replacements.")}
-		if minor := scaledown.ServerMinor(n.Cluster); minor > 0 && minor < withTaint {
+		if minor := scaledown.ServerMinor(n.Cluster); minor > 0 && minor < outOfServiceMinor {
 			r.Summary = "If the machine is permanently off, force-delete these pods."
 			r.Steps = nil
 			for _, p := range late {

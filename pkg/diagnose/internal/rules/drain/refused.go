@@ -39,7 +39,7 @@ func (n *Node) BlockedByPDBs() []check.Finding {
 		f.Key = strings.Join(names, ",")
 		f.Remedies = []check.Remedy{{Action: report.ActionFix, Summary: "Make only one PodDisruptionBudget select the pod: narrow the selectors of " + scaledown.JoinFirstFew(names) + ".",
 			Steps: change.Inspect(h.Pod.Namespace, "get", "poddisruptionbudgets"), Effect: "the remaining PodDisruptionBudget then decides"}, check.Instead("If they are duplicates, delete all but one.")}
-		if n.Considered() != nil { // a blocker of the node, whose fix is simulated
+		if n.Considered() != nil { // under Cluster Autoscaler this blocks the node's scale-down, so the fix is simulated
 			f.Subject = n.Subject()
 			f.Headline = check.Headline(fmt.Sprintf("%d PodDisruptionBudgets select pod %s, so it cannot be evicted", len(h.PDBs), name))
 			f.Remedies = append(scaledown.Remedies(scaledown.BaseOverlay(n.Cluster).DropDuplicates(h.PDBs)...), f.Remedies...)

@@ -229,14 +229,14 @@ func withUnlistedContainers(pod *facts.Pod, evicted nodepressure.Eviction) nodep
 
 // usedLittleMemory reports whether the pod used so little memory that other pods must have filled the node.
 func usedLittleMemory(pod *facts.Pod, eviction nodepressure.Eviction) bool {
-	least := int64(2 << 30) // of a node
+	least := int64(2 << 30) // assumed if the node's capacity is unknown
 	if pod.Node.Object != nil && !pod.Node.Object.Status.Capacity.Memory().IsZero() {
 		least = pod.Node.Object.Status.Capacity.Memory().Value()
 	}
 	var used int64
 	for _, consumer := range eviction.Consumers {
 		if q, err := resource.ParseQuantity(consumer.Usage); err == nil {
-			used += min(q.Value(), 1<<50)
+			used += min(q.Value(), maxSummand)
 		}
 	}
 	return used > 0 && used < least/20

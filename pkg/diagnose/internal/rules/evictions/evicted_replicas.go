@@ -30,7 +30,7 @@ var SizeAfterEvictions = check.Combiner[*facts.Pod]{Combine: func(pod *facts.Pod
 	if findings[i].Reason == trace.StorageLimit {
 		code = report.EvictedLocalStorage
 	}
-	if own := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Code == code }); own >= 0 { // which has the size
+	if own := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Code == code }); own >= 0 { // it has the size already
 		findings[own].Explains = append(findings[own].Explains, report.WorkloadEvicted)
 	} else if code == report.EvictedLocalStorage {
 		findings[i].Remedies = withStorageLimitFix(pod, findings[i].Remedies)

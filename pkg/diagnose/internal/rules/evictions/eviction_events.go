@@ -82,9 +82,9 @@ func explainEvictionRank(pod *facts.Pod, evicted nodepressure.Eviction) (string,
 	name := pod.Object.Namespace + "/" + pod.Object.Name
 	if list, line, ok := rankingFromLog(pod.Node, evicted.At); ok {
 		if i := slices.Index(list, name); i >= 0 {
-			const most = 5
+			const maxNamed = 5
 			return fmt.Sprintf("the kubelet ranked it %d of %d", i+1, len(list)), []report.Evidence{{Source: "kubelet:log", Field: fmt.Sprintf("line %d, pods ranked for eviction", line),
-				Value: strings.Join(list[:min(most, len(list))], ", "), Means: "the kubelet's eviction order"}}
+				Value: strings.Join(list[:min(maxNamed, len(list))], ", "), Means: "the kubelet's eviction order"}}
 		}
 	}
 	switch {

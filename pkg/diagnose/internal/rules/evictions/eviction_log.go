@@ -28,7 +28,7 @@ var (
 
 func lastReclaimAttempt(n *facts.Node) (r reclaimAttempt, ok bool) {
 	for _, line := range n.LastOfKubelet() {
-		if !strings.Contains(line, "viction manager: ") {
+		if !strings.Contains(line, "viction manager: ") { // matches both "Eviction" and "eviction"
 			continue
 		}
 		r.noneLeft = r.noneLeft || diskEvents.Is(line, "NoEvictablePods")

@@ -40,7 +40,7 @@ func podEvictionNext(pod *facts.Pod) []check.Finding {
 // evictionNext is the finding and the UID of the pod it is about.
 func evictionNext(n *facts.Node) (check.Finding, string, bool) {
 	if n.PodsErr != nil {
-		return check.Finding{}, "", false // who is not known may come first
+		return check.Finding{}, "", false // a pod that was not read may rank first
 	}
 	for _, p := range nodepressure.CompareWithThresholds(n) {
 		if !p.NearThreshold() {

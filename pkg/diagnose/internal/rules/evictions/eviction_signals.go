@@ -94,7 +94,7 @@ func readUsageFromCgroup(n *facts.Node, c *eviction.Candidate, q *evictionQueue)
 	runs := slices.ContainsFunc(facts.ContainersOf(c.Pod), facts.Container.Running)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && !runs:
-		return true // known not to be there
+		return true // the pod has no cgroup, and so no stats
 	case err != nil:
 		return false
 	case len(groups.Containers) == 0 && !runs:

@@ -23,13 +23,17 @@ const repeatedEvictions = 3
 // maxUsage bounds the figures in an untrusted message.
 const maxUsage = 1 << 56
 
+// maxSummand caps each untrusted amount that is added to a total, so that the total cannot overflow.
+const maxSummand = 1 << 50
+
 // usageToRequest returns the container that used the most at an eviction, and what its request has to cover. That is 0 if it is
 // unknown, or if the resource cannot be requested.
 func usageToRequest(eviction nodepressure.Eviction) (consumer eviction.Consumer, used int64, whose string) {
 	name := corev1.ResourceName(eviction.Resource)
 	consumer, named := eviction.LargestConsumer()
 	usage, err := resource.ParseQuantity(consumer.Usage)
-	if requestable := name == corev1.ResourceMemory || name == corev1.ResourceEphemeralStorage; !named || err != nil || !requestable {
+	requestable := name == corev1.ResourceMemory || name == corev1.ResourceEphemeralStorage
+	if !named || err != nil || !requestable {
 		return consumer, 0, ""
 	}
 	used = min(usage.Value(), maxUsage)
@@ -89,8 +93,8 @@ func requestAboveUsageFixes(pod *facts.Pod, eviction nodepressure.Eviction) ([]c
 	room, known := roomOnEmptyNode(pod, consumer.Name)
 	fillsNode := known && want > room
 	if fillsNode {
-		const reserve = 50 // a fiftieth stays free, in case a daemon's request grows
-		want = (room - room/reserve) &^ (fix.WholeSteps - 1)
+		const reserveDivisor = 50 // keep 2% free, in case a daemon's request grows
+		want = (room - room/reserveDivisor) &^ (fix.WholeSteps - 1)
 		why += " The new request is the most that this type of node can hold."
 	}
 	if consumer.Pod {
@@ -151,11 +155,11 @@ func roomOnEmptyNode(pod *facts.Pod, container string) (room int64, known bool) 
 // whyLargerNodeIsNeeded returns why no request helps on this type of node, or "".
 func whyLargerNodeIsNeeded(pod *facts.Pod, container string, used int64) string {
 	room, known := roomOnEmptyNode(pod, container)
-	const minHeadroom = 20 // a twentieth
+	const headroomDivisor = 20 // 5% of the usage
 	switch count := evictionCount(pod); {
 	case !known:
 		return ""
-	case used+used/minHeadroom > room:
+	case used+used/headroomDivisor > room:
 		return fmt.Sprintf("it used %s, and this type of node has %s for it", check.Bytes(uint64(used)), check.Bytes(uint64(max(room, 0))))
 	case count >= repeatedEvictions && int64(memsize.WithHeadroom(uint64(used))) > room:
 		return fmt.Sprintf("it was evicted %d times, and this type of node has only %s for it", count, check.Bytes(uint64(room)))

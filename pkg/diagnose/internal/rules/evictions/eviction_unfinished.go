@@ -32,10 +32,10 @@ func evictionUnfinished(pod *facts.Pod) []check.Finding {
 
 // nodeEvictionUnfinished is [evictionUnfinished] for the pods of a node.
 func nodeEvictionUnfinished(n *facts.Node) []check.Finding {
-	const most = 5
+	const maxFindings = 5
 	var out []check.Finding
 	for i := range n.Pods {
-		if f, ok := unfinishedEvictionFinding(podWithoutCgroups(n, &n.Pods[i])); ok && len(out) < most {
+		if f, ok := unfinishedEvictionFinding(podWithoutCgroups(n, &n.Pods[i])); ok && len(out) < maxFindings {
 			out = append(out, f)
 		}
 	}
@@ -91,7 +91,7 @@ func unfinishedEvictionFinding(pod *facts.Pod) (check.Finding, bool) {
 		f.Because = append(f.Because, facts.EventEvidence(exceeded[len(exceeded)-1], "the pod was still running 10s, or 1.5 grace periods, after the attempt"))
 	}
 	if ready, ok := readyConditionEvidence(pod.Node); ok && ready.Value != "True" {
-		f.Cap(report.Likely) // it may be done, and the kubelet cannot say so
+		f.Cap(report.Likely) // the eviction may have finished, although the kubelet cannot report it
 		f.Because = append(f.Because, ready)
 	}
 	if underWay {
@@ -137,11 +137,11 @@ func podMemoryLimit(pod *facts.Pod) (uint64, bool) {
 
 // podsWithoutMemoryLimit are running pods of the node without a memory limit, at most eight.
 func podsWithoutMemoryLimit(n *facts.Node) []string {
-	const most = 8
+	const maxNamed = 8
 	var out []string
 	for i := range n.Pods {
 		pod := podWithoutCgroups(n, &n.Pods[i])
-		if _, limited := podMemoryLimit(pod); limited || !facts.IsActivePod(pod.Object) || strings.HasPrefix(pod.Object.Namespace, "kube-") || len(out) == most {
+		if _, limited := podMemoryLimit(pod); limited || !facts.IsActivePod(pod.Object) || strings.HasPrefix(pod.Object.Namespace, "kube-") || len(out) == maxNamed {
 			continue
 		}
 		out = append(out, pod.Object.Namespace+"/"+pod.Object.Name)

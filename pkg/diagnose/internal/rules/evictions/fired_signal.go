@@ -23,7 +23,7 @@ func signalFigure(n *facts.Node, eviction nodepressure.Eviction) (report.Figure,
 	if len(fired.Signals) > 0 {
 		text = fired.Name() + ": " + text
 	}
-	// The reader compares the value with what free and df show, which is another pool.
+	// Users compare the value with the output of free or df, so say when those measure something else.
 	if other, ok := nodepressure.CurrentSignal(n, nodepressure.SignalMemory); ok && fired.Signal() == nodepressure.SignalAllocatable {
 		text += fmt.Sprintf("; the node itself has %s available now", other.FormatAmount(other.Available))
 	} else if isSeparateImageFsSignal(n, fired) {

@@ -24,13 +24,13 @@ func freedSince(n *facts.Node, eviction nodepressure.Eviction) (freedDisk, bool)
 	if eviction.Resource != string(corev1.ResourceEphemeralStorage) || err != nil || !measured || isSeparateImageFsSignal(n, nodepressure.IdentifySignal(n, eviction)) {
 		return freedDisk{}, false
 	}
-	const noticeable = 20 // a twentieth of the disk
+	const minFreedDivisor = 20 // 5% of the disk
 	freed := now.Available - max(then.Value(), 0)
-	if freed <= now.Capacity/noticeable {
+	if freed <= now.Capacity/minFreedDivisor {
 		return freedDisk{}, false
 	}
-	// Files outside pods outlast an eviction, so they are still the better lead if they are more.
-	return freedDisk{now, uint64(freed)}, usageOutsidePods(n).bytes < uint64(freed)
+	// Files outside pods survive an eviction, so they are the more likely cause if they are larger than the freed space.
+	return freedDisk{now: now, bytes: uint64(freed)}, usageOutsidePods(n).bytes < uint64(freed)
 }
 
 // addTo adds the size of the disk, and what the evicted pod may have had on it.

@@ -126,7 +126,7 @@ func lowerThresholdFix(n *facts.Node, signals ...string) (check.Remedy, report.E
 		usual := check.Percent(nodepressure.DefaultShares[t.Signal])
 		strict := 1.5 * nodepressure.DefaultShares[t.Signal] * float64(capacity)
 		if nodepressure.ConditionOf(t.Signal) == corev1.NodeMemoryPressure {
-			// large nodes have good reason for more than the usual
+			// A large node may need more than the default, so allow up to 10% of its memory.
 			usual = "100Mi"
 			strict = max(300<<20, float64(capacity)/10)
 		}
@@ -135,7 +135,7 @@ func lowerThresholdFix(n *facts.Node, signals ...string) (check.Remedy, report.E
 		}
 		settings, _ := n.KubeletSettings()
 		if t.Signal == nodepressure.SignalAllocatable {
-			t.Signal = nodepressure.SignalMemory // whose setting it copies
+			t.Signal = nodepressure.SignalMemory // the allocatable threshold is a copy of this setting
 		}
 		return check.Remedy{Summary: fmt.Sprintf("Lower the %s eviction threshold: %s evicts much earlier than the default of %s (%s).", t.Signal, t.Text, usual, settings)},
 			n.ConfigEvidence(t.Field, t.Text, "the default is "+usual), true
@@ -192,9 +192,9 @@ func diskBreakdown(n *facts.Node) (images, pods, rest uint64, ok bool) {
 		if p.Ephemeral == nil || p.Ephemeral.Used == nil {
 			return 0, 0, 0, false
 		}
-		pods += min(*p.Ephemeral.Used, 1<<50)
+		pods += min(*p.Ephemeral.Used, maxSummand)
 	}
-	// Some runtimes give the use of the whole disk as that of their images.
+	// Some runtimes report the usage of the whole disk as that of their images.
 	sound := images < *disk.Used/100*98 && images+pods <= *disk.Used/100*105
 	return images, pods, *disk.Used - min(*disk.Used, images+pods), sound
 }
@@ -232,7 +232,7 @@ func logUsage(p kubeletstats.PodStats) uint64 {
 	var sum uint64
 	for _, stats := range p.Containers {
 		if stats.Logs != nil && stats.Logs.Used != nil {
-			sum += min(*stats.Logs.Used, 1<<50)
+			sum += min(*stats.Logs.Used, maxSummand)
 		}
 	}
 	return sum
@@ -243,7 +243,7 @@ type otherFiles struct {
 	bytes uint64
 	// withImages is set if the images' share is unknown, and so included.
 	withImages bool
-	claims     []string // of the pods, on that disk
+	claims     []string // the PersistentVolumeClaims that are on the same disk
 }
 
 // usageOutsidePods returns the disk usage outside pods, or zero if it is unknown or under half of the total. Images count twice,
@@ -265,7 +265,7 @@ func usageOutsidePods(n *facts.Node) (out otherFiles) {
 			case fs.Used == nil:
 				out.withImages = true
 			case sameDisk(disk, fs):
-				counted += 2 * min(*fs.Used, 1<<50)
+				counted += 2 * min(*fs.Used, maxSummand)
 			}
 		}
 	}
@@ -273,7 +273,7 @@ func usageOutsidePods(n *facts.Node) (out otherFiles) {
 		if p.Ephemeral == nil || p.Ephemeral.Used == nil {
 			return otherFiles{}
 		}
-		counted += min(*p.Ephemeral.Used, 1<<50)
+		counted += min(*p.Ephemeral.Used, maxSummand)
 		for _, v := range p.Volumes {
 			if v.Claim != nil && sameDisk(disk, &v.FsStats) {
 				out.claims = append(out.claims, v.Claim.Namespace+"/"+v.Claim.Name)
@@ -298,7 +298,7 @@ func inodesOutsidePods(n *facts.Node) (most, withImages bool) {
 	}
 	var counted uint64
 	if r := stats.Node.Runtime; r != nil && r.ImageFs != nil && r.ImageFs.InodesUsed != nil {
-		counted = min(*r.ImageFs.InodesUsed, 1<<50)
+		counted = min(*r.ImageFs.InodesUsed, maxSummand)
 	} else {
 		withImages = true
 	}
@@ -306,7 +306,7 @@ func inodesOutsidePods(n *facts.Node) (most, withImages bool) {
 		if p.Ephemeral == nil || p.Ephemeral.InodesUsed == nil {
 			return false, false
 		}
-		counted += min(*p.Ephemeral.InodesUsed, 1<<50)
+		counted += min(*p.Ephemeral.InodesUsed, maxSummand)
 	}
 	return counted < *disk.InodesUsed/2, withImages
 }
@@ -320,15 +320,15 @@ func sameDisk(left, right *kubeletstats.FsStats) bool {
 }
 
 func claimsOnNodeDiskText(claims []string) string {
-	const most = 3
+	const maxNamed = 3
 	if len(claims) == 0 {
 		return ""
 	}
 	more := ""
-	if len(claims) > most {
-		more = fmt.Sprintf(" and %d more", len(claims)-most)
+	if len(claims) > maxNamed {
+		more = fmt.Sprintf(" and %d more", len(claims)-maxNamed)
 	}
-	return fmt.Sprintf(" These PersistentVolumeClaims are on the disk and can exceed their requested size: %s%s.", strings.Join(claims[:min(most, len(claims))], ", "), more)
+	return fmt.Sprintf(" These PersistentVolumeClaims are on the disk and can exceed their requested size: %s%s.", strings.Join(claims[:min(maxNamed, len(claims))], ", "), more)
 }
 
 // listLargestDirsSteps lists the directories of the node that hold the most bytes or inodes.

@@ -40,9 +40,9 @@ func memoryOutsidePods(n *facts.Node) (hostMemoryUse, bool) {
 	var pods uint64
 	for _, p := range stats.Pods {
 		if p.Memory != nil && p.Memory.WorkingSet != nil {
-			pods += min(*p.Memory.WorkingSet, 1<<50)
+			pods += min(*p.Memory.WorkingSet, maxSummand)
 		} else if len(p.Containers) > 0 {
-			return hostMemoryUse{}, false // what it holds is not known
+			return hostMemoryUse{}, false // this pod's usage is unknown
 		}
 	}
 	if pods > used/2 {

@@ -20,10 +20,10 @@ func init() { nodeRule(nodeEvictions, report.EvictedNodePressure) }
 
 // nodeEvictions sums up on the node's report which of its pods were evicted.
 func nodeEvictions(n *facts.Node) []check.Finding {
-	const rows = 5
+	const maxNamed = 5
 	var newest nodepressure.Eviction
 	var last *facts.Pod
-	undated := false // some may be later than the newest
+	undated := false // an eviction without a time may be more recent than newest
 	var names []string
 	var because []report.Evidence
 	for i := range n.Pods {
@@ -33,7 +33,7 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 			continue
 		}
 		names = append(names, pod.Object.Namespace+"/"+pod.Object.Name)
-		if len(because) < rows {
+		if len(because) < maxNamed {
 			because = append(because, pod.PodField("status.message", check.Clip(pod.Object.Status.Message), "evicted"))
 			if pod.Object.Status.Message == "" {
 				because[len(because)-1] = evictionEvidence(pod, evicted)[1]
@@ -53,15 +53,15 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 	}
 	slices.Sort(names)
 	more := ""
-	if len(names) > rows {
-		more = fmt.Sprintf(" and %d more", len(names)-rows)
+	if len(names) > maxNamed {
+		more = fmt.Sprintf(" and %d more", len(names)-maxNamed)
 	}
 	when := ""
 	if !newest.At.IsZero() {
 		when = ", most recently at " + check.UTC(newest.At)
 	}
 	f := check.NewFinding(report.EvictedNodePressure, report.Proven, n.Subject(), fmt.Sprintf(
-		"The kubelet evicted %s%s: %s; %s%s.", check.Plural(len(names), "pod"), when, newest.CauseText(), check.Join(names[:min(rows, len(names))]), more), because...)
+		"The kubelet evicted %s%s: %s; %s%s.", check.Plural(len(names), "pod"), when, newest.CauseText(), check.Join(names[:min(maxNamed, len(names))]), more), because...)
 	short, _ := describeShortage(n, newest)
 	f.Headline = fmt.Sprintf("%s evicted because %s", check.Plural(len(names), "pod"), short)
 	addSignal(n, &f, newest)
@@ -120,7 +120,7 @@ func clearedAt(n *facts.Node, condition corev1.NodeConditionType) time.Time {
 		return time.Time{}
 	}
 	for _, c := range n.Object.Status.Conditions {
-		// All conditions change at once when a kubelet answers again.
+		// All conditions change at once when an unreachable kubelet returns, which does not date the pressure.
 		withReady := slices.ContainsFunc(n.Object.Status.Conditions, func(nodeCondition corev1.NodeCondition) bool {
 			return nodeCondition.Type == corev1.NodeReady && nodeCondition.LastTransitionTime.Sub(c.LastTransitionTime.Time).Abs() < time.Minute
 		})

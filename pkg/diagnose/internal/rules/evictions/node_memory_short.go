@@ -22,10 +22,10 @@ func nodeMemoryShort(n *facts.Node) []check.Finding {
 	free, known := mem["MemAvailable"]
 	total := mem["MemTotal"] - min(mem["Hugetlb"], mem["MemTotal"])
 	const (
-		hundredth = 100
-		enough    = 1 << 30
+		onePercentDivisor = 100
+		enoughBytes       = 1 << 30
 	)
-	if measured := err == nil && known && total > 0; !measured || free >= min(total/hundredth, enough) || evictsForMemory(n) {
+	if measured := err == nil && known && total > 0; !measured || free >= min(total/onePercentDivisor, enoughBytes) || evictsForMemory(n) {
 		return nil
 	}
 	f := check.NewFinding(report.NodeMemoryShort, report.Proven, n.Subject(), fmt.Sprintf(

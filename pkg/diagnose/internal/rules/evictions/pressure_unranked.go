@@ -136,15 +136,15 @@ func reclaimsInodes(n *facts.Node) bool {
 // imageGCFailing reports image garbage collection that fails repeatedly, for a reason other than all images being in use.
 func imageGCFailing(n *facts.Node) []check.Finding {
 	const (
-		often  = 3
-		recent = 30 * time.Minute
+		minFailures = 3
+		maxAge      = 30 * time.Minute
 	)
 	events := n.EventsOf(n.IsNodeEvent, "ImageGCFailed")
 	if len(events) == 0 {
 		return nil
 	}
 	last := events[len(events)-1]
-	if last.Count < often || n.At.Sub(facts.LastSeen(last)) > recent || tooFewImages(last.Message) {
+	if last.Count < minFailures || n.At.Sub(facts.LastSeen(last)) > maxAge || tooFewImages(last.Message) {
 		return nil
 	}
 	f := check.NewFinding(report.EvictedNodePressure, report.Likely, n.Subject(),
@@ -168,9 +168,9 @@ func tooFewImages(message string) bool {
 
 // imageGCInsufficient reports a disk between the image GC threshold and the eviction threshold, on which garbage collection frees too little.
 func imageGCInsufficient(n *facts.Node) []check.Finding {
-	const recent = 15 * time.Minute
+	const maxAge = 15 * time.Minute
 	kept, ok := imageGCEvent(n)
-	if !ok || !tooFewImages(kept.Value) || n.At.Sub(kept.At.Time) > recent {
+	if !ok || !tooFewImages(kept.Value) || n.At.Sub(kept.At.Time) > maxAge {
 		return nil
 	}
 	f := check.NewFinding(report.EvictedNodePressure, report.Likely, n.Subject(),

@@ -27,7 +27,7 @@ func volumeFull(podFacts *facts.Pod) []check.Finding {
 	pod, _ := stats.Pod(podFacts.UID)
 	var out []check.Finding
 	for _, v := range pod.Volumes {
-		// A local volume is full when the node's disk is, and one that is only read may well be.
+		// Skip volumes on the node's disk, which another rule covers, and read-only volumes, which may be full by design.
 		onNodefs := stats.Node.Fs != nil && sameDisk(stats.Node.Fs, &v.FsStats)
 		if v.Claim == nil || writersText(podFacts, v.Name) == "" || onNodefs {
 			continue
