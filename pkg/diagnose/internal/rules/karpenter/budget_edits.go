@@ -14,7 +14,7 @@ import (
 
 // liftPermanentZeroFix raises the budgets that are 0 at all times, if that is enough to unblock their reasons.
 func (p *Pool) liftPermanentZeroFix(group []ReasonState) check.Remedy {
-	// As in a plan, only what a node can be waiting for is opened: the 0 may be there to hold back an image.
+	// Unblock only the reasons that a node may be waiting for, as a plan does. The 0 may be meant to delay a new node image.
 	var reasons []karpenter.Reason
 	for _, s := range group {
 		if !p.blocksNoNode([]ReasonState{s}) {

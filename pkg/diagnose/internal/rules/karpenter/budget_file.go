@@ -67,7 +67,7 @@ func (p *Pool) withFileVerdict(findings []check.Finding) []check.Finding {
 		return findings
 	}
 	for i, f := range findings {
-		findings[i].Repeats = f.Repeats || f.Code == report.BudgetZeroNow // the week shows it
+		findings[i].Repeats = f.Repeats || f.Code == report.BudgetZeroNow // the weekly table already shows this
 	}
 	f := check.NewFinding(report.BudgetsSound, report.Proven, p.Subject(),
 		fmt.Sprintf("No mistakes were found in the disruption budgets of NodePool %s.", p.Object.Name),

@@ -45,7 +45,13 @@ type corrector struct {
 
 // corrections are those of the warnings, in the order to apply them: a window gets its right hours before other budgets are built on it.
 func (c corrector) corrections() []correction {
-	return []correction{{keepFirstStartOnly, 0}, {c.exemptEmptyIfCostly, 3}, {c.removeUnknownFields, 1}, {liftOverridingBudgets, 2}, {c.limitUnlimitedTimes, 4}}
+	return []correction{
+		{apply: keepFirstStartOnly, position: 0},
+		{apply: c.exemptEmptyIfCostly, position: 3},
+		{apply: c.removeUnknownFields, position: 1},
+		{apply: liftOverridingBudgets, position: 2},
+		{apply: c.limitUnlimitedTimes, position: 4},
+	}
 }
 
 // applyCorrections lints the result of an edit and adds the fix of each warning, so that one patch has all edits.

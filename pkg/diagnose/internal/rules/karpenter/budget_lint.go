@@ -70,7 +70,7 @@ func BudgetOneBarsMultiNode(p *Pool) []check.Finding {
 		fmt.Sprintf("NodePool %s allows at most 1 of %d nodes for Underutilized at any time of the week, which prevents multi-node consolidation: that needs at least two candidates.",
 			p.Object.Name, total), p.BudgetEvidence(decided, "allows 1")...)
 	if !slices.ContainsFunc(decided, func(i int) bool { return !strings.HasSuffix(p.Spec.Budgets[i].Nodes, "%") }) {
-		f.Severity = report.Info // it is for the pool's size, as with Karpenter's own default
+		f.Severity = report.Info // only percentages decide, so the 1 results from the small pool, as with the default budget
 	}
 	var effects []string
 	for _, value := range []string{"2", "10%", "20%"} {
@@ -86,7 +86,7 @@ func BudgetOneBarsMultiNode(p *Pool) []check.Finding {
 // budgetLocalTime reports windows that shift in local time with daylight saving, because schedules are in UTC. It applies only if the user
 // gave a time zone.
 func budgetLocalTime(p *Pool) []check.Finding {
-	if p.Zone == nil || scaledown.BudgetQuestionOf(p.Cluster.Cluster).Wish != nil { // a wish covers both seasons
+	if p.Zone == nil || scaledown.BudgetQuestionOf(p.Cluster.Cluster).Wish != nil { // requested windows already cover summer and winter time
 		return nil
 	}
 	_, offset := p.At.In(p.Zone).Zone()

@@ -93,7 +93,7 @@ func (p *Pool) nowText() (text string, open bool) {
 	var groups []group
 	for _, s := range p.budgets.states {
 		if s.Reason == karpenter.Underutilized && p.ConsolidatesOnlyEmpty() {
-			continue // no node of the pool goes for it
+			continue // the pool never removes a node for this reason
 		}
 		amount := amountNow(p.budgets, s)
 		until := ""

@@ -62,7 +62,7 @@ func hourRangeScheduleOf(e *week.Entry) (s hourRangeSchedule, ok bool) {
 	if len(hours) < 2 || len(fields) != 5 || e.Duration == nil || e.Duration.Duration <= time.Hour {
 		return s, false
 	}
-	// The range may cross midnight, as in 22-23,0-5.
+	// An hour starts a range if the hour before it is not listed. The range may cross midnight, as in 22-23,0-5.
 	firsts := slices.DeleteFunc(slices.Clone(hours), func(hour int) bool { return slices.Contains(hours, (hour+23)%24) })
 	if len(firsts) > 1 {
 		return s, false
@@ -120,7 +120,7 @@ func keepFirstStartOnly(w week.Week) (edit weekEdit, found bool) {
 		edit.week = edit.week.Edit(i, s.once)
 		schedules = append(schedules, fmt.Sprintf("%q", *s.once.Schedule))
 		for _, reason := range w.ReasonsOf(i) {
-			// A window that was the only opening stays the only one.
+			// If disruptions were allowed only in this window, block the hours that it no longer covers.
 			if e.Value != week.Zero && e.IsWindow() && week.Always.Without(e.Times).Within(w.Blocked(reason)) {
 				edit.week = edit.week.Limit(e.Times.Without(s.once.Times), week.Zero, reason)
 			}

@@ -90,7 +90,7 @@ func (p *Pool) windowUnderZero(i int) (f check.Finding, found bool) {
 	if len(frozen) == 0 || len(frozen) == len(w.Reasons) {
 		return f, false
 	}
-	o := override{frozen, frozen, zeros}
+	o := override{reasons: frozen, blockedReasons: frozen, by: zeros}
 	lift := weekEdit{liftOverride(w, i, o).week, fmt.Sprintf("If the window is meant to allow %s, lift the budget of 0 during it.", joinReasons(frozen))}
 	f = p.overrideFinding(i, o)
 	f.Key = budgetPath(i, "reasons")
@@ -113,7 +113,9 @@ func (p *Pool) neverAppliesFinding(i int) (f check.Finding, found bool) {
 		o = overrideOf(w, i, func(left, right week.Value) bool { return left.Of(p.budgets.total()) < right.Of(p.budgets.total()) })
 	}
 	inFile := p.Stated(p.Object.Name)
-	if len(o.by) == 0 || (e.Schedule == nil && ((e.Reasons == nil && !inFile) || len(o.blockedReasons) > 0)) {
+	unscopedInCluster := e.Reasons == nil && !inFile
+	ignored := e.Schedule == nil && (unscopedInCluster || len(o.blockedReasons) > 0)
+	if len(o.by) == 0 || ignored {
 		return f, false
 	}
 	f = p.overrideFinding(i, o)

@@ -22,7 +22,7 @@ func init() { budgetRule(budgetUsedUp, report.BudgetUsedUp) }
 func budgetUsedUp(p *Pool) []check.Finding { return p.UsedUpFindings(p.budgets.states) }
 
 func (p *Pool) UsedUpFindings(states []ReasonState) []check.Finding {
-	const most = 10
+	const maxEvidence = 10
 	var out []check.Finding
 	for _, group := range groupStates(states, p.budgets.IsUsedUp) {
 		first := group[0]
@@ -35,7 +35,7 @@ func (p *Pool) UsedUpFindings(states []ReasonState) []check.Finding {
 				check.Plural(len(names), "node"), usesVerb(len(names)), scaledown.JoinFirstFew(names)),
 			p.BudgetEvidence(first.Allowance.DecidedBy, fmt.Sprintf("allows %d of %s", first.Allowance.Allowed, check.Plural(first.Usage.Total, "node")))...)
 		for i, c := range first.Usage.Consumers {
-			if i == most {
+			if i == maxEvidence {
 				break
 			}
 			f.Because = append(f.Because, report.Evidence{Source: "api:nodes/" + c.Node.Name(), Field: "status", Value: strings.Join(consumerReasons(c), ", "),

@@ -52,7 +52,7 @@ func budgetWish(p *Pool) []check.Finding {
 		headline = "the budgets allow disruption on dates that you want blocked"
 	}
 	f := check.NewFinding(report.BudgetWishUnmet, report.Proven, p.Subject(), fmt.Sprintf("In NodePool %s, %s.", p.Object.Name, headline), proof)
-	// The API server would reject a list with unknown fields, and a time zone moves the window that the wish builds on.
+	// The API server would reject a list with unknown fields, and a time zone moves the window that the edit builds on.
 	if known, found := p.corrector.removeUnknownFields(w); found {
 		if written, err := known.week.Write(); err == nil {
 			w = written

@@ -43,7 +43,7 @@ func budgetWithoutReasons(p *Pool) []check.Finding {
 		summary := fmt.Sprintf("If only drift must wait for %s, set reasons: [Drifted].", p.clock.timesText(open))
 		f.Remedies = append(f.Remedies, p.editor.alternativeFix(weekEdit{withReasons(w, windows, []karpenter.Reason{karpenter.Drifted}), summary}))
 	}
-	if f.Severity != report.Info && p.BudgetsOnly { // only the question about budgets fails on it
+	if f.Severity != report.Info && p.BudgetsOnly { // only the budgets command fails on this warning
 		all := strings.Join(scaledown.ReasonNames(week.Sorted(w.Reasons)), ", ")
 		f.Remedies = append(f.Remedies, check.Instead("If blocking empty nodes is intended, state that with reasons: ["+all+"]."))
 	}

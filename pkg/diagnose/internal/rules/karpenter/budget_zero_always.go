@@ -29,7 +29,7 @@ func (p *Pool) ZeroAlwaysFindings(states []ReasonState) []check.Finding {
 		f.Figures = []report.Figure{p.zeroBudgetFigure(group)}
 		f.Remedies = p.zeroAlwaysFixes(group)
 		if p.blocksNoNode(group) {
-			// the pool is open for all that counts
+			// No node is waiting for the blocked reasons.
 			f.Severity = report.Info
 			f.Headline = ""
 			f.Remedies = nil

@@ -70,7 +70,7 @@ func (p *Pool) ZeroNowFindings(states []ReasonState) []check.Finding {
 		f.Figures = slices.Concat(p.dayTimelineFigures(first), []report.Figure{p.zeroBudgetFigure(group)})
 		switch {
 		case p.blocksNoNode(group):
-			// the pool is open for all that counts
+			// No node is waiting for the blocked reasons.
 			f.Severity = report.Info
 			f.Headline = ""
 		case p.isAboutSpecOnly():

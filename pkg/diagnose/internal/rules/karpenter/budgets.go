@@ -85,7 +85,7 @@ func (e *evaluatedBudgets) evaluate(reason karpenter.Reason, usage disruption.Us
 	s := ReasonState{Reason: reason, Usage: usage}
 	total := e.nodeCountFor(usage)
 	s.Allowance = e.spec.Allowed(reason, total, e.at)
-	// Every percentage of no nodes is 0. What would stop the first node is the cause, and says when that ends.
+	// In a pool without nodes, every percentage is 0. Evaluate for one node to find the budget that really blocks, and until when.
 	deciding := total
 	if one := e.spec.Allowed(reason, 1, e.at); total == 0 && one.Err == nil && one.Allowed <= 0 {
 		s.Allowance = one

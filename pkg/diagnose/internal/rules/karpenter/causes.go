@@ -38,7 +38,8 @@ func (n *nodeCase) causes() []scaledown.Cause {
 			out = append(out, cause)
 		}
 	}
-	keys := map[report.Code]string{report.SeveralPDBs: overlappingPDBs(n.blockersOf(disruption.CheckSeveralPDBs))} // of the findings that stand for several blocks
+	// Blocks that a single finding reports together must share that finding's key.
+	keys := map[report.Code]string{report.SeveralPDBs: overlappingPDBs(n.blockersOf(disruption.CheckSeveralPDBs))}
 	for _, b := range n.fixer().BlocksOf(n.State, n.blockers) {
 		cause := b.Cause()
 		refined := slices.ContainsFunc(refinedChecks, func(r refinedCheck) bool { return scaledown.BlockerOf(r.check).Code == cause.Code })

@@ -25,13 +25,13 @@ type Cluster struct {
 	nodesOf             map[string][]*disruption.Node // by the NodePool that one of their objects names
 	pdbsOf              map[types.NamespacedName]int  // indexes of PDBs
 	pools               map[string]*Pool              // by name, as they are asked for
-	poolTotals          map[string]disruption.Totals  // nil: not asked for yet
+	poolTotals          map[string]disruption.Totals  // nil until first use
 	nominees            map[string][]corev1.Event
 	nodeCases           map[*disruption.Node]*nodeCase
 	pendingPods         int                // pods that need a node and have none yet
-	plannerWithoutEmpty *placement.Planner // that of the nodes without empty ones that go; nil: not asked for yet
-	candidates          *[]*nodeCase       // of consolidation; nil: not asked for yet
-	lives               *podEventIndex     // nil: not asked for yet
+	plannerWithoutEmpty *placement.Planner // leaves out the empty nodes that will be removed; nil until first use
+	candidates          *[]*nodeCase       // for consolidation; nil until first use
+	lives               *podEventIndex     // nil until first use
 }
 
 // Of indexes a cluster for Karpenter's rules.

@@ -82,7 +82,7 @@ func expiryIgnoresBudget(n *nodeCase) []check.Finding {
 func (n *nodeCase) promoteExpiry(expiry *check.Finding, found []check.Finding) {
 	claim := n.State.NodeClaim
 	at, _ := disruption.ExpiresAt(claim)
-	// An expiry that is long overdue says that Karpenter does not act.
+	// A long overdue expiry means that Karpenter is not acting on it.
 	if n.isLeaving() || n.At.Sub(at) > maxReactionTime {
 		return
 	}
@@ -112,7 +112,7 @@ func (n *nodeCase) blockerOutlastsExpiry(f check.Finding, expiry time.Time) bool
 	case report.ConsolidateAfterRunning:
 		return n.timer().Ends.After(expiry)
 	case report.PodDoNotDisrupt, report.PDBBlocks, report.SeveralPDBs:
-		return near && n.State.NodeClaim.Spec.TerminationGracePeriod != nil // without it they hold the drain
+		return near && n.State.NodeClaim.Spec.TerminationGracePeriod != nil // without it, they block the drain indefinitely
 	case report.BudgetZeroAlways, report.BudgetInvalid, report.StaticNodePool, report.ConsolidationNever, report.PolicyWhenEmpty, report.NodeDoNotDisrupt,
 		report.MissingPriceLabels, report.BalancedScoreBelow, report.NoCheaperReplacement, report.SpotToSpotBarred, report.NeedsSeveralReplacements,
 		report.PodsFitNowhere, report.TopologySpreadFloor, report.AntiAffinityFloor, report.VolumeZone:

@@ -23,7 +23,7 @@ func (p *Pool) mergedNodeFindings(others func(*scaledown.Node) []check.Finding, 
 	seen := map[string]bool{}
 	for _, node := range p.Members {
 		if node.Node == nil && p.NodesErr != nil {
-			continue // of what is not known of it nothing follows
+			continue // the Node may exist but was not read, so nothing can be concluded
 		}
 		n := p.nodeOf(node)
 		n.recordGaps()

@@ -90,7 +90,11 @@ func (n *nodeCase) lastVerdictEvent() (last corev1.Event, ok bool) {
 	}
 	for _, e := range append(n.EventsOn("NodeClaim", n.State.NodeClaim.Name), n.EventsOn("Node", n.State.Node.Name)...) {
 		seen := facts.LastSeen(e)
-		if (e.Reason != "Unconsolidatable" && e.Reason != "ConsolidationCandidate") || seen.After(n.At) || seen.Before(timer.Ends.Truncate(time.Second)) || (n.At.Sub(seen) > verdictRepeatInterval && !n.blockedSince(seen)) {
+		isVerdict := e.Reason == "Unconsolidatable" || e.Reason == "ConsolidationCandidate"
+		if !isVerdict || seen.After(n.At) || seen.Before(timer.Ends.Truncate(time.Second)) {
+			continue
+		}
+		if n.At.Sub(seen) > verdictRepeatInterval && !n.blockedSince(seen) {
 			continue
 		}
 		if !ok || !seen.Before(facts.LastSeen(last)) {

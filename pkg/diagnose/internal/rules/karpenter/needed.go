@@ -59,7 +59,7 @@ func (n *nodeCase) need() *need {
 	if !n.hasPodsToMove() {
 		return nil
 	}
-	if v := n.Consolidation(); n.needs == nil { // the call notes the question's gaps
+	if v := n.Consolidation(); n.needs == nil { // called every time, because it records gaps for the current question
 		n.needs = new(n.findNeed(v))
 	}
 	return *n.needs
@@ -70,7 +70,7 @@ func (n *nodeCase) findNeed(v *placement.Verdict) *need {
 	if need.reported != nil && n.pool != nil && refutedByLaunch(n.pool.Members, need.reported, v) {
 		need.reported = nil
 	}
-	// That the pods do not fit is outdated once they do. Prices, which only Karpenter knows, are not.
+	// An event that the pods do not fit is outdated if they fit now. An event about prices stays valid, as only Karpenter knows them.
 	aboutFit := need.reported != nil && (need.reported.why == placement.NoPlace || need.reported.why == placement.SeveralNodes)
 	outdated := aboutFit && v.Decision == placement.Delete
 	probablyNeeded := v.Decision == placement.Undecided && v.Need != nil && !slices.ContainsFunc(v.Doubts, isPlacementDoubt)

@@ -195,7 +195,7 @@ func (n *nodeCase) limitingPool(need *need) (*Pool, corev1.ResourceName) {
 	if need.reported == nil || n.pool == nil || !poolFailures.Is(need.reported.Message, limitsExceeded) {
 		return nil, ""
 	}
-	// The event does not name the resource: it is one of which another node like this would be too much.
+	// The event does not name the resource, so find a limit that one more node of this size would exceed.
 	for _, name := range sortedResources(n.pool.Object.Spec.Limits) {
 		with := n.fixer().UsedCapacity(n.pool.Object, name)
 		with.Add(scaledown.CapacityOf(n.State, name))

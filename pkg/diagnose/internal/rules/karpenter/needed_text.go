@@ -69,9 +69,9 @@ func noNewNodeText(need *need) string {
 	for _, r := range need.Pools {
 		pools = append(pools, fmt.Sprintf("%s (%s)", r.NodePool, scaledown.ConstraintName(placement.Constraint{Kind: r.Kind, Key: r.Key})))
 	}
-	const most = 2
-	if len(pools) > most {
-		pools = append(pools[:most], check.Plural(len(pools)-most, "other"))
+	const maxNamed = 2
+	if len(pools) > maxNamed {
+		pools = append(pools[:maxNamed], check.Plural(len(pools)-maxNamed, "other"))
 	}
 	return "no NodePool can launch a node for the pod: " + check.Join(pools)
 }

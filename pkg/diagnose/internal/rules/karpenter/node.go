@@ -28,7 +28,7 @@ type nodeCase struct {
 	// The rest is computed when it is first asked for.
 	decided             *verdict
 	needs               **need
-	verdictWithoutEmpty *placement.Verdict // see withoutEmpty
+	verdictWithoutEmpty *placement.Verdict // see simulateWithoutEmptyNodes
 }
 
 // Find applies the rules to one node.
@@ -62,7 +62,7 @@ func (n *nodeCase) withVerdict(found []check.Finding) []check.Finding {
 	for i := range found {
 		switch found[i].Code {
 		case report.NodePoolLimitReached:
-			found[i].Role = report.RoleContext // where the limit keeps the node, pods-fit-nowhere says so
+			found[i].Role = report.RoleContext // if the limit keeps the node, the finding pods-fit-nowhere reports that
 		case report.ExpiryIgnoresBudget:
 			n.promoteExpiry(&found[i], found)
 		}
@@ -117,7 +117,7 @@ func (c *Cluster) nodeCase(n *disruption.Node) *nodeCase {
 	node.events = eventsOf(c.Cluster, node.Node)
 	node.blockers = append(node.blockers, c.pdbsHiddenByAnnotations(n, node.blockers)...)
 	if n.Managed() && n.NodeClaim.DeletionTimestamp != nil {
-		// Pods keep nobody from choosing a node that is being deleted. What they do to its drain stands with that.
+		// Pods no longer block the selection of a node that is being deleted. The drain findings report their effect instead.
 		node.blockers = slices.DeleteFunc(node.blockers, disruption.Blocker.OfPod)
 	}
 	if name, ok := n.NodePool(); ok {

@@ -87,9 +87,9 @@ func (n *nodeCase) isNominated() bool {
 	if !n.State.Managed() || n.isLeaving() || n.State.Node == nil {
 		return false
 	}
-	const often = 3
+	const minRepeats = 3
 	e, reported := n.events.nominatedEvent()
-	repeated := e.Count >= often && !e.FirstTimestamp.IsZero() && facts.LastSeen(e).Sub(e.FirstTimestamp.Time) >= maxReactionTime && n.At.Sub(facts.LastSeen(e)) <= maxEventAge
+	repeated := e.Count >= minRepeats && !e.FirstTimestamp.IsZero() && facts.LastSeen(e).Sub(e.FirstTimestamp.Time) >= maxReactionTime && n.At.Sub(facts.LastSeen(e)) <= maxEventAge
 	return (reported && (repeated || n.events.withinNomination(e))) || slices.ContainsFunc(n.nominations()[n.State.Node.Name], n.events.withinNomination)
 }
 

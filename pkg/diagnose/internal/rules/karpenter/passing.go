@@ -29,7 +29,7 @@ func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 			}
 		case report.ConsolidateAfterRunning:
 			// The rule suggests a change only for a timer that keeps being reset.
-			// A short one runs on every node after a rollout, so only known resets make it last.
+			// A short timer runs on every node after a rollout, so it counts as transient unless resets are known.
 			noResetsKnown := len(f.Remedies) > 0 && len(f.Remedies[0].Steps) == 0 && hasShortTimer(n.pool.Object)
 			f.Passing = len(f.Remedies) == 0 || f.Reason == "DebugPod" || noResetsKnown
 			if len(f.Remedies) == 0 {
@@ -42,7 +42,7 @@ func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 		case report.NodeNominated:
 			f.Passing = f.Reason == ""
 		case report.AlreadyDisrupting:
-			f.Passing = true // drain-stuck reports one that outlasts its time
+			f.Passing = true // the finding drain-stuck reports a disruption that takes too long
 		}
 	}
 	return found
@@ -72,6 +72,6 @@ func (c *Cluster) failedForStartingNode(message string) bool {
 		}
 		return containsFold(message, n.NodeClaim.Name) || containsFold(message, n.Name())
 	}
-	_, unread := c.Snap.Nodes() // a part of the list will do: scan keeps only the nodes that have a problem
+	_, unread := c.Snap.Nodes() // a partial list is enough, because scan keeps the nodes that have a problem
 	return containsFold(message, "would schedule against") && unread == nil && !slices.ContainsFunc(c.Nodes, stuck)
 }

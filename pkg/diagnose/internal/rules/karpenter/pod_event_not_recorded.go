@@ -29,7 +29,7 @@ func podEventNotRecorded(n *nodeCase) []check.Finding {
 	}
 	claim := n.State.NodeClaim
 	recorded := claim.Status.LastPodEventTime.Time
-	// Of a node that goes the question is why it went so early.
+	// For a node that is being deleted, evaluate at the time of deletion, to explain why that came so early.
 	at := n.At
 	counts := "becomes"
 	if n.isLeaving() {
@@ -48,8 +48,8 @@ func podEventNotRecorded(n *nodeCase) []check.Finding {
 	last := events[len(events)-1]
 	after := n.pool.Object.Disruption().ConsolidateAfter.Duration
 	apart := last.at.Sub(recorded)
-	// Times are cut to seconds on both sides.
-	if apart <= 1e9 || after <= 0 || at.Sub(last.at) >= after {
+	// Both timestamps are truncated to seconds, so a difference of one second proves nothing.
+	if apart <= time.Second || after <= 0 || at.Sub(last.at) >= after {
 		return nil
 	}
 	why := "Karpenter records at most one pod event every 10s"
@@ -99,7 +99,11 @@ func eventPod(e corev1.Event) types.NamespacedName {
 // indexPodEvents builds the index once for all nodes.
 func (c *Cluster) indexPodEvents() *podEventIndex {
 	if c.lives == nil {
-		c.lives = &podEventIndex{map[string][]corev1.Event{}, map[string][]corev1.Event{}, map[types.NamespacedName][]time.Time{}}
+		c.lives = &podEventIndex{
+			killed:   map[string][]corev1.Event{},
+			debugged: map[string][]corev1.Event{},
+			bound:    map[types.NamespacedName][]time.Time{},
+		}
 		for _, e := range c.Events {
 			if strings.HasPrefix(e.InvolvedObject.Name, debugpod.NamePrefix) && e.InvolvedObject.FieldPath == "spec.containers{reader}" {
 				c.lives.debugged[e.Source.Host] = append(c.lives.debugged[e.Source.Host], e)

@@ -21,7 +21,7 @@ func priceUnknown(n *nodeCase) []check.Finding {
 		return nil
 	}
 	if _, judged := n.lastVerdictEvent(); judged {
-		return nil // Karpenter, which knows the prices, has said what came of them
+		return nil // Karpenter knows the prices, and has already reported its verdict
 	}
 	what := "the savings from removing it, its rank among candidates and whether another type is cheaper"
 	if n.pool.Object.Disruption().ConsolidationPolicy == karpenter.Balanced {

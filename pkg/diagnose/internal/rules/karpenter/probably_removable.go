@@ -196,7 +196,7 @@ func (n *nodeCase) evidenceAgainstRemoval() contradiction {
 		c.because = append(c.because, n.EventEvidence(e, "Karpenter abandoned a consolidation before acting, and recomputes it in later passes"))
 	}
 	if !n.At.Equal(n.Snap.Manifest().CapturedAt) {
-		return c // the state is that of another moment
+		return c // the objects show the state at capture time, not at the evaluated time
 	}
 	ends := n.timer().Ends
 	condition := n.State.NodeClaim.Condition(karpenter.ConditionConsolidatable)
@@ -224,7 +224,7 @@ func (n *nodeCase) evidenceAgainstRemoval() contradiction {
 // old that Karpenter would have repeated it.
 func (events nodeEvents) currentBlockerEvent(lastChange time.Time, empty bool) (corev1.Event, bool) {
 	nominated := karpenter.BlockedEvent(karpenter.Nominated, events.rules)
-	// These speak of what repair or drift cannot do, and of nothing that keeps a node from consolidation.
+	// These messages are about nomination, repair or drift, and name no lasting blocker of consolidation.
 	others := []string{nominated, karpenter.DoNotRepair, karpenter.EndlessRepair, karpenter.StaticAtLimit}
 	e, ok := events.last(func(e corev1.Event) bool {
 		return (e.Reason == disruptionBlocked || e.Reason == unconsolidatable) && !slices.Contains(others, e.Message)
@@ -237,7 +237,7 @@ func (events nodeEvents) currentBlockerEvent(lastChange time.Time, empty bool) (
 		age = verdictRepeatInterval
 	}
 	if empty && e.Reason == unconsolidatable {
-		return corev1.Event{}, false // it spoke of pods that are gone
+		return corev1.Event{}, false // the event was about pods that are gone
 	}
 	return e, events.at.Sub(facts.LastSeen(e)) <= age
 }

@@ -19,7 +19,7 @@ type verdict struct {
 	// causes block the node, those of its NodePool first. fate is what happens once they are lifted.
 	causes []scaledown.Cause
 	fate   report.Fate
-	// kept: a blocker or a need is known to keep the node from consolidation. Otherwise the node is removable, unless there are doubts.
+	// kept is set if a known blocker or need prevents consolidation. Otherwise the node is removable, unless there are doubts.
 	kept   bool
 	doubts []doubt
 	// drifts: the node is kept from consolidation, but drift replaces it.
@@ -127,7 +127,7 @@ func (n *nodeCase) isKept() bool {
 	if len(n.hangingClaims()) > 0 || n.isNominated() || n.poolUnusable() || n.uninitialized() {
 		return true
 	}
-	// Nothing is weighed, and no place looked for, where there is nothing to move.
+	// An empty node has no pods to move, so prices and placement do not matter for it.
 	empty := n.pool != nil && n.PodsErr == nil && n.Empty()
 	if need := n.need(); !empty && ((need != nil && need.isExplained()) || n.lacksPriceLabels() || n.scoresTooLow()) {
 		return true

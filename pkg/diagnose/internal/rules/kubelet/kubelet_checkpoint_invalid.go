@@ -69,7 +69,7 @@ func (n *nodeView) checkpointFinding(fault managers.CheckpointFault) check.Findi
 		f.Summary = fmt.Sprintf("The %s's checkpoint %s cannot be read: %v.", manager, file, fault.Err)
 		f.Because = append(f.Because, n.FileEvidence(at, "", fault.Err.Error(), "the kubelet rejects a checkpoint that it cannot read"))
 		f.Headline = path.Base(file) + " cannot be read"
-		// The kubelet replaces the file atomically, so it may be the copy that was cut.
+		// The kubelet replaces the file atomically, so only the collected copy may be truncated, unless the log confirms the error.
 		logged := n.managers.LogEvidence("could not restore state from checkpoint")
 		f.Because = append(f.Because, logged...)
 		if len(logged) == 0 {

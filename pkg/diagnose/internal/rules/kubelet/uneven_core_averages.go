@@ -156,8 +156,8 @@ func (n *nodeView) nextDoubleAssignment() (doubleAssignment, bool) {
 	if err != nil || n.Rules.GroupsByOwnSize {
 		return doubleAssignment{}, false
 	}
-	const most = 64
-	for asked := 1; asked <= most && input.Budget.TrySpend(input.Config); asked++ {
+	const maxCPUs = 64
+	for asked := 1; asked <= maxCPUs && input.Budget.TrySpend(input.Config); asked++ {
 		nd, err := input.Start()
 		if err != nil {
 			return doubleAssignment{}, false
@@ -175,7 +175,8 @@ func (n *nodeView) nextDoubleAssignment() (doubleAssignment, bool) {
 			if taken.IsSubsetOf(nd.CPU.Reserved) {
 				whose = "which the node reserves"
 			}
-			return doubleAssignment{asked, given, fmt.Sprintf("%s %s, %s", check.Noun(taken.Size(), "CPU"), taken, whose)}, true
+			return doubleAssignment{requested: asked, assigned: given,
+				whose: fmt.Sprintf("%s %s, %s", check.Noun(taken.Size(), "CPU"), taken, whose)}, true
 		}
 	}
 	return doubleAssignment{}, false

@@ -136,7 +136,7 @@ func (fs *filterFailures) add(nodes int, words string) {
 		fs.unknown = true
 		return
 	}
-	f := filterFailure{m, nodes, rankCandidateNodes}
+	f := filterFailure{Match: m, nodes: nodes, rank: rankCandidateNodes}
 	switch {
 	case m.Values["controlPlane"] != "":
 		f.rank = rankControlPlane

@@ -62,7 +62,7 @@ func imageNotPulled(pod *facts.Pod, w Wait) check.Finding {
 	}
 	if e.reason == imageAccessDenied || e.reason == imageNotFound {
 		if m, ok := movedImages.Match(image); ok && pod.At.UTC().Format(time.DateOnly) > m.Values["since"] {
-			// a wrong tag looks the same
+			// The image is known to have moved, but a wrong tag gives the same error.
 			e.remedy.Summary = m.Fix
 			e.confidence = report.Likely
 		}

@@ -37,7 +37,7 @@ func withTaintNames(pod *facts.Pod, message string) string {
 	count, _ := strconv.Atoi(cmp.Or(m[1], m[2]))
 	switch count {
 	case len(all):
-	case len(selected): // others were left out before, by their labels or names
+	case len(selected): // the scheduler had already excluded the other nodes by label or name
 		all = selected
 	default:
 		return message

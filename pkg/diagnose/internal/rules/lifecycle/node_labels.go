@@ -104,7 +104,7 @@ func missingNodeLabel(pod *facts.Pod) (explanation, bool) {
 		return explanation{}, false
 	}
 	if selected := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !facts.MatchesNodeAffinity(pod.Object, &n) }); len(selected) > 0 {
-		return explainSelectedNodesTainted(pod, selected) // by now one has them
+		return explainSelectedNodesTainted(pod, selected) // some nodes have the labels now
 	}
 	demands := requiredLabels(pod.Object)
 	i := slices.IndexFunc(demands, func(label requiredLabel) bool {

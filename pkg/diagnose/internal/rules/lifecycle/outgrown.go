@@ -14,8 +14,8 @@ import (
 
 // formatRounded formats an amount as a quantity, and rounds bytes that are not a whole number of Mi.
 func formatRounded(name corev1.ResourceName, v int64) string {
-	const whole = 1 << 20
-	if isCountedInBytes(name) && v > whole && v%whole != 0 {
+	const mebibyte = 1 << 20
+	if isCountedInBytes(name) && v > mebibyte && v%mebibyte != 0 {
 		return check.Bytes(uint64(v))
 	}
 	return amountText(name, v)

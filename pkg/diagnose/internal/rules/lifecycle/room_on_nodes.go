@@ -110,7 +110,7 @@ func explainCapacity(pod *facts.Pod, message string) capacityAnalysis {
 		figures = append(figures, report.FigureNote.Row(fmt.Sprintf("by pod requests, %s has enough free capacity", at)))
 		remedies = []check.Remedy{{Action: report.ActionWait, Summary: "The scheduler tries again within 5 minutes. If the pod is still Pending then, run this again: the node may have pods that were not read."}}
 	}
-	return capacityAnalysis{headline, figures, because, remedies, fits, never}
+	return capacityAnalysis{headline: headline, figures: figures, because: because, remedies: remedies, fits: fits, neverFits: never}
 }
 
 // unavailableNode is a node that accepts no pods, by the taint that says so.
@@ -293,7 +293,7 @@ func describeShortfall(pod *facts.Pod, rooms []facts.Fit, name corev1.ResourceNa
 	free := max(freest.Free(name), 0)
 	mayFit := free >= wants || (!all && wants <= most)
 	if wants == 0 || mayFit {
-		return "", nil, nil, nil // by now there is room, or another check rules these nodes out
+		return "", nil, nil, nil // the request fits now, or another filter excludes these nodes
 	}
 	amount := func(v int64) string { return formatRounded(name, v) }
 	figure := report.Figure{Name: shortName(name), Text: fmt.Sprintf("requests %s%s; at most %s is free, on %s", amount(wants), requestBreakdown(pod, name, wants), amount(free), freest.Node.Name)}

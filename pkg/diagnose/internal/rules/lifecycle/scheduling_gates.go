@@ -32,7 +32,8 @@ var knownGates = []knownGate{
 // explainSchedulingGate names the controller behind a scheduling gate, and where to see its reason.
 func explainSchedulingGate(pod *facts.Pod, name string) (message string, remedy check.Remedy) {
 	for _, g := range knownGates {
-		if name != g.name && !(strings.HasSuffix(g.name, "/") && strings.HasPrefix(name, g.name)) {
+		matchesPrefix := strings.HasSuffix(g.name, "/") && strings.HasPrefix(name, g.name)
+		if name != g.name && !matchesPrefix {
 			continue
 		}
 		if queue := pod.Object.Labels["kueue.x-k8s.io/queue-name"]; queue != "" && strings.HasPrefix(name, "kueue.") {

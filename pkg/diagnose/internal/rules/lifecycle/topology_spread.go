@@ -88,7 +88,7 @@ func unevenSpread(pod *facts.Pod) (explanation, bool) {
 		if s.MinDomains != nil && len(domains) < int(*s.MinDomains) {
 			least = 0
 		}
-		self := 0 // it counts itself, where the selector has it
+		self := 0 // the pod counts toward its domain if the selector matches it
 		if selector, err := metav1.LabelSelectorAsSelector(s.LabelSelector); err == nil && selector.Matches(labels.Set(pod.Object.Labels)) {
 			self = 1
 		}
@@ -116,9 +116,9 @@ func unevenSpread(pod *facts.Pod) (explanation, bool) {
 }
 
 func explainSpread(pod *facts.Pod, s *corev1.TopologySpreadConstraint, counts, may []string, open bool) explanation {
-	const most = 4
-	if len(counts) > most {
-		counts = append(counts[:most:most], "…")
+	const maxDomains = 4
+	if len(counts) > maxDomains {
+		counts = append(counts[:maxDomains:maxDomains], "…")
 	}
 	where := joinDistinct(may, 2)
 	e := explanation{

@@ -53,7 +53,7 @@ func unboundClaim(pod *facts.Pod) (explanation, bool) {
 		last := facts.LastSeen(events[len(events)-1])
 		events = slices.DeleteFunc(events, func(e corev1.Event) bool { return last.Sub(facts.LastSeen(e)) > maxProvisionerRetry })
 	}
-	// The table is in order of precedence, over all events.
+	// Among all events, the one that matches the earliest signature of the table wins.
 	order := claimErrors.Signatures()
 	var best explanation
 	rank := len(order)

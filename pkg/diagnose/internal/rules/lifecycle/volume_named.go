@@ -58,7 +58,7 @@ func namedVolume(pod *facts.Pod, message string) volumeRef {
 			if only.volume == nil {
 				only = found
 			} else {
-				only = volumeRef{volume: &corev1.Volume{}}
+				only = volumeRef{volume: &corev1.Volume{}} // the empty name marks that there are several
 			}
 		}
 		boundToIt := found.claim != nil && name != "" && found.claim.Spec.VolumeName == name

@@ -109,7 +109,7 @@ func explainNodesNearVolume(pod *facts.Pod, claim zonalClaim, nodes []corev1.Nod
 			Steps: change.Delete(change.Object{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: claim.claim.Namespace, Name: claim.claim.Name}).Flags("--wait=false").
 				Then(change.Delete(change.Pod(pod.Object.Namespace, pod.Object.Name))),
 			Cautions: report.Warn(report.CautionDataLoss, "What is on the volume is lost, unless something else has a copy.")}
-		if claim.volume.Annotations["pv.kubernetes.io/provisioned-by"] == "" { // a person wrote it
+		if claim.volume.Annotations["pv.kubernetes.io/provisioned-by"] == "" { // created by hand, not by a provisioner
 			e.remedy = check.Remedy{Summary: fmt.Sprintf("Recreate the PersistentVolume with an existing node in spec.nodeAffinity, such as %s.", nodes[0].Name), Steps: change.Inspect("", "get", "nodes")}
 		}
 	case len(there) == 0:
@@ -260,7 +260,7 @@ func volumeTopology(v *corev1.PersistentVolume) (key string, values []string) {
 		for _, term := range v.Spec.NodeAffinity.Required.NodeSelectorTerms {
 			for _, requirement := range term.MatchExpressions {
 				if requirement.Operator == corev1.NodeSelectorOpIn {
-					if strings.Contains(requirement.Key, "zone") { // drivers have a label of their own for it
+					if strings.Contains(requirement.Key, "zone") { // CSI drivers use their own zone labels
 						return corev1.LabelTopologyZone, requirement.Values
 					}
 					key = requirement.Key

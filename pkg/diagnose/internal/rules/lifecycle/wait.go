@@ -116,7 +116,7 @@ func waitOfContainer(pod *facts.Pod, container facts.Container, code report.Code
 	w := container.Status.State.Waiting
 	out := Wait{Code: code, Container: container.Name, reason: w.Reason, message: w.Message, since: earliestStart(pod, container), usualDuration: passing.ContainerCreation,
 		because: []report.Evidence{pod.PodField(container.Field("status")+".state.waiting", w.Reason, w.Message)}}
-	if s := pod.Object.Status; w.Reason == "Blocked" && s.Message != "" { // by checks of older kubelets that leave a pod Pending
+	if s := pod.Object.Status; w.Reason == "Blocked" && s.Message != "" { // older kubelets leave a pod Pending if it fails their checks
 		out.reason = s.Reason
 		out.message = s.Message
 		out.usualDuration = 0
@@ -291,7 +291,7 @@ func (w Wait) finding(pod *facts.Pod, code report.Code, e explanation) check.Fin
 		f.Remedies = e.fixes()
 	} else if w.remedy.Summary != "" {
 		f.Remedies = []check.Remedy{w.remedy}
-		if w.Code == report.InitContainerRuns { // it may be at another part of its script
+		if w.Code == report.InitContainerRuns { // the init container may be at another step of its script
 			f.Cap(report.Likely)
 		}
 	}

@@ -36,8 +36,8 @@ func requestBreakdown(pod *facts.Pod, name corev1.ResourceName, wants int64) str
 		parts = append(parts, "overhead of its RuntimeClass "+formatRounded(name, overhead))
 		sum += overhead
 	}
-	const most = 3
-	if len(parts) < 2 || len(parts) > most || sum != wants {
+	const maxParts = 3
+	if len(parts) < 2 || len(parts) > maxParts || sum != wants {
 		return ""
 	}
 	return " (" + strings.Join(parts, ", ") + ")"
@@ -59,13 +59,13 @@ func largestRequests(fit facts.Fit, name corev1.ResourceName) (f report.Figure, 
 		return f, false
 	}
 	slices.SortStableFunc(holders, func(left, right holder) int { return cmp.Compare(right.asks, left.asks) })
-	const most = 2
+	const maxNamed = 2
 	var parts []string
-	for _, h := range holders[:min(most, len(holders))] {
+	for _, h := range holders[:min(maxNamed, len(holders))] {
 		parts = append(parts, fmt.Sprintf("%s %s", h.name, formatRounded(name, h.asks)))
 	}
 	text := fmt.Sprintf("its pods request %s of %s, used or not: %s", formatRounded(name, fit.Used[name]), formatRounded(name, check.CountedAmount(name, fit.Node.Status.Allocatable[name])), strings.Join(parts, ", "))
-	if more := len(holders) - most; more > 0 {
+	if more := len(holders) - maxNamed; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}
 	return report.Figure{Name: "used by", Text: check.Truncate(text, maxReasonLength/2)}, true

@@ -40,7 +40,7 @@ func initContainerWaits(pod *facts.Pod) []Wait {
 			w.because = append(w.because, pod.PodField(container.Field("spec")+".command", what, "what it polls until it gets a response"))
 			w.remedy = inspectServiceFix(pod, what, host)
 		}
-		if again := container.Status.RestartCount; again > 0 { // some give up, and are started again
+		if again := container.Status.RestartCount; again > 0 { // some init containers exit after a timeout and are restarted
 			w.since = onNodeSince(pod)
 			w.because = append(w.because, pod.PodField(container.Field("status")+".restartCount", fmt.Sprint(again), "it exited before completing"))
 		}
@@ -196,7 +196,7 @@ func unexplainedWaits(pod *facts.Pod) []Wait {
 	if unseen {
 		message = fmt.Sprintf("the kubelet of %s has not begun with it for %s", check.Truncate(pod.Object.Spec.NodeName, 40), check.Duration(pod.At.Sub(since)))
 	}
-	if last, ok := lastWarning(pod); ok { // of a reason that is not known here
+	if last, ok := lastWarning(pod); ok { // a warning that no other rule recognizes
 		message = last.Reason + ": " + last.Message
 	} else if e, ok := volumeCauseWithoutEvents(pod); ok {
 		return []Wait{{Code: report.VolumeNotMounted, cause: e.reason, message: e.headline, explanation: &e, since: since, usualDuration: passing.PodSetup, remedy: e.remedy,

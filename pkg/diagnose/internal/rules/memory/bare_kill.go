@@ -307,7 +307,7 @@ func unattributedKillWhileRunning(pod *facts.Pod, container facts.Container) (un
 		case !match.sameName:
 			why = "the process had the oom_score_adj that the kubelet assigned to the container"
 		}
-		// At a limit the largest process dies: a small one is of this container only if it has very many.
+		// At a limit the kernel kills the largest process, so a victim below 2% of this limit probably belonged to another container.
 		small := !kill.Global && victimBytes(kill.Kill) > 0 && victimBytes(kill.Kill) < uint64(container.Resources.Limits.Memory().Value())/50
 		wellMatched := match.isStrong() && kill.Time.HasWall && !small
 		if wellMatched && !matchesOtherPod(pod, kill.Kill, match) {
@@ -321,6 +321,7 @@ func unattributedKillWhileRunning(pod *facts.Pod, container facts.Container) (un
 func victimBytes(k kernlog.Kill) uint64 {
 	var kb uint64
 	for _, victim := range k.Victims {
+		// The log is untrusted, so cap the values to prevent an overflow.
 		kb += min(victim.AnonRSSKB, 1<<40) + min(victim.ShmemRSSKB, 1<<40)
 	}
 	return min(kb, 1<<50) << 10

@@ -179,7 +179,7 @@ func unboundedCacheCause(exhausted exhaustedLimit) (cause, bool) {
 	if !chosen {
 		options = append(options, setting.Option{Setting: policy, Value: "allkeys-lru"})
 	}
-	// A policy that was chosen stays, and with noeviction the cap would reject writes.
+	// Keep an eviction policy that the user set. With noeviction, the cap would make Redis reject writes.
 	evicts := !chosen || exhausted.BehaviorAtCap(size).KeepsServing()
 	why.fixes = memsize.Choice{Edit: setting.Set(exhausted.Profile, options...), Goal: "Cap the data set at half of the memory limit.", Leads: evicts, Need: &memsize.Need{},
 		If: "If Redis must keep all keys"}.Fixes(exhausted.Profile)

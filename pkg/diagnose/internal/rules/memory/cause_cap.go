@@ -58,7 +58,7 @@ func (e exhaustedLimit) addHeapCapWarning(r *check.Remedy, heap uint64) {
 // raiseLimitKeepingHeap raises the limit, and keeps a heap that would follow it at its present size. It is false if the setting has no
 // known value.
 func (e exhaustedLimit) raiseLimitKeepingHeap(heap profile.Heap, raised uint64) (check.Remedy, bool) {
-	size := heap.Bytes &^ (memsize.Mi - 1)
+	size := heap.Bytes &^ (memsize.Mi - 1) // rounded down to whole Mi
 	goal := fmt.Sprintf("Raise limits.memory and keep the heap at %s, which leaves room for off-heap memory.", memsize.FormatSize(size))
 	edit, isPercentage := memsize.ScalePercentages(e.Profile, heap, e.limit, raised)
 	if isPercentage {

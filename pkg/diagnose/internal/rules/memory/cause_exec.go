@@ -71,7 +71,7 @@ func execProbeCause(exhausted exhaustedLimit) (cause, bool) {
 	if original > 0 {
 		why.text = fmt.Sprintf("The %s most likely starts a second %s, which held %s beside the first one's %s", by, quoteName(second.Name), memsize.FormatSize(second.PrivateMemory()), memsize.FormatSize(original))
 	}
-	// The copy was still loading, so the original is the better measure, unless that may have been loading too.
+	// A much smaller copy was still loading, so the original shows its full size, unless the original may have been loading too.
 	if copies := max(atOnce, uint64(len(entered))); original > second.PrivateMemory()/4*5 && !exhausted.killedBeforeReady() && original < exhausted.limit {
 		need.Limit = min(memsize.WithHeadroom(saturated(application, copies*original)), memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit))
 		need.Why = "it has to hold the application and its copies."
@@ -115,7 +115,7 @@ func (e exhaustedLimit) processesStartedByExec(large []profile.Process) ([]profi
 
 // execFailedAtKill finds the event of a probe or hook that failed within seconds of the kill.
 func (e exhaustedLimit) execFailedAtKill() (corev1.Event, bool) {
-	const near = 3 * time.Second
+	const tolerance = 3 * time.Second
 	var at []time.Time
 	if e.kill.Time.HasWall {
 		at = append(at, e.kill.Time.Wall)
@@ -126,7 +126,7 @@ func (e exhaustedLimit) execFailedAtKill() (corev1.Event, bool) {
 	for _, reason := range []string{"Unhealthy", "FailedPostStartHook", "FailedPreStopHook"} {
 		for _, event := range exits.ContainerEvents(e.Pod, e.Container, reason) {
 			if slices.ContainsFunc(at, func(t time.Time) bool {
-				return facts.LastSeen(event).Sub(t).Abs() <= near || facts.FirstSeen(event).Sub(t).Abs() <= near
+				return facts.LastSeen(event).Sub(t).Abs() <= tolerance || facts.FirstSeen(event).Sub(t).Abs() <= tolerance
 			}) {
 				return event, true
 			}

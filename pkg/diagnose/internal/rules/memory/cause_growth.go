@@ -54,7 +54,7 @@ func unboundedGrowthCause(exhausted exhaustedLimit) (cause, bool) {
 	if !exhausted.killed {
 		why.text = fmt.Sprintf("%s: usage has grown %s since the start %s ago", either, formatGrowthRate(t), check.Duration(t.Age))
 	}
-	if exhausted.killed || float64(t.Now) >= nearLimit*float64(exhausted.limit) { // with room left, the present limit is the test
+	if exhausted.killed || float64(t.Now) >= nearLimit*float64(exhausted.limit) { // otherwise the present limit still has room for that test
 		why.fixes = append(exhausted.trialRaiseFixes("it was a cache", "find it with "+tool), why.fixes...)
 		why.shortFix = "raise the limit as a test"
 		if _, sized := exhausted.memorySetting(); sized {
@@ -97,15 +97,15 @@ func hasMemoryCeiling(p *profile.Profile, limit uint64) (has, fits bool) {
 // growthFinding reports a container that has not reached its limit, but will if it keeps growing as it has since its start.
 func growthFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	const (
-		warmUp = 3 * time.Minute
-		soon   = 15 * time.Minute
-		ever   = 24 * time.Hour
+		warmUp  = 3 * time.Minute
+		soon    = 15 * time.Minute
+		horizon = 24 * time.Hour
 	)
 	if group.IsPod(pod) {
 		return check.Finding{}, false
 	}
 	container := profile.ForContainerName(pod, group.Container).Container
-	if t, ok := memcg.TrendOf(pod, container); !ok || !t.Steady() || t.TimeToLimit(group.Limit.Bytes) > ever {
+	if t, ok := memcg.TrendOf(pod, container); !ok || !t.Steady() || t.TimeToLimit(group.Limit.Bytes) > horizon {
 		return check.Finding{}, false
 	}
 	exhausted := exhaustedLimitNow(pod, group.Container, group.Limit.Bytes)
@@ -122,8 +122,8 @@ func growthFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	f.Headline = fmt.Sprintf("memory grows steadily; at this rate, an OOM kill in %s", check.Duration(left))
 	share := min(float64(t.Now)/float64(exhausted.limit), 1)
 	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: memsize.FormatPartOf(t.Now, exhausted.limit) + " now (unreclaimable)"}}
-	// a short run says little about a much longer time
 	why := exhausted.diagnose()
+	// A short run does not predict growth over a much longer time.
 	early := t.Age < warmUp && left/2 > t.Age
 	if early && why.reason == reasonUnboundedGrowth {
 		why.text = fmt.Sprintf("Usage has grown %s since the start %s ago: too early to tell a leak from warm-up", formatGrowthRate(t), check.Duration(t.Age))
@@ -143,8 +143,8 @@ func growthFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 // isUsageFlat reports whether a container that nearly fills its limit stays there: it does not grow, and has never used much more.
 func isUsageFlat(pod *facts.Pod, name string, limit uint64) bool {
 	const (
-		settled = 30 * time.Second
-		lasts   = time.Hour
+		minAge         = 30 * time.Second
+		minTimeToLimit = time.Hour
 	)
 	p := profile.ForContainerName(pod, name)
 	g, exists := pod.ContainerGroup(name)
@@ -152,7 +152,7 @@ func isUsageFlat(pod *facts.Pod, name string, limit uint64) bool {
 	if !exists || !sampled {
 		return false
 	}
-	if t.Age < settled || t.Now > limit/100*97 {
+	if t.Age < minAge || t.Now > limit/100*97 {
 		return false
 	}
 	if heap, ok := p.Heap(limit); ok && heap.Bytes >= limit {
@@ -160,6 +160,6 @@ func isUsageFlat(pod *facts.Pod, name string, limit uint64) bool {
 	}
 	peak, measured := memcg.PeakOf(pod, g)
 	ceiling, _ := hasMemoryCeiling(p, limit)
-	levelsOff := t.TimeToLimit(limit) >= lasts || (ceiling && t.GrowthBytes() <= limit/500)
+	levelsOff := t.TimeToLimit(limit) >= minTimeToLimit || (ceiling && t.GrowthBytes() <= limit/500)
 	return measured && inuse.IsFlatBelowLimit(peak.Bytes, t.Now, limit) && levelsOff
 }

@@ -23,7 +23,7 @@ func (e exhaustedLimit) heapMayFillLimit() bool {
 	if len(e.processes) == 0 || e.processes[0].Runtime == e.Runtime.Name {
 		return true
 	}
-	// A name that the table does not know is no evidence against a runtime that the pod spec or the log shows.
+	// An unknown process name does not contradict a runtime that the pod spec or the log shows.
 	// An init container may only share the variables of the main one.
 	renamed := e.processes[0].Runtime == "" && e.Basis > profile.ByImage && !e.Container.Init
 	return renamed || e.Runtime.Name == program.Go || e.Basis == profile.ByProcess
@@ -57,7 +57,7 @@ func oversizedHeapCause(exhausted exhaustedLimit) (cause, bool) {
 	mayBeOverridden := heap.Percent > 0 && exhausted.HasUnreadOptions()
 	why.confidence = provenIf(exhausted.CommandLineRead && !mayBeOverridden)
 
-	// Someone may have changed the heap in the template since. A higher limit has to hold that, and a cap that was made stays.
+	// The template's heap may have changed since. A higher limit must hold that heap, and a cap that is already there is kept.
 	present := memsize.CurrentLimit(exhausted.Profile, exhausted.limit)
 	fits = exhausted.MaxHeapForLimit(present)
 	edited, _ := exhausted.Present().ConfiguredHeap(present)
@@ -99,7 +99,7 @@ func (e exhaustedLimit) unreadJVMHeapCause() cause {
 		choice.Need = nil
 		why.text = s.OriginText() + "; its command line was not read"
 	default:
-		why.fixNeedsRecording = true // a size needs a higher limit, and a percentage has to be lowered too
+		why.fixNeedsRecording = true // a fixed heap only needs a higher limit, but a percentage must also be lowered
 	}
 	why = e.withHeapFix(why, profile.Heap{}, choice)
 	if why.fixNeedsRecording && !choice.Leads {

@@ -36,7 +36,7 @@ func (e exhaustedLimit) processGroups() []processGroup {
 			index[key] = len(out)
 			out = append(out, processGroup{bytes: p.Shmem})
 		}
-		out[i] = processGroup{append(out[i].processes, p), saturated(out[i].bytes, p.PrivateMemory())}
+		out[i] = processGroup{processes: append(out[i].processes, p), bytes: saturated(out[i].bytes, p.PrivateMemory())}
 	}
 	slices.SortStableFunc(out, func(left, right processGroup) int { return cmp.Compare(right.bytes, left.bytes) })
 	return out

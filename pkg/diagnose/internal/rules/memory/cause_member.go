@@ -83,7 +83,7 @@ func kernelMemoryCause(exhausted exhaustedLimit) (cause, bool) {
 
 // kernelObjectsCause is the cause for slab caches and pipe buffers. The counters do not show whether their number is bounded.
 func kernelObjectsCause(exhausted exhaustedLimit, bytes uint64) (cause, bool) {
-	if exhausted.fill.kernel < exhausted.fill.limit/3 { // a report that was cut lacks the other members
+	if exhausted.fill.kernel < exhausted.fill.limit/3 { // a truncated OOM report may lack larger kinds of memory
 		return cause{}, false
 	}
 	why := cause{reason: reasonKernelMemory, shortFix: "find the kernel objects", fixes: []check.Remedy{{

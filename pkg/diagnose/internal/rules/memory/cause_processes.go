@@ -79,7 +79,7 @@ func (e exhaustedLimit) findWorkerPool() (workerPool, bool) {
 		if uint64(len(profile.WorkerPool(all)))*pool.workerBytes < e.limit/2 || pool.workerBytes > e.limit/5*3 {
 			return pool, false // they are not what filled the limit, or only one of them did
 		}
-		pool.workerBytes -= min(e.sharedWithParent(all), pool.parentBytes) / 2 // a worker may yet write to the other half
+		pool.workerBytes -= min(e.sharedWithParent(all), pool.parentBytes) / 2 // a worker may still copy the other half on write
 	} else if len(all) > 0 && all[0].PrivateMemory() > e.limit/2 {
 		return pool, false
 	}
@@ -159,20 +159,20 @@ func workersPerCPUCause(exhausted exhaustedLimit) (cause, bool) {
 		known = true
 		perCPU = true
 	}
-	// A companion is in a configuration file, which is not read, and the server does not start with fewer workers than that.
 	if !ok || !known || exhausted.Pod.Node.Object == nil {
 		return cause{}, false
 	}
+	// A companion setting is in a configuration file that is not read, and the server fails to start with fewer workers than it requires.
 	if chosenInSpec := pool.flag.Number > 0 && pool.flag.Source != profile.CommandLine; chosenInSpec || len(s.Companions) > 0 {
 		return cause{}, false
 	}
 	cpus := exhausted.nodeCPUs()
 	want := exhausted.containerCPUs()
 	counted := pool.workers > 0
-	const many = 8 // workers for each CPU that the container can use
-	byDefault := perCPU && pool.flag.Number == 0 && cpus >= many*want
+	const manyPerCPU = 8 // workers for each CPU that the container can use
+	byDefault := perCPU && pool.flag.Number == 0 && cpus >= manyPerCPU*want
 	plausibleUnseen := !exhausted.Container.Resources.Limits.Cpu().IsZero() && (pool.server != "nginx" || exhausted.mayHaveBeenStarting())
-	killedWhileStarting := byDefault && pool.workers >= many*want
+	killedWhileStarting := byDefault && pool.workers >= manyPerCPU*want
 	switch {
 	case pool.workers == 0 && byDefault && plausibleUnseen:
 		pool.workers = cpus
@@ -212,11 +212,11 @@ func workersPerCPUCause(exhausted exhaustedLimit) (cause, bool) {
 // manyWorkersCause finds workers that each fit in the limit, but not together.
 func manyWorkersCause(exhausted exhaustedLimit) (cause, bool) {
 	const (
-		several = 3
-		minCPUs = 4
+		minWorkers = 3
+		minCPUs    = 4
 	)
 	pool, ok := exhausted.findWorkerPool()
-	if harmed := exhausted.killed || exhausted.thrashing; !ok || !harmed || pool.workers < several {
+	if harmed := exhausted.killed || exhausted.thrashing; !ok || !harmed || pool.workers < minWorkers {
 		return cause{}, false
 	}
 	why := cause{reason: reasonManyWorkers, shortFix: "raise the memory limit", confidence: report.Likely, text: fmt.Sprintf("%d workers share the limit", pool.workers)}
@@ -234,7 +234,7 @@ func manyWorkersCause(exhausted exhaustedLimit) (cause, bool) {
 			why.arithmetic = fmt.Sprintf("%d × %s + %s + 25%% ≈ %s", pool.workers, memsize.FormatSize(pool.workerBytes), memsize.FormatSize(pool.parentBytes), memsize.FormatSize(all))
 		}
 	}
-	want := pool.workers / 2 // to try, where no size was measured
+	want := pool.workers / 2 // a guess, used if no worker size was measured
 	if pool.workerBytes > 0 {
 		want = max(min(pool.workersThatFit(exhausted.limit), pool.workers/3*2), 1)
 	}

@@ -82,7 +82,7 @@ func sizedByNodeCause(exhausted exhaustedLimit) (cause, bool) {
 	switch s.Follows {
 	case program.NodeMemory:
 		ok = !s.Guess && nodeMemory(exhausted.Pod) > exhausted.limit/2*3
-		matches = s.Role != program.MemoryMax && virtual/2 >= exhausted.limit && virtual >= nodeMemory(exhausted.Pod)/10 // a mere ceiling reserves nothing
+		matches = s.Role != program.MemoryMax && virtual/2 >= exhausted.limit && virtual >= nodeMemory(exhausted.Pod)/10 // a maximum alone reserves no address space
 		why.text += fmt.Sprintf(", and the node has %s", memsize.FormatSize(nodeMemory(exhausted.Pod)))
 	case program.OpenFiles: // a usual limit on open files costs little
 		ok = virtual/4 >= exhausted.limit || (virtual == 0 && exhausted.killedWithinSeconds())
@@ -147,7 +147,7 @@ func (e exhaustedLimit) largeAddressSpaceHint() (string, bool) {
 func oversizedBufferPoolCause(exhausted exhaustedLimit) (cause, bool) {
 	s, ok := exhausted.memorySetting()
 	group, named := exhausted.dominantGroup()
-	// Redis and PostgreSQL have causes of their own, and a kill at once came before any pool was full.
+	// Workers, Redis and PostgreSQL have their own causes. A kill within seconds, checked below, came before any pool was full.
 	own := s.Role == program.Workers || s.Role == program.SharedBuffers || exhausted.dominantProfile().Runtime.Name == program.Redis
 	if !ok || own || s.Guess {
 		return cause{}, false
@@ -171,7 +171,7 @@ func oversizedBufferPoolCause(exhausted exhaustedLimit) (cause, bool) {
 		choice.Need = needForCache(s.Flag.Bytes)
 	case s.Flag == nil && named && exhausted.mayBeFullCache(s):
 		why.text = fmt.Sprintf("Most likely %s's %s is too large for the limit", s.Program, s.Label())
-		// Only a value up to the default is sure not to enlarge a cache that nobody has set.
+		// If the setting is unset, a value above its default would enlarge the cache.
 		choice.Leads = choice.Leads && s.Amount("", exhausted.limit) <= s.FixedSize()
 	default:
 		return cause{}, false
@@ -194,7 +194,7 @@ func (e exhaustedLimit) mayBeFullCache(s profile.Sizing) bool {
 
 // sessionMemoryCause finds database sessions that each use private memory for sorts and hashes, in addition to the shared pool.
 func sessionMemoryCause(exhausted exhaustedLimit) (cause, bool) {
-	const usual = 4 * memsize.Mi // PostgreSQL's default
+	const defaultWorkMem = 4 * memsize.Mi // PostgreSQL's default
 	p := exhausted.dominantProfile()
 	s, ok := p.Runtime.Setting(program.WorkMemory)
 	group, named := exhausted.dominantGroup()
@@ -209,13 +209,13 @@ func sessionMemoryCause(exhausted exhaustedLimit) (cause, bool) {
 		why.text = fmt.Sprintf("%s holds %s outside the shared pool: %s applies to each sort or hash", group.name(), memsize.FormatSize(exhausted.fill.anon), setting.DescribeFlag(*now.Flag))
 		why.because = append(slices.Clip(why.because), now.Flag.Evidence)
 	}
-	largeSession := largest.HasParts && largest.PrivateMemory() >= 6*usual
-	if alreadySmall := now.Flag != nil && now.Bytes <= usual; alreadySmall || (now.Flag == nil && !largeSession) {
+	largeSession := largest.HasParts && largest.PrivateMemory() >= 6*defaultWorkMem
+	if alreadySmall := now.Flag != nil && now.Bytes <= defaultWorkMem; alreadySmall || (now.Flag == nil && !largeSession) {
 		why.fixes = exhausted.raiseLimitFixes(exhausted.estimatedNeed(), exhausted.keepLimitAlternative("lower max_connections"))
 		return why, true
 	}
 	why.shortFix = "lower " + s.Name
-	why.fixes = exhausted.settingOrLimitFixes(memsize.Choice{Edit: setting.Set(p, setting.SizeOption(s, usual)), Goal: "Let large sorts use the disk, as PostgreSQL's default does.",
+	why.fixes = exhausted.settingOrLimitFixes(memsize.Choice{Edit: setting.Set(p, setting.SizeOption(s, defaultWorkMem)), Goal: "Let large sorts use the disk, as PostgreSQL's default does.",
 		Leads: largeSession || now.Bytes*uint64(len(group.processes)) > exhausted.limit, If: "If the sorts must stay in memory"})
 	return why, true
 }

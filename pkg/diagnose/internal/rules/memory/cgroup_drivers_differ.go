@@ -31,7 +31,7 @@ func cgroupDriversDiffer(pod *facts.Pod) []check.Finding {
 		if len(f.Because) == 0 {
 			return nil
 		}
-		f.Cap(report.Likely) // so it was at the kill
+		f.Cap(report.Likely) // the log only shows the state at the time of the kill
 	default:
 		return nil
 	}

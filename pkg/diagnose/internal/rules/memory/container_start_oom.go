@@ -61,8 +61,7 @@ func containerStartOOM(podFacts *facts.Pod) []check.Finding {
 			continue
 		}
 		shmem, _ := stat.Shmem()
-		// With room left it was the start itself that needed too much, if the
-		// runtime says that it was an OOM at all.
+		// If the pod has memory left, an OOM that the runtime reports means that the start itself needed too much.
 		full := float64(current) >= nearLimit*float64(limit) || float64(shmem) >= tmpfsShare*float64(limit)
 		if !full {
 			if said {
@@ -124,7 +123,7 @@ func runtimeOOMKilledAtStart(pod *facts.Pod, container facts.Container) []check.
 		return nil
 	}
 	if len(pod.PodEvents("FailedMount", "FailedAttachVolume", "FailedCreatePodSandBox")) > 0 {
-		return nil // these have words of their own
+		return nil // other rules explain these failures
 	}
 	for _, kill := range slices.Backward(oomOf(pod).lone) {
 		if kill.Global || (!strings.HasPrefix(kill.Task, "runc") && kill.Task != "crun") || (kill.Time.HasWall && kill.Time.Wall.Before(pod.Object.CreationTimestamp.Time)) {

@@ -42,7 +42,7 @@ type sigkillCause struct {
 // signal from elsewhere.
 func exit137NotOOM(pod *facts.Pod) []check.Finding {
 	if s := pod.Object.Status; s.Phase == corev1.PodFailed && facts.RejectedByKubelet(s) && s.Reason != "NodeShutdown" {
-		return nil // a restarted kubelet did not take the pod again, as its refusal says
+		return nil // a restarted kubelet rejected the pod, which has its own finding
 	}
 	var out []check.Finding
 	for _, container := range pod.Containers() {
@@ -125,7 +125,7 @@ func sigkillFinding(pod *facts.Pod, container facts.Container, end *corev1.Conta
 	f.ShortFix = cause.shortFix
 	if !kill.senderKnown {
 		f.Reason = "UnknownSender"
-		// A bundle of another pod has the events of that one alone.
+		// A bundle that was collected for another pod has only that pod's events.
 		if err := pod.Snap.Partial("cluster/events.json"); err != nil && len(pod.PodEvents("Scheduled", "Pulled", "Created", "Started", "Killing", "Unhealthy", "BackOff")) == 0 {
 			pod.Gaps.AddError("cluster/events.json (of this pod)", err, "whether a failed probe or a pod shutdown terminated the container", "collect a bundle for this pod")
 		}
@@ -133,7 +133,7 @@ func sigkillFinding(pod *facts.Pod, container facts.Container, end *corev1.Conta
 		cause.fix = "Check the container's last log lines, then look on the node for a process that sends SIGKILL."
 	}
 	if eviction, _ := nodepressure.LastEviction(pod); eviction.Done {
-		// the finding of the eviction tells the cause and what helps
+		// The eviction's own finding has the cause and the fix.
 		f.Severity = report.Info
 		f.Headline = ""
 	}
@@ -172,6 +172,7 @@ func oomKillRuledOut(pod *facts.Pod, container facts.Container, end *corev1.Cont
 			return facts.Yes, eventsEvidence(pod.Node, scope, false, "the container's cgroup", "oom_kill", "oom", "max")
 		}
 	}
+	// An unfiltered log that covers the whole run, and has only kills of other containers, also rules it out.
 	if e.logErr == nil && !e.log.Sifted && id != "" && e.log.First.HasWall && e.log.Last.HasWall &&
 		e.log.First.Wall.Before(end.StartedAt.Time) && !e.hasUnattributedKillDuring(end) && len(e.kills) > 0 && (e.log.Last.Wall.After(end.FinishedAt.Time) || kills == uint64(len(e.kills))) {
 		return facts.Yes, []report.Evidence{{Source: "kernel:log", Field: fmt.Sprintf("lines from %s to %s", check.UTC(e.log.First.Wall), check.UTC(e.log.Last.Wall)),
@@ -262,8 +263,7 @@ func findSIGKILLSender(pod *facts.Pod, container facts.Container, end *corev1.Co
 		cause.evidence = append(p.Evidence(), graceEvidence)
 		return cause, true
 	}
-	// The timestamp is the request plus the grace period: one asked for after the
-	// exit did not cause it.
+	// deletionTimestamp is the time of the request plus the grace period. A deletion requested after the exit did not cause it.
 	if t := pod.Object.DeletionTimestamp; t != nil && !t.Add(-time.Duration(grace)*time.Second).After(end.FinishedAt.Time) {
 		return sigkillCause{reason: "GracePeriodExceeded", shortFix: "exit on SIGTERM", text: "the pod is being deleted and did not exit within its grace period",
 			headline: fmt.Sprintf("did not exit within the %ds grace period after SIGTERM", grace), fix: gracePeriodAdvice(grace),

@@ -95,13 +95,13 @@ func hugePagesFinding(pod *facts.Pod, h cgroup.HugePages, container facts.Contai
 			f.Because = append(f.Because, pod.FileEvidence("proc/meminfo", "HugePages_Free", fmt.Sprint(free), "free on the node, so programs detect huge pages as available"))
 		}
 	}
-	const off = "Disable huge pages in the program (PostgreSQL: huge_pages = off)."
-	f.Remedies = []check.Remedy{{Summary: off}, check.Instead(fmt.Sprintf("To use huge pages, set limits.%s to the amount that the program maps, which is unknown.", name))}
+	const disableAdvice = "Disable huge pages in the program (PostgreSQL: huge_pages = off)."
+	f.Remedies = []check.Remedy{{Summary: disableAdvice}, check.Instead(fmt.Sprintf("To use huge pages, set limits.%s to the amount that the program maps, which is unknown.", name))}
 	if has && !own.IsZero() {
 		more := own.DeepCopy()
 		more.Add(own)
 		list := corev1.ResourceList{name: more}
-		f.Remedies = []check.Remedy{fix.Recreate(pod, container.Name, fmt.Sprintf("Raise limits.%s to %s. The amount that the program maps is unknown.", name, more.String()), list, list), check.Instead(off)}
+		f.Remedies = []check.Remedy{fix.Recreate(pod, container.Name, fmt.Sprintf("Raise limits.%s to %s. The amount that the program maps is unknown.", name, more.String()), list, list), check.Instead(disableAdvice)}
 	}
 	return f
 }

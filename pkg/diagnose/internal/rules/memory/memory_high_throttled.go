@@ -50,7 +50,7 @@ func memoryHighFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) 
 	case psiKnown && psi.maxShare() < memcg.StalledShare:
 		return check.Finding{}, false // reclaim copes
 	case sampled && grown == 0 && psi.maxShare() < 0.1:
-		return check.Finding{}, false // it waits for memory at another level
+		return check.Finding{}, false // the stall comes from another cgroup's limit
 	case psiKnown && ((sampled && grown == 0) || !counted || (!sampled && !nothingLeft && psi.full < 0.1)):
 		confidence = report.Likely
 	case !psiKnown && nothingLeft:
@@ -64,7 +64,7 @@ func memoryHighFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) 
 		confidence = check.MinConfidence(confidence, report.Likely)
 	}
 	if hit, _, ok := group.EventCount("max"); ok && hit > 0 && group.HasLimit() && float64(group.Current) >= memcg.AtHigh*float64(group.Limit.Bytes) {
-		confidence = check.MinConfidence(confidence, report.Likely) // its limit is met as well
+		confidence = check.MinConfidence(confidence, report.Likely) // memory.max is reached too, and may cause the stall
 	}
 	f := check.NewFinding(report.MemoryHighThrottled, confidence, pod.Subject(group.Container), memoryHighSummary(group, high, highErr, times, grown, sampled, psi, psiKnown, left, leftKnown))
 	f.Because = memoryEventEvidence(pod, group, "high", "memory.high throttling events")
@@ -106,7 +106,7 @@ func memoryHighFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) 
 func atMemoryHigh(pod *facts.Pod, group memcg.Group) (now bool, grown uint64, sampled bool) {
 	grown, sampled = eventIncrease(pod, group, "high")
 	high, err := group.Group.MemoryHigh()
-	if err != nil && !sampled { // then only a stall tells that it goes on
+	if err != nil && !sampled { // without these, only a stall shows that throttling continues
 		psi, known := memoryStall(pod, group.Group)
 		return known && psi.maxShare() >= memcg.StalledShare, 0, false
 	}

@@ -99,9 +99,10 @@ func groupNearLimit(pod *facts.Pod, g memcg.Group) (check.Finding, bool) {
 // oomWithoutKill reports a container that hit its limit many times without losing a process. A few such OOMs are normal if a process was
 // exiting anyway.
 func oomWithoutKill(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
-	const often = 100
+	const minOOMs = 100
 	ooms, _, _ := group.EventCount("oom")
-	if kills, known := group.Events.SubtreeCount("oom_kill"); !group.HasLimit() || group.IsPod(pod) || !known || kills > 0 || ooms < often {
+	if kills, known := group.Events.SubtreeCount("oom_kill"); !group.HasLimit() || group.IsPod(pod) || !known || kills > 0 ||
+		ooms < minOOMs {
 		return check.Finding{}, false
 	}
 	headline := fmt.Sprintf("%s at the %s limit, with no OOM kill", check.Times(ooms), check.Bytes(group.Limit.Bytes))

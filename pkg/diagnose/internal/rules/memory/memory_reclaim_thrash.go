@@ -41,7 +41,7 @@ func thrashFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	}
 	met, local, ok := group.EventCount("max")
 	if !ok || met == 0 || (!local && group.IsPod(pod) && group.Container == "") {
-		return check.Finding{}, false // or it was a container's limit
+		return check.Finding{}, false // the pod's hierarchical counter may count a container's limit
 	}
 	r := refaultsOf(pod, group)
 	if r.count == 0 {
@@ -74,7 +74,7 @@ func thrashFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 			f.Cap(report.Likely)
 		}
 	default:
-		// One reading: the counters are a life's totals, only PSI is of now.
+		// With one sample, the counters are lifetime totals, and only PSI shows the present.
 		if ooms, _, ok := group.EventCount("oom"); !ok || ooms > 0 || !psiKnown || psi.maxShare() < 0.05 ||
 			group.CurrentErr != nil || float64(group.Current) < memcg.NearLimitShare*float64(group.Limit.Bytes) || r.bytes < group.Limit.Bytes {
 			return check.Finding{}, false
@@ -155,16 +155,16 @@ func thrashCause(pod *facts.Pod, group memcg.Group, r refaults) cause {
 // pages, but nearly all that they read again was reclaimed just before, so the kernel activates it.
 func refaultsShowThrashing(stat func(key string) (uint64, bool)) bool {
 	const (
-		leastFaults      = 100
-		leastShare       = 4
-		leastRandomShare = 100
+		minFaults                  = 100
+		maxRereadsPerRestore       = 4
+		maxRandomRereadsPerRestore = 100
 	)
 	faults, _ := stat("pgmajfault")
 	restored, _ := stat("workingset_restore_file")
 	reread, _ := stat("workingset_refault_file")
 	activated, _ := stat("workingset_activate_file")
-	random := restored > 0 && restored >= reread/leastRandomShare && activated >= reread-reread/10
-	return faults >= leastFaults || random || (restored >= leastFaults && restored >= reread/leastShare)
+	random := restored > 0 && restored >= reread/maxRandomRereadsPerRestore && activated >= reread-reread/10
+	return faults >= minFaults || random || (restored >= minFaults && restored >= reread/maxRereadsPerRestore)
 }
 
 // minStallPerCPUTime is the least time spent waiting for memory, as a share of CPU time, that slows a program.
@@ -192,12 +192,12 @@ func stallsWhileBusy(pod *facts.Pod, group memcg.Group, r refaults) (report.Evid
 // thrashBetweenSamples judges by the lifetime counters where the sample fell between two bursts of work.
 func thrashBetweenSamples(pod *facts.Pod, group memcg.Group, r refaults) (check.Finding, bool) {
 	const (
-		recently   = 0.1 // percent of the last minute
-		faultShare = 100 // refaults for each major fault, given readahead
+		minRecentStall   = 0.1 // percent of the last minute
+		refaultsPerFault = 100 // refaults for each major fault, given readahead
 	)
 	psi, err := group.Group.Pressure("memory")
 	busy, measured := cpuUsageUsec(group.Group)
-	if err != nil || psi.Some == nil || psi.Some.Avg60 < recently || !measured || busy == 0 || float64(psi.Some.Total) < minStallPerCPUTime*float64(busy) {
+	if err != nil || psi.Some == nil || psi.Some.Avg60 < minRecentStall || !measured || busy == 0 || float64(psi.Some.Total) < minStallPerCPUTime*float64(busy) {
 		return check.Finding{}, false
 	}
 	worked, sampled := pod.Node.Grown(group.Group, cpuUsageUsec)
@@ -205,7 +205,7 @@ func thrashBetweenSamples(pod *facts.Pod, group memcg.Group, r refaults) (check.
 	ooms, _, _ := group.EventCount("oom")
 	idle := sampled && worked < pod.WallUsec/100
 	atLimit := group.CurrentErr == nil && float64(group.Current) >= memcg.NearLimitShare*float64(group.Limit.Bytes)
-	if !idle || !atLimit || ooms > 0 || !r.areFrequent(group) || faults < r.lifetime/faultShare {
+	if !idle || !atLimit || ooms > 0 || !r.areFrequent(group) || faults < r.lifetime/refaultsPerFault {
 		return check.Finding{}, false
 	}
 	reread := min(r.lifetime, math.MaxUint64/memcg.PageSize) * memcg.PageSize

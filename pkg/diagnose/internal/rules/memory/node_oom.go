@@ -193,15 +193,15 @@ var eventVictim = lazyregexp.New(`(?:victim process: |Kill(?:ed)? process [0-9]+
 
 // victimNamesFromEvents names the processes of the kubelet's events, each once.
 func victimNamesFromEvents(events []corev1.Event) string {
-	const most = 4
+	const maxNames = 4
 	var names []string
 	for _, e := range events {
 		if m := eventVictim().FindStringSubmatch(e.Message); m != nil && !slices.Contains(names, quoteName(m[1])) {
 			names = append(names, quoteName(m[1]))
 		}
 	}
-	if len(names) > most {
-		names = append(names[:most], fmt.Sprintf("%d more", len(names)-most))
+	if len(names) > maxNames {
+		names = append(names[:maxNames], fmt.Sprintf("%d more", len(names)-maxNames))
 	}
 	return strings.Join(names, ", ")
 }
@@ -209,7 +209,7 @@ func victimNamesFromEvents(events []corev1.Event) string {
 // globalOOM reports a node that ran out of memory as a whole. If explained is set, the log has another cause for the events, and events
 // alone give no finding.
 func globalOOM(n *facts.Node, kills []nodeKill, explained bool) []check.Finding {
-	const rows = 4
+	const maxEvidence = 4
 	events := n.EventsOf(n.IsNodeEvent, "SystemOOM")
 	if len(kills) == 0 && len(events) == 0 {
 		for _, k := range killsFromEvents(n) {
@@ -232,7 +232,7 @@ func globalOOM(n *facts.Node, kills []nodeKill, explained bool) []check.Finding 
 		}
 		f.Headline = fmt.Sprintf("the node ran out of memory: %s", check.Plural(count, "OOM kill"))
 		f.Summary = fmt.Sprintf("Events report an OOM kill outside any cgroup limit, most recently at %s. Either the node or the NUMA nodes of one process ran out of memory; the kernel log would show which.", check.UTC(facts.LastSeen(last)))
-		for _, e := range events[max(0, len(events)-rows):] {
+		for _, e := range events[max(0, len(events)-maxEvidence):] {
 			f.Because = append(f.Because, facts.EventEvidence(e, "the victim's name and PID"))
 		}
 		n.Gaps.AddText("nodes/"+n.Name+"/kernel.log", "the log has no report of this OOM kill", "whether the whole node or one NUMA node ran out of memory, and why this victim was chosen", "")
@@ -261,11 +261,11 @@ func globalOOM(n *facts.Node, kills []nodeKill, explained bool) []check.Finding 
 	f.Headline = fmt.Sprintf("the node ran out of memory: %s", check.Plural(len(kills), "OOM kill"))
 	largest := largestOfBurst(kills)
 	f.Figures = append(last.figures()[:1], largest.figures()[1:]...)
-	for _, k := range kills[max(0, len(kills)-rows):] {
+	for _, k := range kills[max(0, len(kills)-maxEvidence):] {
 		f.Because = append(f.Because, killEvidence(podKill{Kill: k.Kill}, "no cgroup limit; the victim belonged to "+k.victim.Whose()))
 	}
 	f.Because = append(f.Because, explainVictimChoice(n, &f, kills)...)
-	for _, e := range events[max(0, len(events)-rows):] {
+	for _, e := range events[max(0, len(events)-maxEvidence):] {
 		f.Because = append(f.Because, facts.EventEvidence(e, "the kubelet reports OOM kills outside any cgroup limit"))
 	}
 	f.Summary += "."

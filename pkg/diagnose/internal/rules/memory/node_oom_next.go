@@ -35,7 +35,7 @@ func podOOMNext(pod *facts.Pod) []check.Finding {
 }
 
 func oomNextFinding(n *facts.Node, q oomQueue) check.Finding {
-	const rows = 5
+	const maxRows = 5
 	first := q.processes[0]
 	subject := n.Subject()
 	if first.Pod != nil {
@@ -57,7 +57,7 @@ func oomNextFinding(n *facts.Node, q oomQueue) check.Finding {
 	seen := map[string]bool{first.Scope: first.Scope != ""}
 	shown := 1
 	for i, inQueue := range q.processes {
-		if shown == rows {
+		if shown == maxRows {
 			break
 		}
 		if inQueue.Scope != "" && seen[inQueue.Scope] {

@@ -86,7 +86,7 @@ func (l nodeContainerLimit) setLimitSteps(mib uint64) (steps change.Steps, ok bo
 	switch {
 	case m == nil:
 		return nil, false
-	case strings.Trim(m[1], "0123456789") == "":
+	case strings.Trim(m[1], "0123456789") == "": // Proxmox numbers its containers
 		return change.Run(change.Modifies, "pct", "set", m[1], "--memory", fmt.Sprint(mib)), true
 	default:
 		return change.Run(change.Modifies, "lxc", "config", "set", m[1], "limits.memory", fmt.Sprintf("%dMiB", mib)), true

@@ -90,8 +90,8 @@ func nodePodKills(n *facts.Node) []check.Finding {
 	if others := otherVictims(kills); others != "" {
 		f.Figures = append(f.Figures, report.Figure{Name: "earlier", Text: others})
 	}
-	const rows = 4
-	for _, k := range kills[max(0, len(kills)-rows):] {
+	const maxEvidence = 4
+	for _, k := range kills[max(0, len(kills)-maxEvidence):] {
 		f.Because = append(f.Because, k.evidence)
 	}
 	f.Remedies = []check.Remedy{{Summary: "Raise the pod's memory limit or reduce its usage. Explain the pod to see which limit it hit.", Steps: last.explain}}

@@ -82,7 +82,7 @@ func describeKillAtLimit(pod *facts.Pod, v oomVerdict, limit string) string {
 		return "lost " + killsText(killedProcessCount(pod, container)) + " at " + limit
 	case n > 0:
 		text := fmt.Sprintf("hit %s %d times", limit, n)
-		if processes := oomOf(pod).Slice.OOMKilledProcesses(); processes != nil && *processes > n && len(oomVictims(pod, oomOf(pod))) == 1 { // each took several
+		if processes := oomOf(pod).Slice.OOMKilledProcesses(); processes != nil && *processes > n && len(oomVictims(pod, oomOf(pod))) == 1 { // some OOMs killed several processes
 			text += ", killing " + killsText(*processes)
 		}
 		return text

@@ -70,7 +70,7 @@ func limitFromPeak(pod *facts.Pod, v *oomVerdict) bool {
 	v.confidence = report.Likely
 	v.why = "peak usage equals the pod's limit"
 	if len(memcg.ContainerLimits(v.container)) > 0 && pod.Object.Spec.Resources == nil {
-		v.limit = limitContainer // the pod's is the sum of such limits
+		v.limit = limitContainer // the pod's limit is just the sum of its containers' limits
 	}
 	v.because = append(v.because, e)
 	return true

@@ -21,7 +21,7 @@ import (
 func (v oomVerdict) code() report.Code {
 	switch {
 	case v.limit == limitUnknown && v.container.Init && !v.container.Sidecar:
-		return report.InitContainerOOM // failed by the kill, whatever its exit code
+		return report.InitContainerOOM // an OOM kill fails an init container regardless of its exit code
 	case v.limit == limitUnknown:
 		return report.OOMCauseUnproven
 	case v.limit == limitNested:
@@ -262,7 +262,7 @@ func describeLastKillTime(pod *facts.Pod, v oomVerdict) string {
 	end := v.container.End()
 	var parts []string
 	if _, stale := oomOf(pod).killsBefore(terminationOrEmpty(end)); stale {
-		end = nil // that end is not the kill's
+		end = nil // the last exit came long after the kill
 	}
 	if end != nil && !end.FinishedAt.IsZero() && (end.Reason == facts.ReasonOOMKilled || oomOf(pod).ofID(cgroup.ContainerID(end.ContainerID))) {
 		parts = append(parts, "the last exit was at "+check.UTC(end.FinishedAt.Time))
@@ -322,11 +322,11 @@ func fixesForKillAbovePod(pod *facts.Pod, v oomVerdict) []check.Remedy {
 
 // raiseRequestFixes raises the request of a container that used much of the node's memory to that usage.
 func raiseRequestFixes(pod *facts.Pod, v oomVerdict) []check.Remedy {
-	const much = 0.2 // of the node's memory
+	const minNodeShare = 0.2 // of the node's memory
 	held := v.victimRSS()
 	asked := v.container.Resources.Requests.Memory()
 	node := nodeMemory(pod)
-	if held < uint64(max(asked.Value(), 0)) || node == 0 || float64(held) < much*float64(node) || float64(held) > 0.9*float64(node) {
+	if held < uint64(max(asked.Value(), 0)) || node == 0 || float64(held) < minNodeShare*float64(node) || float64(held) > 0.9*float64(node) {
 		return nil
 	}
 	amount := memsize.Quantity(memsize.RoundUp(held))

@@ -20,7 +20,7 @@ func oomGroupKill(pod *facts.Pod) []check.Finding {
 	}
 	kills, _ := e.Slice.SubtreeCount("oom_kill")
 	if kills < groups {
-		return nil // no kernel counts so
+		return nil // implausible, because every group kill also increments oom_kill
 	}
 	ooms, _ := e.Slice.SubtreeCount("oom")
 	name := ""

@@ -59,8 +59,8 @@ func replacedAfterKill(pod *facts.Pod) []check.Finding {
 // It is empty unless the latest came just before the pod was created.
 func killsOfPredecessors(pod *facts.Pod, container facts.Container) []podKill {
 	const (
-		soon = 2 * time.Minute
-		skew = 5 * time.Second
+		maxReplacementDelay = 2 * time.Minute
+		skew                = 5 * time.Second
 	)
 	created := pod.Object.CreationTimestamp.Time
 	own := memcg.ContainerLimits(container)
@@ -80,7 +80,7 @@ func killsOfPredecessors(pod *facts.Pod, container facts.Container) []podKill {
 		if candidate.limitBytes() != own[0] || !beforeCreation {
 			continue
 		}
-		latestTooOld := len(out) == 0 && created.Sub(kill.Time.Wall) > soon
+		latestTooOld := len(out) == 0 && created.Sub(kill.Time.Wall) > maxReplacementDelay
 		if latestTooOld || kill.Time.Wall.Before(pod.WorkloadCreated()) {
 			break
 		}

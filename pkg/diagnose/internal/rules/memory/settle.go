@@ -36,7 +36,7 @@ func measureLimitSizing(pod *facts.Pod, container facts.Container) (limitSizing,
 		return limitSizing{}, false
 	}
 	p := profile.Of(pod, container)
-	for _, process := range p.Processes { // a peak before the page cache filled
+	for _, process := range p.Processes { // a process's peak RSS can show an earlier, higher peak
 		if process.HasParts && process.PeakRSS > process.File {
 			s.peak.Bytes = max(s.peak.Bytes, min(process.PeakRSS-process.File, s.limit))
 		}
@@ -95,7 +95,7 @@ func limitNeededBySettings(p *profile.Profile, limit, peak uint64) (uint64, bool
 	}
 	if heap, ok := p.Heap(limit); ok || name == program.JVM {
 		beside := uint64(32 * memsize.Mi)
-		if name == program.JVM { // the heap may still be untouched, and the whole peak direct buffers
+		if name == program.JVM { // the heap may still be untouched, so the whole peak may be off-heap memory
 			beside = max(beside, peak)
 		}
 		return max(memsize.WithHeadroom(heap.Bytes), memsize.RoundUp(saturated(heap.Bytes, beside))), !heap.FollowsLimit() && heap.Flag != nil

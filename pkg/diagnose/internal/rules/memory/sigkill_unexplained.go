@@ -34,7 +34,7 @@ func unexplainedSIGKILLFinding(pod *facts.Pod, container facts.Container, end *c
 	if kubeletMayHaveStopped(pod, container) || oomOf(pod).logWouldShow(end) {
 		return f
 	}
-	const others = "a user or process on the node"
+	const otherSenders = "a user or process on the node"
 	short, isShort := nodeLowOnMemory(pod, end)
 	peak, peakEvidence, below := peakBelowLimit(pod, container)
 	if below && !isShort {
@@ -42,13 +42,13 @@ func unexplainedSIGKILLFinding(pod *facts.Pod, container facts.Container, end *c
 		f.Because = append(f.Because, peakEvidence)
 	}
 	if !isShort && (below || hasNoLimit(pod, container)) {
-		f.Figures = append(f.Figures, report.FigureCause.Row("possibly the node ran out of memory, or the signal came from "+others))
+		f.Figures = append(f.Figures, report.FigureCause.Row("possibly the node ran out of memory, or the signal came from "+otherSenders))
 		f.CapCause(report.Possible)
 		return f
 	}
 	f.Cap(report.Likely)
 	f.Summary = fmt.Sprintf("Container %s was terminated by SIGKILL (exit code 137) at %s. It has no liveness or startup probe and the pod was not stopped, so the runtime most likely missed an OOM kill. Otherwise the signal came from %s.",
-		container.Name, check.UTC(end.FinishedAt.Time), others)
+		container.Name, check.UTC(end.FinishedAt.Time), otherSenders)
 	f.Reason = "SuspectedOOMKill"
 	f.Headline = "SIGKILL, most likely an OOM kill that the runtime missed"
 	if isShort {
@@ -61,7 +61,7 @@ func unexplainedSIGKILLFinding(pod *facts.Pod, container facts.Container, end *c
 		f.Remedies[0].Summary += " If it was the container's limit, raise limits.memory."
 		f.Remedies = append(f.Remedies, more)
 	}
-	f.Figures = append(f.Figures, report.FigureNote.Row(others+" could also have sent the signal; no failed probe or pod deletion explains it"))
+	f.Figures = append(f.Figures, report.FigureNote.Row(otherSenders+" could also have sent the signal; no failed probe or pod deletion explains it"))
 	return f
 }
 

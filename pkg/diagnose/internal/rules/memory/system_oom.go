@@ -75,7 +75,7 @@ func exitedAtNodeOOM(pod *facts.Pod, container facts.Container, end *corev1.Cont
 // limitFromSimultaneousKills infers a node OOM if pods of several workloads were OOM-killed at once. Replicas of one workload, and pods that
 // started together, may hit their own limits together.
 func limitFromSimultaneousKills(pod *facts.Pod, v *oomVerdict) bool {
-	const several = 3
+	const minWorkloads = 3
 	end := v.container.End()
 	if end == nil || end.Reason != facts.ReasonOOMKilled {
 		return false
@@ -86,12 +86,12 @@ func limitFromSimultaneousKills(pod *facts.Pod, v *oomVerdict) bool {
 		young := slices.ContainsFunc(facts.ContainersOf(o.Pod), func(container facts.Container) bool {
 			return container.Name == o.Container && container.End() != nil && container.End().FinishedAt.Sub(container.End().StartedAt.Time) < 10*time.Minute
 		})
-		if of := workload.SubjectOf(&o.Pod.ObjectMeta); !young && !workloads[of] && len(workloads) < several {
+		if of := workload.SubjectOf(&o.Pod.ObjectMeta); !young && !workloads[of] && len(workloads) < minWorkloads {
 			workloads[of] = true
 			because = append(because, report.Evidence{Source: "api:pods/" + o.Pod.Namespace + "/" + o.Pod.Name, Field: "status", Value: facts.ReasonOOMKilled, Means: "container " + o.Container + ", within 2s"})
 		}
 	}
-	if len(workloads) < several {
+	if len(workloads) < minWorkloads {
 		return false
 	}
 	v.limit = limitNode

@@ -26,7 +26,7 @@ func init() { podRule(systemdOOMDKill, report.SystemdOOMDKill) }
 // oomdKill is a kill in this pod by systemd-oomd or another user-space OOM killer.
 type oomdKill struct {
 	facts.UserKill
-	container string // "" for the pod as a whole, or where the id is of an exit that is gone
+	container string // "" for the whole pod, or if the status no longer has the container's ID
 }
 
 // oomdSlack is the largest delay between the log line and the container's exit. The runtime reports the exit when the last process is gone.
