@@ -28,7 +28,7 @@ type Autoscaler struct {
 	StatusErr error
 	// controller is the pod or Deployment that runs Cluster Autoscaler. Its Source is empty if none was found.
 	controller report.Evidence
-	Tag        string // of its image; "" where that is not known
+	Tag        string // the tag of its image, or "" if unknown
 	Settings   autoscaler.Settings
 	// FlagsKnown is set if Cluster Autoscaler's command line was read.
 	FlagsKnown bool

@@ -177,7 +177,7 @@ func (f *Fixer) ReasonsNeeded(v *placement.Verdict) (needs []Block) {
 	if v.Why != "" && v.Why != placement.SpotToSpotOff {
 		add(Check(v.Why))
 	}
-	if v.Decision != placement.Delete && f.hasLongConsolidateAfterWait() { // the pod's main constraint may be another one
+	if v.Decision != placement.Delete && f.hasLongConsolidateAfterWait() { // check this even if another constraint is the pod's main one
 		add(Check(placement.ByConsolidateAfter))
 	}
 	if v.Need == nil {

@@ -21,10 +21,10 @@ const (
 
 // BlocksRemoval reports whether a finding keeps a node from being removed.
 func BlocksRemoval(f check.Finding) bool {
-	// A drain that was held for long looks overdue in the moment that it is released.
+	// A drain that was blocked for a long time looks overdue right after it is unblocked.
 	released := f.Code == report.DrainStuck && f.Reason == "PodsNotEvicted"
 	informational := f.Severity == report.Info && f.Code.Has(report.Budgeted)
-	hidden := f.Code == report.ShrinkBlockerUnknown // a cause only where the removal is overdue
+	hidden := f.Code == report.ShrinkBlockerUnknown // a cause only if the removal is overdue
 	if released || informational {
 		return false
 	}

@@ -33,7 +33,7 @@ func BudgetPatch(pool *karpenter.NodePool, rules karpenter.Rules, changed week.W
 		}
 		k := slices.IndexFunc(written.Entries, func(e week.Entry) bool { return e.Origin == i })
 		if k < 0 {
-			removals = append([]change.Op{guard, {Op: "remove", Path: path}}, removals...) // the last first, so that indexes hold
+			removals = append([]change.Op{guard, {Op: "remove", Path: path}}, removals...) // remove from the end, so that indexes stay valid
 		} else if ops := budgetFieldOps(path, &old[i], &written.Entries[k]); len(ops) > 0 {
 			edits = append(append(edits, guard), ops...)
 		}

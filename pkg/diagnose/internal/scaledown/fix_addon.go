@@ -65,7 +65,7 @@ func (o *Overlay) TolerateSystemTaint(need *placement.Need) (fix FixOption, ok b
 	if !reserved || pod.Namespace != metav1.NamespaceSystem || !o.isReplaceable(pod) {
 		return fix, false
 	}
-	// A patch replaces the whole list. Admission adds the entries with a time limit again.
+	// A patch replaces the whole list. Leave out the default tolerations, which admission adds again.
 	tolerations := slices.DeleteFunc(slices.Clone(pod.Spec.Tolerations), func(t corev1.Toleration) bool {
 		ofCondition := t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable
 		return ofCondition && t.TolerationSeconds != nil && *t.TolerationSeconds == defaultTolerationSeconds

@@ -40,7 +40,7 @@ func (c *Cluster) AnnotatePods(annotations []PodAnnotation, r check.Remedy) chec
 		w, _ := c.workloadOf(a.Pod)
 		needsTemplateEdit := ControllerOf(a.Pod).Exists() && (w.Template == nil || w.Template.Annotations[a.Key] != a.Value)
 		switch {
-		case facts.CustomResourceOwner(&a.Pod.ObjectMeta) != nil: // its operator writes the pod itself
+		case facts.CustomResourceOwner(&a.Pod.ObjectMeta) != nil: // the operator creates the pod directly, so change its resource
 			sourceSteps = sourceSteps.Then(change.AnnotatePods(a.Pod.Namespace, []string{a.Pod.Name}, a.Key, a.Value).InSource())
 			r.Cautions = r.Cautions.And(facts.ManagerOf(&a.Pod.ObjectMeta, nil).Redirect("its pods"))
 			continue

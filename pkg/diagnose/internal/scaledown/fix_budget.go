@@ -44,7 +44,7 @@ func (o *Overlay) OpenBudget(pool *karpenter.NodePool, nodes int, chosenSchedule
 // A scheduled window that ends is deliberate, and is kept. If windows cover the whole week, the one in chosenSchedules, or else the
 // shortest, is raised, regardless of the current time. Empty is allowed along with Underutilized, because it moves no pod.
 func (o *Overlay) OpenWeek(pool *karpenter.NodePool, nodes int, chosenSchedules []string, reasons ...karpenter.Reason) (opened week.Week, fix FixOption, ok bool) {
-	nodes = max(nodes, 1) // every percentage of no nodes is 0
+	nodes = max(nodes, 1) // any percentage of 0 nodes would allow no disruption
 	everAllowed := func(reason karpenter.Reason) bool {
 		_, allowed := NextAllowedDisruption(pool, reason, nodes, o.Known.Now)
 		return allowed > 0

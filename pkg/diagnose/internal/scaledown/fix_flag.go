@@ -65,7 +65,8 @@ func (f *Fixer) raiseThreshold(b Block) (fixes []FixOption) {
 		}
 		return FixOption{Remedy: r, Target: autoscalerTarget, Action: fmt.Sprint("utilization threshold ", value), Planned: true, CoversAll: true}, settable
 	}
-	for tenths := int(u.Ratio*10+1e-9) + 1; tenths <= maxThreshold && u.Ratio > 0 && u.ThresholdFlag == autoscaler.FlagUtilization; tenths++ {
+	const epsilon = 1e-9 // guards against floating-point error when rounding down
+	for tenths := int(u.Ratio*10+epsilon) + 1; tenths <= maxThreshold && u.Ratio > 0 && u.ThresholdFlag == autoscaler.FlagUtilization; tenths++ {
 		if fix, ok := option(float64(tenths) / 10); ok {
 			fix.Remedy = SetAutoscalerFlag(f.in, u.ThresholdFlag, u.Threshold, float64(tenths)/10, fix.Remedy)
 			fixes = append(fixes, fix)
@@ -74,7 +75,7 @@ func (f *Fixer) raiseThreshold(b Block) (fixes []FixOption) {
 	if len(fixes) > 0 {
 		return fixes
 	}
-	return fixIf(option(math.Floor(u.Ratio*100+1+1e-9) / 100))
+	return fixIf(option(math.Floor(u.Ratio*100+1+epsilon) / 100))
 }
 
 const autoscalerTarget = "Cluster Autoscaler"

@@ -104,7 +104,7 @@ func (o *Overlay) evictionFixFor(h placement.Hold) evictionFix {
 			Risk: report.Protection, Cautions: dataLossWarning(h)}}, autoscaler.SafeLocalVolumes, strings.Join(names, ",")}
 	case autoscaler.UnmovableSystemPod:
 		if fix, ok := o.createPDB(h.Pod); ok {
-			fix.Planned = fix.Planned && h.Until.IsZero() // else it passes by itself
+			fix.Planned = fix.Planned && h.Until.IsZero() // otherwise the blocker expires by itself
 			return evictionFix{FixOption: fix}
 		}
 		return safeToEvictFix(h.Pod, report.Warn(report.CautionAvailability, "A single replica is unavailable until its replacement is ready."))

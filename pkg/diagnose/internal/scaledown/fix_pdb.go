@@ -33,13 +33,13 @@ func (o *Overlay) PDBFixes(pdb *policyv1.PodDisruptionBudget, blockedPods []*cor
 		return append(operator.fixes(blockingPDB{o, pdb, blockedPods}), fixes...)
 	}
 	selected := o.Selected(pdb)
-	// A plan leaves a budget with unhealthy pods alone: it does its job.
+	// A plan does not change a budget with unhealthy pods, because that budget is working as intended.
 	planned := s.CurrentHealthy >= s.ExpectedPods && s.DesiredHealthy >= s.ExpectedPods && o.isPDBEditable(pdb, selected)
 	scaleUp := o.addReplica(pdb, blockedPods, selected)
 	relaxBudget := o.allowOneUnavailable(pdb, blockedPods)
 	changes := slices.Concat(scaleUp, relaxBudget)
 	if len(scaleUp) > 0 && len(scaleUp[0].Steps.Edits()) > 0 && !scaleUp[0].Planned {
-		changes = slices.Concat(relaxBudget, scaleUp) // another replica of a database is no harmless change
+		changes = slices.Concat(relaxBudget, scaleUp) // adding a replica is risky, as for a database, so offer it second
 	}
 	for _, fix := range changes {
 		fix.Planned = fix.Planned && planned
@@ -91,7 +91,7 @@ func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, blockedPods, sel
 	}
 	pod := blockedPods[0]
 	replicas := int64(s.DesiredHealthy) + 1
-	// The pods of an operator's own kind may be no replicas at all.
+	// Pods that a custom resource controls may not be interchangeable replicas.
 	if !slices.Contains([]string{"ReplicaSet", "StatefulSet", "ReplicationController", "Rollout"}, ControllerOf(pod).Kind) ||
 		slices.ContainsFunc(selected, func(other *corev1.Pod) bool {
 			return ControllerOf(other) != ControllerOf(pod) && WorkloadName(other) != WorkloadName(pod)
@@ -113,7 +113,7 @@ func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, blockedPods, sel
 	option.Steps = change.Scale(w.Object, replicas)
 	option.Risk = report.PodsMove
 	option.Planned = true
-	// Only plan lists StatefulSets, so the present replicas are taken from the PodDisruptionBudget.
+	// Only the plan command reads StatefulSets, so the undo takes the current replicas from the PodDisruptionBudget.
 	if w.Kind == workload.StatefulSet.Kind && len(selected) == int(s.ExpectedPods) {
 		option.Steps = option.Steps.UndoneBy(change.Scale(w.Object, int64(s.ExpectedPods)))
 	}

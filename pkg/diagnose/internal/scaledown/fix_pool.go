@@ -62,7 +62,8 @@ func (f *Fixer) raiseLimit(b Block) []FixOption {
 		used := f.UsedCapacity(pool, name)
 		exceeded := used.Cmp(limit) > 0
 		named := string(name) == b.Key
-		if (exceeded || named) && (!exceeded || pool != f.poolOf(b.Node)) {
+		onlyCoverUsage := exceeded && pool == f.poolOf(b.Node)
+		if (exceeded || named) && !onlyCoverUsage {
 			used.Add(CapacityOf(b.Node, name))
 		}
 		if exceeded || named {

@@ -29,7 +29,7 @@ func (o *Overlay) UnprotectPods(pods []*corev1.Pod) []FixOption {
 		case disruption.IsStaticPod(pod):
 			advice = check.Remedy{Summary: fmt.Sprintf("Remove the annotation from the manifest of static pod %s on the node.", name),
 				Effect: "this pod no longer blocks its node", Cautions: report.Warn(report.CautionNote, "The kubelet recreates the pod when its manifest changes.")}
-		case !ControllerOf(pod).Exists(): // see bare-pod-lost, which advises the annotation
+		case !ControllerOf(pod).Exists(): // the bare-pod-lost finding recommends this annotation
 			advice = check.Remedy{Summary: fmt.Sprintf("Run pod %s under a controller, then remove the annotation. Without a controller the pod is lost with its node.", name),
 				Effect: "this pod no longer blocks its node"}
 		case RunsToCompletion(pod):

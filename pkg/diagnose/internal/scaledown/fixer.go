@@ -75,13 +75,13 @@ func (f *Fixer) ExpandToWorkload(b Block) Block {
 		unprotected := b.Group == nil && other.Annotations[karpenter.DoNotDisruptAnnotation] == ""
 		return other.Spec.NodeName == "" || unprotected
 	})
-	if len(b.Pods) == 0 { // the simulation has made the pod
+	if len(b.Pods) == 0 { // the pod exists only in the simulation
 		b.Pods = []*corev1.Pod{pod}
 	}
 	if b.Group == nil {
 		return b
 	}
-	// The rules that hold one replica are taken to hold them all.
+	// Assume that the rules that block one replica block all of them.
 	group := *b.Group
 	blocker := b.Holds[0].Blocker
 	group.Holds = nil
@@ -120,7 +120,7 @@ func (f *Fixer) ID(b Block) BlockID {
 	switch {
 	case f.appliesToWorkload(b):
 		return id
-	case len(b.PDBs) > 0: // only unready pods have fixes of their own
+	case len(b.PDBs) > 0: // the fixes differ only for unready pods
 		for _, pod := range b.Pods {
 			if HasReadyStatus(pod, corev1.ConditionFalse) {
 				id.detail += pod.Name + " "

@@ -22,7 +22,7 @@ type Groups struct {
 	// that has nodes. It is empty if there are too many groups to match.
 	All []placement.NodeGroup
 
-	common        placement.NodeGroup // what they share
+	common        placement.NodeGroup // the settings that all groups share
 	byStatusGroup map[*autoscaler.Group]*placement.NodeGroup
 	simulated     *placement.Autoscaler
 }
@@ -36,7 +36,7 @@ func GroupsOf(c *Cluster) *Groups {
 		return c.groups
 	}
 	gaps := c.Gaps
-	c.NoteIn(&gap.Log{}) // those of other nodes are not the question's
+	c.NoteIn(&gap.Log{}) // discard the gaps of other nodes, which the user did not ask about
 	defer c.NoteIn(gaps)
 	a := c.Autoscaler()
 	g := &Groups{in: c, byStatusGroup: map[*autoscaler.Group]*placement.NodeGroup{}}
@@ -44,7 +44,7 @@ func GroupsOf(c *Cluster) *Groups {
 	g.common = placement.NodeGroup{Settings: a.Settings, Unhealthy: a.Status.Health.Status == autoscaler.Unhealthy, Assumed: !a.FlagsKnown, Observed: c.Snap.Manifest().CapturedAt,
 		MarksCurrent: c.Writes() && a.Status.ScaleDown.Status == autoscaler.CandidatesPresent}
 	if c.base != nil {
-		// What the autoscaler did before the edits says nothing of the nodes that they unblock.
+		// The autoscaler's behavior before the edits says nothing about the nodes that the edits unblock.
 		base := GroupsOf(c.base).common
 		g.common.Controllers = base.Controllers
 		g.common.Devices = base.Devices
@@ -69,7 +69,7 @@ func (g *Groups) assignNodes() {
 	if len(status) == 0 || c.TooManyTies(status) {
 		return
 	}
-	g.All = make([]placement.NodeGroup, len(status), len(status)+1) // of points into it
+	g.All = make([]placement.NodeGroup, len(status), len(status)+1) // room for Unmatched, because byStatusGroup points into the slice
 	for i, name := range shortGroupNames(status) {
 		g.byStatusGroup[&status[i]] = &g.All[i]
 		g.All[i] = g.common
@@ -103,7 +103,7 @@ func (g *Groups) SimulatorInputs() placement.Known {
 	known := g.in.PlacementInputs()
 	known.Groups = g.All
 	if len(g.in.Karpenter.Pools) == 0 && !slices.ContainsFunc(g.in.Nodes, func(n *disruption.Node) bool { _, labelled := n.NodePool(); return labelled }) {
-		// there is no Karpenter whose lists could be missed
+		// Karpenter is not in use, so its unread lists do not matter.
 		known.NodeClaimsUnknown = false
 		known.PoolsUnknown = false
 	}
@@ -161,7 +161,7 @@ func (g *Groups) simulateRemoval(m *Membership, group *placement.NodeGroup) *pla
 	}
 	v := g.simulated.Verdict(m.node.State, group)
 	if alone := v.Need != nil && len(v.Need.All) == 0; alone && (m.Group == nil || m.Group.Health.Total > 1) {
-		// the list has just this node
+		// The snapshot has only this node, although the group may have others.
 		v.Need = nil
 		v.Doubts = []placement.Doubt{{Why: placement.DoubtNodes}}
 	}
@@ -182,7 +182,7 @@ func (g *Groups) retainedNodes() map[string]placement.Why {
 	down := a.Status.ScaleDown
 	longUnchanged := !down.Since.IsZero() && down.Since.Before(cutoff)
 	idle := c.Writes() && down.Status == autoscaler.NoCandidates && longUnchanged
-	// With its flags in view, an idle autoscaler is only doubted for a fault that shows in its status.
+	// If the flags are known, an idle autoscaler is suspicious only if its status shows a fault.
 	doubted := idle && (!a.FlagsKnown || a.Unfilled() != nil)
 	for _, n := range c.Nodes {
 		m := c.NodeOf(n).Autoscaled()
@@ -224,7 +224,7 @@ func GroupsNamed(c *Cluster, name string) (out []*autoscaler.Group) {
 		return []*autoscaler.Group{g}
 	}
 	defer c.NoteIn(c.Gaps)
-	c.NoteIn(&gap.Log{}) // those of the nodes are not the question's
+	c.NoteIn(&gap.Log{}) // discard the gaps of the nodes, which the user did not ask about
 	for _, n := range c.Nodes {
 		if n.Node == nil || !autoscaler.InPool(n.Node, name) {
 			continue

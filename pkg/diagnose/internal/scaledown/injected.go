@@ -161,8 +161,8 @@ func AnnotationIsInjected(c *Cluster, pod *corev1.Pod, key string) bool {
 		}
 		c.annotated[key] = len(workloads)
 	}
-	const beyondCoincidence = 3 // people annotate a pod or two by hand
-	return c.annotated[key] >= beyondCoincidence
+	const minWorkloads = 3 // people annotate a pod or two by hand
+	return c.annotated[key] >= minWorkloads
 }
 
 // AtInjector returns the sidecar injector whose configuration can make the pod of h evictable, or nil. nodeBlockers are all

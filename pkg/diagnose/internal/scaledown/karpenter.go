@@ -27,7 +27,7 @@ type Options struct {
 	Rates price.Rates
 	// Sizes come from the user, for instance types that the metrics lack.
 	Sizes map[string]disruption.InstanceSize
-	// Zone is the viewer's, shown beside UTC; nil: none.
+	// Zone is the user's time zone, which is shown beside UTC. It may be nil.
 	Zone *time.Location
 	// Ahead is how far the timeline of budgets goes; 0 is a day.
 	Ahead time.Duration
@@ -98,7 +98,7 @@ func (c *Cluster) NodePoolsNotServed() bool {
 func (c *Cluster) KarpenterStopped() bool {
 	system := func(p corev1.Pod) bool { return p.Namespace == metav1.NamespaceSystem }
 	if c.PodsErr != nil || !slices.ContainsFunc(c.Pods, system) {
-		return false // perhaps those of one namespace
+		return false // the list may cover only one namespace
 	}
 	if c.hostedKarpenter.Hosted() {
 		return false
@@ -112,7 +112,7 @@ func (c *Cluster) KarpenterStopped() bool {
 	for i := range deployments {
 		d := &deployments[i]
 		if _, is := controllerContainer(d.Spec.Template.Labels, d.Spec.Template.Spec.Containers); is && (d.Spec.Replicas == nil || *d.Spec.Replicas > 0) {
-			return false // its pods may be among those that are not known
+			return false // its pods may not have been read
 		}
 	}
 	return err == nil

@@ -66,7 +66,7 @@ func (c *Cluster) ControllerSetting(variable, flag string) (value string, proof 
 			if name != flag {
 				continue
 			}
-			if !hasValue { // the value stands by itself, or the flag needs none
+			if !hasValue { // the value is the next argument, or the flag is a boolean
 				v = "true"
 				if i+1 < len(args) && !strings.HasPrefix(args[i+1], "-") {
 					v = args[i+1]

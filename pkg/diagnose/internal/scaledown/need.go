@@ -136,9 +136,9 @@ func LargestRequests(pods []*corev1.Pod, name corev1.ResourceName) []report.Figu
 			sums[OwnerName(pod)] += min(q.MilliValue(), math.MaxInt64/int64(len(pods)))
 		}
 	}
-	const most = 3
+	const maxWorkloads = 3
 	var parts []string
-	for _, owner := range slices.SortedFunc(maps.Keys(sums), func(a, b string) int { return cmp.Or(cmp.Compare(sums[b], sums[a]), cmp.Compare(a, b)) })[:min(len(sums), most)] {
+	for _, owner := range slices.SortedFunc(maps.Keys(sums), func(a, b string) int { return cmp.Or(cmp.Compare(sums[b], sums[a]), cmp.Compare(a, b)) })[:min(len(sums), maxWorkloads)] {
 		amount := FormatMilliRounded(name, sums[owner])
 		if name == corev1.ResourceCPU {
 			amount = check.Cores(float64(sums[owner]) / 1000)

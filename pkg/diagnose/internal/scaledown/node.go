@@ -18,7 +18,7 @@ type Node struct {
 	// State holds its objects: the Node, its NodeClaim and its pods.
 	State *disruption.Node
 
-	plan            *drain.Plan // nil: not asked for yet
+	plan            *drain.Plan // nil until first needed
 	verdict         *placement.Verdict
 	groupVerdict    *placement.GroupVerdict
 	membership      *Membership

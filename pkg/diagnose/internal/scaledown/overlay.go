@@ -318,7 +318,7 @@ func patchedPod(pod *corev1.Pod, e change.Edit) (*corev1.Pod, error) {
 	rolled.Annotations = template.Annotations
 	if changesSpec {
 		rolled.Spec = template.Spec
-		// they have the old requests
+		// Clear the status fields that still have the old requests.
 		rolled.Status.ContainerStatuses = nil
 		rolled.Status.Resources = nil
 		rolled.Status.AllocatedResources = nil

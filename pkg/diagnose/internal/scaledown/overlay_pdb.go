@@ -134,7 +134,7 @@ func (o *Overlay) scaleUp(target change.Object, to int64) {
 			o.updatePDBStatus(pdb, replicas)
 		}
 	}
-	const maxAdded = 10 // a fix adds one, unless the status is of other pods than those that were read
+	const maxAdded = 10 // a fix adds one replica, unless the PDB's status counts pods that were not read
 	for range min(int(replicas)-len(pods), maxAdded) {
 		pod := *pods[0]
 		pod.Name = fmt.Sprintf("%s-new-%d", target.Name, len(o.added)+1)

@@ -110,14 +110,14 @@ const maxMoves = 8
 
 // MovesText lists the first three simulated pod moves as "pod → node", followed by the number of the others.
 func MovesText(moves []placement.Move) string {
-	const most = 3
+	const maxListed = 3
 	var out []string
-	for _, m := range moves[:min(len(moves), most)] {
+	for _, m := range moves[:min(len(moves), maxListed)] {
 		out = append(out, PodName(m.Pod)+" → "+m.To.Name())
 	}
 	text := strings.Join(out, ", ")
-	if len(moves) > most {
-		text += " and " + check.Plural(len(moves)-most, "other")
+	if len(moves) > maxListed {
+		text += " and " + check.Plural(len(moves)-maxListed, "other")
 	}
 	return text
 }

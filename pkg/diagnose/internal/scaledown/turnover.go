@@ -87,18 +87,18 @@ func groupTurnover(c *Cluster, name string) *turnover.Pool {
 // logs that as missing data. It returns "" if no history is missing.
 func MissingTurnoverNote(c *Cluster, group string) string {
 	const (
-		costs  = "turnover before the last hour"
-		prefix = "Turnover is counted only for the last hour: "
+		missingData = "turnover before the last hour"
+		prefix      = "Turnover is counted only for the last hour: "
 	)
 	pool := TurnoverOf(c, group)
 	switch err := c.turnovers.groupHistoryErr; {
 	case pool == nil || !pool.NodeGroup:
 		return ""
 	case isHistoryMissing(c, err):
-		c.Gaps.AddError(prometheus.AutoscalerFolder, err, costs, "a Prometheus that scrapes Cluster Autoscaler: --since 24h --prometheus URL")
+		c.Gaps.AddError(prometheus.AutoscalerFolder, err, missingData, "a Prometheus that scrapes Cluster Autoscaler: --since 24h --prometheus URL")
 		return prefix + "no history of Cluster Autoscaler's metrics was read."
 	case pool.Uncounted != "":
-		c.Gaps.AddText("history of node group "+check.Truncate(group, 200), pool.Uncounted, costs, "")
+		c.Gaps.AddText("history of node group "+check.Truncate(group, 200), pool.Uncounted, missingData, "")
 		return prefix + pool.Uncounted + "."
 	}
 	return ""

@@ -48,14 +48,14 @@ func (c *Cluster) LocalClock(t time.Time) string {
 
 // JoinFirstFew lists the first few names and counts the rest.
 func JoinFirstFew(names []string) string {
-	const most = 6
+	const maxNames = 6
 	if len(names) == 0 {
 		return "none"
 	}
-	if len(names) <= most {
+	if len(names) <= maxNames {
 		return check.Join(names)
 	}
-	return strings.Join(names[:most], ", ") + " and " + check.Plural(len(names)-most, "other")
+	return strings.Join(names[:maxNames], ", ") + " and " + check.Plural(len(names)-maxNames, "other")
 }
 
 // FormatDuration formats a duration to the second, without trailing zero units.

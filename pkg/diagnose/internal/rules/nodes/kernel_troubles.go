@@ -69,7 +69,7 @@ func nodeKernelMemory(n *Node) []check.Finding {
 		headline := fmt.Sprintf("memory ran out %s where the kernel may kill no process", check.Times(uint64(len(log.NoKillable))))
 		f := check.NewFinding(report.NodeImpaired, report.Likely, n.Subject(), "By the node's kernel log, "+headline+".",
 			report.Evidence{Source: "kernel:log", Field: fmt.Sprintf("line %d", last.Line), Value: "Out of memory and no killable processes", Means: last.OOMMemcg})
-		// a container's trouble, not the node's
+		// This is a problem of one container, not of the node.
 		f.Severity = report.Info
 		f.Headline = headline
 		f.Reason = "NoKillableProcess"

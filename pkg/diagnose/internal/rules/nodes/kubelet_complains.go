@@ -24,7 +24,7 @@ var usualAtStart = lazyregexp.New(`invalid capacity 0|in memory cache|failed to 
 // repeatedKubeletWarning reports the most severe warning that repeats in the recent log or events. It is only informational: a healthy kubelet
 // logs several of them at startup, and a log does not show whether they continue.
 func repeatedKubeletWarning(n *Node) []check.Finding {
-	const again = 3
+	const minRepeats = 3
 	if n.Name == "" || n.NotReady() || len(n.Supposed) > 0 {
 		return nil
 	}
@@ -36,7 +36,7 @@ func repeatedKubeletWarning(n *Node) []check.Finding {
 	// Each line is classified once: a log has thousands.
 	reasons := make([]report.Reason, len(lines))
 	for j, line := range lines {
-		// A container that is gone meanwhile is no fault.
+		// NotFound only means that the container has since been removed.
 		if m, ok := kubeletWarnings.Match(line); ok && !strings.Contains(line, "code = NotFound") {
 			reasons[j] = m.Reason
 		}
@@ -52,7 +52,7 @@ func repeatedKubeletWarning(n *Node) []check.Finding {
 				last = facts.EventEvidence(e, "what it complains of")
 			}
 		}
-		for j, logged := 0, 0; j < len(lines) && times < again; j++ {
+		for j, logged := 0, 0; j < len(lines) && times < minRepeats; j++ {
 			if reasons[j] == signature.Reason {
 				logged++
 				times = max(times, logged)
@@ -61,8 +61,8 @@ func repeatedKubeletWarning(n *Node) []check.Finding {
 			}
 		}
 		// In a short excerpt, the user chose each line, so one occurrence counts.
-		inExcerpt := len(lines) <= 2*again && last.Source == "kubelet:log" && !usualAtStart().MatchString(words)
-		if times == 0 || (times < again && !inExcerpt) {
+		inExcerpt := len(lines) <= 2*minRepeats && last.Source == "kubelet:log" && !usualAtStart().MatchString(words)
+		if times == 0 || (times < minRepeats && !inExcerpt) {
 			continue
 		}
 		m, _ := kubeletWarnings.Match(words)

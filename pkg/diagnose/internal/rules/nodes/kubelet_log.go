@@ -33,7 +33,7 @@ type kubeletLog struct {
 	runtime           logEntry // why it starts no pods
 	network           logEntry // why its node has no pod network
 	lastNotReadyCause logEntry // the later of runtime and network, even if it is resolved
-	plugin            logEntry // what is wrong with the pod of its network plugin; words are the pod's namespace and name
+	plugin            logEntry // the failure of its CNI pod; message is the pod's namespace/name
 	lastError         string
 	running           bool // it has started, and none of the above is set
 }
@@ -289,13 +289,13 @@ func (r *logReader) readAPIError(text, line string) {
 			continue
 		}
 		words := errorIn(text, i+len(phrase))
-		if strings.Contains(words, "could not find the requested resource") { // of an API server that does not know the kind
+		if strings.Contains(words, "could not find the requested resource") { // the API server does not serve this kind
 			continue
 		}
-		if _, why, ok := strings.Cut(words, "with API server: "); ok { // before structured logs
+		if _, why, ok := strings.Cut(words, "with API server: "); ok { // the format before structured logging
 			words = why
 		}
-		if _, why, ok := strings.Cut(words, ": "); ok && strings.HasPrefix(phrase, "ailed to list") { // behind the kind of object
+		if _, why, ok := strings.Cut(words, ": "); ok && strings.HasPrefix(phrase, "ailed to list") { // skip the kind of object
 			words = why
 		}
 		r.log.apiError = logEntry{words, line, r.log.apiError.times + 1}
@@ -336,7 +336,7 @@ func (r *logReader) readExitError(text, line, grave string, head []int) {
 			phrased = true
 		}
 	}
-	if grave == "F" && !phrased { // a fatal line is the last
+	if grave == "F" && !phrased { // a fatal line is the last one before the exit
 		if head != nil {
 			text = text[head[1]:]
 		}
@@ -425,7 +425,7 @@ func errorIn(line string, after int) string {
 	for _, field := range []string{`err="`, `error="`} {
 		if _, rest, ok := strings.Cut(line[after:], field); ok {
 			words = strings.TrimSuffix(strings.TrimSpace(rest), `"`)
-			// Where a copy has lost the escapes, the first quote does not end the field.
+			// If the log was copied without its escapes, the first quote does not end the field.
 			if quoted, err := strconv.QuotedPrefix(`"` + rest); err == nil && (len(quoted) > len(rest) || rest[len(quoted)-1] == ' ') {
 				words, _ = strconv.Unquote(quoted)
 			}

@@ -81,11 +81,11 @@ func nodeImpaired(n *Node) []check.Finding {
 
 // recurringEvents are node events that are normal once, and a problem if they recur.
 var recurringEvents = []struct {
-	reason, says string // a part of the message, for events of that reason which others write too
-	several      int
-	headline     string // %s is how often
-	fix          string
-	step         func(*facts.Node) check.Remedy
+	reason, substring string // substring is a required substring of the message, if other components use the same reason
+	minCount          int
+	headline          string // %s is how often
+	fix               string
+	step              func(*facts.Node) check.Remedy
 }{
 	{"Rebooted", "", 3, "it was rebooted %s", "Check the kernel log and the machine's console for the cause of the reboots: a panic, a watchdog, power, or a program that reboots nodes.",
 		func(n *facts.Node) (r check.Remedy) { r.Steps = nodefix.ReadLastBootLog(n); return r }},
@@ -100,14 +100,14 @@ func (n *Node) flappingFindings() []check.Finding {
 		span := time.Duration(0)
 		var last corev1.Event
 		for _, e := range n.EventsOf(n.IsNodeEvent, r.reason) {
-			if n.At.Sub(facts.LastSeen(e)) <= time.Hour && strings.Contains(e.Message, r.says) {
+			if n.At.Sub(facts.LastSeen(e)) <= time.Hour && strings.Contains(e.Message, r.substring) {
 				times += int(max(e.Count, 1))
 				span = max(span, facts.LastSeen(e).Sub(facts.FirstSeen(e)))
 				last = e
 			}
 		}
 		// The count of an event goes back to its first time, which may be weeks ago.
-		if float64(times) < float64(r.several)*max(span.Hours()/24, 1) {
+		if float64(times) < float64(r.minCount)*max(span.Hours()/24, 1) {
 			continue
 		}
 		within := "the hour"
@@ -140,7 +140,7 @@ func (n *Node) underreportsCapacity() []check.Finding {
 			n.APIEvidence("status.capacity."+string(name), check.QuantityOrNone(capacity, name), "what the scheduler uses"), machine)
 		f.Reason = "CapacityUndercounted"
 		f.Key = string(name)
-		// a node that is a container is meant to see a part of its machine
+		// Only informational: a node that runs in a container is expected to see only part of the machine.
 		f.Headline = headline
 		f.Severity = report.Info
 		f.Remedies = []check.Remedy{{Summary: "Restart the kubelet, which counts only at its start. If it stays so, see in its log what it cannot read, and update it.", Steps: nodefix.RestartKubelet(n.Node)}}

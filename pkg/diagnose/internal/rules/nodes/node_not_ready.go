@@ -70,8 +70,8 @@ func nodeNotReady(n *Node) []check.Finding {
 
 // findingsFromLogOnly explains a node from its kubelet log, if the Node or its Ready condition is missing.
 func (n *Node) findingsFromLogOnly(log kubeletLog) []check.Finding {
-	const again = 3 // a healthy kubelet logs such errors once or twice
-	if e := log.apiError; e.found() && (e.times >= again || registrationError().MatchString(e.line)) {
+	const minRepeats = 3 // a healthy kubelet logs such errors once or twice
+	if e := log.apiError; e.found() && (e.times >= minRepeats || registrationError().MatchString(e.line)) {
 		return []check.Finding{n.cannotPostStatusFinding(e, "")}
 	}
 	for _, e := range []logEntry{log.runtime, log.network} {
@@ -90,7 +90,7 @@ var justStarted = lazyregexp.New(`status check may not have completed yet|has ye
 
 // explainStillStarting handles a node that is briefly NotReady after it joined or its kubelet restarted.
 func (n *Node) explainStillStarting(cond corev1.NodeCondition, f *check.Finding) bool {
-	const starts = 2 * time.Minute
+	const kubeletStartupTime = 2 * time.Minute
 	age := n.At.Sub(n.Object.CreationTimestamp.Time)
 	since := n.At.Sub(cond.LastTransitionTime.Time)
 	switch {
@@ -99,7 +99,7 @@ func (n *Node) explainStillStarting(cond corev1.NodeCondition, f *check.Finding)
 	case age < passing.NodeStart:
 		f.Figures = append([]report.Figure{report.FigureCause.Row(f.Headline)}, f.Figures...)
 		f.Headline = fmt.Sprintf("it joined %s ago and is not ready yet", check.Duration(age))
-	case since < starts && justStarted().MatchString(cond.Message):
+	case since < kubeletStartupTime && justStarted().MatchString(cond.Message):
 		f.Headline = fmt.Sprintf("its kubelet started %s ago and is not ready yet", check.Duration(since))
 	default:
 		return false
@@ -298,8 +298,8 @@ func (n *Node) unreachableFinding(cond corev1.NodeCondition, log kubeletLog, sin
 // addOutageContext adds the context of the outage: other nodes that became unreachable at the same time, and the node's last warning event.
 func (n *Node) addOutageContext(f *check.Finding, cond corev1.NodeCondition) {
 	const (
-		together = 2 * time.Minute
-		shortly  = 10 * time.Minute
+		sameOutageWindow = 2 * time.Minute
+		warningWindow    = 10 * time.Minute
 	)
 	at := cond.LastTransitionTime.Time
 	var others []string
@@ -307,7 +307,7 @@ func (n *Node) addOutageContext(f *check.Finding, cond corev1.NodeCondition) {
 	for _, node := range nodes {
 		for _, c := range node.Status.Conditions {
 			unreachable := c.Type == corev1.NodeReady && c.Status == corev1.ConditionUnknown
-			if node.Name != n.Name && unreachable && c.LastTransitionTime.Sub(at).Abs() < together {
+			if node.Name != n.Name && unreachable && c.LastTransitionTime.Sub(at).Abs() < sameOutageWindow {
 				others = append(others, node.Name)
 			}
 		}
@@ -319,7 +319,7 @@ func (n *Node) addOutageContext(f *check.Finding, cond corev1.NodeCondition) {
 	}
 	events := n.EventsOf(func(e *corev1.Event) bool {
 		seen := facts.LastSeen(*e)
-		justBefore := seen.After(at.Add(-shortly)) && !seen.After(at)
+		justBefore := seen.After(at.Add(-warningWindow)) && !seen.After(at)
 		return n.IsNodeEvent(e) && e.Type == corev1.EventTypeWarning && justBefore
 	}, "SystemOOM", "OOMKilling", "EvictionThresholdMet", "FreeDiskSpaceFailed", "ImageGCFailed", "ContainerGCFailed", "TaskHung", "KernelOops", "Ext4Error", "IOError", "ReadonlyFilesystem")
 	if len(events) == 0 {

@@ -25,10 +25,10 @@ type suspect struct {
 // out.
 func (n *Node) suspects(silent time.Time) []suspect {
 	const (
-		shortly = 10 * time.Minute
-		many    = 3
+		window      = 10 * time.Minute
+		maxSuspects = 3
 	)
-	if n.PodsErr != nil || silent.IsZero() || silent.Sub(n.Object.CreationTimestamp.Time) < shortly {
+	if n.PodsErr != nil || silent.IsZero() || silent.Sub(n.Object.CreationTimestamp.Time) < window {
 		return nil
 	}
 	var out []suspect
@@ -47,13 +47,13 @@ func (n *Node) suspects(silent time.Time) []suspect {
 			if !container.Running() || !container.Resources.Limits.Memory().IsZero() {
 				continue
 			}
-			if before := silent.Sub(container.Status.State.Running.StartedAt.Time); before > 0 && before <= shortly {
+			if before := silent.Sub(container.Status.State.Running.StartedAt.Time); before > 0 && before <= window {
 				out = append(out, suspect{pod, container.Name, before})
 				break
 			}
 		}
 	}
-	if len(out) > many {
+	if len(out) > maxSuspects {
 		return nil
 	}
 	slices.SortStableFunc(out, func(left, right suspect) int { return cmp.Compare(left.startedBefore, right.startedBefore) })

@@ -176,7 +176,7 @@ func oomKills(pod *Pod) []check.Finding {
 
 func (p *Pod) killFinding(container string, kills []termination, count int) check.Finding {
 	last := kills[len(kills)-1]
-	for _, end := range kills { // a kill with a known limit stands in for the others
+	for _, end := range kills { // if the last kill has no known limit, use that of an earlier kill
 		if last.limit == noLimitReached && end.limit != noLimitReached {
 			last.limit = end.limit
 			last.size = end.size

@@ -35,7 +35,7 @@ func Merge(pod *facts.Pod, now []check.Finding, h *prometheus.History) []check.F
 		case i < 0:
 			now = append(now, f)
 		case supersedes(f, now[i]):
-			// The history has every occurrence, and the present at most the last.
+			// The history has every occurrence, while the current state shows at most the last one.
 			f.Because = append(f.Because, now[i].Because...)
 			f.Figures = withTimelines(f.Figures, slices.Concat(f.Figures, missingFigures(now[i], f)))
 			f.Remedies = mergedFixes(now[i], f)
@@ -119,7 +119,7 @@ func (p *Pod) FindingsOfDeleted(container string) []check.Finding {
 		removePodCommands(findings)
 	}
 	check.Order(findings)
-	if len(findings) > 0 && findings[0].Code != report.EvictedNodePressure { // which says so itself
+	if len(findings) > 0 && findings[0].Code != report.EvictedNodePressure { // an eviction finding already says that the pod is gone
 		findings[0].Figures = append(findings[0].Figures, p.LastSeenFigure())
 	}
 	return findings

@@ -21,7 +21,7 @@ import (
 type memoryDemand struct {
 	// peak is the highest anonymous memory in any replica, and healthyPeak that in the replicas that were not killed.
 	peak, healthyPeak float64
-	replicas          int // that were not killed
+	replicas          int // replicas that were not killed
 	// peakAfterStartup leaves out the first minutes of each run. cache is the highest page cache, which is reclaimable.
 	peakAfterStartup, cache float64
 	// pods counts the replicas in the history, and kills their OOM kills.

@@ -22,19 +22,19 @@ import (
 // Read returns a snapshot's history. It is nil if none was requested, or if it could not be read, which is recorded as a gap.
 func Read(s *snapshot.Snapshot, gaps *gap.Log, since time.Duration, until time.Time) *prometheus.History {
 	const (
-		costs = "history"
-		fix   = "a Prometheus that can be read: --prometheus URL"
+		missingData = "history"
+		fix         = "a Prometheus that can be read: --prometheus URL"
 	)
 	pods, _ := s.Pods()
 	h, err := prometheus.ReadOf(s.File, since, until, workload.UIDs(pods))
 	if h == nil {
 		if reason := snapshot.Reason(err); reason != snapshot.ReasonNotCollected && reason != snapshot.ReasonRefused && !errors.Is(err, fs.ErrNotExist) {
-			gaps.AddError(prometheus.Folder, err, costs, fix)
+			gaps.AddError(prometheus.Folder, err, missingData, fix)
 		}
 		return nil
 	}
 	if err != nil {
-		gaps.AddError(prometheus.Folder+" (a part)", err, costs, fix)
+		gaps.AddError(prometheus.Folder+" (a part)", err, missingData, fix)
 	}
 	return h
 }

@@ -91,14 +91,14 @@ var tickHours = []int{1, 2, 3, 6, 12, 24, 48, 7 * 24, 28 * 24}
 
 // axis returns the time axis of a timeline: hours in UTC, or dates for a longer range.
 func (p *Pod) axis() report.Figure {
-	const apart = 6 // cells from one time to the next
+	const minCellsPerTick = 6 // cells from one time to the next
 	length := p.History.Until.Sub(p.History.From)
 	tick := time.Duration(0)
 	name := "UTC"
 	form := "15"
 	for _, hours := range tickHours {
 		tick = time.Duration(hours) * time.Hour
-		if length/tick*apart <= timelineCells {
+		if length/tick*minCellsPerTick <= timelineCells {
 			break
 		}
 	}
@@ -111,7 +111,7 @@ func (p *Pod) axis() report.Figure {
 		tick = length / 4
 		form = "15:04"
 	case length > 24*time.Hour && tick < 24*time.Hour:
-		form = "15:04" // beside dates
+		form = "15:04" // midnight ticks show the date instead
 	}
 	marks := []rune(strings.Repeat(" ", timelineCells))
 	first := p.History.From.Truncate(tick)

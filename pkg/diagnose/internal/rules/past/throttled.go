@@ -42,7 +42,8 @@ func (p *Pod) summarizeSteps(shares []prometheus.Share, minRatio float64) stepSu
 		if !counts(i) {
 			continue
 		}
-		part := 1.0 // of a step that it began or ended in
+		// Throttling or waiting may cover only part of its first or last step. The neighboring step gives an estimate.
+		part := 1.0
 		switch {
 		case counts(i-1) && !counts(i+1):
 			part = min(1, share.Ratio()/shares[i-1].Ratio())
@@ -138,7 +139,7 @@ func (p *Pod) throttlingFinding(cgroup, subject string) (check.Finding, bool) {
 		m.Container = cputime.Container{} // the pod-level limit is the one to raise
 		f.Remedies = cpulimit.Fixes(p.Pod, m)
 	}
-	// The alternatives depend on the threads and the limit of now, so they are left to the finding about now.
+	// The alternatives depend on the current threads and limit, so only a current finding offers them.
 	f.Remedies = slices.Clip(f.Remedies[:min(1, len(f.Remedies))])
 	if r, ok := p.successorHasHigherLimit(subject, corev1.ResourceCPU, m.LimitCPUs()); ok && m.Limited() {
 		f.Remedies = []check.Remedy{r}

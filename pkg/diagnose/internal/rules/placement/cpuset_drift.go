@@ -33,7 +33,7 @@ func podCPUSetDrift(pod *podView) []check.Finding {
 		if other := managers.OtherAllocatorOn(pod.Node); other.Runs {
 			f.Figures = []report.Figure{{Name: "cpuset", Text: f.Headline}}
 			f.Because = append(f.Because, other.Because)
-			f.Cap(report.Likely) // that it was this allocator
+			f.Cap(report.Likely) // it is not proven that this allocator changed the cpuset
 			pod.describeAllocatorConflict(&f, other.Allocator)
 		}
 		if !claimed[f.Subject.Container] {
@@ -86,7 +86,7 @@ func (p *podView) checkpointDrift() []check.Finding {
 		started := container.Status.State.Running.StartedAt.Time
 		readAt := p.ReadAt(file).Time
 		if readAt.IsZero() {
-			readAt = p.Snap.Manifest().CapturedAt // the end of the reading
+			readAt = p.Snap.Manifest().CapturedAt // when collection ended
 		}
 		if age := readAt.Sub(started); age < p.host.reconcilePeriod() {
 			confidence = report.Possible

@@ -22,7 +22,7 @@ func init() {
 // deviceNUMAMismatch reports a container whose device is on another NUMA node than its CPUs.
 func deviceNUMAMismatch(pod *podView) []check.Finding {
 	if pod.Object.Status.Phase == corev1.PodRunning {
-		managers.UnreadAllocations(pod.Pod) // for its gaps
+		managers.UnreadAllocations(pod.Pod) // called only to record gaps
 		pod.managers.RecordDeviceNUMAGaps(pod.managers.DevicesOf(pod.Object, ""))
 	}
 	topo, err := pod.Topology()
@@ -96,6 +96,7 @@ func (p *podView) spreadLikeDevicesFixes(topo *topology.Topology, pinned manager
 	}
 	slices.Sort(sizes)
 	per := max(topo.NumCPUs/max(topo.NumCores, 1), 1)
+	// Request one core more than the largest NUMA nodes can supply if one node fewer is used, in whole cores.
 	need := per
 	for _, size := range sizes[max(len(sizes)-spread+1, 0):] {
 		need += size

@@ -53,7 +53,7 @@ func exclusiveCPUs(pod *podView) []check.Finding {
 		if live, file, ok := pod.LiveCPUs(container.Name); ok && !managers.CheckpointUnread(pod.Node) && pinned.By == managers.Kubelet {
 			f.Because = append(f.Because, pod.FileEvidence(file, "", live, "the cgroup's cpuset"))
 		}
-		// The allocated request counts: a resize may ask for more than it got.
+		// Use the allocated request, because a pending resize may request more.
 		asked, _ := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules)
 		why := fmt.Sprintf("the pod is Guaranteed and the container requests %d whole CPUs", asked)
 		topo, topoErr := pod.Topology()
@@ -87,7 +87,7 @@ func exclusiveCPUs(pod *podView) []check.Finding {
 		}
 		out = append(out, f)
 	}
-	// The running containers answer the question, not the init containers before them.
+	// List running containers before completed init containers, because they answer the question.
 	slices.SortStableFunc(out, func(left, right check.Finding) int { return rank[left.Past] - rank[right.Past] })
 	return out
 }

@@ -22,10 +22,8 @@ func init() {
 	podRule(forAnyAllocator(memoryRemote, "CPUs and memory on one NUMA node", "allocate local memory"), report.MemoryRemote)
 }
 
-// Pages elsewhere matter from a tenth of the container's anonymous memory and
-// 16 MiB on. Below that they are what a program's libraries and start leave:
-// page cache and shared pages stay where who read them first ran, and the few
-// anonymous pages of a start before the cpuset was set.
+// Remote memory is reported from a tenth of the container's anonymous memory and 16 MiB on. Smaller amounts are normal: page cache and
+// shared pages stay on the NUMA node that first read them, and a program may allocate a few pages before its cpuset is set.
 const (
 	remoteShare = 0.1
 	remoteBytes = 16 << 20
@@ -157,7 +155,7 @@ func (p *podView) memoryExceedsLocalNodes(pinned managers.Pinned, near []int) (c
 		}
 		booked += min(b.Size, math.MaxUint64-booked)
 		if room == 0 || b.Size <= room {
-			continue // all far is memoryBoundElsewhere's, or a total was not read
+			continue // the block fits, is entirely remote (see memoryBoundElsewhere), or the total was not read
 		}
 		far += b.Size - room
 		sums = append(sums, fmt.Sprintf("%s: %s − %s = %s", b.Type, check.Bytes(b.Size), check.Bytes(room), check.Bytes(b.Size-room)))

@@ -35,11 +35,13 @@ func numaSplit(pod *podView) []check.Finding {
 	var out []check.Finding
 	for _, pinned := range managers.PinnedInTopology(pod.Pod, topo) {
 		nodes := numaNodesWith(topo, pinned.CPUs)
-		if on := pod.deviceNUMANodes(pinned); len(nodes) < 2 || (len(on) > 1 && !slices.ContainsFunc(nodeIDs(nodes), func(id int) bool { return !slices.Contains(on, id) })) {
-			continue // one node, or beside devices that lie on several themselves
+		on := pod.deviceNUMANodes(pinned)
+		lacksDevice := func(id int) bool { return !slices.Contains(on, id) }
+		if len(nodes) < 2 || (len(on) > 1 && !slices.ContainsFunc(nodeIDs(nodes), lacksDevice)) {
+			continue // not split, or split only across the NUMA nodes of its devices
 		}
 		if live, _, ok := pod.LiveCPUs(pinned.Name); ok && live != "" && live != pinned.CPUs.String() && len(podCPUSetDrift(pod)) > 0 {
-			continue // it does not run on them
+			continue // the cpuset has drifted, so the container does not run on these CPUs
 		}
 		var parts []string
 		f := check.NewFinding(report.NUMASplit, pinned.Confidence, pod.Subject(pinned.Name), "", pinned.Because...)
@@ -74,7 +76,7 @@ func (p *podView) describeMaxDistance(topo *topology.Topology, nodes []topology.
 	from := -1
 	for _, numaNode := range nodes {
 		for _, node := range nodes {
-			// A row has one value for each node in the order of ids.
+			// Distances has one value for each NUMA node, in the order of their IDs.
 			i := slices.IndexFunc(topo.NUMANodes, func(n topology.NUMANode) bool { return n.ID == node.ID })
 			if numaNode.ID != node.ID && numaNode.HasDistances && i < len(numaNode.Distances) && numaNode.Distances[i] > most {
 				most = numaNode.Distances[i]

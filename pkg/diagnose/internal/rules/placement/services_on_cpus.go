@@ -12,7 +12,7 @@ import (
 // hostProcessFigures warns that host services can run on a container's exclusive CPUs, because the kubelet excludes only other pods.
 // It names the processes if they were read.
 func (n *nodeView) hostProcessFigures(set cpuset.Set) []report.Figure {
-	const keptOff = " can also run on these CPUs: the kubelet excludes only pods (isolcpus, or CPUAffinity in systemd's system.conf, excludes services)"
+	const warning = " can also run on these CPUs: the kubelet excludes only pods (isolcpus, or CPUAffinity in systemd's system.conf, excludes services)"
 	processes, _ := n.Processes()
 	first := ""
 	others := 0
@@ -42,5 +42,5 @@ func (n *nodeView) hostProcessFigures(set cpuset.Set) []report.Figure {
 	case others > 0:
 		who = fmt.Sprintf("%s and %s on the node", first, check.Plural(int64(others), "more process"))
 	}
-	return []report.Figure{{Name: "host", Text: who + keptOff}}
+	return []report.Figure{{Name: "host", Text: who + warning}}
 }

@@ -40,7 +40,7 @@ func sharedPool(pod *podView) []check.Finding {
 		}
 		n, why := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules)
 		if static && n > 0 {
-			continue // eligible: that it has none is for the replay to explain
+			continue // the container qualifies for exclusive CPUs, so the replay explains why it has none
 		}
 		code, text, because := pod.sharedReason(container, static, why)
 		if code == "" {
@@ -68,19 +68,19 @@ func (p *podView) addExclusiveCPUsFix(f *check.Finding, container facts.Containe
 	if container.Init || (request.MilliValue() < 1000 && p.Object.Spec.Resources == nil) || request.Cmp(*limit) != 0 {
 		return
 	}
-	const wish = "For exclusive CPUs, "
+	const prefix = "For exclusive CPUs, "
 	whole := resource.NewQuantity((request.MilliValue()+999)/1000, resource.DecimalSI)
 	switch f.Code {
 	case report.SharedFractionalCPU:
 		if guaranteed && whole.Value() > 0 {
 			amount := corev1.ResourceList{corev1.ResourceCPU: *whole}
 			f.Headline = fmt.Sprintf("no exclusive CPUs: requests.cpu %s is not an integer", request)
-			f.Remedies = []check.Remedy{fix.Recreate(p.Pod, container.Name, wish+"request a whole number of CPUs.", amount, amount)}
+			f.Remedies = []check.Remedy{fix.Recreate(p.Pod, container.Name, prefix+"request a whole number of CPUs.", amount, amount)}
 		}
 	case report.SharedPolicyNone:
 		if guaranteed && alloc.IsWhole(*request) {
 			f.Headline = "no exclusive CPUs: cpuManagerPolicy is none"
-			f.Remedies = []check.Remedy{{Summary: wish + "set cpuManagerPolicy: static and reservedSystemCPUs on the kubelet.",
+			f.Remedies = []check.Remedy{{Summary: prefix + "set cpuManagerPolicy: static and reservedSystemCPUs on the kubelet.",
 				Steps: change.KubeletConfig(p.Node.Name, map[string]any{"cpuManagerPolicy": "static", "reservedSystemCPUs": "0"})}}
 		}
 	case report.SharedNotGuaranteed:
@@ -91,14 +91,14 @@ func (p *podView) addExclusiveCPUsFix(f *check.Finding, container facts.Containe
 				f.Figures = append(f.Figures, offenderFigure(o))
 			}
 			f.Remedies = p.guaranteedQoSFixes(offenders)
-			f.Remedies[0].Summary = wish + strings.ToLower(f.Remedies[0].Summary[:1]) + f.Remedies[0].Summary[1:]
+			f.Remedies[0].Summary = prefix + strings.ToLower(f.Remedies[0].Summary[:1]) + f.Remedies[0].Summary[1:]
 		}
 	case report.SharedPodLevel, report.SharedNoLimit:
 		if p.Object.Spec.Resources == nil {
 			return
 		}
 		f.Headline = "no exclusive CPUs: resources are set on the pod, not the container"
-		f.Remedies = []check.Remedy{{Summary: wish + "set equal requests and limits with whole CPUs on the container, and remove the pod-level resources.", Effect: "Newer kubelets support both together with the PodLevelResourceManagers feature gate."}}
+		f.Remedies = []check.Remedy{{Summary: prefix + "set equal requests and limits with whole CPUs on the container, and remove the pod-level resources.", Effect: "Newer kubelets support both together with the PodLevelResourceManagers feature gate."}}
 	}
 }
 
@@ -190,8 +190,8 @@ func (p *podView) notGuaranteedFindings() []check.Finding {
 			name, alloc.QOSClass(p.Object, p.Rules), parts)
 		first := offenders[0]
 		f.Headline = "no exclusive CPUs: the pod is not Guaranteed because of " + cmp.Or(first.Container, "its pod-level resources")
-		const most = 3
-		for _, o := range offenders[:min(most, len(offenders))] {
+		const maxOffenders = 3
+		for _, o := range offenders[:min(maxOffenders, len(offenders))] {
 			f.Figures = append(f.Figures, offenderFigure(o))
 		}
 		f.Remedies = p.guaranteedQoSFixes(offenders)
@@ -229,15 +229,15 @@ func (p *podView) guaranteedQoSFixes(offenders []alloc.Offender) []check.Remedy 
 // describeQoSOffenders names what keeps the pod from being Guaranteed: the first few, for
 // a pod may have hundreds of containers.
 func (p *podView) describeQoSOffenders() (string, []report.Evidence) {
-	const most = 6
+	const maxListed = 6
 	all := alloc.QOSOffenders(p.Object, p.Rules)
 	var parts []string
 	var because []report.Evidence
-	for _, o := range all[:min(most, len(all))] {
+	for _, o := range all[:min(maxListed, len(all))] {
 		parts = append(parts, offenderText(o))
 		because = append(because, p.offenderEvidence(o))
 	}
-	if more := len(all) - most; more > 0 {
+	if more := len(all) - maxListed; more > 0 {
 		parts = append(parts, fmt.Sprintf("and %d more", more))
 	}
 	return strings.Join(parts, "; "), because

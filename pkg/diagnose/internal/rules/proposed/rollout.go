@@ -73,13 +73,13 @@ func forEachMeasuredContainer(name corev1.ResourceName, judge func(measuredConta
 func roundedUsage(name corev1.ResourceName, used float64) resource.Quantity {
 	const (
 		mebibyte = 1 << 20
-		noise    = 1e-6
-		most     = 1e12
+		epsilon  = 1e-6
+		maxUnits = 1e12
 	)
 	if name == corev1.ResourceCPU {
-		return *resource.NewMilliQuantity(int64(min(math.Ceil(used*1000-noise), most)), resource.DecimalSI)
+		return *resource.NewMilliQuantity(int64(min(math.Ceil(used*1000-epsilon), maxUnits)), resource.DecimalSI)
 	}
-	return *resource.NewQuantity(int64(min(math.Ceil(used/mebibyte-noise), most))*mebibyte, resource.BinarySI)
+	return *resource.NewQuantity(int64(min(math.Ceil(used/mebibyte-epsilon), maxUnits))*mebibyte, resource.BinarySI)
 }
 
 // finding describes a new request or limit of the container, and what follows from its usage.

@@ -62,7 +62,7 @@ func templateLocationText(builder fixBuilder) string {
 
 // annotateRunningPods protects the present run of a Job, whose template cannot be changed.
 func (guard protection) annotateRunningPods(builder fixBuilder, r check.Remedy) check.Remedy {
-	const most = 5
+	const maxPods = 5
 	var names []string
 	for _, pod := range builder.log.ActivePods(builder.Controller) {
 		if pod.Annotations[guard.key] != guard.value {
@@ -72,7 +72,7 @@ func (guard protection) annotateRunningPods(builder fixBuilder, r check.Remedy) 
 	if len(builder.log.ActivePods(builder.Controller)) == 0 {
 		r.Summary += " Then create the Job again."
 	}
-	if len(names) == 0 || len(names) > most {
+	if len(names) == 0 || len(names) > maxPods {
 		return r
 	}
 	r.Summary = fmt.Sprintf("To prevent another eviction, annotate the running %s with %s: %q, and for later runs %s.", check.Noun(len(names), "pod"), guard.key, guard.value, templateLocationText(builder))

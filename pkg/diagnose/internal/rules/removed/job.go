@@ -53,10 +53,12 @@ func Job(n *facts.Node, end removals.Record) (check.Finding, bool) {
 
 // removalThatFailedJob returns the removal of the pod whose failure ended a Job. The Job counts a pod when it has terminated.
 func removalThatFailedJob(end removals.Record, pods []removals.Record) (removals.Record, bool) {
-	const terminating = 3 * time.Minute
+	const maxTerminationTime = 3 * time.Minute
 	countsFailures := end.Cause == trace.BackoffLimitExceeded || end.Cause == trace.PodFailurePolicy
 	for _, pod := range slices.Backward(pods) {
-		if before := end.At.Sub(pod.At.Time); countsFailures && !pod.Routine() && before >= -5*time.Second && before <= terminating {
+		before := end.At.Sub(pod.At.Time)
+		shortlyBefore := before >= -5*time.Second && before <= maxTerminationTime
+		if countsFailures && !pod.Routine() && shortlyBefore {
 			return pod, true
 		}
 	}

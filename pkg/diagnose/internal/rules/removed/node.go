@@ -53,16 +53,16 @@ func Node(n *facts.Node, r removals.Record, pods []removals.Record) check.Findin
 }
 
 func podsText(pods []removals.Record) string {
-	const most = 4
+	const maxNames = 4
 	var names []string
-	for _, r := range pods[:min(len(pods), most)] {
+	for _, r := range pods[:min(len(pods), maxNames)] {
 		names = append(names, r.Subject.Namespace+"/"+r.Subject.Name)
 	}
 	switch {
 	case len(pods) == 0:
 		return "none found that were removed with the node"
-	case len(pods) > most:
-		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(pods)-most)
+	case len(pods) > maxNames:
+		return fmt.Sprintf("%s and %d more", strings.Join(names, ", "), len(pods)-maxNames)
 	}
 	return check.Join(names)
 }

@@ -60,7 +60,7 @@ func beingDeletedFinding(pod *facts.Pod, r removals.Record) check.Finding {
 	if f.Reason == trace.ByEvictionAPI {
 		f.Key = cmp.Or(trace.Actors[r.Actor].Key, r.Actor)
 		if isBeingReplaced(pod) {
-			passing.Mark(&f) // evictions that repeat are workload-evicted
+			passing.Mark(&f) // repeated evictions are reported as WorkloadEvicted
 		}
 	}
 	attachLastHour(&f, pod.Node, r)

@@ -74,7 +74,7 @@ func (b fixBuilder) fixes(measures []trace.Measure, needsFix bool) []check.Remed
 		return []check.Remedy{check.NoChange(check.Sentences(note, "No change to the workload prevents this."))}
 	case all[0].Action == report.ActionFix && !needsFix:
 		return slices.Insert(all, 0, check.NoChange(check.Sentences("No change is needed if the workload tolerates evictions.", note)))
-	case !all[0].NoChange && measures[0].Edit != trace.StayAvailable: // which limits the harm, whatever prevents the removal
+	case !all[0].NoChange && measures[0].Edit != trace.StayAvailable: // StayAvailable limits the harm of any removal, so it needs no note
 		all[0].Summary = check.Sentences(all[0].Summary, note)
 	}
 	all[0].Alternative = false

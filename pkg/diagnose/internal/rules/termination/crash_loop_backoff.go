@@ -58,7 +58,7 @@ func backOffFinding(pod *facts.Pod, container facts.Container, rule kubeletconfi
 }
 
 // shellExitCodes are the exit codes of a shell, or of a similar launcher, that could not start a program.
-var shellExitCodes = map[int32]struct{ said, fix string }{
+var shellExitCodes = map[int32]struct{ means, fix string }{
 	126: {"the command is not executable", "Make the file named in the log executable, and check that it is built for the node's CPU architecture."},
 	127: {"the command was not found", "Correct the path in the container's command, or use an image that contains the program named in the log."},
 }
@@ -96,7 +96,9 @@ func describeBackOff(pod *facts.Pod, f *check.Finding, container facts.Container
 		f.Because = append(f.Because, hook.Evidence)
 		f.Remedies = []check.Remedy{{Summary: exits.HookFix}}
 	}
-	if end != nil && end.ExitCode != exits.SIGKILL && end.ExitCode != exitSIGTERM && !isCrashSignal(end) && !exits.StartFailed(pod, container) && f.Reason == "" { // these have findings of their own
+	// Kills, crashes and failed starts have findings of their own.
+	plainExit := end != nil && end.ExitCode != exits.SIGKILL && end.ExitCode != exitSIGTERM && !isCrashSignal(end)
+	if plainExit && !exits.StartFailed(pod, container) && f.Reason == "" {
 		f.Reason = reasonExited
 		f.Key = fmt.Sprint(end.ExitCode)
 		f.Headline = fmt.Sprintf("exited with code %d, %s", end.ExitCode, restarts)
@@ -109,17 +111,17 @@ func describeBackOff(pod *facts.Pod, f *check.Finding, container facts.Container
 		advice := exitAdvice(pod, f, container, end, "Check the log for the cause of the exit.")
 		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, advice)}
 		f.RunShows = whatRecordingWouldShow(pod, container)
-		if said := mostInformativeLine(end.Message); said != "" {
-			f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(said)), {Name: "exited", Text: fmt.Sprintf("code %d, %s", end.ExitCode, restarts)}}
+		if line := mostInformativeLine(end.Message); line != "" {
+			f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(line)), {Name: "exited", Text: fmt.Sprintf("code %d, %s", end.ExitCode, restarts)}}
 		}
 		if shell, ok := shellExitCodes[end.ExitCode]; ok {
-			f.Headline = fmt.Sprintf("%s (exit code %d), %s", shell.said, end.ExitCode, restarts)
+			f.Headline = fmt.Sprintf("%s (exit code %d), %s", shell.means, end.ExitCode, restarts)
 			f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, shell.fix)}
 		}
-		// Sooner than a probe or a stop could have ended it, or without a probe that could.
-		const own = 10 * time.Second
+		// The process exited by itself if it ran too briefly for a probe to stop it, or if it has no such probe.
+		const quickExit = 10 * time.Second
 		ran := end.FinishedAt.Sub(end.StartedAt.Time)
-		soon := !end.StartedAt.IsZero() && ran >= 0 && ran < own
+		soon := !end.StartedAt.IsZero() && ran >= 0 && ran < quickExit
 		if end.ExitCode == 0 && (soon || (container.LivenessProbe == nil && container.StartupProbe == nil)) {
 			f.Headline = fmt.Sprintf("the main process exits successfully (exit code 0), %s", restarts)
 			f.Remedies = []check.Remedy{{Summary: "Use a long-running command, or run the workload as a Job. The pod restarts every container that exits."}}
@@ -256,7 +258,7 @@ func willRestart(pod *facts.Pod, container facts.Container) bool {
 		policy = corev1.RestartPolicy(*container.RestartPolicy)
 	}
 	switch {
-	case len(matchingRestartRule(pod, container, end)) > 0: // they come before the policy
+	case len(matchingRestartRule(pod, container, end)) > 0: // restartPolicyRules take precedence over the policy
 		return true
 	case container.Init && !container.Sidecar:
 		return end.ExitCode != 0 && policy != corev1.RestartPolicyNever

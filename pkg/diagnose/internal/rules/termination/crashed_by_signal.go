@@ -56,7 +56,7 @@ func crashedBySignal(pod *facts.Pod) []check.Finding {
 			continue
 		}
 		if _, exhausted := exitResourceError(pod, container); exhausted {
-			continue // program-lacked-memory
+			continue // reported as ProgramLackedMemory
 		}
 		crash := crashSignals[end.ExitCode]
 		signal, _ := facts.SignalOf(end.ExitCode)

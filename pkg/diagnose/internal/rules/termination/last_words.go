@@ -67,10 +67,10 @@ func exitResourceError(pod *facts.Pod, container facts.Container) (resourceError
 	// A runtime's fatal error is followed by a stack trace. A general message may have been handled, unless it is nearly the last.
 	const (
 		maxTraceLines = 200
-		last          = 20
+		maxPlainLines = 20
 	)
 	return resourceErrorIn(log, func(m program.Match) bool {
-		lines := last
+		lines := maxPlainLines
 		if m.Signature().Runtime != "" {
 			lines = maxTraceLines
 		}

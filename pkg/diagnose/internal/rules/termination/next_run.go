@@ -24,9 +24,9 @@ func Restarts(pod *facts.Pod, container facts.Container) bool { return willResta
 // whatRecordingWouldShow says what a recorded run would reveal about an exit with an error: a throttled program may exit on a timeout. It
 // is "" if throttling was measured, or if the run was too short for a timeout.
 func whatRecordingWouldShow(pod *facts.Pod, container facts.Container) string {
-	const leastRun = 10 * time.Second
+	const minRunTime = 10 * time.Second
 	end := container.End()
-	if !exitedByItself(end) || container.Resources.Limits.Cpu().IsZero() || end.FinishedAt.Sub(end.StartedAt.Time) < leastRun {
+	if !exitedByItself(end) || container.Resources.Limits.Cpu().IsZero() || end.FinishedAt.Sub(end.StartedAt.Time) < minRunTime {
 		return ""
 	}
 	measured := slices.ContainsFunc(cputime.Measurements(pod), func(m cputime.Measurement) bool { return m.Container.Name == container.Name && m.Conclusive() })

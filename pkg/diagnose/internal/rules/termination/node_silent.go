@@ -32,9 +32,8 @@ func nodeNotReady(pod *facts.Pod) []check.Finding {
 	if exits.IsDisrupted(pod) || len(podNotGone(pod)) > 0 {
 		return nil
 	}
-	// only a kubelet writes it
 	unreachable := cond.Status == corev1.ConditionUnknown
-	started := pod.Object.Status.StartTime != nil
+	started := pod.Object.Status.StartTime != nil // only a kubelet sets startTime
 	if !unreachable && started && !onlyNodeAtFault(pod) {
 		return nil
 	}

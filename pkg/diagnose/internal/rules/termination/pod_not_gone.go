@@ -34,7 +34,7 @@ func podNotGone(podFacts *facts.Pod) []check.Finding {
 	if since == nil || podFacts.At.Sub(since.Time) < passing.PodCleanup {
 		return nil
 	}
-	if unreachableCondition(podFacts) != nil && exits.IsDisrupted(podFacts) { // pod-disrupted reports the unreachable node
+	if unreachableCondition(podFacts) != nil && exits.IsDisrupted(podFacts) { // PodDisrupted reports the unreachable node
 		return nil
 	}
 	late := check.Duration(podFacts.At.Sub(since.Time))

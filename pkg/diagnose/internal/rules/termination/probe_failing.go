@@ -83,7 +83,7 @@ func probeFailingFinding(pod *facts.Pod, container facts.Container, reason repor
 	f := check.NewFinding(report.ProbeFailing, confidence, pod.Subject(container.Name), fmt.Sprintf("Container %s %s.", container.Name, headline))
 	name := exits.ProbeKind(reason)
 	f.Reason = reason
-	if reason == exits.LivenessProbeFailed { // it may well be ready
+	if reason == exits.LivenessProbeFailed { // the container may still be ready
 		f.State = "fails its probe"
 		f.Summary = fmt.Sprintf("Container %s is running, but %s.", container.Name, headline)
 	}
@@ -106,8 +106,8 @@ func probeFailingFinding(pod *facts.Pod, container facts.Container, reason repor
 			f.Figures = append(f.Figures, report.FigureTimeout.Row(check.Plural(int64(timeout), "second")))
 			f.Because = append(f.Because, pod.PodField(fmt.Sprintf("%s.%sProbe.timeoutSeconds", container.Field("spec"), name), fmt.Sprint(timeout), "how long the probe waits for a response"))
 		}
-		const longest = 200
-		f.Figures = append(f.Figures, report.FigureMessage.Row(check.TruncateMiddle(p.Failed.Message, longest)))
+		const maxMessageLength = 200
+		f.Figures = append(f.Figures, report.FigureMessage.Row(check.TruncateMiddle(p.Failed.Message, maxMessageLength)))
 	}
 	if hint := imageHint(container, probeFailureCode); hint != "" {
 		fix += " " + hint

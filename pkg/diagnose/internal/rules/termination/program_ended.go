@@ -55,16 +55,16 @@ func ownExitOf(pod *facts.Pod, container facts.Container) *ownExit {
 	if !exitedByItself(end) && !exitsCleanly {
 		return nil
 	}
-	crashLooping := terminated && container.Status.RestartCount >= 2 && willRestart(pod, container) // crash-loop-backoff reports it
+	crashLooping := terminated && container.Status.RestartCount >= 2 && willRestart(pod, container) // reported as CrashLoopBackOff
 	if current := keepsExiting || terminated; !current || crashLooping {
 		return nil
 	}
 	if _, exhausted := exitResourceError(pod, container); exhausted {
-		return nil // program-lacked-memory
+		return nil // reported as ProgramLackedMemory
 	}
 	probe, probeFailed := exits.FindProbeFailure(pod, container, end)
 	if probeFailed && probe.InRun {
-		return nil // restarted-by-probe
+		return nil // reported as RestartedByProbe
 	}
 	exit := &ownExit{terminated: terminated, keepsExiting: keepsExiting, willRestart: willRestart(pod, container) && !pod.Ended(), exitsCleanly: exitsCleanly}
 	if probeFailed {
@@ -93,7 +93,7 @@ func ownExitFinding(pod *facts.Pod, container facts.Container, exit *ownExit) ch
 		f.Headline = fmt.Sprintf("the init container exited with code %d; the other containers never started", end.ExitCode)
 	}
 	if shell, ok := shellExitCodes[end.ExitCode]; ok {
-		f.Headline = fmt.Sprintf("%s (exit code %d)", shell.said, end.ExitCode)
+		f.Headline = fmt.Sprintf("%s (exit code %d)", shell.means, end.ExitCode)
 		advice = shell.fix
 	}
 	if exit.terminated {
@@ -107,7 +107,8 @@ func ownExitFinding(pod *facts.Pod, container facts.Container, exit *ownExit) ch
 		f.Headline = "the main process exits successfully (exit code 0) and is restarted"
 		advice = "Use a long-running command, or run the workload as a Job. If the process should keep running, check the log for why it exits."
 	}
-	if exit.exitsCleanly && exit.earlierProbe != "" { // 0 is also the usual answer to SIGTERM, and repeated events are not all recorded
+	// A program usually exits with 0 on SIGTERM too, and the kubelet does not record every repeated event.
+	if exit.exitsCleanly && exit.earlierProbe != "" {
 		f.Cap(report.Possible)
 		advice = fmt.Sprintf("Its %s failed in an earlier run. Check the log for a shutdown on SIGTERM, which means that it failed again.", exit.earlierProbe)
 	}

@@ -26,7 +26,7 @@ func restartedByProbe(pod *facts.Pod) []check.Finding {
 			continue
 		}
 		if _, failed := exits.FindHookFailure(pod, container); failed {
-			continue // crash-loop-backoff reports it
+			continue // reported as CrashLoopBackOff
 		}
 		p, ok := exits.FindProbeFailure(pod, container, end)
 		inLastRun := ok && p.InRun

@@ -79,7 +79,7 @@ func explainSlowStartup(pod *facts.Pod, container facts.Container, f *check.Find
 	}
 	p, starting := exits.FindNeverPassedProbe(pod, container, f.Code == report.ProbeFailing)
 	if !starting || (p.RespondedTooSlowly() && shortage != nil) {
-		return false // more CPU ends the timeouts, whether or not it has started
+		return false // for timeouts, more CPU is the fix even if the container is still starting
 	}
 	busy, ok := cputime.CPUBound(pod, container)
 	if !ok && shortage == nil {
@@ -118,7 +118,7 @@ func explainSlowStartup(pod *facts.Pod, container facts.Container, f *check.Find
 	}
 	if shortage != nil {
 		first = append(first, shortage.Remedies[0])
-		shortage.Remedies = slices.Concat(first[:1], shortage.Remedies) // one problem, with one fix
+		shortage.Remedies = slices.Concat(first[:1], shortage.Remedies) // both findings lead with the same fix
 	}
 	f.Remedies = append(first, f.Remedies...)
 	return true
@@ -139,7 +139,7 @@ func explainProbeByCPUShortage(pod *facts.Pod, container facts.Container, f, sho
 	}
 	if f.Reason != exits.ReadinessProbeFailed && p.Reason == exits.LivenessProbeFailed && p.IsExpensiveExecProbe() {
 		first = slices.Insert(first, 0, explainExpensiveExecProbe(pod, container, f))
-		shortage.Remedies = slices.Concat(first[:1], shortage.Remedies) // one problem, with one fix
+		shortage.Remedies = slices.Concat(first[:1], shortage.Remedies) // both findings lead with the same fix
 	}
 	if f.Code == report.ProbeFailing {
 		if p.RespondedTooSlowly() || readinessTimedOut(pod, container, f) {

@@ -110,7 +110,7 @@ func (p highTurnoverPool) scaleDownDelay() (name string, wait time.Duration) {
 // delayMayBeRaised reports whether the timer may be longer now than it was for the loops.
 func (p highTurnoverPool) delayMayBeRaised() bool {
 	_, wait := p.scaleDownDelay()
-	// The ages of a group's removed nodes are only lower bounds, so the age of the autoscaler's pod comes first.
+	// Prefer the autoscaler's start time, because the ages of a group's removed nodes are only lower bounds.
 	if started := p.autoscalerStartTime(); !started.IsZero() {
 		return started.After(p.LastLoop) && wait > min(p.ShortestLife, 2*p.LongestGap)
 	}

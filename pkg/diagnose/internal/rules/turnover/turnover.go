@@ -51,7 +51,7 @@ func (p highTurnoverPool) finding() check.Finding {
 	confidence := report.Likely
 	because := p.Removals
 	reasonInferred := p.Source != turnover.FromHistory && (p.Reason == turnover.Deleted || p.Reason == turnover.Expired)
-	// No event names the group of a removed node.
+	// A node group's turnover is never proven, because no event names the group of a removed node.
 	if counted := p.Recorded && !p.ByExpiry; counted && !reasonInferred && !p.NodeGroup {
 		confidence = report.Proven
 	}
@@ -201,9 +201,9 @@ func (p highTurnoverPool) workloadsFigure() report.Figure {
 }
 
 func joinFirstFew(names []string) string {
-	const most = 2
-	if len(names) > most+1 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	const maxNames = 2
+	if len(names) > maxNames+1 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), len(names)-maxNames)
 	}
 	return strings.Join(names, ", ")
 }
