@@ -93,7 +93,7 @@ func (j *Judged) causes(at time.Time) []*row {
 		return nil // it may only be starting
 	}
 	f.ShortFix = cmp.Or(shortFix(f), "check the container's log")
-	f.Severity = report.Warning // a note about one container, but the problem of a pod that does not serve
+	f.Severity = report.Warning // the finding is only informational, but the pod is not ready
 	answer := *j.Report.Answer
 	if f.Code.Has(report.Coverage) && j.Report.Metadata.Node != "" {
 		d := check.NewDraft(open, lead)
@@ -200,7 +200,7 @@ func (j *Judged) row(f report.Finding, answer *report.Answer) *row {
 			r.Last.Time = at
 		}
 	}
-	if len(j.Workloads) > 0 { // those on a node
+	if len(j.Workloads) > 0 { // a node's report, with the workloads on that node
 		r.Pods = j.Pods
 		r.Down = j.Down
 		r.Workloads = j.Workloads
@@ -220,7 +220,7 @@ func (j *Judged) row(f report.Finding, answer *report.Answer) *row {
 	case f.Subject.Kind == "Node":
 		r.nodes[f.Subject.Name] = true
 	}
-	for _, b := range j.Report.Budgets { // a NodePool's own cause holds all of its nodes
+	for _, b := range j.Report.Budgets { // a problem of the NodePool affects all of its nodes
 		if f.Subject.Kind == "NodePool" && b.NodePool == f.Subject.Name && b.Nodes != nil {
 			r.Nodes = *b.Nodes
 		}

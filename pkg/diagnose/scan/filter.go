@@ -36,7 +36,7 @@ func Keep(r *report.Report, f Filter) {
 	r.Findings = append([]report.Finding{}, findings...)
 	r.Answer = Answer(r.Scan.Rows)
 	summarize(r.Scan)
-	// A pod may have two causes, but a workload has no more pods than its largest row.
+	// A pod can be in several rows, so each subject counts with its largest row.
 	pods := map[report.Subject]int{}
 	nodes := map[report.Subject]int{}
 	for _, row := range rows {

@@ -62,7 +62,7 @@ func nextCommand(s *report.Scan) change.Steps {
 	isOpenProblem := func(row report.ScanRow) bool { return len(row.KeptBy) == 0 && !row.Over }
 	onlyManifests := s.Manifests > 0 && s.Pods.Total == 0
 	switch i := slices.IndexFunc(s.Rows, isOpenProblem); {
-	case onlyManifests: // explain would ask a cluster
+	case onlyManifests: // explain would need a cluster
 		return nil
 	case i >= 0:
 		return explainRow(s.Rows[i])

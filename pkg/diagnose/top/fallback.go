@@ -60,7 +60,7 @@ func readMetricsAPI(s *snapshot.Snapshot, resource string, gaps *gap.Log) metric
 		file := "cluster/" + resource + ".json"
 		data, err := s.CustomList(resource)
 		if err != nil {
-			gaps.AddError(file, s.Partial(file), "CPU and memory usage", "list "+resource) // only if it was tried
+			gaps.AddError(file, s.Partial(file), "CPU and memory usage", "list "+resource) // a gap only if the list was requested
 			return nil
 		}
 		usage, err := kubeletstats.ParseMetrics(data)

@@ -14,7 +14,7 @@ import (
 // topCPU is the use, the limit and the waiting of one cgroup.
 func (p *tablePod) topCPU(l *cputime.Level) report.TopCPU {
 	var out report.TopCPU
-	if l.Rate.HasUsage { // after a change of the limit too
+	if l.Rate.HasUsage { // usage is valid even if the limit changed between samples
 		out.Used = &l.Rate.UsedCPUs
 	}
 	if l.MaxErr == nil {

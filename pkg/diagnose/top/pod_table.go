@@ -38,7 +38,7 @@ func (t *podTable) addPods(s *snapshot.Snapshot) error {
 		}
 		podsByNode[pod.Spec.NodeName] = append(podsByNode[pod.Spec.NodeName], pod)
 	}
-	for _, name := range nodeNames { // one after the other: what is known of a node is large
+	for _, name := range nodeNames { // one node at a time, because a node's facts take much memory
 		node := newTopNode(s, name, t.options.Usage)
 		for _, pod := range podsByNode[name] {
 			t.addPod(node, node.pod(pod))

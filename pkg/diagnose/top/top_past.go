@@ -19,7 +19,7 @@ func PastPods(totals prometheus.Totals, window prometheus.Window, o Options) (re
 	rows := map[string]*report.TopPod{}
 	var known, order []string
 	all := totals.Sorted()
-	// A container without a limit has no such series. Their absence means "unlimited" only if other containers have them.
+	// A container without a limit has no CFS period or limit series. A missing series means "unlimited" only if others have it.
 	quotas := slices.ContainsFunc(all, func(t prometheus.Total) bool { return t.Periods > 0 })
 	limits := slices.ContainsFunc(all, func(t prometheus.Total) bool { return t.Limit > 0 })
 	for _, t := range all {
@@ -66,7 +66,7 @@ func PastPods(totals prometheus.Totals, window prometheus.Window, o Options) (re
 
 func pastRow(t prometheus.Total) report.TopPod {
 	row := report.TopPod{Namespace: t.Pod.Namespace, Name: t.Pod.Name, Restarts: t.Restarts, OOMKills: t.Kills}
-	if t.Partial && t.Restarts != nil && *t.Restarts == 0 { // zero is not known
+	if t.Partial && t.Restarts != nil && *t.Restarts == 0 { // partial data cannot prove a count of zero
 		row.Restarts = nil
 	}
 	if t.Partial && t.Kills != nil && *t.Kills == 0 {

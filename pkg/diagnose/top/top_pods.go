@@ -133,7 +133,7 @@ type topNode struct {
 
 func newTopNode(s *snapshot.Snapshot, name string, known Usage) *topNode {
 	n := &topNode{tableNode: read(s, name, s.Manifest().CapturedAt)}
-	n.Only = nil // what the kubelet tells is Usage's
+	n.Only = nil // the kubelet's stats are read through Usage instead
 	n.exec = n.containersOnly()
 	if n.exec || n.TreeErr != nil {
 		n.use = n.readUse(known)

@@ -22,6 +22,7 @@ func (s *Settings) addGroup(text string) error {
 	if err != nil {
 		return err
 	}
+	// Split TYPE:REGION:NAME, unless the colons belong to a URL or to options.
 	if rest := strings.Split(g.Name, ":"); len(rest) == 3 && !strings.Contains(g.Name, "/") && !strings.Contains(rest[2], "=") {
 		g.InstanceType = rest[0]
 		g.Name = rest[2]

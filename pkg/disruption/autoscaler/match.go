@@ -156,7 +156,7 @@ func (m *Matches) matchByGroupSize(workers []*corev1.Node, groups []Group) {
 	var vacant, sizes []int
 	total := 0
 	for i := range groups {
-		// If some nodes of a group bear its name, the others do too.
+		// Skip a group that already has matches: if some of its nodes can be identified, all of them can.
 		if free := m.unmatchedCount(groups, i); free > 0 && m.Counts[i] == 0 {
 			vacant = append(vacant, i)
 			sizes = append(sizes, free)

@@ -186,7 +186,7 @@ func (c *catalogBuilder) nearestSample(cores float64, passes func(*sampleNode) b
 		}
 		distance := math.Abs(math.Log2(float64(n.capacity.at(c.cpu)) / 1000 / max(cores, 1)))
 		if !n.managed {
-			distance += 0.5 // another kubelet configuration is a smaller error than twice the size
+			distance += 0.5 // its kubelet may be configured differently, which matters less than twice the size (distance 1)
 		}
 		if distance < bestDistance {
 			best = n
@@ -307,18 +307,19 @@ func (c *catalogBuilder) applyEKSDefaults(it *instanceType, like *sampleNode) {
 		return 234_000
 	}
 	const (
-		perPod = 11 << 20
-		fixed  = (255 + 100) << 20 * 1000
+		reservedPerPod = 11 << 20
+		reservedBase   = (255 + 100) << 20 * 1000 // kube-reserved base and the eviction threshold
 	)
 	pods := c.resource(corev1.ResourcePods)
 	has := like.allocatable.at(pods)
 	wants := byCores(it.capacity.at(c.cpu))
-	if ec2Cores(it.name) == 0 || has != byCores(like.capacity.at(c.cpu)) || like.capacity.at(c.memory)-like.allocatable.at(c.memory) != fixed+has*perPod {
+	if ec2Cores(it.name) == 0 || has != byCores(like.capacity.at(c.cpu)) ||
+		like.capacity.at(c.memory)-like.allocatable.at(c.memory) != reservedBase+has*reservedPerPod {
 		return
 	}
 	it.capacity.add(pods, wants-has)
 	it.allocatable.add(pods, wants-has)
-	it.allocatable.add(c.memory, (has-wants)*perPod)
+	it.allocatable.add(c.memory, (has-wants)*reservedPerPod)
 }
 
 // offeringOf returns the zone and capacity type in a node's labels.

@@ -14,7 +14,7 @@ import (
 // (pkg/controllers/provisioning/scheduling/nodeclaim.go).
 type claim struct {
 	*template
-	labels  requirement.Set // replaced, never changed: spots hold earlier ones
+	labels  requirement.Set // replaced and never modified, because each podLocation keeps an earlier set
 	options []*instanceOption
 	used    vector
 	ports   []hostPort
@@ -37,7 +37,7 @@ func (t *trial) placeOnNewNode(r *resident, at *schedulingAttempt, rules []topol
 		}
 		t.claims = append(t.claims, c)
 		if left := t.left[of]; left != nil {
-			// Any of its types may be launched, so that the largest counts.
+			// Any of the claim's instance types may be launched, so the largest counts against the limits.
 			for i := range left {
 				var most int64
 				for _, o := range c.options {
@@ -65,6 +65,7 @@ func (t *trial) newClaim(of *template, r *resident, at *schedulingAttempt, rules
 	exceeded := t.applyPoolLimits(c, r)
 	refusal := t.addToClaim(c, r, at, rules)
 	if exceeded != "" && (refusal.Kind == ByInstanceTypes || refusal.Kind == ByMinValues) {
+		// Retry with all instance types, to find out whether the NodePool's limits are the cause.
 		c.options = t.optionsOf(of)
 		if t.addToClaim(c, r, at, rules).Kind == "" {
 			refusal = PoolRefusal{Kind: ByLimits, Key: string(exceeded)}

@@ -141,7 +141,7 @@ func (s *simulator) computeConsolidation(leaving []*host, explain bool) (*Verdic
 		v.Saving += standing.price
 		v.Priced = v.Priced && standing.priced
 	}
-	// A pod that spec.limits keeps pending gets no node until another leaves, so it stays part of the answer.
+	// Check whether waiting pods get a new node anyway. A pod that spec.limits keeps pending does not, until another node leaves.
 	launching := explain && len(s.waiting) > 0 && len(s.runTrial(trialRequest{maxNewNodes: anyNumber}).claims) > 0
 	t := s.runTrial(request)
 	v.Need = t.need
@@ -150,7 +150,7 @@ func (s *simulator) computeConsolidation(leaving []*host, explain bool) (*Verdic
 	if len(v.Doubts) == 0 {
 		switch {
 		case explain && t.dependsOnProvisioning(launching):
-			// The provisioner is about to launch a node for other pods, and the answer will be another then.
+			// The provisioner is about to launch a node for other pods, which will change the answer.
 			v.Doubts = []Doubt{{t.homeless.pod, DoubtOthers}}
 		case t.failed != nil:
 			v.Why = NoPlace
@@ -226,7 +226,7 @@ func (s *simulator) chooseReplacement(v *Verdict, leaving []*host, c *claim) {
 	case !v.Priced:
 		v.Doubts = []Doubt{{nil, DoubtPrices}}
 	case v.Why == "":
-		// Karpenter would rather launch nothing than an on-demand node that was priced as spot.
+		// Karpenter restricts a replacement that was priced as spot to spot, so that it never falls back to on-demand.
 		if filter.capacityTypes.Allows(spotCapacity) && filter.capacityTypes.Allows(onDemand) && slices.ContainsFunc(sure, func(o *instanceOption) bool {
 			return o.hasOffering(offeringFilter{filter.zones, requirement.In(spotCapacity)})
 		}) {

@@ -156,7 +156,7 @@ func (s *settler) groupVerdict(g *NodeGroup, h *host) *GroupVerdict {
 	request.explain = true
 	t := s.runTrial(request)
 	v.Doubts = t.doubts
-	// Most doubts are about further constraints, which cannot make a pod fit.
+	// Only these doubts could make a pod fit. The others concern additional constraints.
 	mayFit := slices.ContainsFunc(t.doubts, func(d Doubt) bool { return d.Why == DoubtEffort || d.Why == DoubtNamespaces || d.Why == DoubtOdd })
 	switch {
 	case t.fitsOnExistingNodes():
@@ -287,7 +287,7 @@ func (s *settler) evaluatePods(g *NodeGroup, h *host) *podEvaluation {
 	if s.known.PDBsUnknown {
 		objects.PDBs = nil
 	}
-	marked := g.MarksCurrent && hasDeletionCandidateTaint(h) // which says nothing of pods that arrive later
+	marked := g.MarksCurrent && hasDeletionCandidateTaint(h) // reset below if a pod arrived after the node was marked
 	for _, r := range h.residents {
 		v.Pods = append(v.Pods, r.pod)
 		marked = marked && r.pod.Spec.NodeName == node.Name

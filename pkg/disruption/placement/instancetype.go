@@ -20,7 +20,7 @@ type instanceType struct {
 	labels map[string]string
 	// measured: a node of the type gave its size; labelled: and all its labels. plain: it has no GPU or accelerator.
 	measured, labelled, plain bool
-	// capacity is a lower bound and allocatable an upper bound. unknown lists the resources whose allocatable is taken as unlimited.
+	// capacity is a lower bound and allocatable an upper bound. unknownResources are treated as having unlimited allocatable.
 	capacity, allocatable vector
 	unknown               []int
 	offerings             []offering // those that are available, sorted

@@ -130,7 +130,7 @@ func (s *simulator) newRelaxationPlan(pod *corev1.Pod, scheduler bool) *relaxati
 			schedulingAttempt.groups = append(schedulingAttempt.groups, s.spreadGroup(pod, spread, c, scheduler))
 		}
 		relaxationPlan.rungs = append(relaxationPlan.rungs, schedulingAttempt)
-		// A NodePool that was not read may launch a node, so that no preference is dropped.
+		// An unknown NodePool might satisfy every preference, so none is dropped.
 		keepsPreferences := !scheduler && s.known.PoolsUnknown
 		if len(relaxationPlan.rungs) > maxRungs || keepsPreferences || !s.relax(c) {
 			break

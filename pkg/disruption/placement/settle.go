@@ -219,7 +219,7 @@ type settler struct {
 	pending  []*corev1.Pod
 	// stillPending are the pods that provisioning left for a scale-up.
 	stillPending []*resident
-	// stuck are the drifted nodes that could not be replaced; they are tried again as those of tried are.
+	// stuck are the drifted nodes that could not be replaced. They are retried like the failed single-node candidates.
 	stuck   map[*host]bool
 	lasting []Doubt
 	// tried are the candidates that single-node consolidation left, with the pods that they had. In a large cluster they are tried again

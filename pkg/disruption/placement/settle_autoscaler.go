@@ -64,7 +64,7 @@ func (s *settler) scaleDown() (removed bool) {
 		if s.effort <= 0 {
 			break
 		}
-		// The pods of the nodes before it may have landed here.
+		// Check again, because pods of nodes that were just removed may have moved here.
 		if v := s.checkEligibility(&m.group.NodeGroup, m.host); len(v.Bars)+len(v.Holds) > 0 {
 			continue
 		}
@@ -184,7 +184,7 @@ func (t *trial) bestHost(r *resident, at *schedulingAttempt, rules []topologyRul
 		h := t.hosts[i]
 		score := float64(room.cpu-cpu)/float64(max(1, h.allocatable.at(t.cpu))) + float64(room.memory-memory)/float64(max(1, h.allocatable.at(t.memory)))
 		if !h.unneeded {
-			score += 2 // as much as both shares can be
+			score += 2 // outweighs the CPU and memory shares, which are at most 1 each
 		}
 		if best != nil && score <= highest {
 			continue

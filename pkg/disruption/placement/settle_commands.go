@@ -48,7 +48,7 @@ func (s *settler) movePods(t *trial, launched map[*claim]*host) {
 		default:
 			s.occupy(to, p.resident)
 			if p.waits || p.on == nil || len(p.on.held) > 0 {
-				to.heldKnown = false // the pod may be a protected one
+				to.heldKnown = false // the pod may block the disruption of its new node
 			}
 			p.on = to
 			to.residents = append(to.residents, p.resident)

@@ -34,7 +34,7 @@ func (s *settler) provision() {
 			command.Removed = append(command.Removed, h.node)
 		}
 	}
-	// A pod that stays pending is part of every later trial, where it can take what a leaving node frees of a NodePool's limits.
+	// With NodePool limits, a pending pod takes part in every later trial, because it can use the capacity that a leaving node frees.
 	limited := slices.ContainsFunc(s.templates, func(t *template) bool { return len(t.Spec.Limits) > 0 })
 	var waiting []*resident
 	s.stillPending = nil
@@ -80,7 +80,8 @@ func (s *settler) replaceDriftedNode() bool {
 		return h.node.NodeClaim.Condition(karpenter.ConditionDrifted).LastTransitionTime.Time
 	}
 	slices.SortStableFunc(hosts, func(left, right *host) int {
-		return cmp.Or(min(len(left.standing.pods), 1)-min(len(right.standing.pods), 1), since(left).Compare(since(right)))
+		emptyFirst := min(len(left.standing.pods), 1) - min(len(right.standing.pods), 1)
+		return cmp.Or(emptyFirst, since(left).Compare(since(right)))
 	})
 	for _, h := range hosts {
 		t := s.runTrial(trialRequest{leaving: []*host{h}, pods: h.standing.pods, maxNewNodes: anyNumber})

@@ -33,7 +33,7 @@ type simulator struct {
 	topology    topology
 	catalog     []*instanceType
 	templates   []*template           // by weight
-	ledgerCache map[*pool]*poolBudget // nil: see ledgers
+	ledgerCache map[*pool]*poolBudget // nil until poolBudgets fills it
 	trials      int
 }
 
@@ -44,7 +44,7 @@ type host struct {
 	*target
 	index  int
 	taints []corev1.Taint
-	// spare is what is left for pods that move; taken and attached are its host ports and zonal volumes.
+	// These are the resources that are left for pods that move, the host ports in use, and the number of zonal volumes.
 	spare     vector
 	taken     []hostPort
 	attached  int
@@ -58,7 +58,7 @@ type host struct {
 	// unneeded: Cluster Autoscaler has marked it as a candidate, so that kube-scheduler prefers other hosts.
 	unneeded bool
 
-	standing *candidateState // nil: not asked for since its pods changed
+	standing *candidateState // cached by candidateStateOf; nil after its pods change
 	// held are the blockers of the node and its pods, which consolidation never moves; nil until heldKnown.
 	held      []disruption.Blocker
 	heldKnown bool
@@ -80,7 +80,7 @@ type resident struct {
 	repelledBy []*group // the required anti-affinities of other pods that select it
 	repels     []*group // its own
 
-	// trial is the last one in which it moved, and to where that put it.
+	// trial is the ID of the last trial that moved the pod, and placedAt is where that trial put it.
 	trial int
 	to    podLocation
 }

@@ -22,7 +22,7 @@ type template struct {
 	options      []*instanceOption
 	optionsKnown bool
 	domains      map[string][]string
-	wider        map[int]*template // see widened
+	wider        map[int]*template // cached by withoutSizeRequirement
 }
 
 // instanceOption is an instance type in a NodePool, with the DaemonSets that would run on it.
@@ -57,7 +57,7 @@ func (s *simulator) readTemplates() []*template {
 				t.minValues[key] = max(t.minValues[key], *r.MinValues)
 			}
 		}
-		// The node class decides these two, and the nodes show how.
+		// The NodeClass determines the OS and the region, so take them from existing nodes.
 		os := "linux"
 		if h := sample[of]; h != nil {
 			os = cmp.Or(h.labels.Labels[corev1.LabelOSStable], os)
@@ -92,7 +92,7 @@ func (s *simulator) optionsOf(of *template) []*instanceOption {
 		return of.options
 	}
 	of.optionsKnown = true
-	// Of each DaemonSet that the pool admits, the terms that the instance type decides.
+	// For each DaemonSet, collect the node selector terms that the NodePool allows. They are checked against each instance type below.
 	terms := make([][]requirement.Set, len(s.daemons))
 	for i, d := range s.daemons {
 		for _, term := range d.anyOf {

@@ -74,7 +74,11 @@ func (s *simulator) spreadGroup(pod *corev1.Pod, spread corev1.TopologySpreadCon
 
 // readAntiAffinities finds for each pod the required anti-affinities of others that select it.
 func (s *simulator) readAntiAffinities() {
-	s.topology = topology{map[string]*podSet{}, map[string]map[string][]*resident{}, map[string]map[string][]*host{}}
+	s.topology = topology{
+		sets:     map[string]*podSet{},
+		labelled: map[string]map[string][]*resident{},
+		domains:  map[string]map[string][]*host{},
+	}
 	type groupKey struct {
 		pods *podSet
 		key  string
@@ -135,7 +139,7 @@ func (g *group) includesHost(h *host) bool {
 	if !known {
 		taints := h.taints
 		if h.node.Node != nil {
-			taints = h.node.Node.Spec.Taints // those of a node that is starting count here
+			taints = h.node.Node.Spec.Taints // startup taints count here too
 		}
 		admitted = (g.anyOf == nil || satisfiesAny(h.labels.Labels, g.anyOf)) && !g.excludesTaints(taints)
 		if g.admitted == nil {
@@ -206,7 +210,7 @@ func (t *trial) addEmptyDomains(g *group) {
 		}
 	}
 	if g.kind == ByOthersAntiAffinity && !t.scheduler && !t.known.PoolsUnknown {
-		return // Karpenter knows no other domains there, and puts no pod in one
+		return // for this kind, Karpenter uses only the NodePools' domains
 	}
 	for domain, hosts := range t.hostsByLabel(g.key) {
 		t.spend(countEffort)

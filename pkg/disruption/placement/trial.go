@@ -37,7 +37,7 @@ type trial struct {
 
 	placed []placedPod
 	claims []*claim
-	// failed is a pod that must move and found no place at all; homeless the first pod that found none on the hosts that stay.
+	// unschedulable is a pod that must move and fits nowhere. firstUnplaced is the first pod that fits on no remaining node.
 	failed, homeless *resident
 	// need explains the first of the request's own pods that found none on them, or the one that failed.
 	need   *Need
@@ -264,7 +264,7 @@ func (t *trial) checkFit(h *host, r *resident, at *schedulingAttempt, rules []to
 	for i := range rules {
 		rule := &rules[i]
 		domain, has := h.labels.Labels[rule.key]
-		// kube-scheduler takes a node without the label for outside of every anti-affinity; Karpenter does not use it.
+		// For kube-scheduler, a node without the topology label satisfies every anti-affinity. Karpenter rejects such a node.
 		outside := t.scheduler && (rule.kind == ByPodAntiAffinity || rule.kind == ByOthersAntiAffinity)
 		allowed := outside
 		if has {
@@ -289,7 +289,7 @@ func (t *trial) placeOnHost(h *host, r *resident, at *schedulingAttempt) {
 	if t.isOnLeavingNode(r) {
 		switch {
 		case !h.initialized:
-			// Karpenter plans onto a node that is starting, and then gives the command up.
+			// Karpenter abandons a command that would move a pod to an uninitialized node.
 			t.failed = r
 			t.homeless = r
 			if t.explain {

@@ -54,7 +54,7 @@ func readPod(g cgroup.Group) podState {
 	peak, errPeak := g.MemoryPeak()
 	events, _ := g.MemoryEvents()
 	ooms, _ := events.OOM()
-	return podState{current, peak, ooms, errCurrent == nil && errPeak == nil && peak <= maxAmount}
+	return podState{current: current, peak: peak, ooms: ooms, read: errCurrent == nil && errPeak == nil && peak <= maxAmount}
 }
 
 // containerGroup is a container's cgroup, and the UID of its pod.
@@ -160,7 +160,7 @@ func (g containerGroup) sample() (Sample, bool) {
 	for _, level := range []cgroup.Group{g.Group, g.Child("container")} {
 		stat, err := level.CPUStat()
 		if c := stat.Counters(); err == nil && c.HasUsage && (s.CPU == nil || c.Throttled > s.CPU.Throttled || s.CPU.Periods == 0) {
-			s.CPU = &CPU{c.UsageUsec, c.Periods, c.Throttled, c.ThrottledUsec}
+			s.CPU = &CPU{UsageUsec: c.UsageUsec, Periods: c.Periods, Throttled: c.Throttled, ThrottledUsec: c.ThrottledUsec}
 		}
 	}
 	return s, errTotal == nil && errStat == nil && ok && s.valid()
@@ -221,7 +221,8 @@ func (r *recording) peakByPod(after podState) {
 		r.raisePeak(atMost)
 		r.Exact = true
 	default:
-		r.Exact = atMost <= r.Peak+r.Peak/10+(last.Total-last.Held)
+		pageCache := last.Total - last.Held
+		r.Exact = atMost <= r.Peak+r.Peak/10+pageCache // within 10% of the sampled peak
 	}
 }
 

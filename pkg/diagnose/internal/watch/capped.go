@@ -27,7 +27,7 @@ func (v *Verdict) lostCapOf(p *profile.Profile, logged program.Match) *lostCap {
 	before, known := p.HeapInSpec(*old)
 	switch {
 	case known && before.Bytes > now.Bytes && before.Flag.Text() != now.Flag.Text():
-		return &lostCap{now, before.Bytes}
+		return &lostCap{heap: now, before: before.Bytes}
 	case !known && v.before.killed(p.Container.Name) && p.Container.Resources.Limits.Memory().Equal(*old.Resources.Limits.Memory()):
 		// The earlier heap filled the same limit without a heap error, so it was larger.
 		return &lostCap{heap: now}

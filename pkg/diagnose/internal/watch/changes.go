@@ -107,8 +107,8 @@ func isLower(a, b uint64) bool { return a > 0 && (b == 0 || a < b) }
 
 func (v *Verdict) limitsOf(container *Container) (memory, cpu limits) {
 	milli := uint64(max(container.MilliCPU, 0))
-	memory = limits{container.MemoryLimit, container.MemoryLimit, v.changeKnown}
-	cpu = limits{milli, milli, v.changeKnown}
+	memory = limits{before: container.MemoryLimit, now: container.MemoryLimit, known: v.changeKnown}
+	cpu = limits{before: milli, now: milli, known: v.changeKnown}
 	for _, d := range v.changes {
 		if d.Container != container.Name || !d.Limit {
 			continue
@@ -139,7 +139,7 @@ func (v *Verdict) unchanged() bool {
 	if v.changeKnown {
 		return len(v.changes) == 0
 	}
-	return v.failed() && len(v.log.Jobs) > 1 // all have one template
+	return v.failed() && len(v.log.Jobs) > 1 // the Jobs share one template
 }
 
 // failedLongAfterChange reports whether a pod failed before the watch, and no change preceded the watch.
@@ -184,7 +184,7 @@ func (v *Verdict) describeChanges() string {
 			parts = append(parts, text)
 			continue
 		}
-		if d.Kind <= facts.OfImage {
+		if hasShortValues := d.Kind <= facts.OfImage; hasShortValues {
 			text += " " + shortValue(d.Old) + " → " + shortValue(d.New)
 		}
 		if several && d.Container != "" {

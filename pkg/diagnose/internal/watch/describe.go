@@ -91,17 +91,18 @@ func (v *Verdict) unmeasured() string {
 // confidence is that of the state fixed. Only completion proves it: a service may not have seen its highest load.
 func (v *Verdict) confidence() report.Confidence {
 	runs := v.runs()
+	lacksCounters := func(r run) bool {
+		return !slices.ContainsFunc(runs, func(replica run) bool {
+			hasCounters := len(replica.series) > 0 && replica.series[0].Source != FromMetrics
+			return replica.Name == r.Name && (replica.Stored != nil || hasCounters)
+		})
+	}
 	switch {
 	case v.Reason == Completed && v.neededRuns > 1: // the failure was intermittent
 		return report.Likely
 	case v.Reason == Completed:
 		return report.Proven
-	case slices.ContainsFunc(runs, func(r run) bool {
-		return !slices.ContainsFunc(runs, func(run run) bool {
-			hasCounters := len(run.series) > 0 && run.series[0].Source != FromMetrics
-			return run.Name == r.Name && (run.Stored != nil || hasCounters)
-		})
-	}):
+	case slices.ContainsFunc(runs, lacksCounters):
 		return report.Possible // neither throttling nor the kill of a single process would have shown
 	}
 	return report.Likely

@@ -114,13 +114,13 @@ func (v *Verdict) Weigh(pod *facts.Pod, findings []check.Finding) bool {
 	}
 	container := p.Container(f.Subject.Container)
 	if p.Revision != v.log.Rollout.Revision || reason == FindingRemains {
-		container = nil // nothing ties it to a changed limit
+		container = nil // the finding cannot be attributed to a changed limit
 	}
 	v.growth = Growth{}
 	v.load = load{}
 	v.fail(reason, p, container)
 	if reason == FindingRemains && p.Revision == v.log.Rollout.Revision {
-		v.weighLogs(pod, p) // it links the finding to a lowered memory limit
+		v.weighLogs(pod, p) // a logged out-of-memory error can link the finding to a lowered memory limit
 	}
 	return true
 }

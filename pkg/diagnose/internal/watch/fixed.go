@@ -54,7 +54,7 @@ func (v *Verdict) fixedHeadline() string {
 	if v.confidence() == report.Possible {
 		text = "no restart"
 	}
-	if failure == nil && !v.outgrewOldLimit() { // the title has the time
+	if failure == nil && !v.outgrewOldLimit() { // the title already shows the watched time
 		return text
 	}
 	return text + " in " + v.covered()

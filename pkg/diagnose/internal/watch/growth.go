@@ -31,7 +31,7 @@ type Growth struct {
 }
 
 const (
-	// noticeable is more growth than allocators show at rest. Less counts, down to slight, if it never pauses and memory is the suspect.
+	// noticeableGrowth is more than allocators show at rest. slightGrowth is enough if it is steady and a memory problem is suspected.
 	noticeable = 512 << 10
 	slight     = 64 << 10
 	day        = 24 * time.Hour
@@ -62,7 +62,8 @@ func growthOf(series []Sample, limit uint64, suspect bool) Growth {
 		horizon = 7 * day
 	}
 	lately := max(low[3]-low[2], float64(g.Now)-high[2])
-	keepsPace := rate(1) > 0 && rate(2) > 0 && rate(3) >= 0.6*rate(2)
+	const minPace = 0.6 // of the previous quarter's rate
+	keepsPace := rate(1) > 0 && rate(2) > 0 && rate(3) >= minPace*rate(2)
 	switch {
 	case keepsPace && low[3]-low[2] >= minGrowth:
 		g.Trend = Steady
@@ -92,7 +93,8 @@ func byUsage(left, right Sample) int { return cmp.Compare(left.Held, right.Held)
 // pauses reports whether the last samples are much closer together than a rate would make them.
 func pauses(last []Sample, perSecond float64) bool {
 	spread := slices.MaxFunc(last, byUsage).Held - slices.MinFunc(last, byUsage).Held
-	return float64(spread) < 0.3*perSecond*last[len(last)-1].At.Sub(last[0].At).Seconds()
+	const maxShareOfRate = 0.3
+	return float64(spread) < maxShareOfRate*perSecond*last[len(last)-1].At.Sub(last[0].At).Seconds()
 }
 
 // jitter is the second largest drop from one sample to the next. The largest may be a single release after the start.

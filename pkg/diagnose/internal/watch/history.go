@@ -107,22 +107,24 @@ func (c *Container) addHistory(h *prometheus.History, pod types.NamespacedName, 
 	if resized {
 		from = next
 	}
+	const maxBytes = 1 << 60 // these bounds keep untrusted values from overflowing
+	const maxCount = 1 << 40
 	var series Container
 	for _, p := range points[first:] {
-		held := uint64(min(max(p.Value, 0), 1<<60))
+		held := uint64(min(max(p.Value, 0), maxBytes))
 		series.add(Sample{At: p.At().UTC(), Held: held})
 		c.Peak = max(c.Peak, held)
 	}
 	c.Stored = &Stored{Memory: series.Samples}
 	for _, share := range h.Throttled(pod, c.Name) {
 		if !share.Starting && share.From.After(from) {
-			c.Stored.Periods += int64(min(share.Whole, 1<<40))
-			c.Stored.Throttled += int64(min(share.Part, share.Whole, 1<<40))
+			c.Stored.Periods += int64(min(share.Whole, maxCount))
+			c.Stored.Throttled += int64(min(share.Part, share.Whole, maxCount))
 		}
 	}
 	for _, g := range h.Growths(prometheus.OOMEvents, pod, c.Name) {
 		if g.From.After(from) {
-			c.Kills += uint64(min(g.By, 1<<40))
+			c.Kills += uint64(min(g.By, maxCount))
 		}
 	}
 }

@@ -36,7 +36,8 @@ func (v *Verdict) weighLogs(podFacts *facts.Pod, pod *Pod) bool {
 		p := profile.Of(podFacts, container)
 		log := p.CurrentLog()
 		m, found := ownOutOfMemory(p, log, func(m program.Match) bool {
-			return !later(m.Last, watched.Started).Before(v.log.Started) // a line without a timestamp is as old as its container, at most
+			loggedAt := later(m.Last, watched.Started) // a line without a timestamp is no older than its container
+			return !loggedAt.Before(v.log.Started)
 		})
 		if found {
 			v.growth = Growth{}

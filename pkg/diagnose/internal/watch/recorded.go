@@ -92,7 +92,7 @@ func Readings(s *snapshot.Snapshot, pods []corev1.Pod) []runs.Reading {
 			if r.Millis != 0 {
 				reading.CPU = &runs.CPU{UsageUsec: r.UsageUsec, Periods: r.Periods, Throttled: r.Throttled, ThrottledUsec: r.ThrottledUsec}
 			}
-			if r.Source == FromKubelet && r.Millis != 0 { // it repeats a reading until it has read the cgroup again
+			if r.Source == FromKubelet && r.Millis != 0 { // the kubelet serves cached stats, so use their own timestamp
 				reading.At = time.UnixMilli(r.Millis)
 			}
 			out = append(out, reading)

@@ -140,7 +140,7 @@ func read(pod *facts.Pod, container facts.Container, m inuse.Memory) reading {
 		r.readGroup(pod, container, g)
 		return r
 	}
-	if len(exits.MemoryVolumes(pod)) > 0 { // anonymous memory leaves them out
+	if len(exits.MemoryVolumes(pod)) > 0 { // memory-backed volumes do not count as anonymous memory
 		r.Held = m.Total
 	}
 	r.kills, _ = inuse.OOMKillCount(pod, container)
@@ -153,7 +153,8 @@ func read(pod *facts.Pod, container facts.Container, m inuse.Memory) reading {
 	r.setCounters(counters.CPUStat(), max(counters.At.UnixMilli(), 0))
 	r.StalledUsec, _ = kubeletstats.Usec(counters.MemoryWaiting)
 	peak, _ := kubeletstats.Whole(counters.Peak)
-	r.peak = peak - min(peak, r.Total-min(r.Total, r.Held))
+	pageCache := r.Total - min(r.Total, r.Held)
+	r.peak = peak - min(peak, pageCache)
 	return r
 }
 
@@ -161,7 +162,7 @@ func (r *reading) readGroup(pod *facts.Pod, container facts.Container, g cgroup.
 	if peak, ok := memcg.PeakOf(pod, g); ok {
 		r.peak = peak.Bytes
 	}
-	// A kill of the whole container reaches its status.
+	// Count only kills of single processes. A kill of the whole container shows in the container's status.
 	events := memcg.ReadEvents(pod.Node, g)
 	if whole, _ := events.SubtreeCount("oom_group_kill"); whole == 0 {
 		r.kills, _ = events.SubtreeCount("oom_kill")

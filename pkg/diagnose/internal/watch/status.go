@@ -133,10 +133,10 @@ func (l *Log) updateByContainer(p *Pod, pod *corev1.Pod, container facts.Contain
 }
 
 func (p *Pod) addEnd(end End) {
-	const maxEnds = 16
+	const maxFailures = 16
 	same := func(e End) bool { return e.Container == end.Container && e.At.Equal(end.At) }
 	counts := func(e End) bool { return !e.Earlier }
-	full := len(p.Ends) >= maxEnds && (end.Earlier || slices.ContainsFunc(p.Ends, counts))
+	full := len(p.Ends) >= maxFailures && (end.Earlier || slices.ContainsFunc(p.Ends, counts))
 	if !full && !slices.ContainsFunc(p.Ends, same) {
 		p.Ends = append(p.Ends, end)
 	}

@@ -88,7 +88,7 @@ func (p *Pod) peakOf(container *Container) (peak uint64, exact bool) {
 	if readAfterwards && len(p.Containers) == 1 {
 		return container.Peak, false
 	}
-	// Usage that stood still up to its last seconds has hardly jumped in them.
+	// If usage was flat until seconds before the container finished, a later spike is unlikely.
 	n := len(container.Samples)
 	return container.Peak, n > 2 && container.Finished.Sub(container.Samples[n-1].At) <= 3*time.Second && container.Samples[n-1].Held <= container.Samples[n/2].Held+noticeable
 }

@@ -20,7 +20,7 @@ func (l *Log) observeSync(s *snapshot.Snapshot, first bool) {
 	if !origin.Manager.SyncsManifests() || l.Workload.Job != nil {
 		return
 	}
-	if origin.DeployerWasRead() || !l.origin.DeployerWasRead() { // the readings in between do not read the deployer
+	if origin.DeployerWasRead() || !l.origin.DeployerWasRead() { // keep the last known state if this reading lacks it
 		l.origin = origin
 		l.trouble, _ = fix.SyncTroubleOf(s, origin, l.Workload, "")
 	}

@@ -127,7 +127,7 @@ func (v *Verdict) count(runs []run) {
 			v.Stored = stored[r.Name]
 		}
 	}
-	if v.Needed > Longest { // nobody waits that long, and the status shows every restart since the rollout
+	if v.Needed > Longest { // too long to watch, so also count the earlier uptime, which the pod status shows
 		v.uptime = min(v.uptimeBeforeWatch(runs), v.Needed-minPrinted)
 	}
 }
@@ -174,9 +174,9 @@ func (v *Verdict) leaks(r run, covered bool) bool {
 		return false
 	case g.Span >= Longest-Usual && g.Left < day:
 		return true
-	case !g.explains(v.log.Now.Sub(r.Started)) || g.Span < Usual: // a shorter ramp may be a start
+	case !g.explains(v.log.Now.Sub(r.Started)) || g.Span < Usual: // brief growth may only be startup
 		return false
-	case r.memory.raised() && g.Now/2 > r.memory.before: // as long as twice the old run
+	case r.memory.raised() && g.Now/2 > r.memory.before: // usage is already twice the old limit
 		return true
 	}
 	outlived := v.before.killed(r.Name) && v.before.replaced && covered

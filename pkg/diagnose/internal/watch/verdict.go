@@ -179,7 +179,7 @@ func (v *Verdict) reasonOfEnd(p *Pod) report.Reason {
 	case !v.end.OOM():
 		return Restarted
 	}
-	// Batch work and init containers grow until they are done.
+	// Growth is normal for batch work and init containers, so it is not a leak there.
 	run := slices.DeleteFunc(container.series(v.end.Started), func(s Sample) bool { return !s.At.Before(v.end.At) })
 	memory, _ := v.limitsOf(container)
 	steadyState := !container.Init && !v.log.Rollout.Batch && !v.log.RolledOut.IsZero()

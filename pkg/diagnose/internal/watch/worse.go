@@ -50,7 +50,7 @@ func (v *Verdict) blame() {
 			v.suspects = append(v.suspects, d)
 		}
 	}
-	// A limit that explains the failure clears an image or a setting that changed with it.
+	// If a changed limit explains the failure, an image or setting that changed with it is not a suspect.
 	if len(v.suspects) > 0 && v.suspects[0].Kind == facts.OfResources && !s.failsProbe() && !v.log.denial.Lasting {
 		v.suspects = slices.DeleteFunc(v.suspects, func(d facts.Difference) bool { return d.Kind == facts.OfImage || d.Kind == facts.OfProgram })
 	}
@@ -68,13 +68,13 @@ func (l *Log) changedRecently() bool {
 // symptom is how the latest revision fails, with what is known of the revision before. It decides which changed fields can be the cause.
 type symptom struct {
 	reason report.Reason
-	// pod, container and end are nil if the failure has none.
+	// These three are nil where they do not apply to the failure.
 	pod       *Pod
 	container *Container
 	end       *End
 	// lacksMemory and lacksCPU are what the rules found to be the cause.
 	lacksMemory, lacksCPU bool
-	// memoryRaised is set if the change raised the container's memory limit, and resized if it changed any resources.
+	// memoryRaised is set if the change raised the container's memory limit, and resourcesChanged if it changed any resources.
 	memoryRaised, resized bool
 
 	before baseline
@@ -96,7 +96,7 @@ func (s symptom) oldPodsFailAlike() bool {
 	if s.end == nil {
 		return false
 	}
-	// Events have no exit code, so a restart of a pod that is gone counts by its time alone.
+	// Events have no exit code, so a deleted pod's failure is compared only by its run time.
 	if gone := s.log.uncuredFailure(); gone != nil && gone.Container == s.end.Container && !s.muchSoonerThan(gone.Lasted()) {
 		return true
 	}

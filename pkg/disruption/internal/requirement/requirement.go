@@ -10,11 +10,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Values is the intersection of all requirements on one label: a list of values or, with except, all values within the bounds but those.
+// Values is the intersection of all requirements on one label: a list of values or, with complement, all others within the bounds.
 type Values struct {
 	except    bool
 	list      []string // sorted, each once
-	low, high int      // both included; only where except is set
+	low, high int      // inclusive; used only with complement
 }
 
 // Any allows every value.
@@ -28,7 +28,7 @@ func In(values ...string) Values {
 // Of returns the label values that a node selector requirement allows.
 func Of(r corev1.NodeSelectorRequirement) Values {
 	v := Any
-	bound := 0 // as for a value that is no number: the API server admits none
+	bound := 0 // a non-numeric value also counts as 0, but the API server rejects it anyway
 	if len(r.Values) > 0 {
 		bound, _ = strconv.Atoi(r.Values[0])
 	}
@@ -75,6 +75,7 @@ func (v Values) Intersect(other Values) Values {
 
 // Allows reports whether a node may have the value.
 func (v Values) Allows(value string) bool {
+	// A plain list must contain the value, and a complement must not.
 	if _, listed := slices.BinarySearch(v.list, value); listed == v.except {
 		return false
 	}

@@ -35,6 +35,7 @@ func digestsBelow(key string, value any) any {
 		}
 		return fields
 	}
+	// Mask a sample assignment to find out whether the key denotes a credential.
 	if namesCredential := strings.HasSuffix(mask.Text(key+"=word1234"), mask.Masked); namesCredential {
 		return mask.Masked
 	}

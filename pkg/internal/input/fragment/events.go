@@ -45,7 +45,7 @@ func CompleteStatus(pod *corev1.Pod, events []corev1.Event) {
 // endsPod reports whether the kubelet evicted or rejected the pod.
 func endsPod(e corev1.Event) bool {
 	if e.Reason == "Evicted" {
-		return !strings.HasPrefix(e.Message, "Evicted pod") // as Karpenter writes
+		return !strings.HasPrefix(e.Message, "Evicted pod") // that prefix marks Karpenter's evictions
 	}
 	return slices.Contains(rejections, e.Reason) || strings.HasPrefix(e.Reason, "OutOf")
 }
@@ -78,7 +78,7 @@ func implyStatus(pod *corev1.Pod, e corev1.Event) bool {
 	case e.Reason == "BackOff" && strings.HasPrefix(e.Message, "Back-off restarting"):
 		waiting("CrashLoopBackOff")
 	default:
-		return e.Reason == "Scheduled" || e.Reason == "Started" // earlier errors are over
+		return e.Reason == "Scheduled" || e.Reason == "Started" // these supersede earlier errors
 	}
 	return true
 }

@@ -251,7 +251,7 @@ func (p *parts) specs(pod *corev1.Pod, found []object, names *Names, elided bool
 	for i, o := range found {
 		c := &containers[i]
 		own := object{"resources": o["resources"]}
-		if _, isContainer := o["image"].(string); isContainer || !has(o, "image") { // a chart's image is a mapping, and its other keys are its own
+		if _, isContainer := o["image"].(string); isContainer || !has(o, "image") { // otherwise these are Helm values
 			own = o
 		}
 		if _, isList := own["env"].([]any); !isList {
@@ -259,7 +259,7 @@ func (p *parts) specs(pod *corev1.Pod, found []object, names *Names, elided bool
 		}
 		p.decode(own, c)
 		c.Name = names.Or(c.Name)
-		// Both lists are seen if resources is, unless the text may end within it.
+		// If resources is shown, so are both requests and limits, unless lines were left out.
 		shown := has(o, "resources") && !elided
 		if !c.Resources.Limits.Memory().IsZero() || (shown && has(o, "name")) {
 			if len(c.Resources.Requests) == 0 && !shown {

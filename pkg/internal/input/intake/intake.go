@@ -48,7 +48,7 @@ func admit(data []byte, masked func(at field, value []byte) (string, bool)) ([]b
 			return stored, true
 		}
 		if string(at.parent) == "annotations" && isOption(value) {
-			return mask.Masked, true // the API server accepts it, and fixes name Helm releases and machines by annotations
+			return mask.Masked, true // valid in the API, but fixes use annotations as arguments of commands
 		}
 		return masked(at, value)
 	})
@@ -157,7 +157,7 @@ func (f field) holdsTime() bool {
 func storedQuantity(value []byte) (string, bool) {
 	const longest = 32
 	fractional := bytes.IndexByte(value, '.') >= 0 || bytes.HasSuffix(value, []byte("000m"))
-	if !fractional || len(value) > longest || bytes.ContainsAny(value, "eE") { // an exponent can take for ever
+	if !fractional || len(value) > longest || bytes.ContainsAny(value, "eE") { // parsing an exponent can be very slow
 		return "", false
 	}
 	q, err := resource.ParseQuantity(string(value))

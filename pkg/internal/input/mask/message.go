@@ -93,7 +93,8 @@ func maskRun(run string) string {
 			mixed.add(s)
 		}
 	}
-	if mixed.isRandom() && 5*mixed.length() >= 3*len(run) {
+	mostlyMixedCase := 5*mixed.length() >= 3*len(run) // at least 60%
+	if mixed.isRandom() && mostlyMixedCase {
 		return Masked
 	}
 	var out strings.Builder

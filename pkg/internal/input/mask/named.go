@@ -262,7 +262,8 @@ func looksGenerated(value string) bool {
 
 func endsIn(name, ending string) bool {
 	n := len(name) - len(ending)
-	return n >= 0 && name[len(name)-1]|0x20 == ending[len(ending)-1] && strings.EqualFold(name[n:], ending)
+	const lowerCaseBit = 0x20 // comparing the last byte first avoids most calls of EqualFold
+	return n >= 0 && name[len(name)-1]|lowerCaseBit == ending[len(ending)-1] && strings.EqualFold(name[n:], ending)
 }
 
 func endsInAny(name string, endings []string) bool {

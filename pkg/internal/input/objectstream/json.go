@@ -55,7 +55,7 @@ func beginsPart(line []byte) bool {
 func (s *stream) single(item Item) {
 	switch {
 	case item.Err != nil:
-		item.Type = Type{} // how much is lost with it is not known
+		item.Type = Type{} // the unreadable part may have held objects of any kind
 	case strings.HasSuffix(item.Kind, "List") && item.Name == "":
 		item.Type = Type{}
 		item.Err = errNoItems
@@ -167,7 +167,7 @@ type valueScanner struct {
 
 // scan appends its part of w to dst, and returns how many bytes of w that part has.
 func (v *valueScanner) scan(dst, w []byte) (_ []byte, n int, done bool) {
-	from := 0 // of what is not yet appended
+	from := 0 // start of the bytes that are not yet appended
 	for i := 0; i < len(w); i++ {
 		c := w[i]
 		switch {
@@ -176,7 +176,7 @@ func (v *valueScanner) scan(dst, w []byte) (_ []byte, n int, done bool) {
 			continue
 		case v.inString:
 			v.escaped = c == '\\'
-			if c != '"' && c != '\n' { // no string holds a line break, so a lost quote costs one line
+			if c != '"' && c != '\n' { // a line break also ends a string, so a missing quote affects only one line
 				continue
 			}
 			v.inString = false

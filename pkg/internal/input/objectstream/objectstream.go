@@ -178,7 +178,7 @@ func identify(object []byte, line int, err error) Item {
 			continue
 		}
 		seen++
-		if seen == 3 {
+		if seen == 3 { // apiVersion, kind and metadata
 			break
 		}
 	}

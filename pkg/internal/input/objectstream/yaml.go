@@ -148,7 +148,7 @@ func (d *document) flush() {
 		d.list.add(Item{Type: Type{Kind: kindOf(text, d.dash)}, Line: max(d.itemLine, d.first), Err: err})
 	case object[0] == '[':
 		d.list.add(identify(object[1:len(object)-1], d.itemLine, nil))
-	case string(object) != "null": // else comments before the first item
+	case string(object) != "null": // null means only comments before the first item
 		d.list.add(Item{Line: d.first, Err: errNotObject})
 	}
 }

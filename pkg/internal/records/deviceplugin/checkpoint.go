@@ -45,9 +45,10 @@ func Read(data []byte) (Checkpoint, error) {
 	if json.Unmarshal(data, &f) != nil || f.Data == nil {
 		return Checkpoint{}, errors.New("the device manager's checkpoint is corrupt")
 	}
+	const maxNUMANode = 63
 	for _, e := range f.Data.PodDeviceEntries {
 		for id := range e.DeviceIDs {
-			if id < NoAffinity || id > 63 {
+			if id < NoAffinity || id > maxNUMANode {
 				return Checkpoint{}, fmt.Errorf("the device manager's checkpoint names NUMA node %d", id)
 			}
 		}

@@ -28,7 +28,12 @@ func (s *Source) addHelmRelease(spec Tree) error {
 	s.External = len(references) > 0 || isFilled(at(spec, "chart", "spec", "valuesFiles"))
 	s.StorageNamespace = validNamespace(textAt(spec, "storageNamespace"))
 	for _, ref := range references {
-		o := Override{splitKey(textAt(ref, "targetPath")), textAt(ref, "kind"), textAt(ref, "name"), cmp.Or(textAt(ref, "valuesKey"), "values.yaml")}
+		o := Override{
+			Path: splitKey(textAt(ref, "targetPath")),
+			Kind: textAt(ref, "kind"),
+			Name: textAt(ref, "name"),
+			Key:  cmp.Or(textAt(ref, "valuesKey"), "values.yaml"),
+		}
 		// Flux merges the inline values once more at the end, which restores a key at the top level.
 		if inlineWins := len(o.Path) == 1 && inline[o.Path[0]] != nil; !o.invalid() && !inlineWins { // the last item for a path wins
 			s.Overrides = append(slices.DeleteFunc(s.Overrides, func(earlier Override) bool { return slices.Equal(earlier.Path, o.Path) }), o)

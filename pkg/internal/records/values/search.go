@@ -82,7 +82,7 @@ func choose(candidates []candidate) Match {
 	m := Match{Entries: []Entry{best.Entry}}
 	for _, c := range candidates[1:] {
 		isClose := best.total()-c.total() < margin
-		// Equal amounts can be a coincidence, which a path that fits the names much better exposes.
+		// Equal amounts can be a coincidence, so keep a candidate whose path fits the names much better.
 		fitsBetter := c.score-best.score >= namesComponent
 		if remains := isClose || fitsBetter || c.rivals(best); remains && len(m.Entries) < maxNamed {
 			m.Entries = append(m.Entries, c.Entry)
@@ -185,7 +185,7 @@ func (o Outline) bestBlock(t Target) Match {
 		}
 		switch {
 		case explains && e.isFallback():
-			c.evidence = evidence - margin // a component's own key changes less
+			c.evidence = evidence - margin // prefer a component's own key, whose change affects fewer workloads
 		case explains && (evidence == equalAmounts || c.plausible()):
 			c.evidence = evidence
 		case inherits && e.isEmpty() && c.score >= namesComponent:

@@ -96,7 +96,7 @@ func FromObject(data []byte) (Source, error) {
 	if len(data) > MaxBytes || json.Unmarshal(data, &object) != nil {
 		return Source{}, errors.New("the object cannot be read")
 	}
-	annotations := maps.Clone(object.Metadata.Annotations) // markers drops most
+	annotations := maps.Clone(object.Metadata.Annotations) // the metadata is filtered in place below
 	s := Source{
 		Object:   objectref.Object{APIVersion: object.APIVersion, Kind: object.Kind, Namespace: object.Metadata.Namespace, Name: object.Metadata.Name},
 		Metadata: markers(object.Metadata),

@@ -45,7 +45,7 @@ func Reduce(managedFields []any) (kept []any) {
 		set, _ := fields["fieldsV1"].(fieldSet)
 		spec, wroteSpec := set["f:spec"].(fieldSet)
 		manager, named := fields["manager"].(string)
-		e := entry{manager, fields["operation"] == apply, fields["subresource"] == "scale", spec}
+		e := entry{manager: manager, applies: fields["operation"] == apply, scales: fields["subresource"] == "scale", spec: spec}
 		if named && wroteSpec && (fields["subresource"] == nil || (e.scales && e.isKubectl())) {
 			entries = append(entries, e)
 		}

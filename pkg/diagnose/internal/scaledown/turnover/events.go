@@ -137,15 +137,15 @@ func peakNodeCount(lifecycles []*nodeLifecycle, from time.Time, launchesRecorded
 			continue
 		}
 		if !l.launched.Before(from) {
-			steps = append(steps, step{l.launched, -1})
+			steps = append(steps, step{at: l.launched, by: -1})
 		}
 		if !l.removed.Before(from) {
-			steps = append(steps, step{l.removed, 1})
+			steps = append(steps, step{at: l.removed, by: 1})
 		}
 	}
 	slices.SortStableFunc(steps, func(left, right step) int { return right.at.Compare(left.at) })
 	most := size
-	for _, s := range steps { // backward in time
+	for _, s := range steps { // go back in time from the current size, undoing each launch and removal
 		size += s.by
 		most = max(most, size)
 	}
@@ -170,10 +170,11 @@ func commonInstanceType(launches []*nodeLifecycle) (name string) {
 // replacementLoops counts the removals for one reason that were soon followed by a launch, or that removed a recent replacement.
 type replacementLoops struct {
 	reason report.Reason
-	// count is all of them, and relaunched those after which pending pods needed a new node. absent is the time between the two.
+	// count is the number of such removals, and relaunched counts those after which pending pods needed a new node. The durations are
+	// the total and the longest time from such a removal to the launch.
 	count, relaunched  int
 	absent, longestGap time.Duration
-	// followed counts the nodes of the relaunched rounds, and last is the latest such round.
+	// These are the number of removed nodes that a launch soon followed, and the time of the latest such removal.
 	followed int
 	last     time.Time
 	// shortestLife is zero if no launch of a removed node is recorded.
@@ -199,7 +200,7 @@ func findReplacementLoops(reason report.Reason, removals, launches []*nodeLifecy
 		for len(launches) > 0 && launches[0].launched.Before(l.removed) {
 			launches = launches[1:]
 		}
-		// Nodes that are removed together are one round.
+		// Nodes that are removed before the same launch count as one loop.
 		launchedSoon := len(launches) > 0 && launches[0].launched.Sub(l.removed) <= Soon
 		followed := relaunches && l.removed.After(lastLaunch) && launchedSoon
 		if launchedSoon {

@@ -93,7 +93,7 @@ func (p *Pool) countResizes(resizes []prometheus.Resize, step time.Duration) {
 	var removals, launches []*nodeLifecycle
 	var lastLaunch time.Time
 	removed := 0
-	// Within one step, the removal is taken to be the first: --scale-down-delay-after-add makes the other order unlikely.
+	// At equal timestamps, removals sort before launches, because --scale-down-delay-after-add makes the other order unlikely.
 	for _, r := range slices.SortedStableFunc(slices.Values(resizes), func(left, right prometheus.Resize) int { return cmp.Or(left.At.Compare(right.At), left.By-right.By) }) {
 		if r.By > 0 {
 			launches = append(launches, &nodeLifecycle{launched: r.At})

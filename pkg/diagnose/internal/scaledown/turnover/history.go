@@ -52,7 +52,7 @@ func (p *Pool) countHistory(karpenter *prometheus.Karpenter) {
 	slices.Sort(fromMetrics.Interruptions)
 	slices.Sort(fromMetrics.Drift)
 	fromMetrics.Drift = slices.Compact(fromMetrics.Drift)
-	// In a short time range, one rollout would reach the rate.
+	// Require two replacements per node, because in a short time range a single rollout would reach the daily rate.
 	if replaced := min(evicting, fromMetrics.Launched); replaced >= max(MinLoops, 2*fromMetrics.Size) {
 		reasons := ReasonsByFrequency(fromMetrics.Nodes)
 		fromMetrics.markHighIfAtLeast(reasons[slices.IndexFunc(reasons, p.countsAsTurnover)], replaced, threshold)
