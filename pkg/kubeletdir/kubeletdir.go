@@ -64,7 +64,7 @@ func rootOf(mounted string) string {
 		switch path.Base(part) {
 		case "plugins_registry":
 			return dir
-		case "plugins", "pods": // which others have too
+		case "plugins", "pods": // other programs use these names too
 			if path.Base(dir) == "kubelet" {
 				return dir
 			}

@@ -147,7 +147,7 @@ func (b *blocks) add(disruption map[string]any, name, path string) {
 	if b.values {
 		pool[valuesKeyField] = path
 		if budgets, isList := disruption["budgets"].([]any); isList && len(budgets) == 0 {
-			delete(disruption, "budgets") // how values say "not set"
+			delete(disruption, "budgets") // in Helm values, an empty list means "not set"
 		}
 	}
 	b.pools = append(b.pools, pool)

@@ -81,7 +81,7 @@ func unknown(value any, path string, t reflect.Type) []field {
 				continue
 			}
 			f := field{Path: at}
-			// The near one is not meant where it is there as well.
+			// A similar field is not suggested if the object already has it.
 			if near := workload.Nearest(slices.Sorted(maps.Keys(fields)), key); len(near) > 0 && value[near[0]] == nil {
 				f.Near = near[0]
 			} else if len(near) == 0 {

@@ -45,7 +45,8 @@ func read(in io.Reader, names []string, recursive bool, complete completion) ([]
 				return nil, err
 			}
 			found, err := decode(data, file, complete)
-			if err != nil && !(errors.Is(err, ErrEmpty) && file != name) { // as in a folder
+			isEmptyMatch := errors.Is(err, ErrEmpty) && file != name // an empty file in a directory or glob is skipped
+			if err != nil && !isEmptyMatch {
 				return nil, err
 			}
 			objects = append(objects, found...)

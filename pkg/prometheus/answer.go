@@ -79,7 +79,7 @@ type partial struct {
 // warning is why the answer is incomplete, or "".
 func (p partial) warning() string {
 	for _, text := range p.Warnings {
-		if text != "" && !strings.HasPrefix(text, "PromQL ") { // those are about the query
+		if text != "" && !strings.HasPrefix(text, "PromQL ") { // PromQL warnings are about the query, not about missing data
 			return strings.ToValidUTF8(text[:min(len(text), 200)], "")
 		}
 	}

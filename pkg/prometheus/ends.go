@@ -39,7 +39,8 @@ func (h *History) Ends(pod types.NamespacedName, container string) []End {
 		restarts = slices.Insert(restarts, 0, first)
 	}
 	for _, g := range restarts {
-		if g.By < 1 || g.By > 1e6 {
+		const maxPlausibleRestarts = 1e6
+		if g.By < 1 || g.By > maxPlausibleRestarts {
 			continue
 		}
 		more := h.restarted(at, g)
@@ -154,7 +155,7 @@ func (h *History) finalTermination(at key) (End, bool) {
 		begin := points[first].At()
 		end := points[len(points)-1].At()
 		stays := end.Sub(begin) >= max(2*h.Step, 5*time.Minute) || t.Of == "OOMKilled"
-		if stays && begin.After(h.From.Add(h.Silence())) && begin.After(last.At) { // else it had ended before
+		if stays && begin.After(h.From.Add(h.Silence())) && begin.After(last.At) { // an earlier one may predate the window
 			last = End{After: begin.Add(-h.Step), At: begin, Count: 1, Reason: t.Of, ExitCode: -1}
 		}
 	}

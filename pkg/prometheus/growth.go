@@ -30,7 +30,7 @@ func (h *History) Silence() time.Duration { return max(3*h.Step, 5*time.Minute, 
 // restarts from 0 after a reset and in each new cgroup of the container. The increase before the very first sample is unknown.
 func (h *History) Growths(metric string, pod types.NamespacedName, container string) []Growth {
 	tracks := h.tracks[metric][key{pod, container}]
-	var all []int64 // moments of all tracks
+	var all []int64
 	for _, t := range tracks {
 		for _, p := range t.Points {
 			all = append(all, p.Millis)
@@ -40,7 +40,7 @@ func (h *History) Growths(metric string, pod types.NamespacedName, container str
 	var out []Growth
 	for _, t := range tracks {
 		first := t.Points[0]
-		if i, _ := slices.BinarySearch(all, first.Millis); i > 0 { // of another track, for this one begins here
+		if i, _ := slices.BinarySearch(all, first.Millis); i > 0 { // a new cgroup, which counted from 0 after the previous sample
 			out = append(out, Growth{time.UnixMilli(all[i-1]).UTC(), first.At(), first.Value, t.Of, true})
 		}
 		began := time.Time{}
@@ -78,17 +78,17 @@ func (s Share) Ratio() float64 {
 
 // Throttled returns the throttled and the total CFS periods of each step. It is nil without a CPU limit.
 func (h *History) Throttled(pod types.NamespacedName, container string) []Share {
-	type between struct {
+	type interval struct {
 		of          string
 		from, until int64
 	}
-	cut := map[between]float64{}
+	cut := map[interval]float64{}
 	for _, g := range h.Growths(ThrottledPeriods, pod, container) {
-		cut[between{g.Of, g.From.UnixMilli(), g.Until.UnixMilli()}] = g.By
+		cut[interval{g.Of, g.From.UnixMilli(), g.Until.UnixMilli()}] = g.By
 	}
 	var out []Share
 	for _, g := range h.Growths(Periods, pod, container) {
-		if part, ok := cut[between{g.Of, g.From.UnixMilli(), g.Until.UnixMilli()}]; ok {
+		if part, ok := cut[interval{g.Of, g.From.UnixMilli(), g.Until.UnixMilli()}]; ok {
 			out = append(out, Share{g.From, g.Until, part, g.By, g.Starting})
 		}
 	}

@@ -107,7 +107,7 @@ func ReadOf(file func(string) ([]byte, error), since time.Duration, until time.T
 		h.tracks[metric] = map[key][]Track{}
 		for at, byTrack := range byKey {
 			if len(byTrack[""]) > 0 && isCounter(metric) {
-				// The label that tells runs apart was dropped or added within the window: the counter went on.
+				// The label that distinguishes runs was dropped or added within the window, but it is still one counter.
 				byTrack = map[string][]Point{"": slices.Concat(slices.Collect(maps.Values(byTrack))...)}
 			}
 			for _, of := range slices.Sorted(maps.Keys(byTrack)) {
@@ -179,7 +179,7 @@ func (h *History) add(found map[string]map[key]map[string][]Point, s podSeries) 
 		return
 	}
 	if q.Metric == Created {
-		at.container = "" // that of kube-state-metrics itself, if any
+		at.container = "" // a container label here would name kube-state-metrics itself
 	}
 	of := s.Labels["id"]
 	if label, ok := trackLabel[q.Metric]; ok {
@@ -188,7 +188,7 @@ func (h *History) add(found map[string]map[key]map[string][]Point, s podSeries) 
 			of = reasons[i]
 		}
 	} else if isState {
-		of = s.Labels["uid"] // pods of one name, one after the other
+		of = s.Labels["uid"] // distinguishes successive pods with the same name
 	}
 	if q.Metric == PodInfo {
 		h.infos[at.pod] = append(h.infos[at.pod], info{s.Labels["uid"], s.Labels["node"], s.Labels["created_by_kind"], s.Labels["created_by_name"], s.Points[0], s.Points[len(s.Points)-1]})

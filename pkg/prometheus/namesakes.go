@@ -43,14 +43,14 @@ type incarnation struct {
 // is in another cluster, and so is every series with the labels that distinguish it. Without a live pod to decide, all pods of that name are
 // dropped with an error.
 func withoutOtherClusters(all []podSeries, live map[types.UID]bool, step time.Duration) ([]podSeries, error) {
-	const lingers = 10 * time.Minute // a kubelet reports a container for some minutes after its end
+	const reportingLag = 10 * time.Minute // a kubelet reports a container for some minutes after its end
 	foreign := map[types.UID]bool{}
 	foreignLabels := map[[2]string]bool{}
 	ambiguous := map[types.NamespacedName][]string{}
 	for pod, list := range incarnations(all) {
 		ours := slices.IndexFunc(list, func(incarnation *incarnation) bool { return live[incarnation.uid] })
 		overlap := func(left, right *incarnation) bool {
-			return left != right && min(left.last, right.last)-max(left.first, right.first) > (step+lingers).Milliseconds()
+			return left != right && min(left.last, right.last)-max(left.first, right.first) > (step+reportingLag).Milliseconds()
 		}
 		if ours >= 0 {
 			for _, other := range list {

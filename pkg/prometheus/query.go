@@ -139,7 +139,7 @@ func (m Metric) Queries(s Subject, l Labels, w Window, name string) []Query {
 			Query: expression,
 		})
 	}
-	// What a counter grew by in the first step follows from its value at the start.
+	// A counter's increase in the first step requires its value at the start of the window.
 	baseline := isCounter(cmp.Or(m.As, m.Name)) || cmp.Or(m.As, m.Name) == LastReason
 	grid := Window{w.From.Truncate(w.Step), w.Until.Truncate(w.Step), w.Step}
 	for i, page := range grid.pages() {

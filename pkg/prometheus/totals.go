@@ -96,7 +96,7 @@ func (t *Total) add(h *History, at key) {
 			t.WaitedTime += s.Whole
 		}
 	}
-	if p, ok := h.Highest(WorkingSet, at.pod, at.container, h.From, h.Until); ok && !(t.Memory >= p.Value) { // also after NaN
+	if p, ok := h.Highest(WorkingSet, at.pod, at.container, h.From, h.Until); ok && !(t.Memory >= p.Value) { // Memory starts as NaN
 		t.Memory = p.Value
 	}
 	if limit, ok := h.Limit("memory", at.pod, at.container, h.Until); ok {

@@ -33,9 +33,9 @@ func continuesPipeline(line, next string, width int) bool {
 func linesOfWords(words []string, width int) (lines []string) {
 	line := ""
 	for i, word := range words {
-		more := 0 // cells of " \\", which the last line does without
+		more := 0 // the last line needs no backslash
 		if i < len(words)-1 {
-			more = 2
+			more = len(` \`)
 		}
 		parts := patchLines(word, width)
 		if parts == nil {

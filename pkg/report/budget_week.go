@@ -95,7 +95,11 @@ func BudgetsYAML(entries []BudgetEntry) string {
 
 // yamlWord quotes a value unless it has only letters and digits.
 func yamlWord(text string) string {
-	special := func(r rune) bool { return (r < '0' || r > '9') && (r|0x20 < 'a' || r|0x20 > 'z') }
+	special := func(r rune) bool {
+		isDigit := '0' <= r && r <= '9'
+		isLetter := ('a' <= r && r <= 'z') || ('A' <= r && r <= 'Z')
+		return !isDigit && !isLetter
+	}
 	if text == "" || strings.ContainsFunc(text, special) {
 		return strconv.Quote(text)
 	}

@@ -286,7 +286,7 @@ func (b *Builder) addObjectLists() (map[string]any, error) {
 		resource := savedKinds[kind].resource
 		path := listPath(resource)
 		b.addListGaps(l, path, kind == "Pod")
-		if l.count == 0 && l.lost.count > 0 { // unreadable, which is not empty
+		if l.count == 0 && l.lost.count > 0 { // an unreadable list must not look like an empty one
 			decoded[resource] = fmt.Errorf("%s: %s", resource, &l.lost)
 			continue
 		}

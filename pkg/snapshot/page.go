@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 )
 
@@ -171,7 +172,7 @@ func (p *pageScanner) readAttribute(tag string, before byte) (value io.Reader, e
 		}
 	}
 	if tag == "a" && name == "href" && attributeReader.consumePrefix(PageLink) {
-		attributeReader.p = &pageScanner{r: p.r, left: int(^uint(0) >> 1)} // from here on, the archive's size limits apply
+		attributeReader.p = &pageScanner{r: p.r, left: math.MaxInt} // from here on, the archive's size limits apply
 		return attributeReader, 0, nil
 	}
 	_, err = io.Copy(io.Discard, attributeReader)
@@ -190,9 +191,10 @@ type attributeReader struct {
 
 // consumePrefix reports whether the value starts with prefix, ignoring case. It consumes the bytes that it compares.
 func (a *attributeReader) consumePrefix(prefix string) bool {
+	const lowercaseBit = 0x20
 	for i := range len(prefix) {
 		c, err := a.next()
-		if err != nil || c|0x20 != prefix[i]|0x20 {
+		if err != nil || c|lowercaseBit != prefix[i]|lowercaseBit {
 			return false
 		}
 	}

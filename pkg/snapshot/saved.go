@@ -33,8 +33,10 @@ func toJSONList(data []byte, resource string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(objects) > 0 && !slices.ContainsFunc(objects, func(o manifest.Object) bool { return savedKinds[o.Kind].resource == resource }) &&
-		slices.ContainsFunc(slices.Collect(maps.Values(savedKinds)), func(k savedKind) bool { return k.resource == resource }) {
+	belongsToResource := func(o manifest.Object) bool { return savedKinds[o.Kind].resource == resource }
+	isKindOfResource := func(k savedKind) bool { return k.resource == resource }
+	hasOnlyOtherKinds := len(objects) > 0 && !slices.ContainsFunc(objects, belongsToResource)
+	if hasOnlyOtherKinds && slices.ContainsFunc(slices.Collect(maps.Values(savedKinds)), isKindOfResource) {
 		return nil, fmt.Errorf("none of %s, but %s", resource, manifest.Kinds(objects))
 	}
 	return marshalList(objects)

@@ -67,7 +67,7 @@ func (s *Snapshot) Templates() (templates []corev1.Pod, errs []error) {
 	for _, kind := range []string{"Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "ReplicationController", "Job", "CronJob", otherWorkloads} {
 		var list struct{ Items []json.RawMessage }
 		if data, err := s.CustomList(savedKinds[kind].resource); err != nil || json.Unmarshal(data, &list) != nil {
-			continue // Unreadable reports a list that is there
+			continue // Snapshot.Unreadable reports lists that exist but cannot be parsed
 		}
 		for _, item := range list.Items {
 			switch pod, err := podFromTemplate(item); {

@@ -130,8 +130,8 @@ func PossibleOwners(namespace, pod string) []Ref {
 	parent, last := cutLastDash(pod)
 	name, hash := cutLastDash(parent)
 	_, scheduled := CronJobOf(parent)
-	const shortestHash = 8 // almost always
-	switch generatedName := len(last) == 5 && isGenerated(last); {
+	const shortestHash = 8 // a pod-template-hash is almost never shorter
+	switch generatedName := len(last) == generatedSuffix && isGenerated(last); {
 	case parent == "":
 		return nil
 	case !generatedName && isNumber(last):

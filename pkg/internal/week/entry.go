@@ -60,7 +60,7 @@ func entriesOf(pool *karpenter.NodePool) (entries []Entry) {
 			Disruption struct{ Budgets []map[string]any }
 		}
 	}
-	_ = json.Unmarshal(pool.Raw, &raw) // a NodePool that a Go caller built has none
+	_ = json.Unmarshal(pool.Raw, &raw) // Raw is empty if a Go caller built the NodePool
 	written := raw.Spec.Disruption.Budgets
 	for i, spec := range pool.Disruption().Budgets {
 		e := entryOf(spec, i)
@@ -139,8 +139,8 @@ func (e *Entry) cron() *cron.SpecSchedule {
 
 func isWeekly(s *cron.SpecSchedule) bool {
 	const (
-		everyMonth = 1<<13 - 2
-		everyDate  = 1<<32 - 2
+		everyMonth = 1<<13 - 2 // bits 1 to 12
+		everyDate  = 1<<32 - 2 // bits 1 to 31
 	)
 	return s.Month&everyMonth == everyMonth && s.Dom&everyDate == everyDate
 }
@@ -185,7 +185,7 @@ func schedulesOf(times Times) (out []Entry) {
 		weekday = 2
 		length  = 3
 	)
-	var rows [][4]uint64 // sets of numbers, but for the length
+	var rows [][4]uint64 // bit sets of minutes, hours and weekdays, and a length in minutes
 	for _, r := range times.runs() {
 		rows = append(rows, [4]uint64{1 << (r.from % Hour), 1 << (r.from % Day / Hour), 1 << (r.from / Day), uint64(r.length)})
 	}

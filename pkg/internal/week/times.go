@@ -28,7 +28,7 @@ func (t *Times) add(from, length int) {
 	for length = min(length, Minutes); length > 0; {
 		from = wrap(from)
 		n := min(length, 64-from%64, Minutes-from)
-		t[from/64] |= ^uint64(0) >> (64 - n) << (from % 64)
+		t[from/64] |= ^uint64(0) >> (64 - n) << (from % 64) // sets n bits of one word
 		from += n
 		length -= n
 	}

@@ -160,7 +160,7 @@ func (p *windowParser) addHours(text string) error {
 		return err
 	}
 	const halfDay = Day / 2
-	// A time without am or pm is the nearest one to the other.
+	// If only one end has am or pm, the other is read so that the range is at most 12 hours.
 	switch span := ((to.minute-from.minute)%halfDay + halfDay) % halfDay; {
 	case from.open && to.hasHalf:
 		from.minute = (to.minute - cmp.Or(span, halfDay) + Day) % Day
@@ -214,9 +214,10 @@ func parseDay(name string) (int, error) {
 
 // timeOfDay is a time as it was typed.
 type timeOfDay struct {
-	minute int
-	// hasHalf is true with am or pm. open is true for an hour from 1 to 12 without that and without a leading zero.
-	hasHalf, open bool
+	minute  int
+	hasHalf bool
+	// The time is ambiguous if its hour is from 1 to 12, without am or pm and without a leading zero.
+	open bool
 }
 
 func parseClock(text string) (timeOfDay, error) {

@@ -33,7 +33,8 @@ type Offsets []int
 
 // OffsetsOf returns the offsets of a zone within a year from a moment.
 func OffsetsOf(zone *time.Location, from time.Time) (offsets Offsets) {
-	for day := range 367 {
+	const daysToCheck = 367 // a leap year, including both ends
+	for day := range daysToCheck {
 		_, seconds := from.Add(time.Duration(day) * 24 * time.Hour).In(zone).Zone()
 		if !slices.Contains(offsets, seconds/60) {
 			offsets = append(offsets, seconds/60)

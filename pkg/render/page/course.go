@@ -100,11 +100,11 @@ type moment struct {
 // spreadOut moves moments just far enough apart that each has a mark of its own, within the picture.
 func spreadOut(moments []moment) []moment {
 	const (
-		margin       = 0.004
-		wantedGap    = 0.008
-		mostOfLength = 0.25 // that the gaps may take together, so that a mark stays near its time
+		margin      = 0.004
+		wantedGap   = 0.008
+		maxTotalGap = 0.25 // limits the sum of the gaps, so that a mark stays near its time
 	)
-	gap := min(wantedGap, mostOfLength/float64(len(moments)))
+	gap := min(wantedGap, maxTotalGap/float64(len(moments)))
 	slices.SortStableFunc(moments, func(left, right moment) int { return cmp.Compare(left.at, right.at) })
 	earliest := margin
 	for i := range moments {

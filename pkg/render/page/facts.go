@@ -34,7 +34,7 @@ func (w *writer) facts(r report.Report, v render.View) {
 	}
 	if tables := v.Budgets(); len(tables)+len(r.Timeline) > 0 {
 		w.begin("budgets", "Disruption budgets")
-		if r.Kind != report.BudgetReport { // whose answer has the calendar
+		if r.Kind != report.BudgetReport { // the answer of a BudgetReport already shows the timeline
 			w.timeline(v.Calendar(), r.Zone)
 		}
 		for _, pool := range r.Budgets {

@@ -45,7 +45,7 @@ func Write(w io.Writer, reports []report.Report, o Options) error {
 	if len(sections) != 1 {
 		writer.contents(sections, o.Selection)
 		writer.level = 3
-	} else if o.Selection != nil { // the answer has the one heading
+	} else if o.Selection != nil { // no header, because the answer has the page's only <h1>
 		writer.Open(markup.Div, markup.Class.Is("selection"))
 		writer.selection(*o.Selection, o.Selection.Of+": ")
 		writer.Shut()

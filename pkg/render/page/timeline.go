@@ -121,7 +121,8 @@ func (w *writer) allowed(s span) {
 	}
 	w.Open(markup.G, markup.Class.Is(class))
 	w.Put(markup.Rect, "", markup.X.Part(from), markup.Width.Part(to-from), markup.Height.Part(1))
-	if to-from > 0.03*float64(len(label)) {
+	const characterWidth = 0.03 // as a fraction of the day's width
+	if to-from > characterWidth*float64(len(label)) {
 		w.Put(markup.SVGText, label, markup.X.Part((from+to)/2), markup.Y.Of(15), markup.Anchor.Is("middle"))
 	}
 	w.Shut()

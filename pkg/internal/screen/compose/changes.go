@@ -22,7 +22,7 @@ func changeRows(fix report.Fix, steps shownSteps) []screen.Row {
 	var budgets screen.Row
 	if len(fix.Budgets) > 0 {
 		changes = slices.DeleteFunc(slices.Clone(changes), func(c change.FieldChange) bool { return strings.HasPrefix(c.Field, budgetsField) })
-		if !steps.hasYAML() { // which is then the one form
+		if !steps.hasYAML() { // YAML in the steps already shows the new budgets
 			budgets = screen.Row{Text: "spec." + budgetsField + poolOf(fix), Diff: BudgetDiff(fix.OldBudgets, fix.Budgets)}
 		}
 	}
@@ -106,12 +106,12 @@ func Fields(changes []change.FieldChange, nameObjects bool) (fields []screen.Fie
 
 // SizedFields is [Fields] with one entry for a limit and its request, which are one size.
 func SizedFields(changes []change.FieldChange, nameObjects bool) (fields []screen.Field) {
-	const rowCells = 68
+	const maxWidth = 68
 	all := placedFields(changes, nameObjects)
 	for i := 0; i < len(all); i++ {
 		field := all[i].whole()
 		if i+1 < len(all) && all[i+1].isRequestOf(all[i]) {
-			if both := all[i].withRequest(all[i+1]).whole(); utf8.RuneCountInString(both.Name+"  "+both.Values) <= rowCells {
+			if both := all[i].withRequest(all[i+1]).whole(); utf8.RuneCountInString(both.Name+"  "+both.Values) <= maxWidth {
 				field = both
 				i++
 			}

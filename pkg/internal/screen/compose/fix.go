@@ -93,7 +93,7 @@ func HasAside(fix report.Fix) bool { return fix.Safer != "" || warningOf(fix) !=
 func warningOf(fix report.Fix) string {
 	harm := fix.Cautions.Harmful().String()
 	if len(fix.Cautions) == 0 {
-		harm = fix.Caution // of a report that has no kinds
+		harm = fix.Caution // a report without typed warnings has only this text
 	}
 	check := fix.Check
 	if check == nil {

@@ -32,7 +32,7 @@ func Change(r report.Report) screen.Screen {
 		out.Action = []screen.Row{label.Row(applied.Verdict.Advice)}
 	}
 	others = slices.DeleteFunc(slices.Clone(others), func(consequence report.PlanConsequence) bool {
-		return consequence.Kind == report.ConsequenceCost // the row Nodes has it
+		return consequence.Kind == report.ConsequenceCost // the Nodes row already shows the cost
 	})
 	asides := changeAsides(r)
 	out.Notes = slices.Clone(asides[:min(len(asides), screen.MaxAsides)])

@@ -55,8 +55,12 @@ func Rounded(number float64) string {
 
 // RoundedBytes writes an amount of memory in Gi, or below that in Mi.
 func RoundedBytes(bytes uint64) string {
-	if bytes < 1<<30 {
-		return strconv.FormatUint((bytes+1<<19)>>20, 10) + "Mi"
+	const (
+		mi = 1 << 20
+		gi = 1 << 30
+	)
+	if bytes < gi {
+		return strconv.FormatUint((bytes+mi/2)/mi, 10) + "Mi"
 	}
-	return Rounded(float64(bytes)/(1<<30)) + "Gi"
+	return Rounded(float64(bytes)/gi) + "Gi"
 }

@@ -84,7 +84,7 @@ func procedureOf(fix report.Fix) (shown shownSteps) {
 			continue
 		case step.Manual == "" && strings.Contains(step.Command, "--type=json") && hasUnreadablePatch(fix):
 			row = screen.Row{Text: "Patch " + patchedObject(step, fix) + " with the command in -o wide."}
-		case strings.Count(step.YAML, "\n") > maxLines: // a part of it is of no use
+		case strings.Count(step.YAML, "\n") > maxLines: // truncated YAML would be useless
 			row.Text = strings.TrimSuffix(row.Text, ":") + ". -o wide has the YAML."
 			row.YAML = ""
 		}
@@ -93,7 +93,7 @@ func procedureOf(fix report.Fix) (shown shownSteps) {
 	rows = withoutRepeats(rows)
 	withCommands := slices.DeleteFunc(slices.Clone(rows), func(row screen.Row) bool { return row.Command == "" })
 	if isLong := len(rows) > maxSteps || len(withCommands) > maxCommands; isLong && len(fix.Changes) > 0 {
-		return shownSteps{omitted: fmt.Sprintf("the %d steps", len(fix.Steps))} // the first ones alone would be half a fix
+		return shownSteps{omitted: fmt.Sprintf("the %d steps", len(fix.Steps))} // showing only some would leave the fix incomplete
 	}
 	shown.rows = numbered(rows)
 	return shown

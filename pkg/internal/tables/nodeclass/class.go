@@ -158,8 +158,8 @@ func absentIfZero(value any) any {
 }
 
 func quantity(value any) any {
-	const longest = 32
-	if text, ok := value.(string); ok && len(text) <= longest && !strings.ContainsAny(text, "eE") { // an exponent can take for ever
+	const maxLength = 32
+	if text, ok := value.(string); ok && len(text) <= maxLength && !strings.ContainsAny(text, "eE") { // a huge exponent is slow to parse
 		if q, err := resource.ParseQuantity(text); err == nil {
 			return q.String()
 		}

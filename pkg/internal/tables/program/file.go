@@ -79,7 +79,7 @@ func ParseFile(name, text string) []Line {
 		if holdsJVMOptions(name) {
 			found = parseJVMOption(line)
 		}
-		if len(found) == 0 && raw[0] == line[0] {
+		if isIndented := raw[0] != line[0]; len(found) == 0 && !isIndented {
 			section = line
 		}
 		out = append(out, found...)

@@ -79,7 +79,8 @@ func (f Flag) scaled(n float64, suffix string) Flag {
 	if suffix != "" {
 		unit = math.Pow(base, float64(strings.IndexByte("bkmgt", suffix[0])))
 	}
-	f.Bytes = uint64(min(n*unit, 1<<62))
+	const maxBytes = 1 << 62 // prevents an overflow
+	f.Bytes = uint64(min(n*unit, maxBytes))
 	return f
 }
 
@@ -169,7 +170,7 @@ func ReduceFor(program string, arguments ...string) (Command, []string) {
 	if c.HasMain && len(c.Ignored) == 0 {
 		return c, append(c.Words(), Main)
 	}
-	if !slices.ContainsFunc(c.Programs, Launches) { // the other list may name the launcher
+	if !slices.ContainsFunc(c.Programs, Launches) { // the launcher may be in the command while its flags are in the args
 		positions := map[Name]*position{}
 		for _, r := range Runtimes() {
 			if r.Launcher != nil {

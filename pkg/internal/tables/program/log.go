@@ -100,7 +100,7 @@ func ScanLog(text []byte) Log {
 		m := &found[i]
 		m.Reason = Signatures[i].Reason
 		m.Count++
-		m.FromEnd = log.Lines
+		m.FromEnd = log.Lines // a line number for now, which is converted below
 		at = plausible(at)
 		if !at.IsZero() {
 			m.Last = at

@@ -7,9 +7,10 @@ import (
 
 // word is a part of an argument. Arguments are split because one may be a whole shell command.
 type word struct {
-	text string
-	// first: it starts an argument. whole: it is all of it. shellWord: a shell would start an argument with it.
-	first, whole, shellWord bool
+	text         string
+	first, whole bool
+	// shellWord is set if a shell would start an argument with the word.
+	shellWord bool
 	// newCommand: it follows a semicolon or a line break.
 	newCommand bool
 }
@@ -58,7 +59,7 @@ func split(arguments []string) []word {
 type position struct {
 	valueOptions []string
 	inShell      bool
-	// atValue: the next argument belongs to an option. lost: a command substitution hides where arguments start.
+	// These are set if the next argument is the value of an option, and after a command substitution, which hides where arguments start.
 	atValue, lost bool
 	pastMain      bool
 }

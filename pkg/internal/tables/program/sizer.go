@@ -46,11 +46,18 @@ type Sizer struct {
 	How string `json:"how"`
 }
 
-const mib = 1 << 20
+const (
+	mib = 1 << 20
+	// maxLimit caps a memory limit, so that multiplying it by a percentage cannot overflow.
+	maxLimit = 1 << 50
+)
+
+// alignDown rounds bytes down to a multiple of unit, which must be a power of two.
+func alignDown(bytes, unit uint64) uint64 { return bytes &^ (unit - 1) }
 
 // Amount is the size, or with Each the count, that suits a memory limit. It is 0 if none is known or the program would not start.
 func (s Sizer) Amount(runtime Name, limit uint64) uint64 {
-	bytes := min(limit, 1<<50) * s.Share / 100
+	bytes := min(limit, maxLimit) * s.Share / 100
 	switch {
 	case s.Count > 0:
 		return s.Count
@@ -60,9 +67,9 @@ func (s Sizer) Amount(runtime Name, limit uint64) uint64 {
 	case s.Role == HeapMax:
 		return s.heap(runtime, limit)
 	case bytes >= 64*mib:
-		bytes &^= 8*mib - 1
+		bytes = alignDown(bytes, 8*mib)
 	}
-	bytes = s.RoundDown(bytes) &^ (mib - 1)
+	bytes = alignDown(s.RoundDown(bytes), mib)
 	if s.Unit == 0 || bytes < uint64(s.Minimum) {
 		return 0
 	}
@@ -73,7 +80,7 @@ func (s Sizer) Amount(runtime Name, limit uint64) uint64 {
 func (s Sizer) heap(runtime Name, limit uint64) uint64 {
 	heap := HeapFor(runtime, limit)
 	if s.Share > 0 {
-		heap = min(heap, (min(limit, 1<<50)*s.Share/100)&^(8*mib-1))
+		heap = min(heap, alignDown(min(limit, maxLimit)*s.Share/100, 8*mib))
 	}
 	if s.Maximum > 0 {
 		heap = min(heap, uint64(s.Maximum))
@@ -132,5 +139,5 @@ func HeapFor(runtime Name, limit uint64) uint64 {
 	if limit < reserve+32*mib {
 		return 0
 	}
-	return (limit - reserve) &^ (8*mib - 1)
+	return alignDown(limit-reserve, 8*mib)
 }

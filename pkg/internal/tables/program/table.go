@@ -125,7 +125,7 @@ func (index *index) resolve(r *Runtime, s *Sizer) {
 			s.Setting = from.Settings[i]
 			s.Risk = cmp.Or(own.Risk, s.Risk)
 			s.AtCap = cmp.Or(own.AtCap, s.AtCap)
-			// A borrowed setting was not verified with this program, unless its runtime was run with it.
+			// Another row's verification does not carry over, unless that is this program's runtime and a test ran it.
 			if ofRuntime := from.Name == r.RunsOn && s.Verified == Run; from.Name != r.Name && !ofRuntime {
 				s.Verified = own.Verified
 			}
