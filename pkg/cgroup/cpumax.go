@@ -26,14 +26,16 @@ func (m CPUMax) String() string {
 func (g Group) CPUMax() (CPUMax, error) { return readFile(g, "cpu.max", parseCPUMax) }
 
 // CPUMaxBurst reads cpu.max.burst in µs. The kubelet never sets it.
-func (g Group) CPUMaxBurst() (uint64, error) { return readFile(g, "cpu.max.burst", burstRange.value) }
+func (g Group) CPUMaxBurst() (uint64, error) {
+	return readFile(g, "cpu.max.burst", burstRange.parseFile)
+}
 
 // CPUWeight reads cpu.weight, 1 to 10000; 0 while cpu.idle is 1.
-func (g Group) CPUWeight() (uint64, error) { return readFile(g, "cpu.weight", weightRange.value) }
+func (g Group) CPUWeight() (uint64, error) { return readFile(g, "cpu.weight", weightRange.parseFile) }
 
 // CPUIdle reads cpu.idle, 1 for a group that runs like SCHED_IDLE. The kubelet
 // never sets it.
-func (g Group) CPUIdle() (uint64, error) { return readFile(g, "cpu.idle", flagRange.value) }
+func (g Group) CPUIdle() (uint64, error) { return readFile(g, "cpu.idle", flagRange.parseFile) }
 
 // parseCPUMax parses "QUOTA PERIOD". A writer may give the quota alone, the
 // kernel always prints both. It keeps both at 1 ms at least and prints them
@@ -48,14 +50,14 @@ func parseCPUMax(data []byte) (CPUMax, error) {
 		return CPUMax{}, badText(1, text, `not "quota period"`)
 	}
 	var m CPUMax
-	if m.Period, err = periodRange.number(period); err != nil {
+	if m.Period, err = periodRange.parseField(period); err != nil {
 		return CPUMax{}, badText(1, text, "period: "+err.Error())
 	}
 	if quota == "max" {
 		m.Max = true
 		return m, nil
 	}
-	if m.Quota, err = quotaRange.number(quota); err != nil {
+	if m.Quota, err = quotaRange.parseField(quota); err != nil {
 		return CPUMax{}, badText(1, text, "quota: "+err.Error())
 	}
 	return m, nil

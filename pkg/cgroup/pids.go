@@ -11,7 +11,7 @@ func (g Group) PIDsCurrent() (uint64, error) { return readFile(g, "pids.current"
 func (g Group) PIDsPeak() (uint64, error) { return readFile(g, "pids.peak", parseValue) }
 
 // PIDsMax reads pids.max; Limit.Bytes is a number of tasks here.
-func (g Group) PIDsMax() (Limit, error) { return readFile(g, "pids.max", pidsRange.limit) }
+func (g Group) PIDsMax() (Limit, error) { return readFile(g, "pids.max", pidsRange.parseLimitFile) }
 
 // PIDsEvents reads pids.events.
 func (g Group) PIDsEvents() (PIDsEvents, error) { return readFile(g, "pids.events", parsePIDsEvents) }

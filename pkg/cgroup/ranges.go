@@ -26,8 +26,8 @@ func (r valueRange) check(value uint64) error {
 	return nil
 }
 
-// number parses one field of a file.
-func (r valueRange) number(text string) (uint64, error) {
+// parseField parses one numeric field of a cgroup file and checks that it is in the range.
+func (r valueRange) parseField(text string) (uint64, error) {
 	value, err := positive(text)
 	if err != nil {
 		return 0, err
@@ -35,8 +35,8 @@ func (r valueRange) number(text string) (uint64, error) {
 	return value, r.check(value)
 }
 
-// value parses a file of one number.
-func (r valueRange) value(data []byte) (uint64, error) {
+// parseFile parses a cgroup file that holds one number and checks that it is in the range.
+func (r valueRange) parseFile(data []byte) (uint64, error) {
 	value, err := parseValue(data)
 	if err != nil {
 		return 0, err
@@ -47,8 +47,8 @@ func (r valueRange) value(data []byte) (uint64, error) {
 	return value, nil
 }
 
-// limit parses a file of one number or "max".
-func (r valueRange) limit(data []byte) (Limit, error) {
+// parseLimitFile parses a cgroup file that holds one number or "max" and checks that it is in the range.
+func (r valueRange) parseLimitFile(data []byte) (Limit, error) {
 	limit, err := parseLimit(data)
 	if err != nil {
 		return Limit{}, err

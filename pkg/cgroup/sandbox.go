@@ -2,19 +2,19 @@ package cgroup
 
 import corev1 "k8s.io/api/core/v1"
 
-// Sandboxed says whether a pod's containers run in one sandbox, in whose cgroup all that they use is counted: gVisor gives each an empty
-// cgroup of its own, Kata Containers none. Such a cgroup shows nothing about its container, and its limits bind nobody.
+// Sandboxed reports whether a pod's containers run in one sandbox, whose cgroup accounts for all their usage. gVisor gives each container
+// an empty cgroup, and Kata Containers gives it none, so container cgroups show no usage and enforce no limits.
 func (p PodGroups) Sandboxed(pod *corev1.Pod) bool {
-	used, ok := p.Pod.usedCPU()
-	if !ok || used == 0 {
+	podUsed, ok := p.Pod.usedCPU()
+	if !ok || podUsed == 0 {
 		return false
 	}
 	// A container that is merely newer than the pod's status also has an unknown cgroup. Unlike a sandbox, that cgroup
 	// lacks most of the pod's CPU time, which includes that of exited containers.
-	holdsMost := len(p.Unknown) == 1
-	if holdsMost {
-		own, ok := p.Unknown[0].usedCPU()
-		holdsMost = ok && own >= used/2
+	oneCgroupDominates := len(p.Unknown) == 1
+	if oneCgroupDominates {
+		cgroupUsed, ok := p.Unknown[0].usedCPU()
+		oneCgroupDominates = ok && cgroupUsed >= podUsed/2
 	}
 	running := 0
 	for status := range containerStatuses(pod) {
@@ -22,11 +22,11 @@ func (p PodGroups) Sandboxed(pod *corev1.Pod) bool {
 			continue
 		}
 		running++
-		c, stands := p.Container(status.ContainerID)
+		c, hasCgroup := p.Container(status.ContainerID)
 		switch {
-		case stands && c.Group.unused():
+		case hasCgroup && c.Group.unused():
 			continue
-		case !stands && pod.Spec.RuntimeClassName != nil && holdsMost:
+		case !hasCgroup && pod.Spec.RuntimeClassName != nil && oneCgroupDominates:
 			continue
 		default:
 			return false
@@ -35,7 +35,7 @@ func (p PodGroups) Sandboxed(pod *corev1.Pod) bool {
 	return running > 0
 }
 
-// unused says whether nothing ever ran in a group, as far as its counters were read.
+// unused reports whether the cgroup's counters show that it has never used CPU time and holds no memory.
 func (g Group) unused() bool {
 	used, ok := g.usedCPU()
 	held, err := g.MemoryCurrent()
@@ -44,7 +44,7 @@ func (g Group) unused() bool {
 	return noCPU && noMemory
 }
 
-// usedCPU is the CPU time in µs of a group's whole life.
+// usedCPU returns the total CPU time that the cgroup has used, in microseconds.
 func (g Group) usedCPU() (usec uint64, ok bool) {
 	stat, err := g.CPUStat()
 	if err != nil {

@@ -15,36 +15,37 @@ import (
 // V1Tree is the hierarchy of one controller of cgroup v1. Its groups are named and nested as those of v2 are; their files are others.
 type V1Tree struct{ tree Tree }
 
-// FindV1 finds the hierarchy of a controller, such as cpu or cpuset, below its own mount point or the one that it shares. false where
-// no group of the kubelet's is there.
+// FindV1 finds the cgroup v1 hierarchy of a controller, such as cpu or cpuset, below its own or a shared mount point. It returns false if
+// no such hierarchy contains the kubelet's cgroups.
 func FindV1(fsys fs.FS, controller string) (V1Tree, bool) {
 	names, _ := Group{FS: fsys, Path: "/"}.Children()
 	for _, name := range names {
 		if !slices.Contains(v1Controllers, name) || !slices.Contains(strings.Split(name, ","), controller) {
 			continue
 		}
-		if tree, err := FindTree(belowMount{fsys, name}); err == nil {
+		if tree, err := FindTree(controllerFS{fsys, name}); err == nil {
 			return V1Tree{tree}, true
 		}
 	}
 	return V1Tree{}, false
 }
 
-// belowMount shows the hierarchy of one mount point where that of v2 would be.
-type belowMount struct {
+// controllerFS presents the hierarchy of one cgroup v1 mount point at the path of the v2 hierarchy.
+type controllerFS struct {
 	files fs.FS
 	name  string
 }
 
-func (m belowMount) Open(name string) (fs.File, error) { return m.files.Open(m.onNode(name)) }
+func (f controllerFS) Open(name string) (fs.File, error) { return f.files.Open(f.nodePath(name)) }
 
-func (m belowMount) ReadDir(name string) ([]fs.DirEntry, error) {
-	return fs.ReadDir(m.files, m.onNode(name))
+func (f controllerFS) ReadDir(name string) ([]fs.DirEntry, error) {
+	return fs.ReadDir(f.files, f.nodePath(name))
 }
 
-func (m belowMount) onNode(name string) string {
+// nodePath converts a path below the cgroup v2 mount point to the real path below the v1 controller's directory.
+func (f controllerFS) nodePath(name string) string {
 	if rest, ok := strings.CutPrefix(name, mountPoint); ok {
-		return mountPoint + "/" + m.name + rest
+		return mountPoint + "/" + f.name + rest
 	}
 	return name
 }
@@ -54,10 +55,10 @@ type V1Group struct{ group Group }
 
 // File is the path of one of its files on the node.
 func (g V1Group) File(name string) string {
-	return g.group.FS.(belowMount).onNode(g.group.File(name))
+	return g.group.FS.(controllerFS).nodePath(g.group.File(name))
 }
 
-// Pod finds the groups of a pod, and of those of its containers that stand, by name.
+// Pod returns the cgroup of a pod, and the existing cgroups of its containers by container name.
 func (t V1Tree) Pod(pod *corev1.Pod) (own V1Group, containers map[string]V1Group, ok bool) {
 	groups, err := t.tree.Pod(pod)
 	if err != nil {
@@ -70,14 +71,14 @@ func (t V1Tree) Pod(pod *corev1.Pod) (own V1Group, containers map[string]V1Group
 	return V1Group{groups.Pod}, containers, true
 }
 
-// CPUQuota reads cpu.cfs_quota_us and cpu.cfs_period_us, in µs. A quota of 0 is none, which the file has as -1.
+// CPUQuota reads cpu.cfs_quota_us and cpu.cfs_period_us, in microseconds. An unlimited quota, which is -1 in the file, is returned as 0.
 func (g V1Group) CPUQuota() (quota, period uint64, err error) {
 	data, err := g.group.read("cpu.cfs_quota_us")
 	if err != nil {
 		return 0, 0, err
 	}
 	if string(bytes.TrimSpace(data)) != "-1" {
-		quota, err = quotaRange.value(data)
+		quota, err = quotaRange.parseFile(data)
 		if err != nil {
 			return 0, 0, err
 		}
@@ -92,7 +93,8 @@ func (g V1Group) CPUQuota() (quota, period uint64, err error) {
 	return quota, period, err
 }
 
-// isAbsentOrZero: a copy by hand often has the quota alone, and hardly anybody changes the period.
+// isAbsentOrZero reports whether cpu.cfs_period_us is missing or 0, so that the default applies. Files that were copied by hand often
+// include only the quota, and the period is rarely changed.
 func isAbsentOrZero(period uint64, err error) bool {
 	if err != nil {
 		return notAbsence(err) == nil
@@ -100,7 +102,7 @@ func isAbsentOrZero(period uint64, err error) bool {
 	return period == 0
 }
 
-// CPUStat reads cpu.stat, of which throttled_time is in nanoseconds, and cpuacct.usage where it is there.
+// CPUStat reads cpu.stat and, if it exists, cpuacct.usage. It converts their nanoseconds to microseconds.
 func (g V1Group) CPUStat() (CPUCounters, error) {
 	stat, err := readFile(g.group, "cpu.stat", parseV1CPUStat)
 	if err != nil {

@@ -35,7 +35,8 @@ func (e Edit) Apply(object []byte, goType any) (patched []byte, err error) {
 	return nil, fmt.Errorf("a %s edit cannot be applied to %s", e.Type, e.Object)
 }
 
-// Resolved returns a JSON patch with AsMerge set for the object that it applies to. Other edits are unchanged.
+// Resolved returns the edit with AsMerge set to the merge patch that has the same effect on the object. Edits that are not JSON patches, or
+// that append an argument, are returned unchanged.
 func (e Edit) Resolved(object []byte) (Edit, error) {
 	if e.Type != TypeJSON || e.appendsArgument() {
 		return e, nil

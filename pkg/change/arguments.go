@@ -18,9 +18,9 @@ type Argument struct {
 	Text  string
 }
 
-// EditArguments turns one pod template into another that differs in single arguments, and possibly in requests and limits. A
-// strategic patch would replace the whole list of arguments, of which a snapshot has only a part, so this is a JSON patch. It
-// tests each old argument, and fails if someone has changed the template since.
+// EditArguments returns the step, with its undo, that changes single container arguments and possibly requests and limits of a pod
+// template. It is a JSON patch, because a strategic patch would replace the whole argument list, of which a snapshot has only a part. The
+// patch tests each old argument, so it fails if the template has changed since.
 func EditArguments(o Object, before, after *corev1.PodSpec) Steps {
 	patch := func(from, to *corev1.PodSpec) Steps {
 		spec := "/spec/template/spec"
@@ -37,28 +37,29 @@ func EditArguments(o Object, before, after *corev1.PodSpec) Steps {
 }
 
 func containerOps(path string, before, after []corev1.Container) (ops []Op) {
-	for i, was := range before {
+	for i, old := range before {
 		at := fmt.Sprintf("%s/%d", path, i)
-		now := after[i]
+		updated := after[i]
 		ops = slices.Concat(ops,
-			argumentOps(at+"/command", was.Command, now.Command),
-			argumentOps(at+"/args", was.Args, now.Args),
-			amountOps(at+"/resources/limits", was.Resources.Limits, now.Resources.Limits),
-			amountOps(at+"/resources/requests", was.Resources.Requests, now.Resources.Requests))
+			argumentOps(at+"/command", old.Command, updated.Command),
+			argumentOps(at+"/args", old.Args, updated.Args),
+			resourceListOps(at+"/resources/limits", old.Resources.Limits, updated.Resources.Limits),
+			resourceListOps(at+"/resources/requests", old.Resources.Requests, updated.Resources.Requests))
 	}
 	return ops
 }
 
 func argumentOps(path string, before, after []string) (ops []Op) {
-	for i, was := range before {
-		if at := fmt.Sprintf("%s/%d", path, i); after[i] != was {
-			ops = append(ops, Op{Op: "test", Path: at, Value: was}, Op{Op: "replace", Path: at, Value: after[i]})
+	for i, old := range before {
+		if at := fmt.Sprintf("%s/%d", path, i); after[i] != old {
+			ops = append(ops, Op{Op: "test", Path: at, Value: old}, Op{Op: "replace", Path: at, Value: after[i]})
 		}
 	}
 	return ops
 }
 
-func amountOps(path string, before, after corev1.ResourceList) (ops []Op) {
+// resourceListOps returns the JSON patch operations that turn one list of requests or limits into another.
+func resourceListOps(path string, before, after corev1.ResourceList) (ops []Op) {
 	if len(before) == 0 && len(after) > 0 {
 		return []Op{{Op: "add", Path: path, Value: after}}
 	}
@@ -67,11 +68,11 @@ func amountOps(path string, before, after corev1.ResourceList) (ops []Op) {
 	maps.Copy(all, after)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		at := path + "/" + strings.ReplaceAll(string(name), "/", "~1")
-		was, had := before[name]
-		if now, has := after[name]; !has {
+		oldQuantity, had := before[name]
+		if newQuantity, has := after[name]; !has {
 			ops = append(ops, Op{Op: "remove", Path: at})
-		} else if !had || !now.Equal(was) {
-			ops = append(ops, Op{Op: "add", Path: at, Value: now.String()})
+		} else if !had || !newQuantity.Equal(oldQuantity) {
+			ops = append(ops, Op{Op: "add", Path: at, Value: newQuantity.String()})
 		}
 	}
 	return ops

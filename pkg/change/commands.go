@@ -24,16 +24,16 @@ func Kubectl(effect Effect, namespace string, args ...string) Steps {
 
 // InspectNamed is [Inspect] for an object whose resource or name was taken from a message or a log.
 func InspectNamed(namespace, verb string, object []string, args ...string) Steps {
-	return named(Reads, namespace, verb, object, args)
+	return kubectlNamed(Reads, namespace, verb, object, args)
 }
 
-func on(effect Effect, verb string, o Object, args ...string) Steps {
-	return named(effect, o.Namespace, verb, arguments(o), args)
+func kubectlOn(effect Effect, verb string, o Object, args ...string) Steps {
+	return kubectlNamed(effect, o.Namespace, verb, objectArgs(o), args)
 }
 
-// named is "kubectl VERB OBJECT ARGS". The verb may be several words. Names can also come from messages and logs, which the
-// check of all objects' names does not cover.
-func named(effect Effect, namespace, verb string, object, args []string) Steps {
+// kubectlNamed returns the step "kubectl VERB OBJECT ARGS", where the verb may be several words. It bars a name that looks like a flag,
+// because names from messages and logs are not validated like those of API objects.
+func kubectlNamed(effect Effect, namespace, verb string, object, args []string) Steps {
 	if slices.ContainsFunc(object, func(word string) bool { return strings.HasPrefix(word, "-") || strings.Contains(word, "/-") }) {
 		return Barred(effect, "kubectl would take the object's name for a flag.")
 	}
@@ -41,22 +41,22 @@ func named(effect Effect, namespace, verb string, object, args []string) Steps {
 }
 
 // Get prints an object as YAML.
-func Get(o Object) Steps { return on(Reads, "get", o, "-o", "yaml") }
+func Get(o Object) Steps { return kubectlOn(Reads, "get", o, "-o", "yaml") }
 
 // Describe describes an object.
-func Describe(o Object) Steps { return on(Reads, "describe", o) }
+func Describe(o Object) Steps { return kubectlOn(Reads, "describe", o) }
 
 // OpenEditor lets the user make a change that the plugin cannot compute.
 func OpenEditor(o Object) Steps {
-	return on(Modifies, "edit", o).Irreversible("Note the old values first, to be able to undo the edit.")
+	return kubectlOn(Modifies, "edit", o).Irreversible("Note the old values first, to be able to undo the edit.")
 }
 
-// Rollout is "kubectl rollout restart", "undo" or "status".
+// Rollout returns the step "kubectl rollout ACTION", such as restart, undo or status, with the effect and the undo of that action.
 func Rollout(action string, o Object) Steps {
-	steps := on(Modifies, "rollout "+action, o)
+	steps := kubectlOn(Modifies, "rollout "+action, o)
 	switch action {
 	case "status":
-		return on(Reads, "rollout status", o)
+		return kubectlOn(Reads, "rollout status", o)
 	case "undo": // a second undo returns to the current revision
 		return steps.UndoneBy(steps)
 	case "restart":
@@ -79,13 +79,13 @@ func ExplainPod(namespace, name string) Steps { return Plugin("explain", "pod", 
 // ExplainNode is this plugin's "explain node".
 func ExplainNode(name string) Steps { return Plugin("explain", "node", name) }
 
-// SSH runs shell scripts as root on a host, a step for each. Without the host in the command,
-// they could be pasted into the wrong machine. Build a script that has variable parts with [Line].
+// SSH returns one step for each shell script, which runs it as root on the host. Each command names the host, so that it cannot be pasted
+// into the wrong machine. Build a script that has variable parts with [Line].
 func SSH(effect Effect, host string, scripts ...string) Steps {
 	var out Steps
 	for _, script := range scripts {
 		remote := strings.Fields("sudo " + script)
-		if slices.ContainsFunc(remote, func(word string) bool { return !bare(word) }) {
+		if slices.ContainsFunc(remote, func(word string) bool { return !isShellSafe(word) }) {
 			remote = []string{"sudo " + script}
 		}
 		out = out.Then(Run(effect, append([]string{"ssh", host}, remote...)...))

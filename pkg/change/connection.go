@@ -29,8 +29,8 @@ var pluginFlags = map[string][]string{
 	"check":  {"explain", "verify", "collect"},
 }
 
-// repeatsInPlugin reports whether a command of the plugin has the flag, and does not set it itself as the way to learn more.
-func repeatsInPlugin(words []string, name string) bool {
+// needsPluginFlag reports whether words are a command of this plugin that accepts the named flag and does not already set it.
+func needsPluginFlag(words []string, name string) bool {
 	isPlugin := len(words) > 2 && words[0] == "kubectl" && words[1] == "noderes"
 	setsFlag := func(word string) bool { return word == "--"+name || strings.HasPrefix(word, "--"+name+"=") }
 	return isPlugin && slices.Contains(pluginFlags[name], words[2]) && !slices.ContainsFunc(words, setsFlag)
@@ -39,7 +39,7 @@ func repeatsInPlugin(words []string, name string) bool {
 // addPluginFlags adds the plugin's own flags at the end of a command.
 func (c Connection) addPluginFlags(words []string) []string {
 	for _, f := range c.Flags {
-		if !repeatsInPlugin(words, f.Name) {
+		if !needsPluginFlag(words, f.Name) {
 			continue
 		}
 		at := slices.IndexFunc(words, func(word string) bool { return slices.Contains([]string{"|", ">", "&&"}, word) })
@@ -51,7 +51,7 @@ func (c Connection) addPluginFlags(words []string) []string {
 	return words
 }
 
-// flagName is a program's name for a flag of kubectl, or "" if it has none.
+// flagName returns the name that a program uses for a kubectl flag, or "" if it has no such flag.
 func flagName(program, name string) string {
 	if program == "helm" {
 		return helmFlags[name]
@@ -70,12 +70,13 @@ func (c Connection) Apply(script string) string {
 	}
 	var lines []string
 	for _, words := range Words(script) {
-		lines = append(lines, strings.Join(c.addPluginFlags(c.addTo(words)), " "))
+		lines = append(lines, strings.Join(c.addPluginFlags(c.addConnectionFlags(words)), " "))
 	}
 	return strings.Join(lines, "\n")
 }
 
-func (c Connection) addTo(words []string) []string {
+// addConnectionFlags inserts the connection flags into the words of a kubectl, helm or flux command, unless it already has them.
+func (c Connection) addConnectionFlags(words []string) []string {
 	if len(words) < 2 {
 		return words
 	}
@@ -109,7 +110,7 @@ func (c Connection) addTo(words []string) []string {
 	return slices.Insert(words, at, flags...)
 }
 
-// Caveats are sentences on what the commands of a script still lack after [Connection.Apply].
+// Caveats returns a sentence for each flag that [Connection.Apply] cannot add to the script's commands: secrets, and flags that Helm lacks.
 func (c Connection) Caveats(script string) (caveats []string) {
 	for _, words := range Words(script) {
 		if len(words) == 0 || !usesKubeconfig(words[0]) {
@@ -117,11 +118,11 @@ func (c Connection) Caveats(script string) (caveats []string) {
 		}
 		program := words[0]
 		for _, secret := range c.Secrets {
-			caveats = appendNew(caveats, "Add --"+flagName(program, secret)+" to each "+program+" command: this run used it, and secrets are not printed.")
+			caveats = appendUnique(caveats, "Add --"+flagName(program, secret)+" to each "+program+" command: this run used it, and secrets are not printed.")
 		}
 		for _, f := range c.Flags {
 			if flagName(program, f.Name) == "" && pluginFlags[f.Name] == nil {
-				caveats = appendNew(caveats, "Helm has no --"+f.Name+". Run it only with a context that has the same cluster and user.")
+				caveats = appendUnique(caveats, "Helm has no --"+f.Name+". Run it only with a context that has the same cluster and user.")
 			}
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Document returns the edit as a partial object, the form that kustomize, kubectl patch --patch-file and
-// a manifest in Git take. A deletion has none, nor has a JSON patch that is not resolved.
+// Document returns the edit as a partial object, as used by kustomize, kubectl patch --patch-file and manifests in Git. It returns false
+// for a deletion, and for a JSON patch that is not resolved.
 func (e Edit) Document() (map[string]any, bool) {
 	patch := e.Patch
 	if e.Type == TypeJSON {
@@ -38,7 +38,7 @@ func (e Edit) Document() (map[string]any, bool) {
 	return document, true
 }
 
-// Kustomization is the edit as an item of a kustomization's patches, the form for a JSON patch that no partial object can express.
+// Kustomization returns the edit as an item of a kustomization's patches. This form is for JSON patches that no partial object can express.
 func (e Edit) Kustomization() map[string]any {
 	target := map[string]any{"kind": e.Kind, "name": e.Name}
 	if e.Namespace != "" {
@@ -47,17 +47,17 @@ func (e Edit) Kustomization() map[string]any {
 	return map[string]any{"target": target, "patch": string(e.Patch)}
 }
 
-// EditOf is the edit of a partial object in YAML, which reports of earlier releases have in place of edits.
+// EditOf converts a partial object in YAML to a strategic patch edit. Reports of earlier releases contain such documents instead of edits.
 func EditOf(document string) (Edit, bool) {
-	var named struct {
+	var header struct {
 		APIVersion, Kind string
 		Metadata         struct{ Namespace, Name string }
 	}
 	patch, err := yaml.YAMLToJSON([]byte(document))
-	if err != nil || json.Unmarshal(patch, &named) != nil || named.Kind == "" {
+	if err != nil || json.Unmarshal(patch, &header) != nil || header.Kind == "" {
 		return Edit{}, false
 	}
-	return Edit{Object: Object{APIVersion: named.APIVersion, Kind: named.Kind, Namespace: named.Metadata.Namespace, Name: named.Metadata.Name}, Type: TypeStrategic, Patch: patch}, true
+	return Edit{Object: Object{APIVersion: header.APIVersion, Kind: header.Kind, Namespace: header.Metadata.Namespace, Name: header.Metadata.Name}, Type: TypeStrategic, Patch: patch}, true
 }
 
 // PatchText is the first patch in the form of a report's "patch" field: a YAML document for a strategic patch,
@@ -84,8 +84,8 @@ func (s Steps) PatchText() string {
 	return ""
 }
 
-// Snippet is the first edit of each step that belongs in a source, as YAML to paste there: the fields of a container if it changes
-// only one, and otherwise those below the pod template or the object. It is empty without such an edit.
+// Snippet returns the YAML to paste into the source manifest or chart, for the first edit of each step that is marked InSource. It is empty
+// if there is no such step.
 func (s Steps) Snippet() (text string) {
 	for _, step := range s {
 		text += s.snippetOf(step)
@@ -100,39 +100,40 @@ func (s Steps) snippetOf(step Step) string {
 	return step.Edits[0].snippet(len(s) > 1)
 }
 
-// snippet names the workload of a template if the fix has other steps too.
-func (e Edit) snippet(named bool) string {
+// snippet returns the patch as YAML below a comment that says where to merge it. It narrows the YAML to the pod template or a single
+// container if nothing else changes. With nameWorkload, the comment also names their workload.
+func (e Edit) snippet(nameWorkload bool) string {
 	patch := e.Patch
 	if e.Type == TypeJSON {
 		patch = e.AsMerge
 	}
 	fields := decodeObject(patch)
-	into := e.Kind + " " + e.Name
-	of := ""
-	if named {
-		of = " of " + into
+	target := e.Kind + " " + e.Name
+	ownerSuffix := ""
+	if nameWorkload {
+		ownerSuffix = " of " + target
 	}
 	if fields == nil {
 		return ""
 	}
 	if template := soleObjectAt(fields, "spec", "template"); template != nil {
 		fields = template
-		into = "the pod template" + of
+		target = "the pod template" + ownerSuffix
 	} else if template := soleObjectAt(fields, "spec", "jobTemplate", "spec", "template"); template != nil {
 		fields = template
-		into = "the pod template" + of
+		target = "the pod template" + ownerSuffix
 	}
 	if spec := soleObjectAt(fields, "spec"); len(spec) == 1 {
 		for _, list := range []string{"containers", "initContainers"} {
 			if items, _ := spec[list].([]any); len(items) == 1 {
 				fields, _ = items[0].(map[string]any)
-				into = fmt.Sprint("container ", fields["name"], of)
+				target = fmt.Sprint("container ", fields["name"], ownerSuffix)
 				delete(fields, "name")
 			}
 		}
 	}
 	text, _ := yaml.JSONToYAML(encode(fields))
-	return "# merge into " + strings.Join(strings.Fields(into), " ") + "\n" + string(text)
+	return "# merge into " + strings.Join(strings.Fields(target), " ") + "\n" + string(text)
 }
 
 // soleObjectAt returns the object at a path, or nil if there are fields outside that path.

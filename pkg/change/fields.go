@@ -41,6 +41,7 @@ func (s Steps) Changes(store Store) (out []FieldChange) {
 	return out
 }
 
+// changes returns the fields that the edit changes, with their old values from the store.
 func (e Edit) changes(store Store) []FieldChange {
 	source := e.Object
 	if e.CopyOf != "" {
@@ -50,24 +51,24 @@ func (e Edit) changes(store Store) []FieldChange {
 	if err != nil {
 		before = nil
 	}
-	w := fieldWalker{edit: e, read: before != nil, exact: func(path []string, old any) bool { return store.Exact(source, path, old) }}
+	w := fieldWalker{edit: e, objectRead: before != nil, isExact: func(path []string, old any) bool { return store.Exact(source, path, old) }}
 	old := decodeObject(before)
 	patch := decodeObject(e.Patch)
 	switch {
 	case e.Type == TypeDelete, e.Opaque:
 		return nil
 	case e.CopyOf != "": // the patch's metadata only serves to make the API server accept the copy
-		w.out = append(w.out, FieldChange{Object: e.Object, Field: "name", Old: e.CopyOf, New: e.Name})
+		w.changes = append(w.changes, FieldChange{Object: e.Object, Field: "name", Old: e.CopyOf, New: e.Name})
 		patch = withoutGenerated(patch)
 	case e.Type == TypeCreate:
 		old = nil
 		patch = map[string]any{"spec": patch["spec"]}
-		w.read = true
-		w.exact = func([]string, any) bool { return true }
+		w.objectRead = true
+		w.isExact = func([]string, any) bool { return true }
 	case e.Type == TypeJSON:
 		resolved, err := e.Resolved(before)
 		if err != nil || resolved.AsMerge == nil {
-			return e.operations(old)
+			return e.operationChanges(old)
 		}
 		patch = decodeObject(resolved.AsMerge)
 	}
@@ -75,7 +76,7 @@ func (e Edit) changes(store Store) []FieldChange {
 		w.after = decodeObject(patched)
 	}
 	w.walk(nil, old, patch, false)
-	return w.out
+	return w.changes
 }
 
 // withoutGenerated removes from the patch of a copy what the API server generates again.
@@ -88,8 +89,9 @@ func withoutGenerated(patch map[string]any) map[string]any {
 	return map[string]any{"spec": spec}
 }
 
-// operations are the changes of a JSON patch that cannot be applied to the stored object, which may be nil.
-func (e Edit) operations(stored map[string]any) []FieldChange {
+// operationChanges returns the field changes of a JSON patch from its operations alone, for a patch that cannot be applied to the stored
+// object. stored may be nil.
+func (e Edit) operationChanges(stored map[string]any) []FieldChange {
 	w := fieldWalker{edit: e}
 	ops, _ := decodeObject([]byte(`{"ops":` + string(e.Patch) + "}"))["ops"].([]any)
 	for _, item := range ops {
@@ -100,10 +102,10 @@ func (e Edit) operations(stored map[string]any) []FieldChange {
 		}
 		w.walk(pathOf(pointer, stored), nil, op["value"], false)
 	}
-	return w.out
+	return w.changes
 }
 
-// pathOf converts a JSON pointer. An item of a list gets its name if the object has it.
+// pathOf converts a JSON pointer to path segments. A list item is identified by its name if object contains it, and otherwise by its index.
 func pathOf(pointer string, object any) (path []segment) {
 	for name := range strings.SplitSeq(strings.TrimPrefix(pointer, "/"), "/") {
 		index, err := strconv.Atoi(name)
@@ -128,18 +130,19 @@ func pathOf(pointer string, object any) (path []segment) {
 type segment struct{ name, item string }
 
 type fieldWalker struct {
-	edit  Edit
-	read  bool
-	exact func(path []string, old any) bool
+	edit       Edit
+	objectRead bool
+	isExact    func(path []string, old any) bool
 	// after is the object with a strategic patch applied, if it was read.
 	after map[string]any
 	// inNewItem is set below an item that its list is known to lack, so that all of its fields are known to be absent.
 	inNewItem bool
-	out       []FieldChange
+	changes   []FieldChange
 }
 
-// patched is the list at a path after the edit. A strategic patch names only the fields of an item that change.
-func (w *fieldWalker) patched(path []segment) (list []any, ok bool) {
+// patchedList returns the list at a path after the edit was applied. The patch itself is not enough, because a strategic patch names only
+// the changed fields of an item.
+func (w *fieldWalker) patchedList(path []segment) (list []any, ok bool) {
 	var value any = w.after
 	for _, s := range path {
 		fields, _ := value.(map[string]any)
@@ -161,30 +164,32 @@ func (w *fieldWalker) patched(path []segment) (list []any, ok bool) {
 func (w *fieldWalker) walk(path []segment, old, patch any, replaced bool) {
 	switch value := patch.(type) {
 	case map[string]any:
-		w.object(path, old, value, replaced)
+		w.walkObject(path, old, value, replaced)
 	case []any:
-		w.list(path, old, value)
+		w.walkList(path, old, value)
 	default:
-		w.leaf(path, old, patch)
+		w.recordChange(path, old, patch)
 	}
 }
 
-func (w *fieldWalker) object(path []segment, old any, patch map[string]any, replaced bool) {
-	was, _ := old.(map[string]any)
+// walkObject records the changes that a patch makes to each field of the object at path. If replaced is set, old fields that the patch
+// lacks are removed.
+func (w *fieldWalker) walkObject(path []segment, old any, patch map[string]any, replaced bool) {
+	oldFields, _ := old.(map[string]any)
 	if patch["$patch"] == "delete" {
-		w.leaf(path, old, nil)
+		w.recordChange(path, old, nil)
 		return
 	}
 	fields := maps.Clone(patch)
 	if replaced && fields != nil {
-		for name := range was {
+		for name := range oldFields {
 			fields[name] = patch[name]
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		isItemKey := len(path) > 0 && fields[name] == path[len(path)-1].item && slices.Contains(itemKeys, name)
 		if !isItemKey && !strings.HasPrefix(name, "$") {
-			w.walk(append(slices.Clip(path), segment{name: name}), was[name], fields[name], replaced)
+			w.walk(append(slices.Clip(path), segment{name: name}), oldFields[name], fields[name], replaced)
 		}
 	}
 }
@@ -202,22 +207,24 @@ func itemKey(item any) string {
 	return ""
 }
 
-func (w *fieldWalker) list(path []segment, old any, patch []any) {
-	was, _ := old.([]any)
-	at := func(item string) []segment {
+// walkList records the changes that a patch makes to the list at path. It matches items by their key if all have one, and otherwise by
+// position or content.
+func (w *fieldWalker) walkList(path []segment, old any, patch []any) {
+	oldItems, _ := old.([]any)
+	itemPath := func(item string) []segment {
 		return append(slices.Clone(path[:len(path)-1]), segment{path[len(path)-1].name, item})
 	}
 	unkeyed := func(item any) bool { return itemKey(item) == "" }
 	isScalar := func(item any) bool { _, isObject := item.(map[string]any); return !isObject }
 	merged := w.edit.Type == TypeStrategic || w.edit.CopyOf != ""
-	if result, ok := w.patched(path); ok && slices.ContainsFunc(patch, unkeyed) {
+	if result, ok := w.patchedList(path); ok && slices.ContainsFunc(patch, unkeyed) {
 		patch = result
 	}
-	switch all := slices.Concat(was, patch); {
+	switch all := slices.Concat(oldItems, patch); {
 	case len(path) == 0:
 		return
 	case len(all) > 0 && !slices.ContainsFunc(all, unkeyed):
-		find := func(in []any, like any) any {
+		findByKey := func(in []any, like any) any {
 			if i := slices.IndexFunc(in, func(item any) bool { return itemKey(item) == itemKey(like) }); i >= 0 {
 				return in[i]
 			}
@@ -225,28 +232,28 @@ func (w *fieldWalker) list(path []segment, old any, patch []any) {
 		}
 		for _, item := range patch {
 			outer := w.inNewItem
-			old := find(was, item)
-			w.inNewItem = outer || (old == nil && w.read && w.exact(append(namesOf(path), "name"), nil))
-			w.walk(at(itemKey(item)), old, item, !merged)
+			old := findByKey(oldItems, item)
+			w.inNewItem = outer || (old == nil && w.objectRead && w.isExact(append(namesOf(path), "name"), nil))
+			w.walk(itemPath(itemKey(item)), old, item, !merged)
 			w.inNewItem = outer
 		}
-		for _, item := range was {
-			if !merged && find(patch, item) == nil {
-				w.leaf(at(itemKey(item)), item, nil)
+		for _, item := range oldItems {
+			if !merged && findByKey(patch, item) == nil {
+				w.recordChange(itemPath(itemKey(item)), item, nil)
 			}
 		}
 	case len(all) == 0, slices.ContainsFunc(all, isScalar):
-		w.leaf(path, old, patch)
-	case len(was) == len(patch), len(was) < len(patch) && slices.ContainsFunc(was, func(item any) bool { return !hasItem(patch, item) }):
+		w.recordChange(path, old, patch)
+	case len(oldItems) == len(patch), len(oldItems) < len(patch) && slices.ContainsFunc(oldItems, func(item any) bool { return !hasItem(patch, item) }):
 		for i, item := range patch { // items were edited in place, and any new ones appended
-			if i < len(was) {
-				w.walk(at(strconv.Itoa(i)), was[i], item, true)
+			if i < len(oldItems) {
+				w.walk(itemPath(strconv.Itoa(i)), oldItems[i], item, true)
 			} else {
-				w.leaf(at(strconv.Itoa(i)), nil, item)
+				w.recordChange(itemPath(strconv.Itoa(i)), nil, item)
 			}
 		}
 	default:
-		w.addedAndRemoved(at, was, patch)
+		w.recordAddedAndRemoved(itemPath, oldItems, patch)
 	}
 }
 
@@ -254,35 +261,37 @@ func hasItem(list []any, item any) bool {
 	return slices.ContainsFunc(list, func(other any) bool { return reflect.DeepEqual(other, item) })
 }
 
-// addedAndRemoved compares lists of different lengths, whose items have no identity but their content.
-func (w *fieldWalker) addedAndRemoved(at func(item string) []segment, old, patch []any) {
+// recordAddedAndRemoved records the items that only one of two lists has. The items have no key, so they are compared by content.
+func (w *fieldWalker) recordAddedAndRemoved(itemPath func(item string) []segment, old, patch []any) {
 
 	for i, item := range old {
 		if !hasItem(patch, item) {
-			w.leaf(at(strconv.Itoa(i)), item, nil)
+			w.recordChange(itemPath(strconv.Itoa(i)), item, nil)
 		}
 	}
 	for i, item := range patch {
 		if !hasItem(old, item) {
-			w.leaf(at(strconv.Itoa(i)), nil, item)
+			w.recordChange(itemPath(strconv.Itoa(i)), nil, item)
 		}
 	}
 }
 
-func (w *fieldWalker) leaf(path []segment, old, value any) {
+// recordChange records the change of the field at path, unless its value stays the same. It omits the old value if that is not known
+// exactly.
+func (w *fieldWalker) recordChange(path []segment, old, value any) {
 	if len(path) == 0 {
 		return
 	}
 	c := FieldChange{Object: w.edit.Object, Old: valueText(old), New: valueText(value)}
 	c.Container, c.Field = fieldName(path)
-	known := w.inNewItem || (w.read && w.exact(namesOf(path), old))
+	known := w.inNewItem || (w.objectRead && w.isExact(namesOf(path), old))
 	if (known || old != nil) && sameValue(c.Old, c.New) {
 		return
 	}
 	if !known {
 		c.Old = ""
 	}
-	w.out = append(w.out, c)
+	w.changes = append(w.changes, c)
 }
 
 func namesOf(path []segment) []string {

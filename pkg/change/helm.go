@@ -35,7 +35,8 @@ func (r HelmRelease) Upgrade(file string) Steps {
 	return steps.Pipe("helm", "upgrade", name, "CHART", "--version", cmp.Or(r.Version, "INSTALLED"), "-n", r.Namespace, "-f", "-", "-f", file)
 }
 
-// Preview shows what an upgrade would change in the manifest that runs. Both manifests hold Secrets, so they are piped and not saved.
+// Preview returns the step that shows what an upgrade would change in the deployed manifest. Both manifests contain Secrets, so they are
+// piped and not saved.
 func (r HelmRelease) Preview(upgrade Steps) Steps {
 	running := []string{"helm", "get", "manifest", cmp.Or(r.Name, "RELEASE"), "-n", r.Namespace}
 	if r.Revision != "" {
@@ -72,7 +73,7 @@ func ValuesYAML(tree map[string]any) string {
 	return string(text)
 }
 
-// Showing gives the last step, which is manual, a command that helps with it.
+// Showing attaches a helper command to the last step, which is a manual one.
 func (s Steps) Showing(command Steps) Steps {
 	return s.withLast(func(last *Step) { last.Aid = command })
 }

@@ -16,7 +16,8 @@ import (
 
 var errNotRead = errors.New("an old value was not read")
 
-// goTypeOf has the merge keys of the kinds that get strategic patches. It is nil for other kinds.
+// goTypeOf returns a zero value of the object's Go type, whose field tags hold the merge keys for strategic patches. It returns nil for
+// other kinds.
 func goTypeOf(o Object) any {
 	switch o.Kind {
 	case "Pod":
@@ -39,8 +40,8 @@ func goTypeOf(o Object) any {
 	return nil
 }
 
-// inverse is the patch that sets the fields which e names back to their values in before. It follows the patch instead of comparing
-// two objects, because a stored object lacks fields that the real one has.
+// inverse returns the edit that restores the fields which e sets to their values in before, and whether e changes any of them. It follows
+// the patch instead of comparing two objects, because a stored object lacks fields that the real one has.
 func (e Edit) inverse(before, after []byte, exact func(path []string, old any) bool) (_ Edit, changes bool, err error) {
 	patch := []byte(e.Patch)
 	out := Edit{Object: e.Object, Subresource: e.Subresource, Type: e.Type}
@@ -60,12 +61,12 @@ func (e Edit) inverse(before, after []byte, exact func(path []string, old any) b
 	if fields == nil || old == nil {
 		return out, false, errNotRead
 	}
-	inverse, err := inverter(exact).object(nil, fields, old, keys)
+	inverse, err := inverter(exact).invertObject(nil, fields, old, keys)
 	out.Patch = encode(inverse)
 	return out, !reflect.DeepEqual(inverse, fields), err
 }
 
-// decodeObject keeps numbers as they are written. It is nil for anything but an object.
+// decodeObject decodes a JSON object and keeps its numbers as written. It returns nil if data is not an object.
 func decodeObject(data []byte) (object map[string]any) {
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.UseNumber()
@@ -81,24 +82,24 @@ type inverter func(path []string, old any) bool
 // openMaps can hold keys of other writers, so only the keys that a patch added are removed from them.
 var openMaps = []string{"metadata", "annotations", "labels", "requests", "limits"}
 
-// object inverts one level of a patch. keys is nil in a merge patch.
-func (exact inverter) object(path []string, patch, old map[string]any, keys strategicpatch.LookupPatchMeta) (map[string]any, error) {
+// invertObject returns the patch that reverts one object level of a patch to the values in old. keys is nil for a merge patch.
+func (exact inverter) invertObject(path []string, patch, old map[string]any, keys strategicpatch.LookupPatchMeta) (map[string]any, error) {
 	out := map[string]any{}
 	for name, value := range patch {
 		at := append(slices.Clip(path), name)
 		fields, isObject := value.(map[string]any)
 		oldFields, wasObject := old[name].(map[string]any)
 		items, isList := value.([]any)
-		below, mergeKey := lookUp(keys, name, isList)
+		below, mergeKey := lookUpMergeKeys(keys, name, isList)
 		createsOpenMap := old[name] == nil && slices.Contains(openMaps, name)
 		var err error
 		switch {
 		case isObject && (wasObject || createsOpenMap):
-			out[name], err = exact.object(at, fields, oldFields, below)
+			out[name], err = exact.invertObject(at, fields, oldFields, below)
 		case mergeKey != "":
 			oldItems, _ := old[name].([]any)
 			var order []any
-			out[name], order, err = exact.list(at, items, oldItems, mergeKey, below)
+			out[name], order, err = exact.invertList(at, items, oldItems, mergeKey, below)
 			if order != nil {
 				out["$setElementOrder/"+name] = order
 			}
@@ -114,9 +115,9 @@ func (exact inverter) object(path []string, patch, old map[string]any, keys stra
 	return out, nil
 }
 
-// list inverts the items of a list that a strategic patch merges by a key. order is the old order if the patch changes it, which
+// invertList inverts the items of a list that a strategic patch merges by a key. order is the old order if the patch changes it, which
 // matters for variables that refer to each other.
-func (exact inverter) list(path []string, patch, old []any, mergeKey string, keys strategicpatch.LookupPatchMeta) (out, order []any, err error) {
+func (exact inverter) invertList(path []string, patch, old []any, mergeKey string, keys strategicpatch.LookupPatchMeta) (out, order []any, err error) {
 	keyOf := func(item any) any {
 		fields, _ := item.(map[string]any)
 		return fields[mergeKey]
@@ -136,7 +137,7 @@ func (exact inverter) list(path []string, patch, old []any, mergeKey string, key
 			continue
 		}
 		oldFields, _ := old[at].(map[string]any)
-		fields, err = exact.object(path, fields, oldFields, keys)
+		fields, err = exact.invertObject(path, fields, oldFields, keys)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -151,8 +152,8 @@ func (exact inverter) list(path []string, patch, old []any, mergeKey string, key
 	return append(kept, out...), order, nil
 }
 
-// lookUp returns the merge keys below a field, and its own if it is a list that is merged.
-func lookUp(keys strategicpatch.LookupPatchMeta, name string, isList bool) (below strategicpatch.LookupPatchMeta, mergeKey string) {
+// lookUpMergeKeys returns the patch metadata below a field and, if the field is a merged list, its merge key.
+func lookUpMergeKeys(keys strategicpatch.LookupPatchMeta, name string, isList bool) (below strategicpatch.LookupPatchMeta, mergeKey string) {
 	if keys == nil {
 		return nil, ""
 	}

@@ -32,7 +32,7 @@ func (s Step) IsManual() bool {
 // HasManual reports whether the commands alone are not the whole fix.
 func (s Steps) HasManual() bool { return slices.ContainsFunc(s, Step.IsManual) }
 
-// Instructions returns what to do for a manual step: a sentence, and the YAML to paste, if any.
+// Instructions returns what the user has to do for the manual step at index i: a sentence, and the YAML to paste, if any.
 func (s Steps) Instructions(i int) (sentence, yaml string) {
 	step := s[i]
 	switch {

@@ -42,8 +42,8 @@ func Kubelet(node string) Object {
 	return Object{APIVersion: "kubelet.config.k8s.io/v1beta1", Kind: KubeletKind, Name: node}
 }
 
-// arguments name the object on kubectl's command line.
-func arguments(o Object) []string {
+// objectArgs returns the arguments that name the object on kubectl's command line.
+func objectArgs(o Object) []string {
 	switch o.Kind {
 	case "Pod":
 		return []string{"pod", o.Name}

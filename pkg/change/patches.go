@@ -23,7 +23,7 @@ func patchOf(t Type, o Object, patch any) Steps {
 	if t != TypeStrategic {
 		args = append(args, "--type="+string(t))
 	}
-	return on(Modifies, "patch", o, append(args, "-p", string(e.Patch))...).Making(Modifies, e)
+	return kubectlOn(Modifies, "patch", o, append(args, "-p", string(e.Patch))...).Making(Modifies, e)
 }
 
 // withMergeEdit declares that the last command has the effect of a merge patch.
@@ -33,12 +33,12 @@ func (s Steps) withMergeEdit(o Object, patch any) Steps {
 
 // Annotate sets an annotation.
 func Annotate(o Object, key, value string) Steps {
-	return on(Modifies, "annotate --overwrite", o, key+"="+value).withMergeEdit(o, Field(value, "metadata", "annotations", key))
+	return kubectlOn(Modifies, "annotate --overwrite", o, key+"="+value).withMergeEdit(o, Field(value, "metadata", "annotations", key))
 }
 
 // RemoveAnnotation removes an annotation.
 func RemoveAnnotation(o Object, key string) Steps {
-	return on(Modifies, "annotate", o, key+"-").withMergeEdit(o, Field(nil, "metadata", "annotations", key))
+	return kubectlOn(Modifies, "annotate", o, key+"-").withMergeEdit(o, Field(nil, "metadata", "annotations", key))
 }
 
 // AnnotatePods sets an annotation on several pods with one command. An empty value removes it.
@@ -64,7 +64,7 @@ func Label(o Object, labels map[string]string) Steps {
 	for _, key := range slices.Sorted(maps.Keys(labels)) {
 		pairs = append(pairs, key+"="+labels[key])
 	}
-	return on(Modifies, "label --overwrite", o, pairs...).withMergeEdit(o, Field(labels, "metadata", "labels"))
+	return kubectlOn(Modifies, "label --overwrite", o, pairs...).withMergeEdit(o, Field(labels, "metadata", "labels"))
 }
 
 // RemoveFinalizers completes an object's deletion without its controller's cleanup.
@@ -89,7 +89,8 @@ func Taint(node *corev1.Node, taint corev1.Taint) Steps {
 	return taintCommand(node.Name, append(slices.Clone(node.Spec.Taints), taint), taint.ToString()).UndoneBy(undo)
 }
 
-// taintCommand is kubectl taint. A patch would replace the whole list, including taints that controllers have set since.
+// taintCommand returns a "kubectl taint" step that leaves the node with the taints in result. A patch would replace the whole list,
+// including taints that controllers have set since.
 func taintCommand(node string, result []corev1.Taint, args ...string) Steps {
 	return Kubectl(Modifies, "", append([]string{"taint", "nodes", node}, args...)...).withMergeEdit(Node(node), Field(result, "spec", "taints"))
 }
@@ -116,7 +117,7 @@ func RemoveTaint(node *corev1.Node, key string, effect corev1.TaintEffect) Steps
 
 // Scale sets the replicas of a workload.
 func Scale(o Object, replicas int64) Steps {
-	return on(Modifies, "scale", o, "--replicas="+strconv.FormatInt(replicas, 10)).
+	return kubectlOn(Modifies, "scale", o, "--replicas="+strconv.FormatInt(replicas, 10)).
 		Making(Modifies, Edit{Object: o, Subresource: "scale", Type: TypeMerge, Patch: encode(Field(replicas, "spec", "replicas"))})
 }
 
@@ -127,7 +128,7 @@ func Resume(o Object) Steps {
 
 // Delete deletes an object.
 func Delete(o Object) Steps {
-	return on(Deletes, "delete", o).Making(Deletes, Edit{Object: o, Type: TypeDelete})
+	return kubectlOn(Deletes, "delete", o).Making(Deletes, Edit{Object: o, Type: TypeDelete})
 }
 
 // Creation is the edit that creates an object. Pass it to [Steps.Making] of the command that does so.

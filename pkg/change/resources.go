@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-// Resources is a change of requests, limits, environment variables, probes or an emptyDir in a pod's spec. Other fields are unchanged.
+// Resources is a change of requests, limits, environment variables, probes or an emptyDirPatch in a pod's spec. Other fields are unchanged.
 type Resources struct {
 	// Own has the requests and limits to set on Container. Init is true if that is one of spec.initContainers.
 	Container string
@@ -17,7 +17,7 @@ type Resources struct {
 	Own       corev1.ResourceRequirements
 	// Pod is spec.resources.
 	Pod corev1.ResourceRequirements
-	// Volume is an emptyDir that gets SizeLimit.
+	// Volume is an emptyDirPatch that gets SizeLimit.
 	Volume    string
 	SizeLimit resource.Quantity
 	// OnDisk makes Volume disk-backed. MountPath adds it as a memory-backed volume, mounted there in Container.
@@ -83,7 +83,7 @@ func (r Resources) Spec() map[string]any {
 		spec["resources"] = r.Pod
 	}
 	if r.Volume != "" {
-		spec["volumes"] = []any{map[string]any{"name": r.Volume, "emptyDir": r.emptyDir()}}
+		spec["volumes"] = []any{map[string]any{"name": r.Volume, "emptyDir": r.emptyDirPatch()}}
 	}
 	for _, part := range append([]Resources{r}, r.Others...) {
 		list := "containers"
@@ -92,14 +92,14 @@ func (r Resources) Spec() map[string]any {
 		}
 		if part.OfContainer() {
 			containers, _ := spec[list].([]any)
-			spec[list] = append(containers, part.container())
+			spec[list] = append(containers, part.containerPatch())
 		}
 	}
 	return spec
 }
 
-// container is the change as a strategic patch of its container.
-func (r Resources) container() map[string]any {
+// containerPatch is the change as a strategic patch of its container.
+func (r Resources) containerPatch() map[string]any {
 	container := map[string]any{"name": r.Container}
 	if r.resizes() {
 		container["resources"] = r.containerResources()
@@ -116,7 +116,7 @@ func (r Resources) container() map[string]any {
 	return container
 }
 
-func (r Resources) emptyDir() map[string]any {
+func (r Resources) emptyDirPatch() map[string]any {
 	switch {
 	case r.OnDisk:
 		return map[string]any{"medium": nil}
@@ -144,7 +144,7 @@ func (r Resources) String() string {
 		parts = append(parts, field+": "+strings.NewReplacer(`"`, "", ":", ": ", ",", ", ").Replace(string(encode(r.probes()[field]))))
 	}
 	if r.resizes() || r.OfPod() || len(parts)+len(r.Others) == 0 {
-		parts = append(parts, r.amounts())
+		parts = append(parts, r.resourcesText())
 	}
 	for _, other := range r.Others {
 		parts = append(parts, other.String()+" in container "+other.Container)
@@ -152,17 +152,19 @@ func (r Resources) String() string {
 	return strings.Join(parts, " and ")
 }
 
-func (r Resources) amounts() string {
-	of := r.Own
+// resourcesText formats the changed requests and limits as inline YAML: those of the container if they change, and otherwise those of the
+// pod.
+func (r Resources) resourcesText() string {
+	changed := r.Own
 	if !r.resizes() {
-		of = r.Pod
+		changed = r.Pod
 	}
 	var parts []string
-	if len(of.Requests) > 0 {
-		parts = append(parts, "requests: {"+quantities(of.Requests, ": ", ", ")+"}")
+	if len(changed.Requests) > 0 {
+		parts = append(parts, "requests: {"+formatQuantities(changed.Requests, ": ", ", ")+"}")
 	}
-	if len(of.Limits) > 0 {
-		parts = append(parts, "limits: {"+quantities(of.Limits, ": ", ", ")+"}")
+	if len(changed.Limits) > 0 {
+		parts = append(parts, "limits: {"+formatQuantities(changed.Limits, ": ", ", ")+"}")
 	}
 	if r.NoLimit != "" {
 		parts = append(parts, "limits: {"+string(r.NoLimit)+": null}")
@@ -170,7 +172,7 @@ func (r Resources) amounts() string {
 	return "resources: {" + strings.Join(parts, ", ") + "}"
 }
 
-func quantities(list corev1.ResourceList, assign, separator string) string {
+func formatQuantities(list corev1.ResourceList, assign, separator string) string {
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(list)) {
 		q := list[name]
@@ -201,15 +203,15 @@ func SetResources(o Object, r Resources) Steps {
 		for _, e := range r.Env {
 			args = append(args, e.Name+"="+e.Value)
 		}
-		return on(Modifies, "set env", o, args...).Making(Modifies, patch.Edits()...)
+		return kubectlOn(Modifies, "set env", o, args...).Making(Modifies, patch.Edits()...)
 	}
 	if len(r.Own.Requests) > 0 {
-		args = append(args, "--requests="+quantities(r.Own.Requests, "=", ","))
+		args = append(args, "--requests="+formatQuantities(r.Own.Requests, "=", ","))
 	}
 	if len(r.Own.Limits) > 0 {
-		args = append(args, "--limits="+quantities(r.Own.Limits, "=", ","))
+		args = append(args, "--limits="+formatQuantities(r.Own.Limits, "=", ","))
 	}
-	return on(Modifies, "set resources", o, args...).Making(Modifies, patch.Edits()...)
+	return kubectlOn(Modifies, "set resources", o, args...).Making(Modifies, patch.Edits()...)
 }
 
 // needsPatch reports whether no single "kubectl set resources" or "kubectl set env" can make the change.
@@ -229,7 +231,7 @@ func Resize(pod Object, r Resources) Steps {
 }
 
 func resize(e Edit) Steps {
-	return on(Modifies, "patch", e.Object, "--subresource", "resize", "-p", string(e.Patch)).Making(Modifies, e)
+	return kubectlOn(Modifies, "patch", e.Object, "--subresource", "resize", "-p", string(e.Patch)).Making(Modifies, e)
 }
 
 // Copy creates an object under another name, with a strategic patch applied. The original stays, so nothing is lost if the

@@ -9,7 +9,7 @@ import "strings"
 // shells, in a form that PowerShell reads as several literal words and never runs.
 func Quote(text string) string {
 	switch {
-	case bare(text):
+	case isShellSafe(text):
 		return text
 	case !strings.ContainsAny(text, singleQuotes):
 		return "'" + text + "'"
@@ -30,8 +30,8 @@ func Quote(text string) string {
 // singleQuotes all end a single-quoted string in PowerShell.
 const singleQuotes = "'‘’‚‛"
 
-// bare reports whether no shell gives any character of the text a meaning.
-func bare(text string) bool {
+// isShellSafe reports whether the text needs no quotes in bash, zsh and PowerShell.
+func isShellSafe(text string) bool {
 	if text == "" || strings.ContainsFunc(text, needsQuotes) {
 		return false
 	}

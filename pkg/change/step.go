@@ -62,7 +62,7 @@ type Steps []Step
 // Barred is a step that the platform does not allow.
 func Barred(effect Effect, why string) Steps { return Steps{{Effect: effect, Barred: why}} }
 
-// Barred is why one of the steps cannot be taken, or "".
+// Barred returns the reason why one of the steps cannot be run, or "" if all can.
 func (s Steps) Barred() string {
 	for _, step := range s {
 		if step.Barred != "" {
@@ -120,7 +120,8 @@ func (s Steps) Destructive(confirm Steps) Steps {
 	return s.withLast(func(last *Step) { last.Confirm = confirm })
 }
 
-// Confirmation is what confirms the need for the destructive steps. It is empty if there are none.
+// Confirmation returns the read-only steps with which the user can confirm that the destructive steps are needed. It is empty if no step is
+// destructive.
 func (s Steps) Confirmation() (confirm Steps) {
 	for _, step := range s {
 		confirm = append(confirm, step.Confirm...)
@@ -131,8 +132,8 @@ func (s Steps) Confirmation() (confirm Steps) {
 	return confirm
 }
 
-// destroys reports whether a command removes what no controller or manifest brings back: a machine, a volume or a Secret, or an object
-// whose cleanup it skips. A pod or Job that is deleted gracefully is routine.
+// destroys reports whether the step's command deletes something that no controller or manifest restores, such as a node, volume or Secret,
+// or skips an object's cleanup. The graceful deletion of a pod, Job or PodDisruptionBudget does not count.
 func (s Step) destroys(e Edit) bool {
 	if len(s.Pipeline) == 0 || s.Effect != Deletes {
 		return false
@@ -149,7 +150,8 @@ func (s Steps) withLast(update func(*Step)) Steps {
 	return s
 }
 
-// Manual keeps the edits and drops the commands, for an object that another tool would overwrite.
+// Manual converts the steps to manual ones, which keep the instructions and edits but have no commands. It is for objects whose changes
+// another tool would overwrite.
 func (s Steps) Manual() Steps {
 	var out Steps
 	for _, step := range s {
@@ -172,7 +174,7 @@ func (s Steps) InSource() Steps {
 	return s.Manual().withLast(func(last *Step) { last.InSource = true })
 }
 
-// Edits are those of all steps, in the order to apply.
+// Edits returns the edits of all steps, in the order in which they are applied.
 func (s Steps) Edits() []Edit {
 	var out []Edit
 	for _, step := range s {

@@ -50,14 +50,14 @@ func (l *Ledger) Undo(fix Steps) Undo {
 		case len(step.Undo) > 0:
 			u.Steps = step.Undo.Then(u.Steps)
 			if step.Effect == Deletes {
-				u.Lost = appendNew(u.Lost, cmp.Or(step.Final, deletionIsFinal))
+				u.Lost = appendUnique(u.Lost, cmp.Or(step.Final, deletionIsFinal))
 			}
 		case step.Final != "":
-			u.Lost = appendNew(u.Lost, step.Final)
+			u.Lost = appendUnique(u.Lost, step.Final)
 		case step.Effect == Deletes && !slices.ContainsFunc(step.Edits, func(e Edit) bool { return e.Type == TypeDelete }):
-			u.Lost = appendNew(u.Lost, deletionIsFinal)
+			u.Lost = appendUnique(u.Lost, deletionIsFinal)
 		case len(step.Edits) == 0:
-			u.Unknown = appendNew(u.Unknown, "No undo is known for this command.")
+			u.Unknown = appendUnique(u.Unknown, "No undo is known for this command.")
 		default:
 			for _, e := range step.Edits {
 				noOps = noOps.Then(l.undoEdit(&u, e, len(step.Pipeline) > 0))
@@ -72,25 +72,26 @@ func (l *Ledger) Undo(fix Steps) Undo {
 
 const deletionIsFinal = "What this deletes cannot be restored."
 
-// undoEdit adds the inverse of an edit to u. If the edit changes nothing, it returns the inverse instead.
+// undoEdit adds the steps that revert an edit to u, or the reason why there are none. If the edit changes nothing, it returns those steps
+// instead of adding them.
 func (l *Ledger) undoEdit(u *Undo, e Edit, hasCommand bool) (noOps Steps) {
 	var steps Steps
 	changes := true
 	switch e.Type {
 	case TypeDelete:
-		u.Lost = appendNew(u.Lost, fmt.Sprintf("A deleted %s cannot be restored.", e.Kind))
+		u.Lost = appendUnique(u.Lost, fmt.Sprintf("A deleted %s cannot be restored.", e.Kind))
 	case TypeCreate:
 		steps = Delete(e.Object)
 		if e.CopyOf != "" && e.Kind == "Pod" {
-			u.Conditions = appendNew(u.Conditions, fmt.Sprintf("It deletes the copy, so run it only while pod %s exists.", e.CopyOf))
+			u.Conditions = appendUnique(u.Conditions, fmt.Sprintf("It deletes the copy, so run it only while pod %s exists.", e.CopyOf))
 		}
 	default:
-		before := l.object(e.Object)
+		before := l.currentJSON(e.Object)
 		inverse, differs, err := l.invert(e, before)
 		if err != nil {
 			steps = u.rollBack(e, before, hasCommand)
 		} else if why := l.store.Refuses(e, inverse); why != "" {
-			u.Lost = appendNew(u.Lost, why)
+			u.Lost = appendUnique(u.Lost, why)
 		} else {
 			steps = commandOf(inverse)
 			changes = differs
@@ -106,7 +107,8 @@ func (l *Ledger) undoEdit(u *Undo, e Edit, hasCommand bool) (noOps Steps) {
 	return nil
 }
 
-func (l *Ledger) object(o Object) []byte {
+// currentJSON returns the JSON of an object after the edits recorded so far, or nil if it is not known.
+func (l *Ledger) currentJSON(o Object) []byte {
 	if data, edited := l.edited[o]; edited {
 		return data
 	}
@@ -117,7 +119,7 @@ func (l *Ledger) object(o Object) []byte {
 	return data
 }
 
-// invert records the edit and returns its inverse.
+// invert applies the edit to before, stores the result in the ledger, and returns the inverse edit and whether the edit changes anything.
 func (l *Ledger) invert(e Edit, before []byte) (inverse Edit, changes bool, err error) {
 	if before == nil {
 		return inverse, false, errNotRead
@@ -130,7 +132,8 @@ func (l *Ledger) invert(e Edit, before []byte) (inverse Edit, changes bool, err 
 	return e.inverse(before, after, func(path []string, old any) bool { return l.store.Exact(e.Object, path, old) })
 }
 
-// rollBack undoes an edit whose old values were not read. The cluster has them only for the template of a workload with revisions.
+// rollBack returns a "kubectl rollout undo" step for an edit whose old values were not read. That works only for one pod template change of
+// a workload with revisions. Otherwise it notes in u that the undo is unknown, and returns nil.
 func (u *Undo) rollBack(e Edit, before []byte, hasCommand bool) Steps {
 	var stored struct{ Spec struct{ Paused bool } }
 	_ = json.Unmarshal(before, &stored) // without the object, kubectl itself rejects a paused Deployment
@@ -139,10 +142,10 @@ func (u *Undo) rollBack(e Edit, before []byte, hasCommand bool) Steps {
 	alreadyRolledBack := slices.ContainsFunc(u.Steps, func(s Step) bool { return steps.Equal(Steps{s}) })
 	makesRevision := hasCommand && e.RollsOut() && !stored.Spec.Paused
 	if makesRevision && !alreadyRolledBack {
-		u.Conditions = appendNew(u.Conditions, "It returns to the previous revision, so run it only if the fix made the latest one.")
+		u.Conditions = appendUnique(u.Conditions, "It returns to the previous revision, so run it only if the fix made the latest one.")
 		return steps
 	}
-	u.Unknown = appendNew(u.Unknown, "To be able to undo this, save the current values first.")
+	u.Unknown = appendUnique(u.Unknown, "To be able to undo this, save the current values first.")
 	return nil
 }
 
@@ -160,7 +163,7 @@ func (e Edit) RollsOut() bool {
 	return len(patch) == 1 && len(spec) == 1 && spec["template"] != nil
 }
 
-// commandOf is the command that applies a patch.
+// commandOf returns the step that applies an edit.
 func commandOf(e Edit) Steps {
 	replicas, scales := e.Replicas()
 	switch {
@@ -174,7 +177,7 @@ func commandOf(e Edit) Steps {
 	return patchOf(e.Type, e.Object, e.Patch)
 }
 
-// Replicas is the number that an edit of the scale subresource sets.
+// Replicas returns the replica count that an edit of the scale subresource sets. ok is false for other edits.
 func (e Edit) Replicas() (n int64, ok bool) {
 	var patch struct{ Spec struct{ Replicas *int64 } }
 	if e.Subresource != "scale" || json.Unmarshal(e.Patch, &patch) != nil || patch.Spec.Replicas == nil {
@@ -183,7 +186,7 @@ func (e Edit) Replicas() (n int64, ok bool) {
 	return *patch.Spec.Replicas, true
 }
 
-func appendNew(list []string, item string) []string {
+func appendUnique(list []string, item string) []string {
 	if slices.Contains(list, item) {
 		return list
 	}

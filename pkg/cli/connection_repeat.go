@@ -24,40 +24,41 @@ func (o *clusterOptions) flagsToRepeat() (c change.Connection) {
 			}
 		}
 	}
-	text := func(flag *string) string { return ptr.Deref(flag, "") }
-	context := text(f.Context)
-	chosen := context != "" || (o.contextFlag != nil && o.contextFlag.Changed) // as in kubectl, an empty one is the current context
-	if !chosen && !o.overridesCluster() && isSafeContextName(o.recordedContext) {
+	valueOf := func(flag *string) string { return ptr.Deref(flag, "") }
+	context := valueOf(f.Context)
+	hasContextFlag := context != "" || (o.contextFlag != nil && o.contextFlag.Changed) // as in kubectl, an empty one is the current context
+	if !hasContextFlag && !o.overridesCluster() && isSafeContextName(o.recordedContext) {
 		context = o.recordedContext
 	}
-	add("kubeconfig", text(f.KubeConfig))
+	add("kubeconfig", valueOf(f.KubeConfig))
 	add("context", context)
-	add("cluster", text(f.ClusterName))
-	add("server", withoutUserinfo(text(f.APIServer)))
-	add("user", text(f.AuthInfoName))
-	add("as", text(f.Impersonate))
-	add("as-uid", text(f.ImpersonateUID))
+	add("cluster", valueOf(f.ClusterName))
+	add("server", withoutUserinfo(valueOf(f.APIServer)))
+	add("user", valueOf(f.AuthInfoName))
+	add("as", valueOf(f.Impersonate))
+	add("as-uid", valueOf(f.ImpersonateUID))
 	add("as-group", ptr.Deref(f.ImpersonateGroup, nil)...)
 	add("as-user-extra", ptr.Deref(f.ImpersonateUserExtra, nil)...)
-	add("certificate-authority", text(f.CAFile))
-	add("client-certificate", text(f.CertFile))
-	add("client-key", text(f.KeyFile))
-	add("tls-server-name", text(f.TLSServerName))
+	add("certificate-authority", valueOf(f.CAFile))
+	add("client-certificate", valueOf(f.CertFile))
+	add("client-key", valueOf(f.KeyFile))
+	add("tls-server-name", valueOf(f.TLSServerName))
 	if ptr.Deref(f.Insecure, false) {
 		add("insecure-skip-tls-verify", "true")
 	}
-	add("access", o.access.limitToRepeat())
+	add("access", o.access.restrictedAccessLevel())
 	if o.check.mode != checkAuto {
 		add("check", o.check.mode)
 	}
-	if text(f.BearerToken) != "" {
+	if valueOf(f.BearerToken) != "" {
 		c.Secrets = append(c.Secrets, "token")
 	}
 	return c
 }
 
-// limitToRepeat returns the access level if the user has chosen one without a debug pod, so that no suggested command creates one.
-func (o *accessOptions) limitToRepeat() string {
+// restrictedAccessLevel returns the access level if the user explicitly chose one that creates no debug pod, and otherwise "". Suggested
+// commands repeat it, so that they create no debug pod either.
+func (o *accessOptions) restrictedAccessLevel() string {
 	chosen := o.fromVariable || (o.accessFlag != nil && o.accessFlag.Changed)
 	if !chosen || o.access == string(collect.AccessNode) {
 		return ""

@@ -28,8 +28,8 @@ func (o *ExplainPodOptions) explainBareName(cmd *cobra.Command, arg string) erro
 	}
 	// Suggest another command only after a failure, because ingress/web can also be a deleted pod in the namespace ingress.
 	if unsupported := (*unsupportedTypeError)(nil); errors.As(err, &unsupported) {
-		if next := o.hintForUnsupportedType(cmd.Context(), unsupported); next != nil {
-			return errors.Join(unsupported, next)
+		if hint := o.hintForUnsupportedType(cmd.Context(), unsupported); hint != nil {
+			return errors.Join(unsupported, hint)
 		}
 	}
 	return err
@@ -44,7 +44,7 @@ func (o *ExplainPodOptions) fallBackToWorkload(ctx context.Context, name string)
 	if err != nil {
 		return err
 	}
-	if lacks, err := o.isPodMissing(ctx, namespace, name); !lacks {
+	if missing, err := o.isPodMissing(ctx, namespace, name); !missing {
 		return err
 	}
 	refs, err := o.workloadsNamed(ctx, namespace, name)

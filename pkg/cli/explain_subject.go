@@ -35,8 +35,8 @@ func (o *ExplainPodOptions) defaultArgsForInput(cmd *cobra.Command) ([]string, e
 	nodes, _ := s.Nodes()
 	pools, _ := diagnose.NodePools(s, diagnose.Options{})
 	hasNodeWithoutPods := slices.ContainsFunc(nodes, func(n corev1.Node) bool {
-		onlyEventsShow := len(n.Status.Conditions)+len(n.Status.Capacity)+len(n.Labels) == 0
-		return !onlyEventsShow && !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Spec.NodeName == n.Name })
+		knownOnlyFromEvents := len(n.Status.Conditions)+len(n.Status.Capacity)+len(n.Labels) == 0
+		return !knownOnlyFromEvents && !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Spec.NodeName == n.Name })
 	})
 	switch {
 	case len(s.ReadNodes()) > 0: // a bundle of a node may be about the node or about a pod

@@ -197,8 +197,8 @@ func (w *runWaiter) printStatus(text string) {
 
 func (w *runWaiter) warn(text string) { w.line.above("warning: " + render.Escape(text)) }
 
-// showOnce reports whether the message for this topic has not been shown yet, and marks it as shown.
-func (w *runWaiter) showOnce(topic string) bool {
+// firstTimeFor reports whether the message for this topic has not been shown yet, and marks it as shown.
+func (w *runWaiter) firstTimeFor(topic string) bool {
 	first := !w.shownTopics[topic]
 	w.shownTopics[topic] = true
 	return first
@@ -276,7 +276,7 @@ func (w *runWaiter) poll(ctx context.Context, sampler *collect.Top) (progress di
 		}
 		w.showProgress(progress)
 		w.sampleWithoutDebugPod(ctx, progress, sampler.Record(progress.Record))
-		if len(progress.RunNow) > 0 && !sampler.RecorderIsStarting() && w.showOnce("job") {
+		if len(progress.RunNow) > 0 && !sampler.RecorderIsStarting() && w.firstTimeFor("job") {
 			w.printStatus(hinted + "to start a Job now, run: " + w.cluster.formatCommand(progress.RunNow))
 		}
 		pause := waitPause
@@ -309,10 +309,10 @@ func (w *runWaiter) showProgress(p diagnose.WaitProgress) {
 	if p.Phase == "" {
 		return
 	}
-	if w.showOnce("plan") {
+	if w.firstTimeFor("plan") {
 		w.printStatus(fmt.Sprintf("Recording the next run of %s for at most %s. Ctrl-C prints what is known.", w.observer.Subject(), w.wait.limit))
 	}
-	if p.Late > 0 && w.showOnce("late") {
+	if p.Late > 0 && w.firstTimeFor("late") {
 		w.printStatus(fmt.Sprintf("%sthe next start is due in %s, after the end of the wait", hinted, p.Late.Round(time.Second)))
 	}
 	w.line.say(p.Text)
@@ -333,7 +333,7 @@ func (w *runWaiter) sampleWithoutDebugPod(ctx context.Context, p diagnose.WaitPr
 	for i := range p.Record {
 		pod := &p.Record[i]
 		why := unrecorded[pod.Spec.NodeName]
-		if why != nil && w.showOnce("access") {
+		if why != nil && w.firstTimeFor("access") {
 			w.printStatus(fmt.Sprintf("%sno debug pod records node %s, so the samples miss the start of a run and short spikes: %v", hinted, pod.Spec.NodeName, why))
 		}
 		if why != nil && slices.Contains(p.Running, pod.Name) {

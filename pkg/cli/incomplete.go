@@ -14,8 +14,8 @@ import (
 
 var errInterrupted = errors.New("interrupted")
 
-// checkComplete passes the failed reads of all reports to checkFailedReads. With --fail-on they can be an error, because a check that
-// did not run has not passed. Otherwise they are printed as warnings if the output format omits them.
+// checkComplete handles the failed reads of the reports. With --fail-on it returns them as an error, because a check that did not run has
+// not passed. Otherwise it prints them as warnings if the output format omits them.
 func (o *outputOptions) checkComplete(reports []report.Report, hasFinding bool) error {
 	var reads []report.FailedRead
 	for _, r := range reports {

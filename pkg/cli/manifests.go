@@ -43,7 +43,7 @@ func (o *manifestOptions) read(in io.Reader, allowBareBudgets bool) (*fileset.Fi
 	return fileset.Read(fileset.Options{Names: o.files, In: in, Recursive: o.recursive, Budgets: allowBareBudgets})
 }
 
-// unrenderedInputs returns what was not read, and the objects that stand for others.
+// unrenderedInputs returns the inputs that could not be read, and the objects that another tool, such as Helm, would first have to render.
 func unrenderedInputs(files *fileset.Files) []fileset.Unread {
 	inputs := slices.Clone(files.Unread)
 	for _, object := range files.Objects {
@@ -69,7 +69,7 @@ func withRenderHint(err error, files *fileset.Files) error {
 	return fmt.Errorf("%w; for %s, %s", err, unrendered[0].Name, unrendered[0].Advice)
 }
 
-// noteSkipped prints one note that counts the objects of unsupported kinds, and the files that are no manifests.
+// noteSkipped prints one note that lists the skipped objects of unsupported kinds, and the skipped files.
 func noteSkipped(w io.Writer, files *fileset.Files, supported func(kind string) bool) {
 	const maxKinds = 5
 	others := slices.DeleteFunc(files.Manifests(), func(o manifest.Object) bool { return supported(o.Kind) })
@@ -102,7 +102,8 @@ func noteSkipped(w io.Writer, files *fileset.Files, supported func(kind string) 
 	}
 }
 
-// noteUnrendered prints one note about the inputs that could have more of the wanted objects, such as "NodePools".
+// noteUnrendered prints one note that names the unread inputs, because they could contain more objects of the wanted kind, such as
+// "NodePools".
 func noteUnrendered(w io.Writer, inputs []fileset.Unread, wanted string) {
 	if len(inputs) == 0 {
 		return

@@ -12,8 +12,8 @@ func collectGarbageSooner() (restore func()) {
 	if !tunesCollector {
 		return func() {}
 	}
-	was := debug.SetGCPercent(percent)
-	return func() { debug.SetGCPercent(was) }
+	previous := debug.SetGCPercent(percent)
+	return func() { debug.SetGCPercent(previous) }
 }
 
 // limitMemory lowers the Go runtime's soft memory limit, until restore is called.
@@ -21,6 +21,6 @@ func limitMemory(bytes int64) (restore func()) {
 	if !tunesCollector {
 		return func() {}
 	}
-	was := debug.SetMemoryLimit(min(debug.SetMemoryLimit(-1), bytes))
-	return func() { debug.SetMemoryLimit(was) }
+	previous := debug.SetMemoryLimit(min(debug.SetMemoryLimit(-1), bytes))
+	return func() { debug.SetMemoryLimit(previous) }
 }

@@ -125,7 +125,7 @@ func (o *planOptions) run(ctx context.Context) (err error) {
 			return err
 		}
 		options.Files = &diagnose.PlanFiles{Request: request}
-		wantFor(&want, request)
+		requestComparedKinds(&want, request)
 	}
 	if o.from == "" && o.history.since > 0 {
 		want.History, err = o.history.request()

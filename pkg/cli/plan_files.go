@@ -63,7 +63,7 @@ func (o *planOptions) readRevisions() (*revision.Request, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	request := &revision.Request{Head: treeOf(head), Namespace: o.namespaceFlag, Accept: o.change.accept}
+	request := &revision.Request{Head: toRevisionTree(head), Namespace: o.namespaceFlag, Accept: o.change.accept}
 	if o.from == "" {
 		request.DefaultNamespace, err = o.cluster.namespace(o.namespaceFlag)
 		if err != nil {
@@ -76,7 +76,7 @@ func (o *planOptions) readRevisions() (*revision.Request, error) {
 		if err != nil {
 			return nil, fmt.Errorf("--base: %w", err)
 		}
-		request.Base = new(treeOf(base))
+		request.Base = new(toRevisionTree(base))
 	} else if err := head.Err(); err != nil {
 		return nil, err
 	}
@@ -84,7 +84,8 @@ func (o *planOptions) readRevisions() (*revision.Request, error) {
 	return request, nil
 }
 
-// isOneDirectory tells an emptied tree from an empty file, which a renderer that failed leaves behind.
+// isOneDirectory reports whether names is a single directory. An empty directory means that all manifests were deleted, whereas an empty
+// file may come from a renderer that failed.
 func isOneDirectory(names []string) bool {
 	if len(names) != 1 {
 		return false
@@ -93,7 +94,8 @@ func isOneDirectory(names []string) bool {
 	return err == nil && info.IsDir()
 }
 
-func treeOf(files *fileset.Files) (tree revision.Tree) {
+// toRevisionTree converts the objects and unread inputs of a file set to a revision tree.
+func toRevisionTree(files *fileset.Files) (tree revision.Tree) {
 	for _, object := range files.Objects {
 		tree.Manifests = append(tree.Manifests, revision.Manifest{Object: object.Object, Overlay: object.Overlay, Source: object.Source, Advice: object.Advice})
 	}
@@ -104,7 +106,7 @@ func treeOf(files *fileset.Files) (tree revision.Tree) {
 	return tree
 }
 
-// inputNotes says what the reader of the report could not guess about the input. base is nil without --base.
+// inputNotes returns notes for the report about input that was empty, unread or skipped. base is nil without --base.
 func inputNotes(head, base *fileset.Files) (notes []string) {
 	if base != nil {
 		if len(base.Objects)+len(base.Unread) == 0 {
@@ -132,8 +134,8 @@ func inputNotes(head, base *fileset.Files) (notes []string) {
 	return notes
 }
 
-// wantFor asks for the objects that the files are compared with.
-func wantFor(want *collect.Request, request *revision.Request) {
+// requestComparedKinds adds to the collect request the kinds of cluster objects that the manifests must be compared with.
+func requestComparedKinds(want *collect.Request, request *revision.Request) {
 	trees := []revision.Tree{request.Head}
 	if request.Base != nil {
 		trees = append(trees, *request.Base)

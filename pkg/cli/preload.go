@@ -10,16 +10,16 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// preloadTables builds the tables that nearly every report needs, so that this can overlap with reading the input. Each JSON package
-// builds its own for a type at its first use, which for a Pod takes longer than decoding twenty of them.
+// preloadTables warms up the lookup tables that nearly every report needs, so that this work can overlap with reading the input. Each JSON
+// package builds a table for a type on first use, which for a Pod takes longer than decoding twenty pods.
 func preloadTables() {
 	_ = kjson.UnmarshalCaseSensitivePreserveInts([]byte("{}"), new(corev1.Pod))
 	program.Runtimes()
 	_, _ = json.Marshal(new(corev1.Pod))
 }
 
-// preloadPodEvidence makes a snapshot decode and cache what the report of a pod reads after the pods, so that a second CPU shares the
-// work. The report itself handles the errors.
+// preloadPodEvidence makes the snapshot load and cache the events and the kernel log that a pod's report needs, so that a second CPU can
+// share the work. It ignores errors, because the report handles them later.
 func preloadPodEvidence(s *snapshot.Snapshot) {
 	_, _ = s.Events()
 	nodes := s.ReadNodes()

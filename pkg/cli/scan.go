@@ -133,12 +133,12 @@ func (o *ScanOptions) Complete(_ *cobra.Command, args []string) error {
 	for _, ref := range owners {
 		o.filter.Names = append(o.filter.Names, scan.Name{Kind: ref.Kind.Kind, Name: ref.Name})
 	}
-	asked := o.namespaceFlag
+	requestedNamespace := o.namespaceFlag
 	args, err = cutNamespaces(args, &o.namespaceFlag)
 	if err != nil {
 		return err
 	}
-	o.namespaceInferred = o.namespaceFlag != asked
+	o.namespaceInferred = o.namespaceFlag != requestedNamespace
 	for _, arg := range args {
 		resource, name, typed := strings.Cut(arg, "/")
 		switch {

@@ -8,18 +8,18 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// mostRepeatedRemovals is how many removal records every replica's report repeats in a list.
-const mostRepeatedRemovals = 5
+// maxRepeatedRemovals is how many removal records every replica's report repeats in a list.
+const maxRepeatedRemovals = 5
 
-// withoutRepeatedRemovals returns a copy of a list in which a long series of removals is listed once for its workload, and not for each
-// replica. The later reports keep the latest record, and any that no earlier report has.
+// withoutRepeatedRemovals returns a copy of the report list in which a workload's long series of removals appears once, instead of in each
+// replica's report. Later reports keep only the latest removal and those that no earlier report has.
 func withoutRepeatedRemovals(list report.List) report.List {
 	listed := map[removalKey]bool{}
 	list.Items = slices.Clone(list.Items)
 	for i := range list.Items {
 		findings := slices.Clone(list.Items[i].Findings)
 		for j, finding := range findings {
-			if finding.OfWorkload && len(finding.Removals) > mostRepeatedRemovals {
+			if finding.OfWorkload && len(finding.Removals) > maxRepeatedRemovals {
 				findings[j] = withoutListedRemovals(finding, listed)
 			}
 		}
@@ -34,7 +34,8 @@ type removalKey struct {
 	at  int64
 }
 
-// withoutListedRemovals also adds the finding's records to listed. A finding that loses records loses their timeline too.
+// withoutListedRemovals returns the finding without the removals that are already in listed, except the latest, and adds its removals to
+// listed. If it drops any, it also clears the finding's timeline.
 func withoutListedRemovals(finding report.Finding, listed map[removalKey]bool) report.Finding {
 	var kept []report.Removal
 	for i, removal := range finding.Removals {

@@ -89,8 +89,8 @@ func writeUsage(w io.Writer, cmd *cobra.Command) {
 		fmt.Fprint(w, wrapText("", "", fmt.Sprintf("Use \"%s COMMAND --help\" for more about a command.", cmd.CommandPath()), width))
 	}
 	if hasConnectionFlags {
-		named := strings.TrimPrefix(strings.Join(sharedFlags, ", ")+" and ", " and ")
-		fmt.Fprint(w, "\n"+wrapText("", "", fmt.Sprintf("Use \"%s options\" for %sthe connection flags.", commandName, named), width))
+		sharedFlagList := strings.TrimPrefix(strings.Join(sharedFlags, ", ")+" and ", " and ")
+		fmt.Fprint(w, "\n"+wrapText("", "", fmt.Sprintf("Use \"%s options\" for %sthe connection flags.", commandName, sharedFlagList), width))
 	}
 }
 

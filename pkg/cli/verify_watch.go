@@ -36,8 +36,9 @@ type watcher struct {
 	// reported is the progress that was last written as a line, nil before the first.
 	reported  *diagnose.WatchProgress
 	extension string
-	// unread are the failed reads of the first poll, which also reads earlier failures. unsampled are those of the last sample.
-	unread, unsampled []snapshot.FailedRead
+	// firstPollFailures are the failed reads of the first poll, which also reads earlier failures. lastSampleFailures are those of the last
+	// sample.
+	firstPollFailures, lastSampleFailures []snapshot.FailedRead
 	// jobHintDue is set until the command that starts a Job has been shown.
 	jobHintDue bool
 }
@@ -84,7 +85,7 @@ func (o *verifyOptions) watchCluster(ctx context.Context) (*snapshot.Snapshot, e
 			return nil, err
 		}
 	}
-	if gaps := slices.Concat(w.unread, w.unsampled); len(gaps) > 0 {
+	if gaps := slices.Concat(w.firstPollFailures, w.lastSampleFailures); len(gaps) > 0 {
 		last, err = last.WithFailedReads(gaps)
 		if err != nil {
 			return nil, err
@@ -177,7 +178,7 @@ func (w *watcher) pollUntilDone(ctx context.Context) error {
 			}
 		}
 		p := w.observer.Progress()
-		if dry, _ := w.cluster.access.dry(); w.isOver(p) || dry {
+		if dryRun, _ := w.cluster.access.dry(); w.isOver(p) || dryRun {
 			return nil
 		}
 		w.showProgress(p)
@@ -272,16 +273,16 @@ func (w *watcher) observe(ctx context.Context, s *snapshot.Snapshot) error {
 		return err
 	}
 	if w.objects == nil {
-		w.unread = prefixWatchGaps(s.FailedReads())
+		w.firstPollFailures = prefixWatchGaps(s.FailedReads())
 	}
 	w.objects = s
 	toRecord := w.observer.Record(s, w.usage.Runs)
 	p := w.observer.Progress()
-	if dry, _ := w.cluster.access.dry(); !dry && !p.Done {
+	if dryRun, _ := w.cluster.access.dry(); !dryRun && !p.Done {
 		w.sampler.Record(toRecord) // if recording fails, the samples below are the fallback
 	}
 	doneWithoutSamples := p.Done && w.sampleCount == 0
-	if dry, _ := w.cluster.access.dry(); dry || len(p.Sample) == 0 || doneWithoutSamples {
+	if dryRun, _ := w.cluster.access.dry(); dryRun || len(p.Sample) == 0 || doneWithoutSamples {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.cluster.timeout)
@@ -290,10 +291,10 @@ func (w *watcher) observe(ctx context.Context, s *snapshot.Snapshot) error {
 	switch reading, err := w.sampler.Read(ctx, time.Now()); {
 	case err == nil:
 		w.sampleCount++
-		w.unsampled = prefixWatchGaps(reading.Snapshot.FailedReads())
+		w.lastSampleFailures = prefixWatchGaps(reading.Snapshot.FailedReads())
 		w.observer.Sample(reading.Snapshot)
 	case !errors.Is(ctx.Err(), context.Canceled):
-		w.unsampled = []snapshot.FailedRead{collect.FailedRead(diagnose.WatchGaps+"sample", "sample the pods", err)}
+		w.lastSampleFailures = []snapshot.FailedRead{collect.FailedRead(diagnose.WatchGaps+"sample", "sample the pods", err)}
 	}
 	return nil
 }

@@ -119,12 +119,12 @@ func withFlagHint(cmd *cobra.Command, err error) error {
 // withCommandHint rewrites cobra's error for an unknown command, with its suggestions on a separate line. If there are none, it suggests
 // passing the arguments to explain.
 func withCommandHint(err error, args []string) error {
-	text, near, _ := strings.Cut(err.Error(), "\n")
+	text, suggestions, _ := strings.Cut(err.Error(), "\n")
 	if !strings.HasPrefix(text, "unknown command ") {
 		return err
 	}
 	lines := []error{errors.New(text)}
-	if _, names, ok := strings.Cut(near, "this?"); ok {
+	if _, names, ok := strings.Cut(suggestions, "this?"); ok {
 		lines = append(lines, didYouMean(strings.Join(strings.Fields(names), " or ")))
 	} else if strings.HasSuffix(text, strconv.Quote(commandName)) {
 		lines = append(lines, fmt.Errorf("to explain it, run: %s", change.Plugin("explain").Flags(maskToken(args)...)))

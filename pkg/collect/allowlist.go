@@ -14,21 +14,21 @@ const neighbour = "neighbour-"
 
 // prune redacts a JSON value in place to the fields that the allowlist rule permits. It returns the result, or nil if nothing is kept.
 // parent is the object that contains the value; program holds the settings of the enclosing pod or template.
-func prune(r *allowlist.Rule, value any, parent map[string]any, program *settings) any {
+func prune(r *allowlist.Rule, value any, parent map[string]any, programSettings *settings) any {
 	if r.Fields == nil && r.Filter != "empty" {
-		return applyFilter(r.Filter, value, parent, program)
+		return applyFilter(r.Filter, value, parent, programSettings)
 	}
 	switch v := value.(type) {
 	case []any:
 		for i := range v {
-			v[i] = prune(r, v[i], parent, program)
+			v[i] = prune(r, v[i], parent, programSettings)
 		}
 		return slices.DeleteFunc(v, func(item any) bool { return item == nil })
 	case map[string]any:
 		if meta, ok := v["metadata"].(map[string]any); ok {
-			program = settingsOf(meta)
+			programSettings = settingsOf(meta)
 		}
-		if isContainer := r.Fields["args"] != nil; isContainer && program == nil {
+		if isContainer := r.Fields["args"] != nil; isContainer && programSettings == nil {
 			expandReferences(v)
 		}
 		for key, field := range v {
@@ -37,7 +37,7 @@ func prune(r *allowlist.Rule, value any, parent map[string]any, program *setting
 				sub = r.Fields["*"]
 			}
 			if sub != nil {
-				field = prune(sub, field, v, program)
+				field = prune(sub, field, v, programSettings)
 			}
 			if sub == nil || field == nil {
 				delete(v, key)
@@ -52,7 +52,7 @@ func prune(r *allowlist.Rule, value any, parent map[string]any, program *setting
 
 // applyFilter redacts a value with the named filter of allowlist.txt, and returns the result. It returns nil to drop the value, as it
 // does for an unknown filter or a value of an unexpected type.
-func applyFilter(name string, value any, parent map[string]any, program *settings) any {
+func applyFilter(name string, value any, parent map[string]any, programSettings *settings) any {
 	text, isText := value.(string)
 	list, isList := value.([]any)
 	switch {
@@ -71,11 +71,11 @@ func applyFilter(name string, value any, parent map[string]any, program *setting
 		path, _, _ := strings.Cut(text, "?")
 		return path
 	case name == "sizing" && isList:
-		return append(sizing(list, ""), program.flags(list)...)
+		return append(sizing(list, ""), programSettings.flags(list)...)
 	case name == "sizing-args" && isList:
-		return append(sizing(list, programOf(parent)), program.flags(list)...)
+		return append(sizing(list, programOf(parent)), programSettings.flags(list)...)
 	case (name == "env" || name == "sizing-env") && isList:
-		return redactEnv(list, program, name == "env")
+		return redactEnv(list, programSettings, name == "env")
 	case name == "writers" && isList:
 		if kept := writers.Reduce(list); len(kept) > 0 {
 			return kept

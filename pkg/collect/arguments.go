@@ -10,7 +10,7 @@ import (
 
 // recordArgumentPositions appends markers to each container's command and args that record which arguments hold a setting, because
 // redaction will shift them. o is a pod or workload. isOriginal reports whether a list has not been redacted yet.
-func recordArgumentPositions(o map[string]any, isOriginal func(arguments []any, of string) bool) {
+func recordArgumentPositions(o map[string]any, isOriginal func(arguments []any, programName string) bool) {
 	for _, field := range []string{"spec", "jobTemplate", "template"} {
 		if child, ok := o[field].(map[string]any); ok {
 			recordArgumentPositions(child, isOriginal)
@@ -20,13 +20,13 @@ func recordArgumentPositions(o map[string]any, isOriginal func(arguments []any, 
 	initContainers, _ := o["initContainers"].([]any)
 	for _, item := range slices.Concat(containers, initContainers) {
 		container, _ := item.(map[string]any)
-		for field, of := range map[string]string{"command": "", "args": programOf(container)} {
+		for field, programName := range map[string]string{"command": "", "args": programOf(container)} {
 			list, _ := container[field].([]any)
 			texts := toStrings(list)
-			if len(list) == 0 || len(program.Locations(texts)) > 0 || !isOriginal(list, of) {
+			if len(list) == 0 || len(program.Locations(texts)) > 0 || !isOriginal(list, programName) {
 				continue
 			}
-			for _, l := range program.Locate(of, texts) {
+			for _, l := range program.Locate(programName, texts) {
 				list = append(list, l.String())
 			}
 			container[field] = list

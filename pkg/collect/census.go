@@ -63,7 +63,7 @@ func newCensusState(want Census) *censusState {
 	return &censusState{want: want, nodesWithPods: map[string]bool{}, scannedBefore: map[string]bool{}, keepAllKnown: make(chan struct{}), counted: make(chan struct{})}
 }
 
-// setKeepAll says whether a trimmed copy of every pod is stored. Call it once. It does nothing without a scan.
+// setKeepAll sets whether a trimmed copy of every pod is stored, and unblocks keepsAll. Call it once. It does nothing on a nil receiver.
 func (c *censusState) setKeepAll(keepAll bool) {
 	if c != nil {
 		c.keepAll = keepAll
@@ -231,13 +231,13 @@ func listPodsIn(ctx context.Context, c *collector, namespace string, query url.V
 		}
 		forbidden := wrapRequestError(err, "", "list pods of all namespaces")
 		names := c.client.names(ctx, "/api/v1/namespaces")
-		read := 0
+		listedCount := 0
 		for _, name := range names {
 			if err = listPodsIn(ctx, c, name, query, visit); err == nil {
-				read++
+				listedCount++
 			}
 		}
-		if read == 0 || read < len(names) {
+		if listedCount == 0 || listedCount < len(names) {
 			return forbidden // the pods that were listed still count
 		}
 		return nil
@@ -300,7 +300,7 @@ func storeCensus(ctx context.Context, c *collector, nodesToRead map[string]bool)
 		pod.TypeMeta = kinds["pods"]
 		raw, err := json.Marshal(pod)
 		if err == nil {
-			err = c.store.keep("pods", raw)
+			err = c.store.redactAndPut("pods", raw)
 		}
 		if err != nil {
 			return err
@@ -344,7 +344,7 @@ func storeCensus(ctx context.Context, c *collector, nodesToRead map[string]bool)
 		if !listsNodes && validatePathSegments(name) == nil {
 			c.work.Go(func() { // without the Node object, fixes for its pods are marked unchecked
 				if data, err := c.client.get(ctx, nodePath(name), nil); err == nil {
-					_ = c.store.keepAsked("nodes", types.NamespacedName{Name: name}, data)
+					_ = c.store.putRequested("nodes", types.NamespacedName{Name: name}, data)
 				}
 			})
 		}

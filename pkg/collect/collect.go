@@ -161,7 +161,7 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 	subjectRead := make(chan struct{})
 	markSubjectRead := sync.OnceFunc(func() { close(subjectRead) })
 	defer markSubjectRead()
-	ctx = withIdleTimeout(ctx, patienceShare, subjectRead)
+	ctx = withIdleTimeout(ctx, idleTimeoutDivisor, subjectRead)
 	ctx = withReadPolicy(ctx, func(p *readPolicy) {
 		p.narrow = want.Census == nil && want.Removal == NoRemoval && len(want.Nodes) == 0 && want.NodeLabels == nil
 	})
@@ -198,7 +198,7 @@ func Collect(ctx context.Context, client *Client, want Request) (*snapshot.Snaps
 		return nil, nil, err
 	}
 
-	startPastReads(ctx, c, want, found.withHistory)
+	startHistoryReads(ctx, c, want, found.withHistory)
 	readNodesAndWait(ctx, c, want, nodes)
 	if err := missingSubjects(ctx, c, want); err != nil {
 		return nil, nil, err
@@ -230,7 +230,7 @@ func missingSubjects(ctx context.Context, c *collector, want Request) error {
 	}
 	var errs []error
 	for _, subject := range subjects {
-		errs = append(errs, c.failed.of(subject))
+		errs = append(errs, c.failed.errorFor(subject))
 	}
 	return errors.Join(errs...)
 }

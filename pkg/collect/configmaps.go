@@ -42,15 +42,15 @@ func readConfigMap(ctx context.Context, c *collector, name types.NamespacedName,
 	if validatePathSegments(name.Namespace, name.Name) != nil {
 		return
 	}
-	read, _ := c.asked.LoadOrStore(path, onceValue(func() (whole configMap) {
+	read, _ := c.asked.LoadOrStore(path, onceValue(func() (full configMap) {
 		data, err := c.client.get(ctx, path, nil)
 		if err == nil {
-			err = errors.Join(c.store.keepAsked(program.ConfigMaps, name, data), json.Unmarshal(data, &whole))
+			err = errors.Join(c.store.putRequested(program.ConfigMaps, name, data), json.Unmarshal(data, &full))
 		}
 		if err != nil && !hasStatus(err, http.StatusNotFound) {
 			c.recordGap(program.ConfigMapsFile, err, "get "+program.ConfigMaps+" in namespace "+name.Namespace)
 		}
-		return whole
+		return full
 	}))
 	c.work.Go(func() {
 		settings := read.(func() configMap)().settingsFor(container)
@@ -71,7 +71,7 @@ func (m configMap) settingsFor(container *corev1.Container) map[string]string {
 		return value, has && key.ConfigMap == m.Metadata.Name
 	}
 	kept := map[string]string{}
-	for _, e := range program.Indirect(container) {
+	for _, e := range program.IndirectVariables(container) {
 		if value, key := program.FromConfigMap(container, e.Name, read); key.Key != "" && sizesProgram(e.Name) {
 			kept[key.Key] = redactedValue(e.Name, value)
 		}
@@ -104,15 +104,15 @@ func withConfigMapData(object json.RawMessage, values map[string]string) json.Ra
 // inScope reports whether a namespace was selected.
 func redactConfigMaps(data []byte, pods []corev1.Pod, inScope func(string) bool) []byte {
 	return mapListItems(data, func(item json.RawMessage) json.RawMessage {
-		var whole configMap
+		var full configMap
 		kept := redactItem(item, program.ConfigMaps, inScope)
-		if kept == nil || json.Unmarshal(item, &whole) != nil || !inScope(whole.Metadata.Namespace) {
+		if kept == nil || json.Unmarshal(item, &full) != nil || !inScope(full.Metadata.Namespace) {
 			return kept
 		}
 		for i := range pods {
-			if pod := &pods[i]; pod.Namespace == whole.Metadata.Namespace {
+			if pod := &pods[i]; pod.Namespace == full.Metadata.Namespace {
 				for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
-					kept = withConfigMapData(kept, whole.settingsFor(&container))
+					kept = withConfigMapData(kept, full.settingsFor(&container))
 				}
 			}
 		}

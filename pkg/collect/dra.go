@@ -123,7 +123,7 @@ func readResourceClaim(ctx context.Context, c *collector, name types.NamespacedN
 	}
 	data, err := c.client.get(ctx, draAPI+"namespaces/"+url.PathEscape(name.Namespace)+"/"+resourceClaims+"/"+url.PathEscape(name.Name), nil)
 	if err == nil {
-		err = c.store.keepAsked(resourceClaims, name, data)
+		err = c.store.putRequested(resourceClaims, name, data)
 	}
 	// A 404 names the object if the object is missing, but not if the API itself is not served.
 	if hasStatus(err, http.StatusNotFound) && strings.Contains(err.Error(), `"`+name.Name+`"`) {

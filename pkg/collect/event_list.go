@@ -47,7 +47,8 @@ type eventList struct {
 	removalBytes, otherBytes int
 }
 
-// covering returns the list that has the events of a namespace, or of all namespaces if it is "". That list can have other namespaces too.
+// covering returns a shared event list that includes the events of a namespace, or of all namespaces if it is "". It uses the cluster-wide
+// list if the request needs that anyway.
 func (l *eventLists) covering(ctx context.Context, namespace string) *eventList {
 	if l.needs.clusterWide {
 		all := l.listOnce(ctx, "")
@@ -71,8 +72,8 @@ func (l *eventLists) matching(ctx context.Context, namespace string, wanted func
 	return found, list.err
 }
 
-// about returns the events of one object. The namespace of a cluster-scoped object is that of its events.
-func (l *eventLists) about(ctx context.Context, object workload.Subject) ([]*corev1.Event, error) {
+// forObject returns the events of one object. For a cluster-scoped object, object.Namespace must be the namespace that holds its events.
+func (l *eventLists) forObject(ctx context.Context, object workload.Subject) ([]*corev1.Event, error) {
 	list := l.covering(ctx, object.Namespace)
 	return list.byObject[object], list.err
 }
@@ -82,6 +83,8 @@ func (l *eventLists) listOnce(ctx context.Context, namespace string) *eventList 
 	return read.(func() *eventList)()
 }
 
+// list lists the events of a namespace, or of all namespaces if it is "". It keeps the removal events and those that a rule may read, up to
+// a size limit.
 func (l *eventLists) list(ctx context.Context, namespace string) *eventList {
 	if namespace == "" {
 		ctx = withIdleTimeout(ctx, clusterEventsShare, nil)
@@ -95,7 +98,7 @@ func (l *eventLists) list(ctx context.Context, namespace string) *eventList {
 		if list.addIfRemoval(event) {
 			return nil
 		}
-		if !l.needs.mayRead(ctx, event) {
+		if !l.needs.mayNeed(ctx, event) {
 			return nil
 		}
 		list.otherBytes += event.Size()
@@ -114,12 +117,13 @@ func (l *eventList) add(event *corev1.Event) {
 	l.byObject[object] = append(l.byObject[object], event)
 }
 
-// addIfRemoval adds an event if it matches a row of the table of traces and the list has room for it, and reports whether it did.
+// addIfRemoval adds an event that shows who removed a pod or node, unless such events exceed the size limit. It reports whether it added
+// the event.
 func (l *eventList) addIfRemoval(event *corev1.Event) bool {
 	if l.removalsErr != nil {
 		return false
 	}
-	sign, matches := trace.Of(event)
+	evidence, matches := trace.Of(event)
 	if !matches {
 		return false
 	}
@@ -129,9 +133,9 @@ func (l *eventList) addIfRemoval(event *corev1.Event) bool {
 		return false
 	}
 	l.add(event)
-	l.removals[""] = append(l.removals[""], traceEvent{sign})
+	l.removals[""] = append(l.removals[""], traceEvent{evidence})
 	if event.Namespace != "" {
-		l.removals[event.Namespace] = append(l.removals[event.Namespace], traceEvent{sign})
+		l.removals[event.Namespace] = append(l.removals[event.Namespace], traceEvent{evidence})
 	}
 	return true
 }

@@ -53,6 +53,7 @@ type eventNeeds struct {
 	undecided     atomic.Int64
 }
 
+// newEventNeeds derives from a request which events the rules may read, and how to list them.
 func newEventNeeds(want Request) *eventNeeds {
 	needs := &eventNeeds{
 		scaleDown:     want.Removal != NoRemoval,
@@ -69,8 +70,8 @@ func newEventNeeds(want Request) *eventNeeds {
 	if !selectsPods {
 		needs.setSelectedPods(nil)
 	}
-	aboutMany := selectsPods || want.NodeLabels != nil || needs.earlierPods != nil || len(needs.namedPods)+len(want.Nodes) > 1
-	needs.bySelector = !aboutMany
+	manyObjects := selectsPods || want.NodeLabels != nil || needs.earlierPods != nil || len(needs.namedPods)+len(want.Nodes) > 1
+	needs.bySelector = !manyObjects
 	needs.clusterWide = want.Removal == WholeCluster || needs.podNamespaces[""]
 	return needs
 }
@@ -117,8 +118,8 @@ func (n *eventNeeds) setSelectedPods(pods map[types.NamespacedName]bool) {
 	})
 }
 
-// fieldSelector returns the selector for the shared list of a namespace, or of all namespaces if it is "". It leaves out what no reader
-// of that list needs, as far as a selector without alternatives can.
+// fieldSelector returns the field selector for the shared event list of a namespace, or of all namespaces if it is "". It excludes events
+// that no reader needs, as far as that is possible without an OR operator.
 func (n *eventNeeds) fieldSelector(namespace string) string {
 	hasPods := n.podNamespaces[namespace] || n.podNamespaces[""] || (namespace == "" && len(n.podNamespaces) > 0)
 	hasDebugPods := namespace == "" && n.scaleDown && len(n.nodes) > 0
@@ -128,7 +129,7 @@ func (n *eventNeeds) fieldSelector(namespace string) string {
 	case namespace == metav1.NamespaceDefault && !hasPods: // it has the events of nodes
 		return "involvedObject.kind!=Pod"
 	case n.bySelector && !n.scaleDown:
-		return excludeReasons(trace.Frequent())
+		return excludeReasons(trace.FrequentUnrelatedReasons())
 	}
 	return excludeReasons(containerStartReasons)
 }
@@ -137,8 +138,8 @@ func excludeReasons(reasons []string) string {
 	return "reason!=" + strings.Join(reasons, ",reason!=")
 }
 
-// mayRead reports whether a reader of the shared list may need an event. It can wait for the selected pods.
-func (n *eventNeeds) mayRead(ctx context.Context, event *corev1.Event) bool {
+// mayNeed reports whether a reader of the shared list may need an event. It can block until the selected pods are known.
+func (n *eventNeeds) mayNeed(ctx context.Context, event *corev1.Event) bool {
 	object := event.InvolvedObject
 	source := eventSource(event)
 	if n.scaleDown && (source == karpenterSource || source == autoscalerSource) {
@@ -156,7 +157,8 @@ func (n *eventNeeds) mayRead(ctx context.Context, event *corev1.Event) bool {
 	return n.mayBeSelected(ctx, pod)
 }
 
-// mayBeSelected reports whether a pod is selected or may turn out to be, because events are listed at the same time as pods.
+// mayBeSelected reports whether a pod is selected. Events are listed concurrently with pods, so until the selection is known it returns
+// true, and after maxUndecidedEvents such calls it waits.
 func (n *eventNeeds) mayBeSelected(ctx context.Context, pod types.NamespacedName) bool {
 	select {
 	case <-n.selectionDone:

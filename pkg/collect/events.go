@@ -15,18 +15,18 @@ import (
 const eventsFile = "cluster/events.json"
 
 // storeEvents stores events in the snapshot, which then has a list of events even if there are none.
-func storeEvents(store *objectStore, events []*corev1.Event, as rank) error {
+func storeEvents(store *objectStore, events []*corev1.Event, itemRank rank) error {
 	items := make(map[string]item, len(events))
 	for _, event := range events {
 		data, err := json.Marshal(event)
 		if err != nil {
 			return err
 		}
-		object, key, err := redact(data, "events", as)
+		object, key, err := redact(data, "events", itemRank)
 		if err != nil {
 			return err
 		}
-		items[key] = item{object, as}
+		items[key] = item{object, itemRank}
 	}
 	store.putAll("events", items)
 	return nil
@@ -44,9 +44,9 @@ func readMatchingEvents(ctx context.Context, c *collector, namespace string, wan
 }
 
 // storeFoundEvents stores the events that a list yielded, even if it then failed with listErr, and records that failure.
-func storeFoundEvents(c *collector, namespace string, events []*corev1.Event, as rank, listErr error) {
+func storeFoundEvents(c *collector, namespace string, events []*corev1.Event, itemRank rank, listErr error) {
 	if len(events) > 0 {
-		if err := storeEvents(c.store, events, as); err != nil {
+		if err := storeEvents(c.store, events, itemRank); err != nil {
 			c.recordGap(eventsFile, err, permissionToListEvents(namespace))
 		}
 	}
@@ -72,7 +72,7 @@ func readObjectEvents(ctx context.Context, c *collector, namespace, kind, name s
 		readEventsBySelector(ctx, c, object)
 		return
 	}
-	events, err := c.events.about(ctx, object)
+	events, err := c.events.forObject(ctx, object)
 	if err == nil {
 		err = storeEvents(c.store, events, own)
 	}

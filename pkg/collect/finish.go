@@ -11,7 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// buildSnapshot ends a collection. now is its time, unless the API server has told its own.
+// buildSnapshot writes the collected objects and returns the finished snapshot. Its capture time is the API server's time if that is known,
+// and otherwise now.
 func buildSnapshot(c *collector, manifest snapshot.Manifest, now time.Time) (*snapshot.Snapshot, error) {
 	if err := writeCollected(c); err != nil {
 		return nil, err

@@ -48,9 +48,9 @@ type portForwarder struct {
 	open func() (httpstream.Connection, error)
 	port int
 
-	mu   sync.Mutex
-	conn httpstream.Connection
-	last int
+	mu            sync.Mutex
+	conn          httpstream.Connection
+	lastRequestID int
 }
 
 // dial opens a connection to the pod's port, for use as an http.Transport's DialContext. It returns when ctx ends, although the
@@ -84,11 +84,11 @@ func (f *portForwarder) connect() (net.Conn, error) {
 		}
 		f.conn = conn
 	}
-	f.last++
+	f.lastRequestID++
 	header := http.Header{}
 	header.Set(corev1.StreamType, corev1.StreamTypeError)
 	header.Set(corev1.PortHeader, strconv.Itoa(f.port))
-	header.Set(corev1.PortForwardRequestIDHeader, strconv.Itoa(f.last))
+	header.Set(corev1.PortForwardRequestIDHeader, strconv.Itoa(f.lastRequestID))
 	errorStream, err := f.conn.CreateStream(header)
 	if err != nil {
 		return nil, err

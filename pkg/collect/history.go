@@ -76,21 +76,21 @@ func collectHistory(ctx context.Context, c *collector, want Request, chosen []se
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	ask := history.Ask{Window: prometheus.NewWindow(until, since), Metrics: prometheus.Metrics(), UIDs: map[types.UID]bool{}, Unasked: h.Since == 0}
+	query := history.Ask{Window: prometheus.NewWindow(until, since), Metrics: prometheus.Metrics(), UIDs: map[types.UID]bool{}, Unasked: h.Since == 0}
 	folder := prometheus.Folder
 	if peaks {
 		folder = prometheus.PeaksFolder
-		ask.Window = prometheus.NewPeakWindow(until, since)
-		ask.Metrics = prometheus.PeakMetrics()
-		ask.Subjects = peakSubjects(c.store, h.Match, ask.UIDs)
+		query.Window = prometheus.NewPeakWindow(until, since)
+		query.Metrics = prometheus.PeakMetrics()
+		query.Subjects = peakSubjects(c.store, h.Match, query.UIDs)
 	} else {
-		ask.Subjects = historySubjects(c.store, want, chosen, ask.UIDs)
-		ask.Nodes = h.Since > 0 && want.Watched == nil
+		query.Subjects = historySubjects(c.store, want, chosen, query.UIDs)
+		query.Nodes = h.Since > 0 && want.Watched == nil
 	}
-	if len(ask.Subjects) == 0 {
+	if len(query.Subjects) == 0 {
 		return
 	}
-	answers, server, err := readHistory(ctx, c, h.Server, ask)
+	answers, server, err := readHistory(ctx, c, h.Server, query)
 	if err != nil && h.Since == 0 && h.Server == nil {
 		return // the cluster may have no Prometheus, and the report lists what is missing
 	}
@@ -187,18 +187,18 @@ func historySubjects(store *objectStore, want Request, chosen []selectedPod, uid
 	} else if want.Select != nil {
 		refs = want.Select.Workloads
 	}
-	byName := len(refs) == 0
+	useExactNames := len(refs) == 0
 	for _, ref := range refs {
 		switch {
 		case ref.IsPod():
 			names[ref.Namespace] = append(names[ref.Namespace], prometheus.Named(ref.Name))
 		case ref.Kind.IsCustom(): // its pod naming scheme is unknown
-			byName = true
+			useExactNames = true
 		default:
 			names[ref.Namespace] = append(names[ref.Namespace], workload.PodNames(ref))
 		}
 	}
-	if byName {
+	if useExactNames {
 		for _, pod := range chosen {
 			names[pod.name.Namespace] = append(names[pod.name.Namespace], prometheus.Named(pod.name.Name))
 		}

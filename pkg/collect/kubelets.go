@@ -22,7 +22,7 @@ func newKubeletReader(client *Client, builder *snapshot.Builder) *kubeletReader 
 	return &kubeletReader{client: client, builder: builder, answered: map[string]bool{}, earlierMetrics: map[string][]byte{}}
 }
 
-// read stores the reduced response of a kubelet's endpoint as a file of its node, and returns it. An error has left a gap.
+// read fetches a kubelet endpoint, stores the reduced response as a file of the node, and returns it. A failure is also recorded as a gap.
 func (k *kubeletReader) read(ctx context.Context, node, file, endpoint string) ([]byte, error) {
 	path := "nodes/" + node + "/" + file
 	data, err := k.fetch(ctx, node, endpoint)
@@ -56,7 +56,7 @@ func (k *kubeletReader) fetch(ctx context.Context, node, endpoint string) ([]byt
 	return keptOf[endpoint](data)
 }
 
-// fetchMetricsEarly returns a node's cAdvisor metrics before it is known whether the node is read, and saves them for that case.
+// fetchMetricsEarly fetches a node's cAdvisor metrics before the nodes to read are chosen, and caches them for a later fetch.
 func (k *kubeletReader) fetchMetricsEarly(ctx context.Context, node string) ([]byte, error) {
 	data, err := k.fetch(ctx, node, metricsEndpoint)
 	if err != nil {

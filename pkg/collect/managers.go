@@ -41,6 +41,7 @@ func readWatchedManagers(ctx context.Context, c *collector, ref workload.Ref) {
 	}
 }
 
+// followManagers fetches, in the background, each custom resource that manages an object, and then its managers, up to maxManagerDepth.
 func followManagers(ctx context.Context, c *collector, object *metav1.ObjectMeta, depth int) {
 	if depth == maxManagerDepth {
 		return

@@ -22,8 +22,8 @@ const (
 	pdbs = "poddisruptionbudgets"
 )
 
-// policies are the resources that limit a pod's requests and limits, or react to a change of them.
-var policies = []string{"limitranges", "resourcequotas", hpas}
+// policyResources are the resources that limit a pod's requests and limits, or react to a change of them.
+var policyResources = []string{"limitranges", "resourcequotas", hpas}
 
 // policyAPIPath returns the API path prefix for LimitRanges, ResourceQuotas, HPAs or PodDisruptionBudgets.
 func policyAPIPath(resource string) string {
@@ -42,7 +42,7 @@ func readNamespaceConstraints(ctx context.Context, c *collector, name string) {
 		return
 	}
 	readPermissions(ctx, c, name)
-	for _, resource := range policies {
+	for _, resource := range policyResources {
 		readNamespacePolicy(ctx, c, resource, name)
 	}
 }
@@ -67,7 +67,7 @@ func readNamespacePolicy(ctx context.Context, c *collector, resource, namespace 
 // namespace.
 func readAllPolicies(ctx context.Context, c *collector) {
 	var reading sync.WaitGroup
-	for _, resource := range policies {
+	for _, resource := range policyResources {
 		reading.Go(func() {
 			if c.list(ctx, resource, policyAPIPath(resource)+resource, nil, own) == nil {
 				c.settle(resource, nil)
@@ -96,7 +96,7 @@ func readPermissions(ctx context.Context, c *collector, namespace string) {
 		review["status"] = map[string]any{"resourceRules": sortedRules(answer.Status.ResourceRules), "incomplete": answer.Status.Incomplete}
 		data, err = json.Marshal(review)
 		if err == nil {
-			_ = c.store.keep(rulesReviews, data)
+			_ = c.store.redactAndPut(rulesReviews, data)
 		}
 	})
 }

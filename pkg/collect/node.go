@@ -69,7 +69,7 @@ func (c *collector) nodeObjects(ctx context.Context, names map[string]bool, aske
 func (c *collector) getNode(ctx context.Context, name string) ([]byte, error) {
 	data, err := c.client.get(ctx, nodePath(name), nil)
 	if err == nil {
-		err = c.store.keepAsked("nodes", types.NamespacedName{Name: name}, data)
+		err = c.store.putRequested("nodes", types.NamespacedName{Name: name}, data)
 	}
 	return data, err
 }

@@ -73,7 +73,7 @@ func (c *collector) nodeFiles(ctx context.Context, node string, object, configz 
 	switch c.nodes.access {
 	case AccessNode:
 		if shouldSkipDebugPod(c, node) {
-			c.missingNode(node, &refusedError{text: sparedTimer})
+			c.missingNode(node, &refusedError{text: skippedForTimerMessage})
 			return false
 		}
 		if err = cmp.Or(silent, startsNoPod(object)); err == nil {

@@ -21,8 +21,8 @@ const maxCounterAge = time.Minute
 
 // Above both thresholds a node is sampled twice, because the kubelet lacks the counters that explain memory pressure.
 const (
-	shortShare   = 0.8 // of the limit
-	shortSeconds = 1   // in which some task waited for memory, since the cgroup was made
+	memoryPressureShare = 0.8 // of the limit
+	memoryStallSeconds  = 1   // in which some task waited for memory, since the cgroup was made
 )
 
 // sampleSchedule records how each node is sampled for rates: twice, or once if the kubelet's counters replace the first sample.
@@ -76,7 +76,7 @@ func useSingleSampleIfPossible(c *collector, node string, configz, metrics []byt
 	if interval == 0 || nodeNow.IsZero() || staleOrSkewed {
 		return
 	}
-	last := nodeNow.Add(-interval)
+	latestCounters := nodeNow.Add(-interval)
 	for _, name := range c.nodes.subjects.on(node) {
 		object := c.store.object("pods", name)
 		for _, path := range cgroupPathsOf(targetsOf(name, object, configz)) {
@@ -87,20 +87,20 @@ func useSingleSampleIfPossible(c *collector, node string, configz, metrics []byt
 			if isShortOfCPU(counters) {
 				c.nodes.programs.cpuStarvedNodes.Store(node, true)
 			}
-			if counters.At.After(last) {
-				last = counters.At
+			if counters.At.After(latestCounters) {
+				latestCounters = counters.At
 			}
 		}
 	}
-	c.nodes.pauses.setSingleSample(node, received.Add(last.Add(interval).Sub(nodeNow)))
+	c.nodes.pauses.setSingleSample(node, received.Add(latestCounters.Add(interval).Sub(nodeNow)))
 }
 
 // cgroupPathsOf returns the cgroup paths of the target containers and of their pods, which are the cgroups that rates are computed for.
 func cgroupPathsOf(targets []target) []string {
 	var out []string
 	for _, t := range targets {
-		own := strings.TrimPrefix(t.folder, cgroupFolder)
-		out = append(out, own, path.Dir(own))
+		containerPath := strings.TrimPrefix(t.folder, cgroupFolder)
+		out = append(out, containerPath, path.Dir(containerPath))
 	}
 	return out
 }
@@ -113,8 +113,8 @@ func isShortOfCPU(counters kubeletstats.Counters) bool {
 // isShortOfMemory reports whether a cgroup uses at least 80% of its memory limit, and has either stalled on memory for a second or has no
 // PSI data.
 func isShortOfMemory(counters kubeletstats.Counters) bool {
-	nearLimit := counters.Limit > 0 && counters.Memory >= shortShare*counters.Limit
-	stalledOrUnknown := !(counters.MemoryWaiting < shortSeconds) // true for NaN: the kubelet reports no PSI
+	nearLimit := counters.Limit > 0 && counters.Memory >= memoryPressureShare*counters.Limit
+	stalledOrUnknown := !(counters.MemoryWaiting < memoryStallSeconds) // true for NaN: the kubelet reports no PSI
 	return nearLimit && stalledOrUnknown
 }
 

@@ -52,7 +52,7 @@ func (c *Client) removePod(ctx context.Context, pod *corev1.Pod) error {
 	created := pod.UID != ""
 	notFoundCount := 0
 	var lastErr error
-	var answered time.Time // of the API server's first response
+	var firstResponse time.Time // of the API server's first response
 	if created {
 		lastErr = cmp.Or(c.deletePod(ctx, pod, pod.UID), errStillTerminating)
 	}
@@ -62,8 +62,8 @@ func (c *Client) removePod(ctx context.Context, pod *corev1.Pod) error {
 		current, err := c.getPodNow(ctx, pod.Namespace, pod.Name)
 		if err == nil || refuses(err) {
 			pause = min(pause, pollInterval)
-			if answered.IsZero() {
-				answered = time.Now()
+			if firstResponse.IsZero() {
+				firstResponse = time.Now()
 			}
 		}
 		switch {
@@ -83,7 +83,7 @@ func (c *Client) removePod(ctx context.Context, pod *corev1.Pod) error {
 		case ctx.Err() == nil || lastErr == nil:
 			lastErr = err
 		}
-		if !answered.IsZero() && time.Since(answered) > removalTimeout {
+		if !firstResponse.IsZero() && time.Since(firstResponse) > removalTimeout {
 			return lastErr
 		}
 		select {

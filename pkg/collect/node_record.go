@@ -29,7 +29,7 @@ const (
 // pod may start there. Record returns the nodes that cannot be recorded, each with the reason.
 func (t *Top) Record(pods []corev1.Pod) map[string]error {
 	failed := map[string]error{}
-	uids := map[string][]string{}
+	uidsByNode := map[string][]string{}
 	var nodes []string
 	for i := range pods {
 		node := pods[i].Spec.NodeName
@@ -40,7 +40,7 @@ func (t *Top) Record(pods []corev1.Pod) map[string]error {
 			nodes = append(nodes, node)
 		}
 		if !isTerminalPhase(pods[i].Status.Phase) {
-			uids[node] = append(uids[node], cgroup.PodUID(&pods[i]))
+			uidsByNode[node] = append(uidsByNode[node], cgroup.PodUID(&pods[i]))
 		}
 	}
 	if t.streams != nil {
@@ -50,7 +50,7 @@ func (t *Top) Record(pods []corev1.Pod) map[string]error {
 	for _, node := range nodes {
 		err := errNoRecorder
 		if t.streams != nil {
-			err = t.streams.of[node].ensureRecording(uids[node])
+			err = t.streams.of[node].ensureRecording(uidsByNode[node])
 		}
 		if err != nil {
 			_, why := failureOf(err)
@@ -113,15 +113,16 @@ func isClosed(c <-chan struct{}) bool {
 
 // nodeRecorder takes the samples of one debug pod for a recorder.
 type nodeRecorder struct {
-	into *runs.Recorder
-	node string
+	recorder *runs.Recorder
+	node     string
 	// pods are the UIDs requested in the last sample, and seen is what that sample showed.
 	pods []string
 	seen runs.Seen
-	// found is the time of the last process search, and tasks the task count then. read is when processes were last read.
-	tasks       uint64
-	found, read time.Time
-	processes   int
+	// tasks is the task count at lastSearch, the time of the last process search. lastStatusRead is when the processes' status was last
+	// read.
+	tasks                      uint64
+	lastSearch, lastStatusRead time.Time
+	processes                  int
 }
 
 // nextSampleDetail decides which optional steps the next sample performs: locating cgroups, searching for processes and reading their
@@ -132,14 +133,14 @@ func (r *nodeRecorder) nextSampleDetail(pods []string, now time.Time) reader.Det
 		processesPerInterval = 32
 	)
 	changed := !slices.Equal(pods, r.pods)
-	searchDue := now.Sub(r.found) >= min(max(r.seen.Youngest/4, 2*recordInterval), longestPause)
+	searchDue := now.Sub(r.lastSearch) >= min(max(r.seen.Youngest/4, 2*recordInterval), longestPause)
 	// A process can replace another without changing the count.
-	mayHaveChanged := r.seen.Tasks != r.tasks || r.seen.Youngest < 2*longestPause || now.Sub(r.found) >= 6*longestPause
+	mayHaveChanged := r.seen.Tasks != r.tasks || r.seen.Youngest < 2*longestPause || now.Sub(r.lastSearch) >= 6*longestPause
 	pause := max(min(r.seen.Youngest/50, time.Second), time.Duration(r.processes/processesPerInterval)*recordInterval)
 	return reader.Detail{
 		Locate: changed || r.seen.Unlocated,
 		Find:   changed || r.seen.NewProgram || (searchDue && mayHaveChanged),
-		Status: now.Sub(r.read) >= pause,
+		Status: now.Sub(r.lastStatusRead) >= pause,
 	}
 }
 
@@ -166,14 +167,14 @@ func (r *nodeRecorder) sample(ctx context.Context, samples *reader.Samples, pods
 			processes++
 		}
 	}
-	r.seen = r.into.AddNode(runs.NodeSample{Node: r.node, Uptime: sample.Begin.Uptime, Pods: pods, Files: files})
+	r.seen = r.recorder.AddNode(runs.NodeSample{Node: r.node, Uptime: sample.Begin.Uptime, Pods: pods, Files: files})
 	r.pods = pods
 	if detail.Find {
-		r.found = now
+		r.lastSearch = now
 		r.tasks = r.seen.Tasks
 	}
 	if detail.Find || detail.Status {
-		r.read = now
+		r.lastStatusRead = now
 		r.processes = processes
 	}
 	return nil

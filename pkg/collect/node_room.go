@@ -91,12 +91,12 @@ func (c *Client) eachPodOnNode(ctx context.Context, path, node string, visit fun
 
 // podLimitError returns the error for a node that is too full to start a debug pod. It suggests --via where that could help.
 func (n nodeCapacity) podLimitError() error {
-	has := "the node has " + n.room.Maximum() + " and cannot start a debug pod"
+	problem := "the node has " + n.room.Maximum() + " and cannot start a debug pod"
 	if flags := n.agents.Flags(); flags != "" {
-		return fmt.Errorf("%s; %s reads its files through an existing pod", has, flags)
+		return fmt.Errorf("%s; %s reads its files through an existing pod", problem, flags)
 	}
 	if n.room == nil {
-		return fmt.Errorf("%s; --via=ds/NAMESPACE/NAME reads its files through an existing pod that mounts them, such as a node-exporter's", has)
+		return fmt.Errorf("%s; --via=ds/NAMESPACE/NAME reads its files through an existing pod that mounts them, such as a node-exporter's", problem)
 	}
-	return fmt.Errorf("%s, and no existing pod mounts its files for --via to read", has)
+	return fmt.Errorf("%s, and no existing pod mounts its files for --via to read", problem)
 }

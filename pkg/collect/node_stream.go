@@ -234,7 +234,7 @@ func (n *nodeStream) open(start time.Duration, before *streamPod) *streamPod {
 // serve answers, and records meanwhile, until the reader ends.
 func (n *nodeStream) serve(ctx context.Context, p *streamPod, samples *reader.Samples) error {
 	var due <-chan time.Time
-	recorder := nodeRecorder{into: n.runs, node: n.node}
+	recorder := nodeRecorder{recorder: n.runs, node: n.node}
 	if n.runs != nil {
 		if _, err := tableSample(samples, nil); err != nil { // a recorder that sees no cgroups would wait in vain
 			return err

@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-const sparedTimer = "no debug pod was started, because it would restart consolidateAfter; use --access=node"
+const skippedForTimerMessage = "no debug pod was started, because it would restart consolidateAfter; use --access=node"
 
 // shouldSkipDebugPod reports whether to skip the debug pod on a healthy Karpenter node, where a new pod would reset the consolidateAfter
 // timer. It skips only if the SparedTimer callback is set, and then calls it.

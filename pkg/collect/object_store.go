@@ -26,7 +26,8 @@ func newObjectStore() *objectStore {
 	return &objectStore{lists: map[string]map[string]item{}, complete: map[string]bool{}}
 }
 
-// putAll stores the items of a list. The resource then has a list, even if there are no items.
+// putAll stores the items of a list, and creates the resource's list even if there are none. An item replaces a stored one only if its rank
+// is higher, or if it is an event of the same rank.
 func (s *objectStore) putAll(resource string, items map[string]item) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -45,34 +46,34 @@ func (s *objectStore) putAll(resource string, items map[string]item) {
 	}
 }
 
-// touch records that a resource was read, so that its list is empty rather than missing.
-func (s *objectStore) touch(resource string) { s.putAll(resource, nil) }
+// markRead records that a resource was read, so that its list is empty rather than missing.
+func (s *objectStore) markRead(resource string) { s.putAll(resource, nil) }
 
-// hold stores an object that needs no redaction.
-func (s *objectStore) hold(resource, key string, object json.RawMessage) {
+// putRedacted stores an object that needs no redaction.
+func (s *objectStore) putRedacted(resource, key string, object json.RawMessage) {
 	s.putAll(resource, map[string]item{key: {object, own}})
 }
 
-// keep redacts an object and stores it.
-func (s *objectStore) keep(resource string, data []byte) error {
-	return s.keepAsked(resource, types.NamespacedName{}, data)
+// redactAndPut redacts an object and stores it.
+func (s *objectStore) redactAndPut(resource string, data []byte) error {
+	return s.putRequested(resource, types.NamespacedName{}, data)
 }
 
-// keepAsked is keep for the response to a request for one object. It rejects any other object, which would silently leave the requested
-// one out of the report.
-func (s *objectStore) keepAsked(resource string, asked types.NamespacedName, data []byte) error {
+// putRequested redacts and stores the response to a request for one object. It rejects any other object, which would silently leave the
+// requested one out of the report.
+func (s *objectStore) putRequested(resource string, requested types.NamespacedName, data []byte) error {
 	object, key, err := redact(data, resource, own)
 	if err != nil {
 		return fmt.Errorf("an item of %s: %w", resource, err)
 	}
-	if asked.Name != "" && key != asked.String() {
-		return fmt.Errorf("requested %q of %s, but the API server returned %q", asked.Name, resource, key)
+	if requested.Name != "" && key != requested.String() {
+		return fmt.Errorf("requested %q of %s, but the API server returned %q", requested.Name, resource, key)
 	}
-	s.hold(resource, key, object)
+	s.putRedacted(resource, key, object)
 	return nil
 }
 
-// update lets change edit a stored item, without another change in between. It does nothing if there is no such item.
+// update calls change on a stored item while holding the lock. It does nothing if there is no such item.
 func (s *objectStore) update(resource string, name types.NamespacedName, change func(*item)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -12,8 +12,8 @@ import (
 const karpenterGroup = "/apis/karpenter.sh"
 
 const (
-	provisioners     = "provisioners.karpenter.sh"
-	withProvisioners = karpenterGroup + "/v1alpha5"
+	provisioners        = "provisioners.karpenter.sh"
+	provisionersAPIPath = karpenterGroup + "/v1alpha5"
 )
 
 // readNodePools reads Karpenter's NodePools in the version that the API server serves, and returns that version's API path. Before
@@ -33,7 +33,7 @@ func readNodePools(ctx context.Context, c *collector) (apiPath string, err error
 			apiPath = karpenterGroup + "/v1beta1"
 			err = c.list(ctx, NodePools, apiPath+"/nodepools", nil, ofCluster)
 		case strings.Contains(served, "/v1alpha5 "):
-			apiPath = withProvisioners
+			apiPath = provisionersAPIPath
 			_ = c.whole(ctx, provisioners, apiPath+"/provisioners", "")
 		}
 	}

@@ -49,7 +49,7 @@ func listVPAs(ctx context.Context, c *collector, namespace, name string, podWasU
 			var data []byte
 			data, err = c.client.get(ctx, path+"/"+url.PathEscape(name), nil)
 			if err == nil {
-				err = c.store.keepAsked(vpas, types.NamespacedName{Namespace: namespace, Name: name}, data)
+				err = c.store.putRequested(vpas, types.NamespacedName{Namespace: namespace, Name: name}, data)
 			}
 		}
 		if err != nil && (podWasUpdated || !refuses(err)) && !hasStatus(err, http.StatusNotFound) {
@@ -87,7 +87,7 @@ func readOwner(ctx context.Context, c *collector, ref workload.Ref) {
 			var err error
 			data, err = c.client.get(ctx, path, nil)
 			if err == nil {
-				err = c.store.keepAsked(ref.Kind.Resource, name, data)
+				err = c.store.putRequested(ref.Kind.Resource, name, data)
 			}
 			if err != nil {
 				if !hasStatus(err, http.StatusNotFound) {
@@ -100,7 +100,7 @@ func readOwner(ctx context.Context, c *collector, ref workload.Ref) {
 		if json.Unmarshal(data, &object) == nil {
 			readController(ctx, c, &object.ObjectMeta)
 			readReleaseWorkloads(ctx, c, &object.ObjectMeta)
-			readHeldRevisions(ctx, c, ref, data)
+			readPendingRestartRevisions(ctx, c, ref, data)
 		}
 	})
 }

@@ -43,7 +43,7 @@ func ownedServer(t *testing.T) *server {
 	s.pod("report-1-x", "n1")
 	by("pods", "batch/v1", "Job", "report-1")
 	last("pods")["annotations"] = map[string]string{"vpaUpdates": "Pod resources updated by sizer: container 0: memory request"}
-	for _, resource := range policies {
+	for _, resource := range policyResources {
 		s.add(resource, "shop", "ours", nil)
 		s.add(resource, "bank", "theirs", nil)
 	}

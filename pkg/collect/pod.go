@@ -27,7 +27,7 @@ func readNamedPod(ctx context.Context, c *collector, name types.NamespacedName) 
 	if hasStatus(err, http.StatusNotFound) {
 		notFound := fmt.Sprintf("pods %q not found in namespace %q", name.Name, name.Namespace)
 		// A pod's events outlive it for an hour. An empty pod list records that the pod is gone, and not merely unread.
-		c.store.touch("pods")
+		c.store.markRead("pods")
 		c.work.Go(func() { readPodEventsOnce(ctx, c, name) })
 		if others := c.client.namespacesWithObject(ctx, "/api/v1/pods", name.Name); len(others) > 0 {
 			notFound += "; it exists in namespace " + strings.Join(others, ", ")
@@ -62,15 +62,15 @@ func readNamedPod(ctx context.Context, c *collector, name types.NamespacedName) 
 	if err := json.Unmarshal(data, &pod); err != nil {
 		return "", fmt.Errorf("pod %s: the response is not a pod", name)
 	}
-	if err := c.store.keepAsked("pods", name, data); err != nil {
+	if err := c.store.putRequested("pods", name, data); err != nil {
 		return "", err
 	}
 	readOwnerChain(ctx, c, &pod.Metadata)
 	c.work.Go(func() { readPeerRemovals(ctx, c, &pod.Metadata, false) })
-	if by := metav1.GetControllerOfNoCopy(&pod.Metadata); by != nil && by.Kind == "DaemonSet" && pod.Status.Phase == corev1.PodPending {
-		c.work.Go(func() { readObjectEvents(ctx, c, name.Namespace, by.Kind, by.Name) }) // they show earlier pods that failed
+	if controller := metav1.GetControllerOfNoCopy(&pod.Metadata); controller != nil && controller.Kind == "DaemonSet" && pod.Status.Phase == corev1.PodPending {
+		c.work.Go(func() { readObjectEvents(ctx, c, name.Namespace, controller.Kind, controller.Name) }) // they show earlier pods that failed
 	}
-	c.pending.note(name.Namespace, &corev1.PodSpec{NodeName: pod.Spec.NodeName, Volumes: pod.Spec.Volumes},
+	c.pending.record(name.Namespace, &corev1.PodSpec{NodeName: pod.Spec.NodeName, Volumes: pod.Spec.Volumes},
 		&corev1.PodStatus{Phase: pod.Status.Phase, Conditions: pod.Status.Conditions, InitContainerStatuses: pod.Status.InitContainerStatuses, ContainerStatuses: pod.Status.ContainerStatuses})
 	if pod.Spec.NodeName != "" {
 		return pod.Spec.NodeName, validatePathSegments(pod.Spec.NodeName)

@@ -45,8 +45,8 @@ func (u *usageReader) markUnmeasured(node string) {
 	u.unmeasured[node] = true
 }
 
-// readFallback reads the usage of the selected pods on the unmeasured nodes and, in a scan, of all scanned pods on those nodes. scan is nil
-// otherwise. Call it after all nodes have been read.
+// readFallback reads from the Metrics API the usage of the selected pods on nodes that reported none. If scan is not nil, it includes all
+// scanned pods on those nodes. Call it after all nodes have been read.
 func (u *usageReader) readFallback(ctx context.Context, selected *subjects, scan *censusState) {
 	var wanted []types.NamespacedName
 	for node := range u.unmeasured {
@@ -80,7 +80,7 @@ func (u *usageReader) read(ctx context.Context, pods []types.NamespacedName) {
 	read := func(path string, query url.Values) error {
 		items, err := u.early.resultOr(path, query, func() ([]json.RawMessage, error) { return listPodMetrics(ctx, u.client, path, query, wanted) })
 		for _, item := range items {
-			if err := u.store.keep(kubeletstats.PodMetrics, item); err != nil {
+			if err := u.store.redactAndPut(kubeletstats.PodMetrics, item); err != nil {
 				return err
 			}
 		}

@@ -18,8 +18,8 @@ type earlyPodUsage struct {
 	err   error
 }
 
-// requestUsageEarly asks the Metrics API together with the kubelet, if the question is about one pod and may use only the API. Such a user
-// often may not read the kubelet, and the request is small. The response is stored only if readFallback needs it.
+// requestUsageEarly starts a Metrics API request in parallel with the kubelet request, for a single pod with --access=api. Such users often
+// cannot read the kubelet, and the request is small. The response is stored only if readFallback needs it.
 func requestUsageEarly(ctx context.Context, c *collector, nodes map[string]nodeObject) (cancel func()) {
 	var pods []types.NamespacedName
 	for node := range nodes {

@@ -19,9 +19,9 @@ type pendingPods struct {
 	volumeNamespaces map[string]bool
 }
 
-// note records whether a pod is unschedulable or may be waiting for a volume, so that the objects that explain it are
+// record records whether a pod is unschedulable or may be waiting for a volume, so that the objects that explain it are
 // collected too.
-func (p *pendingPods) note(namespace string, spec *corev1.PodSpec, status *corev1.PodStatus) {
+func (p *pendingPods) record(namespace string, spec *corev1.PodSpec, status *corev1.PodStatus) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if mayWaitForVolume(spec, status) {
@@ -59,13 +59,13 @@ func startWasAttempted(s corev1.ContainerStatus) bool {
 // PersistentVolumes. If alreadyListed says that the claims and volumes were listed cluster-wide, it reads only the events.
 func readVolumeClaims(ctx context.Context, c *collector, alreadyListed bool) {
 	for namespace := range c.pending.volumeNamespaces {
-		within := "/api/v1/namespaces/" + url.PathEscape(namespace)
+		namespacePath := "/api/v1/namespaces/" + url.PathEscape(namespace)
 		c.work.Go(func() { readMatchingEvents(ctx, c, namespace, ofKind("PersistentVolumeClaim")) })
 		if alreadyListed {
 			continue
 		}
 		c.work.Go(func() {
-			if err := c.list(ctx, "persistentvolumeclaims", within+"/persistentvolumeclaims", nil, own); err != nil {
+			if err := c.list(ctx, "persistentvolumeclaims", namespacePath+"/persistentvolumeclaims", nil, own); err != nil {
 				c.recordGap("cluster/persistentvolumeclaims.json", err, "list persistentvolumeclaims in namespace "+namespace)
 			}
 		})

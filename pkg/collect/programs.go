@@ -52,7 +52,7 @@ func (a *programAccess) selectedStatuses(pod *corev1.Pod) []corev1.ContainerStat
 // on that node is short of CPU, thread statistics are read twice, with a pause in between.
 func (a *programAccess) processOptions(node string, ids []string) reader.Programs {
 	p := reader.Programs{IDs: ids, CommandLines: a.inspect}
-	if _, delayed := a.cpuStarvedNodes.Load(node); delayed {
+	if _, starved := a.cpuStarvedNodes.Load(node); starved {
 		p.ThreadPause = threadPause
 	}
 	return p
@@ -120,7 +120,7 @@ func replicaContainerID(c *collector, node string, pod *corev1.Pod, container st
 	}
 	for _, key := range slices.Sorted(maps.Keys(candidates)) {
 		var replica corev1.Pod
-		if json.Unmarshal(candidates[key], &replica) != nil || replica.Spec.NodeName != node || !program.StandsIn(&replica, pod, container) {
+		if json.Unmarshal(candidates[key], &replica) != nil || replica.Spec.NodeName != node || !program.RunsSameContainer(&replica, pod, container) {
 			continue
 		}
 		for _, s := range c.nodes.programs.selectedStatuses(&replica) {

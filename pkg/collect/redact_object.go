@@ -2,8 +2,8 @@ package collect
 
 import "github.com/noderes/kubectl-noderes/pkg/internal/input/allowlist"
 
-// RedactObject returns what a bundle keeps of the JSON of an object. resource is its list, such as "deployments" or
-// "nodepools.karpenter.sh". Of an object whose resource no bundle has, it keeps the metadata that it keeps of all objects.
+// RedactObject returns the JSON of an object with only the fields that a bundle keeps. resource names its list, such as "deployments" or
+// "nodepools.karpenter.sh". For a resource that bundles do not have, only the common metadata is kept.
 func RedactObject(resource string, data []byte) ([]byte, error) {
 	object, err := decodeObject(data)
 	if err != nil {

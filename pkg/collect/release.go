@@ -26,7 +26,7 @@ func readReleaseWorkloads(ctx context.Context, c *collector, object *metav1.Obje
 				if json.Unmarshal(l.data, &other) != nil || values.ReleaseOf(&other.ObjectMeta) != release || other.UID == object.UID {
 					return nil
 				}
-				return c.store.keep(kind.Resource, l.data)
+				return c.store.redactAndPut(kind.Resource, l.data)
 			})
 		})
 	}

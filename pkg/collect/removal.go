@@ -98,7 +98,7 @@ func (c *collector) removal(ctx context.Context, want Request) {
 		return
 	}
 	autoscaled := autoscaler()
-	old := version == withProvisioners
+	old := version == provisionersAPIPath
 	comparesFiles := want.Plan && want.Compared != nil // the part about pods needs no autoscaler
 	if !served && !old && !autoscaled && !comparesFiles {
 		c.counting.setKeepAll(false)
@@ -136,10 +136,10 @@ func (c *collector) removal(ctx context.Context, want Request) {
 	}
 	if h := want.History; h != nil && h.Since > 0 && !want.Removals {
 		if served {
-			part.Go(func() { readControllerHistory(ctx, c, want, ofKarpenter, h.NodePools) })
+			part.Go(func() { readControllerHistory(ctx, c, want, karpenterHistory, h.NodePools) })
 		}
 		if autoscaled {
-			part.Go(func() { readControllerHistory(ctx, c, want, ofAutoscaler, h.NodePools && !served) })
+			part.Go(func() { readControllerHistory(ctx, c, want, autoscalerHistory, h.NodePools && !served) })
 		}
 	}
 	// Both only add detail, so that a failure leaves no gap.

@@ -20,8 +20,8 @@ import (
 const (
 	// attempts is the maximum number of tries per request, including the first.
 	attempts = 4
-	// invitedAttempts replaces attempts while the server sends Retry-After. kubectl makes as many tries.
-	invitedAttempts = 11
+	// retryAfterAttempts replaces attempts while the server sends Retry-After. kubectl makes as many tries.
+	retryAfterAttempts = 11
 	// firstBackoff triples with each retry. It is short, because a kubelet that is down fails all attempts.
 	firstBackoff = 25 * time.Millisecond
 	// maxWait bounds a Retry-After.
@@ -30,8 +30,8 @@ const (
 	minHedge = 2 * time.Second
 	// loginPause is how long no read is sent after a failed login, because each would run the credential plugin again.
 	loginPause = 10 * time.Second
-	// patienceShare divides --timeout to give the idle timeout of an optional read: 5 s by default.
-	patienceShare = 6
+	// idleTimeoutDivisor divides --timeout to give the idle timeout of an optional read: 5 s by default.
+	idleTimeoutDivisor = 6
 )
 
 // readPolicy is how the reads of a context are sent. The zero value waits until the context ends.
@@ -83,8 +83,8 @@ func withCostlyPolicy(ctx context.Context) context.Context {
 	return withReadPolicy(ctx, func(p *readPolicy) { p.costly = true })
 }
 
-// forFirstAttempt returns the context for the first attempt of a read. No second request covers for a costly read that hangs, so its
-// idle timeout starts at once, even if the subject depends on that read.
+// forFirstAttempt returns the context for the first attempt of a read. For a costly read, the idle timeout starts immediately instead of
+// after the subject is read, because no duplicate request is sent if that read hangs.
 func forFirstAttempt(ctx context.Context) context.Context {
 	if !readPolicyFrom(ctx).costly {
 		return ctx
@@ -119,7 +119,7 @@ func (c *Client) withRetries(ctx context.Context, attempt func() ([]byte, time.D
 		data, wait, err := attempt()
 		limit := attempts
 		if wait >= 0 {
-			limit = invitedAttempts
+			limit = retryAfterAttempts
 		}
 		var server *serverError
 		switch {

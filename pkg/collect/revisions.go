@@ -24,13 +24,13 @@ func readRevisions(ctx context.Context, c *collector, ref workload.Ref) error {
 		if err := l.decode(&revision); err != nil || !metav1.IsControlledBy(&revision, &object) {
 			return err
 		}
-		return c.store.keep(resource, l.data)
+		return c.store.redactAndPut(resource, l.data)
 	})
 }
 
-// readHeldRevisions reads the revisions of a StatefulSet or DaemonSet whose pods have not got a restart yet. They show whether the
-// restart is all that is held back. Without them a fix assumes that it is not, so a failed read is no gap.
-func readHeldRevisions(ctx context.Context, c *collector, ref workload.Ref, data []byte) {
+// readPendingRestartRevisions reads the revisions of a StatefulSet or DaemonSet whose requested restart has not reached all pods. They show
+// whether the restart is the only pending change. Without them a fix assumes that it is not, so a failed read is not recorded.
+func readPendingRestartRevisions(ctx context.Context, c *collector, ref workload.Ref, data []byte) {
 	var object struct {
 		Spec struct {
 			Template struct{ Metadata metav1.ObjectMeta }

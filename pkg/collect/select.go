@@ -65,7 +65,7 @@ func (c *collector) choose(ctx context.Context, sel workload.Selection) ([]selec
 			c.work.Go(func() { readRejectedControllers(ctx, c, sel.Namespace) })
 		case all.total > 0:
 		case !byField && checkForRejectedPods(ctx, c, sel.Namespace, query.Has("labelSelector")):
-			c.store.touch("pods")
+			c.store.markRead("pods")
 		default:
 			return nil, &workload.NoPodsError{Selection: &sel, Why: workload.OtherValues(sel.Labels, labelsThere(ctx, c.client, sel))}
 		}
@@ -81,7 +81,7 @@ func (c *collector) choose(ctx context.Context, sel workload.Selection) ([]selec
 		}
 	}
 	if all.total <= mostKept {
-		noteListedPods(c, whole...)
+		recordListedScopes(c, whole...)
 	}
 	all.cut(mostKept)
 	c.events.needs.setSelectedPods(all.names())
@@ -104,7 +104,7 @@ func (c *collector) keepSelected(all selected) error {
 	for _, pod := range all.pods {
 		raw, err := json.Marshal(pod.pod)
 		if err == nil {
-			err = c.store.keep("pods", raw)
+			err = c.store.redactAndPut("pods", raw)
 		}
 		if err != nil {
 			return err
@@ -160,7 +160,7 @@ func (c *collector) workload(ctx context.Context, ref workload.Ref, all *selecte
 	if err := workload.Decode(data, &object); err != nil || object.UID == "" {
 		return fmt.Errorf("%s: the response is not a %s", ref, ref.Kind.Kind)
 	}
-	if err := c.store.keepAsked(ref.Kind.Resource, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}, data); err != nil {
+	if err := c.store.putRequested(ref.Kind.Resource, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}, data); err != nil {
 		return err
 	}
 	// The selector only spares us the rest of the namespace: a controller lets go
@@ -213,7 +213,7 @@ func (c *collector) controlled(ctx context.Context, owner workload.Owner, kind w
 		if kind.Kind == workload.Job.Kind && !set.CreationTimestamp.Before(&waiting.CreationTimestamp) && jobWaitsForPod(l.data) {
 			waiting = set.ObjectMeta
 		}
-		return c.store.keep(kind.Resource, l.data)
+		return c.store.redactAndPut(kind.Resource, l.data)
 	})
 	if err != nil {
 		return nil, "", wrapRequestError(err, "", fmt.Sprintf("list %s in namespace %q", kind.QualifiedResource(), owner.Ref.Namespace))

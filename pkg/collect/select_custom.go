@@ -10,15 +10,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// readCustomWorkloadPods adds the pods that a custom resource controls to all, and fails if there are none. The resource itself is not
-// read.
-func readCustomWorkloadPods(ctx context.Context, c *collector, ref workload.Ref, all *selected) error {
+// readCustomWorkloadPods adds the pods that a custom resource controls to selection, and fails if there are none. The resource itself is
+// not read.
+func readCustomWorkloadPods(ctx context.Context, c *collector, ref workload.Ref, selection *selected) error {
 	readNamespaceConstraints(ctx, c, ref.Namespace)
-	before := all.total
-	if err := selectPods(ctx, c.client, ref.Namespace, url.Values{}, all, workload.Owner{Ref: ref}.Owns); err != nil {
+	before := selection.total
+	if err := selectPods(ctx, c.client, ref.Namespace, url.Values{}, selection, workload.Owner{Ref: ref}.Owns); err != nil {
 		return err
 	}
-	if all.total == before {
+	if selection.total == before {
 		return &workload.NoPodsError{Workload: ref}
 	}
 	return nil

@@ -53,7 +53,7 @@ func rankBySlowness(ctx context.Context, c *collector, pods []selectedPod) {
 	}
 	wg.Wait()
 	found := workload.Slowed{Pods: map[string]workload.Slowness{}}
-	var unanswered []selectedPod
+	var withoutCounters []selectedPod
 	for _, pod := range pods {
 		i := slices.Index(nodes, pod.node)
 		if i < 0 {
@@ -62,7 +62,7 @@ func rankBySlowness(ctx context.Context, c *collector, pods []selectedPod) {
 		if i >= len(countersByNode) || countersByNode[i] == nil {
 			found.Unknown++
 			if i < len(countersByNode) || countersByNode[0] == nil {
-				unanswered = append(unanswered, pod)
+				withoutCounters = append(withoutCounters, pod)
 			}
 			continue
 		}
@@ -70,7 +70,7 @@ func rankBySlowness(ctx context.Context, c *collector, pods []selectedPod) {
 			found.Pods[pod.name.String()] = s
 		}
 	}
-	maps.Copy(found.Pods, findPodsNearLimits(ctx, c, unanswered))
+	maps.Copy(found.Pods, findPodsNearLimits(ctx, c, withoutCounters))
 	if data, err := json.Marshal(found); err == nil {
 		_ = c.builder.Add(workload.SlowedFile, data)
 	}

@@ -13,7 +13,8 @@ import (
 
 // This file has the steps of Collect, in their order. A function whose name begins with start only starts reads in the background.
 
-// startClusterReads starts the reads that depend on no other: what decides scale-down, the pods of a scan, and shared lists of events.
+// startClusterReads starts the background reads that depend on no other read: the inputs of the scale-down rules, the pods of a scan, and
+// the shared event lists.
 func startClusterReads(ctx context.Context, c *collector, want Request) {
 	c.work.Go(func() {
 		defer close(c.removed)
@@ -41,7 +42,7 @@ type foundSubjects struct {
 	withHistory []selectedPod
 }
 
-// findSubjects reads the selection, the scan or the watched workload of a request.
+// findSubjects resolves the selection, scan or watched workload of a request to the pods and nodes to read.
 func findSubjects(ctx context.Context, c *collector, want Request) (foundSubjects, error) {
 	found := foundSubjects{nodes: map[string]bool{}}
 	for _, name := range want.Nodes {
@@ -72,7 +73,7 @@ func startSubjectReads(ctx context.Context, c *collector, want Request, selected
 		c.work.Go(func() { readPeerRemovals(ctx, c, &pod.pod.ObjectMeta, len(want.Select.Workloads) > 0) })
 		readOwnerChain(ctx, c, &pod.pod.ObjectMeta)
 		readNamespaceConstraints(ctx, c, pod.name.Namespace)
-		c.pending.note(pod.name.Namespace, &pod.pod.Spec, &pod.pod.Status)
+		c.pending.record(pod.name.Namespace, &pod.pod.Spec, &pod.pod.Status)
 		if pod.node != "" {
 			c.nodes.subjects.add(pod.node, pod.name)
 		}
@@ -134,8 +135,8 @@ func startPendingPodReads(ctx context.Context, c *collector, want Request) {
 	readVolumeClaims(ctx, c, clusterIsListed)
 }
 
-// startPastReads starts reading who removed nodes, and the history of the pods.
-func startPastReads(ctx context.Context, c *collector, want Request, pods []selectedPod) {
+// startHistoryReads starts reading, in the background, who removed the requested nodes, and the Prometheus history of the pods.
+func startHistoryReads(ctx context.Context, c *collector, want Request, pods []selectedPod) {
 	if want.Removals {
 		c.work.Go(func() { readDeletedNodes(ctx, c, want) })
 	}
@@ -148,7 +149,8 @@ func startPastReads(ctx context.Context, c *collector, want Request, pods []sele
 	}
 }
 
-// readNodesAndWait reads the nodes, and then what depends on their pods. It returns when every read of the collection has ended.
+// readNodesAndWait reads the nodes, and then the usage, events and DRA objects that depend on their pods. It returns when all reads of the
+// collection have finished.
 func readNodesAndWait(ctx context.Context, c *collector, want Request, nodes map[string]nodeObject) {
 	cancelEarlyUsage := requestUsageEarly(ctx, c, nodes)
 	defer cancelEarlyUsage()
@@ -165,7 +167,7 @@ func readNodesAndWait(ctx context.Context, c *collector, want Request, nodes map
 	c.work.Wait()
 }
 
-// readNodes reads the nodes at the same time. progress may be nil.
+// readNodes reads the nodes concurrently, and calls progress after each one. progress may be nil.
 func readNodes(ctx context.Context, c *collector, nodes map[string]nodeObject, progress func(read, of int)) {
 	if progress == nil {
 		progress = func(int, int) {}

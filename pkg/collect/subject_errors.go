@@ -19,8 +19,8 @@ func (s *subjectErrors) record(subject string, err error) {
 	s.byName[subject] = err
 }
 
-// of returns the error of a subject, or nil.
-func (s *subjectErrors) of(subject string) error {
+// errorFor returns the error of a subject, or nil.
+func (s *subjectErrors) errorFor(subject string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.byName[subject]

@@ -200,7 +200,7 @@ func (t *Top) nodes(ctx context.Context, c *collector) ([]topNode, error) {
 		if err != nil {
 			return nil, wrapRequestError(err, "", "list nodes")
 		}
-		c.store.touch("nodes")
+		c.store.markRead("nodes")
 	}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(t.want.Names))) {
 		err := validatePathSegments(name)
@@ -230,10 +230,10 @@ func (t *Top) nodes(ctx context.Context, c *collector) ([]topNode, error) {
 				if err != nil {
 					return err
 				}
-				return c.store.keep("pods", slim)
+				return c.store.redactAndPut("pods", slim)
 			})
 			if err == nil {
-				c.store.touch("pods")
+				c.store.markRead("pods")
 			}
 			if err != nil {
 				c.recordGap("nodes/"+n.name+"/pods.json", err, "list pods of all namespaces")
@@ -252,5 +252,5 @@ func keepNode(store *objectStore, node *corev1.Node) error {
 	if err != nil {
 		return err
 	}
-	return store.keep("nodes", data)
+	return store.redactAndPut("nodes", data)
 }

@@ -82,7 +82,7 @@ func (t *Top) files(ctx context.Context, c *collector, n topNode) error {
 	if !t.begun {
 		more = t.want.NodePods.Sample
 	}
-	if err := stream.read(ctx, n.pods, more); err != nil {
+	if err := stream.read(ctx, n.podUIDs, more); err != nil {
 		return err
 	}
 	c.keepShown(stream)

@@ -24,9 +24,9 @@ import (
 
 // topNode is a node whose usage is read, with the UIDs of its pods in the table.
 type topNode struct {
-	name   string
-	pods   []string
-	listed []listedPod
+	name    string
+	podUIDs []string
+	listed  []listedPod
 }
 
 // listedPod is a pod in the top table. received is the full API object, kept while the pod's node may still be queried. headJSON is the
@@ -48,12 +48,12 @@ func (t *Top) chooseNodes(ctx context.Context, c *collector) (chosen []topNode, 
 	for i := range nodes {
 		for _, pod := range nodes[i].listed {
 			if i >= nodeLimit || pod.received.data == nil {
-				c.store.hold("pods", pod.key, pod.headJSON)
+				c.store.putRedacted("pods", pod.key, pod.headJSON)
 			} else if err := nodes[i].addListedPod(c, pod.received); err != nil {
 				return nil, 0, err
 			}
 		}
-		if i < nodeLimit && len(nodes[i].pods) == 0 && !t.want.OfNodes {
+		if i < nodeLimit && len(nodes[i].podUIDs) == 0 && !t.want.OfNodes {
 			if err := t.relistPods(ctx, c, &nodes[i]); err != nil {
 				return nil, 0, err
 			}
@@ -80,8 +80,8 @@ func (n *topNode) addPod(c *collector, pod *corev1.Pod) error {
 	if err != nil {
 		return err
 	}
-	n.pods = append(n.pods, cgroup.PodUID(pod))
-	c.store.hold("pods", pod.Namespace+"/"+pod.Name, object)
+	n.podUIDs = append(n.podUIDs, cgroup.PodUID(pod))
+	c.store.putRedacted("pods", pod.Namespace+"/"+pod.Name, object)
 	return nil
 }
 
@@ -153,7 +153,7 @@ func (t *Top) listByNode(ctx context.Context, c *collector) ([]topNode, error) {
 			return nil, wrapRequestError(err, fmt.Sprintf("nodes %q not found", t.want.Node), "get nodes")
 		}
 	}
-	c.store.touch("pods")
+	c.store.markRead("pods")
 	var nodes []topNode
 	for name, n := range table.nodes {
 		if name != "" && validatePathSegments(name) == nil {
@@ -162,7 +162,7 @@ func (t *Top) listByNode(ctx context.Context, c *collector) ([]topNode, error) {
 		}
 		for _, pod := range n.listed { // pods without a valid node name
 			if pod.received.data == nil {
-				c.store.hold("pods", pod.key, pod.headJSON)
+				c.store.putRedacted("pods", pod.key, pod.headJSON)
 			} else if err := n.addListedPod(c, pod.received); err != nil {
 				return nil, err
 			}

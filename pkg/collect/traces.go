@@ -22,8 +22,8 @@ type traceEvent struct {
 }
 
 func (t traceEvent) involvedObject() workload.Subject {
-	of := t.Event.InvolvedObject
-	return workload.Subject{Kind: of.Kind, Namespace: of.Namespace, Name: of.Name}
+	ref := t.Event.InvolvedObject
+	return workload.Subject{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name}
 }
 
 // podKey returns the namespace and name of the pod that the event is about.
@@ -50,12 +50,12 @@ func listRemovalEvents(ctx context.Context, lists *eventLists, namespace, kindSe
 	return found, cmp.Or(list.err, list.removalsErr)
 }
 
-const notOfNodes = "involvedObject.kind!=Node,involvedObject.kind!=NodeClaim"
+const nonNodeSelector = "involvedObject.kind!=Node,involvedObject.kind!=NodeClaim"
 
 // listPodRemovalEvents returns the pod and workload events in a namespace that can show who removed a pod.
 // An error is recorded in the snapshot, not returned.
 func listPodRemovalEvents(ctx context.Context, c *collector, namespace string) []traceEvent {
-	all, err := listRemovalEvents(ctx, c.events, namespace, notOfNodes)
+	all, err := listRemovalEvents(ctx, c.events, namespace, nonNodeSelector)
 	if err != nil && c.firstTime("gap of the traces in "+namespace) {
 		c.recordGap("cluster/events.json", err, "list events in namespace "+namespace)
 	}

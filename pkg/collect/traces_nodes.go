@@ -32,10 +32,10 @@ func (e nodeGoneError) Error() string { return string(e) }
 // IsNodeGone reports whether an error says that a node or a NodeClaim does not exist.
 func IsNodeGone(err error) bool { return errors.As(err, new(nodeGoneError)) }
 
-// nodeTraceFilter selects nodes by name. failed adds the nodes that became NotReady, for a pod whose events name no node.
+// nodeTraceFilter selects nodes by name. includeFailed adds the nodes that became NotReady, for a pod whose events name no node.
 type nodeTraceFilter struct {
-	names  map[string]bool
-	failed bool
+	names         map[string]bool
+	includeFailed bool
 	// neighbors, if set, has the traces of other pods. Those that ran on a node show whether it was drained.
 	neighbors *workloadTraces
 }
@@ -43,7 +43,7 @@ type nodeTraceFilter struct {
 // readNodeRemovalEvents reads the events that show who drained or removed the selected nodes, and the Node objects that still exist.
 // If Karpenter or an EKS node group upgrade may be the cause, it also reads NodeClaim events or a node that the upgrade tainted.
 func readNodeRemovalEvents(ctx context.Context, c *collector, want nodeTraceFilter) {
-	if len(want.names) == 0 && !want.failed {
+	if len(want.names) == 0 && !want.includeFailed {
 		return
 	}
 	events, err := listRemovalEvents(ctx, c.events, metav1.NamespaceDefault, "involvedObject.kind=Node")
@@ -54,7 +54,7 @@ func readNodeRemovalEvents(ctx context.Context, c *collector, want nodeTraceFilt
 		return
 	}
 	for _, t := range events {
-		if want.failed && t.Role == trace.Fails {
+		if want.includeFailed && t.Role == trace.Fails {
 			want.names[t.involvedObject().Name] = true
 		}
 	}
@@ -89,8 +89,8 @@ func readNodeRemovalEvents(ctx context.Context, c *collector, want nodeTraceFilt
 	}
 }
 
-// readOldNode reads a node from which a pod was removed. If it was cordoned, the pods that have stayed show that it was not drained.
-// Both only add to the node's events, so a failed read is no gap.
+// readOldNode reads a node from which a pod was removed. If the node was cordoned, it also reads its remaining pods, which show whether it
+// was drained. Both only add detail to the node's events, so a failed read is not recorded.
 func readOldNode(ctx context.Context, c *collector, name string, wasCordoned bool, neighbors *workloadTraces) {
 	var node corev1.Node
 	if data, err := c.getNode(ctx, name); err == nil {
@@ -102,18 +102,18 @@ func readOldNode(ctx context.Context, c *collector, name string, wasCordoned boo
 	storeTracesOnNodes(c, *neighbors, map[string]bool{name: true})
 	scope := podscope.OfNode(name)
 	if c.firstTime(scope.Fields) && c.list(ctx, "pods", "/api/v1/pods", url.Values{"fieldSelector": {scope.Fields}, "resourceVersion": {"0"}}, ofCluster) == nil {
-		noteListedPods(c, scope)
+		recordListedScopes(c, scope)
 	}
 }
 
-// noteListedPods records that the snapshot has all pods of some scopes.
-func noteListedPods(c *collector, scopes ...podscope.Scope) {
+// recordListedScopes records that the snapshot has all pods of the given scopes.
+func recordListedScopes(c *collector, scopes ...podscope.Scope) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.listedPods = append(c.listedPods, scopes...)
 }
 
-// storeTracesOnNodes stores the traces of each workload that had a pod on one of the nodes.
+// storeTracesOnNodes stores the removal events of each workload that had a pod on one of the nodes.
 func storeTracesOnNodes(c *collector, traces workloadTraces, nodes map[string]bool) {
 	wanted := map[workload.Subject]bool{}
 	for _, t := range traces.all {
@@ -149,23 +149,23 @@ func readEKSUpgradeNode(ctx context.Context, c *collector) {
 		if l.decode(&node) != nil || !slices.ContainsFunc(node.Spec.Taints, func(t corev1.Taint) bool { return t.Key == trace.EKSNodeGroup }) {
 			return nil
 		}
-		return errors.Join(c.store.keep("nodes", l.data), errFound)
+		return errors.Join(c.store.redactAndPut("nodes", l.data), errFound)
 	})
 }
 
-// readPodRemovalEventsOnNodes reads the traces of the pods that ran on the given nodes, and of their workloads.
+// readPodRemovalEventsOnNodes reads the removal events of the pods that ran on the given nodes, and of their workloads.
 func readPodRemovalEventsOnNodes(ctx context.Context, c *collector, nodes map[string]bool) {
-	events, err := listRemovalEvents(ctx, c.events, "", notOfNodes)
+	events, err := listRemovalEvents(ctx, c.events, "", nonNodeSelector)
 	if err != nil {
 		c.recordGap("cluster/events.json", err, "list events of all namespaces")
 	}
 	storeTracesOnNodes(c, groupOnNodes(events, nodes), nodes)
 }
 
-// readPodsRemovedFrom does the same for those nodes that exist and on which a pod was stopped. The answer about such a node does not
-// depend on them, so a failed read is no gap.
+// readPodsRemovedFrom reads the removal events of pods and their workloads, for those of the given existing nodes on which a pod was
+// stopped. A node's report does not depend on them, so a failed read is not recorded.
 func readPodsRemovedFrom(ctx context.Context, c *collector, nodes map[string]bool) {
-	events, _ := listRemovalEvents(ctx, c.events, "", notOfNodes)
+	events, _ := listRemovalEvents(ctx, c.events, "", nonNodeSelector)
 	affected := map[string]bool{}
 	for _, t := range events {
 		if nodes[t.Node] && t.Role == trace.Stops {
@@ -177,7 +177,7 @@ func readPodsRemovedFrom(ctx context.Context, c *collector, nodes map[string]boo
 	}
 }
 
-// groupOnNodes groups traces by workload, and guesses the owners of the pods that ran on the nodes.
+// groupOnNodes groups removal events by workload. For the pods that ran on the given nodes, it guesses the owner from the pod's name.
 func groupOnNodes(events []traceEvent, nodes map[string]bool) workloadTraces {
 	owners := &workload.Owners{}
 	for _, t := range events {
@@ -188,26 +188,26 @@ func groupOnNodes(events []traceEvent, nodes map[string]bool) workloadTraces {
 	return groupByWorkload(events, owners)
 }
 
-// readDeletedNodes reads the events and history that show who removed the requested nodes and NodeClaims that no longer exist, and
-// what removed pods from the nodes that do.
+// readDeletedNodes reads the events and history that show who removed the requested nodes and NodeClaims that no longer exist. For the
+// nodes that still exist, it reads who removed their pods.
 func readDeletedNodes(ctx context.Context, c *collector, want Request) {
-	names := map[string]bool{}
-	present := map[string]bool{}
+	deleted := map[string]bool{}
+	existing := map[string]bool{}
 	for _, name := range want.Nodes {
-		if IsNodeGone(c.failed.of(name)) {
-			names[name] = true
-		} else if c.failed.of(name) == nil {
-			present[name] = true
+		if IsNodeGone(c.failed.errorFor(name)) {
+			deleted[name] = true
+		} else if c.failed.errorFor(name) == nil {
+			existing[name] = true
 		}
 	}
-	if len(present) > 0 {
-		c.work.Go(func() { readPodsRemovedFrom(ctx, c, present) })
+	if len(existing) > 0 {
+		c.work.Go(func() { readPodsRemovedFrom(ctx, c, existing) })
 	}
-	for _, name := range slices.Sorted(maps.Keys(names)) {
+	for _, name := range slices.Sorted(maps.Keys(deleted)) {
 		c.builder.Gap(snapshot.Gap{Path: "nodes/" + name, Reason: snapshot.ReasonNotFound, Detail: "the node does not exist"})
 	}
-	if h := want.History; h != nil && h.Since > 0 && len(names) > 0 {
-		sortedNames := slices.Sorted(maps.Keys(names))
+	if h := want.History; h != nil && h.Since > 0 && len(deleted) > 0 {
+		sortedNames := slices.Sorted(maps.Keys(deleted))
 		c.work.Go(func() {
 			readControllerHistory(ctx, c, want, controllerMetrics{prometheus.NodesIndexFile, prometheus.NewWindow,
 				func(ctx context.Context, server history.Server, w prometheus.Window, match []string) (map[string][]byte, error) {
@@ -219,17 +219,17 @@ func readDeletedNodes(ctx context.Context, c *collector, want Request) {
 		readRemovedNodeClaims(ctx, c)
 		all, _ := listRemovalEvents(ctx, c.events, metav1.NamespaceDefault, "involvedObject.kind=Node") // readNodeRemovalEvents reports a failure
 		for _, t := range all {
-			names[t.involvedObject().Name] = names[t.involvedObject().Name] || t.Actor == trace.Karpenter
+			deleted[t.involvedObject().Name] = deleted[t.involvedObject().Name] || t.Actor == trace.Karpenter
 		}
-		maps.DeleteFunc(names, func(_ string, wanted bool) bool { return !wanted })
+		maps.DeleteFunc(deleted, func(_ string, wanted bool) bool { return !wanted })
 	}
-	readNodeRemovalEvents(ctx, c, nodeTraceFilter{names: names})
-	if len(names) == 0 {
+	readNodeRemovalEvents(ctx, c, nodeTraceFilter{names: deleted})
+	if len(deleted) == 0 {
 		return
 	}
 	all, _ := listRemovalEvents(ctx, c.events, metav1.NamespaceDefault, "involvedObject.kind=Node")
-	if slices.ContainsFunc(all, func(t traceEvent) bool { return names[t.involvedObject().Name] }) {
-		readPodRemovalEventsOnNodes(ctx, c, names)
+	if slices.ContainsFunc(all, func(t traceEvent) bool { return deleted[t.involvedObject().Name] }) {
+		readPodRemovalEventsOnNodes(ctx, c, deleted)
 	}
 }
 

@@ -26,7 +26,7 @@ type workloadTraces struct {
 	byWorkload map[workload.Subject][]traceEvent
 }
 
-// groupByWorkload adds the workloads that the events name to those in owners, and groups the events.
+// groupByWorkload groups removal events by workload. It first adds the workloads that the events name to owners.
 func groupByWorkload(events []traceEvent, owners *workload.Owners) workloadTraces {
 	for _, t := range events {
 		if t.OfWorkload() {
@@ -41,6 +41,7 @@ func groupByWorkload(events []traceEvent, owners *workload.Owners) workloadTrace
 	return traces
 }
 
+// workloadOf returns the workload that an event is about: the target of a rescale, or else the top-level owner of the event's object.
 func (traces workloadTraces) workloadOf(t traceEvent) workload.Subject {
 	if t.Role == trace.Rescales && t.Name != "" {
 		return workload.Subject{Kind: t.Kind, Namespace: t.involvedObject().Namespace, Name: t.Name}
@@ -60,15 +61,15 @@ func (traces workloadTraces) controllerOf(t traceEvent) workload.Subject {
 	return object
 }
 
-// addCreator adds the CronJob that a Job's name suggests, so that its other Jobs count as the same workload.
-func addCreator(owners *workload.Owners, controller workload.Subject) {
+// addLikelyCronJob adds to owners the CronJob that a Job's name suggests, so that its other Jobs count as the same workload.
+func addLikelyCronJob(owners *workload.Owners, controller workload.Subject) {
 	if name, scheduled := workload.CronJobOf(controller.Name); scheduled && controller.Kind == workload.Job.Kind {
 		owners.Add(workload.Subject{Kind: workload.CronJob.Kind, Namespace: controller.Namespace, Name: name})
 	}
 }
 
-// readPeerRemovals reads what shows why earlier pods of the same workload as pod were removed. allListed means that all of the
-// workload's pods were collected, so that a missing pod counts as deleted.
+// readPeerRemovals reads why earlier pods of the same workload as pod were removed. allListed means that all of the workload's pods were
+// collected, so that a missing pod counts as deleted.
 func readPeerRemovals(ctx context.Context, c *collector, pod *metav1.ObjectMeta, allListed bool) {
 	subject := workload.SubjectOf(pod)
 	if subject.Kind == "Pod" || !c.firstTime(fmt.Sprint("removals of ", subject)) {
@@ -76,7 +77,7 @@ func readPeerRemovals(ctx context.Context, c *collector, pod *metav1.ObjectMeta,
 	}
 	owners := &workload.Owners{}
 	owners.AddPod(pod)
-	addCreator(owners, subject)
+	addLikelyCronJob(owners, subject)
 	traces := groupByWorkload(listPodRemovalEvents(ctx, c, pod.Namespace), owners)
 	owner := owners.Workload(subject)
 	if !allListed {
@@ -85,8 +86,8 @@ func readPeerRemovals(ctx context.Context, c *collector, pod *metav1.ObjectMeta,
 	readRemovals(ctx, c, traces, owner, removedPods(c, traces, owner, allListed))
 }
 
-// readLastStoppedPods reads, in the background, the last pods that were stopped without an event of an actor. While such a pod exists,
-// its conditions can show the cause.
+// readLastStoppedPods reads, in the background, up to three of the most recently stopped pods for which no event names who removed them. If
+// such a pod still exists, its conditions can show the cause.
 func readLastStoppedPods(ctx context.Context, c *collector, events []traceEvent) {
 	const maxPods = 3
 	skipped := map[string]bool{}
@@ -107,13 +108,14 @@ func latestFirst(events []traceEvent) []traceEvent {
 	return slices.SortedStableFunc(slices.Values(events), func(left, right traceEvent) int { return right.lastSeen().Compare(left.lastSeen()) })
 }
 
-// readEmptyWorkload reads the removals of a workload that has no pods. For a Job, which may be gone too, it also stores how it ended.
+// readEmptyWorkload reads why the pods of a workload without pods were removed. For a Job, which may be deleted too, it also stores the
+// events that show how it finished.
 func readEmptyWorkload(ctx context.Context, c *collector, ref workload.Ref) {
 	subject := workload.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}
 	owners := &workload.Owners{}
 	owners.Add(subject)
-	addCreator(owners, subject)
-	c.store.touch("pods") // an empty list records that it has none
+	addLikelyCronJob(owners, subject)
+	c.store.markRead("pods") // an empty list records that it has none
 	traces := groupByWorkload(listPodRemovalEvents(ctx, c, ref.Namespace), owners)
 	if subject.Kind == workload.Job.Kind {
 		storeMatchingEvents(c, traces.all, func(t traceEvent) bool { return traces.controllerOf(t) == subject })
@@ -122,8 +124,8 @@ func readEmptyWorkload(ctx context.Context, c *collector, ref workload.Ref) {
 	readRemovals(ctx, c, traces, owner, removedPods(c, traces, owner, true))
 }
 
-// readDeletedPod reads the traces of a deleted pod, and the workloads that may have owned it, which a fix would edit.
-// If no event names the pod, it stores nothing unless Prometheus history is also read (withHistory).
+// readDeletedPod reads the removal events of a deleted pod, and the workloads that may have owned it, which a fix would edit. If no event
+// names the pod, it stores nothing unless Prometheus history is also read (withHistory).
 func readDeletedPod(ctx context.Context, c *collector, name types.NamespacedName, withHistory bool) {
 	events := listPodRemovalEvents(ctx, c, name.Namespace)
 	if !withHistory && !slices.ContainsFunc(events, func(t traceEvent) bool { return t.PodName() == name.Name }) {
@@ -133,14 +135,14 @@ func readDeletedPod(ctx context.Context, c *collector, name types.NamespacedName
 	controller, isKnown := groupByWorkload(events, owners).owners.Controller(name.Namespace, name.Name)
 	for _, ref := range workload.PossibleOwners(name.Namespace, name.Name) {
 		guess := workload.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}
-		mayOwnSet := guess.Kind == workload.Deployment.Kind && owners.Workload(controller) == controller && controller.Kind == workload.ReplicaSet.Kind
-		if !isKnown || mayOwnSet {
+		mayOwnReplicaSet := guess.Kind == workload.Deployment.Kind && owners.Workload(controller) == controller && controller.Kind == workload.ReplicaSet.Kind
+		if !isKnown || mayOwnReplicaSet {
 			owners.Add(guess)
-			addCreator(owners, guess)
+			addLikelyCronJob(owners, guess)
 			readOwner(ctx, c, ref)
 		}
 	}
-	addCreator(owners, controller)
+	addLikelyCronJob(owners, controller)
 	traces := groupByWorkload(events, owners)
 	pod := workload.Subject{Kind: "Pod", Namespace: name.Namespace, Name: name.Name}
 	controller, isKnown = owners.Controller(name.Namespace, name.Name)
@@ -155,9 +157,9 @@ func readDeletedPod(ctx context.Context, c *collector, name types.NamespacedName
 // removedPods returns the names of a workload's pods that an event shows as removed. A pod that is lost with its node leaves only its
 // scheduling event, so if all pods were collected (allListed), it is enough that the pod is not among them and its Job has not ended.
 func removedPods(c *collector, traces workloadTraces, owner workload.Subject, allListed bool) map[string]bool {
-	ended := map[workload.Subject]bool{}
+	completed := map[workload.Subject]bool{}
 	for _, t := range traces.byWorkload[owner] {
-		ended[t.involvedObject()] = ended[t.involvedObject()] || (t.Role == trace.Ends && t.Cause == trace.Completed)
+		completed[t.involvedObject()] = completed[t.involvedObject()] || (t.Role == trace.Ends && t.Cause == trace.Completed)
 	}
 	removed := map[string]bool{}
 	for _, t := range traces.byWorkload[owner] {
@@ -165,7 +167,7 @@ func removedPods(c *collector, traces workloadTraces, owner workload.Subject, al
 		case trace.Removes, trace.Attempts, trace.Stops, trace.Deletes:
 			removed[t.PodName()] = true
 		case trace.Begins, trace.Fails:
-			mayBeLost := allListed && owner.Kind != workload.DaemonSet.Kind && !ended[traces.controllerOf(t)]
+			mayBeLost := allListed && owner.Kind != workload.DaemonSet.Kind && !completed[traces.controllerOf(t)]
 			if mayBeLost && c.store.fullObject("pods", t.podKey()) == nil {
 				removed[t.PodName()] = true
 			}
@@ -174,8 +176,8 @@ func removedPods(c *collector, traces workloadTraces, owner workload.Subject, al
 	return removed
 }
 
-// readRemovals stores the traces of a workload of which pods were removed. It also reads its revisions, preempting pods, the objects
-// that fixes need and, if the traces do not show the cause of a removal, those of the pod's node.
+// readRemovals stores the removal events of a workload that lost pods. It also reads its revisions, preempting pods and the objects that
+// fixes need. If the events do not explain a removal, it reads the events of the pod's node too.
 func readRemovals(ctx context.Context, c *collector, traces workloadTraces, owner workload.Subject, removed map[string]bool) {
 	if len(removed) == 0 {
 		return
@@ -210,13 +212,14 @@ func readRemovals(ctx context.Context, c *collector, traces workloadTraces, owne
 		case t.Node != "":
 			want.names[t.Node] = true
 		case t.Role == trace.Fails:
-			want.failed = true
+			want.includeFailed = true
 		}
 	}
 	readNodeRemovalEvents(ctx, c, want)
 }
 
-// storeTracesOf stores the traces of some workloads, and those of the HPAs in their namespaces, which do not name their targets.
+// storeTracesOf stores the removal events of the wanted workloads. It also stores the events of all HPAs in their namespaces, because those
+// do not name their targets.
 func storeTracesOf(c *collector, traces workloadTraces, wanted map[workload.Subject]bool) {
 	namespaces := map[string]bool{}
 	for owner := range wanted {
@@ -233,17 +236,18 @@ func readWorkload(ctx context.Context, c *collector, subject workload.Subject) {
 	}
 }
 
-// mostControllers limits how many ReplicaSets or Jobs of one workload are read for its removals.
-const mostControllers = 12
+// maxControllers limits how many ReplicaSets or Jobs of one workload are read for its removals.
+const maxControllers = 12
 
-// latestControllers returns the ReplicaSets or Jobs that the latest of a workload's events are about.
+// latestControllers returns up to maxControllers ReplicaSets or Jobs, as kind selects, that a workload's wanted events are about, most
+// recent first.
 func latestControllers(traces workloadTraces, owner workload.Subject, kind string, wanted func(traceEvent) bool) (found []workload.Subject) {
 	for _, t := range latestFirst(traces.byWorkload[owner]) {
 		controller := traces.controllerOf(t)
 		if t.Set != "" {
 			controller = workload.Subject{Kind: workload.ReplicaSet.Kind, Namespace: owner.Namespace, Name: t.Set}
 		}
-		if controller.Kind == kind && wanted(t) && len(found) < mostControllers && !slices.Contains(found, controller) {
+		if controller.Kind == kind && wanted(t) && len(found) < maxControllers && !slices.Contains(found, controller) {
 			found = append(found, controller)
 		}
 	}
@@ -257,8 +261,8 @@ func (t traceEvent) lastSeen() time.Time {
 	return t.Event.LastTimestamp.Time
 }
 
-// readRevisionsOf reads what shows whether and how a workload's template changed. Without that, a rollout is reported as a deletion by
-// the controller, so a failed read is no gap.
+// readRevisionsOf reads a workload's ReplicaSets or ControllerRevisions, which show how its template changed. A failed read of
+// ControllerRevisions is not recorded: a rollout is then reported as a deletion by the controller.
 func readRevisionsOf(ctx context.Context, c *collector, traces workloadTraces, owner workload.Subject) {
 	for _, set := range latestControllers(traces, owner, workload.ReplicaSet.Kind, func(traceEvent) bool { return true }) {
 		readWorkload(ctx, c, set)
@@ -273,8 +277,8 @@ func readRevisionsOf(ctx context.Context, c *collector, traces workloadTraces, o
 	}
 }
 
-// readJobsOf reads the Jobs of removed pods, and the ScaledJob that a Job's name suggests. Most clusters have no such kind, and a fix
-// then only lacks its command, so a failed read of it is no gap.
+// readJobsOf reads the Jobs of the removed pods, and the KEDA ScaledJob that a Job's name suggests. A failed read of the ScaledJob is not
+// recorded, because most clusters lack that kind and a fix then only lacks its command.
 func readJobsOf(ctx context.Context, c *collector, traces workloadTraces, owner workload.Subject, removed map[string]bool) {
 	for _, job := range latestControllers(traces, owner, workload.Job.Kind, func(t traceEvent) bool { return removed[t.PodName()] }) {
 		readWorkload(ctx, c, job)
@@ -294,13 +298,14 @@ func fetchObject(ctx context.Context, c *collector, resource, listPath string, n
 		return data
 	}
 	data, err := c.client.get(ctx, listPath+"/"+url.PathEscape(name.Name), nil)
-	if err != nil || c.store.keepAsked(resource, name, data) != nil {
+	if err != nil || c.store.putRequested(resource, name, data) != nil {
 		return nil
 	}
 	return data
 }
 
-// readNewestPod reads the pod that was scheduled last, of those that still exist. It returns nil if none of the last few does.
+// readNewestPod returns the JSON of the most recently scheduled pod in the events that still exists. It tries three pods, and then returns
+// nil.
 func readNewestPod(ctx context.Context, c *collector, events []traceEvent) []byte {
 	const attempts = 3
 	scheduled := slices.DeleteFunc(latestFirst(events), func(t traceEvent) bool { return t.Role != trace.Begins && t.Role != trace.Creates })
@@ -317,14 +322,14 @@ func readNewestPod(ctx context.Context, c *collector, events []traceEvent) []byt
 	return nil
 }
 
-// readRepeatedRemovals reads, for a scan, the workloads of which one actor has removed several pods, and a pod of each. Their present
-// pods can all look healthy.
+// readRepeatedRemovals reads, for a scan, the workloads from which one actor has removed several pods, and one pod of each. The scan would
+// otherwise miss them, because their current pods can all be healthy.
 func readRepeatedRemovals(ctx context.Context, c *collector, namespace string) {
 	const (
 		minRemovals  = 3
 		maxWorkloads = 20
 	)
-	events, err := listRemovalEvents(ctx, c.events, namespace, notOfNodes)
+	events, err := listRemovalEvents(ctx, c.events, namespace, nonNodeSelector)
 	if err != nil {
 		c.recordGap("cluster/events.json", err, permissionToListEvents(namespace))
 	}
@@ -336,8 +341,8 @@ func readRepeatedRemovals(ctx context.Context, c *collector, namespace string) {
 	}
 	traces := groupByWorkload(events, owners)
 	counts := map[workload.Subject]int{}
-	for owner, own := range traces.byWorkload {
-		if count := mostRemovalsByOneActor(own); count >= minRemovals && owner.Kind != "Pod" {
+	for owner, ownerEvents := range traces.byWorkload {
+		if count := mostRemovalsByOneActor(ownerEvents); count >= minRemovals && owner.Kind != "Pod" {
 			counts[owner] = count
 		}
 	}
@@ -357,7 +362,8 @@ func readRepeatedRemovals(ctx context.Context, c *collector, namespace string) {
 	}
 }
 
-// addLikelyOwner adds the Deployment or StatefulSet that a pod's name suggests. A workload that nobody changed has no events of its own.
+// addLikelyOwner adds to owners the Deployment or StatefulSet that a pod's name suggests. The guess is needed because an unchanged workload
+// has no events that name it.
 func addLikelyOwner(owners *workload.Owners, pod types.NamespacedName) {
 	for _, ref := range workload.PossibleOwners(pod.Namespace, pod.Name) {
 		if ref.Kind.Kind == workload.Deployment.Kind || ref.Kind.Kind == workload.StatefulSet.Kind {
@@ -366,17 +372,17 @@ func addLikelyOwner(owners *workload.Owners, pod types.NamespacedName) {
 	}
 }
 
-// mostRemovalsByOneActor counts the events in which an actor removed a pod, or a CronJob replaced its Job. The pods of a DaemonSet go
-// with their nodes.
+// mostRemovalsByOneActor returns the highest number of pod removals by a single actor, including a CronJob that replaces its Jobs. It
+// ignores DaemonSet pods that were removed together with their nodes.
 func mostRemovalsByOneActor(events []traceEvent) (most int) {
 	counts := map[string]int{}
-	ofDaemonSet := slices.ContainsFunc(events, func(t traceEvent) bool { return t.involvedObject().Kind == workload.DaemonSet.Kind })
-	ofCronJob := slices.ContainsFunc(events, func(t traceEvent) bool { return t.Role == trace.DeletesJob })
+	isDaemonSet := slices.ContainsFunc(events, func(t traceEvent) bool { return t.involvedObject().Kind == workload.DaemonSet.Kind })
+	isCronJob := slices.ContainsFunc(events, func(t traceEvent) bool { return t.Role == trace.DeletesJob })
 	for _, t := range events {
 		evicts := t.Role == trace.Removes || t.Role == trace.Attempts
-		withNode := ofDaemonSet && trace.CauseOf(t.Cause, t.Actor, t.Detail).OfNode
-		stoppedByCronJob := ofCronJob && t.Role == trace.Stops && !strings.Contains(t.Event.InvolvedObject.FieldPath, "initContainers")
-		if (evicts && !withNode) || stoppedByCronJob {
+		removedWithNode := isDaemonSet && trace.CauseOf(t.Cause, t.Actor, t.Detail).OfNode
+		stoppedByCronJob := isCronJob && t.Role == trace.Stops && !strings.Contains(t.Event.InvolvedObject.FieldPath, "initContainers")
+		if (evicts && !removedWithNode) || stoppedByCronJob {
 			counts[t.Actor]++
 			most = max(most, counts[t.Actor])
 		}

@@ -143,7 +143,7 @@ func (t *Trials) dryRunNewPod(ctx context.Context, r dryrun.Request, firstEdit f
 	}
 	after := patched
 	if firstEdit != nil && r.Edits[0].CopyOf == "" { // a copy is sent after the read, so waiting for it would add a round trip
-		if stored, denied := firstEdit(); denied == nil {
+		if stored, editErr := firstEdit(); editErr == nil {
 			after, err = applyEdits(stored, r.Edits[1:])
 			if err != nil {
 				return nil, err

@@ -63,8 +63,8 @@ type controllerMetrics struct {
 }
 
 var (
-	ofKarpenter  = controllerMetrics{prometheus.KarpenterIndexFile, prometheus.NewWindow, history.ReadKarpenter}
-	ofAutoscaler = controllerMetrics{prometheus.AutoscalerIndexFile, prometheus.AutoscalerWindow, history.ReadAutoscaler}
+	karpenterHistory  = controllerMetrics{prometheus.KarpenterIndexFile, prometheus.NewWindow, history.ReadKarpenter}
+	autoscalerHistory = controllerMetrics{prometheus.AutoscalerIndexFile, prometheus.AutoscalerWindow, history.ReadAutoscaler}
 )
 
 // readControllerHistory queries Prometheus for the --since history of an autoscaler or of deleted nodes, and stores it in the snapshot.

@@ -81,7 +81,7 @@ func readControllerIfExists(ctx context.Context, c *collector, ref corev1.Object
 		return false
 	}
 	if err == nil {
-		err = c.store.keepAsked(kind.Resource, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}, data)
+		err = c.store.putRequested(kind.Resource, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}, data)
 	}
 	if err != nil {
 		c.recordGap("cluster/"+kind.Resource+".json", err, "get "+kind.QualifiedResource()+" in namespace "+ref.Namespace)

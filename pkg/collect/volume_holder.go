@@ -36,7 +36,7 @@ func readVolumeHolders(ctx context.Context, c *collector, name types.NamespacedN
 			continue
 		}
 		if data, err := c.client.get(ctx, nodePath(node), nil); err == nil {
-			_ = c.store.keepAsked("nodes", types.NamespacedName{Name: node}, data)
+			_ = c.store.putRequested("nodes", types.NamespacedName{Name: node}, data)
 		}
 	}
 }

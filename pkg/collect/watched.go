@@ -24,7 +24,7 @@ func readWatchedObjects(ctx context.Context, c *collector, ref workload.Ref) ([]
 	if err := c.workload(ctx, ref, &all); err != nil && !errors.As(err, new(*workload.NoPodsError)) {
 		return nil, err
 	}
-	c.store.touch("pods")
+	c.store.markRead("pods")
 	all.cut(mostKept)
 	if ref.Kind.Kind == workload.StatefulSet.Kind || ref.Kind.Kind == workload.DaemonSet.Kind {
 		c.work.Go(func() {

@@ -24,7 +24,7 @@ func finalizeFixes(s *snapshot.Snapshot, findings []check.Finding) {
 	deliverFixes(s, managed.NewRouter(s, allSteps(findings)), findings)
 }
 
-// finalizePodFixes is [finalizeFixes] for a question about a pod, which a step may ask the user to repeat.
+// finalizePodFixes is [finalizeFixes] for the findings of one pod. A step of a fix can then include the command that repeats the diagnosis.
 func finalizePodFixes(pod *facts.Pod, findings []check.Finding) {
 	checkPodFixes(pod, findings)
 	router := managed.NewRouter(pod.Snap, allSteps(findings))
@@ -32,6 +32,8 @@ func finalizePodFixes(pod *facts.Pod, findings []check.Finding) {
 	deliverFixes(pod.Snap, router, findings)
 }
 
+// deliverFixes turns each fix of the findings into its final form, in place: the router chooses how it is applied, and the fix gets an undo
+// and a list of its changes. A fix that failed its check keeps only its summary and that outcome.
 func deliverFixes(s *snapshot.Snapshot, router *managed.Router, findings []check.Finding) {
 	access := sync.OnceValue(func() facts.Access { return facts.ReadAccess(s) })
 	for i := range findings {
@@ -62,10 +64,11 @@ func deliverFixes(s *snapshot.Snapshot, router *managed.Router, findings []check
 	}
 }
 
-// withObstacle puts the state of a deployer before the first fix that it would not apply.
+// withObstacle inserts a remedy that reports the trouble of a GitOps tool, such as a suspended sync, before the first fix that the tool
+// would not apply.
 func withObstacle(router *managed.Router, subject report.Subject, remedies []check.Remedy) []check.Remedy {
 	for i, r := range remedies {
-		if obstacle, found := router.Obstacle(subject, r); found {
+		if obstacle, found := router.SyncPrerequisite(subject, r); found {
 			return slices.Insert(remedies, i, obstacle)
 		}
 	}
@@ -95,6 +98,7 @@ func withEditsChecked(s *snapshot.Snapshot, r check.Remedy, access facts.Access)
 	return r
 }
 
+// allSteps returns the steps of all fixes of the findings.
 func allSteps(findings []check.Finding) (all change.Steps) {
 	for _, f := range findings {
 		for _, r := range f.Remedies {

@@ -208,7 +208,7 @@ func TestDamagedCluster(t *testing.T) {
 			proven := map[string]bool{}
 			for _, r := range whole {
 				for _, f := range r.Findings {
-					proven[bundletest.Spelled(f)] = true
+					proven[bundletest.FormatFinding(f)] = true
 				}
 			}
 			for i, file := range slices.Sorted(maps.Keys(files)) {
@@ -263,8 +263,8 @@ func judgeDamage(t *testing.T, name, kind, file string, reports map[string]repor
 			continue
 		}
 		for _, f := range r.Findings {
-			if f.Confidence == report.Proven && !slices.Contains(ofTheUnknown, f.Code) && !proven[bundletest.Spelled(f)] {
-				t.Errorf("%s, and less is known: %s now has %s: %s", name, question, bundletest.Spelled(f), f.Summary)
+			if f.Confidence == report.Proven && !slices.Contains(ofTheUnknown, f.Code) && !proven[bundletest.FormatFinding(f)] {
+				t.Errorf("%s, and less is known: %s now has %s: %s", name, question, bundletest.FormatFinding(f), f.Summary)
 			}
 		}
 	}

@@ -49,7 +49,7 @@ func TestDamagedFile(t *testing.T) {
 			whole := bundletest.ReadTree{Tree: b.Fsys(), Read: map[string]bool{}}
 			proven := map[string]bool{}
 			for _, f := range explainTree(t, whole, b).Findings {
-				proven[bundletest.Spelled(f)] = true
+				proven[bundletest.FormatFinding(f)] = true
 			}
 			runs := 0
 			for i, file := range slices.Sorted(maps.Keys(whole.Files)) {
@@ -147,9 +147,9 @@ func (d damage) run(kind string) {
 		case f.Code == report.KubeletCheckpointInvalid, f.Code == report.EvidenceMissing, f.Code == report.OOMCauseUnproven:
 			// These speak of what is damaged or lost.
 		case cites:
-			t.Errorf("%s of %s proves %s", kind, d.file, bundletest.Spelled(f))
-		case !d.proven[bundletest.Spelled(f)]:
-			t.Errorf("%s of %s, and less is known: now %s", kind, d.file, bundletest.Spelled(f))
+			t.Errorf("%s of %s proves %s", kind, d.file, bundletest.FormatFinding(f))
+		case !d.proven[bundletest.FormatFinding(f)]:
+			t.Errorf("%s of %s, and less is known: now %s", kind, d.file, bundletest.FormatFinding(f))
 		}
 	}
 }

@@ -21,9 +21,9 @@ const gpu = "nvidia.com/gpu"
 // gpuNode has two NUMA nodes. Pod a holds the first GPU, and the only free core of NUMA node 0. positions are the GPUs' numa_node
 // files, "" for none.
 func gpuNode(t *testing.T, positions ...string) *bundletest.Bundle {
-	holder := withGPUs(bundletest.Whole("a", 1, "2"), 1)
+	holder := withGPUs(bundletest.GuaranteedPod("a", 1, "2"), 1)
 	config := map[string]any{"topologyManagerPolicy": "single-numa-node", "reservedSystemCPUs": "0-1"}
-	b := bundletest.OnMachine(bundletest.Adjacent(8, 2, 4, 4), config, "0-1,4-7", bundletest.Holds("a app 2-3"), holder)(t)
+	b := bundletest.OnMachine(bundletest.AdjacentThreads(8, 2, 4, 4), config, "0-1,4-7", bundletest.CPUAssignments("a app 2-3"), holder)(t)
 	var ids []string
 	for i, position := range positions {
 		address := fmt.Sprintf("0000:%02x:00.0", i+16)
@@ -73,14 +73,14 @@ func whatIfVerdict(t *testing.T, s *snapshot.Snapshot, node string, pod corev1.P
 
 func TestWhatIfWithDevices(t *testing.T) {
 	const rejected = "TopologyAffinityError"
-	one := withGPUs(bundletest.Whole("new", 2, "2"), 1)
-	two := withGPUs(bundletest.Whole("new", 2, "2"), 2)
+	one := withGPUs(bundletest.GuaranteedPod("new", 2, "2"), 1)
+	two := withGPUs(bundletest.GuaranteedPod("new", 2, "2"), 2)
 	pair := *one.DeepCopy()
 	pair.Spec.Containers = append(pair.Spec.Containers, pair.Spec.Containers[0])
 	pair.Spec.Containers[1].Name = "second"
 	afterInit := *one.DeepCopy()
 	afterInit.Spec.InitContainers = pair.Spec.Containers[1:]
-	claiming := bundletest.Whole("new", 2, "2")
+	claiming := bundletest.GuaranteedPod("new", 2, "2")
 	claiming.Spec.ResourceClaims = []corev1.PodResourceClaim{{Name: "gpu", ResourceClaimName: new("gpu")}}
 	for _, c := range []struct {
 		name        string
@@ -91,15 +91,15 @@ func TestWhatIfWithDevices(t *testing.T) {
 	}{
 		{name: "beside free CPUs", positions: []string{"0", "1"}, pod: one, want: "admitted", shows: "4-5"},
 		{name: "away from free CPUs", positions: []string{"0", "0"}, pod: one, want: rejected, shows: "1999m"},
-		{name: "a copy does not get the original's device", positions: []string{"0", "0", "0"}, pod: withGPUs(bundletest.Whole("a", 2, "2"), 1), want: rejected},
+		{name: "a copy does not get the original's device", positions: []string{"0", "0", "0"}, pod: withGPUs(bundletest.GuaranteedPod("a", 2, "2"), 1), want: rejected},
 		{name: "one on each NUMA node", positions: []string{"0", "0", "1"}, pod: two, want: rejected, shows: gpu + " 1 instead of 2"},
 		{name: "the first container takes the near one", positions: []string{"0", "0", "1"}, pod: pair, want: rejected},
 		{name: "an init container passes it on", positions: []string{"0", "1"}, pod: afterInit, want: "admitted"},
 		{name: "no NUMA affinity", positions: []string{"-1", "-1"}, pod: one, want: "admitted"},
 		{name: "not located", positions: []string{"", ""}, pod: one, want: "unknown", shows: "admitted with 1 on NUMA 1\n            rejected with 1 on NUMA 0"},
 		{name: "sysfs contradicts the plugin", positions: []string{"1", "1"}, pod: one, want: "unknown"},
-		{name: "admitted wherever they are", positions: []string{"", ""}, pod: withGPUs(bundletest.Whole("new", 2, "100m"), 1), want: "admitted"},
-		{name: "two that may be apart", positions: []string{"", "", ""}, pod: withGPUs(bundletest.Whole("new", 2, "2"), 2), want: "unknown"},
+		{name: "admitted wherever they are", positions: []string{"", ""}, pod: withGPUs(bundletest.GuaranteedPod("new", 2, "100m"), 1), want: "admitted"},
+		{name: "two that may be apart", positions: []string{"", "", ""}, pod: withGPUs(bundletest.GuaranteedPod("new", 2, "2"), 2), want: "unknown"},
 		{name: "more than are free", positions: []string{"", ""}, pod: two, want: rejected, shows: "requests 2 " + gpu},
 		{name: "a corrupt checkpoint", positions: []string{"0", "1"}, checkpoint: `{"Data":`, pod: one, want: "unknown"},
 		{name: "a claim", positions: []string{"0", "1"}, pod: claiming, want: "unknown"},
@@ -129,7 +129,7 @@ func TestWhatIfWithDevices(t *testing.T) {
 func TestRejectedForDevices(t *testing.T) {
 	for position, fix := range map[string]string{"0": "topologyManagerPolicy", "": "whatif"} {
 		b := gpuNode(t, "0", position)
-		pod := withGPUs(bundletest.Whole("b", 2, "2"), 1)
+		pod := withGPUs(bundletest.GuaranteedPod("b", 2, "2"), 1)
 		pod.Status = corev1.PodStatus{Phase: corev1.PodFailed, Reason: "TopologyAffinityError", Message: "Pod was rejected: Resources cannot be allocated with Topology locality"}
 		b.Pods = append(b.Pods, pod)
 		r, err := Pod(b.Open(), "ns", "b", Options{})
@@ -175,7 +175,7 @@ func TestNUMANodeOfMinusOneIsAGap(t *testing.T) {
 func TestLargeMachineFitsOneScreen(t *testing.T) {
 	for _, onlyTopology := range []bool{false, true} {
 		b := gpuNode(t, "0", "1", "2", "3", "4", "5", "6", "7")
-		large := bundletest.OnMachine(bundletest.Adjacent(384, 2, 48, 48), nil, "0-1,4-383", bundletest.Holds("a app 2-3"), b.Pods...)(t)
+		large := bundletest.OnMachine(bundletest.AdjacentThreads(384, 2, 48, 48), nil, "0-1,4-383", bundletest.CPUAssignments("a app 2-3"), b.Pods...)(t)
 		for _, file := range []string{"nodes/n1/lscpu.txt", b.Root("var/lib/kubelet/cpu_manager_state")} {
 			b.Files[file] = large.Files[file]
 		}

@@ -41,18 +41,18 @@ func fragmentSubjectText(pod *facts.Pod, subject report.Subject, fullText string
 // describeMissingFields makes the answer list the pod fields that a partial input lacks. They replace the note on unread node data,
 // because they matter more.
 func describeMissingFields(pod *facts.Pod, draft *check.Draft) {
-	if unseen := coverage.MissingFields(pod, draft.Subject.Container); unseen != "" {
-		draft.Unread = unseen + ": not in the input; kubectl get pod -o yaml has them"
+	if missing := coverage.MissingFields(pod, draft.Subject.Container); missing != "" {
+		draft.Unread = missing + ": not in the input; kubectl get pod -o yaml has them"
 	}
 }
 
 // addMissingFieldsGap adds the pod fields that a partial input lacks to the report's list of missing data.
 func addMissingFieldsGap(pod *facts.Pod, r *report.Report) {
-	unseen := coverage.MissingFields(pod, r.Findings[r.LeadIndex()].Subject.Container)
-	if unseen == "" {
+	missing := coverage.MissingFields(pod, r.Findings[r.LeadIndex()].Subject.Container)
+	if missing == "" {
 		return
 	}
-	r.Gaps = append(r.Gaps, report.Gap{Wanted: podsFile, Reason: "the input shows only a part of the pod", Costs: unseen, Fix: "the output of kubectl get pod -o yaml"})
+	r.Gaps = append(r.Gaps, report.Gap{Wanted: podsFile, Reason: "the input shows only a part of the pod", Costs: missing, Fix: "the output of kubectl get pod -o yaml"})
 }
 
 // withoutPlaceholderNames clears the placeholders that stand for names that a partial input lacks, so that no consumer of the report

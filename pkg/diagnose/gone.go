@@ -30,8 +30,8 @@ func explainDeletedNode(s *snapshot.Snapshot, name string, o Options) (report.Re
 	removal, ok := log.DeletedNodeRemoval(name)
 	pods := log.PodRemovalsOnNode(name)
 	if !ok || removal.Unconfirmed {
-		if past, known := history.NodeRemoval(name); known {
-			removal = past
+		if fromHistory, known := history.NodeRemoval(name); known {
+			removal = fromHistory
 			ok = true
 			pods = history.Select(func(pod removals.Record) bool { return pod.Node == name })
 		}
@@ -39,7 +39,7 @@ func explainDeletedNode(s *snapshot.Snapshot, name string, o Options) (report.Re
 	if !ok || (removal.Unconfirmed && !isKnownAbsent(s, name)) {
 		return report.Report{}, false
 	}
-	return deletedObjectReport(n, report.NodeReport, removed.Node(n, removal, pods), name), true
+	return deletedObjectReport(n, report.NodeReport, removed.NodeFinding(n, removal, pods), name), true
 }
 
 // isKnownAbsent reports whether a node that the snapshot lacks certainly does not exist: all nodes were listed, or its GET returned
@@ -64,7 +64,7 @@ func GoneNodeClaim(s *snapshot.Snapshot, name string, o Options) (report.Report,
 	if r.Node != "" {
 		pods = log.PodRemovalsOnNode(r.Node)
 	}
-	return deletedObjectReport(n, report.NodeReport, removed.Node(n, r, pods), r.Node), true
+	return deletedObjectReport(n, report.NodeReport, removed.NodeFinding(n, r, pods), r.Node), true
 }
 
 // EndedJobs builds a report from events for each Job that err says is missing or has no pods, and for each other workload whose last
@@ -74,24 +74,24 @@ func EndedJobs(s *snapshot.Snapshot, err error, o Options) ([]report.Report, err
 		var reports []report.Report
 		var remaining []error
 		for _, e := range joined.Unwrap() {
-			more, rest := EndedJobs(s, e, o)
-			reports = append(reports, more...)
-			remaining = append(remaining, rest)
+			moreReports, unexplained := EndedJobs(s, e, o)
+			reports = append(reports, moreReports...)
+			remaining = append(remaining, unexplained)
 		}
 		return reports, errors.Join(remaining...)
 	}
-	var none *workload.NoPodsError
-	var missing *workload.NotFoundError
+	var noPods *workload.NoPodsError
+	var notFound *workload.NotFoundError
 	var f check.Finding
 	explained := false
 	n := facts.NewNode(s, "", o.At)
-	if errors.As(err, &none) {
-		f, explained = endedJob(n, none.Workload)
-		if ref := none.Workload; !explained && ref.Name != "" {
+	if errors.As(err, &noPods) {
+		f, explained = explainEndedJob(n, noPods.Workload)
+		if ref := noPods.Workload; !explained && ref.Name != "" {
 			f, explained = removed.EmptyWorkload(n, report.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}, o.removalHistory(n))
 		}
-	} else if errors.As(err, &missing) {
-		f, explained = endedJob(n, missing.Ref)
+	} else if errors.As(err, &notFound) {
+		f, explained = explainEndedJob(n, notFound.Ref)
 	}
 	if !explained {
 		return nil, err
@@ -99,8 +99,8 @@ func EndedJobs(s *snapshot.Snapshot, err error, o Options) ([]report.Report, err
 	return []report.Report{deletedObjectReport(n, report.PodReport, f, "")}, nil
 }
 
-// endedJob returns false if ref is no Job, or if nothing shows how it ended.
-func endedJob(n *facts.Node, ref workload.Ref) (check.Finding, bool) {
+// explainEndedJob returns the finding on how a Job ended. It returns false if ref is not a Job, or if no event shows how the Job ended.
+func explainEndedJob(n *facts.Node, ref workload.Ref) (check.Finding, bool) {
 	if ref.Kind.Kind != workload.Job.Kind || ref.Kind.IsCustom() {
 		return check.Finding{}, false
 	}
@@ -108,7 +108,7 @@ func endedJob(n *facts.Node, ref workload.Ref) (check.Finding, bool) {
 	if !ok {
 		return check.Finding{}, false
 	}
-	return removed.Job(n, end)
+	return removed.JobFinding(n, end)
 }
 
 // deletedObjectReport builds the report for a deleted node, NodeClaim or Job from one finding. Failed reads of other nodes or of autoscaler
@@ -143,21 +143,21 @@ func (o Options) removalHistory(n *facts.Node) *removals.History {
 		history *History
 		at      int64
 	}
-	return n.Snap.Derived(key{h, n.At.UnixNano()}, func() any { return removals.Read(n.Snap, n.At).WithHistory(pods, h.nodes, h.nodesUnread) }).(*removals.History)
+	return n.Snap.Derived(key{h, n.At.UnixNano()}, func() any { return removals.Read(n.Snap, n.At).WithHistory(pods, h.nodes, h.nodesUnreadReason) }).(*removals.History)
 }
 
 // describeRemovals makes the workload the subject of the answer and clears the pod status, if the answer is about the workload's removed
 // pods.
 func describeRemovals(draft *check.Draft) {
 	if draft.OfWorkload {
-		draft.About = check.SubjectText(draft.Removals[0].Workload)
+		draft.SubjectText = check.SubjectText(draft.Removals[0].Workload)
 		draft.Status = ""
 	}
 }
 
-// mentionHistory adds --since to the evidence of an answer that found nothing about a pod which may have replaced another before the
-// oldest event.
-func mentionHistory(pod *facts.Pod, findings []check.Finding, draft *check.Draft) {
+// suggestSinceFlag adds a hint about --since to the answer if no problem was found, but the pod may have replaced a pod whose removal is
+// older than the oldest event.
+func suggestSinceFlag(pod *facts.Pod, findings []check.Finding, draft *check.Draft) {
 	foundNothing := draft.Role == report.RoleHealthy || draft.Role == report.RoleUnknown
 	hasRemovals := slices.ContainsFunc(findings, func(f check.Finding) bool { return f.OfWorkload })
 	if foundNothing && !hasRemovals && !pod.Ended() && removals.Read(pod.Snap, pod.At).IsUntracedReplacement(pod.Object) {
@@ -168,7 +168,7 @@ func mentionHistory(pod *facts.Pod, findings []check.Finding, draft *check.Draft
 // podsOfRepeatedRemovals returns, for a scan, the newest pod of each workload whose pods are removed again and again.
 func podsOfRepeatedRemovals(s *snapshot.Snapshot, at time.Time, pods map[string]*corev1.Pod) []string {
 	log := removals.Read(s, at)
-	repeating := log.Repeating()
+	repeating := log.RepeatedlyRemovedWorkloads()
 	if len(repeating) == 0 {
 		return nil
 	}
@@ -176,8 +176,8 @@ func podsOfRepeatedRemovals(s *snapshot.Snapshot, at time.Time, pods map[string]
 	for _, name := range slices.Sorted(maps.Keys(pods)) {
 		pod := pods[name]
 		owner := log.WorkloadOf(pod)
-		known := pods[newest[owner]]
-		if repeating[owner] && pod.DeletionTimestamp == nil && (known == nil || known.CreationTimestamp.Before(&pod.CreationTimestamp)) {
+		newestSoFar := pods[newest[owner]]
+		if repeating[owner] && pod.DeletionTimestamp == nil && (newestSoFar == nil || newestSoFar.CreationTimestamp.Before(&pod.CreationTimestamp)) {
 			newest[owner] = name
 		}
 	}

@@ -119,7 +119,7 @@ func partsOf(r report.Report) []string {
 func TestScreenOfAStarvedPod(t *testing.T) {
 	for name, edit := range map[string]func(*bundletest.Bundle){
 		// The kernel's counter is read a little after the clock, so it can grow by more than the 38.3 s between the samples.
-		"waits longer than the sample": func(b *bundletest.Bundle) { b.Waits("app", 40_200_000) },
+		"waits longer than the sample": func(b *bundletest.Bundle) { b.SetCPUPressure("app", 40_200_000) },
 		"requests more than it needs":  func(b *bundletest.Bundle) { b.Container("app").Resources.Requests = bundletest.Amounts("cpu", "2") },
 	} {
 		b := bundletest.Recorded("numa4-k61/bundle", "mill", "starved")(t)

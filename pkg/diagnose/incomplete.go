@@ -67,38 +67,38 @@ func FailedReadsOfEmptySelection(s *snapshot.Snapshot) []report.FailedRead {
 
 // readDependencies are the reads on which a report depends.
 type readDependencies struct {
-	// anyNode is true if it is about all nodes that were read. Otherwise nodes names them.
+	// anyNode is true if the report depends on every node that was read. Otherwise it depends on those in nodes.
 	anyNode bool
 	nodes   []string
-	// logs is the folder of the logs that it reads, or "".
-	logs                    string
-	fix, budgets, scaleDown bool
-	// measured says that usage was checked, so a missing permission for another source on the node changes nothing.
-	measured bool
-	// sampled says that a watch read the cgroups, which have all that a kubelet or the Metrics API would add to its verdict.
-	sampled bool
+	// logsFolder is the folder of the container logs that the report uses, or "".
+	logsFolder                                 string
+	needsFixData, needsBudgets, needsScaleDown bool
+	// usageMeasured is true if usage was checked, so a missing permission for another source on the node changes nothing.
+	usageMeasured bool
+	// cgroupsSampled is true if a watch read the cgroups, which have everything that a kubelet or the Metrics API would add.
+	cgroupsSampled bool
 }
 
 // readDependenciesOf returns which reads could have changed a report, based on its kind and findings.
 func readDependenciesOf(r report.Report) readDependencies {
 	var d readDependencies
-	d.fix = r.Plan != nil || slices.ContainsFunc(r.Findings, func(f report.Finding) bool {
+	d.needsFixData = r.Plan != nil || slices.ContainsFunc(r.Findings, func(f report.Finding) bool {
 		return f.Severity != report.Info && slices.ContainsFunc(f.Remedies, func(fix report.Remedy) bool { return fix.Check != nil })
 	})
 	switch r.Kind {
 	case report.PodReport:
 		d.nodes = []string{r.Metadata.Node}
-		d.logs = path.Join(program.LogsFolder, r.Metadata.Namespace, r.Metadata.Name)
-		d.measured = r.Answer != nil && r.Answer.Role == report.RoleHealthy
+		d.logsFolder = path.Join(program.LogsFolder, r.Metadata.Namespace, r.Metadata.Name)
+		d.usageMeasured = r.Answer != nil && r.Answer.Role == report.RoleHealthy
 	case report.VerifyReport:
 		d.anyNode = true
-		d.logs = path.Join(program.LogsFolder, r.Metadata.Namespace)
-		d.measured = r.Answer.State == report.StateFixed
-		d.sampled = d.measured && watch.SampledCgroups(r.Verification)
+		d.logsFolder = path.Join(program.LogsFolder, r.Metadata.Namespace)
+		d.usageMeasured = r.Answer.State == report.StateFixed
+		d.cgroupsSampled = d.usageMeasured && watch.SampledCgroups(r.Verification)
 	case report.NodeReport:
 		d.nodes = []string{r.Metadata.Name}
-		d.budgets = true
-		d.scaleDown = true
+		d.needsBudgets = true
+		d.needsScaleDown = true
 	case report.PlacementReport:
 		d.nodes = []string{r.Metadata.Name}
 	case report.WhatIfReport:
@@ -107,12 +107,12 @@ func readDependenciesOf(r report.Report) readDependencies {
 		}
 	case report.ScanReport:
 		d.anyNode = true
-		d.measured = r.Scan.Pods.Total > 0 && r.Scan.Pods.Measured >= r.Scan.Pods.Total
+		d.usageMeasured = r.Scan.Pods.Total > 0 && r.Scan.Pods.Measured >= r.Scan.Pods.Total
 	case report.BudgetReport:
-		d.budgets = true
+		d.needsBudgets = true
 	default:
-		d.budgets = true
-		d.scaleDown = true
+		d.needsBudgets = true
+		d.needsScaleDown = true
 	}
 	return d
 }
@@ -124,22 +124,22 @@ func (d readDependencies) includes(read snapshot.FailedRead) bool {
 	switch {
 	case read.Node != "" && !d.anyNode && !slices.Contains(d.nodes, read.Node):
 		return false
-	case d.sampled && (purpose == forUsage || isFromKubeletAPI(read)):
+	case d.cgroupsSampled && (purpose == forUsage || isFromKubeletAPI(read)):
 		return false
 	case read.Node != "" || purpose == forUsage:
-		return !d.measured || !toReportedRead(read).LacksPermission()
+		return !d.usageMeasured || !toReportedRead(read).LacksPermission()
 	case strings.HasPrefix(read.Path, program.LogsFolder+"/"):
-		return d.logs != "" && strings.HasPrefix(read.Path, d.logs+"/")
+		return d.logsFolder != "" && strings.HasPrefix(read.Path, d.logsFolder+"/")
 	case purpose == forFiles:
 		return false
 	case purpose == forFix:
-		return d.fix
+		return d.needsFixData
 	case purpose == forPools:
-		return d.budgets || d.fix
+		return d.needsBudgets || d.needsFixData
 	case purpose == forBudgets:
-		return d.budgets
+		return d.needsBudgets
 	case purpose == forScaleDown:
-		return d.scaleDown
+		return d.needsScaleDown
 	}
 	return true
 }

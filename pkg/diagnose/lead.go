@@ -10,8 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// podTiers returns a priority for each finding, by how well it explains what is wrong with a pod. The lowest becomes the answer.
-// If the pod is healthy, the finding that its memory is fine has priority.
+// podTiers returns a priority tier for each finding, by how well it explains what is wrong with a pod. The finding with the lowest tier
+// becomes the answer. If the pod is healthy, the finding that its memory is fine has priority.
 func podTiers(r check.Ranking, healthy bool) []check.Tier {
 	crashing := slices.ContainsFunc(r.Findings, func(f check.Finding) bool {
 		current := f.Severity != report.Info && !f.Past
@@ -52,7 +52,8 @@ func podTiers(r check.Ranking, healthy bool) []check.Tier {
 	})
 }
 
-// raiseRemovals ranks the pods that were removed from a node behind its faults and scale-down blockers, but ahead of its all-clear.
+// raiseRemovals raises the priority of the findings about pods that were removed from a node, and returns the updated tiers. They then rank
+// behind the node's faults and scale-down blockers, but ahead of the finding that the node is healthy.
 func raiseRemovals(r check.Ranking, tiers []check.Tier) []check.Tier {
 	for i, f := range r.Findings {
 		if len(f.Removals) > 0 {
@@ -65,7 +66,7 @@ func raiseRemovals(r check.Ranking, tiers []check.Tier) []check.Tier {
 // watchTiers returns the priorities of podTiers for the verify command: the finding that says whether the fix worked, if any, comes first.
 func watchTiers(r check.Ranking) []check.Tier {
 	tiers := podTiers(r, false)
-	if i := slices.IndexFunc(r.Findings, watch.Owns); i >= 0 {
+	if i := slices.IndexFunc(r.Findings, watch.IsVerdictFinding); i >= 0 {
 		tiers[i] = check.TierFrees
 	}
 	return tiers

@@ -83,7 +83,7 @@ func TestMachineContradicted(t *testing.T) {
 
 // Nothing says where CPUs lie that the machine does not have.
 func TestEntryBeyondMachine(t *testing.T) {
-	b := bundletest.OnMachine(bundletest.Adjacent(8, 2, 4, 8), nil, "0-1,4-7", bundletest.Holds("a app 2-3,900"), bundletest.Whole("a", 1, "2"))(t)
+	b := bundletest.OnMachine(bundletest.AdjacentThreads(8, 2, 4, 8), nil, "0-1,4-7", bundletest.CPUAssignments("a app 2-3,900"), bundletest.GuaranteedPod("a", 1, "2"))(t)
 	r := explain(b, Options{})
 	for _, f := range r.Findings {
 		switch f.Code {

@@ -44,11 +44,11 @@ func Manifests(s *snapshot.Snapshot, sel workload.Selection, o Options) []report
 func selectsManifest(sel workload.Selection, pod *corev1.Pod) bool {
 	subject := manifestSubject(pod)
 	inNamespace := sel.Namespace == "" || cmp.Or(pod.Namespace, sel.Namespace) == sel.Namespace
-	named := len(sel.Workloads) == 0 || slices.ContainsFunc(sel.Workloads, func(ref workload.Ref) bool {
+	hasName := len(sel.Workloads) == 0 || slices.ContainsFunc(sel.Workloads, func(ref workload.Ref) bool {
 		return strings.EqualFold(ref.Kind.Kind, subject.Kind) && ref.Name == subject.Name
 	})
 	hasLabels := sel.Labels == nil || sel.Labels.Matches(labels.Set(pod.Labels))
-	return inNamespace && named && hasLabels
+	return inNamespace && hasName && hasLabels
 }
 
 // manifestSubject returns the report subject for a pod from a manifest: the workload if the pod stands for its template, or else the pod.
@@ -77,7 +77,7 @@ func manifestReport(s *snapshot.Snapshot, pod *corev1.Pod, o Options) report.Rep
 	q := questionOf(s, found)
 	q.Tiers = func(r check.Ranking) []check.Tier { return podTiers(r, false) }
 	q.Describe = func(_ []check.Finding, _ int, d *check.Draft) {
-		d.About = fragmentSubjectText(podFacts, d.Subject, d.About)
+		d.SubjectText = fragmentSubjectText(podFacts, d.Subject, d.SubjectText)
 		d.Unread = coverage.SpecUnchecked
 	}
 	findings, answer := q.Answer()
@@ -102,10 +102,10 @@ var specGap = report.Gap{Wanted: podsFile, Reason: "the input has only manifests
 // scanManifests adds to the scan a result for each selected pod or workload that exists only as a manifest.
 // It reports whether the input has any manifests, selected or not.
 func (s *scanner) scanManifests() bool {
-	templates, errs := s.s.Templates()
-	pods, _ := s.s.Pods()
+	templates, errs := s.snap.Templates()
+	pods, _ := s.snap.Pods()
 	for i := range pods {
-		if s.s.IsManifest(&pods[i]) {
+		if s.snap.IsManifest(&pods[i]) {
 			templates = append(templates, pods[i])
 		}
 	}
@@ -117,8 +117,8 @@ func (s *scanner) scanManifests() bool {
 		pod := &templates[i]
 		if selectsManifest(*s.scope.Pods, pod) {
 			s.out.Manifests++
-			of := manifestSubject(pod)
-			s.results = append(s.results, scan.Judged{Report: manifestReport(s.s, pod, s.options), Of: of, Owner: s.ownerOf(pod.Labels, pod.Namespace)})
+			subject := manifestSubject(pod)
+			s.results = append(s.results, scan.Judged{Report: manifestReport(s.snap, pod, s.options), Of: subject, Owner: s.ownerOf(pod.Labels, pod.Namespace)})
 		}
 	}
 	if len(templates) > 0 {

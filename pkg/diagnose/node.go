@@ -89,7 +89,7 @@ func nodeQuestion(n *facts.Node) check.Question {
 	return check.Question{
 		Run: func() []check.Finding {
 			found := check.Apply(nodeRules, n)
-			diagnosis.DoubtConfig(n, found)
+			diagnosis.CapConfigFileConfidence(n, found)
 			return found
 		},
 		Combine:    check.Combiners(n, nodeCombiners),
@@ -117,9 +117,9 @@ func nodeMetadata(n *facts.Node) report.Metadata {
 func describeNode(n *facts.Node, d *check.Draft) {
 	d.Gaps = n.Gaps.List()
 	if fragment.IsUnknown(n.Name) || (n.Name == snapshot.UnnamedNode && n.Snap.Unnamed()) {
-		d.About = "the node"
+		d.SubjectText = "the node"
 	} else {
-		d.Again = change.ExplainNode(n.Name)
+		d.RerunCommand = change.ExplainNode(n.Name)
 	}
 	_, up, known := n.Ready()
 	switch scaleDown := d.Code.Group() == report.GroupShrinking; {

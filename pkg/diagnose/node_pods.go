@@ -13,8 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// shouldShowPodProblems reports whether the answer about a node should show its pods' problems instead of the node's main finding.
-// That is so if the finding is no current fault of the node.
+// shouldShowPodProblems reports whether the answer about a node should show its pods' problems instead of the node's main finding. This is
+// the case if that finding is not a current fault of the node.
 func shouldShowPodProblems(lead check.Finding) bool {
 	minor := lead.Past || lead.Code == report.NodeImpaired || lead.Code.Has(report.EndsPod)
 	return lead.Code.Has(report.Coverage) || (minor && lead.Severity == report.Info)
@@ -75,8 +75,8 @@ func podProblems(n *facts.Node) (out []check.Finding) {
 	countByKind := map[string]int{}
 	for i := range n.Pods {
 		pod := &n.Pods[i]
-		down := failedRecently(n, pod) || hasWaitingContainer(pod)
-		if down {
+		failing := failedRecently(n, pod) || hasWaitingContainer(pod)
+		if failing {
 			failureKind := fmt.Sprint(facts.IsActivePod(pod), facts.RejectedByKubelet(pod.Status), pod.Status.Reason == facts.ReasonEvicted)
 			countByKind[failureKind]++
 			if countByKind[failureKind] > maxPerFailureKind {
@@ -87,7 +87,7 @@ func podProblems(n *facts.Node) (out []check.Finding) {
 		}
 		podFacts := facts.NewPodWithoutCgroups(n, pod)
 		podFacts.WithoutEvents = true
-		found := applyOnly(podRules, podFacts, func(code report.Code) bool { return code == report.NUMASplit || (down && code.Has(report.EndsPod)) })
+		found := applyOnly(podRules, podFacts, func(code report.Code) bool { return code == report.NUMASplit || (failing && code.Has(report.EndsPod)) })
 		check.Order(found)
 		if len(found) > 0 && found[0].Severity != report.Info {
 			out = append(out, setStatusTitles(podFacts, found[:1])...)

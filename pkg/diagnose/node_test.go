@@ -36,7 +36,7 @@ func nodesFamily() bundletest.Family {
 		{Name: "another weight of all pods", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put(bundletest.KubepodsGroup, "cpu.weight", "313") }, Want: []string{weight, "cpu-files-differ-from-spec@ proven"},
 			Text: []string{"8000m − 2000m reserved = 6000m"}},
 		{Name: "the weight of the whole machine, reservations not enforced", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"enforceNodeAllocatable": []string{}})
+			b.SetKubeletConfig(map[string]any{"enforceNodeAllocatable": []string{}})
 			b.Put(bundletest.KubepodsGroup, "cpu.weight", "313")
 			b.Put(bundletest.KubepodsGroup, "memory.max", "6230904832")
 		}, Want: []string{weight, well}},
@@ -48,7 +48,7 @@ func nodesFamily() bundletest.Family {
 			delete(b.Files, "gaps.json")
 		}, Want: []string{"node-healthy@ likely"}, Text: []string{"NotChecked"}, Lacks: []string{"the limits of all pods"}},
 		{Name: "a reservation that cannot be read", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"kubeReserved": map[string]string{"memory": "much"}})
+			b.SetKubeletConfig(map[string]any{"kubeReserved": map[string]string{"memory": "much"}})
 		},
 			Want: []string{weight}, Lacks: []string{"the limits of all pods against"}},
 		{Name: "cpusets written by another", On: bundletest.ExclusivePod, Edit: func(b *bundletest.Bundle) { b.Put("app", "cpuset.cpus", "2") }, Want: []string{weight, "cpuset-drift@app proven"}},
@@ -125,7 +125,7 @@ func evidenceFamily() bundletest.Family {
 			b.Status("app").State.Waiting.Message = "back-off -5m0s restarting failed container=app"
 		}, Want: []string{"crash-loop-backoff@app likely"}},
 		{Name: "in back-off, no end known", On: bundletest.OOMPod, Edit: func(b *bundletest.Bundle) { b.Status("app").LastTerminationState = corev1.ContainerState{} }, Want: []string{"crash-loop-backoff@app likely"}},
-		{Name: "in back-off, the end without a time", On: bundletest.OOMPod, Edit: func(b *bundletest.Bundle) { b.End("app").FinishedAt.Reset() }, Want: []string{"crash-loop-backoff@app likely"}, Lacks: []string{"0001-01-01"}},
+		{Name: "in back-off, the end without a time", On: bundletest.OOMPod, Edit: func(b *bundletest.Bundle) { b.LastExit("app").FinishedAt.Reset() }, Want: []string{"crash-loop-backoff@app likely"}, Lacks: []string{"0001-01-01"}},
 		{Name: "waiting for its image", On: bundletest.OOMPod, Edit: func(b *bundletest.Bundle) {
 			b.Status("app").State.Waiting.Reason, b.Status("app").State.Waiting.Message = "ImagePullBackOff", "Back-off pulling image"
 		}, Want: nil},

@@ -139,7 +139,7 @@ func TestOptionsContainerUnknown(t *testing.T) {
 	if len(r.Findings) == 0 {
 		t.Fatal("no finding")
 	}
-	if got := bundletest.Spelled(r.Findings[0]); got != "evidence-missing@a proven" && got != "evidence-missing@ proven" {
+	if got := bundletest.FormatFinding(r.Findings[0]); got != "evidence-missing@a proven" && got != "evidence-missing@ proven" {
 		t.Errorf("%s", got)
 	}
 }

@@ -26,9 +26,9 @@ import (
 type History struct {
 	data *prometheus.History // nil without one
 	gaps gap.Log
-	// nodes is the history of the nodes that pods were removed from. nodesUnread says why it is nil.
-	nodes       *prometheus.Nodes
-	nodesUnread string
+	// nodes is the history of the nodes that pods were removed from. nodesUnreadReason says why it is nil.
+	nodes             *prometheus.Nodes
+	nodesUnreadReason string
 }
 
 // ReadHistory parses the snapshot's Prometheus data for the period of length since that ends at until. With zero values it parses all of
@@ -39,9 +39,9 @@ func ReadHistory(s *snapshot.Snapshot, since time.Duration, until time.Time) *Hi
 	var err error
 	h.nodes, err = prometheus.ReadNodes(s.File, since, until)
 	if err != nil {
-		h.nodesUnread = "the history of its node: " + err.Error()
+		h.nodesUnreadReason = "the history of its node: " + err.Error()
 		if snapshot.Reason(err) == snapshot.ReasonRefused || snapshot.Reason(err) == snapshot.ReasonNotCollected {
-			h.nodesUnread = "the history of its node, which was not collected"
+			h.nodesUnreadReason = "the history of its node, which was not collected"
 		}
 	}
 	return h
@@ -111,10 +111,10 @@ func explainDeletedPod(s *snapshot.Snapshot, existing []corev1.Pod, namespace, n
 // the pod's absence is valid only if listing pods succeeded.
 func (o Options) findPodRemoval(n *facts.Node, namespace, name string) (removals.Record, bool) {
 	r, ok := removals.Read(n.Snap, n.At).LastPodRemoval(namespace, name)
-	if past := o.removalHistory(n).Select(func(r removals.Record) bool {
+	if fromHistory := o.removalHistory(n).Select(func(r removals.Record) bool {
 		return r.Subject.Name == name && (namespace == "" || r.Subject.Namespace == namespace)
-	}); len(past) > 0 {
-		r = past[len(past)-1]
+	}); len(fromHistory) > 0 {
+		r = fromHistory[len(fromHistory)-1]
 		ok = true
 	}
 	_, listErr := n.Snap.Pods()
@@ -146,14 +146,14 @@ func explainByEvents(s *snapshot.Snapshot, o Options, namespace, name string) (r
 	_, listErr := s.Pods()
 	deleted := listErr == nil
 	var findings []check.Finding
-	if !wasRemoved || removal.Own == nil { // a failure of the pod may be why it was deleted
+	if !wasRemoved || removal.PodTrace == nil { // a failure of the pod may be why it was deleted
 		findings = lifecycle.FindingsFromEvents(podFacts, deleted)
 		if len(findings) == 0 && deleted {
 			findings = termination.DeletedPodFindings(podFacts)
 		}
 	}
 	if wasRemoved {
-		findings = mergeRemovalFinding(findings, removed.Pod(n, removal))
+		findings = mergeRemovalFinding(findings, removed.PodFinding(n, removal))
 	}
 	if len(findings) == 0 {
 		return report.Report{}, false
@@ -197,7 +197,7 @@ func explainByHistory(s *snapshot.Snapshot, o Options, h *prometheus.History, po
 	o.podHistory(s, gaps)
 	found := gonePod.FindingsOfDeleted(o.Container)
 	if wasRemoved {
-		found = mergeRemovalFinding(found, removed.Pod(n, removal))
+		found = mergeRemovalFinding(found, removed.PodFinding(n, removal))
 	}
 	q := questionOf(s, found)
 	q.Gaps = gaps.List

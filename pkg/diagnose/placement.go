@@ -38,7 +38,7 @@ func Placement(s *snapshot.Snapshot, name string, o Options) (report.Report, err
 		describePlacement(n, d)
 		describeVersion(n, d)
 		if !n.Snap.Unnamed() {
-			d.Again = change.Plugin("placement", n.Name)
+			d.RerunCommand = change.Plugin("placement", n.Name)
 		}
 	}
 	findings, answer := q.Answer()
@@ -99,7 +99,7 @@ func describePlacement(n *facts.Node, d *check.Draft) {
 		d.Figures = managers.Of(n).CPURows()
 	case text != "":
 		d.SetState("placed")
-		d.About, d.Headline, d.Figures, d.Remedies = "node "+n.Name, text, figures, nil
+		d.SubjectText, d.Headline, d.Figures, d.Remedies = "node "+n.Name, text, figures, nil
 	default:
 		if len(figures) > 0 && d.Code.Has(report.Coverage) {
 			d.Title, d.Headline, d.Proof = check.TitlePartlyChecked, "the CPU assignments are only partly known", "the data that was read"

@@ -55,7 +55,7 @@ func TestPlacementOfDamage(t *testing.T) {
 
 // Where only PodResources names a set, the facts say so.
 func TestPlacementByPodResources(t *testing.T) {
-	b := bundletest.OnMachine(bundletest.Adjacent(8, 2, 8, 8), nil, "0-1,4-7", nil, bundletest.Whole("a", 1, "2"))(t)
+	b := bundletest.OnMachine(bundletest.AdjacentThreads(8, 2, 8, 8), nil, "0-1,4-7", nil, bundletest.GuaranteedPod("a", 1, "2"))(t)
 	b.Forget(b.Root("var"))
 	b.Files["nodes/n1/podresources.json"] = `{"list":{"pod_resources":[{"name":"a","namespace":"ns","containers":[{"name":"app","cpu_ids":["3","2"]}]}]}}`
 	r, err := Placement(b.Open(), "n1", Options{})
@@ -67,7 +67,7 @@ func TestPlacementByPodResources(t *testing.T) {
 		t.Error(string(data))
 	}
 	// With the checkpoint both are shown.
-	b = bundletest.OnMachine(bundletest.Adjacent(8, 2, 8, 8), nil, "0-1,4-7", bundletest.Holds("a app 2-3"), bundletest.Whole("a", 1, "2"))(t)
+	b = bundletest.OnMachine(bundletest.AdjacentThreads(8, 2, 8, 8), nil, "0-1,4-7", bundletest.CPUAssignments("a app 2-3"), bundletest.GuaranteedPod("a", 1, "2"))(t)
 	b.Files["nodes/n1/podresources.json"] = `{"list":{"pod_resources":[{"name":"a","namespace":"ns","containers":[{"name":"app","cpu_ids":[4]}]}]}}`
 	data, _ := json.Marshal(explain(b, Options{}).Findings)
 	if !strings.Contains(string(data), "differs from the checkpoint") {

@@ -27,7 +27,7 @@ type PlanObject = plan.Object
 // BudgetSource says how a NodePool of [RemovalOptions] was read from a file.
 type BudgetSource = scaledown.PoolSource
 
-// planFiles says what applying the files of plan -f would do.
+// planFiles returns a report on what applying the files of plan -f would change.
 func planFiles(s *snapshot.Snapshot, p PlanOptions, o Options) (report.Report, error) {
 	state := o.scaleDownState(s, &gap.Log{})
 	result, err := impact.Check(impact.Question{
@@ -64,13 +64,13 @@ func specFindings(s *snapshot.Snapshot, pod *corev1.Pod, o Options) []report.Fin
 
 // blockerFinder returns a function that lists the lasting scale-down blockers that the pods of a named node cause, for either autoscaler.
 func blockerFinder(cluster *scaledown.Cluster) func(node string) []report.Finding {
-	ofKarpenter := karpenterrules.Of(cluster)
-	ofAutoscaler := autoscaler.Cluster{Cluster: cluster}
+	karpenterCluster := karpenterrules.Of(cluster)
+	autoscalerCluster := autoscaler.Cluster{Cluster: cluster}
 	return func(name string) []report.Finding {
 		node := cluster.NodeNamed(name)
-		found := ofKarpenter.Find(node)
-		if inGroup := ofAutoscaler.NodeOf(node); inGroup != nil {
-			found = append(found, inGroup.Find()...)
+		found := karpenterCluster.Find(node)
+		if groupNode := autoscalerCluster.NodeOf(node); groupNode != nil {
+			found = append(found, groupNode.Find()...)
 		}
 		return check.Output(slices.DeleteFunc(found, func(f check.Finding) bool {
 			return !f.Code.Has(report.BlocksEviction|report.CoversAllPods) || f.Passing
@@ -91,12 +91,12 @@ func poolFindings(s *snapshot.Snapshot, cluster *scaledown.Cluster, pools []karp
 		if err != nil {
 			return nil, err
 		}
-		ofBudgets := slices.DeleteFunc(r.Findings, func(f report.Finding) bool {
+		budgetFindings := slices.DeleteFunc(r.Findings, func(f report.Finding) bool {
 			transient := f.Code.Has(report.PoolWide) && !f.Code.Has(report.Budgeted)
 			return isInfo(f) || transient
 		})
-		ofSettings := slices.DeleteFunc(settings.Settings(pool.Name), func(f check.Finding) bool { return !f.Code.Has(report.Blocker | report.Forecast) })
-		findings[pool.Name] = append(ofBudgets, check.Output(ofSettings)...)
+		settingFindings := slices.DeleteFunc(settings.Settings(pool.Name), func(f check.Finding) bool { return !f.Code.Has(report.Blocker | report.Forecast) })
+		findings[pool.Name] = append(budgetFindings, check.Output(settingFindings)...)
 	}
 	return findings, nil
 }

@@ -95,20 +95,20 @@ func podQuestion(c *facts.Pod, o Options) check.Question {
 	return check.Question{
 		Run: func() []check.Finding {
 			found := check.Apply(podRules, c)
-			diagnosis.DoubtConfig(c.Node, found)
+			diagnosis.CapConfigFileConfidence(c.Node, found)
 			return found
 		},
 		Combine: check.Combiners(c, slices.Concat(presentCombiners, []check.Combiner[*facts.Pod]{withHistory}, podCombiners)),
 		CheckFixes: func(findings []check.Finding) {
 			finalizePodFixes(c, findings)
-			watch.Offer(c, findings, history)
+			watch.AddVerifyCommands(c, findings, history)
 		},
 		Tiers: func(r check.Ranking) []check.Tier { return podTiers(r, coverage.Healthy(c, r.Findings)) },
 		Gaps:  c.Gaps.List,
 		Describe: func(findings []check.Finding, _ int, d *check.Draft) {
 			describePod(c, findings, d)
 			if history == nil {
-				mentionHistory(c, findings, d)
+				suggestSinceFlag(c, findings, d)
 			}
 			showLocalTime(c, d, o.Zone)
 			if c.IsFragment() {
@@ -139,12 +139,12 @@ func describePod(c *facts.Pod, findings []check.Finding, d *check.Draft) {
 			findings[i].Repeats = f.Repeats || !f.Lead && f.Subject == d.Subject && termination.RestatesStatus(f)
 		}
 	}
-	coverage.DescribeUnchecked(c, findings, d)
+	coverage.WithdrawUncheckedVerdict(c, findings, d)
 	describeVersion(c.Node, d)
 	if !c.Snap.Unnamed() && !fragment.IsUnknown(c.Object.Name) && !fragment.IsUnknown(c.Object.Namespace) {
-		d.Again = rerunCommand(c)
+		d.RerunCommand = rerunCommand(c)
 	}
-	d.About = fragmentSubjectText(c, d.Subject, d.About)
+	d.SubjectText = fragmentSubjectText(c, d.Subject, d.SubjectText)
 	describeRemovals(d)
 	describeRun(c, d)
 }

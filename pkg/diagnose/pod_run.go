@@ -78,8 +78,8 @@ func describeRun(pod *facts.Pod, draft *check.Draft) {
 	if r, ok := runToShow(pod, draft.Subject.Container); ok {
 		draft.Figures = report.Figures(draft.Figures).Without(report.FigureUptime)
 		added = append(added, runFigure(r))
-		if missed := samplingCaveat(r.Source); missed != "" {
-			added = append(added, report.FigureNote.Row(missed))
+		if caveat := samplingCaveat(r.Source); caveat != "" {
+			added = append(added, report.FigureNote.Row(caveat))
 		}
 	} else if why := whyNoRun(record); why != "" {
 		added = append(added, report.FigureRun.Row("not recorded: "+why))
@@ -150,7 +150,7 @@ func runSummaryParts(r lastrun.Run) []string {
 	default:
 		lasted += fmt.Sprintf(" from the start to exit code %d", r.End.ExitCode)
 	}
-	if !r.Own {
+	if !r.InThisPod {
 		lasted += " in pod " + r.Pod
 	}
 	out := []string{lasted}
@@ -175,7 +175,7 @@ func runSummaryParts(r lastrun.Run) []string {
 }
 
 // describeGrowthShare says how much of the memory growth was in one program, such as "80% in 4 php-fpm processes".
-func describeGrowthShare(g lastrun.Grower) string {
+func describeGrowthShare(g lastrun.ProcessGroup) string {
 	part := "all"
 	name := "the " + check.Clip(g.Name) + " process"
 	if g.Share < 0.95 {
@@ -195,7 +195,7 @@ func suggestWait(pod *facts.Pod, draft *check.Draft) {
 		maxBackOff     = 5 * time.Minute
 	)
 	index := slices.IndexFunc(pod.Containers(), func(container facts.Container) bool { return container.Name == draft.Subject.Container })
-	if draft.RunShows == "" || index < 0 || len(draft.Again) == 0 || pod.IsFragment() {
+	if draft.RunShows == "" || index < 0 || len(draft.RerunCommand) == 0 || pod.IsFragment() {
 		return
 	}
 	container := pod.Containers()[index]
@@ -204,9 +204,9 @@ func suggestWait(pod *facts.Pod, draft *check.Draft) {
 	if end == nil || end.StartedAt.Unix() <= 0 {
 		return
 	}
-	lasted := end.FinishedAt.Sub(end.StartedAt.Time)
-	outlived := container.Running() && pod.Snap.Manifest().CapturedAt.Sub(container.Status.State.Running.StartedAt.Time) > 2*lasted+time.Minute
-	if lasted > maxRunDuration || outlived {
+	lastRunDuration := end.FinishedAt.Sub(end.StartedAt.Time)
+	outlivesLastRun := container.Running() && pod.Snap.Manifest().CapturedAt.Sub(container.Status.State.Running.StartedAt.Time) > 2*lastRunDuration+time.Minute
+	if lastRunDuration > maxRunDuration || outlivesLastRun {
 		return
 	}
 	if pod.Ended() || !termination.Restarts(pod, container) {
@@ -217,8 +217,8 @@ func suggestWait(pod *facts.Pod, draft *check.Draft) {
 		command = change.Plugin("explain", "cronjob/"+owner.Name, "-n", owner.Namespace)
 	}
 	flag := "--wait"
-	if needed := (maxBackOff + 2*lasted).Round(time.Minute); needed > DefaultWait {
-		flag += "=" + watch.Duration(needed)
+	if needed := (maxBackOff + 2*lastRunDuration).Round(time.Minute); needed > DefaultWait {
+		flag += "=" + watch.FormatDuration(needed)
 	}
 	draft.Record = &report.RunOffer{Shows: draft.RunShows, Command: command.Flags(flag).String(), Decides: draft.RunDecides}
 }

@@ -186,7 +186,7 @@ func verdictsOf(t *testing.T, s *snapshot.Snapshot, p corev1.Pod) (all []string,
 		t.Fatal(err)
 	}
 	for _, f := range r.Findings {
-		all = append(all, bundletest.Spelled(f))
+		all = append(all, bundletest.FormatFinding(f))
 		if slices.ContainsFunc(f.Because, func(e report.Evidence) bool { return e.Source == facts.CadvisorSource && !e.At.IsZero() }) {
 			told++
 		}
@@ -264,7 +264,7 @@ func TestKubeletsReadingIsRefused(t *testing.T) {
 			b.OneReading()
 			b.Files["nodes/"+b.Node+"/"+facts.CadvisorFile] = c.edit(metrics)
 			r := explain(b, Options{})
-			if !slices.ContainsFunc(r.Findings, func(f report.Finding) bool { return bundletest.Spelled(f) == c.want }) {
+			if !slices.ContainsFunc(r.Findings, func(f report.Finding) bool { return bundletest.FormatFinding(f) == c.want }) {
 				t.Errorf("no %s in %v", c.want, r.Findings)
 			}
 			if !slices.ContainsFunc(r.Gaps, func(g report.Gap) bool { return strings.Contains(g.Reason, c.gap) }) && c.gap != "" {

@@ -6,7 +6,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// rerunCommand returns the command that asks the same question again: about the pod or its workload, and about the same container.
+// rerunCommand returns the command that repeats the diagnosis of the same pod or workload, and of the same container.
 func rerunCommand(pod *facts.Pod) change.Steps {
 	command := change.ExplainPod(pod.Object.Namespace, pod.Object.Name)
 	if ref, owned := workload.Of(&pod.Object.ObjectMeta); owned && pod.OfWorkload {

@@ -19,15 +19,15 @@ var startCodes = []report.Code{report.ReservedMemoryMismatch, report.TooManyNUMA
 // What a start with other settings would do stands in place of what is found of
 // the next one.
 func TestSuppose(t *testing.T) {
-	one, two := bundletest.Adjacent(8, 2, 8, 8), bundletest.Adjacent(8, 2, 4, 4)
-	full := bundletest.OnMachine(one, bundletest.WithOptions("full-pcpus-only"), "0-1,6-7", bundletest.Holds("a app 2-5"), bundletest.Whole("a", 1, "4"))
-	split := bundletest.OnMachine(two, nil, "0-1,6-7", bundletest.Holds("a app 2-5"), bundletest.Whole("a", 1, "4"))
+	one, two := bundletest.AdjacentThreads(8, 2, 8, 8), bundletest.AdjacentThreads(8, 2, 4, 4)
+	full := bundletest.OnMachine(one, bundletest.WithOptions("full-pcpus-only"), "0-1,6-7", bundletest.CPUAssignments("a app 2-5"), bundletest.GuaranteedPod("a", 1, "4"))
+	split := bundletest.OnMachine(two, nil, "0-1,6-7", bundletest.CPUAssignments("a app 2-5"), bundletest.GuaranteedPod("a", 1, "4"))
 	spread := bundletest.OnMachine(one, map[string]any{"cpuManagerPolicyOptions": map[string]string{"distribute-cpus-across-cores": "true"}, "featureGates": map[string]bool{"CPUManagerPolicyAlphaOptions": true}},
-		"0,4-7", bundletest.Holds("a app 1-3"), bundletest.Whole("a", 1, "3"))
+		"0,4-7", bundletest.CPUAssignments("a app 1-3"), bundletest.GuaranteedPod("a", 1, "3"))
 	gated := func(on func(testing.TB) *bundletest.Bundle) func(testing.TB) *bundletest.Bundle {
 		return func(t testing.TB) *bundletest.Bundle {
 			b := on(t)
-			b.Config(map[string]any{"featureGates": map[string]bool{"NodeSwap": true, "SidecarContainers": false, "CPUManagerPolicyAlphaOptions": true}})
+			b.SetKubeletConfig(map[string]any{"featureGates": map[string]bool{"NodeSwap": true, "SidecarContainers": false, "CPUManagerPolicyAlphaOptions": true}})
 			return b
 		}
 	}
@@ -84,9 +84,9 @@ func TestSuppose(t *testing.T) {
 // A pod that runs without an entry differs from the replay by what is absent.
 func TestMissingEntryIsEvidence(t *testing.T) {
 	for _, ids := range [][]string{{"0", "1"}, {"0", "2"}} {
-		b := bundletest.Sparse(ids...)(t)
-		b.Config(map[string]any{"topologyManagerPolicyOptions": map[string]string{}})
-		running := bundletest.Whole("a", 1, "2")
+		b := bundletest.SparseNUMA(ids...)(t)
+		b.SetKubeletConfig(map[string]any{"topologyManagerPolicyOptions": map[string]string{}})
+		running := bundletest.GuaranteedPod("a", 1, "2")
 		b.Pods = []corev1.Pod{running}
 		r := explainNode(b, Options{})
 		p, err := Placement(b.Open(), "n1", Options{})

@@ -35,7 +35,7 @@ type Scope struct {
 
 // scanner is one scan.
 type scanner struct {
-	s       *snapshot.Snapshot
+	snap    *snapshot.Snapshot
 	scope   Scope
 	options Options
 	gaps    *gap.Log
@@ -55,7 +55,7 @@ type scanner struct {
 func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 	timeGiven := !o.At.IsZero()
 	o.At = moment(s, o)
-	scanner := &scanner{s: s, scope: scope, options: o, gaps: &gap.Log{}, hosts: map[string]*scannedHost{}, metrics: facts.ReadPodMetrics(s), out: report.Scan{Rows: []report.ScanRow{}}}
+	scanner := &scanner{snap: s, scope: scope, options: o, gaps: &gap.Log{}, hosts: map[string]*scannedHost{}, metrics: facts.ReadPodMetrics(s), out: report.Scan{Rows: []report.ScanRow{}}}
 	if _, recorded := s.Now(); !recorded && !timeGiven {
 		scanner.gaps.Add(facts.NoCaptureTimeGap())
 	}
@@ -104,22 +104,23 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 	}
 	r.Answer = scan.Answer(scanner.out.Rows)
 	dependencies := readDependenciesOf(r)
-	dependencies.budgets = scope.Nodes
-	dependencies.scaleDown = scope.Nodes
+	dependencies.needsBudgets = scope.Nodes
+	dependencies.needsScaleDown = scope.Nodes
 	return dependencies.markIncomplete(s, withoutPlaceholderNames(r)), nil
 }
 
 // scannedHost is a node whose pods are scanned.
 type scannedHost struct {
 	*facts.Node
-	// gaps are those of its first pod. The log of a node grows with each pod, and its rows share their cause.
+	// gaps are the gaps that the node's first pod recorded. They are reused, because the gap log grows with each pod and the pods' gaps
+	// have the same cause.
 	gaps []report.Gap
 }
 
 // cachedHost returns the parsed data of a node, which is created on first use and shared by all of its pods.
 func (s *scanner) cachedHost(name string) *scannedHost {
 	if s.hosts[name] == nil {
-		s.hosts[name] = &scannedHost{Node: facts.NewNode(s.s, name, s.options.At)}
+		s.hosts[name] = &scannedHost{Node: facts.NewNode(s.snap, name, s.options.At)}
 		s.hosts[name].PodMetrics = s.metrics
 	}
 	return s.hosts[name]
@@ -152,7 +153,7 @@ func (s *scanner) inScope(pod *corev1.Pod) bool {
 
 // poolOf returns the name of a node's Karpenter NodePool, or "".
 func (s *scanner) poolOf(node string) string {
-	if object, err := s.s.NodeNamed(node); err == nil && object != nil {
+	if object, err := s.snap.NodeNamed(node); err == nil && object != nil {
 		return object.Labels[karpenter.NodePoolLabel]
 	}
 	return ""
@@ -161,7 +162,7 @@ func (s *scanner) poolOf(node string) string {
 // loadCensus returns the pod counts of the scan, grouped by workload and status. It uses the counts stored in the snapshot, which may keep
 // only example pods, or else counts the given pods.
 func (s *scanner) loadCensus(pods []corev1.Pod) *workload.Census {
-	if data, err := s.s.File(workload.CensusFile); err == nil {
+	if data, err := s.snap.File(workload.CensusFile); err == nil {
 		census := &workload.Census{}
 		err := json.Unmarshal(data, census)
 		if err == nil && slices.Contains(census.Looks, nil) {
@@ -176,7 +177,7 @@ func (s *scanner) loadCensus(pods []corev1.Pod) *workload.Census {
 	counted := map[string]bool{} // concatenated lists can repeat a pod
 	for i := range pods {
 		name := pods[i].Namespace + "/" + pods[i].Name
-		if s.inScope(&pods[i]) && !s.s.IsManifest(&pods[i]) && !counted[name] {
+		if s.inScope(&pods[i]) && !s.snap.IsManifest(&pods[i]) && !counted[name] {
 			counted[name] = true
 			census.Count(&pods[i])
 		}
@@ -187,14 +188,14 @@ func (s *scanner) loadCensus(pods []corev1.Pod) *workload.Census {
 
 // scanPods counts the selected pods, groups those with problems, and adds a result for each group to the scan.
 func (s *scanner) scanPods() error {
-	pods, err := s.s.Pods()
+	pods, err := s.snap.Pods()
 	if err != nil {
 		return facts.NoPodsError{Err: err}
 	}
 	census := s.loadCensus(pods)
 	byName := map[string]*corev1.Pod{}
 	for i := range pods {
-		if s.inScope(&pods[i]) && !s.s.IsManifest(&pods[i]) {
+		if s.inScope(&pods[i]) && !s.snap.IsManifest(&pods[i]) {
 			byName[pods[i].Namespace+"/"+pods[i].Name] = &pods[i]
 		}
 	}

@@ -14,39 +14,39 @@ func (s *scanner) missingAccess() string {
 	if pods := s.out.Pods; pods.Measured >= pods.Total {
 		return ""
 	}
-	var metrics, exec, kubelet *snapshot.Gap
-	gaps, _ := s.s.Gaps()
+	var metricsDenial, execDenial, kubeletDenial *snapshot.Gap
+	gaps, _ := s.snap.Gaps()
 	for i, g := range gaps {
 		parts := strings.SplitN(g.Path, "/", 3)
 		switch file := parts[len(parts)-1]; {
 		case g.Reason != snapshot.ReasonForbidden || g.Detail == "":
 			continue
 		case g.Path == facts.PodMetricsFile:
-			metrics = &gaps[i]
+			metricsDenial = &gaps[i]
 		case file == "stats-summary.json":
-			kubelet = &gaps[i]
+			kubeletDenial = &gaps[i]
 		case strings.HasPrefix(file, "root/sys/fs/cgroup/"):
-			exec = &gaps[i]
+			execDenial = &gaps[i]
 		}
 	}
-	for _, g := range []*snapshot.Gap{metrics, exec, kubelet} {
+	for _, g := range []*snapshot.Gap{metricsDenial, execDenial, kubeletDenial} {
 		if g != nil {
 			s.gaps.AddError(g.Path, &snapshot.GapError{Gap: *g}, "CPU throttling and memory usage of pods", "")
 		}
 	}
 	namespace := s.scope.Pods.Namespace
-	mayExec := facts.ReadAccess(s.s).Allowed("create", change.Pod(namespace, ""), "exec")
+	mayExec := facts.ReadAccess(s.snap).Allowed("create", change.Pod(namespace, ""), "exec")
 	switch {
-	case kubelet == nil, s.out.Pods.Measured > 0 && exec == nil:
+	case kubeletDenial == nil, s.out.Pods.Measured > 0 && execDenial == nil:
 		return ""
-	case exec != nil:
-		return "cgroup stats: " + exec.Detail
+	case execDenial != nil:
+		return "cgroup stats: " + execDenial.Detail
 	case mayExec == facts.Yes && namespace != "":
 		return "cgroup stats: use --access=exec"
-	case metrics != nil:
-		return "usage: " + metrics.Detail
+	case metricsDenial != nil:
+		return "usage: " + metricsDenial.Detail
 	case namespace != "":
 		return "cgroup stats: needs --access=exec, and create pods/exec in namespace " + namespace
 	}
-	return "kubelet stats: " + kubelet.Detail
+	return "kubelet stats: " + kubeletDenial.Detail
 }

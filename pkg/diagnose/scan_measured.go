@@ -19,7 +19,7 @@ import (
 )
 
 // scanHealthyLookingPods diagnoses the pods whose status looks healthy but for which other evidence exists, and adds their warnings to the
-// scan. It uses the same rules as explain, so that, up to the maxQuietPods limit, a scan misses no warning that explain would give.
+// scan. It uses the same rules as explain, so that, up to the maxUnremarkablePods limit, a scan misses no warning that explain would give.
 func (s *scanner) scanHealthyLookingPods(pods map[string]*corev1.Pod) {
 	type group struct {
 		look *workload.Look
@@ -66,10 +66,10 @@ func (s *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, 
 	unremarkable := map[string]bool{}
 	measured := map[string]bool{}
 	usageOnly := map[string]bool{}
-	usage := top.ReadUsage(s.s, nil)
-	for _, node := range s.s.ReadNodes() {
+	usage := top.ReadUsage(s.snap, nil)
+	for _, node := range s.snap.ReadNodes() {
 		nodes[node] = true
-		table, _ := top.Pods(s.s, top.Options{Node: node, Usage: usage, NoMetricsAPI: true}) // an error means that it has no pods
+		table, _ := top.Pods(s.snap, top.Options{Node: node, Usage: usage, NoMetricsAPI: true}) // an error means that it has no pods
 		for _, row := range table.Pods {
 			switch name := row.Namespace + "/" + row.Name; {
 			case pods[name] != nil && row.CPU.Throttled != nil:
@@ -82,28 +82,28 @@ func (s *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, 
 	}
 	metrics, _ := s.metrics()
 	for name, pod := range pods {
-		hasFigures := measured[name] || usageOnly[name]
-		if len(metrics) == 0 || hasFigures || pod.Status.Phase != corev1.PodRunning {
+		hasUsage := measured[name] || usageOnly[name]
+		if len(metrics) == 0 || hasUsage || pod.Status.Phase != corev1.PodRunning {
 			continue
 		}
 		if cpu, memory, known := kubeletstats.SharesOfLimits(metrics, pod); known {
 			usageOnly[name] = true
-			unremarkable[name] = max(cpu, memory) < nearlyFull
+			unremarkable[name] = max(cpu, memory) < nearLimitShare
 		}
 	}
 	s.out.Pods.Measured = len(measured)
 	s.out.Pods.UsageOnly = len(usageOnly)
-	objects, _ := s.s.Nodes()
+	objects, _ := s.snap.Nodes()
 	for i := range objects {
 		if objects[i].DeletionTimestamp != nil {
 			nodes[objects[i].Name] = true
 		}
 	}
 	failed := map[string]bool{}
-	for _, e := range s.s.EventsFor("Unhealthy", "Evicted") {
+	for _, e := range s.snap.EventsFor("Unhealthy", "Evicted") {
 		failed[e.InvolvedObject.Namespace+"/"+e.InvolvedObject.Name] = true
 	}
-	for _, name := range podsOfRepeatedRemovals(s.s, s.options.At, pods) {
+	for _, name := range podsOfRepeatedRemovals(s.snap, s.options.At, pods) {
 		failed[name] = true
 	}
 	var names []string
@@ -129,11 +129,11 @@ func (s *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, 
 			return false
 		}
 		unremarkableCount++
-		return unremarkableCount > maxQuietPods
+		return unremarkableCount > maxUnremarkablePods
 	})
 	slices.Sort(names)
-	if unremarkableCount > maxQuietPods {
-		s.gaps.AddText(podsFile, check.Plural(unremarkableCount-maxQuietPods, "pod")+" with unremarkable CPU and memory figures were judged by those figures alone",
+	if unremarkableCount > maxUnremarkablePods {
+		s.gaps.AddText(podsFile, check.Plural(unremarkableCount-maxUnremarkablePods, "pod")+" with unremarkable CPU and memory figures were judged by those figures alone",
 			"their placement and configuration", "a narrower selection: -n or -l")
 	}
 	out := make([]*corev1.Pod, len(names))
@@ -143,11 +143,12 @@ func (s *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, 
 	return out, measured
 }
 
-// maxQuietPods is how many pods get all rules although none of their figures stands out. The rules take milliseconds for each pod.
-const maxQuietPods = 100
+// maxUnremarkablePods limits how many pods with unremarkable usage are checked by all rules, which take milliseconds for each pod.
+const maxUnremarkablePods = 100
 
-// nearlyFull is a share of a limit below the rules' thresholds, because a figure may count memory differently.
-const nearlyFull = 0.8
+// nearLimitShare is the fraction of a limit from which usage is notable. It is below the rules' thresholds, because the sources of usage
+// count memory differently.
+const nearLimitShare = 0.8
 
 // hasNotableUsage reports whether a pod is throttled, waits for CPU, was OOM-killed or is near its memory limit, so that a rule may warn.
 func hasNotableUsage(row *report.TopPod) bool {
@@ -155,6 +156,6 @@ func hasNotableUsage(row *report.TopPod) bool {
 	throttled := row.CPU.Throttled != nil && atLeast(row.CPU.Throttled.Share, cputime.ThrottledShare)
 	waitsForCPU := row.CPU.Waiting != nil && row.CPU.Waiting.Share >= cpu.WaitingShare
 	oomKilled := row.OOMKills != nil && *row.OOMKills > 0
-	lacksMemory := oomKilled || atLeast(row.Memory.Share, nearlyFull)
+	lacksMemory := oomKilled || atLeast(row.Memory.Share, nearLimitShare)
 	return throttled || waitsForCPU || lacksMemory
 }

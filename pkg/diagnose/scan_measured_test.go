@@ -64,7 +64,7 @@ func TestUsageFromTheMetricsAPI(t *testing.T) {
 }
 
 func TestScanBoundsQuietPods(t *testing.T) {
-	for quiet, want := range map[int]string{maxQuietPods: "", maxQuietPods + 3: "3 pods "} {
+	for quiet, want := range map[int]string{maxUnremarkablePods: "", maxUnremarkablePods + 3: "3 pods "} {
 		// The last pod by name is beyond the bound, and stands out.
 		usages := slices.Repeat([]string{"20m 100Mi"}, quiet+1)
 		usages[99] = "20m 505Mi"

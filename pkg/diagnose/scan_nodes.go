@@ -27,7 +27,7 @@ type notReadyNodePods struct {
 func (s *scanner) findNotReadyNodes() {
 	s.notReadySince = map[string]time.Time{}
 	s.podsOnNotReady = map[string]*notReadyNodePods{}
-	nodes, _ := s.s.Nodes()
+	nodes, _ := s.snap.Nodes()
 	for i := range nodes {
 		for _, cond := range nodes[i].Status.Conditions {
 			// A node that is being deleted is expected not to be ready, and has no row for that.
@@ -68,11 +68,11 @@ func (s *scanner) attributeToNotReadyNodes(group *workload.Look, owner string) *
 
 // scanNodes checks the nodes that have an unhealthy condition, and those whose data was read.
 func (s *scanner) scanNodes() {
-	nodes, err := s.s.Nodes()
+	nodes, err := s.snap.Nodes()
 	if err != nil && !absent(err) {
 		s.gaps.AddError("cluster/nodes.json", err, "which nodes are unhealthy", "")
 	}
-	read := s.s.ReadNodes()
+	read := s.snap.ReadNodes()
 	for i := range nodes {
 		node := &nodes[i]
 		pool := node.Labels[karpenter.NodePoolLabel]
@@ -152,7 +152,7 @@ func conditionsHealthy(node *corev1.Node) bool {
 // groups.
 func (s *scanner) scanPools() (names []string) {
 	if s.options.Removal == nil {
-		s.options.Removal = ReadRemoval(s.s, s.options)
+		s.options.Removal = ReadRemoval(s.snap, s.options)
 	}
 	scaledown.SharePodMetrics(s.options.Removal.Cluster, s.metrics)
 	names = s.options.Removal.NodePools()
@@ -161,7 +161,7 @@ func (s *scanner) scanPools() (names []string) {
 		if s.scope.NodePool != "" && name != s.scope.NodePool {
 			continue
 		}
-		r, err := NodePool(s.s, name, s.options)
+		r, err := NodePool(s.snap, name, s.options)
 		if err != nil {
 			s.gaps.AddError("NodePool "+name, err, "what blocks its scale-down", "")
 			continue
@@ -176,10 +176,11 @@ func (s *scanner) scanPools() (names []string) {
 	return names
 }
 
-// lacksPodsOf reports whether the input has no list of pods, or is a pasted text without a pod of this node.
+// lacksPodsOf reports whether the input has no pod data for the node: either the pod list is missing, or the input is pasted text that
+// contains no pod on that node.
 func (s *scanner) lacksPodsOf(node string) bool {
-	pods, err := s.s.Pods()
-	if err != nil || s.s.Manifest().Tool != snapshot.PastedText {
+	pods, err := s.snap.Pods()
+	if err != nil || s.snap.Manifest().Tool != snapshot.PastedText {
 		return err != nil
 	}
 	return !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Spec.NodeName == node })

@@ -55,7 +55,7 @@ func (s *scanner) isStarting(pod *corev1.Pod) bool {
 // firstProblemEventTime returns the time of the pod's first failure event, such as BackOff or FailedMount, or the zero time.
 func (s *scanner) firstProblemEventTime(pod *corev1.Pod) time.Time {
 	var first time.Time
-	for _, e := range s.s.EventsFor("BackOff", "Unhealthy", "Failed", "FailedScheduling", "FailedMount", "FailedAttachVolume", "FailedCreatePodSandBox") {
+	for _, e := range s.snap.EventsFor("BackOff", "Unhealthy", "Failed", "FailedScheduling", "FailedMount", "FailedAttachVolume", "FailedCreatePodSandBox") {
 		involved := e.InvolvedObject
 		sameName := involved.Kind == "Pod" && involved.Namespace == pod.Namespace && involved.Name == pod.Name
 		if sameName && (involved.UID == "" || involved.UID == pod.UID) {
@@ -65,7 +65,7 @@ func (s *scanner) firstProblemEventTime(pod *corev1.Pod) time.Time {
 	return first
 }
 
-// earliest is the earlier of two times, ignoring one that is zero.
+// earliest returns the earlier of two times, ignoring a zero time.
 func earliest(left, right time.Time) time.Time {
 	if left.IsZero() || (!right.IsZero() && right.Before(left)) {
 		return right

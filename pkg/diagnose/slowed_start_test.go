@@ -26,7 +26,7 @@ func TestSlowStartGetsTime(t *testing.T) {
 		"as recorded": {func(*bundletest.Bundle) {}, `"startupProbe":{"tcpSocket":{"port":8080},"failureThreshold":60}`},
 		"in back-off": {func(b *bundletest.Bundle) {
 			b.Status("app").State = corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}}
-			b.Status("app").ContainerID = b.End("app").ContainerID
+			b.Status("app").ContainerID = b.LastExit("app").ContainerID
 		}, `"startupProbe":{"tcpSocket":{"port":8080},"failureThreshold":60}`},
 		"a startup probe that is too short": {bundletest.InOrder(says("liveness", "startup"), says("Liveness", "Startup"), func(b *bundletest.Bundle) {
 			b.Container("app").StartupProbe = &corev1.Probe{ProbeHandler: b.Container("app").LivenessProbe.ProbeHandler, PeriodSeconds: 5, FailureThreshold: 12}

@@ -20,8 +20,8 @@ import (
 type statusReasons struct {
 	pod, waiting, terminated string
 	container                facts.Container
-	// exitUnseen: the input is a fragment that ends before the exit code.
-	exitUnseen bool
+	// exitCodeMissing is true if the input is partial and ends before the exit code.
+	exitCodeMissing bool
 }
 
 // statusReasonsOf returns the reasons in the status of a pod and of the named container, or else of the first container that has one.
@@ -43,7 +43,7 @@ func statusReasonsOf(pod *facts.Pod, container string) statusReasons {
 		if end := ctr.End(); end != nil && (end.ExitCode != 0 || end.Reason == "OOMKilled") {
 			s.terminated = end.Reason
 		}
-		s.exitUnseen = pod.Unseen(fragment.ExitCode(ctr.Name))
+		s.exitCodeMissing = pod.Unseen(fragment.ExitCode(ctr.Name))
 		s.container = ctr
 		if s.waiting != "" || s.terminated != "" {
 			break
@@ -107,7 +107,7 @@ func (s statusReasons) statusLine(reasonInHeadline string, killsInHeadline uint6
 			}
 			parts = slices.Insert(parts, 0, "Running")
 		}
-		if end := container.End(); end != nil && end.ExitCode != 0 && !s.exitUnseen {
+		if end := container.End(); end != nil && end.ExitCode != 0 && !s.exitCodeMissing {
 			if slices.Equal(parts, []string{"Running"}) {
 				parts[0] = fmt.Sprintf("Running again after exit code %d", end.ExitCode)
 			} else if len(parts) == 0 && container.Status.State.Terminated != nil {

@@ -181,7 +181,7 @@ func (r renaming) verdict(of report.Report) []string {
 		}
 	}
 	for _, f := range of.Findings {
-		lines = append(lines, fmt.Sprint(bundletest.Spelled(f), " ", f.Reason, " ", f.Severity))
+		lines = append(lines, fmt.Sprint(bundletest.FormatFinding(f), " ", f.Reason, " ", f.Severity))
 	}
 	for i, line := range lines {
 		lines[i] = replaceNames(reversingPrefix.ReplaceAllString(line, ""), func(_, name string) string {

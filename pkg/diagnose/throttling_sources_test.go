@@ -55,7 +55,7 @@ func sampled(t *testing.T, c counters) *bundletest.Bundle {
 	for _, group := range []string{"app", bundletest.PodGroup} {
 		b.CPU(group, bundletest.CPUCounts{}, c.counts())
 	}
-	b.Inherits("app", 0)
+	b.SetLocalThrottling("app", 0)
 	b.Drop("app", "cpu.pressure")
 	return b
 }

@@ -53,9 +53,9 @@ func rejectionReport(n *facts.Node, r lifecycle.CreateRejection) report.Report {
 
 // addRejectedPods adds the rows for pods that the API server rejected.
 func (s *scanner) addRejectedPods() {
-	n := facts.NewNode(s.s, "", s.options.At)
-	templates := templateLabels{s: s.s}
-	for _, r := range rejectionsOf(s.s, n, *s.scope.Pods) {
+	n := facts.NewNode(s.snap, "", s.options.At)
+	templates := templateLabels{snap: s.snap}
+	for _, r := range rejectionsOf(s.snap, n, *s.scope.Pods) {
 		missing := int(max(r.Wants-r.Has, 1))
 		down := missing
 		if r.HasAllReplicas() {
@@ -75,7 +75,7 @@ func rejectionsOf(s *snapshot.Snapshot, n *facts.Node, sel workload.Selection) [
 	if byField {
 		return nil
 	}
-	templates := templateLabels{s: s}
+	templates := templateLabels{snap: s}
 	return slices.DeleteFunc(latestRejections(s, n, sel.Workloads), func(r lifecycle.CreateRejection) bool {
 		if byLabel {
 			if set := templates.lookup(r); set == nil || !sel.Labels.Matches(set) {
@@ -105,9 +105,9 @@ func WithoutExplained(err error, reports []report.Report) error {
 		}
 		return errors.Join(remaining...)
 	}
-	var none *workload.NoPodsError
-	if errors.As(err, &none) && slices.ContainsFunc(reports, func(r report.Report) bool {
-		return none.Selection != nil || (r.Metadata.Name == none.Workload.Name && r.Metadata.Namespace == none.Workload.Namespace)
+	var noPods *workload.NoPodsError
+	if errors.As(err, &noPods) && slices.ContainsFunc(reports, func(r report.Report) bool {
+		return noPods.Selection != nil || (r.Metadata.Name == noPods.Workload.Name && r.Metadata.Namespace == noPods.Workload.Namespace)
 	}) {
 		return nil
 	}
@@ -119,7 +119,7 @@ func WithoutExplained(err error, reports []report.Report) error {
 func latestRejections(s *snapshot.Snapshot, n *facts.Node, requested []workload.Ref) []lifecycle.CreateRejection {
 	var out []lifecycle.CreateRejection
 	add := func(r lifecycle.CreateRejection) {
-		i := slices.IndexFunc(out, func(refusal lifecycle.CreateRejection) bool { return refusal.Of.String() == r.Of.String() })
+		i := slices.IndexFunc(out, func(other lifecycle.CreateRejection) bool { return other.Of.String() == r.Of.String() })
 		if i < 0 {
 			out = append(out, r)
 			return
@@ -172,18 +172,19 @@ func latestRejections(s *snapshot.Snapshot, n *facts.Node, requested []workload.
 			}
 		}
 	}
-	typed := sync.OnceValue(func() facts.Workloads { return facts.ReadWorkloads(s) })
+	typedWorkloads := sync.OnceValue(func() facts.Workloads { return facts.ReadWorkloads(s) })
 	for i := range out {
 		r := &out[i]
 		if object, _, _ := objectOf(objectsByKind[r.Of.Kind.Kind], r.Of); object != nil && object.Spec.Replicas != nil {
 			r.Wants = int64(*object.Spec.Replicas)
 			r.Has, _ = object.Count()
 		}
-		r.Down = r.Wants > 0 && (r.Has == 0 || hasNoReadyPod(typed()[facts.ObjectRefOf(r.Of)]))
+		r.Down = r.Wants > 0 && (r.Has == 0 || hasNoReadyPod(typedWorkloads()[facts.ObjectRefOf(r.Of)]))
 	}
 	return slices.DeleteFunc(out, func(r lifecycle.CreateRejection) bool { return r.HasAllReplicas() && !r.SetLacksPods })
 }
 
+// hasNoReadyPod reports whether a workload is known to have no ready pod.
 func hasNoReadyPod(owner *facts.Workload) bool {
 	if owner == nil {
 		return false
@@ -228,9 +229,9 @@ func isReplicaSetMissingPods(kind workload.Kind, o *workload.Object) bool {
 // needsNoMorePods reports whether a controller has stopped creating pods: it has all its replicas, is scaled to 0, or is a finished or
 // suspended Job.
 func needsNoMorePods(o *workload.Object) bool {
-	if wants := o.Spec.Replicas; wants != nil {
-		has, _ := o.Count()
-		return has >= int64(*wants)
+	if desired := o.Spec.Replicas; desired != nil {
+		current, _ := o.Count()
+		return current >= int64(*desired)
 	}
 	for _, c := range o.Status.Conditions {
 		if c.Status == "True" && slices.Contains([]string{"Complete", "Failed", "Suspended"}, c.Type) {
@@ -242,7 +243,7 @@ func needsNoMorePods(o *workload.Object) bool {
 
 // templateLabels has the labels of the workloads' pod templates. Each kind is decoded once, on demand.
 type templateLabels struct {
-	s      *snapshot.Snapshot
+	snap   *snapshot.Snapshot
 	byKind map[string]map[string]labels.Set
 }
 
@@ -264,7 +265,7 @@ func (t *templateLabels) lookup(r lifecycle.CreateRejection) labels.Set {
 				}
 			}
 		}
-		if data, err := t.s.CustomList(ref.Kind.Resource); err == nil {
+		if data, err := t.snap.CustomList(ref.Kind.Resource); err == nil {
 			_ = json.Unmarshal(data, &list) // what cannot be decoded has no labels
 		}
 		byName := map[string]labels.Set{}

@@ -23,12 +23,12 @@ import (
 // This file decides, for explain --wait, which pods to record and when a run is complete.
 
 const (
-	// recordedPods bounds the debug pods of a wait. One run is enough.
-	recordedPods = 3
+	// maxRecordedPods limits the number of pods that a wait records, because each needs a debug pod and one run is enough.
+	maxRecordedPods = 3
 	// maxMissedRuns is how many runs may end unsampled before a wait gives up. The first may have begun before the debug pod.
 	maxMissedRuns = 2
-	// maxSettling is how many readings to wait for the peak of a run that has ended.
-	maxSettling = 2
+	// maxReadingsAfterEnd is how many readings to wait for the peak of a run that has ended.
+	maxReadingsAfterEnd = 2
 )
 
 // Wait follows a pod or a workload until a run of one of its containers has been recorded.
@@ -38,20 +38,20 @@ type Wait struct {
 
 	subject, owner workload.Ref
 	container      string
-	// failing are the containers whose last run had failed at the first reading. If there are any, only their runs count.
-	failing []string
-	// known are the pods of the first reading, nil before it, and ended the container IDs of the runs that were seen to have ended.
-	known  map[types.UID]bool
-	ended  map[string]bool
-	missed int
-	// settling counts the readings since a recorded run has ended.
-	settling int
-	followed []types.UID
+	// failingContainers are the containers whose last run had failed at the first reading. If there are any, only their runs count.
+	failingContainers []string
+	// initialPods are the pods of the first reading, and nil before it. endedRuns has the container IDs of the runs that have ended.
+	initialPods map[types.UID]bool
+	endedRuns   map[string]bool
+	missedRuns  int
+	// readingsAfterEnd counts the readings since a recorded run has ended.
+	readingsAfterEnd int
+	followedPods     []types.UID
 }
 
 // NewWait returns a Wait for the next run of a container in a pod or workload. container is "" for any.
 func NewWait(subject workload.Ref, container string) *Wait {
-	return &Wait{Runs: &runs.Recorder{}, subject: subject, container: container, ended: map[string]bool{}}
+	return &Wait{Runs: &runs.Recorder{}, subject: subject, container: container, endedRuns: map[string]bool{}}
 }
 
 // Subject returns the pod or workload to collect for the next [Wait.Observe]. It changes from a pod to its workload when the pod ends.
@@ -75,7 +75,7 @@ type WaitProgress struct {
 	// Record are the pods to record, and Running the names of those with a running container.
 	Record  []corev1.Pod
 	Running []string
-	// Hurried: a new pod may start at any moment.
+	// Hurried is true if a new pod may start at any moment, so the next reading should follow soon.
 	Hurried bool
 	// Text is the progress line. Phase changes when Text changes in more than its times.
 	Text, Phase string
@@ -85,9 +85,9 @@ type WaitProgress struct {
 	RunNow change.Steps
 }
 
-// Observe updates the wait from a new snapshot of its subject. It returns which pods to record next, and whether the wait is over.
-// left is the time until the wait times out.
-func (w *Wait) Observe(s *snapshot.Snapshot, left time.Duration) (WaitProgress, error) {
+// Observe updates the wait from a new snapshot of its subject. It returns which pods to record next, and whether the wait is over. timeLeft
+// is the time until the wait times out.
+func (w *Wait) Observe(s *snapshot.Snapshot, timeLeft time.Duration) (WaitProgress, error) {
 	object, pods, err := findWorkloadAndPods(s, &w.subject)
 	if err != nil {
 		return WaitProgress{}, err
@@ -113,8 +113,8 @@ func (w *Wait) Observe(s *snapshot.Snapshot, left time.Duration) (WaitProgress, 
 	peakKnown := false
 	for i := range recorded {
 		r := &recorded[i]
-		anotherFits := !noNextRun && left > r.Lasted()+max(untilStart, 0) && r.Source == runs.FromNode
-		if w.isAwaitedRun(pods, r) && (r.FromStart() || !anotherFits) {
+		canRecordAnotherRun := !noNextRun && timeLeft > r.Lasted()+max(untilStart, 0) && r.Source == runs.FromNode
+		if w.isAwaitedRun(pods, r) && (r.FromStart() || !canRecordAnotherRun) {
 			p.Pod = r.Pod
 			peakKnown = r.Exact || r.Source != runs.FromNode
 		}
@@ -122,16 +122,16 @@ func (w *Wait) Observe(s *snapshot.Snapshot, left time.Duration) (WaitProgress, 
 	switch {
 	case p.Pod != "":
 		// The sample that follows the end, with the kernel's peak, may still be on its way.
-		w.settling++
-		if peakKnown || w.settling > maxSettling || left <= 0 {
+		w.readingsAfterEnd++
+		if peakKnown || w.readingsAfterEnd > maxReadingsAfterEnd || timeLeft <= 0 {
 			p.Stop = runs.RunEnded
 		}
 	case noNextRun:
 		p.Stop = runs.NoNextRun
-	case w.missed >= maxMissedRuns:
+	case w.missedRuns >= maxMissedRuns:
 		p.Stop = runs.RunsMissed
 	}
-	if startKnown && untilStart > left {
+	if startKnown && untilStart > timeLeft {
 		p.Late = untilStart
 	}
 	w.describeProgress(&p, n, live, recorded, untilStart, startKnown)
@@ -144,13 +144,13 @@ func (w *Wait) waitsForContainer(container string) bool {
 	if w.container != "" {
 		return container == w.container
 	}
-	return len(w.failing) == 0 || slices.Contains(w.failing, container)
+	return len(w.failingContainers) == 0 || slices.Contains(w.failingContainers, container)
 }
 
 // exitEndsWait reports whether this container's exit ends the wait. An exit caused by the pod's deletion does not, nor does the success of
 // an init container that was neither named nor failing.
 func (w *Wait) exitEndsWait(pod *corev1.Pod, container facts.Container, failed bool) bool {
-	named := w.container != "" || len(w.failing) > 0
+	named := w.container != "" || len(w.failingContainers) > 0
 	stoppedFromOutside := pod.DeletionTimestamp != nil || (container.Sidecar && !facts.IsActivePod(pod))
 	return w.waitsForContainer(container.Name) && !stoppedFromOutside && (failed || named || !container.Init)
 }
@@ -175,14 +175,14 @@ func lastRunFailed(container facts.Container) bool {
 // observeTerminations records, on its first call, which containers last failed. On later calls it counts the runs that ended without a
 // sample.
 func (w *Wait) observeTerminations(n *facts.Node, pods []corev1.Pod, recorded []runs.Run) {
-	first := w.known == nil
+	first := w.initialPods == nil
 	if first {
-		w.known = map[types.UID]bool{}
+		w.initialPods = map[types.UID]bool{}
 	}
 	for i := range pods {
 		pod := &pods[i]
 		if first {
-			w.known[pod.UID] = true
+			w.initialPods[pod.UID] = true
 		}
 		if owner := facts.NewPodWithoutCgroups(n, pod).Workload(); owner != nil && w.subject.IsPod() {
 			kind, _ := workload.Selectable(owner.Kind)
@@ -197,26 +197,26 @@ func (w *Wait) observeTerminations(n *facts.Node, pods []corev1.Pod, recorded []
 			sampled := slices.ContainsFunc(recorded, func(r runs.Run) bool { return r.ContainerID == id })
 			switch {
 			case first && lastRunFailed(container):
-				w.failing = append(w.failing, container.Name)
-			case !first && !w.ended[id] && !sampled && w.wasFollowed(pod) && w.exitEndsWait(pod, container, lastRunFailed(container)):
-				w.missed++
+				w.failingContainers = append(w.failingContainers, container.Name)
+			case !first && !w.endedRuns[id] && !sampled && w.wasFollowed(pod) && w.exitEndsWait(pod, container, lastRunFailed(container)):
+				w.missedRuns++
 			}
-			w.ended[id] = true
+			w.endedRuns[id] = true
 		}
 	}
 }
 
 // wasFollowed reports whether a pod was selected for recording, or was created during the wait and has already terminated.
 func (w *Wait) wasFollowed(pod *corev1.Pod) bool {
-	return slices.Contains(w.followed, pod.UID) || (!w.known[pod.UID] && !facts.IsActivePod(pod))
+	return slices.Contains(w.followedPods, pod.UID) || (!w.initialPods[pod.UID] && !facts.IsActivePod(pod))
 }
 
-// selectPodsToRecord picks up to recordedPods active pods to record, and remembers them. It prefers failing or new pods to healthy
+// selectPodsToRecord picks up to maxRecordedPods active pods to record, and remembers them. It prefers failing or new pods to healthy
 // replicas, and among those the pods that it picked before.
 func (w *Wait) selectPodsToRecord(pods []corev1.Pod) []corev1.Pod {
 	live := slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool { return !facts.IsActivePod(&pod) || pod.DeletionTimestamp != nil })
 	isNewOrFailing := func(pod corev1.Pod) bool {
-		return !w.known[pod.UID] || slices.ContainsFunc(facts.ContainersOf(&pod), func(container facts.Container) bool {
+		return !w.initialPods[pod.UID] || slices.ContainsFunc(facts.ContainersOf(&pod), func(container facts.Container) bool {
 			return w.waitsForContainer(container.Name) && lastRunFailed(container)
 		})
 	}
@@ -227,16 +227,16 @@ func (w *Wait) selectPodsToRecord(pods []corev1.Pod) []corev1.Pod {
 		switch {
 		case pod.Spec.NodeName == "":
 			return 2
-		case slices.Contains(w.followed, pod.UID):
+		case slices.Contains(w.followedPods, pod.UID):
 			return 0
 		}
 		return 1
 	}
 	slices.SortStableFunc(live, func(left, right corev1.Pod) int { return rank(left) - rank(right) })
-	live = live[:min(len(live), recordedPods)]
-	w.followed = nil
+	live = live[:min(len(live), maxRecordedPods)]
+	w.followedPods = nil
 	for i := range live {
-		w.followed = append(w.followed, live[i].UID)
+		w.followedPods = append(w.followedPods, live[i].UID)
 	}
 	return live
 }
@@ -281,7 +281,7 @@ func (w *Wait) describeProgress(p *WaitProgress, n *facts.Node, live []corev1.Po
 			p.Running = append(p.Running, live[i].Name)
 			id := cgroup.ContainerID(container.Status.ContainerID)
 			p.Phase = fmt.Sprintf("recording container %s of pod %s", container.Name, live[i].Name)
-			p.Text = fmt.Sprintf("recording container %s: running for %s", container.Name, watch.Duration(max(n.At.Sub(container.Status.State.Running.StartedAt.Time), 0)))
+			p.Text = fmt.Sprintf("recording container %s: running for %s", container.Name, watch.FormatDuration(max(n.At.Sub(container.Status.State.Running.StartedAt.Time), 0)))
 			if runIndex := slices.IndexFunc(recorded, func(r runs.Run) bool { return r.ContainerID == id }); runIndex >= 0 {
 				p.Text += ", " + memsize.FormatSize(recorded[runIndex].Last().Held)
 			}
@@ -299,7 +299,7 @@ func (w *Wait) describeProgress(p *WaitProgress, n *facts.Node, live []corev1.Po
 	p.Text = p.Phase
 	switch {
 	case startKnown && untilStart > 0:
-		p.Text += ", due in " + watch.Duration(untilStart)
+		p.Text += ", due in " + watch.FormatDuration(untilStart)
 	case startKnown:
 		p.Text += ", due now"
 	}
@@ -308,7 +308,7 @@ func (w *Wait) describeProgress(p *WaitProgress, n *facts.Node, live []corev1.Po
 // Sample records the CPU and memory usage of the followed pods from a snapshot. Use it for running pods that no debug pod records.
 func (w *Wait) Sample(s *snapshot.Snapshot) {
 	pods, _ := s.Pods()
-	pods = slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool { return !slices.Contains(w.followed, pod.UID) })
+	pods = slices.DeleteFunc(slices.Clone(pods), func(pod corev1.Pod) bool { return !slices.Contains(w.followedPods, pod.UID) })
 	for _, r := range watch.Readings(s, pods) {
 		w.Runs.AddReading(r)
 	}

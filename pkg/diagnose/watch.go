@@ -70,22 +70,22 @@ func (w *Watch) Record(s *snapshot.Snapshot, recorder *runs.Recorder) []corev1.P
 	pods, _ := s.Pods()
 	recorder.Observe(pods, s.Manifest().CapturedAt)
 	w.log.AddRuns(recorder.Runs())
-	return w.log.ToRecord(pods, WatchedPods)
+	return w.log.PodsToRecord(pods, WatchedPods)
 }
 
 // Inspect adds a detailed snapshot of the pods in [WatchProgress.Explain]. It can show that memory grows only because a heap or cache is
 // still filling, in which case the watch continues.
-func (w *Watch) Inspect(s *snapshot.Snapshot) { w.log.Inspect(s) }
+func (w *Watch) Inspect(s *snapshot.Snapshot) { w.log.RecordMemoryCeiling(s) }
 
 // WatchProgress is how far a watch is.
 type WatchProgress struct {
-	// Done: more samples would not change the answer, or the time is up.
+	// Done is true if more samples would not change the answer, or if the time is up.
 	Done      bool
 	RolledOut bool
 	Text      string
 	// Sample are the pods whose usage the watch needs, and Explain those whose nodes its last snapshot needs.
 	Sample, Explain []string
-	// Hurried: a container may finish within seconds.
+	// Hurried is true if a container may finish within seconds, so the next sample should follow soon.
 	Hurried bool
 	// Phase changes when Text changes in more than its times. Extension is why the watch takes longer than usual, or "".
 	Phase, Extension string
@@ -99,14 +99,14 @@ type WatchProgress struct {
 // Progress evaluates the samples so far, and returns whether the watch is done, its status text, and the pods to read next.
 func (w *Watch) Progress() WatchProgress {
 	v := w.log.Judge()
-	p := WatchProgress{Done: v.Final, RolledOut: !w.log.RolledOut.IsZero(), Sample: w.log.ToSample(WatchedPods), Hurried: w.log.Hurried()}
+	p := WatchProgress{Done: v.Final, RolledOut: !w.log.RolledOut.IsZero(), Sample: w.log.PodsToSample(WatchedPods), Hurried: w.log.NeedsFrequentSamples()}
 	p.Text, p.Phase = v.Progress()
-	p.Extension = v.Extension()
+	p.Extension = v.ExtensionNotice()
 	p.Elapsed = w.log.Elapsed()
-	p.Bound = w.log.Bound()
-	p.Plan = w.log.Plan()
-	p.RunNow = v.RunNow()
-	for _, pod := range v.ToExplain(WatchedPods) {
+	p.Bound = w.log.MaxTotalTime()
+	p.Plan = w.log.DescribeTimeouts()
+	p.RunNow = v.StartJobSteps()
+	for _, pod := range v.PodsToExplain(WatchedPods) {
 		p.Explain = append(p.Explain, pod.Name)
 	}
 	return p
@@ -194,17 +194,17 @@ func (w *Watch) choosePodToReport(s *snapshot.Snapshot, verdict *watch.Verdict) 
 	newQuestion := func(pod *corev1.Pod) (*facts.Pod, check.Question) {
 		podFacts := facts.NewPod(facts.NewNode(s, pod.Spec.NodeName, time.Time{}), pod)
 		q := podQuestion(podFacts, Options{History: &History{}}) // the watch has already evaluated the history
-		q.Combine = append(q.Combine, func(findings []check.Finding) []check.Finding { return w.log.Excuse(podFacts, findings) })
+		q.Combine = append(q.Combine, func(findings []check.Finding) []check.Finding { return w.log.DowngradePastFailures(podFacts, findings) })
 		return podFacts, q
 	}
 	pods, _ := s.Pods()
 	var first *corev1.Pod
-	for _, p := range verdict.ToExplain(WatchedPods) {
+	for _, p := range verdict.PodsToExplain(WatchedPods) {
 		i := slices.IndexFunc(pods, func(pod corev1.Pod) bool { return pod.UID == p.UID && pod.Name == p.Name })
 		if i < 0 {
 			continue
 		}
-		if podFacts, q := newQuestion(&pods[i]); verdict.Weigh(podFacts, q.Findings()) {
+		if podFacts, q := newQuestion(&pods[i]); verdict.ApplyFindings(podFacts, q.Findings()) {
 			return newQuestion(&pods[i])
 		}
 		first = cmp.Or(first, &pods[i])
@@ -224,7 +224,7 @@ func (w *Watch) choosePodToReport(s *snapshot.Snapshot, verdict *watch.Verdict) 
 // answer offers the undo.
 func watchQuestion(s *snapshot.Snapshot, pod *facts.Pod, q check.Question, verdict *watch.Verdict, verification *report.Verification) check.Question {
 	q.Combine = append(q.Combine, func(findings []check.Finding) []check.Finding {
-		findings = verdict.Add(pod, findings)
+		findings = verdict.AddFinding(pod, findings)
 		if verdict.State == report.StateFixed && pod != nil {
 			findings[len(findings)-1].Remedies = rightsizingRemedies(pod, verdict, findings)
 		}
@@ -233,7 +233,7 @@ func watchQuestion(s *snapshot.Snapshot, pod *facts.Pod, q check.Question, verdi
 	if checkFixes := q.CheckFixes; pod != nil {
 		q.CheckFixes = func(findings []check.Finding) {
 			checkFixes(findings)
-			verdict.Offer(pod, findings)
+			verdict.AddVerifyCommands(pod, findings)
 		}
 	}
 	q.Tiers = watchTiers
@@ -242,7 +242,7 @@ func watchQuestion(s *snapshot.Snapshot, pod *facts.Pod, q check.Question, verdi
 			findings[i].Repeats = f.Repeats || (f.OfWorkload && f.Reason == trace.Rollout)
 		}
 		verdict.Describe(d)
-		d.Again = verdict.Command()
+		d.RerunCommand = verdict.Command()
 		if pod != nil && d.Severity != report.Info {
 			d.Status = statusReasonsOf(pod, d.Subject.Container).statusLine("", 0)
 		}
@@ -251,7 +251,7 @@ func watchQuestion(s *snapshot.Snapshot, pod *facts.Pod, q check.Question, verdi
 		}
 		undo := []check.Finding{{Remedies: []check.Remedy{verdict.Undo(s, pod)}}}
 		finalizeFixes(s, undo)
-		undo[0].Remedies[0].Verify = verdict.Again()
+		undo[0].Remedies[0].Verify = verdict.CommandText()
 		verification.Undo = &report.Undo{Command: undo[0].Remedies[0].Steps.String()}
 		d.Remedies = undo[0].Remedies
 		if r := d.Remedies[0]; !r.Steps.Runnable() {
@@ -261,12 +261,13 @@ func watchQuestion(s *snapshot.Snapshot, pod *facts.Pod, q check.Question, verdi
 	return q
 }
 
-// rightsizingRemedies returns the fixes that bring limits and requests to the measured usage. A guessed memory limit gets its final size
-// as the next step, and anything else follows the conclusion. As a side effect, it removes the fixes from the healthy findings.
+// rightsizingRemedies returns the fixes that adjust limits and requests to the measured usage. A fix that lowers a guessed memory limit
+// becomes the next step, unless CPU was raised. Otherwise the verdict's conclusion comes first. As a side effect, it removes the fixes from
+// the healthy findings.
 func rightsizingRemedies(pod *facts.Pod, verdict *watch.Verdict, findings []check.Finding) []check.Remedy {
 	var cpuFixes []check.Remedy
 	for i, f := range findings {
-		if f.Reason == cputime.RequestDiffersFromUsage && verdict.SettlesCPU(f.Subject.Container) {
+		if f.Reason == cputime.RequestDiffersFromUsage && verdict.CanSizeCPURequest(f.Subject.Container) {
 			cpuFixes = append(cpuFixes, f.Remedies[0])
 		}
 		if f.Plays() == report.RoleHealthy { // these fixes are based on a single sample of a single pod

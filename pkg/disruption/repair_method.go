@@ -65,12 +65,12 @@ func shorter(left, right *time.Duration) *time.Duration {
 // repairIgnoresCheck reports whether repair ignores a check that blocks every other method. A node that never became ready is repaired even
 // while pods are nominated to it.
 func repairIgnoresCheck(n *Node, check Check) bool {
-	fresh := n.Node != nil && n.Registered() && !n.Initialized()
+	neverReady := n.Node != nil && n.Registered() && !n.Initialized()
 	switch check {
 	case CheckNodeDoNotDisrupt:
 		return true
 	case CheckNotInitialized, CheckNominated:
-		return fresh
+		return neverReady
 	}
 	return false
 }

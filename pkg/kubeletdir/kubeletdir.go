@@ -18,21 +18,22 @@ var Files = []string{"cpu_manager_state", "memory_manager_state"}
 
 // Finder looks for the directory of one kubelet.
 type Finder struct {
-	distribution string
-	mounted      map[string]int // how many pods mount a directory as a kubelet's
+	defaultDir string
+	podsByDir  map[string]int // how many pods mount a directory as a kubelet's
 }
 
-// New starts from the node's distribution, because some set --root-dir.
+// New returns a Finder for a node, which may be nil. Its default is the directory of the node's distribution, because some distributions
+// set --root-dir.
 func New(node *corev1.Node) *Finder {
-	f := &Finder{distribution: Usual, mounted: map[string]int{}}
+	f := &Finder{defaultDir: Usual, podsByDir: map[string]int{}}
 	if node == nil {
 		return f
 	}
 	switch _, microk8s := node.Labels["microk8s.io/cluster"]; {
 	case strings.Contains(node.Status.NodeInfo.KubeletVersion, "+k0s"):
-		f.distribution = "/var/lib/k0s/kubelet"
+		f.defaultDir = "/var/lib/k0s/kubelet"
 	case microk8s:
-		f.distribution = "/var/snap/microk8s/common/var/lib/kubelet"
+		f.defaultDir = "/var/snap/microk8s/common/var/lib/kubelet"
 	}
 	return f
 }
@@ -44,9 +45,9 @@ func (f *Finder) Add(pod *corev1.Pod) {
 		if v.HostPath == nil {
 			continue
 		}
-		if dir := rootOf(path.Clean(v.HostPath.Path)); isSafePath(dir) && !seen[dir] {
+		if dir := kubeletRootOf(path.Clean(v.HostPath.Path)); isSafePath(dir) && !seen[dir] {
 			seen[dir] = true
-			f.mounted[dir]++
+			f.podsByDir[dir]++
 		}
 	}
 }
@@ -57,8 +58,8 @@ func isSafePath(dir string) bool {
 	return path.IsAbs(dir) && len(dir) <= 200 && !strings.ContainsFunc(dir, func(r rune) bool { return !strings.ContainsRune(safe, r) })
 }
 
-// rootOf is the root directory of which a path is a known part, or "".
-func rootOf(mounted string) string {
+// kubeletRootOf returns the kubelet root directory above a path in plugins_registry, plugins or pods. It returns "" for any other path.
+func kubeletRootOf(mounted string) string {
 	for part := mounted; part != "/" && part != "."; part = path.Dir(part) {
 		dir := path.Dir(part)
 		switch path.Base(part) {
@@ -73,25 +74,25 @@ func rootOf(mounted string) string {
 	return ""
 }
 
-// Dir returns the most likely directory. The one that most drivers mount overrides the distribution's default, which users can change. On a
-// distribution with its own directory, a driver that mounts the usual one is ignored.
+// Dir returns the most likely root directory: the one that most pods mount, or else the distribution's default. If the distribution has its
+// own directory, mounts of /var/lib/kubelet are ignored.
 func (f *Finder) Dir() string {
-	dir := f.distribution
+	dir := f.defaultDir
 	maxPods := 0
-	for mounted, pods := range f.mounted {
+	for mounted, pods := range f.podsByDir {
 		better := pods > maxPods || (pods == maxPods && mounted < dir)
 		if mounted != Usual && better {
 			dir = mounted
 			maxPods = pods
 		}
 	}
-	if f.distribution == Usual && f.mounted[Usual] >= maxPods {
+	if f.defaultDir == Usual && f.podsByDir[Usual] >= maxPods {
 		return Usual
 	}
 	return dir
 }
 
-// InLog is the directory that a kubelet's log names last, among its flags or in its command line; "" for none.
+// InLog returns the last --root-dir value in a kubelet's log, or "" if there is none or it is not a safe path.
 func InLog(log []byte) string {
 	const flag = "--root-dir="
 	i := bytes.LastIndex(log, []byte(flag))

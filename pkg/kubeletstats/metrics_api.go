@@ -15,7 +15,8 @@ const (
 	NodeMetrics = "nodes.metrics.k8s.io"
 )
 
-// ParseMetrics reads a list of PodMetrics or NodeMetrics: CPU, and memory as the working set. A node is the cgroup with its name as Pod.
+// ParseMetrics parses a list of PodMetrics or NodeMetrics into the CPU usage and memory working set of each container, pod or node. A
+// node's key has its name in the Pod field.
 func ParseMetrics(data []byte) (map[Cgroup]corev1.ResourceList, error) {
 	var list struct {
 		Items []struct {
@@ -32,26 +33,26 @@ func ParseMetrics(data []byte) (map[Cgroup]corev1.ResourceList, error) {
 	}
 	out := map[Cgroup]corev1.ResourceList{}
 	for _, item := range list.Items {
-		at := Cgroup{Namespace: item.Metadata.Namespace, Pod: item.Metadata.Name}
+		key := Cgroup{Namespace: item.Metadata.Namespace, Pod: item.Metadata.Name}
 		sum := item.Usage
 		if sum == nil {
 			sum = corev1.ResourceList{}
 		}
 		for _, c := range item.Containers {
-			out[Cgroup{at.Namespace, at.Pod, c.Name}] = c.Usage
+			out[Cgroup{key.Namespace, key.Pod, c.Name}] = c.Usage
 			for name, quantity := range c.Usage {
 				total := sum[name]
 				total.Add(quantity)
 				sum[name] = total
 			}
 		}
-		out[at] = sum
+		out[key] = sum
 	}
 	return out, nil
 }
 
-// SharesOfLimits returns the largest shares of their CPU and memory limits that a pod's containers use. A container without a limit
-// counts against the pod's. Known is false if the Metrics API has no figures of the pod.
+// SharesOfLimits returns the highest fraction of its CPU limit and of its memory limit that any container of a pod uses. A container
+// without a limit is compared with the pod's limit. known is false if there are no metrics for the pod.
 func SharesOfLimits(usage map[Cgroup]corev1.ResourceList, pod *corev1.Pod) (cpu, memory float64, known bool) {
 	for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
 		used, ok := usage[Cgroup{pod.Namespace, pod.Name, container.Name}]

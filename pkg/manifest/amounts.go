@@ -20,14 +20,15 @@ func CheckAmounts(text []byte, path string) error {
 	if json.Unmarshal(text, &object) != nil {
 		return nil // the decoder gives a better error
 	}
-	return amountsIn(object, path)
+	return checkAmountsIn(object, path)
 }
 
-func amountsIn(value any, path string) error {
+// checkAmountsIn checks all resource requests and limits in a decoded JSON value. path is the position of the value, for error messages.
+func checkAmountsIn(value any, path string) error {
 	switch value := value.(type) {
 	case []any:
 		for i, item := range value {
-			if err := amountsIn(item, fmt.Sprintf("%s[%d]", path, i)); err != nil {
+			if err := checkAmountsIn(item, fmt.Sprintf("%s[%d]", path, i)); err != nil {
 				return err
 			}
 		}
@@ -37,9 +38,9 @@ func amountsIn(value any, path string) error {
 			amounts, isMap := value[key].(map[string]any)
 			var err error
 			if isMap && isResourceList(path, key) {
-				err = checkList(amounts, at)
+				err = checkResourceList(amounts, at)
 			} else {
-				err = amountsIn(value[key], at)
+				err = checkAmountsIn(value[key], at)
 			}
 			if err != nil {
 				return err
@@ -54,15 +55,16 @@ func isResourceList(path, key string) bool {
 	return inResources && (key == "limits" || key == "requests")
 }
 
-func checkList(amounts map[string]any, path string) error {
+// checkResourceList returns an error for an unknown resource name, an invalid quantity, or a tiny memory amount that has m instead of Mi.
+func checkResourceList(amounts map[string]any, path string) error {
 	for _, name := range slices.Sorted(maps.Keys(amounts)) {
 		if !strings.Contains(name, "/") && !strings.HasPrefix(name, "hugepages-") && !slices.Contains(plainResources, name) {
 			for _, plain := range plainResources {
 				if len(name) > 2 && strings.HasPrefix(plain, strings.ToLower(name)) {
-					return fmt.Errorf("unknown resource %s.%s: did you mean %s?", path, clip(name), plain)
+					return fmt.Errorf("unknown resource %s.%s: did you mean %s?", path, truncateForMessage(name), plain)
 				}
 			}
-			return fmt.Errorf("unknown resource %s.%s: an extended resource has a domain prefix, such as nvidia.com/gpu", path, clip(name))
+			return fmt.Errorf("unknown resource %s.%s: an extended resource has a domain prefix, such as nvidia.com/gpu", path, truncateForMessage(name))
 		}
 		text, isText := amounts[name].(string)
 		if !isText {
@@ -71,7 +73,7 @@ func checkList(amounts map[string]any, path string) error {
 		q, err := resource.ParseQuantity(text)
 		switch {
 		case err != nil:
-			return fmt.Errorf("%s.%s %q is not a quantity, such as 500m or 2 for cpu, 64Mi or 1Gi for memory", path, name, clip(text))
+			return fmt.Errorf("%s.%s %q is not a quantity, such as 500m or 2 for cpu, 64Mi or 1Gi for memory", path, name, truncateForMessage(text))
 		case name == "memory" && strings.HasSuffix(text, "m") && q.Value() < 1<<10:
 			return fmt.Errorf("%s.%s %s is less than 1Ki, because m means milli: did you mean %sMi?", path, name, text, strings.TrimSuffix(text, "m"))
 		}
@@ -79,5 +81,5 @@ func checkList(amounts map[string]any, path string) error {
 	return nil
 }
 
-// clip bounds what a message quotes of a file.
-func clip(text string) string { return text[:min(len(text), maxKind)] }
+// truncateForMessage bounds what a message quotes of a file.
+func truncateForMessage(text string) string { return text[:min(len(text), maxKind)] }

@@ -31,7 +31,8 @@ func DecodeWithBudgets(data []byte, file string) ([]Object, error) {
 	return decode(data, file, asNodePools)
 }
 
-// asNodePools returns a list of NodePools for the blocks in a document, or the document itself if it has none or is an object.
+// asNodePools converts the budget blocks in a document to a list of NodePools. It returns the document unchanged if it has no such block or
+// is already an object.
 func asNodePools(document []byte) []byte {
 	var root any
 	if kjson.UnmarshalCaseSensitivePreserveInts(document, &root) != nil {
@@ -42,7 +43,7 @@ func asNodePools(document []byte) []byte {
 			root = map[string]any{"budgets": items}
 		}
 	}
-	found := blocks{values: !isExcerpt(root)}
+	found := budgetFinder{isHelmValues: !isNodePoolExcerpt(root)}
 	found.find(root, "", "")
 	if len(found.pools) == 0 {
 		return document
@@ -57,20 +58,23 @@ func asNodePools(document []byte) []byte {
 // poolFields are the keys of a NodePool, of its spec and of its disruption block.
 var poolFields = []string{"apiVersion", "metadata", "spec", "template", "limits", "weight", "replicas", "disruption", "budgets", "consolidationPolicy", "consolidateAfter", "expireAfter"}
 
-// isExcerpt reports whether a document is cut from a NodePool, so that its list of budgets is the whole list.
-func isExcerpt(root any) bool {
+// isNodePoolExcerpt reports whether a document has only keys of a NodePool. Its budgets are then the complete list, unlike those in Helm
+// values.
+func isNodePoolExcerpt(root any) bool {
 	fields, isMap := root.(map[string]any)
 	return isMap && !slices.ContainsFunc(slices.Collect(maps.Keys(fields)), func(key string) bool { return !slices.Contains(poolFields, key) })
 }
 
-type blocks struct {
-	pools  []any
-	names  map[string]int
-	values bool
+// budgetFinder collects the budget blocks of a document as NodePools.
+type budgetFinder struct {
+	pools        []any
+	nameCounts   map[string]int
+	isHelmValues bool
 }
 
-// find walks a document. name is the nearest key or name field above, which is what values call a pool.
-func (b *blocks) find(value any, name, path string) {
+// find searches a value recursively for budget blocks, and skips objects that have a kind. name is the nearest enclosing key or name field,
+// which becomes the pool's name.
+func (b *budgetFinder) find(value any, name, path string) {
 	switch value := value.(type) {
 	case []any:
 		for i, item := range value {
@@ -78,18 +82,19 @@ func (b *blocks) find(value any, name, path string) {
 		}
 	case map[string]any:
 		metadata, _ := value["metadata"].(map[string]any)
-		own, _ := value["name"].(string)
+		nameField, _ := value["name"].(string)
 		inMetadata, _ := metadata["name"].(string)
-		name = cmp.Or(own, inMetadata, name)
+		name = cmp.Or(nameField, inMetadata, name)
 		if value["kind"] == nil {
-			b.addOwn(value, name, path)
-			b.findBelow(value, name, path)
+			b.addDirectBlocks(value, name, path)
+			b.findInFields(value, name, path)
 		}
 	}
 }
 
-// addOwn adds the blocks that are fields of a map. A list of budgets belongs to the disruption block beside it, unless that has its own.
-func (b *blocks) addOwn(value map[string]any, name, path string) {
+// addDirectBlocks adds a NodePool for the "disruption" and "budgets" fields of a map. A budgets list is merged into the disruption block
+// beside it, unless that block has its own.
+func (b *budgetFinder) addDirectBlocks(value map[string]any, name, path string) {
 	disruption, hasDisruption := value["disruption"].(map[string]any)
 	budgets, hasBudgets := value["budgets"].([]any)
 	if hasDisruption && hasBudgets && disruption["budgets"] == nil {
@@ -97,28 +102,30 @@ func (b *blocks) addOwn(value map[string]any, name, path string) {
 		hasBudgets = false
 	}
 	if hasDisruption {
-		b.add(disruption, name, below(path, "disruption"))
+		b.addNodePool(disruption, name, childPath(path, "disruption"))
 	}
 	if hasBudgets {
-		b.add(map[string]any{"budgets": budgets, "consolidationPolicy": value["consolidationPolicy"], "consolidateAfter": value["consolidateAfter"]}, name, below(path, "budgets"))
+		b.addNodePool(map[string]any{"budgets": budgets, "consolidationPolicy": value["consolidationPolicy"], "consolidateAfter": value["consolidateAfter"]}, name, childPath(path, "budgets"))
 	}
 }
 
-func (b *blocks) findBelow(value map[string]any, name, path string) {
+// findInFields searches the fields of a map for budget blocks. A field's key becomes the pool's name, unless it only names a section of a
+// pool.
+func (b *budgetFinder) findInFields(value map[string]any, name, path string) {
 	for _, key := range slices.Sorted(maps.Keys(value)) {
 		switch disruption, isMap := value[key].(map[string]any); {
 		case key == "disruption" && isMap: // its own budgets have been added
-			b.findBelow(disruption, name, below(path, key))
+			b.findInFields(disruption, name, childPath(path, key))
 		case key == "spec", key == "consolidation": // sections of a pool
-			b.find(value[key], name, below(path, key))
+			b.find(value[key], name, childPath(path, key))
 		default:
-			b.find(value[key], key, below(path, key))
+			b.find(value[key], key, childPath(path, key))
 		}
 	}
 }
 
-// below bounds the path, which would otherwise grow with the depth of a document.
-func below(path, key string) string {
+// childPath appends a key to a dotted path. It truncates the result, which would otherwise grow with the depth of the document.
+func childPath(path, key string) string {
 	const maxPath = 200
 	path = strings.TrimPrefix(path+"."+key, ".")
 	return path[:min(len(path), maxPath)]
@@ -126,16 +133,17 @@ func below(path, key string) string {
 
 var notInName = lazyregexp.New(`[^a-z0-9]+`)
 
-func (b *blocks) add(disruption map[string]any, name, path string) {
+// addNodePool builds a NodePool with a valid, unique name around a disruption block. For Helm values, it records the block's path.
+func (b *budgetFinder) addNodePool(disruption map[string]any, name, path string) {
 	const maxName = 50
 	name = notInName().ReplaceAllString(strings.ToLower(name), "-")
 	name = cmp.Or(strings.Trim(name[:min(len(name), maxName)], "-"), Unnamed)
-	if b.names == nil {
-		b.names = map[string]int{}
+	if b.nameCounts == nil {
+		b.nameCounts = map[string]int{}
 	}
-	b.names[name]++
-	if b.names[name] > 1 {
-		name += "-" + strconv.Itoa(b.names[name])
+	b.nameCounts[name]++
+	if b.nameCounts[name] > 1 {
+		name += "-" + strconv.Itoa(b.nameCounts[name])
 	}
 	if disruption["consolidateAfter"] == nil {
 		disruption["consolidateAfter"] = "0s"
@@ -144,7 +152,7 @@ func (b *blocks) add(disruption map[string]any, name, path string) {
 	template := map[string]any{"spec": map[string]any{"expireAfter": "Never"}}
 	pool := map[string]any{"apiVersion": "karpenter.sh/v1", "kind": "NodePool", "metadata": map[string]any{"name": name},
 		"spec": map[string]any{"disruption": disruption, "template": template}}
-	if b.values {
+	if b.isHelmValues {
 		pool[valuesKeyField] = path
 		if budgets, isList := disruption["budgets"].([]any); isList && len(budgets) == 0 {
 			delete(disruption, "budgets") // in Helm values, an empty list means "not set"

@@ -13,11 +13,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// field is one that an object has and its kind does not.
-type field struct {
+// unknownField is a field that an object has but its kind does not define.
+type unknownField struct {
 	Path string // spec.containers[0].resources.limit
-	// Near is the known field that is probably meant, "" where none is: a newer version may know it then.
-	Near string
+	// Suggestion is the known field that was probably meant. If it is "", a newer API version may define the field.
+	Suggestion string
 }
 
 // CheckFields rejects unknown fields that resemble a known one, and returns the other unknown fields, which a newer version may
@@ -25,10 +25,10 @@ type field struct {
 func CheckFields(data []byte, path string, kind any) (others []string, err error) {
 	var misspelled []string
 	for _, f := range unknownFields(data, path, kind) {
-		if f.Near == "" {
+		if f.Suggestion == "" {
 			others = append(others, f.Path)
 		} else {
-			misspelled = append(misspelled, fmt.Sprintf("unknown field %s: did you mean %s?", f.Path, f.Near))
+			misspelled = append(misspelled, fmt.Sprintf("unknown field %s: did you mean %s?", f.Path, f.Suggestion))
 		}
 	}
 	if len(misspelled) > 0 {
@@ -37,55 +37,57 @@ func CheckFields(data []byte, path string, kind any) (others []string, err error
 	return others, nil
 }
 
-func unknownFields(data []byte, path string, kind any) []field {
+func unknownFields(data []byte, path string, kind any) []unknownField {
 	var object any
 	if json.Unmarshal(data, &object) != nil {
 		return nil // the decoder gives a better error
 	}
-	return unknown(object, path, reflect.TypeOf(kind))
+	return findUnknownFields(object, path, reflect.TypeOf(kind))
 }
 
 // unmarshalers are types whose fields their own code decides.
 var unmarshalers = []reflect.Type{reflect.TypeFor[json.Unmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]()}
 
-func unknown(value any, path string, t reflect.Type) []field {
+// findUnknownFields returns the fields in a decoded JSON value that the Go type t does not define, each with the field that was probably
+// meant.
+func findUnknownFields(value any, path string, t reflect.Type) []unknownField {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
 	if slices.ContainsFunc(unmarshalers, reflect.PointerTo(t).Implements) {
 		return nil
 	}
-	var out []field
+	var out []unknownField
 	switch value := value.(type) {
 	case []any:
 		if t.Kind() == reflect.Slice {
 			for i, item := range value {
-				out = append(out, unknown(item, fmt.Sprintf("%s[%d]", path, i), t.Elem())...)
+				out = append(out, findUnknownFields(item, fmt.Sprintf("%s[%d]", path, i), t.Elem())...)
 			}
 		}
 	case map[string]any:
 		keys := slices.Sorted(maps.Keys(value))
 		if t.Kind() == reflect.Map {
 			for _, key := range keys {
-				out = append(out, unknown(value[key], path+"["+key+"]", t.Elem())...)
+				out = append(out, findUnknownFields(value[key], path+"["+key+"]", t.Elem())...)
 			}
 		}
 		if t.Kind() != reflect.Struct {
 			break
 		}
-		fields := fieldsOf(t)
+		fields := jsonFieldsOf(t)
 		for _, key := range keys {
-			at := strings.TrimPrefix(path+"."+key, ".")
-			if of, known := fields[key]; known {
-				out = append(out, unknown(value[key], at, of)...)
+			fieldPath := strings.TrimPrefix(path+"."+key, ".")
+			if fieldType, known := fields[key]; known {
+				out = append(out, findUnknownFields(value[key], fieldPath, fieldType)...)
 				continue
 			}
-			f := field{Path: at}
+			f := unknownField{Path: fieldPath}
 			// A similar field is not suggested if the object already has it.
 			if near := workload.Nearest(slices.Sorted(maps.Keys(fields)), key); len(near) > 0 && value[near[0]] == nil {
-				f.Near = near[0]
+				f.Suggestion = near[0]
 			} else if len(near) == 0 {
-				f.Near = inside(fields, key)
+				f.Suggestion = nestedPathOf(fields, key)
 			}
 			out = append(out, f)
 		}
@@ -93,18 +95,19 @@ func unknown(value any, path string, t reflect.Type) []field {
 	return out
 }
 
-// inside is where a field belongs that stands a level too high, such as resources.limits; "" where that is not one place.
-func inside(fields map[string]reflect.Type, key string) string {
+// nestedPathOf returns the path of a key that was written one level too high, such as resources.limits for limits. It returns "" unless
+// exactly one nested struct has that key.
+func nestedPathOf(fields map[string]reflect.Type, key string) string {
 	found := ""
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		of := fields[name]
-		for of.Kind() == reflect.Pointer {
-			of = of.Elem()
+		fieldType := fields[name]
+		for fieldType.Kind() == reflect.Pointer {
+			fieldType = fieldType.Elem()
 		}
-		if of.Kind() != reflect.Struct || slices.ContainsFunc(unmarshalers, reflect.PointerTo(of).Implements) {
+		if fieldType.Kind() != reflect.Struct || slices.ContainsFunc(unmarshalers, reflect.PointerTo(fieldType).Implements) {
 			continue
 		}
-		if _, has := fieldsOf(of)[key]; has {
+		if _, has := jsonFieldsOf(fieldType)[key]; has {
 			if found != "" {
 				return ""
 			}
@@ -114,8 +117,8 @@ func inside(fields map[string]reflect.Type, key string) string {
 	return found
 }
 
-// fieldsOf are the fields of a struct by their names in JSON.
-func fieldsOf(t reflect.Type) map[string]reflect.Type {
+// jsonFieldsOf returns the types of a struct's fields by their JSON names, including those of inlined structs.
+func jsonFieldsOf(t reflect.Type) map[string]reflect.Type {
 	out := map[string]reflect.Type{}
 	for i := range t.NumField() {
 		f := t.Field(i)
@@ -124,7 +127,7 @@ func fieldsOf(t reflect.Type) map[string]reflect.Type {
 		case name == "-" || !f.IsExported():
 			continue
 		case name == "" && (f.Anonymous || strings.Contains(options, "inline")):
-			maps.Copy(out, fieldsOf(f.Type))
+			maps.Copy(out, jsonFieldsOf(f.Type))
 		case name == "":
 			out[f.Name] = f.Type
 		default:

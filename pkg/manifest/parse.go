@@ -24,26 +24,26 @@ type Object struct {
 	// ValuesKey is set for a NodePool that was made from Helm values: the path of its block. A template may add to such a block.
 	ValuesKey string
 
-	template string // what a template would still fill in there, "" for nothing
+	placeholder string // what a template would still fill in there, "" for nothing
 }
 
 // Wrap adds the object's position to an error. It mentions an unrendered template, because that is nearly always the cause.
 func (o Object) Wrap(err error) error {
-	if o.template != "" {
-		return fmt.Errorf("%s: %w; it contains %s, so render the template first, for example with helm template", o.Place, err, o.template)
+	if o.placeholder != "" {
+		return fmt.Errorf("%s: %w; it contains %s, so render the template first, for example with helm template", o.Place, err, o.placeholder)
 	}
 	return fmt.Errorf("%s: %w", o.Place, err)
 }
 
-// Kinds summarizes the objects, such as "2 ConfigMaps and 1 Service of app.yaml".
+// Kinds returns the number of objects of each kind and the files that they came from, such as "2 ConfigMaps, 1 Service of app.yaml".
 func Kinds(objects []Object) string {
 	count := map[string]int{}
-	named := map[string]bool{}
+	seenFiles := map[string]bool{}
 	var files []string
 	for _, o := range objects {
 		count[o.Kind]++
-		if !named[o.File] {
-			named[o.File] = true
+		if !seenFiles[o.File] {
+			seenFiles[o.File] = true
 			files = append(files, o.File)
 		}
 	}
@@ -98,15 +98,17 @@ func parse(data []byte, file string, complete completion) ([]Object, error) {
 // objectKey is in every text that is meant to hold an object.
 var objectKey = lazyregexp.New(`(?m)(?:^|[\s{,])"?(?:kind|apiVersion|metadata|spec)"?:`)
 
+// parseText parses the YAML or JSON documents of a text into objects, and expands lists. complete, if not nil, first converts each partial
+// document to whole objects.
 func parseText(text []byte, file string, complete completion) ([]Object, error) {
-	documents := documents(text)
+	documents := splitDocuments(text)
 	place := file
 	if place == "-" {
 		place = "standard input"
 	}
 	var objects []Object
 	for i, document := range documents {
-		o := Object{File: file, Place: place, template: unfilled(document)}
+		o := Object{File: file, Place: place, placeholder: firstPlaceholder(document)}
 		if len(documents) > 1 {
 			o.Place = fmt.Sprintf("%s, document %d", place, i+1)
 		}
@@ -118,7 +120,7 @@ func parseText(text []byte, file string, complete completion) ([]Object, error) 
 		if complete != nil {
 			o.JSON = complete(o.JSON)
 		}
-		found, err := o.items(false)
+		found, err := o.flatten(false)
 		if err != nil {
 			return nil, err
 		}
@@ -139,8 +141,9 @@ var ErrEmpty = errors.New("contains no object")
 // maxKind is the most that the API server takes for the name of a kind.
 const maxKind = 63
 
-// items is the object, or those of a list.
-func (o Object) items(nested bool) ([]Object, error) {
+// flatten decodes the object's kind and name, and returns the object itself or, for a list, its items. nested is set for an item of a list,
+// which must not be a list itself.
+func (o Object) flatten(nested bool) ([]Object, error) {
 	var head struct {
 		APIVersion string `json:"apiVersion"`
 		Kind       string `json:"kind"`
@@ -189,8 +192,8 @@ func (o Object) items(nested bool) ([]Object, error) {
 		if kind := strings.TrimSuffix(o.Kind, "List"); kind != "" {
 			item = withKind(item, o.APIVersion, kind)
 		}
-		one := Object{File: o.File, Place: fmt.Sprintf("%s, item %d", o.Place, i+1), template: o.template, JSON: item}
-		found, err := one.items(true)
+		one := Object{File: o.File, Place: fmt.Sprintf("%s, item %d", o.Place, i+1), placeholder: o.placeholder, JSON: item}
+		found, err := one.flatten(true)
 		if err != nil {
 			return nil, err
 		}
@@ -228,43 +231,44 @@ func withKind(item []byte, apiVersion, kind string) []byte {
 // Text removes byte order marks, and converts UTF-16, which Windows shells write, to UTF-8.
 func Text(data []byte) ([]byte, error) { return unwrap.Decode(data) }
 
-// documents cuts a text; those without content are left out.
-func documents(text []byte) [][]byte {
+// splitDocuments splits a text into its YAML documents or consecutive JSON objects. It omits documents that have only comments or blank
+// lines.
+func splitDocuments(text []byte) [][]byte {
 	if start := bytes.TrimSpace(text); len(start) > 0 && start[0] == '{' {
-		if objects := jsonObjects(text); len(objects) > 1 {
+		if objects := splitJSON(text); len(objects) > 1 {
 			return objects
 		}
 	}
 	var out [][]byte
-	from := 0
-	at := 0
-	content := false
-	cut := func() {
-		if content {
-			out = append(out, text[from:at])
+	documentStart := 0
+	offset := 0
+	hasContent := false
+	endDocument := func() {
+		if hasContent {
+			out = append(out, text[documentStart:offset])
 		}
-		content = false
+		hasContent = false
 	}
-	for whole := range bytes.Lines(text) {
-		line := bytes.TrimSpace(whole)
-		if rest, ok := bytes.CutPrefix(whole, []byte("---")); ok && (len(rest) == 0 || bytes.IndexByte([]byte(" \t\r\n"), rest[0]) >= 0) {
-			cut()
-			from = at
+	for rawLine := range bytes.Lines(text) {
+		line := bytes.TrimSpace(rawLine)
+		if rest, ok := bytes.CutPrefix(rawLine, []byte("---")); ok && (len(rest) == 0 || bytes.IndexByte([]byte(" \t\r\n"), rest[0]) >= 0) {
+			endDocument()
+			documentStart = offset
 			rest = bytes.TrimSpace(rest)
-			content = len(rest) > 0 && rest[0] != '#'
+			hasContent = len(rest) > 0 && rest[0] != '#'
 		} else {
 			ignorable := len(line) == 0 || line[0] == '#' || string(line) == "..."
-			content = content || !ignorable
+			hasContent = hasContent || !ignorable
 		}
-		at += len(whole)
+		offset += len(rawLine)
 	}
-	at = len(text)
-	cut()
+	offset = len(text)
+	endDocument()
 	return out
 }
 
-// jsonObjects are several objects of JSON, each of which may be a line; nil where they are not that.
-func jsonObjects(text []byte) [][]byte {
+// splitJSON splits a stream of JSON values into its values. It returns nil if the text is not valid JSON.
+func splitJSON(text []byte) [][]byte {
 	var out [][]byte
 	for in := json.NewDecoder(bytes.NewReader(text)); ; {
 		var object json.RawMessage
@@ -283,8 +287,9 @@ var unfilledPattern = lazyregexp.New(`\{\{[^{}\n]*\}\}|\$\{[^{}\n]*\}`)
 // plainReference is a placeholder that only names a value. Any other one may hold a default, which can be a credential.
 var plainReference = lazyregexp.New(`^(?:\{\{-? *\.?[\w.]{1,50} *-?\}\}|\$\{[\w.]{1,50}\})$`)
 
-// unfilled is the first place that a template fills in.
-func unfilled(document []byte) string {
+// firstPlaceholder returns the first unrendered template placeholder in a document, or "". It hides the content of any placeholder that is
+// more than a name, because a default value can be a credential.
+func firstPlaceholder(document []byte) string {
 	found := string(unfilledPattern().Find(document))
 	switch {
 	case found == "" || plainReference().MatchString(found):

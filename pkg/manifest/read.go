@@ -20,8 +20,8 @@ const (
 	maxObjects = 200_000
 )
 
-// Read reads the objects of files, of folders and of patterns; "-" is in. Folders below others are read if recursive.
-// Credentials in the objects are masked, and quantities written as the API server stores them.
+// Read reads the objects in files, directories and glob patterns. The name "-" reads from in, and recursive includes subdirectories.
+// Credentials are masked, and quantities are normalized as the API server stores them.
 func Read(in io.Reader, names []string, recursive bool) ([]Object, error) {
 	return read(in, names, recursive, nil)
 }
@@ -35,7 +35,7 @@ func read(in io.Reader, names []string, recursive bool, complete completion) ([]
 		if name == "-" && slices.Contains(names[:i], "-") {
 			return nil, errors.New("standard input can be read only once")
 		}
-		files, err := expand(name, recursive)
+		files, err := expandFileName(name, recursive)
 		if err != nil {
 			return nil, err
 		}
@@ -64,16 +64,16 @@ func Decode(data []byte, file string) ([]Object, error) { return decode(data, fi
 func decode(data []byte, file string, complete completion) ([]Object, error) {
 	found, err := parse(data, file, complete)
 	for i := range found {
-		if err := found[i].admit(); err != nil {
+		if err := found[i].sanitize(); err != nil {
 			return nil, err
 		}
 	}
 	return found, err
 }
 
-// admit takes an object across the boundary for all input. Only the kinds that commands read must have valid names: a ConfigMap
-// beside them may hold anything.
-func (o *Object) admit() (err error) {
+// sanitize masks and validates the object. Validation errors are returned only for the kinds that commands read, because others, such as a
+// ConfigMap, may hold anything.
+func (o *Object) sanitize() (err error) {
 	o.JSON, err = intake.Manifest(o.JSON)
 	readByCommands := o.Kind == "NodePool" || o.Kind == "PodDisruptionBudget" || bytes.Contains(o.JSON, []byte(`"containers"`))
 	if err != nil && readByCommands {
@@ -82,8 +82,9 @@ func (o *Object) admit() (err error) {
 	return nil
 }
 
-// expand gives the files that kubectl reads for a name.
-func expand(name string, recursive bool) ([]string, error) {
+// expandFileName returns the files that a -f argument names, as kubectl does: a file, a glob pattern, or the YAML and JSON files of a
+// directory.
+func expandFileName(name string, recursive bool) ([]string, error) {
 	if name == "-" {
 		return []string{name}, nil
 	}

@@ -21,7 +21,7 @@ type Point struct {
 // At is its moment.
 func (p Point) At() time.Time { return time.UnixMilli(p.Millis).UTC() }
 
-// UnmarshalJSON reads a pair of seconds and a value in quotes.
+// UnmarshalJSON parses a Prometheus sample, which is a pair of Unix seconds and a quoted value, such as [1700000000, "1.5"].
 func (p *Point) UnmarshalJSON(data []byte) error {
 	inside, opened := bytes.CutPrefix(bytes.TrimSpace(data), []byte("["))
 	inside, closed := bytes.CutSuffix(inside, []byte("]"))
@@ -76,7 +76,7 @@ type partial struct {
 	IsPartial bool     `json:"isPartial"`
 }
 
-// warning is why the answer is incomplete, or "".
+// warning returns the reason why the response is incomplete, or "".
 func (p partial) warning() string {
 	for _, text := range p.Warnings {
 		if text != "" && !strings.HasPrefix(text, "PromQL ") { // PromQL warnings are about the query, not about missing data
@@ -89,7 +89,7 @@ func (p partial) warning() string {
 	return ""
 }
 
-// Warning is why a server's answer is incomplete, or "".
+// Warning returns the reason why a Prometheus response is incomplete, or "".
 func Warning(data []byte) string {
 	var p partial
 	_ = json.Unmarshal(data, &p)
@@ -111,6 +111,7 @@ func (e *PartialError) Error() string {
 	return text
 }
 
+// parseAnswer parses the response to a range query into series with sorted, finite points. warning is set if the response is incomplete.
 func parseAnswer(data []byte) (series []Series, warning string, err error) {
 	var answer struct {
 		partial

@@ -34,7 +34,8 @@ func AutoscalerWindow(until time.Time, length time.Duration) Window {
 	return windowOf(until, length, autoscalerSteps)
 }
 
-// AutoscalerQueries ask for the raw series, because the times of their changes matter.
+// AutoscalerQueries returns the queries for Cluster Autoscaler's metrics. They request the raw series, because the times of the changes
+// matter.
 func AutoscalerQueries(w Window, match []string) (out []Query) {
 	for _, name := range []string{NodesScaledDown, nodesScaledUp, GroupTarget} {
 		out = append(out, Metric{Name: name}.Queries(Subject{Match: match}, Labels{}, w, "")...)
@@ -61,7 +62,7 @@ type Resize struct {
 // ErrNoAutoscaler is returned if a server has none of Cluster Autoscaler's metrics.
 var ErrNoAutoscaler = errors.New("it has no Cluster Autoscaler metrics in that time range")
 
-// ReadAutoscaler reads the answers of a bundle, like [ReadKarpenter].
+// ReadAutoscaler parses the Cluster Autoscaler metrics that are stored in a bundle. Its arguments are those of [Read].
 func ReadAutoscaler(file func(string) ([]byte, error), since time.Duration, until time.Time) (*Autoscaler, error) {
 	w, all, err := readController(file, AutoscalerIndexFile, "Cluster Autoscaler", since, until)
 	if err != nil {
@@ -71,12 +72,13 @@ func ReadAutoscaler(file func(string) ([]byte, error), since time.Duration, unti
 		return nil, ErrNoAutoscaler
 	}
 	a := &Autoscaler{Window: w, Groups: map[string][]Resize{}, Peaks: map[string]int{}}
-	a.count(all)
-	a.follow(all)
+	a.setClusterResizes(all)
+	a.setGroupResizes(all)
 	return a, nil
 }
 
-func (a *Autoscaler) count(all []Series) {
+// setClusterResizes fills a.Cluster from the scale-up and scale-down counters. It ignores the removal of unready nodes.
+func (a *Autoscaler) setClusterResizes(all []Series) {
 	// Of several copies of a counter, the most complete one counts.
 	totals := map[string]int{}
 	changes := map[string][]Resize{}
@@ -89,17 +91,17 @@ func (a *Autoscaler) count(all []Series) {
 		if name == NodesScaledDown {
 			sign = -1
 		}
-		var own []Resize
+		var resizes []Resize
 		total := 0
 		for at, by := range a.increments(s.Points) {
-			if nodes := wholeNodes(by); nodes > 0 {
-				own = append(own, Resize{at, sign * nodes})
+			if nodes := toNodeCount(by); nodes > 0 {
+				resizes = append(resizes, Resize{at, sign * nodes})
 				total += nodes
 			}
 		}
-		if id := identity(s.Labels, scrapeLabels...); total > totals[id] {
+		if id := seriesID(s.Labels, scrapeLabels...); total > totals[id] {
 			totals[id] = total
-			changes[id] = own
+			changes[id] = resizes
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(changes)) {
@@ -108,8 +110,8 @@ func (a *Autoscaler) count(all []Series) {
 	slices.SortStableFunc(a.Cluster, func(left, right Resize) int { return left.At.Compare(right.At) })
 }
 
-// follow joins the targets that successive leaders reported for each group.
-func (a *Autoscaler) follow(all []Series) {
+// setGroupResizes fills a.Groups and a.Peaks from the target sizes of the node groups. It merges the series of successive leaders.
+func (a *Autoscaler) setGroupResizes(all []Series) {
 	targets := map[string]map[int64]int{}
 	for _, s := range all {
 		if s.Labels["__name__"] != GroupTarget {
@@ -123,7 +125,7 @@ func (a *Autoscaler) follow(all []Series) {
 			if targets[group] == nil {
 				targets[group] = map[int64]int{}
 			}
-			targets[group][p.Millis] = max(targets[group][p.Millis], wholeNodes(p.Value))
+			targets[group][p.Millis] = max(targets[group][p.Millis], toNodeCount(p.Value))
 		}
 	}
 	for group, byTime := range targets {
@@ -140,7 +142,8 @@ func (a *Autoscaler) follow(all []Series) {
 	}
 }
 
-func wholeNodes(v float64) int {
+// toNodeCount rounds an untrusted sample to a number of nodes between 0 and maxResize.
+func toNodeCount(v float64) int {
 	if math.IsNaN(v) {
 		return 0
 	}

@@ -28,14 +28,14 @@ type End struct {
 // Killed reports whether it is known to be an OOM kill.
 func (e End) Killed() bool { return e.Reason == "OOMKilled" || e.OOM }
 
-// Ends returns a container's terminations in the window. Without a restart counter they are derived from its cgroups: each start creates a
-// new one.
+// Ends returns a container's terminations in the window, sorted by time. Without a restart counter they are derived from its cgroups,
+// because each start creates a new one.
 func (h *History) Ends(pod types.NamespacedName, container string) []End {
-	at := key{pod, container}
+	id := key{pod, container}
 	var out []End
-	var began time.Time // the latest start
+	var lastStart time.Time // the latest start
 	restarts := h.Growths(Restarts, pod, container)
-	if first, _ := h.firstRestarts(at); first.By > 0 {
+	if first, _ := h.initialRestarts(id); first.By > 0 {
 		restarts = slices.Insert(restarts, 0, first)
 	}
 	for _, g := range restarts {
@@ -43,21 +43,21 @@ func (h *History) Ends(pod types.NamespacedName, container string) []End {
 		if g.By < 1 || g.By > maxPlausibleRestarts {
 			continue
 		}
-		more := h.restarted(at, g)
-		if i := len(out) - 1; i >= 0 && sameExactTime(out[i], more[len(more)-1]) {
+		terminations := h.terminationsOf(id, g)
+		if i := len(out) - 1; i >= 0 && sameExactTime(out[i], terminations[len(terminations)-1]) {
 			// The container had already terminated again at the previous scrape, so that termination got this one's status.
 			out[i] = End{After: out[i].At.Add(-h.Step), At: out[i].At, Count: out[i].Count, ExitCode: -1, Restarted: true}
 		}
-		out = append(out, more...)
-		began = g.Until
+		out = append(out, terminations...)
+		lastStart = g.Until
 	}
 	if len(restarts) == 0 {
 		out = h.endsByCgroups(pod, container)
 		for _, e := range out {
-			began = e.At
+			lastStart = e.At
 		}
 	}
-	if e, ok := h.finalTermination(at); ok && e.At.After(began) {
+	if e, ok := h.finalTermination(id); ok && e.At.After(lastStart) {
 		out = append(out, e)
 	}
 	for _, g := range h.Growths(OOMEvents, pod, container) {
@@ -74,76 +74,77 @@ func sameExactTime(left, right End) bool {
 	return left.After.Equal(left.At) && right.After.Equal(right.At) && left.At.Equal(right.At)
 }
 
-// restarted returns the terminations behind an increase of the restart counter. The status has the reason of only the last one.
-func (h *History) restarted(at key, g Growth) []End {
+// terminationsOf returns the terminations that caused an increase of the restart counter. The container status has the reason of only the
+// last one.
+func (h *History) terminationsOf(id key, g Growth) []End {
 	e := End{After: g.From, At: g.Until, Count: int(g.By), ExitCode: -1, Restarted: true}
-	if code, ok := h.valueAt(LastExitCode, at, g.Until); ok {
+	if code, ok := h.valueAt(LastExitCode, id, g.Until); ok {
 		e.ExitCode = int(min(max(code, -1), 1<<30))
 	}
-	var only bool
-	e.Reason, only = h.lastReason(at, g, e.ExitCode)
+	var sameReason bool
+	e.Reason, sameReason = h.lastReason(id, g, e.ExitCode)
 	// The termination and the restart can appear in consecutive scrapes.
-	if finished, ok := h.momentAt(LastFinished, at, g.Until); ok && finished.After(g.From.Add(-h.Silence())) && !finished.After(g.Until) {
+	if finished, ok := h.timestampAt(LastFinished, id, g.Until); ok && finished.After(g.From.Add(-h.Silence())) && !finished.After(g.Until) {
 		e.After = finished
 		e.At = finished
 	}
-	if e.Count == 1 || only {
+	if e.Count == 1 || sameReason {
 		return []End{e}
 	}
-	others := End{After: g.From, At: e.At, Count: e.Count - 1, ExitCode: -1, Restarted: true}
+	earlier := End{After: g.From, At: e.At, Count: e.Count - 1, ExitCode: -1, Restarted: true}
 	e.Count = 1
-	return []End{others, e}
+	return []End{earlier, e}
 }
 
 // usualCodes go with reasons that have one.
 var usualCodes = map[string]int{"OOMKilled": 137, "Completed": 0}
 
-// lastReason returns the reason of the last termination in g. only reports whether all of them can have had that reason. A step in which the
-// reason changed has the old one too, which is recognized because it was set before, is unset after, or contradicts the exit code.
-func (h *History) lastReason(at key, g Growth, exitCode int) (reason string, only bool) {
+// lastReason returns the reason of the last termination in g, and whether all of them can have had that reason. A step in which the reason
+// changed also has the old one. The old one scores lower, because it was set before, is unset afterwards, or contradicts the exit code.
+func (h *History) lastReason(at key, g Growth, exitCode int) (reason string, sameReason bool) {
 	tracks := h.tracks[LastReason][at]
 	isSetAt := func(t Track, moment time.Time) bool {
 		i, found := slices.BinarySearchFunc(t.Points, moment.UnixMilli(), func(p Point, at int64) int { return cmp.Compare(p.Millis, at) })
 		return found && t.Points[i].Value == 1
 	}
-	var all []string
-	rank := 0
+	var candidates []string
+	bestScore := 0
 	for _, t := range tracks {
 		now := isSetAt(t, g.Until)
 		before := isSetAt(t, g.From)
 		after := isSetAt(t, g.Until.Add(h.Step))
-		if (now || before) && !slices.Contains(all, t.Of) {
-			all = append(all, t.Of)
+		if (now || before) && !slices.Contains(candidates, t.Of) {
+			candidates = append(candidates, t.Of)
 		}
 		if !now {
 			continue
 		}
-		r := 2
+		score := 2
 		if !before {
-			r++
+			score++
 		}
 		if after {
-			r += 2
+			score += 2
 		}
 		if usual, ok := usualCodes[t.Of]; ok && exitCode >= 0 && exitCode != usual {
-			r = 1
+			score = 1
 		}
-		if r > rank {
-			rank = r
+		if score > bestScore {
+			bestScore = score
 			reason = t.Of
 		}
 	}
-	if rank == 0 { // a scrape of the status came late
+	if bestScore == 0 { // a scrape of the status came late
 		reason = h.labelAt(LastReason, at, g.Until)
 	}
-	return reason, len(all) < 2
+	return reason, len(candidates) < 2
 }
 
 // finalTermination returns the termination of a container that was not restarted. A brief terminated state does not count: every restart and pod
 // deletion has one.
-func (h *History) finalTermination(at key) (End, bool) {
+func (h *History) finalTermination(id key) (End, bool) {
 	var last End
-	for _, t := range h.tracks[EndedReason][at] {
+	for _, t := range h.tracks[EndedReason][id] {
 		points := slices.DeleteFunc(slices.Clone(t.Points), func(p Point) bool { return p.Value != 1 })
 		if len(points) == 0 || t.Of == "Completed" {
 			continue
@@ -154,18 +155,19 @@ func (h *History) finalTermination(at key) (End, bool) {
 		}
 		begin := points[first].At()
 		end := points[len(points)-1].At()
-		stays := end.Sub(begin) >= max(2*h.Step, 5*time.Minute) || t.Of == "OOMKilled"
-		if stays && begin.After(h.From.Add(h.Silence())) && begin.After(last.At) { // an earlier one may predate the window
+		isFinal := end.Sub(begin) >= max(2*h.Step, 5*time.Minute) || t.Of == "OOMKilled"
+		if isFinal && begin.After(h.From.Add(h.Silence())) && begin.After(last.At) { // an earlier one may predate the window
 			last = End{After: begin.Add(-h.Step), At: begin, Count: 1, Reason: t.Of, ExitCode: -1}
 		}
 	}
 	return last, last.Count > 0
 }
 
-// markOOM attributes OOM events to the nearest termination. The two come from different scrapes, so their times differ.
+// markOOM marks the termination nearest to an increase of the OOM event counter as an OOM kill, unless a nearby one already is. The two
+// come from different scrapes, so their times differ.
 func (h *History) markOOM(ends []End, g Growth) {
 	nearest := -1
-	apart := time.Duration(0)
+	distance := time.Duration(0)
 	for i, e := range ends {
 		if e.At.Before(g.From.Add(-h.Step)) || e.After.After(g.Until.Add(h.Step)) || e.Reason == "Completed" {
 			continue
@@ -173,9 +175,9 @@ func (h *History) markOOM(ends []End, g Growth) {
 		if e.Killed() {
 			return
 		}
-		if d := e.At.Sub(g.Until).Abs(); nearest < 0 || d < apart {
+		if d := e.At.Sub(g.Until).Abs(); nearest < 0 || d < distance {
 			nearest = i
-			apart = d
+			distance = d
 		}
 	}
 	if nearest >= 0 {
@@ -183,7 +185,8 @@ func (h *History) markOOM(ends []End, g Growth) {
 	}
 }
 
-// endsByCgroups counts each cgroup after a pod's first as a restart. It needs the id label.
+// endsByCgroups derives a container's terminations from its cgroups: each cgroup after the pod's first is a restart. The series must have
+// the id label.
 func (h *History) endsByCgroups(pod types.NamespacedName, container string) []End {
 	tracks := slices.Clone(h.tracks[CPUSeconds][key{pod, container}])
 	slices.SortFunc(tracks, func(left, right Track) int { return left.Points[0].At().Compare(right.Points[0].At()) })
@@ -232,6 +235,7 @@ func (h *History) labelAt(metric string, at key, moment time.Time) string {
 	return ""
 }
 
+// pointAt returns the first sample of a track at or after a time, unless it is more than two steps later.
 func (h *History) pointAt(t Track, moment time.Time) (Point, bool) {
 	i, _ := slices.BinarySearchFunc(t.Points, moment.UnixMilli(), func(p Point, at int64) int { return int(min(max(p.Millis-at, -1), 1)) })
 	if i == len(t.Points) || t.Points[i].At().Sub(moment) > 2*h.Step {

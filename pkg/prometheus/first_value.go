@@ -7,11 +7,11 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// firstRestarts are those that the first value of a container's restart counter already includes and that were in the window. That a series
-// begins late proves nothing by itself: the server's retention or an outage may have cut it. Unplaced reports restarts that may have
-// been in the window too.
-func (h *History) firstRestarts(at key) (g Growth, unplaced bool) {
-	tracks := h.tracks[Restarts][at]
+// initialRestarts returns the restarts within the window that the first sample of a container's restart counter already includes. A late
+// first sample alone does not date them, because retention or an outage may have cut the series. undated reports that further restarts may
+// have been in the window.
+func (h *History) initialRestarts(id key) (g Growth, undated bool) {
+	tracks := h.tracks[Restarts][id]
 	if len(tracks) == 0 {
 		return Growth{}, false
 	}
@@ -21,30 +21,30 @@ func (h *History) firstRestarts(at key) (g Growth, unplaced bool) {
 		return Growth{}, false
 	}
 	g = Growth{From: h.From, Until: p.At(), By: p.Value, Of: first.Of, Starting: true}
-	created, createdKnown := h.momentAt(Created, key{pod: at.pod}, p.At())
-	finished, finishedKnown := h.momentAt(LastFinished, at, p.At())
-	late := p.At().After(h.From.Add(h.Step))
-	mayBeNewPod := !createdKnown && late && !h.Partial
+	created, createdKnown := h.timestampAt(Created, key{pod: id.pod}, p.At())
+	finished, finishedKnown := h.timestampAt(LastFinished, id, p.At())
+	startsLate := p.At().After(h.From.Add(h.Step))
+	mayBeNewPod := !createdKnown && startsLate && !h.Partial
 	switch {
 	case finishedKnown && finished.Before(h.From):
 		return Growth{}, false
 	case createdKnown && !created.Before(h.From):
 		g.From = slices.MinFunc([]time.Time{created, p.At().Add(-time.Second)}, time.Time.Compare)
 		return g, false
-	case mayBeNewPod && h.looksNew(at, p, finished):
+	case mayBeNewPod && h.looksLikeNewPod(id, p, finished):
 		g.From = p.At().Add(-h.Step)
 		return g, false
-	case finishedKnown && !h.awaitedRestart(at, first, finished):
+	case finishedKnown && !h.wasInBackOff(id, first, finished):
 		g.From = finished.Add(-time.Second)
 		g.By = 1
-		return g, late && p.Value > 1
+		return g, startsLate && p.Value > 1
 	}
-	return Growth{}, late
+	return Growth{}, startsLate
 }
 
-// looksNew reports whether a container was restarting right before its first value, and no more often than the kubelet's back-off allows
-// a new pod in one step.
-func (h *History) looksNew(at key, first Point, finished time.Time) bool {
+// looksLikeNewPod reports whether a container's first restart count fits a pod that was created within the previous step. The container
+// must have just restarted, and no more often than the kubelet's back-off allows.
+func (h *History) looksLikeNewPod(at key, first Point, finished time.Time) bool {
 	const quickRestarts = 7 // until the back-off reaches a minute, its lowest default maximum
 	cgroups := 0
 	for _, t := range h.tracks[CPUSeconds][at] {
@@ -55,18 +55,19 @@ func (h *History) looksNew(at key, first Point, finished time.Time) bool {
 	return first.Value <= quickRestarts+h.Step.Minutes() && (cgroups > 1 || finished.After(first.At().Add(-h.Silence())))
 }
 
-// awaitedRestart reports whether a termination is that of the counter's next increase: the container was in back-off.
-func (h *History) awaitedRestart(at key, t Track, finished time.Time) bool {
+// wasInBackOff reports whether the termination at finished belongs to the next increase of the restart counter, which means that the
+// container was waiting in back-off.
+func (h *History) wasInBackOff(at key, t Track, finished time.Time) bool {
 	i := slices.IndexFunc(t.Points, func(p Point) bool { return p.Value != t.Points[0].Value })
 	if i < 0 {
 		return false
 	}
-	next, _ := h.momentAt(LastFinished, at, t.Points[i].At())
+	next, _ := h.timestampAt(LastFinished, at, t.Points[i].At())
 	return next.Equal(finished)
 }
 
-// momentAt is the value of a metric that holds a time.
-func (h *History) momentAt(metric string, at key, moment time.Time) (time.Time, bool) {
+// timestampAt returns the value at a given moment of a metric that holds a Unix timestamp.
+func (h *History) timestampAt(metric string, at key, moment time.Time) (time.Time, bool) {
 	seconds, ok := h.valueAt(metric, at, moment)
 	if !ok || seconds <= 0 || seconds >= maxSeconds {
 		return time.Time{}, false
@@ -74,10 +75,10 @@ func (h *History) momentAt(metric string, at key, moment time.Time) (time.Time, 
 	return time.Unix(int64(seconds), 0).UTC(), true
 }
 
-// Complete reports whether the absence of a restart from a pod's history means that there was none.
+// Complete reports whether the history has all restarts of a pod in the window, so that the absence of a restart means that there was none.
 func (h *History) Complete(pod types.NamespacedName) bool {
 	return !h.Partial && !slices.ContainsFunc(h.Containers(pod), func(container string) bool {
-		_, unplaced := h.firstRestarts(key{pod, container})
-		return unplaced
+		_, undated := h.initialRestarts(key{pod, container})
+		return undated
 	})
 }

@@ -30,18 +30,18 @@ func (h *History) Silence() time.Duration { return max(3*h.Step, 5*time.Minute, 
 // restarts from 0 after a reset and in each new cgroup of the container. The increase before the very first sample is unknown.
 func (h *History) Growths(metric string, pod types.NamespacedName, container string) []Growth {
 	tracks := h.tracks[metric][key{pod, container}]
-	var all []int64
+	var sampleTimes []int64
 	for _, t := range tracks {
 		for _, p := range t.Points {
-			all = append(all, p.Millis)
+			sampleTimes = append(sampleTimes, p.Millis)
 		}
 	}
-	slices.Sort(all)
+	slices.Sort(sampleTimes)
 	var out []Growth
 	for _, t := range tracks {
 		first := t.Points[0]
-		if i, _ := slices.BinarySearch(all, first.Millis); i > 0 { // a new cgroup, which counted from 0 after the previous sample
-			out = append(out, Growth{time.UnixMilli(all[i-1]).UTC(), first.At(), first.Value, t.Of, true})
+		if i, _ := slices.BinarySearch(sampleTimes, first.Millis); i > 0 { // a new cgroup, which counted from 0 after the previous sample
+			out = append(out, Growth{time.UnixMilli(sampleTimes[i-1]).UTC(), first.At(), first.Value, t.Of, true})
 		}
 		began := time.Time{}
 		if first.At().After(h.From.Add(h.Silence())) {
@@ -82,20 +82,21 @@ func (h *History) Throttled(pod types.NamespacedName, container string) []Share 
 		of          string
 		from, until int64
 	}
-	cut := map[interval]float64{}
+	throttled := map[interval]float64{}
 	for _, g := range h.Growths(ThrottledPeriods, pod, container) {
-		cut[interval{g.Of, g.From.UnixMilli(), g.Until.UnixMilli()}] = g.By
+		throttled[interval{g.Of, g.From.UnixMilli(), g.Until.UnixMilli()}] = g.By
 	}
 	var out []Share
 	for _, g := range h.Growths(Periods, pod, container) {
-		if part, ok := cut[interval{g.Of, g.From.UnixMilli(), g.Until.UnixMilli()}]; ok {
+		if part, ok := throttled[interval{g.Of, g.From.UnixMilli(), g.Until.UnixMilli()}]; ok {
 			out = append(out, Share{g.From, g.Until, part, g.By, g.Starting})
 		}
 	}
 	return out
 }
 
-// Waited are the seconds in which some task waited, by one of the pressure counters.
+// Waited returns, for each step, the seconds in which some task stalled and the seconds that elapsed. metric is a pressure stall (PSI)
+// counter.
 func (h *History) Waited(metric string, pod types.NamespacedName, container string) []Share {
 	var out []Share
 	for _, g := range h.Growths(metric, pod, container) {
@@ -104,8 +105,8 @@ func (h *History) Waited(metric string, pod types.NamespacedName, container stri
 	return out
 }
 
-// Join resamples shares into equal cells of the window. A cell without data has a Whole of 0, because an increase across a gap cannot be
-// dated.
+// Join distributes shares over equal time cells of the window, in proportion to their overlap. A cell without data has a Whole of 0,
+// because an increase across a gap cannot be dated.
 func (h *History) Join(shares []Share, cells int) []Share {
 	out := make([]Share, cells)
 	width := h.Until.Sub(h.From) / time.Duration(cells)
@@ -120,34 +121,34 @@ func (h *History) Join(shares []Share, cells int) []Share {
 		}
 		first := max(0, int(s.From.Sub(h.From)/width))
 		for i := first; i < cells && out[i].From.Before(s.Until); i++ {
-			inside := min(s.Until.Sub(out[i].From), width, out[i].Until.Sub(s.From), span)
-			if inside <= 0 {
+			overlap := min(s.Until.Sub(out[i].From), width, out[i].Until.Sub(s.From), span)
+			if overlap <= 0 {
 				continue
 			}
-			part := float64(inside) / float64(span)
-			out[i].Part += s.Part * part
-			out[i].Whole += s.Whole * part
+			fraction := float64(overlap) / float64(span)
+			out[i].Part += s.Part * fraction
+			out[i].Whole += s.Whole * fraction
 		}
 	}
 	return out
 }
 
-// scrapeInterval is the median time between two values of a counter, up to the longest interval that is in use.
+// scrapeInterval returns the median time between consecutive samples of the counters, capped at 10 minutes, or 0 without samples.
 func (h *History) scrapeInterval() time.Duration {
 	const longest = 10 * time.Minute
-	var apart []int64
+	var intervals []int64
 	for _, metric := range []string{Restarts, CPUSeconds} {
 		for _, tracks := range h.tracks[metric] {
 			for _, t := range tracks {
 				for i, p := range t.Points[1:] {
-					apart = append(apart, p.Millis-t.Points[i].Millis)
+					intervals = append(intervals, p.Millis-t.Points[i].Millis)
 				}
 			}
 		}
 	}
-	if len(apart) == 0 {
+	if len(intervals) == 0 {
 		return 0
 	}
-	slices.Sort(apart)
-	return time.Duration(min(apart[len(apart)/2], longest.Milliseconds())) * time.Millisecond
+	slices.Sort(intervals)
+	return time.Duration(min(intervals[len(intervals)/2], longest.Milliseconds())) * time.Millisecond
 }

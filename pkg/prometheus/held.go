@@ -32,7 +32,8 @@ func (h *History) Highest(metric string, pod types.NamespacedName, container str
 	return highest, found
 }
 
-// Limit is that of a container for "cpu" or "memory" at a moment, as its pod's spec had it then; false where it had none or that is not known.
+// Limit returns the "cpu" limit in cores or the "memory" limit in bytes that a container had at a time. It prefers kube-state-metrics to
+// the cgroup's values, and returns false if there was no limit or it is not known.
 func (h *History) Limit(resource string, pod types.NamespacedName, container string, at time.Time) (float64, bool) {
 	for _, t := range h.tracks[ResourceLimits][key{pod, container}] {
 		if t.Of != resource {
@@ -53,6 +54,7 @@ func (h *History) Limit(resource string, pod types.NamespacedName, container str
 	return limit, ok && limit > 0
 }
 
+// valueBefore returns the latest value of a metric up to one step after the given time.
 func (h *History) valueBefore(metric string, pod types.NamespacedName, container string, at time.Time) (float64, bool) {
 	var last Point
 	found := false
@@ -67,7 +69,7 @@ func (h *History) valueBefore(metric string, pod types.NamespacedName, container
 	return last.Value, found
 }
 
-// Containers returns those of a pod that have any series.
+// Containers returns the sorted names of a pod's containers that have any series.
 func (h *History) Containers(pod types.NamespacedName) []string {
 	var out []string
 	for _, metric := range []string{Restarts, ResourceLimits, WorkingSet, Anon, CPUSeconds} {
@@ -86,8 +88,8 @@ type Life struct {
 	Points []Point
 }
 
-// Lives are those of a container by a gauge such as [Anon], in the order of time: one for each cgroup, or each stretch between two ends where
-// the server keeps no paths of cgroups.
+// Lives splits the samples of a gauge such as [Anon] into the runs of a container, in chronological order. Each cgroup is one run. If the
+// server stores no cgroup paths, the samples are split at the container's terminations.
 func (h *History) Lives(metric string, pod types.NamespacedName, container string) []Life {
 	var out []Life
 	ends := h.Ends(pod, container)
@@ -110,7 +112,7 @@ func (h *History) Lives(metric string, pod types.NamespacedName, container strin
 	return out
 }
 
-// Later is the peak after start-up, or 0 if unknown.
+// Later returns the highest value after the run's start-up period, or 0 if there is no such sample.
 func (l Life) Later() float64 {
 	highest := 0.0
 	for _, p := range l.Points {
@@ -127,8 +129,8 @@ const (
 	leakGrowth      = 1.2
 )
 
-// Leak returns the growth per hour if the run leaks: after its first quarter, which is start-up, its minimum rises from each part of the
-// time to the next, by 20% in total. Memory that is freed periodically, or growth that has stopped, is no leak.
+// Leak reports whether the run leaks memory, and returns the growth per hour. It skips the first quarter as start-up, and splits the rest
+// into equal parts. In a leak, the minimum rises from each part to the next, by 20% in total, and the growth does not level off.
 func (l Life) Leak() (perHour float64, ok bool) {
 	first := l.Points[0].At()
 	last := l.Points[len(l.Points)-1].At()
@@ -137,26 +139,26 @@ func (l Life) Leak() (perHour float64, ok bool) {
 	}
 	begin := first.Add(last.Sub(first) / 4)
 	width := last.Sub(begin) / leakParts
-	var floors [leakParts]float64
+	var minima [leakParts]float64
 	var seen [leakParts]bool
 	for _, p := range l.Points {
 		if since := p.At().Sub(begin); since >= 0 {
 			i := min(int(since/max(width, 1)), leakParts-1)
-			if !seen[i] || p.Value < floors[i] {
-				floors[i] = p.Value
+			if !seen[i] || p.Value < minima[i] {
+				minima[i] = p.Value
 				seen[i] = true
 			}
 		}
 	}
-	for i := range floors {
-		if !seen[i] || (i > 0 && floors[i] <= floors[i-1]) {
+	for i := range minima {
+		if !seen[i] || (i > 0 && minima[i] <= minima[i-1]) {
 			return 0, false
 		}
 	}
-	grown := floors[leakParts-1] - floors[0]
+	grown := minima[leakParts-1] - minima[0]
 	// Growth that slows down is a cache that fills.
-	slows := floors[leakParts-1]-floors[leakParts/2] < (floors[leakParts/2]-floors[0])/2
-	if floors[leakParts-1] < leakGrowth*floors[0] || slows {
+	levelsOff := minima[leakParts-1]-minima[leakParts/2] < (minima[leakParts/2]-minima[0])/2
+	if minima[leakParts-1] < leakGrowth*minima[0] || levelsOff {
 		return 0, false
 	}
 	return grown / (width * (leakParts - 1)).Hours(), true

@@ -33,7 +33,7 @@ type Index struct {
 	Queries []Query `json:"queries"`
 }
 
-// key is a container of a pod; without one the pod's own cgroup, or the pod itself.
+// key identifies a container of a pod. An empty container means the pod itself or its cgroup.
 type key struct {
 	pod       types.NamespacedName
 	container string
@@ -55,10 +55,10 @@ type History struct {
 	interval time.Duration
 	tracks   map[string]map[key][]Track // by metric; none is without points
 	// infos has each pod's nodes and owners, from kube_pod_info.
-	infos map[types.NamespacedName][]info
+	infos map[types.NamespacedName][]podInfo
 }
 
-type info struct {
+type podInfo struct {
 	uid, node, ownerKind, ownerName string
 	first, last                     Point
 }
@@ -69,13 +69,13 @@ func Read(file func(string) ([]byte, error), since time.Duration, until time.Tim
 	return ReadOf(file, since, until, nil)
 }
 
-// ReadOf is Read with the UIDs of the current pods, which distinguish them from pods of the same name in other clusters.
+// ReadOf is like [Read], but drops the series of same-named pods in other clusters. live holds the UIDs of this cluster's current pods.
 func ReadOf(file func(string) ([]byte, error), since time.Duration, until time.Time, live map[types.UID]bool) (*History, error) {
 	data, err := file(IndexFile)
 	if err != nil {
 		return nil, err
 	}
-	h := &History{tracks: map[string]map[key][]Track{}, infos: map[types.NamespacedName][]info{}}
+	h := &History{tracks: map[string]map[key][]Track{}, infos: map[types.NamespacedName][]podInfo{}}
 	if err := json.Unmarshal(data, &h.Index); err != nil {
 		return nil, fmt.Errorf("%s: %w", IndexFile, err)
 	}
@@ -96,12 +96,12 @@ func ReadOf(file func(string) ([]byte, error), since time.Duration, until time.T
 	if h.Until.Sub(h.From) < h.Step {
 		return nil, fmt.Errorf("the stored data begin at %s, after the requested time range", h.From.Format(time.RFC3339))
 	}
-	all, unread := h.answers(file)
+	all, unread := h.readSeries(file)
 	all, ambiguous := withoutOtherClusters(all, live, h.Step)
 	h.Partial = unread != nil || ambiguous != nil
 	found := map[string]map[key]map[string][]Point{}
 	for _, s := range all {
-		h.add(found, s)
+		h.addSeries(found, s)
 	}
 	for metric, byKey := range found {
 		h.tracks[metric] = map[key][]Track{}
@@ -111,7 +111,7 @@ func ReadOf(file func(string) ([]byte, error), since time.Duration, until time.T
 				byTrack = map[string][]Point{"": slices.Concat(slices.Collect(maps.Values(byTrack))...)}
 			}
 			for _, of := range slices.Sorted(maps.Keys(byTrack)) {
-				h.tracks[metric][at] = append(h.tracks[metric][at], Track{of, inOrder(byTrack[of])})
+				h.tracks[metric][at] = append(h.tracks[metric][at], Track{of, sortAndDeduplicate(byTrack[of])})
 			}
 		}
 	}
@@ -121,11 +121,12 @@ func ReadOf(file func(string) ([]byte, error), since time.Duration, until time.T
 
 func isCounter(metric string) bool { return strings.HasSuffix(metric, "_total") }
 
-// answers are the series of pods in all answers, cut to the window. The error says what is missing.
-func (h *History) answers(file func(string) ([]byte, error)) ([]podSeries, error) {
+// readSeries reads the stored response of each query, and returns the series of pods, trimmed to the window. The error lists the responses
+// that are missing or partial.
+func (h *History) readSeries(file func(string) ([]byte, error)) ([]podSeries, error) {
 	var all []podSeries
 	var errs []error
-	part := PartialError{Warning: h.Warning}
+	partialErr := PartialError{Warning: h.Warning}
 	for i := range h.Queries {
 		q := &h.Queries[i]
 		if !fs.ValidPath(q.File) || path.Base(q.File) != q.File {
@@ -142,24 +143,24 @@ func (h *History) answers(file func(string) ([]byte, error)) ([]podSeries, error
 			errs = append(errs, fmt.Errorf("%s: %w", q.File, err))
 			continue
 		}
-		part.Warning = cmp.Or(part.Warning, warning)
+		partialErr.Warning = cmp.Or(partialErr.Warning, warning)
 		for _, s := range series {
 			s.Points = slices.DeleteFunc(s.Points, func(p Point) bool { return p.At().Before(h.From) || p.At().After(h.Until) })
 			pod := types.NamespacedName{Namespace: s.Labels[q.Labels.Namespace], Name: s.Labels[q.Labels.Pod]}
-			if pod.Name == "" || len(s.Points) == 0 || q.Labels.ofScraped(s.Labels) {
+			if pod.Name == "" || len(s.Points) == 0 || q.Labels.namesScrapeTarget(s.Labels) {
 				continue
 			}
 			all = append(all, podSeries{s, q, pod})
-			if first := s.Points[0].At(); part.From.IsZero() || first.Before(part.From) {
-				part.From = first
+			if first := s.Points[0].At(); partialErr.From.IsZero() || first.Before(partialErr.From) {
+				partialErr.From = first
 			}
-			if last := s.Points[len(s.Points)-1].At(); last.After(part.Until) {
-				part.Until = last
+			if last := s.Points[len(s.Points)-1].At(); last.After(partialErr.Until) {
+				partialErr.Until = last
 			}
 		}
 	}
-	if part.Warning != "" {
-		errs = append(errs, &part)
+	if partialErr.Warning != "" {
+		errs = append(errs, &partialErr)
 	}
 	return all, errors.Join(errs...)
 }
@@ -170,40 +171,43 @@ var reasons = []string{"OOMKilled", "Completed", "Error", "StartError", "Contain
 // trackLabel maps a metric to the label that distinguishes its series.
 var trackLabel = map[string]string{LastReason: "reason", EndedReason: "reason", PodReason: "reason", ResourceLimits: "resource"}
 
-func (h *History) add(found map[string]map[key]map[string][]Point, s podSeries) {
+// addSeries appends the points of a series to found, which is indexed by metric, container and track. It skips the pod's sandbox, and
+// records the node and owner from kube_pod_info.
+func (h *History) addSeries(found map[string]map[key]map[string][]Point, s podSeries) {
 	q := s.query
-	at := key{s.pod, s.Labels[q.Labels.Container]}
-	isState := strings.HasPrefix(q.Metric, "kube_")
-	unnamedSandbox := !isState && at.container == "" && s.Labels["name"] != ""
-	if at.container == "POD" || unnamedSandbox {
+	id := key{s.pod, s.Labels[q.Labels.Container]}
+	isKubeStateMetric := strings.HasPrefix(q.Metric, "kube_")
+	unnamedSandbox := !isKubeStateMetric && id.container == "" && s.Labels["name"] != ""
+	if id.container == "POD" || unnamedSandbox {
 		return
 	}
 	if q.Metric == Created {
-		at.container = "" // a container label here would name kube-state-metrics itself
+		id.container = "" // a container label here would name kube-state-metrics itself
 	}
-	of := s.Labels["id"]
+	track := s.Labels["id"]
 	if label, ok := trackLabel[q.Metric]; ok {
-		of = s.Labels[label]
-		if i := slices.IndexFunc(reasons, func(reason string) bool { return strings.EqualFold(reason, of) }); i >= 0 {
-			of = reasons[i]
+		track = s.Labels[label]
+		if i := slices.IndexFunc(reasons, func(reason string) bool { return strings.EqualFold(reason, track) }); i >= 0 {
+			track = reasons[i]
 		}
-	} else if isState {
-		of = s.Labels["uid"] // distinguishes successive pods with the same name
+	} else if isKubeStateMetric {
+		track = s.Labels["uid"] // distinguishes successive pods with the same name
 	}
 	if q.Metric == PodInfo {
-		h.infos[at.pod] = append(h.infos[at.pod], info{s.Labels["uid"], s.Labels["node"], s.Labels["created_by_kind"], s.Labels["created_by_name"], s.Points[0], s.Points[len(s.Points)-1]})
+		h.infos[id.pod] = append(h.infos[id.pod], podInfo{s.Labels["uid"], s.Labels["node"], s.Labels["created_by_kind"], s.Labels["created_by_name"], s.Points[0], s.Points[len(s.Points)-1]})
 	}
 	if found[q.Metric] == nil {
 		found[q.Metric] = map[key]map[string][]Point{}
 	}
-	if found[q.Metric][at] == nil {
-		found[q.Metric][at] = map[string][]Point{}
+	if found[q.Metric][id] == nil {
+		found[q.Metric][id] = map[string][]Point{}
 	}
-	found[q.Metric][at][of] = append(found[q.Metric][at][of], s.Points...)
+	found[q.Metric][id][track] = append(found[q.Metric][id][track], s.Points...)
 }
 
-// inOrder sorts points by time and keeps of several at one moment the highest: two servers that scrape the same write it twice.
-func inOrder(points []Point) []Point {
+// sortAndDeduplicate sorts points by time, and keeps the highest of those with the same time. Such duplicates come from two servers that
+// scrape the same target.
+func sortAndDeduplicate(points []Point) []Point {
 	slices.SortFunc(points, func(left, right Point) int {
 		switch {
 		case left.Millis != right.Millis:
@@ -251,7 +255,7 @@ func (h *History) Seen(pod types.NamespacedName, cells int) []bool {
 	return out
 }
 
-// Last is the time of a pod's last sample.
+// Last returns the time of a pod's last sample, or the start of the window if it has none.
 func (h *History) Last(pod types.NamespacedName) time.Time {
 	last := h.From
 	for _, byKey := range h.tracks {
@@ -269,7 +273,7 @@ func (h *History) Last(pod types.NamespacedName) time.Time {
 // Node is the pod's last node, or "" if unknown.
 func (h *History) Node(pod types.NamespacedName) string { return h.NodeAt(pod, h.Until) }
 
-// NodeAt is the one that a pod of this name was on at a moment.
+// NodeAt returns the node on which the pod of this name ran at a time, or "" if it is unknown.
 func (h *History) NodeAt(pod types.NamespacedName, at time.Time) string {
 	last := int64(0)
 	node := ""

@@ -30,8 +30,8 @@ const (
 	OldPodsDrained = "karpenter_pods_pods_drained_total"
 )
 
-// KarpenterQueries ask for the raw counters, because increase() misses the first value of a series, and Karpenter starts one with the
-// first disruption of each reason.
+// KarpenterQueries returns the queries for Karpenter's metrics. They request the raw counters, because increase() misses the first value of
+// a series, and Karpenter starts a series with the first disruption of each reason.
 func KarpenterQueries(w Window, match []string) (out []Query) {
 	for _, m := range []struct {
 		name  string
@@ -67,7 +67,8 @@ type NodePoolCounts struct {
 // ErrNoKarpenter is returned if a server has none of Karpenter's metrics.
 var ErrNoKarpenter = errors.New("it has no Karpenter metrics in that time range")
 
-// ReadKarpenter reads the answers of a bundle, like [Read]. A missing answer is an error, because a rate without it would be wrong.
+// ReadKarpenter parses the Karpenter metrics that are stored in a bundle, like [Read]. A missing response is an error, because a rate
+// without it would be wrong.
 func ReadKarpenter(file func(string) ([]byte, error), since time.Duration, until time.Time) (*Karpenter, error) {
 	w, all, err := readController(file, KarpenterIndexFile, "Karpenter", since, until)
 	if err != nil {
@@ -77,7 +78,7 @@ func ReadKarpenter(file func(string) ([]byte, error), since time.Duration, until
 		return nil, ErrNoKarpenter
 	}
 	k := &Karpenter{From: w.From, Until: w.Until, Pools: map[string]*NodePoolCounts{}}
-	k.count(all)
+	k.addCounters(all)
 	k.setNodeCounts(all)
 	return k, nil
 }
@@ -115,7 +116,8 @@ func readController(file func(string) ([]byte, error), indexFile, controller str
 	return w, all, err
 }
 
-// controllerSeries joins the pages of each series. None is without points.
+// controllerSeries reads the stored responses to the queries, and merges the pages of each series. It omits empty series, and fails if a
+// response is partial or the series come from several clusters.
 func controllerSeries(file func(string) ([]byte, error), folder, controller string, queries []Query) ([]Series, error) {
 	joined := map[string]Series{}
 	for _, q := range queries {
@@ -135,7 +137,7 @@ func controllerSeries(file func(string) ([]byte, error), folder, controller stri
 				labels := map[string]string{}
 				maps.Copy(labels, s.Labels)
 				labels["__name__"] = q.Metric
-				id := identity(labels)
+				id := seriesID(labels)
 				joined[id] = Series{labels, append(joined[id].Points, s.Points...)}
 			}
 		}
@@ -155,7 +157,7 @@ func controllerSeries(file func(string) ([]byte, error), folder, controller stri
 	return all, nil
 }
 
-// severalClusters finds a label that names more than one cluster.
+// severalClusters returns a cluster label that has more than one value among the series, and those values. label is "" if there is none.
 func severalClusters(series []map[string]string) (label string, clusters []string) {
 	values := map[string][]string{}
 	for _, s := range series {
@@ -176,7 +178,8 @@ func severalClusters(series []map[string]string) (label string, clusters []strin
 // scrapeLabels differ between copies of one counter, as those of two Prometheus replicas or two scrape jobs.
 var scrapeLabels = []string{"prometheus_replica", "replica", "job", "service", "endpoint", "container"}
 
-func identity(labels map[string]string, without ...string) string {
+// seriesID returns a string that identifies a set of labels, ignoring those named in without.
+func seriesID(labels map[string]string, without ...string) string {
 	var id strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(labels)) {
 		if !slices.Contains(without, name) {
@@ -186,6 +189,7 @@ func identity(labels map[string]string, without ...string) string {
 	return id.String()
 }
 
+// pool returns the counts of the NodePool that the labels name, and creates them if needed.
 func (k *Karpenter) pool(labels map[string]string) *NodePoolCounts {
 	name := cmp.Or(labels["nodepool"], labels["karpenter_sh_nodepool"])
 	if k.Pools[name] == nil {
@@ -194,11 +198,12 @@ func (k *Karpenter) pool(labels map[string]string) *NodePoolCounts {
 	return k.Pools[name]
 }
 
-func (k *Karpenter) count(all []Series) {
+// addCounters adds the increase of each of Karpenter's counters to the counts of its NodePool, or to k.Drained.
+func (k *Karpenter) addCounters(all []Series) {
 	counted := map[string]int{}
 	for _, s := range all {
-		id := identity(s.Labels, scrapeLabels...)
-		more := k.growth(s.Points) - counted[id] // of several copies, the most complete one counts
+		id := seriesID(s.Labels, scrapeLabels...)
+		more := k.increase(s.Points) - counted[id] // of several copies, the most complete one counts
 		if more <= 0 {
 			continue
 		}
@@ -216,8 +221,8 @@ func (k *Karpenter) count(all []Series) {
 	}
 }
 
-// growth is what a counter added in the time range.
-func (k *Karpenter) growth(points []Point) int {
+// increase returns how much a counter increased in the time range.
+func (k *Karpenter) increase(points []Point) int {
 	var sum float64
 	for _, by := range (Window{From: k.From, Until: k.Until}).increments(points) {
 		sum += by
@@ -225,7 +230,8 @@ func (k *Karpenter) growth(points []Point) int {
 	return int(math.Round(min(max(sum, 0), math.MaxInt32)))
 }
 
-// increments are what a counter added at each of its points in the window. One that appears within it, or falls, has started from 0.
+// increments yields the time and the increase of a counter for each of its points in the window. A counter that first appears in the
+// window, or that decreases, is taken to have started from 0.
 func (w Window) increments(points []Point) iter.Seq2[time.Time, float64] {
 	return func(yield func(time.Time, float64) bool) {
 		var before float64
@@ -242,6 +248,7 @@ func (w Window) increments(points []Point) iter.Seq2[time.Time, float64] {
 	}
 }
 
+// setNodeCounts sets the peak and the mean number of nodes of each NodePool from its usage gauge.
 func (k *Karpenter) setNodeCounts(all []Series) {
 	sizes := map[*NodePoolCounts]map[int64]float64{}
 	for _, s := range all {

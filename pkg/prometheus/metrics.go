@@ -41,12 +41,12 @@ type Metric struct {
 	peak bool
 }
 
-// PeerMetrics show the memory usage, kills and removals of a pod's peers.
+// PeerMetrics returns the metrics that show the memory usage, OOM kills and removals of the other pods of a workload.
 func PeerMetrics() []Metric {
 	return []Metric{{Name: Restarts}, {Name: LastReason}, {Name: Anon, Highest: true}, {Name: PodInfo}}
 }
 
-// Metrics are all that a pod's history uses.
+// Metrics returns all metrics that are queried for the history of a pod.
 func Metrics() []Metric {
 	return []Metric{
 		{Name: Restarts},

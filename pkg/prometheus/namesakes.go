@@ -21,7 +21,7 @@ type podSeries struct {
 
 var uidInPath = lazyregexp.New(`pod([0-9a-f]{8}(?:[-_][0-9a-f]{4}){3}[-_][0-9a-f]{12})`)
 
-// uidOf is the UID of the pod that a series is of, or "".
+// uidOf returns the pod UID of a series, from its cgroup path or its uid label, or "".
 func uidOf(labels map[string]string) types.UID {
 	if m := uidInPath().FindStringSubmatch(labels["id"]); m != nil {
 		return types.UID(strings.ReplaceAll(m[1], "_", "-"))
@@ -32,31 +32,31 @@ func uidOf(labels map[string]string) types.UID {
 // ownLabels differ between the series of one cluster.
 var ownLabels = []string{"uid", "id", "name", "image", "node", "instance", "namespace", "pod", "container", "exported_namespace", "exported_pod", "exported_container"}
 
-// incarnation is one pod of a name.
-type incarnation struct {
+// podInstance is one of the pods that had the same name, with the times of its first and last sample.
+type podInstance struct {
 	uid         types.UID
 	first, last int64
 	labels      map[string]string
 }
 
-// withoutOtherClusters drops the series of other clusters. A cluster never has two pods of one name at once, so a pod that overlaps a live one
-// is in another cluster, and so is every series with the labels that distinguish it. Without a live pod to decide, all pods of that name are
-// dropped with an error.
+// withoutOtherClusters removes the series of other clusters. A cluster never has two pods with the same name at once, so a pod that
+// overlaps with a live one is in another cluster, as is every series with its distinguishing labels. If overlapping pods include no live
+// one, it removes all pods of that name and returns an error.
 func withoutOtherClusters(all []podSeries, live map[types.UID]bool, step time.Duration) ([]podSeries, error) {
 	const reportingLag = 10 * time.Minute // a kubelet reports a container for some minutes after its end
 	foreign := map[types.UID]bool{}
 	foreignLabels := map[[2]string]bool{}
 	ambiguous := map[types.NamespacedName][]string{}
-	for pod, list := range incarnations(all) {
-		ours := slices.IndexFunc(list, func(incarnation *incarnation) bool { return live[incarnation.uid] })
-		overlap := func(left, right *incarnation) bool {
+	for pod, list := range podInstancesByName(all) {
+		liveIndex := slices.IndexFunc(list, func(incarnation *podInstance) bool { return live[incarnation.uid] })
+		overlap := func(left, right *podInstance) bool {
 			return left != right && min(left.last, right.last)-max(left.first, right.first) > (step+reportingLag).Milliseconds()
 		}
-		if ours >= 0 {
+		if liveIndex >= 0 {
 			for _, other := range list {
-				if overlap(list[ours], other) {
+				if overlap(list[liveIndex], other) {
 					foreign[other.uid] = true
-					for _, label := range differing(list[ours], other) {
+					for _, label := range distinguishingLabels(list[liveIndex], other) {
 						foreignLabels[[2]string{label, other.labels[label]}] = other.labels[label] != ""
 					}
 				}
@@ -65,7 +65,7 @@ func withoutOtherClusters(all []podSeries, live map[types.UID]bool, step time.Du
 		}
 		for i, longest := 1, list[0]; i < len(list); i++ {
 			if overlap(longest, list[i]) {
-				ambiguous[pod] = differing(longest, list[i])
+				ambiguous[pod] = distinguishingLabels(longest, list[i])
 				break
 			}
 			if list[i].last > longest.last {
@@ -94,14 +94,15 @@ func withoutOtherClusters(all []podSeries, live map[types.UID]bool, step time.Du
 		pod, append(ambiguous[pod], "LABEL")[0])
 }
 
-// incarnations are the pods of each name in the order of their start, by kube-state-metrics if it is stored and otherwise by cgroups.
-func incarnations(all []podSeries) map[types.NamespacedName][]*incarnation {
+// podInstancesByName returns the pods that had each name, sorted by their first sample. It uses kube-state-metrics if its series have UIDs,
+// and otherwise the cgroup series.
+func podInstancesByName(all []podSeries) map[types.NamespacedName][]*podInstance {
 	metric := CPUSeconds
 	if slices.ContainsFunc(all, func(s podSeries) bool { return s.query.Metric == Restarts && s.Labels["uid"] != "" }) {
 		metric = Restarts
 	}
-	byName := map[types.NamespacedName][]*incarnation{}
-	byUID := map[types.UID]*incarnation{}
+	byName := map[types.NamespacedName][]*podInstance{}
+	byUID := map[types.UID]*podInstance{}
 	for _, s := range all {
 		if s.query.Metric != metric {
 			continue
@@ -113,7 +114,7 @@ func incarnations(all []podSeries) map[types.NamespacedName][]*incarnation {
 			known.first = min(known.first, first)
 			known.last = max(known.last, last)
 		} else if uid != "" {
-			byUID[uid] = &incarnation{uid: uid, first: first, last: last}
+			byUID[uid] = &podInstance{uid: uid, first: first, last: last}
 			if metric == Restarts { // a kubelet's series have the labels of their node too
 				byUID[uid].labels = s.Labels
 			}
@@ -121,13 +122,13 @@ func incarnations(all []podSeries) map[types.NamespacedName][]*incarnation {
 		}
 	}
 	for _, list := range byName {
-		slices.SortStableFunc(list, func(left, right *incarnation) int { return int(min(max(left.first-right.first, -1), 1)) })
+		slices.SortStableFunc(list, func(left, right *podInstance) int { return int(min(max(left.first-right.first, -1), 1)) })
 	}
 	return byName
 }
 
-// differing are the labels that tell the clusters of two pods apart.
-func differing(left, right *incarnation) []string {
+// distinguishingLabels returns the labels in which two pods differ, except those that also differ within one cluster.
+func distinguishingLabels(left, right *podInstance) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(right.labels)), func(label string) bool {
 		return left.labels[label] == right.labels[label] || label == "__name__" || slices.Contains(ownLabels, label)
 	})

@@ -19,7 +19,8 @@ const (
 	ClaimsDisrupted = claimsDisrupted
 )
 
-// NodeQueries ask when the nodes existed, for their taints, and for Karpenter's reasons. With pods, they also ask what ran there.
+// NodeQueries returns the queries for the lifetime and taints of the nodes, and for Karpenter's disruption reasons. If pods is set, it adds
+// a query for the pods that ran on them.
 func NodeQueries(w Window, nodes []string, pods bool, match []string) (out []Query) {
 	names := []string{NodeInfo, NodeTaint}
 	if pods {
@@ -55,7 +56,7 @@ type Disrupted struct {
 	Reason string
 }
 
-// ReadNodes reads the answers of a bundle, like [ReadKarpenter].
+// ReadNodes parses the node history that is stored in a bundle. Its arguments are those of [Read].
 func ReadNodes(file func(string) ([]byte, error), since time.Duration, until time.Time) (*Nodes, error) {
 	w, all, err := readController(file, NodesIndexFile, "node", since, until)
 	if err != nil {
@@ -65,14 +66,16 @@ func ReadNodes(file func(string) ([]byte, error), since time.Duration, until tim
 	for _, s := range all {
 		s.Points = slices.DeleteFunc(s.Points, func(p Point) bool { return p.At().Before(w.From) || p.At().After(w.Until) })
 		if len(s.Points) > 0 {
-			n.add(s)
+			n.addSeries(s)
 		}
 	}
-	n.Stays = joinStays(n.Stays)
+	n.Stays = mergeStays(n.Stays)
 	return n, nil
 }
 
-func (n *Nodes) add(s Series) {
+// addSeries records one series: the last sample of a node, the periods of a taint, the time that a pod ran on a node, or Karpenter's
+// disruptions.
+func (n *Nodes) addSeries(s Series) {
 	label := func(name string) string { return cmp.Or(s.Labels["exported_"+name], s.Labels[name]) }
 	node := s.Labels["node"]
 	first := s.Points[0].At()

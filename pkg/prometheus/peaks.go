@@ -29,6 +29,7 @@ func NewPeakWindow(until time.Time, length time.Duration) Window {
 	return windowOf(until, length, peakSteps)
 }
 
+// peakExpression returns the PromQL for the maximum of a metric in each step, by container. For a counter, it is the maximum of the rate.
 func (m Metric) peakExpression(s Subject, l Labels, step time.Duration) string {
 	values := fmt.Sprintf("%s%s[%ds]", m.Name, s.selector(l), step/time.Second)
 	if isCounter(m.Name) {
@@ -37,13 +38,13 @@ func (m Metric) peakExpression(s Subject, l Labels, step time.Duration) string {
 	return fmt.Sprintf("max by (%s, %s, %s) (max_over_time(%s))", l.Namespace, l.Pod, l.Container, values)
 }
 
-// ReadPeaks is [Read] of PeaksFolder, or of Folder if a bundle has only the history of pods.
+// ReadPeaks is like [Read], but reads PeaksFolder. It falls back to Folder if the bundle has only the history of pods.
 func ReadPeaks(file func(string) ([]byte, error), since time.Duration, until time.Time) (*History, error) {
 	h, err := Read(func(path string) ([]byte, error) { return file(PeaksFolder + strings.TrimPrefix(path, Folder)) }, since, until)
 	if h != nil {
 		return h, err
 	}
-	if _, absent := file(IndexFile); absent == nil {
+	if _, indexErr := file(IndexFile); indexErr == nil {
 		return Read(file, since, until)
 	}
 	return nil, err
@@ -56,7 +57,8 @@ type Usage struct {
 	Covered time.Duration
 }
 
-// CPUUsage is in cores. From a counter, the peak is an average over a step. ok is false without data.
+// CPUUsage returns the peak CPU usage in cores of a container across the pods. A peak that is derived from the raw counter is an average
+// over one step. ok is false without data.
 func (h *History) CPUUsage(pods []types.NamespacedName, container string) (_ Usage, ok bool) {
 	points := h.points(cpuRate, pods, container)
 	for _, pod := range pods {
@@ -66,13 +68,13 @@ func (h *History) CPUUsage(pods []types.NamespacedName, container string) (_ Usa
 			}
 		}
 	}
-	return h.usage(points), len(points) > 0
+	return h.summarizeUsage(points), len(points) > 0
 }
 
 // MemoryUsage is the working set in bytes. ok is false without data.
 func (h *History) MemoryUsage(pods []types.NamespacedName, container string) (_ Usage, ok bool) {
 	points := h.points(WorkingSet, pods, container)
-	return h.usage(points), len(points) > 0
+	return h.summarizeUsage(points), len(points) > 0
 }
 
 func (h *History) points(metric string, pods []types.NamespacedName, container string) (out []Point) {
@@ -84,7 +86,9 @@ func (h *History) points(metric string, pods []types.NamespacedName, container s
 	return out
 }
 
-func (h *History) usage(points []Point) (u Usage) {
+// summarizeUsage returns the peak of the points and the time that they cover. The first and last step do not count, because they may have
+// little data.
+func (h *History) summarizeUsage(points []Point) (u Usage) {
 	seen := map[int64]bool{}
 	for _, p := range points {
 		u.Peak = max(u.Peak, p.Value)

@@ -37,6 +37,8 @@ func NewWindow(until time.Time, length time.Duration) Window {
 	return windowOf(until, length, maxSteps)
 }
 
+// windowOf returns a window that ends at until and covers length in whole steps. It uses the shortest step that needs at most stepLimit
+// steps.
 func windowOf(until time.Time, length time.Duration, stepLimit int) Window {
 	step := steps[len(steps)-1]
 	for _, duration := range steps {
@@ -46,17 +48,17 @@ func windowOf(until time.Time, length time.Duration, stepLimit int) Window {
 		}
 	}
 	until = until.UTC().Truncate(time.Second)
-	whole := max(1, (length+step-1)/step)
-	return Window{From: until.Add(-whole * step), Until: until, Step: step}
+	stepCount := max(1, (length+step-1)/step)
+	return Window{From: until.Add(-stepCount * step), Until: until, Step: step}
 }
 
-// pages are the window in parts that one query each reads.
+// pages splits the window into parts, each of which one query reads.
 func (w Window) pages() []Window {
-	whole := int(w.Until.Sub(w.From) / w.Step)
-	each := max(1, int(longestPage/w.Step), (whole+maxPages-1)/maxPages)
+	stepCount := int(w.Until.Sub(w.From) / w.Step)
+	stepsPerPage := max(1, int(longestPage/w.Step), (stepCount+maxPages-1)/maxPages)
 	var out []Window
-	for first := 0; first < whole; first += each {
-		last := min(first+each, whole)
+	for first := 0; first < stepCount; first += stepsPerPage {
+		last := min(first+stepsPerPage, stepCount)
 		out = append(out, Window{w.From.Add(time.Duration(first) * w.Step), w.From.Add(time.Duration(last) * w.Step), w.Step})
 	}
 	return out
@@ -89,7 +91,7 @@ type Subject struct {
 	Peers bool
 }
 
-// Named are pods by their names.
+// Named returns a regular expression that matches any of the names literally.
 func Named(names ...string) string {
 	quoted := make([]string, len(names))
 	for i, name := range names {
@@ -98,6 +100,7 @@ func Named(names ...string) string {
 	return strings.Join(quoted, "|")
 }
 
+// selector returns the PromQL label selector for the subject's pods, with the label names in l.
 func (s Subject) selector(l Labels) string {
 	if l == (Labels{}) { // the metric is not about pods
 		return "{" + strings.Join(s.Match, ",") + "}"
@@ -119,16 +122,15 @@ type Query struct {
 	Window
 }
 
-// Queries ask for a metric in the window. Name tells the files of one subject from those of another.
-//
-// VictoriaMetrics and query frontends round the times of a query down to multiples of its step. So the pages ask for such times only, and the
-// ends of the window are asked for separately.
+// Queries returns the range queries that read a metric over the window. name is the prefix of their file names. VictoriaMetrics and query
+// frontends round times down to a multiple of the step, so the pages are aligned to the step, and the ends of the window get separate
+// queries.
 func (m Metric) Queries(s Subject, l Labels, w Window, name string) []Query {
-	over := "last_over_time"
+	function := "last_over_time"
 	if m.Highest {
-		over = "max_over_time"
+		function = "max_over_time"
 	}
-	expression := fmt.Sprintf("%s(%s%s[%ds])", over, m.Name, s.selector(l), w.Step/time.Second)
+	expression := fmt.Sprintf("%s(%s%s[%ds])", function, m.Name, s.selector(l), w.Step/time.Second)
 	if m.peak {
 		expression = m.peakExpression(s, l, w.Step)
 	}
@@ -140,25 +142,25 @@ func (m Metric) Queries(s Subject, l Labels, w Window, name string) []Query {
 		})
 	}
 	// A counter's increase in the first step requires its value at the start of the window.
-	baseline := isCounter(cmp.Or(m.As, m.Name)) || cmp.Or(m.As, m.Name) == LastReason
-	grid := Window{w.From.Truncate(w.Step), w.Until.Truncate(w.Step), w.Step}
-	for i, page := range grid.pages() {
-		if i == 0 && baseline && grid.From.Equal(w.From) {
+	needsBaseline := isCounter(cmp.Or(m.As, m.Name)) || cmp.Or(m.As, m.Name) == LastReason
+	aligned := Window{w.From.Truncate(w.Step), w.Until.Truncate(w.Step), w.Step}
+	for i, page := range aligned.pages() {
+		if i == 0 && needsBaseline && aligned.From.Equal(w.From) {
 			page.From = page.From.Add(-w.Step)
 		}
 		add(page)
 	}
-	if baseline && !grid.From.Equal(w.From) {
+	if needsBaseline && !aligned.From.Equal(w.From) {
 		add(Window{w.From.Add(-time.Second), w.From, time.Second})
 	}
-	if !grid.Until.Equal(w.Until) {
+	if !aligned.Until.Equal(w.Until) {
 		step := min(w.Step, time.Minute) // with a shorter one VictoriaMetrics leaves out the last 30 seconds
 		add(Window{w.Until.Add(-step), w.Until, step})
 	}
 	return out
 }
 
-// Probe asks for one value of each series of a metric in the window, to learn their labels.
+// Probe returns a query for one value of each series of a metric in the window, which reveals their labels.
 func (m Metric) Probe(s Subject, l Labels, w Window) Query {
 	return Query{
 		Metric: m.Name, Labels: l, Window: Window{w.Until.Add(-time.Minute), w.Until, time.Minute}, StepSeconds: 60,

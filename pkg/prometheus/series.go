@@ -18,7 +18,7 @@ import (
 // KnownLabels are the supported label names, in order of precedence for a series that has several.
 func KnownLabels() []Labels { return []Labels{ExportedLabels, UsualLabels, OldLabels} }
 
-// All selects each metric that is asked for.
+// All returns a PromQL selector that matches all of [Metrics] for the subject's pods.
 func (s Subject) All(l Labels) string {
 	names := make([]string, len(Metrics()))
 	for i, m := range Metrics() {
@@ -27,9 +27,9 @@ func (s Subject) All(l Labels) string {
 	return strings.Replace(s.selector(l), "{", "{__name__=~"+strconv.Quote(strings.Join(names, "|"))+",", 1)
 }
 
-// ofScraped reports whether these labels name the scraped pod, such as kube-state-metrics, while exported_* labels name the series' real
-// pod.
-func (l Labels) ofScraped(labels map[string]string) bool {
+// namesScrapeTarget reports whether the labels in l name the scraped pod, such as kube-state-metrics, because the series has its real pod
+// in the exported_* labels.
+func (l Labels) namesScrapeTarget(labels map[string]string) bool {
 	return l != ExportedLabels && labels[ExportedLabels.Pod] != ""
 }
 
@@ -37,14 +37,14 @@ func (l Labels) ofScraped(labels map[string]string) bool {
 func (s Subject) Matcher() func(labels map[string]string, l Labels) bool {
 	pods, err := regexp.Compile("^(?:" + s.Pods + ")$")
 	return func(labels map[string]string, l Labels) bool {
-		if err != nil || l.ofScraped(labels) {
+		if err != nil || l.namesScrapeTarget(labels) {
 			return false
 		}
 		return labels[l.Namespace] == s.Namespace && pods.MatchString(labels[l.Pod])
 	}
 }
 
-// ParseSeries reads the answer to what series there are: the labels of each, its name as __name__.
+// ParseSeries parses a response of /api/v1/series into the labels of each series, including __name__.
 func ParseSeries(data []byte) ([]map[string]string, error) {
 	var answer struct {
 		Status    string              `json:"status"`
@@ -67,8 +67,8 @@ func ParseSeries(data []byte) ([]map[string]string, error) {
 // clusterLabel matches the usual names of a label that tells clusters apart.
 var clusterLabel = lazyregexp.New(`^(?:\w+_)?cluster(?:_?id|_?name)?$`)
 
-// OneCluster returns matchers for the cluster that has the pods with these UIDs, if the server stores several. If that is ambiguous, the
-// error lists the clusters.
+// OneCluster returns the label matchers that select the cluster of the pods with these UIDs, or nil if the series are all from one cluster.
+// If the cluster is ambiguous, the error lists the candidates.
 func OneCluster(series []map[string]string, uids map[types.UID]bool) ([]string, error) {
 	labels := map[string]bool{}
 	for _, s := range series {
@@ -80,8 +80,8 @@ func OneCluster(series []map[string]string, uids map[types.UID]bool) ([]string, 
 		if !clusterLabel().MatchString(label) {
 			continue
 		}
-		all := map[string]bool{}
-		ours := map[string]bool{}
+		clusters := map[string]bool{}
+		matching := map[string]bool{}
 		unlabelled := false
 		for _, s := range series {
 			value := s[label]
@@ -89,29 +89,29 @@ func OneCluster(series []map[string]string, uids map[types.UID]bool) ([]string, 
 				unlabelled = true
 				continue
 			}
-			all[value] = true
+			clusters[value] = true
 			hasOwnUID := s["uid"] != "" && uids[types.UID(s["uid"])]
-			if hasOwnUID || inPath(s["id"], uids) {
-				ours[value] = true
+			if hasOwnUID || pathHasPodUID(s["id"], uids) {
+				matching[value] = true
 			}
 		}
-		own := slices.Collect(maps.Keys(ours))
+		candidates := slices.Collect(maps.Keys(matching))
 		switch {
-		case len(all) < 2:
+		case len(clusters) < 2:
 			continue
-		case len(own) != 1:
-			return nil, fmt.Errorf("the server has such pods in several clusters (%s): select one with --prometheus-match %s=NAME", strings.Join(slices.Sorted(maps.Keys(all)), ", "), label)
+		case len(candidates) != 1:
+			return nil, fmt.Errorf("the server has such pods in several clusters (%s): select one with --prometheus-match %s=NAME", strings.Join(slices.Sorted(maps.Keys(clusters)), ", "), label)
 		case unlabelled:
-			return []string{label + "=~" + strconv.Quote(regexp.QuoteMeta(own[0])+"|")}, nil
+			return []string{label + "=~" + strconv.Quote(regexp.QuoteMeta(candidates[0])+"|")}, nil
 		default:
-			return []string{label + "=" + strconv.Quote(own[0])}, nil
+			return []string{label + "=" + strconv.Quote(candidates[0])}, nil
 		}
 	}
 	return nil, nil
 }
 
-// inPath reports whether a cgroup path contains one of the UIDs.
-func inPath(id string, uids map[types.UID]bool) bool {
+// pathHasPodUID reports whether a cgroup path contains one of the UIDs.
+func pathHasPodUID(id string, uids map[types.UID]bool) bool {
 	if id == "" {
 		return false
 	}

@@ -21,7 +21,8 @@ type Stay struct {
 	Reason string
 }
 
-// Stays returns those of all pods, sorted by name and time. A pod that kube-state-metrics did not report has no node, owner or First.
+// Stays returns the period that each pod spent on its node, sorted by pod name and time. A pod that kube-state-metrics did not report has
+// no node, owner or First.
 func (h *History) Stays() []Stay {
 	var all []Stay
 	for _, pod := range h.Pods() {
@@ -32,7 +33,7 @@ func (h *History) Stays() []Stay {
 			all = append(all, Stay{Pod: pod, UID: types.UID(i.uid), Node: i.node, OwnerKind: i.ownerKind, OwnerName: i.ownerName, First: i.first.At(), Last: i.last.At()})
 		}
 	}
-	all = joinStays(all)
+	all = mergeStays(all)
 	for i, s := range all {
 		for _, t := range h.tracks[PodReason][key{pod: s.Pod}] {
 			applies := slices.ContainsFunc(t.Points, func(p Point) bool { return p.Value == 1 && p.At().Equal(s.Last) })
@@ -44,13 +45,15 @@ func (h *History) Stays() []Stay {
 	return all
 }
 
-// vagueness orders the reasons that a pod has at once. The kubelet's condition is the same for all of its causes.
+// vagueness ranks a pod's removal reason, so that the most specific one is lowest. TerminationByKubelet is vague, because the kubelet uses
+// it for all of its causes.
 func vagueness(reason string) int {
 	return slices.Index([]string{"terminationbykubelet", "other", ""}, strings.ToLower(reason))
 }
 
-// joinStays merges the series of one pod: a change of its address or node starts another, and so does each page.
-func joinStays(all []Stay) []Stay {
+// mergeStays merges the entries that belong to the same pod, and sorts the result. A pod has several, because each page and each change of
+// its address or node starts a new series.
+func mergeStays(all []Stay) []Stay {
 	type identity struct {
 		pod types.NamespacedName
 		uid types.UID

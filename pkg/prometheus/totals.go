@@ -32,7 +32,7 @@ type Totals map[key]*Total
 // totalMetrics are all that totals are made of.
 var totalMetrics = []string{Restarts, LastReason, LastExitCode, LastFinished, Created, ResourceLimits, Periods, ThrottledPeriods, CPUSeconds, CPUWaiting, OOMEvents, WorkingSet}
 
-// TotalMetrics are what is asked for them.
+// TotalMetrics returns the metrics that must be queried to compute [Totals].
 func TotalMetrics() []Metric {
 	var out []Metric
 	for _, name := range totalMetrics {
@@ -45,7 +45,7 @@ func TotalMetrics() []Metric {
 	return out
 }
 
-// Add adds a history that begins where the one before it ended.
+// Add adds a history to the totals of each container. It must begin where the previous history ended.
 func (t Totals) Add(h *History) {
 	seen := map[key]bool{}
 	for _, metric := range totalMetrics {
@@ -63,15 +63,16 @@ func (t Totals) Add(h *History) {
 	}
 }
 
-func (t *Total) add(h *History, at key) {
-	if len(h.tracks[Restarts][at]) > 0 {
+// add adds a container's restarts, OOM kills, throttling and CPU usage in h to the total, and updates its peak memory and limit.
+func (t *Total) add(h *History, id key) {
+	if len(h.tracks[Restarts][id]) > 0 {
 		if t.Restarts == nil {
 			t.Restarts = new(uint64)
 			t.Kills = new(uint64)
 		}
-		_, unplaced := h.firstRestarts(at)
-		t.Partial = t.Partial || unplaced || h.Partial
-		for _, e := range h.Ends(at.pod, at.container) {
+		_, undated := h.initialRestarts(id)
+		t.Partial = t.Partial || undated || h.Partial
+		for _, e := range h.Ends(id.pod, id.container) {
 			if e.Restarted {
 				*t.Restarts += uint64(e.Count)
 			}
@@ -80,31 +81,31 @@ func (t *Total) add(h *History, at key) {
 			}
 		}
 	}
-	for _, s := range h.Throttled(at.pod, at.container) {
+	for _, s := range h.Throttled(id.pod, id.container) {
 		t.Throttled += s.Part
 		t.Periods += s.Whole
 	}
-	for _, g := range h.Growths(CPUSeconds, at.pod, at.container) {
+	for _, g := range h.Growths(CPUSeconds, id.pod, id.container) {
 		if g.Span() <= h.Silence() {
 			t.CPUSeconds += g.By
 			t.CPUTime += g.Span().Seconds()
 		}
 	}
-	for _, s := range h.Waited(CPUWaiting, at.pod, at.container) {
+	for _, s := range h.Waited(CPUWaiting, id.pod, id.container) {
 		if s.Until.Sub(s.From) <= h.Silence() {
 			t.CPUWaited += s.Part
 			t.WaitedTime += s.Whole
 		}
 	}
-	if p, ok := h.Highest(WorkingSet, at.pod, at.container, h.From, h.Until); ok && !(t.Memory >= p.Value) { // Memory starts as NaN
+	if p, ok := h.Highest(WorkingSet, id.pod, id.container, h.From, h.Until); ok && !(t.Memory >= p.Value) { // Memory starts as NaN
 		t.Memory = p.Value
 	}
-	if limit, ok := h.Limit("memory", at.pod, at.container, h.Until); ok {
+	if limit, ok := h.Limit("memory", id.pod, id.container, h.Until); ok {
 		t.Limit = limit
 	}
 }
 
-// Days are the parts of a window that totals read one after the other.
+// Days splits the window into parts of about a day, which are read one after another for [Totals].
 func (w Window) Days() []Window {
 	step := 30 * time.Minute
 	if w.Until.Sub(w.From) < 12*step {
@@ -123,7 +124,7 @@ func (w Window) Days() []Window {
 	return out
 }
 
-// Sorted are the totals by namespace, pod and container.
+// Sorted returns the totals sorted by namespace, pod and container.
 func (t Totals) Sorted() []Total {
 	out := make([]Total, 0, len(t))
 	for _, total := range t {

@@ -79,7 +79,7 @@ func failedReadsOf(reports []report.Report) (reads []report.FailedRead) {
 	return reads
 }
 
-// unexplainedText is empty if all pods of a selection are explained.
+// unexplainedText returns a line that says how many pods of a selection were explained, or "" if all were.
 func unexplainedText(selection *report.Selection) string {
 	of := selection.Of + ": " + countOf(selection.Pods, "pod")
 	switch {

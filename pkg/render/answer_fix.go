@@ -72,15 +72,15 @@ func ChangeRows(changes []change.FieldChange) (rows []ChangeRow) {
 
 // changeLines aligns the rows in two columns, within a width (0 for none).
 func changeLines(changes []change.FieldChange, width int) (lines []string) {
-	return fieldLines(compose.SizedFields(changes, false), Style{Unicode: true}, max(0, width-1)) // the arrow takes two cells in ASCII
+	return fieldLines(compose.CompactFields(changes, false), Style{Unicode: true}, max(0, width-1)) // the arrow takes two cells in ASCII
 }
 
 func (p *page) changes(indent, labelWidth int, changes []change.FieldChange) {
 	p.lines(indent, "Changes", labelWidth, p.palette.plain, changeLines(changes, p.room(indent+labelWidth)))
 }
 
-// fixInLines is a fix as plain text, for formats without a layout.
-func fixInLines(f report.Fix) string {
+// fixAsPlainText returns a fix as lines of plain text, for formats without a layout.
+func fixAsPlainText(f report.Fix) string {
 	lines := []string{f.Summary}
 	if f.Safer != "" {
 		lines = []string{f.Safer, "Instead: " + f.Summary}
@@ -88,7 +88,7 @@ func fixInLines(f report.Fix) string {
 	for _, row := range ChangeRows(f.Changes) {
 		lines = append(lines, "Changes "+row.Field+": "+row.Values)
 	}
-	lines = append(lines, warning("", f.Caution), UncheckedText(f.Check))
+	lines = append(lines, warningText("", f.Caution), UncheckedText(f.Check))
 	for _, step := range StepsOf(f) {
 		if step.Label != "" {
 			lines = append(lines, step.Label+": "+step.Text)

@@ -8,7 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/screen"
 )
 
-// writeScreen is the one layout of an answer. It shows all that the screen holds, whatever the height of the terminal.
+// writeScreen writes a screen's title, facts, table, action, notes and evidence. It omits nothing, regardless of the terminal's height.
 func writeScreen(p *page, s screen.Screen) {
 	writeTitle(p, s)
 	if len(s.Facts) > 0 {
@@ -27,8 +27,8 @@ func writeScreen(p *page, s screen.Screen) {
 	}
 }
 
-// writeTitle writes the title, subject and headline on one line if they fit. Otherwise the first of the two that fits stays beside the
-// title, and the other gets its own line.
+// writeTitle writes the title, subject and headline on one line if they fit. Otherwise the subject, or else the headline, is placed beside
+// the title if it fits, and the rest goes below.
 func writeTitle(p *page, s screen.Screen) {
 	title := p.style.printable(s.Title)
 	subject := p.style.printable(s.Subject)
@@ -60,31 +60,31 @@ func writeTitle(p *page, s screen.Screen) {
 	}
 }
 
-// writeEvidence writes the last row of an answer, with the code at its right end. If one line cannot hold it all, the hint at -o wide and
-// the code have a second one.
+// writeEvidence writes the last row of an answer, with the finding code aligned to the right. If it does not fit on one line, the hint
+// about -o wide and the code move to the next.
 func writeEvidence(p *page, s screen.Screen) {
 	room := p.room(rowIndent + labelCells)
 	code := Escape(s.Code)
-	holds := func(text string) bool {
+	fitsWithCode := func(text string) bool {
 		return lipgloss.Width(strings.TrimSpace(text+strings.Repeat(" ", gap)+code)) <= room
 	}
 	withMore := func(evidence string) string { return p.style.printable(strings.TrimSuffix(evidence+"; "+s.More, "; ")) }
 	var lines []string
 	switch {
-	case holds(withMore(s.EvidenceInFull)):
+	case fitsWithCode(withMore(s.EvidenceInFull)):
 		lines = []string{withMore(s.EvidenceInFull)}
-	case holds(withMore(s.Evidence)):
+	case fitsWithCode(withMore(s.Evidence)):
 		lines = []string{withMore(s.Evidence)}
 	default:
 		lines = wrap(p.style.printable(s.EvidenceInFull), room)
-		if last := len(lines) - 1; last > 0 && holds(withMore(lines[last])) {
+		if last := len(lines) - 1; last > 0 && fitsWithCode(withMore(lines[last])) {
 			lines[last] = withMore(lines[last])
 		} else {
 			lines = append(lines, wrap(s.More, room)...)
 		}
 	}
 	last := len(lines) - 1
-	codeFits := holds(lines[last])
+	codeFits := fitsWithCode(lines[last])
 	if codeFits {
 		lines[last] = trimRight(pad(lines[last], room-lipgloss.Width(code), false) + code)
 	}

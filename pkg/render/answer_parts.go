@@ -20,7 +20,7 @@ func EvidenceText(a report.Answer) string { return compose.Evidence(a, math.MaxI
 // is left to the other formats.
 func ShownCode(a report.Answer) string { return compose.Code(a) }
 
-// Also introduces the other pods that have the same answer.
+// Also returns the words that introduce the other pods with the same answer.
 func Also(a report.Answer) string {
 	switch a.Role {
 	case report.RoleHealthy:
@@ -39,8 +39,8 @@ func headlineOf(f report.Finding) string {
 	return entry.Title
 }
 
-// asKind restores the capitalization of NodePool and NodeClaim, as in the first line of an answer.
-func asKind(kind, subject string) string {
+// capitalizeKind restores the capitalization of "NodePool" or "NodeClaim" at the start of subject. Other kinds stay in lowercase.
+func capitalizeKind(kind, subject string) string {
 	if rest, ok := strings.CutPrefix(subject, lower(kind)); ok && (kind == "NodePool" || kind == "NodeClaim") {
 		return kind + rest
 	}

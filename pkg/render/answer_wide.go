@@ -8,9 +8,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// writeWholeAnswer starts -o wide with what the findings do not have: all facts and table rows of the answer, its action, and the ways
-// to get more data.
-func writeWholeAnswer(p *page, r report.Report) {
+// writeWideAnswer writes the start of -o wide, with the parts of the answer that the findings lack: all facts and table rows, the action,
+// and how to get more data.
+func writeWideAnswer(p *page, r report.Report) {
 	if r.Answer == nil || r.Scan != nil {
 		return
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// BudgetAnswer writes the answer of each NodePool with its week, the worst first, and then the calendars if they are asked for.
+// BudgetAnswer writes the answer for each NodePool's budgets, the most severe first. If calendar is set, their timelines follow.
 func BudgetAnswer(w io.Writer, reports []report.Report, calendar bool, s Style) error {
 	p := answerPage(s)
 	reports = compose.WorstFirst(reports)
@@ -40,7 +40,8 @@ func weekZone(week *report.BudgetWeek) string {
 	return week.Zone + ", UTC" + week.Offset
 }
 
-// WeekNotes are the sentences below a week: its dated budgets, and what budgets do not limit. They are not escaped.
+// WeekNotes returns the notes below the table of a pool's week: its budgets for specific dates, and what budgets do not limit. They are not
+// escaped.
 func WeekNotes(pool report.NodePoolBudgets) (notes []string) {
 	if pool.Week == nil {
 		return nil

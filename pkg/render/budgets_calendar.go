@@ -9,7 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Calendar is what the budgets allow over time: in nodes if those are known, and otherwise in the budgets' own values.
+// Calendar returns what the budgets allow over time: as a number of nodes if the pool's size is known, and otherwise as the budgets' own
+// values.
 func (v View) Calendar() []report.CalendarSegment {
 	segments := slices.Clone(v.r.Calendar)
 	for _, s := range v.r.Timeline {
@@ -25,19 +26,20 @@ const (
 	outside = " "
 )
 
-// timeline writes a strip for each pool and reason: a cell for each half hour, and a line for each run of equal days.
+// timeline writes the timeline of allowed disruptions for each NodePool in the report.
 func (p *page) timeline(v View) {
 	for segments := v.Calendar(); len(segments) > 0; {
 		end := slices.IndexFunc(segments, func(s report.CalendarSegment) bool { return s.NodePool != segments[0].NodePool })
 		if end < 0 {
 			end = len(segments)
 		}
-		p.strips(segments[:end], v.r.Zone)
+		p.poolTimeline(segments[:end], v.r.Zone)
 		segments = segments[end:]
 	}
 }
 
-func (p *page) strips(pool []report.CalendarSegment, zone *report.Zone) {
+// poolTimeline writes the timeline of one NodePool. Each group of identical days has a line per reason, with a cell for each half hour.
+func (p *page) poolTimeline(pool []report.CalendarSegment, zone *report.Zone) {
 	marks := p.style.stripMarks()
 	zoneName := "UTC"
 	if zone != nil {
@@ -50,7 +52,7 @@ func (p *page) strips(pool []report.CalendarSegment, zone *report.Zone) {
 			reasons = append(reasons, s.Reason)
 		}
 	}
-	runs := equalDays(pool, reasons, zone, marks)
+	runs := groupEqualDays(pool, reasons, zone, marks)
 	widest := 0
 	for _, run := range runs {
 		widest = max(widest, len(run.label()))
@@ -64,7 +66,7 @@ func (p *page) strips(pool []report.CalendarSegment, zone *report.Zone) {
 			p.line(2, p.palette.plain, pad(Escape(reason), widest, false)+"  "+strings.Join(run.strips[i], ""))
 		}
 	}
-	legend := marks.closed + " none, + 10 or more, " + marks.unlimited + " no limit"
+	legend := marks.blocked + " none, + 10 or more, " + marks.unlimited + " no limit"
 	if slices.ContainsFunc(pool, func(s report.CalendarSegment) bool { return strings.Contains(s.Nodes, "%") }) {
 		legend += ", % a percentage of the nodes"
 	}
@@ -85,8 +87,8 @@ func (r dayRun) label() string {
 	return r.first.Format(layout) + " to " + r.last.Format(layout)
 }
 
-// join adds a day to the run if it agrees wherever both have a cell.
-func (r *dayRun) join(day time.Time, strips [][]string) bool {
+// tryExtend adds a day to the run if their cells are equal wherever both are within the calendar. It reports whether it did.
+func (r *dayRun) tryExtend(day time.Time, strips [][]string) bool {
 	agree := func(a, b string) bool { return a == b || a == outside || b == outside }
 	if !slices.EqualFunc(r.strips, strips, func(a, b []string) bool { return slices.EqualFunc(a, b, agree) }) {
 		return false
@@ -102,25 +104,25 @@ func (r *dayRun) join(day time.Time, strips [][]string) bool {
 	return true
 }
 
-// equalDays splits a timeline into the days of a zone, and merges those that repeat the day before.
-func equalDays(pool []report.CalendarSegment, reasons []string, zone *report.Zone, marks stripMarks) (runs []dayRun) {
+// groupEqualDays splits a timeline into the days of a zone, and merges those that repeat the day before.
+func groupEqualDays(pool []report.CalendarSegment, reasons []string, zone *report.Zone, marks stripMarks) (runs []dayRun) {
 	to := wallClock(zone, pool[len(pool)-1].To.Time)
 	for day := wallClock(zone, pool[0].From.Time).Truncate(stripDay); day.Before(to); day = day.Add(stripDay) {
 		var strips [][]string
 		for _, reason := range reasons {
-			strips = append(strips, strip(pool, reason, day, zone, marks))
+			strips = append(strips, dayCells(pool, reason, day, zone, marks))
 		}
-		if n := len(runs); n == 0 || !runs[n-1].join(day, strips) {
+		if n := len(runs); n == 0 || !runs[n-1].tryExtend(day, strips) {
 			runs = append(runs, dayRun{day, day, strips})
 		}
 	}
 	return runs
 }
 
-// strip has the cells of one day by the wall clock. A cell shows the least that is allowed in it.
-func strip(pool []report.CalendarSegment, reason string, day time.Time, zone *report.Zone, marks stripMarks) []string {
+// dayCells returns the half-hour cells of one local day for a reason. A cell shows the lowest allowance within it.
+func dayCells(pool []report.CalendarSegment, reason string, day time.Time, zone *report.Zone, marks stripMarks) []string {
 	// From the least to the most. A percentage is placed by guess, which matters only in a cell that it shares with a number.
-	order := []string{marks.closed, "1", "2", "3", "4", "5", "6", "7", "8", "9", "%", "+", marks.unlimited, outside}
+	order := []string{marks.blocked, "1", "2", "3", "4", "5", "6", "7", "8", "9", "%", "+", marks.unlimited, outside}
 	cells := slices.Repeat([]string{outside}, int(stripDay/stripCell))
 	for _, s := range pool {
 		if s.Reason != reason {
@@ -129,7 +131,7 @@ func strip(pool []report.CalendarSegment, reason string, day time.Time, zone *re
 		from := wallClock(zone, s.From.Time).Sub(day)
 		to := wallClock(zone, s.To.Add(-1)).Sub(day)
 		for i := max(0, int(from/stripCell)); to >= 0 && i <= int(to/stripCell) && i < len(cells); i++ {
-			if mark := marks.of(s.Nodes); slices.Index(order, mark) < slices.Index(order, cells[i]) {
+			if mark := marks.markFor(s.Nodes); slices.Index(order, mark) < slices.Index(order, cells[i]) {
 				cells[i] = mark
 			}
 		}
@@ -137,7 +139,7 @@ func strip(pool []report.CalendarSegment, reason string, day time.Time, zone *re
 	return cells
 }
 
-// UTCOffsetAt is how many seconds a zone, which may be nil, is ahead of UTC.
+// UTCOffsetAt returns how many seconds a zone is ahead of UTC at time t. A nil zone is UTC.
 func UTCOffsetAt(zone *report.Zone, t time.Time) (seconds int) {
 	if zone == nil {
 		return 0
@@ -155,16 +157,17 @@ func wallClock(zone *report.Zone, t time.Time) time.Time {
 	return t.UTC().Add(time.Duration(UTCOffsetAt(zone, t)) * time.Second)
 }
 
-type stripMarks struct{ closed, unlimited string }
+type stripMarks struct{ blocked, unlimited string }
 
-func (m stripMarks) of(nodes string) string {
+// markFor returns the character that stands for a number of allowed disruptions in a timeline.
+func (m stripMarks) markFor(nodes string) string {
 	switch n, err := strconv.Atoi(nodes); {
 	case strings.Contains(nodes, "%"):
 		return "%"
 	case err != nil:
 		return m.unlimited
 	case n <= 0:
-		return m.closed
+		return m.blocked
 	case n > 9:
 		return "+"
 	}

@@ -8,7 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// WeekChanges are the times at which a fix changes what the budgets allow, in the form of changed fields.
+// WeekChanges converts the periods in which a fix changes the allowed disruptions to field changes, so that they can be shown in the same
+// way.
 func WeekChanges(week []report.WeekChange) (rows []change.FieldChange) {
 	for _, c := range week {
 		when := c.When
@@ -36,7 +37,7 @@ func (p *page) budgetResult(indent, labelWidth int, f report.Fix) {
 	}
 }
 
-// BudgetsBlock is the YAML of the budgets that a step of a plan results in. Its comments are the rows of the week that change.
+// BudgetsBlock returns the YAML of the budgets after a plan step. Comments list the periods in which the allowed disruptions change.
 func BudgetsBlock(step report.PlanStep) string {
 	var b strings.Builder
 	for _, pool := range step.Budgets {

@@ -74,7 +74,7 @@ func TestStripShowsTheLeast(t *testing.T) {
 		{Reason: "Empty", From: at(60), To: at(120), Nodes: "unlimited"}, {Reason: "Empty", From: at(120), To: at(150), Nodes: "10%"}}
 	seoul := &report.Zone{Offsets: []report.ZoneOffset{{Seconds: 9 * 3600}}}
 	for zone, blank := range map[*report.Zone]int{nil: 18, seoul: 36} {
-		got := strings.Join(strip(segments, "Empty", from.Truncate(stripDay), zone, Style{}.stripMarks()), "")
+		got := strings.Join(dayCells(segments, "Empty", from.Truncate(stripDay), zone, Style{}.stripMarks()), "")
 		if want := strings.Repeat(" ", blank) + "3.##%"; strings.TrimRight(got, " ") != want {
 			t.Errorf("got %q, want %q", got, want)
 		}

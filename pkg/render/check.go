@@ -43,7 +43,7 @@ func ForbiddenText(c *report.Check) string { return compose.Forbidden(c) }
 // UncheckedLabel introduces [UncheckedText].
 const UncheckedLabel = "Risk"
 
-// UncheckedText comes before a command that takes a pod away without a dry run of its replacement. It is "" for any other.
+// UncheckedText returns the warning for a command that deletes a pod whose replacement had no dry run, or "".
 func UncheckedText(c *report.Check) string {
 	if c == nil {
 		return ""

@@ -9,12 +9,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 )
 
-// commandLines breaks a command between its words, as a shell reads them, so that it
-// can still be pasted: a line that goes on ends in a backslash. A word is never broken, and a flag stays with its value.
-// Width 0 breaks nothing.
+// commandLines wraps a command between its shell words and ends continued lines with a backslash, so that it can still be pasted. A flag
+// stays with its value. A width of 0 disables wrapping.
 func commandLines(command string, width int) (lines []string) {
 	for _, words := range change.Words(command) {
-		next := linesOfWords(withValues(words, width), width)
+		next := wrapWords(joinFlagsWithValues(words, width), width)
 		if len(lines) > 0 && len(next) > 0 && continuesPipeline(lines[len(lines)-1], next[0], width) {
 			lines[len(lines)-1] += " " + next[0]
 			next = next[1:]
@@ -24,22 +23,22 @@ func commandLines(command string, width int) (lines []string) {
 	return lines
 }
 
-// continuesPipeline reports whether the next command of a pipeline starts on the line of the one before it.
+// continuesPipeline reports whether line ends with a pipe and has room for next.
 func continuesPipeline(line, next string, width int) bool {
 	return strings.HasSuffix(line, " |") && lipgloss.Width(line)+1+lipgloss.Width(next) <= width
 }
 
-// linesOfWords breaks one command.
-func linesOfWords(words []string, width int) (lines []string) {
+// wrapWords wraps the words of one command to a width. Long quoted JSON is broken inside its quotes.
+func wrapWords(words []string, width int) (lines []string) {
 	line := ""
 	for i, word := range words {
-		more := 0 // the last line needs no backslash
+		continuationWidth := 0 // the last line needs no backslash
 		if i < len(words)-1 {
-			more = len(` \`)
+			continuationWidth = len(` \`)
 		}
-		parts := patchLines(word, width)
+		parts := wrapJSONPatch(word, width)
 		if parts == nil {
-			parts = objectLines(word, width)
+			parts = wrapJSONObject(word, width)
 		}
 		switch {
 		case len(parts) > 1: // a line break inside quotes needs no backslash
@@ -50,7 +49,7 @@ func linesOfWords(words []string, width int) (lines []string) {
 			line = parts[len(parts)-1]
 		case line == "":
 			line = word
-		case width == 0, isOperator(word), lipgloss.Width(line)+1+lipgloss.Width(word)+more <= width:
+		case width == 0, isOperator(word), lipgloss.Width(line)+1+lipgloss.Width(word)+continuationWidth <= width:
 			line += " " + word
 		default:
 			lines = append(lines, line+" \\")
@@ -60,9 +59,9 @@ func linesOfWords(words []string, width int) (lines []string) {
 	return appendLine(lines, line)
 }
 
-// patchLines breaks a quoted JSON patch that is too wide before each operation, and an operation that is still too wide before its
-// value. JSON allows white space there. It is nil for any other word.
-func patchLines(word string, width int) (lines []string) {
+// wrapJSONPatch splits a quoted JSON patch that is wider than width before each operation and, if needed, before an operation's value. JSON
+// allows whitespace there. It returns nil for any other word.
+func wrapJSONPatch(word string, width int) (lines []string) {
 	flag, patch, found := strings.Cut(word, "'[")
 	body, closed := strings.CutSuffix(patch, "]'")
 	var operations []json.RawMessage
@@ -88,9 +87,9 @@ func patchLines(word string, width int) (lines []string) {
 	return lines
 }
 
-// objectLines breaks a quoted JSON object that is too wide and has blanks in its values, at which a pager or a chat would break it. It is
-// nil for any other word.
-func objectLines(word string, width int) []string {
+// wrapJSONObject wraps a quoted JSON object that contains spaces, because a pager or chat tool would otherwise break it inside a value. It
+// returns nil for any other word.
+func wrapJSONObject(word string, width int) []string {
 	flag, object, found := strings.Cut(word, "'{")
 	body, closed := strings.CutSuffix(object, "'")
 	if !found || !closed || width == 0 || !strings.Contains(body, " ") || strings.Contains(body, "'") || !json.Valid([]byte("{"+body)) {
@@ -122,8 +121,9 @@ func wrapJSON(line, indent string, width int) (lines []string) {
 	return append([]string{line[:end]}, wrapJSON(indent+line[end:], indent, width)...)
 }
 
-// withValues joins each flag with the word after it, unless only that makes a line too wide.
-func withValues(words []string, width int) (joined []string) {
+// joinFlagsWithValues joins each flag with its value into one word, so that they stay on one line. They remain separate if joining them
+// would cause an overflow.
+func joinFlagsWithValues(words []string, width int) (joined []string) {
 	const continuation = len(` \`)
 	for i := 0; i < len(words); i++ {
 		word := words[i]

@@ -19,7 +19,7 @@ func TestPatchLinesKeepThePatch(t *testing.T) {
 			operations = append(operations, map[string]any{"op": "add", "path": "/spec/" + text(), "value": map[string]any{"a": text(), "b": []string{text(), text()}}})
 		}
 		patch, _ := json.Marshal(operations)
-		lines := patchLines("-p '"+string(patch)+"'", 20+r.IntN(30))
+		lines := wrapJSONPatch("-p '"+string(patch)+"'", 20+r.IntN(30))
 		var got bytes.Buffer
 		err := json.Compact(&got, []byte(strings.TrimSuffix(strings.TrimPrefix(strings.Join(lines, "\n"), "-p '"), "'")))
 		if err != nil || got.String() != string(patch) {

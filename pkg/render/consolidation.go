@@ -9,13 +9,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// consolidation are the tables of a NodePool's causes and nodes, or the row of one node.
-func consolidation(r report.Report) []table {
+// consolidationTables returns the tables of a NodePool's blockers and nodes or, for a report about one node, a table with that node.
+func consolidationTables(r report.Report) []table {
 	if r.Pool == nil {
 		if r.Consolidation == nil {
 			return nil
 		}
-		return []table{nodeVerdicts([]report.NodeVerdict{*r.Consolidation})}
+		return []table{nodeVerdictsTable([]report.NodeVerdict{*r.Consolidation})}
 	}
 	causes := table{title: "WHY NODES STAY", remark: "a node counts for each of its blockers", keys: 1,
 		columns: []column{{head: "CAUSE"}, {head: "NODES", figure: true}, {head: "NEEDED ANYWAY", figure: true}}}
@@ -26,10 +26,11 @@ func consolidation(r report.Report) []table {
 		}
 		causes.add(Escape(c.Summary), strconv.Itoa(c.Nodes), needed)
 	}
-	return []table{causes, nodeVerdicts(r.Pool.Nodes)}
+	return []table{causes, nodeVerdictsTable(r.Pool.Nodes)}
 }
 
-func nodeVerdicts(nodes []report.NodeVerdict) table {
+// nodeVerdictsTable returns a table with each node's requests, usage, cost and consolidation verdict.
+func nodeVerdictsTable(nodes []report.NodeVerdict) table {
 	t := table{title: "CONSOLIDATION", remark: "each node simulated alone", keys: 1, columns: []column{{head: "NODE"}, {head: "TYPE"},
 		{head: "CPU REQ", figure: true}, {head: "CPU USED", figure: true}, {head: "MEM REQ", figure: true}, {head: "MEM USED", figure: true},
 		{head: "COST/MO", figure: true}, {head: "SAVES/MO", figure: true}, {head: "VERDICT"}, {head: "DETAIL"}}}
@@ -52,6 +53,7 @@ func nodeVerdicts(nodes []report.NodeVerdict) table {
 	return t
 }
 
+// verdictDetail lists a node's blockers, followed by its replacement or by what needs the node.
 func verdictDetail(n report.NodeVerdict) string {
 	var parts []string
 	for _, code := range n.Blockers {

@@ -12,15 +12,15 @@ import (
 // maxIncomplete bounds the errors that a short form names, and the requests of each.
 const maxIncomplete = 3
 
-// Incomplete returns a sentence for each error of the failed reads, with missing permissions last. Without all, it counts what would not
-// fit a screen.
+// Incomplete returns a message for each distinct error among the failed reads, with missing permissions last. Unless all is set, long lists
+// are truncated and the rest is counted.
 func Incomplete(reads []report.FailedRead, all bool) []string {
 	var causes []string
 	requests := map[string][]string{}
 	denied := []string{}
 	for _, read := range reads {
 		if read.LacksPermission() {
-			denied = appendNew(denied, read.Request)
+			denied = appendUnique(denied, read.Request)
 			continue
 		}
 		cause := cmp.Or(read.Error, string(read.Reason))
@@ -30,9 +30,9 @@ func Incomplete(reads []report.FailedRead, all bool) []string {
 		if requests[cause] == nil {
 			causes = append(causes, cause)
 		}
-		requests[cause] = appendNew(requests[cause], read.Request+forNodes(read.Nodes))
+		requests[cause] = appendUnique(requests[cause], read.Request+forNodes(read.Nodes))
 	}
-	some := func(names []string) string {
+	listNames := func(names []string) string {
 		if more := len(names) - maxIncomplete; more > 0 && !all {
 			return fmt.Sprintf("%s and %d more", strings.Join(names[:maxIncomplete], ", "), more)
 		}
@@ -44,10 +44,10 @@ func Incomplete(reads []report.FailedRead, all bool) []string {
 			lines = append(lines, countOf(len(causes)-i, "more error")+" (-o wide)")
 			break
 		}
-		lines = append(lines, "could not "+some(requests[cause])+": "+cause)
+		lines = append(lines, "could not "+listNames(requests[cause])+": "+cause)
 	}
 	if len(denied) > 0 {
-		lines = append(lines, "forbidden to "+some(denied))
+		lines = append(lines, "forbidden to "+listNames(denied))
 	}
 	for i, line := range lines {
 		lines[i] = report.TitleIncomplete + ": " + line
@@ -55,7 +55,7 @@ func Incomplete(reads []report.FailedRead, all bool) []string {
 	return lines
 }
 
-func appendNew(names []string, name string) []string {
+func appendUnique(names []string, name string) []string {
 	if slices.Contains(names, name) {
 		return names
 	}

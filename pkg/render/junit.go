@@ -60,6 +60,8 @@ func JUnit(w io.Writer, reports []report.Report) error {
 
 type testCase struct{ name, kind, failure, text, skipped string }
 
+// testsOf returns the JUnit test cases of a report: one for a verification, for each simulated node, or for each problem. A report without
+// problems gets one test, which is skipped if data was missing.
 func testsOf(r report.Report) []testCase {
 	if r.Verification != nil && r.Answer != nil {
 		return []testCase{verifiedTest(r)}
@@ -122,7 +124,7 @@ func testsOf(r report.Report) []testCase {
 	return out
 }
 
-// fixText is the fix of a finding: that of the answer made from it, or else its first remedy.
+// fixText returns the fix of finding i as text: the fix of its answer if it has one, and otherwise its first remedy.
 func fixText(r report.Report, i int) string {
 	f := r.Findings[i]
 	a := r.Answer
@@ -133,15 +135,15 @@ func fixText(r report.Report, i int) string {
 	hasOwnAnswer := f.Lead || r.Scan != nil
 	switch {
 	case hasOwnAnswer && a != nil && a.Fix != nil:
-		return "\n" + fixInLines(*a.Fix)
+		return "\n" + fixAsPlainText(*a.Fix)
 	case len(f.Remedies) > 0:
-		return "\n" + fixInLines(f.Remedies[0].AsFix())
+		return "\n" + fixAsPlainText(f.Remedies[0].AsFix())
 	}
 	return ""
 }
 
-// warning is a fix's warning after a separator, "" if it has none.
-func warning(separator, text string) string {
+// warningText returns text with the prefix "Warning: ", preceded by separator. It returns "" if text is empty.
+func warningText(separator, text string) string {
 	if text == "" {
 		return ""
 	}

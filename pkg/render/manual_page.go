@@ -21,6 +21,7 @@ func ManualPage(w io.Writer, markdown string, s Style) error {
 	return p.flush(w)
 }
 
+// manualBlock writes one Markdown block of a manual page as plain text.
 func (p *page) manualBlock(block *blackfriday.Node) {
 	switch {
 	case block.Type == blackfriday.Heading && block.Level == 1:

@@ -29,7 +29,7 @@ func Markdown(w io.Writer, reports []report.Report) error {
 			return err
 		}
 		b.WriteString("\n<details><summary>All findings and evidence</summary>\n")
-		fence(&b, "text", whole.String())
+		writeCodeBlock(&b, "text", whole.String())
 		b.WriteString("\n</details>\n")
 	}
 	_, err := io.WriteString(w, b.String())
@@ -43,17 +43,17 @@ func markdownScreen(b *strings.Builder, s screen.Screen) {
 	facts := answerPage(Style{Unicode: true})
 	writeRows(&facts, s.Facts...)
 	writeTable(&facts, s.Table)
-	fence(b, "text", strings.TrimLeft(facts.out.String(), "\n"))
+	writeCodeBlock(b, "text", strings.TrimLeft(facts.out.String(), "\n"))
 	for _, row := range slices.Concat(s.Action, s.Notes) {
 		markdownRow(b, row)
 	}
-	markdownRow(b, screen.Evidence.Row(strings.TrimSpace(s.EvidenceInFull+" "+bracketed(s.Code))))
+	markdownRow(b, screen.Evidence.Row(strings.TrimSpace(s.EvidenceInFull+" "+parenthesized(s.Code))))
 	if s.More != "" {
 		b.WriteString("\nThe folded report below is the output of `-o wide`, and has what this summary leaves out.\n")
 	}
 }
 
-// markdownRow writes a row as a paragraph, and what is to be read or pasted as blocks of code.
+// markdownRow writes a row's label and text as a paragraph, and its fields, diff, command and YAML as code blocks.
 func markdownRow(b *strings.Builder, row screen.Row) {
 	paragraph := markdownText(row.Text)
 	if row.Label != screen.NoLabel {
@@ -66,14 +66,15 @@ func markdownRow(b *strings.Builder, row screen.Row) {
 	for _, line := range row.Diff {
 		diff.WriteString(string(line.Sign) + " " + Escape(line.Text) + "\n")
 	}
-	fence(b, "text", strings.Join(fieldLines(row.Fields, Style{Unicode: true}, 0), "\n"))
-	fence(b, "diff", diff.String())
-	fence(b, "sh", strings.Join(escapeAll(commandLines(row.Command, 0)), "\n")) // the reader's shell is not known
-	fence(b, "yaml", escapeLines(row.YAML))
+	writeCodeBlock(b, "text", strings.Join(fieldLines(row.Fields, Style{Unicode: true}, 0), "\n"))
+	writeCodeBlock(b, "diff", diff.String())
+	writeCodeBlock(b, "sh", strings.Join(escapeAll(commandLines(row.Command, 0)), "\n")) // the reader's shell is not known
+	writeCodeBlock(b, "yaml", escapeLines(row.YAML))
 }
 
-// fence writes a block of code that no line of it can end.
-func fence(b *strings.Builder, language, text string) {
+// writeCodeBlock writes text as a fenced Markdown code block, unless it is blank. The fence is longer than any run of backticks in the
+// text.
+func writeCodeBlock(b *strings.Builder, language, text string) {
 	if strings.TrimSpace(text) == "" {
 		return
 	}
@@ -97,7 +98,7 @@ var (
 	reference = lazyregexp.New(`(?:((?:^|[^A-Za-z0-9])@)|(#))([A-Za-z0-9])`)
 )
 
-// Names writes what was asked about as kubectl does with -o name.
+// Names writes the kind and name of each report's subject, as kubectl does with -o name.
 func Names(w io.Writer, reports []report.Report) error {
 	for _, r := range reports {
 		if _, err := io.WriteString(w, kindNoun(r)+"/"+Escape(r.Metadata.Name)+"\n"); err != nil {
@@ -107,7 +108,7 @@ func Names(w io.Writer, reports []report.Report) error {
 	return nil
 }
 
-func bracketed(text string) string {
+func parenthesized(text string) string {
 	if text == "" {
 		return ""
 	}

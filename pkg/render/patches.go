@@ -19,8 +19,8 @@ type patch struct {
 	target *change.Object
 }
 
-// document returns the fields, or for kustomize an item of its patches. A partial object alone has to match the namespace in the base,
-// which an overlay can replace, and otherwise stops the whole build.
+// document returns the patch as YAML: a partial object or, if it has a target, an item for the patches of a kustomization. That item omits
+// the namespace, because an overlay can replace it, and a mismatch would fail the whole build.
 func (p patch) document() ([]byte, error) {
 	if p.target == nil {
 		return yaml.Marshal(p.fields)
@@ -70,7 +70,7 @@ func Patches(w io.Writer, reports []report.Report) error {
 			}
 			objects[e.Object] = p
 			order = append(order, p)
-		case join(p.fields, fields):
+		case mergeFields(p.fields, fields):
 			p.comments = append(p.comments, summary)
 		default:
 			return nil
@@ -79,7 +79,7 @@ func Patches(w io.Writer, reports []report.Report) error {
 	}
 	for _, r := range reports {
 		for _, remedy := range leadingRemedies(r) {
-			caution := strings.TrimSpace(warning("", essentialWarning(remedy)) + " " + otherManualSteps(remedy))
+			caution := strings.TrimSpace(warningText("", essentialWarning(remedy)) + " " + otherManualSteps(remedy))
 			for _, e := range editsOf(remedy) {
 				if p := add(remedy, e); p != nil && caution != "" {
 					// once, above the first edit
@@ -111,7 +111,8 @@ func Patches(w io.Writer, reports []report.Report) error {
 	return err
 }
 
-// otherManualSteps are the manual steps of a remedy that has several steps, which its patch alone does not complete.
+// otherManualSteps returns the manual steps that the user must take besides applying a remedy's patch. It returns "" for a remedy with one
+// step.
 func otherManualSteps(r report.Remedy) string {
 	var sentences []string
 	for _, step := range r.Procedure {
@@ -122,6 +123,7 @@ func otherManualSteps(r report.Remedy) string {
 	return strings.Join(sentences, " ")
 }
 
+// editsOf returns the edits of a remedy. If it has none, it derives one from the remedy's patch.
 func editsOf(r report.Remedy) []change.Edit {
 	if len(r.Edits) == 0 && r.Patch != "" {
 		if e, ok := change.EditOf(r.Patch); ok {
@@ -131,8 +133,8 @@ func editsOf(r report.Remedy) []change.Edit {
 	return r.Edits
 }
 
-// leadingRemedies are the first remedy with edits of each finding, the lead's first. The later ones are
-// alternatives, which must not be applied together.
+// leadingRemedies returns the first remedy with edits of each finding, starting with the lead. A finding's other remedies are alternatives,
+// which must not be applied together.
 func leadingRemedies(r report.Report) []report.Remedy {
 	var out []report.Remedy
 	for _, f := range r.Findings {
@@ -152,8 +154,8 @@ func leadingRemedies(r report.Report) []report.Remedy {
 	return out
 }
 
-// join adds the fields that into lacks, and reports whether there were any. List items are matched by name.
-func join(into, more map[string]any) (changed bool) {
+// mergeFields recursively adds the fields of more that into lacks, and reports whether it added any. List items are matched by name.
+func mergeFields(into, more map[string]any) (changed bool) {
 	for key, value := range more {
 		existing, known := into[key]
 		if !known {
@@ -164,11 +166,11 @@ func join(into, more map[string]any) (changed bool) {
 		switch value := value.(type) {
 		case map[string]any:
 			if existing, ok := existing.(map[string]any); ok {
-				changed = join(existing, value) || changed
+				changed = mergeFields(existing, value) || changed
 			}
 		case []any:
 			if existing, ok := existing.([]any); ok {
-				joined, more := joinNamed(existing, value)
+				joined, more := mergeListsByName(existing, value)
 				into[key] = joined
 				changed = more || changed
 			}
@@ -177,7 +179,9 @@ func join(into, more map[string]any) (changed bool) {
 	return changed
 }
 
-func joinNamed(into, more []any) (joined []any, changed bool) {
+// mergeListsByName merges each named item of more into the item of the same name, or appends it. changed reports whether anything was
+// added.
+func mergeListsByName(into, more []any) (joined []any, changed bool) {
 	for _, item := range more {
 		fields, _ := item.(map[string]any)
 		name, named := fields["name"].(string)
@@ -188,7 +192,7 @@ func joinNamed(into, more []any) (joined []any, changed bool) {
 		for _, existing := range into {
 			if existing, ok := existing.(map[string]any); ok && existing["name"] == name {
 				found = true
-				changed = join(existing, fields) || changed
+				changed = mergeFields(existing, fields) || changed
 			}
 		}
 		if !found {

@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Plan writes a PlanReport on one screen, or if wide with the commands of each step and why the other nodes stay.
+// Plan writes a PlanReport on one screen. If wide is set, it adds the commands of each step and the reasons why the other nodes remain.
 func Plan(w io.Writer, r report.Report, s Style, wide bool) error {
 	if r.Plan.Applied != nil {
 		return writeFilesPlan(w, r, s, wide)
@@ -35,10 +35,10 @@ func writeWholePlan(p *page, r report.Report) {
 	}
 	writePlanUndo(p, plan.Steps)
 	if len(plan.Pools) > 1 {
-		writeTitledTable(p, planPools(plan).titled("POOLS", ""))
+		writeTitledTable(p, planPoolsTable(plan).titled("POOLS", ""))
 	}
-	writeTitledTable(p, planIdle(plan).titled("MOST IDLE", "used/requested"))
-	writeTitledTable(p, planKept(plan).titled("NODES THAT STAY", "a node counts for each of its blockers"))
+	writeTitledTable(p, idleWorkloadsTable(plan).titled("MOST IDLE", "used/requested"))
+	writeTitledTable(p, planKeptTable(plan).titled("NODES THAT STAY", "a node counts for each of its blockers"))
 	p.gaps(r.Gaps)
 	p.priceFile(r.PriceFile)
 }
@@ -48,7 +48,7 @@ func writePlanStep(p *page, number int, step report.PlanStep) {
 	p.section(fmt.Sprint("STEP ", number), "")
 	p.prose(rowIndent, p.palette.plain, step.Summary)
 	if len(step.Requests) > 0 {
-		p.block(rowIndent, planLowered(step), 1)
+		p.block(rowIndent, loweredRequestsTable(step), 1)
 	}
 	writeRows(p, screen.Warning.Row(step.Warnings.String()))
 	writeCommand(p, step.Command)
@@ -60,7 +60,8 @@ func writePlanStep(p *page, number int, step report.PlanStep) {
 	}
 }
 
-// writePlanUndo writes the undos apart from the steps, so that pasting those reverts none.
+// writePlanUndo writes the undo commands in reverse order. They are separate from the steps, so that pasting the steps does not revert
+// them.
 func writePlanUndo(p *page, steps []report.PlanStep) {
 	for i, step := range slices.Backward(steps) {
 		if step.Undo != nil {
@@ -86,25 +87,25 @@ type PlanText struct {
 	Lowered [][]Table
 }
 
-// Plan leaves out the gaps.
+// Plan returns the text and tables of the report's plan, without its gaps.
 func (v View) Plan() PlanText {
 	plan := v.r.Plan
 	out := wholePlanText(plan)
 	if plan.Applied != nil {
 		out = filesPlanText(v.r)
 	}
-	out.Idle = exportedAs("Used and requested", planIdle(plan))
-	out.Pools = exportedAs("Pools", planPools(plan))
-	out.Kept = exportedAs("Nodes that stay", planKept(plan))
+	out.Idle = exportWithTitle("Used and requested", idleWorkloadsTable(plan))
+	out.Pools = exportWithTitle("Pools", planPoolsTable(plan))
+	out.Kept = exportWithTitle("Nodes that stay", planKeptTable(plan))
 	for _, step := range plan.Steps {
-		out.Lowered = append(out.Lowered, exportedAs("Requests", planLowered(step)))
+		out.Lowered = append(out.Lowered, exportWithTitle("Requests", loweredRequestsTable(step)))
 	}
 	return out
 }
 
 func wholePlanText(plan *report.Plan) PlanText {
 	whole := compose.WholePlan(plan)
-	out := PlanText{Headline: strings.TrimSuffix(whole.Title+"; "+whole.Headline, "; "), Steps: exportedAs("Steps", tableOf(*whole.Table))}
+	out := PlanText{Headline: strings.TrimSuffix(whole.Title+"; "+whole.Headline, "; "), Steps: exportWithTitle("Steps", tableOf(*whole.Table))}
 	for _, row := range whole.Facts {
 		if row.Label == screen.Usage {
 			out.Usage = append(out.Usage, row.Name()+": "+row.Text)
@@ -123,13 +124,13 @@ func wholePlanText(plan *report.Plan) PlanText {
 	return out
 }
 
-func exportedAs(title string, t table) []Table {
+func exportWithTitle(title string, t table) []Table {
 	t.title = title
 	t.keys = 1
-	return exported([]table{t})
+	return exportTables([]table{t})
 }
 
-// tableOf escapes the table of a screen.
+// tableOf converts a screen's table to a text table with escaped cells.
 func tableOf(from screen.Table) table {
 	t := table{gap: gap}
 	for _, c := range from.Columns {

@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// writeFilesPlan writes the report of plan -f on one screen, or if wide with every change and consequence.
+// writeFilesPlan writes the report of plan -f on one screen. If wide is set, it adds every change and consequence.
 func writeFilesPlan(w io.Writer, r report.Report, s Style, wide bool) error {
 	p := answerPage(s)
 	summary := compose.Change(r)
@@ -48,7 +48,7 @@ func writeWholeChange(p *page, r report.Report) {
 	list("OTHER CHANGED OBJECTS", applied.Ignored)
 	list("CONSEQUENCES", consequenceParagraphs(applied))
 	list("NOTES", slices.Concat(applied.Notes, acceptedGaps(applied)))
-	writeTitledTable(p, planPools(r.Plan).titled("POOLS", ""))
+	writeTitledTable(p, planPoolsTable(r.Plan).titled("POOLS", ""))
 	p.gaps(r.Gaps)
 	p.priceFile(r.PriceFile)
 }
@@ -64,7 +64,7 @@ func keyTexts(change report.PlanChange) (texts []string) {
 	return texts
 }
 
-// consequenceParagraphs returns all that the report says of each consequence.
+// consequenceParagraphs returns a paragraph for each consequence of a change, with its headline and details.
 func consequenceParagraphs(applied *report.PlanApplied) (paragraphs []string) {
 	for _, consequence := range applied.Consequences {
 		paragraphs = append(paragraphs, strings.TrimSpace(compose.ConsequenceSentence(consequence)+" "+consequenceDetails(applied, consequence)))
@@ -78,11 +78,11 @@ func consequenceDetails(applied *report.PlanApplied, consequence report.PlanCons
 	if consequence.Kind == report.ConsequenceCost {
 		sentences = append(sentences, "Nodes: "+applied.Nodes)
 	}
-	sentences = append(sentences, bracketed(string(consequence.Code)))
+	sentences = append(sentences, parenthesized(string(consequence.Code)))
 	return strings.Join(slices.DeleteFunc(sentences, func(text string) bool { return text == "" }), " ")
 }
 
-// acceptedGaps returns what was not checked, and does not make the report incomplete.
+// acceptedGaps returns a sentence for each unchecked object that the user accepted, and that therefore does not make the report incomplete.
 func acceptedGaps(applied *report.PlanApplied) (texts []string) {
 	for _, unchecked := range applied.Unchecked {
 		if unchecked.Accepted {
@@ -101,7 +101,7 @@ func filesPlanText(r report.Report) PlanText {
 	}
 	result := slices.Concat([]string{applied.Verdict.Advice}, applied.Notes, acceptedGaps(applied), []string{compose.Sentence(compose.ChangeEvidence(applied))})
 	return PlanText{
-		Headline: compose.Sentence(applied.Verdict.Headline), Later: consequenceParagraphs(applied), Steps: exportedAs("Changes", changes),
+		Headline: compose.Sentence(applied.Verdict.Headline), Later: consequenceParagraphs(applied), Steps: exportWithTitle("Changes", changes),
 		Result: slices.DeleteFunc(result, func(text string) bool { return text == "" }),
 	}
 }

@@ -41,7 +41,7 @@ func markdownChange(b *strings.Builder, r report.Report) {
 	writeParagraph(b, "Evidence", compose.ChangeEvidence(applied)+".")
 }
 
-// ErrorComment writes the comment for a change that could not be checked, so that no earlier comment keeps standing for it.
+// ErrorComment writes the pull request comment for a change that could not be checked, so that it replaces an outdated earlier comment.
 func ErrorComment(w io.Writer, cause error) error {
 	_, err := fmt.Fprintf(w, "**Error: this change was not checked.**\n\n%s\n", commentText(cause.Error()))
 	return err
@@ -74,7 +74,8 @@ func writeParagraph(b *strings.Builder, label, text string) {
 	b.WriteString("\n" + label + commentText(text) + "\n")
 }
 
-// writeList writes as many escaped items as the limit of a list holds, and counts the others.
+// writeList writes already escaped items as a Markdown list, which is collapsed if folded is set. Items beyond maxCommentList bytes are
+// only counted.
 func writeList(b *strings.Builder, title string, items []string, folded bool) {
 	if len(items) == 0 {
 		return
@@ -136,7 +137,7 @@ func uncheckedTexts(reads []report.FailedRead) (texts []string) {
 func forecastTexts(r report.Report) (texts []string) {
 	for _, pool := range r.Plan.Pools {
 		if pool.Settled != nil && pool.After != nil {
-			texts = append(texts, fmt.Sprintf("Pool %s: now %s; without this change %s; with it %s", pool.Name, planSize(pool.Now), planSize(*pool.Settled), planSize(*pool.After)))
+			texts = append(texts, fmt.Sprintf("Pool %s: now %s; without this change %s; with it %s", pool.Name, planSizeText(pool.Now), planSizeText(*pool.Settled), planSizeText(*pool.After)))
 		}
 	}
 	for _, gap := range r.Gaps {

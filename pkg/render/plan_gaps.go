@@ -6,6 +6,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
+// planGaps returns a sentence for each gap of a plan, with how to close it, unless a read error that is already reported explains the gap.
 func planGaps(r report.Report) (lines []string) {
 	for _, g := range r.Gaps {
 		line := g.Costs + "."

@@ -19,7 +19,7 @@ func PlanMarkdown(w io.Writer, r report.Report) error {
 	return err
 }
 
-func planTable(b *strings.Builder, t table) {
+func writeMarkdownTable(b *strings.Builder, t table) {
 	if len(t.rows) == 0 {
 		return
 	}

@@ -16,29 +16,29 @@ func markdownWholePlan(b *strings.Builder, r report.Report) {
 	markdownIncomplete(b, r)
 	for i, step := range plan.Steps {
 		markdownRow(b, screen.Row{Label: screen.Step, Number: fmt.Sprint(i + 1), Text: step.Summary})
-		planTable(b, planLowered(step))
+		writeMarkdownTable(b, loweredRequestsTable(step))
 		if len(step.Warnings) > 0 {
 			markdownRow(b, screen.Warning.Row(step.Warnings.String()))
 		}
-		fence(b, "sh", escapeLines(step.Command))
-		fence(b, "yaml", escapeLines(ManualBlock(step)))
-		fence(b, "yaml", escapeLines(BudgetsBlock(step)))
+		writeCodeBlock(b, "sh", escapeLines(step.Command))
+		writeCodeBlock(b, "yaml", escapeLines(ManualBlock(step)))
+		writeCodeBlock(b, "yaml", escapeLines(BudgetsBlock(step)))
 		if step.Undo != nil {
-			folded(b, fmt.Sprint("Undo of step ", i+1), func() { markdownUndo(b, "Undo", step.Undo) })
+			writeCollapsed(b, fmt.Sprint("Undo of step ", i+1), func() { markdownUndo(b, "Undo", step.Undo) })
 		}
 	}
-	folded(b, "Pools, idle workloads, why nodes stay, and missing data", func() {
-		planTable(b, planPools(plan))
-		planTable(b, planIdle(plan))
-		planTable(b, planKept(plan))
+	writeCollapsed(b, "Pools, idle workloads, why nodes stay, and missing data", func() {
+		writeMarkdownTable(b, planPoolsTable(plan))
+		writeMarkdownTable(b, idleWorkloadsTable(plan))
+		writeMarkdownTable(b, planKeptTable(plan))
 		for _, text := range planGaps(r) {
 			markdownRow(b, screen.Missing.Row(text))
 		}
 	})
 }
 
-// folded puts what write adds into a part that its summary opens.
-func folded(b *strings.Builder, summary string, write func()) {
+// writeCollapsed wraps the output of write in a collapsed <details> element.
+func writeCollapsed(b *strings.Builder, summary string, write func()) {
 	b.WriteString("\n<details><summary>" + summary + "</summary>\n")
 	write()
 	b.WriteString("\n</details>\n")

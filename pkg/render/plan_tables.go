@@ -11,13 +11,16 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-func planPools(plan *report.Plan) table {
+// planPoolsTable returns a table with each pool's size and cost: now, as forecast without a change if that differs, and after the plan.
+func planPoolsTable(plan *report.Plan) table {
 	t := table{gap: 2, columns: []column{{head: "NODEPOOL"}, {head: "NODES", figure: true}, {head: "NOW", figure: true}}}
 	if slices.ContainsFunc(plan.Pools, func(p report.PlanPool) bool { return p.NodeGroup }) {
 		t.columns[0].head = "POOL"
 	}
-	settles := slices.ContainsFunc(plan.Pools, func(p report.PlanPool) bool { return p.Settled != nil && planSize(*p.Settled) != planSize(p.Now) })
-	if settles {
+	forecastDiffers := slices.ContainsFunc(plan.Pools, func(p report.PlanPool) bool {
+		return p.Settled != nil && planSizeText(*p.Settled) != planSizeText(p.Now)
+	})
+	if forecastDiffers {
 		t.columns = append(t.columns, column{head: "NODES", figure: true}, column{head: "NO CHANGE", figure: true})
 	}
 	if len(plan.Steps) > 0 {
@@ -25,7 +28,7 @@ func planPools(plan *report.Plan) table {
 	}
 	for _, pool := range plan.Pools {
 		row := []string{Escape(pool.Name)}
-		if !settles { // the forecast would repeat the present size
+		if !forecastDiffers { // the forecast would repeat the present size
 			pool.Settled = nil
 		}
 		for _, size := range []*report.PlanSize{&pool.Now, pool.Settled, pool.After} {
@@ -38,7 +41,8 @@ func planPools(plan *report.Plan) table {
 	return t
 }
 
-func planKept(plan *report.Plan) table {
+// planKeptTable returns a table of the reasons why nodes remain after a plan.
+func planKeptTable(plan *report.Plan) table {
 	t := table{gap: 2, columns: []column{{head: "NODES", figure: true}, {head: "REASON"}, {head: "OBJECT"}, {head: "DETAIL"}}}
 	for _, k := range plan.Kept {
 		t.add(strconv.Itoa(k.Nodes), Escape(cmp.Or(k.Summary, string(k.Reason))), Escape(k.Key), Escape(k.Detail))
@@ -46,8 +50,8 @@ func planKept(plan *report.Plan) table {
 	return t
 }
 
-// planLowered is the table of the requests that a step lowers.
-func planLowered(step report.PlanStep) table {
+// loweredRequestsTable returns a table of the requests that a plan step lowers.
+func loweredRequestsTable(step report.PlanStep) table {
 	t := table{gap: 2, columns: []column{{head: "WORKLOAD"}, {head: "CONTAINER"}, {head: "REQUEST"}, {head: "FROM", figure: true}, {head: "TO", figure: true}, {head: "USED", figure: true}, {head: "BY"}}}
 	for _, r := range step.Requests {
 		t.add(Escape(r.Workload), Escape(r.Container), Escape(r.Resource), Escape(r.From), Escape(r.To), Escape(r.Used), Escape(r.Basis))
@@ -55,8 +59,8 @@ func planLowered(step report.PlanStep) table {
 	return t
 }
 
-// planIdle lists the workloads with the most idle requests, and what the plan does with each.
-func planIdle(plan *report.Plan) table {
+// idleWorkloadsTable lists the workloads with the most idle requests, and what the plan does with each.
+func idleWorkloadsTable(plan *report.Plan) table {
 	t := table{gap: gap, columns: []column{{head: "WORKLOAD"}, {head: "CPUS USED", figure: true}, {head: "MEMORY USED", figure: true}, {head: "CHANGE, OR WHY NOT"}}}
 	if plan.Requests == nil {
 		return t
@@ -74,7 +78,7 @@ func planIdle(plan *report.Plan) table {
 
 func workloadName(w report.PlanWorkload) string { return w.Kind + " " + w.Namespace + "/" + w.Name }
 
-// planOutcome names the step that lowers a workload's requests, and why a request stays.
+// planOutcome describes the step that lowers a workload's requests, if any, and why its other requests are unchanged.
 func planOutcome(plan *report.Plan, w report.PlanWorkload) string {
 	if w.Step < 1 || w.Step > len(plan.Steps) {
 		return w.Summary

@@ -8,7 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-func planSize(s report.PlanSize) string {
+// planSizeText formats a number of nodes with their monthly cost or, without prices, their CPUs.
+func planSizeText(s report.PlanSize) string {
 	nodes := planCount(s.Nodes, "node")
 	switch {
 	case s.Nodes == 0:
@@ -28,7 +29,7 @@ func planCount(n int, noun string) string {
 	return strconv.Itoa(n) + " " + noun
 }
 
-// priceFile writes the lines unwrapped, so that they can be copied.
+// priceFile writes the section with the price file. Its lines are not wrapped, so that they can be copied.
 func (p *page) priceFile(file string) {
 	if file == "" {
 		return

@@ -18,8 +18,8 @@ const (
 	minTextCells = 16 // cells that a text beside a picture needs
 )
 
-// writeRows writes rows below each other. Their pictures share one column. Marks that are wider than the screen are left out, because half
-// a map or half a day would mislead.
+// writeRows writes rows with aligned labels, bars and marks. Rows with marks are omitted if these are wider than the screen, because a
+// truncated map or timeline would mislead.
 func writeRows(p *page, rows ...screen.Row) {
 	columns := rowColumns{label: labelCells}
 	for _, row := range rows {
@@ -62,7 +62,8 @@ func writeRow(p *page, row screen.Row, columns rowColumns) {
 	writeYAML(p, row.YAML)
 }
 
-// textLines returns a row's picture and text within room cells. The text moves below the picture if it has too little room beside it.
+// textLines returns the lines of a row's text, wrapped to room cells, beside its bar or marks. The text moves below them if there is too
+// little space.
 func textLines(row screen.Row, s Style, pictureCells, room int) []string {
 	text := s.printable(row.Text)
 	picture := pictureOf(row, s)
@@ -70,15 +71,15 @@ func textLines(row screen.Row, s Style, pictureCells, room int) []string {
 		return wrap(text, room)
 	}
 	if row.Marks != "" { // its legend has marks too
-		text = blocks(text, s)
+		text = drawBlocks(text, s)
 	}
-	beside := room - pictureCells - gap
+	textWidth := room - pictureCells - gap
 	if room == 0 {
-		beside = 0
-	} else if beside < max(1, min(minTextCells, lipgloss.Width(text))) {
+		textWidth = 0
+	} else if textWidth < max(1, min(minTextCells, lipgloss.Width(text))) {
 		return append([]string{picture}, wrap(text, room)...)
 	}
-	lines := wrap(text, beside)
+	lines := wrap(text, textWidth)
 	if len(lines) == 0 {
 		return []string{picture}
 	}
@@ -153,7 +154,7 @@ func escapeAll(lines []string) []string {
 	return lines
 }
 
-// printable escapes a text, and replaces the signs that the terminal lacks. Their replacements are wider, so this precedes wrapping.
+// printable escapes a text and, without Unicode, replaces symbols with ASCII. Call it before wrapping, because the replacements are wider.
 func (s Style) printable(text string) string {
 	if s.Unicode {
 		return Escape(text)
@@ -166,11 +167,11 @@ func pictureOf(row screen.Row, s Style) string {
 	if row.Share != nil {
 		return bar(*row.Share, min(barCells, max(barCells/4, s.Width*barCells/answerWidth)), s.Unicode)
 	}
-	return blocks(Escape(row.Marks), s)
+	return drawBlocks(Escape(row.Marks), s)
 }
 
-// blocks draws full cells where the terminal can.
-func blocks(text string, s Style) string {
+// drawBlocks replaces "#" with a solid block on a Unicode terminal, and block characters with ASCII on any other.
+func drawBlocks(text string, s Style) string {
 	if !s.Unicode {
 		return asciiLevels.Replace(text)
 	}

@@ -19,8 +19,8 @@ func writeTable(p *page, t *screen.Table) {
 	writeTableAt(p, t, rowIndent)
 }
 
-// writeTableAt writes a table with an indent. It cuts no cell: one column wraps, and a cell that is wider than its column ends the line,
-// so that a long name has a line of its own.
+// writeTableAt writes an indented table without truncating any cell. One column wraps, and any other cell that is too wide gets its own
+// line.
 func writeTableAt(p *page, t *screen.Table, indent int) {
 	layout := layOutTable(t, p.style, indent)
 	heads := make([]string, len(t.Columns))
@@ -84,6 +84,7 @@ func (l tableLayout) widestCell(column, limit int) int {
 	return widest
 }
 
+// roomToWrap returns the width that the other columns leave for the wrapping column.
 func (l tableLayout) roomToWrap() int {
 	room := l.width
 	for i, width := range l.widths {
@@ -94,7 +95,8 @@ func (l tableLayout) roomToWrap() int {
 	return room
 }
 
-// makeRoom narrows the other columns, those that gain the most first, until the wrapping one has some cells.
+// makeRoom narrows the other columns until the wrapping column has the given number of cells. It starts with those that can shrink the
+// most.
 func (l tableLayout) makeRoom(cells int) {
 	var others []int
 	for i := range l.widths {
@@ -111,7 +113,7 @@ func (l tableLayout) makeRoom(cells int) {
 	}
 }
 
-// lines returns the lines of one row.
+// lines lays out the cells of one row. It returns several lines if the wrapping column wraps or another cell overflows its column.
 func (l tableLayout) lines(cells []string) (lines []string) {
 	var wrapped []string
 	line := ""

@@ -6,7 +6,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// RunSummary is the length, the peak and the end of a recorded run.
+// RunSummary describes a recorded container run: its duration, peak memory and exit status.
 func RunSummary(r report.Run) string {
 	text := fmt.Sprintf("%.1f s, peak %s", r.Seconds, byteSize(r.PeakBytes))
 	if r.LimitBytes > 0 {
@@ -22,9 +22,9 @@ func RunSummary(r report.Run) string {
 }
 
 // RunTable lists the points of a recorded run.
-func RunTable(r report.Run) Table { return exported([]table{runTable(r, len(r.Points))})[0] }
+func RunTable(r report.Run) Table { return exportTables([]table{runTable(r, len(r.Points))})[0] }
 
-// runTable has at most about so many rows, evenly spaced, and always the last point.
+// runTable returns a table of a run's samples with about the given number of rows. They are evenly spaced, and include the last sample.
 func runTable(r report.Run, rows int) table {
 	t := table{title: "LAST RUN", remark: Escape("container " + r.Container + ": " + RunSummary(r)), keys: 1, columns: []column{
 		{head: "AGE", figure: true}, {head: "MEMORY", figure: true}, {head: "CPU", figure: true}, {head: "THROTTLED", figure: true},

@@ -14,7 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Scan writes the rows of a scan as a table, or each in full.
+// Scan writes the rows of a scan as a table or, if open is set, each row in full.
 func Scan(w io.Writer, r report.Report, open bool, s Style) error {
 	if !open {
 		return ScanTable(w, r, ScanOptions{}, s)
@@ -58,13 +58,14 @@ func scanGaps(s report.Scan) (rows []screen.Row) {
 	return rows
 }
 
-// leadsWithUnmeasured reports whether unmeasured pods are all that a scan has to say.
+// leadsWithUnmeasured reports whether a complete scan found no problem but could not measure some pods, which its summary line then says.
 func leadsWithUnmeasured(s report.Scan) bool {
 	isWhole := !s.Pods.AtLeast && !s.Nodes.AtLeast
 	return len(s.Rows)+s.Filtered+s.Starting == 0 && isWhole && s.Pods.Total > 0 && Unmeasured(s) != ""
 }
 
-// Unmeasured returns a warning that counts the pods of which only the status was checked. It is "" if the rows could cover all of them.
+// Unmeasured returns a warning that says for how many pods CPU throttling or memory usage was not checked. It returns "" if there are no
+// more such pods than pods with a reported problem.
 func Unmeasured(s report.Scan) string {
 	if s.Manifests > 0 && s.Pods.Total == 0 {
 		return fmt.Sprintf("Only the spec was checked for %s: not usage, throttling, node fit, injected containers, or settings in images and ConfigMaps.", countOf(s.Manifests, "manifest"))
@@ -84,7 +85,7 @@ func Unmeasured(s report.Scan) string {
 
 // Scanned returns the summary line: how many problems affect how many of the scanned pods and nodes.
 func Scanned(s report.Scan) string {
-	var of []string
+	var affected []string
 	for _, c := range []struct {
 		count report.ScanCount
 		noun  string
@@ -93,50 +94,50 @@ func Scanned(s report.Scan) string {
 		case c.count.Hurt == 0:
 			continue
 		case c.count.Total < c.count.Hurt: // how many there are is not known
-			of = append(of, countOf(c.count.Hurt, c.noun))
+			affected = append(affected, countOf(c.count.Hurt, c.noun))
 		case c.count.AtLeast:
-			of = append(of, fmt.Sprintf("%d of %s or more", c.count.Hurt, countOf(c.count.Total, c.noun)))
+			affected = append(affected, fmt.Sprintf("%d of %s or more", c.count.Hurt, countOf(c.count.Total, c.noun)))
 		default:
-			of = append(of, fmt.Sprintf("%d of %s", c.count.Hurt, countOf(c.count.Total, c.noun)))
+			affected = append(affected, fmt.Sprintf("%d of %s", c.count.Hurt, countOf(c.count.Total, c.noun)))
 		}
 	}
 	const partlyChecked = "Partly checked: no problem in what was read"
-	what := "No problems found"
+	summary := "No problems found"
 	if s.Incomplete {
-		what = partlyChecked
+		summary = partlyChecked
 	}
 	switch n := len(s.Rows); {
 	case n+s.Pods.Total+s.Filtered == 0 && s.Incomplete:
-		what = partlyChecked
+		summary = partlyChecked
 	case n+s.Pods.Total+s.Filtered == 0 && s.Manifests > 0 && !s.Pods.AtLeast:
-		what = "No problems found in " + countOf(s.Manifests, "pod spec")
+		summary = "No problems found in " + countOf(s.Manifests, "pod spec")
 	case n == 0 && s.Pods.Total+s.Nodes.Total+s.Manifests == 0:
-		what = "Nothing to scan"
+		summary = "Nothing to scan"
 	case n == 0 && (s.Pods.AtLeast || s.Nodes.AtLeast):
-		what = "Partly checked: not every object could be read. No problem in the rest"
+		summary = "Partly checked: not every object could be read. No problem in the rest"
 	case n == 0 && s.Filtered > 0:
-		what = fmt.Sprintf("No problem matches the filter, which hides %s", countOf(s.Filtered, "other"))
+		summary = fmt.Sprintf("No problem matches the filter, which hides %s", countOf(s.Filtered, "other"))
 	case n == 0 && s.Starting > 0:
-		what = fmt.Sprintf("%s not ready yet, and no problem found so far", countOf(s.Starting, "pod"))
+		summary = fmt.Sprintf("%s not ready yet, and no problem found so far", countOf(s.Starting, "pod"))
 	case n == 0 && s.Pods.UsageOnly > 0:
-		what = fmt.Sprintf("Not checked: CPU throttling of %s", countOf(s.Pods.Total-s.Pods.Measured, "pod"))
+		summary = fmt.Sprintf("Not checked: CPU throttling of %s", countOf(s.Pods.Total-s.Pods.Measured, "pod"))
 		if rest := s.Pods.Total - s.Pods.Measured - s.Pods.UsageOnly; rest > 0 {
-			what += fmt.Sprintf(", and memory of %d", rest)
+			summary += fmt.Sprintf(", and memory of %d", rest)
 		}
-		what += ". No other problem found"
+		summary += ". No other problem found"
 	case n == 0 && Unmeasured(s) != "":
-		what = fmt.Sprintf("Not checked: CPU throttling and memory of %s. No other problem found", countOf(s.Pods.Total-s.Pods.Measured, "pod"))
-	case n > 0 && len(of) == 0:
-		what = countOf(n, "problem")
+		summary = fmt.Sprintf("Not checked: CPU throttling and memory of %s. No other problem found", countOf(s.Pods.Total-s.Pods.Measured, "pod"))
+	case n > 0 && len(affected) == 0:
+		summary = countOf(n, "problem")
 	case n == 1:
-		what = "1 problem affects " + strings.Join(of, " and ")
+		summary = "1 problem affects " + strings.Join(affected, " and ")
 	case n > 1:
-		what = fmt.Sprintf("%d problems affect %s", n, strings.Join(of, " and "))
+		summary = fmt.Sprintf("%d problems affect %s", n, strings.Join(affected, " and "))
 	}
 	if s.Of != "" {
-		what += " (" + s.Of + ")"
+		summary += " (" + s.Of + ")"
 	}
-	return what
+	return summary
 }
 
 // affectedCount counts the affected pods, or the nodes if no pod is affected.
@@ -147,7 +148,7 @@ func affectedCount(row report.ScanRow) string {
 	return countOf(row.Nodes, "node")
 }
 
-// rowSubject names the object to fix, and counts the others that the cause affects.
+// rowSubject returns the name of the object to fix for a scan row, with the number of nodes or other workloads that share the cause.
 func rowSubject(row report.ScanRow) string {
 	s := row.Subject
 	name := qualified(s.Namespace, s.Name)
@@ -155,7 +156,7 @@ func rowSubject(row report.ScanRow) string {
 	case s.Kind == "Node" && row.Nodes > 1:
 		name = countOf(row.Nodes, "node") + ", " + s.Name
 	case s.Kind == "Node" || s.Kind == "NodePool":
-		name = asKind(s.Kind, lower(s.Kind)+" "+s.Name)
+		name = capitalizeKind(s.Kind, lower(s.Kind)+" "+s.Name)
 	case len(row.Workloads) > 1:
 		name += fmt.Sprintf(" and %d more", len(row.Workloads)-1)
 	}

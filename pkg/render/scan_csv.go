@@ -18,33 +18,33 @@ func ScanCSV(w io.Writer, r report.Report) error {
 		var command []string // as it is pasted, on several lines
 		fix := row.Fix
 		if row.Answer.Fix != nil {
-			fix += warning(". ", row.Answer.Fix.Caution)
+			fix += warningText(". ", row.Answer.Fix.Caution)
 			for line := range strings.SplitSeq(row.Answer.Fix.Command, "\n") {
 				command = append(command, Escape(line))
 			}
 		}
 		cells := []string{string(row.Severity), string(row.Code), row.Subject.Kind, row.Subject.Namespace, row.Subject.Name, row.Owner,
-			strconv.Itoa(row.Pods), strconv.Itoa(row.Down), strconv.Itoa(row.Nodes), moment(row.Since.Time), moment(row.Last.Time),
+			strconv.Itoa(row.Pods), strconv.Itoa(row.Down), strconv.Itoa(row.Nodes), formatRFC3339(row.Since.Time), formatRFC3339(row.Last.Time),
 			row.Answer.State, row.Answer.Headline, fix}
 		for i, cell := range cells {
-			cells[i] = plainCell(Escape(cell))
+			cells[i] = escapeFormula(Escape(cell))
 		}
-		cells = append(cells, plainCell(strings.Join(command, "\n")))
+		cells = append(cells, escapeFormula(strings.Join(command, "\n")))
 		_ = out.Write(cells)
 	}
 	out.Flush()
 	return out.Error()
 }
 
-func moment(at time.Time) string {
+func formatRFC3339(at time.Time) string {
 	if at.IsZero() {
 		return ""
 	}
 	return at.UTC().Format(time.RFC3339)
 }
 
-// plainCell keeps a spreadsheet from taking text for a formula.
-func plainCell(text string) string {
+// escapeFormula prefixes a CSV cell with an apostrophe if a spreadsheet would interpret it as a formula.
+func escapeFormula(text string) string {
 	if text != "" && strings.ContainsAny(text[:1], "=+-@") {
 		return "'" + text
 	}

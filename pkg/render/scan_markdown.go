@@ -15,8 +15,8 @@ func ScanMarkdown(w io.Writer, r report.Report) error {
 	var b strings.Builder
 	b.WriteString("**" + markdownText(Scanned(*r.Scan)) + "**\n")
 	markdownIncomplete(&b, r)
-	planTable(&b, tableOf(markdownProblems(r)))
-	planTable(&b, tableOf(compose.ScanKept(r.Scan.KeptBy)))
+	writeMarkdownTable(&b, tableOf(markdownProblems(r)))
+	writeMarkdownTable(&b, tableOf(compose.ScanKept(r.Scan.KeptBy)))
 	for _, row := range slices.Concat(scanNext(*r.Scan), scanGaps(*r.Scan)) {
 		markdownRow(&b, row)
 	}
@@ -29,14 +29,14 @@ func ScanMarkdown(w io.Writer, r report.Report) error {
 			p.scanRow(r, i)
 		}
 		b.WriteString("\n<details><summary>Details and fixes</summary>\n")
-		fence(&b, "text", p.out.String())
+		writeCodeBlock(&b, "text", p.out.String())
 		b.WriteString("\n</details>\n")
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-// markdownProblems has a row for each problem but those that keep nodes, which have their own table.
+// markdownProblems returns the table of a scan's problems, except the scale-down blockers, which have their own table.
 func markdownProblems(r report.Report) screen.Table {
 	t := screen.Table{Columns: screen.Columns("Name", "Affects", "Reason", "Age", "Fix")}
 	reasons := scanReasons(r)

@@ -60,7 +60,7 @@ func ScanMetrics(w io.Writer, r report.Report) error {
 	return err
 }
 
-// labelSet writes pairs of names and values as the text format wants them.
+// labelSet formats alternating names and values as a label set of the Prometheus text format.
 func labelSet(pairs ...string) string {
 	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
 	var parts []string

@@ -79,7 +79,8 @@ func writeScanWithoutHeaders(w io.Writer, r report.Report, o ScanOptions, s Styl
 	return cmp.Or(p.flush(w), summary.flush(o.Summary))
 }
 
-// problemsTable has a row for each problem. The columns of namespaces and owners are there only if they tell rows apart.
+// problemsTable returns the table of a scan's problems, including scale-down blockers if withBlockers is set. It has a NAMESPACE column if
+// the rows span several namespaces or namespaces is set, and an OWNER column if an owner differs from its namespace.
 func problemsTable(r report.Report, namespaces, withBlockers bool) screen.Table {
 	t := screen.Table{Noun: "row", Columns: screen.Columns("NAMESPACE", "NAME", "PODS", "REASON", "AGE", "OWNER", "FIX")}
 	seen := map[string]bool{}
@@ -147,7 +148,7 @@ func withOthers(name string, others int) string {
 
 var shortKinds = map[string]string{"Deployment": "deploy", "StatefulSet": "sts", "DaemonSet": "ds", "ReplicaSet": "rs", "ReplicationController": "rc"}
 
-// scanName is the TYPE/NAME that explain takes, and how many other nodes or workloads share the row.
+// scanName returns the TYPE/NAME argument for explaining a scan row, followed by the number of other nodes or workloads in that row.
 func scanName(row report.ScanRow) string {
 	s := row.Subject
 	name := cmp.Or(row.ExplainedBy, cmp.Or(shortKinds[s.Kind], lower(s.Kind))+"/"+cmp.Or(s.Name, "<unknown>"))

@@ -27,13 +27,13 @@ func Columns(w io.Writer, document any, printer printers.ResourcePrinter) error 
 	var rows []any
 	switch d := document.(type) {
 	case report.List:
-		rows = anys(d.Items)
+		rows = toAnySlice(d.Items)
 	case report.Top:
-		rows = append(anys(d.Pods), anys(d.Nodes)...)
+		rows = append(toAnySlice(d.Pods), toAnySlice(d.Nodes)...)
 	case report.Report:
 		rows = []any{d}
 		if d.Scan != nil {
-			rows = anys(d.Scan.Rows)
+			rows = toAnySlice(d.Scan.Rows)
 		}
 	default:
 		rows = []any{d}
@@ -49,7 +49,7 @@ func Columns(w io.Writer, document any, printer printers.ResourcePrinter) error 
 	return printSafely(w, list, printer)
 }
 
-func anys[T any](items []T) []any {
+func toAnySlice[T any](items []T) []any {
 	out := make([]any, len(items))
 	for i, item := range items {
 		out[i] = item
@@ -69,7 +69,8 @@ func unstructuredOf(v any) (unstructured.Unstructured, error) {
 	return unstructured.Unstructured{Object: fields}, nil
 }
 
-// printSafely escapes what the printer writes, and drops it on an error, where kubectl's printers dump the whole object.
+// printSafely prints an object and escapes the output. On an error it writes nothing, because kubectl's printers would dump the whole
+// object.
 func printSafely(w io.Writer, object runtime.Object, printer printers.ResourcePrinter) error {
 	var buf bytes.Buffer
 	if err := printer.PrintObj(object, &buf); err != nil {

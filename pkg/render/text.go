@@ -172,7 +172,7 @@ func (p *page) report(r report.Report) {
 	p.paths, p.explained = foldPaths(r, p.style), false
 	p.subject(r)
 	p.incomplete(r, true)
-	writeWholeAnswer(p, r)
+	writeWideAnswer(p, r)
 	p.verification(r.Verification)
 	p.lastRun(r.Run)
 	if len(r.Findings) == 0 {
@@ -184,7 +184,7 @@ func (p *page) report(r report.Report) {
 		p.finding(f, r)
 	}
 	p.whatIf(r.WhatIf)
-	p.tables(consolidation(r))
+	p.tables(consolidationTables(r))
 	p.capacity(r.Capacity)
 	p.tables(budgets(r.Budgets))
 	for _, pool := range r.Budgets {

@@ -7,7 +7,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// UndoText is an undo as sentences and as text to paste. Edits that no command makes are comments there. Both are empty for nil.
+// UndoText returns the instructions and the script that revert a fix. If there is no command, the script lists the edits as comments. Both
+// are empty if u is nil.
 func UndoText(u *report.Undo) (sentences, script string) {
 	if u == nil {
 		return "", ""
@@ -46,7 +47,7 @@ func markdownUndo(b *strings.Builder, label string, u *report.Undo) {
 	}
 	sentences, script := UndoText(u)
 	b.WriteString("\n" + strings.TrimSpace("**"+label+":** "+markdownText(sentences)) + "\n")
-	fence(b, "sh", escapeLines(script))
+	writeCodeBlock(b, "sh", escapeLines(script))
 }
 
 func escapeLines(text string) string {

@@ -22,14 +22,14 @@ func Values(w io.Writer, reports []report.Report) error {
 	merged := map[string]any{}
 	for _, fix := range valuesFixes(reports) {
 		var fields map[string]any
-		if yaml.Unmarshal([]byte(fix.YAML), &fields) != nil || !join(merged, fields) {
+		if yaml.Unmarshal([]byte(fix.YAML), &fields) != nil || !mergeFields(merged, fields) {
 			continue
 		}
 		if id := cmp.Or(fix.ReleaseID, report.ReleaseID{Name: fix.Release}); !seen[id] {
 			seen[id] = true
 			releases = append(releases, id.String())
 		}
-		comments = append(comments, fix.summary, warning("", fix.caution))
+		comments = append(comments, fix.summary, warningText("", fix.caution))
 		for _, manual := range fix.Manual {
 			comments = append(comments, "By hand: "+manual)
 		}
@@ -73,7 +73,7 @@ func valuesFixes(reports []report.Report) (fixes []valuesFix) {
 	return fixes
 }
 
-// ManualBlock is what a step of a plan leaves to the user, as text to show below its commands. Instructions are comments there.
+// ManualBlock returns the manual part of a plan step as YAML, with the instructions as comments.
 func ManualBlock(step report.PlanStep) string {
 	if len(step.Manual) == 0 {
 		return step.YAML

@@ -41,9 +41,9 @@ func watchedContainers(v *report.Verification) []table {
 }
 
 // Watch is the table of what verify measured.
-func (v View) Watch() []Table { return exported(watchedContainers(v.r.Verification)) }
+func (v View) Watch() []Table { return exportTables(watchedContainers(v.r.Verification)) }
 
-// verifiedTest fails as the exit status of verify does.
+// verifiedTest returns the JUnit test case for verify, which fails unless the problem is fixed.
 func verifiedTest(r report.Report) testCase {
 	t := testCase{name: "the fix works"}
 	a := r.Answer

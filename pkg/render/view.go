@@ -35,7 +35,8 @@ type Table struct {
 	Rows          [][]string
 }
 
-func exported(all []table) []Table {
+// exportTables converts tables to their exported form, and omits those without rows.
+func exportTables(all []table) []Table {
 	var out []Table
 	for _, t := range all {
 		t = t.said()
@@ -52,21 +53,21 @@ func exported(all []table) []Table {
 	return out
 }
 
-// Resources are the limits, counters and use of each cgroup.
+// Resources returns the tables with the limits, counters and usage of each cgroup.
 func (v View) Resources() []Table {
 	if v.r.Resources == nil {
 		return nil
 	}
-	return exported(resources(*v.r.Resources))
+	return exportTables(resources(*v.r.Resources))
 }
 
-// Placement are NUMA nodes, and who holds which CPUs and memory by which source.
+// Placement returns the tables of a node's NUMA nodes, devices and per-container allocations, and the source of the allocations.
 func (v View) Placement() (tables []Table, source string) {
 	if v.r.Placement == nil {
 		return nil, ""
 	}
 	holders, source := holders(v.r.Placement.Containers, v.marks, v.paths)
-	return exported(slices.Concat(numaNodes(v.r.Placement.NUMANodes), []table{devices(v.r.Placement.Devices)}, holders)), source
+	return exportTables(slices.Concat(numaNodes(v.r.Placement.NUMANodes), []table{devices(v.r.Placement.Devices)}, holders)), source
 }
 
 // OnNUMANode lists the memory and the devices of a NUMA node, a line each.
@@ -95,13 +96,15 @@ func (v View) OnNUMANode(id int) (lines []string) {
 }
 
 // Budgets are those of each NodePool, what they come to, and who consumes them.
-func (v View) Budgets() []Table { return exported(budgets(v.r.Budgets)) }
+func (v View) Budgets() []Table { return exportTables(budgets(v.r.Budgets)) }
 
 // Consolidation are the tables of the nodes of a NodePool, and of why they stay.
-func (v View) Consolidation() []Table { return exported(consolidation(v.r)) }
+func (v View) Consolidation() []Table { return exportTables(consolidationTables(v.r)) }
 
 // Places is the table of the CPUs and NUMA nodes that a pod's containers would get on a node.
-func (v View) Places(w report.WhatIf) []Table { return exported([]table{whatIfPlaces(w.Containers)}) }
+func (v View) Places(w report.WhatIf) []Table {
+	return exportTables([]table{whatIfPlaces(w.Containers)})
+}
 
 // Mark is what stands for a CPU in a map of the node.
 func (v View) Mark(cpu report.PlacementCPU) string { return v.marks.thread(cpu) }
@@ -109,7 +112,7 @@ func (v View) Mark(cpu report.PlacementCPU) string { return v.marks.thread(cpu) 
 // Path is a directory that sources have by a short name.
 type Path struct{ Label, Directory string }
 
-// Paths are those that were shortened.
+// Paths returns the directories that the report abbreviates, each with its short label.
 func (v View) Paths() []Path {
 	var out []Path
 	for _, dir := range v.paths.order {
@@ -121,7 +124,7 @@ func (v View) Paths() []Path {
 // Exhibit is a piece of evidence: a field, its value, where it was read, and what it means.
 type Exhibit struct{ Field, Value, Origin, Means string }
 
-// Evidence is that of a finding.
+// Evidence returns the evidence of a finding, formatted for display.
 func (v View) Evidence(f report.Finding) []Exhibit {
 	var out []Exhibit
 	for _, e := range f.Because {

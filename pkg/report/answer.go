@@ -49,7 +49,8 @@ type Answer struct {
 	Brief *screen.Brief `json:"-"`
 }
 
-// AsFix returns what every format shows of a remedy. An answer adds its alternatives and the command that verifies it.
+// AsFix converts a remedy to the Fix that every output format shows. It omits the alternatives and the verify command, which an answer
+// adds.
 func (r Remedy) AsFix() Fix {
 	return Fix{Summary: r.Summary, NoChange: r.NoChange, Command: r.Command, Changes: r.Changes, Steps: r.Procedure, Edits: r.Edits, Settings: r.Settings,
 		Values: r.Values, Risk: r.Risk, Cautions: r.Cautions, Caution: r.Caution, Check: r.Check, Undo: r.Undo, Budgets: r.Budgets, OldBudgets: r.OldBudgets, Week: r.Week,

@@ -67,7 +67,7 @@ type BudgetEntry struct {
 	Duration string   `json:"duration,omitempty"`
 }
 
-// BudgetsYAML writes a list of budgets to paste below spec.disruption. It is empty without any.
+// BudgetsYAML returns budgets as YAML to paste below spec.disruption, or "" if there are none.
 func BudgetsYAML(entries []BudgetEntry) string {
 	if len(entries) == 0 {
 		return ""

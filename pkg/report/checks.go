@@ -36,7 +36,7 @@ func (c Check) ByServer() bool {
 	return slices.Contains(c.Passed, CheckAPIServer) || slices.Contains(c.Passed, CheckAdmissionPolicies)
 }
 
-// PassedText lists the checks. It is empty if there are none.
+// PassedText returns a sentence that lists the checks that passed, or "" if there are none.
 func PassedText(passed []CheckName) string {
 	if len(passed) == 0 {
 		return ""

@@ -2,14 +2,15 @@ package report
 
 import "github.com/noderes/kubectl-noderes/pkg/change"
 
-// Connect makes every command of the report name the cluster that was read, and warns where a command still lacks a flag.
+// Connect adds the connection flags, such as --context, to every command in the report, so that they address the cluster that was read. It
+// adds a warning wherever a command still lacks a flag.
 func (r *Report) Connect(c change.Connection) {
 	if len(c.Flags)+len(c.Secrets) == 0 {
 		return
 	}
 	r.Connection = c
 	r.eachCommand(func(command *string) { *command = c.Apply(*command) })
-	warned := func(cautions Cautions, script string) Cautions {
+	withCaveats := func(cautions Cautions, script string) Cautions {
 		for _, text := range c.Caveats(script) {
 			cautions = cautions.Warn(CautionPrecondition, text)
 		}
@@ -17,16 +18,16 @@ func (r *Report) Connect(c change.Connection) {
 	}
 	for _, a := range r.answers() {
 		if f := a.Fix; f != nil {
-			f.Cautions = warned(f.Cautions, f.Command+"\n"+f.Verify)
+			f.Cautions = withCaveats(f.Cautions, f.Command+"\n"+f.Verify)
 			f.Caution = f.Cautions.String()
 		}
 	}
 	for _, remedy := range r.remedies() {
-		remedy.Cautions = warned(remedy.Cautions, remedy.Command+"\n"+remedy.Verify)
+		remedy.Cautions = withCaveats(remedy.Cautions, remedy.Command+"\n"+remedy.Verify)
 		remedy.Caution = remedy.Cautions.String()
 	}
 	for _, step := range r.planSteps() {
-		step.Warnings = warned(step.Warnings, step.Command)
+		step.Warnings = withCaveats(step.Warnings, step.Command)
 		step.Cautions = step.Warnings.Texts()
 	}
 }

@@ -59,7 +59,7 @@ func (k FigureKind) Row(text string) Figure { return Figure{Kind: k, Name: strin
 // Essential reports whether the figure stays however little space there is.
 func (f Figure) Essential() bool { return f.Kind == FigureCause }
 
-// Rank is 0 for the figures that are dropped last when space runs out.
+// Rank returns the order in which figures are kept when space runs out. Those with rank 0 are dropped last.
 func (f Figure) Rank() int {
 	switch f.Kind {
 	case FigureCause:
@@ -70,7 +70,7 @@ func (f Figure) Rank() int {
 	return 1
 }
 
-// Label is the name as a screen shows it.
+// Label returns the figure's name with a capital letter. A resource name such as nvidia.com/gpu is unchanged.
 func (f Figure) Label() string {
 	if f.Name == "cpu" {
 		return "CPU"
@@ -85,7 +85,7 @@ func (f Figure) Label() string {
 // Figures is a list of figures. Its methods return a copy, in the same order.
 type Figures []Figure
 
-// Top returns at most n figures. It drops those of the lowest rank first, and of equal ones the last.
+// Top returns at most n figures, in their order. It first drops those with the highest Rank, starting from the end.
 func (all Figures) Top(n int) []Figure {
 	out := slices.Clone(all)
 	for len(out) > max(n, 0) {

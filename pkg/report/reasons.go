@@ -15,8 +15,8 @@ func KubernetesReasons() []string {
 	return slices.Compact(names)
 }
 
-// Explaining lists the codes that can explain a Kubernetes reason, or else those with a title such as "CPU throttled".
-// The word is a user's, so case does not matter.
+// Explaining returns the catalogue entries that explain a Kubernetes reason or, if there are none, those with a title such as "CPU
+// throttled". word is user input, so case is ignored.
 func Explaining(word string) []Entry {
 	matches := func(name string) bool { return strings.EqualFold(name, strings.TrimPrefix(word, "Init:")) }
 	var byReason, byTitle []Entry

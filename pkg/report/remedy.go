@@ -18,7 +18,7 @@ func Instead(summary string) Remedy { return Remedy{Summary: summary, Alternativ
 // NoChange is the conclusion that nothing has to be changed.
 func NoChange(summary string) Remedy { return Remedy{Summary: summary, NoChange: true} }
 
-// ManualSettings are the settings that no command makes.
+// ManualSettings returns the settings that the user must change by hand, because no command sets them.
 func ManualSettings(settings []Setting) (manual []Setting) {
 	for _, s := range settings {
 		if !s.ByCommand {
@@ -28,7 +28,7 @@ func ManualSettings(settings []Setting) (manual []Setting) {
 	return manual
 }
 
-// WithInstead attaches an alternative, for code that returns a single remedy. An empty summary adds none.
+// WithInstead returns the remedy with the summary of an alternative added, unless that is empty.
 func (r Remedy) WithInstead(summary string) Remedy {
 	if summary != "" {
 		r.Instead = append(slices.Clip(r.Instead), summary)

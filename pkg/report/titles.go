@@ -81,7 +81,7 @@ const TitleScaleDownBlocked = "Scale-down blocked"
 // TitleNeeded is the title of a node that stays because its capacity is in use.
 const TitleNeeded = "Still needed"
 
-// TitleOf is the word that a screen shows for a state. A state without one, such as "cordoned", is its own title.
+// TitleOf returns the title that a screen shows for a state. A state without a title, such as "cordoned", is capitalized.
 func TitleOf(state string) string {
 	if row, ok := titleByState()[state]; ok || state == "" {
 		return row.title

@@ -5,7 +5,7 @@ import "github.com/noderes/kubectl-noderes/pkg/change"
 // ReleaseID tells releases of the same name apart. An Argo CD Application has no namespace here, because its objects do not show it.
 type ReleaseID struct{ Tool, Namespace, Name string }
 
-// String is the release as --values names it in full.
+// String returns the release as NAMESPACE/NAME, the form that --values accepts, or only its name if it has no namespace.
 func (id ReleaseID) String() string {
 	if id.Namespace == "" || id.Name == "" {
 		return id.Name

@@ -79,7 +79,7 @@ type builtList struct {
 	items       []byte
 	oversize    bool
 	count       int
-	lost        skippedItems
+	skipped     skippedItems
 	addedByCall map[string]int // the call of AddObjects that brought each object
 	// incomplete is the reason why the cluster may have more objects than the list.
 	incomplete string
@@ -88,7 +88,7 @@ type builtList struct {
 // savedObjects are the lists of a builder, by kind.
 type savedObjects struct {
 	lists    map[string]*builtList
-	calls    int
+	addCalls int
 	nodes    map[string]bool // named by nodes and pods
 	byHand   bool            // see Builder.SavedByHand
 	managers []values.Source
@@ -118,7 +118,7 @@ func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	o := &b.objects
-	o.calls++
+	o.addCalls++
 	if o.lists == nil {
 		o.lists = map[string]*builtList{}
 		o.nodes = map[string]bool{}
@@ -159,13 +159,13 @@ func (b *Builder) AddObjects(r io.Reader, source, kind string) (Added, error) {
 	}
 	found := len(lists)+len(added.Kept)+len(added.Other) > 0
 	if !found && unknown.count == 0 {
-		unknown = skippedItems{count: 1, first: []string{printable(source) + ": empty"}, nodes: map[string]bool{"": true}}
+		unknown = skippedItems{count: 1, examples: []string{printable(source) + ": empty"}, nodes: map[string]bool{"": true}}
 	}
 	for kind := range affected {
-		o.ensureList(kind).lost.merge(&unknown)
+		o.ensureList(kind).skipped.merge(&unknown)
 	}
 	if !found {
-		return added, fmt.Errorf("%w: %s", ErrNoObjects, unknown.first[0])
+		return added, fmt.Errorf("%w: %s", ErrNoObjects, unknown.examples[0])
 	}
 	return added, nil
 }
@@ -185,7 +185,7 @@ func (o *savedObjects) ensureList(kind string) *builtList {
 func (o *savedObjects) add(source string, item objectstream.Item) error {
 	l := o.ensureList(item.Kind)
 	key := item.Namespace + "/" + item.Name + "/" + objectstream.String(item.JSON, "metadata", "uid")
-	if call, seen := l.addedByCall[key]; seen && call != o.calls && item.Name != "" {
+	if call, seen := l.addedByCall[key]; seen && call != o.addCalls && item.Name != "" {
 		return nil
 	}
 	raw, err := l.decode(item)
@@ -193,9 +193,9 @@ func (o *savedObjects) add(source string, item objectstream.Item) error {
 	case errors.Is(err, ErrTooManyEntries):
 		return fmt.Errorf("%s: %w", savedKinds[item.Kind].resource, err)
 	case err != nil:
-		return l.lost.add(source, item, err)
+		return l.skipped.add(source, item, err)
 	}
-	l.addedByCall[key] = o.calls
+	l.addedByCall[key] = o.addCalls
 	l.appendJSON(raw)
 	switch item.Kind {
 	case "Node":
@@ -286,8 +286,8 @@ func (b *Builder) addObjectLists() (map[string]any, error) {
 		resource := savedKinds[kind].resource
 		path := listPath(resource)
 		b.addListGaps(l, path, kind == "Pod")
-		if l.count == 0 && l.lost.count > 0 { // an unreadable list must not look like an empty one
-			decoded[resource] = fmt.Errorf("%s: %s", resource, &l.lost)
+		if l.count == 0 && l.skipped.count > 0 { // an unreadable list must not look like an empty one
+			decoded[resource] = fmt.Errorf("%s: %s", resource, &l.skipped)
 			continue
 		}
 		if err := b.Add(path, slices.Concat([]byte(listHead), l.items, []byte(listEnd))); err != nil {
@@ -320,14 +320,14 @@ func (b *Builder) addListGaps(l *builtList, path string, isPodList bool) {
 	if isPodList {
 		nodes = b.NodeNames()
 	}
-	if l.lost.count > 0 {
-		b.Gap(l.lost.toGap(path))
+	if l.skipped.count > 0 {
+		b.Gap(l.skipped.toGap(path))
 	} else if l.incomplete != "" {
 		b.Gap(Gap{Path: path, Reason: ReasonNotCollected, Detail: l.incomplete})
 	}
 	for _, node := range nodes {
-		if l.lost.affectsNode(node) {
-			b.Gap(l.lost.toGap(nodePodsPath(node)))
+		if l.skipped.affectsNode(node) {
+			b.Gap(l.skipped.toGap(nodePodsPath(node)))
 		} else if l.incomplete != "" {
 			b.Gap(Gap{Path: nodePodsPath(node), Reason: ReasonNotCollected, Detail: l.incomplete})
 		}

@@ -269,14 +269,14 @@ func checkDecodeLimits(raw []byte) error {
 // repairQuotes quotes the number or boolean that err reports in a string field, because editing or redacting YAML by hand loses
 // quotes. It returns nil for any other error.
 func repairQuotes(raw []byte, err error) []byte {
-	var wrong *json.UnmarshalTypeError
-	if !errors.As(err, &wrong) || wrong.Offset > int64(len(raw)) {
+	var typeErr *json.UnmarshalTypeError
+	if !errors.As(err, &typeErr) || typeErr.Offset > int64(len(raw)) {
 		return nil
 	}
-	if scalar := wrong.Value == "number" || wrong.Value == "bool"; !scalar || wrong.Type.Kind() != reflect.String {
+	if scalar := typeErr.Value == "number" || typeErr.Value == "bool"; !scalar || typeErr.Type.Kind() != reflect.String {
 		return nil
 	}
-	end := int(wrong.Offset)
+	end := int(typeErr.Offset)
 	start := end
 	for start > 0 && isWord(raw[start-1]) {
 		start--

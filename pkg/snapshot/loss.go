@@ -13,8 +13,8 @@ import (
 
 // skippedItems records the items of a list that could not be read.
 type skippedItems struct {
-	count int
-	first []string
+	count    int
+	examples []string
 	// nodes has the nodes of the skipped pods. The empty name means any node.
 	nodes map[string]bool
 }
@@ -34,7 +34,7 @@ func (s *skippedItems) add(source string, item objectstream.Item, err error) err
 		s.nodes = map[string]bool{}
 	}
 	s.nodes[objectstream.String(item.JSON, "spec", "nodeName")] = true
-	if len(s.first) == maxNamedLosses {
+	if len(s.examples) == maxNamedLosses {
 		return nil
 	}
 	place := fmt.Sprintf("line %d", item.Line)
@@ -44,22 +44,23 @@ func (s *skippedItems) add(source string, item objectstream.Item, err error) err
 	if item.Name != "" {
 		place = fmt.Sprintf("%s (%s)", printable(cut(strings.TrimPrefix(item.Namespace+"/"+item.Name, "/"), 100)), place)
 	}
-	s.first = append(s.first, place+": "+harmless(err).Error())
+	s.examples = append(s.examples, place+": "+harmless(err).Error())
 	return nil
 }
 
+// merge adds the skipped items of other to s. It keeps the descriptions of at most maxNamedLosses items.
 func (s *skippedItems) merge(other *skippedItems) {
 	if s.nodes == nil {
 		s.nodes = map[string]bool{}
 	}
 	s.count += other.count
-	s.first = append(s.first, other.first[:min(len(other.first), maxNamedLosses-len(s.first))]...)
+	s.examples = append(s.examples, other.examples[:min(len(other.examples), maxNamedLosses-len(s.examples))]...)
 	maps.Copy(s.nodes, other.nodes)
 }
 
 func (s *skippedItems) String() string {
-	text := "skipped " + strings.Join(s.first, "; ")
-	if more := s.count - len(s.first); more > 0 {
+	text := "skipped " + strings.Join(s.examples, "; ")
+	if more := s.count - len(s.examples); more > 0 {
 		text += fmt.Sprintf("; and %d more", more)
 	}
 	return text

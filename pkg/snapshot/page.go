@@ -280,6 +280,7 @@ func (q *quotedPrintableReader) next() (byte, error) {
 	}
 }
 
+// parseHexByte parses exactly two hexadecimal digits.
 func parseHexByte(digits []byte) (byte, bool) {
 	n := 0
 	for _, d := range bytes.ToUpper(digits) {

@@ -29,7 +29,7 @@ func (b *Builder) addPartialListGaps(decoded map[string]any) {
 	}
 	gap := Gap{Reason: ReasonNotCollected, Detail: "a saved list may be partial; save pods and daemonsets with -A"}
 	for _, kind := range []string{"Pod", "ReplicaSet", "ReplicationController", "StatefulSet", "Job", "DaemonSet", "PodDisruptionBudget"} { // rules rely on full lists
-		if l := b.objects.lists[kind]; l != nil && l.lost.count == 0 {
+		if l := b.objects.lists[kind]; l != nil && l.skipped.count == 0 {
 			gap.Path = listPath(savedKinds[kind].resource)
 			b.Gap(gap)
 		}
@@ -37,7 +37,7 @@ func (b *Builder) addPartialListGaps(decoded map[string]any) {
 	if l := b.objects.lists["Pod"]; l != nil && !allNamespaces {
 		for _, node := range b.NodeNames() {
 			gap.Path = nodePodsPath(node)
-			if !l.lost.affectsNode(node) {
+			if !l.skipped.affectsNode(node) {
 				b.Gap(gap)
 			}
 		}
@@ -53,13 +53,13 @@ func hasAllDaemonPods(pods []corev1.Pod, sets []appsv1.DaemonSet) bool {
 			listed[types.NamespacedName{Namespace: pods[i].Namespace, Name: owner.Name}]++
 		}
 	}
-	some := false
+	anyRunning := false
 	for i := range sets {
 		running := max(sets[i].Status.CurrentNumberScheduled, sets[i].Status.NumberReady)
 		if listed[types.NamespacedName{Namespace: sets[i].Namespace, Name: sets[i].Name}] < running {
 			return false
 		}
-		some = some || running > 0
+		anyRunning = anyRunning || running > 0
 	}
-	return some
+	return anyRunning
 }

@@ -6,8 +6,9 @@ import (
 	"sync"
 )
 
-// shareMemory saves memory by making every part of v that equals the same part of like point to like's data, as most fields of a
-// workload's pods do. like may be the zero Value. It returns roughly how many bytes v does not share, and whether the two are equal.
+// shareMemory makes each part of v that equals the same part of like point to like's data. That saves memory, because the pods of a
+// workload have mostly equal fields. like may be the zero Value. It returns roughly how many bytes are not shared, and whether the two are
+// equal.
 func shareMemory(v, like reflect.Value) (size int64, equal bool) {
 	equal = like.IsValid()
 	switch v.Kind() {
@@ -95,17 +96,18 @@ var unexportedFieldsCache sync.Map // by reflect.Type
 
 // hasUnexportedFields reports whether a struct has unexported fields, as times and quantities do.
 func hasUnexportedFields(t reflect.Type) bool {
-	if is, known := unexportedFieldsCache.Load(t); known {
-		return is.(bool)
+	if found, known := unexportedFieldsCache.Load(t); known {
+		return found.(bool)
 	}
-	is := false
+	found := false
 	for field := range t.Fields() {
-		is = is || !field.IsExported()
+		found = found || !field.IsExported()
 	}
-	unexportedFieldsCache.Store(t, is)
-	return is
+	unexportedFieldsCache.Store(t, found)
+	return found
 }
 
+// estimateMapBytes returns roughly how much memory a map uses, including its string keys and, for a map of strings, its values.
 func estimateMapBytes(v reflect.Value) int64 {
 	const leastSlots = 8
 	size := int64(max(v.Len(), leastSlots)) * int64(v.Type().Key().Size()+v.Type().Elem().Size())

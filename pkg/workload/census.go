@@ -37,8 +37,8 @@ type Census struct {
 	At time.Time `json:"-"`
 
 	byKey map[string]*Look
-	// done has the Jobs with a succeeded pod, whose earlier failures were retried.
-	done map[Subject]bool
+	// succeededJobs has the Jobs with a succeeded pod, whose earlier failures were retried.
+	succeededJobs map[Subject]bool
 }
 
 // Look is a group of one workload's pods that have the same symptoms.
@@ -94,10 +94,10 @@ func (c *Census) Count(pod *corev1.Pod) (held bool) {
 	overdue := pod.DeletionTimestamp != nil && c.At.Sub(pod.DeletionTimestamp.Time) > terminationSlack
 	if health.Well() && !overdue {
 		if pod.Status.Phase == corev1.PodSucceeded && subject.Kind == Job.Kind {
-			if c.done == nil {
-				c.done = map[Subject]bool{}
+			if c.succeededJobs == nil {
+				c.succeededJobs = map[Subject]bool{}
 			}
-			c.done[subject] = true
+			c.succeededJobs[subject] = true
 		}
 		return false
 	}
@@ -145,23 +145,25 @@ func (c *Census) Count(pod *corev1.Pod) (held bool) {
 // and sorts the rest, least healthy first.
 func (c *Census) Close() {
 	c.Looks = slices.DeleteFunc(c.Looks, func(l *Look) bool {
-		retried := c.done[l.Of] && l.examples[0].pod.Status.Phase != corev1.PodSucceeded
+		retried := c.succeededJobs[l.Of] && l.examples[0].pod.Status.Phase != corev1.PodSucceeded
 		if retried {
 			delete(c.byKey, l.key)
 		}
 		return retried
 	})
-	worse := func(left, right *Look) int {
+	leastHealthyFirst := func(left, right *Look) int {
 		return cmp.Or(left.examples[0].health.Compare(right.examples[0].health), strings.Compare(left.key, right.key))
 	}
 	// Keep those with the most pods.
-	slices.SortFunc(c.Looks, func(left, right *Look) int { return cmp.Or(cmp.Compare(right.Pods, left.Pods), worse(left, right)) })
+	slices.SortFunc(c.Looks, func(left, right *Look) int {
+		return cmp.Or(cmp.Compare(right.Pods, left.Pods), leastHealthyFirst(left, right))
+	})
 	for _, look := range c.Looks[min(len(c.Looks), maxLooks):] {
 		c.Left += look.Pods
 		delete(c.byKey, look.key)
 	}
 	c.Looks = slices.Clip(c.Looks[:min(len(c.Looks), maxLooks)])
-	slices.SortFunc(c.Looks, worse)
+	slices.SortFunc(c.Looks, leastHealthyFirst)
 	for _, look := range c.Looks {
 		look.Judged = nil
 		for _, example := range look.examples {

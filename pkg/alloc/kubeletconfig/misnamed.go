@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// settings are the fields of KubeletConfiguration v1beta1 in kubelets 1.34 to 1.38. No field was removed before 1.34.
-var settings = strings.Fields(`
+// knownFields are the fields of KubeletConfiguration v1beta1 in kubelets 1.34 to 1.38. No field was removed before 1.34.
+var knownFields = strings.Fields(`
 	address allowedUnsafeSysctls authentication authorization cgroupDriver cgroupRoot cgroupsPerQOS clientCertificateKeyAlgorithm
 	clusterDNS clusterDomain configMapAndSecretChangeDetectionStrategy containerLogMaxFiles containerLogMaxSize
 	containerLogMaxWorkers containerLogMonitorInterval containerRuntimeEndpoint contentType cpuCFSQuota cpuCFSQuotaPeriod
@@ -58,19 +58,19 @@ type Misnamed struct {
 func (c Config) Misnamed() []Misnamed {
 	var out []Misnamed
 	for _, name := range c.Ignored {
-		if slices.Contains(settings, name) {
+		if slices.Contains(knownFields, name) {
 			continue
 		}
-		plain := strings.ToLower(strings.ReplaceAll(name, "-", ""))
-		if meant, ok := fieldOfFlag[plain]; ok {
+		normalized := strings.ToLower(strings.ReplaceAll(name, "-", ""))
+		if meant, ok := fieldOfFlag[normalized]; ok {
 			out = append(out, Misnamed{name, meant})
 			continue
 		}
-		same := func(s string) bool {
-			return strings.EqualFold(s, plain) || strings.EqualFold(s, plain+"s") || strings.EqualFold(s+"s", plain)
+		resembles := func(s string) bool {
+			return strings.EqualFold(s, normalized) || strings.EqualFold(s, normalized+"s") || strings.EqualFold(s+"s", normalized)
 		}
-		if i := slices.IndexFunc(settings, same); i >= 0 {
-			out = append(out, Misnamed{name, settings[i]})
+		if i := slices.IndexFunc(knownFields, resembles); i >= 0 {
+			out = append(out, Misnamed{name, knownFields[i]})
 		}
 	}
 	slices.SortFunc(out, func(left, right Misnamed) int { return cmp.Compare(left.Field, right.Field) })

@@ -36,7 +36,7 @@ func parseWeights(text string) (map[string]int, error) {
 		case resource == "":
 			return nil, fmt.Errorf("empty resource name in weight entry %q", entry)
 		}
-		if err := checkScored(resource); err != nil {
+		if err := validateWeightedResource(resource); err != nil {
 			return nil, fmt.Errorf("invalid resource name %q in weight entry %q: %w", resource, entry, err)
 		}
 		weight, err := strconv.Atoi(strings.TrimSpace(value))
@@ -54,8 +54,8 @@ func parseWeights(text string) (map[string]int, error) {
 	return weights, nil
 }
 
-// checkScored returns why a resource cannot have a weight: only cpu, memory, huge pages and extended resources can.
-func checkScored(resource string) error {
+// validateWeightedResource returns an error if the resource cannot have a weight. Only cpu, memory, huge pages and extended resources can.
+func validateWeightedResource(resource string) error {
 	const quota = "requests."
 	if strings.HasPrefix(resource, quota) {
 		return fmt.Errorf("must not use the %q prefix (reserved for quota notation)", quota)

@@ -27,15 +27,15 @@ const (
 
 // A syncPoint is a kill whose true time the API knows.
 type syncPoint struct {
-	logged time.Time
-	by     time.Duration // true time − logged time
+	logged     time.Time
+	correction time.Duration // true time − logged time
 	// unknown: the logged time is wrong, by an amount that nothing shows.
 	unknown bool
 }
 
-func (s syncPoint) jumped() bool { return s.unknown || s.by.Abs() > maxDrift }
+func (s syncPoint) jumped() bool { return s.unknown || s.correction.Abs() > maxDrift }
 
-// calibrate corrects the log's dates, and removes those that a jump of the clock leaves in doubt.
+// calibrate corrects the log's timestamps by the container exit times from the API, and clears those that a clock jump makes unreliable.
 func (p *parser) calibrate() {
 	if p.clock.Run == nil {
 		return
@@ -43,25 +43,26 @@ func (p *parser) calibrate() {
 	points := p.syncPoints()
 	for _, k := range p.log.Kills {
 		run, known := p.runOf(k)
-		if at, ok := corrected(points, k.Time.Wall); known && ok && !run.includes(at) {
+		if at, ok := correctTime(points, k.Time.Wall); known && ok && !run.includes(at) {
 			points = append(points, syncPoint{logged: k.Time.Wall, unknown: true})
 			sortSyncPoints(points)
 		}
 	}
 	for _, syncPoint := range points {
 		p.log.ClockJumped = p.log.ClockJumped || syncPoint.jumped()
-		if syncPoint.by.Abs() > p.log.ClockError.Abs() {
-			p.log.ClockError = -syncPoint.by
+		if syncPoint.correction.Abs() > p.log.ClockError.Abs() {
+			p.log.ClockError = -syncPoint.correction
 		}
 	}
 	for _, s := range p.log.stamps() {
 		if s.HasWall {
-			s.Wall, s.HasWall = corrected(points, s.Wall)
+			s.Wall, s.HasWall = correctTime(points, s.Wall)
 		}
 	}
 }
 
-// anchorUptime dates a log that has only times since boot, and no reading of the uptime, by the last kill that ended a known container.
+// anchorUptime links uptime to wall-clock time if the node's uptime was not read. It matches the last kill that terminated a known
+// container with that container's exit time.
 func (p *parser) anchorUptime() {
 	if !p.clock.Wall.IsZero() || p.clock.Run == nil {
 		return
@@ -79,7 +80,7 @@ func (p *parser) anchorUptime() {
 	}
 }
 
-// runOf is the run of the container in which a dated kill happened.
+// runOf returns the run of the container in which a kill happened. It returns false if the container is unknown or the kill has no date.
 func (p *parser) runOf(k Kill) (Run, bool) {
 	if id := containerID(k.TaskMemcg); id != "" && k.Time.HasWall {
 		return p.clock.Run(id)
@@ -91,7 +92,8 @@ func (r Run) includes(t time.Time) bool {
 	return !t.Before(r.Started.Add(-exitLag)) && (r.Finished.IsZero() || !t.After(r.Finished.Add(exitLag)))
 }
 
-// syncPoints are the kills that ended a container: its last one, if that killed the whole group, or cannot have been at the logged time.
+// syncPoints returns the kills whose true time is known because they terminated a container. It uses a container's last kill if that
+// matches the exit time, killed the whole cgroup, or cannot have happened at the logged time.
 func (p *parser) syncPoints() []syncPoint {
 	var points []syncPoint
 	seen := map[string]bool{}
@@ -109,7 +111,7 @@ func (p *parser) syncPoints() []syncPoint {
 		case by >= -killSlack && by <= exitLag:
 			points = append(points, syncPoint{logged: k.Time.Wall})
 		case k.GroupKill != "" || by < 0 || !run.includes(k.Time.Wall):
-			points = append(points, syncPoint{logged: k.Time.Wall, by: by})
+			points = append(points, syncPoint{logged: k.Time.Wall, correction: by})
 		}
 	}
 	sortSyncPoints(points)
@@ -120,8 +122,9 @@ func sortSyncPoints(points []syncPoint) {
 	slices.SortStableFunc(points, func(left, right syncPoint) int { return left.logged.Compare(right.logged) })
 }
 
-// corrected is the true time of a logged one. It is false if the clock may have jumped between that time and the nearest sync point.
-func corrected(points []syncPoint, logged time.Time) (time.Time, bool) {
+// correctTime returns the true time of a logged timestamp. It returns false if the clock may have jumped between that timestamp and the
+// nearest sync point.
+func correctTime(points []syncPoint, logged time.Time) (time.Time, bool) {
 	if len(points) == 0 {
 		return logged, true
 	}
@@ -137,18 +140,18 @@ func corrected(points []syncPoint, logged time.Time) (time.Time, bool) {
 	case nearest.unknown:
 		return time.Time{}, false
 	case distance <= groupGap:
-		return logged.Add(nearest.by), true
-	case before.unknown || after.unknown || (before.by-after.by).Abs() > maxDrift:
+		return logged.Add(nearest.correction), true
+	case before.unknown || after.unknown || (before.correction-after.correction).Abs() > maxDrift:
 		return time.Time{}, false
 	case between || distance <= maxSyncDistance:
-		return logged.Add(nearest.by), true
+		return logged.Add(nearest.correction), true
 	case !nearest.jumped():
 		return logged, true
 	}
 	return time.Time{}, false
 }
 
-// stamps are all times in the log.
+// stamps returns pointers to all timestamps in the log.
 func (l *Log) stamps() []*Stamp {
 	all := []*Stamp{&l.First, &l.Last}
 	for _, kills := range [][]Kill{l.Kills, l.NoKillable} {

@@ -43,7 +43,7 @@ type Stamp struct {
 
 func (s Stamp) hasOnlyUptime() bool { return s.HasUptime && !s.HasWall && !s.HasLocal }
 
-// stamp decodes the head's times. [placer.place] makes them absolute.
+// stamp parses the timestamps of a line's header. [placer.place] later converts them to absolute times.
 func (h *head) stamp() Stamp {
 	var s Stamp
 	switch {
@@ -163,7 +163,7 @@ func zoneOffset(zone []byte) (time.Duration, bool) {
 	return 0, false
 }
 
-// within reports whether b is at most d after a. It is true if they have no clock in common.
+// within reports whether right is at most d after left. It returns true if the two have no clock in common.
 func within(left, right Stamp, d time.Duration) bool {
 	switch {
 	case left.HasUptime && right.HasUptime:

@@ -18,8 +18,8 @@ const (
 	layoutOther                    // of a language that is not known here
 )
 
-// shaped reports whether text begins with a pattern, in which 0 is a digit, _ a digit or a space, and a an ASCII letter.
-func shaped(text []byte, shape string) bool {
+// hasShape reports whether text begins with the shape. In a shape, "0" matches a digit, "_" a digit or a space, and "a" an ASCII letter.
+func hasShape(text []byte, shape string) bool {
 	if len(text) < len(shape) {
 		return false
 	}
@@ -48,20 +48,20 @@ func isLetter(c byte) bool {
 	return lower >= 'a' && lower <= 'z'
 }
 
-// layoutOf is the form of a date that stands in brackets, 0 if it is none.
+// layoutOf returns the layout of a date that was found between brackets, or 0 if the text is not a date.
 func layoutOf(text []byte) layout {
 	switch {
-	case shaped(text, "0000-00-00T00:00:00"), shaped(text, "0000-00-00 00:00:00"):
+	case hasShape(text, "0000-00-00T00:00:00"), hasShape(text, "0000-00-00 00:00:00"):
 		return layoutISO
-	case shaped(text, "aaa aaa _0 00:00:00 0000"):
+	case hasShape(text, "aaa aaa _0 00:00:00 0000"):
 		return layoutHuman
-	case shaped(text, "aaa"):
-		if day := bytes.TrimLeft(text[3:], " "); shaped(day, "0 00:00") || shaped(day, "00 00:00") {
+	case hasShape(text, "aaa"):
+		if day := bytes.TrimLeft(text[3:], " "); hasShape(day, "0 00:00") || hasShape(day, "00 00:00") {
 			return layoutMinute
 		}
 	}
 	for i := range text {
-		if shaped(text[i:], "00:00:00") {
+		if hasShape(text[i:], "00:00:00") {
 			return layoutOther
 		}
 	}
@@ -71,7 +71,7 @@ func layoutOf(text []byte) layout {
 // cutDate removes a leading date and the separator after it.
 func (h *head) cutDate(b []byte) (rest []byte, ok bool) {
 	switch {
-	case shaped(b, "0000-00-00T00:00:00"):
+	case hasShape(b, "0000-00-00T00:00:00"):
 		end := dateEnd(b, "+-:Z")
 		if end > 40 || end == len(b) || !strings.ContainsRune(cellSeparators, rune(b[end])) {
 			return b, false
@@ -79,11 +79,11 @@ func (h *head) cutDate(b []byte) (rest []byte, ok bool) {
 		h.wall = b[:end]
 		h.layout = layoutISO
 		return b[end+1:], true
-	case shaped(b, "0000-00-00 00:00:00"):
+	case hasShape(b, "0000-00-00 00:00:00"):
 		return h.cutSpacedDate(b), true
-	case shaped(b, "aaa 0000-00-00 00:00:00"): // journalctl -o short-full
+	case hasShape(b, "aaa 0000-00-00 00:00:00"): // journalctl -o short-full
 		return h.cutSpacedDate(b[4:]), true
-	case shaped(b, "0000000000.000000 "):
+	case hasShape(b, "0000000000.000000 "):
 		h.wall = b[:17]
 		h.layout = layoutUnix
 		return b[18:], true
@@ -98,7 +98,7 @@ const cellSeparators = " \t|,;\""
 func dateEnd(b []byte, zone string) int {
 	end := len("2026-11-30 02:46:02")
 	for ; end < len(b); end++ {
-		inFraction := isDigit(b[end]) || b[end] == '.' || shaped(b[end:], ",000")
+		inFraction := isDigit(b[end]) || b[end] == '.' || hasShape(b[end:], ",000")
 		if !inFraction && strings.IndexByte(zone, b[end]) < 0 {
 			break
 		}
@@ -106,8 +106,8 @@ func dateEnd(b []byte, zone string) int {
 	return end
 }
 
-// cutSpacedDate takes "2026-11-30 02:46:02.123456 UTC " off. The zone may be
-// missing, and what follows then is the host.
+// cutSpacedDate stores a leading date such as "2026-11-30 02:46:02.123456 UTC " in h and returns the rest of the line. The zone is
+// optional, so the word after the time may already be the host.
 func (h *head) cutSpacedDate(b []byte) []byte {
 	end := dateEnd(b, "")
 	h.wall = b[:end]
@@ -136,14 +136,14 @@ func isZoneName(word []byte) bool {
 	return len(word) >= 3 && len(word) <= 5
 }
 
-// cutSyslogDate takes "Nov 30 02:46:02 " off, perhaps with a fraction. The name of
-// the month may be of another language.
+// cutSyslogDate stores a leading date such as "Nov 30 02:46:02 " in h and returns the rest of the line. The seconds may have a fraction,
+// and the month name may be in another language.
 func (h *head) cutSyslogDate(b []byte) (rest []byte, ok bool) {
-	month := bytes.IndexByte(b[:min(len(b), 16)], ' ')
-	if month < 1 || !shaped(b[month:], " _0 00:00:00") || !isMonthName(b[:month]) {
+	monthEnd := bytes.IndexByte(b[:min(len(b), 16)], ' ')
+	if monthEnd < 1 || !hasShape(b[monthEnd:], " _0 00:00:00") || !isMonthName(b[:monthEnd]) {
 		return b, false
 	}
-	end := month + len(" 30 02:46:02")
+	end := monthEnd + len(" 30 02:46:02")
 	if end < len(b) && b[end] == '.' {
 		for end++; end < len(b) && isDigit(b[end]); end++ {
 		}

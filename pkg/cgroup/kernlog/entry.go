@@ -13,8 +13,8 @@ type entry struct {
 	form entryForm
 	line int // of the last field
 	done bool
-	// again: the next one begins on the line that ends this.
-	again bool
+	// startsNext is true if the next entry begins on the line that ends this one.
+	startsNext bool
 
 	message                          []byte
 	transport, writer, host          string
@@ -32,7 +32,7 @@ const (
 	exportEntry           // KEY=value
 )
 
-// read consumes a line, and reports whether it belongs to such a record.
+// read consumes a line, and reports whether it belongs to a structured record in JSON or in the journal's export format.
 func (e *entry) read(in *lines, line []byte) bool {
 	switch text := bytes.TrimSpace(line); {
 	case e.form == exportEntry && len(line) == 0:
@@ -41,7 +41,7 @@ func (e *entry) read(in *lines, line []byte) bool {
 		e.readExport(in, line)
 	case e.form == jsonEntry && bytes.HasPrefix(text, []byte("}")):
 		e.done = true
-		e.again = bytes.HasSuffix(text, []byte("{"))
+		e.startsNext = bytes.HasSuffix(text, []byte("{"))
 	case e.form == jsonEntry && (len(text) == 0 || bytes.IndexByte([]byte(`"{[]`), text[0]) >= 0):
 		e.readJSONField(in.number, text)
 	default:
@@ -51,9 +51,9 @@ func (e *entry) read(in *lines, line []byte) bool {
 	return true
 }
 
-// next is what the line that ended e began.
+// next returns the initial state of the following entry, which the last line of e may already have opened.
 func (e *entry) next() entry {
-	if e.again {
+	if e.startsNext {
 		return entry{form: jsonEntry}
 	}
 	return entry{}
@@ -72,6 +72,8 @@ func isFieldName(line []byte) bool {
 	return len(line) > 0
 }
 
+// begin starts an entry at the given line, and reports whether the line belongs to a structured log. A JSON object on one line is parsed
+// completely.
 func (e *entry) begin(in *lines, line []byte) bool {
 	if bytes.HasPrefix(line, []byte("__CURSOR=")) {
 		e.form = exportEntry
@@ -117,6 +119,7 @@ func (e *entry) readJSONField(number int, text []byte) {
 	e.set(string(key), jsonText(bytes.TrimSpace(bytes.TrimSuffix(value, []byte(",")))))
 }
 
+// readExport reads one field of the journal's export format: either KEY=value, or a name that is followed by a binary value.
 func (e *entry) readExport(in *lines, line []byte) {
 	e.line = in.number
 	if key, value, ok := bytes.Cut(line, []byte("=")); ok {
@@ -124,11 +127,11 @@ func (e *entry) readExport(in *lines, line []byte) {
 		return
 	}
 	name := string(line)
-	e.set(name, in.field())
+	e.set(name, in.readBinaryField())
 }
 
-// jsonText is the text of a value: a string, a number, or the numbers of bytes that
-// are no text. Of a field that is there several times it is the first.
+// jsonText returns the text of a journal field in JSON, which is a string, a number or an array of bytes. For a field with several values
+// it returns the first.
 func jsonText(value []byte) []byte {
 	if len(value) == 0 {
 		return nil
@@ -183,7 +186,7 @@ func (e *entry) set(key string, value []byte) {
 	}
 }
 
-// record is the entry as a record like any other.
+// record converts the entry to the header and message that a plain text line would have.
 func (e *entry) record() (head, []byte) {
 	h := head{known: e.hasMessage}
 	if e.host != "" {

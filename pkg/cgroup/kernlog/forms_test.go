@@ -378,7 +378,7 @@ func TestFormsOfAnyLines(t *testing.T) {
 		}
 		want := parse(forms[0].log(messages, time.UTC), Clock{})
 		log := f.log(messages, time.UTC)
-		if strings.HasPrefix(f.name, "wrapped") && wrapOf(log) == (wrapping{}) {
+		if strings.HasPrefix(f.name, "wrapped") && detectWrapping(log) == (wrapping{}) {
 			return // too few lines to tell that they were
 		}
 		got := parse(log, Clock{})

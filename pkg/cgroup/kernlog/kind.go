@@ -43,15 +43,16 @@ const (
 
 var forkPrefix = "cgroup: fork rejected by pids controller in "
 
-type beginning struct {
+// messagePrefix is the text with which a kind of kernel message starts.
+type messagePrefix struct {
 	text string
 	kind kind
 	keep bool // the text belongs to what is read
 }
 
-// beginnings are how the messages begin, by their first letter.
-var beginnings = func() (by [256][]beginning) {
-	for _, b := range []beginning{
+// messagePrefixes holds the known message prefixes, indexed by their first byte.
+var messagePrefixes = func() (by [256][]messagePrefix) {
+	for _, prefix := range []messagePrefix{
 		{"CPU: ", kindTrace, true},
 		{"Memory cgroup stats for ", kindStats, false},
 		{"memory: usage ", kindUsage, false},
@@ -84,7 +85,7 @@ var beginnings = func() (by [256][]beginning) {
 		{"sched: RT throttling activated", kindRealTime, true},
 		{"SLUB: Unable to allocate memory on node", kindSlabRefused, true},
 	} {
-		by[b.text[0]] = append(by[b.text[0]], b)
+		by[prefix.text[0]] = append(by[prefix.text[0]], prefix)
 	}
 	return by
 }()
@@ -98,12 +99,12 @@ func kindOf(text []byte) (kind, []byte) {
 	if _, ok := parseHeader(text); ok {
 		return kindInvoked, text
 	}
-	for _, b := range beginnings[text[0]] {
-		if len(text) >= len(b.text) && string(text[:len(b.text)]) == b.text {
-			if b.keep {
-				return b.kind, text
+	for _, prefix := range messagePrefixes[text[0]] {
+		if len(text) >= len(prefix.text) && string(text[:len(prefix.text)]) == prefix.text {
+			if prefix.keep {
+				return prefix.kind, text
 			}
-			return b.kind, text[len(b.text):]
+			return prefix.kind, text[len(prefix.text):]
 		}
 	}
 	return kindOther, text

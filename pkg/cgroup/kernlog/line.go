@@ -10,8 +10,8 @@ type prior struct {
 	text   []byte
 }
 
-// keep copies what of the head is part of its line.
-func (p *prior) keep(h head, indent int) {
+// store saves a header and its indentation. It copies the timestamps, because they point into the line's buffer, which is reused.
+func (p *prior) store(h head, indent int) {
 	p.text = p.text[:0]
 	for _, part := range [...]*[]byte{&h.uptime, &h.usec, &h.wall, &h.zone, &h.delta} {
 		if *part != nil {
@@ -25,9 +25,9 @@ func (p *prior) keep(h head, indent int) {
 	p.indent = indent
 }
 
-// line reads a line of text.
-func (p *parser) line(number int, line []byte) {
-	text, indent := unquote(cutGuest(cutKlog(line)))
+// parseLine parses one line of a plain text log, either as a new record or as a continuation of the previous one.
+func (p *parser) parseLine(number int, line []byte) {
+	text, indent := unquote(cutVMwarePrefix(cutKlog(line)))
 	if len(text) == 0 {
 		return
 	}
@@ -48,7 +48,7 @@ func (p *parser) line(number int, line []byte) {
 	}
 	if h.known {
 		p.record(number, h, message)
-		p.prior.keep(h, indent)
+		p.prior.store(h, indent)
 		return
 	}
 	if k, _ := kindOf(message); k == kindOther {
@@ -57,7 +57,8 @@ func (p *parser) line(number int, line []byte) {
 	p.record(number, h, message)
 }
 
-// cutKlog takes "I0601 23:23:10.446437   13604 utils.go:240] " off, which minikube has before each line that it quotes of a node's log.
+// cutKlog removes a klog header such as "I0601 23:23:10.446437 13604 utils.go:240] > ", which minikube puts before each line that it quotes
+// from a node's log.
 func cutKlog(line []byte) []byte {
 	if !hasKlogHeader(line) {
 		return line
@@ -78,8 +79,9 @@ func hasKlogHeader(line []byte) bool {
 	return hasSeverityAndDate && line[5] == ' ' && line[8] == ':'
 }
 
-// cutGuest takes off what vmware.log has before each line of a guest's log. Its time is that of the copy.
-func cutGuest(line []byte) []byte {
+// cutVMwarePrefix removes the prefix that vmware.log puts before each line of a guest's log. The time in that prefix is only when the line
+// was copied.
+func cutVMwarePrefix(line []byte) []byte {
 	const mark = " Guest: "
 	if i := bytes.Index(line[:min(len(line), 64)], []byte(mark)); i > 0 && bytes.Contains(line[:i], []byte(" vcpu-")) {
 		return line[i+len(mark):]
@@ -87,8 +89,8 @@ func cutGuest(line []byte) []byte {
 	return line
 }
 
-// unquote takes off the blanks before a text, which it counts, and what marks a
-// quotation: "> ", "| ", a bullet, or quotation marks around the line.
+// unquote removes the indentation and quoting of a pasted line: "> ", "| ", a bullet, or surrounding quotation marks. It also returns the
+// number of blanks removed.
 func unquote(line []byte) (text []byte, indent int) {
 	text = line
 	for len(text) > 0 {
@@ -118,8 +120,8 @@ func startsWithBullet(text []byte) bool {
 // maxPrefixes bounds the positions at which a line is searched for a head.
 const maxPrefixes = 8
 
-// splitPrefixed looks for a head behind what other tools put before a line: its
-// number, the name of its file, as grep does, or a name in brackets.
+// splitPrefixed splits a line into header and message after skipping a prefix that another tool added: a line number, a file name from
+// grep, or a name in brackets.
 func splitPrefixed(line []byte) (head, []byte) {
 	const separators = ":-\t ]"
 	tries := 0
@@ -135,7 +137,7 @@ func splitPrefixed(line []byte) (head, []byte) {
 			if h, text := splitHead(rest); h.known && h.timed() {
 				return h, text
 			}
-			if numbered && c != ' ' && !shaped(line, "00:00") {
+			if numbered && c != ' ' && !hasShape(line, "00:00") {
 				return head{}, rest
 			}
 			tries++
@@ -148,7 +150,7 @@ func splitPrefixed(line []byte) (head, []byte) {
 	return head{}, line
 }
 
-// isHostName is false for what people write in place of one, such as **, ... or <host>.
+// isHostName reports whether a word can be a host name, as opposed to a placeholder such as **, ... or <host>.
 func isHostName(word []byte) bool {
 	const hostBytes = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-"
 	return len(bytes.Trim(word, ".-")) > 0 && len(bytes.Trim(word, hostBytes)) == 0

@@ -10,16 +10,17 @@ import (
 // memInfoKeys are the counts of pages that are kept of the dump behind "Mem-Info:" (mm/show_mem.c).
 var memInfoKeys = []string{"active_anon", "inactive_anon", "active_file", "inactive_file", "unevictable", "slab_reclaimable", "slab_unreclaimable", "mapped", "shmem", "pagetables", "free"}
 
-// memInfo reads a line of the kernel's dump of the node's memory, or the failure that it is printed for.
-func (p *parser) memInfo(number int, h *head, text []byte) bool {
+// parseMemInfo parses a line of the kernel's Mem-Info dump, or the page allocation failure that caused the dump. It reports whether it
+// consumed the line.
+func (p *parser) parseMemInfo(number int, h *head, text []byte) bool {
 	inReport := p.open != nil && !p.open.guessed
 	text = bytes.TrimLeft(text, " ")
 	if bytes.HasPrefix(text, []byte("Node ")) {
-		pages, isHuge := numberBehind(text, " hugepages_total=")
-		if size, ok := numberBehind(text, " hugepages_size="); isHuge && ok && inReport {
+		pages, isHuge := parseNumberAfter(text, " hugepages_total=")
+		if size, ok := parseNumberAfter(text, " hugepages_size="); isHuge && ok && inReport {
 			p.open.HugeKB += min(pages, 1<<24) * min(size, 1<<24)
 		}
-		switch full, large := usedUp(text); {
+		switch full, large := zoneExhausted(text); {
 		case !large, p.zoneHasRoom != nil && within(*p.zoneHasRoom, p.stampOf(h), groupGap):
 			return isHuge
 		case full:
@@ -32,7 +33,7 @@ func (p *parser) memInfo(number int, h *head, text []byte) bool {
 	}
 	// Up to order 3 the kernel retries until it OOM-kills. Atomic callers, such as network drivers, retry by themselves.
 	const costly = 3
-	if order, ok := numberBehind(text, "page allocation failure: order:"); ok && order > costly && mayWait().Match(text) {
+	if order, ok := parseNumberAfter(text, "page allocation failure: order:"); ok && order > costly && blockingAllocMode().Match(text) {
 		p.addNote(NoLargeBlock, number, h, text)
 		return true
 	}
@@ -51,16 +52,17 @@ func (p *parser) memInfo(number int, h *head, text []byte) bool {
 	return true
 }
 
-// mayWait matches the allocation modes that can block, by name or as old kernels print GFP_KERNEL.
-var mayWait = lazyregexp.New(`GFP_(?:KERNEL|NOFS|NOIO|USER|HIGHUSER)|mode:0x[0-9a-f]*[cd]0$`)
+// blockingAllocMode matches the allocation modes that can block, by name or as old kernels print GFP_KERNEL.
+var blockingAllocMode = lazyregexp.New(`GFP_(?:KERNEL|NOFS|NOIO|USER|HIGHUSER)|mode:0x[0-9a-f]*[cd]0$`)
 
-// usedUp parses a zone's line. full is true if the zone is below its high watermark with less than 1% in page cache.
-func usedUp(text []byte) (full, large bool) {
+// zoneExhausted parses the Mem-Info line of a memory zone. full is true if the zone is below its high watermark with less than 1% in page
+// cache, and large is true if it has more than 256 MiB.
+func zoneExhausted(text []byte) (full, large bool) {
 	const largeZoneKB = 256 << 10
 	var kb [5]uint64
 	for i, key := range [...]string{" free:", " high:", " active_file:", " inactive_file:", " managed:"} {
 		var ok bool
-		kb[i], ok = numberBehind(text, key)
+		kb[i], ok = parseNumberAfter(text, key)
 		if !ok {
 			return false, false
 		}
@@ -72,7 +74,8 @@ func usedUp(text []byte) (full, large bool) {
 	return free < high && cache < all/100, all > largeZoneKB
 }
 
-func numberBehind(text []byte, key string) (uint64, bool) {
+// parseNumberAfter returns the decimal number that follows the first occurrence of key in text.
+func parseNumberAfter(text []byte, key string) (uint64, bool) {
 	_, rest, ok := bytes.Cut(text, []byte(key))
 	if !ok {
 		return 0, false

@@ -6,25 +6,24 @@ import (
 	"strings"
 )
 
-// dropOtherNodes removes the kills that share the kernel with this node, but are not its own: those in another kubelet's tree of
-// pods and, if the node is a container itself, as on kind, those in the host's other containers. The node's cgroups are learned from
-// the kills of containers that the API knows. If there is none, and the node's cgroups count no kill, every nested node with a killed
-// pod is another one. Kills for lack of memory on the whole host, or at a limit above the node, are kept.
+// dropOtherNodes removes the kills of other nodes that share this node's kernel, as on kind. It learns this node's cgroups from the kills
+// of containers that the API knows. If there are none and the node counts no kill, all kills inside nested nodes are removed. Host-wide
+// kills, and kills at a limit above the node, are kept.
 func (p *parser) dropOtherNodes() {
 	var roots, trees []string
 	for _, k := range p.log.Kills {
-		if p.isOwn(containerID(k.TaskMemcg)) {
+		if p.isKnownContainer(containerID(k.TaskMemcg)) {
 			roots = append(roots, nodeContainer(k.TaskMemcg))
 			trees = append(trees, podTree(k.TaskMemcg))
 		}
 	}
-	root := agreed(roots)
-	tree := agreed(trees)
-	other := func(k Kill) bool {
-		if in := nodeContainer(k.TaskMemcg); in != "" && len(roots) == 0 && p.clock.NoPodKilled {
-			return k.OOMMemcg != "" && isBelow(k.OOMMemcg, in)
+	root := commonValue(roots)
+	tree := commonValue(trees)
+	onOtherNode := func(k Kill) bool {
+		if cgroupPath := nodeContainer(k.TaskMemcg); cgroupPath != "" && len(roots) == 0 && p.clock.NoPodKilled {
+			return k.OOMMemcg != "" && isBelow(k.OOMMemcg, cgroupPath)
 		}
-		if in := podTree(k.OOMMemcg); tree != "" && in != "" && path.Dir(in) != path.Dir(tree) { // the name differs by cgroup driver
+		if cgroupPath := podTree(k.OOMMemcg); tree != "" && cgroupPath != "" && path.Dir(cgroupPath) != path.Dir(tree) { // the name differs by cgroup driver
 			return true
 		}
 		if root == "" || k.OOMMemcg == "" {
@@ -33,12 +32,12 @@ func (p *parser) dropOtherNodes() {
 		return !isBelow(k.OOMMemcg, root) && !isBelow(root, k.OOMMemcg)
 	}
 	p.log.NodeCgroup = root
-	p.log.Kills = slices.DeleteFunc(p.log.Kills, other)
-	p.log.NoKillable = slices.DeleteFunc(p.log.NoKillable, other)
+	p.log.Kills = slices.DeleteFunc(p.log.Kills, onOtherNode)
+	p.log.NoKillable = slices.DeleteFunc(p.log.NoKillable, onOtherNode)
 }
 
-// isOwn reports whether the API knows a container on this node.
-func (p *parser) isOwn(id string) (known bool) {
+// isKnownContainer reports whether the API knows a container on this node.
+func (p *parser) isKnownContainer(id string) (known bool) {
 	if id != "" && p.clock.Run != nil {
 		_, known = p.clock.Run(id)
 	}
@@ -48,8 +47,8 @@ func (p *parser) isOwn(id string) (known bool) {
 	return known
 }
 
-// agreed is the value that all have, else "".
-func agreed(values []string) string {
+// commonValue returns the value that all elements share, or "" if they differ or there are none.
+func commonValue(values []string) string {
 	values = slices.Compact(values)
 	if len(values) != 1 {
 		return ""

@@ -30,7 +30,7 @@ func Parse(r io.Reader, clock Clock) (Log, error) {
 	p.begin()
 	in := newLines(r)
 	if start, _ := in.in.Peek(orderSampleBytes); newestFirst(start) {
-		p.backwards(in)
+		p.parseReversed(in)
 	}
 	for {
 		line, ok := in.next()
@@ -38,20 +38,20 @@ func Parse(r io.Reader, clock Clock) (Log, error) {
 			break
 		}
 		if !p.entry.read(in, in.withoutMargin(line)) {
-			p.line(in.number, line)
+			p.parseLine(in.number, line)
 			continue
 		}
 		if p.entry.done {
 			h, text := p.entry.record()
 			p.record(p.entry.line, h, text)
-			p.prior.keep(h, 0)
+			p.prior.store(h, 0)
 			p.entry = p.entry.next()
 		}
 	}
 	if h, text := p.entry.record(); len(text) > 0 { // the log breaks off in it
 		p.record(p.entry.line, h, text)
 	}
-	p.log.Lines, p.log.Cut = in.number, in.cut
+	p.log.Lines, p.log.Cut = in.number, in.unterminated
 	p.finish()
 	return p.log, in.err
 }
@@ -133,10 +133,10 @@ func (p *parser) record(number int, h head, text []byte) {
 		p.log.Host = string(h.host)
 	}
 	if k, ok := parseUserKill(&h, text); ok {
-		p.userKill(number, &h, k)
+		p.addUserKill(number, &h, k)
 		return
 	}
-	p.unitOOM(number, &h, text)
+	p.parseUnitOOM(number, &h, text)
 	if h.foreign {
 		p.others(&h, text)
 		return
@@ -147,7 +147,7 @@ func (p *parser) record(number int, h head, text []byte) {
 	if h.kmsg {
 		text = unescape(text[:min(len(text), 4*maxMessage)])
 	}
-	p.learn(&h, text)
+	p.learnTime(&h, text)
 	first, _, several := bytes.Cut(text, []byte("\n"))
 	if _, _, isStat := parseStat(first); several && !isStat {
 		k, _ := kindOf(first)
@@ -253,7 +253,7 @@ func (p *parser) message(number int, h *head, text []byte) {
 	case kindPanic, kindMemoryFailure, kindPeriodScaled, kindForkRejected, kindCPUHot, kindCPUStuck, kindRealTime, kindSlabRefused:
 		p.note(kind, number, h, text)
 	default:
-		if !p.frame(number, h, text) && !p.memInfo(number, h, text) {
+		if !p.frame(number, h, text) && !p.parseMemInfo(number, h, text) {
 			p.inReport(text)
 		}
 	}

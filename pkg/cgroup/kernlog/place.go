@@ -41,8 +41,10 @@ func zoneBetween(local, utc time.Time, slack time.Duration) (time.Duration, bool
 	return offset, true
 }
 
-func (p *placer) anchor(local, utc time.Time, slack time.Duration) {
-	local, ok := p.dated(local, utc)
+// addAnchor records the zone offset that follows from a local time and the UTC time of the same event, if that offset is valid within
+// slack.
+func (p *placer) addAnchor(local, utc time.Time, slack time.Duration) {
+	local, ok := p.withYear(local, utc)
 	if !ok {
 		return
 	}
@@ -56,13 +58,13 @@ func (p *placer) anchor(local, utc time.Time, slack time.Duration) {
 	}
 }
 
-// learn adds an anchor if a kernel message contains the true time, as audit messages and the clock setting at boot do.
-func (p *parser) learn(h *head, text []byte) {
+// learnTime adds an anchor if a kernel message contains the true time, as audit messages and the clock setting at boot do.
+func (p *parser) learnTime(h *head, text []byte) {
 	datedByUptime := h.wall == nil && h.delta == nil && !p.clock.Wall.IsZero()
 	if datedByUptime || h.layout == layoutUnix {
 		return // the stamp needs no anchor
 	}
-	utc, ok := timeIn(text)
+	utc, ok := embeddedTime(text)
 	atBoot := !ok && bytes.HasPrefix(text, []byte("Linux version ")) && !p.clock.Wall.IsZero()
 	if atBoot {
 		utc = p.clock.Wall.Add(-p.clock.Uptime)
@@ -73,7 +75,7 @@ func (p *parser) learn(h *head, text []byte) {
 	}
 	s := p.stampOf(h)
 	if s.HasLocal {
-		p.anchor(s.Local, utc, time.Minute)
+		p.addAnchor(s.Local, utc, time.Minute)
 	}
 	if s.HasUptime && !atBoot && p.clock.Wall.IsZero() {
 		p.clock.Wall = utc
@@ -81,10 +83,9 @@ func (p *parser) learn(h *head, text []byte) {
 	}
 }
 
-// timeIn reads the seconds since 1970 in "audit: type=1400 audit(1764470762.123:45):
-// …" and in "rtc_cmos 00:04: setting system clock to 2026-11-30T02:46:02 UTC
-// (1764470762)".
-func timeIn(text []byte) (time.Time, bool) {
+// embeddedTime returns the Unix time that a kernel message contains, as in "audit: type=1400 audit(1764470762.123:45): …" or "rtc_cmos
+// 00:04: setting system clock to 2026-11-30T02:46:02 UTC (1764470762)".
+func embeddedTime(text []byte) (time.Time, bool) {
 	text = text[:min(len(text), 160)]
 	var digits []byte
 	if bytes.HasPrefix(text, []byte("audit: type=")) {
@@ -98,21 +99,21 @@ func timeIn(text []byte) (time.Time, bool) {
 	return time.Unix(0, 0).Add(since).UTC(), ok && since > 0
 }
 
-// dated gives a date without a year the latest one that is not after the instant
-// known, with a day of tolerance for zones and for a clock that was set.
-func (p *placer) dated(t, known time.Time) (time.Time, bool) {
+// withYear completes a date that has no year. It picks the latest year that does not put t after the reference time, with a day of
+// tolerance for zones and clock changes. A zero reference defaults to the times that the placer knows.
+func (p *placer) withYear(t, reference time.Time) (time.Time, bool) {
 	if t.Year() != 0 {
 		return t, true
 	}
 	for _, other := range []time.Time{p.clock.Captured, p.clock.Wall, p.latest} {
-		if known.IsZero() {
-			known = other
+		if reference.IsZero() {
+			reference = other
 		}
 	}
-	if known.IsZero() {
+	if reference.IsZero() {
 		return t, false
 	}
-	latest := known.UTC().Add(24 * time.Hour)
+	latest := reference.UTC().Add(24 * time.Hour)
 	for year := latest.Year(); year > latest.Year()-9; year-- {
 		dated := time.Date(year, t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), time.UTC)
 		// 29 February does not exist in every year.
@@ -123,23 +124,24 @@ func (p *placer) dated(t, known time.Time) (time.Time, bool) {
 	return t, false
 }
 
-// place finds the true time of a stamp.
+// place fills in the absolute time of a stamp from its local time or its uptime, if possible.
 func (p *placer) place(s *Stamp) {
 	if s.HasLocal && !s.HasWall {
 		p.placeLocal(s)
 	}
 	if s.hasOnlyUptime() && !p.clock.Wall.IsZero() {
-		s.Wall = p.ofUptime(s.Uptime)
+		s.Wall = p.wallTimeAt(s.Uptime)
 		s.HasWall = true
 	}
 }
 
-func (p *placer) ofUptime(uptime time.Duration) time.Time {
+func (p *placer) wallTimeAt(uptime time.Duration) time.Time {
 	return p.clock.Wall.Round(0).Add(uptime - p.clock.Uptime)
 }
 
+// placeLocal converts the local time of a stamp to an absolute time, if its year and zone offset can be determined.
 func (p *placer) placeLocal(s *Stamp) {
-	local, ok := p.dated(s.Local, time.Time{})
+	local, ok := p.withYear(s.Local, time.Time{})
 	if !ok {
 		return
 	}
@@ -148,8 +150,8 @@ func (p *placer) placeLocal(s *Stamp) {
 	if s.HasUptime && !p.clock.Wall.IsZero() {
 		// A syslog file can span reboots. The uptime of an earlier boot fits no zone, and is ignored.
 		drift := (s.Uptime - p.clock.Uptime).Abs() / 50000 // the log's clock drifts by up to 20 ppm
-		if own, fits := zoneBetween(local, p.ofUptime(s.Uptime), 5*time.Second+drift); fits {
-			offset = own
+		if uptimeOffset, fits := zoneBetween(local, p.wallTimeAt(s.Uptime), 5*time.Second+drift); fits {
+			offset = uptimeOffset
 			ok = true
 		}
 	}
@@ -161,8 +163,8 @@ func (p *placer) placeLocal(s *Stamp) {
 	}
 }
 
-// offsetAt is the offset of the node's zone at a local time: that of the last
-// anchor before, else of the first, else of the zone that was given.
+// offsetAt returns the node's UTC offset at a local time. It uses the last anchor before that time, or else the first anchor, or else the
+// configured zone.
 func (p *placer) offsetAt(local time.Time) (offset time.Duration, ok bool) {
 	for i, a := range p.anchors {
 		if i == 0 || !a.local.After(local) {
@@ -182,7 +184,7 @@ func (p *placer) offsetAt(local time.Time) (offset time.Duration, ok bool) {
 // killSlack is how long after a kill the runtime may record the termination, on a busy node.
 const killSlack = 10 * time.Second
 
-// anchorKills anchors kills in the log at their containers' termination times from the API.
+// anchorKills derives the node's zone offset by matching the local times of kills with their containers' termination times from the API.
 func (p *placer) anchorKills(reports []*report) {
 	for _, r := range reports {
 		if len(p.anchors) > 0 {
@@ -190,7 +192,7 @@ func (p *placer) anchorKills(reports []*report) {
 		}
 		if id := containerID(r.TaskMemcg); id != "" && r.Time.HasLocal && p.clock.Ended != nil {
 			if end, ok := p.clock.Ended(id); ok {
-				p.anchor(r.Time.Local, end, killSlack)
+				p.addAnchor(r.Time.Local, end, killSlack)
 			}
 		}
 	}
@@ -199,7 +201,8 @@ func (p *placer) anchorKills(reports []*report) {
 	}
 }
 
-// anchorAnyKill anchors kills that name no container, if exactly one zone makes any of them coincide with a termination.
+// anchorAnyKill derives the zone offset from kills that name no container. It does so only if exactly one offset makes any kill coincide
+// with a container's termination.
 func (p *placer) anchorAnyKill(reports []*report) {
 	const maxKills = 100 // with more kills, a coincidental match becomes likely
 	if len(reports) > maxKills || len(p.clock.OOMKilled) > maxKills {
@@ -209,7 +212,7 @@ func (p *placer) anchorAnyKill(reports []*report) {
 	for _, r := range reports {
 		for _, end := range p.clock.OOMKilled {
 			if r.Time.HasLocal {
-				found.anchor(r.Time.Local, end, killSlack/2)
+				found.addAnchor(r.Time.Local, end, killSlack/2)
 			}
 		}
 	}
@@ -219,32 +222,31 @@ func (p *placer) anchorAnyKill(reports []*report) {
 	}
 }
 
-// anchorEnd anchors the last line at the time of collection, if some zone puts them within minutes: a complete log continues until it is
-// read.
+// anchorEnd derives an unknown zone offset by matching the log's last line with the time of collection. A complete log continues until it
+// is read, so the two are at most minutes apart.
 func (p *placer) anchorEnd(last Stamp) {
 	zoneKnown := len(p.anchors) > 0 || p.clock.Zone != nil
 	if zoneKnown || !last.HasLocal || p.clock.Captured.IsZero() {
 		return
 	}
 	const longest = 10 * time.Minute
-	if local, ok := p.dated(last.Local, time.Time{}); ok {
+	if local, ok := p.withYear(last.Local, time.Time{}); ok {
 		// The line may be up to ten minutes older than the collection, and the clocks may differ by seconds.
-		p.anchor(local.Add(longest/2), p.clock.Captured.UTC(), longest/2+5*time.Second)
+		p.addAnchor(local.Add(longest/2), p.clock.Captured.UTC(), longest/2+5*time.Second)
 	}
 }
 
-// containerID is the runtime's ID in the path of a container's cgroup, "" if there
-// is none: 64 hexadecimal digits, of which none is a capital.
+// containerID returns the container ID in a cgroup path, which is 64 lowercase hexadecimal digits, or "" if there is none.
 func containerID(memcg string) string {
 	const length = 64
-	run := 0
+	hexDigits := 0
 	for i := len(memcg) - 1; i >= 0; i-- {
 		if strings.IndexByte("0123456789abcdef", memcg[i]) < 0 {
-			run = 0
+			hexDigits = 0
 			continue
 		}
-		run++
-		if run == length {
+		hexDigits++
+		if hexDigits == length {
 			return memcg[i : i+length]
 		}
 	}

@@ -12,8 +12,8 @@ const orderSampleBytes = 16 << 10
 // newestFirst reports whether a log begins with its newest line, as journalctl -r and log stores print it. It compares timestamps, and
 // within one second the order of a report's lines. It needs two steps back, because one may be a reboot or a new year.
 func newestFirst(start []byte) bool {
-	var before Stamp
-	var beforeKind kind
+	var previous Stamp
+	var previousKind kind
 	back := 0
 	forward := 0
 	for line := range bytes.Lines(start) {
@@ -26,15 +26,15 @@ func newestFirst(start []byte) bool {
 		switch {
 		case h.delta != nil:
 			return false
-		case !within(at, before, 0):
+		case !within(at, previous, 0):
 			back++
-		case !within(before, at, 0), beforeKind == kindUsage && k == kindSwapUsage, beforeKind == kindInvoked && k == kindTrace:
+		case !within(previous, at, 0), previousKind == kindUsage && k == kindSwapUsage, previousKind == kindInvoked && k == kindTrace:
 			forward++
-		case beforeKind == kindSwapUsage && k == kindUsage, beforeKind == kindTrace && k == kindInvoked, beforeKind == kindChosen && k == kindTaskRow:
+		case previousKind == kindSwapUsage && k == kindUsage, previousKind == kindTrace && k == kindInvoked, previousKind == kindChosen && k == kindTaskRow:
 			back += 2
 		}
-		before = at
-		beforeKind = k
+		previous = at
+		previousKind = k
 	}
 	return back >= 2 && back > 4*forward
 }
@@ -47,14 +47,14 @@ func headOf(line []byte) (head, []byte) {
 // maxReversed bounds what is held of such a log to read it from its end. What is older counts as cut off.
 const maxReversed = 16 << 20
 
-// backwards parses all lines, the last record first. Continuation lines stay after their record's first line.
-func (p *parser) backwards(in *lines) {
+// parseReversed parses a newest-first log from its end. Continuation lines stay after their record's first line.
+func (p *parser) parseReversed(in *lines) {
 	const perLine = 32 // bytes of overhead for each buffered line
 	type numbered struct {
 		number int
 		text   []byte
 	}
-	var held []numbered
+	var buffered []numbered
 	size := 0
 	for line, ok := in.next(); ok; line, ok = in.next() {
 		size += len(line) + perLine
@@ -62,15 +62,15 @@ func (p *parser) backwards(in *lines) {
 			p.log.Sifted = true
 			continue
 		}
-		held = append(held, numbered{in.number, bytes.Clone(line)})
+		buffered = append(buffered, numbered{in.number, bytes.Clone(line)})
 	}
 	// A log store that sorts by whole seconds keeps the lines within one second in forward order.
-	continues := make([]bool, len(held))
-	sameTime := make([]bool, len(held))
-	var before Stamp
-	var beforeKind kind
+	continues := make([]bool, len(buffered))
+	sameTime := make([]bool, len(buffered))
+	var previous Stamp
+	var previousKind kind
 	forward := 0
-	for i, numbered := range held {
+	for i, numbered := range buffered {
 		h, text := headOf(numbered.text)
 		continues[i] = !h.known
 		if continues[i] {
@@ -78,24 +78,24 @@ func (p *parser) backwards(in *lines) {
 		}
 		at := h.stamp()
 		k, _ := kindOf(text)
-		sameTime[i] = within(at, before, 0)
+		sameTime[i] = within(at, previous, 0)
 		if k == kindOther || k > kindGlobalVictim {
-			k = beforeKind
+			k = previousKind
 		}
-		if sameTime[i] && beforeKind != kindOther {
-			forward += cmp.Compare(k, beforeKind) // kinds are numbered roughly in the order of an OOM report
+		if sameTime[i] && previousKind != kindOther {
+			forward += cmp.Compare(k, previousKind) // kinds are numbered roughly in the order of an OOM report
 		}
-		before = at
-		beforeKind = k
+		previous = at
+		previousKind = k
 	}
-	end := len(held)
-	for i := range slices.Backward(held) {
+	end := len(buffered)
+	for i := range slices.Backward(buffered) {
 		staysWithPrevious := continues[i] || (sameTime[i] && forward > 0)
 		if i > 0 && staysWithPrevious {
 			continue
 		}
-		for _, numbered := range held[i:end] {
-			p.line(numbered.number, numbered.text)
+		for _, numbered := range buffered[i:end] {
+			p.parseLine(numbered.number, numbered.text)
 		}
 		end = i
 	}

@@ -16,13 +16,13 @@ const maxLine = 1 << 16
 
 // lines reads a log of any encoding line by line.
 type lines struct {
-	in     *bufio.Reader
-	number int // of the line read last, from 1
-	long   []byte
-	wrap   wrapping
-	margin []byte // what the first line is indented or quoted with
-	cut    bool   // the last line has no end
-	err    error
+	in           *bufio.Reader
+	number       int // of the line read last, from 1
+	buffer       []byte
+	wrap         wrapping
+	margin       []byte // what the first line is indented or quoted with
+	unterminated bool   // the last line has no end
+	err          error
 }
 
 func newLines(r io.Reader) *lines {
@@ -34,10 +34,11 @@ func newLines(r io.Reader) *lines {
 		_, _ = in.Discard(3)
 	}
 	start, _ := in.Peek(maxLine)
-	return &lines{in: in, wrap: wrapOf(start), margin: bytes.Clone(start[:len(start)-len(bytes.TrimLeft(start, " \t>"))])}
+	return &lines{in: in, wrap: detectWrapping(start), margin: bytes.Clone(start[:len(start)-len(bytes.TrimLeft(start, " \t>"))])}
 }
 
-// withoutMargin takes off what a paste has before each line. An empty one has lost the blanks of it.
+// withoutMargin removes the indentation or quoting that a pasted log has before each line. It returns nil for an empty line, whose margin
+// may have lost its trailing blanks.
 func (l *lines) withoutMargin(line []byte) []byte {
 	if bytes.HasPrefix(l.margin, line) {
 		return nil
@@ -45,13 +46,13 @@ func (l *lines) withoutMargin(line []byte) []byte {
 	return bytes.TrimPrefix(line, l.margin)
 }
 
-// next returns the next line without its end, until there is none. The line is
-// valid until the next call. Of a long one the beginning is kept.
+// next returns the next line without its line ending, or false at the end of the input. The line is valid until the next call. An overlong
+// line is truncated.
 func (l *lines) next() ([]byte, bool) {
 	line, err := l.in.ReadSlice('\n')
 	if errors.Is(err, bufio.ErrBufferFull) {
-		l.long = append(l.long[:0], line...)
-		line = l.long
+		l.buffer = append(l.buffer[:0], line...)
+		line = l.buffer
 		for errors.Is(err, bufio.ErrBufferFull) {
 			_, err = l.in.ReadSlice('\n')
 		}
@@ -63,58 +64,58 @@ func (l *lines) next() ([]byte, bool) {
 		return nil, false
 	}
 	l.number++
-	l.cut = err != nil
-	return clean(l.unwrap(line)), true
+	l.unterminated = err != nil
+	return cleanLine(l.unwrap(line)), true
 }
 
-// field reads a field of the journal's export format that is no text: its length
-// in 8 bytes, so many bytes, of which maxLine are kept, and a line end.
-func (l *lines) field() []byte {
-	size := l.take(8, nil)
+// readBinaryField reads a binary value of the journal's export format: an 8-byte length, the data, and a newline. It returns at most
+// maxLine bytes of the data.
+func (l *lines) readBinaryField() []byte {
+	size := l.readBytes(8, nil)
 	if len(size) < 8 {
 		return nil
 	}
-	value := l.take(binary.LittleEndian.Uint64(size), nil)
+	value := l.readBytes(binary.LittleEndian.Uint64(size), nil)
 	if end, _ := l.in.Peek(1); len(end) == 1 && end[0] == '\n' {
-		l.take(1, nil)
+		l.readBytes(1, nil)
 	}
 	return value
 }
 
-func (l *lines) take(n uint64, kept []byte) []byte {
-	within := false
+// readBytes consumes n bytes and appends them to kept, up to a total of maxLine. It counts the lines that it passes.
+func (l *lines) readBytes(n uint64, kept []byte) []byte {
+	midLine := false
 	for n > 0 {
 		part, err := l.in.Peek(int(min(n, maxLine)))
 		kept = append(kept, part[:min(maxLine-len(kept), len(part))]...)
 		l.number += bytes.Count(part, []byte("\n"))
 		n -= uint64(len(part))
-		within = len(part) > 0 && part[len(part)-1] != '\n'
+		midLine = len(part) > 0 && part[len(part)-1] != '\n'
 		_, _ = l.in.Discard(len(part))
 		if err != nil {
 			break
 		}
 	}
-	if rest, _ := l.in.Peek(1); within && len(rest) == 0 {
+	if rest, _ := l.in.Peek(1); midLine && len(rest) == 0 {
 		l.number++ // the last line has no newline
 	}
 	return kept
 }
 
-// clean takes off what is no part of a line's text: its end, blanks there, NULs
-// that a crash left in a file, and colours.
-func clean(line []byte) []byte {
+// cleanLine removes the line ending, trailing blanks, color codes, and the NUL bytes that a crash leaves in a file.
+func cleanLine(line []byte) []byte {
 	line = bytes.TrimRight(line, "\r\n\t \x00")
 	if len(line) > 0 && (line[0] == 0 || line[0] == '\r') {
 		line = bytes.TrimLeft(line, "\x00\r")
 	}
 	if bytes.IndexByte(line, 0x1b) >= 0 {
-		return bytes.TrimRight(uncolour(line, "\x1b["), " ")
+		return bytes.TrimRight(stripColours(line, "\x1b["), " ")
 	}
 	if mayStartWithColour(line) {
 		// A viewer has printed the escape character, or a paste has lost it.
 		for _, start := range []string{"^[[", "["} {
-			if n := colour(line, start); n > 0 {
-				return bytes.TrimRight(uncolour(line, start), " ")
+			if n := colourCodeLength(line, start); n > 0 {
+				return bytes.TrimRight(stripColours(line, start), " ")
 			}
 		}
 	}
@@ -128,9 +129,9 @@ func mayStartWithColour(line []byte) bool {
 	return line[0] == '^' || (line[0] == '[' && isDigit(line[1]))
 }
 
-// colour is the length of the colour that text begins with, "[32m" behind the
-// escape character, or 0.
-func colour(text []byte, start string) int {
+// colourCodeLength returns the length of the ANSI color code at the beginning of text, or 0 if there is none. start is the code's opening
+// sequence, such as "\x1b[".
+func colourCodeLength(text []byte, start string) int {
 	if !bytes.HasPrefix(text, []byte(start)) {
 		return 0
 	}
@@ -145,7 +146,8 @@ func colour(text []byte, start string) int {
 	return 0
 }
 
-func uncolour(line []byte, start string) []byte {
+// stripColours removes, in place, all ANSI color codes that open with start.
+func stripColours(line []byte, start string) []byte {
 	out := line[:0]
 	for len(line) > 0 {
 		i := bytes.Index(line, []byte(start))
@@ -153,7 +155,7 @@ func uncolour(line []byte, start string) []byte {
 			return append(out, line...)
 		}
 		out = append(out, line[:i]...)
-		n := colour(line[i:], start)
+		n := colourCodeLength(line[i:], start)
 		if n == 0 {
 			out = append(out, line[i])
 			n = 1

@@ -41,9 +41,9 @@ const (
 	maxUserText  = 300
 )
 
-// unitOOM reads "UNIT: A process of this unit has been killed by the OOM killer." and what follows where systemd then ends
-// the unit: "UNIT: Killing process 17092 (metrics-server) with signal SIGKILL." (unit.c, cgroup.c).
-func (p *parser) unitOOM(number int, h *head, text []byte) {
+// parseUnitOOM detects that systemd stops a unit after an OOM kill. The line "UNIT: A process of this unit has been killed by the OOM
+// killer." is then followed by "UNIT: Killing process 17092 (metrics-server) with signal SIGKILL." (unit.c, cgroup.c).
+func (p *parser) parseUnitOOM(number int, h *head, text []byte) {
 	if string(h.writer) != "systemd" {
 		return
 	}
@@ -56,12 +56,12 @@ func (p *parser) unitOOM(number int, h *head, text []byte) {
 		p.oomUnit = unit
 	case unit == p.oomUnit && strings.HasPrefix(event, "Killing process ") && strings.HasSuffix(strings.TrimSuffix(event, "."), " with signal SIGKILL"):
 		p.oomUnit = ""
-		p.userKill(number, h, UserKill{Killer: UnitOOM, Cgroup: unit, Cause: "an OOM kill of another process in the same unit", Text: message[:min(len(message), maxUserText)]})
+		p.addUserKill(number, h, UserKill{Killer: UnitOOM, Cgroup: unit, Cause: "an OOM kill of another process in the same unit", Text: message[:min(len(message), maxUserText)]})
 	}
 }
 
-// userKill notes a kill.
-func (p *parser) userKill(number int, h *head, k UserKill) {
+// addUserKill records a kill by a userspace OOM killer with its time and line number, up to maxUserKills.
+func (p *parser) addUserKill(number int, h *head, k UserKill) {
 	if len(p.log.UserKills) < maxUserKills {
 		k.Time = p.stampOf(h)
 		k.Line = number
@@ -115,9 +115,8 @@ func parseUnitKill(text string) (UserKill, bool) {
 
 func isUnitName(text string) bool { return text != "" && !strings.Contains(text, " ") }
 
-// parseTalos reads `[talos] Sending SIGKILL to cgroup {…, "controller":
-// "runtime.OOMController", "cgroup": "/sys/fs/cgroup/PATH"}` (Talos 1.12 and 1.13,
-// controllers/runtime/oom.go). What it acts on is the pressure on memory.
+// parseTalos parses `[talos] Sending SIGKILL to cgroup {…, "controller": "runtime.OOMController", "cgroup": "/sys/fs/cgroup/PATH"}`
+// (Talos 1.12 and 1.13, controllers/runtime/oom.go). That controller reacts to memory pressure.
 func parseTalos(text []byte) (UserKill, bool) {
 	_, fields, ok := bytes.Cut(text, []byte(" Sending SIGKILL to cgroup "))
 	if !ok {
@@ -131,8 +130,8 @@ func parseTalos(text []byte) (UserKill, bool) {
 	return UserKill{Killer: TalosOOM, Cgroup: path, Cause: "node memory pressure, unless OOMConfig sets another trigger"}, ok && strings.HasPrefix(path, "/")
 }
 
-// parseMetaOOMD reads "50.85 49.35 30.53 PATH 6905962496 ruleset:[NAME] detectorgroup:[CAUSE] killer:kill_by_swap_usage v2", of
-// the oomd that systemd's comes from. In a dry run it writes "killer:(dry)".
+// parseMetaOOMD parses a kill by Meta's oomd: "50.85 49.35 30.53 PATH 6905962496 ruleset:[NAME] detectorgroup:[CAUSE]
+// killer:kill_by_swap_usage v2". A dry run, which logs "killer:(dry)", does not match.
 func parseMetaOOMD(text string) (UserKill, bool) {
 	before, rest, _ := strings.Cut(text, " ruleset:[")
 	_, rest, _ = strings.Cut(rest, " detectorgroup:[")
@@ -144,8 +143,8 @@ func parseMetaOOMD(text string) (UserKill, bool) {
 	return UserKill{Killer: MetaOOMD, Cgroup: "/" + strings.TrimPrefix(words[len(words)-2], "/"), Cause: "its detector " + cause}, true
 }
 
-// parseEarlyOOM reads `sending SIGTERM to process 7378 uid 1000 "tail": oom_score
-// 156, …`, before which version 1.2 and older wrote no user (earlyoom, kill.c).
+// parseEarlyOOM parses `sending SIGTERM to process 7378 uid 1000 "tail": oom_score 156, …` (earlyoom, kill.c). Versions up to 1.2 omit
+// the uid.
 func parseEarlyOOM(text []byte) (UserKill, bool) {
 	k := UserKill{Killer: EarlyOOM}
 	rest, ok := bytes.CutPrefix(text, []byte("sending SIG"))

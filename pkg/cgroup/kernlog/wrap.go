@@ -9,64 +9,64 @@ import (
 
 // The widths that lines are thought to be wrapped at.
 const (
-	narrowest = 60
-	widest    = 400
+	minWrapWidth = 60
+	maxWrapWidth = 400
 )
 
 // wrapping is how the lines of a log were wrapped.
 type wrapping struct {
-	width int  // 0 if they were not
-	words bool // at blanks, which are gone; a longer word stands alone
+	width    int  // 0 if they were not
+	atSpaces bool // at blanks, which are gone; a longer word stands alone
 }
 
-// wrapOf detects the wrapping from a log's start. Lines without a head are continuations, and each line before one is as long as the longest
-// line, or had no room for the next word.
-func wrapOf(start []byte) wrapping {
+// detectWrapping detects from the start of a log how its lines were wrapped. A line without a header is a continuation if the line before
+// it is as long as the longest line, or had no room for the next word.
+func detectWrapping(start []byte) wrapping {
 	start = start[:bytes.LastIndexByte(start, '\n')+1] // the last line may be incomplete
 	longest := 0
-	ofWords := 0
+	longestWithSpace := 0
 	// The minimum length of the continued lines, without and with the next word.
-	shortest := math.MaxInt
-	room := math.MaxInt
-	headed := 0
+	shortestWrapped := math.MaxInt
+	shortestWithNextWord := math.MaxInt
+	withHeader := 0
 	continuations := 0
-	full := 0
-	var before []byte
+	fullWidthLines := 0
+	var previous []byte
 	for len(start) > 0 {
 		var line []byte
 		line, start = cutLine(start)
 		if len(line) > longest {
 			longest = len(line)
-			full = 0
+			fullWidthLines = 0
 		}
 		if bytes.IndexByte(line, ' ') > 0 {
-			ofWords = max(ofWords, len(line))
+			longestWithSpace = max(longestWithSpace, len(line))
 		}
 		switch {
 		case hasHead(line):
-			headed++
-		case len(before) > 0 && canContinue(line):
+			withHeader++
+		case len(previous) > 0 && canContinue(line):
 			continuations++
-			if len(before) == longest {
-				full++
+			if len(previous) == longest {
+				fullWidthLines++
 			}
-			shortest = min(shortest, len(before))
-			room = min(room, withWord(before, line))
+			shortestWrapped = min(shortestWrapped, len(previous))
+			shortestWithNextWord = min(shortestWithNextWord, lengthWithNextWord(previous, line))
 		}
-		before = line
+		previous = line
 	}
-	inRange := func(width int) bool { return width >= narrowest && width <= widest }
-	tooFewHeads := headed == 0 || headed < continuations/4
-	tooShort := continuations < 3 && headed < 3*continuations
-	enoughSamples := continuations >= 2 && headed >= 3
+	inRange := func(width int) bool { return width >= minWrapWidth && width <= maxWrapWidth }
+	tooFewHeads := withHeader == 0 || withHeader < continuations/4
+	tooShort := continuations < 3 && withHeader < 3*continuations
+	enoughSamples := continuations >= 2 && withHeader >= 3
 	switch {
 	case continuations == 0 || tooFewHeads || tooShort:
 		return wrapping{}
-	case shortest == longest && inRange(longest):
+	case shortestWrapped == longest && inRange(longest):
 		return wrapping{width: longest}
-	case enoughSamples && ofWords < room && inRange(room-1):
-		return wrapping{width: room - 1, words: true}
-	case full >= 3 && inRange(longest):
+	case enoughSamples && longestWithSpace < shortestWithNextWord && inRange(shortestWithNextWord-1):
+		return wrapping{width: shortestWithNextWord - 1, atSpaces: true}
+	case fullWidthLines >= 3 && inRange(longest):
 		return wrapping{width: longest} // the shorter lines come from other programs
 	}
 	return wrapping{}
@@ -81,8 +81,8 @@ func cutLine(text []byte) (line, rest []byte) {
 // canContinue reports whether a line without a head can continue the previous one.
 func canContinue(line []byte) bool { return len(line) > 0 && line[0] != ' ' && line[0] != '\t' }
 
-// withWord is how long a line would be with the first word of the next.
-func withWord(line, next []byte) int {
+// lengthWithNextWord returns the length that line would have with the first word of next appended.
+func lengthWithNextWord(line, next []byte) int {
 	word, _, _ := bytes.Cut(next, []byte(" "))
 	return len(line) + 1 + len(word)
 }
@@ -90,28 +90,28 @@ func withWord(line, next []byte) int {
 func hasHead(line []byte) bool {
 	text, _ := unquote(line)
 	h, _ := splitHead(text)
-	if !h.known && len(text) < narrowest && bytes.HasSuffix(text, []byte("]")) {
+	if !h.known && len(text) < minWrapWidth && bytes.HasSuffix(text, []byte("]")) {
 		h, _ = splitHead(append(bytes.Clone(text), " x"...)) // its message was one long word
 	}
 	return h.known
 }
 
-// unwrap joins a line with those that it was wrapped into.
+// unwrap joins a wrapped line with its continuation lines, which it consumes.
 func (l *lines) unwrap(line []byte) []byte {
 	piece := bytes.TrimRight(line, "\r\n")
 	if l.wrap.width == 0 {
 		return l.unwrapKill(line)
 	}
-	if !l.wrap.words && len(piece) != l.wrap.width {
+	if !l.wrap.atSpaces && len(piece) != l.wrap.width {
 		return line
 	}
 	longest := l.wrap.width
-	if l.wrap.words {
+	if l.wrap.atSpaces {
 		longest = maxMessage
 	}
-	l.long = append(l.long[:0], piece...) // copied, because Peek may overwrite the reader's buffer
-	piece = l.long
-	for len(l.long) < maxLine {
+	l.buffer = append(l.buffer[:0], piece...) // copied, because Peek may overwrite the reader's buffer
+	piece = l.buffer
+	for len(l.buffer) < maxLine {
 		next, _ := l.in.Peek(longest + len("\r\n"))
 		if end := bytes.IndexByte(next, '\n'); end >= 0 {
 			next = next[:end+1]
@@ -120,15 +120,15 @@ func (l *lines) unwrap(line []byte) []byte {
 		if len(more) > longest || !l.wrap.continuesIn(piece, more) {
 			break
 		}
-		if l.wrap.words {
-			l.long = append(l.long, ' ')
+		if l.wrap.atSpaces {
+			l.buffer = append(l.buffer, ' ')
 		}
-		l.long = append(l.long, more...)
+		l.buffer = append(l.buffer, more...)
 		l.number++
-		piece = l.long[len(l.long)-len(more):]
+		piece = l.buffer[len(l.buffer)-len(more):]
 		_, _ = l.in.Discard(len(next))
 	}
-	return l.long
+	return l.buffer
 }
 
 // continuesIn reports whether a line was wrapped into the next.
@@ -136,8 +136,8 @@ func (w wrapping) continuesIn(line, next []byte) bool {
 	if len(next) == 0 || hasHead(next) {
 		return false
 	}
-	if w.words {
-		return canContinue(next) && withWord(line, next) > w.width
+	if w.atSpaces {
+		return canContinue(next) && lengthWithNextWord(line, next) > w.width
 	}
 	return len(line) == w.width
 }

@@ -7,19 +7,20 @@ import (
 
 // A few lines are not enough to detect the wrap width. Lines that name a victim are joined anyway, because their format is known.
 
-// unwrapKill joins a line about a kill with those that complete it.
+// unwrapKill joins a wrapped line about an OOM victim with the following lines that complete it. It returns the line unchanged if they do
+// not.
 func (l *lines) unwrapKill(line []byte) []byte {
 	const maxPieces = 16 // lines that a record is wrapped into
-	if !aboutVictim(line) {
+	if !mentionsVictim(line) {
 		return line
 	}
-	l.long = append(l.long[:0], line...) // copied, because Peek may overwrite the reader's buffer
-	line = l.long
+	l.buffer = append(l.buffer[:0], line...) // copied, because Peek may overwrite the reader's buffer
+	line = l.buffer
 	joined := bytes.Clone(bytes.TrimRight(line, "\r\n"))
 	indent := joined[:len(joined)-len(bytes.TrimLeft(joined, " \t>"))]
-	whole := []byte(nil)
-	taken := 0
-	used := 0
+	complete := []byte(nil)
+	linesUsed := 0
+	bytesUsed := 0
 	next, _ := l.in.Peek(maxMessage)
 	for n, at := 1, 0; n <= maxPieces && at < len(next); n++ {
 		end := bytes.IndexByte(next[at:], '\n') + 1
@@ -31,33 +32,33 @@ func (l *lines) unwrapKill(line []byte) []byte {
 		if len(more) == 0 || startsRecord(more) {
 			break
 		}
-		if beginsWord(joined, more) {
+		if wrappedAtSpace(joined, more) {
 			joined = append(joined, ' ')
 		}
 		joined = append(joined, more...)
 		if isCompleteKillLine(joined) {
-			whole = slices.Clone(joined)
-			taken = n
-			used = at
+			complete = slices.Clone(joined)
+			linesUsed = n
+			bytesUsed = at
 		}
 	}
-	if taken == 0 {
+	if linesUsed == 0 {
 		return line
 	}
-	l.number += taken
-	_, _ = l.in.Discard(used)
-	l.long = append(l.long[:0], whole...)
-	return l.long
+	l.number += linesUsed
+	_, _ = l.in.Discard(bytesUsed)
+	l.buffer = append(l.buffer[:0], complete...)
+	return l.buffer
 }
 
 // startsRecord reports whether a line begins a new message.
 func startsRecord(line []byte) bool {
 	k, _ := kindOf(line)
-	return k != kindOther || aboutVictim(line) || hasHead(line)
+	return k != kindOther || mentionsVictim(line) || hasHead(line)
 }
 
-// aboutVictim reports whether a line starts a message that names the OOM victim.
-func aboutVictim(line []byte) bool {
+// mentionsVictim reports whether a line starts a message that names the OOM victim.
+func mentionsVictim(line []byte) bool {
 	for _, phrase := range [...]string{"ut of memory: ", "Killed process ", "oom-kill:constraint="} {
 		if bytes.Contains(line, []byte(phrase)) {
 			return true
@@ -69,8 +70,8 @@ func aboutVictim(line []byte) bool {
 // victimFields are the fields of "Killed process", in the kernel's order.
 var victimFields = [...]string{"total-vm:", "anon-rss:", "file-rss:", "shmem-rss:", "UID:", "pgtables:", "oom_score_adj:"}
 
-// beginsWord reports whether a line was wrapped at a space.
-func beginsWord(line, next []byte) bool {
+// wrappedAtSpace reports whether a kill message was wrapped between two words, so that a space belongs between line and next.
+func wrappedAtSpace(line, next []byte) bool {
 	line = bytes.TrimRight(line, " ")
 	if bytes.HasSuffix(line, []byte(" process")) || bytes.HasSuffix(line, []byte(" memory:")) {
 		return true
@@ -95,15 +96,15 @@ func isCompleteKillLine(line []byte) bool {
 	fields := bytes.Fields(line[start:])
 	last := -1
 	for _, field := range fields {
-		place := slices.IndexFunc(victimFields[:], func(name string) bool { return bytes.HasPrefix(field, []byte(name)) })
-		if place <= last {
+		position := slices.IndexFunc(victimFields[:], func(name string) bool { return bytes.HasPrefix(field, []byte(name)) })
+		if position <= last {
 			return false
 		}
-		value := bytes.TrimSuffix(bytes.TrimSuffix(field[len(victimFields[place]):], []byte(",")), []byte("kB"))
+		value := bytes.TrimSuffix(bytes.TrimSuffix(field[len(victimFields[position]):], []byte(",")), []byte("kB"))
 		if !isNumber(bytes.TrimPrefix(value, []byte("-"))) {
 			return false
 		}
-		last = place
+		last = position
 	}
 	return last >= 2 // at least up to file-rss
 }

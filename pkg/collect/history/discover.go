@@ -54,7 +54,7 @@ func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.
 	if probed {
 		// Only a few metrics were probed, so assume that the other metrics of an exporter have the same labels.
 		for _, m := range prometheus.Metrics() {
-			for _, probe := range probes {
+			for _, probe := range probeMetrics {
 				if labels, ok := out.labels[probe]; ok && exporterPrefix(probe) == exporterPrefix(m.Name) {
 					out.labels[m.Name] = labels
 				}
@@ -90,8 +90,8 @@ func isUnsupported(err error) bool {
 	return errors.As(err, &status) && slices.Contains([]int{http.StatusBadRequest, http.StatusUnprocessableEntity, http.StatusNotImplemented}, status.Code)
 }
 
-// probes are the metrics that probeSeries queries. The labels found for one are assumed for all metrics of its exporter.
-var probes = []string{prometheus.Restarts, prometheus.PodInfo, prometheus.CPUSeconds, prometheus.WorkingSet}
+// probeMetrics are the metrics that probeSeries queries. The labels found for one are assumed for all metrics of its exporter.
+var probeMetrics = []string{prometheus.Restarts, prometheus.PodInfo, prometheus.CPUSeconds, prometheus.WorkingSet}
 
 // exporterPrefix returns the first word of a metric's name: "kube" for kube-state-metrics and "container" for the kubelet.
 func exporterPrefix(metric string) string {
@@ -102,10 +102,10 @@ func exporterPrefix(metric string) string {
 // probeSeries is the fallback for listSeries. It uses range queries for exact metric names, which every server supports, until one
 // metric of each exporter has data.
 func probeSeries(ctx context.Context, server Server, w prometheus.Window, subject prometheus.Subject) (series []map[string]string, warning string, err error) {
-	answered := map[string]bool{}
-	for _, name := range probes {
+	exporterHasData := map[string]bool{}
+	for _, name := range probeMetrics {
 		for _, labels := range prometheus.KnownLabels() {
-			if answered[exporterPrefix(name)] {
+			if exporterHasData[exporterPrefix(name)] {
 				break
 			}
 			data, err := queryRange(ctx, server, prometheus.Metric{Name: name}.Probe(subject, labels, w))
@@ -121,7 +121,7 @@ func probeSeries(ctx context.Context, server Server, w prometheus.Window, subjec
 				if s.Labels != nil {
 					s.Labels["__name__"] = name
 					series = append(series, s.Labels)
-					answered[exporterPrefix(name)] = true
+					exporterHasData[exporterPrefix(name)] = true
 				}
 			}
 		}

@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	// parallel bounds the concurrent queries: by default Prometheus runs 20 for all its clients.
-	parallel = 6
+	// maxConcurrentQueries bounds the concurrent queries: by default Prometheus runs 20 for all its clients.
+	maxConcurrentQueries = 6
 	// maxSeries is the limit of a series request.
 	maxSeries = 200_000
 	// maxPeers is the largest number of peer pods that are read for comparison. With more, peers are skipped.
@@ -62,11 +62,11 @@ type Ask struct {
 	Subjects []prometheus.Subject
 	// UIDs identify the current pods, to distinguish them from pods of the same name in other clusters.
 	UIDs map[types.UID]bool
-	// Metrics are those that are wanted.
+	// Metrics are the metrics to query.
 	Metrics []prometheus.Metric
-	// Unasked is true if the history is read without --since, to explain a kill.
+	// Unasked is true if the user did not set --since, and the history is read only to explain a kill.
 	Unasked bool
-	// Nodes also asks for the nodes on which one of the pods has ended.
+	// Nodes also requests the history of the nodes that hosted a terminated pod.
 	Nodes bool
 }
 
@@ -140,7 +140,7 @@ func queryAll(ctx context.Context, server Server, queries []prometheus.Query) An
 	out := Answers{Files: map[string][]byte{}, Failed: map[string]error{}}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	slots := make(chan struct{}, parallel)
+	slots := make(chan struct{}, maxConcurrentQueries)
 	for _, q := range queries {
 		wg.Go(func() {
 			slots <- struct{}{}
@@ -188,8 +188,8 @@ func withHint(err error) error {
 	if !errors.As(err, &status) {
 		return err
 	}
-	if _, failed := prometheus.ParseAnswer([]byte(status.Text)); errors.As(failed, new(*prometheus.ServerError)) {
-		status = &StatusError{Code: status.Code, Text: failed.Error()}
+	if _, parseErr := prometheus.ParseAnswer([]byte(status.Text)); errors.As(parseErr, new(*prometheus.ServerError)) {
+		status = &StatusError{Code: status.Code, Text: parseErr.Error()}
 	}
 	switch {
 	case status.Code == http.StatusUnprocessableEntity && strings.Contains(status.Text, "too many samples"):

@@ -17,8 +17,8 @@ type serviceSignature struct {
 	path string
 }
 
-// charts are in order of preference: the cluster's own Prometheus comes before servers that aggregate several.
-var charts = []serviceSignature{
+// knownServices are in order of preference: the cluster's own Prometheus comes before servers that aggregate several.
+var knownServices = []serviceSignature{
 	{labels: map[string]string{"operated-prometheus": "true"}},
 	{labels: map[string]string{"app": "kube-prometheus-stack-prometheus"}},
 	{labels: map[string]string{"app": "rancher-monitoring-prometheus"}},
@@ -45,9 +45,9 @@ var charts = []serviceSignature{
 func Selectors() []string {
 	values := map[string][]string{}
 	var keys []string
-	for _, serviceSignature := range charts {
+	for _, signature := range knownServices {
 		for _, key := range []string{"app.kubernetes.io/name", "app", "operated-prometheus"} {
-			value, ok := serviceSignature.labels[key]
+			value, ok := signature.labels[key]
 			if !ok {
 				continue
 			}
@@ -100,8 +100,8 @@ func (s Service) Proxied() string {
 	return "/api/v1/namespaces/" + s.Namespace + "/services/" + name + "/proxy" + s.Path
 }
 
-// ports are the usual names and numbers of the API port, in order of preference.
-var ports = []string{"http-web", "web", "http-query", "query", "http", "http-metrics", "https", "9090", "9091", "10902", "8429", "8428", "8481", "80", "8080"}
+// apiPorts are the usual names and numbers of the API port, in order of preference.
+var apiPorts = []string{"http-web", "web", "http-query", "query", "http", "http-metrics", "https", "9090", "9091", "10902", "8429", "8428", "8481", "80", "8080"}
 
 // Find returns the Services that look like a Prometheus-compatible server, in order of preference.
 func Find(services []corev1.Service) []Service {
@@ -111,7 +111,7 @@ func Find(services []corev1.Service) []Service {
 	}
 	var all []ranked
 	for _, s := range services {
-		rank := slices.IndexFunc(charts, func(signature serviceSignature) bool {
+		rank := slices.IndexFunc(knownServices, func(signature serviceSignature) bool {
 			for key, value := range signature.labels {
 				if s.Labels[key] != value {
 					return false
@@ -124,7 +124,7 @@ func Find(services []corev1.Service) []Service {
 			continue
 		}
 		name := types.NamespacedName{Namespace: s.Namespace, Name: s.Name}
-		service := Service{NamespacedName: name, Port: port, Path: charts[rank].path, Selector: s.Spec.Selector}
+		service := Service{NamespacedName: name, Port: port, Path: knownServices[rank].path, Selector: s.Spec.Selector}
 		all = append(all, ranked{Service: service, rank: rank})
 	}
 	slices.SortFunc(all, func(left, right ranked) int {
@@ -149,7 +149,7 @@ func isOtherComponent(s corev1.Service) bool {
 
 // apiPort returns the port that most likely serves the Prometheus API, judging by its name or number.
 func apiPort(all []corev1.ServicePort) (corev1.ServicePort, bool) {
-	for _, want := range ports {
+	for _, want := range apiPorts {
 		for _, p := range all {
 			if p.Name == want || strconv.Itoa(int(p.Port)) == want {
 				return p, true

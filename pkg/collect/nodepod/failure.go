@@ -43,7 +43,7 @@ func Refusal(o Options, code int, message string) string {
 	case strings.Contains(lower, "limitrange"), strings.Contains(lower, "usage per container"), strings.Contains(lower, "usage per pod"):
 		return fmt.Sprintf("try another --node-pod-namespace: a LimitRange of namespace %s rejects the debug pod (%s)", o.Namespace, short(message))
 	case strings.Contains(message, failedWebhook):
-		return fmt.Sprintf("%s: an admission webhook that must admit the debug pod does not respond (%s)", otherNamespace, short(message))
+		return fmt.Sprintf("%s: an admission webhook that must admit the debug pod does not respond (%s)", exemptNamespaceAdvice, short(message))
 	case strings.Contains(message, failedTolerations):
 		return fmt.Sprintf("try another --node-pod-namespace: pods of namespace %s may not tolerate every taint, as a debug pod does (%s)", o.Namespace, short(message))
 	case strings.Contains(lower, "no priorityclass with name"):

@@ -9,7 +9,7 @@ import (
 // policyPreamble ends where the API server starts to quote a policy. The names of webhooks and bindings say little about the rule.
 var policyPreamble = lazyregexp.New(`^.*?denied (?:the )?request:?`)
 
-const otherNamespace = "try --node-pod-namespace with an exempt namespace"
+const exemptNamespaceAdvice = "try --node-pod-namespace with an exempt namespace"
 
 // policyAdvice maps an admission policy's message to a workaround. The first match wins, and host mounts come first because only
 // --via avoids them.
@@ -45,5 +45,5 @@ func adviceOnPolicy(o Options, message string) string {
 	if o.Privileged && strings.Contains(reason, "privileged") {
 		return "run without --privileged"
 	}
-	return otherNamespace
+	return exemptNamespaceAdvice
 }

@@ -38,13 +38,13 @@ func Critical(class string) bool {
 // Room is a node's free capacity, counted as in kubelet admission. Nil means unknown.
 type Room struct {
 	allocatable corev1.ResourceList
-	taken       map[corev1.ResourceName]int64
+	requested   map[corev1.ResourceName]int64
 	pods        int64
 }
 
 // NewRoom returns a tracker of the node's free capacity, starting from its allocatable resources. Add its pods with [Room.Take].
 func NewRoom(node *corev1.Node) *Room {
-	return &Room{allocatable: node.Status.Allocatable, taken: map[corev1.ResourceName]int64{}}
+	return &Room{allocatable: node.Status.Allocatable, requested: map[corev1.ResourceName]int64{}}
 }
 
 // Take subtracts a pod's requests from the node's free capacity, unless the pod has terminated.
@@ -55,7 +55,7 @@ func (r *Room) Take(pod *corev1.Pod) {
 	r.pods++
 	for name, quantity := range podresource.PodRequests(pod, podresource.PodResourcesOptions{UseStatusResources: true}) {
 		if n := quantityValue(name, quantity); n > 0 {
-			r.taken[name] = max(r.taken[name]+n, r.taken[name]) // max guards against overflow
+			r.requested[name] = max(r.requested[name]+n, r.requested[name]) // max guards against overflow
 		}
 	}
 }
@@ -95,14 +95,14 @@ func (r *Room) shortages() []string {
 	if r == nil {
 		return nil
 	}
-	var lacks []string
+	var descriptions []string
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
 		allocatable, known := r.allocatable[name]
-		if left := quantityValue(name, allocatable) - r.taken[name]; known && left < quantityValue(name, defaultResources()[name]) {
-			lacks = append(lacks, fmt.Sprintf("%s of %s %s", formatQuantity(name, max(left, 0)), formatQuantity(name, quantityValue(name, allocatable)), name))
+		if free := quantityValue(name, allocatable) - r.requested[name]; known && free < quantityValue(name, defaultResources()[name]) {
+			descriptions = append(descriptions, fmt.Sprintf("%s of %s %s", formatQuantity(name, max(free, 0)), formatQuantity(name, quantityValue(name, allocatable)), name))
 		}
 	}
-	return lacks
+	return descriptions
 }
 
 // formatQuantity formats millicores of CPU, or bytes of another resource, as a quantity.

@@ -76,8 +76,8 @@ type View struct {
 	mountedPaths int    // how many of a debug pod's host paths the container mounts
 }
 
-// needed are the host paths that a container must mount to be a View.
-var needed = []string{"/proc", "/sys/fs/cgroup"}
+// requiredHostPaths are the host paths that a container must mount to be a View.
+var requiredHostPaths = []string{"/proc", "/sys/fs/cgroup"}
 
 // Views returns a pod's containers that mount the node's /proc and cgroup files, sorted by how many useful host paths they mount, most
 // first. The containers may lack a shell.
@@ -99,7 +99,7 @@ func Views(spec *corev1.PodSpec) []View {
 			}
 			view := View{Container: c.Name, Root: strings.TrimSuffix(root, "/")}
 			lacks := func(file string) bool { return !mountsHostFile(c.VolumeMounts, hostPaths, view.Root, file) }
-			if slices.ContainsFunc(needed, lacks) {
+			if slices.ContainsFunc(requiredHostPaths, lacks) {
 				continue
 			}
 			for _, m := range (Kubelet{}).mounts() {

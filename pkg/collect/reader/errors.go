@@ -53,13 +53,13 @@ func (s *stream) parseErrorLine(line string) (file, message string) {
 func (s *stream) recordReadError(file, message string) {
 	i, opened := s.places[file]
 	// BusyBox reports the read of a removed cgroup's file as an I/O error.
-	goneInBusybox := message == "Input/output error" && opened && !s.cgroupSurvived(file, i)
-	gone := goneInBusybox || slices.Contains([]string{"No such file or directory", "No such device", "No such process"}, message)
+	vanishedInBusybox := message == "Input/output error" && opened && !s.cgroupSurvived(file, i)
+	vanished := vanishedInBusybox || slices.Contains([]string{"No such file or directory", "No such device", "No such process"}, message)
 	if opened && i >= 0 {
 		(*s.files())[i].Path = "" // discard the entry, so that it does not look like an empty file
 		s.places[file] = -1
 	}
-	if !gone {
+	if !vanished {
 		s.addFailure(Failure{Path: file, Message: message})
 	}
 }
@@ -73,7 +73,7 @@ func (s *stream) cgroupSurvived(file string, i int) bool {
 			return true
 		}
 	}
-	return !strings.HasPrefix(file, groups+"/")
+	return !strings.HasPrefix(file, cgroupRoot+"/")
 }
 
 // addFailure appends a failure of the current sample to the result.

@@ -66,7 +66,7 @@ func (o Options) Script() string {
 	set("checkpoint", names.checkpoint)
 	set("levels", names.levels)
 	set("asked", map[bool]string{true: "1"}[o.Scope == Table])
-	set("later", map[bool]string{true: "later"}[len(names.later) > 0])
+	set("later", map[bool]string{true: "later"}[len(names.otherPodsOnce) > 0])
 	for _, f := range names.fileLists() {
 		// A name is a pattern of the shell, which it replaces by what is there.
 		fmt.Fprintf(&b, "%s() { :", f.name)

@@ -9,12 +9,12 @@ import (
 //go:embed record.sh
 var recordFunctions string
 
-// recorded are the files of each cgroup in a sample of [Samples.Record].
-var recorded = []string{"cpu.max", "cpu.stat", "memory.current", "memory.events", "memory.max", "memory.peak", "memory.stat", "pids.current"}
+// recordedCgroupFiles are the files of each cgroup in a sample of [Samples.Record].
+var recordedCgroupFiles = []string{"cpu.max", "cpu.stat", "memory.current", "memory.events", "memory.max", "memory.peak", "memory.stat", "pids.current"}
 
 // recordScript returns record.sh, preceded by the list of cgroup files that it reads.
 func recordScript() string {
-	return fmt.Sprintf("recorded='%s'\n", strings.Join(recorded, "\n")) + recordFunctions
+	return fmt.Sprintf("recorded='%s'\n", strings.Join(recordedCgroupFiles, "\n")) + recordFunctions
 }
 
 // recordedFiles returns the patterns of the /proc files that the node script may send for [Samples.Record].

@@ -26,17 +26,17 @@ const (
 	Table Scope = "table"
 )
 
-const groups = "sys/fs/cgroup"
+const cgroupRoot = "sys/fs/cgroup"
 
 // scopeFiles lists the files of a scope, as names or as patterns that work in both the shell and [path.Match].
 type scopeFiles struct {
-	own      []string // cgroup files of the selected pods, and of the cgroups above all pods
-	beside   []string // cgroup files of other pods, read in each sample
-	later    []string // cgroup files of other pods, read once
-	levels   string   // how many cgroup levels to read below the cgroup of another pod; "" for no pods
-	changing []string // node files, read in each sample
-	once     []string // node files, read once
-	process  []string // of each process in a pod
+	selectedPods   []string // cgroup files of the selected pods, and of the cgroups above all pods
+	otherPods      []string // cgroup files of other pods, read in each sample
+	otherPodsOnce  []string // cgroup files of other pods, read once
+	levels         string   // how many cgroup levels to read below the cgroup of another pod; "" for no pods
+	nodeEachSample []string // node files, read in each sample
+	nodeOnce       []string // node files, read once
+	process        []string // of each process in a pod
 	// checkpoint is the path of the device manager's checkpoint, which the script reduces; "" for none.
 	checkpoint string
 	recorded   []string // of the cgroups in [Samples.Record]
@@ -44,12 +44,12 @@ type scopeFiles struct {
 }
 
 var (
-	counters = []string{
+	cgroupCounterFiles = []string{
 		"cpu.max", "cpu.pressure", "cpu.stat", "cpu.stat.local",
 		"memory.current", "memory.events", "memory.events.local", "memory.pressure", "memory.stat",
 		"memory.swap.current", "memory.swap.events", "pids.current", "pids.events", "pids.events.local",
 	}
-	states = []string{
+	cgroupStateFiles = []string{
 		"cgroup.controllers", "cgroup.events", "cgroup.stat", "cgroup.subtree_control", "cgroup.type",
 		"cpu.idle", "cpu.max.burst", "cpu.weight",
 		"cpuset.cpus", "cpuset.cpus.effective", "cpuset.cpus.partition", "cpuset.mems", "cpuset.mems.effective",
@@ -57,13 +57,13 @@ var (
 		"memory.high", "memory.low", "memory.max", "memory.min", "memory.numa_stat", "memory.oom.group", "memory.peak",
 		"memory.swap.high", "memory.swap.max", "memory.swap.peak", "pids.max", "pids.peak",
 	}
-	columns = []string{
+	tableCgroupFiles = []string{
 		"cpu.max", "cpu.pressure", "cpu.stat", "cpu.stat.local",
 		"memory.current", "memory.events", "memory.events.local", "memory.max", "memory.peak", "memory.pressure", "memory.stat",
 	}
 
-	changing = []string{"proc/stat", "proc/meminfo", "proc/loadavg", "proc/uptime", "proc/vmstat", "proc/pressure/*"}
-	machine  = []string{
+	nodeCounterFiles = []string{"proc/stat", "proc/meminfo", "proc/loadavg", "proc/uptime", "proc/vmstat", "proc/pressure/*"}
+	nodeStaticFiles  = []string{
 		"var/lib/kubelet/cpu_manager_state", "var/lib/kubelet/memory_manager_state",
 		"sys/devices/system/cpu/enabled", "sys/devices/system/cpu/isolated", "sys/devices/system/cpu/kernel_max",
 		"sys/devices/system/cpu/nohz_full", "sys/devices/system/cpu/offline", "sys/devices/system/cpu/online",
@@ -86,41 +86,42 @@ var (
 		// These identify a cgroup v1 node.
 		"sys/fs/cgroup/unified/cgroup.controllers", "sys/fs/cgroup/*/notify_on_release",
 	}
-	process = []string{"cgroup", "oom_score", "oom_score_adj", "schedstat", "status"}
+	processFiles = []string{"cgroup", "oom_score", "oom_score_adj", "schedstat", "status"}
 )
 
-var lists = map[Scope]scopeFiles{
+var filesByScope = map[Scope]scopeFiles{
 	Whole: {
-		own: slices.Concat(counters, states), beside: counters, later: states, levels: "9",
-		changing: changing, once: machine, process: process, programs: []string{threadFiles, commandLines},
+		selectedPods: slices.Concat(cgroupCounterFiles, cgroupStateFiles), otherPods: cgroupCounterFiles, otherPodsOnce: cgroupStateFiles, levels: "9",
+		nodeEachSample: nodeCounterFiles, nodeOnce: nodeStaticFiles, process: processFiles, programs: []string{threadFiles, commandLines},
 	},
 	Pods: {
-		own: slices.Concat(counters, states), levels: "1",
+		selectedPods: slices.Concat(cgroupCounterFiles, cgroupStateFiles), levels: "1",
 		// These show CPU contention, and the usage by which the kubelet ranks pods for eviction.
-		beside:   []string{"cpu.stat", "cpu.idle", "cpu.weight", "cpuset.cpus.effective", "memory.current", "memory.stat"},
-		changing: changing, once: machine, process: process,
+		otherPods:      []string{"cpu.stat", "cpu.idle", "cpu.weight", "cpuset.cpus.effective", "memory.current", "memory.stat"},
+		nodeEachSample: nodeCounterFiles, nodeOnce: nodeStaticFiles, process: processFiles,
 	},
 	Node: {
-		own: slices.Concat(counters, states), levels: "1",
+		selectedPods: slices.Concat(cgroupCounterFiles, cgroupStateFiles), levels: "1",
 		// These show each container's CPUs and NUMA memory, and whether its processes are OOM-killed as a group.
-		beside:   []string{"cpuset.cpus", "cpuset.cpus.effective", "cpuset.mems.effective", "memory.current", "memory.numa_stat", "memory.oom.group", "memory.stat"},
-		changing: changing, once: machine, process: process,
+		otherPods:      []string{"cpuset.cpus", "cpuset.cpus.effective", "cpuset.mems.effective", "memory.current", "memory.numa_stat", "memory.oom.group", "memory.stat"},
+		nodeEachSample: nodeCounterFiles, nodeOnce: nodeStaticFiles, process: processFiles,
 	},
-	Container: {own: slices.Concat(counters, states), once: []string{"proc/self/cgroup"}},
+	Container: {selectedPods: slices.Concat(cgroupCounterFiles, cgroupStateFiles), nodeOnce: []string{"proc/self/cgroup"}},
 	Table: {
-		own: columns, levels: "0",
-		beside: []string{"cpu.max"}, // shows which of several trees is in use
-		changing: []string{
+		selectedPods: tableCgroupFiles, levels: "0",
+		otherPods: []string{"cpu.max"}, // shows which of several trees is in use
+		nodeEachSample: []string{
 			"proc/stat", "proc/meminfo", "proc/pressure/*", "sys/devices/system/cpu/online",
 			"sys/fs/cgroup/cgroup.controllers", "var/lib/kubelet/cpu_manager_state",
 		},
 	},
 }
 
-// Beside returns the cgroup files that are read for pods other than [Options.Pods], or nil if the scope reads all pods alike.
+// Beside returns the names of the cgroup files to read for the pods that run beside those in [Options.Pods] on a node. It returns nil if
+// the scope reads the same files for all pods.
 func (s Scope) Beside() []string {
 	if s == Pods || s == Node {
-		return lists[s].beside
+		return filesByScope[s].otherPods
 	}
 	return nil
 }
@@ -133,19 +134,19 @@ type fileList struct {
 
 // fileLists returns each list of files with the name that the script uses for it.
 func (s scopeFiles) fileLists() []fileList {
-	return []fileList{{"own", s.own}, {"beside", s.beside}, {"later", s.later}, {"changing", s.changing}, {"once", s.once}, {"process", s.process}}
+	return []fileList{{"own", s.selectedPods}, {"beside", s.otherPods}, {"later", s.otherPodsOnce}, {"changing", s.nodeEachSample}, {"once", s.nodeOnce}, {"process", s.process}}
 }
 
 // filesToRead returns the files to read for these options, with kubelet files under the node's actual kubelet root directory.
 func (o Options) filesToRead() scopeFiles {
-	scopeFiles := lists[o.Scope]
+	scopeFiles := filesByScope[o.Scope]
 	if o.Devices && len(scopeFiles.process) > 0 {
 		scopeFiles.checkpoint = deviceplugin.CheckpointPath
-		scopeFiles.once = append(slices.Clip(scopeFiles.once), deviceplugin.PCIDevices+"/*/numa_node", deviceplugin.NVIDIAGPUs+"/*/information")
+		scopeFiles.nodeOnce = append(slices.Clip(scopeFiles.nodeOnce), deviceplugin.PCIDevices+"/*/numa_node", deviceplugin.NVIDIAGPUs+"/*/information")
 	}
 	scopeFiles.programs = o.Programs.filePatterns()
 	if o.Records {
-		scopeFiles.recorded = recorded
+		scopeFiles.recorded = recordedCgroupFiles
 		scopeFiles.programs = o.Programs.recordedFiles()
 	}
 	if o.KubeletDir == "" || o.KubeletDir == kubeletdir.Usual {
@@ -160,8 +161,8 @@ func (o Options) filesToRead() scopeFiles {
 		}
 		return files
 	}
-	scopeFiles.changing = inKubeletRoot(scopeFiles.changing)
-	scopeFiles.once = inKubeletRoot(scopeFiles.once)
+	scopeFiles.nodeEachSample = inKubeletRoot(scopeFiles.nodeEachSample)
+	scopeFiles.nodeOnce = inKubeletRoot(scopeFiles.nodeOnce)
 	return scopeFiles
 }
 
@@ -169,25 +170,25 @@ func (o Options) filesToRead() scopeFiles {
 // Kubelet state files match in any directory named kubelet.
 func Reads(file string) bool {
 	all := Options{Scope: Whole, Devices: true}.filesToRead()
-	all.programs = lists[Whole].programs
+	all.programs = filesByScope[Whole].programs
 	if all.includes(file) {
 		return true
 	}
 	inKubeletDir := strings.HasSuffix(file, "/kubelet/"+path.Base(file))
-	return inKubeletDir && lists[Whole].includes("var/lib/kubelet/"+path.Base(file))
+	return inKubeletDir && filesByScope[Whole].includes("var/lib/kubelet/"+path.Base(file))
 }
 
 // includes reports whether a node's file matches one of the scope's patterns.
 func (s scopeFiles) includes(file string) bool {
 	folder, base := path.Split(file)
 	switch {
-	case strings.HasPrefix(folder, groups+"/") && (matchAny(s.own, base) || matchAny(s.beside, base) || matchAny(s.recorded, base)):
+	case strings.HasPrefix(folder, cgroupRoot+"/") && (matchAny(s.selectedPods, base) || matchAny(s.otherPods, base) || matchAny(s.recorded, base)):
 		return true
 	case isProcessDir(folder) && matchAny(s.process, base):
 		return true
 	}
-	ofNode := file == s.checkpoint || matchAny(s.changing, file) || matchAny(s.once, file)
-	return ofNode || matchAny(s.programs, file)
+	isNodeFile := file == s.checkpoint || matchAny(s.nodeEachSample, file) || matchAny(s.nodeOnce, file)
+	return isNodeFile || matchAny(s.programs, file)
 }
 
 func matchAny(patterns []string, name string) bool {

@@ -19,12 +19,12 @@ type Advice struct {
 	Needed       bool
 }
 
-func byFlag(verb, flag string) Advice {
+func adviceWithFlag(verb, flag string) Advice {
 	return Advice{Text: verb + " " + flag, Flag: flag, Missing: "not read"}
 }
 
-// about names the sources that the advice is about.
-func (a Advice) about(sources string) Advice {
+// withSources returns the advice with the names of the missing sources as a prefix of its texts.
+func (a Advice) withSources(sources string) Advice {
 	a.Sources = sources
 	a.Why = a.Text
 	for _, text := range []*string{&a.Text, &a.Missing, &a.Action} {
@@ -35,8 +35,8 @@ func (a Advice) about(sources string) Advice {
 	return a
 }
 
-// recorded decodes the advice that a bundle stores as text.
-func recorded(detail string) Advice {
+// parseAdvice converts the advice that a bundle stores as text into an Advice, and extracts the flag that it names, if any.
+func parseAdvice(detail string) Advice {
 	const separator = ": "
 	if missing, flag := CutFlag(separator + detail); flag != "" {
 		return Advice{Text: detail, Flag: flag, Missing: strings.TrimPrefix(missing, separator)}
@@ -44,10 +44,10 @@ func recorded(detail string) Advice {
 	return Advice{Text: detail}
 }
 
-// withoutQuote removes the server's message, which a recorded detail has at its end in parentheses.
-func withoutQuote(detail string) string {
-	if own, _, quotes := strings.Cut(detail, " ("); quotes && strings.HasSuffix(detail, ")") {
-		return own
+// trimServerMessage removes the API server's message, which is in parentheses at the end of a gap's detail.
+func trimServerMessage(detail string) string {
+	if text, _, hasParenthesis := strings.Cut(detail, " ("); hasParenthesis && strings.HasSuffix(detail, ")") {
+		return text
 	}
 	return detail
 }
@@ -55,7 +55,7 @@ func withoutQuote(detail string) string {
 // flagAdvice matches the end of a gap's detail that names a flag. Format 1 of the bundle has only that text.
 var flagAdvice = lazyregexp.New(`(?:(: )(?:collect with|needs|use)|;(?: use)?) (--access=(?:node|exec)|--privileged)(?: may read it| reads it from the node| to read the containers' own cgroups( \(.*))?$`)
 
-// CutFlag splits a text of [HelpFor] into what is missing and the flag that supplies it, which is "" if none does.
+// CutFlag splits a text that [HelpFor] returned into what is missing and the flag that supplies it. flag is "" if the text names none.
 // [AdviceFor] returns the same parts without parsing.
 func CutFlag(help string) (missing, flag string) {
 	m := flagAdvice().FindStringSubmatch(help)

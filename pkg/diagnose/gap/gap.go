@@ -31,7 +31,7 @@ func decoded(g report.Gap) report.Gap {
 		return g
 	}
 	word, detail, _ := strings.Cut(g.Reason, ": ")
-	if failure := report.GapFailure(word); slices.Contains(fixable, failure) || failure == report.FailureTooLarge {
+	if failure := report.GapFailure(word); slices.Contains(fixableFailures, failure) || failure == report.FailureTooLarge {
 		return New(g.Wanted, failure, detail, g.Costs, g.Fix)
 	}
 	return New(g.Wanted, report.FailureInsufficient, g.Reason, g.Costs, g.Fix)

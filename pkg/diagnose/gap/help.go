@@ -8,35 +8,36 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// fixable are the failures that more access or another attempt can fix.
-var fixable = []report.GapFailure{report.FailureForbidden, report.FailureNotCollected, report.FailureNotFound, report.FailureRefused, report.FailureTimeout, report.FailureUnreadable}
+// fixableFailures are the failures that more access or another attempt can fix.
+var fixableFailures = []report.GapFailure{report.FailureForbidden, report.FailureNotCollected, report.FailureNotFound, report.FailureRefused, report.FailureTimeout, report.FailureUnreadable}
 
-// Help is [HelpFor] an answer that has no finding: all gaps count the same.
+// Help calls [HelpFor] for an answer without a finding, in which all gaps count the same.
 func Help(gaps []report.Gap) string { return HelpFor("", gaps) }
 
-// HelpFor is one line that names the missing sources that cost an answer with the code the most, and the
-// flag or permission that supplies them. It is "" where nothing is known to help.
+// HelpFor returns one line that names the missing data sources that matter most for an answer with this code, and the flag or permission
+// that supplies them. It returns "" if nothing is known to help.
 func HelpFor(code report.Code, gaps []report.Gap) string { return AdviceFor(code, gaps).Text }
 
-// AdviceFor is [HelpFor] with its parts.
+// AdviceFor returns advice on the missing data that matters most for an answer with this code: the sources, and the flag or permission that
+// supplies them. It returns the zero Advice if nothing is known to help.
 func AdviceFor(code report.Code, gaps []report.Gap) Advice {
 	typed := make([]report.Gap, len(gaps))
 	for i, g := range gaps {
 		typed[i] = decoded(g)
 	}
-	needed := readBy[code.Group()]
+	needed := sourcesByGroup[code.Group()]
 	if code == report.EvidenceMissing {
-		needed = measured(typed)
+		needed = measurementSources(typed)
 	}
 	noDebugPod := slices.ContainsFunc(typed, func(g report.Gap) bool { return g.Source == report.SourceCgroupTree })
-	best := bestSupply(typed, needed, noDebugPod)
+	best := bestAccessOption(typed, needed, noDebugPod)
 
 	wantsUsage := len(best.needed) == 0 || slices.Contains(needed, report.SourceMetricsAPI)
-	if smallest := smallestDenied(typed); noDebugPod && wantsUsage && smallest.Text != "" {
-		smallest.Needed = len(best.needed) > 0
-		return smallest
+	if permissionAdvice := leastPrivilegeAdvice(typed); noDebugPod && wantsUsage && permissionAdvice.Text != "" {
+		permissionAdvice.Needed = len(best.needed) > 0
+		return permissionAdvice
 	}
-	if best.gaps == 0 {
+	if best.gapCount == 0 {
 		return Advice{}
 	}
 	const maxNames = 3
@@ -44,16 +45,16 @@ func AdviceFor(code report.Code, gaps []report.Gap) Advice {
 	if len(names) == 0 {
 		names = best.others
 	}
-	if noDebugPod && best.ofDebugPod && best.how.Flag == "" {
-		best.how.Action = withoutQuote(best.how.Text)
+	if noDebugPod && best.enablesDebugPod && best.advice.Flag == "" {
+		best.advice.Action = trimServerMessage(best.advice.Text)
 	}
-	best.how.Needed = len(best.needed) > 0
-	return best.how.about(strings.Join(names[:min(len(names), maxNames)], ", "))
+	best.advice.Needed = len(best.needed) > 0
+	return best.advice.withSources(strings.Join(names[:min(len(names), maxNames)], ", "))
 }
 
-// measured lists the sources whose lack leaves a subject unchecked. It gives a fix to the cgroup files that nobody asked for,
-// which other answers do without.
-func measured(gaps []report.Gap) []report.GapSource {
+// measurementSources returns the data sources without which a subject cannot be checked. It also sets a default fix, in place, on the gaps
+// of uncollected cgroup files, which matter only for an answer about missing evidence.
+func measurementSources(gaps []report.Gap) []report.GapSource {
 	for i, g := range gaps {
 		if g.Source == report.SourceCgroupFile && g.Failure == report.FailureNotCollected {
 			gaps[i].Fix = cmp.Or(g.Fix, "the debug pod")
@@ -62,38 +63,41 @@ func measured(gaps []report.Gap) []report.GapSource {
 	return []report.GapSource{report.SourceCgroupTree, report.SourceCgroupFile, report.SourceKernelLog, report.SourceCheckpoints, report.SourceTopology, report.SourceMetricsAPI}
 }
 
-// supply is one flag or permission, and the gaps that it closes.
-type supply struct {
-	how Advice
-	// ofDebugPod is true if it would let the debug pod run.
-	ofDebugPod bool
+// accessOption is one flag or permission, and the gaps that it closes.
+type accessOption struct {
+	advice Advice
+	// enablesDebugPod is true if it would let the debug pod run.
+	enablesDebugPod bool
 	// needed names the sources that the answer's rules read, and others the rest.
 	needed, others []string
-	gaps           int
+	gapCount       int
 }
 
-func (s *supply) add(name string, needed bool) {
-	names := &s.others
+// addGap counts a gap that the option closes, and records the name of its source as needed or other.
+func (o *accessOption) addGap(name string, needed bool) {
+	names := &o.others
 	if needed {
-		names = &s.needed
+		names = &o.needed
 	}
-	s.gaps++
+	o.gapCount++
 	if !slices.Contains(*names, name) {
 		*names = append(*names, name)
 	}
 }
 
-func (s *supply) beats(other *supply) bool {
-	if len(s.needed) != len(other.needed) {
-		return len(s.needed) > len(other.needed)
+// isBetterThan reports whether s supplies more needed sources than other does, or as many while closing more gaps.
+func (o *accessOption) isBetterThan(other *accessOption) bool {
+	if len(o.needed) != len(other.needed) {
+		return len(o.needed) > len(other.needed)
 	}
-	return s.gaps > other.gaps
+	return o.gapCount > other.gapCount
 }
 
-// bestSupply is the one that supplies the most needed sources, and then closes the most gaps.
-func bestSupply(gaps []report.Gap, needed []report.GapSource, noDebugPod bool) *supply {
-	byHow := map[Advice]*supply{}
-	best := &supply{}
+// bestAccessOption returns the flag or permission that supplies the most needed sources. In a tie, it prefers the one that closes more
+// gaps.
+func bestAccessOption(gaps []report.Gap, needed []report.GapSource, noDebugPod bool) *accessOption {
+	byAdvice := map[Advice]*accessOption{}
+	best := &accessOption{}
 	for _, g := range gaps {
 		partOfMissingTree := noDebugPod && g.Source == report.SourceCgroupFile
 		if !canBeClosed(g) || partOfMissingTree {
@@ -102,58 +106,58 @@ func bestSupply(gaps []report.Gap, needed []report.GapSource, noDebugPod bool) *
 		if noDebugPod && g.Access == report.AccessPrivileged {
 			g.Access = report.AccessDebugPod // a debug pod is needed before privileges matter
 		}
-		how := howToSupply(g)
-		name := nameOf(g)
-		s := byHow[how]
+		advice := adviceForGap(g)
+		name := sourceName(g)
+		option := byAdvice[advice]
 		switch {
-		case how.Text == "":
-			s = &supply{how: recorded(g.Fix)}
+		case advice.Text == "":
+			option = &accessOption{advice: parseAdvice(g.Fix)}
 			name = g.Costs
-		case s == nil:
-			s = &supply{how: how}
-			byHow[how] = s
+		case option == nil:
+			option = &accessOption{advice: advice}
+			byAdvice[advice] = option
 		}
-		s.ofDebugPod = s.ofDebugPod || g.Source == report.SourceCgroupTree
+		option.enablesDebugPod = option.enablesDebugPod || g.Source == report.SourceCgroupTree
 		// A file that does not exist never counts as needed, so that it does not outrank one that more access would supply.
-		s.add(name, how.Text != "" && slices.Contains(needed, g.Source))
-		if s.beats(best) {
-			best = s
+		option.addGap(name, advice.Text != "" && slices.Contains(needed, g.Source))
+		if option.isBetterThan(best) {
+			best = option
 		}
 	}
 	return best
 }
 
-// smallestDenied names the denied permission that is closest to a namespace user's: the Metrics API, then pods/exec. Those that
-// read a whole node are a cluster administrator's.
-func smallestDenied(gaps []report.Gap) Advice {
-	for _, small := range []struct {
+// leastPrivilegeAdvice returns advice on the denied permission that a namespace user can most easily get: the Metrics API, or else
+// pods/exec. Permissions to read a whole node are left out, because they are for cluster administrators.
+func leastPrivilegeAdvice(gaps []report.Gap) Advice {
+	for _, candidate := range []struct {
 		source report.GapSource
 		name   string
 	}{{report.SourceMetricsAPI, "usage"}, {report.SourceCgroupFile, "cgroup stats"}} {
 		for _, g := range gaps {
-			if g.Source == small.source && g.Failure == report.FailureForbidden && g.Detail != "" {
-				return recorded(g.Detail).about(small.name)
+			if g.Source == candidate.source && g.Failure == report.FailureForbidden && g.Detail != "" {
+				return parseAdvice(g.Detail).withSources(candidate.name)
 			}
 		}
 	}
 	return Advice{}
 }
 
-// howToSupply says why a source is missing and how to get it. It is empty where only the gap's own fix says that.
-func howToSupply(g report.Gap) Advice {
+// adviceForGap returns why a gap's source is missing and how to get it. It returns the zero Advice if only the gap's Fix says that.
+func adviceForGap(g report.Gap) Advice {
 	switch {
 	case g.Source == report.SourceOther, g.Failure == report.FailureNotFound:
 		return Advice{}
 	case g.Failure == report.FailureTimeout && g.Detail == "":
 		return Advice{Text: "the request timed out"}
 	case needsPrivileged(g):
-		return byFlag("needs", "--privileged")
+		return adviceWithFlag("needs", "--privileged")
 	case g.Detail != "":
-		return recorded(g.Detail)
+		return parseAdvice(g.Detail)
 	case g.Access == report.AccessKubelet:
 		return Advice{Text: "needs get nodes/proxy"}
 	case g.Access == report.AccessDebugPod:
-		return byFlag("collect with", "--access=node")
+		return adviceWithFlag("collect with", "--access=node")
 	case g.Failure == report.FailureForbidden:
 		return Advice{Text: "needs the list permission"}
 	}
@@ -162,10 +166,10 @@ func howToSupply(g report.Gap) Advice {
 
 // canBeClosed reports whether more access or another attempt would supply what a gap lacks.
 func canBeClosed(g report.Gap) bool {
-	return (g.Fix != "" || g.Failure == report.FailureTimeout) && slices.Contains(fixable, g.Failure)
+	return (g.Fix != "" || g.Failure == report.FailureTimeout) && slices.Contains(fixableFailures, g.Failure)
 }
 
-// needsPrivileged is false if a timeout or a read error explains the gap.
+// needsPrivileged reports whether --privileged would close a gap. It returns false if a timeout or a read error caused the gap.
 func needsPrivileged(g report.Gap) bool {
 	hasReadError := g.Failure == report.FailureUnreadable && g.Detail != ""
 	return g.Access == report.AccessPrivileged && g.Failure != report.FailureTimeout && !hasReadError

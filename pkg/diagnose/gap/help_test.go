@@ -72,7 +72,7 @@ func TestHelpRanksGapsByTheAnswer(t *testing.T) {
 
 func TestEveryGroupWithRulesNamesItsSources(t *testing.T) {
 	for _, e := range report.Catalogue() {
-		if e.Group != report.GroupEvidence && len(readBy[e.Group]) == 0 {
+		if e.Group != report.GroupEvidence && len(sourcesByGroup[e.Group]) == 0 {
 			t.Fatalf("group %s of %s reads no source", e.Group, e.Code)
 		}
 	}

@@ -44,8 +44,8 @@ var nodePaths = []struct {
 	{"samples", report.SourceSecondSample},
 }
 
-// readBy lists the sources that the rules of each group read. A gap in one of them costs an answer of that group the most.
-var readBy = map[report.Group][]report.GapSource{
+// sourcesByGroup lists the sources that the rules of each group read. A gap in one of them matters most for an answer of that group.
+var sourcesByGroup = map[report.Group][]report.GapSource{
 	report.GroupCPU:       {report.SourceCgroupTree, report.SourceCgroupFile, report.SourceSecondSample, report.SourceKubeletStats, report.SourceMetricsAPI},
 	report.GroupMemory:    {report.SourceKernelLog, report.SourceCgroupTree, report.SourceCgroupFile, report.SourceProc, report.SourceKubeletStats, report.SourceMetricsAPI, report.SourceContainerLog},
 	report.GroupPlacement: {report.SourceCheckpoints, report.SourceTopology, report.SourceKubeletConfig, report.SourceCgroupTree, report.SourceCgroupFile},
@@ -55,7 +55,7 @@ var readBy = map[report.Group][]report.GapSource{
 	report.GroupNode:      {report.SourceEvents, report.SourceKernelLog, report.SourceKubeletConfig, report.SourceKubeletStats},
 }
 
-// sourceOf classifies a path in a bundle.
+// sourceOf returns the data source that a path in a bundle belongs to.
 func sourceOf(wanted string) report.GapSource {
 	switch parts := strings.SplitN(wanted, "/", 3); {
 	case wanted == "cluster/events.json":
@@ -76,8 +76,8 @@ func sourceOf(wanted string) report.GapSource {
 	return report.SourceOther
 }
 
-// nameOf is the name of a gap's source on a screen.
-func nameOf(g report.Gap) string {
+// sourceName returns the display name of a gap's source.
+func sourceName(g report.Gap) string {
 	if name := sources[g.Source].name; name != "" {
 		return name
 	}

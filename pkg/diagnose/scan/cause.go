@@ -15,14 +15,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// Judged is the report of a subject, and the pods that it stands for.
+// Judged is the report of one pod, node or NodePool, with the group of pods that it represents.
 type Judged struct {
 	Report report.Report
 	// Of is the workload of a pod; its zero value is for nodes and NodePools.
 	Of report.Subject
 	// Pods counts the pods with the same status, this one included. Down counts those of them that are not ready.
 	Pods, Down int
-	// Nodes are how many they are on.
+	// Nodes is the number of nodes that the pods run on.
 	Nodes       int
 	Since, Last time.Time
 	Owner       string
@@ -46,18 +46,19 @@ type row struct {
 	noPods  bool
 }
 
-// causes returns the rows of one report: one for each distinct warning, or one for a pod that has long been unready without any.
-func (j *Judged) causes(at time.Time) []*row {
+// rows returns the table rows for one report: one for each distinct problem. Without any, it returns one row if the pod has long been
+// unready.
+func (j *Judged) rows(at time.Time) []*row {
 	var out []*row
 	findings := j.Report.Findings
 	lead := j.Report.LeadIndex()
-	open := check.FromReport(findings)
+	checkFindings := check.FromReport(findings)
 	for i, f := range findings {
-		notable := f.Severity != report.Info || (i == lead && wastesMuch(j.Report.Pool, open[i]))
+		notable := f.Severity != report.Info || (i == lead && wastesMuch(j.Report.Pool, checkFindings[i]))
 		if !notable || (i != lead && redundant(findings, i, lead)) {
 			continue
 		}
-		d := check.NewDraft(open, i)
+		d := check.NewDraft(checkFindings, i)
 		answer := *check.NewAnswer(d)
 		switch {
 		case f.Subject.Kind == "Node" && mayLeaveBlockers(answer.Fix):
@@ -73,7 +74,7 @@ func (j *Judged) causes(at time.Time) []*row {
 		if f.Severity == report.Info && j.Report.Kind == report.NodePoolReport {
 			f.Subject = report.Subject{Kind: "NodePool", Name: j.Report.Metadata.Name} // the saving is the pool's, whichever node shows it
 		}
-		r := j.row(f, &answer)
+		r := j.newRow(f, &answer)
 		if f.Past || j.recovered(f, r.Last.Time, at) {
 			r.Over = true
 			if j.Pods > 0 {
@@ -96,17 +97,17 @@ func (j *Judged) causes(at time.Time) []*row {
 	f.Severity = report.Warning // the finding is only informational, but the pod is not ready
 	answer := *j.Report.Answer
 	if f.Code.Has(report.Coverage) && j.Report.Metadata.Node != "" {
-		d := check.NewDraft(open, lead)
+		d := check.NewDraft(checkFindings, lead)
 		d.SetState("not ready")
 		d.Status = answer.Status
 		d.Gaps = j.Report.Gaps
 		answer = *check.NewAnswer(d)
 	}
-	return []*row{j.row(f, &answer)}
+	return []*row{j.newRow(f, &answer)}
 }
 
-// wastesMuch reports whether the fix of a pool's finding frees a tenth of its nodes in the simulation, or whether its autoscaler has
-// long kept nodes that look removable. That is no fault, but worth a row.
+// wastesMuch reports whether an informational finding of a pool deserves a row: its fix frees at least a tenth of the nodes in the
+// simulation, or the autoscaler has long kept nodes that look removable.
 func wastesMuch(pool *report.PoolSummary, f check.Finding) bool {
 	if unexplained := scaledown.BlocksRemoval(f) && f.Code.Role() == report.RoleUnknown; unexplained && pool != nil {
 		return true
@@ -118,9 +119,9 @@ func wastesMuch(pool *report.PoolSummary, f check.Finding) bool {
 	return len(c.Frees) > 0 && 10*len(c.Frees) >= pool.Now.Nodes
 }
 
-// redundant reports whether another row of the report stands for findings[i].
+// redundant reports whether findings[i] needs no row, because the row of another finding already represents it.
 func redundant(findings []report.Finding, i, lead int) bool {
-	return findings[i].Repeats || findings[i].Consequence || covered(findings, i, lead)
+	return findings[i].Repeats || findings[i].Consequence || coveredByOtherRow(findings, i, lead)
 }
 
 // recovered reports whether all pods are ready, and were either replaced as intended or last failed long ago.
@@ -128,12 +129,12 @@ func (j *Judged) recovered(f report.Finding, lastFailure, at time.Time) bool {
 	if j.Pods <= 0 || j.Down != 0 {
 		return false
 	}
-	longAgo := isEvent(f) && !lastFailure.IsZero() && at.Sub(lastFailure) > over
+	longAgo := isEvent(f) && !lastFailure.IsZero() && at.Sub(lastFailure) > resolvedAfter
 	return f.Code == report.PodDisrupted || longAgo
 }
 
-// mayLeaveBlockers reports whether a node is still blocked after a fix, or the scan had too many fixes to find out.
-// Only explain node looks for the edits that lift all blockers.
+// mayLeaveBlockers reports whether a node is still blocked after the fix, or the scan had too many fixes to check that. Only "explain node"
+// searches for the edits that remove all blockers.
 func mayLeaveBlockers(fix *report.Fix) bool {
 	if fix == nil || fix.Check == nil || len(fix.Check.Frees) > 0 {
 		return false
@@ -142,7 +143,7 @@ func mayLeaveBlockers(fix *report.Fix) bool {
 	return fix.Check.Reason == scaledown.ReasonTooManyFixes || slices.ContainsFunc(fix.Check.Remaining, isBlocker)
 }
 
-// shortFix is a finding's first fix in a few words.
+// shortFix returns the summary of a finding's first fix in a few words.
 func shortFix(f report.Finding) string {
 	if len(f.Remedies) > 0 && f.Remedies[0].Short != "" {
 		return f.Remedies[0].Short
@@ -150,13 +151,14 @@ func shortFix(f report.Finding) string {
 	return cmp.Or(f.ShortFix, f.Code.Fix())
 }
 
-// isEvent reports whether a finding is about an event. One about a measured or configured state holds however old the
-// pod's last restart is.
+// isEvent reports whether a finding is about a one-time event. Findings about a measured or configured state stay valid, however long ago
+// the pod last restarted.
 func isEvent(f report.Finding) bool {
 	return !f.Code.Has(report.Standing) && f.Code.Group() != report.GroupCPU && f.Code.Group() != report.GroupPlacement
 }
 
-// OfNode reports whether a pod's problem follows from its node not being ready, or the pod shows no problem of its own.
+// OfNode reports whether the pod in report r has no problem of its own: its lead finding results from a node that is not ready, or is only
+// informational.
 func OfNode(r report.Report) bool {
 	if len(r.Findings) == 0 {
 		return false
@@ -165,31 +167,33 @@ func OfNode(r report.Report) bool {
 	return lead.Code.Has(report.FollowsNodeLoss) || lead.Severity == report.Info
 }
 
-// covered reports whether the row of the lead or of an earlier finding stands for findings[i] too: the same event of
-// the same object, or the rejection that an admission loop repeats. Each blocker of a node needs its own fix.
-func covered(findings []report.Finding, i, lead int) bool {
+// coveredByOtherRow reports whether the row of the lead or of an earlier finding also represents findings[i]. That is so for the same event
+// of the same object, and for the rejection that an admission loop repeats. Scale-down blockers are never covered, because each needs its
+// own fix.
+func coveredByOtherRow(findings []report.Finding, i, lead int) bool {
 	f := findings[i]
-	covers := func(finding report.Finding) bool {
-		subject := finding.Subject
-		owner := f.Subject
-		subject.Container = ""
-		owner.Container = ""
+	covers := func(other report.Finding) bool {
+		otherSubject := other.Subject
+		ownSubject := f.Subject
+		otherSubject.Container = ""
+		ownSubject.Container = ""
 		if f.Code == report.AdmissionLoop {
-			return finding.Severity != report.Info && finding.Code.Group() == report.GroupAdmission && finding.Code != f.Code
+			return other.Severity != report.Info && other.Code.Group() == report.GroupAdmission && other.Code != f.Code
 		}
-		hasRow := finding.Severity != report.Info && !finding.Repeats && !finding.Consequence
-		sameEvent := subject == owner && finding.Happened() == f.Happened()
+		hasRow := other.Severity != report.Info && !other.Repeats && !other.Consequence
+		sameEvent := otherSubject == ownSubject && other.Happened() == f.Happened()
 		return hasRow && sameEvent && f.Code.Group() != report.GroupShrinking
 	}
 	return covers(findings[lead]) || slices.ContainsFunc(findings[:i], covers)
 }
 
-func (j *Judged) row(f report.Finding, answer *report.Answer) *row {
+// newRow returns the table row for a finding, with the pods, workloads and nodes that it affects.
+func (j *Judged) newRow(f report.Finding, answer *report.Answer) *row {
 	r := &row{finding: f, pool: j.Pool, noPods: j.NoPods, nodes: map[string]bool{}, ScanRow: report.ScanRow{
 		Code: f.Code, Severity: f.Severity, Subject: f.Subject, Owner: j.Owner, Fix: shortFix(f), Answer: answer, Nodes: j.Nodes,
 	}}
 	if f.Subject.Kind == "ClusterAutoscaler" {
-		r.ExplainedBy = j.argument()
+		r.ExplainedBy = j.explainArgument()
 	}
 	r.Subject.Container = ""
 	r.finding.Lead = false
@@ -225,14 +229,15 @@ func (j *Judged) row(f report.Finding, answer *report.Answer) *row {
 			r.Nodes = *b.Nodes
 		}
 	}
-	r.KeptBy = j.keptBy(r)
+	r.KeptBy = j.scaleDownBlockers(r)
 	return r
 }
 
-// keptBy lists the objects behind the row of a scale-down blocker. A removal that is stuck is a failure, and has none.
-func (j *Judged) keptBy(r *row) (out []report.ScanBlocker) {
-	keeps := r.Code.Has(report.Blocker|report.Budgeted) && r.Severity != report.Critical
-	if !keeps || j.Report.Kind != report.NodePoolReport || j.Report.Pool == nil {
+// scaleDownBlockers returns the objects that block scale-down for the row of a blocker. It returns nil for a stuck removal, which is a
+// failure rather than a blocker.
+func (j *Judged) scaleDownBlockers(r *row) (out []report.ScanBlocker) {
+	isBlocker := r.Code.Has(report.Blocker|report.Budgeted) && r.Severity != report.Critical
+	if !isBlocker || j.Report.Kind != report.NodePoolReport || j.Report.Pool == nil {
 		return nil
 	}
 	for _, cause := range j.Report.Pool.Causes {
@@ -247,7 +252,7 @@ func (j *Judged) keptBy(r *row) (out []report.ScanBlocker) {
 	return out
 }
 
-// SubjectOf is a census's subject as a report names it.
+// SubjectOf converts a workload's subject to a report's subject.
 func SubjectOf(s workload.Subject) report.Subject {
 	return report.Subject{Kind: s.Kind, Namespace: s.Namespace, Name: s.Name}
 }

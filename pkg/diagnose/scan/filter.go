@@ -18,7 +18,7 @@ type Filter struct {
 // Name selects a subject or an affected workload. An empty Kind matches any.
 type Name struct{ Kind, Name string }
 
-// Keep removes the rows that do not match a filter from a scan's report.
+// Keep removes the rows that do not match the filter from a scan's report, and updates the report's answer and totals.
 func Keep(r *report.Report, f Filter) {
 	if f.empty() {
 		return
@@ -64,24 +64,24 @@ func (f *Filter) keeps(row *report.ScanRow) bool {
 		f.Owner != "" && f.Owner != row.Owner && !slices.Contains(row.Owners, f.Owner):
 		return false
 	}
-	return len(f.Names) == 0 || slices.ContainsFunc(f.Names, func(n Name) bool { return n.in(row) })
+	return len(f.Names) == 0 || slices.ContainsFunc(f.Names, func(n Name) bool { return n.matchesRow(row) })
 }
 
 func (f *Filter) empty() bool {
 	return len(f.Codes)+len(f.Names) == 0 && f.Severity == "" && f.Owner == ""
 }
 
-// in reports whether the name is that of a row's subject, or of one of its workloads or example pods.
-func (n Name) in(row *report.ScanRow) bool {
-	isExample := func(m report.Metadata) bool { return n.is(report.Subject{Kind: "Pod", Name: m.Name}) }
-	return n.is(row.Subject) || slices.ContainsFunc(row.Workloads, n.is) || slices.ContainsFunc(row.Examples, isExample)
+// matchesRow reports whether the name is that of a row's subject, or of one of its workloads or example pods.
+func (n Name) matchesRow(row *report.ScanRow) bool {
+	isExample := func(m report.Metadata) bool { return n.matches(report.Subject{Kind: "Pod", Name: m.Name}) }
+	return n.matches(row.Subject) || slices.ContainsFunc(row.Workloads, n.matches) || slices.ContainsFunc(row.Examples, isExample)
 }
 
-func (n Name) is(s report.Subject) bool {
+func (n Name) matches(s report.Subject) bool {
 	return n.Name == s.Name && (n.Kind == "" || strings.EqualFold(n.Kind, s.Kind))
 }
 
-// Answer is that of the first row.
+// Answer returns the answer of the first row, with the number of further rows. It returns nil if there are no rows.
 func Answer(rows []report.ScanRow) *report.Answer {
 	if len(rows) == 0 {
 		return nil

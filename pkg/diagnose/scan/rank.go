@@ -10,14 +10,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// over is how long nothing may have happened until a cause that keeps no pod from serving is over.
-const over = 24 * time.Hour
+// resolvedAfter is the time without a new failure after which the problem of ready pods counts as resolved.
+const resolvedAfter = 24 * time.Hour
 
-// Rank makes the rows of a scan and their findings, the worst first, and counts whom they hurt.
+// Rank fills the scan with its rows, the worst first, and with the counts of affected pods and nodes. It returns the finding of each row.
 func Rank(judged []Judged, at time.Time, into *report.Scan) []report.Finding {
 	var rows []*row
 	for i := range judged {
-		causes := judged[i].causes(at)
+		causes := judged[i].rows(at)
 		if slices.ContainsFunc(causes, func(r *row) bool { return r.Severity != report.Info }) {
 			into.Pods.Hurt += judged[i].Pods
 		} else {
@@ -25,8 +25,8 @@ func Rank(judged []Judged, at time.Time, into *report.Scan) []report.Finding {
 		}
 		rows = append(rows, causes...)
 	}
-	into.Nodes.Hurt = hurtNodes(rows)
-	rows = join(rows)
+	into.Nodes.Hurt = countAffectedNodes(rows)
+	rows = mergeRows(rows)
 	for _, r := range rows {
 		r.Nodes = max(r.Nodes, len(r.nodes))
 		slices.SortFunc(r.Workloads, compareSubjects)
@@ -35,7 +35,7 @@ func Rank(judged []Judged, at time.Time, into *report.Scan) []report.Finding {
 		}
 	}
 	slices.SortStableFunc(rows, func(left, right *row) int {
-		return cmp.Or(cmp.Compare(left.urgency(), right.urgency()), compare(left, right))
+		return cmp.Or(cmp.Compare(left.urgency(), right.urgency()), compareRows(left, right))
 	})
 	into.Rows = make([]report.ScanRow, len(rows))
 	findings := make([]report.Finding, len(rows))
@@ -47,8 +47,8 @@ func Rank(judged []Judged, at time.Time, into *report.Scan) []report.Finding {
 	return findings
 }
 
-// urgency is 0 for what keeps pods from serving or kills them, and more for what only holds them back. A workload without any pod
-// comes before both.
+// urgency returns the sort rank of a row, where lower is more urgent. Workloads without pods come first, then problems that keep pods from
+// serving, then the others by severity. Resolved problems come last.
 func (r *row) urgency() int {
 	if r.Over {
 		return len(report.Severities())
@@ -62,35 +62,37 @@ func (r *row) urgency() int {
 	return r.Severity.Rank()
 }
 
-// compare puts first what hurts more pods, is graver and surer, and stands first in the catalogue.
-func compare(left, right *row) int {
+// compareRows orders rows with the worst first: by unready pods, severity, affected pods and nodes, confidence, and position in the
+// catalogue.
+func compareRows(left, right *row) int {
 	return cmp.Or(
 		cmp.Compare(right.Down, left.Down), cmp.Compare(left.Severity.Rank(), right.Severity.Rank()), cmp.Compare(right.Pods, left.Pods), cmp.Compare(right.Nodes, left.Nodes),
 		cmp.Compare(left.finding.Confidence.Rank(), right.finding.Confidence.Rank()), cmp.Compare(left.Code.Position(), right.Code.Position()),
 		cmp.Compare(right.finding.Harm, left.finding.Harm), compareSubjects(left.Subject, right.Subject), strings.Compare(left.finding.Subject.Name, right.finding.Subject.Name))
 }
 
-// hurtNodes counts the nodes that rows speak of. A cause of a NodePool's own holds all of its nodes, those with one of their own too.
-func hurtNodes(rows []*row) int {
-	named := map[string]map[string]bool{}
-	whole := map[string]int{}
+// countAffectedNodes returns the number of nodes that the rows affect. A NodePool's row covers all nodes of the pool, so those with rows of
+// their own are not counted twice.
+func countAffectedNodes(rows []*row) int {
+	nodesByPool := map[string]map[string]bool{}
+	poolSizes := map[string]int{}
 	for _, r := range rows {
 		switch r.Subject.Kind {
 		case "Node":
-			if named[r.pool] == nil {
-				named[r.pool] = map[string]bool{}
+			if nodesByPool[r.pool] == nil {
+				nodesByPool[r.pool] = map[string]bool{}
 			}
-			maps.Copy(named[r.pool], r.nodes)
+			maps.Copy(nodesByPool[r.pool], r.nodes)
 		case "NodePool":
-			whole[r.Subject.Name] = max(whole[r.Subject.Name], r.Nodes)
+			poolSizes[r.Subject.Name] = max(poolSizes[r.Subject.Name], r.Nodes)
 		}
 	}
 	total := 0
-	for pool, names := range named {
-		total += max(len(names), whole[pool])
-		delete(whole, pool)
+	for pool, names := range nodesByPool {
+		total += max(len(names), poolSizes[pool])
+		delete(poolSizes, pool)
 	}
-	for _, nodes := range whole {
+	for _, nodes := range poolSizes {
 		total += nodes
 	}
 	return total

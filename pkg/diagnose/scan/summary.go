@@ -11,14 +11,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// summarize sets what follows from the rows of a scan: the objects that keep nodes, and the command to run next.
+// summarize sets the fields that derive from a scan's rows: the objects that block scale-down, and the command to run next.
 func summarize(s *report.Scan) {
-	s.KeptBy = keptByObject(s.Rows)
+	s.KeptBy = blockersByObject(s.Rows)
 	s.Next = nextCommand(s).String()
 }
 
-// keptByObject has one entry for each object to edit, with the largest saving first, and then the most nodes.
-func keptByObject(rows []report.ScanRow) (kept []report.ScanBlocker) {
+// blockersByObject merges the rows' scale-down blockers into one entry for each object to edit. They are sorted by saving and then by node
+// count, the largest first.
+func blockersByObject(rows []report.ScanRow) (kept []report.ScanBlocker) {
 	type object struct{ pool, name string }
 	index := map[object]int{}
 	codes := map[int][]report.Code{}
@@ -57,7 +58,7 @@ func compareSavings(left, right *report.PlanSize) int {
 	return cmp.Or(cmp.Compare(cost(left), cost(right)), cmp.Compare(left.CPUs, right.CPUs))
 }
 
-// nextCommand leads to the fix of the worst problem. It leads to a plan only if that plan has a step.
+// nextCommand returns the command that shows the fix for the scan's worst problem, or nil. It suggests plan only if a saving is known.
 func nextCommand(s *report.Scan) change.Steps {
 	isOpenProblem := func(row report.ScanRow) bool { return len(row.KeptBy) == 0 && !row.Over }
 	onlyManifests := s.Manifests > 0 && s.Pods.Total == 0
@@ -74,6 +75,7 @@ func nextCommand(s *report.Scan) change.Steps {
 	return change.Plugin("explain", "nodepool", s.KeptBy[0].Pool)
 }
 
+// explainRow returns the explain command for a row's subject, or nil if its name or namespace is unknown.
 func explainRow(row report.ScanRow) change.Steps {
 	subject := row.Subject
 	argument := cmp.Or(row.ExplainedBy, strings.ToLower(subject.Kind)+"/"+subject.Name)
@@ -86,8 +88,8 @@ func explainRow(row report.ScanRow) change.Steps {
 	return change.Plugin("explain", argument, "-n", subject.Namespace)
 }
 
-// argument returns the TYPE/NAME with which explain gives the report of a node or a node group.
-func (j *Judged) argument() string {
+// explainArgument returns the TYPE/NAME argument of the explain command for the report's node or node group.
+func (j *Judged) explainArgument() string {
 	if j.Report.Kind == report.NodePoolReport {
 		return "nodegroup/" + j.Report.Metadata.Name
 	}

@@ -20,7 +20,7 @@ type Cluster = diagnose.Removal
 // Answer is [diagnose.PoolResult].
 type Answer = diagnose.PoolResult
 
-// Read is [diagnose.ReadRemoval] with a log for the gaps.
+// Read calls [diagnose.ReadRemoval], and records missing data in gaps.
 func Read(s *snapshot.Snapshot, at time.Time, gaps *gap.Log, o Options) *Cluster {
 	removal := diagnose.ReadRemoval(s, diagnose.Options{At: at, Shrink: o})
 	removal.NoteIn(gaps)

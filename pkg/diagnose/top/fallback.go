@@ -15,17 +15,18 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// containersOnly reports whether the cgroups that a node has were read from inside containers, which do not see their pod's.
+// containersOnly reports whether the node's cgroup files were read only from inside containers, which cannot see their pod's cgroup.
 func (n *tableNode) containersOnly() bool {
 	_, err := fs.Stat(n.FS, "sys/fs/cgroup/cgroup.controllers")
 	var unread *snapshot.GapError
 	return n.TreeErr == nil && errors.As(err, &unread)
 }
 
-// completeFromKubelet fills what a container cannot see of itself: rates, and the figures of its pod.
+// completeFromKubelet fills in from the kubelet's stats what cannot be read inside a container: CPU rates, and the usage of the whole pod.
+// If the pod's memory usage is still unknown, it adds up that of the containers.
 func (n *topNode) completeFromKubelet(pod *report.TopPod, tablePod *tablePod) {
 	var fromKubelet report.TopPod
-	n.use.fill(&fromKubelet, tablePod, pod.Container)
+	n.kubeletUsage.fill(&fromKubelet, tablePod, pod.Container)
 	if pod.CPU.Used == nil {
 		pod.CPU.Used = fromKubelet.CPU.Used
 		pod.CPU.Over = fromKubelet.CPU.Over
@@ -69,7 +70,7 @@ func readMetricsAPI(s *snapshot.Snapshot, resource string, gaps *gap.Log) metric
 	})
 }
 
-// fill sets the CPU and memory of a row that has no other source.
+// fill sets a running pod's CPU and memory usage from the Metrics API, where the row does not have them yet.
 func (m metricsAPI) fill(row *report.TopPod, pod *corev1.Pod) {
 	complete := row.CPU.Used != nil && row.Memory.Current != nil
 	if complete || pod.Status.Phase != corev1.PodRunning {
@@ -87,7 +88,7 @@ func (m metricsAPI) fill(row *report.TopPod, pod *corev1.Pod) {
 	}
 }
 
-// fillNode is fill for a node.
+// fillNode sets a node's CPU and memory usage from the Metrics API, where the row does not have them yet.
 func (m metricsAPI) fillNode(row *report.TopNode, node *corev1.Node) {
 	if row.CPU.Used != nil && row.Memory.WorkingSet != nil {
 		return
@@ -117,7 +118,7 @@ func (m metricsAPI) fillNode(row *report.TopNode, node *corev1.Node) {
 	}
 }
 
-// setMemory sets a row's memory, against the limit in the pod's spec.
+// setMemory sets a row's memory usage, its limit from the pod's spec, and the share of that limit that is used.
 func setMemory(row *report.TopPod, pod *corev1.Pod, current uint64) {
 	limit := memoryLimit(pod, row.Container)
 	row.Memory.Current = &current
@@ -128,23 +129,24 @@ func setMemory(row *report.TopPod, pod *corev1.Pod, current uint64) {
 	}
 }
 
-// memoryLimit is that of a container, or for "" of a running pod; 0 is none.
+// memoryLimit returns the memory limit of the named container in bytes, or that of the whole running pod if container is empty. It returns
+// 0 for no limit.
 func memoryLimit(pod *corev1.Pod, container string) uint64 {
-	var shared, sum int64
+	var podLimit, sum int64
 	if pod.Spec.Resources != nil {
-		shared = max(pod.Spec.Resources.Limits.Memory().Value(), 0)
+		podLimit = max(pod.Spec.Resources.Limits.Memory().Value(), 0)
 	}
-	if container == "" && shared > 0 {
-		return uint64(shared)
+	if container == "" && podLimit > 0 {
+		return uint64(podLimit)
 	}
 	statuses := slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses)
 	for i, spec := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
 		sidecar := spec.RestartPolicy != nil && *spec.RestartPolicy == corev1.ContainerRestartPolicyAlways
-		counts := spec.Name == container
+		included := spec.Name == container
 		if container == "" {
-			counts = sidecar || i >= len(pod.Spec.InitContainers)
+			included = sidecar || i >= len(pod.Spec.InitContainers)
 		}
-		if !counts {
+		if !included {
 			continue
 		}
 		limits := spec.Resources.Limits
@@ -152,7 +154,7 @@ func memoryLimit(pod *corev1.Pod, container string) uint64 {
 			limits = statuses[j].Resources.Limits // in force during a resize
 		}
 		if limits.Memory().Value() <= 0 {
-			return uint64(shared)
+			return uint64(podLimit)
 		}
 		sum += limits.Memory().Value()
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// topCPU is the use, the limit and the waiting of one cgroup.
+// topCPU returns the CPU usage, quota and pressure of one cgroup.
 func (p *tablePod) topCPU(l *cputime.Level) report.TopCPU {
 	var out report.TopCPU
 	if l.Rate.HasUsage { // usage is valid even if the limit changed between samples
@@ -28,40 +28,42 @@ func (p *tablePod) topCPU(l *cputime.Level) report.TopCPU {
 	return out
 }
 
-// topThrottled is the throttling of the most throttled container, or of the pod if no container's cgroup exists.
+// topThrottled returns the throttling of the most throttled container, or of the pod if no container has a cgroup. It returns nil if that
+// is unknown.
 func (p *tablePod) topThrottled() *report.TopThrottled {
 	containers := cputime.Containers(p.Pod)
 	if len(containers) == 0 {
-		return p.throttledMost(cputime.Container{Levels: cputime.Shared(p.Pod)})
+		return p.worstThrottling(cputime.Container{Levels: cputime.PodAndAncestorLevels(p.Pod)})
 	}
 	var worst *report.TopThrottled
-	atLeast := false
+	incomplete := false
 	for _, container := range containers {
-		t := p.throttledMost(container)
+		t := p.worstThrottling(container)
 		if t == nil {
-			atLeast = true
+			incomplete = true
 			continue
 		}
-		atLeast = atLeast || t.AtLeast
+		incomplete = incomplete || t.AtLeast
 		if worst == nil || higher(t.Share, worst.Share) {
 			worst = t
 		}
 	}
-	if worst == nil || (worst.Unlimited && atLeast) {
+	if worst == nil || (worst.Unlimited && incomplete) {
 		return nil
 	}
-	worst.AtLeast = atLeast
+	worst.AtLeast = incomplete
 	return worst
 }
 
-// throttledMost is the cgroup, from a container up to the root, that is throttled in the largest share of periods. It is nil if unknown.
-func (p *tablePod) throttledMost(container cputime.Container) *report.TopThrottled {
+// worstThrottling returns the throttling of the cgroup that is throttled in the largest share of periods, among the container's cgroup and
+// its ancestors. It returns nil if that is unknown.
+func (p *tablePod) worstThrottling(container cputime.Container) *report.TopThrottled {
 	out := report.TopThrottled{}
 	for i, l := range container.Levels {
-		own := l.Kind == cgroup.Container || l.Kind == cgroup.Pod
+		mayHaveQuota := l.Kind == cgroup.Container || l.Kind == cgroup.Pod
 		if _, known := l.ThrottledByQuota(); !known {
 			// The kubelet gives quotas to containers and pods, not above.
-			out.AtLeast = out.AtLeast || own
+			out.AtLeast = out.AtLeast || mayHaveQuota
 			continue
 		}
 		if unlimited := l.MaxErr == nil && l.Max.Max; unlimited || l.Group.Path == "/" {
@@ -74,11 +76,11 @@ func (p *tablePod) throttledMost(container cputime.Container) *report.TopThrottl
 		}
 		level := l.Kind
 		name := container.Name
-		repeats := i > 0 && cputime.PodQuotaMirrorsContainer(p.Pod, container.Levels[0], l)
-		if repeats {
+		mirrorsContainer := i > 0 && cputime.PodQuotaMirrorsContainer(p.Pod, container.Levels[0], l)
+		if mirrorsContainer {
 			level = cgroup.Container
 		} else if i > 0 && ratio > 0 {
-			if held, _ := cputime.ThrottledByParent(p.Pod, container); held == facts.No {
+			if byParent, _ := cputime.ThrottledByParent(p.Pod, container); byParent == facts.No {
 				ratio = 0
 			}
 		}
@@ -104,7 +106,8 @@ func (p *tablePod) throttledMost(container cputime.Container) *report.TopThrottl
 	return &out
 }
 
-// throttledCell shows a measurement. atLeast says that another cgroup of the row could not be measured.
+// throttledCell converts a throttling measurement to a table cell. atLeast marks it as a lower bound, because another cgroup of the row
+// could not be measured.
 func throttledCell(m cputime.Measurement, level cgroup.Level, container, path string, atLeast bool) report.TopThrottled {
 	share := m.Ratio
 	throttled := m.Throttled
@@ -116,8 +119,8 @@ func throttledCell(m cputime.Measurement, level cgroup.Level, container, path st
 	return out
 }
 
-// usedOf is the usage of a cgroup against its limit.
-func usedOf(g memcg.Group) report.TopMemory {
+// memoryUsageOf returns a cgroup's memory usage, its limit, and the share of that limit that is used.
+func memoryUsageOf(g memcg.Group) report.TopMemory {
 	out := report.TopMemory{Current: facts.ValueOrNil(g.Current, g.CurrentErr), Max: facts.LimitOrNil(g.Limit, g.LimitErr)}
 	if g.CurrentErr == nil && g.HasLimit() {
 		out.Share = ptr.To(float64(g.Current) / float64(g.Limit.Bytes))
@@ -125,9 +128,9 @@ func usedOf(g memcg.Group) report.TopMemory {
 	return out
 }
 
-// topMemory has the usage of own, and the highest share of unreclaimable memory among groups.
+// topMemory returns the memory usage of the cgroup own, and the highest share of unreclaimable memory among groups.
 func (p *tablePod) topMemory(own memcg.Group, groups []memcg.Group) report.TopMemory {
-	out := usedOf(own)
+	out := memoryUsageOf(own)
 	for _, group := range groups {
 		p.Gaps.AddError(p.FilePath(group.Group.File("memory.stat")), group.StatErr, "how much of the memory is unreclaimable", "")
 	}
@@ -135,6 +138,8 @@ func (p *tablePod) topMemory(own memcg.Group, groups []memcg.Group) report.TopMe
 	return out
 }
 
+// topNonReclaimable returns the unreclaimable memory of the cgroup in groups where it takes the largest share of the limit. If none has a
+// limit, it returns that of own. It returns nil if that is unknown.
 func (p *tablePod) topNonReclaimable(own memcg.Group, groups []memcg.Group) *report.TopNonReclaimable {
 	out := report.TopNonReclaimable{}
 	unsure := false
@@ -174,8 +179,8 @@ func (p *tablePod) topNonReclaimable(own memcg.Group, groups []memcg.Group) *rep
 	return &out
 }
 
-// repeatedBySlice names the container whose memory limit equals that of the pod's cgroup.
-func (p *tablePod) repeatedBySlice() (string, bool) {
+// containerWithPodLimit returns the name of the container whose memory limit equals that of the pod's cgroup.
+func (p *tablePod) containerWithPodLimit() (string, bool) {
 	for _, container := range p.Containers() {
 		if memcg.PodLimitMirrorsContainer(p.Pod, container) {
 			return container.Name, true
@@ -184,7 +189,8 @@ func (p *tablePod) repeatedBySlice() (string, bool) {
 	return "", false
 }
 
-// topCPUs are the containers' exclusive CPUs in the checkpoint, and whether any uses the shared pool. It is nil if unknown.
+// topCPUs returns the containers' exclusive CPUs from the CPU Manager's checkpoint, and whether any container uses the shared pool. It
+// returns nil if that is unknown.
 func (p *tablePod) topCPUs(containers []facts.Container) *report.TopCPUSet {
 	static, known := p.StaticCPU()
 	_, readable := p.CPUCheckpoint()
@@ -207,7 +213,7 @@ func (p *tablePod) topCPUs(containers []facts.Container) *report.TopCPUSet {
 	return &out
 }
 
-// higher reports whether a share is known, and above another or in place of an unknown one.
+// higher reports whether share is greater than other. nil means unknown, and is lower than any known share.
 func higher(share, other *float64) bool {
 	return share != nil && (other == nil || *share > *other)
 }

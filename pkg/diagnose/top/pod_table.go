@@ -30,7 +30,7 @@ func (t *podTable) addPods(s *snapshot.Snapshot) error {
 	var nodeNames []string
 	for i := range pods {
 		pod := &pods[i]
-		if !t.takes(pod) {
+		if !t.includes(pod) {
 			continue
 		}
 		if podsByNode[pod.Spec.NodeName] == nil {
@@ -48,8 +48,9 @@ func (t *podTable) addPods(s *snapshot.Snapshot) error {
 	return nil
 }
 
-// takes reports whether a pod belongs in the table, and notes that its name exists. A pod without a node does only if it was named.
-func (t *podTable) takes(pod *corev1.Pod) bool {
+// includes reports whether a pod belongs in the table, and records that its name exists. An unscheduled pod is included only if the user
+// named it.
+func (t *podTable) includes(pod *corev1.Pod) bool {
 	if !t.options.selects(pod) {
 		return false
 	}
@@ -72,7 +73,7 @@ func (t *podTable) addPod(node *topNode, pod *tablePod) {
 	}
 	for i := range rows {
 		row := &rows[i]
-		if node.exec {
+		if node.onlyContainerCgroups {
 			node.completeFromKubelet(row, pod)
 		}
 		pod.fillKillsFromStatus(row)
@@ -80,7 +81,7 @@ func (t *podTable) addPod(node *topNode, pod *tablePod) {
 			t.metrics.fill(row, pod.Object)
 		}
 		if !t.options.Containers {
-			row.Memory.Closest = node.closest(pod, row.Memory, t.metrics, t.options)
+			row.Memory.Closest = node.closestToMemoryLimit(pod, row.Memory, t.metrics, t.options)
 		}
 	}
 	t.rows = append(t.rows, rows...)

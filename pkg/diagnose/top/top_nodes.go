@@ -75,8 +75,8 @@ func Nodes(s *snapshot.Snapshot, o Options) (report.Top, error) {
 
 func (n *topNode) row() report.TopNode {
 	r := report.TopNode{Name: n.Name, SampleSeconds: n.sampleSeconds(), CPU: n.topNodeCPU(), Memory: n.topNodeMemory()}
-	if n.TreeErr != nil || n.exec {
-		n.use.fillNode(&r, n.tableNode)
+	if n.TreeErr != nil || n.onlyContainerCgroups {
+		n.kubeletUsage.fillNode(&r, n.tableNode)
 	}
 	for i, waiting := range []**report.TopWaiting{&r.Pressure.CPU, &r.Pressure.Memory, &r.Pressure.IO} {
 		if *waiting == nil {

@@ -69,7 +69,7 @@ func TestTopNodes(t *testing.T) {
 		{"nothing of the node but its name", func(b *bundletest.Bundle) { b.Forget("nodes/" + b.Node) },
 			"? of ?, psi ? ? ?, memory ? + ?, kills ?, pods 17, cpus ? shared ?"},
 		{"no pods", func(b *bundletest.Bundle) { b.Pods = nil; delete(b.Files, "cluster/pods.json") }, sampled + strings.Replace(rest, "pods 17", "pods ?", 1)},
-		{"policy none", func(b *bundletest.Bundle) { b.Config(map[string]any{"cpuManagerPolicy": "none"}) },
+		{"policy none", func(b *bundletest.Bundle) { b.SetKubeletConfig(map[string]any{"cpuManagerPolicy": "none"}) },
 			sampled + strings.Replace(rest, "cpus 2-5 shared 0-1,6-7", "cpus  shared 0-7", 1)},
 		{"memory without the kubelet's summary", func(b *bundletest.Bundle) { delete(b.Files, "nodes/smt2/stats-summary.json") },
 			sampled + strings.Replace(rest, "1102618624 + 5128286208", "1116643328 + 5114261504", 1)},

@@ -64,6 +64,7 @@ func PastPods(totals prometheus.Totals, window prometheus.Window, o Options) (re
 	return top, wanted.missing("pods", in, known)
 }
 
+// pastRow converts a container's totals from Prometheus to a table row.
 func pastRow(t prometheus.Total) report.TopPod {
 	row := report.TopPod{Namespace: t.Pod.Namespace, Name: t.Pod.Name, Restarts: t.Restarts, OOMKills: t.Kills}
 	if t.Partial && t.Restarts != nil && *t.Restarts == 0 { // partial data cannot prove a count of zero
@@ -86,9 +87,9 @@ func pastRow(t prometheus.Total) report.TopPod {
 	if t.WaitedTime > 0 {
 		row.CPU.Waiting = &report.TopWaiting{Share: min(t.CPUWaited/t.WaitedTime, 1), Over: report.OverPast}
 	}
-	if most, ok := bytes(t.Memory); ok {
+	if most, ok := toBytes(t.Memory); ok {
 		row.Memory.Current = &most
-		if limit, ok := bytes(t.Limit); ok && limit > 0 {
+		if limit, ok := toBytes(t.Limit); ok && limit > 0 {
 			share := min(float64(most)/float64(limit), 1)
 			row.Memory.Max = &report.Limit{Value: limit}
 			row.Memory.Share = &share
@@ -97,7 +98,8 @@ func pastRow(t prometheus.Total) report.TopPod {
 	return row
 }
 
-func bytes(v float64) (uint64, bool) {
+// toBytes converts a metric's value to bytes. It returns false for NaN, or a negative or implausibly large value.
+func toBytes(v float64) (uint64, bool) {
 	if math.IsNaN(v) || v < 0 || v > 1<<60 {
 		return 0, false
 	}
@@ -105,39 +107,39 @@ func bytes(v float64) (uint64, bool) {
 }
 
 // addContainer adds a container to its pod's row: counts and usage are summed, and the highest shares are kept.
-func addContainer(row *report.TopPod, of report.TopPod) {
+func addContainer(row *report.TopPod, container report.TopPod) {
 	add := func(to **uint64, more *uint64) {
 		if *to == nil || more == nil {
-			*to = orOther(*to, more)
+			*to = firstNonNil(*to, more)
 			return
 		}
 		sum := **to + *more
 		*to = &sum
 	}
-	add(&row.Restarts, of.Restarts)
-	add(&row.OOMKills, of.OOMKills)
-	add(&row.Memory.Current, of.Memory.Current)
-	if of.CPU.Used != nil && row.CPU.Used != nil {
-		sum := *row.CPU.Used + *of.CPU.Used
+	add(&row.Restarts, container.Restarts)
+	add(&row.OOMKills, container.OOMKills)
+	add(&row.Memory.Current, container.Memory.Current)
+	if container.CPU.Used != nil && row.CPU.Used != nil {
+		sum := *row.CPU.Used + *container.CPU.Used
 		row.CPU.Used = &sum
 	} else if row.CPU.Used == nil {
-		row.CPU.Used = of.CPU.Used
-		row.CPU.Over = of.CPU.Over
+		row.CPU.Used = container.CPU.Used
+		row.CPU.Over = container.CPU.Over
 	}
 	unmeasured := row.CPU.Throttled == nil || row.CPU.Throttled.Share == nil
-	if t := of.CPU.Throttled; t != nil && (unmeasured || higher(t.Share, row.CPU.Throttled.Share)) {
+	if t := container.CPU.Throttled; t != nil && (unmeasured || higher(t.Share, row.CPU.Throttled.Share)) {
 		row.CPU.Throttled = t
 	}
-	if w := of.CPU.Waiting; w != nil && (row.CPU.Waiting == nil || w.Share > row.CPU.Waiting.Share) {
+	if w := container.CPU.Waiting; w != nil && (row.CPU.Waiting == nil || w.Share > row.CPU.Waiting.Share) {
 		row.CPU.Waiting = w
 	}
-	if higher(of.Memory.Share, row.Memory.Share) {
-		row.Memory.Max = of.Memory.Max
-		row.Memory.Share = of.Memory.Share
+	if higher(container.Memory.Share, row.Memory.Share) {
+		row.Memory.Max = container.Memory.Max
+		row.Memory.Share = container.Memory.Share
 	}
 }
 
-func orOther(a, b *uint64) *uint64 {
+func firstNonNil(a, b *uint64) *uint64 {
 	if a == nil {
 		return b
 	}

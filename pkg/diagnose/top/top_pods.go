@@ -71,9 +71,8 @@ func sortWaiting(w *report.TopWaiting) sortValue {
 // PodColumns are the columns that Pods can sort by, the default first.
 func PodColumns() []string { return columnNames(topPodColumns) }
 
-// Pods compares the pods that are on nodes, or their containers. An error of
-// names that were not found (*NotFoundError, joined) comes with the rows of the
-// others; any other error without a report.
+// Pods returns the table of the selected pods, or of their containers. If some requested names are not found, it returns the other rows
+// together with the joined *NotFoundErrors. Any other error comes with an empty report.
 func Pods(s *snapshot.Snapshot, o Options) (report.Top, error) {
 	table := podTable{options: o, wanted: newWantedNames(o.Names), rows: []report.TopPod{}}
 	table.metrics = readMetricsAPI(s, kubeletstats.PodMetrics, &table.gaps)
@@ -97,11 +96,11 @@ func Pods(s *snapshot.Snapshot, o Options) (report.Top, error) {
 	top.Pods = table.rows
 	top.SortBy = sortedBy
 	top.Gaps = table.gaps.List()
-	return top, table.wanted.missing("pods", o.searched(), table.known)
+	return top, table.wanted.missing("pods", o.searchScope(), table.known)
 }
 
-// searched names where pods were looked for, "" for everywhere.
-func (o Options) searched() string {
+// searchScope describes where pods were searched for, for an error message. It returns "" if no namespace or node was selected.
+func (o Options) searchScope() string {
 	switch {
 	case o.Namespace != "" && o.Node != "":
 		return fmt.Sprintf("namespace %q on node %q of the bundle", o.Namespace, o.Node)
@@ -125,22 +124,23 @@ func byPodName(left, right *report.TopPod) int {
 // topNode is a node with what its pods share.
 type topNode struct {
 	*tableNode
-	// use stands in for cgroups that were not read.
-	use kubeletUse
-	// exec says that only containers' own cgroups were read.
-	exec bool
+	// kubeletUsage stands in for cgroups that were not read.
+	kubeletUsage kubeletUse
+	// onlyContainerCgroups says that only containers' own cgroups were read.
+	onlyContainerCgroups bool
 }
 
 func newTopNode(s *snapshot.Snapshot, name string, known Usage) *topNode {
 	n := &topNode{tableNode: read(s, name, s.Manifest().CapturedAt)}
 	n.Only = nil // the kubelet's stats are read through Usage instead
-	n.exec = n.containersOnly()
-	if n.exec || n.TreeErr != nil {
-		n.use = n.readUse(known)
+	n.onlyContainerCgroups = n.containersOnly()
+	if n.onlyContainerCgroups || n.TreeErr != nil {
+		n.kubeletUsage = n.readUse(known)
 	}
 	return n
 }
 
+// topRow returns a row with the name, phase, restarts and OOM kills of the named container, or of the whole pod if container is empty.
 func (p *tablePod) topRow(container string) report.TopPod {
 	row := report.TopPod{
 		Namespace: p.Object.Namespace, Name: p.Object.Name, Container: container,
@@ -170,20 +170,21 @@ func (p *tablePod) fillKillsFromStatus(row *report.TopPod) {
 	}
 }
 
-// closest finds the container that a pod's sum hides.
-func (n *topNode) closest(tablePod *tablePod, pod report.TopMemory, metrics metricsAPI, o Options) *report.TopClosest {
+// closestToMemoryLimit returns the container that uses the largest share of its memory limit, if that share is above the whole pod's.
+// Otherwise it returns nil.
+func (n *topNode) closestToMemoryLimit(tablePod *tablePod, podMemory report.TopMemory, metrics metricsAPI, o Options) *report.TopClosest {
 	running := slices.DeleteFunc(tablePod.Containers(), func(container facts.Container) bool { return !container.Running() })
-	share := pod.Share
-	if len(running) < 2 || (share == nil && (pod.Max == nil || !pod.Max.Unlimited)) {
+	share := podMemory.Share
+	if len(running) < 2 || (share == nil && (podMemory.Max == nil || !podMemory.Max.Unlimited)) {
 		return nil
 	}
 	var out *report.TopClosest
 	for _, container := range running {
 		row := report.TopPod{Namespace: tablePod.Object.Namespace, Name: tablePod.Object.Name, Container: container.Name}
 		if g, ok := tablePod.ContainerGroup(container.Name); ok {
-			row.Memory = usedOf(memcg.ReadGroup(tablePod.Pod, g, "", container.Name, memcg.Events{}))
+			row.Memory = memoryUsageOf(memcg.ReadGroup(tablePod.Pod, g, "", container.Name, memcg.Events{}))
 		} else {
-			n.use.fill(&row, tablePod, container.Name)
+			n.kubeletUsage.fill(&row, tablePod, container.Name)
 			if row.Memory.Current == nil && !o.NoMetricsAPI {
 				metrics.fill(&row, tablePod.Object)
 			}
@@ -196,15 +197,15 @@ func (n *topNode) closest(tablePod *tablePod, pod report.TopMemory, metrics metr
 	return out
 }
 
-// topPod is the row of the pod: its cgroup, and of its containers what is worst.
+// topPod returns a pod's row. It has the usage of the pod's cgroup, and the worst throttling and unreclaimable memory among its containers.
 func (n *topNode) topPod(pod *tablePod) report.TopPod {
 	row := pod.topRow("")
 	row.CPUs = pod.topCPUs(pod.Containers())
 	if pod.GroupsErr != nil {
-		n.use.fill(&row, pod, "")
+		n.kubeletUsage.fill(&row, pod, "")
 		return row
 	}
-	row.CPU = pod.topCPU(cputime.Shared(pod.Pod)[0])
+	row.CPU = pod.topCPU(cputime.PodAndAncestorLevels(pod.Pod)[0])
 	row.CPU.Throttled = pod.topThrottled()
 	own := memcg.ReadGroup(pod.Pod, pod.Groups.Pod, "", "", memcg.Events{})
 	groups := []memcg.Group{own}
@@ -213,7 +214,7 @@ func (n *topNode) topPod(pod *tablePod) report.TopPod {
 	}
 	row.Memory = pod.topMemory(own, groups)
 	if n := row.Memory.NonReclaimable; n != nil && n.Level == string(cgroup.Pod) {
-		if k, ok := pod.repeatedBySlice(); ok {
+		if k, ok := pod.containerWithPodLimit(); ok {
 			n.Level = string(cgroup.Container)
 			n.Container = k
 		}
@@ -221,11 +222,11 @@ func (n *topNode) topPod(pod *tablePod) report.TopPod {
 	return row
 }
 
-// containerRows are the rows of the containers that have not finished for good.
+// containerRows returns a row for each of the pod's containers, except those that have finished and will not restart.
 func (n *topNode) containerRows(tablePod *tablePod) []report.TopPod {
-	pod := memcg.Group{}
+	podGroup := memcg.Group{}
 	if tablePod.GroupsErr == nil {
-		pod = memcg.ReadGroup(tablePod.Pod, tablePod.Groups.Pod, "", "", memcg.Events{})
+		podGroup = memcg.ReadGroup(tablePod.Pod, tablePod.Groups.Pod, "", "", memcg.Events{})
 	}
 	var out []report.TopPod
 	for _, container := range tablePod.Containers() {
@@ -234,14 +235,14 @@ func (n *topNode) containerRows(tablePod *tablePod) []report.TopPod {
 		}
 		row := tablePod.topRow(container.Name)
 		row.CPUs = tablePod.topCPUs([]facts.Container{container})
-		if i := slices.IndexFunc(cputime.Containers(tablePod.Pod), func(stands cputime.Container) bool { return stands.Name == container.Name }); i >= 0 {
-			stands := cputime.Containers(tablePod.Pod)[i]
-			row.CPU = tablePod.topCPU(stands.OwnLevel())
-			row.CPU.Throttled = tablePod.throttledMost(stands)
-			own := memcg.ReadGroup(tablePod.Pod, stands.OwnLevel().Group, "", container.Name, memcg.Events{})
-			row.Memory = tablePod.topMemory(own, []memcg.Group{own, pod})
+		if i := slices.IndexFunc(cputime.Containers(tablePod.Pod), func(cpuContainer cputime.Container) bool { return cpuContainer.Name == container.Name }); i >= 0 {
+			cpuContainer := cputime.Containers(tablePod.Pod)[i]
+			row.CPU = tablePod.topCPU(cpuContainer.OwnLevel())
+			row.CPU.Throttled = tablePod.worstThrottling(cpuContainer)
+			own := memcg.ReadGroup(tablePod.Pod, cpuContainer.OwnLevel().Group, "", container.Name, memcg.Events{})
+			row.Memory = tablePod.topMemory(own, []memcg.Group{own, podGroup})
 		} else if tablePod.GroupsErr != nil {
-			n.use.fill(&row, tablePod, container.Name)
+			n.kubeletUsage.fill(&row, tablePod, container.Name)
 		}
 		out = append(out, row)
 	}

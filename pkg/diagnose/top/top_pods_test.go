@@ -265,7 +265,7 @@ func TestTopKillsAndCPUs(t *testing.T) {
 		{name: "checkpoint not read", on: bundletest.ExclusivePod, edit: func(b *bundletest.Bundle) { delete(b.Files, b.Root("var/lib/kubelet/cpu_manager_state")) }, kills: "0", cpus: "?"},
 		{name: "policy none", on: bundletest.ExclusivePod, edit: func(b *bundletest.Bundle) {
 			delete(b.Files, b.Root("var/lib/kubelet/cpu_manager_state"))
-			b.Config(map[string]any{"cpuManagerPolicy": "none"})
+			b.SetKubeletConfig(map[string]any{"cpuManagerPolicy": "none"})
 		}, kills: "0", cpus: `"" true`},
 		{name: "one owns, one shares", on: bundletest.ExclusivePod, edit: func(b *bundletest.Bundle) {
 			k := *b.Container("app").DeepCopy()

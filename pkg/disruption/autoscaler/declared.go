@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// addGroup reads a value of --nodes: MIN:MAX:NAME, or MIN:MAX:TYPE:REGION:NAME at Hetzner. A name can be a URL.
+// addGroup parses a value of --nodes and adds its node group. The format is MIN:MAX:NAME, or MIN:MAX:TYPE:REGION:NAME at Hetzner. The name
+// can be a URL.
 func (s *Settings) addGroup(text string) error {
 	parts := strings.SplitN(text, ":", 3)
 	if len(parts) < 3 || parts[2] == "" {

@@ -18,8 +18,8 @@ type Matches struct {
 	Counts []int64
 }
 
-// Match ties nodes to groups by provider ID or label, then by name prefix, then by instance type and the groups' sizes. nodes are all
-// that Karpenter does not manage; complete is false if the list may lack some, so that sizes show nothing.
+// Match assigns nodes to node groups by provider ID or label, then by name prefix, then by instance type and group size. nodes are those
+// that Karpenter does not manage. If complete is false, the list may lack nodes, so counts are not used.
 func Match(nodes []*corev1.Node, groups []Group, complete bool) Matches {
 	m := Matches{Ties: map[string]Tie{}, Counts: make([]int64, len(groups))}
 	var workers []*corev1.Node
@@ -52,7 +52,7 @@ func (m *Matches) unmatched(nodes []*corev1.Node) []*corev1.Node {
 	return slices.DeleteFunc(slices.Clone(nodes), func(node *corev1.Node) bool { return len(m.Ties[node.Name].Groups) > 0 })
 }
 
-// unmatchedCount is how many nodes of a group are not matched yet. Without a status, only its maximum is known.
+// unmatchedCount returns how many nodes of group i are not matched yet. For a group without a status, it assumes the maximum size.
 func (m *Matches) unmatchedCount(groups []Group, i int) int {
 	size := groups[i].Health.Total
 	if groups[i].Declared {
@@ -74,27 +74,28 @@ func (g Group) nodeNamePrefix() string {
 	return name[strings.LastIndex(name, ".")+1:]
 }
 
-// NamedAfter is the index of the group after which a node is named, or -1. The longest name wins.
+// NamedAfter returns the index of the group whose name is the longest prefix of the node's name. It returns -1 if there is none, or on a
+// tie.
 func NamedAfter(node string, groups []Group) int {
 	best := -1
-	length := 0
+	bestLength := 0
 	for i := range groups {
-		stem := groups[i].nodeNamePrefix()
+		prefix := groups[i].nodeNamePrefix()
 		switch {
-		case stem == "" || !strings.HasPrefix(node, stem+"-"):
+		case prefix == "" || !strings.HasPrefix(node, prefix+"-"):
 			continue
-		case len(stem) > length:
+		case len(prefix) > bestLength:
 			best = i
-			length = len(stem)
-		case len(stem) == length:
+			bestLength = len(prefix)
+		case len(prefix) == bestLength:
 			best = -1
 		}
 	}
 	return best
 }
 
-// matchByNamePrefix assigns each worker to the group that its name starts with. It skips a group with more such nodes than it lacks,
-// because static nodes can be named alike.
+// matchByNamePrefix assigns each worker to the group that its name starts with. It skips a group if more nodes have its prefix than it has
+// unmatched nodes, because static nodes can have similar names.
 func (m *Matches) matchByNamePrefix(workers []*corev1.Node, groups []Group) {
 	named := make([][]*corev1.Node, len(groups))
 	for _, node := range workers {
@@ -116,19 +117,19 @@ func (m *Matches) matchByNamePrefix(workers []*corev1.Node, groups []Group) {
 // lacks.
 func (m *Matches) matchByInstanceType(workers []*corev1.Node, groups []Group) {
 	byType := map[string][]*corev1.Node{}
-	claimed := map[string]int{}
+	groupsPerType := map[string]int{}
 	for _, node := range workers {
 		name := strings.ToLower(instanceTypeOf(node))
 		byType[name] = append(byType[name], node)
 	}
 	for i, g := range groups {
 		if m.unmatchedCount(groups, i) > 0 {
-			claimed[strings.ToLower(g.InstanceType)]++
+			groupsPerType[strings.ToLower(g.InstanceType)]++
 		}
 	}
 	for i, g := range groups {
 		name := strings.ToLower(g.InstanceType)
-		if name != "" && claimed[name] == 1 && m.fillsGroup(groups, i, len(byType[name])) {
+		if name != "" && groupsPerType[name] == 1 && m.fillsGroup(groups, i, len(byType[name])) {
 			m.addMatchedByCount(byType[name], []int{i})
 		}
 	}
@@ -153,32 +154,32 @@ func (m *Matches) addMatchedByCount(nodes []*corev1.Node, groups []int) {
 // matchByGroupSize assigns the remaining workers if they are exactly as many as the groups lack. If splitting them by instance type, taints
 // or zone gives the groups' sizes, each part goes to the groups of its size.
 func (m *Matches) matchByGroupSize(workers []*corev1.Node, groups []Group) {
-	var vacant, sizes []int
+	var unmatchedGroups, sizes []int
 	total := 0
 	for i := range groups {
 		// Skip a group that already has matches: if some of its nodes can be identified, all of them can.
-		if free := m.unmatchedCount(groups, i); free > 0 && m.Counts[i] == 0 {
-			vacant = append(vacant, i)
-			sizes = append(sizes, free)
-			total += free
+		if missing := m.unmatchedCount(groups, i); missing > 0 && m.Counts[i] == 0 {
+			unmatchedGroups = append(unmatchedGroups, i)
+			sizes = append(sizes, missing)
+			total += missing
 		}
 	}
 	switch {
-	case len(vacant) == 0:
+	case len(unmatchedGroups) == 0:
 		return
-	case len(vacant) == 1 && m.fillsGroup(groups, vacant[0], len(workers)):
-		if !slices.ContainsFunc(workers, func(node *corev1.Node) bool { return !groups[vacant[0]].allowsType(node) }) {
-			m.addMatchedByCount(workers, vacant)
+	case len(unmatchedGroups) == 1 && m.fillsGroup(groups, unmatchedGroups[0], len(workers)):
+		if !slices.ContainsFunc(workers, func(node *corev1.Node) bool { return !groups[unmatchedGroups[0]].allowsType(node) }) {
+			m.addMatchedByCount(workers, unmatchedGroups)
 		}
 		return
-	case groups[vacant[0]].Declared, total != len(workers):
+	case groups[unmatchedGroups[0]].Declared, total != len(workers):
 		return
 	}
 	for _, shape := range []func(*corev1.Node) string{instanceTypeOf, shapeOf, zonalShapeOf} {
 		if classes := groupNodesBy(workers, shape); sameSizes(classes, sizes) {
 			for _, class := range classes {
 				var candidates []int
-				for k, i := range vacant {
+				for k, i := range unmatchedGroups {
 					if sizes[k] == len(class) {
 						candidates = append(candidates, i)
 					}
@@ -188,10 +189,10 @@ func (m *Matches) matchByGroupSize(workers []*corev1.Node, groups []Group) {
 			return
 		}
 	}
-	m.addMatchedByCount(workers, vacant)
+	m.addMatchedByCount(workers, unmatchedGroups)
 }
 
-// shapeOf is what the nodes of a group usually share: the instance type and the taints that no controller set.
+// shapeOf returns a key of what the nodes of a group usually share: the instance type, and the taints that no controller set.
 func shapeOf(node *corev1.Node) string {
 	shape := []string{instanceTypeOf(node)}
 	for _, t := range node.Spec.Taints {
@@ -217,10 +218,10 @@ func groupNodesBy(nodes []*corev1.Node, shape func(*corev1.Node) string) [][]*co
 }
 
 func sameSizes(classes [][]*corev1.Node, sizes []int) bool {
-	var have []int
+	var classSizes []int
 	for _, class := range classes {
-		have = append(have, len(class))
+		classSizes = append(classSizes, len(class))
 	}
-	slices.Sort(have)
-	return slices.Equal(have, slices.Sorted(slices.Values(sizes)))
+	slices.Sort(classSizes)
+	return slices.Equal(classSizes, slices.Sorted(slices.Values(sizes)))
 }

@@ -13,8 +13,8 @@ import (
 const plainStart = "Cluster-autoscaler status at "
 
 var (
-	aspectLine = lazyregexp.New(`^\s*(Health|ScaleUp|ScaleDown):\s+(\S+)`)
-	countIn    = lazyregexp.New(`(\w+)=(\d{1,15})`)
+	conditionLine = lazyregexp.New(`^\s*(Health|ScaleUp|ScaleDown):\s+(\S+)`)
+	countPattern  = lazyregexp.New(`(\w+)=(\d{1,15})`)
 )
 
 // parseTextStatus parses Cluster Autoscaler's plain-text status from before 1.30: the conditions of the whole cluster, then a block for
@@ -23,31 +23,31 @@ func parseTextStatus(text string) Status {
 	s := Status{Running: "Running"}
 	head, rest, _ := strings.Cut(strings.TrimPrefix(text, plainStart), "\n")
 	s.Time = parseGoTime(strings.TrimSuffix(strings.TrimSpace(head), ":"))
-	var aspect *Condition
+	var condition *Condition
 	for line := range strings.SplitSeq(rest, "\n") {
 		if name, ok := strings.CutPrefix(strings.TrimSpace(line), "Name:"); ok && len(s.Groups) < maxGroups {
 			s.Groups = append(s.Groups, Group{Name: strings.TrimSpace(name)})
-			aspect = nil
+			condition = nil
 			continue
 		}
-		if m := aspectLine().FindStringSubmatch(line); m != nil {
+		if m := conditionLine().FindStringSubmatch(line); m != nil {
 			counts := map[string]int64{}
-			for _, c := range countIn().FindAllStringSubmatch(line, -1) {
+			for _, c := range countPattern().FindAllStringSubmatch(line, -1) {
 				counts[c[1]], _ = strconv.ParseInt(c[2], 10, 64)
 			}
-			aspect = s.currentCondition(m[1], counts)
-			aspect.Status = m[2]
-			aspect.Candidates = counts["candidates"]
+			condition = s.currentCondition(m[1], counts)
+			condition.Status = m[2]
+			condition.Candidates = counts["candidates"]
 			continue
 		}
 		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
 		switch {
-		case aspect == nil:
+		case condition == nil:
 			continue
 		case name == "LastProbeTime":
-			aspect.Probed = parseGoTime(value)
+			condition.Probed = parseGoTime(value)
 		case name == "LastTransitionTime":
-			aspect.Since = parseGoTime(value)
+			condition.Since = parseGoTime(value)
 		}
 	}
 	return s
@@ -84,7 +84,7 @@ func (s *Status) currentCondition(kind string, counts map[string]int64) *Conditi
 	return &health.Condition
 }
 
-// parseGoTime reads a time as Go prints it, with or without its monotonic clock.
+// parseGoTime parses a time in the format of time.Time.String, with or without the monotonic clock reading.
 func parseGoTime(text string) time.Time {
 	text, _, _ = strings.Cut(strings.TrimSpace(text), " m=")
 	return instant(text)

@@ -16,7 +16,7 @@ type Version struct {
 	Guessed bool
 }
 
-// VersionOf reads an image's tag or the version of an API server; ok is false where it is no version 1.N.
+// VersionOf parses an image tag or an API server's version. ok is false if it is not of the form 1.N.
 func VersionOf(tag string) (v Version, ok bool) {
 	rest, ok := strings.CutPrefix(strings.TrimPrefix(tag, "v"), "1.")
 	if !ok {

@@ -32,7 +32,7 @@ type catalogBuilder struct {
 	awsDomain string
 }
 
-// readCatalog lists the instance types that have a price. If that list is incomplete, a type without a name stands for the others.
+// readCatalog returns the instance types that have a price. If that list is incomplete, it adds an unnamed type that represents all others.
 func (s *simulator) readCatalog() []*instanceType {
 	catalogBuilder := s.newCatalogBuilder()
 	prices := s.cluster.Types
@@ -70,7 +70,7 @@ func (s *simulator) newCatalogBuilder() *catalogBuilder {
 		if name == "" || !h.initialized || h.odd {
 			continue
 		}
-		if have := byName[name]; have != nil && (have.managed || !h.node.Managed()) { // only a Karpenter node replaces an earlier sample
+		if earlier := byName[name]; earlier != nil && (earlier.managed || !h.node.Managed()) { // only a Karpenter node replaces an earlier sample
 			continue
 		}
 		n := &sampleNode{name: name, labels: map[string]string{}, managed: h.node.Managed(), capacity: s.vectorOf(h.node.Node.Status.Capacity), allocatable: h.allocatable}
@@ -86,8 +86,8 @@ func (s *simulator) newCatalogBuilder() *catalogBuilder {
 			byName[name] = n
 		}
 	}
-	for _, of := range s.pools {
-		for _, r := range of.Spec.Template.Spec.Requirements {
+	for _, nodePool := range s.pools {
+		for _, r := range nodePool.Spec.Template.Spec.Requirements {
 			if r.Key == corev1.LabelTopologyZone && r.Operator == corev1.NodeSelectorOpIn {
 				for _, zone := range r.Values {
 					zones[zone] = true
@@ -110,13 +110,13 @@ func (c *catalogBuilder) offerings(name string, prices disruption.Offerings) []o
 			zones = c.zones
 		}
 		for _, zone := range zones {
-			at := disruption.Offering{Zone: zone, CapacityType: o.CapacityType}
-			_, hasZonalPrice := prices[at]
-			overridden := at != o && hasZonalPrice
-			available, reported := c.known.Available[name][at]
+			zonal := disruption.Offering{Zone: zone, CapacityType: o.CapacityType}
+			_, hasZonalPrice := prices[zonal]
+			overridden := zonal != o && hasZonalPrice
+			available, reported := c.known.Available[name][zonal]
 			unavailable := reported && !available
 			if !unavailable && !overridden && !math.IsNaN(price) {
-				out = append(out, offering{at, price})
+				out = append(out, offering{zonal, price})
 			}
 		}
 	}
@@ -141,30 +141,30 @@ func familyOf(name string) string {
 func (c *catalogBuilder) buildInstanceType(name string) *instanceType {
 	it := &instanceType{name: name, labels: map[string]string{}}
 	size := c.known.Sizes[name]
-	relative := c.nearestSample(size.Cores, func(n *sampleNode) bool { return familyOf(n.name) == familyOf(name) })
-	own := c.nearestSample(0, func(n *sampleNode) bool { return n.name == name })
-	if relative != nil {
-		for key, value := range relative.labels {
+	sameFamily := c.nearestSample(size.Cores, func(n *sampleNode) bool { return familyOf(n.name) == familyOf(name) })
+	sameType := c.nearestSample(0, func(n *sampleNode) bool { return n.name == name })
+	if sameFamily != nil {
+		for key, value := range sameFamily.labels {
 			if isFamilyLabel(key) {
 				it.labels[key] = value
 			}
 		}
 		if size.Cores == 0 || size.MemoryBytes == 0 {
-			size = c.sizeByName(name, relative)
+			size = c.sizeByName(name, sameFamily)
 		}
 	}
 	if name != "" {
 		it.labels[corev1.LabelInstanceTypeStable] = name
 		c.labelByName(it, c.known.Sizes[name], size.Cores)
 	}
-	if own != nil {
-		maps.Copy(it.labels, own.labels)
-		it.measured = true
-		it.labelled = own.managed
-		it.capacity = slices.Clone(own.capacity)
-		it.allocatable = own.allocatable
+	if sameType != nil {
+		maps.Copy(it.labels, sameType.labels)
+		it.sizeFromNode = true
+		it.allLabelsKnown = sameType.managed
+		it.capacity = slices.Clone(sameType.capacity)
+		it.allocatable = sameType.allocatable
 	} else {
-		c.estimateResources(it, size, relative)
+		c.estimateResources(it, size, sameFamily)
 	}
 	it.capacity.add(c.resource(nodes), 1000)
 	return it
@@ -200,13 +200,14 @@ func (c *catalogBuilder) nearestSample(cores float64, passes func(*sampleNode) b
 // for smaller sizes and metal, which follow no rule.
 func (c *catalogBuilder) sizeByName(name string, relative *sampleNode) disruption.InstanceSize {
 	cores := ec2Cores(name)
-	of := ec2Cores(relative.name)
-	if cores == 0 || of*1000 != float64(relative.capacity.at(c.cpu)) {
+	relativeCores := ec2Cores(relative.name)
+	if cores == 0 || relativeCores*1000 != float64(relative.capacity.at(c.cpu)) {
 		return disruption.InstanceSize{}
 	}
-	return disruption.InstanceSize{Cores: cores, MemoryBytes: float64(relative.capacity.at(c.memory)) / 1000 / c.usableShare(relative) * cores / of}
+	return disruption.InstanceSize{Cores: cores, MemoryBytes: float64(relative.capacity.at(c.memory)) / 1000 / c.usableMemoryShare(relative) * cores / relativeCores}
 }
 
+// ec2Cores returns the number of CPUs that the size in an EC2 instance type's name implies, or 0 for sizes below large and for metal.
 func ec2Cores(name string) float64 {
 	_, size, _ := strings.Cut(name, ".")
 	switch size {
@@ -246,12 +247,12 @@ func (c *catalogBuilder) labelByName(it *instanceType, nominal disruption.Instan
 		it.labels[c.awsDomain+"instance-"+name] = value
 	}
 	it.labels[corev1.LabelArchStable] = cmp.Or(it.labels[corev1.LabelArchStable], arch)
-	it.plain = !slices.Contains([]string{"g", "gr", "p", "inf", "trn", "dl", "vt", "f"}, category)
+	it.noAccelerator = !slices.Contains([]string{"g", "gr", "p", "inf", "trn", "dl", "vt", "f"}, category)
 }
 
-// usableShare is how much of its nominal memory a node reports as its capacity. The default is the AWS provider's
-// VM_MEMORY_OVERHEAD_PERCENT of 7.5%.
-func (c *catalogBuilder) usableShare(n *sampleNode) float64 {
+// usableMemoryShare returns the share of its nominal memory that a node reports as capacity. If that is unknown, it assumes the AWS
+// provider's default VM_MEMORY_OVERHEAD_PERCENT of 7.5%.
+func (c *catalogBuilder) usableMemoryShare(n *sampleNode) float64 {
 	if share := float64(n.capacity.at(c.memory)) / 1000 / c.known.Sizes[n.name].MemoryBytes; share > 0.5 && share <= 1 {
 		return share
 	}
@@ -261,43 +262,43 @@ func (c *catalogBuilder) usableShare(n *sampleNode) float64 {
 // estimateResources sets the capacity and allocatable of an instance type of which the cluster has no node: its nominal size, minus what
 // the kubelet reserves on the node nearest in size. Devices are copied from relative, a node of the same family.
 func (c *catalogBuilder) estimateResources(it *instanceType, size disruption.InstanceSize, relative *sampleNode) {
-	like := c.nearestSample(size.Cores, func(*sampleNode) bool { return true })
-	sized := like != nil && size.Cores > 0 && size.MemoryBytes > 0
+	nearest := c.nearestSample(size.Cores, func(*sampleNode) bool { return true })
+	sizeKnown := nearest != nil && size.Cores > 0 && size.MemoryBytes > 0
 	for i, name := range c.names {
-		device := strings.Contains(string(name), "/")
+		isDevice := strings.Contains(string(name), "/")
 		switch {
-		case name == nodes, device && it.plain && isAccelerator(string(name)):
+		case name == nodes, isDevice && it.noAccelerator && isAccelerator(string(name)):
 			continue
-		case !sized, device && relative == nil:
+		case !sizeKnown, isDevice && relative == nil:
 			it.allocatable.add(i, most)
-			it.unknown = append(it.unknown, i)
-		case device:
+			it.unknownResources = append(it.unknownResources, i)
+		case isDevice:
 			it.capacity.add(i, relative.capacity.at(i))
 			it.allocatable.add(i, relative.allocatable.at(i))
 		default:
-			capacity := like.capacity.at(i)
+			capacity := nearest.capacity.at(i)
 			switch i {
 			case c.cpu:
 				capacity = int64(min(size.Cores*1000, most))
 			case c.memory:
-				capacity = int64(min(math.Round(size.MemoryBytes*c.usableShare(like))*1000, most))
+				capacity = int64(min(math.Round(size.MemoryBytes*c.usableMemoryShare(nearest))*1000, most))
 			}
 			it.capacity.add(i, capacity)
-			it.allocatable.add(i, max(0, capacity-like.capacity.at(i)+like.allocatable.at(i)))
+			it.allocatable.add(i, max(0, capacity-nearest.capacity.at(i)+nearest.allocatable.at(i)))
 		}
 	}
-	if sized {
-		c.applyEKSDefaults(it, like)
+	if sizeKnown {
+		c.applyEKSDefaults(it, nearest)
 		return
 	}
 	it.capacity.add(c.cpu, 1000)
 	it.capacity.add(c.memory, 1000)
 }
 
-// applyEKSDefaults corrects the estimate of a type of another size where the node has the defaults of EKS: the number of pods follows
-// from the network interfaces of the size, and the kubelet reserves 11Mi for each.
-func (c *catalogBuilder) applyEKSDefaults(it *instanceType, like *sampleNode) {
-	byCores := func(milli int64) int64 {
+// applyEKSDefaults corrects the estimated pod capacity and allocatable memory of an instance type if the sample node uses the EKS defaults.
+// With those, the pod limit depends on the instance size, and the kubelet reserves 11Mi for each pod. Amounts are in thousandths.
+func (c *catalogBuilder) applyEKSDefaults(it *instanceType, sample *sampleNode) {
+	defaultMaxPods := func(milli int64) int64 {
 		switch {
 		case milli <= 2000:
 			return 29_000
@@ -311,15 +312,15 @@ func (c *catalogBuilder) applyEKSDefaults(it *instanceType, like *sampleNode) {
 		reservedBase   = (255 + 100) << 20 * 1000 // kube-reserved base and the eviction threshold
 	)
 	pods := c.resource(corev1.ResourcePods)
-	has := like.allocatable.at(pods)
-	wants := byCores(it.capacity.at(c.cpu))
-	if ec2Cores(it.name) == 0 || has != byCores(like.capacity.at(c.cpu)) ||
-		like.capacity.at(c.memory)-like.allocatable.at(c.memory) != reservedBase+has*reservedPerPod {
+	samplePods := sample.allocatable.at(pods)
+	typePods := defaultMaxPods(it.capacity.at(c.cpu))
+	if ec2Cores(it.name) == 0 || samplePods != defaultMaxPods(sample.capacity.at(c.cpu)) ||
+		sample.capacity.at(c.memory)-sample.allocatable.at(c.memory) != reservedBase+samplePods*reservedPerPod {
 		return
 	}
-	it.capacity.add(pods, wants-has)
-	it.allocatable.add(pods, wants-has)
-	it.allocatable.add(c.memory, (has-wants)*reservedPerPod)
+	it.capacity.add(pods, typePods-samplePods)
+	it.allocatable.add(pods, typePods-samplePods)
+	it.allocatable.add(c.memory, (samplePods-typePods)*reservedPerPod)
 }
 
 // offeringOf returns the zone and capacity type in a node's labels.

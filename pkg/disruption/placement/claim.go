@@ -23,27 +23,27 @@ type claim struct {
 
 // placeOnNewNode puts the pod on the emptiest new node that fits it, or else on an additional node from the first NodePool that can launch
 // one. It returns nil if none can.
-func (t *trial) placeOnNewNode(r *resident, at *schedulingAttempt, rules []topologyRule) *claim {
-	slices.SortStableFunc(t.claims, func(left, right *claim) int { return len(left.pods) - len(right.pods) })
+func (t *trial) placeOnNewNode(r *resident, attempt *schedulingAttempt, rules []topologyRule) *claim {
+	slices.SortStableFunc(t.claims, func(remaining, right *claim) int { return len(remaining.pods) - len(right.pods) })
 	for _, c := range t.claims {
-		if t.addToClaim(c, r, at, rules).Kind == "" {
+		if t.addToClaim(c, r, attempt, rules).Kind == "" {
 			return c
 		}
 	}
-	for _, of := range t.templates {
-		c, refusal := t.newClaim(of, r, at, rules)
+	for _, tmpl := range t.templates {
+		c, refusal := t.newClaim(tmpl, r, attempt, rules)
 		if refusal.Kind != "" {
 			continue
 		}
 		t.claims = append(t.claims, c)
-		if left := t.left[of]; left != nil {
+		if remaining := t.remainingLimits[tmpl]; remaining != nil {
 			// Any of the claim's instance types may be launched, so the largest counts against the limits.
-			for i := range left {
-				var most int64
+			for i := range remaining {
+				var largest int64
 				for _, o := range c.options {
-					most = max(most, o.capacity.at(i))
+					largest = max(largest, o.capacity.at(i))
 				}
-				left[i] -= most
+				remaining[i] -= largest
 			}
 		}
 		return c
@@ -52,35 +52,36 @@ func (t *trial) placeOnNewNode(r *resident, at *schedulingAttempt, rules []topol
 }
 
 // newClaim returns a new node of the NodePool with the pod on it, or why the NodePool cannot launch one.
-func (t *trial) newClaim(of *template, r *resident, at *schedulingAttempt, rules []topologyRule) (*claim, PoolRefusal) {
+func (t *trial) newClaim(tmpl *template, r *resident, attempt *schedulingAttempt, rules []topologyRule) (*claim, PoolRefusal) {
 	t.effort--
-	if taint := untolerated(of.taints, at.tolerations, true); taint != nil {
+	if taint := untolerated(tmpl.taints, attempt.tolerations, true); taint != nil {
 		return nil, PoolRefusal{Kind: ByTaint, Key: taint.Key}
 	}
-	if _, _, conflict := of.labels.Narrow(at.asked, isWellKnownLabel); conflict != "" {
+	if _, _, conflict := tmpl.labels.Narrow(attempt.withPreference, isWellKnownLabel); conflict != "" {
 		return nil, PoolRefusal{Kind: ByNodeAffinity, Key: conflict}
 	}
-	c := &claim{template: of, labels: maps.Clone(of.labels), options: t.optionsOf(of)}
+	c := &claim{template: tmpl, labels: maps.Clone(tmpl.labels), options: t.optionsOf(tmpl)}
 	c.labels[corev1.LabelHostname] = requirement.In(fmt.Sprint("new node ", len(t.claims)))
 	exceeded := t.applyPoolLimits(c, r)
-	refusal := t.addToClaim(c, r, at, rules)
+	refusal := t.addToClaim(c, r, attempt, rules)
 	if exceeded != "" && (refusal.Kind == ByInstanceTypes || refusal.Kind == ByMinValues) {
 		// Retry with all instance types, to find out whether the NodePool's limits are the cause.
-		c.options = t.optionsOf(of)
-		if t.addToClaim(c, r, at, rules).Kind == "" {
+		c.options = t.optionsOf(tmpl)
+		if t.addToClaim(c, r, attempt, rules).Kind == "" {
 			refusal = PoolRefusal{Kind: ByLimits, Key: string(exceeded)}
 		}
 	}
 	return c, refusal
 }
 
-// applyPoolLimits drops the instance types with more capacity than spec.limits leaves, and names a resource for which it dropped any.
+// applyPoolLimits drops the claim's instance types that would exceed the NodePool's spec.limits. It returns a resource for which it dropped
+// one, or "".
 func (t *trial) applyPoolLimits(c *claim, r *resident) (exceeded corev1.ResourceName) {
 	if len(c.Spec.Limits) == 0 {
 		return ""
 	}
-	left := t.left[c.template]
-	if left == nil {
+	remaining := t.remainingLimits[c.template]
+	if remaining == nil {
 		limits := t.vectorOf(c.Spec.Limits)
 		used := slices.Clone(c.pool.used)
 		for _, h := range t.leaving {
@@ -91,18 +92,18 @@ func (t *trial) applyPoolLimits(c *claim, r *resident) (exceeded corev1.Resource
 		for i, name := range t.names {
 			q, limited := c.Spec.Limits[name]
 			if _, _, ok := thousandths(q); limited && ok {
-				left.add(i, limits.at(i)-used.at(i))
+				remaining.add(i, limits.at(i)-used.at(i))
 			} else {
-				left.add(i, most)
+				remaining.add(i, most)
 			}
 		}
-		if t.left == nil {
-			t.left = map[*template]vector{}
+		if t.remainingLimits == nil {
+			t.remainingLimits = map[*template]vector{}
 		}
-		t.left[c.template] = left
+		t.remainingLimits[c.template] = remaining
 	}
 	c.options = filterOptions(c.options, func(o *instanceOption) bool {
-		for i, amount := range left {
+		for i, amount := range remaining {
 			if max(o.capacity.at(i), r.need.least.at(i)) > amount { // a type of unknown size has at least what the pod requests
 				exceeded = t.names[i]
 				return false
@@ -114,15 +115,15 @@ func (t *trial) applyPoolLimits(c *claim, r *resident) (exceeded corev1.Resource
 }
 
 // addToClaim puts the pod on the claim, or returns why not and leaves the claim unchanged.
-func (t *trial) addToClaim(c *claim, r *resident, at *schedulingAttempt, rules []topologyRule) (refusal PoolRefusal) {
+func (t *trial) addToClaim(c *claim, r *resident, attempt *schedulingAttempt, rules []topologyRule) (refusal PoolRefusal) {
 	t.effort--
-	if taint := untolerated(c.taints, at.tolerations, true); taint != nil {
+	if taint := untolerated(c.taints, attempt.tolerations, true); taint != nil {
 		return PoolRefusal{Kind: ByTaint, Key: taint.Key}
 	}
 	if conflict(r.ports, c.ports, true) != nil {
 		return PoolRefusal{Kind: ByHostPort}
 	}
-	base, changed, excluded := c.labels.Narrow(at.asked, isWellKnownLabel)
+	base, changed, excluded := c.labels.Narrow(attempt.withPreference, isWellKnownLabel)
 	if excluded != "" {
 		return PoolRefusal{Kind: ByNodeAffinity, Key: excluded}
 	}
@@ -133,24 +134,24 @@ func (t *trial) addToClaim(c *claim, r *resident, at *schedulingAttempt, rules [
 	used := slices.Clone(c.used)
 	used.addAll(r.need.most)
 	for _, volume := range volumes {
-		labels, byVolume, excluded := base.Narrow(volume, isWellKnownLabel)
+		labels, changedByVolume, excluded := base.Narrow(volume, isWellKnownLabel)
 		if excluded != "" {
 			refusal = PoolRefusal{Kind: ByVolume, Key: excluded}
 			continue
 		}
-		var byRules []string
-		labels, byRules, refusal = narrowByTopology(labels, rules)
+		var changedByTopology []string
+		labels, changedByTopology, refusal = narrowByTopology(labels, rules)
 		if refusal.Kind != "" {
 			continue
 		}
-		keys := slices.Concat(changed, byVolume, byRules)
-		market := offeringFilterOf(labels)
+		keys := slices.Concat(changed, changedByVolume, changedByTopology)
+		offerings := offeringFilterOf(labels)
 		t.effort -= len(c.options) * (1 + len(keys)) / typesPerEffort
 		options := filterOptions(c.options, func(o *instanceOption) bool {
 			if o.spare.lacks(used) >= 0 || conflict(r.ports, o.ports, true) != nil {
 				return false
 			}
-			return len(keys) == 0 || (o.meets(labels, keys) && o.hasOffering(market))
+			return len(keys) == 0 || (o.meets(labels, keys) && o.hasOffering(offerings))
 		})
 		if len(options) == 0 {
 			refusal = PoolRefusal{Kind: ByInstanceTypes}
@@ -187,14 +188,15 @@ func narrowByTopology(labels requirement.Set, rules []topologyRule) (narrowed re
 	return narrowed, changed, PoolRefusal{}
 }
 
-// labelBelowMinValues is the first label by name of which the options have fewer values than minValues asks for.
-func labelBelowMinValues(options []*instanceOption, labels requirement.Set, minValues map[string]int) (short string) {
-	for key, least := range minValues {
-		if countValues(options, labels, key, least) < least && (short == "" || key < short) {
-			short = key
+// labelBelowMinValues returns the alphabetically first label for which the options have fewer distinct values than minValues requires, or
+// "".
+func labelBelowMinValues(options []*instanceOption, labels requirement.Set, minValues map[string]int) (first string) {
+	for key, minimum := range minValues {
+		if countValues(options, labels, key, minimum) < minimum && (first == "" || key < first) {
+			first = key
 		}
 	}
-	return short
+	return first
 }
 
 // countValues counts the distinct allowed values of a label among the instance types, and stops at enough. It returns enough if a type's

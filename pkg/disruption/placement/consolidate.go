@@ -96,30 +96,30 @@ func (p *Planner) Consolidate(n *disruption.Node) *Verdict {
 
 // blockersVerdict returns a verdict with only the node's blockers and budget state, without simulating where its pods go.
 func (s *simulator) blockersVerdict(h *host) *Verdict {
-	standing := s.candidateStateOf(h)
-	return &Verdict{Node: h.node, Blockers: standing.blockers, Reason: standing.reason(), NoBudget: h.pool != nil && s.poolBudgets()[h.pool].allowed[standing.reason()] == 0}
+	state := s.candidateStateOf(h)
+	return &Verdict{Node: h.node, Blockers: state.blockers, Reason: state.reason(), NoBudget: h.pool != nil && s.poolBudgets()[h.pool].allowed[state.reason()] == 0}
 }
 
 // verdict simulates Karpenter's consolidation of one node, and returns the decision together with the node's blockers.
 func (s *simulator) verdict(h *host) *Verdict {
-	standing := s.candidateStateOf(h)
+	state := s.candidateStateOf(h)
 	v := &Verdict{Decision: Undecided}
 	switch doubts := s.unread(true); {
 	case len(doubts) > 0:
 		v.Doubts = doubts
-	case standing.empty:
-		v = &Verdict{Decision: Delete, Saving: standing.price, Priced: standing.priced}
+	case state.empty:
+		v = &Verdict{Decision: Delete, Saving: state.price, Priced: state.priced}
 	default:
 		v, _ = s.computeConsolidation([]*host{h}, true)
 	}
-	if s.known.PDBsUnknown && v.Decision != Needed && !standing.empty {
+	if s.known.PDBsUnknown && v.Decision != Needed && !state.empty {
 		v = &Verdict{Decision: Undecided, Doubts: append(v.Doubts, Doubt{nil, DoubtPDBs})}
 	}
-	verdict := s.blockersVerdict(h)
-	v.Node = verdict.Node
-	v.Blockers = verdict.Blockers
-	v.Reason = verdict.Reason
-	v.NoBudget = verdict.NoBudget
+	blocked := s.blockersVerdict(h)
+	v.Node = blocked.Node
+	v.Blockers = blocked.Blockers
+	v.Reason = blocked.Reason
+	v.NoBudget = blocked.NoBudget
 	return v
 }
 
@@ -136,10 +136,10 @@ func (s *simulator) computeConsolidation(leaving []*host, explain bool) (*Verdic
 	}
 	v := &Verdict{Decision: Needed, Priced: true}
 	for _, h := range leaving {
-		standing := s.candidateStateOf(h)
-		request.pods = append(request.pods, standing.pods...)
-		v.Saving += standing.price
-		v.Priced = v.Priced && standing.priced
+		state := s.candidateStateOf(h)
+		request.pods = append(request.pods, state.pods...)
+		v.Saving += state.price
+		v.Priced = v.Priced && state.priced
 	}
 	// Check whether waiting pods get a new node anyway. A pod that spec.limits keeps pending does not, until another node leaves.
 	launching := explain && len(s.waiting) > 0 && len(s.runTrial(trialRequest{maxNewNodes: anyNumber}).claims) > 0
@@ -151,8 +151,8 @@ func (s *simulator) computeConsolidation(leaving []*host, explain bool) (*Verdic
 		switch {
 		case explain && t.dependsOnProvisioning(launching):
 			// The provisioner is about to launch a node for other pods, which will change the answer.
-			v.Doubts = []Doubt{{t.homeless.pod, DoubtOthers}}
-		case t.failed != nil:
+			v.Doubts = []Doubt{{t.firstUnplaced.pod, DoubtOthers}}
+		case t.unschedulable != nil:
 			v.Why = NoPlace
 		case len(t.claims) > 1:
 			v.Why = SeveralNodes
@@ -194,7 +194,7 @@ func (t *trial) dependsOnProvisioning(launching bool) bool {
 }
 
 func (c *claim) hasOnlyWaitingPods() bool {
-	return !slices.ContainsFunc(c.pods, func(r *resident) bool { return !r.waits })
+	return !slices.ContainsFunc(c.pods, func(r *resident) bool { return !r.waiting })
 }
 
 // chooseReplacement records in v the cheapest instance type that can replace the leaving nodes at a lower price, or why there is none. If
@@ -212,14 +212,14 @@ func (s *simulator) chooseReplacement(v *Verdict, leaving []*host, c *claim) {
 	}
 	var doubt DoubtReason
 	keys := slices.Collect(maps.Keys(c.labels))
-	sure := filterOptions(cheaper, func(o *instanceOption) bool {
+	fullyKnown := filterOptions(cheaper, func(o *instanceOption) bool {
 		why := missingTypeData(o, c, keys, filter)
 		doubt = cmp.Or(doubt, why)
 		return why == ""
 	})
-	v.Cheaper = len(sure)
-	single := spotToSpot && len(leaving) == 1
-	v.Why = s.whyNoReplacement(sure, c, single)
+	v.Cheaper = len(fullyKnown)
+	singleSpot := spotToSpot && len(leaving) == 1
+	v.Why = s.whyNoReplacement(fullyKnown, c, singleSpot)
 	switch {
 	case spotToSpot && !s.known.SpotToSpot:
 		v.Why = SpotToSpotOff
@@ -227,23 +227,24 @@ func (s *simulator) chooseReplacement(v *Verdict, leaving []*host, c *claim) {
 		v.Doubts = []Doubt{{nil, DoubtPrices}}
 	case v.Why == "":
 		// Karpenter restricts a replacement that was priced as spot to spot, so that it never falls back to on-demand.
-		if filter.capacityTypes.Allows(spotCapacity) && filter.capacityTypes.Allows(onDemand) && slices.ContainsFunc(sure, func(o *instanceOption) bool {
+		if filter.capacityTypes.Allows(spotCapacity) && filter.capacityTypes.Allows(onDemand) && slices.ContainsFunc(fullyKnown, func(o *instanceOption) bool {
 			return o.hasOffering(offeringFilter{filter.zones, requirement.In(spotCapacity)})
 		}) {
 			filter.capacityTypes = requirement.In(spotCapacity)
 		}
 		v.Decision = Replace
-		v.Replacement = cheapestReplacement(sure, c, filter)
+		v.Replacement = cheapestReplacement(fullyKnown, c, filter)
 		v.Saving -= v.Replacement.Price
-	case doubt == DoubtPrices, doubt != "" && s.whyNoReplacement(cheaper, c, single) == "":
+	case doubt == DoubtPrices, doubt != "" && s.whyNoReplacement(cheaper, c, singleSpot) == "":
 		v.Doubts = []Doubt{{nil, doubt}}
 	case doubt != "":
-		v.Why = s.whyNoReplacement(cheaper, c, single)
+		v.Why = s.whyNoReplacement(cheaper, c, singleSpot)
 	}
 }
 
-// filterOutSameType drops the options that cost at least as much as a leaving node whose own instance type is an option, since deleting the
-// other nodes does as well (pkg/controllers/disruption/multinodeconsolidation.go:filterOutSameInstanceType).
+// filterOutSameType finds the cheapest leaving node whose instance type is among the options, and drops the options that cost at least as
+// much. Keeping that node and deleting the others would save the same
+// (pkg/controllers/disruption/multinodeconsolidation.go:filterOutSameInstanceType).
 func (s *simulator) filterOutSameType(options []*instanceOption, leaving []*host, filter offeringFilter) []*instanceOption {
 	limit := math.MaxFloat64
 	for _, h := range leaving {
@@ -255,12 +256,12 @@ func (s *simulator) filterOutSameType(options []*instanceOption, leaving []*host
 	return filterOptions(options, func(o *instanceOption) bool { return o.worstPrice(filter) < limit })
 }
 
-// missingTypeData names the data that is missing to launch the claim as this type, or is "".
+// missingTypeData returns which data is missing to decide whether the claim can be launched as this instance type, or "" if none is.
 func missingTypeData(o *instanceOption, c *claim, keys []string, filter offeringFilter) DoubtReason {
 	switch {
 	case o.name == "":
 		return DoubtPrices
-	case slices.ContainsFunc(o.unknown, func(i int) bool { return c.used.at(i) > 0 }):
+	case slices.ContainsFunc(o.unknownResources, func(i int) bool { return c.used.at(i) > 0 }):
 		return DoubtSizes
 	case slices.ContainsFunc(keys, func(key string) bool { return !o.knowsLabel(key) }):
 		return DoubtTypeLabels
@@ -270,7 +271,7 @@ func missingTypeData(o *instanceOption, c *claim, keys []string, filter offering
 	return ""
 }
 
-// whyNoReplacement is why the options do not suffice for a replacement, "" where they do.
+// whyNoReplacement returns why none of the options can be used as the replacement node, or "" if one can.
 func (s *simulator) whyNoReplacement(options []*instanceOption, c *claim, singleSpot bool) Why {
 	minValues := c.minValues
 	if s.known.BestEffortMinValues {
@@ -294,33 +295,33 @@ func (s *simulator) whyNoReplacement(options []*instanceOption, c *claim, single
 func cheapestReplacement(options []*instanceOption, c *claim, filter offeringFilter) (best *Replacement) {
 	for _, o := range options {
 		if at := o.cheapestOffering(filter); at != nil && (best == nil || at.price < best.Price) {
-			best = &Replacement{NodePool: c.Name, InstanceType: o.name, Offering: at.Offering, Price: at.price, Estimated: !o.measured, option: o, claim: c}
+			best = &Replacement{NodePool: c.Name, InstanceType: o.name, Offering: at.Offering, Price: at.price, Estimated: !o.sizeFromNode, option: o, claim: c}
 		}
 	}
 	return best
 }
 
-// applyBalancedPolicy changes the verdict to Needed if a NodePool with the policy Balanced saves too little for the disruption, by its
-// share of the saving (pkg/controllers/disruption/balanced.go:EvaluateBalancedMove).
+// applyBalancedPolicy changes the verdict to Needed if, for a NodePool with the Balanced policy, its share of the saving is too small to
+// justify the disruption (pkg/controllers/disruption/balanced.go:EvaluateBalancedMove).
 func (s *simulator) applyBalancedPolicy(v *Verdict, leaving []*host) {
 	var total float64
 	shares := map[*pool]disruption.Totals{}
 	for _, h := range leaving {
-		standing := s.candidateStateOf(h)
-		total += standing.price
+		state := s.candidateStateOf(h)
+		total += state.price
 		if h.pool != nil && s.cluster.Rules.BalancedPolicy && h.pool.Disruption().ConsolidationPolicy == karpenter.Balanced {
-			shares[h.pool] = disruption.Totals{Cost: shares[h.pool].Cost + standing.price, Disruption: shares[h.pool].Disruption + standing.cost}
+			shares[h.pool] = disruption.Totals{Cost: shares[h.pool].Cost + state.price, Disruption: shares[h.pool].Disruption + state.cost}
 		}
 	}
-	for of, share := range shares {
+	for nodePool, share := range shares {
 		saving := v.Saving
 		if share.Cost != total {
 			saving *= share.Cost / total
 		}
 		switch {
-		case !v.Priced || s.poolBudgets()[of].unpriced:
+		case !v.Priced || s.poolBudgets()[nodePool].unpriced:
 			v.Doubts = addDoubt(v.Doubts, nil, DoubtPrices)
-		case !disruption.ScoreMove(saving, share.Disruption, s.poolBudgets()[of].Totals).Approved():
+		case !disruption.ScoreMove(saving, share.Disruption, s.poolBudgets()[nodePool].Totals).Approved():
 			v.Decision = Needed
 			v.Why = BelowThreshold
 		}

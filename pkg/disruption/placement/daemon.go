@@ -11,21 +11,21 @@ import (
 
 // daemon is the scheduling constraints and requests of a DaemonSet.
 type daemon struct {
-	tolerations []corev1.Toleration
-	anyOf       []requirement.Set
-	most        vector
-	ports       []hostPort
+	tolerations       []corev1.Toleration
+	nodeSelectorTerms []requirement.Set
+	requests          vector
+	ports             []hostPort
 }
 
-// reserveDaemonSets keeps room on each target for the DaemonSets that would run there, less what pods of DaemonSets use there already.
+// reserveDaemonSets reserves capacity on each target node for the DaemonSets that would run there, minus what DaemonSet pods already use.
 func (p *Planner) reserveDaemonSets() {
 	p.readDaemons()
 	for _, t := range p.targets {
 		var want, have vector
 		taints := t.taints()
 		for _, d := range p.daemons {
-			if untolerated(taints, d.tolerations, false) == nil && satisfiesAny(t.labels.Labels, d.anyOf) {
-				want.addAll(d.most)
+			if untolerated(taints, d.tolerations, false) == nil && satisfiesAny(t.labels.Labels, d.nodeSelectorTerms) {
+				want.addAll(d.requests)
 			}
 		}
 		for _, pod := range t.node.Pods {
@@ -42,12 +42,12 @@ func (p *Planner) reserveDaemonSets() {
 // readDaemons records each DaemonSet's constraints, and the highest requests of its template and its pods. A DaemonSet that is known only
 // from its pods is assumed to run on every node.
 func (p *Planner) readDaemons() {
-	of := map[[2]string]int{}
+	indexByName := map[[2]string]int{}
 	if p.known.DaemonSets != nil {
 		for i := range *p.known.DaemonSets {
 			d := &(*p.known.DaemonSets)[i]
 			pod := &corev1.Pod{Spec: d.Spec.Template.Spec}
-			of[[2]string{d.Namespace, d.Name}] = len(p.daemons)
+			indexByName[[2]string{d.Namespace, d.Name}] = len(p.daemons)
 			p.daemons = append(p.daemons, daemon{pod.Spec.Tolerations, nodeTerms(pod), p.needOf(pod).most, hostPorts(pod)})
 		}
 	}
@@ -59,21 +59,21 @@ func (p *Planner) readDaemons() {
 			if owner.Kind != "DaemonSet" {
 				continue
 			}
-			i, known := of[[2]string{pod.Namespace, owner.Name}]
+			i, known := indexByName[[2]string{pod.Namespace, owner.Name}]
 			if !known {
 				i = len(p.daemons)
-				of[[2]string{pod.Namespace, owner.Name}] = i
-				p.daemons = append(p.daemons, daemon{tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}, anyOf: []requirement.Set{{}}})
+				indexByName[[2]string{pod.Namespace, owner.Name}] = i
+				p.daemons = append(p.daemons, daemon{tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}, nodeSelectorTerms: []requirement.Set{{}}})
 			}
-			most := &p.daemons[i].most
+			requests := &p.daemons[i].requests
 			for r, amount := range p.factsOf(pod).need.most {
-				most.add(r, max(0, amount-most.at(r)))
+				requests.add(r, max(0, amount-requests.at(r)))
 			}
 		}
 	}
 }
 
-// nodeTerms are the alternatives of a pod's required node affinity, each with its node selector. There is at least one.
+// nodeTerms returns the terms of a pod's required node affinity, each combined with its node selector. It returns at least one term.
 func nodeTerms(pod *corev1.Pod) []requirement.Set {
 	var out []requirement.Set
 	if a := pod.Spec.Affinity; a != nil && a.NodeAffinity != nil && a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution != nil {

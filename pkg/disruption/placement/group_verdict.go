@@ -194,29 +194,29 @@ func (t *trial) countsDrainedNode(g *group) bool {
 // checkEligibility returns Cluster Autoscaler's verdict on a node from its flags, minimum sizes, utilization and blocking pods, without
 // simulating where the pods fit.
 func (s *settler) checkEligibility(g *NodeGroup, h *host) *GroupVerdict {
-	rules := s.evaluatePods(g, h)
+	evaluation := s.evaluatePods(g, h)
 	node := h.node.Node
-	v := rules.verdict
-	bar := func(why Why, applies bool) {
+	v := evaluation.verdict
+	blockIf := func(why Why, applies bool) {
 		if applies && !isBeingRemoved(h) {
 			v.Bars = append(v.Bars, why)
 		}
 	}
 	keepsUnready := !g.Settings.UnreadyEnabled && autoscaler.Unready(node) != ""
-	bar(ScaleDownOff, !g.Settings.ScaleDownEnabled || keepsUnready)
-	bar(ClusterUnhealthy, g.Unhealthy)
-	bar(MinSizeReached, g.Removable <= 0)
-	bar(ScaleDownDisabled, autoscaler.ScaleDownDisabledOn(node))
-	bar(NotUnderutilized, rules.busy)
+	blockIf(ScaleDownOff, !g.Settings.ScaleDownEnabled || keepsUnready)
+	blockIf(ClusterUnhealthy, g.Unhealthy)
+	blockIf(MinSizeReached, g.Removable <= 0)
+	blockIf(ScaleDownDisabled, autoscaler.ScaleDownDisabledOn(node))
+	blockIf(NotUnderutilized, evaluation.aboveThreshold)
 	if settings := g.Settings; settings.MinCores > 0 || settings.MinMemoryGiB > 0 {
 		v.Cores, v.MemoryGiB = s.capacityWithout(h)
-		bar(MinCoresReached, v.Cores < float64(settings.MinCores))
-		bar(MinMemoryReached, v.MemoryGiB < float64(settings.MinMemoryGiB))
+		blockIf(MinCoresReached, v.Cores < float64(settings.MinCores))
+		blockIf(MinMemoryReached, v.MemoryGiB < float64(settings.MinMemoryGiB))
 	}
 	if len(g.Settings.MinGPUs) > 0 && !s.known.NodesUnknown {
 		if kind, count := autoscaler.GPUs(node); count > 0 && g.Settings.MinGPUs[kind] > 0 {
 			v.GPUs = s.gpusWithout(h, kind)
-			bar(MinGPUsReached, v.GPUs < g.Settings.MinGPUs[kind])
+			blockIf(MinGPUsReached, v.GPUs < g.Settings.MinGPUs[kind])
 		}
 	}
 	switch why := g.Retained[node.Name]; {
@@ -253,7 +253,7 @@ func (s *settler) gpusWithout(leaving *host, kind string) (sum int64) {
 	s.spend(len(s.hosts))
 	for _, h := range s.hosts {
 		if h != leaving && countsForTotals(h) {
-			if own, count := autoscaler.GPUs(h.node.Node); own == kind {
+			if gpuKind, count := autoscaler.GPUs(h.node.Node); gpuKind == kind {
 				sum += min(count, math.MaxInt32)
 			}
 		}
@@ -263,10 +263,10 @@ func (s *settler) gpusWithout(leaving *host, kind string) (sum int64) {
 
 // podEvaluation is the part of a verdict that changes only when a host gets more pods.
 type podEvaluation struct {
-	residents int
-	verdict   GroupVerdict
-	busy      bool
-	moving    []*resident
+	residents      int
+	verdict        GroupVerdict
+	aboveThreshold bool
+	moving         []*resident
 }
 
 // rulesEffort is what summing a pod's requests and applying the rules to it costs.
@@ -275,12 +275,12 @@ const rulesEffort = 40
 // evaluatePods returns a node's utilization, its blocking pods and the pods that must move, by Cluster Autoscaler's rules. The result is
 // cached until the node gets more pods.
 func (s *settler) evaluatePods(g *NodeGroup, h *host) *podEvaluation {
-	if known := s.podRules[h]; known != nil && known.residents == len(h.residents) && known.verdict.Group == g {
-		return known
+	if cached := s.podEvaluations[h]; cached != nil && cached.residents == len(h.residents) && cached.verdict.Group == g {
+		return cached
 	}
 	s.spend(rulesEffort * len(h.residents))
-	rules := &podEvaluation{residents: len(h.residents), verdict: GroupVerdict{Node: h.node, Group: g}}
-	v := &rules.verdict
+	evaluation := &podEvaluation{residents: len(h.residents), verdict: GroupVerdict{Node: h.node, Group: g}}
+	v := &evaluation.verdict
 	node := h.node.Node
 	objects := g.Controllers
 	objects.PDBs = s.cluster.PDBs.Matching
@@ -292,7 +292,7 @@ func (s *settler) evaluatePods(g *NodeGroup, h *host) *podEvaluation {
 		v.Pods = append(v.Pods, r.pod)
 		marked = marked && r.pod.Spec.NodeName == node.Name
 		if r.on == h && !disruption.IsStaticPod(r.pod) && autoscaler.NeedsPlace(r.pod, g.Settings, s.known.Now) {
-			rules.moving = append(rules.moving, r)
+			evaluation.moving = append(evaluation.moving, r)
 		}
 		if r.pod.Spec.NodeName != "" {
 			v.addHolds(r.pod, objects, s.known.Now)
@@ -303,27 +303,27 @@ func (s *settler) evaluatePods(g *NodeGroup, h *host) *podEvaluation {
 	if err == nil && g.Settings.DRA {
 		v.Utilization = v.Utilization.OfDevices(node, g.Devices[node.Name])
 	}
-	rules.busy = err != nil || v.Utilization.Stays()
+	evaluation.aboveThreshold = err != nil || v.Utilization.Stays()
 	if holds := len(v.Holds); marked {
 		v.Holds = slices.DeleteFunc(v.Holds, func(h Hold) bool {
 			_, set := g.Settings.Set[h.Flag]
 			return g.Assumed && h.Flag != "" && !set
 		})
-		v.Overruled = rules.busy || len(v.Holds) < holds
-		rules.busy = false
+		v.Overruled = evaluation.aboveThreshold || len(v.Holds) < holds
+		evaluation.aboveThreshold = false
 	}
-	if s.podRules == nil {
-		s.podRules = map[*host]*podEvaluation{}
+	if s.podEvaluations == nil {
+		s.podEvaluations = map[*host]*podEvaluation{}
 	}
-	s.podRules[h] = rules
-	return rules
+	s.podEvaluations[h] = evaluation
+	return evaluation
 }
 
 // addHolds records in v each rule of Cluster Autoscaler, and then of the Eviction API, that blocks the pod's eviction.
 func (v *GroupVerdict) addHolds(pod *corev1.Pod, objects autoscaler.Objects, now time.Time) {
-	budgeted := false
+	blockedByPDB := false
 	for _, b := range autoscaler.Holds(pod, v.Group.Settings, objects, now) {
-		budgeted = budgeted || b.PDB != nil
+		blockedByPDB = blockedByPDB || b.PDB != nil
 		if b.Over {
 			v.Expired = append(v.Expired, Hold{pod, b})
 		} else {
@@ -336,7 +336,7 @@ func (v *GroupVerdict) addHolds(pod *corev1.Pod, objects autoscaler.Objects, now
 	for _, held := range drain.PlanOf([]*corev1.Pod{pod}, drain.Lookup{PDBs: objects.PDBs}).Held {
 		if held.Several() {
 			v.Holds = append(v.Holds, Hold{pod, autoscaler.Blocker{Reason: SeveralPDBs}})
-		} else if !budgeted {
+		} else if !blockedByPDB {
 			v.Holds = append(v.Holds, Hold{pod, autoscaler.Blocker{Reason: EvictionRejected, PDB: held.PDBs[0]}})
 		}
 	}

@@ -18,11 +18,12 @@ import (
 type instanceType struct {
 	name   string // "" stands for all that the provider may have and that no price names
 	labels map[string]string
-	// measured: a node of the type gave its size; labelled: and all its labels. plain: it has no GPU or accelerator.
-	measured, labelled, plain bool
+	// sizeFromNode is set if a node of this type gave its size, and allLabelsKnown if it also gave all its labels. noAccelerator is set if
+	// the type has no GPU or other accelerator.
+	sizeFromNode, allLabelsKnown, noAccelerator bool
 	// capacity is a lower bound and allocatable an upper bound. unknownResources are treated as having unlimited allocatable.
 	capacity, allocatable vector
-	unknown               []int
+	unknownResources      []int
 	offerings             []offering // those that are available, sorted
 }
 
@@ -51,8 +52,8 @@ func isProviderDomain(domain string) bool {
 	return domain == "eks.amazonaws.com" || (strings.HasPrefix(domain, "karpenter.") && domain != "karpenter.sh")
 }
 
-// isWellKnownLabel reports whether the provider sets a label, so that a pod may ask for it though the NodePool does not name it
-// (pkg/apis/v1/labels.go:WellKnownLabels, and what the providers add).
+// isWellKnownLabel reports whether the cloud provider sets a label, so that a pod may require it although the NodePool does not define it
+// (pkg/apis/v1/labels.go:WellKnownLabels, and the providers' additions).
 func isWellKnownLabel(key string) bool {
 	switch key {
 	case corev1.LabelTopologyZone, corev1.LabelTopologyRegion, corev1.LabelOSStable, corev1.LabelWindowsBuild, karpenter.CapacityTypeLabel, zoneIDLabel:
@@ -63,19 +64,21 @@ func isWellKnownLabel(key string) bool {
 
 const zoneIDLabel = "topology.k8s.aws/zone-id"
 
-// knowsLabel reports whether the type's value of a label is known, including that it has none or that the label is not one of the type.
+// knowsLabel reports whether it is known which value the instance type has for a label. A label that is known to be absent, or that does
+// not depend on the type, counts as known.
 func (it *instanceType) knowsLabel(key string) bool {
 	if _, has := it.labels[key]; has || !isTypeLabel(key) {
 		return key != zoneIDLabel
 	}
-	return it.labelled || (it.plain && isAccelerator(key))
+	return it.allLabelsKnown || (it.noAccelerator && isAccelerator(key))
 }
 
 func isAccelerator(name string) bool {
 	return strings.Contains(name, "gpu") || strings.Contains(name, "accelerator") || strings.Contains(name, "neuron")
 }
 
-// meets reports whether the type may satisfy the requirements of the keys. Zone and capacity type are matters of its offerings.
+// meets reports whether the instance type may satisfy the set's requirements on the given keys. Zone and capacity type are not checked,
+// because they depend on the offering.
 func (it *instanceType) meets(set requirement.Set, keys []string) bool {
 	return !slices.ContainsFunc(keys, func(key string) bool { return it.violates(key, set[key]) })
 }
@@ -131,7 +134,7 @@ func (it *instanceType) hasOffering(filter offeringFilter) bool {
 	return it.cheapestOffering(filter) != nil
 }
 
-// cheapestOffering returns the cheapest offering that m allows, or nil.
+// cheapestOffering returns the cheapest offering that the filter allows, or nil.
 func (it *instanceType) cheapestOffering(filter offeringFilter) *offering {
 	for i := range it.offerings {
 		if filter.allows(&it.offerings[i]) {

@@ -14,9 +14,9 @@ import (
 // relaxationPlan lists the attempts to schedule a pod, from all of its constraints down to the required ones. Karpenter treats a preference
 // as a requirement, and drops one only when not even a new node satisfies the pod (pkg/controllers/provisioning/scheduling/preferences.go).
 type relaxationPlan struct {
-	rungs  []*schedulingAttempt
-	class  *class
-	doubts []DoubtReason
+	attempts []*schedulingAttempt
+	class    *class
+	doubts   []DoubtReason
 }
 
 type relaxationKey struct {
@@ -32,16 +32,16 @@ type schedulingAttempt struct {
 
 // selection is the tolerations and node affinity of one scheduling attempt, which do not depend on other pods.
 type selection struct {
-	tolerations []corev1.Toleration
-	required    requirement.Set
-	asked       requirement.Set // with the heaviest preference
-	results     []nodeMatch     // by the index of a host
+	tolerations    []corev1.Toleration
+	required       requirement.Set
+	withPreference requirement.Set // with the heaviest preference
+	results        []nodeMatch     // by the index of a host
 }
 
 type nodeMatch uint8
 
 const (
-	notAsked nodeMatch = iota
+	notChecked nodeMatch = iota
 	selected
 	tainted
 	mislabelled
@@ -50,13 +50,13 @@ const (
 // matchNode returns whether the node passes the tolerations and node affinity, or which of them it fails. The result is cached.
 func (sel *selection) matchNode(h *host) nodeMatch {
 	for len(sel.results) <= h.index {
-		sel.results = append(sel.results, notAsked)
+		sel.results = append(sel.results, notChecked)
 	}
-	if sel.results[h.index] == notAsked {
+	if sel.results[h.index] == notChecked {
 		switch {
 		case untolerated(h.taints, sel.tolerations, true) != nil:
 			sel.results[h.index] = tainted
-		case len(sel.asked.Unsatisfied(h.labels.Labels)) > 0:
+		case len(sel.withPreference.Unsatisfied(h.labels.Labels)) > 0:
 			sel.results[h.index] = mislabelled
 		default:
 			sel.results[h.index] = selected
@@ -68,21 +68,21 @@ func (sel *selection) matchNode(h *host) nodeMatch {
 // relaxationPlanOf returns the pod's scheduling attempts, for kube-scheduler if scheduler is true and else for Karpenter. Pods with equal
 // constraints share one cached result.
 func (s *simulator) relaxationPlanOf(r *resident, scheduler bool) *relaxationPlan {
-	own := &r.ladders[0]
+	cached := &r.relaxationPlans[0]
 	if scheduler {
-		own = &r.ladders[1]
+		cached = &r.relaxationPlans[1]
 	}
-	if *own == nil {
+	if *cached == nil {
 		if r.rules == "" {
 			r.rules = constraintsKey(r.pod)
 		}
 		key := relaxationKey{r.rules, scheduler}
-		if s.ladders[key] == nil {
-			s.ladders[key] = s.newRelaxationPlan(r.pod, scheduler)
+		if s.relaxationPlans[key] == nil {
+			s.relaxationPlans[key] = s.newRelaxationPlan(r.pod, scheduler)
 		}
-		*own = s.ladders[key]
+		*cached = s.relaxationPlans[key]
 	}
-	return *own
+	return *cached
 }
 
 // constraintsKey returns a cache key made of the pod's namespace and scheduling constraints: all fields that newRelaxationPlan reads.
@@ -114,8 +114,8 @@ type constraints struct {
 	toleratesPreferred         bool
 }
 
-// maxRungs bounds the preferences and node selector terms of one pod.
-const maxRungs = 64
+// maxAttempts bounds the preferences and node selector terms of one pod.
+const maxAttempts = 64
 
 // newRelaxationPlan builds the pod's scheduling attempts, each with one more constraint relaxed, and records what cannot be simulated.
 func (s *simulator) newRelaxationPlan(pod *corev1.Pod, scheduler bool) *relaxationPlan {
@@ -129,20 +129,20 @@ func (s *simulator) newRelaxationPlan(pod *corev1.Pod, scheduler bool) *relaxati
 		for _, spread := range c.spreads {
 			schedulingAttempt.groups = append(schedulingAttempt.groups, s.spreadGroup(pod, spread, c, scheduler))
 		}
-		relaxationPlan.rungs = append(relaxationPlan.rungs, schedulingAttempt)
+		relaxationPlan.attempts = append(relaxationPlan.attempts, schedulingAttempt)
 		// An unknown NodePool might satisfy every preference, so none is dropped.
 		keepsPreferences := !scheduler && s.known.PoolsUnknown
-		if len(relaxationPlan.rungs) > maxRungs || keepsPreferences || !s.relax(c) {
+		if len(relaxationPlan.attempts) > maxAttempts || keepsPreferences || !s.relax(c) {
 			break
 		}
 	}
-	for why, is := range map[DoubtReason]bool{
+	for why, applies := range map[DoubtReason]bool{
 		DoubtDevices:       len(pod.Spec.ResourceClaims) > 0,
 		DoubtDefaultSpread: s.known.DefaultSpread && len(pod.Spec.TopologySpreadConstraints) == 0,
-		DoubtOdd:           relaxationPlan.class.unread || len(relaxationPlan.rungs) > maxRungs,
-		DoubtNamespaces:    slices.ContainsFunc(relaxationPlan.rungs[0].groups, func(g *group) bool { return g.pods.unsure }),
+		DoubtOdd:           relaxationPlan.class.unread || len(relaxationPlan.attempts) > maxAttempts,
+		DoubtNamespaces:    slices.ContainsFunc(relaxationPlan.attempts[0].groups, func(g *group) bool { return g.pods.approximate }),
 	} {
-		if is {
+		if applies {
 			relaxationPlan.doubts = append(relaxationPlan.doubts, why)
 		}
 	}
@@ -152,10 +152,10 @@ func (s *simulator) newRelaxationPlan(pod *corev1.Pod, scheduler bool) *relaxati
 
 // constraintsOf collects the pod's scheduling constraints. It omits preferences for kube-scheduler, and if Karpenter ignores them.
 func (s *simulator) constraintsOf(pod *corev1.Pod, scheduler bool) *constraints {
-	prefers := !scheduler && !s.known.IgnorePreferences
+	honorPreferences := !scheduler && !s.known.IgnorePreferences
 	c := &constraints{terms: nodeTerms(pod), tolerations: pod.Spec.Tolerations}
 	for _, spread := range pod.Spec.TopologySpreadConstraints {
-		if prefers || spread.WhenUnsatisfiable != corev1.ScheduleAnyway {
+		if honorPreferences || spread.WhenUnsatisfiable != corev1.ScheduleAnyway {
 			c.spreads = append(c.spreads, spread)
 		}
 	}
@@ -163,7 +163,7 @@ func (s *simulator) constraintsOf(pod *corev1.Pod, scheduler bool) *constraints 
 	if a == nil {
 		return c
 	}
-	if a.NodeAffinity != nil && prefers {
+	if a.NodeAffinity != nil && honorPreferences {
 		c.nodePreferences = slices.Clone(a.NodeAffinity.PreferredDuringSchedulingIgnoredDuringExecution)
 		slices.SortStableFunc(c.nodePreferences, func(left, right corev1.PreferredSchedulingTerm) int { return cmp.Compare(right.Weight, left.Weight) })
 	}
@@ -171,7 +171,7 @@ func (s *simulator) constraintsOf(pod *corev1.Pod, scheduler bool) *constraints 
 		for _, term := range required {
 			c.required = append(c.required, s.affinityGroup(pod, kind, term))
 		}
-		if !prefers {
+		if !honorPreferences {
 			return nil
 		}
 		for _, term := range slices.SortedStableFunc(slices.Values(preferred), func(left, right corev1.WeightedPodAffinityTerm) int { return cmp.Compare(right.Weight, left.Weight) }) {
@@ -190,7 +190,7 @@ func (s *simulator) constraintsOf(pod *corev1.Pod, scheduler bool) *constraints 
 	return c
 }
 
-// relax drops the next constraint in Karpenter's order; false where none is left to drop.
+// relax drops the next constraint from c in Karpenter's order, and reports whether there was one to drop.
 func (s *simulator) relax(c *constraints) bool {
 	soft := slices.IndexFunc(c.spreads, func(spread corev1.TopologySpreadConstraint) bool {
 		return spread.WhenUnsatisfiable == corev1.ScheduleAnyway
@@ -223,11 +223,11 @@ func (c *constraints) toleratePreferNoSchedule() {
 
 // selectionOf returns the tolerations and node affinity of c. Equal constraints get the same object, so that they share its cached results.
 func (s *simulator) selectionOf(c *constraints) *selection {
-	sel := &selection{tolerations: c.tolerations, required: c.terms[0], asked: c.terms[0]}
+	sel := &selection{tolerations: c.tolerations, required: c.terms[0], withPreference: c.terms[0]}
 	if len(c.nodePreferences) > 0 {
-		sel.asked = maps.Clone(sel.required).AddAll(c.nodePreferences[0].Preference.MatchExpressions)
+		sel.withPreference = maps.Clone(sel.required).AddAll(c.nodePreferences[0].Preference.MatchExpressions)
 	}
-	key := fmt.Appendf(nil, "%#v %#v", sel.required, sel.asked)
+	key := fmt.Appendf(nil, "%#v %#v", sel.required, sel.withPreference)
 	for _, t := range c.tolerations {
 		key = fmt.Appendf(key, "%q%q%q%q", t.Key, t.Operator, t.Value, t.Effect)
 	}

@@ -44,7 +44,7 @@ const (
 	ByMinValues     ConstraintKind = "MinValues"
 )
 
-var closeness = []ConstraintKind{ByUnschedulable, ByTaint, ByNodeAffinity, ByResources, ByVolume, ByHostPort, ByPodAffinity, ByPodAntiAffinity,
+var constraintCheckOrder = []ConstraintKind{ByUnschedulable, ByTaint, ByNodeAffinity, ByResources, ByVolume, ByHostPort, ByPodAffinity, ByPodAntiAffinity,
 	BySpread, ByOthersAntiAffinity, ByConsolidateAfter, ByUninitialized}
 
 // Constraint is why some nodes reject a pod.
@@ -70,9 +70,9 @@ type PoolRefusal struct {
 }
 
 // explainNoFit returns the constraints that keep the pod off the remaining nodes, each with its number of nodes, the closest miss first.
-func (t *trial) explainNoFit(r *resident, at *schedulingAttempt) *Need {
+func (t *trial) explainNoFit(r *resident, attempt *schedulingAttempt) *Need {
 	need := &Need{Pod: r.pod}
-	rules := t.topologyRules(r, at)
+	rules := t.topologyRules(r, attempt)
 	t.spend(len(t.hosts))
 	for _, h := range t.hosts {
 		if h.leaving || h.gone || h.node.MarkedForDeletion() {
@@ -81,7 +81,7 @@ func (t *trial) explainNoFit(r *resident, at *schedulingAttempt) *Need {
 		if t.skipsLaunchingHost(h, r) {
 			continue
 		}
-		c := t.rejectingConstraint(h, r, at, rules)
+		c := t.rejectingConstraint(h, r, attempt, rules)
 		i := slices.IndexFunc(need.All, func(constraint Constraint) bool {
 			return constraint.Kind == c.Kind && constraint.Key == c.Key && constraint.Preferred == c.Preferred
 		})
@@ -98,7 +98,7 @@ func (t *trial) explainNoFit(r *resident, at *schedulingAttempt) *Need {
 		}
 	}
 	slices.SortStableFunc(need.All, func(left, right Constraint) int {
-		return cmp.Or(slices.Index(closeness, right.Kind)-slices.Index(closeness, left.Kind), right.Nodes-left.Nodes)
+		return cmp.Or(slices.Index(constraintCheckOrder, right.Kind)-slices.Index(constraintCheckOrder, left.Kind), right.Nodes-left.Nodes)
 	})
 	if len(need.All) > 0 {
 		need.Constraint = need.All[0]
@@ -107,32 +107,32 @@ func (t *trial) explainNoFit(r *resident, at *schedulingAttempt) *Need {
 }
 
 // rejectingConstraint returns the first constraint that keeps the pod off a node, with its details.
-func (t *trial) rejectingConstraint(h *host, r *resident, at *schedulingAttempt, rules []topologyRule) Constraint {
+func (t *trial) rejectingConstraint(h *host, r *resident, attempt *schedulingAttempt, rules []topologyRule) Constraint {
 	c := Constraint{Kind: ByUnschedulable, Nodes: 1, Example: h.node}
 	if h.closed {
 		return c
 	}
-	rejection := t.checkFit(h, r, at, rules)
+	rejection := t.checkFit(h, r, attempt, rules)
 	c.Kind = rejection.kind
 	switch c.Kind {
 	case "":
 		c.Kind = ByUninitialized
 	case ByTaint:
-		taint := untolerated(h.taints, at.tolerations, true)
+		taint := untolerated(h.taints, attempt.tolerations, true)
 		c.Key = taint.Key
-		c.Preferred = untolerated(h.taints, at.tolerations, false) == nil
+		c.Preferred = untolerated(h.taints, attempt.tolerations, false) == nil
 	case ByNodeAffinity:
-		labels := at.required.Unsatisfied(h.labels.Labels)
+		labels := attempt.required.Unsatisfied(h.labels.Labels)
 		c.Preferred = len(labels) == 0
 		if c.Preferred {
-			labels = at.asked.Unsatisfied(h.labels.Labels)
+			labels = attempt.withPreference.Unsatisfied(h.labels.Labels)
 		}
 		c.Key = labels[0]
 	case ByResources:
 		i := rejection.resource
 		c.Key = string(t.names[i])
 		c.Requested = r.need.most.at(i)
-		c.Free = h.spare.at(i)
+		c.Free = h.unallocated.at(i)
 	case ByConsolidateAfter:
 		c.Until = disruption.TimerOf(h.pool.NodePool, h.node.NodeClaim, t.known.Now).Ends
 	case ByVolume:
@@ -148,12 +148,12 @@ func (t *trial) rejectingConstraint(h *host, r *resident, at *schedulingAttempt,
 	return c
 }
 
-// poolRejections returns why each NodePool that cannot launch a node for the pod alone fails to.
-func (t *trial) poolRejections(r *resident, at *schedulingAttempt) []PoolRefusal {
+// poolRejections returns, for each NodePool that cannot launch a node for the pod, the reason why not.
+func (t *trial) poolRejections(r *resident, attempt *schedulingAttempt) []PoolRefusal {
 	var out []PoolRefusal
-	for _, of := range t.templates {
-		if _, refusal := t.newClaim(of, r, at, t.topologyRules(r, at)); refusal.Kind != "" {
-			refusal.NodePool = of.Name
+	for _, tmpl := range t.templates {
+		if _, refusal := t.newClaim(tmpl, r, attempt, t.topologyRules(r, attempt)); refusal.Kind != "" {
+			refusal.NodePool = tmpl.Name
 			out = append(out, refusal)
 		}
 	}

@@ -76,7 +76,7 @@ func (p *Planner) noPoolReady() bool {
 // unplaced is the doubt of a trial in which a pod found no place on the nodes that stay.
 func (t *trial) unplaced() Doubt {
 	if t.need == nil {
-		return Doubt{t.homeless.pod, DoubtOthers}
+		return Doubt{t.firstUnplaced.pod, DoubtOthers}
 	}
 	why := DoubtPacking
 	switch c := t.need.Constraint; c.Kind {

@@ -13,18 +13,18 @@ import (
 // podSet is the pods that a term or a topology spread constraint selects.
 type podSet struct {
 	members []*resident
-	// unsure: it selects namespaces by labels other than their name, and holds the pods of all namespaces.
-	unsure bool
-	// counting are the groups of the current trial that count these pods.
-	counting []*group
+	// approximate is set if the term selects namespaces by labels other than their name. members then has the matching pods of all
+	// namespaces.
+	approximate bool
+	// countingGroups are the groups of the current trial that count these pods.
+	countingGroups []*group
 }
 
-// podSetOf returns the pods that an affinity term selects, for a pod in the namespace own. Terms that select the same share one cached
-// result.
-func (s *simulator) podSetOf(own string, term corev1.PodAffinityTerm) *podSet {
+// podSetOf returns the pods that an affinity term selects, for a pod in podNamespace. Equivalent terms share one cached result.
+func (s *simulator) podSetOf(podNamespace string, term corev1.PodAffinityTerm) *podSet {
 	namespaces := term.Namespaces
 	if len(namespaces) == 0 && term.NamespaceSelector == nil {
-		namespaces = []string{own}
+		namespaces = []string{podNamespace}
 	}
 	selector := selectorOf(term.LabelSelector)
 	inNamespace := selectorOf(term.NamespaceSelector)
@@ -35,7 +35,7 @@ func (s *simulator) podSetOf(own string, term corev1.PodAffinityTerm) *podSet {
 	set := &podSet{}
 	s.topology.sets[key] = set
 	byLabels, _ := inNamespace.Requirements()
-	set.unsure = slices.ContainsFunc(byLabels, func(r labels.Requirement) bool { return r.Key() != corev1.LabelMetadataName })
+	set.approximate = slices.ContainsFunc(byLabels, func(r labels.Requirement) bool { return r.Key() != corev1.LabelMetadataName })
 	candidates := s.candidatePods(selector)
 	if !s.spend(len(candidates)) {
 		return set
@@ -47,7 +47,7 @@ func (s *simulator) podSetOf(own string, term corev1.PodAffinityTerm) *podSet {
 		return term.NamespaceSelector != nil && inNamespace.Matches(labels.Set{corev1.LabelMetadataName: name})
 	}
 	for _, r := range candidates {
-		if (set.unsure || selectsNamespace(r.pod.Namespace)) && selector.Matches(labels.Set(r.pod.Labels)) {
+		if (set.approximate || selectsNamespace(r.pod.Namespace)) && selector.Matches(labels.Set(r.pod.Labels)) {
 			set.members = append(set.members, r)
 			r.selectedBy = append(r.selectedBy, set)
 		}
@@ -86,7 +86,7 @@ func (s *simulator) candidatePods(selector labels.Selector) []*resident {
 	return best
 }
 
-// podsByLabel are the pods that have a label, by its value.
+// podsByLabel returns the pods that have the label, grouped by its value. The result is cached.
 func (s *simulator) podsByLabel(key string) map[string][]*resident {
 	byValue := s.topology.labelled[key]
 	if byValue == nil && s.spend(len(s.residents)) {

@@ -21,24 +21,24 @@ type Exclusion struct {
 	Saving      float64
 }
 
-// Excluding looks for a requirement on the size of instances that keeps the node from being replaced; nil where there is none.
-// A list of instance types is only widened within its families, since another family may have another architecture.
+// Excluding returns a requirement of the node's NodePool on the instance size without which the node would be replaced by a cheaper one, or
+// nil. A list of instance types is only widened within its families, since another family may have another architecture.
 func (p *Planner) Excluding(n *disruption.Node) *Exclusion {
 	s := p.simulator()
 	h := s.hostOf[n]
-	at := slices.IndexFunc(s.templates, func(of *template) bool { return h != nil && of.pool == h.pool })
-	if at < 0 {
+	index := slices.IndexFunc(s.templates, func(tmpl *template) bool { return h != nil && tmpl.pool == h.pool })
+	if index < 0 {
 		return nil
 	}
-	own := s.templates[at]
-	defer func() { s.templates[at] = own }()
-	for i, r := range own.Spec.Template.Spec.Requirements {
-		s.templates[at] = s.withoutSizeRequirement(own, i)
-		if s.templates[at] == nil {
+	original := s.templates[index]
+	defer func() { s.templates[index] = original }()
+	for i, r := range original.Spec.Template.Spec.Requirements {
+		s.templates[index] = s.withoutSizeRequirement(original, i)
+		if s.templates[index] == nil {
 			continue
 		}
 		v, _ := s.computeConsolidation([]*host{h}, false)
-		if v.Decision != Replace || v.Replacement.NodePool != own.Name {
+		if v.Decision != Replace || v.Replacement.NodePool != original.Name {
 			continue
 		}
 		if value, has := v.Replacement.option.labels[requirement.NormalizeLabel(r.Key)]; has && !requirement.Of(r.NodeSelectorRequirement).Allows(value) {
@@ -50,11 +50,11 @@ func (p *Planner) Excluding(n *disruption.Node) *Exclusion {
 
 // withoutSizeRequirement returns the NodePool's template without the requirement at index, or nil unless that restricts the instance size.
 // A list of instance types is widened to their families.
-func (s *simulator) withoutSizeRequirement(of *template, index int) *template {
-	if wider, known := of.wider[index]; known {
+func (s *simulator) withoutSizeRequirement(original *template, index int) *template {
+	if wider, known := original.withoutRequirement[index]; known {
 		return wider
 	}
-	requirements := of.Spec.Template.Spec.Requirements
+	requirements := original.Spec.Template.Spec.Requirements
 	r := requirements[index]
 	key := requirement.NormalizeLabel(r.Key)
 	allowed := requirement.Set{}
@@ -76,19 +76,19 @@ func (s *simulator) withoutSizeRequirement(of *template, index int) *template {
 			allowed.Add(key, requirement.Of(other.NodeSelectorRequirement))
 		}
 	}
-	wider := &template{pool: of.pool, taints: of.taints, labels: maps.Clone(of.labels), minValues: of.minValues, domains: map[string][]string{}}
+	wider := &template{pool: original.pool, taints: original.taints, labels: maps.Clone(original.labels), minValues: original.minValues, domains: map[string][]string{}}
 	delete(wider.labels, key)
 	maps.Copy(wider.labels, allowed)
-	if of.wider == nil {
-		of.wider = map[int]*template{}
+	if original.withoutRequirement == nil {
+		original.withoutRequirement = map[int]*template{}
 	}
-	of.wider[index] = wider
+	original.withoutRequirement[index] = wider
 	return wider
 }
 
 // AfterTimers simulates the node's deletion once the consolidateAfter of every other node has elapsed. It returns the nodes with a
 // running timer that would then take its pods, or else what would still keep it from being deleted.
-func (p *Planner) AfterTimers(n *disruption.Node) (destinations []*disruption.Node, lasting *Need) {
+func (p *Planner) AfterTimers(n *disruption.Node) (destinations []*disruption.Node, remaining *Need) {
 	s := p.simulator()
 	h := s.hostOf[n]
 	if h == nil {

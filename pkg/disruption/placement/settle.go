@@ -101,8 +101,8 @@ func (p *Planner) settle(cluster *disruption.Cluster, known Known, limit int) *S
 }
 
 func (p *Planner) newSettler(cluster *disruption.Cluster, known Known, limit int) *settler {
-	s := &settler{simulator: p.With(cluster, known).simulator(), limit: limit, tried: map[*host]*candidateState{}, stuck: map[*host]bool{}}
-	s.before = s.poolSizes()
+	s := &settler{simulator: p.With(cluster, known).simulator(), limit: limit, failedSingleNode: map[*host]*candidateState{}, failedDrift: map[*host]bool{}}
+	s.initialSizes = s.poolSizes()
 	s.groups = s.readGroups()
 	return s
 }
@@ -117,15 +117,15 @@ func (s *settler) firstRun() *Settlement {
 // prepareEffort is what a pod costs before anything is simulated.
 const prepareEffort = 30
 
-// Continue goes on from where the cluster settled, with the budgets and timers of a later moment. The receiver's Verdicts are those of
-// the result afterwards.
+// Continue resumes the simulation from its settled state, with the budgets and timers of a later time. It modifies the shared state, so the
+// receiver's Verdicts then return those of the result.
 func (s *Settlement) Continue(at time.Time) *Settlement {
 	s.sim.known.Now = at
-	s.sim.ledgerCache = nil
+	s.sim.poolBudgetCache = nil
 	for _, h := range s.sim.hosts {
 		h.protected = !h.launched && s.sim.isProtected(h.node)
-		h.standing = nil
-		h.heldKnown = false
+		h.candidate = nil
+		h.blockersKnown = false
 	}
 	return s.sim.run()
 }
@@ -154,18 +154,18 @@ func (s *settler) run() *Settlement {
 		out.LeftOut = s.leftOut
 	}
 	settled := s.poolSizes()
-	for _, of := range s.pools {
-		out.Pools = append(out.Pools, PoolSizes{of.Name, s.before[of], settled[of]})
+	for _, nodePool := range s.pools {
+		out.Pools = append(out.Pools, PoolSizes{nodePool.Name, s.initialSizes[nodePool], settled[nodePool]})
 	}
 	for _, g := range s.groups {
-		out.Groups = append(out.Groups, PoolSizes{g.Name, g.before, s.sizeOf(slices.Concat(g.hosts, g.launched))})
+		out.Groups = append(out.Groups, PoolSizes{g.Name, g.initialSize, s.sizeOf(slices.Concat(g.hosts, g.launched))})
 	}
 	out.Effort = s.limit - s.effort
 	return out
 }
 
-// Verdicts are those of Karpenter's nodes that are left once the cluster has settled. A node that is blocked is not simulated, and has
-// no Decision.
+// Verdicts returns a verdict for each Karpenter node that remains after the simulation. A blocked node is not simulated, and has no
+// Decision.
 func (s *Settlement) Verdicts() []*Verdict {
 	var out []*Verdict
 	s.sim.effort = s.sim.verdictEffort()
@@ -185,16 +185,16 @@ func (s *Settlement) Verdicts() []*Verdict {
 // verdictEffort returns the effort budget for the verdicts on the nodes that remain after the simulation.
 func (s *settler) verdictEffort() int { return max(maxEffort, s.limit/3) }
 
-// Used is what counts for the limits of a NodePool once the cluster has settled.
+// Used returns the resources that count against a NodePool's limits after the simulation.
 func (s *Settlement) Used(nodePool string) corev1.ResourceList {
 	used := corev1.ResourceList{}
-	if of := s.sim.poolBy[nodePool]; of != nil {
+	if nodePoolState := s.sim.poolBy[nodePool]; nodePoolState != nil {
 		for i, name := range s.sim.names {
 			format := resource.DecimalSI
 			if name == corev1.ResourceMemory || name == corev1.ResourceEphemeralStorage {
 				format = resource.BinarySI
 			}
-			used[name] = *resource.NewMilliQuantity(of.used.at(i), format)
+			used[name] = *resource.NewMilliQuantity(nodePoolState.used.at(i), format)
 		}
 	}
 	return used
@@ -210,23 +210,23 @@ func (s *Settlement) LacksInstanceTypes(nodePool string) bool {
 // settler executes the autoscalers' commands on a simulated cluster until nothing is left to do.
 type settler struct {
 	*simulator
-	limit    int // of effort
-	before   map[*pool]Size
-	groups   []*nodeGroup
-	podRules map[*host]*podEvaluation
-	commands []Command
-	doubts   []Doubt // of the last pass, and of provisioning
-	pending  []*corev1.Pod
+	limit          int // of effort
+	initialSizes   map[*pool]Size
+	groups         []*nodeGroup
+	podEvaluations map[*host]*podEvaluation
+	commands       []Command
+	doubts         []Doubt // of the last pass, and of provisioning
+	pending        []*corev1.Pod
 	// stillPending are the pods that provisioning left for a scale-up.
 	stillPending []*resident
-	// stuck are the drifted nodes that could not be replaced. They are retried like the failed single-node candidates.
-	stuck   map[*host]bool
-	lasting []Doubt
-	// tried are the candidates that single-node consolidation left, with the pods that they had. In a large cluster they are tried again
+	// failedDrift are the drifted nodes that could not be replaced. They are retried like the failed single-node candidates.
+	failedDrift        map[*host]bool
+	provisioningDoubts []Doubt
+	// failedSingleNode are the candidates that single-node consolidation left, with the pods that they had. In a large cluster they are tried again
 	// only when nothing else is left to do: removing other nodes seldom makes room for their pods.
-	tried map[*host]*candidateState
-	// batch is the one that multi-node consolidation left last, skipped for the same reason.
-	batch []*candidateState
+	failedSingleNode map[*host]*candidateState
+	// failedMultiNode is the batch that multi-node consolidation last failed on. It is skipped for the same reason.
+	failedMultiNode []*candidateState
 }
 
 // largeCluster is the number of nodes from which candidates that already failed are postponed.
@@ -240,8 +240,8 @@ func (s *settler) poolSizes() map[*pool]Size {
 		}
 	}
 	out := map[*pool]Size{}
-	for of, hosts := range members {
-		out[of] = s.sizeOf(hosts)
+	for nodePool, hosts := range members {
+		out[nodePool] = s.sizeOf(hosts)
 	}
 	return out
 }

@@ -9,8 +9,8 @@ import (
 
 type nodeGroup struct {
 	NodeGroup
-	hosts  []*host
-	before Size
+	hosts       []*host
+	initialSize Size
 	// launched are the nodes of a scale-up, which are no candidates for a scale-down.
 	launched []*host
 }
@@ -32,13 +32,13 @@ func (s *settler) readGroups() (groups []*nodeGroup) {
 				g.hosts = append(g.hosts, h)
 			}
 		}
-		g.before = s.sizeOf(g.hosts)
+		g.initialSize = s.sizeOf(g.hosts)
 		groups = append(groups, g)
 	}
 	return groups
 }
 
-// GroupVerdicts are those of the nodes that are left in the node groups.
+// GroupVerdicts returns a verdict for each node that remains in a node group after the simulation.
 func (s *Settlement) GroupVerdicts() (out []*GroupVerdict) {
 	s.sim.effort = s.sim.verdictEffort()
 	for _, g := range s.sim.groups {
@@ -57,8 +57,8 @@ type groupMember struct {
 	group *nodeGroup
 }
 
-// scaleDown is one scan of the autoscaler and the removals that follow it, and reports whether there were any. The unneeded time and
-// the cooldowns are taken to elapse.
+// scaleDown simulates one scan of Cluster Autoscaler and the removals that follow, and reports whether it removed a node. It assumes that
+// the unneeded time and the cooldowns have elapsed.
 func (s *settler) scaleDown() (removed bool) {
 	for _, m := range s.markUnneeded() {
 		if s.effort <= 0 {
@@ -88,7 +88,8 @@ func (s *settler) scaleDown() (removed bool) {
 	return removed
 }
 
-// candidates are the hosts that no rule blocks, in the autoscaler's order: empty ones, then those that it has marked before.
+// candidates returns the nodes that nothing blocks from scale-down, in Cluster Autoscaler's order: empty nodes first, then those that it
+// has marked before.
 func (s *settler) candidates() (out []groupMember) {
 	for _, g := range s.groups {
 		for _, h := range g.hosts {
@@ -102,7 +103,7 @@ func (s *settler) candidates() (out []groupMember) {
 	}
 	rank := func(m groupMember) int {
 		switch {
-		case len(s.podRules[m.host].moving) == 0:
+		case len(s.podEvaluations[m.host].moving) == 0:
 			return 0
 		case m.unneeded || hasDeletionCandidateTaint(m.host):
 			return 1
@@ -172,12 +173,12 @@ const scoreEffort = 4
 
 // bestHost returns the fitting node that kube-scheduler would prefer, or nil. It uses the two scores that matter for scale-down: avoiding
 // the deletion candidate taint, and then least allocated.
-func (t *trial) bestHost(r *resident, at *schedulingAttempt, rules []topologyRule) (best *host) {
+func (t *trial) bestHost(r *resident, attempt *schedulingAttempt, rules []topologyRule) (best *host) {
 	cpu := r.need.most.at(t.cpu)
 	memory := r.need.most.at(t.memory)
-	t.effort -= len(t.room) / scoreEffort
+	t.effort -= len(t.freeByHost) / scoreEffort
 	var highest float64
-	for i, room := range t.room {
+	for i, room := range t.freeByHost {
 		if room.cpu < cpu || room.memory < memory {
 			continue
 		}
@@ -190,7 +191,7 @@ func (t *trial) bestHost(r *resident, at *schedulingAttempt, rules []topologyRul
 			continue
 		}
 		t.effort--
-		if t.checkFit(h, r, at, rules).kind == "" {
+		if t.checkFit(h, r, attempt, rules).kind == "" {
 			best = h
 			highest = score
 		}

@@ -33,7 +33,7 @@ func (s *settler) execute(step Step, leaving []*host, t *trial, replacements ...
 		command.Removed = append(command.Removed, h.node)
 	}
 	s.commands = append(s.commands, command)
-	s.ledgerCache = nil
+	s.poolBudgetCache = nil
 }
 
 // movePods puts the pods where the trial put them. An evicted pod without a controller is not recreated.
@@ -47,27 +47,28 @@ func (s *settler) movePods(t *trial, launched map[*claim]*host) {
 			p.on = nil
 		default:
 			s.occupy(to, p.resident)
-			if p.waits || p.on == nil || len(p.on.held) > 0 {
-				to.heldKnown = false // the pod may block the disruption of its new node
+			if p.waiting || p.on == nil || len(p.on.blockers) > 0 {
+				to.blockersKnown = false // the pod may block the disruption of its new node
 			}
 			p.on = to
 			to.residents = append(to.residents, p.resident)
-			to.standing = nil
+			to.candidate = nil
 		}
 	}
 }
 
-// dropScheduled forgets the pending pods that a command has found a node for.
+// dropScheduled removes the pods that now have a node from the lists of waiting and pending pods.
 func (s *settler) dropScheduled() {
 	s.waiting = slices.DeleteFunc(s.waiting, func(r *resident) bool {
-		r.waits = r.on == nil
-		if !r.waits {
+		r.waiting = r.on == nil
+		if !r.waiting {
 			s.pending = slices.DeleteFunc(slices.Clone(s.pending), func(pod *corev1.Pod) bool { return pod == r.pod })
 		}
-		return !r.waits
+		return !r.waiting
 	})
 }
 
+// remove removes a node from the simulation, unassigns its pods, and subtracts its capacity from its NodePool's usage.
 func (s *settler) remove(h *host) {
 	for _, r := range h.residents {
 		if r.on == h {
@@ -81,7 +82,7 @@ func (s *settler) remove(h *host) {
 	s.updateFreeResources(h)
 }
 
-// launch adds a node that is ready, with its DaemonSets.
+// launch adds a Ready node for the replacement to the simulation, with capacity reserved for its DaemonSets.
 func (s *settler) launch(r *Replacement) *host {
 	name := fmt.Sprintf("%s-new-%d", r.NodePool, len(s.hosts)-len(s.cluster.Nodes)+1)
 	labels := map[string]string{}
@@ -100,7 +101,7 @@ func (s *settler) launch(r *Replacement) *host {
 	n.Node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
 	n.Node.Status.Capacity = corev1.ResourceList{corev1.ResourceCPU: *resource.NewMilliQuantity(r.option.capacity.at(s.cpu), resource.DecimalSI)}
 	t := &target{node: n, initialized: true, allocatable: slices.Clone(r.option.allocatable), usedMost: r.option.overhead, portsMost: r.option.ports}
-	for _, i := range r.option.unknown {
+	for _, i := range r.option.unknownResources {
 		t.allocatable[i] = r.option.overhead.at(i)
 	}
 	t.readLabels()

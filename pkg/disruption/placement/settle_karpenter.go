@@ -14,13 +14,13 @@ import (
 // budgets.
 func (s *settler) provision() {
 	command := Command{Step: Provisioning}
-	alone := len(s.cluster.Pools) == 0
-	t := s.runTrial(trialRequest{maxNewNodes: anyNumber, scheduler: alone, autoscaler: alone, scored: alone})
+	withoutKarpenter := len(s.cluster.Pools) == 0
+	t := s.runTrial(trialRequest{maxNewNodes: anyNumber, scheduler: withoutKarpenter, autoscaler: withoutKarpenter, scored: withoutKarpenter})
 	launched := map[*claim]*host{}
 	for _, c := range t.claims {
 		r := cheapestLaunch(c)
 		if r == nil {
-			s.lasting = addDoubt(s.lasting, c.pods[0].pod, DoubtOthers)
+			s.provisioningDoubts = addDoubt(s.provisioningDoubts, c.pods[0].pod, DoubtOthers)
 			continue
 		}
 		launched[c] = s.launch(r)
@@ -28,35 +28,35 @@ func (s *settler) provision() {
 	}
 	s.movePods(t, launched)
 	for _, h := range s.hosts {
-		stuck := slices.ContainsFunc(h.residents, func(r *resident) bool { return r.reschedulable && r.on == h })
-		if !h.gone && h.node.MarkedForDeletion() && !stuck {
+		stillHasPods := slices.ContainsFunc(h.residents, func(r *resident) bool { return r.reschedulable && r.on == h })
+		if !h.gone && h.node.MarkedForDeletion() && !stillHasPods {
 			s.remove(h)
 			command.Removed = append(command.Removed, h.node)
 		}
 	}
 	// With NodePool limits, a pending pod takes part in every later trial, because it can use the capacity that a leaving node frees.
-	limited := slices.ContainsFunc(s.templates, func(t *template) bool { return len(t.Spec.Limits) > 0 })
+	hasLimits := slices.ContainsFunc(s.templates, func(t *template) bool { return len(t.Spec.Limits) > 0 })
 	var waiting []*resident
 	s.stillPending = nil
 	for _, r := range s.waiting {
-		r.waits = false
-		if r.on == nil && r.to.host == nil && r.to.claim == nil {
+		r.waiting = false
+		if r.on == nil && r.placedAt.host == nil && r.placedAt.claim == nil {
 			s.pending = append(s.pending, r.pod)
 			s.stillPending = append(s.stillPending, r)
-			r.waits = limited
-			if limited {
+			r.waiting = hasLimits
+			if hasLimits {
 				waiting = append(waiting, r)
 			}
 		}
 	}
 	s.waiting = waiting
-	s.ledgerCache = nil
+	s.poolBudgetCache = nil
 	if len(command.Removed)+len(command.Launched) > 0 {
 		s.commands = append(s.commands, command)
 	}
 }
 
-// cheapestLaunch is the cheapest node for a claim, nil where too little is known of its instance types.
+// cheapestLaunch returns the cheapest node that satisfies a claim, or nil if too little is known of its instance types.
 func cheapestLaunch(c *claim) *Replacement {
 	filter := offeringFilterOf(c.labels)
 	keys := slices.Collect(maps.Keys(c.labels))
@@ -68,11 +68,11 @@ func cheapestLaunch(c *claim) *Replacement {
 func (s *settler) replaceDriftedNode() bool {
 	var hosts []*host
 	for _, h := range s.hosts {
-		if !h.isDriftCandidate() || s.stuck[h] {
+		if !h.isDriftCandidate() || s.failedDrift[h] {
 			continue
 		}
 		s.candidateStateOf(h)
-		if s.poolBudgets()[h.pool].allowed[karpenter.Drifted] > 0 && !slices.ContainsFunc(h.held, func(b disruption.Blocker) bool { return !b.Forgiven }) {
+		if s.poolBudgets()[h.pool].allowed[karpenter.Drifted] > 0 && !slices.ContainsFunc(h.blockers, func(b disruption.Blocker) bool { return !b.Forgiven }) {
 			hosts = append(hosts, h)
 		}
 	}
@@ -80,11 +80,11 @@ func (s *settler) replaceDriftedNode() bool {
 		return h.node.NodeClaim.Condition(karpenter.ConditionDrifted).LastTransitionTime.Time
 	}
 	slices.SortStableFunc(hosts, func(left, right *host) int {
-		emptyFirst := min(len(left.standing.pods), 1) - min(len(right.standing.pods), 1)
+		emptyFirst := min(len(left.candidate.pods), 1) - min(len(right.candidate.pods), 1)
 		return cmp.Or(emptyFirst, since(left).Compare(since(right)))
 	})
 	for _, h := range hosts {
-		t := s.runTrial(trialRequest{leaving: []*host{h}, pods: h.standing.pods, maxNewNodes: anyNumber})
+		t := s.runTrial(trialRequest{leaving: []*host{h}, pods: h.candidate.pods, maxNewNodes: anyNumber})
 		var replacements []*Replacement
 		for _, c := range t.claims {
 			replacements = append(replacements, cheapestLaunch(c))
@@ -92,11 +92,11 @@ func (s *settler) replaceDriftedNode() bool {
 		if slices.Contains(replacements, nil) {
 			t.doubts = addDoubt(t.doubts, nil, DoubtPrices)
 		}
-		if t.failed == nil && len(t.doubts) == 0 {
+		if t.unschedulable == nil && len(t.doubts) == 0 {
 			s.execute(Drift, t.leaving, t, replacements...)
 			return true
 		}
-		s.stuck[h] = true
+		s.failedDrift[h] = true
 		s.addDoubts(t.doubts)
 	}
 	return false
@@ -118,24 +118,24 @@ func (s *settler) addDoubts(doubts []Doubt) {
 
 // resetFailedCandidates makes the candidates that failed eligible again.
 func (s *settler) resetFailedCandidates() {
-	clear(s.tried)
-	clear(s.stuck)
-	s.batch = nil
+	clear(s.failedSingleNode)
+	clear(s.failedDrift)
+	s.failedMultiNode = nil
 }
 
 // runDisruptionPass executes the command of the first of Karpenter's disruption methods that has one, and reports whether another pass may
 // find more.
 func (s *settler) runDisruptionPass() bool {
-	s.doubts = slices.Clone(s.lasting)
+	s.doubts = slices.Clone(s.provisioningDoubts)
 	var empty, occupied []*host
 	for _, h := range s.hosts {
 		if h.gone || h.pool == nil {
 			continue
 		}
-		switch standing := s.candidateStateOf(h); {
-		case len(standing.blockers) > 0, s.poolBudgets()[h.pool].allowed[standing.reason()] == 0:
+		switch state := s.candidateStateOf(h); {
+		case len(state.blockers) > 0, s.poolBudgets()[h.pool].allowed[state.reason()] == 0:
 			continue
-		case standing.empty:
+		case state.empty:
 			empty = append(empty, h)
 		default:
 			occupied = append(occupied, h)
@@ -148,7 +148,7 @@ func (s *settler) runDisruptionPass() bool {
 	if len(s.hosts) < largeCluster {
 		s.resetFailedCandidates()
 	}
-	postponed := len(s.tried)+len(s.stuck) > 0 || s.batch != nil
+	postponed := len(s.failedSingleNode)+len(s.failedDrift) > 0 || s.failedMultiNode != nil
 	s.spend(queueEffort * len(occupied))
 	occupied = sortCandidates(occupied)
 	if s.replaceDriftedNode() || s.consolidateMultiNode(occupied) || s.consolidateSingleNode(occupied) {
@@ -162,7 +162,7 @@ func (s *settler) runDisruptionPass() bool {
 // which Karpenter breaks at random, are broken by name.
 func sortCandidates(hosts []*host) []*host {
 	slices.SortFunc(hosts, func(left, right *host) int {
-		return cmp.Or(cmp.Compare(left.standing.order, right.standing.order), left.index-right.index)
+		return cmp.Or(cmp.Compare(left.candidate.order, right.candidate.order), left.index-right.index)
 	})
 	return hosts
 }
@@ -191,8 +191,8 @@ func (s *settler) consolidateMultiNode(candidates []*host) bool {
 	if len(hosts) < 2 {
 		return false
 	}
-	first := []*candidateState{hosts[0].standing, hosts[1].standing}
-	if slices.Equal(s.batch, first) {
+	first := []*candidateState{hosts[0].candidate, hosts[1].candidate}
+	if slices.Equal(s.failedMultiNode, first) {
 		return false
 	}
 	var best *Verdict
@@ -208,7 +208,7 @@ func (s *settler) consolidateMultiNode(candidates []*host) bool {
 		}
 	}
 	if best == nil {
-		s.batch = first
+		s.failedMultiNode = first
 		return false
 	}
 	s.execute(MultiNode, plan.leaving, plan, best.Replacement)
@@ -229,7 +229,7 @@ func (s *settler) consolidateSingleNode(candidates []*host) bool {
 		turns[turn] = append(turns[turn], h)
 	}
 	for _, h := range slices.Concat(turns...) {
-		if s.tried[h] == h.standing {
+		if s.failedSingleNode[h] == h.candidate {
 			continue
 		}
 		v, t := s.computeConsolidation([]*host{h}, false)
@@ -237,7 +237,7 @@ func (s *settler) consolidateSingleNode(candidates []*host) bool {
 			s.execute(SingleNode, t.leaving, t, v.Replacement)
 			return true
 		}
-		s.tried[h] = h.standing
+		s.failedSingleNode[h] = h.candidate
 		s.addDoubts(v.Doubts)
 	}
 	return false

@@ -6,9 +6,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption"
 )
 
-// Resume settles a variant of the cluster from where the receiver ended, so that only what its edits allow is simulated. The result
-// includes the receiver's commands. The variant may edit pods, nodes and NodePools, and append pending pods; one that differs in more is
-// settled from the start. The receiver is not changed.
+// Resume simulates an edited copy of the cluster, starting from the receiver's final state, so that only the effects of the edits are
+// simulated. The result includes the receiver's commands. The copy may edit pods, nodes and NodePools, and append pending pods; with other
+// differences the simulation starts over. The receiver is not changed.
 func (s *Settlement) Resume(cluster *disruption.Cluster, known Known) *Settlement {
 	next := s.sim.newSettler(cluster, known, s.sim.limit)
 	if next.canResumeFrom(s.sim) {
@@ -19,7 +19,8 @@ func (s *Settlement) Resume(cluster *disruption.Cluster, known Known) *Settlemen
 	return next.firstRun()
 }
 
-// canResumeFrom reports whether the hosts, pods and node groups of a new settler have the indexes of those of an old one.
+// canResumeFrom reports whether s has the same hosts, pods and node groups at the same indexes as old, apart from nodes that old launched
+// and pods that s appends.
 func (s *settler) canResumeFrom(old *settler) bool {
 	if len(old.hosts) < len(s.hosts) || len(s.residents) < len(old.residents) {
 		return false
@@ -36,42 +37,42 @@ func (s *settler) canResumeFrom(old *settler) bool {
 
 // copyHosts repeats in s the node launches and removals of an earlier simulation.
 func (s *settler) copyHosts(old *settler) {
-	for _, was := range old.hosts[len(s.hosts):] {
-		s.addLaunched(was.target, was.capacity)
+	for _, previous := range old.hosts[len(s.hosts):] {
+		s.addLaunched(previous.target, previous.capacity)
 	}
-	for i, was := range old.hosts {
+	for i, previous := range old.hosts {
 		h := s.hosts[i]
-		h.unneeded = was.unneeded
-		if was.gone {
+		h.unneeded = previous.unneeded
+		if previous.gone {
 			s.remove(h)
 		}
 	}
-	for i, was := range old.groups {
-		s.groups[i].Removable = was.Removable
+	for i, previous := range old.groups {
+		s.groups[i].Removable = previous.Removable
 	}
 }
 
 // copyPodPlacements moves each pod to the node that it had at the end of an earlier simulation.
 func (s *settler) copyPodPlacements(old *settler) {
-	for i, was := range old.hosts {
+	for i, previous := range old.hosts {
 		h := s.hosts[i]
-		for _, arrived := range was.residents[len(h.residents):] {
-			if r := s.residents[arrived.index]; !was.gone {
+		for _, arrived := range previous.residents[len(h.residents):] {
+			if r := s.residents[arrived.index]; !previous.gone {
 				s.occupy(h, r)
 				h.residents = append(h.residents, r)
 			}
 		}
 	}
-	for i, was := range old.residents {
+	for i, previous := range old.residents {
 		r := s.residents[i]
 		from := s.residents[i].on
 		r.on = nil
-		if was.on != nil {
-			r.on = s.hosts[was.on.index]
+		if previous.on != nil {
+			r.on = s.hosts[previous.on.index]
 		}
 		// A pod waits as long as it is pending, or on the node that is being deleted.
 		unmoved := r.on == from && (r.on != nil || r.pod.Spec.NodeName == "")
-		r.waits = r.waits && unmoved
+		r.waiting = r.waiting && unmoved
 	}
-	s.waiting = slices.DeleteFunc(s.waiting, func(r *resident) bool { return !r.waits })
+	s.waiting = slices.DeleteFunc(s.waiting, func(r *resident) bool { return !r.waiting })
 }

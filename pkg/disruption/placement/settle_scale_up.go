@@ -47,7 +47,8 @@ func (g *nodeGroup) sample() *host {
 	return nil
 }
 
-// growGroup offers the pending pods some new nodes of a group, keeps those that get a pod, and returns their number.
+// growGroup adds the given number of nodes to a group, and schedules the pending pods. It keeps the new nodes that get a pod, and returns
+// their number.
 func (s *settler) growGroup(group *nodeGroup, nodes int) (added int) {
 	var offered []*host
 	for range nodes {
@@ -98,7 +99,7 @@ func (s *settler) launchLike(group *nodeGroup) *host {
 	return s.addLaunched(copied, nil)
 }
 
-// unfitProbes tries each pod of [Known.Probes] alone, and returns those that no node, old or new, takes.
+// unfitProbes schedules each pod of [Known.Probes] separately, and returns those that fit on no existing or new node.
 func (s *settler) unfitProbes() (unfit []*corev1.Pod) {
 	if len(s.probes) == 0 {
 		return nil
@@ -112,7 +113,7 @@ func (s *settler) unfitProbes() (unfit []*corev1.Pod) {
 	withoutKarpenter := len(s.cluster.Pools) == 0
 	for _, probe := range s.probes {
 		s.runTrial(trialRequest{pods: []*resident{probe}, maxNewNodes: anyNumber, scheduler: withoutKarpenter, autoscaler: withoutKarpenter})
-		if probe.to.host == nil && probe.to.claim == nil && s.effort > 0 {
+		if probe.placedAt.host == nil && probe.placedAt.claim == nil && s.effort > 0 {
 			unfit = append(unfit, probe.pod)
 		}
 	}

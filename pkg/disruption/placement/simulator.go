@@ -19,22 +19,22 @@ type simulator struct {
 	// hosts are the targets, then the nodes that are being deleted, then those that were launched.
 	hosts  []*host
 	hostOf map[*disruption.Node]*host
-	// room is by the index of a host, and negative for one that takes no pods now. Most hosts fail a pod by it alone.
-	room     []freeResources
-	starting []*host // not initialized: tried last
+	// freeByHost is by the index of a host, and negative for one that takes no pods now. Most hosts fail a pod by it alone.
+	freeByHost []freeResources
+	starting   []*host // not initialized: tried last
 
 	residents []*resident
 	waiting   []*resident // pending pods and those of nodes that are being deleted: part of every trial
 	leftOut   []Doubt     // the pending pods that are not among them
 	probes    []*resident // see Known.Probes
 
-	ladders     map[relaxationKey]*relaxationPlan
-	selections  map[string]*selection
-	topology    topology
-	catalog     []*instanceType
-	templates   []*template           // by weight
-	ledgerCache map[*pool]*poolBudget // nil until poolBudgets fills it
-	trials      int
+	relaxationPlans map[relaxationKey]*relaxationPlan
+	selections      map[string]*selection
+	topology        topology
+	catalog         []*instanceType
+	templates       []*template           // by weight
+	poolBudgetCache map[*pool]*poolBudget // nil until poolBudgets fills it
+	trials          int
 }
 
 type freeResources struct{ cpu, memory int64 }
@@ -45,10 +45,10 @@ type host struct {
 	index  int
 	taints []corev1.Taint
 	// These are the resources that are left for pods that move, the host ports in use, and the number of zonal volumes.
-	spare     vector
-	taken     []hostPort
-	attached  int
-	residents []*resident
+	unallocated     vector
+	usedPorts       []hostPort
+	attachedVolumes int
+	residents       []*resident
 
 	capacity vector
 	pool     *pool            // nil: none, or not known
@@ -58,10 +58,10 @@ type host struct {
 	// unneeded: Cluster Autoscaler has marked it as a candidate, so that kube-scheduler prefers other hosts.
 	unneeded bool
 
-	standing *candidateState // cached by candidateStateOf; nil after its pods change
-	// held are the blockers of the node and its pods, which consolidation never moves; nil until heldKnown.
-	held      []disruption.Blocker
-	heldKnown bool
+	candidate *candidateState // cached by candidateStateOf; nil after its pods change
+	// blockers caches the blockers of the node and its pods, which consolidation never moves. It is valid only if blockersKnown is set.
+	blockers      []disruption.Blocker
+	blockersKnown bool
 }
 
 // resident is a pod in the simulation.
@@ -70,19 +70,19 @@ type resident struct {
 	*facts
 	on            *host // nil: pending, or gone
 	reschedulable bool
-	waits         bool // it is one of simulator.waiting
+	waiting       bool // it is one of simulator.waiting
 	rank          int  // in the queue
 	index         int  // in simulator.residents
 	storage       storage
 
-	ladders    [2]*relaxationPlan // for Karpenter and for kube-scheduler
-	selectedBy []*podSet
-	repelledBy []*group // the required anti-affinities of other pods that select it
-	repels     []*group // its own
+	relaxationPlans      [2]*relaxationPlan // for Karpenter and for kube-scheduler
+	selectedBy           []*podSet
+	othersAntiAffinities []*group // the required anti-affinities of other pods that select it
+	antiAffinities       []*group // its own
 
 	// trial is the ID of the last trial that moved the pod, and placedAt is where that trial put it.
-	trial int
-	to    podLocation
+	trial    int
+	placedAt podLocation
 }
 
 // simulator returns the simulation state of the planner's nodes, pods and instance types, and builds it on first use.
@@ -91,7 +91,7 @@ func (p *Planner) simulator() *simulator {
 		return p.sim
 	}
 	s := &simulator{Planner: p, cpu: p.resource(corev1.ResourceCPU), memory: p.resource(corev1.ResourceMemory),
-		hostOf: map[*disruption.Node]*host{}, ladders: map[relaxationKey]*relaxationPlan{}, selections: map[string]*selection{}}
+		hostOf: map[*disruption.Node]*host{}, relaxationPlans: map[relaxationKey]*relaxationPlan{}, selections: map[string]*selection{}}
 	p.sim = s
 	for _, t := range p.targets {
 		s.addHost(t)
@@ -101,7 +101,7 @@ func (p *Planner) simulator() *simulator {
 			h := s.addHost(p.newTarget(n))
 			move, _ := p.moving(n)
 			for _, r := range h.residents {
-				r.waits = slices.Contains(move, r.pod)
+				r.waiting = slices.Contains(move, r.pod)
 			}
 		}
 	}
@@ -115,7 +115,7 @@ func (p *Planner) simulator() *simulator {
 			case r.storage.unresolved, r.storage.unknown && len(p.cluster.Pools) > 0: // kube-scheduler handles local volumes
 				s.leftOut = append(s.leftOut, Doubt{pod, DoubtVolume})
 			default:
-				r.waits = true
+				r.waiting = true
 			}
 		}
 	}
@@ -129,17 +129,18 @@ func (p *Planner) simulator() *simulator {
 	return s
 }
 
+// addHost adds a node and its pods to the simulation, and computes its free resources.
 func (s *simulator) addHost(t *target) *host {
 	n := t.node
-	h := &host{target: t, index: len(s.hosts), taints: t.taints(), taken: slices.Clone(t.portsMost), spare: slices.Clone(t.allocatable)}
+	h := &host{target: t, index: len(s.hosts), taints: t.taints(), usedPorts: slices.Clone(t.portsMost), unallocated: slices.Clone(t.allocatable)}
 	if n.Managed() && !t.initialized {
 		for i, amount := range s.vectorOf(n.NodeClaim.Status.Allocatable) {
-			if h.spare.at(i) == 0 {
-				h.spare.add(i, amount)
+			if h.unallocated.at(i) == 0 {
+				h.unallocated.add(i, amount)
 			}
 		}
 	}
-	h.spare.subtract(t.usedMost)
+	h.unallocated.subtract(t.usedMost)
 	if name, _ := n.NodePool(); s.poolBy[name] != nil {
 		h.pool = s.poolBy[name]
 		h.capacity = h.pool.by[n]
@@ -150,14 +151,14 @@ func (s *simulator) addHost(t *target) *host {
 		if !isTerminal(pod) && !s.isExpendable(pod) {
 			r := s.addPod(pod, h)
 			h.residents = append(h.residents, r)
-			h.attached += r.storage.attached
+			h.attachedVolumes += r.storage.attached
 		}
 	}
 	if !t.initialized && !h.closed {
 		s.starting = append(s.starting, h)
 	}
 	s.hosts = append(s.hosts, h)
-	s.room = append(s.room, freeResources{})
+	s.freeByHost = append(s.freeByHost, freeResources{})
 	s.hostOf[n] = h
 	s.updateFreeResources(h)
 	return h
@@ -165,7 +166,7 @@ func (s *simulator) addHost(t *target) *host {
 
 // hasUnreliableData reports whether the host's free capacity cannot be computed, or is negative.
 func (h *host) hasUnreliableData() bool {
-	return h.odd || h.ambiguous || slices.ContainsFunc(h.spare, func(amount int64) bool { return amount < 0 })
+	return h.odd || h.ambiguous || slices.ContainsFunc(h.unallocated, func(amount int64) bool { return amount < 0 })
 }
 
 // isUnschedulable reports whether an initialized node is cordoned, or NotReady for a reason other than a reboot.
@@ -200,7 +201,7 @@ func (s *simulator) rankPods() {
 	})
 	for i, r := range sorted {
 		r.rank = i
-		if r.waits {
+		if r.waiting {
 			s.waiting = append(s.waiting, r)
 		}
 	}
@@ -210,25 +211,25 @@ func (s *simulator) rankPods() {
 func (s *simulator) updateFreeResources(h *host) {
 	takesPods := !h.closed && !h.leaving && !h.gone
 	if !takesPods || !h.initialized {
-		s.room[h.index] = freeResources{-1, -1}
+		s.freeByHost[h.index] = freeResources{-1, -1}
 		return
 	}
-	s.room[h.index] = freeResources{h.spare.at(s.cpu), h.spare.at(s.memory)}
+	s.freeByHost[h.index] = freeResources{h.unallocated.at(s.cpu), h.unallocated.at(s.memory)}
 }
 
 // occupy allocates a pod's requests, host ports and volumes on the host.
 func (s *simulator) occupy(h *host, r *resident) {
-	h.spare.subtract(r.need.most)
-	h.taken = append(h.taken, r.ports...)
-	h.attached += r.storage.attached
+	h.unallocated.subtract(r.need.most)
+	h.usedPorts = append(h.usedPorts, r.ports...)
+	h.attachedVolumes += r.storage.attached
 	s.updateFreeResources(h)
 }
 
 // release frees a pod's requests, host ports and volumes on the host. The pod must be the last one that was allocated there.
 func (s *simulator) release(h *host, r *resident) {
-	h.spare.addAll(r.need.most)
-	h.taken = h.taken[:len(h.taken)-len(r.ports)]
-	h.attached -= r.storage.attached
+	h.unallocated.addAll(r.need.most)
+	h.usedPorts = h.usedPorts[:len(h.usedPorts)-len(r.ports)]
+	h.attachedVolumes -= r.storage.attached
 	s.updateFreeResources(h)
 }
 

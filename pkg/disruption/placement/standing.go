@@ -31,8 +31,8 @@ const coreHour = 0.04
 
 // candidateStateOf returns a host's blockers, pods to move, price and disruption cost. The result is cached until its pods change.
 func (s *simulator) candidateStateOf(h *host) *candidateState {
-	if h.standing != nil {
-		return h.standing
+	if h.candidate != nil {
+		return h.candidate
 	}
 	rules := s.cluster.Rules
 	node := *h.node
@@ -55,24 +55,24 @@ func (s *simulator) candidateStateOf(h *host) *candidateState {
 	default:
 		out.order = -float64(h.capacity.at(s.cpu)) / 1000 * coreHour / out.cost
 	}
-	if !h.heldKnown {
-		h.held = slices.DeleteFunc(s.cluster.Blockers(&node, s.known.Now), s.known.Passing.ends)
-		h.heldKnown = true
+	if !h.blockersKnown {
+		h.blockers = slices.DeleteFunc(s.cluster.Blockers(&node, s.known.Now), s.known.Passing.ends)
+		h.blockersKnown = true
 	}
-	out.blockers = slices.Clip(h.held)
+	out.blockers = slices.Clip(h.blockers)
 	if h.pool != nil && node.Managed() {
 		out.blockers = append(out.blockers, s.methodBlockers(h, out)...)
 	}
-	h.standing = out
+	h.candidate = out
 	return out
 }
 
 // methodBlockers returns why the applicable disruption method skips the host. It uses the timer and not the condition Consolidatable, which would
 // not reflect an edit of the NodePool.
-func (s *simulator) methodBlockers(h *host, of *candidateState) []disruption.Blocker {
+func (s *simulator) methodBlockers(h *host, state *candidateState) []disruption.Blocker {
 	methods := disruption.Methods(s.cluster.Rules)
-	method := methods[slices.IndexFunc(methods, func(m disruption.Method) bool { return m.Reason == of.reason() })]
-	out := slices.DeleteFunc(s.cluster.Filter(method, &disruption.Candidate{Node: h.node, Pool: h.pool.NodePool, Empty: of.empty}),
+	method := methods[slices.IndexFunc(methods, func(m disruption.Method) bool { return m.Reason == state.reason() })]
+	out := slices.DeleteFunc(s.cluster.Filter(method, &disruption.Candidate{Node: h.node, Pool: h.pool.NodePool, Empty: state.empty}),
 		func(b disruption.Blocker) bool { return b.Check == disruption.CheckNotConsolidatable })
 	timer := disruption.TimerOf(h.pool.NodePool, h.node.NodeClaim, s.known.Now)
 	if !h.launched && (timer.State == disruption.TimerRunning || timer.State == disruption.TimerNotInitialized) {
@@ -91,10 +91,10 @@ type poolBudget struct {
 
 // poolBudgets returns each NodePool's remaining allowed disruptions and cost totals. The result is cached until a command is executed.
 func (s *simulator) poolBudgets() map[*pool]*poolBudget {
-	if s.ledgerCache != nil {
-		return s.ledgerCache
+	if s.poolBudgetCache != nil {
+		return s.poolBudgetCache
 	}
-	s.ledgerCache = map[*pool]*poolBudget{}
+	s.poolBudgetCache = map[*pool]*poolBudget{}
 	members := map[*pool][]*host{}
 	for _, h := range s.hosts {
 		if !h.gone && h.pool != nil && h.node.Managed() {
@@ -102,32 +102,32 @@ func (s *simulator) poolBudgets() map[*pool]*poolBudget {
 		}
 	}
 	s.spend(len(s.hosts) + len(s.pools))
-	for _, of := range s.pools {
+	for _, nodePool := range s.pools {
 		poolBudget := &poolBudget{allowed: map[karpenter.Reason]int{}}
-		s.ledgerCache[of] = poolBudget
+		s.poolBudgetCache[nodePool] = poolBudget
 		total := 0
 		consuming := 0
-		for _, h := range members[of] {
+		for _, h := range members[nodePool] {
 			total += h.usage.Total
 			consuming += len(h.usage.Consumers)
-			if of.Disruption().ConsolidationPolicy == karpenter.Balanced {
-				standing := s.candidateStateOf(h)
-				poolBudget.Cost += standing.price
-				poolBudget.Disruption += standing.cost
-				poolBudget.unpriced = poolBudget.unpriced || !standing.priced
+			if nodePool.Disruption().ConsolidationPolicy == karpenter.Balanced {
+				state := s.candidateStateOf(h)
+				poolBudget.Cost += state.price
+				poolBudget.Disruption += state.cost
+				poolBudget.unpriced = poolBudget.unpriced || !state.priced
 			}
 		}
-		if cost := s.cluster.PoolCosts[of.Name]; poolBudget.unpriced && cost > 0 {
+		if cost := s.cluster.PoolCosts[nodePool.Name]; poolBudget.unpriced && cost > 0 {
 			poolBudget.Cost = cost
 			poolBudget.unpriced = false
 		}
-		if of.budgets == nil {
-			of.budgets = new(budget.NewPool(of.Disruption()))
+		if nodePool.budgets == nil {
+			nodePool.budgets = new(budget.NewPool(nodePool.Disruption()))
 		}
-		values := of.budgets.At(total, s.known.BudgetTime(of.Name))
+		values := nodePool.budgets.At(total, s.known.BudgetTime(nodePool.Name))
 		for _, reason := range []karpenter.Reason{karpenter.Empty, karpenter.Drifted, karpenter.Underutilized} {
 			poolBudget.allowed[reason] = values.Allowed(reason).Remaining(consuming)
 		}
 	}
-	return s.ledgerCache
+	return s.poolBudgetCache
 }

@@ -19,10 +19,10 @@ type template struct {
 	labels    requirement.Set
 	minValues map[string]int
 	// options are its instance types; nil until optionsKnown.
-	options      []*instanceOption
-	optionsKnown bool
-	domains      map[string][]string
-	wider        map[int]*template // cached by withoutSizeRequirement
+	options            []*instanceOption
+	optionsKnown       bool
+	domains            map[string][]string
+	withoutRequirement map[int]*template // cached by withoutSizeRequirement
 }
 
 // instanceOption is an instance type in a NodePool, with the DaemonSets that would run on it.
@@ -43,13 +43,13 @@ func (s *simulator) readTemplates() []*template {
 		}
 	}
 	var out []*template
-	for _, of := range s.pools {
-		if of.bar != "" {
+	for _, nodePool := range s.pools {
+		if nodePool.bar != "" {
 			continue
 		}
-		spec := &of.Spec.Template.Spec
-		t := &template{pool: of, taints: spec.Taints, minValues: map[string]int{}, domains: map[string][]string{}}
-		t.labels = requirement.Set{}.AddLabels(of.Spec.Template.Metadata.Labels).AddLabels(map[string]string{karpenter.NodePoolLabel: of.Name,
+		spec := &nodePool.Spec.Template.Spec
+		t := &template{pool: nodePool, taints: spec.Taints, minValues: map[string]int{}, domains: map[string][]string{}}
+		t.labels = requirement.Set{}.AddLabels(nodePool.Spec.Template.Metadata.Labels).AddLabels(map[string]string{karpenter.NodePoolLabel: nodePool.Name,
 			karpenter.RegisteredLabel: "true", karpenter.InitializedLabel: "true", spec.NodeClassRef.Group + "/" + strings.ToLower(spec.NodeClassRef.Kind): spec.NodeClassRef.Name})
 		for _, r := range spec.Requirements {
 			t.labels.Add(r.Key, requirement.Of(r.NodeSelectorRequirement))
@@ -59,7 +59,7 @@ func (s *simulator) readTemplates() []*template {
 		}
 		// The NodeClass determines the OS and the region, so take them from existing nodes.
 		os := "linux"
-		if h := sample[of]; h != nil {
+		if h := sample[nodePool]; h != nil {
 			os = cmp.Or(h.labels.Labels[corev1.LabelOSStable], os)
 		}
 		for key, value := range map[string]string{corev1.LabelOSStable: os, corev1.LabelTopologyRegion: region} {
@@ -75,61 +75,61 @@ func (s *simulator) readTemplates() []*template {
 	return out
 }
 
-func (of *template) weight() int32 {
-	if of.Spec.Weight == nil {
+func (tmpl *template) weight() int32 {
+	if tmpl.Spec.Weight == nil {
 		return 0
 	}
-	return *of.Spec.Weight
+	return *tmpl.Spec.Weight
 }
 
-func (of *template) hasPreferNoScheduleTaint() bool {
-	return slices.ContainsFunc(of.taints, func(t corev1.Taint) bool { return t.Effect == corev1.TaintEffectPreferNoSchedule })
+func (tmpl *template) hasPreferNoScheduleTaint() bool {
+	return slices.ContainsFunc(tmpl.taints, func(t corev1.Taint) bool { return t.Effect == corev1.TaintEffectPreferNoSchedule })
 }
 
 // optionsOf returns the instance types that a NodePool can launch, each with its DaemonSet overhead. The result is cached.
-func (s *simulator) optionsOf(of *template) []*instanceOption {
-	if of.optionsKnown {
-		return of.options
+func (s *simulator) optionsOf(tmpl *template) []*instanceOption {
+	if tmpl.optionsKnown {
+		return tmpl.options
 	}
-	of.optionsKnown = true
+	tmpl.optionsKnown = true
 	// For each DaemonSet, collect the node selector terms that the NodePool allows. They are checked against each instance type below.
 	terms := make([][]requirement.Set, len(s.daemons))
 	for i, d := range s.daemons {
-		for _, term := range d.anyOf {
-			if _, _, conflict := of.labels.Narrow(term, isWellKnownLabel); conflict == "" && untolerated(of.taints, d.tolerations, false) == nil {
+		for _, term := range d.nodeSelectorTerms {
+			if _, _, conflict := tmpl.labels.Narrow(term, isWellKnownLabel); conflict == "" && untolerated(tmpl.taints, d.tolerations, false) == nil {
 				terms[i] = append(terms[i], term)
 			}
 		}
 	}
-	keys := slices.Collect(maps.Keys(of.labels))
+	keys := slices.Collect(maps.Keys(tmpl.labels))
 	s.spend(len(s.catalog) * (1 + len(s.daemons)))
 	for _, it := range s.catalog {
-		if !it.meets(of.labels, keys) || !it.hasOffering(offeringFilterOf(of.labels)) {
+		if !it.meets(tmpl.labels, keys) || !it.hasOffering(offeringFilterOf(tmpl.labels)) {
 			continue
 		}
 		o := &instanceOption{instanceType: it, spare: slices.Clone(it.allocatable)}
 		for i, d := range s.daemons {
 			if slices.ContainsFunc(terms[i], func(term requirement.Set) bool { return it.meetsAll(term) && it.hasOffering(offeringFilterOf(term)) }) {
-				o.overhead.addAll(d.most)
+				o.overhead.addAll(d.requests)
 				o.ports = append(o.ports, d.ports...)
 			}
 		}
 		o.spare.subtract(o.overhead)
 		if it.allocatable.lacks(o.overhead) < 0 {
-			of.options = append(of.options, o)
+			tmpl.options = append(tmpl.options, o)
 		}
 	}
-	return of.options
+	return tmpl.options
 }
 
-// domainsOf are the values of a label that the pool's nodes can have (pkg/controllers/provisioning/scheduling/topology.go:
-// buildDomainGroups).
-func (s *simulator) domainsOf(of *template, key string) []string {
-	domains, known := of.domains[key]
+// domainsOf returns the values of a label that the NodePool's nodes can have
+// (pkg/controllers/provisioning/scheduling/topology.go:buildDomainGroups).
+func (s *simulator) domainsOf(tmpl *template, key string) []string {
+	domains, known := tmpl.domains[key]
 	if known || key == karpenter.NodePoolLabel {
 		return domains
 	}
-	allowed := of.labels.Get(key)
+	allowed := tmpl.labels.Get(key)
 	domains = allowed.Only()
 	if domains == nil {
 		seen := map[string]bool{}
@@ -142,6 +142,6 @@ func (s *simulator) domainsOf(of *template, key string) []string {
 		}
 		domains = slices.Sorted(maps.Keys(seen))
 	}
-	of.domains[key] = domains
+	tmpl.domains[key] = domains
 	return domains
 }

@@ -28,13 +28,13 @@ type group struct {
 	owners []*resident
 
 	maxSkew, minDomains int
-	// anyOf are the nodes that count, nil for all; of them only those whose taints are tolerated if honorsTaints.
-	anyOf        []requirement.Set
-	tolerations  []corev1.Toleration
-	honorsTaints bool
-	admitted     map[*host]bool
+	// nodeSelectorTerms selects the nodes that count, and is nil for all nodes. With honorsTaints, their taints must also be tolerated.
+	nodeSelectorTerms []requirement.Set
+	tolerations       []corev1.Toleration
+	honorsTaints      bool
+	admitted          map[*host]bool
 
-	// trial is the one that counts is of. It has every domain, but of host names only those with pods.
+	// trial is the ID of the trial that counts belongs to. counts has every domain, but only those hostnames that have pods.
 	trial  int
 	counts map[string]int
 	// allHosts: counts has the host names without pods too.
@@ -61,18 +61,18 @@ func (s *simulator) spreadGroup(pod *corev1.Pod, spread corev1.TopologySpreadCon
 		g.minDomains = int(*spread.MinDomains)
 	}
 	if spread.NodeAffinityPolicy == nil || *spread.NodeAffinityPolicy == corev1.NodeInclusionPolicyHonor {
-		g.anyOf = c.terms
+		g.nodeSelectorTerms = c.terms
 		if scheduler {
-			g.anyOf = nodeTerms(pod)
+			g.nodeSelectorTerms = nodeTerms(pod)
 		}
-		if len(g.anyOf[0]) == 0 {
-			g.anyOf = nil
+		if len(g.nodeSelectorTerms[0]) == 0 {
+			g.nodeSelectorTerms = nil
 		}
 	}
 	return g
 }
 
-// readAntiAffinities finds for each pod the required anti-affinities of others that select it.
+// readAntiAffinities records each pod's required anti-affinities, and those of other pods that select it.
 func (s *simulator) readAntiAffinities() {
 	s.topology = topology{
 		sets:     map[string]*podSet{},
@@ -99,7 +99,7 @@ func (s *simulator) readAntiAffinities() {
 				key := groupKey{g.pods, g.key}
 				if groups[key] == nil && s.spend(len(g.pods.members)) {
 					for _, member := range g.pods.members {
-						member.repelledBy = append(member.repelledBy, g)
+						member.othersAntiAffinities = append(member.othersAntiAffinities, g)
 					}
 				}
 				if groups[key] == nil {
@@ -108,14 +108,14 @@ func (s *simulator) readAntiAffinities() {
 				byRules[r.rules] = append(byRules[r.rules], groups[key])
 			}
 		}
-		r.repels = byRules[r.rules]
-		for _, g := range r.repels {
+		r.antiAffinities = byRules[r.rules]
+		for _, g := range r.antiAffinities {
 			g.owners = append(g.owners, r)
 		}
 	}
 }
 
-// hostsByLabel are the hosts that have a label, by its value.
+// hostsByLabel returns the hosts that have the label, grouped by its value. The result is cached.
 func (s *simulator) hostsByLabel(key string) map[string][]*host {
 	byValue := s.topology.domains[key]
 	if byValue == nil {
@@ -132,7 +132,7 @@ func (s *simulator) hostsByLabel(key string) map[string][]*host {
 
 // includesHost reports whether the host and its pods count for the topology constraint, by its node affinity and taints policies.
 func (g *group) includesHost(h *host) bool {
-	if g.anyOf == nil && !g.honorsTaints {
+	if g.nodeSelectorTerms == nil && !g.honorsTaints {
 		return true
 	}
 	admitted, known := g.admitted[h]
@@ -141,7 +141,7 @@ func (g *group) includesHost(h *host) bool {
 		if h.node.Node != nil {
 			taints = h.node.Node.Spec.Taints // startup taints count here too
 		}
-		admitted = (g.anyOf == nil || satisfiesAny(h.labels.Labels, g.anyOf)) && !g.excludesTaints(taints)
+		admitted = (g.nodeSelectorTerms == nil || satisfiesAny(h.labels.Labels, g.nodeSelectorTerms)) && !g.excludesTaints(taints)
 		if g.admitted == nil {
 			g.admitted = map[*host]bool{}
 		}
@@ -160,7 +160,7 @@ func (g *group) includesClaim(at podLocation) bool {
 	if g.excludesTaints(at.claim.taints) {
 		return false
 	}
-	return g.anyOf == nil || slices.ContainsFunc(g.anyOf, func(term requirement.Set) bool {
+	return g.nodeSelectorTerms == nil || slices.ContainsFunc(g.nodeSelectorTerms, func(term requirement.Set) bool {
 		_, _, conflict := at.labels.Narrow(term, func(string) bool { return false })
 		return conflict == ""
 	})
@@ -183,14 +183,14 @@ func (t *trial) countPodsByDomain(g *group) {
 	counted := g.owners
 	if g.kind != ByOthersAntiAffinity {
 		counted = g.pods.members
-		g.pods.counting = append(g.pods.counting, g)
-		t.counting = append(t.counting, g.pods)
+		g.pods.countingGroups = append(g.pods.countingGroups, g)
+		t.countedPodSets = append(t.countedPodSets, g.pods)
 	}
 	t.spend(countEffort * len(counted))
 	for _, r := range counted {
 		switch {
 		case r.trial == t.id:
-			g.countPod(r.to)
+			g.countPod(r.placedAt)
 		case r.on != nil && (r.pod.DeletionTimestamp == nil || g.kind == ByOthersAntiAffinity):
 			g.countPod(podLocation{host: r.on})
 		}
@@ -201,11 +201,11 @@ func (t *trial) countPodsByDomain(g *group) {
 // in: an empty zone counts for the skew.
 func (t *trial) addEmptyDomains(g *group) {
 	taintsMatter := g.kind != BySpread || g.honorsTaints
-	for _, of := range t.templates {
-		if t.scheduler || (taintsMatter && untolerated(of.taints, g.tolerations, true) != nil) {
+	for _, tmpl := range t.templates {
+		if t.scheduler || (taintsMatter && untolerated(tmpl.taints, g.tolerations, true) != nil) {
 			continue
 		}
-		for _, domain := range t.domainsOf(of, g.key) {
+		for _, domain := range t.domainsOf(tmpl, g.key) {
 			g.counts[domain] = 0
 		}
 	}
@@ -220,7 +220,7 @@ func (t *trial) addEmptyDomains(g *group) {
 	}
 }
 
-// isDomain reports whether a host makes its label's value a domain of the group.
+// isDomain reports whether the host's value of the topology key counts as a domain of the constraint.
 func (t *trial) isDomain(g *group, h *host) bool {
 	if h.gone || h.node.Node == nil {
 		return false
@@ -258,41 +258,41 @@ func (g *group) countPod(at podLocation) {
 // topologyRule is a topology spread, affinity or anti-affinity constraint, evaluated for one pod.
 type topologyRule struct {
 	*group
-	own requirement.Values // the domains that the pod may be in
+	allowedDomains requirement.Values // the domains that the pod may be in
 	// maxCount is, for a topology spread, the highest count at which a domain still accepts the pod.
 	maxCount int
-	// first: the pod satisfies its own affinity, and no other pod does yet.
-	first bool
+	// firstPod is set if the pod satisfies its own affinity, and no other pod does yet.
+	firstPod bool
 }
 
 // topologyRules returns the pod's own spread and affinity constraints in one attempt, and the anti-affinities of other pods that select it.
 // The next call reuses the slice.
-func (t *trial) topologyRules(r *resident, at *schedulingAttempt) []topologyRule {
+func (t *trial) topologyRules(r *resident, attempt *schedulingAttempt) []topologyRule {
 	out := t.scratch[:0]
-	for _, groups := range [][]*group{at.groups, r.repelledBy} {
+	for _, groups := range [][]*group{attempt.groups, r.othersAntiAffinities} {
 		for _, g := range groups {
 			t.countPodsByDomain(g)
-			out = append(out, g.ruleFor(r, at.required.Get(g.key)))
+			out = append(out, g.ruleFor(r, attempt.required.Get(g.key)))
 		}
 	}
 	t.scratch = out
 	return out
 }
 
-// ruleFor evaluates the constraint for one pod with the current counts. own are the domains that the pod's node affinity allows.
-func (g *group) ruleFor(r *resident, own requirement.Values) topologyRule {
-	out := topologyRule{group: g, own: own}
+// ruleFor evaluates the constraint for one pod with the current counts. allowed are the domains that the pod's node affinity permits.
+func (g *group) ruleFor(r *resident, allowed requirement.Values) topologyRule {
+	out := topologyRule{group: g, allowedDomains: allowed}
 	switch g.kind {
 	case BySpread:
-		out.maxCount = g.globalMinimum(own) + g.maxSkew
+		out.maxCount = g.globalMinimum(allowed) + g.maxSkew
 		if slices.Contains(r.selectedBy, g.pods) {
 			out.maxCount--
 		}
 	case ByPodAffinity:
-		out.first = slices.Contains(r.selectedBy, g.pods)
+		out.firstPod = slices.Contains(r.selectedBy, g.pods)
 		for domain, count := range g.counts {
-			if count > 0 && own.Allows(domain) {
-				out.first = false
+			if count > 0 && allowed.Allows(domain) {
+				out.firstPod = false
 				break
 			}
 		}
@@ -300,15 +300,16 @@ func (g *group) ruleFor(r *resident, own requirement.Values) topologyRule {
 	return out
 }
 
-// globalMinimum is the global minimum that the skew is measured from. For hostnames it is 0, because Karpenter can always launch another node.
-func (g *group) globalMinimum(own requirement.Values) int {
+// globalMinimum returns the lowest pod count among the allowed domains, from which the skew is measured. For hostnames it is 0, because
+// Karpenter can always launch another node.
+func (g *group) globalMinimum(allowed requirement.Values) int {
 	if g.key == corev1.LabelHostname && !g.allHosts {
 		return 0
 	}
 	least := math.MaxInt32
 	domains := 0
 	for domain, count := range g.counts {
-		if own.Allows(domain) {
+		if allowed.Allows(domain) {
 			least = min(least, count)
 			domains++
 		}
@@ -328,21 +329,21 @@ func (r *topologyRule) allows(domain string) bool {
 	case r.kind == BySpread:
 		return count <= r.maxCount
 	case r.kind == ByPodAffinity:
-		return (count > 0 || r.first) && r.own.Allows(domain)
+		return (count > 0 || r.firstPod) && r.allowedDomains.Allows(domain)
 	}
-	return count == 0 && r.own.Allows(domain)
+	return count == 0 && r.allowedDomains.Allows(domain)
 }
 
-// chooseDomains returns the domains in open that a new node is restricted to for the pod, or none if the pod fits in none. Karpenter breaks
-// ties at random, and this by name.
-func (r *topologyRule) chooseDomains(open requirement.Values) []string {
-	domains := open.Only()
+// chooseDomains returns the domains among possible to which a new node must be restricted for the pod, or none if the pod fits in none.
+// Karpenter breaks ties at random, and this function by name.
+func (r *topologyRule) chooseDomains(possible requirement.Values) []string {
+	domains := possible.Only()
 	if domains == nil {
 		domains = slices.Sorted(maps.Keys(r.counts))
 	}
 	var out []string
 	for _, domain := range domains {
-		if open.Allows(domain) && r.allows(domain) {
+		if possible.Allows(domain) && r.allows(domain) {
 			out = append(out, domain)
 		}
 	}
@@ -351,7 +352,7 @@ func (r *topologyRule) chooseDomains(open requirement.Values) []string {
 		return out
 	case r.kind == BySpread:
 		return []string{slices.MinFunc(out, func(a, b string) int { return r.counts[a] - r.counts[b] })}
-	case r.first:
+	case r.firstPod:
 		return out[:1]
 	}
 	return out

@@ -38,14 +38,14 @@ type trial struct {
 	placed []placedPod
 	claims []*claim
 	// unschedulable is a pod that must move and fits nowhere. firstUnplaced is the first pod that fits on no remaining node.
-	failed, homeless *resident
+	unschedulable, firstUnplaced *resident
 	// need explains the first of the request's own pods that found none on them, or the one that failed.
 	need   *Need
 	doubts []Doubt
 
-	left     map[*template]vector // of the limits
-	counting []*podSet
-	scratch  []topologyRule
+	remainingLimits map[*template]vector // of the limits
+	countedPodSets  []*podSet
+	scratch         []topologyRule
 }
 
 type placedPod struct {
@@ -93,7 +93,7 @@ func (s *simulator) runTrial(request trialRequest) *trial {
 	slices.SortFunc(queue, func(left, right *resident) int { return left.rank - right.rank })
 	for _, r := range queue {
 		r.trial = t.id
-		r.to = podLocation{}
+		r.placedAt = podLocation{}
 	}
 	t.setLeaving(true)
 	t.scheduleQueue(queue)
@@ -103,8 +103,8 @@ func (s *simulator) runTrial(request trialRequest) *trial {
 		}
 	}
 	t.setLeaving(false)
-	for _, set := range t.counting {
-		set.counting = set.counting[:0]
+	for _, set := range t.countedPodSets {
+		set.countingGroups = set.countingGroups[:0]
 	}
 	if s.effort <= 0 {
 		t.doubts = addDoubt(t.doubts, nil, DoubtEffort)
@@ -121,7 +121,7 @@ func (s *simulator) doubtsOf(r *resident, scheduler bool) []DoubtReason {
 	if r.need.odd {
 		out = append(out, DoubtOdd)
 	}
-	if slices.ContainsFunc(r.repelledBy, func(g *group) bool { return g.pods.unsure }) {
+	if slices.ContainsFunc(r.othersAntiAffinities, func(g *group) bool { return g.pods.approximate }) {
 		out = append(out, DoubtNamespaces)
 	}
 	return out
@@ -138,40 +138,40 @@ func (t *trial) setLeaving(leaving bool) {
 // wait for the pod that it has an affinity to.
 func (t *trial) scheduleQueue(queue []*resident) {
 	for {
-		var again []*resident
+		var retry []*resident
 		for _, r := range queue {
 			switch {
-			case t.effort <= 0, len(t.claims) > t.maxNewNodes, t.failed != nil:
+			case t.effort <= 0, len(t.claims) > t.maxNewNodes, t.unschedulable != nil:
 				return
 			case t.schedule(r):
 				continue
-			case len(t.relaxationPlanOf(r, t.scheduler).rungs[0].groups) > 0:
-				again = append(again, r)
+			case len(t.relaxationPlanOf(r, t.scheduler).attempts[0].groups) > 0:
+				retry = append(retry, r)
 			default:
 				t.recordUnschedulable(r)
 			}
 		}
-		if len(again) == len(queue) {
-			for _, r := range again {
+		if len(retry) == len(queue) {
+			for _, r := range retry {
 				t.recordUnschedulable(r)
 			}
 			return
 		}
-		queue = again
+		queue = retry
 	}
 }
 
 // recordUnschedulable marks the trial as failed because the pod fits nowhere. It ignores a pod that was already pending, which stops no
 // command, and every pod if no node is leaving.
 func (t *trial) recordUnschedulable(r *resident) {
-	if r.on == nil || t.failed != nil || len(t.leaving) == 0 {
+	if r.on == nil || t.unschedulable != nil || len(t.leaving) == 0 {
 		return
 	}
-	t.failed = r
-	t.homeless = r
-	if rungs := t.relaxationPlanOf(r, t.scheduler).rungs; t.explain && t.isOnLeavingNode(r) {
-		t.need = t.explainNoFit(r, rungs[len(rungs)-1])
-		t.need.Pools = t.poolRejections(r, rungs[len(rungs)-1])
+	t.unschedulable = r
+	t.firstUnplaced = r
+	if attempts := t.relaxationPlanOf(r, t.scheduler).attempts; t.explain && t.isOnLeavingNode(r) {
+		t.need = t.explainNoFit(r, attempts[len(attempts)-1])
+		t.need.Pools = t.poolRejections(r, attempts[len(attempts)-1])
 	}
 }
 
@@ -181,21 +181,21 @@ func (t *trial) isOnLeavingNode(r *resident) bool { return r.on != nil && r.on.l
 // schedule places the pod, relaxing its preferences one at a time, and reports whether it fit. Each attempt tries the existing nodes, then
 // the trial's new nodes, then another new node.
 func (t *trial) schedule(r *resident) bool {
-	for _, at := range t.relaxationPlanOf(r, t.scheduler).rungs {
-		rules := t.topologyRules(r, at)
-		if h := t.findHost(r, at, rules); h != nil {
-			t.placeOnHost(h, r, at)
+	for _, attempt := range t.relaxationPlanOf(r, t.scheduler).attempts {
+		rules := t.topologyRules(r, attempt)
+		if h := t.findHost(r, attempt, rules); h != nil {
+			t.placeOnHost(h, r, attempt)
 			return true
 		}
 		if t.scheduler {
 			continue
 		}
-		if c := t.placeOnNewNode(r, at, rules); c != nil {
-			if t.homeless == nil {
-				t.homeless = r
+		if c := t.placeOnNewNode(r, attempt, rules); c != nil {
+			if t.firstUnplaced == nil {
+				t.firstUnplaced = r
 			}
 			if t.explain && t.need == nil && t.isOnLeavingNode(r) {
-				t.need = t.explainNoFit(r, at)
+				t.need = t.explainNoFit(r, attempt)
 			}
 			t.recordPlacement(r, podLocation{claim: c, labels: c.labels})
 			return true
@@ -205,25 +205,25 @@ func (t *trial) schedule(r *resident) bool {
 }
 
 // findHost returns the first existing node that fits the pod, or the best one in a scored trial, or nil. Uninitialized nodes come last.
-func (t *trial) findHost(r *resident, at *schedulingAttempt, rules []topologyRule) *host {
+func (t *trial) findHost(r *resident, attempt *schedulingAttempt, rules []topologyRule) *host {
 	if t.scored {
-		return t.bestHost(r, at, rules)
+		return t.bestHost(r, attempt, rules)
 	}
 	cpu := r.need.most.at(t.cpu)
 	memory := r.need.most.at(t.memory)
-	t.effort -= len(t.room) / scansPerEffort
-	for i, room := range t.room {
+	t.effort -= len(t.freeByHost) / scansPerEffort
+	for i, room := range t.freeByHost {
 		if room.cpu < cpu || room.memory < memory {
 			continue
 		}
 		t.effort--
-		if h := t.hosts[i]; t.checkFit(h, r, at, rules).kind == "" {
+		if h := t.hosts[i]; t.checkFit(h, r, attempt, rules).kind == "" {
 			return h
 		}
 	}
 	for _, h := range t.starting {
 		t.effort--
-		if !h.leaving && !t.skipsLaunchingHost(h, r) && t.checkFit(h, r, at, rules).kind == "" {
+		if !h.leaving && !t.skipsLaunchingHost(h, r) && t.checkFit(h, r, attempt, rules).kind == "" {
 			return h
 		}
 	}
@@ -232,7 +232,7 @@ func (t *trial) findHost(r *resident, at *schedulingAttempt, rules []topologyRul
 
 // skipsLaunchingHost reports whether a host is launching, and so no target for a pod that consolidation would move.
 func (t *trial) skipsLaunchingHost(h *host, r *resident) bool {
-	return !h.initialized && !r.waits && t.known.Passing.Nodes[h.node.Name()]
+	return !h.initialized && !r.waiting && t.known.Passing.Nodes[h.node.Name()]
 }
 
 // rejection is the first check that a host fails; zero where it takes the pod.
@@ -244,29 +244,29 @@ type rejection struct {
 
 // checkFit returns the first check that keeps the pod off an existing node, or the zero value if it fits
 // (pkg/controllers/provisioning/scheduling/existingnode.go:CanAdd).
-func (t *trial) checkFit(h *host, r *resident, at *schedulingAttempt, rules []topologyRule) rejection {
-	switch at.matchNode(h) {
+func (t *trial) checkFit(h *host, r *resident, attempt *schedulingAttempt, rules []topologyRule) rejection {
+	switch attempt.matchNode(h) {
 	case tainted:
 		return rejection{kind: ByTaint}
 	case mislabelled:
 		return rejection{kind: ByNodeAffinity}
 	}
-	if i := h.spare.lacks(r.need.most); i >= 0 {
+	if i := h.unallocated.lacks(r.need.most); i >= 0 {
 		return rejection{kind: ByResources, resource: i}
 	}
 	violatesVolumeAffinity := r.storage.anyOf != nil && !satisfiesAny(h.labels.Labels, r.storage.anyOf)
 	if violatesVolumeAffinity || (t.autoscaler && !r.storage.reaches(h)) {
 		return rejection{kind: ByVolume}
 	}
-	if conflict(r.ports, h.taken, true) != nil {
+	if conflict(r.ports, h.usedPorts, true) != nil {
 		return rejection{kind: ByHostPort}
 	}
 	for i := range rules {
 		rule := &rules[i]
 		domain, has := h.labels.Labels[rule.key]
 		// For kube-scheduler, a node without the topology label satisfies every anti-affinity. Karpenter rejects such a node.
-		outside := t.scheduler && (rule.kind == ByPodAntiAffinity || rule.kind == ByOthersAntiAffinity)
-		allowed := outside
+		allowedWithoutLabel := t.scheduler && (rule.kind == ByPodAntiAffinity || rule.kind == ByOthersAntiAffinity)
+		allowed := allowedWithoutLabel
 		if has {
 			allowed = rule.allows(domain)
 		}
@@ -274,7 +274,7 @@ func (t *trial) checkFit(h *host, r *resident, at *schedulingAttempt, rules []to
 			return rejection{kind: rule.kind, group: rule.group}
 		}
 	}
-	if h.protected && t.protect && !r.waits {
+	if h.protected && t.protect && !r.waiting {
 		return rejection{kind: ByConsolidateAfter}
 	}
 	return rejection{}
@@ -285,17 +285,17 @@ const manyVolumes = 20
 
 // placeOnHost puts the pod on an existing node. For an evicted pod, it fails the trial if the node is not initialized, and records a doubt
 // if kube-scheduler might reject the pod there.
-func (t *trial) placeOnHost(h *host, r *resident, at *schedulingAttempt) {
+func (t *trial) placeOnHost(h *host, r *resident, attempt *schedulingAttempt) {
 	if t.isOnLeavingNode(r) {
 		switch {
 		case !h.initialized:
 			// Karpenter abandons a command that would move a pod to an uninitialized node.
-			t.failed = r
-			t.homeless = r
+			t.unschedulable = r
+			t.firstUnplaced = r
 			if t.explain {
-				t.need = t.explainNoFit(r, at)
+				t.need = t.explainNoFit(r, attempt)
 			}
-		case r.storage.attached > 0 && h.attached+r.storage.attached > manyVolumes:
+		case r.storage.attached > 0 && h.attachedVolumes+r.storage.attached > manyVolumes:
 			t.doubts = addDoubt(t.doubts, r.pod, DoubtAttachments)
 		case !h.launched && (r.pod.Spec.Affinity != nil || r.pod.Spec.NodeSelector != nil):
 			if match, err := t.relaxationPlanOf(r, t.scheduler).class.strict.Match(h.node.Node); err != nil || !match {
@@ -309,14 +309,14 @@ func (t *trial) placeOnHost(h *host, r *resident, at *schedulingAttempt) {
 
 // recordPlacement stores where the pod was placed, and updates the topology counts that include it.
 func (t *trial) recordPlacement(r *resident, at podLocation) {
-	r.to = at
+	r.placedAt = at
 	t.placed = append(t.placed, placedPod{r, at})
 	for _, set := range r.selectedBy {
-		for _, g := range set.counting {
+		for _, g := range set.countingGroups {
 			g.countPod(at)
 		}
 	}
-	for _, g := range r.repels {
+	for _, g := range r.antiAffinities {
 		if g.trial == t.id {
 			g.countPod(at)
 		}
@@ -324,7 +324,7 @@ func (t *trial) recordPlacement(r *resident, at podLocation) {
 }
 
 // fitsOnExistingNodes reports whether all pods found a place on the hosts that stay.
-func (t *trial) fitsOnExistingNodes() bool { return t.failed == nil && len(t.claims) == 0 }
+func (t *trial) fitsOnExistingNodes() bool { return t.unschedulable == nil && len(t.claims) == 0 }
 
 // moves returns the pods of the leaving nodes that were placed on existing nodes, each with its destination.
 func (t *trial) moves() []Move {

@@ -62,7 +62,7 @@ func ReadCatalog(text string) (Metrics, error) {
 	}
 	m := Metrics{Types: disruption.InstanceTypes{}, Sizes: map[string]disruption.InstanceSize{}}
 	for _, r := range t.rows {
-		if at := t.at[usdPerHour]; t.named && len(r.cells) > t.at[capacityType] && (at >= len(r.cells) || r.cells[at] == "") {
+		if at := t.columnIndex[usdPerHour]; t.hasHeader && len(r.cells) > t.columnIndex[capacityType] && (at >= len(r.cells) || r.cells[at] == "") {
 			continue
 		}
 		if err = addRow(m.Types, t, r); err == nil {

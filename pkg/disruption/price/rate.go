@@ -16,7 +16,8 @@ const (
 // Rates are prices by size, under [PerCPU] and [PerGiB].
 type Rates disruption.InstanceTypes
 
-// Of is the hourly price of a node of the size. ok is false unless both rates are known for the offering, in its zone or in all.
+// Of returns the hourly price of a node of the given size. ok is false unless both rates are known for the offering, in its zone or for all
+// zones.
 func (r Rates) Of(size disruption.InstanceSize, o disruption.Offering) (price float64, ok bool) {
 	cpu, hasCPU := disruption.InstanceTypes(r).Price(PerCPU, o)
 	gib, hasGiB := disruption.InstanceTypes(r).Price(PerGiB, o)

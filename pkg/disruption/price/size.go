@@ -18,7 +18,7 @@ const largestSize = 1 << 17
 func addSize(sizes map[string]disruption.InstanceSize, t table, r row) error {
 	cells := make([]string, len(sizeColumns))
 	values := make([]float64, len(sizeColumns))
-	for i, at := range t.sizeAt {
+	for i, at := range t.sizeColumnIndex {
 		if at < len(r.cells) {
 			cells[i] = r.cells[at]
 		}
@@ -33,7 +33,7 @@ func addSize(sizes map[string]disruption.InstanceSize, t table, r row) error {
 			return fmt.Errorf("%s is %.40q: want a number above 0 and up to %d, without a unit", sizeColumns[i], cell, largestSize)
 		}
 	}
-	name := r.cells[t.at[instanceType]]
+	name := r.cells[t.columnIndex[instanceType]]
 	size := disruption.InstanceSize{Cores: values[0], MemoryBytes: values[1] * (1 << 30)}
 	if earlier, has := sizes[name]; has && earlier != size {
 		return fmt.Errorf("%.80s has another size in an earlier line", name)

@@ -25,12 +25,12 @@ const (
 
 // table is a price file taken apart. Spreadsheets write other separators, quotes, a title, and columns of their own.
 type table struct {
-	rows []row
-	at   []int // where each of columns is
-	// named is true if a header names the columns. Only then are other columns allowed.
-	named bool
-	// sizeAt is where each of sizeColumns is; nil unless the header has both.
-	sizeAt []int
+	rows        []row
+	columnIndex []int // where each of columns is
+	// hasHeader is true if a header names the columns. Only then are other columns allowed.
+	hasHeader bool
+	// sizeColumnIndex is where each of sizeColumns is; nil unless the header has both.
+	sizeColumnIndex []int
 }
 
 type row struct {
@@ -57,13 +57,13 @@ func readTable(text string) (table, error) {
 		if err != nil || len(rows) == 0 {
 			continue
 		}
-		t := table{rows: rows, at: []int{instanceType, zone, capacityType, usdPerHour}}
+		t := table{rows: rows, columnIndex: []int{instanceType, zone, capacityType, usdPerHour}}
 		for i, r := range rows {
 			if at := columnIndexes(r.cells, columns); at != nil {
 				t.rows = rows[i+1:]
-				t.at = at
-				t.named = true
-				t.sizeAt = columnIndexes(r.cells, sizeColumns)
+				t.columnIndex = at
+				t.hasHeader = true
+				t.sizeColumnIndex = columnIndexes(r.cells, sizeColumns)
 				return t, nil
 			}
 		}
@@ -130,13 +130,13 @@ var capacityTypes = map[string]string{"ondemand": "on-demand", "spot": "spot", "
 // addRow validates a row of a price file, and adds its price to types.
 func addRow(types disruption.InstanceTypes, t table, r row) error {
 	cell := func(column int) string {
-		if at := t.at[column]; at < len(r.cells) {
+		if at := t.columnIndex[column]; at < len(r.cells) {
 			return r.cells[at]
 		}
 		return ""
 	}
-	if least := slices.Max(t.at) + 1; len(r.cells) < least || (len(r.cells) > least && !t.named) {
-		return fmt.Errorf("%.80q has %d columns, want %d: %s", strings.Join(r.cells, ","), len(r.cells), least, strings.Join(columns, ","))
+	if wanted := slices.Max(t.columnIndex) + 1; len(r.cells) < wanted || (len(r.cells) > wanted && !t.hasHeader) {
+		return fmt.Errorf("%.80q has %d columns, want %d: %s", strings.Join(r.cells, ","), len(r.cells), wanted, strings.Join(columns, ","))
 	}
 	for i, name := range columns {
 		if cell(i) == "" {
@@ -152,7 +152,7 @@ func addRow(types disruption.InstanceTypes, t table, r row) error {
 		return err
 	}
 	offering := disruption.Offering{Zone: cell(zone), CapacityType: capacity}
-	if _, twice := types[cell(instanceType)][offering]; twice {
+	if _, duplicate := types[cell(instanceType)][offering]; duplicate {
 		return fmt.Errorf("duplicate price for %s in zone %s, %s", cell(instanceType), cell(zone), capacity)
 	}
 	add(types, cell(instanceType), offering, value)

@@ -39,7 +39,7 @@ type Request struct {
 	Replica *metav1.ObjectMeta
 }
 
-// Key is the same for requests that submit the same.
+// Key returns a hash that is equal for requests that submit the same object and edits.
 func (r Request) Key() string {
 	sum := sha256.New()
 	fmt.Fprintln(sum, r.Target, r.Object)
@@ -88,7 +88,7 @@ type Container struct {
 	Overwritten []string `json:"overwritten,omitempty"`
 }
 
-// Container is nil if the pod has none of that name.
+// Container returns the container or init container with the given name, or nil.
 func (p *Pod) Container(name string) *Container {
 	for _, list := range [][]Container{p.Containers, p.InitContainers} {
 		if i := slices.IndexFunc(list, func(container Container) bool { return container.Name == name }); i >= 0 {
@@ -113,7 +113,7 @@ func (l Log) Find(r Request) *Result {
 	return nil
 }
 
-// Encode is the content of [File].
+// Encode returns the results as the content of [File], sorted by key.
 func (l Log) Encode() []byte {
 	sorted := append(Log{}, l...)
 	slices.SortFunc(sorted, func(left, right Result) int { return cmp.Compare(left.Key, right.Key) })

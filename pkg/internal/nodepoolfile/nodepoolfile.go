@@ -13,8 +13,8 @@ import (
 // Beta is the API version that Karpenter no longer serves.
 const Beta = "karpenter.sh/v1beta1"
 
-// Decode returns the NodePool that a version of Karpenter would store, or the newest one for "". The error lists every violation in
-// spec.disruption.
+// Decode returns the NodePool as the given Karpenter version would store it. An empty version means the newest. The error lists every
+// violation in spec.disruption.
 func Decode(apiVersion string, data []byte, karpenterVersion string) (pool karpenter.NodePool, err error) {
 	if apiVersion == Beta {
 		return pool, errors.New("karpenter.sh/v1beta1 was removed in Karpenter 1.1: use karpenter.sh/v1, change consolidationPolicy WhenUnderutilized to WhenEmptyOrUnderutilized, move expireAfter to spec.template.spec, and replace apiVersion with group in nodeClassRef")

@@ -12,7 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
-// withInputs returns copies of both revisions' manifests, in which an object differs if another object that it takes values from does.
+// withInputs returns copies of both revisions' manifests with their indirect inputs included. An object then differs between the revisions
+// if a Flux variable or a values source that it uses has changed.
 func withInputs(base, head []Manifest) (baseCopy, headCopy []Manifest) {
 	baseCopy = withReleaseInputs(base)
 	headCopy = withReleaseInputs(head)
@@ -134,7 +135,7 @@ func nearest(candidates []*Manifest, namespace, overlay string) (found *Manifest
 	return found
 }
 
-// expandRelease replaces the references of a HelmRelease by what they refer to, where find has that.
+// expandRelease inlines the chart and the values that a HelmRelease references, as far as find can resolve them.
 func expandRelease(release map[string]any, find func(reference any) map[string]any) map[string]any {
 	if reference := MapAt(release, "spec", "chartRef"); reference != nil {
 		chart := find(reference)

@@ -73,7 +73,8 @@ func compareMaps(path Path, old, next map[string]any) (keys []Key) {
 	return keys
 }
 
-// matchItems returns the items of two lists of objects by their steps in a path. One list may be absent.
+// matchItems returns the items of two lists of objects, keyed by name or else by index, so that they can be compared. One list may be
+// absent. matched is false if the items cannot be paired.
 func matchItems(old, next any) (oldItems, nextItems map[string]any, matched bool) {
 	oldList, oldIsList := old.([]any)
 	nextList, nextIsList := next.([]any)
@@ -93,7 +94,7 @@ func matchItems(old, next any) (oldItems, nextItems map[string]any, matched bool
 	return itemsByIndex(oldList), itemsByIndex(nextList), hasObjects
 }
 
-// itemsByName indexes a list, if each item has a name of its own.
+// itemsByName returns a list's items keyed by "[NAME]". It returns false unless every item has a unique, known name.
 func itemsByName(list []any) (items map[string]any, named bool) {
 	items = map[string]any{}
 	for _, item := range list {
@@ -125,7 +126,7 @@ var (
 // sameValue reports whether two values are equal, or are two spellings of one quantity, duration or digest.
 func sameValue(path Path, old, next any) bool {
 	switch {
-	case reflect.DeepEqual(old, literal(next)), reflect.DeepEqual(old, next):
+	case reflect.DeepEqual(old, withoutSubstitution(next)), reflect.DeepEqual(old, next):
 		return true
 	case path.Has(quantityFields...):
 		oldAmount, oldValid := quantityOf(old)
@@ -139,7 +140,7 @@ func sameValue(path Path, old, next any) bool {
 	return false
 }
 
-// quantityOf parses a number or a string. It rejects an exponent, which can take for ever.
+// quantityOf parses a number or a string as a quantity. It rejects exponents, which can make parsing extremely slow.
 func quantityOf(value any) (amount resource.Quantity, valid bool) {
 	const longest = 32
 	text := strings.Trim(string(Encode(value)), `"`)

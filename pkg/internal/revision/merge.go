@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Merge applies the difference from base to head to the stored object. What both revisions have alike stays as it is stored, which
-// includes defaults, the values of variables, and edits by hand. No argument is changed, but the result shares values with them.
+// Merge applies the changes from base to head to the stored object. Fields that are equal in both revisions keep their stored values,
+// including defaults, substituted variables and manual edits. No argument is modified, but the result shares values with them.
 func Merge(base, head, stored map[string]any) map[string]any {
 	merged := maps.Clone(stored)
 	for key := range base {
@@ -32,8 +32,8 @@ func mergeValues(base, head, stored any) any {
 	case []any:
 		return mergeLists(ListAt(base), head, ListAt(stored))
 	case string:
-		if nothingSubstituted := IsUnknown(base) && literal(base) == TextAt(stored); nothingSubstituted {
-			return literal(head)
+		if nothingSubstituted := IsUnknown(base) && withoutSubstitution(base) == TextAt(stored); nothingSubstituted {
+			return withoutSubstitution(head)
 		}
 	}
 	return head
@@ -58,7 +58,8 @@ func mergeLists(base, head, stored []any) []any {
 	return list
 }
 
-// withKnownItems returns the head's list, in which each unknown item that the base has too is replaced by what the cluster has there.
+// withKnownItems returns the head's list with its unknown (${...}) items resolved from the stored list, where the base has a corresponding
+// item.
 func withKnownItems(base, head, stored []any) []any {
 	if len(base) != len(stored) || !IsUnknown(head) {
 		return head

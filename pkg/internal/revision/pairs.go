@@ -40,7 +40,8 @@ func Pairs(base, head Tree) []Pair {
 	return pairs
 }
 
-// matchBy gives each pair without a base one of the candidates that has the same identity and trait. It returns the others.
+// matchBy assigns to each pair without a base a candidate with the same group, kind, namespace, name and trait. It returns the remaining
+// candidates.
 func matchBy(pairs []Pair, candidates []*Manifest, trait func(*Manifest) string) (unmatched []*Manifest) {
 	keyOf := func(manifest *Manifest) [5]string {
 		return [5]string{manifest.Ref().GroupResource().Group, manifest.Kind, manifest.Namespace, manifest.Name, trait(manifest)}
@@ -76,7 +77,7 @@ func NewPair(base, head *Manifest) Pair {
 // UnreadPair is an input that was not read, in both revisions. One of them may lack it.
 type UnreadPair struct{ Base, Head *Unread }
 
-// ChangedUnread returns the inputs that were not read, and that the two revisions do not have alike.
+// ChangedUnread returns the unread inputs that were added, removed or changed between the two revisions.
 func ChangedUnread(base, head Tree) (changed []UnreadPair) {
 	inBase := map[string][]*Unread{}
 	for i, unread := range base.Unread {

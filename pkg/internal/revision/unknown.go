@@ -27,9 +27,9 @@ func (k Key) IsUnknown() bool {
 	return IsUnknown(k.New) || (k.New != nil && IsUnknown(k.Path.String()))
 }
 
-// literal returns what the cluster has of a value if nothing substitutes its variables. That differs only for a digest, which the
-// reader wraps in ${...} if its text has a variable.
-func literal(value any) any {
+// withoutSubstitution returns a value as the cluster would store it if no variable is substituted. Only a digest changes: ${sha256:...}
+// loses the ${...} that marks its text as having a variable.
+func withoutSubstitution(value any) any {
 	if digest, wrapped := strings.CutPrefix(TextAt(value), "${sha256:"); wrapped {
 		return "sha256:" + strings.TrimSuffix(digest, "}")
 	}
@@ -39,7 +39,8 @@ func literal(value any) any {
 // freeTextFields keep their ${...}, which is often for a shell there.
 var freeTextFields = []string{"command", "args", "value", "image"}
 
-// FillUnknown returns a copy of an object in which each unknown value is the one that stored has in its place, or is absent.
+// FillUnknown returns a copy of object in which each unknown (${...}) value is replaced by the stored value at the same path, or removed if
+// there is none.
 func FillUnknown(object, stored map[string]any) map[string]any { return fillMap(nil, object, stored) }
 
 func fillMap(path Path, object, stored map[string]any) map[string]any {

@@ -46,7 +46,7 @@ type nodeState struct {
 // podState is a pod's cgroup, which outlives those of its containers.
 type podState struct {
 	current, peak, ooms uint64
-	read                bool
+	valid               bool
 }
 
 func readPod(g cgroup.Group) podState {
@@ -54,7 +54,7 @@ func readPod(g cgroup.Group) podState {
 	peak, errPeak := g.MemoryPeak()
 	events, _ := g.MemoryEvents()
 	ooms, _ := events.OOM()
-	return podState{current: current, peak: peak, ooms: ooms, read: errCurrent == nil && errPeak == nil && peak <= maxAmount}
+	return podState{current: current, peak: peak, ooms: ooms, valid: errCurrent == nil && errPeak == nil && peak <= maxAmount}
 }
 
 // containerGroup is a container's cgroup, and the UID of its pod.
@@ -63,8 +63,8 @@ type containerGroup struct {
 	pod string
 }
 
-// groups finds the cgroups in a sample: the pods by UID, and their containers by ID.
-func (s NodeSample) groups() (map[string]podState, map[string]containerGroup) {
+// cgroups returns the sample's pod cgroups by UID, and its container cgroups by container ID.
+func (s NodeSample) cgroups() (map[string]podState, map[string]containerGroup) {
 	files := fstest.MapFS{}
 	for name, data := range s.Files {
 		files[name] = &fstest.MapFile{Data: data}
@@ -89,11 +89,11 @@ func (s NodeSample) groups() (map[string]podState, map[string]containerGroup) {
 	return pods, containers
 }
 
-// AddNode takes in a sample. One that is no newer than the last of its node is ignored.
+// AddNode records a sample of a node, and returns what it showed. A sample that is not newer than the node's last one is ignored.
 func (r *Recorder) AddNode(s NodeSample) Seen {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	pods, containers := s.groups()
+	pods, containers := s.cgroups()
 	seen := Seen{Unlocated: len(pods) < len(s.Pods), Youngest: maxMillis * time.Millisecond}
 	before, known := r.nodes[s.Node]
 	if known && s.Uptime <= before.uptime {
@@ -126,10 +126,10 @@ func (r *Recorder) AddNode(s NodeSample) Seen {
 		run.gone = false
 		run.Exact = false
 		run.pod = pods[g.pod]
-		if run.add(s.Uptime, sample) {
+		if run.addSample(s.Uptime, sample) {
 			run.readLimits(g.Group)
 			run.readPeak(g.Group)
-			seen.NewProgram = seen.NewProgram || run.executed(processes[id])
+			seen.NewProgram = seen.NewProgram || run.hasNewProgram(processes[id])
 			run.addProcesses(processes[id])
 		}
 		seen.Tasks += tasks
@@ -142,13 +142,14 @@ func (r *Recorder) AddNode(s NodeSample) Seen {
 		run.Exact = run.readPeak(containers[run.ContainerID].Group)
 		run.gone = true
 		if !run.Exact && !started[run.podUID] {
-			run.peakByPod(pods[run.podUID])
+			run.inferPeakFromPod(pods[run.podUID])
 		}
 	}
 	seen.NewProgram = seen.NewProgram || len(started) > 0
 	return seen
 }
 
+// sample reads the container's memory usage and CPU counters. It returns false if they are unreadable or invalid.
 func (g containerGroup) sample() (Sample, bool) {
 	total, errTotal := g.MemoryCurrent()
 	stat, errStat := g.MemoryStat()
@@ -193,7 +194,7 @@ func (r *recording) readPeak(g cgroup.Group) bool {
 	return true
 }
 
-// raisePeak takes in a peak that includes page cache.
+// raisePeak raises the run's peak to a cgroup peak that includes page cache, minus the most page cache that any sample had.
 func (r *recording) raisePeak(peak uint64) {
 	var cache uint64
 	for _, s := range r.Samples {
@@ -202,39 +203,40 @@ func (r *recording) raisePeak(peak uint64) {
 	r.Peak = max(r.Peak, peak-min(peak, cache))
 }
 
-// peakByPod adds what the pod's cgroup shows of the time between the last sample of a run and its end.
-func (r *recording) peakByPod(after podState) {
-	if !r.pod.read || !after.read {
+// inferPeakFromPod uses the pod's cgroup to estimate the container's peak between its last sample and its exit. It sets r.Exact if no
+// higher peak can have been missed.
+func (r *recording) inferPeakFromPod(after podState) {
+	if !r.pod.valid || !after.valid {
 		return
 	}
 	last := r.Last()
-	others := r.pod.current - min(r.pod.current, last.Total)
-	atMost := after.peak - min(after.peak, others)
+	otherContainers := r.pod.current - min(r.pod.current, last.Total)
+	upperBound := after.peak - min(after.peak, otherContainers)
 	if r.MemoryLimit > 0 {
-		atMost = min(atMost, r.MemoryLimit)
+		upperBound = min(upperBound, r.MemoryLimit)
 	}
 	switch {
 	case after.ooms > r.pod.ooms: // the kernel reclaims the page cache before it kills
-		r.Peak = max(r.Peak, atMost)
+		r.Peak = max(r.Peak, upperBound)
 		r.Exact = true
 	case after.peak > r.pod.peak:
-		r.raisePeak(atMost)
+		r.raisePeak(upperBound)
 		r.Exact = true
 	default:
 		pageCache := last.Total - last.Held
-		r.Exact = atMost <= r.Peak+r.Peak/10+pageCache // within 10% of the sampled peak
+		r.Exact = upperBound <= r.Peak+r.Peak/10+pageCache // within 10% of the sampled peak
 	}
 }
 
-// executed reports whether a process has another name than it had, and no command line yet.
-func (r *recording) executed(list []Process) bool {
+// hasNewProgram reports whether a process is new or has changed its name, and its command line has not been read yet.
+func (r *recording) hasNewProgram(list []Process) bool {
 	return slices.ContainsFunc(list, func(p Process) bool {
 		_, known := r.commands[processKey{p.PID, p.Name}]
 		return !known && p.Command == nil && len(r.commands) > 0
 	})
 }
 
-// processes are those of the sample, by container ID.
+// processes returns the processes in the sample, grouped by container ID.
 func (s NodeSample) processes() map[string][]Process {
 	out := map[string][]Process{}
 	for name, status := range s.Files {

@@ -51,7 +51,7 @@ func (r *Recorder) find(id string) *recording {
 	return nil
 }
 
-// begin adds a run. If the recorder is full, the oldest run that is over makes room.
+// begin starts recording a new run. If the recorder is full, it first drops the oldest finished run, or else the oldest.
 func (r *Recorder) begin(id string, source Source, at time.Duration) *recording {
 	r.runs = slices.DeleteFunc(r.runs, func(run *recording) bool { return run.ContainerID == id })
 	if len(r.runs) == maxRuns {
@@ -74,7 +74,7 @@ type Reading struct {
 	Processes []Process
 }
 
-// AddReading takes in a reading. Sources do not measure alike, so a run keeps to its first.
+// AddReading records a reading of a container. Sources measure differently, so a run accepts only readings from its first source.
 func (r *Recorder) AddReading(reading Reading) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -86,28 +86,29 @@ func (r *Recorder) AddReading(reading Reading) {
 	if run == nil {
 		run = r.begin(reading.ContainerID, reading.Source, at)
 	}
-	if run.Source == reading.Source && run.add(at, reading.Sample) {
+	if run.Source == reading.Source && run.addSample(at, reading.Sample) {
 		run.Peak = max(run.Peak, reading.Peak)
 		run.addProcesses(reading.Processes)
 	}
 }
 
-// add reports whether the sample is newer than the others.
-func (r *recording) add(at time.Duration, s Sample) bool {
+// addSample appends a sample taken at the given time, and reports whether it did. It ignores a sample that is not newer than the last one.
+func (r *recording) addSample(at time.Duration, s Sample) bool {
 	s.Millis = (at - r.first).Milliseconds()
 	if s.Millis > maxMillis || (len(r.Samples) > 0 && s.Millis <= r.Last().Millis) {
 		return false
 	}
 	if len(r.Samples) == maxSamples {
-		r.Samples = thinned(r.Samples)
+		r.Samples = downsample(r.Samples)
 	}
 	r.Samples = append(r.Samples, s)
 	r.Peak = max(r.Peak, s.Held)
 	return true
 }
 
-// thinned keeps the first sample, the highest of each equal part of the time, and all of the latest, which may show a spike.
-func thinned(samples []Sample) []Sample {
+// downsample reduces the number of samples. It keeps the first, the highest of each equal time interval, and all of the most recent, which
+// may show a spike.
+func downsample(samples []Sample) []Sample {
 	const (
 		parts  = maxSamples / 2
 		latest = maxSamples / 10
@@ -126,7 +127,8 @@ func thinned(samples []Sample) []Sample {
 	return append(out, samples[len(samples)-latest:]...)
 }
 
-// addProcesses takes in the processes at the latest sample, and keeps them if usage is near its highest.
+// addProcesses records the command lines of the processes at the latest sample. It stores the process list only if memory usage is within
+// 5% of its highest value.
 func (r *recording) addProcesses(list []Process) {
 	list = slices.DeleteFunc(list, func(p Process) bool { return !p.valid() })
 	if len(list) == 0 {
@@ -156,7 +158,8 @@ func (r *recording) addProcesses(list []Process) {
 	}
 }
 
-// Observe names the runs, and takes their starts and ends from the statuses of pods that were read at a time of the cluster's clock.
+// Observe updates the runs with their pod and container names, start times and terminations from pod statuses. at is when the pods were
+// read, by the cluster's clock.
 func (r *Recorder) Observe(pods []corev1.Pod, at time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -183,7 +186,8 @@ func (r *Recorder) observeEnd(pod *corev1.Pod, container string, t *corev1.Conta
 	}
 }
 
-// observe takes in that a run lasted at least from one time to another.
+// observe records the run's pod, container and start time. until is a time up to which it ran, which bounds how much of its start the
+// samples missed.
 func (r *recording) observe(pod *corev1.Pod, container string, started, until time.Time) {
 	r.Namespace = pod.Namespace
 	r.Pod = pod.Name

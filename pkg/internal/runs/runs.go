@@ -154,7 +154,7 @@ func (r *Run) Age(s Sample) time.Duration {
 // Last is the latest sample. Every run has one.
 func (r *Run) Last() Sample { return r.Samples[len(r.Samples)-1] }
 
-// Lasted is the time from the start to the end, or else to the last sample.
+// Lasted returns the time from the run's start to its end, or to its last sample if the end is unknown.
 func (r *Run) Lasted() time.Duration {
 	sampled := r.Age(r.Last())
 	if r.End == nil || r.Started.Unix() <= 0 {
@@ -165,7 +165,7 @@ func (r *Run) Lasted() time.Duration {
 
 var errInvalid = errors.New("not a record of runs")
 
-// Parse reads a record, which may come from anyone.
+// Parse decodes and validates a record, which is untrusted input.
 func Parse(data []byte) (Record, error) {
 	var r Record
 	if json.Unmarshal(data, &r) != nil || len(r.Runs) > maxRuns || r.Waited < 0 {
@@ -222,7 +222,7 @@ func (p Process) valid() bool {
 	return len(p.Name) <= maxName && p.Threads >= 0 && p.Threads <= maxThreads && max(p.RSS, p.Anon, p.Shmem, p.Virtual, p.AnonBefore) <= maxSize
 }
 
-// JSON is the content of [File].
+// JSON returns the record as the content of [File].
 func (r Record) JSON() []byte {
 	if r.Runs == nil {
 		r.Runs = []Run{}

@@ -92,7 +92,7 @@ var figureRows = map[string]figureRow{
 	"legend":    {NoLabel, "%s"},
 }
 
-// FigureRow returns the row of a figure. One whose name has no label of its own is a Detail that starts with the name.
+// FigureRow returns the row that shows a figure. A figure without a label of its own becomes a Detail row that starts with its name.
 func FigureRow(name, text string) Row {
 	if nodes, isNUMA := strings.CutPrefix(name, "NUMA "); isNUMA {
 		return Row{Label: NUMA, Number: nodes, Text: text}

@@ -39,7 +39,7 @@ func Columns(heads ...string) []Column {
 // Add appends a row.
 func (t *Table) Add(cells ...string) { t.Rows = append(t.Rows, cells) }
 
-// First returns a table of at most n lines, of which the last counts the other rows if there are more.
+// First returns a copy of the table that fits n lines. If rows are omitted, one of those lines is reserved for their count.
 func (t Table) First(n int) *Table {
 	if len(t.Rows) > n {
 		t.Omitted += len(t.Rows) - (n - 1)
@@ -64,7 +64,7 @@ func (t Table) Index(head string) int {
 	return slices.IndexFunc(t.Columns, func(column Column) bool { return column.Head == head })
 }
 
-// Drop removes the column with a head, if there is one. It does not change the rows of a copy of the table.
+// Drop removes the column with the given heading, if there is one. Copies of the table are not affected.
 func (t *Table) Drop(head string) {
 	i := t.Index(head)
 	if i < 0 {

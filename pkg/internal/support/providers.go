@@ -12,15 +12,15 @@ const (
 // GroupMaximum stands for a node group's present maximum in the advice for [GroupMinSize].
 const GroupMaximum = "MAXIMUM"
 
-var gkeValues = []value{{"skip-nodes-with-local-storage", "false", release{minor: 22}}}
+var gkeValues = []providerDefault{{"skip-nodes-with-local-storage", "false", release{minor: 22}}}
 
 // providers are tried in order.
 var providers = []Provider{
 	{ // https://learn.microsoft.com/azure/aks/cluster-autoscaler
-		Name: "AKS", of: ClusterAutoscaler, providerID: "azure://", label: "kubernetes.azure.com/cluster",
+		Name: "AKS", autoscaler: ClusterAutoscaler, providerID: "azure://", label: "kubernetes.azure.com/cluster",
 		Log:      "the cluster-autoscaler category of the AKS control plane logs",
 		Settings: "pass the values of az aks show --query autoScalerProfile in --autoscaler-args",
-		values:   []value{{feature: "skip-nodes-with-local-storage", text: "false"}},
+		defaults: []providerDefault{{feature: "skip-nodes-with-local-storage", text: "false"}},
 		settings: map[Feature]string{
 			GroupMinSize:                       "lower the node pool's minimum size with az aks nodepool update --update-cluster-autoscaler --min-count VALUE --max-count " + GroupMaximum,
 			"scale-down-delay-after-add":       byAKSProfile,
@@ -31,26 +31,26 @@ var providers = []Provider{
 		},
 	},
 	{ // https://cloud.google.com/kubernetes-engine/docs/concepts/cluster-autoscaler#autoscaling_profiles
-		Name: "GKE's optimize-utilization profile", of: ClusterAutoscaler, providerID: "gce://", label: "cloud.google.com/gke-nodepool",
-		scheduler: "gke.io/optimize-utilization-scheduler", Log: gkeLog, Settings: gkeSettings, values: gkeValues,
+		Name: "GKE's optimize-utilization profile", autoscaler: ClusterAutoscaler, providerID: "gce://", label: "cloud.google.com/gke-nodepool",
+		scheduler: "gke.io/optimize-utilization-scheduler", Log: gkeLog, Settings: gkeSettings, defaults: gkeValues,
 		Unpublished: []Feature{"scale-down-utilization-threshold"},
 		settings:    map[Feature]string{GroupMinSize: gkeMinSize},
 	},
 	{
-		Name: "GKE", of: ClusterAutoscaler, providerID: "gce://", label: "cloud.google.com/gke-nodepool",
-		Log: gkeLog, Settings: gkeSettings, values: gkeValues,
+		Name: "GKE", autoscaler: ClusterAutoscaler, providerID: "gce://", label: "cloud.google.com/gke-nodepool",
+		Log: gkeLog, Settings: gkeSettings, defaults: gkeValues,
 		settings: map[Feature]string{
 			GroupMinSize:                       gkeMinSize,
 			"scale-down-utilization-threshold": "try gcloud container clusters update --autoscaling-profile optimize-utilization",
 		},
 	},
 	{ // https://docs.aws.amazon.com/eks/latest/userguide/node-repair.html, https://github.com/aws/containers-roadmap/issues/2612
-		Name: "EKS Auto Mode", of: Karpenter, nodeClassGroup: "eks.amazonaws.com", label: "eks.amazonaws.com/compute-type=auto",
+		Name: "EKS Auto Mode", autoscaler: Karpenter, nodeClassGroup: "eks.amazonaws.com", label: "eks.amazonaws.com/compute-type=auto",
 		Log: "the AUTO_MODE_COMPUTE_LOGS in CloudWatch", LongestLife: 21 * 24 * time.Hour,
-		values: []value{{feature: SpotToSpot, text: "true"}, {feature: NodeRepair, text: "true"}},
+		defaults: []providerDefault{{feature: SpotToSpot, text: "true"}, {feature: NodeRepair, text: "true"}},
 	},
 	{ // https://learn.microsoft.com/azure/aks/node-auto-provisioning, https://github.com/Azure/AKS/issues/5428
-		Name: "AKS node auto-provisioning", of: Karpenter, nodeClassGroup: "karpenter.azure.com", label: "karpenter.azure.com/sku-name",
+		Name: "AKS node auto-provisioning", autoscaler: Karpenter, nodeClassGroup: "karpenter.azure.com", label: "karpenter.azure.com/sku-name",
 		Log: "the karpenter-events category of the AKS control plane logs",
 	},
 }

@@ -33,35 +33,37 @@ type release struct {
 	backports []Version
 }
 
-func (r release) reached(v Version) bool {
+// isIncludedIn reports whether version v has the change, either from its minor version or from a backport.
+func (r release) isIncludedIn(v Version) bool {
 	return v.Minor >= r.minor || slices.ContainsFunc(r.backports, func(version Version) bool { return v.Minor == version.Minor && v.Patch >= version.Patch })
 }
 
-// row is a feature of the upstream releases.
-type row struct {
-	feature Feature
-	of      Autoscaler
+// featureRow describes a feature of the upstream releases.
+type featureRow struct {
+	feature    Feature
+	autoscaler Autoscaler
 	// until is the first release without the feature; zero if the newest has it.
 	since, until release
 	// how is the advice for a setting of a self-managed autoscaler, with NAME and VALUE to fill in. A behavior has none.
 	how string
 }
 
-func (f Feature) row() row {
-	if i := slices.IndexFunc(features, func(r row) bool { return r.feature == f }); i >= 0 {
+// row returns the feature's row in the table, or the zero value if there is none.
+func (f Feature) row() featureRow {
+	if i := slices.IndexFunc(features, func(r featureRow) bool { return r.feature == f }); i >= 0 {
 		return features[i]
 	}
-	return row{}
+	return featureRow{}
 }
 
 // Of is the autoscaler that has the feature, or "" if the table lacks it.
-func (f Feature) Of() Autoscaler { return f.row().of }
+func (f Feature) Of() Autoscaler { return f.row().autoscaler }
 
-// Has reports whether the version of the feature's autoscaler has it.
+// Has reports whether this version of the autoscaler has the feature f.
 func (v Version) Has(f Feature) bool {
 	r := f.row()
-	removed := r.until.minor != 0 && r.until.reached(v)
-	return r.of != "" && r.since.reached(v) && !removed
+	removed := r.until.minor != 0 && r.until.isIncludedIn(v)
+	return r.autoscaler != "" && r.since.isIncludedIn(v) && !removed
 }
 
 // Provider runs an autoscaler outside the cluster. The zero value stands for one that runs in the cluster.
@@ -74,17 +76,18 @@ type Provider struct {
 	// LongestLife is the most that expireAfter and terminationGracePeriod of a NodePool may add up to; 0 if there is no limit.
 	LongestLife time.Duration
 
-	of Autoscaler
+	autoscaler Autoscaler
 	// The provider is recognized by a NodePool's nodeClassRef.group, or by a node's provider ID and label, and by the scheduler name
 	// that it gives to pods. A label is KEY or KEY=VALUE.
 	nodeClassGroup, providerID, label, scheduler string
 	// settings are those that users can change, as in row.how.
 	settings map[Feature]string
-	// values differ from the upstream defaults.
-	values []value
+	// defaults are the settings whose values differ from the upstream defaults.
+	defaults []providerDefault
 }
 
-type value struct {
+// providerDefault is the value that a provider gives a setting, starting with a release.
+type providerDefault struct {
 	feature Feature
 	text    string
 	since   release
@@ -98,16 +101,17 @@ type Signs struct {
 	Schedulers map[string]bool
 }
 
-// ProviderOf recognizes who runs an autoscaler that has no pod in the cluster.
-func ProviderOf(of Autoscaler, s Signs) (Provider, bool) {
+// ProviderOf returns the cloud provider that hosts an autoscaler, for a cluster that has no pod of that autoscaler.
+func ProviderOf(autoscaler Autoscaler, s Signs) (Provider, bool) {
 	for _, p := range providers {
-		if p.of == of && p.matches(s) {
+		if p.autoscaler == autoscaler && p.matches(s) {
 			return p, true
 		}
 	}
 	return Provider{}, false
 }
 
+// matches reports whether a cluster's scheduler names, NodeClass group, node labels and provider ID indicate this provider.
 func (p Provider) matches(s Signs) bool {
 	if p.scheduler != "" && !s.Schedulers[p.scheduler] {
 		return false
@@ -123,19 +127,19 @@ func (p Provider) matches(s Signs) bool {
 // Hosted reports whether a cloud provider runs the autoscaler.
 func (p Provider) Hosted() bool { return p.Name != "" }
 
-// Values are the settings in which the provider differs from the upstream defaults.
+// Values returns the settings in which the provider differs from the upstream defaults in version v.
 func (p Provider) Values(v Version) map[Feature]string {
 	out := map[Feature]string{}
-	for _, own := range p.values {
-		if own.since.reached(v) {
-			out[own.feature] = own.text
+	for _, setting := range p.defaults {
+		if setting.since.isIncludedIn(v) {
+			out[setting.feature] = setting.text
 		}
 	}
 	return out
 }
 
-// HowToSet is an imperative clause, such as "set --a=b in Cluster Autoscaler". ok is false if the version lacks the setting, or if the
-// provider does not let users change it.
+// HowToSet returns an instruction to change a setting, such as "set --a=b in Cluster Autoscaler". ok is false if the version lacks the
+// setting, or if the provider does not let users change it.
 func (p Provider) HowToSet(v Version, f Feature, value string) (advice string, ok bool) {
 	how := f.row().how
 	if p.Hosted() {

@@ -36,15 +36,15 @@ func TestTableIsConsistent(t *testing.T) {
 		for f := range p.settings {
 			named = append(named, f)
 		}
-		for _, v := range p.values {
-			named = append(named, v.feature)
+		for _, d := range p.defaults {
+			named = append(named, d.feature)
 		}
 		for _, f := range named {
-			if f.Of() != p.of {
-				t.Errorf("%s names %s, which is not a feature of %s", p.Name, f, p.of)
+			if f.Of() != p.autoscaler {
+				t.Errorf("%s names %s, which is not a feature of %s", p.Name, f, p.autoscaler)
 			}
 		}
-		if _, ok := p.HowToSet(Version{}, GroupMinSize, "1"); ok != (p.of == ClusterAutoscaler) || p.Log == "" {
+		if _, ok := p.HowToSet(Version{}, GroupMinSize, "1"); ok != (p.autoscaler == ClusterAutoscaler) || p.Log == "" {
 			t.Errorf("%s lacks its log or its way to set a minimum size", p.Name)
 		}
 	}

@@ -71,6 +71,7 @@ func parseDates(text string) (d Dates, isDates bool, err error) {
 
 var leapDay = date{time.February, 29}
 
+// parseDate parses "dec 20", "20 dec" or a day without a month. It returns the zero value for any other text.
 func parseDate(text string) (d date) {
 	m := oneDate().FindStringSubmatch(text)
 	if m == nil {
@@ -92,7 +93,7 @@ func (d date) in(year int, zone *time.Location) time.Time {
 	return time.Date(year, d.month, d.day, 0, 0, 0, 0, zone)
 }
 
-// span is the range that starts in a year, in UTC.
+// span returns the start and the exclusive end, in UTC, of the date range that begins in the given year and zone.
 func (d Dates) span(year int, zone *time.Location) (from, to time.Time) {
 	from = d.first.in(year, zone)
 	after := date{d.last.month, d.last.day + 1}
@@ -109,8 +110,9 @@ func (d Dates) span(year int, zone *time.Location) (from, to time.Time) {
 // datedYears cover every position of a leap day, and of a clock change on a Sunday.
 const datedYears = 12
 
-// entry is the shortest yearly budget of 0 that covers the dates in each of the coming years.
-func (d Dates) entry(zone *time.Location, now time.Time, reasons []karpenter.Reason) Entry {
+// blockingEntry returns the shortest yearly budget of 0 nodes that covers the dates in each of the coming years. It tries each year's start
+// as the schedule, because that time in UTC can vary between years.
+func (d Dates) blockingEntry(zone *time.Location, now time.Time, reasons []karpenter.Reason) Entry {
 	var best karpenter.Budget
 	for candidate := range datedYears {
 		start, _ := d.span(now.Year()+candidate, zone)
@@ -130,28 +132,29 @@ func (d Dates) entry(zone *time.Location, now time.Time, reasons []karpenter.Rea
 	return entryOf(best, Added)
 }
 
-// Freeze adds a budget of 0 for the reasons that the week does not block throughout the dates yet.
+// Freeze returns the week with a budget of 0 nodes on the dates, for the reasons that are not yet blocked throughout them. added is false
+// if all of them already are.
 func (w Week) Freeze(d Dates, zone *time.Location, now time.Time, reasons []karpenter.Reason) (after Week, added bool) {
-	var open []karpenter.Reason
-	var zeros budget.Pool
+	var unblocked []karpenter.Reason
+	var zeroBudgets budget.Pool
 	for i := range w.Entries {
 		if w.Entries[i].Value == Zero {
-			zeros.Budgets = append(zeros.Budgets, w.Entries[i].Budget)
+			zeroBudgets.Budgets = append(zeroBudgets.Budgets, w.Entries[i].Budget)
 		}
 	}
 	for _, reason := range reasons {
 		for year := range 2 { // weekly budgets can cover a few dates in one year
 			from, to := d.span(now.Year()+year, zone)
-			if slices.ContainsFunc(zeros.Timeline(reason, 1, from, to), func(s budget.Segment) bool { return s.Allowed > 0 }) {
-				open = append(open, reason)
+			if slices.ContainsFunc(zeroBudgets.Timeline(reason, 1, from, to), func(s budget.Segment) bool { return s.Allowed > 0 }) {
+				unblocked = append(unblocked, reason)
 				break
 			}
 		}
 	}
-	if len(open) > 0 {
-		w.Entries = append(slices.Clip(w.Entries), d.entry(zone, now, open))
+	if len(unblocked) > 0 {
+		w.Entries = append(slices.Clip(w.Entries), d.blockingEntry(zone, now, unblocked))
 		w.layers = slices.Clip(w.layers)
 		w.addLayers(len(w.Entries) - 1)
 	}
-	return w, len(open) > 0
+	return w, len(unblocked) > 0
 }

@@ -36,12 +36,13 @@ type Entry struct {
 // sunday starts the week in which schedules are evaluated. Any week gives the same result for a weekly schedule.
 var sunday = time.Date(2026, time.January, 4, 0, 0, 0, 0, time.UTC)
 
+// entryOf returns the entry for a budget, with the times of the week at which it is active. origin is its index in the NodePool, or Added.
 func entryOf(spec karpenter.Budget, origin int) Entry {
 	e := Entry{Budget: budget.New(spec), Origin: origin, Value: valueOf(spec.Nodes)}
 	if spec.Duration != nil {
 		e.DurationText = durationText(int(spec.Duration.Minutes()))
 	}
-	if fields := e.cron(); fields != nil && !isWeekly(fields) {
+	if fields := e.parsedSchedule(); fields != nil && !isWeekly(fields) {
 		_, e.Dated = e.NextChange(sunday)
 		if e.Dated {
 			return e
@@ -53,7 +54,7 @@ func entryOf(spec karpenter.Budget, origin int) Entry {
 	return e
 }
 
-// entriesOf reads the list of a NodePool. Only its JSON has the unknown fields and the spelling of durations.
+// entriesOf returns the budgets of a NodePool as entries. Unknown fields and the spelling of durations are read from the pool's raw JSON.
 func entriesOf(pool *karpenter.NodePool) (entries []Entry) {
 	var raw struct {
 		Spec struct {
@@ -65,14 +66,15 @@ func entriesOf(pool *karpenter.NodePool) (entries []Entry) {
 	for i, spec := range pool.Disruption().Budgets {
 		e := entryOf(spec, i)
 		if i < len(written) {
-			e.noteFields(written[i])
+			e.recordRawFields(written[i])
 		}
 		entries = append(entries, e)
 	}
 	return entries
 }
 
-func (e *Entry) noteFields(fields map[string]any) {
+// recordRawFields stores the original spelling of a budget's duration, and the fields that Karpenter does not know.
+func (e *Entry) recordRawFields(fields map[string]any) {
 	for name, value := range fields {
 		text, _ := value.(string)
 		switch name {
@@ -88,7 +90,7 @@ func (e *Entry) noteFields(fields map[string]any) {
 	}
 }
 
-// ScheduleText is empty for an entry without a schedule.
+// ScheduleText returns the entry's cron schedule, or "" if it has none.
 func (e *Entry) ScheduleText() string {
 	if e.Schedule == nil {
 		return ""
@@ -128,7 +130,8 @@ func (e *Entry) WithoutSchedule() Entry {
 	return out
 }
 
-func (e *Entry) cron() *cron.SpecSchedule {
+// parsedSchedule returns the entry's parsed cron schedule, or nil if it is absent or invalid.
+func (e *Entry) parsedSchedule() *cron.SpecSchedule {
 	if e.Schedule == nil || e.ScheduleError() != nil {
 		return nil
 	}
@@ -137,6 +140,7 @@ func (e *Entry) cron() *cron.SpecSchedule {
 	return fields
 }
 
+// isWeekly reports whether a cron schedule matches every month and every day of the month, so that it repeats each week.
 func isWeekly(s *cron.SpecSchedule) bool {
 	const (
 		everyMonth = 1<<13 - 2 // bits 1 to 12
@@ -147,14 +151,15 @@ func isWeekly(s *cron.SpecSchedule) bool {
 
 // Starts lists the minutes and the hours of a day at which the entry's schedule fires.
 func (e *Entry) Starts() (minutes, hours []int) {
-	if fields := e.cron(); fields != nil {
-		return numbers(fields.Minute, Hour), numbers(fields.Hour, 24)
+	if fields := e.parsedSchedule(); fields != nil {
+		return setBits(fields.Minute, Hour), setBits(fields.Hour, 24)
 	}
 	return nil, nil
 }
 
-func numbers(set uint64, below int) (out []int) {
-	for n := range below {
+// setBits returns the positions of the bits that are set, in ascending order and less than limit.
+func setBits(set uint64, limit int) (out []int) {
+	for n := range limit {
 		if set>>n&1 == 1 {
 			out = append(out, n)
 		}
@@ -162,7 +167,7 @@ func numbers(set uint64, below int) (out []int) {
 	return out
 }
 
-// durationText is in the only form that the CRD accepts: hours and minutes.
+// durationText formats a duration in hours and minutes, which is the only form that the NodePool CRD accepts.
 func durationText(minutes int) string {
 	switch {
 	case minutes < Hour:
@@ -173,8 +178,8 @@ func durationText(minutes int) string {
 	return fmt.Sprintf("%dh%dm", minutes/Hour, minutes%Hour)
 }
 
-// schedulesOf returns entries without a value that are active at exactly the given times. Windows of one length share an entry if
-// one cron expression has all their starts.
+// schedulesOf returns entries, without a node count, whose schedules are active at exactly the given times. Windows of equal length share
+// an entry if one cron expression can express all their starts.
 func schedulesOf(times Times) (out []Entry) {
 	if times == Always {
 		return []Entry{entryOf(karpenter.Budget{}, Added)}
@@ -186,8 +191,8 @@ func schedulesOf(times Times) (out []Entry) {
 		length  = 3
 	)
 	var rows [][4]uint64 // bit sets of minutes, hours and weekdays, and a length in minutes
-	for _, r := range times.runs() {
-		rows = append(rows, [4]uint64{1 << (r.from % Hour), 1 << (r.from % Day / Hour), 1 << (r.from / Day), uint64(r.length)})
+	for _, i := range times.intervals() {
+		rows = append(rows, [4]uint64{1 << (i.from % Hour), 1 << (i.from % Day / Hour), 1 << (i.from / Day), uint64(i.length)})
 	}
 	for _, field := range []int{weekday, hour, minute} {
 		rows = mergeField(rows, field)
@@ -199,7 +204,7 @@ func schedulesOf(times Times) (out []Entry) {
 	return out
 }
 
-// mergeField joins the rows that differ in only one field.
+// mergeField merges the rows that differ only in the given field, which becomes the union of their bit sets.
 func mergeField(rows [][4]uint64, field int) (out [][4]uint64) {
 	index := map[[4]uint64]int{}
 	for _, row := range rows {
@@ -215,8 +220,10 @@ func mergeField(rows [][4]uint64, field int) (out [][4]uint64) {
 	return out
 }
 
+// cronField formats a bit set as a cron field with size possible values, such as "*" or "1-5,7". Three or more consecutive numbers become a
+// range.
 func cronField(set uint64, size int) string {
-	list := numbers(set, size)
+	list := setBits(set, size)
 	if len(list) == size {
 		return "*"
 	}

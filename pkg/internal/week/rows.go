@@ -18,26 +18,27 @@ type Row struct {
 	SetBy []int
 }
 
-// Rows lists the week for a zone that is some minutes ahead of UTC. The last row is the state that would need the most rows, or lasts longest.
+// Rows returns the table of what the budgets allow during the week, in a zone that is offset minutes ahead of UTC. The allowance that would
+// need the most rows, or else lasts longest, becomes the last row, "otherwise" or "always".
 func (w Week) Rows(offset int) (rows []Row) {
-	parts := regions(w.layers)
-	states := group(parts, func(minute int) string { return strings.Join(w.allowedAt(minute), " ") })
-	usual := slices.MaxFunc(states, func(left, right Times) int {
-		return cmp.Or(cmp.Compare(len(summarize(left, offset)), len(summarize(right, offset))), cmp.Compare(left.Length(), right.Length()))
+	parts := splitIntoRegions(w.layers)
+	timesByAllowance := groupRegions(parts, func(minute int) string { return strings.Join(w.allowedAt(minute), " ") })
+	usual := slices.MaxFunc(timesByAllowance, func(left, right Times) int {
+		return cmp.Or(cmp.Compare(len(summaryWindows(left, offset)), len(summaryWindows(right, offset))), cmp.Compare(left.Length(), right.Length()))
 	})
 	last := w.row("always", usual, parts)
 	var all []window
-	for _, times := range states {
+	for _, times := range timesByAllowance {
 		if times != usual {
-			all = append(all, summarize(times, offset)...)
+			all = append(all, summaryWindows(times, offset)...)
 			last.When = "otherwise"
 		}
 	}
 	slices.SortStableFunc(all, byStart)
-	for _, one := range all {
-		row := w.row(one.text, one.times, parts)
-		if own := slices.DeleteFunc(slices.Clone(row.SetBy), func(i int) bool { return slices.Contains(last.SetBy, i) }); len(own) > 0 {
-			row.SetBy = own
+	for _, win := range all {
+		row := w.row(win.text, win.times, parts)
+		if specific := slices.DeleteFunc(slices.Clone(row.SetBy), func(i int) bool { return slices.Contains(last.SetBy, i) }); len(specific) > 0 {
+			row.SetBy = specific
 		}
 		rows = append(rows, row)
 	}
@@ -51,8 +52,9 @@ func (w Week) allowedAt(minute int) (allowed []string) {
 	return allowed
 }
 
+// row returns the row for times that all have the same allowance, with the sorted indexes of the budgets that determine it.
 func (w Week) row(when string, times Times, parts []region) Row {
-	row := Row{When: when, Allowed: w.allowedAt(times.runs()[0].from)}
+	row := Row{When: when, Allowed: w.allowedAt(times.intervals()[0].from)}
 	for i := range parts {
 		if parts[i].times.And(times).IsEmpty() {
 			continue
@@ -73,23 +75,23 @@ type Change struct {
 	Old, New string
 }
 
-// Changes compares two weeks, for a zone that is some minutes ahead of UTC.
+// Changes returns the periods in which two weeks allow different numbers of disruptions, in a zone that is offset minutes ahead of UTC.
 func Changes(before, after Week, offset int) (changes []Change) {
-	parts := regions(slices.Concat(before.layers, after.layers))
+	parts := splitIntoRegions(slices.Concat(before.layers, after.layers))
 	for _, reason := range Sorted(before.Reasons) {
 		values := func(minute int) [2]string {
 			return [2]string{before.atMinute(reason, minute).String(), after.atMinute(reason, minute).String()}
 		}
-		for _, times := range group(parts, values) {
-			pair := values(times.runs()[0].from)
+		for _, times := range groupRegions(parts, values) {
+			pair := values(times.intervals()[0].from)
 			if pair[0] == pair[1] {
 				continue
 			}
-			for _, one := range summarize(times, offset) {
-				i := slices.IndexFunc(changes, func(c Change) bool { return c.When == one.text && c.Old == pair[0] && c.New == pair[1] })
+			for _, win := range summaryWindows(times, offset) {
+				i := slices.IndexFunc(changes, func(c Change) bool { return c.When == win.text && c.Old == pair[0] && c.New == pair[1] })
 				if i < 0 {
 					i = len(changes)
-					changes = append(changes, Change{When: one.text, Old: pair[0], New: pair[1]})
+					changes = append(changes, Change{When: win.text, Old: pair[0], New: pair[1]})
 				}
 				changes[i].Reasons = append(changes[i].Reasons, reason)
 			}
@@ -104,7 +106,8 @@ type region struct {
 	minute int
 }
 
-func regions(layers []layer) []region {
+// splitIntoRegions splits the week into regions, in each of which the same layers apply.
+func splitIntoRegions(layers []layer) []region {
 	parts := []region{{times: Always}}
 	for i := range layers {
 		if i > 0 && layers[i].times == layers[i-1].times {
@@ -118,13 +121,13 @@ func regions(layers []layer) []region {
 		}
 	}
 	for k := range parts {
-		parts[k].minute = parts[k].times.runs()[0].from
+		parts[k].minute = parts[k].times.intervals()[0].from
 	}
 	return parts
 }
 
-// group joins the regions that have the same key.
-func group[K comparable](parts []region, key func(minute int) K) (groups []Times) {
+// groupRegions returns the union of the times of the regions for each distinct key.
+func groupRegions[K comparable](parts []region, key func(minute int) K) (groups []Times) {
 	index := map[K]int{}
 	for i := range parts {
 		k := key(parts[i].minute)
@@ -154,15 +157,17 @@ func Describe(times Times, offset int) (texts []string) {
 	return texts
 }
 
-// Summarize is [Describe] for people. It shortens a long list.
+// Summarize is like [Describe], but shortens a long list for display.
 func Summarize(times Times, offset int) (texts []string) {
-	for _, w := range summarize(times, offset) {
+	for _, w := range summaryWindows(times, offset) {
 		texts = append(texts, w.text)
 	}
 	return texts
 }
 
-func summarize(times Times, offset int) []window {
+// summaryWindows returns the times as windows in a zone that is offset minutes ahead of UTC. More than six windows are replaced with one
+// that summarizes them.
+func summaryWindows(times Times, offset int) []window {
 	const maxWindows = 6
 	if times == Always {
 		return []window{{text: "always", times: times}}
@@ -171,7 +176,7 @@ func summarize(times Times, offset int) []window {
 	if len(all) <= maxWindows {
 		return all
 	}
-	runs := times.Shift(offset).runs()
+	runs := times.Shift(offset).intervals()
 	text := fmt.Sprintf("%d windows, first %s", len(runs), all[0].text)
 	if hourly := times.Shift(Hour) == times; hourly && len(runs) == Minutes/Hour {
 		text = fmt.Sprintf("hourly :%02d-:%02d", runs[0].from%Hour, (runs[0].from+runs[0].length)%Hour)
@@ -181,34 +186,36 @@ func summarize(times Times, offset int) []window {
 	return []window{{text, times, all[0].start}}
 }
 
+// windowsOf returns the times as windows in a zone that is offset minutes ahead of UTC, sorted from Monday. Intervals with the same hours
+// on several days share a window.
 func windowsOf(times Times, offset int) (out []window) {
-	var daily []run // from is the time of day
-	days := map[run]uint8{}
+	var daily []interval // from is the time of day
+	days := map[interval]uint8{}
 	onDay := func(from, length int) {
-		key := run{from % Day, length}
+		key := interval{from % Day, length}
 		if days[key] == 0 {
 			daily = append(daily, key)
 		}
-		days[key] |= 1 << (wrap(from) / Day)
+		days[key] |= 1 << (wrapMinute(from) / Day)
 	}
-	for _, r := range times.Shift(offset).runs() {
-		switch end := wrap(r.from + r.length); {
-		case r.from%Day == 0 && r.length%Day == 0:
-			for day := range r.length / Day {
-				onDay(r.from+day*Day, Day)
+	for _, i := range times.Shift(offset).intervals() {
+		switch end := wrapMinute(i.from + i.length); {
+		case i.from%Day == 0 && i.length%Day == 0:
+			for day := range i.length / Day {
+				onDay(i.from+day*Day, Day)
 			}
-		case r.length < Day:
-			onDay(r.from, r.length)
+		case i.length < Day:
+			onDay(i.from, i.length)
 		default:
-			text := fmt.Sprintf("%s %s-%s %s", dayNames[r.from/Day], clock(r.from%Day), dayNames[end/Day], clock(end%Day))
-			out = append(out, window{text, Span(r.from-offset, r.length), wrap(r.from - Day)})
+			text := fmt.Sprintf("%s %s-%s %s", dayNames[i.from/Day], clock(i.from%Day), dayNames[end/Day], clock(end%Day))
+			out = append(out, window{text, Span(i.from-offset, i.length), wrapMinute(i.from - Day)})
 		}
 	}
-	for _, r := range daily {
-		w := window{text: fmt.Sprintf("%s %s-%s", daysText(days[r]), clock(r.from), clock((r.from+r.length-1)%Day+1)), start: Minutes}
-		for _, day := range numbers(uint64(days[r]), 7) {
-			w.times.add(day*Day+r.from-offset, r.length)
-			w.start = min(w.start, wrap((day-1)*Day+r.from))
+	for _, i := range daily {
+		w := window{text: fmt.Sprintf("%s %s-%s", daysText(days[i]), clock(i.from), clock((i.from+i.length-1)%Day+1)), start: Minutes}
+		for _, day := range setBits(uint64(days[i]), 7) {
+			w.times.add(day*Day+i.from-offset, i.length)
+			w.start = min(w.start, wrapMinute((day-1)*Day+i.from))
 		}
 		out = append(out, w)
 	}
@@ -222,6 +229,7 @@ const everyDay = 1<<7 - 1
 
 func clock(minute int) string { return fmt.Sprintf("%02d:%02d", minute/Hour, minute%Hour) }
 
+// daysText formats a bit set of weekdays, in which bit 0 is Sunday, as in "Mon-Fri,Sun" or "daily".
 func daysText(set uint8) string {
 	if set == everyDay {
 		return "daily"

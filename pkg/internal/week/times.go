@@ -24,9 +24,10 @@ func Span(from, length int) (t Times) {
 	return t
 }
 
+// add adds length minutes, starting at from, to the set. They wrap around the end of the week.
 func (t *Times) add(from, length int) {
 	for length = min(length, Minutes); length > 0; {
-		from = wrap(from)
+		from = wrapMinute(from)
 		n := min(length, 64-from%64, Minutes-from)
 		t[from/64] |= ^uint64(0) >> (64 - n) << (from % 64) // sets n bits of one word
 		from += n
@@ -34,7 +35,7 @@ func (t *Times) add(from, length int) {
 	}
 }
 
-func wrap(minute int) int { return (minute%Minutes + Minutes) % Minutes }
+func wrapMinute(minute int) int { return (minute%Minutes + Minutes) % Minutes }
 
 // MinuteOf returns the minute of the week at a moment, in UTC.
 func MinuteOf(at time.Time) int {
@@ -44,7 +45,7 @@ func MinuteOf(at time.Time) int {
 
 // Has reports whether a minute is in the set.
 func (t *Times) Has(minute int) bool {
-	minute = wrap(minute)
+	minute = wrapMinute(minute)
 	return t[minute/64]>>(minute%64)&1 == 1
 }
 
@@ -96,16 +97,17 @@ func (t Times) Length() (length time.Duration) {
 
 // Shift moves every minute later.
 func (t Times) Shift(minutes int) (shifted Times) {
-	for _, r := range t.runs() {
-		shifted.add(r.from+minutes, r.length)
+	for _, i := range t.intervals() {
+		shifted.add(i.from+minutes, i.length)
 	}
 	return shifted
 }
 
-// run is a sequence of consecutive minutes. It may wrap around the end of the week.
-type run struct{ from, length int }
+// interval is a sequence of consecutive minutes. It may wrap around the end of the week.
+type interval struct{ from, length int }
 
-func (t Times) runs() (out []run) {
+// intervals returns the set as intervals of consecutive minutes. An interval that crosses the end of the week is returned as one.
+func (t Times) intervals() (out []interval) {
 	for minute := 0; minute < Minutes; {
 		rest := t[minute/64] >> (minute % 64)
 		if rest&1 == 0 {
@@ -116,7 +118,7 @@ func (t Times) runs() (out []run) {
 		if last := len(out) - 1; last >= 0 && out[last].from+out[last].length == minute {
 			out[last].length += length
 		} else {
-			out = append(out, run{minute, length})
+			out = append(out, interval{minute, length})
 		}
 		minute += length
 	}

@@ -21,7 +21,7 @@ var (
 	Default = Value{N: 10, Percent: true}
 )
 
-// valueOf reads a value as Karpenter does. One that it cannot read allows nothing.
+// valueOf parses the nodes field of a budget as Karpenter does. An invalid value allows no disruption.
 func valueOf(nodes string) Value {
 	b := budget.New(karpenter.Budget{Nodes: nodes})
 	n, err := b.Allowed(100, time.Time{})
@@ -38,7 +38,7 @@ func (v Value) String() string {
 	return strconv.Itoa(v.N)
 }
 
-// Of is how many nodes of a pool the value allows.
+// Of returns how many nodes may be disrupted in a pool of the given size. A percentage is rounded up.
 func (v Value) Of(nodes int) int {
 	if v.Percent {
 		return (v.N*nodes + 99) / 100

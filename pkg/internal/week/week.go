@@ -28,10 +28,10 @@ type layer struct {
 
 // Of reads the budgets of a NodePool that has the API server's defaults.
 func Of(pool *karpenter.NodePool, rules karpenter.Rules) Week {
-	return of(entriesOf(pool), rules.Reasons())
+	return fromEntries(entriesOf(pool), rules.Reasons())
 }
 
-func of(entries []Entry, reasons []karpenter.Reason) Week {
+func fromEntries(entries []Entry, reasons []karpenter.Reason) Week {
 	w := Week{Reasons: reasons, Entries: entries}
 	for i := range entries {
 		w.addLayers(i)
@@ -39,7 +39,7 @@ func of(entries []Entry, reasons []karpenter.Reason) Week {
 	return w
 }
 
-// addLayers follows Karpenter, where an entry that cannot be evaluated blocks every reason.
+// addLayers adds a layer for each reason that entry i limits. As in Karpenter, an invalid entry blocks every reason.
 func (w *Week) addLayers(i int) {
 	e := &w.Entries[i]
 	for _, reason := range w.Reasons {
@@ -62,7 +62,7 @@ func (w Week) Invalid() bool {
 	return slices.ContainsFunc(w.Entries, func(e Entry) bool { return e.Invalid() })
 }
 
-// Limit allows at most a value for the reasons at the given times.
+// Limit returns a week that allows at most value for the reasons at the given times.
 func (w Week) Limit(times Times, value Value, reasons ...karpenter.Reason) Week {
 	w.layers = slices.Clip(w.layers)
 	for _, reason := range reasons {
@@ -71,11 +71,11 @@ func (w Week) Limit(times Times, value Value, reasons ...karpenter.Reason) Week 
 	return w
 }
 
-// Lift ends the limit of an entry for the reasons at the given times. The other entries still apply.
-// A dated entry is lifted on all of its dates.
+// Lift returns a week in which entry i no longer limits the reasons at the given times. The other entries still apply. A dated entry is
+// lifted on all of its dates.
 func (w Week) Lift(i int, times Times, reasons ...karpenter.Reason) Week {
 	if e := w.Entries[i]; e.Dated {
-		e.Reasons = w.otherReasons(&e, reasons)
+		e.Reasons = w.reasonsWithout(&e, reasons)
 		return w.Edit(i, e)
 	}
 	w.layers = slices.Clone(w.layers)
@@ -87,7 +87,8 @@ func (w Week) Lift(i int, times Times, reasons ...karpenter.Reason) Week {
 	return w
 }
 
-// Open lifts the weekly budgets of 0 for the reasons at the given times. Where that leaves no limit, Karpenter's default applies.
+// Open returns a week in which no weekly budget of 0 blocks the reasons at the given times. Where that leaves no limit, Karpenter's default
+// applies.
 func (w Week) Open(times Times, reasons ...karpenter.Reason) Week {
 	for _, reason := range reasons {
 		closed := times.And(w.Blocked(reason))
@@ -104,7 +105,7 @@ func (w Week) Open(times Times, reasons ...karpenter.Reason) Week {
 	return w
 }
 
-// Edit replaces an entry, for a fix that keeps the user's spelling.
+// Edit returns a week in which entry i is replaced with e. Fixes use it to keep the user's spelling.
 func (w Week) Edit(i int, e Entry) Week {
 	w.Entries = slices.Clone(w.Entries)
 	w.Entries[i] = e
@@ -113,8 +114,8 @@ func (w Week) Edit(i int, e Entry) Week {
 	return w
 }
 
-// otherReasons is an entry's list of reasons without some.
-func (w Week) otherReasons(e *Entry, without []karpenter.Reason) []karpenter.Reason {
+// reasonsWithout returns the reasons of an entry, except those in without. An entry that lists none has all reasons.
+func (w Week) reasonsWithout(e *Entry, without []karpenter.Reason) []karpenter.Reason {
 	listed := slices.Clone(e.Reasons)
 	if listed == nil {
 		listed = Sorted(w.Reasons)
@@ -122,25 +123,26 @@ func (w Week) otherReasons(e *Entry, without []karpenter.Reason) []karpenter.Rea
 	return slices.DeleteFunc(listed, func(r karpenter.Reason) bool { return slices.Contains(without, r) })
 }
 
-func (w Week) where(reason karpenter.Reason, is func(Value) bool) (times Times) {
+// timesWhere returns the times at which a reason has a limit whose value satisfies matches.
+func (w Week) timesWhere(reason karpenter.Reason, matches func(Value) bool) (times Times) {
 	for i := range w.layers {
-		if l := &w.layers[i]; l.reason == reason && is(l.value) {
+		if l := &w.layers[i]; l.reason == reason && matches(l.value) {
 			times = times.Or(l.times)
 		}
 	}
 	return times
 }
 
-func (w Week) atMost(reason karpenter.Reason, value Value) Times {
-	return w.where(reason, func(v Value) bool { return v.AtMost(value) })
+func (w Week) timesAtMost(reason karpenter.Reason, value Value) Times {
+	return w.timesWhere(reason, func(v Value) bool { return v.AtMost(value) })
 }
 
 // Blocked is when the reason is allowed 0.
-func (w Week) Blocked(reason karpenter.Reason) Times { return w.atMost(reason, Zero) }
+func (w Week) Blocked(reason karpenter.Reason) Times { return w.timesAtMost(reason, Zero) }
 
 // Unlimited is when no weekly budget limits the reason.
 func (w Week) Unlimited(reason karpenter.Reason) Times {
-	return Always.Without(w.where(reason, func(Value) bool { return true }))
+	return Always.Without(w.timesWhere(reason, func(Value) bool { return true }))
 }
 
 // Allowance is what is allowed for a reason at one time.
@@ -161,9 +163,9 @@ func (a Allowance) String() string {
 	return "min(" + a.Values[0].String() + "," + a.Values[1].String() + ")"
 }
 
-// At is the allowance at a moment, dated entries included.
+// At returns the allowance for a reason at a point in time. It includes the budgets that apply only on certain dates.
 func (w Week) At(reason karpenter.Reason, at time.Time) Allowance {
-	return w.lowest(reason, func(l *layer) bool {
+	return w.strictestAllowance(reason, func(l *layer) bool {
 		if l.entry != Added && w.Entries[l.entry].Dated {
 			active, _ := w.Entries[l.entry].Active(at)
 			return active
@@ -173,10 +175,12 @@ func (w Week) At(reason karpenter.Reason, at time.Time) Allowance {
 }
 
 func (w Week) atMinute(reason karpenter.Reason, minute int) Allowance {
-	return w.lowest(reason, func(l *layer) bool { return l.times.Has(minute) })
+	return w.strictestAllowance(reason, func(l *layer) bool { return l.times.Has(minute) })
 }
 
-func (w Week) lowest(reason karpenter.Reason, applies func(*layer) bool) (a Allowance) {
+// strictestAllowance returns the strictest of the limits for a reason for which applies is true. If the result has both a number and a
+// percentage, the number comes first.
+func (w Week) strictestAllowance(reason karpenter.Reason, applies func(*layer) bool) (a Allowance) {
 	var active []*layer
 	for i := range w.layers {
 		if l := &w.layers[i]; l.reason == reason && applies(l) {

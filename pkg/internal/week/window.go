@@ -64,43 +64,44 @@ func ParseWindow(text string) (Window, error) {
 	}
 	var p windowParser
 	for part := range strings.SplitSeq(strings.TrimSpace(text), ",") {
-		if err := p.add(part); err != nil {
+		if err := p.addPart(part); err != nil {
 			return Window{}, err
 		}
 	}
-	p.finish()
+	p.flush()
 	return p.Window, nil
 }
 
 // windowParser joins the parts between commas. Days and hours are lists, and either can come first.
 type windowParser struct {
 	Window
-	days      []int
-	hours     []run
-	hoursLead bool
+	days           []int
+	hours          []interval
+	hoursCameFirst bool
 }
 
-func (p *windowParser) add(part string) error {
+// addPart parses one comma-separated part of a window: dates, a range across days, days, hours, or days with hours.
+func (p *windowParser) addPart(part string) error {
 	if dates, isDates, err := parseDates(part); isDates {
 		p.Dates = append(p.Dates, dates)
 		return err
 	}
 	if m := acrossDays().FindStringSubmatch(part); m != nil {
-		p.finish()
+		p.flush()
 		return p.addAcrossDays(m[1], m[2], m[3], m[4])
 	}
 	if m := daysFirst().FindStringSubmatch(part); m != nil {
 		// Days after hours, or hours after a list that has both, start another list.
-		if len(p.hours) > 0 && (m[1] != "" || p.hoursLead) {
-			p.finish()
+		if len(p.hours) > 0 && (m[1] != "" || p.hoursCameFirst) {
+			p.flush()
 		}
 		return cmp.Or(p.addDays(m[1]), p.addHours(m[2]))
 	}
 	if m := hoursFirst().FindStringSubmatch(part); m != nil {
 		if len(p.days) > 0 {
-			p.finish()
+			p.flush()
 		}
-		p.hoursLead = true
+		p.hoursCameFirst = true
 		if p.addDays(m[2]) != nil {
 			return errNoWindow // the word may be a zone
 		}
@@ -109,19 +110,20 @@ func (p *windowParser) add(part string) error {
 	if !onlyDays().MatchString(part) {
 		return errNoWindow
 	}
-	if len(p.hours) > 0 && !p.hoursLead {
-		p.finish()
+	if len(p.hours) > 0 && !p.hoursCameFirst {
+		p.flush()
 	}
 	return p.addDays(part)
 }
 
-// finish adds the hours on the days. Days alone are whole, and hours alone are on every day.
-func (p *windowParser) finish() {
+// flush adds the pending hours on the pending days to the window, and clears both. Days without hours are whole days, and hours without
+// days apply daily.
+func (p *windowParser) flush() {
 	switch {
 	case len(p.hours) == 0:
-		p.hours = []run{{0, Day}}
+		p.hours = []interval{{0, Day}}
 	case len(p.days) == 0:
-		p.days = numbers(everyDay, 7)
+		p.days = setBits(everyDay, 7)
 	}
 	for _, day := range p.days {
 		for _, run := range p.hours {
@@ -130,9 +132,10 @@ func (p *windowParser) finish() {
 	}
 	p.days = nil
 	p.hours = nil
-	p.hoursLead = false
+	p.hoursCameFirst = false
 }
 
+// addDays parses a day, a range of days or "daily", and adds it to the pending days. A range may wrap around the end of the week.
 func (p *windowParser) addDays(text string) error {
 	switch text {
 	case "":
@@ -152,6 +155,7 @@ func (p *windowParser) addDays(text string) error {
 	return cmp.Or(errFirst, errLast)
 }
 
+// addHours parses a range such as "9am-5pm" or "22-06", and adds it to the pending hours. An ambiguous range causes an error or a warning.
 func (p *windowParser) addHours(text string) error {
 	start, end, _ := strings.Cut(text, "-")
 	from, errFrom := parseClock(start)
@@ -162,17 +166,17 @@ func (p *windowParser) addHours(text string) error {
 	const halfDay = Day / 2
 	// If only one end has am or pm, the other is read so that the range is at most 12 hours.
 	switch span := ((to.minute-from.minute)%halfDay + halfDay) % halfDay; {
-	case from.open && to.hasHalf:
+	case from.ambiguous && to.hasAMPM:
 		from.minute = (to.minute - cmp.Or(span, halfDay) + Day) % Day
-	case to.open && from.hasHalf:
+	case to.ambiguous && from.hasAMPM:
 		to.minute = (from.minute + cmp.Or(span, halfDay)) % Day
-	case from.open && to.open && to.minute < from.minute:
+	case from.ambiguous && to.ambiguous && to.minute < from.minute:
 		likely := clockText(from.minute) + "-" + clockText(to.minute+halfDay)
 		if !strings.Contains(start, ":") || !strings.Contains(end, ":") {
 			return fmt.Errorf("%s is ambiguous: write %s, or %s-%s to end on the next day", text, likely, clockText(from.minute), clockText(to.minute))
 		}
 		p.Doubts = append(p.Doubts, fmt.Sprintf("%s was read as ending on the next day. For the same day, write %s.", text, likely))
-	case from.open && to.open && from.minute < 7*Hour && to.minute < halfDay && !strings.Contains(text, ":"):
+	case from.ambiguous && to.ambiguous && from.minute < 7*Hour && to.minute < halfDay && !strings.Contains(text, ":"):
 		p.Doubts = append(p.Doubts, fmt.Sprintf("%s was read as %s-%s. For the afternoon, write %[1]spm.", text, clockText(from.minute), clockText(to.minute)))
 	}
 	switch {
@@ -183,10 +187,11 @@ func (p *windowParser) addHours(text string) error {
 	case to.minute < from.minute:
 		to.minute += Day
 	}
-	p.hours = append(p.hours, run{from.minute, to.minute - from.minute})
+	p.hours = append(p.hours, interval{from.minute, to.minute - from.minute})
 	return nil
 }
 
+// addAcrossDays adds a window that spans several days, such as "Fri 18:00-Mon 06:00".
 func (p *windowParser) addAcrossDays(firstDay, start, lastDay, end string) error {
 	first, errFirst := parseDay(firstDay)
 	from, errFrom := parseClock(start)
@@ -195,7 +200,7 @@ func (p *windowParser) addAcrossDays(firstDay, start, lastDay, end string) error
 	if err := cmp.Or(errFirst, errFrom, errLast, errTo); err != nil {
 		return err
 	}
-	length := wrap((last-first)*Day + to.minute - from.minute)
+	length := wrapMinute((last-first)*Day + to.minute - from.minute)
 	if length == 0 {
 		return errors.New("the window starts and ends at the same time")
 	}
@@ -215,11 +220,12 @@ func parseDay(name string) (int, error) {
 // timeOfDay is a time as it was typed.
 type timeOfDay struct {
 	minute  int
-	hasHalf bool
+	hasAMPM bool
 	// The time is ambiguous if its hour is from 1 to 12, without am or pm and without a leading zero.
-	open bool
+	ambiguous bool
 }
 
+// parseClock parses a time of day such as "9", "5:30pm", "0900" or "24:00".
 func parseClock(text string) (timeOfDay, error) {
 	digits := strings.TrimRight(text, "apm")
 	hours, minutes, hasMinutes := strings.Cut(digits, ":")
@@ -232,19 +238,19 @@ func parseClock(text string) (timeOfDay, error) {
 	}
 	h, _ := strconv.Atoi(hours)
 	m, _ := strconv.Atoi(minutes)
-	t := timeOfDay{hasHalf: digits != text}
+	t := timeOfDay{hasAMPM: digits != text}
 	onDial := h >= 1 && h <= 12
-	if len(hours) > 2 || len(minutes) != 2 || m >= Hour || h*Hour+m > Day || (t.hasHalf && !onDial) {
+	if len(hours) > 2 || len(minutes) != 2 || m >= Hour || h*Hour+m > Day || (t.hasAMPM && !onDial) {
 		return t, fmt.Errorf("%.20q is not a time of day: use 00:00 to 24:00, or 9am and 5:30pm", text)
 	}
-	if t.hasHalf {
+	if t.hasAMPM {
 		h %= 12
 	}
 	if strings.HasSuffix(text, "pm") {
 		h += 12
 	}
 	t.minute = h*Hour + m
-	t.open = onDial && !t.hasHalf && !military && hours[0] != '0'
+	t.ambiguous = onDial && !t.hasAMPM && !military && hours[0] != '0'
 	return t, nil
 }
 

@@ -20,7 +20,7 @@ type Wish struct {
 	Doubts []string
 }
 
-// Allowed is the local times that the wish does not block.
+// Allowed returns the local times at which the wish permits disruption.
 func (wish *Wish) Allowed() Times {
 	if len(wish.AllowOnly) == 0 {
 		return Always.Without(wish.Block)
@@ -57,8 +57,8 @@ func (o Offsets) InAll(local Times) Times { return Always.Without(o.InAny(Always
 // Blocked is when the wish blocks disruption, in UTC, so that it holds in every season.
 func (wish *Wish) Blocked(o Offsets) Times { return o.InAny(Always.Without(wish.Allowed())) }
 
-// Apply changes a week so that it meets the wish. An allowed window keeps what the budgets allow in it. Only if they block all of it
-// for a reason is it opened, because that reason could otherwise never run in it.
+// Apply returns a week that blocks the times that the user wants blocked. Existing budgets still apply in an allowed window, unless they
+// block all of it for a reason: then they are lifted, because that disruption could never happen.
 func (wish *Wish) Apply(w Week, o Offsets) Week {
 	after := w
 	for _, window := range wish.AllowOnly {

@@ -14,40 +14,40 @@ const MaxEntries = 50
 // ErrTooLong is the error for a week that does not fit into a list of budgets.
 var ErrTooLong = errors.New("the result needs more than 50 budgets, which the API server rejects")
 
-// Write returns the same week with a short list of Entries that gives exactly its allowances. An entry that still holds is kept as it
-// is, and one that holds for some of its reasons loses the others. New entries take the places of those that are dropped.
+// Write returns the week with a short list of Entries that gives exactly its allowances. Entries that are still valid are kept, and an
+// entry that is too strict for some reasons loses those reasons. New entries take the positions of dropped ones.
 func (w Week) Write() (Week, error) {
 	var list, dropped []Entry
 	for i := range w.Entries {
-		if e, holds := w.narrowed(i); holds {
+		if e, holds := w.narrowEntry(i); holds {
 			list = append(list, e)
 		} else {
 			dropped = append(dropped, e)
 		}
 	}
-	for _, value := range w.values() {
+	for _, value := range w.distinctValues() {
 		if len(list) > MaxEntries {
 			return w, ErrTooLong
 		}
-		for _, e := range w.missing(of(list, w.Reasons), value) {
-			list, dropped = place(list, dropped, e)
+		for _, e := range w.missingEntries(fromEntries(list, w.Reasons), value) {
+			list, dropped = placeEntry(list, dropped, e)
 		}
 	}
 	if len(list) > MaxEntries {
 		return w, ErrTooLong
 	}
 	slices.SortStableFunc(list, func(left, right Entry) int { return cmp.Compare(uint(left.Origin), uint(right.Origin)) }) // Added sorts last
-	return of(list, w.Reasons), nil
+	return fromEntries(list, w.Reasons), nil
 }
 
-// narrowed is an entry without the reasons for which it would allow less than the week does.
-func (w Week) narrowed(i int) (e Entry, holds bool) {
+// narrowEntry returns entry i without the reasons for which it is stricter than the week. ok is false if no reason remains.
+func (w Week) narrowEntry(i int) (e Entry, ok bool) {
 	e = w.Entries[i]
-	tooStrict := slices.DeleteFunc(w.ReasonsOf(i), func(r karpenter.Reason) bool { return e.Times.Within(w.atMost(r, e.Value)) })
+	tooStrict := slices.DeleteFunc(w.ReasonsOf(i), func(r karpenter.Reason) bool { return e.Times.Within(w.timesAtMost(r, e.Value)) })
 	if len(tooStrict) == 0 {
 		return e, true
 	}
-	rest := w.otherReasons(&e, tooStrict)
+	rest := w.reasonsWithout(&e, tooStrict)
 	if len(rest) == 0 {
 		return e, false
 	}
@@ -55,8 +55,8 @@ func (w Week) narrowed(i int) (e Entry, holds bool) {
 	return e, true
 }
 
-// values are those of the layers, the strictest first.
-func (w Week) values() (values []Value) {
+// distinctValues returns the distinct values of the week's limits, in ascending order of their numbers.
+func (w Week) distinctValues() (values []Value) {
 	for i := range w.layers {
 		if value := w.layers[i].value; !slices.Contains(values, value) {
 			values = append(values, value)
@@ -66,30 +66,30 @@ func (w Week) values() (values []Value) {
 	return values
 }
 
-// demand is where one value must apply to a reason, and where it may without lowering the allowance.
+// demand says when a value must apply to a reason, and when it can apply without lowering the allowance.
 type demand struct {
-	reason    karpenter.Reason
-	must, may Times
+	reason              karpenter.Reason
+	required, permitted Times
 }
 
-func (d demand) metBy(times Times) bool { return d.must.Within(times) && times.Within(d.may) }
+func (d demand) metBy(times Times) bool { return d.required.Within(times) && times.Within(d.permitted) }
 
-// missing returns the entries of one value that the written list lacks.
-func (w Week) missing(written Week, value Value) (out []Entry) {
-	var open []demand
+// missingEntries returns the entries with the given value that must be added to written so that it has the limits of w.
+func (w Week) missingEntries(written Week, value Value) (out []Entry) {
+	var unmet []demand
 	for _, reason := range w.Reasons {
-		may := w.atMost(reason, value)
-		stricter := w.where(reason, func(v Value) bool { return v.Below(value) })
-		if must := may.Without(stricter).Without(written.atMost(reason, value)); !must.IsEmpty() {
-			open = append(open, demand{reason, must, may})
+		permitted := w.timesAtMost(reason, value)
+		stricter := w.timesWhere(reason, func(v Value) bool { return v.Below(value) })
+		if required := permitted.Without(stricter).Without(written.timesAtMost(reason, value)); !required.IsEmpty() {
+			unmet = append(unmet, demand{reason, required, permitted})
 		}
 	}
-	for len(open) > 0 {
-		best := w.shortestCover(open, value)
-		open = slices.DeleteFunc(open, func(d demand) bool { return slices.Contains(best.reasons, d.reason) })
+	for len(unmet) > 0 {
+		best := w.shortestCover(unmet, value)
+		unmet = slices.DeleteFunc(unmet, func(d demand) bool { return slices.Contains(best.reasons, d.reason) })
 		// A window of 0 names its reasons, to show that it blocks Empty on purpose.
 		blocksAtTimes := value == Zero && best.times != Always
-		fitsAll := !slices.ContainsFunc(w.Reasons, func(r karpenter.Reason) bool { return !best.times.Within(w.atMost(r, value)) })
+		fitsAll := !slices.ContainsFunc(w.Reasons, func(r karpenter.Reason) bool { return !best.times.Within(w.timesAtMost(r, value)) })
 		for _, schedule := range best.schedules {
 			spec := karpenter.Budget{Nodes: value.String(), Schedule: schedule.Schedule, Duration: schedule.Duration}
 			if blocksAtTimes || !fitsAll {
@@ -110,9 +110,9 @@ type cover struct {
 	reasons   []karpenter.Reason
 }
 
-// shortestCover needs the fewest entries for each reason. Of equal ones it prefers no schedule, then one that the user wrote, then the
-// times that the fix named.
-func (w Week) shortestCover(open []demand, value Value) (best cover) {
+// shortestCover returns the times that meet some of the unmet demands with the fewest entries per reason. In a tie it prefers no schedule,
+// then a schedule that the user wrote, then the times that the fix named.
+func (w Week) shortestCover(unmet []demand, value Value) (best cover) {
 	candidates := []cover{{times: Always}}
 	for i := range w.Entries {
 		if e := &w.Entries[i]; e.IsWindow() {
@@ -124,11 +124,11 @@ func (w Week) shortestCover(open []demand, value Value) (best cover) {
 			candidates = append(candidates, cover{times: l.times})
 		}
 	}
-	for _, d := range open {
-		candidates = append(candidates, cover{times: d.must}, cover{times: d.may})
+	for _, d := range unmet {
+		candidates = append(candidates, cover{times: d.required}, cover{times: d.permitted})
 	}
 	for _, c := range candidates {
-		for _, d := range open {
+		for _, d := range unmet {
 			if d.metBy(c.times) {
 				c.reasons = append(c.reasons, d.reason)
 			}
@@ -146,8 +146,9 @@ func (w Week) shortestCover(open []demand, value Value) (best cover) {
 	return best
 }
 
-// place adds an entry to the list: to the reasons of an equal one, in the place of a similar one that was dropped, or at the end.
-func place(list, dropped []Entry, e Entry) (newList, stillDropped []Entry) {
+// placeEntry adds an entry to the list. It merges the reasons into an otherwise equal entry if there is one. If not, it appends the entry,
+// which inherits the position of a similar dropped entry.
+func placeEntry(list, dropped []Entry, e Entry) (newList, stillDropped []Entry) {
 	equal := func(old Entry) bool {
 		return old.Value == e.Value && old.Times == e.Times && len(old.Reasons) > 0 && e.Reasons != nil
 	}

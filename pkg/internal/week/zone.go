@@ -40,7 +40,7 @@ func ParseZone(name string, load func(string) (*time.Location, error)) (*time.Lo
 	return nil, fmt.Errorf("%q is not a known time zone: use an IANA name such as Asia/Seoul, or an offset such as UTC+9", name)
 }
 
-// ZoneDoubts are about a valid name that is often meant otherwise.
+// ZoneDoubts returns a warning for a valid zone name that is often misunderstood, such as EST or Etc/GMT+5.
 func ZoneDoubts(zone *time.Location, at time.Time) []string {
 	name := zone.String()
 	offset := at.In(zone).Format("-07:00")

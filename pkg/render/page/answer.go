@@ -16,29 +16,30 @@ import (
 // maxListedRows bounds the table above the action. The others are folded.
 const maxListedRows = 12
 
-// answer writes what the default screen shows, in its order, with every command. What the screen leaves out is folded below it.
-func (w *writer) answer(s section, v render.View) {
+// writeAnswer writes the content of the default screen in the same order, with all commands. What that screen omits follows in collapsed
+// sections.
+func (w *writer) writeAnswer(s section, v render.View) {
 	shown := screen.Screen{Title: report.TitleOf("not known"), Subject: v.Name()}
 	if s.Answer != nil {
 		shown = compose.WithAllSteps(compose.Report(s.Report), *s.Answer)
 	}
 	tone := toneClass(shown, severity(s.Report))
 	w.Open(markup.Header, markup.Class.Is("answer "+tone))
-	w.heading(shown, tone)
-	w.rows("", append(slices.Clip(shown.Facts), sameFindingsRow(s))...)
+	w.writeHeading(shown, tone)
+	w.writeRows("", append(slices.Clip(shown.Facts), sameFindingsRow(s))...)
 	if s.Answer != nil && s.Answer.Table != nil {
-		w.list(s.Answer.Table.First(maxListedRows), shown.Title)
+		w.writeScreenTable(s.Answer.Table.First(maxListedRows), shown.Title)
 	}
 	if s.Kind == report.BudgetReport {
-		w.timeline(v.Calendar(), s.Zone)
+		w.writeBudgetTimelines(v.Calendar(), s.Zone)
 	}
-	w.rows("fix", shown.Action...)
-	w.rows("", append(slices.Clip(shown.Notes), evidenceRow(shown))...)
-	w.incomplete(s.Report)
-	w.subject(s.Report, v)
+	w.writeRows("fix", shown.Action...)
+	w.writeRows("", append(slices.Clip(shown.Notes), evidenceRow(shown))...)
+	w.writeFailedReads(s.Report)
+	w.writeSubject(s.Report, v)
 	w.Shut()
 	if s.Answer != nil {
-		w.restOfAnswer(s.Report)
+		w.writeAnswerDetails(s.Report)
 	}
 }
 
@@ -59,8 +60,9 @@ func sameFindingsRow(s section) screen.Row {
 	return screen.Pods.Row(render.Also(*s.Answer) + strings.Join(names, ", "))
 }
 
-// restOfAnswer folds the facts, gaps, checks and alternatives of an answer that its screen does not show, and the undo.
-func (w *writer) restOfAnswer(r report.Report) {
+// writeAnswerDetails writes, in collapsed sections, the table rows, facts, gaps, checks and alternatives that the default screen omits, and
+// the undo.
+func (w *writer) writeAnswerDetails(r report.Report) {
 	answer := *r.Answer
 	rows := compose.OmittedFacts(answer)
 	if answer.Unread != "" && !r.HasReadError() {
@@ -74,22 +76,22 @@ func (w *writer) restOfAnswer(r report.Report) {
 	}
 	w.Open(markup.Div, markup.Class.Is("folds"))
 	if table := answer.Table; table != nil && len(table.Rows) > maxListedRows {
-		w.fold("All "+counted(len(table.Rows), table.Noun), "")
-		w.list(table, "All rows")
+		w.openDetails("All "+countOf(len(table.Rows), table.Noun), "")
+		w.writeScreenTable(table, "All rows")
 		w.Shut()
 	}
 	if len(rows) > 0 {
-		w.fold("More facts, checks and alternatives", "")
-		w.rows("", rows...)
+		w.openDetails("More facts, checks and alternatives", "")
+		w.writeRows("", rows...)
 		w.Shut()
 	}
 	if answer.Fix != nil && answer.Action == report.ActionFix && answer.Fix.Safer == "" {
-		w.undo(answer.Fix.Undo)
+		w.writeUndo(answer.Fix.Undo)
 	}
 	w.Shut()
 }
 
-// detailsOfFix are the cautions that need no warning, how the fix was checked, and all alternatives.
+// detailsOfFix returns rows for the harmless warnings of a fix, the result of its check, and its alternatives.
 func detailsOfFix(fix report.Fix) (rows []screen.Row) {
 	harmful := fix.Cautions.Harmful()
 	for _, caution := range fix.Cautions {
@@ -109,35 +111,35 @@ func detailsOfFix(fix report.Fix) (rows []screen.Row) {
 	return rows
 }
 
-// fixOf writes a remedy of a finding in full, even if the answer advises something else.
-func (w *writer) fixOf(remedy report.Remedy) {
+// writeFix writes a remedy of a finding in full, even if the answer advises something else.
+func (w *writer) writeFix(remedy report.Remedy) {
 	fix := remedy.AsFix()
 	safer := screen.Note.Row(fix.Safer)
 	fix.Safer = ""
-	w.rows("fix", slices.Concat([]screen.Row{safer}, compose.WholeFix(fix, remedy.Action), detailsOfFix(fix))...)
-	w.undo(fix.Undo)
+	w.writeRows("fix", slices.Concat([]screen.Row{safer}, compose.WholeFix(fix, remedy.Action), detailsOfFix(fix))...)
+	w.writeUndo(fix.Undo)
 }
 
-// further folds the other problems, each with its fix.
-func (w *writer) further(v render.View) {
+// writeOtherProblems writes a collapsed section for each problem other than the lead, with its first fix.
+func (w *writer) writeOtherProblems(v render.View) {
 	findings := v.Further()
 	if len(findings) == 0 {
 		return
 	}
-	w.begin("further", "Other problems")
+	w.openSection("further", "Other problems")
 	for _, f := range findings {
-		w.foldProblem(f.Heading(), severityClass(f.Severity), sentence(v.Subject(f), render.HeadlineOf(f)))
+		w.openProblem(f.Heading(), severityClass(f.Severity), joinWithColon(v.Subject(f), render.HeadlineOf(f)))
 		w.Put(markup.P, f.Summary)
 		if len(f.Remedies) > 0 && !f.Consequence {
-			w.fixOf(f.Remedies[0])
+			w.writeFix(f.Remedies[0])
 		}
 		w.Shut()
 	}
 	w.Shut()
 }
 
-// foldProblem begins a part that is opened by the title and the headline of a problem.
-func (w *writer) foldProblem(title, tone, headline string) {
+// openProblem opens a collapsed <details> element whose summary is a problem's title and headline. The caller closes it.
+func (w *writer) openProblem(title, tone, headline string) {
 	w.Open(markup.Details, markup.Class.Is("problem "+tone))
 	w.Open(markup.Summary)
 	w.Put(markup.Span, title, markup.Class.Is("state "+tone))
@@ -145,22 +147,22 @@ func (w *writer) foldProblem(title, tone, headline string) {
 	w.Shut()
 }
 
-// incomplete names the failed reads.
-func (w *writer) incomplete(r report.Report) {
+// writeFailedReads writes a paragraph for each error among the report's failed reads.
+func (w *writer) writeFailedReads(r report.Report) {
 	for _, line := range render.Incomplete(r.Incomplete, true) {
 		w.Put(markup.P, line, markup.Class.Is("remark"))
 	}
 }
 
-func (w *writer) labelled(label, text string) {
+func (w *writer) writeNote(label, text string) {
 	w.Open(markup.P, markup.Class.Is("note"))
 	w.Put(markup.Strong, label)
 	w.Text(" " + text)
 	w.Shut()
 }
 
-// subject writes the report's subject, its time and the component versions.
-func (w *writer) subject(r report.Report, v render.View) {
+// writeSubject writes the report's subject, its time and the component versions.
+func (w *writer) writeSubject(r report.Report, v render.View) {
 	parts := []string{v.Name()}
 	add := func(prefix, text string) {
 		if text != "" {
@@ -181,32 +183,32 @@ func (w *writer) subject(r report.Report, v render.View) {
 	w.Open(markup.P, markup.Class.Is("about"))
 	if !r.ObservedAt.IsZero() {
 		w.Text("As of ")
-		w.moment(r.ObservedAt)
+		w.writeTime(r.ObservedAt)
 		w.Text(" · ")
 	}
 	w.Text(strings.Join(parts, " · "))
 	w.Shut()
 }
 
-func (w *writer) moment(t metav1.Time) {
+func (w *writer) writeTime(t metav1.Time) {
 	w.Put(markup.Time, t.UTC().Format("2006-01-02 15:04:05")+" UTC", markup.DateTime.Is(t.UTC().Format("2006-01-02T15:04:05Z")))
 }
 
-// undo is folded, so that its command is not taken for the fix.
-func (w *writer) undo(u *report.Undo) {
+// writeUndo writes how to revert a fix. It is collapsed, so that its command is not mistaken for the fix.
+func (w *writer) writeUndo(u *report.Undo) {
 	if u == nil {
 		return
 	}
 	sentences, script := render.UndoText(u)
-	w.fold("Undo", "")
+	w.openDetails("Undo", "")
 	if sentences != "" {
 		w.Put(markup.P, sentences)
 	}
-	w.command(script)
+	w.writeCommand(script)
 	w.Shut()
 }
 
-func capital(word string) string {
+func capitalize(word string) string {
 	if word == "" {
 		return ""
 	}

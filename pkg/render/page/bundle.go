@@ -29,8 +29,8 @@ type Bundle struct {
 	Live bool
 }
 
-// bundle writes the footer: a description of the data, the command to query it, and the download link.
-func (w *writer) bundle(b *Bundle) {
+// writeBundle writes the footer: a description of the data, the command to query it, and the download link.
+func (w *writer) writeBundle(b *Bundle) {
 	if b == nil {
 		return
 	}
@@ -43,39 +43,39 @@ func (w *writer) bundle(b *Bundle) {
 	}
 	if !b.CapturedAt.IsZero() {
 		w.Text("It was collected at ")
-		w.moment(metav1.NewTime(b.CapturedAt))
+		w.writeTime(metav1.NewTime(b.CapturedAt))
 		w.Text(". ")
 	}
 	w.Text("Only the fields that the rules read are kept, and recognized credentials are masked. Names, labels and messages remain: review them before you share this file, or use --no-bundle.")
 	w.Shut()
 	if b.Archive == nil {
-		w.missingBundle(*b)
+		w.writeMissingBundle(*b)
 		w.Shut()
 		return
 	}
 	w.Put(markup.P, "This file contains the bundle. To query it, pass the file to --from:")
-	w.command(b.Question)
+	w.writeCommand(b.Question)
 	w.Open(markup.P)
 	w.Attachment("bundle.tar.gz", "Download bundle.tar.gz", b.Archive)
-	w.Put(markup.Span, " "+megabytes(b.Size), markup.Class.Is("remark"))
+	w.Put(markup.Span, " "+formatFileSize(b.Size), markup.Class.Is("remark"))
 	w.Shut()
 	w.Shut()
 }
 
-// missingBundle explains why no bundle is embedded, and how to get one.
-func (w *writer) missingBundle(b Bundle) {
+// writeMissingBundle explains why no bundle is embedded, and how to get one.
+func (w *writer) writeMissingBundle(b Bundle) {
 	if b.Unpacked != "" {
 		w.Put(markup.P, "This file has no bundle, because the data could not be packed: "+b.Unpacked)
 		return
 	}
-	text := fmt.Sprintf("This file has no bundle: the bundle takes %s, and the limit for a page is %s.", megabytes(b.Size), megabytes(MostBundle))
+	text := fmt.Sprintf("This file has no bundle: the bundle takes %s, and the limit for a page is %s.", formatFileSize(b.Size), formatFileSize(MostBundle))
 	if b.Live {
 		text += " Add --save-bundle=bundle.tar.gz to save it separately."
 	}
 	w.Put(markup.P, text)
 }
 
-func megabytes(bytes int64) string {
+func formatFileSize(bytes int64) string {
 	if bytes < 100_000 {
 		return fmt.Sprintf("%d kB", (bytes+999)/1000)
 	}

@@ -6,22 +6,23 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// cgroups draws the tree from kubepods down to the containers, with usage and limits. The report lists the levels in reverse order.
-func (w *writer) cgroups(levels []report.ResourceLevel) {
-	deep := 0
+// writeCgroupTree writes the cgroups from kubepods down to the containers as nested lists, with usage and limits. levels is in the opposite
+// order.
+func (w *writer) writeCgroupTree(levels []report.ResourceLevel) {
+	depth := 0
 	for i := len(levels) - 1; i >= 0; i-- {
 		l := levels[i]
 		switch {
 		case i == len(levels)-1 || levels[i+1].Level != l.Level:
 			w.Open(markup.UL, markup.Class.Is("cgroup-tree"))
-			deep++
+			depth++
 		default:
 			w.Shut() // a sibling of the previous level
 		}
 		w.Open(markup.LI)
-		w.cgroup(l)
+		w.writeCgroup(l)
 	}
-	for range deep {
+	for range depth {
 		w.Shut()
 		w.Shut()
 	}
@@ -30,7 +31,8 @@ func (w *writer) cgroups(levels []report.ResourceLevel) {
 // levelNames label the cgroups whose names are paths.
 var levelNames = map[string]string{"qos": "QoS class", "kubepods": "all pods on the node"}
 
-func (w *writer) cgroup(l report.ResourceLevel) {
+// writeCgroup writes a cgroup's name, its memory usage and its CPU throttling, with a bar for each if it has a limit.
+func (w *writer) writeCgroup(l report.ResourceLevel) {
 	w.Open(markup.Div, markup.Class.Is("cgroup"))
 	name, known := levelNames[l.Level]
 	if !known {
@@ -41,7 +43,7 @@ func (w *writer) cgroup(l report.ResourceLevel) {
 		w.Open(markup.Div)
 		hasLimit := m.Max != nil && !m.Max.Unlimited && m.Max.Value > 0
 		if hasLimit && m.Current != nil {
-			w.bar(float64(*m.Current)/float64(m.Max.Value), "bar")
+			w.writeBar(float64(*m.Current)/float64(m.Max.Value), "bar")
 		}
 		w.Text(render.MemoryUse(*m))
 		w.Shut()
@@ -49,7 +51,7 @@ func (w *writer) cgroup(l report.ResourceLevel) {
 	if c := l.CPU; c != nil && (c.Quota != nil || c.Periods != nil) {
 		w.Open(markup.Div)
 		if c.Periods != nil && c.Throttled != nil && *c.Periods > 0 {
-			w.bar(float64(*c.Throttled)/float64(*c.Periods), "bar held")
+			w.writeBar(float64(*c.Throttled)/float64(*c.Periods), "bar held")
 		}
 		w.Text(render.CPUUse(*c))
 		w.Shut()

@@ -26,27 +26,29 @@ var spanWords = []struct {
 	{report.SpanUnknown, "unknown", "not known"},
 }
 
-// courses draws the timeline of each finding.
-func (w *writer) courses(r report.Report, v render.View) {
+// writeHistories writes the History section, with the timeline and the removals of each finding that has a timeline.
+func (w *writer) writeHistories(r report.Report, v render.View) {
 	open := false
 	for _, f := range r.Findings {
 		if f.Course == nil || len(f.Course.Spans) == 0 || !f.Course.To.After(f.Course.From.Time) {
 			continue
 		}
 		if !open {
-			w.begin("courses", "History")
+			w.openSection("courses", "History")
 			open = true
 		}
-		w.course(*f.Course, sentence(v.Subject(f), f.Heading()))
-		w.removals(f.Removals)
+		w.writeHistory(*f.Course, joinWithColon(v.Subject(f), f.Heading()))
+		w.writeRemovals(f.Removals)
 	}
 	if open {
 		w.Shut()
 	}
 }
 
-func (w *writer) course(c report.Course, name string) {
-	e := extent{c.From.Time, c.To.Time}
+// writeHistory draws the timeline of one finding, with lines for events and bands for periods, followed by a collapsed table of their
+// times.
+func (w *writer) writeHistory(c report.Course, name string) {
+	r := timeRange{c.From.Time, c.To.Time}
 	w.Open(markup.Figure, markup.Class.Is("course"))
 	w.Open(markup.FigCaption)
 	w.Put(markup.Strong, name)
@@ -64,8 +66,8 @@ func (w *writer) course(c report.Course, name string) {
 			}
 		}
 		seen[s.What] = true
-		from := e.part(s.From.Time)
-		to := e.part(s.To.Time)
+		from := r.position(s.From.Time)
+		to := r.position(s.To.Time)
 		if s.What == report.SpanKilled || s.What == report.SpanEnded || s.What == report.SpanRemoved {
 			moments = append(moments, moment{at: (from + to) / 2, class: class})
 			continue
@@ -76,8 +78,8 @@ func (w *writer) course(c report.Course, name string) {
 		w.Put(markup.Line, "", markup.Class.Is(m.class), markup.X1.Part(m.at), markup.X2.Part(m.at), markup.Y1.Part(0), markup.Y2.Part(1))
 	}
 	w.Shut()
-	w.axis(e, 0)
-	w.fold("All times", legend(seen))
+	w.writeTimeAxis(r, 0)
+	w.openDetails("All times", legend(seen))
 	t := render.Table{Title: "Times in UTC", Heads: []string{"FROM", "TO", "EVENT"}, Keys: 1}
 	for _, s := range c.Spans {
 		to := utc(s.To)
@@ -86,7 +88,7 @@ func (w *writer) course(c report.Course, name string) {
 		}
 		t.Rows = append(t.Rows, []string{utc(s.From), to, spanText(s.What)})
 	}
-	w.tables([]render.Table{t}, "")
+	w.writeTables([]render.Table{t}, "")
 	w.Shut()
 	w.Shut()
 }
@@ -97,7 +99,7 @@ type moment struct {
 	class string
 }
 
-// spreadOut moves moments just far enough apart that each has a mark of its own, within the picture.
+// spreadOut moves the marks of events just far enough apart that they do not overlap, and keeps them within the timeline.
 func spreadOut(moments []moment) []moment {
 	const (
 		margin      = 0.004
@@ -119,8 +121,8 @@ func spreadOut(moments []moment) []moment {
 	return moments
 }
 
-// removals lists what each mark of a timeline stands for.
-func (w *writer) removals(all []report.Removal) {
+// writeRemovals writes a collapsed table of the removed pods or nodes, with the cause of each removal.
+func (w *writer) writeRemovals(all []report.Removal) {
 	if len(all) == 0 {
 		return
 	}
@@ -128,11 +130,12 @@ func (w *writer) removals(all []report.Removal) {
 	for _, r := range all {
 		t.Rows = append(t.Rows, []string{utc(r.At), r.Subject.Name, r.Node, r.Summary, string(r.Confidence)})
 	}
-	w.fold("Each removal, with its cause and confidence", "")
-	w.tables([]render.Table{t}, "")
+	w.openDetails("Each removal, with its cause and confidence", "")
+	w.writeTables([]render.Table{t}, "")
 	w.Shut()
 }
 
+// legend returns the comma-separated descriptions of the given kinds of span.
 func legend(seen map[report.SpanKind]bool) string {
 	text := ""
 	for _, w := range spanWords {

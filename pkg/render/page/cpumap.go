@@ -18,8 +18,9 @@ const (
 	groupWidth  = 300
 )
 
-// cpuMap draws a box for each NUMA node or cache, with its cores and each thread's owner mark, and a legend below.
-func (w *writer) cpuMap(placement report.Placement, v render.View, own string) {
+// writeCPUMap draws a box with the cores of each NUMA node or shared cache, and a legend. ownPod is the namespace/name of the pod to
+// highlight.
+func (w *writer) writeCPUMap(placement report.Placement, v render.View, ownPod string) {
 	groups := placement.Layout
 	if len(groups) == 0 {
 		return
@@ -35,7 +36,7 @@ func (w *writer) cpuMap(placement report.Placement, v render.View, own string) {
 		w.Put(markup.Strong, name)
 		w.Put(markup.Span, " CPUs "+g.CPUs, markup.Class.Is("remark"))
 		w.Shut()
-		w.cores(g, v, own)
+		w.writeCores(g, v, ownPod)
 		if i == len(groups)-1 || groups[i+1].NUMANode != g.NUMANode {
 			for _, line := range v.OnNUMANode(g.NUMANode) {
 				w.Put(markup.P, line, markup.Class.Is("remark"))
@@ -44,34 +45,35 @@ func (w *writer) cpuMap(placement report.Placement, v render.View, own string) {
 		w.Shut()
 	}
 	w.Shut()
-	w.owners(groups, v)
+	w.writeOwners(groups, v)
 }
 
-func (w *writer) cores(g report.PlacementGroup, v render.View, own string) {
-	widest := 1
+// writeCores draws a grid of cores. Each hardware thread shows its CPU ID and its owner's mark, and those of ownPod are highlighted.
+func (w *writer) writeCores(g report.PlacementGroup, v render.View, ownPod string) {
+	maxThreads := 1
 	for _, core := range g.Cores {
-		widest = max(widest, len(core))
+		maxThreads = max(maxThreads, len(core))
 	}
-	step := widest*threadWidth + coreGap
-	row := max(1, (groupWidth+coreGap)/step)
-	rows := (len(g.Cores) + row - 1) / row
-	width := min(row, len(g.Cores))*step - coreGap
+	step := maxThreads*threadWidth + coreGap
+	coresPerRow := max(1, (groupWidth+coreGap)/step)
+	rows := (len(g.Cores) + coresPerRow - 1) / coresPerRow
+	width := min(coresPerRow, len(g.Cores))*step - coreGap
 	height := rows*(coreHeight+coreGap) - coreGap
-	w.Open(markup.SVG, markup.Role.Is("img"), markup.Label.Is(counted(len(g.Cores), "core")+"; the owners are listed below"),
+	w.Open(markup.SVG, markup.Role.Is("img"), markup.Label.Is(countOf(len(g.Cores), "core")+"; the owners are listed below"),
 		markup.Width.Of(float64(width+2)), markup.Height.Of(float64(height+2)), markup.ViewBox.Is("-1 -1 "+strconv.Itoa(width+2)+" "+strconv.Itoa(height+2)))
 	for i, core := range g.Cores {
-		x := float64(i % row * step)
-		y := float64(i / row * (coreHeight + coreGap))
+		x := float64(i % coresPerRow * step)
+		y := float64(i / coresPerRow * (coreHeight + coreGap))
 		for t, cpu := range core {
-			at := x + float64(t*threadWidth)
+			threadX := x + float64(t*threadWidth)
 			class := "cpu " + useClass(cpu.Use)
-			if own != "" && strings.HasPrefix(cpu.Owner, own+"/") {
+			if ownPod != "" && strings.HasPrefix(cpu.Owner, ownPod+"/") {
 				class += " own"
 			}
 			w.Open(markup.G, markup.Class.Is(class))
-			w.Put(markup.Rect, "", markup.X.Of(at), markup.Y.Of(y), markup.Width.Of(threadWidth), markup.Height.Of(coreHeight))
-			w.Put(markup.SVGText, strconv.Itoa(cpu.ID), markup.Class.Is("id"), markup.X.Of(at+threadWidth/2.0), markup.Y.Of(y+11), markup.Anchor.Is("middle"))
-			w.Put(markup.SVGText, v.Mark(cpu), markup.X.Of(at+threadWidth/2.0), markup.Y.Of(y+25), markup.Anchor.Is("middle"))
+			w.Put(markup.Rect, "", markup.X.Of(threadX), markup.Y.Of(y), markup.Width.Of(threadWidth), markup.Height.Of(coreHeight))
+			w.Put(markup.SVGText, strconv.Itoa(cpu.ID), markup.Class.Is("id"), markup.X.Of(threadX+threadWidth/2.0), markup.Y.Of(y+11), markup.Anchor.Is("middle"))
+			w.Put(markup.SVGText, v.Mark(cpu), markup.X.Of(threadX+threadWidth/2.0), markup.Y.Of(y+25), markup.Anchor.Is("middle"))
 			w.Shut()
 		}
 		w.Put(markup.Rect, "", markup.Class.Is("core"), markup.X.Of(x), markup.Y.Of(y), markup.Width.Of(float64(len(core)*threadWidth)), markup.Height.Of(coreHeight), markup.RX.Of(4))
@@ -87,8 +89,8 @@ func useClass(use report.CPUUse) string {
 	return "unknown"
 }
 
-// owners writes the legend: each mark's owner and CPUs.
-func (w *writer) owners(groups []report.PlacementGroup, v render.View) {
+// writeOwners writes the legend of a CPU map: each mark with its owner and CPUs.
+func (w *writer) writeOwners(groups []report.PlacementGroup, v render.View) {
 	type owner struct {
 		mark, name string
 		cpus       []int
@@ -114,14 +116,14 @@ func (w *writer) owners(groups []report.PlacementGroup, v render.View) {
 	for _, o := range all {
 		w.Open(markup.Div)
 		w.Put(markup.DT, o.mark)
-		w.Put(markup.DD, o.name+": CPUs "+ranges(o.cpus))
+		w.Put(markup.DD, o.name+": CPUs "+formatCPUList(o.cpus))
 		w.Shut()
 	}
 	w.Shut()
 }
 
-// ranges writes numbers as the kernel lists CPUs: 0-3,8.
-func ranges(numbers []int) string {
+// formatCPUList formats numbers as the kernel lists CPUs, such as "0-3,8". It sorts them in place.
+func formatCPUList(numbers []int) string {
 	slices.Sort(numbers)
 	var parts []string
 	for i := 0; i < len(numbers); {

@@ -30,7 +30,7 @@ func dayRuns(segments []report.CalendarSegment, zone *report.Zone) (runs []dayRu
 		today := dayRun{first: start, last: start, offset: render.UTCOffsetAt(zone, start), spans: spansOfDay(segments, start)}
 		if n := len(runs); n > 0 && runs[n-1].agreesWith(today) {
 			runs[n-1].last = start
-			runs[n-1].spans = joinSpans(append(runs[n-1].spans, today.spans...))
+			runs[n-1].spans = mergeSpans(append(runs[n-1].spans, today.spans...))
 			continue
 		}
 		runs = append(runs, today)
@@ -45,10 +45,11 @@ func spansOfDay(segments []report.CalendarSegment, start time.Time) (spans []spa
 			spans = append(spans, s)
 		}
 	}
-	return joinSpans(spans)
+	return mergeSpans(spans)
 }
 
-// agreesWith reports whether two days allow the same wherever both are known. A calendar has only a part of its first and last day.
+// agreesWith reports whether two days have the same UTC offset and allow the same disruptions wherever both have data. A calendar covers
+// only part of its first and last day.
 func (r dayRun) agreesWith(other dayRun) bool {
 	for _, own := range r.spans {
 		contradicts := func(s span) bool { return s.from < own.to && own.from < s.to && s.nodes != own.nodes }
@@ -59,8 +60,8 @@ func (r dayRun) agreesWith(other dayRun) bool {
 	return r.offset == other.offset
 }
 
-// joinSpans sorts spans, and makes one of those that touch and allow the same.
-func joinSpans(spans []span) (joined []span) {
+// mergeSpans sorts spans, and merges those that touch or overlap and allow the same number of nodes.
+func mergeSpans(spans []span) (joined []span) {
 	slices.SortFunc(spans, func(left, right span) int { return cmp.Compare(left.from, right.from) })
 	for _, s := range spans {
 		if n := len(joined); n > 0 && joined[n-1].nodes == s.nodes && joined[n-1].to >= s.from {

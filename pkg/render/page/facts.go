@@ -11,44 +11,44 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// facts are the parts of a report beside its findings: each as a picture, with its
-// numbers folded below it.
-func (w *writer) facts(r report.Report, v render.View) {
-	w.lastRun(r.Run)
-	w.courses(r, v)
+// writeFacts writes the sections of a report other than its findings, such as the last run, budgets and cgroups, each with its collapsed
+// tables.
+func (w *writer) writeFacts(r report.Report, v render.View) {
+	w.writeLastRun(r.Run)
+	w.writeHistories(r, v)
 	for _, whatIf := range r.WhatIf {
-		w.whatIf(whatIf, v)
+		w.writeWhatIf(whatIf, v)
 	}
 	if tables := v.Watch(); len(tables) > 0 {
-		w.begin("watch", "Watch")
-		w.numbers(tables, "Containers", "")
+		w.openSection("watch", "Watch")
+		w.writeCollapsedTables(tables, "Containers", "")
 		w.Shut()
 	}
 	if tables := v.Consolidation(); len(tables) > 0 {
-		w.begin("consolidation", "Consolidation")
-		w.numbers(tables, "Nodes", "")
+		w.openSection("consolidation", "Consolidation")
+		w.writeCollapsedTables(tables, "Nodes", "")
 		w.Shut()
 	}
 	for _, pool := range r.Capacity {
-		w.capacity(pool)
+		w.writeCapacity(pool)
 	}
 	if tables := v.Budgets(); len(tables)+len(r.Timeline) > 0 {
-		w.begin("budgets", "Disruption budgets")
+		w.openSection("budgets", "Disruption budgets")
 		if r.Kind != report.BudgetReport { // the answer of a BudgetReport already shows the timeline
-			w.timeline(v.Calendar(), r.Zone)
+			w.writeBudgetTimelines(v.Calendar(), r.Zone)
 		}
 		for _, pool := range r.Budgets {
 			for _, note := range render.WeekNotes(pool) {
-				w.labelled("Note", note)
+				w.writeNote("Note", note)
 			}
 		}
-		w.numbers(tables, "Budgets", "")
+		w.writeCollapsedTables(tables, "Budgets", "")
 		w.Shut()
 	}
 	if tables := v.Resources(); len(tables) > 0 {
-		w.begin("cgroups", "CPU and memory, by cgroup")
-		w.cgroups(r.Resources.Containers)
-		w.numbers(tables, "Cgroups", "")
+		w.openSection("cgroups", "CPU and memory, by cgroup")
+		w.writeCgroupTree(r.Resources.Containers)
+		w.writeCollapsedTables(tables, "Cgroups", "")
 		w.Shut()
 	}
 	if r.Placement != nil {
@@ -56,43 +56,43 @@ func (w *writer) facts(r report.Report, v render.View) {
 		if r.Kind == report.PodReport {
 			own = r.Metadata.Namespace + "/" + r.Metadata.Name
 		}
-		w.placement(*r.Placement, v, own)
+		w.writePlacement(*r.Placement, v, own)
 	}
 }
 
-// begin opens a section of a report with its heading.
-func (w *writer) begin(class, heading string) {
+// openSection opens a <section> element and writes its heading. The caller closes it.
+func (w *writer) openSection(class, heading string) {
 	w.Open(markup.Section, markup.Class.Is(class))
 	w.Put(markup.Heading(w.level), heading)
 }
 
-// numbers are the tables below a picture, with the source that all share.
-func (w *writer) numbers(tables []render.Table, name, source string) {
+// writeCollapsedTables writes tables in a collapsed "All numbers" section, followed by their common source. name is the default caption.
+func (w *writer) writeCollapsedTables(tables []render.Table, name, source string) {
 	if len(tables) == 0 {
 		return
 	}
-	w.fold("All numbers", "? = not known")
-	w.tables(tables, name)
+	w.openDetails("All numbers", "? = not known")
+	w.writeTables(tables, name)
 	if source != "" {
-		w.Put(markup.P, capital(source), markup.Class.Is("remark"))
+		w.Put(markup.P, capitalize(source), markup.Class.Is("remark"))
 	}
 	w.Shut()
 }
 
-// placement writes the node's CPU and memory allocation. own is the report's pod, which is highlighted.
-func (w *writer) placement(placement report.Placement, v render.View, own string) {
+// writePlacement writes the node's CPU and memory allocation. own is the report's pod, which is highlighted.
+func (w *writer) writePlacement(placement report.Placement, v render.View, own string) {
 	tables, source := v.Placement()
-	w.begin("placement", "CPUs and NUMA nodes")
-	w.cpuMap(placement, v, own)
-	w.terms(policies(placement))
-	w.numbers(tables, "Placement", source)
+	w.openSection("placement", "CPUs and NUMA nodes")
+	w.writeCPUMap(placement, v, own)
+	w.writeTerms(policies(placement))
+	w.writeCollapsedTables(tables, "Placement", source)
 	w.Shut()
 }
 
 type term struct{ name, value string }
 
-// terms are names with their values, those without one left out.
-func (w *writer) terms(terms []term) {
+// writeTerms writes names and values as a definition list, and omits those without a value.
+func (w *writer) writeTerms(terms []term) {
 	terms = slices.DeleteFunc(terms, func(t term) bool { return t.value == "" })
 	if len(terms) == 0 {
 		return
@@ -107,6 +107,7 @@ func (w *writer) terms(terms []term) {
 	w.Shut()
 }
 
+// policies returns the kubelet's CPU, Topology and Memory Manager settings and the node's CPU sets, for a definition list.
 func policies(placement report.Placement) []term {
 	options := make([]string, 0, len(placement.Options))
 	for _, name := range slices.Sorted(maps.Keys(placement.Options)) {
@@ -114,14 +115,14 @@ func policies(placement report.Placement) []term {
 	}
 	terms := []term{{"CPU Manager", placement.Policy}, {"options", strings.Join(options, ", ")}, {"Topology Manager", placement.TopologyPolicy}, {"scope", placement.Scope}, {"Memory Manager", placement.MemoryPolicy}}
 	if c := placement.CPUs; c != nil {
-		terms = append(terms, term{"CPUs", set(c.All)}, term{"online", set(c.Online)}, term{"reserved", set(c.Reserved)}, term{"isolated", set(c.Isolated)},
-			term{"shared", set(c.Shared)}, term{"free", set(c.Free)})
+		terms = append(terms, term{"CPUs", cpuSetText(c.All)}, term{"online", cpuSetText(c.Online)}, term{"reserved", cpuSetText(c.Reserved)}, term{"isolated", cpuSetText(c.Isolated)},
+			term{"shared", cpuSetText(c.Shared)}, term{"free", cpuSetText(c.Free)})
 	}
 	return terms
 }
 
-// set distinguishes an empty CPU set from an unknown one, which is "".
-func set(cpus *string) string {
+// cpuSetText returns a CPU set for display: "none" if it is empty, and "" if it is unknown.
+func cpuSetText(cpus *string) string {
 	switch {
 	case cpus == nil:
 		return ""
@@ -131,14 +132,14 @@ func set(cpus *string) string {
 	return *cpus
 }
 
-// capacity is how many nodes a NodePool has against what its pods need at least.
-func (w *writer) capacity(pool report.NodePoolCapacity) {
+// writeCapacity writes a NodePool's current size and the minimum number of nodes that its pods need.
+func (w *writer) writeCapacity(pool report.NodePoolCapacity) {
 	has, needs := render.Capacity(pool)
-	w.begin("capacity", "Nodes of "+pool.NodePool)
-	terms := []term{{"current", has}, {"needed", "at least " + counted(pool.Needed, "node")}}
-	w.terms(terms)
+	w.openSection("capacity", "Nodes of "+pool.NodePool)
+	terms := []term{{"current", has}, {"needed", "at least " + countOf(pool.Needed, "node")}}
+	w.writeTerms(terms)
 	if len(needs) > 0 {
-		w.fold("How the minimum is calculated", "")
+		w.openDetails("How the minimum is calculated", "")
 		w.Open(markup.UL)
 		for _, n := range needs {
 			w.Put(markup.LI, n)
@@ -150,8 +151,8 @@ func (w *writer) capacity(pool report.NodePoolCapacity) {
 	w.Shut()
 }
 
-// whatIf is what the kubelet of a node would answer.
-func (w *writer) whatIf(whatIf report.WhatIf, v render.View) {
+// writeWhatIf writes whether a node's kubelet would admit the pod, what it would allocate, and which changes would get the pod admitted.
+func (w *writer) writeWhatIf(whatIf report.WhatIf, v render.View) {
 	answer := "not known"
 	if whatIf.Admitted != nil {
 		answer = "rejected"
@@ -161,11 +162,11 @@ func (w *writer) whatIf(whatIf report.WhatIf, v render.View) {
 	}
 	w.Open(markup.Section, markup.Class.Is("whatif"))
 	w.Put(markup.Heading(w.level), "Node "+whatIf.Node+": "+answer)
-	w.terms([]term{{"reason", whatIf.Reason}, {"message", whatIf.Message}, {"settings", strings.Join(whatIf.Settings, ", ")}})
+	w.writeTerms([]term{{"reason", whatIf.Reason}, {"message", whatIf.Message}, {"settings", strings.Join(whatIf.Settings, ", ")}})
 	if r := whatIf.Readmitted; r != nil {
-		w.readmitted(*r)
+		w.writeReadmitted(*r)
 	}
-	w.tables(v.Places(whatIf), "Allocation on "+whatIf.Node)
+	w.writeTables(v.Places(whatIf), "Allocation on "+whatIf.Node)
 	if len(whatIf.Nearest) > 0 {
 		w.Put(markup.P, "The simulation admits the pod with any one of these changes:")
 		w.Open(markup.UL)
@@ -177,18 +178,18 @@ func (w *writer) whatIf(whatIf report.WhatIf, v render.View) {
 	w.Shut()
 }
 
-// readmitted writes which pods a kubelet restart with other settings would admit and reject.
-func (w *writer) readmitted(r report.Readmitted) {
+// writeReadmitted writes which pods a kubelet restart with other settings would admit and reject.
+func (w *writer) writeReadmitted(r report.Readmitted) {
 	for _, path := range r.CheckpointsRemoved {
 		w.Put(markup.P, "Assumes that "+path+" is deleted; otherwise the kubelet would not start.")
 	}
-	w.Put(markup.P, counted(r.Admitted, "existing pod")+" readmitted, "+strconv.Itoa(len(r.Refused))+" rejected")
+	w.Put(markup.P, countOf(r.Admitted, "existing pod")+" readmitted, "+strconv.Itoa(len(r.Refused))+" rejected")
 	if len(r.Refused) == 0 {
 		return
 	}
 	w.Open(markup.UL)
 	for _, refused := range r.Refused {
-		w.Put(markup.LI, refused.Namespace+"/"+refused.Pod+": "+sentence(refused.Reason, refused.Message))
+		w.Put(markup.LI, refused.Namespace+"/"+refused.Pod+": "+joinWithColon(refused.Reason, refused.Message))
 	}
 	w.Shut()
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/render/page/markup"
 )
 
-// mostMarks returns the number of cells that all rows of marks get, so that they stand beneath each other.
-func mostMarks(rows []screen.Row) (cells int) {
+// maxMarksLength returns the length of the longest Marks among the rows, so that all can be drawn to the same scale.
+func maxMarksLength(rows []screen.Row) (cells int) {
 	for _, row := range rows {
 		cells = max(cells, utf8.RuneCountInString(row.Marks))
 	}
@@ -20,8 +20,8 @@ func mostMarks(rows []screen.Row) (cells int) {
 // nearlyFull is the share from which a bar has the colour of the problem that it belongs to.
 const nearlyFull = 0.9
 
-// bar is a part of a whole.
-func (w *writer) bar(share float64, class string) {
+// writeBar draws a bar that is filled to share, from 0 to 1. A nearly full bar is highlighted.
+func (w *writer) writeBar(share float64, class string) {
 	if math.IsNaN(share) {
 		share = 0
 	}
@@ -35,7 +35,7 @@ func (w *writer) bar(share float64, class string) {
 	w.Shut()
 }
 
-// percent rounds down, so that only the whole is 100%.
+// percent formats a fraction as a percentage. It rounds down, so that only the whole is 100%.
 func percent(share float64) string {
 	n := math.Floor(share*100 + 1e-9)
 	if n == 0 && share > 0 {
@@ -47,12 +47,12 @@ func percent(share float64) string {
 // cellWidth is that of a mark where there is room; on a narrow screen all shrink.
 const cellWidth = 10
 
-// marks draws a strip of time or a row of a map, a cell for each character.
-func (w *writer) marks(marks string, cells int) {
+// writeMarks draws a text timeline or map row as SVG, with one cell per character and "#" as a filled cell. cells is the total width.
+func (w *writer) writeMarks(marks string, cells int) {
 	cell := 1 / float64(cells)
 	w.Open(markup.SVG, markup.Class.Is("marks"), markup.Role.Is("img"), markup.Label.Is(marks), markup.Width.Of(float64(cells*cellWidth)), markup.Height.Of(16))
 	at := 0
-	for _, run := range runs(marks) {
+	for _, run := range groupMarks(marks) {
 		x := float64(at) * cell
 		switch run.mark {
 		case ' ':
@@ -68,20 +68,20 @@ func (w *writer) marks(marks string, cells int) {
 	w.Shut()
 }
 
-type run struct {
+type markRun struct {
 	mark  rune
 	cells int
 }
 
-// runs are equal marks side by side.
-func runs(marks string) []run {
-	var out []run
+// groupMarks groups consecutive equal characters.
+func groupMarks(marks string) []markRun {
+	var out []markRun
 	for _, r := range marks {
 		if n := len(out); n > 0 && out[n-1].mark == r {
 			out[n-1].cells++
 			continue
 		}
-		out = append(out, run{r, 1})
+		out = append(out, markRun{r, 1})
 	}
 	return out
 }

@@ -40,23 +40,23 @@ type writer struct {
 // Write writes one page of all reports. Equal reports and bundles give equal bytes.
 func Write(w io.Writer, reports []report.Report, o Options) error {
 	sections := sectionsOf(reports, o.Selection)
-	writer := &writer{Writer: markup.New(w, title(sections, o.Selection), markup.Sheet(sheet)), level: 2}
+	writer := &writer{Writer: markup.New(w, pageTitle(sections, o.Selection), markup.Sheet(sheet)), level: 2}
 	writer.Open(markup.Main)
 	if len(sections) != 1 {
-		writer.contents(sections, o.Selection)
+		writer.writeContents(sections, o.Selection)
 		writer.level = 3
 	} else if o.Selection != nil { // no header, because the answer has the page's only <h1>
 		writer.Open(markup.Div, markup.Class.Is("selection"))
-		writer.selection(*o.Selection, o.Selection.Of+": ")
+		writer.writeSelection(*o.Selection, o.Selection.Of+": ")
 		writer.Shut()
 	}
 	for i, s := range sections {
 		writer.prefix = "r" + strconv.Itoa(i+1)
-		writer.report(s)
+		writer.writeReport(s)
 	}
-	writer.selectionRest(o.Selection)
+	writer.writeUnexplained(o.Selection)
 	writer.Shut()
-	writer.bundle(o.Bundle)
+	writer.writeBundle(o.Bundle)
 	return writer.Close()
 }
 
@@ -66,7 +66,8 @@ type section struct {
 	alsoAffected []report.Metadata
 }
 
-// sectionsOf are all reports or, of a selection, the first with each verdict. Budgets are listed with the most severe first.
+// sectionsOf returns a section for each report or, for a selection, for the first report of each verdict. Budget reports are sorted with
+// the most severe first.
 func sectionsOf(reports []report.Report, selection *report.Selection) []section {
 	var out []section
 	if selection == nil {
@@ -93,12 +94,13 @@ func allBudgets(sections []section) bool {
 	return !slices.ContainsFunc(sections, func(s section) bool { return s.Kind != report.BudgetReport })
 }
 
-func title(sections []section, selection *report.Selection) string {
+// pageTitle returns the title of a page, from its selection or its reports.
+func pageTitle(sections []section, selection *report.Selection) string {
 	switch {
 	case selection != nil:
 		return selection.Of
 	case len(sections) > 1 && allBudgets(sections):
-		return "Disruption budgets of " + counted(len(sections), "NodePool")
+		return "Disruption budgets of " + countOf(len(sections), "NodePool")
 	case len(sections) != 1:
 		return strconv.Itoa(len(sections)) + " reports"
 	case sections[0].Scan != nil:
@@ -111,22 +113,22 @@ func title(sections []section, selection *report.Selection) string {
 	return render.ViewOf(sections[0].Report).Name()
 }
 
-// contents writes the header of a page about a selection or several reports.
-func (w *writer) contents(sections []section, selection *report.Selection) {
+// writeContents writes the header of a page about a selection or several reports.
+func (w *writer) writeContents(sections []section, selection *report.Selection) {
 	w.Open(markup.Header, markup.Class.Is("contents"))
-	w.Put(markup.H1, title(sections, selection))
+	w.Put(markup.H1, pageTitle(sections, selection))
 	if selection != nil {
-		w.selection(*selection, "")
+		w.writeSelection(*selection, "")
 	}
 	if len(sections) > 1 {
-		w.links(sections)
+		w.writeLinks(sections)
 	}
 	w.Shut()
 }
 
-// selection says which pods the reports were chosen from, after a prefix.
-func (w *writer) selection(selection report.Selection, prefix string) {
-	of := counted(selection.Pods, "pod")
+// writeSelection writes prefix followed by how many pods were selected and how many of them are explained.
+func (w *writer) writeSelection(selection report.Selection, prefix string) {
+	of := countOf(selection.Pods, "pod")
 	if selection.Partial {
 		of += " in the bundle, which does not include all pods"
 	}
@@ -140,8 +142,8 @@ func (w *writer) selection(selection report.Selection, prefix string) {
 	}
 }
 
-// links lists each report by its headline.
-func (w *writer) links(sections []section) {
+// writeLinks writes a link to each report, with its headline.
+func (w *writer) writeLinks(sections []section) {
 	w.Open(markup.Nav, markup.Label.Is("Reports"))
 	w.Open(markup.UL)
 	for i, s := range sections {
@@ -149,7 +151,7 @@ func (w *writer) links(sections []section) {
 		w.Open(markup.Link, markup.To("r"+strconv.Itoa(i+1)))
 		if a := s.Answer; a != nil {
 			w.Put(markup.Span, a.Heading(), markup.Class.Is("state "+toneClass(compose.Report(s.Report), severity(s.Report))))
-			w.Text(" " + sentence(a.Subject, a.Headline))
+			w.Text(" " + joinWithColon(a.Subject, a.Headline))
 		} else {
 			w.Text(render.ViewOf(s.Report).Name())
 		}
@@ -160,27 +162,27 @@ func (w *writer) links(sections []section) {
 	w.Shut()
 }
 
-// report is the answer, the pictures and the proof of one.
-func (w *writer) report(s section) {
+// writeReport writes one report: a scan, a plan, or an answer with its other problems, facts and evidence.
+func (w *writer) writeReport(s section) {
 	v := render.ViewOf(s.Report)
 	if s.Scan != nil {
-		w.scan(s.Report, v)
+		w.writeScan(s.Report, v)
 		return
 	}
 	if s.Plan != nil {
-		w.plan(s.Report, v)
+		w.writePlan(s.Report, v)
 		return
 	}
 	w.Open(markup.Article, markup.ID.Is(w.prefix), markup.LabelledBy.Is(w.prefix+"-answer"))
-	w.answer(s, v)
-	w.further(v)
-	w.facts(s.Report, v)
-	w.proof(s.Report, v)
+	w.writeAnswer(s, v)
+	w.writeOtherProblems(v)
+	w.writeFacts(s.Report, v)
+	w.writeFindings(s.Report, v)
 	w.Shut()
 }
 
-// selectionRest summarizes the pods that have no report.
-func (w *writer) selectionRest(s *report.Selection) {
+// writeUnexplained writes the states of the selected pods that have no report, and the selection's gaps.
+func (w *writer) writeUnexplained(s *report.Selection) {
 	if s == nil || len(s.NotExplained)+len(s.Gaps) == 0 {
 		return
 	}
@@ -193,7 +195,7 @@ func (w *writer) selectionRest(s *report.Selection) {
 		}
 		w.Put(markup.P, strings.Join(parts, ", "))
 	}
-	w.gaps(s.Gaps, 2)
+	w.writeGaps(s.Gaps, 2)
 	w.Shut()
 }
 
@@ -204,7 +206,7 @@ func severity(r report.Report) string {
 	return severityClass(r.Findings[r.LeadIndex()].Severity)
 }
 
-// severityClass is a word of the style sheet.
+// severityClass returns the CSS class for a severity. An unknown severity is styled as info.
 func severityClass(s report.Severity) string {
 	if s.Rank() >= len(report.Severities()) {
 		return string(report.Info)
@@ -212,7 +214,7 @@ func severityClass(s report.Severity) string {
 	return string(s)
 }
 
-func sentence(subject, rest string) string {
+func joinWithColon(subject, rest string) string {
 	switch {
 	case subject == "":
 		return rest
@@ -222,7 +224,7 @@ func sentence(subject, rest string) string {
 	return subject + ": " + rest
 }
 
-func counted(n int, noun string) string {
+func countOf(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}

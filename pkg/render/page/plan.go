@@ -12,81 +12,81 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// plan is the verdict, the cost after each step, the steps with their commands, and then the pools and why the other nodes stay.
-func (w *writer) plan(r report.Report, v render.View) {
+// writePlan writes a plan: its verdict, each step with its commands, and the tables of pools, remaining nodes and idle workloads.
+func (w *writer) writePlan(r report.Report, v render.View) {
 	text := v.Plan()
 	w.Open(markup.Article, markup.ID.Is(w.prefix), markup.LabelledBy.Is(w.prefix+"-answer"))
 	w.Open(markup.Header, markup.Class.Is("answer"))
 	if r.Plan.Applied == nil {
-		w.planVerdict(r.Plan)
+		w.writePlanVerdict(r.Plan)
 	} else {
-		w.filesVerdict(text)
+		w.writeFilesVerdict(text)
 	}
-	w.incomplete(r)
-	w.subject(r, v)
+	w.writeFailedReads(r)
+	w.writeSubject(r, v)
 	w.Shut()
 	for i, step := range r.Plan.Steps {
 		if step.Command+step.YAML != "" || len(step.Manual) > 0 {
-			w.planStep(i+1, step, text.Lowered[i])
+			w.writePlanStep(i+1, step, text.Lowered[i])
 		}
 	}
 	if tables := slices.Concat(text.Pools, text.Kept, text.Idle); len(tables) > 0 {
-		w.begin("nodes", "Nodes")
-		w.tables(tables, "Nodes")
+		w.openSection("nodes", "Nodes")
+		w.writeTables(tables, "Nodes")
 		w.Shut()
 	}
-	w.gaps(r.Gaps, w.level)
+	w.writeGaps(r.Gaps, w.level)
 	w.Shut()
 }
 
-func (w *writer) planVerdict(plan *report.Plan) {
+func (w *writer) writePlanVerdict(plan *report.Plan) {
 	whole := compose.WholePlan(plan)
-	w.planHeading(whole.Title)
+	w.writePlanHeading(whole.Title)
 	if whole.Headline != "" {
-		w.Put(markup.P, capital(whole.Headline)+".")
+		w.Put(markup.P, capitalize(whole.Headline)+".")
 	}
-	w.rows("", whole.Facts...)
-	w.costChart(plan)
-	w.list(whole.Table, "Steps")
-	w.rows("fix", whole.Action...)
-	w.rows("", append(whole.Notes, evidenceRow(whole))...)
+	w.writeRows("", whole.Facts...)
+	w.writeCostChart(plan)
+	w.writeScreenTable(whole.Table, "Steps")
+	w.writeRows("fix", whole.Action...)
+	w.writeRows("", append(whole.Notes, evidenceRow(whole))...)
 }
 
-// filesVerdict says what the files of a pull request do.
-func (w *writer) filesVerdict(text render.PlanText) {
-	w.planHeading(text.Headline)
+// writeFilesVerdict writes the verdict of plan -f, with the consequences and the changed objects.
+func (w *writer) writeFilesVerdict(text render.PlanText) {
+	w.writePlanHeading(text.Headline)
 	for _, line := range text.Later {
 		w.Put(markup.P, line)
 	}
-	w.tables(text.Steps, "")
+	w.writeTables(text.Steps, "")
 	for _, line := range text.Result {
 		w.Put(markup.P, line)
 	}
 }
 
-func (w *writer) planHeading(text string) {
+func (w *writer) writePlanHeading(text string) {
 	w.Open(markup.Heading(w.level-1), markup.ID.Is(w.prefix+"-answer"))
 	w.Put(markup.Span, text, markup.Class.Is("headline"))
 	w.Shut()
 }
 
-// planStep writes a step's warnings above its command.
-func (w *writer) planStep(number int, step report.PlanStep, lowered []render.Table) {
-	w.begin("cause", "Step "+strconv.Itoa(number))
+// writePlanStep writes a step's warnings above its command.
+func (w *writer) writePlanStep(number int, step report.PlanStep, lowered []render.Table) {
+	w.openSection("cause", "Step "+strconv.Itoa(number))
 	harmful := step.Warnings.Harmful()
 	harmless := slices.DeleteFunc(slices.Clone(step.Warnings), func(caution report.Caution) bool { return slices.Contains(harmful, caution) })
-	w.rows("fix",
+	w.writeRows("fix",
 		screen.Fix.Row(step.Summary),
 		screen.Warning.Row(harmful.String()),
 		screen.Note.Row(harmless.String()),
 		screen.Row{Command: step.Command, YAML: render.ManualBlock(step)})
-	w.tables(lowered, "")
+	w.writeTables(lowered, "")
 	if budgets := render.BudgetsBlock(step); budgets != "" {
-		w.fold("The budgets after this step", "")
-		w.command(budgets)
+		w.openDetails("The budgets after this step", "")
+		w.writeCommand(budgets)
 		w.Shut()
 	}
-	w.undo(step.Undo)
+	w.writeUndo(step.Undo)
 	w.Shut()
 }
 
@@ -96,8 +96,8 @@ type stage struct {
 	size report.PlanSize
 }
 
-// costChart draws a bar for the cost now, without a change, and after each step. Without prices, the bars are CPUs.
-func (w *writer) costChart(plan *report.Plan) {
+// writeCostChart draws a bar for the cost now, without a change, and after each step. Without prices, the bars are CPUs.
+func (w *writer) writeCostChart(plan *report.Plan) {
 	stages := []stage{{"now", plan.Now}}
 	if plan.Settled != nil && compose.Cost(*plan.Settled) != compose.Cost(plan.Now) {
 		stages = append(stages, stage{"no change", *plan.Settled})
@@ -118,8 +118,8 @@ func (w *writer) costChart(plan *report.Plan) {
 	for _, s := range stages {
 		w.Open(markup.Div, markup.Class.Is("row"))
 		w.Put(markup.Span, s.name)
-		w.bar(barLength(s.size, priced)/most, "strip")
-		w.Put(markup.Span, compose.CostPerMonth(s.size)+", "+counted(s.size.Nodes, "node"))
+		w.writeBar(barLength(s.size, priced)/most, "strip")
+		w.Put(markup.Span, compose.CostPerMonth(s.size)+", "+countOf(s.size.Nodes, "node"))
 		w.Shut()
 	}
 	w.Shut()

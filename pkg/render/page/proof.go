@@ -8,19 +8,18 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// proof is all that is known, folded: each finding with its evidence, then the paths that
-// were shortened and what could not be read.
-func (w *writer) proof(r report.Report, v render.View) {
+// writeFindings writes each finding with its evidence in a collapsed section, then the full form of abbreviated paths, and the gaps.
+func (w *writer) writeFindings(r report.Report, v render.View) {
 	if len(r.Findings)+len(r.Gaps) == 0 {
 		return
 	}
 	w.Open(markup.Section, markup.Class.Is("proof"))
 	w.Put(markup.Heading(w.level), "Findings and evidence")
 	for _, f := range r.Findings {
-		w.finding(f, v)
+		w.writeFinding(f, v)
 	}
 	if paths := v.Paths(); len(paths) > 0 {
-		w.fold("Full paths", "")
+		w.openDetails("Full paths", "")
 		w.Open(markup.DL, markup.Class.Is("paths"))
 		for _, p := range paths {
 			w.Put(markup.DT, p.Label)
@@ -30,11 +29,11 @@ func (w *writer) proof(r report.Report, v render.View) {
 		w.Shut()
 	}
 	w.Shut()
-	w.gaps(r.Gaps, w.level)
+	w.writeGaps(r.Gaps, w.level)
 }
 
-// fold begins a part that is opened by its summary.
-func (w *writer) fold(summary, remark string) {
+// openDetails opens a collapsed <details> element and writes its summary. The caller closes it.
+func (w *writer) openDetails(summary, remark string) {
 	w.Open(markup.Details)
 	w.Open(markup.Summary)
 	w.Text(summary)
@@ -44,27 +43,27 @@ func (w *writer) fold(summary, remark string) {
 	w.Shut()
 }
 
-func (w *writer) finding(f report.Finding, v render.View) {
+func (w *writer) writeFinding(f report.Finding, v render.View) {
 	w.Open(markup.Details, markup.Class.Is("finding"))
 	w.Open(markup.Summary)
 	w.Put(markup.Span, string(f.Severity), markup.Class.Is("severity "+severityClass(f.Severity)))
-	w.Text(" " + sentence(v.Subject(f), render.HeadlineOf(f)) + " ")
+	w.Text(" " + joinWithColon(v.Subject(f), render.HeadlineOf(f)) + " ")
 	w.Put(markup.Span, string(f.Code), markup.Class.Is("code"))
 	w.Text(" ")
 	w.Put(markup.Span, render.ConfidenceText(f.Confidence, f.CauseConfidence), markup.Class.Is("remark"))
 	w.Shut()
 	w.Put(markup.P, f.Summary)
-	w.evidence(v.Evidence(f), string(f.Code))
+	w.writeEvidence(v.Evidence(f), string(f.Code))
 	if f.Arithmetic != "" {
-		w.labelled("Arithmetic", f.Arithmetic)
+		w.writeNote("Arithmetic", f.Arithmetic)
 	}
 	for _, remedy := range f.Remedies {
-		w.remedy(remedy)
+		w.writeRemedy(remedy)
 	}
 	w.Shut()
 }
 
-func (w *writer) evidence(exhibits []render.Exhibit, code string) {
+func (w *writer) writeEvidence(exhibits []render.Exhibit, code string) {
 	if len(exhibits) == 0 {
 		return
 	}
@@ -94,36 +93,36 @@ func (w *writer) evidence(exhibits []render.Exhibit, code string) {
 	w.Shut()
 }
 
-func (w *writer) remedy(remedy report.Remedy) {
-	w.fixOf(remedy)
+func (w *writer) writeRemedy(remedy report.Remedy) {
+	w.writeFix(remedy)
 	if remedy.Effect != "" {
-		w.labelled("Effect", remedy.Effect)
+		w.writeNote("Effect", remedy.Effect)
 	}
 	if remedy.Patch != "" {
-		w.fold("As a patch", "")
-		w.command(remedy.Patch)
+		w.openDetails("As a patch", "")
+		w.writeCommand(remedy.Patch)
 		w.Shut()
 	}
 }
 
-// gaps lists the missing data, its impact, and how to get it.
-func (w *writer) gaps(gaps []report.Gap, level int) {
+// writeGaps lists the missing data, its impact, and how to get it.
+func (w *writer) writeGaps(gaps []report.Gap, level int) {
 	if len(gaps) == 0 {
 		return
 	}
 	w.Open(markup.Section, markup.Class.Is("gaps"))
 	w.Put(markup.Heading(level), "Missing data")
-	w.fold(counted(len(gaps), "source")+" could not be read", "")
+	w.openDetails(countOf(len(gaps), "source")+" could not be read", "")
 	w.Open(markup.DL)
 	for _, g := range gaps {
 		w.Put(markup.DT, g.Wanted)
 		w.Open(markup.DD)
 		w.Put(markup.P, g.Reason)
 		if g.Costs != "" {
-			w.labelled("Impact", g.Costs)
+			w.writeNote("Impact", g.Costs)
 		}
 		if g.Fix != "" {
-			w.labelled("Fix", g.Fix)
+			w.writeNote("Fix", g.Fix)
 		}
 		w.Shut()
 	}
@@ -132,8 +131,8 @@ func (w *writer) gaps(gaps []report.Gap, level int) {
 	w.Shut()
 }
 
-// tables are facts in rows, each named by its first columns.
-func (w *writer) tables(tables []render.Table, name string) {
+// writeTables writes scrollable HTML tables whose first column is the row header. name is the caption of a table without a title.
+func (w *writer) writeTables(tables []render.Table, name string) {
 	for i, t := range tables {
 		title := t.Title
 		if title == "" {

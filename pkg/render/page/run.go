@@ -9,44 +9,44 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// lastRun plots the memory of a recorded run up to its limit, and below it the throttled periods.
-func (w *writer) lastRun(r *report.Run) {
+// writeLastRun plots the memory of a recorded run up to its limit, and below it the throttled periods.
+func (w *writer) writeLastRun(r *report.Run) {
 	if r == nil || len(r.Points) == 0 {
 		return
 	}
-	w.begin("run", "Last run")
+	w.openSection("run", "Last run")
 	w.Open(markup.Figure, markup.Class.Is("run"))
 	w.Open(markup.FigCaption)
 	w.Put(markup.Strong, "Memory of container "+r.Container+" in pod "+r.Pod)
 	w.Put(markup.Span, " "+render.RunSummary(*r), markup.Class.Is("remark"))
 	w.Shut()
 	top := float64(max(r.LimitBytes, r.PeakBytes, 1))
-	w.plot(r, "plot", "memory over time; the samples are listed below", func(p report.RunPoint) float64 { return float64(p.Bytes) / top })
+	w.writePlot(r, "plot", "memory over time; the samples are listed below", func(p report.RunPoint) float64 { return float64(p.Bytes) / top })
 	if r.Throttled != nil && *r.Throttled > 0 {
 		w.Put(markup.Span, "Throttled CFS periods, from 0 to 100%", markup.Class.Is("remark"))
-		w.plot(r, "strip", "throttling over time; the samples are listed below", func(p report.RunPoint) float64 {
+		w.writePlot(r, "strip", "throttling over time; the samples are listed below", func(p report.RunPoint) float64 {
 			if p.Throttled == nil {
 				return 0
 			}
 			return *p.Throttled
 		})
 	}
-	w.secondsAxis(r.Seconds)
-	w.fold("All samples", strconv.Itoa(len(r.Points))+" points")
-	w.tables([]render.Table{render.RunTable(*r)}, "")
+	w.writeSecondsAxis(r.Seconds)
+	w.openDetails("All samples", strconv.Itoa(len(r.Points))+" points")
+	w.writeTables([]render.Table{render.RunTable(*r)}, "")
 	w.Shut()
 	w.Shut()
 	w.Shut()
 }
 
-// plot draws a column for each point, from the point before it. height gives a share of the picture.
-func (w *writer) plot(r *report.Run, class, label string, height func(report.RunPoint) float64) {
-	whole := max(r.Seconds, r.Points[len(r.Points)-1].Seconds, 0.001)
+// writePlot draws a bar for each sample of a run, reaching back to the previous sample. height returns a bar's height, from 0 to 1.
+func (w *writer) writePlot(r *report.Run, class, label string, height func(report.RunPoint) float64) {
+	totalSeconds := max(r.Seconds, r.Points[len(r.Points)-1].Seconds, 0.001)
 	w.Open(markup.SVG, markup.Class.Is(class), markup.Role.Is("img"), markup.Label.Is(label))
 	w.Put(markup.Rect, "", markup.Class.Is("whole"), markup.Width.Part(1), markup.Height.Part(1))
-	from := max(r.Points[0].Seconds/whole-0.005, 0)
+	from := max(r.Points[0].Seconds/totalSeconds-0.005, 0)
 	for _, p := range r.Points {
-		to := p.Seconds / whole
+		to := p.Seconds / totalSeconds
 		share := min(max(height(p), 0), 1)
 		if share > 0 && to > from {
 			w.Put(markup.Rect, "", markup.Class.Is("mostly"), markup.X.Part(from), markup.Y.Part(1-share), markup.Width.Part(to-from), markup.Height.Part(share))
@@ -59,7 +59,7 @@ func (w *writer) plot(r *report.Run, class, label string, height func(report.Run
 	w.Shut()
 }
 
-func (w *writer) secondsAxis(seconds float64) {
+func (w *writer) writeSecondsAxis(seconds float64) {
 	const labels = 4
 	w.Open(markup.SVG, markup.Class.Is("axis"), markup.Hidden.Is("true"))
 	for i := range labels {

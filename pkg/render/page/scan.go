@@ -15,43 +15,43 @@ import (
 // maxDetailedRows bounds the rows of a scan that are shown in full, to keep the page small enough for a ticket.
 const maxDetailedRows = 100
 
-// scan is a table of causes, the worst first, and below it each folded with its facts, its fix and its proof.
-func (w *writer) scan(r report.Report, v render.View) {
+// writeScan writes a scan: its summary, the table of problems, and a collapsed section with the facts, fix and evidence of each.
+func (w *writer) writeScan(r report.Report, v render.View) {
 	rows := v.Scan()
 	w.Open(markup.Article, markup.ID.Is(w.prefix), markup.LabelledBy.Is(w.prefix+"-answer"))
 	w.Open(markup.Header, markup.Class.Is("answer"))
 	w.Open(markup.Heading(w.level-1), markup.ID.Is(w.prefix+"-answer"))
 	w.Put(markup.Span, render.Scanned(*r.Scan), markup.Class.Is("headline"))
 	w.Shut()
-	w.subject(r, v)
-	w.incomplete(r)
+	w.writeSubject(r, v)
+	w.writeFailedReads(r)
 	if slices.ContainsFunc(r.Scan.Rows, func(row report.ScanRow) bool { return len(row.KeptBy) == 0 }) {
-		w.causes(r, rows)
+		w.writeProblemsTable(r, rows)
 	}
-	w.list(new(compose.ScanKept(r.Scan.KeptBy)), "What keeps nodes, and what its fix saves")
-	w.rows("fix", screen.Row{Label: screen.Next, Command: r.Scan.Next})
-	w.rows("", screen.Missing.Row(strings.TrimSpace(render.Unmeasured(*r.Scan)+" "+r.Scan.Missing)))
+	w.writeScreenTable(new(compose.ScanKept(r.Scan.KeptBy)), "What keeps nodes, and what its fix saves")
+	w.writeRows("fix", screen.Row{Label: screen.Next, Command: r.Scan.Next})
+	w.writeRows("", screen.Missing.Row(strings.TrimSpace(render.Unmeasured(*r.Scan)+" "+r.Scan.Missing)))
 	w.Shut()
 	if len(rows) > 0 {
-		w.problems(r, v, rows)
+		w.writeProblemDetails(r, v, rows)
 	}
-	w.gaps(r.Gaps, w.level)
+	w.writeGaps(r.Gaps, w.level)
 	w.Shut()
 }
 
-func (w *writer) problems(r report.Report, v render.View, rows []render.ScanLine) {
-	w.begin("further", "Fixes and evidence")
+func (w *writer) writeProblemDetails(r report.Report, v render.View, rows []render.ScanLine) {
+	w.openSection("further", "Fixes and evidence")
 	for i := range rows[:min(len(rows), maxDetailedRows)] {
-		w.rowDetails(r, v, rows[i], i)
+		w.writeScanRow(r, v, rows[i], i)
 	}
 	if left := len(rows) - maxDetailedRows; left > 0 {
-		w.Put(markup.P, "Only the table shows the last "+counted(left, "problem")+".", markup.Class.Is("remark"))
+		w.Put(markup.P, "Only the table shows the last "+countOf(left, "problem")+".", markup.Class.Is("remark"))
 	}
 	w.Shut()
 }
 
-// causes is the table of all problems but those that keep nodes, which have their own.
-func (w *writer) causes(r report.Report, rows []render.ScanLine) {
+// writeProblemsTable writes the table of a scan's problems, except the scale-down blockers, which have their own table.
+func (w *writer) writeProblemsTable(r report.Report, rows []render.ScanLine) {
 	w.Open(markup.Div, markup.Class.Is("scroll"), markup.Role.Is("group"), markup.TabIndex.Of(0), markup.Label.Is("Causes"))
 	w.Open(markup.Table, markup.Class.Is("facts causes"))
 	w.Put(markup.Caption, "Problems", markup.Class.Is("unseen"))
@@ -70,7 +70,7 @@ func (w *writer) causes(r report.Report, rows []render.ScanLine) {
 		w.Open(markup.TR)
 		w.Open(markup.TH, markup.Scope.Is("row"))
 		if i < maxDetailedRows {
-			w.Open(markup.Link, markup.To(w.cause(i)))
+			w.Open(markup.Link, markup.To(w.problemID(i)))
 			w.Text(row.Who)
 			w.Shut()
 		} else {
@@ -90,19 +90,20 @@ func (w *writer) causes(r report.Report, rows []render.ScanLine) {
 	w.Shut()
 }
 
-func (w *writer) cause(i int) string { return w.prefix + "-cause" + strconv.Itoa(i+1) }
+func (w *writer) problemID(i int) string { return w.prefix + "-cause" + strconv.Itoa(i+1) }
 
-// rowDetails folds a row in full. A link to a part of a fold opens it.
-func (w *writer) rowDetails(r report.Report, v render.View, line render.ScanLine, i int) {
+// writeScanRow writes a collapsed section with the facts, fix and evidence of scan row i. Its ID is on an inner element, so that a link to
+// it expands the section.
+func (w *writer) writeScanRow(r report.Report, v render.View, line render.ScanLine, i int) {
 	row := r.Scan.Rows[i]
 	answer := *row.Answer
 	answer.Brief = nil // all facts
 	shown := compose.WithAllSteps(compose.Answer(answer, row.Severity), answer)
-	w.foldProblem(shown.Title, severityClass(row.Severity), sentence(shown.Subject, shown.Headline))
-	w.Open(markup.Div, markup.Class.Is("cause"), markup.ID.Is(w.cause(i)))
-	w.rows("", append(shown.Facts, screen.Detail.Row("affects "+line.Whom))...)
-	w.rows("fix", shown.Action...)
-	w.finding(r.Findings[i], v)
+	w.openProblem(shown.Title, severityClass(row.Severity), joinWithColon(shown.Subject, shown.Headline))
+	w.Open(markup.Div, markup.Class.Is("cause"), markup.ID.Is(w.problemID(i)))
+	w.writeRows("", append(shown.Facts, screen.Detail.Row("affects "+line.Whom))...)
+	w.writeRows("fix", shown.Action...)
+	w.writeFinding(r.Findings[i], v)
 	w.Shut()
 	w.Shut()
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/render/page/markup"
 )
 
-// toneClass is the word of the style sheet for the title of a screen. severity is that of a problem.
+// toneClass returns the CSS class for the title of a screen. severity is the class to use if the screen reports a problem.
 func toneClass(s screen.Screen, severity string) string {
 	switch s.Tone {
 	case screen.Good:
@@ -20,8 +20,8 @@ func toneClass(s screen.Screen, severity string) string {
 	return "info"
 }
 
-// heading writes the title, subject and headline of a screen as the one heading of a report.
-func (w *writer) heading(s screen.Screen, tone string) {
+// writeHeading writes the title, subject and headline of a screen as the one heading of a report.
+func (w *writer) writeHeading(s screen.Screen, tone string) {
 	w.Open(markup.Heading(w.level-1), markup.ID.Is(w.prefix+"-answer"))
 	w.Put(markup.Span, s.Title, markup.Class.Is("state "+tone))
 	w.Text(" ")
@@ -33,13 +33,13 @@ func (w *writer) heading(s screen.Screen, tone string) {
 	w.Shut()
 }
 
-// rows writes labelled rows. Text without a label continues the row above it.
-func (w *writer) rows(class string, rows ...screen.Row) {
+// writeRows writes labelled rows. Text without a label continues the row above it.
+func (w *writer) writeRows(class string, rows ...screen.Row) {
 	rows = slices.DeleteFunc(slices.Clone(rows), screen.Row.IsEmpty)
 	if len(rows) == 0 {
 		return
 	}
-	cells := mostMarks(rows)
+	cells := maxMarksLength(rows)
 	w.Open(markup.DL, markup.Class.Is(strings.TrimSpace("rows "+class)))
 	for i, row := range rows {
 		if i == 0 || row.Label != screen.NoLabel || row.Command+row.YAML != "" {
@@ -47,16 +47,16 @@ func (w *writer) rows(class string, rows ...screen.Row) {
 				w.Shut()
 			}
 			w.Open(markup.Div, rowClass(row.Label))
-			w.label(row)
+			w.writeLabel(row)
 		}
-		w.row(row, cells)
+		w.writeRow(row, cells)
 	}
 	w.Shut()
 	w.Shut()
 }
 
-// label names a row. A command has no visible name.
-func (w *writer) label(row screen.Row) {
+// writeLabel writes the label of a row. An unlabeled command gets one that only screen readers announce.
+func (w *writer) writeLabel(row screen.Row) {
 	if row.Label == screen.NoLabel && row.Command+row.YAML != "" {
 		w.Put(markup.DT, "To paste", markup.Class.Is("unseen"))
 		return
@@ -64,7 +64,7 @@ func (w *writer) label(row screen.Row) {
 	w.Put(markup.DT, row.Name())
 }
 
-// rowClass marks the rows that stand out on a terminal too.
+// rowClass returns the CSS class for a row label that is also emphasized on a terminal, or no attribute.
 func rowClass(label screen.Label) markup.Attribute {
 	switch {
 	case label.IsAction():
@@ -79,15 +79,15 @@ func rowClass(label screen.Label) markup.Attribute {
 	return markup.Attribute{}
 }
 
-// row writes the parts of a row. cells is the length of the longest marks beside it.
-func (w *writer) row(row screen.Row, cells int) {
+// writeRow writes a row's bar, marks, text, fields, diff, command and YAML. cells is the length of the longest marks in its list.
+func (w *writer) writeRow(row screen.Row, cells int) {
 	w.Open(markup.DD)
 	if row.Share != nil {
-		w.bar(*row.Share, "bar")
+		w.writeBar(*row.Share, "bar")
 	}
 	text := row.Text
 	if row.Marks != "" {
-		w.marks(row.Marks, cells)
+		w.writeMarks(row.Marks, cells)
 	}
 	if row.Marks != "" || row.Label == screen.NoLabel { // a legend of marks
 		text = strings.ReplaceAll(text, "#", "■")
@@ -101,13 +101,13 @@ func (w *writer) row(row screen.Row, cells int) {
 		w.Text(" " + field.Values)
 		w.Shut()
 	}
-	w.diff(row.Diff)
-	w.command(row.Command)
-	w.command(strings.TrimSuffix(row.YAML, "\n"))
+	w.writeDiff(row.Diff)
+	w.writeCommand(row.Command)
+	w.writeCommand(strings.TrimSuffix(row.YAML, "\n"))
 	w.Shut()
 }
 
-func (w *writer) diff(lines []screen.DiffLine) {
+func (w *writer) writeDiff(lines []screen.DiffLine) {
 	if len(lines) == 0 {
 		return
 	}
@@ -119,8 +119,8 @@ func (w *writer) diff(lines []screen.DiffLine) {
 	w.Shut()
 }
 
-// command writes text to be pasted. The page's script gives it a button that copies it.
-func (w *writer) command(command string) {
+// writeCommand writes text to be pasted. The page's script gives it a button that copies it.
+func (w *writer) writeCommand(command string) {
 	if command == "" {
 		return
 	}
@@ -131,8 +131,8 @@ func (w *writer) command(command string) {
 	w.Shut()
 }
 
-// list writes the table of a screen. name is read aloud, and not shown.
-func (w *writer) list(from *screen.Table, name string) {
+// writeScreenTable writes the table of a screen. name is its caption for screen readers.
+func (w *writer) writeScreenTable(from *screen.Table, name string) {
 	if from == nil || len(from.Rows) == 0 {
 		return
 	}
@@ -147,7 +147,7 @@ func (w *writer) list(from *screen.Table, name string) {
 		table.Rows = append(table.Rows, whole)
 	}
 	w.Open(markup.Div, markup.Class.Is("list"))
-	w.tables([]render.Table{table}, "")
+	w.writeTables([]render.Table{table}, "")
 	if rest := from.Rest(); rest != "" {
 		w.Put(markup.P, rest, markup.Class.Is("remark"))
 	}

@@ -19,20 +19,22 @@ type strip struct {
 	segments []report.CalendarSegment
 }
 
-// timeline draws each NodePool's allowed disruptions: a row for each run of equal UTC days, with the hours in UTC and in the reader's zone.
-func (w *writer) timeline(segments []report.CalendarSegment, zone *report.Zone) {
+// writeBudgetTimelines draws each NodePool's allowed disruptions: a row for each run of equal UTC days, with the hours in UTC and in the
+// reader's zone.
+func (w *writer) writeBudgetTimelines(segments []report.CalendarSegment, zone *report.Zone) {
 	for len(segments) > 0 {
 		end := slices.IndexFunc(segments, func(s report.CalendarSegment) bool { return s.NodePool != segments[0].NodePool })
 		if end < 0 {
 			end = len(segments)
 		}
 		for _, s := range stripsOf(segments[:end]) {
-			w.strip(s, zone)
+			w.writeStrip(s, zone)
 		}
 		segments = segments[end:]
 	}
 }
 
+// stripsOf groups a pool's calendar segments by reason, and merges the reasons whose segments are identical.
 func stripsOf(pool []report.CalendarSegment) []strip {
 	var all []strip
 	for _, s := range pool {
@@ -60,7 +62,9 @@ func sameSegment(left, right report.CalendarSegment) bool {
 	return sameTimes && left.Nodes == right.Nodes && slices.Equal(left.DecidedBy, right.DecidedBy)
 }
 
-func (w *writer) strip(s strip, zone *report.Zone) {
+// writeStrip draws the disruptions that are allowed for some reasons, with a row for each group of identical days, and a collapsed table of
+// the times.
+func (w *writer) writeStrip(s strip, zone *report.Zone) {
 	w.Open(markup.Figure, markup.Class.Is("timeline"))
 	w.Open(markup.FigCaption)
 	w.Put(markup.Strong, strings.Join(s.reasons, ", "))
@@ -68,47 +72,47 @@ func (w *writer) strip(s strip, zone *report.Zone) {
 	w.Shut()
 	differs := func(segment report.CalendarSegment) bool { return segment.Nodes != s.segments[0].Nodes }
 	if !slices.ContainsFunc(s.segments, differs) {
-		w.dayRow("throughout", []span{{to: day, nodes: s.segments[0].Nodes}})
+		w.writeDayRow("throughout", []span{{to: day, nodes: s.segments[0].Nodes}})
 		w.Shut()
 		return
 	}
 	runs := dayRuns(s.segments, zone)
 	for i, run := range runs {
 		if i == 0 || run.offset != runs[i-1].offset {
-			hours := extent{run.first, run.first.Add(day)}
-			w.zoneAxis("UTC", hours, 0)
+			hours := timeRange{run.first, run.first.Add(day)}
+			w.writeZoneAxis("UTC", hours, 0)
 			if zone != nil {
-				w.zoneAxis(zone.Name, hours, run.offset)
+				w.writeZoneAxis(zone.Name, hours, run.offset)
 			}
 		}
-		w.dayRow(run.label(), run.spans)
+		w.writeDayRow(run.label(), run.spans)
 	}
-	w.fold("All times", "")
-	w.tables([]render.Table{timesOf(s, zone)}, "")
+	w.openDetails("All times", "")
+	w.writeTables([]render.Table{segmentsTable(s, zone)}, "")
 	w.Shut()
 	w.Shut()
 }
 
-func (w *writer) dayRow(label string, spans []span) {
+func (w *writer) writeDayRow(label string, spans []span) {
 	w.Open(markup.Div, markup.Class.Is("row"))
 	w.Put(markup.Span, label)
 	w.Open(markup.SVG, markup.Class.Is("strip"), markup.Role.Is("img"), markup.Label.Is(spansText(spans)))
 	for _, s := range spans {
-		w.allowed(s)
+		w.writeSpan(s)
 	}
 	w.Shut()
 	w.Shut()
 }
 
-func (w *writer) zoneAxis(name string, e extent, offset int) {
+func (w *writer) writeZoneAxis(name string, r timeRange, offset int) {
 	w.Open(markup.Div, markup.Class.Is("row"))
 	w.Put(markup.Span, name)
-	w.axis(e, offset)
+	w.writeTimeAxis(r, offset)
 	w.Shut()
 }
 
-// allowed draws a span, filled if disruptions are allowed, with their number if it fits.
-func (w *writer) allowed(s span) {
+// writeSpan draws one span of a day, filled if disruptions are allowed, and labeled with their number if it fits.
+func (w *writer) writeSpan(s span) {
 	from := float64(s.from) / float64(day)
 	to := float64(s.to) / float64(day)
 	class := "open"
@@ -128,8 +132,8 @@ func (w *writer) allowed(s span) {
 	w.Shut()
 }
 
-// timesOf has the segments of a strip, a row each.
-func timesOf(s strip, zone *report.Zone) render.Table {
+// segmentsTable returns a table with the start, end and allowed disruptions of each segment of a strip.
+func segmentsTable(s strip, zone *report.Zone) render.Table {
 	t := render.Table{Title: "Allowed disruptions for " + strings.Join(s.reasons, ", "), Heads: []string{"FROM (UTC)", "TO (UTC)"}, Keys: 1}
 	if zone != nil {
 		t.Heads = append(t.Heads, "FROM ("+zone.Name+")", "TO ("+zone.Name+")")

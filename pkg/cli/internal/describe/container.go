@@ -74,7 +74,7 @@ func (o *object) parseContainerState(container string, b block) (state corev1.Co
 			Reason: s.value("Reason"), Message: s.value("Message"), ExitCode: o.parseInt32(s.value("Exit Code")), Signal: o.parseInt32(s.value("Signal")),
 			StartedAt: o.parseTime(s.value("Started")), FinishedAt: o.parseTime(s.value("Finished")),
 		}
-		if fragment.CompleteEnd(o.pod, container, terminated, s.has("Exit Code")) {
+		if fragment.CompleteTermination(o.pod, container, terminated, s.has("Exit Code")) {
 			state.Terminated = terminated
 		} else {
 			o.set.Drop("%s Terminated: its Reason or Exit Code is cut off", b.key)

@@ -74,8 +74,8 @@ func Parse(into *fragment.Set, fallback time.Time, texts ...string) Result {
 		r.Now = fallback
 	}
 	for _, o := range all {
-		if r.NowFrom != "" && o.newest.After(r.Now) { // ages are rounded down
-			r.Now = o.newest
+		if r.NowFrom != "" && o.latestTime.After(r.Now) { // ages are rounded down
+			r.Now = o.latestTime
 		}
 	}
 	var standaloneEvents []corev1.Event
@@ -144,11 +144,11 @@ type object struct {
 	pod    *corev1.Pod
 	node   *corev1.Node
 	events []event
-	// newest is the latest time that the object names, and renewed that of a node's lease.
-	newest, renewed time.Time
-	// deleted is for how long the pod has been terminating; nil if it is not.
-	deleted *time.Duration
-	err     error // the first
+	// latestTime is the latest timestamp in the object's text, and leaseRenewed is when a node's lease was last renewed.
+	latestTime, leaseRenewed time.Time
+	// terminatingFor is how long the pod has been terminating, or nil if it is not.
+	terminatingFor *time.Duration
+	err            error // the first
 }
 
 // skipInvalid records that a value cannot be parsed and is left out. Unlike fail, it keeps the rest of the object.
@@ -169,7 +169,7 @@ func (o *object) printedAt() (time.Time, string) {
 	if o.node != nil {
 		for _, c := range o.node.Status.Conditions {
 			if c.Type == corev1.NodeReady && c.Status != corev1.ConditionUnknown {
-				return o.renewed, "the node's lease"
+				return o.leaseRenewed, "the node's lease"
 			}
 		}
 		return time.Time{}, ""
@@ -179,7 +179,7 @@ func (o *object) printedAt() (time.Time, string) {
 	}
 	for _, e := range o.events {
 		if e.Reason == "Scheduled" && e.hasAge && o.pod.Status.StartTime != nil {
-			return o.pod.Status.StartTime.Add(e.last), "Start Time plus the age of the Scheduled event"
+			return o.pod.Status.StartTime.Add(e.lastAge), "Start Time plus the age of the Scheduled event"
 		}
 	}
 	return time.Time{}, ""

@@ -15,8 +15,8 @@ import (
 // event is an Event whose first and last occurrences are known only as ages.
 type event struct {
 	corev1.Event
-	first, last time.Duration
-	hasAge      bool
+	firstAge, lastAge time.Duration
+	hasAge            bool
 }
 
 const eventAge = `([0-9][0-9smhdy]*|<\w+>)(?: \(x([0-9]{1,9}) over (\S+)\))?`
@@ -63,9 +63,9 @@ func (o *object) parseEvents() {
 // newEvent builds an event from the columns of its row. age holds the submatches of eventAge: last seen, count and first seen.
 func (o *object) newEvent(eventType, reason string, age []string) event {
 	e := event{Event: corev1.Event{Type: eventType, Reason: reason, Count: max(1, o.parseInt32(age[1]))}}
-	e.last, e.hasAge = parseAge(age[0])
-	e.first, _ = parseAge(age[2])
-	e.first = max(e.first, e.last)
+	e.lastAge, e.hasAge = parseAge(age[0])
+	e.firstAge, _ = parseAge(age[2])
+	e.firstAge = max(e.firstAge, e.lastAge)
 	return e
 }
 
@@ -92,8 +92,8 @@ func (o *object) eventsAt(now time.Time) []corev1.Event {
 			e.InvolvedObject.FieldPath, e.Message = eventFieldPath(o.pod, &e.Event)
 		}
 		if e.hasAge && !now.IsZero() {
-			e.FirstTimestamp = metav1.NewTime(now.Add(-e.first))
-			e.LastTimestamp = metav1.NewTime(now.Add(-e.last))
+			e.FirstTimestamp = metav1.NewTime(now.Add(-e.firstAge))
+			e.LastTimestamp = metav1.NewTime(now.Add(-e.lastAge))
 		}
 		out = append(out, e.Event)
 	}
@@ -114,14 +114,14 @@ func eventFieldPath(pod *corev1.Pod, e *corev1.Event) (path, message string) {
 	if !slices.Contains(containerReasons, e.Reason) {
 		return "", e.Message
 	}
-	named := namedContainer().FindStringSubmatch(e.Message)
-	only := len(pod.Spec.InitContainers)+len(pod.Spec.Containers) == 1
-	if only && named != nil && fragment.Unseen(&pod.ObjectMeta, fragment.OtherContainers) {
-		only = len(pod.Spec.Containers) == 1 && fragment.IsUnknown(pod.Spec.Containers[0].Name)
+	nameMatch := namedContainer().FindStringSubmatch(e.Message)
+	useOnlyContainer := len(pod.Spec.InitContainers)+len(pod.Spec.Containers) == 1
+	if useOnlyContainer && nameMatch != nil && fragment.Unseen(&pod.ObjectMeta, fragment.OtherContainers) {
+		useOnlyContainer = len(pod.Spec.Containers) == 1 && fragment.IsUnknown(pod.Spec.Containers[0].Name)
 	}
 	for i, containers := range [][]corev1.Container{pod.Spec.Containers, pod.Spec.InitContainers} {
 		for _, c := range containers {
-			if only || (named != nil && named[1] == c.Name) {
+			if useOnlyContainer || (nameMatch != nil && nameMatch[1] == c.Name) {
 				return "spec." + []string{"containers", "initContainers"}[i] + "{" + c.Name + "}", e.Message
 			}
 		}

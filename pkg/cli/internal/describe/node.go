@@ -28,7 +28,7 @@ func (o *object) parseNode() *corev1.Node {
 			},
 		},
 	}
-	o.renewed = o.parseTime(top.subsection("Lease").value("RenewTime")).Time
+	o.leaseRenewed = o.parseTime(top.subsection("Lease").value("RenewTime")).Time
 	for _, text := range top.valueLines("Taints") {
 		rest, effect, _ := strings.Cut(text, ":")
 		key, value, _ := strings.Cut(rest, "=")

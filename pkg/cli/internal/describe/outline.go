@@ -33,8 +33,8 @@ var (
 		"Container ID", "Image", "Image ID", "Port", "Ports", "Host Port", "Host Ports", "Command", "Args", "State", "Last State", "Ready", "Restart Count",
 		"Limits", "Requests", "Liveness", "Readiness", "Startup", "Environment Variables from", "Environment", "Mounts",
 	}
-	stateKeys  = []string{"Reason", "Message", "Exit Code", "Signal", "Started", "Finished"}
-	endReasons = []string{"OOMKilled", "Error", "Completed", "StartError", "ContainerCannotRun", "ContainerStatusUnknown"}
+	stateKeys          = []string{"Reason", "Message", "Exit Code", "Signal", "Started", "Finished"}
+	terminationReasons = []string{"OOMKilled", "Error", "Completed", "StartError", "ContainerCannotRun", "ContainerStatusUnknown"}
 
 	stateLine     = lazyregexp.New(`^(?:Last )?State:\s+(?:Running|Waiting|Terminated)$`)
 	containerName = lazyregexp.New(`^[a-z0-9][a-z0-9-]{0,62}:$`)
@@ -52,26 +52,26 @@ type line struct {
 // outline is the parser state that splits pasted kubectl describe output into objects and restores kubectl's indentation.
 type outline struct {
 	objects [][]string
-	// rest are the lines from the current one on.
-	rest []line
+	// remaining are the lines from the current one on.
+	remaining []line
 
 	// section is the open key of the object, and field that of its container. They have "" as key if there is none.
 	section, field line
 	sections       []string
-	// container are the keys of the open container, nil if there is none.
-	container []string
-	// implied is where the object has the header of containers that the text did not, or -1.
-	implied    int
-	containers fragment.Names
+	// seenContainerKeys are the keys of the open container so far, or nil if no container is open.
+	seenContainerKeys []string
+	// impliedHeader is the index of a "Containers:" line that was added because the text lacked it, or -1.
+	impliedHeader int
+	containers    fragment.Names
 	// unnamed counts the objects that do not begin with their name.
 	unnamed int
 }
 
 // splitObjects splits pasted kubectl describe output into objects, and returns the lines of each with kubectl's indentation restored.
 func splitObjects(text string) ([][]string, error) {
-	o := &outline{rest: parseLines(text)}
-	for ; len(o.rest) > 0; o.rest = o.rest[1:] {
-		o.addLine(o.rest[0])
+	o := &outline{remaining: parseLines(text)}
+	for ; len(o.remaining) > 0; o.remaining = o.remaining[1:] {
+		o.addLine(o.remaining[0])
 		if o.unnamed > maxUnnamed {
 			return nil, fmt.Errorf("more than %d parts of kubectl describe output without a Name: pass the output of kubectl get pods -o json", maxUnnamed)
 		}
@@ -189,7 +189,7 @@ func (o *outline) addLine(l line) {
 
 // markMissingLines writes cutMark to show that lines may be missing here, and closes the current container field or section.
 func (o *outline) markMissingLines() {
-	if o.container != nil {
+	if o.seenContainerKeys != nil {
 		o.appendLine(4, cutMark)
 		o.field = line{}
 	} else if o.section.key != "" && o.section.key != "Events" {
@@ -239,17 +239,17 @@ func (o *outline) isContainerHeader(l line) bool {
 	if !containerName().MatchString(l.text) {
 		return false
 	}
-	if len(o.rest) > 1 && slices.Contains(containerKeys, o.rest[1].key) {
+	if len(o.remaining) > 1 && slices.Contains(containerKeys, o.remaining[1].key) {
 		// Otherwise it may be a word that introduces the paste, such as "error:".
-		return o.inContainers() || l.indent > 0 || slices.Contains(containerKeys[:2], o.rest[1].key)
+		return o.inContainers() || l.indent > 0 || slices.Contains(containerKeys[:2], o.remaining[1].key)
 	}
-	return o.inContainers() && (len(o.rest) == 1 || fragment.IsElision(o.rest[1].text))
+	return o.inContainers() && (len(o.remaining) == 1 || fragment.IsElision(o.remaining[1].text))
 }
 
 // startObject starts a new object, and counts it as unnamed unless the current line is its Name.
 func (o *outline) startObject() {
-	*o = outline{objects: append(o.objects, nil), rest: o.rest, implied: -1, unnamed: o.unnamed}
-	if o.rest[0].key != "Name" {
+	*o = outline{objects: append(o.objects, nil), remaining: o.remaining, impliedHeader: -1, unnamed: o.unnamed}
+	if o.remaining[0].key != "Name" {
 		o.unnamed++
 	}
 }
@@ -262,13 +262,13 @@ func (o *outline) openContainer(name string) {
 			o.startObject()
 		}
 		o.appendLine(0, cutMark)
-		o.implied = len(o.objects[len(o.objects)-1])
+		o.impliedHeader = len(o.objects[len(o.objects)-1])
 		o.appendLine(0, "Containers:")
 		o.section = line{key: "Containers"}
 		o.sections = append(o.sections, "Containers")
 	}
-	o.appendLine(2, o.containers.Or(name)+":")
-	o.container = []string{}
+	o.appendLine(2, o.containers.OrPlaceholder(name)+":")
+	o.seenContainerKeys = []string{}
 	o.field = line{}
 	if name == "" {
 		o.appendLine(4, cutMark)
@@ -277,37 +277,37 @@ func (o *outline) openContainer(name string) {
 
 // addContainerField writes a container's field, such as Image or State. A repeated key starts a new container or a new object.
 func (o *outline) addContainerField(l line) {
-	if slices.Contains(o.container, l.key) && o.implied >= 0 { // the output of grep, perhaps of several pods
+	if slices.Contains(o.seenContainerKeys, l.key) && o.impliedHeader >= 0 { // the output of grep, perhaps of several pods
 		o.startObject()
 	}
-	if o.container == nil || slices.Contains(o.container, l.key) {
+	if o.seenContainerKeys == nil || slices.Contains(o.seenContainerKeys, l.key) {
 		o.openContainer("")
 	}
 	o.appendLine(4, l.text)
-	o.container = append(o.container, l.key)
+	o.seenContainerKeys = append(o.seenContainerKeys, l.key)
 	o.field = l
 }
 
 // addHeadlessState handles a line such as Reason or Exit Code whose "State:" line was cut off: it infers the missing line and writes
 // both. It reports whether it consumed l.
 func (o *outline) addHeadlessState(l line) bool {
-	n := 0
+	stateLines := 0
 	reason := ""
 	hasExitCode := false
-	for ; n < len(o.rest) && n < len(stateKeys) && slices.Contains(stateKeys, o.rest[n].key); n++ {
-		if o.rest[n].key == "Reason" {
-			if n > 0 {
+	for ; stateLines < len(o.remaining) && stateLines < len(stateKeys) && slices.Contains(stateKeys, o.remaining[stateLines].key); stateLines++ {
+		if o.remaining[stateLines].key == "Reason" {
+			if stateLines > 0 {
 				break
 			}
-			reason = o.rest[n].value
+			reason = o.remaining[stateLines].value
 		}
-		hasExitCode = hasExitCode || o.rest[n].key == "Exit Code"
+		hasExitCode = hasExitCode || o.remaining[stateLines].key == "Exit Code"
 	}
-	beforeLastState := n < len(o.rest) && o.rest[n].key == "Last State"
+	beforeLastState := stateLines < len(o.remaining) && o.remaining[stateLines].key == "Last State"
 	switch {
-	case !hasExitCode && !slices.Contains(endReasons, reason):
+	case !hasExitCode && !slices.Contains(terminationReasons, reason):
 		if !strings.HasSuffix(reason, "BackOff") {
-			return n > 0 && l.key != "Reason" && l.key != "Message" // consume and drop a timestamp without its state
+			return stateLines > 0 && l.key != "Reason" && l.key != "Message" // consume and drop a timestamp without its state
 		}
 		o.addContainerField(line{text: "State: Waiting", key: "State"})
 	case beforeLastState:
@@ -328,14 +328,14 @@ func (o *outline) isSectionHeader(l line) bool {
 		return true
 	}
 	const maxSections = 100
-	inWholeObject := len(o.sections) < maxSections && slices.Contains(o.sections, "Name") && o.container == nil
+	inWholeObject := len(o.sections) < maxSections && slices.Contains(o.sections, "Name") && o.seenContainerKeys == nil
 	return inWholeObject && otherKey().MatchString(l.key) && l.indent == o.section.indent
 }
 
 // isUnindentedEntry reports whether a line only looks like a section header because it lost its indentation: Name within Volumes,
 // or IP within IPs.
 func (o *outline) isUnindentedEntry(l line) bool {
-	beginsObject := len(o.rest) > 1 && slices.Contains([]string{"Namespace", "Roles"}, o.rest[1].key)
+	beginsObject := len(o.remaining) > 1 && slices.Contains([]string{"Namespace", "Roles"}, o.remaining[1].key)
 	isVolumeSource := o.section.key == "Volumes" && l.key == "Name" && !beginsObject
 	return isVolumeSource || (o.section.key == "IPs" && l.key == "IP")
 }
@@ -344,16 +344,16 @@ func (o *outline) isUnindentedEntry(l line) bool {
 // containers without a header came before it, those are relabeled as init containers.
 func (o *outline) addSection(l line) {
 	switch {
-	case l.key == "Containers" && o.inContainers() && o.implied >= 0:
-		o.objects[len(o.objects)-1][o.implied] = "Init Containers:"
-		o.implied = -1
+	case l.key == "Containers" && o.inContainers() && o.impliedHeader >= 0:
+		o.objects[len(o.objects)-1][o.impliedHeader] = "Init Containers:"
+		o.impliedHeader = -1
 	case len(o.objects) == 0, l.key == "Name", slices.Contains(o.sections, l.key):
 		o.startObject()
 	}
 	o.appendLine(0, l.text)
 	o.section = l
 	o.sections = append(o.sections, l.key)
-	o.container = nil
+	o.seenContainerKeys = nil
 	o.field = line{}
 }
 
@@ -375,7 +375,7 @@ func (o *outline) addUnindented(l line) {
 		}
 	case o.field.key != "" && o.field.value == "":
 		o.appendLine(6, l.text)
-	case o.container != nil:
+	case o.seenContainerKeys != nil:
 		if !l.isIndentedUnder(o.field) {
 			o.markMissingLines()
 		}

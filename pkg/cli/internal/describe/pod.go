@@ -62,8 +62,8 @@ func (o *object) parsePod() {
 		}
 	}
 	if m := terminating().FindStringSubmatch(top.value("Status")); m != nil {
-		lasts, _ := parseAge(m[1])
-		o.deleted = &lasts
+		terminatingFor, _ := parseAge(m[1])
+		o.terminatingFor = &terminatingFor
 		pod.Status.Phase = corev1.PodPending
 		if slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return s.State.Waiting == nil || s.RestartCount > 0 }) {
 			pod.Status.Phase = corev1.PodRunning
@@ -77,16 +77,16 @@ func (o *object) parsePod() {
 // unschedulable pod, and the restart policy of sidecars.
 func (o *object) inferPodFields(now time.Time) {
 	pod := o.pod
-	if o.deleted != nil {
-		at := now.Add(-*o.deleted)
+	if o.terminatingFor != nil {
+		at := now.Add(-*o.terminatingFor)
 		if now.IsZero() { // it is terminating in any case; the latest time in the text is the best estimate
-			at = o.newest
+			at = o.latestTime
 		}
 		pod.DeletionTimestamp = ptr.To(metav1.NewTime(at))
 	}
 	var latest *event
 	for i, e := range o.events {
-		if e.Reason == "FailedScheduling" && (latest == nil || e.last <= latest.last) {
+		if e.Reason == "FailedScheduling" && (latest == nil || e.lastAge <= latest.lastAge) {
 			latest = &o.events[i]
 		}
 	}

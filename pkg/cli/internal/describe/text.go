@@ -104,7 +104,7 @@ func (o *object) parseObjectMeta() metav1.ObjectMeta {
 	}
 }
 
-// parseTime parses a timestamp of kubectl describe, and keeps the latest one in o.newest. An empty or invalid text gives the zero time.
+// parseTime parses a timestamp of kubectl describe, and keeps the latest one in o.latestTime. An empty or invalid text gives the zero time.
 func (o *object) parseTime(text string) metav1.Time {
 	if text == "" {
 		return metav1.Time{}
@@ -117,8 +117,8 @@ func (o *object) parseTime(text string) metav1.Time {
 		return metav1.Time{}
 	}
 	t = t.UTC()
-	if t.After(o.newest) {
-		o.newest = t
+	if t.After(o.latestTime) {
+		o.latestTime = t
 	}
 	return metav1.NewTime(t)
 }

@@ -53,8 +53,8 @@ func (o *object) markUnseenContainerFields(name string, fields section, textCont
 	}
 	mark(fragment.Limits(name), fields.areResourcesKnown("Limits", textContinues))
 	showsEnvironment := fields.has("Mounts") || (textContinues && fields.has("Environment"))
-	endsWhole := textContinues && !fields.has(cutKey)
-	mark(fragment.Requests(name), fields.areResourcesKnown("Requests", textContinues) || (fields.has("Limits") && endsWhole))
+	blockComplete := textContinues && !fields.has(cutKey)
+	mark(fragment.Requests(name), fields.areResourcesKnown("Requests", textContinues) || (fields.has("Limits") && blockComplete))
 	hasState := fields.has("State") || fields.has("Last State")
 	mark(fragment.Restarts(name), fields.has("Restart Count") || !hasState)
 	mark(fragment.Settings(name), !fields.has(cutKey) && showsEnvironment)
@@ -72,8 +72,8 @@ func (o *object) markUnseenPodFields() {
 		fragment.MarkUnseen(meta, fragment.Scheduling)
 	}
 	i := slices.IndexFunc(top, func(b block) bool { return b.key == "Containers" })
-	bounded := i > 0 && i+1 < len(top) && top[i-1].key != cutKey
-	if !bounded || slices.ContainsFunc(top[i].lines, func(text string) bool { return strings.HasSuffix(text, cutMark) }) {
+	containersComplete := i > 0 && i+1 < len(top) && top[i-1].key != cutKey
+	if !containersComplete || slices.ContainsFunc(top[i].lines, func(text string) bool { return strings.HasSuffix(text, cutMark) }) {
 		fragment.MarkUnseen(meta, fragment.OtherContainers)
 	}
 	unscheduled := slices.ContainsFunc(o.pod.Status.Conditions, func(c corev1.PodCondition) bool {

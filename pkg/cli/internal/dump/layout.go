@@ -119,8 +119,8 @@ func (r *reading) visitEntry(layouts []*layout, e entry) error {
 	}
 	for _, l := range layouts {
 		for _, rule := range l.rules {
-			if above, ok := rule.match(parts); ok && !(rule.common && e.err != nil) {
-				return r.readEntry(l, rule, e, file{path: e.path, root: path.Join(parts[:above]...), parts: parts[above:]})
+			if prefixLen, ok := rule.match(parts); ok && !(rule.common && e.err != nil) {
+				return r.readEntry(l, rule, e, file{path: e.path, root: path.Join(parts[:prefixLen]...), parts: parts[prefixLen:]})
 			}
 		}
 	}

@@ -107,15 +107,15 @@ func (p *paste) classifyBlocks(blocks []unwrap.Block) {
 			p.lines = append(p.lines, string(b.Text))
 			continue
 		}
-		taken := !b.Prose && p.addYAMLBlock(b)
-		if taken || !b.Continues {
+		consumed := !b.Prose && p.addYAMLBlock(b)
+		if consumed || !b.Continues {
 			p.addTextBlocks(adjacent)
 			adjacent = nil
 		}
-		if !taken {
+		if !consumed {
 			adjacent = append(adjacent, b)
 		}
-		if !taken && fragment.HasLines(string(b.Text)) && !snapshot.IsLog(b.Text) {
+		if !consumed && fragment.HasLines(string(b.Text)) && !snapshot.IsLog(b.Text) {
 			p.lines = append(p.lines, string(b.Text))
 			inMessage = true
 		}

@@ -24,7 +24,8 @@ var (
 	sharedState = lazyregexp.New(`\{\{[^}]*\b(?:define|block|set|unset|merge|mergeOverwrite|mustMerge|mustMergeOverwrite)\b`)
 )
 
-// templateContent describes a template of a chart by its digest, and says whether it has only inert kinds.
+// templateContent returns a comparable description of a Helm chart template: its digest, marked as inert if the template only has kinds
+// that affect no pod.
 func templateContent(path string) any {
 	text, err := readFile(path)
 	if err != nil || !isInertTemplate(text) {
@@ -33,7 +34,8 @@ func templateContent(path string) any {
 	return map[string]string{revision.InertTemplate: digestOf(text)}
 }
 
-// isInertTemplate reports whether each document of a template names an inert kind, and no action stands where it could print another.
+// isInertTemplate reports whether a Helm template can only render kinds that affect no pod. Each document must name such a kind, and no
+// template action may be able to print another object or to change other templates.
 func isInertTemplate(text []byte) bool {
 	if sharedState().Match(text) || !kindLine().Match(text) {
 		return false
@@ -46,6 +48,8 @@ func isInertTemplate(text []byte) bool {
 	return true
 }
 
+// isInertDocument reports whether one document of a Helm template is empty or has only a kind in inertKinds. A template action at the start
+// of a line could print any object, so it makes the result false.
 func isInertDocument(document []byte) bool {
 	hasKind := false
 	hasContent := false

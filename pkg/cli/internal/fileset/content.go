@@ -28,15 +28,15 @@ func toJSON(value any) []byte {
 	return data
 }
 
-// plain converts a typed value to maps, lists and scalars.
-func plain(value any) any {
+// toUntyped converts a typed value to maps, lists and scalars.
+func toUntyped(value any) any {
 	var converted any
 	_ = json.Unmarshal(toJSON(value), &converted)
 	return converted
 }
 
-// textContent returns the keys and values of a text with one YAML or JSON document, so that comments do not count. It returns the
-// digest of any other text.
+// textContent returns a comparable form of a text. For one YAML or JSON document, that is its keys and values, so that changed comments are
+// ignored. For any other text it is a digest.
 func textContent(text []byte) any {
 	const maxParsed = 1 << 20
 	if len(text) > maxParsed || bytes.Contains(bytes.TrimSpace(text), []byte("\n---")) {
@@ -51,7 +51,8 @@ func textContent(text []byte) any {
 	return json.RawMessage(data)
 }
 
-// contentWithDigest keeps the keys of a template that is also valid YAML, and adds a digest of the lines that have its actions.
+// contentWithDigest returns the fields of a template that also parses as YAML, plus a digest of the lines with template actions. data is
+// the text as JSON. If it is not an object, the result is the digest of the whole text.
 func contentWithDigest(data, text []byte) any {
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(data, &fields) != nil || fields == nil {
@@ -67,7 +68,7 @@ func contentWithDigest(data, text []byte) any {
 	return fields
 }
 
-// fileDigest reads a file of any size.
+// fileDigest returns the SHA-256 of a file of any size, or a placeholder text if the file is missing or unreadable.
 func fileDigest(path string) string {
 	if !isRegular(path) {
 		return "no file"
@@ -84,12 +85,12 @@ func fileDigest(path string) string {
 	return hex.EncodeToString(hash.Sum(nil))
 }
 
-// content describes a file or a directory that a file in dir refers to, and marks what it reads as used. What may not be read is
-// described by its place, so it counts as changed unless both revisions refer to the very same file.
+// content returns a comparable description of a file or directory that a file in dir refers to, and marks it as used. A path that must not
+// be read is described by its location, so it counts as changed unless both revisions refer to the same file.
 func (r *reader) content(dir, path string) any {
 	path = realPath(path)
 	if !r.mayRead(dir, path) {
-		return outside(path)
+		return outsidePlaceholder(path)
 	}
 	r.used[path] = true
 	r.covered[path] = true
@@ -103,10 +104,10 @@ func (r *reader) content(dir, path string) any {
 	return textContent(data)
 }
 
-func outside(path string) string { return "outside: " + digestOf([]byte(path)) }
+func outsidePlaceholder(path string) string { return "outside: " + digestOf([]byte(path)) }
 
-// directoryContent describes each file below dir, by its relative path. It gives the keys of the files that have values, and a
-// digest of the others. Documentation does not count.
+// directoryContent returns a comparable description of each file below dir, by relative path: the parsed content of top-level and values
+// files, and a digest of the others. It skips Markdown files.
 func (r *reader) directoryContent(dir string) map[string]any {
 	files := map[string]any{}
 	_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
@@ -119,7 +120,7 @@ func (r *reader) directoryContent(dir string) map[string]any {
 		case entry.IsDir() || strings.EqualFold(filepath.Ext(name), ".md"):
 			return nil
 		case !r.mayRead(dir, path):
-			files[name] = outside(realPath(path))
+			files[name] = outsidePlaceholder(realPath(path))
 		case isDir(path):
 			files[name] = r.linkedContent(path)
 		case strings.HasPrefix(name, "templates/"):
@@ -134,7 +135,8 @@ func (r *reader) directoryContent(dir string) map[string]any {
 	return files
 }
 
-// linkedContent describes the target of a link to a directory once, because links can form a cycle.
+// linkedContent returns a comparable description of the directory that a symbolic link points to. For a directory that was already
+// described it returns only the path, because links can form a cycle.
 func (r *reader) linkedContent(link string) any {
 	target := realPath(link)
 	if r.used[target] {
@@ -143,7 +145,7 @@ func (r *reader) linkedContent(link string) any {
 	return r.content(filepath.Dir(link), target)
 }
 
-// referencedFiles describes the files that the strings in a value name, relative to dir.
+// referencedFiles returns a comparable description of each file whose path, relative to dir, appears as a string in value.
 func (r *reader) referencedFiles(dir string, value any) map[string]any {
 	files := map[string]any{}
 	visitStrings(value, func(text string) {

@@ -44,9 +44,9 @@ func (r *reader) list(dir string, found *listing) error {
 	return filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
-			return fmt.Errorf("%s: %w", r.shown(path), withoutPath(err))
+			return fmt.Errorf("%s: %w", r.displayPath(path), withoutPath(err))
 		case entry.IsDir():
-			return r.enter(path, path == dir, found)
+			return r.enterDirectory(path, path == dir, found)
 		case !isDir(path):
 			found.addFile(path)
 		case r.Recursive:
@@ -56,9 +56,10 @@ func (r *reader) list(dir string, found *listing) error {
 	})
 }
 
-// enter returns fs.SkipDir for a directory whose files are not listed.
-func (r *reader) enter(dir string, isNamed bool, found *listing) error {
-	if !isNamed && (!r.Recursive || slices.Contains(toolDirectories, filepath.Base(dir))) {
+// enterDirectory decides whether a walk descends into dir, and returns fs.SkipDir if not. A Helm chart is added to found instead of being
+// entered. isRoot is true for the directory at which the walk started.
+func (r *reader) enterDirectory(dir string, isRoot bool, found *listing) error {
+	if !isRoot && (!r.Recursive || slices.Contains(toolDirectories, filepath.Base(dir))) {
 		return fs.SkipDir
 	}
 	r.covered[dir] = true
@@ -69,7 +70,8 @@ func (r *reader) enter(dir string, isNamed bool, found *listing) error {
 	return fs.SkipDir
 }
 
-// readNamedDirectory reads a directory that is an argument.
+// readNamedDirectory reads the inputs in r.dir, a directory that was given on the command line. An empty directory is an error, except in
+// the base revision.
 func (r *reader) readNamedDirectory() error {
 	var found listing
 	if err := r.list(r.dir, &found); err != nil {
@@ -104,7 +106,8 @@ func (r *reader) readMatches(matches []string) error {
 	return r.readListing(found)
 }
 
-// readListing reads each input once. Kustomizations and Terraform come first, because a file that they use is no manifest of its own.
+// readListing reads each listed input once. Kustomizations and Terraform come first, so that the files they use are not also read as
+// standalone manifests.
 func (r *reader) readListing(found listing) error {
 	overlays, unusedComponents := r.scanOverlays(found.kustomizations)
 	if err := r.addTerraform(found.terraform); err != nil {
@@ -138,7 +141,7 @@ func (r *reader) addChart(dir string) {
 	if r.used[dir] {
 		return
 	}
-	shown := r.shown(dir)
+	shown := r.displayPath(dir)
 	r.watchdog.begin(shown)
 	chart := Unread{Kind: HelmChart, Name: "Helm chart " + shown, ID: r.relative(dir), Advice: renderAdvice("helm template " + quotePath(shown))}
 	if dir == r.dir {
@@ -148,19 +151,20 @@ func (r *reader) addChart(dir string) {
 	r.addUnread(chart)
 }
 
-// addLinkedDirectory records a link to a directory that was not read. kubectl does not follow one, but other tools do.
+// addLinkedDirectory records a symbolic link to a directory as an unread input, unless its target was read anyway. kubectl does not follow
+// such links, but other tools do.
 func (r *reader) addLinkedDirectory(link string) {
 	target := realPath(link)
 	if r.covered[target] {
 		return
 	}
-	shown := r.shown(link)
+	shown := r.displayPath(link)
 	r.watchdog.begin(shown)
 	r.addUnread(Unread{Kind: LinkedDirectory, Name: "linked directory " + shown, ID: r.relative(link),
 		Advice: "links to directories are not followed: add -f " + quotePath(shown), Digest: digestOf(toJSON(r.content(r.dir, target)))})
 }
 
-// quotePath returns a path as an argument of a command, which takes it for no flag.
+// quotePath quotes a path for a shell command, and prefixes "./" if it would otherwise look like a flag.
 func quotePath(path string) string {
 	if path != "" && path[0] == '-' {
 		path = "./" + path

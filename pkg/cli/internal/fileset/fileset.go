@@ -116,7 +116,8 @@ func Read(o Options) (*Files, error) {
 	return files, nil
 }
 
-// readStreams reads standard input and the pipes among the names. It runs first, because waiting for them counts towards no limit.
+// readStreams reads standard input and the named pipes among o.Names. It runs before the watchdog starts, so that waiting for them does not
+// count against the time limit.
 func readStreams(o Options) (map[string][]byte, error) {
 	streams := map[string][]byte{}
 	for i, name := range o.Names {
@@ -179,7 +180,7 @@ func globRoot(pattern string) string {
 	return filepath.Dir(pattern)
 }
 
-// readNamedFile reads a file that is an argument. Unlike one that is found in a directory, it must have an object.
+// readNamedFile reads a file that was given on the command line. Unlike a file that is found in a directory, it must contain an object.
 func (r *reader) readNamedFile(name string) error {
 	path := filepath.Join(r.dir, filepath.Base(name))
 	switch {
@@ -197,7 +198,7 @@ func (r *reader) readNamedFile(name string) error {
 	return r.readNamedManifest(name, data)
 }
 
-// failUnlessBase calls read, and turns an invalid or empty result into an error. A base revision may be either.
+// failUnlessBase calls read, and returns an error if what it added is empty or invalid. For a base revision, both are accepted.
 func (r *reader) failUnlessBase(read func() error, name string) error {
 	objectsBefore := len(r.Objects)
 	unreadBefore := len(r.Unread)
@@ -216,7 +217,7 @@ func (r *reader) readNamedManifest(name string, data []byte) error {
 	objects, err := r.decode(data, name)
 	switch {
 	case err == nil:
-		return r.add(objects, Object{Source: "."})
+		return r.addObjects(objects, Object{Source: "."})
 	case r.Head != nil && errors.Is(err, manifest.ErrEmpty):
 		return nil
 	case r.Head != nil:
@@ -236,8 +237,9 @@ func (r *reader) decode(data []byte, name string) ([]manifest.Object, error) {
 	return manifest.Decode(data, name)
 }
 
-// add appends manifests to the result, each with the other fields of origin.
-func (r *reader) add(objects []manifest.Object, origin Object) error {
+// addObjects appends manifests to the result, and copies their other fields from origin. It marks objects that generate others, such as a
+// HelmRelease, as unrendered.
+func (r *reader) addObjects(objects []manifest.Object, origin Object) error {
 	for _, o := range objects {
 		object := origin
 		object.Object = o

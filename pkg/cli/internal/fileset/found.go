@@ -19,7 +19,7 @@ import (
 type place int
 
 const (
-	apart place = iota
+	outsideKustomizations place = iota
 	// besideUsedFiles is a directory from which a kustomization takes other files, so it leaves this one out on purpose.
 	besideUsedFiles
 	// belowKustomization is any other directory below a kustomization. Flux or Argo CD may apply it on its own.
@@ -29,6 +29,7 @@ const (
 // kustomizedDirs has the directories with a kustomization, and those from which one takes files.
 type kustomizedDirs struct{ roots, sources map[string]bool }
 
+// kustomizedDirectories returns the given kustomization directories, and the directories below them that they take files from.
 func (r *reader) kustomizedDirectories(roots []string) kustomizedDirs {
 	dirs := kustomizedDirs{roots: map[string]bool{}, sources: map[string]bool{}}
 	for _, root := range roots {
@@ -43,6 +44,7 @@ func (r *reader) kustomizedDirectories(roots []string) kustomizedDirs {
 	return dirs
 }
 
+// placeOf returns where a file is relative to the kustomizations: next to files that they use, elsewhere below one, or outside all of them.
 func (d kustomizedDirs) placeOf(path string) place {
 	if d.sources[filepath.Dir(path)] {
 		return besideUsedFiles
@@ -52,10 +54,10 @@ func (d kustomizedDirs) placeOf(path string) place {
 			return belowKustomization
 		}
 	}
-	return apart
+	return outsideKustomizations
 }
 
-// readFoundFile adds the objects of a file, or records why it gave none.
+// readFoundFile adds the objects of a file that was found in a directory, or records why it was skipped or could not be read.
 func (r *reader) readFoundFile(path string, at place) error {
 	target := realPath(path)
 	if r.used[target] {
@@ -63,10 +65,10 @@ func (r *reader) readFoundFile(path string, at place) error {
 	}
 	r.used[target] = true // so that a link to it is not read again
 	r.covered[target] = true
-	shown := r.shown(path)
+	shown := r.displayPath(path)
 	r.watchdog.begin(shown)
 	if isTemplateName(path) {
-		r.addStrayFile(Template, path)
+		r.addUnrenderedFile(Template, path)
 		return nil
 	}
 	data, err := readFile(path)
@@ -87,7 +89,7 @@ func (r *reader) readFoundFile(path string, at place) error {
 		r.addUnread(Unread{Kind: Unreferenced, Name: shown, ID: r.relative(path), Digest: fileDigest(path), OnlyIfChanged: true,
 			Advice: "no kustomization uses it; if another tool applies it, add -f " + quotePath(shown)})
 	case err == nil:
-		return r.add(objects, Object{Source: r.relative(path)})
+		return r.addObjects(objects, Object{Source: r.relative(path)})
 	default:
 		r.addUnparsedFile(path, data, err)
 	}
@@ -134,7 +136,7 @@ func holdsObject(path string, data []byte, objects []manifest.Object, err error)
 
 // addUnparsedFile records a manifest that could not be read.
 func (r *reader) addUnparsedFile(path string, data []byte, err error) {
-	shown := r.shown(path)
+	shown := r.displayPath(path)
 	file := Unread{Kind: Invalid, Name: shown, ID: r.relative(path), Digest: fileDigest(path), Err: err}
 	switch {
 	case errors.Is(err, errTooLarge) || data == nil:
@@ -147,23 +149,25 @@ func (r *reader) addUnparsedFile(path string, data []byte, err error) {
 	}
 }
 
-// addOtherFile records a file that is no manifest. Helm values can still change what a cluster runs.
+// addOtherFile records a file that is not a manifest as skipped, or as unread if it looks like Helm values, which can change what a cluster
+// runs.
 func (r *reader) addOtherFile(path string, data []byte) {
 	name := strings.ToLower(r.relative(path))
 	isHidden := strings.HasPrefix(name, ".") || strings.Contains(name, "/.")
 	isNamedValues := strings.Contains(name, "values") || strings.Contains(name, "helmfile")
 	mayBeValues := !isHidden && filepath.Ext(name) != ".json" && !strings.Contains(filepath.Base(name), "compose") && data != nil
 	if mayBeValues && (isNamedValues || sizingKey().Match(data)) {
-		r.addStrayFile(HelmValues, path)
+		r.addUnrenderedFile(HelmValues, path)
 		return
 	}
-	r.Skipped = append(r.Skipped, Skipped{Path: r.shown(path)})
+	r.Skipped = append(r.Skipped, Skipped{Path: r.displayPath(path)})
 	delete(r.covered, realPath(path)) // an Application may still name it as its values
 }
 
-// addStrayFile records a values file or a template, of which the tree does not say who renders it.
-func (r *reader) addStrayFile(kind UnreadKind, path string) {
-	stray := Unread{Kind: kind, Name: string(kind) + " " + r.shown(path), ID: r.relative(path), OnlyIfChanged: true, Advice: renderFileAdvice(path)}
+// addUnrenderedFile records a Helm values file or a template as an unread input. It is for files that no known kustomization or Terraform
+// module renders.
+func (r *reader) addUnrenderedFile(kind UnreadKind, path string) {
+	stray := Unread{Kind: kind, Name: string(kind) + " " + r.displayPath(path), ID: r.relative(path), OnlyIfChanged: true, Advice: renderFileAdvice(path)}
 	content := toJSON(r.content(r.dir, path))
 	if content[0] == '{' {
 		stray.Content = content

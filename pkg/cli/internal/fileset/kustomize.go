@@ -65,7 +65,7 @@ type namedText struct {
 
 func (k *kustomization) isComponent() bool { return k.spec.Kind == types.ComponentKind }
 
-// graph returns the kustomization and all that it builds on, each once.
+// graph returns the kustomization and all kustomizations that it depends on, directly or not, each once.
 func (k *kustomization) graph() []*kustomization {
 	all := []*kustomization{k}
 	seen := map[*kustomization]bool{k: true}
@@ -105,9 +105,10 @@ func (r *reader) scanOverlays(dirs []string) (overlays, unusedComponents []*kust
 	return overlays, unusedComponents
 }
 
-// addOverlay builds a kustomization, and adds its objects and the parts that the build lacks.
+// addOverlay builds a kustomization and adds its objects. Remote bases, charts and plugins are recorded as unread, as is the whole overlay
+// if the build fails.
 func (r *reader) addOverlay(overlay *kustomization) error {
-	shown := r.shown(overlay.dir)
+	shown := r.displayPath(overlay.dir)
 	r.watchdog.begin("kustomization " + shown)
 	build := r.newBuild(overlay)
 	objects, err := build.objects(shown)
@@ -116,9 +117,10 @@ func (r *reader) addOverlay(overlay *kustomization) error {
 		return nil
 	}
 	r.addMissingParts(build)
-	return r.add(objects, Object{Overlay: shown, Source: r.relative(overlay.dir)})
+	return r.addObjects(objects, Object{Overlay: shown, Source: r.relative(overlay.dir)})
 }
 
+// objects runs the build and decodes its output. shown is the overlay's path for messages.
 func (b *build) objects(shown string) ([]manifest.Object, error) {
 	built, err := b.run()
 	if err != nil {
@@ -138,9 +140,10 @@ func (b *build) objects(shown string) ([]manifest.Object, error) {
 	return objects, nil
 }
 
-// addUnbuiltOverlay records a whole overlay as not read. If it lacks a part, kubectl may well be able to build it.
+// addUnbuiltOverlay records an overlay whose build failed as unread. If a remote base, chart or plugin was left out, the overlay is not
+// treated as invalid, because kubectl may still be able to build it.
 func (r *reader) addUnbuiltOverlay(b *build, err error) {
-	shown := r.shown(b.top.dir)
+	shown := r.displayPath(b.top.dir)
 	overlay := Unread{Kind: Invalid, Name: "kustomization " + shown, ID: r.relative(b.top.dir), Overlay: shown, Digest: r.digestOfInputs(b.graph)}
 	missing := b.missingParts()
 	_, byKustomize := errors.AsType[buildError](err)
@@ -166,7 +169,7 @@ func (r *reader) addUnbuiltOverlay(b *build, err error) {
 
 // addUnusedComponent records a component that no kustomization uses. A Kustomization of Flux may.
 func (r *reader) addUnusedComponent(component *kustomization) {
-	r.addUnread(Unread{Kind: Unreferenced, Name: "component " + r.shown(component.dir), ID: r.relative(component.dir), OnlyIfChanged: true,
+	r.addUnread(Unread{Kind: Unreferenced, Name: "component " + r.displayPath(component.dir), ID: r.relative(component.dir), OnlyIfChanged: true,
 		Digest: r.digestOfInputs(component.graph()), Advice: "no kustomization uses it; if Flux does, " + renderAdvice(fluxCommand)})
 }
 

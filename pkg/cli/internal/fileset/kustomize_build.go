@@ -31,6 +31,8 @@ type build struct {
 	edits map[string]any
 }
 
+// newBuild prepares a build of top from the scanned files. It removes the patches for objects of remote bases, charts and plugins, which
+// are left out.
 func (r *reader) newBuild(top *kustomization) *build {
 	b := &build{top: top, graph: top.graph(), edits: map[string]any{}}
 	b.files = scannedFiles{FileSystem: filesys.MakeFsOnDisk(), files: map[string][]byte{}}
@@ -108,8 +110,8 @@ var kustomizeLock sync.Mutex
 
 var errCrashed = errors.New("kustomize crashed")
 
-// callKustomize returns the objects of a call as JSON. It keeps kustomize from logging, which would quote the files unescaped,
-// and from ending the process.
+// callKustomize runs a kustomize call and returns its objects as JSON. It suppresses kustomize's log, which would quote the files
+// unescaped, and turns a panic or log.Fatal into an error.
 func callKustomize(call func() (resmap.ResMap, error)) (objects [][]byte, err error) {
 	kustomizeLock.Lock()
 	defer kustomizeLock.Unlock()

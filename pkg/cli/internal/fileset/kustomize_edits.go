@@ -20,7 +20,8 @@ type localObjects struct {
 	prefixes, suffixes []string
 }
 
-// localObjects returns nil if no part is missing.
+// localObjects indexes the objects that the build's local files and generators define. It returns nil if no remote base, chart or plugin
+// was left out.
 func (b *build) localObjects() *localObjects {
 	if len(b.missingParts()) == 0 {
 		return nil
@@ -45,12 +46,12 @@ func (b *build) localObjects() *localObjects {
 	return local
 }
 
-func creates(generator types.GeneratorArgs) bool {
+func createsObject(generator types.GeneratorArgs) bool {
 	return generator.Behavior != "merge" && generator.Behavior != "replace"
 }
 
 func (l *localObjects) addGenerated(kind string, generator types.GeneratorArgs) {
-	if creates(generator) {
+	if createsObject(generator) {
 		l.names[[2]string{kind, generator.Name}] = true
 	}
 }
@@ -66,57 +67,60 @@ func (l *localObjects) has(kind, name string) bool {
 	return l.names[[2]string{kind, name}]
 }
 
-// split returns the spec of a kustomization without what would fail for lack of a missing part, and its edits: everything in it
-// that can change the objects of such a part. A wrong guess is safe. It fails the build, or makes the edits larger.
+// split separates what a kustomization does to local objects from what it does to those of omitted remote bases, charts and plugins. spec
+// can be built offline, and edits has all that may change the omitted objects. A wrong guess is safe: it only fails the build or enlarges
+// edits.
 func (l *localObjects) split(k *kustomization) (spec types.Kustomization, edits any) {
-	splitter := &editSplitter{local: l, kustomization: k, remote: map[string]any{}}
+	splitter := &editSplitter{local: l, kustomization: k, remoteEdits: map[string]any{}}
 	spec = k.spec
 	spec.Patches = splitter.localPatches(spec.Patches)
 	jsonPatches, mergePatches := deprecatedPatches(&spec)
 	*jsonPatches = splitter.localPatches(*jsonPatches)
 	*mergePatches = splitter.localMergePatches(*mergePatches)
-	spec.ConfigMapGenerator = keep(spec.ConfigMapGenerator, func(args types.ConfigMapArgs) bool { return splitter.keepGenerator("ConfigMap", args.GeneratorArgs) })
-	spec.SecretGenerator = keep(spec.SecretGenerator, func(args types.SecretArgs) bool { return splitter.keepGenerator("Secret", args.GeneratorArgs) })
-	spec.Replicas = keep(spec.Replicas, splitter.keepReplicas)
+	spec.ConfigMapGenerator = filter(spec.ConfigMapGenerator, func(args types.ConfigMapArgs) bool { return splitter.keepGenerator("ConfigMap", args.GeneratorArgs) })
+	spec.SecretGenerator = filter(spec.SecretGenerator, func(args types.SecretArgs) bool { return splitter.keepGenerator("Secret", args.GeneratorArgs) })
+	spec.Replicas = filter(spec.Replicas, splitter.keepReplicas)
 	splitter.addSettings()
-	if len(splitter.remote) == 0 {
+	if len(splitter.remoteEdits) == 0 {
 		return spec, nil
 	}
-	return spec, splitter.remote
+	return spec, splitter.remoteEdits
 }
 
 type editSplitter struct {
 	local *localObjects
 	*kustomization
-	// remote collects the edits.
-	remote map[string]any
+	// remoteEdits collects the edits of objects that are not local.
+	remoteEdits map[string]any
 }
 
-// addSettings adds the fields that apply to every object, with the files that they name.
+// addSettings records the kustomization's fields that apply to every object, and the files that they name, as remote edits.
 func (e *editSplitter) addSettings() {
-	settings, _ := plain(e.spec).(map[string]any)
+	settings, _ := toUntyped(e.spec).(map[string]any)
 	for _, field := range []string{"apiVersion", "kind", "metadata", "resources", "patches", "patchesJson6902", "patchesStrategicMerge",
 		"replicas", "configMapGenerator", "secretGenerator", "generators", "generatorOptions", "sortOptions", "buildMetadata"} {
 		delete(settings, field)
 	}
-	maps.Copy(e.remote, settings)
+	maps.Copy(e.remoteEdits, settings)
 	e.addFilesNamedIn(settings)
 }
 
+// addFilesNamedIn records the content of each loaded file whose name appears in value as a remote edit.
 func (e *editSplitter) addFilesNamedIn(value any) {
 	text := toJSON(value)
 	for path, data := range e.files {
 		if name := relativeTo(e.dir, path); bytes.Contains(text, []byte(name+`"`)) || bytes.Contains(text, []byte(name+`\"`)) {
-			e.remote["(file) "+name] = textContent(data)
+			e.remoteEdits["(file) "+name] = textContent(data)
 		}
 	}
 }
 
-func (e *editSplitter) addPatch(target string, content any) {
-	patches, _ := e.remote["(patches) "+target].([]any)
-	e.remote["(patches) "+target] = append(patches, content)
+func (e *editSplitter) addRemotePatch(target string, content any) {
+	patches, _ := e.remoteEdits["(patches) "+target].([]any)
+	e.remoteEdits["(patches) "+target] = append(patches, content)
 }
 
+// localPatches returns the patches that can be applied offline, and records those for other objects as remote edits.
 func (e *editSplitter) localPatches(patches []types.Patch) (local []types.Patch) {
 	for _, patch := range patches {
 		text := []byte(patch.Patch)
@@ -125,7 +129,7 @@ func (e *editSplitter) localPatches(patches []types.Patch) (local []types.Patch)
 		}
 		if target := patch.Target; target != nil { // kustomize accepts a target that matches nothing
 			if !e.local.has(target.Kind, target.Name) {
-				e.addPatch(target.Kind+" "+target.Name, map[string]any{"target": target, "patch": textContent(text)})
+				e.addRemotePatch(target.Kind+" "+target.Name, map[string]any{"target": target, "patch": textContent(text)})
 			}
 			local = append(local, patch)
 		} else if kept := e.localDocuments(text); kept != "" {
@@ -135,6 +139,7 @@ func (e *editSplitter) localPatches(patches []types.Patch) (local []types.Patch)
 	return local
 }
 
+// localMergePatches returns the strategic merge patches for local objects, and records the others as remote edits.
 func (e *editSplitter) localMergePatches(patches []types.PatchStrategicMerge) (local []types.PatchStrategicMerge) {
 	for _, patch := range patches {
 		text := []byte(patch)
@@ -148,7 +153,7 @@ func (e *editSplitter) localMergePatches(patches []types.PatchStrategicMerge) (l
 	return local
 }
 
-// localDocuments returns the documents of a strategic merge patch that are for local objects, and adds the others to the edits.
+// localDocuments returns the documents of a strategic merge patch that target local objects, and records the others as remote edits.
 func (e *editSplitter) localDocuments(patch []byte) string {
 	objects, err := manifest.Parse(patch, "")
 	if err != nil {
@@ -159,7 +164,7 @@ func (e *editSplitter) localDocuments(patch []byte) string {
 		if e.local.has(object.Kind, object.Name) {
 			local = append(local, "---\n"+string(object.JSON)+"\n")
 		} else {
-			e.addPatch(object.Kind+" "+object.Name, json.RawMessage(object.JSON))
+			e.addRemotePatch(object.Kind+" "+object.Name, json.RawMessage(object.JSON))
 		}
 	}
 	if len(local) == len(objects) {
@@ -168,22 +173,22 @@ func (e *editSplitter) localDocuments(patch []byte) string {
 	return strings.Join(local, "")
 }
 
-// keepGenerator returns false for a generator that changes an object of a missing part, and adds it to the edits.
+// keepGenerator reports whether a generator creates an object or changes a local one. Any other generator is recorded as a remote edit.
 func (e *editSplitter) keepGenerator(kind string, generator types.GeneratorArgs) bool {
-	if creates(generator) || e.local.has(kind, generator.Name) {
+	if createsObject(generator) || e.local.has(kind, generator.Name) {
 		return true
 	}
-	e.addPatch(kind+" "+generator.Name, generator)
+	e.addRemotePatch(kind+" "+generator.Name, generator)
 	e.addFilesNamedIn(generator)
 	return false
 }
 
-// keepReplicas returns false for the count of a workload of a missing part, and adds it to the edits.
+// keepReplicas reports whether a replica count is for a local workload. Any other count is recorded as a remote edit.
 func (e *editSplitter) keepReplicas(replicas types.Replica) bool {
 	isLocal := func(kind string) bool { return e.local.has(kind, replicas.Name) }
 	if slices.ContainsFunc([]string{"Deployment", "StatefulSet", "ReplicaSet", "ReplicationController"}, isLocal) {
 		return true
 	}
-	e.remote["replicas."+replicas.Name] = replicas.Count
+	e.remoteEdits["replicas."+replicas.Name] = replicas.Count
 	return false
 }

@@ -49,6 +49,7 @@ var buildFailures = []struct {
 // objectID is how kustomize writes an object: Deployment.v1.apps/web.shop.
 var objectID = lazyregexp.New(`^(\w{1,63})\.\w+\.[\w.\[\]-]+/([\w.:-]{1,253})\.[\w\[\]-]+`)
 
+// explainBuildError replaces a kustomize error with a fixed description of its cause, because the original can quote secret values.
 func explainBuildError(err error) error {
 	for _, failure := range buildFailures {
 		_, rest, found := strings.Cut(err.Error(), failure.part)

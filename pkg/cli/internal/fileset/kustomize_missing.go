@@ -28,8 +28,8 @@ func (s *scan) addRemote(address string) {
 	s.addMissing(RemoteBase, name, map[string]any{"address": address})
 }
 
-// addProgram records a chart or a plugin by its configuration.
-func (s *scan) addProgram(kind UnreadKind, name string, configuration map[string]any) {
+// addChartOrPlugin records a Helm chart or a kustomize plugin as left out of the build, with its configuration and the files that it names.
+func (s *scan) addChartOrPlugin(kind UnreadKind, name string, configuration map[string]any) {
 	content := maps.Clone(configuration)
 	content["(files)"] = s.reader.referencedFiles(s.dir, configuration)
 	s.addMissing(kind, name, content)
@@ -41,17 +41,18 @@ func (s *scan) addMissing(kind UnreadKind, name string, content map[string]any) 
 	s.definition[string(kind)+" "+digestOf(toJSON(content))] = true
 }
 
+// removeCharts removes the Helm charts from the spec, because inflating them needs helm, and records each as left out of the build.
 func (s *scan) removeCharts() {
 	home := "charts"
 	if s.spec.HelmGlobals != nil && s.spec.HelmGlobals.ChartHome != "" {
 		home = s.spec.HelmGlobals.ChartHome
 	}
 	for _, chart := range s.spec.HelmCharts {
-		configuration, _ := plain(chart).(map[string]any)
+		configuration, _ := toUntyped(chart).(map[string]any)
 		if dir := filepath.Join(resolve(s.dir, home), chart.Name); isDir(dir) {
 			configuration["(chart)"] = s.reader.content(s.dir, dir)
 		}
-		s.addProgram(HelmChart, chart.Name, configuration)
+		s.addChartOrPlugin(HelmChart, chart.Name, configuration)
 	}
 	s.spec.HelmCharts = nil
 }
@@ -82,9 +83,9 @@ func (b *build) command(shown string) string {
 	return command
 }
 
-// addMissingParts records the parts that a build lacks.
+// addMissingParts records each remote base, chart and plugin that was left out of a build as an unread input.
 func (r *reader) addMissingParts(b *build) {
-	shown := r.shown(b.top.dir)
+	shown := r.displayPath(b.top.dir)
 	advice := renderAdvice(b.command(shown))
 	for _, k := range b.graph {
 		for _, part := range k.missing {
@@ -96,7 +97,8 @@ func (r *reader) addMissingParts(b *build) {
 	}
 }
 
-// editsOf returns the edits that reach the missing parts of owner: its own, those of the overlays above it, and those of components.
+// editsOf returns the edits that apply to the remote bases, charts and plugins of owner: its own, those of the overlays that use it, and
+// those of components.
 func (r *reader) editsOf(b *build, owner *kustomization) map[string]any {
 	edits := map[string]any{}
 	for _, k := range b.graph {

@@ -13,8 +13,8 @@ import (
 	"sigs.k8s.io/kustomize/api/resmap"
 )
 
-// builtinPlugins returns the configurations of a field's built-in generators or transformers, each as an inline entry. Kustomize
-// so gets exactly the text whose paths were checked. As there, inline entries come first.
+// builtinPlugins returns the configurations of the built-in plugins in a generators, transformers or validators field, each as an inline
+// entry. That way kustomize gets exactly the text whose paths were checked. As in kustomize, inline entries come first.
 func (s *scan) builtinPlugins(field string, entries []string) (kept []string) {
 	var inline, loaded [][]byte
 	for _, entry := range entries {
@@ -55,8 +55,9 @@ func (s *scan) loadConfigurations(field, name string) [][]byte {
 	return s.decodeConfigurations(field, data)
 }
 
+// buildConfigurations builds the kustomization in the named directory, and returns its objects as plugin configurations in JSON.
 func (s *scan) buildConfigurations(name string) [][]byte {
-	below := s.scanBelow(name)
+	below := s.scanDependency(name)
 	s.configurations = append(s.configurations, below...)
 	if len(below) == 0 {
 		return nil
@@ -78,23 +79,25 @@ func (s *scan) decodeConfigurations(field string, text []byte) [][]byte {
 	return configurations
 }
 
-// keepPlugin loads the files of a built-in plugin. It returns false for a plugin that needs a program or the network.
+// keepPlugin reports whether a plugin can run offline, and loads its files. A plugin that needs a program or the network is recorded as
+// left out.
 func (s *scan) keepPlugin(field string, configuration []byte) bool {
 	var fields map[string]any
 	_ = json.Unmarshal(configuration, &fields) // valid, because kustomize encoded it
 	kind, _ := fields["kind"].(string)
 	switch {
 	case kind == "HelmChartInflationGenerator":
-		s.addProgram(HelmChart, kind, fields)
+		s.addChartOrPlugin(HelmChart, kind, fields)
 		return false
 	case fields["apiVersion"] != konfig.BuiltinPluginApiVersion:
-		s.addProgram(Plugin, kind, fields)
+		s.addChartOrPlugin(Plugin, kind, fields)
 		return false
 	}
 	return s.keepPluginFiles(field, fields)
 }
 
-// keepPluginFiles loads the files in the fields that built-in plugins have for them. Kustomize matches their names in any case.
+// keepPluginFiles loads the files that a built-in plugin's configuration names, and reports whether all are local. Like kustomize, it
+// ignores the case of field names.
 func (s *scan) keepPluginFiles(field string, fields map[string]any) bool {
 	allLocal := true
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
@@ -110,9 +113,9 @@ func (s *scan) keepPluginFiles(field string, fields map[string]any) bool {
 		case is("patch"), is("patches"), is("jsonOp"):
 			keepEach(func(text string) bool { return s.checkYAML(s.shown+": an inline patch", []byte(text)) })
 		case is("files"):
-			keepEach(func(source string) bool { return s.keepData("a file of "+field, sourcePath(source)) })
+			keepEach(func(source string) bool { return s.keepDataFile("a file of "+field, sourcePath(source)) })
 		case is("envs"), is("env"):
-			keepEach(func(name string) bool { return s.keepData("a file of "+field, name) })
+			keepEach(func(name string) bool { return s.keepDataFile("a file of "+field, name) })
 		case is("replacements"):
 			replacements, _ := fields[key].([]any)
 			for _, replacement := range replacements {

@@ -28,14 +28,14 @@ func (r *reader) scanKustomization(dir string) *kustomization {
 	if known := r.kustomizations[dir]; known != nil {
 		return known
 	}
-	r.watchdog.begin("kustomization " + r.shown(dir))
-	s := &scan{reader: r, shown: r.shown(dir), kustomization: &kustomization{dir: dir, files: map[string][]byte{}, definition: map[string]any{}}}
+	r.watchdog.begin("kustomization " + r.displayPath(dir))
+	s := &scan{reader: r, shown: r.displayPath(dir), kustomization: &kustomization{dir: dir, files: map[string][]byte{}, definition: map[string]any{}}}
 	r.kustomizations[dir] = s.kustomization
 	r.covered[dir] = true
 	if s.readSpec() {
 		s.keepLocalParts()
 	}
-	s.measure()
+	s.checkSize()
 	s.scanned = true
 	return s.kustomization
 }
@@ -49,7 +49,7 @@ func (s *scan) readSpec() bool {
 		s.fail(fmt.Errorf("%s must have one kustomization file, and has %d", s.shown, len(paths)))
 		return false
 	}
-	s.shown = s.reader.shown(paths[0])
+	s.shown = s.reader.displayPath(paths[0])
 	data, loaded := s.loadYAML("its file", filepath.Base(paths[0]))
 	if !loaded {
 		return false
@@ -69,16 +69,16 @@ func (s *scan) keepLocalParts() {
 	spec := &s.spec
 	spec.Resources = s.localResources("resources", spec.Resources)
 	spec.Components = s.localResources("components", spec.Components)
-	spec.Crds = keep(spec.Crds, func(name string) bool { return s.keepFile("crds", name) })
-	spec.Configurations = keep(spec.Configurations, func(name string) bool { return s.keepFile("configurations", name) })
+	spec.Crds = filter(spec.Crds, func(name string) bool { return s.keepFile("crds", name) })
+	spec.Configurations = filter(spec.Configurations, func(name string) bool { return s.keepFile("configurations", name) })
 	if name, isSet := spec.OpenAPI["path"]; isSet && !s.keepFile("openapi", name) {
 		spec.OpenAPI = nil
 	}
-	spec.Patches = keep(spec.Patches, s.keepPatch)
+	spec.Patches = filter(spec.Patches, s.keepPatch)
 	jsonPatches, mergePatches := deprecatedPatches(spec)
-	*jsonPatches = keep(*jsonPatches, s.keepPatch)
-	*mergePatches = keep(*mergePatches, func(patch types.PatchStrategicMerge) bool { return s.keepMergePatch(string(patch)) })
-	spec.Replacements = keep(spec.Replacements, func(field types.ReplacementField) bool { return s.keepFile("replacements", field.Path) })
+	*jsonPatches = filter(*jsonPatches, s.keepPatch)
+	*mergePatches = filter(*mergePatches, func(patch types.PatchStrategicMerge) bool { return s.keepMergePatch(string(patch)) })
+	spec.Replacements = filter(spec.Replacements, func(field types.ReplacementField) bool { return s.keepFile("replacements", field.Path) })
 	for i := range spec.ConfigMapGenerator {
 		s.keepLocalSources(fmt.Sprintf("configMapGenerator[%d]", i), &spec.ConfigMapGenerator[i].KvPairSources)
 	}
@@ -97,8 +97,8 @@ func deprecatedPatches(spec *types.Kustomization) (*[]types.Patch, *[]types.Patc
 	return &spec.PatchesJson6902, &spec.PatchesStrategicMerge //nolint:staticcheck // as above
 }
 
-// keep returns a new list of the items for which wanted is true. It calls wanted once for each, in order.
-func keep[T any](items []T, wanted func(T) bool) (kept []T) {
+// filter returns a new list of the items for which wanted is true. It calls wanted once for each, in order.
+func filter[T any](items []T, wanted func(T) bool) (kept []T) {
 	for _, item := range items {
 		if wanted(item) {
 			kept = append(kept, item)
@@ -122,6 +122,8 @@ func (s *scan) isRemote(name string) bool {
 	return isURL(name) || (hasHostAndPath && !isRegular(resolve(s.dir, name)))
 }
 
+// localResources loads the files and scans the directories of a resources or components field, and returns these local entries. Remote
+// entries are recorded as left out.
 func (s *scan) localResources(field string, names []string) (local []string) {
 	for _, name := range names {
 		switch {
@@ -129,7 +131,7 @@ func (s *scan) localResources(field string, names []string) (local []string) {
 			s.addRemote(name)
 			continue
 		case isDir(resolve(s.dir, name)):
-			s.bases = append(s.bases, s.scanBelow(name)...)
+			s.bases = append(s.bases, s.scanDependency(name)...)
 		default:
 			if data, loaded := s.loadYAML(entryName(field, name), name); loaded {
 				s.resourceTexts = append(s.resourceTexts, data)
@@ -143,8 +145,9 @@ func (s *scan) localResources(field string, names []string) (local []string) {
 	return local
 }
 
-// scanBelow scans a directory that the kustomization names. It returns nothing for a cycle.
-func (s *scan) scanBelow(name string) []*kustomization {
+// scanDependency scans a directory that the kustomization refers to, and returns it as a list of one. For a cycle, it fails the scan and
+// returns nil.
+func (s *scan) scanDependency(name string) []*kustomization {
 	below := s.reader.scanKustomization(realPath(resolve(s.dir, name)))
 	if !below.scanned {
 		s.fail(fmt.Errorf("%s: %s leads back to it", s.shown, entryName("resources", name)))
@@ -154,7 +157,7 @@ func (s *scan) scanBelow(name string) []*kustomization {
 	return []*kustomization{below}
 }
 
-// keepFile loads the YAML file of a field, if it names one. It returns false for a remote one.
+// keepFile loads the YAML file that a field names, if any, and returns true. For a URL, it records the file as left out and returns false.
 func (s *scan) keepFile(field, name string) bool {
 	if isURL(name) {
 		s.addRemote(name)
@@ -171,11 +174,12 @@ func (s *scan) keepPatch(patch types.Patch) bool {
 	return s.keepFile("patches", patch.Path)
 }
 
-// isInline reports whether an entry that can be either is a YAML text and no path.
+// isInline reports whether a kustomization entry is inline YAML instead of a path or URL.
 func isInline(entry string) bool {
 	return !isURL(entry) && (strings.Contains(entry, "\n") || strings.HasPrefix(strings.TrimSpace(entry), "{"))
 }
 
+// keepMergePatch loads a patchesStrategicMerge entry, which is inline or a file, and reports whether it is local.
 func (s *scan) keepMergePatch(entry string) bool {
 	if isInline(entry) {
 		return s.keepPatch(types.Patch{Patch: entry})
@@ -183,10 +187,11 @@ func (s *scan) keepMergePatch(entry string) bool {
 	return s.keepFile("patchesStrategicMerge", entry)
 }
 
-// keepLocalSources loads the files of a generator. An error does not name them, because a literal in the wrong list looks like one.
+// keepLocalSources loads the files of a generator and removes the remote ones. Errors omit the file name, because it may be a secret
+// literal in the wrong list.
 func (s *scan) keepLocalSources(field string, sources *types.KvPairSources) {
-	sources.EnvSources = keep(sources.EnvSources, func(name string) bool { return s.keepData("a file of "+field, name) })
-	sources.FileSources = keep(sources.FileSources, func(source string) bool { return s.keepData("a file of "+field, sourcePath(source)) })
+	sources.EnvSources = filter(sources.EnvSources, func(name string) bool { return s.keepDataFile("a file of "+field, name) })
+	sources.FileSources = filter(sources.FileSources, func(source string) bool { return s.keepDataFile("a file of "+field, sourcePath(source)) })
 }
 
 // sourcePath returns the file of a generator's source, which may begin with a key.
@@ -197,7 +202,9 @@ func sourcePath(source string) string {
 	return source
 }
 
-func (s *scan) keepData(what, name string) bool {
+// keepDataFile loads a file that need not be YAML, and returns true. For a URL, it records the file as left out and returns false. what
+// names the file in errors.
+func (s *scan) keepDataFile(what, name string) bool {
 	if isURL(name) {
 		s.addRemote(name)
 		return false
@@ -222,7 +229,7 @@ var errOutside = errors.New("outside the kustomization's directory and the Git c
 func (s *scan) load(what, name string) (data []byte, loaded bool) {
 	path := resolve(s.dir, name)
 	if !s.reader.mayRead(s.dir, path) {
-		s.definition[name] = outside(realPath(path))
+		s.definition[name] = outsidePlaceholder(realPath(path))
 		s.fail(fmt.Errorf("%s: %s: %w", s.shown, what, errOutside))
 		return nil, false
 	}
@@ -241,7 +248,7 @@ func (s *scan) load(what, name string) (data []byte, loaded bool) {
 
 func (s *scan) loadYAML(what, name string) (data []byte, loaded bool) {
 	data, loaded = s.load(what, name)
-	return data, loaded && s.checkYAML(s.reader.shown(resolve(s.dir, name)), data)
+	return data, loaded && s.checkYAML(s.reader.displayPath(resolve(s.dir, name)), data)
 }
 
 // checkYAML reports whether a text is safe to parse, and remembers it for the search for syntax errors.
@@ -257,8 +264,8 @@ func (s *scan) checkYAML(name string, text []byte) bool {
 // buildSize counts what a build loads. A base that is used twice counts twice.
 type buildSize struct{ kustomizations, files, bytes int }
 
-// measure adds up the size of the build, and fails beyond a limit.
-func (s *scan) measure() {
+// checkSize adds up the size of the build, and fails the scan if it exceeds a limit.
+func (s *scan) checkSize() {
 	s.size = buildSize{kustomizations: 1, files: len(s.files)}
 	for _, data := range s.files {
 		s.size.bytes += len(data)

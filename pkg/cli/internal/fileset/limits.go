@@ -52,7 +52,8 @@ type step struct {
 	start time.Time
 }
 
-// begin names what is read from now on.
+// begin starts a new step with its own time limit. name identifies the step in errors. If the watchdog has already given up, begin ends the
+// calling goroutine.
 func (w *watchdog) begin(name string) {
 	if w.abandoned.Load() {
 		runtime.Goexit()
@@ -102,7 +103,8 @@ func (w *watchdog) check(start time.Time, memoryBefore uint64) error {
 	return nil
 }
 
-// needsTooMuchMemory counts no garbage, unless the heap grows faster than a collection can tell.
+// needsTooMuchMemory reports whether memory has grown beyond the limit since before. It starts a garbage collection to count only live
+// memory, but counts garbage too if the heap exceeds the limit by half.
 func (w *watchdog) needsTooMuchMemory(before uint64) bool {
 	limit := before + w.memoryBytes
 	now := readMemory()

@@ -19,7 +19,8 @@ type location struct {
 	root string
 }
 
-// locate finds the checkout of a directory. A base revision need not be one: it has its root at the same place as head.
+// locate returns the location of a directory and the root of its Git checkout. A base revision need not be a checkout, so its root is
+// inferred from where the head revision's arguments are in theirs.
 func locate(dir string, head *Files) location {
 	at := location{dir: realPath(dir), shownDir: dir}
 	at.root = checkoutOf(at.dir)
@@ -41,6 +42,7 @@ func (l location) placeInCheckout() string {
 	return strings.TrimPrefix(l.dir, l.root) + string(filepath.Separator)
 }
 
+// checkoutOf returns the root of the Git checkout that contains dir, or dir itself if there is none.
 func checkoutOf(dir string) string {
 	for above := dir; ; above = filepath.Dir(above) {
 		if _, err := os.Lstat(filepath.Join(above, ".git")); err == nil {
@@ -63,7 +65,7 @@ func realPath(path string) string {
 	return path
 }
 
-// resolve returns the path that a name has in a file of dir.
+// resolve returns the path of name, which is absolute or relative to dir.
 func resolve(dir, name string) string {
 	if filepath.IsAbs(name) {
 		return filepath.Clean(name)
@@ -71,7 +73,7 @@ func resolve(dir, name string) string {
 	return filepath.Join(dir, name)
 }
 
-// relative returns a real path as another checkout has it too.
+// relative returns a real path relative to the argument's directory, so that it is the same in every checkout.
 func (l location) relative(path string) string { return relativeTo(l.dir, path) }
 
 func relativeTo(dir, path string) string {
@@ -81,13 +83,13 @@ func relativeTo(dir, path string) string {
 	return filepath.ToSlash(path)
 }
 
-// shown returns a real path as the user would write it.
-func (l location) shown(path string) string {
+// displayPath returns a real path as the user would write it.
+func (l location) displayPath(path string) string {
 	return resolve(l.shownDir, filepath.FromSlash(l.relative(path)))
 }
 
-// mayRead reports whether a file in dir may include the file at path: that is in dir or in the checkout, and not in Git's own
-// directory, where CI keeps its token.
+// mayRead reports whether a file in dir may include the file at path. That file must be in dir or in the checkout, and not in .git, where
+// CI keeps its token.
 func (l location) mayRead(dir, path string) bool {
 	path = realPath(path)
 	inGitDirectory := slices.ContainsFunc(strings.Split(filepath.ToSlash(path), "/"), func(name string) bool { return strings.EqualFold(name, ".git") })
@@ -136,7 +138,7 @@ func openAndRead(path string) ([]byte, error) {
 	return readLimited(file)
 }
 
-// readLimited returns the beginning of a text that is too large, with errTooLarge.
+// readLimited reads up to maxFileBytes. For a longer input it returns the beginning together with errTooLarge.
 func readLimited(in io.Reader) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(in, maxFileBytes+1))
 	if err == nil && len(data) > maxFileBytes {

@@ -46,7 +46,7 @@ func renderCommandForFile(name string) string {
 	return ""
 }
 
-// renderFileAdvice is the advice for a template or a values file, whose tool may be unknown.
+// renderFileAdvice returns advice on how to render a template or values file, with the command if its name suggests one.
 func renderFileAdvice(path string) string {
 	if command := renderCommandForFile(path); command != "" {
 		return renderAdvice(command)

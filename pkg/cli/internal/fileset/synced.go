@@ -74,11 +74,12 @@ func (s *argoSource) paths() []string {
 // pathParameter is a parameter of an ApplicationSet or a variable of Flux.
 var pathParameter = lazyregexp.New(`\{\{[^}]*\}\}|\$\{[^}]*\}`)
 
-// noteSyncedPaths remembers the paths that an object names and the checkout has. The object may mean another repository.
+// noteSyncedPaths records the paths that a Flux or Argo CD object syncs, if they exist in this checkout. The object may in fact refer to
+// another repository.
 func (r *reader) noteSyncedPaths(o manifest.Object) {
 	var object struct{ Spec syncSpec }
 	_ = json.Unmarshal(o.JSON, &object) // the other fields are decoded even if one has another type
-	checkout := location{dir: r.root, shownDir: r.shown(r.root), root: r.root}
+	checkout := location{dir: r.root, shownDir: r.displayPath(r.root), root: r.root}
 	for _, name := range object.Spec.paths() {
 		pattern := pathParameter().ReplaceAllString(name, "*")
 		if strings.Trim(pattern, "*/.") == "" {
@@ -93,14 +94,15 @@ func (r *reader) noteSyncedPaths(o manifest.Object) {
 	}
 }
 
-// globIn returns the paths that match a pattern relative to dir, whose own name may have any character.
+// globIn returns the paths that match a pattern relative to dir. Wildcard characters in dir itself are taken literally.
 func globIn(dir, pattern string) []string {
 	escaped := strings.NewReplacer("[", "[[]", "*", "[*]", "?", "[?]").Replace(dir)
 	matches, _ := filepath.Glob(filepath.Join(escaped, pattern))
 	return matches
 }
 
-// addSyncedPaths records the synced paths that no argument covers. Reading one can add more.
+// addSyncedPaths records the paths that Flux or Argo CD syncs as unread inputs, unless an argument already covers them. Reading one path
+// can reveal further ones.
 func (s *session) addSyncedPaths(files *Files) error {
 	readByArguments := s.covered
 	s.covered = map[string]bool{}
@@ -114,7 +116,7 @@ func (s *session) addSyncedPaths(files *Files) error {
 		done[synced.path] = true
 		r := newReader(s, files, synced.checkout)
 		if !isDir(synced.path) {
-			r.addStrayFile(HelmValues, synced.path)
+			r.addUnrenderedFile(HelmValues, synced.path)
 			continue
 		}
 		if err := r.addSyncedDirectory(synced.path); err != nil {
@@ -124,9 +126,10 @@ func (s *session) addSyncedPaths(files *Files) error {
 	return nil
 }
 
-// addSyncedDirectory reads a directory only to describe its objects.
+// addSyncedDirectory records a directory that Flux or Argo CD syncs as an unread input. It reads the directory only to compute a digest of
+// each object, so that changes can be detected.
 func (r *reader) addSyncedDirectory(dir string) error {
-	shown := r.shown(dir)
+	shown := r.displayPath(dir)
 	inner := newReader(r.session, &Files{}, location{dir: dir, shownDir: shown, root: r.root})
 	var found listing
 	if _, err := Kustomization(dir); err == nil {

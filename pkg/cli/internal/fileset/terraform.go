@@ -28,7 +28,8 @@ func concernsCluster(call *block) bool {
 	return call.kind == "module" || manifestArguments[call.labels[0]] != "" || slices.ContainsFunc(workloadResources, hasType)
 }
 
-// addTerraform reads the Terraform files of a directory tree. A module that another one calls is read through that call.
+// addTerraform reads the Terraform files of a directory tree. It starts at the root modules, so a module that another one calls is read
+// only through that call.
 func (r *reader) addTerraform(files []string) error {
 	byDir := map[string][]string{}
 	for _, file := range files {
@@ -39,8 +40,8 @@ func (r *reader) addTerraform(files []string) error {
 		if called[dir] {
 			continue
 		}
-		r.watchdog.begin(r.shown(dir))
-		r.calledModules(r.loadModule(dir), called)
+		r.watchdog.begin(r.displayPath(dir))
+		r.collectCalledModules(r.loadModule(dir), called)
 		delete(called, dir) // in a cycle, the first one is the root
 	}
 	for _, dir := range sortedKeys(byDir) {
@@ -54,33 +55,34 @@ func (r *reader) addTerraform(files []string) error {
 	return nil
 }
 
-// addRootModule adds the resources and modules in the given files of a directory. Its other files only define values.
+// addRootModule evaluates dir as a Terraform root module, and adds the resources and modules that the given files declare. The directory's
+// other files only supply values.
 func (r *reader) addRootModule(dir string, files []string) error {
-	r.watchdog.begin(r.shown(dir))
-	root := &instance{evaluation: &evaluation{reader: r, root: r.loadModule(dir)}, known: map[string]any{}}
+	r.watchdog.begin(r.displayPath(dir))
+	root := &moduleInstance{evaluation: &evaluation{reader: r, root: r.loadModule(dir)}, evaluated: map[string]any{}}
 	root.module = root.root
 	r.loadVariableFiles(root.module)
 	if err := root.addCalls(func(file string) bool { return slices.Contains(files, file) }); err != nil {
 		return err
 	}
 	if root.isExhausted() {
-		return fmt.Errorf("%s: its Terraform expressions expand to more than the limit of %d values", r.shown(dir), maxTerraformSteps)
+		return fmt.Errorf("%s: its Terraform expressions expand to more than the limit of %d values", r.displayPath(dir), maxTerraformSteps)
 	}
 	return nil
 }
 
-// addCalls adds the resources and modules of the wanted files.
-func (i *instance) addCalls(isWanted func(file string) bool) error {
-	for _, file := range keep(sortedKeys(i.module.invalid), isWanted) {
-		i.addInvalid(i.reader.shown(file), filepath.Base(file), fileDigest(file), i.module.invalid[file])
+// addCalls adds the Terraform resources and module calls of the files that isWanted selects, and records those files that cannot be parsed.
+func (i *moduleInstance) addCalls(isWanted func(file string) bool) error {
+	for _, file := range filter(sortedKeys(i.module.invalid), isWanted) {
+		i.addInvalid(i.reader.displayPath(file), filepath.Base(file), fileDigest(file), i.module.invalid[file])
 	}
 	for _, call := range i.module.calls {
 		i.steps++
 		if !isWanted(call.file) || !concernsCluster(call) {
 			continue
 		}
-		for _, use := range i.usesOf(call) {
-			if err := use.add(); err != nil || i.isExhausted() {
+		for _, expanded := range i.expandInstances(call) {
+			if err := expanded.add(); err != nil || i.isExhausted() {
 				return err
 			}
 		}
@@ -88,27 +90,28 @@ func (i *instance) addCalls(isWanted func(file string) bool) error {
 	return nil
 }
 
-// id is the same for the same part of a configuration in another checkout, whichever file has it.
-func (i *instance) id(name string) string {
+// id returns an identifier for a part of a Terraform configuration that is the same in every checkout, whichever file declares the part.
+func (i *moduleInstance) id(name string) string {
 	return path.Join(i.reader.relative(i.root.dir), i.address+name)
 }
 
-func (i *instance) addInvalid(shown, name, digest string, err error) {
+func (i *moduleInstance) addInvalid(shown, name, digest string, err error) {
 	i.reader.addUnread(Unread{Kind: Invalid, Name: shown, ID: i.id(name), Digest: digest, Err: fmt.Errorf("%s: %w", shown, err)})
 }
 
-// use is one instance of a resource or of a module call.
-type use struct {
+// blockInstance is one instance of a Terraform resource or module call, after count and for_each are expanded.
+type blockInstance struct {
 	scope
 	call *block
 	// name is its address within the module.
 	name string
 }
 
-// usesOf expands count and for_each. If they are unknown, there is one use, and an entry that shows when they change.
-func (i *instance) usesOf(call *block) (uses []use) {
+// expandInstances returns the instances of a resource or module call, by its count or for_each. If these are unknown or too large, it
+// returns a single instance and records them so that a change is detected.
+func (i *moduleInstance) expandInstances(call *block) (instances []blockInstance) {
 	const maxInstances = 1000
-	single := use{scope: scope{instance: i}, call: call, name: strings.Join(call.labels, ".")}
+	single := blockInstance{scope: scope{moduleInstance: i}, call: call, name: strings.Join(call.labels, ".")}
 	if call.kind == "module" {
 		single.name = "module." + single.name
 	}
@@ -119,19 +122,19 @@ func (i *instance) usesOf(call *block) (uses []use) {
 	switch {
 	case isNumber && number <= maxInstances:
 		for index := range int(number) {
-			uses = append(uses, use{scope: single.with("count", map[string]any{"index": float64(index)}), call: call, name: fmt.Sprintf("%s[%d]", single.name, index)})
+			instances = append(instances, blockInstance{scope: single.with("count", map[string]any{"index": float64(index)}), call: call, name: fmt.Sprintf("%s[%d]", single.name, index)})
 		}
-		return uses
+		return instances
 	case isCollection && len(byKey) <= maxInstances:
 		for _, key := range sortedKeys(byKey) {
-			uses = append(uses, use{scope: single.with("each", map[string]any{"key": key, "value": byKey[key]}), call: call, name: fmt.Sprintf("%s[%q]", single.name, key)})
+			instances = append(instances, blockInstance{scope: single.with("each", map[string]any{"key": key, "value": byKey[key]}), call: call, name: fmt.Sprintf("%s[%q]", single.name, key)})
 		}
-		return uses
+		return instances
 	case hasCount || hasItems:
-		single.scope = single.with("count", mark("count", count)).with("each", mark("each", items))
+		single.scope = single.with("count", unknownValue("count", count)).with("each", unknownValue("each", items))
 		single.addUnknownCount(count, items)
 	}
-	return []use{single}
+	return []blockInstance{single}
 }
 
 // itemsByKey returns the items of a map or a set whose keys are all known.
@@ -141,55 +144,62 @@ func itemsByKey(value any) (items map[string]any, isKnown bool) {
 		items = map[string]any{}
 		isKnown = true
 		for _, item := range set {
-			items[keyText(item)] = item
+			items[textOrUnknown(item)] = item
 		}
 	}
 	return items, isKnown && !slices.ContainsFunc(sortedKeys(items), func(key string) bool { return isUnknown(key) })
 }
 
-// addUnknownCount is needed only where objects are read, because the content of any other entry has both arguments.
-func (u use) addUnknownCount(count, items any) {
-	isLocalModule := u.call.kind == "module" && u.module.localSource(u.call) != ""
-	if isLocalModule || manifestArguments[u.call.labels[0]] != "" {
-		u.reader.addUnread(Unread{Kind: TerraformResource, Name: "count or for_each of " + u.place(), ID: u.id(u.name + " count"),
+// addUnknownCount records an unknown count or for_each as an unread input, so that a change is detected. Only manifests and local modules
+// need this, because other blocks are recorded with all their arguments.
+func (i blockInstance) addUnknownCount(count, items any) {
+	isLocalModule := i.call.kind == "module" && i.module.localSource(i.call) != ""
+	if isLocalModule || manifestArguments[i.call.labels[0]] != "" {
+		i.reader.addUnread(Unread{Kind: TerraformResource, Name: "count or for_each of " + i.place(), ID: i.id(i.name + " count"),
 			Digest: digestOf(toJSON([]any{count, items})), OnlyIfChanged: true, Advice: renderAdvice(terraformCommand)})
 	}
 }
 
-func (u use) place() string { return u.address + u.name + " in " + u.reader.shown(u.call.file) }
+func (i blockInstance) place() string {
+	return i.address + i.name + " in " + i.reader.displayPath(i.call.file)
+}
 
-func (u use) add() error {
-	if u.call.kind == "module" {
-		return u.addModule()
+// add adds a Terraform block to the result: the contents of a module, the object of a manifest resource, or an unread input for any other
+// resource.
+func (i blockInstance) add() error {
+	if i.call.kind == "module" {
+		return i.addModule()
 	}
-	if argument := manifestArguments[u.call.labels[0]]; argument != "" {
-		return u.addManifest(argument)
+	if argument := manifestArguments[i.call.labels[0]]; argument != "" {
+		return i.addManifest(argument)
 	}
-	content := u.blockContent(u.call)
+	content := i.blockContent(i.call)
 	command := "kubectl get -o yaml, in a cluster where it is applied"
-	if u.call.labels[0] == "helm_release" {
-		u.describeRelease(content)
+	if i.call.labels[0] == "helm_release" {
+		i.expandHelmRelease(content)
 		command = helmCommand
 	}
-	u.addUnread(TerraformResource, content, command)
+	i.addUnread(TerraformResource, content, command)
 	return nil
 }
 
-func (u use) addUnread(kind UnreadKind, content map[string]any, command string) {
-	u.reader.addUnread(Unread{Kind: kind, Name: u.place(), ID: u.id(u.name), Content: withVariables(toJSON(content)), Advice: renderAdvice(command)})
+func (i blockInstance) addUnread(kind UnreadKind, content map[string]any, command string) {
+	i.reader.addUnread(Unread{Kind: kind, Name: i.place(), ID: i.id(i.name), Content: withVariables(toJSON(content)), Advice: renderAdvice(command)})
 }
 
-func (u use) addModule() error {
-	child := u.child(u.call, u.address+u.name)
+// addModule adds the resources of a local Terraform module, or records a remote or empty module as unread.
+func (i blockInstance) addModule() error {
+	child := i.child(i.call, i.address+i.name)
 	if child != nil && len(configurationFiles(child.module.dir)) > 0 {
 		return child.addCalls(func(string) bool { return true })
 	}
-	u.addUnread(TerraformModule, u.blockContent(u.call), terraformCommand)
+	i.addUnread(TerraformModule, i.blockContent(i.call), terraformCommand)
 	return nil
 }
 
-// describeRelease gives the content of a helm_release the keys of its values, and the files of a local chart.
-func (u use) describeRelease(content map[string]any) {
+// expandHelmRelease rewrites the arguments of a helm_release in content, so that they can be compared key by key. It decodes the values,
+// flattens the set blocks, and adds the files of a local chart.
+func (b blockInstance) expandHelmRelease(content map[string]any) {
 	if texts, isList := content["values"].([]any); isList {
 		values := slices.Clone(texts)
 		for i, text := range texts {
@@ -204,42 +214,42 @@ func (u use) describeRelease(content map[string]any) {
 		delete(content, "set")
 	}
 	for _, setting := range settings {
-		content["set."+keyText(pick(setting, []string{"name"}))] = pick(setting, []string{"value"})
+		content["set."+textOrUnknown(valueAt(setting, []string{"name"}))] = valueAt(setting, []string{"value"})
 	}
 	chart, _ := content["chart"].(string)
-	if dir := resolve(u.root.dir, chart); isRegular(filepath.Join(dir, "Chart.yaml")) {
-		content["(chart)"] = u.reader.content(u.module.dir, dir)
+	if dir := resolve(b.root.dir, chart); isRegular(filepath.Join(dir, "Chart.yaml")) {
+		content["(chart)"] = b.reader.content(b.module.dir, dir)
 	}
 }
 
 // addManifest adds the object of a kubernetes_manifest or kubectl_manifest, or records it as not read if its kind is unknown.
-func (u use) addManifest(argument string) error {
-	value, _ := u.attribute(u.call.attributes, argument)
+func (b blockInstance) addManifest(argument string) error {
+	value, _ := b.attribute(b.call.attributes, argument)
 	document := value
 	if _, isObject := value.(map[string]any); !isObject {
 		document, _ = decodeDocument(value)
 	}
-	object, _ := plain(document).(map[string]any) // a copy, because locals share their values
+	object, _ := toUntyped(document).(map[string]any) // a copy, because locals share their values
 	if !isWholeObject(object) {
-		u.addUnreadManifest(value)
+		b.addUnreadManifest(value)
 		return nil
 	}
-	if namespace, isSet := u.attribute(u.call.attributes, "override_namespace"); isSet && namespace != nil && namespace != "" {
-		object["metadata"].(map[string]any)["namespace"] = keyText(namespace)
+	if namespace, isSet := b.attribute(b.call.attributes, "override_namespace"); isSet && namespace != nil && namespace != "" {
+		object["metadata"].(map[string]any)["namespace"] = textOrUnknown(namespace)
 	}
 	if argument == "manifest" {
 		convertTypes(object)
 	}
 	data := withVariables(toJSON(object))
-	objects, err := manifest.Decode(data, u.place())
+	objects, err := manifest.Decode(data, b.place())
 	if err != nil {
-		u.reader.addUnread(Unread{Kind: Invalid, Name: u.place(), ID: u.id(u.name), Digest: digestOf(data), Err: err, texts: [][]byte{data}})
+		b.reader.addUnread(Unread{Kind: Invalid, Name: b.place(), ID: b.id(b.name), Digest: digestOf(data), Err: err, texts: [][]byte{data}})
 		return nil
 	}
 	for i := range objects {
-		objects[i].File = u.reader.shown(u.call.file)
+		objects[i].File = b.reader.displayPath(b.call.file)
 	}
-	return u.reader.add(objects, Object{Source: u.id(u.name), terraformLabel: u.call.labels[1]})
+	return b.reader.addObjects(objects, Object{Source: b.id(b.name), terraformLabel: b.call.labels[1]})
 }
 
 // isWholeObject reports whether the kind and the top-level keys of a manifest are known, and its metadata is an object.
@@ -249,13 +259,14 @@ func isWholeObject(object map[string]any) bool {
 	return hasMetadata && hasKnownKeys && object["kind"] != nil && !isUnknown(object["kind"])
 }
 
-// addUnreadManifest records a manifest that depends on too much that is unknown, or whose literal text is invalid.
-func (u use) addUnreadManifest(value any) {
+// addUnreadManifest records a Terraform manifest as invalid if its literal text cannot be parsed, and otherwise as unread because too much
+// of it is unknown.
+func (i blockInstance) addUnreadManifest(value any) {
 	if text, isText := value.(string); isText && !isUnknown(text) {
 		if _, err := safeyaml.ObjectToJSON([]byte(text)); err != nil {
-			u.addInvalid(u.place(), u.name, digestOf([]byte(text)), err)
+			i.addInvalid(i.place(), i.name, digestOf([]byte(text)), err)
 			return
 		}
 	}
-	u.addUnread(TerraformResource, u.blockContent(u.call), terraformCommand)
+	i.addUnread(TerraformResource, i.blockContent(i.call), terraformCommand)
 }

@@ -23,8 +23,8 @@ type evaluation struct {
 
 func (e *evaluation) isExhausted() bool { return e.steps > maxTerraformSteps }
 
-// charge counts the size of a value that is used once more.
-func (e *evaluation) charge(value any) {
+// countSteps adds the size of a value to the evaluation's step count, which bounds the total work.
+func (e *evaluation) countSteps(value any) {
 	const bytesPerStep = 16
 	e.steps++
 	if e.isExhausted() {
@@ -34,35 +34,35 @@ func (e *evaluation) charge(value any) {
 	case string:
 		e.steps += len(value) / bytesPerStep
 	case encoded:
-		e.charge(value.Value)
+		e.countSteps(value.Value)
 	case []any:
 		for _, item := range value {
-			e.charge(item)
+			e.countSteps(item)
 		}
 	case map[string]any:
 		for key, item := range value {
-			e.charge(key)
-			e.charge(item)
+			e.countSteps(key)
+			e.countSteps(item)
 		}
 	}
 }
 
 // scope is where an expression is evaluated: one instance of a module, with the names that a resource or a template adds.
 type scope struct {
-	*instance
+	*moduleInstance
 	// names has each, count, and the variables of a template file.
 	names map[string]any
 }
 
-// with returns a scope that has one more name.
+// with returns a copy of the scope in which name is bound to value, unless it is already bound.
 func (s scope) with(name string, value any) scope {
 	names := map[string]any{name: value}
 	maps.Copy(names, s.names)
-	return scope{instance: s.instance, names: names}
+	return scope{moduleInstance: s.moduleInstance, names: names}
 }
 
-// value evaluates an expression. Each part that the files do not decide becomes a mark.
-func (s scope) value(expression hclsyntax.Expression) any {
+// evaluate returns the value of an HCL expression. Each part that cannot be determined from the files becomes an unknown value.
+func (s scope) evaluate(expression hclsyntax.Expression) any {
 	const maxDepth = 10 * maxTerraformNesting // references add to the nesting of one expression
 	s.steps++
 	s.depth++
@@ -73,59 +73,59 @@ func (s scope) value(expression hclsyntax.Expression) any {
 	if s.isExhausted() {
 		return nil
 	}
-	if value, isDecided := s.decide(expression); isDecided {
+	if value, ok := s.tryEvaluate(expression); ok {
 		return value
 	}
-	return mark(expressionName, s.fingerprint(expression))
+	return unknownValue(expressionName, s.fingerprint(expression))
 }
 
-// decide returns false for the kinds of expression that are not evaluated.
-func (s scope) decide(expression hclsyntax.Expression) (value any, isDecided bool) {
+// tryEvaluate evaluates an HCL expression of a supported type. It returns false for other types, such as for expressions.
+func (s scope) tryEvaluate(expression hclsyntax.Expression) (value any, ok bool) {
 	switch e := expression.(type) {
 	case *hclsyntax.LiteralValueExpr:
 		literal := fromCty(e.Val)
-		s.charge(literal)
+		s.countSteps(literal)
 		return literal, true
 	case *hclsyntax.ParenthesesExpr:
-		return s.value(e.Expression), true
+		return s.evaluate(e.Expression), true
 	case *hclsyntax.TemplateWrapExpr:
-		return s.value(e.Wrapped), true
+		return s.evaluate(e.Wrapped), true
 	case *hclsyntax.TemplateExpr:
-		return s.template(e), true
+		return s.evaluateTemplate(e), true
 	case *hclsyntax.TupleConsExpr:
-		return s.values(e.Exprs), true
+		return s.evaluateAll(e.Exprs), true
 	case *hclsyntax.ObjectConsExpr:
-		return s.object(e), true
+		return s.evaluateObject(e), true
 	case *hclsyntax.ScopeTraversalExpr:
 		return s.reference(traversalKeys(e.Traversal)), true
 	case *hclsyntax.RelativeTraversalExpr:
-		return pick(s.value(e.Source), traversalKeys(e.Traversal)), true
+		return valueAt(s.evaluate(e.Source), traversalKeys(e.Traversal)), true
 	case *hclsyntax.IndexExpr:
-		return pick(s.value(e.Collection), []string{keyText(s.value(e.Key))}), true
+		return valueAt(s.evaluate(e.Collection), []string{textOrUnknown(s.evaluate(e.Key))}), true
 	case *hclsyntax.FunctionCallExpr:
-		return s.call(e), true
+		return s.evaluateCall(e), true
 	case *hclsyntax.ConditionalExpr:
-		return s.conditional(e), true
+		return s.evaluateConditional(e), true
 	case *hclsyntax.UnaryOpExpr:
-		return operate(e.Op, s.value(e.Val)), true
+		return applyOperator(e.Op, s.evaluate(e.Val)), true
 	case *hclsyntax.BinaryOpExpr:
-		return operate(e.Op, s.value(e.LHS), s.value(e.RHS)), true
+		return applyOperator(e.Op, s.evaluate(e.LHS), s.evaluate(e.RHS)), true
 	}
 	return nil, false
 }
 
-func (s scope) values(expressions []hclsyntax.Expression) []any {
+func (s scope) evaluateAll(expressions []hclsyntax.Expression) []any {
 	values := make([]any, len(expressions))
 	for i, expression := range expressions {
-		values[i] = s.value(expression)
+		values[i] = s.evaluate(expression)
 	}
 	return values
 }
 
-func (s scope) object(e *hclsyntax.ObjectConsExpr) map[string]any {
+func (s scope) evaluateObject(e *hclsyntax.ObjectConsExpr) map[string]any {
 	fields := map[string]any{}
 	for _, item := range e.Items {
-		fields[s.objectKey(item.KeyExpr)] = s.value(item.ValueExpr)
+		fields[s.objectKey(item.KeyExpr)] = s.evaluate(item.ValueExpr)
 	}
 	return fields
 }
@@ -138,22 +138,24 @@ func (s scope) objectKey(expression hclsyntax.Expression) string {
 		}
 		expression = key.Wrapped
 	}
-	return keyText(s.value(expression))
+	return textOrUnknown(s.evaluate(expression))
 }
 
-func keyText(value any) string {
+// textOrUnknown returns a primitive value as text, and any other value as an unknown value.
+func textOrUnknown(value any) string {
 	if text, isPrimitive := asText(value); isPrimitive {
 		return text
 	}
-	return mark(expressionName, value)
+	return unknownValue(expressionName, value)
 }
 
-func (s scope) template(e *hclsyntax.TemplateExpr) string {
+// evaluateTemplate renders a string template. An unknown directive is marked as such, because it can change the structure of the text.
+func (s scope) evaluateTemplate(e *hclsyntax.TemplateExpr) string {
 	var text strings.Builder
 	for _, part := range e.Parts {
-		value := keyText(s.value(part))
-		if isDirective(part) && markPattern().FindString(value) == value && value != "" {
-			value = mark(directiveName, value)
+		value := textOrUnknown(s.evaluate(part))
+		if isDirective(part) && unknownPattern().FindString(value) == value && value != "" {
+			value = unknownValue(directiveName, value)
 		}
 		text.WriteString(value)
 	}
@@ -169,15 +171,16 @@ func isDirective(part hclsyntax.Expression) bool {
 	return isConditional && conditional.Range().Start.Line != conditional.Range().End.Line
 }
 
-func (s scope) conditional(e *hclsyntax.ConditionalExpr) any {
-	condition := s.value(e.Condition)
+// evaluateConditional returns the selected branch, or an unknown value if the condition is unknown.
+func (s scope) evaluateConditional(e *hclsyntax.ConditionalExpr) any {
+	condition := s.evaluate(e.Condition)
 	switch condition {
 	case true:
-		return s.value(e.TrueResult)
+		return s.evaluate(e.TrueResult)
 	case false:
-		return s.value(e.FalseResult)
+		return s.evaluate(e.FalseResult)
 	}
-	return mark(expressionName, "if", condition, s.value(e.TrueResult), s.value(e.FalseResult))
+	return unknownValue(expressionName, "if", condition, s.evaluate(e.TrueResult), s.evaluate(e.FalseResult))
 }
 
 var operations = []*hclsyntax.Operation{
@@ -186,8 +189,9 @@ var operations = []*hclsyntax.Operation{
 	hclsyntax.OpAdd, hclsyntax.OpSubtract, hclsyntax.OpMultiply, hclsyntax.OpDivide, hclsyntax.OpModulo, hclsyntax.OpNegate,
 }
 
-func operate(operation *hclsyntax.Operation, operands ...any) any {
-	unknown := mark(expressionName, slices.Index(operations, operation), operands)
+// applyOperator applies an HCL operator to its operands. The result is an unknown value if an operand is unknown or the operation fails.
+func applyOperator(operation *hclsyntax.Operation, operands ...any) any {
+	unknown := unknownValue(expressionName, slices.Index(operations, operation), operands)
 	var arguments []cty.Value
 	for _, operand := range operands {
 		argument, isKnown := toCty(operand)
@@ -211,14 +215,14 @@ func traversalKeys(traversal hcl.Traversal) (keys []string) {
 		case hcl.TraverseAttr:
 			keys = append(keys, step.Name)
 		case hcl.TraverseIndex:
-			keys = append(keys, keyText(fromCty(step.Key)))
+			keys = append(keys, textOrUnknown(fromCty(step.Key)))
 		}
 	}
 	return keys
 }
 
-// pick returns the part of a value at a path of attributes and indexes.
-func pick(value any, keys []string) any {
+// valueAt returns the part of a value at a path of attributes and indexes, or an unknown value if there is no such part.
+func valueAt(value any, keys []string) any {
 	for i, key := range keys {
 		fields, _ := value.(map[string]any)
 		items, _ := value.([]any)
@@ -228,16 +232,17 @@ func pick(value any, keys []string) any {
 		} else if err == nil && 0 <= index && index < len(items) {
 			value = items[index]
 		} else {
-			return mark(nameOfPart(value, keys[i:]), value, keys[i:])
+			return unknownValue(nameOfPart(value, keys[i:]), value, keys[i:])
 		}
 	}
 	return value
 }
 
-// nameOfPart extends the name of an unknown reference, as in var.pool.limit.
+// nameOfPart returns the name of an unknown reference extended by keys, as in var.pool.limit. For any other value it returns
+// expressionName.
 func nameOfPart(value any, keys []string) string {
 	text, _ := value.(string)
-	match := markPattern().FindStringSubmatch(text)
+	match := unknownPattern().FindStringSubmatch(text)
 	if match == nil || match[0] != text || match[1] == expressionName {
 		return expressionName
 	}
@@ -255,14 +260,14 @@ func (s scope) fingerprint(expression hclsyntax.Expression) []any {
 type fingerprinter struct {
 	scope scope
 	parts []any
-	// inside counts the open nodes below one that was evaluated as a whole.
-	inside int
+	// skipDepth counts the open nodes below one that was evaluated as a whole.
+	skipDepth int
 }
 
-// Enter describes a node.
+// Enter adds a node's type to the fingerprint, and its value if it can be evaluated. The children of an evaluated node are skipped.
 func (f *fingerprinter) Enter(node hclsyntax.Node) hcl.Diagnostics {
-	if f.inside > 0 {
-		f.inside++
+	if f.skipDepth > 0 {
+		f.skipDepth++
 		return nil
 	}
 	f.parts = append(f.parts, fmt.Sprintf("%T", node))
@@ -270,18 +275,18 @@ func (f *fingerprinter) Enter(node hclsyntax.Node) hcl.Diagnostics {
 		f.parts = append(f.parts, loop.KeyVar, loop.ValVar, loop.Group)
 	}
 	if expression, isExpression := node.(hclsyntax.Expression); isExpression {
-		if value, isDecided := f.scope.decide(expression); isDecided {
+		if value, ok := f.scope.tryEvaluate(expression); ok {
 			f.parts = append(f.parts, value)
-			f.inside = 1
+			f.skipDepth = 1
 		}
 	}
 	return nil
 }
 
-// Exit ends a node.
+// Exit marks the end of a node in the fingerprint, unless the node was evaluated or skipped.
 func (f *fingerprinter) Exit(hclsyntax.Node) hcl.Diagnostics {
-	if f.inside > 0 {
-		f.inside--
+	if f.skipDepth > 0 {
+		f.skipDepth--
 	} else {
 		f.parts = append(f.parts, "end")
 	}

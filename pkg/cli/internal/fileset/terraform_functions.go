@@ -13,18 +13,20 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/input/safeyaml"
 )
 
-// call evaluates the few functions that put manifests together. Any other call is unknown.
-func (s scope) call(e *hclsyntax.FunctionCallExpr) any {
-	arguments := s.values(e.Args)
+// evaluateCall evaluates the few Terraform functions that assemble manifests. Any other call gives an unknown value.
+func (s scope) evaluateCall(e *hclsyntax.FunctionCallExpr) any {
+	arguments := s.evaluateAll(e.Args)
 	if !e.ExpandFinal && len(arguments) > 0 {
-		if value, isDecided := s.apply(e.Name, arguments); isDecided {
+		if value, ok := s.applyFunction(e.Name, arguments); ok {
 			return value
 		}
 	}
-	return mark(expressionName, e.Name, e.ExpandFinal, arguments, s.filesOfCall(e.Name, arguments))
+	return unknownValue(expressionName, e.Name, e.ExpandFinal, arguments, s.filesOfCall(e.Name, arguments))
 }
 
-func (s scope) apply(function string, arguments []any) (value any, isDecided bool) {
+// applyFunction calls a supported Terraform function with at least one argument. It returns false if the function or its arguments are not
+// supported.
+func (s scope) applyFunction(function string, arguments []any) (value any, ok bool) {
 	first := arguments[0]
 	switch function {
 	case "yamlencode", "jsonencode":
@@ -47,13 +49,14 @@ func (s scope) apply(function string, arguments []any) (value any, isDecided boo
 	return nil, false
 }
 
-// decodeDocument decodes the text of one YAML or JSON document. An unknown value in it stays one.
-func decodeDocument(value any) (document any, isDecided bool) {
+// decodeDocument decodes a text with one YAML or JSON document, or unwraps the result of yamlencode or jsonencode. Unknown values in it are
+// preserved.
+func decodeDocument(value any) (document any, ok bool) {
 	if known, isEncoded := value.(encoded); isEncoded {
 		return known.Value, true
 	}
 	text, isText := value.(string)
-	if !isText || strings.Contains(text, markPrefix+directiveName+")") || hasSeveralDocuments(text) {
+	if !isText || strings.Contains(text, unknownPrefix+directiveName+")") || hasSeveralDocuments(text) {
 		return nil, false
 	}
 	data, err := safeyaml.ObjectToJSON([]byte(text))
@@ -74,7 +77,8 @@ func hasSeveralDocuments(text string) bool {
 	return documents > 1
 }
 
-func merge(arguments []any) (merged map[string]any, isDecided bool) {
+// merge implements Terraform's merge function. It returns false if an argument is neither a map nor null.
+func merge(arguments []any) (merged map[string]any, ok bool) {
 	merged = map[string]any{}
 	for _, argument := range arguments {
 		fields, isMap := argument.(map[string]any)
@@ -86,7 +90,8 @@ func merge(arguments []any) (merged map[string]any, isDecided bool) {
 	return merged, true
 }
 
-func concat(arguments []any) (joined []any, isDecided bool) {
+// concat implements Terraform's concat function. It returns false if an argument is not a list.
+func concat(arguments []any) (joined []any, ok bool) {
 	joined = []any{}
 	for _, argument := range arguments {
 		items, isList := argument.([]any)
@@ -116,11 +121,13 @@ func (s scope) fileText(name any) (text string, isRead bool) {
 	}
 	s.reader.used[realPath(path)] = true
 	s.reader.covered[realPath(path)] = true
-	s.charge(string(data))
+	s.countSteps(string(data))
 	return string(data), true
 }
 
-func (s scope) renderFile(name, variables any) (value any, isDecided bool) {
+// renderFile implements Terraform's templatefile function. It returns false if the file cannot be read or parsed, or variables is not a
+// map.
+func (s scope) renderFile(name, variables any) (value any, ok bool) {
 	names, isMap := variables.(map[string]any)
 	text, isRead := s.fileText(name)
 	if !isMap || !isRead {
@@ -130,19 +137,19 @@ func (s scope) renderFile(name, variables any) (value any, isDecided bool) {
 	if err != nil {
 		return nil, false
 	}
-	return scope{instance: s.instance, names: names}.value(template), true
+	return scope{moduleInstance: s.moduleInstance, names: names}.evaluate(template), true
 }
 
-// filesOfCall describes the files that an unknown call may read.
+// filesOfCall returns the digests of the files that an unevaluated call of a file function may read, so that a change to them is detected.
 func (s scope) filesOfCall(function string, arguments []any) map[string]any {
 	if len(arguments) == 0 || (!strings.HasPrefix(function, "file") && function != "templatefile") {
 		return nil
 	}
-	pattern := keyText(arguments[0])
+	pattern := textOrUnknown(arguments[0])
 	if function == "fileset" {
-		pattern += "/" + keyText(arguments[len(arguments)-1])
+		pattern += "/" + textOrUnknown(arguments[len(arguments)-1])
 	}
-	if strings.Trim(markPattern().ReplaceAllString(pattern, ""), "/") == "" { // wholly unknown: assume the module's files
+	if strings.Trim(unknownPattern().ReplaceAllString(pattern, ""), "/") == "" { // wholly unknown: assume the module's files
 		pattern = relativeTo(s.root.dir, s.module.dir)
 	}
 	return s.filesMatching(pattern)
@@ -153,7 +160,7 @@ func (s scope) filesOfDataSource(source *block) map[string]any {
 	files := map[string]any{}
 	for _, name := range []string{"pattern", "filename", "path"} {
 		if value, isSet := s.attribute(source.attributes, name); isSet {
-			maps.Copy(files, s.filesMatching(keyText(value)))
+			maps.Copy(files, s.filesMatching(textOrUnknown(value)))
 		}
 	}
 	return files
@@ -162,7 +169,7 @@ func (s scope) filesOfDataSource(source *block) map[string]any {
 // filesMatching returns the digests of the files and directories that match a pattern, in which an unknown part matches anything.
 // Alternatives and ** count as the whole directory before them.
 func (s scope) filesMatching(pattern string) map[string]any {
-	pattern = markPattern().ReplaceAllString(pattern, "*")
+	pattern = unknownPattern().ReplaceAllString(pattern, "*")
 	if strings.Trim(pattern, "*/") == "" || filepath.IsAbs(pattern) {
 		return nil
 	}
@@ -177,13 +184,13 @@ func (s scope) filesMatching(pattern string) map[string]any {
 	return files
 }
 
-// digestOfPath leaves out Terraform's own files, whose changes are found by reading them.
+// digestOfPath returns the digest of a file or directory. It ignores Terraform's own files, whose changes are detected by parsing them.
 func (s scope) digestOfPath(path string) any {
 	switch {
 	case isTerraform(path):
 		return nil
 	case !s.mayRead(path):
-		return outside(realPath(path))
+		return outsidePlaceholder(realPath(path))
 	case !isDir(path):
 		return fileDigest(path)
 	}

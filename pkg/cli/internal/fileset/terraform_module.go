@@ -49,14 +49,14 @@ func (r *reader) loadModule(dir string) *module {
 			continue
 		}
 		for _, top := range file.blocks {
-			m.add(top)
+			m.addBlock(top)
 		}
 	}
 	return m
 }
 
-// precedence is higher for a file that applies later. If files contradict each other, as two versions of one file do, the one that
-// the user has named counts.
+// precedence returns the rank of a Terraform file, where a higher rank applies later. Override files come last. The file that the user
+// named wins over the others, which may be other versions of it.
 func (r *reader) precedence(path string) int {
 	switch {
 	case isOverride(path):
@@ -92,8 +92,8 @@ func hasTofuVersion(path string) bool {
 	return found && isRegular(stem+".tofu")
 }
 
-// add adds a top-level block. One from an override file changes the block of the same address.
-func (m *module) add(top *block) {
+// addBlock adds a top-level block to the module. A block from an override file is merged into the existing block with the same address.
+func (m *module) addBlock(top *block) {
 	if top.kind == "locals" {
 		maps.Copy(m.locals, top.attributes)
 		return
@@ -113,7 +113,8 @@ func (m *module) add(top *block) {
 	}
 }
 
-// loadVariableFiles reads the variable files in and directly below a root module. Which of them applies is not known.
+// loadVariableFiles loads the .tfvars files in a root module and its direct subdirectories. It keeps them all, because it is not known
+// which one applies.
 func (r *reader) loadVariableFiles(m *module) {
 	m.assigned = map[string]map[string]hclsyntax.Expression{}
 	for _, pattern := range []string{"*.tfvars", "*.tfvars.json", "*/*.tfvars", "*/*.tfvars.json"} {
@@ -151,12 +152,12 @@ func isLiteral(expression hclsyntax.Expression) bool {
 	return isValue
 }
 
-// calledModules adds the directories of the local modules that a module calls, directly or not.
-func (r *reader) calledModules(m *module, called map[string]bool) {
+// collectCalledModules adds to called the directories of the local modules that m calls, directly or not.
+func (r *reader) collectCalledModules(m *module, called map[string]bool) {
 	for _, call := range m.calls {
 		if dir := m.localSource(call); call.kind == "module" && dir != "" && !called[dir] {
 			called[dir] = true
-			r.calledModules(r.loadModule(dir), called)
+			r.collectCalledModules(r.loadModule(dir), called)
 		}
 	}
 }

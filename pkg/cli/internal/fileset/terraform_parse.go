@@ -61,7 +61,7 @@ func readTerraformText(path string) ([]byte, error) {
 	return text, err
 }
 
-// withoutDetail keeps the summary of a diagnostic, because its detail can quote the file.
+// withoutDetail converts an HCL diagnostic to an error with only its line and summary, because the detail can quote the file.
 func withoutDetail(diagnostic *hcl.Diagnostic) error {
 	if diagnostic.Subject == nil {
 		return errors.New(diagnostic.Summary)
@@ -85,7 +85,7 @@ func parseTemplate(text []byte) (hclsyntax.Expression, error) {
 	return template, nil
 }
 
-// checkTokens returns an error for what would endanger the parser. That recurses for each bracket, prefix operator and condition,
+// checkTokens returns an error if the tokens could exhaust the HCL parser, which recurses for each bracket, prefix operator and condition,
 // and needs quadratic time for the lines of a heredoc.
 func checkTokens(tokens hclsyntax.Tokens) error {
 	if len(tokens) > maxTerraformTokens {
@@ -132,7 +132,8 @@ func blockOf(parsed *hclsyntax.Block, file string) *block {
 // labelCounts has the blocks that are read from JSON, where each label is one more level of objects.
 var labelCounts = map[string]int{"resource": 2, "data": 2, "module": 1, "variable": 1, "output": 1, "locals": 0}
 
-// parseTerraformJSON treats nested blocks as attributes, because only a provider's schema tells them apart.
+// parseTerraformJSON parses a .tf.json or .tfvars.json file. It treats nested blocks as attributes, because only a provider's schema
+// distinguishes the two.
 func parseTerraformJSON(text []byte, file string) (*block, error) {
 	var root map[string]any
 	if json.Unmarshal(text, &root) != nil {
@@ -154,6 +155,7 @@ type jsonParser struct {
 	err  error
 }
 
+// blocks converts a JSON value to Terraform blocks of one kind. Each level of objects adds a label, until the kind has all its labels.
 func (p *jsonParser) blocks(kind string, labels []string, value any) (blocks []*block) {
 	switch value := value.(type) {
 	case []any:

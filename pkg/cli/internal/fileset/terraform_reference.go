@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
-// instance is one use of a module.
-type instance struct {
+// moduleInstance is one use of a module.
+type moduleInstance struct {
 	*evaluation
 	module *module
 	// address is the prefix of its resources' addresses, such as "module.pools.".
@@ -17,43 +17,43 @@ type instance struct {
 	// block calls it in the scope caller. Both are unset for the root module.
 	block  *block
 	caller scope
-	// known has the references that were evaluated.
-	known map[string]any
+	// evaluated caches the values of the references that were evaluated.
+	evaluated map[string]any
 }
 
 // child returns the instance of a local module that a block calls. It returns nil for a remote module, and for a cycle.
-func (s scope) child(call *block, address string) *instance {
+func (s scope) child(call *block, address string) *moduleInstance {
 	dir := s.module.localSource(call)
 	if dir == "" {
 		return nil
 	}
-	for above := s.instance; above != nil; above = above.caller.instance {
+	for above := s.moduleInstance; above != nil; above = above.caller.moduleInstance {
 		if above.module.dir == dir {
 			return nil
 		}
 	}
 	const stepsPerInstance = 100
 	s.steps += stepsPerInstance
-	return &instance{evaluation: s.evaluation, module: s.reader.loadModule(dir), address: address + ".", block: call, caller: s, known: map[string]any{}}
+	return &moduleInstance{evaluation: s.evaluation, module: s.reader.loadModule(dir), address: address + ".", block: call, caller: s, evaluated: map[string]any{}}
 }
 
 // reference returns the value of a name such as local.limits.cpu.
 func (s scope) reference(keys []string) any {
 	var value any
 	if named, isNamed := s.names[keys[0]]; isNamed {
-		value = pick(named, keys[1:])
+		value = valueAt(named, keys[1:])
 	} else {
 		length := min(definitionLength(keys[0]), len(keys))
-		value = pick(s.definition(keys[:length]), keys[length:])
+		value = valueAt(s.definition(keys[:length]), keys[length:])
 	}
-	s.charge(value)
+	s.countSteps(value)
 	if s.isExhausted() {
 		return nil
 	}
 	return value
 }
 
-// definitionLength is how many keys of a reference name something that is defined in one place.
+// definitionLength returns how many leading keys of a Terraform reference name its definition, such as 2 for var.NAME.
 func definitionLength(root string) int {
 	if slices.Contains([]string{"var", "local", "path", "terraform"}, root) {
 		return 2
@@ -61,23 +61,26 @@ func definitionLength(root string) int {
 	return 3 // data.TYPE.NAME, module.NAME.OUTPUT or TYPE.NAME.ATTRIBUTE
 }
 
-// definition evaluates what keys name, once.
-func (i *instance) definition(keys []string) any {
+// definition returns the value of the variable, local, output or attribute that keys name, and caches it. An undefined or cyclic reference
+// is an unknown value.
+func (i *moduleInstance) definition(keys []string) any {
 	name := strings.Join(keys, ".")
-	if value, isKnown := i.known[name]; isKnown {
+	if value, isKnown := i.evaluated[name]; isKnown {
 		return value
 	}
-	i.known[name] = mark(name, name) // for a cycle, and for what the files do not define
+	i.evaluated[name] = unknownValue(name, name) // for a cycle, and for what the files do not define
 	if len(keys) == definitionLength(keys[0]) {
 		if value, isDefined := i.lookUp(name, keys); isDefined {
-			i.known[name] = value
+			i.evaluated[name] = value
 		}
 	}
-	return i.known[name]
+	return i.evaluated[name]
 }
 
-func (i *instance) lookUp(name string, keys []string) (value any, isDefined bool) {
-	here := scope{instance: i}
+// lookUp evaluates the definition that a Terraform reference names. name is keys joined by dots. Data sources and resource attributes give
+// unknown values.
+func (i *moduleInstance) lookUp(name string, keys []string) (value any, isDefined bool) {
+	here := scope{moduleInstance: i}
 	switch keys[0] {
 	case "var":
 		return i.variable(keys[1]), true
@@ -92,7 +95,7 @@ func (i *instance) lookUp(name string, keys []string) (value any, isDefined bool
 		return nil, false
 	case "data":
 		if source := i.module.named[name]; source != nil {
-			return mark(name, name, here.blockContent(source), here.filesOfDataSource(source)), true
+			return unknownValue(name, name, here.blockContent(source), here.filesOfDataSource(source)), true
 		}
 		return nil, false
 	case "module":
@@ -101,7 +104,7 @@ func (i *instance) lookUp(name string, keys []string) (value any, isDefined bool
 	// The provider may change an attribute of a resource, so even a literal one is not its value.
 	if resource := i.module.named["resource."+keys[0]+"."+keys[1]]; resource != nil {
 		argument, _ := here.attribute(resource.attributes, keys[2])
-		return mark(name, name, argument), true
+		return unknownValue(name, name, argument), true
 	}
 	return nil, false
 }
@@ -110,21 +113,21 @@ func (s scope) attribute(attributes map[string]hclsyntax.Expression, name string
 	if attributes[name] == nil {
 		return nil, false
 	}
-	return s.value(attributes[name]), true
+	return s.evaluate(attributes[name]), true
 }
 
-// variable returns the value of an input variable. One of the root module is unknown, because the command line or the environment
-// can set it.
-func (i *instance) variable(name string) any {
-	here := scope{instance: i}
+// variable returns the value of an input variable. A variable of the root module is always unknown, because the command line or the
+// environment can set it.
+func (i *moduleInstance) variable(name string) any {
+	here := scope{moduleInstance: i}
 	declaration := i.module.named["variable."+name]
 	if declaration == nil {
 		declaration = &block{}
 	}
-	byDefault, hasDefault := here.attribute(declaration.attributes, "default")
+	defaultValue, hasDefault := here.attribute(declaration.attributes, "default")
 	var optionalDefaults any
 	if hasOptionalAttributes(declaration.attributes["type"]) {
-		optionalDefaults = here.value(declaration.attributes["type"])
+		optionalDefaults = here.evaluate(declaration.attributes["type"])
 	}
 	if i.block == nil {
 		assigned := map[string]any{}
@@ -133,15 +136,15 @@ func (i *instance) variable(name string) any {
 				assigned[file] = value
 			}
 		}
-		return mark("var."+name, name, byDefault, optionalDefaults, assigned)
+		return unknownValue("var."+name, name, defaultValue, optionalDefaults, assigned)
 	}
 	value, isSet := i.caller.attribute(i.block.attributes, name)
 	nullable, _ := here.attribute(declaration.attributes, "nullable")
 	if !isSet || (value == nil && nullable == false) {
-		value = byDefault
+		value = defaultValue
 	}
 	if optionalDefaults != nil || (!isSet && !hasDefault) {
-		return mark("var."+name, name, value, optionalDefaults)
+		return unknownValue("var."+name, name, value, optionalDefaults)
 	}
 	return value
 }
@@ -159,7 +162,7 @@ func hasOptionalAttributes(variableType hclsyntax.Expression) (found bool) {
 	return found
 }
 
-// output returns an output of a module.
+// output evaluates an output of a called module. name is the whole reference, and labels the result if that is unknown.
 func (s scope) output(name, moduleName, outputName string) (value any, isDefined bool) {
 	call := s.module.named["module."+moduleName]
 	if call == nil {
@@ -169,21 +172,22 @@ func (s scope) output(name, moduleName, outputName string) (value any, isDefined
 	if child == nil {
 		// A remote module often returns the argument of the same name. Its other changes are reported for the module itself.
 		argument, _ := s.attribute(call.attributes, outputName)
-		return mark(name, name, argument), true
+		return unknownValue(name, name, argument), true
 	}
 	output := child.module.named["output."+outputName]
 	if output == nil { // the reference names one instance of several
-		return mark(name, name, s.blockContent(call)), true
+		return unknownValue(name, name, s.blockContent(call)), true
 	}
-	return scope{instance: child}.attribute(output.attributes, "value")
+	return scope{moduleInstance: child}.attribute(output.attributes, "value")
 }
 
-// blockContent returns the arguments and nested blocks of a block, without those that only order or guard its changes.
+// blockContent evaluates the arguments and nested blocks of a block, except depends_on and timeouts, which do not affect the resulting
+// objects.
 func (s scope) blockContent(b *block) map[string]any {
 	content := map[string]any{}
 	for name, expression := range b.attributes {
 		if name != "depends_on" {
-			content[name] = s.value(expression)
+			content[name] = s.evaluate(expression)
 		}
 	}
 	for _, nested := range b.blocks {

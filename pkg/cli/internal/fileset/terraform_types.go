@@ -20,7 +20,7 @@ import (
 func convertTypes(object map[string]any) {
 	kind, _ := object["kind"].(string)
 	apiVersion, _ := object["apiVersion"].(string)
-	typeOf := typesOf(schema.FromAPIVersionAndKind(apiVersion, kind))
+	typeOf := fieldKindLookup(schema.FromAPIVersionAndKind(apiVersion, kind))
 	var convert func(value any, path []string) any
 	convert = func(value any, path []string) any {
 		switch value := value.(type) {
@@ -40,8 +40,8 @@ func convertTypes(object map[string]any) {
 	convert(object, nil)
 }
 
-// typesOf returns a function that gives the type of a field by its path without list indexes, or Invalid if it is not known.
-func typesOf(kind schema.GroupVersionKind) func(path []string) reflect.Kind {
+// fieldKindLookup returns a function that gives the type of a field by its path without list indexes, or Invalid if it is not known.
+func fieldKindLookup(kind schema.GroupVersionKind) func(path []string) reflect.Kind {
 	goType := scheme.Scheme.AllKnownTypes()[kind]
 	if kind.Kind == "NodePool" {
 		goType = reflect.TypeFor[karpenter.NodePool]()
@@ -60,6 +60,8 @@ func typesOf(kind schema.GroupVersionKind) func(path []string) reflect.Kind {
 	}
 }
 
+// kindAt returns the reflect.Kind of the field at a JSON path in goType. It returns Invalid if the field does not exist or has a custom
+// JSON decoder.
 func kindAt(goType reflect.Type, path []string) reflect.Kind {
 	for goType.Kind() == reflect.Pointer || goType.Kind() == reflect.Slice {
 		goType = goType.Elem()

@@ -13,9 +13,9 @@ import (
 // A Terraform value is nil, a bool, a float64, a string, a list, a map or [encoded]. An unknown value is a placeholder in a string.
 // The placeholder has a digest of the expression and of what it depends on, and is a plain scalar wherever it stands in YAML.
 
-const markPrefix = "noderes-unknown("
+const unknownPrefix = "noderes-unknown("
 
-var markPattern = lazyregexp.New(`noderes-unknown\(([\w.-]*)\)\(([0-9a-f]{16})\)`)
+var unknownPattern = lazyregexp.New(`noderes-unknown\(([\w.-]*)\)\(([0-9a-f]{16})\)`)
 
 // The names of unknown values that stand for more than a reference.
 const (
@@ -25,30 +25,34 @@ const (
 
 var plainName = lazyregexp.New(`^[\w.-]{1,100}$`)
 
-// mark returns an unknown value. name is for people, and definition is everything that decides the value.
-func mark(name string, definition ...any) string {
+// unknownValue returns the placeholder string for a value that cannot be evaluated. name is shown to users. definition is everything that
+// determines the value, and is included as a digest.
+func unknownValue(name string, definition ...any) string {
 	if !plainName().MatchString(name) {
 		name = expressionName
 	}
-	return markPrefix + name + ")(" + digestOf(toJSON(definition))[:16] + ")"
+	return unknownPrefix + name + ")(" + digestOf(toJSON(definition))[:16] + ")"
 }
 
-// isUnknown reports whether a value is a string with a mark. A list or map can be known and have unknown items.
+// isUnknown reports whether a value is a string that contains an unknown value. It is false for a list or map, even if that has unknown
+// items.
 func isUnknown(value any) bool {
 	text, _ := value.(string)
-	return strings.Contains(text, markPrefix)
+	return strings.Contains(text, unknownPrefix)
 }
 
-// withVariables turns the marks in JSON into the form that all unknown values have.
+// withVariables rewrites the placeholders of unknown Terraform values in JSON as ${...}, the form that all unknown values have.
 func withVariables(data []byte) []byte {
-	return markPattern().ReplaceAll(data, []byte("$${$1#$2}"))
+	return unknownPattern().ReplaceAll(data, []byte("$${$1#$2}"))
 }
 
 // encoded is the result of yamlencode or jsonencode. Its exact text is not known, so it counts only where it is decoded again.
 type encoded struct{ Value any }
 
 // MarshalJSON writes it as an unknown string.
-func (e encoded) MarshalJSON() ([]byte, error) { return toJSON(mark(expressionName, e.Value)), nil }
+func (e encoded) MarshalJSON() ([]byte, error) {
+	return toJSON(unknownValue(expressionName, e.Value)), nil
+}
 
 // asText converts a primitive value as a template does.
 func asText(value any) (text string, isPrimitive bool) {
@@ -75,7 +79,7 @@ func fromCty(value cty.Value) any {
 	}
 	number, _ := value.AsBigFloat().Float64()
 	if math.IsInf(number, 0) {
-		return mark(expressionName, number > 0)
+		return unknownValue(expressionName, number > 0)
 	}
 	return number
 }

@@ -25,6 +25,7 @@ func (o *Object) unknownFields() [][]string {
 	return unknownBelow(object, nil)
 }
 
+// unknownBelow returns the paths of the unknown fields in object, which is at path.
 func unknownBelow(object map[string]any, path []string) (unknown [][]string) {
 	keys := slices.Sorted(maps.Keys(object))
 	if slices.ContainsFunc(keys, func(key string) bool { return strings.Contains(key, variableMark) }) {
@@ -71,8 +72,8 @@ func (o *Object) UnknownAdvice() string {
 	return "Terraform expressions set " + strings.Join(names, ", ") + ": " + renderAdvice(terraformCommand)
 }
 
-// FillUnknown replaces the unknown fields by those of stored, the JSON of another version of the object, or removes them. An unknown
-// name stays, or becomes that of the Terraform resource.
+// FillUnknown replaces the unknown fields with those of stored, which is the JSON of another version of the object, and removes those that
+// stored lacks. An unknown name is kept, or in Terraform is derived from the resource's name.
 func (o *Object) FillUnknown(stored []byte) error {
 	unknown := o.unknownFields()
 	if len(unknown) == 0 {

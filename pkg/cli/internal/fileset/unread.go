@@ -71,7 +71,7 @@ func (f *Files) Err() error {
 	return nil
 }
 
-// ErrConcerning is [Files.Err] for the inputs that mention one of the words, or that could not be searched.
+// ErrConcerning returns the error of the first invalid input that mentions one of the words, or whose text is not available.
 func (f *Files) ErrConcerning(words ...string) error {
 	mentionsWord := func(text []byte) bool {
 		return slices.ContainsFunc(words, func(word string) bool { return bytes.Contains(text, []byte(word)) })
@@ -84,7 +84,7 @@ func (f *Files) ErrConcerning(words ...string) error {
 	return nil
 }
 
-// addUnread completes an entry: its ID becomes unique, and its digest and advice follow from its content and error.
+// addUnread records an unread input. It makes the ID unique, and derives the digest from the content and missing advice from the error.
 func (r *reader) addUnread(unread Unread) {
 	unread.ID = string(unread.Kind) + " " + unread.ID
 	r.unreadIDs[unread.ID]++

@@ -69,7 +69,7 @@ func diffObjects(before, after map[identity]tree) (objects []Object) {
 			objects = append(objects, Object{Title: id.title(), Action: removalOf(old)})
 		case !reflect.DeepEqual(old, updated):
 			comparison := &comparison{secrets: secrets, isSecret: isSecret(id)}
-			comparison.compare("", withHarmlessPart(id, old), withHarmlessPart(id, updated))
+			comparison.compare("", withRedacted(id, old), withRedacted(id, updated))
 			if len(comparison.fields) > 0 {
 				objects = append(objects, Object{Title: id.title(), Action: Changed, Fields: comparison.fields})
 			}
@@ -93,6 +93,7 @@ type comparison struct {
 	fields   []Field
 }
 
+// compare records the differences between two versions of the value at path, recursively.
 func (c *comparison) compare(path string, old, updated node) {
 	c.compareLeaves(path, old, updated)
 	keys := slices.Concat(old.keys(), updated.keys())
@@ -118,7 +119,8 @@ func (c *comparison) compareLeaves(path string, old, updated node) {
 	}
 }
 
-// addSettings records the settings within a value that is not shown, and reports whether they differ.
+// addSettings records a change of the sizing settings within a hidden value, and reports whether it did. It does not if they are equal or
+// unsafe to print.
 func (c *comparison) addSettings(path, old, updated string) bool {
 	if old == updated || !c.isPrintable(old) || !c.isPrintable(updated) {
 		return false
@@ -154,10 +156,10 @@ func (c *comparison) compareItems(path string, old, updated node) {
 	}
 }
 
-// itemPath names an item by its index, unless its name may be shown.
+// itemPath returns the path of a list item, with the item's name if that is safe to print, and otherwise its index.
 func (c *comparison) itemPath(path string, item node, index int) string {
 	name, _ := item.field("name").value.(string)
-	if name == "" || item.field("name").kept != name || !c.isPlainName(name) {
+	if name == "" || item.field("name").redacted != name || !c.isPlainName(name) {
 		name = strconv.Itoa(index)
 	}
 	return path + "[" + name + "]"

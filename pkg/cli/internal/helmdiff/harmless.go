@@ -18,8 +18,8 @@ import (
 // maxShown is the length of the longest value that is shown.
 const maxShown = 200
 
-// withHarmlessPart pairs an object with what a bundle would keep of it.
-func withHarmlessPart(id identity, object tree) node {
+// withRedacted returns a node that pairs an object with its redacted form, as a bundle would store it.
+func withRedacted(id identity, object tree) node {
 	plural, _ := meta.UnsafeGuessKindToResource(schema.GroupVersionKind{Group: id.group, Kind: id.kind})
 	resource := plural.Resource
 	if strings.Contains(id.group, ".") && id.group != "autoscaling.k8s.io" {
@@ -27,7 +27,7 @@ func withHarmlessPart(id identity, object tree) node {
 	}
 	data, _ := collect.RedactObject(resource, []byte(jsonText(object)))
 	kept, _ := decodeTree(data) // after an error, nothing is harmless
-	return node{value: object, kept: kept}
+	return node{value: object, redacted: kept}
 }
 
 var (
@@ -36,7 +36,8 @@ var (
 	sizeValue = lazyregexp.New(`^"?[0-9]{1,12}(?:\.[0-9]{1,9})?(?:[mkMGT]|[KMGT]i)?"?$`)
 )
 
-// mayShow reports whether the value of a leaf is harmless.
+// mayShow reports whether the value of a leaf is safe to print: a boolean, a size, or a value that redaction keeps. Values of a Secret
+// never are.
 func (c *comparison) mayShow(path string, leaf node) bool {
 	text := leaf.leafText()
 	_, isSwitch := leaf.value.(bool)
@@ -47,7 +48,7 @@ func (c *comparison) mayShow(path string, leaf node) bool {
 		return true
 	}
 	isSize := sizePath().MatchString(path) && sizeValue().MatchString(text)
-	return (isSize || leaf.kept == leaf.value) && c.isPrintable(text)
+	return (isSize || leaf.redacted == leaf.value) && c.isPrintable(text)
 }
 
 // isPrintable is false for a text that is long, looks like a credential, or has the value of a Secret in it.
@@ -56,7 +57,7 @@ func (c *comparison) isPrintable(text string) bool {
 	return len(text) <= maxShown && mask.Text(text) == text && !repeatsSecret
 }
 
-// shownKey returns a key for a path. Keys are names, but a mapping can also have tokens as its keys.
+// shownKey returns a map key for use in a printed path. It masks the key if it may be a secret, such as a token.
 func (c *comparison) shownKey(key string) string {
 	if !c.isPlainName(key) {
 		return mask.Masked
@@ -64,30 +65,31 @@ func (c *comparison) shownKey(key string) string {
 	return key
 }
 
-// isPlainName is less strict than isPrintable, because a Secret often holds a word, such as a user's name, that many names contain.
+// isPlainName reports whether a name is safe to print. Unlike isPrintable, it accepts a name that merely contains a Secret's value, because
+// that is often a common word such as a user name.
 func (c *comparison) isPlainName(name string) bool {
 	return len(name) <= maxShown && mask.Text(name) == name && !slices.Contains(c.secrets, name)
 }
 
 // settings returns the part of a text that sizes a program, such as the heap in JAVA_OPTS, as JSON. It returns None without one.
 func (n node) settings() string {
-	text, _ := n.kept.(string)
+	text, _ := n.redacted.(string)
 	if text == "" || mask.Digest(text) == text { // the digest of a short secret gives it away
 		return None
 	}
 	return jsonText(text)
 }
 
-// argumentSettings is [node.settings] for a command line.
+// argumentSettings returns the sizing settings in a list of command-line arguments as JSON, or None if there are none.
 func (n node) argumentSettings() string {
 	var words []string
-	kept, _ := n.kept.([]any)
+	kept, _ := n.redacted.([]any)
 	for _, item := range kept {
 		if word, isWord := item.(string); isWord && !strings.HasPrefix(word, "@") { // @ marks the position of a setting
 			words = append(words, word)
 		}
 	}
-	return node{kept: strings.Join(words, " ")}.settings()
+	return node{redacted: strings.Join(words, " ")}.settings()
 }
 
 func isSecret(id identity) bool { return strings.HasSuffix(id.kind, "Secret") }

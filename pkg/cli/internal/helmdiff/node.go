@@ -9,12 +9,12 @@ import (
 )
 
 // node is a part of an object, with what the allowlist of bundles keeps of that part. The zero node is absent.
-type node struct{ value, kept any }
+type node struct{ value, redacted any }
 
 func (n node) field(key string) node {
 	fields, _ := n.value.(tree)
-	keptFields, _ := n.kept.(tree)
-	return node{value: fields[key], kept: keptFields[key]}
+	keptFields, _ := n.redacted.(tree)
+	return node{value: fields[key], redacted: keptFields[key]}
 }
 
 func (n node) keys() []string {
@@ -28,12 +28,14 @@ type items struct {
 	byKey map[string]node
 }
 
+// items returns the items of a list, each paired with its redacted form. They are keyed by name, or by index if the name is missing or
+// repeated.
 func (n node) items() items {
 	list, _ := n.value.([]any)
 	if len(list) == 0 {
 		return items{}
 	}
-	kept, _ := n.kept.([]any)
+	kept, _ := n.redacted.([]any)
 	keptWords := map[string]any{}
 	for _, item := range kept {
 		if word, isWord := item.(string); isWord {
@@ -44,9 +46,9 @@ func (n node) items() items {
 	for i, value := range list {
 		item := node{value: value}
 		if word, isWord := value.(string); isWord {
-			item.kept = keptWords[word] // the allowlist drops and moves arguments
+			item.redacted = keptWords[word] // the allowlist drops and moves arguments
 		} else if len(kept) == len(list) {
-			item.kept = kept[i]
+			item.redacted = kept[i]
 		}
 		name, _ := item.field("name").value.(string)
 		key := "name " + name

@@ -140,11 +140,11 @@ func indexObject(objects map[identity]tree, object tree, namespace string) {
 	}
 	metadata, _ := object["metadata"].(tree)
 	id := identity{kind: text(object, "kind"), name: text(metadata, "name")}
-	if group, _, named := strings.Cut(text(object, "apiVersion"), "/"); named {
+	if group, _, hasGroup := strings.Cut(text(object, "apiVersion"), "/"); hasGroup {
 		id.group = group
 	}
-	if own := text(metadata, "namespace"); own != namespace {
-		id.namespace = own
+	if objectNamespace := text(metadata, "namespace"); objectNamespace != namespace {
+		id.namespace = objectNamespace
 	}
 	objects[id] = object
 }

@@ -11,71 +11,72 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// chooseAsides fills in the alternative and the note, within [screen.MaxAsides]. A warning is never left out, and what limits the answer
-// comes before an alternative.
+// chooseAsides fills in the brief's alternative fix and note, using at most [screen.MaxAsides] rows. A warning is never left out, and a
+// caveat on the answer takes priority over an alternative.
 func chooseAsides(brief *screen.Brief, r report.Report) {
 	answer := r.Answer
-	room := screen.MaxAsides
+	freeRows := screen.MaxAsides
 	if answer.Fix != nil && compose.HasAside(*answer.Fix) {
-		room--
+		freeRows--
 	}
-	limits, others := notesOf(r)
-	if len(limits) > 0 {
-		brief.Note = limits[0]
-		room--
+	caveats, others := notesOf(r)
+	if len(caveats) > 0 {
+		brief.Note = caveats[0]
+		freeRows--
 	}
-	alternatives, all := alternativesOf(r)
+	alternatives, alternativeCount := alternativesOf(r)
 	shown := 0
-	if len(alternatives) > 0 && room > 0 {
+	if len(alternatives) > 0 && freeRows > 0 {
 		brief.Instead = alternatives[0]
 		shown++
-		room--
+		freeRows--
 	}
-	if len(limits) == 0 && len(others) > 0 && room > 0 {
+	if len(caveats) == 0 && len(others) > 0 && freeRows > 0 {
 		brief.Note = others[0]
 	}
 	if !brief.Note.IsEmpty() {
 		shown++
 	}
-	if note, ok := reservedCPUsNote(r); ok && len(limits) > 0 && room > 0 {
+	if note, ok := reservedCPUsNote(r); ok && len(caveats) > 0 && freeRows > 0 {
 		brief.Also = slices.Insert(brief.Also, 0, note)
 		shown++
 	}
-	brief.HasMore = brief.HasMore || shown < all+len(limits)+len(others)
+	brief.HasMore = brief.HasMore || shown < alternativeCount+len(caveats)+len(others)
 }
 
-// reservedCPUsNote returns the note that pods run on reserved CPUs. A gap does not displace it, because those who reserve CPUs expect
-// the opposite.
+// reservedCPUsNote returns a note that pods run on reserved CPUs, if the answer found no problem and is about something else. The note is
+// shown even beside missing data, because users who reserve CPUs expect pods to stay off them.
 func reservedCPUsNote(r report.Report) (screen.Row, bool) {
 	i := slices.IndexFunc(r.Findings, func(f report.Finding) bool { return f.Code == report.ReservedInSharedPool && f.Headline != "" })
-	if i < 0 || i == r.LeadIndex() || !isAllClear(r.Answer) {
+	if i < 0 || i == r.LeadIndex() || !foundNoProblem(r.Answer) {
 		return screen.Row{}, false
 	}
-	return screen.Note.Row(withSubject(r.Findings[i], r)), true
+	return screen.Note.Row(headlineWithSubject(r.Findings[i], r)), true
 }
 
-// notesOf returns the candidates for the Note or Missing row, the most important first. limits say how far the answer holds.
-func notesOf(r report.Report) (limits, others []screen.Row) {
+// notesOf returns the candidates for the Note or Missing row, most important first. caveats are those that limit how far the answer can be
+// trusted.
+func notesOf(r report.Report) (caveats, others []screen.Row) {
 	answer := r.Answer
-	if offer := runOfferOf(answer); answer.Record != nil && answer.Record.Decides {
-		limits = append(limits, offer)
+	if offer := waitSuggestionRow(answer); answer.Record != nil && answer.Record.Decides {
+		caveats = append(caveats, offer)
 	} else {
 		others = append(others, offer)
 	}
 	for _, finding := range furtherFindings(r) {
 		if finding.Code.Has(report.Coverage) {
-			limits = append(limits, screen.Note.Row(headlineOf(finding)))
+			caveats = append(caveats, screen.Note.Row(headlineOf(finding)))
 		}
 	}
-	if isAllClear(answer) {
-		limits = append(limits, gapOf(r))
+	if foundNoProblem(answer) {
+		caveats = append(caveats, missingDataRow(r))
 	} else {
-		others = slices.Insert(others, 0, gapOf(r))
+		others = slices.Insert(others, 0, missingDataRow(r))
 	}
 	if answer.Action != report.ActionFix { // background does not change a fix
 		others = append(others, contextNotes(r)...)
 	}
-	return slices.DeleteFunc(limits, screen.Row.IsEmpty), slices.DeleteFunc(others, screen.Row.IsEmpty)
+	return slices.DeleteFunc(caveats, screen.Row.IsEmpty), slices.DeleteFunc(others, screen.Row.IsEmpty)
 }
 
 // contextNotes returns a note for each finding that is background information.
@@ -85,41 +86,41 @@ func contextNotes(r report.Report) (notes []screen.Row) {
 		isUnchecked := finding.Code.Has(report.Coverage) && finding.Code.Role() == report.RoleUnknown
 		isGap := isUnchecked || finding.Code == report.PriceUnknown
 		if i != r.LeadIndex() && isContext && !isGap && !finding.Repeats {
-			notes = append(notes, screen.Note.Row(withSubject(finding, r)))
+			notes = append(notes, screen.Note.Row(headlineWithSubject(finding, r)))
 		}
 	}
 	return notes
 }
 
-// alternativesOf returns the alternatives that a screen can show whole, and how many the fix has in all.
-func alternativesOf(r report.Report) (complete []string, all int) {
+// alternativesOf returns the alternative fixes that are short enough to show in full, and the total number of alternatives.
+func alternativesOf(r report.Report) (complete []string, total int) {
 	fix := r.Answer.Fix
 	if fix == nil {
 		return nil, 0
 	}
-	all = len(fix.Instead) + len(fix.Readings)
+	total = len(fix.Instead) + len(fix.Readings)
 	if fix.Safer != "" { // the fix itself is the alternative
-		return nil, all
+		return nil, total
 	}
 	summaries := slices.Clone(fix.Instead)
 	for _, reading := range fix.Readings {
 		summaries = append(summaries, strings.TrimRight(reading.Manual, ":.")+".")
 	}
 	for _, summary := range summaries {
-		if text := withHarm(summary, r); fitsInstead(text) {
+		if text := withHarm(summary, r); fitsInsteadRow(text) {
 			complete = append(complete, text)
 		}
 	}
-	return complete, all
+	return complete, total
 }
 
-// fitsInstead reports whether an alternative is short enough for the screen. It may have two sentences, and a third if all fit three rows.
-func fitsInstead(text string) bool {
+// fitsInsteadRow reports whether an alternative is short enough for the screen. It may have two sentences, and a third if all fit three rows.
+func fitsInsteadRow(text string) bool {
 	sentences := countSentences(text)
-	return sentences <= 2 || (sentences == 3 && utf8.RuneCountInString(text) <= 3*rowCells)
+	return sentences <= 2 || (sentences == 3 && utf8.RuneCountInString(text) <= 3*rowWidth)
 }
 
-// withHarm returns the summary of an alternative with the warnings that it does not state itself.
+// withHarm returns the summary of an alternative fix, followed by those of its serious warnings that the summary does not already contain.
 func withHarm(summary string, r report.Report) string {
 	text := summary
 	for _, remedy := range leadOf(r).Remedies {
@@ -127,7 +128,7 @@ func withHarm(summary string, r report.Report) string {
 			continue
 		}
 		for _, caution := range remedy.Cautions {
-			if isHarm(caution) && !strings.Contains(text, caution.Text) {
+			if isSeriousWarning(caution) && !strings.Contains(text, caution.Text) {
 				text = check.Sentences(text, caution.Text)
 			}
 		}
@@ -135,7 +136,8 @@ func withHarm(summary string, r report.Report) string {
 	return text
 }
 
-func isHarm(caution report.Caution) bool {
+// isSeriousWarning reports whether a warning is about data loss, a restart or availability, and is neither routine nor implied.
+func isSeriousWarning(caution report.Caution) bool {
 	harms := []report.CautionKind{report.CautionDataLoss, report.CautionRestart, report.CautionAvailability}
 	return caution.Routine == "" && !caution.Implied && slices.Contains(harms, caution.Kind)
 }

@@ -11,10 +11,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// rowCells is the room beside a label on a screen of 80 columns.
-const rowCells = 68
+// rowWidth is the number of columns to the right of a label on a screen of 80 columns.
+const rowWidth = 68
 
-// chooseFacts fills in the headline, the table and the facts: the cause, and then the first others.
+// chooseFacts fills in the brief's headline, table and facts. It keeps as many of the most important facts as fit on the screen.
 func chooseFacts(brief *screen.Brief, r report.Report) {
 	answer := *r.Answer
 	var figures []report.Figure
@@ -24,9 +24,9 @@ func chooseFacts(brief *screen.Brief, r report.Report) {
 	}
 	// These figures are only supporting evidence, so they do not count as omitted.
 	figures = slices.DeleteFunc(figures, func(f report.Figure) bool { return f.Wide || isAutoscalerEvent(f, answer) })
-	all := len(figures)
+	total := len(figures)
 
-	room := screen.MaxFacts
+	maxFacts := screen.MaxFacts
 	if table := answer.Table; table != nil && (table.Essential || !hasLongFix(answer)) {
 		brief.Table = table.First(cmp.Or(table.MaxLines, screen.MaxTableRows))
 	}
@@ -34,13 +34,13 @@ func chooseFacts(brief *screen.Brief, r report.Report) {
 		figures = slices.DeleteFunc(figures, compose.IsPicture)
 	}
 	if brief.Table != nil || hasDiff(answer) || slices.ContainsFunc(figures, compose.IsPicture) {
-		room = screen.MaxFactsBesideTable
+		maxFacts = screen.MaxFactsBesideTable
 	}
-	figures = mostImportant(figures, room)
+	figures = mostImportant(figures, maxFacts)
 	brief.Facts = compose.Facts(figures)
 	isShown := func(figure report.Figure) bool { return slices.Contains(figures, figure) }
 	brief.OmittedFacts = compose.Facts(slices.DeleteFunc(compose.Figures(answer.Status, answer.Figures), isShown))
-	brief.HasMore = len(figures) < all || (answer.Table != nil && (brief.Table == nil || brief.Table.Omitted > 0))
+	brief.HasMore = len(figures) < total || (answer.Table != nil && (brief.Table == nil || brief.Table.Omitted > 0))
 }
 
 func hasLongFix(answer report.Answer) bool {
@@ -51,8 +51,8 @@ func hasDiff(answer report.Answer) bool {
 	return answer.Action == report.ActionFix && answer.Fix != nil && answer.Fix.Safer == "" && len(answer.Fix.Budgets) > 0
 }
 
-// withClausesJoined returns the headline and the figures of an answer. The time of a kill joins the headline, and the length of the last
-// run joins the status, if the line has room for them.
+// withClausesJoined returns the headline and the figures of an answer. If the line has room, it appends the time of a kill to the headline,
+// and the duration of the last run to the status, instead of giving each its own figure.
 func withClausesJoined(answer report.Answer) (headline string, figures []report.Figure) {
 	headline = answer.Headline
 	status := answer.Status
@@ -64,7 +64,7 @@ func withClausesJoined(answer report.Answer) (headline string, figures []report.
 		case figure.Kind == report.FigureKilled && utf8.RuneCountInString(headline+figure.Clause) <= check.LongestHeadline:
 			headline += figure.Clause
 			headlineHasTime = true
-		case figure.Kind == report.FigureUptime && status != "" && utf8.RuneCountInString(status+figure.Clause) <= rowCells:
+		case figure.Kind == report.FigureUptime && status != "" && utf8.RuneCountInString(status+figure.Clause) <= rowWidth:
 			status += figure.Clause
 		case figure.Kind == report.FigureUptime && headlineHasTime: // it is not worth a row of its own
 			figure.Wide = true
@@ -82,16 +82,16 @@ func isAutoscalerEvent(figure report.Figure, answer report.Answer) bool {
 	return figure.Kind == report.FigureStatus && answer.Code.Group() == report.GroupShrinking && explained
 }
 
-// mostImportant keeps the rows of a picture, a run that the user waited for, and so many others. It drops those of the lowest rank first,
-// and of equal ones the last.
-func mostImportant(figures report.Figures, room int) (kept []report.Figure) {
-	stays := func(figure report.Figure) bool { return compose.IsPicture(figure) || figure.Kind == report.FigureRun }
+// mostImportant returns, in their original order, the figures that are charts or a recorded run, and up to limit others. It drops the
+// others of the lowest rank first, and among equals the last.
+func mostImportant(figures report.Figures, limit int) (kept []report.Figure) {
+	alwaysKept := func(figure report.Figure) bool { return compose.IsPicture(figure) || figure.Kind == report.FigureRun }
 	if figures.Has(report.FigureRun) {
-		room = min(room, screen.MaxFacts-1)
+		limit = min(limit, screen.MaxFacts-1)
 	}
-	others := slices.DeleteFunc(slices.Clone(figures), stays).Top(room)
+	others := slices.DeleteFunc(slices.Clone(figures), alwaysKept).Top(limit)
 	for _, figure := range figures {
-		if stays(figure) {
+		if alwaysKept(figure) {
 			kept = append(kept, figure)
 		} else if len(others) > 0 && others[0] == figure {
 			kept = append(kept, figure)

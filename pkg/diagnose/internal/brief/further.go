@@ -14,7 +14,7 @@ import (
 // chooseFurtherProblems fills in the Also rows: other containers with the same problem, other problems, and routine removals.
 func chooseFurtherProblems(brief *screen.Brief, r report.Report) {
 	var texts []string
-	if containers := alikeWithoutFix(r); len(containers) > 0 {
+	if containers := otherAffectedContainers(r); len(containers) > 0 {
 		texts = append(texts, "affects "+check.Noun(len(containers), "container")+" "+screen.FirstNames(containers))
 	}
 	for _, finding := range furtherFindings(r) {
@@ -36,8 +36,9 @@ func chooseFurtherProblems(brief *screen.Brief, r report.Report) {
 	brief.MoreFindings = len(texts) - shown
 }
 
-// alikeWithoutFix returns the other containers with the answer's problem, unless the fix shows a change of each.
-func alikeWithoutFix(r report.Report) []string {
+// otherAffectedContainers returns the other containers that have the answer's problem. It returns nil if the fix already shows a change for
+// each of them.
+func otherAffectedContainers(r report.Report) []string {
 	alike := leadOf(r).Alike
 	if r.Answer.Fix == nil {
 		return alike
@@ -63,9 +64,10 @@ func furtherFindings(r report.Report) (further []report.Finding) {
 	return further
 }
 
-// problemText is a further problem with its short fix, as in "CPU throttled: throttled in 41% of CFS periods; fix: raise the CPU limit".
+// problemText formats a further problem with its short fix, as in "CPU throttled: throttled in 41% of CFS periods; fix: raise the CPU
+// limit".
 func problemText(finding report.Finding, r report.Report) string {
-	text := withSubject(finding, r)
+	text := headlineWithSubject(finding, r)
 	if finding.Heading() != r.Answer.Heading() {
 		text = finding.Heading() + ": " + text
 	}
@@ -81,7 +83,8 @@ func problemText(finding report.Finding, r report.Report) string {
 	return text
 }
 
-// hasOwnFix is false for a consequence, whose root cause owns the fix, and for changes that the answer shows.
+// hasOwnFix reports whether a further finding has a fix that is worth showing. It returns false for a consequence of another finding, for
+// advice to wait or do nothing, and for changes that the answer already shows.
 func hasOwnFix(finding report.Finding, r report.Report) bool {
 	if len(finding.Remedies) == 0 || finding.Consequence {
 		return false
@@ -92,8 +95,9 @@ func hasOwnFix(finding report.Finding, r report.Report) bool {
 	return remedy.Action != report.ActionOK && remedy.Action != report.ActionWait && !repeats
 }
 
-// withSubject returns the headline of a finding, after as much of its subject as the title does not have.
-func withSubject(finding report.Finding, r report.Report) string {
+// headlineWithSubject returns a finding's headline, prefixed with its object or container if that differs from the one that the answer is
+// about.
+func headlineWithSubject(finding report.Finding, r report.Report) string {
 	subject := finding.Subject
 	lead := leadOf(r).Subject
 	headline := headlineOf(finding)

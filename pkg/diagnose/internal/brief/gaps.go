@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// adviceOf returns the action of an answer that has no fix. The row is empty if the title says it all.
+// adviceOf returns the row that says what to do if the answer has no fix. The row is empty if there is a fix or nothing to do.
 func adviceOf(r report.Report) screen.Row {
 	answer := r.Answer
 	switch {
@@ -22,10 +22,11 @@ func adviceOf(r report.Report) screen.Row {
 	case answer.Unread == "":
 		return screen.Next.Row("Get the permissions that are named below, and run this again.")
 	}
-	return screen.Row{Label: screen.Next, Text: getMissingData(answer), Command: answer.UnreadCommand}
+	return screen.Row{Label: screen.Next, Text: missingDataInstruction(answer), Command: answer.UnreadCommand}
 }
 
-func getMissingData(answer *report.Answer) string {
+// missingDataInstruction returns the sentence that asks the user to get the data that the answer lacks.
+func missingDataInstruction(answer *report.Answer) string {
 	gap := answer.Gap
 	switch {
 	case gap.Sources == "" && answer.UnreadCommand != "":
@@ -36,36 +37,38 @@ func getMissingData(answer *report.Answer) string {
 		return "Read the missing data (" + gap.Sources + "):"
 	}
 	why := gap.Why
-	if quotesMuch := utf8.RuneCountInString(why) > 3*rowCells; quotesMuch && answer.UnreadAction != "" {
+	if tooLong := utf8.RuneCountInString(why) > 3*rowWidth; tooLong && answer.UnreadAction != "" {
 		why = strings.TrimPrefix(answer.UnreadAction, gap.Sources+": ")
 	}
 	return "Get the missing data (" + gap.Sources + "): " + strings.TrimSuffix(why, ".") + "."
 }
 
-// gapOf returns the Missing row for data that could change the action, or that an all-clear lacks. A proven answer asks for nothing.
-func gapOf(r report.Report) screen.Row {
+// missingDataRow returns the Missing row if the missing data could change the recommended action, or if no problem was found without it.
+// The row is empty otherwise, such as for a proven cause.
+func missingDataRow(r report.Report) screen.Row {
 	answer := r.Answer
-	isTheAction := answer.Fix == nil && answer.Action == report.ActionNext
-	if answer.Unread == "" || isTheAction || r.HasReadError() { // a failed read has its own line
+	shownAsNextStep := answer.Fix == nil && answer.Action == report.ActionNext
+	if answer.Unread == "" || shownAsNextStep || r.HasReadError() { // a failed read has its own line
 		return screen.Row{}
 	}
 	if checksOnlyBudgets(r) {
 		return screen.Row{}
 	}
-	isSettled := answer.Confidence == report.Proven && answer.CauseConfidence != report.Possible
-	couldChangeAction := answer.Gap.Needed && !isSettled
-	if !couldChangeAction && !isAllClear(answer) {
+	isProven := answer.Confidence == report.Proven && answer.CauseConfidence != report.Possible
+	couldChangeAction := answer.Gap.Needed && !isProven
+	if !couldChangeAction && !foundNoProblem(answer) {
 		return screen.Row{}
 	}
 	return screen.Missing.Row(gapText(answer))
 }
 
-// checksOnlyBudgets reports whether an all-clear is about the budgets of a NodePool without known nodes. No other data bears on it.
+// checksOnlyBudgets reports whether a report found no problem in the budgets of a NodePool without known nodes. No other data could change
+// that result.
 func checksOnlyBudgets(r report.Report) bool {
 	return r.Kind == report.BudgetReport && r.Answer.Role == report.RoleHealthy && len(r.Budgets) > 0 && r.Budgets[0].Nodes == nil
 }
 
-func isAllClear(answer *report.Answer) bool {
+func foundNoProblem(answer *report.Answer) bool {
 	return answer.Role == report.RoleHealthy || answer.Role == report.RoleUnknown
 }
 
@@ -75,22 +78,22 @@ func gapText(answer *report.Answer) string {
 	switch {
 	case gap.Flag != "":
 		return cmp.Or(gap.Sources, answer.Unread) + ": needs " + gap.Flag
-	case gap.Sources != "" && utf8.RuneCountInString(answer.Unread) > gapCells(answer):
+	case gap.Sources != "" && utf8.RuneCountInString(answer.Unread) > maxGapWidth(answer):
 		return gap.Sources + ": not read; -o wide says why"
 	}
 	return answer.Unread
 }
 
-// gapCells is the room of a gap: one line beside a fix, which it only qualifies, and otherwise two.
-func gapCells(answer *report.Answer) int {
+// maxGapWidth returns the maximum length of the text on missing data: one row beside a fix, which matters more, and otherwise two.
+func maxGapWidth(answer *report.Answer) int {
 	if answer.Action == report.ActionFix {
-		return rowCells
+		return rowWidth
 	}
-	return 2 * rowCells
+	return 2 * rowWidth
 }
 
-// runOfferOf returns the Missing row for a run that --wait would record.
-func runOfferOf(answer *report.Answer) screen.Row {
+// waitSuggestionRow returns the Missing row that suggests --wait to record a container run. The row is empty if the run is not needed.
+func waitSuggestionRow(answer *report.Answer) screen.Row {
 	switch offer := answer.Record; {
 	case offer == nil:
 		return screen.Row{}

@@ -25,8 +25,8 @@ func listedRemovals(r report.Report) []report.Removal {
 	return lead.Removals
 }
 
-// withRemovalCauses adds a figure for each cause of the removals, which their table then only names. The finding's own cause is the next
-// link of the first.
+// withRemovalCauses returns the figures with their Cause rows replaced by one row for each cause of the lead's removals. The first row also
+// says what triggered that cause.
 func withRemovalCauses(figures []report.Figure, lead report.Finding) []report.Figure {
 	groups := mainCauseFirst(lead)
 	var causes []report.Figure
@@ -36,7 +36,7 @@ func withRemovalCauses(figures []report.Figure, lead report.Finding) []report.Fi
 			text = fmt.Sprintf("%d %s", len(group), text)
 		}
 		if i == 0 {
-			text += originOf(lead)
+			text += triggerClause(lead)
 		}
 		causes = append(causes, report.FigureCause.Row(text))
 	}
@@ -45,33 +45,33 @@ func withRemovalCauses(figures []report.Figure, lead report.Finding) []report.Fi
 
 func isCause(figure report.Figure) bool { return figure.Kind == report.FigureCause }
 
-// originOf returns the clause on what made the actor of a finding's main cause act, or "".
-func originOf(finding report.Finding) string {
+// triggerClause returns a finding's Cause figure as a clause to append, which says what triggered the removals, or "" if there is none.
+func triggerClause(finding report.Finding) string {
 	if i := slices.IndexFunc(finding.Figures, isCause); i >= 0 {
 		return "; " + finding.Figures[i].Text
 	}
 	return ""
 }
 
-// mainCauseFirst groups a finding's removals, and starts with the latest group that has the finding's reason.
+// mainCauseFirst groups a finding's removals by cause, and moves the most recent group whose cause is the finding's reason to the front.
 func mainCauseFirst(finding report.Finding) [][]report.Removal {
-	groups := byCause(finding.Removals)
-	main := 0
+	groups := groupByCause(finding.Removals)
+	mainIndex := 0
 	for i, group := range groups {
-		isLater := groups[main][0].Cause != finding.Reason || groups[main][0].At.Before(&group[0].At)
-		if group[0].Cause == finding.Reason && isLater {
-			main = i
+		isBetter := groups[mainIndex][0].Cause != finding.Reason || groups[mainIndex][0].At.Before(&group[0].At)
+		if group[0].Cause == finding.Reason && isBetter {
+			mainIndex = i
 		}
 	}
-	return slices.Concat(groups[main:main+1], groups[:main], groups[main+1:])
+	return slices.Concat(groups[mainIndex:mainIndex+1], groups[:mainIndex], groups[mainIndex+1:])
 }
 
-// removalTable has a row for each removal. If the screen cannot show all, it shows the latest of each cause first, so that no cause is
-// hidden behind a more frequent one.
+// removalTable returns a table with a row for each removal. If the screen cannot show all rows, the latest removal of each cause comes
+// first, so that a frequent cause does not hide the others.
 func removalTable(removals []report.Removal, now time.Time) *screen.Table {
-	groups := byCause(removals)
+	groups := groupByCause(removals)
 	if len(removals) > screen.MaxTableRows {
-		removals = eachCauseInTurn(groups)
+		removals = interleaveGroups(groups)
 	}
 	hasNodes := slices.ContainsFunc(removals, func(removal report.Removal) bool { return removal.Node != "" })
 	table := &screen.Table{Columns: screen.Columns("UTC", "POD"), Noun: "pod"}
@@ -82,7 +82,7 @@ func removalTable(removals []report.Removal, now time.Time) *screen.Table {
 		table.Columns = append(table.Columns, screen.Column{Head: "WHY"})
 	}
 	for _, removal := range removals {
-		cells := []string{clock(removal.At.Time, now), podName(removal, removals)}
+		cells := []string{formatClockTime(removal.At.Time, now), podName(removal, removals)}
 		if hasNodes {
 			cells = append(cells, cmp.Or(removal.Node, "?"))
 		}
@@ -101,7 +101,7 @@ func actorAndCause(removal report.Removal) string {
 	return removal.Actor + ": " + string(removal.Cause)
 }
 
-// podName has the namespace only if the pods are not those of one workload.
+// podName returns the display name of a removed pod. It includes the namespace unless all removed pods belong to one workload.
 func podName(removal report.Removal, all []report.Removal) string {
 	if removal.Workload.Name != "" && !slices.ContainsFunc(all, func(other report.Removal) bool { return other.Workload != removal.Workload }) {
 		return removal.Subject.Name
@@ -109,8 +109,8 @@ func podName(removal report.Removal, all []report.Removal) string {
 	return check.SubjectText(removal.Subject)
 }
 
-// byCause groups the removals that have the same actor and cause, the largest group first. In a group, the latest is first.
-func byCause(removals []report.Removal) (groups [][]report.Removal) {
+// groupByCause groups the removals that have the same actor and cause, the largest group first. In a group, the latest is first.
+func groupByCause(removals []report.Removal) (groups [][]report.Removal) {
 	for _, removal := range slices.Backward(removals) {
 		i := slices.IndexFunc(groups, func(group []report.Removal) bool {
 			return group[0].Actor == removal.Actor && group[0].Cause == removal.Cause && group[0].Detail == removal.Detail
@@ -125,8 +125,8 @@ func byCause(removals []report.Removal) (groups [][]report.Removal) {
 	return groups
 }
 
-// eachCauseInTurn returns the first removal of each group, then the second of each, and so on.
-func eachCauseInTurn(groups [][]report.Removal) (removals []report.Removal) {
+// interleaveGroups returns the first removal of each group, then the second of each, and so on.
+func interleaveGroups(groups [][]report.Removal) (removals []report.Removal) {
 	for turn := range groups[0] {
 		for _, group := range groups {
 			if turn < len(group) {
@@ -137,7 +137,7 @@ func eachCauseInTurn(groups [][]report.Removal) (removals []report.Removal) {
 	return removals
 }
 
-// removalsText is the Also row of routine removals, as in "2 pods were replaced by the rollout of revision 2 (last at 00:44 UTC)".
+// removalsText formats the Also row for routine removals, as in "2 pods were replaced by the rollout of revision 2 (last at 00:44 UTC)".
 func removalsText(finding report.Finding, r report.Report) string {
 	const maxCauses = 2
 	groups := mainCauseFirst(finding)
@@ -145,13 +145,14 @@ func removalsText(finding report.Finding, r report.Report) string {
 	for _, group := range groups[:min(len(groups), maxCauses)] {
 		parts = append(parts, groupText(group, r.ObservedAt.Time))
 	}
-	parts[0] += originOf(finding)
+	parts[0] += triggerClause(finding)
 	if more := len(groups) - maxCauses; more > 0 {
 		parts = append(parts, check.Plural(more, "more cause"))
 	}
 	return strings.Join(parts, "; ")
 }
 
+// groupText describes a group of removals with the same cause, and the time of the latest one.
 func groupText(group []report.Removal, now time.Time) string {
 	latest := group[0]
 	kind := strings.ToLower(latest.Subject.Kind)
@@ -164,11 +165,11 @@ func groupText(group []report.Removal, now time.Time) string {
 	if latest.At.IsZero() {
 		return text
 	}
-	return text + " (" + at + clock(latest.At.Time, now) + " UTC)"
+	return text + " (" + at + formatClockTime(latest.At.Time, now) + " UTC)"
 }
 
-// clock returns the time of day in UTC, with the date if that is not today's.
-func clock(at, now time.Time) string {
+// formatClockTime returns the time of day in UTC, with the date if that is not today's.
+func formatClockTime(at, now time.Time) string {
 	switch {
 	case at.IsZero():
 		return "?"

@@ -8,8 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Answered wants of each grave finding what an answer is made of: a headline of one
-// clause, no more figures than there is room for, and something to do.
+// Answered fails the test unless each warning or critical finding has what an answer needs: a headline of one clause, at most four figures,
+// and a fix.
 func Answered(t testing.TB, findings []report.Finding) {
 	t.Helper()
 	const maxFigures = 4

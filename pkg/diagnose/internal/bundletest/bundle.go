@@ -29,9 +29,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// Bundle is a bundle in the making: its files as text by path, and the objects
-// that stand in cluster/ when it is opened. The first pod is the one that is
-// asked about. A list that is nil is a file that is not there.
+// Bundle is an editable test bundle: its files as text by path, and the API objects that are written to cluster/ when it is opened. The
+// first pod is the one to diagnose. A nil list means that its file is missing.
 type Bundle struct {
 	T      testing.TB
 	Files  map[string]string
@@ -49,14 +48,13 @@ const (
 	KubepodsGroup = "/kubepods"
 )
 
-// Recorded takes one pod and its node from a recording below testdata/cases:
-// the node's checkpoints, configuration, machine and kernel log, and of its
-// cgroups those of the pod and above.
+// Recorded returns a function that builds a fresh test bundle for one pod of a recording in testdata/cases. The bundle has the node's
+// checkpoints, configuration, topology and kernel log, and the cgroups of the pod and its ancestors.
 func Recorded(archive, namespace, name string) func(testing.TB) *Bundle {
-	cut := sync.OnceValues(func() (*Bundle, error) { return cutOut(archive, namespace, name) })
+	extract := sync.OnceValues(func() (*Bundle, error) { return extractPodBundle(archive, namespace, name) })
 	return func(t testing.TB) *Bundle {
 		t.Helper()
-		b, err := cut()
+		b, err := extract()
 		if err != nil {
 			t.Fatalf("%s: %v", archive, err)
 		}
@@ -66,7 +64,8 @@ func Recorded(archive, namespace, name string) func(testing.TB) *Bundle {
 	}
 }
 
-func cutOut(archive, namespace, name string) (*Bundle, error) {
+// extractPodBundle builds a bundle with only the named pod of a recording, its events and the node files that are relevant to it.
+func extractPodBundle(archive, namespace, name string) (*Bundle, error) {
 	all, err := ArchiveFiles(archive)
 	if err != nil {
 		return nil, err
@@ -102,15 +101,15 @@ func cutOut(archive, namespace, name string) (*Bundle, error) {
 	}
 	podDir := sync.OnceValue(func() string { return b.Dir(PodGroup) })
 	for file, text := range all {
-		if b.keeps(file, podDir) {
+		if b.isRelevantFile(file, podDir) {
 			b.Files[file] = text
 		}
 	}
 	return b, nil
 }
 
-// keeps says whether a file of a recording bears on the bundle's pod.
-func (b *Bundle) keeps(file string, podDir func() string) bool {
+// isRelevantFile reports whether a file of a recording is needed to diagnose the bundle's pod. podDir returns the pod's cgroup path.
+func (b *Bundle) isRelevantFile(file string, podDir func() string) bool {
 	if file == "bundle.json" || file == "gaps.json" {
 		return true
 	}
@@ -138,6 +137,7 @@ func (b *Bundle) keeps(file string, podDir func() string) bool {
 // archives are the recordings that were unpacked, each once.
 var archives sync.Map
 
+// ArchiveFiles returns the files of a recording in testdata/cases, by path. Each archive is unpacked only once.
 func ArchiveFiles(archive string) (map[string]string, error) {
 	load, _ := archives.LoadOrStore(archive, sync.OnceValues(func() (map[string]string, error) {
 		return unpack(filepath.Join(casesFolder(), filepath.FromSlash(archive)+".tar.gz"))
@@ -145,7 +145,7 @@ func ArchiveFiles(archive string) (map[string]string, error) {
 	return load.(func() (map[string]string, error))()
 }
 
-// casesFolder is testdata/cases of package diagnose, for itself and the packages below it.
+// casesFolder returns the relative path of pkg/diagnose/testdata/cases, which it searches for upward from the test's directory.
 func casesFolder() string {
 	folder := filepath.Join("testdata", "cases")
 	for range 5 {
@@ -157,6 +157,7 @@ func casesFolder() string {
 	return folder
 }
 
+// unpack returns the regular files of a tar.gz archive, by path.
 func unpack(name string) (map[string]string, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -187,7 +188,7 @@ func unpack(name string) (map[string]string, error) {
 	}
 }
 
-// withoutTopFolder moves a bundle that was packed inside a folder to the top.
+// withoutTopFolder removes the leading folder from all paths if the bundle was packed inside a folder.
 func withoutTopFolder(files map[string]string) map[string]string {
 	for name := range files {
 		if folder, ok := strings.CutSuffix(name, "/bundle.json"); ok && !strings.Contains(folder, "/") {
@@ -201,13 +202,14 @@ func withoutTopFolder(files map[string]string) map[string]string {
 	return files
 }
 
+// ItemsOf decodes the items of a Kubernetes list in JSON.
 func ItemsOf[T any](list string) ([]T, error) {
 	var l struct{ Items []T }
 	err := json.Unmarshal([]byte(list), &l)
 	return l.Items, err
 }
 
-// Clone gives a bundle that can be changed apart from b.
+// Clone returns a copy of the bundle that can be changed without affecting b.
 func (b *Bundle) Clone() *Bundle {
 	bundle := *b
 	bundle.Files = maps.Clone(b.Files)
@@ -223,14 +225,14 @@ func (b *Bundle) Clone() *Bundle {
 	return &bundle
 }
 
-// Fsys is the bundle as a tree.
+// Fsys returns the bundle as a file system, with its pods, nodes and events encoded as JSON lists.
 func (b *Bundle) Fsys() Tree {
 	b.T.Helper()
 	t := newTree(len(b.Files))
 	for file, text := range b.Files {
 		t.Add(file, []byte(text))
 	}
-	list := func(resource string, items any, absent bool) {
+	addList := func(resource string, items any, absent bool) {
 		if absent {
 			return
 		}
@@ -240,12 +242,13 @@ func (b *Bundle) Fsys() Tree {
 		}
 		t.Add("cluster/"+resource+".json", data)
 	}
-	list("pods", b.Pods, b.Pods == nil)
-	list("nodes", b.Nodes, b.Nodes == nil)
-	list("events", b.Events, b.Events == nil)
+	addList("pods", b.Pods, b.Pods == nil)
+	addList("nodes", b.Nodes, b.Nodes == nil)
+	addList("events", b.Events, b.Events == nil)
 	return t
 }
 
+// Open returns the bundle as a snapshot, and fails the test on an error.
 func (b *Bundle) Open() *snapshot.Snapshot {
 	b.T.Helper()
 	s, err := snapshot.FromFS(b.Fsys())
@@ -260,7 +263,7 @@ func (b *Bundle) Pod() *corev1.Pod { return &b.Pods[0] }
 // Object is the bundle's node.
 func (b *Bundle) Object() *corev1.Node { return &b.Nodes[0] }
 
-// Container is a container of the pod's spec.
+// Container returns the named container of the pod's spec, and fails the test if there is none.
 func (b *Bundle) Container(name string) *corev1.Container {
 	b.T.Helper()
 	container, ok := cgroup.FindContainer(b.Pod(), name)
@@ -270,7 +273,7 @@ func (b *Bundle) Container(name string) *corev1.Container {
 	return container
 }
 
-// Status is a container's status.
+// Status returns the status of the named container, and fails the test if there is none.
 func (b *Bundle) Status(name string) *corev1.ContainerStatus {
 	b.T.Helper()
 	for _, list := range [][]corev1.ContainerStatus{b.Pod().Status.InitContainerStatuses, b.Pod().Status.ContainerStatuses} {
@@ -282,8 +285,8 @@ func (b *Bundle) Status(name string) *corev1.ContainerStatus {
 	return nil
 }
 
-// End is a container's last exit, which it has to have.
-func (b *Bundle) End(name string) *corev1.ContainerStateTerminated {
+// LastExit returns the named container's latest termination, and fails the test if there is none.
+func (b *Bundle) LastExit(name string) *corev1.ContainerStateTerminated {
 	b.T.Helper()
 	s := b.Status(name)
 	if t := cmp.Or(s.State.Terminated, s.LastTerminationState.Terminated); t != nil {
@@ -299,8 +302,8 @@ const OtherUID = "00000000-0000-4000-8000-000000000009"
 // OtherScope is the cgroup of a container in it.
 var OtherScope = "/kubepods.slice/kubepods-burstable.slice/kubepods-burstable-pod" + strings.ReplaceAll(OtherUID, "-", "_") + ".slice/cri-containerd-" + strings.Repeat("9", 64) + ".scope"
 
-// Config changes fields of the kubelet's configuration; nil takes one away.
-func (b *Bundle) Config(fields map[string]any) {
+// SetKubeletConfig sets fields of the kubelet's configuration. A nil value removes the field.
+func (b *Bundle) SetKubeletConfig(fields map[string]any) {
 	b.T.Helper()
 	file := "nodes/" + b.Node + "/configz.json"
 	var doc struct {
@@ -322,21 +325,21 @@ func (b *Bundle) Config(fields map[string]any) {
 	b.Files[file] = string(data)
 }
 
-// UseCgroupfs renames the pod's groups as the driver cgroupfs names them.
+// UseCgroupfs renames the pod's cgroups from the systemd driver's layout to that of the cgroupfs driver.
 func (b *Bundle) UseCgroupfs() {
 	b.T.Helper()
 	names := map[string]string{}
-	for _, who := range []string{KubepodsGroup, QosGroup, PodGroup} {
-		names[b.Dir(who)] = ""
+	for _, level := range []string{KubepodsGroup, QosGroup, PodGroup} {
+		names[b.Dir(level)] = ""
 	}
-	old := []string{b.Dir(PodGroup), b.Dir(QosGroup), b.Dir(KubepodsGroup)}
+	oldDirs := []string{b.Dir(PodGroup), b.Dir(QosGroup), b.Dir(KubepodsGroup)}
 	b.Driver = cgroup.Cgroupfs
-	now := []string{b.Dir(PodGroup), b.Dir(QosGroup), b.Dir(KubepodsGroup)}
+	newDirs := []string{b.Dir(PodGroup), b.Dir(QosGroup), b.Dir(KubepodsGroup)}
 	for file, text := range maps.Clone(b.Files) {
-		for i := range old {
-			if strings.Contains(file, old[i]+"/") {
+		for i := range oldDirs {
+			if strings.Contains(file, oldDirs[i]+"/") {
 				delete(b.Files, file)
-				file = strings.Replace(file, old[i]+"/", now[i]+"/", 1)
+				file = strings.Replace(file, oldDirs[i]+"/", newDirs[i]+"/", 1)
 				file = strings.ReplaceAll(strings.ReplaceAll(file, "cri-containerd-", ""), ".scope/", "/")
 				b.Files[file] = text
 				break
@@ -345,16 +348,14 @@ func (b *Bundle) UseCgroupfs() {
 	}
 }
 
-// KernelLog makes blocks of testdata/rules the whole kernel log. Their victim
-// becomes the named container as the API last saw it, or where id is given the
-// container of that id.
+// KernelLog replaces the node's kernel log with the given blocks, such as those that [Bundle.OOMReport] returns.
 func (b *Bundle) KernelLog(blocks ...string) {
 	b.Files["nodes/"+b.Node+"/kernel.log"] = strings.Join(blocks, "")
 }
 
-// Block is a kernel's report of an OOM, as recorded, with the cgroups of this
-// pod in it.
-func (b *Bundle) Block(name, id string) string {
+// OOMReport returns the kernel's OOM report in testdata/rules/NAME.log, with its cgroup paths replaced by those of the bundle's pod and of
+// the container with the given ID.
+func (b *Bundle) OOMReport(name, id string) string {
 	b.T.Helper()
 	data, err := os.ReadFile(filepath.Join(casesFolder(), "..", "rules", name+".log"))
 	if err != nil {
@@ -372,13 +373,13 @@ func (b *Bundle) Block(name, id string) string {
 	).Replace(string(data))
 }
 
-// EndedID is the runtime's id of the container's last exit.
+// EndedID returns the container ID of the named container's latest terminated run.
 func (b *Bundle) EndedID(name string) string {
 	b.T.Helper()
-	return cgroup.ContainerID(b.End(name).ContainerID)
+	return cgroup.ContainerID(b.LastExit(name).ContainerID)
 }
 
-// Event adds an event of the pod, last seen at a moment.
+// Event adds an event about the pod that occurred at the given time. If container is not "", the event refers to that container.
 func (b *Bundle) Event(reason, container, message string, at time.Time) {
 	p := b.Pod()
 	o := corev1.ObjectReference{Kind: "Pod", Namespace: p.Namespace, Name: p.Name, UID: p.UID}
@@ -391,7 +392,7 @@ func (b *Bundle) Event(reason, container, message string, at time.Time) {
 	})
 }
 
-// list makes a list of resources: amounts("cpu", "1", "memory", "64Mi").
+// Amounts builds a resource list from pairs of name and quantity, as in Amounts("cpu", "1", "memory", "64Mi").
 func Amounts(pairs ...string) corev1.ResourceList {
 	out := corev1.ResourceList{}
 	for i := 0; i+1 < len(pairs); i += 2 {

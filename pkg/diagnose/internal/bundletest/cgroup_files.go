@@ -13,24 +13,25 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 )
 
-// Dir is the cgroup path of a container, or of one of the groups above.
-func (b *Bundle) Dir(who string) string {
+// Dir returns the cgroup path of target, which is a container's name, [PodGroup], [QosGroup] or [KubepodsGroup].
+func (b *Bundle) Dir(target string) string {
 	qos := b.Pod().Status.QOSClass
 	pod, err := cgroup.PodPath(b.Driver, "", qos, cgroup.PodUID(b.Pod()))
 	if err != nil {
 		b.T.Fatal(err)
 	}
 	switch {
-	case who == PodGroup:
+	case target == PodGroup:
 		return pod
-	case who == QosGroup, who == KubepodsGroup && qos == corev1.PodQOSGuaranteed: // Guaranteed pods have no QoS cgroup
+	case target == QosGroup, target == KubepodsGroup && qos == corev1.PodQOSGuaranteed: // Guaranteed pods have no QoS cgroup
 		return path.Dir(pod)
-	case who == KubepodsGroup:
+	case target == KubepodsGroup:
 		return path.Dir(path.Dir(pod))
 	}
-	return pod + "/" + b.ScopeName(cgroup.ContainerID(b.Status(who).ContainerID))
+	return pod + "/" + b.ScopeName(cgroup.ContainerID(b.Status(target).ContainerID))
 }
 
+// ScopeName returns the name of a container's cgroup under the bundle's cgroup driver.
 func (b *Bundle) ScopeName(id string) string {
 	if b.Driver == cgroup.Cgroupfs {
 		return id
@@ -38,7 +39,7 @@ func (b *Bundle) ScopeName(id string) string {
 	return "cri-containerd-" + id + ".scope"
 }
 
-// Samples are the indexes of the samples that the bundle has.
+// Samples returns the indexes of the samples that the bundle has.
 func (b *Bundle) Samples() []int {
 	var out []int
 	for k := range 3 {
@@ -49,62 +50,62 @@ func (b *Bundle) Samples() []int {
 	return out
 }
 
-// File is where a cgroup file of sample k stands in the bundle.
+// File returns the bundle path of a cgroup file in sample k.
 func (b *Bundle) File(k int, dir, name string) string {
 	return fmt.Sprintf("nodes/%s/samples/%d/root/sys/fs/cgroup%s", b.Node, k, path.Join(dir, name))
 }
 
-// Root is where a file that was read once stands in the bundle.
+// Root returns the bundle path of a node file that is read only once.
 func (b *Bundle) Root(file string) string { return "nodes/" + b.Node + "/root/" + file }
 
-// Put writes a cgroup file in every sample.
-func (b *Bundle) Put(who, name, text string) {
+// Put writes a file of target's cgroup in every sample. See [Bundle.Dir] for target.
+func (b *Bundle) Put(target, name, text string) {
 	b.T.Helper()
 	for _, k := range b.Samples() {
-		b.PutAt(k, who, name, text)
+		b.PutAt(k, target, name, text)
 	}
 }
 
-func (b *Bundle) PutAt(k int, who, name, text string) {
+func (b *Bundle) PutAt(k int, target, name, text string) {
 	b.T.Helper()
-	b.Files[b.File(k, b.Dir(who), name)] = text + "\n"
+	b.Files[b.File(k, b.Dir(target), name)] = text + "\n"
 }
 
-// Get is what a cgroup file of sample k holds.
-func (b *Bundle) Get(k int, who, name string) string {
+// Get returns the content of a file of target's cgroup in sample k, and fails the test if the file is missing.
+func (b *Bundle) Get(k int, target, name string) string {
 	b.T.Helper()
-	text, ok := b.Files[b.File(k, b.Dir(who), name)]
+	text, ok := b.Files[b.File(k, b.Dir(target), name)]
 	if !ok {
-		b.T.Fatalf("no %s of %s in sample %d", name, who, k)
+		b.T.Fatalf("no %s of %s in sample %d", name, target, k)
 	}
 	return text
 }
 
-// Drop takes cgroup files out of every sample.
-func (b *Bundle) Drop(who string, names ...string) {
+// Drop deletes files of target's cgroup from every sample, and fails the test if one is missing.
+func (b *Bundle) Drop(target string, names ...string) {
 	b.T.Helper()
 	for _, k := range b.Samples() {
 		for _, name := range names {
-			b.Get(k, who, name)
-			delete(b.Files, b.File(k, b.Dir(who), name))
+			b.Get(k, target, name)
+			delete(b.Files, b.File(k, b.Dir(target), name))
 		}
 	}
 }
 
-// Set gives keys of a flat-keyed file other values in every sample.
-func (b *Bundle) Set(who, name string, values map[string]int64) {
+// Set sets keys of a flat-keyed file of target's cgroup, such as cpu.stat, in every sample.
+func (b *Bundle) Set(target, name string, values map[string]int64) {
 	b.T.Helper()
 	for _, k := range b.Samples() {
-		b.SetAt(k, who, name, values)
+		b.SetAt(k, target, name, values)
 	}
 }
 
-func (b *Bundle) SetAt(k int, who, name string, values map[string]int64) {
+func (b *Bundle) SetAt(k int, target, name string, values map[string]int64) {
 	b.T.Helper()
-	b.Files[b.File(k, b.Dir(who), name)] = WithKeys(b.T, b.Get(k, who, name), values)
+	b.Files[b.File(k, b.Dir(target), name)] = WithKeys(b.T, b.Get(k, target, name), values)
 }
 
-// WithKeys changes values of a flat-keyed text, which has to have the keys.
+// WithKeys returns the text of a flat-keyed cgroup file with the given values replaced. It fails the test if a key is missing.
 func WithKeys(t testing.TB, text string, values map[string]int64) string {
 	t.Helper()
 	lines := strings.Split(text, "\n")
@@ -123,56 +124,55 @@ func WithKeys(t testing.TB, text string, values map[string]int64) string {
 	return strings.Join(lines, "\n")
 }
 
-// CPUCounts are what of cpu.stat the rules of throttling go by.
+// CPUCounts are the counters of cpu.stat that the throttling rules use.
 type CPUCounts struct{ Periods, Throttled, ThrottledUsec, UsageUsec int64 }
 
 func (c CPUCounts) Keys() map[string]int64 {
 	return map[string]int64{"nr_periods": c.Periods, "nr_throttled": c.Throttled, "throttled_usec": c.ThrottledUsec, "usage_usec": c.UsageUsec}
 }
 
-// Counts are those in the order of cpu.stat's growth: periods, throttled ones, µs of throttling, µs used.
+// Counts returns the CPUCounts with the given values.
 func Counts(periods, throttled, throttledUsec, usageUsec int64) CPUCounts {
 	return CPUCounts{periods, throttled, throttledUsec, usageUsec}
 }
 
-// CPU makes a group's cpu.stat start at from and grow by by between the samples.
-func (b *Bundle) CPU(who string, from, by CPUCounts) {
+// CPU sets the cpu.stat counters of target's cgroup to start in the first sample, and to start plus increase in the second.
+func (b *Bundle) CPU(target string, start, increase CPUCounts) {
 	b.T.Helper()
-	b.SetAt(0, who, "cpu.stat", from.Keys())
-	b.SetAt(1, who, "cpu.stat", CPUCounts{from.Periods + by.Periods, from.Throttled + by.Throttled, from.ThrottledUsec + by.ThrottledUsec, from.UsageUsec + by.UsageUsec}.Keys())
+	b.SetAt(0, target, "cpu.stat", start.Keys())
+	b.SetAt(1, target, "cpu.stat", CPUCounts{start.Periods + increase.Periods, start.Throttled + increase.Throttled, start.ThrottledUsec + increase.ThrottledUsec, start.UsageUsec + increase.UsageUsec}.Keys())
 }
 
-// Inherits makes cpu.stat.local of a group grow by usec between the samples.
-func (b *Bundle) Inherits(who string, usec int64) {
+// SetLocalThrottling makes throttled_usec in cpu.stat.local of target's cgroup grow by usec between the two samples.
+func (b *Bundle) SetLocalThrottling(target string, usec int64) {
 	b.T.Helper()
-	b.SetAt(0, who, "cpu.stat.local", map[string]int64{"throttled_usec": 1000})
-	b.SetAt(1, who, "cpu.stat.local", map[string]int64{"throttled_usec": 1000 + usec})
+	b.SetAt(0, target, "cpu.stat.local", map[string]int64{"throttled_usec": 1000})
+	b.SetAt(1, target, "cpu.stat.local", map[string]int64{"throttled_usec": 1000 + usec})
 }
 
-// Waits makes cpu.pressure of a group grow by usec between the samples.
-func (b *Bundle) Waits(who string, usec int64) {
+// SetCPUPressure makes the stall time in cpu.pressure of target's cgroup grow by usec between the two samples.
+func (b *Bundle) SetCPUPressure(target string, usec int64) {
 	b.T.Helper()
 	line := "some avg10=0.00 avg60=0.00 avg300=0.00 total=%[1]d\nfull avg10=0.00 avg60=0.00 avg300=0.00 total=%[1]d"
-	b.PutAt(0, who, "cpu.pressure", fmt.Sprintf(line, 1000))
-	b.PutAt(1, who, "cpu.pressure", fmt.Sprintf(line, 1000+usec))
+	b.PutAt(0, target, "cpu.pressure", fmt.Sprintf(line, 1000))
+	b.PutAt(1, target, "cpu.pressure", fmt.Sprintf(line, 1000+usec))
 }
 
-// MemEvents counts memory events of a group, in memory.events and in
-// memory.events.local.
-func (b *Bundle) MemEvents(who string, tree, local map[string]int64) {
+// MemEvents sets the counters in memory.events and memory.events.local of target's cgroup. Counters that are not given become zero.
+func (b *Bundle) MemEvents(target string, hierarchical, local map[string]int64) {
 	b.T.Helper()
 	zero := map[string]int64{"low": 0, "high": 0, "max": 0, "oom": 0, "oom_kill": 0, "oom_group_kill": 0}
-	for name, values := range map[string]map[string]int64{"memory.events": tree, "memory.events.local": local} {
-		b.Set(who, name, zero)
-		b.Set(who, name, values)
+	for name, values := range map[string]map[string]int64{"memory.events": hierarchical, "memory.events.local": local} {
+		b.Set(target, name, zero)
+		b.Set(target, name, values)
 	}
 }
 
-// Stand puts a container's cgroup back that was gone when the node was read: a
-// copy of another one's files.
-func (b *Bundle) Stand(name, like string) {
+// CopyCgroup creates the cgroup of the named container as a copy of the source container's. It restores a cgroup that was gone when the
+// node was read.
+func (b *Bundle) CopyCgroup(name, source string) {
 	b.T.Helper()
-	from := b.Dir(like) + "/"
+	from := b.Dir(source) + "/"
 	to := b.Dir(name) + "/"
 	for file, text := range maps.Clone(b.Files) {
 		if strings.Contains(file, from) {
@@ -181,8 +181,8 @@ func (b *Bundle) Stand(name, like string) {
 	}
 }
 
-// Nested makes a group below a container's.
-func (b *Bundle) Nested(container, name string, files map[string]string) {
+// AddChildCgroup creates a cgroup with the given files below a container's cgroup, in every sample.
+func (b *Bundle) AddChildCgroup(container, name string, files map[string]string) {
 	b.T.Helper()
 	for _, k := range b.Samples() {
 		for file, text := range files {
@@ -191,23 +191,22 @@ func (b *Bundle) Nested(container, name string, files map[string]string) {
 	}
 }
 
-// Forget takes away everything below one of the bundle's folders, and says
-// nothing of why it is gone.
+// Forget deletes the file or folder at prefix from the bundle. It also deletes gaps.json, so that the bundle gives no reason why data is
+// missing.
 func (b *Bundle) Forget(prefix string) {
 	delete(b.Files, "gaps.json")
 	maps.DeleteFunc(b.Files, func(file, _ string) bool { return file == prefix || strings.HasPrefix(file, prefix+"/") })
 }
 
-// ForgetTree takes away the cgroups.
+// ForgetTree deletes the cgroup files of every sample.
 func (b *Bundle) ForgetTree() {
 	for _, k := range b.Samples() {
 		b.Forget(fmt.Sprintf("nodes/%s/samples/%d/root", b.Node, k))
 	}
 }
 
-// OnlyScope leaves of the cgroups what a person sees who runs cat inside the
-// container.
-func (b *Bundle) OnlyScope(container string) {
+// KeepOnlyCgroupOf deletes all cgroup files except those of the named container, which are what a process inside it can read.
+func (b *Bundle) KeepOnlyCgroupOf(container string) {
 	delete(b.Files, "gaps.json")
 	scope := b.Dir(container) + "/"
 	maps.DeleteFunc(b.Files, func(file, _ string) bool {
@@ -215,10 +214,10 @@ func (b *Bundle) OnlyScope(container string) {
 	})
 }
 
-// OneReading leaves the last sample only.
+// OneReading deletes the first sample, so that only the last remains.
 func (b *Bundle) OneReading() { b.ForgetKnown(fmt.Sprintf("nodes/%s/samples/0", b.Node)) }
 
-// ForgetKnown takes away what then is known not to have been there.
+// ForgetKnown deletes the file or folder at prefix but keeps gaps.json, so that the files count as absent on the node.
 func (b *Bundle) ForgetKnown(prefix string) {
 	gaps, ok := b.Files["gaps.json"]
 	b.Forget(prefix)
@@ -227,10 +226,10 @@ func (b *Bundle) ForgetKnown(prefix string) {
 	}
 }
 
-// Swaps gives a container of the bundle swap, of a node that has free of 2Gi.
-func (b *Bundle) Swaps(who, limit string, used, free int64) {
+// SetSwap sets the swap limit and usage of target's cgroup, and gives the node 2Gi of swap, of which free bytes are unused.
+func (b *Bundle) SetSwap(target, limit string, used, free int64) {
 	b.T.Helper()
-	b.Put(who, "memory.swap.max", limit)
-	b.Put(who, "memory.swap.current", fmt.Sprint(used))
+	b.Put(target, "memory.swap.max", limit)
+	b.Put(target, "memory.swap.current", fmt.Sprint(used))
 	b.Files[b.Root("proc/meminfo")] = fmt.Sprintf("MemTotal:        6084868 kB\nSwapTotal:       2097152 kB\nSwapFree:        %d kB\n", free>>10)
 }

@@ -10,13 +10,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/change"
 )
 
-// Changes writes edits as one line for each value that they set:
-//
-//	Deployment shop/web spec.template.spec.containers[app].resources.limits.memory=256Mi
-//	NodePool default spec.disruption.budgets.1=null
-//	Pod shop/web delete
-//
-// A list item is named by its name field, or else by its index. A value that is removed is null.
+// Changes formats edits as one line for each value that they set, such as "Pod shop/web delete" or "NodePool default
+// spec.disruption.budgets.1=null". A list item is named by its name field, as in "containers[app]", or else by its index. A removed value
+// is null.
 func Changes(edits []change.Edit) []string {
 	var lines []string
 	for _, e := range edits {
@@ -37,6 +33,7 @@ func HasChange(lines []string, want string) bool {
 	})
 }
 
+// patchedFields returns "PATH=VALUE" for each value that an edit's patch sets.
 func patchedFields(e change.Edit) (fields []string) {
 	if len(e.Patch) == 0 {
 		return nil
@@ -64,6 +61,7 @@ func patchedFields(e change.Edit) (fields []string) {
 	return fields
 }
 
+// flatten returns "PATH=VALUE" for each leaf of a decoded JSON value. A list item is named by its name field, or else by its index.
 func flatten(path string, value any) (fields []string) {
 	switch v := value.(type) {
 	case map[string]any:

@@ -31,7 +31,7 @@ func TestChanges(t *testing.T) {
 
 func TestRuleCaseComparesTypedFields(t *testing.T) {
 	f := report.Finding{Code: report.EvidenceMissing, Reason: "A", Remedies: []report.Remedy{{Steps: change.Steps{{Edits: sampleEdits}}}}}
-	want := []string{Spelled(f)}
+	want := []string{FormatFinding(f)}
 	right := []RuleCase{{Want: want, Reason: "A"}, {Want: want, Edits: []string{"limits.memory=256Mi", "Pod shop/web delete"}}}
 	wrong := []RuleCase{{Want: want, Reason: "B"}, {Want: want, CauseConfidence: report.Likely}, {Want: want, Edits: []string{"memory=25"}}, {Want: want, Edits: []string{"ory=256Mi"}}, {Want: want, NoEdits: true}, {Reason: "A"}}
 	for i, c := range slices.Concat(right, wrong) {

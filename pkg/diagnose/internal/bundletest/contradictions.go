@@ -18,7 +18,7 @@ var (
 	measuredAt     = lazyregexp.New(`\b(now|(at|before) the kill)\b`)
 )
 
-// contradictionsIn lists the statements of a screen that a reader cannot both believe or both follow, and those that it makes twice.
+// contradictionsIn returns a description of each contradiction and each repeated statement on a screen.
 func contradictionsIn(s screen.Screen) (faults []string) {
 	rows := slices.Concat(s.Facts, s.Action, s.Notes)
 	all := s.Headline
@@ -41,7 +41,7 @@ func contradictionsIn(s screen.Screen) (faults []string) {
 		"the status twice":                       strings.Contains(status, "restarts") && exitAndCount().MatchString(textOf(s, screen.Note)),
 		"a running container that is terminated": s.Title == "Terminated" && strings.Contains(s.Subject, ", container") && strings.HasPrefix(status, "Running") && strings.Contains(status, "restart"),
 		"a memory bar without its time":          fillOfLimit().MatchString(memory) && !measuredAt().MatchString(memory),
-		"a share above 100%":                     hasShareAboveAll(all),
+		"a share above 100%":                     hasShareAbove100(all),
 	} {
 		if contradicts {
 			faults = append(faults, name)
@@ -51,13 +51,15 @@ func contradictionsIn(s screen.Screen) (faults []string) {
 	return append(faults, repeatedRows(rows)...)
 }
 
-func hasShareAboveAll(text string) bool {
+// hasShareAbove100 reports whether text gives a share of time of more than 100%.
+func hasShareAbove100(text string) bool {
 	return slices.ContainsFunc(shareOfTime().FindAllStringSubmatch(text, -1), func(match []string) bool {
 		percent, _ := strconv.ParseFloat(match[1], 64)
 		return percent > 100
 	})
 }
 
+// repeatedRows returns a fault for each row whose text repeats that of an earlier row.
 func repeatedRows(rows []screen.Row) (faults []string) {
 	const minLength = 30 // shorter texts can be equal by chance
 	seen := map[string]bool{}

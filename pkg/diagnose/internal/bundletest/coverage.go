@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Codes are those that a room's rules can give.
+// Codes returns the finding codes that the given pod and node rules can report.
 func Codes[P, N any](pod []check.Rule[P], node []check.Rule[N]) []report.Code {
 	var codes []report.Code
 	for _, r := range pod {
@@ -24,11 +24,11 @@ func Codes[P, N any](pod []check.Rule[P], node []check.Rule[N]) []report.Code {
 	return codes
 }
 
-// Cover fails for each code without data that give it or without a neighbour where it stays silent, by name:
-// a case of the families, or an expectation below the folder of the recorded cases.
+// Cover fails the test for each code that lacks either a case that reports it or a case that must not report it. It counts the cases of the
+// families and the recorded cases in testdata/cases.
 func Cover(t *testing.T, codes []report.Code, families []Family) {
-	produced := map[report.Code]bool{}
-	silent := map[report.Code]bool{}
+	expected := map[report.Code]bool{}
+	forbidden := map[report.Code]bool{}
 	for _, f := range families {
 		for _, c := range f.Cases {
 			if c.Bug != "" {
@@ -36,24 +36,24 @@ func Cover(t *testing.T, codes []report.Code, families []Family) {
 			}
 			for _, code := range f.Codes {
 				has := slices.ContainsFunc(c.Want, func(w string) bool { return strings.HasPrefix(w, string(code)+"@") })
-				produced[code] = produced[code] || has
-				silent[code] = silent[code] || (!has && !c.Loose)
+				expected[code] = expected[code] || has
+				forbidden[code] = forbidden[code] || (!has && !c.Loose)
 			}
 		}
 	}
-	recorded(t, produced, silent)
+	markRecordedCodes(t, expected, forbidden)
 	for _, code := range codes {
-		if !produced[code] {
+		if !expected[code] {
 			t.Errorf("%s: no data set gives it", code)
 		}
-		if !silent[code] {
+		if !forbidden[code] {
 			t.Errorf("%s: no neighbour where it is silent", code)
 		}
 	}
 }
 
-// recorded marks the codes that the recorded cases demand, and those that they forbid.
-func recorded(t *testing.T, produced, silent map[report.Code]bool) {
+// markRecordedCodes adds the codes that the recorded cases expect to expected, and those that they forbid to forbidden.
+func markRecordedCodes(t *testing.T, expected, forbidden map[report.Code]bool) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(casesFolder(), "*", "expect*.json"))
 	if err != nil || len(files) == 0 {
@@ -71,15 +71,15 @@ func recorded(t *testing.T, produced, silent map[report.Code]bool) {
 			t.Fatal(err)
 		}
 		for _, run := range expect.Runs {
-			for _, one := range run.Codes {
-				if text, ok := one.(string); ok { // a list of alternatives covers none of its codes
+			for _, entry := range run.Codes {
+				if text, ok := entry.(string); ok { // a list of alternatives covers none of its codes
 					code, _, _ := strings.Cut(text, "@")
-					produced[report.Code(code)] = true
+					expected[report.Code(code)] = true
 				}
 			}
-			for _, one := range run.NotCodes {
-				if text, ok := one.(string); ok && !strings.Contains(text, "@") {
-					silent[report.Code(text)] = true
+			for _, entry := range run.NotCodes {
+				if text, ok := entry.(string); ok && !strings.Contains(text, "@") {
+					forbidden[report.Code(text)] = true
 				}
 			}
 		}

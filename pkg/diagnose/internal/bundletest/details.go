@@ -30,7 +30,8 @@ type Details struct {
 	Cautions        []report.CautionKind
 }
 
-// CheckDetails lists the details of has that the findings lack, those of hasNot that they have, and any prose in either.
+// CheckDetails returns an error message if the findings lack a detail of has, if they contain one of hasNot, and for each expected value
+// that is a phrase instead of numbers and names.
 func CheckDetails(findings []report.Finding, has, hasNot Details) []string {
 	data, err := json.Marshal(findings)
 	if err != nil {
@@ -43,7 +44,7 @@ func CheckDetails(findings []report.Finding, has, hasNot Details) []string {
 	got := observe(findings, textsOf(tree))
 	present, _ := got.partition(hasNot)
 	_, absent := got.partition(has)
-	wrong := append(has.prose(), hasNot.prose()...)
+	wrong := append(has.phraseErrors(), hasNot.phraseErrors()...)
 	if len(absent) > 0 {
 		wrong = append(wrong, fmt.Sprintf("lacks %s: %s", strings.Join(absent, ", "), data))
 	}
@@ -61,6 +62,7 @@ type observed struct {
 	texts, subjects, evidence, edits, commands []string
 }
 
+// observe collects the parts of the findings that [Details] can match. texts are all strings in the findings.
 func observe(findings []report.Finding, texts []string) observed {
 	o := observed{texts: texts}
 	for _, f := range findings {
@@ -81,8 +83,9 @@ func observe(findings []report.Finding, texts []string) observed {
 	return o
 }
 
+// partition splits the details in d into those that the findings contain and those that they lack, each formatted for an error message.
 func (o observed) partition(d Details) (present, absent []string) {
-	note := func(kind string, detail any, found bool) {
+	classify := func(kind string, detail any, found bool) {
 		if name := fmt.Sprintf("%s %q", kind, detail); found {
 			present = append(present, name)
 		} else {
@@ -90,34 +93,34 @@ func (o observed) partition(d Details) (present, absent []string) {
 		}
 	}
 	for _, r := range d.Reasons {
-		note("reason", r, slices.Contains(o.reasons, r))
+		classify("reason", r, slices.Contains(o.reasons, r))
 	}
 	for _, s := range d.Severities {
-		note("severity", s, slices.Contains(o.severities, s))
+		classify("severity", s, slices.Contains(o.severities, s))
 	}
 	for _, s := range d.Subjects {
-		note("subject", s, slices.Contains(o.subjects, s))
+		classify("subject", s, slices.Contains(o.subjects, s))
 	}
 	for _, v := range d.Values {
-		note("values", v, slices.ContainsFunc(o.texts, func(text string) bool { return HasValues(text, v) }))
+		classify("values", v, slices.ContainsFunc(o.texts, func(text string) bool { return HasValues(text, v) }))
 	}
 	for _, p := range d.Parts {
-		note("part", p, slices.ContainsFunc(o.texts, func(text string) bool { return strings.Contains(text, p) }))
+		classify("part", p, slices.ContainsFunc(o.texts, func(text string) bool { return strings.Contains(text, p) }))
 	}
 	for _, a := range d.Arithmetic {
-		note("arithmetic", a, slices.ContainsFunc(o.texts, func(text string) bool { return strings.Contains(calculation(text), " "+a+" ") }))
+		classify("arithmetic", a, slices.ContainsFunc(o.texts, func(text string) bool { return strings.Contains(calculation(text), " "+a+" ") }))
 	}
 	for _, e := range d.Evidence {
-		note("evidence", e, slices.Contains(o.evidence, e))
+		classify("evidence", e, slices.Contains(o.evidence, e))
 	}
 	for _, e := range d.Edits {
-		note("edit", e, HasChange(o.edits, e))
+		classify("edit", e, HasChange(o.edits, e))
 	}
 	for _, c := range d.Commands {
-		note("command", c, slices.ContainsFunc(o.commands, func(command string) bool { return strings.Contains(command, c) }))
+		classify("command", c, slices.ContainsFunc(o.commands, func(command string) bool { return strings.Contains(command, c) }))
 	}
 	for _, c := range d.Cautions {
-		note("caution", c, slices.Contains(o.cautions, c))
+		classify("caution", c, slices.Contains(o.cautions, c))
 	}
 	return present, absent
 }
@@ -141,13 +144,13 @@ func textsOf(tree any) (texts []string) {
 
 // HasValues reports whether text has each word of values, at least as often and in any order.
 func HasValues(text, values string) bool {
-	left := words(text)
+	remaining := words(text)
 	for _, word := range words(values) {
-		i := slices.Index(left, word)
+		i := slices.Index(remaining, word)
 		if i < 0 {
 			return false
 		}
-		left = slices.Delete(left, i, i+1)
+		remaining = slices.Delete(remaining, i, i+1)
 	}
 	return true
 }
@@ -162,7 +165,7 @@ func words(text string) []string {
 
 var figureOrOperator = regexp.MustCompile(`^([-−$]?\d.*|[-−+×*/÷=<>≤≥])$`)
 
-// calculation returns the figures and operators of a text, each between spaces.
+// calculation returns only the numbers and operators of a text, each surrounded by spaces.
 func calculation(text string) string {
 	var kept []string
 	for word := range strings.FieldsSeq(text) {
@@ -179,8 +182,9 @@ var (
 	functionWords = strings.Fields("an and are as at be by for from has have in is it its no not of on or that the this to was which with")
 )
 
-// prose lists the values that are phrases. An entry may have one lower-case name, such as "imagefs".
-func (d Details) prose() (wrong []string) {
+// phraseErrors returns an error message for each expected value that is a phrase, because wording belongs in golden files. An entry may
+// have one lower-case name, such as "imagefs".
+func (d Details) phraseErrors() (wrong []string) {
 	for _, part := range d.Parts {
 		if strings.ContainsFunc(part, unicode.IsSpace) {
 			wrong = append(wrong, fmt.Sprintf("%q is more than a piece of one word", part))

@@ -10,8 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-// Lighten takes away of a recording what costs time at every reading and is
-// damaged elsewhere: the machine's files but one, the kernel log but its end.
+// Lighten shrinks a bundle so that it is faster to read: it deletes the sysfs device files except those named "online", and keeps only the
+// last 16 KiB of the kernel log. Other tests corrupt those files.
 func Lighten(b *Bundle) {
 	maps.DeleteFunc(b.Files, func(file, _ string) bool {
 		return strings.Contains(file, "/root/sys/devices/") && !strings.HasSuffix(file, "/online")
@@ -21,6 +21,7 @@ func Lighten(b *Bundle) {
 	b.Files[log] = text[max(0, len(text)-16<<10):]
 }
 
+// WithKubelet returns an edit that applies edit and then sets the node's kubelet version.
 func WithKubelet(version string, edit func(*Bundle)) func(*Bundle) {
 	return func(b *Bundle) {
 		edit(b)
@@ -28,7 +29,7 @@ func WithKubelet(version string, edit func(*Bundle)) func(*Bundle) {
 	}
 }
 
-// each applies edits in their order.
+// InOrder returns an edit that applies the given edits in order.
 func InOrder(edits ...func(*Bundle)) func(*Bundle) {
 	return func(b *Bundle) {
 		for _, edit := range edits {
@@ -37,33 +38,35 @@ func InOrder(edits ...func(*Bundle)) func(*Bundle) {
 	}
 }
 
-func Holds(of ...string) map[string]map[string]string {
+// CPUAssignments builds the entries of a CPU Manager checkpoint from strings of the form "POD_UID CONTAINER CPUSET".
+func CPUAssignments(assignments ...string) map[string]map[string]string {
 	entries := map[string]map[string]string{}
-	for _, o := range of {
-		f := strings.Fields(o)
-		if entries[f[0]] == nil {
-			entries[f[0]] = map[string]string{}
+	for _, assignment := range assignments {
+		fields := strings.Fields(assignment)
+		if entries[fields[0]] == nil {
+			entries[fields[0]] = map[string]string{}
 		}
-		entries[f[0]][f[1]] = f[2]
+		entries[fields[0]][fields[1]] = fields[2]
 	}
 	return entries
 }
 
-func WithOptions(of ...string) map[string]any {
-	list := map[string]string{}
-	for _, o := range of {
-		list[o] = "true"
+// WithOptions returns the kubelet configuration that enables the named CPU Manager policy options.
+func WithOptions(names ...string) map[string]any {
+	options := map[string]string{}
+	for _, name := range names {
+		options[name] = "true"
 	}
-	return map[string]any{"cpuManagerPolicyOptions": list}
+	return map[string]any{"cpuManagerPolicyOptions": options}
 }
 
-// policyNone makes the node one whose CPU Manager does nothing.
+// WithPolicyNone sets the node's CPU Manager policy to none, in both the kubelet configuration and the checkpoint.
 func WithPolicyNone(b *Bundle) {
-	b.Config(map[string]any{"cpuManagerPolicy": "none"})
+	b.SetKubeletConfig(map[string]any{"cpuManagerPolicy": "none"})
 	b.Files[b.Root("var/lib/kubelet/cpu_manager_state")] = `{"policyName":"none","defaultCpuSet":"","checksum":1353318690}`
 }
 
-// SpoilChecksum changes the checksums of a manager's checkpoint.
+// SpoilChecksum makes the data checksum in the named kubelet checkpoint file wrong.
 func SpoilChecksum(b *Bundle, name string) {
 	file := b.Root("var/lib/kubelet/" + name)
 	_, rest, ok := strings.Cut(b.Files[file], `"dataChecksum":`)
@@ -88,9 +91,10 @@ func WithEviction(b *Bundle) {
 	b.Pod().Status.Message = "The node was low on resource: memory. Threshold quantity: 100Mi, available: 93Mi. "
 }
 
-func InVersion(on func(testing.TB) *Bundle, version string) func(testing.TB) *Bundle {
+// InVersion wraps a bundle constructor so that the bundle's node has the given kubelet version.
+func InVersion(newBundle func(testing.TB) *Bundle, version string) func(testing.TB) *Bundle {
 	return func(t testing.TB) *Bundle {
-		b := on(t)
+		b := newBundle(t)
 		WithVersion(version)(b)
 		return b
 	}

@@ -17,7 +17,7 @@ const LowOnMemory = "The node was low on resource: memory. Threshold quantity: 1
 // SMT2Memory is all memory of the recorded node smt2, in bytes.
 const SMT2Memory = 6084868 << 10
 
-// WithStatus makes the pod one that the kubelet has evicted, with a message.
+// WithStatus returns an edit that marks the pod as evicted by the kubelet, with the given status message.
 func WithStatus(message string) func(*Bundle) {
 	return func(b *Bundle) {
 		b.Pod().Status.Phase = corev1.PodFailed
@@ -26,9 +26,9 @@ func WithStatus(message string) func(*Bundle) {
 	}
 }
 
-// WithTry adds the kubelet's event of an eviction, some time before the bundle
-// was made; annotations in pairs.
-func WithTry(message string, before time.Duration, annotations ...string) func(*Bundle) {
+// WithEvictionEvent returns an edit that adds an Evicted event, dated the given time before the capture. annotations are pairs of key and
+// value.
+func WithEvictionEvent(message string, before time.Duration, annotations ...string) func(*Bundle) {
 	return func(b *Bundle) {
 		b.Event("Evicted", "", message, Captured.Add(-before))
 		e := &b.Events[len(b.Events)-1]
@@ -39,9 +39,8 @@ func WithTry(message string, before time.Duration, annotations ...string) func(*
 	}
 }
 
-// WithOther adds another pod to the node: a container app that runs, of which
-// the kubelet's summary says how much it uses.
-func WithOther(name string, priority int32, request string) func(*Bundle) {
+// WithOtherPod returns an edit that adds a running Burstable pod with the given priority and memory request to the node.
+func WithOtherPod(name string, priority int32, request string) func(*Bundle) {
 	return func(b *Bundle) {
 		p := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "shop", UID: OtherUID}}
 		p.Spec.NodeName = b.Node

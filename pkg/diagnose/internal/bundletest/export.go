@@ -20,7 +20,8 @@ var exportTo = flag.String("export-cases", "", "write the bundle of each RuleCas
 
 var notInFileName = regexp.MustCompile(`[^A-Za-z0-9]+`)
 
-// export writes the bundle and its question as a directory like those of testdata/cases.
+// export writes the bundle and its explain command to a new directory below root, in the layout of testdata/cases. If node is true, the
+// command explains the node instead of the pod.
 func (b *Bundle) export(t *testing.T, root string, node bool) {
 	t.Helper()
 	args := []string{"explain", "node", b.Node}
@@ -45,7 +46,7 @@ func (b *Bundle) export(t *testing.T, root string, node bool) {
 	}
 }
 
-// archive packs the bundle. The same files give the same bytes.
+// archive returns the bundle as a tar.gz archive. The same files always give the same bytes.
 func (b *Bundle) archive(t *testing.T) []byte {
 	t.Helper()
 	var out bytes.Buffer

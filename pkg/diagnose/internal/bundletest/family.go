@@ -28,7 +28,7 @@ func OpenShared(path string) (*snapshot.Snapshot, error) {
 	return open.(func() (*snapshot.Snapshot, error))()
 }
 
-// OpenTestBundle is [OpenShared] for a bundle that has to be sound.
+// OpenTestBundle calls [OpenShared], and fails the test on an error.
 func OpenTestBundle(t testing.TB, path string) *snapshot.Snapshot {
 	t.Helper()
 	s, err := OpenShared(path)
@@ -38,9 +38,8 @@ func OpenTestBundle(t testing.TB, path string) *snapshot.Snapshot {
 	return s
 }
 
-// Family is a group of codes that compete for the same data, with data sets
-// that tell them apart: what is right for one code is the neighbour where all
-// others must stay silent.
+// Family is a group of codes that could explain the same data, with test cases that distinguish them. A case that expects one code also
+// checks that the other codes are not reported.
 type Family struct {
 	Name  string
 	Codes []report.Code
@@ -98,6 +97,8 @@ func Run(t *testing.T, families []Family, explain Explain) {
 	}
 }
 
+// run builds the case's bundle, diagnoses it and checks the findings. A case with a known bug is skipped while it fails, and fails once it
+// passes.
 func (c RuleCase) run(t *testing.T, codes []report.Code, explain Explain) {
 	b := c.On(t)
 	if c.Edit != nil {
@@ -109,16 +110,16 @@ func (c RuleCase) run(t *testing.T, codes []report.Code, explain Explain) {
 	}
 	findings := explain(b, c.Node)
 	CheckWording(t, withCodes(findings, codes), c.Wording)
-	wrong := append(c.Check(findings, codes), grammarFaultsOfEach(findings, codes)...)
+	faults := append(c.Check(findings, codes), grammarFaultsOfEach(findings, codes)...)
 	switch {
 	case c.Bug == "":
-		for _, w := range wrong {
+		for _, w := range faults {
 			t.Error(w)
 		}
-	case len(wrong) == 0:
+	case len(faults) == 0:
 		t.Errorf("right now, so no longer a bug: %s", c.Bug)
 	default:
-		t.Skipf("%s\n%s", c.Bug, strings.Join(wrong, "\n"))
+		t.Skipf("%s\n%s", c.Bug, strings.Join(faults, "\n"))
 	}
 }
 
@@ -138,53 +139,54 @@ func withCodes(findings []report.Finding, codes []report.Code) []report.Finding 
 	return slices.DeleteFunc(slices.Clone(findings), func(f report.Finding) bool { return !slices.Contains(codes, f.Code) })
 }
 
-// Check lists what is wrong with the findings of some codes.
+// Check compares the findings that have one of the codes with the case's expectations, and returns a message for each mismatch.
 func (c RuleCase) Check(findings []report.Finding, codes []report.Code) []string {
-	var wrong, got []string
+	var faults, got []string
 	var text strings.Builder
 	family := withCodes(findings, codes)
 	for _, f := range family {
-		got = append(got, Spelled(f))
+		got = append(got, FormatFinding(f))
 		data, err := json.Marshal(f)
 		if err != nil {
-			wrong = append(wrong, err.Error())
+			faults = append(faults, err.Error())
 		}
 		text.Write(data)
 	}
-	wrong = append(wrong, Malformed(findings)...)
-	wrong = append(wrong, c.checkFirstWanted(findings)...)
-	wrong = append(wrong, CheckDetails(family, c.Has, c.HasNot)...)
+	faults = append(faults, Malformed(findings)...)
+	faults = append(faults, c.checkFirstWanted(findings)...)
+	faults = append(faults, CheckDetails(family, c.Has, c.HasNot)...)
 	want := slices.Clone(c.Want)
 	slices.Sort(want)
 	slices.Sort(got)
 	for _, w := range want {
 		if c.Loose && !slices.Contains(got, w) {
-			wrong = append(wrong, fmt.Sprintf("no %s; got %q", w, got))
+			faults = append(faults, fmt.Sprintf("no %s; got %q", w, got))
 		}
 	}
 	if diff := cmp.Diff(want, got); !c.Loose && diff != "" {
-		wrong = append(wrong, "(-want +got)\n"+diff)
+		faults = append(faults, "(-want +got)\n"+diff)
 	}
 	for _, n := range c.Not {
 		if slices.Contains(got, n) {
-			wrong = append(wrong, "unwanted "+n)
+			faults = append(faults, "unwanted "+n)
 		}
 	}
 	for _, s := range c.Text {
 		if !strings.Contains(text.String(), s) {
-			wrong = append(wrong, fmt.Sprintf("lacks %q: %s", s, text.String()))
+			faults = append(faults, fmt.Sprintf("lacks %q: %s", s, text.String()))
 		}
 	}
 	for _, s := range c.Lacks {
 		if strings.Contains(text.String(), s) {
-			wrong = append(wrong, fmt.Sprintf("has %q: %s", s, text.String()))
+			faults = append(faults, fmt.Sprintf("has %q: %s", s, text.String()))
 		}
 	}
-	return wrong
+	return faults
 }
 
-// checkFirstWanted compares the typed fields of the finding that Want names first. One of several such findings has to match.
-func (c RuleCase) checkFirstWanted(findings []report.Finding) (wrong []string) {
+// checkFirstWanted checks the reason, cause confidence and edits of the finding that Want names first, and returns the mismatches. If
+// several findings have that name, one match is enough.
+func (c RuleCase) checkFirstWanted(findings []report.Finding) (faults []string) {
 	if len(c.Want) == 0 {
 		if c.Reason != "" || c.CauseConfidence != "" || len(c.Edits) > 0 || c.NoEdits {
 			return []string{"Reason, CauseConfidence, Edits and NoEdits need a finding in Want"}
@@ -192,83 +194,85 @@ func (c RuleCase) checkFirstWanted(findings []report.Finding) (wrong []string) {
 		return nil
 	}
 	for _, f := range findings {
-		if Spelled(f) != c.Want[0] {
+		if FormatFinding(f) != c.Want[0] {
 			continue
 		}
 		mismatches := c.mismatches(f)
 		if len(mismatches) == 0 {
 			return nil
 		}
-		wrong = append(wrong, mismatches...)
+		faults = append(faults, mismatches...)
 	}
-	return wrong
+	return faults
 }
 
-func (c RuleCase) mismatches(f report.Finding) (wrong []string) {
+// mismatches returns a message for each difference between a finding and the case's expected reason, cause confidence and edits.
+func (c RuleCase) mismatches(f report.Finding) (faults []string) {
 	if c.Reason != "" && f.Reason != c.Reason {
-		wrong = append(wrong, fmt.Sprintf("%s has the reason %q, want %q", Spelled(f), f.Reason, c.Reason))
+		faults = append(faults, fmt.Sprintf("%s has the reason %q, want %q", FormatFinding(f), f.Reason, c.Reason))
 	}
 	if c.CauseConfidence != "" && f.CauseConfidence != c.CauseConfidence {
-		wrong = append(wrong, fmt.Sprintf("%s has the cause confidence %q, want %q", Spelled(f), f.CauseConfidence, c.CauseConfidence))
+		faults = append(faults, fmt.Sprintf("%s has the cause confidence %q, want %q", FormatFinding(f), f.CauseConfidence, c.CauseConfidence))
 	}
 	var changes []string
 	if len(f.Remedies) > 0 {
 		changes = Changes(f.Remedies[0].Steps.Edits())
 	}
 	if c.NoEdits && len(changes) > 0 {
-		wrong = append(wrong, fmt.Sprintf("%s has the edits %q, want none", Spelled(f), changes))
+		faults = append(faults, fmt.Sprintf("%s has the edits %q, want none", FormatFinding(f), changes))
 	}
 	for _, want := range c.Edits {
 		if !HasChange(changes, want) {
-			wrong = append(wrong, fmt.Sprintf("%s lacks the edit %q; got %q", Spelled(f), want, changes))
+			faults = append(faults, fmt.Sprintf("%s lacks the edit %q; got %q", FormatFinding(f), want, changes))
 		}
 	}
-	return wrong
+	return faults
 }
 
-// Malformed lists what no report may have, whatever it is about.
+// Malformed returns a message for each violation of the rules that hold for all findings: their order, severity, required fields, evidence
+// sources, and the absence of formatting errors.
 func Malformed(findings []report.Finding) []string {
-	var wrong []string
+	var faults []string
 	sorted := check.FromReport(findings)
 	check.Order(sorted)
 	for i := range sorted {
 		if got := findings[i]; sorted[i].Code != got.Code || sorted[i].Subject != got.Subject {
-			wrong = append(wrong, fmt.Sprintf("%s stands where %s should", Spelled(got), Spelled(sorted[i].Finding)))
+			faults = append(faults, fmt.Sprintf("%s stands where %s should", FormatFinding(got), FormatFinding(sorted[i].Finding)))
 		}
 	}
 	for _, f := range findings {
 		entry, ok := report.Lookup(f.Code)
 		if !ok || f.Severity.Rank() < entry.Severity.Rank() {
-			wrong = append(wrong, fmt.Sprintf("%s [%s] is not in the catalogue, or graver than there", f.Code, f.Severity))
+			faults = append(faults, fmt.Sprintf("%s [%s] is not in the catalogue, or graver than there", f.Code, f.Severity))
 		}
 		if f.Confidence.Rank() > report.Possible.Rank() || f.Subject.Kind == "" || f.Subject.Name == "" || !strings.HasSuffix(f.Summary, ".") {
-			wrong = append(wrong, fmt.Sprintf("%s is incomplete: %+v", f.Code, f))
+			faults = append(faults, fmt.Sprintf("%s is incomplete: %+v", f.Code, f))
 		}
 		if f.CauseConfidence != "" && f.CauseConfidence.Rank() < f.Confidence.Rank() {
-			wrong = append(wrong, fmt.Sprintf("%s is more confident of its cause (%s) than of the event", Spelled(f), f.CauseConfidence))
+			faults = append(faults, fmt.Sprintf("%s is more confident of its cause (%s) than of the event", FormatFinding(f), f.CauseConfidence))
 		}
 		if len(f.Because) == 0 && f.Code != report.EvidenceMissing && f.Code != report.ShrinkBlockerUnknown {
-			wrong = append(wrong, fmt.Sprintf("%s has no evidence", f.Code))
+			faults = append(faults, fmt.Sprintf("%s has no evidence", f.Code))
 		}
 		for _, e := range f.Because {
 			if kind, _, ok := strings.Cut(e.Source, ":"); !ok || !slices.Contains([]string{"node", "kubelet", "api", "kernel", "karpenter", "prometheus", "flag", "run"}, kind) {
-				wrong = append(wrong, fmt.Sprintf("%s: source %q", f.Code, e.Source))
+				faults = append(faults, fmt.Sprintf("%s: source %q", f.Code, e.Source))
 			}
 		}
 		data, err := json.Marshal(f)
 		if err != nil {
-			wrong = append(wrong, err.Error())
+			faults = append(faults, err.Error())
 		}
 		for _, s := range []string{"%!", "NaN", "Inf ", "+Inf", "<nil>"} {
 			if strings.Contains(string(data), s) {
-				wrong = append(wrong, fmt.Sprintf("%s has %q: %s", f.Code, s, data))
+				faults = append(faults, fmt.Sprintf("%s has %q: %s", f.Code, s, data))
 			}
 		}
 	}
-	return wrong
+	return faults
 }
 
-// Spelled is a finding as a RuleCase writes it.
-func Spelled(f report.Finding) string {
+// FormatFinding formats a finding as "code@container confidence", the form that [RuleCase.Want] uses.
+func FormatFinding(f report.Finding) string {
 	return fmt.Sprintf("%s@%s %s", f.Code, f.Subject.Container, f.Confidence)
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// GrammarFaults lists where the screen of a report breaks the grammar of package screen, or contradicts itself.
+// GrammarFaults returns a message for each place where a report's screen violates the layout rules of package screen, or contradicts
+// itself.
 func GrammarFaults(r report.Report) []string {
 	if r.Answer.Brief == nil {
 		return []string{"the answer has no brief"}
@@ -21,7 +22,8 @@ func GrammarFaults(r report.Report) []string {
 	return slices.Concat(factFaults(s, *r.Answer), actionFaults(s, *r.Answer), formFaults(s, *r.Answer), asideFaults(s, *r.Answer), contradictionsIn(s))
 }
 
-// grammarFaultsOfEach answers with each finding of the codes in turn, and lists the faults of those screens.
+// grammarFaultsOfEach builds a screen with each finding that has one of the codes as the lead, and returns the layout faults of all those
+// screens.
 func grammarFaultsOfEach(findings []report.Finding, codes []report.Code) (faults []string) {
 	for _, lead := range withCodes(findings, codes) {
 		question := check.Question{
@@ -38,12 +40,14 @@ func grammarFaultsOfEach(findings []report.Finding, codes []report.Code) (faults
 		ranked, answer := question.Answer()
 		r := brief.Add(report.Report{Metadata: report.Metadata{Name: lead.Subject.Name}, Answer: answer, Findings: check.Output(ranked)})
 		for _, fault := range GrammarFaults(r) {
-			faults = append(faults, fmt.Sprintf("the screen of %s: %s", Spelled(lead), fault))
+			faults = append(faults, fmt.Sprintf("the screen of %s: %s", FormatFinding(lead), fault))
 		}
 	}
 	return faults
 }
 
+// factFaults checks the facts and the table of a screen: their number, their labels, and that the cause is shown. It returns a message for
+// each fault.
 func factFaults(s screen.Screen, answer report.Answer) (faults []string) {
 	isPicture := func(row screen.Row) bool { return row.Marks != "" || row.Label == screen.NUMA }
 	limit := screen.MaxFacts
@@ -76,6 +80,8 @@ func factFaults(s screen.Screen, answer report.Answer) (faults []string) {
 // actionOrder is the order of the rows below the action. A command without a label stands where the steps do.
 var actionOrder = []screen.Label{screen.Changes, screen.Warning, screen.Step, screen.Verify, screen.Instead}
 
+// actionFaults checks that a screen shows the answer's action exactly once, with the rows below it in actionOrder. It returns a message for
+// each fault.
 func actionFaults(s screen.Screen, answer report.Answer) (faults []string) {
 	if len(s.Action) == 0 {
 		if answer.Action != report.ActionOK {
@@ -86,23 +92,25 @@ func actionFaults(s screen.Screen, answer report.Answer) (faults []string) {
 	if first := s.Action[0]; first.Label.String() != string(answer.Action) || first.Text == "" {
 		faults = append(faults, fmt.Sprintf("the action is %q, and its row %s %q", answer.Action, first.Name(), first.Text))
 	}
-	reached := 0
+	lastPosition := 0
 	for _, row := range s.Action[1:] {
-		place := slices.Index(actionOrder, row.Label)
+		position := slices.Index(actionOrder, row.Label)
 		if row.Label == screen.NoLabel {
-			place = reached
+			position = lastPosition
 		}
 		if row.Label == screen.NoLabel && row.Command+row.YAML != "" {
-			place = slices.Index(actionOrder, screen.Step)
+			position = slices.Index(actionOrder, screen.Step)
 		}
-		if place < reached {
+		if position < lastPosition {
 			faults = append(faults, "a second action, or a row out of order: "+row.Name()+" "+row.Text)
 		}
-		reached = max(reached, place)
+		lastPosition = max(lastPosition, position)
 	}
 	return faults
 }
 
+// formFaults checks the commands on a screen: only an active step has one, a change appears in one form, the undo is not shown, and the
+// verify command is. It returns a message for each fault.
 func formFaults(s screen.Screen, answer report.Answer) (faults []string) {
 	passive := answer.Action == report.ActionOK || answer.Action == report.ActionWait
 	var commands string
@@ -132,6 +140,8 @@ func formFaults(s screen.Screen, answer report.Answer) (faults []string) {
 	return faults
 }
 
+// asideFaults checks the number of notes and further problems on a screen, that a proven answer requests no more data, and that no serious
+// warning is left out. It returns a message for each fault.
 func asideFaults(s screen.Screen, answer report.Answer) (faults []string) {
 	rows := slices.Concat(s.Action, s.Notes)
 	if n := countRows(rows, func(row screen.Row) bool { return row.Label.IsAside() }); n > screen.MaxAsides {

@@ -15,17 +15,18 @@ import (
 // A CPURow is a CPU's core, NUMA node and last level cache; sockets are nodes.
 type CPURow struct{ Core, Node, Cache int }
 
-// Adjacent are CPUs of cores with so many threads, which have adjacent numbers.
-func Adjacent(cpus, threads, perNode, perCache int) []CPURow {
+// AdjacentThreads returns a CPU topology in which the threads of a core have consecutive CPU IDs. The arguments after cpus are the CPUs per
+// core, per NUMA node and per cache.
+func AdjacentThreads(cpus, perCore, perNode, perCache int) []CPURow {
 	var rows []CPURow
 	for id := range cpus {
-		rows = append(rows, CPURow{Core: id / threads, Node: id / perNode, Cache: id / perCache})
+		rows = append(rows, CPURow{Core: id / perCore, Node: id / perNode, Cache: id / perCache})
 	}
 	return rows
 }
 
-// Apart are CPUs of 2-thread cores whose siblings are half the machine apart.
-func Apart(cpus int) []CPURow {
+// DistantThreads returns a CPU topology with two threads per core, whose CPU IDs differ by half the number of CPUs.
+func DistantThreads(cpus int) []CPURow {
 	var rows []CPURow
 	for id := range cpus {
 		rows = append(rows, CPURow{Core: id % (cpus / 2)})
@@ -33,18 +34,18 @@ func Apart(cpus int) []CPURow {
 	return rows
 }
 
-// Hybrid has two cores of two threads and four of one.
+// Hybrid returns a CPU topology with two cores of two threads and four cores of one thread.
 func Hybrid() []CPURow {
-	rows := Adjacent(8, 1, 8, 8)
+	rows := AdjacentThreads(8, 1, 8, 8)
 	for id, core := range []int{0, 0, 1, 1, 2, 3, 4, 5} {
 		rows[id].Core = core
 	}
 	return rows
 }
 
-// OnMachine is a node of that machine with these pods; the first is asked about.
-// entries are the CPU Manager's, by pod and container; the pool is the rest.
-func OnMachine(rows []CPURow, config map[string]any, pool string, entries map[string]map[string]string, pods ...corev1.Pod) func(testing.TB) *Bundle {
+// OnMachine returns a constructor for a bundle with one node that has the given CPU topology, kubelet configuration and pods. The first pod
+// is the one to diagnose. sharedPool and entries are the default CPU set and the exclusive assignments in the CPU Manager's checkpoint.
+func OnMachine(rows []CPURow, config map[string]any, sharedPool string, entries map[string]map[string]string, pods ...corev1.Pod) func(testing.TB) *Bundle {
 	return func(t testing.TB) *Bundle {
 		b := &Bundle{T: t, Files: map[string]string{}, Node: "n1", Pods: pods, Events: []corev1.Event{}}
 		b.Files["bundle.json"] = `{"formatVersion":1,"capturedAt":"2026-11-30T10:00:00Z"}`
@@ -59,7 +60,7 @@ func OnMachine(rows []CPURow, config map[string]any, pool string, entries map[st
 		}
 		configz, _ := json.Marshal(map[string]any{"kubeletconfig": settings})
 		b.Files["nodes/n1/configz.json"] = string(configz)
-		state, _ := json.Marshal(map[string]any{"policyName": "static", "defaultCpuSet": pool, "entries": entries})
+		state, _ := json.Marshal(map[string]any{"policyName": "static", "defaultCpuSet": sharedPool, "entries": entries})
 		b.Files[b.Root("var/lib/kubelet/cpu_manager_state")] = string(state)
 		node := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n1"}}
 		node.Status.NodeInfo.KubeletVersion = "v1.37.2"
@@ -70,8 +71,8 @@ func OnMachine(rows []CPURow, config map[string]any, pool string, entries map[st
 	}
 }
 
-// Whole is a Guaranteed pod that came in that minute; its UID is its name.
-func Whole(name string, minute int, cpus string) corev1.Pod {
+// GuaranteedPod returns a running Guaranteed pod on node n1 that was created at the given minute after 08:00. Its UID is its name.
+func GuaranteedPod(name string, minute int, cpus string) corev1.Pod {
 	at := metav1.NewTime(time.Date(2026, 11, 30, 8, minute, 0, 0, time.UTC))
 	p := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name, UID: types.UID(name), CreationTimestamp: at}}
 	r := corev1.ResourceRequirements{Requests: Amounts("cpu", cpus, "memory", "64Mi"), Limits: Amounts("cpu", cpus, "memory", "64Mi")}
@@ -82,12 +83,12 @@ func Whole(name string, minute int, cpus string) corev1.Pod {
 	return p
 }
 
-// Sparse is a machine with NUMA nodes of those ids, whose distances are known, a
-// pod that fits either, and prefer-closest-numa-nodes.
-func Sparse(ids ...string) func(testing.TB) *Bundle {
+// SparseNUMA returns a constructor for a bundle whose node has NUMA nodes with the given IDs and the option prefer-closest-numa-nodes. Its
+// one pending pod fits on any NUMA node.
+func SparseNUMA(ids ...string) func(testing.TB) *Bundle {
 	config := map[string]any{"topologyManagerPolicy": "best-effort", "topologyManagerPolicyOptions": map[string]string{"prefer-closest-numa-nodes": "true"}}
-	rows := Adjacent(4*len(ids), 2, 4, 4)
-	waiting := Whole("a", 1, "2")
+	rows := AdjacentThreads(4*len(ids), 2, 4, 4)
+	waiting := GuaranteedPod("a", 1, "2")
 	waiting.Status = corev1.PodStatus{Phase: corev1.PodPending}
 	return func(t testing.TB) *Bundle {
 		b := OnMachine(rows, config, "0-7", nil, waiting)(t)
@@ -109,7 +110,7 @@ func Sparse(ids ...string) func(testing.TB) *Bundle {
 	}
 }
 
-// KubeletDown makes the node one that no kubelet answers for.
+// KubeletDown sets the node's Ready condition to Unknown, as when its kubelet stops reporting.
 func KubeletDown(b *Bundle) {
 	for i := range b.Object().Status.Conditions {
 		if c := &b.Object().Status.Conditions[i]; c.Type == corev1.NodeReady {
@@ -119,8 +120,8 @@ func KubeletDown(b *Bundle) {
 	}
 }
 
-// WithLscpu gives the node another machine: rows of CPU, core, socket and NUMA
-// node. Its files of the old one and its checkpoints go.
+// WithLscpu returns an edit that replaces the node's CPU topology with lscpu rows of the form "CPU,CORE,SOCKET,NODE". It also deletes the
+// kubelet's checkpoints.
 func WithLscpu(rows ...string) func(*Bundle) {
 	return func(b *Bundle) {
 		b.Forget(b.Root("sys/devices/system"))
@@ -130,7 +131,7 @@ func WithLscpu(rows ...string) func(*Bundle) {
 	}
 }
 
-// UnevenNodes are four NUMA nodes of 5, 5, 4 and 4 CPUs in two cores each.
+// UnevenNodes returns the lscpu rows of four NUMA nodes with 5, 5, 4 and 4 CPUs, in two cores each.
 func UnevenNodes() []string {
 	var rows []string
 	cpu := 0

@@ -34,25 +34,25 @@ func (b *Bundle) Processes(container string, list ...Process) {
 	for i, p := range list {
 		pid := cmp.Or(p.PID, 70000+100*i)
 		threads := max(1, len(p.Threads))
-		caught := "0000000000004002"
+		caughtSignals := "0000000000004002"
 		if p.Go {
 			threads = max(2, threads)
-			caught = "fffffffd7fc1feff" // the Go runtime handles almost every signal
+			caughtSignals = "fffffffd7fc1feff" // the Go runtime handles almost every signal
 		}
 		dir := fmt.Sprintf("proc/%d/", pid)
 		b.Files[b.Root(dir+"cgroup")] = "0::" + b.Dir(PodGroup) + "/" + b.ScopeName(id) + "\n"
 		rss := p.AnonMiB + p.ShmemMiB
 		b.Files[b.Root(dir+"status")] = fmt.Sprintf("Name:\t%s\nPPid:\t%d\nVmHWM:\t%d kB\nVmRSS:\t%d kB\nRssAnon:\t%d kB\nRssFile:\t0 kB\nRssShmem:\t%d kB\nThreads:\t%d\nSigCgt:\t%s\n",
-			p.Name, p.Parent, max(p.PeakMiB, rss)<<10, rss<<10, p.AnonMiB<<10, p.ShmemMiB<<10, threads, caught)
+			p.Name, p.Parent, max(p.PeakMiB, rss)<<10, rss<<10, p.AnonMiB<<10, p.ShmemMiB<<10, threads, caughtSignals)
 		if p.Command != "" {
 			b.Files[b.Root(dir+"cmdline")] = strings.Join(program.Parse(p.Command).Words(), " ") + "\n"
 		}
-		for t, grew := range p.Threads {
+		for t, increase := range p.Threads {
 			file := func(sample int) string {
 				return fmt.Sprintf("nodes/%s/samples/%d/root/%stask/%d/schedstat", b.Node, sample, dir, pid+t)
 			}
 			b.Files[file(0)] = "1000 0 1\n"
-			b.Files[file(1)] = fmt.Sprintf("%d %d 2\n", 1000+grew[0], grew[1])
+			b.Files[file(1)] = fmt.Sprintf("%d %d 2\n", 1000+increase[0], increase[1])
 		}
 	}
 }

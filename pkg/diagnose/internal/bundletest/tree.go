@@ -42,14 +42,14 @@ func (t Tree) Add(file string, data []byte) {
 	}
 }
 
-// With is a copy in which a file of the tree has other data.
+// With returns a copy of the tree in which an existing file has the given data.
 func (t Tree) With(file string, data []byte) Tree {
 	t.Files = maps.Clone(t.Files)
 	t.Files[file] = data
 	return t
 }
 
-// Without is a copy that lacks files, and the folders that held nothing else.
+// Without returns a copy of the tree without the given files, and without the folders that become empty.
 func (t Tree) Without(files ...string) Tree {
 	out := newTree(len(t.Files))
 	for file, data := range t.Files {

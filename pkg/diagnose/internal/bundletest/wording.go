@@ -56,6 +56,7 @@ func CheckWording(t *testing.T, findings []report.Finding, w Wording) {
 	}
 }
 
+// sentences returns the texts of those parts of a finding that w selects.
 func (w Wording) sentences(f report.Finding) (lines []string) {
 	add := func(part Wording, texts ...string) {
 		if line := strings.TrimSpace(strings.Join(texts, " ")); w&part != 0 && line != "" {

@@ -5,7 +5,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Next returns a remedy that is a look, not a change: its result decides the fix. steps may be nil.
+// Next returns a remedy that gathers information instead of changing something. Its result decides the fix. steps may be nil.
 func Next(summary string, steps change.Steps) Remedy {
 	return Remedy{Summary: summary, Steps: steps, Action: report.ActionNext}
 }
@@ -13,7 +13,7 @@ func Next(summary string, steps change.Steps) Remedy {
 // Wait returns a remedy which says that the problem ends by itself, and when. The screen's label says "Wait", so summary need not.
 func Wait(summary string) Remedy { return Remedy{Summary: summary, Action: report.ActionWait} }
 
-// Does returns what the remedy asks of the reader: the action that its rule set, or else the one that follows from its steps.
+// Does returns the action that the remedy asks the user to take: the one that its rule set, or else the one that follows from its steps.
 func (r Remedy) Does() report.Action {
 	onlyReads := r.Steps.Runnable() && r.Steps.Effect() == change.Reads && len(r.Settings) == 0
 	switch {
@@ -30,8 +30,8 @@ func (r Remedy) Does() report.Action {
 // isPassive reports whether a remedy asks the reader to do nothing.
 func isPassive(r Remedy) bool { return r.Does() == report.ActionOK || r.Does() == report.ActionWait }
 
-// actionOf returns the action of an answer: that of the first remedy that it shows. Without one, missing data is the action only if it
-// keeps the answer open.
+// actionOf returns the action of an answer, which is that of the first remedy that it shows. Without a remedy, the action is to get missing
+// data if the answer is uncertain, to wait if the problem is transient, or else nothing.
 func actionOf(d Draft, lacksData bool) report.Action {
 	if usable := withoutFailed(d.Remedies); len(usable) > 0 {
 		primary, _ := splitAlternatives(usable)

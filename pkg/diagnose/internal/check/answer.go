@@ -14,8 +14,8 @@ import (
 // Draft is a copy of the lead finding, which a question may reword before it becomes the answer.
 type Draft struct {
 	Finding
-	// About names the subject, and Status is what kubectl shows of it.
-	About, Status string
+	// SubjectText names the subject, and Status is what kubectl shows of it.
+	SubjectText, Status string
 	// Proof names what the confidence rests on.
 	Proof string
 	// Table lists what the answer is about, with all rows. The default screen shows the first ones.
@@ -26,16 +26,16 @@ type Draft struct {
 	Unread, UnreadFlag string
 	// Record offers to record the next run.
 	Record *report.RunOffer
-	// More counts the other findings that are critical or warnings.
-	More int
-	// Again is the command that asks the same question, to which a hint adds its flags. It is empty if there is none.
-	Again change.Steps
+	// OtherProblems counts the other findings that are critical or warnings.
+	OtherProblems int
+	// RerunCommand is the command that repeats the diagnosis, to which a hint adds its flags. It is empty if there is none.
+	RerunCommand change.Steps
 }
 
 // NewDraft returns an editable answer that starts as a copy of the main finding, findings[lead], and counts the other problems.
 func NewDraft(findings []Finding, lead int) Draft {
 	f := findings[lead]
-	d := Draft{Finding: f, About: SubjectText(f.Subject), Proof: EvidenceSources(f.Because)}
+	d := Draft{Finding: f, SubjectText: SubjectText(f.Subject), Proof: EvidenceSources(f.Because)}
 	d.State = f.Happened()
 	d.Role = f.Plays()
 	d.Past = false
@@ -43,7 +43,7 @@ func NewDraft(findings []Finding, lead int) Draft {
 	d.Figures = slices.Clip(f.Figures)
 	for i, other := range findings {
 		if i != lead && other.Severity != report.Info {
-			d.More++
+			d.OtherProblems++
 		}
 	}
 	return d
@@ -72,10 +72,10 @@ func NewAnswer(d Draft) *report.Answer {
 	}
 	unread := advice.Text
 	command := ""
-	if advice.Flag != "" && len(d.Again) > 0 {
+	if advice.Flag != "" && len(d.RerunCommand) > 0 {
 		unread = advice.Missing
-		command = d.Again.Flags(advice.Flag).String()
-		if len(d.Remedies) > 0 && d.Remedies[0].Steps.Equal(d.Again.Flags(advice.Flag)) {
+		command = d.RerunCommand.Flags(advice.Flag).String()
+		if len(d.Remedies) > 0 && d.Remedies[0].Steps.Equal(d.RerunCommand.Flags(advice.Flag)) {
 			command = "" // the fix is that command
 			advice.Needed = false
 		}
@@ -83,10 +83,10 @@ func NewAnswer(d Draft) *report.Answer {
 		advice.Action = advice.Text // there is no command to show the flag in, so the text must not be cut
 	}
 	return &report.Answer{
-		State: d.State, Title: d.Heading(), Status: d.Status, Subject: d.About, Headline: d.Headline,
+		State: d.State, Title: d.Heading(), Status: d.Status, Subject: d.SubjectText, Headline: d.Headline,
 		Code: d.Code, Reason: d.Reason, Role: d.Role, Confidence: d.Confidence, CauseConfidence: d.CauseConfidence,
 		Proof: d.Proof, Figures: d.Figures, Table: d.Table, Action: actionOf(d, unread != ""), Fix: SelectFix(d.Remedies),
-		Unread: unread, UnreadCommand: command, UnreadAction: advice.Action, Record: d.Record, More: d.More,
+		Unread: unread, UnreadCommand: command, UnreadAction: advice.Action, Record: d.Record, More: d.OtherProblems,
 		Gap: screen.Gap{Sources: advice.Sources, Why: advice.Why, Flag: advice.Flag, Needed: advice.Needed},
 	}
 }

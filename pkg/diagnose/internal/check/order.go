@@ -62,10 +62,10 @@ func relevanceRank(f Finding) int {
 // Explains reports whether effect is a consequence of cause. Findings about different objects of one kind never explain each other.
 // Nor do findings about different containers, except for kubelet admission, which applies to the whole pod.
 func Explains(cause, effect Finding) bool {
-	subject := cause.Subject
-	owner := effect.Subject
-	otherObject := subject.Kind == owner.Kind && (subject.Namespace != owner.Namespace || subject.Name != owner.Name)
-	otherContainer := differentContainers(subject, owner) && effect.Code.Group() != report.GroupAdmission
+	causeSubject := cause.Subject
+	effectSubject := effect.Subject
+	otherObject := causeSubject.Kind == effectSubject.Kind && (causeSubject.Namespace != effectSubject.Namespace || causeSubject.Name != effectSubject.Name)
+	otherContainer := differentContainers(causeSubject, effectSubject) && effect.Code.Group() != report.GroupAdmission
 	return slices.Contains(cause.Explains, effect.Code) && !otherObject && !otherContainer
 }
 
@@ -77,30 +77,30 @@ func Mark(findings []Finding, lead int) {
 	}
 	var causes []Finding
 	for i := range findings {
-		f := &findings[i]
-		f.Lead = i == lead
-		f.Repeats = false
-		f.Alike = nil
-		if len(f.Explains) > 0 {
-			causes = append(causes, *f)
+		finding := &findings[i]
+		finding.Lead = i == lead
+		finding.Repeats = false
+		finding.Alike = nil
+		if len(finding.Explains) > 0 {
+			causes = append(causes, *finding)
 		}
 	}
 	markedByObject := map[report.Subject][]*Finding{}
-	mark := func(f *Finding) {
-		object := f.Subject
+	mark := func(finding *Finding) {
+		object := finding.Subject
 		object.Container = ""
-		f.Consequence = slices.ContainsFunc(causes, func(cause Finding) bool { return Explains(cause, *f) })
+		finding.Consequence = slices.ContainsFunc(causes, func(cause Finding) bool { return Explains(cause, *finding) })
 		for _, earlier := range markedByObject[object] {
-			if isSameInOtherContainer(earlier, f) {
-				f.Repeats = true
-				if f.Plays() != report.RoleHealthy && !slices.Contains(earlier.Alike, f.Subject.Container) {
-					earlier.Alike = append(earlier.Alike, f.Subject.Container)
+			if isSameInOtherContainer(earlier, finding) {
+				finding.Repeats = true
+				if finding.Plays() != report.RoleHealthy && !slices.Contains(earlier.Alike, finding.Subject.Container) {
+					earlier.Alike = append(earlier.Alike, finding.Subject.Container)
 				}
 				return
 			}
-			f.Repeats = f.Repeats || sameCause(earlier, f)
+			finding.Repeats = finding.Repeats || sameCause(earlier, finding)
 		}
-		markedByObject[object] = append(markedByObject[object], f)
+		markedByObject[object] = append(markedByObject[object], finding)
 	}
 	mark(&findings[lead])
 	for i := range findings {
@@ -110,8 +110,8 @@ func Mark(findings []Finding, lead int) {
 		}
 	}
 	for i := range findings {
-		if f := &findings[i]; len(f.Alike) == 1 && slices.ContainsFunc(f.Figures, isOthersFigure) {
-			f.Alike = nil // a figure already names the other container
+		if finding := &findings[i]; len(finding.Alike) == 1 && slices.ContainsFunc(finding.Figures, isOthersFigure) {
+			finding.Alike = nil // a figure already names the other container
 		}
 	}
 }
@@ -156,8 +156,8 @@ func sameCause(earlier, f *Finding) bool {
 	if len(f.Remedies) > 0 && len(f.Remedies[0].Steps) > 0 {
 		return len(earlier.Remedies) > 0 && earlier.Remedies[0].Steps.Equal(f.Remedies[0].Steps)
 	}
-	otherKills := isProvenKillOnNode(earlier) && isProvenKillOnNode(f) // one kill has only one proven cause
-	return earlier.Code != f.Code && earlier.Happened() == f.Happened() && f.Code.Group() != report.GroupShrinking && !otherKills
+	distinctKills := isProvenKillOnNode(earlier) && isProvenKillOnNode(f) // one kill has only one proven cause
+	return earlier.Code != f.Code && earlier.Happened() == f.Happened() && f.Code.Group() != report.GroupShrinking && !distinctKills
 }
 
 func isProvenKillOnNode(f *Finding) bool {

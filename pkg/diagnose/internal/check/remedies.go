@@ -13,26 +13,26 @@ import (
 type checkRank int
 
 const (
-	simulatedCure checkRank = iota
-	admissible
-	unchecked
-	search // it only asks where else the pod would fit
-	failed
+	rankSimulatedCure checkRank = iota
+	rankAdmissible
+	rankUnchecked
+	rankNodeSearch // it only asks where else the pod would fit
+	rankFailed
 )
 
 // checkRankOf returns a sort key for a fix, from the outcome of its check. Lower is better.
 func checkRankOf(r Remedy) checkRank {
 	switch {
 	case Failed(r):
-		return failed
+		return rankFailed
 	case IsNodeSearch(r):
-		return search
+		return rankNodeSearch
 	case r.Check != nil && r.Check.Outcome == report.Clears:
-		return simulatedCure
+		return rankSimulatedCure
 	case r.Check != nil && r.Check.Outcome == report.Admissible:
-		return admissible
+		return rankAdmissible
 	}
-	return unchecked
+	return rankUnchecked
 }
 
 // Failed reports whether a remedy was checked and does not work.

@@ -88,8 +88,8 @@ func Truncate(s string, maxRunes int) string {
 	return string(r[:maxRunes]) + "…"
 }
 
-// Headline shortens a text to [LongestHeadline] characters by dropping words from its end. It never cuts a name, which the reader may have
-// to type: a long one counts as a word of ordinary length, and the screen wraps.
+// Headline shortens a text to [LongestHeadline] characters by dropping words from its end. A long object name counts as a word of ordinary
+// length and is never cut, because the user may have to type it. The screen wraps it instead.
 func Headline(s string) string {
 	const (
 		ordinaryWordLength = 16
@@ -98,11 +98,11 @@ func Headline(s string) string {
 	words := strings.Split(s, " ")
 	length := -1 // the first word has no space before it
 	for i, word := range words {
-		counted := utf8.RuneCountInString(word)
-		if counted <= longestName && !strings.ContainsFunc(word, func(r rune) bool { return r > unicode.MaxASCII }) {
-			counted = min(counted, ordinaryWordLength)
+		wordLength := utf8.RuneCountInString(word)
+		if wordLength <= longestName && !strings.ContainsFunc(word, func(r rune) bool { return r > unicode.MaxASCII }) {
+			wordLength = min(wordLength, ordinaryWordLength)
 		}
-		length += 1 + counted
+		length += 1 + wordLength
 		if isLast := i == len(words)-1; length < LongestHeadline || (isLast && length == LongestHeadline) {
 			continue
 		}
@@ -166,11 +166,11 @@ func CPUSetText(s cpuset.Set) *string {
 }
 
 // Verb returns the singular form if n is 1, and otherwise the plural form.
-func Verb(n int, one, many string) string {
+func Verb(n int, singular, plural string) string {
 	if n == 1 {
-		return one
+		return singular
 	}
-	return many
+	return plural
 }
 
 // BytesWithExact formats a size both rounded and exactly, such as "1Ki (1024 bytes)".

@@ -19,11 +19,11 @@ type Cause struct {
 	Alternatives []check.Remedy
 }
 
-// Fixes are the fix and its alternatives.
+// Fixes returns the fix, followed by its alternatives.
 func (c Cause) Fixes() []check.Remedy { return append([]check.Remedy{c.Remedy}, c.Alternatives...) }
 
-// Describe copies the cause into a finding and replaces the finding's remedies.
-func (c Cause) Describe(f *check.Finding) {
+// ApplyTo copies the cause into a finding and replaces the finding's remedies.
+func (c Cause) ApplyTo(f *check.Finding) {
 	f.Reason = c.Reason
 	f.Key = c.Key
 	f.Headline = c.Headline
@@ -34,13 +34,13 @@ func (c Cause) Describe(f *check.Finding) {
 	}
 }
 
-// CauseOf is the cause that a matched signature stands for on this node.
+// CauseOf converts a matched error signature into a Cause, with the fix that applies on this node.
 func CauseOf(n *facts.Node, m signatures.Match) Cause {
 	return Cause{Reason: m.Reason, Key: m.Key, Headline: m.Headline, ShortFix: m.ShortFix, Confidence: m.Confidence,
 		Remedy: nodefix.FixFor(n, m), Alternatives: check.Alternatives(m.Instead)}
 }
 
-// Recognize returns the cause of a message by the first table that knows it.
+// Recognize returns the cause of an error message, from the first signature table that matches it. It returns false if none does.
 func Recognize(n *facts.Node, message string, tables ...*signatures.Table) (Cause, bool) {
 	message = facts.ExtractRuncErrors(message)
 	for _, table := range tables {

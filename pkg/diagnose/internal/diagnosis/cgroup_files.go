@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// FilesDiffer reports the cgroup files of a pod and its containers that do not match the spec.
+// FilesDiffer returns a finding for each of the named cgroup files, of a pod or its containers, whose value does not match the pod spec.
 func FilesDiffer(pod *facts.Pod, code report.Code, files ...string) []check.Finding {
 	if pod.GroupsErr != nil || pod.Ended() {
 		return nil
@@ -55,18 +55,19 @@ func withDefaults(wants []cgroup.FileValues, files []string) []cgroup.FileValues
 	return out
 }
 
-// CompareFile returns a finding if the file holds none of the accepted values. An unread file is recorded as a gap.
-func CompareFile(n *facts.Node, code report.Code, subject report.Subject, who string, g cgroup.Group, want cgroup.FileValues) []check.Finding {
+// CompareFile returns a finding if a cgroup file holds none of the accepted values. cgroupName names the cgroup in the text, such as
+// "container app". A file that was not read is recorded as a gap.
+func CompareFile(n *facts.Node, code report.Code, subject report.Subject, cgroupName string, g cgroup.Group, want cgroup.FileValues) []check.Finding {
 	got, err := fileText(g, want.File)
 	if len(want.Accept) == 0 {
 		return nil
 	}
 	if err != nil {
-		n.Gaps.AddError(n.FilePath(g.File(want.File)), err, want.File+" of "+who+" is not compared with the spec", "")
+		n.Gaps.AddError(n.FilePath(g.File(want.File)), err, want.File+" of "+cgroupName+" is not compared with the spec", "")
 		return nil
 	}
 	if slices.ContainsFunc(want.Accept, func(v cgroup.Value) bool {
-		return equivalent(want.File, v.Text, got)
+		return haveSameEffect(want.File, v.Text, got)
 	}) {
 		return nil
 	}
@@ -74,23 +75,23 @@ func CompareFile(n *facts.Node, code report.Code, subject report.Subject, who st
 	if periodUnknown := want.File == "cpu.max" && n.ConfigErr != nil; periodUnknown || n.ConfigFile != "" {
 		confidence = report.Likely // the kubelet's actual period, cpuCFSQuota and reservations may differ
 	}
-	f := check.NewFinding(code, confidence, subject, fmt.Sprintf("%s of %s is %q, where the kubelet and the runtime write %s.", want.File, who, got, Alternatives(want.Accept)),
+	f := check.NewFinding(code, confidence, subject, fmt.Sprintf("%s of %s is %q, where the kubelet and the runtime write %s.", want.File, cgroupName, got, FormatAcceptedValues(want.Accept)),
 		n.FileEvidence(g.File(want.File), "", got, "matches neither the spec, nor the allocated resources, nor what the runtime reports"))
 	f.Headline = fileHeadline(want.File, got, want.Accept[0].Text)
-	var sums []string
+	var calculations []string
 	for _, v := range want.Accept {
 		if v.Arithmetic != "" {
-			sums = append(sums, v.Arithmetic)
+			calculations = append(calculations, v.Arithmetic)
 		}
 	}
-	f.Arithmetic = strings.Join(sums, "; ")
+	f.Arithmetic = strings.Join(calculations, "; ")
 	f.Remedies = []check.Remedy{{
 		Action:  report.ActionNext,
 		Summary: "Find what else writes " + want.File + ": a systemd drop-in, an NRI plugin, a manual change, or a runtime that was replaced under the running container.",
 		Effect:  "Restarting the container (for the pod's own cgroup: deleting the pod) makes the kubelet and the runtime rewrite it.",
 	}}
-	if now, err := g.CPUMax(); err == nil && want.File == "cpu.max" {
-		if e, ok := n.ScaledPeriod(now); ok {
+	if cpuMax, err := g.CPUMax(); err == nil && want.File == "cpu.max" {
+		if e, ok := n.ScaledPeriod(cpuMax); ok {
 			f.Because = append(f.Because, e)
 			f.Remedies = []check.Remedy{{
 				Summary: "Set a longer cpuCFSQuotaPeriod. The kernel's timer could not keep up, and doubled the period and the quota.",
@@ -101,15 +102,15 @@ func CompareFile(n *facts.Node, code report.Code, subject report.Subject, who st
 	return []check.Finding{f}
 }
 
-// equivalent reports whether two contents of a cgroup file have the same effect. Without a quota, the period in cpu.max
+// haveSameEffect reports whether two contents of a cgroup file have the same effect. Without a quota, the period in cpu.max
 // is irrelevant, and systemd writes its own of 100 ms.
-func equivalent(file, a, b string) bool {
+func haveSameEffect(file, a, b string) bool {
 	bothUnlimited := file == "cpu.max" && strings.HasPrefix(a, "max ") && strings.HasPrefix(b, "max ")
 	return a == b || bothUnlimited
 }
 
-// Alternatives lists accepted values with the rule each comes from.
-func Alternatives(values []cgroup.Value) string {
+// FormatAcceptedValues formats the accepted values of a cgroup file as a list joined by "or", each with the rule that it comes from.
+func FormatAcceptedValues(values []cgroup.Value) string {
 	var parts []string
 	for _, v := range values {
 		if v.Rule == "" {
@@ -150,7 +151,7 @@ func fileText(g cgroup.Group, file string) (string, error) {
 	return limit.String(), err
 }
 
-// KubepodsDiffer is [FilesDiffer] for the kubepods cgroup.
+// KubepodsDiffer returns a finding for each of the named files of the kubepods cgroup whose value is not the one that the kubelet sets.
 func KubepodsDiffer(n *facts.Node, code report.Code, files ...string) []check.Finding {
 	g, ok := n.Kubepods()
 	if !ok || n.Object == nil || n.ConfigErr != nil {
@@ -167,14 +168,14 @@ func KubepodsDiffer(n *facts.Node, code report.Code, files ...string) []check.Fi
 	return out
 }
 
-// fileHeadline compares a cgroup file's actual and expected values, in the pod spec's terms where possible.
+// fileHeadline returns a headline that compares a cgroup file's actual and expected values, in the pod spec's terms where possible.
 func fileHeadline(file, got, want string) string {
 	name := file
-	read := func(text string) string { return text }
+	format := func(text string) string { return text }
 	switch file {
 	case "cpu.max":
 		name = "CPU limit"
-		read = func(text string) string {
+		format = func(text string) string {
 			var quota, period float64
 			if n, err := fmt.Sscanf(text, "%f %f", &quota, &period); n == 2 && err == nil && period > 0 {
 				return check.Cores(quota / period)
@@ -189,25 +190,25 @@ func fileHeadline(file, got, want string) string {
 		} else if file == "memory.swap.max" {
 			name = "swap limit"
 		}
-		read = func(text string) string {
+		format = func(text string) string {
 			if bytes, err := strconv.ParseUint(text, 10, 64); err == nil && bytes > 0 {
 				return check.Bytes(bytes)
 			}
 			return map[string]string{"max": "none", "0": "0"}[text]
 		}
 	}
-	if file == "cpu.max" && read(got) == read(want) {
+	if file == "cpu.max" && format(got) == format(want) {
 		name = "CFS period"
-		read = func(text string) string {
+		format = func(text string) string {
 			_, period, _ := strings.Cut(text, " ")
 			usec, _ := strconv.ParseUint(period, 10, 64)
 			return check.Usec(float64(usec))
 		}
 	}
-	a := read(got)
-	b := read(want)
-	if a != b {
-		return fmt.Sprintf("%s is %s, but the kubelet sets %s", name, a, b)
+	gotText := format(got)
+	wantText := format(want)
+	if gotText != wantText {
+		return fmt.Sprintf("%s is %s, but the kubelet sets %s", name, gotText, wantText)
 	}
 	return fmt.Sprintf("%s is %q, but the kubelet sets %q", name, got, want)
 }

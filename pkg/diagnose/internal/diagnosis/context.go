@@ -14,8 +14,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// DoubtConfig lowers to likely the findings that rest on the kubelet's configuration file, which flags can override.
-func DoubtConfig(n *facts.Node, findings []check.Finding) {
+// CapConfigFileConfidence lowers to Likely the confidence of findings that are based on the kubelet's configuration file, because flags can
+// override that file.
+func CapConfigFileConfidence(n *facts.Node, findings []check.Finding) {
 	if n.ConfigFile == "" {
 		return
 	}
@@ -28,16 +29,16 @@ func DoubtConfig(n *facts.Node, findings []check.Finding) {
 	}
 }
 
-// CountOtherFailures adds to a finding the other pods of the workload that were OOM-killed or evicted, as far as the snapshot has them. A
-// controller replaces such pods, and each replacement counts from 0.
+// CountOtherFailures adds to a finding how many other pods of the workload were OOM-killed or evicted. The pod's own restart count misses
+// them, because a controller replaces such pods.
 func CountOtherFailures(pod *facts.Pod, f *check.Finding) {
 	const maxFigures = 4
 	if pod.Snap == nil || metav1.GetControllerOfNoCopy(pod.Object) == nil {
 		return
 	}
-	of := workload.SubjectOf(&pod.Object.ObjectMeta)
+	owner := workload.SubjectOf(&pod.Object.ObjectMeta)
 	var killed, evicted int
-	for _, p := range pod.Snap.Replicas(of) {
+	for _, p := range pod.Snap.Replicas(owner) {
 		switch {
 		case p.Name == pod.Object.Name:
 			continue
@@ -59,7 +60,7 @@ func CountOtherFailures(pod *facts.Pod, f *check.Finding) {
 	if len(parts) == 0 {
 		return
 	}
-	text := fmt.Sprintf("at least %s in %s %s", check.Join(parts), of.Kind, of.Name)
+	text := fmt.Sprintf("at least %s in %s %s", check.Join(parts), owner.Kind, owner.Name)
 	f.Summary += " " + text + "."
 	if len(f.Figures) < maxFigures {
 		others := report.FigureOthers.Row(text)

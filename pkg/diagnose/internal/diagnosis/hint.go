@@ -22,8 +22,8 @@ type Hint struct {
 	Remedies        []check.Remedy
 }
 
-// Describe copies the hint into a finding.
-func (h Hint) Describe(f *check.Finding) {
+// ApplyTo copies the hint into a finding.
+func (h Hint) ApplyTo(f *check.Finding) {
 	f.Reason = h.Reason
 	f.State = h.State
 	f.Headline = check.Headline(h.Headline)
@@ -31,7 +31,7 @@ func (h Hint) Describe(f *check.Finding) {
 	f.Cap(h.Confidence)
 }
 
-// HintOfNode returns the most severe hint about a node.
+// HintOfNode returns the most severe anomaly in a node's usage: nearly full memory, or else high load. It returns false if there is none.
 func HintOfNode(n *facts.Node) (Hint, bool) {
 	if inuse.NodeMemoryNearlyFull(n) {
 		return Hint{
@@ -50,11 +50,12 @@ func HintOfNode(n *facts.Node) (Hint, bool) {
 	}, high
 }
 
-// HintOf returns the most severe hint about a pod's containers, or about the named one.
-func HintOf(pod *facts.Pod, only string) (Hint, bool) {
-	for _, find := range []func(*facts.Pod, facts.Container) (Hint, bool){atMemoryLimit, noMemoryLimit, underCPULimit, aboveCPURequest} {
+// HintOf returns the most severe usage anomaly among a pod's containers, and false if there is none. If containerName is not "", it checks
+// only that container.
+func HintOf(pod *facts.Pod, containerName string) (Hint, bool) {
+	for _, find := range []func(*facts.Pod, facts.Container) (Hint, bool){nearMemoryLimitHint, noMemoryLimitHint, nearCPULimitHint, aboveCPURequestHint} {
 		for _, container := range pod.Containers() {
-			if h, ok := find(pod, container); ok && (only == "" || container.Name == only) {
+			if h, ok := find(pod, container); ok && (containerName == "" || container.Name == containerName) {
 				return h, true
 			}
 		}
@@ -62,8 +63,9 @@ func HintOf(pod *facts.Pod, only string) (Hint, bool) {
 	return Hint{}, false
 }
 
-// atMemoryLimit reports usage near the limit when only the total is known, which may be page cache.
-func atMemoryLimit(pod *facts.Pod, container facts.Container) (Hint, bool) {
+// nearMemoryLimitHint returns a hint, and true if a container's memory usage is near its limit and it is unknown how much of that is page
+// cache.
+func nearMemoryLimitHint(pod *facts.Pod, container facts.Container) (Hint, bool) {
 	const minShare = 0.85
 	m, _ := inuse.MemoryOf(pod, container)
 	limit := container.Resources.Limits.Memory()
@@ -73,34 +75,36 @@ func atMemoryLimit(pod *facts.Pod, container facts.Container) (Hint, bool) {
 		Reason: "UsageNearMemoryLimit", State: "near its limit",
 		Headline:   fmt.Sprintf("uses %s of limits.memory: %s, including page cache", check.Percent(share), limit),
 		Confidence: report.Likely,
-		Remedies:   readInside(pod, container, "memory", "Check memory.stat. Page cache is reclaimable; if anon or rss is near the limit, raise limits.memory."),
+		Remedies:   readStatFileRemedy(pod, container, "memory", "Check memory.stat. Page cache is reclaimable; if anon or rss is near the limit, raise limits.memory."),
 	}, limit.Sign() > 0 && onlyTotalKnown && share >= minShare
 }
 
-// noMemoryLimit reports a container without a memory limit that uses much memory, at least twice its request.
-func noMemoryLimit(pod *facts.Pod, container facts.Container) (Hint, bool) {
+// noMemoryLimitHint returns a hint, and true if a container has no memory limit and uses a lot of memory: at least twice its request, and
+// at least 4Gi or a quarter of the node.
+func noMemoryLimitHint(pod *facts.Pod, container facts.Container) (Hint, bool) {
 	minUsage := uint64(4 << 30)
 	if node := pod.Node.Object; node != nil && node.Status.Capacity.Memory().Sign() > 0 {
 		minUsage = min(minUsage, uint64(node.Status.Capacity.Memory().Value())/4)
 	}
 	m, _ := inuse.MemoryOf(pod, container)
-	held := m.Total
+	usage := m.Total
 	if m.Anon > 0 {
-		held = m.Anon + m.Shared
+		usage = m.Anon + m.Shared
 	}
 	_, podLimited := pod.MemoryLimit()
 	unlimited := !podLimited && container.Resources.Limits.Memory().IsZero()
-	usesTwiceRequest := held/2 >= uint64(max(container.Resources.Requests.Memory().Value(), 0))
+	usesTwiceRequest := usage/2 >= uint64(max(container.Resources.Requests.Memory().Value(), 0))
 	return Hint{
 		Reason: "NoMemoryLimit", State: "unbounded",
-		Headline:   fmt.Sprintf("uses %s of memory, requests %s, and has no limit", check.Bytes(held), check.QuantityOrNone(container.Resources.Requests, corev1.ResourceMemory)),
+		Headline:   fmt.Sprintf("uses %s of memory, requests %s, and has no limit", check.Bytes(usage), check.QuantityOrNone(container.Resources.Requests, corev1.ResourceMemory)),
 		Confidence: report.Likely,
 		Remedies:   []check.Remedy{{Summary: fmt.Sprintf("Set requests.memory of container %s close to its usage, and set a limit. The scheduler undercounts it, and it can fill the node.", container.Name)}},
-	}, unlimited && held >= minUsage && usesTwiceRequest
+	}, unlimited && usage >= minUsage && usesTwiceRequest
 }
 
-// underCPULimit reports a container whose average usage is a large share of its CPU limit: the average hides throttled bursts.
-func underCPULimit(pod *facts.Pod, container facts.Container) (Hint, bool) {
+// nearCPULimitHint returns a hint, and true if a container's average usage is a large share of its CPU limit. The average then hides
+// throttled bursts.
+func nearCPULimitHint(pod *facts.Pod, container facts.Container) (Hint, bool) {
 	const minShare = 1.0 / 3
 	used, _, _ := inuse.CPUUsageOf(pod, container)
 	limit := container.Resources.Limits.Cpu()
@@ -117,12 +121,12 @@ func underCPULimit(pod *facts.Pod, container facts.Container) (Hint, bool) {
 		Reason: "UsageNearCPULimit", State: "may be throttled",
 		Headline:   fmt.Sprintf("averages %s of limits.cpu: %s, so bursts may be throttled", check.Percent(share), limit),
 		Confidence: report.Possible,
-		Remedies:   readInside(pod, container, "cpu", "If the container is slow and nr_throttled grows, raise or remove limits.cpu."),
+		Remedies:   readStatFileRemedy(pod, container, "cpu", "If the container is slow and nr_throttled grows, raise or remove limits.cpu."),
 	}, throttleable && share >= minShare
 }
 
-// aboveCPURequest reports a container without a CPU limit that uses at least 1.5 times its request.
-func aboveCPURequest(pod *facts.Pod, container facts.Container) (Hint, bool) {
+// aboveCPURequestHint returns a hint, and true if a container has no CPU limit and uses at least 1.5 times its request.
+func aboveCPURequestHint(pod *facts.Pod, container facts.Container) (Hint, bool) {
 	const minUsage = 0.25
 	used, _, _ := inuse.CPUUsageOf(pod, container)
 	unlimited := pod.Object.Spec.Resources == nil && container.Resources.Limits.Cpu().IsZero()
@@ -135,8 +139,9 @@ func aboveCPURequest(pod *facts.Pod, container facts.Container) (Hint, bool) {
 	}, unlimited && used >= max(minUsage, 1.5*container.Resources.Requests.Cpu().AsApproximateFloat64())
 }
 
-// readInside reads a cgroup controller's statistics with kubectl exec, which needs no node access. The second path is for cgroup v1.
-func readInside(pod *facts.Pod, container facts.Container, controller, summary string) []check.Remedy {
+// readStatFileRemedy returns a remedy that prints a cgroup controller's stat file with kubectl exec, which needs no node access. The
+// command tries the paths of both cgroup v2 and v1.
+func readStatFileRemedy(pod *facts.Pod, container facts.Container, controller, summary string) []check.Remedy {
 	const root = "/sys/fs/cgroup/"
 	stat := controller + ".stat"
 	return []check.Remedy{{Summary: summary, Steps: change.Inspect(pod.Object.Namespace, "exec", pod.Object.Name, "-c", container.Name, "--", "grep", "-hs", ".", root+stat, root+controller+"/"+stat)}}

@@ -16,7 +16,8 @@ import (
 // enoughToStart is a memory limit in which any runtime can start a container.
 const enoughToStart = "64Mi"
 
-// LimitTooSmall rewrites a finding if the runtime's message shows that the memory limit is too small to start the container ("" for the sandbox).
+// LimitTooSmall reports whether the runtime's message shows that the memory limit is too small to start the container, and if so rewrites f
+// with that cause and its fix. container is "" for the pod sandbox.
 func LimitTooSmall(pod *facts.Pod, container, message string, f *check.Finding) bool {
 	if !facts.KilledAtStart(message) {
 		return false
@@ -24,13 +25,13 @@ func LimitTooSmall(pod *facts.Pod, container, message string, f *check.Finding) 
 	var smallest facts.Container
 	var limit resource.Quantity
 	for _, containerFacts := range pod.Containers() {
-		own := containerFacts.Resources.Limits.Memory()
-		if selected := container == "" || containerFacts.Name == container; !selected || own.IsZero() {
+		containerLimit := containerFacts.Resources.Limits.Memory()
+		if selected := container == "" || containerFacts.Name == container; !selected || containerLimit.IsZero() {
 			continue
 		}
-		if limit.IsZero() || own.Cmp(limit) < 0 {
+		if limit.IsZero() || containerLimit.Cmp(limit) < 0 {
 			smallest = containerFacts
-			limit = *own
+			limit = *containerLimit
 		}
 	}
 	if limit.IsZero() || limit.Value() >= facts.NeededToStart {
@@ -40,18 +41,18 @@ func LimitTooSmall(pod *facts.Pod, container, message string, f *check.Finding) 
 	f.Reason = "MemoryLimitTooSmall"
 	f.Key = ""
 	f.ShortFix = "raise limits.memory"
-	written := limit.String()
-	if strings.HasSuffix(written, "m") && limit.Value() >= 1024 { // thousandths of a byte look like a large limit
-		written = check.Bytes(uint64(limit.Value()))
+	limitText := limit.String()
+	if strings.HasSuffix(limitText, "m") && limit.Value() >= 1024 { // thousandths of a byte look like a large limit
+		limitText = check.Bytes(uint64(limit.Value()))
 	}
-	f.Headline = fmt.Sprintf("limits.memory: %s is too small for the runtime to start the container", written)
+	f.Headline = fmt.Sprintf("limits.memory: %s is too small for the runtime to start the container", limitText)
 	f.Because = append(f.Because, pod.PodField(smallest.Field("spec")+".resources.limits.memory", limit.String(), "the runtime's init process and hooks run within this limit"))
 	f.Remedies = []check.Remedy{fix.Change(pod, smallest.Name, "Raise limits.memory to "+enoughToStart+" or more. The runtime starts the container within this limit.", nil, corev1.ResourceList{corev1.ResourceMemory: resource.MustParse(enoughToStart)})}
 	// A limit such as "512m" was probably meant as 512Mi.
 	const maxPlausibleMi = 1 << 17
 	if milli := limit.MilliValue(); milli >= facts.NeededToStart>>20 && milli <= maxPlausibleMi && strings.HasSuffix(limit.String(), "m") {
-		meant := *resource.NewQuantity(milli<<20, resource.BinarySI)
-		f.Remedies = []check.Remedy{fix.Change(pod, smallest.Name, fmt.Sprintf("Set the limit to %s. The suffix m means thousandths of a byte.", &meant), nil, corev1.ResourceList{corev1.ResourceMemory: meant})}
+		intended := *resource.NewQuantity(milli<<20, resource.BinarySI)
+		f.Remedies = []check.Remedy{fix.Change(pod, smallest.Name, fmt.Sprintf("Set the limit to %s. The suffix m means thousandths of a byte.", &intended), nil, corev1.ResourceList{corev1.ResourceMemory: intended})}
 	}
 	return true
 }

@@ -11,18 +11,18 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// NearLimitFinding is the finding for a measurement that is near its limit, without a cause or a fix. who is "container app" or
-// "the pod's cgroup".
-func NearLimitFinding(m inuse.Memory, subject report.Subject, who string) (check.Finding, bool) {
+// NearLimitFinding returns a finding, without a cause or fix, if memory usage is near its limit. cgroupName names the cgroup in the text,
+// such as "container app" or "the pod's cgroup".
+func NearLimitFinding(m inuse.Memory, subject report.Subject, cgroupName string) (check.Finding, bool) {
 	if m.NearLimit() != facts.Yes {
 		return check.Finding{}, false
 	}
-	held := m.Held - m.Swappable
+	unreclaimable := m.UnreclaimableBytes - m.Swappable
 	share := min(m.UnreclaimableShare(), 1)
-	left := check.Bytes(m.Limit - min(held, m.Limit))
+	remaining := check.Bytes(m.Limit - min(unreclaimable, m.Limit))
 	kind := "unreclaimable"
-	amount := check.BytesWithExact(held)
-	headline := left + " of memory remains before an OOM kill"
+	amount := check.BytesWithExact(unreclaimable)
+	headline := remaining + " of memory remains before an OOM kill"
 	switch {
 	case m.Basis == inuse.PartlyUnreclaimable:
 		amount = "at least " + amount
@@ -39,16 +39,16 @@ func NearLimitFinding(m inuse.Memory, subject report.Subject, who string) (check
 		verb = "peaked at"
 		headline = fmt.Sprintf("memory usage peaked at %s of the limit", check.Percent(share))
 	}
-	because := m.HeldBecause
-	if because == nil {
-		because = m.Because
+	evidence := m.UnreclaimableEvidence
+	if evidence == nil {
+		evidence = m.Evidence
 	}
-	f := check.NewFinding(report.MemoryNearLimit, m.Most, subject, fmt.Sprintf("%s %s %s, %s of its limit of %s. That is %s.",
-		check.Capitalize(who), verb, amount, check.Percent(share), check.BytesWithExact(m.Limit), kind))
-	f.Because = append(append(f.Because, m.LimitBecause...), because...)
+	f := check.NewFinding(report.MemoryNearLimit, m.MaxConfidence, subject, fmt.Sprintf("%s %s %s, %s of its limit of %s. That is %s.",
+		check.Capitalize(cgroupName), verb, amount, check.Percent(share), check.BytesWithExact(m.Limit), kind))
+	f.Because = append(append(f.Because, m.LimitEvidence...), evidence...)
 	f.Headline = headline
 	f.Harm = share
-	f.Arithmetic = strings.TrimPrefix(fmt.Sprintf("%s; %d / %d = %s", m.Arithmetic, held, m.Limit, check.Percent(m.UnreclaimableShare())), "; ")
-	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: memsize.FormatPartOf(held, m.Limit) + " now (" + kind + ")"}}
+	f.Arithmetic = strings.TrimPrefix(fmt.Sprintf("%s; %d / %d = %s", m.Arithmetic, unreclaimable, m.Limit, check.Percent(m.UnreclaimableShare())), "; ")
+	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: memsize.FormatPartOf(unreclaimable, m.Limit) + " now (" + kind + ")"}}
 	return f, true
 }

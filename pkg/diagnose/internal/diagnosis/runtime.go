@@ -22,11 +22,11 @@ var (
 	runtimeResources   = signatures.Load("runtime-resources")
 )
 
-// RuntimeCause is why the runtime cannot create or start a container or the sandbox of the pod. If the message only
-// says that the runtime stopped responding, another event of the pod may name the cause.
+// RuntimeCause returns why the runtime cannot create or start a pod's container or sandbox, judging by its error message. If the message
+// only says that the runtime stopped responding, it searches the pod's other events for the cause.
 func RuntimeCause(pod *facts.Pod, message string) (Cause, bool) {
 	if cause, ok := Recognize(pod.Node, message, RuntimeErrors); ok {
-		return refine(pod, cause), true
+		return refineRuntimeCause(pod, cause), true
 	}
 	interrupted, ok := Recognize(pod.Node, message, runtimeInterrupted)
 	if !ok {
@@ -40,11 +40,12 @@ func RuntimeCause(pod *facts.Pod, message string) (Cause, bool) {
 	return interrupted, true
 }
 
-// refine adds what the pod's spec and the kubelet's configuration say about a runtime error.
-func refine(pod *facts.Pod, cause Cause) Cause {
+// refineRuntimeCause returns the cause of a runtime error with a more specific headline or fix, if the pod's spec or the kubelet's
+// configuration gives one.
+func refineRuntimeCause(pod *facts.Pod, cause Cause) Cause {
 	switch cause.Reason {
 	case "CPUQuotaRejected":
-		return rejectedQuota(pod, cause)
+		return explainRejectedQuota(pod, cause)
 	case "CPUPeriodRejected":
 		if period := pod.Config.CPUCFSQuotaPeriod; pod.ConfigErr == nil && period != 0 && period != 100*time.Millisecond {
 			cause.Headline = fmt.Sprintf("the kernel rejects the kubelet's cpuCFSQuotaPeriod of %s", period)
@@ -65,16 +66,16 @@ func relabelsVolumes(pod *facts.Pod) bool {
 		slices.ContainsFunc(pod.Object.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.NFS != nil })
 }
 
-// rejectedQuota explains a rejected CFS quota by a CPU limit that is written like bytes, or is below 1 ms per period.
-// A limit that systemd does not round can only have been rejected for the quota of a cgroup above the pod.
-func rejectedQuota(pod *facts.Pod, cause Cause) Cause {
+// explainRejectedQuota returns why the kernel rejected a CFS quota: a CPU limit is written like a byte size, or is below 1 ms per period.
+// Otherwise, if systemd rounds none of the limits, the quota of a cgroup above the pod must be the cause, and only the fix changes.
+func explainRejectedQuota(pod *facts.Pod, cause Cause) Cause {
 	const (
 		implausibleCPUs = 1000 * 1000
 		minMilliCPU     = 10
 	)
-	rounded := false
+	roundedBySystemd := false
 	for _, container := range pod.Containers() {
-		rounded = rounded || container.Resources.Limits.Cpu().MilliValue()%minMilliCPU != 0
+		roundedBySystemd = roundedBySystemd || container.Resources.Limits.Cpu().MilliValue()%minMilliCPU != 0
 		switch limit := container.Resources.Limits.Cpu(); {
 		case container.Running() || container.Finished(): // its quota was accepted
 			continue
@@ -86,7 +87,7 @@ func rejectedQuota(pod *facts.Pod, cause Cause) Cause {
 				Remedy: check.Remedy{Summary: "Give " + container.Name + " a CPU limit of 10m or more, or none."}}
 		}
 	}
-	if !rounded {
+	if !roundedBySystemd {
 		cause.Remedy = check.Remedy{Summary: "Lower or remove limits.cpu, or give more CPUs to the container that the node itself runs in. If the limit was raised in place, recreate the pod."}
 	}
 	return cause

@@ -12,13 +12,13 @@ import (
 
 // Denial is the API server's rejection of a pod or a workload.
 type Denial struct {
-	// By names the policy, and Says is its message, on one line.
-	By, Says              string
+	// DeniedBy names the policy, and Message is its message, on one line.
+	DeniedBy, Message     string
 	ByQuota, ByLimitRange bool
-	// Lasting: the same request will be rejected again, until the policy changes.
-	Lasting bool
-	// MayConcernUser: the policy can tell a person from a controller, so it may deny only one of them.
-	MayConcernUser bool
+	// Permanent is true if the same request will be rejected again until the policy changes.
+	Permanent bool
+	// MayDependOnUser is true if the policy can distinguish a person from a controller, so it may deny only one of them.
+	MayDependOnUser bool
 	// Requested, Used and Limited are the figures in a quota's denial, for the keys that are exceeded.
 	Requested, Used, Limited string
 	// Quota names that quota.
@@ -28,21 +28,21 @@ type Denial struct {
 	Fix    string
 }
 
-// namesAmounts matches the words of a policy about requests or limits.
-var namesAmounts = lazyregexp.New(`(?i)memory|cpu|limit|resources|\bqos\b|\bsize|[0-9][MG]i\b`)
+// resourceWords matches the words of a policy about requests or limits.
+var resourceWords = lazyregexp.New(`(?i)memory|cpu|limit|resources|\bqos\b|\bsize|[0-9][MG]i\b`)
 
 // ConcernsResources reports whether the API server rejected the pod because of its requests or limits.
 func (d Denial) ConcernsResources() bool {
 	freeFormMessage := d.Reason == "" || d.Reason == "InvalidPodTemplate" || d.Reason == "AdmissionPolicyDenied" || d.Reason == "WebhookDenied"
-	return d.ByQuota || d.ByLimitRange || d.Reason == "QuotaRequiresResources" || (freeFormMessage && namesAmounts().MatchString(d.Says))
+	return d.ByQuota || d.ByLimitRange || d.Reason == "QuotaRequiresResources" || (freeFormMessage && resourceWords().MatchString(d.Message))
 }
 
-// namesCreator matches the words of a policy that lets only controllers create pods.
-var namesCreator = lazyregexp.New(`(?i)only .{0,40}\bcontrollers?\b.{0,20}\b(may|can|allowed)\b|\b(created|managed|owned) (only )?by .{0,20}\bcontrollers?\b|\b(bare|naked|standalone) pods?\b|\bpods?\b.{0,30}\bdirectly\b`)
+// controllerOnlyWords matches the words of a policy that lets only controllers create pods.
+var controllerOnlyWords = lazyregexp.New(`(?i)only .{0,40}\bcontrollers?\b.{0,20}\b(may|can|allowed)\b|\b(created|managed|owned) (only )?by .{0,20}\bcontrollers?\b|\b(bare|naked|standalone) pods?\b|\bpods?\b.{0,30}\bdirectly\b`)
 
-// ConcernsCreator reports whether a policy says that it denies the pod because no controller creates it.
-func (d Denial) ConcernsCreator() bool {
-	return d.MayConcernUser && !d.ConcernsResources() && namesCreator().MatchString(d.Says)
+// RequiresController reports whether a policy says that it denies the pod because no controller creates it.
+func (d Denial) RequiresController() bool {
+	return d.MayDependOnUser && !d.ConcernsResources() && controllerOnlyWords().MatchString(d.Message)
 }
 
 // WebhookDown reports whether the API server could not call a webhook that must admit the request.
@@ -59,35 +59,35 @@ var denialPrefix = lazyregexp.New(`^.{0,1000}?denied (?:the )?request: ?|^.{0,70
 // ParseDenial extracts who rejected a request and why from an API server error, or from a controller's event that quotes such an error.
 func ParseDenial(message string) Denial {
 	message = strings.Join(strings.Fields(message), " ")
-	d := Denial{By: "the API server", Says: cmp.Or(denialPrefix().ReplaceAllString(message, ""), message)}
+	d := Denial{DeniedBy: "the API server", Message: cmp.Or(denialPrefix().ReplaceAllString(message, ""), message)}
 	// Match the prefix first, because a policy's text can resemble any other cause.
-	m, ok := CreationErrors.Match(strings.TrimSuffix(message, d.Says))
+	m, ok := CreationErrors.Match(strings.TrimSuffix(message, d.Message))
 	if !ok {
 		m, _ = CreationErrors.Match(message)
 	}
 	d.Reason = m.Reason
 	d.Fix = m.Fix
-	d.MayConcernUser = slices.Contains([]report.Reason{"", "AdmissionPolicyDenied", "WebhookDenied", "SCCViolation", "PodSecurityPolicyViolation", "ControllerForbidden"}, m.Reason)
+	d.MayDependOnUser = slices.Contains([]report.Reason{"", "AdmissionPolicyDenied", "WebhookDenied", "SCCViolation", "PodSecurityPolicyViolation", "ControllerForbidden"}, m.Reason)
 	switch m.Reason {
 	case "AdmissionPolicyDenied":
-		d.By = "ValidatingAdmissionPolicy " + m.Key
-		d.Lasting = true
+		d.DeniedBy = "ValidatingAdmissionPolicy " + m.Key
+		d.Permanent = true
 	case "WebhookDenied":
-		d.By = "webhook " + m.Key
-		d.Lasting = true
+		d.DeniedBy = "webhook " + m.Key
+		d.Permanent = true
 	case "ExceededQuota":
-		d.By = "ResourceQuota " + m.Key
+		d.DeniedBy = "ResourceQuota " + m.Key
 		d.ByQuota = true
 		d.Quota = m.Key
 		d.Requested = m.Groups[2]
 		d.Used = m.Groups[3]
 		d.Limited = m.Groups[4]
 	case "LimitRangeViolated":
-		d.By = "a LimitRange"
+		d.DeniedBy = "a LimitRange"
 		d.ByLimitRange = true
-		d.Lasting = true
+		d.Permanent = true
 	case "QuotaRequiresResources", "QuotaScopeMissing", "PodSecurityViolation", "SCCViolation", "InvalidPodTemplate":
-		d.Lasting = true
+		d.Permanent = true
 	}
 	return d
 }

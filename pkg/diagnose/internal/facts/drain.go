@@ -13,7 +13,7 @@ func (n *Node) KubeletMinor() int {
 	return n.Rules.Minor
 }
 
-// ServerMinor is the minor version of the API server, 0 where it is not known.
+// ServerMinor returns the minor version of the API server, or 0 if it is unknown.
 func (n *Node) ServerMinor() uint {
 	if n.Snap == nil {
 		return 0

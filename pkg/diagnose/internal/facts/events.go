@@ -17,7 +17,7 @@ const (
 	ReasonOOMKilled = "OOMKilled"
 )
 
-// PodEvents are the events of this pod with one of the reasons, oldest first.
+// PodEvents returns the pod's events that have one of the reasons, oldest first.
 func (p *Pod) PodEvents(reasons ...string) []corev1.Event {
 	if p.WithoutEvents {
 		return nil
@@ -58,7 +58,7 @@ func LastSeen(e corev1.Event) time.Time {
 	}
 }
 
-// FirstSeen is when an event happened first.
+// FirstSeen returns when an event first occurred.
 func FirstSeen(e corev1.Event) time.Time {
 	if !e.FirstTimestamp.IsZero() {
 		return e.FirstTimestamp.Time

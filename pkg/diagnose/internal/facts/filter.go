@@ -42,12 +42,12 @@ type Misfit struct {
 	Insufficient
 	Taint corev1.Taint
 	Port  string
-	// Holder is the pod that has the port, or that anti-affinity separates from this one.
-	Holder *corev1.Pod
+	// ConflictingPod is the pod that has the port, or that anti-affinity separates from this one.
+	ConflictingPod *corev1.Pod
 }
 
 // ExcludesNode reports whether the node's own labels, taints or name rule it out, whatever runs on it.
-func (m Misfit) ExcludesNode() bool { return m.Predicate != NodeResources && m.Holder == nil }
+func (m Misfit) ExcludesNode() bool { return m.Predicate != NodeResources && m.ConflictingPod == nil }
 
 // Filter returns every reason why a pod does not fit on a node, by the checks of the scheduler ([SchedulerFit]) or the kubelet
 // ([KubeletFit]). It sees one node, so it leaves out pod affinity, topology spread, volumes, and anti-affinity with pods on other nodes.
@@ -57,8 +57,8 @@ func Filter(pod *corev1.Pod, node Fit) []Misfit {
 		return []Misfit{{Predicate: PodOS}}
 	}
 	var out []Misfit
-	for _, short := range node.Insufficient(pod) {
-		out = append(out, Misfit{Predicate: NodeResources, Insufficient: short})
+	for _, shortage := range node.Insufficient(pod) {
+		out = append(out, Misfit{Predicate: NodeResources, Insufficient: shortage})
 	}
 	if !MatchesNodeAffinity(pod, node.Node) {
 		out = append(out, Misfit{Predicate: NodeAffinity})
@@ -67,7 +67,7 @@ func Filter(pod *corev1.Pod, node Fit) []Misfit {
 		out = append(out, Misfit{Predicate: NodeName})
 	}
 	if port, holder := PortConflict(pod, node.Pods); holder != nil {
-		out = append(out, Misfit{Predicate: NodePorts, Port: port, Holder: holder})
+		out = append(out, Misfit{Predicate: NodePorts, Port: port, ConflictingPod: holder})
 	}
 	if taint, found := node.profile.untoleratedTaint(pod, node.Node); found {
 		out = append(out, Misfit{Predicate: TaintToleration, Taint: taint})
@@ -79,7 +79,7 @@ func Filter(pod *corev1.Pod, node Fit) []Misfit {
 		return hasAntiAffinityTo(pod, other, node.Node) || hasAntiAffinityTo(other, pod, node.Node)
 	}
 	if i := slices.IndexFunc(node.Pods, separated); i >= 0 {
-		out = append(out, Misfit{Predicate: InterPodAffinity, Holder: node.Pods[i]})
+		out = append(out, Misfit{Predicate: InterPodAffinity, ConflictingPod: node.Pods[i]})
 	}
 	return out
 }
@@ -90,16 +90,16 @@ func ReplicasThatFit(pod *corev1.Pod, node Fit) (int64, Misfit) {
 	if i := slices.IndexFunc(misfits, func(m Misfit) bool { return m.Predicate != NodeResources }); i >= 0 {
 		return 0, misfits[i] // a smaller request would not help
 	}
-	count, short := node.CapacityFor(pod)
+	count, shortage := node.CapacityFor(pod)
 	if count > 1 {
 		if port, holder := PortConflict(pod, []*corev1.Pod{pod}); holder != nil {
-			return 1, Misfit{Predicate: NodePorts, Port: port, Holder: pod}
+			return 1, Misfit{Predicate: NodePorts, Port: port, ConflictingPod: pod}
 		}
 		if node.profile == schedulerProfile && hasAntiAffinityTo(pod, pod, node.Node) {
-			return 1, Misfit{Predicate: InterPodAffinity, Holder: pod}
+			return 1, Misfit{Predicate: InterPodAffinity, ConflictingPod: pod}
 		}
 	}
-	return count, Misfit{Predicate: NodeResources, Insufficient: short}
+	return count, Misfit{Predicate: NodeResources, Insufficient: shortage}
 }
 
 // MatchesNodeAffinity reports whether a node matches the pod's nodeSelector and required node affinity.

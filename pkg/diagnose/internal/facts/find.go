@@ -31,29 +31,29 @@ func (e *NotFoundError) Error() string {
 	case len(e.Known) <= maxNames:
 		msg += "; it has " + strings.Join(e.Known, ", ")
 	default:
-		some := e.Known[:maxNames]
+		examples := e.Known[:maxNames]
 		if near := similarNames(e.Known, e.Name); len(near) > 0 {
-			some = near
+			examples = near
 		}
-		msg += fmt.Sprintf("; it has %d, among them %s", len(e.Known), strings.Join(some, ", "))
+		msg += fmt.Sprintf("; it has %d, among them %s", len(e.Known), strings.Join(examples, ", "))
 	}
 	return msg
 }
 
 // similarNames returns the known names most similar to name, ignoring a namespace prefix.
 func similarNames(known []string, name string) []string {
-	full := map[string]string{}
+	qualifiedNames := map[string]string{}
 	var names []string
 	for _, k := range known {
 		plain := k[strings.LastIndex(k, "/")+1:]
-		if _, there := full[plain]; !there {
-			full[plain] = k
+		if _, seen := qualifiedNames[plain]; !seen {
+			qualifiedNames[plain] = k
 			names = append(names, plain)
 		}
 	}
 	var out []string
 	for _, n := range workload.Nearest(names, name) {
-		out = append(out, full[n])
+		out = append(out, qualifiedNames[n])
 	}
 	return out
 }
@@ -71,14 +71,14 @@ func (e *AmbiguousError) Error() string {
 // FindPod returns the only pod with the name, or an error if there is none or several. An empty namespace matches any.
 func FindPod(pods []corev1.Pod, namespace, name string) (*corev1.Pod, error) {
 	var found []*corev1.Pod
-	var known, elsewhere []string
+	var known, namespacesWithName []string
 	for i := range pods {
 		p := &pods[i]
 		if p.Name == name && (namespace == "" || p.Namespace == namespace) {
 			found = append(found, p)
 		}
 		if p.Name == name {
-			elsewhere = append(elsewhere, p.Namespace)
+			namespacesWithName = append(namespacesWithName, p.Namespace)
 		}
 		if namespace == "" || p.Namespace == namespace {
 			known = append(known, p.Namespace+"/"+p.Name)
@@ -88,11 +88,11 @@ func FindPod(pods []corev1.Pod, namespace, name string) (*corev1.Pod, error) {
 	case len(found) == 1:
 		return found[0], nil
 	case len(found) > 1 && namespace == "":
-		return nil, &AmbiguousError{What: "pods", Name: name, Namespaces: elsewhere}
+		return nil, &AmbiguousError{What: "pods", Name: name, Namespaces: namespacesWithName}
 	case len(found) > 1:
 		return nil, fmt.Errorf("pod %q appears %d times in namespace %q of the bundle", name, len(found), namespace)
-	case len(elsewhere) > 0:
-		return nil, &NotFoundError{What: "pods", Name: name, In: fmt.Sprintf("namespace %q of the bundle", namespace), Known: prefixed("namespace ", elsewhere)}
+	case len(namespacesWithName) > 0:
+		return nil, &NotFoundError{What: "pods", Name: name, In: fmt.Sprintf("namespace %q of the bundle", namespace), Known: withPrefix("namespace ", namespacesWithName)}
 	case len(known) == 0 && len(pods) > 0:
 		return nil, &NotFoundError{What: "pods", Name: name, In: fmt.Sprintf("namespace %q of the bundle", namespace)}
 	default:
@@ -100,7 +100,7 @@ func FindPod(pods []corev1.Pod, namespace, name string) (*corev1.Pod, error) {
 	}
 }
 
-func prefixed(prefix string, names []string) []string {
+func withPrefix(prefix string, names []string) []string {
 	out := make([]string, len(names))
 	for i, n := range names {
 		out[i] = prefix + n

@@ -54,7 +54,7 @@ func (h *HPA) Bounds() (minReplicas, maxReplicas int, known bool) {
 
 // TargetUtilization returns the HPA's lowest utilization target for a container's resource, as a fraction of its request.
 // It returns 1 and false if the HPA does not scale on that request.
-func (h *HPA) TargetUtilization(container string, r corev1.ResourceName) (share float64, watched bool) {
+func (h *HPA) TargetUtilization(container string, r corev1.ResourceName) (share float64, scalesOnRequest bool) {
 	share = 1
 	if minReplicas, maxReplicas, known := h.Bounds(); known && minReplicas == maxReplicas {
 		return share, false
@@ -62,10 +62,10 @@ func (h *HPA) TargetUtilization(container string, r corev1.ResourceName) (share 
 	for _, t := range UtilizationTargets(h.HorizontalPodAutoscaler) {
 		if t.Resource == r && t.Percent > 0 && t.covers(container) {
 			share = min(share, float64(t.Percent)/100)
-			watched = true
+			scalesOnRequest = true
 		}
 	}
-	return share, watched
+	return share, scalesOnRequest
 }
 
 // DescribeScalingChanges describes how changing a pod's requests moves the usage at which the HPA adds replicas, such as "400m of cpu per
@@ -138,16 +138,16 @@ func (h *HPA) Settle(pod *corev1.Pod, startReplicas int, load Load) Forecast {
 // reconcileOnce computes the desired replicas of one HPA controller iteration, before minReplicas and maxReplicas apply.
 func (h *HPA) reconcileOnce(pod *corev1.Pod, replicas int, load Load) (out Forecast) {
 	targets := UtilizationTargets(h.HorizontalPodAutoscaler)
-	floor := 0
+	minDesired := 0
 	if len(targets) < len(h.Spec.Metrics) {
-		floor = load.Replicas
+		minDesired = load.Replicas
 	}
 	for _, t := range targets {
 		request := float64(t.request(pod))
 		if request <= 0 || t.Percent <= 0 {
 			// a metric that fails prevents scaling down
 			out.NoRequest = t.Resource
-			floor = max(floor, replicas)
+			minDesired = max(minDesired, replicas)
 			continue
 		}
 		used, measured := load.PerPod(t.container, t.Resource)
@@ -163,22 +163,22 @@ func (h *HPA) reconcileOnce(pod *corev1.Pod, replicas int, load Load) (out Forec
 		if t.Resource != corev1.ResourceCPU {
 			projectedPercent = max(projectedPercent, currentPercent)
 		}
-		wanted := replicas
+		desired := replicas
 		ratio := math.Floor(projectedPercent) / float64(t.Percent)
 		aboveTarget := ratio > 1+tolerance(h.scalingRules(true))
 		if aboveTarget && t.Resource != corev1.ResourceCPU {
-			wanted = math.MaxInt32 // more replicas do not lower the memory usage of each
+			desired = math.MaxInt32 // more replicas do not lower the memory usage of each
 		} else if aboveTarget || ratio < 1-tolerance(h.scalingRules(false)) {
-			wanted = int(min(math.Ceil(ratio*float64(replicas)), math.MaxInt32))
+			desired = int(min(math.Ceil(ratio*float64(replicas)), math.MaxInt32))
 		}
-		if wanted > out.Replicas || out.Resource == "" {
-			out.Replicas = wanted
+		if desired > out.Replicas || out.Resource == "" {
+			out.Replicas = desired
 			out.Resource = t.Resource
 			out.Utilization = int(currentPercent)
 			out.Target = int(t.Percent)
 		}
 	}
-	out.Replicas = max(out.Replicas, floor)
+	out.Replicas = max(out.Replicas, minDesired)
 	return out
 }
 
@@ -195,6 +195,7 @@ func isScalingDisabled(rules autoscalingv2.HPAScalingRules) bool {
 	return ptr.Deref(rules.SelectPolicy, "") == autoscalingv2.DisabledPolicySelect
 }
 
+// tolerance returns by how much the ratio of usage to target may differ from 1 before an HPA scales.
 func tolerance(rules autoscalingv2.HPAScalingRules) float64 {
 	if rules.Tolerance == nil {
 		return 0.1 // the default of kube-controller-manager

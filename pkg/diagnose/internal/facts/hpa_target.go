@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// HPAOf is the HorizontalPodAutoscaler of a workload, nil if none was read.
+// HPAOf returns the HorizontalPodAutoscaler of a workload, or nil if none was read.
 func HPAOf(s *snapshot.Snapshot, o objectref.Object) *autoscalingv2.HorizontalPodAutoscaler {
 	all, _ := s.HorizontalPodAutoscalers()
 	for i := range all {

@@ -110,12 +110,12 @@ func (n *Node) readConfig() {
 	}
 	n.ConfigErr = err
 	n.ConfigFile = file
-	switch _, errServed := n.Files.File("configz.json"); {
+	switch _, configzErr := n.Files.File("configz.json"); {
 	case err != nil:
 		n.Gaps.AddError("nodes/"+n.Name+"/configz.json", err, "the kubelet's configuration: policies, reservations, CFS period", KubeletEndpointAdvice(err, "/configz"))
 		n.Config, _ = kubeletconfig.Decode([]byte("{}"))
 	case file != "":
-		n.Gaps.AddError("nodes/"+n.Name+"/configz.json", errServed, "whether the kubelet runs with what /"+file+" says; command-line flags take precedence", KubeletEndpointAdvice(errServed, "/configz"))
+		n.Gaps.AddError("nodes/"+n.Name+"/configz.json", configzErr, "whether the kubelet runs with what /"+file+" says; command-line flags take precedence", KubeletEndpointAdvice(configzErr, "/configz"))
 	}
 }
 

@@ -53,7 +53,7 @@ func TestConfigFile(t *testing.T) {
 			}
 			findings := []check.Finding{check.NewFinding(report.PIDsLimitReached, report.Proven, n.Subject(), "", n.ConfigEvidence("podPidsLimit", "1", "")),
 				check.NewFinding(report.NodeOOM, report.Proven, n.Subject(), "")}
-			diagnosis.DoubtConfig(n, findings)
+			diagnosis.CapConfigFileConfidence(n, findings)
 			if likely := findings[0].Confidence == report.Likely; likely != (c.files != nil) || findings[1].Confidence != report.Proven {
 				t.Errorf("%s and %s", findings[0].Confidence, findings[1].Confidence)
 			}

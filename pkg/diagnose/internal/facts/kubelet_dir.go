@@ -17,15 +17,15 @@ var otherKubeletDirs = []string{"var/lib/k0s/kubelet", "var/snap/microk8s/common
 
 // OnNode maps a path below var/lib/kubelet to the kubelet root directory that this node uses. Other paths are unchanged.
 func (n *Node) OnNode(path string) string {
-	file, ofKubelet := strings.CutPrefix(path, KubeletDir+"/")
-	if !ofKubelet {
+	file, inKubeletDir := strings.CutPrefix(path, KubeletDir+"/")
+	if !inKubeletDir {
 		return path
 	}
-	found := kubeletdir.New(n.Object)
+	detector := kubeletdir.New(n.Object)
 	for i := range n.Pods {
-		found.Add(&n.Pods[i])
+		detector.Add(&n.Pods[i])
 	}
-	for _, dir := range append([]string{KubeletDir, strings.TrimPrefix(found.Dir(), "/")}, otherKubeletDirs...) {
+	for _, dir := range append([]string{KubeletDir, strings.TrimPrefix(detector.Dir(), "/")}, otherKubeletDirs...) {
 		if _, err := fs.Stat(n.FS, dir+"/"+file); err == nil {
 			return dir + "/" + file
 		}

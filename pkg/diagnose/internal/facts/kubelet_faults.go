@@ -8,11 +8,11 @@ import (
 
 // KubeletFault is a known bug of some kubelet versions, from their changelogs. It is reported only if its symptoms are present.
 type KubeletFault struct {
-	does string
-	// since is the first affected version. fixed lists the first fixed patch release of each minor version, in order; later minor versions are
-	// not affected.
-	since string
-	fixed []string
+	description string
+	// firstAffected is the first affected version. fixed lists the first fixed patch release of each minor version, in order; later minor
+	// versions are not affected.
+	firstAffected string
+	fixed         []string
 }
 
 var (
@@ -43,13 +43,13 @@ func (n *Node) Fault(f KubeletFault) string {
 		return ""
 	}
 	v, err := version.ParseGeneric(n.Object.Status.NodeInfo.KubeletVersion)
-	if err != nil || v.LessThan(version.MustParseGeneric(f.since)) {
+	if err != nil || v.LessThan(version.MustParseGeneric(f.firstAffected)) {
 		return ""
 	}
 	for _, fixedVersion := range f.fixed {
 		fixed := version.MustParseGeneric(fixedVersion)
 		if v.LessThan(fixed) {
-			return fmt.Sprintf("kubelet %s %s; this is fixed in %s", v, f.does, fixedVersion)
+			return fmt.Sprintf("kubelet %s %s; this is fixed in %s", v, f.description, fixedVersion)
 		}
 		if v.Minor() == fixed.Minor() {
 			return ""

@@ -20,8 +20,8 @@ type Manager struct {
 	Tool string
 	// Owner is the custom resource that owns the object, if the change belongs there.
 	Owner *metav1.OwnerReference
-	// editable names what Owner is generated from, where Owner itself cannot take the change.
-	editable string
+	// editableParent names what Owner is generated from, where Owner itself cannot take the change.
+	editableParent string
 	// builtIn is set for a NodePool of EKS Auto Mode that takes no change at all.
 	builtIn bool
 
@@ -62,7 +62,7 @@ func ManagerOf(object *metav1.ObjectMeta, pod *corev1.Pod) Manager {
 		m.Owner = CustomResourceOwner(object) // otherwise the tool applies that resource too
 	}
 	if m.Owner != nil {
-		m.editable = metadata.editableParent(m.Owner, object.Name)
+		m.editableParent = metadata.editableParent(m.Owner, object.Name)
 	}
 	hasBuiltInPoolName := object != nil && object.Namespace == "" && (object.Name == "general-purpose" || object.Name == "system")
 	m.builtIn = m.Tool == "eks" && hasBuiltInPoolName
@@ -86,8 +86,9 @@ func (m Manager) Known() bool { return m.Tool != "" || m.Owner != nil }
 // Release returns the display name of the release or application that contains the object, such as "Helm release shop", or "".
 func (m Manager) Release() string { return m.release }
 
-// describedBy adds what the tool's own object shows: its namespace, which Flux needs to find it, and its repository.
-func (m Manager) describedBy(deployer *values.Source) Manager {
+// withDeployerDetails returns the manager with details from the Flux or Argo CD object that deploys it: its repository and, for Flux, its
+// namespace.
+func (m Manager) withDeployerDetails(deployer *values.Source) Manager {
 	isApplication := deployer.Object.Kind == values.Application
 	isOfTool := (m.Tool == ArgoCD && isApplication) || (m.Tool == Flux && !isApplication)
 	if !isOfTool {
@@ -103,7 +104,7 @@ func (m Manager) describedBy(deployer *values.Source) Manager {
 	return m
 }
 
-// InRepository adds the tool's repository to the description of a place in it, if that is known.
+// InRepository returns place, followed by the manager's repository in parentheses if that is known.
 func (m Manager) InRepository(place string) string {
 	if m.repository == "" {
 		return place
@@ -113,7 +114,7 @@ func (m Manager) InRepository(place string) string {
 
 // OwnerIsGenerated reports whether the object's owner is itself derived from another object that must be edited instead, such as a Knative
 // Service or an OLM Subscription.
-func (m Manager) OwnerIsGenerated() bool { return m.editable != "" || m.Tool == OLM }
+func (m Manager) OwnerIsGenerated() bool { return m.editableParent != "" || m.Tool == OLM }
 
 // SyncsManifests reports whether the manager is a GitOps tool: Argo CD, Flux, Config Sync or Fleet.
 func (m Manager) SyncsManifests() bool {
@@ -129,7 +130,7 @@ func (m Manager) Source(object string) string {
 		return "a NodePool of your own, because EKS Auto Mode's built-in " + object + " can only be enabled or disabled"
 	case m.Tool == OLM:
 		return m.editLocation() + ", because OLM would revert a change of " + object
-	case m.editable != "":
+	case m.editableParent != "":
 		return m.editLocation() + ", from which " + object + " is generated"
 	}
 	return m.editLocation() + ", which manages " + object
@@ -197,7 +198,7 @@ func (m Manager) Redirect(object string) report.Cautions {
 // displayName names the manager in a sentence: the owning resource, else the release, else the tool.
 func (m Manager) displayName() string {
 	if m.Owner != nil {
-		return cmp.Or(m.editable, KindAndName(m.Owner.Kind, m.Owner.Name))
+		return cmp.Or(m.editableParent, KindAndName(m.Owner.Kind, m.Owner.Name))
 	}
 	return cmp.Or(m.release, m.Tool)
 }
@@ -215,15 +216,15 @@ func (p *Pod) SourceOf(owner *Workload) string {
 
 // editableParent describes the object to edit instead of an owner that is immutable or has no resource fields, such as the Knative Service
 // of a Revision. It returns "" for other owners.
-func (all markers) editableParent(owner *metav1.OwnerReference, objectName string) string {
+func (metadata markers) editableParent(owner *metav1.OwnerReference, objectName string) string {
 	group, _, _ := strings.Cut(owner.APIVersion, "/")
 	name := check.Truncate(owner.Name, 80)
 	switch group + "/" + owner.Kind {
 	case "serving.knative.dev/Revision":
-		if service := all.firstValue("serving.knative.dev/service"); service != "" {
+		if service := metadata.firstValue("serving.knative.dev/service"); service != "" {
 			return "Knative Service " + service
 		}
-		if configuration := all.firstValue("serving.knative.dev/configuration"); configuration != "" {
+		if configuration := metadata.firstValue("serving.knative.dev/configuration"); configuration != "" {
 			return "Knative Configuration " + configuration
 		}
 		return "the Knative Service of Revision " + name

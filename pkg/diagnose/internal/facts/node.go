@@ -29,7 +29,7 @@ import (
 type Node struct {
 	Snap *snapshot.Snapshot
 	At   time.Time
-	// NoClock is set if At is only the newest timestamp of the objects. The latest problem then always looks new.
+	// NoClock is true if At is only the newest timestamp of the objects. The latest problem then always looks new.
 	NoClock bool
 	Name    string
 	Files   *snapshot.Node
@@ -122,13 +122,13 @@ func NewNode(s *snapshot.Snapshot, name string, at time.Time) *Node {
 // Supposing returns a copy of the node with another kubelet configuration, in which overrides are the changed settings.
 // The copy shares the data that was already read, except the topology, which depends on the configuration.
 func (n *Node) Supposing(overrides Settings, config kubeletconfig.Config) *Node {
-	supposed := *n
-	supposed.memo = nil
-	supposed.Supposed = overrides
-	supposed.Config = config
-	supposed.ConfigErr = nil
-	supposed.Topology = sync.OnceValues(supposed.readTopology)
-	return &supposed
+	simulated := *n
+	simulated.memo = nil
+	simulated.Supposed = overrides
+	simulated.Config = config
+	simulated.ConfigErr = nil
+	simulated.Topology = sync.OnceValues(simulated.readTopology)
+	return &simulated
 }
 
 // newestKubelet stands in for a version that is not known.
@@ -175,26 +175,26 @@ func (n *Node) readSamples() {
 	}
 	first := samples[0]
 	last := samples[len(samples)-1]
-	wall := last.Time.Sub(first.Time)
+	interval := last.Time.Sub(first.Time)
 	if first.Uptime > 0 && last.Uptime > 0 {
-		up := last.Uptime - first.Uptime
+		uptimeInterval := last.Uptime - first.Uptime
 		// Allow for a small clock adjustment between the samples.
-		if first.HasTime && last.HasTime && (up-wall).Abs() > max(2*time.Second, up/5) {
-			n.Gaps.AddText(fmt.Sprintf("nodes/%s/samples/*/at.json", n.Name), fmt.Sprintf("the samples are %s apart by the clock and %s by uptime", wall, up), "rates cannot be computed from the counters", "two new samples")
+		if first.HasTime && last.HasTime && (uptimeInterval-interval).Abs() > max(2*time.Second, uptimeInterval/5) {
+			n.Gaps.AddText(fmt.Sprintf("nodes/%s/samples/*/at.json", n.Name), fmt.Sprintf("the samples are %s apart by the clock and %s by uptime", interval, uptimeInterval), "rates cannot be computed from the counters", "two new samples")
 			return
 		}
-		wall = up
+		interval = uptimeInterval
 	} else if !first.HasTime || !last.HasTime {
 		n.Gaps.AddText(fmt.Sprintf("nodes/%s/samples/*/at.json", n.Name), "the samples carry no time", "rates cannot be computed from the counters", "")
 		return
 	}
-	if wall <= 0 {
+	if interval <= 0 {
 		n.Gaps.AddText(fmt.Sprintf("nodes/%s/samples/*/at.json", n.Name), "the last sample is not later than the first", "rates cannot be computed from the counters", "")
 		return
 	}
 	n.First = &first
 	n.Last = &last
-	n.WallUsec = uint64(wall.Microseconds())
+	n.WallUsec = uint64(interval.Microseconds())
 }
 
 // readCgroupTree detects the cgroup version and finds the kubepods hierarchy. On failure, it sets TreeErr and records the missing data.

@@ -56,8 +56,8 @@ func (n *Node) readProcesses() ([]cgroup.Process, error) {
 	all, err := cgroup.Processes(n.FS)
 	if len(all) == 0 {
 		var gap *snapshot.GapError
-		if _, hidden := fs.Stat(n.FS, "proc/1/status"); errors.As(hidden, &gap) && strings.HasSuffix(gap.Path, "/proc/1") {
-			n.Gaps.AddError(gap.Path, hidden, "which programs run in the containers, and their OOM scores", "access to the node's /proc")
+		if _, statErr := fs.Stat(n.FS, "proc/1/status"); errors.As(statErr, &gap) && strings.HasSuffix(gap.Path, "/proc/1") {
+			n.Gaps.AddError(gap.Path, statErr, "which programs run in the containers, and their OOM scores", "access to the node's /proc")
 		}
 	}
 	return all, err

@@ -24,12 +24,12 @@ func (n *Node) Ready() (cond corev1.NodeCondition, ready, known bool) {
 
 // ReadyEvidence quotes the node's Ready condition. It returns nil if there is none, or if the kubelet settings are hypothetical.
 func (n *Node) ReadyEvidence() []report.Evidence {
-	cond, up, known := n.Ready()
+	cond, ready, known := n.Ready()
 	if !known || len(n.Supposed) > 0 {
 		return nil
 	}
 	meaning := "the kubelet does not report the node's status"
-	if up {
+	if ready {
 		meaning = "the kubelet is running: it started before this change"
 	}
 	e := n.APIEvidence("status.conditions[Ready]", strings.TrimSuffix(fmt.Sprintf("%s, %s", cond.Status, cond.Reason), ", "), meaning)
@@ -39,7 +39,7 @@ func (n *Node) ReadyEvidence() []report.Evidence {
 
 // InService reports whether the node is Ready, is not being deleted, and has its real configuration rather than a hypothetical one.
 func (n *Node) InService() bool {
-	if _, up, known := n.Ready(); !known || !up {
+	if _, ready, known := n.Ready(); !known || !ready {
 		return false
 	}
 	return len(n.Supposed) == 0 && n.Object.DeletionTimestamp == nil
@@ -47,6 +47,6 @@ func (n *Node) InService() bool {
 
 // NotReady reports whether the node has a Ready condition that is not True.
 func (n *Node) NotReady() bool {
-	_, up, known := n.Ready()
-	return known && !up
+	_, ready, known := n.Ready()
+	return known && !ready
 }

@@ -117,6 +117,7 @@ func (n *Node) ReservableMemory() int64 { return reservableMemory(n) }
 
 var reservableMemory = MemoizePerNode((*Node).computeReservableMemory)
 
+// computeReservableMemory returns the node's memory capacity minus kubeReserved and systemReserved, in bytes, or 0 if that is unknown.
 func (n *Node) computeReservableMemory() int64 {
 	if n.Object == nil || n.ConfigErr != nil {
 		return 0
@@ -139,6 +140,7 @@ func (n *Node) SwapCapacity() int64 { return swapCapacity(n) }
 
 var swapCapacity = MemoizePerNode((*Node).readSwapCapacity)
 
+// readSwapCapacity returns the node's swap in bytes, from /proc/meminfo or else from the Node's status, or 0 if neither has it.
 func (n *Node) readSwapCapacity() int64 {
 	if info, err := cgroup.ReadMeminfo(n.FS); err == nil {
 		if total, ok := info["SwapTotal"]; ok {

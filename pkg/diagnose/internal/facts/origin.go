@@ -63,7 +63,7 @@ func (all Sources) traceOrigin(object *metav1.ObjectMeta, pod *corev1.Pod, visit
 		return o
 	}
 	o.Charts = o.Deployer.ChartsOf(o.Labels, o.releaseNameFromLabels(pod))
-	o.Manager = o.Manager.describedBy(o.Deployer)
+	o.Manager = o.Manager.withDeployerDetails(o.Deployer)
 	if visited[o.Deployer] || !o.Deployer.MayTakeFix() {
 		return o
 	}
@@ -80,15 +80,15 @@ func (all Sources) traceOrigin(object *metav1.ObjectMeta, pod *corev1.Pod, visit
 // releaseNameFromLabels returns the Helm release name from the chart's labels, or "". The pod's labels take precedence: if Argo CD tracks
 // by label, it overwrites the object's instance label with the Application's name, but not that of the pods.
 func (o Origin) releaseNameFromLabels(pod *corev1.Pod) string {
-	var ofPod string
+	var fromPod string
 	if pod != nil && o.Generator == nil {
-		ofPod = cmp.Or(pod.Labels[instance], pod.Labels["release"])
+		fromPod = cmp.Or(pod.Labels[instanceLabel], pod.Labels["release"])
 	}
-	own := o.Applied.Labels[instance]
-	if own == o.Manager.Name && !(markers{object: o.Applied}).has(argoKeys...) {
-		own = ""
+	fromObject := o.Applied.Labels[instanceLabel]
+	if fromObject == o.Manager.Name && !(markers{object: o.Applied}).has(argoKeys...) {
+		fromObject = ""
 	}
-	return cmp.Or(ofPod, own, o.Applied.Labels["release"])
+	return cmp.Or(fromPod, fromObject, o.Applied.Labels["release"])
 }
 
 // findReferenced returns the first custom resource that an object's metadata refers to and that satisfies wanted, or nil.

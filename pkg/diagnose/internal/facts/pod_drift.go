@@ -15,7 +15,7 @@ import (
 // Pending is how a pod differs from its workload's current template: the changes that it gets when it is replaced.
 type Pending struct {
 	Fields []Difference
-	// Unseen: the template has changed, but in nothing that a snapshot keeps.
+	// Unseen is true if the template has changed, but only in fields that a snapshot does not keep.
 	Unseen bool
 }
 
@@ -44,19 +44,19 @@ func (p *Pod) PendingFor(pod *corev1.Pod, owner *Workload) Pending {
 	return Pending{Fields: fields, Unseen: changed && len(fields) == 0 && !onlyRestarted(owner.Revisions(p.Snap), pod)}
 }
 
-// onlyRestarted reports whether kubectl rollout restart made every revision after the pod's. That command changes nothing but its stamp,
-// so a revision with the stamp of its predecessor has another change.
+// onlyRestarted reports whether every revision after the pod's was created by kubectl rollout restart. That command changes only the
+// restartedAt annotation, so a revision that keeps its predecessor's value has another change. revisions are sorted newest first.
 func onlyRestarted(revisions []Revision, pod *corev1.Pod) bool {
 	hash := pod.Labels[appsv1.ControllerRevisionHashLabelKey] // for a StatefulSet, the label holds the revision's whole name
-	own := slices.IndexFunc(revisions, func(r Revision) bool { return r.Name == hash || strings.HasSuffix(r.Name, "-"+hash) })
-	for i := range max(own, 0) {
+	podIndex := slices.IndexFunc(revisions, func(r Revision) bool { return r.Name == hash || strings.HasSuffix(r.Name, "-"+hash) })
+	for i := range max(podIndex, 0) {
 		newer := revisions[i]
 		older := revisions[i+1]
 		if newer.Number != older.Number+1 || newer.RestartedAt <= older.RestartedAt {
 			return false
 		}
 	}
-	return own > 0
+	return podIndex > 0
 }
 
 // inferPodTemplate approximates the template that a pod was created from: the current one, with the pod's values for the fields that it
@@ -75,7 +75,7 @@ func inferPodTemplate(pod, template *corev1.PodSpec) *corev1.PodSpec {
 	if out.PriorityClassName != "" {
 		out.PriorityClassName = pod.PriorityClassName
 	}
-	if ofDaemon := pinsNodeByName(pod.Affinity); out.Affinity != nil && !ofDaemon {
+	if isDaemonSetPod := pinsNodeByName(pod.Affinity); out.Affinity != nil && !isDaemonSetPod {
 		out.Affinity = pod.Affinity
 	}
 	return out

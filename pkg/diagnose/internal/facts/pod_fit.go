@@ -68,7 +68,7 @@ func (p *Pod) FitOn(node *corev1.Node, excluded ...*corev1.Pod) (fit Fit, known 
 		return Fit{}, false
 	}
 	fits := fitsOf(p.Node)
-	all, cached := fits[node.Name]
+	withAllPods, cached := fits[node.Name]
 	if !cached {
 		var active []*corev1.Pod
 		for i := range pods {
@@ -76,14 +76,14 @@ func (p *Pod) FitOn(node *corev1.Node, excluded ...*corev1.Pod) (fit Fit, known 
 				active = append(active, &pods[i])
 			}
 		}
-		all = SchedulerFit(node, active)
-		fits[node.Name] = all
+		withAllPods = SchedulerFit(node, active)
+		fits[node.Name] = withAllPods
 	}
-	fit = all
+	fit = withAllPods
 	fit.Pods = nil
-	fit.Used = maps.Clone(all.Used)
+	fit.Used = maps.Clone(withAllPods.Used)
 	fit.external = externalResources(p)
-	for _, pod := range all.Pods {
+	for _, pod := range withAllPods.Pods {
 		if !slices.ContainsFunc(excluded, func(apiPod *corev1.Pod) bool { return apiPod.Name == pod.Name && apiPod.Namespace == pod.Namespace }) {
 			fit.Pods = append(fit.Pods, pod)
 			continue

@@ -26,7 +26,7 @@ type Readings struct {
 	From time.Time
 	// Kubelet is the kubelet's reading, if it is one of the two.
 	Kubelet *kubeletstats.Counters
-	// Later is set if the kubelet's reading is the second.
+	// Later is true if the kubelet's reading is the second of the two.
 	Later bool
 }
 
@@ -44,12 +44,12 @@ func (n *Node) ReadingsOf(path string) (Readings, bool) {
 	if err != nil || !found || counters.At.IsZero() {
 		return Readings{}, false
 	}
-	between := n.Only.Time.Sub(counters.At)
-	if between.Abs() < minReadingInterval || between.Abs() > maxReadingInterval || between >= n.Only.Uptime {
+	interval := n.Only.Time.Sub(counters.At)
+	if interval.Abs() < minReadingInterval || interval.Abs() > maxReadingInterval || interval >= n.Only.Uptime {
 		return Readings{}, false
 	}
-	r := Readings{Usec: uint64(between.Abs().Microseconds()), From: counters.At, Kubelet: &counters}
-	if between < 0 {
+	r := Readings{Usec: uint64(interval.Abs().Microseconds()), From: counters.At, Kubelet: &counters}
+	if interval < 0 {
 		r.From = n.Only.Time
 		r.Later = true
 	}
@@ -107,14 +107,14 @@ func (r Readings) Evidence(series ...string) []report.Evidence {
 	if r.Kubelet == nil {
 		return nil
 	}
-	which := "first"
+	ordinal := "first"
 	if r.Later {
-		which = "second"
+		ordinal = "second"
 	}
 	var out []report.Evidence
 	for _, name := range series {
 		if text := r.Kubelet.Text(name); text != "" {
-			out = append(out, report.Evidence{Source: CadvisorSource, Field: name, Value: text, Means: "the " + which + " of the two readings", At: metav1.NewTime(r.Kubelet.At)})
+			out = append(out, report.Evidence{Source: CadvisorSource, Field: name, Value: text, Means: "the " + ordinal + " of the two readings", At: metav1.NewTime(r.Kubelet.At)})
 		}
 	}
 	return out
@@ -126,9 +126,9 @@ func (n *Node) Grown(g cgroup.Group, read func(cgroup.Group) (uint64, bool)) (ui
 	if n.First == nil {
 		return 0, false
 	}
-	before, okA := read(cgroup.Group{FS: n.First.Files, Path: g.Path})
-	after, okB := read(cgroup.Group{FS: n.Last.Files, Path: g.Path})
-	if !okA || !okB || after < before {
+	before, hasBefore := read(cgroup.Group{FS: n.First.Files, Path: g.Path})
+	after, hasAfter := read(cgroup.Group{FS: n.Last.Files, Path: g.Path})
+	if !hasBefore || !hasAfter || after < before {
 		return 0, false
 	}
 	return after - before, true

@@ -27,12 +27,12 @@ func (p *Pod) SharersOf(container string) []Sharer {
 // ContainersSharingValuesKey returns the containers in other workloads of the Helm release that seem to use the same key of --values as
 // the owner's named container: they have equal resources, and no other key fits them better.
 func (all Sources) ContainersSharingValuesKey(s *snapshot.Snapshot, owner *Workload, container string) (sharers []Sharer) {
-	if owner == nil || owner.Spec == nil || len(all.Given) == 0 {
+	if owner == nil || owner.Spec == nil || len(all.ValuesFiles) == 0 {
 		return nil
 	}
 	release := values.ReleaseOf(owner.Meta)
-	own := ResourcesIn(owner.Spec, container)
-	if release == "" || own == nil {
+	resources := ResourcesIn(owner.Spec, container)
+	if release == "" || resources == nil {
 		return nil
 	}
 	var given values.Outline
@@ -51,13 +51,13 @@ func (all Sources) ContainersSharingValuesKey(s *snapshot.Snapshot, owner *Workl
 				continue
 			}
 			for _, spec := range slices.Concat(other.Spec.InitContainers, other.Spec.Containers) {
-				if !equality.Semantic.DeepEqual(spec.Resources, *own) {
+				if !equality.Semantic.DeepEqual(spec.Resources, *resources) {
 					continue
 				}
 				// Equal amounts suggest a shared key, but two containers without any amounts need a certain match.
-				theirs := given.Resources(other.valuesTarget(spec.Name))
-				hasAmounts := len(own.Requests)+len(own.Limits) > 0
-				if len(theirs.Entries) > 0 && slices.Equal(theirs.Entries[0].Path, key.Entries[0].Path) && (hasAmounts || theirs.Sure) {
+				otherKey := given.Resources(other.valuesTarget(spec.Name))
+				hasAmounts := len(resources.Requests)+len(resources.Limits) > 0
+				if len(otherKey.Entries) > 0 && slices.Equal(otherKey.Entries[0].Path, key.Entries[0].Path) && (hasAmounts || otherKey.Sure) {
 					sharers = append(sharers, Sharer{&other, spec.Name})
 				}
 			}
@@ -71,7 +71,7 @@ func (w *Workload) valuesTarget(container string) values.Target {
 	labels := map[string]string{}
 	maps.Copy(labels, w.Template.Labels)
 	maps.Copy(labels, w.Meta.Labels)
-	t := values.Target{Kind: w.Kind, Name: w.Name, Release: cmp.Or(labels[instance], w.Meta.Annotations["meta.helm.sh/release-name"]), Labels: labels, Container: container}
+	t := values.Target{Kind: w.Kind, Name: w.Name, Release: cmp.Or(labels[instanceLabel], w.Meta.Annotations["meta.helm.sh/release-name"]), Labels: labels, Container: container}
 	for i, spec := range slices.Concat(w.Spec.InitContainers, w.Spec.Containers) {
 		t.Containers = append(t.Containers, values.Container{Name: spec.Name, Image: spec.Image, Init: i < len(w.Spec.InitContainers), Resources: spec.Resources})
 	}

@@ -43,7 +43,7 @@ func replicationControllersAsReplicaSets(s *snapshot.Snapshot) []appsv1.ReplicaS
 	return sets
 }
 
-// DeploymentConfigOf names the OpenShift DeploymentConfig that a pod's ReplicationController belongs to.
+// DeploymentConfigOf returns the name of the OpenShift DeploymentConfig that a pod's ReplicationController belongs to, or "".
 func DeploymentConfigOf(pod *metav1.ObjectMeta) string {
 	if o := metav1.GetControllerOfNoCopy(pod); o == nil || o.Kind != replicationController {
 		return ""

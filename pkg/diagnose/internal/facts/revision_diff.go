@@ -17,13 +17,13 @@ type DifferenceKind int
 
 // Kinds of differences.
 const (
-	// OfResources is a container's request or limit.
-	OfResources DifferenceKind = iota
-	OfImage
-	// OfPlacement is a field that the scheduler reads.
-	OfPlacement
-	// OfProgram is any other field, such as a variable, a probe or a volume.
-	OfProgram
+	// ResourcesDifference is a container's request or limit.
+	ResourcesDifference DifferenceKind = iota
+	ImageDifference
+	// PlacementDifference is a field that the scheduler reads.
+	PlacementDifference
+	// ProgramDifference is any other field, such as a variable, a probe or a volume.
+	ProgramDifference
 )
 
 // Difference is a field in which two pod templates differ.
@@ -59,20 +59,20 @@ func PodSpecDifferences(old, updated *corev1.PodSpec) []Difference {
 	before := ContainersOf(&corev1.Pod{Spec: *old})
 	after := ContainersOf(&corev1.Pod{Spec: *updated})
 	for _, container := range after {
-		if i := slices.IndexFunc(before, func(was Container) bool { return was.Name == container.Name }); i >= 0 {
+		if i := slices.IndexFunc(before, func(previous Container) bool { return previous.Name == container.Name }); i >= 0 {
 			out = append(out, containerDifferences(before[i].Container, container.Container, container.Init)...)
 			before = slices.Delete(slices.Clone(before), i, i+1)
 		} else {
-			out = append(out, Difference{Kind: OfProgram, Field: "container " + container.Name})
+			out = append(out, Difference{Kind: ProgramDifference, Field: "container " + container.Name})
 		}
 	}
 	for _, removed := range before {
-		out = append(out, Difference{Kind: OfProgram, Field: "container " + removed.Name})
+		out = append(out, Difference{Kind: ProgramDifference, Field: "container " + removed.Name})
 	}
 	for _, field := range differingFields(old, updated, "containers", "initContainers") {
-		d := Difference{Kind: OfProgram, Field: field}
+		d := Difference{Kind: ProgramDifference, Field: field}
 		if slices.Contains(placementFields, field) {
-			d.Kind = OfPlacement
+			d.Kind = PlacementDifference
 		}
 		out = append(out, d)
 	}
@@ -84,13 +84,13 @@ func PodSpecDifferences(old, updated *corev1.PodSpec) []Difference {
 func containerDifferences(old, updated corev1.Container, init bool) []Difference {
 	out := slices.Concat(resourceDifferences(old.Resources.Limits, updated.Resources.Limits, true), resourceDifferences(old.Resources.Requests, updated.Resources.Requests, false))
 	if old.Image != updated.Image {
-		out = append(out, Difference{Kind: OfImage, Field: "image", Old: old.Image, New: updated.Image})
+		out = append(out, Difference{Kind: ImageDifference, Field: "image", Old: old.Image, New: updated.Image})
 	}
 	for _, name := range differingEnvVars(old.Env, updated.Env) {
-		out = append(out, Difference{Kind: OfProgram, Field: "env " + name})
+		out = append(out, Difference{Kind: ProgramDifference, Field: "env " + name})
 	}
 	for _, field := range differingFields(old, updated, "resources", "image", "env") {
-		out = append(out, Difference{Kind: OfProgram, Field: field})
+		out = append(out, Difference{Kind: ProgramDifference, Field: field})
 	}
 	for i := range out {
 		out[i].Container = updated.Name
@@ -113,7 +113,7 @@ func resourceDifferences(old, updated corev1.ResourceList, isLimit bool) []Diffe
 	}
 	var out []Difference
 	for _, name := range sortedKeyUnion(old, updated) {
-		if was := old[name]; !was.Equal(updated[name]) {
+		if oldQuantity := old[name]; !oldQuantity.Equal(updated[name]) {
 			out = append(out, Difference{Field: prefix + string(name), Old: text(old, name), New: text(updated, name), Resource: name, Limit: isLimit})
 		}
 	}

@@ -53,13 +53,13 @@ const onlyRevision = "only"
 
 // RevisionOfPod identifies the template that a pod of a workload of this kind was created from. For a CronJob, see [Rollout.Runs].
 func RevisionOfPod(kind workload.Kind, pod *corev1.Pod) string {
-	switch by := metav1.GetControllerOfNoCopy(pod); {
+	switch controller := metav1.GetControllerOfNoCopy(pod); {
 	case kind.Kind == workload.StatefulSet.Kind:
 		return pod.Labels[appsv1.StatefulSetRevisionLabel]
 	case kind.Kind == workload.DaemonSet.Kind:
 		return pod.Labels["pod-template-generation"]
-	case by != nil && kind.Kind == workload.Deployment.Kind:
-		return by.Name
+	case controller != nil && kind.Kind == workload.Deployment.Kind:
+		return controller.Name
 	}
 	return onlyRevision
 }
@@ -76,11 +76,11 @@ func (w *Workload) LimitsPredate(pod *corev1.Pod) bool {
 // WasResized reports whether a pod's spec has changed since its creation, judging by metadata.generation. Increments for ephemeral
 // containers and for deletion are discounted. API servers before 1.33 keep no generation for pods.
 func WasResized(pod *corev1.Pod) bool {
-	unchanged := int64(1 + len(pod.Spec.EphemeralContainers))
+	generationIfUnchanged := int64(1 + len(pod.Spec.EphemeralContainers))
 	if pod.DeletionTimestamp != nil {
-		unchanged++
+		generationIfUnchanged++
 	}
-	return pod.Generation > unchanged
+	return pod.Generation > generationIfUnchanged
 }
 
 // RolloutOfPod returns the progress of a single pod's start or in-place resize, expressed as a rollout of one replica.
@@ -114,10 +114,10 @@ func RolloutOfPods(pods []corev1.Pod) Rollout {
 	r := Rollout{Revision: onlyRevision, Done: true}
 	for i := range pods {
 		if IsActivePod(&pods[i]) {
-			one := RolloutOfPod(&pods[i])
+			progress := RolloutOfPod(&pods[i])
 			r.Updated++
-			r.Ready += one.Ready
-			r.Done = r.Done && one.Done && pods[i].DeletionTimestamp == nil
+			r.Ready += progress.Ready
+			r.Done = r.Done && progress.Done && pods[i].DeletionTimestamp == nil
 		}
 	}
 	r.Wanted = max(r.Updated, 1)
@@ -187,6 +187,7 @@ func (w *Workload) countOutdatedPods(s *snapshot.Snapshot) (n int32) {
 
 const revisionAnnotation = "deployment.kubernetes.io/revision"
 
+// deploymentRollout returns a Deployment's replica counts, current revision and failure conditions as a Rollout.
 func (w *Workload) deploymentRollout(s *snapshot.Snapshot) Rollout {
 	d := w.Deployment
 	r := Rollout{Wanted: ptr.Deref(d.Spec.Replicas, 1), Updated: d.Status.UpdatedReplicas, Ready: d.Status.AvailableReplicas}

@@ -11,7 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// NextSchedule is when a CronJob starts its next Job. Without spec.timeZone, the controller is taken to run in UTC.
+// NextSchedule returns when a CronJob starts its next Job after the given time, and false if that is unknown or the CronJob is suspended.
+// Without spec.timeZone, it assumes that the controller runs in UTC.
 func (w *Workload) NextSchedule(s *snapshot.Snapshot, after time.Time) (time.Time, bool) {
 	if w.Kind != workload.CronJob.Kind {
 		return time.Time{}, false

@@ -20,8 +20,8 @@ func (p *Pod) Siblings(container string) []*Pod {
 		return nil
 	}
 	key := replicaKey{workload.SubjectOf(&p.Object.ObjectMeta), container}
-	index := replicasOf(p.Node)
-	healthy, ok := index.measured[key]
+	index := replicaIndexOf(p.Node)
+	healthy, ok := index.healthy[key]
 	if !ok {
 		healthy = index.findHealthy(p.Node, key)
 	}
@@ -31,21 +31,21 @@ func (p *Pod) Siblings(container string) []*Pod {
 
 // replicaKey names a container of a workload.
 type replicaKey struct {
-	of        workload.Subject
+	workload  workload.Subject
 	container string
 }
 
 // replicaIndex caches the healthy replicas of workloads, and their nodes. All pods of a node share it.
 type replicaIndex struct {
-	measured map[replicaKey][]*Pod // the first healthy replicas whose cgroups were read
-	nodes    map[string]*Node
+	healthy map[replicaKey][]*Pod // the first healthy replicas whose cgroups were read
+	nodes   map[string]*Node
 }
 
-var replicasOf = MemoizePerNode(func(n *Node) replicaIndex {
+var replicaIndexOf = MemoizePerNode(func(n *Node) replicaIndex {
 	own := *n
 	own.Gaps = &gap.Log{}
 	own.memo = nil
-	return replicaIndex{measured: map[replicaKey][]*Pod{}, nodes: map[string]*Node{n.Name: &own}}
+	return replicaIndex{healthy: map[replicaKey][]*Pod{}, nodes: map[string]*Node{n.Name: &own}}
 })
 
 // neverTerminated reports whether a container is still in its first run.
@@ -60,7 +60,7 @@ func neverTerminated(p *corev1.Pod, container string) bool {
 // maxSiblings, because the caller's own pod may be among them.
 func (r replicaIndex) findHealthy(from *Node, key replicaKey) []*Pod {
 	var out []*Pod
-	for _, p := range from.Snap.Replicas(key.of) {
+	for _, p := range from.Snap.Replicas(key.workload) {
 		name := p.Spec.NodeName
 		if name == "" || !neverTerminated(p, key.container) {
 			continue
@@ -75,7 +75,7 @@ func (r replicaIndex) findHealthy(from *Node, key replicaKey) []*Pod {
 			break
 		}
 	}
-	r.measured[key] = out
+	r.healthy[key] = out
 	return out
 }
 

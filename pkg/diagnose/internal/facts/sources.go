@@ -7,8 +7,8 @@ import (
 
 // Sources are outlines of the chart values and custom resources from which workloads are generated.
 type Sources struct {
-	// Given are from --values, and Managers from custom resources.
-	Given, Managers []values.Source
+	// ValuesFiles are from --values, and Managers from custom resources.
+	ValuesFiles, Managers []values.Source
 }
 
 // ReadSources reads the snapshot's summaries of Helm values files and of the custom resources that manage workloads. It treats a damaged
@@ -22,12 +22,12 @@ func ReadSources(s *snapshot.Snapshot) Sources {
 		sources, _ := values.Decode(data)
 		return sources
 	}
-	return Sources{Given: read(values.GivenFile), Managers: read(values.ManagersFile)}
+	return Sources{ValuesFiles: read(values.GivenFile), Managers: read(values.ManagersFile)}
 }
 
 // ValuesFor returns the --values given for a release. For "" it returns those given without a release name.
 func (all Sources) ValuesFor(release string) (values.Outline, bool) {
-	for _, s := range all.Given {
+	for _, s := range all.ValuesFiles {
 		if s.Release == release && len(s.Parts) == 1 {
 			return s.Parts[0].Outline, true
 		}

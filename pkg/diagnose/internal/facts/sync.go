@@ -15,7 +15,7 @@ func (p *Pod) OriginOf(owner *Workload) Origin {
 	return sourcesOf(p.Node).OriginOf(owner.Meta, p.Object)
 }
 
-// Route returns the origins whose tools a change passes through, from this one to the one that reads Git.
+// Route returns the origins whose GitOps tools a change passes through, from this one to the one that reads Git.
 func (o Origin) Route() []Origin {
 	if o.Parent == nil || o.ValuesInGit() {
 		return []Origin{o}
@@ -31,7 +31,8 @@ func (o Origin) Sync() values.Sync {
 	return o.Deployer.Sync
 }
 
-// Troubled returns the origin on the route whose state matters most to a change, or false if no tool has reported one.
+// Troubled returns the first origin in the sync chain whose state stops changes, or else the first that reports any abnormal state. It
+// returns false if there is none.
 func (o Origin) Troubled() (Origin, bool) {
 	route := o.Route()
 	i := slices.IndexFunc(route, func(step Origin) bool { return step.Sync().State.Stops() })
@@ -41,8 +42,8 @@ func (o Origin) Troubled() (Origin, bool) {
 	return route[max(i, 0)], i >= 0
 }
 
-// SyncTimeout is how long a commit can take to reach the object. Each tool on the route may need its whole interval, and the margin is
-// for the source's own interval, which is not read.
+// SyncTimeout returns how long a commit can take to reach the object. Each tool in the sync chain may need its whole interval. The margin
+// covers the source's own interval, which is not read.
 func (o Origin) SyncTimeout() time.Duration {
 	const margin = 10 * time.Minute
 	timeout := margin
@@ -61,8 +62,8 @@ type Unapplied struct {
 	OtherTag bool
 }
 
-// UnappliedTo compares a container of the workload with its deployer's patches and inline values. If the deployer reports that it has
-// applied everything, a difference has another cause, and the result is empty.
+// UnappliedTo returns the limits and image tag that the deployer's patches or inline values set for a container, but that the workload does
+// not have yet. The result is empty if the deployer reports that it has applied everything, because a difference then has another cause.
 func (o Origin) UnappliedTo(owner *Workload, container string) Unapplied {
 	if owner.Spec == nil || o.Generator != nil || o.Sync().State == "" {
 		return Unapplied{}

@@ -61,11 +61,11 @@ func (w *Workload) ReplacesAllPods() bool {
 func (w *Workload) RolloutCausesDowntime() bool {
 	if set := w.StatefulSet; set != nil {
 		replicas := int(ptr.Deref(set.Spec.Replicas, 1))
-		atOnce := 1
+		maxUnavailable := 1
 		if rolling := set.Spec.UpdateStrategy.RollingUpdate; rolling != nil && rolling.MaxUnavailable != nil && ptr.Deref(rolling.Partition, 0) == 0 {
-			atOnce, _ = intstr.GetScaledValueFromIntOrPercent(rolling.MaxUnavailable, replicas, false)
+			maxUnavailable, _ = intstr.GetScaledValueFromIntOrPercent(rolling.MaxUnavailable, replicas, false)
 		}
-		return replicas <= max(atOnce, 1) || set.Spec.UpdateStrategy.Type == appsv1.RecreateStatefulSetStrategyType
+		return replicas <= max(maxUnavailable, 1) || set.Spec.UpdateStrategy.Type == appsv1.RecreateStatefulSetStrategyType
 	}
 	return w.Deployment != nil && w.Deployment.Spec.Strategy.Type == appsv1.RecreateDeploymentStrategyType
 }
@@ -77,15 +77,15 @@ func (w *Workload) AllowsAllUnavailable() bool {
 	}
 	replicas, _ := w.Replicas()
 	rolling := w.Deployment.Spec.Strategy.RollingUpdate
-	quarter := intstr.FromString("25%")
-	unavailable, _ := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(rolling.MaxUnavailable, quarter), replicas, false)
-	if surge, _ := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(rolling.MaxSurge, quarter), replicas, true); surge == 0 {
+	defaultShare := intstr.FromString("25%")
+	unavailable, _ := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(rolling.MaxUnavailable, defaultShare), replicas, false)
+	if surge, _ := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(rolling.MaxSurge, defaultShare), replicas, true); surge == 0 {
 		unavailable = max(unavailable, 1) // as the controller does, so that the rollout can proceed
 	}
 	return replicas > 0 && unavailable >= replicas
 }
 
-// ReadyPods is the number of Ready pods that a Deployment, StatefulSet or DaemonSet counts. known is false if it has no status.
+// ReadyPods returns the number of Ready pods of a Deployment, StatefulSet or DaemonSet. known is false if it has no status.
 func (w *Workload) ReadyPods() (ready int32, known bool) {
 	switch {
 	case w.Deployment != nil:
@@ -153,8 +153,8 @@ func resolveWorkload(pod *corev1.Pod, find func(workload.Ref) *Workload) *Worklo
 	}
 	// Without the label pod-template-hash, the ReplicaSet's owner or its name identifies the Deployment.
 	if w.Meta != nil {
-		if by := metav1.GetControllerOfNoCopy(w.Meta); by != nil && by.Kind == workload.Deployment.Kind && isBuiltInOwner(by) {
-			return get(workload.Deployment, by.Name)
+		if controller := metav1.GetControllerOfNoCopy(w.Meta); controller != nil && controller.Kind == workload.Deployment.Kind && isBuiltInOwner(controller) {
+			return get(workload.Deployment, controller.Name)
 		}
 	} else if lastDash := strings.LastIndexByte(ref.Name, '-'); lastDash > 0 {
 		if owner := get(workload.Deployment, ref.Name[:lastDash]); owner.Meta != nil {
@@ -247,8 +247,8 @@ func cronJobOf(pod *corev1.Pod, job *Workload) string {
 		return ""
 	}
 	if job.Meta != nil {
-		if by := metav1.GetControllerOfNoCopy(job.Meta); by != nil && by.Kind == "CronJob" && isBuiltInOwner(by) {
-			return by.Name
+		if controller := metav1.GetControllerOfNoCopy(job.Meta); controller != nil && controller.Kind == "CronJob" && isBuiltInOwner(controller) {
+			return controller.Name
 		}
 		return ""
 	}
@@ -256,17 +256,17 @@ func cronJobOf(pod *corev1.Pod, job *Workload) string {
 	if m == nil {
 		return ""
 	}
-	at, _ := strconv.ParseInt(m[2], 10, 64)
+	scheduledAt, _ := strconv.ParseInt(m[2], 10, 64)
 	if len(m[2]) == 8 { // minutes since the epoch; ten digits are seconds
-		at *= 60
+		scheduledAt *= 60
 	}
-	if pod.CreationTimestamp.Sub(time.Unix(at, 0)).Abs() >= 7*24*time.Hour {
+	if pod.CreationTimestamp.Sub(time.Unix(scheduledAt, 0)).Abs() >= 7*24*time.Hour {
 		return ""
 	}
 	return m[1]
 }
 
-// ArgoRolloutOf names the Argo Rollout that a pod's ReplicaSet belongs to.
+// ArgoRolloutOf returns the name of the Argo Rollout that a pod's ReplicaSet belongs to, or "".
 func ArgoRolloutOf(pod *metav1.ObjectMeta) string {
 	if o := metav1.GetControllerOfNoCopy(pod); o != nil && o.Kind == "ReplicaSet" {
 		if name, ok := strings.CutSuffix(o.Name, "-"+pod.Labels["rollouts-pod-template-hash"]); ok {
@@ -303,7 +303,7 @@ func (p *Pod) Replaced() bool {
 	return set == nil || set.Spec.Replicas == nil || *set.Spec.Replicas != 0
 }
 
-// NamedNode is the nodeName in the workload's template, "" if it has none or was not read.
+// NamedNode returns the nodeName in the workload's template, or "" if it has none or was not read.
 func (p *Pod) NamedNode() string {
 	if owner := WorkloadOf(p); owner != nil && owner.Spec != nil {
 		return owner.Spec.NodeName
@@ -323,7 +323,7 @@ func PodReady(pod *corev1.Pod) bool {
 // Replicas is the desired number of pods of the pod's Deployment or StatefulSet. ok is false if that was not read.
 func (p *Pod) Replicas() (n int, ok bool) { return WorkloadOf(p).Replicas() }
 
-// Replicas is the desired number of pods of a Deployment or StatefulSet. It accepts a nil workload.
+// Replicas returns the desired number of pods of a Deployment or StatefulSet. ok is false for another kind or a nil workload.
 func (w *Workload) Replicas() (n int, ok bool) {
 	switch {
 	case w == nil:
@@ -336,7 +336,7 @@ func (w *Workload) Replicas() (n int, ok bool) {
 	return 0, false
 }
 
-// WorkloadCreated is when the pod's workload was created, zero if it was not read.
+// WorkloadCreated returns when the pod's workload was created, or the zero time if the workload was not read.
 func (p *Pod) WorkloadCreated() time.Time {
 	if owner := WorkloadOf(p); owner != nil && owner.Meta != nil {
 		return owner.Meta.CreationTimestamp.Time

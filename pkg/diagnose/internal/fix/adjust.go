@@ -30,71 +30,71 @@ func CheckChange(r check.Remedy) []check.Remedy {
 
 // checkedFixes returns the fix r with the result of its check. If the check failed, r is preceded by alternative fixes or by
 // advice on what to change first.
-func checkedFixes(r check.Remedy, result verdict) []check.Remedy {
+func checkedFixes(r check.Remedy, result evaluation) []check.Remedy {
 	if result.plan.delivery == unknownDelivery {
 		if result.unchecked != nil {
 			r.Check = result.checkResult(r.Check)
 		}
 		return []check.Remedy{result.withHPAWarnings(r)}
 	}
-	return append(alternativeFixes(r, result), fixesAfterDryRun(result, func(v verdict) check.Remedy { return v.withCheck(r) })...)
+	return append(alternativeFixes(r, result), fixesAfterDryRun(result, func(e evaluation) check.Remedy { return e.withCheck(r) })...)
 }
 
 // fixesAfterDryRun checks a fix against the API server's dry-run results and converts it with toRemedy. If the server rejects the
 // fix, it is preceded by the closest fix that passes, or else by advice on what to change first.
-func fixesAfterDryRun(v verdict, toRemedy func(verdict) check.Remedy) []check.Remedy {
-	checked, alternative := checkOnServer(v)
+func fixesAfterDryRun(e evaluation, toRemedy func(evaluation) check.Remedy) []check.Remedy {
+	checked, alternative := checkOnServer(e)
 	switch {
-	case v.rejected != nil, checked.rejected == nil:
+	case e.rejection != nil, checked.rejection == nil:
 		return []check.Remedy{toRemedy(checked)}
 	case alternative != nil:
-		return []check.Remedy{alternative.adjustedFix(checked.rejected), toRemedy(checked)}
+		return []check.Remedy{alternative.adjustedFix(checked.rejection), toRemedy(checked)}
 	}
-	precondition, blocked := checked.unblockAdmissionFix()
+	prerequisite, blocked := checked.unblockAdmissionFix()
 	if !blocked {
-		precondition = check.Remedy{Summary: checked.preconditionText(), Short: "change the admission policy"}
+		prerequisite = check.Remedy{Summary: checked.preconditionText(), Short: "change the admission policy"}
 		if d := checked.server.denial; d != nil && d.ByQuota {
-			precondition.Short = "raise the quota"
-		} else if d != nil && d.MayConcernUser && !d.ConcernsResources() {
-			precondition.Summary += " If the policy denies only your user, --check=local prints the command anyway."
+			prerequisite.Short = "raise the quota"
+		} else if d != nil && d.MayDependOnUser && !d.ConcernsResources() {
+			prerequisite.Summary += " If the policy denies only your user, --check=local prints the command anyway."
 		}
 	}
-	return []check.Remedy{precondition, toRemedy(checked)}
+	return []check.Remedy{prerequisite, toRemedy(checked)}
 }
 
 // alternativeFixes returns the fixes to offer if the requested fix fails the local checks, best first: adjusted values, a raised
 // LimitRange or ResourceQuota, or advice on what to change first.
-func alternativeFixes(requested check.Remedy, original verdict) []check.Remedy {
-	v, violation := adjustToFit(original)
+func alternativeFixes(requested check.Remedy, original evaluation) []check.Remedy {
+	e, violation := adjustToFit(original)
 	var out []check.Remedy
-	if v.rejected == nil && violation != nil {
+	if e.rejection == nil && violation != nil {
 		// A policy that denies this size also denies the full one, whatever LimitRange or quota is raised.
-		out = fixesAfterDryRun(v, func(v verdict) check.Remedy { return v.adjustedFix(violation) })
+		out = fixesAfterDryRun(e, func(e evaluation) check.Remedy { return e.adjustedFix(violation) })
 		if len(out) > 1 {
 			return out
 		}
-		if isMemoryRequestCutByNode(v.intent, violation) {
+		if isMemoryRequestCutByNode(e.intent, violation) {
 			out[0].Summary = check.Sentences(out[0].Summary, "If that is not enough, use a larger node.")
 		}
 	}
-	keptRequests := violation != nil && v.intent.setsSameLimits(original.intent, violation.Resource)
-	fullSize := v.rejected == nil && (keptRequests || equality.Semantic.DeepEqual(v.intent.want, original.intent.want))
-	if fullSize || original.rejected == nil {
+	keptRequests := violation != nil && e.intent.setsSameLimits(original.intent, violation.Resource)
+	keepsFullSize := e.rejection == nil && (keptRequests || equality.Semantic.DeepEqual(e.intent.want, original.intent.want))
+	if keepsFullSize || original.rejection == nil {
 		return out
 	}
 	raisePolicy, mayEdit, ok := raisePolicyFix(requested, original)
 	switch {
 	case ok && check.Failed(raisePolicy) && len(out) == 0 && raisePolicy.Check.Reason != DeniedByAdmission:
-		return []check.Remedy{{Summary: check.Sentences(raisePolicy.Check.Detail, "Correct that first.", v.preconditionText())}, raisePolicy}
+		return []check.Remedy{{Summary: check.Sentences(raisePolicy.Check.Detail, "Correct that first.", e.preconditionText())}, raisePolicy}
 	case ok && check.Failed(raisePolicy) && len(out) == 0:
-		return []check.Remedy{{Summary: v.preconditionText()}, raisePolicy}
+		return []check.Remedy{{Summary: e.preconditionText()}, raisePolicy}
 	case ok && check.Failed(raisePolicy):
 		return append(out, raisePolicy)
 	case !ok && len(out) == 0:
-		return []check.Remedy{{Summary: v.preconditionText()}}
+		return []check.Remedy{{Summary: e.preconditionText()}}
 	case !ok:
 		return out
-	case len(out) == 0, mayEdit && !v.stillDoubles(violation):
+	case len(out) == 0, mayEdit && !e.stillDoubles(violation):
 		return append([]check.Remedy{raisePolicy}, out...)
 	}
 	if raisePolicy.Check.Reason != DeniedByAdmission { // If admission lowered the size, raising the policy would not allow the full amount.
@@ -113,10 +113,10 @@ func isMemoryRequestCutByNode(in intent, violation *policy.Violation) bool {
 
 // adjustedFix returns the fix that was adjusted to avoid a violation, with the result of its check.
 // If the fix is admissible, that result names the violation as the reason for the adjustment.
-func (v verdict) adjustedFix(avoided *policy.Violation) check.Remedy {
-	r := v.plan.toRemedy() // The rule's own additions refer to the original values, so they are dropped.
-	r.Short = v.intent.shortFix(v.plan)
-	r = v.withCheck(r)
+func (e evaluation) adjustedFix(avoided *policy.Violation) check.Remedy {
+	r := e.plan.toRemedy() // The rule's own additions refer to the original values, so they are dropped.
+	r.Short = e.intent.shortFix(e.plan)
+	r = e.withCheck(r)
 	if r.Check.Outcome == report.Admissible {
 		r.Check.Reason = avoided.Reason
 		r.Check.Detail = check.Sentences(r.Check.Detail, "Adjusted: "+avoided.String()+".")
@@ -124,50 +124,50 @@ func (v verdict) adjustedFix(avoided *policy.Violation) check.Remedy {
 	return r
 }
 
-// withCheck returns the fix r with the check result and warnings from v. A rejected fix loses its steps, and a fix whose new pod
+// withCheck returns the fix r with the check result and warnings from e. A rejected fix loses its steps, and a fix whose new pod
 // fits on no node becomes manual if running its command would cause harm.
-func (v verdict) withCheck(r check.Remedy) check.Remedy {
-	if v.rejected != nil {
-		return check.Remedy{Summary: v.intent.summaryWithValues(r.Summary), Check: &report.Check{Outcome: report.Fails, Reason: v.rejected.Reason, Detail: violationSentence(v.rejected), DryRun: v.server.state()}}
+func (e evaluation) withCheck(r check.Remedy) check.Remedy {
+	if e.rejection != nil {
+		return check.Remedy{Summary: e.intent.summaryWithValues(r.Summary), Check: &report.Check{Outcome: report.Fails, Reason: e.rejection.Reason, Detail: violationSentence(e.rejection), DryRun: e.server.state()}}
 	}
-	r.Warn(report.CautionPrecondition, v.server.caution)
-	r.Cautions = r.Cautions.And(v.server.serverWarnings())
-	r.Summary = check.Sentences(r.Summary, v.qosChangeText())
-	if v.unplaced != nil {
-		needs := "another"
-		if v.tooLarge {
-			needs = "a larger"
+	r.Warn(report.CautionPrecondition, e.server.caution)
+	r.Cautions = r.Cautions.And(e.server.serverWarnings())
+	r.Summary = check.Sentences(r.Summary, e.qosChangeText())
+	if e.noFit != nil {
+		nodeKind := "another"
+		if e.tooLarge {
+			nodeKind = "a larger"
 		}
-		r.Summary = check.Sentences(r.Summary, fmt.Sprintf("The new pod needs %s node: %s.", needs, v.unplaced))
-		v.unchecked = notChecked(NeedsAnotherNode, "The new pod fits on none of the nodes that were read.")
-		if harmful := !v.oldPodSurvives || v.tooLarge; harmful && !canProvisionNode(v.intent.pod, v.result) {
+		r.Summary = check.Sentences(r.Summary, fmt.Sprintf("The new pod needs %s node: %s.", nodeKind, e.noFit))
+		e.unchecked = notChecked(NeedsAnotherNode, "The new pod fits on none of the nodes that were read.")
+		if harmful := !e.oldPodSurvives || e.tooLarge; harmful && !canProvisionNode(e.intent.pod, e.predictedPod) {
 			// The command would remove the old pod for one that may stay Pending, or start a rollout that cannot finish.
-			r.Summary = check.Sentences(r.Summary, fmt.Sprintf("Once there is one, set %s.", v.intent.want))
+			r.Summary = check.Sentences(r.Summary, fmt.Sprintf("Once there is one, set %s.", e.intent.want))
 			r.Steps = r.Steps.Manual()
 		}
 	}
-	r.Check = v.checkResult(r.Check)
-	r.Check.OldPodsGoFirst = r.Steps.Runnable() && v.deletesOldPodsFirst()
-	r.Check.OldPodAdmitted = r.Check.OldPodsGoFirst && v.server.oldPodAdmitted
+	r.Check = e.checkResult(r.Check)
+	r.Check.OldPodsGoFirst = r.Steps.Runnable() && e.deletesOldPodsFirst()
+	r.Check.OldPodAdmitted = r.Check.OldPodsGoFirst && e.server.oldPodAdmitted
 	if len(r.Steps.Edits()) > 0 || r.Steps.Runnable() {
-		r.Check.Unchecked = v.uncheckedDeletionWarning()
+		r.Check.Unchecked = e.uncheckedDeletionWarning()
 	}
-	return v.withSideEffectWarnings(r)
+	return e.withSideEffectWarnings(r)
 }
 
 // checkResult returns the check result to report for a fix that nothing rejects. byRule is the result of the rule's own simulation,
 // or nil. If that simulation showed that the fix works on this node, the outcome is Clears even if other checks could not run.
-func (v verdict) checkResult(byRule *report.Check) *report.Check {
-	out := *cmp.Or(v.unchecked, &report.Check{Outcome: report.Admissible})
-	if v.intent.shrinks {
+func (e evaluation) checkResult(byRule *report.Check) *report.Check {
+	out := *cmp.Or(e.unchecked, &report.Check{Outcome: report.Admissible})
+	if e.intent.shrinks {
 		out = *notChecked(report.NotSimulated, "Whether the application works with less is not known.")
 	}
-	out.Passed = v.passed
-	out.DryRun = v.server.state()
-	if passed := v.server.passedCheck(); passed != "" {
-		out.Passed = slices.Concat([]report.CheckName{passed}, v.passed)
+	out.Passed = e.passedChecks
+	out.DryRun = e.server.state()
+	if passed := e.server.passedCheck(); passed != "" {
+		out.Passed = slices.Concat([]report.CheckName{passed}, e.passedChecks)
 	}
-	if cured := byRule != nil && byRule.Outcome == report.Clears; cured && v.unplaced == nil && !v.notReplayed {
+	if ruleClears := byRule != nil && byRule.Outcome == report.Clears; ruleClears && e.noFit == nil && !e.kubeletUnchecked {
 		out.Outcome = report.Clears
 		for _, name := range byRule.Passed {
 			if !slices.Contains(out.Passed, name) {
@@ -176,15 +176,15 @@ func (v verdict) checkResult(byRule *report.Check) *report.Check {
 		}
 	}
 	if out.Outcome != report.NotChecked {
-		out.Detail = check.Sentences(v.server.describeChecks(out.Passed), out.Detail)
+		out.Detail = check.Sentences(e.server.describeChecks(out.Passed), out.Detail)
 	}
 	return &out
 }
 
 // preconditionText explains why the fix is rejected, and what the user must change first.
-func (v verdict) preconditionText() string {
+func (e evaluation) preconditionText() string {
 	first := "Change that first"
-	switch v.rejected.Reason {
+	switch e.rejection.Reason {
 	case NodeAllocatable, HostPortInUse, PodAntiAffinity, KubeletRejects:
 		first = "Free resources on that node or use another"
 	case policy.QuotaExceeded:
@@ -192,151 +192,152 @@ func (v verdict) preconditionText() string {
 	case RolloutUnschedulable:
 		first = "Correct the template's scheduling fields or undo that rollout first"
 	}
-	if v.intent.want.Empty() {
-		return check.Sentences(v.intent.summary, "A new pod would be rejected now:", v.rejected.String()+".")
+	if e.intent.want.Empty() {
+		return check.Sentences(e.intent.summary, "A new pod would be rejected now:", e.rejection.String()+".")
 	}
-	return fmt.Sprintf("%s %s, then %s.", violationSentence(v.rejected), first, v.actionText())
+	return fmt.Sprintf("%s %s, then %s.", violationSentence(e.rejection), first, e.actionText())
 }
 
 // actionText describes the fix as a clause: "recreate the pod", or "set" and the new values.
-func (v verdict) actionText() string {
-	if v.plan.applies.Empty() {
+func (e evaluation) actionText() string {
+	if e.plan.overrides.Empty() {
 		return "recreate the pod"
 	}
-	return "set " + v.plan.applies.String()
+	return "set " + e.plan.overrides.String()
 }
 
 // adjustToFit adjusts a fix whose pod is rejected or fits on no node, by raising a request, deleting the old pod first or lowering the
-// values. It returns the verdict to show, and the violation that forced the adjustment, or nil if none succeeded or was needed.
-func adjustToFit(original verdict) (verdict, *policy.Violation) {
-	v := raiseRequestForRatio(original)
-	violation := original.rejected
-	if v.rejected != nil {
-		nearest, ok := findAcceptedVariant(v)
+// values. It returns the evaluation to show, and the violation that forced the adjustment, or nil if none succeeded or was needed.
+func adjustToFit(original evaluation) (evaluation, *policy.Violation) {
+	e := raiseRequestForRatio(original)
+	violation := original.rejection
+	if e.rejection != nil {
+		nearest, ok := findAcceptedVariant(e)
 		if !ok {
-			return v, nil
+			return e, nil
 		}
-		violation = v.rejected
-		v = nearest
+		violation = e.rejection
+		e = nearest
 	}
-	if v.unplaced != nil && !canProvisionNode(v.intent.pod, v.result) {
-		if withoutCopy, ok := evaluateWithoutCopy(v); ok && withoutCopy.rejected == nil && withoutCopy.unplaced == nil {
-			return withoutCopy, v.unplaced
+	if e.noFit != nil && !canProvisionNode(e.intent.pod, e.predictedPod) {
+		if withoutCopy, ok := evaluateWithoutCopy(e); ok && withoutCopy.rejection == nil && withoutCopy.noFit == nil {
+			return withoutCopy, e.noFit
 		}
 		// An unread node may have more room. A lower value must therefore keep half of the increase, unless the original
 		// command would be withheld.
-		share := 0.0
-		if v.oldPodSurvives && !v.tooLarge {
-			share = 0.5
+		minShare := 0.0
+		if e.oldPodSurvives && !e.tooLarge {
+			minShare = 0.5
 		}
-		if placed, ok := findLargestAccepted(v, v.unplaced, share, func(v verdict) *policy.Violation { return cmp.Or(v.rejected, v.unplaced) }); ok {
-			return placed, v.unplaced
+		if placed, ok := findLargestAccepted(e, e.noFit, minShare, func(e evaluation) *policy.Violation { return cmp.Or(e.rejection, e.noFit) }); ok {
+			return placed, e.noFit
 		}
 	}
-	return v, violation
+	return e, violation
 }
 
 // findAcceptedVariant looks for a variant of a rejected fix that passes the local checks. It first tries replacing the pod instead
 // of creating a copy next to it, then keeping the requests that a quota has no room for, and then lower resource values.
-func findAcceptedVariant(v verdict) (verdict, bool) {
-	attempts := []verdict{v}
-	if withoutCopy, ok := evaluateWithoutCopy(v); ok {
+func findAcceptedVariant(e evaluation) (evaluation, bool) {
+	attempts := []evaluation{e}
+	if withoutCopy, ok := evaluateWithoutCopy(e); ok {
 		attempts = append(attempts, withoutCopy)
-		if withoutCopy.rejected == nil {
+		if withoutCopy.rejection == nil {
 			return withoutCopy, true
 		}
 	}
-	if v.rejected.Reason == policy.QuotaExceeded {
-		if limitOnly, ok := v.withRequestsKept(v.rejected.Resource, v.rejected.By); ok && limitOnly.rejected == nil {
+	if e.rejection.Reason == policy.QuotaExceeded {
+		if limitOnly, ok := e.withRequestsKept(e.rejection.Resource, e.rejection.RejectedBy); ok && limitOnly.rejection == nil {
 			return limitOnly, true
 		} else if ok {
 			attempts = append(attempts, limitOnly)
 		}
 	}
 	for _, attempt := range attempts {
-		if lowered, ok := findLargestAccepted(attempt, attempt.rejected, 0, func(v verdict) *policy.Violation { return v.rejected }); ok {
+		if lowered, ok := findLargestAccepted(attempt, attempt.rejection, 0, func(e evaluation) *policy.Violation { return e.rejection }); ok {
 			return lowered, true
 		}
 	}
-	return v, false
+	return e, false
 }
 
 // evaluateWithoutCopy checks a fix again as if it deleted the old pod before creating the new one.
 // ok is false unless the fix creates a copy of an active pod.
-func evaluateWithoutCopy(v verdict) (result verdict, ok bool) {
-	if v.plan.delivery != asCopy || !facts.IsActivePod(v.intent.pod.Object) {
-		return v, false
+func evaluateWithoutCopy(e evaluation) (result evaluation, ok bool) {
+	if e.plan.delivery != deliverAsCopy || !facts.IsActivePod(e.intent.pod.Object) {
+		return e, false
 	}
-	in := v.intent
+	in := e.intent
 	in.noCopy = true
 	return raiseRequestForRatio(in.evaluate()), true
 }
 
-// raiseRequestForRatio checks a fix that violates a LimitRange's maxLimitRequestRatio again, with the lowest request that the new limit
-// allows. Other verdicts are returned unchanged.
-func raiseRequestForRatio(v verdict) verdict {
-	if v.rejected == nil || v.rejected.Reason != policy.LimitRangeRatio {
-		return v
+// raiseRequestForRatio evaluates a fix again if it violates a LimitRange's maxLimitRequestRatio, with the lowest request that the new limit
+// allows. Any other evaluation is returned unchanged.
+func raiseRequestForRatio(e evaluation) evaluation {
+	if e.rejection == nil || e.rejection.Reason != policy.LimitRangeRatio {
+		return e
 	}
-	in := v.intent
-	name := v.rejected.Resource
+	in := e.intent
+	name := e.rejection.Resource
 	limit, changed := in.want.Own.Limits[name]
-	least, limitRange := policy.MinRequestForLimit(name, limit, policiesOf(in.pod).ranges)
-	if !changed || least == 0 {
-		return v
+	minRequest, limitRange := policy.MinRequestForLimit(name, limit, policiesOf(in.pod).ranges)
+	if !changed || minRequest == 0 {
+		return e
 	}
-	request := facts.RoundUpQuantity(name, least)
-	if _, named := in.want.Own.Requests[name]; named && !in.lowered && !in.hasSizedSettings() {
+	request := facts.RoundUpQuantity(name, minRequest)
+	if _, setsRequest := in.want.Own.Requests[name]; setsRequest && !in.lowered && !in.hasSizedSettings() {
 		// The rule's summary names a request that is now wrong.
 		in.summary = fmt.Sprintf("Raise limits.%s to %s.", name, &limit)
 	}
 	in.want.Own.Requests = facts.MergeResourceLists(in.want.Own.Requests, corev1.ResourceList{name: request})
 	in.summary += fmt.Sprintf(" LimitRange %s then requires a request of %s.", limitRange, &request)
 	raised := in.evaluate()
-	raised.intent = v.intent // A later attempt with a lower limit must compute its own request.
+	raised.intent = e.intent // A later attempt with a lower limit must compute its own request.
 	return raised
 }
 
-// sizeRange is the range of smaller values to try for one request or limit. least and most are numbers of steps.
+// sizeRange is the range of smaller values to try for one request or limit. minSteps and maxSteps are multiples of step.
 type sizeRange struct {
-	intent            intent
-	name              corev1.ResourceName
-	kind              string // "limit" or "request"
-	step, least, most int64
-	// exclusive: a step is a whole CPU, because a fraction would lose the exclusive CPUs.
-	exclusive bool
+	intent                   intent
+	name                     corev1.ResourceName
+	kind                     string // "limit" or "request"
+	step, minSteps, maxSteps int64
+	// wholeCPUs is set if a step is a whole CPU, because a fractional request would lose the exclusive CPUs.
+	wholeCPUs bool
 }
 
-// smallerSizes returns the range of amounts to try between the current and the requested amount of a resource. Each adds at least
-// 10% and at least the fraction share of the requested increase, as less is not worth a restart. It is false unless the fix raises it.
-func (v verdict) smallerSizes(name corev1.ResourceName, share float64) (sizeRange, bool) {
-	in := v.intent
+// smallerSizes returns the range of amounts to try between the current and the requested amount of a resource. Each amount adds at least
+// 10%, because less is not worth a restart, and at least minShare of the requested increase. It returns false if the fix does not raise the
+// resource.
+func (e evaluation) smallerSizes(name corev1.ResourceName, minShare float64) (sizeRange, bool) {
+	in := e.intent
 	kind, current, wanted := in.resourceChange(name)
-	if in.newPod || wanted <= current {
+	if in.needsNewPod || wanted <= current {
 		return sizeRange{}, false
 	}
 	s := sizeRange{intent: in, name: name, kind: kind, step: facts.RoundingUnit(name)}
 	wholeCPUs := name == corev1.ResourceCPU && current%1000 == 0 && wanted%1000 == 0
-	s.exclusive = wholeCPUs && v.result.Status.QOSClass == corev1.PodQOSGuaranteed && in.pod.Config.CPUManagerPolicy == "static"
-	if s.exclusive {
+	s.wholeCPUs = wholeCPUs && e.predictedPod.Status.QOSClass == corev1.PodQOSGuaranteed && in.pod.Config.CPUManagerPolicy == "static"
+	if s.wholeCPUs {
 		s.step = 1000
 	}
-	minIncrease := max(current/10, int64(share*float64(wanted-current)), 1)
-	s.least = (current+minIncrease-1)/s.step + 1 // rounded up
-	s.most = (wanted - 1) / s.step
+	minIncrease := max(current/10, int64(minShare*float64(wanted-current)), 1)
+	s.minSteps = (current+minIncrease-1)/s.step + 1 // rounded up
+	s.maxSteps = (wanted - 1) / s.step
 	return s, true
 }
 
 // evaluateSize runs the local checks on a fix with its resource capped at steps * s.step. If the fix also has settings that were
 // sized for the full amount, it cannot be lowered and is returned as rejected with the given violation.
-func evaluateSize(s sizeRange, steps int64, summary string, violation *policy.Violation) verdict {
+func evaluateSize(s sizeRange, steps int64, summary string, violation *policy.Violation) evaluation {
 	_, current, wanted := s.intent.resourceChange(s.name)
 	lowered := s.intent.withOthersScaled(s.name, float64(steps*s.step-current)/float64(wanted-current))
 	lowered.want = capResources(lowered.want, corev1.ResourceList{s.name: facts.Quantity(s.name, steps*s.step)})
 	lowered.summary = summary
 	lowered.lowered = true
 	if lowered.hasSizedSettings() {
-		return verdict{intent: lowered, rejected: violation}
+		return evaluation{intent: lowered, rejection: violation}
 	}
 	return raiseRequestForRatio(lowered.evaluate())
 }
@@ -347,50 +348,50 @@ func (in intent) hasSizedSettings() bool {
 	return len(in.want.Env)+len(in.program.Settings) > 0 || in.want.Volume != ""
 }
 
-// findLargestAccepted lowers the resource that bound names to the largest amount for which findViolation returns nil, and returns the
-// checked fix. It returns false if no such amount keeps at least the fraction share of the requested increase.
-func findLargestAccepted(v verdict, bound *policy.Violation, share float64, findViolation func(verdict) *policy.Violation) (verdict, bool) {
-	s, ok := v.smallerSizes(bound.Resource, share)
+// findLargestAccepted lowers the resource that bound refers to until findViolation returns nil, and returns the evaluation of the largest
+// such amount. It returns false if no accepted amount keeps at least minShare of the requested increase.
+func findLargestAccepted(e evaluation, bound *policy.Violation, minShare float64, findViolation func(evaluation) *policy.Violation) (evaluation, bool) {
+	s, ok := e.smallerSizes(bound.Resource, minShare)
 	if !ok {
-		return v, false
+		return e, false
 	}
-	least := s.least
-	try := func(steps int64, by *policy.Violation) verdict {
+	minSteps := s.minSteps
+	try := func(steps int64, violation *policy.Violation) evaluation {
 		amount := facts.Quantity(s.name, steps*s.step)
-		return evaluateSize(s, steps, fmt.Sprintf("Raise %ss.%s to %s, the most that %s allows.", s.kind, s.name, &amount, by.By), by)
+		return evaluateSize(s, steps, fmt.Sprintf("Raise %ss.%s to %s, the most that %s allows.", s.kind, s.name, &amount, violation.RejectedBy), violation)
 	}
 	// All bounds but the kubelet's are monotonic: with full-pcpus-only it admits 2 and 4 CPUs, but not 3.
-	isNonMonotonic := func(by *policy.Violation) bool { return s.exclusive && by.Reason == KubeletRejects }
-	most := least - 1 + int64(sort.Search(int(max(s.most-least+1, 0)), func(i int) bool {
-		by := findViolation(try(least+int64(i), bound))
-		if by != nil && !isNonMonotonic(by) {
-			bound = by // the last one found is the tightest
+	isNonMonotonic := func(violation *policy.Violation) bool { return s.wholeCPUs && violation.Reason == KubeletRejects }
+	maxSteps := minSteps - 1 + int64(sort.Search(int(max(s.maxSteps-minSteps+1, 0)), func(i int) bool {
+		violation := findViolation(try(minSteps+int64(i), bound))
+		if violation != nil && !isNonMonotonic(violation) {
+			bound = violation // the last one found is the tightest
 		}
-		return by != nil && !isNonMonotonic(by)
+		return violation != nil && !isNonMonotonic(violation)
 	}))
 	const maxReplays = 16
-	for steps := most; steps >= least && steps > most-maxReplays; steps-- {
+	for steps := maxSteps; steps >= minSteps && steps > maxSteps-maxReplays; steps-- {
 		lowered := try(steps, bound)
 		if findViolation(lowered) == nil {
 			return lowered, true
 		}
 		bound = findViolation(lowered)
 	}
-	return v, false
+	return e, false
 }
 
 // resourceChange returns which field the fix sets for a resource ("limit", or else "request"), with its current and new amounts.
 func (in intent) resourceChange(name corev1.ResourceName) (kind string, current, wanted int64) {
 	want := in.want.Pod
-	has := facts.PodLevelResources(&in.pod.Object.Spec)
+	existing := facts.PodLevelResources(&in.pod.Object.Spec)
 	if container, ok := in.pod.ContainerNamed(in.want.Container); ok && in.want.OfContainer() {
 		want = in.want.Own
-		has = EffectiveResources(in.pod, container)
+		existing = EffectiveResources(in.pod, container)
 	}
 	if q, ok := want.Limits[name]; ok {
-		return "limit", check.CountedAmount(name, has.Limits[name]), check.CountedAmount(name, q)
+		return "limit", check.CountedAmount(name, existing.Limits[name]), check.CountedAmount(name, q)
 	}
-	return "request", check.CountedAmount(name, has.Requests[name]), check.CountedAmount(name, want.Requests[name])
+	return "request", check.CountedAmount(name, existing.Requests[name]), check.CountedAmount(name, want.Requests[name])
 }
 
 // capResources returns a copy of want in which no request or limit exceeds bounds.

@@ -88,31 +88,31 @@ func currentLimitRanges(pod *facts.Pod) []corev1.LimitRange {
 // changedDefaults returns the LimitRange defaults that the container would get in a new pod and that differ from its current values.
 func (in intent) changedDefaults() corev1.ResourceRequirements {
 	admitted, ok := DefaultedResources(in.pod, in.want.Container)
-	if !ok || in.restores {
+	if !ok || in.restoresRevision {
 		return corev1.ResourceRequirements{}
 	}
-	written := in.pod.Template(in.want.Container).Resources
+	inTemplate := in.pod.Template(in.want.Container).Resources
 	container, _ := in.pod.ContainerNamed(in.want.Container)
-	keepChangedDefaults := func(amounts, written, present corev1.ResourceList) {
+	keepChangedDefaults := func(amounts, inTemplate, current corev1.ResourceList) {
 		maps.DeleteFunc(amounts, func(name corev1.ResourceName, q resource.Quantity) bool {
-			_, set := written[name]
-			return set || q.Equal(present[name])
+			_, set := inTemplate[name]
+			return set || q.Equal(current[name])
 		})
 	}
-	keepChangedDefaults(admitted.Limits, written.Limits, container.Resources.Limits)
-	keepChangedDefaults(admitted.Requests, facts.MergeResourceLists(written.Limits, written.Requests), container.Resources.Requests)
+	keepChangedDefaults(admitted.Limits, inTemplate.Limits, container.Resources.Limits)
+	keepChangedDefaults(admitted.Requests, facts.MergeResourceLists(inTemplate.Limits, inTemplate.Requests), container.Resources.Requests)
 	return admitted
 }
 
 // withRequestsPreserved extends the fix to set explicitly each request that would otherwise change as a side effect.
 // A request missing from the template defaults to the limit, before any LimitRange applies, so a new limit would change it.
 func (in intent) withRequestsPreserved(template *corev1.PodSpec) intent {
-	if template == nil || in.restores || facts.ContainerIn(template, in.want.Container) == nil {
+	if template == nil || in.restoresRevision || facts.ContainerIn(template, in.want.Container) == nil {
 		return in
 	}
 	in.want.Others = slices.Clone(in.want.Others)
 	for i, other := range in.want.Others {
-		in.want.Others[i] = in.forOther(other).withRequestsPreserved(template).want
+		in.want.Others[i] = in.forContainer(other).withRequestsPreserved(template).want
 	}
 	edited := template.DeepCopy()
 	applyResources(edited, in.want)

@@ -17,8 +17,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// WholeSteps is the unit to which a proposed memory size is rounded.
-const WholeSteps = 16 << 20
+// MemoryRoundingUnit is the unit to which a proposed memory size is rounded.
+const MemoryRoundingUnit = 16 << 20
 
 // Change returns a fix that sets a container's requests and limits in the object that the pod's spec comes from, with any steps needed
 // to roll it out. If no command can do that, the fix says where to make the edit. summary gives the reason for the values.
@@ -60,23 +60,23 @@ func CompleteResources(pod *facts.Pod, container string, amounts corev1.Resource
 // Recreate returns a fix that sets a container's requests and limits in a new pod, for values that take effect at pod admission. Unlike
 // [Change], it never resizes in place, and its values are not lowered.
 func Recreate(pod *facts.Pod, container, summary string, requests, limits corev1.ResourceList) check.Remedy {
-	return intent{pod: pod, want: containerChange(pod, container, requests, limits), summary: summary, newPod: true}.buildFix()
+	return intent{pod: pod, want: containerChange(pod, container, requests, limits), summary: summary, needsNewPod: true}.buildFix()
 }
 
 // Shrink returns a fix that recreates a healthy pod with a container's requests and limits lowered to amounts. Nothing can verify that
 // the application works with less, so the fix is never reported as checked, and keeps the position that its rule gives it.
 func Shrink(pod *facts.Pod, container, summary string, amounts corev1.ResourceList) check.Remedy {
-	return intent{pod: pod, want: containerChange(pod, container, amounts, amounts), summary: summary, newPod: true, shrinks: true}.buildFix()
+	return intent{pod: pod, want: containerChange(pod, container, amounts, amounts), summary: summary, needsNewPod: true, shrinks: true}.buildFix()
 }
 
 // Restart returns a fix that recreates the pod unchanged, by a rollout restart of its whole workload where possible.
 func Restart(pod *facts.Pod, summary string) check.Remedy {
-	return intent{pod: pod, summary: summary, newPod: true, allReplicas: true}.buildFix()
+	return intent{pod: pod, summary: summary, needsNewPod: true, allReplicas: true}.buildFix()
 }
 
 // RestartPod returns a fix that recreates only this pod, unchanged.
 func RestartPod(pod *facts.Pod, summary string) check.Remedy {
-	return intent{pod: pod, summary: summary, newPod: true}.buildFix()
+	return intent{pod: pod, summary: summary, needsNewPod: true}.buildFix()
 }
 
 // containerChange builds the change of a container's requests and limits. It adds the values that must change with them, so that the pod
@@ -110,7 +110,7 @@ func requestsKeepingQOS(pod *facts.Pod, requests, limits corev1.ResourceList) co
 // nextPodQOSClass returns the QoS class that a new pod would have without a fix. The template may have changed since this pod was created.
 func nextPodQOSClass(pod *facts.Pod) corev1.PodQOSClass {
 	if owner := facts.WorkloadOf(pod); owner != nil && owner.Spec != nil && pod.Revision(owner) != facts.CurrentRevision {
-		return predictPod(pod, plan{delivery: fromTemplate}, currentLimitRanges(pod)).Status.QOSClass
+		return predictPod(pod, plan{delivery: deliverFromTemplate}, currentLimitRanges(pod)).Status.QOSClass
 	}
 	return alloc.QOSClass(pod.Object, pod.Rules)
 }
@@ -121,19 +121,19 @@ type intent struct {
 	want    change.Resources // empty to recreate the pod as it is
 	summary string
 	short   string // the fix in a few words, if any
-	// newPod rules out an in-place resize, and noCopy a second pod beside a bare one.
-	newPod, noCopy       bool
+	// needsNewPod rules out an in-place resize. noCopy rules out creating a second pod beside a bare pod.
+	needsNewPod, noCopy  bool
 	allReplicas, shrinks bool
 	// program is the part that changes the program's settings.
 	program Program
-	// restores: the values are those of an earlier revision, so a request that defaulted to its limit does so again.
-	restores bool
+	// restoresRevision is set if the values are those of an earlier revision, so that a request that defaulted to its limit does so again.
+	restoresRevision bool
 	// alreadyInTemplate is set if the workload's template already has the change.
 	alreadyInTemplate bool
-	// lowered: a bound has cut the size, and the summary says so.
+	// lowered is set if the size was reduced to satisfy a constraint, and the summary says so.
 	lowered bool
-	// releases: the fix may release a held rollout, with all else that the template has.
-	releases bool
+	// mayReleaseRollout is set if the fix may release a held rollout, together with all other changes in the template.
+	mayReleaseRollout bool
 	// policies replace those of the namespace, for a fix that edits them too.
 	policies *namespacePolicies
 	// admitted replaces the predicted amounts of the new pod.
@@ -144,16 +144,16 @@ type intent struct {
 type delivery int
 
 const (
-	// unknownDelivery: a controller that is not modelled creates the pod.
+	// unknownDelivery means that a controller that is not modelled creates the pod.
 	unknownDelivery delivery = iota
-	inPlace
-	// asCopy: a second pod is created beside the first.
-	asCopy
-	// fromPodSpec: the pod is deleted, and created again from a spec that is taken to equal its own.
-	fromPodSpec
-	// fromTemplate: the pod's workload replaces this pod alone; byRollout: it replaces all of its pods.
-	fromTemplate
-	byRollout
+	deliverInPlace
+	// deliverAsCopy creates a second pod beside the first.
+	deliverAsCopy
+	// deliverFromPodSpec deletes the pod and creates it again from a spec that is assumed to equal its own.
+	deliverFromPodSpec
+	// deliverFromTemplate has the workload replace only this pod. deliverByRollout has it replace all of its pods.
+	deliverFromTemplate
+	deliverByRollout
 )
 
 // plan is a fix before it is checked.
@@ -162,8 +162,8 @@ type plan struct {
 	cautions report.Cautions
 	steps    change.Steps
 	delivery delivery
-	// applies is what the new pod gets beyond its template or spec.
-	applies change.Resources
+	// overrides are the values that the new pod gets in addition to its template or spec.
+	overrides change.Resources
 	// node is the one that a copy is bound to.
 	node string
 	// unchecked is why the result cannot be predicted, if it cannot.
@@ -175,8 +175,8 @@ type plan struct {
 	action report.Action
 	// short is the next step in a few words, if that is not the change itself.
 	short string
-	// avoidsRelease: the usual plan would release a held rollout with other changes, and this one takes its place.
-	avoidsRelease bool
+	// avoidsRollout is set if this plan replaces the usual one, which would release a held rollout with other changes.
+	avoidsRollout bool
 }
 
 // notChecked returns a check result with the outcome NotChecked, the given reason and a formatted explanation.
@@ -191,7 +191,7 @@ func (in intent) buildFix() check.Remedy {
 	in.alreadyInTemplate = p.alreadyInTemplate
 	r.Intent = &in
 	r.Short = in.shortFix(p)
-	describedInWords := len(p.steps) == 0 && !p.avoidsRelease && (p.delivery == unknownDelivery || !p.applies.Empty())
+	describedInWords := len(p.steps) == 0 && !p.avoidsRollout && (p.delivery == unknownDelivery || !p.overrides.Empty())
 	if describedInWords && !in.want.Empty() && in.pod.VirtualMachine() == "" { // KubeVirt derives the pod's values from the VM.
 		r.Changes = in.changesOfPod()
 	}
@@ -203,7 +203,7 @@ func (in intent) shortFix(p plan) string {
 	switch want := in.want; {
 	case p.short != "":
 		return p.short
-	case !want.Empty() && p.delivery == fromTemplate && p.applies.Empty():
+	case !want.Empty() && p.delivery == deliverFromTemplate && p.overrides.Empty():
 		return "recreate the pod"
 	case want.NoLimit == corev1.ResourceCPU:
 		return "remove the CPU limit"
@@ -220,13 +220,13 @@ func (p plan) toRemedy() check.Remedy {
 // buildPlan returns the steps that apply the requested change where the pod's spec comes from, or a plan that explains why no
 // command can do so.
 func (in intent) buildPlan() plan {
-	in.summary = check.Sentences(in.summary, othersText(in.want))
+	in.summary = check.Sentences(in.summary, otherContainersText(in.want))
 	p, ok := in.planWithoutEdit()
 	if !ok {
 		p = in.planAtSource()
 	}
 	p = in.withPendingChanges(p)
-	if !p.alreadyInTemplate && !p.avoidsRelease {
+	if !p.alreadyInTemplate && !p.avoidsRollout {
 		p.settings = slices.Clone(in.program.Settings)
 	}
 	for i := range p.settings {
@@ -262,12 +262,12 @@ func (in intent) planAtSource() plan {
 			unchecked: notChecked(StaticPod, "The kubelet creates a static pod from a file that was not read.")}
 	}
 	if where := facts.CreatorConfigLocation(pod.Object); where != "" {
-		return plan{summary: in.summaryWithPlaceAndValues(where + ", which creates each pod"), delivery: fromPodSpec, applies: in.want}
+		return plan{summary: in.summaryWithPlaceAndValues(where + ", which creates each pod"), delivery: deliverFromPodSpec, overrides: in.want}
 	}
 	if controller == nil {
 		if where := pod.Manager().Source("the pod"); where != "" {
 			edit := change.SetResources(change.Pod(pod.Object.Namespace, pod.Object.Name), in.want)
-			return plan{summary: in.summary, steps: edit.InSource().In(where), delivery: fromPodSpec, applies: in.want}
+			return plan{summary: in.summary, steps: edit.InSource().In(where), delivery: deliverFromPodSpec, overrides: in.want}
 		}
 		return in.planBarePod()
 	}
@@ -324,8 +324,8 @@ func SummaryWithValues(r check.Remedy) string {
 	return r.Summary
 }
 
-// PodWithAmounts returns the pod of a fix with its new requests and limits. It returns false for a fix that sets none.
-func PodWithAmounts(r check.Remedy) (*corev1.Pod, bool) {
+// PodWithNewResources returns the pod of a fix with its new requests and limits. It returns false for a fix that sets none.
+func PodWithNewResources(r check.Remedy) (*corev1.Pod, bool) {
 	in, ok := r.Intent.(*intent)
 	if !ok || in.want.Empty() || in.alreadyInTemplate {
 		return nil, false

@@ -126,7 +126,7 @@ func (s scene) snapshot(t *testing.T) *snapshot.Snapshot {
 	files := fstest.MapFS{"bundle.json": {Data: []byte(`{"formatVersion":1,"server":"` + s.server + `","capturedAt":"2026-12-10T12:00:00Z"}`)},
 		"nodes/n/configz.json": {Data: []byte(`{"kubeletconfig":{` + s.configz + `}}`)}}
 	if strings.Contains(s.configz, staticCPUs) {
-		machine := bundletest.OnMachine(bundletest.Adjacent(8, 2, 8, 8), nil, "0-7", nil)(t)
+		machine := bundletest.OnMachine(bundletest.AdjacentThreads(8, 2, 8, 8), nil, "0-7", nil)(t)
 		for _, name := range []string{"lscpu.txt", "root/var/lib/kubelet/cpu_manager_state"} {
 			files["nodes/n/"+name] = &fstest.MapFile{Data: []byte(machine.Files["nodes/n1/"+name])}
 		}

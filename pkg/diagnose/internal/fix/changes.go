@@ -91,8 +91,8 @@ func (p podFallbackStore) ObjectJSON(o change.Object) ([]byte, error) {
 		return p.snapshotStore.ObjectJSON(o)
 	}
 	pod, err := p.snapshotStore.ObjectJSON(change.Pod(p.subject.Namespace, p.subject.Name))
-	if asked := p.podOf(o); err == nil && withoutInfeasibleResize(asked) != asked {
-		pod, err = json.Marshal(withoutInfeasibleResize(asked))
+	if subjectPod := p.podOf(o); err == nil && withoutInfeasibleResize(subjectPod) != subjectPod {
+		pod, err = json.Marshal(withoutInfeasibleResize(subjectPod))
 	}
 	if err != nil {
 		return nil, err

@@ -35,95 +35,95 @@ const (
 	KubeletRejects          report.Reason = "KubeletRejects"
 )
 
-// verdict is the predicted result for the pod that a fix produces.
-type verdict struct {
-	intent intent
-	plan   plan
-	result *corev1.Pod
+// evaluation is the predicted result for the pod that a fix produces.
+type evaluation struct {
+	intent       intent
+	plan         plan
+	predictedPod *corev1.Pod
 	// replacement is what the rollout charges to quotas.
 	replacement policy.Replacement
-	// rejected is a certain rejection. unplaced means only that the pod fits on none of the nodes that were read.
-	rejected, unplaced *policy.Violation
-	// oldPodSurvives: the old pod is not lost if the new one never starts.
+	// rejection is set if the pod is certain to be rejected. noFit means only that it fits on none of the nodes that were read.
+	rejection, noFit *policy.Violation
+	// oldPodSurvives is set if the old pod is not lost when the new one never starts.
 	oldPodSurvives bool
-	// tooLarge: the pod would not fit even if those nodes ran only their daemons.
+	// tooLarge is set if the pod would not fit even if those nodes ran only their DaemonSet pods.
 	tooLarge bool
-	// notReplayed: a kubelet's managers may still reject the pod.
-	notReplayed bool
-	// passed are the checks that ran on data that was read, and accepted the pod.
-	passed    []report.CheckName
-	unchecked *report.Check
-	server    serverCheck
+	// kubeletUnchecked is set if the kubelet's resource managers were not simulated, and so may still reject the pod.
+	kubeletUnchecked bool
+	// passedChecks are the checks that ran on data that was read, and accepted the pod.
+	passedChecks []report.CheckName
+	unchecked    *report.Check
+	server       serverCheck
 }
 
 // evaluate plans the fix, predicts the resulting pod, and checks it against the local models of admission, the scheduler and the kubelet.
-func (in intent) evaluate() verdict {
+func (in intent) evaluate() evaluation {
 	pod := in.pod
-	v := verdict{intent: in, plan: in.buildPlan()}
-	if v.plan.delivery == unknownDelivery {
-		v.unchecked = v.plan.unchecked
-		return v
+	e := evaluation{intent: in, plan: in.buildPlan()}
+	if e.plan.delivery == unknownDelivery {
+		e.unchecked = e.plan.unchecked
+		return e
 	}
 	policies := policiesOf(pod)
 	if in.policies != nil {
 		policies = *in.policies
 	}
 	if policies.unread != nil && in.isNonResourceChange() {
-		v.recordUnchecked(notChecked(report.NotSimulated, "The change leaves the pod's requests and limits as they are."))
+		e.recordUnchecked(notChecked(report.NotSimulated, "The change leaves the pod's requests and limits as they are."))
 	}
-	v.recordUnchecked(policies.unread)
-	v.recordUnchecked(v.plan.unchecked)
-	v.result = predictPod(pod, v.plan, policies.ranges)
+	e.recordUnchecked(policies.unread)
+	e.recordUnchecked(e.plan.unchecked)
+	e.predictedPod = predictPod(pod, e.plan, policies.ranges)
 	if in.admitted != nil {
-		copyAdmittedResources(&v.result.Spec, in.admitted)
-		v.result.Status.QOSClass = "" // QOSClass would otherwise return the old class.
-		v.result.Status.QOSClass = alloc.QOSClass(v.result, pod.Rules)
+		copyAdmittedResources(&e.predictedPod.Spec, in.admitted)
+		e.predictedPod.Status.QOSClass = "" // QOSClass would otherwise return the old class.
+		e.predictedPod.Status.QOSClass = alloc.QOSClass(e.predictedPod, pod.Rules)
 	}
-	replacement := quotaReplacement(pod, v.plan, v.result)
-	v.replacement = replacement
+	replacement := quotaReplacement(pod, e.plan, e.predictedPod)
+	e.replacement = replacement
 	unscheduled := pod.Object.Spec.NodeName == ""
 	nothingToLose := unscheduled || !facts.IsActivePod(pod.Object)
-	v.oldPodSurvives = replacement.Surge || replacement.InPlace || nothingToLose
-	v.rejected = cmp.Or(policy.Validate(v.result), v.limitRangeViolation(policies), v.quotaViolation(policies))
-	if v.rejected != nil {
-		return v
+	e.oldPodSurvives = replacement.Surge || replacement.InPlace || nothingToLose
+	e.rejection = cmp.Or(policy.Validate(e.predictedPod), e.limitRangeViolation(policies), e.quotaViolation(policies))
+	if e.rejection != nil {
+		return e
 	}
-	v.passed = slices.Clone(policies.read)
+	e.passedChecks = slices.Clone(policies.checks)
 	if pod.OnFargate() { // the new pod gets a new node
-		v.rejected = fargateViolation(v.result)
-		return v
+		e.rejection = fargateViolation(e.predictedPod)
+		return e
 	}
-	copied := v.plan.delivery == asCopy
-	pendingChanged := unscheduled && !v.plan.applies.Empty()
-	if v.placementChanges() {
-		v.checkNewPlacement()
-	} else if copied || pendingChanged || facts.RequestsMore(pod.Object, v.result) {
-		v.checkScheduling(replacement.Surge)
+	copied := e.plan.delivery == deliverAsCopy
+	pendingChanged := unscheduled && !e.plan.overrides.Empty()
+	if e.placementChanges() {
+		e.checkNewPlacement()
+	} else if copied || pendingChanged || facts.RequestsMore(pod.Object, e.predictedPod) {
+		e.checkScheduling(replacement.Surge)
 	}
-	replacedChanged := v.plan.delivery != inPlace && !in.want.Empty()
-	if readmitted := copied || replacedChanged; readmitted && v.rejected == nil && v.unplaced == nil {
-		v.checkKubeletAdmission()
+	replacedChanged := e.plan.delivery != deliverInPlace && !in.want.Empty()
+	if readmitted := copied || replacedChanged; readmitted && e.rejection == nil && e.noFit == nil {
+		e.checkKubeletAdmission()
 	}
-	return v
+	return e
 }
 
 // limitRangeViolation returns the LimitRange violation of the new or resized pod that the fix produces, or nil.
-func (v verdict) limitRangeViolation(ns namespacePolicies) *policy.Violation {
-	if pod := v.intent.pod; v.plan.delivery == inPlace {
-		return policy.CheckLimitRangesForResize(v.result, pod.Object, ns.ranges, pod.ServerMinor())
+func (e evaluation) limitRangeViolation(ns namespacePolicies) *policy.Violation {
+	if pod := e.intent.pod; e.plan.delivery == deliverInPlace {
+		return policy.CheckLimitRangesForResize(e.predictedPod, pod.Object, ns.ranges, pod.ServerMinor())
 	}
-	return policy.CheckLimitRanges(v.result, ns.ranges)
+	return policy.CheckLimitRanges(e.predictedPod, ns.ranges)
 }
 
 // recordUnchecked records why a check could not run. The first reason is the one that is reported.
-func (v *verdict) recordUnchecked(why *report.Check) {
+func (e *evaluation) recordUnchecked(why *report.Check) {
 	switch {
 	case why == nil:
 		return
-	case v.unchecked == nil:
-		v.unchecked = new(*why)
+	case e.unchecked == nil:
+		e.unchecked = new(*why)
 	default:
-		v.unchecked.Unrecorded = false
+		e.unchecked.Unrecorded = false
 	}
 }
 
@@ -133,7 +133,7 @@ func predictPod(oldPod *facts.Pod, p plan, ranges []corev1.LimitRange) *corev1.P
 	pod := &corev1.Pod{ObjectMeta: oldPod.Object.ObjectMeta, Spec: *oldPod.Object.Spec.DeepCopy()}
 	pod.UID += "-new"
 	owner := facts.WorkloadOf(oldPod)
-	usesTemplate := p.delivery == fromTemplate || p.delivery == byRollout
+	usesTemplate := p.delivery == deliverFromTemplate || p.delivery == deliverByRollout
 	fromOwner := usesTemplate && owner != nil && owner.Spec != nil
 	if fromOwner {
 		pod.Spec.Resources = owner.Spec.Resources.DeepCopy()
@@ -148,7 +148,7 @@ func predictPod(oldPod *facts.Pod, p plan, ranges []corev1.LimitRange) *corev1.P
 		pod.Spec.Affinity = owner.Spec.Affinity
 		pod.Spec.Tolerations = slices.Concat(pod.Spec.Tolerations, owner.Spec.Tolerations)
 	}
-	applyResources(&pod.Spec, p.applies)
+	applyResources(&pod.Spec, p.overrides)
 	policy.ApplyDefaults(pod, ranges)
 	if fromOwner && oldPod.Revision(owner) != facts.OutdatedRevision {
 		// Amounts that the old pod has beyond its template came from admission, which will add them again.
@@ -156,8 +156,8 @@ func predictPod(oldPod *facts.Pod, p plan, ranges []corev1.LimitRange) *corev1.P
 			r := facts.ResourcesIn(&pod.Spec, container.Name)
 			r.Requests = facts.MergeResourceLists(container.Resources.Requests, r.Requests)
 			r.Limits = facts.MergeResourceLists(container.Resources.Limits, r.Limits)
-			if container.Name == p.applies.Container {
-				delete(r.Limits, p.applies.NoLimit)
+			if container.Name == p.overrides.Container {
+				delete(r.Limits, p.overrides.NoLimit)
 			}
 		}
 	}
@@ -168,17 +168,17 @@ func predictPod(oldPod *facts.Pod, p plan, ranges []corev1.LimitRange) *corev1.P
 // quotaReplacement returns the old and the new pod, and how many of each the plan removes and creates, for the ResourceQuota check.
 func quotaReplacement(pod *facts.Pod, p plan, newPod *corev1.Pod) policy.Replacement {
 	old := &corev1.Pod{Spec: withoutInfeasibleResize(pod.Object).Spec, Status: corev1.PodStatus{QOSClass: alloc.QOSClass(pod.Object, pod.Rules)}}
-	r := policy.Replacement{Old: old, New: newPod, Created: 1, InPlace: p.delivery == inPlace}
+	r := policy.Replacement{Old: old, New: newPod, Created: 1, InPlace: p.delivery == deliverInPlace}
 	switch {
-	case p.delivery == byRollout:
+	case p.delivery == deliverByRollout:
 		r.Created, r.Removed, r.Surge = rolloutCounts(facts.WorkloadOf(pod))
 		if r.Surge {
 			r.Removed--
-			r.Recurs = true
+			r.SurgesAgain = true
 		} else if facts.WorkloadOf(pod).Kind == "CronJob" && !facts.IsActivePod(pod.Object) {
 			r.Removed = 0 // no quota counts a pod that has ended
 		}
-	case p.delivery == asCopy:
+	case p.delivery == deliverAsCopy:
 		r.Surge = facts.IsActivePod(pod.Object)
 	case facts.IsActivePod(pod.Object):
 		r.Removed = 1
@@ -186,51 +186,51 @@ func quotaReplacement(pod *facts.Pod, p plan, newPod *corev1.Pod) policy.Replace
 	return r
 }
 
-// checkKubeletAdmission records in v whether the kubelet's CPU, memory and topology managers on the pod's current node would admit the
+// checkKubeletAdmission records in e whether the kubelet's CPU, memory and topology managers on the pod's current node would admit the
 // new pod. The scheduler does not know about NUMA nodes or cores, so it may choose that node again.
-func (v *verdict) checkKubeletAdmission() {
-	pod := v.intent.pod
+func (e *evaluation) checkKubeletAdmission() {
+	pod := e.intent.pod
 	managersOff := pod.ConfigErr == nil && !hasStaticManager(pod)
-	if v.result.Status.QOSClass != corev1.PodQOSGuaranteed || pod.Node.Name == "" || managersOff {
+	if e.predictedPod.Status.QOSClass != corev1.PodQOSGuaranteed || pod.Node.Name == "" || managersOff {
 		return // The kubelet's resource managers allocate nothing to this pod.
 	}
 	deleted := pod.Object
-	if v.plan.delivery == asCopy {
+	if e.plan.delivery == deliverAsCopy {
 		deleted = nil
 	}
 	fit, known := pod.FitOn(pod.Node.Object, pod.Object)
-	doesNotFit := known && len(facts.Filter(v.result, fit)) > 0
-	unboundCopy := v.plan.delivery == asCopy && v.plan.node == ""
+	doesNotFit := known && len(facts.Filter(e.predictedPod, fit)) > 0
+	unboundCopy := e.plan.delivery == deliverAsCopy && e.plan.node == ""
 	if doesNotFit || unboundCopy {
-		v.notReplayed = true
-		v.recordUnchecked(notChecked(KubeletStateUnreadable, "The new pod goes to another node, whose kubelet was not replayed."))
+		e.kubeletUnchecked = true
+		e.recordUnchecked(notChecked(KubeletStateUnreadable, "The new pod goes to another node, whose kubelet was not replayed."))
 		return
 	}
 	rejection := ""
 	err := pod.ConfigErr
 	if err == nil {
-		rejection, err = managers.Of(pod.Node).RejectionAsReplacement(v.result, deleted)
+		rejection, err = managers.Of(pod.Node).RejectionAsReplacement(e.predictedPod, deleted)
 	}
 	if err != nil {
-		v.notReplayed = true
-		v.recordUnchecked(notChecked(KubeletStateUnreadable, "The kubelet of %s cannot be replayed without its configuration, topology, checkpoints and devices.", pod.Node.Name))
+		e.kubeletUnchecked = true
+		e.recordUnchecked(notChecked(KubeletStateUnreadable, "The kubelet of %s cannot be replayed without its configuration, topology, checkpoints and devices.", pod.Node.Name))
 	} else if rejection != "" {
 		name := corev1.ResourceCPU
-		if _, cpu := facts.MergeResourceLists(v.intent.want.Own.Requests, v.intent.want.Pod.Requests)[name]; !cpu {
+		if _, cpu := facts.MergeResourceLists(e.intent.want.Own.Requests, e.intent.want.Pod.Requests)[name]; !cpu {
 			name = corev1.ResourceMemory
 		}
-		v.rejected = &policy.Violation{Reason: KubeletRejects, Resource: name, By: "the kubelet of " + pod.Node.Name, Detail: "would reject the pod with " + rejection}
+		e.rejection = &policy.Violation{Reason: KubeletRejects, Resource: name, RejectedBy: "the kubelet of " + pod.Node.Name, Detail: "would reject the pod with " + rejection}
 	} else {
-		v.passed = append(v.passed, report.CheckKubeletManagers)
+		e.passedChecks = append(e.passedChecks, report.CheckKubeletManagers)
 	}
 }
 
 // qosChangeText returns a sentence on how the fix changes the pod's QoS class, or "" if it does not.
-func (v verdict) qosChangeText() string {
-	pod := v.intent.pod
+func (e evaluation) qosChangeText() string {
+	pod := e.intent.pod
 	// Both classes are computed from the spec, so that a different class in the status does not look like an effect of the fix.
-	if before := alloc.QOSClass(&corev1.Pod{Spec: pod.Object.Spec}, pod.Rules); v.result != nil && v.result.Status.QOSClass != before {
-		return fmt.Sprintf("The pod's QoS class changes from %s to %s.", before, v.result.Status.QOSClass)
+	if before := alloc.QOSClass(&corev1.Pod{Spec: pod.Object.Spec}, pod.Rules); e.predictedPod != nil && e.predictedPod.Status.QOSClass != before {
+		return fmt.Sprintf("The pod's QoS class changes from %s to %s.", before, e.predictedPod.Status.QOSClass)
 	}
 	return ""
 }

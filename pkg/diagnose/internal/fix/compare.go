@@ -54,13 +54,13 @@ func podChanges(s *snapshot.Snapshot, pod *corev1.Pod, e change.Edit) (out []cha
 		if next == nil {
 			return nil, false
 		}
-		written := container.Resources // an injected container has no defaults to mark
+		inTemplate := container.Resources // an injected container has no defaults to mark
 		if r := facts.ResourcesIn(&before.Spec, container.Name); r != nil {
-			written = *r
+			inTemplate = *r
 		}
 		for _, fieldChange := range slices.Concat(argumentChanges(s, facts.ContainerIn(w.Spec, container.Name), *next),
-			resourceListChanges("limits.", written.Limits, container.Resources.Limits, next.Resources.Limits),
-			resourceListChanges("requests.", written.Requests, container.Resources.Requests, next.Resources.Requests)) {
+			resourceListChanges("limits.", inTemplate.Limits, container.Resources.Limits, next.Resources.Limits),
+			resourceListChanges("requests.", inTemplate.Requests, container.Resources.Requests, next.Resources.Requests)) {
 			fieldChange.Object = e.Object
 			fieldChange.Container = container.Name
 			out = append(out, fieldChange)
@@ -99,12 +99,12 @@ func resourceListChanges(prefix string, inTemplate, before, after corev1.Resourc
 		return change.None
 	}
 	for _, name := range slices.Sorted(maps.Keys(facts.MergeResourceLists(before, after))) {
-		was, had := before[name]
-		if now, has := after[name]; had == has && now.Equal(was) {
+		oldValue, had := before[name]
+		if newValue, has := after[name]; had == has && newValue.Equal(oldValue) {
 			continue
 		}
-		_, isWritten := inTemplate[name]
-		out = append(out, change.FieldChange{Field: prefix + string(name), Old: text(before, name), New: text(after, name), OldIsDefault: had && !isWritten})
+		_, isExplicit := inTemplate[name]
+		out = append(out, change.FieldChange{Field: prefix + string(name), Old: text(before, name), New: text(after, name), OldIsDefault: had && !isExplicit})
 	}
 	return out
 }

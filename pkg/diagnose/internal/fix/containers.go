@@ -12,34 +12,34 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// RaiseTogether extends the fix of each OOMKilled container of a pod with the new limits of the others, so that one rollout cures them
-// all. It updates findings in place, before their fixes are checked.
+// RaiseTogether extends the fix of each OOMKilled container of a pod with the new limits of the other OOMKilled containers, so that one
+// rollout fixes them all. It updates findings in place, before their fixes are checked.
 func RaiseTogether(findings []check.Finding) {
-	var raises []intent
+	var increases []intent
 	for _, f := range findings {
-		raise, ok := memoryRaiseOf(f)
-		if ok && !slices.ContainsFunc(raises, raise.sharesContainer) {
-			raises = append(raises, raise)
+		increase, ok := memoryIncreaseOf(f)
+		if ok && !slices.ContainsFunc(increases, increase.sharesContainer) {
+			increases = append(increases, increase)
 		}
 	}
 	for i, f := range findings {
-		if !isKill(f) {
+		if !isOOMKill(f) {
 			continue
 		}
 		findings[i].Remedies = slices.Clone(f.Remedies) // findings can share them
 		for j, r := range f.Remedies {
-			findings[i].Remedies[j] = withOtherRaises(r, raises)
+			findings[i].Remedies[j] = withOtherIncreases(r, increases)
 		}
 	}
 }
 
-func isKill(f check.Finding) bool {
+func isOOMKill(f check.Finding) bool {
 	return f.Category() == report.CategoryOOMKill && f.Severity != report.Info
 }
 
-// memoryRaiseOf returns the first fix of a kill that raises the container's memory limit.
-func memoryRaiseOf(f check.Finding) (intent, bool) {
-	if !isKill(f) {
+// memoryIncreaseOf returns the intent of the first fix that raises the container's memory limit, if the finding is an OOM kill.
+func memoryIncreaseOf(f check.Finding) (intent, bool) {
+	if !isOOMKill(f) {
 		return intent{}, false
 	}
 	for _, r := range f.Remedies {
@@ -69,40 +69,41 @@ func (in intent) isPlainContainerChange() bool {
 	if owner == nil {
 		return true
 	}
-	_, ofVPA := in.planVPAChange(owner)
-	return !ofVPA && (owner.Spec == nil || facts.ContainerIn(owner.Spec, container) != nil)
+	_, managedByVPA := in.planVPAChange(owner)
+	return !managedByVPA && (owner.Spec == nil || facts.ContainerIn(owner.Spec, container) != nil)
 }
 
-// withOtherRaises adds the amounts of the other containers to a fix. Their program settings stay, which is safe under a higher limit.
-func withOtherRaises(r check.Remedy, raises []intent) check.Remedy {
-	own, ok := r.Intent.(*intent)
-	if !ok || r.Alternative || !own.isPlainContainerChange() {
+// withOtherIncreases extends a fix with the new limits of the pod's other containers. It leaves their program settings unchanged, which is
+// safe under a higher limit.
+func withOtherIncreases(r check.Remedy, increases []intent) check.Remedy {
+	original, ok := r.Intent.(*intent)
+	if !ok || r.Alternative || !original.isPlainContainerChange() {
 		return r
 	}
-	in := *own
-	for _, raise := range raises {
-		if raise.pod.Object == in.pod.Object && !raise.sharesContainer(in) {
-			in.want.Others = append(slices.Clip(in.want.Others), change.Resources{Container: raise.want.Container, Init: raise.want.Init, Own: raise.want.Own})
+	in := *original
+	for _, increase := range increases {
+		if increase.pod.Object == in.pod.Object && !increase.sharesContainer(in) {
+			in.want.Others = append(slices.Clip(in.want.Others), change.Resources{Container: increase.want.Container, Init: increase.want.Init, Own: increase.want.Own})
 		}
 	}
 	if len(in.want.Others) == 0 {
 		return r
 	}
 	// Keep the warnings that the rule added to the original fix.
-	before := own.buildPlan()
-	joint := in.buildFix()
-	ofRule := slices.DeleteFunc(slices.Clone(r.Cautions), func(c report.Caution) bool { return slices.Contains(before.cautions, c) })
-	r.Summary = joint.Summary
-	r.Steps = joint.Steps
-	r.Cautions = ofRule.And(joint.Cautions)
-	r.Settings = joint.Settings
-	r.Changes = joint.Changes
-	r.Intent = joint.Intent
+	before := original.buildPlan()
+	combined := in.buildFix()
+	ruleCautions := slices.DeleteFunc(slices.Clone(r.Cautions), func(c report.Caution) bool { return slices.Contains(before.cautions, c) })
+	r.Summary = combined.Summary
+	r.Steps = combined.Steps
+	r.Cautions = ruleCautions.And(combined.Cautions)
+	r.Settings = combined.Settings
+	r.Changes = combined.Changes
+	r.Intent = combined.Intent
 	return r
 }
 
-// othersText is the sentence on the further containers that a change raises, or "".
-func othersText(want change.Resources) string {
+// otherContainersText returns a sentence that names the additional containers whose limits a change raises, or "" if there are none.
+func otherContainersText(want change.Resources) string {
 	var names []string
 	for _, other := range want.Others {
 		names = append(names, other.Container)
@@ -113,14 +114,14 @@ func othersText(want change.Resources) string {
 	return fmt.Sprintf("This also raises %s, which %s killed too.", check.Join(names), check.Verb(len(names), "was", "were"))
 }
 
-// eachContainer splits a change into one for each container.
-func eachContainer(want change.Resources) []change.Resources {
+// splitByContainer splits a change into one for each container.
+func splitByContainer(want change.Resources) []change.Resources {
 	others := want.Others
 	want.Others = nil
 	return append([]change.Resources{want}, others...)
 }
 
-// joinContainers reverses [eachContainer].
+// joinContainers combines the changes of single containers into one change. It reverses [splitByContainer].
 func joinContainers(parts []change.Resources) change.Resources {
 	want := parts[0]
 	want.Others = slices.DeleteFunc(slices.Clone(parts[1:]), change.Resources.Empty)
@@ -130,19 +131,20 @@ func joinContainers(parts []change.Resources) change.Resources {
 	return want
 }
 
-// forOther returns the intent that changes only one of the further containers.
-func (in intent) forOther(other change.Resources) intent {
+// forContainer returns a copy of the intent that makes only the given change of an additional container.
+func (in intent) forContainer(other change.Resources) intent {
 	in.want = other
 	in.program = Program{}
 	return in
 }
 
-// withOthersScaled lowers the raises of the further containers to a share of what they ask for, but to no less than a tenth of their limit.
+// withOthersScaled reduces the increase of each additional container to the given share. Each container still gets at least 10% more than
+// it has.
 func (in intent) withOthersScaled(name corev1.ResourceName, share float64) intent {
 	in.want.Others = slices.Clone(in.want.Others)
 	unit := facts.RoundingUnit(name)
 	for i, other := range in.want.Others {
-		if _, current, wanted := in.forOther(other).resourceChange(name); wanted > current {
+		if _, current, wanted := in.forContainer(other).resourceChange(name); wanted > current {
 			amount := current + max(current/10, int64(share*float64(wanted-current)), 1)
 			rounded := (amount + unit - 1) / unit * unit
 			in.want.Others[i] = capResources(other, corev1.ResourceList{name: facts.Quantity(name, rounded)})

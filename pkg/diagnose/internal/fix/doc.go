@@ -5,7 +5,7 @@
 //
 //   - The fields that a fix changes, and its undo: [Changes] and [Undoer].
 //   - What an HPA does to a fix: [CheckReplicas].
-//   - The largest pod that a node or its NodePool can take: [MostMemory].
+//   - The largest pod that a node or its NodePool can take: [MaxNodeMemoryFor].
 //   - The size of a new limit: packages memsize and cpulimit.
 //   - The edit of a program's setting: setting.Edit.
 //   - What the state of Flux or Argo CD means for a fix: [SyncTroubleOf].

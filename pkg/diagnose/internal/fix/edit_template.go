@@ -70,7 +70,7 @@ func EditTemplate(pod *facts.Pod, w *facts.Workload, patch TemplatePatch, r chec
 		pending := pendingInRollout(pod)
 		if len(pending.Fields) == 0 && !pending.Unseen {
 			next := followUpOf(pod, w)
-			r.Summary = check.Sentences(r.Summary, next.why)
+			r.Summary = check.Sentences(r.Summary, next.explanation)
 			r.Steps = r.Steps.Then(next.steps)
 			r.Cautions = r.Cautions.And(next.cautions)
 			return r

@@ -14,25 +14,25 @@ import (
 )
 
 // withSideEffectWarnings adds warnings about what follows from applying the fix, such as restarts and the reactions of autoscalers.
-func (v verdict) withSideEffectWarnings(r check.Remedy) check.Remedy {
-	pod := v.intent.pod
-	if len(r.Steps) == 0 || v.result == nil {
+func (e evaluation) withSideEffectWarnings(r check.Remedy) check.Remedy {
+	pod := e.intent.pod
+	if len(r.Steps) == 0 || e.predictedPod == nil {
 		return r
 	}
-	switch v.plan.delivery {
-	case byRollout:
+	switch e.plan.delivery {
+	case deliverByRollout:
 		r.Cautions = r.Cautions.And(rolloutWarning(facts.WorkloadOf(pod), r.Cautions))
-		r.Warn(report.CautionOverwrite, v.serverSideApplyWarning())
-	case inPlace:
-		r.Warn(report.CautionRestart, v.resizeWarning())
+		r.Warn(report.CautionOverwrite, e.serverSideApplyWarning())
+	case deliverInPlace:
+		r.Warn(report.CautionRestart, e.resizeWarning())
 	}
-	if pod.OnFargate() && facts.RequestsMore(pod.Object, v.result) {
+	if pod.OnFargate() && facts.RequestsMore(pod.Object, e.predictedPod) {
 		r.Warn(report.CautionSideEffect, "Fargate sizes and bills the pod's machine by its requests.")
 	}
-	if name, controlled := v.intent.overridingVPA(); controlled && v.plan.delivery == byRollout {
+	if name, controlled := e.intent.overridingVPA(); controlled && e.plan.delivery == deliverByRollout {
 		r.Warn(report.CautionSideEffect, fmt.Sprintf("%s %s keeps setting the request; only the limit comes from the template.", vpaKind, name))
 	}
-	return v.withHPAWarnings(r)
+	return e.withHPAWarnings(r)
 }
 
 // rolloutWarning returns a warning about the pods that a template change restarts. It returns none if no pod restarts, or if an existing
@@ -58,17 +58,17 @@ func rolloutWarning(w *facts.Workload, existing report.Cautions) report.Cautions
 
 // serverSideApplyWarning returns a warning that names the field managers whose next server-side apply can conflict with the fix's
 // command or revert it. It returns "" if there are none.
-func (v verdict) serverSideApplyWarning() string {
-	owner := facts.WorkloadOf(v.intent.pod)
-	want := v.plan.applies
-	if owner.Meta == nil || !v.plan.steps.Runnable() || (want.Empty() && len(v.intent.program.Arguments) == 0) {
+func (e evaluation) serverSideApplyWarning() string {
+	owner := facts.WorkloadOf(e.intent.pod)
+	want := e.plan.overrides
+	if owner.Meta == nil || !e.plan.steps.Runnable() || (want.Empty() && len(e.intent.program.Arguments) == 0) {
 		return ""
 	}
 	var resourceFields []string
-	if !v.intent.hasSizedSettings() && !want.OfProbes() {
-		for side, list := range map[string]corev1.ResourceList{"requests.": want.Own.Requests, "limits.": want.Own.Limits} {
+	if !e.intent.hasSizedSettings() && !want.OfProbes() {
+		for prefix, list := range map[string]corev1.ResourceList{"requests.": want.Own.Requests, "limits.": want.Own.Limits} {
 			for name := range list {
-				resourceFields = append(resourceFields, side+string(name))
+				resourceFields = append(resourceFields, prefix+string(name))
 			}
 		}
 	}
@@ -81,16 +81,16 @@ func (v verdict) serverSideApplyWarning() string {
 }
 
 // resizeWarning returns a warning if the container's resizePolicy restarts it for this resize, and "" otherwise.
-func (v verdict) resizeWarning() string {
-	old := facts.ContainerIn(&v.intent.pod.Object.Spec, v.intent.want.Container)
-	resized := facts.ContainerIn(&v.result.Spec, v.intent.want.Container)
+func (e evaluation) resizeWarning() string {
+	old := facts.ContainerIn(&e.intent.pod.Object.Spec, e.intent.want.Container)
+	resized := facts.ContainerIn(&e.predictedPod.Spec, e.intent.want.Container)
 	if old == nil {
 		return ""
 	}
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
-		was := old.Resources
-		now := resized.Resources
-		if same := was.Requests[name].Equal(now.Requests[name]) && was.Limits[name].Equal(now.Limits[name]); !same && restartsOnResize(old, name) {
+		before := old.Resources
+		after := resized.Resources
+		if same := before.Requests[name].Equal(after.Requests[name]) && before.Limits[name].Equal(after.Limits[name]); !same && restartsOnResize(old, name) {
 			return fmt.Sprintf("This restarts container %s: its resizePolicy for %s is RestartContainer.", old.Name, name)
 		}
 	}

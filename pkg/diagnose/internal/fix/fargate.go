@@ -15,8 +15,8 @@ func fargateViolation(pod *corev1.Pod) *policy.Violation {
 	over := facts.ResourcesAbove(facts.SchedulerRequests(pod), largest)
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
 		if _, exceeds := over[name]; exceeds {
-			most := largest[name]
-			return &policy.Violation{Reason: NodeAllocatable, Resource: name, By: "Fargate", Detail: "has no machine with more " + string(name) + " than " + most.String()}
+			maximum := largest[name]
+			return &policy.Violation{Reason: NodeAllocatable, Resource: name, RejectedBy: "Fargate", Detail: "has no machine with more " + string(name) + " than " + maximum.String()}
 		}
 	}
 	return nil

@@ -121,20 +121,20 @@ func scaleTargets(pod *facts.Pod) []change.Object {
 
 // withHPAWarnings adds a warning to r if the new requests change the usage at which an HPA scales, if a quota would keep the HPA below
 // maxReplicas, or if HPAs were not read. An HPA measures utilization as usage divided by the request.
-func (v verdict) withHPAWarnings(r check.Remedy) check.Remedy {
-	pod := v.intent.pod
-	owner := facts.WorkloadOf(v.intent.pod)
-	if v.result == nil { // a controller that is not modelled creates the pod
-		v.result = changedPod(pod.Object, v.intent.want)
+func (e evaluation) withHPAWarnings(r check.Remedy) check.Remedy {
+	pod := e.intent.pod
+	owner := facts.WorkloadOf(e.intent.pod)
+	if e.predictedPod == nil { // a controller that is not modelled creates the pod
+		e.predictedPod = changedPod(pod.Object, e.intent.want)
 	}
 	var hpa *autoscalingv2.HorizontalPodAutoscaler
 	for _, target := range scaleTargets(pod) {
 		hpa = cmp.Or(hpa, facts.HPAOf(pod.Snap, target))
 	}
 	if hpa != nil {
-		r.Warn(report.CautionAvailability, v.hpaQuotaWarning(hpa))
+		r.Warn(report.CautionAvailability, e.hpaQuotaWarning(hpa))
 	}
-	if !facts.RequestsMore(pod.Object, v.result) && !facts.RequestsMore(v.result, pod.Object) {
+	if !facts.RequestsMore(pod.Object, e.predictedPod) && !facts.RequestsMore(e.predictedPod, pod.Object) {
 		return r
 	}
 	if hpa == nil {
@@ -147,7 +147,7 @@ func (v verdict) withHPAWarnings(r check.Remedy) check.Remedy {
 	}
 	for _, t := range facts.UtilizationTargets(hpa) {
 		oldThreshold := t.ScalingPoint(pod.Object)
-		newThreshold := t.ScalingPoint(v.result)
+		newThreshold := t.ScalingPoint(e.predictedPod)
 		moves := oldThreshold != 0 && newThreshold != 0 && oldThreshold != newThreshold
 		if fixedSize := ptr.Deref(hpa.Spec.MinReplicas, 1) == hpa.Spec.MaxReplicas; fixedSize || !moves {
 			continue

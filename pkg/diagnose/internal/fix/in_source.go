@@ -18,13 +18,13 @@ import (
 // This file plans the change of a workload that a tool applies. The commands around the edit are shown only as part of manual steps, so
 // that a script that runs a fix's commands cannot delete a pod before the change is committed.
 
-// planInSource plans an edit that the user makes where the workload comes from.
+// planInSource plans an edit that the user makes in the workload's source, such as Helm values or a Git repository.
 func (in intent) planInSource(w *facts.Workload, edit change.Steps, where string) plan {
 	origin := in.pod.OriginOf(w)
-	if merged, ok := in.withMergedLimits(w, origin); ok {
-		return merged.planMerged(w, origin)
+	if unapplied, ok := in.withUnappliedLimits(w, origin); ok {
+		return unapplied.planUnappliedFix(w, origin)
 	}
-	p := plan{summary: in.summary, steps: edit.InSource().In(where), delivery: byRollout, applies: in.want}
+	p := plan{summary: in.summary, steps: edit.InSource().In(where), delivery: deliverByRollout, overrides: in.want}
 	if resize, ok := in.resizeAgainstRollback(w, origin); ok {
 		p.steps = change.ByHand("Resize the pod and wait until it is Ready, or Flux rolls back:").Showing(resize).Then(p.steps)
 		return p
@@ -39,47 +39,47 @@ func (in intent) planInSource(w *facts.Workload, edit change.Steps, where string
 func (in intent) stepsAfterSource(w *facts.Workload, origin facts.Origin) (change.Steps, report.Cautions) {
 	followUp := followUpOf(in.pod, w)
 	cautions := followUp.cautions
-	if len(followUp.cautionsByHand) > 0 {
-		cautions = followUp.cautionsByHand
+	if len(followUp.manualCautions) > 0 {
+		cautions = followUp.manualCautions
 	}
 	cautions = cautions.And(failedUpgradeCaution(w, origin, followUp))
-	if followUp.byHand == "" {
+	if followUp.manualText == "" {
 		return nil, cautions
 	}
 	if !origin.Manager.SyncsManifests() {
-		return change.ByHand(followUp.byHand), cautions
+		return change.ByHand(followUp.manualText), cautions
 	}
-	wait := in.awaitSync(w, origin)
+	wait := in.waitForSyncSteps(w, origin)
 	if len(wait) == 0 || len(followUp.deletion) == 0 {
-		return change.ByHand(check.Sentences("Wait until the sync has changed "+w.Title()+".", followUp.byHand)), cautions
+		return change.ByHand(check.Sentences("Wait until the sync has changed "+w.Title()+".", followUp.manualText)), cautions
 	}
 	var steps change.Steps
 	if followUp.beforeDeletion != "" {
 		steps = change.ByHand(followUp.beforeDeletion)
 	}
-	steps = steps.Then(change.ByHand(followUp.whyDelete).Showing(wait.Then(followUp.deletion)))
+	steps = steps.Then(change.ByHand(followUp.deletionReason).Showing(wait.Then(followUp.deletion)))
 	if followUp.afterDeletion != "" {
 		steps = steps.Then(change.ByHand(followUp.afterDeletion))
 	}
 	return steps, cautions
 }
 
-// awaitSync returns the command that waits until the template has one of the new amounts, and that gates the next one. It is nil for a
-// change without amounts.
-func (in intent) awaitSync(w *facts.Workload, origin facts.Origin) change.Steps {
-	side := "limits"
+// waitForSyncSteps returns a kubectl wait command that succeeds when the template has one of the new requests or limits. The next command
+// runs only after that. It returns nil if the change sets no request or limit.
+func (in intent) waitForSyncSteps(w *facts.Workload, origin facts.Origin) change.Steps {
+	resourceField := "limits"
 	amounts := in.want.Own.Limits
 	if len(amounts) == 0 {
-		side = "requests"
+		resourceField = "requests"
 		amounts = in.want.Own.Requests
 	}
 	if len(amounts) == 0 || w.Spec == nil {
 		return nil
 	}
-	list := "containers"
+	containersField := "containers"
 	containers := w.Spec.Containers
 	if in.want.Init {
-		list = "initContainers"
+		containersField = "initContainers"
 		containers = w.Spec.InitContainers
 	}
 	index := slices.IndexFunc(containers, func(container corev1.Container) bool { return container.Name == in.want.Container })
@@ -92,24 +92,24 @@ func (in intent) awaitSync(w *facts.Workload, origin facts.Origin) change.Steps 
 	}
 	name := slices.Sorted(maps.Keys(amounts))[0]
 	amount := amounts[name]
-	field := fmt.Sprintf("%s.spec.%s[%d].resources.%s.%s", template, list, index, side, strings.ReplaceAll(string(name), ".", `\.`))
+	field := fmt.Sprintf("%s.spec.%s[%d].resources.%s.%s", template, containersField, index, resourceField, strings.ReplaceAll(string(name), ".", `\.`))
 	wait := change.Inspect(w.Namespace, "wait", strings.ToLower(w.Kind)+"/"+w.Name, fmt.Sprintf("--timeout=%.0fm", origin.SyncTimeout().Minutes()),
 		fmt.Sprintf("--for=jsonpath={%s}=%s", field, &amount))
 	wait[0].Gate = true
 	return wait
 }
 
-// failsUpgrade reports whether helm-controller will fail an upgrade because of the old pods. It gives up at once on a StatefulSet with a
-// failing pod, which the StatefulSet does not replace.
-func failsUpgrade(w *facts.Workload, origin facts.Origin, followUp rolloutFollowUp) bool {
-	unready := slices.ContainsFunc(followUp.deleted, func(pod *corev1.Pod) bool { return !facts.PodReady(pod) })
+// upgradeWouldFail reports whether Flux's helm-controller would fail an upgrade because of the old pods. It fails immediately if a
+// StatefulSet has a failing pod, because the StatefulSet does not replace that pod.
+func upgradeWouldFail(w *facts.Workload, origin facts.Origin, followUp rolloutFollowUp) bool {
+	unready := slices.ContainsFunc(followUp.deletedPods, func(pod *corev1.Pod) bool { return !facts.PodReady(pod) })
 	return unready && w.StatefulSet != nil && manualRolloutCause(w) == "" && origin.Sync().AwaitsPods && origin.Generator == nil
 }
 
 func failedUpgradeCaution(w *facts.Workload, origin facts.Origin, followUp rolloutFollowUp) report.Cautions {
 	const avoid = " To avoid that, set spec.upgrade.disableWait: true until the pods are Ready."
 	switch {
-	case !failsUpgrade(w, origin, followUp):
+	case !upgradeWouldFail(w, origin, followUp):
 		return nil
 	case origin.Sync().Remediation == values.Uninstall:
 		return report.Warn(report.CautionDataLoss, "The failing pod fails the upgrade, and Flux then uninstalls the release."+avoid)
@@ -119,22 +119,22 @@ func failedUpgradeCaution(w *facts.Workload, origin facts.Origin, followUp rollo
 	return report.Warn(report.CautionSideEffect, "The failing pod leaves the HelmRelease failed until its next change."+avoid)
 }
 
-// resizeAgainstRollback returns the commands that cure the pods which would make Flux revert the fix. It returns false if Flux would not,
-// or if a resize cannot cure them all.
+// resizeAgainstRollback returns the commands that resize the failing pods in place, so that Flux does not roll the fix back. It returns
+// false if Flux would not roll back, or if not all of those pods can be resized.
 func (in intent) resizeAgainstRollback(w *facts.Workload, origin facts.Origin) (change.Steps, bool) {
 	followUp := followUpOf(in.pod, w)
-	if !failsUpgrade(w, origin, followUp) || origin.Sync().Remediation == "" || followUp.releases != "" || !in.resizeIsWholeFix() {
+	if !upgradeWouldFail(w, origin, followUp) || origin.Sync().Remediation == "" || followUp.heldBy != "" || !in.resizeSuffices() {
 		return nil, false
 	}
-	alike := append([]*facts.Pod{in.pod}, resizablePeers(in.pod)...)
+	candidates := append([]*facts.Pod{in.pod}, resizablePeers(in.pod)...)
 	var steps change.Steps
-	for _, blocking := range followUp.deleted {
-		i := slices.IndexFunc(alike, func(pod *facts.Pod) bool { return pod.Object == blocking })
+	for _, blocking := range followUp.deletedPods {
+		i := slices.IndexFunc(candidates, func(pod *facts.Pod) bool { return pod.Object == blocking })
 		if i < 0 {
 			return nil, false
 		}
 		peer := in
-		peer.pod = alike[i]
+		peer.pod = candidates[i]
 		if peer.resizeBlocker() != "" {
 			return nil, false
 		}
@@ -143,11 +143,11 @@ func (in intent) resizeAgainstRollback(w *facts.Workload, origin facts.Origin) (
 	return steps, true
 }
 
-// withMergedLimits returns the intent with the limits that the deployer already has for it, and has not applied. It returns false if one
-// is missing. A limit that someone has raised by half counts, so that a fix does not replace another that was never tried.
-func (in intent) withMergedLimits(w *facts.Workload, origin facts.Origin) (intent, bool) {
-	var merged []change.Resources
-	for _, want := range eachContainer(in.want) {
+// withUnappliedLimits returns the intent with the higher limits that the deployer's values already have but that are not applied yet. It
+// returns false if one is missing. An increase of 50% is enough, so that the fix does not replace one that was never tried.
+func (in intent) withUnappliedLimits(w *facts.Workload, origin facts.Origin) (intent, bool) {
+	var changes []change.Resources
+	for _, want := range splitByContainer(in.want) {
 		if len(want.Own.Limits) == 0 || w.Spec == nil {
 			return in, false
 		}
@@ -159,42 +159,43 @@ func (in intent) withMergedLimits(w *facts.Workload, origin facts.Origin) (inten
 				return in, false
 			}
 			current := check.CountedAmount(name, facts.ResourcesIn(w.Spec, want.Container).Limits[name])
-			enough := min(check.CountedAmount(name, wanted), current/2*3)
-			if amount := check.CountedAmount(name, limit); amount <= current || amount < enough {
+			minAmount := min(check.CountedAmount(name, wanted), current/2*3)
+			if amount := check.CountedAmount(name, limit); amount <= current || amount < minAmount {
 				return in, false
 			}
 			limits[name] = limit
 		}
-		merged = append(merged, containerChange(in.pod, want.Container, nil, limits))
+		changes = append(changes, containerChange(in.pod, want.Container, nil, limits))
 	}
-	in.want = joinContainers(merged)
+	in.want = joinContainers(changes)
 	return in, true
 }
 
-// planMerged says why a fix that the deployer already has is not in the workload, and what brings it there.
-func (in intent) planMerged(w *facts.Workload, origin facts.Origin) plan {
+// planUnappliedFix returns a plan for a fix that the deployer already has. It explains why the workload does not have the fix yet, and how
+// to apply it.
+func (in intent) planUnappliedFix(w *facts.Workload, origin facts.Origin) plan {
 	unapplied := origin.UnappliedTo(w, in.want.Container)
 	trouble, _ := SyncTroubleOf(in.pod.Snap, origin, w, in.want.Container)
-	merged := fmt.Sprintf("Its %s already has %s, which is not applied yet.", unapplied.Key, describeLimits(unapplied))
+	pendingText := fmt.Sprintf("Its %s already has %s, which is not applied yet.", unapplied.Key, describeLimits(unapplied))
 	if troubled, _ := origin.Troubled(); troubled.Deployer != origin.Deployer {
-		merged = fmt.Sprintf("%s already has %s, which is not applied yet.", origin.Manager.Release(), describeLimits(unapplied))
+		pendingText = fmt.Sprintf("%s already has %s, which is not applied yet.", origin.Manager.Release(), describeLimits(unapplied))
 	}
 	p := plan{alreadyInTemplate: true, cautions: report.Warn(report.CautionSideEffect, trouble.RollsOut), short: trouble.Short}
 	resize, resizable := in.resizeAgainstRollback(w, origin)
 	switch sync := origin.Sync(); {
 	case resizable && sync.State != values.Suspended && sync.State != values.Blocked:
-		p.summary = check.Sentences(trouble.State, merged, "The failing pod fails each upgrade, so resize it in place.")
+		p.summary = check.Sentences(trouble.State, pendingText, "The failing pod fails each upgrade, so resize it in place.")
 		p.steps = resize
 		p.short = "resize in place"
-		p.delivery = inPlace
-		p.applies = in.want
-	case trouble.Stops:
-		p.summary = check.Sentences(trouble.State, merged, trouble.Advice)
-		p.steps = trouble.Look
+		p.delivery = deliverInPlace
+		p.overrides = in.want
+	case trouble.Blocks:
+		p.summary = check.Sentences(trouble.State, pendingText, trouble.Advice)
+		p.steps = trouble.Inspect
 	default:
 		after, cautions := in.stepsAfterSource(w, origin)
 		p.summary = fmt.Sprintf("%s already has %s in %s, but has not applied it yet.", origin.Manager.Release(), describeLimits(unapplied), unapplied.Key)
-		p.steps = ManualSync(origin).Then(after)
+		p.steps = ManualSyncSteps(origin).Then(after)
 		p.cautions = p.cautions.And(cautions)
 		p.short = "wait for the sync"
 		if len(p.steps) == 0 {
@@ -204,8 +205,9 @@ func (in intent) planMerged(w *facts.Workload, origin facts.Origin) plan {
 	return p
 }
 
-// ManualSync returns a step for each Argo CD Application on the route that does not sync by itself, the one that reads Git first.
-func ManualSync(origin facts.Origin) (steps change.Steps) {
+// ManualSyncSteps returns a manual step for each Argo CD Application between Git and the object that has no automated sync, starting with
+// the one that reads Git.
+func ManualSyncSteps(origin facts.Origin) (steps change.Steps) {
 	for _, step := range slices.Backward(origin.Route()) {
 		if step.Sync().Manual {
 			steps = steps.Then(change.ByHand("Sync " + step.Manager.Release() + " as you usually do. It has no automated sync."))

@@ -15,49 +15,49 @@ import (
 
 // injector is a webhook that adds containers to new pods. They are not in the workload's template, so their resources are set elsewhere.
 type injector struct {
-	container string // name or name prefix of its containers
-	mark      string // prefix of an annotation on the pods that it mutated
+	container        string // name or name prefix of its containers
+	annotationPrefix string // prefix of an annotation on the pods that it mutated
 	// requests and limits are the annotations of the pod's template for them.
 	requests, limits map[corev1.ResourceName]string
-	// where names the place to edit for an injector that reads no annotations.
-	where string
-	// dropsDefaults: once any annotation is set, the container loses the default amounts that have no annotation.
+	// configLocation names the place to edit for an injector that reads no annotations.
+	configLocation string
+	// dropsDefaults is set if, once any annotation is set, the container loses the default values that have no annotation.
 	dropsDefaults bool
 }
 
 var injectors = []injector{
-	{container: "istio-proxy", mark: "sidecar.istio.io/status", dropsDefaults: true,
+	{container: "istio-proxy", annotationPrefix: "sidecar.istio.io/status", dropsDefaults: true,
 		requests: map[corev1.ResourceName]string{corev1.ResourceCPU: "sidecar.istio.io/proxyCPU", corev1.ResourceMemory: "sidecar.istio.io/proxyMemory"},
 		limits:   map[corev1.ResourceName]string{corev1.ResourceCPU: "sidecar.istio.io/proxyCPULimit", corev1.ResourceMemory: "sidecar.istio.io/proxyMemoryLimit"}},
-	{container: "linkerd-proxy", mark: "linkerd.io/proxy-version",
+	{container: "linkerd-proxy", annotationPrefix: "linkerd.io/proxy-version",
 		requests: map[corev1.ResourceName]string{corev1.ResourceCPU: "config.linkerd.io/proxy-cpu-request", corev1.ResourceMemory: "config.linkerd.io/proxy-memory-request",
 			corev1.ResourceEphemeralStorage: "config.linkerd.io/proxy-ephemeral-storage-request"},
 		limits: map[corev1.ResourceName]string{corev1.ResourceCPU: "config.linkerd.io/proxy-cpu-limit", corev1.ResourceMemory: "config.linkerd.io/proxy-memory-limit",
 			corev1.ResourceEphemeralStorage: "config.linkerd.io/proxy-ephemeral-storage-limit"}},
-	{container: "vault-agent", mark: "vault.hashicorp.com/agent-inject",
+	{container: "vault-agent", annotationPrefix: "vault.hashicorp.com/agent-inject",
 		requests: map[corev1.ResourceName]string{corev1.ResourceCPU: "vault.hashicorp.com/agent-requests-cpu", corev1.ResourceMemory: "vault.hashicorp.com/agent-requests-mem",
 			corev1.ResourceEphemeralStorage: "vault.hashicorp.com/agent-requests-ephemeral"},
 		limits: map[corev1.ResourceName]string{corev1.ResourceCPU: "vault.hashicorp.com/agent-limits-cpu", corev1.ResourceMemory: "vault.hashicorp.com/agent-limits-mem",
 			corev1.ResourceEphemeralStorage: "vault.hashicorp.com/agent-limits-ephemeral"}},
-	{container: "daprd", mark: "dapr.io/enabled",
+	{container: "daprd", annotationPrefix: "dapr.io/enabled",
 		requests: map[corev1.ResourceName]string{corev1.ResourceCPU: "dapr.io/sidecar-cpu-request", corev1.ResourceMemory: "dapr.io/sidecar-memory-request"},
 		limits:   map[corev1.ResourceName]string{corev1.ResourceCPU: "dapr.io/sidecar-cpu-limit", corev1.ResourceMemory: "dapr.io/sidecar-memory-limit"}},
-	{container: "opentelemetry-auto-instrumentation", mark: "instrumentation.opentelemetry.io/inject-",
-		where: "resourceRequirements of the language in the OpenTelemetry Operator's Instrumentation object"},
+	{container: "opentelemetry-auto-instrumentation", annotationPrefix: "instrumentation.opentelemetry.io/inject-",
+		configLocation: "resourceRequirements of the language in the OpenTelemetry Operator's Instrumentation object"},
 }
 
 // injectorOf returns the webhook that added a container, if any.
 func injectorOf(pod *corev1.Pod, container string) (injector, bool) {
-	marked := func(mark string) bool {
+	hasAnnotation := func(prefix string) bool {
 		for key := range pod.Annotations {
-			if strings.HasPrefix(key, mark) {
+			if strings.HasPrefix(key, prefix) {
 				return true
 			}
 		}
 		return false
 	}
 	for _, i := range injectors {
-		if strings.HasPrefix(container, i.container) && marked(i.mark) {
+		if strings.HasPrefix(container, i.container) && hasAnnotation(i.annotationPrefix) {
 			return i, true
 		}
 	}
@@ -104,23 +104,23 @@ func (webhook injector) annotationsFor(amounts corev1.ResourceRequirements) map[
 
 // planInjectedContainer plans a change of an injected container's resources: in annotations, or else in the injector's configuration.
 func (in intent) planInjectedContainer(webhook injector, owner *facts.Workload) plan {
-	if webhook.where != "" {
-		return plan{summary: in.summaryWithPlaceAndValues(webhook.where), delivery: fromPodSpec, applies: in.want}
+	if webhook.configLocation != "" {
+		return plan{summary: in.summaryWithPlaceAndValues(webhook.configLocation), delivery: deliverFromPodSpec, overrides: in.want}
 	}
 	want := in.want.Own
 	values := webhook.annotationsFor(in.want.Own)
-	onlyAmounts := len(in.want.Env) == 0 && !in.want.OfProbes() && in.want.Volume == "" && in.want.NoLimit == ""
-	if !onlyAmounts || len(values) < len(want.Requests)+len(want.Limits) {
-		return plan{summary: in.summaryWithPlaceAndValues("the configuration of the webhook that injects container " + in.want.Container), delivery: fromPodSpec, applies: in.want}
+	onlyResources := len(in.want.Env) == 0 && !in.want.OfProbes() && in.want.Volume == "" && in.want.NoLimit == ""
+	if !onlyResources || len(values) < len(want.Requests)+len(want.Limits) {
+		return plan{summary: in.summaryWithPlaceAndValues("the configuration of the webhook that injects container " + in.want.Container), delivery: deliverFromPodSpec, overrides: in.want}
 	}
 	old := *facts.ResourcesIn(&in.pod.Object.Spec, in.want.Container)
 	inTemplate := old
 	if owner.Template != nil {
 		inTemplate = webhook.resourcesFromAnnotations(old, owner.Template.Annotations)
 	}
-	raisedSince := len(facts.ResourcesAbove(inTemplate.Limits, old.Limits))+len(facts.ResourcesAbove(inTemplate.Requests, old.Requests)) > 0
-	enough := facts.CoversResources(inTemplate.Limits, want.Limits) && (len(want.Limits) > 0 || facts.CoversResources(inTemplate.Requests, want.Requests))
-	if raisedSince && enough {
+	alreadyRaised := len(facts.ResourcesAbove(inTemplate.Limits, old.Limits))+len(facts.ResourcesAbove(inTemplate.Requests, old.Requests)) > 0
+	coversFix := facts.CoversResources(inTemplate.Limits, want.Limits) && (len(want.Limits) > 0 || facts.CoversResources(inTemplate.Requests, want.Requests))
+	if alreadyRaised && coversFix {
 		p := planNotRolledOut(in.pod, owner, fmt.Sprintf("%s already has annotations that give container %s %s.", owner.Title(), in.want.Container, change.Resources{Own: inTemplate}))
 		p.alreadyInTemplate = true
 		return p
@@ -132,7 +132,7 @@ func (in intent) planInjectedContainer(webhook injector, owner *facts.Workload) 
 	in.summary += " The container is injected: its resources are annotations of the pod's template."
 	if owner.Kind == "Job" {
 		where := cmp.Or(in.pod.SourceOf(owner), "a new Job")
-		return plan{summary: in.summary, steps: edit.InSource().In(where), delivery: byRollout, applies: in.want}
+		return plan{summary: in.summary, steps: edit.InSource().In(where), delivery: deliverByRollout, overrides: in.want}
 	}
 	return in.planRollout(owner, edit)
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 )
 
-// withRequestsKept checks a fix again that raises only its limits, for a quota that has no room for its requests. It returns false if the
-// fix raises no request with a limit, or if the QoS class would change.
-func (v verdict) withRequestsKept(name corev1.ResourceName, quota string) (verdict, bool) {
-	in := v.intent
-	parts := eachContainer(in.want)
+// withRequestsKept evaluates a variant of the fix that raises only the limits, for a quota that has no room for higher requests. It returns
+// false if the fix does not raise both a request and a limit, or if the QoS class would change.
+func (e evaluation) withRequestsKept(name corev1.ResourceName, quota string) (evaluation, bool) {
+	in := e.intent
+	parts := splitByContainer(in.want)
 	kept := false
 	for i, want := range parts {
 		_, hasRequest := want.Own.Requests[name]
@@ -24,16 +24,16 @@ func (v verdict) withRequestsKept(name corev1.ResourceName, quota string) (verdi
 			kept = true
 		}
 	}
-	if !kept || in.want.OfPod() || in.newPod || sizedByRequests(in.pod) || v.result == nil {
-		return v, false
+	if !kept || in.want.OfPod() || in.needsNewPod || sizedByRequests(in.pod) || e.predictedPod == nil {
+		return e, false
 	}
 	in.want = joinContainers(parts)
 	in.summary = check.Sentences(in.summary, fmt.Sprintf("The request stays, because %s has no room for more.", quota))
 	limitOnly := raiseRequestForRatio(in.evaluate())
-	return limitOnly, limitOnly.result != nil && limitOnly.result.Status.QOSClass == v.result.Status.QOSClass
+	return limitOnly, limitOnly.predictedPod != nil && limitOnly.predictedPod.Status.QOSClass == e.predictedPod.Status.QOSClass
 }
 
-// setsSameLimits reports whether two intents differ at most in their requests.
+// setsSameLimits reports whether both intents set the limit of the named resource to the same value.
 func (in intent) setsSameLimits(other intent, name corev1.ResourceName) bool {
 	kind, _, wanted := in.resourceChange(name)
 	_, _, otherWanted := other.resourceChange(name)

@@ -14,22 +14,22 @@ import (
 // autopilotMemory is the most memory that a pod of Autopilot's general-purpose class can request.
 const autopilotMemory = 110 << 30
 
-// MostMemory returns the most memory that a node can offer a replacement of the pod, and the name of that node or its provisioner.
+// MaxNodeMemoryFor returns the most memory that a node can offer a replacement of the pod, and the name of that node or its provisioner.
 // It returns 0 if no bound is known. If nodes are provisioned to fit the requests, the pod's current node is not the bound.
-func MostMemory(pod *facts.Pod) (bytes int64, limitedBy string) {
+func MaxNodeMemoryFor(pod *facts.Pod) (bytes int64, limitedBy string) {
 	switch {
 	case pod.Node.Object == nil || pod.OnFargate():
 		return 0, ""
 	case onAutopilot(pod):
 		return autopilotMemory, "an Autopilot pod"
 	}
-	present := pod.Node.Object.Status.Allocatable.Memory().Value()
+	currentNode := pod.Node.Object.Status.Allocatable.Memory().Value()
 	pool := nodePoolOf(pod)
 	if !growsOnDemand(pod, pool) {
-		return present, pod.Node.Name
+		return currentNode, pod.Node.Name
 	}
 	if largest := maxNodeMemory(pod, pool); largest > 0 {
-		return max(largest, present), "the largest node of NodePool " + pool.Name
+		return max(largest, currentNode), "the largest node of NodePool " + pool.Name
 	}
 	return 0, ""
 }

@@ -22,7 +22,7 @@ func RaiseLimit(pod *facts.Pod, container, summary string, name corev1.ResourceN
 	if pod.Object.Spec.Resources != nil {
 		return in.buildFix()
 	}
-	if _, follows := in.want.Own.Requests[name]; follows {
+	if _, requestChanges := in.want.Own.Requests[name]; requestChanges {
 		changed := changedPod(pod.Object, in.want)
 		fit, known := pod.FitOn(pod.Node.Object)
 		mayFit := !known || len(fit.Insufficient(changed)) == 0 || canProvisionNode(pod, changed)
@@ -52,7 +52,7 @@ func RemoveLimit(pod *facts.Pod, container, summary string, name corev1.Resource
 	if pod.Object.Spec.Resources != nil || alloc.QOSClass(pod.Object, pod.Rules) != corev1.PodQOSBurstable {
 		return check.Remedy{}, false
 	}
-	if written := template.Resources.Limits[name]; written.IsZero() || written.Cmp(current.Resources.Limits[name]) != 0 {
+	if templateLimit := template.Resources.Limits[name]; templateLimit.IsZero() || templateLimit.Cmp(current.Resources.Limits[name]) != 0 {
 		return check.Remedy{}, false // The limit comes from admission, or the template has changed.
 	}
 	in := intent{pod: pod, want: change.Resources{Container: container, Init: current.Init, NoLimit: name}, summary: summary}
@@ -61,8 +61,8 @@ func RemoveLimit(pod *facts.Pod, container, summary string, name corev1.Resource
 	if _, defaulted := facts.ResourcesIn(&newPod.Spec, container).Limits[name]; defaulted {
 		return check.Remedy{}, false
 	}
-	v := in.evaluate()
-	return in.buildFix(), v.rejected == nil && v.plan.delivery != unknownDelivery
+	e := in.evaluate()
+	return in.buildFix(), e.rejection == nil && e.plan.delivery != unknownDelivery
 }
 
 // resizesInPlace reports whether the pod is bare and accepts the change without being recreated.

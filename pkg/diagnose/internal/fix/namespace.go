@@ -19,7 +19,7 @@ import (
 type namespacePolicies struct {
 	ranges []corev1.LimitRange
 	quotas []corev1.ResourceQuota
-	read   []report.CheckName
+	checks []report.CheckName
 	unread *report.Check
 }
 
@@ -42,13 +42,13 @@ var policiesOf = facts.MemoizePerPod(func(pod *facts.Pod) namespacePolicies {
 	quotas, errQuotas := pod.Snap.ResourceQuotas()
 	p := namespacePolicies{ranges: inNamespace(ranges, namespace), quotas: inNamespace(quotas, namespace)}
 	if errRanges == nil && isListComplete(pod, "limitranges", len(p.ranges)) {
-		p.read = append(p.read, report.CheckLimitRanges)
+		p.checks = append(p.checks, report.CheckLimitRanges)
 	} else {
 		p.unread = notChecked(LimitRangeUnreadable, "LimitRanges in %s were not read.", namespace)
 		p.unread.Unrecorded = errors.Is(errRanges, snapshot.ErrNotCollected) || errors.Is(errRanges, fs.ErrNotExist)
 	}
 	if errQuotas == nil && isListComplete(pod, "resourcequotas", len(p.quotas)) {
-		p.read = append(p.read, report.CheckResourceQuotas)
+		p.checks = append(p.checks, report.CheckResourceQuotas)
 	} else {
 		p.unread = cmp.Or(p.unread, notChecked(ResourceQuotaUnreadable, "ResourceQuotas in %s were not read.", namespace))
 	}

@@ -23,7 +23,7 @@ func (in intent) planCustomOwner(controller *metav1.OwnerReference) plan {
 	sources := facts.ReadSources(pod.Snap)
 	owner := sources.OriginOf(&pod.Object.ObjectMeta, nil).Generator
 	ownerRead := owner != nil && owner.Unread == ""
-	hasValues := pod.Manager().InValues && len(sources.Given) > 0
+	hasValues := pod.Manager().InValues && len(sources.ValuesFiles) > 0
 	if !runsOnce[controller.Kind] && (ownerRead || hasValues) {
 		p.summary = in.summary
 		p.steps = change.SetResources(change.Pod(pod.Object.Namespace, pod.Object.Name), in.want).InSource().In(where)

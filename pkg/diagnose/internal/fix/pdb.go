@@ -30,27 +30,27 @@ func HasOnlyMatchLabels(s *metav1.LabelSelector) bool {
 // PDBFor returns the name of the PodDisruptionBudget that selects a workload's pod, or else the steps that create one. It returns neither
 // if a new one could block drains: a pod under two budgets cannot be evicted, and an unready replica uses up the budget.
 func PDBFor(pod *facts.Pod, w *facts.Workload) (existing string, create change.Steps) {
-	all, listErr := pod.Snap.PodDisruptionBudgets()
-	all = inNamespace(all, w.Namespace)
-	pdbs, parseErr := disruption.NewPDBs(all)
+	inScope, listErr := pod.Snap.PodDisruptionBudgets()
+	inScope = inNamespace(inScope, w.Namespace)
+	pdbs, parseErr := disruption.NewPDBs(inScope)
 	if matching := pdbs.Matching(pod.Object); len(matching) > 0 {
 		return matching[0].Name, nil
 	}
-	known := listErr == nil && parseErr == nil && recordedAsListed(pod, "poddisruptionbudgets", len(all))
+	known := listErr == nil && parseErr == nil && recordedAsListed(pod, "poddisruptionbudgets", len(inScope))
 	ready, _ := w.ReadyPods()
 	replicas, _ := w.Replicas()
 	if byOperator := facts.CustomResourceOwner(w.Meta) != nil; !known || byOperator || int(ready) < replicas || !HasOnlyMatchLabels(w.Selector) {
 		return "", nil
 	}
 	selector := labels.SelectorFromSet(w.Selector.MatchLabels)
-	conflicts := slices.ContainsFunc(all, func(other policyv1.PodDisruptionBudget) bool {
+	conflicts := slices.ContainsFunc(inScope, func(other policyv1.PodDisruptionBudget) bool {
 		return other.Name == w.Name || (other.Spec.Selector != nil && selector.Matches(labels.Set(other.Spec.Selector.MatchLabels)))
 	})
 	pods, _ := pod.Snap.Pods()
-	own := workload.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}
+	subject := workload.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}
 	for i := range pods {
 		if p := &pods[i]; p.Namespace == w.Namespace && selector.Matches(labels.Set(p.Labels)) {
-			conflicts = conflicts || workload.SubjectOf(&p.ObjectMeta) != own || len(pdbs.Matching(p)) > 0
+			conflicts = conflicts || workload.SubjectOf(&p.ObjectMeta) != subject || len(pdbs.Matching(p)) > 0
 		}
 	}
 	if conflicts {

@@ -26,7 +26,7 @@ var pendingOf = facts.MemoizePerPod(func(pod *facts.Pod) facts.Pending {
 	return pod.PendingFor(pod.Object, owner)
 })
 
-// pendingInRollout returns the template changes that this pod or any other replica replaced by the fix does not have yet.
+// pendingInRollout returns the template changes that this pod, or any other replica that the fix replaces, does not have yet.
 var pendingInRollout = facts.MemoizePerPod(func(pod *facts.Pod) facts.Pending {
 	all := pendingOf(pod)
 	owner := facts.WorkloadOf(pod)
@@ -67,10 +67,10 @@ func (in intent) withPendingChanges(p plan) plan {
 	var pending facts.Pending
 	var heldBy string
 	switch {
-	case p.delivery == byRollout:
+	case p.delivery == deliverByRollout:
 		pending = pendingInRollout(pod)
-		heldBy = followUpOf(pod, owner).releases
-	case (p.delivery == fromPodSpec || p.delivery == fromTemplate) && p.steps.Effect() == change.Deletes && manualRolloutCause(owner) != "":
+		heldBy = followUpOf(pod, owner).heldBy
+	case (p.delivery == deliverFromPodSpec || p.delivery == deliverFromTemplate) && p.steps.Effect() == change.Deletes && manualRolloutCause(owner) != "":
 		pending = pendingOf(pod)
 		heldBy = manualRolloutCause(owner)
 	}
@@ -81,7 +81,7 @@ func (in intent) withPendingChanges(p plan) plan {
 	list := describePending(others, pending.Unseen, len(owner.Spec.InitContainers)+len(owner.Spec.Containers) > 1)
 	onlySizingChanges := !pending.Unseen && !slices.ContainsFunc(others, func(d facts.Difference) bool { return !in.isSizingDifference(d) })
 	switch {
-	case heldBy != "" && !onlySizingChanges && !in.releases:
+	case heldBy != "" && !onlySizingChanges && !in.mayReleaseRollout:
 		return in.planWithoutRollout(fmt.Sprintf("%s holds back an update: %s.", heldBy, list), p.alreadyInTemplate)
 	case heldBy != "":
 		p.cautions = p.cautions.Warn(report.CautionSideEffect, "This also rolls out "+list+".")
@@ -95,28 +95,28 @@ func (in intent) withPendingChanges(p plan) plan {
 func (in intent) changesField(d facts.Difference) bool {
 	want := in.want
 	switch {
-	case slices.ContainsFunc(want.Others, func(other change.Resources) bool { return in.forOther(other).changesField(d) }):
+	case slices.ContainsFunc(want.Others, func(other change.Resources) bool { return in.forContainer(other).changesField(d) }):
 		return true
 	case d.Container == "":
 		return (d.Field == "volumes" && want.Volume != "") || (d.Field == "resources" && want.OfPod())
 	case d.Container != want.Container:
 		return false
-	case d.Kind == facts.OfResources:
+	case d.Kind == facts.ResourcesDifference:
 		_, request := want.Own.Requests[d.Resource]
 		_, limit := want.Own.Limits[d.Resource]
 		return (d.Limit && (limit || want.NoLimit == d.Resource)) || (!d.Limit && request)
 	case d.Field == "livenessProbe", d.Field == "startupProbe":
 		return want.OfProbes()
 	case d.Field == "args", d.Field == "command":
-		return len(in.program.Arguments)+len(in.program.Made) > 0
+		return len(in.program.Arguments)+len(in.program.AlreadySet) > 0
 	}
-	return (len(in.program.Made) > 0 && in.isSettingDifference(d)) || slices.ContainsFunc(want.Env, func(e corev1.EnvVar) bool { return d.Field == "env "+e.Name })
+	return (len(in.program.AlreadySet) > 0 && in.isSettingDifference(d)) || slices.ContainsFunc(want.Env, func(e corev1.EnvVar) bool { return d.Field == "env "+e.Name })
 }
 
 // isSizingDifference reports whether d is in the container's resources or in a setting that sizes its program.
 // The fix was computed from those template values, so rolling them out with it is expected.
 func (in intent) isSizingDifference(d facts.Difference) bool {
-	return (d.Kind == facts.OfResources && d.Container == in.want.Container) || in.isSettingDifference(d)
+	return (d.Kind == facts.ResourcesDifference && d.Container == in.want.Container) || in.isSettingDifference(d)
 }
 
 // isSettingDifference reports whether a difference is in a variable or an argument that sizes the container's program.
@@ -142,7 +142,7 @@ func describePending(fields []facts.Difference, unseen, nameContainers bool) str
 	var texts []string
 	for _, d := range fields {
 		text := check.Truncate(d.Field, maxName)
-		if d.Kind == facts.OfResources || d.Kind == facts.OfImage {
+		if d.Kind == facts.ResourcesDifference || d.Kind == facts.ImageDifference {
 			text += fmt.Sprintf(" %s instead of %s", check.Truncate(cmp.Or(d.New, change.None), maxName), check.Truncate(cmp.Or(d.Old, change.None), maxName))
 		} else {
 			text = "a change of " + text
@@ -162,36 +162,36 @@ func describePending(fields []facts.Difference, unseen, nameContainers bool) str
 // heldReason is a sentence that says what holds the rollout. alreadyInTemplate is set if the template already has the fix.
 func (in intent) planWithoutRollout(heldReason string, alreadyInTemplate bool) plan {
 	pod := in.pod
-	if !in.resizeIsWholeFix() || in.resizeBlocker() != "" {
+	if !in.resizeSuffices() || in.resizeBlocker() != "" {
 		return plan{summary: check.Sentences(heldReason, "A fix of this pod would roll that out too, so first finish that rollout or revert the template."),
-			short: "finish the held rollout", avoidsRelease: true, alreadyInTemplate: alreadyInTemplate}
+			short: "finish the held rollout", avoidsRollout: true, alreadyInTemplate: alreadyInTemplate}
 	}
 	p := in.planResize()
 	pods := 1
-	own := facts.ResourcesIn(&pod.Object.Spec, in.want.Container)
+	resources := facts.ResourcesIn(&pod.Object.Spec, in.want.Container)
 	for _, other := range resizablePeers(pod) {
 		peer := in
 		peer.pod = other
-		if sameSize := equality.Semantic.DeepEqual(facts.ResourcesIn(&other.Object.Spec, in.want.Container), own); sameSize && peer.resizeBlocker() == "" {
+		if sameSize := equality.Semantic.DeepEqual(facts.ResourcesIn(&other.Object.Spec, in.want.Container), resources); sameSize && peer.resizeBlocker() == "" {
 			p.steps = p.steps.Then(peer.planResize().steps)
 			pods++
 		}
 	}
 	p.summary = check.Sentences(p.summary, heldReason, fmt.Sprintf("This fix therefore resizes %s in place, which lasts until the rollout continues.", check.Plural(pods, "pod")))
 	p.short = "resize in place"
-	p.avoidsRelease = true
+	p.avoidsRollout = true
 	p.alreadyInTemplate = alreadyInTemplate
 	return p
 }
 
-// resizeIsWholeFix reports whether the fix needs neither a new pod nor a program setting. A size that was computed for the template's
-// settings does not suit a pod with others.
-func (in intent) resizeIsWholeFix() bool {
+// resizeSuffices reports whether an in-place resize can apply the whole fix, because it needs neither a new pod nor a program setting. That
+// is also false if the pod lacks settings of the template, because the size was computed for those.
+func (in intent) resizeSuffices() bool {
 	needsSettings := len(in.program.Arguments)+len(in.program.Settings) > 0 || slices.ContainsFunc(pendingOf(in.pod).Fields, in.isSettingDifference)
-	return !in.newPod && !in.want.Empty() && !needsSettings
+	return !in.needsNewPod && !in.want.Empty() && !needsSettings
 }
 
-// resizablePeers are up to nine other pods that fail in the same way, each with its node.
+// resizablePeers returns up to nine other pods that fail in the same way, each with the facts of its node.
 var resizablePeers = facts.MemoizePerPod(func(pod *facts.Pod) (peers []*facts.Pod) {
 	const maxPeers = 9
 	for _, p := range replicasWithSameFailure(pod) {
@@ -204,12 +204,12 @@ var resizablePeers = facts.MemoizePerPod(func(pod *facts.Pod) (peers []*facts.Po
 
 // rolloutAlternatives returns, for a fix that avoids triggering a held rollout, the alternative fixes that do roll out the template.
 // It returns nil for any other fix.
-func (v verdict) rolloutAlternatives() []check.Remedy {
-	if !v.plan.avoidsRelease {
+func (e evaluation) rolloutAlternatives() []check.Remedy {
+	if !e.plan.avoidsRollout {
 		return nil
 	}
-	in := v.intent
-	in.releases = true
+	in := e.intent
+	in.mayReleaseRollout = true
 	in.summary = "" // The leading fix already has the summary.
 	r := in.buildFix()
 	r.Intent = nil

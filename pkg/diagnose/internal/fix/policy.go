@@ -17,12 +17,12 @@ const maxRaisedBounds = 6
 
 // evaluateWithRaisedBounds checks a fix again after raising each LimitRange or ResourceQuota maximum that rejects it, and returns the
 // result and those maxima. ok is false if the fix is still rejected, or if no maximum was raised.
-func evaluateWithRaisedBounds(original verdict) (v verdict, bounds []policy.Bound, ok bool) {
-	v = raiseRequestForRatio(original)
+func evaluateWithRaisedBounds(original evaluation) (e evaluation, bounds []policy.Bound, ok bool) {
+	e = raiseRequestForRatio(original)
 	in := original.intent
 	ns := policiesOf(original.intent.pod)
-	for tries := 0; v.rejected != nil && v.rejected.Bound != nil && tries < maxRaisedBounds; tries++ {
-		b := *v.rejected.Bound
+	for tries := 0; e.rejection != nil && e.rejection.Bound != nil && tries < maxRaisedBounds; tries++ {
+		b := *e.rejection.Bound
 		if i := slices.IndexFunc(bounds, b.SameField); i >= 0 {
 			bounds[i].Needed = b.Needed
 		} else {
@@ -30,36 +30,36 @@ func evaluateWithRaisedBounds(original verdict) (v verdict, bounds []policy.Boun
 		}
 		ns.ranges, ns.quotas = b.Raised(ns.ranges, ns.quotas)
 		in.policies = &ns
-		v = raiseRequestForRatio(in.evaluate())
+		e = raiseRequestForRatio(in.evaluate())
 	}
-	return v, bounds, v.rejected == nil && len(bounds) > 0
+	return e, bounds, e.rejection == nil && len(bounds) > 0
 }
 
 // raisePolicyFix returns a fix that first raises the LimitRanges and ResourceQuotas that reject the requested values, then sets them.
 // Its check fails if the API server denies it. ok is false if raising those maxima does not help. mayEdit is false if the user is
 // known to lack permission to edit them, or a tool would revert the edit.
-func raisePolicyFix(requested check.Remedy, original verdict) (r check.Remedy, mayEdit, ok bool) {
-	v, bounds, ok := evaluateWithRaisedBounds(original)
+func raisePolicyFix(requested check.Remedy, original evaluation) (r check.Remedy, mayEdit, ok bool) {
+	e, bounds, ok := evaluateWithRaisedBounds(original)
 	if !ok || original.intent.want.Empty() {
 		return r, false, false
 	}
-	v, alternative := checkOnServer(v)
+	e, alternative := checkOnServer(e)
 	if alternative != nil { // An admission policy allows only a smaller size, which needs a smaller increase of the bounds.
 		lowered := alternative.intent
 		lowered.policies = nil
 		r, mayEdit, ok = raisePolicyFix(lowered.buildPlan().toRemedy(), lowered.evaluate())
 		if ok && r.Check.Outcome == report.Admissible {
-			r.Check.Reason = v.rejected.Reason
-			r.Check.Detail = check.Sentences(r.Check.Detail, "Adjusted: "+v.rejected.String()+".")
+			r.Check.Reason = e.rejection.Reason
+			r.Check.Detail = check.Sentences(r.Check.Detail, "Adjusted: "+e.rejection.String()+".")
 		}
 		return r, mayEdit, ok
 	}
-	if v.rejected != nil {
-		return v.withCheck(requested), false, true
+	if e.rejection != nil {
+		return e.withCheck(requested), false, true
 	}
 	r = requested
-	if !v.plan.steps.Equal(original.plan.steps) {
-		r = v.plan.toRemedy() // A maxLimitRequestRatio also required a higher request.
+	if !e.plan.steps.Equal(original.plan.steps) {
+		r = e.plan.toRemedy() // A maxLimitRequestRatio also required a higher request.
 	}
 	var edits change.Steps
 	var changes, obstacles []string
@@ -67,10 +67,10 @@ func raisePolicyFix(requested check.Remedy, original verdict) (r check.Remedy, m
 	for _, b := range bounds {
 		edits = edits.Then(raiseBound(b))
 		changes = append(changes, b.DescribeIncrease())
-		if v.plan.delivery == inPlace || v.plan.delivery == asCopy { // No controller retries a resize or a copy.
+		if e.plan.delivery == deliverInPlace || e.plan.delivery == deliverAsCopy { // No controller retries a resize or a copy.
 			edits = edits.Then(waitForQuotaSteps(b))
 		}
-		allowed := facts.AccessOf(v.intent.pod.Node).Allowed("patch", b.Object(), "")
+		allowed := facts.AccessOf(e.intent.pod.Node).Allowed("patch", b.Object(), "")
 		title := b.Kind + " " + b.Meta.Name
 		permitted = permitted && allowed == facts.Yes
 		if where := facts.ManagerOf(b.Meta, nil).Source(title); where != "" {
@@ -82,7 +82,7 @@ func raisePolicyFix(requested check.Remedy, original verdict) (r check.Remedy, m
 	mayEdit = len(obstacles) == 0
 	r.Summary = check.Sentences(fmt.Sprintf("First raise %s.", check.Join(changes)), check.Sentences(slices.Compact(obstacles)...), r.Summary)
 	// A shell runs all pasted commands. If the first is forbidden, the rest must not remove a pod whose replacement is rejected.
-	destructive := !v.oldPodSurvives || r.Steps.Effect() == change.Deletes
+	destructive := !e.oldPodSurvives || r.Steps.Effect() == change.Deletes
 	if risksPod := destructive && !permitted; r.Steps.Runnable() && (!mayEdit || risksPod) {
 		r.Summary = check.Sentences(r.Summary, "After the first change, run this again to get the next command.")
 		r.Steps = r.Steps.Manual()
@@ -93,7 +93,7 @@ func raisePolicyFix(requested check.Remedy, original verdict) (r check.Remedy, m
 	r.Steps = edits.Then(r.Steps)
 	r.Short = "raise the " + bounds[0].Kind
 	r.Warn(report.CautionSideEffect, fmt.Sprintf("The %s applies to the whole namespace: ask its owner first.", bounds[0].Kind))
-	r = v.withCheck(r)
+	r = e.withCheck(r)
 	if r.Check.Outcome != report.NotChecked {
 		r.Check.Detail = check.Sentences(r.Check.Detail, "This assumes the raised "+bounds[0].Kind+".")
 	}
@@ -102,8 +102,8 @@ func raisePolicyFix(requested check.Remedy, original verdict) (r check.Remedy, m
 
 // stillDoubles reports whether a fix that was lowered to avoid a violation still at least doubles the current amount of that resource.
 // Such a fix is worth trying before the namespace's LimitRange or quota is raised.
-func (v verdict) stillDoubles(violation *policy.Violation) bool {
-	_, current, lowered := v.intent.resourceChange(violation.Resource)
+func (e evaluation) stillDoubles(violation *policy.Violation) bool {
+	_, current, lowered := e.intent.resourceChange(violation.Resource)
 	return lowered/2 >= current
 }
 

@@ -14,14 +14,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// generousStart is the time to allow for a start of unknown length. It costs nothing, because the first success ends the wait.
-const generousStart = 10 * time.Minute
+// defaultStartupTime is the time to allow for a start of unknown length. A long time does no harm, because the first successful probe ends
+// the wait.
+const defaultStartupTime = 10 * time.Minute
 
 // ExtendStartupTime returns a fix that gives a container more time to start: it extends or adds a startup probe, or else delays the
 // liveness probe.
 func ExtendStartupTime(failure exits.ProbeFailure, pod *facts.Pod, container facts.Container) check.Remedy {
 	allowed := facts.StartupProbeBudget(&container.Container)
-	wanted := max(generousStart, 3*allowed)
+	wanted := max(defaultStartupTime, 3*allowed)
 	want := change.Resources{Container: container.Name}
 	var summary string
 	if port, ok := failure.RefusedPort(); container.StartupProbe != nil {
@@ -33,7 +34,7 @@ func ExtendStartupTime(failure exits.ProbeFailure, pod *facts.Pod, container fac
 		summary = fmt.Sprintf("Add a startupProbe. It holds off the liveness probe until port %s is open, for up to %d × 10s.", port.String(), want.StartupProbe.FailureThreshold)
 	} else {
 		// A snapshot has no commands, headers or queries of probes, so the handler cannot be copied.
-		wanted = max(generousStart/2, 3*allowed)
+		wanted = max(defaultStartupTime/2, 3*allowed)
 		want.LivenessProbe = &corev1.Probe{InitialDelaySeconds: int32(wanted.Seconds())}
 		summary = fmt.Sprintf("Delay the liveness probe by %s. In the manifest, prefer a startupProbe with the same check.", check.Duration(wanted))
 	}
@@ -56,7 +57,7 @@ func RaiseLivenessTimeout(pod *facts.Pod, container facts.Container) check.Remed
 	r := Configure(pod, summary, change.Resources{Container: container.Name, LivenessProbe: &corev1.Probe{TimeoutSeconds: timeout, PeriodSeconds: period}})
 	r.Effect = "How long the command needs is unknown, because it timed out. An HTTP probe would cost almost nothing."
 	// The caps keep the product from overflowing.
-	hang := time.Duration(min(cmp.Or(probe.FailureThreshold, 3), maxValue)) * time.Duration(min(period, 24*maxValue)) * time.Second
-	r.Warn(report.CautionSideEffect, fmt.Sprintf("A container that hangs is then restarted only after about %s.", check.Duration(hang)))
+	timeToRestart := time.Duration(min(cmp.Or(probe.FailureThreshold, 3), maxValue)) * time.Duration(min(period, 24*maxValue)) * time.Second
+	r.Warn(report.CautionSideEffect, fmt.Sprintf("A container that hangs is then restarted only after about %s.", check.Duration(timeToRestart)))
 	return r
 }

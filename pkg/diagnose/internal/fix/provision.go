@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
 
-// canProvisionNode reports whether Fargate, Autopilot or the NodePool of the pod's current node can launch a node that fits newPod.
+// canProvisionNode reports whether Fargate, Autopilot or the NodePool of the pod's current node can launch a node that fits needsNewPod.
 // There is no catalog of instance types, so node sizes are estimated as multiples of the current node.
 func canProvisionNode(pod *facts.Pod, newPod *corev1.Pod) bool {
 	if sizedByRequests(pod) {
@@ -51,7 +51,7 @@ type nodeShare struct{ cpu, memory float64 }
 
 func (s nodeShare) largest() float64 { return max(s.cpu, s.memory) }
 
-// neededNodeShare returns the requests of newPod plus the daemon pods of the current node, as multiples of that node's allocatable.
+// neededNodeShare returns the requests of needsNewPod plus the daemon pods of the current node, as multiples of that node's allocatable.
 func neededNodeShare(podFacts *facts.Pod, newPod *corev1.Pod) nodeShare {
 	pods := []*corev1.Pod{newPod}
 	if fit, known := podFacts.FitOn(podFacts.Node.Object, podFacts.Object); known {
@@ -67,10 +67,10 @@ func neededNodeShare(podFacts *facts.Pod, newPod *corev1.Pod) nodeShare {
 
 // shareOf returns the CPU and memory in amounts as multiples of the node's allocatable.
 func shareOf(amounts corev1.ResourceList, node *corev1.Node) nodeShare {
-	of := func(name corev1.ResourceName) float64 {
+	multipleOf := func(name corev1.ResourceName) float64 {
 		return ratio(amountOf(amounts, name), amountOf(node.Status.Allocatable, name))
 	}
-	return nodeShare{of(corev1.ResourceCPU), of(corev1.ResourceMemory)}
+	return nodeShare{multipleOf(corev1.ResourceCPU), multipleOf(corev1.ResourceMemory)}
 }
 
 func amountOf(list corev1.ResourceList, name corev1.ResourceName) float64 {
@@ -90,8 +90,8 @@ func ratio(part, whole float64) float64 {
 func roundUpToPowerOfTwo(multiple float64) float64 { return math.Exp2(math.Ceil(math.Log2(multiple))) }
 
 // hasRoomForNode reports whether a pool's limits leave room for one more node of the needed size.
-func hasRoomForNode(pool *karpenter.NodePool, present *corev1.Node, need nodeShare) bool {
-	capacity := facts.MergeResourceLists(present.Status.Allocatable, present.Status.Capacity)
+func hasRoomForNode(pool *karpenter.NodePool, current *corev1.Node, need nodeShare) bool {
+	capacity := facts.MergeResourceLists(current.Status.Allocatable, current.Status.Capacity)
 	for name, added := range map[corev1.ResourceName]float64{
 		corev1.ResourceCPU:    roundUpToPowerOfTwo(need.largest()) * amountOf(capacity, corev1.ResourceCPU),
 		corev1.ResourceMemory: roundUpToPowerOfTwo(need.largest()) * amountOf(capacity, corev1.ResourceMemory),
@@ -120,8 +120,8 @@ func allowsOnlySmallerNodes(pod *facts.Pod, r corev1.NodeSelectorRequirement, ne
 	if slices.Contains(cpuLabels, r.Key) {
 		return exceedsRequirement(r, node, amountOf(node.Status.Allocatable, corev1.ResourceCPU), need.largest())
 	}
-	ofSize := slices.Contains(sizeLabels, r.Key)
-	if r.Operator != corev1.NodeSelectorOpIn || (!ofSize && !slices.Contains(typeLabels, r.Key)) {
+	isSizeLabel := slices.Contains(sizeLabels, r.Key)
+	if r.Operator != corev1.NodeSelectorOpIn || (!isSizeLabel && !slices.Contains(typeLabels, r.Key)) {
 		return false
 	}
 	nodes, _ := pod.Snap.Nodes()
@@ -131,29 +131,29 @@ func allowsOnlySmallerNodes(pod *facts.Pod, r corev1.NodeSelectorRequirement, ne
 			return need.largest() <= 1
 		}
 		if i := slices.IndexFunc(nodes, func(n corev1.Node) bool { return n.Labels[r.Key] == value }); i >= 0 {
-			has := shareOf(nodes[i].Status.Allocatable, node)
-			return has.cpu >= need.cpu && has.memory >= need.memory
+			available := shareOf(nodes[i].Status.Allocatable, node)
+			return available.cpu >= need.cpu && available.memory >= need.memory
 		}
 		other, sameFamily := strings.CutPrefix(value, family+".")
-		return (ofSize || sameFamily) && ratio(xlargeMultiple(other), xlargeMultiple(size)) >= need.largest()
+		return (isSizeLabel || sameFamily) && ratio(xlargeMultiple(other), xlargeMultiple(size)) >= need.largest()
 	})
 }
 
-// exceedsRequirement reports whether a node multiple times the size of node would exceed a requirement on a numeric label, such as the
-// instance's CPU count. fallback is the label value to assume if node lacks the label.
+// exceedsRequirement reports whether a node that is larger than node by the factor multiple would exceed a requirement on a numeric label,
+// such as the instance's CPU count. fallback is the label value to assume if node lacks the label.
 func exceedsRequirement(r corev1.NodeSelectorRequirement, node *corev1.Node, fallback, multiple float64) bool {
-	present, err := strconv.ParseFloat(node.Labels[r.Key], 64)
+	current, err := strconv.ParseFloat(node.Labels[r.Key], 64)
 	if err != nil {
-		present = fallback
+		current = fallback
 	}
 	bound := float64(largestNumber(r.Values))
 	switch r.Operator {
 	case corev1.NodeSelectorOpIn:
-		return present*multiple > bound
+		return current*multiple > bound
 	case corev1.NodeSelectorOpLt:
-		return present*roundUpToPowerOfTwo(multiple) >= bound
+		return current*roundUpToPowerOfTwo(multiple) >= bound
 	case "Lte":
-		return present*roundUpToPowerOfTwo(multiple) > bound
+		return current*roundUpToPowerOfTwo(multiple) > bound
 	default:
 		return false
 	}

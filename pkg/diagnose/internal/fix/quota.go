@@ -16,22 +16,22 @@ import (
 
 // quotaViolation returns the ResourceQuota violation that the fix would cause, or nil.
 // It also counts the other workloads in the namespace that the same Helm values would resize.
-func (v verdict) quotaViolation(ns namespacePolicies) *policy.Violation {
+func (e evaluation) quotaViolation(ns namespacePolicies) *policy.Violation {
 	if len(ns.quotas) == 0 {
 		return nil
 	}
-	pod := v.intent.pod
+	pod := e.intent.pod
 	quotas := ns.quotas
 	var titles []string
-	if v.plan.delivery == byRollout {
-		for _, other := range pod.SharersOf(v.plan.applies.Container) {
+	if e.plan.delivery == deliverByRollout {
+		for _, other := range pod.SharersOf(e.plan.overrides.Container) {
 			if other.Namespace == pod.Object.Namespace {
-				quotas = policy.QuotasAfter(quotas, v.replacementOf(other, ns.ranges))
+				quotas = policy.QuotasAfter(quotas, e.replacementOf(other, ns.ranges))
 				titles = append(titles, other.Title())
 			}
 		}
 	}
-	violation := policy.CheckQuotas(v.replacement, quotas)
+	violation := policy.CheckQuotas(e.replacement, quotas)
 	if violation != nil && violation.Bound != nil && len(titles) > 0 {
 		violation.Detail += ", counting " + check.Join(slices.Compact(titles))
 	}
@@ -39,15 +39,15 @@ func (v verdict) quotaViolation(ns namespacePolicies) *policy.Violation {
 }
 
 // replacementOf returns, for the quota check, the old and new pod of another workload that the fix resizes through shared Helm values.
-func (v verdict) replacementOf(other facts.Sharer, ranges []corev1.LimitRange) policy.Replacement {
-	want := v.plan.applies
+func (e evaluation) replacementOf(other facts.Sharer, ranges []corev1.LimitRange) policy.Replacement {
+	want := e.plan.overrides
 	want.Container = other.Container
 	want.Others = nil
 	old := &corev1.Pod{Spec: *other.Spec.DeepCopy()}
 	r := policy.Replacement{Old: old, New: changedPod(old, want)}
 	for _, pod := range []*corev1.Pod{r.Old, r.New} {
 		policy.ApplyDefaults(pod, ranges)
-		pod.Status.QOSClass = alloc.QOSClass(pod, v.intent.pod.Rules)
+		pod.Status.QOSClass = alloc.QOSClass(pod, e.intent.pod.Rules)
 	}
 	r.Created, _, _ = rolloutCounts(other.Workload)
 	return r
@@ -55,27 +55,27 @@ func (v verdict) replacementOf(other facts.Sharer, ranges []corev1.LimitRange) p
 
 // hpaQuotaWarning returns a warning if the quotas allow fewer replicas after the fix than before, and fewer than the HPA's maxReplicas.
 // Otherwise it returns "".
-func (v verdict) hpaQuotaWarning(hpa *autoscalingv2.HorizontalPodAutoscaler) string {
-	ns := policiesOf(v.intent.pod)
-	if v.intent.policies != nil {
-		ns = *v.intent.policies
+func (e evaluation) hpaQuotaWarning(hpa *autoscalingv2.HorizontalPodAutoscaler) string {
+	ns := policiesOf(e.intent.pod)
+	if e.intent.policies != nil {
+		ns = *e.intent.policies
 	}
-	if v.plan.delivery != byRollout || len(ns.quotas) == 0 {
+	if e.plan.delivery != deliverByRollout || len(ns.quotas) == 0 {
 		return ""
 	}
-	_, present, _ := rolloutCounts(facts.WorkloadOf(v.intent.pod))
+	_, currentReplicas, _ := rolloutCounts(facts.WorkloadOf(e.intent.pod))
 	maxReplicas := int(hpa.Spec.MaxReplicas)
 	violation := func(pod *corev1.Pod, replicas int) *policy.Violation {
-		return policy.CheckQuotas(policy.Replacement{Old: v.replacement.Old, New: pod, Removed: present, Created: replicas}, ns.quotas)
+		return policy.CheckQuotas(policy.Replacement{Old: e.replacement.Old, New: pod, Removed: currentReplicas, Created: replicas}, ns.quotas)
 	}
 	replicasAllowed := func(pod *corev1.Pod) int {
 		return sort.Search(maxReplicas, func(n int) bool { return violation(pod, n+1) != nil })
 	}
-	before := replicasAllowed(v.replacement.Old)
-	after := replicasAllowed(v.result)
+	before := replicasAllowed(e.replacement.Old)
+	after := replicasAllowed(e.predictedPod)
 	if after >= before {
 		return ""
 	}
 	return fmt.Sprintf("%s then holds %s instead of %d, while %s %s may ask for %d.",
-		violation(v.result, after+1).By, check.Plural(after, "replica"), before, hpaKind, hpa.Name, maxReplicas)
+		violation(e.predictedPod, after+1).RejectedBy, check.Plural(after, "replica"), before, hpaKind, hpa.Name, maxReplicas)
 }

@@ -32,7 +32,7 @@ func (in intent) planRecreateBarePod(whyNotResized string) plan {
 		conflict = "would not fit"
 	}
 	if conflict != "" {
-		p := plan{delivery: fromPodSpec, applies: in.want, cautions: deletionCaution("Recreating it deletes the pod", pod)}
+		p := plan{delivery: deliverFromPodSpec, overrides: in.want, cautions: deletionCaution("Recreating it deletes the pod", pod)}
 		p.summary = fmt.Sprintf("%s Pod %s must be recreated from its manifest, because a copy %s.", summary, pod.Name, conflict)
 		if !in.want.Empty() {
 			p.steps = change.SetResources(change.Pod(pod.Namespace, pod.Name), in.want).Manual().In("the manifest of pod " + pod.Name).
@@ -40,7 +40,7 @@ func (in intent) planRecreateBarePod(whyNotResized string) plan {
 		}
 		return p
 	}
-	p := plan{summary: summary, delivery: asCopy, applies: in.want}
+	p := plan{summary: summary, delivery: deliverAsCopy, overrides: in.want}
 	if copyStaysOnNode(podFacts, changedPod(pod, in.want)) {
 		p.node = pod.Spec.NodeName
 	}
@@ -93,7 +93,7 @@ func copyConflict(pod *corev1.Pod) string {
 		return ""
 	}
 	writable := map[string]bool{}
-	ports := pod.Spec.HostNetwork
+	usesHostPorts := pod.Spec.HostNetwork
 	for _, container := range facts.ContainersOf(pod) {
 		for _, m := range container.VolumeMounts {
 			writable[m.Name] = writable[m.Name] || !m.ReadOnly
@@ -101,7 +101,7 @@ func copyConflict(pod *corev1.Pod) string {
 		for _, d := range container.VolumeDevices {
 			writable[d.Name] = true
 		}
-		ports = ports || slices.ContainsFunc(container.Ports, func(p corev1.ContainerPort) bool { return p.HostPort != 0 })
+		usesHostPorts = usesHostPorts || slices.ContainsFunc(container.Ports, func(p corev1.ContainerPort) bool { return p.HostPort != 0 })
 	}
 	for _, v := range pod.Spec.Volumes {
 		writableClaim := v.PersistentVolumeClaim != nil && !v.PersistentVolumeClaim.ReadOnly
@@ -110,7 +110,7 @@ func copyConflict(pod *corev1.Pod) string {
 		}
 	}
 	switch {
-	case ports:
+	case usesHostPorts:
 		return "would need the same host ports"
 	case slices.ContainsFunc(pod.Spec.ResourceClaims, func(r corev1.PodResourceClaim) bool { return r.ResourceClaimName != nil }):
 		return "would share its ResourceClaim"
@@ -139,9 +139,9 @@ func (in intent) planJob(job *facts.Workload) plan {
 	pod := in.pod
 	edit := change.SetResources(job.Object, in.want).Manual()
 	if where := pod.SourceOf(job); where != "" {
-		return plan{summary: in.summary, steps: edit.InSource().In(where), delivery: fromTemplate, applies: in.want}
+		return plan{summary: in.summary, steps: edit.InSource().In(where), delivery: deliverFromTemplate, overrides: in.want}
 	}
-	if !in.newPod && pod.Object.Spec.RestartPolicy == corev1.RestartPolicyOnFailure && in.resizeBlocker() == "" {
+	if !in.needsNewPod && pod.Object.Spec.RestartPolicy == corev1.RestartPolicyOnFailure && in.resizeBlocker() == "" {
 		p := in.planResize()
 		p.summary += " This resizes only this pod: change the Job's manifest too."
 		return p
@@ -155,7 +155,7 @@ func (in intent) planJob(job *facts.Workload) plan {
 		return c.Type == batchv1.JobFailed || (c.Type == batchv1.JobComplete && lostProcess)
 	})
 	if !needsRerun || job.Spec == nil || ptr.Deref(job.Job.Spec.ManualSelector, false) {
-		return plan{summary: in.summaryWithPlaceAndValues("a new Job (the template of this one is immutable)"), steps: edit, delivery: fromTemplate, applies: in.want}
+		return plan{summary: in.summaryWithPlaceAndValues("a new Job (the template of this one is immutable)"), steps: edit, delivery: deliverFromTemplate, overrides: in.want}
 	}
 	// The API server generates the selector and these labels, and rejects those of another Job.
 	generated := map[string]any{}
@@ -169,7 +169,7 @@ func (in intent) planJob(job *facts.Workload) plan {
 	name := copyName(job.Name, func(name string) bool { return facts.FindNamed(pod.Snap.Jobs, job.Namespace, name) != nil })
 	spec := map[string]any{"selector": nil, "template": map[string]any{"metadata": change.Field(generated, "labels"), "spec": in.want.Spec()}}
 	return plan{summary: in.summary + " A Job's template is immutable, so this needs a new Job.", cautions: report.Warn(report.CautionSideEffect, fmt.Sprintf("This runs the Job again, as %s.", name)),
-		steps: change.Copy(job.Object, name, metadata, spec), delivery: fromTemplate, applies: in.want}
+		steps: change.Copy(job.Object, name, metadata, spec), delivery: deliverFromTemplate, overrides: in.want}
 }
 
 // StaticPodAdvice returns the sentence that tells the user how to recreate a static pod.

@@ -15,7 +15,7 @@ import (
 
 // planBarePod plans a change of a pod without a controller: an in-place resize if possible, and otherwise a new pod.
 func (in intent) planBarePod() plan {
-	if in.newPod {
+	if in.needsNewPod {
 		return in.planRecreateBarePod("")
 	}
 	if why := in.resizeBlocker(); why != "" {
@@ -27,7 +27,7 @@ func (in intent) planBarePod() plan {
 // planResize plans an in-place resize of the pod, without checking that one is possible.
 func (in intent) planResize() plan {
 	pod := in.pod.Object
-	return plan{summary: in.summary, steps: change.Resize(change.Pod(pod.Namespace, pod.Name), withoutUnchangedResources(pod, in.want)), delivery: inPlace, applies: in.want}
+	return plan{summary: in.summary, steps: change.Resize(change.Pod(pod.Namespace, pod.Name), withoutUnchangedResources(pod, in.want)), delivery: deliverInPlace, overrides: in.want}
 }
 
 // withoutUnchangedResources drops from want the requests and limits that the pod already has, unless nothing would remain. Unlike a
@@ -36,18 +36,18 @@ func withoutUnchangedResources(pod *corev1.Pod, want change.Resources) change.Re
 	without := func(amounts, current corev1.ResourceList) corev1.ResourceList {
 		amounts = maps.Clone(amounts)
 		maps.DeleteFunc(amounts, func(name corev1.ResourceName, q resource.Quantity) bool {
-			now, set := current[name]
-			return set && now.Equal(q)
+			existing, set := current[name]
+			return set && existing.Equal(q)
 		})
 		return amounts
 	}
-	rest := func(amounts, current corev1.ResourceRequirements) corev1.ResourceRequirements {
+	changedOnly := func(amounts, current corev1.ResourceRequirements) corev1.ResourceRequirements {
 		return corev1.ResourceRequirements{Requests: without(amounts.Requests, current.Requests), Limits: without(amounts.Limits, current.Limits)}
 	}
 	out := want
-	out.Pod = rest(want.Pod, facts.PodLevelResources(&pod.Spec))
+	out.Pod = changedOnly(want.Pod, facts.PodLevelResources(&pod.Spec))
 	if current := facts.ResourcesIn(&pod.Spec, want.Container); current != nil {
-		out.Own = rest(want.Own, *current)
+		out.Own = changedOnly(want.Own, *current)
 	}
 	if out.Empty() {
 		return want
@@ -61,7 +61,7 @@ func (in intent) resizeBlocker() string {
 	pod := in.pod
 	want := in.want
 	for _, other := range want.Others {
-		if why := in.forOther(other).resizeBlocker(); why != "" {
+		if why := in.forContainer(other).resizeBlocker(); why != "" {
 			return why
 		}
 	}

@@ -22,9 +22,10 @@ type Regression struct {
 	Workload *facts.Workload
 	// Revision is the number of the revision that worked, 0 if kubectl cannot roll back to it.
 	Revision int64
-	// Fields caused the failure. Others is true if the revisions differ in further fields, which must stay.
-	Fields []facts.Difference
-	Others bool
+	// Fields are the changes that caused the failure. HasOtherChanges is set if the revisions also differ in other fields, which must not
+	// be reverted.
+	Fields          []facts.Difference
+	HasOtherChanges bool
 	// Older are the revisions before the one that Fields come from, newest first.
 	Older []facts.Revision
 }
@@ -36,7 +37,7 @@ func Rollback(s *snapshot.Snapshot, regression Regression, pod *facts.Pod) check
 	w := regression.Workload
 	r := check.Remedy{Summary: "Restore " + describeRestoredFields(regression.Fields) + "."}
 	if want, ok := oldResources(regression.Fields); ok && pod != nil {
-		return intent{pod: pod, want: want, summary: r.Summary, restores: true}.buildFix()
+		return intent{pod: pod, want: want, summary: r.Summary, restoresRevision: true}.buildFix()
 	}
 	if denied := regression.rollbackViolation(s); denied != nil {
 		older, ok := regression.newestAdmissibleRollback(s)
@@ -117,16 +118,16 @@ func (regression Regression) newestAdmissibleRollback(s *snapshot.Snapshot) (Reg
 	return regression, false
 }
 
-func isResourceDifference(d facts.Difference) bool { return d.Kind == facts.OfResources }
+func isResourceDifference(d facts.Difference) bool { return d.Kind == facts.ResourcesDifference }
 
 // canUndoRollout reports whether to use kubectl rollout undo: the revision exists, no other change must stay, the workload is not paused,
 // and more than resources must be restored.
 func (regression Regression) canUndoRollout() bool {
-	if regression.Revision == 0 || regression.Others {
+	if regression.Revision == 0 || regression.HasOtherChanges {
 		return false
 	}
 	paused := regression.Workload.Deployment != nil && regression.Workload.Deployment.Spec.Paused // kubectl rejects the undo
-	return !paused && slices.ContainsFunc(regression.Fields, func(d facts.Difference) bool { return d.Kind != facts.OfResources })
+	return !paused && slices.ContainsFunc(regression.Fields, func(d facts.Difference) bool { return d.Kind != facts.ResourcesDifference })
 }
 
 // describeRestoredFields names up to three fields, with the old values of resources and images, and counts the rest.
@@ -134,7 +135,7 @@ func describeRestoredFields(fields []facts.Difference) string {
 	const maxNamed = 3
 	var names []string
 	for _, d := range fields[:min(len(fields), maxNamed)] {
-		if neitherResourceNorImage := d.Kind > facts.OfImage; neitherResourceNorImage {
+		if neitherResourceNorImage := d.Kind > facts.ImageDifference; neitherResourceNorImage {
 			names = append(names, check.Truncate(d.Field, 60))
 		} else {
 			names = append(names, d.Field+": "+cmp.Or(check.Truncate(d.Old, 120), "none"))
@@ -152,7 +153,7 @@ func oldResources(fields []facts.Difference) (change.Resources, bool) {
 	want := change.Resources{Container: fields[0].Container, Init: fields[0].Init}
 	for _, d := range fields {
 		q, err := resource.ParseQuantity(d.Old)
-		if err != nil || d.Kind != facts.OfResources || d.Container != want.Container {
+		if err != nil || d.Kind != facts.ResourcesDifference || d.Container != want.Container {
 			return want, false
 		}
 		list := &want.Own.Requests
@@ -172,7 +173,7 @@ func restoringPatch(owner *facts.Workload, fields []facts.Difference) (change.St
 	spec := map[string][]any{}
 	containers := map[string]map[string]any{}
 	for _, d := range fields {
-		if neitherResourceNorImage := d.Kind > facts.OfImage; neitherResourceNorImage {
+		if neitherResourceNorImage := d.Kind > facts.ImageDifference; neitherResourceNorImage {
 			return nil, false
 		}
 		containerPatch := containers[d.Container]
@@ -192,7 +193,7 @@ func restoringPatch(owner *facts.Workload, fields []facts.Difference) (change.St
 
 // restoreField writes the old image, request or limit of d into the patch of a container.
 func restoreField(container map[string]any, d facts.Difference) {
-	if d.Kind == facts.OfImage {
+	if d.Kind == facts.ImageDifference {
 		container["image"] = d.Old
 		return
 	}

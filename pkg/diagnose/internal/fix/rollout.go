@@ -22,18 +22,18 @@ import (
 // rolloutFollowUp is the extra steps that roll a changed template out to a pod. It has none if the controller does that by itself.
 type rolloutFollowUp struct {
 	steps change.Steps
-	// why explains the steps, and byHand replaces them in a fix without commands.
-	why, byHand string
-	cautions    report.Cautions
-	// cautionsByHand go with byHand, if those of the steps refer to a command.
-	cautionsByHand report.Cautions
-	// releases names what blocks the rollout, if the steps unblock it. It is the subject of a sentence.
-	releases string
+	// explanation explains the steps. manualText replaces the steps in a fix without commands.
+	explanation, manualText string
+	cautions                report.Cautions
+	// manualCautions replace cautions when manualText is used, if those refer to a command.
+	manualCautions report.Cautions
+	// heldBy names what holds the rollout, if the steps release it. It is worded as the subject of a sentence.
+	heldBy string
 	// deletion is the last of the steps, if it deletes pods or a Job, and deleted are those pods.
-	deletion change.Steps
-	deleted  []*corev1.Pod
-	// whyDelete, beforeDeletion and afterDeletion are byHand in parts, for a fix that shows the command of the deletion.
-	whyDelete, beforeDeletion, afterDeletion string
+	deletion    change.Steps
+	deletedPods []*corev1.Pod
+	// deletionReason is, with beforeDeletion and afterDeletion, manualText split into parts, for a fix that shows the deletion command.
+	deletionReason, beforeDeletion, afterDeletion string
 }
 
 // followUpOf returns the extra steps that bring a template change to the pod, such as resuming a Deployment or deleting pods. There are
@@ -43,9 +43,9 @@ func followUpOf(pod *facts.Pod, w *facts.Workload) rolloutFollowUp {
 	case w.Kind == "CronJob":
 		return cronJobFollowUp(pod, w)
 	case w.Deployment != nil && w.Deployment.Spec.Paused:
-		return rolloutFollowUp{steps: change.Resume(w.Object), why: "The Deployment is paused, so its rollout must be resumed.", byHand: "Then resume the paused Deployment.",
+		return rolloutFollowUp{steps: change.Resume(w.Object), explanation: "The Deployment is paused, so its rollout must be resumed.", manualText: "Then resume the paused Deployment.",
 			cautions: report.Warn(report.CautionSideEffect, "Resuming also rolls out every other change made while it was paused."),
-			releases: "The pause of " + w.Title()}
+			heldBy:   "The pause of " + w.Title()}
 	case w.Kind == "StatefulSet":
 		return statefulSetFollowUp(pod, w)
 	case pod.Ended():
@@ -79,7 +79,7 @@ func deleteFailingPodsFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowU
 	} else if w.StatefulSet != nil {
 		pods = podsBlockingRollout(pod, w, 0, true)
 	}
-	var later []string
+	var readyPods []string
 	for _, p := range replicasWithSameFailure(pod) {
 		switch {
 		case slices.Contains(pods, p):
@@ -87,17 +87,17 @@ func deleteFailingPodsFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowU
 		case w.DaemonSet != nil || !facts.PodReady(p):
 			pods = append(pods, p)
 		default:
-			later = append(later, p.Name)
+			readyPods = append(readyPods, p.Name)
 		}
 	}
 	slices.SortFunc(pods, func(left, right *corev1.Pod) int { return strings.Compare(left.Name, right.Name) })
 	f := deletePodsFollowUp(why, pods...)
-	f.releases = manualRolloutCause(w)
-	if len(later) > 0 {
-		rest := fmt.Sprintf("When all pods are Ready again, delete %s too, one at a time.", check.Join(later))
-		f.why = check.Sentences(f.why, rest)
-		f.byHand = check.Sentences(f.byHand, rest)
-		f.afterDeletion = rest
+	f.heldBy = manualRolloutCause(w)
+	if len(readyPods) > 0 {
+		readyPodsAdvice := fmt.Sprintf("When all pods are Ready again, delete %s too, one at a time.", check.Join(readyPods))
+		f.explanation = check.Sentences(f.explanation, readyPodsAdvice)
+		f.manualText = check.Sentences(f.manualText, readyPodsAdvice)
+		f.afterDeletion = readyPodsAdvice
 	}
 	return f
 }
@@ -131,7 +131,7 @@ func lastFailures(pod *corev1.Pod) (failures []containerFailure) {
 // if that Job keeps failing and, with concurrencyPolicy Forbid, blocks the next one.
 func cronJobFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowUp {
 	const minFailures = 2
-	f := rolloutFollowUp{why: "The next Job of " + w.Title() + " gets the change."}
+	f := rolloutFollowUp{explanation: "The next Job of " + w.Title() + " gets the change."}
 	if w.Meta == nil {
 		return f
 	}
@@ -144,16 +144,16 @@ func cronJobFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowUp {
 	for _, s := range slices.Concat(pod.Object.Status.InitContainerStatuses, pod.Object.Status.ContainerStatuses) {
 		failures += s.RestartCount
 	}
-	blocks := fmt.Sprintf("With concurrencyPolicy Forbid, it starts only after Job %s", job.Name)
+	forbidText := fmt.Sprintf("With concurrencyPolicy Forbid, it starts only after Job %s", job.Name)
 	if failures < minFailures || job.Status.Succeeded > 0 { // The Job may still succeed.
-		f.why = check.Sentences(f.why, blocks+" has ended.")
+		f.explanation = check.Sentences(f.explanation, forbidText+" has ended.")
 		return f
 	}
 	f.steps = change.Delete(change.Object{APIVersion: "batch/v1", Kind: "Job", Namespace: job.Namespace, Name: job.Name})
-	f.why = check.Sentences(f.why, blocks+", which keeps failing, is deleted.")
+	f.explanation = check.Sentences(f.explanation, forbidText+", which keeps failing, is deleted.")
 	f.deletion = f.steps
-	f.whyDelete = "After the sync, delete the Job that keeps failing and blocks the next one:"
-	f.byHand = "Delete Job " + job.Name + " afterwards, which keeps failing and blocks the next one."
+	f.deletionReason = "After the sync, delete the Job that keeps failing and blocks the next one:"
+	f.manualText = "Delete Job " + job.Name + " afterwards, which keeps failing and blocks the next one."
 	f.cautions = report.Warn(report.CautionDataLoss, "Deleting Job "+job.Name+" ends its run, and deletes its pods with their logs.")
 	return f
 }
@@ -167,7 +167,7 @@ func jobIsOver(job *batchv1.Job) bool {
 
 // deletePodsFollowUp returns one command that deletes the pods, with its explanation and cautions. pods must not be empty.
 func deletePodsFollowUp(why string, pods ...*corev1.Pod) rolloutFollowUp {
-	f := rolloutFollowUp{why: fmt.Sprintf("%s, so delete the %s.", strings.TrimSuffix(why, "."), check.Noun(len(pods), "pod"))}
+	f := rolloutFollowUp{explanation: fmt.Sprintf("%s, so delete the %s.", strings.TrimSuffix(why, "."), check.Noun(len(pods), "pod"))}
 	var names []string
 	var edits []change.Edit
 	for _, p := range pods {
@@ -177,12 +177,12 @@ func deletePodsFollowUp(why string, pods ...*corev1.Pod) rolloutFollowUp {
 	// Use a single command. Between two commands, the controller could recreate a pod that the second one then deletes.
 	f.steps = change.Delete(edits[0].Object).Flags(names[1:]...).Making(change.Deletes, edits...)
 	f.deletion = f.steps
-	f.deleted = pods
-	f.whyDelete = check.Sentences(why, "Delete after the sync:")
+	f.deletedPods = pods
+	f.deletionReason = check.Sentences(why, "Delete after the sync:")
 	listed := check.Noun(len(pods), "pod") + " " + check.Join(names)
-	f.byHand = fmt.Sprintf("%s Delete %s afterwards.", why, listed)
+	f.manualText = fmt.Sprintf("%s Delete %s afterwards.", why, listed)
 	f.cautions = deletionCaution("This deletes "+listed, pods[0])
-	f.cautionsByHand = deletionCaution("The last step deletes "+listed, pods[0])
+	f.manualCautions = deletionCaution("The last step deletes "+listed, pods[0])
 	return f
 }
 
@@ -215,10 +215,10 @@ func statefulSetFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowUp {
 		return change.MergePatch(w.Object, change.Field(to, "spec", "updateStrategy", "rollingUpdate", "partition"))
 	}
 	if index >= 0 && index < partition {
-		f = rolloutFollowUp{steps: setPartition(index), why: fmt.Sprintf("Its partition of %d keeps pod %s on the old revision.", partition, statefulSetPodName(set, index)),
-			releases: fmt.Sprintf("The partition of %d in %s", partition, w.Title()),
-			byHand:   fmt.Sprintf("Also lower its partition from %d to %d.", partition, index),
-			cautions: report.Warn(report.CautionRestart, fmt.Sprintf("Lowering the partition to %d updates pod %s and all above it.", index, statefulSetPodName(set, index)))}
+		f = rolloutFollowUp{steps: setPartition(index), explanation: fmt.Sprintf("Its partition of %d keeps pod %s on the old revision.", partition, statefulSetPodName(set, index)),
+			heldBy:     fmt.Sprintf("The partition of %d in %s", partition, w.Title()),
+			manualText: fmt.Sprintf("Also lower its partition from %d to %d.", partition, index),
+			cautions:   report.Warn(report.CautionRestart, fmt.Sprintf("Lowering the partition to %d updates pod %s and all above it.", index, statefulSetPodName(set, index)))}
 		partition = index
 	}
 	unready := podsBlockingRollout(pod, w, partition, false)
@@ -228,24 +228,24 @@ func statefulSetFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowUp {
 	if strategy.Type == appsv1.RollingUpdateStatefulSetStrategyType && strategy.RollingUpdate == nil && ptr.Deref(set.Spec.Replicas, 1) > 1 {
 		// Without this field the controller recreates a deleted pod from the old revision (newVersionedStatefulSetPod).
 		f.steps = setPartition(0)
-		f.byHand = "Also set its updateStrategy.rollingUpdate.partition to 0, or a deleted pod comes back unchanged."
+		f.manualText = "Also set its updateStrategy.rollingUpdate.partition to 0, or a deleted pod comes back unchanged."
 	}
 	deletion := deletePodsFollowUp("A StatefulSet does not replace a pod that is not ready.", unready...)
 	if unseen := int(set.Status.Replicas-set.Status.ReadyReplicas) - len(unready); unseen > 0 && len(facts.ReplicasOf(pod)) < int(set.Status.Replicas) && partition == 0 {
-		deletion.why += fmt.Sprintf(" Delete its %s too.", check.Plural(unseen, "other unready pod"))
+		deletion.explanation += fmt.Sprintf(" Delete its %s too.", check.Plural(unseen, "other unready pod"))
 	}
-	return deletion.after(f)
+	return deletion.withPartitionChange(f)
 }
 
-// after returns a deletion that is preceded by a change of the workload's partition.
-func (f rolloutFollowUp) after(partition rolloutFollowUp) rolloutFollowUp {
+// withPartitionChange returns the deletion f, preceded by the steps that change the StatefulSet's partition.
+func (f rolloutFollowUp) withPartitionChange(partition rolloutFollowUp) rolloutFollowUp {
 	f.steps = partition.steps.Then(f.steps)
-	f.why = check.Sentences(partition.why, f.why)
-	f.byHand = check.Sentences(partition.byHand, f.byHand)
-	f.beforeDeletion = partition.byHand
+	f.explanation = check.Sentences(partition.explanation, f.explanation)
+	f.manualText = check.Sentences(partition.manualText, f.manualText)
+	f.beforeDeletion = partition.manualText
 	f.cautions = f.cautions.And(partition.cautions)
-	f.cautionsByHand = f.cautionsByHand.And(partition.cautions)
-	f.releases = partition.releases
+	f.manualCautions = f.manualCautions.And(partition.cautions)
+	f.heldBy = partition.heldBy
 	return f
 }
 
@@ -319,49 +319,49 @@ func (in intent) planRestart() plan {
 	case facts.IsBare(pod.Object):
 		return in.planRecreateBarePod("")
 	case restartable && in.allReplicas && len(followUpOf(pod, owner).steps) == 0:
-		return plan{summary: in.summary, steps: change.Rollout("restart", owner.Object), delivery: byRollout}
+		return plan{summary: in.summary, steps: change.Rollout("restart", owner.Object), delivery: deliverByRollout}
 	}
 	deletion := deletePodsFollowUp("", pod.Object)
-	return plan{summary: in.summary, cautions: deletion.cautions, steps: deletion.steps, delivery: fromPodSpec}
+	return plan{summary: in.summary, cautions: deletion.cautions, steps: deletion.steps, delivery: deliverFromPodSpec}
 }
 
 // rolloutCounts returns how many pods a rollout of the workload creates, and how many old pods exist.
 // surge is true if each old pod keeps running until a new pod is ready.
 func rolloutCounts(owner *facts.Workload) (created, old int, surge bool) {
 	var (
-		wanted  int32 = 1
-		present int32 = 0
+		desired int32 = 1
+		current int32 = 0
 	)
 	resolved := func(value *intstr.IntOrString, fallback intstr.IntOrString, roundUp bool) int {
-		n, _ := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(value, fallback), int(wanted), roundUp)
+		n, _ := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(value, fallback), int(desired), roundUp)
 		return n
 	}
 	switch {
 	case owner.Deployment != nil:
 		d := owner.Deployment
-		wanted = ptr.Deref(d.Spec.Replicas, 1)
-		present = d.Status.Replicas
+		desired = ptr.Deref(d.Spec.Replicas, 1)
+		current = d.Status.Replicas
 		rolling := ptr.Deref(d.Spec.Strategy.RollingUpdate, appsv1.RollingUpdateDeployment{})
-		quarter := intstr.FromString("25%")
-		surge = d.Spec.Strategy.Type != appsv1.RecreateDeploymentStrategyType && resolved(rolling.MaxUnavailable, quarter, false) == 0 && resolved(rolling.MaxSurge, quarter, true) > 0
+		defaultPercent := intstr.FromString("25%")
+		surge = d.Spec.Strategy.Type != appsv1.RecreateDeploymentStrategyType && resolved(rolling.MaxUnavailable, defaultPercent, false) == 0 && resolved(rolling.MaxSurge, defaultPercent, true) > 0
 	case owner.StatefulSet != nil:
-		wanted = ptr.Deref(owner.StatefulSet.Spec.Replicas, 1)
-		present = owner.StatefulSet.Status.Replicas
+		desired = ptr.Deref(owner.StatefulSet.Spec.Replicas, 1)
+		current = owner.StatefulSet.Status.Replicas
 	case owner.ReplicaSet != nil:
-		wanted = ptr.Deref(owner.ReplicaSet.Spec.Replicas, 1)
-		present = owner.ReplicaSet.Status.Replicas
+		desired = ptr.Deref(owner.ReplicaSet.Spec.Replicas, 1)
+		current = owner.ReplicaSet.Status.Replicas
 	case owner.DaemonSet != nil:
-		wanted = owner.DaemonSet.Status.DesiredNumberScheduled
-		present = owner.DaemonSet.Status.CurrentNumberScheduled
+		desired = owner.DaemonSet.Status.DesiredNumberScheduled
+		current = owner.DaemonSet.Status.CurrentNumberScheduled
 		if rolling := owner.DaemonSet.Spec.UpdateStrategy.RollingUpdate; rolling != nil {
 			surge = resolved(rolling.MaxSurge, intstr.FromInt32(0), true) > 0
 		}
 	default:
 		surge = owner.Kind == "Deployment" // the default strategy, for up to three replicas
 	}
-	wanted = max(wanted, 1)
-	if present <= 0 {
-		present = wanted
+	desired = max(desired, 1)
+	if current <= 0 {
+		current = desired
 	}
-	return int(wanted), int(present), surge
+	return int(desired), int(current), surge
 }

@@ -29,7 +29,7 @@ const (
 type serverOutcome int
 
 const (
-	// outcomeUnknown: no dry run was made, or it got no verdict from admission.
+	// outcomeUnknown means that no dry run was made, or that admission did not answer it.
 	outcomeUnknown serverOutcome = iota
 	outcomeAdmitted
 	outcomeDeniedForSize
@@ -39,25 +39,25 @@ const (
 // serverCheck is the result of the API server's dry runs of a fix. The zero value means that there were none.
 type serverCheck struct {
 	outcome serverOutcome
-	// denial explains either kind of denial, and denied is the request that showed it.
-	denial *facts.Denial
-	denied dryrun.Target
-	// replicas is set if a quota admits one new pod, but not that many.
-	replicas int
-	// failure is the error of a dry run of the pod that failed. unknown is why the outcome is not known, as a sentence.
-	failure *facts.Denial
-	unknown string
-	// unanswered: a request did not reach admission.
-	unanswered bool
-	// oldPodAdmitted: the unchanged pod would be admitted in place of the one that runs.
+	// denial explains either kind of denial, and deniedTarget is the dry run that was denied.
+	denial       *facts.Denial
+	deniedTarget dryrun.Target
+	// deniedReplicas is the number of new pods if a quota has room for one of them, but not for all.
+	deniedReplicas int
+	// failure is the error of a failed dry run of the pod. unknownReason is a sentence that says why the outcome is not known.
+	failure       *facts.Denial
+	unknownReason string
+	// inconclusive is set if a request did not reach admission.
+	inconclusive bool
+	// oldPodAdmitted is set if the unchanged pod would be admitted as a replacement of the running one.
 	oldPodAdmitted bool
 	caution        string
 	warnings       []string
 	// before and after are the admitted pods without and with the fix, as far as they are known. object is what the fix edits.
 	before, after *dryrun.Pod
 	object        change.Object
-	// wanted are the dry runs that have no result yet. searching: they are wanted although the fix does not lead.
-	wanted    []dryrun.Request
+	// pending are the dry runs that have no result yet. searching is set if they must be sent even if this is not the leading fix.
+	pending   []dryrun.Request
 	searching bool
 }
 
@@ -82,7 +82,7 @@ type dryRunState struct {
 }
 
 func (s serverCheck) state() dryRunState {
-	return dryRunState{s.before, s.after, s.object, s.wanted, s.searching}
+	return dryRunState{s.before, s.after, s.object, s.pending, s.searching}
 }
 
 // WantedDryRuns returns the dry-run requests that must still be sent to finish checking the fix of a report's main finding.
@@ -120,28 +120,28 @@ var dryRunsOf = facts.MemoizePerPod(func(pod *facts.Pod) dryrun.Log {
 
 // dryRunRequest builds the dry-run request for the new pod of a fix. It returns false if the fix neither edits the pod or its workload, nor
 // has the workload recreate the pod.
-func (v verdict) dryRunRequest() (dryrun.Request, bool) {
-	pod := v.intent.pod
+func (e evaluation) dryRunRequest() (dryrun.Request, bool) {
+	pod := e.intent.pod
 	r := dryrun.Request{Target: dryrun.NewPod, Object: change.Pod(pod.Object.Namespace, pod.Object.Name), Replica: &pod.Object.ObjectMeta}
-	if owner := facts.WorkloadOf(pod); owner != nil && v.plan.delivery != inPlace {
+	if owner := facts.WorkloadOf(pod); owner != nil && e.plan.delivery != deliverInPlace {
 		r.Object = owner.Object
 	}
-	for _, edit := range v.plan.steps.Edits() {
+	for _, edit := range e.plan.steps.Edits() {
 		source := edit.Object
 		source.Name = cmp.Or(edit.CopyOf, edit.Name)
 		if source == r.Object && edit.Type != change.TypeDelete {
 			r.Edits = append(r.Edits, edit)
 		}
 	}
-	recreatesUnchanged := r.Object.Kind != "Pod" && v.plan.applies.Empty() && v.plan.steps.Runnable() && v.plan.steps.Effect() != change.Reads
+	recreatesUnchanged := r.Object.Kind != "Pod" && e.plan.overrides.Empty() && e.plan.steps.Runnable() && e.plan.steps.Effect() != change.Reads
 	return r, len(r.Edits) > 0 || recreatesUnchanged
 }
 
 // dryRunTargets returns the dry runs that apply to the fix and that RBAC does not deny: the creation of the new pod, the fix's own command,
 // or both.
-func (v verdict) dryRunTargets(r dryrun.Request) (targets []dryrun.Target) {
-	access := facts.AccessOf(v.intent.pod.Node)
-	if v.plan.delivery != inPlace && v.mayCreatePods() {
+func (e evaluation) dryRunTargets(r dryrun.Request) (targets []dryrun.Target) {
+	access := facts.AccessOf(e.intent.pod.Node)
+	if e.plan.delivery != deliverInPlace && e.mayCreatePods() {
 		targets = append(targets, dryrun.NewPod)
 	}
 	if len(r.Edits) == 0 {
@@ -153,22 +153,22 @@ func (v verdict) dryRunTargets(r dryrun.Request) (targets []dryrun.Target) {
 		verb = "create"
 	}
 	// The copy of a pod is the new pod, and the spec of a pod or Job cannot be patched.
-	ownRequest := v.plan.delivery == inPlace || (edit.Kind == "Job" && edit.CopyOf != "") || (edit.Kind != "Job" && edit.Kind != "Pod")
-	if ownRequest && access.Allowed(verb, edit.Object, edit.Subresource) != facts.No {
+	commandNeedsDryRun := e.plan.delivery == deliverInPlace || (edit.Kind == "Job" && edit.CopyOf != "") || (edit.Kind != "Job" && edit.Kind != "Pod")
+	if commandNeedsDryRun && access.Allowed(verb, edit.Object, edit.Subresource) != facts.No {
 		targets = append(targets, dryrun.Command)
 	}
 	return targets
 }
 
-func (v verdict) mayCreatePods() bool {
-	pod := v.intent.pod
+func (e evaluation) mayCreatePods() bool {
+	pod := e.intent.pod
 	return facts.AccessOf(pod.Node).Allowed("create", change.Pod(pod.Object.Namespace, ""), "") != facts.No
 }
 
 // evaluateDryRuns evaluates the recorded results of the fix's dry runs, and lists the dry runs that have no result yet.
 // If only is not empty, other targets are skipped. It sends no request.
-func (v verdict) evaluateDryRuns(only ...dryrun.Target) serverCheck {
-	r, ok := v.dryRunRequest()
+func (e evaluation) evaluateDryRuns(only ...dryrun.Target) serverCheck {
+	r, ok := e.dryRunRequest()
 	if !ok {
 		return serverCheck{}
 	}
@@ -176,43 +176,43 @@ func (v verdict) evaluateDryRuns(only ...dryrun.Target) serverCheck {
 	if len(r.Edits) > 0 {
 		server.object = r.Edits[0].Object
 	}
-	for _, r.Target = range v.dryRunTargets(r) {
+	for _, r.Target = range e.dryRunTargets(r) {
 		if len(only) > 0 && !slices.Contains(only, r.Target) {
 			continue
 		}
-		result := server.findOrQueue(v.intent.pod, r)
+		result := server.findOrQueue(e.intent.pod, r)
 		if r.Target == dryrun.NewPod {
 			unchanged := r
 			unchanged.Edits = nil
-			server.recordPodResult(v, result, server.findOrQueue(v.intent.pod, unchanged))
-			server.checkQuotaForReplicas(v, r.Object)
+			server.recordPodResult(e, result, server.findOrQueue(e.intent.pod, unchanged))
+			server.checkQuotaForReplicas(e, r.Object)
 			if len(only) == 0 {
-				server.probeQuotas(v, r)
+				server.probeQuotas(e, r)
 			}
 		} else if result != nil && server.outcome != outcomeDeniedForSize {
-			server.recordCommandResult(v, result)
+			server.recordCommandResult(e, result)
 		}
 	}
 	return server
 }
 
-// findOrQueue returns the recorded result of a dry run. If there is none, it adds the request to a.wanted and returns nil.
+// findOrQueue returns the recorded result of a dry run. If there is none, it adds the request to s.pending and returns nil.
 func (s *serverCheck) findOrQueue(pod *facts.Pod, r dryrun.Request) *dryrun.Result {
 	result := dryRunsOf(pod).Find(r)
 	if result == nil {
-		s.wanted = append(s.wanted, r)
+		s.pending = append(s.pending, r)
 	}
 	return result
 }
 
 // recordPodResult sets the outcome from result, the dry run of the new pod. unchanged is the dry run of the pod without the fix,
 // which shows whether the fix causes a denial. Either is nil if it has not run yet.
-func (s *serverCheck) recordPodResult(v verdict, result, unchanged *dryrun.Result) {
+func (s *serverCheck) recordPodResult(e evaluation, result, unchanged *dryrun.Result) {
 	if unchanged == nil {
 		return
 	}
 	s.before = unchanged.Pod
-	s.oldPodAdmitted = v.admitsUnchanged(unchanged)
+	s.oldPodAdmitted = e.admitsUnchanged(unchanged)
 	if result == nil { // Until there is a result, assume that what blocks the unchanged pod also blocks the new one.
 		if blocks := unchanged.Verdict == dryrun.Failed || deniedByPolicy(unchanged); !blocks {
 			return
@@ -228,19 +228,19 @@ func (s *serverCheck) recordPodResult(v verdict, result, unchanged *dryrun.Resul
 	if d.ByLimitRange && deniedByPolicy(unchanged) { // The LimitRange denied the pod before the later policy could.
 		d = facts.ParseDenial(unchanged.Message)
 	}
-	if s.dismissDenial(v, d) {
+	if s.dismissDenial(e, d) {
 		s.recordWarnings(result)
 		return
 	}
 	s.outcome = outcomeDeniedForSize
 	s.denial = &d
-	s.denied = dryrun.NewPod
+	s.deniedTarget = dryrun.NewPod
 	if !deniedByPolicy(unchanged) || d.ByQuota {
 		return
 	}
 	// Of several webhooks that deny a pod, the API server reports the fastest.
 	unchangedDenial := facts.ParseDenial(unchanged.Message)
-	if otherRule := unchangedDenial.By == d.By && unchangedDenial.Says != d.Says; !otherRule && !s.deniesCurrentSize(v) {
+	if otherRule := unchangedDenial.DeniedBy == d.DeniedBy && unchangedDenial.Message != d.Message; !otherRule && !s.deniesCurrentSize(e) {
 		s.outcome = outcomeDeniedAtAnySize
 	}
 }
@@ -257,32 +257,32 @@ func deniedByPolicy(result *dryrun.Result) bool {
 
 // admitsUnchanged reports whether the dry run of the unchanged pod was admitted, or was denied only by a quota that has room once the
 // old pod is deleted.
-func (v verdict) admitsUnchanged(unchanged *dryrun.Result) bool {
+func (e evaluation) admitsUnchanged(unchanged *dryrun.Result) bool {
 	if unchanged.Verdict != dryrun.Denied {
 		return unchanged.Verdict == dryrun.Admitted
 	}
-	return exceededQuota(facts.ParseDenial(unchanged.Message)).Fits(policy.Replacement{Old: v.replacement.Old, Removed: 1, Created: 1}, nil)
+	return exceededQuota(facts.ParseDenial(unchanged.Message)).Fits(policy.Replacement{Old: e.replacement.Old, Removed: 1, Created: 1}, nil)
 }
 
 // exceededQuota returns the requested, used and limited amounts from a ResourceQuota's denial.
-func exceededQuota(d facts.Denial) policy.Exceeded {
-	return policy.Exceeded{Requested: d.Requested, Used: d.Used, Limited: d.Limited}
+func exceededQuota(d facts.Denial) policy.QuotaDenial {
+	return policy.QuotaDenial{Requested: d.Requested, Used: d.Used, Limited: d.Limited}
 }
 
 // recordCommandResult records the denial or the warnings from the dry run of the fix's own command. Only a resize also returns an admitted
 // pod.
-func (s *serverCheck) recordCommandResult(v verdict, result *dryrun.Result) {
-	resizes := v.plan.delivery == inPlace
-	s.unanswered = s.unanswered || result.Verdict == dryrun.Forbidden || result.Verdict == dryrun.Failed
+func (s *serverCheck) recordCommandResult(e evaluation, result *dryrun.Result) {
+	resizes := e.plan.delivery == deliverInPlace
+	s.inconclusive = s.inconclusive || result.Verdict == dryrun.Forbidden || result.Verdict == dryrun.Failed
 	switch {
 	case result.Verdict == dryrun.Denied:
-		if d := facts.ParseDenial(result.Message); !resizes || !s.dismissDenial(v, d) {
+		if d := facts.ParseDenial(result.Message); !resizes || !s.dismissDenial(e, d) {
 			s.outcome = outcomeDeniedForSize
 			s.denial = &d
-			s.denied = dryrun.Command
+			s.deniedTarget = dryrun.Command
 		}
 	case resizes:
-		s.before = toDryRunPod(&v.intent.pod.Object.Spec)
+		s.before = toDryRunPod(&e.intent.pod.Object.Spec)
 		s.recordUndenied(result)
 	default:
 		s.recordWarnings(result)
@@ -291,17 +291,17 @@ func (s *serverCheck) recordCommandResult(v verdict, result *dryrun.Result) {
 
 // recordUndenied stores the result of a dry run that admission did not deny: the admitted pod, or why the request failed.
 func (s *serverCheck) recordUndenied(result *dryrun.Result) {
-	s.unanswered = result.Verdict != dryrun.Admitted
+	s.inconclusive = result.Verdict != dryrun.Admitted
 	switch {
 	case result.Verdict == dryrun.Admitted && result.Pod != nil:
 		s.outcome = outcomeAdmitted
 		s.after = result.Pod
 		s.recordWarnings(result)
 	case result.Verdict == dryrun.Forbidden:
-		s.unknown = "The dry run needs the permission to " + check.Truncate(result.Message, maxQuoted) + "."
+		s.unknownReason = "The dry run needs the permission to " + check.Truncate(result.Message, maxQuoted) + "."
 	default:
 		s.failure = new(facts.ParseDenial(result.Message))
-		s.unknown = "The dry run failed: " + strings.TrimSuffix(check.Truncate(result.Message, maxQuoted), ".") + "."
+		s.unknownReason = "The dry run failed: " + strings.TrimSuffix(check.Truncate(result.Message, maxQuoted), ".") + "."
 	}
 }
 
@@ -317,13 +317,13 @@ func (s *serverCheck) recordWarnings(result *dryrun.Result) {
 
 // dismissDenial reports whether a dry-run denial will not apply to the real pod, because the old pod is gone by then or the fix raises
 // the quota or LimitRange, and records that. ResourceQuota is the last admission plugin, so such a pod has passed all the others.
-func (s *serverCheck) dismissDenial(v verdict, d facts.Denial) bool {
-	switch raised := v.intent.policies; {
-	case d.ByQuota && exceededQuota(d).Fits(v.replacement, raised.hardLimits(d.Quota)):
+func (s *serverCheck) dismissDenial(e evaluation, d facts.Denial) bool {
+	switch raised := e.intent.policies; {
+	case d.ByQuota && exceededQuota(d).Fits(e.replacement, raised.hardLimits(d.Quota)):
 		s.outcome = outcomeAdmitted
 		return true
 	case d.ByLimitRange && raised != nil:
-		s.unknown = "The present LimitRange ends the dry run before them."
+		s.unknownReason = "The present LimitRange ends the dry run before them."
 		return true
 	}
 	return false
@@ -332,19 +332,19 @@ func (s *serverCheck) dismissDenial(v verdict, d facts.Denial) bool {
 // deniesCurrentSize reports whether a policy denies the unchanged pod for its size, as after the policy was tightened. It tests that
 // with a dry run of a much smaller pod, which it queues if there is no result yet. Such a policy does not depend on the user, so it also
 // denies the pods that the workload's controller creates.
-func (s *serverCheck) deniesCurrentSize(v verdict) bool {
+func (s *serverCheck) deniesCurrentSize(e evaluation) bool {
 	const shrinkFactor = 8
-	name, ok := v.intent.mostRaisedResource()
-	r, _ := v.dryRunRequest()
+	name, ok := e.intent.mostRaisedResource()
+	r, _ := e.dryRunRequest()
 	if !ok || r.Object.Kind == "Pod" {
 		return false
 	}
-	_, current, _ := v.intent.resourceChange(name)
+	_, current, _ := e.intent.resourceChange(name)
 	unit := facts.RoundingUnit(name)
 	small := corev1.ResourceList{name: facts.Quantity(name, max(current/shrinkFactor/unit, 1)*unit)}
-	want := change.Resources{Container: v.intent.want.Container, Init: v.intent.want.Init, Own: corev1.ResourceRequirements{Requests: small, Limits: small}}
+	want := change.Resources{Container: e.intent.want.Container, Init: e.intent.want.Init, Own: corev1.ResourceRequirements{Requests: small, Limits: small}}
 	r.Edits = change.SetResources(r.Object, want).Edits()
-	result := s.findOrQueue(v.intent.pod, r)
+	result := s.findOrQueue(e.intent.pod, r)
 	// ResourceQuota is the last admission plugin, so a pod that it denies has passed every policy.
 	return result != nil && (result.Verdict == dryrun.Admitted || (result.Verdict == dryrun.Denied && facts.ParseDenial(result.Message).ByQuota))
 }
@@ -354,20 +354,20 @@ const maxQuoted = 240
 
 // quoteDenial returns the denial's message, truncated and in double quotes.
 func quoteDenial(d *facts.Denial) string {
-	return `"` + strings.TrimSuffix(check.Truncate(d.Says, maxQuoted), ".") + `"`
+	return `"` + strings.TrimSuffix(check.Truncate(d.Message, maxQuoted), ".") + `"`
 }
 
-// violation converts the API server's denial to a policy violation on the named resource. a.denial must not be nil.
+// violation converts the API server's denial to a policy violation on the named resource. s.denial must not be nil.
 func (s serverCheck) violation(name corev1.ResourceName) *policy.Violation {
-	if s.replicas > 0 {
-		detail := fmt.Sprintf("has no room for %d pods of that size: it allows %s, and %s is used", s.replicas, s.denial.Limited, s.denial.Used)
-		return &policy.Violation{Reason: DeniedByAdmission, Resource: name, By: s.denial.By, Detail: detail}
+	if s.deniedReplicas > 0 {
+		detail := fmt.Sprintf("has no room for %d pods of that size: it allows %s, and %s is used", s.deniedReplicas, s.denial.Limited, s.denial.Used)
+		return &policy.Violation{Reason: DeniedByAdmission, Resource: name, RejectedBy: s.denial.DeniedBy, Detail: detail}
 	}
 	what := "the new pod"
-	if s.denied == dryrun.Command {
+	if s.deniedTarget == dryrun.Command {
 		what = "the change of " + s.object.Kind + " " + s.object.Name
 	}
-	return &policy.Violation{Reason: DeniedByAdmission, Resource: name, By: s.denial.By, Detail: "denies " + what + ": " + quoteDenial(s.denial)}
+	return &policy.Violation{Reason: DeniedByAdmission, Resource: name, RejectedBy: s.denial.DeniedBy, Detail: "denies " + what + ": " + quoteDenial(s.denial)}
 }
 
 // describeChecks returns sentences that say which checks the new pod passed, and which admission checks did not run.
@@ -379,7 +379,7 @@ func (s serverCheck) describeChecks(passed []report.CheckName) string {
 		return check.Sentences(report.PassedText(passed), "A quota ended the dry run, so changes by mutating webhooks were not checked.")
 	}
 	if len(passed) == 0 {
-		return check.Sentences("Admission policies were not checked.", s.unknown)
+		return check.Sentences("Admission policies were not checked.", s.unknownReason)
 	}
-	return check.Sentences(strings.TrimSuffix(report.PassedText(passed), ".")+" (not checked: admission policies).", s.unknown)
+	return check.Sentences(strings.TrimSuffix(report.PassedText(passed), ".")+" (not checked: admission policies).", s.unknownReason)
 }

@@ -19,61 +19,61 @@ import (
 // mutator names whatever changes a pod on admission. The API server does not say which webhook or policy did.
 const mutator = "a mutating webhook or policy"
 
-// withServerCheck returns v with the result of the API server's dry runs, which may reject the fix. If admission changed the pod's
+// withServerCheck returns e with the result of the API server's dry runs, which may reject the fix. If admission changed the pod's
 // resources unexpectedly, the local checks run again with the admitted values.
-func withServerCheck(v verdict, server serverCheck) verdict {
+func withServerCheck(e evaluation, server serverCheck) evaluation {
 	if server.outcome == outcomeDeniedForSize {
-		name, _ := v.intent.mostRaisedResource()
-		v.server = server
-		v.rejected = server.violation(name)
-		return v
+		name, _ := e.intent.mostRaisedResource()
+		e.server = server
+		e.rejection = server.violation(name)
+		return e
 	}
 	if server.after == nil {
-		v.server = server
-		return v.withOutageCheck()
+		e.server = server
+		return e.withOutageCheck()
 	}
-	predicted := resourceValues(toDryRunPod(&v.result.Spec))
-	v.rejected = v.overwriteViolation(server.after, predicted)
-	if v.rejected != nil {
-		return v
+	predicted := resourceValues(toDryRunPod(&e.predictedPod.Spec))
+	e.rejection = e.overwriteViolation(server.after, predicted)
+	if e.rejection != nil {
+		return e
 	}
-	if unforeseen := server.unexpectedChanges(predicted); len(unforeseen) > 0 {
-		server.caution = check.Sentences(server.caution, fmt.Sprintf("%s sets %s.", check.Capitalize(mutator), check.Join(unforeseen)))
-		in := v.intent
+	if unexpected := server.unexpectedChanges(predicted); len(unexpected) > 0 {
+		server.caution = check.Sentences(server.caution, fmt.Sprintf("%s sets %s.", check.Capitalize(mutator), check.Join(unexpected)))
+		in := e.intent
 		in.admitted = server.after
-		again := in.evaluate()
-		again.intent = v.intent
-		again.plan = v.plan
-		v = again
+		reevaluated := in.evaluate()
+		reevaluated.intent = e.intent
+		reevaluated.plan = e.plan
+		e = reevaluated
 	}
-	v.server = server
-	return v
+	e.server = server
+	return e
 }
 
 // overwriteViolation returns a violation if mutating admission undoes the fix's main change, so that its command would only restart
 // the pods. Otherwise it returns nil.
-func (v verdict) overwriteViolation(admitted *dryrun.Pod, predicted map[resourceField]string) *policy.Violation {
-	want := v.intent.want
+func (e evaluation) overwriteViolation(admitted *dryrun.Pod, predicted map[resourceField]string) *policy.Violation {
+	want := e.intent.want
 	violation := func(name corev1.ResourceName, detail string) *policy.Violation {
-		return &policy.Violation{Reason: OverwrittenByAdmission, Resource: name, By: mutator, Detail: detail}
+		return &policy.Violation{Reason: OverwrittenByAdmission, Resource: name, RejectedBy: mutator, Detail: detail}
 	}
 	if container := admitted.Container(want.Container); container != nil && len(container.Overwritten) > 0 {
 		return violation("", "overwrites "+check.Truncate(check.Join(container.Overwritten), maxQuoted)+" in every new pod")
 	}
-	present := resourceValues(toDryRunPod(&v.intent.pod.Object.Spec))
-	got := resourceValues(admitted)
-	for _, f := range v.intent.mainFields() {
-		if got[f] == predicted[f] {
+	current := resourceValues(toDryRunPod(&e.intent.pod.Object.Spec))
+	actual := resourceValues(admitted)
+	for _, f := range e.intent.mainFields() {
+		if actual[f] == predicted[f] {
 			continue
 		}
-		currentAmount := f.numberIn(present)
-		requestedAmount := f.numberIn(predicted)
-		admittedAmount := f.numberIn(got)
+		currentAmount := f.numericValue(current)
+		requestedAmount := f.numericValue(predicted)
+		admittedAmount := f.numericValue(actual)
 		// An increase below 10% is not worth a restart, and a program setting that was sized for the full amount needs all of it.
 		isIncrease := requestedAmount > currentAmount && admittedAmount > 0
-		tooSmall := admittedAmount < currentAmount+currentAmount/10 || (admittedAmount < requestedAmount && v.intent.hasSizedSettings())
+		tooSmall := admittedAmount < currentAmount+currentAmount/10 || (admittedAmount < requestedAmount && e.intent.hasSizedSettings())
 		if admittedAmount == currentAmount || (isIncrease && tooSmall) {
-			return violation(f.name, fmt.Sprintf("sets %s to %s in every new pod, instead of %s", f, f.textIn(got), f.textIn(predicted)))
+			return violation(f.name, fmt.Sprintf("sets %s to %s in every new pod, instead of %s", f, f.formatValue(actual), f.formatValue(predicted)))
 		}
 	}
 	return nil
@@ -108,7 +108,7 @@ func (s serverCheck) unexpectedChanges(predicted map[resourceField]string) (text
 	after := resourceValues(s.after)
 	for _, f := range differingFields(before, after) {
 		if after[f] != predicted[f] {
-			texts = append(texts, f.String()+" to "+f.textIn(after))
+			texts = append(texts, f.String()+" to "+f.formatValue(after))
 		}
 	}
 	return texts
@@ -130,11 +130,11 @@ func AsAdmitted(r check.Remedy) check.Remedy {
 		i := slices.IndexFunc(changes, func(c change.FieldChange) bool { return c.Container == f.container && c.Field == f.String() })
 		switch changed := before[f] != after[f]; {
 		case changed && i < 0:
-			changes = append(changes, change.FieldChange{Object: s.Object, Container: f.container, Field: f.String(), Old: f.textIn(before), New: f.textIn(after)})
+			changes = append(changes, change.FieldChange{Object: s.Object, Container: f.container, Field: f.String(), Old: f.formatValue(before), New: f.formatValue(after)})
 		case changed:
-			changes[i].Old = f.textIn(before)
-			changes[i].New = f.textIn(after)
-		case i >= 0 && changes[i].New != f.textIn(after):
+			changes[i].Old = f.formatValue(before)
+			changes[i].New = f.formatValue(after)
+		case i >= 0 && changes[i].New != f.formatValue(after):
 			changes = slices.Delete(changes, i, i+1)
 		}
 	}
@@ -161,16 +161,16 @@ func (f resourceField) String() string {
 	return text
 }
 
-// textIn returns the field's value in amounts, or [change.None] if it is not set.
-func (f resourceField) textIn(amounts map[resourceField]string) string {
+// formatValue returns the field's value in amounts, or [change.None] if it is not set.
+func (f resourceField) formatValue(amounts map[resourceField]string) string {
 	if text, ok := amounts[f]; ok {
 		return text
 	}
 	return change.None
 }
 
-// numberIn returns the field's value in amounts as a number, or 0 if it is not set.
-func (f resourceField) numberIn(amounts map[resourceField]string) int64 {
+// numericValue returns the field's value in amounts as a number, or 0 if it is not set.
+func (f resourceField) numericValue(amounts map[resourceField]string) int64 {
 	q, _ := resource.ParseQuantity(amounts[f])
 	return check.CountedAmount(f.name, q)
 }

@@ -15,39 +15,39 @@ import (
 
 // probeQuotas queues a dry run of one pod as large as all new pods together, if ResourceQuotas were not read and the fix deletes old
 // pods first. A denial of that pod reveals the quota's limit and usage.
-func (s *serverCheck) probeQuotas(v verdict, r dryrun.Request) {
-	replicas := int64(v.replacement.Created)
-	want := v.plan.applies
+func (s *serverCheck) probeQuotas(e evaluation, r dryrun.Request) {
+	replicas := int64(e.replacement.Created)
+	want := e.plan.overrides
 	denied := s.outcome == outcomeDeniedForSize || s.outcome == outcomeDeniedAtAnySize
-	if denied || replicas < 2 || len(want.Own.Requests)+len(want.Own.Limits) == 0 || slices.Contains(v.passed, report.CheckResourceQuotas) || !v.deletesOldPodsFirst() {
+	if denied || replicas < 2 || len(want.Own.Requests)+len(want.Own.Limits) == 0 || slices.Contains(e.passedChecks, report.CheckResourceQuotas) || !e.deletesOldPodsFirst() {
 		return
 	}
-	all := corev1.ResourceList{}
+	total := corev1.ResourceList{}
 	for name, q := range facts.MergeResourceLists(want.Own.Requests, want.Own.Limits) {
 		q = q.DeepCopy()
 		q.Mul(replicas)
-		all[name] = q
+		total[name] = q
 	}
-	r.Edits = change.SetResources(r.Object, change.Resources{Container: want.Container, Init: want.Init, Own: corev1.ResourceRequirements{Requests: all, Limits: all}}).Edits()
-	s.findOrQueue(v.intent.pod, r)
+	r.Edits = change.SetResources(r.Object, change.Resources{Container: want.Container, Init: want.Init, Own: corev1.ResourceRequirements{Requests: total, Limits: total}}).Edits()
+	s.findOrQueue(e.intent.pod, r)
 }
 
 // checkQuotaForReplicas changes the outcome from admitted to denied if a ResourceQuota has no room for all new replicas.
 // It handles quotas that were not read, using the amounts in the messages of the workload's denied dry runs.
-func (s *serverCheck) checkQuotaForReplicas(v verdict, workload change.Object) {
-	if s.outcome != outcomeAdmitted || v.replacement.Created < 2 {
+func (s *serverCheck) checkQuotaForReplicas(e evaluation, workload change.Object) {
+	if s.outcome != outcomeAdmitted || e.replacement.Created < 2 {
 		return
 	}
-	listed := policiesOf(v.intent.pod)
-	for _, result := range dryRunsOf(v.intent.pod) {
+	known := policiesOf(e.intent.pod)
+	for _, result := range dryRunsOf(e.intent.pod) {
 		if result.Object != workload || result.Target != dryrun.NewPod || result.Verdict != dryrun.Denied {
 			continue
 		}
-		if d := facts.ParseDenial(result.Message); d.ByQuota && listed.hardLimits(d.Quota) == nil && !exceededQuota(d).WithRequestsOf(v.result).Fits(v.replacement, nil) {
+		if d := facts.ParseDenial(result.Message); d.ByQuota && known.hardLimits(d.Quota) == nil && !exceededQuota(d).WithRequestsOf(e.predictedPod).Fits(e.replacement, nil) {
 			s.outcome = outcomeDeniedForSize
 			s.denial = &d
-			s.denied = dryrun.NewPod
-			s.replicas = v.replacement.Created
+			s.deniedTarget = dryrun.NewPod
+			s.deniedReplicas = e.replacement.Created
 			return
 		}
 	}

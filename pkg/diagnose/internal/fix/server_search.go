@@ -19,98 +19,98 @@ const maxSearchRequests = 8
 
 // checkOnServer checks a fix that passed the local checks against the API server's dry-run results, and returns it as checked.
 // If the server denies the fix, alternative is the closest fix that passes, or nil.
-func checkOnServer(v verdict) (checked verdict, alternative *verdict) {
-	if v.rejected != nil {
-		return v, nil
+func checkOnServer(e evaluation) (checked evaluation, alternative *evaluation) {
+	if e.rejection != nil {
+		return e, nil
 	}
-	v = withServerCheck(v, v.evaluateDryRuns())
-	if v.server.outcome != outcomeDeniedForSize {
-		return v, nil
+	e = withServerCheck(e, e.evaluateDryRuns())
+	if e.server.outcome != outcomeDeniedForSize {
+		return e, nil
 	}
-	if len(v.server.wanted) > 0 { // so far, only the unchanged pod is known to be denied
-		return v, nil
+	if len(e.server.pending) > 0 { // so far, only the unchanged pod is known to be denied
+		return e, nil
 	}
-	search := sizeSearch{denied: v}
+	search := sizeSearch{denied: e}
 	alternative = search.run()
-	v.server.wanted = search.wanted
-	v.server.searching = true
+	e.server.pending = search.pending
+	e.server.searching = true
 	// Helm or a GitOps controller will make this change, and the policy may allow that even though it denies the user.
-	if mayDenyOnlyUser := v.server.denied == dryrun.Command && !v.plan.steps.Runnable() && alternative == nil; mayDenyOnlyUser {
-		denied := v.server
-		v.rejected = nil
-		v.server = v.evaluateDryRuns(dryrun.NewPod)
-		v.server.caution = fmt.Sprintf("%s denies this change when you make it: %s.", check.Capitalize(denied.denial.By), quoteDenial(denied.denial))
-		v.server.wanted = denied.wanted
-		v.server.searching = true
-		return withServerCheck(v, v.server), nil
+	if mayDenyOnlyUser := e.server.deniedTarget == dryrun.Command && !e.plan.steps.Runnable() && alternative == nil; mayDenyOnlyUser {
+		denied := e.server
+		e.rejection = nil
+		e.server = e.evaluateDryRuns(dryrun.NewPod)
+		e.server.caution = fmt.Sprintf("%s denies this change when you make it: %s.", check.Capitalize(denied.denial.DeniedBy), quoteDenial(denied.denial))
+		e.server.pending = denied.pending
+		e.server.searching = true
+		return withServerCheck(e, e.server), nil
 	}
-	return v, alternative
+	return e, alternative
 }
 
 // sizeSearch looks for the largest size that the API server admits. It stops at the first dry run that has no result yet.
 type sizeSearch struct {
-	denied   verdict
+	denied   evaluation
 	requests int
-	wanted   []dryrun.Request
-	// stopped: a dry run is missing or has failed.
+	pending  []dryrun.Request
+	// stopped is set if a dry run has no result yet, or has failed.
 	stopped bool
 }
 
 // run returns the admitted fix that is nearest to the denied one: it tries the old request for a quota and a request equal to the
 // limit, then bisects smaller sizes. It returns nil if none passes, or if a dry run has no result yet.
-func (s *sizeSearch) run() *verdict {
+func (s *sizeSearch) run() *evaluation {
 	name, raises := s.denied.intent.mostRaisedResource()
 	if !raises {
 		return nil
 	}
-	from := s.denied
-	if from.server.denial.ByQuota {
-		if limitOnly, ok := from.withRequestsKept(name, from.rejected.By); ok {
-			if v, passes := s.try(limitOnly); passes {
-				return s.confirm(v)
+	base := s.denied
+	if base.server.denial.ByQuota {
+		if limitOnly, ok := base.withRequestsKept(name, base.rejection.RejectedBy); ok {
+			if e, passes := s.try(limitOnly); passes {
+				return s.confirm(e)
 			}
 		}
 	}
-	if equal, ok := from.intent.withRequestEqualToLimit(name); ok && !s.stopped {
-		v, passes := s.try(raiseRequestForRatio(equal.evaluate()))
+	if equalized, ok := base.intent.withRequestEqualToLimit(name); ok && !s.stopped {
+		e, passes := s.try(raiseRequestForRatio(equalized.evaluate()))
 		if passes {
-			return s.confirm(v)
+			return s.confirm(e)
 		}
-		if v.server.denial != nil && v.server.denial.Says != from.server.denial.Says {
+		if e.server.denial != nil && e.server.denial.Message != base.server.denial.Message {
 			// This variant passed the first rule, and another one denied it.
-			from = v
+			base = e
 		}
 	}
-	sizes, ok := from.smallerSizes(name, 0)
+	sizes, ok := base.smallerSizes(name, 0)
 	if !ok {
 		return nil
 	}
-	var best *verdict
+	var best *evaluation
 	// the largest size that passed, and the smallest that did not
-	low := sizes.least - 1
-	high := sizes.most + 1
-	hints := sizesFromDenial(from.server.denial.Says, sizes)
+	low := sizes.minSteps - 1
+	high := sizes.maxSteps + 1
+	hints := sizesFromDenial(base.server.denial.Message, sizes)
 	for s.requests < maxSearchRequests-1 && low+1 < high && !s.stopped {
 		steps := roundestBetween(low, high, sizes.roundingUnits())
 		hints = slices.DeleteFunc(hints, func(n int64) bool { return n <= low || n >= high })
 		if len(hints) > 0 {
 			steps = hints[0]
 		} else if lastChance := best == nil && s.requests == maxSearchRequests-2; lastChance {
-			steps = sizes.least
+			steps = sizes.minSteps
 		}
 		amount := facts.Quantity(name, steps*sizes.step)
-		summary := fmt.Sprintf("Raise %ss.%s to %s, the most that %s admitted in a dry run.", sizes.kind, name, &amount, from.rejected.By)
-		if from.server.denial.ByQuota {
-			summary = fmt.Sprintf("Raise %ss.%s to %s, the most that %s allows.", sizes.kind, name, &amount, from.rejected.By)
+		summary := fmt.Sprintf("Raise %ss.%s to %s, the most that %s admitted in a dry run.", sizes.kind, name, &amount, base.rejection.RejectedBy)
+		if base.server.denial.ByQuota {
+			summary = fmt.Sprintf("Raise %ss.%s to %s, the most that %s allows.", sizes.kind, name, &amount, base.rejection.RejectedBy)
 		}
-		if v, passes := s.try(evaluateSize(sizes, steps, summary, from.rejected)); passes {
-			best = &v
+		if e, passes := s.try(evaluateSize(sizes, steps, summary, base.rejection)); passes {
+			best = &e
 			low = steps
 		} else {
 			high = steps
 		}
 	}
-	if best == nil || len(s.wanted) > 0 {
+	if best == nil || len(s.pending) > 0 {
 		return nil
 	}
 	return s.confirm(*best)
@@ -118,39 +118,39 @@ func (s *sizeSearch) run() *verdict {
 
 // try checks a candidate with only the kind of dry run that denied the original fix. It stops the search if that result is missing or
 // inconclusive.
-func (s *sizeSearch) try(v verdict) (_ verdict, passes bool) {
-	if v.rejected != nil {
-		return v, false
+func (s *sizeSearch) try(e evaluation) (_ evaluation, passes bool) {
+	if e.rejection != nil {
+		return e, false
 	}
 	s.requests++
-	answer := v.evaluateDryRuns(s.denied.server.denied)
-	s.stopped = len(answer.wanted) > 0 || answer.unanswered
+	server := e.evaluateDryRuns(s.denied.server.deniedTarget)
+	s.stopped = len(server.pending) > 0 || server.inconclusive
 	if s.stopped {
-		s.wanted = answer.wanted
-		return v, false
+		s.pending = server.pending
+		return e, false
 	}
-	v = withServerCheck(v, answer)
-	return v, v.rejected == nil && answer.outcome != outcomeDeniedAtAnySize
+	e = withServerCheck(e, server)
+	return e, e.rejection == nil && server.outcome != outcomeDeniedAtAnySize
 }
 
 // confirm checks a candidate with all dry runs, not only the one that was denied. It returns nil if it is rejected or a result is missing.
-func (s *sizeSearch) confirm(v verdict) *verdict {
-	v = withServerCheck(v, v.evaluateDryRuns())
-	s.wanted = v.server.wanted
-	if len(s.wanted) > 0 || v.rejected != nil {
+func (s *sizeSearch) confirm(e evaluation) *evaluation {
+	e = withServerCheck(e, e.evaluateDryRuns())
+	s.pending = e.server.pending
+	if len(s.pending) > 0 || e.rejection != nil {
 		return nil
 	}
-	return &v
+	return &e
 }
 
 // mostRaisedResource returns the resource that a fix raises by the largest factor. ok is false if the fix raises none.
 func (in intent) mostRaisedResource() (name corev1.ResourceName, ok bool) {
 	all := facts.MergeResourceLists(facts.MergeResourceLists(in.want.Own.Requests, in.want.Own.Limits), facts.MergeResourceLists(in.want.Pod.Requests, in.want.Pod.Limits))
-	most := 1.0
+	maxFactor := 1.0
 	for _, candidate := range slices.Sorted(maps.Keys(all)) {
-		if _, now, wanted := in.resourceChange(candidate); float64(wanted) > most*float64(now) {
+		if _, current, wanted := in.resourceChange(candidate); float64(wanted) > maxFactor*float64(current) {
 			name = candidate
-			most = float64(wanted) / float64(max(now, 1))
+			maxFactor = float64(wanted) / float64(max(current, 1))
 		}
 	}
 	return name, name != ""
@@ -159,9 +159,9 @@ func (in intent) mostRaisedResource() (name corev1.ResourceName, ok bool) {
 // withRequestEqualToLimit extends the fix to set the request to the new limit, as many policies require. It returns false unless the
 // request and limit are currently equal and the fix would make them differ.
 func (in intent) withRequestEqualToLimit(name corev1.ResourceName) (intent, bool) {
-	present := facts.ResourcesIn(&in.pod.Object.Spec, in.want.Container)
+	current := facts.ResourcesIn(&in.pod.Object.Spec, in.want.Container)
 	limit, raised := in.want.Own.Limits[name]
-	if !raised || present == nil || !present.Requests[name].Equal(present.Limits[name]) || in.want.Own.Requests[name].Equal(limit) {
+	if !raised || current == nil || !current.Requests[name].Equal(current.Limits[name]) || in.want.Own.Requests[name].Equal(limit) {
 		return in, false
 	}
 	in.want.Own.Requests = facts.MergeResourceLists(in.want.Own.Requests, corev1.ResourceList{name: limit})
@@ -174,25 +174,25 @@ var quantityInText = lazyregexp.New(`\b[0-9]{1,13}(?:\.[0-9]{1,3})?(?:[KMGT]i?|m
 // sizesFromDenial guesses two sizes to try from a denial message, as multiples of sizes.step: the largest in-range quantity in the
 // message, which is usually the policy's maximum, and one step more to confirm it.
 func sizesFromDenial(message string, sizes sizeRange) []int64 {
-	var named int64
+	var largest int64
 	for _, word := range quantityInText().FindAllString(message, -1) {
 		q, err := resource.ParseQuantity(word)
-		if steps := check.CountedAmount(sizes.name, q) / sizes.step; err == nil && steps >= sizes.least && steps <= sizes.most {
-			named = max(named, steps)
+		if steps := check.CountedAmount(sizes.name, q) / sizes.step; err == nil && steps >= sizes.minSteps && steps <= sizes.maxSteps {
+			largest = max(largest, steps)
 		}
 	}
-	return []int64{named, named + 1}
+	return []int64{largest, largest + 1}
 }
 
 // roundingUnits returns the round amounts in which a policy's maximum is usually written, as multiples of s.step, largest first.
 func (s sizeRange) roundingUnits() []int64 {
 	units := []int64{1}
 	first := int64(2)
-	if s.name == corev1.ResourceCPU && !s.exclusive {
+	if s.name == corev1.ResourceCPU && !s.wholeCPUs {
 		units = []int64{1, 10, 50, 100}
 		first = 500
 	}
-	for unit := first; unit <= s.most; unit *= 2 {
+	for unit := first; unit <= s.maxSteps; unit *= 2 {
 		units = append(units, unit)
 	}
 	slices.Reverse(units)

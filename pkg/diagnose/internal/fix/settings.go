@@ -14,8 +14,8 @@ type Program struct {
 	// Settings describe those in Arguments, or those that the user makes by hand. Variables are part of the container's change.
 	Settings  []report.Setting
 	Arguments []change.Argument
-	// Made names what the template has in place of the settings, if someone has already edited it.
-	Made []string
+	// AlreadySet lists the values that the template has for these settings, if someone has already edited it.
+	AlreadySet []string
 	// Restart is set if the program reads the settings from a ConfigMap when it starts.
 	Restart bool
 }
@@ -25,7 +25,7 @@ type Program struct {
 func ChangeProgramSettings(pod *facts.Pod, summary string, want change.Resources, program Program) check.Remedy {
 	in := intent{pod: pod, want: withImpliedResources(pod, want), summary: summary, program: program}
 	if in.want.Empty() && program.Restart {
-		in.newPod = true
+		in.needsNewPod = true
 		in.allReplicas = true
 	}
 	return in.buildFix()
@@ -39,8 +39,8 @@ func SetsProgramSetting(r check.Remedy) bool {
 		return len(r.Settings) > 0
 	}
 	p := in.buildPlan()
-	inWords := p.delivery == unknownDelivery && len(in.want.Env) > 0 && len(p.steps.Edits()) > 0
-	return !p.alreadyInTemplate && (len(p.applies.Env) > 0 || inWords)
+	describedOnly := p.delivery == unknownDelivery && len(in.want.Env) > 0 && len(p.steps.Edits()) > 0
+	return !p.alreadyInTemplate && (len(p.overrides.Env) > 0 || describedOnly)
 }
 
 // IsManaged reports whether a tool or an operator would overwrite an edit of the pod's workload.
@@ -68,8 +68,8 @@ func (in intent) planWithoutEdit() (p plan, ok bool) {
 	switch program := in.program; {
 	case !in.want.Empty() || len(program.Arguments) > 0:
 		return p, false
-	case len(program.Made) > 0:
-		return in.planAlreadyInTemplate(facts.WorkloadOf(in.pod), program.Made), true
+	case len(program.AlreadySet) > 0:
+		return in.planAlreadyInTemplate(facts.WorkloadOf(in.pod), program.AlreadySet), true
 	}
 	needsRestart := in.program.Restart && !isEndedOrJobPod(in.pod) // the next run reads the ConfigMap
 	return plan{summary: in.summary}, len(in.program.Settings) > 0 && !needsRestart

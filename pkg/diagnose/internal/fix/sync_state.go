@@ -16,17 +16,17 @@ import (
 // SyncTrouble describes a state of Flux or Argo CD that matters to a change. It offers no command that resumes or syncs, because someone
 // may have stopped the tool on purpose.
 type SyncTrouble struct {
-	// Stops is set if a change should wait until the state has ended.
-	Stops bool
+	// Blocks is set if a change should wait until the state has ended.
+	Blocks bool
 	// State says what the state is, Advice how to end it, and RollsOut what else the next sync changes. All are sentences.
 	State, Advice, RollsOut string
 	Short                   string
-	// Look shows the tool's own message.
-	Look change.Steps
+	// Inspect has the commands that show the tool's own message.
+	Inspect change.Steps
 }
 
-// SyncTroubleOf returns the trouble on the route of a change, or false if no tool has reported any. owner is nil for an object that is no
-// workload, and container may be empty.
+// SyncTroubleOf returns the problem that Flux or Argo CD reports between the source of an object and the cluster, or false if there is
+// none. owner is nil if the object is not a workload, and container may be empty.
 func SyncTroubleOf(s *snapshot.Snapshot, origin facts.Origin, owner *facts.Workload, container string) (SyncTrouble, bool) {
 	troubled, found := origin.Troubled()
 	if !found {
@@ -34,7 +34,7 @@ func SyncTroubleOf(s *snapshot.Snapshot, origin facts.Origin, owner *facts.Workl
 	}
 	sync := troubled.Sync()
 	name := troubled.Manager.Release()
-	trouble := SyncTrouble{Stops: sync.State.Stops(), Look: change.Describe(troubled.Deployer.Object), Short: "repair the sync"}
+	trouble := SyncTrouble{Blocks: sync.State.Stops(), Inspect: change.Describe(troubled.Deployer.Object), Short: "repair the sync"}
 	switch sync.State {
 	case values.Suspended:
 		trouble.State = name + " is suspended."
@@ -58,9 +58,9 @@ func SyncTroubleOf(s *snapshot.Snapshot, origin facts.Origin, owner *facts.Workl
 	default:
 		trouble.State = name + " has changes that it has not applied."
 	}
-	changes := heldChanges(sync, troubled.Deployer.Object.Kind)
+	changes := unsyncedChanges(sync, troubled.Deployer.Object.Kind)
 	if owner != nil {
-		changes = slices.Concat(heldInWorkload(s, origin, owner, container), changes)
+		changes = slices.Concat(unsyncedWorkloadChanges(s, origin, owner, container), changes)
 	}
 	if sync.State == values.Suspended && len(sync.OutOfSync) == 0 {
 		changes = append(changes, "whatever else has changed since it was suspended")
@@ -71,8 +71,8 @@ func SyncTroubleOf(s *snapshot.Snapshot, origin facts.Origin, owner *facts.Workl
 	return trouble, true
 }
 
-// heldChanges names the changes that a deployer's status shows.
-func heldChanges(sync values.Sync, kind string) (changes []string) {
+// unsyncedChanges describes the changes that a deployer has not applied yet, according to its status.
+func unsyncedChanges(sync values.Sync, kind string) (changes []string) {
 	if sync.Revision != "" && kind == values.HelmRelease {
 		changes = append(changes, "chart version "+sync.Revision)
 	} else if sync.Revision != "" {
@@ -87,18 +87,19 @@ func heldChanges(sync values.Sync, kind string) (changes []string) {
 	return changes
 }
 
-// heldInWorkload names the changes of a workload that its deployer holds. The fix replaces those of the container's own resources.
-func heldInWorkload(s *snapshot.Snapshot, origin facts.Origin, owner *facts.Workload, container string) (changes []string) {
+// unsyncedWorkloadChanges describes the changes of a workload that its deployer has not applied yet. It omits the resources of the given
+// container, because the fix replaces those.
+func unsyncedWorkloadChanges(s *snapshot.Snapshot, origin facts.Origin, owner *facts.Workload, container string) (changes []string) {
 	if owner.Spec == nil {
 		return nil
 	}
-	several := len(owner.Spec.InitContainers)+len(owner.Spec.Containers) > 1
+	severalContainers := len(owner.Spec.InitContainers)+len(owner.Spec.Containers) > 1
 	if origin.Sync().State == values.RolledBack {
 		reverted := slices.DeleteFunc(owner.RevertedChanges(s), func(d facts.Difference) bool {
-			return d.Kind == facts.OfResources && d.Container == container
+			return d.Kind == facts.ResourcesDifference && d.Container == container
 		})
 		if len(reverted) > 0 {
-			return []string{describeReverted(reverted, several)}
+			return []string{describeReverted(reverted, severalContainers)}
 		}
 	}
 	for _, spec := range slices.Concat(owner.Spec.InitContainers, owner.Spec.Containers) {
@@ -116,12 +117,12 @@ func heldInWorkload(s *snapshot.Snapshot, origin facts.Origin, owner *facts.Work
 // describeReverted lists the first changes of an upgrade that was rolled back. An image is named without its registry.
 func describeReverted(reverted []facts.Difference, nameContainers bool) string {
 	const maxNamed = 2
-	named := slices.Clone(reverted[:min(len(reverted), maxNamed)])
-	for i, d := range named {
-		named[i].Old = d.Old[strings.LastIndexByte(d.Old, '/')+1:]
-		named[i].New = d.New[strings.LastIndexByte(d.New, '/')+1:]
+	shown := slices.Clone(reverted[:min(len(reverted), maxNamed)])
+	for i, d := range shown {
+		shown[i].Old = d.Old[strings.LastIndexByte(d.Old, '/')+1:]
+		shown[i].New = d.New[strings.LastIndexByte(d.New, '/')+1:]
 	}
-	text := describePending(named, false, nameContainers)
+	text := describePending(shown, false, nameContainers)
 	if more := len(reverted) - maxNamed; more > 0 {
 		text += ", and " + check.Plural(more, "more field")
 	}

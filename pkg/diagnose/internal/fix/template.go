@@ -44,12 +44,12 @@ func (in intent) planTemplateChange(w *facts.Workload) plan {
 			unchecked: notChecked(EditDoesNotApply, "The template of %s has no container %s.", w.Title(), in.want.Container)}
 	}
 	missing, alreadySet := in.diffTemplate(w)
-	parts := eachContainer(missing)
+	parts := splitByContainer(missing)
 	for i, other := range in.want.Others {
-		parts[i+1], _ = in.forOther(other).diffTemplate(w)
+		parts[i+1], _ = in.forContainer(other).diffTemplate(w)
 	}
 	missing = joinContainers(parts)
-	for _, edit := range in.program.Made {
+	for _, edit := range in.program.AlreadySet {
 		if !slices.Contains(alreadySet, edit) {
 			alreadySet = append(alreadySet, edit)
 		}
@@ -57,7 +57,7 @@ func (in intent) planTemplateChange(w *facts.Workload) plan {
 	if missing.Empty() && len(in.program.Arguments) == 0 {
 		return in.planAlreadyInTemplate(w, alreadySet)
 	}
-	if len(alreadySet) > 0 && (pod.Revision(w) == facts.OutdatedRevision || len(in.program.Made) > 0) {
+	if len(alreadySet) > 0 && (pod.Revision(w) == facts.OutdatedRevision || len(in.program.AlreadySet) > 0) {
 		in.summary += fmt.Sprintf(" The template already has %s.", check.Join(alreadySet))
 	}
 	in.want = missing
@@ -84,7 +84,7 @@ func (in intent) templateEditSteps(owner *facts.Workload) change.Steps {
 // says where to make the edit instead.
 func (in intent) planRollout(w *facts.Workload, edit change.Steps) plan {
 	followUp := followUpOf(in.pod, w)
-	p := plan{summary: check.Sentences(in.summary, followUp.why), cautions: followUp.cautions, steps: edit.Then(followUp.steps), delivery: byRollout, applies: in.want}
+	p := plan{summary: check.Sentences(in.summary, followUp.explanation), cautions: followUp.cautions, steps: edit.Then(followUp.steps), delivery: deliverByRollout, overrides: in.want}
 	if where := in.pod.SourceOf(w); where != "" {
 		p = in.planInSource(w, edit, where)
 	}
@@ -102,31 +102,31 @@ func (in intent) planRollout(w *facts.Workload, edit change.Steps) plan {
 // those that it already has. A value beyond the requested one counts as already set, so that a fix never reverts an earlier fix.
 func (in intent) diffTemplate(w *facts.Workload) (missing change.Resources, alreadySet []string) {
 	pod := in.pod
-	missingAmounts := func(want, now, template corev1.ResourceList, kind string) corev1.ResourceList {
-		lacks := corev1.ResourceList{}
+	missingAmounts := func(want, inPod, template corev1.ResourceList, kind string) corev1.ResourceList {
+		missingValues := corev1.ResourceList{}
 		for _, name := range slices.Sorted(maps.Keys(want)) {
 			q := want[name]
-			current, set := now[name]
+			current, set := inPod[name]
 			direction := 1
 			if set && q.Cmp(current) < 0 {
 				direction = -1
 			}
 			raisesLimit := set && kind == "limit" && direction > 0
-			switch written, ok := template[name]; {
-			case ok && written.Cmp(q)*direction >= 0:
-				alreadySet = append(alreadySet, fmt.Sprintf("a %s %s of %s", name, kind, &written))
+			switch inTemplate, ok := template[name]; {
+			case ok && inTemplate.Cmp(q)*direction >= 0:
+				alreadySet = append(alreadySet, fmt.Sprintf("a %s %s of %s", name, kind, &inTemplate))
 			case !ok && raisesLimit && in.limitDropped(w, name):
 				alreadySet = append(alreadySet, fmt.Sprintf("no %s limit", name))
 			default:
-				lacks[name] = q
+				missingValues[name] = q
 			}
 		}
-		return lacks
+		return missingValues
 	}
-	missingResources := func(want, now, template, defaults corev1.ResourceRequirements) corev1.ResourceRequirements {
+	missingResources := func(want, inPod, template, defaults corev1.ResourceRequirements) corev1.ResourceRequirements {
 		requests := facts.MergeResourceLists(template.Limits, template.Requests) // a missing request defaults to the limit
-		return corev1.ResourceRequirements{Requests: missingAmounts(want.Requests, now.Requests, facts.MergeResourceLists(defaults.Requests, requests), "request"),
-			Limits: missingAmounts(want.Limits, now.Limits, facts.MergeResourceLists(defaults.Limits, template.Limits), "limit")}
+		return corev1.ResourceRequirements{Requests: missingAmounts(want.Requests, inPod.Requests, facts.MergeResourceLists(defaults.Requests, requests), "request"),
+			Limits: missingAmounts(want.Limits, inPod.Limits, facts.MergeResourceLists(defaults.Limits, template.Limits), "limit")}
 	}
 	missing = in.want
 	missing.Pod = missingResources(in.want.Pod, facts.PodLevelResources(&pod.Object.Spec), facts.PodLevelResources(w.Spec), corev1.ResourceRequirements{})
@@ -178,8 +178,8 @@ func (in intent) diffTemplate(w *facts.Workload) (missing change.Resources, alre
 // planAlreadyInTemplate plans the next step if the template already has the change: it recreates the pod, or explains why the change
 // has not reached the pod. alreadySet describes the values found in the template.
 func (in intent) planAlreadyInTemplate(w *facts.Workload, alreadySet []string) plan {
-	if len(in.program.Made) == 0 && in.podHasValues() {
-		return intent{pod: in.pod, summary: in.summary, newPod: true}.planRestart()
+	if len(in.program.AlreadySet) == 0 && in.podHasValues() {
+		return intent{pod: in.pod, summary: in.summary, needsNewPod: true}.planRestart()
 	}
 	pod := in.pod
 	alreadyFixed := fmt.Sprintf("%s already has %s.", w.Title(), check.Join(alreadySet))
@@ -190,8 +190,8 @@ func (in intent) planAlreadyInTemplate(w *facts.Workload, alreadySet []string) p
 		p = intent{pod: pod, summary: summary, allReplicas: true}.planRestart()
 		alreadyApplied = true
 		p.short = "recreate the pod"
-		if p.delivery == fromPodSpec {
-			p.delivery = fromTemplate
+		if p.delivery == deliverFromPodSpec {
+			p.delivery = deliverFromTemplate
 		}
 	}
 	// The fix is not complete while the user still has to change a program setting.
@@ -214,9 +214,9 @@ func planNotRolledOut(pod *facts.Pod, w *facts.Workload, alreadyFixed string) pl
 	switch {
 	case w.Kind == "CronJob":
 		if followUp := followUpOf(pod, w); len(followUp.steps) > 0 {
-			return plan{summary: check.Sentences(alreadyFixed, followUp.why), short: "delete the failing Job", cautions: followUp.cautions, steps: followUp.steps, delivery: fromTemplate}
+			return plan{summary: check.Sentences(alreadyFixed, followUp.explanation), short: "delete the failing Job", cautions: followUp.cautions, steps: followUp.steps, delivery: deliverFromTemplate}
 		}
-		return plan{summary: alreadyFixed + " Its next Job gets that.", short: "wait for the next Job", delivery: fromTemplate}
+		return plan{summary: alreadyFixed + " Its next Job gets that.", short: "wait for the next Job", delivery: deliverFromTemplate}
 	case pod.Ended():
 		return planDeleteOldPod(pod, alreadyFixed)
 	case pod.Revision(w) == facts.CurrentRevision:
@@ -226,7 +226,7 @@ func planNotRolledOut(pod *facts.Pod, w *facts.Workload, alreadyFixed string) pl
 	}
 	followUp := followUpOf(pod, w)
 	if len(followUp.steps) > 0 {
-		return plan{summary: check.Sentences(alreadyFixed, followUp.why), short: "finish the rollout", cautions: followUp.cautions, steps: followUp.steps, delivery: byRollout}
+		return plan{summary: check.Sentences(alreadyFixed, followUp.explanation), short: "finish the rollout", cautions: followUp.cautions, steps: followUp.steps, delivery: deliverByRollout}
 	}
 	p := planStalledRollout(pod, w)
 	p.summary = check.Sentences(alreadyFixed, p.summary)

@@ -47,22 +47,22 @@ func (u Undoer) Undo(steps change.Steps, cautions report.Cautions, settings ...r
 		cautions = cautions.Warn(report.CautionNoUndo, strings.Join(undo.Lost, " "))
 	}
 	cautions = cautions.Warn(report.CautionNoUndo, strings.Join(undo.Unknown, " "))
-	back := u.store.withoutReplacedPods(steps, undo.Steps)
-	back, order := u.store.orderUndo(steps, back)
-	out.Command = back.String()
-	out.Edits = back.Edits()
+	undoSteps := u.store.withoutReplacedPods(steps, undo.Steps)
+	undoSteps, order := u.store.orderUndo(steps, undoSteps)
+	out.Command = undoSteps.String()
+	out.Edits = undoSteps.Edits()
 	out.Condition = check.Sentences(append(undo.Conditions, order)...)
 	return out, cautions
 }
 
 // manualUndo returns instructions for restoring the settings that the fix asks the user to change manually, or "" if there are none.
 func manualUndo(steps change.Steps, settings []report.Setting) (text string) {
-	restore := func(name, was string) {
-		back := "Set " + name + " back to " + was + "."
-		if was == "" {
-			back = "Restore the earlier value of " + name + ", or remove the setting if there was none. That value was not read, so note it first."
+	restore := func(name, oldValue string) {
+		instruction := "Set " + name + " back to " + oldValue + "."
+		if oldValue == "" {
+			instruction = "Restore the earlier value of " + name + ", or remove the setting if there was none. That value was not read, so note it first."
 		}
-		text = check.Sentences(text, back)
+		text = check.Sentences(text, instruction)
 	}
 	for _, step := range steps {
 		if step.Sets != nil && step.IsManual() {
@@ -80,15 +80,15 @@ type snapshotStore struct{ s *snapshot.Snapshot }
 
 // withoutReplacedPods removes from undo the patches of pods that the fix's rollout deletes. Restoring the template is enough for those.
 func (st snapshotStore) withoutReplacedPods(fix, undo change.Steps) change.Steps {
-	rolled := map[change.Object]bool{}
+	rolledOut := map[change.Object]bool{}
 	for _, e := range fix.Edits() {
 		if e.RollsOut() && restoresWorkload(undo, e.Object) {
-			rolled[e.Object] = true
+			rolledOut[e.Object] = true
 		}
 	}
 	return slices.DeleteFunc(undo, func(step change.Step) bool {
 		patchesPod := len(step.Edits) == 1 && step.Edits[0].Kind == "Pod" && step.Edits[0].Type == change.TypeMerge
-		if len(rolled) == 0 || !patchesPod {
+		if len(rolledOut) == 0 || !patchesPod {
 			return false
 		}
 		pod := facts.FindNamed(st.s.Pods, step.Edits[0].Namespace, step.Edits[0].Name)
@@ -96,7 +96,7 @@ func (st snapshotStore) withoutReplacedPods(fix, undo change.Steps) change.Steps
 			return false
 		}
 		ref, _ := workload.Of(&pod.ObjectMeta)
-		return rolled[facts.ObjectRefOf(ref)]
+		return rolledOut[facts.ObjectRefOf(ref)]
 	})
 }
 
@@ -122,9 +122,9 @@ func (st snapshotStore) ObjectJSON(o change.Object) ([]byte, error) {
 func (st snapshotStore) kubeletConfig(node string) ([]byte, error) {
 	files := st.s.Node(node)
 	data, _, err := (&facts.Node{Files: files, FS: files.Files()}).KubeletConfig() // NewNode would read all of its files
-	var served struct{ KubeletConfig json.RawMessage }
-	if err = errors.Join(err, json.Unmarshal(data, &served)); served.KubeletConfig != nil {
-		data = served.KubeletConfig
+	var configz struct{ KubeletConfig json.RawMessage }
+	if err = errors.Join(err, json.Unmarshal(data, &configz)); configz.KubeletConfig != nil {
+		data = configz.KubeletConfig
 	}
 	return data, err
 }
@@ -166,8 +166,8 @@ func isUnredacted(value any) bool {
 	case []any:
 		return !slices.ContainsFunc(v, func(item any) bool { return !isUnredacted(item) })
 	case map[string]any:
-		for field, below := range v {
-			if allowlist.Reduces(field) || !isUnredacted(below) {
+		for field, child := range v {
+			if allowlist.Reduces(field) || !isUnredacted(child) {
 				return false
 			}
 		}
@@ -197,7 +197,7 @@ func (st snapshotStore) Refuses(edit, inverse change.Edit) string {
 		return ""
 	}
 	for _, container := range slices.Concat(resized.Spec.InitContainers, resized.Spec.Containers) {
-		if was := facts.ContainerIn(&pod.Spec, container.Name); was != nil && container.Resources.Limits.Memory().Cmp(*was.Resources.Limits.Memory()) > 0 && !restartsOnResize(was, corev1.ResourceMemory) {
+		if original := facts.ContainerIn(&pod.Spec, container.Name); original != nil && container.Resources.Limits.Memory().Cmp(*original.Resources.Limits.Memory()) > 0 && !restartsOnResize(original, corev1.ResourceMemory) {
 			return "Kubernetes 1.33 cannot lower the memory limit again: only a new pod can."
 		}
 	}

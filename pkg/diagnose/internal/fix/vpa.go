@@ -25,9 +25,9 @@ const vpaKind = "VerticalPodAutoscaler"
 // vpa is what the VerticalPodAutoscaler of a pod's workload does to one of its containers.
 type vpa struct {
 	change.Object
-	// notes are its webhook's changes to this pod, such as "memory request" or "cpu capped to maxAllowed".
-	notes []string
-	// spec is nil if the object was not read. Otherwise it takes precedence over notes, because it applies to the next pod.
+	// updates are the changes that the VPA's webhook made to this pod, such as "memory request" or "cpu capped to maxAllowed".
+	updates []string
+	// spec is nil if the object was not read. Otherwise it takes precedence over updates, because it applies to the next pod.
 	spec   *vpaSpec
 	policy vpaPolicy
 	meta   metav1.ObjectMeta
@@ -42,7 +42,7 @@ type vpaPolicy struct {
 	ContainerName, Mode, ControlledValues string
 	ControlledResources                   *[]corev1.ResourceName
 	MinAllowed, MaxAllowed                corev1.ResourceList
-	// fields are all of the entry.
+	// fields holds all fields of the entry, so that a patch can repeat them.
 	fields map[string]any
 }
 
@@ -108,7 +108,7 @@ func vpaOf(pod *facts.Pod, container string) *vpa {
 	v := readVPA(pod, name)
 	for part := range strings.SplitSeq(updates, "; ") {
 		if notes, ok := strings.CutPrefix(part, fmt.Sprintf("container %d: ", containerFacts.Index)); ok {
-			v.notes = strings.Split(notes, ", ")
+			v.updates = strings.Split(notes, ", ")
 		}
 	}
 	for _, entry := range ptr.Deref(v.spec, vpaSpec{}).ResourcePolicy.ContainerPolicies {
@@ -153,7 +153,7 @@ func StopVPAEvictions(pod *facts.Pod, r check.Remedy) check.Remedy {
 // controls reports whether the VPA overwrites the request and the limit of a resource.
 func (v *vpa) controls(name corev1.ResourceName) (request, limit bool) {
 	if v.spec == nil {
-		return slices.Contains(v.notes, string(name)+" request"), slices.Contains(v.notes, string(name)+" limit")
+		return slices.Contains(v.updates, string(name)+" request"), slices.Contains(v.updates, string(name)+" limit")
 	}
 	resources := ptr.Deref(v.policy.ControlledResources, []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory})
 	request = v.spec.UpdatePolicy.UpdateMode != "Off" && v.policy.Mode != "Off" && slices.Contains(resources, name)
@@ -163,23 +163,23 @@ func (v *vpa) controls(name corev1.ResourceName) (request, limit bool) {
 // boundsToSet returns which of "minAllowed" and "maxAllowed" to set so that the VPA moves a resource from current to request.
 // Both may be needed, because minAllowed must not exceed maxAllowed.
 func (v *vpa) boundsToSet(name corev1.ResourceName, current, request resource.Quantity) []string {
-	moved := "minAllowed"
+	primary := "minAllowed"
 	opposite := "maxAllowed"
 	bound := v.policy.MaxAllowed
 	direction := 1
 	if request.Cmp(current) < 0 {
-		moved = "maxAllowed"
+		primary = "maxAllowed"
 		opposite = "minAllowed"
 		bound = v.policy.MinAllowed
 		direction = -1
 	}
 	q, set := bound[name]
 	crossesBound := set && request.Cmp(q) == direction
-	cappedByUnreadBound := v.spec == nil && slices.Contains(v.notes, string(name)+" capped to "+opposite)
+	cappedByUnreadBound := v.spec == nil && slices.Contains(v.updates, string(name)+" capped to "+opposite)
 	if crossesBound || cappedByUnreadBound {
-		return []string{moved, opposite}
+		return []string{primary, opposite}
 	}
-	return []string{moved}
+	return []string{primary}
 }
 
 // patchBounds returns a patch that sets minAllowed or maxAllowed in a container's VPA policy. A merge patch replaces the whole
@@ -212,7 +212,7 @@ func (in intent) planVPAChange(owner *facts.Workload) (p plan, ok bool) {
 	}
 	container, _ := in.pod.ContainerNamed(in.want.Container)
 	bounds := map[string]corev1.ResourceList{}
-	applies := in.want
+	overrides := in.want
 	forTemplate := in.want
 	forTemplate.Own = *want.DeepCopy()
 	var settings []string
@@ -232,14 +232,14 @@ func (in intent) planVPAChange(owner *facts.Workload) (p plan, ok bool) {
 			bounds[field] = facts.MergeResourceLists(bounds[field], corev1.ResourceList{name: request})
 			settings = append(settings, fmt.Sprintf("%s.%s: %s", field, name, &request))
 		}
-		applies.Own.Requests = facts.MergeResourceLists(applies.Own.Requests, corev1.ResourceList{name: request})
+		overrides.Own.Requests = facts.MergeResourceLists(overrides.Own.Requests, corev1.ResourceList{name: request})
 		delete(forTemplate.Own.Requests, name)
 		delete(forTemplate.Own.Limits, name)
 	}
 	if len(settings) == 0 {
 		return p, false
 	}
-	p = plan{steps: v.patchBounds(container.Name, bounds).Manual(), delivery: fromPodSpec, applies: applies, summary: fmt.Sprintf(
+	p = plan{steps: v.patchBounds(container.Name, bounds).Manual(), delivery: deliverFromPodSpec, overrides: overrides, summary: fmt.Sprintf(
 		"%s To apply it, set %s for container %s in the containerPolicies of %s %s, which overrides the template, then recreate the pod.", in.summary, check.Join(settings), container.Name, vpaKind, check.Truncate(v.Name, 80))}
 	if where := facts.ReadSources(in.pod.Snap).OriginOf(&v.meta, nil).DescribeSourceOfTruth(facts.KindAndName(vpaKind, v.Name)); where != "" {
 		p.steps = p.steps.InSource().In(where)

@@ -17,28 +17,28 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// probe is a pod of a workload without and with the change. The rules see each alone on a node, so that a new finding is due to that
-// workload wherever the scheduler puts it, and no other pod's blocker hides it. before is nil if the workload has no pod.
-type probe struct{ before, after *corev1.Pod }
+// podProbe is a workload's pod before and after the change. The rules check each pod alone on a node, so that a new finding is caused by
+// that workload wherever it is scheduled, and no other pod's blocker hides it. before is nil if the workload has no pod.
+type podProbe struct{ before, after *corev1.Pod }
 
-// judgeBlockers runs the rules about blockers on each workload whose pods or PodDisruptionBudgets change.
-func (a *assessment) judgeBlockers() {
+// checkBlockers reports the scale-down blockers that the change adds to workloads whose pods or PodDisruptionBudgets it edits.
+func (a *assessment) checkBlockers() {
 	key := func(finding report.Finding) []string { return []string{finding.Key} }
 	for _, round := range a.probeRounds() {
-		olds := map[string]*corev1.Pod{}
-		news := map[string]*corev1.Pod{}
+		oldPods := map[string]*corev1.Pod{}
+		newPods := map[string]*corev1.Pod{}
 		for node, pods := range round {
-			olds[node] = pods.before
-			news[node] = pods.after
+			oldPods[node] = pods.before
+			newPods[node] = pods.after
 		}
-		before := sync.OnceValue(func() func(string) []report.Finding {
-			return a.Rules.Blockers(a.Cluster.With(withOnlyPods(a.before, olds)))
+		blockersBefore := sync.OnceValue(func() func(string) []report.Finding {
+			return a.Rules.Blockers(a.Cluster.With(withOnlyPods(a.before, oldPods)))
 		})
-		after := a.Rules.Blockers(a.Cluster.With(withOnlyPods(a.after, news)))
+		blockersAfter := a.Rules.Blockers(a.Cluster.With(withOnlyPods(a.after, newPods)))
 		for _, node := range slices.Sorted(maps.Keys(round)) {
-			found := after(node)
+			found := blockersAfter(node)
 			if len(found) > 0 && round[node].before != nil {
-				found = addedFindings(before()(node), found, key)
+				found = addedFindings(blockersBefore()(node), found, key)
 			}
 			for _, finding := range found {
 				name := scaledown.WorkloadName(round[node].after)
@@ -49,8 +49,9 @@ func (a *assessment) judgeBlockers() {
 	}
 }
 
-// probeRounds assigns a node to each workload that needs a probe. Workloads that share a node are in different rounds.
-func (a *assessment) probeRounds() (rounds []map[string]probe) {
+// probeRounds assigns a node to each workload whose pod or PodDisruptionBudgets change, so that its pod can be checked alone there. Each
+// round maps node names to pods. Workloads that share a node are in different rounds.
+func (a *assessment) probeRounds() (rounds []map[string]podProbe) {
 	hosts := autoscaledNodes(&a.after)
 	if len(hosts) == 0 {
 		return nil
@@ -58,24 +59,24 @@ func (a *assessment) probeRounds() (rounds []map[string]probe) {
 	before := samplePods(&a.before, hosts)
 	after := samplePods(&a.after, hosts)
 	names := slices.Sorted(maps.Keys(hosts))
-	probes := map[string]int{}
+	probesByNode := map[string]int{}
 	for _, name := range slices.Sorted(maps.Keys(after)) {
-		pods := probe{before: before[name], after: after[name]}
-		if !disruption.IsReschedulable(pods.after) || (pods.before == pods.after && same(pdbsOf(&a.before, pods.before), pdbsOf(&a.after, pods.after))) {
+		pods := podProbe{before: before[name], after: after[name]}
+		if !disruption.IsReschedulable(pods.after) || (pods.before == pods.after && deepEqual(pdbsOf(&a.before, pods.before), pdbsOf(&a.after, pods.after))) {
 			continue
 		}
 		node := pods.after.Spec.NodeName
 		if node == "" {
-			node = standInNode(pods.after, names, hosts, probes)
+			node = pickProbeNode(pods.after, names, hosts, probesByNode)
 		}
 		if hosts[node] == nil {
 			continue
 		}
-		if probes[node] == len(rounds) {
-			rounds = append(rounds, map[string]probe{})
+		if probesByNode[node] == len(rounds) {
+			rounds = append(rounds, map[string]podProbe{})
 		}
-		rounds[probes[node]][node] = pods
-		probes[node]++
+		rounds[probesByNode[node]][node] = pods
+		probesByNode[node]++
 	}
 	return rounds
 }
@@ -124,9 +125,9 @@ func autoscaledNodes(overlay *scaledown.Overlay) map[string]*disruption.Node {
 	return nodes
 }
 
-// standInNode picks the node for the probe of an unscheduled pod: the one with the fewest probes, preferably among those that match its
-// node selector. A pod that no node suits gets a new one, for which any stands.
-func standInNode(pod *corev1.Pod, names []string, hosts map[string]*disruption.Node, probes map[string]int) string {
+// pickProbeNode returns the node on which to check an unscheduled pod: the one with the fewest probes, preferably among those that match
+// its node selector. If none matches, the autoscaler would add a node, so any node can represent it.
+func pickProbeNode(pod *corev1.Pod, names []string, hosts map[string]*disruption.Node, probes map[string]int) string {
 	selector := labels.SelectorFromSet(pod.Spec.NodeSelector)
 	matching := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !selector.Matches(labels.Set(hosts[name].Labels())) })
 	if len(matching) == 0 {

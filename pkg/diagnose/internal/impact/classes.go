@@ -17,7 +17,7 @@ import (
 func (a *assessment) compareClasses(classes []diff.Change) (map[karpenter.NodeClassRef]nodeclass.Difference, error) {
 	hasNodes := map[karpenter.NodeClassRef]bool{}
 	for name, old := range a.before.Cluster.Pools {
-		if pool := a.after.Cluster.Pools[name]; pool != nil && classOf(pool) == classOf(old) && len(a.membersOf(name)) > 0 {
+		if pool := a.after.Cluster.Pools[name]; pool != nil && classOf(pool) == classOf(old) && len(a.nodesOfPool(name)) > 0 {
 			hasNodes[classOf(pool)] = true
 		}
 	}
@@ -37,7 +37,7 @@ func (a *assessment) compareClasses(classes []diff.Change) (map[karpenter.NodeCl
 				a.addUnchecked(class.String(), gap+", and a change can replace every node that uses it")
 			}
 		default: // a NodeClass without nodes is not read from the cluster, so it may be unchanged
-			a.applied.Changed = slices.DeleteFunc(a.applied.Changed, func(listed report.PlanChange) bool {
+			a.result.Changed = slices.DeleteFunc(a.result.Changed, func(listed report.PlanChange) bool {
 				return listed.Action == report.ObjectApplied && listed.Object == class.String()
 			})
 		}
@@ -63,7 +63,7 @@ func compareClass(class diff.Change) (difference nodeclass.Difference, gap strin
 	}
 	difference = nodeclass.Compare(old, next)
 	switch {
-	case !old.Whole():
+	case !old.IsComplete():
 		return difference, "the bundle lacks some fields of this NodeClass"
 	case len(difference.Unknown) > 0:
 		return difference, "the effect of " + check.Clip(strings.Join(difference.Unknown, ", ")) + " is not known"

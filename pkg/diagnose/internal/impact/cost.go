@@ -16,23 +16,23 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// reportCost adds the difference between the two forecasts, and why it appears.
+// reportCost adds a consequence with the difference in cost between the forecasts without and with the change, and its cause.
 func (a *assessment) reportCost(outlook *plan.Outlook, all *workloads) {
 	if !outlook.ChangesCost {
 		return
 	}
 	consequence := report.PlanConsequence{Kind: report.ConsequenceCost, Severity: report.Warning, Title: "Cost"}
 	verb := "adds"
-	why := a.whyLarger(all)
+	why := a.costIncreaseReason(all)
 	if outlook.Effect.Saving > 0 {
 		consequence.Severity = report.Info
 		verb = "saves"
-		why = a.whySmaller(outlook, all)
+		why = a.savingReason(outlook, all)
 	}
 	amount := describeAmount(outlook.Plan)
 	consequence.Headline = fmt.Sprintf("this change %s %s", verb, amount)
-	a.applied.Nodes = fmt.Sprintf("%d → %d, which %s %s: %s.", outlook.Plan.Settled.Nodes, outlook.Plan.Steps[0].After.Nodes, verb, amount, why)
-	a.add(consequence)
+	a.result.Nodes = fmt.Sprintf("%d → %d, which %s %s: %s.", outlook.Plan.Settled.Nodes, outlook.Plan.Steps[0].After.Nodes, verb, amount, why)
+	a.addConsequence(consequence)
 }
 
 // describeAmount returns the size of a plan's saving or cost, such as "$280/month (50%)".
@@ -47,8 +47,8 @@ func describeAmount(forecast *report.Plan) string {
 	return amount
 }
 
-// demand says in which directions the change moves the requests of workloads.
-func demand(all *workloads) (grows, shrinks bool) {
+// demandChange reports whether the change increases or decreases the total requests of any workload. Both results can be true.
+func demandChange(all *workloads) (grows, shrinks bool) {
 	for _, rollout := range all.rollouts {
 		if rollout.hasReplicas() {
 			grows = grows || rollout.replicas > len(rollout.pods)
@@ -66,22 +66,24 @@ func demand(all *workloads) (grows, shrinks bool) {
 	return grows, shrinks
 }
 
-func (a *assessment) whyLarger(all *workloads) string {
-	switch grows, _ := demand(all); {
+// costIncreaseReason returns a phrase that explains why the change makes the cluster more expensive.
+func (a *assessment) costIncreaseReason(all *workloads) string {
+	switch grows, _ := demandChange(all); {
 	case grows:
 		return "more pods or higher requests need more capacity"
-	case len(a.applied.Drift) > 0 || len(a.after.Cluster.Pools) < len(a.before.Cluster.Pools):
+	case len(a.result.Drift) > 0 || len(a.after.Cluster.Pools) < len(a.before.Cluster.Pools):
 		return "the replacements cost more than the nodes that go"
 	}
 	return "new constraints or blockers need nodes that the cluster would otherwise do without"
 }
 
-func (a *assessment) whySmaller(outlook *plan.Outlook, all *workloads) string {
+// savingReason returns a phrase that explains why the change makes the cluster cheaper.
+func (a *assessment) savingReason(outlook *plan.Outlook, all *workloads) string {
 	freedBy := map[placement.Step]bool{}
 	for _, node := range outlook.Effect.Frees {
 		freedBy[outlook.After.Commands[outlook.After.Removes[node]].Step] = true
 	}
-	switch _, shrinks := demand(all); {
+	switch _, shrinks := demandChange(all); {
 	case shrinks:
 		return "fewer pods or lower requests let the autoscaler remove nodes"
 	case freedBy[placement.Drift]:
@@ -94,7 +96,7 @@ func (a *assessment) whySmaller(outlook *plan.Outlook, all *workloads) string {
 
 const spot = "spot"
 
-// reportSpot adds the NodePools and workloads whose pods can run on spot nodes only with the change.
+// reportSpot adds a consequence that names the NodePools and workloads that the change newly allows to use spot nodes.
 func (a *assessment) reportSpot(outlook *plan.Outlook, pools []edit[karpenter.NodePool], rollouts []*Rollout) {
 	var names []string
 	for _, change := range pools {
@@ -107,7 +109,7 @@ func (a *assessment) reportSpot(outlook *plan.Outlook, pools []edit[karpenter.No
 	}
 	hasSpot := slices.ContainsFunc(slices.Collect(maps.Values(a.after.Cluster.Pools)), allowsSpot)
 	for _, rollout := range rollouts {
-		if rollout.sample == nil || rollout.After == nil {
+		if rollout.newestPod == nil || rollout.After == nil {
 			continue
 		}
 		old := rollout.Before.Spec.NodeSelector[karpenter.CapacityTypeLabel]
@@ -121,8 +123,8 @@ func (a *assessment) reportSpot(outlook *plan.Outlook, pools []edit[karpenter.No
 		return
 	}
 	a.raiseRisk(report.Interruptions)
-	a.add(report.PlanConsequence{
-		Kind: report.ConsequenceSpot, Severity: report.Warning, Title: "Spot", Headline: "this change allows spot nodes for " + someOf(names),
+	a.addConsequence(report.PlanConsequence{
+		Kind: report.ConsequenceSpot, Severity: report.Warning, Title: "Spot", Headline: "this change allows spot nodes for " + joinAbbreviated(names),
 		Pods: "The provider can interrupt a spot node with 2 minutes' notice or less, whatever PodDisruptionBudgets, budgets and do-not-disrupt say.",
 	})
 }

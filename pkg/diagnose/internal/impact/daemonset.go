@@ -12,10 +12,10 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/objectref"
 )
 
-// rollOutDaemonSet gives each node that a DaemonSet selects its next pod. It returns the nodes that have no room for it because of the
-// change. No autoscaler adds a node for such a pod.
+// rollOutDaemonSet simulates the rollout of a changed DaemonSet to each node that it selects. It returns the nodes that have no room for
+// the new pod because of the change. No autoscaler adds a node for such a pod.
 func (a *assessment) rollOutDaemonSet(schedule *schedule, rollout *Rollout) (full []string) {
-	if rollout.After != nil && same(rollout.Before, rollout.After) {
+	if rollout.After != nil && deepEqual(rollout.Before, rollout.After) {
 		return nil
 	}
 	running := map[string]*corev1.Pod{}
@@ -32,14 +32,14 @@ func (a *assessment) rollOutDaemonSet(schedule *schedule, rollout *Rollout) (ful
 		}
 		node := schedule.hosts[state.Node.Name]
 		old := running[node.node.Name]
-		pod := schedule.withBoundVolumes(rollout.addedPod(rollout.After, i, a.now()))
+		pod := schedule.dropUnboundVolumes(rollout.newReplica(rollout.After, i, a.now()))
 		pod.Spec.Affinity = rollout.templates.next.Spec.Affinity // the controller pins each pod to its node
 		selectedBefore := rollout.templates.old != nil && node.admits(withTolerationsOf(rollout.Before, rollout.templates.old))
 		if staysSelected := old != nil && !selectedBefore; !staysSelected && !node.admits(pod) {
 			continue
 		}
-		needsNoMore := old != nil && !exceeds(requestsOf(pod), requestsOf(old))
-		if needsNoMore || schedule.makeRoom(node, pod) {
+		fitsInOldRequests := old != nil && !exceeds(requestsOf(pod), requestsOf(old))
+		if fitsInOldRequests || schedule.makeRoom(node, pod) {
 			node.add(pod)
 		} else if wasPending := old == nil && selectedBefore; !wasPending {
 			full = append(full, node.node.Name)
@@ -48,14 +48,15 @@ func (a *assessment) rollOutDaemonSet(schedule *schedule, rollout *Rollout) (ful
 	return full
 }
 
-// withTolerationsOf returns a template with the tolerations that the controller and admission gave a pod.
+// withTolerationsOf returns a pod with the spec of template and the tolerations of pod, which include those that the controller and
+// admission added.
 func withTolerationsOf(pod, template *corev1.Pod) *corev1.Pod {
 	tolerant := &corev1.Pod{Spec: template.Spec}
 	tolerant.Spec.Tolerations = pod.Spec.Tolerations
 	return tolerant
 }
 
-// makeRoom reports whether a pod fits on a node. If it has to preempt pods of a lower priority, these become pending.
+// makeRoom reports whether a pod fits on a node. If necessary, it preempts pods of a lower priority, which become pending.
 func (s *schedule) makeRoom(node *host, pod *corev1.Pod) bool {
 	if node.hasRoomFor(pod) {
 		return true
@@ -66,20 +67,20 @@ func (s *schedule) makeRoom(node *host, pod *corev1.Pod) bool {
 	})
 	slices.SortStableFunc(victims, func(left, right *corev1.Pod) int { return cmp.Compare(priority(left), priority(right)) })
 	trial := &host{node: node.node, pods: slices.Clone(node.pods)}
-	needed := slices.IndexFunc(victims, func(victim *corev1.Pod) bool {
+	lastVictim := slices.IndexFunc(victims, func(victim *corev1.Pod) bool {
 		trial.remove(victim)
 		return trial.hasRoomFor(pod)
 	})
-	for _, victim := range victims[:needed+1] {
+	for _, victim := range victims[:lastVictim+1] {
 		node.remove(victim)
 		recreated := *victim
 		recreated.Spec.NodeName = ""
 		s.addPending(&recreated)
 	}
-	return needed >= 0
+	return lastVictim >= 0
 }
 
-// replaceDaemonSets updates the list by which the forecast reserves room on every node.
+// replaceDaemonSets applies the changed DaemonSets to the list that the forecast uses to reserve capacity on every node.
 func (a *assessment) replaceDaemonSets(rollouts []*Rollout) {
 	if a.after.Known.DaemonSets == nil {
 		return

@@ -73,6 +73,7 @@ func decodeChanges(all []diff.Change, question Question) (*changes, error) {
 	return decoded, nil
 }
 
+// addEdit decodes the object as it is after the change, unless the change deletes it, and appends the result to edits.
 func addEdit[T any](edits *[]edit[T], change diff.Change, decode func(map[string]any) (*T, error)) (err error) {
 	decoded := edit[T]{Change: change}
 	if change.After != nil {
@@ -92,6 +93,7 @@ func decodeAs[T any](value any) (*T, error) {
 	return decoded, json.Unmarshal(data, decoded)
 }
 
+// decodePool decodes a NodePool. Unless a Go caller passed it as a typed object, it rejects a partial object and an invalid template.
 func decodePool(file *revision.Manifest, object map[string]any, question Question) (*karpenter.NodePool, error) {
 	pool, err := nodepoolfile.Decode(file.APIVersion, revision.Encode(object), question.KarpenterVersion)
 	if err != nil {
@@ -114,12 +116,13 @@ func validateClass(change diff.Change) error {
 		return nil
 	}
 	class, err := provider.Decode(change.Manifest.JSON)
-	if err == nil && !class.Whole() {
+	if err == nil && !class.IsComplete() {
 		err = fmt.Errorf("the %s has no spec.%s: give the whole object, not a patch", change.Kind, provider.Required)
 	}
 	return err
 }
 
+// decodePDB decodes a PodDisruptionBudget. It returns an error if the object has no selector, or if the API server would reject it.
 func decodePDB(object map[string]any) (*policyv1.PodDisruptionBudget, error) {
 	const rejected = "the API server would reject this PodDisruptionBudget: "
 	pdb, err := decodeAs[policyv1.PodDisruptionBudget](object)
@@ -142,6 +145,7 @@ func decodePDB(object map[string]any) (*policyv1.PodDisruptionBudget, error) {
 	return pdb, nil
 }
 
+// decodeHPA decodes the spec of a HorizontalPodAutoscaler. It returns an error if the API server would reject its target or replicas.
 func decodeHPA(object map[string]any) (*autoscalingv2.HorizontalPodAutoscaler, error) {
 	hpa, err := decodeAs[autoscalingv2.HorizontalPodAutoscaler](map[string]any{"spec": object["spec"]})
 	if err != nil {
@@ -153,6 +157,8 @@ func decodeHPA(object map[string]any) (*autoscalingv2.HorizontalPodAutoscaler, e
 	return hpa, nil
 }
 
+// decodeWorkload returns the replicas and the pod template of a workload. It returns an error if the template has no containers, or if the
+// replicas are out of range.
 func decodeWorkload(kind string, object map[string]any) (*workloadSpec, error) {
 	spec, err := decodeAs[struct {
 		Replicas *int32

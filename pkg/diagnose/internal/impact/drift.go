@@ -53,10 +53,10 @@ func (a *assessment) applyDrift(objects *changes) error {
 		pool := a.after.Cluster.Pools[name]
 		certain, possible := findDriftedNodes(a.before.Cluster.Pools[name], pool, classes[classOf(pool)], members[name])
 		if len(certain.nodes) > 0 {
-			a.applied.Drift = append(a.applied.Drift, summarizeDrift(fixer, pool, certain, len(members[name])))
+			a.result.Drift = append(a.result.Drift, summarizeDrift(fixer, pool, certain, len(members[name])))
 		}
 		if len(possible.nodes) > 0 {
-			a.applied.MayDrift = append(a.applied.MayDrift, summarizeDrift(fixer, pool, possible, len(members[name])))
+			a.result.MayDrift = append(a.result.MayDrift, summarizeDrift(fixer, pool, possible, len(members[name])))
 		}
 		for _, node := range certain.nodes {
 			drifts[node] = true
@@ -76,8 +76,8 @@ func (a *assessment) applyDrift(objects *changes) error {
 	return nil
 }
 
-// summarizeDrift says for a pool of poolSize nodes which workloads move, what blocks the replacement, and at which pace the disruption
-// budgets allow it.
+// summarizeDrift describes the drift in a NodePool of poolSize nodes: which workloads move, what blocks the replacement, and how many nodes
+// the disruption budgets allow at a time.
 func summarizeDrift(fixer *scaledown.Fixer, pool *karpenter.NodePool, drifted driftedNodes, poolSize int) report.PlanDrift {
 	drift := report.PlanDrift{NodePool: pool.Name, Fields: drifted.fields, NodeClassFields: drifted.classFields}
 	if class := classOf(pool); len(drifted.classFields) > 0 {
@@ -103,7 +103,7 @@ func summarizeDrift(fixer *scaledown.Fixer, pool *karpenter.NodePool, drifted dr
 	return drift
 }
 
-// lastingBlockers names the rows of the table of blockers that keep Karpenter from replacing a node until someone makes an edit.
+// lastingBlockers returns the names of the blockers that prevent Karpenter from replacing a node until the user removes them.
 func lastingBlockers(fixer *scaledown.Fixer, node *disruption.Node) (names []string) {
 	failed := slices.DeleteFunc(fixer.Cluster.Blockers(node, fixer.Known.Now), func(blocker disruption.Blocker) bool {
 		row := scaledown.BlockerOf(blocker.Check)
@@ -127,7 +127,7 @@ func findDriftedNodes(old, pool *karpenter.NodePool, class nodeclass.Difference,
 				causes = append(causes, "spec.requirements["+label+"]")
 			}
 		}
-		effect, classFields := class.On(nodeclass.Node{ImageID: node.NodeClaim.Status.ImageID, Reserved: node.Labels()[karpenter.CapacityTypeLabel] == "reserved"})
+		effect, classFields := class.EffectOn(nodeclass.Node{ImageID: node.NodeClaim.Status.ImageID, Reserved: node.Labels()[karpenter.CapacityTypeLabel] == "reserved"})
 		switch {
 		case node.NodeClaim.IsTrue(karpenter.ConditionDrifted):
 			continue
@@ -146,7 +146,7 @@ func findDriftedNodes(old, pool *karpenter.NodePool, class nodeclass.Difference,
 // (pkg/apis/v1/nodepool.go:Hash). The hash distinguishes an empty list or map from an absent one, and ignores order.
 func changedHashFields(left, right *karpenter.NodeClaimTemplate) (fields []string) {
 	sameTaints := func(a, b []corev1.Taint) bool {
-		return (a == nil) == (b == nil) && same(sortedTaints(a), sortedTaints(b))
+		return (a == nil) == (b == nil) && deepEqual(sortedTaints(a), sortedTaints(b))
 	}
 	sameMap := func(a, b map[string]string) bool { return (a == nil) == (b == nil) && maps.Equal(a, b) }
 	for field, equal := range map[string]bool{
@@ -156,7 +156,7 @@ func changedHashFields(left, right *karpenter.NodeClaimTemplate) (fields []strin
 		"spec.startupTaints":          sameTaints(left.Spec.StartupTaints, right.Spec.StartupTaints),
 		"spec.nodeClassRef":           left.Spec.NodeClassRef == right.Spec.NodeClassRef,
 		"spec.expireAfter":            left.Spec.ExpireAfter.Set == right.Spec.ExpireAfter.Set && left.Spec.ExpireAfter.Duration == right.Spec.ExpireAfter.Duration,
-		"spec.terminationGracePeriod": same(left.Spec.TerminationGracePeriod, right.Spec.TerminationGracePeriod),
+		"spec.terminationGracePeriod": deepEqual(left.Spec.TerminationGracePeriod, right.Spec.TerminationGracePeriod),
 	} {
 		if !equal {
 			fields = append(fields, field)

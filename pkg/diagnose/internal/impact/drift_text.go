@@ -13,20 +13,21 @@ import (
 
 // reportDrift counts the drifted nodes that the forecast does not replace, and adds the consequences of certain and possible drift.
 func (a *assessment) reportDrift(outlook *plan.Outlook) {
-	for i, drift := range a.applied.Drift {
-		a.applied.Drift[i].Remaining = len(slices.DeleteFunc(slices.Clone(drift.Nodes), outlook.After.Removed))
+	for i, drift := range a.result.Drift {
+		a.result.Drift[i].Remaining = len(slices.DeleteFunc(slices.Clone(drift.Nodes), outlook.After.Removed))
 	}
-	if len(a.applied.Drift) > 0 {
-		a.add(describeDrift(a.applied.Drift, a.Cluster.At, "replaces", "drifts"))
+	if len(a.result.Drift) > 0 {
+		a.addConsequence(describeDrift(a.result.Drift, a.Cluster.At, "replaces", "drifts"))
 	}
-	if len(a.applied.MayDrift) > 0 {
-		possible := describeDrift(a.applied.MayDrift, a.Cluster.At, "may replace", "may drift")
+	if len(a.result.MayDrift) > 0 {
+		possible := describeDrift(a.result.MayDrift, a.Cluster.At, "may replace", "may drift")
 		possible.Cause += " Only the cloud provider knows what the new terms select."
-		a.add(possible)
+		a.addConsequence(possible)
 	}
 }
 
-// stuckNodes counts the drifted nodes that the forecast did not replace, although their budgets are open and nothing protects them.
+// stuckNodes returns the number of drifted nodes that the forecast did not replace, although the disruption budgets allow it and nothing
+// blocks them.
 func stuckNodes(drift report.PlanDrift, now time.Time) int {
 	if drift.AtOnce == 0 || drift.Starts.After(now) {
 		return 0
@@ -36,43 +37,45 @@ func stuckNodes(drift report.PlanDrift, now time.Time) int {
 
 // driftTally sums the drift of several NodePools.
 type driftTally struct {
-	nodes, held, stuck            int
-	pools, causes, moves, holders []string
-	// closed is set if the budgets of a pool allow no replacement.
-	closed bool
+	nodes, blocked, stuck                   int
+	pools, causes, movedWorkloads, blockers []string
+	// blockedByBudget is true if the disruption budgets of a NodePool allow no replacement.
+	blockedByBudget bool
 }
 
+// tallyDrift adds up the drifted nodes of several NodePools, and merges their causes, blockers and moved workloads.
 func tallyDrift(all []report.PlanDrift, now time.Time) (tally driftTally) {
 	for _, drift := range all {
 		tally.nodes += len(drift.Nodes)
-		tally.held += drift.Held
+		tally.blocked += drift.Held
 		tally.stuck += stuckNodes(drift, now)
-		tally.closed = tally.closed || drift.AtOnce == 0
+		tally.blockedByBudget = tally.blockedByBudget || drift.AtOnce == 0
 		tally.pools = append(tally.pools, drift.NodePool)
 		tally.causes = sortedUnion(tally.causes, driftCauses(drift))
-		tally.holders = sortedUnion(tally.holders, drift.HeldBy)
+		tally.blockers = sortedUnion(tally.blockers, drift.HeldBy)
 		if drift.AtOnce > 0 {
-			tally.moves = sortedUnion(tally.moves, drift.Moves)
+			tally.movedWorkloads = sortedUnion(tally.movedWorkloads, drift.Moves)
 		}
 	}
 	return tally
 }
 
-// describeDrift uses the verb replaces, unless some of the nodes would stay.
-func describeDrift(all []report.PlanDrift, now time.Time, replaces, drifts string) report.PlanConsequence {
+// describeDrift returns the consequence for the drifted nodes of some NodePools. Its headline uses replaceVerb if all of them would be
+// replaced, and otherwise driftVerb.
+func describeDrift(all []report.PlanDrift, now time.Time, replaceVerb, driftVerb string) report.PlanConsequence {
 	tally := tallyDrift(all, now)
-	verb := replaces
-	if tally.closed || tally.held+tally.stuck > 0 {
-		verb = drifts
+	verb := replaceVerb
+	if tally.blockedByBudget || tally.blocked+tally.stuck > 0 {
+		verb = driftVerb
 	}
 	consequence := report.PlanConsequence{
 		Kind: report.ConsequenceDrift, Severity: report.Warning, Title: "Drift",
-		Headline: fmt.Sprintf("this change %s %s of %s %s", verb, check.Plural(tally.nodes, "node"), check.Noun(len(all), "NodePool"), someOf(tally.pools)),
-		Cause:    "It edits " + someOf(tally.causes) + ".",
-		Pods:     describeMoves(tally.moves),
+		Headline: fmt.Sprintf("this change %s %s of %s %s", verb, check.Plural(tally.nodes, "node"), check.Noun(len(all), "NodePool"), joinAbbreviated(tally.pools)),
+		Cause:    "It edits " + joinAbbreviated(tally.causes) + ".",
+		Pods:     describeMoves(tally.movedWorkloads),
 	}
-	if tally.held > 0 {
-		consequence.Pods = check.Sentences(consequence.Pods, fmt.Sprintf("%s cannot be replaced: %s.", check.Plural(tally.held, "node"), someOf(tally.holders)))
+	if tally.blocked > 0 {
+		consequence.Pods = check.Sentences(consequence.Pods, fmt.Sprintf("%s cannot be replaced: %s.", check.Plural(tally.blocked, "node"), joinAbbreviated(tally.blockers)))
 	}
 	if tally.stuck > 0 {
 		consequence.Pods = check.Sentences(consequence.Pods, fmt.Sprintf("The simulation found no replacement for %s.", check.Plural(tally.stuck, "node")))
@@ -87,6 +90,7 @@ func describeDrift(all []report.PlanDrift, now time.Time, replaces, drifts strin
 	return consequence
 }
 
+// driftCauses returns phrases that name the fields of the NodePool and of its NodeClass that cause the drift.
 func driftCauses(drift report.PlanDrift) (causes []string) {
 	if len(drift.Fields) > 0 {
 		causes = append(causes, strings.Join(drift.Fields, ", ")+" in the NodePool's template")
@@ -97,7 +101,8 @@ func driftCauses(drift report.PlanDrift) (causes []string) {
 	return causes
 }
 
-// driftPace continues a sentence about a pool's drifted nodes.
+// driftPace returns a clause that says how fast the drifted nodes are replaced, such as ", 2 at a time, starting now". It returns "" if all
+// of them are blocked.
 func driftPace(drift report.PlanDrift, now time.Time) string {
 	switch {
 	case drift.AtOnce == 0:

@@ -28,8 +28,8 @@ type PoolForecast struct {
 	Unreplaced int
 }
 
-// addFinding reports a new finding about an object of the files. It drops the fixes, whose commands would edit the cluster and not the
-// files.
+// addFinding reports a new finding about an object in the manifests. It drops the fixes, because their commands would edit the cluster and
+// not the files.
 func (a *assessment) addFinding(found report.Finding, subject report.Subject, title, headline string) {
 	finding := report.NewFinding(found.Code, found.Confidence, subject, found.Summary, found.Because...)
 	finding.Severity = found.Severity
@@ -40,21 +40,21 @@ func (a *assessment) addFinding(found report.Finding, subject report.Subject, ti
 	if found.Severity == report.Info {
 		severity = report.Info
 	}
-	a.add(report.PlanConsequence{Kind: report.ConsequenceFinding, Code: found.Code, Severity: severity, Title: cmp.Or(title, "New problem"), Headline: headline,
+	a.addConsequence(report.PlanConsequence{Kind: report.ConsequenceFinding, Code: found.Code, Severity: severity, Title: cmp.Or(title, "New problem"), Headline: headline,
 		Cause: found.Summary, Fix: check.Capitalize(cmp.Or(found.ShortFix, found.Code.Fix()))})
 }
 
-// addFindingOf is addFinding with the finding's own title and headline.
-func (a *assessment) addFindingOf(subject report.Subject, found report.Finding) {
+// addTitledFinding reports a new finding about subject, with the finding's own title and headline.
+func (a *assessment) addTitledFinding(subject report.Subject, found report.Finding) {
 	name := objectref.Object{Kind: subject.Kind, Namespace: subject.Namespace, Name: subject.Name}
 	a.addFinding(found, subject, found.Title, name.String()+": "+cmp.Or(found.Headline, check.Headline(found.Summary)))
 }
 
-// judgeRollouts runs the rules about a pod on the next pod of each workload.
-func (a *assessment) judgeRollouts(rollouts []*Rollout) {
+// checkRollouts runs the pod rules on the new pod of each changed workload, and reports the findings that the old pod does not have.
+func (a *assessment) checkRollouts(rollouts []*Rollout) {
 	container := func(finding report.Finding) []string { return []string{finding.Subject.Container} }
 	for _, rollout := range rollouts {
-		if rollout.After == nil || same(rollout.Before, rollout.After) {
+		if rollout.After == nil || deepEqual(rollout.Before, rollout.After) {
 			continue
 		}
 		found := a.Rules.Spec(rollout.After)
@@ -62,7 +62,7 @@ func (a *assessment) judgeRollouts(rollouts []*Rollout) {
 			found = addedFindings(a.Rules.Spec(rollout.Before), found, container)
 		}
 		for _, finding := range append(check.Output(a.Rules.Rollout(rollout)), found...) {
-			a.addFindingOf(rollout.Subject(finding.Subject.Container), finding)
+			a.addTitledFinding(rollout.Subject(finding.Subject.Container), finding)
 		}
 		a.checkUsageWasRead(rollout)
 		a.checkRenamedContainers(rollout)
@@ -71,11 +71,11 @@ func (a *assessment) judgeRollouts(rollouts []*Rollout) {
 
 // checkUsageWasRead adds a gap for a lower memory limit that no rule could compare with usage.
 func (a *assessment) checkUsageWasRead(rollout *Rollout) {
-	if rollout.Used == nil {
+	if rollout.PeakUsage == nil {
 		return
 	}
 	for _, container := range facts.ContainersOf(rollout.After) {
-		if _, measured := rollout.Used(container.Name, corev1.ResourceMemory); measured || container.RunsToCompletion() {
+		if _, measured := rollout.PeakUsage(container.Name, corev1.ResourceMemory); measured || container.RunsToCompletion() {
 			continue
 		}
 		if rollout.LowersLimit(container.Name, corev1.ResourceMemory) {
@@ -88,11 +88,11 @@ func (a *assessment) checkUsageWasRead(rollout *Rollout) {
 // checkRenamedContainers adds a gap for a new container whose memory limit is below the usage of a removed one. The files do not say
 // whether both run the same program.
 func (a *assessment) checkRenamedContainers(rollout *Rollout) {
-	if rollout.Used == nil {
+	if rollout.PeakUsage == nil {
 		return
 	}
 	for _, removed := range containersOnlyIn(rollout.Before, rollout.After) {
-		used, measured := rollout.Used(removed.Name, corev1.ResourceMemory)
+		used, measured := rollout.PeakUsage(removed.Name, corev1.ResourceMemory)
 		for _, added := range containersOnlyIn(rollout.After, rollout.Before) {
 			limit := added.Resources.Limits.Memory()
 			if measured && !limit.IsZero() && limit.AsApproximateFloat64() < used {
@@ -112,56 +112,60 @@ func containersOnlyIn(pod, other *corev1.Pod) (only []facts.Container) {
 	return only
 }
 
-// judgePools runs the rules about a NodePool on those that the change edits or drifts.
-func (a *assessment) judgePools(outlook *plan.Outlook, edits []edit[karpenter.NodePool]) error {
+// checkPools runs the NodePool rules on the added and changed NodePools, and reports the findings that the change introduces.
+func (a *assessment) checkPools(outlook *plan.Outlook, edits []edit[karpenter.NodePool]) error {
 	var oldPools, newPools []karpenter.NodePool
 	for _, change := range edits {
 		if change.next == nil {
 			continue
 		}
-		a.judgeForecast(outlook, change.Name)
+		a.checkPoolForecast(outlook, change.Name)
 		old := a.before.Cluster.Pools[change.Name]
 		switch {
 		case old == nil:
 			newPools = append(newPools, *change.next)
-		case !reflect.DeepEqual(old.Disruption(), change.next.Disruption()) || !same(old.Spec.Limits, change.next.Spec.Limits):
-			oldPools = append(oldPools, settledPool(*old, outlook.Before))
-			newPools = append(newPools, settledPool(*change.next, outlook.After))
+		case !reflect.DeepEqual(old.Disruption(), change.next.Disruption()) || !deepEqual(old.Spec.Limits, change.next.Spec.Limits):
+			oldPools = append(oldPools, withForecastResources(*old, outlook.Before))
+			newPools = append(newPools, withForecastResources(*change.next, outlook.After))
 		}
 	}
 	before, beforeErr := a.settingFindings(a.before, oldPools)
 	after, afterErr := a.settingFindings(a.after, newPools)
 	for _, pool := range newPools {
 		for _, finding := range addedFindings(before[pool.Name], after[pool.Name], reasonsInKey) {
-			a.addFindingOf(finding.Subject, finding)
+			a.addTitledFinding(finding.Subject, finding)
 		}
 	}
 	return cmp.Or(beforeErr, afterErr)
 }
 
-func (a *assessment) judgeForecast(outlook *plan.Outlook, pool string) {
+// checkPoolForecast reports the problems that the forecast shows for a NodePool, such as drifted nodes that cannot be replaced. It does
+// nothing if the forecast is incomplete.
+func (a *assessment) checkPoolForecast(outlook *plan.Outlook, pool string) {
 	if !outlook.After.Complete() {
 		return
 	}
 	forecast := &PoolForecast{Name: pool, LosesInstanceTypes: outlook.After.LacksInstanceTypes(pool) && !outlook.Before.LacksInstanceTypes(pool)}
-	for _, drift := range a.applied.Drift {
+	for _, drift := range a.result.Drift {
 		if drift.NodePool == pool && len(outlook.After.Doubts) == 0 {
 			forecast.Unreplaced = stuckNodes(drift, a.Cluster.At)
 		}
 	}
 	for _, finding := range check.Output(a.Rules.Pool(forecast)) {
-		a.addFindingOf(finding.Subject, finding)
+		a.addTitledFinding(finding.Subject, finding)
 	}
 }
 
-// settledPool returns a NodePool with the resources that it uses at the end of a forecast.
-func settledPool(pool karpenter.NodePool, forecast *scaledown.Settlement) karpenter.NodePool {
+// withForecastResources returns the NodePool with status.resources set to its usage at the end of the forecast, if that is complete.
+func withForecastResources(pool karpenter.NodePool, forecast *scaledown.Settlement) karpenter.NodePool {
 	if forecast.Complete() {
 		pool.Status.Resources = forecast.Used(pool.Name)
 	}
 	return pool
 }
 
+// settingFindings puts the NodePools into a copy of the overlay, and returns the findings about their settings and budgets, by NodePool
+// name.
 func (a *assessment) settingFindings(overlay scaledown.Overlay, pools []karpenter.NodePool) (map[string][]report.Finding, error) {
 	if len(pools) == 0 {
 		return nil, nil
@@ -190,17 +194,17 @@ func addedFindings(before, after []report.Finding, keysOf func(report.Finding) [
 		reason report.Reason
 		key    string
 	}
-	known := map[cause]int{}
+	unmatched := map[cause]int{}
 	for _, finding := range before {
 		for _, key := range keysOf(finding) {
-			known[cause{finding.Code, finding.Reason, key}]++
+			unmatched[cause{finding.Code, finding.Reason, key}]++
 		}
 	}
 	return slices.DeleteFunc(after, func(finding report.Finding) bool {
 		isOld := true
 		for _, key := range keysOf(finding) {
-			known[cause{finding.Code, finding.Reason, key}]--
-			isOld = isOld && known[cause{finding.Code, finding.Reason, key}] >= 0
+			unmatched[cause{finding.Code, finding.Reason, key}]--
+			isOld = isOld && unmatched[cause{finding.Code, finding.Reason, key}] >= 0
 		}
 		return isOld
 	})

@@ -58,13 +58,14 @@ type Result struct {
 // assessment is one check in progress.
 type assessment struct {
 	Question
-	applied  *report.PlanApplied
+	// result is the part of the report that lists the changed objects and their consequences.
+	result   *report.PlanApplied
 	findings []report.Finding
 	risk     report.Risk
 	// before and after are the cluster without and with the change. No autoscaler has reacted in them.
 	before, after scaledown.Overlay
-	// members are the nodes of each NodePool. It is nil until it is needed.
-	members map[string][]*disruption.Node
+	// nodesByPool caches the nodes of each NodePool. It is nil until it is needed.
+	nodesByPool map[string][]*disruption.Node
 }
 
 // Check applies a change to a copy of the cluster, and returns what is new. [Conclude] then adds the verdict.
@@ -78,7 +79,7 @@ func Check(question Question) (*Result, error) {
 		return nil, err
 	}
 	overlay := scaledown.GrowingOverlay(question.Cluster)
-	a := &assessment{Question: question, risk: report.PodsMove, before: overlay, after: overlay, applied: &report.PlanApplied{
+	a := &assessment{Question: question, risk: report.PodsMove, before: overlay, after: overlay, result: &report.PlanApplied{
 		Base: question.Request.Base != nil, Simulated: len(difference.Changes) > 0,
 		Changed: difference.Listed, Ignored: difference.Ignored, Unchecked: difference.Unchecked, Notes: difference.Notes,
 	}}
@@ -86,11 +87,11 @@ func Check(question Question) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.applied.Notes = append(a.applied.Notes, question.Request.Notes...)
-	outlook.Plan.Applied = a.applied
+	a.result.Notes = append(a.result.Notes, question.Request.Notes...)
+	outlook.Plan.Applied = a.result
 	a.rankConsequences()
 	a.fillStep(outlook.Plan)
-	return &Result{Plan: outlook.Plan, Findings: a.findings, ReadsCluster: !a.applied.Base || len(difference.Changes) > 0}, nil
+	return &Result{Plan: outlook.Plan, Findings: a.findings, ReadsCluster: !a.result.Base || len(difference.Changes) > 0}, nil
 }
 
 // simulate applies the changed objects, forecasts both clusters, and records the consequences.
@@ -105,8 +106,8 @@ func (a *assessment) simulate(objects *changes) (*plan.Outlook, error) {
 	if err := a.applyPDBs(objects.pdbs); err != nil {
 		return nil, err
 	}
-	a.judgeRollouts(workloads.rollouts)
-	a.judgeBlockers()
+	a.checkRollouts(workloads.rollouts)
+	a.checkBlockers()
 	a.applyPools(objects.pools)
 	if err := a.applyDrift(objects); err != nil {
 		return nil, err
@@ -124,35 +125,36 @@ func (a *assessment) simulate(objects *changes) (*plan.Outlook, error) {
 		a.reportCost(outlook, workloads)
 	}
 	a.reportSpot(outlook, objects.pools, workloads.rollouts)
-	return outlook, a.judgePools(outlook, objects.pools)
+	return outlook, a.checkPools(outlook, objects.pools)
 }
 
-func (a *assessment) add(consequence report.PlanConsequence) {
-	a.applied.Consequences = append(a.applied.Consequences, consequence)
+func (a *assessment) addConsequence(consequence report.PlanConsequence) {
+	a.result.Consequences = append(a.result.Consequences, consequence)
 }
 
 func (a *assessment) addUnchecked(object, why string) {
-	a.applied.Unchecked = append(a.applied.Unchecked, report.PlanUnchecked{Object: object, Kind: report.ConsequenceUnknown, Why: why})
+	a.result.Unchecked = append(a.result.Unchecked, report.PlanUnchecked{Object: object, Kind: report.ConsequenceUnknown, Why: why})
 }
 
 func (a *assessment) addNote(format string, args ...any) {
-	a.applied.Notes = append(a.applied.Notes, fmt.Sprintf(format, args...))
+	a.result.Notes = append(a.result.Notes, fmt.Sprintf(format, args...))
 }
 
 func (a *assessment) raiseRisk(risk report.Risk) { a.risk = scaledown.HigherRisk(a.risk, risk) }
 
-// rankConsequences marks what the user has accepted, and puts first what fails the check.
+// rankConsequences marks the consequences and unchecked objects that the user has accepted, and sorts the consequences so that those that
+// fail the check come first.
 func (a *assessment) rankConsequences() {
 	accepts := func(name string) bool { return slices.Contains(a.Request.Accept, name) }
-	for i := range a.applied.Consequences {
-		consequence := &a.applied.Consequences[i]
+	for i := range a.result.Consequences {
+		consequence := &a.result.Consequences[i]
 		consequence.Accepted = consequence.Severity != "" && (accepts(string(consequence.Kind)) || accepts(string(consequence.Code)))
 	}
-	for i := range a.applied.Unchecked {
-		a.applied.Unchecked[i].Accepted = accepts(string(a.applied.Unchecked[i].Kind))
+	for i := range a.result.Unchecked {
+		a.result.Unchecked[i].Accepted = accepts(string(a.result.Unchecked[i].Kind))
 	}
 	kinds := report.ConsequenceKinds()
-	slices.SortStableFunc(a.applied.Consequences, func(left, right report.PlanConsequence) int {
+	slices.SortStableFunc(a.result.Consequences, func(left, right report.PlanConsequence) int {
 		return cmp.Or(urgency(left)-urgency(right), slices.Index(kinds, left.Kind)-slices.Index(kinds, right.Kind))
 	})
 }
@@ -164,6 +166,7 @@ const (
 	harmless
 )
 
+// urgency returns the sort order of a consequence: failing warnings first, then accepted warnings, then the rest.
 func urgency(consequence report.PlanConsequence) int {
 	switch {
 	case consequence.Severity != report.Warning:
@@ -174,10 +177,10 @@ func urgency(consequence report.PlanConsequence) int {
 	return failing
 }
 
-// fillStep gives the plan its severity, and its only step the changes, the risk and the warnings.
+// fillStep sets the plan's severity from the consequences, and fills in the changes, the risk and the warnings of its only step.
 func (a *assessment) fillStep(forecast *report.Plan) {
 	var warnings report.Cautions
-	for _, consequence := range a.applied.Consequences {
+	for _, consequence := range a.result.Consequences {
 		if consequence.Severity != "" && !consequence.Accepted && forecast.Severity != report.Warning {
 			forecast.Severity = consequence.Severity
 		}
@@ -194,7 +197,7 @@ func (a *assessment) fillStep(forecast *report.Plan) {
 	}
 	step := &forecast.Steps[0]
 	step.Changes = []string{}
-	for _, change := range a.applied.Changed {
+	for _, change := range a.result.Changed {
 		step.Changes = append(step.Changes, fmt.Sprintf(stepFormats[change.Action], change.Object))
 	}
 	step.Summary = check.Clip(strings.Join(step.Changes, "; "))

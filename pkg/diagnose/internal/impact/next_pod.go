@@ -19,11 +19,11 @@ import (
 // templates are the pod template of a workload before and after the change, with the defaults of the API server and of LimitRanges.
 type templates struct {
 	old, next *corev1.Pod
-	// written is the old template without those defaults.
-	written *corev1.PodSpec
+	// original is the old template without those defaults.
+	original *corev1.PodSpec
 }
 
-var same = equality.Semantic.DeepEqual
+var deepEqual = equality.Semantic.DeepEqual
 
 // defaultedPod returns the pod that the API server makes of a template if no webhook changes it.
 func defaultedPod(template *corev1.PodTemplateSpec, ranges []corev1.LimitRange) *corev1.Pod {
@@ -57,13 +57,14 @@ func (t templates) successor(running *corev1.Pod) *corev1.Pod {
 	pod.Spec.PriorityClassName = mergeField(old.PriorityClassName, next.PriorityClassName, running.Spec.PriorityClassName)
 	pod.Spec.Tolerations = mergeItems(old.Tolerations, next.Tolerations, running.Spec.Tolerations, tolerationKey)
 	pod.Spec.Volumes = mergeItems(old.Volumes, next.Volumes, running.Spec.Volumes, func(volume corev1.Volume) string { return volume.Name })
-	pod.Spec.InitContainers = t.containers(next.InitContainers, running.Spec.InitContainers, running)
-	pod.Spec.Containers = t.containers(next.Containers, running.Spec.Containers, running)
+	pod.Spec.InitContainers = t.mergeContainers(next.InitContainers, running.Spec.InitContainers, running)
+	pod.Spec.Containers = t.mergeContainers(next.Containers, running.Spec.Containers, running)
 	return pod
 }
 
-// containers returns those of the new template, followed by those that admission injected into a running pod.
-func (t templates) containers(next, present []corev1.Container, running *corev1.Pod) []corev1.Container {
+// mergeContainers returns the containers of the new template, followed by those that admission injected into the running pod. Requests and
+// limits that the change does not edit keep the values of the running pod.
+func (t templates) mergeContainers(next, runningContainers []corev1.Container, running *corev1.Pod) []corev1.Container {
 	containers := slices.Clone(next)
 	for i := range containers {
 		name := containers[i].Name
@@ -76,7 +77,7 @@ func (t templates) containers(next, present []corev1.Container, running *corev1.
 		resources.Requests = mergeMaps(old.Requests, resources.Requests, actual.Requests)
 		resources.Limits = mergeMaps(old.Limits, resources.Limits, actual.Limits)
 	}
-	for _, container := range present {
+	for _, container := range runningContainers {
 		if isInjected := facts.ContainerIn(&t.old.Spec, container.Name) == nil && facts.ContainerIn(&t.next.Spec, container.Name) == nil; isInjected {
 			containers = append(containers, container)
 		}
@@ -84,13 +85,13 @@ func (t templates) containers(next, present []corev1.Container, running *corev1.
 	return containers
 }
 
-// withoutOverridden returns the templates without the changes of requests and limits that admission overrides in a running pod, and
-// names those. What the next pod gets there is not known.
+// withoutOverridden reverts the changes of requests and limits that admission overrides in the running pod, because their values in the
+// next pod are unknown. It returns the resulting templates and the names of those fields.
 func (t templates) withoutOverridden(running *corev1.Pod) (known templates, overridden []string) {
 	t.next = t.next.DeepCopy()
 	vpa, _ := workload.VPAUpdates(&running.ObjectMeta)
 	for _, container := range slices.Concat(t.next.Spec.InitContainers, t.next.Spec.Containers) {
-		written := facts.ResourcesIn(t.written, container.Name)
+		written := facts.ResourcesIn(t.original, container.Name)
 		actual := facts.ResourcesIn(&running.Spec, container.Name)
 		if written == nil || actual == nil {
 			continue
@@ -118,15 +119,15 @@ func sameAmount(left, right resource.Quantity) bool { return left.Cmp(right) == 
 
 // mergeField returns the running pod's value, unless the change edits the field.
 func mergeField[T any](old, next, running T) T {
-	if same(old, next) {
+	if deepEqual(old, next) {
 		return running
 	}
 	return next
 }
 
-// mergeMaps is [mergeField] for each key.
+// mergeMaps returns the running pod's map with the differences between the old and the new template applied to it.
 func mergeMaps[M ~map[K]V, K comparable, V any](old, next, running M) M {
-	if same(old, next) {
+	if deepEqual(old, next) {
 		return running
 	}
 	merged := M{}
@@ -137,7 +138,7 @@ func mergeMaps[M ~map[K]V, K comparable, V any](old, next, running M) M {
 		}
 	}
 	for key, value := range next {
-		if previous, had := old[key]; !had || !same(previous, value) {
+		if previous, had := old[key]; !had || !deepEqual(previous, value) {
 			merged[key] = value
 		}
 	}
@@ -146,7 +147,7 @@ func mergeMaps[M ~map[K]V, K comparable, V any](old, next, running M) M {
 
 // mergeItems returns the items of the new template, and those of the running pod that neither template has.
 func mergeItems[T any](old, next, running []T, keyOf func(T) string) []T {
-	if same(old, next) {
+	if deepEqual(old, next) {
 		return running
 	}
 	inTemplate := map[string]bool{}

@@ -15,7 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// reportPending adds the pods that find no node only with the change. It returns false if the forecast lacks pods that run without it.
+// reportPending reports the pods that the change leaves Pending. It returns false if the forecast lacks pods because of the change, so that
+// its cost cannot be compared.
 func (a *assessment) reportPending(outlook *plan.Outlook, all *workloads) (allScheduled bool) {
 	pending := surplusByWorkload(outlook.Before.Pending, outlook.After.Pending)
 	for _, workload := range slices.Sorted(maps.Keys(pending)) {
@@ -24,74 +25,77 @@ func (a *assessment) reportPending(outlook *plan.Outlook, all *workloads) (allSc
 	}
 	unfitBefore := map[*Rollout]bool{}
 	for _, pod := range outlook.Before.Unfit {
-		unfitBefore[all.probed[pod]] = true
+		unfitBefore[all.jobByProbe[pod]] = true
 	}
 	for _, pod := range outlook.After.Unfit {
-		if rollout := all.probed[pod]; !unfitBefore[rollout] {
+		if rollout := all.jobByProbe[pod]; !unfitBefore[rollout] {
 			a.addPending(rollout.String(), []*corev1.Pod{pod}, fmt.Sprintf("the pods of %s would stay Pending", rollout))
 		}
 	}
 	for _, rollout := range all.rollouts {
-		if nodes := all.crowdedOut[rollout]; len(nodes) > 0 {
-			a.addCrowdedOut(rollout, nodes)
+		if nodes := all.fullNodes[rollout]; len(nodes) > 0 {
+			a.addPendingDaemonSet(rollout, nodes)
 		}
 	}
-	slices.Sort(a.applied.Pending)
-	return !a.reportLeftOut(outlook) && len(pending) == 0
+	slices.Sort(a.result.Pending)
+	return !a.reportUnsimulated(outlook) && len(pending) == 0
 }
 
-// surplusByWorkload returns the pods that each workload has more in after than in before. A pod that replaces a pending one is not new.
+// surplusByWorkload returns, by workload, the pods in after that exceed the workload's number of pods in before. It compares counts, so a
+// pod that only replaces another one is not returned.
 func surplusByWorkload(before, after []*corev1.Pod) map[string][]*corev1.Pod {
-	known := map[string]int{}
+	remaining := map[string]int{}
 	for _, pod := range before {
-		known[scaledown.WorkloadName(pod)]++
+		remaining[scaledown.WorkloadName(pod)]++
 	}
 	surplus := map[string][]*corev1.Pod{}
 	for _, pod := range after {
 		workload := scaledown.WorkloadName(pod)
-		known[workload]--
-		if known[workload] < 0 {
+		remaining[workload]--
+		if remaining[workload] < 0 {
 			surplus[workload] = append(surplus[workload], pod)
 		}
 	}
 	return surplus
 }
 
-// addPending reports pods for which the forecast has no node. That is a gap if a node group that the forecast cannot grow might take them.
+// addPending reports a workload's pods that fit on no node of the forecast. If the cluster has a node group whose new nodes cannot be
+// simulated, it records the workload as unchecked instead.
 func (a *assessment) addPending(workload string, pods []*corev1.Pod, headline string) {
 	if groups := scaledown.GroupsWithoutSample(a.Cluster); len(groups) > 0 {
-		a.addUnchecked(workload, "its pods fit on no known node, and what a new node of "+someOf(groups)+" would be like is not known")
+		a.addUnchecked(workload, "its pods fit on no known node, and what a new node of "+joinAbbreviated(groups)+" would be like is not known")
 		return
 	}
 	for _, pod := range pods {
-		a.applied.Pending = append(a.applied.Pending, pod.Namespace+"/"+pod.Name)
+		a.result.Pending = append(a.result.Pending, pod.Namespace+"/"+pod.Name)
 	}
-	growth := "no autoscaler was found that would add one"
+	whyNoNewNode := "no autoscaler was found that would add one"
 	if len(a.after.Cluster.Pools) > 0 {
-		growth = "no NodePool can launch one within its requirements and limits"
+		whyNoNewNode = "no NodePool can launch one within its requirements and limits"
 	} else if len(a.Cluster.NodeGroups()) > 0 {
-		growth = "no node group can add one below its maximum size"
+		whyNoNewNode = "no node group can add one below its maximum size"
 	}
-	a.add(report.PlanConsequence{
+	a.addConsequence(report.PlanConsequence{
 		Kind: report.ConsequencePending, Severity: report.Warning, Title: "Pending", Headline: headline,
-		Cause: fmt.Sprintf("No node fits %s and the pod's constraints, and %s.", describeRequests(pods[0]), growth),
+		Cause: fmt.Sprintf("No node fits %s and the pod's constraints, and %s.", describeRequests(pods[0]), whyNoNewNode),
 		Fix:   "Lower the requests, relax the constraints or add capacity",
 	})
 }
 
-func (a *assessment) addCrowdedOut(daemonSet *Rollout, nodes []string) {
+// addPendingDaemonSet reports that a DaemonSet's pods would stay Pending on the given nodes, which have no room for them.
+func (a *assessment) addPendingDaemonSet(daemonSet *Rollout, nodes []string) {
 	for _, node := range nodes {
-		a.applied.Pending = append(a.applied.Pending, daemonSet.Namespace+"/"+daemonSet.Name+"-"+node)
+		a.result.Pending = append(a.result.Pending, daemonSet.Namespace+"/"+daemonSet.Name+"-"+node)
 	}
-	a.add(report.PlanConsequence{
+	a.addConsequence(report.PlanConsequence{
 		Kind: report.ConsequencePending, Severity: report.Warning, Title: "Pending",
 		Headline: fmt.Sprintf("%s of %s would stay Pending", check.Plural(len(nodes), "pod"), daemonSet),
-		Cause:    fmt.Sprintf("There is no room for %s on %s, and no autoscaler makes room for a DaemonSet.", describeRequests(daemonSet.After), someOf(nodes)),
+		Cause:    fmt.Sprintf("There is no room for %s on %s, and no autoscaler makes room for a DaemonSet.", describeRequests(daemonSet.After), joinAbbreviated(nodes)),
 		Fix:      "Lower the requests, or set a priorityClassName that preempts other pods",
 	})
 }
 
-// describeRequests lists what a pod requests in all, such as "its requests (cpu 8, memory 4Gi)".
+// describeRequests returns a phrase with a pod's total requests, such as "its requests (cpu 8, memory 4Gi)".
 func describeRequests(pod *corev1.Pod) string {
 	requests := requestsOf(pod)
 	delete(requests, corev1.ResourcePods)
@@ -106,8 +110,8 @@ func describeRequests(pod *corev1.Pod) string {
 	return "its requests (" + strings.Join(amounts, ", ") + ")"
 }
 
-// reportLeftOut adds a gap for each workload whose new pods the simulator could not schedule, and reports whether there is one.
-func (a *assessment) reportLeftOut(outlook *plan.Outlook) bool {
+// reportUnsimulated records each workload whose new pods the simulator cannot model as unchecked, and reports whether there is any.
+func (a *assessment) reportUnsimulated(outlook *plan.Outlook) bool {
 	reasons := map[*corev1.Pod]placement.DoubtReason{}
 	podsOf := func(doubts []placement.Doubt) (pods []*corev1.Pod) {
 		for _, doubt := range doubts {

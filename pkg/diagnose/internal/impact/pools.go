@@ -32,28 +32,28 @@ func (a *assessment) applyPools(edits []edit[karpenter.NodePool]) {
 		pools[change.Name] = change.next
 		addsPool = addsPool || old == nil
 	}
-	if addsPool && !a.applied.Base {
+	if addsPool && !a.result.Base {
 		a.notePoolsWithoutFile()
 	}
 }
 
-// membersOf returns the nodes of a NodePool that are not being deleted.
-func (a *assessment) membersOf(pool string) []*disruption.Node {
-	if a.members == nil {
-		a.members = map[string][]*disruption.Node{}
+// nodesOfPool returns the nodes of a NodePool that are not being deleted.
+func (a *assessment) nodesOfPool(pool string) []*disruption.Node {
+	if a.nodesByPool == nil {
+		a.nodesByPool = map[string][]*disruption.Node{}
 		for _, node := range a.before.Cluster.Nodes {
 			if name, _ := node.NodePool(); node.Managed() && !node.MarkedForDeletion() {
-				a.members[name] = append(a.members[name], node)
+				a.nodesByPool[name] = append(a.nodesByPool[name], node)
 			}
 		}
 	}
-	return a.members[pool]
+	return a.nodesByPool[pool]
 }
 
 // deletePool removes a NodePool. Its NodeClaims are garbage collected, so all its nodes are drained at once.
 func (a *assessment) deletePool(name string) {
 	delete(a.after.Cluster.Pools, name)
-	members := a.membersOf(name)
+	members := a.nodesOfPool(name)
 	if len(members) == 0 {
 		return
 	}
@@ -75,7 +75,7 @@ func (a *assessment) deletePool(name string) {
 		return &marked
 	})
 	a.after.Known.Pending = slices.Concat(a.after.Known.Pending, evicted)
-	a.add(report.PlanConsequence{
+	a.addConsequence(report.PlanConsequence{
 		Kind: report.ConsequenceDeletion, Severity: report.Warning, Title: "Deletion",
 		Headline: fmt.Sprintf("this change deletes NodePool %s and its %s", name, check.Plural(len(members), "node")),
 		Cause:    "A tool that prunes deletes the NodePool. Its nodes are then drained at once, whatever its disruption budgets allow.",
@@ -97,15 +97,16 @@ func workloadsOn(nodes []*disruption.Node) []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
+// describeMoves returns a sentence that names the workloads whose pods would move, or "" if there are none.
 func describeMoves(workloads []string) string {
 	if len(workloads) == 0 {
 		return ""
 	}
-	return "Pods of " + someOf(workloads) + " would move."
+	return "Pods of " + joinAbbreviated(workloads) + " would move."
 }
 
-// someOf names the first few, and counts the others.
-func someOf(names []string) string {
+// joinAbbreviated joins up to three names. A longer list is shortened to the first two and a count, such as "a, b and 5 more".
+func joinAbbreviated(names []string) string {
 	const maxNames = 3
 	if len(names) <= maxNames {
 		return check.Join(names)
@@ -113,7 +114,8 @@ func someOf(names []string) string {
 	return check.Join(append(slices.Clone(names[:maxNames-1]), fmt.Sprintf("%d more", len(names)-maxNames+1)))
 }
 
-// notePoolsWithoutFile names the NodePools with nodes that the files lack. A new NodePool may be one of them under another name.
+// notePoolsWithoutFile adds a note about the NodePools that have nodes but are missing from the files, because a new NodePool may be one of
+// them under another name.
 func (a *assessment) notePoolsWithoutFile() {
 	inFiles := map[string]bool{}
 	for _, manifest := range a.Request.Head.Manifests {
@@ -121,13 +123,13 @@ func (a *assessment) notePoolsWithoutFile() {
 	}
 	var lacking []string
 	for _, name := range slices.Sorted(maps.Keys(a.before.Cluster.Pools)) {
-		if nodes := len(a.membersOf(name)); nodes > 0 && !inFiles[name] {
+		if nodes := len(a.nodesOfPool(name)); nodes > 0 && !inFiles[name] {
 			lacking = append(lacking, fmt.Sprintf("%s (%s)", name, check.Plural(nodes, "node")))
 		}
 	}
 	if len(lacking) > 0 {
 		note := fmt.Sprintf("The files add a NodePool and lack %s. If a NodePool was renamed, a tool that prunes deletes the old one with all its nodes.", scaledown.JoinFirstFew(lacking))
-		a.applied.Notes = slices.Insert(a.applied.Notes, 0, note)
+		a.result.Notes = slices.Insert(a.result.Notes, 0, note)
 	}
 }
 
@@ -142,9 +144,9 @@ func (a *assessment) deleteClass(class diff.Change) {
 	if len(users) == 0 {
 		return
 	}
-	a.add(report.PlanConsequence{
+	a.addConsequence(report.PlanConsequence{
 		Kind: report.ConsequenceDeletion, Severity: report.Warning, Title: "Deletion",
-		Headline: fmt.Sprintf("this change deletes %s, the class of %s %s", class, check.Noun(len(users), "NodePool"), someOf(users)),
+		Headline: fmt.Sprintf("this change deletes %s, the class of %s %s", class, check.Noun(len(users), "NodePool"), joinAbbreviated(users)),
 		Cause:    "A NodePool whose class is being deleted is not ready, and launches no node.",
 		Fix:      "Keep the class, or point nodeClassRef to another",
 	})

@@ -24,13 +24,15 @@ type Rollout struct {
 	Before, After *corev1.Pod
 	// LimitRanges are those of its namespace.
 	LimitRanges []corev1.LimitRange
-	// Used returns the most that a container of any replica used, in cores or bytes. It is nil unless pods run before and after.
-	Used func(container string, name corev1.ResourceName) (highest float64, measured bool)
+	// PeakUsage returns the highest usage of a container in any replica, in cores or bytes. It is nil unless the workload has running pods
+	// both before and after the change.
+	PeakUsage func(container string, name corev1.ResourceName) (highest float64, measured bool)
 
 	templates templates
-	// pods are the present ones, those that a scale-in keeps first, and sample is the newest of them.
-	pods   []*corev1.Pod
-	sample *corev1.Pod
+	// pods are the current pods, sorted so that a scale-in removes the last ones first.
+	pods []*corev1.Pod
+	// newestPod is the most recently created of those pods, or nil.
+	newestPod *corev1.Pod
 	// stored is nil if the cluster has no such object.
 	stored   *facts.Workload
 	replicas int
@@ -51,17 +53,17 @@ func (r *Rollout) LowersLimit(container string, name corev1.ResourceName) bool {
 	return !limit.IsZero() && (old.IsZero() || limit.Cmp(old) < 0)
 }
 
-// hasReplicas reports whether the workload keeps a number of pods running.
+// hasReplicas reports whether the workload is a Deployment or a StatefulSet.
 func (r *Rollout) hasReplicas() bool { return r.Kind == "Deployment" || r.Kind == "StatefulSet" }
 
-// keyOf identifies a workload whatever its API version.
+// keyOf returns the workload's reference without its API version, for use as a map key.
 func keyOf(workload objectref.Object) objectref.Object {
 	workload.APIVersion = ""
 	return workload
 }
 
-// presentRollout returns a workload as it is, without a change.
-func (w *workloads) presentRollout(object objectref.Object) *Rollout {
+// unchangedRollout returns the Rollout of a workload in its current state, without any change.
+func (w *workloads) unchangedRollout(object objectref.Object) *Rollout {
 	rollout := &Rollout{Object: keyOf(object), pods: w.podsOf[keyOf(object)], stored: w.stored[keyOf(object)], LimitRanges: w.limitRanges[object.Namespace]}
 	slices.SortFunc(rollout.pods, func(left, right *corev1.Pod) int {
 		// A controller removes unscheduled pods first, and then the highest ordinals.
@@ -69,8 +71,8 @@ func (w *workloads) presentRollout(object objectref.Object) *Rollout {
 		return cmp.Or(scheduledFirst, len(left.Name)-len(right.Name), cmp.Compare(left.Name, right.Name))
 	})
 	if len(rollout.pods) > 0 {
-		rollout.sample = slices.MaxFunc(rollout.pods, func(left, right *corev1.Pod) int { return left.CreationTimestamp.Compare(right.CreationTimestamp.Time) })
-		rollout.setTemplates(templates{old: rollout.sample, next: rollout.sample})
+		rollout.newestPod = slices.MaxFunc(rollout.pods, func(left, right *corev1.Pod) int { return left.CreationTimestamp.Compare(right.CreationTimestamp.Time) })
+		rollout.setTemplates(templates{old: rollout.newestPod, next: rollout.newestPod})
 	}
 	rollout.replicas = len(rollout.pods)
 	if desired, known := rollout.stored.Replicas(); known && len(rollout.pods) == 0 {
@@ -79,9 +81,9 @@ func (w *workloads) presentRollout(object objectref.Object) *Rollout {
 	return rollout
 }
 
-// editedRollout returns a workload with the change, and records what is not known of its next pod.
+// editedRollout returns the Rollout of a workload with the change applied, and records which parts of its next pod are unknown.
 func (a *assessment) editedRollout(all *workloads, change edit[workloadSpec]) *Rollout {
-	rollout := all.presentRollout(change.Object)
+	rollout := all.unchangedRollout(change.Object)
 	if change.next == nil {
 		rollout.After = nil
 		rollout.replicas = 0
@@ -95,14 +97,14 @@ func (a *assessment) editedRollout(all *workloads, change edit[workloadSpec]) *R
 	}
 	pair := templates{next: defaultedPod(&change.next.template, rollout.LimitRanges)}
 	if old, err := decodeWorkload(change.Kind, change.Before); err == nil {
-		pair.written = &old.template.Spec
+		pair.original = &old.template.Spec
 		pair.old = defaultedPod(&old.template, rollout.LimitRanges)
 	}
 	switch {
-	case rollout.sample == nil:
+	case rollout.newestPod == nil:
 		all.withoutPods = append(all.withoutPods, rollout.String())
 	case pair.old == nil:
-		pair.old = asTemplate(rollout.sample, pair.next)
+		pair.old = templateFromPod(rollout.newestPod, pair.next)
 		a.addNote("The template of %s was not read, so what admission adds to its pods is not known.", rollout)
 	default:
 		pair = a.withoutUnknownParts(rollout, pair, change.Keys)
@@ -118,8 +120,9 @@ func isReplicas(key revision.Key) bool {
 	return slices.Equal(key.Path, revision.Path{"spec", "replicas"})
 }
 
-// asTemplate lets a running pod stand in for a template that was not read. Its labels and volumes count as added by others.
-func asTemplate(running, next *corev1.Pod) *corev1.Pod {
+// templateFromPod approximates a template that was not read from a running pod. It omits the pod's labels, tolerations and volumes, so that
+// these count as added by admission.
+func templateFromPod(running, next *corev1.Pod) *corev1.Pod {
 	template := &corev1.Pod{Spec: running.Spec}
 	template.Annotations = running.Annotations
 	template.Spec.Volumes = next.Spec.Volumes
@@ -127,33 +130,34 @@ func asTemplate(running, next *corev1.Pod) *corev1.Pod {
 	return template
 }
 
-// withoutUnknownParts records a gap if the change touches what admission reads or sets, and leaves that part out.
+// withoutUnknownParts records the workload as unchecked if the change edits fields that admission reads or overrides. It returns the
+// templates without the changes of overridden fields.
 func (a *assessment) withoutUnknownParts(rollout *Rollout, pair templates, keys []revision.Key) templates {
-	var read []string
+	var admissionInputs []string
 	for _, key := range keys {
 		if diff.ControlsInjection(key) || key.Path.Last() == "runtimeClassName" {
-			read = append(read, key.Path.Last())
+			admissionInputs = append(admissionInputs, key.Path.Last())
 		}
 	}
-	if len(read) > 0 {
-		a.addUnchecked(rollout.String(), "it changes "+scaledown.JoinFirstFew(read)+", so what admission adds to its pods is not known")
+	if len(admissionInputs) > 0 {
+		a.addUnchecked(rollout.String(), "it changes "+scaledown.JoinFirstFew(admissionInputs)+", so what admission adds to its pods is not known")
 	}
 	if mayBeOutdated := rollout.stored != nil && !rollout.stored.ReplacesAllPods(); mayBeOutdated {
 		return pair
 	}
-	pair, overridden := pair.withoutOverridden(rollout.sample)
+	pair, overridden := pair.withoutOverridden(rollout.newestPod)
 	if len(overridden) > 0 {
 		a.addUnchecked(rollout.String(), "a VerticalPodAutoscaler or a webhook sets "+scaledown.JoinFirstFew(overridden)+" in its pods, so the new value is not known")
 	}
 	return pair
 }
 
-// setTemplates derives the next pod without and with the change.
+// setTemplates stores the templates, and derives r.Before and r.After from them.
 func (r *Rollout) setTemplates(pair templates) {
 	r.templates = pair
-	if r.sample != nil {
-		r.Before = templates{old: pair.old, next: pair.old}.successor(r.sample)
-		r.After = pair.successor(r.sample)
+	if r.newestPod != nil {
+		r.Before = templates{old: pair.old, next: pair.old}.successor(r.newestPod)
+		r.After = pair.successor(r.newestPod)
 		return
 	}
 	r.After = r.firstPod(pair.next)
@@ -162,7 +166,7 @@ func (r *Rollout) setTemplates(pair templates) {
 	}
 }
 
-// firstPod returns a pod of a workload that has none, with the owner that its controller would give it.
+// firstPod builds a pod from the template for a workload that has no pods, with the owner reference that its controller would set.
 func (r *Rollout) firstPod(template *corev1.Pod) *corev1.Pod {
 	const revisionHash = "next"
 	pod := &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec, Status: corev1.PodStatus{Phase: corev1.PodRunning}}
@@ -182,11 +186,11 @@ func (r *Rollout) firstPod(template *corev1.Pod) *corev1.Pod {
 	return pod
 }
 
-// successorOf returns the pod that replaces a present one. A pod of an earlier template says nothing of what admission adds, so the
-// newest pod stands in for it.
+// successorOf returns the pod that replaces a running one. If the running pod is of an older revision, it does not show what admission adds
+// now, so the spec is derived from the newest pod.
 func (r *Rollout) successorOf(running *corev1.Pod) *corev1.Pod {
 	pod := r.templates.successor(running)
-	if revisionOf(running) != revisionOf(r.sample) {
+	if revisionOf(running) != revisionOf(r.newestPod) {
 		spec := r.After.Spec
 		spec.NodeName = pod.Spec.NodeName
 		spec.Volumes = pod.Spec.Volumes
@@ -200,16 +204,17 @@ func revisionOf(pod *corev1.Pod) string {
 	return pod.Labels[appsv1.DefaultDeploymentUniqueLabelKey] + pod.Labels[appsv1.ControllerRevisionHashLabelKey]
 }
 
-// addedPod returns a further, unscheduled pod like the next one. The claims of another replica of a StatefulSet are not its own.
-func (r *Rollout) addedPod(like *corev1.Pod, ordinal int, now metav1.Time) *corev1.Pod {
-	pod := &corev1.Pod{ObjectMeta: like.ObjectMeta, Spec: like.Spec, Status: corev1.PodStatus{Phase: corev1.PodRunning}}
+// newReplica returns an unscheduled copy of base as an additional replica. For a StatefulSet, it drops the claims that are not in the pod
+// template, because they belong to another replica.
+func (r *Rollout) newReplica(base *corev1.Pod, ordinal int, now metav1.Time) *corev1.Pod {
+	pod := &corev1.Pod{ObjectMeta: base.ObjectMeta, Spec: base.Spec, Status: corev1.PodStatus{Phase: corev1.PodRunning}}
 	pod.Name = fmt.Sprintf("%s-%d", r.Name, ordinal)
 	pod.UID = ""
 	pod.CreationTimestamp = now
 	pod.Spec.NodeName = ""
 	if r.Kind == "StatefulSet" {
 		pod.Spec.Volumes = slices.DeleteFunc(slices.Clone(pod.Spec.Volumes), func(volume corev1.Volume) bool {
-			inTemplate := r.templates.next != r.sample && slices.ContainsFunc(r.templates.next.Spec.Volumes, func(own corev1.Volume) bool { return own.Name == volume.Name })
+			inTemplate := r.templates.next != r.newestPod && slices.ContainsFunc(r.templates.next.Spec.Volumes, func(own corev1.Volume) bool { return own.Name == volume.Name })
 			return volume.PersistentVolumeClaim != nil && !inTemplate
 		})
 	}

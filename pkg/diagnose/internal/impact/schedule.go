@@ -23,8 +23,8 @@ type schedule struct {
 	removed map[*corev1.Pod]bool
 	// pending has the new pods without a node.
 	pending []*corev1.Pod
-	// bound are the claims that have a volume. It is nil if the claims were not read.
-	bound map[[2]string]bool
+	// boundClaims has the PersistentVolumeClaims that are bound, by namespace and name. It is nil if the claims were not read.
+	boundClaims map[[2]string]bool
 }
 
 // host is a node whose pods are being changed.
@@ -43,9 +43,9 @@ func newSchedule(overlay *scaledown.Overlay) *schedule {
 		}
 	}
 	if overlay.Known.Claims != nil {
-		s.bound = map[[2]string]bool{}
+		s.boundClaims = map[[2]string]bool{}
 		for _, claim := range *overlay.Known.Claims {
-			s.bound[[2]string{claim.Namespace, claim.Name}] = claim.Spec.VolumeName != ""
+			s.boundClaims[[2]string{claim.Namespace, claim.Name}] = claim.Spec.VolumeName != ""
 		}
 	}
 	return s
@@ -59,16 +59,16 @@ func (s *schedule) remove(pod *corev1.Pod) {
 	}
 }
 
-// replace puts next on the node of the pod that it replaces, or else leaves it pending.
+// replace removes a running pod and puts next on its node. If next does not fit there, it becomes pending.
 func (s *schedule) replace(running, next *corev1.Pod) {
 	node := s.hosts[running.Spec.NodeName]
 	if onUnreadNode := node == nil && running.Spec.NodeName != ""; onUnreadNode {
 		return
 	}
 	s.remove(running)
-	if node != nil && node.keeps(running, next) {
-		if !same(next.Spec.Volumes, running.Spec.Volumes) {
-			next = s.withBoundVolumes(next)
+	if node != nil && node.canReplace(running, next) {
+		if !deepEqual(next.Spec.Volumes, running.Spec.Volumes) {
+			next = s.dropUnboundVolumes(next)
 		}
 		node.add(next)
 		return
@@ -78,14 +78,15 @@ func (s *schedule) replace(running, next *corev1.Pod) {
 }
 
 func (s *schedule) addPending(pod *corev1.Pod) {
-	s.pending = append(s.pending, s.withBoundVolumes(pod))
+	s.pending = append(s.pending, s.dropUnboundVolumes(pod))
 }
 
-// withBoundVolumes removes from a new pod the volumes that do not exist yet. They are taken to be provisioned wherever the pod goes.
-func (s *schedule) withBoundVolumes(pod *corev1.Pod) *corev1.Pod {
+// dropUnboundVolumes removes the volumes that do not exist yet from a new pod, and returns the pod. They are assumed to be provisioned
+// wherever the pod is scheduled.
+func (s *schedule) dropUnboundVolumes(pod *corev1.Pod) *corev1.Pod {
 	pod.Spec.Volumes = slices.DeleteFunc(slices.Clone(pod.Spec.Volumes), func(volume corev1.Volume) bool {
 		claim := volume.PersistentVolumeClaim
-		isUnbound := claim != nil && s.bound != nil && !s.bound[[2]string{pod.Namespace, claim.ClaimName}]
+		isUnbound := claim != nil && s.boundClaims != nil && !s.boundClaims[[2]string{pod.Namespace, claim.ClaimName}]
 		return isUnbound || volume.Ephemeral != nil
 	})
 	return pod
@@ -105,7 +106,7 @@ func (s *schedule) commit() {
 	s.overlay.Known.Pending = append(kept, s.pending...)
 }
 
-// requestsOf returns what a pod takes of a node, with its place among the node's pods.
+// requestsOf returns a pod's total requests, including 1 of the resource "pods".
 func requestsOf(pod *corev1.Pod) corev1.ResourceList {
 	requests := podresource.PodRequests(pod, podresource.PodResourcesOptions{})
 	requests[corev1.ResourcePods] = *resource.NewQuantity(1, resource.DecimalSI)
@@ -124,17 +125,17 @@ func exceeds(amounts, bounds corev1.ResourceList) bool {
 
 func (h *host) remove(pod *corev1.Pod) {
 	h.pods = slices.DeleteFunc(h.pods, func(other *corev1.Pod) bool { return other == pod })
-	h.account(pod, (*resource.Quantity).Add)
+	h.updateFree(pod, (*resource.Quantity).Add)
 }
 
 func (h *host) add(pod *corev1.Pod) {
 	pod.Spec.NodeName = h.node.Name
 	h.pods = append(h.pods, pod)
-	h.account(pod, (*resource.Quantity).Sub)
+	h.updateFree(pod, (*resource.Quantity).Sub)
 }
 
-// account adds a pod's requests to the free resources, or subtracts them.
-func (h *host) account(pod *corev1.Pod, apply func(*resource.Quantity, resource.Quantity)) {
+// updateFree adds a pod's requests to the node's free resources or subtracts them, depending on apply.
+func (h *host) updateFree(pod *corev1.Pod, apply func(*resource.Quantity, resource.Quantity)) {
 	if h.free == nil || !facts.IsActivePod(pod) {
 		return
 	}
@@ -150,7 +151,7 @@ func (h *host) hasRoomFor(pod *corev1.Pod) bool {
 	if h.free == nil {
 		h.free = facts.MergeResourceLists(h.node.Status.Allocatable, nil)
 		for _, other := range h.pods {
-			h.account(other, (*resource.Quantity).Sub)
+			h.updateFree(other, (*resource.Quantity).Sub)
 		}
 	}
 	for name, amount := range requestsOf(pod) {
@@ -172,18 +173,18 @@ func (h *host) admits(pod *corev1.Pod) bool {
 	return err == nil && matches && !untolerated
 }
 
-// keeps reports whether next can take the place of a pod that was removed from the node. New constraints about other pods, and new
-// devices, are left to the scheduler.
-func (h *host) keeps(running, next *corev1.Pod) bool {
+// canReplace reports whether next can run on the node in place of running, which has been removed. It returns false for a new affinity,
+// spread constraint, resource claim or host port, which the scheduler must evaluate.
+func (h *host) canReplace(running, next *corev1.Pod) bool {
 	old := &running.Spec
 	spec := &next.Spec
-	hasNewAffinity := spec.Affinity != nil && !same(spec.Affinity, old.Affinity)
-	hasNewSpread := spec.TopologySpreadConstraints != nil && !same(spec.TopologySpreadConstraints, old.TopologySpreadConstraints)
+	hasNewAffinity := spec.Affinity != nil && !deepEqual(spec.Affinity, old.Affinity)
+	hasNewSpread := spec.TopologySpreadConstraints != nil && !deepEqual(spec.TopologySpreadConstraints, old.TopologySpreadConstraints)
 	if hasNewAffinity || hasNewSpread || len(spec.ResourceClaims) > len(old.ResourceClaims) || !slices.Equal(hostPorts(next), hostPorts(running)) {
 		return false
 	}
-	suitsAsBefore := same(spec.NodeSelector, old.NodeSelector) && same(spec.Tolerations, old.Tolerations)
-	if !suitsAsBefore && h.admits(running) && !h.admits(next) {
+	sameNodeConstraints := deepEqual(spec.NodeSelector, old.NodeSelector) && deepEqual(spec.Tolerations, old.Tolerations)
+	if !sameNodeConstraints && h.admits(running) && !h.admits(next) {
 		return false
 	}
 	return !exceeds(requestsOf(next), requestsOf(running)) || h.hasRoomFor(next)

@@ -13,7 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/manifest"
 )
 
-// RequestOf returns the request of the plan command, or makes one of the typed objects of a Go caller.
+// RequestOf returns the request of the plan command. If a Go caller passed typed objects instead, it builds a request from those.
 func RequestOf(files *plan.Files) *revision.Request {
 	if files.Request != nil {
 		return files.Request
@@ -48,8 +48,8 @@ func RequestOf(files *plan.Files) *revision.Request {
 	return request
 }
 
-// specOf prefers the text that a NodePool was decoded from, unless the caller has edited it since. Encoding the struct would lose an
-// empty list, which drifts nodes.
+// specOf returns a NodePool's spec as the JSON that it was decoded from, unless the caller has edited it since. Encoding the struct would
+// lose an empty list, and that difference drifts nodes.
 func specOf(pool karpenter.NodePool) any {
 	var written struct{ Spec json.RawMessage }
 	decoded, err := karpenter.DecodeNodePool(pool.Raw)

@@ -10,7 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Conclude adds what was not checked to the failed reads of a report, and chooses its verdict.
+// Conclude sets the verdict of a plan report. It first adds the unchecked objects that the user has not accepted to the report's failed
+// reads.
 func Conclude(result *report.Report) {
 	applied := result.Plan.Applied
 	for _, unchecked := range applied.Unchecked {
@@ -23,20 +24,20 @@ func Conclude(result *report.Report) {
 			applied.Notes = append(applied.Notes, fmt.Sprintf("Pool %s has high turnover (%s), which the forecast does not include.", turnover.NodePool, turnover.Reason))
 		}
 	}
-	lead := harmless
+	topUrgency := harmless
 	if len(applied.Consequences) > 0 {
-		lead = urgency(applied.Consequences[0])
+		topUrgency = urgency(applied.Consequences[0])
 	}
 	switch {
-	case lead == failing:
+	case topUrgency == failing:
 		applied.Verdict = failingVerdict(applied.Consequences)
 	case len(result.Incomplete) > 0:
 		applied.Verdict = incompleteVerdict(applied.Unchecked)
-	case lead == acceptedHarm:
+	case topUrgency == acceptedHarm:
 		applied.Verdict = report.PlanVerdict{Title: titleAccepted, Headline: applied.Consequences[0].Headline, LeadsWithConsequence: true,
 			Action: report.ActionOK, Advice: "--accept names this consequence, so it does not fail the check."}
 	case len(applied.Unchecked) > 0:
-		applied.Verdict = report.PlanVerdict{Title: titleAccepted, Headline: notFullyChecked(applied.Unchecked),
+		applied.Verdict = report.PlanVerdict{Title: titleAccepted, Headline: incompleteHeadline(applied.Unchecked),
 			Action: report.ActionOK, Advice: "--accept names what was not checked, so it does not fail the check."}
 	default:
 		applied.Verdict = passingVerdict(applied)
@@ -46,7 +47,8 @@ func Conclude(result *report.Report) {
 
 const titleAccepted = "Accepted"
 
-// failingVerdict leads with the first consequence, and names all that would have to be accepted.
+// failingVerdict returns the verdict of a failed check. It shows the first consequence, and advises the --accept value that covers all
+// failing ones.
 func failingVerdict(consequences []report.PlanConsequence) report.PlanVerdict {
 	var names []string
 	for _, consequence := range consequences {
@@ -64,9 +66,11 @@ func failingVerdict(consequences []report.PlanConsequence) report.PlanVerdict {
 	return verdict
 }
 
+// incompleteVerdict returns the verdict for a change that was not fully checked, with advice on how to complete the check or accept the
+// gaps.
 func incompleteVerdict(unchecked []report.PlanUnchecked) report.PlanVerdict {
 	unchecked = slices.DeleteFunc(slices.Clone(unchecked), func(gap report.PlanUnchecked) bool { return gap.Accepted })
-	verdict := report.PlanVerdict{Title: report.TitleIncomplete, Headline: notFullyChecked(unchecked), Action: report.ActionNext,
+	verdict := report.PlanVerdict{Title: report.TitleIncomplete, Headline: incompleteHeadline(unchecked), Action: report.ActionNext,
 		Advice: "Run the check again once the cluster can be read."}
 	var kinds []string
 	for _, gap := range unchecked {
@@ -78,7 +82,8 @@ func incompleteVerdict(unchecked []report.PlanUnchecked) report.PlanVerdict {
 	return verdict
 }
 
-func notFullyChecked(unchecked []report.PlanUnchecked) string {
+// incompleteHeadline returns the headline for a change that was not fully checked, with the names of the unchecked objects.
+func incompleteHeadline(unchecked []report.PlanUnchecked) string {
 	const headline = "this change was not fully checked"
 	var names []string
 	named := map[string]bool{}
@@ -91,10 +96,11 @@ func notFullyChecked(unchecked []report.PlanUnchecked) string {
 	if len(names) == 0 {
 		return headline
 	}
-	return headline + ": " + someOf(names)
+	return headline + ": " + joinAbbreviated(names)
 }
 
-// passingVerdict claims nothing about what was not rendered.
+// passingVerdict returns the verdict of a passed check. If some objects were not rendered, the headline says so and makes no claim about
+// their effect.
 func passingVerdict(applied *report.PlanApplied) report.PlanVerdict {
 	var unrendered []string
 	for _, change := range applied.Changed {
@@ -105,7 +111,7 @@ func passingVerdict(applied *report.PlanApplied) report.PlanVerdict {
 	verdict := report.PlanVerdict{Title: "Passed"}
 	switch {
 	case len(unrendered) > 0:
-		verdict.Headline = someOf(unrendered) + check.Verb(len(unrendered), " was", " were") + " not rendered; only harmless keys change"
+		verdict.Headline = joinAbbreviated(unrendered) + check.Verb(len(unrendered), " was", " were") + " not rendered; only harmless keys change"
 	case len(applied.Changed) > 0:
 		verdict.Headline = "this change drifts no node and adds no problem"
 	case applied.Base && len(applied.Ignored) == 0:

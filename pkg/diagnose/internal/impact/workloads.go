@@ -16,7 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// workloads are the cluster's, and what the change does to them.
+// workloads holds the cluster's workloads and the rollouts that the change causes.
 type workloads struct {
 	stored      map[objectref.Object]*facts.Workload
 	podsOf      map[objectref.Object][]*corev1.Pod
@@ -28,20 +28,21 @@ type workloads struct {
 	rollouts []*Rollout
 	// withoutPods name the changed workloads of which only the template is known.
 	withoutPods []string
-	// crowdedOut are the DaemonSets, and the nodes that have no room for their pods.
-	crowdedOut map[*Rollout][]string
-	// probed are the Jobs and CronJobs, by the pod that stands for each in a forecast.
-	probed map[*corev1.Pod]*Rollout
+	// fullNodes has, for each DaemonSet, the nodes without room for its pod.
+	fullNodes map[*Rollout][]string
+	// jobByProbe maps each pod that represents a Job or CronJob in a forecast to that workload.
+	jobByProbe map[*corev1.Pod]*Rollout
 }
 
 // maxAddedPods bounds the pods that all files together add.
 const maxAddedPods = 150_000
 
+// readWorkloads indexes the cluster's workloads with their pods, priorities, usage and LimitRanges.
 func (a *assessment) readWorkloads() *workloads {
 	all := &workloads{
 		stored: map[objectref.Object]*facts.Workload{}, podsOf: map[objectref.Object][]*corev1.Pod{}, limitRanges: map[string][]corev1.LimitRange{},
 		priorities: map[string]*int32{"system-cluster-critical": new(int32(2_000_000_000)), "system-node-critical": new(int32(2_000_001_000))},
-		usage:      plan.ReadUsage(a.Cluster, a.Options), crowdedOut: map[*Rollout][]string{}, probed: map[*corev1.Pod]*Rollout{},
+		usage:      plan.ReadUsage(a.Cluster, a.Options), fullNodes: map[*Rollout][]string{}, jobByProbe: map[*corev1.Pod]*Rollout{},
 	}
 	index := facts.ReadWorkloads(a.Cluster.Snap)
 	for object, workload := range index {
@@ -62,7 +63,7 @@ func (a *assessment) readWorkloads() *workloads {
 	return all
 }
 
-// applyWorkloads gives the changed workloads their next pods, and as many of them as their HPAs settle at.
+// applyWorkloads simulates the rollouts of the changed workloads in a.after, with the replicas that their HPAs would choose.
 func (a *assessment) applyWorkloads(objects *changes) (*workloads, error) {
 	all := a.readWorkloads()
 	for _, change := range objects.workloads {
@@ -76,7 +77,7 @@ func (a *assessment) applyWorkloads(objects *changes) (*workloads, error) {
 	added := 0
 	for _, rollout := range all.rollouts {
 		if rollout.After != nil && rollout.replicas > 0 && slices.ContainsFunc(rollout.pods, isRunning) {
-			rollout.Used = all.usage.Highest(rollout.pods)
+			rollout.PeakUsage = all.usage.Highest(rollout.pods)
 		}
 		if !rollout.hasReplicas() {
 			continue
@@ -89,9 +90,9 @@ func (a *assessment) applyWorkloads(objects *changes) (*workloads, error) {
 	}
 	for _, rollout := range all.rollouts {
 		if rollout.Kind == "DaemonSet" {
-			all.crowdedOut[rollout] = a.rollOutDaemonSet(schedule, rollout)
+			all.fullNodes[rollout] = a.rollOutDaemonSet(schedule, rollout)
 		} else if !rollout.hasReplicas() {
-			a.addProbes(schedule, all, rollout)
+			a.addJobProbes(schedule, all, rollout)
 		}
 	}
 	a.replaceDaemonSets(all.rollouts)
@@ -106,7 +107,7 @@ func isRunning(pod *corev1.Pod) bool {
 // rollOut replaces the pods of a Deployment or StatefulSet. A new pod stays on its predecessor's node if it fits there. The other pods, and
 // added replicas, are left to the forecast's scheduler.
 func (a *assessment) rollOut(schedule *schedule, rollout *Rollout) {
-	isEdited := !same(rollout.Before, rollout.After)
+	isEdited := !deepEqual(rollout.Before, rollout.After)
 	for i, running := range rollout.pods {
 		if i >= rollout.replicas {
 			schedule.remove(running)
@@ -118,21 +119,22 @@ func (a *assessment) rollOut(schedule *schedule, rollout *Rollout) {
 		return
 	}
 	for i := len(rollout.pods); i < rollout.replicas; i++ {
-		schedule.addPending(rollout.addedPod(rollout.After, i, a.now()))
+		schedule.addPending(rollout.newReplica(rollout.After, i, a.now()))
 	}
 	a.raiseRisk(rolloutRisk(rollout))
 }
 
 func (a *assessment) now() metav1.Time { return metav1.NewTime(a.Cluster.At) }
 
-// addProbes lets both forecasts try the pod of a Job or CronJob. Its running pods keep their template.
-func (a *assessment) addProbes(schedule *schedule, all *workloads, rollout *Rollout) {
+// addJobProbes adds a trial pod of a Job or CronJob to the forecasts without and with the change, to find out whether it can be scheduled.
+// Running pods are not replaced, because they keep their template.
+func (a *assessment) addJobProbes(schedule *schedule, all *workloads, rollout *Rollout) {
 	probe := func(overlay *scaledown.Overlay, pod *corev1.Pod) {
 		if pod == nil {
 			return
 		}
-		pod = schedule.withBoundVolumes(rollout.addedPod(pod, 0, a.now()))
-		all.probed[pod] = rollout
+		pod = schedule.dropUnboundVolumes(rollout.newReplica(pod, 0, a.now()))
+		all.jobByProbe[pod] = rollout
 		overlay.Known.Probes = append(overlay.Known.Probes, pod)
 	}
 	probe(&a.before, rollout.Before)
@@ -141,7 +143,7 @@ func (a *assessment) addProbes(schedule *schedule, all *workloads, rollout *Roll
 
 // rolloutRisk returns the risk of a rollout: a removed do-not-disrupt annotation, downtime, lower requests, or only that pods move.
 func rolloutRisk(rollout *Rollout) report.Risk {
-	if rollout.sample == nil {
+	if rollout.newestPod == nil {
 		return report.PodsMove
 	}
 	before := requestsOf(rollout.Before)
@@ -149,7 +151,7 @@ func rolloutRisk(rollout *Rollout) report.Risk {
 	switch {
 	case rollout.Before.Annotations[karpenter.DoNotDisruptAnnotation] != "" && rollout.After.Annotations[karpenter.DoNotDisruptAnnotation] == "":
 		return report.Protection
-	case rollout.stored != nil && rollout.stored.RolloutCausesDowntime() && !same(before, after):
+	case rollout.stored != nil && rollout.stored.RolloutCausesDowntime() && !deepEqual(before, after):
 		return report.Downtime
 	case exceeds(before, after):
 		return report.LowerRequests
@@ -157,7 +159,8 @@ func rolloutRisk(rollout *Rollout) report.Risk {
 	return report.PodsMove
 }
 
-// applyPDBs edits the list of PodDisruptionBudgets, and counts the new pods in all of them.
+// applyPDBs applies the changed PodDisruptionBudgets, and recomputes the status of all of them for the new pods. It raises the risk if a
+// changed one allows more disruptions.
 func (a *assessment) applyPDBs(edits []edit[policyv1.PodDisruptionBudget]) error {
 	if a.Cluster.PDBsErr != nil {
 		return nil

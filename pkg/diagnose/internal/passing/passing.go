@@ -51,20 +51,20 @@ const (
 	Reboot = Drain + 20*time.Minute
 )
 
-// Within reports whether a state that began at since is still in its usual time. One whose start is unknown, or later than
-// clock skew explains, is not.
+// Within reports whether a state that began at since has lasted less than its usual duration. It returns false if since is unknown, or is
+// further in the future than clock skew explains.
 func Within(usual time.Duration, since, now time.Time) bool {
 	age := now.Sub(since)
 	return !since.IsZero() && age > -time.Minute && age < usual
 }
 
-// Mark makes a finding information about a passing state.
+// Mark marks a finding as describing a transient state, and lowers its severity to Info.
 func Mark(f *check.Finding) {
 	f.Severity = report.Info
 	f.Passing = true
 }
 
-// Wait marks a finding, and replaces its fixes, which are for a state that lasts, with a note.
+// Wait marks a finding as transient, and replaces its fixes, which assume a lasting state, with advice to wait.
 func Wait(f *check.Finding, note string) {
 	Mark(f)
 	f.ShortFix = "wait"

@@ -41,15 +41,15 @@ type candidateFix struct {
 	irreplaceable bool
 	// steps are built for the world that they apply to, since an earlier fix may have changed the same list; none where there is
 	// nothing to change.
-	steps func(*world) change.Steps
+	steps func(*editedCluster) change.Steps
 
 	// removes is the blocker that the candidate fix was made for or, if forNeed is set, the reason why a node is needed. A candidate fix
 	// that lowers requests has sizing instead.
 	removes scaledown.Cause
 	forNeed bool
 	sizing  *rightsizing
-	// next is the fix to use in its place if it does not help.
-	next *candidateFix
+	// fallback is the fix to use instead if this one does not help.
+	fallback *candidateFix
 }
 
 // editsKey returns a string that is equal for equal lists of edits. Keys sort by the object of the last edit, which is the
@@ -67,7 +67,7 @@ func (f *candidateFix) summary() string { return f.target + ": " + f.action }
 
 // candidates turns the fixes in the table of blockers into candidate fixes for one world, each once.
 type candidates struct {
-	facts   *scaledown.Cluster
+	cluster *scaledown.Cluster
 	fixer   *scaledown.Fixer
 	byBlock map[scaledown.BlockID][]*candidateFix
 	byEdits map[string]*candidateFix
@@ -75,16 +75,16 @@ type candidates struct {
 
 // newCandidates returns a builder of proposed fixes for the simulated cluster state in f.
 func (s *search) newCandidates(f *forecast) *candidates {
-	fixer := scaledown.NewFixer(&f.world.Overlay)
-	fixer.Sizes = map[string]int{}
+	fixer := scaledown.NewFixer(&f.cluster.Overlay)
+	fixer.PoolSizes = map[string]int{}
 	fixer.Windows = s.Windows
 	for _, pool := range f.Pools {
-		fixer.Sizes[pool.Name] = pool.Settled.Nodes
+		fixer.PoolSizes[pool.Name] = pool.Settled.Nodes
 	}
 	if s.node == "" { // one node is no reason for a flag that exposes the pods of all
 		_, fixer.Groups = f.verdicts()
 	}
-	return &candidates{facts: s.facts, fixer: fixer, byBlock: map[scaledown.BlockID][]*candidateFix{}, byEdits: map[string]*candidateFix{}}
+	return &candidates{cluster: s.cluster, fixer: fixer, byBlock: map[scaledown.BlockID][]*candidateFix{}, byEdits: map[string]*candidateFix{}}
 }
 
 // fixesFor returns the proposed fixes for a scale-down blocker, the most routine first, and caches them. A blocker that expires by
@@ -112,7 +112,7 @@ func (c *candidates) fixesFor(b scaledown.Block, isNeed bool) []*candidateFix {
 	slices.SortStableFunc(all, func(left, right *candidateFix) int { return cmp.Compare(left.tier, right.tier) })
 	for i, candidate := range slices.Backward(all) {
 		if i+1 < len(all) && all[i+1].tier == candidate.tier {
-			candidate.next = all[i+1]
+			candidate.fallback = all[i+1]
 		}
 		all[i] = cmp.Or(c.byEdits[candidate.key], candidate)
 		c.byEdits[candidate.key] = all[i]
@@ -128,17 +128,17 @@ func (c *candidates) newCandidateFix(option scaledown.FixOption) *candidateFix {
 	edits := option.Steps.Edits()
 	deletesPod := slices.ContainsFunc(edits, func(e change.Edit) bool { return e.Kind == "Pod" && e.Type == change.TypeDelete })
 	rejected := option.Check != nil && option.Check.Outcome != report.Clears && option.Check.Outcome != report.Admissible
-	if len(edits) == 0 || deletesPod || rejected || scaledown.EditsAddon(c.facts, option.Steps) {
+	if len(edits) == 0 || deletesPod || rejected || scaledown.EditsAddon(c.cluster, option.Steps) {
 		return nil
 	}
-	r := scaledown.RedirectToSource(c.facts, option.Remedy)
+	r := scaledown.RedirectToSource(c.cluster, option.Remedy)
 	candidate := &candidateFix{key: editsKey(edits), advice: r.Summary, risk: cmp.Or(r.Risk, report.Protection), cautions: r.Cautions,
 		target: cmp.Or(option.Target, edits[len(edits)-1].Object.String()), action: cmp.Or(option.Action, r.Short, strings.TrimSuffix(r.Summary, ".")),
-		steps: func(*world) change.Steps { return r.Steps }}
-	candidate.setting = candidate.risk.Rank() <= report.ClusterSetting.Rank() && scaledown.EditsOnlyAutoscalerSettings(c.facts, edits)
+		steps: func(*editedCluster) change.Steps { return r.Steps }}
+	candidate.setting = candidate.risk.Rank() <= report.ClusterSetting.Rank() && scaledown.EditsOnlyAutoscalerSettings(c.cluster, edits)
 	if option.Rebuild != nil {
-		candidate.steps = func(w *world) change.Steps {
-			return scaledown.RedirectToSource(c.facts, check.Remedy{Steps: option.Rebuild(&w.Overlay)}).Steps
+		candidate.steps = func(cluster *editedCluster) change.Steps {
+			return scaledown.RedirectToSource(c.cluster, check.Remedy{Steps: option.Rebuild(&cluster.Overlay)}).Steps
 		}
 	}
 	if onlyPods := edits[len(edits)-1].Kind == "Pod"; onlyPods && len(edits) == 1 { // its siblings get fixes of their own

@@ -21,17 +21,17 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// margins say how far a request is lowered. All are multiples of what the busiest replica uses, but for deepest.
+// margins say how far a request is lowered. minRatio and headroom are multiples of the usage of the busiest replica.
 type margins struct {
-	farAbove float64 // a request below this multiple is not lowered
+	minRatio float64 // a request below this multiple is not lowered
 	headroom float64 // the new request
-	deepest  float64 // the smallest share of the old request that remains
+	minShare float64 // the smallest share of the old request that remains
 }
 
 var (
 	// One sample does not show the peaks. A pod that exceeds its CPU request only slows down, so memory is not lowered by one.
-	bySample = margins{farAbove: 4, headroom: 2, deepest: 0.25}
-	byPeak   = margins{farAbove: 2, headroom: 1.25}
+	marginsForSample = margins{minRatio: 4, headroom: 2, minShare: 0.25}
+	marginsForPeak   = margins{minRatio: 2, headroom: 1.25}
 )
 
 // warmedUp is the age at which a container's usage becomes representative.
@@ -74,32 +74,34 @@ type rightsizing struct {
 	*demand
 	fix      *candidateFix // nil: nothing
 	requests []report.PlanRequest
-	// peaks: every request is lowered by a day's history or more, the shortest of which is covered.
-	peaks   bool
-	covered time.Duration
-	// stays is why no request of a resource is lowered.
-	stays [len(sized)]report.Reason
-	// worth is the share of its nodes that the fix frees, in the measure of savings.
-	worth float64
+	// fromHistory is set if every lowered request is based on at least a day of history. covered is the shortest such history.
+	fromHistory bool
+	covered     time.Duration
+	// keptBecause has, for each resource, the reason why none of its requests is lowered.
+	keptBecause [len(sizedResources)]report.Reason
+	// freedCost is the cost of the node capacity that the fix frees.
+	freedCost float64
 }
 
-// podSpecUnchangedIn reports whether the workload's pod spec is still unchanged by earlier plan steps in the simulated cluster w.
-func (r *rightsizing) podSpecUnchangedIn(w *world) bool { return !slices.Contains(w.Rolled, r.object) }
+// podSpecUnchangedIn reports whether the workload's pod spec is still unchanged by earlier plan steps in the simulated cluster cluster.
+func (r *rightsizing) podSpecUnchangedIn(cluster *editedCluster) bool {
+	return !slices.Contains(cluster.Rolled, r.object)
+}
 
 // findOversized finds the workloads on the searched nodes that request more than they use, and stores in s the fixes that lower their
 // requests.
 func (s *search) findOversized() {
 	if !s.usageRead {
-		s.usage = readUsage(s.facts, s.Options)
+		s.usage = readUsage(s.cluster, s.Options)
 		s.usageRead = true
-		s.hpas, s.hpasErr = facts.ReadHPAs(s.facts.Snap)
+		s.hpas, s.hpasErr = facts.ReadHPAs(s.cluster.Snap)
 	}
 	s.demands = s.usage.demands(s.searchedNodes())
 	s.oversized = nil
 	s.sizings = map[change.Object]*rightsizing{}
 	s.oversizedOn = map[string][]*rightsizing{}
 	for _, d := range s.demands.all {
-		if d.idle <= 0 {
+		if d.idleNodes <= 0 {
 			break
 		}
 		sizing := s.rightsize(d)
@@ -108,9 +110,9 @@ func (s *search) findOversized() {
 			s.oversized = append(s.oversized, sizing)
 		}
 	}
-	slices.SortStableFunc(s.oversized, func(left, right *rightsizing) int { return cmp.Compare(right.worth, left.worth) })
+	slices.SortStableFunc(s.oversized, func(left, right *rightsizing) int { return cmp.Compare(right.freedCost, left.freedCost) })
 	for _, sizing := range s.oversized {
-		for _, n := range sizing.on {
+		for _, n := range sizing.nodes {
 			s.oversizedOn[n.Name()] = append(s.oversizedOn[n.Name()], sizing)
 		}
 	}
@@ -118,14 +120,14 @@ func (s *search) findOversized() {
 
 // searchedNodes returns the nodes of the NodePools and node groups that the search covers.
 func (s *search) searchedNodes() []*disruption.Node {
-	w := &s.start.world
+	cluster := &s.baseline.cluster
 	inGroups := map[string]bool{}
-	for _, g := range w.Known.Groups {
+	for _, g := range cluster.Known.Groups {
 		for _, name := range g.Nodes {
 			inGroups[name] = s.includesPool(g.Name)
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(w.Cluster.Nodes), func(n *disruption.Node) bool {
+	return slices.DeleteFunc(slices.Clone(cluster.Cluster.Nodes), func(n *disruption.Node) bool {
 		pool, _ := n.NodePool()
 		if n.Node == nil {
 			return true
@@ -136,17 +138,17 @@ func (s *search) searchedNodes() []*disruption.Node {
 }
 
 // rightsize returns the fix that lowers a workload's CPU and memory requests toward its usage, or the reasons why they stay unchanged.
-func (s *search) rightsize(d *demand) *rightsizing {
-	result := &rightsizing{demand: d, peaks: true, covered: math.MaxInt64}
-	name := d.object.String()
+func (s *search) rightsize(workloadDemand *demand) *rightsizing {
+	result := &rightsizing{demand: workloadDemand, fromHistory: true, covered: math.MaxInt64}
+	name := workloadDemand.object.String()
 	stored := s.workloads[name]
 	pods := s.podsOf[name]
-	why := reasonNotToResize(d.object, stored, pods)
-	if why == "" && scaledown.IsAddon(s.facts, d.object) {
+	why := reasonNotToResize(workloadDemand.object, stored, pods)
+	if why == "" && scaledown.IsAddon(s.cluster, workloadDemand.object) {
 		why = staysAddon
 	}
 	if why != "" {
-		result.stays = [...]report.Reason{why, why}
+		result.keptBecause = [...]report.Reason{why, why}
 		return result
 	}
 	resized := &corev1.Pod{Spec: *pods[0].Spec.DeepCopy()}
@@ -154,51 +156,51 @@ func (s *search) rightsize(d *demand) *rightsizing {
 	var freed, largest amounts
 	for _, c := range stored.Template.Spec.Containers {
 		requests := corev1.ResourceList{}
-		for i, r := range sized {
-			from := c.Resources.Requests[r]
-			p := d.peaks[peakKey{c.Name, r}]
-			to, used, why := s.lowerRequest(d, pods, &c, r)
+		for i, resourceName := range sizedResources {
+			from := c.Resources.Requests[resourceName]
+			pastPeak := workloadDemand.peaks[peakKey{c.Name, resourceName}]
+			to, used, why := s.lowerRequest(workloadDemand, pods, &c, resourceName)
 			if why != "" {
-				if has := from.AsApproximateFloat64(); has > largest[i] || result.stays[i] == "" {
-					result.stays[i] = why
-					largest[i] = has
+				if requested := from.AsApproximateFloat64(); requested > largest[i] || result.keptBecause[i] == "" {
+					result.keptBecause[i] = why
+					largest[i] = requested
 				}
 				continue
 			}
-			requests[r] = to
+			requests[resourceName] = to
 			freed[i] = freed[i] + from.AsApproximateFloat64() - to.AsApproximateFloat64()
-			containerNamed(resized, c.Name).Resources.Requests[r] = to
-			result.peaks = result.peaks && p.daily
-			result.covered = min(result.covered, p.Covered)
-			result.requests = append(result.requests, report.PlanRequest{Workload: name, Container: c.Name, Resource: string(r), From: from.String(), To: to.String(), Used: used.String(), Basis: s.usage.describeBasis(p)})
+			containerNamed(resized, c.Name).Resources.Requests[resourceName] = to
+			result.fromHistory = result.fromHistory && pastPeak.coversDay
+			result.covered = min(result.covered, pastPeak.Covered)
+			result.requests = append(result.requests, report.PlanRequest{Workload: name, Container: c.Name, Resource: string(resourceName), From: from.String(), To: to.String(), Used: used.String(), Basis: s.usage.describeBasis(pastPeak)})
 		}
 		if len(requests) > 0 {
-			remedy.Steps = remedy.Steps.Then(change.SetResources(d.object, change.Resources{Container: c.Name, Own: corev1.ResourceRequirements{Requests: requests}}))
+			remedy.Steps = remedy.Steps.Then(change.SetResources(workloadDemand.object, change.Resources{Container: c.Name, Own: corev1.ResourceRequirements{Requests: requests}}))
 		}
 	}
 	if len(remedy.Steps) == 0 {
 		return result
 	}
-	if !s.hpaKeepsReplicas(d, pods, resized, &remedy) {
-		result.stays = [...]report.Reason{staysHPA, staysHPA}
+	if !s.hpaKeepsReplicas(workloadDemand, pods, resized, &remedy) {
+		result.keptBecause = [...]report.Reason{staysHPA, staysHPA}
 		return result
 	}
-	for i := range sized {
+	for i := range sizedResources {
 		if freed[i] > 0 {
-			result.stays[i] = ""
+			result.keptBecause[i] = ""
 		}
 	}
-	for _, n := range d.on {
-		result.worth += s.nodeCost(n) * largestShare(freed, amountsOf(n.Node.Status.Allocatable))
+	for _, n := range workloadDemand.nodes {
+		result.freedCost += s.nodeCost(n) * largestShare(freed, amountsOf(n.Node.Status.Allocatable))
 	}
 	risk := report.LowerRequests
 	if stored.RolloutCausesDowntime() {
 		risk = report.Downtime
 		remedy.Warn(report.CautionAvailability, name+" is down while it restarts.")
 	}
-	remedy = scaledown.RedirectToSource(s.facts, remedy)
+	remedy = scaledown.RedirectToSource(s.cluster, remedy)
 	result.fix = &candidateFix{key: editsKey(remedy.Steps.Edits()), target: name, action: "lower requests", sizing: result,
-		removes: scaledown.Cause{Object: name}, forNeed: true, risk: risk, cautions: remedy.Cautions, steps: func(*world) change.Steps { return remedy.Steps }}
+		removes: scaledown.Cause{Object: name}, forNeed: true, risk: risk, cautions: remedy.Cautions, steps: func(*editedCluster) change.Steps { return remedy.Steps }}
 	return result
 }
 
@@ -235,65 +237,65 @@ func reasonNotToResize(object change.Object, stored *facts.Workload, pods []*cor
 
 // lowerRequest returns a container's lowered request and the highest usage of any replica, or why the request must stay. A request that
 // equals its limit stays, because it may make the pod Guaranteed.
-func (s *search) lowerRequest(d *demand, pods []*corev1.Pod, c *corev1.Container, r corev1.ResourceName) (to, used resource.Quantity, stays report.Reason) {
-	request := c.Resources.Requests[r]
-	p := d.peaks[peakKey{c.Name, r}]
-	limit, limited := c.Resources.Limits[r]
+func (s *search) lowerRequest(workloadDemand *demand, pods []*corev1.Pod, c *corev1.Container, resourceName corev1.ResourceName) (to, used resource.Quantity, keptBecause report.Reason) {
+	request := c.Resources.Requests[resourceName]
+	pastPeak := workloadDemand.peaks[peakKey{c.Name, resourceName}]
+	limit, limited := c.Resources.Limits[resourceName]
 	switch {
 	case limited && (request.Sign() <= 0 || request.Cmp(limit) >= 0):
 		return to, used, staysAtLimit
 	case request.Sign() <= 0 || slices.ContainsFunc(pods, func(pod *corev1.Pod) bool {
-		own := containerNamed(pod, c.Name)
-		return own == nil || !request.Equal(own.Resources.Requests[r])
+		running := containerNamed(pod, c.Name)
+		return running == nil || !request.Equal(running.Resources.Requests[resourceName])
 	}):
 		return to, used, staysNoRequest
 	}
-	highest, stays := s.highestUsage(pods, c.Name, r, p)
-	margin := bySample
+	highest, keptBecause := s.highestUsage(pods, c.Name, resourceName, pastPeak)
+	margin := marginsForSample
 	requested := request.AsApproximateFloat64()
-	if p.daily {
-		margin = byPeak
+	if pastPeak.coversDay {
+		margin = marginsForPeak
 	}
 	target := 1.0
 	scaledByHPA := false
-	if hpa := s.hpas.Of(d.object); hpa != nil {
-		target, scaledByHPA = hpa.TargetUtilization(c.Name, r)
+	if hpa := s.hpas.Of(workloadDemand.object); hpa != nil {
+		target, scaledByHPA = hpa.TargetUtilization(c.Name, resourceName)
 	}
-	to = roundUp(r, max(margin.headroom*highest/target, margin.deepest*requested), true)
-	used = roundUp(r, highest, false)
+	to = roundUp(resourceName, max(margin.headroom*highest/target, margin.minShare*requested), true)
+	used = roundUp(resourceName, highest, false)
 	const maxRemainingShare = 0.8 // a smaller reduction is not worth a rollout
 	switch {
-	case stays != "":
-		return to, used, stays
-	case r == corev1.ResourceMemory && !p.daily && byPeak.farAbove*highest <= requested:
-		stays = staysNoHistory
-	case to.AsApproximateFloat64() > maxRemainingShare*requested && scaledByHPA && byPeak.farAbove*highest <= requested:
-		stays = staysHPA
-	case margin.farAbove*highest > requested || to.AsApproximateFloat64() > maxRemainingShare*requested:
-		stays = staysUsed
-	case s.violatesLimitRange(d.object.Namespace, r, to, limit):
-		stays = staysLimitRange
+	case keptBecause != "":
+		return to, used, keptBecause
+	case resourceName == corev1.ResourceMemory && !pastPeak.coversDay && marginsForPeak.minRatio*highest <= requested:
+		keptBecause = staysNoHistory
+	case to.AsApproximateFloat64() > maxRemainingShare*requested && scaledByHPA && marginsForPeak.minRatio*highest <= requested:
+		keptBecause = staysHPA
+	case margin.minRatio*highest > requested || to.AsApproximateFloat64() > maxRemainingShare*requested:
+		keptBecause = staysUsed
+	case s.violatesLimitRange(workloadDemand.object.Namespace, resourceName, to, limit):
+		keptBecause = staysLimitRange
 	}
-	return to, used, stays
+	return to, used, keptBecause
 }
 
-// highestUsage returns the container's highest usage in any replica, or the reason why it is unknown. Unless the peak p covers a day of
+// highestUsage returns the container's highest usage in any replica, or the reason why it is unknown. Unless the peak pastPeak covers a day of
 // history, every replica must have run for 10 minutes and have a usage sample.
-func (s *search) highestUsage(pods []*corev1.Pod, container string, r corev1.ResourceName, p peak) (most float64, stays report.Reason) {
-	most = p.Peak
-	now, _ := s.facts.Snap.Now()
-	warm := now.Add(-warmedUp)
+func (s *search) highestUsage(pods []*corev1.Pod, container string, resourceName corev1.ResourceName, pastPeak peak) (most float64, unknownBecause report.Reason) {
+	most = pastPeak.Peak
+	now, _ := s.cluster.Snap.Now()
+	latestStart := now.Add(-warmedUp)
 	for _, pod := range pods {
-		used, measured := s.usage.sampledUsage(pod, container, r)
+		used, measured := s.usage.sampledUsage(pod, container, resourceName)
 		status := facts.StatusOf(pod.Status.ContainerStatuses, container)
-		restarted := status != nil && status.State.Running != nil && status.State.Running.StartedAt.After(warm)
+		restarted := status != nil && status.State.Running != nil && status.State.Running.StartedAt.After(latestStart)
 		most = max(most, used)
 		switch {
-		case p.daily:
+		case pastPeak.coversDay:
 			continue
 		case !measured:
 			return 0, staysUnmeasured
-		case pod.CreationTimestamp.After(warm) || restarted:
+		case pod.CreationTimestamp.After(latestStart) || restarted:
 			return 0, staysYoung
 		}
 	}
@@ -325,7 +327,7 @@ func (s *search) hpaKeepsReplicas(d *demand, pods []*corev1.Pod, resized *corev1
 
 // violatesLimitRange reports whether a LimitRange in the namespace forbids the request, by its min or maxLimitRequestRatio.
 func (s *search) violatesLimitRange(namespace string, r corev1.ResourceName, request, limit resource.Quantity) bool {
-	ranges, _ := s.facts.Snap.LimitRanges()
+	ranges, _ := s.cluster.Snap.LimitRanges()
 	return slices.ContainsFunc(ranges, func(lr corev1.LimitRange) bool {
 		return lr.Namespace == namespace && slices.ContainsFunc(lr.Spec.Limits, func(item corev1.LimitRangeItem) bool {
 			ratio, bounded := item.MaxLimitRequestRatio[r]
@@ -380,9 +382,9 @@ func (s *search) addRequestChanges(all []*rightsizing, step *report.PlanStep) (u
 	covered := time.Duration(math.MaxInt64)
 	for _, rightsizing := range all {
 		step.Requests = append(step.Requests, rightsizing.requests...)
-		peaks = peaks || rightsizing.peaks
-		sampled = sampled || !rightsizing.peaks
-		if rightsizing.peaks {
+		peaks = peaks || rightsizing.fromHistory
+		sampled = sampled || !rightsizing.fromHistory
+		if rightsizing.fromHistory {
 			covered = min(covered, rightsizing.covered)
 		}
 	}
@@ -396,7 +398,7 @@ func (s *search) addRequestChanges(all []*rightsizing, step *report.PlanStep) (u
 		usage = s.usage.describeHistory()
 	}
 	switch {
-	case sampled && s.usage.past == nil:
+	case sampled && s.usage.history == nil:
 		cautions = cautions.Warn(report.CautionPrecondition, "The CPU request is based on one sample. Add --since=7d to use peak usage.")
 	case sampled:
 		cautions = cautions.Warn(report.CautionPrecondition, "With less than 24h of complete history, only CPU is lowered, as by one sample.")

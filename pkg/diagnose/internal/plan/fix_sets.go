@@ -22,14 +22,14 @@ type fixSet struct {
 	fixes []*candidateFix
 	level level
 	key   string
-	// nodes are those that it is meant for, and worth is what they cost: about the most that it can save.
-	nodes map[string]bool
-	worth float64
-	// divisible: the fixes are in the order of their worth, and the first ones may be enough. parts are the fix sets that it unites.
-	divisible bool
+	// targetNodes are the nodes that the fixes should free. nodeCost is their cost, which is about the most that the set can save.
+	targetNodes map[string]bool
+	nodeCost    float64
+	// trimmable is set if the fixes are sorted by value, and the first ones may be enough. parts are the fix sets that it merges.
+	trimmable bool
 	parts     []*fixSet
-	// unblocks: the fix set lifts all blockers of one of its nodes, and does no more.
-	unblocks bool
+	// onlyUnblocks is set if the fixes remove all blockers of one target node, and change nothing else.
+	onlyUnblocks bool
 }
 
 // level is the search order of a fix set: first by tier, then changes of settings before those that need a workload's owner, then by risk.
@@ -72,7 +72,7 @@ func (s *fixSet) removesProtection() bool {
 // changeCount returns the number of fixes in the fix set, which is used to rank fix sets by saving per change. A fix set that can be
 // applied in part, such as lowering the requests of many workloads, counts as one change.
 func (s *fixSet) changeCount() float64 {
-	if s.divisible {
+	if s.trimmable {
 		return 1
 	}
 	return float64(len(s.fixes))
@@ -87,13 +87,13 @@ func newFixSet(fixes []*candidateFix) *fixSet {
 	for _, candidate := range fixes {
 		keys = append(keys, candidate.key)
 	}
-	return &fixSet{fixes: fixes, level: levelOf(fixes), key: strings.Join(keys, "\n"), nodes: map[string]bool{}}
+	return &fixSet{fixes: fixes, level: levelOf(fixes), key: strings.Join(keys, "\n"), targetNodes: map[string]bool{}}
 }
 
 // mergeFixSets combines the fixes of several fix sets into one fix set that can later be trimmed. Testing the merged fix set takes only a few
 // simulations, however many fix sets it contains.
 func mergeFixSets(sets []*fixSet) *fixSet {
-	merged := &fixSet{level: sets[0].level, key: fmt.Sprint("all of ", sets[0].level), nodes: map[string]bool{}, divisible: true, parts: sets}
+	merged := &fixSet{level: sets[0].level, key: fmt.Sprint("all of ", sets[0].level), targetNodes: map[string]bool{}, trimmable: true, parts: sets}
 	seen := map[*candidateFix]bool{}
 	for _, set := range sets {
 		for _, candidate := range set.fixes {
@@ -102,9 +102,9 @@ func mergeFixSets(sets []*fixSet) *fixSet {
 				merged.fixes = append(merged.fixes, candidate)
 			}
 		}
-		maps.Copy(merged.nodes, set.nodes)
+		maps.Copy(merged.targetNodes, set.targetNodes)
 	}
-	merged.fixes = slices.DeleteFunc(merged.fixes, func(candidate *candidateFix) bool { return seen[candidate.next] })
+	merged.fixes = slices.DeleteFunc(merged.fixes, func(candidate *candidateFix) bool { return seen[candidate.fallback] })
 	return merged
 }
 
@@ -112,7 +112,7 @@ func mergeFixSets(sets []*fixSet) *fixSet {
 type fixSetCollector struct {
 	*search
 	*candidates
-	world *world
+	world *editedCluster
 	byKey map[string]*fixSet
 	// fixSets are sorted by level, and within a level by worth per change.
 	fixSets []*fixSet
@@ -128,10 +128,10 @@ func (s *search) candidateFixSets(from *forecast) *fixSetCollector {
 	if s.collectors[from] != nil {
 		return s.collectors[from]
 	}
-	collector := &fixSetCollector{search: s, candidates: s.newCandidates(from), world: &from.world, byKey: map[string]*fixSet{}, protections: map[*candidateFix]bool{}, waiting: map[string]time.Time{}}
+	collector := &fixSetCollector{search: s, candidates: s.newCandidates(from), world: &from.cluster, byKey: map[string]*fixSet{}, protections: map[*candidateFix]bool{}, waiting: map[string]time.Time{}}
 	ofKarpenter, inGroups := from.verdicts()
 	for _, v := range ofKarpenter {
-		if pool, _ := v.Node.NodePool(); s.includesNode(pool, v.Node) && from.world.Cluster.Pools[pool] != nil {
+		if pool, _ := v.Node.NodePool(); s.includesNode(pool, v.Node) && from.cluster.Cluster.Pools[pool] != nil {
 			collector.addKarpenterNode(v)
 		}
 	}
@@ -143,7 +143,7 @@ func (s *search) candidateFixSets(from *forecast) *fixSetCollector {
 	}
 	collector.addLowerRequestSets()
 	slices.SortFunc(collector.fixSets, func(left, right *fixSet) int {
-		return cmp.Or(left.level.compare(right.level), cmp.Compare(right.worth/right.changeCount(), left.worth/left.changeCount()), cmp.Compare(left.key, right.key))
+		return cmp.Or(left.level.compare(right.level), cmp.Compare(right.nodeCost/right.changeCount(), left.nodeCost/left.changeCount()), cmp.Compare(left.key, right.key))
 	})
 	s.collectors[from] = collector
 	return collector
@@ -207,43 +207,43 @@ func (c *fixSetCollector) addNode(n *disruption.Node, blocks, needs []scaledown.
 
 // recordProtections records, for each blocker of a node, the routine fix that would remove a protection such as a PodDisruptionBudget.
 // waits means that the node must also wait for a timer or budget window.
-func (c *fixSetCollector) recordProtections(fixesPerBlocker [][]*candidateFix, waits bool) {
+func (c *fixSetCollector) recordProtections(fixesPerBlocker [][]*candidateFix, mustWait bool) {
 	for _, list := range fixesPerBlocker {
-		if candidate := cmp.Or(list[0].next, list[0]); candidate.tier == routine && candidate.risk.Rank() > report.LowerRequests.Rank() {
-			c.protections[candidate] = c.protections[candidate] || waits
+		if candidate := cmp.Or(list[0].fallback, list[0]); candidate.tier == routine && candidate.risk.Rank() > report.LowerRequests.Rank() {
+			c.protections[candidate] = c.protections[candidate] || mustWait
 		}
 	}
 }
 
 // addCombinations adds fix sets for node n: the unblocking fixes alone, together with each single fix that helps the node's
 // pods move elsewhere, and together with the first routine fix from every list in helping.
-func (c *fixSetCollector) addCombinations(n *disruption.Node, unblocking []*candidateFix, helping [][]*candidateFix) {
-	singleHelpers := slices.Concat(helping...)
+func (c *fixSetCollector) addCombinations(n *disruption.Node, unblocking []*candidateFix, fixesPerNeed [][]*candidateFix) {
+	additions := slices.Concat(fixesPerNeed...)
 	blocked := len(unblocking) > 0
 	oversized := c.oversizedOn[n.Name()]
 	if i := slices.IndexFunc(oversized, func(rightsizing *rightsizing) bool {
-		return rightsizing.worth >= c.minStepSaving && rightsizing.podSpecUnchangedIn(c.world)
+		return rightsizing.freedCost >= c.minStepSaving && rightsizing.podSpecUnchangedIn(c.world)
 	}); i >= 0 && blocked {
-		singleHelpers = append(singleHelpers, oversized[i].fix)
+		additions = append(additions, oversized[i].fix)
 	}
 	if blocked && c.limits.postpone {
-		singleHelpers = slices.DeleteFunc(singleHelpers, func(candidate *candidateFix) bool { return candidate.risk.Rank() <= highestRisk(unblocking).Rank() })
-		helping = nil
+		additions = slices.DeleteFunc(additions, func(candidate *candidateFix) bool { return candidate.risk.Rank() <= highestRisk(unblocking).Rank() })
+		fixesPerNeed = nil
 	}
 	all := unblocking
-	for _, list := range helping {
+	for _, list := range fixesPerNeed {
 		if len(list) > 0 && list[0].tier == routine {
 			all = appendUnique(all, list[0])
 		}
 	}
 	sets := [][]*candidateFix{unblocking, all}
-	for _, candidate := range singleHelpers {
+	for _, candidate := range additions {
 		sets = append(sets, appendUnique(unblocking, candidate))
 	}
 	for i, fixes := range sets {
 		if len(fixes) > 0 && ((i == 0 && c.node != "") || len(fixes) <= maxFixesPerNode) {
 			added := c.addFixSet(fixes, n)
-			added.unblocks = added.unblocks || i == 0
+			added.onlyUnblocks = added.onlyUnblocks || i == 0
 		}
 	}
 }
@@ -252,11 +252,11 @@ func (c *fixSetCollector) addCombinations(n *disruption.Node, unblocking []*cand
 // causes downtime. They make room for the pods of any node.
 func (c *fixSetCollector) addLowerRequestSets() {
 	for _, risk := range []report.Risk{report.LowerRequests, report.Downtime} {
-		candidate := &fixSet{level: level{needsOwner: true, risk: risk}, key: "requests " + string(risk), nodes: map[string]bool{}, divisible: true}
+		candidate := &fixSet{level: level{needsOwner: true, risk: risk}, key: "requests " + string(risk), targetNodes: map[string]bool{}, trimmable: true}
 		for _, rightsizing := range c.oversized {
 			if rightsizing.fix.risk.Rank() <= risk.Rank() && rightsizing.podSpecUnchangedIn(c.world) {
 				candidate.fixes = append(candidate.fixes, rightsizing.fix)
-				c.addTargetNodes(candidate, rightsizing.on...)
+				c.addTargetNodes(candidate, rightsizing.nodes...)
 			}
 		}
 		if len(candidate.fixes) > 0 && highestRisk(candidate.fixes) == risk {
@@ -279,9 +279,9 @@ func (c *fixSetCollector) addFixSet(fixes []*candidateFix, n *disruption.Node) *
 // addTargetNodes records that candidate aims to free the nodes, and adds their cost to the fix set's possible saving.
 func (c *fixSetCollector) addTargetNodes(candidate *fixSet, nodes ...*disruption.Node) {
 	for _, n := range nodes {
-		if !candidate.nodes[n.Name()] {
-			candidate.nodes[n.Name()] = true
-			candidate.worth += c.nodeCost(n)
+		if !candidate.targetNodes[n.Name()] {
+			candidate.targetNodes[n.Name()] = true
+			candidate.nodeCost += c.nodeCost(n)
 		}
 	}
 }
@@ -293,7 +293,7 @@ func (p *Planner) nodeCost(n *disruption.Node) float64 {
 		size.Cores = n.Node.Status.Capacity.Cpu().AsApproximateFloat64()
 	}
 	var priced bool
-	size.Cost, priced = p.start.world.Cluster.Price(n)
+	size.Cost, priced = p.baseline.cluster.Cluster.Price(n)
 	if !priced {
 		size.UnpricedCores = size.Cores
 	}

@@ -18,8 +18,8 @@ import (
 // recordDataGaps records what the plan could not read or simulate, so that the report can list it. current is the cluster's present size,
 // and last is the forecast after the plan's last step.
 func (s *search) recordDataGaps(current placement.Size, last *forecast, plan *report.Plan) {
-	c := s.facts
-	known := &s.start.world.Known
+	c := s.cluster
+	known := &s.baseline.cluster.Known
 	for _, list := range []struct {
 		name   string
 		err    error
@@ -27,12 +27,12 @@ func (s *search) recordDataGaps(current placement.Size, last *forecast, plan *re
 	}{{"nodes", c.NodesErr, true}, {"pods", c.PodsErr, true}, {"poddisruptionbudgets", c.PDBsErr, true},
 		{"nodeclaims.karpenter.sh", c.ClaimsErr, known.NodeClaimsUnknown}, {"nodepools.karpenter.sh", c.PoolsErr, known.PoolsUnknown}} {
 		if file := "cluster/" + list.name + ".json"; list.err != nil && list.needed {
-			costs := "nothing was simulated without the list of all " + list.name
-			c.Gaps.AddError(file, list.err, costs, "list "+list.name)
-			c.Gaps.AddFailure(file, report.FailureNotFound, "", costs, "list "+list.name) // AddError takes an absent file for no gap
+			consequence := "nothing was simulated without the list of all " + list.name
+			c.Gaps.AddError(file, list.err, consequence, "list "+list.name)
+			c.Gaps.AddFailure(file, report.FailureNotFound, "", consequence, "list "+list.name) // AddError takes an absent file for no gap
 		}
 	}
-	if !s.start.Simulated {
+	if !s.baseline.Simulated {
 		return
 	}
 	source := "prices of node groups"
@@ -41,10 +41,10 @@ func (s *search) recordDataGaps(current placement.Size, last *forecast, plan *re
 	if current.Cost > 0 {
 		unpriced = "costs leave out " + check.Plural(current.Unpriced, "node") + " without a price"
 	}
-	if len(s.start.Pools) > 0 {
+	if len(s.baseline.Pools) > 0 {
 		s.recordKarpenterGaps()
 	}
-	if slices.ContainsFunc(s.start.Pools, func(p placement.PoolSizes) bool { return p.Now.Unpriced > 0 }) {
+	if slices.ContainsFunc(s.baseline.Pools, func(p placement.PoolSizes) bool { return p.Now.Unpriced > 0 }) {
 		source = scaledown.MetricsFile
 		unpriced += ", and replacements are not simulated"
 		if !scaledown.ProviderOf(c, support.Karpenter).Hosted() {
@@ -58,21 +58,21 @@ func (s *search) recordDataGaps(current placement.Size, last *forecast, plan *re
 		s.recordAutoscalerGaps(last, plan)
 	}
 	s.recordWorkloadGaps(plan)
-	for _, d := range slices.Concat(s.start.Doubts, last.Doubts, s.doubts) {
-		costs := "the plan may keep nodes that can be replaced or deleted: " + string(d.Why)
+	for _, d := range slices.Concat(s.baseline.Doubts, last.Doubts, s.doubts) {
+		consequence := "the plan may keep nodes that can be replaced or deleted: " + string(d.Why)
 		fix := ""
 		switch {
 		case d.Why == placement.DoubtPrices && current.Unpriced > 0:
 			continue
 		case d.Pod != nil:
-			costs = fmt.Sprintf("nodes with pods like %s/%s were not simulated: %s", d.Pod.Namespace, d.Pod.Name, d.Why)
+			consequence = fmt.Sprintf("nodes with pods like %s/%s were not simulated: %s", d.Pod.Namespace, d.Pod.Name, d.Why)
 		case d.Why == placement.DoubtPrices:
-			costs = "the plan may keep nodes that can be replaced or deleted: the nodes' own prices are known, but not those of other instance types"
+			consequence = "the plan may keep nodes that can be replaced or deleted: the nodes' own prices are known, but not those of other instance types"
 			fix = prices
 		case d.Why == placement.DoubtSizes:
 			fix = prices + " with the columns cpu_cores and memory_gib"
 		}
-		c.Gaps.AddText("simulation: "+string(d.Why), "not modelled", costs, fix)
+		c.Gaps.AddText("simulation: "+string(d.Why), "not modelled", consequence, fix)
 	}
 }
 
@@ -80,8 +80,8 @@ const daemonSetsFile = "cluster/daemonsets.json"
 
 // recordKarpenterGaps notes for the report that the forecast is less reliable if the DaemonSets were not read or Karpenter is not running.
 func (s *search) recordKarpenterGaps() {
-	c := s.facts
-	if s.start.world.Known.DaemonSets == nil {
+	c := s.cluster
+	if s.baseline.cluster.Known.DaemonSets == nil {
 		c.Gaps.AddText(daemonSetsFile, "not read", "every DaemonSet that has a pod is assumed to run on every node", "list daemonsets")
 	}
 	if c.KarpenterStopped() {
@@ -92,8 +92,8 @@ func (s *search) recordKarpenterGaps() {
 // recordAutoscalerGaps notes for the report what the forecast does not know about Cluster Autoscaler: its flags, its current status, or
 // why it keeps some nodes.
 func (s *search) recordAutoscalerGaps(last *forecast, plan *report.Plan) {
-	c := s.facts
-	a := s.facts.Autoscaler()
+	c := s.cluster
+	a := s.cluster.Autoscaler()
 	if !a.FlagsKnown {
 		c.Gaps.AddText("Cluster Autoscaler flags", "its command line was not found", "the default flags of Cluster Autoscaler are assumed", "pass --autoscaler-args")
 	}
@@ -117,30 +117,30 @@ func (s *search) recordAutoscalerGaps(last *forecast, plan *report.Plan) {
 // recordWorkloadGaps notes for the report which usage data and workload lists could not be read. It skips lists that were not requested,
 // because a plan without usage data already says that it assumes the current requests.
 func (s *search) recordWorkloadGaps(plan *report.Plan) {
-	if err := s.usage.pastErr; err != nil && (s.Since > 0 || s.usage.past != nil) {
+	if err := s.usage.historyErr; err != nil && (s.Since > 0 || s.usage.history != nil) {
 		const (
 			costs = "without a complete history, memory requests stay"
 			fix   = "a Prometheus that can be read: --prometheus URL"
 		)
-		s.facts.Gaps.AddError(prometheus.PeaksFolder, err, costs, fix)
-		s.facts.Gaps.AddFailure(prometheus.PeaksFolder, report.FailureNotFound, "", costs, fix)
+		s.cluster.Gaps.AddError(prometheus.PeaksFolder, err, costs, fix)
+		s.cluster.Gaps.AddFailure(prometheus.PeaksFolder, report.FailureNotFound, "", costs, fix)
 	}
 	if s.Files != nil {
 		return
 	}
 	note := func(list string, err error, costs string) {
 		if reason := snapshot.Reason(err); reason != snapshot.ReasonRefused && reason != snapshot.ReasonNotCollected {
-			s.facts.Gaps.AddError("cluster/"+list+".json", err, costs, "list "+list)
+			s.cluster.Gaps.AddError("cluster/"+list+".json", err, costs, "list "+list)
 		}
 	}
 	note(kubeletstats.PodMetrics, s.usage.err, "requests were not compared with usage")
-	_, err := s.facts.Snap.Deployments()
+	_, err := s.cluster.Snap.Deployments()
 	note("deployments", err, "Deployments keep their requests, and it is not known whether an operator owns them")
-	_, err = s.facts.Snap.StatefulSets()
+	_, err = s.cluster.Snap.StatefulSets()
 	note("statefulsets", err, "StatefulSets keep their requests, and it is not known whether an operator owns them")
 	if plan.Usage != "" {
 		note("horizontalpodautoscalers", s.hpasErr, "a HorizontalPodAutoscaler may undo the saving of lower requests")
-		_, err = s.facts.Snap.LimitRanges()
+		_, err = s.cluster.Snap.LimitRanges()
 		note("limitranges", err, "lower requests were not checked against LimitRanges")
 	}
 }

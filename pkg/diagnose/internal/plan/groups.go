@@ -15,13 +15,13 @@ func recordGroupGaps(c *scaledown.Cluster) {
 		return
 	}
 	groups := scaledown.GroupsOf(c).All
-	costs := "nodes that could not be matched to one node group are left out"
+	consequence := "nodes that could not be matched to one node group are left out"
 	if len(groups) > len(status) {
-		costs = "nodes that could not be matched to one node group are simulated as " + scaledown.Unmatched + ", with their groups' minimum sizes added up"
+		consequence = "nodes that could not be matched to one node group are simulated as " + scaledown.Unmatched + ", with their groups' minimum sizes added up"
 	}
 	for i, g := range groups[:min(len(groups), len(status))] {
 		if total := status[i].Health.Total; int64(len(g.Nodes)) < total {
-			c.Gaps.AddText("nodes of node groups", fmt.Sprintf("the status counts %d in %s, and %d were identified", total, check.Truncate(g.Name, 200), len(g.Nodes)), costs, "")
+			c.Gaps.AddText("nodes of node groups", fmt.Sprintf("the status counts %d in %s, and %d were identified", total, check.Truncate(g.Name, 200), len(g.Nodes)), consequence, "")
 		}
 	}
 	recordUngroupedNodes(c)

@@ -20,15 +20,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// sized are the resources whose requests are compared with usage.
-var sized = [...]corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory}
+// sizedResources are the resources whose requests are compared with usage.
+var sizedResources = [...]corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory}
 
 // amounts are CPU in cores and memory in bytes, in the order of sized.
-type amounts [len(sized)]float64
+type amounts [len(sizedResources)]float64
 
 // amountsOf returns the CPU in cores and the memory in bytes of a resource list.
 func amountsOf(list corev1.ResourceList) (a amounts) {
-	for i, r := range sized {
+	for i, r := range sizedResources {
 		q := list[r]
 		a[i] = max(q.AsApproximateFloat64(), 0)
 	}
@@ -49,13 +49,13 @@ func (a amounts) toPlanAmount() report.PlanAmount {
 type demand struct {
 	object change.Object
 	peaks  map[peakKey]peak
-	// on is the node of each pod. requested and used are of the measured pods.
-	on              []*disruption.Node
+	// nodes has the node of each pod. requested and used are sums over the measured pods.
+	nodes           []*disruption.Node
 	measured        int
 	requested, used amounts
-	// idle is how many average nodes the unused requests of the resource mostIdle fill.
-	idle     float64
-	mostIdle int
+	// idleNodes is how many average nodes the unused requests fill, for the resource with the index mostIdle.
+	idleNodes float64
+	mostIdle  int
 }
 
 // highestUsageFunc returns a function that gives a container's highest known usage: the historical peak of its workload, or its own sample
@@ -97,22 +97,22 @@ func (u *usage) demands(nodes []*disruption.Node) (out demands) {
 			}
 			requested := amountsOf(podresource.PodRequests(pod, podresource.PodResourcesOptions{}))
 			out.requested.add(requested)
-			d.on = append(d.on, n)
+			d.nodes = append(d.nodes, n)
 			if !d.addMeasuredPod(u, pod, requested) {
 				out.unmeasured++
 			}
 		}
 	}
 	for _, d := range byObject {
-		for i := range sized {
-			if idle := (d.requested[i] - d.used[i]) * float64(len(nodes)) / allocatable[i]; allocatable[i] > 0 && idle > d.idle {
-				d.idle = idle
+		for i := range sizedResources {
+			if idle := (d.requested[i] - d.used[i]) * float64(len(nodes)) / allocatable[i]; allocatable[i] > 0 && idle > d.idleNodes {
+				d.idleNodes = idle
 				d.mostIdle = i
 			}
 		}
 	}
 	out.all = slices.SortedFunc(maps.Values(byObject), func(left, right *demand) int {
-		return cmp.Or(cmp.Compare(right.idle, left.idle), cmp.Compare(left.object.Namespace, right.object.Namespace), cmp.Compare(left.object.Name, right.object.Name), cmp.Compare(left.object.Kind, right.object.Kind))
+		return cmp.Or(cmp.Compare(right.idleNodes, left.idleNodes), cmp.Compare(left.object.Namespace, right.object.Namespace), cmp.Compare(left.object.Name, right.object.Name), cmp.Compare(left.object.Kind, right.object.Kind))
 	})
 	return out
 }
@@ -122,7 +122,7 @@ func (d *demand) addMeasuredPod(u *usage, pod *corev1.Pod, requested amounts) (m
 	var used amounts
 	usageOf := d.highestUsageFunc(u)
 	containers := longRunningContainers(pod)
-	for i, r := range sized {
+	for i, r := range sizedResources {
 		used[i], measured = sumUsage(containers, func(name string) (float64, bool) { return usageOf(pod, name, r) })
 		if !measured {
 			return false
@@ -151,7 +151,7 @@ func (s *search) summarizeRequests(steps []planStep) *report.PlanRequests {
 		used.add(d.used)
 		measured += d.measured
 		out.Peaks = out.Peaks || len(d.peaks) > 0
-		if d.idle >= minListedShare && len(out.Workloads) < maxListed {
+		if d.idleNodes >= minListedShare && len(out.Workloads) < maxListed {
 			out.Workloads = append(out.Workloads, s.workloadRow(d, steps))
 		}
 	}
@@ -169,20 +169,20 @@ func (s *search) summarizeRequests(steps []planStep) *report.PlanRequests {
 }
 
 // workloadRow returns a workload's row in the plan: its requests, its usage, and the step that lowers the requests or why none does.
-func (s *search) workloadRow(d *demand, steps []planStep) report.PlanWorkload {
-	out := report.PlanWorkload{Kind: d.object.Kind, Namespace: d.object.Namespace, Name: d.object.Name, Pods: d.measured, Requested: d.requested.toPlanAmount(), Used: d.used.toPlanAmount()}
-	if hpa := s.hpas.Of(d.object); hpa != nil {
+func (s *search) workloadRow(workloadDemand *demand, steps []planStep) report.PlanWorkload {
+	out := report.PlanWorkload{Kind: workloadDemand.object.Kind, Namespace: workloadDemand.object.Namespace, Name: workloadDemand.object.Name, Pods: workloadDemand.measured, Requested: workloadDemand.requested.toPlanAmount(), Used: workloadDemand.used.toPlanAmount()}
+	if hpa := s.hpas.Of(workloadDemand.object); hpa != nil {
 		out.HPA = hpa.Name
 	}
-	sizing := s.sizings[d.object]
+	sizing := s.sizings[workloadDemand.object]
 	out.Step = 1 + slices.IndexFunc(steps, func(st planStep) bool { return sizing.fix != nil && slices.Contains(st.fixes, sizing.fix) })
-	stays := sizing.stays[d.mostIdle]
-	if stays == "" && out.Step == 0 {
-		stays = staysNoSaving
+	keptBecause := sizing.keptBecause[workloadDemand.mostIdle]
+	if keptBecause == "" && out.Step == 0 {
+		keptBecause = staysNoSaving
 	}
-	out.Reason = stays
-	out.Summary = stayTexts[stays]
-	out.Fixed = stays == staysKind
+	out.Reason = keptBecause
+	out.Summary = stayTexts[keptBecause]
+	out.Fixed = keptBecause == staysKind
 	return out
 }
 
@@ -190,14 +190,14 @@ func (s *search) workloadRow(d *demand, steps []planStep) report.PlanWorkload {
 // requests amount to less than half a node, or if usage is unknown.
 func IdleFigures(c *scaledown.Cluster, pool string) []report.Figure {
 	u := readUsage(c, Options{})
-	if len(u.sample)+len(u.pastPods) == 0 {
+	if len(u.sample)+len(u.historyPods) == 0 {
 		return nil
 	}
 	all := u.demands(slices.DeleteFunc(slices.Clone(c.Nodes), func(n *disruption.Node) bool {
 		name, _ := n.NodePool()
 		return name != pool || n.Node == nil
 	})).all
-	if len(all) == 0 || all[0].idle < 0.5 {
+	if len(all) == 0 || all[0].idleNodes < 0.5 {
 		return nil
 	}
 	d := all[0]
@@ -206,7 +206,7 @@ func IdleFigures(c *scaledown.Cluster, pool string) []report.Figure {
 		basis = "at its peak"
 	}
 	amount := func(a amounts) string {
-		if sized[d.mostIdle] == corev1.ResourceMemory {
+		if sizedResources[d.mostIdle] == corev1.ResourceMemory {
 			return check.Bytes(a.toPlanAmount().MemoryBytes) + " of memory"
 		}
 		return check.TrimZeros(strconv.FormatFloat(a[0], 'f', 1, 64)) + " CPUs"

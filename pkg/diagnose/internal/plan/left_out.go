@@ -10,7 +10,7 @@ import (
 // protectionsWithoutSaving names the objects, such as PodDisruptionBudgets, that still block scale-down after the plan's steps, but whose
 // removal would save nothing more. It returns nil if the search was cut short or the plan has to wait.
 func (r *result) protectionsWithoutSaving(last *forecast) (targets []string) {
-	if r.bounded || r.goal.start != r.start {
+	if r.bounded || r.goal.before != r.baseline {
 		return nil
 	}
 	for candidate, waits := range r.candidateFixSets(last).protections {
@@ -26,9 +26,9 @@ func (r *result) protectionsWithoutSaving(last *forecast) (targets []string) {
 func (r *result) recordOmittedFixes(last *forecast) {
 	const leftOut = "left out"
 	sets := r.candidateFixSets(last)
-	gaps := r.facts.Gaps
+	gaps := r.cluster.Gaps
 	if slices.ContainsFunc(sets.fixSets, func(set *fixSet) bool {
-		return r.failed[attemptKey{last, set.key}] >= scaledown.MinSaving(r.start.initialSize())
+		return r.failed[attemptKey{last, set.key}] >= scaledown.MinSaving(r.baseline.initialSize())
 	}) {
 		gaps.AddText("fixes with small savings", leftOut, "the plan leaves out a fix of explain that saves less than its minimum for a step", "")
 	}
@@ -50,7 +50,7 @@ func (s *search) nodesFreedBy(from *forecast, sets []*fixSet) []string {
 			break
 		}
 		if _, f := s.tryFixSet(from, set); f != nil {
-			for name := range set.nodes {
+			for name := range set.targetNodes {
 				freed[name] = freed[name] || f.Removed(name)
 			}
 		}

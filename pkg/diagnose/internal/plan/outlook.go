@@ -21,24 +21,25 @@ type Outlook struct {
 func OutlookOf(cluster *scaledown.Cluster, options Options, before, after *scaledown.Overlay) (*Outlook, error) {
 	recordGroupGaps(cluster)
 	s := newPlanSearch(cluster, options, before)
-	s.start.world = worldOf(before)
+	s.baseline.cluster = editedClusterOf(before)
 	plan := s.newPlan()
-	last := s.start
-	if s.start.Simulated && after != before {
-		last = s.simulate(worldOf(after))
-	} else if s.start.Simulated {
-		last = new(*s.start) // another pointer, so that the plan has sizes after its step
+	last := s.baseline
+	if s.baseline.Simulated && after != before {
+		last = s.simulate(editedClusterOf(after))
+	} else if s.baseline.Simulated {
+		last = new(*s.baseline) // another pointer, so that the plan has sizes after its step
 	}
-	if s.start.Simulated {
-		plan.Steps = []report.PlanStep{withSimulatedResult(report.PlanStep{}, s.start, last)}
+	if s.baseline.Simulated {
+		plan.Steps = []report.PlanStep{withSimulatedResult(report.PlanStep{}, s.baseline, last)}
 	}
 	s.finishPlan(plan, last)
-	effect := s.effect(s.start, last)
-	return &Outlook{Plan: plan, Before: s.start.Settlement, After: last.Settlement, Effect: effect, ChangesCost: max(effect.Saving, -effect.Saving) >= s.least}, s.err
+	effect := s.effect(s.baseline, last)
+	return &Outlook{Plan: plan, Before: s.baseline.Settlement, After: last.Settlement, Effect: effect, ChangesCost: max(effect.Saving, -effect.Saving) >= s.minDifference}, s.err
 }
 
-func worldOf(overlay *scaledown.Overlay) world {
-	simulated := world{*overlay}
+// editedClusterOf returns the overlay as an input of the simulator, with Cluster Autoscaler's node groups added.
+func editedClusterOf(overlay *scaledown.Overlay) editedCluster {
+	simulated := editedCluster{*overlay}
 	simulated.Known = scaledown.InputsWithGroups(overlay)
 	return simulated
 }
@@ -51,7 +52,7 @@ func ReadUsage(cluster *scaledown.Cluster, options Options) *Usage {
 	return &Usage{readUsage(cluster, options)}
 }
 
-// Highest returns a function for the most that a container of any of a workload's pods used, in cores or bytes.
+// Highest returns a function that gives the highest usage of a container in any of the pods, in cores or bytes.
 func (u *Usage) Highest(pods []*corev1.Pod) func(container string, name corev1.ResourceName) (highest float64, measured bool) {
 	var peaks map[peakKey]peak
 	if len(pods) > 0 {

@@ -58,12 +58,12 @@ func Make(c *scaledown.Cluster, o Options) (*report.Plan, error) {
 	recordGroupGaps(c)
 	s := newPlanSearch(c, o, new(scaledown.OverlayOf(c)))
 	out := s.newPlan()
-	last := s.start
-	if s.start.Simulated {
+	last := s.baseline
+	if s.baseline.Simulated {
 		last = s.solve().fillPlan(out)
 	}
 	s.finishPlan(out, last)
-	if s.start.Simulated {
+	if s.baseline.Simulated {
 		out.Later = s.laterSavings() // last, because it moves the start's clock
 	}
 	out.Bounded = s.bounded || last.Bounded
@@ -72,28 +72,29 @@ func Make(c *scaledown.Cluster, o Options) (*report.Plan, error) {
 
 // newPlan returns a plan without steps, with the size now and the forecast without a change.
 func (s *search) newPlan() *report.Plan {
-	plan := &report.Plan{Now: scaledown.ToPlanSize(s.start.initialSize()), Steps: []report.PlanStep{}}
-	if s.start.Simulated {
-		plan.Settled = new(scaledown.ToPlanSize(s.start.size))
+	plan := &report.Plan{Now: scaledown.ToPlanSize(s.baseline.initialSize()), Steps: []report.PlanStep{}}
+	if s.baseline.Simulated {
+		plan.Settled = new(scaledown.ToPlanSize(s.baseline.size))
 	}
 	return plan
 }
 
-// finishPlan adds what follows from the forecast after the last step, and records the gaps.
+// finishPlan adds the total saving, the remaining nodes and the sizes of the pools to the plan, and records the gaps. last is the forecast
+// after the last step.
 func (s *search) finishPlan(plan *report.Plan, last *forecast) {
-	if whole := s.measure(s.start.size); last != s.start {
-		plan.Saves = new(scaledown.Saving(s.start.size, last.size))
+	if whole := s.measure(s.baseline.size); last != s.baseline {
+		plan.Saves = new(scaledown.Saving(s.baseline.size, last.size))
 		if whole > 0 {
 			plan.SavesShare = new(math.Round((whole-s.measure(last.size))/whole*1e4)/1e4 + 0)
 		}
 	}
-	if s.start.Simulated {
+	if s.baseline.Simulated {
 		plan.Kept = s.keptNodesByCause(last)
-		plan.Estimated = s.start.usesEstimatedSizes() || last.usesEstimatedSizes()
+		plan.Estimated = s.baseline.usesEstimatedSizes() || last.usesEstimatedSizes()
 	}
-	plan.Pools = poolRows(s.start, last)
+	plan.Pools = poolRows(s.baseline, last)
 	plan.Bounded = last.Bounded
-	s.recordDataGaps(s.start.initialSize(), last, plan)
+	s.recordDataGaps(s.baseline.initialSize(), last, plan)
 }
 
 // newPlanSearch returns the search for the plan command, which starts from the forecast of an overlay. It has its own limit on simulation
@@ -107,13 +108,13 @@ func newPlanSearch(c *scaledown.Cluster, o Options, start *scaledown.Overlay) *s
 
 // fillPlan writes the result's steps, commands and savings to out, and returns the forecast after the last step.
 func (r *result) fillPlan(out *report.Plan) *forecast {
-	current := r.start
-	undoer := fix.NewUndoer(r.facts.Snap)
+	current := r.baseline
+	undoer := fix.NewUndoer(r.cluster.Snap)
 	var all change.Steps
 	for _, st := range r.steps {
 		all = all.Then(st.steps)
 	}
-	router := managed.NewRouter(r.facts.Snap, all)
+	router := managed.NewRouter(r.cluster.Snap, all)
 	settingSteps := countSettingSteps(r.steps)
 	for i, st := range r.steps {
 		described, usage := r.describeFixes(st.fixes)
@@ -140,10 +141,10 @@ func (r *result) fillPlan(out *report.Plan) *forecast {
 		out.Severity = report.Info
 		current = st.forecast
 	}
-	afterSettings := r.start
+	afterSettings := r.baseline
 	if settingSteps > 0 {
 		afterSettings = r.steps[settingSteps-1].forecast
-		out.SettingsSave = new(scaledown.Saving(r.start.size, afterSettings.size))
+		out.SettingsSave = new(scaledown.Saving(r.baseline.size, afterSettings.size))
 	}
 	if settingSteps < len(r.steps) {
 		out.OwnersSave = new(scaledown.Saving(afterSettings.size, current.size))
@@ -169,10 +170,10 @@ func (r *result) safeSteps(from *forecast, st planStep) change.Steps {
 
 // changedBudgets returns the NodePool disruption budgets that differ between two forecasts, with their weekly schedules.
 func (s *search) changedBudgets(before, after *forecast) (out []report.PlanBudgets) {
-	pools := after.world.Cluster.Pools
+	pools := after.cluster.Cluster.Pools
 	for _, name := range slices.Sorted(maps.Keys(pools)) {
-		if was := before.world.Cluster.Pools[name]; was != nil && was != pools[name] {
-			if budgets, rows := scaledown.BudgetChange(s.facts, was, pools[name]); budgets != nil {
+		if was := before.cluster.Cluster.Pools[name]; was != nil && was != pools[name] {
+			if budgets, rows := scaledown.BudgetChange(s.cluster, was, pools[name]); budgets != nil {
 				out = append(out, report.PlanBudgets{NodePool: name, Budgets: budgets, Week: rows})
 			}
 		}

@@ -265,7 +265,7 @@ func TestSearchStopsAtItsLimitAndSaysSo(t *testing.T) {
 	s := newPlanSearch(cluster, Options{}, new(scaledown.OverlayOf(cluster)))
 	s.limit = 0
 	r := s.solve()
-	if useless := r.protectionsWithoutSaving(s.start); !s.bounded || len(r.steps)+len(useless) > 0 {
+	if useless := r.protectionsWithoutSaving(s.baseline); !s.bounded || len(r.steps)+len(useless) > 0 {
 		t.Errorf("bounded %t, %d steps, %d useless", s.bounded, len(r.steps), len(useless))
 	}
 }
@@ -274,15 +274,15 @@ func TestSearchStopsAtItsLimitAndSaysSo(t *testing.T) {
 func TestResumedSearchKeepsItsPromise(t *testing.T) {
 	c := blocked(scaledown.LargeCluster+10).pods("StatefulSet", "b", "1", true, 0, 1, 2, 3).edit("nodepools.karpenter.sh", "OrUnderutilized", "").read(t)
 	plan := mustMake(t, c, Options{})
-	w := world{scaledown.OverlayOf(c)}
+	cluster := editedCluster{scaledown.OverlayOf(c)}
 	for _, step := range plan.Steps {
 		var err error
-		w, err = w.withEdits(step.Edits)
+		cluster, err = cluster.withEdits(step.Edits)
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	got := settledSize(c.Planner().SettleVariant(&w.Cluster, w.Known)).Nodes
+	got := settledSize(c.Planner().SettleVariant(&cluster.Cluster, cluster.Known)).Nodes
 	want := plan.Steps[len(plan.Steps)-1].After.Nodes
 	if got != want || want != 16 {
 		t.Errorf("%d nodes at once, %d promised, want 16: %s", got, want, spell(plan))

@@ -40,15 +40,15 @@ var (
 // at most once, and all questions of a command share its limits. plan, explain and scan show its results.
 type Planner struct {
 	Options
-	facts  *scaledown.Cluster
-	effort *scaledown.Effort
-	limits limits
-	// start is the forecast without a change. It is nil until a question needs it.
-	start *forecast
+	cluster *scaledown.Cluster
+	effort  *scaledown.Effort
+	limits  limits
+	// baseline is the forecast without any change. It is nil until a question needs it.
+	baseline *forecast
 	// measure returns the cost of a size, and minDifference is the smallest difference in cost that counts. A step has to save
 	// minStepSaving, which is higher in a large cluster, because any change there shifts the cost by a fraction of a node.
-	measure              func(placement.Size) float64
-	least, minStepSaving float64
+	measure                      func(placement.Size) float64
+	minDifference, minStepSaving float64
 
 	workloads map[string]*facts.Workload // by workloadName, of those that were read
 	podsOf    map[string][]*corev1.Pod   // by workloadName
@@ -59,8 +59,8 @@ type Planner struct {
 
 	results map[question]*result
 	trials  map[string]*Trial // by editsKey
-	// futures are the forecasts without a change at later moments.
-	futures               map[time.Time]*forecast
+	// laterBaselines are the forecasts without any change at later times.
+	laterBaselines        map[time.Time]*forecast
 	simulations, searches int
 	err                   error // why the search was cancelled
 }
@@ -77,8 +77,8 @@ func NewPlanner(c *scaledown.Cluster) *Planner {
 }
 
 func newPlanner(c *scaledown.Cluster, o Options, effort *scaledown.Effort) *Planner {
-	p := &Planner{Options: o, facts: c, effort: effort, limits: smallLimits, podsOf: map[string][]*corev1.Pod{},
-		results: map[question]*result{}, trials: map[string]*Trial{}, futures: map[time.Time]*forecast{}}
+	p := &Planner{Options: o, cluster: c, effort: effort, limits: smallLimits, podsOf: map[string][]*corev1.Pod{},
+		results: map[question]*result{}, trials: map[string]*Trial{}, laterBaselines: map[time.Time]*forecast{}}
 	if len(c.Nodes) > scaledown.LargeCluster {
 		p.limits = largeLimits
 	}
@@ -87,26 +87,26 @@ func newPlanner(c *scaledown.Cluster, o Options, effort *scaledown.Effort) *Plan
 
 // prepare makes the cluster's own forecast the start of all questions, unless the planner has a start already.
 func (p *Planner) prepare() {
-	if p.start == nil {
-		p.startFrom(p.facts.Settlement())
+	if p.baseline == nil {
+		p.startFrom(p.cluster.Settlement())
 	}
 }
 
 // startFrom sets the forecast without a change, derives the thresholds for savings from it, and indexes the workloads.
 func (p *Planner) startFrom(settlement *scaledown.Settlement) {
-	w := worldOf(new(scaledown.OverlayOf(p.facts)))
-	p.workloads = readWorkloads(p.facts.Snap)
-	for pod := range w.Pods {
+	cluster := editedClusterOf(new(scaledown.OverlayOf(p.cluster)))
+	p.workloads = readWorkloads(p.cluster.Snap)
+	for pod := range cluster.Pods {
 		if ref, ok := workload.Of(&pod.ObjectMeta); ok {
 			p.podsOf[workloadName(ref)] = append(p.podsOf[workloadName(ref)], pod)
 		}
 	}
-	p.start = p.newForecast(w, settlement)
-	now := p.start.initialSize()
+	p.baseline = p.newForecast(cluster, settlement)
+	now := p.baseline.initialSize()
 	p.measure = scaledown.SizeScorer(now)
 	average := p.measure(now) / float64(max(now.Nodes, 1))
-	p.least = max(average/10, 1e-6)
-	p.minStepSaving = max(p.least, min(p.measure(now)/400, average*0.9))
+	p.minDifference = max(average/10, 1e-6)
+	p.minStepSaving = max(p.minDifference, min(p.measure(now)/400, average*0.9))
 }
 
 // Each search or trial passes over the whole cluster, so a command about many pools or nodes gets only its first ones: minPasses of each
@@ -118,7 +118,7 @@ const (
 
 // passLimit returns how many searches, and how many trials, one command may run.
 func (p *Planner) passLimit() int {
-	objects := 1 + len(p.facts.Pods) + len(p.facts.Nodes) + len(p.facts.Karpenter.Pools)
+	objects := 1 + len(p.cluster.Pods) + len(p.cluster.Nodes) + len(p.cluster.Karpenter.Pools)
 	return max(minPasses, maxPassedObjects/objects)
 }
 
@@ -129,12 +129,12 @@ func (p *Planner) solve(q question) *result {
 	if p.results[q] == nil {
 		p.searches++
 		if p.searches > p.passLimit() {
-			return &result{search: &search{Planner: p, goal: goal{start: p.start}, bounded: true}}
+			return &result{search: &search{Planner: p, goal: goal{before: p.baseline}, bounded: true}}
 		}
-		gaps := p.facts.Gaps
-		p.facts.NoteIn(&gap.Log{}) // gaps about other nodes do not belong in this report
+		gaps := p.cluster.Gaps
+		p.cluster.NoteIn(&gap.Log{}) // gaps about other nodes do not belong in this report
 		p.results[q] = p.newSearch(q, (p.effort.Spent+p.effort.Limit)/2).solve()
-		p.facts.NoteIn(gaps)
+		p.cluster.NoteIn(gaps)
 	}
 	return p.results[q]
 }
@@ -142,7 +142,7 @@ func (p *Planner) solve(q question) *result {
 // StepsFor returns the plan steps that shrink some NodePools or node groups. bounded is true if the search stopped at its work limit.
 func (p *Planner) StepsFor(pools []string) (steps []Step, bounded bool) {
 	r := p.solve(question{pools: strings.Join(pools, "\n"), brief: p.limits.brief})
-	current := r.goal.start
+	current := r.goal.before
 	for _, st := range r.steps {
 		steps = append(steps, r.toStep(current, st))
 		current = st.forecast
@@ -153,19 +153,19 @@ func (p *Planner) StepsFor(pools []string) (steps []Step, bounded bool) {
 // StepFor returns the least risky change after which the autoscaler can remove a node. The step has no edits if waiting is enough. It is
 // nil if no change is known or the node is removed anyway. bounded is true if the search stopped at its work limit.
 func (p *Planner) StepFor(node string) (step *Step, bounded bool) {
-	switch r := p.solve(question{node: node}); {
-	case len(r.steps) > 0:
-		return new(r.toStep(r.goal.start, r.steps[0])), false
-	case r.goal.start != p.start && r.goal.start.Removed(node): // the node is removed at a later time without any change
-		return &Step{Starts: r.goal.wait.at}, false
+	switch found := p.solve(question{node: node}); {
+	case len(found.steps) > 0:
+		return new(found.toStep(found.goal.before, found.steps[0])), false
+	case found.goal.before != p.baseline && found.goal.before.Removed(node): // the node is removed at a later time without any change
+		return &Step{Starts: found.goal.wait.at}, false
 	default:
-		return nil, r.bounded
+		return nil, found.bounded
 	}
 }
 
 // forecast is the result of simulating a cluster until the autoscalers have nothing left to do.
 type forecast struct {
-	world world
+	cluster editedCluster
 	*scaledown.Settlement
 	size placement.Size
 	// steps made the world from the one before.
@@ -183,19 +183,19 @@ func (f *forecast) initialSize() placement.Size {
 	return now
 }
 
-// simulate runs the autoscalers on w until they have nothing left to do.
-func (p *Planner) simulate(w world) *forecast {
-	return p.newForecast(w, scaledown.Forecast(&w.Overlay, nil, p.effort))
+// simulate runs the autoscalers on cluster until they have nothing left to do.
+func (p *Planner) simulate(cluster editedCluster) *forecast {
+	return p.newForecast(cluster, scaledown.Forecast(&cluster.Overlay, nil, p.effort))
 }
 
-// forecastAfter simulates the edited cluster w, which was made from the cluster of from. Every fix is simulated here.
-func (p *Planner) forecastAfter(from *forecast, w world) *forecast {
-	return p.newForecast(w, scaledown.Forecast(&w.Overlay, from.Settlement, p.effort))
+// forecastAfter simulates the edited cluster cluster, which was made from the cluster of from. Every fix is simulated here.
+func (p *Planner) forecastAfter(from *forecast, cluster editedCluster) *forecast {
+	return p.newForecast(cluster, scaledown.Forecast(&cluster.Overlay, from.Settlement, p.effort))
 }
 
 // newForecast wraps the simulator's result in a forecast, counts the simulation and reports progress.
-func (p *Planner) newForecast(w world, settlement *scaledown.Settlement) *forecast {
-	f := &forecast{world: w, Settlement: settlement, size: settledSize(settlement.Settlement)}
+func (p *Planner) newForecast(cluster editedCluster, settlement *scaledown.Settlement) *forecast {
+	f := &forecast{cluster: cluster, Settlement: settlement, size: settledSize(settlement.Settlement)}
 	f.verdicts = sync.OnceValues(func() ([]*placement.Verdict, []*placement.GroupVerdict) { return f.Verdicts(), f.GroupVerdicts() })
 	p.simulations++
 	if p.Progress != nil && p.err == nil {
@@ -215,7 +215,7 @@ func (p *Planner) effect(from, to *forecast) scaledown.Effect {
 	if to == nil {
 		return scaledown.Effect{}
 	}
-	return scaledown.Judge(p.facts, from.Settlement, to.Settlement)
+	return scaledown.Judge(p.cluster, from.Settlement, to.Settlement)
 }
 
 func (p *Planner) saving(from, to *forecast) float64 { return p.effect(from, to).Saving }

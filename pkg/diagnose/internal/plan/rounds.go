@@ -65,7 +65,7 @@ func (s *search) followUpFixSets(current *forecast, wanted tier) iter.Seq[[]*fix
 	return func(yield func([]*fixSet) bool) {
 		tried := map[tier]int{}
 		for _, first := range s.candidateFixSets(current).fixSets {
-			if !first.unblocks || first.level.tier > wanted || tried[first.level.tier] == s.limits.followUps || s.shouldStop() {
+			if !first.onlyUnblocks || first.level.tier > wanted || tried[first.level.tier] == s.limits.followUps || s.shouldStop() {
 				continue
 			}
 			tried[first.level.tier]++
@@ -81,7 +81,7 @@ func (s *search) followUpFixSets(current *forecast, wanted tier) iter.Seq[[]*fix
 // combineWithFollowUps returns pairs of fix sets. Each pair is the given fix set and one that targets
 // one of the same nodes after that fix set was simulated. The result is cached.
 func (s *search) combineWithFollowUps(current *forecast, first *fixSet) []*fixSet {
-	joined, known := s.joined[first]
+	joined, known := s.followUpSets[first]
 	if known {
 		return joined
 	}
@@ -89,9 +89,9 @@ func (s *search) combineWithFollowUps(current *forecast, first *fixSet) []*fixSe
 		for _, second := range s.candidateFixSets(afterFirst).fixSets {
 			set := newFixSet(appendUnique(first.fixes, second.fixes...))
 			affordable := len(set.fixes) <= max(maxFixesPerNode, len(first.fixes)+1)
-			if !second.divisible && second.sharesNode(first) && affordable && s.candidateFixSets(current).byKey[set.key] == nil {
-				set.nodes = first.nodes
-				set.worth = first.worth
+			if !second.trimmable && second.sharesNode(first) && affordable && s.candidateFixSets(current).byKey[set.key] == nil {
+				set.targetNodes = first.targetNodes
+				set.nodeCost = first.nodeCost
 				joined = append(joined, set)
 			}
 		}
@@ -100,13 +100,13 @@ func (s *search) combineWithFollowUps(current *forecast, first *fixSet) []*fixSe
 	slices.SortStableFunc(joined, func(left, right *fixSet) int {
 		return cmp.Or(left.level.compare(right.level), len(left.fixes)-len(right.fixes))
 	})
-	s.joined[first] = joined
+	s.followUpSets[first] = joined
 	return joined
 }
 
 func (s *fixSet) sharesNode(other *fixSet) bool {
-	for name := range s.nodes {
-		if other.nodes[name] {
+	for name := range s.targetNodes {
+		if other.targetNodes[name] {
 			return true
 		}
 	}
@@ -118,7 +118,7 @@ func (s *fixSet) sharesNode(other *fixSet) bool {
 func (s *search) fixSetsFromPoolPlans(yield func([]*fixSet) bool) {
 	for r := range s.poolPlans() {
 		last := slices.IndexFunc(r.steps, func(st planStep) bool { return st.Removed(s.node) })
-		if last < 0 || r.goal.start != s.goal.start {
+		if last < 0 || r.goal.before != s.goal.before {
 			continue
 		}
 		var all []*candidateFix
@@ -135,8 +135,8 @@ func (s *search) fixSetsFromPoolPlans(yield func([]*fixSet) bool) {
 
 // poolPlans yields the scale-down plan of the target node's pool, then the plans of the other pools, then that of the whole cluster.
 func (s *search) poolPlans() iter.Seq[*result] {
-	names := []string{scaledown.PoolOf(s.facts, s.node)}
-	for _, pool := range slices.Concat(s.start.Pools, s.start.Groups) {
+	names := []string{scaledown.PoolOf(s.cluster, s.node)}
+	for _, pool := range slices.Concat(s.baseline.Pools, s.baseline.Groups) {
 		if pool.Name != names[0] && pool.Now.Nodes > 0 {
 			names = append(names, pool.Name)
 		}

@@ -25,8 +25,8 @@ type search struct {
 	oversized   []*rightsizing
 	oversizedOn map[string][]*rightsizing
 
-	collectors map[*forecast]*fixSetCollector
-	joined     map[*fixSet][]*fixSet
+	collectors   map[*forecast]*fixSetCollector
+	followUpSets map[*fixSet][]*fixSet
 	// failed has the saving of each fix set that was tried and is no step, so that only a goal which asks for less tries it again.
 	failed map[attemptKey]float64
 	// triedBefore are the keys of the fix sets that were tried before the last step.
@@ -59,8 +59,8 @@ type result struct {
 
 // newSearch returns a search for the pools or the node in q. It stops when the total simulation work exceeds limit.
 func (p *Planner) newSearch(q question, limit int) *search {
-	s := &search{Planner: p, node: q.node, brief: q.brief, goal: goal{start: p.start}, limit: limit, bounded: p.start.Bounded,
-		collectors: map[*forecast]*fixSetCollector{}, joined: map[*fixSet][]*fixSet{}, failed: map[attemptKey]float64{}}
+	s := &search{Planner: p, node: q.node, brief: q.brief, goal: goal{before: p.baseline}, limit: limit, bounded: p.baseline.Bounded,
+		collectors: map[*forecast]*fixSetCollector{}, followUpSets: map[*fixSet][]*fixSet{}, failed: map[attemptKey]float64{}}
 	if q.pools != "" {
 		s.pools = strings.Split(q.pools, "\n")
 	}
@@ -70,7 +70,7 @@ func (p *Planner) newSearch(q question, limit int) *search {
 // includesPool reports whether the search may propose fixes for a pool. It excludes pools with high turnover, because every step adds
 // evictions.
 func (s *search) includesPool(pool string) bool {
-	return (len(s.pools) == 0 || slices.Contains(s.pools, pool)) && !scaledown.HasDisruptiveTurnover(s.facts, pool)
+	return (len(s.pools) == 0 || slices.Contains(s.pools, pool)) && !scaledown.HasDisruptiveTurnover(s.cluster, pool)
 }
 
 // includesNode reports whether the search may propose fixes for node n, which belongs to the named pool.
@@ -86,35 +86,35 @@ func (s *search) shouldStop() bool {
 
 // solve tries the goals in order of preference, and returns the plan steps for the first goal that can be reached.
 func (s *search) solve() *result {
-	if !s.start.complete() || (s.node != "" && !s.mayFreeNode()) {
+	if !s.baseline.complete() || (s.node != "" && !s.mayFreeNode()) {
 		return &result{search: s}
 	}
 	if s.node == "" {
 		s.findOversized()
 	}
 	for s.goal = range s.goals {
-		if s.node != "" && s.goal.start.Removed(s.node) { // waiting is enough
+		if s.node != "" && s.goal.before.Removed(s.node) { // waiting is enough
 			return &result{search: s}
 		}
 		if steps := s.findSteps(); len(steps) > 0 {
 			return &result{s, steps}
 		}
 	}
-	s.goal = goal{start: s.start, minSaving: s.minStepSaving}
+	s.goal = goal{before: s.baseline, minSaving: s.minStepSaving}
 	return &result{search: s}
 }
 
 // mayFreeNode reports whether it is worth searching for a fix that frees the target node. It is not if the node is removed anyway, has no
 // pool, or is in a pool that the search excludes, such as one with high node turnover.
 func (s *search) mayFreeNode() bool {
-	pool := scaledown.PoolOf(s.facts, s.node)
-	return pool != "" && s.includesPool(pool) && !s.start.Removed(s.node)
+	pool := scaledown.PoolOf(s.cluster, s.node)
+	return pool != "" && s.includesPool(pool) && !s.baseline.Removed(s.node)
 }
 
 // findSteps greedily chooses steps toward the current goal. A search for one node returns at most one step.
 func (s *search) findSteps() (steps []planStep) {
 	s.triedBefore = map[string]bool{}
-	for current := s.goal.start; current.complete() && !s.shouldStop(); {
+	for current := s.goal.before; current.complete() && !s.shouldStop(); {
 		set, after := s.nextFixSet(current, len(steps))
 		if set == nil {
 			break
@@ -133,7 +133,7 @@ func (s *search) findSteps() (steps []planStep) {
 func (s *search) nextFixSet(current *forecast, stepsTaken int) (*fixSet, *forecast) {
 	var tried []*fixSet
 	for sets := range s.fixSetBatches(current, stepsTaken) {
-		if s.brief && stepsTaken > 0 && slices.ContainsFunc(sets, func(set *fixSet) bool { return set.divisible }) {
+		if s.brief && stepsTaken > 0 && slices.ContainsFunc(sets, func(set *fixSet) bool { return set.trimmable }) {
 			break
 		}
 		best, after := s.bestFixSet(current, sets)
@@ -157,7 +157,7 @@ func (s *search) nextFixSet(current *forecast, stepsTaken int) (*fixSet, *foreca
 func (s *search) bestFixSet(from *forecast, sets []*fixSet) (best *fixSet, after *forecast) {
 	var bestSaving float64
 	for _, set := range sets {
-		cannotWin := best != nil && (s.node != "" || set.worth/set.changeCount() <= bestSaving)
+		cannotWin := best != nil && (s.node != "" || set.nodeCost/set.changeCount() <= bestSaving)
 		if cannotWin || s.shouldStop() {
 			break
 		}
@@ -179,8 +179,8 @@ func (s *search) tryFixSet(from *forecast, set *fixSet) (*fixSet, *forecast) {
 	}
 	trimmed := *set
 	f := s.simulateFixes(from, set.fixes)
-	if f == nil && set.divisible {
-		trimmed.fixes = applicableFixes(from.world, set.fixes)
+	if f == nil && set.trimmable {
+		trimmed.fixes = applicableFixes(from.cluster, set.fixes)
 		f = s.simulateFixes(from, trimmed.fixes)
 	}
 	if f != nil {
@@ -193,7 +193,7 @@ func (s *search) tryFixSet(from *forecast, set *fixSet) (*fixSet, *forecast) {
 		}
 		return nil, nil
 	}
-	if set.divisible {
+	if set.trimmable {
 		trimmed.fixes, f = s.shortestPrefix(from, trimmed.fixes, f)
 		trimmed.fixes, f = s.dropUnusedFixes(from, &trimmed, f)
 	}
@@ -202,30 +202,30 @@ func (s *search) tryFixSet(from *forecast, set *fixSet) (*fixSet, *forecast) {
 
 // simulateFixes applies the fixes to a forecast's cluster and returns the new forecast, or nil if they cannot be applied.
 func (s *search) simulateFixes(from *forecast, fixes []*candidateFix) *forecast {
-	w, steps, ok := applyFixes(from.world, fixes)
+	cluster, steps, ok := applyFixes(from.cluster, fixes)
 	if !ok {
 		return nil
 	}
-	f := s.forecastAfter(from, w)
+	f := s.forecastAfter(from, cluster)
 	f.steps = steps
 	s.bounded = s.bounded || f.Bounded
 	return f
 }
 
-// applyFixes returns the simulated cluster w with the fixes applied, and the steps that were applied, which are exactly those that the plan
+// applyFixes returns the simulated cluster cluster with the fixes applied, and the steps that were applied, which are exactly those that the plan
 // prints. ok is false if a fix cannot be applied.
-func applyFixes(w world, fixes []*candidateFix) (_ world, all change.Steps, ok bool) {
+func applyFixes(cluster editedCluster, fixes []*candidateFix) (_ editedCluster, all change.Steps, ok bool) {
 	var edits []change.Edit
 	for i, candidate := range fixes {
-		steps := candidate.steps(&w)
+		steps := candidate.steps(&cluster)
 		if len(steps) == 0 {
-			return w, nil, false
+			return cluster, nil, false
 		}
 		editsNodePool := false
 		for _, step := range steps {
 			for i, e := range step.Edits {
 				if e.Kind == "NodePool" {
-					step.Edits[i], _ = e.Resolved(w.Cluster.Pools[e.Name].Raw) // with fails the same way
+					step.Edits[i], _ = e.Resolved(cluster.Cluster.Pools[e.Name].Raw) // with fails the same way
 					editsNodePool = true
 				}
 			}
@@ -235,21 +235,21 @@ func applyFixes(w world, fixes []*candidateFix) (_ world, all change.Steps, ok b
 		edits = append(edits, steps.Edits()...)
 		if editsNodePool || i == len(fixes)-1 {
 			var err error
-			w, err = w.withEdits(edits)
+			cluster, err = cluster.withEdits(edits)
 			if err != nil {
-				return w, nil, false
+				return cluster, nil, false
 			}
 			edits = nil
 		}
 	}
-	return w, all, true
+	return cluster, all, true
 }
 
 // applicableFixes returns the fixes without those that conflict with an earlier one.
-func applicableFixes(w world, fixes []*candidateFix) (out []*candidateFix) {
+func applicableFixes(cluster editedCluster, fixes []*candidateFix) (out []*candidateFix) {
 	for _, proposed := range fixes {
-		if next, _, ok := applyFixes(w, []*candidateFix{proposed}); ok {
-			w = next
+		if next, _, ok := applyFixes(cluster, []*candidateFix{proposed}); ok {
+			cluster = next
 			out = append(out, proposed)
 		}
 	}

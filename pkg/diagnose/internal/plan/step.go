@@ -13,8 +13,8 @@ import (
 type Step struct {
 	check.Remedy
 	Effect scaledown.Effect
-	// Lifts are the causes that the step ends, blockers before needs.
-	Lifts []scaledown.Cause
+	// Resolves are the causes that the step removes, blockers before needs.
+	Resolves []scaledown.Cause
 	// Starts is when a budget window opens or a timer ends that the step waits for; zero if there is none.
 	Starts time.Time
 }
@@ -24,7 +24,7 @@ func (r *result) toStep(from *forecast, st planStep) Step {
 	described, _ := r.describeFixes(st.fixes)
 	described = withSimulatedResult(described, from, st.forecast)
 	out := Step{Remedy: check.Remedy{Steps: st.steps, Risk: described.Risk, Cautions: described.Warnings}, Effect: r.effect(from, st.forecast),
-		Starts: cmp.Or(st.world.Starts(), r.goal.wait.at)}
+		Starts: cmp.Or(st.cluster.Starts(), r.goal.wait.at)}
 	if first := st.fixes[0]; len(described.Changes) > 1 {
 		targets := describeByTarget(st.fixes)
 		intro := "Make these changes together: "
@@ -39,7 +39,7 @@ func (r *result) toStep(from *forecast, st planStep) Step {
 	for _, needs := range []bool{false, true} {
 		for _, candidate := range st.fixes {
 			if candidate.forNeed == needs {
-				out.Lifts = append(out.Lifts, candidate.removes)
+				out.Resolves = append(out.Resolves, candidate.removes)
 			}
 		}
 	}
@@ -69,7 +69,7 @@ func describeByTarget(fixes []*candidateFix) (out []string) {
 	for _, target := range targets {
 		changes := strings.Join(actions[target], "; ")
 		switch same := alike[changes]; {
-		case len(same) < minAlike:
+		case len(same) < minSimilarToMerge:
 			out = append(out, target+" ("+changes+")")
 		case target == same[0]:
 			out = append(out, firstAndCount(same)+" ("+changes+")")

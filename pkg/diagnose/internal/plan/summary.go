@@ -47,7 +47,8 @@ func Summarize(c *scaledown.Cluster, plan *report.Plan, pools []string, gaps []r
 	plan.Screen = out
 }
 
-// verdict leads with what the settings alone save, because they need nobody's consent.
+// verdict returns the title and headline of the plan. The saving of configuration changes comes first, because they need no workload
+// owner's consent.
 func (s summary) verdict() (title, headline string) {
 	plan := s.plan
 	switch {
@@ -65,6 +66,8 @@ func (s summary) verdict() (title, headline string) {
 	return "No change was found that frees a node now", ""
 }
 
+// savingsVerdict returns the title and headline of a plan with steps: what the configuration changes save, and what the steps that need a
+// workload's owner add.
 func savingsVerdict(plan *report.Plan) (title, headline string) {
 	settings := slices.IndexFunc(plan.Steps, func(step report.PlanStep) bool { return step.NeedsOwner })
 	if settings < 0 {
@@ -94,7 +97,7 @@ func partOfCost(part, whole report.PlanSize) string {
 	return compose.Cost(part) + " of " + compose.CostPerMonth(whole)
 }
 
-// facts are the size of the pools, and one of what waiting brings and how much of their requests the pods use.
+// facts returns the fact rows of the screen: the size of the pools, and either the saving from waiting or the usage of the requests.
 func (s summary) facts() []screen.Row {
 	facts := []screen.Row{screen.Nodes.Row(sizesText(s.plan, len(s.pools) > 0))}
 	usage := compose.PlanUsage(s.plan.Requests)
@@ -151,7 +154,7 @@ func (s summary) laterText() string {
 		check.Verb(later.Settled.Nodes, "remains", "remain"), s.cluster.Clock(later.At.Time), later.Summary)
 }
 
-// firstSteps returns the steps that fit on a screen, and counts the others.
+// firstSteps returns a table of the steps that fit on the screen, with a count of the others.
 func firstSteps(plan *report.Plan) *screen.Table {
 	const (
 		maxChanges   = 2
@@ -204,6 +207,7 @@ func keptText(cause report.PlanKept, otherObjects int) string {
 	return text
 }
 
+// evidence returns the text of the Evidence row: what the forecast is based on, and its limits.
 func (s summary) evidence() string {
 	if s.plan.Settled == nil {
 		return "none"

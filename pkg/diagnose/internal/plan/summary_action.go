@@ -13,7 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// action returns the one thing that a plan asks of its reader.
+// action returns the action of the plan, and the rows that tell the user what to do.
 func (s summary) action() (report.Action, []screen.Row) {
 	plan := s.plan
 	next := func(text string, command change.Steps) (report.Action, []screen.Row) {
@@ -39,17 +39,17 @@ func (s summary) action() (report.Action, []screen.Row) {
 	return next("See what keeps the nodes, and the fixes that a plan leaves out:", change.Plugin(slices.Concat([]string{"explain", "nodepool"}, s.poolsToExplain())...))
 }
 
-// leadsWithTurnover reports whether the plan has nothing to offer, and has left a pool alone because of its turnover.
+// leadsWithTurnover reports whether the plan has no step, and skipped a pool because of its high turnover.
 func (s summary) leadsWithTurnover() bool {
 	return len(s.plan.Steps) == 0 && len(s.plan.Turnover) > 0
 }
 
-// onlyWaits reports whether nodes go at a later time, and no step frees one sooner.
+// onlyWaits reports whether nodes are removed at a later time, and no step frees one sooner.
 func (s summary) onlyWaits() bool {
 	return len(s.plan.Steps) == 0 && len(s.plan.Turnover) == 0 && len(s.plan.Later) > 0
 }
 
-// isWorthExplaining is false for nodes that their pods or a minimum need.
+// isWorthExplaining reports whether explain may offer a fix for the cause. It does not for nodes that pods or a minimum size require.
 func isWorthExplaining(cause report.PlanKept) bool {
 	code := scaledown.BlockerOf(cause.Reason).Code
 	return !code.Has(report.Need) && code != report.CAMinSize
@@ -63,6 +63,7 @@ func (s summary) poolsToExplain() []string {
 	return s.pools
 }
 
+// neededReads returns the sorted, distinct permissions or flags that would close the gaps.
 func neededReads(gaps []report.Gap) (reads []string) {
 	for _, gap := range gaps {
 		if gap.Fix != "" {
@@ -84,8 +85,8 @@ func turnoverPools(all []report.Turnover) string {
 	return "NodePool " + scaledown.JoinFirstFew(names)
 }
 
-// stepWarning names the worst harm of the steps. The column RISK has the kind of harm of each, and no command is shown without all its
-// warnings.
+// stepWarning returns a row with the first two serious warnings of the steps, each after the number of its step. -o wide shows all warnings
+// beside the commands.
 func stepWarning(steps []report.PlanStep) screen.Row {
 	const maxCautions = 2
 	var all report.Cautions
@@ -146,7 +147,7 @@ func firstAndCount(names []string) string {
 	return names[0] + " and " + check.Plural(len(names)-1, "other")
 }
 
-// otherProblems names the pools that a plan with steps has left alone.
+// otherProblems returns a row that names the pools that a plan with steps skipped because of their high turnover.
 func (s summary) otherProblems() []screen.Row {
 	if len(s.plan.Steps) == 0 || len(s.plan.Turnover) == 0 {
 		return nil

@@ -29,9 +29,9 @@ func (p *Planner) Try(edits []change.Edit) (*Trial, error) {
 	if len(p.trials) >= p.passLimit() {
 		return nil, ErrTooManyTrials
 	}
-	edited, err := scaledown.AfterFix(p.facts, edits, func(overlay scaledown.Overlay) *scaledown.Settlement {
+	edited, err := scaledown.AfterFix(p.cluster, edits, func(overlay scaledown.Overlay) *scaledown.Settlement {
 		p.prepare()
-		return p.forecastAfter(p.start, world{overlay}).Settlement
+		return p.forecastAfter(p.baseline, editedCluster{overlay}).Settlement
 	})
 	if err != nil {
 		return nil, err
@@ -42,7 +42,7 @@ func (p *Planner) Try(edits []change.Edit) (*Trial, error) {
 
 // Effect returns the nodes that the fix frees, and what it saves.
 func (t *Trial) Effect() scaledown.Effect {
-	unedited := t.planner.facts
+	unedited := t.planner.cluster
 	return scaledown.Judge(unedited, unedited.Settlement(), t.Cluster.Settlement())
 }
 

@@ -2,8 +2,8 @@ package plan
 
 import "slices"
 
-// halvings is how often the fixes of a fix set are halved in the search for the fewest.
-const halvings = 4
+// maxBisections limits the binary search for the fewest fixes of a fix set.
+const maxBisections = 4
 
 // shortestPrefix uses a bounded binary search to find the shortest prefix of the fixes that saves about as much as all of them. It returns
 // the prefix with its forecast. withAll is the forecast with all the fixes.
@@ -11,7 +11,7 @@ func (s *search) shortestPrefix(from *forecast, fixes []*candidateFix, withAll *
 	low := 0
 	high := len(fixes)
 	best := withAll
-	for i := 0; i < halvings && high-low > 1 && s.err == nil; i++ {
+	for i := 0; i < maxBisections && high-low > 1 && s.err == nil; i++ {
 		middle := (low + high) / 2
 		if f := s.simulateFixes(from, fixes[:middle]); s.savesAboutAsMuch(from, f, withAll) {
 			high = middle
@@ -29,7 +29,7 @@ func (s *search) dropUnusedFixes(from *forecast, set *fixSet, after *forecast) (
 	used := map[*candidateFix]bool{}
 	for _, part := range set.parts {
 		for _, candidate := range part.fixes {
-			used[candidate] = used[candidate] || after.removesAny(part.nodes)
+			used[candidate] = used[candidate] || after.removesAny(part.targetNodes)
 		}
 	}
 	fewer := slices.DeleteFunc(slices.Clone(set.fixes), func(candidate *candidateFix) bool { return !used[candidate] && candidate.sizing == nil })
@@ -53,9 +53,9 @@ const maxTrimmedPath = 8
 // minimalStep returns the fix set as a step, without the fixes that are not needed to free the searched node.
 func (s *search) minimalStep(set *fixSet, after *forecast) planStep {
 	smallest := planStep{set.fixes, after}
-	for i := len(set.fixes) - 1; i >= 0 && !set.unblocks && len(set.fixes) <= maxTrimmedPath && len(smallest.fixes) > 1 && !s.shouldStop(); i-- {
+	for i := len(set.fixes) - 1; i >= 0 && !set.onlyUnblocks && len(set.fixes) <= maxTrimmedPath && len(smallest.fixes) > 1 && !s.shouldStop(); i-- {
 		without := slices.Delete(slices.Clone(smallest.fixes), i, i+1)
-		if f := s.simulateFixes(s.goal.start, without); s.reachesGoal(s.goal.start, set, f) {
+		if f := s.simulateFixes(s.goal.before, without); s.reachesGoal(s.goal.before, set, f) {
 			smallest = planStep{without, f}
 		}
 	}
@@ -80,7 +80,7 @@ func (s *search) simplifySteps(steps []planStep) (out []planStep) {
 	for _, candidate := range s.appendNeededFixes(kept, steps[settings:]) {
 		needed[candidate] = true
 	}
-	lists := make([][]*candidateFix, len(steps))
+	fixesPerStep := make([][]*candidateFix, len(steps))
 	firstWithRequests := -1
 	for i, st := range steps {
 		for _, candidate := range st.fixes {
@@ -88,19 +88,19 @@ func (s *search) simplifySteps(steps []planStep) (out []planStep) {
 			case !needed[candidate]:
 				continue
 			case candidate.sizing == nil:
-				lists[i] = append(lists[i], candidate)
+				fixesPerStep[i] = append(fixesPerStep[i], candidate)
 			default:
 				if firstWithRequests < 0 {
 					firstWithRequests = i
 				}
-				lists[firstWithRequests] = append(lists[firstWithRequests], candidate)
+				fixesPerStep[firstWithRequests] = append(fixesPerStep[firstWithRequests], candidate)
 			}
 		}
 	}
 	var fixes []*candidateFix // those of a step that no longer saves anything alone join the next
-	current := s.goal.start
+	current := s.goal.before
 	unchanged := true
-	for i, list := range lists {
+	for i, list := range fixesPerStep {
 		f := steps[i].forecast
 		unchanged = unchanged && slices.Equal(list, steps[i].fixes)
 		fixes = append(fixes, list...)
@@ -134,7 +134,7 @@ func (s *search) appendNeededFixes(before []*candidateFix, steps []planStep) []*
 			continue // it was chosen for what it adds
 		}
 		without := slices.Delete(slices.Clone(kept), i, i+1)
-		if f := s.simulateFixes(s.goal.start, without); f.complete() && s.saving(f, last.forecast) < s.goal.minSaving {
+		if f := s.simulateFixes(s.goal.before, without); f.complete() && s.saving(f, last.forecast) < s.goal.minSaving {
 			kept = without
 		}
 	}

@@ -23,13 +23,13 @@ import (
 
 // usage is one sample of what containers use, and their history if there is one.
 type usage struct {
-	source string // of the sample
-	sample map[kubeletstats.Cgroup]corev1.ResourceList
-	past   *prometheus.History
-	// pastPods are the pods that past has, by namespace.
-	pastPods map[string][]types.NamespacedName
+	source  string // of the sample
+	sample  map[kubeletstats.Cgroup]corev1.ResourceList
+	history *prometheus.History
+	// historyPods are the pods that the history has data for, by namespace.
+	historyPods map[string][]types.NamespacedName
 
-	err, pastErr error
+	err, historyErr error
 }
 
 // readUsage reads container usage from the Metrics API, or else from the kubelet summaries in a bundle, and the peaks from Prometheus if
@@ -38,7 +38,7 @@ func readUsage(c *scaledown.Cluster, o Options) usage {
 	s := c.Snap
 	now, _ := s.Now()
 	at := check.UTC(now)
-	u := usage{source: "one sample of the Metrics API at " + at, pastPods: map[string][]types.NamespacedName{}}
+	u := usage{source: "one sample of the Metrics API at " + at, historyPods: map[string][]types.NamespacedName{}}
 	u.sample, u.err = scaledown.PodMetricsOf(c)()
 	if u.sample == nil {
 		_, unread := s.CustomList(kubeletstats.PodMetrics)
@@ -49,13 +49,13 @@ func readUsage(c *scaledown.Cluster, o Options) usage {
 			maps.Copy(u.sample, usageFromSummary(s.Node(name)))
 		}
 	}
-	u.past, u.pastErr = prometheus.ReadPeaks(s.File, o.Since, o.Until)
-	if u.past != nil {
-		for _, pod := range u.past.Pods() {
-			u.pastPods[pod.Namespace] = append(u.pastPods[pod.Namespace], pod)
+	u.history, u.historyErr = prometheus.ReadPeaks(s.File, o.Since, o.Until)
+	if u.history != nil {
+		for _, pod := range u.history.Pods() {
+			u.historyPods[pod.Namespace] = append(u.historyPods[pod.Namespace], pod)
 		}
 	}
-	if len(u.sample)+len(u.pastPods) > 0 {
+	if len(u.sample)+len(u.historyPods) > 0 {
 		u.err = nil
 	}
 	return u
@@ -94,8 +94,8 @@ func (u *usage) sampledUsage(pod *corev1.Pod, container string, r corev1.Resourc
 // peak is the most that any replica of a workload used, those that are gone included.
 type peak struct {
 	prometheus.Usage
-	// daily: the history is complete and covers a day, so that it has the nightly jobs.
-	daily bool
+	// coversDay is set if the history is complete and covers a day, so that it includes nightly jobs.
+	coversDay bool
 }
 
 type peakKey struct {
@@ -108,14 +108,14 @@ const day = 23 * time.Hour
 
 // peaks returns the historical CPU and memory peaks of each container, over all past and present replicas of the pod's workload.
 func (u *usage) peaks(pod *corev1.Pod) map[peakKey]peak {
-	if len(u.pastPods[pod.Namespace]) == 0 {
+	if len(u.historyPods[pod.Namespace]) == 0 {
 		return nil
 	}
 	pods := []types.NamespacedName{{Namespace: pod.Namespace, Name: pod.Name}}
 	if ref, owned := workload.Of(&pod.ObjectMeta); owned {
 		if names, err := regexp.Compile("^(?:" + workload.PodNames(ref) + ")$"); err == nil {
 			prefix := ref.Name[:min(len(ref.Name), 40)] // pod names truncate a longer workload name
-			for _, other := range u.pastPods[pod.Namespace] {
+			for _, other := range u.historyPods[pod.Namespace] {
 				if strings.HasPrefix(other.Name, prefix) && names.MatchString(other.Name) {
 					pods = append(pods, other)
 				}
@@ -124,11 +124,11 @@ func (u *usage) peaks(pod *corev1.Pod) map[peakKey]peak {
 	}
 	out := map[peakKey]peak{}
 	for _, container := range longRunningContainers(pod) {
-		if used, ok := u.past.CPUUsage(pods, container); ok {
-			out[peakKey{container, corev1.ResourceCPU}] = peak{used, used.Covered >= day && !u.past.Partial}
+		if used, ok := u.history.CPUUsage(pods, container); ok {
+			out[peakKey{container, corev1.ResourceCPU}] = peak{used, used.Covered >= day && !u.history.Partial}
 		}
-		if used, ok := u.past.MemoryUsage(pods, container); ok {
-			out[peakKey{container, corev1.ResourceMemory}] = peak{used, used.Covered >= day && !u.past.Partial}
+		if used, ok := u.history.MemoryUsage(pods, container); ok {
+			out[peakKey{container, corev1.ResourceMemory}] = peak{used, used.Covered >= day && !u.history.Partial}
 		}
 	}
 	return out
@@ -136,10 +136,10 @@ func (u *usage) peaks(pod *corev1.Pod) map[peakKey]peak {
 
 // describeBasis names the measurement behind a peak: "one sample", or "peak of" and the duration covered.
 func (u *usage) describeBasis(p peak) string {
-	if !p.daily {
+	if !p.coversDay {
 		return "one sample"
 	}
-	if length := u.past.Until.Sub(u.past.From); p.Covered >= length-3*u.past.Step {
+	if length := u.history.Until.Sub(u.history.From); p.Covered >= length-3*u.history.Step {
 		p.Covered = length
 	}
 	return "peak of " + check.Duration(p.Covered)
@@ -147,7 +147,7 @@ func (u *usage) describeBasis(p peak) string {
 
 // describeHistory returns a phrase with the source and time range of the usage history.
 func (u *usage) describeHistory() string {
-	return "peaks in Prometheus from " + check.UTC(u.past.From) + " to " + check.UTC(u.past.Until)
+	return "peaks in Prometheus from " + check.UTC(u.history.From) + " to " + check.UTC(u.history.Until)
 }
 
 // longRunningContainers returns the names of a pod's containers and sidecars.

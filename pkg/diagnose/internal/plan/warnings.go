@@ -7,8 +7,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// minAlike is the number of workloads from which one warning stands for all.
-const minAlike = 3
+// minSimilarToMerge is the number of objects from which their similar changes or warnings are merged into one.
+const minSimilarToMerge = 3
 
 // mergedWarnings returns the warnings of the fixes without duplicates. If the same action gives similar warnings for three or more objects,
 // they are merged into one warning that names the other objects.
@@ -35,23 +35,23 @@ func mergedWarnings(fixes []*candidateFix) (out report.Cautions) {
 				byForm[form] = &alike{}
 				order = append(order, byForm[form])
 			}
-			if a := byForm[form]; !slices.Contains(a.cautions, c) {
-				a.cautions = append(a.cautions, c)
-				a.targets = append(a.targets, candidate.target)
+			if group := byForm[form]; !slices.Contains(group.cautions, c) {
+				group.cautions = append(group.cautions, c)
+				group.targets = append(group.targets, candidate.target)
 			}
 		}
 	}
-	for i, a := range order {
-		if len(a.cautions) < minAlike {
-			out = append(out, slices.DeleteFunc(a.cautions, func(c report.Caution) bool { return slices.Contains(out, c) })...)
+	for i, group := range order {
+		if len(group.cautions) < minSimilarToMerge {
+			out = append(out, slices.DeleteFunc(group.cautions, func(c report.Caution) bool { return slices.Contains(out, c) })...)
 			continue
 		}
-		caution := a.cautions[0]
+		caution := group.cautions[0]
 		isLaterHarm := func(later *alike) bool {
-			return slices.Equal(later.targets, a.targets) && len(later.cautions.Harmful()) > 0
+			return slices.Equal(later.targets, group.targets) && len(later.cautions.Harmful()) > 0
 		}
-		if len(a.cautions.Harmful()) > 0 && !slices.ContainsFunc(order[i+1:], isLaterHarm) {
-			caution.Text += " Similar warnings apply to " + scaledown.JoinFirstFew(a.targets[1:]) + "."
+		if len(group.cautions.Harmful()) > 0 && !slices.ContainsFunc(order[i+1:], isLaterHarm) {
+			caution.Text += " Similar warnings apply to " + scaledown.JoinFirstFew(group.targets[1:]) + "."
 		}
 		out = append(out, caution)
 	}

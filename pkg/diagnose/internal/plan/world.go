@@ -5,11 +5,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
 )
 
-// world is the simulated cluster, with the edits of the plan's steps so far applied.
-type world struct{ scaledown.Overlay }
+// editedCluster is the simulated cluster, with the edits of the plan's steps so far applied.
+type editedCluster struct{ scaledown.Overlay }
 
-// withEdits returns a copy of w with the edits applied.
-func (w world) withEdits(edits []change.Edit) (_ world, err error) {
-	w.Overlay, err = w.With(edits)
-	return w, err
+// withEdits returns a copy of c with the edits applied.
+func (c editedCluster) withEdits(edits []change.Edit) (_ editedCluster, err error) {
+	c.Overlay, err = c.With(edits)
+	return c, err
 }

@@ -121,8 +121,8 @@ func (c *Cluster) TooManyTies(groups []autoscaler.Group) bool {
 	return len(groups)*len(c.Nodes) > maxNodeGroupPairs
 }
 
-// matchNodesToGroups assigns the nodes that Karpenter does not manage to Cluster Autoscaler's node groups, and stores the result in s. A
-// group that is known only from a --nodes flag gets its size from the matched nodes.
+// matchNodesToGroups assigns the nodes that Karpenter does not manage to Cluster Autoscaler's node groups, and stores the result in scaler.
+// A group that is known only from a --nodes flag gets its size from the matched nodes.
 func (c *Cluster) matchNodesToGroups(scaler *Autoscaler) {
 	groups := scaler.Status.Groups
 	if len(groups) == 0 || c.TooManyTies(groups) {
@@ -260,7 +260,7 @@ func (a *Autoscaler) Setting(flag, defaultValue, meaning string) report.Evidence
 	if !a.FlagsKnown {
 		source = "assumed:default of the Cluster Autoscaler"
 	}
-	if _, own := a.provider.Values(a.Settings.Version.Release())[support.Feature(flag)]; own {
+	if _, providerDefault := a.provider.Values(a.Settings.Version.Release())[support.Feature(flag)]; providerDefault {
 		source = "assumed:default of " + a.provider.Name
 	}
 	return report.Evidence{Source: source, Field: "--" + flag, Value: defaultValue, Means: meaning + " (the default)"}

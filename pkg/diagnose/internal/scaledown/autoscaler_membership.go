@@ -14,12 +14,12 @@ import (
 // Membership describes which node group of Cluster Autoscaler a node belongs to, and how certain that is.
 type Membership struct {
 	*Autoscaler
-	// Belongs says how sure it is that the node is in a node group, Tie by what.
+	// Belongs is the confidence that the node is in a node group, and Tie is the evidence for it.
 	Belongs report.Confidence
 	Tie     report.Evidence
-	// Group is the node's; nil where it is not known, or one of several.
+	// Group is the node's group. It is nil if the group is unknown or ambiguous.
 	Group *autoscaler.Group
-	// OneOf are the groups that the node can be in, if they are several.
+	// OneOf lists the candidate groups if the node matches several.
 	OneOf []*autoscaler.Group
 
 	node *Node
@@ -27,7 +27,7 @@ type Membership struct {
 
 // Autoscaled returns the node's membership in a node group of Cluster Autoscaler, or nil if nothing indicates one. It is computed once.
 func (n *Node) Autoscaled() *Membership {
-	n.in.Once(&n.membershipFound, func() { n.membership = n.findMembership() })
+	n.cluster.Once(&n.membershipFound, func() { n.membership = n.findMembership() })
 	return n.membership
 }
 
@@ -37,7 +37,7 @@ func (n *Node) findMembership() *Membership {
 	if !n.NotKarpenters() {
 		return nil
 	}
-	c := n.in
+	c := n.cluster
 	membership := &Membership{Autoscaler: c.Autoscaler(), node: n}
 	if !membership.findEvidence() {
 		return nil
@@ -53,8 +53,8 @@ func (n *Node) findMembership() *Membership {
 	return membership
 }
 
-// findEvidence reports whether anything shows that Cluster Autoscaler manages the node. It stores the evidence in a.Tie, and the
-// confidence in a.Belongs.
+// findEvidence reports whether anything shows that Cluster Autoscaler manages the node. It stores the evidence in m.Tie, and the confidence
+// in m.Belongs.
 func (m *Membership) findEvidence() bool {
 	node := m.node.State.Node
 	found := m.matchByName() || m.matchByCount()
@@ -67,7 +67,7 @@ func (m *Membership) findEvidence() bool {
 	}
 	if e, ok := m.node.LastEvent(IsAutoscalerEvent); ok {
 		m.Belongs = report.Proven
-		m.Tie = m.node.in.EventEvidence(e, "Cluster Autoscaler recorded an event for the node")
+		m.Tie = m.node.cluster.EventEvidence(e, "Cluster Autoscaler recorded an event for the node")
 		return true
 	}
 	return found
@@ -128,12 +128,12 @@ func (m *Membership) matchByCount() bool {
 		return false
 	}
 	var inGroups int64
-	full := m.matches.Counts != nil && m.node.in.NodesErr == nil
+	allGroupsFull := m.matches.Counts != nil && m.node.cluster.NodesErr == nil
 	for i, g := range m.Status.Groups {
 		inGroups += max(0, min(g.Health.Total, 1<<32))
-		full = full && m.matches.Counts[i] >= g.Health.Total
+		allGroupsFull = allGroupsFull && m.matches.Counts[i] >= g.Health.Total
 	}
-	if full {
+	if allGroupsFull {
 		return false // other nodes fill every group
 	}
 	total := m.Status.Health.Total
@@ -142,7 +142,7 @@ func (m *Membership) matchByCount() bool {
 	}
 	counts := report.Evidence{Source: m.StatusSource(), Field: "status.clusterWide.health.nodeCounts.registered.total", Value: fmt.Sprint(total),
 		Means: fmt.Sprintf("%d of them in its %s", inGroups, check.Plural(len(m.Status.Groups), "node group"))}
-	countsAllNodes := m.node.in.NodesErr == nil && total > 0 && total == int64(len(m.node.in.Nodes))
+	countsAllNodes := m.node.cluster.NodesErr == nil && total > 0 && total == int64(len(m.node.cluster.Nodes))
 	if countsAllNodes && inGroups == total {
 		m.Belongs = report.Likely
 		m.Tie = counts
@@ -155,8 +155,8 @@ func (m *Membership) matchByCount() bool {
 // IsControlPlane reports whether the node has a control plane role. Such a node is rarely in a node group.
 func IsControlPlane(node *corev1.Node) bool { return autoscaler.IsControlPlane(node) }
 
-// Unmanaged reports whether neither Karpenter nor Cluster Autoscaler is known to manage the node. It is false if too little was read to
-// tell.
+// Unmanaged reports whether neither Karpenter nor Cluster Autoscaler is known to manage the node. It is false if too little data was read
+// to decide.
 func (n *Node) Unmanaged() bool {
 	if !n.NotKarpenters() {
 		return false
@@ -164,9 +164,9 @@ func (n *Node) Unmanaged() bool {
 	if membership := n.Autoscaled(); membership != nil && membership.Belongs != report.Possible {
 		return false
 	}
-	_, deployments := n.in.Snap.Deployments()
-	karpenterChecked := n.in.ClaimsErr == nil || n.in.PoolsErr == nil || n.in.NodePoolsNotServed()
-	return karpenterChecked || deployments == nil || n.in.Autoscaler().Runs()
+	_, deploymentsErr := n.cluster.Snap.Deployments()
+	karpenterChecked := n.cluster.ClaimsErr == nil || n.cluster.PoolsErr == nil || n.cluster.NodePoolsNotServed()
+	return karpenterChecked || deploymentsErr == nil || n.cluster.Autoscaler().Runs()
 }
 
 // Considered returns the node's group membership if Cluster Autoscaler considers the node for scale-down. It returns nil if the node is

@@ -20,10 +20,10 @@ import (
 type Block struct {
 	Check Check
 	Node  *disruption.Node
-	// Pool is the NodePool to edit, and Group the verdict on a node of Cluster Autoscaler's.
+	// Pool is the NodePool to edit. Group is Cluster Autoscaler's verdict, if it manages the node.
 	Pool  *karpenter.NodePool
 	Group *placement.GroupVerdict
-	// Pods are those that block or that cannot move, and Holds Cluster Autoscaler's rules for them.
+	// Pods are the pods that block the node or cannot move. Holds are Cluster Autoscaler's reasons for not evicting them.
 	Pods  []*corev1.Pod
 	Holds []placement.Hold
 	PDBs  []*policyv1.PodDisruptionBudget
@@ -137,12 +137,12 @@ func (f *Fixer) DriftBlocks(v *placement.Verdict) (blocks []Block, ok bool) {
 // any.
 func (f *Fixer) budgetBlock(n *disruption.Node, pool *karpenter.NodePool, reason karpenter.Reason) Block {
 	key := [2]string{pool.Name, string(reason)}
-	if _, known := f.opens[key]; !known {
-		f.opens[key], _ = NextAllowedDisruption(pool, reason, f.poolSize(pool), f.Known.Now)
+	if _, known := f.budgetOpensAt[key]; !known {
+		f.budgetOpensAt[key], _ = NextAllowedDisruption(pool, reason, f.poolSize(pool), f.Known.Now)
 	}
 	b := Block{Check: CheckBudget, Node: n, Pool: pool, Key: string(reason)}
-	if f.opens[key].After(f.Known.Now) {
-		b.Until = f.opens[key]
+	if f.budgetOpensAt[key].After(f.Known.Now) {
+		b.Until = f.budgetOpensAt[key]
 	}
 	return b
 }
@@ -160,8 +160,8 @@ func (f *Fixer) withHiddenPDBs(blocks []Block) []Block {
 	return blocks
 }
 
-// ReasonsNeeded returns the settings and scheduling constraints that may make Karpenter keep a node even if nothing blocks it, such
-// as NodePool limits or a topology spread. Those that only a simulation finds are known only for a node without blockers.
+// ReasonsNeeded returns the settings and scheduling constraints that may make Karpenter keep a node even if nothing blocks it, such as
+// NodePool limits or a topology spread. Reasons that require a simulation are known only for a node without blockers.
 func (f *Fixer) ReasonsNeeded(v *placement.Verdict) (needs []Block) {
 	pool := f.poolOf(v.Node)
 	if pool == nil {
@@ -201,8 +201,8 @@ func ConstraintBlock(n *disruption.Node, need *placement.Need) Block {
 	return Block{Check: Check(need.Constraint.Kind), Node: n, Pods: []*corev1.Pod{need.Pod}, Key: need.Constraint.Key}
 }
 
-// GroupBlocks returns everything that keeps Cluster Autoscaler from removing a node. blocks each need their own fix. needs are high
-// utilization and pods that fit nowhere else, which other changes, such as lower requests, may also resolve.
+// GroupBlocks returns everything that keeps Cluster Autoscaler from removing a node. Each entry of blocks requires its own fix. needs holds
+// high utilization and pods that fit nowhere else, which other changes, such as lower requests, may also resolve.
 func (f *Fixer) GroupBlocks(v *placement.GroupVerdict) (blocks, needs []Block) {
 	for _, why := range v.Bars {
 		if b := (Block{Check: Check(why), Node: v.Node, Group: v}); why == placement.NotUnderutilized {

@@ -22,15 +22,18 @@ const (
 
 // Blocker is a row of the table of blockers, which the rules, plan and scan read.
 type Blocker struct {
-	// Code is that of the finding that reports it. It is empty if none does, or if that depends on more than the check.
+	// Code is the code of the finding that reports the blocker. It is empty if there is none, or if the code depends on more than the
+	// check.
 	Code report.Code
-	// Name is how a list calls it. NameOf replaces that where the list names the workload or the PodDisruptionBudget, for %s.
+	// Name is the blocker's name in a list. NameOf is a format string that replaces it if the list names the workload or the
+	// PodDisruptionBudget.
 	Name, NameOf string
 	// Ends completes "It ends when".
 	Ends string
-	// Headline is that of a pool, with %s for the number of nodes. Without one, the finding's own headline stays.
+	// Headline is the format string of a pool's headline, with %s for the number of nodes. If it is empty, the finding's own headline is
+	// used.
 	Headline string
-	// Fixes lists the ways to lift it, best first. It is nil if no edit does.
+	// Fixes returns the ways to remove the blocker, best first. It is nil if no edit can remove it.
 	Fixes func(*Fixer, Block) []FixOption
 }
 

@@ -22,13 +22,13 @@ const (
 // BlocksRemoval reports whether a finding keeps a node from being removed.
 func BlocksRemoval(f check.Finding) bool {
 	// A drain that was blocked for a long time looks overdue right after it is unblocked.
-	released := f.Code == report.DrainStuck && f.Reason == "PodsNotEvicted"
+	drainJustReleased := f.Code == report.DrainStuck && f.Reason == "PodsNotEvicted"
 	informational := f.Severity == report.Info && f.Code.Has(report.Budgeted)
-	hidden := f.Code == report.ShrinkBlockerUnknown // a cause only if the removal is overdue
-	if released || informational {
+	unknownBlocker := f.Code == report.ShrinkBlockerUnknown // a cause only if the removal is overdue
+	if drainJustReleased || informational {
 		return false
 	}
-	return (f.Code.Has(report.Blocker) || hidden) && f.Plays() == report.RoleCause
+	return (f.Code.Has(report.Blocker) || unknownBlocker) && f.Plays() == report.RoleCause
 }
 
 // HasDriftFinding reports whether a node's findings say that Karpenter will replace it because of drift, regardless of any saving.

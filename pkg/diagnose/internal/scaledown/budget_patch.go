@@ -134,7 +134,7 @@ func WithBudgets(c *Cluster, r check.Remedy) check.Remedy {
 	return r
 }
 
-// BudgetEntries returns the disruption budgets of a NodePool as a manifest has them.
+// BudgetEntries returns the disruption budgets of a NodePool as they are written in a manifest.
 func BudgetEntries(c *Cluster, pool *karpenter.NodePool) (budgets []report.BudgetEntry) {
 	for _, entry := range week.Of(pool, c.Release.Rules).Entries {
 		budgets = append(budgets, budgetEntry(&entry))

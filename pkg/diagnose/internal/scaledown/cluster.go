@@ -35,11 +35,10 @@ type Cluster struct {
 	Nodes []*disruption.Node
 	// Unlaunched are NodeClaims without an instance.
 	Unlaunched []*karpenter.NodeClaim
-	// Matching finds the budgets of a pod; it is empty where pdbsErr is set.
+	// Matching finds the PodDisruptionBudgets of a pod. It is empty if PDBsErr is set.
 	Matching disruption.PDBs
 
-	// NodesErr, podsErr and so on say why the objects are not known, or not all
-	// of them.
+	// NodesErr and the other errors are set if the list could not be read, or was read only in part.
 	NodesErr, PodsErr, EventsErr, PDBsErr, ClaimsErr error
 
 	// Karpenter is what Karpenter's disruption controller looks at, and Release says which rules it follows.
@@ -52,33 +51,33 @@ type Cluster struct {
 	// Ahead is how far the timeline of budgets goes.
 	Ahead   time.Duration
 	options Options
-	// hostedKarpenter is the provider whose signs the NodePools or the nodes have, even if a controller runs beside it.
+	// hostedKarpenter is the provider that the NodePools or nodes indicate, even if a self-managed controller also runs.
 	hostedKarpenter support.Provider
 
 	// The rest is computed when it is first asked for.
-	eventsOf   map[[2]string][]int // indexes of events, by kind and name
-	nodes      map[*disruption.Node]*Node
-	byName     map[string]int // indexes of Nodes
-	karpenters []Controller
-	changed    *Change
-	workloads  facts.Workloads
-	replicas   map[change.Object][]*corev1.Pod // by workload
-	injected   *injectedVolumes
-	annotated  map[string]int // workloads whose pods have an annotation that their template lacks
-	autoscaler *Autoscaler
-	groups     *Groups
-	usage      map[kubeletstats.Cgroup]corev1.ResourceList // of nodes
-	planner    *placement.Planner
-	topology   *floor.Topology
-	bars       int // pairs of a pod and a node that Constrained tried
-	settlement *Settlement
-	podMetrics facts.PodMetrics
-	effort     *Effort                                // shared with the variants
-	volumes    map[[2]string]*corev1.PersistentVolume // by the namespace and name of the claim
-	overlay    *Overlay
-	fixer      *Fixer
-	turnovers  *turnovers
-	recovering map[*policyv1.PodDisruptionBudget]bool
+	eventsOf                 map[[2]string][]int // indexes of events, by kind and name
+	nodes                    map[*disruption.Node]*Node
+	byName                   map[string]int // indexes of Nodes
+	karpenterControllers     []Controller
+	lastChange               *Change
+	workloads                facts.Workloads
+	replicas                 map[change.Object][]*corev1.Pod // by workload
+	injected                 *injectedVolumes
+	injectedAnnotationCounts map[string]int // workloads whose pods have an annotation that their template lacks
+	autoscaler               *Autoscaler
+	groups                   *Groups
+	usage                    map[kubeletstats.Cgroup]corev1.ResourceList // of nodes
+	planner                  *placement.Planner
+	topology                 *floor.Topology
+	constraintChecks         int // pairs of a pod and a node that Constrained tried
+	settlement               *Settlement
+	podMetrics               facts.PodMetrics
+	effort                   *Effort                                // shared with the variants
+	volumes                  map[[2]string]*corev1.PersistentVolume // by the namespace and name of the claim
+	overlay                  *Overlay
+	fixer                    *Fixer
+	turnovers                *turnovers
+	recovering               map[*policyv1.PodDisruptionBudget]bool
 
 	// Of a variant: the cluster that it is made from, and whether its edits change scheduling.
 	base        *Cluster
@@ -140,14 +139,14 @@ func (c *Cluster) buildModel() {
 
 // Cached tracks a result that is computed once. It keeps the missing data that the computation recorded, so that every caller reports it.
 type Cached struct {
-	found bool
-	gaps  gap.Log
+	computed bool
+	gaps     gap.Log
 }
 
 // Once runs compute only on the first call with this cache. Every call adds the missing data that compute recorded to c.Gaps.
 func (c *Cluster) Once(cache *Cached, compute func()) {
-	if !cache.found {
-		cache.found = true
+	if !cache.computed {
+		cache.computed = true
 		outer := c.Gaps
 		c.Gaps = &cache.gaps
 		compute()

@@ -11,8 +11,8 @@ import (
 // nil for a node that Karpenter does not manage.
 func (n *Node) Consolidation() *placement.Verdict {
 	if n.verdict == nil && n.State.Managed() {
-		n.in.Planner().Limit(baseVerdictEffort + n.in.effortBySize())
-		n.verdict = n.in.Planner().Consolidate(n.State)
+		n.cluster.Planner().Limit(baseVerdictEffort + n.cluster.effortBySize())
+		n.verdict = n.cluster.Planner().Consolidate(n.State)
 	}
 	if n.verdict != nil {
 		n.recordPlacementGaps(len(n.verdict.Moves) > 0)
@@ -26,7 +26,7 @@ func IsNeed(code report.Code) bool { return code.Has(report.Need) }
 // Cause is one reason for which nodes stay, with its owner.
 type Cause struct {
 	Code report.Code
-	// Key is that of a finding about it, and Name how a list calls it.
+	// Key is the key of the finding about this cause, and Name is its name in a list.
 	Key, Name string
 	// Object is what has to change. Ends completes "It ends when", and Until is the time if it ends by itself.
 	Object, Ends string
@@ -38,6 +38,6 @@ type Blocking struct {
 	Cause
 	// Freeable is how many of them are not known to stay anyway.
 	Nodes, Freeable int
-	// Example is the first of those.
+	// Example is the name of the first freeable node.
 	Example string
 }

@@ -15,10 +15,10 @@ type ConstrainedPod struct {
 	placement.Pod
 	Kind   floor.Kind
 	Barred int // nodes that pass every other test
-	// Bar is that of target, of them the node with the fewest pods that count.
+	// Bar is the constraint that Target violates. Target is the excluded node that comes closest to accepting the pod.
 	Bar    *floor.Bar
 	Target *disruption.Node
-	// Free: target fails nothing else.
+	// Free is true if Target violates no other constraint.
 	Free bool
 }
 
@@ -29,16 +29,16 @@ const maxConstraintChecks = 2_000_000
 // result names the node that comes closest, and the constraint that excludes that node.
 func (n *Node) Constrained(pod placement.Pod) (ConstrainedPod, bool) {
 	result := ConstrainedPod{Pod: pod}
-	constraints := n.in.podTopology().Of(pod.Pod, n.State)
+	constraints := n.cluster.podTopology().Of(pod.Pod, n.State)
 	if pod.Stuck || !constraints.Constrained() {
 		return result, false
 	}
 	kinds := map[floor.Kind]int{}
 	allExcluded := true
-	ok := n.in.Planner().Places(pod.Pod, n.State, func(target *disruption.Node) bool {
+	ok := n.cluster.Planner().Places(pod.Pod, n.State, func(target *disruption.Node) bool {
 		violation := constraints.Bar(target)
-		n.in.bars++
-		allExcluded = violation != nil && n.in.bars <= maxConstraintChecks
+		n.cluster.constraintChecks++
+		allExcluded = violation != nil && n.cluster.constraintChecks <= maxConstraintChecks
 		if !allExcluded {
 			return false
 		}
@@ -51,8 +51,8 @@ func (n *Node) Constrained(pod placement.Pod) (ConstrainedPod, bool) {
 		}
 		return true
 	})
-	if n.in.bars > maxConstraintChecks {
-		n.in.Gaps.AddText("pods that scheduling constraints exclude from every other node", "there are too many pods and nodes to simulate", "topology spread or anti-affinity may block more nodes than reported", "")
+	if n.cluster.constraintChecks > maxConstraintChecks {
+		n.cluster.Gaps.AddText("pods that scheduling constraints exclude from every other node", "there are too many pods and nodes to simulate", "topology spread or anti-affinity may block more nodes than reported", "")
 	}
 	result.Kind = floor.AntiAffinity
 	if kinds[floor.TopologySpread] >= kinds[floor.AntiAffinity] {
@@ -61,7 +61,7 @@ func (n *Node) Constrained(pod placement.Pod) (ConstrainedPod, bool) {
 	return result, ok && allExcluded && result.Bar != nil
 }
 
-// isBetterTarget reports whether a node with the given constraint violation comes closer to accepting the pod than a.Target does.
+// isBetterTarget reports whether a node with the given constraint violation comes closer to accepting the pod than p.Target does.
 // onlyViolation means that the node violates no other constraint.
 func (p ConstrainedPod) isBetterTarget(violation *floor.Bar, onlyViolation bool) bool {
 	switch {
@@ -73,8 +73,8 @@ func (p ConstrainedPod) isBetterTarget(violation *floor.Bar, onlyViolation bool)
 	return isCloserToFitting(violation, p.Bar)
 }
 
-// isCloserToFitting reports whether a violates its constraint by less than b: by excess skew for two topology spreads, and otherwise by
-// matching pods.
+// isCloserToFitting reports whether left is a smaller violation than right. It compares the excess skew of two topology spreads, and
+// otherwise the number of matching pods.
 func isCloserToFitting(left, right *floor.Bar) bool {
 	if left.Constraint.Kind == floor.TopologySpread && right.Constraint.Kind == floor.TopologySpread {
 		return left.Skew-left.Constraint.MaxSkew < right.Skew-right.Constraint.MaxSkew
@@ -82,7 +82,7 @@ func isCloserToFitting(left, right *floor.Bar) bool {
 	return left.Count < right.Count
 }
 
-// podTopology indexes the spread and anti-affinity constraints of the whole cluster.
+// podTopology returns the index of all topology spread and anti-affinity constraints in the cluster, which it builds on the first call.
 func (c *Cluster) podTopology() *floor.Topology {
 	if c.topology == nil {
 		c.topology = floor.NewTopology(c.Karpenter.Nodes, c.PlacementInputs().Pending)

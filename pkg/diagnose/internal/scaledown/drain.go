@@ -22,13 +22,13 @@ import (
 func (n *Node) Plan() drain.Plan {
 	if n.plan == nil {
 		var lookup drain.Lookup
-		if n.in.PDBsErr == nil {
-			lookup.PDBs = func(p *corev1.Pod) []*policyv1.PodDisruptionBudget { return n.in.Matching.Matching(p) }
+		if n.cluster.PDBsErr == nil {
+			lookup.PDBs = func(p *corev1.Pod) []*policyv1.PodDisruptionBudget { return n.cluster.Matching.Matching(p) }
 		}
-		if sets, err := n.in.Snap.DaemonSets(); err == nil && n.in.Snap.Partial("cluster/daemonsets.json") == nil {
+		if sets, err := n.cluster.Snap.DaemonSets(); err == nil && n.cluster.Snap.Partial("cluster/daemonsets.json") == nil {
 			lookup.HasDaemonSet = ExistsFunc(sets, func(s *appsv1.DaemonSet) (string, string) { return s.Namespace, s.Name })
 		}
-		lookup.Minor = ServerMinor(n.in)
+		lookup.Minor = ServerMinor(n.cluster)
 		plan := drain.PlanOf(n.State.Pods, lookup)
 		n.plan = &plan
 	}
@@ -41,6 +41,7 @@ func ServerMinor(c *Cluster) uint { return drain.MinorOf(c.Snap.Manifest().Serve
 // PodName returns the pod's namespace/name.
 func PodName(p *corev1.Pod) string { return p.Namespace + "/" + p.Name }
 
+// PodNamed returns the pod on this node with the given namespace and name, or nil.
 func (n *Node) PodNamed(namespace, name string) *corev1.Pod {
 	for _, p := range n.State.Pods {
 		if p.Namespace == namespace && p.Name == name {
@@ -56,7 +57,7 @@ var cloudNodeMessages = signatures.Load("cloud-node")
 // an event from the last 24 hours.
 func (n *Node) MachineGone() (corev1.Event, bool) {
 	event, ok := n.LastEvent(func(e corev1.Event) bool { return cloudNodeMessages.Is(e.Message, "MachineGone") })
-	return event, ok && n.in.At.Sub(facts.LastSeen(event)) < LastDrain
+	return event, ok && n.cluster.At.Sub(facts.LastSeen(event)) < MaxDrainEventAge
 }
 
 // FinalizerFinding returns the finding for a Node object that a finalizer keeps after its instance is gone.
@@ -66,7 +67,7 @@ func (n *Node) FinalizerFinding(finalizer string) (check.Finding, bool) {
 		return check.Finding{}, false
 	}
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
-		fmt.Sprintf("The instance of %s no longer exists at the cloud provider, but finalizer %s blocks deletion of the Node object.", n.Title(), finalizer), n.in.EventEvidence(event, "the cloud controller manager found no instance for the node"))
+		fmt.Sprintf("The instance of %s no longer exists at the cloud provider, but finalizer %s blocks deletion of the Node object.", n.Title(), finalizer), n.cluster.EventEvidence(event, "the cloud controller manager found no instance for the node"))
 	f.Headline = "the instance is gone, but finalizer " + finalizer + " remains"
 	f.Reason = "MachineGone"
 	f.Key = finalizer
@@ -77,8 +78,8 @@ func (n *Node) FinalizerFinding(finalizer string) (check.Finding, bool) {
 	return f, true
 }
 
-// LastDrain is how long a failed drain counts as the reason that a node still exists.
-const LastDrain = 24 * time.Hour
+// MaxDrainEventAge is how long a failed drain counts as the reason that a node still exists.
+const MaxDrainEventAge = 24 * time.Hour
 
 // nodeDeletionTimeout is the time within which a deleted node should be gone.
 const nodeDeletionTimeout = 15 * time.Minute
@@ -89,7 +90,7 @@ func (n *Node) DeletionOverdue() bool {
 	if node == nil || node.DeletionTimestamp == nil {
 		return false
 	}
-	return len(node.Finalizers) > 0 && n.in.At.Sub(node.DeletionTimestamp.Time) >= nodeDeletionTimeout
+	return len(node.Finalizers) > 0 && n.cluster.At.Sub(node.DeletionTimestamp.Time) >= nodeDeletionTimeout
 }
 
 // Budgeted returns the pods whose PodDisruptionBudgets block the removal of a node that Karpenter does not manage. It applies Cluster
@@ -104,11 +105,11 @@ func (n *Node) Budgeted() []drain.Held {
 		out = slices.Clone(n.Plan().Held)
 	}
 	for _, h := range membership.Verdict().Holds {
-		ofBudget := h.PDB != nil || h.Reason == placement.SeveralPDBs
-		if !ofBudget || slices.ContainsFunc(out, func(held drain.Held) bool { return held.Pod == h.Pod }) {
+		blockedByPDB := h.PDB != nil || h.Reason == placement.SeveralPDBs
+		if !blockedByPDB || slices.ContainsFunc(out, func(held drain.Held) bool { return held.Pod == h.Pod }) {
 			continue
 		}
-		out = append(out, drain.Held{Pod: h.Pod, PDBs: n.in.Matching.Matching(h.Pod)})
+		out = append(out, drain.Held{Pod: h.Pod, PDBs: n.cluster.Matching.Matching(h.Pod)})
 	}
 	return out
 }

@@ -19,11 +19,11 @@ type FixOption struct {
 	check.Remedy
 	// Target names the object, and Action says what is done to it, for a row of a plan.
 	Target, Action string
-	// Planned marks a routine change. The search tries any other only once no routine change helps.
+	// Planned marks a fix that is safe enough for a plan to try first. The search tries other fixes only if no routine fix helps.
 	Planned bool
-	// OnlySooner marks a change that brings forward what waiting achieves too.
+	// OnlySooner marks a fix that only speeds up what would happen anyway after a wait.
 	OnlySooner bool
-	// CoversAll marks a setting that lifts the blocker for every workload.
+	// CoversAll marks a setting that removes the blocker for every workload.
 	CoversAll bool
 	// Rebuild returns the steps for another overlay. It is set if they index a list that other fixes change too.
 	Rebuild func(*Overlay) change.Steps
@@ -54,7 +54,7 @@ const hpaKind = "HorizontalPodAutoscaler"
 // isReplaceable reports whether a built-in controller recreates the pod after an eviction, without losing work. It is false for the pods of
 // Jobs and operators.
 func (o *Overlay) isReplaceable(pod *corev1.Pod) bool {
-	w, ok := o.in.workloadOf(pod)
+	w, ok := o.origin.workloadOf(pod)
 	return ok && !RunsToCompletion(pod) && facts.CustomResourceOwner(w.Meta) == nil
 }
 
@@ -101,7 +101,7 @@ func WaitWithoutChange(summary string) check.Remedy {
 	return wait
 }
 
-// Implied returns a caution that needs no Warning row beside its fix.
-func Implied(kind report.CautionKind, text string) report.Cautions {
+// ImpliedWarning returns a warning that is obvious from its fix, so that the screen shows no Warning row for it.
+func ImpliedWarning(kind report.CautionKind, text string) report.Cautions {
 	return report.Cautions{{Kind: kind, Text: text, Implied: true}}
 }

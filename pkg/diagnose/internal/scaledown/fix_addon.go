@@ -60,21 +60,21 @@ var systemTaints = append([]string{"CriticalAddonsOnly"}, platform.ControlPlaneR
 // its pod off the other nodes. ok is false for any other taint, because that taint may protect something.
 func (o *Overlay) TolerateSystemTaint(need *placement.Need) (fix FixOption, ok bool) {
 	pod := need.Pod
-	c := need.Constraint
-	reserved := c.Kind == placement.ByTaint && slices.Contains(systemTaints, c.Key)
+	constraint := need.Constraint
+	reserved := constraint.Kind == placement.ByTaint && slices.Contains(systemTaints, constraint.Key)
 	if !reserved || pod.Namespace != metav1.NamespaceSystem || !o.isReplaceable(pod) {
 		return fix, false
 	}
 	// A patch replaces the whole list. Leave out the default tolerations, which admission adds again.
 	tolerations := slices.DeleteFunc(slices.Clone(pod.Spec.Tolerations), func(t corev1.Toleration) bool {
-		ofCondition := t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable
-		return ofCondition && t.TolerationSeconds != nil && *t.TolerationSeconds == defaultTolerationSeconds
+		nodeConditionTaint := t.Key == corev1.TaintNodeNotReady || t.Key == corev1.TaintNodeUnreachable
+		return nodeConditionTaint && t.TolerationSeconds != nil && *t.TolerationSeconds == defaultTolerationSeconds
 	})
-	tolerations = append(tolerations, corev1.Toleration{Key: c.Key, Operator: corev1.TolerationOpExists})
+	tolerations = append(tolerations, corev1.Toleration{Key: constraint.Key, Operator: corev1.TolerationOpExists})
 	name := WorkloadName(pod)
-	r := o.in.PatchTemplate(pod, change.Field(tolerations, "tolerations"), check.Remedy{Summary: fmt.Sprintf("Let %s tolerate the taint %s.", name, c.Key), Risk: report.Scheduling,
-		Cautions: report.Warn(report.CautionSideEffect, name+" then shares the nodes that are reserved with "+c.Key+".")})
-	return FixOption{Remedy: r, Target: name, Action: "tolerate " + c.Key, Planned: true}, len(r.Steps.Edits()) > 0
+	r := o.origin.PatchTemplate(pod, change.Field(tolerations, "tolerations"), check.Remedy{Summary: fmt.Sprintf("Let %s tolerate the taint %s.", name, constraint.Key), Risk: report.Scheduling,
+		Cautions: report.Warn(report.CautionSideEffect, name+" then shares the nodes that are reserved with "+constraint.Key+".")})
+	return FixOption{Remedy: r, Target: name, Action: "tolerate " + constraint.Key, Planned: true}, len(r.Steps.Edits()) > 0
 }
 
 func (f *Fixer) tolerateSystemTaint(b Block) []FixOption {

@@ -61,18 +61,18 @@ func (c *Cluster) AnnotatePods(annotations []PodAnnotation, r check.Remedy) chec
 		case needsTemplateEdit:
 			uneditedControllers = append(uneditedControllers, check.Truncate(ControllerOf(a.Pod).String(), 120))
 		}
-		same := command{a.Pod.Namespace, a.Key, a.Value}
-		if pods[same] == nil {
-			commands = append(commands, same)
+		cmd := command{a.Pod.Namespace, a.Key, a.Value}
+		if pods[cmd] == nil {
+			commands = append(commands, cmd)
 		}
-		pods[same] = append(pods[same], a.Pod.Name)
+		pods[cmd] = append(pods[cmd], a.Pod.Name)
 	}
-	for _, same := range commands {
-		r.Steps = r.Steps.Then(change.AnnotatePods(same.namespace, pods[same], same.key, same.value))
+	for _, cmd := range commands {
+		r.Steps = r.Steps.Then(change.AnnotatePods(cmd.namespace, pods[cmd], cmd.key, cmd.value))
 	}
 	r.Steps = r.Steps.Then(sourceSteps)
 	if len(restarted) > 0 {
-		r.Cautions = r.Cautions.And(restartOf(JoinFirstFew(sortedUnique(restarted))))
+		r.Cautions = r.Cautions.And(restartWarning(JoinFirstFew(sortedUnique(restarted))))
 	}
 	if len(paused) > 0 {
 		r.Warn(report.CautionPrecondition, "The rollout of "+JoinFirstFew(sortedUnique(paused))+" is paused or manual, so a replacement pod may not get this change.")

@@ -29,7 +29,8 @@ func NextAllowedDisruption(pool *karpenter.NodePool, reason karpenter.Reason, no
 }
 
 // OpenBudget returns the fix for a NodePool whose disruption budgets never allow a disruption for the reasons: it raises the blocking
-// budgets to 10%. ok is false if there is no such budget. See [Overlay.OpenWeek] for chosenSchedules.
+// budgets to 10%. ok is false if there is no such budget. If scheduled windows block the whole week, it raises the one in chosenSchedules,
+// or else the shortest.
 func (o *Overlay) OpenBudget(pool *karpenter.NodePool, nodes int, chosenSchedules []string, reasons ...karpenter.Reason) (fix FixOption, ok bool) {
 	opened, fix, ok := o.OpenWeek(pool, nodes, chosenSchedules, reasons...)
 	if ok {
@@ -52,7 +53,7 @@ func (o *Overlay) OpenWeek(pool *karpenter.NodePool, nodes int, chosenSchedules 
 	if slices.ContainsFunc(reasons, everAllowed) {
 		return opened, fix, false
 	}
-	at, others := timeToOpenBudgets(pool, reasons[len(reasons)-1], nodes, o.Known.Now, chosenSchedules)
+	at, otherSchedules := timeToOpenBudgets(pool, reasons[len(reasons)-1], nodes, o.Known.Now, chosenSchedules)
 	requestedReasons := reasons
 	if slices.Contains(reasons, karpenter.Underutilized) && !everAllowed(karpenter.Empty) {
 		reasons = append([]karpenter.Reason{karpenter.Empty}, reasons...)
@@ -63,16 +64,16 @@ func (o *Overlay) OpenWeek(pool *karpenter.NodePool, nodes int, chosenSchedules 
 	}
 	opened = RaiseBudgets(week.Of(pool, o.Cluster.Rules), reasons, week.Default, func(entry *week.Entry) bool {
 		allowed, err := entry.Allowed(nodes, at)
-		closed := err == nil && allowed < 1 && slices.ContainsFunc(requestedReasons, entry.AppliesTo)
-		if closed && entry.Schedule != nil {
-			opens := fmt.Sprintf("This allows disruptions during the %q window.", check.Truncate(*entry.Schedule, 60))
-			r.Cautions = r.Cautions.And(Implied(report.CautionSideEffect, opens))
+		allowsNone := err == nil && allowed < 1 && slices.ContainsFunc(requestedReasons, entry.AppliesTo)
+		if allowsNone && entry.Schedule != nil {
+			warning := fmt.Sprintf("This allows disruptions during the %q window.", check.Truncate(*entry.Schedule, 60))
+			r.Cautions = r.Cautions.And(ImpliedWarning(report.CautionSideEffect, warning))
 		}
-		ok = ok || closed
-		return closed
+		ok = ok || allowsNone
+		return allowsNone
 	})
-	if len(others) > 0 {
-		r.Warn(report.CautionNote, "To open another, run plan with --window="+strings.Join(others, " or ")+".")
+	if len(otherSchedules) > 0 {
+		r.Warn(report.CautionNote, "To open another, run plan with --window="+strings.Join(otherSchedules, " or ")+".")
 	}
 	return opened, newPoolFix(pool.Name, "allow 10% "+check.Join(ReasonNames(requestedReasons)), r), ok
 }
@@ -98,13 +99,13 @@ func timeToOpenBudgets(pool *karpenter.NodePool, reason karpenter.Reason, nodes 
 		return unchosen, length
 	}
 	best := slices.MinFunc(segments, func(left, right budget.Segment) int {
-		unchosenA, lengthA := cost(left)
-		unchosenB, lengthB := cost(right)
-		return cmp.Or(unchosenA-unchosenB, len(left.DecidedBy)-len(right.DecidedBy), cmp.Compare(lengthA, lengthB), slices.Compare(left.DecidedBy, right.DecidedBy))
+		leftUnchosen, leftLength := cost(left)
+		rightUnchosen, rightLength := cost(right)
+		return cmp.Or(leftUnchosen-rightUnchosen, len(left.DecidedBy)-len(right.DecidedBy), cmp.Compare(leftLength, rightLength), slices.Compare(left.DecidedBy, right.DecidedBy))
 	})
 	for i, b := range windows.Budgets {
-		closes := slices.ContainsFunc(segments, func(s budget.Segment) bool { return slices.Contains(s.DecidedBy, i) })
-		if other := change.Quote(check.Truncate(*b.Schedule, 60)); closes && !slices.Contains(best.DecidedBy, i) && !slices.Contains(others, other) {
+		blocksSometime := slices.ContainsFunc(segments, func(s budget.Segment) bool { return slices.Contains(s.DecidedBy, i) })
+		if other := change.Quote(check.Truncate(*b.Schedule, 60)); blocksSometime && !slices.Contains(best.DecidedBy, i) && !slices.Contains(others, other) {
 			others = append(others, other)
 		}
 	}
@@ -128,14 +129,14 @@ func (o *Overlay) AllowTwo(pool *karpenter.NodePool, nodes int, at time.Time) (f
 // raiseZeroBudget returns the fix for a disruption budget that never allows the block's reason, if there is such a budget.
 func (f *Fixer) raiseZeroBudget(b Block) []FixOption {
 	return f.budgetFix(func(o *Overlay) (FixOption, bool) {
-		return o.OpenBudget(o.Cluster.Pools[b.Pool.Name], f.Sizes[b.Pool.Name], f.Windows, karpenter.Reason(b.Key))
+		return o.OpenBudget(o.Cluster.Pools[b.Pool.Name], f.PoolSizes[b.Pool.Name], f.Windows, karpenter.Reason(b.Key))
 	})
 }
 
 // allowTwoDisruptions returns the fix that raises a disruption budget of 1 node to 2, for multi-node consolidation.
 func (f *Fixer) allowTwoDisruptions(b Block) []FixOption {
 	return f.budgetFix(func(o *Overlay) (FixOption, bool) {
-		return o.AllowTwo(o.Cluster.Pools[b.Pool.Name], f.Sizes[b.Pool.Name], o.Known.BudgetTime(b.Pool.Name))
+		return o.AllowTwo(o.Cluster.Pools[b.Pool.Name], f.PoolSizes[b.Pool.Name], o.Known.BudgetTime(b.Pool.Name))
 	})
 }
 
@@ -144,8 +145,8 @@ func (f *Fixer) allowTwoDisruptions(b Block) []FixOption {
 func (f *Fixer) budgetFix(build func(*Overlay) (FixOption, bool)) []FixOption {
 	fix, ok := build(f.Overlay)
 	fix.Rebuild = func(o *Overlay) change.Steps {
-		again, _ := build(o)
-		return again.Steps
+		rebuilt, _ := build(o)
+		return rebuilt.Steps
 	}
 	return fixIf(fix, ok)
 }

@@ -48,11 +48,11 @@ func (c *Cluster) GatesWith(gate string) string {
 // the gate.
 func (o *Overlay) EnableSpotToSpot() FixOption {
 	const gate = "SpotToSpotConsolidation"
-	how, settable := HowToSet(o.in, support.SpotToSpot, "true")
+	how, settable := HowToSet(o.origin, support.SpotToSpot, "true")
 	if !settable {
-		return FixOption{Remedy: check.NoChange("The node stays: " + ProviderOf(o.in, support.Karpenter).Name + " has no setting for " + gate + ".")}
+		return FixOption{Remedy: check.NoChange("The node stays: " + ProviderOf(o.origin, support.Karpenter).Name + " has no setting for " + gate + ".")}
 	}
-	return karpenterSettingFix("enable "+gate, o.in.setKarpenterVariable("FEATURE_GATES", "feature-gates", o.in.GatesWith(gate), check.Remedy{
+	return karpenterSettingFix("enable "+gate, o.origin.setKarpenterVariable("FEATURE_GATES", "feature-gates", o.origin.GatesWith(gate), check.Remedy{
 		Summary:  check.Capitalize(how) + ".",
 		Cautions: report.Warn(report.CautionSideEffect, "This affects every NodePool, and cheaper spot types may be interrupted more often.")}))
 }
@@ -60,11 +60,11 @@ func (o *Overlay) EnableSpotToSpot() FixOption {
 // IgnorePreferences returns the fix that sets PREFERENCE_POLICY=Ignore, so that Karpenter stops treating scheduling preferences as
 // required. It is only advice if no command can set that.
 func (o *Overlay) IgnorePreferences() FixOption {
-	how, settable := HowToSet(o.in, support.PreferencePolicy, "Ignore")
+	how, settable := HowToSet(o.origin, support.PreferencePolicy, "Ignore")
 	if !settable || o.Known.IgnorePreferences {
 		return FixOption{Remedy: check.Remedy{Summary: "Remove the preferred affinity or ScheduleAnyway spread from the workload, if its replicas can share a node or a zone."}}
 	}
-	return karpenterSettingFix("PREFERENCE_POLICY=Ignore", o.in.setKarpenterVariable("PREFERENCE_POLICY", "preference-policy", "Ignore", check.Remedy{
+	return karpenterSettingFix("PREFERENCE_POLICY=Ignore", o.origin.setKarpenterVariable("PREFERENCE_POLICY", "preference-policy", "Ignore", check.Remedy{
 		Summary:  check.Capitalize(how) + ", so that preferred affinities and ScheduleAnyway spreads do not block consolidation.",
 		Cautions: report.Warn(report.CautionAvailability, "The setting affects every workload: replicas may then share a node or a zone.")}))
 }

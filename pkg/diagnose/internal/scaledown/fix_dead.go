@@ -45,14 +45,14 @@ func (f *Fixer) deleteDeadNode(b Block) []FixOption { return fixIf(f.DeleteDead(
 func (o *Overlay) deadNodeReason(n *disruption.Node) string {
 	for _, c := range n.Node.Status.Conditions {
 		unreachable := c.Type == corev1.NodeReady && c.Status == corev1.ConditionUnknown && !c.LastTransitionTime.IsZero()
-		if age := o.in.At.Sub(c.LastTransitionTime.Time); unreachable && age >= deadAfter {
+		if age := o.origin.At.Sub(c.LastTransitionTime.Time); unreachable && age >= deadAfter {
 			return "has been unreachable for " + FormatDuration(age.Truncate(time.Minute))
 		}
 	}
 	// A later --at does not show that the node failed to initialize until then.
-	age := o.in.Snap.Manifest().CapturedAt.Sub(n.Node.CreationTimestamp.Time)
+	age := o.origin.Snap.Manifest().CapturedAt.Sub(n.Node.CreationTimestamp.Time)
 	abandoned := !n.Initialized() && !n.Node.CreationTimestamp.IsZero() && age >= abandonedAfter
-	if abandoned && o.in.PodsErr == nil && !slices.ContainsFunc(n.Pods, disruption.IsReschedulable) {
+	if abandoned && o.origin.PodsErr == nil && !slices.ContainsFunc(n.Pods, disruption.IsReschedulable) {
 		return "is empty, and has not initialized in " + FormatDuration(age.Truncate(time.Minute))
 	}
 	return ""

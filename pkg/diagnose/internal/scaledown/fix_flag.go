@@ -24,12 +24,12 @@ func (c *Cluster) autoscalerDeployment() (w *facts.Workload, container int, fiel
 			continue
 		}
 		field := "args"
-		words := d.Spec.Template.Spec.Containers[container].Args
-		if len(words) == 0 {
+		args := d.Spec.Template.Spec.Containers[container].Args
+		if len(args) == 0 {
 			field = "command"
-			words = d.Spec.Template.Spec.Containers[container].Command
+			args = d.Spec.Template.Spec.Containers[container].Command
 		}
-		if len(words) > 0 && strings.HasPrefix(words[len(words)-1], "--") { // not a script
+		if len(args) > 0 && strings.HasPrefix(args[len(args)-1], "--") { // not a script
 			return c.workloadOfDeployment(d), container, field
 		}
 	}
@@ -52,30 +52,30 @@ const maxThreshold = 7
 // raiseThreshold returns fixes that raise Cluster Autoscaler's utilization threshold above the node's utilization: one per step of 0.1 up
 // to 0.7, because a higher threshold can free other nodes too. Otherwise, as for an empty node, it advises the smallest value that works.
 func (f *Fixer) raiseThreshold(b Block) (fixes []FixOption) {
-	u := b.Group.Utilization
-	if u.Resource == "" || u.Ratio >= 1 {
+	utilization := b.Group.Utilization
+	if utilization.Resource == "" || utilization.Ratio >= 1 {
 		return nil
 	}
 	option := func(value float64) (FixOption, bool) {
-		how, settable := HowToSet(f.in, support.Feature(u.ThresholdFlag), fmt.Sprint(value))
+		how, settable := HowToSet(f.origin, support.Feature(utilization.ThresholdFlag), fmt.Sprint(value))
 		r := check.Remedy{Summary: "To scale down busier nodes, " + how + ".", Risk: report.ClusterSetting,
 			Cautions: report.Warn(report.CautionSideEffect, "This applies to every node whose node group does not override the threshold.")}
-		if u.Threshold == 0 && u.Ratio == 0 {
+		if utilization.Threshold == 0 && utilization.Ratio == 0 {
 			r.Summary = check.Capitalize(how) + ". Only nodes below the threshold are scaled down."
 		}
 		return FixOption{Remedy: r, Target: autoscalerTarget, Action: fmt.Sprint("utilization threshold ", value), Planned: true, CoversAll: true}, settable
 	}
 	const epsilon = 1e-9 // guards against floating-point error when rounding down
-	for tenths := int(u.Ratio*10+epsilon) + 1; tenths <= maxThreshold && u.Ratio > 0 && u.ThresholdFlag == autoscaler.FlagUtilization; tenths++ {
+	for tenths := int(utilization.Ratio*10+epsilon) + 1; tenths <= maxThreshold && utilization.Ratio > 0 && utilization.ThresholdFlag == autoscaler.FlagUtilization; tenths++ {
 		if fix, ok := option(float64(tenths) / 10); ok {
-			fix.Remedy = SetAutoscalerFlag(f.in, u.ThresholdFlag, u.Threshold, float64(tenths)/10, fix.Remedy)
+			fix.Remedy = SetAutoscalerFlag(f.origin, utilization.ThresholdFlag, utilization.Threshold, float64(tenths)/10, fix.Remedy)
 			fixes = append(fixes, fix)
 		}
 	}
 	if len(fixes) > 0 {
 		return fixes
 	}
-	return fixIf(option(math.Floor(u.Ratio*100+1+epsilon) / 100))
+	return fixIf(option(math.Floor(utilization.Ratio*100+1+epsilon) / 100))
 }
 
 const autoscalerTarget = "Cluster Autoscaler"
@@ -90,22 +90,22 @@ func (f *Fixer) allowLocalStorageEviction(b Block) []FixOption {
 	if len(names) < manyWorkloads || f.AtInjector(b.Holds[0], b.Group.Holds) != nil {
 		return f.allowPodEviction(b)
 	}
-	r := SetAutoscalerFlag(f.in, autoscaler.FlagSkipLocalStorage, true, false, check.Remedy{Risk: report.Protection,
+	r := SetAutoscalerFlag(f.origin, autoscaler.FlagSkipLocalStorage, true, false, check.Remedy{Risk: report.Protection,
 		Summary:  "Set --" + autoscaler.FlagSkipLocalStorage + "=false in Cluster Autoscaler.",
 		Cautions: report.Warn(report.CautionDataLoss, "Every pod can then lose its emptyDir and hostPath data in a scale-down. Now that affects "+JoinFirstFew(names)+".")})
-	if len(r.Steps) == 0 || EditsAddon(f.in, r.Steps) {
+	if len(r.Steps) == 0 || EditsAddon(f.origin, r.Steps) {
 		return f.allowPodEviction(b)
 	}
 	return []FixOption{{Remedy: r, Target: autoscalerTarget, Action: "evict pods with local storage", Planned: true, CoversAll: true}}
 }
 
 // emptyDirWorkloads returns the names of the workloads whose local storage keeps Cluster Autoscaler from evicting their pods. It returns
-// nil if evicting any of them would lose more than the emptyDir data of a replaceable pod.
+// nil if evicting any of them would lose more than the emptyDirCache data of a replaceable pod.
 func (f *Fixer) emptyDirWorkloads() []string {
-	if f.emptyDir != nil {
-		return *f.emptyDir
+	if f.emptyDirCache != nil {
+		return *f.emptyDirCache
 	}
-	f.emptyDir = new([]string)
+	f.emptyDirCache = new([]string)
 	var names []string
 	for _, v := range f.Groups {
 		for _, h := range v.Holds {
@@ -119,6 +119,6 @@ func (f *Fixer) emptyDirWorkloads() []string {
 			}
 		}
 	}
-	*f.emptyDir = sortedUnique(names)
-	return *f.emptyDir
+	*f.emptyDirCache = sortedUnique(names)
+	return *f.emptyDirCache
 }

@@ -35,37 +35,37 @@ const (
 // LargerMachinesFix returns the fix that moves a small node group to a larger machine type, so that it needs one node less. It applies
 // if pods that users cannot shrink, such as add-ons or DaemonSet pods, fill the nodes. The fix also removes the node's other blockers.
 func LargerMachinesFix(member *Membership) (check.Remedy, bool) {
-	c := member.node.in
-	v := member.Verdict()
-	if !member.needsLargerMachines(v) {
+	c := member.node.cluster
+	verdict := member.Verdict()
+	if !member.needsLargerMachines(verdict) {
 		return check.Remedy{}, false
 	}
-	resourceName := corev1.ResourceName(v.Need.Constraint.Key)
-	r, actions, ok := BaseOverlay(c).allowAllEvictions(v.Holds)
-	o, err := OverlayOf(c).With(r.Steps.Edits())
+	resourceName := corev1.ResourceName(verdict.Need.Constraint.Key)
+	r, actions, ok := BaseOverlay(c).allowAllEvictions(verdict.Holds)
+	overlay, err := OverlayOf(c).With(r.Steps.Edits())
 	if !ok || err != nil {
 		return r, false
 	}
 	allocatable := member.node.State.Node.Status.Allocatable[resourceName]
-	extra, ok := o.growUntilRemovable(member, resourceName, allocatable.MilliValue()/2)
+	extra, ok := overlay.growUntilRemovable(member, resourceName, allocatable.MilliValue()/2)
 	if !ok {
 		return r, false
 	}
-	least := FormatMilliRounded(resourceName, allocatable.MilliValue()+extra)
+	minAllocatable := FormatMilliRounded(resourceName, allocatable.MilliValue()+extra)
 	r.Summary = "Give the node group a larger machine type."
 	if len(actions) > 0 {
 		r.Summary += " With it, " + strings.Join(actions, "; ") + "."
 	}
-	r.Steps = r.Steps.Then(change.ByHand(fmt.Sprintf("Move the node group to a machine type with at least %s of allocatable %s (now %s).", least, resourceName, FormatMilliRounded(resourceName, allocatable.MilliValue()))))
+	r.Steps = r.Steps.Then(change.ByHand(fmt.Sprintf("Move the node group to a machine type with at least %s of allocatable %s (now %s).", minAllocatable, resourceName, FormatMilliRounded(resourceName, allocatable.MilliValue()))))
 	r.Short = "use a larger machine type"
 	r.Warn(report.CautionRestart, "A new machine type replaces every node of the group, and has another price.")
 	r.Check = &report.Check{Outcome: report.Clears, Reason: ReasonLargerMachines, Effect: "The group then needs one node less.",
-		Detail: fmt.Sprintf("Simulated with %s of %s on each node: the group needs one node less.", least, resourceName)}
+		Detail: fmt.Sprintf("Simulated with %s of %s on each node: the group needs one node less.", minAllocatable, resourceName)}
 	return r, true
 }
 
-// needsLargerMachines reports whether a node of a small group stays for lack of CPU or memory elsewhere, and the cause is an add-on's pod
-// or a large share of per-node pods.
+// needsLargerMachines reports whether a node of a small group is needed because the other nodes lack CPU or memory, and the cause is an
+// add-on's pod or a large share of DaemonSet and static pods.
 func (m *Membership) needsLargerMachines(v *placement.GroupVerdict) bool {
 	if v.Need == nil || len(v.Bars) > 0 || len(v.Group.Nodes) > smallGroup {
 		return false
@@ -77,7 +77,7 @@ func (m *Membership) needsLargerMachines(v *placement.GroupVerdict) bool {
 	overhead := slices.ContainsFunc(v.Utilization.Parts, func(p autoscaler.Part) bool {
 		return p.Resource == name && float64(p.OfNode) >= heavyOverhead*float64(p.Allocatable)
 	})
-	return overhead || IsAddonPod(m.node.in, v.Need.Pod)
+	return overhead || IsAddonPod(m.node.cluster, v.Need.Pod)
 }
 
 // allowAllEvictions combines the routine fixes that let Cluster Autoscaler evict each blocking pod into one remedy, and lists their
@@ -89,7 +89,7 @@ func (o *Overlay) allowAllEvictions(blocking []placement.Hold) (all check.Remedy
 			return all, nil, false
 		}
 		fix := o.Release([]placement.Hold{h}, blocking)
-		if !fix.Planned || EditsAddon(o.in, fix.Steps) {
+		if !fix.Planned || EditsAddon(o.origin, fix.Steps) {
 			return all, nil, false
 		}
 		if !slices.Contains(targets[fix.Action], fix.Target) {
@@ -108,35 +108,35 @@ func (o *Overlay) allowAllEvictions(blocking []placement.Hold) (all check.Remedy
 // growUntilRemovable simulates larger nodes in the member's group. It returns how much more of a resource, in milli-units, each other node
 // needs so that the member's node can be removed. ok is false if no increase up to limit was found to be enough.
 func (o Overlay) growUntilRemovable(member *Membership, name corev1.ResourceName, limit int64) (extra int64, ok bool) {
-	v := member.Verdict()
-	known := GroupsOf(o.in).SimulatorInputs()
-	group := v.Group
+	verdict := member.Verdict()
+	inputs := GroupsOf(o.origin).SimulatorInputs()
+	group := verdict.Group
 	for range maxGrowth {
-		if v.Need == nil || v.Need.Constraint.Kind != placement.ByResources || v.Need.Constraint.Key != string(name) {
+		if verdict.Need == nil || verdict.Need.Constraint.Kind != placement.ByResources || verdict.Need.Constraint.Key != string(name) {
 			break
 		}
-		more := v.Need.Constraint.Requested - v.Need.Constraint.Free
-		extra += more
-		if more <= 0 || extra > limit {
+		shortfall := verdict.Need.Constraint.Requested - verdict.Need.Constraint.Free
+		extra += shortfall
+		if shortfall <= 0 || extra > limit {
 			return 0, false
 		}
-		var self *disruption.Node
+		var memberNode *disruption.Node
 		o.MapNodes(func(n *disruption.Node) *disruption.Node {
 			switch {
 			case n.Name() == member.node.State.Name():
-				self = n
+				memberNode = n
 			case n.Node != nil && slices.Contains(group.Nodes, n.Node.Name):
 				grown := *n
 				grown.Node = n.Node.DeepCopy()
-				has := n.Node.Status.Allocatable[name]
+				allocatable := n.Node.Status.Allocatable[name]
 				grown.Node.Status.Allocatable = corev1.ResourceList{}
 				maps.Copy(grown.Node.Status.Allocatable, n.Node.Status.Allocatable)
-				grown.Node.Status.Allocatable[name] = *resource.NewMilliQuantity(has.MilliValue()+more, has.Format)
+				grown.Node.Status.Allocatable[name] = *resource.NewMilliQuantity(allocatable.MilliValue()+shortfall, allocatable.Format)
 				return &grown
 			}
 			return n
 		})
-		v = o.in.Planner().Autoscaler(&o.Cluster, known).Verdict(self, group)
+		verdict = o.origin.Planner().Autoscaler(&o.Cluster, inputs).Verdict(memberNode, group)
 	}
-	return extra, v.Removable()
+	return extra, verdict.Removable()
 }

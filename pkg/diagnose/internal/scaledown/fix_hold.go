@@ -23,8 +23,8 @@ type evictionFix struct {
 	key, value string
 }
 
-// Release returns one fix that lets Cluster Autoscaler evict all the blocked pods, because any one of them keeps the node. They are
-// blocked by the same rule, and allBlocked has the node's blocked pods for every rule. PodDisruptionBudgets have separate fixes.
+// Release returns one fix that lets Cluster Autoscaler evict all pods in blocked, because any one of them keeps the node. The same rule
+// blocks all of them, while allBlocked has the node's blocked pods for every rule. PodDisruptionBudgets have separate fixes.
 func (o *Overlay) Release(blocked, allBlocked []placement.Hold) FixOption {
 	if i := slices.IndexFunc(blocked, mustRunToCompletion); i >= 0 {
 		return FixOption{Remedy: check.Remedy{Action: report.ActionWait, Summary: fmt.Sprintf("Let pod %s complete. It asks not to be evicted, and would lose its work.", PodName(blocked[i].Pod)), Short: "wait for the pod to complete"}}
@@ -32,7 +32,7 @@ func (o *Overlay) Release(blocked, allBlocked []placement.Hold) FixOption {
 	for _, h := range blocked {
 		if h.Reason == autoscaler.ControllerNotFound && IsCustomController(metav1.GetControllerOf(h.Pod)) {
 			advice := "Let pod " + PodName(h.Pod) + " end"
-			if how, ok := HowToSet(o.in, autoscaler.FlagSkipCustomControllers, "false"); ok {
+			if how, ok := HowToSet(o.origin, autoscaler.FlagSkipCustomControllers, "false"); ok {
 				advice += ", or " + how
 			}
 			return FixOption{Remedy: check.Remedy{Action: report.ActionWait, Summary: advice + ".", Short: "wait for the pod to complete"}}
@@ -63,7 +63,7 @@ func (o *Overlay) Release(blocked, allBlocked []placement.Hold) FixOption {
 	if len(blocked) > 1 {
 		out.Summary = fmt.Sprintf("If the %d pods are safe to evict, let Cluster Autoscaler evict them.", len(blocked))
 	}
-	out.Remedy = o.in.AnnotatePods(annotations, out.Remedy)
+	out.Remedy = o.origin.AnnotatePods(annotations, out.Remedy)
 	return out
 }
 
@@ -93,7 +93,7 @@ func (o *Overlay) evictionFixFor(h placement.Hold) evictionFix {
 		return evictionFix{FixOption{Action: "remove safe-to-evict", Planned: true, Remedy: check.Remedy{Summary: fmt.Sprintf("Remove the safe-to-evict annotation from pod %s once it is safe to move.", name),
 			Risk: report.Protection, Cautions: report.Warn(report.CautionPrecondition, askOwner)}}, autoscaler.SafeToEvict, ""}
 	case autoscaler.LocalStorage:
-		if !Supports(o.in, support.SafeLocalVolumes) || o.in.injectedVolumes().injectorOverwritesSafeVolumes(h.Pod) {
+		if !Supports(o.origin, support.SafeLocalVolumes) || o.origin.injectedVolumes().injectorOverwritesSafeVolumes(h.Pod) {
 			return allowEvictionDespite(h.Pod, []placement.Hold{h})
 		}
 		names := strings.FieldsFunc(h.Pod.Annotations[autoscaler.SafeLocalVolumes], func(r rune) bool { return r == ',' })
@@ -120,7 +120,7 @@ func hasHostPath(h placement.Hold) bool {
 	return slices.ContainsFunc(h.Volumes, func(v corev1.Volume) bool { return v.EmptyDir == nil })
 }
 
-// Disposable reports whether evicting the blocked pod loses at most emptyDir data: it has no hostPath, and a controller replaces it.
+// Disposable reports whether evicting the blocked pod loses at most emptyDirCache data: it has no hostPath, and a controller replaces it.
 func (o *Overlay) Disposable(h placement.Hold) bool { return !hasHostPath(h) && o.isReplaceable(h.Pod) }
 
 // dataLossWarning warns that the pod's workload loses the data in its local volumes at each eviction.
@@ -137,7 +137,7 @@ func evictionWarning(pod *corev1.Pod) report.Cautions {
 	if len(pod.OwnerReferences) == 0 {
 		return report.Warn(report.CautionDataLoss, "The pod is evicted with the node and will not be recreated.")
 	}
-	return Implied(report.CautionRestart, "The pod is evicted with the node.")
+	return ImpliedWarning(report.CautionRestart, "The pod is evicted with the node.")
 }
 
 // blockersOverriddenBySafeToEvict returns the blockers of the pod that the annotation safe-to-evict=true would override.
@@ -170,7 +170,7 @@ func safeToEvictFix(pod *corev1.Pod, cautions report.Cautions) evictionFix {
 // that replicas share it: two budgets on one pod would block its eviction.
 func (o *Overlay) createPDB(pod *corev1.Pod) (option FixOption, ok bool) {
 	option = FixOption{Action: "create a PDB", Remedy: check.Remedy{Summary: fmt.Sprintf("Create a PodDisruptionBudget for pod %s.", PodName(pod)), Risk: report.NewPDB}}
-	w, _ := o.in.workloadOf(pod)
+	w, _ := o.origin.workloadOf(pod)
 	key, value, labelled := AppLabel(pod.Labels)
 	selector := map[string]string{key: value}
 	name := w.Name
@@ -185,7 +185,7 @@ func (o *Overlay) createPDB(pod *corev1.Pod) (option FixOption, ok bool) {
 	}
 	if !supportsRollout(w) {
 		name = pdbNameFromLabel(value)
-	} else if len(o.in.replicasOf(w.Object)) == 1 {
+	} else if len(o.origin.replicasOf(w.Object)) == 1 {
 		option.Risk = report.Downtime
 		option.Warn(report.CautionAvailability, w.String()+" has a single replica, which is down while it moves.")
 	}

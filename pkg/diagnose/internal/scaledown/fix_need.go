@@ -22,7 +22,7 @@ func (f *Fixer) loosenSpread(b Block) []FixOption {
 	pod := b.Pods[0]
 	name := WorkloadName(b.Pods[0])
 	if b.Group != nil {
-		if !b.Group.EmptiedNodeCounts || f.in.Autoscaler().EmptiedNode() == autoscaler.Stays {
+		if !b.Group.EmptiedNodeCounts || f.origin.Autoscaler().EmptiedNode() == autoscaler.Stays {
 			return nil
 		}
 		return f.placementFix(pod, "nodeTaintsPolicy Honor", SpreadPatch(pod, b.Key, "nodeTaintsPolicy", corev1.NodeInclusionPolicyHonor), check.Remedy{
@@ -61,14 +61,14 @@ func (f *Fixer) removeNodeSelector(b Block) []FixOption {
 // placementFix returns a fix that loosens a scheduling constraint by applying a pod spec patch to the template of the pod's workload.
 func (f *Fixer) placementFix(pod *corev1.Pod, action string, podSpecPatch any, r check.Remedy) []FixOption {
 	r.Risk = report.Scheduling
-	return []FixOption{{Remedy: f.in.PatchTemplate(pod, podSpecPatch, r), Target: WorkloadName(pod), Action: action}}
+	return []FixOption{{Remedy: f.origin.PatchTemplate(pod, podSpecPatch, r), Target: WorkloadName(pod), Action: action}}
 }
 
 // hasLongConsolidateAfterWait reports whether any node is still waiting for a consolidateAfter longer than passing.Timer.
 // The result is cached.
 func (f *Fixer) hasLongConsolidateAfterWait() bool {
-	if f.longTimer == nil {
-		f.longTimer = new(slices.ContainsFunc(f.Cluster.Nodes, func(n *disruption.Node) bool {
+	if f.longWaitCache == nil {
+		f.longWaitCache = new(slices.ContainsFunc(f.Cluster.Nodes, func(n *disruption.Node) bool {
 			pool := f.poolOf(n)
 			if pool == nil || n.NodeClaim == nil {
 				return false
@@ -77,7 +77,7 @@ func (f *Fixer) hasLongConsolidateAfterWait() bool {
 			return after > passing.Timer && f.Known.Now.Sub(disruption.TimerOf(pool, n.NodeClaim, f.Known.Now).Start) < after
 		}))
 	}
-	return *f.longTimer
+	return *f.longWaitCache
 }
 
 // shortenConsolidateAfter returns the fix that lowers consolidateAfter so that other nodes can take the blocked node's pods immediately.
@@ -94,15 +94,15 @@ func (f *Fixer) shortenConsolidateAfter(b Block) []FixOption {
 	sinceLastPodEvent := func(n *disruption.Node) time.Duration {
 		return f.Known.Now.Sub(disruption.TimerOf(pool, n.NodeClaim, f.Known.Now).Start).Truncate(time.Second)
 	}
-	latest := slices.MinFunc(destinations, func(left, right *disruption.Node) int {
+	mostRecentlyChanged := slices.MinFunc(destinations, func(left, right *disruption.Node) int {
 		return cmp.Compare(sinceLastPodEvent(left), sinceLastPodEvent(right))
 	})
-	if sinceLastPodEvent(latest) < time.Second {
+	if sinceLastPodEvent(mostRecentlyChanged) < time.Second {
 		return nil
 	}
-	fix := newPoolFix(pool.Name, "consolidateAfter "+FormatDuration(sinceLastPodEvent(latest)), check.Remedy{
-		Summary:  fmt.Sprintf("Set consolidateAfter in NodePool %s to %s or less, the time since the last pod event on node %s.", pool.Name, FormatDuration(sinceLastPodEvent(latest)), latest.Name()),
-		Steps:    patchPoolSpec(pool.Name, FormatDuration(sinceLastPodEvent(latest)), "disruption", "consolidateAfter"),
+	fix := newPoolFix(pool.Name, "consolidateAfter "+FormatDuration(sinceLastPodEvent(mostRecentlyChanged)), check.Remedy{
+		Summary:  fmt.Sprintf("Set consolidateAfter in NodePool %s to %s or less, the time since the last pod event on node %s.", pool.Name, FormatDuration(sinceLastPodEvent(mostRecentlyChanged)), mostRecentlyChanged.Name()),
+		Steps:    patchPoolSpec(pool.Name, FormatDuration(sinceLastPodEvent(mostRecentlyChanged)), "disruption", "consolidateAfter"),
 		Short:    "shorten consolidateAfter",
 		Effect:   "those nodes become consolidation destinations, and all of this node's pods fit in the simulation",
 		Cautions: report.Warn(report.CautionRestart, "Every node in the NodePool without a pod event for that long becomes consolidatable."),

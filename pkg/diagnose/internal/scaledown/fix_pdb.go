@@ -22,9 +22,9 @@ import (
 // PDBFixes returns the fixes for a PodDisruptionBudget that blocks the eviction of blockedPods. honorsUnhealthyPolicy is true if the
 // component that evicts them follows the budget's unhealthyPodEvictionPolicy.
 func (o *Overlay) PDBFixes(pdb *policyv1.PodDisruptionBudget, blockedPods []*corev1.Pod, honorsUnhealthyPolicy bool) (fixes []FixOption) {
-	s := pdb.Status
-	if s.CurrentHealthy < s.ExpectedPods && s.DesiredHealthy < s.ExpectedPods {
-		if unready := o.in.unreadyPodOf(pdb); unready != nil {
+	status := pdb.Status
+	if status.CurrentHealthy < status.ExpectedPods && status.DesiredHealthy < status.ExpectedPods {
+		if unready := o.origin.unreadyPodOf(pdb); unready != nil {
 			fixes = append(fixes, FixOption{Remedy: check.Remedy{Summary: fmt.Sprintf("Fix unready pod %s. The PodDisruptionBudget then allows an eviction.", PodName(unready)),
 				Steps: change.ExplainPod(unready.Namespace, unready.Name)}})
 		}
@@ -34,7 +34,7 @@ func (o *Overlay) PDBFixes(pdb *policyv1.PodDisruptionBudget, blockedPods []*cor
 	}
 	selected := o.Selected(pdb)
 	// A plan does not change a budget with unhealthy pods, because that budget is working as intended.
-	planned := s.CurrentHealthy >= s.ExpectedPods && s.DesiredHealthy >= s.ExpectedPods && o.isPDBEditable(pdb, selected)
+	routine := status.CurrentHealthy >= status.ExpectedPods && status.DesiredHealthy >= status.ExpectedPods && o.isPDBEditable(pdb, selected)
 	scaleUp := o.addReplica(pdb, blockedPods, selected)
 	relaxBudget := o.allowOneUnavailable(pdb, blockedPods)
 	changes := slices.Concat(scaleUp, relaxBudget)
@@ -42,7 +42,7 @@ func (o *Overlay) PDBFixes(pdb *policyv1.PodDisruptionBudget, blockedPods []*cor
 		changes = slices.Concat(relaxBudget, scaleUp) // adding a replica is risky, as for a database, so offer it second
 	}
 	for _, fix := range changes {
-		fix.Planned = fix.Planned && planned
+		fix.Planned = fix.Planned && routine
 		fixes = append(fixes, fix)
 	}
 	if honorsUnhealthyPolicy {
@@ -101,7 +101,7 @@ func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, blockedPods, sel
 	option := FixOption{Target: WorkloadName(pod), Action: fmt.Sprintf("scale to %d", replicas), Remedy: check.Remedy{
 		Summary: fmt.Sprintf("Scale the workload to %d replicas, one more than minAvailable: %d.", replicas, s.DesiredHealthy),
 		Effect:  "with all replicas healthy, the PodDisruptionBudget allows 1 eviction"}}
-	w, _ := o.in.workloadOf(pod)
+	w, _ := o.origin.workloadOf(pod)
 	if owner := facts.CustomResourceOwner(w.Meta); owner != nil {
 		option.Summary = fmt.Sprintf("Configure %s %s for %d replicas, one more than minAvailable: %d. Its operator would revert a direct scale.", owner.Kind, check.Truncate(owner.Name, 80), replicas, s.DesiredHealthy)
 		option.Steps = change.OpenEditor(change.Object{APIVersion: owner.APIVersion, Kind: owner.Kind, Namespace: pdb.Namespace, Name: owner.Name})
@@ -125,7 +125,7 @@ func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, blockedPods, sel
 		option.Planned = false
 		option.Warn(report.CautionPrecondition, "Do this only if two replicas of the application can run at once, and share its volumes.")
 	}
-	option.Remedy = fix.CheckReplicas(o.in.Snap, option.Remedy)
+	option.Remedy = fix.CheckReplicas(o.origin.Snap, option.Remedy)
 	option.Planned = option.Planned && !check.Failed(option.Remedy)
 	return []FixOption{option}
 }
@@ -181,7 +181,7 @@ func (o *Overlay) allowUnreadyEviction(pdb *policyv1.PodDisruptionBudget, blocke
 		}
 	}
 	const minorWithPolicy = 27 // the first minor version that has unhealthyPodEvictionPolicy without a gate
-	switch minor := ServerMinor(o.in); {
+	switch minor := ServerMinor(o.origin); {
 	case len(names) == 0 || AlwaysAllowsUnhealthyEviction(pdb):
 		return nil
 	case minor > 0 && minor < minorWithPolicy:
@@ -198,20 +198,20 @@ func (o *Overlay) allowUnreadyEviction(pdb *policyv1.PodDisruptionBudget, blocke
 func (o *Overlay) DropDuplicates(pdbsPerPod ...[]*policyv1.PodDisruptionBudget) []FixOption {
 	fix := FixOption{Action: "delete the duplicate", Planned: true, Remedy: check.Remedy{Risk: report.WeakerPDB}}
 	var dropped, kept []string
-	for _, all := range pdbsPerPod {
-		for _, pdb := range all {
-			if pdb == nil || len(pdb.OwnerReferences) > 0 || !equality.Semantic.DeepEqual(pdb.Spec.Selector, all[0].Spec.Selector) {
+	for _, pdbs := range pdbsPerPod {
+		for _, pdb := range pdbs {
+			if pdb == nil || len(pdb.OwnerReferences) > 0 || !equality.Semantic.DeepEqual(pdb.Spec.Selector, pdbs[0].Spec.Selector) {
 				return nil
 			}
 		}
-		all = slices.Clone(all)
-		slices.SortStableFunc(all, func(left, right *policyv1.PodDisruptionBudget) int {
+		pdbs = slices.Clone(pdbs)
+		slices.SortStableFunc(pdbs, func(left, right *policyv1.PodDisruptionBudget) int {
 			return cmp.Compare(right.Status.DesiredHealthy, left.Status.DesiredHealthy)
 		})
-		if name := all[0].Namespace + "/" + all[0].Name; !slices.Contains(kept, name) {
+		if name := pdbs[0].Namespace + "/" + pdbs[0].Name; !slices.Contains(kept, name) {
 			kept = append(kept, name)
-			fix.Planned = fix.Planned && o.isPDBEditable(all[0], o.Selected(all[0]))
-			for _, pdb := range all[1:] {
+			fix.Planned = fix.Planned && o.isPDBEditable(pdbs[0], o.Selected(pdbs[0]))
+			for _, pdb := range pdbs[1:] {
 				fix.Steps = fix.Steps.Then(change.Delete(PDBObject(pdb)))
 				dropped = append(dropped, pdb.Namespace+"/"+pdb.Name)
 			}

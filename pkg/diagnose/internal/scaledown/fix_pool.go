@@ -61,12 +61,12 @@ func (f *Fixer) raiseLimit(b Block) []FixOption {
 	for name, limit := range pool.Spec.Limits {
 		used := f.UsedCapacity(pool, name)
 		exceeded := used.Cmp(limit) > 0
-		named := string(name) == b.Key
+		isBlockingResource := string(name) == b.Key
 		onlyCoverUsage := exceeded && pool == f.poolOf(b.Node)
-		if (exceeded || named) && !onlyCoverUsage {
+		if (exceeded || isBlockingResource) && !onlyCoverUsage {
 			used.Add(CapacityOf(b.Node, name))
 		}
-		if exceeded || named {
+		if exceeded || isBlockingResource {
 			limits[name] = used
 		}
 	}
@@ -79,20 +79,20 @@ func (f *Fixer) raiseLimit(b Block) []FixOption {
 	value := check.Join(values)
 	return []FixOption{newPoolFix(pool.Name, "raise "+field+" to "+value, check.Remedy{Summary: fmt.Sprintf("Raise spec.%s of NodePool %s to %s or more, so that Karpenter can launch a replacement node.", field, pool.Name, value),
 		Steps: patchPoolSpec(pool.Name, limits, "limits"), Effect: "the limit then allows a replacement node",
-		Cautions: Implied(report.CautionSideEffect, fmt.Sprintf("NodePool %s can then grow to the new limit.", pool.Name))})}
+		Cautions: ImpliedWarning(report.CautionSideEffect, fmt.Sprintf("NodePool %s can then grow to the new limit.", pool.Name))})}
 }
 
 // UsedCapacity returns how much of a resource counts toward a NodePool's spec.limits: the capacity of its nodes that are not being deleted.
 func (f *Fixer) UsedCapacity(pool *karpenter.NodePool, name corev1.ResourceName) resource.Quantity {
 	key := [2]string{pool.Name, string(name)}
-	sum, known := f.used[key]
+	sum, known := f.usedCapacity[key]
 	if !known {
 		for _, n := range f.Cluster.Nodes {
 			if nodePool, _ := n.NodePool(); nodePool == pool.Name && !n.MarkedForDeletion() {
 				sum.Add(CapacityOf(n, name))
 			}
 		}
-		f.used[key] = sum
+		f.usedCapacity[key] = sum
 	}
 	return sum.DeepCopy()
 }

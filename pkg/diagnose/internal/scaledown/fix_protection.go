@@ -39,14 +39,14 @@ func (o *Overlay) UnprotectPods(pods []*corev1.Pod) []FixOption {
 			names = append(names, name)
 			continue
 		}
-		if len(manual) < MostNamed {
+		if len(manual) < MaxNamed {
 			manual = append(manual, FixOption{Remedy: advice})
 		}
 	}
 	if len(controlled) == 0 {
 		return manual
 	}
-	r := o.in.AnnotatePods(Annotations(controlled, karpenter.DoNotDisruptAnnotation, ""), check.Remedy{
+	r := o.origin.AnnotatePods(Annotations(controlled, karpenter.DoNotDisruptAnnotation, ""), check.Remedy{
 		Summary:  fmt.Sprintf("Remove do-not-disrupt from %s %s once %s safe to move.", check.Noun(len(names), "pod"), JoinFirstFew(names), check.Verb(len(names), "it is", "they are")),
 		Effect:   check.Verb(len(names), "this pod no longer blocks its node", "these pods no longer block their node"),
 		Risk:     report.Protection,

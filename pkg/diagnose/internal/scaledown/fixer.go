@@ -19,9 +19,9 @@ import (
 // Fixer builds the fixes for scale-down blockers. It works on an Overlay, which is the cluster with earlier edits applied.
 type Fixer struct {
 	*Overlay
-	// Sizes count the nodes of each NodePool, of which budgets are percentages.
-	Sizes map[string]int
-	// Windows are the schedules of the budgets to open where windows cover all times.
+	// PoolSizes has the number of nodes of each NodePool, to which percentage budgets refer.
+	PoolSizes map[string]int
+	// Windows are the schedules of the budgets to raise if scheduled budgets block the whole week.
 	Windows []string
 	// Groups are the verdicts on all of Cluster Autoscaler's nodes. With them, one flag can replace the edits of many workloads.
 	Groups []*placement.GroupVerdict
@@ -30,17 +30,17 @@ type Fixer struct {
 	sharedCluster *Cluster
 
 	// The rest is computed when it is first needed.
-	planner   *placement.Planner
-	opens     map[[2]string]time.Time         // by NodePool and disruption reason
-	used      map[[2]string]resource.Quantity // by NodePool and resource
-	pdbs      map[types.NamespacedName]int    // indexes of PDBs
-	longTimer *bool                           // see hasLongConsolidateAfterWait
-	emptyDir  *[]string                       // see emptyDirWorkloads
+	planner       *placement.Planner
+	budgetOpensAt map[[2]string]time.Time         // by NodePool and disruption reason
+	usedCapacity  map[[2]string]resource.Quantity // by NodePool and resource
+	pdbIndex      map[types.NamespacedName]int    // indexes of PDBs
+	longWaitCache *bool                           // see hasLongConsolidateAfterWait
+	emptyDirCache *[]string                       // see emptyDirWorkloads
 }
 
 // NewFixer returns a Fixer for o, a view of the cluster with edits applied. o must not change afterwards.
 func NewFixer(o *Overlay) *Fixer {
-	return &Fixer{Overlay: o, opens: map[[2]string]time.Time{}, used: map[[2]string]resource.Quantity{}}
+	return &Fixer{Overlay: o, budgetOpensAt: map[[2]string]time.Time{}, usedCapacity: map[[2]string]resource.Quantity{}}
 }
 
 // FixerOf returns the Fixer for c with no further edits applied, and creates it on first use.
@@ -70,8 +70,8 @@ func (f *Fixer) ExpandToWorkload(b Block) Block {
 		return b
 	}
 	pod := b.Pods[0]
-	w, _ := f.in.workloadOf(pod)
-	b.Pods = slices.DeleteFunc(slices.Clone(f.in.replicasOf(w.Object)), func(other *corev1.Pod) bool {
+	w, _ := f.origin.workloadOf(pod)
+	b.Pods = slices.DeleteFunc(slices.Clone(f.origin.replicasOf(w.Object)), func(other *corev1.Pod) bool {
 		unprotected := b.Group == nil && other.Annotations[karpenter.DoNotDisruptAnnotation] == ""
 		return other.Spec.NodeName == "" || unprotected
 	})
@@ -104,7 +104,7 @@ func (f *Fixer) appliesToWorkload(b Block) bool {
 	if len(b.Pods) == 0 || !b.Blocker().Code.Has(report.CoversAllPods) {
 		return false
 	}
-	_, builtIn := f.in.workloadOf(b.Pods[0])
+	_, builtIn := f.origin.workloadOf(b.Pods[0])
 	return builtIn
 }
 
@@ -142,17 +142,17 @@ func (f *Fixer) poolOf(n *disruption.Node) *karpenter.NodePool {
 }
 
 // poolSize returns the pool's number of nodes, but at least 1, because every percentage of no nodes is 0.
-func (f *Fixer) poolSize(pool *karpenter.NodePool) int { return max(f.Sizes[pool.Name], 1) }
+func (f *Fixer) poolSize(pool *karpenter.NodePool) int { return max(f.PoolSizes[pool.Name], 1) }
 
 // pdbNamed returns the PodDisruptionBudget with the given namespace and name, or nil. It builds an index on first use.
 func (f *Fixer) pdbNamed(name types.NamespacedName) *policyv1.PodDisruptionBudget {
-	if f.pdbs == nil {
-		f.pdbs = map[types.NamespacedName]int{}
+	if f.pdbIndex == nil {
+		f.pdbIndex = map[types.NamespacedName]int{}
 		for i := range slices.Backward(f.PDBs) {
-			f.pdbs[types.NamespacedName{Namespace: f.PDBs[i].Namespace, Name: f.PDBs[i].Name}] = i
+			f.pdbIndex[types.NamespacedName{Namespace: f.PDBs[i].Namespace, Name: f.PDBs[i].Name}] = i
 		}
 	}
-	if i, ok := f.pdbs[name]; ok {
+	if i, ok := f.pdbIndex[name]; ok {
 		return &f.PDBs[i]
 	}
 	return nil
@@ -164,7 +164,7 @@ func (f *Fixer) simulator() *placement.Planner {
 	case f.sharedCluster != nil:
 		return f.sharedCluster.Planner()
 	case f.planner == nil:
-		f.planner = f.in.Planner().With(&f.Cluster, f.Known)
+		f.planner = f.origin.Planner().With(&f.Cluster, f.Known)
 	}
 	return f.planner
 }

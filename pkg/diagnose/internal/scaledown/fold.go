@@ -9,12 +9,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// MostAlike is how many findings with the same cause on different nodes a pool's report keeps.
-const MostAlike = 2
+// MaxSameCause is how many findings with the same cause on different nodes a pool's report keeps.
+const MaxSameCause = 2
 
-// MostOfNodes is the number of findings about single nodes above which a pool's report keeps fewer of each code. A pool may have
+// MaxNodeFindings is the number of findings about single nodes above which a pool's report keeps fewer of each code. A pool may have
 // thousands of nodes that the same few causes block.
-const MostOfNodes = 24
+const MaxNodeFindings = 24
 
 // CollapseFindings keeps the first few findings of each code about the nodes of a pool, and replaces the rest with one summary finding
 // about owner.
@@ -29,36 +29,36 @@ func CollapseFindings(owner report.Subject, findings []check.Finding) []check.Fi
 	}
 	slices.Sort(codes)
 	maxPerCode := len(findings)
-	if maxPerCode > MostOfNodes {
-		maxPerCode = max(1, MostOfNodes/len(codes))
+	if maxPerCode > MaxNodeFindings {
+		maxPerCode = max(1, MaxNodeFindings/len(codes))
 	}
 	var out []check.Finding
 	for _, code := range codes {
 		sameCode, distinct := distinctCausesFirst(byCode[code])
-		keep := min(maxPerCode, max(distinct, MostAlike))
-		if len(sameCode) <= keep+1 {
+		keepCount := min(maxPerCode, max(distinct, MaxSameCause))
+		if len(sameCode) <= keepCount+1 {
 			out = append(out, sameCode...)
 			continue
 		}
-		out = append(append(out, sameCode[:keep]...), summaryFinding(owner, sameCode[:keep], sameCode[keep:]))
+		out = append(append(out, sameCode[:keepCount]...), summaryFinding(owner, sameCode[:keepCount], sameCode[keepCount:]))
 	}
 	return out
 }
 
 // distinctCausesFirst moves the first finding of each cause (reason and key) to the front. distinct is the number of causes.
 func distinctCausesFirst(findings []check.Finding) (sorted []check.Finding, distinct int) {
-	var first, again []check.Finding
+	var first, repeats []check.Finding
 	seen := map[[2]string]bool{}
 	for _, f := range findings {
 		cause := [2]string{string(f.Reason), f.Key}
 		if seen[cause] {
-			again = append(again, f)
+			repeats = append(repeats, f)
 			continue
 		}
 		seen[cause] = true
 		first = append(first, f)
 	}
-	return append(first, again...), len(first)
+	return append(first, repeats...), len(first)
 }
 
 // summaryFinding returns one finding about owner that summarizes rest, the findings of one code that are not listed individually.
@@ -97,10 +97,10 @@ func summaryFinding(owner report.Subject, listed, rest []check.Finding) check.Fi
 	return f
 }
 
-// SampleEvidence returns one piece of evidence from each of the first MostNamed findings, with the finding's summary as its explanation.
+// SampleEvidence returns one piece of evidence from each of the first MaxNamed findings, with the finding's summary as its explanation.
 func SampleEvidence(findings []check.Finding) []report.Evidence {
 	var out []report.Evidence
-	for _, f := range findings[:min(len(findings), MostNamed)] {
+	for _, f := range findings[:min(len(findings), MaxNamed)] {
 		if len(f.Because) == 0 {
 			f.Because = []report.Evidence{{Source: "api:nodes/" + f.Subject.Name, Field: "metadata.name", Value: f.Subject.Name}}
 		}

@@ -72,9 +72,9 @@ func Forecast(o *Overlay, before *Settlement, effort *Effort) *Settlement {
 	case before != nil && before.Complete() && len(o.Cluster.Nodes) > LargeCluster:
 		out.Settlement = before.Resume(&o.Cluster, known)
 	case effort.PerForecast > 0:
-		out.Settlement = o.in.Planner().With(&o.Cluster, known).SettleWithin(effort.PerForecast)
+		out.Settlement = o.origin.Planner().With(&o.Cluster, known).SettleWithin(effort.PerForecast)
 	default:
-		out.Settlement = o.in.Planner().SettleVariant(&o.Cluster, known)
+		out.Settlement = o.origin.Planner().SettleVariant(&o.Cluster, known)
 	}
 	effort.Spent += out.Effort
 	for i, command := range out.Commands {
@@ -88,15 +88,15 @@ func Forecast(o *Overlay, before *Settlement, effort *Effort) *Settlement {
 // InputsWithGroups returns o's simulator inputs with Cluster Autoscaler's node groups added, using the flags that o's edits have set.
 func InputsWithGroups(o *Overlay) placement.Known {
 	known := o.Known
-	if len(o.in.Autoscaler().Status.Groups) == 0 {
+	if len(o.origin.Autoscaler().Status.Groups) == 0 {
 		return known
 	}
-	groups := GroupsOf(o.in).SimulatorInputs()
+	groups := GroupsOf(o.origin).SimulatorInputs()
 	known.Groups = groups.Groups
 	known.NodeClaimsUnknown = groups.NodeClaimsUnknown
 	known.PoolsUnknown = groups.PoolsUnknown
 	if o.scalesUp {
-		known.Groups = withRoomToGrow(o.in, known.Groups)
+		known.Groups = withRoomToGrow(o.origin, known.Groups)
 	}
 	if o.autoscaler != nil {
 		known.Groups = slices.Clone(known.Groups)

@@ -65,9 +65,9 @@ func (n *Node) recordUnreadControllers() {
 			continue
 		}
 		list := strings.ToLower(owner.Kind) + "s"
-		err := n.in.Snap.Partial("cluster/" + list + ".json")
+		err := n.cluster.Snap.Partial("cluster/" + list + ".json")
 		if reason := snapshot.Reason(err); reason != snapshot.ReasonRefused && reason != snapshot.ReasonNotCollected {
-			n.in.Gaps.AddError("cluster/"+list+".json", err, "a pod whose "+owner.Kind+" is gone would block scale-down, and cannot be detected", "list "+list+" of all namespaces")
+			n.cluster.Gaps.AddError("cluster/"+list+".json", err, "a pod whose "+owner.Kind+" is gone would block scale-down, and cannot be detected", "list "+list+" of all namespaces")
 		}
 	}
 }

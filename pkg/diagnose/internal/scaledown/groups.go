@@ -17,14 +17,14 @@ import (
 
 // Groups holds Cluster Autoscaler's node groups in the form that the simulator needs. All verdicts and forecasts for those groups use it.
 type Groups struct {
-	in *Cluster
+	cluster *Cluster
 	// All lists the groups in the order of Cluster Autoscaler's status, each with the nodes known to be in it, followed by [Unmatched] if
 	// that has nodes. It is empty if there are too many groups to match.
 	All []placement.NodeGroup
 
 	common        placement.NodeGroup // the settings that all groups share
 	byStatusGroup map[*autoscaler.Group]*placement.NodeGroup
-	simulated     *placement.Autoscaler
+	simulator     *placement.Autoscaler
 }
 
 // Unmatched names the simulated group for nodes that could be in any of several groups. It may lose as many nodes as those groups together.
@@ -38,11 +38,11 @@ func GroupsOf(c *Cluster) *Groups {
 	gaps := c.Gaps
 	c.NoteIn(&gap.Log{}) // discard the gaps of other nodes, which the user did not ask about
 	defer c.NoteIn(gaps)
-	a := c.Autoscaler()
-	g := &Groups{in: c, byStatusGroup: map[*autoscaler.Group]*placement.NodeGroup{}}
+	scaler := c.Autoscaler()
+	g := &Groups{cluster: c, byStatusGroup: map[*autoscaler.Group]*placement.NodeGroup{}}
 	c.groups = g
-	g.common = placement.NodeGroup{Settings: a.Settings, Unhealthy: a.Status.Health.Status == autoscaler.Unhealthy, Assumed: !a.FlagsKnown, Observed: c.Snap.Manifest().CapturedAt,
-		MarksCurrent: c.Writes() && a.Status.ScaleDown.Status == autoscaler.CandidatesPresent}
+	g.common = placement.NodeGroup{Settings: scaler.Settings, Unhealthy: scaler.Status.Health.Status == autoscaler.Unhealthy, Assumed: !scaler.FlagsKnown, Observed: c.Snap.Manifest().CapturedAt,
+		MarksCurrent: c.Writes() && scaler.Status.ScaleDown.Status == autoscaler.CandidatesPresent}
 	if c.base != nil {
 		// The autoscaler's behavior before the edits says nothing about the nodes that the edits unblock.
 		base := GroupsOf(c.base).common
@@ -64,8 +64,8 @@ func GroupsOf(c *Cluster) *Groups {
 
 // assignNodes builds g.All from Cluster Autoscaler's status, and assigns each autoscaled node to its group or to [Unmatched].
 func (g *Groups) assignNodes() {
-	c := g.in
-	status := g.in.Autoscaler().Status.Groups
+	c := g.cluster
+	status := g.cluster.Autoscaler().Status.Groups
 	if len(status) == 0 || c.TooManyTies(status) {
 		return
 	}
@@ -100,9 +100,9 @@ func (g *Groups) assignNodes() {
 
 // SimulatorInputs returns the simulator's inputs other than the nodes, with these node groups included.
 func (g *Groups) SimulatorInputs() placement.Known {
-	known := g.in.PlacementInputs()
+	known := g.cluster.PlacementInputs()
 	known.Groups = g.All
-	if len(g.in.Karpenter.Pools) == 0 && !slices.ContainsFunc(g.in.Nodes, func(n *disruption.Node) bool { _, labelled := n.NodePool(); return labelled }) {
+	if len(g.cluster.Karpenter.Pools) == 0 && !slices.ContainsFunc(g.cluster.Nodes, func(n *disruption.Node) bool { _, labelled := n.NodePool(); return labelled }) {
 		// Karpenter is not in use, so its unread lists do not matter.
 		known.NodeClaimsUnknown = false
 		known.PoolsUnknown = false
@@ -116,7 +116,7 @@ func (g *Groups) Of(group *autoscaler.Group) *placement.NodeGroup { return g.byS
 // Verdict returns what Cluster Autoscaler would do if the node were its only scale-down candidate. The result is cached.
 func (m *Membership) Verdict() *placement.GroupVerdict {
 	n := m.node
-	g := GroupsOf(m.node.in)
+	g := GroupsOf(m.node.cluster)
 	if n.groupVerdict == nil {
 		n.groupVerdict = g.simulateRemoval(m, g.groupOf(m))
 	}
@@ -128,7 +128,7 @@ func (m *Membership) Verdict() *placement.GroupVerdict {
 
 // VerdictIfUnderutilized returns what Cluster Autoscaler would do with the node if its utilization thresholds did not keep it.
 func (m *Membership) VerdictIfUnderutilized() *placement.GroupVerdict {
-	g := GroupsOf(m.node.in)
+	g := GroupsOf(m.node.cluster)
 	group := *g.groupOf(m)
 	group.Settings.Utilization = math.Inf(1)
 	group.Settings.GPUUtilization = math.Inf(1)
@@ -152,15 +152,15 @@ func (g *Groups) groupOf(m *Membership) *placement.NodeGroup {
 
 // simulateRemoval returns what Cluster Autoscaler would do if the node of m were its only scale-down candidate in group.
 func (g *Groups) simulateRemoval(m *Membership, group *placement.NodeGroup) *placement.GroupVerdict {
-	if g.simulated == nil {
+	if g.simulator == nil {
 		known := g.SimulatorInputs()
 		if len(known.Groups) == 0 {
 			known.Groups = []placement.NodeGroup{g.common}
 		}
-		g.simulated = g.in.Planner().Autoscaler(&g.in.Karpenter, known)
+		g.simulator = g.cluster.Planner().Autoscaler(&g.cluster.Karpenter, known)
 	}
-	v := g.simulated.Verdict(m.node.State, group)
-	if alone := v.Need != nil && len(v.Need.All) == 0; alone && (m.Group == nil || m.Group.Health.Total > 1) {
+	v := g.simulator.Verdict(m.node.State, group)
+	if noOtherNodes := v.Need != nil && len(v.Need.All) == 0; noOtherNodes && (m.Group == nil || m.Group.Health.Total > 1) {
 		// The snapshot has only this node, although the group may have others.
 		v.Need = nil
 		v.Doubts = []placement.Doubt{{Why: placement.DoubtNodes}}
@@ -175,18 +175,18 @@ const noticeDelay = 20 * time.Minute
 // retainedNodes returns, by name, the nodes that the simulation would remove but that Cluster Autoscaler has kept although it had the time
 // to remove them.
 func (g *Groups) retainedNodes() map[string]placement.Why {
-	c := g.in
-	a := g.in.Autoscaler()
+	c := g.cluster
+	scaler := g.cluster.Autoscaler()
 	out := map[string]placement.Why{}
 	cutoff := g.common.Observed.Add(-noticeDelay)
-	down := a.Status.ScaleDown
-	longUnchanged := !down.Since.IsZero() && down.Since.Before(cutoff)
-	idle := c.Writes() && down.Status == autoscaler.NoCandidates && longUnchanged
+	scaleDown := scaler.Status.ScaleDown
+	longUnchanged := !scaleDown.Since.IsZero() && scaleDown.Since.Before(cutoff)
+	idle := c.Writes() && scaleDown.Status == autoscaler.NoCandidates && longUnchanged
 	// If the flags are known, an idle autoscaler is suspicious only if its status shows a fault.
-	doubted := idle && (!a.FlagsKnown || a.Unfilled() != nil)
+	suspicious := idle && (!scaler.FlagsKnown || scaler.Unfilled() != nil)
 	for _, n := range c.Nodes {
-		m := c.NodeOf(n).Autoscaled()
-		if m == nil {
+		membership := c.NodeOf(n).Autoscaled()
+		if membership == nil {
 			continue
 		}
 		_, _, marked := autoscaler.TaintOf(n.Node, autoscaler.DeletionCandidateTaint)
@@ -194,12 +194,12 @@ func (g *Groups) retainedNodes() map[string]placement.Why {
 		unchanged := n.Node.CreationTimestamp.Time.Before(cutoff) && !slices.ContainsFunc(n.Pods, func(p *corev1.Pod) bool { return p.CreationTimestamp.After(cutoff) })
 		switch {
 		case marked || leaving:
-			if g.simulateRemoval(m, g.groupOf(m)).Barred(placement.Overdue) {
+			if g.simulateRemoval(membership, g.groupOf(membership)).Barred(placement.Overdue) {
 				out[n.Node.Name] = placement.Overdue
 			}
-		case !doubted || m.Group == nil:
+		case !suspicious || membership.Group == nil:
 			continue
-		case unchanged && g.simulateRemoval(m, g.groupOf(m)).Removable():
+		case unchanged && g.simulateRemoval(membership, g.groupOf(membership)).Removable():
 			out[n.Node.Name] = placement.NotACandidate
 		}
 	}
@@ -240,10 +240,10 @@ func GroupsNamed(c *Cluster, name string) (out []*autoscaler.Group) {
 // UnblockedByEdits reports whether the node is in an edited copy of the cluster, and the edits removed all of Cluster Autoscaler's blockers
 // on its pods.
 func UnblockedByEdits(n *Node) bool {
-	if n.in.base == nil || n.Considered() == nil || len(n.Considered().Verdict().Holds) > 0 {
+	if n.cluster.base == nil || n.Considered() == nil || len(n.Considered().Verdict().Holds) > 0 {
 		return false
 	}
-	before := n.in.base.NodeNamed(n.State.Name()).Considered()
+	before := n.cluster.base.NodeNamed(n.State.Name()).Considered()
 	return before != nil && len(before.Verdict().Holds) > 0
 }
 

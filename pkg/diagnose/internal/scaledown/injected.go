@@ -19,38 +19,39 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Injector is an admission webhook that adds emptyDir volumes to the pods of several workloads.
+// Injector is an admission webhook that adds emptyDirCache volumes to the pods of several workloads.
 type Injector struct {
 	Name string
-	// mark is an annotation of the pods that it mutated, and volumes are the prefixes of its volumes' names.
-	mark    string
-	volumes []string
-	// setting is where it takes annotations for all its pods, in place; empty if it has none.
-	setting, place string
+	// annotation marks the pods that the webhook mutated, and volumePrefixes are the prefixes of the names of its volumes.
+	annotation     string
+	volumePrefixes []string
+	// setting is the configuration key that adds annotations to all injected pods, or "" if there is none. settingLocation says where it is
+	// set.
+	setting, settingLocation string
 }
 
 var volumeInjectors = []*Injector{
 	// https://github.com/istio/istio/issues/19395
-	{Name: "Istio", mark: "sidecar.istio.io/status", volumes: []string{"istio-", "workload-socket", "workload-certs", "credential-socket"},
-		setting: "sidecarInjectorWebhook.injectedAnnotations", place: "the values of Istio's istiod"},
+	{Name: "Istio", annotation: "sidecar.istio.io/status", volumePrefixes: []string{"istio-", "workload-socket", "workload-certs", "credential-socket"},
+		setting: "sidecarInjectorWebhook.injectedAnnotations", settingLocation: "the values of Istio's istiod"},
 	// https://github.com/linkerd/linkerd2/issues/4067
-	{Name: "Linkerd", mark: "linkerd.io/proxy-version", volumes: []string{"linkerd-"}},
+	{Name: "Linkerd", annotation: "linkerd.io/proxy-version", volumePrefixes: []string{"linkerd-"}},
 }
 
 // unknownInjector stands for an unidentified webhook that added volumes which the pods have and their templates lack.
 var unknownInjector = &Injector{Name: "an admission webhook"}
 
-// injectedVolume is one emptyDir of an injector.
+// injectedVolume is one emptyDirCache of an injector.
 type injectedVolume struct {
-	by   *Injector
-	name string
+	injector *Injector
+	name     string
 }
 
 // injectedVolumes finds the emptyDirs that webhooks added to a cluster's pods.
 type injectedVolumes struct {
-	pods      []corev1.Pod
-	workloads facts.Workloads
-	users     map[injectedVolume]map[string]bool // see workloadsByVolume
+	pods           []corev1.Pod
+	workloads      facts.Workloads
+	workloadsCache map[injectedVolume]map[string]bool // see workloadsByVolume
 }
 
 func (c *Cluster) injectedVolumes() *injectedVolumes {
@@ -60,16 +61,16 @@ func (c *Cluster) injectedVolumes() *injectedVolumes {
 	return c.injected
 }
 
-// injectorOf returns the webhook that added the emptyDir volume v to a pod, or nil if v is not an emptyDir, is in the workload's
+// injectorOf returns the webhook that added the emptyDirCache volume v to a pod, or nil if v is not an emptyDirCache, is in the workload's
 // template, or has an unknown origin.
-func (all *injectedVolumes) injectorOf(pod *corev1.Pod, v corev1.Volume) *Injector {
-	w := cmp.Or(all.workloads.Of(pod), &facts.Workload{})
+func (iv *injectedVolumes) injectorOf(pod *corev1.Pod, v corev1.Volume) *Injector {
+	w := cmp.Or(iv.workloads.Of(pod), &facts.Workload{})
 	inTemplate := w.Spec != nil && slices.ContainsFunc(w.Spec.Volumes, func(own corev1.Volume) bool { return own.Name == v.Name })
 	if v.EmptyDir == nil || inTemplate {
 		return nil
 	}
 	for _, injector := range volumeInjectors {
-		if pod.Annotations[injector.mark] != "" && slices.ContainsFunc(injector.volumes, func(prefix string) bool { return strings.HasPrefix(v.Name, prefix) }) {
+		if pod.Annotations[injector.annotation] != "" && slices.ContainsFunc(injector.volumePrefixes, func(prefix string) bool { return strings.HasPrefix(v.Name, prefix) }) {
 			return injector
 		}
 	}
@@ -79,34 +80,34 @@ func (all *injectedVolumes) injectorOf(pod *corev1.Pod, v corev1.Volume) *Inject
 	return nil
 }
 
-// workloadsByVolume returns, for each disk-backed emptyDir that a webhook injected, the names of the workloads whose pods have it.
+// workloadsByVolume returns, for each disk-backed emptyDirCache that a webhook injected, the names of the workloads whose pods have it.
 // The result is cached.
-func (all *injectedVolumes) workloadsByVolume() map[injectedVolume]map[string]bool {
-	if all.users != nil {
-		return all.users
+func (iv *injectedVolumes) workloadsByVolume() map[injectedVolume]map[string]bool {
+	if iv.workloadsCache != nil {
+		return iv.workloadsCache
 	}
-	all.users = map[injectedVolume]map[string]bool{}
-	for i := range all.pods {
-		pod := &all.pods[i]
+	iv.workloadsCache = map[injectedVolume]map[string]bool{}
+	for i := range iv.pods {
+		pod := &iv.pods[i]
 		for _, v := range pod.Spec.Volumes {
 			if v.EmptyDir == nil || v.EmptyDir.Medium == corev1.StorageMediumMemory {
 				continue
 			}
-			if key := (injectedVolume{all.injectorOf(pod, v), v.Name}); key.by != nil {
-				if all.users[key] == nil {
-					all.users[key] = map[string]bool{}
+			if key := (injectedVolume{iv.injectorOf(pod, v), v.Name}); key.injector != nil {
+				if iv.workloadsCache[key] == nil {
+					iv.workloadsCache[key] = map[string]bool{}
 				}
-				all.users[key][WorkloadName(pod)] = true
+				iv.workloadsCache[key][WorkloadName(pod)] = true
 			}
 		}
 	}
-	return all.users
+	return iv.workloadsCache
 }
 
 // sharedInjector returns the webhook that injected a pod's volume, or nil unless other workloads have that volume too. If only one
 // workload has the volume, its template may just be newer than its pods.
-func (all *injectedVolumes) sharedInjector(pod *corev1.Pod, v corev1.Volume) *Injector {
-	if injector := all.injectorOf(pod, v); injector != nil && len(all.workloadsByVolume()[injectedVolume{injector, v.Name}]) > 1 {
+func (iv *injectedVolumes) sharedInjector(pod *corev1.Pod, v corev1.Volume) *Injector {
+	if injector := iv.injectorOf(pod, v); injector != nil && len(iv.workloadsByVolume()[injectedVolume{injector, v.Name}]) > 1 {
 		return injector
 	}
 	return nil
@@ -129,10 +130,10 @@ func InjectorOf(c *Cluster, h placement.Hold) (chosen *Injector) {
 
 // injectorOverwritesSafeVolumes reports whether a safe-to-evict-local-volumes annotation in the pod's template would be overwritten,
 // because a sidecar injector already sets that annotation or another fix advises it to.
-func (all *injectedVolumes) injectorOverwritesSafeVolumes(pod *corev1.Pod) bool {
+func (iv *injectedVolumes) injectorOverwritesSafeVolumes(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
-		by := all.sharedInjector(pod, v)
-		return by != nil && by.setting != ""
+		injector := iv.sharedInjector(pod, v)
+		return injector != nil && injector.setting != ""
 	})
 }
 
@@ -149,27 +150,27 @@ func AnnotationIsInjected(c *Cluster, pod *corev1.Pod, key string) bool {
 	if !added(pod) {
 		return false
 	}
-	if _, known := c.annotated[key]; !known {
+	if _, known := c.injectedAnnotationCounts[key]; !known {
 		workloads := map[string]bool{}
 		for i := range c.Pods {
 			if added(&c.Pods[i]) {
 				workloads[WorkloadName(&c.Pods[i])] = true
 			}
 		}
-		if c.annotated == nil {
-			c.annotated = map[string]int{}
+		if c.injectedAnnotationCounts == nil {
+			c.injectedAnnotationCounts = map[string]int{}
 		}
-		c.annotated[key] = len(workloads)
+		c.injectedAnnotationCounts[key] = len(workloads)
 	}
 	const minWorkloads = 3 // people annotate a pod or two by hand
-	return c.annotated[key] >= minWorkloads
+	return c.injectedAnnotationCounts[key] >= minWorkloads
 }
 
-// AtInjector returns the sidecar injector whose configuration can make the pod of h evictable, or nil. nodeBlockers are all
-// pod blockers on the pod's node.
+// AtInjector returns the sidecar injector whose configuration can make the blocked pod evictable, or nil. nodeBlockers are all pod blockers
+// on the pod's node.
 func (o *Overlay) AtInjector(h placement.Hold, nodeBlockers []placement.Hold) *Injector {
-	injector := InjectorOf(o.in, h)
-	if injector == nil || injector.setting == "" || !Supports(o.in, support.SafeLocalVolumes) {
+	injector := InjectorOf(o.origin, h)
+	if injector == nil || injector.setting == "" || !Supports(o.origin, support.SafeLocalVolumes) {
 		return nil
 	}
 	if !o.canUseInjectedVolumeList(h.Pod) || len(blockersOverriddenBySafeToEvict(h.Pod, nodeBlockers)) > 1 {
@@ -190,19 +191,19 @@ func (o *Overlay) ReleaseInjected(injector *Injector) FixOption {
 	var volumes []string
 	pods := map[string][]string{}
 	injects := injector.Name + " injects"
-	for v := range o.in.injectedVolumes().workloadsByVolume() {
-		if v.by == injector {
+	for v := range o.origin.injectedVolumes().workloadsByVolume() {
+		if v.injector == injector {
 			volumes = append(volumes, v.name)
 		}
 	}
 	for _, n := range o.Cluster.Nodes {
 		for _, pod := range n.Pods {
-			if pod.Annotations[injector.mark] == "" || !facts.IsActivePod(pod) || !disruption.IsReschedulable(pod) || !o.canUseInjectedVolumeList(pod) {
+			if pod.Annotations[injector.annotation] == "" || !facts.IsActivePod(pod) || !disruption.IsReschedulable(pod) || !o.canUseInjectedVolumeList(pod) {
 				continue
 			}
 			pods[pod.Namespace] = append(pods[pod.Namespace], pod.Name)
 			for _, v := range pod.Spec.Volumes {
-				if other := o.in.injectedVolumes().sharedInjector(pod, v); other != nil && other != injector {
+				if other := o.origin.injectedVolumes().sharedInjector(pod, v); other != nil && other != injector {
 					volumes = append(volumes, v.Name)
 					injects = injector.Name + " and other webhooks inject"
 				}
@@ -216,7 +217,7 @@ func (o *Overlay) ReleaseInjected(injector *Injector) FixOption {
 	for _, namespace := range slices.Sorted(maps.Keys(pods)) {
 		r.Steps = r.Steps.Then(change.AnnotatePods(namespace, sortedUnique(pods[namespace]), autoscaler.SafeLocalVolumes, value))
 	}
-	r.Steps = r.Steps.Then(change.SetByHand(injector.place, fmt.Sprintf("%s[%q]", injector.setting, autoscaler.SafeLocalVolumes), "", value))
+	r.Steps = r.Steps.Then(change.SetByHand(injector.settingLocation, fmt.Sprintf("%s[%q]", injector.setting, autoscaler.SafeLocalVolumes), "", value))
 	r.Warn(report.CautionSideEffect, "The injector sets this list on every new pod, including Job pods, and overwrites the pod's own list.")
 	return FixOption{Remedy: r, Target: injector.Name + " injector", Action: "evict with its " + check.Plural(len(volumes), "emptyDir"), Planned: true, CoversAll: true}
 }

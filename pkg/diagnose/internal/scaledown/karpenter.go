@@ -47,9 +47,9 @@ func (c *Cluster) readPools(overrides []karpenter.NodePool) {
 	c.PoolsErr = err
 	for _, p := range pools {
 		if raw, err := karpenter.WithDefaults(p.Raw, c.Release.Rules); err == nil {
-			if whole, err := karpenter.DecodeNodePool(raw); err == nil {
-				whole.OmitsNodes = karpenter.BudgetsWithoutNodes(p.Raw)
-				p = whole
+			if defaulted, err := karpenter.DecodeNodePool(raw); err == nil {
+				defaulted.OmitsNodes = karpenter.BudgetsWithoutNodes(p.Raw)
+				p = defaulted
 			}
 		}
 		c.Karpenter.Pools[p.Name] = &p
@@ -96,22 +96,22 @@ func (c *Cluster) NodePoolsNotServed() bool {
 
 // KarpenterStopped reports whether the cluster's pods and Deployments show that Karpenter is not running.
 func (c *Cluster) KarpenterStopped() bool {
-	system := func(p corev1.Pod) bool { return p.Namespace == metav1.NamespaceSystem }
-	if c.PodsErr != nil || !slices.ContainsFunc(c.Pods, system) {
+	inKubeSystem := func(p corev1.Pod) bool { return p.Namespace == metav1.NamespaceSystem }
+	if c.PodsErr != nil || !slices.ContainsFunc(c.Pods, inKubeSystem) {
 		return false // the list may cover only one namespace
 	}
 	if c.hostedKarpenter.Hosted() {
 		return false
 	}
 	for i := range c.Pods {
-		if _, is := controllerContainer(c.Pods[i].Labels, c.Pods[i].Spec.Containers); is && HasReadyStatus(&c.Pods[i], corev1.ConditionTrue) {
+		if _, isController := controllerContainer(c.Pods[i].Labels, c.Pods[i].Spec.Containers); isController && HasReadyStatus(&c.Pods[i], corev1.ConditionTrue) {
 			return false
 		}
 	}
 	deployments, err := c.Snap.Deployments()
 	for i := range deployments {
 		d := &deployments[i]
-		if _, is := controllerContainer(d.Spec.Template.Labels, d.Spec.Template.Spec.Containers); is && (d.Spec.Replicas == nil || *d.Spec.Replicas > 0) {
+		if _, isController := controllerContainer(d.Spec.Template.Labels, d.Spec.Template.Spec.Containers); isController && (d.Spec.Replicas == nil || *d.Spec.Replicas > 0) {
 			return false // its pods may not have been read
 		}
 	}

@@ -44,10 +44,10 @@ func readVersion(c *Cluster, supposed string) Release {
 
 // controllers are those of pods first. They are looked for once.
 func (c *Cluster) controllers() []Controller {
-	if c.karpenters == nil {
-		c.karpenters = c.findControllers()
+	if c.karpenterControllers == nil {
+		c.karpenterControllers = c.findControllers()
 	}
-	return c.karpenters
+	return c.karpenterControllers
 }
 
 func (c *Cluster) findControllers() []Controller {

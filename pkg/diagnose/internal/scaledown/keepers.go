@@ -26,15 +26,15 @@ const maxKeepers = 3
 type Keeper struct {
 	Name string
 	Pods []*corev1.Pod
-	// Hold describes what ties the workload to the node, such as a GPU, a taint or a preference. It is empty if only capacity does.
-	Hold string
+	// Constraint describes what ties the workload to the node, such as a GPU, a taint or a preference. It is empty if only capacity does.
+	Constraint string
 }
 
 func (k Keeper) String() string {
-	if k.Hold == "" {
+	if k.Constraint == "" {
 		return check.Truncate(k.Name, 120)
 	}
-	return fmt.Sprintf("%s (%s)", check.Truncate(k.Name, 120), k.Hold)
+	return fmt.Sprintf("%s (%s)", check.Truncate(k.Name, 120), k.Constraint)
 }
 
 // WorkloadsKeepingNode returns the workloads whose pods would have to move off the node, sorted by name. It returns nil if there are more
@@ -55,10 +55,10 @@ func WorkloadsKeepingNode(n *Node, v report.NodeVerdict) (out []Keeper) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
-		k := Keeper{Name: name, Pods: byName[name], Hold: deviceRequestText(byName[name][0])}
+		k := Keeper{Name: name, Pods: byName[name], Constraint: deviceRequestText(byName[name][0])}
 		stuck := slices.ContainsFunc(k.Pods, func(pod *corev1.Pod) bool { return PodName(pod) == v.NeededBy })
-		if k.Hold == "" && stuck && !n.lacksOnlyCapacity() {
-			k.Hold = v.Constraint
+		if k.Constraint == "" && stuck && !n.lacksOnlyCapacity() {
+			k.Constraint = v.Constraint
 		}
 		out = append(out, k)
 	}
@@ -93,19 +93,19 @@ func deviceRequestText(pod *corev1.Pod) string {
 func IsRemovedWhenEmpty(n *Node) bool {
 	if membership := n.Considered(); membership != nil {
 		v := membership.Verdict()
-		onlyBusy := !slices.ContainsFunc(v.Bars, func(why placement.Why) bool { return why != placement.NotUnderutilized })
-		if !onlyBusy || membership.Group == nil {
+		onlyUtilizationBlocks := !slices.ContainsFunc(v.Bars, func(why placement.Why) bool { return why != placement.NotUnderutilized })
+		if !onlyUtilizationBlocks || membership.Group == nil {
 			return false
 		}
-		rest, err := autoscaler.UtilizationOf(n.State.Node, slices.DeleteFunc(slices.Clone(n.State.Pods), disruption.IsReschedulable), membership.Settings, n.in.At)
-		return err == nil && !rest.Stays()
+		emptyUtilization, err := autoscaler.UtilizationOf(n.State.Node, slices.DeleteFunc(slices.Clone(n.State.Pods), disruption.IsReschedulable), membership.Settings, n.cluster.At)
+		return err == nil && !emptyUtilization.Stays()
 	}
 	name, _ := n.State.NodePool()
-	pool := n.in.Karpenter.Pools[name]
+	pool := n.cluster.Karpenter.Pools[name]
 	if pool == nil || pool.IsStatic() || !pool.Disruption().ConsolidateAfter.Set {
 		return false
 	}
-	_, allowed := NextAllowedDisruption(pool, karpenter.Empty, 1, n.in.At)
+	_, allowed := NextAllowedDisruption(pool, karpenter.Empty, 1, n.cluster.At)
 	return allowed > 0 && n.State.Node != nil && n.State.Node.Annotations[karpenter.DoNotDisruptAnnotation] != "true"
 }
 

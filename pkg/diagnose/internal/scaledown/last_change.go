@@ -23,8 +23,8 @@ type Change struct {
 // none: a node or NodeClaim was created, deleted, initialized or disrupted, a pod was bound or deleted, or a NodePool was created.
 // Changes of a NodePool's spec have no timestamp.
 func (c *Cluster) LastChange() Change {
-	if c.changed != nil {
-		return *c.changed
+	if c.lastChange != nil {
+		return *c.lastChange
 	}
 	last := &Change{}
 	record := func(at time.Time, source, field, value, means string) {
@@ -75,7 +75,7 @@ func (c *Cluster) LastChange() Change {
 			record(at, "api:events/"+e.Namespace+"/"+e.Name, "involvedObject", k+" "+key[1], "the object existed then and has since been deleted")
 		}
 	}
-	c.changed = last
+	c.lastChange = last
 	return *last
 }
 

@@ -57,24 +57,24 @@ func formatAmount(c placement.Constraint, thousandths int64) string {
 // UnmovablePodText returns the headline for a pod that fits on no other node. detail is an optional sentence with the facts that the
 // headline leaves out.
 func UnmovablePodText(need *placement.Need) (headline, detail string) {
-	c := need.Constraint
+	constraint := need.Constraint
 	pod := PodName(need.Pod)
-	rest := " fits on no other node: " + ConstraintName(c)
-	switch c.Kind {
+	predicate := " fits on no other node: " + ConstraintName(constraint)
+	switch constraint.Kind {
 	case "":
-		rest = " has no other node to move to"
+		predicate = " has no other node to move to"
 	case placement.ByResources:
-		rest = " fits on no other node: insufficient " + check.Truncate(c.Key, 40)
-		detail = fmt.Sprintf(" requests %s: %s, and no other node has more than %s free.", check.Truncate(c.Key, 40), formatAmount(c, c.Requested), formatAmount(c, c.Free))
-		if c.Key == string(corev1.ResourcePods) {
-			rest = " fits on no other node: too many pods"
+		predicate = " fits on no other node: insufficient " + check.Truncate(constraint.Key, 40)
+		detail = fmt.Sprintf(" requests %s: %s, and no other node has more than %s free.", check.Truncate(constraint.Key, 40), formatAmount(constraint, constraint.Requested), formatAmount(constraint, constraint.Free))
+		if constraint.Key == string(corev1.ResourcePods) {
+			predicate = " fits on no other node: too many pods"
 			detail = " cannot move, because other nodes are at their pod limit."
 		}
 	}
-	headline = "pod " + pod + rest
+	headline = "pod " + pod + predicate
 	switch {
 	case len(headline) > check.LongestHeadline:
-		return check.Headline("a pod" + rest), "Pod " + pod + cmp.Or(detail, " cannot move.")
+		return check.Headline("a pod" + predicate), "Pod " + pod + cmp.Or(detail, " cannot move.")
 	case detail != "":
 		detail = "Pod " + pod + detail
 	}
@@ -87,7 +87,7 @@ func ConstraintsText(need *placement.Need) string {
 		return "no other node remains"
 	}
 	var out []string
-	for _, c := range need.All[:min(len(need.All), MostNamed)] {
+	for _, c := range need.All[:min(len(need.All), MaxNamed)] {
 		text := ConstraintName(c)
 		if c.Kind == placement.ByResources {
 			text = fmt.Sprintf("%s %s requested, at most %s free", c.Key, formatAmount(c, c.Requested), formatAmount(c, c.Free))
@@ -103,7 +103,7 @@ func ConstraintsText(need *placement.Need) string {
 // UnmovablePodEvidence returns evidence for the constraints that keep a pod of n off the other nodes. If one of them is a lack of
 // resources, calculation shows the arithmetic.
 func UnmovablePodEvidence(n *Node, need *placement.Need) (evidence []report.Evidence, calculation string) {
-	for _, c := range need.All[:min(len(need.All), MostNamed)] {
+	for _, c := range need.All[:min(len(need.All), MaxNamed)] {
 		value := strings.TrimSpace(constraintKinds[c.Kind].name + " " + check.Truncate(c.Key, 100))
 		means := fmt.Sprintf("excludes %s, such as %s", check.Plural(c.Nodes, "node"), c.Example.Name())
 		if c.Kind == placement.ByResources {

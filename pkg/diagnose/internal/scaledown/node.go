@@ -14,7 +14,7 @@ import (
 
 // Node is one node of a Cluster. It caches the results of the simulations for that node.
 type Node struct {
-	in *Cluster
+	cluster *Cluster
 	// State holds its objects: the Node, its NodeClaim and its pods.
 	State *disruption.Node
 
@@ -28,7 +28,7 @@ type Node struct {
 // NodeOf returns the [Node] that wraps n, and creates it on first use.
 func (c *Cluster) NodeOf(n *disruption.Node) *Node {
 	if c.nodes[n] == nil {
-		c.nodes[n] = &Node{in: c, State: n}
+		c.nodes[n] = &Node{cluster: c, State: n}
 	}
 	return c.nodes[n]
 }
@@ -73,10 +73,10 @@ func (n *Node) Field(field, value, explanation string) report.Evidence {
 
 // OwnPodsErr returns the reason why not all pods on this node are known, or nil. Missing pods of other nodes are no error.
 func (n *Node) OwnPodsErr() error {
-	if _, err := n.in.Snap.Pods(); err != nil {
+	if _, err := n.cluster.Snap.Pods(); err != nil {
 		return err
 	}
-	return n.in.Snap.Partial("nodes/" + n.State.Name() + "/pods.json")
+	return n.cluster.Snap.Partial("nodes/" + n.State.Name() + "/pods.json")
 }
 
 // UnregisteredTaint is on a node that Karpenter launched until Karpenter has registered and labeled it.
@@ -97,14 +97,14 @@ func (n *Node) NotKarpenters() bool {
 func (n *Node) LastEvent(match func(corev1.Event) bool) (last corev1.Event, ok bool) {
 	var events []corev1.Event
 	if n.State.NodeClaim != nil {
-		events = n.in.EventsOn("NodeClaim", n.State.NodeClaim.Name)
+		events = n.cluster.EventsOn("NodeClaim", n.State.NodeClaim.Name)
 	}
 	if n.State.Node != nil {
-		events = append(events, n.in.EventsOn("Node", n.State.Node.Name)...)
+		events = append(events, n.cluster.EventsOn("Node", n.State.Node.Name)...)
 	}
 	for _, e := range events {
 		seen := facts.LastSeen(e)
-		if seen.After(n.in.At) || !match(e) {
+		if seen.After(n.cluster.At) || !match(e) {
 			continue
 		}
 		if !ok || !seen.Before(facts.LastSeen(last)) {
@@ -132,5 +132,5 @@ func (n *Node) Empty() bool {
 	if pods == 0 {
 		return true
 	}
-	return n.in.Release.Rules.EmptyByCost && disruption.RescheduleDisruptionCost(n.State.Pods, n.in.Release.Rules) <= 1
+	return n.cluster.Release.Rules.EmptyByCost && disruption.RescheduleDisruptionCost(n.State.Pods, n.cluster.Release.Rules) <= 1
 }

@@ -45,13 +45,13 @@ type operatorAdvice struct {
 	// has taken the advice.
 	evictors              evictor
 	when, alreadyFollowed func(blockingPDB) bool
-	fix, instead          string
+	fix, alternative      string
 	settings              []operatorSetting
 	caution               report.Caution
 }
 
-// operatorSetting is a setting with its value. An empty place is the budget's owner.
-type operatorSetting struct{ place, field, old, value string }
+// operatorSetting is a setting with its old and new value. An empty location means the resource that owns the PodDisruptionBudget.
+type operatorSetting struct{ location, field, old, value string }
 
 // blockingPDB is an operator's PodDisruptionBudget with the pods that it blocks on one node.
 type blockingPDB struct {
@@ -76,20 +76,20 @@ var operators = []operator{
 		advice: []operatorAdvice{
 			{when: isOnlyInstance("cnpg.io/cluster"), fix: "CloudNativePG cannot switch over a single instance (kubectl cnpg status). If a downtime is acceptable, disable its PodDisruptionBudget.",
 				settings: []operatorSetting{{field: "spec.enablePDB", old: "true", value: "false"}}, caution: movesOnlyInstance,
-				instead: "To avoid the downtime, set spec.instances to 2, and then cordon the node."},
+				alternative: "To avoid the downtime, set spec.instances to 2, and then cordon the node."},
 			{evictors: byAutoscaler, when: hasNameSuffix("-primary"), fix: "Cordon the node: CloudNativePG then switches the primary to a healthy replica (kubectl cnpg status). The autoscaler does not trigger that.",
-				instead: "To let the autoscaler evict a primary, set spec.enablePDB: false. Each eviction then causes a failover."},
+				alternative: "To let the autoscaler evict a primary, set spec.enablePDB: false. Each eviction then causes a failover."},
 			{fix: "Restore the replicas of the Cluster (kubectl cnpg status). CloudNativePG switches the primary only to a healthy replica on another node.",
-				instead: "If a downtime is acceptable, set spec.enablePDB: false."}}},
+				alternative: "If a downtime is acceptable, set spec.enablePDB: false."}}},
 	{name: "Zalando Postgres Operator", pattern: lazyRegexp(`^acid\.zalan\.do/|/postgres-[\w-]+-pdb$`), selectorLabels: []string{"spilo-role", "cluster-name", "critical-operation"},
 		source: "https://github.com/zalando/postgres-operator/blob/master/docs/administrator.md#pod-disruption-budgets",
 		advice: []operatorAdvice{
 			{when: hasNameSuffix("-critical-op-pdb"), fix: "Wait for the operation, such as a major version upgrade, for which the pods have the label critical-operation=true."},
 			{when: isOnlyInstance("cluster-name"), fix: "Run a second Postgres instance, then switch the primary to it (patronictl switchover).",
-				settings: []operatorSetting{{place: "the postgresql resource", field: "spec.numberOfInstances", old: "1", value: "2"}},
-				instead:  "To let every primary be evicted, set enable_pod_disruption_budget: false in the operator's configuration."},
+				settings:    []operatorSetting{{location: "the postgresql resource", field: "spec.numberOfInstances", old: "1", value: "2"}},
+				alternative: "To let every primary be evicted, set enable_pod_disruption_budget: false in the operator's configuration."},
 			{fix: "Switch the Postgres primary to a replica on another node (patronictl switchover).",
-				instead: "To let every primary be evicted, set enable_pod_disruption_budget: false in the operator's configuration."}}},
+				alternative: "To let every primary be evicted, set enable_pod_disruption_budget: false in the operator's configuration."}}},
 	{name: "Crunchy Postgres", pattern: lazyRegexp(`^postgres-operator\.crunchydata\.com/`), source: "https://github.com/CrunchyData/postgres-operator/blob/main/internal/controller/postgrescluster/pod_disruption_budget.go",
 		advice: []operatorAdvice{
 			{when: requiresAllPods, fix: "Lower minAvailable of the instance set or of PgBouncer in the PostgresCluster to one less than its replicas."}}},
@@ -100,7 +100,7 @@ var operators = []operator{
 	{name: "Elastic Cloud on Kubernetes", pattern: lazyRegexp(`^elasticsearch\.k8s\.elastic\.co/`), source: "https://elastic.co/guide/en/cloud-on-k8s/current/k8s-pod-disruption-budget.html",
 		advice: []operatorAdvice{
 			{fix: "Restore the Elasticsearch cluster to green. Its default PodDisruptionBudget allows the eviction of a data node only then.",
-				instead: "If spec.podDisruptionBudget replaces the default, lower its minAvailable."}}},
+				alternative: "If spec.podDisruptionBudget replaces the default, lower its minAvailable."}}},
 	{name: "Rook", pattern: lazyRegexp(`/rook-ceph-(?:osd|mon|mds|mgr|rgw)`), source: "https://github.com/rook/rook/blob/master/design/ceph/ceph-managed-disruptionbudgets.md",
 		advice: []operatorAdvice{
 			{when: func(b blockingPDB) bool { return strings.HasPrefix(b.pdb.Name, "rook-ceph-osd") },
@@ -109,15 +109,15 @@ var operators = []operator{
 	{name: "Longhorn", pattern: lazyRegexp(`^longhorn-system/instance-manager`), source: "https://longhorn.io/docs/latest/high-availability/k8s-cluster-autoscaler/",
 		advice: []operatorAdvice{
 			{evictors: byAutoscaler, alreadyFollowed: hasSafeToEvictPod, fix: "Let Longhorn keep only the PodDisruptionBudgets that its volumes need. The setting is experimental.",
-				settings: []operatorSetting{{place: "Longhorn's settings", field: "kubernetes-cluster-autoscaler-enabled", old: "false", value: "true"}},
-				caution:  report.Caution{Kind: report.CautionSideEffect, Text: "Longhorn rebuilds the replicas of each removed node."},
-				instead:  "For this node alone, move the pods that use its volumes, then the replicas (in Longhorn, disable scheduling and set Eviction Requested)."},
+				settings:    []operatorSetting{{location: "Longhorn's settings", field: "kubernetes-cluster-autoscaler-enabled", old: "false", value: "true"}},
+				caution:     report.Caution{Kind: report.CautionSideEffect, Text: "Longhorn rebuilds the replicas of each removed node."},
+				alternative: "For this node alone, move the pods that use its volumes, then the replicas (in Longhorn, disable scheduling and set Eviction Requested)."},
 			{fix: "Move the pods that use Longhorn volumes on the node, then the replicas (in Longhorn, disable scheduling and set Eviction Requested). An attached volume or a last healthy replica blocks the drain, depending on Node Drain Policy."}}},
 	{name: "Strimzi", pattern: lazyRegexp(`^kafka\.strimzi\.io/|^core\.strimzi\.io/`), source: "https://github.com/strimzi/drain-cleaner#legacy-mode",
 		advice: []operatorAdvice{
 			{evictors: byAutoscaler, when: allOf(requiresAllPods, hasNameSuffix("-kafka"), hasLegacyDrainCleaner),
 				fix:      "Take Drain Cleaner out of its legacy mode, and allow one unavailable broker. The autoscaler tries no eviction under maxUnavailable: 0, so Drain Cleaner is never called.",
-				settings: []operatorSetting{{place: "the Deployment of Drain Cleaner", field: "env " + denyEviction, old: "false", value: "true"}, strimziMaxUnavailable("kafka")}},
+				settings: []operatorSetting{{location: "the Deployment of Drain Cleaner", field: "env " + denyEviction, old: "false", value: "true"}, strimziMaxUnavailable("kafka")}},
 			{evictors: byDrain, when: allOf(requiresAllPods, hasLegacyDrainCleaner), fix: "Wait: Drain Cleaner has Strimzi roll each pod whose eviction is tried. If that takes long, read the log of Strimzi's operator."},
 			{when: allOf(requiresAllPods, hasNameSuffix("-kafka")), fix: "Allow one unavailable broker. If that is allowed already, a broker's pod is missing.", settings: []operatorSetting{strimziMaxUnavailable("kafka")},
 				caution: report.Caution{Kind: report.CautionAvailability, Text: "A topic whose min.insync.replicas equals its replication factor is unavailable while a broker moves."}},
@@ -138,7 +138,7 @@ func strimziMaxUnavailable(component string) operatorSetting {
 
 func allOf(conditions ...func(blockingPDB) bool) func(blockingPDB) bool {
 	return func(b blockingPDB) bool {
-		return !slices.ContainsFunc(conditions, func(holds func(blockingPDB) bool) bool { return !holds(b) })
+		return !slices.ContainsFunc(conditions, func(condition func(blockingPDB) bool) bool { return !condition(b) })
 	}
 }
 
@@ -156,7 +156,7 @@ func requiresAllPods(b blockingPDB) bool {
 // The controller matters because a connection pooler has that label too.
 func isOnlyInstance(label string) func(blockingPDB) bool {
 	return func(b blockingPDB) bool {
-		if len(b.blockedPods) == 0 || b.blockedPods[0].Labels[label] == "" || b.in.PodsErr != nil {
+		if len(b.blockedPods) == 0 || b.blockedPods[0].Labels[label] == "" || b.origin.PodsErr != nil {
 			return false
 		}
 		blocked := b.blockedPods[0]
@@ -173,11 +173,11 @@ func hasSafeToEvictPod(b blockingPDB) bool {
 
 // hasLegacyDrainCleaner reports whether Strimzi's Drain Cleaner runs in legacy mode, with STRIMZI_DENY_EVICTION=false.
 func hasLegacyDrainCleaner(b blockingPDB) bool {
-	allows := func(c corev1.Container) bool {
+	inLegacyMode := func(c corev1.Container) bool {
 		return slices.ContainsFunc(c.Env, func(e corev1.EnvVar) bool { return e.Name == denyEviction && e.Value == "false" })
 	}
 	for pod := range b.Pods {
-		if slices.ContainsFunc(pod.Spec.Containers, allows) {
+		if slices.ContainsFunc(pod.Spec.Containers, inLegacyMode) {
 			return true
 		}
 	}
@@ -210,7 +210,7 @@ func (b blockingPDB) evictor() evictor {
 	if len(b.blockedPods) == 0 {
 		return byDrain
 	}
-	switch n := b.in.NodeNamed(b.blockedPods[0].Spec.NodeName); {
+	switch n := b.origin.NodeNamed(b.blockedPods[0].Spec.NodeName); {
 	case n == nil, n.State.Node == nil, n.State.Node.Spec.Unschedulable, n.State.MarkedForDeletion():
 		return byDrain
 	case n.State.Managed():
@@ -243,10 +243,10 @@ func (o *operator) fixes(b blockingPDB) []FixOption {
 		owner = check.Truncate(ref.Kind+" "+b.pdb.Namespace+"/"+ref.Name, 200)
 	}
 	for _, s := range a.settings {
-		if s.place == "" {
-			s.place = owner
+		if s.location == "" {
+			s.location = owner
 		}
-		r.Steps = r.Steps.Then(change.SetByHand(s.place, s.field, s.old, s.value))
+		r.Steps = r.Steps.Then(change.SetByHand(s.location, s.field, s.old, s.value))
 	}
 	if len(r.Steps) == 0 {
 		r.Steps = change.Describe(PDBObject(b.pdb))
@@ -254,8 +254,8 @@ func (o *operator) fixes(b blockingPDB) []FixOption {
 	if a.caution.Text != "" {
 		r.Warn(a.caution.Kind, a.caution.Text)
 	}
-	if a.instead == "" {
+	if a.alternative == "" {
 		return []FixOption{{Remedy: r}}
 	}
-	return []FixOption{{Remedy: r}, {Remedy: check.Instead(a.instead)}}
+	return []FixOption{{Remedy: r}, {Remedy: check.Instead(a.alternative)}}
 }

@@ -33,17 +33,18 @@ type Overlay struct {
 	// Rolled are the workloads whose pods got another spec.
 	Rolled []change.Object
 
-	in *Cluster
-	// stray are the pods on nodes that were not read, and added the new replicas, which are pending too.
-	stray, added []*corev1.Pod
-	// inNamespace indexes the pods on Cluster.Nodes; nil until it is needed.
-	inNamespace map[string][]*corev1.Pod
+	origin *Cluster
+	// podsOnUnreadNodes are the pods on nodes that were not read. addedPods are the simulated new replicas, which are also in
+	// Known.Pending.
+	podsOnUnreadNodes, addedPods []*corev1.Pod
+	// podsByNamespace indexes the pods on Cluster.Nodes; nil until it is needed.
+	podsByNamespace map[string][]*corev1.Pod
 	// controller is Karpenter's Deployment, if it was edited.
 	controller *appsv1.Deployment
 	// autoscaler is Cluster Autoscaler, if its flags were edited.
 	autoscaler *Autoscaler
-	// others are the edits of objects that the simulator does not read.
-	others []change.Edit
+	// otherEdits are the edits of objects that the simulator does not read.
+	otherEdits []change.Edit
 	// pdbsEdited is true if PDBs is a copy that Cluster.PDBs does not index yet.
 	pdbsEdited bool
 	// scalesUp is true if a forecast adds nodes to Cluster Autoscaler's groups.
@@ -53,10 +54,10 @@ type Overlay struct {
 // OverlayOf returns a copy of the simulator's view of c, to which edits can be applied with [Overlay.With].
 func OverlayOf(c *Cluster) Overlay {
 	if c.overlay == nil {
-		c.overlay = &Overlay{Cluster: c.Karpenter, Known: c.PlacementInputs(), PDBs: c.PDBs, in: c}
+		c.overlay = &Overlay{Cluster: c.Karpenter, Known: c.PlacementInputs(), PDBs: c.PDBs, origin: c}
 		for i := range c.Pods {
 			if pod := &c.Pods[i]; pod.Spec.NodeName != "" && c.NodeNamed(pod.Spec.NodeName) == nil {
-				c.overlay.stray = append(c.overlay.stray, pod)
+				c.overlay.podsOnUnreadNodes = append(c.overlay.podsOnUnreadNodes, pod)
 			}
 		}
 	}
@@ -78,7 +79,7 @@ func (o Overlay) With(edits []change.Edit) (Overlay, error) {
 			o.scaleUp(e.Object, replicas)
 		case e.Kind == hpaKind:
 			err = o.editHPA(e)
-		case (editsTemplate || flag != "") && !fix.ReachesPods(o.in.allWorkloads()[e.Object], edits):
+		case (editsTemplate || flag != "") && !fix.ReachesPods(o.origin.allWorkloads()[e.Object], edits):
 			continue
 		case flag != "":
 			o.addAutoscalerFlag(e.Object, flag)
@@ -95,7 +96,7 @@ func (o Overlay) With(edits []change.Edit) (Overlay, error) {
 		case e.Kind == "PodDisruptionBudget":
 			err = o.editPDB(e)
 		default:
-			o.others = append(slices.Clip(o.others), e)
+			o.otherEdits = append(slices.Clip(o.otherEdits), e)
 		}
 		if err != nil {
 			return o, fmt.Errorf("%s: %w", e.Object, err)
@@ -105,6 +106,7 @@ func (o Overlay) With(edits []change.Edit) (Overlay, error) {
 	return o, err
 }
 
+// patchedCopy returns a copy of an API object with the edit applied.
 func patchedCopy[T any](object *T, e change.Edit) (*T, error) {
 	out := new(T)
 	data, err := json.Marshal(object)
@@ -148,7 +150,7 @@ func (o *Overlay) editPool(e change.Edit) error {
 	// Budgets that never allowed a reason are evaluated in the window that the edit opens.
 	for _, reason := range []karpenter.Reason{karpenter.Underutilized, karpenter.Empty, karpenter.Drifted} {
 		if at, _ := NextAllowedDisruption(&pool, reason, 1, o.Known.Now); at.After(o.Known.Now) {
-			if _, before := NextAllowedDisruption(original, reason, 1, o.Known.Now); before == 0 {
+			if _, allowedBefore := NextAllowedDisruption(original, reason, 1, o.Known.Now); allowedBefore == 0 {
 				budgetsAt := map[string]time.Time{}
 				maps.Copy(budgetsAt, o.Known.BudgetsAt)
 				o.Known.BudgetsAt = budgetsAt
@@ -205,7 +207,7 @@ func (o *Overlay) editNode(e change.Edit) error {
 // MapNodes replaces each node with the result of edit, which must return the node itself or a changed copy.
 func (o *Overlay) MapNodes(edit func(*disruption.Node) *disruption.Node) {
 	o.Cluster.Nodes = slices.Clone(o.Cluster.Nodes)
-	o.inNamespace = nil
+	o.podsByNamespace = nil
 	for i, n := range o.Cluster.Nodes {
 		o.Cluster.Nodes[i] = edit(n)
 	}
@@ -233,22 +235,22 @@ func (o *Overlay) MapPods(edit func(*corev1.Pod) *corev1.Pod) {
 
 // Pods yields the pods that have not terminated, both scheduled and pending.
 func (o *Overlay) Pods(yield func(*corev1.Pod) bool) {
-	each := func(pods []*corev1.Pod) bool {
+	yieldActive := func(pods []*corev1.Pod) bool {
 		return !slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return facts.IsActivePod(pod) && !yield(pod) })
 	}
 	for _, n := range o.Cluster.Nodes {
-		if !each(n.Pods) {
+		if !yieldActive(n.Pods) {
 			return
 		}
 	}
-	if each(o.stray) {
-		each(o.Known.Pending)
+	if yieldActive(o.podsOnUnreadNodes) {
+		yieldActive(o.Known.Pending)
 	}
 }
 
 // editKarpenterDeployment applies e if it targets Karpenter's Deployment, and reads Karpenter's settings from the result.
 func (o *Overlay) editKarpenterDeployment(e change.Edit) (err error) {
-	d, _ := o.in.KarpenterDeployment()
+	d, _ := o.origin.KarpenterDeployment()
 	if d == nil || e.Kind != "Deployment" {
 		return nil
 	}
@@ -264,8 +266,8 @@ func (o *Overlay) editKarpenterDeployment(e change.Edit) (err error) {
 
 // addAutoscalerFlag adds a flag to the simulated settings of Cluster Autoscaler, if target is its Deployment.
 func (o *Overlay) addAutoscalerFlag(target change.Object, flag string) {
-	if w, _, _ := o.in.autoscalerDeployment(); w != nil && w.Object == target {
-		edited := *cmp.Or(o.autoscaler, o.in.Autoscaler())
+	if w, _, _ := o.origin.autoscalerDeployment(); w != nil && w.Object == target {
+		edited := *cmp.Or(o.autoscaler, o.origin.Autoscaler())
 		edited.args = append(slices.Clip(edited.args), flag)
 		edited.Settings = autoscaler.ParseArgs(edited.args, edited.Settings.Version)
 		o.autoscaler = &edited
@@ -274,10 +276,10 @@ func (o *Overlay) addAutoscalerFlag(target change.Object, flag string) {
 
 // clusterWithEditedController returns a copy of the cluster that reads Karpenter's settings from its edited Deployment, if there is one.
 func (o *Overlay) clusterWithEditedController() *Cluster {
-	c := *o.in
+	c := *o.origin
 	if d := o.controller; d != nil {
 		if container, ok := controllerContainer(d.Spec.Template.Labels, d.Spec.Template.Spec.Containers); ok {
-			c.karpenters = []Controller{{Source: "api:deployments/" + d.Namespace + "/" + d.Name, Container: container}}
+			c.karpenterControllers = []Controller{{Source: "api:deployments/" + d.Namespace + "/" + d.Name, Container: container}}
 		}
 	}
 	return &c
@@ -340,7 +342,7 @@ func (o *Overlay) editPods(edits map[change.Object][]change.Edit) (err error) {
 			return pod
 		}
 		name := change.Pod(pod.Namespace, pod.Name)
-		w, _ := o.in.workloadOf(pod)
+		w, _ := o.origin.workloadOf(pod)
 		for _, e := range slices.Concat(edits[name], edits[w.Object]) {
 			pod, err = patchedPod(pod, e)
 			if err != nil {

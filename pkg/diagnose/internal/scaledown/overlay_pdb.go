@@ -96,7 +96,7 @@ func (o *Overlay) storePDB(pdb policyv1.PodDisruptionBudget) {
 
 // indexPDBs rebuilds the simulator's index of PodDisruptionBudgets if any were edited.
 func (o *Overlay) indexPDBs() (err error) {
-	if o.pdbsEdited && o.in.PDBsErr == nil {
+	if o.pdbsEdited && o.origin.PDBsErr == nil {
 		o.Cluster.PDBs, err = disruption.NewPDBs(o.PDBs)
 	}
 	o.pdbsEdited = false
@@ -105,7 +105,7 @@ func (o *Overlay) indexPDBs() (err error) {
 
 // editHPA simulates an edit of a HorizontalPodAutoscaler: if the edit raises minReplicas, it scales the target workload up to that number.
 func (o *Overlay) editHPA(e change.Edit) error {
-	original := o.in.findHPA(e.Object)
+	original := o.origin.findHPA(e.Object)
 	if original == nil {
 		return snapshot.ErrNoTarget
 	}
@@ -137,19 +137,20 @@ func (o *Overlay) scaleUp(target change.Object, to int64) {
 	const maxAdded = 10 // a fix adds one replica, unless the PDB's status counts pods that were not read
 	for range min(int(replicas)-len(pods), maxAdded) {
 		pod := *pods[0]
-		pod.Name = fmt.Sprintf("%s-new-%d", target.Name, len(o.added)+1)
+		pod.Name = fmt.Sprintf("%s-new-%d", target.Name, len(o.addedPods)+1)
 		pod.UID = ""
 		pod.Spec.NodeName = ""
 		pod.Spec.Volumes = nil
 		pod.Status = corev1.PodStatus{Phase: corev1.PodPending}
-		o.added = append(slices.Clip(o.added), &pod)
+		o.addedPods = append(slices.Clip(o.addedPods), &pod)
 		o.Known.Pending = append(slices.Clip(o.Known.Pending), &pod)
 	}
 }
 
+// podsOfWorkload returns the active pods of the target workload, both scheduled and pending.
 func (o *Overlay) podsOfWorkload(target change.Object) (pods []*corev1.Pod) {
 	for _, pod := range o.podsInNamespace(target.Namespace) {
-		if w, _ := o.in.workloadOf(pod); w.Kind == target.Kind && w.Name == target.Name {
+		if w, _ := o.origin.workloadOf(pod); w.Kind == target.Kind && w.Name == target.Name {
 			pods = append(pods, pod)
 		}
 	}
@@ -158,15 +159,15 @@ func (o *Overlay) podsOfWorkload(target change.Object) (pods []*corev1.Pod) {
 
 // podsInNamespace returns the pods in a namespace that have not terminated, both scheduled and pending.
 func (o *Overlay) podsInNamespace(namespace string) []*corev1.Pod {
-	if o.inNamespace == nil {
-		o.inNamespace = map[string][]*corev1.Pod{}
+	if o.podsByNamespace == nil {
+		o.podsByNamespace = map[string][]*corev1.Pod{}
 		for _, n := range o.Cluster.Nodes {
 			for _, pod := range n.Pods {
-				o.inNamespace[pod.Namespace] = append(o.inNamespace[pod.Namespace], pod)
+				o.podsByNamespace[pod.Namespace] = append(o.podsByNamespace[pod.Namespace], pod)
 			}
 		}
 	}
-	return slices.DeleteFunc(slices.Concat(o.inNamespace[namespace], o.stray, o.Known.Pending), func(pod *corev1.Pod) bool {
+	return slices.DeleteFunc(slices.Concat(o.podsByNamespace[namespace], o.podsOnUnreadNodes, o.Known.Pending), func(pod *corev1.Pod) bool {
 		return pod.Namespace != namespace || !facts.IsActivePod(pod)
 	})
 }
@@ -217,7 +218,7 @@ func (o *Overlay) countSelected(pdb *policyv1.PodDisruptionBudget) (expected, he
 // isHealthy reports whether a pod counts as healthy for a PodDisruptionBudget. The pods that a simulation creates have no conditions.
 func (o *Overlay) isHealthy(pod *corev1.Pod) bool {
 	simulated := len(pod.Status.Conditions) == 0 && pod.Status.Phase == corev1.PodRunning
-	return HasReadyStatus(pod, corev1.ConditionTrue) || simulated || slices.Contains(o.added, pod)
+	return HasReadyStatus(pod, corev1.ConditionTrue) || simulated || slices.Contains(o.addedPods, pod)
 }
 
 // computePDBStatus returns the status that the disruption controller would write (Kubernetes 1.37, pkg/controller/disruption).

@@ -34,7 +34,8 @@ func withRoomToGrow(c *Cluster, groups []placement.NodeGroup) []placement.NodeGr
 	return groups
 }
 
-// GroupsWithoutSample names the node groups that can grow, and of which no node is known. A forecast adds no node to them.
+// GroupsWithoutSample returns the names of the node groups that can grow but have no known node to use as a template. A forecast adds no
+// nodes to them.
 func GroupsWithoutSample(c *Cluster) (names []string) {
 	simulated := GroupsOf(c)
 	status := c.Autoscaler().Status.Groups
@@ -75,8 +76,8 @@ func pdbName(pdb *policyv1.PodDisruptionBudget) types.NamespacedName {
 	return types.NamespacedName{Namespace: pdb.Namespace, Name: pdb.Name}
 }
 
-// ReplacePDBs gives after, whose pods are final, a new list of PodDisruptionBudgets. Each has the status that it has in before, moved by
-// the difference in its pods, so that one which the edits do not reach stays as the cluster has it.
+// ReplacePDBs sets pdbs as the PodDisruptionBudgets of after, whose pods must be final. Each status is the one in before, adjusted by the
+// change in selected pods, so that a budget that the edits do not affect keeps its real status.
 func ReplacePDBs(before, after *Overlay, pdbs []policyv1.PodDisruptionBudget) (err error) {
 	after.PDBs = pdbs
 	after.Cluster.PDBs, err = disruption.NewPDBs(pdbs)

@@ -31,14 +31,15 @@ func (c *Cluster) Launching(n *disruption.Node) bool {
 	case n.NodeClaim == nil, n.NodeClaim.DeletionTimestamp != nil:
 		return false
 	case n.Node == nil: // it may have registered and initialized after the Nodes were listed
-		done := meta.FindStatusCondition(n.NodeClaim.Status.Conditions, karpenter.ConditionInitialized)
-		starting := !n.NodeClaim.IsTrue(karpenter.ConditionInitialized) || c.IsPassing(time.Minute, done.LastTransitionTime.Time)
+		initialized := meta.FindStatusCondition(n.NodeClaim.Status.Conditions, karpenter.ConditionInitialized)
+		starting := !n.NodeClaim.IsTrue(karpenter.ConditionInitialized) || c.IsPassing(time.Minute, initialized.LastTransitionTime.Time)
 		return starting && c.IsPassing(passing.Join, n.NodeClaim.CreationTimestamp.Time)
 	}
 	return !n.Initialized() && c.IsPassing(passing.NodeStart, n.Node.CreationTimestamp.Time)
 }
 
-// Recovering reports whether a PodDisruptionBudget allows no eviction only because pods are being replaced, as in a rollout or a drain.
+// Recovering reports whether a PodDisruptionBudget allows no eviction only because pods are being replaced, as in a rollout or a drain. The
+// result is cached.
 func (c *Cluster) Recovering(pdb *policyv1.PodDisruptionBudget) bool {
 	recovering, ok := c.recovering[pdb]
 	if !ok {

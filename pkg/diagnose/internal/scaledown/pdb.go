@@ -55,7 +55,7 @@ func (n *Node) PDBFinding(pdb *policyv1.PodDisruptionBudget, pods []string, suff
 			blockedPods = append(blockedPods, pod)
 		}
 	}
-	if n.in.Recovering(pdb) {
+	if n.cluster.Recovering(pdb) {
 		passing.Wait(&f, "Its pods are being replaced, and it allows an eviction once the new ones are Ready.")
 		return f
 	}
@@ -63,7 +63,7 @@ func (n *Node) PDBFinding(pdb *policyv1.PodDisruptionBudget, pods []string, suff
 	if m := n.Considered(); m != nil {
 		block.Group = m.Verdict()
 	}
-	f.Remedies = FixerOf(n.in).Remedies(block)
+	f.Remedies = FixerOf(n.cluster).Remedies(block)
 	if len(f.Remedies) == 0 {
 		f.Remedies = []check.Remedy{{Summary: "Find out why the pods of the PodDisruptionBudget are not ready. It allows an eviction once they are ready.",
 			Steps: change.Describe(PDBObject(pdb))}}
@@ -77,19 +77,20 @@ func (n *Node) PDBFinding(pdb *policyv1.PodDisruptionBudget, pods []string, suff
 
 // unscheduledPodOf returns a pod that the PodDisruptionBudget selects and that has no node, or nil.
 func (n *Node) unscheduledPodOf(pdb *policyv1.PodDisruptionBudget) *corev1.Pod {
-	pods, err := n.in.Snap.Pods()
+	pods, err := n.cluster.Snap.Pods()
 	if err != nil {
 		return nil
 	}
 	for i := range pods {
-		if p := &pods[i]; p.Namespace == pdb.Namespace && isUnscheduled(p) && slices.Contains(n.in.Matching.Matching(p), pdb) {
+		if p := &pods[i]; p.Namespace == pdb.Namespace && isUnscheduled(p) && slices.Contains(n.cluster.Matching.Matching(p), pdb) {
 			return p
 		}
 	}
 	return nil
 }
 
-// pdbOutlook describes whether and when the budget will allow an eviction without a change.
+// pdbOutlook describes whether and when the PodDisruptionBudget will allow an eviction without any change, and returns the confidence that
+// it really blocks.
 func pdbOutlook(pdb *policyv1.PodDisruptionBudget) (string, report.Confidence) {
 	s := pdb.Status
 	switch {
@@ -154,7 +155,7 @@ func PDBEvidence(pdb *policyv1.PodDisruptionBudget) []report.Evidence {
 // unreadyPodText names the pod that must become ready before the budget allows an eviction, and why it is not ready.
 func (n *Node) unreadyPodText(pdb *policyv1.PodDisruptionBudget) string {
 	s := pdb.Status
-	unready := n.in.unreadyPodOf(pdb)
+	unready := n.cluster.unreadyPodOf(pdb)
 	if unready == nil || s.CurrentHealthy >= s.ExpectedPods {
 		return ""
 	}

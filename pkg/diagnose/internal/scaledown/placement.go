@@ -13,7 +13,7 @@ import (
 // Elsewhere simulates whether kube-scheduler could place the node's pods on the remaining nodes, and ignores other blockers. For
 // Karpenter's nodes, use [Node.Consolidation].
 func (n *Node) Elsewhere() *placement.Answer {
-	answer := n.in.Planner().Of(n.State)
+	answer := n.cluster.Planner().Of(n.State)
 	n.recordPlacementGaps(len(answer.Moves) > 0)
 	return answer
 }
@@ -22,15 +22,15 @@ func (n *Node) Elsewhere() *placement.Answer {
 // DaemonSets if the simulation moves any pod.
 func (n *Node) recordPlacementGaps(movesPods bool) {
 	if movesPods {
-		_, err := n.in.Snap.DaemonSets()
-		n.in.Gaps.AddError("cluster/daemonsets.json", err, "the requests of DaemonSet pods that are not yet running on other nodes are not counted", "collect daemonsets (list) of all namespaces")
+		_, err := n.cluster.Snap.DaemonSets()
+		n.cluster.Gaps.AddError("cluster/daemonsets.json", err, "the requests of DaemonSet pods that are not yet running on other nodes are not counted", "collect daemonsets (list) of all namespaces")
 	}
 	for _, pod := range n.State.Pods {
 		if disruption.IsReschedulable(pod) && slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil }) {
-			_, err := n.in.Snap.PersistentVolumeClaims()
-			n.in.Gaps.AddError("cluster/persistentvolumeclaims.json", err, "the volumes of the node's pods, and their zones, are unknown", "collect persistentvolumeclaims (list) of all namespaces")
-			_, err = n.in.Snap.PersistentVolumes()
-			n.in.Gaps.AddError("cluster/persistentvolumes.json", err, "whether a volume confines a pod to its zone is unknown", "collect persistentvolumes (list)")
+			_, err := n.cluster.Snap.PersistentVolumeClaims()
+			n.cluster.Gaps.AddError("cluster/persistentvolumeclaims.json", err, "the volumes of the node's pods, and their zones, are unknown", "collect persistentvolumeclaims (list) of all namespaces")
+			_, err = n.cluster.Snap.PersistentVolumes()
+			n.cluster.Gaps.AddError("cluster/persistentvolumes.json", err, "whether a volume confines a pod to its zone is unknown", "collect persistentvolumes (list)")
 			return
 		}
 	}

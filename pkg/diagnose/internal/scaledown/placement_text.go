@@ -73,7 +73,7 @@ func ReasonText(r placement.Reason) string {
 
 // NoFitEvidence returns the evidence that a pod fits on no other node, and the calculation as text.
 func NoFitEvidence(pod placement.Pod) (evidence []report.Evidence, calculation string) {
-	var sums []string
+	var calculations []string
 	for _, r := range pod.Reasons[:min(len(pod.Reasons), maxReasons)] {
 		if r.Check != placement.Resources {
 			evidence = append(evidence, report.Evidence{Source: "api:nodes/" + r.Example.Name(), Field: nodeFieldOf(r.Check), Value: ReasonText(r), Means: fmt.Sprintf("applies to %s for pod %s", check.Plural(r.Nodes, "node"), PodName(pod.Pod))})
@@ -84,12 +84,12 @@ func NoFitEvidence(pod placement.Pod) (evidence []report.Evidence, calculation s
 		evidence = append(evidence,
 			PodFieldEvidence(pod.Pod, "spec.containers[].resources.requests."+string(r.Resource), need, "the pod's request"),
 			report.Evidence{Source: "api:nodes/" + r.Example.Name(), Field: "status.allocatable." + string(r.Resource), Value: check.QuantityOrNone(r.Example.Node.Status.Allocatable, r.Resource), Means: fmt.Sprintf("has the most free capacity of the %s with too little: %s", check.Plural(r.Nodes, "node"), free)})
-		sums = append(sums, fmt.Sprintf("%s on %s: %s allocatable - %s requested by its pods = %s < %s", r.Resource, r.Example.Name(), FormatMilli(r.Resource, r.Allocatable), FormatMilli(r.Resource, r.Used), free, need))
+		calculations = append(calculations, fmt.Sprintf("%s on %s: %s allocatable - %s requested by its pods = %s < %s", r.Resource, r.Example.Name(), FormatMilli(r.Resource, r.Allocatable), FormatMilli(r.Resource, r.Used), free, need))
 	}
-	if len(sums) == 0 {
+	if len(calculations) == 0 {
 		return evidence, PodName(pod.Pod) + ": " + ReasonsText(pod.Reasons)
 	}
-	return evidence, PodName(pod.Pod) + ": " + strings.Join(sums, "; ")
+	return evidence, PodName(pod.Pod) + ": " + strings.Join(calculations, "; ")
 }
 
 // nodeFieldOf returns the field of a node that a scheduling check reads, for evidence.
@@ -137,14 +137,14 @@ func MovesEvidence(moves []placement.Move) (evidence []report.Evidence, calculat
 		}
 		incoming[m.To] = append(incoming[m.To], m.Pod)
 	}
-	var sums []string
+	var calculations []string
 	for _, node := range targets[:min(len(targets), maxMoves)] {
-		sums = append(sums, "node "+node.Name()+": "+freeCapacityText(node, incoming[node], corev1.ResourceCPU)+", "+freeCapacityText(node, incoming[node], corev1.ResourceMemory))
+		calculations = append(calculations, "node "+node.Name()+": "+freeCapacityText(node, incoming[node], corev1.ResourceCPU)+", "+freeCapacityText(node, incoming[node], corev1.ResourceMemory))
 	}
 	if more := len(targets) - maxMoves; more > 0 {
-		sums = append(sums, check.Plural(more, "more node"))
+		calculations = append(calculations, check.Plural(more, "more node"))
 	}
-	return evidence, strings.Join(sums, "; ")
+	return evidence, strings.Join(calculations, "; ")
 }
 
 // freeCapacityText describes how much of a resource the target node has free, and how much the incoming pods request.

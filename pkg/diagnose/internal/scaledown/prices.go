@@ -90,7 +90,7 @@ func (s priceSources) findPrice(n *disruption.Node) (_ float64, source report.Ev
 
 // PriceEvidence returns evidence with the node's hourly price and its source.
 func PriceEvidence(n *Node) report.Evidence {
-	value, source := priceSourcesOf(n.in).findPrice(n.State)
+	value, source := priceSourcesOf(n.cluster).findPrice(n.State)
 	source.Value = strconv.FormatFloat(value, 'f', -1, 64)
 	return source
 }

@@ -20,8 +20,8 @@ type Shortfall struct {
 	Pod      *corev1.Pod
 	Resource corev1.ResourceName
 	node     *disruption.Node
-	// claimed and actual are the allocatable of the NodeClaim and the Node. daemons is what the DaemonSet pods request.
-	claimed, actual, daemons, request resource.Quantity
+	// estimated is the NodeClaim's allocatable, and actual is the Node's. daemons is what the DaemonSet and static pods request.
+	estimated, actual, daemons, request resource.Quantity
 }
 
 // ShortfallOf finds the newest node of a NodePool whose NodeClaim has room for the pod while its Node does not, and returns the mismatch.
@@ -56,8 +56,8 @@ func ShortfallOfClaim(s *snapshot.Snapshot, claim string, pod *corev1.Pod) *Shor
 // shortfallOn returns the shortfall of the first resource for which the pod fits the NodeClaim's allocatable but not the Node's, or nil.
 func shortfallOn(n *disruption.Node, pod *corev1.Pod) *Shortfall {
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory, corev1.ResourceEphemeralStorage} {
-		s := &Shortfall{Pod: pod, Resource: name, node: n, claimed: n.NodeClaim.Status.Allocatable[name], actual: n.Node.Status.Allocatable[name], request: podRequest(pod, name)}
-		if s.request.Sign() <= 0 || s.actual.Sign() <= 0 || s.claimed.Cmp(s.actual) <= 0 {
+		s := &Shortfall{Pod: pod, Resource: name, node: n, estimated: n.NodeClaim.Status.Allocatable[name], actual: n.Node.Status.Allocatable[name], request: podRequest(pod, name)}
+		if s.request.Sign() <= 0 || s.actual.Sign() <= 0 || s.estimated.Cmp(s.actual) <= 0 {
 			continue
 		}
 		// Karpenter knows the requests of DaemonSets, but not those of static pods.
@@ -71,7 +71,7 @@ func shortfallOn(n *disruption.Node, pod *corev1.Pod) *Shortfall {
 				expected.Add(podRequest(other, name))
 			}
 		}
-		if expected.Cmp(s.claimed) <= 0 && s.request.MilliValue() > s.availableMilli() {
+		if expected.Cmp(s.estimated) <= 0 && s.request.MilliValue() > s.availableMilli() {
 			return s
 		}
 	}
@@ -88,7 +88,7 @@ func (s *Shortfall) formatQuantity(q resource.Quantity) string {
 // Text describes how much the pod and the DaemonSets request, and the allocatable of the NodeClaim and of the Node.
 func (s *Shortfall) Text() string {
 	return fmt.Sprintf("With the DaemonSets it needs %s %s. A NodeClaim has %s allocatable, but its Node only %s.",
-		FormatMilliRounded(s.Resource, s.request.MilliValue()+s.daemons.MilliValue()), s.Resource, s.formatQuantity(s.claimed), s.formatQuantity(s.actual))
+		FormatMilliRounded(s.Resource, s.request.MilliValue()+s.daemons.MilliValue()), s.Resource, s.formatQuantity(s.estimated), s.formatQuantity(s.actual))
 }
 
 // Evidence returns the pod's request and the allocatable of the NodeClaim and of the Node.
@@ -96,7 +96,7 @@ func (s *Shortfall) Evidence() []report.Evidence {
 	field := "status.allocatable." + string(s.Resource)
 	return []report.Evidence{
 		PodFieldEvidence(s.Pod, "spec.containers[].resources.requests."+string(s.Resource), s.request.String(), "the DaemonSet pods request another "+s.formatQuantity(s.daemons)),
-		{Source: "api:nodeclaims.karpenter.sh/" + s.node.NodeClaim.Name, Field: field, Value: s.claimed.String(), Means: "Karpenter's estimate, by which it launches a node for the pod"},
+		{Source: "api:nodeclaims.karpenter.sh/" + s.node.NodeClaim.Name, Field: field, Value: s.estimated.String(), Means: "Karpenter's estimate, by which it launches a node for the pod"},
 		{Source: "api:nodes/" + s.node.Node.Name, Field: field, Value: s.actual.String(), Means: "what the kubelet reports, by which the scheduler rejects the pod"},
 	}
 }
@@ -105,7 +105,7 @@ func (s *Shortfall) Evidence() []report.Evidence {
 // command, because the node class's reservations are not read.
 func (s *Shortfall) Fixes() []check.Remedy {
 	ref := s.node.NodeClaim.Spec.NodeClassRef
-	missing := FormatMilliRounded(s.Resource, s.claimed.MilliValue()-s.actual.MilliValue())
+	missing := FormatMilliRounded(s.Resource, s.estimated.MilliValue()-s.actual.MilliValue())
 	where := "the kubelet settings of the node class"
 	if ref.Kind == "EC2NodeClass" {
 		where = "spec.kubelet of EC2NodeClass " + check.Truncate(ref.Name, 80)

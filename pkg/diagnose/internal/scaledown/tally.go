@@ -19,11 +19,11 @@ type Tally struct {
 	// Drifted is counted by the caller.
 	Drifted int
 
-	nodes    []report.NodeVerdict
-	size     placement.Size
-	blocking map[string]*Blocking // by name
-	others   map[report.PoolCause]int
-	needs    []Need
+	nodes       []report.NodeVerdict
+	size        placement.Size
+	blocking    map[string]*Blocking // by name
+	keptByCause map[report.PoolCause]int
+	needs       []Need
 }
 
 // Need is a reason for which nodes of a pool would stay even if nothing blocked them.
@@ -77,10 +77,10 @@ func (t *Tally) AddBlocked(node string, causes []Cause, freeable bool) {
 
 // AddKept counts a node that stays for a reason other than a blocker, under that reason's code and summary.
 func (t *Tally) AddKept(code report.Code, summary string) {
-	if t.others == nil {
-		t.others = map[report.PoolCause]int{}
+	if t.keptByCause == nil {
+		t.keptByCause = map[report.PoolCause]int{}
 	}
-	t.others[report.PoolCause{Code: code, Summary: summary}]++
+	t.keptByCause[report.PoolCause{Code: code, Summary: summary}]++
 }
 
 // AddNeeded counts a node under the reason for which it is needed.
@@ -89,7 +89,8 @@ func (t *Tally) AddNeeded(node string, code report.Code, reason string) {
 	t.AddKept(code, Need{Reason: reason}.Cause().Summary)
 }
 
-// NoteNeed records why a node is needed. Alone, it is for a node that is counted under its blockers.
+// NoteNeed records why a node is needed, without counting the node under that reason. Use it for a node that is already counted under its
+// blockers.
 func (t *Tally) NoteNeed(node string, code report.Code, reason string) {
 	i := slices.IndexFunc(t.needs, func(need Need) bool { return need.Code == code && need.Reason == reason })
 	if i < 0 {
@@ -136,7 +137,7 @@ func (t *Tally) Summary() (out *report.PoolSummary, blocking []Blocking) {
 	for _, b := range blocking {
 		out.Causes = append(out.Causes, b.Row())
 	}
-	for cause, nodes := range t.others {
+	for cause, nodes := range t.keptByCause {
 		cause.Nodes = nodes
 		out.Causes = append(out.Causes, cause)
 	}
@@ -157,18 +158,18 @@ func NodeUsage(n *Node) (cpu, memory report.NodeUse) {
 	if n.State.Node == nil {
 		return cpu, memory
 	}
-	if n.in.usage == nil {
-		n.in.usage = map[kubeletstats.Cgroup]corev1.ResourceList{}
-		if data, err := n.in.Snap.CustomList(kubeletstats.NodeMetrics); err == nil {
+	if n.cluster.usage == nil {
+		n.cluster.usage = map[kubeletstats.Cgroup]corev1.ResourceList{}
+		if data, err := n.cluster.Snap.CustomList(kubeletstats.NodeMetrics); err == nil {
 			if usage, err := kubeletstats.ParseMetrics(data); err == nil {
-				n.in.usage = usage
+				n.cluster.usage = usage
 			}
 		}
 	}
 	uses := map[corev1.ResourceName]*report.NodeUse{corev1.ResourceCPU: &cpu, corev1.ResourceMemory: &memory}
 	for name, use := range uses {
 		use.Allocatable = check.CountedAmount(name, n.State.Node.Status.Allocatable[name])
-		if used, measured := n.in.usage[kubeletstats.Cgroup{Pod: n.State.Node.Name}][name]; measured {
+		if used, measured := n.cluster.usage[kubeletstats.Cgroup{Pod: n.State.Node.Name}][name]; measured {
 			use.Used = new(check.CountedAmount(name, used))
 		}
 	}

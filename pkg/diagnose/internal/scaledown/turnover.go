@@ -17,9 +17,9 @@ import (
 type turnovers struct {
 	Cached
 	pools map[string]*turnover.Pool
-	// groups are Cluster Autoscaler's node groups. named caches lookups by pool or group name.
+	// groups has the turnover of Cluster Autoscaler's node groups. byName caches lookups by pool or group name.
 	groups map[string]*turnover.Pool
-	named  map[string]*turnover.Pool
+	byName map[string]*turnover.Pool
 	// groupHistoryErr is why Cluster Autoscaler's metrics were not read.
 	groupHistoryErr error
 }
@@ -33,15 +33,15 @@ func TurnoverOf(c *Cluster, pool string) *turnover.Pool {
 		return nil
 	}
 	c.Once(&c.turnovers.Cached, func() {
-		read := c
-		for read.base != nil {
-			read = read.base
+		original := c
+		for original.base != nil {
+			original = original.base
 		}
-		karpenter, err := prometheus.ReadKarpenter(c.Snap.File, c.options.Since, c.options.Until)
+		history, err := prometheus.ReadKarpenter(c.Snap.File, c.options.Since, c.options.Until)
 		if isHistoryMissing(c, err) {
 			c.Gaps.AddError(prometheus.KarpenterFolder, err, "turnover before the last hour", "a Prometheus that scrapes Karpenter: --since 24h --prometheus URL")
 		}
-		c.turnovers.pools = turnover.Read(turnover.Input{Snap: read.Snap, At: c.At, Pools: read.Karpenter.Pools, Nodes: read.Nodes, Pods: read.Pods, History: karpenter})
+		c.turnovers.pools = turnover.Read(turnover.Input{Snap: original.Snap, At: c.At, Pools: original.Karpenter.Pools, Nodes: original.Nodes, Pods: original.Pods, History: history})
 	})
 	return c.turnovers.pools[pool]
 }
@@ -62,7 +62,7 @@ func groupTurnover(c *Cluster, name string) *turnover.Pool {
 	t := c.turnovers
 	if t.groups == nil {
 		t.groups = map[string]*turnover.Pool{}
-		t.named = map[string]*turnover.Pool{}
+		t.byName = map[string]*turnover.Pool{}
 		names := shortGroupNames(all)
 		var history *prometheus.Autoscaler
 		history, t.groupHistoryErr = prometheus.ReadAutoscaler(c.Snap.File, c.options.Since, c.options.Until)
@@ -71,14 +71,14 @@ func groupTurnover(c *Cluster, name string) *turnover.Pool {
 			t.groups[all[i].Name] = p
 		}
 	}
-	highest, known := t.named[name]
+	highest, known := t.byName[name]
 	if !known {
 		for _, g := range GroupsNamed(c, name) {
 			if p := t.groups[g.Name]; highest == nil || p.PerDay > highest.PerDay {
 				highest = p
 			}
 		}
-		t.named[name] = highest
+		t.byName[name] = highest
 	}
 	return highest
 }
@@ -97,9 +97,9 @@ func MissingTurnoverNote(c *Cluster, group string) string {
 	case isHistoryMissing(c, err):
 		c.Gaps.AddError(prometheus.AutoscalerFolder, err, missingData, "a Prometheus that scrapes Cluster Autoscaler: --since 24h --prometheus URL")
 		return prefix + "no history of Cluster Autoscaler's metrics was read."
-	case pool.Uncounted != "":
-		c.Gaps.AddText("history of node group "+check.Truncate(group, 200), pool.Uncounted, missingData, "")
-		return prefix + pool.Uncounted + "."
+	case pool.UncountedReason != "":
+		c.Gaps.AddText("history of node group "+check.Truncate(group, 200), pool.UncountedReason, missingData, "")
+		return prefix + pool.UncountedReason + "."
 	}
 	return ""
 }

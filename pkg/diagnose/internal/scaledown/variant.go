@@ -25,19 +25,19 @@ func (c *Cluster) After(edits []change.Edit) (*Cluster, error) {
 	}
 	after := c.copyWithOverlay(&o)
 	after.rescheduled = c.rescheduled || slices.ContainsFunc(edits, func(e change.Edit) bool { return e.Type == change.TypeStrategic || e.Kind == "NodePool" })
-	for _, e := range o.others {
+	for _, e := range o.otherEdits {
 		after.Snap, err = after.Snap.With(e)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", e.Object, err)
 		}
 	}
-	o.others = nil
+	o.otherEdits = nil
 	return after, nil
 }
 
 // With returns a copy of the cluster that has the edited objects of o. The copy has its own simulation budget.
 func (c *Cluster) With(o Overlay) *Cluster {
-	o.others = nil
+	o.otherEdits = nil
 	after := c.copyWithOverlay(&o)
 	after.rescheduled = true
 	after.effort = &Effort{}
@@ -56,13 +56,13 @@ func (c *Cluster) copyWithOverlay(o *Overlay) *Cluster {
 	after.topology = nil
 	after.groups = nil
 	after.fixer = nil
-	after.bars = 0
+	after.constraintChecks = 0
 	after.forecast = nil
 	after.Karpenter = o.Cluster
 	after.Nodes = o.Cluster.Nodes
 	after.PDBs = o.PDBs
 	after.Matching = o.Cluster.PDBs
-	after.karpenters = o.clusterWithEditedController().controllers()
+	after.karpenterControllers = o.clusterWithEditedController().controllers()
 	after.autoscaler = cmp.Or(o.autoscaler, c.autoscaler)
 	return &after
 }

@@ -70,11 +70,11 @@ func FormatDuration(d time.Duration) string {
 	return text
 }
 
-// MostPods is how many pods a finding about a node quotes.
-const MostPods = 8
+// MaxQuotedPods is how many pods a finding about a node quotes.
+const MaxQuotedPods = 8
 
-// MostNamed is how many objects a finding names or quotes before it summarizes the rest.
-const MostNamed = 5
+// MaxNamed is how many objects a finding names or quotes before it summarizes the rest.
+const MaxNamed = 5
 
 // PodController is the object that creates a pod.
 type PodController struct{ Kind, Name string }
@@ -128,12 +128,12 @@ func AppLabel(labels map[string]string) (key, value string, ok bool) {
 
 // ExistsFunc returns a function that reports whether items has an object with a namespace and name.
 func ExistsFunc[T any](items []T, key func(*T) (namespace, name string)) func(namespace, name string) bool {
-	there := make(map[[2]string]bool, len(items))
+	exists := make(map[[2]string]bool, len(items))
 	for i := range items {
 		namespace, name := key(&items[i])
-		there[[2]string{namespace, name}] = true
+		exists[[2]string{namespace, name}] = true
 	}
-	return func(namespace, name string) bool { return there[[2]string{namespace, name}] }
+	return func(namespace, name string) bool { return exists[[2]string{namespace, name}] }
 }
 
 // PodsClause returns "pod NAME" followed by singular if there is one name, and "N pods" followed by plural otherwise.

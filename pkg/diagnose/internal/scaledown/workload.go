@@ -88,7 +88,8 @@ func (c *Cluster) findHPA(o change.Object) *autoscalingv2.HorizontalPodAutoscale
 	return nil
 }
 
-// supportsRollout reports whether w is a Deployment, StatefulSet or DaemonSet. [fix.ReachesPods] tells if a rollout starts by itself.
+// supportsRollout reports whether w is a Deployment, StatefulSet or DaemonSet. See [fix.ReachesPods] for whether a rollout starts by
+// itself.
 func supportsRollout(w *facts.Workload) bool {
 	return slices.Contains([]string{workload.Deployment.Kind, workload.StatefulSet.Kind, workload.DaemonSet.Kind}, w.Kind)
 }
@@ -104,7 +105,7 @@ func (c *Cluster) PatchTemplate(pod *corev1.Pod, spec any, r check.Remedy) check
 		r.Warn(report.CautionPrecondition, "Changing a "+w.Kind+" does not update its running pods. Change the object that owns it, or recreate the pods afterwards.")
 	case supportsRollout(w) && spec != nil:
 		r = c.editTemplate(w, fix.PodSpecPatch(spec), r)
-		r.Cautions = r.Cautions.And(restartOf(w.String()))
+		r.Cautions = r.Cautions.And(restartWarning(w.String()))
 	case c.managerOf(w.Object).Known():
 		r.Cautions = r.Cautions.And(c.managerOf(w.Object).Redirect(w.String()))
 	case supportsRollout(w):
@@ -113,8 +114,8 @@ func (c *Cluster) PatchTemplate(pod *corev1.Pod, spec any, r check.Remedy) check
 	return r
 }
 
-// restartOf returns the caution that a change of their template restarts the pods of some workloads.
-func restartOf(workloads string) report.Cautions {
+// restartWarning returns the warning that changing the template restarts the pods of the named workloads.
+func restartWarning(workloads string) report.Cautions {
 	return report.Cautions{{Kind: report.CautionRestart, Text: "Changing the template restarts the pods of " + workloads + ".", Routine: "This restarts the pods."}}
 }
 

@@ -123,7 +123,7 @@ func TestFloorsOfAPool(t *testing.T) {
 	if got := answer.Summary.Causes; len(got) != 1 || got[0].Nodes != 9 || got[0].Code != report.ShrinkBlockerUnknown {
 		t.Errorf("without prices a cheaper replacement is open for every node: %+v", got)
 	}
-	if found := codesOf(answer.Findings, report.AntiAffinityFloor); len(found) != scaledown.MostAlike+1 || found[scaledown.MostAlike].Headline != "7 more nodes like n0" {
+	if found := codesOf(answer.Findings, report.AntiAffinityFloor); len(found) != scaledown.MaxSameCause+1 || found[scaledown.MaxSameCause].Headline != "7 more nodes like n0" {
 		t.Errorf("got %+v", found)
 	}
 	if f := answer.Capacity[0]; f.Needed != 9 || f.Floors[0].By != "anti-affinity" {
@@ -150,7 +150,7 @@ func TestFloorsOfManyNodes(t *testing.T) {
 	if took := time.Since(start); took > 30*time.Second {
 		t.Errorf("took %v", took)
 	}
-	if found := codesOf(answer.Findings, report.AntiAffinityFloor); len(found) == 0 || len(found) > scaledown.MostOfNodes || len(answer.Summary.Nodes) != 900 {
+	if found := codesOf(answer.Findings, report.AntiAffinityFloor); len(found) == 0 || len(found) > scaledown.MaxNodeFindings || len(answer.Summary.Nodes) != 900 {
 		t.Errorf("%d findings of %d nodes", len(found), len(answer.Summary.Nodes))
 	}
 }

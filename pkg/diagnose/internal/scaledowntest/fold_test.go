@@ -41,24 +41,24 @@ func TestFold(t *testing.T) {
 	}
 	pool := report.Subject{Kind: "NodePool", Name: "a"}
 
-	few := alike(report.PDBBlocks, scaledown.MostOfNodes, other)
-	if got := fold(pool, few); len(got) != scaledown.MostOfNodes {
-		t.Errorf("%d of %d are few, and folded to %d", len(few), scaledown.MostOfNodes, len(got))
+	few := alike(report.PDBBlocks, scaledown.MaxNodeFindings, other)
+	if got := fold(pool, few); len(got) != scaledown.MaxNodeFindings {
+		t.Errorf("%d of %d are few, and folded to %d", len(few), scaledown.MaxNodeFindings, len(got))
 	}
-	if got := fold(pool, alike(report.PDBBlocks, scaledown.MostAlike+1, same)); len(got) != scaledown.MostAlike+1 {
+	if got := fold(pool, alike(report.PDBBlocks, scaledown.MaxSameCause+1, same)); len(got) != scaledown.MaxSameCause+1 {
 		t.Errorf("three of the same are folded to %s", names(got))
 	}
-	if got := fold(pool, alike(report.PDBBlocks, scaledown.MostAlike+2, same)); names(got) != "n00 n01 a" {
+	if got := fold(pool, alike(report.PDBBlocks, scaledown.MaxSameCause+2, same)); names(got) != "n00 n01 a" {
 		t.Errorf("four of the same are folded to %s", names(got))
 	}
-	got := fold(pool, alike(report.PDBBlocks, scaledown.MostOfNodes+1, same))
+	got := fold(pool, alike(report.PDBBlocks, scaledown.MaxNodeFindings+1, same))
 	if names(got) != "n00 n01 a" {
 		t.Fatalf("one more: %s", names(got))
 	}
 	checkDetails(t, got[2:], details{Values: []string{"23 2", "n02 n03 n04 n05 n06 n07 17", "api:nodes/n02", "api:nodes/n06"}, Commands: []string{"kubectl noderes explain node n02"}}, values("api:nodes/n07"))
 
 	// What differs is told, as far as there is room for it.
-	if got := fold(pool, alike(report.PDBBlocks, scaledown.MostOfNodes+2, other)); len(got) != scaledown.MostOfNodes+1 || got[scaledown.MostOfNodes].Subject.Name != "a" {
+	if got := fold(pool, alike(report.PDBBlocks, scaledown.MaxNodeFindings+2, other)); len(got) != scaledown.MaxNodeFindings+1 || got[scaledown.MaxNodeFindings].Subject.Name != "a" {
 		t.Errorf("of those that differ: %s", names(got))
 	}
 	mixed := alike(report.PDBBlocks, 30, func(i int, name string) string {
@@ -75,7 +75,7 @@ func TestFold(t *testing.T) {
 	two := slices.Concat(alike(report.SeveralPDBs, 1, same), alike(report.PDBBlocks, 40, other))
 	two[30].Confidence = report.Likely
 	got = fold(pool, two)
-	if want := scaledown.MostOfNodes/2 + 1 + 1; len(got) != want {
+	if want := scaledown.MaxNodeFindings/2 + 1 + 1; len(got) != want {
 		t.Errorf("%d of two codes, want %d: %s", len(got), want, names(got))
 	}
 	for _, f := range got {
@@ -94,7 +94,7 @@ func TestPoolOfManyNodes(t *testing.T) {
 		w.node("a", name).pod(name, "p-"+name, protected("true"))
 	}
 	answer, _ := w.read(t).NodePool("a")
-	if len(answer.Findings) > 2*scaledown.MostOfNodes {
+	if len(answer.Findings) > 2*scaledown.MaxNodeFindings {
 		t.Errorf("%d findings", len(answer.Findings))
 	}
 	count := map[report.Code]int{}

@@ -61,7 +61,7 @@ func TestNodeGroup(t *testing.T) {
 			}
 			if got := spelled(answer.Findings); c.name != "many nodes alike" && !slices.Equal(got, c.want) {
 				t.Errorf("the group: got %q, want %q", got, c.want)
-			} else if c.name == "many nodes alike" && (len(got) > scaledown.MostOfNodes+2 || !strings.Contains(strings.Join(got, " "), "ca-pod-without-controller@workers")) {
+			} else if c.name == "many nodes alike" && (len(got) > scaledown.MaxNodeFindings+2 || !strings.Contains(strings.Join(got, " "), "ca-pod-without-controller@workers")) {
 				t.Errorf("30 nodes are not folded: %q", got)
 			}
 			bounds, _ := c.world.read(t).GroupBudgets(c.group)

@@ -148,7 +148,7 @@ func TestPodDoNotDisrupt(t *testing.T) {
 		crowd.pod("x", fmt.Sprintf("q%02d", i), protected("true"))
 	}
 	found, _ := ruleCase{world: crowd}.answer(t, report.PodDoNotDisrupt)
-	if len(found) != 1 || len(found[0].Because) != scaledown.MostPods || len(found[0].Remedies[0].Edits) != 41 {
+	if len(found) != 1 || len(found[0].Because) != scaledown.MaxQuotedPods || len(found[0].Remedies[0].Edits) != 41 {
 		t.Fatalf("%+v", found)
 	}
 	checkDetails(t, found, values("41", "35"), details{})

@@ -51,8 +51,8 @@ type entry struct {
 	pattern func() *regexp.Regexp
 }
 
-// Load returns the table in data/NAME.yaml. It is parsed on first use and each pattern is compiled when it is
-// first tried, because most runs need none of them. A test parses every table.
+// Load returns the table in data/NAME.yaml. The file is parsed on first use and each pattern is compiled when it is first tried, because
+// most commands need none of them. An invalid file causes a panic, so a test parses every table.
 func Load(name string) *Table {
 	return &Table{sync.OnceValue(func() []entry {
 		var list []Signature
@@ -87,16 +87,16 @@ type Match struct {
 	Groups []string
 }
 
-// Match returns the first signature that matches the message.
+// Match returns the first signature that matches the message, with the pattern's groups substituted into its texts.
 func (t *Table) Match(message string) (Match, bool) {
 	message = strings.ReplaceAll(message, `\"`, `"`) // runtimes and logs escape the messages that they pass on
 	for _, e := range t.entries() {
 		re := e.pattern()
-		at := re.FindStringSubmatchIndex(message)
-		if at == nil {
+		indexes := re.FindStringSubmatchIndex(message)
+		if indexes == nil {
 			continue
 		}
-		expand := func(template string) string { return string(re.ExpandString(nil, template, message, at)) }
+		expand := func(template string) string { return string(re.ExpandString(nil, template, message, indexes)) }
 		m := Match{Signature: e.Signature, Groups: re.FindStringSubmatch(message)}
 		m.Key = expand(e.Key)
 		m.Headline = check.Headline(expand(e.Headline))
@@ -117,8 +117,8 @@ func (t *Table) Is(message string, reason report.Reason) bool {
 	return ok && m.Reason == reason
 }
 
-// Describe gives a finding the match's reason, key, headline and short fix, and caps its confidence.
-func (m Match) Describe(f *check.Finding) {
+// ApplyTo copies the match's reason, key, headline and short fix to a finding, and caps the finding's confidence.
+func (m Match) ApplyTo(f *check.Finding) {
 	f.Reason = m.Reason
 	f.Key = m.Key
 	f.Headline = m.Headline

@@ -5,80 +5,83 @@ import (
 	"time"
 )
 
-// baseline is how the subject did before the fix, as far as that is known.
+// baseline is the state of the watched pod or workload before the fix, as far as it is known.
 type baseline struct {
-	// failure is the earlier failure that took longest, nil if none was seen. replaced: it happened under another spec.
-	failure  *End
-	replaced bool
-	// sameTemplate: the latest template has failed before the watch.
-	sameTemplate bool
-	// old are the pods of earlier revisions, and previous those of them that the latest revision replaced.
-	old, previous []*Pod
+	// failure is the earlier failure that took longest to occur, or nil. failedUnderOtherSpec is set if the spec has changed since.
+	failure              *Failure
+	failedUnderOtherSpec bool
+	// latestTemplateFailed is set if the latest template already failed before the watch.
+	latestTemplateFailed bool
+	// oldPods are the pods of all earlier revisions. previousPods are those that the latest revision replaced.
+	oldPods, previousPods []*Pod
 }
 
+// baseline returns what is known from before the fix: the old pods, and the earlier failure that took longest to occur.
 func (l *Log) baseline() baseline {
-	b := baseline{old: l.pods(false)}
-	take := func(e *End, replaced bool) {
-		if e.Container != "" && (b.failure == nil || e.Lasted() > b.failure.Lasted()) {
-			b.failure = e
-			b.replaced = replaced
+	b := baseline{oldPods: l.podsByRevision(false)}
+	keepIfSlowest := func(failure *Failure, underOtherSpec bool) {
+		if failure.Container != "" && (b.failure == nil || failure.RunTime() > b.failure.RunTime()) {
+			b.failure = failure
+			b.failedUnderOtherSpec = underOtherSpec
 		}
 	}
-	for _, p := range b.old {
-		for i := range p.Ends {
-			take(&p.Ends[i], true)
+	for _, p := range b.oldPods {
+		for i := range p.Failures {
+			keepIfSlowest(&p.Failures[i], true)
 		}
-		if p.WasLive && (l.Previous == nil || p.template() == l.Previous.Name) {
-			b.previous = append(b.previous, p)
+		if p.WasLive && (l.Previous == nil || p.templateName() == l.Previous.Name) {
+			b.previousPods = append(b.previousPods, p)
 		}
 	}
-	for _, p := range l.pods(true) {
-		for i := range p.Ends {
-			if e := &p.Ends[i]; e.Earlier {
-				take(e, p.Resized)
-				b.sameTemplate = b.sameTemplate || (e.Container != "" && !p.Resized)
+	for _, p := range l.podsByRevision(true) {
+		for i := range p.Failures {
+			if failure := &p.Failures[i]; failure.BeforeFix {
+				keepIfSlowest(failure, p.Resized)
+				b.latestTemplateFailed = b.latestTemplateFailed || (failure.Container != "" && !p.Resized)
 			}
 		}
 	}
-	if l.StoredFailure != nil {
-		take(l.StoredFailure, false)
+	if l.DeletedPodFailure != nil {
+		keepIfSlowest(l.DeletedPodFailure, false)
 	}
 	for _, job := range l.Jobs {
-		if job.Failed == "" || (!job.Earlier && job.Revision == l.Rollout.Revision) {
+		if job.Failed == "" || (!job.BeforeFix && job.Revision == l.Rollout.Revision) {
 			continue
 		}
-		b.sameTemplate = b.sameTemplate || job.Earlier
+		b.latestTemplateFailed = b.latestTemplateFailed || job.BeforeFix
 		if b.failure == nil { // its pods are gone
-			b.failure = &End{Reason: job.Failed}
+			b.failure = &Failure{Reason: job.Failed}
 		}
 	}
 	return b
 }
 
-func (b baseline) lasted() time.Duration {
+// timeToFailure returns how long the container ran before its earlier failure, or 0 if no failure is known.
+func (b baseline) timeToFailure() time.Duration {
 	if b.failure == nil {
 		return 0
 	}
-	return b.failure.Lasted()
+	return b.failure.RunTime()
 }
 
-// killed reports whether the container is known to have been OOMKilled before.
-func (b baseline) killed(container string) bool {
+// wasOOMKilled reports whether the container is known to have been OOMKilled before.
+func (b baseline) wasOOMKilled(container string) bool {
 	return b.failure != nil && b.failure.OOM() && b.failure.Container == container
 }
 
 // healthy reports whether pods of the previous revision were seen, and all were Ready without a failure.
 func (b baseline) healthy() bool {
-	return len(b.previous) > 0 && !slices.ContainsFunc(b.previous, func(p *Pod) bool { return !p.Ready || p.hasFailed() })
+	return len(b.previousPods) > 0 && !slices.ContainsFunc(b.previousPods, func(p *Pod) bool { return !p.Ready || p.hasFailed() })
 }
 
-// stillHealthy reports whether such pods keep running beside the new ones, which excludes a cause that affects both.
+// stillHealthy reports whether healthy pods of the previous revision still run beside the new ones. That excludes a cause that affects both
+// revisions.
 func (b baseline) stillHealthy() bool {
-	return b.healthy() && slices.ContainsFunc(b.previous, func(p *Pod) bool { return p.Live })
+	return b.healthy() && slices.ContainsFunc(b.previousPods, func(p *Pod) bool { return p.Live })
 }
 
-// neededAfter is how long to watch for a failure that took so long: twice that. Beyond a day, which covers a daily peak, a quarter more
-// is enough.
-func neededAfter(lasted time.Duration) time.Duration {
-	return min(2*lasted, max(day, lasted+lasted/4))
+// requiredWatchTime returns how long to watch to rule out a failure that occurred after timeToFailure: twice as long. Beyond a day, which
+// covers a daily peak, 25% longer is enough.
+func requiredWatchTime(timeToFailure time.Duration) time.Duration {
+	return min(2*timeToFailure, max(day, timeToFailure+timeToFailure/4))
 }

@@ -15,52 +15,53 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// observeRevisions finds the latest revision, and the one that it replaced: the newest whose pods were Ready or failed, or else its
-// predecessor. A revision that was superseded before it ran is no baseline.
+// observeRevisions records when the latest revision was created, and which revision it replaced. That is the newest one whose pods were
+// Ready or failed, or else the direct predecessor. A revision that was superseded before it ran is not a useful baseline.
 func (l *Log) observeRevisions(all []facts.Revision) {
 	l.Previous = nil
-	l.older = nil
-	l.changed = time.Time{}
+	l.olderRevisions = nil
+	l.revisionCreated = time.Time{}
 	latest := slices.IndexFunc(all, func(r facts.Revision) bool {
 		return len(facts.PodSpecDifferences(r.Spec, &l.Workload.Template.Spec)) == 0
 	})
 	if latest >= 0 {
-		l.changed = all[latest].Created
+		l.revisionCreated = all[latest].Created
 		all = slices.Delete(slices.Clone(all), latest, latest+1)
 	}
-	old := l.pods(false)
-	for _, ran := range []func(*Pod) bool{(*Pod).served, (*Pod).hasFailed} {
+	old := l.podsByRevision(false)
+	for _, ran := range []func(*Pod) bool{(*Pod).wasServing, (*Pod).hasFailed} {
 		for i, r := range all {
-			if slices.ContainsFunc(old, func(p *Pod) bool { return p.template() == r.Name && ran(p) }) && l.adjacent(all, i) {
+			if slices.ContainsFunc(old, func(p *Pod) bool { return p.templateName() == r.Name && ran(p) }) && l.mayBePrevious(all, i) {
 				l.Previous = &all[i]
-				l.older = all[i+1:]
+				l.olderRevisions = all[i+1:]
 				return
 			}
 		}
 	}
 	if len(all) > 0 {
 		l.Previous = &all[0]
-		l.older = all[1:]
+		l.olderRevisions = all[1:]
 	}
 }
 
-// adjacent reports whether a revision is the predecessor or was still running. Others have only leftover pods.
-func (l *Log) adjacent(earlier []facts.Revision, i int) bool {
-	return i == 0 || slices.ContainsFunc(l.Pods, func(p Pod) bool { return p.template() == earlier[i].Name && p.WasLive })
+// mayBePrevious reports whether earlier[i] directly precedes the latest revision, or still had live pods during the watch. Other revisions
+// have only leftover pods.
+func (l *Log) mayBePrevious(earlier []facts.Revision, i int) bool {
+	return i == 0 || slices.ContainsFunc(l.Pods, func(p Pod) bool { return p.templateName() == earlier[i].Name && p.WasLive })
 }
 
-func (p *Pod) template() string { return cmp.Or(p.Template, p.Revision) }
-func (p *Pod) served() bool     { return p.WasLive && p.Ready }
-func (p *Pod) hasFailed() bool  { return len(p.Ends) > 0 }
+func (p *Pod) templateName() string { return cmp.Or(p.Template, p.Revision) }
+func (p *Pod) wasServing() bool     { return p.WasLive && p.Ready }
+func (p *Pod) hasFailed() bool      { return len(p.Failures) > 0 }
 
-// differences are the fields that the latest change set. Without an earlier template, the limits of an old pod stand in. It is false if
-// neither is known.
-func (l *Log) differences() ([]facts.Difference, bool) {
+// latestChanges returns the fields that the latest revision changed. Without an earlier template, it compares the limits of an old pod with
+// those of a new one. It returns false if the changes are unknown.
+func (l *Log) latestChanges() ([]facts.Difference, bool) {
 	if l.Previous != nil {
 		return facts.PodSpecDifferences(l.Previous.Spec, &l.Workload.Template.Spec), true
 	}
-	old := l.pods(false)
-	latest := l.pods(true)
+	old := l.podsByRevision(false)
+	latest := l.podsByRevision(true)
 	if len(latest) == 0 {
 		return nil, false
 	}
@@ -69,12 +70,12 @@ func (l *Log) differences() ([]facts.Difference, bool) {
 	if len(old) > 0 {
 		before = old[len(old)-1].Containers
 	}
-	limits := slices.DeleteFunc(facts.PodSpecDifferences(specOf(before), specOf(now.Containers)), func(d facts.Difference) bool { return d.Kind != facts.OfResources })
+	limits := slices.DeleteFunc(facts.PodSpecDifferences(specWithLimits(before), specWithLimits(now.Containers)), func(d facts.Difference) bool { return d.Kind != facts.ResourcesDifference })
 	return limits, len(limits) > 0
 }
 
-// specOf has the limits of the containers, and nothing else.
-func specOf(containers []Container) *corev1.PodSpec {
+// specWithLimits returns a pod spec that has only the names and limits of the containers.
+func specWithLimits(containers []Container) *corev1.PodSpec {
 	spec := &corev1.PodSpec{}
 	for _, container := range containers {
 		limits := corev1.ResourceList{}
@@ -93,47 +94,49 @@ func specOf(containers []Container) *corev1.PodSpec {
 	return spec
 }
 
-// limits are the limit of a container before the latest revision and in it, in bytes or millicores. 0 is none.
-type limits struct {
+// limitChange is a container's limit before the latest revision and in it, in bytes or millicores. 0 means unlimited.
+type limitChange struct {
 	before, now uint64
 	known       bool
 }
 
-func (l limits) raised() bool  { return l.known && isLower(l.before, l.now) }
-func (l limits) lowered() bool { return l.known && isLower(l.now, l.before) }
+func (l limitChange) raised() bool  { return l.known && isLower(l.before, l.now) }
+func (l limitChange) lowered() bool { return l.known && isLower(l.now, l.before) }
 
 // isLower compares two limits, of which 0 is unlimited.
 func isLower(a, b uint64) bool { return a > 0 && (b == 0 || a < b) }
 
-func (v *Verdict) limitsOf(container *Container) (memory, cpu limits) {
+// limitChanges returns the container's memory and CPU limits before and after the latest change.
+func (v *Verdict) limitChanges(container *Container) (memory, cpu limitChange) {
 	milli := uint64(max(container.MilliCPU, 0))
-	memory = limits{before: container.MemoryLimit, now: container.MemoryLimit, known: v.changeKnown}
-	cpu = limits{before: milli, now: milli, known: v.changeKnown}
+	memory = limitChange{before: container.MemoryLimit, now: container.MemoryLimit, known: v.changeKnown}
+	cpu = limitChange{before: milli, now: milli, known: v.changeKnown}
 	for _, d := range v.changes {
 		if d.Container != container.Name || !d.Limit {
 			continue
 		}
 		switch before, now := d.Amounts(); d.Resource {
 		case corev1.ResourceMemory:
-			memory.before = whole(before)
-			memory.now = whole(now)
+			memory.before = roundToUint(before)
+			memory.now = roundToUint(now)
 		case corev1.ResourceCPU:
-			cpu.before = whole(1000 * before)
-			cpu.now = whole(1000 * now)
+			cpu.before = roundToUint(1000 * before)
+			cpu.now = roundToUint(1000 * now)
 		}
 	}
 	return memory, cpu
 }
 
-func whole(amount float64) uint64 { return uint64(min(max(amount+0.5, 0), 1<<62)) }
+// roundToUint rounds amount to the nearest integer, clamped to a range that cannot overflow.
+func roundToUint(amount float64) uint64 { return uint64(min(max(amount+0.5, 0), 1<<62)) }
 
-// unchanged reports whether the latest template is one that failed before the watch, or differs from its predecessor in nothing that
-// was read.
-func (v *Verdict) unchanged() bool {
+// templateUnchanged reports whether no fix was applied: the latest template already failed before the watch, or equals its predecessor in
+// all compared fields.
+func (v *Verdict) templateUnchanged() bool {
 	if v.State == report.StateWorse {
 		return false
 	}
-	if v.before.sameTemplate || v.failedLongAfterChange() {
+	if v.before.latestTemplateFailed || v.failedLongAfterChange() {
 		return true
 	}
 	if v.changeKnown {
@@ -142,52 +145,53 @@ func (v *Verdict) unchanged() bool {
 	return v.failed() && len(v.log.Jobs) > 1 // the Jobs share one template
 }
 
-// failedLongAfterChange reports whether a pod failed before the watch, and no change preceded the watch.
+// failedLongAfterChange reports whether the pod failed before the watch, and is so old that no recent change can have created it.
 func (v *Verdict) failedLongAfterChange() bool {
-	if v.end == nil || v.Pod.Resized || !v.end.At.Before(v.log.Started) {
+	if v.decidingFailure == nil || v.Pod.Resized || !v.decidingFailure.At.Before(v.log.Started) {
 		return false
 	}
 	return v.log.Started.Sub(v.Pod.Created) > time.Hour
 }
 
-// changeFigure shows what differs from the template that the latest one replaced.
+// changeFigure returns the "applied" row, which shows how the latest template differs from the previous one, or nil.
 func (v *Verdict) changeFigure() []report.Figure {
-	noArrival := v.noChangeArrived()
+	pendingSync := v.pendingSyncText()
 	switch {
 	case v.Reason == NotSynced:
 		return nil
-	case noArrival != "" && v.failed() && (v.unchanged() || len(v.changes) == 0):
-		return []report.Figure{{Name: "applied", Text: noArrival}}
-	case v.unchanged() && (v.before.failure != nil || v.failed()):
+	case pendingSync != "" && v.failed() && (v.templateUnchanged() || len(v.changes) == 0):
+		return []report.Figure{{Name: "applied", Text: pendingSync}}
+	case v.templateUnchanged() && (v.before.failure != nil || v.failed()):
 		return []report.Figure{{Name: "applied", Text: "no change: same resources, images, args and env as at the failure"}}
-	case v.unchanged():
+	case v.templateUnchanged():
 		return []report.Figure{{Name: "applied", Text: "no change: resources, images, args and env are those of the previous revision"}}
 	case len(v.changes) == 0:
 		return nil
 	}
 	text := v.describeChanges()
-	if noArrival != "" && v.failed() {
-		text += "; since then, " + noArrival
+	if pendingSync != "" && v.failed() {
+		text += "; since then, " + pendingSync
 	}
 	return []report.Figure{{Name: "applied", Text: text}}
 }
 
-// describeChanges lists the first changes. A request that moves like its limit shares the values with it.
+// describeChanges lists the first few changed fields. If a request and its limit have the same old and new values, the values are printed
+// once.
 func (v *Verdict) describeChanges() string {
 	const maxNamed = 3
-	several := slices.ContainsFunc(v.log.Pods, func(p Pod) bool { return len(p.Containers) > 1 })
-	named := v.changes[:min(len(v.changes), maxNamed)]
+	multiContainer := slices.ContainsFunc(v.log.Pods, func(p Pod) bool { return len(p.Containers) > 1 })
+	listed := v.changes[:min(len(v.changes), maxNamed)]
 	var parts []string
-	for i, d := range named {
+	for i, d := range listed {
 		text := check.Truncate(d.Field, 60)
-		if followedByTwin := i+1 < len(named) && movesAlike(d, named[i+1]); followedByTwin {
+		if sharesValuesWithNext := i+1 < len(listed) && isSameResourceChange(d, listed[i+1]); sharesValuesWithNext {
 			parts = append(parts, text)
 			continue
 		}
-		if hasShortValues := d.Kind <= facts.OfImage; hasShortValues {
+		if hasShortValues := d.Kind <= facts.ImageDifference; hasShortValues {
 			text += " " + shortValue(d.Old) + " → " + shortValue(d.New)
 		}
-		if several && d.Container != "" {
+		if multiContainer && d.Container != "" {
 			text += " in " + d.Container
 		}
 		parts = append(parts, text)
@@ -198,12 +202,13 @@ func (v *Verdict) describeChanges() string {
 	return strings.Join(parts, ", ")
 }
 
-func movesAlike(left, right facts.Difference) bool {
-	sameResource := left.Kind == facts.OfResources && left.Container == right.Container && left.Resource == right.Resource
+// isSameResourceChange reports whether two fields of one container's resource changed from the same old value to the same new value.
+func isSameResourceChange(left, right facts.Difference) bool {
+	sameResource := left.Kind == facts.ResourcesDifference && left.Container == right.Container && left.Resource == right.Resource
 	return sameResource && left.Old == right.Old && left.New == right.New
 }
 
-// shortValue is an amount, or an image without its registry and path.
+// shortValue returns a quantity or an image for display, without the image's registry and path. It returns "none" for an empty value.
 func shortValue(value string) string {
 	return cmp.Or(check.Truncate(value[strings.LastIndexByte(value, '/')+1:], 40), "none")
 }

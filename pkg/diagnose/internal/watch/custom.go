@@ -10,8 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// observeCustom infers the rollout of a controller whose object is not read. Its template is not known, so every pod counts as new, and
-// a pod that it creates restarts the watched time. The rollout timeout bounds that.
+// observeCustom infers the rollout of a custom controller from its pods, because its object is not read. Its template is unknown, so every
+// pod counts as updated, and each new pod restarts the watched time until the rollout timeout.
 func (l *Log) observeCustom(pods []corev1.Pod) error {
 	l.Rollout = facts.RolloutOfPods(pods)
 	if l.Subject == "" && l.Rollout.Updated == 0 {

@@ -12,20 +12,20 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// observeDenial finds the API server's rejection of a pod of the latest template. ReplicaSets have a condition for it, and the other
-// controllers only an event.
+// observeDenial records why the API server rejects pods of the latest template, if it does. A ReplicaSet reports that in a condition, and
+// the other controllers only in an event.
 func (l *Log) observeDenial(s *snapshot.Snapshot, pods []corev1.Pod) {
 	l.denial = facts.Denial{}
 	terminating := slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.DeletionTimestamp != nil })
-	if !l.closed && (terminating || l.Quiet.IsZero()) {
-		l.Quiet = l.Now
+	if !l.closed && (terminating || l.LastTerminating.IsZero()) {
+		l.LastTerminating = l.Now
 	}
-	kind, names := l.creators(s)
+	kind, names := l.podCreators(s)
 	var event *corev1.Event
 	for _, e := range s.EventsFor("FailedCreate") {
-		of := e.InvolvedObject
-		ofCreator := of.Kind == kind && of.Namespace == l.Ref.Namespace && slices.Contains(names, of.Name)
-		if ofCreator && (event == nil || facts.LastSeen(*e).After(facts.LastSeen(*event))) {
+		involved := e.InvolvedObject
+		fromCreator := involved.Kind == kind && involved.Namespace == l.Ref.Namespace && slices.Contains(names, involved.Name)
+		if fromCreator && (event == nil || facts.LastSeen(*e).After(facts.LastSeen(*event))) {
 			event = e
 		}
 	}
@@ -46,8 +46,8 @@ func (l *Log) observeDenial(s *snapshot.Snapshot, pods []corev1.Pod) {
 	}
 }
 
-// creators are the objects that create the pods of the latest template.
-func (l *Log) creators(s *snapshot.Snapshot) (kind string, names []string) {
+// podCreators returns the kind and names of the objects that create the pods of the latest template.
+func (l *Log) podCreators(s *snapshot.Snapshot) (kind string, names []string) {
 	switch owner := l.Workload; {
 	case l.isCronJob():
 		for _, run := range l.Rollout.Runs {
@@ -69,6 +69,7 @@ func (l *Log) creators(s *snapshot.Snapshot) (kind string, names []string) {
 	return l.Workload.Kind, []string{l.Workload.Name}
 }
 
+// replicaFailure returns the message of the ReplicaSet's FailedCreate condition, or "".
 func replicaFailure(set *appsv1.ReplicaSet) string {
 	if set == nil {
 		return ""
@@ -81,33 +82,33 @@ func replicaFailure(set *appsv1.ReplicaSet) string {
 	return ""
 }
 
-// stillDenied reports whether a rejection at that time was of the latest template, and no pod has been created since.
+// stillDenied reports whether a rejection at the given time concerned the latest template, and no pod has been created since.
 func (l *Log) stillDenied(at time.Time) bool {
 	createdSince := slices.ContainsFunc(l.Pods, func(p Pod) bool { return p.Revision == l.Rollout.Revision && !p.Created.Before(at) })
-	return !l.Rollout.Done && !at.Before(l.changed) && !createdSince
+	return !l.Rollout.Done && !at.Before(l.revisionCreated) && !createdSince
 }
 
-// denied ends the watch if no retry can create the new pods.
-func (v *Verdict) denied() bool {
+// failIfDenied fails the verdict if the API server rejects the new pods and no retry can succeed. It reports whether the verdict is final.
+func (v *Verdict) failIfDenied() bool {
 	// A quota is freed a moment after a pod is gone, and the controller may then be waiting for its next attempt.
 	const (
 		quotaLag    = 3 * time.Second
 		longestWait = 2 * time.Minute
 	)
 	l := v.log
-	quiet := later(l.Quiet, l.Progressed)
-	quotaStaysFull := l.denial.ByQuota && l.deniedAt.After(quiet.Add(quotaLag))
-	persists := l.denial.By != "" && l.Now.Sub(quiet) >= longestWait
-	if l.RolledOut.IsZero() && (l.denial.Lasting || quotaStaysFull || persists) {
+	lastActivity := later(l.LastTerminating, l.Progressed)
+	quotaStaysFull := l.denial.ByQuota && l.deniedAt.After(lastActivity.Add(quotaLag))
+	persists := l.denial.DeniedBy != "" && l.Now.Sub(lastActivity) >= longestWait
+	if l.RolledOut.IsZero() && (l.denial.Permanent || quotaStaysFull || persists) {
 		v.fail(RolloutStuck, nil, nil)
 	}
 	return v.Final
 }
 
-// deniedFor reports whether a changed field can be what a policy denies.
-func (s symptom) deniedFor(d facts.Difference) bool {
-	if d.Kind == facts.OfResources {
+// canCauseDenial reports whether the changed field can be the reason why a policy rejects the new pods.
+func (s symptom) canCauseDenial(d facts.Difference) bool {
+	if d.Kind == facts.ResourcesDifference {
 		return s.log.denial.ConcernsResources()
 	}
-	return !s.resized || !s.log.denial.ConcernsResources()
+	return !s.resourcesChanged || !s.log.denial.ConcernsResources()
 }

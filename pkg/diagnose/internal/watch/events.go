@@ -15,7 +15,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// observeEvents finds the time to failure of pods that are gone. Their Started events outlive them by an hour, and count the restarts.
+// observeEvents records the time to failure of deleted pods. Their Started events outlive them by an hour, and count the restarts.
 func (l *Log) observeEvents(s *snapshot.Snapshot) {
 	harmless := map[types.UID]bool{}
 	for _, e := range s.EventsFor("SandboxChanged", "Killing") {
@@ -31,7 +31,7 @@ func (l *Log) observeEvents(s *snapshot.Snapshot) {
 		}
 		if lasted, restarted := meanRun(e); restarted {
 			at := facts.LastSeen(*e).UTC()
-			l.rememberFailure(pod.Name, End{Container: container, Started: at.Add(-lasted), At: at, Earlier: true})
+			l.rememberFailure(pod.Name, Failure{Container: container, Started: at.Add(-lasted), At: at, BeforeFix: true})
 		}
 	}
 }
@@ -42,8 +42,9 @@ func isHarmlessStop(e corev1.Event) bool {
 	return slices.Contains([]report.Reason{"DefinitionChanged", "ResizeRestart", "SandboxChanged"}, m.Reason)
 }
 
-// longestMeanRun is the longest of the mean run times in a container's Started events; "" is any container. The pod's status has only the
-// last run. [Log.observeEvents] will find the same time once a fix has replaced the pod.
+// longestMeanRun returns the longest mean run time that the container's Started events show. An empty container name matches all
+// containers. Events are used because the pod's status has only the last run, and so that the result matches that of [Log.observeEvents]
+// after a fix has replaced the pod.
 func longestMeanRun(pod *facts.Pod, container string) time.Duration {
 	if slices.ContainsFunc(pod.PodEvents("SandboxChanged", "Killing"), isHarmlessStop) {
 		return 0
@@ -63,7 +64,8 @@ func (l *Log) ownsGonePod(pod corev1.ObjectReference) bool {
 	return pod.Namespace == l.Ref.Namespace && !exists && l.couldOwn(pod.Name)
 }
 
-// meanRun is the average time between the starts that an event counts, without the kubelet's default back-off.
+// meanRun returns the mean time between the starts that an event counts, minus the kubelet's default back-off. It returns false if the
+// container has not restarted.
 func meanRun(started *corev1.Event) (time.Duration, bool) {
 	const (
 		firstBackOff = 10 * time.Second
@@ -90,20 +92,21 @@ func meanRun(started *corev1.Event) (time.Duration, bool) {
 	return max(total/restarts, 0).Round(time.Second), true
 }
 
-// rememberFailure keeps the failure of a gone pod that took longest.
-func (l *Log) rememberFailure(pod string, e End) {
-	allSoFar := l.StoredFailure == nil || l.FailedBeforePrevious
-	l.FailedBeforePrevious = allSoFar && l.predatesPrevious(pod, e.At)
-	if l.StoredFailure == nil || e.Lasted() >= l.StoredFailure.Lasted() {
-		l.StoredFailure = &e
+// rememberFailure records the failure of a deleted pod if it took at least as long to occur as the stored one. It also tracks whether all
+// such failures predate the previous revision.
+func (l *Log) rememberFailure(pod string, failure Failure) {
+	allPredatedSoFar := l.DeletedPodFailure == nil || l.FailedBeforePrevious
+	l.FailedBeforePrevious = allPredatedSoFar && l.predatesPrevious(pod, failure.At)
+	if l.DeletedPodFailure == nil || failure.RunTime() >= l.DeletedPodFailure.RunTime() {
+		l.DeletedPodFailure = &failure
 	}
 }
 
-// predatesPrevious reports whether a pod that failed at a moment had an older revision than Previous. During a rollout it can fail after
-// Previous was created, but a Deployment's pods are named after their revision.
+// predatesPrevious reports whether a pod that failed at the given time belongs to a revision older than l.Previous. Such a pod can still
+// fail after l.Previous was created, so its name, which starts with its ReplicaSet's, is checked too.
 func (l *Log) predatesPrevious(pod string, at time.Time) bool {
-	if len(l.older) == 0 {
+	if len(l.olderRevisions) == 0 {
 		return false
 	}
-	return at.Before(l.Previous.Created) || slices.ContainsFunc(l.older, func(r facts.Revision) bool { return strings.HasPrefix(pod, r.Name+"-") })
+	return at.Before(l.Previous.Created) || slices.ContainsFunc(l.olderRevisions, func(r facts.Revision) bool { return strings.HasPrefix(pod, r.Name+"-") })
 }

@@ -17,17 +17,17 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Excuse downgrades the findings about failures from before the watch, which the watch has since tested.
-func (l *Log) Excuse(pod *facts.Pod, findings []check.Finding) []check.Finding {
-	p := l.entry(pod)
+// DowngradePastFailures marks findings about OOM kills and exits from before the fix as past and informational, and drops their fixes.
+func (l *Log) DowngradePastFailures(pod *facts.Pod, findings []check.Finding) []check.Finding {
+	p := l.entryOf(pod)
 	for i, f := range findings {
-		sameContainer := func(e End) bool { return cmp.Or(f.Subject.Container, e.Container) == e.Container }
+		sameContainer := func(failure Failure) bool { return cmp.Or(f.Subject.Container, failure.Container) == failure.Container }
 		aboutExit := f.Category() == report.CategoryOOMKill || f.Category() == report.CategoryTerminated
-		if !aboutExit || slices.ContainsFunc(p.Ends, func(e End) bool { return sameContainer(e) && !e.Earlier }) {
+		if !aboutExit || slices.ContainsFunc(p.Failures, func(failure Failure) bool { return sameContainer(failure) && !failure.BeforeFix }) {
 			continue
 		}
 		container := cmp.Or(p.Container(f.Subject.Container), &Container{})
-		earlierExit := !f.Code.Has(report.ChildProcess) && slices.ContainsFunc(p.Ends, sameContainer)
+		earlierExit := !f.Code.Has(report.ChildProcess) && slices.ContainsFunc(p.Failures, sameContainer)
 		if container.Kills <= container.KillsBefore && (container.Kills > 0 || earlierExit) {
 			findings[i].Severity = report.Info
 			findings[i].Past = true
@@ -37,24 +37,25 @@ func (l *Log) Excuse(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	return findings
 }
 
-func (l *Log) entry(pod *facts.Pod) *Pod {
+// entryOf returns the log's entry for the pod, or an empty entry if there is none.
+func (l *Log) entryOf(pod *facts.Pod) *Pod {
 	if i := slices.IndexFunc(l.Pods, func(p Pod) bool { return p.UID == pod.Object.UID && p.Name == pod.Object.Name }); i >= 0 {
 		return &l.Pods[i]
 	}
 	return &Pod{}
 }
 
-// IsProblem reports whether a finding of the rules keeps a pod from counting as fixed. A busy node alone does not: a pod that
-// suffers from it has a finding of its own.
+// IsProblem reports whether a finding prevents a pod from counting as fixed. A busy node alone does not, because an affected pod has a
+// finding of its own.
 func IsProblem(f check.Finding) bool {
 	return f.Severity != report.Info && f.Plays() == report.RoleCause && f.Code != report.NodeCPUBusy
 }
 
-// ToExplain are the pods that the rules should see, the one that decides first. Else that is the one with the highest peak, which a
-// lower limit has to hold. Pods of earlier revisions matter only if the rollout has stopped short of them.
-func (v *Verdict) ToExplain(limit int) []*Pod {
+// PodsToExplain returns up to limit pods to run the rules on. The pod that decided the verdict comes first, and then those with the highest
+// memory peak, which a lower limit must fit. Pods of earlier revisions are returned only if the rollout never replaced them.
+func (v *Verdict) PodsToExplain(limit int) []*Pod {
 	var pods []*Pod
-	for _, p := range v.log.pods(true) {
+	for _, p := range v.log.podsByRevision(true) {
 		selected := p.Live && (p.sampled() || len(pods) < limit)
 		if selected || (v.Reason == Completed && !p.hasFailed()) {
 			pods = append(pods, p)
@@ -71,8 +72,8 @@ func (v *Verdict) ToExplain(limit int) []*Pod {
 	case v.failed():
 		pods = nil
 	case v.Reason == RolloutIncomplete && v.Final && v.log.RolledOut.IsZero():
-		pods = slices.DeleteFunc(slices.Clone(v.before.old), func(p *Pod) bool { return !p.Live })
-		slices.SortStableFunc(pods, func(left, right *Pod) int { return len(right.Ends) - len(left.Ends) })
+		pods = slices.DeleteFunc(slices.Clone(v.before.oldPods), func(p *Pod) bool { return !p.Live })
+		slices.SortStableFunc(pods, func(left, right *Pod) int { return len(right.Failures) - len(left.Failures) })
 	}
 	if v.Pod != nil {
 		pods = slices.Insert(slices.DeleteFunc(pods, func(p *Pod) bool { return p == v.Pod }), 0, v.Pod)
@@ -80,9 +81,10 @@ func (v *Verdict) ToExplain(limit int) []*Pod {
 	return pods[:min(len(pods), limit)]
 }
 
-// Weigh lets a problem that the rules found overrule the samples, and reports whether it did. A pod that is still starting is left alone.
-func (v *Verdict) Weigh(pod *facts.Pod, findings []check.Finding) bool {
-	p := v.log.entry(pod)
+// ApplyFindings fails the verdict if the pod's findings or logs show a problem that the samples missed, and reports whether it did. It
+// ignores a pod that is still starting.
+func (v *Verdict) ApplyFindings(pod *facts.Pod, findings []check.Finding) bool {
+	p := v.log.entryOf(pod)
 	if v.Reason == NotSynced {
 		return false
 	}
@@ -100,7 +102,7 @@ func (v *Verdict) Weigh(pod *facts.Pod, findings []check.Finding) bool {
 		return false
 	}
 	if i < 0 {
-		return p.Revision == v.log.Rollout.Revision && v.weighLogs(pod, p)
+		return p.Revision == v.log.Rollout.Revision && v.failIfOutOfMemoryLogged(pod, p)
 	}
 	f := findings[i]
 	reason := FindingRemains
@@ -117,31 +119,31 @@ func (v *Verdict) Weigh(pod *facts.Pod, findings []check.Finding) bool {
 		container = nil // the finding cannot be attributed to a changed limit
 	}
 	v.growth = Growth{}
-	v.load = load{}
+	v.contention = contention{}
 	v.fail(reason, p, container)
 	if reason == FindingRemains && p.Revision == v.log.Rollout.Revision {
-		v.weighLogs(pod, p) // a logged out-of-memory error can link the finding to a lowered memory limit
+		v.failIfOutOfMemoryLogged(pod, p) // a logged out-of-memory error can link the finding to a lowered memory limit
 	}
 	return true
 }
 
-// Add adds the finding of the watch to those of the rules, unless one of them explains the failure. c is nil without a pod.
-func (v *Verdict) Add(pod *facts.Pod, findings []check.Finding) []check.Finding {
+// AddFinding appends the watch's own finding to the findings of the rules, unless one of them already explains the failure. pod may be nil.
+func (v *Verdict) AddFinding(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	explained := slices.ContainsFunc(findings, IsProblem)
 	switch {
 	case v.State == report.StateFixed:
-		return append(findings, v.finding(report.NothingHappened, v.confidence()))
+		return append(findings, v.newFinding(report.NothingHappened, v.fixedConfidence()))
 	case v.State == report.StateTooEarly:
-		f := v.finding(report.EvidenceMissing, report.Proven)
-		f.Remedies = []check.Remedy{v.next()}
+		f := v.newFinding(report.EvidenceMissing, report.Proven)
+		f.Remedies = []check.Remedy{v.nextStep()}
 		return append(findings, f)
 	case v.Reason == MemoryLeak:
-		return v.addLeak(pod, findings)
+		return v.addLeakFinding(pod, findings)
 	case pod != nil && v.onlySamplesShowThrottling(findings):
 		container := profile.ForContainerName(pod, v.Container.Name).Container
-		wall := time.Duration(min(v.load.WallUsec, 1<<50)) * time.Microsecond
+		wall := time.Duration(min(v.contention.WallUsec, 1<<50)) * time.Microsecond
 		quota := cputime.QuotaFor(pod, container.Resources.Limits.Cpu().AsApproximateFloat64())
-		m := cputime.NewMeasurement(cputime.Sample, v.load.grown, wall, quota, v.evidence()...)
+		m := cputime.NewMeasurement(cputime.Sample, v.contention.counterDelta, wall, quota, v.evidence()...)
 		if wall == 0 {
 			m.Window = cputime.Lifetime
 		}
@@ -149,21 +151,22 @@ func (v *Verdict) Add(pod *facts.Pod, findings []check.Finding) []check.Finding 
 	case explained:
 		return findings
 	}
-	return append(findings, v.unexplained(pod))
+	return append(findings, v.unexplainedFinding(pod))
 }
 
 // onlySamplesShowThrottling reports whether the watch measured throttling that no rule reports.
 func (v *Verdict) onlySamplesShowThrottling(findings []check.Finding) bool {
 	explained := slices.ContainsFunc(findings, func(f check.Finding) bool { return IsProblem(f) && f.Code.Group() != report.GroupPlacement })
-	return v.Reason == Throttled && v.load.Periods > 0 && !explained
+	return v.Reason == Throttled && v.contention.Periods > 0 && !explained
 }
 
-// Owns reports whether a finding is the one that [Verdict.Add] made to lead.
-func Owns(f check.Finding) bool { return f.Key == key }
+// IsVerdictFinding reports whether f is the finding that the watch itself added for its verdict.
+func IsVerdictFinding(f check.Finding) bool { return f.Key == findingKey }
 
-const key = "verify"
+const findingKey = "verify"
 
-func (v *Verdict) finding(code report.Code, confidence report.Confidence) check.Finding {
+// newFinding returns a finding that states the verdict. Its subject is the failing pod, if there is one, and otherwise the watched object.
+func (v *Verdict) newFinding(code report.Code, confidence report.Confidence) check.Finding {
 	subject := report.Subject{Kind: v.log.Ref.Kind.Kind, Namespace: v.log.Ref.Namespace, Name: v.log.Ref.Name}
 	if v.Pod != nil && v.State != report.StateTooEarly {
 		subject.Kind = "Pod"
@@ -175,12 +178,13 @@ func (v *Verdict) finding(code report.Code, confidence report.Confidence) check.
 	f := check.NewFinding(code, confidence, subject, check.Capitalize(v.headline())+".", v.evidence()...)
 	f.Headline = check.Headline(v.headline())
 	f.Reason = v.Reason
-	f.Key = key
+	f.Key = findingKey
 	return f
 }
 
-// unexplained is a failure that the rules no longer see, as that of a pod which is gone.
-func (v *Verdict) unexplained(pod *facts.Pod) check.Finding {
+// unexplainedFinding returns a finding for a failure that the watch saw and the rules do not, for example because the pod is gone. pod may
+// be nil.
+func (v *Verdict) unexplainedFinding(pod *facts.Pod) check.Finding {
 	codes := map[report.Reason]report.Code{OOMKilled: report.OOMCauseUnproven, ProcessOOMKilled: report.OOMVictimChild, Thrashing: report.MemoryReclaimThrash,
 		NotReady: report.ProbeFailing, RolloutStuck: report.PodNotCreated, Throttled: report.CPUQuotaThrottled, OutOfMemoryLogged: report.ProgramLackedMemory}
 	code := cmp.Or(codes[v.Reason], report.ContainerRestarted)
@@ -190,12 +194,12 @@ func (v *Verdict) unexplained(pod *facts.Pod) check.Finding {
 			code = codes[NotReady]
 		}
 	}
-	f := v.finding(code, report.Likely)
-	look := change.Object{APIVersion: "v1", Kind: "Pod", Namespace: v.log.Ref.Namespace, Name: f.Subject.Name}
+	f := v.newFinding(code, report.Likely)
+	toDescribe := change.Object{APIVersion: "v1", Kind: "Pod", Namespace: v.log.Ref.Namespace, Name: f.Subject.Name}
 	if pod == nil && v.log.Workload != nil {
-		look = v.log.Workload.Object
+		toDescribe = v.log.Workload.Object
 	}
-	f.Remedies = []check.Remedy{{Summary: "Check its events for the cause.", Steps: change.Describe(look)}}
+	f.Remedies = []check.Remedy{{Summary: "Check its events for the cause.", Steps: change.Describe(toDescribe)}}
 	if v.Reason == Restarted && pod != nil && pod.Object.Name == v.Pod.Name {
 		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, v.Container.Name, "Check the log for the cause of the exit.")}
 	}
@@ -205,16 +209,17 @@ func (v *Verdict) unexplained(pod *facts.Pod) check.Finding {
 			Steps: change.Inspect(v.log.Ref.Namespace, "logs", v.Pod.Name, "-c", v.Container.Name, "--tail=50")}}
 	}
 	if aboutMemory := v.Reason == OOMKilled || v.Reason == ProcessOOMKilled || v.Reason == Thrashing; aboutMemory && pod != nil && v.Container != nil {
-		if more, ok := memsize.RaiseLimit(pod, profile.ForContainerName(pod, v.Container.Name).Container, false, memsize.Need{}); ok {
-			f.Remedies = []check.Remedy{more}
+		if raise, ok := memsize.RaiseLimit(pod, profile.ForContainerName(pod, v.Container.Name).Container, false, memsize.Need{}); ok {
+			f.Remedies = []check.Remedy{raise}
 		}
 	}
 	return f
 }
 
-// addLeak keeps the fixes of the rules that bound the growth, and withdraws those that raise the limit again.
-func (v *Verdict) addLeak(pod *facts.Pod, findings []check.Finding) []check.Finding {
-	f := v.finding(report.MemoryNearLimit, report.Proven)
+// addLeakFinding appends a memory leak finding. It takes over those fixes of the container's other memory findings that bound the growth,
+// and drops those that change the limit again.
+func (v *Verdict) addLeakFinding(pod *facts.Pod, findings []check.Finding) []check.Finding {
+	f := v.newFinding(report.MemoryNearLimit, report.Proven)
 	g := v.growth
 	f.CapCause(report.Likely)
 	f.Figures = []report.Figure{report.FigureCause.Row("Most likely a leak: the growth has not slowed down in " + check.Duration(g.Span))}

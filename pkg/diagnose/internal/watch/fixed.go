@@ -11,7 +11,7 @@ import (
 
 // This file compares a fixed workload with its state before the fix.
 
-// title is the verdict. It is "Fixed" only if the data show something that was wrong before.
+// title returns the title of the answer. It is "Fixed" only if the data show that something was wrong before.
 func (v *Verdict) title() string {
 	switch {
 	case v.State != report.StateFixed, v.before.failure != nil, v.outgrewOldLimit():
@@ -22,18 +22,19 @@ func (v *Verdict) title() string {
 	if _, measured := v.throttledAfterRaise(); measured {
 		return "Fixed"
 	}
-	return "No failure in " + v.covered()
+	return "No failure in " + v.coveredTimeText()
 }
 
 // outgrewOldLimit reports whether a container has used more memory than its old limit allowed.
 func (v *Verdict) outgrewOldLimit() bool {
 	return slices.ContainsFunc(v.Containers(), func(container report.WatchedContainer) bool {
-		memory, _ := v.limitsOf(&Container{Name: container.Name, MemoryLimit: container.LimitBytes})
+		memory, _ := v.limitChanges(&Container{Name: container.Name, MemoryLimit: container.LimitBytes})
 		return memory.raised() && container.PeakBytes != nil && *container.PeakBytes > memory.before
 	})
 }
 
-// throttledAfterRaise is the share of CFS periods in which the most throttled container still is, if a higher CPU limit was the fix.
+// throttledAfterRaise returns the highest share of throttled CFS periods among the containers. measured is false unless the fix raised a
+// CPU limit and throttling was measured.
 func (v *Verdict) throttledAfterRaise() (share float64, measured bool) {
 	for _, container := range v.Containers() {
 		if container.Throttled != nil {
@@ -44,23 +45,23 @@ func (v *Verdict) throttledAfterRaise() (share float64, measured bool) {
 	return share, measured && v.RaisedCPU()
 }
 
-// fixedHeadline says what no longer happens.
+// fixedHeadline returns the headline of a "fixed" verdict, which names the symptoms that were not seen.
 func (v *Verdict) fixedHeadline() string {
 	failure := v.before.failure
 	if share, measured := v.throttledAfterRaise(); measured && failure == nil {
 		return fmt.Sprintf("throttled in %s of CFS periods", check.Percent(share))
 	}
 	text := "no restart, memory growth or throttling"
-	if v.confidence() == report.Possible {
+	if v.fixedConfidence() == report.Possible {
 		text = "no restart"
 	}
 	if failure == nil && !v.outgrewOldLimit() { // the title already shows the watched time
 		return text
 	}
-	return text + " in " + v.covered()
+	return text + " in " + v.coveredTimeText()
 }
 
-// Conclusion is the action for a fixed workload whose size needs no further change.
+// Conclusion returns the closing message for a fixed workload, as a remedy that changes nothing.
 func (v *Verdict) Conclusion() check.Remedy {
 	_, cpuFix := v.throttledAfterRaise()
 	summary := "If it has failed before, watch twice as long as that took, with --for."
@@ -80,7 +81,7 @@ func (v *Verdict) Conclusion() check.Remedy {
 }
 
 // timesOldLimit compares a usage with the limit before the fix. It is "" unless the fix raised that limit and the usage exceeds it.
-func timesOldLimit(usage float64, limit limits) string {
+func timesOldLimit(usage float64, limit limitChange) string {
 	if !limit.raised() || usage <= float64(limit.before) {
 		return ""
 	}

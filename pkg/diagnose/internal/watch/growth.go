@@ -32,14 +32,14 @@ type Growth struct {
 
 const (
 	// noticeableGrowth is more than allocators show at rest. slightGrowth is enough if it is steady and a memory problem is suspected.
-	noticeable = 512 << 10
-	slight     = 64 << 10
-	day        = 24 * time.Hour
+	noticeableGrowth = 512 << 10
+	slightGrowth     = 64 << 10
+	day              = 24 * time.Hour
 )
 
-// growthOf compares the lowest usage in each quarter of a series, which garbage collection and bursts do not move. Growth that takes
-// longer than a day to reach the limit is flat, or longer than a week if memory is the suspect.
-func growthOf(series []Sample, limit uint64, suspect bool) Growth {
+// growthOf returns the memory trend of a series. It compares the lowest usage in each quarter, which garbage collection and bursts do not
+// affect. Growth counts as flat if it takes over a day to reach the limit, or over a week if a memory problem is suspected.
+func growthOf(series []Sample, limit uint64, memorySuspected bool) Growth {
 	const quarters = 4
 	n := len(series)
 	if n < quarters {
@@ -55,49 +55,50 @@ func growthOf(series []Sample, limit uint64, suspect bool) Growth {
 	}
 	rate := func(i int) float64 { return (low[i] - low[i-1]) / max(begins[i].Sub(begins[i-1]).Seconds(), 1) }
 	g := Growth{Trend: Flat, Now: series[n-1].Held, Span: series[n-1].At.Sub(series[0].At)}
-	minGrowth := float64(noticeable)
+	minGrowth := float64(noticeableGrowth)
 	horizon := day
-	if suspect {
-		minGrowth = slight
+	if memorySuspected {
+		minGrowth = slightGrowth
 		horizon = 7 * day
 	}
-	lately := max(low[3]-low[2], float64(g.Now)-high[2])
+	recentGrowth := max(low[3]-low[2], float64(g.Now)-high[2])
 	const minPace = 0.6 // of the previous quarter's rate
 	keepsPace := rate(1) > 0 && rate(2) > 0 && rate(3) >= minPace*rate(2)
 	switch {
 	case keepsPace && low[3]-low[2] >= minGrowth:
 		g.Trend = Steady
 		g.PerSecond = rate(3)
-		if pauses(series[n-max(n/8, 2):], g.PerSecond) {
+		if growthPaused(series[n-max(n/8, 2):], g.PerSecond) {
 			g.Trend = Rising
 		}
-	case lately > max(noticeable, jitter(series[n/quarters:])):
+	case recentGrowth > max(noticeableGrowth, jitter(series[n/quarters:])):
 		g.Trend = Rising
-		g.PerSecond = lately / max(begins[3].Sub(begins[2]).Seconds(), 1)
+		g.PerSecond = recentGrowth / max(begins[3].Sub(begins[2]).Seconds(), 1)
 	default:
 		return g
 	}
-	left := float64(g.Now) / g.PerSecond // without a limit, the time to double
+	secondsLeft := float64(g.Now) / g.PerSecond // without a limit, the time to double
 	if limit > 0 {
-		left = float64(limit-min(limit, g.Now)) / g.PerSecond
+		secondsLeft = float64(limit-min(limit, g.Now)) / g.PerSecond
 	}
-	if left > horizon.Seconds() {
+	if secondsLeft > horizon.Seconds() {
 		return Growth{Trend: Flat, Now: g.Now, Span: g.Span}
 	}
-	g.Left = time.Duration(left * float64(time.Second))
+	g.Left = time.Duration(secondsLeft * float64(time.Second))
 	return g
 }
 
 func byUsage(left, right Sample) int { return cmp.Compare(left.Held, right.Held) }
 
-// pauses reports whether the last samples are much closer together than a rate would make them.
-func pauses(last []Sample, perSecond float64) bool {
+// growthPaused reports whether usage in the last samples varies much less than growth at perSecond would make it.
+func growthPaused(last []Sample, perSecond float64) bool {
 	spread := slices.MaxFunc(last, byUsage).Held - slices.MinFunc(last, byUsage).Held
 	const maxShareOfRate = 0.3
 	return float64(spread) < maxShareOfRate*perSecond*last[len(last)-1].At.Sub(last[0].At).Seconds()
 }
 
-// jitter is the second largest drop from one sample to the next. The largest may be a single release after the start.
+// jitter returns the second largest drop in usage between consecutive samples. The largest is ignored, because it may be a one-time release
+// after startup.
 func jitter(series []Sample) float64 {
 	var largest, second float64
 	for i := 1; i < len(series); i++ {
@@ -108,8 +109,8 @@ func jitter(series []Sample) float64 {
 	return second
 }
 
-// explains reports whether this rate since the start accounts for a good part of the usage, as it does for a leak and not for a
-// program that is large from the start.
-func (g Growth) explains(age time.Duration) bool {
+// accountsForUsage reports whether steady growth at this rate over the container's age makes up at least 30% of its usage. That is true of
+// a leak, but not of a program that is large from the start.
+func (g Growth) accountsForUsage(age time.Duration) bool {
 	return g.Trend == Steady && g.PerSecond*age.Seconds() >= 0.3*float64(g.Now)
 }

@@ -14,22 +14,23 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// Stored is what Prometheus has of a container's present run, without a gap up to the start of the watch.
-type Stored struct {
+// StoredUsage is what Prometheus has of a container's present run, without a gap up to the start of the watch.
+type StoredUsage struct {
 	Memory []Sample `json:"memory"`
 	// Periods and Throttled are counted after the container's first minutes.
 	Periods   int64 `json:"periods,omitempty"`
 	Throttled int64 `json:"throttled,omitempty"`
 }
 
-func (s *Stored) span() time.Duration {
+func (s *StoredUsage) span() time.Duration {
 	if s == nil || len(s.Memory) == 0 {
 		return 0
 	}
 	return s.Memory[len(s.Memory)-1].At.Sub(s.Memory[0].At)
 }
 
-// AddHistory records the OOM kills of pods that are gone. History that was asked for also counts as watched time of the pods that exist.
+// AddHistory records the OOM kills of deleted pods from Prometheus. If the user requested history, it also adds the past usage of running
+// containers, which counts as watched time.
 func (l *Log) AddHistory(h *prometheus.History) {
 	if h == nil || h.Partial || l.closed {
 		return
@@ -48,29 +49,30 @@ func (l *Log) AddHistory(h *prometheus.History) {
 					ctr.addHistory(h, name, l.Now, l.Pods[i].Resized)
 				}
 			}
-			for _, kill := range storedKills(h, name, container, until) {
+			for _, kill := range oomKillsInHistory(h, name, container, until) {
 				l.rememberFailure(name.Name, kill)
 			}
 		}
 	}
 }
 
-func livesOf(h *prometheus.History, pod types.NamespacedName, container string) []prometheus.Life {
+// memoryHistoryOf returns a container's memory series, one for each run. It prefers anonymous memory, and falls back to the working set.
+func memoryHistoryOf(h *prometheus.History, pod types.NamespacedName, container string) []prometheus.Life {
 	if lives := h.Lives(prometheus.Anon, pod, container); len(lives) > 0 {
 		return lives
 	}
 	return h.Lives(prometheus.WorkingSet, pod, container)
 }
 
-// storedKills are the OOM kills of a container up to a moment, each with the start of its run.
-func storedKills(h *prometheus.History, pod types.NamespacedName, container string, until time.Time) []End {
-	var out []End
-	lives := livesOf(h, pod, container)
+// oomKillsInHistory returns the container's OOM kills up to the given time, each with the start of its run.
+func oomKillsInHistory(h *prometheus.History, pod types.NamespacedName, container string, until time.Time) []Failure {
+	var out []Failure
+	lives := memoryHistoryOf(h, pod, container)
 	for _, end := range h.Ends(pod, container) {
 		if !end.Killed() || end.At.After(until) {
 			continue
 		}
-		kill := End{Container: container, Reason: facts.ReasonOOMKilled, At: end.At.UTC(), Earlier: true}
+		kill := Failure{Container: container, Reason: facts.ReasonOOMKilled, At: end.At.UTC(), BeforeFix: true}
 		for _, life := range lives {
 			if began := life.Points[0].At(); began.Before(end.After) {
 				kill.Started = began.UTC()
@@ -81,21 +83,25 @@ func storedKills(h *prometheus.History, pod types.NamespacedName, container stri
 	return out
 }
 
+// addHistory adds the memory usage, throttling and OOM kills that Prometheus has for the container's current run. It goes back to the
+// latest gap in the data and, for a resized pod, only as far as the current limits applied.
 func (c *Container) addHistory(h *prometheus.History, pod types.NamespacedName, now time.Time, resized bool) {
-	hadLimits := func(at time.Time) bool {
+	hadCurrentLimits := func(at time.Time) bool {
 		memory, _ := h.Limit(string(corev1.ResourceMemory), pod, c.Name, at)
 		cpus, _ := h.Limit(string(corev1.ResourceCPU), pod, c.Name, at)
 		sameLimits := memory == float64(c.MemoryLimit) && math.Round(1000*cpus) == float64(c.MilliCPU)
 		return !resized || sameLimits
 	}
-	lives := livesOf(h, pod, c.Name)
+	lives := memoryHistoryOf(h, pod, c.Name)
 	if len(lives) == 0 {
 		return
 	}
 	points := lives[len(lives)-1].Points
 	next := now
 	first := len(points)
-	continuesRun := func(at time.Time) bool { return at.After(c.Started) && next.Sub(at) <= h.Silence() && hadLimits(at) }
+	continuesRun := func(at time.Time) bool {
+		return at.After(c.Started) && next.Sub(at) <= h.Silence() && hadCurrentLimits(at)
+	}
 	for first > 0 && continuesRun(points[first-1].At()) {
 		first--
 		next = points[first].At()
@@ -112,10 +118,10 @@ func (c *Container) addHistory(h *prometheus.History, pod types.NamespacedName, 
 	var series Container
 	for _, p := range points[first:] {
 		held := uint64(min(max(p.Value, 0), maxBytes))
-		series.add(Sample{At: p.At().UTC(), Held: held})
+		series.addSample(Sample{At: p.At().UTC(), Held: held})
 		c.Peak = max(c.Peak, held)
 	}
-	c.Stored = &Stored{Memory: series.Samples}
+	c.Stored = &StoredUsage{Memory: series.Samples}
 	for _, share := range h.Throttled(pod, c.Name) {
 		if !share.Starting && share.From.After(from) {
 			c.Stored.Periods += int64(min(share.Whole, maxCount))
@@ -129,7 +135,7 @@ func (c *Container) addHistory(h *prometheus.History, pod types.NamespacedName, 
 	}
 }
 
-// couldOwn reports whether a pod that is gone had a name that the subject gives its pods.
+// couldOwn reports whether a pod's name matches the names that the watched workload gives its pods.
 func (l *Log) couldOwn(pod string) bool {
 	if l.Ref.IsPod() || l.Ref.Kind.IsCustom() {
 		return false

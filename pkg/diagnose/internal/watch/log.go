@@ -43,14 +43,14 @@ type Log struct {
 	RolloutStarted time.Time `json:"rolloutStarted,omitzero"`
 	Progressed     time.Time `json:"progressed,omitzero"`
 	Progress       int       `json:"progress,omitempty"`
-	// Quiet is since when no pod was seen terminating, and so holding quota that it is about to free.
-	Quiet time.Time `json:"quiet,omitzero"`
-	Jobs  []Job     `json:"jobs,omitempty"`
+	// LastTerminating is when a pod was last seen terminating, and so holding quota that it was about to free.
+	LastTerminating time.Time `json:"quiet,omitzero"`
+	Jobs            []Job     `json:"jobs,omitempty"`
 	// SyncTimeout is how long to wait for Flux or Argo CD to change a failing template, and Synced is set once the template has changed.
 	SyncTimeout time.Duration `json:"syncTimeoutNanos,omitempty"`
 	Synced      bool          `json:"synced,omitempty"`
-	// StoredFailure is the slowest failure that history or events record of pods that are gone.
-	StoredFailure *End `json:"storedFailure,omitempty"`
+	// DeletedPodFailure is the slowest failure that history or events record of pods that are gone.
+	DeletedPodFailure *Failure `json:"storedFailure,omitempty"`
 	// FailedBeforePrevious: every such failure belongs to a revision that is older than Previous.
 	FailedBeforePrevious bool `json:"failedBeforePrevious,omitempty"`
 
@@ -59,10 +59,10 @@ type Log struct {
 	Rollout  facts.Rollout   `json:"-"`
 	Workload *facts.Workload `json:"-"` // nil for a pod
 	Previous *facts.Revision `json:"-"`
-	// older are the revisions before Previous.
-	older []facts.Revision
-	// changed is when the latest revision was created, if that is known.
-	changed time.Time
+	// olderRevisions are the revisions before Previous.
+	olderRevisions []facts.Revision
+	// revisionCreated is when the latest revision was created, if that is known.
+	revisionCreated time.Time
 	// denial is why the API server rejects the latest revision's pods, and deniedAt its last known time.
 	denial   facts.Denial
 	deniedAt time.Time
@@ -107,7 +107,7 @@ type Pod struct {
 	Peak       uint64      `json:"peak,omitempty"`
 	PeakAt     time.Time   `json:"peakAt,omitzero"`
 	Containers []Container `json:"containers"`
-	Ends       []End       `json:"ends,omitempty"`
+	Failures   []Failure   `json:"ends,omitempty"`
 }
 
 // Container is one of a [Pod].
@@ -122,45 +122,45 @@ type Container struct {
 	Started  time.Time `json:"started,omitzero"`
 	Finished time.Time `json:"finished,omitzero"`
 
-	// Peak is its highest usage without page cache, and Cache the most page cache. Exact: the kernel recorded the peak, so no spike
-	// between two samples is missing.
-	Peak  uint64 `json:"peak,omitempty"`
-	Cache uint64 `json:"cache,omitempty"`
-	Exact bool   `json:"exact,omitempty"`
-	// Final: a recording saw the peak after the container had finished.
-	Final bool `json:"final,omitempty"`
+	// Peak is its highest usage without page cache, and Cache the most page cache. ExactPeak is set if the kernel recorded the peak, so
+	// that no spike between two samples is missing.
+	Peak      uint64 `json:"peak,omitempty"`
+	Cache     uint64 `json:"cache,omitempty"`
+	ExactPeak bool   `json:"exact,omitempty"`
+	// FinalPeak is set if a recording read the peak after the container had finished.
+	FinalPeak bool `json:"final,omitempty"`
 	// Ceiling is the heap or the cache that the program fills by design, if that fits the limit.
 	Ceiling uint64 `json:"ceiling,omitempty"`
 	// Kills are the processes that were OOM-killed while it kept running, KillsBefore of them before a resize.
-	Kills       uint64   `json:"kills,omitempty"`
-	KillsBefore uint64   `json:"killsBefore,omitempty"`
-	Samples     []Sample `json:"samples,omitempty"`
-	Stored      *Stored  `json:"stored,omitempty"`
+	Kills       uint64       `json:"kills,omitempty"`
+	KillsBefore uint64       `json:"killsBefore,omitempty"`
+	Samples     []Sample     `json:"samples,omitempty"`
+	Stored      *StoredUsage `json:"stored,omitempty"`
 }
 
-// End is a failure of a container, or without one of a pod.
-type End struct {
+// Failure is a failure of a container, or of the whole pod if Container is empty.
+type Failure struct {
 	Container string    `json:"container,omitempty"`
 	Reason    string    `json:"reason,omitempty"`
 	ExitCode  int32     `json:"exitCode,omitempty"`
 	Started   time.Time `json:"started,omitzero"`
 	At        time.Time `json:"at,omitzero"`
-	// Earlier: it happened before the watch, and a fix may have followed it.
-	Earlier bool `json:"earlier,omitempty"`
+	// BeforeFix is set if the failure happened before the watch, and a fix may have followed it.
+	BeforeFix bool `json:"earlier,omitempty"`
 }
 
 // OOM reports whether the container was OOMKilled.
-func (e End) OOM() bool { return e.Reason == facts.ReasonOOMKilled }
+func (f Failure) OOM() bool { return f.Reason == facts.ReasonOOMKilled }
 
-// Lasted is how long it ran, 0 if that is not known.
-func (e End) Lasted() time.Duration {
-	if e.Started.Unix() <= 0 { // runtimes report 1970 for a container that never started
+// RunTime returns how long the container ran before it failed, at most a year, or 0 if that is not known.
+func (f Failure) RunTime() time.Duration {
+	if f.Started.Unix() <= 0 { // runtimes report 1970 for a container that never started
 		return 0
 	}
-	return min(max(e.At.Sub(e.Started), 0), 365*24*time.Hour)
+	return min(max(f.At.Sub(f.Started), 0), 365*24*time.Hour)
 }
 
-// Read returns the log that a snapshot has of the subject, nil if it has none. The file has a record for each subject that was watched.
+// Read returns the watch log that the snapshot stores for ref, or nil if there is none. The file has one record for each watched object.
 func Read(s *snapshot.Snapshot, ref workload.Ref) (*Log, error) {
 	data, err := s.File(workload.WatchFile)
 	if facts.IsAbsent(err) {
@@ -184,7 +184,8 @@ func Read(s *snapshot.Snapshot, ref workload.Ref) (*Log, error) {
 // maxPods bounds a log, as a controller can create failing pods without end.
 const maxPods = 2000
 
-// Observe records the subject's object, nil for a pod, and its pods. The error says that the subject cannot be verified.
+// Observe updates the log from one snapshot of the watched workload and its pods. owner is nil for a single pod or a custom controller. It
+// returns an error if the object cannot be verified.
 func (l *Log) Observe(s *snapshot.Snapshot, owner *facts.Workload, pods []corev1.Pod) error {
 	var uid types.UID
 	l.Workload = owner
@@ -244,13 +245,14 @@ func (l *Log) Observe(s *snapshot.Snapshot, owner *facts.Workload, pods []corev1
 	return nil
 }
 
+// observePods updates the entries of all pods, and marks those that lost readiness after the rollout.
 func (l *Log) observePods(pods []corev1.Pod) {
 	l.observeVanished(pods)
 	for i := range l.Pods {
 		l.Pods[i].Live = false
 	}
 	for i := range pods {
-		p := l.pod(&pods[i])
+		p := l.findOrAddPod(&pods[i])
 		if p == nil {
 			continue
 		}
@@ -268,7 +270,7 @@ func (l *Log) observeVanished(pods []corev1.Pod) {
 	if l.RolledOut.IsZero() || l.Rollout.Batch || l.closed {
 		return
 	}
-	live := slices.DeleteFunc(l.pods(true), func(p *Pod) bool { return !p.Live })
+	live := slices.DeleteFunc(l.podsByRevision(true), func(p *Pod) bool { return !p.Live })
 	surplus := len(live) - int(l.Rollout.Wanted)
 	exists := make(map[types.UID]bool, len(pods))
 	for i := range pods {
@@ -282,8 +284,8 @@ func (l *Log) observeVanished(pods []corev1.Pod) {
 	}
 }
 
-// pod finds or adds the entry of a pod. It is nil if the log is full.
-func (l *Log) pod(pod *corev1.Pod) *Pod {
+// findOrAddPod returns the log's entry for the pod, and adds one if needed. It returns nil if the log is full.
+func (l *Log) findOrAddPod(pod *corev1.Pod) *Pod {
 	if i := slices.IndexFunc(l.Pods, func(p Pod) bool { return p.UID == pod.UID && p.Name == pod.Name }); i >= 0 {
 		return &l.Pods[i]
 	}
@@ -301,7 +303,7 @@ func (l *Log) pod(pod *corev1.Pod) *Pod {
 	return &l.Pods[len(l.Pods)-1]
 }
 
-// Container finds one by its name, nil if the pod has none.
+// Container returns the container with the given name, or nil.
 func (p *Pod) Container(name string) *Container {
 	if i := slices.IndexFunc(p.Containers, func(container Container) bool { return container.Name == name }); i >= 0 {
 		return &p.Containers[i]
@@ -309,29 +311,29 @@ func (p *Pod) Container(name string) *Container {
 	return nil
 }
 
-// pods are those of the latest revision, or the others.
-func (l *Log) pods(latest bool) []*Pod {
+// podsByRevision returns the pods of the latest revision if latest is true, and otherwise the pods of all other revisions.
+func (l *Log) podsByRevision(latest bool) []*Pod {
 	var out []*Pod
 	for i := range l.Pods {
-		if is := l.Rollout.Revision != "" && l.Pods[i].Revision == l.Rollout.Revision; is == latest {
+		if isLatest := l.Rollout.Revision != "" && l.Pods[i].Revision == l.Rollout.Revision; isLatest == latest {
 			out = append(out, &l.Pods[i])
 		}
 	}
 	return out
 }
 
-// ToSample names the pods whose usage is worth reading, at most so many. Those that were sampled before stay among them.
-func (l *Log) ToSample(limit int) []string {
-	var old, more []string
-	for _, p := range l.pods(true) {
+// PodsToSample returns the names of up to limit pods whose usage should be read. Pods that were sampled before come first.
+func (l *Log) PodsToSample(limit int) []string {
+	var sampled, unsampled []string
+	for _, p := range l.podsByRevision(true) {
 		switch {
 		case p.sampled() && (p.Live || p.justFinished(l.Now)):
-			old = append(old, p.Name)
+			sampled = append(sampled, p.Name)
 		case p.Live && p.Scheduled:
-			more = append(more, p.Name)
+			unsampled = append(unsampled, p.Name)
 		}
 	}
-	all := append(old, more...)
+	all := append(sampled, unsampled...)
 	return all[:min(len(all), limit)]
 }
 
@@ -344,9 +346,9 @@ func (p *Pod) justFinished(now time.Time) bool {
 	return slices.ContainsFunc(p.Containers, func(container Container) bool { return !container.Init && now.Sub(container.Finished) < 10*time.Second })
 }
 
-// Hurried reports whether a container runs, or is about to, that may be over before the next sample.
-func (l *Log) Hurried() bool {
-	return slices.ContainsFunc(l.pods(true), func(p *Pod) bool {
+// NeedsFrequentSamples reports whether a young pod has a Job or init container that may finish before the next regular sample.
+func (l *Log) NeedsFrequentSamples() bool {
+	return slices.ContainsFunc(l.podsByRevision(true), func(p *Pod) bool {
 		young := l.Now.Sub(p.Created) < 5*time.Minute
 		return p.Live && young && l.isShortLived(p)
 	})

@@ -14,20 +14,22 @@ import (
 var outOfMemory = []program.Reason{program.JVMHeapFull, program.JVMMetaspaceFull, program.JVMDirectMemoryFull, program.JVMCannotReserveMemory, program.NodeJSHeapFull,
 	program.GoOutOfMemory, program.DotNetHeapFull, program.DotNetOutOfMemory, program.PHPMemoryLimit, program.AllocationFailed, program.OutOfMemory}
 
-// ownOutOfMemory finds such a line of the container's own runtime. Clients also log the errors of their servers.
-func ownOutOfMemory(p *profile.Profile, log profile.Log, counts func(program.Match) bool) (program.Match, bool) {
+// findOutOfMemoryLine returns the first out-of-memory log line that comes from the container's own runtime and that accept allows. Lines of
+// other runtimes are skipped, because clients also log the errors of their servers.
+func findOutOfMemoryLine(p *profile.Profile, log profile.Log, accept func(program.Match) bool) (program.Match, bool) {
 	for _, m := range log.Matches {
-		from := m.Signature().Runtime
-		own := from == "" || from == p.Runtime.Name || p.Basis == profile.Unknown
-		if own && slices.Contains(outOfMemory, m.Reason) && counts(m) {
+		runtime := m.Signature().Runtime
+		own := runtime == "" || runtime == p.Runtime.Name || p.DetectedBy == profile.Unknown
+		if own && slices.Contains(outOfMemory, m.Reason) && accept(m) {
 			return m, true
 		}
 	}
 	return program.Match{}, false
 }
 
-// weighLogs fails the watch if a container that kept running logged that it ran out of memory during it, and reports whether it did.
-func (v *Verdict) weighLogs(podFacts *facts.Pod, pod *Pod) bool {
+// failIfOutOfMemoryLogged fails the verdict if a running container logged an out-of-memory error during the watch, and reports whether it
+// did.
+func (v *Verdict) failIfOutOfMemoryLogged(podFacts *facts.Pod, pod *Pod) bool {
 	for _, container := range podFacts.Containers() {
 		watched := pod.Container(container.Name)
 		if watched == nil || !container.Running() {
@@ -35,15 +37,15 @@ func (v *Verdict) weighLogs(podFacts *facts.Pod, pod *Pod) bool {
 		}
 		p := profile.Of(podFacts, container)
 		log := p.CurrentLog()
-		m, found := ownOutOfMemory(p, log, func(m program.Match) bool {
+		m, found := findOutOfMemoryLine(p, log, func(m program.Match) bool {
 			loggedAt := later(m.Last, watched.Started) // a line without a timestamp is no older than its container
 			return !loggedAt.Before(v.log.Started)
 		})
 		if found {
 			v.growth = Growth{}
-			v.load = load{}
+			v.contention = contention{}
 			v.logged = []report.Evidence{log.Evidence(m, "the container's log")}
-			v.lostCap = v.lostCapOf(p, m)
+			v.heapRegression = v.findHeapRegression(p, m)
 			v.fail(OutOfMemoryLogged, pod, watched)
 			return true
 		}
@@ -51,7 +53,8 @@ func (v *Verdict) weighLogs(podFacts *facts.Pod, pod *Pod) bool {
 	return false
 }
 
-// explainFailure adds what the rules and the log show of a failure that the status left open: whether memory or CPU was lacking.
+// explainFailure uses the findings and the container's last log to decide whether the failure was due to a lack of memory or CPU. It then
+// checks again whether the latest change caused the failure.
 func (v *Verdict) explainFailure(pod *facts.Pod, findings []check.Finding) {
 	for _, f := range findings {
 		otherContainer := v.Container != nil && f.Subject.Container != v.Container.Name
@@ -60,11 +63,11 @@ func (v *Verdict) explainFailure(pod *facts.Pod, findings []check.Finding) {
 			v.lacksCPU = v.lacksCPU || f.Code.Has(report.Throttling)
 		}
 	}
-	if v.Container != nil && v.end != nil {
+	if v.Container != nil && v.decidingFailure != nil {
 		p := profile.ForContainerName(pod, v.Container.Name)
-		m, found := ownOutOfMemory(p, p.LastLog(), func(program.Match) bool { return true })
+		m, found := findOutOfMemoryLine(p, p.LastLog(), func(program.Match) bool { return true })
 		v.lacksMemory = v.lacksMemory || found
-		v.lostCap = v.lostCapOf(p, m)
+		v.heapRegression = v.findHeapRegression(p, m)
 	}
-	v.blame()
+	v.checkRegression()
 }

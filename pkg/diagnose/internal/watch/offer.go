@@ -17,25 +17,27 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// minPrinted is the shortest --for of a printed command. Every source of usage shows a trend in that time.
-const minPrinted = 3 * time.Minute
+// minSuggestedWatch is the shortest --for of a printed command. Every source of usage shows a trend in that time.
+const minSuggestedWatch = 3 * time.Minute
 
-// Command verifies a subject for at least that long. Batch work ends the watch when it completes, so it gets the longest default.
+// Command returns the verify command that watches ref for at least d. Batch work gets the longest default, because its watch ends on
+// completion.
 func Command(ref workload.Ref, d time.Duration) change.Steps {
 	if ref.Kind.Group == workload.Job.Group {
-		d = max(d, Longest)
+		d = max(d, LongestWatchTime)
 	}
-	return change.Plugin("verify", ref.Argument(), "-n", ref.Namespace).Flags("--for", Duration(roundUp(max(d, minPrinted))))
+	return change.Plugin("verify", ref.Argument(), "-n", ref.Namespace).Flags("--for", FormatDuration(roundUp(max(d, minSuggestedWatch))))
 }
 
-// command repeats this watch, for at least as long as it needs.
-func (v *Verdict) command(d time.Duration) change.Steps {
+// verifyCommand returns the command that repeats this watch for at least d, and at least as long as a verdict needs.
+func (v *Verdict) verifyCommand(d time.Duration) change.Steps {
 	if v.log.Rollout.Batch {
-		d = max(d, Longest)
+		d = max(d, LongestWatchTime)
 	}
 	return Command(v.log.Ref, max(d, v.Needed))
 }
 
+// roundUp rounds d up to whole minutes, or to whole hours if it is longer than two hours.
 func roundUp(d time.Duration) time.Duration {
 	unit := time.Minute
 	if d > 2*time.Hour {
@@ -44,41 +46,43 @@ func roundUp(d time.Duration) time.Duration {
 	return (d + unit - 1).Truncate(unit)
 }
 
-// Offer gives the fixes of a pod's CPU and memory problems the command that verifies them. The command carries the time that the
-// failure took, because the pods that show it are gone after the rollout. h may be nil.
-func Offer(pod *facts.Pod, findings []check.Finding, h *prometheus.History) {
-	offer(pod, findings, func(container string) time.Duration { return timeToFailure(pod, container, h) })
+// AddVerifyCommands adds a verify command to each fix of a pod's CPU and memory findings. The command includes a duration based on the time
+// to failure, because the pods that show it are gone after the rollout. h may be nil.
+func AddVerifyCommands(pod *facts.Pod, findings []check.Finding, h *prometheus.History) {
+	addVerifyCommands(pod, findings, func(container string) time.Duration { return timeToFailure(pod, container, h) })
 }
 
-// Offer is [Offer] for the fixes in the report of a watch, which also knows the failures of pods that are gone.
-func (v *Verdict) Offer(pod *facts.Pod, findings []check.Finding) {
-	offer(pod, findings, func(container string) time.Duration {
-		return max(timeToFailure(pod, container, nil), v.before.lasted())
+// AddVerifyCommands is like the function [AddVerifyCommands], but also uses the failures of deleted pods that the watch knows.
+func (v *Verdict) AddVerifyCommands(pod *facts.Pod, findings []check.Finding) {
+	addVerifyCommands(pod, findings, func(container string) time.Duration {
+		return max(timeToFailure(pod, container, nil), v.before.timeToFailure())
 	})
 }
 
 // Command repeats the verification.
-func (v *Verdict) Command() change.Steps { return v.command(0) }
+func (v *Verdict) Command() change.Steps { return v.verifyCommand(0) }
 
-// Again is the command that verifies the undo.
-func (v *Verdict) Again() string { return v.command(0).String() }
+// CommandText returns the command that repeats the verification, for example after an undo.
+func (v *Verdict) CommandText() string { return v.verifyCommand(0).String() }
 
-func offer(pod *facts.Pod, findings []check.Finding, lasted func(container string) time.Duration) {
+// addVerifyCommands adds a verify command to the fixes of CPU and memory findings, and of the watch's own finding. failsAfter returns a
+// container's time to failure.
+func addVerifyCommands(pod *facts.Pod, findings []check.Finding, failsAfter func(container string) time.Duration) {
 	for i, f := range findings {
-		if group := f.Code.Group(); group != report.GroupCPU && group != report.GroupMemory && !Owns(f) {
+		if group := f.Code.Group(); group != report.GroupCPU && group != report.GroupMemory && !IsVerdictFinding(f) {
 			continue
 		}
 		if f.OfWorkload { // a short watch cannot show that removals have stopped
 			continue
 		}
 		for j, r := range f.Remedies {
-			ref, ok := verified(pod, r)
+			ref, ok := objectToVerify(pod, r)
 			if !ok {
 				continue
 			}
-			d := neededAfter(lasted(f.Subject.Container))
+			d := requiredWatchTime(failsAfter(f.Subject.Container))
 			if ref.IsPod() && facts.RolloutOfPod(pod.Object).Batch {
-				d = max(d, Longest)
+				d = max(d, LongestWatchTime)
 			}
 			findings[i].Remedies[j].Verify = Command(ref, d).String()
 			findings[i].Remedies[j].VerifyWhen = whenToVerify(ref, pod, d)
@@ -86,16 +90,18 @@ func offer(pod *facts.Pod, findings []check.Finding, lasted func(container strin
 	}
 }
 
-// whenToVerify spares the user a long watch of a workload that keeps running: the time since its rollout counts. It is "" otherwise.
+// whenToVerify returns advice to run the verify command later instead of watching for a long time, because the time since the rollout
+// counts. It returns "" for a short watch, batch work or a single pod.
 func whenToVerify(ref workload.Ref, pod *facts.Pod, needed time.Duration) string {
 	endsByItself := ref.Kind.Group == workload.Job.Group || facts.RolloutOfPod(pod.Object).Batch
-	if needed <= Longest || endsByItself || ref.IsPod() {
+	if needed <= LongestWatchTime || endsByItself || ref.IsPod() {
 		return ""
 	}
 	return "Run this " + check.Duration(roundUp(needed)) + " after the rollout. It then takes a few minutes:"
 }
 
-// timeToFailure is the longest that a container ran until it failed, in this pod, its replicas or their history. "" is any container.
+// timeToFailure returns the longest time that a container ran before it failed, in this pod, its replicas or their history. An empty
+// container name matches all containers.
 func timeToFailure(podFacts *facts.Pod, container string, h *prometheus.History) time.Duration {
 	const maxReplicas = 50
 	pods := []*corev1.Pod{podFacts.Object}
@@ -106,8 +112,8 @@ func timeToFailure(podFacts *facts.Pod, container string, h *prometheus.History)
 	longest := longestMeanRun(podFacts, container)
 	for _, pod := range pods {
 		for _, containerFacts := range facts.ContainersOf(pod) {
-			if end := containerFacts.End(); end != nil && cmp.Or(container, containerFacts.Name) == containerFacts.Name && failed(pod, containerFacts, end) {
-				longest = max(longest, End{Started: end.StartedAt.Time, At: end.FinishedAt.Time}.Lasted())
+			if end := containerFacts.End(); end != nil && cmp.Or(container, containerFacts.Name) == containerFacts.Name && isFailure(pod, containerFacts, end) {
+				longest = max(longest, Failure{Started: end.StartedAt.Time, At: end.FinishedAt.Time}.RunTime())
 			}
 		}
 	}
@@ -118,8 +124,8 @@ func timeToFailure(podFacts *facts.Pod, container string, h *prometheus.History)
 	for _, pod := range h.Pods() {
 		replica := pod.Name == podFacts.Object.Name || (err == nil && peers.MatchString(pod.Name))
 		if pod.Namespace == podFacts.Object.Namespace && replica {
-			for _, kill := range storedKills(h, pod, container, h.Until) {
-				longest = max(longest, kill.Lasted())
+			for _, kill := range oomKillsInHistory(h, pod, container, h.Until) {
+				longest = max(longest, kill.RunTime())
 			}
 		}
 	}
@@ -131,8 +137,9 @@ func PodRef(pod *facts.Pod) workload.Ref {
 	return workload.Ref{Kind: workload.Pod, Namespace: pod.Object.Namespace, Name: pod.Object.Name}
 }
 
-// verified is what has a fix once it is applied. It is false if the fix does not change the pod, or gives it an unknown name.
-func verified(pod *facts.Pod, r check.Remedy) (workload.Ref, bool) {
+// objectToVerify returns the pod or workload to watch after fix r is applied. It returns false if the fix does not change the pod, or if
+// the new pod's name is unknown.
+func objectToVerify(pod *facts.Pod, r check.Remedy) (workload.Ref, bool) {
 	ref := PodRef(pod)
 	owner := pod.Workload()
 	refOf := func(o change.Object) workload.Ref {

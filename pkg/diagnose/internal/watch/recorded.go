@@ -14,11 +14,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// ToRecord picks the pods with a container that may end between two samples of the watch. For batch work it adds the pod that ended
-// last, whose node may get the next.
-func (l *Log) ToRecord(pods []corev1.Pod, limit int) []corev1.Pod {
+// PodsToRecord returns up to limit pods with a container that may finish between two samples. For unfinished batch work it adds the newest
+// terminated pod, because the next pod may run on the same node.
+func (l *Log) PodsToRecord(pods []corev1.Pod, limit int) []corev1.Pod {
 	var out []corev1.Pod
-	for _, p := range l.pods(true) {
+	for _, p := range l.podsByRevision(true) {
 		i := slices.IndexFunc(pods, func(pod corev1.Pod) bool { return pod.UID == p.UID })
 		if i >= 0 && p.Live && p.Scheduled && l.isShortLived(p) && len(out) < limit {
 			out = append(out, pods[i])
@@ -34,7 +34,7 @@ func (l *Log) isShortLived(p *Pod) bool {
 	return l.Rollout.Batch || slices.ContainsFunc(p.Containers, func(container Container) bool { return container.Init && container.Finished.IsZero() })
 }
 
-// LastEnded is the newest pod that has succeeded or failed on a node.
+// LastEnded returns the newest pod that has succeeded or failed on a node.
 func LastEnded(pods []corev1.Pod) (last corev1.Pod, found bool) {
 	for i := range pods {
 		pod := &pods[i]
@@ -46,20 +46,20 @@ func LastEnded(pods []corev1.Pod) (last corev1.Pod, found bool) {
 	return last, found
 }
 
-// AddRuns takes in the recorded runs that have succeeded. A failure is known from the status.
+// AddRuns adds the peaks and samples of recorded runs that succeeded. Failures are already known from the pod's status.
 func (l *Log) AddRuns(all []runs.Run) {
 	for i := range all {
 		r := &all[i]
-		at := slices.IndexFunc(l.Pods, func(p Pod) bool { return p.UID == r.PodUID })
-		if at < 0 || r.End == nil || r.End.Failed() {
+		podIndex := slices.IndexFunc(l.Pods, func(p Pod) bool { return p.UID == r.PodUID })
+		if podIndex < 0 || r.End == nil || r.End.Failed() {
 			continue
 		}
-		container := l.Pods[at].Container(r.Container)
+		container := l.Pods[podIndex].Container(r.Container)
 		if container == nil {
 			continue
 		}
 		container.Peak = max(container.Peak, r.Peak)
-		container.Final = r.Exact
+		container.FinalPeak = r.Exact
 		var samples []Sample
 		for _, s := range r.Samples {
 			container.Cache = max(container.Cache, s.Total-min(s.Total, s.Held))
@@ -75,7 +75,7 @@ func (l *Log) AddRuns(all []runs.Run) {
 	}
 }
 
-// Readings are the samples that a snapshot has of running containers, for a run that no debug pod records.
+// Readings returns the current usage of each running container in the snapshot. It is used for runs that no debug pod records.
 func Readings(s *snapshot.Snapshot, pods []corev1.Pod) []runs.Reading {
 	var out []runs.Reading
 	for i := range pods {
@@ -85,7 +85,7 @@ func Readings(s *snapshot.Snapshot, pods []corev1.Pod) []runs.Reading {
 			if !container.Running() || !measured {
 				continue
 			}
-			r := read(pod, container, m)
+			r := readUsage(pod, container, m)
 			reading := runs.Reading{ContainerID: cgroup.ContainerID(container.Status.ContainerID), At: pod.At, Peak: r.peak, Processes: profile.ProcessesToRecord(pod, container),
 				Source: map[Source]runs.Source{FromCgroup: runs.FromExec, FromKubelet: runs.FromKubelet, FromMetrics: runs.FromMetrics}[r.Source],
 				Sample: runs.Sample{Held: r.Held, Total: r.Total}}

@@ -15,32 +15,35 @@ const (
 	grace = time.Minute
 )
 
-// Budget is how long the watch goes on after the rollout, at most.
-func (l *Log) Budget() time.Duration { return cmp.Or(l.For, Longest) }
+// MaxWatchTime returns the longest time that the watch continues after the rollout.
+func (l *Log) MaxWatchTime() time.Duration { return cmp.Or(l.For, LongestWatchTime) }
 
-// RolloutBudget is how long the watch waits for a rollout, at most.
-func (l *Log) RolloutBudget() time.Duration { return max(l.RolloutTimeout, l.RolloutLimit) }
+// MaxRolloutWait returns the longest time that the watch waits for a rollout.
+func (l *Log) MaxRolloutWait() time.Duration { return max(l.RolloutTimeout, l.RolloutLimit) }
 
-// Bound is the time after which every watch ends, whatever the cluster does.
-func (l *Log) Bound() time.Duration { return l.SyncTimeout + l.RolloutBudget() + l.Budget() }
+// MaxTotalTime returns the time after which the watch ends, whatever the cluster does.
+func (l *Log) MaxTotalTime() time.Duration {
+	return l.SyncTimeout + l.MaxRolloutWait() + l.MaxWatchTime()
+}
 
 // Elapsed is the time since the first reading.
 func (l *Log) Elapsed() time.Duration { return l.Now.Sub(l.Started) }
 
-// timeIsUp measures wall-clock time, which also passes while no pod runs.
+// timeIsUp reports whether the watch has reached its time limit. It uses wall-clock time, which also passes while no pod runs.
 func (l *Log) timeIsUp() bool {
-	return l.Elapsed() >= l.Bound() || (!l.RolledOut.IsZero() && l.Now.Sub(l.RolledOut) >= l.Budget())
+	return l.Elapsed() >= l.MaxTotalTime() || (!l.RolledOut.IsZero() && l.Now.Sub(l.RolledOut) >= l.MaxWatchTime())
 }
 
 // beginRollout restarts the wait for a rollout.
 func (l *Log) beginRollout() {
 	l.RolloutStarted = l.Now
 	l.Progressed = l.Now
-	l.Progress = l.progress()
+	l.Progress = l.progressScore()
 }
 
-// progress grows as the Deployment controller counts it: when a new pod is created or becomes Ready, or an old one is removed.
-func (l *Log) progress() int {
+// progressScore returns a number that grows when the rollout advances, as the Deployment controller defines that: a new pod is created or
+// becomes Ready, or an old one is removed.
+func (l *Log) progressScore() int {
 	n := int(l.Rollout.Updated)
 	for _, p := range l.Pods {
 		switch latest := p.Revision == l.Rollout.Revision; {
@@ -55,9 +58,9 @@ func (l *Log) progress() int {
 	return n
 }
 
-// observeProgress records when the rollout last advanced. At the first reading, the timestamps of the new pods show that.
+// observeProgress records when the rollout last advanced. At the first reading, it takes that time from the timestamps of the new pods.
 func (l *Log) observeProgress(pods []corev1.Pod) {
-	if n := l.progress(); !l.RolloutStarted.IsZero() {
+	if n := l.progressScore(); !l.RolloutStarted.IsZero() {
 		if n > l.Progress {
 			l.Progressed = l.Now
 			l.Progress = n
@@ -68,7 +71,7 @@ func (l *Log) observeProgress(pods []corev1.Pod) {
 	l.RolloutStarted = l.Started
 	var last time.Time
 	for i := range pods {
-		if p := l.pod(&pods[i]); p != nil && p.Live && p.Revision == l.Rollout.Revision {
+		if p := l.findOrAddPod(&pods[i]); p != nil && p.Live && p.Revision == l.Rollout.Revision {
 			last = later(last, p.lastTransition(&pods[i], l.Started))
 		}
 	}
@@ -77,7 +80,8 @@ func (l *Log) observeProgress(pods []corev1.Pod) {
 	}
 }
 
-// lastTransition is when a pod was created or its readiness changed. A resize has no timestamp, and counts as made when the watch began.
+// lastTransition returns when the pod was created or its readiness last changed. A resize has no timestamp, so for a resized pod it returns
+// watchBegan.
 func (p *Pod) lastTransition(pod *corev1.Pod, watchBegan time.Time) time.Time {
 	if p.Resized {
 		return watchBegan
@@ -98,9 +102,9 @@ func later(left, right time.Time) time.Time {
 	return left
 }
 
-// rollout judges one that is not complete. It is stuck when its controller says so, or has made no progress for as long as a controller
-// allows. A timeout alone makes it stuck only if no new pod is Ready and Kubernetes reports an error.
-func (v *Verdict) rollout() {
+// judgeRollout sets the verdict for an incomplete rollout. The rollout is stuck if its controller says so, or if it made no progress within
+// the progress deadline. A timeout alone makes it stuck only if no new pod is Ready and Kubernetes reports an error.
+func (v *Verdict) judgeRollout() {
 	l := v.log
 	r := v.log.Rollout
 	waited := l.Now.Sub(l.RolloutStarted)
@@ -109,7 +113,7 @@ func (v *Verdict) rollout() {
 	if r.ProgressDeadline > 0 {
 		deadline = r.ProgressDeadline + grace
 	}
-	timedOut := waited >= l.RolloutBudget()
+	timedOut := waited >= l.MaxRolloutWait()
 	blocker := l.blockingPod()
 	onHold := r.Held && blocker == nil && waited >= min(grace, l.RolloutTimeout)
 	v.Reason = RolloutIncomplete
@@ -117,7 +121,7 @@ func (v *Verdict) rollout() {
 	v.Final = timedOut || onHold || min(waited, stalled) >= deadline
 
 	hasError := r.Refused != "" || (blocker != nil && blocker.Waiting != "")
-	noneReady := !slices.ContainsFunc(l.pods(true), (*Pod).served)
+	noneReady := !slices.ContainsFunc(l.podsByRevision(true), (*Pod).wasServing)
 	neverStarted := timedOut && noneReady && stalled >= l.RolloutTimeout/2
 	switch {
 	case r.Failed != "", hasError && (neverStarted || stalled >= deadline):
@@ -127,10 +131,11 @@ func (v *Verdict) rollout() {
 	}
 }
 
-// blockingPod is a new pod that is not Ready, preferably one with an error. For a single pod that is the pod itself, whose resize may be pending.
+// blockingPod returns a new pod that is not Ready, preferably one with an error, or nil. If a single pod is watched, it returns that pod
+// even if it is Ready, because its resize may be pending.
 func (l *Log) blockingPod() *Pod {
 	var first *Pod
-	for _, p := range l.pods(true) {
+	for _, p := range l.podsByRevision(true) {
 		switch {
 		case !p.Live, p.Ready && !l.Ref.IsPod():
 			continue

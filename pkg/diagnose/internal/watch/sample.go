@@ -66,7 +66,7 @@ func (s *Sample) setCounters(c cgroup.CPUCounters, millis int64) {
 func (l *Log) Sample(s *snapshot.Snapshot) {
 	pods, _ := s.Pods()
 	nodes := map[string]*facts.Node{}
-	for _, p := range l.pods(true) {
+	for _, p := range l.podsByRevision(true) {
 		i := slices.IndexFunc(pods, func(pod corev1.Pod) bool { return pod.UID == p.UID && pod.Name == p.Name })
 		if i < 0 || !p.Scheduled {
 			continue
@@ -79,6 +79,7 @@ func (l *Log) Sample(s *snapshot.Snapshot) {
 	}
 }
 
+// samplePod records the pod's memory peak, and the usage and OOM kills of each container.
 func (l *Log) samplePod(p *Pod, pod *facts.Pod) {
 	if pod.GroupsErr == nil {
 		if peak, err := pod.Groups.Pod.MemoryPeak(); err == nil && peak >= p.Peak {
@@ -87,29 +88,30 @@ func (l *Log) samplePod(p *Pod, pod *facts.Pod) {
 		}
 	}
 	for _, container := range pod.Containers() {
-		to := p.Container(container.Name)
+		entry := p.Container(container.Name)
 		m, measured := inuse.MemoryOf(pod, container)
-		if to == nil || !measured {
+		if entry == nil || !measured {
 			continue
 		}
-		r := read(pod, container, m)
-		firstReading := len(to.Samples) == 0 && to.Kills == 0
-		if firstReading && p.Resized && to.Started.Before(l.Started) {
-			to.KillsBefore = r.kills
+		r := readUsage(pod, container, m)
+		firstReading := len(entry.Samples) == 0 && entry.Kills == 0
+		if firstReading && p.Resized && entry.Started.Before(l.Started) {
+			entry.KillsBefore = r.kills
 		}
-		to.Kills = max(to.Kills, r.kills)
-		to.Cache = max(to.Cache, r.Total-min(r.Total, r.Held))
-		to.Peak = max(to.Peak, r.Held, r.peak)
-		to.Exact = to.Exact || r.peak > 0
+		entry.Kills = max(entry.Kills, r.kills)
+		entry.Cache = max(entry.Cache, r.Total-min(r.Total, r.Held))
+		entry.Peak = max(entry.Peak, r.Held, r.peak)
+		entry.ExactPeak = entry.ExactPeak || r.peak > 0
 		r.At = l.Now
 		if !l.closed {
-			to.add(r.Sample)
+			entry.addSample(r.Sample)
 		}
 	}
 }
 
-// Inspect records the ceilings of the programs, from a snapshot that has their command lines. Replicas share them.
-func (l *Log) Inspect(s *snapshot.Snapshot) {
+// RecordMemoryCeiling records the configured heap or cache size of a container that seems to leak, for all replicas. The snapshot must have
+// the container's command line.
+func (l *Log) RecordMemoryCeiling(s *snapshot.Snapshot) {
 	v := l.Judge()
 	pods, _ := s.Pods()
 	i := slices.IndexFunc(pods, func(pod corev1.Pod) bool { return v.Pod != nil && pod.UID == v.Pod.UID })
@@ -120,7 +122,7 @@ func (l *Log) Inspect(s *snapshot.Snapshot) {
 	heap, _ := p.Heap(v.Container.MemoryLimit)
 	cache, _ := p.Flag(program.CacheMax)
 	ceiling := max(heap.Bytes, cache.Bytes)
-	for _, replica := range l.pods(true) {
+	for _, replica := range l.podsByRevision(true) {
 		if container := replica.Container(v.Container.Name); container != nil && (ceiling < container.MemoryLimit || container.MemoryLimit == 0) {
 			container.Ceiling = ceiling
 		}
@@ -133,11 +135,12 @@ type reading struct {
 	peak, kills uint64
 }
 
-func read(pod *facts.Pod, container facts.Container, m inuse.Memory) reading {
-	r := reading{Sample: Sample{Source: FromMetrics, Held: m.Held, Total: m.Total}}
+// readUsage returns a container's usage from the best source: its cgroup, the kubelet's counters, or the Metrics API.
+func readUsage(pod *facts.Pod, container facts.Container, m inuse.Memory) reading {
+	r := reading{Sample: Sample{Source: FromMetrics, Held: m.UnreclaimableBytes, Total: m.Total}}
 	if g, ok := pod.ContainerGroup(container.Name); ok && m.Basis >= inuse.PartlyUnreclaimable {
 		r.Source = FromCgroup
-		r.readGroup(pod, container, g)
+		r.readCgroup(pod, container, g)
 		return r
 	}
 	if len(exits.MemoryVolumes(pod)) > 0 { // memory-backed volumes do not count as anonymous memory
@@ -158,13 +161,14 @@ func read(pod *facts.Pod, container facts.Container, m inuse.Memory) reading {
 	return r
 }
 
-func (r *reading) readGroup(pod *facts.Pod, container facts.Container, g cgroup.Group) {
+// readCgroup fills in the peak, OOM kills, memory pressure and CPU counters from the container's cgroup.
+func (r *reading) readCgroup(pod *facts.Pod, container facts.Container, g cgroup.Group) {
 	if peak, ok := memcg.PeakOf(pod, g); ok {
 		r.peak = peak.Bytes
 	}
 	// Count only kills of single processes. A kill of the whole container shows in the container's status.
 	events := memcg.ReadEvents(pod.Node, g)
-	if whole, _ := events.SubtreeCount("oom_group_kill"); whole == 0 {
+	if groupKills, _ := events.SubtreeCount("oom_group_kill"); groupKills == 0 {
 		r.kills, _ = events.SubtreeCount("oom_kill")
 	}
 	if pressure, err := g.Pressure("memory"); err == nil && pressure.Some != nil {
@@ -183,7 +187,9 @@ func (r *reading) readGroup(pod *facts.Pod, container facts.Container, g cgroup.
 // maxSamples bounds those of a container. A longer watch keeps them further apart.
 const maxSamples = 400
 
-func (c *Container) add(s Sample) {
+// addSample appends a sample unless it repeats the last one or follows it too closely. When the list is full, it first drops every second
+// sample.
+func (c *Container) addSample(s Sample) {
 	if n := len(c.Samples); n > 0 {
 		last := c.Samples[n-1]
 		repeated := s.Source == last.Source && s.Millis != 0 && s.Millis == last.Millis // a kubelet has not read the cgroup again
@@ -200,49 +206,52 @@ func (c *Container) add(s Sample) {
 	c.Samples = append(c.Samples, s)
 }
 
-// series are the samples of the latest run from a moment on. Sources do not measure alike, so only the most frequent one counts.
-func (c *Container) series(from time.Time) []Sample {
+// samplesSince returns the container's samples since from. Sources measure differently, so it returns only those of the source with the
+// most samples.
+func (c *Container) samplesSince(from time.Time) []Sample {
 	var longest []Sample
 	for _, source := range []Source{FromCgroup, FromKubelet, FromMetrics} {
-		of := slices.DeleteFunc(slices.Clone(c.Samples), func(s Sample) bool { return s.Source != source || s.At.Before(from) })
-		if len(of) > len(longest) {
-			longest = of
+		fromSource := slices.DeleteFunc(slices.Clone(c.Samples), func(s Sample) bool { return s.Source != source || s.At.Before(from) })
+		if len(fromSource) > len(longest) {
+			longest = fromSource
 		}
 	}
 	return longest
 }
 
-// load is how a container used its CPU quota and waited for memory in the second half of a series.
-type load struct {
+// contention is a container's CPU throttling and memory pressure in the second half of a series.
+type contention struct {
 	cgroup.Throttle
-	grown cgroup.CPUCounters
+	counterDelta cgroup.CPUCounters
 	// stalled is the share of the time in which a thread waited for memory.
 	stalled float64
 }
 
-func loadOf(series []Sample) (load, bool) {
+// contentionOf returns the CPU throttling and memory pressure between the middle and the last sample. It returns false if the samples have
+// no usable counters.
+func contentionOf(series []Sample) (contention, bool) {
 	if len(series) < 2 {
-		return load{}, false
+		return contention{}, false
 	}
 	middle := series[(len(series)-1)/2]
 	last := series[len(series)-1]
 	if middle.Millis == 0 || last.Millis <= middle.Millis {
-		return load{}, false
+		return contention{}, false
 	}
-	wall := uint64(last.Millis-middle.Millis) * 1000
-	t, err := cgroup.Throttling(middle.counters(), last.counters(), wall, 0, 0)
-	grown := cgroup.CPUCounters{Periods: int64(t.Periods), Throttled: int64(t.Throttled), ThrottledUsec: t.ThrottledUsec, UsageUsec: t.UsageUsec, HasBandwidth: t.HasBandwidth, HasUsage: t.HasUsage}
-	return load{t, grown, facts.TimeFraction(last.StalledUsec-min(middle.StalledUsec, last.StalledUsec), wall)}, err == nil
+	wallUsec := uint64(last.Millis-middle.Millis) * 1000
+	t, err := cgroup.Throttling(middle.counters(), last.counters(), wallUsec, 0, 0)
+	delta := cgroup.CPUCounters{Periods: int64(t.Periods), Throttled: int64(t.Throttled), ThrottledUsec: t.ThrottledUsec, UsageUsec: t.UsageUsec, HasBandwidth: t.HasBandwidth, HasUsage: t.HasUsage}
+	return contention{t, delta, facts.TimeFraction(last.StalledUsec-min(middle.StalledUsec, last.StalledUsec), wallUsec)}, err == nil
 }
 
-// peakCPU is the highest average usage between two samples.
+// peakCPU returns the highest average CPU usage between two consecutive samples.
 func peakCPU(series []Sample) (peak float64, measured bool) {
 	for i, s := range series {
 		if s.Source == FromMetrics {
 			peak = max(peak, s.CPUs)
 			measured = true
-		} else if l, ok := loadOf(series[max(i-1, 0) : i+1]); ok {
-			peak = max(peak, l.UsedCPUs)
+		} else if c, ok := contentionOf(series[max(i-1, 0) : i+1]); ok {
+			peak = max(peak, c.UsedCPUs)
 			measured = true
 		}
 	}

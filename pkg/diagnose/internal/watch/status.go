@@ -35,19 +35,19 @@ func (l *Log) update(p *Pod, pod *corev1.Pod) {
 			p.Containers = append(p.Containers, Container{Name: container.Name, Init: container.Init && !container.Sidecar})
 		}
 		if container.Status != nil {
-			l.updateByContainer(p, pod, container)
+			l.updateFromContainerStatus(p, pod, container)
 		}
 		p.Container(container.Name).update(container)
 	}
 	// A pod that is deleted, preempted or lost with its node has not failed by itself.
 	if reason := pod.Status.Reason; pod.Status.Phase == corev1.PodFailed && reason != "" && !slices.Contains([]string{"Terminated", "NodeShutdown", "Preempting", "NodeLost"}, reason) {
-		if !slices.ContainsFunc(p.Ends, func(e End) bool { return e.Container == "" }) {
-			p.Ends = append(p.Ends, End{Reason: reason, At: l.Now, Earlier: l.Now.Equal(l.Started) && (l.isLongRunning() || l.ranAgain(p.Job))})
+		if !slices.ContainsFunc(p.Failures, func(failure Failure) bool { return failure.Container == "" }) {
+			p.Failures = append(p.Failures, Failure{Reason: reason, At: l.Now, BeforeFix: l.Now.Equal(l.Started) && (l.isLongRunning() || l.ranAgain(p.Job))})
 		}
 	}
 }
 
-// updateRevision assigns a pod to the template that it runs with, where its labels do not.
+// updateRevision sets the revision of a CronJob's or DaemonSet's pod, whose labels may not identify its template.
 func (l *Log) updateRevision(p *Pod, pod *corev1.Pod) {
 	if by := metav1.GetControllerOfNoCopy(pod); by != nil && l.job(by.Name) != nil {
 		p.Job = by.Name
@@ -59,7 +59,8 @@ func (l *Log) updateRevision(p *Pod, pod *corev1.Pod) {
 	}
 }
 
-// updateResize records the limits that an in-place resize replaces: those of an earlier reading, or those that the kubelet still reports.
+// updateResize detects an in-place resize and records the limits that it replaces. They come from an earlier reading, or else from the
+// container's status.
 func (p *Pod) updateResize(pod *corev1.Pod) {
 	p.Resized = p.Resized || facts.WasResized(pod)
 	var before []Container
@@ -86,7 +87,8 @@ func limitsOnly(container facts.Container, limits corev1.ResourceList) Container
 	return Container{Name: container.Name, Init: container.Init && !container.Sidecar, MemoryLimit: memsize.Bytes(limits), MilliCPU: limits.Cpu().MilliValue()}
 }
 
-// isLongRunning reports whether the subject replaces pods that end, as a Deployment does. For a pod or a Job, the end is the result.
+// isLongRunning reports whether the watched workload replaces terminated pods, as a Deployment does. For a single pod or a Job, termination
+// is the result.
 func (l *Log) isLongRunning() bool { return !l.Ref.IsPod() && !l.Rollout.Batch }
 
 func (c *Container) update(container facts.Container) {
@@ -104,7 +106,9 @@ func (c *Container) update(container facts.Container) {
 	}
 }
 
-func (l *Log) updateByContainer(p *Pod, pod *corev1.Pod, container facts.Container) {
+// updateFromContainerStatus records from a container's status whether the pod has run, is initializing or is waiting, and how the container
+// failed.
+func (l *Log) updateFromContainerStatus(p *Pod, pod *corev1.Pod, container facts.Container) {
 	if !container.Init && (container.Running() || container.End() != nil) {
 		p.Ran = true
 	}
@@ -117,33 +121,34 @@ func (l *Log) updateByContainer(p *Pod, pod *corev1.Pod, container facts.Contain
 		p.Waiting = cmp.Or(p.Waiting, w.Reason)
 	}
 	for _, t := range []*corev1.ContainerStateTerminated{container.Status.LastTerminationState.Terminated, container.Status.State.Terminated} {
-		if t == nil || !failed(pod, container, t) {
+		if t == nil || !isFailure(pod, container, t) {
 			continue
 		}
-		end := End{Container: container.Name, Reason: t.Reason, ExitCode: t.ExitCode, Started: t.StartedAt.UTC(), At: t.FinishedAt.UTC()}
+		end := Failure{Container: container.Name, Reason: t.Reason, ExitCode: t.ExitCode, Started: t.StartedAt.UTC(), At: t.FinishedAt.UTC()}
 		beforeResize := l.resizing && p.Live
-		end.Earlier = beforeResize || (end.At.Before(l.Started) && l.mayBeFixed(p, pod, container, end))
-		p.addEnd(end)
+		end.BeforeFix = beforeResize || (end.At.Before(l.Started) && l.mayBeFixed(p, pod, container, end))
+		p.addFailure(end)
 	}
 	// The kubelet can remove a terminated container before its status was read. Then only the count shows the restart.
 	seen := p.Container(container.Name)
 	if restarted := !seen.Started.IsZero() && container.Status.RestartCount > seen.Restarts; restarted && container.End() == nil {
-		p.addEnd(End{Container: container.Name, Started: seen.Started, At: l.Now, Earlier: l.resizing})
+		p.addFailure(Failure{Container: container.Name, Started: seen.Started, At: l.Now, BeforeFix: l.resizing})
 	}
 }
 
-func (p *Pod) addEnd(end End) {
+// addFailure records a failure unless it is a duplicate or the list is full. A full list still accepts the first failure after the fix.
+func (p *Pod) addFailure(failure Failure) {
 	const maxFailures = 16
-	same := func(e End) bool { return e.Container == end.Container && e.At.Equal(end.At) }
-	counts := func(e End) bool { return !e.Earlier }
-	full := len(p.Ends) >= maxFailures && (end.Earlier || slices.ContainsFunc(p.Ends, counts))
-	if !full && !slices.ContainsFunc(p.Ends, same) {
-		p.Ends = append(p.Ends, end)
+	same := func(f Failure) bool { return f.Container == failure.Container && f.At.Equal(failure.At) }
+	afterFix := func(f Failure) bool { return !f.BeforeFix }
+	full := len(p.Failures) >= maxFailures && (failure.BeforeFix || slices.ContainsFunc(p.Failures, afterFix))
+	if !full && !slices.ContainsFunc(p.Failures, same) {
+		p.Failures = append(p.Failures, failure)
 	}
 }
 
-// failed distinguishes a failure from an exit that is expected or was caused from outside.
-func failed(pod *corev1.Pod, container facts.Container, t *corev1.ContainerStateTerminated) bool {
+// isFailure reports whether a termination is a failure, as opposed to an expected exit or a stop from outside.
+func isFailure(pod *corev1.Pod, container facts.Container, t *corev1.ContainerStateTerminated) bool {
 	stoppedFromOutside := pod.DeletionTimestamp != nil || container.Sidecar || pod.Status.Reason != ""
 	stopped := t == container.Status.State.Terminated && stoppedFromOutside
 	switch {
@@ -156,9 +161,9 @@ func failed(pod *corev1.Pod, container facts.Container, t *corev1.ContainerState
 	return t.ExitCode != 0 || mustKeepRunning
 }
 
-// mayBeFixed reports whether a failure from before the watch can have been fixed since, without a new pod. An OOM kill under the
-// present spec counts until the container has outlived it, as after a change of a ConfigMap.
-func (l *Log) mayBeFixed(p *Pod, pod *corev1.Pod, container facts.Container, end End) bool {
+// mayBeFixed reports whether a failure from before the watch may have been fixed since without a new pod, for example by a changed
+// ConfigMap. An OOM kill under the current spec counts until the container has run twice as long as it did then.
+func (l *Log) mayBeFixed(p *Pod, pod *corev1.Pod, container facts.Container, end Failure) bool {
 	switch {
 	case l.ranAgain(p.Job):
 		return true
@@ -171,7 +176,7 @@ func (l *Log) mayBeFixed(p *Pod, pod *corev1.Pod, container facts.Container, end
 	}
 	uptime := l.Started.Sub(container.Status.State.Running.StartedAt.Time)
 	if end.OOM() {
-		return uptime > max(2*end.Lasted(), time.Minute)
+		return uptime > max(2*end.RunTime(), time.Minute)
 	}
-	return container.Status.RestartCount < 2 || uptime > 2*end.Lasted() // it may have waited for a dependency
+	return container.Status.RestartCount < 2 || uptime > 2*end.RunTime() // it may have waited for a dependency
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// observeSync reads the state of the GitOps tool that applies the workload. At the first reading it decides whether a commit may still be
-// on its way: that is so unless the tool is stopped, or has just changed the template.
+// observeSync records the state of the GitOps tool that applies the workload. At the first reading it sets how long to wait for a sync,
+// unless the tool is stopped or has just changed the template.
 func (l *Log) observeSync(s *snapshot.Snapshot, first bool) {
 	origin := facts.ReadSources(s).OriginOf(l.Workload.Meta, nil)
 	if !origin.Manager.SyncsManifests() || l.Workload.Job != nil {
@@ -28,18 +28,18 @@ func (l *Log) observeSync(s *snapshot.Snapshot, first bool) {
 		return
 	}
 	timeout := origin.SyncTimeout()
-	changes, _ := l.differences()
-	justChanged := l.Previous != nil && len(changes) > 0 && l.Started.Sub(l.changed) < timeout
-	if l.trouble.Stops || (justChanged && !l.isFixUnapplied()) {
+	changes, _ := l.latestChanges()
+	justChanged := l.Previous != nil && len(changes) > 0 && l.Started.Sub(l.revisionCreated) < timeout
+	if l.trouble.Blocks || (justChanged && !l.isFixUnapplied()) {
 		return
 	}
 	l.SyncTimeout = timeout
-	if chosen := l.RolloutLimit == 0 && l.RolloutTimeout > 0; chosen {
+	if setByUser := l.RolloutLimit == 0 && l.RolloutTimeout > 0; setByUser {
 		l.SyncTimeout = min(timeout, l.RolloutTimeout)
 	}
 }
 
-// isFixUnapplied reports whether the deployer has a higher limit than the workload.
+// isFixUnapplied reports whether the GitOps tool's object specifies a higher limit than the workload has.
 func (l *Log) isFixUnapplied() bool {
 	if l.Workload == nil || l.Workload.Spec == nil {
 		return false
@@ -52,22 +52,23 @@ func (l *Log) isFixUnapplied() bool {
 // expectsSync reports whether a change may still be on its way.
 func (l *Log) expectsSync() bool { return l.SyncTimeout > 0 && !l.Synced }
 
-// awaitSync keeps the failures of a template from ending the watch while its successor may still arrive.
+// awaitSync keeps the watch running despite a failure while a GitOps sync may still deliver the fix. If the tool has the fix but has not
+// applied it, the reason becomes NotSynced.
 func (v *Verdict) awaitSync() {
 	l := v.log
 	unapplied := !l.Synced && l.isFixUnapplied()
 	if unapplied {
 		*v = Verdict{State: report.StateTooEarly, Reason: NotSynced, Final: true, Needed: v.Needed, Remaining: v.Needed, log: l, before: v.before}
 	}
-	needsChange := unapplied || v.failed() || slices.ContainsFunc(l.pods(true), (*Pod).hasFailed)
+	needsChange := unapplied || v.failed() || slices.ContainsFunc(l.podsByRevision(true), (*Pod).hasFailed)
 	if v.Final && needsChange && l.expectsSync() && l.Elapsed() < l.SyncTimeout {
 		v.Final = false
 		v.awaitsSync = true
 	}
 }
 
-// noChangeArrived is the text for a watch that saw no sync change the workload, or "".
-func (v *Verdict) noChangeArrived() string {
+// pendingSyncText returns a message that the expected GitOps sync has not changed the workload, or "" if no sync is expected.
+func (v *Verdict) pendingSyncText() string {
 	l := v.log
 	if !l.expectsSync() || !l.origin.Manager.Known() {
 		return ""
@@ -79,12 +80,12 @@ func (v *Verdict) noChangeArrived() string {
 	return text
 }
 
-// afterSync is the next step for a fix that the deployer has and the workload lacks.
-func (v *Verdict) afterSync() check.Remedy {
+// syncRemedy returns the next step when the GitOps tool has the fix but has not applied it to the workload.
+func (v *Verdict) syncRemedy() check.Remedy {
 	l := v.log
-	r := check.Remedy{Summary: "Verify again after the sync.", Steps: v.command(0)}
-	if l.trouble.Stops {
-		r = check.Remedy{Summary: check.Sentences(l.trouble.State, l.trouble.Advice), Steps: l.trouble.Look}
+	r := check.Remedy{Summary: "Verify again after the sync.", Steps: v.verifyCommand(0)}
+	if l.trouble.Blocks {
+		r = check.Remedy{Summary: check.Sentences(l.trouble.State, l.trouble.Advice), Steps: l.trouble.Inspect}
 	} else if l.origin.Sync().Manual {
 		r.Summary = fmt.Sprintf("Sync %s as you usually do, and verify again.", l.origin.Manager.Release())
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// least is the shortest series that shows a trend. A kubelet reads a cgroup every 10 to 15 seconds, and metrics-server asks it at
-// least once a minute.
+// minSpan returns the shortest time in which samples from this source show a trend. A kubelet reads a cgroup every 10 to 15 seconds, and
+// metrics-server queries the kubelet at least once a minute.
 func (s Source) minSpan() time.Duration {
 	switch s {
 	case FromKubelet:
@@ -30,13 +30,13 @@ type run struct {
 	*Container
 	series      []Sample
 	growth      Growth
-	memory, cpu limits
+	memory, cpu limitChange
 }
 
-// runs are those of the live pods of the latest revision.
+// runs returns the measurements of each non-init container in the live pods of the latest revision.
 func (v *Verdict) runs() []run {
 	var out []run
-	for _, p := range v.log.pods(true) {
+	for _, p := range v.log.podsByRevision(true) {
 		for i := range p.Containers {
 			if container := &p.Containers[i]; p.Live && !container.Init {
 				out = append(out, v.runOf(p, container))
@@ -46,14 +46,16 @@ func (v *Verdict) runs() []run {
 	return out
 }
 
+// runOf returns a container's samples since the rollout or its last start, its limit changes and its memory trend. The trend comes from
+// Prometheus if that shows stronger growth, or the same trend for longer.
 func (v *Verdict) runOf(p *Pod, container *Container) run {
 	from := v.log.RolledOut
 	if container.Started.After(from) {
 		from = container.Started
 	}
-	r := run{pod: p, Container: container, series: container.series(from)}
-	r.memory, r.cpu = v.limitsOf(container)
-	suspect := r.memory.raised() || v.before.killed(container.Name)
+	r := run{pod: p, Container: container, series: container.samplesSince(from)}
+	r.memory, r.cpu = v.limitChanges(container)
+	suspect := r.memory.raised() || v.before.wasOOMKilled(container.Name)
 	r.growth = growthOf(r.series, container.MemoryLimit, suspect)
 	if container.Stored != nil {
 		stored := growthOf(container.Stored.Memory, container.MemoryLimit, suspect)
@@ -65,45 +67,45 @@ func (v *Verdict) runOf(p *Pod, container *Container) run {
 	return r
 }
 
-// usage judges pods that have not failed since their rollout.
-func (v *Verdict) usage() {
+// judgeUsage sets the verdict from the memory and CPU usage of pods that have not failed since their rollout.
+func (v *Verdict) judgeUsage() {
 	runs := v.runs()
-	v.count(runs)
-	covered := v.Watched+v.earlier() >= v.Needed
+	v.computeTimes(runs)
+	watchedLongEnough := v.Watched+v.timeBeforeWatch() >= v.Needed
 	v.Reason = TooShort
-	v.Remaining = max(v.Needed-v.Watched-v.earlier(), 0)
+	v.Remaining = max(v.Needed-v.Watched-v.timeBeforeWatch(), 0)
 	v.Final = v.log.timeIsUp()
 	for _, r := range runs {
-		if v.leaks(r, covered) {
+		if v.isLeaking(r, watchedLongEnough) {
 			v.growth = r.growth
 			v.fail(MemoryLeak, r.pod, r.Container)
 			return
 		}
 	}
 	growing := slices.IndexFunc(runs, func(r run) bool { return r.growth.Trend.rank() > Flat.rank() })
-	settled := covered && growing < 0
+	settled := watchedLongEnough && growing < 0
 	if (settled || v.Final) && v.failIfSlowed(runs) {
 		return
 	}
 	switch {
-	case growing >= 0 && (covered || v.Final):
+	case growing >= 0 && (watchedLongEnough || v.Final):
 		r := runs[growing]
 		v.Reason = StillGrowing
 		v.Pod = r.pod
 		v.Container = r.Container
 		v.growth = r.growth
-		v.Remaining = max(v.Remaining, v.Watched, Usual) // until the second half of the watch can be flat
+		v.Remaining = max(v.Remaining, v.Watched, DefaultWatchTime) // until the second half of the watch can be flat
 	case !v.log.Rollout.Done:
 		v.Reason = RolloutIncomplete
-	case !covered:
+	case !watchedLongEnough:
 		return
 	default:
 		v.conclude(runs)
 	}
 }
 
-// count sets the time that counts, and extends the time that is needed to what the sources can show.
-func (v *Verdict) count(runs []run) {
+// computeTimes sets how much time the watch and the history cover, and raises the needed time to what the sources require to show a trend.
+func (v *Verdict) computeTimes(runs []run) {
 	v.Needed = max(v.Needed, FromCgroup.minSpan())
 	oldest := map[string]time.Duration{} // the longest run of each container
 	stored := map[string]time.Duration{} // the longest history of each container
@@ -114,7 +116,7 @@ func (v *Verdict) count(runs []run) {
 		stored[r.Name] = max(stored[r.Name], r.Stored.span())
 		if len(r.series) > 0 {
 			v.Needed = max(v.Needed, r.series[0].Source.minSpan())
-		} else if !measured(runs, r.Name) {
+		} else if !hasTrend(runs, r.Name) {
 			v.Needed = max(v.Needed, v.neededWithoutUsage(r))
 		}
 	}
@@ -123,17 +125,17 @@ func (v *Verdict) count(runs []run) {
 	}
 	for i, r := range runs {
 		v.Watched = min(v.Watched, oldest[r.Name]) // all pods may have been replaced since the rollout
-		if i == 0 || stored[r.Name] < v.Stored {
-			v.Stored = stored[r.Name]
+		if i == 0 || stored[r.Name] < v.HistorySpan {
+			v.HistorySpan = stored[r.Name]
 		}
 	}
-	if v.Needed > Longest { // too long to watch, so also count the earlier uptime, which the pod status shows
-		v.uptime = min(v.uptimeBeforeWatch(runs), v.Needed-minPrinted)
+	if v.Needed > LongestWatchTime { // too long to watch, so also count the earlier uptime, which the pod status shows
+		v.uptime = min(v.uptimeBeforeWatch(runs), v.Needed-minSuggestedWatch)
 	}
 }
 
-// uptimeBeforeWatch is how long every container had run in some pod when the watched time began. A resize has no timestamp, so a resized
-// pod does not count.
+// uptimeBeforeWatch returns how long all containers had already run when the watched time began, taking each container's longest run among
+// the pods. Resized pods do not count, because a resize has no timestamp.
 func (v *Verdict) uptimeBeforeWatch(runs []run) time.Duration {
 	longest := map[string]time.Duration{}
 	for _, r := range runs {
@@ -149,37 +151,37 @@ func (v *Verdict) uptimeBeforeWatch(runs []run) time.Duration {
 	return slices.Min(slices.Collect(maps.Values(longest)))
 }
 
-// measured reports whether any pod shows the trend of a container.
-func measured(runs []run, name string) bool {
+// hasTrend reports whether the memory trend of the named container is known in any pod.
+func hasTrend(runs []run, name string) bool {
 	return slices.ContainsFunc(runs, func(r run) bool { return r.Name == name && r.growth.Trend != "" })
 }
 
-// neededWithoutUsage is the time in which a leak would reach the new limit twice, for a container whose usage cannot be read. It is 0 if
-// that time is unknown.
+// neededWithoutUsage returns how long to watch a container whose usage cannot be read: twice the time in which a leak would reach the new
+// limit, at most a day. It returns 0 if that time is unknown.
 func (v *Verdict) neededWithoutUsage(r run) time.Duration {
 	bothLimited := r.memory.known && r.memory.before > 0 && r.memory.now > 0
-	if !bothLimited || !v.before.killed(r.Name) || v.before.lasted() == 0 {
+	if !bothLimited || !v.before.wasOOMKilled(r.Name) || v.before.timeToFailure() == 0 {
 		return 0
 	}
-	seconds := 2 * v.before.lasted().Seconds() * float64(r.memory.now) / float64(r.memory.before)
+	seconds := 2 * v.before.timeToFailure().Seconds() * float64(r.memory.now) / float64(r.memory.before)
 	return time.Duration(min(seconds, day.Seconds())) * time.Second
 }
 
-// leaks reports growth that has continued for longer, or to a higher usage, than the old limit allowed.
-func (v *Verdict) leaks(r run, covered bool) bool {
+// isLeaking reports whether the container's memory has grown steadily for longer, or to a higher usage, than the old limit allowed.
+func (v *Verdict) isLeaking(r run, watchedLongEnough bool) bool {
 	const outsideHeap = 128 * memsize.Mi
 	g := r.growth
 	switch {
 	case g.Trend != Steady, r.Ceiling > 0 && g.Now < memsize.WithHeadroom(r.Ceiling)+outsideHeap:
 		return false
-	case g.Span >= Longest-Usual && g.Left < day:
+	case g.Span >= LongestWatchTime-DefaultWatchTime && g.Left < day:
 		return true
-	case !g.explains(v.log.Now.Sub(r.Started)) || g.Span < Usual: // brief growth may only be startup
+	case !g.accountsForUsage(v.log.Now.Sub(r.Started)) || g.Span < DefaultWatchTime: // brief growth may only be startup
 		return false
 	case r.memory.raised() && g.Now/2 > r.memory.before: // usage is already twice the old limit
 		return true
 	}
-	outlived := v.before.killed(r.Name) && v.before.replaced && covered
+	outlived := v.before.wasOOMKilled(r.Name) && v.before.failedUnderOtherSpec && watchedLongEnough
 	aboveOldLimit := r.memory.raised() && g.Now > r.memory.before
 	return outlived && (aboveOldLimit || !r.memory.known)
 }
@@ -188,19 +190,19 @@ func (v *Verdict) leaks(r run, covered bool) bool {
 func (v *Verdict) failIfSlowed(runs []run) bool {
 	const thrashing = 0.1 // of the time
 	for _, r := range runs {
-		l, ok := loadOf(r.series)
+		c, ok := contentionOf(r.series)
 		full := r.MemoryLimit > 0 && slices.ContainsFunc(r.series[len(r.series)/2:], func(s Sample) bool { return float64(s.Total) >= memcg.NearLimitShare*float64(r.MemoryLimit) })
-		if ok && full && l.stalled >= thrashing {
-			v.load = l
+		if ok && full && c.stalled >= thrashing {
+			v.contention = c
 			v.fail(Thrashing, r.pod, r.Container)
 			return true
 		}
-		if s := r.Stored; s != nil && s.Periods > int64(l.Periods) && float64(s.Throttled) >= cputime.FrequentShare*float64(s.Periods) {
-			l.grown = cgroup.CPUCounters{Periods: s.Periods, Throttled: s.Throttled, HasBandwidth: true}
-			l.Throttle, _ = cgroup.Lifetime(l.grown, 0, 0)
+		if s := r.Stored; s != nil && s.Periods > int64(c.Periods) && float64(s.Throttled) >= cputime.FrequentShare*float64(s.Periods) {
+			c.counterDelta = cgroup.CPUCounters{Periods: s.Periods, Throttled: s.Throttled, HasBandwidth: true}
+			c.Throttle, _ = cgroup.Lifetime(c.counterDelta, 0, 0)
 		}
-		if l.Periods >= cgroup.LeastPeriods && cputime.IsSignificantThrottling(l.Throttle) {
-			v.load = l
+		if c.Periods >= cgroup.LeastPeriods && cputime.IsSignificantThrottling(c.Throttle) {
+			v.contention = c
 			v.fail(Throttled, r.pod, r.Container)
 			return true
 		}
@@ -208,16 +210,16 @@ func (v *Verdict) failIfSlowed(runs []run) bool {
 	return false
 }
 
-// conclude says fixed, unless what the fix was about could not be measured.
+// conclude sets the verdict to fixed, unless the resource that the fix was about could not be measured or a pod vanished.
 func (v *Verdict) conclude(runs []run) {
 	aboutMemory := v.before.failure != nil || slices.ContainsFunc(runs, func(r run) bool { return r.memory.raised() })
 	for _, r := range runs {
-		throttlingUnknown := r.MilliCPU > 0 && !slices.ContainsFunc(runs, func(run run) bool { return run.Name == r.Name && run.countsPeriods() })
+		throttlingUnknown := r.MilliCPU > 0 && !slices.ContainsFunc(runs, func(run run) bool { return run.Name == r.Name && run.hasCFSPeriods() })
 		aboutCPU := !aboutMemory || r.cpu.raised() || r.cpu.lowered()
-		aboutOtherContainer := aboutMemory && !r.memory.raised() && !v.before.killed(r.Name)
+		aboutOtherContainer := aboutMemory && !r.memory.raised() && !v.before.wasOOMKilled(r.Name)
 		if !throttlingUnknown || !aboutCPU {
 			switch {
-			case measured(runs, r.Name), v.neededWithoutUsage(r) > 0:
+			case hasTrend(runs, r.Name), v.neededWithoutUsage(r) > 0:
 				continue
 			case slices.ContainsFunc(runs, func(run run) bool { return run.Name == r.Name && len(run.series) > 0 }): // too few samples yet
 				v.Remaining = v.Needed / 2
@@ -232,7 +234,7 @@ func (v *Verdict) conclude(runs []run) {
 		v.Container = r.Container
 		return
 	}
-	if slices.ContainsFunc(v.log.pods(true), hasVanished) {
+	if slices.ContainsFunc(v.log.podsByRevision(true), hasVanished) {
 		v.Reason = PodVanished
 		v.Final = true
 		return
@@ -242,7 +244,7 @@ func (v *Verdict) conclude(runs []run) {
 	v.Final = true
 }
 
-func (r run) countsPeriods() bool {
+func (r run) hasCFSPeriods() bool {
 	return (r.Stored != nil && r.Stored.Periods > 0) || slices.ContainsFunc(r.Samples, func(s Sample) bool { return s.HasPeriods })
 }
 

@@ -10,9 +10,9 @@ import (
 
 // Times of a watch. They are conventions of this project.
 const (
-	// Usual is the least that a watch takes by default, and Longest the most.
-	Usual   = 2 * time.Minute
-	Longest = 30 * time.Minute
+	// DefaultWatchTime is the shortest time that a watch takes by default, and LongestWatchTime is the longest.
+	DefaultWatchTime = 2 * time.Minute
+	LongestWatchTime = 30 * time.Minute
 )
 
 // Reasons of a verdict, by state.
@@ -53,25 +53,25 @@ type Verdict struct {
 	// Pod and Container are those that decide, nil if none does.
 	Pod       *Pod
 	Container *Container
-	// Watched since the rollout and Stored before the watch count toward Needed.
-	Watched, Stored, Needed, Remaining time.Duration
-	// uptime is how long the containers had run with the fix before the watch. It counts instead of Stored if it is longer.
+	// Watched since the rollout and HistorySpan before the watch count toward Needed.
+	Watched, HistorySpan, Needed, Remaining time.Duration
+	// uptime is how long the containers had run with the fix before the watch. It counts instead of HistorySpan if it is longer.
 	uptime time.Duration
 	// awaitsSync is set if the verdict would be final, but a change may still arrive.
 	awaitsSync bool
 
-	log    *Log
-	before baseline
-	end    *End
-	growth Growth
-	load   load
+	log             *Log
+	before          baseline
+	decidingFailure *Failure
+	growth          Growth
+	contention      contention
 	// changes are the fields that differ from the previous revision, if changeKnown. suspects are those that make the state worse.
 	changes, suspects []facts.Difference
 	changeKnown       bool
 	// lacksMemory and lacksCPU are what the rules found to be the cause of a failure.
 	lacksMemory, lacksCPU bool
-	// lostCap is set if the latest revision capped the heap below the live data.
-	lostCap *lostCap
+	// heapRegression is set if the latest revision capped the heap below the live data.
+	heapRegression *heapRegression
 	// logged is the program's own out-of-memory line.
 	logged                    []report.Evidence
 	completedRuns, neededRuns int
@@ -80,27 +80,27 @@ type Verdict struct {
 // Judge gives the verdict on what was seen so far.
 func (l *Log) Judge() Verdict {
 	v := Verdict{State: report.StateTooEarly, log: l, before: l.baseline()}
-	v.changes, v.changeKnown = l.differences()
-	v.Needed = max(neededAfter(v.before.lasted()), l.For)
+	v.changes, v.changeKnown = l.latestChanges()
+	v.Needed = max(requiredWatchTime(v.before.timeToFailure()), l.For)
 	if l.For == 0 {
-		v.Needed = max(v.Needed, Usual)
+		v.Needed = max(v.Needed, DefaultWatchTime)
 	}
 	if !l.RolledOut.IsZero() {
 		v.Watched = max(l.Now.Sub(l.RolledOut), 0)
 	}
-	if !v.failure() && !v.denied() {
+	if !v.detectFailure() && !v.failIfDenied() {
 		switch {
 		case l.isCronJob():
-			v.cronJob()
+			v.judgeCronJob()
 		case l.Rollout.Complete:
-			v.complete()
+			v.markCompleted()
 		case l.RolledOut.IsZero():
-			v.rollout()
+			v.judgeRollout()
 		case l.Rollout.Batch:
 			v.Reason = StillRunning
 			v.Final = l.timeIsUp()
 		default:
-			v.usage()
+			v.judgeUsage()
 		}
 	}
 	if v.State == report.StateFixed && l.Interrupted { // the rules have not seen the logs and the node
@@ -108,14 +108,14 @@ func (l *Log) Judge() Verdict {
 		v.Reason = Interrupted
 	}
 	v.awaitSync()
-	v.Final = v.Final || l.Elapsed() >= l.Bound()
+	v.Final = v.Final || l.Elapsed() >= l.MaxTotalTime()
 	return v
 }
 
-// earlier is the time before the watch that counts toward Needed.
-func (v *Verdict) earlier() time.Duration { return max(v.Stored, v.uptime) }
+// timeBeforeWatch returns the time before the watch that counts toward v.Needed.
+func (v *Verdict) timeBeforeWatch() time.Duration { return max(v.HistorySpan, v.uptime) }
 
-func (v *Verdict) complete() {
+func (v *Verdict) markCompleted() {
 	v.State = report.StateFixed
 	v.Reason = Completed
 	v.Final = true
@@ -126,23 +126,23 @@ func (v *Verdict) failed() bool {
 	return v.State == report.StateFailing || v.State == report.StateWorse
 }
 
-// fail ends the watch.
+// fail makes the verdict a final failure of the given pod and container, which may be nil.
 func (v *Verdict) fail(reason report.Reason, p *Pod, container *Container) {
 	v.Reason = reason
 	v.Final = true
 	v.Pod = p
 	v.Container = container
 	v.Remaining = 0
-	v.blame()
+	v.checkRegression()
 }
 
-// failure looks for one in any pod of the latest revision, whatever the others do.
-func (v *Verdict) failure() bool {
-	latest := v.log.pods(true)
+// detectFailure fails the verdict if any pod or Job of the latest revision has failed since the fix, and reports whether one has.
+func (v *Verdict) detectFailure() bool {
+	latest := v.log.podsByRevision(true)
 	for _, p := range latest {
-		if i := slices.IndexFunc(p.Ends, func(e End) bool { return !e.Earlier }); i >= 0 {
-			v.end = &p.Ends[i]
-			v.fail(v.reasonOfEnd(p), p, p.Container(v.end.Container))
+		if i := slices.IndexFunc(p.Failures, func(f Failure) bool { return !f.BeforeFix }); i >= 0 {
+			v.decidingFailure = &p.Failures[i]
+			v.fail(v.classifyFailure(p), p, p.Container(v.decidingFailure.Container))
 			return true
 		}
 		for i := range p.Containers {
@@ -160,7 +160,7 @@ func (v *Verdict) failure() bool {
 	return v.Final
 }
 
-// jobFailure is the reason with which the Job, or a Job of the CronJob, has failed.
+// jobFailure returns the reason why the watched Job, or a Job of the watched CronJob, has failed, or "".
 func (v *Verdict) jobFailure() string {
 	if job := v.log.failedJob(); job != nil {
 		return job.Failed
@@ -171,20 +171,22 @@ func (v *Verdict) jobFailure() string {
 	return ""
 }
 
-func (v *Verdict) reasonOfEnd(p *Pod) report.Reason {
-	container := p.Container(v.end.Container)
+// classifyFailure returns the verdict's reason for the failure of pod p. An OOM kill after steady growth under a raised limit is a memory
+// leak, whose growth it also records.
+func (v *Verdict) classifyFailure(p *Pod) report.Reason {
+	container := p.Container(v.decidingFailure.Container)
 	switch {
-	case container == nil, !v.end.OOM() && !p.Live:
+	case container == nil, !v.decidingFailure.OOM() && !p.Live:
 		return PodFailed
-	case !v.end.OOM():
+	case !v.decidingFailure.OOM():
 		return Restarted
 	}
 	// Growth is normal for batch work and init containers, so it is not a leak there.
-	run := slices.DeleteFunc(container.series(v.end.Started), func(s Sample) bool { return !s.At.Before(v.end.At) })
-	memory, _ := v.limitsOf(container)
+	run := slices.DeleteFunc(container.samplesSince(v.decidingFailure.Started), func(s Sample) bool { return !s.At.Before(v.decidingFailure.At) })
+	memory, _ := v.limitChanges(container)
 	steadyState := !container.Init && !v.log.Rollout.Batch && !v.log.RolledOut.IsZero()
 	g := growthOf(run, container.MemoryLimit, true)
-	grewUntilKilled := g.Span >= FromCgroup.minSpan() && g.explains(v.end.Lasted())
+	grewUntilKilled := g.Span >= FromCgroup.minSpan() && g.accountsForUsage(v.decidingFailure.RunTime())
 	if memory.raised() && steadyState && grewUntilKilled {
 		v.growth = g
 		return MemoryLeak

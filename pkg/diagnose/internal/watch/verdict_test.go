@@ -27,15 +27,15 @@ func raised(watched time.Duration, held usage) *Log {
 	spec := func(limit string) corev1.PodSpec {
 		return corev1.PodSpec{Containers: []corev1.Container{{Name: "app", Resources: corev1.ResourceRequirements{Limits: corev1.ResourceList{corev1.ResourceMemory: resource.MustParse(limit)}}}}}
 	}
-	container := Container{Name: "app", MemoryLimit: 512 * mi, Started: start, Exact: true}
+	container := Container{Name: "app", MemoryLimit: 512 * mi, Started: start, ExactPeak: true}
 	for at := time.Duration(0); at <= watched && held != nil; at += 10 * time.Second {
 		bytes := uint64(held(at.Seconds()) * mi)
-		container.add(Sample{At: start.Add(at), Source: FromCgroup, Held: bytes, Total: bytes, Millis: 1 + at.Milliseconds(), UsageUsec: uint64(at.Microseconds() / 10)})
+		container.addSample(Sample{At: start.Add(at), Source: FromCgroup, Held: bytes, Total: bytes, Millis: 1 + at.Milliseconds(), UsageUsec: uint64(at.Microseconds() / 10)})
 		container.Peak = max(container.Peak, bytes)
 	}
 	return &Log{
 		Ref: workload.Ref{Kind: workload.Deployment, Namespace: "shop", Name: "web"}, RolloutTimeout: 10 * time.Minute,
-		Started: start, RolloutStarted: start, Progressed: start, changed: start, RolledOut: start, Now: start.Add(watched), Rollout: facts.Rollout{Revision: "new", Wanted: 1, Updated: 1, Ready: 1, Done: true},
+		Started: start, RolloutStarted: start, Progressed: start, revisionCreated: start, RolledOut: start, Now: start.Add(watched), Rollout: facts.Rollout{Revision: "new", Wanted: 1, Updated: 1, Ready: 1, Done: true},
 		Workload: &facts.Workload{Template: &corev1.PodTemplateSpec{Spec: spec("512Mi")}}, Previous: &facts.Revision{Number: 1, Name: "old", Spec: new(spec("128Mi"))},
 		Pods: []Pod{{Name: "web-new", Revision: "new", Created: start, Live: true, WasLive: true, Scheduled: true, Ran: true, Ready: true, WasReady: true, Containers: []Container{container}}},
 	}
@@ -43,19 +43,19 @@ func raised(watched time.Duration, held usage) *Log {
 
 type edit func(*Log)
 
-func oldPod(ends ...End) edit {
+func oldPod(ends ...Failure) edit {
 	return func(l *Log) {
-		l.Pods = append(l.Pods, Pod{Name: "web-old", Revision: "old", WasLive: true, Ran: true, Ready: len(ends) == 0, Ends: ends, Containers: []Container{{Name: "app", MemoryLimit: 128 * mi}}})
+		l.Pods = append(l.Pods, Pod{Name: "web-old", Revision: "old", WasLive: true, Ran: true, Ready: len(ends) == 0, Failures: ends, Containers: []Container{{Name: "app", MemoryLimit: 128 * mi}}})
 	}
 }
 
 func killedAfter(d time.Duration) edit {
-	return oldPod(End{Container: "app", Reason: facts.ReasonOOMKilled, Started: start.Add(-time.Hour - d), At: start.Add(-time.Hour)})
+	return oldPod(Failure{Container: "app", Reason: facts.ReasonOOMKilled, Started: start.Add(-time.Hour - d), At: start.Add(-time.Hour)})
 }
 
 func ends(reason string, after time.Duration) edit {
 	return func(l *Log) {
-		l.Pods[0].Ends = []End{{Container: "app", Reason: reason, ExitCode: 137, Started: start, At: start.Add(after)}}
+		l.Pods[0].Failures = []Failure{{Container: "app", Reason: reason, ExitCode: 137, Started: start, At: start.Add(after)}}
 	}
 }
 
@@ -116,7 +116,7 @@ func history(d time.Duration, held usage) edit {
 	return func(l *Log) {
 		container := &l.Pods[0].Containers[0]
 		container.Started = start.Add(-d)
-		container.Stored = &Stored{}
+		container.Stored = &StoredUsage{}
 		for at := time.Duration(0); at <= d; at += 5 * time.Minute {
 			container.Stored.Memory = append(container.Stored.Memory, Sample{At: container.Started.Add(at), Held: uint64(held(at.Seconds()) * mi)})
 		}
@@ -243,7 +243,7 @@ func TestTimeStillNeeded(t *testing.T) {
 	l := raised(time.Minute, flat)
 	killedAfter(5 * time.Minute)(l)
 	v := l.Judge()
-	if got := v.next().Steps.String(); v.Needed != 10*time.Minute || v.Remaining != 9*time.Minute || got != "kubectl noderes verify deploy/web -n shop --for 10m" {
+	if got := v.nextStep().Steps.String(); v.Needed != 10*time.Minute || v.Remaining != 9*time.Minute || got != "kubectl noderes verify deploy/web -n shop --for 10m" {
 		t.Errorf("needs %s, %s remain: %s", v.Needed, v.Remaining, got)
 	}
 }

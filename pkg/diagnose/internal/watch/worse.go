@@ -21,16 +21,16 @@ const startup = 30 * time.Second
 
 var pullErrors = []string{"ErrImagePull", "ImagePullBackOff", "InvalidImageName", "ErrImageNeverPull"}
 
-// blame makes a failure worse if it began with the latest change, and a changed field can cause its kind. A failure alone is no reason to
-// undo a fix that may have been too small.
-func (v *Verdict) blame() {
+// checkRegression sets the state to failing, or to worse if the failure began with the latest change and a changed field can cause it. It
+// records those fields as suspects. A failure alone is no reason to undo a fix, which may only have been too small.
+func (v *Verdict) checkRegression() {
 	v.State = report.StateFailing
 	v.suspects = nil
 	ofOldPod := v.Pod != nil && v.Pod.Revision != v.log.Rollout.Revision
 	if ofOldPod || !v.log.changedRecently() {
 		return
 	}
-	if v.lostCap != nil {
+	if v.heapRegression != nil {
 		v.State = report.StateWorse
 		return
 	}
@@ -41,7 +41,7 @@ func (v *Verdict) blame() {
 	for _, d := range v.changes {
 		// A request and its limit are restored together, so that the pod stays valid and keeps its QoS class.
 		sameResource := func(difference facts.Difference) bool {
-			return d.Kind == facts.OfResources && difference.Container == d.Container && difference.Resource == d.Resource
+			return d.Kind == facts.ResourcesDifference && difference.Container == d.Container && difference.Resource == d.Resource
 		}
 		if slices.ContainsFunc(v.changes, func(difference facts.Difference) bool {
 			return (difference == d || sameResource(difference)) && s.canCause(difference)
@@ -51,8 +51,10 @@ func (v *Verdict) blame() {
 		}
 	}
 	// If a changed limit explains the failure, an image or setting that changed with it is not a suspect.
-	if len(v.suspects) > 0 && v.suspects[0].Kind == facts.OfResources && !s.failsProbe() && !v.log.denial.Lasting {
-		v.suspects = slices.DeleteFunc(v.suspects, func(d facts.Difference) bool { return d.Kind == facts.OfImage || d.Kind == facts.OfProgram })
+	if len(v.suspects) > 0 && v.suspects[0].Kind == facts.ResourcesDifference && !s.failsProbe() && !v.log.denial.Permanent {
+		v.suspects = slices.DeleteFunc(v.suspects, func(d facts.Difference) bool {
+			return d.Kind == facts.ImageDifference || d.Kind == facts.ProgramDifference
+		})
 	}
 }
 
@@ -62,7 +64,7 @@ func (l *Log) changedRecently() bool {
 	if l.isCronJob() {
 		return !slices.ContainsFunc(l.Jobs, func(job Job) bool { return job.Revision == l.Rollout.Revision && job.Complete })
 	}
-	return l.Now.Sub(l.changed) < day || slices.ContainsFunc(l.pods(false), func(p *Pod) bool { return p.WasLive })
+	return l.Now.Sub(l.revisionCreated) < day || slices.ContainsFunc(l.podsByRevision(false), func(p *Pod) bool { return p.WasLive })
 }
 
 // symptom is how the latest revision fails, with what is known of the revision before. It decides which changed fields can be the cause.
@@ -71,88 +73,93 @@ type symptom struct {
 	// These three are nil where they do not apply to the failure.
 	pod       *Pod
 	container *Container
-	end       *End
+	failure   *Failure
 	// lacksMemory and lacksCPU are what the rules found to be the cause.
 	lacksMemory, lacksCPU bool
 	// memoryRaised is set if the change raised the container's memory limit, and resourcesChanged if it changed any resources.
-	memoryRaised, resized bool
+	memoryRaised, resourcesChanged bool
 
 	before baseline
 	log    *Log
 }
 
+// symptom returns the details of the failure that determine which changed fields can have caused it.
 func (v *Verdict) symptom() symptom {
-	s := symptom{reason: v.Reason, pod: v.Pod, container: v.Container, end: v.end, lacksMemory: v.lacksMemory, lacksCPU: v.lacksCPU, before: v.before, log: v.log}
-	s.resized = slices.ContainsFunc(v.changes, func(d facts.Difference) bool { return d.Kind == facts.OfResources })
+	s := symptom{reason: v.Reason, pod: v.Pod, container: v.Container, failure: v.decidingFailure, lacksMemory: v.lacksMemory, lacksCPU: v.lacksCPU, before: v.before, log: v.log}
+	s.resourcesChanged = slices.ContainsFunc(v.changes, func(d facts.Difference) bool { return d.Kind == facts.ResourcesDifference })
 	if v.Container != nil {
-		memory, _ := v.limitsOf(v.Container)
+		memory, _ := v.limitChanges(v.Container)
 		s.memoryRaised = memory.raised()
 	}
 	return s
 }
 
-// oldPodsFailAlike reports whether the same failure also occurs without the change. An earlier OOM kill that took much longer is another one.
+// oldPodsFailAlike reports whether the same failure also occurs without the change. An earlier OOM kill that took much longer counts as a
+// different failure.
 func (s symptom) oldPodsFailAlike() bool {
-	if s.end == nil {
+	if s.failure == nil {
 		return false
 	}
 	// Events have no exit code, so a deleted pod's failure is compared only by its run time.
-	if gone := s.log.uncuredFailure(); gone != nil && gone.Container == s.end.Container && !s.muchSoonerThan(gone.Lasted()) {
+	if gone := s.log.unresolvedFailure(); gone != nil && gone.Container == s.failure.Container && !s.muchSoonerThan(gone.RunTime()) {
 		return true
 	}
-	alike := func(e End) bool {
-		if e.Container != s.end.Container || e.OOM() != s.end.OOM() {
+	alike := func(failure Failure) bool {
+		if failure.Container != s.failure.Container || failure.OOM() != s.failure.OOM() {
 			return false
 		}
-		if !e.OOM() {
-			return e.ExitCode == s.end.ExitCode
+		if !failure.OOM() {
+			return failure.ExitCode == s.failure.ExitCode
 		}
-		return !e.At.Before(s.log.Started) || !s.muchSoonerThan(e.Lasted())
+		return !failure.At.Before(s.log.Started) || !s.muchSoonerThan(failure.RunTime())
 	}
-	return slices.ContainsFunc(s.before.old, func(p *Pod) bool { return slices.ContainsFunc(p.Ends, alike) })
+	return slices.ContainsFunc(s.before.oldPods, func(p *Pod) bool { return slices.ContainsFunc(p.Failures, alike) })
 }
 
-// uncuredFailure is the failure of gone pods, unless the previous revision came after it and then lasted longer without one.
-func (l *Log) uncuredFailure() *End {
-	if l.StoredFailure == nil || l.Previous == nil {
-		return l.StoredFailure
+// unresolvedFailure returns the recorded failure of deleted pods. It returns nil if the previous revision had already fixed it, that is,
+// came later and ran for longer than the failure took.
+func (l *Log) unresolvedFailure() *Failure {
+	if l.DeletedPodFailure == nil || l.Previous == nil {
+		return l.DeletedPodFailure
 	}
-	if outlasted := l.changed.Sub(l.Previous.Created) > l.StoredFailure.Lasted(); l.FailedBeforePrevious && outlasted {
+	if outlasted := l.revisionCreated.Sub(l.Previous.Created) > l.DeletedPodFailure.RunTime(); l.FailedBeforePrevious && outlasted {
 		return nil
 	}
-	return l.StoredFailure
+	return l.DeletedPodFailure
 }
 
-func (s symptom) muchSoonerThan(lasted time.Duration) bool { return lasted > 2*s.end.Lasted()+startup }
+func (s symptom) muchSoonerThan(lasted time.Duration) bool {
+	return lasted > 2*s.failure.RunTime()+startup
+}
 
 // canCause reports whether a changed field can cause the failure.
 func (s symptom) canCause(d facts.Difference) bool {
 	switch {
 	case s.reason == RolloutStuck && (s.pod == nil || !s.pod.Scheduled):
-		return s.keepsPodsOut(d)
+		return s.canBlockNewPods(d)
 	case s.pod == nil:
 		return false
 	case slices.Contains(pullErrors, s.pod.Waiting):
-		return d.Kind == facts.OfImage
+		return d.Kind == facts.ImageDifference
 	case s.container != nil && d.Container != "" && d.Container != s.container.Name:
 		return false
-	case d.Kind == facts.OfResources:
+	case d.Kind == facts.ResourcesDifference:
 		return s.limitIsTooLow(d)
 	}
-	return d.Kind != facts.OfPlacement && s.failsFromTheStart()
+	return d.Kind != facts.PlacementDifference && s.failsFromTheStart()
 }
 
-// keepsPodsOut reports whether a field can be why new pods are rejected or cannot be scheduled.
-func (s symptom) keepsPodsOut(d facts.Difference) bool {
+// canBlockNewPods reports whether a field can be why new pods are rejected or cannot be scheduled.
+func (s symptom) canBlockNewPods(d facts.Difference) bool {
 	before, now := d.Amounts()
-	raised := d.Kind == facts.OfResources && now > before
-	if s.pod == nil && s.log.denial.Lasting {
-		return s.deniedFor(d)
+	raised := d.Kind == facts.ResourcesDifference && now > before
+	if s.pod == nil && s.log.denial.Permanent {
+		return s.canCauseDenial(d)
 	}
 	if s.pod == nil {
 		return raised && facts.ParseDenial(s.log.Rollout.Refused).ConcernsResources()
 	}
-	return d.Kind == facts.OfPlacement || (raised && s.log.setsRequest(d))
+	return d.Kind == facts.PlacementDifference || (raised && s.log.setsRequest(d))
 }
 
 // setsRequest reports whether a field is a request, or a limit to which a missing request defaults.
@@ -170,7 +177,7 @@ func (l *Log) setsRequest(d facts.Difference) bool {
 
 // limitIsTooLow reports whether a limit was lowered, and the container fails for lack of that resource.
 func (s symptom) limitIsTooLow(d facts.Difference) bool {
-	if before, now := d.Amounts(); !d.Limit || !isLower(whole(1000*now), whole(1000*before)) {
+	if before, now := d.Amounts(); !d.Limit || !isLower(roundToUint(1000*now), roundToUint(1000*before)) {
 		return false
 	}
 	switch d.Resource {
@@ -183,13 +190,14 @@ func (s symptom) limitIsTooLow(d facts.Difference) bool {
 	return false
 }
 
-// failsProbe reports whether a container runs without becoming Ready, or was stopped by a signal as after a failed probe.
+// failsProbe reports whether a container runs without becoming Ready, or was stopped by SIGTERM or SIGKILL, as happens after a failed
+// probe.
 func (s symptom) failsProbe() bool {
 	const exitSIGTERM = 143
-	if s.end == nil {
+	if s.failure == nil {
 		return s.reason == RolloutStuck && s.pod != nil && s.pod.Ran
 	}
-	return !s.end.OOM() && (s.end.ExitCode == exits.SIGKILL || s.end.ExitCode == exitSIGTERM)
+	return !s.failure.OOM() && (s.failure.ExitCode == exits.SIGKILL || s.failure.ExitCode == exitSIGTERM)
 }
 
 // failsFromTheStart reports whether the new pods cannot start where the old ones could. A later failure may have any cause.
@@ -197,13 +205,13 @@ func (s symptom) failsFromTheStart() bool {
 	if s.reason == RolloutStuck {
 		return s.before.healthy()
 	}
-	if s.end == nil || s.container == nil {
+	if s.failure == nil || s.container == nil {
 		return false
 	}
-	if s.end.OOM() && s.memoryRaised {
+	if s.failure.OOM() && s.memoryRaised {
 		return false
 	}
-	atStart := s.end.Lasted() < startup
+	atStart := s.failure.RunTime() < startup
 	if s.before.healthy() {
 		return !s.pod.WasReady || (atStart && s.before.stillHealthy())
 	}
@@ -211,19 +219,19 @@ func (s symptom) failsFromTheStart() bool {
 }
 
 func (s symptom) oldPodsRanLonger() bool {
-	return s.before.replaced && s.muchSoonerThan(s.before.lasted())
+	return s.before.failedUnderOtherSpec && s.muchSoonerThan(s.before.timeToFailure())
 }
 
-// Undo is the fix for the state worse. c is the pod that decides, or nil.
+// Undo returns the fix that reverts a change that made things worse. pod is the failing pod, or nil.
 func (v *Verdict) Undo(s *snapshot.Snapshot, pod *facts.Pod) check.Remedy {
 	l := v.log
 	if l.Workload == nil {
 		return check.Remedy{Summary: "No undo is known: a pod keeps no earlier revision. Restore the old values from its manifest."}
 	}
-	if lost := v.lostCap; lost != nil {
-		return memsize.RestoreHeap(profile.ForContainerName(pod, v.Container.Name), lost.heap, lost.before, !v.before.healthy())
+	if lowered := v.heapRegression; lowered != nil {
+		return memsize.RestoreHeap(profile.ForContainerName(pod, v.Container.Name), lowered.heap, lowered.before, !v.before.healthy())
 	}
-	regression := fix.Regression{Workload: l.Workload, Fields: v.suspects, Others: len(v.changes) > len(v.suspects), Older: l.older}
+	regression := fix.Regression{Workload: l.Workload, Fields: v.suspects, HasOtherChanges: len(v.changes) > len(v.suspects), Older: l.olderRevisions}
 	if l.Previous != nil {
 		regression.Revision = l.Previous.Number
 	}

@@ -12,13 +12,13 @@ import (
 
 // Values is the intersection of all requirements on one label: a list of values or, with complement, all others within the bounds.
 type Values struct {
-	except    bool
-	list      []string // sorted, each once
-	low, high int      // inclusive; used only with complement
+	complement bool
+	list       []string // sorted, each once
+	low, high  int      // inclusive; used only with complement
 }
 
 // Any allows every value.
-var Any = Values{except: true, low: math.MinInt, high: math.MaxInt}
+var Any = Values{complement: true, low: math.MinInt, high: math.MaxInt}
 
 // In returns a requirement that allows only the values. Without any, it allows only nodes that lack the label.
 func In(values ...string) Values {
@@ -61,9 +61,9 @@ func (v Values) Intersect(other Values) Values {
 	switch {
 	case low > high:
 		return In()
-	case v.except && other.except:
-		return Values{except: true, list: In(slices.Concat(v.list, other.list)...).list, low: low, high: high}
-	case v.except:
+	case v.complement && other.complement:
+		return Values{complement: true, list: In(slices.Concat(v.list, other.list)...).list, low: low, high: high}
+	case v.complement:
 		v, other = other, v
 	}
 	excluded := func(value string) bool { return !other.Allows(value) }
@@ -76,7 +76,7 @@ func (v Values) Intersect(other Values) Values {
 // Allows reports whether a node may have the value.
 func (v Values) Allows(value string) bool {
 	// A plain list must contain the value, and a complement must not.
-	if _, listed := slices.BinarySearch(v.list, value); listed == v.except {
+	if _, listed := slices.BinarySearch(v.list, value); listed == v.complement {
 		return false
 	}
 	if v.low == math.MinInt && v.high == math.MaxInt {
@@ -87,9 +87,9 @@ func (v Values) Allows(value string) bool {
 }
 
 // AllowsAbsence reports whether a node may lack the label. Gt and Lt require it.
-func (v Values) AllowsAbsence() bool { return v.except == (len(v.list) > 0) }
+func (v Values) AllowsAbsence() bool { return v.complement == (len(v.list) > 0) }
 
-// Admits reports whether a label satisfies the values; has is false where the node lacks it.
+// Admits reports whether a node's label satisfies the requirement. has is false if the node lacks the label.
 func (v Values) Admits(value string, has bool) bool {
 	if has {
 		return v.Allows(value)
@@ -97,20 +97,20 @@ func (v Values) Admits(value string, has bool) bool {
 	return v.AllowsAbsence()
 }
 
-// Only are the allowed values, sorted, where they are a list; nil otherwise. The caller must not change them.
+// Only returns the sorted allowed values if they are an explicit list, and otherwise nil. The caller must not change them.
 func (v Values) Only() []string {
-	if v.except {
+	if v.complement {
 		return nil
 	}
 	return v.list
 }
 
 // isEmpty reports whether no value is allowed.
-func (v Values) isEmpty() bool { return !v.except && len(v.list) == 0 }
+func (v Values) isEmpty() bool { return !v.complement && len(v.list) == 0 }
 
 func (v Values) equal(other Values) bool {
 	sameBounds := v.low == other.low && v.high == other.high
-	return sameBounds && v.except == other.except && slices.Equal(v.list, other.list)
+	return sameBounds && v.complement == other.complement && slices.Equal(v.list, other.list)
 }
 
 // Set holds requirements by the stable names of their labels.
@@ -141,7 +141,7 @@ func (s Set) AddAll(requirements []corev1.NodeSelectorRequirement) Set {
 	return s
 }
 
-// Get is what the set allows of a label.
+// Get returns the values that the set allows for a label, which are all values if the set does not constrain it.
 func (s Set) Get(key string) Values {
 	if v, ok := s[key]; ok {
 		return v
@@ -161,31 +161,31 @@ func (s Set) Unsatisfied(labels map[string]string) []string {
 	return out
 }
 
-// Narrow returns the set of a node that is yet to be launched, narrowed by what a pod asks for, and the labels that changed. s is not
-// changed. conflict is the first label by name on which the two exclude each other. A pod may ask for a label that s does not define
-// only if provided says that the cloud provider sets it.
-func (s Set) Narrow(by Set, provided func(key string) bool) (narrowed Set, changed []string, conflict string) {
+// Narrow intersects the requirements s of a future node with a pod's requirements, and returns the result and the labels that changed. It
+// does not modify s. conflict is the alphabetically first label on which the two exclude each other. The pod may require a label that s
+// does not define only if provided reports that the cloud provider sets it.
+func (s Set) Narrow(pod Set, provided func(key string) bool) (narrowed Set, changed []string, conflict string) {
 	narrowed = s
-	for key, asked := range by {
+	for key, required := range pod {
 		existing, defined := s[key]
-		both := asked
+		intersection := required
 		var conflicts bool
 		if defined {
-			both = existing.Intersect(asked)
-			conflicts = both.isEmpty() && !(asked.AllowsAbsence() && existing.AllowsAbsence())
+			intersection = existing.Intersect(required)
+			conflicts = intersection.isEmpty() && !(required.AllowsAbsence() && existing.AllowsAbsence())
 		} else {
-			conflicts = !asked.AllowsAbsence() && !provided(key)
+			conflicts = !required.AllowsAbsence() && !provided(key)
 		}
 		switch {
 		case conflicts:
 			if conflict == "" || key < conflict {
 				conflict = key
 			}
-		case !defined || !both.equal(existing):
+		case !defined || !intersection.equal(existing):
 			if changed == nil {
 				narrowed = maps.Clone(s)
 			}
-			narrowed[key] = both
+			narrowed[key] = intersection
 			changed = append(changed, key)
 		}
 	}

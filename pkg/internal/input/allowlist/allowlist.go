@@ -22,7 +22,8 @@ func Section(name string) *Rule { return allowed().sections[name] }
 // KeepsAnnotation reports whether a snapshot has an annotation if the object does.
 func KeepsAnnotation(key string) bool { return allowed().annotations.has(key) }
 
-// HashedAnnotation is what a snapshot has of an annotation in a NodePool's template, where any change drifts nodes.
+// HashedAnnotation returns the value to store for an annotation in a NodePool's template, where any change drifts nodes. An allowed
+// annotation is masked, and any other is replaced by its digest.
 func HashedAnnotation(key, value string) string {
 	if KeepsAnnotation(key) {
 		return mask.Text(value)
@@ -33,7 +34,7 @@ func HashedAnnotation(key, value string) string {
 	return mask.Digest(mask.Text(value)) // a manifest is masked before it is compared
 }
 
-// Opaque is what a snapshot has of a field that this version does not know: a digest, which shows only whether the field changes.
+// Opaque returns the digest that a snapshot stores for an unknown field. It shows only whether the field changes.
 func Opaque(value any) string {
 	if text, isText := value.(string); isText {
 		return mask.Digest(mask.Text(text))
@@ -115,6 +116,8 @@ func Words() map[string][]string {
 	return words
 }
 
+// fill adds the field paths of one section of allowlist.txt to a rule. The word "+NAME" includes another section, and "PATH=NAME" applies a
+// section or filter to the path.
 func (a *allowlist) fill(into *Rule, section string, words map[string][]string) {
 	for _, word := range words[section] {
 		if included, ok := strings.CutPrefix(word, "+"); ok {

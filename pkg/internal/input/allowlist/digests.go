@@ -10,8 +10,8 @@ import (
 // plainKeys have texts that match the items of lists, or that a report shows.
 var plainKeys = []string{"name", "cpu", "memory", "ephemeral-storage", "tag", "version", "targetRevision"}
 
-// Digests is what a snapshot has of a release's spec, which can hold credentials anywhere: enough to see which keys differ from a
-// manifest's. It returns a copy, and is idempotent.
+// Digests returns a copy of a release's spec in which texts are replaced by digests, because any of them can be a credential. That is
+// enough to see which keys differ from a manifest's. It is idempotent.
 func Digests(spec any) any { return digestsBelow("", spec) }
 
 func digestsBelow(key string, value any) any {
@@ -26,12 +26,12 @@ func digestsBelow(key string, value any) any {
 		return items
 	case map[string]any:
 		fields := map[string]any{}
-		for field, below := range value {
-			meaning := field
+		for field, child := range value {
+			effectiveKey := field
 			if name, isNamed := value["name"].(string); isNamed && field == "value" { // an environment variable
-				meaning = name
+				effectiveKey = name
 			}
-			fields[field] = digestsBelow(meaning, below)
+			fields[field] = digestsBelow(effectiveKey, child)
 		}
 		return fields
 	}

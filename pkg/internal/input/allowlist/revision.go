@@ -17,8 +17,8 @@ const (
 	reloadedFrom = "reloader.stakater.com/last-reloaded-from"
 )
 
-// RevisionAnnotation is what a snapshot has of an annotation in the template of a ReplicaSet or ControllerRevision. It shows which
-// annotation started a rollout. Applying it twice changes nothing.
+// RevisionAnnotation returns the value to store for an annotation in the template of a ReplicaSet or ControllerRevision. Unless the
+// annotation is allowed, that is a short fingerprint, which still shows which annotation started a rollout. It is idempotent.
 func RevisionAnnotation(key, value string) string {
 	if KeepsAnnotation(key) {
 		return mask.Text(value)

@@ -10,7 +10,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 )
 
-// podOfEvents is a pod of which only events are known.
+// podOfEvents builds a pod from its events alone, and marks the fields that they do not show as unseen.
 func podOfEvents(meta metav1.ObjectMeta, events []corev1.Event) corev1.Pod {
 	pod := corev1.Pod{ObjectMeta: meta, Spec: corev1.PodSpec{NodeName: Unknown}}
 	MarkUnseen(&pod.ObjectMeta, Owner, OtherContainers, Scheduling)
@@ -23,8 +23,8 @@ var (
 	eventContainer = lazyregexp.New(`(?:failed container|^Container|^Created container:?|^Started container:?|^Stopping container|\{) ?([a-z0-9][a-z0-9-]*)(?: in pod | failed | was using |\}|$)`)
 )
 
-// CompleteStatus gives a pod without any status the one that its last decisive event implies. The kubelet and the scheduler write the
-// same reason and message to both.
+// CompleteStatus derives the status of a pod that has none from its latest relevant event. The kubelet and the scheduler write the same
+// reason and message to both. It also adds a placeholder container if the pod has none.
 func CompleteStatus(pod *corev1.Pod, events []corev1.Event) {
 	if len(pod.Spec.Containers) == 0 {
 		AddUnseenContainer(pod, containerOfEvents(events))
@@ -36,7 +36,7 @@ func CompleteStatus(pod *corev1.Pod, events []corev1.Event) {
 		events = events[:i+1]
 	}
 	for _, e := range slices.Backward(events) {
-		if implyStatus(pod, e) {
+		if setStatusFromEvent(pod, e) {
 			return
 		}
 	}
@@ -50,7 +50,8 @@ func endsPod(e corev1.Event) bool {
 	return slices.Contains(rejections, e.Reason) || strings.HasPrefix(e.Reason, "OutOf")
 }
 
-func implyStatus(pod *corev1.Pod, e corev1.Event) bool {
+// setStatusFromEvent sets the pod's status from an event, and reports whether the event determines the status.
+func setStatusFromEvent(pod *corev1.Pod, e corev1.Event) bool {
 	status := &pod.Status
 	waiting := func(reason string) {
 		if len(pod.Spec.Containers) == 1 {
@@ -83,7 +84,7 @@ func implyStatus(pod *corev1.Pod, e corev1.Event) bool {
 	return true
 }
 
-// containerOfEvents is the one container that the events name, or "".
+// containerOfEvents returns the container that the events name, or "" if they name none or several.
 func containerOfEvents(events []corev1.Event) string {
 	name := ""
 	for _, e := range events {
@@ -108,9 +109,10 @@ func AddUnseenContainer(pod *corev1.Pod, name string) {
 	MarkUnseen(&pod.ObjectMeta, Limits(name), Requests(name), Settings(name))
 }
 
-// CompleteEnd decides about a termination that the input cut off, and reports whether it is usable. Without its reason, exit code 137
-// would read as a kill that was not for memory. Without its exit code, only OOMKilled means anything.
-func CompleteEnd(pod *corev1.Pod, container string, end *corev1.ContainerStateTerminated, hasExitCode bool) bool {
+// CompleteTermination reports whether a possibly truncated termination state is usable, and fills in the exit code of an OOM kill. Without
+// a reason, exit code 137 would be misread as a kill that was not for memory. Without an exit code, only OOMKilled and Completed are
+// meaningful.
+func CompleteTermination(pod *corev1.Pod, container string, end *corev1.ContainerStateTerminated, hasExitCode bool) bool {
 	const sigkill = 137
 	switch {
 	case end.Reason == "" && (!hasExitCode || end.ExitCode == sigkill):

@@ -51,8 +51,8 @@ func HasLines(text string) bool {
 	return unwrap.FindNear(killedRow(), data, "OOMKilled ", "OOMKilled\t") != nil
 }
 
-// AddLines adds what single lines say: a row of kubectl get pods with the status OOMKilled, or else a message without its event.
-// It is for a text that shows no other status, because such a line usually repeats one.
+// AddLines adds the pods that single lines of text imply: rows of kubectl get pods with the status OOMKilled, or else known event messages.
+// Use it only for a text that has no other status, because such a line usually repeats one.
 func (s *Set) AddLines(text string) {
 	rows := killedRow().FindAllStringSubmatch(text, maxParts+1)
 	if len(rows) > maxParts {
@@ -75,7 +75,8 @@ func (s *Set) AddLines(text string) {
 	}
 }
 
-// addKill does not show which container was killed, so the status is that of an unknown one. kubectl get -w has many rows for a pod.
+// addKill records an OOMKilled row of kubectl get pods. The row does not name the container, so an unknown one gets the status. Repeated
+// rows, as from kubectl get -w, update the same pod.
 func (s *Set) addKill(namespace, name string, restarts int32) {
 	i := slices.IndexFunc(s.Pods, func(p corev1.Pod) bool { return p.Name == name })
 	if i < 0 {
@@ -87,7 +88,7 @@ func (s *Set) addKill(namespace, name string, restarts int32) {
 		AddUnseenContainer(pod, Unknown)
 	}
 	end := &corev1.ContainerStateTerminated{Reason: "OOMKilled"}
-	CompleteEnd(pod, Unknown, end, false)
+	CompleteTermination(pod, Unknown, end, false)
 	pod.Spec.NodeName = cmp.Or(pod.Spec.NodeName, Unknown)
 	pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: Unknown, RestartCount: restarts, State: corev1.ContainerState{Terminated: end}}}
 }

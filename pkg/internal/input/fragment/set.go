@@ -30,11 +30,11 @@ func (s *Set) Drop(format string, args ...any) {
 	s.Dropped = append(s.Dropped, fmt.Sprintf(format, args...))
 }
 
-// AddPod gives a pod and its events the names that they lack.
+// AddPod adds a pod and its events. A missing name, namespace or node is taken from its Scheduled event, or else gets a placeholder.
 func (s *Set) AddPod(pod corev1.Pod, events []corev1.Event) {
 	pod.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"}
 	for _, e := range events {
-		if m := assigned().FindStringSubmatch(e.Message); m != nil && cmp.Or(pod.Name, m[2]) == m[2] {
+		if m := scheduledMessage().FindStringSubmatch(e.Message); m != nil && cmp.Or(pod.Name, m[2]) == m[2] {
 			pod.Namespace = cmp.Or(pod.Namespace, m[1])
 			pod.Name = m[2]
 			if IsUnknown(pod.Spec.NodeName) {
@@ -42,18 +42,18 @@ func (s *Set) AddPod(pod corev1.Pod, events []corev1.Event) {
 			}
 		}
 	}
-	pod.Name = s.podNames.Or(pod.Name)
+	pod.Name = s.podNames.OrPlaceholder(pod.Name)
 	pod.Namespace = cmp.Or(pod.Namespace, Unknown)
 	s.Pods = append(s.Pods, pod)
 	s.addEvents(corev1.ObjectReference{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}, events)
 }
 
-var assigned = lazyregexp.New(`^Successfully assigned ([a-z0-9][a-z0-9-]*)/([a-z0-9][a-z0-9.-]*) to ([a-z0-9][a-z0-9.-]*)$`)
+var scheduledMessage = lazyregexp.New(`^Successfully assigned ([a-z0-9][a-z0-9-]*)/([a-z0-9][a-z0-9.-]*) to ([a-z0-9][a-z0-9.-]*)$`)
 
-// AddNode gives a node and its events the name that they lack.
+// AddNode adds a node and its events. A node without a name gets a placeholder.
 func (s *Set) AddNode(node corev1.Node, events []corev1.Event) {
 	node.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Node"}
-	node.Name = s.nodeNames.Or(node.Name)
+	node.Name = s.nodeNames.OrPlaceholder(node.Name)
 	s.Nodes = append(s.Nodes, node)
 	s.addEvents(corev1.ObjectReference{Kind: "Node", Name: node.Name}, events)
 }
@@ -104,7 +104,7 @@ func (s *Set) AddEvents(events []corev1.Event) {
 	}
 }
 
-// addToKnown adds events to a pod or node that the input has under their name.
+// addToKnown adds events to the pod or node of that name in the set, and reports whether there is one.
 func (s *Set) addToKnown(about corev1.ObjectReference, events []corev1.Event) bool {
 	if about.Kind == "Node" && slices.ContainsFunc(s.Nodes, func(n corev1.Node) bool { return n.Name == about.Name }) {
 		s.addEvents(about, events)
@@ -121,15 +121,15 @@ func (s *Set) addToKnown(about corev1.ObjectReference, events []corev1.Event) bo
 	return true
 }
 
-var inPod = lazyregexp.New(` in pod ([a-z0-9][a-z0-9.-]*)_([a-z0-9][a-z0-9-]*)\(`)
+var podInMessage = lazyregexp.New(` in pod ([a-z0-9][a-z0-9.-]*)_([a-z0-9][a-z0-9-]*)\(`)
 
-// podInMessages is the pod that the messages of events name, if any does.
+// podInMessages returns the first pod that the events' messages name, or empty strings.
 func podInMessages(events []corev1.Event) (namespace, name string) {
 	for _, e := range events {
-		if m := assigned().FindStringSubmatch(e.Message); m != nil {
+		if m := scheduledMessage().FindStringSubmatch(e.Message); m != nil {
 			return m[1], m[2]
 		}
-		if m := inPod().FindStringSubmatch(e.Message); m != nil {
+		if m := podInMessage().FindStringSubmatch(e.Message); m != nil {
 			return m[2], m[1]
 		}
 	}

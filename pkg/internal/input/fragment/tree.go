@@ -53,7 +53,7 @@ func (s *Set) AddYAML(text string, checkQuantities func(json []byte) error) erro
 		return err
 	}
 	p := &parts{containers: map[string][]object{}, statuses: map[string][]object{}}
-	p.find("", tree)
+	p.collect("", tree)
 	hasPod := len(p.containers)+len(p.statuses) > 0 || p.status.Reason != "" || len(p.status.Conditions) > 0
 	switch {
 	case p.err != nil:
@@ -81,15 +81,16 @@ func (p *parts) decode(value, into any) {
 	p.err = cmp.Or(p.err, err)
 }
 
-// find recognizes a value by its keys, because the key that held it may have been cut off.
-func (p *parts) find(key string, value any) {
+// collect searches a decoded value recursively for containers, statuses and events. It recognizes them by their own keys, because the key
+// that held them may have been cut off.
+func (p *parts) collect(key string, value any) {
 	if list, isList := value.([]any); isList {
 		for _, item := range list {
-			p.find(key, item)
+			p.collect(key, item)
 		}
 	}
 	o, isObject := value.(object)
-	if !isObject || p.take(key, o) {
+	if !isObject || p.recordIfKnown(key, o) {
 		return
 	}
 	if kind, isText := o["kind"].(string); isText && p.kind == "" && has(o, "metadata", "spec", "status") {
@@ -99,14 +100,14 @@ func (p *parts) find(key string, value any) {
 		p.nodeName = name
 	}
 	if has(o, "phase", "qosClass", "containerStatuses") || isPodReason(o) {
-		own := object{}
+		statusFields := object{}
 		for _, field := range []string{"phase", "reason", "message", "conditions", "startTime", "qosClass"} {
-			own[field] = o[field]
+			statusFields[field] = o[field]
 		}
-		p.decode(own, &p.status)
+		p.decode(statusFields, &p.status)
 	}
 	for _, child := range slices.Sorted(maps.Keys(o)) {
-		p.find(child, o[child])
+		p.collect(child, o[child])
 	}
 }
 
@@ -121,8 +122,9 @@ var (
 	otherLimits = lazyregexp.New(`^(?:LimitRange|ResourceQuota|NodePool|Provisioner|NodeClaim|PersistentVolumeClaim|VerticalPodAutoscaler)$`)
 )
 
-// take records an object that is a container, its status or an event, and reports whether its fields need no search.
-func (p *parts) take(key string, o object) bool {
+// recordIfKnown records o if it is a container, a status, metadata or an event. It reports whether o was recognized, so that its fields
+// need no search.
+func (p *parts) recordIfKnown(key string, o object) bool {
 	list := ""
 	if slices.Contains([]string{"containers", "initContainers", "containerStatuses", "initContainerStatuses"}, key) {
 		list = key
@@ -145,11 +147,11 @@ func (p *parts) take(key string, o object) bool {
 			p.decode([]any{o}, &p.status.Conditions)
 		}
 	case isObject(o["lastState"]) || isObject(o["state"]):
-		p.statuses[list] = append(p.statuses[list], withCutEnd(o))
+		p.statuses[list] = append(p.statuses[list], restoreLastState(o))
 		for _, spec := range []string{"containers", "spec"} { // lines were left out between the spec and the status
-			p.find(spec, o[spec])
+			p.collect(spec, o[spec])
 			if before, _ := o[cutKey].(object); before != nil {
-				p.find(spec, before[spec])
+				p.collect(spec, before[spec])
 			}
 		}
 	case isObject(o["terminated"]) || isObject(o["waiting"]):
@@ -172,7 +174,8 @@ func isObject(value any) bool {
 	return is
 }
 
-// stateField is where a state belongs whose key was cut off. A termination may be an earlier one.
+// stateField returns the field of a container's status, "state" or "lastState", for a state whose key may have been cut off. A termination
+// is assumed to be an earlier one.
 func stateField(key string, state object) string {
 	if key == "state" || !has(state, "terminated") {
 		return "state"
@@ -180,8 +183,9 @@ func stateField(key string, state object) string {
 	return "lastState"
 }
 
-// withCutEnd restores lastState in a status that begins inside it. kubectl prints it before state.
-func withCutEnd(status object) object {
+// restoreLastState restores lastState in a container status whose pasted text begins inside that field. kubectl prints lastState before
+// state.
+func restoreLastState(status object) object {
 	cut, _ := status[cutKey].(object)
 	if inner, nested := cut[cutKey].(object); nested {
 		cut = object{"terminated": inner}
@@ -222,12 +226,12 @@ func (s *Set) addParts(p *parts, elided bool) {
 		MarkUnseen(&pod.ObjectMeta, Owner)
 	}
 	var names Names
-	pod.Spec.InitContainers = p.specs(&pod, p.containers["initContainers"], &names, elided)
-	pod.Spec.Containers = p.specs(&pod, slices.Concat(p.containers["containers"], p.containers[""]), &names, elided)
-	pod.Status.InitContainerStatuses = s.statuses(p, &pod, &pod.Spec.InitContainers, p.statuses["initContainerStatuses"], &names)
-	pod.Status.ContainerStatuses = s.statuses(p, &pod, &pod.Spec.Containers, slices.Concat(p.statuses["containerStatuses"], p.statuses[""]), &names)
+	pod.Spec.InitContainers = p.decodeContainers(&pod, p.containers["initContainers"], &names, elided)
+	pod.Spec.Containers = p.decodeContainers(&pod, slices.Concat(p.containers["containers"], p.containers[""]), &names, elided)
+	pod.Status.InitContainerStatuses = s.decodeStatuses(p, &pod, &pod.Spec.InitContainers, p.statuses["initContainerStatuses"], &names)
+	pod.Status.ContainerStatuses = s.decodeStatuses(p, &pod, &pod.Spec.Containers, slices.Concat(p.statuses["containerStatuses"], p.statuses[""]), &names)
 	if len(pod.Spec.Containers) == 0 {
-		AddUnseenContainer(&pod, names.Or(""))
+		AddUnseenContainer(&pod, names.OrPlaceholder(""))
 	}
 	unschedulable := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse
@@ -246,19 +250,20 @@ func (s *Set) addParts(p *parts, elided bool) {
 	}
 }
 
-func (p *parts) specs(pod *corev1.Pod, found []object, names *Names, elided bool) []corev1.Container {
+// decodeContainers decodes the containers that were found, and marks on the pod which of their fields the text did not show.
+func (p *parts) decodeContainers(pod *corev1.Pod, found []object, names *Names, elided bool) []corev1.Container {
 	containers := make([]corev1.Container, len(found))
 	for i, o := range found {
 		c := &containers[i]
-		own := object{"resources": o["resources"]}
+		fields := object{"resources": o["resources"]}
 		if _, isContainer := o["image"].(string); isContainer || !has(o, "image") { // otherwise these are Helm values
-			own = o
+			fields = o
 		}
-		if _, isList := own["env"].([]any); !isList {
-			delete(own, "env")
+		if _, isList := fields["env"].([]any); !isList {
+			delete(fields, "env")
 		}
-		p.decode(own, c)
-		c.Name = names.Or(c.Name)
+		p.decode(fields, c)
+		c.Name = names.OrPlaceholder(c.Name)
 		// If resources is shown, so are both requests and limits, unless lines were left out.
 		shown := has(o, "resources") && !elided
 		if !c.Resources.Limits.Memory().IsZero() || (shown && has(o, "name")) {
@@ -275,8 +280,8 @@ func (p *parts) specs(pod *corev1.Pod, found []object, names *Names, elided bool
 	return containers
 }
 
-// statuses decodes those of one list, and adds the containers that only they show.
-func (s *Set) statuses(p *parts, pod *corev1.Pod, specs *[]corev1.Container, found []object, names *Names) []corev1.ContainerStatus {
+// decodeStatuses decodes container statuses, and appends to specs each container that appears only in a status.
+func (s *Set) decodeStatuses(p *parts, pod *corev1.Pod, specs *[]corev1.Container, found []object, names *Names) []corev1.ContainerStatus {
 	statuses := make([]corev1.ContainerStatus, len(found))
 	for i, o := range found {
 		status := &statuses[i]
@@ -284,14 +289,14 @@ func (s *Set) statuses(p *parts, pod *corev1.Pod, specs *[]corev1.Container, fou
 		if status.Name == "" && len(found) == 1 && len(*specs) == 1 {
 			status.Name = (*specs)[0].Name
 		}
-		status.Name = names.Or(status.Name)
+		status.Name = names.OrPlaceholder(status.Name)
 		if !has(o, "restartCount") {
 			MarkUnseen(&pod.ObjectMeta, Restarts(status.Name))
 		}
 		for field, state := range map[string]*corev1.ContainerState{"state": &status.State, "lastState": &status.LastTerminationState} {
 			raw, _ := o[field].(object)
 			end, _ := raw["terminated"].(object)
-			if state.Terminated != nil && !CompleteEnd(pod, status.Name, state.Terminated, has(end, "exitCode")) {
+			if state.Terminated != nil && !CompleteTermination(pod, status.Name, state.Terminated, has(end, "exitCode")) {
 				state.Terminated = nil
 				s.Drop("a termination: its reason or exit code is cut off")
 			}

@@ -23,8 +23,8 @@ func IsUnknown(name string) bool { return strings.HasPrefix(name, UnknownPrefix)
 // Names hands out unknown names that differ from each other.
 type Names struct{ count int }
 
-// Or returns the name, or an unknown one if it is empty.
-func (n *Names) Or(name string) string {
+// OrPlaceholder returns name, or a new unique placeholder if name is empty.
+func (n *Names) OrPlaceholder(name string) string {
 	if name != "" {
 		return name
 	}

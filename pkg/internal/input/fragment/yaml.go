@@ -47,7 +47,7 @@ func parseLoosely(text string) (tree any, elided bool, err error) {
 	}
 	candidates := []string{strings.Join(lines, "\n"), withParents(lines), withParents(withFirstIndented(lines))}
 	if jsonMember().MatchString(candidates[0] + "\n") {
-		candidates = []string{balanced(candidates[0])}
+		candidates = []string{balanceBrackets(candidates[0])}
 	}
 	for _, candidate := range candidates {
 		data, failure := yaml.YAMLToJSONStrict([]byte(candidate))
@@ -66,7 +66,7 @@ func parseLoosely(text string) (tree any, elided bool, err error) {
 
 func indentOf(line string) int { return len(line) - len(strings.TrimLeft(line, " ")) }
 
-// isOneDocument is false if a line is indented less than the first. The parser would stop there without an error.
+// isOneDocument reports whether no line is indented less than the first. The YAML parser would stop at such a line without an error.
 func isOneDocument(text string) bool {
 	for line := range strings.Lines(text) {
 		if indentOf(line) < indentOf(text) {
@@ -76,11 +76,12 @@ func isOneDocument(text string) bool {
 	return true
 }
 
-// withParents adds a key for each level that the text leaves without having entered it.
+// withParents prepends placeholder parent keys, so that YAML that starts in the middle of a nested block can be parsed. It adds one for
+// each indentation level below that of the first line.
 func withParents(lines []string) string {
 	var parents []string
 	level := indentOf(lines[0])
-	if isEntry(lines[0]) { // a key may follow at the level of the dash
+	if isListItem(lines[0]) { // a key may follow at the level of the dash
 		parents = append(parents, strings.Repeat(" ", level)+"_:")
 	}
 	for _, line := range lines[1:] {
@@ -90,7 +91,7 @@ func withParents(lines []string) string {
 		}
 		margin := strings.Repeat(" ", indent)
 		switch {
-		case isEntry(line):
+		case isListItem(line):
 			parents = append([]string{margin + "_:", margin + "-"}, parents...)
 		default:
 			parents = append([]string{margin + "_:"}, parents...)
@@ -100,27 +101,27 @@ func withParents(lines []string) string {
 	return strings.Join(append(parents, lines...), "\n")
 }
 
-func isEntry(line string) bool { return strings.HasPrefix(strings.TrimLeft(line, " "), "- ") }
+func isListItem(line string) bool { return strings.HasPrefix(strings.TrimLeft(line, " "), "- ") }
 
-// withFirstIndented restores the indentation that the first line loses when a selection begins at its first letter.
+// withFirstIndented restores the first line's indentation, which is lost when text is copied starting at its first letter.
 func withFirstIndented(lines []string) []string {
 	if len(lines) < 2 {
 		return lines
 	}
 	indent := indentOf(lines[1])
-	if opensBlock := strings.HasSuffix(lines[0], ":") && !isEntry(lines[1]); opensBlock || isEntry(lines[0]) {
+	if opensBlock := strings.HasSuffix(lines[0], ":") && !isListItem(lines[1]); opensBlock || isListItem(lines[0]) {
 		indent -= 2
 	}
 	return append([]string{strings.Repeat(" ", max(indent, 0)) + strings.TrimLeft(lines[0], " ")}, lines[1:]...)
 }
 
-// balanced adds the brackets that a part of a JSON text lacks at either end.
-func balanced(text string) string {
+// balanceBrackets adds the opening and closing brackets that a fragment of JSON lacks.
+func balanceBrackets(text string) string {
 	const maxAdded = 1 << 10 // the parser rejects what is left
 	var open []byte
-	before := ""
+	prefix := ""
 	inString := false
-	for i := 0; i < len(text) && len(before) < maxAdded; i++ {
+	for i := 0; i < len(text) && len(prefix) < maxAdded; i++ {
 		switch c := text[i]; {
 		case inString && c == '\\':
 			i++
@@ -135,12 +136,12 @@ func balanced(text string) string {
 		case len(open) > 0:
 			open = open[:len(open)-1]
 		case c == '}':
-			before = `"_": {` + before
+			prefix = `"_": {` + prefix
 		default:
-			before = `"_": [` + strings.TrimPrefix(before, `"_": `)
+			prefix = `"_": [` + strings.TrimPrefix(prefix, `"_": `)
 		}
 	}
-	text = before + strings.TrimRight(strings.TrimSpace(text), ",")
+	text = prefix + strings.TrimRight(strings.TrimSpace(text), ",")
 	slices.Reverse(open)
 	text += strings.NewReplacer("{", "}", "[", "]").Replace(string(open))
 	if strings.HasPrefix(text, "{") {

@@ -18,13 +18,13 @@ import (
 // JSON masks the credentials in an object or a list, and writes its quantities and times as the API server stores them. It fails for a name
 // that a printed command would take for a flag. It never changes data, and returns it if nothing needs a change. Invalid JSON is left
 // to the decoder.
-func JSON(data []byte) ([]byte, error) { return admit(data, masking(data)) }
+func JSON(data []byte) ([]byte, error) { return sanitize(data, newMasker(data)) }
 
-// Manifest is [JSON] for an object from a file, which may have variables. A text with a variable whose digest replaces it stays
-// recognizable as unknown: it becomes ${DIGEST}.
+// Manifest is like [JSON] for an object from a file, which may contain ${...} variables. If a text with a variable is replaced by its
+// digest, the result is ${DIGEST}, so that it still counts as unknown.
 func Manifest(data []byte) ([]byte, error) {
-	masked := masking(data)
-	return admit(data, func(at field, value []byte) (string, bool) {
+	masked := newMasker(data)
+	return sanitize(data, func(at field, value []byte) (string, bool) {
 		text, changed := masked(at, value)
 		if !changed || !bytes.Contains(value, []byte("${")) || text != mask.Digest(string(value)) {
 			return text, changed
@@ -33,18 +33,20 @@ func Manifest(data []byte) ([]byte, error) {
 	})
 }
 
-func admit(data []byte, masked func(at field, value []byte) (string, bool)) ([]byte, error) {
+// sanitize normalizes the quantities and times in data, and applies masked to all other strings. It returns an error for a name that starts
+// with "-".
+func sanitize(data []byte, masked func(at field, value []byte) (string, bool)) ([]byte, error) {
 	var invalid error
 	out := rewriteStrings(data, func(at field, value []byte) (string, bool) {
 		if invalid == nil && at.hasFlagLikeName(value) {
 			invalid = fmt.Errorf(`%.40s %.80q is invalid: a name cannot begin with "-"`, strings.Trim(fmt.Sprintf("%+q", at.key), `"`), mask.Text(string(value)))
 		}
 		if at.holdsQuantity() {
-			if stored, changed := storedQuantity(value); changed {
+			if stored, changed := normalizeQuantity(value); changed {
 				return stored, true
 			}
 		}
-		if stored, changed := storedTime(at, value); changed {
+		if stored, changed := normalizeTime(at, value); changed {
 			return stored, true
 		}
 		if string(at.parent) == "annotations" && isOption(value) {
@@ -56,14 +58,15 @@ func admit(data []byte, masked func(at field, value []byte) (string, bool)) ([]b
 }
 
 // Mask only masks the strings of any JSON.
-func Mask(data []byte) []byte { return rewriteStrings(data, masking(data)) }
+func Mask(data []byte) []byte { return rewriteStrings(data, newMasker(data)) }
 
-// masking replaces the free text of a NodeClass by its digest. Masking would make two texts that differ in a credential equal.
-func masking(data []byte) func(at field, value []byte) (string, bool) {
+// newMasker returns a function that masks one string of data. User data and the private fields of a NodeClass become digests instead,
+// because masking would make two texts equal that differ only in a credential.
+func newMasker(data []byte) func(at field, value []byte) (string, bool) {
 	hasClass := bytes.Contains(data, []byte(`NodeClass"`))
 	return func(at field, value []byte) (string, bool) {
 		isUserData := string(at.parent) == "spec" && string(at.key) == "userData"
-		if isUserData || (hasClass && at.isPrivateInClass()) {
+		if isUserData || (hasClass && at.isPrivateNodeClassField()) {
 			digest := mask.Digest(string(value))
 			return digest, digest != string(value)
 		}
@@ -76,7 +79,7 @@ func maskedText(at field, value []byte) (string, bool) {
 		text := mask.Message(string(value), maxBytes)
 		return text, text != string(value)
 	}
-	if mask.Needless(value) {
+	if mask.IsCertainlySafe(value) {
 		return "", false
 	}
 	text := mask.Text(string(value))
@@ -85,7 +88,7 @@ func maskedText(at field, value []byte) (string, bool) {
 
 func looksLikeFlag(value []byte) bool { return len(value) > 0 && value[0] == '-' }
 
-// isOption is true for -x and --x, but not for a dash alone or a negative number.
+// isOption reports whether value looks like -x or --x, and is not a lone dash or a negative number.
 func isOption(value []byte) bool { return looksLikeFlag(value) && len(value) > 1 && !isDigit(value[1]) }
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
@@ -119,7 +122,7 @@ func (f field) holdsName() bool {
 	return f.isLabel() || slices.Contains([]string{"nodeName", "nominatedNodeName", "reportingInstance"}, key)
 }
 
-// messageLimit is the length to which a field of free text is cut, and 0 for other fields.
+// messageLimit returns the length to which a free-text field is truncated, or 0 for other fields.
 func (f field) messageLimit() int {
 	switch {
 	case string(f.key) != "message" && string(f.key) != "note":
@@ -130,8 +133,8 @@ func (f field) messageLimit() int {
 	return mask.MaxMessageBytes
 }
 
-// isPrivateInClass is true for the values of tags, and for the account in a selector term.
-func (f field) isPrivateInClass() bool {
+// isPrivateNodeClassField reports whether the field is the value of a tag, or the account in a selector term.
+func (f field) isPrivateNodeClassField() bool {
 	isAccount := string(f.key) == "owner" || string(f.key) == "ownerID"
 	return string(f.parent) == "tags" || (isAccount && bytes.HasSuffix(f.parent, []byte("SelectorTerms")))
 }
@@ -152,9 +155,9 @@ func (f field) holdsTime() bool {
 	return bytes.HasSuffix(f.key, []byte("Time")) || bytes.HasSuffix(f.key, []byte("Timestamp")) || bytes.HasSuffix(f.key, []byte("edAt"))
 }
 
-// storedQuantity is the form in which the kubelet receives a quantity, if that behaves differently: the API server rounds up to
-// thousandths, and the Memory Manager can use 1536Mi but not 1.5Gi, which parses as a decimal.
-func storedQuantity(value []byte) (string, bool) {
+// normalizeQuantity returns a quantity as the API server would store it, and whether that form behaves differently. The API server rounds
+// up to thousandths, and the Memory Manager accepts 1536Mi but not 1.5Gi, which parses as a decimal.
+func normalizeQuantity(value []byte) (string, bool) {
 	const longest = 32
 	fractional := bytes.IndexByte(value, '.') >= 0 || bytes.HasSuffix(value, []byte("000m"))
 	if !fractional || len(value) > longest || bytes.ContainsAny(value, "eE") { // parsing an exponent can be very slow
@@ -172,8 +175,9 @@ func storedQuantity(value []byte) (string, bool) {
 	return q.String(), err == nil && (!exact || becameInteger)
 }
 
-// storedTime is RFC 3339 for a timestamp that a YAML library has written again, with a space before the time.
-func storedTime(at field, value []byte) (string, bool) {
+// normalizeTime converts a timestamp that a YAML library rewrote with a space before the time back to RFC 3339. It returns false for any
+// other value.
+func normalizeTime(at field, value []byte) (string, bool) {
 	const dateLength = len(time.DateOnly)
 	if len(value) <= len(time.DateTime) || value[dateLength] != ' ' || !at.holdsTime() {
 		return "", false
@@ -186,7 +190,7 @@ func storedTime(at field, value []byte) (string, bool) {
 // maxDepth is that of encoding/json, which rejects anything deeper.
 const maxDepth = 10_000
 
-// rewriteStrings replaces the string values for which rewrite returns true.
+// rewriteStrings replaces each string value in JSON data for which rewrite returns true. It returns data itself if nothing changes.
 func rewriteStrings(data []byte, rewrite func(at field, value []byte) (string, bool)) []byte {
 	var out []byte
 	var at field
@@ -221,7 +225,8 @@ func rewriteStrings(data []byte, rewrite func(at field, value []byte) (string, b
 	return append(out, data[copied:]...)
 }
 
-// stringAt decodes the string that begins at a quotation mark, and returns the index of its closing one. A broken string is empty.
+// stringAt decodes the JSON string whose opening quote is at start, and returns the index of its closing quote. An invalid string yields
+// nil.
 func stringAt(data []byte, start int) (value []byte, end int) {
 	escaped := false
 	for end = start + 1; end < len(data) && data[end] != '"'; end++ {

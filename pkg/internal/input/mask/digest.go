@@ -8,7 +8,7 @@ import (
 
 const digestPrefix = "sha256:"
 
-// Digest replaces a text that is only ever compared. The digest of a digest is that digest.
+// Digest returns the SHA-256 digest of a text that is only ever compared. A text that is already a digest is returned unchanged.
 func Digest(text string) string {
 	if sum, ok := strings.CutPrefix(text, digestPrefix); ok && len(sum) == 2*sha256.Size && strings.Trim(sum, "0123456789abcdef") == "" {
 		return text

@@ -36,14 +36,14 @@ var indexedHints = sync.OnceValue(func() *hintIndex {
 	return index
 })
 
-// bucketOf hashes the first three bytes of a text.
+// bucketOf returns the hash bucket of a text's first three bytes, using Fibonacci hashing.
 func bucketOf(text string) uint32 {
 	const goldenRatio = 0x9e3779b1
 	prefix := uint32(text[0]) | uint32(text[1])<<8 | uint32(text[2])<<16
 	return prefix * goldenRatio >> (32 - bucketBits)
 }
 
-// candidatePatterns returns every pattern with a hint in the text, and a few others.
+// candidatePatterns returns the patterns that may match the text: all that have a hint in it, and some false positives.
 func candidatePatterns(text string) patternSet {
 	index := indexedHints()
 	candidates := index.always

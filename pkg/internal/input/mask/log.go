@@ -20,6 +20,7 @@ func Log(data []byte) []byte {
 	return out
 }
 
+// appendLine masks one log line and appends it to out.
 func appendLine(out, line []byte) []byte {
 	text := string(bytes.TrimRight(line, "\r\n"))
 	end := line[len(text):]
@@ -65,7 +66,8 @@ func (r *logReader) Read(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// KernelParameters keeps those about CPUs, cgroups and memory. Others may hold a join token or the URL of a machine's configuration.
+// KernelParameters reduces a kernel command line to its parameters about CPUs, cgroups and memory. Others may hold a join token or the URL
+// of a machine's configuration.
 func KernelParameters(line string) string {
 	return strings.Join(slices.DeleteFunc(strings.Fields(line), func(word string) bool { return !kernelParameter().MatchString(word) }), " ")
 }

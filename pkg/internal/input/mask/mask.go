@@ -65,7 +65,7 @@ var patterns = []struct {
 // mirrorQuery is how containerd names the upstream registry to a mirror, which a rule reads.
 var mirrorQuery = lazyregexp.New(`^/[^?]*/(?:manifests|blobs)/[^?]*\?ns=[a-z0-9.-]+(?::[0-9]+)?$`)
 
-// Text masks any string, also a name or an argument. Use [Message] for what a program wrote.
+// Text masks the credentials in any string, including names and arguments. Use [Message] for a program's free-text output.
 func Text(text string) string {
 	candidates := candidatePatterns(text)
 	for i := range patterns {
@@ -78,6 +78,7 @@ func Text(text string) string {
 	return maskNamed(text, false)
 }
 
+// replace is like pattern.ReplaceAllString, but leaves image digests and containerd's mirror queries unchanged.
 func replace(text string, pattern *regexp.Regexp, with string) string {
 	var out []byte
 	copied := 0
@@ -94,47 +95,48 @@ func replace(text string, pattern *regexp.Regexp, with string) string {
 // digestMark follows the name of an image, which can look like a user and a password: host:5000/name@sha256:0a1b.
 const digestMark = "@sha256:"
 
-// Needless reports whether Text would certainly leave a text alone, as it does names, UIDs and times. It is much faster than Text.
-func Needless(text []byte) bool {
-	name := 0 // where the current one begins
+// IsCertainlySafe reports whether [Text] would certainly not change the text, as for names, UIDs and times. It is much faster than Text.
+func IsCertainlySafe(text []byte) bool {
+	nameStart := 0 // where the current one begins
 	for i, c := range text {
 		switch {
 		case isNameByte(c):
-			if beginsKnownForm[c] && beginsWord(text, i) && hasKnownForm(text[i:]) {
+			if isCredentialPrefixStart[c] && beginsWord(text, i) && hasCredentialPrefix(text[i:]) {
 				return false
 			}
 			continue
-		case c == ':' && mayBeSecretName(text[name:i]), c == '@' && !hasPrefix(text[i:], digestMark):
+		case c == ':' && mayBeSecretName(text[nameStart:i]), c == '@' && !hasPrefix(text[i:], digestMark):
 			return false
 		case strings.IndexByte(":@/+,", c) < 0:
 			return false
 		}
-		name = i + 1
+		nameStart = i + 1
 	}
 	return true
 }
 
-// knownForms begin the credentials that need no other text around them, and beginsKnownForm has their first bytes.
+// credentialPrefixes begin the credentials that need no other text around them, and isCredentialPrefixStart has their first bytes.
 var (
-	knownForms      = slices.Concat(tokenPrefixes, []string{slackHook, "eyJ", "AKIA", "ASIA"})
-	beginsKnownForm = func() (begins [256]bool) {
-		for _, form := range knownForms {
+	credentialPrefixes      = slices.Concat(tokenPrefixes, []string{slackHook, "eyJ", "AKIA", "ASIA"})
+	isCredentialPrefixStart = func() (begins [256]bool) {
+		for _, form := range credentialPrefixes {
 			begins[form[0]] = true
 		}
 		return begins
 	}()
 )
 
-func hasKnownForm(text []byte) bool {
-	return slices.ContainsFunc(knownForms, func(form string) bool { return hasPrefix(text, form) })
+func hasCredentialPrefix(text []byte) bool {
+	return slices.ContainsFunc(credentialPrefixes, func(form string) bool { return hasPrefix(text, form) })
 }
 
-// beginsWord is \b of a regular expression, before a letter.
+// beginsWord reports whether the letter at index i starts a word, like \b in a regular expression.
 func beginsWord(text []byte, i int) bool {
 	return i == 0 || (!isAlphanumeric(text[i-1]) && text[i-1] != '_')
 }
 
-// mayBeSecretName avoids the slow test for the hours and minutes of a time.
+// mayBeSecretName reports whether name denotes a credential. It first rules out names that end in a digit, such as the hours of a time, to
+// avoid the slow check.
 func mayBeSecretName(name []byte) bool {
 	if len(name) == 0 || (isDigit(name[len(name)-1]) && !slices.Contains(name, '_')) {
 		return false

@@ -51,7 +51,7 @@ func TestMask(t *testing.T) {
 		"DB_PASSWORD=correct horse battery\n  password: hu sh\nPORT=5":                                              "DB_PASSWORD=xxxxx\n  password: xxxxx\nPORT=5",
 		`'password'=>'hush'`:                                                                                        `'password'=>'xxxxx'`,
 	} {
-		if got := Text(text); got != want || Text(got) != got || Needless([]byte(text)) {
+		if got := Text(text); got != want || Text(got) != got || IsCertainlySafe([]byte(text)) {
 			t.Errorf("%s\n got %s\nwant %s", text, got, want)
 		}
 	}
@@ -98,14 +98,14 @@ func FuzzNeedlessAgreesWithText(f *testing.F) {
 }
 
 func checkNeedless(t *testing.T, text string) {
-	if got := Text(text); Needless([]byte(text)) && got != text {
+	if got := Text(text); IsCertainlySafe([]byte(text)) && got != text {
 		t.Errorf("the fast path keeps %q, which Text turns into %q", text, got)
 	}
 }
 
 // Random bytes rarely spell a pattern, so this joins the parts of patterns.
 func TestNeedlessAgreesWithText(t *testing.T) {
-	parts := slices.Concat(knownForms, passwordEndings, proseEndings, strings.Fields(": : : / / , + - _ . :// @ @sha256: jdbc:oracle: thin services/ AUTH TOKENS _KEY PASSWORD_ 2 a HushHush12345678 https"))
+	parts := slices.Concat(credentialPrefixes, passwordEndings, proseEndings, strings.Fields(": : : / / , + - _ . :// @ @sha256: jdbc:oracle: thin services/ AUTH TOKENS _KEY PASSWORD_ 2 a HushHush12345678 https"))
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 100_000 {
 		var text string

@@ -12,8 +12,8 @@ const (
 	MaxTerminationBytes = 2 << 10
 )
 
-// Message is [Text] for free text that a program wrote. A list of patterns is always behind, so it also masks words that look random,
-// and cuts the middle out of a text that is longer than maxBytes.
+// Message masks a program's free-text output. In addition to [Text], it masks words that look random, because no list of patterns is
+// complete. It cuts the middle out of a text that is longer than maxBytes.
 func Message(text string, maxBytes int) string {
 	text = maskFreeText(text)
 	if len(text) <= maxBytes {
@@ -46,8 +46,8 @@ const minRandomLength = 16
 // minSingleCase is the same for a word that has only small or only capital letters.
 const minSingleCase = 26
 
-// maskRandom masks the runs of base64 characters that look generated. IDs of containers, images, pods and machines are hexadecimal,
-// and the names of objects are in lower case, so rules lose neither.
+// maskRandom masks the sequences of base64 characters that look randomly generated. It keeps hexadecimal IDs and lowercase object names,
+// which the rules need.
 func maskRandom(text string) string {
 	var out strings.Builder
 	copied := 0
@@ -73,7 +73,8 @@ func maskRandom(text string) string {
 
 func isBase64Sign(r rune) bool { return r == '+' || r == '/' || r == '-' || r == '_' }
 
-// mayBeRandom is a quick test that excludes names and the paths of cgroups, which are most of the long words in a log.
+// mayBeRandom reports whether a word could be random. It is a fast check that excludes object names and cgroup paths, which are most of the
+// long words in a log.
 func mayBeRandom(run string) bool {
 	for part := range strings.FieldsFuncSeq(run, isBase64Sign) {
 		hasCapital := strings.ContainsFunc(part, func(r rune) bool { return isUpper(byte(r)) })
@@ -84,12 +85,13 @@ func mayBeRandom(run string) bool {
 	return false
 }
 
-// maskRun masks a run as a whole if most of it is random, and otherwise its random parts, as in a path.
+// maskRun masks a sequence of base64 characters entirely if most of it is random. Otherwise it masks only the random parts, such as one
+// segment of a path.
 func maskRun(run string) string {
-	var mixed shape
+	var mixed wordStats
 	parts := strings.FieldsFunc(run, isBase64Sign)
 	for _, part := range parts {
-		if s := shapeOf(part); s.lower > 0 && s.upper > 0 && !isHex(part) {
+		if s := wordStatsOf(part); s.lower > 0 && s.upper > 0 && !isHex(part) {
 			mixed.add(s)
 		}
 	}
@@ -110,9 +112,10 @@ func maskRun(run string) string {
 	return out.String() + run
 }
 
+// isRandomWord reports whether a word looks randomly generated. inName is true if it is next to a dash, as in an object's name.
 func isRandomWord(word string, inName bool) bool {
 	const minDigits = 2
-	s := shapeOf(word)
+	s := wordStatsOf(word)
 	switch {
 	case isHex(word):
 		return false
@@ -124,21 +127,22 @@ func isRandomWord(word string, inName bool) bool {
 	return s.digits >= minDigits && s.pieces >= 2*minDigits+1
 }
 
-// isHex is true for an address, an ID, and the UID in the name of a pod's cgroup.
+// isHex reports whether word is hexadecimal, with an optional "0x" or "pod" prefix, like an address, an ID or the UID in a pod's cgroup
+// name.
 func isHex(word string) bool {
 	digits := strings.TrimPrefix(strings.TrimPrefix(word, "0x"), "pod")
 	return strings.Trim(digits, "0123456789abcdef") == "" || strings.Trim(digits, "0123456789ABCDEF") == ""
 }
 
-// shape counts the characters of a word and its pieces. A piece is a number, or letters up to the next capital after a small letter:
+// wordStats counts the characters of a word and its pieces. A piece is a number, or letters up to the next capital after a small letter:
 // Failed, Create, Pod and Sandbox.
-type shape struct {
+type wordStats struct {
 	lower, upper, digits, pieces int
-	// inWords are the letters that can be pronounced: a capital and two or more small letters with a vowel.
-	inWords int
+	// pronounceable are the letters that can be pronounced: a capital and two or more small letters with a vowel.
+	pronounceable int
 }
 
-func shapeOf(word string) (s shape) {
+func wordStatsOf(word string) (s wordStats) {
 	for i := range len(word) {
 		c := word[i]
 		switch {
@@ -149,7 +153,7 @@ func shapeOf(word string) (s shape) {
 			rest := word[i+1:]
 			small := rest[:len(rest)-len(strings.TrimLeft(rest, smallLetters))]
 			if len(small) >= 2 && strings.ContainsAny(small, "aeiouy") {
-				s.inWords += 1 + len(small)
+				s.pronounceable += 1 + len(small)
 			}
 		default:
 			s.digits++
@@ -164,20 +168,20 @@ func shapeOf(word string) (s shape) {
 
 const smallLetters = "abcdefghijklmnopqrstuvwxyz"
 
-func (s *shape) add(other shape) {
+func (s *wordStats) add(other wordStats) {
 	s.lower += other.lower
 	s.upper += other.upper
 	s.digits += other.digits
 	s.pieces += other.pieces
-	s.inWords += other.inWords
+	s.pronounceable += other.pronounceable
 }
 
-func (s shape) length() int { return s.lower + s.upper + s.digits }
+func (s wordStats) length() int { return s.lower + s.upper + s.digits }
 
-// isRandom goes by the mean length of a piece, which is 2.2 in random text and above 4 in most identifiers. An identifier with
-// acronyms and numbers, such as EC2NodeClassNotReady, has short pieces too, but consists mostly of words.
-func (s shape) isRandom() bool {
+// isRandom reports whether the word looks random, judged by the mean length of its pieces: 2.2 in random text, and above 4 in most
+// identifiers. An identifier such as EC2NodeClassNotReady has short pieces too, but is mostly pronounceable.
+func (s wordStats) isRandom() bool {
 	shortPieces := s.length() < 4*s.pieces
-	mostlyWords := 5*s.inWords >= 3*s.length()
+	mostlyWords := 5*s.pronounceable >= 3*s.length()
 	return s.length() >= minRandomLength && shortPieces && !mostlyWords
 }

@@ -22,7 +22,7 @@ func maskNamed(text string, freeText bool) string {
 		if i == len(text) || !mayPrecedeValue(text[i]) {
 			continue
 		}
-		if from, to := valueOf(text, start, i, freeText); to > from {
+		if from, to := credentialRange(text, start, i, freeText); to > from {
 			out.WriteString(text[copied:from])
 			out.WriteString(Masked)
 			copied = to
@@ -40,12 +40,12 @@ func mayPrecedeValue(c byte) bool {
 	return c == ' ' || c == '=' || c == ':' || c == '"' || c == '\'' || c == '\\'
 }
 
-// valueOf locates the credential that follows the name text[start:end]. The range is empty if there is none.
-func valueOf(text string, start, end int, freeText bool) (from, to int) {
+// credentialRange returns the range of the credential that follows the name text[start:end]. The range is empty if there is none.
+func credentialRange(text string, start, end int, freeText bool) (from, to int) {
 	before := text[:start]
 	name := text[start:end]
 	rest := text[end:]
-	if stated := statedValue(name, rest); stated > 0 {
+	if stated := statedValueOffset(name, rest); stated > 0 {
 		opening := quoteAt(rest[stated:])
 		from = end + stated + len(opening)
 		return from, from + valueLength(text[from:], opening)
@@ -73,7 +73,7 @@ func valueOf(text string, start, end int, freeText bool) (from, to int) {
 	to = from + valueLength(text[from:], opening)
 
 	unquoted := opening == "" && closing == ""
-	isAssignment := separator == "=" && name[0] != '-' && !isProse(name)
+	isAssignment := separator == "=" && name[0] != '-' && !canBeProse(name)
 	isSetting := separator != " " && beginsLine(before)
 	mayHaveSpaces := isSetting || (freeText && isAssignment)
 	if unquoted && mayHaveSpaces {
@@ -94,10 +94,10 @@ func valueOf(text string, start, end int, freeText bool) (from, to int) {
 		isCredential = false
 	case !spaced && opening == "": // a map or a struct as Go prints it, but not an image and its tag
 		inGoValue := strings.Contains(before, "{") || strings.Contains(before, "map[")
-		maybeImage := isProse(name) && (strings.Contains(name, "-") || !looksGenerated(text[from:to]))
+		maybeImage := canBeProse(name) && (strings.Contains(name, "-") || !looksGenerated(text[from:to]))
 		isCredential = !strings.HasSuffix(before, `"`) && (inGoValue || !maybeImage)
 	default:
-		maybeSentence := opening == "" && isProse(name) && !beginsEntry(before)
+		maybeSentence := opening == "" && canBeProse(name) && !beginsEntry(before)
 		isCredential = !maybeSentence || looksGenerated(text[from:to])
 	}
 	if !isCredential {
@@ -106,8 +106,9 @@ func valueOf(text string, start, end int, freeText bool) (from, to int) {
 	return from, to
 }
 
-// statedValue is where the value begins in the rest of "password is VALUE", and 0 for "password is wrong" and other text.
-func statedValue(name, rest string) int {
+// statedValueOffset returns the offset of VALUE in rest for a phrase such as "password is VALUE". It returns 0 for "password is wrong" and
+// any other text.
+func statedValueOffset(name, rest string) int {
 	for _, verb := range []string{" is: ", " is ", " was "} {
 		value, stated := strings.CutPrefix(rest, verb)
 		if !stated || !isSecretName(name) {
@@ -117,7 +118,7 @@ func statedValue(name, rest string) int {
 			return len(verb)
 		}
 		word := strings.TrimRight(value[:valueLength(value, "")], ".,;:!)")
-		if !isOrdinaryWord(word, isProse(name)) {
+		if !isOrdinaryWord(word, canBeProse(name)) {
 			return len(verb)
 		}
 	}
@@ -128,6 +129,7 @@ func statedValue(name, rest string) int {
 var predicates = strings.Fields(`a an the not no too wrong incorrect invalid valid correct empty blank null nil none unset set weak
 	short long mandatory optional unknown unavailable in on at for being now still already also only either about stale bad ok`)
 
+// isOrdinaryWord reports whether the word after a phrase such as "password is" is ordinary English, and not the credential itself.
 func isOrdinaryWord(word string, afterProse bool) bool {
 	if afterProse {
 		return !looksGenerated(word)
@@ -138,7 +140,7 @@ func isOrdinaryWord(word string, afterProse bool) bool {
 	return word == "" || slices.Contains(predicates, word) || participle
 }
 
-// beginsLine reports whether what follows a text is the key of a line in a file of settings or in the output of env.
+// beginsLine reports whether the text that follows before starts a line, ignoring indentation and a leading "export".
 func beginsLine(before string) bool {
 	before = strings.TrimRight(strings.TrimSuffix(before, "export "), " \t+")
 	return before == "" || strings.HasSuffix(before, "\n")
@@ -157,7 +159,7 @@ func lineValueLength(text string, length int) int {
 	return length
 }
 
-// quoteAt is the quotation mark that a text begins with, including the backslashes that escape it.
+// quoteAt returns the quotation mark that text starts with, including the backslashes that escape it, or "".
 func quoteAt(text string) string {
 	n := len(text) - len(strings.TrimLeft(text, `\`))
 	if n < len(text) && (text[n] == '"' || text[n] == '\'') {
@@ -166,14 +168,15 @@ func quoteAt(text string) string {
 	return ""
 }
 
-// valueLength is that of a word, or of what stands before the closing quotation mark or the end of the line.
+// valueLength returns the length of the value that text starts with. A quoted value ends at its closing quote or the end of the line, and
+// an unquoted one at the end of the word.
 func valueLength(text, quote string) int {
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
 		case c == '\n', c == '\r':
 			return i
 		case quote == "":
-			if strings.IndexByte(" \t\"'\\", c) >= 0 || (strings.IndexByte(",;&", c) >= 0 && endsValue(text[i+1:])) {
+			if strings.IndexByte(" \t\"'\\", c) >= 0 || (strings.IndexByte(",;&", c) >= 0 && isSeparatorBefore(text[i+1:])) {
 				return i
 			}
 		case strings.HasPrefix(text[i:], quote):
@@ -185,9 +188,9 @@ func valueLength(text, quote string) int {
 	return len(text)
 }
 
-// endsValue reports whether a comma, semicolon or ampersand before this text is a separator and not a part of a password: another
-// key follows, or no word at all.
-func endsValue(text string) bool {
+// isSeparatorBefore reports whether the comma, semicolon or ampersand before text separates two settings, instead of being part of a
+// password. That is so if another key follows, or no word at all.
+func isSeparatorBefore(text string) bool {
 	i := 0
 	for i < len(text) && isNameByte(text[i]) {
 		i++
@@ -207,24 +210,25 @@ var (
 	keyKinds     = []string{"api", "access", "account", "private", "secret", "license", "encryption", "signing", "master"}
 )
 
+// isSecretName reports whether the name of a variable, key or flag denotes a credential.
 func isSecretName(name string) bool {
 	switch {
-	case endsIn(name, "pull-secret"), endsIn(name, "pullsecret"): // the name of a Secret
+	case hasSuffixFold(name, "pull-secret"), hasSuffixFold(name, "pullsecret"): // the name of a Secret
 		return false
-	case endsInAny(name, passwordEndings), endsInAny(name, proseEndings), endsInWord(name, "pass"), endsInWord(name, "pw"), endsIn(name, "key_base"):
+	case hasAnySuffixFold(name, passwordEndings), hasAnySuffixFold(name, proseEndings), endsInWord(name, "pass"), endsInWord(name, "pw"), hasSuffixFold(name, "key_base"):
 		return true
 	case isVariableOfSecrets(name):
 		return true
-	case endsIn(name, "key"):
-		return strings.HasSuffix(name, "_KEY") || endsInAny(strings.TrimRight(name[:len(name)-len("key")], "_.-"), keyKinds)
+	case hasSuffixFold(name, "key"):
+		return strings.HasSuffix(name, "_KEY") || hasAnySuffixFold(strings.TrimRight(name[:len(name)-len("key")], "_.-"), keyKinds)
 	}
 	endsInPass := strings.HasSuffix(name, "PASS") && !strings.HasSuffix(name, "BYPASS")
 	return endsInPass || strings.HasSuffix(name, "_AUTH") || isQualifiedPassword(name)
 }
 
-// isVariableOfSecrets is true for AUTH and for plurals such as API_TOKENS, but not for a count such as MAX_TOKENS.
+// isVariableOfSecrets reports whether name is AUTH or a plural such as API_TOKENS, but not a count such as MAX_TOKENS.
 func isVariableOfSecrets(name string) bool {
-	if endsIn(name, "passwords") || name == "AUTH" {
+	if hasSuffixFold(name, "passwords") || name == "AUTH" {
 		return true
 	}
 	plural := slices.ContainsFunc([]string{"TOKENS", "SECRETS", "_KEYS"}, func(ending string) bool { return strings.HasSuffix(name, ending) })
@@ -233,12 +237,13 @@ func isVariableOfSecrets(name string) bool {
 
 // isQualifiedPassword is true for DB_PASSWORD_PROD and PASSWORD_2, but not for a variable that says where a password is.
 func isQualifiedPassword(name string) bool {
-	return strings.Contains(name, "PASSWORD_") && !endsInAny(name, []string{"file", "path", "dir", "name"})
+	return strings.Contains(name, "PASSWORD_") && !hasAnySuffixFold(name, []string{"file", "path", "dir", "name"})
 }
 
-// isProse reports whether a secret name can also be a word, the name of an object or an error code, unlike api_key or clientSecret.
-func isProse(name string) bool {
-	if !endsInAny(name, proseEndings) && !endsInWord(name, "pass") {
+// canBeProse reports whether a credential's name, such as "token", could also be an ordinary word, an object's name or an error code.
+// api_key and clientSecret cannot.
+func canBeProse(name string) bool {
+	if !hasAnySuffixFold(name, proseEndings) && !endsInWord(name, "pass") {
 		return false
 	}
 	lowerCamel := isLower(name[0]) && name != strings.ToLower(name)
@@ -246,13 +251,13 @@ func isProse(name string) bool {
 	return !lowerCamel && !variable
 }
 
-// beginsEntry reports whether what follows a text is the key of a mapping.
+// beginsEntry reports whether the text that follows before is in the position of a mapping's key.
 func beginsEntry(before string) bool {
 	before = strings.TrimRight(before, " \t-")
 	return before == "" || strings.IndexByte("\n{,", before[len(before)-1]) >= 0
 }
 
-// looksGenerated distinguishes a credential from the next word of a sentence, a status code or a path.
+// looksGenerated reports whether value looks like a credential, and not like a word of a sentence, a status code or a path.
 func looksGenerated(value string) bool {
 	letter := func(r rune) bool { return r < 0x80 && (isLower(byte(r)) || isUpper(byte(r))) }
 	alphanumeric := strings.ContainsAny(value, "0123456789") && strings.ContainsFunc(value, letter)
@@ -260,20 +265,21 @@ func looksGenerated(value string) bool {
 	return len(value) >= 6 && alphanumeric && !pathOrKey
 }
 
-func endsIn(name, ending string) bool {
+func hasSuffixFold(name, ending string) bool {
 	n := len(name) - len(ending)
 	const lowerCaseBit = 0x20 // comparing the last byte first avoids most calls of EqualFold
 	return n >= 0 && name[len(name)-1]|lowerCaseBit == ending[len(ending)-1] && strings.EqualFold(name[n:], ending)
 }
 
-func endsInAny(name string, endings []string) bool {
-	return slices.ContainsFunc(endings, func(ending string) bool { return endsIn(name, ending) })
+func hasAnySuffixFold(name string, endings []string) bool {
+	return slices.ContainsFunc(endings, func(ending string) bool { return hasSuffixFold(name, ending) })
 }
 
-// endsInWord is true for pass, db_pass and dbPass, but not for bypass.
+// endsInWord reports whether word is the last whole word of name, ignoring case. For "pass", that matches pass, db_pass and dbPass, but not
+// bypass.
 func endsInWord(name, word string) bool {
 	n := len(name) - len(word)
-	if !endsIn(name, word) {
+	if !hasSuffixFold(name, word) {
 		return false
 	}
 	camelCase := n > 0 && isLower(name[n-1]) && isUpper(name[n])

@@ -14,31 +14,31 @@ var (
 	errKindAtEnd = errors.New("a list without a kind: the text may be cut off")
 )
 
-// json reads an object or an array at the top level. kubectl writes the kind of a list last in YAML, so there a list without one is
-// not known to be whole.
-func (s *stream) json(t *text, wasYAML bool) {
+// readJSON reads one top-level JSON object or array, and emits its items. If it was converted from YAML, a list without a kind is reported
+// as possibly cut off, because kubectl writes the kind last.
+func (s *stream) readJSON(t *text, wasYAML bool) {
 	line := t.line
 	var l *list
 	var head []byte
 	var err error
 	if t.next() == '[' {
-		l = &list{s: s, of: s.assumed}
-		err = s.jsonItems(t, l)
+		l = &list{s: s, itemType: s.assumed}
+		err = s.readJSONItems(t, l)
 	} else {
-		head, l, err = s.jsonObject(t)
+		head, l, err = s.readJSONObject(t)
 	}
 	if s.err != nil {
 		return
 	}
-	item := identify(head, line, err)
+	item := newItem(head, line, err)
 	if l != nil {
 		lacksKind := head != nil && item.Kind == ""
 		if err == nil && wasYAML && lacksKind {
 			err = errKindAtEnd
 		}
-		l.end(item.Type, t.line, err)
+		l.finish(item.Type, t.line, err)
 	} else {
-		s.single(item)
+		s.emitSingle(item)
 	}
 	for err != nil && len(t.readLine()) > 0 { // up to the next line that begins a part
 		if start := t.peek(len(logsStart)); beginsPart(start) {
@@ -51,8 +51,8 @@ func beginsPart(line []byte) bool {
 	return bytes.HasPrefix(line, []byte("{")) || bytes.HasPrefix(line, []byte(logsStart)) || isSeparator(line)
 }
 
-// single passes on an object that is in no list.
-func (s *stream) single(item Item) {
+// emitSingle emits an object that is not part of a list.
+func (s *stream) emitSingle(item Item) {
 	switch {
 	case item.Err != nil:
 		item.Type = Type{} // the unreadable part may have held objects of any kind
@@ -62,28 +62,28 @@ func (s *stream) single(item Item) {
 	case item.Kind == "" && item.Name == "":
 		item.Err = errNoKind
 	default:
-		item = typed(item, s.assumed)
+		item = withDefaultType(item, s.assumed)
 	}
 	s.emit(item)
 }
 
-// jsonObject returns the object. If it is a list its items are passed on instead of returned.
-func (s *stream) jsonObject(t *text) (head []byte, l *list, err error) {
-	t.take('{')
+// readJSONObject reads a JSON object. If it is a list, its items are added to l while they are read, and head has only the other fields.
+func (s *stream) readJSONObject(t *text) (head []byte, l *list, err error) {
+	t.consume('{')
 	head = []byte("{")
-	for n := 0; !t.take('}'); n++ {
-		if (n > 0 && !t.take(',')) || t.next() != '"' {
-			return head, l, unexpected(t)
+	for n := 0; !t.consume('}'); n++ {
+		if (n > 0 && !t.consume(',')) || t.next() != '"' {
+			return head, l, syntaxError(t)
 		}
-		key, err := t.value(nil)
-		if err != nil || !t.take(':') {
-			return head, l, unexpected(t)
+		key, err := t.appendValue(nil)
+		if err != nil || !t.consume(':') {
+			return head, l, syntaxError(t)
 		}
 		arrayOrNull := t.next() == '[' || t.next() == 'n'
 		if string(key) == `"items"` && l == nil && arrayOrNull {
-			if own := identify(head, 0, nil); own.Kind == "" || strings.HasSuffix(own.Kind, "List") {
-				l = &list{s: s, of: s.itemType(own.Type)}
-				if err := s.jsonItems(t, l); err != nil {
+			if own := newItem(head, 0, nil); own.Kind == "" || strings.HasSuffix(own.Kind, "List") {
+				l = &list{s: s, itemType: s.itemType(own.Type)}
+				if err := s.readJSONItems(t, l); err != nil {
 					return head, l, err
 				}
 				continue
@@ -92,7 +92,7 @@ func (s *stream) jsonObject(t *text) (head []byte, l *list, err error) {
 		if len(head) > 1 {
 			head = append(head, ',')
 		}
-		head, err = t.value(append(append(head, key...), ':'))
+		head, err = t.appendValue(append(append(head, key...), ':'))
 		if err != nil {
 			return head, l, err
 		}
@@ -100,51 +100,51 @@ func (s *stream) jsonObject(t *text) (head []byte, l *list, err error) {
 	return append(head, '}'), l, nil
 }
 
-func unexpected(t *text) error {
+func syntaxError(t *text) error {
 	if _, more := t.skipSpace(); !more {
 		return errCutOff
 	}
 	return errSyntax
 }
 
-func (s *stream) jsonItems(t *text, l *list) error {
+func (s *stream) readJSONItems(t *text, l *list) error {
 	if string(t.peek(len("null"))) == "null" { // the API server's empty list
 		t.discard(len("null"))
 		return nil
 	}
-	if !t.take('[') {
-		return unexpected(t)
+	if !t.consume('[') {
+		return syntaxError(t)
 	}
-	for n := 0; !t.take(']') && s.err == nil; n++ {
-		if n > 0 && !t.take(',') && t.next() != '{' {
-			return unexpected(t)
+	for n := 0; !t.consume(']') && s.err == nil; n++ {
+		if n > 0 && !t.consume(',') && t.next() != '{' {
+			return syntaxError(t)
 		}
 		if t.next() == ']' { // the comma that is left when the last item is deleted by hand
 			continue
 		}
 		line := t.line
 		var err error
-		s.item, err = t.value(s.item[:0])
+		s.item, err = t.appendValue(s.item[:0])
 		if err != nil && !errors.Is(err, ErrItemTooLarge) {
 			return err
 		}
-		l.add(identify(s.item, line, err))
+		l.add(newItem(s.item, line, err))
 	}
 	return s.err
 }
 
-// value appends the next value to dst, without white space. It goes by quotes and brackets alone, so that a value with other errors
-// is found whole.
-func (t *text) value(dst []byte) ([]byte, error) {
+// appendValue appends the next JSON value to dst, without white space. It tracks only quotes and brackets, so that it finds the end of a
+// value that has other syntax errors.
+func (t *text) appendValue(dst []byte) ([]byte, error) {
 	if c := t.next(); endsValue(c) || c == ':' {
 		return dst, errSyntax
 	}
 	var v valueScanner
-	for w := t.window(); len(w) > 0; w = t.window() {
+	for buffered := t.buffered(); len(buffered) > 0; buffered = t.buffered() {
 		kept := len(dst)
 		var n int
 		var done bool
-		dst, n, done = v.scan(dst, w)
+		dst, n, done = v.scan(dst, buffered)
 		t.discard(n)
 		if kept > MaxItemBytes {
 			dst = dst[:kept]
@@ -165,11 +165,12 @@ type valueScanner struct {
 	inString, escaped bool
 }
 
-// scan appends its part of w to dst, and returns how many bytes of w that part has.
-func (v *valueScanner) scan(dst, w []byte) (_ []byte, n int, done bool) {
+// scan appends the bytes of chunk that belong to the current value to dst, without white space. It returns how many bytes it consumed, and
+// whether the value is complete.
+func (v *valueScanner) scan(dst, chunk []byte) (_ []byte, n int, done bool) {
 	from := 0 // start of the bytes that are not yet appended
-	for i := 0; i < len(w); i++ {
-		c := w[i]
+	for i := 0; i < len(chunk); i++ {
+		c := chunk[i]
 		switch {
 		case v.escaped:
 			v.escaped = false
@@ -187,15 +188,15 @@ func (v *valueScanner) scan(dst, w []byte) (_ []byte, n int, done bool) {
 			v.depth++
 			continue
 		case v.depth == 0 && (endsValue(c) || isSpace(c)): // after a number or a word
-			return append(dst, w[from:i]...), i, true
+			return append(dst, chunk[from:i]...), i, true
 		case c == '}' || c == ']':
 			v.depth--
 		case isSpace(c):
-			dst = append(dst, w[from:i]...)
+			dst = append(dst, chunk[from:i]...)
 			if len(dst) > 0 && inWord(dst[len(dst)-1]) { // "1 2" must not become 12
 				dst = append(dst, ' ')
 			}
-			for i+1 < len(w) && isSpace(w[i+1]) {
+			for i+1 < len(chunk) && isSpace(chunk[i+1]) {
 				i++
 			}
 			from = i + 1
@@ -204,20 +205,20 @@ func (v *valueScanner) scan(dst, w []byte) (_ []byte, n int, done bool) {
 			continue
 		}
 		if v.depth == 0 {
-			return append(dst, w[from:i+1]...), i + 1, true
+			return append(dst, chunk[from:i+1]...), i + 1, true
 		}
 	}
-	return append(dst, w[from:]...), len(w), false
+	return append(dst, chunk[from:]...), len(chunk), false
 }
 
 func endsValue(c byte) bool { return c == ',' || c == '}' || c == ']' }
 
 func inWord(c byte) bool { return strings.IndexByte(`{}[],:" `, c) < 0 }
 
-// fields yields the keys and values of an object as value returns it, up to the first error.
+// fields yields the keys and raw values of a JSON object that has no white space, and stops at the first syntax error.
 func fields(object []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
-		for rest, before := object, byte('{'); len(rest) > 1 && rest[0] == before && rest[1] == '"'; before = ',' {
+		for rest, delimiter := object, byte('{'); len(rest) > 1 && rest[0] == delimiter && rest[1] == '"'; delimiter = ',' {
 			n := valueLength(rest[1:])
 			if n < 2 || len(rest) < n+3 || rest[n+1] != ':' {
 				return
@@ -233,6 +234,7 @@ func fields(object []byte) iter.Seq2[[]byte, []byte] {
 	}
 }
 
+// valueLength returns the length of the JSON value that data starts with.
 func valueLength(data []byte) int {
 	depth := 0
 	for i := 0; i < len(data); i++ {

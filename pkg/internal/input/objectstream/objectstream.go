@@ -60,8 +60,8 @@ type Item struct {
 	Err  error
 }
 
-// Read calls yield for each item. Objects that name no kind, nor does their list, are of the assumed type. It returns the item types
-// of the lists that it saw, also of empty ones; that of a plain List is the assumed type. Errors are those of r, of yield and of limits.
+// Read calls yield for each item in r. An object gets the assumed type if neither it nor its list names a kind. Read returns the item type
+// of each list, including empty ones; a plain List has the assumed type. It returns errors from r and yield, and for exceeded limits.
 func Read(r io.Reader, assumed Type, yield func(Item) error) ([]Type, error) {
 	in := bufio.NewReaderSize(&limited{r, MaxBytes}, 32<<10)
 	if mark, _ := in.Peek(2); string(mark) == "\xff\xfe" || string(mark) == "\xfe\xff" {
@@ -69,7 +69,7 @@ func Read(r io.Reader, assumed Type, yield func(Item) error) ([]Type, error) {
 	}
 	s := &stream{assumed: assumed, yield: yield}
 	t := &text{in: in, line: 1}
-	s.parts(t)
+	s.readAll(t)
 	if errors.Is(s.err, errOtherText) {
 		s.err = nil
 	}
@@ -77,13 +77,13 @@ func Read(r io.Reader, assumed Type, yield func(Item) error) ([]Type, error) {
 }
 
 type stream struct {
-	assumed Type
-	yield   func(Item) error
-	lists   []Type
-	items   int
-	found   bool // an object or a list
-	err     error
-	item    []byte // reused
+	assumed     Type
+	yield       func(Item) error
+	lists       []Type
+	items       int
+	foundObject bool // an object or a list
+	err         error
+	item        []byte // reused
 }
 
 const (
@@ -94,8 +94,9 @@ const (
 // jsonStart distinguishes JSON from YAML's flow style and from a kernel log's time stamp.
 var jsonStart = lazyregexp.New(`^(?:\{\s*["}]|\[\s*[{\]])`)
 
-// parts reads what follows each other at the top level.
-func (s *stream) parts(t *text) {
+// readAll reads the top-level JSON values and YAML documents until the input ends or an error occurs. It skips separators, comments and
+// container logs.
+func (s *stream) readAll(t *text) {
 	for s.err == nil {
 		indent, more := t.skipSpace()
 		start := t.peek(256)
@@ -106,7 +107,7 @@ func (s *stream) parts(t *text) {
 			t.discard(len("\ufeff"))
 		case isSeparator(start):
 			t.discard(len("---"))
-		case !s.found && bytes.IndexByte(start, 0) >= 0:
+		case !s.foundObject && bytes.IndexByte(start, 0) >= 0:
 			s.emit(Item{Line: t.line, Err: errors.New("not text: it holds a zero byte")})
 			return
 		case start[0] == '#', bytes.HasPrefix(start, []byte(dumpEnd)):
@@ -114,9 +115,9 @@ func (s *stream) parts(t *text) {
 		case bytes.HasPrefix(start, []byte(logsStart)):
 			s.skipLogs(t)
 		case jsonStart().Match(start):
-			s.json(t, false)
+			s.readJSON(t, false)
 		default:
-			s.yaml(t, indent)
+			s.readYAML(t, indent)
 		}
 	}
 }
@@ -142,23 +143,24 @@ func (s *stream) skipLogs(t *text) {
 	}
 }
 
+// emit passes an item to yield, unless a limit is exceeded or the input does not seem to contain objects.
 func (s *stream) emit(item Item) {
 	s.items++
-	s.found = s.found || item.Err == nil
+	s.foundObject = s.foundObject || item.Err == nil
 	switch {
 	case s.err != nil:
 		return
 	case s.items > MaxItems:
 		s.err = ErrTooManyItems
-	case s.items > maxMisses && !s.found && item.Kind == "":
+	case s.items > maxMisses && !s.foundObject && item.Kind == "":
 		s.err = errOtherText
 	default:
 		s.err = s.yield(item)
 	}
 }
 
-// identify reads what an object says of itself.
-func identify(object []byte, line int, err error) Item {
+// newItem returns an item with the apiVersion, kind, namespace and name that a JSON object has.
+func newItem(object []byte, line int, err error) Item {
 	item := Item{JSON: object, Line: line, Err: err}
 	if len(object) == 0 || object[0] != '{' {
 		item.Err = cmp.Or(err, errNotObject)
@@ -185,10 +187,10 @@ func identify(object []byte, line int, err error) Item {
 	return item
 }
 
-// typed fills in the type that an item leaves out.
-func typed(item Item, as Type) Item {
-	if item.Kind == "" || item.Kind == as.Kind {
-		item.Type = Type{cmp.Or(item.APIVersion, as.APIVersion), as.Kind}
+// withDefaultType fills in the kind and API version that an item lacks. It sets the item's error if the kind is still unknown.
+func withDefaultType(item Item, defaults Type) Item {
+	if item.Kind == "" || item.Kind == defaults.Kind {
+		item.Type = Type{cmp.Or(item.APIVersion, defaults.APIVersion), defaults.Kind}
 	}
 	if item.Kind == "" {
 		item.Err = cmp.Or(item.Err, errNoKind)
@@ -198,13 +200,13 @@ func typed(item Item, as Type) Item {
 
 // list passes on the items of one list.
 type list struct {
-	s    *stream
-	of   Type // of its items, as far as known
-	held []Item
-	size int
+	s        *stream
+	itemType Type // of its items, as far as known
+	untyped  []Item
+	size     int
 }
 
-// itemType is that of the items of a list with this head.
+// itemType returns the type of a list's items, such as Pod for a PodList. For a plain List, it returns the assumed type.
 func (s *stream) itemType(head Type) Type {
 	if kind, ok := strings.CutSuffix(head.Kind, "List"); ok && kind != "" {
 		return Type{head.APIVersion, kind}
@@ -212,33 +214,35 @@ func (s *stream) itemType(head Type) Type {
 	return s.assumed
 }
 
+// add emits an item, or buffers it until the end of the list if its kind is not known yet.
 func (l *list) add(item Item) {
-	if l.of.Kind != "" || item.Kind != "" {
-		l.s.emit(typed(item, l.of))
+	if l.itemType.Kind != "" || item.Kind != "" {
+		l.s.emit(withDefaultType(item, l.itemType))
 		return
 	}
 	item.JSON = bytes.Clone(item.JSON)
-	l.held = append(l.held, item)
+	l.untyped = append(l.untyped, item)
 	l.size += len(item.JSON)
 	switch {
 	case l.size > maxHeldBytes:
 		l.s.err = errHeld
-	case len(l.held) > MaxItems:
+	case len(l.untyped) > MaxItems:
 		l.s.err = ErrTooManyItems
 	}
 }
 
-// end is called with the list's own type, and with why it was not read to its end.
-func (l *list) end(head Type, line int, err error) {
-	of := l.s.itemType(head)
+// finish emits the items that were waiting for the list's kind. head is the list's own type. If err is set, the list was not read
+// completely, and the error is emitted too.
+func (l *list) finish(head Type, line int, err error) {
+	itemType := l.s.itemType(head)
 	if err == nil {
-		l.s.found = true
+		l.s.foundObject = true
 		if len(l.s.lists) < MaxItems {
-			l.s.lists = append(l.s.lists, of)
+			l.s.lists = append(l.s.lists, itemType)
 		}
 	}
-	for _, item := range l.held {
-		l.s.emit(typed(item, of))
+	for _, item := range l.untyped {
+		l.s.emit(withDefaultType(item, itemType))
 	}
 	if err != nil {
 		l.s.emit(Item{Line: line, Err: err}) // without a kind: lists of any kind may have followed

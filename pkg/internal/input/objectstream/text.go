@@ -34,8 +34,8 @@ func (t *text) peek(n int) []byte {
 	return data
 }
 
-// window returns all that is buffered, nothing only at the end.
-func (t *text) window() []byte {
+// buffered returns all buffered bytes. The result is empty only at the end of the input.
+func (t *text) buffered() []byte {
 	t.peek(1)
 	return t.peek(t.in.Buffered())
 }
@@ -45,9 +45,9 @@ func (t *text) discard(n int) {
 	_, _ = t.in.Discard(n) // they were peeked
 }
 
-// skipSpace returns how many blanks stood before the next byte in its line, and whether there is a next byte.
+// skipSpace skips white space. It returns the indentation of the next byte, and whether there is a next byte.
 func (t *text) skipSpace() (indent int, more bool) {
-	for w := t.window(); len(w) > 0; w = t.window() {
+	for w := t.buffered(); len(w) > 0; w = t.buffered() {
 		for i, c := range w {
 			switch {
 			case c == '\n':
@@ -72,8 +72,8 @@ func (t *text) next() byte {
 	return t.peek(1)[0]
 }
 
-// take skips c if it is next.
-func (t *text) take(c byte) bool {
+// consume skips the next non-space byte if it is c, and reports whether it did.
+func (t *text) consume(c byte) bool {
 	if t.next() != c {
 		return false
 	}
@@ -81,11 +81,11 @@ func (t *text) take(c byte) bool {
 	return true
 }
 
-// readLine returns a line with its line break, valid until the next call, and nothing at the end. Of a line longer than an item
-// it returns the end.
+// readLine returns the next line with its line break, or nothing at the end of the input. The result is valid until the next call. A line
+// that is much longer than MaxItemBytes loses its beginning.
 func (t *text) readLine() []byte {
 	t.buf = t.buf[:0]
-	for w := t.window(); len(w) > 0; w = t.window() {
+	for w := t.buffered(); len(w) > 0; w = t.buffered() {
 		end := bytes.IndexByte(w, '\n')
 		if end >= 0 {
 			w = w[:end+1]

@@ -14,8 +14,9 @@ import (
 // 30 times the memory of the text.
 const wholeBytes = 1 << 20
 
-// yaml reads one document, whose first line was indented as given.
-func (s *stream) yaml(t *text, indent int) {
+// readYAML reads one YAML document whose first line had the given indentation. A small, valid document is converted at once, and any other
+// item by item.
+func (s *stream) readYAML(t *text, indent int) {
 	first := t.line
 	start := append(bytes.Repeat([]byte(" "), min(indent, 256)), t.readLine()...)
 	nextLine := func() []byte {
@@ -31,17 +32,17 @@ func (s *stream) yaml(t *text, indent int) {
 			continue
 		}
 		if object, err := toJSON(start); err == nil {
-			s.converted(object, first)
+			s.readConverted(object, first)
 			return
 		}
 		break
 	}
-	d := &document{s: s, first: first, line: first, dash: -1}
+	d := &document{s: s, first: first, line: first, dashColumn: -1}
 	for line := range bytes.Lines(start) {
 		d.add(line)
 	}
 	for s.err == nil {
-		if len(d.head) > MaxItemBytes && !s.found { // no need to read a log to its end
+		if len(d.head) > MaxItemBytes && !s.foundObject { // no need to read a log to its end
 			d.end()
 			s.err = cmp.Or(s.err, errOtherText)
 			return
@@ -55,7 +56,8 @@ func (s *stream) yaml(t *text, indent int) {
 	d.end()
 }
 
-// toJSON rejects a duplicate key: two objects without --- between them would be read as one.
+// toJSON converts a YAML document to JSON. It rejects duplicate keys, because two objects without --- between them would otherwise be read
+// as one.
 func toJSON(document []byte) ([]byte, error) {
 	if len(document) > MaxItemBytes {
 		return nil, ErrItemTooLarge
@@ -63,12 +65,12 @@ func toJSON(document []byte) ([]byte, error) {
 	return yaml.YAMLToJSONStrict(document)
 }
 
-func (s *stream) converted(object []byte, line int) {
+func (s *stream) readConverted(object []byte, line int) {
 	switch {
 	case string(object) == "null":
 		return
 	case jsonStart().Match(object):
-		s.json(&text{in: bufio.NewReaderSize(bytes.NewReader(object), 512), line: line}, true)
+		s.readJSON(&text{in: bufio.NewReaderSize(bytes.NewReader(object), 512), line: line}, true)
 	default:
 		s.emit(Item{Line: line, Err: errNotObject})
 	}
@@ -80,29 +82,30 @@ type document struct {
 	first, line int
 	head        []byte // all but the items
 	list        *list
-	bare        bool // the document is a sequence
+	isSequence  bool // the document is a sequence
 	inItems     bool
-	dash        int // the column of the items' dashes, -1 before the first
+	dashColumn  int // the column of the items' dashes, -1 before the first
 	item        []byte
 	itemLine    int
 }
 
 var itemsKey = lazyregexp.New(`^items:[ \t]*(?:#.*)?\r?\n`)
 
+// add appends a line to the current list item, or else to the document's head. A line that starts a new item flushes the previous one.
 func (d *document) add(line []byte) {
 	content := bytes.TrimLeft(line, " ")
 	column := len(line) - len(content)
 	entry := bytes.HasPrefix(content, []byte("-")) && (len(content) == 1 || isSpace(content[1]))
 	if entry && d.line == d.first {
-		d.list = &list{s: d.s, of: d.s.assumed}
-		d.bare = true
+		d.list = &list{s: d.s, itemType: d.s.assumed}
+		d.isSequence = true
 		d.inItems = true
 	}
-	atItemColumn := d.dash < 0 || column == d.dash
+	atItemColumn := d.dashColumn < 0 || column == d.dashColumn
 	switch {
 	case d.inItems && entry && atItemColumn:
 		d.flush()
-		d.dash = column
+		d.dashColumn = column
 		d.itemLine = d.line
 		d.item = append(d.item, line...)
 	case d.inItems && (column > 0 || !topKey().Match(line)):
@@ -112,11 +115,11 @@ func (d *document) add(line []byte) {
 	case itemsKey().Match(line):
 		d.flush()
 		if d.list == nil {
-			head, _ := d.own()
-			d.list = &list{s: d.s, of: d.s.itemType(head.Type)}
+			head, _ := d.parseHead()
+			d.list = &list{s: d.s, itemType: d.s.itemType(head.Type)}
 		}
 		d.inItems = true
-		d.dash = -1
+		d.dashColumn = -1
 	default:
 		d.flush()
 		d.inItems = false
@@ -130,12 +133,12 @@ func (d *document) add(line []byte) {
 // topKey is a field of a list. Any other line among the items belongs to an item, and costs only that item.
 var topKey = lazyregexp.New(`^(?:apiVersion|items|kind|metadata):`)
 
-func (d *document) own() (Item, error) {
+func (d *document) parseHead() (Item, error) {
 	head, err := toJSON(d.head)
-	return identify(head, d.first, err), err
+	return newItem(head, d.first, err), err
 }
 
-// flush passes on the item that was collected.
+// flush converts the collected lines of one item to JSON, and adds the item to the list.
 func (d *document) flush() {
 	text := d.item
 	d.item = d.item[:0]
@@ -145,15 +148,15 @@ func (d *document) flush() {
 	object, err := toJSON(text)
 	switch {
 	case err != nil:
-		d.list.add(Item{Type: Type{Kind: kindOf(text, d.dash)}, Line: max(d.itemLine, d.first), Err: err})
+		d.list.add(Item{Type: Type{Kind: kindOf(text, d.dashColumn)}, Line: max(d.itemLine, d.first), Err: err})
 	case object[0] == '[':
-		d.list.add(identify(object[1:len(object)-1], d.itemLine, nil))
+		d.list.add(newItem(object[1:len(object)-1], d.itemLine, nil))
 	case string(object) != "null": // null means only comments before the first item
 		d.list.add(Item{Line: d.first, Err: errNotObject})
 	}
 }
 
-// kindOf finds the kind of an item that is not valid YAML.
+// kindOf returns the kind of a list item that is not valid YAML, or "". dash is the column of the item's dash.
 func kindOf(item []byte, dash int) string {
 	for line := range bytes.Lines(item) {
 		if at := dash + len("- "); len(line) > at && len(bytes.Trim(line[:at], " -")) == 0 && bytes.HasPrefix(line[at:], []byte("kind: ")) {
@@ -163,20 +166,21 @@ func kindOf(item []byte, dash int) string {
 	return ""
 }
 
+// end flushes the last item, and then emits the document as a single object or finishes its list.
 func (d *document) end() {
 	d.flush()
 	if d.s.err != nil {
 		return
 	}
-	head, err := d.own()
+	head, err := d.parseHead()
 	switch {
 	case d.list == nil && err == nil:
-		d.s.converted(head.JSON, d.first)
+		d.s.readConverted(head.JSON, d.first)
 	case d.list == nil:
-		d.s.single(head)
-	case err == nil && head.Kind == "" && !d.bare:
-		d.list.end(head.Type, d.line-1, errKindAtEnd)
+		d.s.emitSingle(head)
+	case err == nil && head.Kind == "" && !d.isSequence:
+		d.list.finish(head.Type, d.line-1, errKindAtEnd)
 	default:
-		d.list.end(head.Type, d.first, err)
+		d.list.finish(head.Type, d.first, err)
 	}
 }

@@ -72,7 +72,7 @@ var quotingErrors = map[string]string{
 	"yaml: cannot decode":   "a value does not have the type of its !! tag",
 }
 
-// WithoutValues returns an error of a YAML parser without what it quotes of the text.
+// WithoutValues returns a YAML parser's error without any quoted input, which could be a credential.
 func WithoutValues(err error) error {
 	if err == nil {
 		return nil
@@ -104,7 +104,7 @@ func CheckSyntax(text []byte) error {
 	}
 }
 
-// Hint names what editors put into a text and YAML does not accept. It follows an error's message, and is often empty.
+// Hint returns a suffix for an error message if the text has an invalid encoding or is indented with tabs, and otherwise "".
 func Hint(text []byte) string {
 	switch {
 	case !utf8.Valid(text):

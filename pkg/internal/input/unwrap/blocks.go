@@ -19,11 +19,11 @@ type Block struct {
 	Continues bool
 }
 
-// Blocks splits a decoded text.
+// Blocks splits a decoded text into blocks of data and prose, without code fences, quote marks and shell prompts.
 func Blocks(text []byte) []Block {
 	var s splitter
 	for i, line := range strings.Split(normalize(string(text)), "\n") {
-		s.number = i + 1
+		s.lineNumber = i + 1
 		s.read(line)
 	}
 	s.flush()
@@ -56,11 +56,11 @@ func normalize(text string) string {
 
 // splitter collects the lines between two wrappers.
 type splitter struct {
-	blocks []Block
-	number int
+	blocks     []Block
+	lineNumber int
 
-	lines []string
-	first int
+	lines     []string
+	firstLine int
 	// fence is the mark that ends the open fence, and fenceIndent the indentation of the mark that began it.
 	fence       string
 	fenceIndent int
@@ -76,6 +76,7 @@ var (
 
 const endOfPre = "</pre>"
 
+// read processes one line. It strips quote marks and HTML tags, and starts a new block at a code fence.
 func (s *splitter) read(line string) {
 	if s.fence != "" {
 		s.readFenced(line)
@@ -131,6 +132,7 @@ func (s *splitter) readFenced(line string) {
 	s.addFenced(content[min(s.fenceIndent, indentOf(content)):], false)
 }
 
+// addFenced adds a line inside a code fence, and ends the block if the line closes the fence. opening is true for the line that opened it.
 func (s *splitter) addFenced(line string, opening bool) {
 	before, after, closes := strings.Cut(line, s.fence)
 	const maxFenceIndent = 3 // CommonMark
@@ -152,7 +154,8 @@ func (s *splitter) addFenced(line string, opening bool) {
 	}
 }
 
-// cutQuotes removes up to limit quote marks. It leaves the blank after the last, which is removed with the margin.
+// cutQuotes removes up to limit leading ">" quote marks from a line, and returns how many it removed. The space after the last one stays,
+// and is later removed with the common indentation.
 func cutQuotes(line string, limit int) (content string, quotes int) {
 	for ; quotes < limit; quotes++ {
 		rest, found := strings.CutPrefix(strings.TrimPrefix(line, " "), ">")
@@ -169,7 +172,7 @@ func (s *splitter) add(line string) {
 		if strings.TrimSpace(line) == "" {
 			return
 		}
-		s.first = s.number
+		s.firstLine = s.lineNumber
 	}
 	s.lines = append(s.lines, line)
 }
@@ -181,11 +184,11 @@ func (s *splitter) flush() {
 	s.lines = nil
 	for i := range lines {
 		if isPrompt(lines[i:]) {
-			s.blocks = appendBlocks(s.blocks, lines[from:i], s.first+from)
+			s.blocks = appendBlocks(s.blocks, lines[from:i], s.firstLine+from)
 			from = i + 1
 		}
 	}
-	s.blocks = appendBlocks(s.blocks, lines[from:], s.first+from)
+	s.blocks = appendBlocks(s.blocks, lines[from:], s.firstLine+from)
 }
 
 func isBlank(line string) bool { return strings.TrimSpace(line) == "" }
@@ -232,7 +235,8 @@ var (
 	beginsObject = lazyregexp.New(`^(?:apiVersion:|kind:|Name:|---|\{)`)
 )
 
-// isPrompt reports whether the first line is a command. That of root is also a YAML comment, so an object must follow it.
+// isPrompt reports whether the first line is a shell prompt or command. A root prompt ("#") also looks like a YAML comment, so it counts
+// only if an object follows.
 func isPrompt(lines []string) bool {
 	line := lines[0]
 	if isBlank(line) || indentOf(line) > 0 || dataKey().MatchString(line) {

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// FindNear is FindSubmatch for a pattern whose matches begin in a line with one of the hints, and end in the next line that is not blank
-// at the latest. It skips the other lines, on which a pattern without a literal prefix spends about a second per megabyte.
+// FindNear is a faster pattern.FindSubmatch that searches only near lines that contain a hint. A match must begin in such a line, and end
+// no later than in the next non-blank line. Searching all lines takes about a second per megabyte if the pattern has no literal prefix.
 func FindNear(pattern *regexp.Regexp, text []byte, hints ...string) [][]byte {
 	from := 0
 	to := 0

@@ -21,8 +21,8 @@ func isProse(line string) bool {
 	return !dataKey().MatchString(line) && sentence().MatchString(line) && !tabular().MatchString(line)
 }
 
-// appendBlocks separates prose from data. A line that only looks like prose, such as a value that a terminal wrapped, stays in its
-// block: the half before it could be valid, and wrong.
+// appendBlocks splits lines into blocks of prose and data, and appends them. A line inside data that only looks like prose, such as a
+// wrapped value, does not split the block, because the first half could then parse but be wrong.
 func appendBlocks(blocks []Block, lines []string, first int) []Block {
 	continues := false
 	emit := func(from, to int, prose bool) {

@@ -14,8 +14,8 @@ import (
 // ErrUnrelated is what a parser wraps for a block that holds some other kind of data. [Parse] skips such a block.
 var ErrUnrelated = errors.New("unrelated text")
 
-// Parse returns the result for the whole text if that is valid as it is, and otherwise one result for each of its blocks. A block
-// that fails with anything but [ErrUnrelated] fails the text, so that a mistake is never skipped. Without an error there is a result.
+// Parse returns the result of parsing the whole text if that succeeds, and otherwise one result for each block of data in it. A block's
+// error other than [ErrUnrelated] fails the whole call, so that no mistake is skipped. On success there is at least one result.
 func Parse[T any](data []byte, parse func(text []byte) (T, error)) ([]T, error) {
 	text, err := Decode(data)
 	if err != nil {
@@ -68,8 +68,8 @@ func Decode(data []byte) ([]byte, error) {
 	return text, err
 }
 
-// Misleading reports whether a parser may accept a text and still misread it: it begins with a fence of Jira, which is a YAML mapping,
-// its lines end in CR alone, or most of its indentation has no-break spaces, which YAML takes for a part of the key.
+// Misleading reports whether a parser could accept the text but misread it. That is so if it starts with a Jira fence, which is a valid
+// YAML mapping, if its lines end in CR alone, or if it is mostly indented with no-break spaces, which YAML reads as part of the key.
 func Misleading(text []byte) bool {
 	if bytes.HasPrefix(text, []byte("{code")) || bytes.HasPrefix(text, []byte("{noformat}")) {
 		return true

@@ -56,7 +56,8 @@ func Read(data []byte) (Checkpoint, error) {
 	return *f.Data, nil
 }
 
-// Reduce keeps only the fields of [Checkpoint]. Of a corrupt file it keeps only that it is corrupt.
+// Reduce returns the checkpoint file with only the fields of [Checkpoint]. For a corrupt file it returns one without data, which still
+// reads as corrupt.
 func Reduce(data []byte) []byte {
 	var f file
 	if c, err := Read(data); err == nil {
@@ -69,7 +70,7 @@ func Reduce(data []byte) []byte {
 // advertisedByControllers are extended resources that are patched into a Node's status, and have no device plugin.
 var advertisedByControllers = []string{"vpc.amazonaws.com", "management.workload.openshift.io"}
 
-// MayServe reports whether a device plugin can be behind a resource.
+// MayServe reports whether the resource is an extended resource that a device plugin may provide.
 func MayServe(name corev1.ResourceName) bool {
 	domain, _, extended := strings.Cut(string(name), "/")
 	for _, other := range advertisedByControllers {
@@ -80,7 +81,7 @@ func MayServe(name corev1.ResourceName) bool {
 	return extended && domain != "kubernetes.io" && !strings.HasSuffix(domain, ".kubernetes.io")
 }
 
-// MayRunOn reports whether a node advertises such a resource.
+// MayRunOn reports whether the node advertises a resource that a device plugin may provide.
 func MayRunOn(node *corev1.Node) bool {
 	for name, q := range node.Status.Capacity {
 		if MayServe(name) && !q.IsZero() {

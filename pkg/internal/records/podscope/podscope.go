@@ -26,7 +26,7 @@ func OfWorkload(ref workload.Ref) Scope {
 	return Scope{Namespace: ref.Namespace, Kind: ref.Kind.Kind, Name: ref.Name}
 }
 
-// OfSelectors is the scope of a selection without workloads.
+// OfSelectors returns the scope of a selection by namespace, labels and fields.
 func OfSelectors(sel workload.Selection) Scope {
 	s := Scope{Namespace: sel.Namespace}
 	if sel.Labels != nil {
@@ -44,7 +44,7 @@ func OfNode(name string) Scope { return Scope{Fields: "spec.nodeName=" + name} }
 // Record is the content of the file.
 type Record []Scope
 
-// Decode returns an empty record for a damaged file.
+// Decode parses the content of [File]. It returns an empty record if the file is damaged.
 func Decode(data []byte) Record {
 	var r Record
 	if json.Unmarshal(data, &r) != nil {

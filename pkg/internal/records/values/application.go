@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// addApplication keeps a part for each source of an Argo CD Application that is a chart.
+// addApplication adds the Helm values and Kustomize patches of each source of an Argo CD Application.
 func (s *Source) addApplication(spec, status Tree) error {
 	sources, _ := spec["sources"].([]any)
 	if len(sources) == 0 {
@@ -18,15 +18,16 @@ func (s *Source) addApplication(spec, status Tree) error {
 	var errs []error
 	for i, source := range sources {
 		rendersChart := len(types) == len(sources) && types[i] == "Helm"
-		errs = append(errs, s.addChart(Path{"spec", "sources", item(i)}, source, rendersChart))
+		errs = append(errs, s.addChart(Path{"spec", "sources", listItemKey(i)}, source, rendersChart))
 	}
 	return errors.Join(errs...)
 }
 
-// addChart follows Argo CD's precedence: parameters, then valuesObject, which replaces values rather than merging with it.
+// addChart adds the patches of one Application source and, if it is a Helm chart, its inline values. As in Argo CD, parameters take
+// precedence, and valuesObject replaces values instead of merging with it.
 func (s *Source) addChart(field Path, source any, rendersChart bool) error {
-	s.addPatches(field.Child("kustomize"), at(source, "kustomize"))
-	helm, configured := at(source, "helm").(Tree)
+	s.addPatches(field.Child("kustomize"), valueAt(source, "kustomize"))
+	helm, configured := valueAt(source, "helm").(Tree)
 	chart := textAt(source, "chart")
 	directory := textAt(source, "path")
 	if !configured && !rendersChart && chart == "" {
@@ -48,7 +49,7 @@ func (s *Source) addChart(field Path, source any, rendersChart bool) error {
 	parameters, _ := helm["parameters"].([]any)
 	for _, parameter := range parameters {
 		if p := splitKey(textAt(parameter, "name")); len(p) <= maxDepth {
-			mergeInto(inline, p.Nest(at(parameter, "value")))
+			mergeInto(inline, p.Nest(valueAt(parameter, "value")))
 			paths = append(paths, p)
 		}
 	}
@@ -57,7 +58,7 @@ func (s *Source) addChart(field Path, source any, rendersChart bool) error {
 	part.Chart = fingerprint(path.Base(cmp.Or(chart, directory)))
 	part.InGit = chart == ""
 	part.Release = fingerprint(cmp.Or(textAt(helm, "releaseName"), s.Object.Name))
-	part.OnlyInline = !part.InGit && !isFilled(helm["valueFiles"])
+	part.OnlyInline = !part.InGit && !isNonEmptyList(helm["valueFiles"])
 	s.External = s.External || !part.OnlyInline
 	return err
 }
@@ -65,7 +66,7 @@ func (s *Source) addChart(field Path, source any, rendersChart bool) error {
 // ChartsOf returns the parts that may have rendered an object with these labels. There are none for a plain manifest.
 // release is the release name that the object shows, if any.
 func (s Source) ChartsOf(labels map[string]string, release string) []Part {
-	parts := s.withChart(labels)
+	parts := s.partsForChart(labels)
 	ofOtherRelease := func(p Part) bool { return release != "" && p.Release != 0 && p.Release != fingerprint(release) }
 	if named := slices.DeleteFunc(slices.Clone(parts), ofOtherRelease); len(named) > 0 {
 		return named
@@ -73,7 +74,8 @@ func (s Source) ChartsOf(labels map[string]string, release string) []Part {
 	return parts
 }
 
-func (s Source) withChart(labels map[string]string) []Part {
+// partsForChart returns the parts whose chart may have rendered an object with these labels.
+func (s Source) partsForChart(labels map[string]string) []Part {
 	if len(s.Parts) == 1 && !s.Manifests {
 		return s.Parts
 	}

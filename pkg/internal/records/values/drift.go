@@ -6,14 +6,15 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// asEdited returns a block with the amounts that kubectl has since set in a container, so that only the others are compared.
-func (e Entry) asEdited(container Container) Entry {
+// withKubectlEdits returns the entry with the requests and limits that kubectl has since set in the container, so that those edits do not
+// count as a mismatch.
+func (e Entry) withKubectlEdits(container Container) Entry {
 	if len(container.Edited) == 0 || (e.isEmpty() && e.Preset) {
 		return e
 	}
-	edit := func(side string, block Amounts, has corev1.ResourceList) Amounts {
+	edit := func(side string, block Amounts, current corev1.ResourceList) Amounts {
 		edited := corev1.ResourceList{}
-		for name, q := range has {
+		for name, q := range current {
 			if slices.Contains(container.Edited, side+"."+string(name)) {
 				edited[name] = q
 			}
@@ -25,7 +26,8 @@ func (e Entry) asEdited(container Container) Entry {
 	return e
 }
 
-// Unapplied finds the block of a container in values that the workload does not have yet, so that only the names can identify it.
+// Unapplied returns the target container's resources block in values that the workload does not have yet. The amounts may then differ, so
+// the block can be identified by names alone.
 func (o Outline) Unapplied(t Target) (Entry, bool) {
 	asRunning := slices.Clone(o)
 	for i, e := range asRunning {
@@ -37,7 +39,7 @@ func (o Outline) Unapplied(t Target) (Entry, bool) {
 	m := o.Resources(t)
 	if !m.Sure {
 		m = asRunning.Resources(t)
-		m.Sure = m.Sure && namesAloneFit(m.Entries[0], t)
+		m.Sure = m.Sure && isIdentifiedByName(m.Entries[0], t)
 	}
 	if !m.Sure {
 		return Entry{}, false
@@ -46,11 +48,12 @@ func (o Outline) Unapplied(t Target) (Entry, bool) {
 	return found, !found.isEmpty()
 }
 
-// namesAloneFit is false for a block that may as well be another component's, or that of the pod's main container.
-func namesAloneFit(block Entry, t Target) bool {
-	id := identify(t)
+// isIdentifiedByName reports whether the block's path clearly names the target. It is false if the block could equally belong to another
+// component or to the pod's main container.
+func isIdentifiedByName(block Entry, t Target) bool {
+	id := identityOf(t)
 	score := id.affinity(block).score
 	unnamedComponent := id.isComponent() && score <= 0
-	unnamedSidecar := len(t.Containers) > 1 && id.own && score < namesContainer
-	return !block.isFallback() && !unnamedComponent && !unnamedSidecar
+	unnamedSidecar := len(t.Containers) > 1 && id.isSidecar && score < containerWordScore
+	return !block.isChartDefault() && !unnamedComponent && !unnamedSidecar
 }

@@ -25,7 +25,7 @@ func (o Override) invalid() bool {
 func (s *Source) addHelmRelease(spec Tree) error {
 	inline, _ := spec["values"].(Tree)
 	references, _ := spec["valuesFrom"].([]any)
-	s.External = len(references) > 0 || isFilled(at(spec, "chart", "spec", "valuesFiles"))
+	s.External = len(references) > 0 || isNonEmptyList(valueAt(spec, "chart", "spec", "valuesFiles"))
 	s.StorageNamespace = validNamespace(textAt(spec, "storageNamespace"))
 	for _, ref := range references {
 		o := Override{
@@ -41,12 +41,13 @@ func (s *Source) addHelmRelease(spec Tree) error {
 	}
 	renderers, _ := spec["postRenderers"].([]any)
 	for i, renderer := range renderers {
-		s.addPatches(Path{"spec", "postRenderers", item(i), "kustomize"}, at(renderer, "kustomize"))
+		s.addPatches(Path{"spec", "postRenderers", listItemKey(i), "kustomize"}, valueAt(renderer, "kustomize"))
 	}
 	return s.add(Path{"spec", "values"}, inline, nil)
 }
 
-// validNamespace is "" for a text that is no namespace, because it becomes an argument of a command.
+// validNamespace returns name if it is a valid namespace, and otherwise "". The check matters because the name becomes an argument of a
+// command.
 func validNamespace(name string) string {
 	if len(validation.IsDNS1123Label(name)) > 0 {
 		return ""

@@ -55,14 +55,14 @@ func Chart(labels map[string]string) (name, version string) {
 
 // Scores of the words in a path. Only their order and rough proportions matter.
 const (
-	namesContainer = 6.0 // a word that distinguishes the container within its pod
-	namesComponent = 3.0 // a word that distinguishes the workload within its release
-	namesKind      = 2.0
-	namesChart     = 1.0
-	otherRole      = -0.5 // a word such as "server" that the target's names lack
-	otherComponent = -2.0 // any other word that they lack
-	// margin is the lead that the best path needs.
-	margin = 1.0
+	containerWordScore    = 6.0 // a word that distinguishes the container within its pod
+	componentWordScore    = 3.0 // a word that distinguishes the workload within its release
+	kindWordScore         = 2.0
+	chartWordScore        = 1.0
+	otherRolePenalty      = -0.5 // a word such as "server" that the target's names lack
+	otherComponentPenalty = -2.0 // any other word that they lack
+	// minLead is the lead that the best path needs.
+	minLead = 1.0
 )
 
 var (
@@ -92,7 +92,8 @@ func stem(word string) string {
 	return word
 }
 
-// similar is true for "reload" and "reloader", and for a part of a name without separators, such as "backend" in "defaultbackend".
+// similar reports whether two words are equal, or one of at least four letters is a prefix or suffix of the other, like "reload" in
+// "reloader".
 func similar(a, b string) bool {
 	if len(a) > len(b) {
 		a, b = b, a
@@ -107,11 +108,12 @@ type identity struct {
 	Target
 	chart string
 	words map[string]float64
-	// own is set if the container's name has a word of its own, as sidecars' names do.
-	own bool
+	// isSidecar is set if the container's name has a word that the workload's names lack, as the names of sidecars do.
+	isSidecar bool
 }
 
-func identify(t Target) identity {
+// identityOf returns the words of the target's names and labels, each scored by how specifically it identifies the target.
+func identityOf(t Target) identity {
 	id := identity{Target: t, words: map[string]float64{}}
 	id.chart, _ = Chart(t.Labels)
 	add := func(score float64, names ...string) {
@@ -121,24 +123,24 @@ func identify(t Target) identity {
 			}
 		}
 	}
-	add(namesComponent, t.Owner, t.Labels["app.kubernetes.io/component"], t.Labels["component"])
-	add(namesChart, id.chart)
-	add(namesComponent, strings.TrimPrefix(t.Name, t.Release+"-"), t.Labels["app.kubernetes.io/name"], t.Labels["app"])
+	add(componentWordScore, t.Owner, t.Labels["app.kubernetes.io/component"], t.Labels["component"])
+	add(chartWordScore, id.chart)
+	add(componentWordScore, strings.TrimPrefix(t.Name, t.Release+"-"), t.Labels["app.kubernetes.io/name"], t.Labels["app"])
 	for _, word := range wordsOf(t.Container) {
 		if _, shared := id.words[word]; shared {
 			continue
 		}
-		id.words[word] = namesKind
+		id.words[word] = kindWordScore
 		if len(t.Containers) > 1 && !slices.Contains(roles, word) {
-			id.words[word] = namesContainer
-			id.own = true
+			id.words[word] = containerWordScore
+			id.isSidecar = true
 		}
 	}
-	add(namesKind, strings.ToLower(t.Kind))
+	add(kindWordScore, strings.ToLower(t.Kind))
 	if t.container().Init {
-		add(namesKind, "init")
-	} else if id.own {
-		add(namesChart, "sidecar")
+		add(kindWordScore, "init")
+	} else if id.isSidecar {
+		add(chartWordScore, "sidecar")
 	}
 	return id
 }
@@ -149,7 +151,7 @@ func (id identity) scoreOf(word string) (best float64) {
 	}
 	for known, score := range id.words {
 		if similar(word, known) {
-			best = max(best, min(score, namesComponent))
+			best = max(best, min(score, componentWordScore))
 		}
 	}
 	return best
@@ -158,65 +160,67 @@ func (id identity) scoreOf(word string) (best float64) {
 // affinity is how well an entry's path, name and image fit a target.
 type affinity struct {
 	score float64
-	// foreign is set if the path has a word of another component.
-	foreign bool
-	// inOther is set if its first key is another component's, and inOwn if it is the target's.
-	inOther, inOwn bool
+	// namesOtherComponent is set if the path has a word of another component.
+	namesOtherComponent bool
+	// underOtherComponent is set if the first key belongs to another component, and underOwnComponent if it belongs to the target.
+	underOtherComponent, underOwnComponent bool
 	// otherImage is set if its component has an image that no container of the pod runs.
 	otherImage bool
 }
 
 // plausible is true for a path that names the target, or that names no component at all.
-func (a affinity) plausible() bool { return a.score > 0 || !a.foreign }
+func (a affinity) plausible() bool { return a.score > 0 || !a.namesOtherComponent }
 
-// holdsAnchors is true below a key such as x-defaults or _shared, which by convention no template reads.
+// holdsAnchors reports whether the path is below a key such as x-defaults or _shared, which by convention holds YAML anchors that no
+// template reads.
 func (p Path) holdsAnchors() bool {
 	return strings.HasPrefix(p[0], "x-") || strings.HasPrefix(p[0], "_")
 }
 
+// affinity scores how well the path, name and image of an entry match the target.
 func (id identity) affinity(e Entry) affinity {
 	if e.Path.holdsAnchors() {
-		return affinity{score: otherComponent, foreign: true}
+		return affinity{score: otherComponentPenalty, namesOtherComponent: true}
 	}
 	var a affinity
 	counted := map[string]bool{}
 	for i, segment := range e.componentPath() {
 		if i == 0 && segment == id.chart { // the values of a subchart
-			a.score += namesComponent
+			a.score += componentWordScore
 			continue
 		}
 		words := wordsOf(segment)
-		joined := id.words[stem(strings.Join(wordPattern().FindAllString(segment, -1), ""))]
+		wholeSegmentScore := id.words[stem(strings.Join(wordPattern().FindAllString(segment, -1), ""))]
 		for _, word := range words {
 			skipped := counted[word] || isItem(segment) || slices.Contains(structural, word)
 			counted[word] = true
 			if skipped {
 				continue
 			}
-			switch score := max(joined, id.scoreOf(word)); {
+			switch score := max(wholeSegmentScore, id.scoreOf(word)); {
 			case score > 0:
 				a.score += score
 			case slices.Contains(roles, word):
-				a.score += otherRole
+				a.score += otherRolePenalty
 			default:
-				a.score += otherComponent
-				a.foreign = true
+				a.score += otherComponentPenalty
+				a.namesOtherComponent = true
 			}
 		}
 		if i == 0 {
-			a.inOther = a.foreign && a.score < namesComponent
-			a.inOwn = !a.foreign && a.score >= namesComponent
+			a.underOtherComponent = a.namesOtherComponent && a.score < componentWordScore
+			a.underOwnComponent = !a.namesOtherComponent && a.score >= componentWordScore
 		}
 	}
 	a.score += id.fingerprintScore(e)
 	a.otherImage = e.Image != 0 && !slices.ContainsFunc(id.Containers, func(container Container) bool { return fingerprint(imageName(container.Image)) == e.Image })
 	if e.Idle {
-		a.score += otherComponent
+		a.score += otherComponentPenalty
 	}
 	return a
 }
 
-// componentPath leaves out a last key that names a setting or field rather than a component.
+// componentPath returns the entry's path, without the last key if that names a setting or field rather than a component.
 func (e Entry) componentPath() Path {
 	if e.Kind == Resources {
 		return e.Path
@@ -224,26 +228,27 @@ func (e Entry) componentPath() Path {
 	return e.Path[:len(e.Path)-1]
 }
 
+// fingerprintScore scores how well the name and image of the entry's component match the target.
 func (id identity) fingerprintScore(e Entry) (score float64) {
 	nested := len(e.Path) > 1 // the root's name and image also serve components that have none
-	if e.Name != 0 && nested && id.isCalled(e.Name) {
-		score += namesComponent
+	if e.Name != 0 && nested && id.hasName(e.Name) {
+		score += componentWordScore
 	}
 	switch image := fingerprint(imageName(id.container().Image)); {
 	case e.Image == 0 || image == 0:
 		return score
 	case e.Image != image:
-		score -= namesChart
-	case nested && id.own:
-		score += namesKind
+		score -= chartWordScore
+	case nested && id.isSidecar:
+		score += kindWordScore
 	case nested:
-		score += namesChart
+		score += chartWordScore
 	}
 	return score
 }
 
-// isCalled reports whether a name is the container's, or the end of the workload's.
-func (id identity) isCalled(name Fingerprint) bool {
+// hasName reports whether name is the fingerprint of the container's name, or of a dash-separated suffix of the workload's name.
+func (id identity) hasName(name Fingerprint) bool {
 	if name == fingerprint(id.Container) {
 		return true
 	}
@@ -255,11 +260,12 @@ func (id identity) isCalled(name Fingerprint) bool {
 	return false
 }
 
-// isComponent reports whether the target has a name beyond those of its release, its chart and a chart's principal workload.
+// isComponent reports whether the target is a named component of its release: its names have a word beyond the release, the chart and
+// generic words such as "server".
 func (id identity) isComponent() bool {
 	general := slices.Concat(roles, structural, []string{"web"}, wordsOf(id.Release), wordsOf(id.chart))
 	for word, score := range id.words {
-		if score == namesComponent && !slices.Contains(general, word) {
+		if score == componentWordScore && !slices.Contains(general, word) {
 			return true
 		}
 	}

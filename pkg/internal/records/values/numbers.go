@@ -10,12 +10,13 @@ import (
 // longNumber matches what Helm renders as 1.234567e+06 if it is in a values file, and as 1234567 if it is given with --set.
 var longNumber = lazyregexp.New(`^-?[1-9][0-9]{6,14}$`)
 
-// secretName is the name under which a number without one is recorded. It may be the argument after --password.
-const secretName = "password"
+// unnamedValueKey is the name under which a number without one is recorded. It may be the argument after --password.
+const unnamedValueKey = "password"
 
-// addLongNumber records such a number. name is its key, or the variable that it is the value of. A credential's digits are not kept.
+// addLongNumber records an unquoted integer that Helm would render in exponent notation. name is its key or environment variable. If name
+// denotes a credential, the digits are not kept.
 func (r *reducer) addLongNumber(p Path, name string, value any) {
-	text, _ := scalar(value)
+	text, _ := scalarText(value)
 	if _, quoted := value.(string); quoted || !longNumber().MatchString(text) {
 		return
 	}
@@ -27,9 +28,9 @@ func (r *reducer) addLongNumber(p Path, name string, value any) {
 
 func (e Entry) isLongNumber() bool { return e.Kind == LongNumber || e.Kind == NumericTag }
 
-// LongNumbers are those that an upgrade has to repeat with --set, apart from the keys that it changes. assignments are KEY=VALUE.
-// byHand are the keys that no command can repeat: credentials, and items of a list, because --set would replace a list that is only a
-// default of the chart.
+// LongNumbers returns the large integers that a helm upgrade must repeat with --set, as KEY=VALUE, except those under the changed paths.
+// byHand are the keys that a command cannot repeat: credentials, and list items, because --set would replace a list that is only a chart
+// default.
 func (o Outline) LongNumbers(changed []Path) (assignments, byHand []string) {
 	for _, e := range o {
 		switch {

@@ -94,7 +94,7 @@ func fingerprint(text string) Fingerprint {
 	return max(Fingerprint(crc32.ChecksumIEEE([]byte(strings.ToLower(text)))), 1)
 }
 
-// imageName is the last part of a repository, which a mirror keeps.
+// imageName returns the last path element of an image reference, without tag or digest. That part stays the same in a mirror.
 func imageName(reference string) string {
 	if reference == "" {
 		return ""
@@ -111,7 +111,7 @@ const maxEntries = 10_000
 func Reduce(tree Tree) (Outline, error) {
 	var r reducer
 	r.globals, _ = tree[globalKey].(Tree)
-	r.mapping(nil, tree, Entry{})
+	r.visitMapping(nil, tree, Entry{})
 	if len(r.entries) > maxEntries {
 		return nil, fmt.Errorf("more than %d keys with resources or settings", maxEntries)
 	}
@@ -136,12 +136,13 @@ var plainKey = lazyregexp.New(`^[0-9]?[A-Za-z_][A-Za-z0-9_./-]{0,62}$`)
 
 func mayKeepKey(key string) bool { return plainKey().MatchString(key) && mask.Text(key) == key }
 
-// mapping visits the keys of a tree. outer describes the component that contains it.
-func (r *reducer) mapping(p Path, tree Tree, outer Entry) {
+// visitMapping adds the entries for the keys of a tree at path p, unless the tree is a disabled component. outer describes the enclosing
+// component.
+func (r *reducer) visitMapping(p Path, tree Tree, outer Entry) {
 	if len(p) > 0 && isDisabled(tree) {
 		return
 	}
-	component := describe(tree, outer, p.InList())
+	component := componentOf(tree, outer, p.InList())
 	if name := textAt(tree, "name"); p.InList() && tree["value"] != nil { // an item of env
 		r.addSettings(component, p.Child("value"), name, tree["value"])
 		r.addLongNumber(p.Child("value"), name, tree["value"])
@@ -156,31 +157,31 @@ func (r *reducer) mapping(p Path, tree Tree, outer Entry) {
 		}
 		e := component
 		e.Path = p.Child(key)
-		if e.asResources(tree[key]) {
+		if e.setIfResources(tree[key]) {
 			e.Preset = hasPreset(tree, key)
 			r.entries = append(r.entries, e)
-		} else if e.asField(key, tree[key]) {
+		} else if e.setIfScaleDownField(key, tree[key]) {
 			r.entries = append(r.entries, e)
 		} else {
-			r.value(e.Path, tree[key], component)
+			r.visitValue(e.Path, tree[key], component)
 		}
 	}
 }
 
-func (r *reducer) value(p Path, value any, component Entry) {
+func (r *reducer) visitValue(p Path, value any, component Entry) {
 	switch v := value.(type) {
 	case Tree:
 		if len(p) <= maxDepth {
-			r.mapping(p, v, component)
+			r.visitMapping(p, v, component)
 		}
 	case []any:
 		var arguments []string
 		for i, below := range v {
-			if text, isScalar := scalar(below); isScalar {
+			if text, isScalar := scalarText(below); isScalar {
 				arguments = append(arguments, text)
-				r.addLongNumber(p.Child(item(i)), secretName, below)
+				r.addLongNumber(p.Child(listItemKey(i)), unnamedValueKey, below)
 			} else if tree, isMapping := below.(Tree); isMapping {
-				r.value(p.Child(item(i)), tree, component)
+				r.visitValue(p.Child(listItemKey(i)), tree, component)
 			}
 		}
 		component.Settings = settingsIn(strings.Join(arguments, " "))
@@ -199,15 +200,16 @@ func isDisabled(tree Tree) bool {
 	return slices.ContainsFunc([]string{"enabled", "create", "enable"}, func(key string) bool { return tree[key] == false || tree[key] == "false" })
 }
 
-// describe reads the keys that identify a component. Within a list item, such as a container, they hold for all that is below.
-func describe(tree Tree, outer Entry, inList bool) Entry {
+// componentOf returns an entry with a component's name, image and tag, and whether it has 0 replicas. Within a list item, such as a
+// container, the name is inherited from outer.
+func componentOf(tree Tree, outer Entry, inList bool) Entry {
 	image := cmp.Or(textAt(tree, "image"), textAt(tree, "image", "repository"), textAt(tree, "image", "name"), textAt(tree, "image", "image"))
 	e := Entry{Name: fingerprint(textAt(tree, "name")), Image: fingerprint(imageName(image)), Tag: fingerprint(tagIn(tree)), Idle: outer.Idle}
 	if inList {
 		e.Name = cmp.Or(e.Name, outer.Name)
 	}
 	for _, key := range []string{"replicas", "replicaCount"} {
-		if n, _ := scalar(tree[key]); n == "0" {
+		if n, _ := scalarText(tree[key]); n == "0" {
 			e.Idle = true
 		}
 	}
@@ -227,8 +229,9 @@ var (
 	listOfObjects = lazyregexp.New(`^(?:extra|additional|custom|controlled|cluster)Resources$`)
 )
 
-// asResources fills in the entry if the value is a container's resources, or an empty place for them.
-func (e *Entry) asResources(value any) bool {
+// setIfResources makes e a Resources entry if value is a container's resources block, or an empty placeholder for one. It reports whether
+// it did.
+func (e *Entry) setIfResources(value any) bool {
 	block, isMapping := value.(Tree)
 	if value != nil && !isMapping {
 		return false
@@ -255,7 +258,8 @@ func (e *Entry) asResources(value any) bool {
 	return true
 }
 
-// namesResources is true for resources, initContainerResources and resources.controller.
+// namesResources reports whether the path looks like that of a resources block, such as resources, initContainerResources or
+// resources.controller.
 func (p Path) namesResources() bool {
 	key := p[len(p)-1]
 	if len(p) > 1 && p[len(p)-2] == "resources" {
@@ -264,7 +268,8 @@ func (p Path) namesResources() bool {
 	return strings.HasSuffix(strings.ToLower(key), "resources") && !listOfObjects().MatchString(key)
 }
 
-// parseAmounts fails for anything that is not a container's resource, such as a PVC's storage or a template.
+// parseAmounts parses a map of requests or limits. It returns false for anything that is not a container's resource, such as a PVC's
+// storage or a template.
 func parseAmounts(value any) (corev1.ResourceList, bool) {
 	amounts, isMapping := value.(Tree)
 	if !isMapping {
@@ -275,7 +280,7 @@ func parseAmounts(value any) (corev1.ResourceList, bool) {
 		if v == nil || v == "" {
 			continue
 		}
-		text, _ := scalar(v)
+		text, _ := scalarText(v)
 		if !resourceName().MatchString(name) || !amount().MatchString(text) {
 			return nil, false
 		}
@@ -293,13 +298,14 @@ var (
 	count     = lazyregexp.New(`^(?:[0-9]{1,4}%?)?$`)
 )
 
-// asField fills in the entry if the key is one that a scale-down fix changes. Of annotations, only the path is kept.
-func (e *Entry) asField(key string, value any) bool {
+// setIfScaleDownField fills in e if key is one that a scale-down fix changes, and reports whether it did. For pod annotations, only the
+// path is kept.
+func (e *Entry) setIfScaleDownField(key string, value any) bool {
 	if _, isMapping := value.(Tree); key == string(PodAnnotations) && (isMapping || value == nil) {
 		e.Kind = PodAnnotations
 		return true
 	}
-	text, isScalar := scalar(value)
+	text, isScalar := scalarText(value)
 	isCount := value == nil || (isScalar && count().MatchString(text))
 	if countKeys[key] == "" || !isCount || slices.Contains(e.Path, "rollingUpdate") {
 		return false

@@ -38,7 +38,7 @@ func (p Patch) invalid() bool {
 	return len(p.Path) == 0 || !p.Path.valid() || max(len(p.Kind), len(p.Name)) > maxPattern
 }
 
-// Sizes reports whether the patch applies to the container of a target.
+// Sizes reports whether the patch sets the resources of the target container.
 func (p Patch) Sizes(t Target) bool {
 	matches := func(pattern, text string) bool {
 		matched, _ := regexp.MatchString("^(?:"+cmp.Or(pattern, ".*")+")$", text)
@@ -57,7 +57,7 @@ func fingerprintKey(container string) string { return strconv.Itoa(int(fingerpri
 
 // addLimits records the limits in a block of resources.
 func (p *Patch) addLimits(container string, block any) {
-	limits, _ := parseAmounts(at(block, "limits"))
+	limits, _ := parseAmounts(valueAt(block, "limits"))
 	if len(limits) == 0 {
 		return
 	}
@@ -67,7 +67,7 @@ func (p *Patch) addLimits(container string, block any) {
 	p.Limits[container] = Amounts(overlaid(corev1.ResourceList(p.Limits[container]), limits))
 }
 
-// position is the container's place in a pod spec, as a JSON patch names it: "containers/0".
+// position returns the container's position in the pod spec as a JSON patch names it, such as "containers/0", or "" if it is not found.
 func (t Target) position() string {
 	before := map[bool]int{}
 	for _, container := range t.Containers {
@@ -85,10 +85,10 @@ func (t Target) position() string {
 // addPatches reads the patches below a field. Flux's earlier API versions have two more lists of them.
 func (s *Source) addPatches(field Path, kustomize any) {
 	for _, list := range []string{"patches", "patchesStrategicMerge", "patchesJson6902"} {
-		entries, _ := at(kustomize, list).([]any)
+		entries, _ := valueAt(kustomize, list).([]any)
 		for i, entry := range entries {
 			p := patchOf(entry)
-			p.Path = field.Child(list, item(i))
+			p.Path = field.Child(list, listItemKey(i))
 			if len(p.Containers)+len(p.Positions) > 0 && !p.invalid() && len(s.Patches) < maxPatches {
 				s.Patches = append(s.Patches, p)
 			}
@@ -98,8 +98,9 @@ func (s *Source) addPatches(field Path, kustomize any) {
 
 var resourcesPointer = lazyregexp.New(`/((?:initC|c)ontainers/[0-9]{1,3})/(resources(?:/.*)?)$`)
 
+// patchOf parses a Kustomize patch, and returns its targets and the containers whose resources it sets.
 func patchOf(entry any) (p Patch) {
-	body := at(entry, "patch")
+	body := valueAt(entry, "patch")
 	if text, isText := body.(string); isText && len(text) <= maxPatchLength {
 		_ = yaml.Unmarshal([]byte(text), &body) // Flux cannot apply a patch that does not parse
 	} else if body == nil {
@@ -107,7 +108,7 @@ func patchOf(entry any) (p Patch) {
 	}
 	p.Kind = textAt(body, "kind")
 	p.Name = regexp.QuoteMeta(textAt(body, "metadata", "name"))
-	if target := at(entry, "target"); target != nil {
+	if target := valueAt(entry, "target"); target != nil {
 		p.Kind = textAt(target, "kind")
 		p.Name = textAt(target, "name")
 		p.BySelector = textAt(target, "labelSelector")+textAt(target, "annotationSelector") != ""
@@ -116,17 +117,17 @@ func patchOf(entry any) (p Patch) {
 	for _, op := range operations {
 		if m := resourcesPointer().FindStringSubmatch(textAt(op, "path")); m != nil && textAt(op, "op") != "test" {
 			p.Positions = append(p.Positions, m[1])
-			container := Path(strings.Split(m[2], "/")).Nest(at(op, "value"))
+			container := Path(strings.Split(m[2], "/")).Nest(valueAt(op, "value"))
 			p.addLimits(m[1], container["resources"])
 		}
 	}
-	for _, podSpec := range []any{at(body, "spec", "template", "spec"), at(body, "spec", "jobTemplate", "spec", "template", "spec")} {
-		regular, _ := at(podSpec, "containers").([]any)
-		initial, _ := at(podSpec, "initContainers").([]any)
+	for _, podSpec := range []any{valueAt(body, "spec", "template", "spec"), valueAt(body, "spec", "jobTemplate", "spec", "template", "spec")} {
+		regular, _ := valueAt(podSpec, "containers").([]any)
+		initial, _ := valueAt(podSpec, "initContainers").([]any)
 		for _, k := range slices.Concat(initial, regular) {
-			if at(k, "resources") != nil {
+			if valueAt(k, "resources") != nil {
 				p.Containers = append(p.Containers, fingerprint(textAt(k, "name")))
-				p.addLimits(fingerprintKey(textAt(k, "name")), at(k, "resources"))
+				p.addLimits(fingerprintKey(textAt(k, "name")), valueAt(k, "resources"))
 			}
 		}
 	}

@@ -35,28 +35,30 @@ type candidate struct {
 	affinity
 	// evidence is how strongly the value alone points to the entry.
 	evidence float64
-	// unnamed is set for a default, and for a key at the root if the target is a component with a name of its own.
-	unnamed bool
+	// generic is set if the path does not name the target: it is a chart-wide default, or a root key while the target is a named component.
+	generic bool
 }
 
-// isOwnBlockOfComponent is true for a nested block with the target's amounts, whose component may be the target under another name.
-func (c candidate) isOwnBlockOfComponent() bool {
+// mayBeTargetsOwnBlock reports whether c is a nested block with exactly the target's amounts, whose component may be the target under
+// another name.
+func (c candidate) mayBeTargetsOwnBlock() bool {
 	mayBeTarget := len(c.Path) > 1 && !c.otherImage
-	return mayBeTarget && c.evidence == equalAmounts && !c.isEmpty()
+	return mayBeTarget && c.evidence == equalAmountsScore && !c.isEmpty()
 }
 
 func (c candidate) total() float64 { return c.evidence + c.score }
 
-// rivals reports whether the best candidate may only be a namesake: it is in another workload, or is a part of c with another image.
-// If nothing but its amounts supports the best, it may also be a YAML anchor that c repeats.
+// rivals reports whether c remains possible although best scored higher. That is so if best may only share a name with the target, because
+// it is under another component, or is nested in c and has another image. It is also so if only its amounts support best, which may then be
+// a YAML anchor that c repeats.
 func (c candidate) rivals(best candidate) bool {
 	if c.evidence < best.evidence {
 		return false
 	}
-	if best.unnamed && c.isOwnBlockOfComponent() {
+	if best.generic && c.mayBeTargetsOwnBlock() {
 		return true
 	}
-	if best.inOther && c.inOwn {
+	if best.underOtherComponent && c.underOwnComponent {
 		return true
 	}
 	contains := len(c.Path) > 1 && best.Path.hasPrefix(c.Path[:len(c.Path)-1])
@@ -65,14 +67,14 @@ func (c candidate) rivals(best candidate) bool {
 
 // Evidence of a block's amounts.
 const (
-	equalAmounts = 4.0
-	someAmounts  = 2.0 // the chart's defaults or the operator add the rest
-	computed     = 0.0
+	equalAmountsScore   = 4.0
+	partialAmountsScore = 2.0 // the chart's defaults or the operator add the rest
+	emptyBlockScore     = 0.0
 )
 
-// choose is the one decision of every search: the best candidate is sure if no other comes close, and its path does not name
-// another component.
-func choose(candidates []candidate) Match {
+// chooseBest sorts the candidates by score, and returns the best with its close rivals. The match is sure only if there are no rivals and
+// the best path does not name another component.
+func chooseBest(candidates []candidate) Match {
 	if len(candidates) == 0 {
 		return Match{}
 	}
@@ -81,20 +83,20 @@ func choose(candidates []candidate) Match {
 	best := candidates[0]
 	m := Match{Entries: []Entry{best.Entry}}
 	for _, c := range candidates[1:] {
-		isClose := best.total()-c.total() < margin
+		isClose := best.total()-c.total() < minLead
 		// Equal amounts can be a coincidence, so keep a candidate whose path fits the names much better.
-		fitsBetter := c.score-best.score >= namesComponent
+		fitsBetter := c.score-best.score >= componentWordScore
 		if remains := isClose || fitsBetter || c.rivals(best); remains && len(m.Entries) < maxNamed {
 			m.Entries = append(m.Entries, c.Entry)
 		}
 	}
 	// A single round limit at the root is too common to tie it to a component.
-	isCoincidence := best.unnamed && best.evidence == someAmounts
+	isCoincidence := best.generic && best.evidence == partialAmountsScore
 	m.Sure = len(m.Entries) == 1 && best.plausible() && !isCoincidence
 	return m
 }
 
-// visibleTo leaves out what the target's templates cannot read: a subchart sees only its own values and the globals.
+// visibleTo returns the entries that the target's templates can read. A subchart sees only its own values and the globals.
 func (o Outline) visibleTo(t Target) Outline {
 	chart, _ := Chart(t.Labels)
 	var own []Path
@@ -109,7 +111,8 @@ func (o Outline) visibleTo(t Target) Outline {
 	return slices.DeleteFunc(slices.Clone(o), func(e Entry) bool { return !e.Path.hasPrefix(own[0]) && e.Path[0] != globalKey })
 }
 
-// hasWorkloadNamedAsChart is the sign of a subchart in a user's own file, which lacks the globals that Helm adds.
+// hasWorkloadNamedAsChart reports whether a top-level key with the name of the target's chart has resources or replicas. That indicates a
+// subchart in a user's values file, which lacks the globals that Helm adds.
 func (o Outline) hasWorkloadNamedAsChart(t Target) bool {
 	chart, _ := Chart(t.Labels)
 	return slices.ContainsFunc(o, func(e Entry) bool {
@@ -134,7 +137,7 @@ func (o Outline) Resources(t Target) Match {
 	if len(block.Path) == 1 && o.hasWorkloadNamedAsChart(t) { // the key may be the parent's
 		return Match{Entries: m.Entries}
 	}
-	m.ChartWide = block.isFallback()
+	m.ChartWide = block.isChartDefault()
 	for _, container := range t.Containers {
 		other := t
 		other.Container = container.Name
@@ -145,9 +148,9 @@ func (o Outline) Resources(t Target) Match {
 			continue
 		}
 		switch {
-		case hasAmounts(own.Resources) && equal(own.Resources, container.Resources), len(own.Edited) > 0 && block.Equals(container.Resources):
+		case hasAmounts(own.Resources) && equalResources(own.Resources, container.Resources), len(own.Edited) > 0 && block.Equals(container.Resources):
 			m.Shared = append(m.Shared, container.Name)
-		case !block.isEmpty() && equal(block.Block(), own.Resources): // the other container is the doubtful one
+		case !block.isEmpty() && equalResources(block.Block(), own.Resources): // the other container is the doubtful one
 			continue
 		case !outranks(t, other, block):
 			m.Sure = false
@@ -156,21 +159,23 @@ func (o Outline) Resources(t Target) Match {
 	return m
 }
 
-// outranks decides between two containers of a pod that both claim a block whose amounts do not show whose it is.
+// outranks reports whether a block belongs to container t rather than to other, when its amounts fit both. The better name match wins, and
+// then the main container.
 func outranks(t, other Target, block Entry) bool {
-	mine := identify(t)
-	theirs := identify(other)
-	if lead := mine.affinity(block).score - theirs.affinity(block).score; lead >= margin || lead <= -margin {
+	mine := identityOf(t)
+	theirs := identityOf(other)
+	if lead := mine.affinity(block).score - theirs.affinity(block).score; lead >= minLead || lead <= -minLead {
 		return lead > 0
 	}
-	isMain := func(id identity) bool { return !id.own && !id.container().Init }
+	isMain := func(id identity) bool { return !id.isSidecar && !id.container().Init }
 	return isMain(mine) && !isMain(theirs)
 }
 
+// bestBlock returns the resources block that best fits the target's amounts and names.
 func (o Outline) bestBlock(t Target) Match {
-	id := identify(t)
-	has := t.container().Resources
-	inherits := slices.ContainsFunc(o, func(e Entry) bool { return e.isFallback() && !e.isEmpty() && equal(e.Block(), has) })
+	id := identityOf(t)
+	actual := t.container().Resources
+	inherits := slices.ContainsFunc(o, func(e Entry) bool { return e.isChartDefault() && !e.isEmpty() && equalResources(e.Block(), actual) })
 	isComponent := !t.InOwner && id.isComponent()
 	var likely, unexplained []candidate
 	for _, e := range o {
@@ -178,19 +183,19 @@ func (o Outline) bestBlock(t Target) Match {
 			continue
 		}
 		c := candidate{Entry: e, affinity: id.affinity(e)}
-		c.unnamed = e.isFallback() || (isComponent && c.score <= 0)
-		evidence, explains := e.asEdited(t.container()).explains(has)
-		if t.InOwner && evidence == equalAmounts {
-			c.foreign = false
+		c.generic = e.isChartDefault() || (isComponent && c.score <= 0)
+		evidence, explains := e.withKubectlEdits(t.container()).matchAmounts(actual)
+		if t.InOwner && evidence == equalAmountsScore {
+			c.namesOtherComponent = false
 		}
 		switch {
-		case explains && e.isFallback():
-			c.evidence = evidence - margin // prefer a component's own key, whose change affects fewer workloads
-		case explains && (evidence == equalAmounts || c.plausible()):
+		case explains && e.isChartDefault():
+			c.evidence = evidence - minLead // prefer a component's own key, whose change affects fewer workloads
+		case explains && (evidence == equalAmountsScore || c.plausible()):
 			c.evidence = evidence
-		case inherits && e.isEmpty() && c.score >= namesComponent:
-			c.evidence = equalAmounts
-		case c.score >= namesComponent || (c.score >= 0 && !c.foreign):
+		case inherits && e.isEmpty() && c.score >= componentWordScore:
+			c.evidence = equalAmountsScore
+		case c.score >= componentWordScore || (c.score >= 0 && !c.namesOtherComponent):
 			unexplained = append(unexplained, c)
 			continue
 		default:
@@ -199,32 +204,33 @@ func (o Outline) bestBlock(t Target) Match {
 		likely = append(likely, c)
 	}
 	if len(likely) > 0 {
-		return choose(likely)
+		return chooseBest(likely)
 	}
 	// The names fit but the amounts do not: the template has a default, kubectl changed the workload, or these are another release's values.
-	m := choose(unexplained)
+	m := chooseBest(unexplained)
 	if m.Sure {
 		best := unexplained[0]
-		namesSidecar := id.own && best.score >= namesContainer
-		namesOnlyContainer := len(t.Containers) == 1 && best.score >= namesComponent
+		namesSidecar := id.isSidecar && best.score >= containerWordScore
+		namesOnlyContainer := len(t.Containers) == 1 && best.score >= componentWordScore
 		m.Sure = best.isEmpty() && (namesSidecar || namesOnlyContainer)
 	}
 	return m
 }
 
-// explains reports whether a block can have produced a container's resources.
-func (e Entry) explains(has corev1.ResourceRequirements) (evidence float64, ok bool) {
+// matchAmounts reports whether the entry's block can have produced a container's actual resources, and scores how strongly the amounts
+// suggest that.
+func (e Entry) matchAmounts(actual corev1.ResourceRequirements) (evidence float64, ok bool) {
 	switch {
 	case e.isEmpty():
-		return computed, e.Preset == hasAmounts(has)
-	case equal(e.Block(), has):
-		return equalAmounts, true
+		return emptyBlockScore, e.Preset == hasAmounts(actual)
+	case equalResources(e.Block(), actual):
+		return equalAmountsScore, true
 	}
-	return someAmounts, within(e.Requests, has.Requests) && within(e.Limits, has.Limits)
+	return partialAmountsScore, isSubset(e.Requests, actual.Requests) && isSubset(e.Limits, actual.Limits)
 }
 
-// isFallback is true for global.resources and defaultResources.
-func (e Entry) isFallback() bool {
+// isChartDefault reports whether the entry is a chart-wide default block, such as global.resources or defaultResources.
+func (e Entry) isChartDefault() bool {
 	if e.Kind != Resources || len(e.Path) > 2 {
 		return false
 	}
@@ -241,12 +247,12 @@ func (e Entry) Block() corev1.ResourceRequirements {
 }
 
 // Equals reports whether the entry has exactly these requests and limits.
-func (e Entry) Equals(r corev1.ResourceRequirements) bool { return equal(e.Block(), r) }
+func (e Entry) Equals(r corev1.ResourceRequirements) bool { return equalResources(e.Block(), r) }
 
 func hasAmounts(r corev1.ResourceRequirements) bool { return len(r.Requests)+len(r.Limits) > 0 }
 
-// equal compares as the API server stores a pod, where a missing request is the limit.
-func equal(left, right corev1.ResourceRequirements) bool {
+// equalResources reports whether two sets of requests and limits are equal after defaulting, where a missing request equals the limit.
+func equalResources(left, right corev1.ResourceRequirements) bool {
 	same := func(first, second corev1.ResourceList) bool {
 		return maps.EqualFunc(first, second, resource.Quantity.Equal)
 	}
@@ -260,7 +266,7 @@ func overlaid(base, over corev1.ResourceList) corev1.ResourceList {
 	return out
 }
 
-func within(part Amounts, all corev1.ResourceList) bool {
+func isSubset(part Amounts, all corev1.ResourceList) bool {
 	for name, q := range part {
 		if other, set := all[name]; !set || !q.Equal(other) {
 			return false
@@ -269,7 +275,7 @@ func within(part Amounts, all corev1.ResourceList) bool {
 	return true
 }
 
-// Setting finds the value that holds a program's setting with its present value.
+// Setting finds the entry that holds a program's setting with the given value.
 func (o Outline) Setting(t Target, name, value string) Match {
 	return o.find(t, func(e Entry) bool {
 		_, holds := e.Holds(name, value)
@@ -277,19 +283,19 @@ func (o Outline) Setting(t Target, name, value string) Match {
 	})
 }
 
-// Field finds a count with its present value, or, with an empty value, the pod annotations.
+// Field finds the entry of the given kind, such as a replica count, that has the given value. For pod annotations, value is empty.
 func (o Outline) Field(t Target, kind Kind, value string) Match {
 	m := o.find(t, func(e Entry) bool { return e.Kind == kind && e.Text == value })
 	// Such values are too common to show that a key at the root also serves a component with a name of its own.
-	if m.Sure && identify(t).affinity(m.Entries[0]).score <= 0 {
-		m.Sure = !identify(t).isComponent()
+	if m.Sure && identityOf(t).affinity(m.Entries[0]).score <= 0 {
+		m.Sure = !identityOf(t).isComponent()
 	}
 	return m
 }
 
 func (o Outline) find(t Target, hasValue func(Entry) bool) Match {
 	o = o.visibleTo(t)
-	id := identify(t)
+	id := identityOf(t)
 	var candidates []candidate
 	for _, e := range o {
 		if hasValue(e) {
@@ -299,12 +305,12 @@ func (o Outline) find(t Target, hasValue func(Entry) bool) Match {
 	// Two components rarely give a setting the same value, so a single one needs no support from the names, unless it is another
 	// container's.
 	if len(candidates) == 1 && candidates[0].Kind == Settings && !o.belongsToOther(candidates[0].Entry, t) {
-		candidates[0].foreign = false
+		candidates[0].namesOtherComponent = false
 	}
-	return choose(candidates)
+	return chooseBest(candidates)
 }
 
-// belongsToOther reports whether the nearest resources block above an entry is not the target's.
+// belongsToOther reports whether an entry belongs to another component than the target, judged by the nearest resources block above it.
 func (o Outline) belongsToOther(e Entry, t Target) bool {
 	var nearest Path
 	for _, block := range o {

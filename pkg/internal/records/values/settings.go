@@ -15,14 +15,14 @@ type Setting struct {
 	Value string `json:"value"`
 }
 
-// String is the setting as it is usually written.
+// String formats the setting as it is usually written, such as -Xmx2g or NAME=VALUE.
 func (s Setting) String() string {
 	switch {
 	case s.Name == heapSize:
 		return s.Value
-	case spellings()[bare(s.Name)].Form == program.Joined:
+	case spellings()[normalizeName(s.Name)].Form == program.Joined:
 		return s.Name + s.Value
-	case spellings()[bare(s.Name)].Form == program.Variable, strings.HasPrefix(s.Name, "-"):
+	case spellings()[normalizeName(s.Name)].Form == program.Variable, strings.HasPrefix(s.Name, "-"):
 		return s.Name + "=" + s.Value
 	}
 	return s.Name + " " + s.Value
@@ -45,8 +45,8 @@ var spellings = sync.OnceValue(func() map[string]program.Setting {
 		settings := append(slices.Clone(row.Settings), row.Memory.Setting, row.CPU.Setting, row.AtStart.Setting)
 		for _, s := range settings {
 			for _, name := range append([]string{s.Name, s.FileKey()}, s.Aliases...) {
-				if _, taken := all[bare(name)]; !taken && len(bare(name)) > 2 {
-					all[bare(name)] = s
+				if _, taken := all[normalizeName(name)]; !taken && len(normalizeName(name)) > 2 {
+					all[normalizeName(name)] = s
 				}
 			}
 		}
@@ -54,21 +54,21 @@ var spellings = sync.OnceValue(func() map[string]program.Setting {
 	return all
 })
 
-func bare(name string) string {
+func normalizeName(name string) string {
 	return strings.ReplaceAll(strings.ToLower(strings.TrimLeft(name, "-")), "_", "-")
 }
 
 // Is reports whether this is the named setting, in any of its spellings.
 func (s Setting) Is(name string) bool {
-	wanted, known := spellings()[bare(name)]
+	wanted, known := spellings()[normalizeName(name)]
 	if s.Name == heapSize {
 		return wanted.Role == program.HeapMax
 	}
-	return known && spellings()[bare(s.Name)].Name == wanted.Name
+	return known && spellings()[normalizeName(s.Name)].Name == wanted.Name
 }
 
 func newSetting(name, value string) (Setting, bool) {
-	_, known := spellings()[bare(name)]
+	_, known := spellings()[normalizeName(name)]
 	return Setting{name, value}, known && isSettingValue(value)
 }
 
@@ -82,7 +82,7 @@ func parseWord(word string) (Setting, bool) {
 		return newSetting(name, value)
 	}
 	const joinedLength = len("-Xmx")
-	if len(word) <= joinedLength || word[0] != '-' || spellings()[bare(word[:joinedLength])].Form != program.Joined {
+	if len(word) <= joinedLength || word[0] != '-' || spellings()[normalizeName(word[:joinedLength])].Form != program.Joined {
 		return Setting{}, false
 	}
 	return newSetting(word[:joinedLength], word[joinedLength:])
@@ -124,7 +124,7 @@ func onlySettings(text string) bool {
 
 // addSettings keeps a scalar that is a setting by its name, or that contains settings.
 func (r *reducer) addSettings(e Entry, p Path, name string, value any) {
-	text, isScalar := scalar(value)
+	text, isScalar := scalarText(value)
 	if !isScalar {
 		return
 	}
@@ -159,8 +159,8 @@ func (e Entry) Holds(name, value string) (Setting, bool) {
 	return e.Settings[i], true
 }
 
-// With returns the entry with another value for one of its settings. Its neighbours in the text stay as they are.
-// It fails unless the whole value was kept.
+// With returns the entry with a new value for one of its settings, and the rest of its text unchanged. It returns false if the entry's full
+// text was not kept, or if it is in a list or set by a parameter.
 func (e Entry) With(old Setting, value string) (Entry, bool) {
 	if e.Text == "" || e.Path.InList() || e.Parameter {
 		return e, false

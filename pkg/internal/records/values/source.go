@@ -86,7 +86,7 @@ func (s Source) IsDeployer() bool {
 // in Git, whatever applies their deployer.
 func (s Source) MayTakeFix() bool { return !s.IsDeployer() || len(s.Parts)+len(s.Patches) > 0 }
 
-// FromObject reduces a custom resource.
+// FromObject returns the Source for a custom resource in JSON, which keeps only the fields that the rules need.
 func FromObject(data []byte) (Source, error) {
 	var object struct {
 		metav1.TypeMeta
@@ -99,7 +99,7 @@ func FromObject(data []byte) (Source, error) {
 	annotations := maps.Clone(object.Metadata.Annotations) // the metadata is filtered in place below
 	s := Source{
 		Object:   objectref.Object{APIVersion: object.APIVersion, Kind: object.Kind, Namespace: object.Metadata.Namespace, Name: object.Metadata.Name},
-		Metadata: markers(object.Metadata),
+		Metadata: managerMetadata(object.Metadata),
 	}
 	var err error
 	switch {
@@ -125,13 +125,13 @@ func FromObject(data []byte) (Source, error) {
 // prometheusKinds have spec.resources in their schema, which an object without resources does not show.
 var prometheusKinds = []string{"Prometheus", "PrometheusAgent", "Alertmanager", "ThanosRuler"}
 
-func isFilled(list any) bool {
+func isNonEmptyList(list any) bool {
 	items, _ := list.([]any)
 	return len(items) > 0
 }
 
-// markers keeps the metadata that identifies an object's manager.
-func markers(m metav1.ObjectMeta) metav1.ObjectMeta {
+// managerMetadata returns the part of the metadata that identifies an object's manager, with annotations filtered and masked.
+func managerMetadata(m metav1.ObjectMeta) metav1.ObjectMeta {
 	kept := metav1.ObjectMeta{Name: m.Name, Namespace: m.Namespace, Labels: m.Labels, Annotations: m.Annotations, OwnerReferences: m.OwnerReferences}
 	maps.DeleteFunc(kept.Annotations, func(key, _ string) bool { return !allowlist.KeepsAnnotation(key) })
 	for key, value := range kept.Annotations {
@@ -177,7 +177,7 @@ func Decode(data []byte) ([]Source, error) {
 		return nil, errors.New("not a list of values")
 	}
 	for i, s := range sources {
-		sources[i].Metadata = markers(s.Metadata)
+		sources[i].Metadata = managerMetadata(s.Metadata)
 		sources[i].StorageNamespace = validNamespace(s.StorageNamespace)
 		sources[i].Overrides = slices.DeleteFunc(s.Overrides, Override.invalid)
 		sources[i].Sync = s.Sync.validated()
@@ -207,7 +207,7 @@ func (e Entry) invalid() bool {
 	return len(e.Path) == 0 || !e.Path.valid() || !allowedText
 }
 
-// treeOf is a container's resources as a tree.
+// treeOf converts a container's requests and limits to a tree of values.
 func treeOf(r corev1.ResourceRequirements) Tree {
 	block := Tree{}
 	for side, list := range map[string]corev1.ResourceList{"requests": r.Requests, "limits": r.Limits} {
@@ -218,7 +218,8 @@ func treeOf(r corev1.ResourceRequirements) Tree {
 	return block
 }
 
-// Replacing returns the values that turn one block into another when merged: all of the new one, and null for each key that it lacks.
+// Replacing returns the values that change one resources block into another when merged: all amounts of to, and null for each amount that
+// only from has.
 func Replacing(from, to corev1.ResourceRequirements) Tree {
 	removed := treeOf(from)
 	for _, side := range removed {

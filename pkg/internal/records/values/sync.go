@@ -78,7 +78,7 @@ var (
 	plainName  = lazyregexp.New(`^[A-Za-z0-9_./:@+~ -]{1,200}$`)
 )
 
-// validated drops what a tool cannot have written, and what looks like a secret.
+// validated returns s without the values that Flux or Argo CD cannot have written, or that look like credentials.
 func (s Sync) validated() Sync {
 	if !s.State.Stops() && s.State != Unhealthy && s.State != Behind {
 		s.State = ""
@@ -146,7 +146,7 @@ func repositoryName(address string) string {
 	return u.Hostname() + strings.TrimSuffix(u.Path, ".git")
 }
 
-// directoryName is "" for the root of a repository.
+// directoryName returns the path without a leading "./" and surrounding slashes. It returns "" for the root of a repository.
 func directoryName(path string) string {
 	if name := strings.Trim(strings.TrimPrefix(path, "./"), "/"); name != "." {
 		return name
@@ -155,7 +155,7 @@ func directoryName(path string) string {
 }
 
 func numberAt(value any, path ...string) float64 {
-	number, _ := at(value, path...).(float64)
+	number, _ := valueAt(value, path...).(float64)
 	return number
 }
 

@@ -16,9 +16,10 @@ const argoInterval = 3 * time.Minute
 // StatefulSet for ever.
 const longestSync = 10 * time.Minute
 
+// applicationSync derives the sync state of an Argo CD Application from its annotations, spec and status.
 func applicationSync(annotations map[string]string, spec, status Tree) Sync {
-	automated := at(spec, "syncPolicy", "automated")
-	sync := Sync{Interval: argoInterval, Manual: automated == nil || at(automated, "enabled") == false}
+	automated := valueAt(spec, "syncPolicy", "automated")
+	sync := Sync{Interval: argoInterval, Manual: automated == nil || valueAt(automated, "enabled") == false}
 	sync.Repository, sync.Directory = applicationRepository(spec)
 	types, _ := status["sourceTypes"].([]any)
 	sync.Kustomize = slices.Contains(append(types, status["sourceType"]), any("Kustomize"))
@@ -30,7 +31,7 @@ func applicationSync(annotations map[string]string, spec, status Tree) Sync {
 	phase := textAt(operation, "phase")
 	syncFailed := phase == "Failed" || phase == "Error" || isRetrying(operation)
 	switch renderError := renderErrorOf(status); {
-	case skipped, at(automated, "enabled") == false:
+	case skipped, valueAt(automated, "enabled") == false:
 		sync.State = Suspended
 	case renderError != "":
 		sync.State = Blocked
@@ -47,7 +48,7 @@ func applicationSync(annotations map[string]string, spec, status Tree) Sync {
 		sync.State = Behind
 	}
 	// If syncs work, an obsolete object that is still there is exempt from pruning.
-	if sync.State.Stops() && at(automated, "prune") == true {
+	if sync.State.Stops() && valueAt(automated, "prune") == true {
 		sync.OutOfSync = append(sync.OutOfSync, obsolete...)
 	}
 	return sync
@@ -60,7 +61,7 @@ func isRetrying(operation any) bool {
 
 // isStuck reports whether a sync had been running for too long when Argo CD last compared the Application with Git.
 func isStuck(operation any, reconciledAt string) bool {
-	retriesWithNewCommits := isRetrying(operation) && at(operation, "operation", "retry", "refresh") == true
+	retriesWithNewCommits := isRetrying(operation) && valueAt(operation, "operation", "retry", "refresh") == true
 	if textAt(operation, "phase") != "Running" || retriesWithNewCommits {
 		return false
 	}
@@ -96,7 +97,7 @@ func objectsToSync(status Tree) (changed, obsolete []string) {
 			continue
 		}
 		name := textAt(resource, "kind") + " " + textAt(resource, "name")
-		if at(resource, "requiresPruning") == true {
+		if valueAt(resource, "requiresPruning") == true {
 			obsolete = append(obsolete, name)
 		} else {
 			changed = append(changed, name)

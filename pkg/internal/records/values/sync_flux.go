@@ -40,7 +40,7 @@ func kustomizationSync(namespace string, generation int64, spec, status Tree) Sy
 	sync := fluxSync(generation, spec, status)
 	sync.Kustomize = true
 	sync.Directory = directoryName(textAt(spec, "path"))
-	if source := at(spec, "sourceRef"); source != nil {
+	if source := valueAt(spec, "sourceRef"); source != nil {
 		sync.Repository = textAt(source, "kind") + " " + cmp.Or(textAt(source, "namespace"), namespace) + "/" + textAt(source, "name")
 	}
 	// lastAppliedRevision also stays behind if only a health check fails.
@@ -51,10 +51,11 @@ func kustomizationSync(namespace string, generation int64, spec, status Tree) Sy
 	return sync
 }
 
+// helmReleaseSync derives the sync state of a Flux HelmRelease from its spec and status.
 func helmReleaseSync(generation int64, spec, status Tree) Sync {
 	sync := fluxSync(generation, spec, status)
-	sync.AwaitsPods = at(spec, "upgrade", "disableWait") != true
-	sync.Remediation = remediationOf(at(spec, "upgrade"))
+	sync.AwaitsPods = valueAt(spec, "upgrade", "disableWait") != true
+	sync.Remediation = remediationOf(valueAt(spec, "upgrade"))
 	var latest any
 	if history, _ := status["history"].([]any); len(history) > 0 {
 		latest = history[0]
@@ -83,19 +84,19 @@ func newChartVersion(spec, status Tree, installed string) string {
 	if !exactVersion().MatchString(version) {
 		version = textAt(status, "lastAttemptedRevision")
 	}
-	if releaseOf(version) == releaseOf(installed) {
+	if bareVersion(version) == bareVersion(installed) {
 		return ""
 	}
 	return version
 }
 
 func remediationOf(upgrade any) Remediation {
-	remediation := at(upgrade, "remediation")
+	remediation := valueAt(upgrade, "remediation")
 	retries := numberAt(remediation, "retries") != 0 // a negative number means without end
 	switch {
 	case textAt(upgrade, "strategy", "name") == "RetryOnFailure":
 		return ""
-	case !retries && at(remediation, "remediateLastFailure") != true:
+	case !retries && valueAt(remediation, "remediateLastFailure") != true:
 		return ""
 	case textAt(remediation, "strategy") == string(Uninstall):
 		return Uninstall
@@ -105,8 +106,8 @@ func remediationOf(upgrade any) Remediation {
 
 var exactVersion = lazyregexp.New(`^v?[0-9]+\.[0-9]+\.[0-9]+(?:[-+][0-9A-Za-z.+-]+)?$`)
 
-// releaseOf drops the "v" and the build metadata, which Flux adds to a chart from Git or a registry.
-func releaseOf(version string) string {
+// bareVersion drops the "v" and the build metadata, which Flux adds to a chart from Git or a registry.
+func bareVersion(version string) string {
 	release, _, _ := strings.Cut(strings.TrimPrefix(version, "v"), "+")
 	return release
 }

@@ -15,7 +15,7 @@ func imageTag(reference string) string {
 
 // tagIn is the image tag of a component.
 func tagIn(component Tree) string {
-	tag, _ := scalar(at(component, "image", "tag"))
+	tag, _ := scalarText(valueAt(component, "image", "tag"))
 	return cmp.Or(tag, imageTag(textAt(component, "image")))
 }
 
@@ -24,8 +24,8 @@ func (e Entry) HasOtherTag(image string) bool {
 	return e.Image != 0 && e.OverridesTag(image)
 }
 
-// OverridesTag is [Entry.HasOtherTag] for a user's own values, which can leave the image's name to the chart. A chart may add a "v" or a
-// suffix to its tag.
+// OverridesTag reports whether the entry sets another tag than the running image has. Unlike [Entry.HasOtherTag], it allows the entry to
+// omit the image's name, as a user's values can. A "v" prefix or a dash suffix that the chart adds is ignored.
 func (e Entry) OverridesTag(image string) bool {
 	tag := imageTag(image)
 	otherImage := e.Image != 0 && e.Image != fingerprint(imageName(image))

@@ -81,7 +81,7 @@ func parseDocuments(text []byte) (Tree, error) {
 
 func isObject(tree Tree) bool {
 	hasType := tree["apiVersion"] != nil && tree["kind"] != nil
-	return hasType && (at(tree, "metadata", "name") != nil || tree["items"] != nil)
+	return hasType && (valueAt(tree, "metadata", "name") != nil || tree["items"] != nil)
 }
 
 func isHelmfile(tree Tree) bool {
@@ -99,7 +99,7 @@ func syntaxError(err error) error {
 	return errors.New("invalid YAML")
 }
 
-// normalize gives every mapping string keys.
+// normalize converts all mappings in a decoded YAML value to Trees with string keys. It fails if they are nested too deeply.
 func normalize(value any, depth int) (_ any, err error) {
 	if depth > maxDepth {
 		return nil, fmt.Errorf("nested more than %d levels deep", maxDepth)
@@ -150,7 +150,7 @@ func mergeInto(base, over Tree) {
 // Path is the keys from the root of a tree to a value. An item of a list is "[0]".
 type Path []string
 
-func item(i int) string { return "[" + strconv.Itoa(i) + "]" }
+func listItemKey(i int) string { return "[" + strconv.Itoa(i) + "]" }
 
 var listIndex = lazyregexp.New(`^\[[0-9]{1,7}\]$`)
 
@@ -171,7 +171,7 @@ func (p Path) String() string {
 // InList reports whether the path passes through a list. Helm and merge patches replace a list whole.
 func (p Path) InList() bool { return slices.ContainsFunc(p, isItem) }
 
-// Whole is the path up to its first list, which is the smallest value that a values file can replace.
+// Whole returns the path up to its first list, which is the smallest value that a values file can replace.
 func (p Path) Whole() Path {
 	if i := slices.IndexFunc(p, isItem); i >= 0 {
 		return p[:i]
@@ -204,8 +204,8 @@ func (p Path) hasPrefix(prefix Path) bool {
 	return len(p) >= len(prefix) && slices.Equal(p[:len(prefix)], prefix)
 }
 
-// at is the value at a path without lists, or nil.
-func at(value any, path ...string) any {
+// valueAt returns the value below the given keys, or nil.
+func valueAt(value any, path ...string) any {
 	for _, key := range path {
 		tree, _ := value.(Tree)
 		value = tree[key]
@@ -214,12 +214,12 @@ func at(value any, path ...string) any {
 }
 
 func textAt(value any, path ...string) string {
-	text, _ := at(value, path...).(string)
+	text, _ := valueAt(value, path...).(string)
 	return text
 }
 
-// scalar is a string or a number as text.
-func scalar(value any) (string, bool) {
+// scalarText formats a string or number as text. It returns false for any other value.
+func scalarText(value any) (string, bool) {
 	switch v := value.(type) {
 	case string:
 		return v, true

@@ -102,7 +102,7 @@ func TestParseErrors(t *testing.T) {
 func TestMergeAsHelm(t *testing.T) {
 	first := Tree{"a": Tree{"x": 1, "y": 2}, "list": []any{1, 2}, "gone": Tree{"x": 1}}
 	got := Merge(first, Tree{"a": Tree{"y": 3}, "list": []any{3}, "gone": nil})
-	if want := (Tree{"a": Tree{"x": 1, "y": 3}, "list": []any{3}, "gone": nil}); !reflect.DeepEqual(got, want) || at(first, "a", "y") != 2 {
+	if want := (Tree{"a": Tree{"x": 1, "y": 3}, "list": []any{3}, "gone": nil}); !reflect.DeepEqual(got, want) || valueAt(first, "a", "y") != 2 {
 		t.Errorf("got %v, and the first tree is now %v", got, first)
 	}
 }
@@ -134,7 +134,7 @@ func TestFromObject(t *testing.T) {
 				t.Fatalf("%+v, %v", s, err)
 			}
 			e := s.Parts[0].Outline[0]
-			if s.Parts[0].Field.String() != c.field || s.External != c.external || e.Parameter != c.parameter || !equal(e.Block(), resources(large)) {
+			if s.Parts[0].Field.String() != c.field || s.External != c.external || e.Parameter != c.parameter || !equalResources(e.Block(), resources(large)) {
 				t.Errorf("%+v", s)
 			}
 			if stored := Encode([]Source{s}); bytes.Contains(stored, []byte("hunter2")) {

@@ -29,15 +29,15 @@ func (e entry) isKubectl() bool {
 	return e.manager == "kubectl" || strings.HasPrefix(e.manager, "kubectl-")
 }
 
-// created reports whether kubectl created the object. No edit can take over a selector or the spec itself. Other kinds show it only
-// by a command that takes a whole manifest, and by the lack of another tool.
+// created reports whether this manager created the object. Owning the selector or the spec itself proves that, because no edit takes them
+// over. Otherwise it must have applied a whole manifest, with no tool other than kubectl involved.
 func (e entry) created(onlyKubectl bool) bool {
 	fromManifest := e.applies || e.manager == "kubectl-create" || e.manager == "kubectl-client-side-apply"
 	return e.spec["f:selector"] != nil || e.spec["."] != nil || (fromManifest && onlyKubectl)
 }
 
-// Reduce keeps of decoded managedFields the managers of the spec, which images they own, which amounts they apply, and the names of the fields that kubectl has
-// edited. Reducing the result again changes nothing.
+// Reduce returns the part of decoded managedFields that the rules need: the managers of the spec, the images that they own, the requests
+// and limits that they apply, and the fields that kubectl has edited. It is idempotent.
 func Reduce(managedFields []any) (kept []any) {
 	var entries []entry
 	for _, item := range managedFields {
@@ -64,7 +64,7 @@ func Reduce(managedFields []any) (kept []any) {
 		if e.isKubectl() && (!created || len(applied) > 0) {
 			spec = pruner{onlyRendered: created}.prune(nil, e.spec, applied)
 		} else if !e.isKubectl() {
-			spec = images(nil, e.spec, e.applies)
+			spec = keepImages(nil, e.spec, e.applies)
 		}
 		item := fieldSet{"manager": mask.Text(e.manager), "fieldsV1": fieldSet{"f:spec": spec}}
 		if e.applies {
@@ -89,19 +89,19 @@ func convert(from, to any) bool {
 	return err == nil && json.Unmarshal(data, to) == nil
 }
 
-// images cuts a field set down to the images of containers, and with amounts to their requests and limits too.
-func images(path []string, set fieldSet, amounts bool) fieldSet {
+// keepImages reduces a field set to the images of containers. If withAmounts is set, it also keeps their requests and limits.
+func keepImages(path []string, set fieldSet, withAmounts bool) fieldSet {
 	kept := fieldSet{}
 	for key, value := range set {
 		below, isSet := value.(fieldSet)
-		at := append(slices.Clip(path), key)
-		switch e, complete := editAt(at); {
+		childPath := append(slices.Clip(path), key)
+		switch e, complete := editAt(childPath); {
 		case !isSet:
 			continue
-		case complete && e.Container != "" && e.Field == "image", complete && amounts && e.IsAmount():
+		case complete && e.Container != "" && e.Field == "image", complete && withAmounts && e.IsAmount():
 			kept[key] = fieldSet{}
 		case !complete:
-			below = images(at, below, amounts)
+			below = keepImages(childPath, below, withAmounts)
 			if len(below) > 0 && mask.Text(key) == key {
 				kept[key] = below
 			}
@@ -116,7 +116,8 @@ type pruner struct {
 	onlyRendered bool
 }
 
-// prune takes the sets that other managers have applied at the same path.
+// prune reduces kubectl's field set at path to the fields that count as edits. applied are the sets that other managers have applied at the
+// same path.
 func (p pruner) prune(path []string, set fieldSet, applied []fieldSet) fieldSet {
 	kept := fieldSet{}
 	for key, value := range set {
@@ -124,18 +125,18 @@ func (p pruner) prune(path []string, set fieldSet, applied []fieldSet) fieldSet 
 		if !isSet || key == "." || mask.Text(key) != key {
 			continue
 		}
-		at := append(slices.Clip(path), key)
-		theirs := descend(applied, key)
-		switch e, complete := editAt(at); {
+		childPath := append(slices.Clip(path), key)
+		appliedBelow := descend(applied, key)
+		switch e, complete := editAt(childPath); {
 		case !complete:
 			addedContainer := e.Container != "" && e.Field == "" && below["."] != nil && !p.onlyRendered
-			below = p.prune(at, below, theirs)
+			below = p.prune(childPath, below, appliedBelow)
 			if len(below) > 0 && !addedContainer {
 				kept[key] = below
 			}
 		case e.IsAmount(): // a fix changes these, so they conflict even if they were added or are shared
 			kept[key] = fieldSet{}
-		case changed(below, theirs) && (!p.onlyRendered || e.Field == "image"):
+		case mayDifferFromSource(below, appliedBelow) && (!p.onlyRendered || e.Field == "image"):
 			kept[key] = fieldSet{}
 		}
 	}
@@ -151,8 +152,9 @@ func descend(sets []fieldSet, key string) (below []fieldSet) {
 	return below
 }
 
-// changed reports whether a field may differ from its source. An upgrade keeps what was added, and a shared field has the same value.
-func changed(set fieldSet, applied []fieldSet) bool {
+// mayDifferFromSource reports whether kubectl's field set has a field that may differ from its source. Added fields do not count, because
+// an upgrade keeps them. Fields shared with an applier do not count, because they have the same value.
+func mayDifferFromSource(set fieldSet, applied []fieldSet) bool {
 	if len(set) == 0 {
 		return len(applied) == 0
 	}
@@ -160,7 +162,7 @@ func changed(set fieldSet, applied []fieldSet) bool {
 		return false
 	}
 	for key, value := range set {
-		if below, _ := value.(fieldSet); key != "f:kubectl.kubernetes.io/restartedAt" && changed(below, descend(applied, key)) {
+		if below, _ := value.(fieldSet); key != "f:kubectl.kubernetes.io/restartedAt" && mayDifferFromSource(below, descend(applied, key)) {
 			return true
 		}
 	}
@@ -180,7 +182,7 @@ func (e Edit) IsAmount() bool {
 	return e.Container != "" && (strings.HasPrefix(e.Field, "limits.") || strings.HasPrefix(e.Field, "requests."))
 }
 
-// editAt names the field at a path below the spec. complete is false if the path is too short for that.
+// editAt returns the field that a managedFields path below the spec refers to. complete is false if the path is too short to identify one.
 func editAt(path []string) (e Edit, complete bool) {
 	for len(path) > 0 && slices.Contains([]string{"f:jobTemplate", "f:template", "f:spec", "f:metadata"}, path[0]) {
 		path = path[1:]
@@ -216,7 +218,7 @@ func editAt(path []string) (e Edit, complete bool) {
 	return e, true
 }
 
-// nameOf is the name of a field, or of an item in a list.
+// nameOf returns the name in a managedFields key: the field's name for "f:NAME", or the list item's name for "k:{...}".
 func nameOf(key string) string {
 	var item struct{ Name string }
 	if text, isItem := strings.CutPrefix(key, "k:"); isItem && json.Unmarshal([]byte(text), &item) == nil {
@@ -240,16 +242,16 @@ func ImageOwners(entries []metav1.ManagedFieldsEntry, container string) (manager
 	return managers
 }
 
-// Appliers lists the managers whose next server-side apply meets an edit of a container. For a manager whose requests and limits are
-// not known, or for an edit of other fields, that is any which applies the container.
+// Appliers returns the managers whose next server-side apply would conflict with an edit of the container's given amounts. If a manager's
+// requests and limits are unknown, or amounts is empty, applying any part of the container counts.
 func Appliers(entries []metav1.ManagedFieldsEntry, container string, amounts []string) (managers []string) {
 	for _, m := range Reduced(entries) {
 		owned := slices.DeleteFunc(fieldsOf([]metav1.ManagedFieldsEntry{m}), func(e Edit) bool { return e.Container != container })
-		meets := len(owned) > 0 || entry{manager: m.Manager}.isKubectl()
+		conflicts := len(owned) > 0 || entry{manager: m.Manager}.isKubectl()
 		if len(amounts) > 0 && slices.ContainsFunc(owned, Edit.IsAmount) {
-			meets = slices.ContainsFunc(owned, func(e Edit) bool { return slices.Contains(amounts, e.Field) })
+			conflicts = slices.ContainsFunc(owned, func(e Edit) bool { return slices.Contains(amounts, e.Field) })
 		}
-		if meets && m.Operation == metav1.ManagedFieldsOperationApply {
+		if conflicts && m.Operation == metav1.ManagedFieldsOperationApply {
 			managers = append(managers, m.Manager)
 		}
 	}

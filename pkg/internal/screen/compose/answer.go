@@ -16,7 +16,7 @@ func Report(r report.Report) screen.Screen {
 	return Answer(*r.Answer, severity)
 }
 
-// Answer returns the screen of an answer whose finding has the severity.
+// Answer returns the screen of an answer. severity is that of the answer's lead finding.
 func Answer(answer report.Answer, severity report.Severity) screen.Screen {
 	brief := briefOf(answer)
 	s := screen.Screen{
@@ -26,9 +26,9 @@ func Answer(answer report.Answer, severity report.Severity) screen.Screen {
 		Notes:  withoutEmpty(append([]screen.Row{brief.Note}, brief.Also...)),
 		Code:   Code(answer),
 	}
-	var form fixForm
+	var form fixLayout
 	if answer.Fix != nil {
-		form = formOf(*answer.Fix, answer.Action)
+		form = layOutFix(*answer.Fix, answer.Action)
 		s.Action = append(form.rows, screen.Instead.Row(brief.Instead))
 	}
 	s.Action = withoutEmpty(s.Action)
@@ -38,7 +38,8 @@ func Answer(answer report.Answer, severity report.Severity) screen.Screen {
 	return s
 }
 
-// briefOf returns the brief of an answer. Nothing was chosen for one that a caller has built or decoded, so it shows all of its figures.
+// briefOf returns what the screen shows of an answer. An answer that a caller has built or decoded has no brief, so it shows all of its
+// figures.
 func briefOf(answer report.Answer) screen.Brief {
 	if answer.Brief != nil {
 		return *answer.Brief
@@ -46,6 +47,7 @@ func briefOf(answer report.Answer) screen.Brief {
 	return screen.Brief{Headline: answer.Headline, Facts: Facts(Figures(answer.Status, answer.Figures)), Table: answer.Table, MoreFindings: answer.More, HasMore: answer.Unread != ""}
 }
 
+// toneOf returns whether the headline of an answer is styled as good, bad or neutral.
 func toneOf(answer report.Answer, severity report.Severity) screen.Tone {
 	switch {
 	case answer.Role == report.RoleHealthy, answer.State == report.StateFixed:
@@ -56,15 +58,15 @@ func toneOf(answer report.Answer, severity report.Severity) screen.Tone {
 	return screen.Neutral
 }
 
-// moreText says what -o wide adds. omitted is the part of the fix that the screen leaves out.
+// moreText returns the hint that says what -o wide adds, or "". omitted names the part of the fix that the screen leaves out.
 func moreText(omitted string, brief screen.Brief) string {
 	findings := ""
 	if brief.MoreFindings > 0 {
 		findings = countOf(brief.MoreFindings, "more finding")
 	}
-	switch named := joinParts(" and ", omitted, findings); {
-	case named != "":
-		return "-o wide has " + named
+	switch extras := joinParts(" and ", omitted, findings); {
+	case extras != "":
+		return "-o wide has " + extras
 	case brief.HasMore:
 		return "more in -o wide"
 	}

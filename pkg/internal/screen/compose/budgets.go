@@ -14,7 +14,7 @@ func BudgetDiff(before, after []report.BudgetEntry) (diff []screen.DiffLine) {
 	successors := pairBudgets(before, after)
 	for i, old := range before {
 		var changed []string
-		if next, stays := successors[i]; stays {
+		if next, isKept := successors[i]; isKept {
 			changed = budgetLines(after[next])
 		}
 		if !slices.Equal(budgetLines(old), changed) {
@@ -29,7 +29,8 @@ func BudgetDiff(before, after []report.BudgetEntry) (diff []screen.DiffLine) {
 	return diff
 }
 
-// pairBudgets maps the index of each old entry that stays to its index in the new list. Entries that share the most lines pair first.
+// pairBudgets maps the index of each old entry that is kept or edited to its index in the new list. The most similar entries are paired
+// first.
 func pairBudgets(before, after []report.BudgetEntry) map[int]int {
 	const maxDifferentLines = 3 // one field with another value, and a new one
 	successors := map[int]int{}
@@ -46,6 +47,7 @@ func pairBudgets(before, after []report.BudgetEntry) map[int]int {
 	return successors
 }
 
+// isSuccessor reports whether the new entry at index is already paired with an old entry.
 func isSuccessor(successors map[int]int, index int) bool {
 	for _, next := range successors {
 		if next == index {
@@ -55,6 +57,7 @@ func isSuccessor(successors map[int]int, index int) bool {
 	return false
 }
 
+// countDifferences returns the number of YAML lines that are added or removed between two budget entries.
 func countDifferences(old, changed report.BudgetEntry) (count int) {
 	for _, line := range diffFields(budgetLines(old), budgetLines(changed)) {
 		if line.Sign != screen.Kept {
@@ -93,18 +96,19 @@ func withComment(lines []screen.DiffLine, comment string) []screen.DiffLine {
 	return lines
 }
 
-// weekFields says at which hours a change to budgets allows something else, as in "daily 20:00-07:00 UTC  Underutilized: 0 → 10%".
-// It names the first few changes, and counts the rest.
+// weekFields returns a line for each period in which changed budgets allow a different number of disruptions, as in "daily 20:00-07:00 UTC
+// Underutilized: 0 → 10%". It lists the first few periods and counts the rest.
 func weekFields(week []report.WeekChange) (fields []screen.Field) {
 	const maxLines = 3
 	for _, change := range week {
 		values := fmt.Sprintf("%s: %s → %s", strings.Join(change.Reasons, ", "), change.Old, change.New)
-		fields = append(fields, screen.Field{Name: hoursOf(change), Values: values})
+		fields = append(fields, screen.Field{Name: periodText(change), Values: values})
 	}
-	return firstFields(fields, maxLines)
+	return truncateFields(fields, maxLines)
 }
 
-func hoursOf(change report.WeekChange) string {
+// periodText returns the period of a budget change, followed by the city of its time zone.
+func periodText(change report.WeekChange) string {
 	if change.When == "always" {
 		return "at all times"
 	}

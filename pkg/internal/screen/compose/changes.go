@@ -23,24 +23,25 @@ func changeRows(fix report.Fix, steps shownSteps) []screen.Row {
 	if len(fix.Budgets) > 0 {
 		changes = slices.DeleteFunc(slices.Clone(changes), func(c change.FieldChange) bool { return strings.HasPrefix(c.Field, budgetsField) })
 		if !steps.hasYAML() { // YAML in the steps already shows the new budgets
-			budgets = screen.Row{Text: "spec." + budgetsField + poolOf(fix), Diff: BudgetDiff(fix.OldBudgets, fix.Budgets)}
+			budgets = screen.Row{Text: "spec." + budgetsField + nodePoolSuffix(fix), Diff: BudgetDiff(fix.OldBudgets, fix.Budgets)}
 		}
 	}
 	showsCommand := steps.omitted == "" || len(steps.rows) > 0
 	if showsCommand {
 		changes = slices.DeleteFunc(slices.Clone(changes), func(c change.FieldChange) bool {
-			isSaidByStep := c.Object.Kind == "" && c.Old == "" && len(fix.Steps) > 0 // a setting whose old value was not read
-			return isSaidByStep || createsObject(c, fix.Edits)
+			isShownInStep := c.Object.Kind == "" && c.Old == "" && len(fix.Steps) > 0 // a setting whose old value was not read
+			return isShownInStep || createsObject(c, fix.Edits)
 		})
 	}
-	rows := withoutEmpty([]screen.Row{fieldsRow(withoutPodsOfTemplates(changes), !showsCommand), budgets})
+	rows := withoutEmpty([]screen.Row{fieldsRow(withoutDuplicatePodChanges(changes), !showsCommand), budgets})
 	if len(rows) > 0 {
 		rows[0].Label = screen.Changes
 	}
 	return rows
 }
 
-func poolOf(fix report.Fix) string {
+// nodePoolSuffix returns " of NodePool NAME" for the first NodePool that a fix edits, or "".
+func nodePoolSuffix(fix report.Fix) string {
 	for _, edit := range fix.Edits {
 		if edit.Kind == "NodePool" {
 			return " of NodePool " + edit.Name
@@ -49,15 +50,16 @@ func poolOf(fix report.Fix) string {
 	return ""
 }
 
-// createsObject reports whether a change is a field of a new object or the name of a copy. It has no old value, and the command says it.
+// createsObject reports whether a change sets a field of a new object or the name of a copy. Such a change has no old value, and the
+// command already shows the new one.
 func createsObject(c change.FieldChange, edits []change.Edit) bool {
 	return slices.ContainsFunc(edits, func(edit change.Edit) bool {
 		return edit.Type == change.TypeCreate && edit.Object == c.Object && (edit.CopyOf == "" || c.Field == "name")
 	})
 }
 
-// withoutPodsOfTemplates drops the changes of running pods that their template gets too.
-func withoutPodsOfTemplates(changes []change.FieldChange) []change.FieldChange {
+// withoutDuplicatePodChanges removes each change to a running pod that is also made to a pod template.
+func withoutDuplicatePodChanges(changes []change.FieldChange) []change.FieldChange {
 	return slices.DeleteFunc(slices.Clone(changes), func(ofPod change.FieldChange) bool {
 		return ofPod.Object.Kind == "Pod" && slices.ContainsFunc(changes, func(c change.FieldChange) bool {
 			return c.Field == "template "+ofPod.Field && c.Old == ofPod.Old && c.New == ofPod.New
@@ -65,22 +67,23 @@ func withoutPodsOfTemplates(changes []change.FieldChange) []change.FieldChange {
 	})
 }
 
-// fieldsRow lists the first changed fields. One field of several workloads is a table of those workloads.
+// fieldsRow returns a row that lists the first changed fields. If the same field changes in several workloads, the row lists those
+// workloads instead.
 func fieldsRow(changes []change.FieldChange, nameObjects bool) (row screen.Row) {
 	if isOneFieldOfWorkloads(changes) {
 		row.Text = changes[0].Field + " of " + countOf(len(changes), changes[0].Object.Kind) + ":"
 		for _, c := range changes {
-			row.Fields = append(row.Fields, screen.Field{Name: strings.TrimPrefix(c.Object.Namespace+"/"+c.Object.Name, "/"), Values: valuesOf(c)})
+			row.Fields = append(row.Fields, screen.Field{Name: strings.TrimPrefix(c.Object.Namespace+"/"+c.Object.Name, "/"), Values: formatValues(c)})
 		}
 	} else {
-		row.Fields = SizedFields(changes, nameObjects)
+		row.Fields = CompactFields(changes, nameObjects)
 	}
-	row.Fields = firstFields(row.Fields, maxFields)
+	row.Fields = truncateFields(row.Fields, maxFields)
 	return row
 }
 
-// firstFields returns at most maxLines fields, of which the last counts the others if there are more.
-func firstFields(fields []screen.Field, maxLines int) []screen.Field {
+// truncateFields returns at most maxLines fields. If there are more, the last line says how many are omitted.
+func truncateFields(fields []screen.Field, maxLines int) []screen.Field {
 	if len(fields) <= maxLines {
 		return fields
 	}
@@ -88,6 +91,7 @@ func firstFields(fields []screen.Field, maxLines int) []screen.Field {
 	return append(fields[:named], screen.Field{Name: fmt.Sprintf("and %d more, in -o wide", len(fields)-named)})
 }
 
+// isOneFieldOfWorkloads reports whether all changes set the same field in several workloads of one kind.
 func isOneFieldOfWorkloads(changes []change.FieldChange) bool {
 	differs := func(c change.FieldChange) bool {
 		return c.Field != changes[0].Field || c.Object.Kind != changes[0].Object.Kind || c.Object.Kind == "" || c.Object.Kind == "Pod"
@@ -95,24 +99,24 @@ func isOneFieldOfWorkloads(changes []change.FieldChange) bool {
 	return len(changes) > 1 && changes[0].Object != changes[1].Object && !slices.ContainsFunc(changes, differs)
 }
 
-// Fields has an entry for each changed field. Entries name their object and container if these differ, or if nameObjects is set. The same
-// change of several objects is one entry.
+// Fields returns an entry for each changed field. Entries name their object and container if these differ, or if nameObjects is set. The
+// same change to several objects is one entry.
 func Fields(changes []change.FieldChange, nameObjects bool) (fields []screen.Field) {
-	for _, field := range placedFields(changes, nameObjects) {
-		fields = append(fields, field.whole())
+	for _, field := range locatedFields(changes, nameObjects) {
+		fields = append(fields, field.withLocation())
 	}
 	return fields
 }
 
-// SizedFields is [Fields] with one entry for a limit and its request, which are one size.
-func SizedFields(changes []change.FieldChange, nameObjects bool) (fields []screen.Field) {
+// CompactFields is like [Fields], but merges a limit and the matching request into one entry if they fit on a line.
+func CompactFields(changes []change.FieldChange, nameObjects bool) (fields []screen.Field) {
 	const maxWidth = 68
-	all := placedFields(changes, nameObjects)
+	all := locatedFields(changes, nameObjects)
 	for i := 0; i < len(all); i++ {
-		field := all[i].whole()
+		field := all[i].withLocation()
 		if i+1 < len(all) && all[i+1].isRequestOf(all[i]) {
-			if both := all[i].withRequest(all[i+1]).whole(); utf8.RuneCountInString(both.Name+"  "+both.Values) <= maxWidth {
-				field = both
+			if merged := all[i].withRequest(all[i+1]).withLocation(); utf8.RuneCountInString(merged.Name+"  "+merged.Values) <= maxWidth {
+				field = merged
 				i++
 			}
 		}
@@ -121,22 +125,23 @@ func SizedFields(changes []change.FieldChange, nameObjects bool) (fields []scree
 	return fields
 }
 
-// placedField is a changed field, and the end of its line that says where it is.
-type placedField struct {
+// locatedField is a changed field with a suffix that names its container and object.
+type locatedField struct {
 	screen.Field
-	place string
+	location string
 }
 
-func (f placedField) whole() screen.Field {
-	return screen.Field{Name: f.Name, Values: f.Values + f.place}
+func (f locatedField) withLocation() screen.Field {
+	return screen.Field{Name: f.Name, Values: f.Values + f.location}
 }
 
-func (f placedField) isRequestOf(limit placedField) bool {
+func (f locatedField) isRequestOf(limit locatedField) bool {
 	resource, isLimit := strings.CutPrefix(limit.Name, "limits.")
-	return isLimit && f.Name == "requests."+resource && f.place == limit.place
+	return isLimit && f.Name == "requests."+resource && f.location == limit.location
 }
 
-func (f placedField) withRequest(request placedField) placedField {
+// withRequest returns the limit f merged with its request. Equal values are shown once.
+func (f locatedField) withRequest(request locatedField) locatedField {
 	if f.Values == request.Values {
 		f.Name += ", " + request.Name
 	} else {
@@ -145,8 +150,10 @@ func (f placedField) withRequest(request placedField) placedField {
 	return f
 }
 
-func placedFields(changes []change.FieldChange, nameObjects bool) (fields []placedField) {
-	groups := groupByObjects(changes)
+// locatedFields returns a field for each distinct change. Its location names the container and the object if the changes affect several.
+// nameObjects forces the object's name.
+func locatedFields(changes []change.FieldChange, nameObjects bool) (fields []locatedField) {
+	groups := groupEqualChanges(changes)
 	var objects []change.Object
 	var containers []string
 	for _, group := range groups {
@@ -158,30 +165,31 @@ func placedFields(changes []change.FieldChange, nameObjects bool) (fields []plac
 		}
 	}
 	for _, group := range groups {
-		field := placedField{Field: screen.Field{Name: group.Field, Values: valuesOf(group.FieldChange)}}
+		field := locatedField{Field: screen.Field{Name: group.Field, Values: formatValues(group.FieldChange)}}
 		if group.Container != "" && len(containers) > 1 {
-			field.place = " in " + group.Container
+			field.location = " in " + group.Container
 		}
 		switch {
 		case group.Object.Kind != "" && group.count > 1:
-			field.place += " (" + countOf(group.count, group.Object.Kind) + ")"
+			field.location += " (" + countOf(group.count, group.Object.Kind) + ")"
 		case group.Object.Kind != "" && (nameObjects || len(objects) > 1):
-			field.place += " (" + group.Object.Kind + " " + group.Object.Name + ")"
+			field.location += " (" + group.Object.Kind + " " + group.Object.Name + ")"
 		}
 		fields = append(fields, field)
 	}
 	return fields
 }
 
-// sameChange is a change that count objects of one kind get.
-type sameChange struct {
+// changeGroup is a change that is made to count objects of one kind.
+type changeGroup struct {
 	change.FieldChange
 	count int
 }
 
-func groupByObjects(changes []change.FieldChange) (groups []sameChange) {
+// groupEqualChanges groups the changes that differ only in the namespace and name of their object.
+func groupEqualChanges(changes []change.FieldChange) (groups []changeGroup) {
 	for _, c := range changes {
-		i := slices.IndexFunc(groups, func(group sameChange) bool {
+		i := slices.IndexFunc(groups, func(group changeGroup) bool {
 			other := c
 			other.Object.Namespace = group.Object.Namespace
 			other.Object.Name = group.Object.Name
@@ -189,15 +197,15 @@ func groupByObjects(changes []change.FieldChange) (groups []sameChange) {
 		})
 		if i < 0 {
 			i = len(groups)
-			groups = append(groups, sameChange{FieldChange: c})
+			groups = append(groups, changeGroup{FieldChange: c})
 		}
 		groups[i].count++
 	}
 	return groups
 }
 
-// valuesOf leaves out an old value that was not read.
-func valuesOf(c change.FieldChange) string {
+// formatValues returns "old → new" for a change. The old value is empty if it was not read.
+func formatValues(c change.FieldChange) string {
 	if c.OldIsDefault {
 		c.Old += " (default)"
 	}

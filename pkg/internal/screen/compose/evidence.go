@@ -7,8 +7,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Evidence returns an answer's confidence and its first sources. The confidence is that of the cause, on which the action rests. An
-// answer that only reports missing data has none.
+// Evidence returns the text that gives an answer's confidence and its first maxSources sources. It prefers the confidence of the cause if
+// that is lower, because the action depends on it. An answer that only reports missing data shows no confidence.
 func Evidence(answer report.Answer, maxSources int) string {
 	list, remark, _ := strings.Cut(strings.TrimSpace(answer.Proof), "; ")
 	names := strings.Split(list, ", ")
@@ -26,14 +26,15 @@ func Evidence(answer report.Answer, maxSources int) string {
 	return joinParts("; ", joinParts(" from ", string(confidence), sources), remark)
 }
 
+// onlyReportsGap reports whether an answer only says that data is missing.
 func onlyReportsGap(answer report.Answer) bool {
 	unchecked := answer.State == report.EvidenceMissing.State() && (answer.Code == "" || answer.Code.Role() == report.RoleUnknown)
 	provesGap := answer.Confidence == report.Proven && answer.Code.Has(report.Coverage) && answer.Code.Role() == report.RoleUnknown
 	return unchecked || provesGap
 }
 
-// Code is the code beside the evidence. One that would contradict the headline, such as node-healthy below "Pod problems", is left to the
-// other formats.
+// Code returns the finding code to show beside the evidence. It returns "" for a code that would contradict the headline, such as
+// node-healthy below "Pod problems".
 func Code(answer report.Answer) string {
 	if answer.State == report.StateFixed || answer.Code == report.NothingHappened || answer.Reason == report.PodsInTrouble {
 		return ""

@@ -8,7 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Figures returns the figures of an answer below its status. The uptime shares the figure of the time at which it ended.
+// Figures returns the figures of an answer, preceded by its status. An uptime is appended to the preceding figure if that gives the time of
+// the kill.
 func Figures(status string, all []report.Figure) (figures []report.Figure) {
 	if status != "" {
 		figures = append(figures, report.FigureStatus.Row(status))
@@ -24,12 +25,12 @@ func Figures(status string, all []report.Figure) (figures []report.Figure) {
 	return figures
 }
 
-// Facts returns a row for each figure. Rows with the same label stand together, below the first of them, which alone shows it.
+// Facts returns a row for each figure. Rows with the same label are grouped, and only the first row of a group shows the label.
 func Facts(figures []report.Figure) []screen.Row {
 	var groups [][]screen.Row
 	current := -1
 	for _, figure := range figures {
-		row := factOf(figure)
+		row := figureRow(figure)
 		if isLegend := row.Label == screen.NoLabel; !isLegend {
 			current = slices.IndexFunc(groups, func(group []screen.Row) bool { return belongTogether(group[0], row) })
 		}
@@ -45,7 +46,8 @@ func Facts(figures []report.Figure) []screen.Row {
 	return slices.Concat(groups...)
 }
 
-// belongTogether reports whether two rows have the same label. The rows of a timeline keep their place, because one is the axis of the next.
+// belongTogether reports whether row belongs in the group that starts with first, which is so if their labels are equal. Timeline rows are
+// never regrouped, because one is the axis of the next.
 func belongTogether(first, row screen.Row) bool {
 	isTimeline := row.Marks != "" && (row.Label == screen.When || row.Label == screen.Budget)
 	return first.Name() == row.Name() && !isTimeline
@@ -56,7 +58,8 @@ func OmittedFacts(answer report.Answer) []screen.Row {
 	return slices.Clone(briefOf(answer).OmittedFacts)
 }
 
-func factOf(figure report.Figure) screen.Row {
+// figureRow converts a figure to a screen row.
+func figureRow(figure report.Figure) screen.Row {
 	row := screen.FigureRow(figure.Name, figure.Text)
 	switch {
 	case figure.ShownAs != screen.NoLabel:
@@ -69,9 +72,8 @@ func factOf(figure report.Figure) screen.Row {
 	return row
 }
 
-// IsPicture reports whether a figure is a row of a map or a timeline, or its legend. Together they are one picture, which is shown whole or
-// not at all.
+// IsPicture reports whether a figure is part of a map or a timeline, including its legend. These parts are shown together or not at all.
 func IsPicture(figure report.Figure) bool {
-	label := factOf(figure).Label
+	label := figureRow(figure).Label
 	return (strings.TrimSpace(figure.Marks) != "" && figure.Kind != report.FigureRun) || label == screen.NUMA || label == screen.NoLabel
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// fixForm is a fix in the one form that a screen shows.
-type fixForm struct {
+// fixLayout is a fix as a screen shows it.
+type fixLayout struct {
 	rows []screen.Row
 	// checked says how far it was checked, and omitted names the commands that only -o wide has.
 	checked, omitted string
@@ -27,15 +27,15 @@ func ActionLabel(action report.Action) screen.Label {
 	return screen.Fix
 }
 
-// formOf returns the rows of a fix, in an order that is safe to paste from top to bottom.
-func formOf(fix report.Fix, action report.Action) fixForm {
+// layOutFix returns the rows of a fix, in an order that is safe to paste from top to bottom.
+func layOutFix(fix report.Fix, action report.Action) fixLayout {
 	label := ActionLabel(action)
 	switch {
 	case fix.Safer != "":
 		instead := sentences(strings.TrimRight(fix.Summary, ":.")+".", routineText(fix), fix.Cautions.Harmful().String())
-		return fixForm{rows: []screen.Row{label.Row(fix.Safer), screen.Instead.Row(instead)}, omitted: commandOf(fix)}
+		return fixLayout{rows: []screen.Row{label.Row(fix.Safer), screen.Instead.Row(instead)}, omitted: omittedCommandText(fix)}
 	case label == screen.OK, label == screen.Wait:
-		return fixForm{rows: []screen.Row{label.Row(fix.Summary), screen.Warning.Row(warningOf(fix))}, omitted: commandOf(fix)}
+		return fixLayout{rows: []screen.Row{label.Row(fix.Summary), screen.Warning.Row(warningOf(fix))}, omitted: omittedCommandText(fix)}
 	}
 	steps := stepsOf(fix)
 	summary := sentences(fix.Summary, effectOf(fix), routineText(fix))
@@ -49,10 +49,11 @@ func formOf(fix report.Fix, action report.Action) fixForm {
 	if fix.Verify != "" {
 		rows = append(rows, screen.Row{Label: screen.Verify, Text: fix.VerifyWhen, Command: fix.Verify})
 	}
-	return fixForm{rows: rows, checked: checkedText(fix.Check), omitted: steps.omitted}
+	return fixLayout{rows: rows, checked: checkedText(fix.Check), omitted: steps.omitted}
 }
 
-// withLeadIn adds the words that introduce the command below the rows. They continue the action, unless another row is in between.
+// withLeadIn adds the words that introduce a command. It appends them to the action's text if that is the only row, and otherwise adds a
+// row.
 func withLeadIn(rows []screen.Row, words string) []screen.Row {
 	if len(rows) > 1 {
 		return append(rows, screen.Step.Row(words))
@@ -61,7 +62,8 @@ func withLeadIn(rows []screen.Row, words string) []screen.Row {
 	return rows
 }
 
-func commandOf(fix report.Fix) string {
+// omittedCommandText returns the words for a command that only -o wide shows, or "" if the fix has no command.
+func omittedCommandText(fix report.Fix) string {
 	if fix.Command == "" {
 		return ""
 	}
@@ -76,7 +78,7 @@ func effectOf(fix report.Fix) string {
 	return fix.Check.Effect
 }
 
-// routineText returns the clause on a routine restart, which needs no warning.
+// routineText returns the sentence about a routine restart that a fix causes, or "". Such a restart needs no warning.
 func routineText(fix report.Fix) string {
 	for _, caution := range fix.Cautions {
 		if caution.Routine != "" {
@@ -89,7 +91,7 @@ func routineText(fix report.Fix) string {
 // HasAside reports whether a fix brings a Warning or an Instead row of its own.
 func HasAside(fix report.Fix) bool { return fix.Safer != "" || warningOf(fix) != "" }
 
-// warningOf merges all that a fix can do beyond a rolling restart into one text.
+// warningOf returns one text with all risks of a fix, other than a rolling restart.
 func warningOf(fix report.Fix) string {
 	harm := fix.Cautions.Harmful().String()
 	if len(fix.Cautions) == 0 {
@@ -106,11 +108,11 @@ func warningOf(fix report.Fix) string {
 			undo = "Old pods are deleted before new ones start: save the undo from -o wide first."
 		}
 	}
-	return sentences(harm, check.Unchecked, undo, doubtOf(*check), Forbidden(check))
+	return sentences(harm, check.Unchecked, undo, checkConcern(*check), Forbidden(check))
 }
 
-// doubtOf returns the result of a check that spoke against a fix without ruling it out.
-func doubtOf(check report.Check) string {
+// checkConcern returns the detail of a check that found a problem with a fix but did not rule it out, or "".
+func checkConcern(check report.Check) string {
 	switch check.Reason {
 	case "NeedsAnotherNode", "EditDoesNotApply", "RolloutHeld":
 		return check.Detail
@@ -118,7 +120,7 @@ func doubtOf(check report.Check) string {
 	return ""
 }
 
-// Forbidden warns that the user cannot run a fix. It is "" if they can, or if that is not known.
+// Forbidden returns a warning if RBAC does not allow the user to run a fix. It returns "" if the fix is allowed, or if that is not known.
 func Forbidden(check *report.Check) string {
 	if check == nil || len(check.Forbidden) == 0 {
 		return ""

@@ -7,7 +7,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// WorstFirst returns reports in the order of the findings that lead them: by severity, and then as the catalogue lists them.
+// WorstFirst returns reports sorted by their lead findings: by severity, and then in the order of the catalogue.
 func WorstFirst(reports []report.Report) []report.Report {
 	lead := func(r report.Report) report.Finding {
 		if len(r.Findings) == 0 {

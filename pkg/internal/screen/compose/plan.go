@@ -30,13 +30,14 @@ func PlanSteps(plan *report.Plan, maxChanges int) screen.Table {
 	return table
 }
 
+// stepChanges returns the description of a plan step. It lists up to maxChanges changes and counts the rest.
 func stepChanges(step report.PlanStep, maxChanges int) string {
 	changes := slices.Clone(step.Changes)
 	if len(step.Requests) == 1 && len(changes) > 0 { // lower requests are the last change of a step
 		request := step.Requests[0]
 		changes[len(changes)-1] += fmt.Sprintf(" (%s %s → %s)", request.Resource, request.From, request.To)
 	}
-	if hours := changedHours(step); hours != "" && len(changes) == 1 {
+	if hours := changedPeriod(step); hours != "" && len(changes) == 1 {
 		changes[0] += " (" + hours + ")"
 	}
 	if len(changes) > maxChanges {
@@ -45,12 +46,13 @@ func stepChanges(step report.PlanStep, maxChanges int) string {
 	return strings.Join(changes, "; ")
 }
 
-// changedHours returns the one part of the week in which a step changes budgets. It is empty for any other step.
-func changedHours(step report.PlanStep) string {
+// changedPeriod returns the period of the week in which a step changes a budget. It returns "" unless the step changes exactly one limited
+// period.
+func changedPeriod(step report.PlanStep) string {
 	if len(step.Budgets) != 1 || len(step.Budgets[0].Week) != 1 || step.Budgets[0].Week[0].When == "always" {
 		return ""
 	}
-	return hoursOf(step.Budgets[0].Week[0])
+	return periodText(step.Budgets[0].Week[0])
 }
 
 func stepRisk(step report.PlanStep) string {
@@ -86,34 +88,34 @@ func PlanUsage(requests *report.PlanRequests) string {
 	return text
 }
 
-// WholePlan is the screen of a plan with all steps, times and remarks. The steps' commands and warnings, and the gaps, are to follow it.
+// WholePlan returns the screen of a plan with all steps, times and notes. The caller prints the commands, warnings and gaps after it.
 func WholePlan(plan *report.Plan) screen.Screen {
-	whole := screen.Screen{Title: "Plan", Table: new(PlanSteps(plan, math.MaxInt))}
-	if chosen := plan.Screen; chosen != nil {
-		whole.Title = chosen.Title
-		whole.Headline = chosen.Headline
-		whole.Evidence = chosen.Evidence
-		whole.EvidenceInFull = chosen.EvidenceInFull
-		whole.Facts = rowsLabelled(chosen.Facts, screen.Nodes)
-		whole.Notes = rowsLabelled(chosen.Notes, screen.Also)
+	full := screen.Screen{Title: "Plan", Table: new(PlanSteps(plan, math.MaxInt))}
+	if short := plan.Screen; short != nil {
+		full.Title = short.Title
+		full.Headline = short.Headline
+		full.Evidence = short.Evidence
+		full.EvidenceInFull = short.EvidenceInFull
+		full.Facts = rowsLabelled(short.Facts, screen.Nodes)
+		full.Notes = rowsLabelled(short.Notes, screen.Also)
 		if len(plan.Steps) == 0 {
-			whole.Action = chosen.Action
+			full.Action = short.Action
 		}
 	}
 	for _, later := range plan.Later {
 		at := later.At.UTC().Format(time.RFC3339)
-		whole.Facts = append(whole.Facts, screen.When.Row(fmt.Sprintf("%d (%s) at %s, when %s", later.Settled.Nodes, CostPerMonth(later.Settled), at, later.Summary)))
+		full.Facts = append(full.Facts, screen.When.Row(fmt.Sprintf("%d (%s) at %s, when %s", later.Settled.Nodes, CostPerMonth(later.Settled), at, later.Summary)))
 	}
-	if usage := wholeUsage(plan.Requests); usage != "" {
-		whole.Facts = append(whole.Facts, screen.Usage.Row(usage))
+	if usage := usageWithSource(plan.Requests); usage != "" {
+		full.Facts = append(full.Facts, screen.Usage.Row(usage))
 	}
 	if len(plan.NoSaving) > 0 {
-		whole.Notes = append(whole.Notes, screen.Note.Row("Removing the protection of "+strings.Join(plan.NoSaving, ", ")+" would not free another node."))
+		full.Notes = append(full.Notes, screen.Note.Row("Removing the protection of "+strings.Join(plan.NoSaving, ", ")+" would not free another node."))
 	}
 	if plan.Bounded {
-		whole.Notes = append(whole.Notes, screen.Note.Row(SearchStopped))
+		full.Notes = append(full.Notes, screen.Note.Row(SearchStopped))
 	}
-	return whole
+	return full
 }
 
 // SearchStopped is the note on a plan whose search reached its limit of effort.
@@ -123,8 +125,8 @@ func rowsLabelled(rows []screen.Row, label screen.Label) []screen.Row {
 	return slices.DeleteFunc(slices.Clone(rows), func(row screen.Row) bool { return row.Label != label })
 }
 
-// wholeUsage is [PlanUsage] with its source, or without a measurement only the requests.
-func wholeUsage(requests *report.PlanRequests) string {
+// usageWithSource returns [PlanUsage] followed by its source. If the usage was not measured, it returns only the requests.
+func usageWithSource(requests *report.PlanRequests) string {
 	switch {
 	case requests == nil || requests.Requested == report.PlanAmount{}:
 		return ""

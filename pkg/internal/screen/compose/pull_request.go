@@ -34,7 +34,7 @@ func Change(r report.Report) screen.Screen {
 	others = slices.DeleteFunc(slices.Clone(others), func(consequence report.PlanConsequence) bool {
 		return consequence.Kind == report.ConsequenceCost // the Nodes row already shows the cost
 	})
-	asides := changeAsides(r)
+	asides := changeNotes(r)
 	out.Notes = slices.Clone(asides[:min(len(asides), screen.MaxAsides)])
 	for _, consequence := range others[:min(len(others), screen.MaxAlso)] {
 		out.Notes = append(out.Notes, screen.Also.Row(ConsequenceSentence(consequence)))
@@ -49,6 +49,7 @@ func Change(r report.Report) screen.Screen {
 
 var changeActions = map[report.Action]screen.Label{report.ActionFix: screen.Fix, report.ActionNext: screen.Next, report.ActionOK: screen.OK}
 
+// changeTone returns the tone of the verdict of plan -f: bad for a warning, good if no action is needed, and otherwise neutral.
 func changeTone(r report.Report) screen.Tone {
 	switch {
 	case r.Plan.Severity == report.Warning:
@@ -67,7 +68,7 @@ func ChangeEvidence(applied *report.PlanApplied) string {
 	return "simulated; deletions are not seen without --base"
 }
 
-// ConsequenceSentence is a consequence on its own.
+// ConsequenceSentence returns the headline of a consequence as a sentence, and marks it if the user has accepted it.
 func ConsequenceSentence(consequence report.PlanConsequence) string {
 	if consequence.Accepted {
 		return Sentence(consequence.Headline + " (accepted)")
@@ -75,7 +76,7 @@ func ConsequenceSentence(consequence report.PlanConsequence) string {
 	return Sentence(consequence.Headline)
 }
 
-// Sentence gives a clause its capital letter and its period.
+// Sentence capitalizes a clause and adds a period.
 func Sentence(clause string) string {
 	if clause == "" {
 		return ""
@@ -83,8 +84,9 @@ func Sentence(clause string) string {
 	return strings.ToUpper(clause[:1]) + clause[1:] + "."
 }
 
-// changeAsides returns the notes, what was accepted without a check, and the gaps that could change a pass.
-func changeAsides(r report.Report) (rows []screen.Row) {
+// changeNotes returns the note rows of plan -f: its notes, the unchecked objects that the user accepted, and the gaps that could change a
+// passing verdict.
+func changeNotes(r report.Report) (rows []screen.Row) {
 	applied := r.Plan.Applied
 	for _, note := range applied.Notes {
 		rows = append(rows, screen.Note.Row(note))
@@ -103,7 +105,7 @@ func changeAsides(r report.Report) (rows []screen.Row) {
 	return rows
 }
 
-// GapSentence says what a gap costs a plan, and what closes it.
+// GapSentence returns a text that says what a plan lacks because of a gap, and how to provide the missing data.
 func GapSentence(gap report.Gap) string {
 	if gap.Fix == "" {
 		return Sentence(gap.Costs)
@@ -140,7 +142,7 @@ func changedObjectRows(changes []report.PlanChange) (rows []screen.Row, listsAll
 	return rows, listsAll
 }
 
-// ChangedObject names an object, and what happens to it unless its keys say that.
+// ChangedObject returns the name of a changed object, followed by remarks such as "new" or "deleted".
 func ChangedObject(change report.PlanChange) string {
 	var remarks []string
 	if remark := objectRemarks[change.Action]; remark != "" {
@@ -157,7 +159,7 @@ func ChangedObject(change report.PlanChange) string {
 
 var objectRemarks = map[report.ObjectAction]string{report.ObjectAdded: "new", report.ObjectDeleted: "deleted", report.ObjectApplied: "not compared"}
 
-// ShortKey leaves out the start that the keys of most objects share.
+// ShortKey returns a key without the common prefixes, such as "spec.template.spec.".
 func ShortKey(key string) string {
 	for _, prefix := range []string{"spec.jobTemplate.", "spec.template.spec.", "spec."} {
 		key = strings.TrimPrefix(key, prefix)

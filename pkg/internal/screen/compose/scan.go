@@ -8,7 +8,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// ScanKept returns the table of the objects that keep nodes, with what the fix of each saves.
+// ScanKept returns the table of the objects that block the scale-down of nodes, with the saving of each fix.
 func ScanKept(kept []report.ScanBlocker) screen.Table {
 	t := screen.Table{Noun: "row", Columns: []screen.Column{{Head: "POOL"}, {Head: "NODES", Right: true}, {Head: "SAVES", Right: true}, {Head: "KEPT BY"}}}
 	for _, blocker := range kept {

@@ -9,11 +9,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Selection returns a screen for each group of pods with the same verdict. What the pods of a workload share is shown once. Beside a
-// problem, pods without one get only a title.
+// Selection returns a screen for each group of pods with the same verdict. A finding about a whole workload is shown once. If any group has
+// a problem, the groups without one get only a headline.
 func Selection(list report.List) (screens []screen.Screen) {
 	groups := groupsOf(list)
-	hasProblem := slices.ContainsFunc(groups, func(group podGroup) bool { return !isQuiet(group.first) })
+	hasProblem := slices.ContainsFunc(groups, func(group podGroup) bool { return !hasNoProblem(group.first) })
 	var shownNotes []screen.Row
 	var shownWorkloads []report.Subject
 	for _, group := range groups {
@@ -29,7 +29,7 @@ func Selection(list report.List) (screens []screen.Screen) {
 			continue
 		case ofWorkload:
 			shownWorkloads = append(shownWorkloads, workload)
-		case hasProblem && isQuiet(group.first) && !hasOwnProblem:
+		case hasProblem && hasNoProblem(group.first) && !hasOwnProblem:
 			s = screen.Screen{Title: s.Title, Subject: group.names(), Headline: s.Headline, Tone: s.Tone}
 		case len(group.others) > 0:
 			s = withOtherPods(s, group, list.Selection.Pods)
@@ -45,6 +45,7 @@ type podGroup struct {
 	others []report.Metadata
 }
 
+// groupsOf returns a group for each verdict of a selection. list.Items has the reports of the pods in the order of the verdicts.
 func groupsOf(list report.List) (groups []podGroup) {
 	next := 0
 	for _, verdict := range list.Selection.Verdicts {
@@ -56,7 +57,7 @@ func groupsOf(list report.List) (groups []podGroup) {
 	return groups
 }
 
-// otherNames leaves out the namespace of the first pod.
+// otherNames returns the names of the group's other pods. It omits a namespace that equals that of the first pod.
 func (g podGroup) otherNames() (names []string) {
 	for _, pod := range g.others {
 		if pod.Namespace == g.first.Metadata.Namespace {
@@ -72,8 +73,8 @@ func (g podGroup) names() string {
 	return screen.FirstNames(append([]string{first}, g.otherNames()...))
 }
 
-// isQuiet reports whether a pod shows no problem, and needs no change.
-func isQuiet(r report.Report) bool {
+// hasNoProblem reports whether a pod's report shows no problem and has no fix.
+func hasNoProblem(r report.Report) bool {
 	noProblem := r.Answer.Role == report.RoleHealthy || r.Answer.Role == report.RoleUnknown
 	return noProblem && r.Answer.Fix == nil
 }
@@ -94,7 +95,7 @@ func removalsWorkload(r report.Report) (report.Subject, bool) {
 func removedPodsHaveAnswers(r report.Report, list report.List) bool {
 	answered := map[string]bool{}
 	for _, other := range list.Items {
-		if _, ofWorkload := removalsWorkload(other); other.Answer != nil && !ofWorkload && !isQuiet(other) {
+		if _, ofWorkload := removalsWorkload(other); other.Answer != nil && !ofWorkload && !hasNoProblem(other) {
 			answered[other.Metadata.Namespace+"/"+other.Metadata.Name] = true
 		}
 	}
@@ -103,23 +104,24 @@ func removedPodsHaveAnswers(r report.Report, list report.List) bool {
 	})
 }
 
-// withOtherPods adds the Also row that names the other pods with the same answer. It replaces the last further problem if it must.
-func withOtherPods(s screen.Screen, group podGroup, pods int) screen.Screen {
+// withOtherPods adds an Also row that names the other pods with the same answer. If the screen already has the maximum of Also rows, the
+// new row replaces the last one.
+func withOtherPods(s screen.Screen, group podGroup, totalPods int) screen.Screen {
 	text := "true of " + screen.FirstNames(group.otherNames())
-	if affected := len(group.others) + 1; affected <= pods {
-		text += fmt.Sprintf(" (%d of %d pods)", affected, pods)
+	if affected := len(group.others) + 1; affected <= totalPods {
+		text += fmt.Sprintf(" (%d of %d pods)", affected, totalPods)
 	}
 	for _, figure := range group.first.Answer.Figures {
 		if countsOtherPods := figure.Kind == report.FigureOthers && figure.ShownAs == screen.Pods; countsOtherPods {
 			s.Facts = slices.DeleteFunc(slices.Clone(s.Facts), func(row screen.Row) bool { return row.Label == screen.Pods })
 		}
 	}
-	first := slices.IndexFunc(s.Notes, func(row screen.Row) bool { return row.Label == screen.Also })
-	if first < 0 {
-		first = len(s.Notes)
+	firstAlso := slices.IndexFunc(s.Notes, func(row screen.Row) bool { return row.Label == screen.Also })
+	if firstAlso < 0 {
+		firstAlso = len(s.Notes)
 	}
-	if room := first + screen.MaxAlso - 1; len(s.Notes) > room {
-		s.Notes = s.Notes[:room]
+	if maxKept := firstAlso + screen.MaxAlso - 1; len(s.Notes) > maxKept {
+		s.Notes = s.Notes[:maxKept]
 		s.More = "-o wide has more findings"
 	}
 	s.Notes = append(s.Notes, screen.Also.Row(text))

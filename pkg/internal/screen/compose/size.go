@@ -7,7 +7,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Monthly is an hourly cost in whole dollars a month, such as "$1,234".
+// Monthly formats an hourly cost as whole dollars per month, such as "$1,234".
 func Monthly(hourly float64) string {
 	dollars := math.Round(hourly * report.HoursPerMonth)
 	digits := strconv.FormatFloat(math.Abs(dollars), 'f', 0, 64)
@@ -23,7 +23,7 @@ func Monthly(hourly float64) string {
 // IsPriced reports whether the price of at least one of the nodes is known.
 func IsPriced(size report.PlanSize) bool { return size.HourlyCost != nil || size.PricedCost != nil }
 
-// Cost is the monthly cost of some nodes, with a plus if not all of them have a price. If none has, it is their CPUs.
+// Cost formats the monthly cost of some nodes, with a plus sign if only some have a price. If none has a price, it returns their CPU count.
 func Cost(size report.PlanSize) string {
 	switch {
 	case size.HourlyCost != nil:
@@ -42,7 +42,7 @@ func CostPerMonth(size report.PlanSize) string {
 	return Cost(size) + "/month"
 }
 
-// Rounded writes a number with about three digits.
+// Rounded formats a number with about three significant digits.
 func Rounded(number float64) string {
 	scale := 1.0
 	if number < 1 {
@@ -53,7 +53,7 @@ func Rounded(number float64) string {
 	return strconv.FormatFloat(math.Round(number*scale)/scale, 'f', -1, 64)
 }
 
-// RoundedBytes writes an amount of memory in Gi, or below that in Mi.
+// RoundedBytes formats an amount of memory in Gi, or in whole Mi if it is below 1Gi.
 func RoundedBytes(bytes uint64) string {
 	const (
 		mi = 1 << 20

@@ -32,18 +32,19 @@ func (s shownSteps) hasYAML() bool {
 	return slices.ContainsFunc(s.rows, func(row screen.Row) bool { return row.YAML != "" })
 }
 
-// IsLong reports whether a fix has several steps or YAML to paste. Such a fix takes the room of a table.
+// IsLong reports whether a fix has several steps or YAML to paste, and so needs as much space as a table.
 func IsLong(fix report.Fix) bool {
 	steps := stepsOf(fix)
 	return fix.Safer == "" && (len(steps.rows) > 1 || steps.hasYAML() || len(fix.Steps) > maxSteps)
 }
 
+// stepsOf returns the step rows that the default screen shows of a fix. Commands that are too many or too hard to read are left to -o wide.
 func stepsOf(fix report.Fix) shownSteps {
 	if isShorterAsDiff(fix) {
 		return shownSteps{omitted: "the whole list"}
 	}
 	if len(fix.Steps) > 0 {
-		return procedureOf(fix)
+		return manualStepsOf(fix)
 	}
 	commands := splitCommands(fix.Command)
 	isLong := len(commands) > maxCommands && len(fix.Changes) > 0
@@ -57,10 +58,11 @@ func stepsOf(fix report.Fix) shownSteps {
 	for _, command := range commands {
 		rows = append(rows, screen.Row{Command: command})
 	}
-	return shownSteps{rows: numbered(rows)}
+	return shownSteps{rows: numberSteps(rows)}
 }
 
-// isShorterAsDiff reports whether a fix edits a few of the budgets in a file. A single old entry may be the default, which the file lacks.
+// isShorterAsDiff reports whether a fix to the budgets in a file is shorter as a diff than as the whole list. It requires two old entries,
+// because a single one may be the default, which is not in the file.
 func isShorterAsDiff(fix report.Fix) bool {
 	inFile := fix.Check != nil && fix.Check.Reason == "NodePoolFromFile" && len(fix.Steps) == 1
 	if !inFile || len(fix.Budgets) == 0 || len(fix.OldBudgets) < 2 {
@@ -69,8 +71,8 @@ func isShorterAsDiff(fix report.Fix) bool {
 	return len(BudgetDiff(fix.OldBudgets, fix.Budgets))+1 < strings.Count(fix.Steps[0].YAML, "\n")
 }
 
-// procedureOf returns the steps of a fix that commands alone do not complete.
-func procedureOf(fix report.Fix) (shown shownSteps) {
+// manualStepsOf returns the step rows of a fix that includes manual steps. Optional steps and long patches or YAML are left to -o wide.
+func manualStepsOf(fix report.Fix) (shown shownSteps) {
 	maxLines := maxYAMLLines
 	if len(fix.Budgets)+len(fix.Week) > 0 {
 		maxLines = maxBudgetLines
@@ -90,17 +92,18 @@ func procedureOf(fix report.Fix) (shown shownSteps) {
 		}
 		rows = append(rows, row)
 	}
-	rows = withoutRepeats(rows)
+	rows = collapseRepeats(rows)
 	withCommands := slices.DeleteFunc(slices.Clone(rows), func(row screen.Row) bool { return row.Command == "" })
 	if isLong := len(rows) > maxSteps || len(withCommands) > maxCommands; isLong && len(fix.Changes) > 0 {
 		return shownSteps{omitted: fmt.Sprintf("the %d steps", len(fix.Steps))} // showing only some would leave the fix incomplete
 	}
-	shown.rows = numbered(rows)
+	shown.rows = numberSteps(rows)
 	return shown
 }
 
-// withoutRepeats shows once a step that the fix repeats for several releases, and counts the others.
-func withoutRepeats(steps []screen.Row) (rows []screen.Row) {
+// collapseRepeats replaces three or more consecutive steps that have the same text, such as one for each Helm release, with the first step
+// and a count of the others.
+func collapseRepeats(steps []screen.Row) (rows []screen.Row) {
 	const maxRepeats = 2
 	for len(steps) > 0 {
 		first := steps[0]
@@ -118,8 +121,8 @@ func withoutRepeats(steps []screen.Row) (rows []screen.Row) {
 	return rows
 }
 
-// numbered labels rows as steps. A single one has no number.
-func numbered(rows []screen.Row) []screen.Row {
+// numberSteps labels the rows as steps, and numbers them if there are several.
+func numberSteps(rows []screen.Row) []screen.Row {
 	for i := range rows {
 		rows[i].Label = screen.Step
 		if len(rows) > 1 {

@@ -22,7 +22,8 @@ func Week(pool report.NodePoolBudgets, timeHead string) screen.Table {
 	return table
 }
 
-// SetBy names some budgets of a pool. An invalid one allows nothing, whatever its value is.
+// SetBy formats the indexes of a pool's budgets, as in "budgets[0,2]". It adds "(invalid)" if one of them is invalid, because such a budget
+// allows no disruption regardless of its value.
 func SetBy(pool report.NodePoolBudgets, indexes []int) string {
 	if len(indexes) == 0 {
 		return "-"

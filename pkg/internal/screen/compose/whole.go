@@ -7,33 +7,33 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// WithAllSteps returns the screen of an answer with the commands that the default screen leaves to -o wide, for a format that has room
-// for them. The fix of an answer that advises something else still has none.
+// WithAllSteps returns the screen of an answer with the commands that the default screen leaves to -o wide. It adds no commands if the
+// answer advises against running them.
 func WithAllSteps(s screen.Screen, answer report.Answer) screen.Screen {
 	s.More = ""
-	if answer.Fix == nil || !hasSteps(*answer.Fix, answer.Action) {
+	if answer.Fix == nil || !shouldShowSteps(*answer.Fix, answer.Action) {
 		return s
 	}
-	s.Action = withAllSteps(s.Action, *answer.Fix)
+	s.Action = replaceSteps(s.Action, *answer.Fix)
 	return s
 }
 
-// WholeFix returns the rows of a fix that is not the one of an answer, with all of its commands.
+// WholeFix returns the rows of a fix with all of its commands. It is for fixes other than the answer's own.
 func WholeFix(fix report.Fix, action report.Action) []screen.Row {
-	rows := withoutEmpty(formOf(fix, action).rows)
-	if !hasSteps(fix, action) {
+	rows := withoutEmpty(layOutFix(fix, action).rows)
+	if !shouldShowSteps(fix, action) {
 		return rows
 	}
-	return withAllSteps(rows, fix)
+	return replaceSteps(rows, fix)
 }
 
-// hasSteps is false for a fix whose commands are not what the reader should do.
-func hasSteps(fix report.Fix, action report.Action) bool {
+// shouldShowSteps reports whether the user is advised to run the commands of a fix, rather than to wait, do nothing or take a safer action.
+func shouldShowSteps(fix report.Fix, action report.Action) bool {
 	return fix.Safer == "" && action != report.ActionOK && action != report.ActionWait
 }
 
-// withAllSteps replaces the steps among the rows of an action with all that the fix has.
-func withAllSteps(action []screen.Row, fix report.Fix) []screen.Row {
+// replaceSteps replaces the step rows of an action with all steps of the fix. They are placed before a Verify or Instead row.
+func replaceSteps(action []screen.Row, fix report.Fix) []screen.Row {
 	var steps []screen.Row
 	for _, step := range fix.Steps {
 		steps = append(steps, screen.Row{Text: step.Manual, Command: step.Command, YAML: step.YAML})
@@ -41,7 +41,7 @@ func withAllSteps(action []screen.Row, fix report.Fix) []screen.Row {
 	if len(steps) == 0 {
 		steps = withoutEmpty([]screen.Row{{Command: fix.Command, YAML: fix.YAML}})
 	} else {
-		steps = numbered(steps)
+		steps = numberSteps(steps)
 	}
 	isStep := func(row screen.Row) bool {
 		return row.Label == screen.Step || (row.Label == screen.NoLabel && row.Command+row.YAML != "")

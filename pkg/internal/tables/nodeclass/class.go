@@ -34,7 +34,7 @@ type status struct {
 
 type resolved struct{ ID, Name string }
 
-// Decode reads one class.
+// Decode parses a NodeClass from JSON, applies the CRD's defaults, and normalizes the spec for comparison. Unknown fields are made opaque.
 func (p *Provider) Decode(data []byte) (*Class, error) {
 	var object struct {
 		Metadata struct {
@@ -58,7 +58,7 @@ func (p *Provider) Decode(data []byte) (*Class, error) {
 		}
 	}
 	for _, fieldValue := range p.defaults {
-		visit(c.spec, strings.Split(fieldValue.path, "."), func(value any) any {
+		replaceAtPath(c.spec, strings.Split(fieldValue.path, "."), func(value any) any {
 			if value != nil {
 				return value
 			}
@@ -68,8 +68,8 @@ func (p *Provider) Decode(data []byte) (*Class, error) {
 			return fieldValue.value
 		})
 	}
-	for path, form := range p.forms {
-		visit(c.spec, strings.Split(path, "."), form)
+	for path, normalizer := range p.normalizers {
+		replaceAtPath(c.spec, strings.Split(path, "."), normalizer)
 	}
 	normalize(c.spec)
 	if p == EC2 && c.spec[amiFamily] == nil {
@@ -78,7 +78,7 @@ func (p *Provider) Decode(data []byte) (*Class, error) {
 	return c, nil
 }
 
-// DecodeList reads the classes of a list, by name.
+// DecodeList parses a JSON list of NodeClasses and returns them by name.
 func (p *Provider) DecodeList(list []byte) (map[string]*Class, error) {
 	var all struct{ Items []json.RawMessage }
 	if err := json.Unmarshal(list, &all); err != nil {
@@ -95,15 +95,19 @@ func (p *Provider) DecodeList(list []byte) (map[string]*Class, error) {
 	return classes, nil
 }
 
-// Whole is false for a patch, and for a class that an older version collected, which has only its alias.
-func (c *Class) Whole() bool { return c.Provider.Required == "" || c.spec[c.Provider.Required] != nil }
+// IsComplete reports whether the class has its required field. A patch lacks it, and so does a class from an older bundle, which has only
+// its alias.
+func (c *Class) IsComplete() bool {
+	return c.Provider.Required == "" || c.spec[c.Provider.Required] != nil
+}
 
-// visit replaces the values at a path whose parents exist. An absent value is nil.
-func visit(value any, path []string, replace func(any) any) {
+// replaceAtPath replaces each value at a path whose parents exist. The path passes through lists, and "*" matches any key. replace gets nil
+// for an absent value.
+func replaceAtPath(value any, path []string, replace func(any) any) {
 	switch value := value.(type) {
 	case []any:
 		for _, item := range value {
-			visit(item, path, replace)
+			replaceAtPath(item, path, replace)
 		}
 	case map[string]any:
 		keys := path[:1]
@@ -112,7 +116,7 @@ func visit(value any, path []string, replace func(any) any) {
 		}
 		for _, key := range keys {
 			if len(path) > 1 {
-				visit(value[key], path[1:], replace)
+				replaceAtPath(value[key], path[1:], replace)
 			} else {
 				value[key] = replace(value[key])
 			}
@@ -127,7 +131,7 @@ func normalize(value any) {
 		for _, item := range value {
 			normalize(item)
 		}
-		slices.SortFunc(value, func(a, b any) int { return strings.Compare(text(a), text(b)) })
+		slices.SortFunc(value, func(a, b any) int { return strings.Compare(canonicalJSON(a), canonicalJSON(b)) })
 	case map[string]any:
 		maps.DeleteFunc(value, func(_ string, field any) bool { return field == nil })
 		for _, field := range value {
@@ -136,20 +140,21 @@ func normalize(value any) {
 	}
 }
 
-// text is equal for equal values, because JSON sorts keys.
-func text(value any) string {
+// canonicalJSON returns a value as JSON. Equal values give equal strings, because the encoder sorts keys.
+func canonicalJSON(value any) string {
 	data, _ := json.Marshal(value) // it was decoded from JSON
 	return string(data)
 }
 
-func digest(value any) any {
+// digestString replaces a string with its digest, and returns any other value unchanged.
+func digestString(value any) any {
 	if text, ok := value.(string); ok {
 		return mask.Digest(text)
 	}
 	return value
 }
 
-// absentIfZero is for the fields that are no pointers in the provider's type.
+// absentIfZero returns nil for "" and false. The provider cannot distinguish these from an absent value in a field that is not a pointer.
 func absentIfZero(value any) any {
 	if value == "" || value == false {
 		return nil
@@ -157,7 +162,8 @@ func absentIfZero(value any) any {
 	return value
 }
 
-func quantity(value any) any {
+// normalizeQuantity returns the canonical form of a resource quantity, and any other value unchanged.
+func normalizeQuantity(value any) any {
 	const maxLength = 32
 	if text, ok := value.(string); ok && len(text) <= maxLength && !strings.ContainsAny(text, "eE") { // a huge exponent is slow to parse
 		if q, err := resource.ParseQuantity(text); err == nil {
@@ -167,7 +173,8 @@ func quantity(value any) any {
 	return value
 }
 
-func duration(value any) any {
+// normalizeDuration returns the canonical form of a duration string, and any other value unchanged.
+func normalizeDuration(value any) any {
 	if text, ok := value.(string); ok {
 		if d, err := time.ParseDuration(text); err == nil {
 			return d.String()

@@ -40,13 +40,13 @@ type Difference struct {
 	changes []change
 }
 
-// Compare takes the cluster's class first.
+// Compare returns the spec fields that differ between the cluster's class, old, and a proposed class, next.
 func Compare(old, next *Class) (d Difference) {
-	typed := maps.Clone(next.spec)
+	typeChecked := maps.Clone(next.spec)
 	if next.Provider == EC2 && !old.hashVersion.isBefore6() {
-		delete(typed, kubelet)
+		delete(typeChecked, kubelet)
 	}
-	if err := next.Provider.checkTypes(typed, nil); err != nil {
+	if err := next.Provider.checkTypes(typeChecked, nil); err != nil {
 		return Difference{Rejected: err}
 	}
 	fields := maps.Clone(old.spec)
@@ -56,10 +56,10 @@ func Compare(old, next *Class) (d Difference) {
 			continue
 		}
 		outcome := compareField(old, next, field)
-		wasKept := old.Whole() || (field == amiTerms && aliasOf(old.terms(amiTerms)) != "")
-		isMasked := outcome == same && strings.Contains(text(next.spec[field]), mask.Masked)
+		wasCollected := old.IsComplete() || (field == amiTerms && aliasOf(old.terms(amiTerms)) != "")
+		isMasked := outcome == same && strings.Contains(canonicalJSON(next.spec[field]), mask.Masked)
 		switch {
-		case !wasKept, isMasked, outcome == undecided:
+		case !wasCollected, isMasked, outcome == undecided:
 			d.Unknown = append(d.Unknown, field)
 		case outcome == different:
 			d.changes = append(d.changes, change{old, next, field})
@@ -68,15 +68,15 @@ func Compare(old, next *Class) (d Difference) {
 	return d
 }
 
-// On returns the effect on a node, and the fields that have it.
-func (d Difference) On(n Node) (effect Effect, fields []string) {
+// EffectOn returns the strongest drift effect that the changes have on a node, and the fields that cause it.
+func (d Difference) EffectOn(n Node) (effect Effect, fields []string) {
 	for _, c := range d.changes {
-		own := c.next.Provider.fields[c.field](c, n)
-		if own > effect {
-			effect = own
+		fieldEffect := c.next.Provider.fields[c.field](c, n)
+		if fieldEffect > effect {
+			effect = fieldEffect
 			fields = nil
 		}
-		if own == effect && own != Stays {
+		if fieldEffect == effect && fieldEffect != Stays {
 			fields = append(fields, c.field)
 		}
 	}

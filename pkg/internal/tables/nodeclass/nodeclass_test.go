@@ -85,7 +85,7 @@ func TestSelectorTerms(t *testing.T) {
 		{reservations, "[{id: r1}]", "[{id: r2}, {id: r1}]", Node{Reserved: true}, Stays},
 	} {
 		d := Compare(ec2Class(t, c.field, c.old), ec2Class(t, c.field, c.next))
-		if got, _ := d.On(c.node); got != c.want || len(d.Unknown) > 0 {
+		if got, _ := d.EffectOn(c.node); got != c.want || len(d.Unknown) > 0 {
 			t.Errorf("%s from %s to %s on %+v: effect %d, want %d; unknown %v", c.field, c.old, c.next, c.node, got, c.want, d.Unknown)
 		}
 	}
@@ -100,7 +100,7 @@ func TestAMaskedValueIsUnknown(t *testing.T) {
 
 // outcome summarizes a difference as "stays", "drifts", "unknown" or "rejected".
 func outcome(d Difference) string {
-	effect, _ := d.On(Node{})
+	effect, _ := d.EffectOn(Node{})
 	switch {
 	case d.Rejected != nil:
 		return "rejected"

@@ -11,8 +11,9 @@ type Provider struct {
 	fields map[string]rule
 	// defaults are those of the CRD, by path. One applies if its parent exists, so an empty object comes before its fields.
 	defaults []fieldValue
-	// forms give the values that the provider hashes alike one spelling, by path. Lists are transparent, and * is any key.
-	forms map[string]func(any) any
+	// normalizers convert values that the provider hashes alike to one spelling, by path. A path passes through lists, and * matches any
+	// key.
+	normalizers map[string]func(any) any
 	// scalars are the types of fields. The first row that has a path counts.
 	scalars []scalars
 }
@@ -42,10 +43,10 @@ var EC2 = &Provider{
 		enclaveOptions: hashed,
 		amiFamily:      hashed, // the one in effect, which an alias implies
 
-		amiTerms:                           images,         // AMIDrift
-		"securityGroupSelectorTerms":       securityGroups, // SecurityGroupDrift
-		"subnetSelectorTerms":              subnets,        // SubnetDrift
-		"capacityReservationSelectorTerms": reservations,   // CapacityReservationDrift
+		amiTerms:                           amiDrift,           // AMIDrift
+		"securityGroupSelectorTerms":       securityGroupDrift, // SecurityGroupDrift
+		"subnetSelectorTerms":              subnetDrift,        // SubnetDrift
+		"capacityReservationSelectorTerms": reservationDrift,   // CapacityReservationDrift
 
 		"ipPrefixCount": nil,
 	},
@@ -53,10 +54,10 @@ var EC2 = &Provider{
 		{"metadataOptions", map[string]any{}}, {"metadataOptions.httpEndpoint", "enabled"}, {"metadataOptions.httpProtocolIPv6", "disabled"},
 		{"metadataOptions.httpPutResponseHopLimit", 1.0}, {"metadataOptions.httpTokens", "required"},
 	},
-	forms: map[string]func(any) any{
-		"userData": digest, "tags.*": digest, "*.tags.*": digest, "*.owner": digest, "*.ownerID": digest,
+	normalizers: map[string]func(any) any{
+		"userData": digestString, "tags.*": digestString, "*.tags.*": digestString, "*.owner": digestString, "*.ownerID": digestString,
 		"role": absentIfZero, "blockDeviceMappings.rootVolume": absentIfZero,
-		"blockDeviceMappings.ebs.volumeSize": quantity, "kubelet.evictionSoftGracePeriod.*": duration,
+		"blockDeviceMappings.ebs.volumeSize": normalizeQuantity, "kubelet.evictionSoftGracePeriod.*": normalizeDuration,
 	},
 	scalars: ec2Scalars,
 }
@@ -76,13 +77,13 @@ var AKS = &Provider{
 		{"kubelet.cpuManagerPolicy", "none"}, {"kubelet.topologyManagerPolicy", "none"}, {"kubelet.cpuCFSQuota", true},
 		{"kubelet.cpuCFSQuotaPeriod", "100ms"}, {"kubelet.containerLogMaxSize", "50Mi"}, {"kubelet.containerLogMaxFiles", 5.0},
 	},
-	forms: map[string]func(any) any{
-		"kubelet.cpuCFSQuotaPeriod": duration, "localDNS.*.cacheDuration": duration, "localDNS.*.serveStaleDuration": duration,
+	normalizers: map[string]func(any) any{
+		"kubelet.cpuCFSQuotaPeriod": normalizeDuration, "localDNS.*.cacheDuration": normalizeDuration, "localDNS.*.serveStaleDuration": normalizeDuration,
 	},
 	scalars: aksScalars,
 }
 
-// Of returns nil for a kind of another provider.
+// Of returns the provider of a NodeClass kind, or nil if the kind is not supported.
 func Of(kind string) *Provider {
 	for _, p := range Providers {
 		if p.Kind == kind {

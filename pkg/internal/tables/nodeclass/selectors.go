@@ -25,7 +25,7 @@ func termField(term any, name string) string {
 	return value
 }
 
-// aliasOf is "" without one. The CRD allows no other term beside an alias.
+// aliasOf returns the alias in a list of AMI selector terms, or "". The CRD allows no other term beside an alias.
 func aliasOf(terms []any) string {
 	if len(terms) == 0 {
 		return ""
@@ -33,7 +33,7 @@ func aliasOf(terms []any) string {
 	return termField(terms[0], "alias")
 }
 
-// impliedFamily is the amiFamily of a class that sets none.
+// impliedFamily returns the amiFamily that the alias in terms implies, for a class that sets none.
 func impliedFamily(terms []any) string {
 	name, _, _ := strings.Cut(aliasOf(terms), "@")
 	for _, family := range []string{"AL2", "AL2023", "Bottlerocket", "Windows2019", "Windows2022", "Windows2025"} {
@@ -44,8 +44,8 @@ func impliedFamily(terms []any) string {
 	return "Custom"
 }
 
-// ids is nil unless every term is an ID.
-func (c change) ids() (ids []string) {
+// selectedIDs returns the IDs that the new selector terms name. It returns nil unless every term selects by ID.
+func (c change) selectedIDs() (ids []string) {
 	for _, term := range c.next.terms(c.field) {
 		id := termField(term, "id")
 		if id == "" {
@@ -56,13 +56,13 @@ func (c change) ids() (ids []string) {
 	return ids
 }
 
-// onlyAdds reports whether every old term is still there.
-func (c change) onlyAdds() bool {
+// onlyAddsTerms reports whether the new class keeps every selector term of the old class.
+func (c change) onlyAddsTerms() bool {
 	kept := map[string]bool{}
 	for _, term := range c.next.terms(c.field) {
-		kept[text(term)] = true
+		kept[canonicalJSON(term)] = true
 	}
-	return !slices.ContainsFunc(c.old.terms(c.field), func(term any) bool { return !kept[text(term)] })
+	return !slices.ContainsFunc(c.old.terms(c.field), func(term any) bool { return !kept[canonicalJSON(term)] })
 }
 
 func idsOf(all []resolved) (ids []string) {
@@ -72,35 +72,35 @@ func idsOf(all []resolved) (ids []string) {
 	return ids
 }
 
-func within(some, all []string) bool {
+func isSubset(some, all []string) bool {
 	return !slices.ContainsFunc(some, func(id string) bool { return !slices.Contains(all, id) })
 }
 
 // imageName has the release in the name of an image that an alias can select.
 var imageName = lazyregexp.New(`^(?:amazon-eks-|bottlerocket-).*-(v\d{8}|v\d+\.\d+\.\d+)(?:-[0-9a-f]+)?$`)
 
-// images assumes that a named image exists.
-func images(c change, n Node) Effect {
-	if ids := c.ids(); ids != nil && n.ImageID != "" {
+// amiDrift returns whether changed amiSelectorTerms drift a node. It assumes that an AMI which the terms name exists.
+func amiDrift(c change, n Node) Effect {
+	if ids := c.selectedIDs(); ids != nil && n.ImageID != "" {
 		switch {
 		case !slices.Contains(ids, n.ImageID):
 			return Drifts
-		case len(ids) == 1 || within(ids, idsOf(c.old.status.AMIs)):
+		case len(ids) == 1 || isSubset(ids, idsOf(c.old.status.AMIs)):
 			return Stays
 		}
 		return MayDrift // a newer one of the images may suit the node too
 	}
 	family, release := c.next.pinnedRelease()
-	oldFamily, runs := c.old.pinnedRelease()
-	if runs == "" {
-		runs = c.old.releaseOf(n.ImageID)
+	oldFamily, currentRelease := c.old.pinnedRelease()
+	if currentRelease == "" {
+		currentRelease = c.old.releaseOf(n.ImageID)
 	}
 	switch {
 	case family != "" && oldFamily != "" && family != oldFamily:
 		return Drifts
-	case release == "" || runs == "":
+	case release == "" || currentRelease == "":
 		return MayDrift
-	case release != runs:
+	case release != currentRelease:
 		return Drifts
 	case oldFamily == "":
 		return MayDrift // the alias may select another variant of that release
@@ -108,8 +108,8 @@ func images(c change, n Node) Effect {
 	return Stays
 }
 
-// pinnedRelease returns the family of the alias, and its release as the names of images have it, such as v1.54.0. The release is ""
-// for latest. The provider accepts one of Bottlerocket without the v.
+// pinnedRelease returns the family and the release of the class's AMI alias. The release is spelled as in AMI names, such as v1.54.0, and
+// is "" for latest. The provider also accepts a Bottlerocket release without the v.
 func (c *Class) pinnedRelease() (family, release string) {
 	family, release, _ = strings.Cut(aliasOf(c.terms(amiTerms)), "@")
 	switch {
@@ -121,7 +121,7 @@ func (c *Class) pinnedRelease() (family, release string) {
 	return family, ""
 }
 
-// releaseOf is "" if the status does not name the image.
+// releaseOf returns the release in the name of an AMI, or "" if the class's status does not list that AMI.
 func (c *Class) releaseOf(imageID string) string {
 	for _, image := range c.status.AMIs {
 		if m := imageName().FindStringSubmatch(image.Name); m != nil && image.ID == imageID && imageID != "" {
@@ -131,33 +131,38 @@ func (c *Class) releaseOf(imageID string) string {
 	return ""
 }
 
-func securityGroups(c change, _ Node) Effect {
-	ids := c.ids()
-	now := idsOf(c.old.status.SecurityGroups)
+// securityGroupDrift returns whether changed securityGroupSelectorTerms drift nodes. That is known only if the new terms are IDs and the
+// status lists the current groups.
+func securityGroupDrift(c change, _ Node) Effect {
+	ids := c.selectedIDs()
+	current := idsOf(c.old.status.SecurityGroups)
 	switch {
-	case ids == nil || now == nil:
+	case ids == nil || current == nil:
 		return MayDrift
-	case within(ids, now) && within(now, ids):
+	case isSubset(ids, current) && isSubset(current, ids):
 		return Stays
 	}
 	return Drifts
 }
 
-// subnets cannot name the nodes that drift, because a NodeClaim does not show its subnet.
-func subnets(c change, _ Node) Effect {
-	ids := c.ids()
-	now := idsOf(c.old.status.Subnets)
-	switch known := ids != nil && now != nil; {
-	case c.onlyAdds(), known && within(now, ids):
+// subnetDrift returns whether changed subnetSelectorTerms drift nodes. The result is the same for all nodes, because a NodeClaim does not
+// show its subnet.
+func subnetDrift(c change, _ Node) Effect {
+	ids := c.selectedIDs()
+	current := idsOf(c.old.status.Subnets)
+	switch known := ids != nil && current != nil; {
+	case c.onlyAddsTerms(), known && isSubset(current, ids):
 		return Stays
-	case known && !slices.ContainsFunc(now, func(id string) bool { return slices.Contains(ids, id) }):
+	case known && !slices.ContainsFunc(current, func(id string) bool { return slices.Contains(ids, id) }):
 		return Drifts
 	}
 	return MayDrift
 }
 
-func reservations(c change, n Node) Effect {
-	if !n.Reserved || c.onlyAdds() {
+// reservationDrift returns whether changed capacityReservationSelectorTerms can drift a node, which requires a reserved node and a removed
+// term.
+func reservationDrift(c change, n Node) Effect {
+	if !n.Reserved || c.onlyAddsTerms() {
 		return Stays
 	}
 	return MayDrift

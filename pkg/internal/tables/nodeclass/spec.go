@@ -16,7 +16,7 @@ func (c *Class) UnknownFields() []string {
 	})
 }
 
-// Fields returns those that differ, or that could not be compared.
+// Fields returns the spec fields that differ or that could not be compared.
 func (d Difference) Fields() []string {
 	fields := slices.Clone(d.Unknown)
 	for _, changed := range d.changes {

@@ -25,12 +25,13 @@ func (v hashVersion) isBefore6() bool { return 0 < v && v < 6 }
 
 func (v hashVersion) isAtLeast6() bool { return v >= 6 }
 
-// kubeletText is what version 6 hashes. The order of a list and the spelling of a duration count, and an empty object is none.
+// kubeletText returns spec.kubelet as the JSON text that hash version 6 uses. Nothing is normalized, so list order and the spelling of
+// durations matter. An empty object is treated as null.
 func kubeletText(value any) string {
 	if fields, _ := value.(map[string]any); len(fields) == 0 {
 		return "null"
 	}
-	return text(value)
+	return canonicalJSON(value)
 }
 
 // comparison is the outcome for one field.
@@ -42,16 +43,17 @@ const (
 	undecided
 )
 
-func compareTexts(was, now string) comparison {
-	if was == now {
+func compareTexts(old, next string) comparison {
+	if old == next {
 		return same
 	}
 	return different
 }
 
-// compareField compares a field as the version of the cluster's class hashes it.
+// compareField compares a spec field in the way that the cluster's provider hashes it. The result is undecided for a changed field that the
+// provider may not know, or if it depends on a hash version that is unknown.
 func compareField(old, next *Class, field string) comparison {
-	asValue := compareTexts(text(old.spec[field]), text(next.spec[field]))
+	asValue := compareTexts(canonicalJSON(old.spec[field]), canonicalJSON(next.spec[field]))
 	_, known := next.Provider.fields[field]
 	tooNew := field == enclaveOptions && old.hashVersion.isBefore6()
 	if asValue == different && (!known || tooNew) {

@@ -53,21 +53,22 @@ var distributions = []struct {
 	{is: IsRKE, settings: "services.kubelet.extra_args of RKE's cluster.yml"},
 	{is: func(n *corev1.Node) bool { return IsK3s(n.Status.NodeInfo.KubeletVersion) },
 		settings: "kubelet-arg in /etc/rancher/k3s/config.yaml", server: "k3s", agent: "k3s-agent"},
-	{is: versioned("+rke2"), settings: "kubelet-arg in /etc/rancher/rke2/config.yaml", server: "rke2-server", agent: "rke2-agent"},
-	{is: versioned("+k0s"), settings: "a worker profile in the k0s configuration", arguments: "--kubelet-extra-args of k0s worker", server: "k0scontroller", agent: "k0sworker"},
-	{is: func(n *corev1.Node) bool { return has(microK8s)(n) && versioned("v1.1", "v1.20.")(n) },
+	{is: kubeletVersionContains("+rke2"), settings: "kubelet-arg in /etc/rancher/rke2/config.yaml", server: "rke2-server", agent: "rke2-agent"},
+	{is: kubeletVersionContains("+k0s"), settings: "a worker profile in the k0s configuration", arguments: "--kubelet-extra-args of k0s worker", server: "k0scontroller", agent: "k0sworker"},
+	{is: func(n *corev1.Node) bool { return hasLabel(microK8s)(n) && kubeletVersionContains("v1.1", "v1.20.")(n) },
 		settings: "/var/snap/microk8s/current/args/kubelet", server: "snap.microk8s.daemon-kubelet", agent: "snap.microk8s.daemon-kubelet"},
-	{is: has(microK8s), settings: "/var/snap/microk8s/current/args/kubelet", server: "snap.microk8s.daemon-kubelite", agent: "snap.microk8s.daemon-kubelite"},
+	{is: hasLabel(microK8s), settings: "/var/snap/microk8s/current/args/kubelet", server: "snap.microk8s.daemon-kubelite", agent: "snap.microk8s.daemon-kubelite"},
 	{is: func(n *corev1.Node) bool { return Of(n).Name == OpenShift }, settings: "a KubeletConfig object for its MachineConfigPool"},
-	{is: has("kubernetes.azure.com/cluster"), settings: "the node pool's custom kubelet configuration (az aks nodepool add --kubelet-config)"},
-	{is: versioned("-gke."), settings: "the node pool's system configuration (gcloud container node-pools update --system-config-from-file)"},
+	{is: hasLabel("kubernetes.azure.com/cluster"), settings: "the node pool's custom kubelet configuration (az aks nodepool add --kubelet-config)"},
+	{is: kubeletVersionContains("-gke."), settings: "the node pool's system configuration (gcloud container node-pools update --system-config-from-file)"},
 	{is: func(n *corev1.Node) bool {
-		return versioned("-eks-")(n) && strings.Contains(n.Status.NodeInfo.OSImage, "2023")
+		return kubeletVersionContains("-eks-")(n) && strings.Contains(n.Status.NodeInfo.OSImage, "2023")
 	}, settings: "spec.kubelet.config of the NodeConfig in its user data", arguments: "spec.kubelet.flags of the NodeConfig in its user data"},
-	{is: versioned("-eks-"), settings: "--kubelet-extra-args of bootstrap.sh in its user data"},
+	{is: kubeletVersionContains("-eks-"), settings: "--kubelet-extra-args of bootstrap.sh in its user data"},
 }
 
-// KubeletOf is that of kubeadm for a node that is nil or of no known distribution.
+// KubeletOf returns the kubelet's systemd unit and configuration locations for a node's distribution. It returns those of kubeadm if the
+// node is nil or its distribution is unknown.
 func KubeletOf(node *corev1.Node) Kubelet {
 	out := Kubelet{Unit: "kubelet", Settings: "/var/lib/kubelet/config.yaml", Arguments: "/var/lib/kubelet/kubeadm-flags.env"}
 	for _, d := range distributions {
@@ -104,11 +105,12 @@ func IsK3s(version string) bool {
 	return strings.Contains(version, "+k3s") || strings.Contains(version, "-k3s.")
 }
 
-func has(label string) func(*corev1.Node) bool {
+func hasLabel(label string) func(*corev1.Node) bool {
 	return func(n *corev1.Node) bool { _, ok := n.Labels[label]; return ok }
 }
 
-func versioned(parts ...string) func(*corev1.Node) bool {
+// kubeletVersionContains returns a predicate that matches a node whose kubelet version contains one of the parts.
+func kubeletVersionContains(parts ...string) func(*corev1.Node) bool {
 	return func(n *corev1.Node) bool {
 		return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(n.Status.NodeInfo.KubeletVersion, part) })
 	}

@@ -50,37 +50,37 @@ const (
 	Autopilot = "GKE Autopilot"
 )
 
-// known are tried in order: a managed mode comes before the operating system that it uses.
-var known = []struct {
+// knownPlatforms are tried in order: a managed mode comes before the operating system that it uses.
+var knownPlatforms = []struct {
 	Platform
 	is func(*corev1.Node) bool
 }{
-	{Platform{Name: "EKS Auto Mode", Login: NoLogin, FixedKubelet: true}, labelled(computeType, "auto")},
-	{Platform{Name: "EKS Fargate", Login: NoLogin, FixedKubelet: true, NoDebugPod: true}, labelled(computeType, "fargate")},
+	{Platform{Name: "EKS Auto Mode", Login: NoLogin, FixedKubelet: true}, hasLabelValue(computeType, "auto")},
+	{Platform{Name: "EKS Fargate", Login: NoLogin, FixedKubelet: true, NoDebugPod: true}, hasLabelValue(computeType, "fargate")},
 	{Platform{Name: Autopilot, Login: NoLogin, FixedKubelet: true, NoDebugPod: true}, func(n *corev1.Node) bool {
 		return strings.HasPrefix(n.Name, "gk3-") && strings.Contains(n.Status.NodeInfo.KubeletVersion, "-gke.")
 	}},
-	{Platform{Name: "Virtual Kubelet", Login: NoLogin, FixedKubelet: true, NoDebugPod: true}, labelled("type", "virtual-kubelet")},
-	{Platform{Name: "Docker Desktop", Login: NoLogin}, runs("Docker Desktop")},
-	{Platform{Name: "kind", Login: Container, Engine: "docker", SharedKernel: true}, provided("kind://docker/")},
-	{Platform{Name: "kind", Login: Container, Engine: "podman", SharedKernel: true}, provided("kind://podman/")},
-	{Platform{Name: "k3d", Login: Container, Engine: "docker", SharedKernel: true}, provided("k3s://k3d-")},
-	{Platform{Name: "minikube", Login: Minikube}, func(n *corev1.Node) bool { return n.Labels[MinikubeProfile] != "" && runs("Buildroot")(n) }},
+	{Platform{Name: "Virtual Kubelet", Login: NoLogin, FixedKubelet: true, NoDebugPod: true}, hasLabelValue("type", "virtual-kubelet")},
+	{Platform{Name: "Docker Desktop", Login: NoLogin}, runsOS("Docker Desktop")},
+	{Platform{Name: "kind", Login: Container, Engine: "docker", SharedKernel: true}, hasProviderIDPrefix("kind://docker/")},
+	{Platform{Name: "kind", Login: Container, Engine: "podman", SharedKernel: true}, hasProviderIDPrefix("kind://podman/")},
+	{Platform{Name: "k3d", Login: Container, Engine: "docker", SharedKernel: true}, hasProviderIDPrefix("k3s://k3d-")},
+	{Platform{Name: "minikube", Login: Minikube}, func(n *corev1.Node) bool { return n.Labels[MinikubeProfile] != "" && runsOS("Buildroot")(n) }},
 	{Platform{Name: "minikube", Login: Minikube, SharedKernel: true}, func(n *corev1.Node) bool { return n.Labels[MinikubeProfile] != "" }},
-	{Platform{Name: "Talos", Login: TalosAPI}, runs("Talos")},
-	{Platform{Name: "Bottlerocket", Login: Sheltie, User: "ec2-user"}, runs("Bottlerocket")},
+	{Platform{Name: "Talos", Login: TalosAPI}, runsOS("Talos")},
+	{Platform{Name: "Bottlerocket", Login: Sheltie, User: "ec2-user"}, runsOS("Bottlerocket")},
 	{Platform{Name: OpenShift, User: "core", SELinuxType: superPrivileged}, func(n *corev1.Node) bool {
-		return runs("Red Hat")(n) && strings.Contains(n.Status.NodeInfo.OSImage, "CoreOS")
+		return runsOS("Red Hat")(n) && strings.Contains(n.Status.NodeInfo.OSImage, "CoreOS")
 	}},
-	{Platform{SELinuxType: superPrivileged}, runs("Red Hat", "CentOS", "Rocky Linux", "AlmaLinux", "Oracle Linux", "Fedora")},
+	{Platform{SELinuxType: superPrivileged}, runsOS("Red Hat", "CentOS", "Rocky Linux", "AlmaLinux", "Oracle Linux", "Fedora")},
 }
 
 // MinikubeProfile is the label that holds the profile of a minikube node.
 const MinikubeProfile = "minikube.k8s.io/name"
 
-// Of is the platform of a node, which may be nil.
+// Of returns the platform of a node, or the zero value if the node is nil or its platform is unknown.
 func Of(node *corev1.Node) Platform {
-	for _, row := range known {
+	for _, row := range knownPlatforms {
 		if node != nil && row.is(node) {
 			return row.Platform
 		}
@@ -88,15 +88,16 @@ func Of(node *corev1.Node) Platform {
 	return Platform{}
 }
 
-func labelled(key, value string) func(*corev1.Node) bool {
+func hasLabelValue(key, value string) func(*corev1.Node) bool {
 	return func(n *corev1.Node) bool { return n.Labels[key] == value }
 }
 
-func provided(prefix string) func(*corev1.Node) bool {
+func hasProviderIDPrefix(prefix string) func(*corev1.Node) bool {
 	return func(n *corev1.Node) bool { return strings.HasPrefix(n.Spec.ProviderID, prefix) }
 }
 
-func runs(systems ...string) func(*corev1.Node) bool {
+// runsOS returns a predicate that matches a node whose OS image starts with one of the names.
+func runsOS(systems ...string) func(*corev1.Node) bool {
 	return func(n *corev1.Node) bool {
 		return slices.ContainsFunc(systems, func(name string) bool { return strings.HasPrefix(n.Status.NodeInfo.OSImage, name) })
 	}

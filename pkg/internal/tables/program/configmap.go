@@ -21,15 +21,15 @@ type Mount struct {
 	subPath   string
 }
 
-// Has reports whether the container sees a key.
+// Has reports whether a ConfigMap key is visible as a file in the container, given the mount's items and subPath.
 func (m Mount) Has(key string) bool {
-	sees := func(file string) bool {
+	isUnderSubPath := func(file string) bool {
 		return m.subPath == "" || strings.HasPrefix(file+"/", m.subPath+"/")
 	}
 	if len(m.items) == 0 {
-		return sees(key)
+		return isUnderSubPath(key)
 	}
-	return slices.ContainsFunc(m.items, func(item corev1.KeyToPath) bool { return item.Key == key && sees(cmp.Or(item.Path, key)) })
+	return slices.ContainsFunc(m.items, func(item corev1.KeyToPath) bool { return item.Key == key && isUnderSubPath(cmp.Or(item.Path, key)) })
 }
 
 // rootCertificate is in every pod's service account volume.
@@ -68,7 +68,7 @@ func ConfigMapsOf(pod *corev1.PodSpec, container *corev1.Container) []string {
 			names = append(names, from.ConfigMapRef.Name)
 		}
 	}
-	for _, e := range Indirect(container) {
+	for _, e := range IndirectVariables(container) {
 		if ref := e.ValueFrom.ConfigMapKeyRef; ref != nil {
 			names = append(names, ref.Name)
 		}
@@ -77,8 +77,9 @@ func ConfigMapsOf(pod *corev1.PodSpec, container *corev1.Container) []string {
 	return slices.Compact(names)
 }
 
-// Indirect returns the variables with a valueFrom that size the program, by themselves or through a reference.
-func Indirect(container *corev1.Container) (out []corev1.EnvVar) {
+// IndirectVariables returns the container's valueFrom variables that affect the program's sizing: settings, option variables, and those
+// that a flag refers to as $(VAR).
+func IndirectVariables(container *corev1.Container) (out []corev1.EnvVar) {
 	references := ReferencesOf(container)
 	for _, e := range container.Env {
 		referred := slices.ContainsFunc(references, func(r Reference) bool { return r.Variable == e.Name })
@@ -95,8 +96,8 @@ type DataKey struct{ ConfigMap, Key string }
 // ReadKey returns a value in a ConfigMap. It is false if that is missing or was not read.
 type ReadKey func(DataKey) (string, bool)
 
-// FromConfigMap returns the value that a variable gets from a ConfigMap, and its key, which is empty if there is none. A later envFrom
-// that was not read may override it.
+// FromConfigMap returns the value that an environment variable gets from a ConfigMap, and the key that holds it. The key is empty if none
+// is found. A later envFrom source that was not read may override the value.
 func FromConfigMap(container *corev1.Container, name string, read ReadKey) (string, DataKey) {
 	var keys []DataKey
 	for _, from := range container.EnvFrom {

@@ -26,15 +26,16 @@ const maxExpansion = 256 << 10
 // MayRefer reports whether a text may have a $(VAR) reference.
 func MayRefer(text string) bool { return strings.Contains(text, "$(") }
 
-// Expand replaces $(VAR) in a container's command, args and option variables, as the kubelet does. read returns a key of a ConfigMap.
-// A reference stays if its value is unknown, or if it names an option variable, which is read and edited in its own place.
+// Expand replaces $(VAR) in a container's command, args and option variables, as the kubelet does. read returns the value of a ConfigMap
+// key. A reference is kept if its value is unknown, or if it names an option variable such as JAVA_TOOL_OPTIONS, which is parsed and edited
+// separately.
 func Expand(container corev1.Container, read ReadKey) corev1.Container {
-	inValue := func(e corev1.EnvVar) bool { return MayRefer(e.Value) }
-	if !slices.ContainsFunc(container.Command, MayRefer) && !slices.ContainsFunc(container.Args, MayRefer) && !slices.ContainsFunc(container.Env, inValue) {
+	hasReference := func(e corev1.EnvVar) bool { return MayRefer(e.Value) }
+	if !slices.ContainsFunc(container.Command, MayRefer) && !slices.ContainsFunc(container.Args, MayRefer) && !slices.ContainsFunc(container.Env, hasReference) {
 		return container
 	}
 	defined := map[string]corev1.EnvVar{}
-	room := maxExpansion
+	bytesLeft := maxExpansion
 	valueOf := func(name string) (string, bool) {
 		e, inSpec := defined[name]
 		if inSpec && e.ValueFrom == nil {
@@ -46,10 +47,10 @@ func Expand(container corev1.Container, read ReadKey) corev1.Container {
 	replace := func(match string) string {
 		name := strings.Trim(match, "$()")
 		value, known := valueOf(name)
-		if !known || HoldsOptions(name) || len(value) > room {
+		if !known || HoldsOptions(name) || len(value) > bytesLeft {
 			return match
 		}
-		room -= len(value)
+		bytesLeft -= len(value)
 		return value
 	}
 	container.Env = slices.Clone(container.Env)
@@ -77,6 +78,7 @@ type Reference struct {
 	unit     string
 }
 
+// referenceIn returns the reference in a flag whose value is a $(VAR) with an optional unit, such as -Xmx$(HEAP)m.
 func referenceIn(f Flag) (Reference, bool) {
 	if !MayRefer(f.Value) || f.Form == Switch {
 		return Reference{}, false
@@ -90,7 +92,7 @@ func referenceIn(f Flag) (Reference, bool) {
 
 // Accepts reports whether a value of the variable gives a valid flag.
 func (r Reference) Accepts(value string) bool {
-	_, ok := r.flag.with(value + r.unit)
+	_, ok := r.flag.parseValue(value + r.unit)
 	return ok
 }
 

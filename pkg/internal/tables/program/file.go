@@ -21,7 +21,7 @@ type Line struct {
 // With is the line with another value.
 func (l Line) With(value string) string { return Rewrite(l.Text, l.Value, value) }
 
-// Rewrite replaces a value at the end of an argument or line, and keeps its spelling. The old value may have a space before its unit.
+// Rewrite replaces the last occurrence of old in an argument or line with value. It also matches old with one space inside, as in "64 MB".
 func Rewrite(text, old, value string) string {
 	for i := len(text) - 1; i >= 0; i-- {
 		for _, length := range []int{len(old), len(old) + 1} {
@@ -39,10 +39,11 @@ type fileSetting struct {
 	section string
 }
 
-// fileKey ignores the differences that most programs ignore.
+// fileKey normalizes the name of a setting. Most programs ignore case, and treat dashes as underscores.
 func fileKey(name string) string { return strings.ToLower(strings.ReplaceAll(name, "-", "_")) }
 
-func fileSettingsOf(rows []Runtime) map[string][]fileSetting {
+// indexFileSettings returns the settings that can appear in a configuration file, by their normalized name.
+func indexFileSettings(rows []Runtime) map[string][]fileSetting {
 	index := map[string][]fileSetting{}
 	for _, r := range rows {
 		for _, s := range r.Settings {
@@ -66,7 +67,8 @@ const (
 	maxLines    = 64
 )
 
-// ParseFile returns the settings that any program would find in a file, in their order. name is its key in a ConfigMap.
+// ParseFile returns the known settings in a configuration file, in order and at most the last maxLines. name is the file's key in its
+// ConfigMap.
 func ParseFile(name, text string) []Line {
 	var out []Line
 	section := ""
@@ -99,6 +101,8 @@ func parseJVMOption(line string) []Line {
 	return nil
 }
 
+// parseLine parses a line of a configuration file below the given section heading. It returns a Line for each program that accepts the
+// setting and its value.
 func parseLine(line, section string) []Line {
 	m := settingLine().FindStringSubmatch(line)
 	if m == nil {
@@ -113,14 +117,15 @@ func parseLine(line, section string) []Line {
 	}
 	var out []Line
 	for _, s := range loaded().inFiles[fileKey(name)] {
-		if f, ok := s.with(value); ok && (s.section == "" || s.section == section) {
+		if f, ok := s.parseValue(value); ok && (s.section == "" || s.section == section) {
 			out = append(out, Line{f, s.row, text, s.section})
 		}
 	}
 	return out
 }
 
-// ReduceFile is what a bundle keeps of a file: its settings, in which [ParseFile] finds the same. It is "" if there are none.
+// ReduceFile returns the part of a configuration file that a bundle keeps: the known settings and their section headings, or "" if there
+// are none. [ParseFile] finds the same settings in the result.
 func ReduceFile(name, text string) string {
 	var kept []string
 	section := ""

@@ -31,8 +31,8 @@ const MaxValue = 16
 
 var number = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^` + NumberPattern + `$`) })
 
-// with parses a value of the setting.
-func (f Flag) with(value string) (Flag, bool) {
+// parseValue returns the flag with the given value, and reports whether that value is valid for the setting.
+func (f Flag) parseValue(value string) (Flag, bool) {
 	f.Value = value
 	switch {
 	case f.Form == Switch:
@@ -43,7 +43,7 @@ func (f Flag) with(value string) (Flag, bool) {
 		return f, false
 	case f.Hex:
 		n, err := strconv.ParseUint(strings.TrimPrefix(strings.ToLower(value), "0x"), 16, 48)
-		return f.scaled(float64(n), ""), err == nil
+		return f.withAmount(float64(n), ""), err == nil
 	case !number().MatchString(value):
 		return f, false
 	}
@@ -55,10 +55,10 @@ func (f Flag) with(value string) (Flag, bool) {
 	}
 	suffix = strings.ToLower(suffix)
 	plausibleCount := suffix == "" && n < 1e6
-	return f.scaled(n, suffix), err == nil && (f.Unit > 0 || plausibleCount)
+	return f.withAmount(n, suffix), err == nil && (f.Unit > 0 || plausibleCount)
 }
 
-// acceptsSize reports whether the program parses a number and suffix. One with a list of Suffixes takes only integers.
+// acceptsSize reports whether the program accepts a number with a suffix. A setting that lists its Suffixes accepts only integers.
 func (f Flag) acceptsSize(digits, suffix string) bool {
 	if f.Suffixes == nil {
 		return true
@@ -66,7 +66,8 @@ func (f Flag) acceptsSize(digits, suffix string) bool {
 	return !strings.Contains(digits, ".") && (suffix == "" || slices.Contains(f.Suffixes, suffix))
 }
 
-func (f Flag) scaled(n float64, suffix string) Flag {
+// withAmount returns the flag with Number set to n or, for a size, with Bytes set to n times the unit that the lowercase suffix names.
+func (f Flag) withAmount(n float64, suffix string) Flag {
 	if f.Unit == 0 {
 		f.Number = n
 		return f
@@ -88,7 +89,9 @@ func (f Flag) scaled(n float64, suffix string) Flag {
 // as "PROGRAM NAME" too.
 func spellings() map[string]Flag { return loaded().spellings }
 
-func spellingsOf(rows []Runtime) map[string]Flag {
+// indexSpellings maps each name and alias to the first setting that has it. Short options and program-specific names get a key of the form
+// "PROGRAM NAME".
+func indexSpellings(rows []Runtime) map[string]Flag {
 	index := map[string]Flag{}
 	for _, r := range rows {
 		for _, s := range r.Settings {
@@ -131,7 +134,7 @@ const (
 	Main = "MAIN"
 )
 
-// Words spells the command so that parsing it again gives the same programs and flags.
+// Words returns the command as a list of arguments. Parsing them again gives the same programs and flags.
 func (c Command) Words() []string {
 	var words []string
 	if len(c.Programs) > 0 && !c.Direct {
@@ -157,24 +160,26 @@ func (c Command) Words() []string {
 const maxFlags = 64
 
 // Parse reduces arguments to known programs and allowlisted flags. An argument may be a shell command or a whole /proc/PID/cmdline.
-func Parse(arguments ...string) Command { return parse("", split(arguments), map[Name]*position{}) }
+func Parse(arguments ...string) Command {
+	return parse("", splitWords(arguments), map[Name]*launcherState{})
+}
 
-// Reduce is what a bundle keeps of a container's command or args. The two lists are reduced apart, so each keeps a [Main] that
-// may matter when they are parsed together.
+// Reduce returns the parsed form of a container's command or args, and the words that a bundle keeps of them. The two lists are reduced
+// separately, so each keeps a [Main] that may matter when they are parsed together.
 func Reduce(arguments ...string) (Command, []string) { return ReduceFor("", arguments...) }
 
-// ReduceFor is [Reduce] for the arguments of a known program, whose short options they may have.
+// ReduceFor is like [Reduce], but also recognizes the short options of the given program.
 func ReduceFor(program string, arguments ...string) (Command, []string) {
-	words := split(arguments)
-	c := parse(program, words, map[Name]*position{})
+	words := splitWords(arguments)
+	c := parse(program, words, map[Name]*launcherState{})
 	if c.HasMain && len(c.Ignored) == 0 {
 		return c, append(c.Words(), Main)
 	}
 	if !slices.ContainsFunc(c.Programs, Launches) { // the launcher may be in the command while its flags are in the args
-		positions := map[Name]*position{}
+		positions := map[Name]*launcherState{}
 		for _, r := range Runtimes() {
 			if r.Launcher != nil {
-				positions[r.Name] = &position{valueOptions: r.Launcher.ValueOptions}
+				positions[r.Name] = &launcherState{valueOptions: r.Launcher.ValueOptions}
 			}
 		}
 		return c, parse(program, words, positions).Words()
@@ -182,7 +187,8 @@ func ReduceFor(program string, arguments ...string) (Command, []string) {
 	return c, c.Words()
 }
 
-// ProgramOf is the program that a container's args go to: the last that its command names, or without a command, that of its image.
+// ProgramOf returns the program that receives a container's args: the last known program in command or, if command is nil, the image's
+// program.
 func ProgramOf(image string, command []string) string {
 	if command != nil {
 		if named := Parse(command...).Programs; len(named) > 0 {
@@ -199,11 +205,13 @@ func ProgramOf(image string, command []string) string {
 // Launches reports whether a program is the executable of a [Launcher].
 func Launches(program string) bool { return RowOf(program).Launcher != nil }
 
-func parse(program string, words []word, positions map[Name]*position) Command {
+// parse extracts the known programs and flags from the words of a command line. program is the one whose short options apply at the start.
+// positions tracks for each launcher, such as java, whether its main class or script has been passed.
+func parse(program string, words []word, positions map[Name]*launcherState) Command {
 	var c Command
 	for i, w := range words {
 		// A short option of the next command may be a password: pigz -d dump.gz | mysql -p1234.
-		if w.newCommand || w.text[0] == '|' || w.text[0] == '&' {
+		if w.startsCommand || w.text[0] == '|' || w.text[0] == '&' {
 			program = ""
 		}
 		next := ""
@@ -216,14 +224,14 @@ func parse(program string, words []word, positions map[Name]*position) Command {
 		f, isFlag := parseFlag(program, w.text, next)
 		runtime, name, isProgram := Recognize(w.text)
 		isProgram = isProgram && w.text[0] != '-' && !strings.Contains(w.text, "=")
-		for _, at := range positions {
-			at.advance(w, isFlag || isProgram)
-			c.HasMain = c.HasMain || at.pastMain
+		for _, pos := range positions {
+			pos.advance(w, isFlag || isProgram)
+			c.HasMain = c.HasMain || pos.pastMain
 		}
-		at := positions[f.Runtime]
-		afterMain := at != nil && at.pastMain
-		switch ref, refers := referenceIn(f); {
-		case refers && !afterMain && len(c.References) < maxFlags:
+		pos := positions[f.Runtime]
+		afterMain := pos != nil && pos.pastMain
+		switch ref, isReference := referenceIn(f); {
+		case isReference && !afterMain && len(c.References) < maxFlags:
 			c.References = append(c.References, ref)
 		case isFlag && afterMain && f.Form != Variable:
 			c.Ignored = append(c.Ignored, f)
@@ -237,7 +245,7 @@ func parse(program string, words []word, positions map[Name]*position) Command {
 				c.Programs = append(c.Programs, name)
 			}
 			if launcher := RowOf(name).Launcher; launcher != nil {
-				positions[runtime] = &position{valueOptions: launcher.ValueOptions, inShell: !w.whole}
+				positions[runtime] = &launcherState{valueOptions: launcher.ValueOptions, inShell: !w.isWholeArgument}
 				c.HasMain = false
 			}
 		}
@@ -247,20 +255,22 @@ func parse(program string, words []word, positions map[Name]*position) Command {
 	return c
 }
 
+// parseFlag parses a word as a known flag of the program, in the form NAME=VALUE, NAMEVALUE or a short option. next is the following word,
+// which may be the value.
 func parseFlag(program, word, next string) (Flag, bool) {
 	name, value, assigned := strings.Cut(word, "=")
 	if f, ok := spellings()[name]; ok {
-		if own, ok := spellings()[program+" "+name]; ok {
-			f = own
+		if programFlag, ok := spellings()[program+" "+name]; ok {
+			f = programFlag
 		}
 		if !assigned && f.Form == Option {
 			value = next
 		}
-		return f.with(value)
+		return f.parseValue(value)
 	}
 	for _, name := range loaded().joined {
 		if value, ok := strings.CutPrefix(word, name); ok {
-			return spellings()[name].with(value)
+			return spellings()[name].parseValue(value)
 		}
 	}
 	if f, ok := spellings()[program+" "+word[:min(len(word), 2)]]; ok {
@@ -268,7 +278,7 @@ func parseFlag(program, word, next string) (Flag, bool) {
 		if value == "" {
 			value = next
 		}
-		return f.with(value)
+		return f.parseValue(value)
 	}
 	return Flag{}, false
 }
@@ -276,7 +286,7 @@ func parseFlag(program, word, next string) (Flag, bool) {
 // ParseVariable parses an environment variable that is a setting itself, such as GOMEMLIMIT.
 func ParseVariable(name, value string) (Flag, bool) {
 	if f, ok := spellings()[name]; ok && f.Form == Variable {
-		return f.with(value)
+		return f.parseValue(value)
 	}
 	return Flag{}, false
 }

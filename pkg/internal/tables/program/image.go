@@ -33,7 +33,8 @@ var accessory = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`export|operator|express|proxy|backup|client|admin|adapter|gateway|config|reload|insight|commander|sentinel|detector|driver|manager|ui$|tools?$`)
 })
 
-// resembles reports whether a name starts with one of the row's images, as redis-cache and java21 do.
+// resembles reports whether an image name starts with one of the runtime's image names, as redis-cache and java21 do. A name with a "*"
+// prefix may start any word. Helper programs such as redis-exporter do not match.
 func (r Runtime) resembles(name string) bool {
 	return slices.ContainsFunc(r.Images, func(word string) bool {
 		word, anywhere := strings.CutPrefix(word, "*")
@@ -45,7 +46,7 @@ func (r Runtime) resembles(name string) bool {
 	})
 }
 
-// OfImage guesses the row from an image's name.
+// OfImage guesses the runtime from an image's name. An exact match of the repository is preferred to a similar name.
 func OfImage(image string) (Runtime, bool) {
 	repository, _ := SplitImage(image)
 	name := strings.ToLower(path.Base(repository))
@@ -57,7 +58,7 @@ func OfImage(image string) (Runtime, bool) {
 	return rows[max(i, 0)], i >= 0
 }
 
-// Predates reports whether one of the row's images has a tag of an earlier version. A tag such as 8 does not predate 8.2.
+// Predates reports whether image belongs to the runtime and has a tag earlier than version. A shorter tag such as 8 does not predate 8.2.
 func (r Runtime) Predates(image, version string) bool {
 	_, tag := SplitImage(image)
 	tag, _, _ = strings.Cut(strings.TrimPrefix(tag, "v"), "-")

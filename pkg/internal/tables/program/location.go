@@ -23,7 +23,8 @@ func (l Location) String() string {
 	return fmt.Sprintf("%c%d:%s:%s", locationMark, l.Index, l.Name, l.Text)
 }
 
-// Locate finds the settings among the unredacted arguments of a program, which may be "".
+// Locate returns the positions of the known settings in a container's unredacted arguments. program is the one that receives them, or "" if
+// it is unknown.
 func Locate(program string, arguments []string) []Location {
 	var out []Location
 	for i, text := range arguments[:min(len(arguments), maxIndex)] {
@@ -46,11 +47,11 @@ func Locate(program string, arguments []string) []Location {
 }
 
 func isOneWord(text string) bool {
-	words := split([]string{text})
+	words := splitWords([]string{text})
 	return len(words) == 1 && words[0].text == text
 }
 
-// Locations returns those that a redacted list of arguments has.
+// Locations returns the locations that are encoded in a redacted list of arguments.
 func Locations(words []string) []Location {
 	var out []Location
 	for _, word := range words {
@@ -61,7 +62,7 @@ func Locations(words []string) []Location {
 	return out
 }
 
-// parseLocation accepts only a known setting, with a text that is its value, alone or after one of its spellings.
+// parseLocation parses a word of the form "@INDEX:NAME:TEXT". NAME must be a known setting, and TEXT a valid argument for it.
 func parseLocation(word string) (Location, bool) {
 	rest, marked := strings.CutPrefix(word, string(locationMark))
 	digits, rest, _ := strings.Cut(rest, ":")
@@ -79,12 +80,12 @@ func parseLocation(word string) (Location, bool) {
 	return Location{}, false
 }
 
-// Flag parses the argument's text, which is the setting's value, alone or after one of its spellings.
+// Flag parses the argument at the location. Its text is either a bare value or a flag with its value.
 func (l Location) Flag() (Flag, bool) {
 	if l.Text == "" {
 		return Flag{}, false
 	}
-	if f, ok := spellings()[l.Name].with(l.Text); ok {
+	if f, ok := spellings()[l.Name].parseValue(l.Text); ok {
 		return f, true
 	}
 	programs := []string{""}

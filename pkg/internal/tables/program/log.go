@@ -22,8 +22,8 @@ type Signature struct {
 	Runtime Name
 	// Text is a typical form of the message, to quote in its place.
 	Text string
-	// needles are literals of which every matching line has one. They spare most lines the pattern.
-	needles []string
+	// substrings are literals of which every matching line contains one. Checking them first avoids the regular expression for most lines.
+	substrings []string
 	// pattern must match too, if set. Its named groups are the numbers that are kept.
 	pattern string
 }
@@ -101,7 +101,7 @@ func ScanLog(text []byte) Log {
 		m.Reason = Signatures[i].Reason
 		m.Count++
 		m.FromEnd = log.Lines // a line number for now, which is converted below
-		at = plausible(at)
+		at = storableTime(at)
 		if !at.IsZero() {
 			m.Last = at
 			if m.First.IsZero() {
@@ -121,8 +121,9 @@ func ScanLog(text []byte) Log {
 	return log
 }
 
-// plausible is a time in whole seconds of UTC, or zero if JSON could not hold it.
-func plausible(at time.Time) time.Time {
+// storableTime returns a time in UTC, truncated to seconds. It returns the zero time for a year before 1970, or after 9999, which JSON
+// cannot encode.
+func storableTime(at time.Time) time.Time {
 	at = at.UTC()
 	if at.Year() < 1970 || at.Year() > 9999 {
 		return time.Time{}
@@ -130,9 +131,11 @@ func plausible(at time.Time) time.Time {
 	return at.Truncate(time.Second)
 }
 
+// matchLine returns the index of the first signature that matches a log line, and the numbers in its named groups. The index is -1 if none
+// matches.
 func matchLine(line string) (int, map[string]float64) {
 	for i, s := range Signatures {
-		if !slices.ContainsFunc(s.needles, func(needle string) bool { return strings.Contains(line, needle) }) {
+		if !slices.ContainsFunc(s.substrings, func(needle string) bool { return strings.Contains(line, needle) }) {
 			continue
 		}
 		pattern := patterns()[i]()
@@ -165,8 +168,8 @@ func ParseLog(data []byte) (Log, error) {
 			continue
 		}
 		m := file.Matches[at]
-		m.First = plausible(m.First)
-		m.Last = plausible(m.Last)
+		m.First = storableTime(m.First)
+		m.Last = storableTime(m.Last)
 		for name, n := range m.Numbers {
 			isGroup := name != "" && patterns()[i]().SubexpIndex(name) >= 0
 			if !isGroup || n < 0 || n >= 1e16 {

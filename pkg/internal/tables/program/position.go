@@ -7,22 +7,23 @@ import (
 
 // word is a part of an argument. Arguments are split because one may be a whole shell command.
 type word struct {
-	text         string
-	first, whole bool
-	// shellWord is set if a shell would start an argument with the word.
-	shellWord bool
-	// newCommand: it follows a semicolon or a line break.
-	newCommand bool
+	text                            string
+	startsArgument, isWholeArgument bool
+	// startsShellWord is set if a shell would start an argument with the word.
+	startsShellWord bool
+	// startsCommand is set if the word follows a semicolon or a line break.
+	startsCommand bool
 }
 
-// split takes arguments, each of which may be a /proc/PID/cmdline.
-func split(arguments []string) []word {
+// splitWords splits arguments into words at whitespace, quotes and semicolons. An argument may be a shell command, or a /proc/PID/cmdline
+// with NUL separators.
+func splitWords(arguments []string) []word {
 	var out []word
-	semicolon := false
+	afterSeparator := false
 	for argument := range strings.SplitSeq(strings.Join(arguments, "\x00"), "\x00") {
-		first := len(out)
+		firstWord := len(out)
 		begin := -1
-		starts := true
+		startsShellWord := true
 		var quote rune
 		for i, r := range argument + " " {
 			isQuote := r == '"' || r == '\''
@@ -33,60 +34,62 @@ func split(arguments []string) []word {
 				continue
 			}
 			if begin >= 0 {
-				out = append(out, word{text: argument[begin:i], first: len(out) == first, shellWord: starts, newCommand: semicolon})
+				out = append(out, word{text: argument[begin:i], startsArgument: len(out) == firstWord, startsShellWord: startsShellWord, startsCommand: afterSeparator})
 				begin = -1
-				starts = false
-				semicolon = false
+				startsShellWord = false
+				afterSeparator = false
 			}
-			semicolon = semicolon || r == ';' || r == '\n'
+			afterSeparator = afterSeparator || r == ';' || r == '\n'
 			switch {
 			case r == quote:
 				quote = 0
 			case quote == 0 && isQuote:
 				quote = r
 			case quote == 0:
-				starts = true
+				startsShellWord = true
 			}
 		}
-		if len(out) == first+1 {
-			out[first].whole = true
+		if len(out) == firstWord+1 {
+			out[firstWord].isWholeArgument = true
 		}
 	}
 	return out
 }
 
-// position follows the arguments of a [Launcher] up to the jar, main class or script. In doubt it stays before it.
-type position struct {
+// launcherState tracks the arguments of a [Launcher] to detect its jar, main class or script. If in doubt, it assumes that this has not
+// been reached.
+type launcherState struct {
 	valueOptions []string
 	inShell      bool
 	// These are set if the next argument is the value of an option, and after a command substitution, which hides where arguments start.
-	atValue, lost bool
-	pastMain      bool
+	expectsValue, inSubstitution bool
+	pastMain                     bool
 }
 
-// advance takes the next word. kept is set for one that a reduced command line has too, and that may have moved there.
-func (p *position) advance(w word, kept bool) {
-	starts := w.first
-	if p.inShell {
-		starts = w.shellWord
+// advance updates the state with the next word. isKnown is set for a known flag or program, which is never taken for the main class or
+// script, because redaction may have moved it.
+func (s *launcherState) advance(w word, isKnown bool) {
+	startsArgument := w.startsArgument
+	if s.inShell {
+		startsArgument = w.startsShellWord
 	}
 	switch {
-	case p.inShell && w.first: // the script's $0; "$@" passes on the arguments after it
-		p.inShell = false
-	case p.pastMain || p.lost || !starts:
+	case s.inShell && w.startsArgument: // the script's $0; "$@" passes on the arguments after it
+		s.inShell = false
+	case s.pastMain || s.inSubstitution || !startsArgument:
 		return
-	case p.inShell && (strings.Contains(w.text, "`") || strings.Count(w.text, "(") > strings.Count(w.text, ")")):
-		p.lost = true
-	case p.atValue:
-		p.atValue = false
-	case slices.Contains(p.valueOptions, w.text):
-		p.atValue = true
+	case s.inShell && (strings.Contains(w.text, "`") || strings.Count(w.text, "(") > strings.Count(w.text, ")")):
+		s.inSubstitution = true
+	case s.expectsValue:
+		s.expectsValue = false
+	case slices.Contains(s.valueOptions, w.text):
+		s.expectsValue = true
 	default:
-		p.pastMain = !kept && mayBeMain(w.text)
+		s.pastMain = !isKnown && mayBeMain(w.text)
 	}
 }
 
-// mayBeMain is false for options, @argfiles, and variables that may expand to options.
+// mayBeMain reports whether a word can be a jar, main class or script. Options, @argfiles and variables that may expand to options cannot.
 func mayBeMain(text string) bool {
 	const pathStart = "./_0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 	return strings.IndexByte(pathStart, text[0]) >= 0 && text != Omitted && !strings.Contains(text, "=")

@@ -109,13 +109,13 @@ func TestTable(t *testing.T) {
 				t.Errorf("%s: verified %q, at its cap %q", s.Name, s.Verified, s.AtCap)
 			}
 			for _, name := range s.Companions {
-				if _, ok := Named(name); !ok {
+				if _, ok := SettingNamed(name); !ok {
 					t.Errorf("%s: unknown companion %s", s.Name, name)
 				}
 			}
 			const size = 768 << 20
 			s.Suffix = strings.TrimSpace(s.Suffix)
-			if f, ok := (Flag{Setting: s}).with(s.Value(size)); s.Unit > 0 && (!ok || f.Bytes != size) {
+			if f, ok := (Flag{Setting: s}).parseValue(s.Value(size)); s.Unit > 0 && (!ok || f.Bytes != size) {
 				t.Errorf("%s is read as %d bytes", f, f.Bytes)
 			}
 		}

@@ -7,8 +7,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// StandsIn reports whether replica is running a container of pod from the same template, so that its command line is the same.
-func StandsIn(replica, pod *corev1.Pod, container string) bool {
+// RunsSameContainer reports whether replica is another pod from the same template as pod and is running the container, so that its command
+// line is the same.
+func RunsSameContainer(replica, pod *corev1.Pod, container string) bool {
 	const revision = "controller-revision-hash"
 	if replica.Name == pod.Name || !sameController(replica, pod) || replica.Labels[revision] != pod.Labels[revision] {
 		return false
@@ -19,12 +20,12 @@ func StandsIn(replica, pod *corev1.Pod, container string) bool {
 }
 
 func sameController(left, right *corev1.Pod) bool {
-	ofA := metav1.GetControllerOfNoCopy(left)
-	ofB := metav1.GetControllerOfNoCopy(right)
-	if ofA == nil || ofB == nil {
+	leftOwner := metav1.GetControllerOfNoCopy(left)
+	rightOwner := metav1.GetControllerOfNoCopy(right)
+	if leftOwner == nil || rightOwner == nil {
 		return false
 	}
-	return left.Namespace == right.Namespace && ofA.Kind == ofB.Kind && ofA.Name == ofB.Name
+	return left.Namespace == right.Namespace && leftOwner.Kind == rightOwner.Kind && leftOwner.Name == rightOwner.Name
 }
 
 // ContainerFolder is where a node's files in a bundle have what was read inside a container.

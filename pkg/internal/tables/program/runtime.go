@@ -260,7 +260,7 @@ func (s Setting) Format(value string) string {
 	return s.Name + "=" + value
 }
 
-// Value writes a size as the setting takes it.
+// Value formats a size in bytes in the unit and notation that the setting expects.
 func (s Setting) Value(bytes uint64) string {
 	switch {
 	case s.Hex:
@@ -283,17 +283,18 @@ func (r Runtime) Setting(role Role) (Setting, bool) {
 	return Setting{}, false
 }
 
-// Confirms reports whether a fix may give one of the row's settings a value. A sizer decides for the setting that it borrows.
-func (r Runtime) Confirms(s Setting) bool {
-	for _, own := range []Sizer{r.Memory, r.AtStart, r.CPU} {
-		if own.Name == s.Name {
-			return own.Verified.Confirmed()
+// IsVerified reports whether a setting is verified, so that a fix may recommend a value for it. If one of the runtime's sizers names the
+// setting, the sizer's verification applies.
+func (r Runtime) IsVerified(s Setting) bool {
+	for _, sizer := range []Sizer{r.Memory, r.AtStart, r.CPU} {
+		if sizer.Name == s.Name {
+			return sizer.Verified.Confirmed()
 		}
 	}
 	return s.Verified.Confirmed()
 }
 
-// AsArgument writes a setting for the program's command line.
+// AsArgument formats a setting for the program's command line, or as a line of its configuration file if it has no argument form.
 func (r Runtime) AsArgument(s Setting, value string) string {
 	switch {
 	case r.InFileOnly(s) && r.Argument == "":

@@ -55,7 +55,8 @@ const (
 // alignDown rounds bytes down to a multiple of unit, which must be a power of two.
 func alignDown(bytes, unit uint64) uint64 { return bytes &^ (unit - 1) }
 
-// Amount is the size, or with Each the count, that suits a memory limit. It is 0 if none is known or the program would not start.
+// Amount returns the recommended value of the setting for a memory limit: a count if Count or Each is set, and otherwise a size in bytes.
+// It returns 0 if no value is known or the program would not start with it.
 func (s Sizer) Amount(runtime Name, limit uint64) uint64 {
 	bytes := min(limit, maxLimit) * s.Share / 100
 	switch {
@@ -65,7 +66,7 @@ func (s Sizer) Amount(runtime Name, limit uint64) uint64 {
 		const step = 100
 		return bytes / uint64(s.Each) / step * step
 	case s.Role == HeapMax:
-		return s.heap(runtime, limit)
+		return s.heapSize(runtime, limit)
 	case bytes >= 64*mib:
 		bytes = alignDown(bytes, 8*mib)
 	}
@@ -76,8 +77,8 @@ func (s Sizer) Amount(runtime Name, limit uint64) uint64 {
 	return bytes
 }
 
-// heap is [HeapFor], within the application's share and maximum.
-func (s Sizer) heap(runtime Name, limit uint64) uint64 {
+// heapSize returns [HeapFor] of the limit, capped by the sizer's Share and Maximum.
+func (s Sizer) heapSize(runtime Name, limit uint64) uint64 {
 	heap := HeapFor(runtime, limit)
 	if s.Share > 0 {
 		heap = min(heap, alignDown(min(limit, maxLimit)*s.Share/100, 8*mib))
@@ -88,7 +89,7 @@ func (s Sizer) heap(runtime Name, limit uint64) uint64 {
 	return heap
 }
 
-// DefaultPercent is the default as a percentage of the limit, 0 unless it is one.
+// DefaultPercent returns the setting's default as a percentage of the limit, or 0 if the default is not such a percentage.
 func (s Sizer) DefaultPercent() float64 {
 	digits, isPercent := strings.CutSuffix(s.Default, "%")
 	if percent, err := strconv.ParseFloat(digits, 64); err == nil && isPercent && s.Follows == Limit {
@@ -99,11 +100,11 @@ func (s Sizer) DefaultPercent() float64 {
 
 // FixedDefault is the default as a flag. It is false unless that is a fixed size or count.
 func (s Sizer) FixedDefault() (Flag, bool) {
-	f, ok := Flag{Setting: s.Setting}.with(strings.ReplaceAll(s.Default, " ", ""))
+	f, ok := Flag{Setting: s.Setting}.parseValue(strings.ReplaceAll(s.Default, " ", ""))
 	return f, ok && s.Follows == Fixed
 }
 
-// FixedSize is the default in bytes, 0 unless it is a fixed size.
+// FixedSize returns the setting's default in bytes, or 0 if the default is not a fixed size.
 func (s Sizer) FixedSize() uint64 {
 	if f, ok := s.FixedDefault(); ok {
 		return f.Bytes
@@ -111,7 +112,7 @@ func (s Sizer) FixedSize() uint64 {
 	return 0
 }
 
-// RoundDown is the nearest size that the program does not round up.
+// RoundDown rounds a size down to a multiple of the setting's step, so that the program does not round it up.
 func (s Setting) RoundDown(bytes uint64) uint64 {
 	for _, step := range s.Steps {
 		if bytes >= uint64(step) {
@@ -121,16 +122,16 @@ func (s Setting) RoundDown(bytes uint64) uint64 {
 	return bytes
 }
 
-// Spell writes a size or a count as the setting takes it.
-func (s Setting) Spell(amount uint64) string {
+// FormatAmount formats a size or a count in the notation that the setting expects.
+func (s Setting) FormatAmount(amount uint64) string {
 	if s.Unit > 0 || s.Hex {
 		return s.Value(amount)
 	}
 	return fmt.Sprint(amount)
 }
 
-// HeapFor is the largest heap that leaves a runtime enough memory outside it, 0 if the limit is too small for any. The JVM and
-// Node.js get 60%, rising to 75% of a large limit. GOMEMLIMIT covers nearly all of a Go program, so it gets 85%.
+// HeapFor returns the largest heap that leaves a runtime enough non-heap memory, or 0 if the limit is too small. The JVM and Node.js get
+// 60%, rising to 75% of a large limit. Go gets 85%, because GOMEMLIMIT covers nearly all of its memory.
 func HeapFor(runtime Name, limit uint64) uint64 {
 	reserve := max(64*mib, min(limit, 2048*mib)/5*2, limit/4)
 	if runtime == Go {

@@ -54,16 +54,16 @@ func load(extraRows string) func() *index {
 		}
 		for i := range index.rows {
 			r := &index.rows[i]
-			index.resolve(r, &r.Memory)
-			index.resolve(r, &r.AtStart)
-			index.resolve(r, &r.CPU)
+			index.resolveSizer(r, &r.Memory)
+			index.resolveSizer(r, &r.AtStart)
+			index.resolveSizer(r, &r.CPU)
 			for _, name := range r.Programs {
 				index.rowOf[name] = i
-				index.programOf[unversioned(name[:min(len(name), maxProcessName)])] = name
+				index.programOf[trimVersion(name[:min(len(name), maxProcessName)])] = name
 			}
 		}
-		index.spellings = spellingsOf(index.rows)
-		index.inFiles = fileSettingsOf(index.rows)
+		index.spellings = indexSpellings(index.rows)
+		index.inFiles = indexFileSettings(index.rows)
 		for name, f := range index.spellings {
 			if f.Form == Joined && !strings.Contains(name, " ") {
 				index.joined = append(index.joined, name)
@@ -89,7 +89,7 @@ func parseRows(extraRows string) []Runtime {
 	return append(rows, extra...)
 }
 
-// setDefaults fills in what a row's settings inherit, or have by their role.
+// setDefaults sets the default verification of the runtime's settings and options, and the default AtCap for each setting's role.
 func (r *Runtime) setDefaults() {
 	r.Verified = cmp.Or(r.Verified, Unchecked)
 	settings := []*Setting{&r.Memory.Setting, &r.AtStart.Setting, &r.CPU.Setting}
@@ -110,8 +110,9 @@ func (r *Runtime) setDefaults() {
 	}
 }
 
-// resolve completes a sizer that only names its setting.
-func (index *index) resolve(r *Runtime, s *Sizer) {
+// resolveSizer copies the definition of a setting into a sizer that has only its name. It searches the runtime r, then the one that r runs
+// on, then all others.
+func (index *index) resolveSizer(r *Runtime, s *Sizer) {
 	if s.Name == "" || s.Role != "" {
 		return
 	}
@@ -169,7 +170,7 @@ func RowOf(program string) Runtime { return Runtimes()[loaded().rowOf[program]] 
 // maxProcessName is how much of a name the kernel keeps.
 const maxProcessName = 15
 
-func unversioned(name string) string { return strings.TrimRight(name, "0123456789.:-_") }
+func trimVersion(name string) string { return strings.TrimRight(name, "0123456789.:-_") }
 
 // Recognize finds the runtime and program for the path of an executable, or a main class.
 func Recognize(name string) (runtime Name, program string, ok bool) {
@@ -185,7 +186,7 @@ func Recognize(name string) (runtime Name, program string, ok bool) {
 func OfProcess(name string) (runtime Name, program string, ok bool) {
 	name, _, _ = strings.Cut(strings.TrimPrefix(name, "["), " ")
 	name, _, _ = strings.Cut(name, ":")
-	program, ok = loaded().programOf[unversioned(name[:min(len(name), maxProcessName)])]
+	program, ok = loaded().programOf[trimVersion(name[:min(len(name), maxProcessName)])]
 	return RowOf(program).Base(), program, ok
 }
 
@@ -193,7 +194,7 @@ func OfProcess(name string) (runtime Name, program string, ok bool) {
 func SettingOf(program string, role Role) (Setting, bool) {
 	for _, r := range Runtimes() {
 		for _, s := range r.Settings {
-			if s.Role == role && r.applies(s, program) {
+			if s.Role == role && r.settingAppliesTo(s, program) {
 				return s, true
 			}
 		}
@@ -201,16 +202,17 @@ func SettingOf(program string, role Role) (Setting, bool) {
 	return Setting{}, false
 }
 
-// applies reports whether one of the row's settings applies to a program: to those that it lists, or else to all of the row.
-func (r Runtime) applies(s Setting, program string) bool {
+// settingAppliesTo reports whether one of the runtime's settings applies to a program. A setting that lists no programs applies to all
+// programs of the runtime.
+func (r Runtime) settingAppliesTo(s Setting, program string) bool {
 	if len(s.Programs) > 0 {
 		return slices.Contains(s.Programs, program)
 	}
 	return r.Name != "" && slices.Contains(r.Programs, program)
 }
 
-// Named returns the first setting of that name.
-func Named(name string) (Setting, bool) {
+// SettingNamed returns the first setting with that name in any runtime.
+func SettingNamed(name string) (Setting, bool) {
 	for _, r := range Runtimes() {
 		if i := slices.IndexFunc(r.Settings, func(s Setting) bool { return s.Name == name }); i >= 0 {
 			return r.Settings[i], true

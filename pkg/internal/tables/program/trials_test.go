@@ -89,7 +89,7 @@ func (trial trial) names() []string {
 func (trial trial) advise(name string) advised {
 	row := Lookup(trial.Row)
 	var a advised
-	a.Setting, _ = Named(name)
+	a.Setting, _ = SettingNamed(name)
 	if i := slices.IndexFunc(row.sizers(), func(s Sizer) bool { return s.Name == name }); i >= 0 {
 		a.Sizer = row.sizers()[i]
 	}
@@ -104,7 +104,7 @@ func (trial trial) advise(name string) advised {
 		sample = sampleSize
 	}
 	a.amount = cmp.Or(uint64(trial.Values[name]), a.Amount(row.Base(), cmp.Or(uint64(trial.Limit), trialLimit)), sample)
-	a.value = a.Spell(a.amount)
+	a.value = a.FormatAmount(a.amount)
 	return a
 }
 

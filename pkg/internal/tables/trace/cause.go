@@ -109,11 +109,11 @@ const (
 	EditCount
 )
 
-// CauseOf returns the row for a removal. The last row matches any.
+// CauseOf returns the first cause in the table that matches a removal's reason, actor and detail. The last entry matches any removal.
 func CauseOf(reason report.Reason, actor, detail string) *Cause {
 	for i := range causes {
 		row := &causes[i]
-		if isAmong(string(reason), string(row.Reason)) && isAmong(actor, row.Actor) && isAmong(detail, row.Detail) {
+		if matchesWordList(string(reason), string(row.Reason)) && matchesWordList(actor, row.Actor) && matchesWordList(detail, row.Detail) {
 			return row
 		}
 	}

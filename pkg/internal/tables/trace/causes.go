@@ -70,12 +70,12 @@ func change(text string) Measure { return Measure{Action: Change, Text: text} }
 func look(text string) Measure   { return Measure{Action: Look, Text: text} }
 func accept(text string) Measure { return Measure{Action: Accept, Text: text} }
 
-func (m Measure) with(edit Edit) Measure {
+func (m Measure) withEdit(edit Edit) Measure {
 	m.Edit = edit
 	return m
 }
 
-func (m Measure) inShort(words string) Measure {
+func (m Measure) withShortText(words string) Measure {
 	m.Short = words
 	return m
 }
@@ -85,45 +85,46 @@ var LongerGrace = change("Raise the NodePool's terminationGracePeriod, or make t
 
 // Measures that several causes share.
 var (
-	stayAvailable  = change("To stay available during evictions, run at least two replicas with a PodDisruptionBudget.").with(StayAvailable)
+	stayAvailable  = change("To stay available during evictions, run at least two replicas with a PodDisruptionBudget.").withEdit(StayAvailable)
 	spread         = change("To stay available, run at least two replicas on different nodes.")
 	saveProgress   = change("To lose less work, make the Job save its progress.")
 	keepRetries    = change("To keep a disruption from using up backoffLimit, add a podFailurePolicy rule that ignores the condition DisruptionTarget.")
 	addController  = change("Nothing recreates a pod without a controller. Create it again, from a Deployment or a Job.")
 	goesWithNode   = accept("No change is needed: the pod of a DaemonSet goes with its node, and every new node gets one.")
-	doNotDisrupt   = change("Nodes with such a pod are no longer consolidated or replaced for drift, and keep costing money.").inShort("set do-not-disrupt").with(DoNotDisrupt)
-	notSafeToEvict = change("Nodes with such a pod are no longer scaled down, and keep costing money.").inShort("set safe-to-evict").with(NotSafeToEvict)
-	onDemand       = change("If the node was a spot instance, require on-demand nodes, which cost more.").inShort("require on-demand nodes").with(OnDemand)
-	longerExpiry   = change("Raise the NodePool's expireAfter to make expiration rarer, which keeps older nodes.").inShort("raise expireAfter").with(LongerExpiry)
-	initialVPA     = change("Set the VerticalPodAutoscaler's updateMode to Initial, so that only new pods get new requests.").inShort("set the VPA to Initial").with(StopVPA)
-	reachWebhook   = change("Make sure that the VPA's admission controller runs, and that the control plane may connect to its port, 8000 by default.").inShort("repair the VPA's webhook")
+	doNotDisrupt   = change("Nodes with such a pod are no longer consolidated or replaced for drift, and keep costing money.").withShortText("set do-not-disrupt").withEdit(DoNotDisrupt)
+	notSafeToEvict = change("Nodes with such a pod are no longer scaled down, and keep costing money.").withShortText("set safe-to-evict").withEdit(NotSafeToEvict)
+	onDemand       = change("If the node was a spot instance, require on-demand nodes, which cost more.").withShortText("require on-demand nodes").withEdit(OnDemand)
+	longerExpiry   = change("Raise the NodePool's expireAfter to make expiration rarer, which keeps older nodes.").withShortText("raise expireAfter").withEdit(LongerExpiry)
+	initialVPA     = change("Set the VerticalPodAutoscaler's updateMode to Initial, so that only new pods get new requests.").withShortText("set the VPA to Initial").withEdit(StopVPA)
+	reachWebhook   = change("Make sure that the VPA's admission controller runs, and that the control plane may connect to its port, 8000 by default.").withShortText("repair the VPA's webhook")
 	stopVPA        = change("To stop the evictions now, set updateMode: Off. The pods then keep their requests, as they would with Initial, which needs the same webhook.")
 	whenEmpty      = change("Set consolidationPolicy: WhenEmpty in the NodePool. None of its underutilized nodes is then consolidated.")
-	explainPool    = look("Find out why the NodePool replaces its nodes, and how to slow that down.").with(ExplainPool)
-	auditLog       = look("To find the user, search the API server's audit log.").with(AuditLog)
+	explainPool    = look("Find out why the NodePool replaces its nodes, and how to slow that down.").withEdit(ExplainPool)
+	auditLog       = look("To find the user, search the API server's audit log.").withEdit(AuditLog)
 	whoCordoned    = look("To find who drains the nodes, search the API server's audit log for their cordons.")
 	cloudLog       = look("Read the cloud provider's log, such as the Auto Scaling group's activity, to see what terminated the instance.")
 	whyNodeFailed  = look("Find out why the node failed. Without node repair, its pods would have stayed on the unhealthy node.")
-	whyTainted     = look("Find out why the node had the taint.").with(ExplainNode)
+	whyTainted     = look("Find out why the node had the taint.").withEdit(ExplainNode)
 	tolerate       = change("Tolerate the taint for longer, which delays the replacement of a pod on a failed node.")
-	raisePriority  = change("Set a higher priorityClassName in the pod template, so that other pods are preempted instead.").inShort("raise the priority")
-	addCapacity    = change("Add capacity, so that both pods fit.").inShort("add capacity")
-	coverUsage     = change("Set requests in the pod template that cover the pod's usage, so that other pods are evicted first.").inShort("raise the requests")
-	raiseStorage   = change("Raise limits.ephemeral-storage, or write less to the node's disk.").inShort("raise the storage limit").with(RaiseStorageLimit)
+	raisePriority  = change("Set a higher priorityClassName in the pod template, so that other pods are preempted instead.").withShortText("raise the priority")
+	addCapacity    = change("Add capacity, so that both pods fit.").withShortText("add capacity")
+	coverUsage     = change("Set requests in the pod template that cover the pod's usage, so that other pods are evicted first.").withShortText("raise the requests")
+	raiseStorage   = change("Raise limits.ephemeral-storage, or write less to the node's disk.").withShortText("raise the storage limit").withEdit(RaiseStorageLimit)
 	exclude        = change("Exclude the workload in the descheduler's policy, with the DefaultEvictor's labelSelector. Its pods then stay where they are.")
-	forbidOverlap  = change("Set concurrencyPolicy: Forbid, so that a run can finish. The next run is skipped while it lasts.").inShort("set concurrencyPolicy: Forbid").with(ForbidConcurrency)
-	finishWork     = change("A scale-in also stops busy pods: let them finish their work on SIGTERM, within terminationGracePeriodSeconds.").with(FinishWork)
+	forbidOverlap  = change("Set concurrencyPolicy: Forbid, so that a run can finish. The next run is skipped while it lasts.").withShortText("set concurrencyPolicy: Forbid").withEdit(ForbidConcurrency)
+	finishWork     = change("A scale-in also stops busy pods: let them finish their work on SIGTERM, within terminationGracePeriodSeconds.").withEdit(FinishWork)
 	whoChanged     = accept("No change is needed if that was intended. The API server's audit log shows who changed the workload.")
 	plannedDrain   = accept("No change is needed. PodDisruptionBudgets keep workloads available during such a drain.")
 	fewerSpotNodes = accept("Nothing stops an interruption. More instance types make spot interruptions rarer, and on-demand nodes avoid them at a higher price.")
-	slowerPool     = look("If that happens too often, raise the NodePool's consolidateAfter or limit it with a disruption budget. Both keep unneeded nodes for longer.").with(ExplainPool)
+	slowerPool     = look("If that happens too often, raise the NodePool's consolidateAfter or limit it with a disruption budget. Both keep unneeded nodes for longer.").withEdit(ExplainPool)
 
-	ignoreRebalance   = change("Set enableRebalanceDraining: false in aws-node-termination-handler, or in queue mode delete its EventBridge rule for rebalance recommendations. " + onlyTwoMinutes).inShort("stop rebalance draining")
-	dropRebalanceRule = change("Delete the EventBridge rule that sends rebalance recommendations to the handler's queue: in queue mode it always drains. " + onlyTwoMinutes).inShort("stop rebalance draining")
+	ignoreRebalance   = change("Set enableRebalanceDraining: false in aws-node-termination-handler, or in queue mode delete its EventBridge rule for rebalance recommendations. " + onlyTwoMinutes).withShortText("stop rebalance draining")
+	dropRebalanceRule = change("Delete the EventBridge rule that sends rebalance recommendations to the handler's queue: in queue mode it always drains. " + onlyTwoMinutes).withShortText("stop rebalance draining")
 )
 
-// evictedBy returns the measures against an autoscaler that an annotation stops. more are further options for a Job.
-func evictedBy(annotation Measure, more ...Measure) Measures {
+// evictionMeasures returns, for each kind of workload, the measures against an autoscaler's eviction. annotation is the measure that opts a
+// pod out, and more are further options for a Job.
+func evictionMeasures(annotation Measure, more ...Measure) Measures {
 	return Measures{
 		Service:    {stayAvailable, annotation},
 		Batch:      append([]Measure{annotation}, append(more, keepRetries)...),
@@ -132,8 +133,9 @@ func evictedBy(annotation Measure, more ...Measure) Measures {
 	}
 }
 
-// drained returns the measures against a drain that the workload cannot stop. more are options that end such drains.
-func drained(more ...Measure) Measures {
+// drainMeasures returns, for each kind of workload, the measures against a drain that it cannot prevent. more are options that stop such
+// drains at their source.
+func drainMeasures(more ...Measure) Measures {
 	return Measures{
 		Service:    append([]Measure{stayAvailable}, more...),
 		Batch:      append([]Measure{keepRetries}, append(more, saveProgress)...),
@@ -142,8 +144,9 @@ func drained(more ...Measure) Measures {
 	}
 }
 
-// lost returns the measures against the end of a node that waits for no pod. first leads.
-func lost(first Measure) Measures {
+// nodeLossMeasures returns, for each kind of workload, the measures against the loss of a node that does not wait for its pods. first is
+// the preferred measure, except for a DaemonSet.
+func nodeLossMeasures(first Measure) Measures {
 	return Measures{Service: {first, spread}, Batch: {first, saveProgress}, Daemon: {goesWithNode}, Standalone: {first, addController}}
 }
 
@@ -162,22 +165,22 @@ var causes = []Cause{
 	{Reason: Underutilized, Evicts: true, OfNode: true,
 		Pod:    Phrase{Verb: "evicted", Why: "to consolidate a node (Underutilized)"},
 		Node:   Phrase{Verb: "removed", Why: "for consolidation (Underutilized)"},
-		ByWork: evictedBy(doNotDisrupt, whenEmpty), Loop: []Measure{explainPool, doNotDisrupt}, ForNode: slowerPool},
+		ByWork: evictionMeasures(doNotDisrupt, whenEmpty), Loop: []Measure{explainPool, doNotDisrupt}, ForNode: slowerPool},
 	{Reason: Empty, Evicts: true, OfNode: true,
 		Pod:    Phrase{Verb: "evicted", Why: "to remove an empty node (Empty)"},
 		Node:   Phrase{Verb: "removed", Why: "because it was empty (Empty)"},
-		ByWork: evictedBy(doNotDisrupt), Loop: []Measure{explainPool, doNotDisrupt}, ForNode: slowerPool},
+		ByWork: evictionMeasures(doNotDisrupt), Loop: []Measure{explainPool, doNotDisrupt}, ForNode: slowerPool},
 	{Reason: Drifted, Evicts: true, OfNode: true,
 		Pod:    Phrase{Verb: "evicted", Why: "to replace a drifted node (Drifted)"},
 		Node:   Phrase{Verb: "replaced", Why: "because it had drifted (Drifted)"},
-		ByWork: evictedBy(doNotDisrupt), Loop: []Measure{explainPool, doNotDisrupt},
-		ForNode: look("A disruption budget for Drifted sets when nodes are replaced, and delays their updates.").with(ExplainPool)},
+		ByWork: evictionMeasures(doNotDisrupt), Loop: []Measure{explainPool, doNotDisrupt},
+		ForNode: look("A disruption budget for Drifted sets when nodes are replaced, and delays their updates.").withEdit(ExplainPool)},
 	{Reason: Expired, Evicts: true, OfNode: true, Note: "No disruption budget stops expiration.",
 		Pod:  Phrase{Verb: "evicted", Why: "from an expired node", Detailed: "from an expired node (expireAfter: %s)"},
 		Node: Phrase{Verb: "removed", Why: "because it expired", Detailed: "because it expired (expireAfter: %s)"},
 		ByWork: Measures{
 			Service:    {stayAvailable, longerExpiry},
-			Batch:      {change("The drain then waits for the pod, until the NodePool's terminationGracePeriod if it has one.").inShort("set do-not-disrupt").with(DoNotDisrupt), longerExpiry},
+			Batch:      {change("The drain then waits for the pod, until the NodePool's terminationGracePeriod if it has one.").withShortText("set do-not-disrupt").withEdit(DoNotDisrupt), longerExpiry},
 			Daemon:     {goesWithNode},
 			Standalone: {addController, longerExpiry},
 		},
@@ -185,41 +188,41 @@ var causes = []Cause{
 	{Reason: Interrupted, Detail: Spot, Evicts: true, OfNode: true, Note: noStopToInterrupt,
 		Pod:    Phrase{Verb: "evicted", Why: "after a spot interruption"},
 		Node:   Phrase{Verb: "drained", Why: "after a spot interruption"},
-		ByWork: lost(onDemand), Loop: []Measure{onDemand, explainPool}, ForNode: fewerSpotNodes},
+		ByWork: nodeLossMeasures(onDemand), Loop: []Measure{onDemand, explainPool}, ForNode: fewerSpotNodes},
 	{Reason: Interrupted, Evicts: true, OfNode: true, Note: noStopToInterrupt,
 		Pod:    Phrase{Verb: "evicted", Why: "after an interruption notice"},
 		Node:   Phrase{Verb: "drained", Why: "after an interruption notice"},
-		ByWork: lost(onDemand), Loop: []Measure{explainPool, onDemand}, ForNode: fewerSpotNodes},
+		ByWork: nodeLossMeasures(onDemand), Loop: []Measure{explainPool, onDemand}, ForNode: fewerSpotNodes},
 	{Reason: Unhealthy, Evicts: true, OfNode: true, Note: "No PodDisruptionBudget stops node repair.",
 		Pod:    Phrase{Verb: "evicted", Why: "to repair an unhealthy node", Detailed: "to repair a node (%s failed)"},
 		Node:   Phrase{Verb: "replaced", Why: "to repair it", Detailed: "to repair it (%s failed)"},
-		ByWork: lost(whyNodeFailed), Loop: []Measure{whyNodeFailed}, ForNode: whyNodeFailed},
+		ByWork: nodeLossMeasures(whyNodeFailed), Loop: []Measure{whyNodeFailed}, ForNode: whyNodeFailed},
 	{Reason: Deleted, Detail: NotInterrupted, Evicts: true, OfNode: true, Note: noBudgetKeeps,
 		Pod:    Phrase{Verb: "evicted", Why: "from a node that expired or was deleted"},
 		Node:   Phrase{Verb: "drained", Why: "after it expired or a client deleted it"},
-		ByWork: drained(), Loop: []Measure{explainPool}, ForNode: auditLog},
+		ByWork: drainMeasures(), Loop: []Measure{explainPool}, ForNode: auditLog},
 	{Reason: Deleted, Evicts: true, OfNode: true, Note: noBudgetKeeps,
 		Pod:    Phrase{Verb: "evicted", Why: "from an expired, interrupted or deleted node"},
 		Node:   Phrase{Verb: "drained", Why: "after it expired or a client deleted it"},
-		ByWork: drained(), Loop: []Measure{explainPool}, ForNode: auditLog},
+		ByWork: drainMeasures(), Loop: []Measure{explainPool}, ForNode: auditLog},
 	{Reason: Unknown, Actor: Karpenter, Evicts: true, OfNode: true,
 		Pod:    Phrase{Verb: "evicted", Why: "to remove or replace a node"},
 		Node:   Phrase{Verb: "removed"},
-		ByWork: evictedBy(doNotDisrupt), Loop: []Measure{explainPool, doNotDisrupt}, ForNode: explainPool},
+		ByWork: evictionMeasures(doNotDisrupt), Loop: []Measure{explainPool, doNotDisrupt}, ForNode: explainPool},
 	{Reason: ScaleDown, Evicts: true, OfNode: true,
 		Pod:    Phrase{Verb: "evicted", Why: "to remove an underutilized node (ScaleDown)"},
 		Node:   Phrase{Verb: "removed", Why: "because it was unneeded (ScaleDown)"},
-		ByWork: evictedBy(notSafeToEvict), Loop: []Measure{notSafeToEvict, change("Raise --scale-down-unneeded-time, which keeps all unneeded nodes for longer.")},
+		ByWork: evictionMeasures(notSafeToEvict), Loop: []Measure{notSafeToEvict, change("Raise --scale-down-unneeded-time, which keeps all unneeded nodes for longer.")},
 		ForNode: accept("No change is needed. If that happens too often, raise --scale-down-unneeded-time, which keeps unneeded nodes for longer.")},
 
 	{Reason: Rebalanced, Detail: QueueMode, Evicts: true, OfNode: true,
 		Pod:    Phrase{Verb: "drained", Why: "after a rebalance recommendation"},
 		Node:   Phrase{Verb: "drained", Why: "after a rebalance recommendation"},
-		ByWork: drained(dropRebalanceRule), Loop: []Measure{dropRebalanceRule}, ForNode: dropRebalanceRule},
+		ByWork: drainMeasures(dropRebalanceRule), Loop: []Measure{dropRebalanceRule}, ForNode: dropRebalanceRule},
 	{Reason: Rebalanced, Evicts: true, OfNode: true,
 		Pod:    Phrase{Verb: "drained", Why: "after a rebalance recommendation"},
 		Node:   Phrase{Verb: "drained", Why: "after a rebalance recommendation"},
-		ByWork: drained(ignoreRebalance), Loop: []Measure{ignoreRebalance}, ForNode: ignoreRebalance},
+		ByWork: drainMeasures(ignoreRebalance), Loop: []Measure{ignoreRebalance}, ForNode: ignoreRebalance},
 	{Reason: Drained, Detail: InstanceGone, Evicts: true, OfNode: true,
 		Pod:    Phrase{Verb: "drained", Why: "from a node whose instance was then terminated"},
 		Node:   Phrase{Verb: "drained", Why: "before its instance was terminated"},
@@ -228,34 +231,34 @@ var causes = []Cause{
 	{Reason: Drained, Evicts: true, OfNode: true, Note: "Nothing prevents a drain.",
 		Pod:    Phrase{Verb: "drained", Why: "from a cordoned node"},
 		Node:   Phrase{Verb: "drained", Why: "and then deleted"},
-		ByWork: drained(whoCordoned), Loop: []Measure{whoCordoned}, ForNode: auditLog},
+		ByWork: drainMeasures(whoCordoned), Loop: []Measure{whoCordoned}, ForNode: auditLog},
 	{Reason: Cordoned,
 		Pod:    Phrase{Verb: "removed", Why: "from a cordoned node, by a drain or a single request"},
 		ByWork: forAnyWork(auditLog), Loop: []Measure{auditLog}},
 	{Reason: Rebooted, Evicts: true, OfNode: true, Note: "A reboot needs the drain.",
 		Pod:    Phrase{Verb: "drained", Why: "to reboot the node"},
 		Node:   Phrase{Verb: "drained", Why: "for a reboot"},
-		ByWork: drained(), Loop: []Measure{accept("The evictions end when every node has rebooted."), stayAvailable}, ForNode: plannedDrain},
+		ByWork: drainMeasures(), Loop: []Measure{accept("The evictions end when every node has rebooted."), stayAvailable}, ForNode: plannedDrain},
 	{Reason: Upgraded, Evicts: true, OfNode: true, Note: "An upgrade needs the drain.",
 		Pod:    Phrase{Verb: "drained", Why: "to upgrade the node"},
 		Node:   Phrase{Verb: "drained", Why: "for an upgrade"},
-		ByWork: drained(), Loop: []Measure{accept("The evictions end when every node is upgraded."), stayAvailable}, ForNode: plannedDrain},
+		ByWork: drainMeasures(), Loop: []Measure{accept("The evictions end when every node is upgraded."), stayAvailable}, ForNode: plannedDrain},
 	{Reason: Shutdown, Forced: true, OfNode: true, Note: "Nothing in Kubernetes stops a shutdown.",
 		Pod:    Phrase{Verb: "stopped", Why: "because the node shut down"},
 		Node:   Phrase{Verb: "deleted", Why: "after its machine shut down", NoActor: true},
-		ByWork: lost(cloudLog), Loop: []Measure{cloudLog}, ForNode: cloudLog, ForLeftover: noChangeToPod},
+		ByWork: nodeLossMeasures(cloudLog), Loop: []Measure{cloudLog}, ForNode: cloudLog, ForLeftover: noChangeToPod},
 	{Reason: NodeLost, Actor: CloudController, OfNode: true, Note: noPDBStopsLoss,
 		Pod:    Phrase{Verb: "lost", Why: "with its node, whose instance no longer exists", NoActor: true},
 		Node:   Phrase{Verb: "deleted", Why: "because its instance no longer exists"},
-		ByWork: lost(cloudLog), Loop: []Measure{cloudLog}, ForNode: cloudLog},
+		ByWork: nodeLossMeasures(cloudLog), Loop: []Measure{cloudLog}, ForNode: cloudLog},
 	{Reason: NodeLost, OfNode: true, Note: noPDBStopsLoss,
 		Pod:    Phrase{Verb: "lost", Why: "with its node, which stopped responding"},
 		Node:   Phrase{Verb: "deleted", Why: "after it became NotReady"},
-		ByWork: lost(cloudLog), Loop: []Measure{cloudLog}, ForNode: cloudLog, ForLeftover: "Find out why the node was lost."},
+		ByWork: nodeLossMeasures(cloudLog), Loop: []Measure{cloudLog}, ForNode: cloudLog, ForLeftover: "Find out why the node was lost."},
 	{Reason: NodeDeleted, OfNode: true,
 		Pod:    Phrase{Verb: "deleted", Why: "with its node"},
 		Node:   Phrase{Verb: "deleted", Why: "by a client that left no event"},
-		ByWork: lost(look("Search the API server's audit log for who deleted the node. A deletion without a drain ignores PodDisruptionBudgets.")),
+		ByWork: nodeLossMeasures(look("Search the API server's audit log for who deleted the node. A deletion without a drain ignores PodDisruptionBudgets.")),
 		Loop:   []Measure{look("Search the API server's audit log for who deletes the nodes.")}, ForNode: auditLog},
 
 	{Reason: Evicted, Evicts: true,
@@ -271,7 +274,7 @@ var causes = []Cause{
 		ForLeftover: "Keep free capacity on the node for critical pods. The kubelet preempts other pods when a critical pod does not fit."},
 	{Reason: Tainted, Detail: NotReady, OfNode: true, Note: noPDBStopsTaint,
 		Pod:    Phrase{Verb: "deleted", Why: "because the node was NotReady"},
-		ByWork: lost(look("Find out why the node was NotReady.").with(ExplainNode)), Loop: []Measure{whyTainted, tolerate}},
+		ByWork: nodeLossMeasures(look("Find out why the node was NotReady.").withEdit(ExplainNode)), Loop: []Measure{whyTainted, tolerate}},
 	{Reason: Tainted, Note: noPDBStopsTaint,
 		Pod:    Phrase{Verb: "deleted", Why: "for a node taint that it does not tolerate", Detailed: "for the node taint %s"},
 		ByWork: forAnyWork(whyTainted, tolerate), Loop: []Measure{whyTainted, tolerate}},
@@ -281,7 +284,7 @@ var causes = []Cause{
 		Loop:   []Measure{look("Find out what keeps tainting the devices: their driver, or a DeviceTaintRule.")}},
 	{Reason: NodePressure, Evicts: true, Forced: true, Note: noPDBStopsKubelet,
 		Pod:    Phrase{Verb: "evicted", Why: "for node pressure or a storage limit", Detailed: "because the node was low on %s"},
-		ByWork: forAnyWork(coverUsage.with(ExplainNode)), Loop: []Measure{coverUsage.with(ExplainNode)},
+		ByWork: forAnyWork(coverUsage.withEdit(ExplainNode)), Loop: []Measure{coverUsage.withEdit(ExplainNode)},
 		ForLeftover: "No change to the container is needed: the kubelet terminated the whole pod."},
 	{Reason: StorageLimit, Evicts: true, Forced: true,
 		Pod:    Phrase{Verb: "evicted", Why: "for exceeding limits.ephemeral-storage", Detailed: "because volume %s exceeded its sizeLimit"},
@@ -289,16 +292,16 @@ var causes = []Cause{
 		ForLeftover: "No change to the container is needed: the kubelet terminated the whole pod."},
 	{Reason: Rejected, Forced: true,
 		Pod:    Phrase{Verb: "rejected", Why: "at admission", Detailed: "with %s"},
-		ByWork: forAnyWork(look("Find out why the kubelet rejected the pod.").with(ExplainNode)),
-		Loop:   []Measure{look("Find out why the kubelet rejects the pods.").with(ExplainNode)}},
+		ByWork: forAnyWork(look("Find out why the kubelet rejected the pod.").withEdit(ExplainNode)),
+		Loop:   []Measure{look("Find out why the kubelet rejects the pods.").withEdit(ExplainNode)}},
 	{Reason: Terminated, Forced: true, Note: noPDBStopsKubelet,
 		Pod:    Phrase{Verb: "terminated", Why: "for a shutdown, node pressure or a critical pod"},
-		ByWork: forAnyWork(look("Read the kubelet's log of that time.").with(ExplainNode)),
-		Loop:   []Measure{look("Read the kubelet's log of those times.").with(ExplainNode)}},
+		ByWork: forAnyWork(look("Read the kubelet's log of that time.").withEdit(ExplainNode)),
+		Loop:   []Measure{look("Read the kubelet's log of those times.").withEdit(ExplainNode)}},
 	{Reason: Descheduled, Evicts: true,
 		Pod:    Phrase{Verb: "evicted", Why: "to move it to another node", Detailed: "for its strategy %s"},
 		ByWork: Measures{Service: {stayAvailable, exclude}, Batch: {exclude, keepRetries}, Daemon: {exclude}, Standalone: {exclude, addController}},
-		Loop: []Measure{change("Remove that strategy from the descheduler's policy, or exclude this workload from it: the scheduler keeps placing the pods where the strategy evicts them.").inShort("change the descheduler's policy"),
+		Loop: []Measure{change("Remove that strategy from the descheduler's policy, or exclude this workload from it: the scheduler keeps placing the pods where the strategy evicts them.").withShortText("change the descheduler's policy"),
 			change("Give the pods the affinity or spread constraints that the strategy enforces, so that the scheduler agrees with it.")}},
 	{Reason: Resized, Detail: NotApplied, Evicts: true,
 		Pod:    Phrase{Verb: "evicted", Why: "to apply new requests"},
@@ -327,7 +330,7 @@ var causes = []Cause{
 	{Reason: DeadlineExceeded, Actor: Kubelet,
 		Pod:         Phrase{Verb: "terminated", Why: "because it exceeded activeDeadlineSeconds"},
 		ByWork:      forAnyWork(change("Raise activeDeadlineSeconds in the pod's spec, or make it finish sooner.")),
-		Loop:        []Measure{change("Raise activeDeadlineSeconds in the pod template, or make the pods finish sooner.").inShort("raise activeDeadlineSeconds")},
+		Loop:        []Measure{change("Raise activeDeadlineSeconds in the pod template, or make the pods finish sooner.").withShortText("raise activeDeadlineSeconds")},
 		ForLeftover: "Check the log for what took so long, or raise activeDeadlineSeconds."},
 	{Actor: "Job", Detail: JobHadFailed, Routine: true,
 		Pod:    Phrase{Verb: "deleted", Why: "after its Job had failed", NoActor: true},

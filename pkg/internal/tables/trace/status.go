@@ -17,8 +17,8 @@ const (
 // OfCondition reports whether the sign is a DisruptionTarget condition.
 func (s Sign) OfCondition() bool { return s.Field == inCondition }
 
-// OfStatus returns the sign in the status of a pod that is terminating or has terminated. Its event is made up of the status, and has no
-// time if the status has none.
+// OfStatus returns the sign of a removal in the status of a terminating or terminated pod. The sign's event is synthesized from the status,
+// and has no time if the status has none.
 func OfStatus(pod *corev1.Pod) (Sign, bool) {
 	terminated := pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded
 	if !terminated && pod.DeletionTimestamp == nil {
@@ -26,24 +26,25 @@ func OfStatus(pod *corev1.Pod) (Sign, bool) {
 	}
 	var byCondition Sign
 	hasCondition := false
-	at := lastExit(pod)
+	at := lastExitTime(pod)
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.DisruptionTarget && c.Status == corev1.ConditionTrue {
 			at = c.LastTransitionTime
-			byCondition, hasCondition = matchField(pod, inCondition, c.Reason, c.Message, at)
+			byCondition, hasCondition = matchStatusField(pod, inCondition, c.Reason, c.Message, at)
 		}
 	}
 	// The kubelet's condition has one reason for all of its causes, so status.reason says more.
 	if byControlPlane := hasCondition && byCondition.Actor != Kubelet; byControlPlane || !terminated {
 		return byCondition, hasCondition
 	}
-	if byReason, ok := matchField(pod, inStatus, pod.Status.Reason, pod.Status.Message, at); ok {
+	if byReason, ok := matchStatusField(pod, inStatus, pod.Status.Reason, pod.Status.Message, at); ok {
 		return byReason, true
 	}
 	return byCondition, hasCondition
 }
 
-func matchField(pod *corev1.Pod, field, reason, message string, at metav1.Time) (Sign, bool) {
+// matchStatusField looks up the reason and message of a pod's status field in the table, as if they were an event at the given time.
+func matchStatusField(pod *corev1.Pod, field, reason, message string, at metav1.Time) (Sign, bool) {
 	if reason == "" {
 		return Sign{}, false
 	}
@@ -53,8 +54,8 @@ func matchField(pod *corev1.Pod, field, reason, message string, at metav1.Time) 
 	return s, ok
 }
 
-// lastExit is when the last of a pod's containers terminated, or zero.
-func lastExit(pod *corev1.Pod) (at metav1.Time) {
+// lastExitTime returns the time at which the last of a pod's containers terminated, or the zero time.
+func lastExitTime(pod *corev1.Pod) (at metav1.Time) {
 	for _, container := range pod.Status.ContainerStatuses {
 		if end := container.State.Terminated; end != nil && at.Before(&end.FinishedAt) {
 			at = end.FinishedAt
@@ -63,8 +64,8 @@ func lastExit(pod *corev1.Pod) (at metav1.Time) {
 	return at
 }
 
-// OfMetricReason returns the row for a label reason of kube-state-metrics, which is a status.reason or the reason of a DisruptionTarget
-// condition. Some stores do not keep the case of labels.
+// OfMetricReason returns the row for the "reason" label of kube-state-metrics, which is a status.reason or the reason of a DisruptionTarget
+// condition. It ignores case, because some metric stores do not preserve it.
 func OfMetricReason(reason string) (*Row, bool) {
 	isReason := func(word string) bool { return strings.EqualFold(word, reason) }
 	// Backward, because the last row of a reason is the one for any message.

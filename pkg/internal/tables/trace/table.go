@@ -247,7 +247,7 @@ var taints = []Taint{
 	{"node.kubernetes.io/not-ready", "", Fails, "", NodeLost, inController + "nodelifecycle/node_lifecycle_controller.go"},
 }
 
-// OfTaint returns what a taint shows, or false. Of several taints, the one with the lowest rank says most.
+// OfTaint returns what a node taint indicates about a removal. Among several taints, the one with the lowest rank is the most specific.
 func OfTaint(key, value string) (t Taint, rank int, ok bool) {
 	rank = slices.IndexFunc(taints, func(t Taint) bool { return t.key == key && (t.value == "" || t.value == value) })
 	if rank < 0 {

@@ -96,16 +96,17 @@ func Of(e *corev1.Event) (Sign, bool) {
 	return match(e.InvolvedObject.Kind, e)
 }
 
-// match returns the sign of the first row that fits an event. kind is that of its object, or a part of a pod's status.
+// match returns the sign for the first table row that matches an event. kind is the kind of the event's object, or the name of a pod status
+// field.
 func match(kind string, e *corev1.Event) (Sign, bool) {
 	component := cmp.Or(e.Source.Component, e.ReportingController)
 	for i := range table {
 		row := &table[i]
-		if !slices.Contains(row.Kinds, kind) || !isAmong(e.Reason, row.Reasons) || !isAmong(e.Action, row.Action) || !isAmong(component, row.Component) {
+		if !slices.Contains(row.Kinds, kind) || !matchesWordList(e.Reason, row.Reasons) || !matchesWordList(e.Action, row.Action) || !matchesWordList(component, row.Component) {
 			continue
 		}
 		s := Sign{Row: row, Event: e, Cause: row.Cause, Detail: row.detail}
-		if row.message != nil && !s.readMessage() {
+		if row.message != nil && !s.parseMessage() {
 			continue
 		}
 		if onNode := component == "kubelet" || row.Actor == TerminationHandler; onNode {
@@ -116,8 +117,8 @@ func match(kind string, e *corev1.Event) (Sign, bool) {
 	return Sign{}, false
 }
 
-// isAmong reports whether a list of words has the value. An empty list has all.
-func isAmong(value, words string) bool {
+// matchesWordList reports whether value is in a space-separated list of words. An empty list matches any value.
+func matchesWordList(value, words string) bool {
 	for word := range strings.FieldsSeq(words) {
 		if word == value {
 			return true
@@ -126,7 +127,8 @@ func isAmong(value, words string) bool {
 	return words == ""
 }
 
-func (s *Sign) readMessage() bool {
+// parseMessage reports whether the event's message matches the row's pattern, and copies the named groups into the sign's fields.
+func (s *Sign) parseMessage() bool {
 	pattern := s.message()
 	groups := pattern.FindStringSubmatch(s.Event.Message)
 	fields := map[string]*string{"pod": &s.Pod, "node": &s.Node, "set": &s.Set, "kind": &s.Kind, "name": &s.Name, "from": &s.From, "size": &s.Size, "detail": &s.Detail}
@@ -135,7 +137,7 @@ func (s *Sign) readMessage() bool {
 		case name == "" || text == "":
 			continue
 		case name == "cause":
-			s.Cause = cmp.Or(Voluntary(text), s.Cause)
+			s.Cause = cmp.Or(DisruptionReason(text), s.Cause)
 		default:
 			*fields[name] = text
 		}
@@ -143,16 +145,16 @@ func (s *Sign) readMessage() bool {
 	return groups != nil
 }
 
-// Voluntary is the cause that Karpenter states for a disruption, or "" for any other text.
-func Voluntary(text string) report.Reason {
+// DisruptionReason returns text as a reason if it is one of Karpenter's disruption reasons, and otherwise "".
+func DisruptionReason(text string) report.Reason {
 	if cause := report.Reason(text); slices.Contains([]report.Reason{Underutilized, Empty, Drifted, Unhealthy}, cause) {
 		return cause
 	}
 	return ""
 }
 
-// Names returns the kind and name of the pod or workload that the event's message names. The name is "" if it names none.
-func (s Sign) Names() (kind, name string) {
+// ReferencedObject returns the kind and name of the pod or workload that the event's message names. The name is "" if it names none.
+func (s Sign) ReferencedObject() (kind, name string) {
 	switch {
 	case s.Pod != "":
 		return "Pod", s.Pod
@@ -181,7 +183,7 @@ func (s Sign) PodName() string {
 	return s.Pod
 }
 
-// Frequent are the reasons of the most frequent events that match no row, which a list can leave out.
-func Frequent() []string {
+// FrequentUnrelatedReasons returns the reasons of the most frequent events that match no row, so that a list request can exclude them.
+func FrequentUnrelatedReasons() []string {
 	return []string{"Pulling", "Pulled", "Created", "Started", "Unhealthy", "BackOff", "FailedScheduling", "Nominated", "Unconsolidatable", "DisruptionBlocked"}
 }

@@ -11,7 +11,7 @@ func TestEveryRowHasASource(t *testing.T) {
 		if row.Source == "" || row.Role == 0 || len(row.Kinds) == 0 {
 			t.Errorf("%+v", row)
 		}
-		if slices.ContainsFunc(strings.Fields(row.Reasons), func(reason string) bool { return slices.Contains(Frequent(), reason) }) {
+		if slices.ContainsFunc(strings.Fields(row.Reasons), func(reason string) bool { return slices.Contains(FrequentUnrelatedReasons(), reason) }) {
 			t.Errorf("the collector leaves out %s", row.Reasons)
 		}
 		if row.message == nil {

@@ -22,8 +22,8 @@ import (
 type Writer struct {
 	out  *bufio.Writer
 	open []Element
-	// verbatim is how many of the open elements keep blanks, where no line may be added.
-	verbatim int
+	// preDepth is the number of open <pre> elements, inside which no line break may be added.
+	preDepth int
 }
 
 // copyButtons adds a button to each command. Where it does not run, a click on a command still selects it.
@@ -37,7 +37,7 @@ func policy() string {
 	return "default-src 'none'; script-src 'sha256-" + base64.StdEncoding.EncodeToString(digest[:]) + "'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'"
 }
 
-// New begins a document with its title and style sheet. The sheet is the program's own.
+// New returns a Writer that has written the head of an HTML document. sheet is not escaped, so it must not come from input.
 func New(w io.Writer, title string, sheet Sheet) *Writer {
 	out := &Writer{out: bufio.NewWriterSize(w, 1<<16)}
 	out.raw("<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n" +
@@ -53,9 +53,9 @@ func New(w io.Writer, title string, sheet Sheet) *Writer {
 // Sheet is a style sheet. Only an untyped constant or embedded text is to become one.
 type Sheet string
 
-// Open begins an element, which Shut ends.
+// Open writes the start tag of an element, and remembers the element until it is closed.
 func (w *Writer) Open(e Element, attributes ...Attribute) {
-	if !e.inline() && w.verbatim == 0 {
+	if !e.inline() && w.preDepth == 0 {
 		w.raw("\n")
 	}
 	w.raw("<" + e.name())
@@ -67,11 +67,11 @@ func (w *Writer) Open(e Element, attributes ...Attribute) {
 	w.raw(">")
 	w.open = append(w.open, e)
 	if e == Pre {
-		w.verbatim++
+		w.preDepth++
 	}
 }
 
-// Shut ends the element that was begun last.
+// Shut writes the end tag of the innermost open element.
 func (w *Writer) Shut() {
 	if len(w.open) == 0 {
 		return
@@ -79,12 +79,12 @@ func (w *Writer) Shut() {
 	e := w.open[len(w.open)-1]
 	w.open = w.open[:len(w.open)-1]
 	if e == Pre {
-		w.verbatim--
+		w.preDepth--
 	}
 	w.raw("</" + e.name() + ">")
 }
 
-// Put is an element that holds a text alone.
+// Put writes a complete element that contains only text.
 func (w *Writer) Put(e Element, text string, attributes ...Attribute) {
 	w.Open(e, attributes...)
 	w.Text(text)
@@ -95,7 +95,7 @@ func (w *Writer) Put(e Element, text string, attributes ...Attribute) {
 // a terminal, or hides, is shown as [render.Escape] does.
 func (w *Writer) Text(text string) { w.raw(escape(text)) }
 
-// Lines writes text that has lines of its own into an element that keeps them.
+// Lines writes escaped text and keeps its line breaks, for use inside a <pre> element.
 func (w *Writer) Lines(text string) {
 	for i, line := range strings.Split(strings.TrimRight(text, "\n"), "\n") {
 		if i > 0 {
@@ -105,10 +105,10 @@ func (w *Writer) Lines(text string) {
 	}
 }
 
-// Attachment is a link that saves a gzip archive, which the document itself holds.
+// Attachment writes a download link that embeds a gzip archive as a base64 data URL.
 func (w *Writer) Attachment(name, text string, archive []byte) {
 	w.raw(`<a class="attachment" download="` + escape(name) + `" href="` + snapshot.PageLink)
-	writer := base64.NewEncoder(base64.StdEncoding, &lines{out: w.out})
+	writer := base64.NewEncoder(base64.StdEncoding, &lineWrapper{out: w.out})
 	_, _ = writer.Write(archive) // the buffer keeps its first error
 	_ = writer.Close()
 	w.raw(`">`)
@@ -116,20 +116,20 @@ func (w *Writer) Attachment(name, text string, archive []byte) {
 	w.raw("</a>")
 }
 
-// lines wraps base64 at a length that mail and editors accept. Browsers ignore line breaks in a URL.
-type lines struct {
-	out *bufio.Writer
-	at  int
+// lineWrapper wraps base64 at a length that mail and editors accept. Browsers ignore line breaks in a URL.
+type lineWrapper struct {
+	out    *bufio.Writer
+	column int
 }
 
-func (l *lines) Write(data []byte) (int, error) {
+func (l *lineWrapper) Write(data []byte) (int, error) {
 	const maxLineBytes = 900
 	for _, c := range data {
-		if l.at == maxLineBytes {
-			l.at = 0
+		if l.column == maxLineBytes {
+			l.column = 0
 			_ = l.out.WriteByte('\n')
 		}
-		l.at++
+		l.column++
 		if err := l.out.WriteByte(c); err != nil {
 			return 0, err
 		}
@@ -137,7 +137,7 @@ func (l *lines) Write(data []byte) (int, error) {
 	return len(data), nil
 }
 
-// Close ends what is open, and the document.
+// Close closes all open elements, ends the document, and flushes it.
 func (w *Writer) Close() error {
 	for len(w.open) > 0 {
 		w.Shut()

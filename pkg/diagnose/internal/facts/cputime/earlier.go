@@ -16,9 +16,9 @@ func measureRecordedRun(pod *facts.Pod, container facts.Container) (Measurement,
 	if !ok || !run.End.Failed() {
 		return Measurement{}, false
 	}
-	outlived := container.Running() && pod.At.Sub(container.Status.State.Running.StartedAt.Time) > 2*run.Lasted()
+	outlivesFailedRun := container.Running() && pod.At.Sub(container.Status.State.Running.StartedAt.Time) > 2*run.Lasted()
 	counters, wall, counted := run.LastCPUCounters()
-	if outlived || !counted || counters.Periods < cgroup.LeastPeriods {
+	if outlivesFailedRun || !counted || counters.Periods < cgroup.LeastPeriods {
 		return Measurement{}, false
 	}
 	limit := cgroup.CPUMax{Quota: run.QuotaUsec, Period: run.PeriodUsec}
@@ -59,7 +59,7 @@ func inferThrottlingFromPodUsage(pod *facts.Pod, container facts.Container) (Mea
 	runSeconds, known := totalRunSeconds(pod, container)
 	used, measured := podCounterWithoutOthers(pod, container, usageUsec)
 	busy, _ := podCounterWithoutOthers(pod, container, busyUsec)
-	if waits := float64(busy-min(busy, used)) / 1e6; !known || !measured || waits < busyShare*runSeconds {
+	if waitSeconds := float64(busy-min(busy, used)) / 1e6; !known || !measured || waitSeconds < busyShare*runSeconds {
 		return Measurement{}, false
 	}
 	meaning := fmt.Sprintf("µs that the pod used without its other containers, in about %s of runs; it waited for %d µs more", time.Duration(min(runSeconds, 1e9))*time.Second, busy-used)

@@ -17,9 +17,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// mostActive is the largest plausible ratio of the summed CFS periods to the sample's duration. It exceeds 1 because the files of a sample
+// maxActiveShare is the largest plausible ratio of the summed CFS periods to the sample's duration. It exceeds 1 because the files of a sample
 // are read one after the other.
-const mostActive = 1.5
+const maxActiveShare = 1.5
 
 // Level is the CPU controller of a container's cgroup or of one of its ancestors: its quota, and its counters between the two samples, or
 // since the cgroup was created if there is only one reading.
@@ -30,15 +30,15 @@ type Level struct {
 
 	Max    cgroup.CPUMax
 	MaxErr error
-	// Assumed: cpu.max was not read, and Max is derived from the spec.
-	Assumed bool
-	Stat    cgroup.CPUStat // the latest reading
+	// MaxFromSpec is true if cpu.max was not read, and Max is derived from the spec.
+	MaxFromSpec bool
+	Stat        cgroup.CPUStat // the latest reading
 	// StatErr says why there is none.
 	StatErr error
 
-	// Between are the two readings from which Rate is computed.
-	Between facts.Readings
-	Rate    cgroup.Throttle
+	// Readings are the two readings from which Rate is computed.
+	Readings facts.Readings
+	Rate     cgroup.Throttle
 	// RateErr says why there is no rate: ErrNoSample, cgroup.ErrCounterReset, …
 	RateErr error
 
@@ -51,7 +51,7 @@ type Level struct {
 var ErrNoSample = errors.New("no second sample")
 
 // HasQuota reports whether the cgroup has a CPU quota, either read from cpu.max or derived from the pod spec.
-func (l *Level) HasQuota() bool { return (l.MaxErr == nil || l.Assumed) && !l.Max.Max }
+func (l *Level) HasQuota() bool { return (l.MaxErr == nil || l.MaxFromSpec) && !l.Max.Max }
 
 // Measure returns the cgroup's throttling between two readings. It returns the lifetime totals if there is only one reading, or if the
 // readings fell between two bursts of throttling. The result has no counters if the readings contradict each other.
@@ -63,8 +63,8 @@ func (l *Level) Measure() Measurement {
 		return l.newMeasurement(Lifetime, cgroup.Throttle{})
 	}
 	m := l.newMeasurement(Sample, l.Rate)
-	if m.Periods >= cgroup.SurePeriods && !l.Assumed {
-		m.Ceiling = report.Proven
+	if m.Periods >= cgroup.SurePeriods && !l.MaxFromSpec {
+		m.MaxConfidence = report.Proven
 	}
 	return m
 }
@@ -72,13 +72,13 @@ func (l *Level) Measure() Measurement {
 // MeasureLifetime returns the cgroup's throttling since it was created.
 func (l *Level) MeasureLifetime() Measurement {
 	m := l.newMeasurement(Lifetime, l.Lifetime)
-	m.Stopped = m.Throttled > 0 && l.noRecentWait()
+	m.ThrottlingEnded = m.Throttled > 0 && l.noRecentWait()
 	return m
 }
 
 // newMeasurement returns a Measurement of this cgroup with the given counters, and with Likely as its highest confidence.
 func (l *Level) newMeasurement(w Window, t cgroup.Throttle) Measurement {
-	return Measurement{Throttle: t, Max: l.Max, Window: w, Ceiling: report.Likely, Level: l, Evidence: func() []report.Evidence { return l.counterEvidence(t, w == Sample) }}
+	return Measurement{Throttle: t, Max: l.Max, Window: w, MaxConfidence: report.Likely, Level: l, Evidence: func() []report.Evidence { return l.counterEvidence(t, w == Sample) }}
 }
 
 // uptime returns how long the cgroup's container has been running, or 0 if that is unknown.
@@ -136,7 +136,7 @@ func ReadLevel(n *facts.Node, kind cgroup.Level, name string, g cgroup.Group, ex
 		n.Gaps.AddError(n.FilePath(g.File("cpu.max")), l.MaxErr, "the effective CPU limit of "+string(kind)+" "+name, "")
 		if expectedValues != nil {
 			periods, _ := l.Stat.NrPeriods()
-			l.Max, l.Assumed = expectedCPUMax(expectedValues(), periods > 0)
+			l.Max, l.MaxFromSpec = expectedCPUMax(expectedValues(), periods > 0)
 		}
 	}
 	if l.StatErr != nil {
@@ -155,17 +155,17 @@ func ReadLevel(n *facts.Node, kind cgroup.Level, name string, g cgroup.Group, ex
 		period = l.Max.Period
 	}
 	latest := l.Stat.Counters()
-	if life, err := cgroup.Lifetime(latest, quota, period); err == nil {
-		l.Lifetime = life
+	if lifetime, err := cgroup.Lifetime(latest, quota, period); err == nil {
+		l.Lifetime = lifetime
 	}
 	l.RateErr = ErrNoSample
 	var hasTwoReadings bool
-	l.Between, hasTwoReadings = n.ReadingsOf(g.Path)
+	l.Readings, hasTwoReadings = n.ReadingsOf(g.Path)
 	if !hasTwoReadings {
 		recordMissingReading(n, l)
 		return l
 	}
-	if l.Between.Kubelet != nil {
+	if l.Readings.Kubelet != nil {
 		setRateFromKubeletReading(n, l, latest, quota, period)
 		return l
 	}
@@ -180,7 +180,7 @@ func ReadLevel(n *facts.Node, kind cgroup.Level, name string, g cgroup.Group, ex
 	if err != nil {
 		return l
 	}
-	l.Rate, l.RateErr = cgroup.Throttling(before.Counters(), after.Counters(), l.Between.Usec, quota, period)
+	l.Rate, l.RateErr = cgroup.Throttling(before.Counters(), after.Counters(), l.Readings.Usec, quota, period)
 	if l.RateErr == nil && l.maxChanged(n) {
 		l.RateErr = errMaxChanged
 	}
@@ -191,8 +191,8 @@ func ReadLevel(n *facts.Node, kind cgroup.Level, name string, g cgroup.Group, ex
 
 // validateRate sets RateErr if more CFS periods were counted than fit between the two readings.
 func (l *Level) validateRate() {
-	if l.RateErr == nil && l.Rate.ActiveShare > mostActive && l.Rate.Periods >= cgroup.LeastPeriods {
-		l.RateErr = fmt.Errorf("%s of %s do not fit into %s", check.Plural(l.Rate.Periods, "period"), check.Usec(float64(l.Max.Period)), check.Usec(float64(l.Between.Usec)))
+	if l.RateErr == nil && l.Rate.ActiveShare > maxActiveShare && l.Rate.Periods >= cgroup.LeastPeriods {
+		l.RateErr = fmt.Errorf("%s of %s do not fit into %s", check.Plural(l.Rate.Periods, "period"), check.Usec(float64(l.Max.Period)), check.Usec(float64(l.Readings.Usec)))
 	}
 }
 
@@ -211,8 +211,8 @@ func recordRateGap(n *facts.Node, l *Level) {
 // setRateFromKubeletReading sets l.Rate to the throttling between the counters of cpu.stat and the kubelet's cAdvisor reading. If that
 // fails, it marks the cgroup as read only once, so that its lifetime totals are used.
 func setRateFromKubeletReading(n *facts.Node, l *Level, current cgroup.CPUCounters, quota, period uint64) {
-	reported := l.Between.Kubelet.CPUStat()
-	reportedQuota, reportedPeriod, ok := l.Between.Kubelet.CPUMax()
+	reported := l.Readings.Kubelet.CPUStat()
+	reportedQuota, reportedPeriod, ok := l.Readings.Kubelet.CPUMax()
 	if !reported.HasBandwidth && quota == 0 && reportedQuota == 0 {
 		// Without a quota the kubelet reports no period counters, and they do not advance.
 		reported.Periods = current.Periods
@@ -220,15 +220,15 @@ func setRateFromKubeletReading(n *facts.Node, l *Level, current cgroup.CPUCounte
 		reported.ThrottledUsec = current.ThrottledUsec
 		reported.HasBandwidth = current.HasBandwidth
 	}
-	if l.Between.Later {
+	if l.Readings.Later {
 		reported, current = current, reported
 	}
-	l.Rate, l.RateErr = cgroup.Throttling(reported, current, l.Between.Usec, quota, period)
+	l.Rate, l.RateErr = cgroup.Throttling(reported, current, l.Readings.Usec, quota, period)
 	maxDiffers := reportedQuota != quota || (!l.Max.Max && reportedPeriod != period)
 	if ok && l.MaxErr == nil && l.Group.Path != "/" && maxDiffers {
 		l.RateErr = errMaxChanged
 	}
-	if l.RateErr == nil && resizedSince(n, cgroup.ParsePath(l.Group.Path).PodUID, l.Between.From) {
+	if l.RateErr == nil && resizedSince(n, cgroup.ParsePath(l.Group.Path).PodUID, l.Readings.From) {
 		l.RateErr = errMaxChanged // the kubelet reports the new limits with counters from before the resize
 	}
 	l.validateRate()
@@ -236,7 +236,7 @@ func setRateFromKubeletReading(n *facts.Node, l *Level, current cgroup.CPUCounte
 	if l.RateErr != nil {
 		l.Rate = cgroup.Throttle{}
 		l.RateErr = ErrNoSample
-		l.Between = facts.Readings{}
+		l.Readings = facts.Readings{}
 	}
 }
 
@@ -321,11 +321,11 @@ func (l *Level) counterEvidence(t cgroup.Throttle, sampled bool) []report.Eviden
 	addCounter := func(key string, delta uint64, total string, what, series string) {
 		means := what + " since the cgroup was created"
 		if sampled {
-			means = fmt.Sprintf("+%d in %s: %s", delta, l.Between.Name(), what)
+			means = fmt.Sprintf("+%d in %s: %s", delta, l.Readings.Name(), what)
 		}
 		out = append(out, n.FileEvidence(l.Group.File("cpu.stat"), key, total, means))
 		if sampled {
-			out = append(out, l.Between.Evidence(series)...)
+			out = append(out, l.Readings.Evidence(series)...)
 		}
 	}
 	if v, ok := l.Stat.NrThrottled(); ok {

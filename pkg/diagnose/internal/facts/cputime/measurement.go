@@ -20,12 +20,12 @@ const (
 	ThrottledShare = 0.01
 	// FrequentShare of the periods is significant however short the stalls are.
 	FrequentShare = 0.05
-	// ReachesQuota is the usage of the quota from which demand is steady, not bursty.
-	ReachesQuota = 0.95
-	// BeyondQuota is the multiple of the limit that usage cannot reach under a quota, even with imprecise readings.
-	BeyondQuota = 1.5
-	// BeyondStartup is more throttling than the start of a container explains.
-	BeyondStartup = 10 * time.Minute
+	// AtQuotaShare is the usage of the quota from which demand is steady, not bursty.
+	AtQuotaShare = 0.95
+	// ImpossibleQuotaShare is the multiple of the limit that usage cannot reach under a quota, even with imprecise readings.
+	ImpossibleQuotaShare = 1.5
+	// MaxStartupThrottling is the throttled time from which the start of a container cannot explain it.
+	MaxStartupThrottling = 10 * time.Minute
 )
 
 // Window is the time that a measurement covers.
@@ -53,10 +53,10 @@ type Measurement struct {
 	// Max has no period if the quota is unknown.
 	Max    cgroup.CPUMax
 	Window Window
-	// Ceiling is the highest confidence that the source and the number of periods support.
-	Ceiling report.Confidence
-	// Stopped means that the counters are totals, and newer data show that the throttling is over.
-	Stopped bool
+	// MaxConfidence is the highest confidence that the source and the number of periods support.
+	MaxConfidence report.Confidence
+	// ThrottlingEnded means that the counters are totals, and newer data show that the throttling is over.
+	ThrottlingEnded bool
 	// Evidence quotes the source. It is a function because top never needs it.
 	Evidence func() []report.Evidence
 
@@ -69,7 +69,7 @@ type Measurement struct {
 // NewMeasurement builds a throttling measurement from the increase of CPU counters during elapsed, or from their totals if elapsed is 0.
 // The result has no counters if they contradict each other.
 func NewMeasurement(w Window, counters cgroup.CPUCounters, elapsed time.Duration, limit cgroup.CPUMax, evidence ...report.Evidence) Measurement {
-	m := Measurement{Max: limit, Window: w, Ceiling: report.Likely, Evidence: func() []report.Evidence { return slices.Clone(evidence) }}
+	m := Measurement{Max: limit, Window: w, MaxConfidence: report.Likely, Evidence: func() []report.Evidence { return slices.Clone(evidence) }}
 	if elapsed > 0 {
 		zero := cgroup.CPUCounters{HasBandwidth: counters.HasBandwidth, HasUsage: counters.HasUsage}
 		m.Throttle, _ = cgroup.Throttling(zero, counters, uint64(elapsed.Microseconds()), limit.Quota, limit.Period)
@@ -122,9 +122,9 @@ func (m Measurement) Conclusive() bool { return m.Periods >= cgroup.LeastPeriods
 // IsThrottled reports whether the measurement shows enough throttling to report. Without throttling counters, usage at the limit suffices.
 func (m Measurement) IsThrottled() bool {
 	if m.HasOnlyUsage() {
-		return m.UsedOfQuota >= ReachesQuota && m.UsedOfQuota < BeyondQuota
+		return m.UsedOfQuota >= AtQuotaShare && m.UsedOfQuota < ImpossibleQuotaShare
 	}
-	return m.Conclusive() && IsSignificantThrottling(m.Throttle) && !m.Stopped
+	return m.Conclusive() && IsSignificantThrottling(m.Throttle) && !m.ThrottlingEnded
 }
 
 // IsSignificantThrottling reports whether throttling matters: at least 5% of the periods are throttled, or at least 1% with stalls that
@@ -143,11 +143,11 @@ func (m Measurement) Intermittent() bool {
 }
 
 // AtLimit reports whether usage reaches the quota in the periods in which the container ran.
-func (m Measurement) AtLimit() bool { return m.HasUsage && m.UsedOfQuota >= ReachesQuota }
+func (m Measurement) AtLimit() bool { return m.HasUsage && m.UsedOfQuota >= AtQuotaShare }
 
 // Steady reports whether the container's CPU demand is continuously at its quota, rather than bursty.
 func (m Measurement) Steady() bool {
-	return !m.Intermittent() && (m.AtLimit() || m.Ratio >= ReachesQuota)
+	return !m.Intermittent() && (m.AtLimit() || m.Ratio >= AtQuotaShare)
 }
 
 // Reason classifies throttling as sustained, which can make probes fail, or occasional. It is empty if only recent usage is known.

@@ -20,8 +20,8 @@ const (
 	Recurs
 )
 
-// leastWait is the share of time below which an average of PSI is noise.
-const leastWait = 0.001
+// minWaitShare is the share of time below which an average of PSI is noise.
+const minWaitShare = 0.001
 
 // Recurrence uses PSI to decide whether throttling that appears in a container's lifetime counters, but not between the two latest
 // readings, still recurs.
@@ -29,8 +29,8 @@ func (l *Level) Recurrence() Recurrence {
 	if !l.throttledOnlyBeforeSample() || l.noRecentWait() {
 		return Over
 	}
-	life := l.Lifetime
-	beyondStartup := l.throttledTime() >= BeyondStartup
+	lifetime := l.Lifetime
+	beyondStartup := l.throttledTime() >= MaxStartupThrottling
 	p, err := l.Group.Pressure("cpu")
 	if hasPSI := err == nil && p.Some != nil && p.Some.Total > 0; !hasPSI || l.uptime() <= 0 {
 		switch idle := l.Rate.Periods < cgroup.LeastPeriods; {
@@ -42,12 +42,12 @@ func (l *Level) Recurrence() Recurrence {
 		return Undecided
 	}
 	waited := time.Duration(min(p.Some.Total, math.MaxInt64/1000)) * time.Microsecond
-	byQuota := life.ThrottledUsec >= p.Some.Total/2
+	mostlyWaitedForQuota := lifetime.ThrottledUsec >= p.Some.Total/2
 	lifetimeWaitShare := waited.Seconds() / l.uptime().Seconds()
 	recentWaitShare, _ := l.RecentWaitShare()
 	// The closer the recent wait is to the lifetime average, the more likely the throttling continues.
 	switch {
-	case byQuota && beyondStartup && recentWaitShare >= 0.25*lifetimeWaitShare, byQuota && l.recentWaitMatchesLifetime(p.Some, lifetimeWaitShare):
+	case mostlyWaitedForQuota && beyondStartup && recentWaitShare >= 0.25*lifetimeWaitShare, mostlyWaitedForQuota && l.recentWaitMatchesLifetime(p.Some, lifetimeWaitShare):
 		return Recurs
 	case l.throttledTime() < waited/4: // most waiting has another cause
 		return Over
@@ -65,10 +65,10 @@ func (l *Level) throttledOnlyBeforeSample() bool {
 	if l.Rate.Periods >= cgroup.LeastPeriods && IsSignificantThrottling(l.Rate) {
 		return false
 	}
-	life := l.Lifetime
+	lifetime := l.Lifetime
 	// A throttled period spends about one quota. With less usage than that, the periods were counted before the limit was raised.
-	sameQuota := float64(life.UsageUsec) >= 0.8*float64(life.Throttled)*float64(l.Max.Quota)
-	return IsSignificantThrottling(life) && sameQuota && !resizedSince(l.node, cgroup.ParsePath(l.Group.Path).PodUID, time.Time{})
+	sameQuota := float64(lifetime.UsageUsec) >= 0.8*float64(lifetime.Throttled)*float64(l.Max.Quota)
+	return IsSignificantThrottling(lifetime) && sameQuota && !resizedSince(l.node, cgroup.ParsePath(l.Group.Path).PodUID, time.Time{})
 }
 
 // throttledTime returns the combined length of all CFS periods in which the cgroup was throttled since its creation.
@@ -100,17 +100,17 @@ func (l *Level) RecentWaitShare() (share float64, window time.Duration) {
 		return 0, 0
 	}
 	// Startup is throttled in most of its periods, which bounds its length. Assume that all waiting happened at its end.
-	startupSeconds := min(10+1.5*l.throttledTime().Seconds(), BeyondStartup.Seconds())
+	startupSeconds := min(10+1.5*l.throttledTime().Seconds(), MaxStartupThrottling.Seconds())
 	for _, average := range []struct {
 		percent float64
 		window  time.Duration
 	}{{p.Some.Avg60, time.Minute}, {p.Some.Avg300, 5 * time.Minute}} {
-		w := average.window.Seconds()
+		windowSeconds := average.window.Seconds()
 		current := average.percent / 100
-		fromStart := min(float64(p.Some.Total)/1e6/w, 1) * math.Exp(-max(age-startupSeconds, 0)/w)
-		filled := 1 - math.Exp(-age/w) // a PSI average starts at 0, so it is too low in a young container
-		if current >= leastWait && current > fromStart && current/filled > share {
-			share = min(current/filled, 1)
+		explainedByStartup := min(float64(p.Some.Total)/1e6/windowSeconds, 1) * math.Exp(-max(age-startupSeconds, 0)/windowSeconds)
+		warmUp := 1 - math.Exp(-age/windowSeconds) // a PSI average starts at 0, so it is too low in a young container
+		if current >= minWaitShare && current > explainedByStartup && current/warmUp > share {
+			share = min(current/warmUp, 1)
 			window = average.window
 		}
 	}

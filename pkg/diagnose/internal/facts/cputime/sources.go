@@ -76,11 +76,11 @@ func measureLifetimeCounters(pod *facts.Pod, container facts.Container) (Measure
 	}
 	m := all[i].Measurement
 	if m.Limited() && m.Conclusive() && !pod.OwnsCPUs(pod.UID, container.Name) {
-		pod.Gaps.AddText("nodes/"+pod.Node.Name+"/samples", "the counters were read only once", "whether containers are throttled now", all[i].secondReading)
+		pod.Gaps.AddText("nodes/"+pod.Node.Name+"/samples", "the counters were read only once", "whether containers are throttled now", all[i].secondReadingAdvice)
 	}
 	const idleShare = 0.1 // of the limit
 	used, _, known := inuse.CPUUsageOf(pod, container)
-	m.Stopped = known && used < idleShare*m.LimitCPUs()
+	m.ThrottlingEnded = known && used < idleShare*m.LimitCPUs()
 	return m, m.HasBandwidth || m.Max.Max
 }
 
@@ -90,9 +90,9 @@ func measureEarlierRuns(pod *facts.Pod, container facts.Container) (Measurement,
 	if pod.GroupsErr != nil || len(pod.Containers()) != 1 || !wasSampledBetweenRuns(pod, container) {
 		return Measurement{}, false
 	}
-	m := Shared(pod)[0].MeasureLifetime()
+	m := PodAndAncestorLevels(pod)[0].MeasureLifetime()
 	m.Window = EarlierRuns
-	m.Stopped = false
+	m.ThrottlingEnded = false
 	return m, m.Periods >= cgroup.SurePeriods
 }
 
@@ -155,10 +155,10 @@ func MeasureKubeletCounters(p kubeletstats.Pair) Measurement {
 		limit = cgroup.CPUMax{Quota: quota, Period: period}
 	}
 	last := p.Last
-	if seconds, two := p.Seconds(); two {
-		counters := p.Before
-		grown := CountersFromCadvisor(last.Periods-counters.Periods, last.Throttled-counters.Throttled, last.ThrottledSeconds-counters.ThrottledSeconds, last.CPU-counters.CPU)
-		if m := NewMeasurement(Sample, grown, time.Duration(seconds*float64(time.Second)), limit); m.HasBandwidth {
+	if seconds, hasTwoReadings := p.Seconds(); hasTwoReadings {
+		before := p.Before
+		increase := CountersFromCadvisor(last.Periods-before.Periods, last.Throttled-before.Throttled, last.ThrottledSeconds-before.ThrottledSeconds, last.CPU-before.CPU)
+		if m := NewMeasurement(Sample, increase, time.Duration(seconds*float64(time.Second)), limit); m.HasBandwidth {
 			return m
 		}
 	}

@@ -92,8 +92,8 @@ func totalRunSeconds(pod *facts.Pod, container facts.Container) (float64, bool) 
 func podCounterWithoutOthers(pod *facts.Pod, container facts.Container, counter func(cgroup.Group) (uint64, bool)) (uint64, bool) {
 	total, ok := counter(pod.Groups.Pod)
 	for _, other := range Containers(pod) {
-		if theirs, known := counter(other.OwnLevel().Group); other.Name != container.Name {
-			total -= min(total, theirs)
+		if otherValue, known := counter(other.OwnLevel().Group); other.Name != container.Name {
+			total -= min(total, otherValue)
 			ok = ok && known
 		}
 	}

@@ -63,9 +63,9 @@ func ThrottledByParent(pod *facts.Pod, container Container) (facts.Answer, []rep
 }
 
 // PodQuotaMirrorsContainer reports whether the pod's cgroup has the same CPU quota as the container's, and no other container runs.
-func PodQuotaMirrorsContainer(podFacts *facts.Pod, own, pod *Level) bool {
-	sameQuota := own.HasQuota() && pod.HasQuota() && own.Max == pod.Max
-	if pod.Kind != cgroup.Pod || !sameQuota {
+func PodQuotaMirrorsContainer(podFacts *facts.Pod, containerLevel, podLevel *Level) bool {
+	sameQuota := containerLevel.HasQuota() && podLevel.HasQuota() && containerLevel.Max == podLevel.Max
+	if podLevel.Kind != cgroup.Pod || !sameQuota {
 		return false
 	}
 	running := 0

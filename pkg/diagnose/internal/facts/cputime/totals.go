@@ -18,8 +18,8 @@ type Total struct {
 	Measurement
 	// Pod is the pod's cgroup, nil if it was not read.
 	Pod *Measurement
-	// secondReading is what would turn the totals into a rate.
-	secondReading string
+	// secondReadingAdvice is what would turn the totals into a rate.
+	secondReadingAdvice string
 }
 
 // Totals are the counters to use if the cgroup v2 files were not read.
@@ -46,14 +46,14 @@ func kubeletTotals(podFacts *facts.Pod) []Total {
 	var pod *Measurement
 	byID := map[string]kubeletstats.Counters{}
 	for _, path := range slices.Sorted(maps.Keys(groups)) {
-		switch at := cgroup.ParsePath(path); {
-		case at.PodUID != podFacts.UID || at.Nested != "":
+		switch parsed := cgroup.ParsePath(path); {
+		case parsed.PodUID != podFacts.UID || parsed.Nested != "":
 			continue
-		case at.Level == cgroup.Pod:
+		case parsed.Level == cgroup.Pod:
 			m := MeasureKubeletCounters(kubeletstats.Pair{Last: groups[path]})
 			pod = &m
-		case at.Level == cgroup.Container:
-			byID[at.ContainerID] = groups[path]
+		case parsed.Level == cgroup.Container:
+			byID[parsed.ContainerID] = groups[path]
 		}
 	}
 	var out []Total
@@ -64,7 +64,7 @@ func kubeletTotals(podFacts *facts.Pod) []Total {
 		if counters, ok := byID[cgroup.ContainerID(container.Status.ContainerID)]; ok {
 			limit := MeasureKubeletCounters(kubeletstats.Pair{Last: counters}).Max
 			own := lifetimeMeasurement(podFacts, container, CountersFromCadvisor(counters.Periods, counters.Throttled, counters.ThrottledSeconds, counters.CPU), limit, kubeletEvidence(counters, limit.Period > 0))
-			out = append(out, Total{Measurement: own, Pod: pod, secondReading: "the debug pod, which takes two samples"})
+			out = append(out, Total{Measurement: own, Pod: pod, secondReadingAdvice: "the debug pod, which takes two samples"})
 		}
 	}
 	return out
@@ -129,7 +129,7 @@ var V1Totals = facts.MemoizePerPod(func(podFacts *facts.Pod) []Total {
 		}
 		if counters, limit, evidence := readCgroupV1CPU(podFacts, g); len(evidence) > 0 {
 			m := lifetimeMeasurement(podFacts, container, counters, limit, evidence)
-			out = append(out, Total{Measurement: m, Pod: pod, secondReading: "a second reading of cpu.stat, a few seconds later"})
+			out = append(out, Total{Measurement: m, Pod: pod, secondReadingAdvice: "a second reading of cpu.stat, a few seconds later"})
 		}
 	}
 	return out

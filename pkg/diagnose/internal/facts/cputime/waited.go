@@ -13,7 +13,7 @@ import (
 type Waited struct {
 	// Share is the part of the time in which a thread waited for a CPU that others used. Used is in CPUs.
 	Share, Used float64
-	Ran         time.Duration
+	RunTime     time.Duration
 	Evidence    []report.Evidence
 	Arithmetic  string
 }
@@ -32,7 +32,7 @@ func CPUStarvedAcrossRuns(pod *facts.Pod, container facts.Container) (Waited, bo
 	}
 	podCgroup := pod.Groups.Pod
 	var throttled uint64
-	if limited := !container.Resources.Limits.Cpu().IsZero() || Shared(pod)[0].HasQuota(); limited {
+	if limited := !container.Resources.Limits.Cpu().IsZero() || PodAndAncestorLevels(pod)[0].HasQuota(); limited {
 		// PSI also counts throttling. The counters of earlier runs are gone, so only high usage shows that the limit was the cause.
 		stat, _ := podCgroup.CPUStat()
 		throttled, _ = stat.ThrottledUsec()
@@ -41,9 +41,9 @@ func CPUStarvedAcrossRuns(pod *facts.Pod, container facts.Container) (Waited, bo
 			return Waited{}, false
 		}
 	}
-	w := Waited{Share: min(float64(waited-min(waited, throttled))/1e6/runSeconds, 1), Used: float64(used) / 1e6 / runSeconds, Ran: time.Duration(min(runSeconds, 1e9)) * time.Second}
+	w := Waited{Share: min(float64(waited-min(waited, throttled))/1e6/runSeconds, 1), Used: float64(used) / 1e6 / runSeconds, RunTime: time.Duration(min(runSeconds, 1e9)) * time.Second}
 	w.Evidence = []report.Evidence{
-		pod.FileEvidence(podCgroup.File("cpu.pressure"), "some total", fmt.Sprint(waited), fmt.Sprintf("µs in which the pod waited for a CPU, without its other containers, in about %s of runs", w.Ran)),
+		pod.FileEvidence(podCgroup.File("cpu.pressure"), "some total", fmt.Sprint(waited), fmt.Sprintf("µs in which the pod waited for a CPU, without its other containers, in about %s of runs", w.RunTime)),
 		pod.FileEvidence(podCgroup.File("cpu.stat"), "usage_usec", fmt.Sprint(used), "µs of CPU that it used in that time"),
 	}
 	w.Arithmetic = fmt.Sprintf("(%d µs waited − %d µs throttled) / %.0f s of runs = %.0f%%", waited, throttled, runSeconds, 100*w.Share)
@@ -51,14 +51,14 @@ func CPUStarvedAcrossRuns(pod *facts.Pod, container facts.Container) (Waited, bo
 	return w, IsStarved(w.Share, w.Used) && w.Used < w.Share
 }
 
-// IsStarved reports whether a container waits for a CPU so long that this can explain a failed probe. waited is a share of the time, and
-// used is in CPUs. A container with little work cannot wait most of the time, so its wait is also compared with the time that it runs.
-func IsStarved(waited, used float64) bool {
+// IsStarved reports whether a container waits for a CPU so long that this can explain a failed probe. waitShare is a fraction of the time.
+// A container with little work cannot wait most of the time, so a shorter wait also counts if it exceeds usedCPUs.
+func IsStarved(waitShare, usedCPUs float64) bool {
 	const (
 		mostOfTheTime = 0.5
 		often         = 0.25
 	)
-	return waited >= mostOfTheTime || (waited >= often && waited > used)
+	return waitShare >= mostOfTheTime || (waitShare >= often && waitShare > usedCPUs)
 }
 
 // waitedUsec returns the total time in which a thread of the cgroup waited for a CPU, from cpu.pressure.

@@ -15,12 +15,12 @@ import (
 func DeletedByControlPlane(pod *facts.Pod) bool {
 	r, ok := removals.OfPod(pod)
 	byCondition := r.Status != nil && r.Status.OfCondition() && r.Status.Actor != trace.Kubelet
-	byTaint := r.Own != nil && (r.Cause == trace.Tainted || r.Cause == trace.DeviceTainted)
+	byTaint := r.PodTrace != nil && (r.Cause == trace.Tainted || r.Cause == trace.DeviceTainted)
 	return ok && (byCondition || byTaint)
 }
 
-// Disruption returns the record of a pod that the control plane deletes, or that failed for the cause in its status.reason. It leaves
-// out the kubelet's evictions and a pod with a killed container, which other rules explain.
+// Disruption returns the removal record of a pod that the control plane is deleting, or that failed for the cause in its status.reason. It
+// returns false for the kubelet's evictions and for a pod with a killed container, which other rules explain.
 func Disruption(pod *facts.Pod) (removals.Record, bool) {
 	r, ok := removals.OfPod(pod)
 	if !ok || DeletedByControlPlane(pod) {

@@ -11,12 +11,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Stop is why a container was stopped, according to an event. Sure is true if the event belongs to its last run.
+// Stop is why a container was stopped, according to an event. Certain is true if the event belongs to its last run.
 type Stop struct {
 	Reason        report.Reason
 	ShortFix      string
 	Headline, Fix string
-	Sure          bool
+	Certain       bool
 	Event         report.Evidence
 }
 
@@ -35,7 +35,7 @@ func FindKubeletRestart(pod *facts.Pod, container facts.Container, end *corev1.C
 			explains = facts.LastSeen(e).Sub(end.FinishedAt.Time).Abs() < maxSandboxDelay
 		}
 		if explains {
-			return Stop{Reason: m.Reason, ShortFix: m.ShortFix, Headline: m.Headline, Fix: m.Fix, Sure: !sandbox, Event: facts.EventEvidence(e, m.Headline)}, true
+			return Stop{Reason: m.Reason, ShortFix: m.ShortFix, Headline: m.Headline, Fix: m.Fix, Certain: !sandbox, Event: facts.EventEvidence(e, m.Headline)}, true
 		}
 	}
 	return Stop{}, false

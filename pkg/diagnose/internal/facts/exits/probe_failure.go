@@ -50,13 +50,13 @@ func (p ProbeFailure) Name() string { return ProbeKind(p.Reason) + " probe" }
 
 // ProbeFailure is a failed liveness or startup probe, as the pod's events record it.
 type ProbeFailure struct {
-	Reason          report.Reason
-	Stopped, Failed *corev1.Event
-	InRun           bool // the kubelet stopped it in the run that was asked about
-	early           bool // before the probe can have passed once
-	refusedSoon     bool // connection refused in the first minutes, without a startup probe
-	Probe           *corev1.Probe
-	CPULimit        resource.Quantity
+	Reason                       report.Reason
+	KillingEvent, UnhealthyEvent *corev1.Event
+	InRun                        bool // the kubelet stopped it in the run that was asked about
+	stoppedEarly                 bool // before the probe can have passed once
+	refusedAtStartup             bool // connection refused in the first minutes, without a startup probe
+	Probe                        *corev1.Probe
+	CPULimit                     resource.Quantity
 	// Pod has the declared ports, with which the probe is compared.
 	Pod *corev1.Pod
 }
@@ -67,21 +67,21 @@ func FindProbeFailure(pod *facts.Pod, container facts.Container, end *corev1.Con
 	p := ProbeFailure{Pod: pod.Object, CPULimit: *container.Resources.Limits.Cpu()}
 	for _, e := range ContainerEvents(pod, container, "Killing") {
 		if m, _ := Stops.Match(e.Message); m.Reason == LivenessProbeFailed || m.Reason == StartupProbeFailed || m.Reason == "ProbeFailed" {
-			p.Stopped = &e
+			p.KillingEvent = &e
 		}
 	}
 	for _, e := range ContainerEvents(pod, container, "Unhealthy") {
 		if !ProbeEvents.Is(e.Message, ReadinessProbeFailed) {
-			p.Failed = &e
+			p.UnhealthyEvent = &e
 		}
 	}
-	if p.Stopped == nil && p.Failed == nil {
+	if p.KillingEvent == nil && p.UnhealthyEvent == nil {
 		return p, false
 	}
-	p.Reason = failedProbeReason(container, p.Stopped, p.Failed)
-	failedInRun := p.Failed != nil && DuringRun(end, facts.LastSeen(*p.Failed))
-	if p.Stopped != nil {
-		p.InRun = failedInRun || DuringRun(end, facts.LastSeen(*p.Stopped))
+	p.Reason = failedProbeReason(container, p.KillingEvent, p.UnhealthyEvent)
+	failedInRun := p.UnhealthyEvent != nil && DuringRun(end, facts.LastSeen(*p.UnhealthyEvent))
+	if p.KillingEvent != nil {
+		p.InRun = failedInRun || DuringRun(end, facts.LastSeen(*p.KillingEvent))
 	}
 	p.Probe = container.LivenessProbe
 	if p.Reason == StartupProbeFailed {
@@ -90,12 +90,12 @@ func FindProbeFailure(pod *facts.Pod, container facts.Container, end *corev1.Con
 	if p.isStale(end) {
 		return p, false
 	}
-	p.early = p.InRun && !p.gotResponse() && p.stoppedBeforeFirstPass(container, end)
+	p.stoppedEarly = p.InRun && !p.gotResponse() && p.stoppedBeforeFirstPass(container, end)
 	const startupWindow = 5 * time.Minute
-	refused := p.Failed != nil && probeResults.Is(p.Failed.Message, "ConnectionRefused")
+	refused := p.UnhealthyEvent != nil && probeResults.Is(p.UnhealthyEvent.Message, "ConnectionRefused")
 	unprotectedStart := container.StartupProbe == nil && end.FinishedAt.Sub(end.StartedAt.Time) < startupWindow
 	if p.InRun || failedInRun {
-		p.refusedSoon = refused && unprotectedStart && !p.early
+		p.refusedAtStartup = refused && unprotectedStart && !p.stoppedEarly
 	}
 	return p, true
 }
@@ -123,8 +123,8 @@ func (p ProbeFailure) stoppedBeforeFirstPass(container facts.Container, end *cor
 		return false
 	}
 	stopped := end.FinishedAt.Time
-	if DuringRun(end, facts.LastSeen(*p.Stopped)) {
-		stopped = facts.LastSeen(*p.Stopped)
+	if DuringRun(end, facts.LastSeen(*p.KillingEvent)) {
+		stopped = facts.LastSeen(*p.KillingEvent)
 	}
 	failures := cmp.Or(p.Probe.FailureThreshold, defaultFailureThreshold)
 	seconds := p.Probe.InitialDelaySeconds + failures*cmp.Or(p.Probe.PeriodSeconds, defaultPeriodSeconds)
@@ -133,21 +133,21 @@ func (p ProbeFailure) stoppedBeforeFirstPass(container facts.Container, end *cor
 
 // gotResponse reports whether the program responded to the probe, even with an error, or the probe is misconfigured.
 func (p ProbeFailure) gotResponse() bool {
-	if p.Failed == nil {
+	if p.UnhealthyEvent == nil {
 		return false
 	}
-	_, ok := probeResponses.Match(p.Failed.Message)
+	_, ok := probeResponses.Match(p.UnhealthyEvent.Message)
 	return ok
 }
 
 // isStale reports whether the probe failure is unrelated to the termination end: it was over ten minutes earlier, and occurred too rarely
 // for the kubelet to stop the container.
 func (p ProbeFailure) isStale(end *corev1.ContainerStateTerminated) bool {
-	if p.Stopped != nil || p.Probe == nil {
+	if p.KillingEvent != nil || p.Probe == nil {
 		return false
 	}
-	belowThreshold := p.Failed.Series == nil && max(p.Failed.Count, 1) < cmp.Or(p.Probe.FailureThreshold, defaultFailureThreshold)
-	return belowThreshold && end.FinishedAt.Sub(facts.LastSeen(*p.Failed)) > 10*time.Minute
+	belowThreshold := p.UnhealthyEvent.Series == nil && max(p.UnhealthyEvent.Count, 1) < cmp.Or(p.Probe.FailureThreshold, defaultFailureThreshold)
+	return belowThreshold && end.FinishedAt.Sub(facts.LastSeen(*p.UnhealthyEvent)) > 10*time.Minute
 }
 
 // httpPath returns the URL path of an HTTP probe, truncated for display, or "" for any other probe.
@@ -161,14 +161,14 @@ func (p ProbeFailure) httpPath() string {
 // ResultAndFix returns a short description of the probe's last result, "" if no event records it, and advice on how to fix that result.
 func (p ProbeFailure) ResultAndFix() (text, fix string) {
 	fix = "Check the log for why the probe failed. If the container was only slow, raise the probe's timeoutSeconds."
-	if p.Failed == nil {
+	if p.UnhealthyEvent == nil {
 		return "", fix
 	}
-	m := probeResultPrefix().FindStringIndex(p.Failed.Message)
+	m := probeResultPrefix().FindStringIndex(p.UnhealthyEvent.Message)
 	if m == nil {
 		return "", fix
 	}
-	text = strings.TrimSpace(p.Failed.Message[m[1]:])
+	text = strings.TrimSpace(p.UnhealthyEvent.Message[m[1]:])
 	if code, ok := strings.CutPrefix(text, "HTTP probe failed with statuscode: "); ok {
 		code = check.Truncate(code, 3)
 		path := p.httpPath()
@@ -209,22 +209,22 @@ func (p ProbeFailure) Fix() string {
 		return fix
 	case p.Reason == StartupProbeFailed && !p.gotResponse():
 		return "Check the log for how far startup got. If the container only needs more time, raise startupProbe.failureThreshold."
-	case p.refusedSoon:
+	case p.refusedAtStartup:
 		return "Check the log for why the container was not listening yet. If it only needs more time to start, add a startupProbe."
-	case p.early:
+	case p.stoppedEarly:
 		return "Add a startupProbe, which delays the liveness probe until the container has started. The log shows how far startup got."
 	}
 	return fix
 }
 
-// Figure returns report rows with the probe's last result and, if it may be the cause, a low CPU limit.
-func (p ProbeFailure) Figure() []report.Figure {
+// Figures returns report rows with the probe's last result and, if it may be the cause, a low CPU limit.
+func (p ProbeFailure) Figures() []report.Figure {
 	text, _ := p.ResultAndFix()
 	if text == "" {
 		return nil
 	}
-	if p.Failed.Count > 1 {
-		text += "; failed " + check.Times(uint64(p.Failed.Count))
+	if p.UnhealthyEvent.Count > 1 {
+		text += "; failed " + check.Times(uint64(p.UnhealthyEvent.Count))
 	}
 	out := []report.Figure{report.FigureProbe.Row(text)}
 	const lowCPULimit = 500 // millicores: one busy thread then waits half of the time or more
@@ -237,7 +237,7 @@ func (p ProbeFailure) Figure() []report.Figure {
 
 // suggestsSlowness reports whether the probe timed out, or failed because the program had not finished starting.
 func (p ProbeFailure) suggestsSlowness() bool {
-	if p.early || p.refusedSoon || p.RespondedTooSlowly() {
+	if p.stoppedEarly || p.refusedAtStartup || p.RespondedTooSlowly() {
 		return true
 	}
 	return p.Reason == StartupProbeFailed && !p.gotResponse()
@@ -252,21 +252,21 @@ func (p ProbeFailure) connectionRefused() bool {
 // Evidence lists the events that record the failure.
 func (p ProbeFailure) Evidence() []report.Evidence {
 	var out []report.Evidence
-	if p.Stopped != nil {
-		out = append(out, facts.EventEvidence(*p.Stopped, "the kubelet stopped the container because the probe failed"))
+	if p.KillingEvent != nil {
+		out = append(out, facts.EventEvidence(*p.KillingEvent, "the kubelet stopped the container because the probe failed"))
 	}
-	if p.Failed != nil {
-		out = append(out, facts.EventEvidence(*p.Failed, fmt.Sprintf("seen %s", check.Plural(int64(max(p.Failed.Count, 1)), "time"))))
+	if p.UnhealthyEvent != nil {
+		out = append(out, facts.EventEvidence(*p.UnhealthyEvent, fmt.Sprintf("seen %s", check.Plural(int64(max(p.UnhealthyEvent.Count, 1)), "time"))))
 	}
 	return out
 }
 
 // result classifies the probe's last failure, for example as "Timeout" or "ConnectionRefused". It returns "" if that is not known.
 func (p ProbeFailure) result() report.Reason {
-	if p.Failed == nil {
+	if p.UnhealthyEvent == nil {
 		return ""
 	}
-	m, _ := probeResults.Match(p.Failed.Message)
+	m, _ := probeResults.Match(p.UnhealthyEvent.Message)
 	return m.Reason
 }
 

@@ -21,7 +21,7 @@ func TestProbeAnswers(t *testing.T) {
 		{"Readiness probe failed: no leader yet", "no leader yet", "Check the log"},
 		{"something else", "", "Check the log"},
 	} {
-		text, fix := ProbeFailure{Failed: &corev1.Event{Message: m[0]}}.ResultAndFix()
+		text, fix := ProbeFailure{UnhealthyEvent: &corev1.Event{Message: m[0]}}.ResultAndFix()
 		if text != m[1] || !strings.Contains(fix, m[2]) {
 			t.Errorf("%s\n%q: %q", m[0], text, fix)
 		}

@@ -44,9 +44,9 @@ func (p ProbeFailure) ShortFix() string {
 	if p.undeclaredPortAdvice() != "" {
 		return "check the probe's port"
 	}
-	if p.Failed == nil {
+	if p.UnhealthyEvent == nil {
 		return ""
 	}
-	m, _ := probeResults.Match(p.Failed.Message)
+	m, _ := probeResults.Match(p.UnhealthyEvent.Message)
 	return m.ShortFix
 }

@@ -30,7 +30,7 @@ func FindNeverPassedProbe(pod *facts.Pod, container facts.Container, current boo
 	beyondProbeBudget := end.FinishedAt.Sub(end.StartedAt.Time) - facts.StartupProbeBudget(&container.Container)
 	const slackSeconds = 10
 	shortRun := container.StartupProbe == nil && !p.RespondedTooSlowly() && beyondProbeBudget.Seconds() <= float64(*grace)+slackSeconds
-	neverPassed := p.Reason == StartupProbeFailed || p.early || p.refusedSoon
+	neverPassed := p.Reason == StartupProbeFailed || p.stoppedEarly || p.refusedAtStartup
 	return p, neverPassed || shortRun
 }
 
@@ -77,7 +77,7 @@ func (p ProbeFailure) RefusedPort() (intstr.IntOrString, bool) {
 // probe's host field.
 func (p ProbeFailure) targetsPodIP() bool {
 	for _, host := range []string{"127.0.0.1:", "[::1]:", "localhost:"} {
-		if strings.Contains(p.Failed.Message, host) {
+		if strings.Contains(p.UnhealthyEvent.Message, host) {
 			return false
 		}
 	}

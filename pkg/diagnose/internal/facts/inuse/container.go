@@ -31,7 +31,7 @@ func MemoryOf(pod *facts.Pod, container facts.Container) (Memory, bool) {
 			break
 		}
 	}
-	if best.LimitBecause == nil {
+	if best.LimitEvidence == nil {
 		best.setLimitFromSpec(pod, container)
 	}
 	best.Total = max(best.Total, best.Anon+best.Cache+best.Slab)
@@ -42,23 +42,23 @@ func MemoryOf(pod *facts.Pod, container facts.Container) (Memory, bool) {
 // setLimitFromSpec sets the limit from the spec instead of memory.max. It caps the confidence at Likely, because a resize may not have
 // reached the cgroup.
 func (m *Memory) setLimitFromSpec(pod *facts.Pod, container facts.Container) {
-	if own := memcg.ContainerLimits(container); len(own) > 0 {
-		m.Limit = own[0]
-		m.LimitBecause = []report.Evidence{pod.PodField(container.Field("spec")+".resources.limits.memory", container.Resources.Limits.Memory().String(), "")}
+	if limits := memcg.ContainerLimits(container); len(limits) > 0 {
+		m.Limit = limits[0]
+		m.LimitEvidence = []report.Evidence{pod.PodField(container.Field("spec")+".resources.limits.memory", container.Resources.Limits.Memory().String(), "")}
 	}
-	if m.Most == report.Proven {
-		m.Most = report.Likely
+	if m.MaxConfidence == report.Proven {
+		m.MaxConfidence = report.Likely
 	}
 }
 
 const (
-	all    = "total usage, including page cache"
-	anon   = "anonymous memory"
-	shared = "tmpfs and shared memory"
-	cache  = "page cache"
-	slab   = "kernel caches"
+	totalLabel  = "total usage, including page cache"
+	anonLabel   = "anonymous memory"
+	sharedLabel = "tmpfs and shared memory"
+	cacheLabel  = "page cache"
+	slabLabel   = "kernel caches"
 
-	workingSet = "the working set, which includes active page cache"
+	workingSetLabel = "the working set, which includes active page cache"
 )
 
 // setFromStat sets the anonymous, cache, shared and slab amounts from memory.stat. cgroup v1 has other names for anon and file, and
@@ -69,10 +69,10 @@ func (m *Memory) setFromStat(pod *facts.Pod, file string, stat cgroup.MemoryStat
 		means string
 		keys  []string
 	}{
-		{&m.Anon, anon, []string{"anon", "total_rss", "rss"}},
-		{&m.Cache, cache + ", including tmpfs", []string{"file", "total_cache", "cache"}},
-		{&m.Shared, shared, []string{"total_shmem", "shmem"}},
-		{&m.Slab, slab, []string{"slab_reclaimable"}},
+		{&m.Anon, anonLabel, []string{"anon", "total_rss", "rss"}},
+		{&m.Cache, cacheLabel + ", including tmpfs", []string{"file", "total_cache", "cache"}},
+		{&m.Shared, sharedLabel, []string{"total_shmem", "shmem"}},
+		{&m.Slab, slabLabel, []string{"slab_reclaimable"}},
 	} {
 		for _, key := range part.keys {
 			if amount, ok := stat.Get(key); ok {
@@ -85,10 +85,11 @@ func (m *Memory) setFromStat(pod *facts.Pod, file string, stat cgroup.MemoryStat
 	active, _ := stat.Get("active_anon")
 	inactive, _ := stat.Get("inactive_anon")
 	if _, hasShmem := stat.Get("shmem"); !hasShmem && m.Shared == 0 && active+inactive > m.Anon {
-		m.setAmount(&m.Shared, min(active+inactive-m.Anon, m.Cache), pod.FileEvidence(file, "active_anon + inactive_anon − rss", "", shared))
+		m.setAmount(&m.Shared, min(active+inactive-m.Anon, m.Cache), pod.FileEvidence(file, "active_anon + inactive_anon − rss", "", sharedLabel))
 	}
 }
 
+// memoryFromCgroupV2 returns a container's memory usage from its cgroup v2 files, or the zero value if its cgroup was not found.
 func memoryFromCgroupV2(pod *facts.Pod, container facts.Container) Memory {
 	g, ok := pod.ContainerGroup(container.Name)
 	if !ok {
@@ -100,10 +101,10 @@ func memoryFromCgroupV2(pod *facts.Pod, container facts.Container) Memory {
 // MemoryOfCgroup returns the memory usage of a container's or pod's cgroup v2. Only this source shows all unreclaimable memory, and swap.
 func MemoryOfCgroup(pod *facts.Pod, g memcg.Group) (m Memory) {
 	if g.CurrentErr == nil {
-		m.setAmount(&m.Total, g.Current, pod.FileEvidence(g.Group.File("memory.current"), "", "", all))
+		m.setAmount(&m.Total, g.Current, pod.FileEvidence(g.Group.File("memory.current"), "", "", totalLabel))
 	}
 	if g.LimitErr == nil {
-		m.LimitBecause = []report.Evidence{pod.FileEvidence(g.Group.File("memory.max"), "", g.Limit.String(), g.Who)}
+		m.LimitEvidence = []report.Evidence{pod.FileEvidence(g.Group.File("memory.max"), "", g.Limit.String(), g.Who)}
 	}
 	if g.HasLimit() {
 		m.Limit = g.Limit.Bytes
@@ -115,28 +116,28 @@ func MemoryOfCgroup(pod *facts.Pod, g memcg.Group) (m Memory) {
 	if g.StatErr != nil || !ok {
 		return m.withEstimatedUnreclaimable(Usage)
 	}
-	m.Held = unreclaimable.Bytes
+	m.UnreclaimableBytes = unreclaimable.Bytes
 	m.Basis = Unreclaimable
-	m.Most = report.Proven
+	m.MaxConfidence = report.Proven
 	m.Arithmetic = unreclaimable.Arithmetic
 	if unreclaimable.Floor {
 		m.Basis = PartlyUnreclaimable
 	}
-	m.HeldBecause = g.StatEvidence(pod, "anon", memcg.AnonMeans, "shmem", shared, "kernel", "kernel memory",
+	m.UnreclaimableEvidence = g.StatEvidence(pod, "anon", memcg.AnonMeans, "shmem", sharedLabel, "kernel", "kernel memory",
 		"slab_reclaimable", "the reclaimable part of kernel memory", "sock", "socket buffers")
 	switch freeSwap, known := memcg.AvailableSwap(pod, g); {
 	case !known:
-		m.Most = report.Likely
+		m.MaxConfidence = report.Likely
 	case freeSwap > 0:
-		m.Swappable = min(freeSwap, m.Anon+m.Shared, m.Held)
-		m.Arithmetic += fmt.Sprintf("; minus %d that fit in swap = %d", m.Swappable, m.Held-m.Swappable)
+		m.Swappable = min(freeSwap, m.Anon+m.Shared, m.UnreclaimableBytes)
+		m.Arithmetic += fmt.Sprintf("; minus %d that fit in swap = %d", m.Swappable, m.UnreclaimableBytes-m.Swappable)
 	}
 	return m
 }
 
-// findV1MemoryCgroup returns a container's cgroup v1 memory cgroup, with own set. Failing that, it returns the pod's cgroup, and ok is
-// true only if the pod has no other container.
-func findV1MemoryCgroup(podFacts *facts.Pod, container facts.Container) (g cgroup.V1Group, own, ok bool) {
+// findV1MemoryCgroup returns a container's memory cgroup on a cgroup v1 node, with isContainer set. If there is none, it returns the pod's
+// cgroup, and ok is true only if the pod has no other container.
+func findV1MemoryCgroup(podFacts *facts.Pod, container facts.Container) (g cgroup.V1Group, isContainer, ok bool) {
 	if podFacts.Mode != cgroup.V1 && podFacts.Mode != cgroup.Hybrid {
 		return g, false, false
 	}
@@ -145,8 +146,8 @@ func findV1MemoryCgroup(podFacts *facts.Pod, container facts.Container) (g cgrou
 		return g, false, false
 	}
 	pod, containers, ok := tree.Pod(podFacts.Object)
-	g, own = containers[container.Name]
-	if own {
+	g, isContainer = containers[container.Name]
+	if isContainer {
 		return g, true, true
 	}
 	return pod, false, ok && podFacts.OnlyContainerName() == container.Name
@@ -158,7 +159,7 @@ func OOMKillCount(pod *facts.Pod, container facts.Container) (uint64, report.Evi
 	if !container.Running() || container.Status.ContainerID == "" {
 		return 0, report.Evidence{}
 	}
-	if g, own, _ := findV1MemoryCgroup(pod, container); own {
+	if g, isContainer, _ := findV1MemoryCgroup(pod, container); isContainer {
 		if kills, ok := g.OOMKills(); ok {
 			return kills, pod.FileEvidence(g.File("memory.oom_control"), "oom_kill", fmt.Sprint(kills), means)
 		}
@@ -168,13 +169,14 @@ func OOMKillCount(pod *facts.Pod, container facts.Container) (uint64, report.Evi
 	return kills, report.Evidence{Source: facts.CadvisorSource, Field: "container_oom_events_total", Value: fmt.Sprint(kills), Means: means}
 }
 
+// memoryFromCgroupV1 returns a container's memory usage from its cgroup v1 files, or the zero value if its cgroup was not found.
 func memoryFromCgroupV1(pod *facts.Pod, container facts.Container) (m Memory) {
 	g, _, ok := findV1MemoryCgroup(pod, container)
 	if !ok {
 		return m
 	}
 	if total, err := g.MemoryUsage(); err == nil {
-		m.setAmount(&m.Total, total, pod.FileEvidence(g.File("memory.usage_in_bytes"), "", "", all))
+		m.setAmount(&m.Total, total, pod.FileEvidence(g.File("memory.usage_in_bytes"), "", "", totalLabel))
 	}
 	if stat, err := g.MemoryStat(); err == nil {
 		m.setFromStat(pod, g.File("memory.stat"), stat)
@@ -196,6 +198,7 @@ func CadvisorCounters(pod *facts.Pod, id string) (kubeletstats.Counters, bool) {
 	return kubeletstats.Counters{}, false
 }
 
+// memoryFromCadvisor returns a container's memory usage from the kubelet's cAdvisor metrics, or the zero value if they lack it.
 func memoryFromCadvisor(pod *facts.Pod, container facts.Container) (m Memory) {
 	counters, ok := CadvisorCounters(pod, container.Status.ContainerID)
 	if !ok || container.Status.ContainerID == "" {
@@ -203,12 +206,13 @@ func memoryFromCadvisor(pod *facts.Pod, container facts.Container) (m Memory) {
 	}
 	if rss, ok := kubeletstats.Whole(counters.Anon); ok && rss > 0 {
 		total, _ := kubeletstats.Whole(counters.Memory)
-		m.setAmount(&m.Anon, rss, report.Evidence{Source: facts.CadvisorSource, Field: "container_memory_rss", Means: anon + " of container " + container.Name})
-		m.setAmount(&m.Total, total, report.Evidence{Source: facts.CadvisorSource, Field: "container_memory_usage_bytes", Means: all})
+		m.setAmount(&m.Anon, rss, report.Evidence{Source: facts.CadvisorSource, Field: "container_memory_rss", Means: anonLabel + " of container " + container.Name})
+		m.setAmount(&m.Total, total, report.Evidence{Source: facts.CadvisorSource, Field: "container_memory_usage_bytes", Means: totalLabel})
 	}
 	return m.withEstimatedUnreclaimable(Usage)
 }
 
+// memoryFromStatsSummary returns a container's memory usage from the kubelet's /stats/summary, or the zero value if that lacks it.
 func memoryFromStatsSummary(podFacts *facts.Pod, container facts.Container) (m Memory) {
 	stats, _ := podFacts.Stats()
 	pod, _ := stats.Pod(podFacts.UID)
@@ -221,7 +225,7 @@ func memoryFromStatsSummary(podFacts *facts.Pod, container facts.Container) (m M
 				m.setAmount(to, *amount, report.Evidence{Source: nodepressure.StatsSource, Field: fmt.Sprintf("pods[%s].containers[%s].memory.%s", podFacts.Object.Name, container.Name, field), Means: means})
 			}
 		}
-		setIfPresent(&m.Anon, containerStats.Memory.RSS, "rssBytes", anon)
+		setIfPresent(&m.Anon, containerStats.Memory.RSS, "rssBytes", anonLabel)
 		setIfPresent(&m.Total, containerStats.Memory.WorkingSet, "workingSetBytes", "includes active page cache")
 	}
 	return m.withEstimatedUnreclaimable(WorkingSet)
@@ -238,7 +242,7 @@ func (m Memory) Text(limit uint64) string {
 		bytes uint64
 		what  string
 		above uint64 // the size from which it matters
-	}{{m.Anon, anon, 0}, {m.Shared, shared, m.Total / 10}, {m.Cache, cache, m.Total / 10}, {m.Slab, slab, m.Total / 10}} {
+	}{{m.Anon, anonLabel, 0}, {m.Shared, sharedLabel, m.Total / 10}, {m.Cache, cacheLabel, m.Total / 10}, {m.Slab, slabLabel, m.Total / 10}} {
 		if part.bytes > part.above {
 			parts = append(parts, check.Bytes(part.bytes)+" "+part.what)
 		}
@@ -267,7 +271,7 @@ func PodUsageFigures(pod *facts.Pod, only string) (figures []report.Figure, evid
 		}
 		if m, ok := MemoryOf(pod, container); ok && len(memory) < maxContainers {
 			memory = append(memory, namePrefix+m.Text(uint64(max(container.Resources.Limits.Memory().Value(), 0))))
-			evidence = append(evidence, m.Because...)
+			evidence = append(evidence, m.Evidence...)
 		}
 		if used, e, ok := CPUUsageOf(pod, container); ok && len(cpu) < maxContainers {
 			text := namePrefix + check.Cores(used) + ", no limit"

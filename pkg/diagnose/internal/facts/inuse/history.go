@@ -29,10 +29,10 @@ func MemoryFromHistory(podFacts *facts.Pod, container facts.Container, h *promet
 	memoryAt := func(p prometheus.Point, from time.Time) Memory {
 		m := Memory{From: from, Until: h.Until}
 		amount := &m.Anon
-		means := anon
+		means := anonLabel
 		if metric == prometheus.WorkingSet {
 			amount = &m.Total
-			means = workingSet
+			means = workingSetLabel
 		}
 		m.setAmount(amount, clampBytes(p.Value), report.Evidence{Source: "prometheus:" + metric, Field: "memory", Means: means, At: metav1.NewTime(p.At())})
 		if limit, stored := h.Limit(string(corev1.ResourceMemory), pod, container.Name, p.At()); stored {
@@ -44,7 +44,7 @@ func MemoryFromHistory(podFacts *facts.Pod, container facts.Container, h *promet
 	}
 	peak = memoryAt(highest, h.From)
 	for _, life := range h.Lives(metric, pod, container.Name) {
-		peak.Flat = peak.Flat || endsInPlateau(life, peak.Held, peak.Limit)
+		peak.Flat = peak.Flat || endsInPlateau(life, peak.UnreclaimableBytes, peak.Limit)
 		if end := life.Points[len(life.Points)-1]; h.Until.Sub(end.At()) <= h.Silence() {
 			last = memoryAt(end, end.At())
 		}

@@ -13,10 +13,10 @@ import (
 // Amounts are bytes, and 0 where the source does not have them.
 type Memory struct {
 	Total, Anon, Shared, Cache, Slab uint64
-	// Held is what counts toward an OOM kill, as closely as the source shows it.
-	Held  uint64
-	Basis Basis
-	// Swappable is the part of Held that still fits in swap.
+	// UnreclaimableBytes is the memory that counts toward an OOM kill, as closely as the source shows it.
+	UnreclaimableBytes uint64
+	Basis              Basis
+	// Swappable is the part of UnreclaimableBytes that still fits in swap.
 	Swappable uint64
 	// Limit is 0 if there is none.
 	Limit uint64
@@ -24,17 +24,17 @@ type Memory struct {
 	Flat bool
 	// From and Until are the window of which this is the peak. They are zero for a current reading.
 	From, Until time.Time
-	// Most is the highest confidence that the source supports.
-	Most report.Confidence
-	// Because is the evidence for the amounts.
-	Because []report.Evidence
+	// MaxConfidence is the highest confidence that the source supports.
+	MaxConfidence report.Confidence
+	// Evidence is the evidence for the amounts.
+	Evidence []report.Evidence
 
-	// HeldBecause replaces Because as the evidence for Held, and Arithmetic shows how Held was computed.
-	HeldBecause, LimitBecause []report.Evidence
-	Arithmetic                string
+	// UnreclaimableEvidence replaces Evidence for UnreclaimableBytes, and Arithmetic shows how that was computed.
+	UnreclaimableEvidence, LimitEvidence []report.Evidence
+	Arithmetic                           string
 }
 
-// Basis is how Held relates to unreclaimable memory.
+// Basis says how closely Memory.UnreclaimableBytes matches the memory that really cannot be reclaimed.
 type Basis int
 
 const (
@@ -55,20 +55,20 @@ func (m Memory) UnreclaimableShare() float64 {
 	if m.Limit == 0 {
 		return 0
 	}
-	return float64(m.Held-m.Swappable) / float64(m.Limit)
+	return float64(m.UnreclaimableBytes-m.Swappable) / float64(m.Limit)
 }
 
 // NearLimit reports whether memory usage is so close to the limit that a little growth would cause an OOM kill. It returns Unknown if the
 // measurement can neither show nor exclude that.
 func (m Memory) NearLimit() facts.Answer {
-	reaches := func(bytes uint64) bool { return float64(bytes) >= memcg.NearLimitShare*float64(m.Limit) }
+	isNearLimit := func(bytes uint64) bool { return float64(bytes) >= memcg.NearLimitShare*float64(m.Limit) }
 	lowerBound := m.Basis == Anonymous || m.Basis == PartlyUnreclaimable
 	switch {
 	case m.Limit == 0 || m.Flat:
 		return facts.No
-	case m.Basis > Usage && reaches(m.Held-m.Swappable):
+	case m.Basis > Usage && isNearLimit(m.UnreclaimableBytes-m.Swappable):
 		return facts.Yes
-	case m.Basis == NotMeasured, reaches(m.Held), lowerBound && (m.Total == 0 || reaches(m.Total)):
+	case m.Basis == NotMeasured, isNearLimit(m.UnreclaimableBytes), lowerBound && (m.Total == 0 || isNearLimit(m.Total)):
 		return facts.Unknown
 	}
 	return facts.No
@@ -84,22 +84,22 @@ func (m *Memory) setAmount(to *uint64, amount uint64, e report.Evidence) {
 	if amount > 0 && amount < 1<<60 {
 		*to = amount
 		e.Value = fmt.Sprint(amount)
-		m.Because = append(m.Because, e)
+		m.Evidence = append(m.Evidence, e)
 	}
 }
 
-// withEstimatedUnreclaimable returns a copy in which Held, the unreclaimable memory, is estimated as anonymous plus shared memory, or else
-// as Total. totalBasis says what Total measures.
+// withEstimatedUnreclaimable returns a copy in which UnreclaimableBytes is estimated as anonymous plus shared memory, or else as Total.
+// totalBasis says what Total measures.
 func (m Memory) withEstimatedUnreclaimable(totalBasis Basis) Memory {
 	switch {
 	case m.Anon > 0:
-		m.Held = m.Anon + m.Shared
+		m.UnreclaimableBytes = m.Anon + m.Shared
 		m.Basis = Anonymous
-		m.Most = report.Likely
+		m.MaxConfidence = report.Likely
 	case m.Total > 0:
-		m.Held = m.Total
+		m.UnreclaimableBytes = m.Total
 		m.Basis = totalBasis
-		m.Most = report.Possible
+		m.MaxConfidence = report.Possible
 	}
 	return m
 }

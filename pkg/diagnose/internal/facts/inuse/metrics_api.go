@@ -29,8 +29,9 @@ func usageFromMetricsAPI(pod *facts.Pod, container facts.Container, name corev1.
 	}, ok && amount.Sign() >= 0
 }
 
+// memoryFromMetricsAPI returns a container's working set from the Metrics API, or the zero value if it is not available.
 func memoryFromMetricsAPI(pod *facts.Pod, container facts.Container) (m Memory) {
-	if amount, e, ok := usageFromMetricsAPI(pod, container, corev1.ResourceMemory, workingSet); ok {
+	if amount, e, ok := usageFromMetricsAPI(pod, container, corev1.ResourceMemory, workingSetLabel); ok {
 		m.setAmount(&m.Total, uint64(amount.Value()), e)
 	}
 	return m.withEstimatedUnreclaimable(WorkingSet)

@@ -15,9 +15,9 @@ import (
 
 // NodeUsageFigures returns report rows with a node's CPU and memory usage, and their evidence.
 func NodeUsageFigures(n *facts.Node) (figures []report.Figure, evidence []report.Evidence) {
-	add := func(name string, used, all float64, text string, e ...report.Evidence) {
-		if all > 0 {
-			share := min(used/all, 1)
+	add := func(name string, used, total float64, text string, e ...report.Evidence) {
+		if total > 0 {
+			share := min(used/total, 1)
 			figures = append(figures, report.Figure{Name: name, Share: &share, Text: text})
 			evidence = append(evidence, e...)
 		}
@@ -32,13 +32,13 @@ func NodeUsageFigures(n *facts.Node) (figures []report.Figure, evidence []report
 	stats, _ := n.Stats()
 	if cpu := stats.Node.CPU; cpu != nil && cpu.NanoCores != nil {
 		used := float64(*cpu.NanoCores) / 1e9
-		all := capacity.Cpu().AsApproximateFloat64()
-		add("cpu", used, all, fmt.Sprintf("%.2f of %g CPUs in use", used, all), statsEvidence("node.cpu.usageNanoCores", *cpu.NanoCores))
+		total := capacity.Cpu().AsApproximateFloat64()
+		add("cpu", used, total, fmt.Sprintf("%.2f of %g CPUs in use", used, total), statsEvidence("node.cpu.usageNanoCores", *cpu.NanoCores))
 	}
 	m := stats.Node.Memory
-	all := uint64(max(capacity.Memory().Value(), 0))
+	total := uint64(max(capacity.Memory().Value(), 0))
 	if m != nil && m.WorkingSet != nil {
-		add("memory", float64(*m.WorkingSet), float64(all), fmt.Sprintf("%s of %s in use now (working set)", check.Bytes(*m.WorkingSet), check.Bytes(all)), statsEvidence("node.memory.workingSetBytes", *m.WorkingSet))
+		add("memory", float64(*m.WorkingSet), float64(total), fmt.Sprintf("%s of %s in use now (working set)", check.Bytes(*m.WorkingSet), check.Bytes(total)), statsEvidence("node.memory.workingSetBytes", *m.WorkingSet))
 	}
 	if f, e, ok := lowAllocatableFigure(n); ok {
 		figures = append(figures, f)
@@ -68,8 +68,8 @@ func NodeMemoryNearlyFull(n *facts.Node) bool {
 	if n.Object == nil || stats.Node.Memory == nil || stats.Node.Memory.WorkingSet == nil {
 		return false
 	}
-	all := n.Object.Status.Capacity.Memory().AsApproximateFloat64()
-	return all > 0 && float64(*stats.Node.Memory.WorkingSet) > (1-minFreeShare)*all
+	capacity := n.Object.Status.Capacity.Memory().AsApproximateFloat64()
+	return capacity > 0 && float64(*stats.Node.Memory.WorkingSet) > (1-minFreeShare)*capacity
 }
 
 // lowAllocatableFigure returns a report row that explains where a node's memory goes, if less than three quarters of it is allocatable.

@@ -37,10 +37,10 @@ var Record = facts.MemoizePerNode(func(n *facts.Node) *runs.Record {
 // Run is a recorded run of a container, or of the same container in another pod of its workload.
 type Run struct {
 	*runs.Run
-	// Own: it ran in this pod.
-	Own bool
-	// probed: the container is only ready once a probe has passed.
-	probed bool
+	// InThisPod is true if the run took place in this pod, not in a replica.
+	InThisPod bool
+	// hasProbe is true if the container is ready only once a probe has passed.
+	hasProbe bool
 	// limit is the memory limit of its cgroup, or else of the pod spec. It is 0 for none.
 	limit uint64
 }
@@ -53,10 +53,10 @@ func Of(pod *facts.Pod, container facts.Container) (Run, bool) {
 	}
 	var best Run
 	for i := range record.Runs {
-		r := Run{Run: &record.Runs[i], Own: record.Runs[i].PodUID == pod.Object.UID, probed: container.ReadinessProbe != nil || container.StartupProbe != nil}
+		r := Run{Run: &record.Runs[i], InThisPod: record.Runs[i].PodUID == pod.Object.UID, hasProbe: container.ReadinessProbe != nil || container.StartupProbe != nil}
 		r.limit = cmp.Or(r.MemoryLimit, uint64(max(container.Resources.Limits.Memory().Value(), 0)))
 		sameName := r.Namespace == pod.Object.Namespace && r.Container == container.Name
-		if sameName && (r.Own || ranInReplica(pod, container, r)) && (best.Run == nil || r.rank() >= best.rank()) {
+		if sameName && (r.InThisPod || ranInReplica(pod, container, r)) && (best.Run == nil || r.rank() >= best.rank()) {
 			best = r
 		}
 	}
@@ -66,7 +66,7 @@ func Of(pod *facts.Pod, container facts.Container) (Run, bool) {
 // rank scores how informative a run is; higher is better. In order of weight: it failed, it terminated, it was recorded from its start, and
 // it ran in this pod.
 func (r Run) rank() (rank int) {
-	for _, better := range []bool{r.End.Failed(), r.End != nil, r.FromStart(), r.Own} {
+	for _, better := range []bool{r.End.Failed(), r.End != nil, r.FromStart(), r.InThisPod} {
 		rank *= 2
 		if better {
 			rank++
@@ -76,21 +76,21 @@ func (r Run) rank() (rank int) {
 }
 
 // ranInReplica reports whether a recorded run belongs to a pod of the same workload, whose container has the same image, command,
-// environment and resources as k.
+// environment and resources as container.
 func ranInReplica(podFacts *facts.Pod, container facts.Container, r Run) bool {
 	pods, _ := podFacts.Snap.Pods()
 	i := slices.IndexFunc(pods, func(pod corev1.Pod) bool { return pod.UID == r.PodUID })
 	if i < 0 || podFacts.Workload() == nil {
 		return false
 	}
-	if theirs := facts.NewPodWithoutCgroups(podFacts.Node, &pods[i]).Workload(); theirs == nil || theirs.Object != podFacts.Workload().Object {
+	if runWorkload := facts.NewPodWithoutCgroups(podFacts.Node, &pods[i]).Workload(); runWorkload == nil || runWorkload.Object != podFacts.Workload().Object {
 		return false
 	}
-	program := func(containerFacts facts.Container) corev1.Container {
+	comparedFields := func(containerFacts facts.Container) corev1.Container {
 		return corev1.Container{Name: containerFacts.Name, Image: containerFacts.Image, Command: containerFacts.Command, Args: containerFacts.Args, Env: containerFacts.Env, EnvFrom: containerFacts.EnvFrom, Resources: containerFacts.Resources}
 	}
 	return slices.ContainsFunc(facts.ContainersOf(&pods[i]), func(other facts.Container) bool {
-		return equality.Semantic.DeepEqual(program(other), program(container))
+		return equality.Semantic.DeepEqual(comparedFields(other), comparedFields(container))
 	})
 }
 
@@ -132,8 +132,8 @@ func (r Run) LastCPUCounters() (cgroup.CPUCounters, time.Duration, bool) {
 	return cgroup.CPUCounters{}, 0, false
 }
 
-// Grower is a group of processes with the same name, and its share of the memory growth of all processes.
-type Grower struct {
+// ProcessGroup is a group of processes with the same name, and its share of the memory growth of all processes.
+type ProcessGroup struct {
 	Name  string
 	Count int
 	Share float64
@@ -141,7 +141,7 @@ type Grower struct {
 
 // ProcessesWithMostGrowth returns the group of same-named processes whose memory grew most. It returns false if processes explain less
 // than half of the run's memory growth.
-func (r Run) ProcessesWithMostGrowth() (Grower, bool) {
+func (r Run) ProcessesWithMostGrowth() (ProcessGroup, bool) {
 	grown := map[string]uint64{}
 	counts := map[string]int{}
 	total := uint64(0)
@@ -152,9 +152,9 @@ func (r Run) ProcessesWithMostGrowth() (Grower, bool) {
 		total += bytes
 	}
 	// Memory in tmpfs or the kernel belongs to no process.
-	if low := r.Samples[0].Held; total == 0 || total < (r.Peak-min(r.Peak, low))/2 {
-		return Grower{}, false
+	if initialUsage := r.Samples[0].Held; total == 0 || total < (r.Peak-min(r.Peak, initialUsage))/2 {
+		return ProcessGroup{}, false
 	}
-	most := slices.MaxFunc(r.Processes, func(left, right runs.Process) int { return cmp.Compare(grown[left.Name], grown[right.Name]) })
-	return Grower{Name: most.Name, Count: counts[most.Name], Share: float64(grown[most.Name]) / float64(total)}, true
+	largest := slices.MaxFunc(r.Processes, func(left, right runs.Process) int { return cmp.Compare(grown[left.Name], grown[right.Name]) })
+	return ProcessGroup{Name: largest.Name, Count: counts[largest.Name], Share: float64(grown[largest.Name]) / float64(total)}, true
 }

@@ -29,23 +29,23 @@ type Shape struct {
 
 // peakUntil returns the highest memory usage up to a time since the run's start. This smooths out the sawtooth of garbage collection.
 func (r Run) peakUntil(age time.Duration) uint64 {
-	most := r.Samples[0].Held
+	peak := r.Samples[0].Held
 	for _, s := range r.Samples {
 		if r.Age(s) <= age {
-			most = max(most, s.Held)
+			peak = max(peak, s.Held)
 		}
 	}
-	return most
+	return peak
 }
 
 // peakBetween returns the highest memory usage between two times since the run's start, 0 without a sample.
-func (r Run) peakBetween(from, to time.Duration) (most uint64) {
+func (r Run) peakBetween(from, to time.Duration) (peak uint64) {
 	for _, s := range r.Samples {
 		if age := r.Age(s); age >= from && age <= to {
-			most = max(most, s.Held)
+			peak = max(peak, s.Held)
 		}
 	}
-	return most
+	return peak
 }
 
 // KilledFarBelowLimit reports whether the run was OOM-killed, although no recorded usage came near its limit.
@@ -62,7 +62,7 @@ func (r Run) shapeWithUnsampledSpike(sampled Shape) Shape {
 		return sampled
 	case sampled.Kind == report.ShapeGrowth && (r.Exact || sampled.PerSecond*sinceLastSample.Seconds() >= float64(r.limit-r.Peak)/2):
 		return sampled
-	case r.Exact || len(r.Samples) < leastSamples: // with the kernel's peak, another limit must have caused the kill
+	case r.Exact || len(r.Samples) < minSamples: // with the kernel's peak, another limit must have caused the kill
 		return Shape{}
 	}
 	return r.withPeakEvidence(Shape{Kind: report.ShapeSpike, From: r.Last().Held, Over: sinceLastSample, Unsampled: true})
@@ -78,15 +78,15 @@ func (r Run) Shape() Shape {
 }
 
 const (
-	leastSamples = 4
-	leastSpan    = 10 * time.Second
+	minSamples = 4
+	minSpan    = 10 * time.Second
 )
 
 // sampledShape classifies the run's memory usage as a spike, steady growth, a plateau or startup, from its samples alone.
 func (r Run) sampledShape() Shape {
 	begin := r.Age(r.Samples[0])
 	end := r.Age(r.Last())
-	if len(r.Samples) < leastSamples || r.Peak == 0 {
+	if len(r.Samples) < minSamples || r.Peak == 0 {
 		return Shape{}
 	}
 	span := end - begin
@@ -95,24 +95,24 @@ func (r Run) sampledShape() Shape {
 	peakByThreeQuarters := r.peakUntil(ageAt(0.75))
 	// A run that was recorded late has grown from more than zero.
 	rise := r.Peak - min(r.Peak, r.Samples[0].Held)
-	pastStartup := end >= Startup || (r.probed && r.WasReady)
-	if r.probed && !r.WasReady && r.FromStart() {
+	pastStartup := end >= Startup || (r.hasProbe && r.WasReady)
+	if r.hasProbe && !r.WasReady && r.FromStart() {
 		pastStartup = false
 	}
-	base := r.peakBetween(ageAt(0.7), ageAt(0.85))
-	flatFrom := r.peakBetween(ageAt(0.3), ageAt(0.5))
-	flatBeforeEnd := base > 0 && flatFrom > 0 && base <= flatFrom+r.Peak/20 // it grew by at most 5% of the peak
+	latePeak := r.peakBetween(ageAt(0.7), ageAt(0.85))
+	midPeak := r.peakBetween(ageAt(0.3), ageAt(0.5))
+	flatBeforeEnd := latePeak > 0 && midPeak > 0 && latePeak <= midPeak+r.Peak/20 // it grew by at most 5% of the peak
 	minGrowth := max(rise/8, r.Peak/50)
 
 	var s Shape
 	switch {
 	// Usage was flat and well below the peak, and then rose in the last 15% of the run.
-	case span >= leastSpan && flatBeforeEnd && base <= r.Peak/4*3 && r.peakBetween(ageAt(0.85), end) >= r.peakUntil(ageAt(0.85)):
-		s = Shape{Kind: report.ShapeSpike, From: base, Over: max(end-r.lastAgeWithUsageAtMost(base+r.Peak/20), time.Second)}
+	case span >= minSpan && flatBeforeEnd && latePeak <= r.Peak/4*3 && r.peakBetween(ageAt(0.85), end) >= r.peakUntil(ageAt(0.85)):
+		s = Shape{Kind: report.ShapeSpike, From: latePeak, Over: max(end-r.lastAgeWithUsageAtMost(latePeak+r.Peak/20), time.Second)}
 		// Usage came within 2% of the peak in the first half of the run.
-	case span >= leastSpan && peakByHalf >= r.Peak-r.Peak/50:
+	case span >= minSpan && peakByHalf >= r.Peak-r.Peak/50:
 		return r.withPeakEvidence(Shape{Kind: report.ShapeLevel, From: peakByHalf, Over: end - r.firstAgeWithUsageAtLeast(r.Peak-r.Peak/50)})
-	case pastStartup && span >= leastSpan && isSteadyGrowth(peakByThreeQuarters-peakByHalf, r.peakUntil(end)-peakByThreeQuarters, minGrowth):
+	case pastStartup && span >= minSpan && isSteadyGrowth(peakByThreeQuarters-peakByHalf, r.peakUntil(end)-peakByThreeQuarters, minGrowth):
 		s = Shape{Kind: report.ShapeGrowth, From: peakByHalf, Over: end - ageAt(0.5)}
 	case !pastStartup && r.FromStart() && r.End != nil:
 		s = Shape{Kind: report.ShapeStartup, Over: max(r.Lasted(), time.Second)}

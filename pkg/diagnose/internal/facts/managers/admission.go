@@ -147,16 +147,16 @@ func (a Admission) RejectionReason() string {
 	case len(a.Pressure) > 0:
 		return facts.ReasonEvicted
 	case r != nil && r.Crash != nil:
-		return unexpectedError
+		return reasonUnexpectedAdmissionError
 	case r != nil && !r.Result.Admit:
-		return cmp.Or(r.Result.Reason, unexpectedError)
+		return cmp.Or(r.Result.Reason, reasonUnexpectedAdmissionError)
 	case len(a.Misfits) > 0:
 		return MisfitReason(a.Misfits[0])
 	}
 	return ""
 }
 
-const unexpectedError = "UnexpectedAdmissionError"
+const reasonUnexpectedAdmissionError = "UnexpectedAdmissionError"
 
 // MisfitReason returns the status.reason, such as OutOfcpu or NodeAffinity, of a pod that fails the kubelet's fit check.
 func MisfitReason(m facts.Misfit) string {

@@ -29,24 +29,24 @@ func AlignmentFigures(pod *facts.Pod) []report.Figure {
 		return nil
 	}
 	var cpus cpuset.Set
-	memory := map[int]bool{}
+	hasMemory := map[int]bool{}
 	for _, p := range pinned {
 		cpus = cpus.Union(p.CPUs)
 	}
 	for _, container := range pod.Containers() {
 		for _, b := range pod.MemoryBlocks(pod.UID, container.Name) {
 			for _, id := range b.NUMANodes {
-				memory[id] = true
+				hasMemory[id] = true
 			}
 		}
 	}
 	var out []report.Figure
 	for _, node := range topo.NUMANodes {
 		var parts []string
-		if here := cpus.Intersection(node.CPUs); !here.IsEmpty() {
-			parts = append(parts, fmt.Sprintf("exclusive %s %s", check.Noun(here.Size(), "CPU"), here))
+		if localCPUs := cpus.Intersection(node.CPUs); !localCPUs.IsEmpty() {
+			parts = append(parts, fmt.Sprintf("exclusive %s %s", check.Noun(localCPUs.Size(), "CPU"), localCPUs))
 		}
-		if memory[node.ID] {
+		if hasMemory[node.ID] {
 			parts = append(parts, "memory")
 		}
 		parts = append(parts, deviceCountTexts(devices, node.ID)...)
@@ -98,7 +98,7 @@ func (n *Node) MachineMapFigures() []report.Figure {
 		return nil
 	}
 	nodes := m.topology.NUMANodes
-	if len(nodes) > 4 || slices.ContainsFunc(nodes, func(node topology.NUMANode) bool { return len(m.drawCores(node)) > mapCells }) {
+	if len(nodes) > 4 || slices.ContainsFunc(nodes, func(node topology.NUMANode) bool { return len(m.drawCores(node)) > maxMapWidth }) {
 		return n.compactMachineFigures(m)
 	}
 	out := m.Figures(nodes)
@@ -128,7 +128,7 @@ func (n *Node) MachineMapFigures() []report.Figure {
 func freeDevicesFigure(devices []Device, perNUMANode []string) report.Figure {
 	if allocated, all := countDevices(devices, noNUMANode); all > 0 {
 		where := "without NUMA affinity"
-		if slices.ContainsFunc(devices, func(d Device) bool { return d.Unplaced }) {
+		if slices.ContainsFunc(devices, func(d Device) bool { return d.NUMAUnknown }) {
 			where = "on unknown NUMA nodes"
 		}
 		perNUMANode = append(perNUMANode, fmt.Sprintf("%d of %d %s", all-allocated, all, where))
@@ -144,7 +144,7 @@ func (n *Node) compactMachineFigures(m CPUMap) []report.Figure {
 		maxRows  = 16
 	)
 	out := []report.Figure{{Name: "legend", Text: "allocated/total; the bar shows exclusive and reserved CPUs"}}
-	if m.rest == unknownUse {
+	if m.unassignedState == cpusUnknown {
 		out[0].Text = "? = CPUs whose assignment was not read"
 	}
 	nodes := m.topology.NUMANodes
@@ -152,7 +152,7 @@ func (n *Node) compactMachineFigures(m CPUMap) []report.Figure {
 		size := node.CPUs.Size()
 		taken := size - m.unassigned(node.CPUs).Size()
 		parts := []string{fmt.Sprintf("CPUs %d/%d", taken, size)}
-		if m.rest == unknownUse {
+		if m.unassignedState == cpusUnknown {
 			parts[0] = fmt.Sprintf("%s (%s)", check.Plural(size, "CPU"), check.Truncate(node.CPUs.String(), 24))
 		}
 		if used, all, ok := n.numaMemoryUsage(node.ID); ok {
@@ -163,8 +163,8 @@ func (n *Node) compactMachineFigures(m CPUMap) []report.Figure {
 				parts = append(parts, fmt.Sprintf("%s %d/%d", check.Truncate(path.Base(group[0].Resource), 20), allocated, all))
 			}
 		}
-		full := (taken*barWidth + size - 1) / max(size, 1) // rounded up
-		out = append(out, report.Figure{Name: numaName(node.ID), Marks: strings.Repeat("#", full) + strings.Repeat(m.unassignedMark(), barWidth-full), Text: strings.Join(parts, ", ")})
+		filled := (taken*barWidth + size - 1) / max(size, 1) // rounded up
+		out = append(out, report.Figure{Name: numaName(node.ID), Marks: strings.Repeat("#", filled) + strings.Repeat(m.unassignedMark(), barWidth-filled), Text: strings.Join(parts, ", ")})
 	}
 	if len(nodes) > maxRows {
 		out = append(out, report.FigureOthers.Row(fmt.Sprintf("%d more NUMA nodes: -o wide", len(nodes)-maxRows)))
@@ -195,7 +195,7 @@ func (n *Node) placementDevices(only *corev1.Pod) []report.PlacementDevice {
 		if only != nil && !d.allocatedTo(only, "") {
 			continue
 		}
-		p := report.PlacementDevice{Resource: d.Resource, ID: d.ID, NUMANodes: d.Nodes, PositionUnknown: d.Unplaced, Source: d.Source}
+		p := report.PlacementDevice{Resource: d.Resource, ID: d.ID, NUMANodes: d.Nodes, PositionUnknown: d.NUMAUnknown, Source: d.Source}
 		if len(d.Holders) > 0 {
 			h := d.Holders[len(d.Holders)-1]
 			p.Owner = path.Join(h.Namespace, h.Pod, h.Container)

@@ -33,7 +33,7 @@ type OtherAllocator struct {
 	Runs bool
 }
 
-// OtherAllocatorOn looks for a driver's devices, then its pod, then its annotations.
+// OtherAllocatorOn detects a CPU allocator other than the kubelet from a DRA driver's devices, a plugin's pod, or pod annotations.
 var OtherAllocatorOn = facts.MemoizePerNode(func(n *facts.Node) OtherAllocator {
 	for id := range draOf(n).devices {
 		if id.driver == cpuDriver {
@@ -82,8 +82,8 @@ func nriAnnotation(pod *corev1.Pod) (first string) {
 	return first
 }
 
-// Observed is the cpuset of a running container's cgroup.
-type Observed struct {
+// ContainerCPUSet is the cpuset of a running container's cgroup.
+type ContainerCPUSet struct {
 	Pod *facts.Pod
 	facts.Container
 	CPUs cpuset.Set
@@ -91,36 +91,36 @@ type Observed struct {
 }
 
 // ReadCPUSet reads the cpuset of a running container's cgroup.
-func ReadCPUSet(pod *facts.Pod, container facts.Container) (Observed, bool) {
+func ReadCPUSet(pod *facts.Pod, container facts.Container) (ContainerCPUSet, bool) {
 	if !container.Running() {
-		return Observed{}, false
+		return ContainerCPUSet{}, false
 	}
 	live, file, ok := pod.LiveCPUs(container.Name)
 	set, err := cpuset.Parse(live)
-	return Observed{pod, container, set, file}, ok && err == nil
+	return ContainerCPUSet{pod, container, set, file}, ok && err == nil
 }
 
 // Evidence quotes the container's cpuset file as evidence.
-func (o Observed) Evidence() report.Evidence {
-	return o.Pod.FileEvidence(o.File, "", o.CPUs.String(), "the cpuset of container "+o.Name+" of pod "+o.Pod.Object.Name)
+func (s ContainerCPUSet) Evidence() report.Evidence {
+	return s.Pod.FileEvidence(s.File, "", s.CPUs.String(), "the cpuset of container "+s.Name+" of pod "+s.Pod.Object.Name)
 }
 
 // withoutGapRecording returns a copy of the node whose failed reads are not reported as missing data. Use it for optional reads.
 func withoutGapRecording(n *facts.Node) *facts.Node {
-	quiet := *n
-	quiet.Gaps = &gap.Log{}
-	return &quiet
+	clone := *n
+	clone.Gaps = &gap.Log{}
+	return &clone
 }
 
-// allObserved are the cpusets of the node's containers that were read.
-var allObserved = facts.MemoizePerNode(func(n *facts.Node) []Observed {
-	var out []Observed
+// containerCPUSets returns the cpusets that could be read for the running containers of a node.
+var containerCPUSets = facts.MemoizePerNode(func(n *facts.Node) []ContainerCPUSet {
+	var out []ContainerCPUSet
 	quiet := withoutGapRecording(n)
 	for i := range n.Pods {
 		pod := facts.NewPod(quiet, &n.Pods[i])
 		for _, container := range pod.Containers() {
-			if o, ok := ReadCPUSet(pod, container); ok && facts.IsActivePod(pod.Object) {
-				out = append(out, o)
+			if set, ok := ReadCPUSet(pod, container); ok && facts.IsActivePod(pod.Object) {
+				out = append(out, set)
 			}
 		}
 	}
@@ -128,13 +128,13 @@ var allObserved = facts.MemoizePerNode(func(n *facts.Node) []Observed {
 })
 
 // OverlappingContainers returns the node's other containers whose cpusets overlap this container's, and the number of containers compared.
-func (o Observed) OverlappingContainers() (sharing []Observed, compared int) {
-	for _, other := range allObserved(o.Pod.Node) {
-		if other.Pod.UID == o.Pod.UID && other.Name == o.Name {
+func (s ContainerCPUSet) OverlappingContainers() (sharing []ContainerCPUSet, compared int) {
+	for _, other := range containerCPUSets(s.Pod.Node) {
+		if other.Pod.UID == s.Pod.UID && other.Name == s.Name {
 			continue
 		}
 		compared++
-		if !other.CPUs.Intersection(o.CPUs).IsEmpty() {
+		if !other.CPUs.Intersection(s.CPUs).IsEmpty() {
 			sharing = append(sharing, other)
 		}
 	}
@@ -143,15 +143,15 @@ func (o Observed) OverlappingContainers() (sharing []Observed, compared int) {
 
 // RestrictedByOtherAllocator returns a container's cpuset and the component that narrowed it, if that is not the kubelet. Under the none
 // policy the kubelet writes no cpuset, so a container normally has all CPUs of its pod's cgroup.
-func RestrictedByOtherAllocator(pod *facts.Pod, container facts.Container) (Observed, Allocator, bool) {
+func RestrictedByOtherAllocator(pod *facts.Pod, container facts.Container) (ContainerCPUSet, Allocator, bool) {
 	if static, known := pod.StaticCPU(); static || (!known && OtherAllocatorOn(pod.Node).Allocator == Kubelet) {
-		return Observed{}, Kubelet, false
+		return ContainerCPUSet{}, Kubelet, false
 	}
-	quiet := *pod
-	quiet.Node = withoutGapRecording(pod.Node)
-	observed, read := ReadCPUSet(&quiet, container)
+	podWithoutGaps := *pod
+	podWithoutGaps.Node = withoutGapRecording(pod.Node)
+	observed, read := ReadCPUSet(&podWithoutGaps, container)
 	if !read {
-		return Observed{}, Kubelet, false
+		return ContainerCPUSet{}, Kubelet, false
 	}
 	observed.Pod = pod
 	podCPUs, err := pod.Groups.Pod.CPUSetCPUsEffective()
@@ -162,21 +162,21 @@ func RestrictedByOtherAllocator(pod *facts.Pod, container facts.Container) (Obse
 	}
 	switch allocator := OtherAllocatorOn(pod.Node).Allocator; {
 	case podCPUs.Difference(observed.CPUs).IsEmpty():
-		return Observed{}, Kubelet, false
+		return ContainerCPUSet{}, Kubelet, false
 	case pod.Partitioned():
 		return observed, CRIO, true
 	case allocator != Kubelet:
 		return observed, allocator, true
 	}
 	// A limit on all pods, such as systemd's AllowedCPUs, gives every container the same set.
-	return observed, Unidentified, slices.ContainsFunc(allObserved(pod.Node), func(other Observed) bool { return other.CPUs != observed.CPUs })
+	return observed, Unidentified, slices.ContainsFunc(containerCPUSets(pod.Node), func(other ContainerCPUSet) bool { return other.CPUs != observed.CPUs })
 }
 
 // pinnedByOtherAllocator returns a container's exclusive CPUs if the kubelet did not assign them. A cpuset is exclusive if it matches
 // a DRA claim, or if it is no larger than the CPU request and overlaps no other container's.
 func pinnedByOtherAllocator(pod *facts.Pod, container facts.Container) (Pinned, bool) {
-	observed, allocator, confined := RestrictedByOtherAllocator(pod, container)
-	if !confined || allocator == CRIO {
+	observed, allocator, restricted := RestrictedByOtherAllocator(pod, container)
+	if !restricted || allocator == CRIO {
 		return Pinned{}, false
 	}
 	p := Pinned{Container: container, CPUs: observed.CPUs, Because: []report.Evidence{observed.Evidence()}, Confidence: report.Likely, By: allocator}

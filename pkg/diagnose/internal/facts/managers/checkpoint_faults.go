@@ -61,9 +61,9 @@ func (n *Node) CheckpointFaults() []CheckpointFault {
 	return out
 }
 
-// unsupportedFormat describes a version of the CPU Manager's checkpoint if this kubelet cannot read it, and otherwise returns "".
-// In cpumanager/state (restoreState), 1.37 reads 2, 3 and 4; 1.36 reads 2, and 3 with PodLevelResourceManagers; 1.34 and 1.35 read 1 and 2.
-// Version 4 repeats its content as version 2, with a second checksum.
+// unsupportedFormat describes a version of the CPU Manager's checkpoint if this kubelet cannot read it, and otherwise returns "". Kubelet
+// 1.37 reads versions 2 to 4. Kubelet 1.36 reads version 2, and 3 with PodLevelResourceManagers. Kubelets 1.34 and 1.35 read versions 1 and
+// 2 (cpumanager/state, restoreState). Version 4 includes a copy in the format of version 2, with its own checksum.
 func (n *Node) unsupportedFormat(version int, sums []checkpoint.Checksum) string {
 	badCompatibilityCopy := len(sums) > 1 && !sums[1].OK
 	switch r := n.Rules; {

@@ -217,7 +217,7 @@ func lookupClaim(n *facts.Node, namespace, name, request string) Claim {
 	c.Allocated = object.Status.Allocation != nil
 	if c.Allocated {
 		for _, device := range object.Status.Allocation.Devices.Results {
-			if main, _, _ := strings.Cut(device.Request, "/"); (request == "" || main == request) && !device.AdminAccess {
+			if parentRequest, _, _ := strings.Cut(device.Request, "/"); (request == "" || parentRequest == request) && !device.AdminAccess {
 				c.results = append(c.results, device)
 			}
 		}
@@ -225,7 +225,7 @@ func lookupClaim(n *facts.Node, namespace, name, request string) Claim {
 	return c
 }
 
-// MissingClass names a DeviceClass that the claim requests and the cluster lacks. It is "" if there is none, or that is not known.
+// MissingClass returns the name of a DeviceClass that the claim requests and the cluster lacks, or "" if none is known to be missing.
 func (c Claim) MissingClass(n *facts.Node) string {
 	classes, err := deviceClassesOf(n)()
 	if err != nil || n.Snap.Partial("cluster/deviceclasses.json") != nil {
@@ -282,13 +282,13 @@ func CPUClaimOf(pod *facts.Pod, container facts.Container) (CPUClaim, bool) {
 
 // cpuCount returns the number of CPUs that an allocated DRA device represents: its consumed or requested capacity, or else 1.
 func (c Claim) cpuCount(device allocatedDevice) int {
-	amount, grouped := device.ConsumedCapacity[cpuCapacity]
+	amount, hasCapacity := device.ConsumedCapacity[cpuCapacity]
 	for _, request := range c.requests {
-		if !grouped && request.Name == device.Request {
-			amount, grouped = request.Exactly.Capacity.Requests[cpuCapacity]
+		if !hasCapacity && request.Name == device.Request {
+			amount, hasCapacity = request.Exactly.Capacity.Requests[cpuCapacity]
 		}
 	}
-	if !grouped {
+	if !hasCapacity {
 		return 1
 	}
 	return int(min(max(amount.Value(), 0), cpuset.MaxCPUs))

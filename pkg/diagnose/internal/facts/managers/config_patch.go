@@ -14,12 +14,12 @@ import (
 // WithConfigPatch returns a copy of the node with a JSON merge patch applied to its kubelet configuration, or nil on failure. The result
 // is cached, because several pods can need the same patch.
 func (n *Node) WithConfigPatch(patch []byte) *Node {
-	after, known := n.edits[string(patch)]
-	if !known {
-		after = n.applyPatch(patch)
-		n.edits[string(patch)] = after
+	patched, cached := n.patchedCopies[string(patch)]
+	if !cached {
+		patched = n.applyPatch(patch)
+		n.patchedCopies[string(patch)] = patched
 	}
-	return after
+	return patched
 }
 
 // applyPatch returns a copy of the node with a JSON merge patch applied to its kubelet configuration, or nil on failure.
@@ -29,24 +29,24 @@ func (n *Node) applyPatch(patch []byte) *Node {
 	if err != nil || n.ConfigErr != nil || json.Unmarshal(patch, &fields) != nil {
 		return nil
 	}
-	var served struct {
+	var configz struct {
 		Config json.RawMessage `json:"kubeletconfig"`
 	}
-	if json.Unmarshal(data, &served) == nil && served.Config != nil {
+	if json.Unmarshal(data, &configz) == nil && configz.Config != nil {
 		patch = slices.Concat([]byte(`{"kubeletconfig":`), patch, []byte("}"))
 	}
 	data, err = jsonpatch.MergePatch(data, patch)
 	if err != nil {
 		return nil
 	}
-	var set facts.Settings
+	var settings facts.Settings
 	for _, field := range slices.Sorted(maps.Keys(fields)) {
-		set = append(set, facts.Setting{Field: field, Value: string(fields[field])})
+		settings = append(settings, facts.Setting{Field: field, Value: string(fields[field])})
 	}
-	after, err := n.withConfig(set, data)
+	patched, err := n.withConfig(settings, data)
 	if err != nil {
 		return nil
 	}
-	after.Gaps = &gap.Log{} // Data that only the simulation lacks must not appear as a gap in the report.
-	return after
+	patched.Gaps = &gap.Log{} // Data that only the simulation lacks must not appear as a gap in the report.
+	return patched
 }

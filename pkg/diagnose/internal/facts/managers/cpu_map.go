@@ -20,20 +20,20 @@ type CPUMap struct {
 	reserved cpuset.Set
 	holders  []CPUHolder // sorted by name, with one entry in letters for each
 	letters  []string
-	// rest is the use of the CPUs that are neither reserved nor exclusive.
-	rest string
+	// unassignedState describes the CPUs that are neither reserved nor exclusive: free, shared or unknown.
+	unassignedState string
 }
 
 const (
-	freeUse    = "free"
-	sharedUse  = "shared"
-	unknownUse = "unknown"
+	cpusFree    = "free"
+	cpusShared  = "shared"
+	cpusUnknown = "unknown"
 )
 
 // NewCPUMap returns a map of the machine's CPUs, in which a letter stands for each pod or container with exclusive CPUs. The letter is
 // the suffix of its name if all names end in a distinct letter, such as "-a". Otherwise letters are assigned in the order of the names.
 func NewCPUMap(machine *topology.Topology, reserved cpuset.Set, holders []CPUHolder) CPUMap {
-	m := CPUMap{topology: machine, reserved: reserved, holders: slices.Clone(holders), rest: freeUse}
+	m := CPUMap{topology: machine, reserved: reserved, holders: slices.Clone(holders), unassignedState: cpusFree}
 	slices.SortStableFunc(m.holders, func(left, right CPUHolder) int { return strings.Compare(left.Name, right.Name) })
 	useSuffixes := true
 	var byName, byOrder []string
@@ -58,8 +58,8 @@ type CPUHolder struct {
 }
 
 const (
-	// mapCells is the widest map that leaves room for its legend on a line.
-	mapCells = 32
+	// maxMapWidth is the widest map that leaves room for its legend on a line.
+	maxMapWidth = 32
 	// mapLetters leave out R, which stands for reserved.
 	mapLetters = "abcdefghijklmnopqrstuvwxyz"
 )
@@ -67,23 +67,23 @@ const (
 // Figure draws a NUMA node with one character per CPU and a space between cores, or as a usage bar if that is too wide.
 func (m CPUMap) Figure(node topology.NUMANode) report.Figure {
 	f := report.Figure{Name: fmt.Sprintf("NUMA %d", node.ID)}
-	if marks := m.drawCores(node); len(marks) <= mapCells {
+	if marks := m.drawCores(node); len(marks) <= maxMapWidth {
 		f.Marks = marks
 		f.Text = m.legend(node.CPUs, true)
 		return f
 	}
-	all := node.CPUs.Size()
-	left := m.unassigned(node.CPUs).Size()
-	share := float64(all-left) / float64(all)
+	total := node.CPUs.Size()
+	unassigned := m.unassigned(node.CPUs).Size()
+	share := float64(total-unassigned) / float64(total)
 	f.Share = &share
-	f.Text = fmt.Sprintf("%d of %d CPUs allocated, %d %s", all-left, all, left, m.rest)
+	f.Text = fmt.Sprintf("%d of %d CPUs allocated, %d %s", total-unassigned, total, unassigned, m.unassignedState)
 	return f
 }
 
 // FreeCPUCount returns the number of CPUs of a NUMA node that are neither reserved nor exclusive.
 func (m CPUMap) FreeCPUCount(node topology.NUMANode) int { return m.unassigned(node.CPUs).Size() }
 
-// unassigned are the CPUs of a set that are neither reserved nor exclusive.
+// unassigned returns the CPUs of a set that are neither reserved nor exclusive.
 func (m CPUMap) unassigned(cpus cpuset.Set) cpuset.Set {
 	for _, h := range m.holders {
 		cpus = cpus.Difference(h.CPUs)
@@ -109,7 +109,7 @@ func (m CPUMap) WholeMachineFigure() (report.Figure, bool) {
 	if len(nodes) > 1 {
 		f.Text = fmt.Sprintf("NUMA %s; %s", facts.FormatIDList(ids), f.Text)
 	}
-	return f, len(f.Marks) <= mapCells
+	return f, len(f.Marks) <= maxMapWidth
 }
 
 // drawCores returns one character for each CPU of a NUMA node, with a space between cores.
@@ -130,19 +130,19 @@ func (m CPUMap) legend(cpus cpuset.Set, withIDs bool) string {
 		maxIDListLength = 11
 	)
 	var out []string
-	add := func(mark, use string, set cpuset.Set) {
+	add := func(mark, meaning string, set cpuset.Set) {
 		set = set.Intersection(cpus)
 		if set.IsEmpty() {
 			return
 		}
-		which := check.Noun(set.Size(), "CPU") + " " + set.String()
+		detail := check.Noun(set.Size(), "CPU") + " " + set.String()
 		if len(set.String()) > maxIDListLength {
-			which = check.Plural(set.Size(), "CPU")
+			detail = check.Plural(set.Size(), "CPU")
 		}
 		if withIDs {
-			use += " (" + which + ")"
+			meaning += " (" + detail + ")"
 		}
-		out = append(out, mark+" = "+use)
+		out = append(out, mark+" = "+meaning)
 	}
 	var holderIndexes []int
 	var exclusive cpuset.Set
@@ -162,13 +162,13 @@ func (m CPUMap) legend(cpus cpuset.Set, withIDs bool) string {
 		exclusive = exclusive.Difference(m.holders[i].CPUs)
 	}
 	add("other letters", check.Plural(len(holderIndexes)-len(shown), "more pod"), exclusive)
-	add(m.unassignedMark(), m.rest, m.unassigned(cpus))
+	add(m.unassignedMark(), m.unassignedState, m.unassigned(cpus))
 	return strings.Join(out, ", ")
 }
 
 // unassignedMark returns the map character for CPUs that are neither reserved nor known to be exclusive.
 func (m CPUMap) unassignedMark() string {
-	if m.rest == unknownUse {
+	if m.unassignedState == cpusUnknown {
 		return "?"
 	}
 	return "."
@@ -231,14 +231,14 @@ func (n *Node) ExclusiveCPUSummary() (string, []report.Figure) {
 
 // unusedAllocationFigures returns a report note on exclusive CPUs that are allocated to completed init containers or to unlisted pods.
 func (n *Node) unusedAllocationFigures() []report.Figure {
-	inits := n.HeldForInits()
+	initCPUs := n.HeldForInits()
 	unlisted := cpuset.Set{}
 	for _, h := range n.UnlistedCPUHolders() {
 		unlisted = unlisted.Union(h.CPUs)
 	}
 	var parts []string
-	if !inits.IsEmpty() {
-		parts = append(parts, fmt.Sprintf("finished init containers hold %s until their pods are deleted; to avoid this, give them a fractional CPU request", formatCPUs(inits)))
+	if !initCPUs.IsEmpty() {
+		parts = append(parts, fmt.Sprintf("finished init containers hold %s until their pods are deleted; to avoid this, give them a fractional CPU request", formatCPUs(initCPUs)))
 	}
 	if !unlisted.IsEmpty() {
 		parts = append(parts, fmt.Sprintf("unlisted pods hold %s; if those were deleted, the next admission or a kubelet restart releases the allocation", formatCPUs(unlisted)))
@@ -258,7 +258,7 @@ func formatCPUs(set cpuset.Set) string {
 // known to be available.
 func (n *Node) CPURows() []report.Figure {
 	m := n.CPUMap()
-	if m.topology == nil || (m.rest != freeUse && len(m.holders) == 0) {
+	if m.topology == nil || (m.unassignedState != cpusFree && len(m.holders) == 0) {
 		return nil
 	}
 	return n.WithWholeMachineMap(m.Figures(m.topology.NUMANodes))
@@ -268,16 +268,16 @@ func (n *Node) CPURows() []report.Figure {
 // NUMA node is already drawn, if the line is too wide, or if the static CPU Manager's assignments are not known.
 func (n *Node) WithWholeMachineMap(figures []report.Figure) []report.Figure {
 	m := n.CPUMap()
-	if m.rest != freeUse {
+	if m.unassignedState != cpusFree {
 		return figures
 	}
 	row, fits := m.WholeMachineFigure()
-	drawn := func(f report.Figure) bool { return f.Marks != "" }
-	rest := slices.DeleteFunc(slices.Clone(figures), drawn)
-	if !fits || len(figures)-len(rest) == len(m.topology.NUMANodes) {
+	isCPUMap := func(f report.Figure) bool { return f.Marks != "" }
+	otherRows := slices.DeleteFunc(slices.Clone(figures), isCPUMap)
+	if !fits || len(figures)-len(otherRows) == len(m.topology.NUMANodes) {
 		return figures
 	}
-	return append(rest, row)
+	return append(otherRows, row)
 }
 
 // CPUMap returns the node's CPU assignments.
@@ -291,9 +291,9 @@ func (n *Node) CPUMap() CPUMap {
 	_, read := n.CPUCheckpoint()
 	switch static, known := n.StaticCPU(); {
 	case !known, static && !read, !static && n.TreeErr != nil && OtherAllocatorOn(n.Node).Runs:
-		m.rest = unknownUse
+		m.unassignedState = cpusUnknown
 	case !static:
-		m.rest = sharedUse
+		m.unassignedState = cpusShared
 	}
 	return m
 }
@@ -304,11 +304,11 @@ func (n *Node) ExclusiveCPUOwnerFigures() []report.Figure {
 		return nil // cgroups show only some of the holders
 	}
 	var out []report.Figure
-	all := n.cpuHolders()
-	for i, h := range all {
+	holders := n.cpuHolders()
+	for i, h := range holders {
 		const maxRows = 4
-		if i == maxRows-2 && len(all) >= maxRows {
-			return append(out, report.FigureOthers.Row(fmt.Sprintf("%d more pods", len(all)-i)))
+		if i == maxRows-2 && len(holders) >= maxRows {
+			return append(out, report.FigureOthers.Row(fmt.Sprintf("%d more pods", len(holders)-i)))
 		}
 		out = append(out, report.Figure{Name: "CPUs", Text: fmt.Sprintf("%s assigned to %s", h.CPUs, h.Name)})
 	}

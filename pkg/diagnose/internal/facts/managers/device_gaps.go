@@ -18,7 +18,7 @@ import (
 func (n *Node) RecordDeviceGaps(resources []string) {
 	missingData := "the NUMA nodes of " + check.Join(resources)
 	file := n.FilePath(deviceplugin.CheckpointPath)
-	switch err := n.plugins().err; {
+	switch err := n.pluginDevices().err; {
 	case errors.Is(err, fs.ErrNotExist):
 		n.Gaps.AddFailure(file, report.FailureNotFound, "the node has no checkpoint of the device manager", missingData, "")
 	case err != nil && facts.IsAbsent(err):
@@ -44,7 +44,7 @@ func (n *Node) RecordDeviceNUMAGaps(devices []Device) {
 			recordDRAListGap(n.Node, "resourceslices", draOf(n.Node).slicesErr, missingData, "list resourceslices")
 		} else if d.DRA {
 			n.Gaps.AddText("resourceslices of "+check.Clip(d.Resource), "the driver publishes no known attribute for the device's NUMA node", missingData, "")
-		} else if d.Unplaced {
+		} else if d.NUMAUnknown {
 			n.RecordDeviceGaps([]string{check.Clip(d.Resource)})
 		} else if nodes, _, ok := n.pciNUMANodes(d.ID); ok && len(nodes) == 0 {
 			n.Gaps.AddText(n.FilePath(deviceplugin.PCIDevices+"/*/numa_node"), "numa_node is -1: the firmware or hypervisor reports no NUMA node", missingData, "")
@@ -52,13 +52,14 @@ func (n *Node) RecordDeviceNUMAGaps(devices []Device) {
 	}
 }
 
-// UnreadAllocations names the pod's devices, ResourceClaims and NUMA alignment that the snapshot lacks, and records the missing data.
+// UnreadAllocations returns the names of the pod's devices, ResourceClaims and NUMA alignment that the snapshot lacks, and records them as
+// missing data.
 func UnreadAllocations(pod *facts.Pod) []string {
 	n := Of(pod.Node)
 	var out []string
 	for _, name := range requestedDevices(pod.Object) {
 		listed := slices.ContainsFunc(n.DevicesOf(pod.Object, ""), func(d Device) bool { return d.Resource == name })
-		if !listed && !n.plugins().complete && !servedByClaim(pod.Object, name) {
+		if !listed && !n.pluginDevices().includesFree && !servedByClaim(pod.Object, name) {
 			out = append(out, name)
 		}
 	}

@@ -26,7 +26,7 @@ const maxLayouts = 200
 // spread over the NUMA nodes. It returns nil if there are too many ways, or the devices were not read.
 func (n *Node) PossibleDeviceLayouts(pod *corev1.Pod) []DeviceLayout {
 	topo, err := n.Topology()
-	if err != nil || !n.plugins().complete || n.plugins().saved != nil {
+	if err != nil || !n.pluginDevices().includesFree || n.pluginDevices().podResources != nil {
 		return nil
 	}
 	var nodes []int
@@ -53,8 +53,8 @@ func (n *Node) PossibleDeviceLayouts(pod *corev1.Pod) []DeviceLayout {
 func (l DeviceLayout) expandResource(name string, nodes []int) []DeviceLayout {
 	unplaced := 0
 	located := false
-	for _, d := range l.plugins().all {
-		if d.Resource == name && d.Unplaced {
+	for _, d := range l.pluginDevices().all {
+		if d.Resource == name && d.NUMAUnknown {
 			unplaced++
 		}
 		located = located || (d.Resource == name && len(d.Nodes) > 0)
@@ -83,11 +83,11 @@ func (l DeviceLayout) expandResource(name string, nodes []int) []DeviceLayout {
 // withAssumedNUMANodes returns a copy of the layout that gives each of a resource's devices with an unknown NUMA node the next of
 // numaNodes. text describes that assumption.
 func (l DeviceLayout) withAssumedNUMANodes(name string, numaNodes []int, text string) DeviceLayout {
-	plugins := l.plugins()
+	plugins := l.pluginDevices()
 	plugins.all = slices.Clone(plugins.all)
 	for i := range plugins.all {
-		if d := &plugins.all[i]; d.Resource == name && d.Unplaced {
-			d.Unplaced = false
+		if d := &plugins.all[i]; d.Resource == name && d.NUMAUnknown {
+			d.NUMAUnknown = false
 			if len(numaNodes) > 0 {
 				d.Nodes = numaNodes[:1]
 				numaNodes = numaNodes[1:]
@@ -95,7 +95,7 @@ func (l DeviceLayout) withAssumedNUMANodes(name string, numaNodes []int, text st
 		}
 	}
 	n := *l.Node
-	n.plugins = func() pluginDevices { return plugins }
+	n.pluginDevices = func() pluginDevices { return plugins }
 	n.Devices = sync.OnceValues(n.readDevices)
 	if l.Text != "" {
 		text = l.Text + " and " + check.Clip(name) + " " + text

@@ -19,13 +19,13 @@ import (
 
 // readDevices returns the node's devices in the form of the PodResources API.
 func (n *Node) readDevices() (*podresources.Resources, error) {
-	plugins := n.plugins()
-	if plugins.saved != nil || plugins.err != nil {
-		return plugins.saved, plugins.err
+	plugins := n.pluginDevices()
+	if plugins.podResources != nil || plugins.err != nil {
+		return plugins.podResources, plugins.err
 	}
 	r := &podresources.Resources{HasAllocatable: true}
 	for group := range byResource(plugins.all) {
-		located := !slices.ContainsFunc(group, func(d Device) bool { return d.Unplaced })
+		located := !slices.ContainsFunc(group, func(d Device) bool { return d.NUMAUnknown })
 		for _, d := range group {
 			if located {
 				r.Devices = append(r.Devices, d.Device)
@@ -72,14 +72,14 @@ func (n *Node) WithCurrentDeviceHints(p node.Pod, terminated ...types.UID) node.
 
 // keepsDevicesExcept returns a function that reports whether a pod keeps its devices. That is true unless its UID is in terminated.
 func (n *Node) keepsDevicesExcept(terminated []types.UID) func(namespace, name string) bool {
-	ended := map[types.NamespacedName]bool{}
+	isTerminated := map[types.NamespacedName]bool{}
 	for i := range n.Pods {
 		if other := &n.Pods[i]; len(terminated) > 0 && slices.Contains(terminated, types.UID(cgroup.PodUID(other))) {
-			ended[types.NamespacedName{Namespace: other.Namespace, Name: other.Name}] = true
+			isTerminated[types.NamespacedName{Namespace: other.Namespace, Name: other.Name}] = true
 		}
 	}
 	return func(namespace, name string) bool {
-		return !ended[types.NamespacedName{Namespace: namespace, Name: name}]
+		return !isTerminated[types.NamespacedName{Namespace: namespace, Name: name}]
 	}
 }
 
@@ -136,16 +136,16 @@ func PodResourcesEvidence(pod *facts.Pod, name string, recorded cpuset.Set) []re
 // so that their topology hints cannot be simulated.
 func (n *Node) ResourcesWithUnlocatedDevices(pod *corev1.Pod) []string {
 	return slices.DeleteFunc(requestedDevices(pod), func(name string) bool {
-		plugins := n.plugins()
+		plugins := n.pluginDevices()
 		listed := false
 		for _, d := range plugins.all {
-			if d.Resource == name && d.Unplaced {
+			if d.Resource == name && d.NUMAUnknown {
 				return false
 			}
 			listed = listed || d.Resource == name
 		}
 		// The checkpoint names every resource that has a plugin.
-		return plugins.complete && (listed || plugins.saved == nil)
+		return plugins.includesFree && (listed || plugins.podResources == nil)
 	})
 }
 
@@ -153,11 +153,11 @@ func (n *Node) ResourcesWithUnlocatedDevices(pod *corev1.Pod) []string {
 // The simulation assumes that the device plugin reports the same NUMA nodes.
 func (n *Node) ResourcesWithInferredNUMANodes(pod *corev1.Pod) []string {
 	return slices.DeleteFunc(requestedDevices(pod), func(name string) bool {
-		return !slices.ContainsFunc(n.plugins().all, func(d Device) bool { return d.Resource == name && d.Inferred })
+		return !slices.ContainsFunc(n.pluginDevices().all, func(d Device) bool { return d.Resource == name && d.Inferred })
 	})
 }
 
-// DRARequestsOf names the claims and extended resources that the scheduler would have to allocate for a new pod through DRA.
+// DRARequestsOf returns the names of the claims and extended resources that the scheduler would have to allocate for a new pod through DRA.
 func (n *Node) DRARequestsOf(pod *corev1.Pod) []string {
 	var out []string
 	for _, c := range pod.Spec.ResourceClaims {
@@ -177,11 +177,11 @@ func (n *Node) DRARequestsOf(pod *corev1.Pod) []string {
 // unless all devices are known, each on exactly one NUMA node.
 func (n *Node) DeviceCounts(name string, terminated ...types.UID) (free, total map[int]uint64) {
 	keepsDevices := n.keepsDevicesExcept(terminated)
-	for _, d := range n.plugins().all {
+	for _, d := range n.pluginDevices().all {
 		if d.Resource != name {
 			continue
 		}
-		if !n.plugins().complete || len(d.Nodes) != 1 {
+		if !n.pluginDevices().includesFree || len(d.Nodes) != 1 {
 			return nil, nil
 		}
 		if free == nil {
@@ -200,7 +200,7 @@ func (n *Node) DeviceCounts(name string, terminated ...types.UID) (free, total m
 
 // DeviceSource returns the evidence source of device allocations: the PodResources API or the Device Manager's checkpoint.
 func (n *Node) DeviceSource() string {
-	if n.plugins().saved != nil {
+	if n.pluginDevices().podResources != nil {
 		return PodResourcesSource
 	}
 	return n.Source(deviceplugin.CheckpointPath)

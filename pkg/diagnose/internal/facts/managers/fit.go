@@ -19,8 +19,8 @@ func (n *Node) OtherActivePods(pod *corev1.Pod, excluded ...types.UID) []*corev1
 		if !facts.IsActivePod(p) || p.UID == pod.UID {
 			continue
 		}
-		if seen := KubeletPod(p).Pod; !slices.Contains(excluded, seen.UID) {
-			others = append(others, seen)
+		if kubeletView := KubeletPod(p).Pod; !slices.Contains(excluded, kubeletView.UID) {
+			others = append(others, kubeletView)
 		}
 	}
 	return others

@@ -12,11 +12,11 @@ import (
 
 // InitHold is a set of CPUs that remains allocated to a pod's completed init containers.
 type InitHold struct {
-	CPUs        cpuset.Set
-	Pod         *facts.Pod
-	Inits, Apps cpuset.Set
-	Names       []string
-	Because     []report.Evidence
+	CPUs              cpuset.Set
+	Pod               *facts.Pod
+	InitCPUs, AppCPUs cpuset.Set
+	Names             []string
+	Because           []report.Evidence
 }
 
 // InitContainerCPUsOf returns the exclusive CPUs that remain allocated to a pod's completed init containers, and that its app containers
@@ -29,22 +29,22 @@ func InitContainerCPUsOf(pod *facts.Pod) (InitHold, bool) {
 		case !ok:
 			continue
 		case initDone(pod, container):
-			h.Inits = h.Inits.Union(set)
+			h.InitCPUs = h.InitCPUs.Union(set)
 			h.Names = append(h.Names, container.Name)
 			h.Because = append(h.Because, pod.OwnershipEvidence(container.Name)...)
 			if container.Finished() {
 				h.Because = append(h.Because, pod.EndEvidence(container, "the init container has completed"))
 			}
 		default:
-			h.Apps = h.Apps.Union(set)
+			h.AppCPUs = h.AppCPUs.Union(set)
 			h.Because = append(h.Because, pod.OwnershipEvidence(container.Name)...)
 		}
 	}
-	h.CPUs = h.Inits.Difference(h.Apps)
-	return h, !h.CPUs.IsEmpty() && !h.Apps.IsEmpty()
+	h.CPUs = h.InitCPUs.Difference(h.AppCPUs)
+	return h, !h.CPUs.IsEmpty() && !h.AppCPUs.IsEmpty()
 }
 
-// Text says which CPUs stay allocated to a completed init container of the pod.
+// Text returns a sentence that names the CPUs that stay allocated to a completed init container of the pod.
 func (h InitHold) Text() string {
 	return fmt.Sprintf("%s %s %s allocated to a completed init container of %s", check.Noun(h.CPUs.Size(), "CPU"), h.CPUs, check.Verb(h.CPUs.Size(), "stays", "stay"), h.Pod.Object.Name)
 }

@@ -20,11 +20,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Device is a device of a device plugin or a DRA driver. Without Nodes it has no NUMA affinity, unless Unplaced is set.
+// Device is a device of a device plugin or a DRA driver. If Nodes is empty and NUMAUnknown is false, it has no NUMA affinity.
 type Device struct {
 	podresources.Device
-	// Unplaced is set if the device's NUMA node is unknown.
-	Unplaced bool
+	// NUMAUnknown is set if the device's NUMA node is unknown.
+	NUMAUnknown bool
 	// Inferred is set if the position comes from sysfs, and no allocated device shows that the plugin reports the same.
 	Inferred bool
 	// DRA is set if Resource is a DRA driver. The Topology Manager does not align such a device.
@@ -45,14 +45,14 @@ func (d Device) Evidence() report.Evidence {
 	return report.Evidence{Source: d.Source, Field: check.Clip(d.Resource), Value: check.Clip(d.ID), Means: means}
 }
 
-// pluginDevices are those of the node's device plugins, by resource and ID.
+// pluginDevices are the devices of the node's device plugins, sorted by resource and ID.
 type pluginDevices struct {
 	all []Device
-	// complete is set if they include the free ones.
-	complete bool
-	// saved is the response of the PodResources API, which a hand-made bundle can include.
-	saved *podresources.Resources
-	err   error
+	// includesFree is set if all also lists the devices that are not allocated.
+	includesFree bool
+	// podResources is the response of the PodResources API, which a hand-made bundle can include.
+	podResources *podresources.Resources
+	err          error
 }
 
 // readPluginDevices reads the devices of device plugins from a saved PodResources response, or else from the device manager's checkpoint.
@@ -72,7 +72,7 @@ func (n *Node) readPluginDevices() pluginDevices {
 	if err != nil {
 		return pluginDevices{err: err}
 	}
-	return pluginDevices{all: n.devicesFromCheckpoint(state), complete: true}
+	return pluginDevices{all: n.devicesFromCheckpoint(state), includesFree: true}
 }
 
 type deviceKey struct{ resource, id string }
@@ -92,7 +92,7 @@ func devicesFromPodResources(r *podresources.Resources) pluginDevices {
 			}
 		}
 	}
-	return pluginDevices{all: sortedDevices(devices), complete: r.HasAllocatable, saved: r}
+	return pluginDevices{all: sortedDevices(devices), includesFree: r.HasAllocatable, podResources: r}
 }
 
 func sortedDevices(devices map[deviceKey]*Device) []Device {
@@ -118,7 +118,7 @@ func (n *Node) devicesFromCheckpoint(state deviceplugin.Checkpoint) []Device {
 	devices := map[deviceKey]*Device{}
 	for name, ids := range state.RegisteredDevices {
 		for _, id := range ids {
-			devices[deviceKey{name, id}] = &Device{Device: podresources.Device{Resource: name, ID: id}, Unplaced: true, Source: source}
+			devices[deviceKey{name, id}] = &Device{Device: podresources.Device{Resource: name, ID: id}, NUMAUnknown: true, Source: source}
 		}
 	}
 	for _, e := range state.PodDeviceEntries {
@@ -149,7 +149,7 @@ func (n *Node) devicesFromCheckpoint(state deviceplugin.Checkpoint) []Device {
 
 // addAllocation adds the NUMA node and the owning containers of a checkpoint entry to the device, and marks its NUMA affinity as known.
 func (d *Device) addAllocation(node int, holders []DeviceHolder) {
-	d.Unplaced = false
+	d.NUMAUnknown = false
 	if node != deviceplugin.NoAffinity && !slices.Contains(d.Nodes, node) {
 		d.Nodes = append(d.Nodes, node)
 	}
@@ -179,7 +179,7 @@ func byResource(all []Device) iter.Seq[[]Device] {
 func (n *Node) locateFreeDevices(devices []Device) {
 	var confirmed, contradicted, withAffinity, withoutAffinity bool
 	for _, d := range devices {
-		if d.Unplaced {
+		if d.NUMAUnknown {
 			continue
 		}
 		withAffinity = withAffinity || len(d.Nodes) > 0
@@ -192,17 +192,17 @@ func (n *Node) locateFreeDevices(devices []Device) {
 	}
 	for i := range devices {
 		d := &devices[i]
-		if !d.Unplaced {
+		if !d.NUMAUnknown {
 			continue
 		}
 		switch nodes, file, ok := n.pciNUMANodes(d.ID); {
 		case ok && !contradicted:
 			d.Nodes = nodes
-			d.Unplaced = false
+			d.NUMAUnknown = false
 			d.Inferred = !confirmed
 			d.Source = n.Source(file)
 		case withoutAffinity && !withAffinity:
-			d.Unplaced = false // the plugin reports no topology
+			d.NUMAUnknown = false // the plugin reports no topology
 		}
 	}
 }
@@ -234,8 +234,8 @@ func (n *Node) pciNUMANodes(id string) (nodes []int, file string, ok bool) {
 
 var pciAddress = lazyregexp.New(`^[0-9a-f]{4,8}:[0-9a-f]{2}:[0-9a-f]{2}\.[0-7]$`)
 
-// gpuAddresses are the PCI addresses of NVIDIA GPUs, by UUID.
-func (n *Node) gpuAddresses() map[string]string {
+// readGPUAddresses returns the PCI addresses of the node's NVIDIA GPUs by UUID.
+func (n *Node) readGPUAddresses() map[string]string {
 	out := map[string]string{}
 	entries, _ := fs.ReadDir(n.FS, deviceplugin.NVIDIAGPUs)
 	for _, e := range entries {
@@ -258,8 +258,8 @@ func (n *Node) draDevices() []Device {
 		if devices[key] == nil {
 			d := &Device{Device: podresources.Device{Resource: id.driver, ID: id.name}, DRA: true, Source: "api:resourceslices"}
 			node, known := published[id].intAttribute("numaNode", "numaNodeID", "numa")
-			d.Unplaced = !known || node > maxNUMANodeID
-			if !d.Unplaced && node >= 0 {
+			d.NUMAUnknown = !known || node > maxNUMANodeID
+			if !d.NUMAUnknown && node >= 0 {
 				d.Nodes = []int{node}
 			}
 			devices[key] = d

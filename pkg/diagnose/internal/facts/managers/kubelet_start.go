@@ -30,7 +30,7 @@ const (
 	ReservedMemoryMismatch
 )
 
-// StartFault is one thing on which the kubelet's next start fails.
+// StartFault is an error that makes the kubelet's next start fail.
 type StartFault struct {
 	Kind FaultKind
 	// Stage is where the start fails; "" before the managers.
@@ -38,7 +38,7 @@ type StartFault struct {
 	// Field and Value name the configuration setting at fault. They are "" if no single setting is.
 	Field, Value string
 	Message      string // the kubelet's error message
-	// Nondeterministic: by the random order of a map the kubelet can start as well.
+	// Nondeterministic is set if the error depends on map iteration order, so that the kubelet may also start successfully.
 	Nondeterministic bool
 }
 
@@ -102,19 +102,19 @@ func fieldFaults(fields *kubeletconfig.FieldsError) []StartFault {
 
 // reservationFaults returns a kubelet start error for each reserved amount or eviction threshold that err reports as unparsable.
 func reservationFaults(err error) []StartFault {
-	list := []error{err}
-	if many, ok := err.(interface{ Unwrap() []error }); ok {
-		list = many.Unwrap()
+	errs := []error{err}
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		errs = joined.Unwrap()
 	}
 	var faults []StartFault
-	for _, e := range list {
-		field, why, _ := strings.Cut(e.Error(), ": ")
-		message := why
+	for _, e := range errs {
+		field, detail, _ := strings.Cut(e.Error(), ": ")
+		message := detail
 		switch {
 		case strings.HasPrefix(field, "kubeReserved"):
-			message = "--kube-reserved value failed to parse: " + why
+			message = "--kube-reserved value failed to parse: " + detail
 		case strings.HasPrefix(field, "systemReserved"):
-			message = "--system-reserved value failed to parse: " + why
+			message = "--system-reserved value failed to parse: " + detail
 		}
 		faults = append(faults, StartFault{Kind: InvalidConfig, Field: field, Message: message})
 	}
@@ -215,20 +215,20 @@ type readableStates struct{ cpu, memory bool }
 // readableCheckpointState returns the managers' state from the checkpoints that can be read, and which ones those are. An unreadable
 // checkpoint is treated as absent.
 func (n *Node) readableCheckpointState() (node.State, readableStates) {
-	var s node.State
+	var result node.State
 	state, err := n.recordedState()
-	var r readableStates
+	var readable readableStates
 	if _, e := n.CPUState(); e == nil && state.CPU != nil {
-		s.CPU = state.CPU
-		s.CPUPolicy = state.CPUPolicy
-		r.cpu = true
+		result.CPU = state.CPU
+		result.CPUPolicy = state.CPUPolicy
+		readable.cpu = true
 	}
 	if _, e := n.MemoryState(); e == nil && err == nil && state.Memory != nil {
-		s.Memory = state.Memory
-		s.MemoryPolicy = state.MemoryPolicy
-		r.memory = true
+		result.Memory = state.Memory
+		result.MemoryPolicy = state.MemoryPolicy
+		readable.memory = true
 	}
-	return s, r
+	return result, readable
 }
 
 // CPUReservationField returns the kubelet configuration field that reserves CPUs and its value, for display: reservedSystemCPUs if that

@@ -22,7 +22,7 @@ func (n *Node) StartFailureVerb() string {
 // StartFailureSuffix returns the end of a headline that says when the kubelet fails to start, such as " at its next start" for a running
 // kubelet. It returns "" if the kubelet is already down.
 func (n *Node) StartFailureSuffix() string {
-	if _, up, _ := n.Ready(); !up && len(n.Supposed) == 0 {
+	if _, ready, _ := n.Ready(); !ready && len(n.Supposed) == 0 {
 		return ""
 	}
 	if n.SupposedVersion != "" {
@@ -53,8 +53,8 @@ func (n *Node) LogEvidence(message string) []report.Evidence {
 // StartFailureConfidence returns the confidence of a prediction that the kubelet fails to start. It is only Likely if the kubelet is
 // running with this configuration, or if its version is not simulated exactly.
 func (n *Node) StartFailureConfidence() report.Confidence {
-	_, up, known := n.Ready()
-	runsWithConfig := known && up && n.Config.Served
+	_, ready, known := n.Ready()
+	runsWithConfig := known && ready && n.Config.Served
 	if runsWithConfig || !n.RulesExact {
 		return report.Likely
 	}

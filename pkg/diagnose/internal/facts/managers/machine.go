@@ -56,18 +56,18 @@ func parseIsolcpus(cmdline string) (set cpuset.Set, text string, ok bool) {
 			continue
 		}
 		text = check.Clip(list)
-		domain := false
-		flags := false
+		hasDomainFlag := false
+		hasFlags := false
 		for list != "" && (list[0] < '0' || list[0] > '9') {
 			flag, rest, _ := strings.Cut(list, ",")
-			domain = domain || flag == "domain"
-			flags = true
+			hasDomainFlag = hasDomainFlag || flag == "domain"
+			hasFlags = true
 			list = rest
 		}
 		parsed, err := cpuset.Parse(list)
 		set = parsed
 		ok = err == nil
-		if flags && !domain {
+		if hasFlags && !hasDomainFlag {
 			set = cpuset.Set{}
 		}
 	}

@@ -27,13 +27,12 @@ type Node struct {
 	// StartFaults are the reasons why the kubelet's next start fails.
 	StartFaults func() []StartFault
 	// HeldForInits are the CPUs that remain assigned to completed init containers.
-	HeldForInits func() cpuset.Set
-	plugins      func() pluginDevices
-	gpus         func() map[string]string
-	// edits are the results of edited, by patch.
-	edits map[string]*Node
-	// recordedState is the content of the checkpoints, judged by the settings under
-	// which the kubelet wrote them.
+	HeldForInits  func() cpuset.Set
+	pluginDevices func() pluginDevices
+	gpus          func() map[string]string
+	// patchedCopies caches the results of WithConfigPatch by patch.
+	patchedCopies map[string]*Node
+	// recordedState returns the content of the checkpoints, interpreted with the settings under which the kubelet wrote them.
 	recordedState func() (node.State, error)
 }
 
@@ -42,12 +41,12 @@ var Of = facts.MemoizePerNode(newNode)
 
 // newNode wraps a node's facts with those about its kubelet's resource managers, each of which is computed on first use.
 func newNode(base *facts.Node) *Node {
-	n := &Node{Node: base, edits: map[string]*Node{}}
+	n := &Node{Node: base, patchedCopies: map[string]*Node{}}
 	n.ReplayInput = sync.OnceValues(n.readReplayInput)
 	n.PickedCPUs = sync.OnceValues(n.pickReservedCPUs)
-	n.plugins = sync.OnceValue(n.readPluginDevices)
-	n.gpus = sync.OnceValue(n.gpuAddresses)
-	n.AllDevices = sync.OnceValue(func() []Device { return slices.Concat(n.plugins().all, n.draDevices()) })
+	n.pluginDevices = sync.OnceValue(n.readPluginDevices)
+	n.gpus = sync.OnceValue(n.readGPUAddresses)
+	n.AllDevices = sync.OnceValue(func() []Device { return slices.Concat(n.pluginDevices().all, n.draDevices()) })
 	n.Devices = sync.OnceValues(n.readDevices)
 	n.recordedState = sync.OnceValues(n.readCheckpointState)
 	n.StartFaults = sync.OnceValue(n.findStartFaults)

@@ -123,7 +123,7 @@ func placementContainers(pod *facts.Pod) []report.PlacementContainer {
 	var out []report.PlacementContainer
 	for _, container := range pod.Containers() {
 		p := report.PlacementContainer{Namespace: pod.Object.Namespace, Pod: pod.Object.Name, Container: container.Name, UID: pod.UID, Init: container.Init}
-		if set, owns := pod.OwnedCPUs(pod.UID, container.Name); owns {
+		if set, exclusive := pod.OwnedCPUs(pod.UID, container.Name); exclusive {
 			p.CPUs = check.CPUSetText(set)
 			p.Exclusive = true
 			p.NUMANodes = pod.NUMANodesOf(set)
@@ -141,10 +141,10 @@ func placementContainers(pod *facts.Pod) []report.PlacementContainer {
 		p.Memory = pod.MemoryBlocks(pod.UID, container.Name)
 		if live, file, ok := pod.LiveCPUs(container.Name); ok {
 			p.Live = &live
-			if own, ok := inferExclusiveCPUs(pod, container.Name, live); ok && !stateKnown && p.CPUs == nil {
+			if inferred, ok := inferExclusiveCPUs(pod, container.Name, live); ok && !stateKnown && p.CPUs == nil {
 				p.CPUs = &live
 				p.Exclusive = true
-				p.NUMANodes = pod.NUMANodesOf(own)
+				p.NUMANodes = pod.NUMANodesOf(inferred)
 				p.Source = pod.Source(file)
 			}
 		}
@@ -158,12 +158,12 @@ func placementContainers(pod *facts.Pod) []report.PlacementContainer {
 
 // addAllocatorDetails records in p which allocator other than the kubelet set a container's cpuset, and the container's memory nodes.
 func addAllocatorDetails(pod *facts.Pod, container facts.Container, p *report.PlacementContainer) {
-	if o, by, confined := RestrictedByOtherAllocator(pod, container); confined {
+	if observed, allocator, restricted := RestrictedByOtherAllocator(pod, container); restricted {
 		_, p.Exclusive = pinnedByOtherAllocator(pod, container)
-		p.CPUs = check.CPUSetText(o.CPUs)
-		p.NUMANodes = pod.NUMANodesOf(o.CPUs)
-		p.Source = pod.Source(o.File)
-		p.SetBy = string(by)
+		p.CPUs = check.CPUSetText(observed.CPUs)
+		p.NUMANodes = pod.NUMANodesOf(observed.CPUs)
+		p.Source = pod.Source(observed.File)
+		p.SetBy = string(allocator)
 	} else if pod.Partitioned() || pod.HasSharedCPUs(container.Name) {
 		p.SetBy = string(CRIO)
 	}

@@ -9,46 +9,46 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/node"
 )
 
-// Possibility is an admission replayed with one possible NUMA layout of the devices whose position is unknown.
-type Possibility struct {
+// LayoutReplay is an admission replayed with one possible NUMA layout of the devices whose position is unknown.
+type LayoutReplay struct {
 	DeviceLayout
 	*Replay
 }
 
-// Possibilities are the replays of a pod whose admission depends on unknown NUMA nodes of its devices.
-type Possibilities struct {
+// LayoutReplays are the replays of a pod whose admission depends on unknown NUMA nodes of its devices.
+type LayoutReplays struct {
 	Resources          []string
-	Admitted, Rejected []Possibility
+	Admitted, Rejected []LayoutReplay
 }
 
 // MayReject reports whether the kubelet could reject the pod, depending on which NUMA nodes its devices are on. It is also true if the
 // possible layouts could not be simulated.
-func (p Possibilities) MayReject() bool {
-	return len(p.Resources) > 0 && (len(p.Rejected) > 0 || len(p.Admitted) == 0)
+func (r LayoutReplays) MayReject() bool {
+	return len(r.Resources) > 0 && (len(r.Rejected) > 0 || len(r.Admitted) == 0)
 }
 
 // ReplayDeviceLayouts simulates a pod's admission once for each possible NUMA layout of the devices whose NUMA node is unknown. Devices of
 // the terminated pods count as free. The result has no simulations unless all of them could be run.
-func (n *Node) ReplayDeviceLayouts(input ReplayInput, pod *corev1.Pod, terminated ...types.UID) Possibilities {
-	p := Possibilities{Resources: slices.DeleteFunc(n.ResourcesWithUnlocatedDevices(pod), n.LacksResource)}
-	if policy := input.Config.Kubelet.TopologyManagerPolicy; len(p.Resources) == 0 || policy == "none" || policy == "" {
-		return Possibilities{}
+func (n *Node) ReplayDeviceLayouts(input ReplayInput, pod *corev1.Pod, terminated ...types.UID) LayoutReplays {
+	replays := LayoutReplays{Resources: slices.DeleteFunc(n.ResourcesWithUnlocatedDevices(pod), n.LacksResource)}
+	if policy := input.Config.Kubelet.TopologyManagerPolicy; len(replays.Resources) == 0 || policy == "none" || policy == "" {
+		return LayoutReplays{}
 	}
 	for _, layout := range n.PossibleDeviceLayouts(pod) {
 		if !input.Budget.TrySpend(input.Config) {
-			return Possibilities{Resources: p.Resources}
+			return LayoutReplays{Resources: replays.Resources}
 		}
 		r, err := input.SimulateAdmission(layout.WithCurrentDeviceHints(node.Pod{Pod: pod}, terminated...))
 		switch {
 		case err != nil || r.Crash != nil:
-			return Possibilities{Resources: p.Resources}
+			return LayoutReplays{Resources: replays.Resources}
 		case r.Result.Admit:
-			p.Admitted = append(p.Admitted, Possibility{layout, r})
+			replays.Admitted = append(replays.Admitted, LayoutReplay{layout, r})
 		default:
-			p.Rejected = append(p.Rejected, Possibility{layout, r})
+			replays.Rejected = append(replays.Rejected, LayoutReplay{layout, r})
 		}
 	}
-	return p
+	return replays
 }
 
 // DependsOnUnlocatedDevices reports whether the admission of a pod cannot be decided, because the NUMA nodes of devices are unknown.

@@ -47,7 +47,7 @@ func (n *Node) PodAfterAdmission(pod *corev1.Pod, cpu cpumanager.State, memory m
 	node.PickedCPUs = n.PickedCPUs
 	node.Devices = n.Devices
 	node.recordedState = n.recordedState
-	node.plugins = n.plugins
+	node.pluginDevices = n.pluginDevices
 	node.AllDevices = n.AllDevices
 	return facts.NewPodWithoutCgroups(after, pod)
 }

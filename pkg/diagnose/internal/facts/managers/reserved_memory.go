@@ -36,7 +36,7 @@ func (m MemorySum) CalculationText() string {
 }
 
 // MemorySums compares reservedMemory with the total reservation, for each type of memory that is in either.
-func MemorySums(given []kubeletconfig.MemoryReservation, reserved map[corev1.ResourceName]kubeletconfig.Reserved) []MemorySum {
+func MemorySums(configured []kubeletconfig.MemoryReservation, reserved map[corev1.ResourceName]kubeletconfig.Reserved) []MemorySum {
 	sums := map[corev1.ResourceName]*MemorySum{}
 	sumFor := func(name corev1.ResourceName) *MemorySum {
 		if sums[name] == nil {
@@ -44,7 +44,7 @@ func MemorySums(given []kubeletconfig.MemoryReservation, reserved map[corev1.Res
 		}
 		return sums[name]
 	}
-	for _, r := range given {
+	for _, r := range configured {
 		for name, q := range r.Limits {
 			sum := sumFor(name)
 			sum.Given.Add(q)

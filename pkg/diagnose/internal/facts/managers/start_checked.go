@@ -9,8 +9,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// PassedStartChecks names the checks that show that the kubelet starts with its configuration on this machine, with evidence. It returns
-// nil if data is missing or the start would fail. sums shows the reservedMemory totals that the Static memory policy compares.
+// PassedStartChecks returns the names of the checks that show that the kubelet starts with its configuration on this machine, and their
+// evidence. sums has the reservedMemory totals that the Static memory policy compares. All results are empty if data is missing or the
+// start would fail.
 func (n *Node) PassedStartChecks() (checks []string, evidence []report.Evidence, sums string) {
 	if n.Name == "" || n.ConfigErr != nil || !n.RulesExact {
 		return nil, nil, ""
@@ -39,18 +40,18 @@ func (n *Node) PassedStartChecks() (checks []string, evidence []report.Evidence,
 	return []string{"the kubelet's configuration", "the reservedMemory totals"}, evidence, strings.Join(parts, "; ")
 }
 
-// DescribeCheckpointCheck names how much of the "CPU" or "Memory" Manager's checkpoint could be verified: all of it, only its checksum, or
+// DescribeCheckpointCheck describes what could be verified of the "CPU" or "Memory" Manager's checkpoint: all of it, only its checksum, or
 // nothing (""). tracksAllocations is set if the manager's policy records allocations, which must then be compared with the machine.
-func (n *Node) DescribeCheckpointCheck(manager string, tracksAllocations bool, sums []checkpoint.Checksum) string {
+func (n *Node) DescribeCheckpointCheck(manager string, tracksAllocations bool, checksums []checkpoint.Checksum) string {
 	c, err := n.ManagerConfig()
-	compared := n.ConfigErr == nil && (!tracksAllocations || err == nil)
-	if manager == "Memory" && tracksAllocations && compared {
-		compared = n.numaMemoryKnown(c.Topology)
+	fullyVerified := n.ConfigErr == nil && (!tracksAllocations || err == nil)
+	if manager == "Memory" && tracksAllocations && fullyVerified {
+		fullyVerified = n.numaMemoryKnown(c.Topology)
 	}
 	switch {
-	case compared:
+	case fullyVerified:
 		return "the " + manager + " Manager's checkpoint"
-	case hasChecksum(sums):
+	case hasChecksum(checksums):
 		return "the checksum of the " + manager + " Manager's checkpoint"
 	}
 	return ""

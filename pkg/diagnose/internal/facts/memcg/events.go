@@ -11,14 +11,14 @@ import (
 // (memory.events) and of itself (memory.events.local).
 type Events struct {
 	Group             cgroup.Group
-	tree, Local       cgroup.MemoryEvents
+	subtree, Local    cgroup.MemoryEvents
 	TreeErr, LocalErr error
 }
 
 // ReadEvents reads a cgroup's memory.events and memory.events.local. It records memory.events as missing data if that cannot be read.
 func ReadEvents(n *facts.Node, g cgroup.Group) Events {
 	e := Events{Group: g}
-	e.tree, e.TreeErr = g.MemoryEvents()
+	e.subtree, e.TreeErr = g.MemoryEvents()
 	e.Local, e.LocalErr = g.MemoryEventsLocal()
 	n.Gaps.AddError(n.FilePath(g.File("memory.events")), e.TreeErr, "whether and where OOM kills occurred", "")
 	return e
@@ -33,7 +33,7 @@ func Counter(e cgroup.MemoryEvents, err error, key string) (uint64, bool) {
 }
 
 // SubtreeCount returns a counter of memory.events, which includes descendant cgroups.
-func (e Events) SubtreeCount(key string) (uint64, bool) { return Counter(e.tree, e.TreeErr, key) }
+func (e Events) SubtreeCount(key string) (uint64, bool) { return Counter(e.subtree, e.TreeErr, key) }
 
 // LocalCount returns a counter of memory.events.local, which excludes descendant cgroups.
 func (e Events) LocalCount(key string) (uint64, bool) { return Counter(e.Local, e.LocalErr, key) }
@@ -63,8 +63,8 @@ type PodEvents struct {
 	Above  []Events          // the QoS cgroup, kubepods, and up
 }
 
-// errStray marks the counters of a pod's cgroup as unusable, because its containers run outside it.
-var errStray = errors.New("the containers are outside the pod's cgroup")
+// errOutsidePodCgroup marks the counters of a pod's cgroup as unusable, because its containers run outside it.
+var errOutsidePodCgroup = errors.New("the containers are outside the pod's cgroup")
 
 // EventsOf returns the memory events of a pod, which are read only once.
 var EventsOf = facts.MemoizePerPod(func(pod *facts.Pod) PodEvents {
@@ -72,8 +72,8 @@ var EventsOf = facts.MemoizePerPod(func(pod *facts.Pod) PodEvents {
 	if pod.GroupsErr == nil {
 		e.Slice = ReadEvents(pod.Node, pod.Groups.Pod)
 		if pod.Groups.Stray {
-			e.Slice.TreeErr = errStray
-			e.Slice.LocalErr = errStray
+			e.Slice.TreeErr = errOutsidePodCgroup
+			e.Slice.LocalErr = errOutsidePodCgroup
 		}
 		e.Known = e.Slice.TreeErr == nil
 		for _, container := range pod.Containers() {

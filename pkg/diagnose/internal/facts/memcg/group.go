@@ -18,8 +18,8 @@ const (
 	StalledShare = 0.01
 	// AtHigh is the share of memory.high at which a cgroup counts as throttled. It is below 1 because pages are charged in batches.
 	AtHigh = 0.95
-	// LittleLeft is the share of the usage below which too little memory is reclaimable.
-	LittleLeft = 0.05
+	// MinReclaimableShare is the share of the usage below which too little memory is reclaimable.
+	MinReclaimableShare = 0.05
 )
 
 // Group is the memory controller of a container's or of the pod's group.

@@ -9,18 +9,18 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// PodLimitMirrorsContainer reports whether the pod cgroup's memory limit is just this container's: it has the same value, and no other container
-// runs at the same time.
+// PodLimitMirrorsContainer reports whether the memory limit of the pod's cgroup comes only from this container's limit: it has the same
+// value, and no other container runs at the same time.
 func PodLimitMirrorsContainer(pod *facts.Pod, container facts.Container) bool {
 	limit, _ := pod.MemoryLimit()
 	return LimitMirrorsContainer(pod, container, limit)
 }
 
-// LimitMirrorsContainer reports whether limit, a current or earlier memory limit of the pod's cgroup, is just this container's. limit is 0
-// if none or unknown. A pod with one container always has that container's limit, also before a resize.
+// LimitMirrorsContainer reports whether limit, a current or earlier memory limit of the pod's cgroup, comes only from this container's
+// limit. limit is 0 if there is none or it is unknown. A pod with one container always has that container's limit, also before a resize.
 func LimitMirrorsContainer(pod *facts.Pod, container facts.Container, limit uint64) bool {
-	own := ContainerLimits(container)
-	if len(own) == 0 {
+	containerLimits := ContainerLimits(container)
+	if len(containerLimits) == 0 {
 		return false
 	}
 	for _, other := range pod.Containers() {
@@ -28,8 +28,8 @@ func LimitMirrorsContainer(pod *facts.Pod, container facts.Container, limit uint
 			return false
 		}
 	}
-	alone := len(pod.Containers()) == 1 && pod.Object.Spec.Resources == nil && len(pod.Object.Spec.Overhead) == 0
-	return limit > 0 && (alone || slices.Contains(own, limit))
+	onlySourceOfLimit := len(pod.Containers()) == 1 && pod.Object.Spec.Resources == nil && len(pod.Object.Spec.Overhead) == 0
+	return limit > 0 && (onlySourceOfLimit || slices.Contains(containerLimits, limit))
 }
 
 // runsConcurrently reports whether other can run while container does. An init container overlaps only with sidecars that start before it.
@@ -65,8 +65,8 @@ const PageSize = 4096
 // PageFloor rounds a limit down to whole pages, as the kernel does.
 func PageFloor(b uint64) uint64 { return b &^ (PageSize - 1) }
 
-// RefusedHugePages returns the huge page sizes for which the pod's limit rejected an allocation.
-func RefusedHugePages(pod *facts.Pod) []cgroup.HugePages {
+// RejectedHugePages returns the huge page sizes for which the pod's limit rejected an allocation.
+func RejectedHugePages(pod *facts.Pod) []cgroup.HugePages {
 	if pod.GroupsErr != nil {
 		return nil
 	}

@@ -11,19 +11,19 @@ import (
 
 // AvailableSwap returns how many more bytes of the cgroup's anonymous memory could be swapped out. The pod's cgroup has no swap limit, so
 // its result is the sum over its containers.
-func AvailableSwap(pod *facts.Pod, group Group) (room uint64, known bool) {
+func AvailableSwap(pod *facts.Pod, group Group) (available uint64, known bool) {
 	if !group.IsPod(pod) {
 		return availableSwapOfCgroup(pod.Node, group.Group)
 	}
 	for _, containerGroup := range pod.Groups.Containers {
-		own, ok := availableSwapOfCgroup(pod.Node, containerGroup.Group)
+		containerSwap, ok := availableSwapOfCgroup(pod.Node, containerGroup.Group)
 		if !ok {
 			return 0, false
 		}
-		room += min(own, math.MaxUint64-room) // saturates instead of overflowing
+		available += min(containerSwap, math.MaxUint64-available) // saturates instead of overflowing
 	}
 	if len(pod.Groups.Containers) > 0 {
-		return room, true
+		return available, true
 	}
 	if swapDisabled(pod.Node) {
 		return 0, true
@@ -38,7 +38,7 @@ func swapDisabled(n *facts.Node) bool {
 
 // availableSwapOfCgroup returns how many more bytes one cgroup can swap out, given its swap limit and the node's free swap. A kernel
 // without swap accounting has no such limit, and its files are absent.
-func availableSwapOfCgroup(n *facts.Node, g cgroup.Group) (room uint64, known bool) {
+func availableSwapOfCgroup(n *facts.Node, g cgroup.Group) (available uint64, known bool) {
 	info, infoErr := cgroup.ReadMeminfo(n.FS)
 	if total, ok := info["SwapTotal"]; infoErr == nil && ok && total == 0 {
 		return 0, true

@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Peak is the most that a cgroup has used, without page cache as far as that can be known.
+// Peak is the highest memory usage of a cgroup, without page cache as far as that can be known.
 type Peak struct {
 	Bytes   uint64
 	Because []report.Evidence
@@ -45,9 +45,9 @@ func readUnreclaimableBytes(g cgroup.Group) (uint64, bool) {
 // Trend is how a container's unreclaimable memory changed between the two samples.
 type Trend struct {
 	Before, Now uint64
-	// Over is the time between the samples, and Age how long the container has run.
-	Over, Age time.Duration
-	Because   []report.Evidence
+	// Interval is the time between the samples, and Age is how long the container has run.
+	Interval, Age time.Duration
+	Because       []report.Evidence
 }
 
 // TrendOf returns how a container's unreclaimable memory changed between the two samples. The status lags behind a restart, so the pod's
@@ -56,10 +56,10 @@ func TrendOf(pod *facts.Pod, container facts.Container) (Trend, bool) {
 	if pod.GroupsErr != nil || pod.First == nil || pod.WallUsec == 0 {
 		return Trend{}, false
 	}
-	g, own := pod.ContainerGroup(container.Name)
+	g, hasCgroup := pod.ContainerGroup(container.Name)
 	var started time.Time
 	switch end := container.End(); {
-	case own && container.Running():
+	case hasCgroup && container.Running():
 		started = container.Status.State.Running.StartedAt.Time
 	case len(pod.Containers()) == 1 && end != nil && !container.Running():
 		g = pod.Groups.Pod
@@ -76,8 +76,8 @@ func TrendOf(pod *facts.Pod, container facts.Container) (Trend, bool) {
 		return Trend{}, false
 	}
 	const maxUsec = 1 << 50 // keeps the duration from overflowing
-	t := Trend{Before: before, Now: now, Over: time.Duration(min(pod.WallUsec, maxUsec)) * time.Microsecond, Age: max(pod.Last.Time.Sub(started), 0)}
-	t.Because = []report.Evidence{pod.FileEvidence(g.File("memory.stat"), "unreclaimable", fmt.Sprint(now), fmt.Sprintf("%d bytes %s earlier", before, t.Over.Round(time.Millisecond)))}
+	t := Trend{Before: before, Now: now, Interval: time.Duration(min(pod.WallUsec, maxUsec)) * time.Microsecond, Age: max(pod.Last.Time.Sub(started), 0)}
+	t.Because = []report.Evidence{pod.FileEvidence(g.File("memory.stat"), "unreclaimable", fmt.Sprint(now), fmt.Sprintf("%d bytes %s earlier", before, t.Interval.Round(time.Millisecond)))}
 	return t, true
 }
 
@@ -85,7 +85,7 @@ func TrendOf(pod *facts.Pod, container facts.Container) (Trend, bool) {
 func (t Trend) GrowthBytes() uint64 { return t.Now - min(t.Now, t.Before) }
 
 // BytesPerSecond returns the rate at which unreclaimable memory grew between the two samples.
-func (t Trend) BytesPerSecond() float64 { return float64(t.GrowthBytes()) / t.Over.Seconds() }
+func (t Trend) BytesPerSecond() float64 { return float64(t.GrowthBytes()) / t.Interval.Seconds() }
 
 // Growing reports whether memory grew by at least 512 KiB between the samples, which exceeds the fluctuation of an idle allocator.
 func (t Trend) Growing() bool { return t.GrowthBytes() >= 512<<10 }
@@ -102,6 +102,6 @@ func (t Trend) TimeToLimit(limit uint64) time.Duration {
 // Steady reports whether memory is growing at a rate that, kept up since the container started, would explain its current usage. This is a
 // second, independent check, because growth between two close samples proves little.
 func (t Trend) Steady() bool {
-	share := t.BytesPerSecond() * t.Age.Seconds() / float64(t.Now)
-	return t.Growing() && share >= 0.5 && share <= 2
+	explainedShare := t.BytesPerSecond() * t.Age.Seconds() / float64(t.Now)
+	return t.Growing() && explainedShare >= 0.5 && explainedShare <= 2
 }

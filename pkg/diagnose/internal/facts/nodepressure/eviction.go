@@ -40,11 +40,11 @@ func (e Eviction) PodCausedPressure() bool {
 // LargestConsumer returns the container, or the pod, with the highest usage among those that the eviction message lists as above request.
 func (e Eviction) LargestConsumer() (eviction.Consumer, bool) {
 	var out eviction.Consumer
-	var most resource.Quantity
+	var maxUsage resource.Quantity
 	for _, consumer := range e.Consumers {
-		if q, err := resource.ParseQuantity(consumer.Usage); err == nil && (out.Name == "" || q.Cmp(most) > 0) {
+		if q, err := resource.ParseQuantity(consumer.Usage); err == nil && (out.Name == "" || q.Cmp(maxUsage) > 0) {
 			out = consumer
-			most = q
+			maxUsage = q
 		}
 	}
 	return out, out.Name != ""
@@ -91,8 +91,8 @@ type Eviction struct {
 	Text  string
 	At    time.Time // zero: not known
 	Event *corev1.Event
-	// Done: the status says that the pod failed because of it.
-	Done bool
+	// Completed is set if the pod's status shows that the eviction terminated it.
+	Completed bool
 }
 
 // LastEviction returns the pod's last eviction by the kubelet, from its events and status. Other components also use the reason Evicted,
@@ -108,7 +108,7 @@ func LastEviction(pod *facts.Pod) (Eviction, bool) {
 	}
 	s := pod.Object.Status
 	if s.Phase == corev1.PodFailed && s.Reason == facts.ReasonEvicted {
-		result.Done = true
+		result.Completed = true
 		// Kubelets 1.8 to 1.10 name an exceeded limit only in the event.
 		fromStatus := eviction.ParseMessage(s.Message)
 		disk, diskPressure := ConditionEvidence(pod.Node, "nodefs.available")
@@ -132,16 +132,16 @@ func LastEviction(pod *facts.Pod) (Eviction, bool) {
 			result.Text = condition.Message
 		}
 		exitedAfterEvent := !LastTerminationTime(pod).Before(result.At.Add(-time.Second)) && LastTerminationTime(pod).Sub(result.At) < 5*time.Minute
-		result.Done = result.Kind != eviction.Unknown && (condition != nil || exitedAfterEvent)
+		result.Completed = result.Kind != eviction.Unknown && (condition != nil || exitedAfterEvent)
 	}
-	if result.Done && result.At.IsZero() && condition != nil {
+	if result.Completed && result.At.IsZero() && condition != nil {
 		result.At = condition.LastTransitionTime.Time
 	}
 	inferVolumeOrContainer(pod, &result)
-	return result, result.Done || result.Event != nil
+	return result, result.Completed || result.Event != nil
 }
 
-// LastTerminationTime is when the pod's last container terminated, zero if unknown.
+// LastTerminationTime returns when the pod's last container terminated, or the zero time if that is unknown.
 func LastTerminationTime(pod *facts.Pod) (at time.Time) {
 	for _, container := range pod.Containers() {
 		if container.Status != nil && container.Status.State.Terminated != nil && container.Status.State.Terminated.FinishedAt.After(at) {
@@ -229,11 +229,11 @@ func (e Eviction) CauseText() string {
 func (e Eviction) ConsumersText() string {
 	var parts []string
 	for _, consumer := range e.Consumers {
-		who := "container " + consumer.Name
+		subject := "container " + consumer.Name
 		if consumer.Pod {
-			who = "the pod"
+			subject = "the pod"
 		}
-		parts = append(parts, fmt.Sprintf("%s used %s and requested %s", who, consumer.Usage, consumer.Request))
+		parts = append(parts, fmt.Sprintf("%s used %s and requested %s", subject, consumer.Usage, consumer.Request))
 	}
 	return check.Join(parts)
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 )
 
-// Fired is the signal behind an eviction. The kubelet's message names only the resource, which up to three signals share.
-type Fired struct {
+// Trigger identifies the signal that triggered an eviction. The kubelet's message names only the resource, which up to three signals share.
+type Trigger struct {
 	// Signals are the remaining candidates, nil for a message without a resource.
 	Signals []string
 	// Inferred says that the choice rests on the node's present state or on default thresholds.
@@ -26,29 +26,29 @@ type Fired struct {
 }
 
 // Signal returns the eviction signal that triggered the eviction, or "" unless exactly one is possible.
-func (f Fired) Signal() string {
-	if len(f.Signals) != 1 {
+func (t Trigger) Signal() string {
+	if len(t.Signals) != 1 {
 		return ""
 	}
-	return f.Signals[0]
+	return t.Signals[0]
 }
 
-// Name names the eviction signal for a sentence: "A", "most likely A" or "A or B".
-func (f Fired) Name() string {
-	if f.Inferred {
-		return "most likely " + f.Signal()
+// Name returns the name of the eviction signal for use in a sentence: "A", "most likely A" or "A or B".
+func (t Trigger) Name() string {
+	if t.Inferred {
+		return "most likely " + t.Signal()
 	}
-	return strings.Join(f.Signals, " or ")
+	return strings.Join(t.Signals, " or ")
 }
 
-// DefaultShares are the kubelet's default thresholds for disks.
-var DefaultShares = map[string]float64{"nodefs.available": 0.1, "nodefs.inodesFree": 0.05, "imagefs.available": 0.15, "imagefs.inodesFree": 0.05}
+// DefaultDiskThresholds are the kubelet's default eviction thresholds for disks, as fractions of capacity.
+var DefaultDiskThresholds = map[string]float64{"nodefs.available": 0.1, "nodefs.inodesFree": 0.05, "imagefs.available": 0.15, "imagefs.inodesFree": 0.05}
 
 // IdentifySignal finds the signal that triggered an eviction: by the threshold that the message quotes, then by the node's filesystems and
 // memory reservation, and then by the signals' current values.
-func IdentifySignal(n *facts.Node, evicted Eviction) Fired {
+func IdentifySignal(n *facts.Node, evicted Eviction) Trigger {
 	if evicted.Kind != eviction.NodeLow {
-		return Fired{}
+		return Trigger{}
 	}
 	possible := signalsOf(evicted.Resource)
 	var thresholds []kubeletconfig.EvictionThreshold
@@ -60,25 +60,25 @@ func IdentifySignal(n *facts.Node, evicted Eviction) Fired {
 		})
 	}
 	matching, unknown := thresholdsMatchingAmount(n, thresholds, evicted.Threshold)
-	f := Fired{Signals: possible}
+	trigger := Trigger{Signals: possible}
 	// If no configured threshold can match the message, the configuration has changed since the eviction.
 	if candidates := firstNonEmpty(matching, unknown); len(candidates) > 0 {
-		f.Signals = slices.DeleteFunc(possible, func(s string) bool {
+		trigger.Signals = slices.DeleteFunc(possible, func(s string) bool {
 			return !slices.ContainsFunc(candidates, func(threshold kubeletconfig.EvictionThreshold) bool { return threshold.Signal == s })
 		})
 	} else if s, ok := signalByDefaultThreshold(n, evicted); ok {
-		f.Signals = []string{s}
-		f.Inferred = true
+		trigger.Signals = []string{s}
+		trigger.Inferred = true
 	}
-	if len(f.Signals) > 1 {
-		f.narrowSignals(n, evicted)
+	if len(trigger.Signals) > 1 {
+		trigger.narrowSignals(n, evicted)
 	}
 	if i := slices.IndexFunc(matching, func(threshold kubeletconfig.EvictionThreshold) bool {
-		return slices.Contains(f.Signals, threshold.Signal)
+		return slices.Contains(trigger.Signals, threshold.Signal)
 	}); i >= 0 {
-		f.Threshold = &matching[i]
+		trigger.Threshold = &matching[i]
 	}
-	return f
+	return trigger
 }
 
 func firstNonEmpty[T any](a, b []T) []T {
@@ -130,7 +130,7 @@ func signalByDefaultThreshold(n *facts.Node, eviction Eviction) (string, bool) {
 	for _, s := range signalsOf(eviction.Resource) {
 		capacity, _ := Capacity(n, s)
 		capacity = cmp.Or(capacity, disk)
-		if capacity > 0 && math.Abs(q.AsApproximateFloat64()/float64(capacity)-DefaultShares[s]) < 1e-6 {
+		if capacity > 0 && math.Abs(q.AsApproximateFloat64()/float64(capacity)-DefaultDiskThresholds[s]) < 1e-6 {
 			return s, true
 		}
 	}
@@ -138,7 +138,7 @@ func signalByDefaultThreshold(n *facts.Node, eviction Eviction) (string, bool) {
 }
 
 // narrowSignals reduces two candidate eviction signals to one, if both measure the same thing or one currently has clearly less available.
-func (f *Fired) narrowSignals(n *facts.Node, evicted Eviction) {
+func (t *Trigger) narrowSignals(n *facts.Node, evicted Eviction) {
 	stats, _ := n.Stats()
 	disks, known := eviction.DisksOf(stats)
 	oneDisk := known && disks == eviction.OneDisk
@@ -147,11 +147,11 @@ func (f *Fired) narrowSignals(n *facts.Node, evicted Eviction) {
 		equivalent = noMemoryReserved(n, evicted)
 	}
 	if equivalent {
-		f.Signals = f.Signals[:1] // The signals measure the same amount, so either one will do.
+		t.Signals = t.Signals[:1] // The signals measure the same amount, so either one will do.
 		return
 	}
-	first, hasFirst := CurrentSignal(n, f.Signals[0])
-	second, hasSecond := CurrentSignal(n, f.Signals[1])
+	first, hasFirst := CurrentSignal(n, t.Signals[0])
+	second, hasSecond := CurrentSignal(n, t.Signals[1])
 	if !hasFirst || !hasSecond || min(first.Capacity, second.Capacity) <= 0 {
 		return
 	}
@@ -167,9 +167,9 @@ func (f *Fired) narrowSignals(n *facts.Node, evicted Eviction) {
 	if difference < 0 {
 		first, second = second, first
 	}
-	f.Signals = []string{first.Name}
-	f.Inferred = true
-	f.Evidence = []Signal{first, second}
+	t.Signals = []string{first.Name}
+	t.Inferred = true
+	t.Evidence = []Signal{first, second}
 }
 
 // noMemoryReserved reports whether the node reserves no memory beyond the eviction's threshold. Pods may then use all memory down to the

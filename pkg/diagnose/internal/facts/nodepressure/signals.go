@@ -92,12 +92,12 @@ func MemorySignal(n *facts.Node) (Signal, bool) {
 	}{{"anon", anon}, {"file", file}, {"inactive_file", inactive}} {
 		s.Evidence = append(s.Evidence, n.FileEvidence(root.File("memory.stat"), kv.key, fmt.Sprint(kv.value), "whole node"))
 	}
-	if huge, because := excludedHugePages(n); huge > 0 {
-		s.Available = max(s.Available-huge, 0)
-		s.Capacity = max(s.Capacity-huge, 0)
-		s.Evidence = append(s.Evidence, because...)
+	if hugePages, hugeEvidence := excludedHugePages(n); hugePages > 0 {
+		s.Available = max(s.Available-hugePages, 0)
+		s.Capacity = max(s.Capacity-hugePages, 0)
+		s.Evidence = append(s.Evidence, hugeEvidence...)
 		s.Arithmetic = fmt.Sprintf("memory.available = %d − (anon %d + file %d − inactive_file %d) − huge pages %d = %d (kernel memory is not counted)",
-			total, anon, file, inactive, huge, s.Available)
+			total, anon, file, inactive, hugePages, s.Available)
 		return s, true
 	}
 	s.Arithmetic = fmt.Sprintf("memory.available = %d − (anon %d + file %d − inactive_file %d) = %d (kernel memory and huge pages are not counted)",
@@ -105,7 +105,7 @@ func MemorySignal(n *facts.Node) (Signal, bool) {
 	return s, true
 }
 
-// excludedHugePages is the huge page capacity that the kubelet subtracts from memory.available, whether or not it is in use.
+// excludedHugePages returns the huge page capacity that the kubelet subtracts from memory.available, whether or not it is in use.
 func excludedHugePages(n *facts.Node) (bytes int64, evidence []report.Evidence) {
 	if n.Object == nil || !n.Gate("HugepageAwareEviction") {
 		return 0, nil

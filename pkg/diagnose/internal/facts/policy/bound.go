@@ -13,12 +13,12 @@ import (
 
 // Bound is a maximum in a LimitRange or ResourceQuota that rejects a pod, with the value that would admit it.
 type Bound struct {
-	Kind        string
-	Meta        *metav1.ObjectMeta
-	Key         corev1.ResourceName
-	Now, Needed resource.Quantity
+	Kind            string
+	Meta            *metav1.ObjectMeta
+	Key             corev1.ResourceName
+	Current, Needed resource.Quantity
 
-	// Item and itemType locate the maximum in a LimitRange.
+	// Item and ItemType locate the maximum in a LimitRange.
 	Item     int
 	ItemType corev1.LimitType
 }
@@ -44,7 +44,7 @@ func (b Bound) DescribeIncrease() string {
 	if b.Kind == limitRangeKind {
 		field = "the " + string(b.Key) + " maximum of"
 	}
-	return fmt.Sprintf("%s %s %s from %s to %s", field, b.Kind, b.Meta.Name, &b.Now, &b.Needed)
+	return fmt.Sprintf("%s %s %s from %s to %s", field, b.Kind, b.Meta.Name, &b.Current, &b.Needed)
 }
 
 // Raised returns copies of the LimitRanges and ResourceQuotas in which this maximum is raised to b.Needed.

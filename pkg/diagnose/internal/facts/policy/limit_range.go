@@ -39,7 +39,7 @@ func findLimitRangeViolation(pod, stored *corev1.Pod, ranges []corev1.LimitRange
 					bounds = withoutUnchanged(item, resources, resourcesForLimitType(stored, item.Type)[position])
 				}
 				if v := checkLimitRangeItem(bounds, resources); v != nil {
-					v.By = "LimitRange " + ranges[i].Name
+					v.RejectedBy = "LimitRange " + ranges[i].Name
 					v.Detail += " per " + strings.ToLower(string(item.Type))
 					if b := v.Bound; b != nil {
 						b.Kind = limitRangeKind
@@ -97,7 +97,7 @@ func checkLimitRangeItem(item corev1.LimitRangeItem, r corev1.ResourceRequiremen
 		if limit, limited := r.Limits[name]; !limited || limit.Cmp(maximum) > 0 || request.Cmp(maximum) > 0 {
 			v := &Violation{Reason: LimitRangeMax, Resource: name, Detail: fmt.Sprintf("requires a %s limit of at most %s", name, &maximum)}
 			if limit.Cmp(maximum) > 0 {
-				v.Bound = &Bound{Key: name, Now: maximum, Needed: limit}
+				v.Bound = &Bound{Key: name, Current: maximum, Needed: limit}
 			}
 			return v
 		}

@@ -26,16 +26,16 @@ const (
 type Violation struct {
 	Reason   report.Reason
 	Resource corev1.ResourceName
-	// By is what rejects the pod, such as "LimitRange caps".
-	By string
-	// Detail continues a sentence that starts with By: "allows at most 384Mi of memory per container".
+	// RejectedBy is what rejects the pod, such as "LimitRange caps".
+	RejectedBy string
+	// Detail continues a sentence that starts with RejectedBy: "allows at most 384Mi of memory per container".
 	Detail string
 	// Bound is set if a higher maximum in a LimitRange or ResourceQuota would admit the pod.
 	Bound *Bound
 }
 
 // String describes the violation in a sentence without a final period.
-func (v *Violation) String() string { return v.By + " " + v.Detail }
+func (v *Violation) String() string { return v.RejectedBy + " " + v.Detail }
 
 // ApplyDefaults fills in requests and limits as the API server does for a new pod: a missing request defaults to the limit, and values
 // that are still missing come from the LimitRanges.
@@ -59,7 +59,7 @@ func Validate(pod *corev1.Pod) *Violation {
 		for _, name := range sortedNames(c.Resources.Requests) {
 			request := c.Resources.Requests[name]
 			if limit, ok := c.Resources.Limits[name]; ok && request.Cmp(limit) > 0 {
-				return &Violation{Reason: RequestAboveLimit, Resource: name, By: "the API server", Detail: fmt.Sprintf("rejects a %s request of %s above the limit of %s in container %s", name, &request, &limit, c.Name)}
+				return &Violation{Reason: RequestAboveLimit, Resource: name, RejectedBy: "the API server", Detail: fmt.Sprintf("rejects a %s request of %s above the limit of %s in container %s", name, &request, &limit, c.Name)}
 			}
 		}
 	}
@@ -67,12 +67,12 @@ func Validate(pod *corev1.Pod) *Violation {
 		return nil
 	}
 	sum := sumContainerRequests(pod)
-	for _, shared := range []corev1.ResourceList{pod.Spec.Resources.Requests, pod.Spec.Resources.Limits} {
-		for _, name := range sortedNames(shared) {
-			podLevel := shared[name]
+	for _, podResources := range []corev1.ResourceList{pod.Spec.Resources.Requests, pod.Spec.Resources.Limits} {
+		for _, name := range sortedNames(podResources) {
+			podLevel := podResources[name]
 			requested := sum[name]
 			if requested.Cmp(podLevel) > 0 {
-				return &Violation{Reason: RequestAboveLimit, Resource: name, By: "the API server", Detail: fmt.Sprintf("rejects container requests of %s %s above the pod's %s", &requested, name, &podLevel)}
+				return &Violation{Reason: RequestAboveLimit, Resource: name, RejectedBy: "the API server", Detail: fmt.Sprintf("rejects container requests of %s %s above the pod's %s", &requested, name, &podLevel)}
 			}
 		}
 	}

@@ -18,11 +18,11 @@ type Replacement struct {
 	Old, New *corev1.Pod
 	// Removed old pods are gone by then, and Created new ones exist.
 	Removed, Created int
-	// Surge: an old pod stays until its replacement is ready.
+	// Surge is set if an old pod keeps running until its replacement is ready.
 	Surge bool
-	// Recurs: every later rollout surges too, and then the pod that stays has the new size.
-	Recurs bool
-	// InPlace: the pod is resized, and only an increase is charged.
+	// SurgesAgain is set if every later rollout also surges, at which point the old pod already has the new size.
+	SurgesAgain bool
+	// InPlace is set if the pod is resized, so that only an increase counts against the quota.
 	InPlace bool
 }
 
@@ -45,7 +45,7 @@ func CheckQuotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 		for _, key := range sortedNames(hard) {
 			name := corev1.ResourceName(strings.TrimPrefix(strings.TrimPrefix(string(key), "requests."), "limits."))
 			if c := containerMissingQuotaValue(r.New, key, name); c != "" {
-				return &Violation{Reason: QuotaNeedsValue, Resource: name, By: "ResourceQuota " + q.Name, Detail: fmt.Sprintf("requires %s in container %s", key, c)}
+				return &Violation{Reason: QuotaNeedsValue, Resource: name, RejectedBy: "ResourceQuota " + q.Name, Detail: fmt.Sprintf("requires %s in container %s", key, c)}
 			}
 			perPod := after[key]
 			if perPod.IsZero() || (r.InPlace && perPod.Cmp(before[key]) <= 0) {
@@ -59,20 +59,20 @@ func CheckQuotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 			if needed.Sign() < 0 {
 				needed = resource.Quantity{}
 			}
-			if r.Recurs && perPod.Cmp(before[key]) > 0 && inQuotaScope(r.Old, q) {
+			if r.SurgesAgain && perPod.Cmp(before[key]) > 0 && inQuotaScope(r.Old, q) {
 				needed.Add(perPod)
 				needed.Sub(before[key])
 			}
 			needed.Add(multiply(perPod, r.Created))
 			if needed.Cmp(hardLimit) > 0 {
 				detail := fmt.Sprintf("allows %s of %s, and the namespace would use %s", &hardLimit, key, &needed)
-				if r.Recurs {
+				if r.SurgesAgain {
 					detail += " with the surge pod of a rollout"
 				} else if r.Surge {
 					detail += " while the old pod still runs"
 				}
-				return &Violation{Reason: QuotaExceeded, Resource: name, By: "ResourceQuota " + q.Name, Detail: detail,
-					Bound: &Bound{Kind: QuotaKind, Meta: &q.ObjectMeta, Key: key, Now: hardLimit, Needed: needed}}
+				return &Violation{Reason: QuotaExceeded, Resource: name, RejectedBy: "ResourceQuota " + q.Name, Detail: detail,
+					Bound: &Bound{Kind: QuotaKind, Meta: &q.ObjectMeta, Key: key, Current: hardLimit, Needed: needed}}
 			}
 		}
 	}
@@ -101,27 +101,27 @@ func QuotasAfter(quotas []corev1.ResourceQuota, r Replacement) []corev1.Resource
 	return quotas
 }
 
-// Exceeded are the figures with which a quota denied one more pod, each as "limits.memory=1Gi,pods=1".
-type Exceeded struct{ Requested, Used, Limited string }
+// QuotaDenial has the amounts from an "exceeded quota" error, each in the form "limits.memory=1Gi,pods=1".
+type QuotaDenial struct{ Requested, Used, Limited string }
 
 // WithRequestsOf returns a copy of the quota denial whose requested amounts are those of another pod.
-func (e Exceeded) WithRequestsOf(pod *corev1.Pod) Exceeded {
+func (d QuotaDenial) WithRequestsOf(pod *corev1.Pod) QuotaDenial {
 	var requested []string
 	charged := quotaUsage(pod)
-	for _, key := range sortedNames(parseResourceList(e.Limited)) {
+	for _, key := range sortedNames(parseResourceList(d.Limited)) {
 		each := charged[key]
 		requested = append(requested, string(key)+"="+each.String())
 	}
-	e.Requested = strings.Join(requested, ",")
-	return e
+	d.Requested = strings.Join(requested, ",")
+	return d
 }
 
 // Fits reports whether a ResourceQuota has room to replace the pods, judging by the amounts in its "exceeded quota" error. raised are hard
 // limits that the proposed fix sets first, or nil.
-func (e Exceeded) Fits(r Replacement, raised corev1.ResourceList) bool {
-	requested := parseResourceList(e.Requested)
-	used := parseResourceList(e.Used)
-	limited := parseResourceList(e.Limited)
+func (d QuotaDenial) Fits(r Replacement, raised corev1.ResourceList) bool {
+	requested := parseResourceList(d.Requested)
+	used := parseResourceList(d.Used)
+	limited := parseResourceList(d.Limited)
 	before := quotaUsage(r.Old)
 	for key, perPod := range requested {
 		inUse, known := used[key]
@@ -150,14 +150,14 @@ func (e Exceeded) Fits(r Replacement, raised corev1.ResourceList) bool {
 	return len(requested) > 0
 }
 
-// figure matches KEY=QUANTITY. It excludes exponents, which can make quantity parsing extremely slow.
-var figure = lazyregexp.New(`^([^=\s]{1,320})=([0-9]{1,19}(?:\.[0-9]{1,9})?(?:[numk]|[KMGTPE]i?)?)$`)
+// quotaAmountPattern matches KEY=QUANTITY. It excludes exponents, which can make quantity parsing extremely slow.
+var quotaAmountPattern = lazyregexp.New(`^([^=\s]{1,320})=([0-9]{1,19}(?:\.[0-9]{1,9})?(?:[numk]|[KMGTPE]i?)?)$`)
 
 // parseResourceList parses text such as "limits.memory=1Gi,pods=1". It returns nil if any item is malformed.
 func parseResourceList(text string) corev1.ResourceList {
 	list := corev1.ResourceList{}
 	for part := range strings.SplitSeq(text, ",") {
-		m := figure().FindStringSubmatch(part)
+		m := quotaAmountPattern().FindStringSubmatch(part)
 		if m == nil {
 			return nil
 		}

@@ -34,8 +34,8 @@ func Of(pod *facts.Pod, container facts.Container) []cgroup.Process {
 	return slices.Clone(byPod(pod.Node)[pod.UID][cgroup.ContainerID(container.Status.ContainerID)])
 }
 
-// Unlisted returns the pod's processes whose container ID is neither k's current nor its previous one, ordered by PID. That includes the
-// processes of the pod's other containers.
+// Unlisted returns the pod's processes that belong to neither the current nor the previous run of the container, ordered by PID. That
+// includes the processes of the pod's other containers.
 func Unlisted(pod *facts.Pod, container facts.Container) []cgroup.Process {
 	var out []cgroup.Process
 	for id, list := range byPod(pod.Node)[pod.UID] {

@@ -21,8 +21,8 @@ func (p *Profile) AppOrRuntime() program.Runtime {
 // allProcesses returns the container's running processes, or those of a replica, and the processes recorded at its last OOM kill.
 func (p *Profile) allProcesses() []Process {
 	kill, _ := p.LastOOMKill()
-	if from := p.ProcessSource(); from != nil {
-		return slices.Concat(from.Processes, kill.Processes)
+	if source := p.ProcessSource(); source != nil {
+		return slices.Concat(source.Processes, kill.Processes)
 	}
 	return kill.Processes
 }
@@ -63,9 +63,9 @@ func (p *Profile) hasLogged(reason program.Reason) bool {
 	if reason == "" {
 		return false
 	}
-	_, now := p.CurrentLog().Find(reason)
-	_, before := p.LastLog().Find(reason)
-	return now == Set || before == Set
+	_, inCurrent := p.CurrentLog().Find(reason)
+	_, inLast := p.LastLog().Find(reason)
+	return inCurrent == Set || inLast == Set
 }
 
 // flagApplies reports whether a known command-line flag applies to the container: the flag is not specific to certain programs, or the
@@ -92,8 +92,8 @@ func sharedWithRuntime(r *program.Runtime, o program.Options) bool {
 // as a shell, a client or a backup tool.
 func (p *Profile) runsImageProgram(r program.Runtime) bool {
 	container := p.Container
-	named := program.Parse(slices.Concat(container.Command, container.Args)...).Programs
-	if slices.ContainsFunc(named, func(name string) bool { return program.RowOf(name).Base() == r.Base() }) {
+	commandPrograms := program.Parse(slices.Concat(container.Command, container.Args)...).Programs
+	if slices.ContainsFunc(commandPrograms, func(name string) bool { return program.RowOf(name).Base() == r.Base() }) {
 		return true
 	}
 	return container.Command == nil && !p.isOneOffTask(r)
@@ -102,8 +102,8 @@ func (p *Profile) runsImageProgram(r program.Runtime) bool {
 // runsImageApp reports whether the container can be assumed to run the application of its image. If the runtime was detected, a custom
 // command is assumed to be a start script.
 func (p *Profile) runsImageApp(r program.Runtime) bool {
-	runtimeSeen := p.Basis > ByImage && !p.isOneOffTask(r)
-	return runtimeSeen || p.runsImageProgram(r)
+	runtimeDetected := p.DetectedBy > ByImage && !p.isOneOffTask(r)
+	return runtimeDetected || p.runsImageProgram(r)
 }
 
 // isOneOffTask reports whether the container runs a one-off task rather than its image's server: it is an init container, or it passes

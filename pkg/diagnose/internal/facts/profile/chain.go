@@ -81,12 +81,12 @@ func (p *Profile) CommandLineKnown() bool {
 // If f is nil, it reports whether the runtime is known to have no such flag.
 func (p *Profile) IsKnownEffective(f *Flag) bool {
 	// An absolute size overrides a percentage, wherever each of them is set.
-	outranks := func(place flagPrecedence) bool { return f != nil && f.Bytes > 0 && f.rank > place }
+	overrides := func(place flagPrecedence) bool { return f != nil && f.Bytes > 0 && f.precedence > place }
 	for _, o := range p.Runtime.Options {
 		if o.Overrides && p.IsSetOutsidePodSpec(o.Name) {
 			return false
 		}
-		if !o.Script && p.usesValueFrom(o.Name) && !p.environment().inConfigMap(o.Name) && !outranks(inScript) {
+		if !o.Script && p.usesValueFrom(o.Name) && !p.environment().inConfigMap(o.Name) && !overrides(inScript) {
 			return false
 		}
 	}
@@ -95,10 +95,10 @@ func (p *Profile) IsKnownEffective(f *Flag) bool {
 		return p.CommandLineKnown() && !p.HasUnreadOptions()
 	case p.mayBeOverriddenByXmx(*f):
 		return false
-	case f.rank == inScript, f.rank == inMountedFile: // The flag was not observed on the command line.
+	case f.precedence == inScript, f.precedence == inMountedFile: // The flag was not observed on the command line.
 		return p.readByApp(*f)
 	}
-	return outranks(onCommandLine) || p.CommandLineKnown()
+	return overrides(onCommandLine) || p.CommandLineKnown()
 }
 
 // mayBeOverriddenByXmx reports whether a flag sizes the JVM's heap only in the absence of -Xmx, and -Xmx is not known to be absent.
@@ -116,9 +116,9 @@ func (p *Profile) readByApp(f Flag) bool {
 	if app.RunsOn == "" || !app.Verified.Confirmed() {
 		return false
 	}
-	replacesOwn := func(o program.Options) bool { return o.Name == f.Variable || slices.Contains(o.Unless, f.Variable) }
-	isOwn := func(s program.Setting) bool { return s.Name == f.Variable }
-	return f.rank == inMountedFile || slices.ContainsFunc(app.Options, replacesOwn) || slices.ContainsFunc(app.Settings, isOwn)
+	isOptionsVariable := func(o program.Options) bool { return o.Name == f.Variable || slices.Contains(o.Unless, f.Variable) }
+	isSettingVariable := func(s program.Setting) bool { return s.Name == f.Variable }
+	return f.precedence == inMountedFile || slices.ContainsFunc(app.Options, isOptionsVariable) || slices.ContainsFunc(app.Settings, isSettingVariable)
 }
 
 // CanSetVariable reports whether a fix can safely set the environment variable s, such as GOMEMLIMIT: the program reads the
@@ -132,8 +132,8 @@ func (p *Profile) CanSetVariable(s program.Setting) bool {
 			return f.Source == Env // an assignment in a shell command overrides the environment
 		}
 	}
-	reads := p.Basis > ByImage && slices.ContainsFunc(slices.Concat(p.Runtime.Settings, p.AppOrRuntime().Settings), func(own program.Setting) bool { return own.Name == s.Name })
-	return reads && !p.hasEnv(s.Name) && !p.environment().hasUnreadEnvFrom()
+	programReadsIt := p.DetectedBy > ByImage && slices.ContainsFunc(slices.Concat(p.Runtime.Settings, p.AppOrRuntime().Settings), func(known program.Setting) bool { return known.Name == s.Name })
+	return programReadsIt && !p.hasEnv(s.Name) && !p.environment().hasUnreadEnvFrom()
 }
 
 // OverwriteWarning returns a warning that setting the named environment variable may replace a value from outside the pod spec,

@@ -89,7 +89,7 @@ func (env environment) hasUnreadEnvFrom() bool {
 
 // unreadVariables returns the env entries that may contain runtime flags or their values, and whose valueFrom source was not read.
 func (env environment) unreadVariables() []corev1.EnvVar {
-	return slices.DeleteFunc(program.Indirect(env.container), func(e corev1.EnvVar) bool {
+	return slices.DeleteFunc(program.IndirectVariables(env.container), func(e corev1.EnvVar) bool {
 		return env.inConfigMap(e.Name) || (program.IsVariable(e.Name) && e.ValueFrom.SecretKeyRef == nil)
 	})
 }
@@ -151,7 +151,7 @@ func (p *Profile) mountedFileFlags() []Flag {
 					continue
 				}
 				inFile = slices.DeleteFunc(inFile, func(f Flag) bool { return f.Name == line.Name && f.Role != program.Buffer })
-				inFile = append(inFile, Flag{Flag: line.Flag, Source: ConfigMap, ConfigMap: mount.ConfigMap, Key: key, Written: line.Text, rank: inMountedFile,
+				inFile = append(inFile, Flag{Flag: line.Flag, Source: ConfigMap, ConfigMap: mount.ConfigMap, Key: key, RawText: line.Text, precedence: inMountedFile,
 					Evidence: p.environment().configMapEvidence(mount.ConfigMap, key, line.Text)})
 			}
 			out = append(out, inFile...)
@@ -165,8 +165,8 @@ func (p *Profile) mountedFileFlags() []Flag {
 
 // recordUnreadConfigMaps adds the container's unreadable ConfigMaps to the report's list of unread data, if the program is recognized.
 func (p *Profile) recordUnreadConfigMaps() {
-	row, _ := p.TableEntry()
-	if row.Name == "" || p.Pod.Snap == nil {
+	entry, _ := p.TableEntry()
+	if entry.Name == "" || p.Pod.Snap == nil {
 		return
 	}
 	var failed *snapshot.GapError
@@ -178,6 +178,6 @@ func (p *Profile) recordUnreadConfigMaps() {
 		return read
 	})
 	if len(unread) > 0 {
-		p.Pod.Gaps.AddError(program.ConfigMapsFile, failed, "the settings of "+string(row.Name)+" in ConfigMap "+strings.Join(unread, ", "), "get configmaps")
+		p.Pod.Gaps.AddError(program.ConfigMapsFile, failed, "the settings of "+string(entry.Name)+" in ConfigMap "+strings.Join(unread, ", "), "get configmaps")
 	}
 }

@@ -24,16 +24,16 @@ type Value struct {
 // EffectiveValue returns a setting's value: from the observed flag with the highest precedence, else the application's default,
 // else the runtime's default. It returns the zero Value if none of them is known.
 func (p *Profile) EffectiveValue(s program.Setting) Value {
-	row, _ := p.TableEntry()
+	entry, _ := p.TableEntry()
 	for _, f := range slices.Backward(p.Flags) {
 		if sameSetting(f.Setting, s) {
 			return Value{Source: f.Source, Flag: &f, Text: f.Value, Bytes: f.Bytes, Number: f.Number}
 		}
 	}
-	if row.Name == "" {
-		row = p.AppOrRuntime()
+	if entry.Name == "" {
+		entry = p.AppOrRuntime()
 	}
-	for _, r := range []program.Runtime{row, program.Lookup(row.Base())} {
+	for _, r := range []program.Runtime{entry, program.Lookup(entry.Base())} {
 		for _, sizer := range []program.Sizer{r.Memory, r.AtStart, r.CPU} {
 			if sameSetting(sizer.Setting, s) && sizer.Follows != "" && !p.bypassesScript(r, sizer) {
 				return defaultValue(r, sizer)
@@ -60,8 +60,8 @@ func defaultValue(r program.Runtime, sizer program.Sizer) Value {
 // sameSetting reports whether two settings control the same value. A program has several thread pools, but one heap, one cache and one
 // number of workers, whichever flag sets them.
 func sameSetting(left, right program.Setting) bool {
-	single := left.Role == program.HeapMax || left.Role == program.CacheMax || left.Role == program.Workers
-	return left.Name == right.Name || (single && left.Role == right.Role)
+	uniqueRole := left.Role == program.HeapMax || left.Role == program.CacheMax || left.Role == program.Workers
+	return left.Name == right.Name || (uniqueRole && left.Role == right.Role)
 }
 
 // bypassesScript reports whether a JVM runs without the default heap that its application's start script would pass.
@@ -82,7 +82,7 @@ func (p *Profile) scriptIgnores(o program.Options) bool {
 // BehaviorAtCap returns how the program behaves when it reaches the maximum that s sets. A configured eviction policy overrides
 // the default behavior.
 func (p *Profile) BehaviorAtCap(s program.Setting) program.AtCap {
-	if policy, ok := program.Named(s.EvictsWith); ok {
+	if policy, ok := program.SettingNamed(s.EvictsWith); ok {
 		if v := p.EffectiveValue(policy); v.Flag != nil && v.Text != policy.Words[0] {
 			return program.Evicts
 		}
@@ -93,12 +93,12 @@ func (p *Profile) BehaviorAtCap(s program.Setting) program.AtCap {
 // PreferredSetting returns the setting to recommend for a role, such as the maximum heap size. It prefers a setting specific to
 // the container's image, then the application's first general setting, then the runtime's. It returns false if there is none.
 func (p *Profile) PreferredSetting(role program.Role) (program.Setting, bool) {
-	row, _ := p.TableEntry()
-	if row.Name == "" {
-		row = p.AppOrRuntime()
+	entry, _ := p.TableEntry()
+	if entry.Name == "" {
+		entry = p.AppOrRuntime()
 	}
 	var general []program.Setting
-	for _, s := range slices.Concat(row.Settings, program.Lookup(row.Base()).Settings) {
+	for _, s := range slices.Concat(entry.Settings, program.Lookup(entry.Base()).Settings) {
 		switch {
 		case s.Role != role:
 			continue
@@ -128,8 +128,8 @@ func (p *Profile) AppOptionsVariable() (program.Options, bool) {
 
 // MaxHeapForLimit returns the largest heap size that suits a memory limit, in bytes. It returns 0 if the limit is too small.
 func (p *Profile) MaxHeapForLimit(limit uint64) uint64 {
-	if own := p.AppOrRuntime().Memory; own.Role == program.HeapMax {
-		return own.Amount(p.Runtime.Name, limit)
+	if sizer := p.AppOrRuntime().Memory; sizer.Role == program.HeapMax {
+		return sizer.Amount(p.Runtime.Name, limit)
 	}
 	return program.HeapFor(p.Runtime.Name, limit)
 }

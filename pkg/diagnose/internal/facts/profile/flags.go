@@ -38,22 +38,22 @@ type Flag struct {
 	Source Source
 	// Variable is the environment variable that holds it, if any.
 	Variable string
-	// ConfigMap and Key are set if that is its Source, and Written is its text there.
-	ConfigMap, Key, Written string
+	// ConfigMap and Key are set if the flag comes from a ConfigMap, and RawText is its text there.
+	ConfigMap, Key, RawText string
 	// Observed is set if it is on the command line of a running process.
 	Observed bool
 	// Computed is set if the image derives it from the memory limit at each start.
 	Computed bool
 	Evidence report.Evidence
 
-	rank flagPrecedence
+	precedence flagPrecedence
 }
 
 // Text returns the flag as it is written in its source, such as a command line or a configuration file.
 func (f Flag) Text() string {
 	switch {
-	case f.Written != "" && f.Variable == "":
-		return strings.TrimRight(strings.Join(strings.Fields(f.Written), " "), ";,")
+	case f.RawText != "" && f.Variable == "":
+		return strings.TrimRight(strings.Join(strings.Fields(f.RawText), " "), ";,")
 	case f.Label != "":
 		return f.Label + "," + f.Value
 	}
@@ -96,11 +96,11 @@ type Heap struct {
 	Bytes uint64
 	// Percent is its share of the limit if it follows the limit, else 0.
 	Percent float64
-	// Flag sets it. It is nil for a default, which is always an assumption: the image's ENV, envFrom and option files are
-	// not visible. No fix may pin such a size.
+	// Flag is the flag that sets the size, or nil for a default. A default is always an assumption, because the image's ENV, envFrom and
+	// option files are not visible. No fix may pin such a size.
 	Flag *Flag
-	// OfApp is set if the default is that of the application, not of its runtime.
-	OfApp bool
+	// IsAppDefault is set if the default is that of the application, not of its runtime.
+	IsAppDefault bool
 }
 
 // FollowsLimit reports whether the heap size is derived from the memory limit, so that raising the limit also grows the heap.
@@ -130,7 +130,7 @@ func (p *Profile) MaxResident() (largest uint64) {
 
 // IgnoredHeapFlag returns the last heap flag that has no effect, because it comes after the jar, main class or script.
 func (p *Profile) IgnoredHeapFlag() (Flag, bool) {
-	for _, f := range slices.Backward(p.Ignored) {
+	for _, f := range slices.Backward(p.IgnoredFlags) {
 		if f.Runtime == p.Runtime.Name && (f.Role == program.HeapMax || f.Role == program.HeapPercent) {
 			return f, true
 		}
@@ -145,11 +145,11 @@ func (p *Profile) ConfiguredHeap(limit uint64) (Heap, bool) {
 	percentWins := percentPresence == Set && p.Runtime.Name == program.NodeJS
 	size := p.EffectiveValue(program.Setting{Name: "heap", Role: program.HeapMax})
 	if size.Bytes > 0 && !percentWins {
-		return Heap{Bytes: size.Bytes, Flag: size.Flag, OfApp: size.Flag == nil}, true
+		return Heap{Bytes: size.Bytes, Flag: size.Flag, IsAppDefault: size.Flag == nil}, true
 	}
 	h := Heap{Percent: p.Runtime.HeapPercent}
 	if size.Source == AppDefault && p.Runtime.Name == program.JVM {
-		h = (Heap{Percent: size.Default.DefaultPercent(), OfApp: true})
+		h = (Heap{Percent: size.Default.DefaultPercent(), IsAppDefault: true})
 		if h.Percent == 0 {
 			return Heap{}, false // The default depends on the node's memory, not on the limit.
 		}
@@ -160,10 +160,10 @@ func (p *Profile) ConfiguredHeap(limit uint64) (Heap, bool) {
 	if percent.Number > 0 && percent.Number <= 100 {
 		h = Heap{Percent: percent.Number, Flag: &percent}
 	}
-	visible, presence := p.Flag(program.VisibleMemory)
+	maxRAM, presence := p.Flag(program.VisibleMemory)
 	hasFixedMemory := presence == Set
 	if _, ignoresLimits := p.Flag(program.IgnoresLimits); hasFixedMemory {
-		limit = visible.Bytes
+		limit = maxRAM.Bytes
 	} else if ignoresLimits == Set {
 		return Heap{}, false
 	}
@@ -219,7 +219,7 @@ func (p *Profile) parseSpecCommand() []specCommand {
 func (p *Profile) specFlags() []Flag {
 	var out []Flag
 	add := func(f program.Flag, source Source, field, variable string, precedence flagPrecedence) {
-		out = append(out, Flag{Flag: f, Source: source, Variable: variable, rank: precedence, Evidence: p.Pod.PodField(field, f.String(), "sizes the program")})
+		out = append(out, Flag{Flag: f, Source: source, Variable: variable, precedence: precedence, Evidence: p.Pod.PodField(field, f.String(), "sizes the program")})
 	}
 	env := p.environment().expandedContainer().Env
 	// addEnv adds the flags that parse finds in a variable.
@@ -230,7 +230,7 @@ func (p *Profile) specFlags() []Flag {
 		}
 		value, from := program.FromConfigMap(&p.Container.Container, name, p.environment().configMapValue)
 		for _, f := range parse(name, value) {
-			out = append(out, Flag{Flag: f, Source: ConfigMap, Variable: name, ConfigMap: from.ConfigMap, Key: from.Key, Written: f.String(), rank: precedence,
+			out = append(out, Flag{Flag: f, Source: ConfigMap, Variable: name, ConfigMap: from.ConfigMap, Key: from.Key, RawText: f.String(), precedence: precedence,
 				Evidence: p.environment().configMapEvidence(from.ConfigMap, from.Key, f.String())})
 		}
 	}
@@ -277,7 +277,7 @@ func precedenceOf(o program.Options) flagPrecedence {
 
 // sortByPrecedence sorts flags in place from lowest to highest precedence, and returns them.
 func sortByPrecedence(flags []Flag) []Flag {
-	slices.SortStableFunc(flags, func(left, right Flag) int { return cmp.Compare(left.rank, right.rank) })
+	slices.SortStableFunc(flags, func(left, right Flag) int { return cmp.Compare(left.precedence, right.precedence) })
 	return flags
 }
 
@@ -301,24 +301,24 @@ func (p *Profile) processWithFlags() (Process, bool) {
 	return *first, true
 }
 
-// readFlags fills Flags and Ignored from the log, the pod spec, mounted ConfigMaps and the command line of the running process.
+// readFlags fills Flags and IgnoredFlags from the log, the pod spec, mounted ConfigMaps and the command line of the running process.
 func (p *Profile) readFlags() {
 	const noEffect = "has no effect, because it follows the jar, main class or script"
 	flags := sortByPrecedence(slices.Concat(p.loggedFlags(), p.specFlags(), p.mountedFileFlags()))
 	for _, list := range p.parseSpecCommand() {
 		for _, f := range list.Ignored {
-			p.Ignored = append(p.Ignored, Flag{Flag: f, Source: Args, Evidence: p.Pod.PodField(list.field, f.String(), noEffect)})
+			p.IgnoredFlags = append(p.IgnoredFlags, Flag{Flag: f, Source: Args, Evidence: p.Pod.PodField(list.field, f.String(), noEffect)})
 		}
 	}
-	if from := p.ProcessSource(); from != nil {
-		if process, ok := from.processWithFlags(); ok {
+	if source := p.ProcessSource(); source != nil {
+		if process, ok := source.processWithFlags(); ok {
 			// gunicorn overwrites its command line if setproctitle is installed, and its process name with it.
 			p.CommandLineRead = !p.Runtime.Retitles && !p.AppOrRuntime().Retitles && !isRetitled(process.Name)
 			for _, f := range process.command.Ignored {
-				p.Ignored = append(p.Ignored, Flag{Flag: f, Source: CommandLine, Evidence: from.processEvidence(process, "cmdline", "", f.String(), noEffect)})
-				flags = slices.DeleteFunc(flags, func(flag Flag) bool { return flag.rank == inArgs && flag.String() == f.String() })
+				p.IgnoredFlags = append(p.IgnoredFlags, Flag{Flag: f, Source: CommandLine, Evidence: source.processEvidence(process, "cmdline", "", f.String(), noEffect)})
+				flags = slices.DeleteFunc(flags, func(flag Flag) bool { return flag.precedence == inArgs && flag.String() == f.String() })
 			}
-			flags = p.mergeProcessFlags(flags, from, process)
+			flags = p.mergeProcessFlags(flags, source, process)
 		}
 	}
 	p.Flags = slices.DeleteFunc(flags, p.ignoresFlag)
@@ -336,7 +336,7 @@ func (p *Profile) readFlags() {
 func (p *Profile) ignoresFlag(f Flag) bool {
 	// Go, OpenMP and other libraries can be in any process, so only the flags of another interpreter or server are dropped.
 	runtimeSpecific := f.Runtime != "" && f.Runtime != program.OpenMP
-	ofOtherRuntime := p.Basis > BySetting && runtimeSpecific && f.Runtime != p.Runtime.Name
+	ofOtherRuntime := p.DetectedBy > BySetting && runtimeSpecific && f.Runtime != p.Runtime.Name
 	return ofOtherRuntime || !p.flagApplies(f.Flag) || slices.Contains(p.AppOrRuntime().Ignores, f.Variable)
 }
 
@@ -346,11 +346,11 @@ func (p *Profile) derivesHeapFromLimit(heap uint64) bool {
 	const tolerancePercent = 12 // The computed share varies with the server's role and the size of the limit.
 	app := p.AppOrRuntime()
 	limit := p.Container.Resources.Limits.Memory().AsApproximateFloat64()
-	usual := app.Memory.DefaultPercent()
-	if !app.SizesItself || usual == 0 || limit == 0 {
+	defaultPercent := app.Memory.DefaultPercent()
+	if !app.SizesItself || defaultPercent == 0 || limit == 0 {
 		return app.SizesItself
 	}
-	return math.Abs(100*float64(heap)/limit-usual) <= tolerancePercent
+	return math.Abs(100*float64(heap)/limit-defaultPercent) <= tolerancePercent
 }
 
 // loggedFlags returns the heap flags that a JVM logs at startup, or the GOMAXPROCS that a Go program logs. The log is the only
@@ -367,7 +367,7 @@ func (p *Profile) loggedFlags() []Flag {
 		out = append(out, f)
 	}
 	if f, ok := p.loggedHeapFlag(program.JVMOverridePickedUp); ok && !p.hasEnv("_JAVA_OPTIONS") {
-		f.rank = inOverride
+		f.precedence = inOverride
 		out = append(out, f)
 	}
 	return out
@@ -392,7 +392,7 @@ func (p *Profile) loggedHeapFlag(reason program.Reason) (Flag, bool) {
 		m, _ := log.Find(reason)
 		for _, name := range slices.Sorted(maps.Keys(m.Numbers)) {
 			for _, f := range program.Parse(fmt.Sprintf(forms[name], strconv.FormatFloat(m.Numbers[name], 'f', -1, 64))).Flags {
-				echoesSpec := slices.ContainsFunc(p.specFlags(), func(flag Flag) bool { return flag.Role == f.Role && flag.rank != inScript })
+				echoesSpec := slices.ContainsFunc(p.specFlags(), func(flag Flag) bool { return flag.Role == f.Role && flag.precedence != inScript })
 				if !echoesSpec || reason == program.JVMOverridePickedUp {
 					// A size that is not a whole number of MiB was most likely computed, not written by hand.
 					return Flag{Flag: f, Source: CommandLine, Computed: f.Bytes%(1<<20) != 0, Evidence: log.Evidence(m, "the JVM's environment sets "+f.String())}, true
@@ -410,26 +410,26 @@ func isRetitled(name string) bool {
 
 // mergeProcessFlags merges the flags of a running process into those of the spec, ordered by precedence. A flag that both have keeps its
 // source in the spec.
-func (p *Profile) mergeProcessFlags(spec []Flag, from *Profile, process Process) []Flag {
-	var seen []Flag
+func (p *Profile) mergeProcessFlags(spec []Flag, source *Profile, process Process) []Flag {
+	var observed []Flag
 	for _, f := range process.command.Flags {
-		flag := Flag{Flag: f, Source: CommandLine, Evidence: from.processEvidence(process, "cmdline", "", f.String(),
-			fmt.Sprintf("on the command line of %s in pod %s", check.Clip(process.Name), from.podName()))}
-		for _, setting := range spec {
-			passedOn := setting.rank == inMountedFile || setting.rank == inScript || setting.rank == inArgs
-			sameValue := setting.Value == f.Value || (setting.Bytes > 0 && setting.Bytes == f.Bytes)
-			if passedOn && setting.Role == f.Role && sameValue {
-				flag = setting
+		flag := Flag{Flag: f, Source: CommandLine, Evidence: source.processEvidence(process, "cmdline", "", f.String(),
+			fmt.Sprintf("on the command line of %s in pod %s", check.Clip(process.Name), source.podName()))}
+		for _, specFlag := range spec {
+			reachesCommandLine := specFlag.precedence == inMountedFile || specFlag.precedence == inScript || specFlag.precedence == inArgs
+			sameValue := specFlag.Value == f.Value || (specFlag.Bytes > 0 && specFlag.Bytes == f.Bytes)
+			if reachesCommandLine && specFlag.Role == f.Role && sameValue {
+				flag = specFlag
 			}
 		}
 		flag.Observed = true
-		flag.rank = onCommandLine
-		seen = append(seen, flag)
+		flag.precedence = onCommandLine
+		observed = append(observed, flag)
 	}
 	spec = slices.DeleteFunc(spec, func(flag Flag) bool {
-		passed := slices.ContainsFunc(seen, func(f Flag) bool { return f.Evidence == flag.Evidence })
-		droppedByScript := flag.rank == inScript && p.CommandLineRead
-		return passed || droppedByScript
+		merged := slices.ContainsFunc(observed, func(f Flag) bool { return f.Evidence == flag.Evidence })
+		droppedByScript := flag.precedence == inScript && p.CommandLineRead
+		return merged || droppedByScript
 	})
-	return sortByPrecedence(append(spec, seen...))
+	return sortByPrecedence(append(spec, observed...))
 }

@@ -24,8 +24,8 @@ type Log struct {
 	source, field string
 }
 
-// Find looks for a known log message with one of the given reasons. If there is none, the Presence is Unset, or Unread if the log
-// was not collected or is empty, because the program may log to a file.
+// Find looks for a known log message with one of the given reasons. If there is none, the Presence is Unset. It is Unread instead if the
+// log was not collected, or is empty because the program may log to a file.
 func (l Log) Find(reasons ...program.Reason) (program.Match, Presence) {
 	m, found := l.Log.Find(reasons...)
 	return m, presenceOf(found, l.Read && l.Lines > 0)

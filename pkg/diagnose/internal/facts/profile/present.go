@@ -13,40 +13,40 @@ import (
 // A fix edits the template, which may have changed since the pod was created.
 func (p *Profile) Present() *Profile {
 	template := p.Pod.Template(p.Container.Name)
-	if p.Before != nil || template == nil {
+	if p.PodProfile != nil || template == nil {
 		return p
 	}
 	revision := p.Pod.Revision(p.Pod.Workload())
 	if revision == facts.CurrentRevision { // any difference comes from admission or a resize
 		return p
 	}
-	next := *p
-	next.Before = p
-	next.Container.Container = *template
+	updated := *p
+	updated.PodProfile = p
+	updated.Container.Container = *template
 	podFlags := p.specFlags()
-	templateFlags := next.specFlags()
+	templateFlags := updated.specFlags()
 	added := slices.DeleteFunc(slices.Clone(templateFlags), func(f Flag) bool { return slices.ContainsFunc(podFlags, f.equals) || p.ignoresFlag(f) })
-	next.Flags = slices.DeleteFunc(slices.Clone(p.Flags), func(f Flag) bool {
+	updated.Flags = slices.DeleteFunc(slices.Clone(p.Flags), func(f Flag) bool {
 		// Without the revisions, a flag that only the pod has may come from a webhook.
 		edited := revision == facts.OutdatedRevision || slices.ContainsFunc(added, f.sameNameAndSource)
 		return edited && slices.ContainsFunc(podFlags, f.equals) && !slices.ContainsFunc(templateFlags, f.equals)
 	})
-	if len(added) == 0 && len(next.Flags) == len(p.Flags) {
-		next.Container = p.Container
+	if len(added) == 0 && len(updated.Flags) == len(p.Flags) {
+		updated.Container = p.Container
 	}
 	for _, f := range added {
 		if i := slices.IndexFunc(p.Flags, f.sameNameAndSource); i >= 0 { // Only the value changed, so the observed precedence still applies.
 			f.Observed = p.Flags[i].Observed
-			f.rank = p.Flags[i].rank
+			f.precedence = p.Flags[i].precedence
 		}
-		next.Flags = append(next.Flags, f)
+		updated.Flags = append(updated.Flags, f)
 	}
-	next.Flags = sortByPrecedence(next.Flags)
-	next.Container.Resources.Limits = facts.MergeResourceLists(p.Container.Resources.Limits, template.Resources.Limits)
-	if len(next.TemplateChanges()) == 0 {
+	updated.Flags = sortByPrecedence(updated.Flags)
+	updated.Container.Resources.Limits = facts.MergeResourceLists(p.Container.Resources.Limits, template.Resources.Limits)
+	if len(updated.TemplateChanges()) == 0 {
 		return p
 	}
-	return &next
+	return &updated
 }
 
 func (f Flag) sameNameAndSource(other Flag) bool {
@@ -58,21 +58,21 @@ func (f Flag) equals(other Flag) bool { return f.sameNameAndSource(other) && f.V
 // TemplateChanges describes each flag and limit in which the workload's current template differs from the pod.
 // It returns nil unless p is a changed profile that [Profile.Present] returned.
 func (p *Profile) TemplateChanges() (out []string) {
-	if p.Before == nil {
+	if p.PodProfile == nil {
 		return nil
 	}
 	for _, f := range p.Flags {
-		if !slices.ContainsFunc(p.Before.Flags, f.equals) {
+		if !slices.ContainsFunc(p.PodProfile.Flags, f.equals) {
 			out = append(out, f.Text())
 		}
 	}
-	for _, f := range p.Before.Flags {
+	for _, f := range p.PodProfile.Flags {
 		if !slices.ContainsFunc(p.Flags, f.sameNameAndSource) {
 			out = append(out, "no "+f.Name)
 		}
 	}
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
-		if limit := p.Container.Resources.Limits[name]; !limit.Equal(p.Before.Container.Resources.Limits[name]) {
+		if limit := p.Container.Resources.Limits[name]; !limit.Equal(p.PodProfile.Container.Resources.Limits[name]) {
 			out = append(out, fmt.Sprintf("a %s limit of %s", name, &limit))
 		}
 	}
@@ -82,7 +82,7 @@ func (p *Profile) TemplateChanges() (out []string) {
 // TemplateFlagFor returns the current template's flag with the same role as f, a flag of the pod, or nil if it has none. It returns f if
 // the template is unchanged.
 func (p *Profile) TemplateFlagFor(f *Flag) *Flag {
-	if p.Before == nil || f == nil {
+	if p.PodProfile == nil || f == nil {
 		return f
 	}
 	if now, presence := p.Flag(f.Role); presence == Set {

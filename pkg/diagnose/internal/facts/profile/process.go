@@ -24,9 +24,9 @@ type Process struct {
 
 	// RSS counts pages shared after a fork in every process that maps them.
 	RSS uint64
-	// Anon, File and Shmem are the parts of RSS, if HasParts.
+	// Anon is, like File and Shmem, a part of RSS. They are valid only if HasRSSParts is set.
 	Anon, File, Shmem uint64
-	HasParts          bool
+	HasRSSParts       bool
 	Virtual           uint64
 
 	// These are 0 in an OOM report.
@@ -43,7 +43,7 @@ type Process struct {
 
 // PrivateMemory returns the process's anonymous memory in bytes, or its whole RSS if the parts of the RSS are unknown.
 func (p Process) PrivateMemory() uint64 {
-	if p.HasParts {
+	if p.HasRSSParts {
 		return p.Anon
 	}
 	return p.RSS
@@ -60,10 +60,10 @@ func processesOf(pod *facts.Pod, container facts.Container) []Process {
 		return nil
 	}
 	// Processes that were read by exec in the container have the PIDs of its own namespace.
-	inside := program.ContainerFolder(cgroup.ContainerID(container.Status.ContainerID))
-	if root, err := fs.Sub(pod.FS, inside); err == nil {
+	containerDir := program.ContainerFolder(cgroup.ContainerID(container.Status.ContainerID))
+	if root, err := fs.Sub(pod.FS, containerDir); err == nil {
 		if list, _ := cgroup.Processes(root); len(list) > 0 {
-			return readProcesses(pod, inside+"/", list)
+			return readProcesses(pod, containerDir+"/", list)
 		}
 	}
 	return readProcesses(pod, "", procs.Of(pod, container))
@@ -72,13 +72,13 @@ func processesOf(pod *facts.Pod, container facts.Container) []Process {
 // readProcesses adds the status and command line from /proc to each process whose memory is known, and returns them largest first.
 func readProcesses(pod *facts.Pod, root string, list []cgroup.Process) []Process {
 	var out []Process
-	for _, read := range list {
-		if !read.HasMemory {
+	for _, proc := range list {
+		if !proc.HasMemory {
 			continue
 		}
-		p := Process{PID: read.PID, Name: read.Name, RSS: read.RSSKB << 10, dir: root + read.Dir()}
-		if read.HasThreads {
-			p.Threads = int(read.Threads)
+		p := Process{PID: proc.PID, Name: proc.Name, RSS: proc.RSSKB << 10, dir: root + proc.Dir()}
+		if proc.HasThreads {
+			p.Threads = int(proc.Threads)
 		}
 		p.Runtime, p.Program, _ = program.OfProcess(p.Name)
 		if status, err := fs.ReadFile(pod.FS, p.dir+"/status"); err == nil {
@@ -102,7 +102,7 @@ func (p *Process) parseStatus(status string) {
 		case size != nil:
 			if kb, err := strconv.ParseUint(value, 10, 48); err == nil {
 				*size = kb << 10
-				p.HasParts = p.HasParts || key == "RssShmem"
+				p.HasRSSParts = p.HasRSSParts || key == "RssShmem"
 			}
 		case key == "PPid":
 			p.Parent, _ = strconv.Atoi(value)
@@ -181,20 +181,20 @@ func newKill(kill kernlog.Kill, complete bool) Kill {
 		list = append(list, p)
 	}
 	const maxUnits = 1 << 40 // prevents an overflow
-	size := func(n, kb uint64) uint64 { return min(n, maxUnits) * kb << 10 }
-	if page := kill.PageKB(); complete {
+	toBytes := func(n, unitKB uint64) uint64 { return min(n, maxUnits) * unitKB << 10 }
+	if pageKB := kill.PageKB(); complete {
 		for _, t := range kill.Tasks {
 			if t.Name != "pause" {
-				add(Process{PID: int(t.PID), Name: t.Name, RSS: size(t.RSS, page), Virtual: size(t.TotalVM, page),
-					Anon: size(t.RSSAnon, page), File: size(t.RSSFile, page), Shmem: size(t.RSSShmem, page), HasParts: t.HasRSSParts})
+				add(Process{PID: int(t.PID), Name: t.Name, RSS: toBytes(t.RSS, pageKB), Virtual: toBytes(t.TotalVM, pageKB),
+					Anon: toBytes(t.RSSAnon, pageKB), File: toBytes(t.RSSFile, pageKB), Shmem: toBytes(t.RSSShmem, pageKB), HasRSSParts: t.HasRSSParts})
 			}
 		}
 	} else {
 		for _, v := range kill.Victims {
-			anon := size(v.AnonRSSKB, 1)
-			file := size(v.FileRSSKB, 1)
-			shmem := size(v.ShmemRSSKB, 1)
-			add(Process{PID: int(v.PID), Name: v.Comm, RSS: anon + file + shmem, Virtual: size(v.TotalVMKB, 1), Anon: anon, File: file, Shmem: shmem, HasParts: v.HasShmem})
+			anon := toBytes(v.AnonRSSKB, 1)
+			file := toBytes(v.FileRSSKB, 1)
+			shmem := toBytes(v.ShmemRSSKB, 1)
+			add(Process{PID: int(v.PID), Name: v.Comm, RSS: anon + file + shmem, Virtual: toBytes(v.TotalVMKB, 1), Anon: anon, File: file, Shmem: shmem, HasRSSParts: v.HasShmem})
 		}
 	}
 	return Kill{kill, sortByRSSDescending(list), complete}

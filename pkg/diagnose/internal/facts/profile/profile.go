@@ -32,9 +32,9 @@ type Profile struct {
 	Container facts.Container
 
 	// Runtime has no name if none was recognized.
-	Runtime program.Runtime
-	Basis   Basis
-	Because []report.Evidence
+	Runtime    program.Runtime
+	DetectedBy Basis
+	Because    []report.Evidence
 	// Program is the most specific program that was seen, such as "gunicorn", or "".
 	Program string
 	// App is the application, if the table has a row for it.
@@ -51,14 +51,14 @@ type Profile struct {
 
 	// Flags are the sizing flags from lowest to highest precedence.
 	Flags []Flag
-	// Ignored are the flags that have no effect, because they follow the jar, main class or script.
-	Ignored []Flag
+	// IgnoredFlags are the flags that have no effect, because they follow the jar, main class or script.
+	IgnoredFlags []Flag
 	// CommandLineRead is set if the program's own command line was read intact, here or in the replica. Otherwise the image may set
 	// flags that are not in Flags. The image's configuration files and ENV are never visible.
 	CommandLineRead bool
 
-	// Before is the pod's own profile. It is set only in one from [Profile.Present], whose template has changed since.
-	Before *Profile
+	// PodProfile is the profile of the pod itself. It is set only in a profile that [Profile.Present] built from a changed template.
+	PodProfile *Profile
 }
 
 var profiles = facts.MemoizePerPod(func(*facts.Pod) map[string]*Profile { return map[string]*Profile{} })
@@ -101,9 +101,9 @@ func (p *Profile) ProcessSource() *Profile {
 	return p.Replica
 }
 
-// PodCgroup returns the pod's cgroup, whose memory peak, events and shmem remain readable while a container is in back-off.
-// alone reports whether the pod has only this container, and ok whether the cgroup was read.
-func (p *Profile) PodCgroup() (g cgroup.Group, alone, ok bool) {
+// PodCgroup returns the pod's cgroup, whose memory peak, events and shmem remain readable while a container is in back-off. singleContainer
+// reports whether the pod has only this container, and ok whether the cgroup was read.
+func (p *Profile) PodCgroup() (g cgroup.Group, singleContainer, ok bool) {
 	return p.Pod.Groups.Pod, len(p.Pod.Containers()) == 1, p.Pod.GroupsErr == nil
 }
 
@@ -112,7 +112,7 @@ func (p *Profile) detectProgram() {
 	p.Runtime = program.Lookup("")
 	if found := p.detect(); found != nil {
 		p.Runtime = program.Lookup(found.runtime)
-		p.Basis = found.basis
+		p.DetectedBy = found.basis
 		p.Because = []report.Evidence{found.evidence}
 		p.Program = found.program
 	}
@@ -169,19 +169,19 @@ func (p *Profile) detect() *detection {
 func isMajorProcess(process Process, all []Process) bool { return process.RSS >= all[0].RSS/4 }
 
 // detectInProcesses returns the runtime of the largest recognized process of a profile, which may be nil.
-func detectInProcesses(from *Profile, container string) *detection {
-	if from == nil {
+func detectInProcesses(source *Profile, container string) *detection {
+	if source == nil {
 		return nil
 	}
-	for _, process := range from.Processes {
-		if process.Runtime == "" || !isMajorProcess(process, from.Processes) {
+	for _, process := range source.Processes {
+		if process.Runtime == "" || !isMajorProcess(process, source.Processes) {
 			continue
 		}
-		means := fmt.Sprintf("process %d of container %s in pod %s, %s resident", process.PID, container, from.podName(), check.Bytes(process.RSS))
+		means := fmt.Sprintf("process %d of container %s in pod %s, %s resident", process.PID, container, source.podName(), check.Bytes(process.RSS))
 		if process.Runtime == program.Go {
 			means += "; its signal handlers (SigCgt) are those of the Go runtime"
 		}
-		evidence := from.processEvidence(process, "status", "Name", check.Clip(process.Name), means)
+		evidence := source.processEvidence(process, "status", "Name", check.Clip(process.Name), means)
 		return &detection{runtime: process.Runtime, basis: ByProcess, evidence: evidence, program: process.Program}
 	}
 	return nil
@@ -199,7 +199,7 @@ func detectInOOMReport(kill Kill, container string) *detection {
 	return nil
 }
 
-// detectInLogs returns the runtime of the first known message.
+// detectInLogs returns the runtime of the first known log message that is specific to a runtime, or nil.
 func detectInLogs(logs ...Log) *detection {
 	for _, log := range logs {
 		for _, m := range log.Matches {
@@ -233,7 +233,7 @@ func detectInCommand(pod *facts.Pod, container facts.Container) *detection {
 	return &detection{runtime: runtime, basis: BySetting, evidence: pod.PodField(container.Field("spec")+"."+field, command.Programs[0], "the container's executable")}
 }
 
-// detectInFlags returns the runtime of the last flag that belongs to one.
+// detectInFlags returns the runtime of the last flag that is specific to a runtime, or nil.
 func detectInFlags(flags []Flag) *detection {
 	for _, f := range slices.Backward(flags) {
 		if f.Runtime != "" {

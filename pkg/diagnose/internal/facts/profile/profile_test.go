@@ -106,8 +106,8 @@ func TestRuntimeIsObserved(t *testing.T) {
 	} {
 		b := running(t)
 		b.Processes("app", c.processes...)
-		if p := profileOf(b); p.Runtime.Name != c.want || (p.Basis == ByProcess) != (c.want != "") {
-			t.Errorf("%+v: %q by %d", c.processes, p.Runtime.Name, p.Basis)
+		if p := profileOf(b); p.Runtime.Name != c.want || (p.DetectedBy == ByProcess) != (c.want != "") {
+			t.Errorf("%+v: %q by %d", c.processes, p.Runtime.Name, p.DetectedBy)
 		}
 	}
 }
@@ -134,12 +134,12 @@ func TestContainerThatIsDown(t *testing.T) {
 		}
 	}
 	b := withReplica("web-2")
-	if p := profileOf(b); p.Replica != nil || p.Basis != Unknown {
+	if p := profileOf(b); p.Replica != nil || p.DetectedBy != Unknown {
 		t.Errorf("a pod of another template stands in: %+v", p.Flags)
 	}
 	b.Log("app", true, "FATAL ERROR: Reached heap limit Allocation failed - JavaScript heap out of memory")
 	p := profileOf(b)
-	if _, found := p.LastLog().Find(program.NodeJSHeapFull); found != Set || p.Basis != ByLog || p.Runtime.Name != program.NodeJS || p.CurrentLog().Read {
+	if _, found := p.LastLog().Find(program.NodeJSHeapFull); found != Set || p.DetectedBy != ByLog || p.Runtime.Name != program.NodeJS || p.CurrentLog().Read {
 		t.Errorf("%+v", p.LastLog())
 	}
 }
@@ -167,7 +167,7 @@ func TestLastKill(t *testing.T) {
 func TestLogThatWasNotReadIsAGap(t *testing.T) {
 	b := running(t)
 	crash(b)
-	b.End("app").Message = "java.lang.OutOfMemoryError: Java heap space"
+	b.LastExit("app").Message = "java.lang.OutOfMemoryError: Java heap space"
 	file := program.LogFile("shop", "throttled", "app", true)
 	b.Files["gaps.json"] = fmt.Sprintf(`[{"path":%q,"reason":"Forbidden","detail":"needs get pods/log"}]`, file)
 	p := profileOf(b)

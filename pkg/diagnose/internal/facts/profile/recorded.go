@@ -15,7 +15,7 @@ import (
 // It returns nil if no processes were recorded, or if the recorded run is the container's own and is still running.
 func recordedProfile(pod *facts.Pod, container facts.Container) *Profile {
 	r, ok := lastrun.Of(pod, container)
-	if !ok || len(r.Processes) == 0 || (r.End == nil && r.Own && container.Running()) {
+	if !ok || len(r.Processes) == 0 || (r.End == nil && r.InThisPod && container.Running()) {
 		return nil
 	}
 	p := &Profile{Pod: pod, Container: container, Processes: ProcessesIn(r), run: r}
@@ -27,16 +27,16 @@ func recordedProfile(pod *facts.Pod, container facts.Container) *Profile {
 // ProcessesIn returns the processes of a recorded run near its peak, largest first.
 func ProcessesIn(r lastrun.Run) []Process {
 	var out []Process
-	for _, seen := range r.Processes {
-		p := Process{PID: seen.PID, Name: seen.Name, Parent: seen.Parent, Threads: seen.Threads, RSS: seen.RSS, Virtual: seen.Virtual,
-			Anon: seen.Anon, Shmem: seen.Shmem, File: seen.RSS - min(seen.RSS, seen.Anon+seen.Shmem), HasParts: seen.Anon > 0}
+	for _, recorded := range r.Processes {
+		p := Process{PID: recorded.PID, Name: recorded.Name, Parent: recorded.Parent, Threads: recorded.Threads, RSS: recorded.RSS, Virtual: recorded.Virtual,
+			Anon: recorded.Anon, Shmem: recorded.Shmem, File: recorded.RSS - min(recorded.RSS, recorded.Anon+recorded.Shmem), HasRSSParts: recorded.Anon > 0}
 		p.Runtime, p.Program, _ = program.OfProcess(p.Name)
-		if seen.Go && p.Runtime != program.Go {
+		if recorded.Go && p.Runtime != program.Go {
 			p.Runtime = program.Go
 			p.Program = ""
 		}
-		if seen.Command != nil {
-			p.setCommand(program.Parse(*seen.Command))
+		if recorded.Command != nil {
+			p.setCommand(program.Parse(*recorded.Command))
 		}
 		out = append(out, p)
 	}
@@ -47,11 +47,11 @@ func ProcessesIn(r lastrun.Run) []Process {
 func ProcessesToRecord(pod *facts.Pod, container facts.Container) []runs.Process {
 	var out []runs.Process
 	for _, p := range processesOf(pod, container) {
-		seen := runs.Process{PID: p.PID, Parent: p.Parent, Name: p.Name, Threads: p.Threads, RSS: p.RSS, Anon: p.Anon, Shmem: p.Shmem, Virtual: p.Virtual, Go: p.Runtime == program.Go}
+		record := runs.Process{PID: p.PID, Parent: p.Parent, Name: p.Name, Threads: p.Threads, RSS: p.RSS, Anon: p.Anon, Shmem: p.Shmem, Virtual: p.Virtual, Go: p.Runtime == program.Go}
 		if p.commandRead {
-			seen.Command = new(strings.Join(p.command.Words(), " "))
+			record.Command = new(strings.Join(p.command.Words(), " "))
 		}
-		out = append(out, seen)
+		out = append(out, record)
 	}
 	return out
 }

@@ -33,7 +33,7 @@ func replicaProfile(subject *facts.Pod, container facts.Container) *Profile {
 	tried := 0
 	for _, pod := range subject.Snap.Replicas(workload.SubjectOf(&subject.Object.ObjectMeta)) {
 		node, read := nodes[pod.Spec.NodeName]
-		if !read || !program.StandsIn(pod, subject.Object, container.Name) {
+		if !read || !program.RunsSameContainer(pod, subject.Object, container.Name) {
 			continue
 		}
 		tried++
@@ -66,18 +66,18 @@ func runningProfile(pod *facts.Pod, container string) *Profile {
 // restartedProfile returns the profile of a container that restarted after its pod's status was read, or nil. The status does not
 // name the new cgroup, so its processes can be attributed only in a pod with a single container.
 func restartedProfile(pod *facts.Pod, container facts.Container) *Profile {
-	alone := len(pod.Containers()) <= 1 && len(pod.Object.Spec.EphemeralContainers) == 0
-	if pod.Node.Name == "" || container.Status == nil || !alone {
+	singleContainer := len(pod.Containers()) <= 1 && len(pod.Object.Spec.EphemeralContainers) == 0
+	if pod.Node.Name == "" || container.Status == nil || !singleContainer {
 		return nil
 	}
-	later := slices.DeleteFunc(readProcesses(pod, "", procs.Unlisted(pod, container)), func(p Process) bool {
+	processes := slices.DeleteFunc(readProcesses(pod, "", procs.Unlisted(pod, container)), func(p Process) bool {
 		mayBePause := p.Runtime == "" && p.RSS < 8<<20
 		return !p.commandRead || mayBePause
 	})
-	if len(later) == 0 {
+	if len(processes) == 0 {
 		return nil
 	}
-	p := &Profile{Pod: pod, Container: container, Processes: later}
+	p := &Profile{Pod: pod, Container: container, Processes: processes}
 	p.detectProgram()
 	p.readFlags()
 	return p

@@ -111,7 +111,7 @@ func throttled(t *testing.T, r program.Runtime, s program.Sizer) *bundletest.Bun
 		b.CPU(who, bundletest.CPUCounts{}, bundletest.Counts(300, 0, 0, 30e6))
 	}
 	b.CPU("app", bundletest.CPUCounts{}, bundletest.Counts(300, 300, 90e6, 30e6))
-	b.Inherits("app", 90e6)
+	b.SetLocalThrottling("app", 90e6)
 	return b
 }
 
@@ -152,7 +152,7 @@ func namesSettings(t *testing.T, r program.Runtime) {
 		return
 	}
 	b := killed(t, r, s)
-	b.End("app").StartedAt = metav1.NewTime(b.End("app").FinishedAt.Add(-2 * time.Second))
+	b.LastExit("app").StartedAt = metav1.NewTime(b.LastExit("app").FinishedAt.Add(-2 * time.Second))
 	if s.Until != "" {
 		b.Container("app").Image = strings.TrimPrefix(r.Images[0], "*") + ":0"
 	}

@@ -21,14 +21,14 @@ type Sizing struct {
 	// Flag is the present value, nil if it was not seen. A file in the image may still set it.
 	Flag    *Flag
 	Because []report.Evidence
-	// Guess is set if only the image name suggests the program.
-	Guess bool
-	// Fills is set if the program fills a heap, pool or cache by design, so that growth may level off.
-	Fills bool
+	// FromImageName is set if only the image name suggests the program.
+	FromImageName bool
+	// FillsByDesign is set if the program fills a heap, pool or cache by design, so that growth may level off.
+	FillsByDesign bool
 
 	Profile *Profile
 	runtime program.Name
-	counts  bool
+	isCount bool
 }
 
 // ForProcessName returns a profile for the container's processes with the given name. It returns p if they run the main program.
@@ -47,7 +47,7 @@ func (p *Profile) ForProcessName(name string) *Profile {
 	if runtime == p.Runtime.Name && sameProgram {
 		return p
 	}
-	other := &Profile{Pod: p.Pod, Container: p.Container, Runtime: program.Lookup(runtime), Program: programName, Basis: ByProcess, Processes: p.Processes, Replica: p.Replica}
+	other := &Profile{Pod: p.Pod, Container: p.Container, Runtime: program.Lookup(runtime), Program: programName, DetectedBy: ByProcess, Processes: p.Processes, Replica: p.Replica}
 	if runtime != "" {
 		other.recognizeApp()
 		other.readFlags()
@@ -57,46 +57,46 @@ func (p *Profile) ForProcessName(name string) *Profile {
 
 // TableEntry returns the container's program from the table of known programs. The entry's name is empty if the program is unknown.
 // guess is true if only the image name suggests the program.
-func (p *Profile) TableEntry() (row program.Runtime, guess bool) {
-	if p.Runtime.Name != "" && p.Basis != ByImage {
+func (p *Profile) TableEntry() (entry program.Runtime, guess bool) {
+	if p.Runtime.Name != "" && p.DetectedBy != ByImage {
 		return p.AppOrRuntime(), false
 	}
-	all := p.allProcesses()
-	if i := slices.IndexFunc(all, func(process Process) bool { return program.RowOf(process.Program).Spawns }); i >= 0 && p.Basis != ByProcess {
-		return program.RowOf(all[i].Program), false
+	processes := p.allProcesses()
+	if i := slices.IndexFunc(processes, func(process Process) bool { return program.RowOf(process.Program).Spawns }); i >= 0 && p.DetectedBy != ByProcess {
+		return program.RowOf(processes[i].Program), false
 	}
-	if len(all) > 0 || p.Basis == ByProcess {
+	if len(processes) > 0 || p.DetectedBy == ByProcess {
 		return program.Lookup(""), false
 	}
-	row, _ = program.OfImage(p.Container.Image)
+	entry, _ = program.OfImage(p.Container.Image)
 	if p.App.Name != "" {
-		row = p.App
-	} else if !p.runsImageProgram(row) {
+		entry = p.App
+	} else if !p.runsImageProgram(entry) {
 		return program.Lookup(""), false
 	}
-	return row, true
+	return entry, true
 }
 
 // TableEntryFor returns the known program whose syntax and configuration file apply to a setting: the application, or its runtime
 // if only the runtime has the setting.
 func (p *Profile) TableEntryFor(s program.Setting) program.Runtime {
-	has := func(r program.Runtime) bool {
-		return slices.ContainsFunc(r.Settings, func(own program.Setting) bool { return own.Name == s.Name })
+	hasSetting := func(r program.Runtime) bool {
+		return slices.ContainsFunc(r.Settings, func(known program.Setting) bool { return known.Name == s.Name })
 	}
-	row, _ := p.TableEntry()
-	if row.Name == "" {
-		row = p.AppOrRuntime()
+	entry, _ := p.TableEntry()
+	if entry.Name == "" {
+		entry = p.AppOrRuntime()
 	}
-	if base := program.Lookup(row.Base()); !has(row) && has(base) {
+	if base := program.Lookup(entry.Base()); !hasSetting(entry) && hasSetting(base) {
 		return base
 	}
-	return row
+	return entry
 }
 
 // SizedByHeap reports whether the program's memory is controlled by the maximum heap size, and not by another application setting.
 func (p *Profile) SizedByHeap() bool {
-	own := p.AppOrRuntime().Memory
-	return own.Name == "" || own.Role == program.HeapMax
+	sizer := p.AppOrRuntime().Memory
+	return sizer.Name == "" || sizer.Role == program.HeapMax
 }
 
 // MemorySizing returns the setting that sizes the program's memory. It returns false if there is none, or if it is a worker count and only one
@@ -108,12 +108,12 @@ func (p *Profile) MemorySizing() (Sizing, bool) {
 	s, ok := p.resolveSizing(func(r program.Runtime) program.Sizer { return r.Memory }, program.NodeMemory)
 	if s.Role == program.Workers {
 		const parentAndTwoWorkers = 3
-		seen := len(p.Processes)
+		processCount := len(p.Processes)
 		if kill, _ := p.LastOOMKill(); kill.Complete {
-			seen = max(seen, len(kill.Processes))
+			processCount = max(processCount, len(kill.Processes))
 		}
 		oneConfigured := s.Flag != nil && s.Flag.Number == 1
-		ok = (seen == 0 || seen >= parentAndTwoWorkers) && !oneConfigured
+		ok = (processCount == 0 || processCount >= parentAndTwoWorkers) && !oneConfigured
 	}
 	return s, ok
 }
@@ -134,7 +134,7 @@ func (p *Profile) oomKilledAtStartup() bool {
 // CPUSizing returns the setting that controls how many threads or workers run at once, and whether the program has one.
 func (p *Profile) CPUSizing() (Sizing, bool) {
 	s, ok := p.resolveSizing(func(r program.Runtime) program.Sizer { return r.CPU }, program.NodeCPUs)
-	s.counts = true
+	s.isCount = true
 	return s, ok
 }
 
@@ -149,11 +149,11 @@ func (p *Profile) WorkerSizing() (Sizing, bool) {
 		if f, presence := p.Flag(program.Workers); presence == Set {
 			return program.Sizer{Setting: f.Setting}
 		}
-		own, _ := r.Setting(program.Workers)
-		return program.Sizer{Setting: own}
+		setting, _ := r.Setting(program.Workers)
+		return program.Sizer{Setting: setting}
 	}, program.NodeCPUs)
 	// Callers derive the worker count from memory, so it applies even to workers that mostly wait.
-	s.counts = true
+	s.isCount = true
 	s.Waits = false
 	return s, ok
 }
@@ -161,19 +161,19 @@ func (p *Profile) WorkerSizing() (Sizing, bool) {
 // resolveSizing returns the setting that selectSizer picks from the application, or else from its runtime, with its current value.
 // nodeResource is the node resource from which versions that ignore cgroup limits derive the default.
 func (p *Profile) resolveSizing(selectSizer func(program.Runtime) program.Sizer, nodeResource program.Follows) (Sizing, bool) {
-	row, guess := p.TableEntry()
-	base := program.Lookup(row.Base())
-	s := Sizing{Sizer: selectSizer(row), Program: cmp.Or(string(row.Name), p.Program, "The program"), Because: p.Because, Guess: guess, Fills: row.Bounded || base.Bounded, Profile: p, runtime: base.Name}
+	entry, guess := p.TableEntry()
+	base := program.Lookup(entry.Base())
+	s := Sizing{Sizer: selectSizer(entry), Program: cmp.Or(string(entry.Name), p.Program, "The program"), Because: p.Because, FromImageName: guess, FillsByDesign: entry.Bounded || base.Bounded, Profile: p, runtime: base.Name}
 	if s.Name == "" {
 		s.Sizer = selectSizer(base)
 	}
-	if s.Name == "" || (s.Until != "" && !row.Predates(p.Container.Image, s.Until)) {
+	if s.Name == "" || (s.Until != "" && !entry.Predates(p.Container.Image, s.Until)) {
 		return Sizing{}, false
 	}
 	if guess {
-		s.Because = []report.Evidence{p.imageEvidence(row.Name)}
+		s.Because = []report.Evidence{p.imageEvidence(entry.Name)}
 	}
-	if row.Predates(p.Container.Image, s.Since) {
+	if entry.Predates(p.Container.Image, s.Since) {
 		s.Follows = nodeResource
 		s.Default = ""
 		if s.Role == program.HeapMax && base.Name == program.Go {
@@ -207,9 +207,9 @@ func (s Sizing) currentValue() uint64 {
 // Unlimited reports whether the setting was seen with a value that removes its cap.
 func (s Sizing) Unlimited() bool { return s.ZeroIsUnlimited && s.Flag != nil && s.Flag.Value == "0" }
 
-// KeepsServing reports whether the setting is safe to lower, because the program keeps working when it reaches the lower value.
-// It is also safe to replace a count derived from the open-file limit with the usual count, which is not expected to be reached.
-func (s Sizing) KeepsServing() bool {
+// SafeToLower reports whether the setting can be lowered safely, because the program keeps working when it reaches the lower value. It is
+// also safe to replace a count derived from the open-file limit with the usual count, which is not expected to be reached.
+func (s Sizing) SafeToLower() bool {
 	restoresUsualCount := s.Follows == program.OpenFiles && s.Count > 0
 	return restoresUsualCount || s.Profile.BehaviorAtCap(s.Setting).KeepsServing()
 }
@@ -219,10 +219,10 @@ func (s Sizing) Confirmed() bool { return s.Profile.IsSettingConfirmed(s.Setting
 
 // IsSettingConfirmed reports whether a setting's behavior was verified for this program, so that a fix may recommend a value for it.
 func (p *Profile) IsSettingConfirmed(s program.Setting) bool {
-	if row, _ := p.TableEntry(); row.Name != "" {
-		return row.Confirms(s)
+	if entry, _ := p.TableEntry(); entry.Name != "" {
+		return entry.IsVerified(s)
 	}
-	return p.AppOrRuntime().Confirms(s)
+	return p.AppOrRuntime().IsVerified(s)
 }
 
 // DefaultsToNodeSize reports whether the default follows the node's memory, CPUs or open-file limit, and no other value was seen.
@@ -266,20 +266,20 @@ func (s Sizing) OriginText() string {
 // no larger.
 func (s Sizing) ValueForLimit(limit uint64) (string, bool) {
 	amount := limit
-	if !s.counts {
+	if !s.isCount {
 		amount = cmp.Or(s.Amount(s.runtime, limit), s.halvedCount())
 	}
 	smallEnough := s.currentValue() > 0 && s.currentValue() <= amount
 	if unknown := amount == 0 || s.Waits; unknown || smallEnough || !s.Confirmed() {
 		return "", false
 	}
-	return s.Spell(amount), true
+	return s.FormatAmount(amount), true
 }
 
 // halvedCount returns half of the current count, as a value to try when the memory per item is unknown.
 // It returns 0 if the memory per item is known or the setting is not safe to lower.
 func (s Sizing) halvedCount() uint64 {
-	if s.Unit > 0 || !s.KeepsServing() {
+	if s.Unit > 0 || !s.SafeToLower() {
 		return 0
 	}
 	return s.currentValue() / 2
@@ -291,7 +291,7 @@ func (s Sizing) MayAlreadyBeLower() bool { return s.Flag == nil && !s.DefaultsTo
 
 // AtMinimum reports whether a size setting cannot be lowered to fit a memory limit, because it does not exceed the program's minimum.
 func (s Sizing) AtMinimum(limit uint64) bool {
-	isSize := !s.counts && s.Minimum > 0 && s.Role != program.HeapMax
+	isSize := !s.isCount && s.Minimum > 0 && s.Role != program.HeapMax
 	return isSize && s.Amount(s.runtime, limit) == 0 && s.currentValue() <= uint64(s.Minimum)
 }
 

@@ -73,9 +73,9 @@ func (p *Profile) ThreadActivity() (Activity, bool) {
 		return Activity{}, false
 	}
 	a := Activity{Wall: wall}
-	exist := 0
+	threadCount := 0
 	for _, process := range p.Processes {
-		exist += process.Threads
+		threadCount += process.Threads
 		tasks, _ := fs.ReadDir(last, process.dir+"/task")
 		for _, task := range tasks {
 			file := process.dir + "/task/" + task.Name() + "/schedstat"
@@ -89,7 +89,7 @@ func (p *Profile) ThreadActivity() (Activity, bool) {
 		}
 	}
 	slices.SortStableFunc(a.Threads, func(left, right Thread) int { return cmp.Compare(right.Ran+right.Waited, left.Ran+left.Waited) })
-	a.Complete = len(a.Threads) >= exist
+	a.Complete = len(a.Threads) >= threadCount
 	return a, len(a.Threads) > 0
 }
 

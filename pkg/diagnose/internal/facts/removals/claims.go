@@ -25,10 +25,10 @@ type nodeClaim struct {
 	pool   *karpenter.NodePool
 	// spec is the claim's own, or else its NodePool's, or nil.
 	spec *karpenter.NodeClaimSpec
-	// launched and removed are zero if they are not known. reason is the event that announces the removal.
-	launched, removed time.Time
-	reason            *Sign
-	node              *nodeTimeline
+	// launchedAt and removedAt are zero if they are not known. announcement is the event that announces the removal.
+	launchedAt, removedAt time.Time
+	announcement          *TraceEvent
+	node                  *nodeTimeline
 }
 
 func (c *nodeClaim) poolName() string {
@@ -40,7 +40,7 @@ func (c *nodeClaim) poolName() string {
 
 // isReplacement reports whether Karpenter launched the NodeClaim to replace another.
 func (c *nodeClaim) isReplacement() bool {
-	return slices.ContainsFunc(c.events, func(s Sign) bool { return s.Role == trace.Begins && s.Cause != "" })
+	return slices.ContainsFunc(c.events, func(event TraceEvent) bool { return event.Role == trace.Begins && event.Cause != "" })
 }
 
 // NodePool returns the named NodePool if one of its NodeClaims was removed or is being removed, and otherwise nil.
@@ -100,19 +100,19 @@ func (l *Log) readClaims() {
 		if c.pool != nil {
 			c.spec = &c.pool.Spec.Template.Spec
 		}
-		if s, ok := c.events.last(trace.Names, distantPast, forever); ok {
-			linkClaimToNode(c, l.nodes[s.Node])
+		if event, ok := c.events.last(trace.Names, distantPast, forever); ok {
+			linkClaimToNode(c, l.nodes[event.Node])
 		}
 		l.claims = append(l.claims, c)
 	}
 	for _, object := range decodeList(l.snap, "nodeclaims.karpenter.sh", karpenter.DecodeNodeClaims) {
 		if c := byName[object.Name]; c != nil {
 			c.spec = &object.Spec
-			c.launched = object.CreationTimestamp.Time
+			c.launchedAt = object.CreationTimestamp.Time
 			linkClaimToNode(c, l.nodes[object.Status.NodeName])
 		}
 	}
-	slices.SortStableFunc(l.claims, func(left, right *nodeClaim) int { return left.removed.Compare(right.removed) })
+	slices.SortStableFunc(l.claims, func(left, right *nodeClaim) int { return left.removedAt.Compare(right.removedAt) })
 	l.claims.linkByTime(l.nodes)
 }
 
@@ -122,14 +122,14 @@ func newClaim(object workload.Subject, events timeline) *nodeClaim {
 		return nil
 	}
 	c := &nodeClaim{name: object.Name, events: events}
-	if s, ok := events.first(trace.Begins, distantPast, forever); ok {
-		c.launched = s.At
+	if event, ok := events.first(trace.Begins, distantPast, forever); ok {
+		c.launchedAt = event.At
 	}
-	if s, ok := events.first(trace.Removes, distantPast, forever); ok {
-		c.removed = s.At
-		c.reason = &s
-	} else if s, ok := events.first(trace.Terminates, distantPast, forever); ok {
-		c.removed = s.At
+	if event, ok := events.first(trace.Removes, distantPast, forever); ok {
+		c.removedAt = event.At
+		c.announcement = &event
+	} else if event, ok := events.first(trace.Terminates, distantPast, forever); ok {
+		c.removedAt = event.At
 	} else {
 		return nil
 	}
@@ -167,7 +167,8 @@ func (claims nodeClaims) linkByTime(nodes map[string]*nodeTimeline) {
 	}
 }
 
-// onlyPool returns the one of the possible pools in which a workload's pod can have run, or "". spec may be nil.
+// onlyPool returns the NodePool, among the possible ones, in which a workload's pod must have run, or "" if that is ambiguous. spec may be
+// nil.
 func onlyPool(possible []string, spec *corev1.PodSpec) string {
 	if len(possible) == 1 {
 		return possible[0]
@@ -183,59 +184,59 @@ func (claims nodeClaims) candidatesFor(n *nodeTimeline) (out []*nodeClaim) {
 	if n.claim != nil {
 		return []*nodeClaim{n.claim}
 	}
-	i := slices.IndexFunc(n.events, func(s Sign) bool { return s.Actor == trace.Karpenter })
+	i := slices.IndexFunc(n.events, func(event TraceEvent) bool { return event.Actor == trace.Karpenter })
 	if i < 0 {
 		return nil
 	}
 	begin := n.events[i]
-	reason, announced := n.events.first(trace.Removes, begin.At, begin.At.Add(sameActionWindow))
+	announcement, wasAnnounced := n.events.first(trace.Removes, begin.At, begin.At.Add(sameActionWindow))
 	until := begin.At.Add(EventTTL)
-	if announced {
-		until = reason.At.Add(time.Second)
-	} else if !n.gone.IsZero() {
-		until = n.gone
+	if wasAnnounced {
+		until = announcement.At.Add(time.Second)
+	} else if !n.deletedAt.IsZero() {
+		until = n.deletedAt
 	}
-	first, _ := slices.BinarySearchFunc(claims, begin.At.Add(-time.Second), func(c *nodeClaim, t time.Time) int { return c.removed.Compare(t) })
+	first, _ := slices.BinarySearchFunc(claims, begin.At.Add(-time.Second), func(c *nodeClaim, t time.Time) int { return c.removedAt.Compare(t) })
 	for _, c := range claims[first:] {
-		if c.removed.After(until) {
+		if c.removedAt.After(until) {
 			break
 		}
-		if sameReason := announced == (c.reason != nil) && (!announced || c.reason.Cause == reason.Cause); sameReason && c.node == nil {
+		if sameReason := wasAnnounced == (c.announcement != nil) && (!wasAnnounced || c.announcement.Cause == announcement.Cause); sameReason && c.node == nil {
 			out = append(out, c)
 		}
 	}
 	return out
 }
 
-// terminationEpisodes returns the period in which Karpenter drained the node, if it did. The cause is inferred, for use when
+// terminationPeriods returns the period in which Karpenter drained the node, if it did. The cause is inferred, for use when
 // Karpenter announced none: expiration, node repair, or a deletion by a client.
-func (claims nodeClaims) terminationEpisodes(n *nodeTimeline) []episode {
-	s, ok := n.events.first(trace.Terminates, distantPast, forever)
+func (claims nodeClaims) terminationPeriods(n *nodeTimeline) []removalPeriod {
+	event, ok := n.events.first(trace.Terminates, distantPast, forever)
 	if !ok {
 		return nil
 	}
-	removal := attributionOf(s)
+	removal := attributionOf(event)
 	removal.cause = trace.Deleted
 	removal.detail = trace.NotInterrupted
 	candidates := claims.candidatesFor(n)
-	if condemned, ok := n.events.last(trace.Condemns, s.At.Add(-time.Minute), s.At.Add(sameActionWindow)); ok {
-		removal.cause = condemned.Cause
-		removal.detail = condemned.Detail
-		removal = removal.capConfidence(report.Likely).withEvidence(condemned.evidence())
-	} else if len(candidates) > 0 && !slices.ContainsFunc(candidates, func(c *nodeClaim) bool { return !c.expiredAt(s.At) }) {
+	if warning, ok := n.events.last(trace.Condemns, event.At.Add(-time.Minute), event.At.Add(sameActionWindow)); ok {
+		removal.cause = warning.Cause
+		removal.detail = warning.Detail
+		removal = removal.capConfidence(report.Likely).withEvidence(warning.evidence())
+	} else if len(candidates) > 0 && !slices.ContainsFunc(candidates, func(c *nodeClaim) bool { return !c.expiredAt(event.At) }) {
 		removal = candidates[0].attributeToExpiry(removal)
-	} else if failed, ok := n.activeFailure(s.At); ok && s.At.Sub(failed.At) >= RepairToleration {
+	} else if failed, ok := n.activeFailure(event.At); ok && event.At.Sub(failed.At) >= RepairToleration {
 		removal.cause = trace.Unhealthy
 		removal.detail = failed.Detail
 		removal = removal.capConfidence(report.Likely).withEvidence(failed.evidence())
 	}
-	e := n.newEpisode(s.At, removal, inferred, func(Sign) bool { return false })
-	e.from = s.At.Add(-skew)
-	return []episode{e}
+	period := n.newPeriod(event.At, removal, rankInferred, func(TraceEvent) bool { return false })
+	period.from = event.At.Add(-maxClockSkew)
+	return []removalPeriod{period}
 }
 
 func (c *nodeClaim) expiredAt(t time.Time) bool {
-	return c.spec != nil && Expired(*c.spec, c.launched, t)
+	return c.spec != nil && Expired(*c.spec, c.launchedAt, t)
 }
 
 // attributeToExpiry returns the removal with the NodeClaim's expireAfter as the likely cause of the removal, and adds the evidence for it.
@@ -247,8 +248,8 @@ func (c *nodeClaim) attributeToExpiry(removal attribution) attribution {
 		evidence = report.Evidence{Source: "api:nodepools.karpenter.sh/" + c.pool.Name, Field: "spec.template.spec.expireAfter", Value: removal.detail}
 	}
 	removal = removal.capConfidence(report.Likely).withEvidence(evidence)
-	if s, ok := c.events.first(trace.Begins, distantPast, forever); ok {
-		removal = removal.withEvidence(s.evidence())
+	if event, ok := c.events.first(trace.Begins, distantPast, forever); ok {
+		removal = removal.withEvidence(event.evidence())
 	}
 	return removal
 }
@@ -267,7 +268,7 @@ func (l *Log) NodeClaimRemoval(name string) (Record, bool) {
 		r, known = l.NodeRemoval(c.node.name)
 	}
 	if !known {
-		r.setAttribution(c.removed, c.attributeRemoval())
+		r.setAttribution(c.removedAt, c.attributeRemoval())
 	}
 	r.Subject = report.Subject{Kind: "NodeClaim", Name: name}
 	r.NodeClaim = name
@@ -277,13 +278,13 @@ func (l *Log) NodeClaimRemoval(name string) (Record, bool) {
 
 // attributeRemoval returns who removed the NodeClaim and why: the announced reason, else expiration, else a deletion.
 func (c *nodeClaim) attributeRemoval() attribution {
-	if c.reason != nil {
-		return attributionOf(*c.reason)
+	if c.announcement != nil {
+		return attributionOf(*c.announcement)
 	}
-	s, _ := c.events.first(trace.Terminates, distantPast, forever)
-	removal := attributionOf(s)
+	event, _ := c.events.first(trace.Terminates, distantPast, forever)
+	removal := attributionOf(event)
 	removal.cause = trace.Deleted
-	if c.expiredAt(c.removed) {
+	if c.expiredAt(c.removedAt) {
 		return c.attributeToExpiry(removal)
 	}
 	return removal

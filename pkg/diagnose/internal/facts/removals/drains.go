@@ -18,105 +18,107 @@ import (
 
 // A cordon alone is no drain. This file decides by the node's other pods whether it was one.
 
-// drainEvidence is what the pods of a node show of one cordon.
+// drainEvidence is what a node's pods show about whether one cordon was part of a drain.
 type drainEvidence struct {
-	// began is when the pods of several controllers were first stopped together, as only a drain does. It may be zero.
-	began time.Time
-	// lastLeft is when the last of the older pods left the node, as far as the traces show. It is forever if one has stayed.
-	lastLeft time.Time
-	// spared is set if a pod has stayed for minutes, which a drain would have evicted at once.
-	spared bool
-	// complete is set if no further pod can have stayed: the node is gone, or all of its pods were read.
-	complete bool
-	// stops counts the pods that stopped during the cordon without another cause.
-	stops int
+	// startedAt is when the pods of several controllers were first stopped together, as only a drain does. It may be zero.
+	startedAt time.Time
+	// lastPodLeftAt is when the last of the older pods left the node, as far as the traces show. It is forever if one has stayed.
+	lastPodLeftAt time.Time
+	// evictablePodStayed is set if a pod has stayed for minutes, which a drain would have evicted at once.
+	evictablePodStayed bool
+	// allPodsKnown is set if no further pod can have stayed: the node is gone, or all of its pods were read.
+	allPodsKnown bool
+	// stoppedPods counts the pods that stopped during the cordon without another cause.
+	stoppedPods int
 }
 
-// weighDrains looks at the pods of a node for each of its cordons. It also adds a drain that the kubelet had no time to report.
-func (n *nodeTimeline) weighDrains(s *snapshot.Snapshot, now time.Time) {
+// collectDrainEvidence examines the node's pods for each of its cordons, to find out whether it was a drain. It also adds a drain that the
+// kubelet had no time to report.
+func (n *nodeTimeline) collectDrainEvidence(s *snapshot.Snapshot, now time.Time) {
 	if unreported, ok := n.unreportedDrain(); ok {
-		unreported.cordon = n.weighCordon(s, now, unreported)
-		if unreported.cordon.stops > 0 && unreported.cordon.showsDrain(n.gone) {
-			n.episodes = append(n.episodes, unreported)
+		unreported.cordon = n.drainEvidenceFor(s, now, unreported)
+		if unreported.cordon.stoppedPods > 0 && unreported.cordon.showsDrain(n.deletedAt) {
+			n.periods = append(n.periods, unreported)
 		}
 	}
-	for i, e := range n.episodes {
-		if e.cordon != nil && !e.unreported {
-			n.episodes[i].cordon = n.weighCordon(s, now, e)
+	for i, period := range n.periods {
+		if period.cordon != nil && !period.unreported {
+			n.periods[i].cordon = n.drainEvidenceFor(s, now, period)
 		}
 	}
 }
 
 // unreportedDrain returns the period in which a healthy node may have been drained just before its deletion. A kubelet reports a
 // cordon only with its next status update, and Kubernetes deletes the pods of a deleted node only 40 s later.
-func (n *nodeTimeline) unreportedDrain() (episode, bool) {
-	deletion, wasDeleted := n.episodeAt(n.gone)
+func (n *nodeTimeline) unreportedDrain() (removalPeriod, bool) {
+	deletion, wasDeleted := n.periodAt(n.deletedAt)
 	if !wasDeleted || deletion.cause != trace.NodeDeleted {
-		return episode{}, false
+		return removalPeriod{}, false
 	}
 	deletion.cause = trace.Drained
-	begin := n.gone.Add(-skew)
-	return episode{attribution: deletion.capConfidence(report.Likely), strength: observed, from: begin, at: begin, until: n.gone, unreported: true}, true
+	begin := n.deletedAt.Add(-maxClockSkew)
+	return removalPeriod{attribution: deletion.capConfidence(report.Likely), rank: rankObserved, from: begin, at: begin, until: n.deletedAt, unreported: true}, true
 }
 
-func (n *nodeTimeline) weighCordon(s *snapshot.Snapshot, now time.Time, e episode) *drainEvidence {
-	goneInCordon := !n.gone.IsZero() && e.covers(n.gone)
-	evidence := &drainEvidence{complete: goneInCordon || knowsPodsOf(s, n.name)}
+// drainEvidenceFor returns what the node's pods show about whether the cordon e was part of a drain.
+func (n *nodeTimeline) drainEvidenceFor(s *snapshot.Snapshot, now time.Time, period removalPeriod) *drainEvidence {
+	deletedDuringCordon := !n.deletedAt.IsZero() && period.covers(n.deletedAt)
+	evidence := &drainEvidence{allPodsKnown: deletedDuringCordon || hasAllPodsOfNode(s, n.name)}
 	var stopped []*podInstance
 	for _, pod := range n.pods {
 		if pod.controller.Kind == workload.DaemonSet.Kind || (pod.object != nil && facts.IsStatic(pod.object)) {
 			continue
 		}
-		at, drainable := pod.drainableAt()
-		if drainable && e.covers(at) && (!goneInCordon || !at.After(n.gone)) {
+		at, drainable := pod.possibleDrainTime()
+		if drainable && period.covers(at) && (!deletedDuringCordon || !at.After(n.deletedAt)) {
 			stopped = append(stopped, pod)
 		}
-		if !pod.born.Before(e.at) && !e.unreported {
+		if !pod.createdAt.Before(period.at) && !period.unreported {
 			continue
 		}
-		if left := pod.leftAt(goneInCordon); left.After(evidence.lastLeft) {
-			evidence.lastLeft = left
+		if left := pod.leftNodeAt(deletedDuringCordon); left.After(evidence.lastPodLeftAt) {
+			evidence.lastPodLeftAt = left
 		}
 		const timeToStartDrain = 2 * time.Minute
-		hadTime := !e.until.Equal(forever) || now.Sub(e.at) >= timeToStartDrain
-		evidence.spared = evidence.spared || (hadTime && pod.isRunning() && isEvictable(s, pod.object))
+		drainHadTime := !period.until.Equal(forever) || now.Sub(period.at) >= timeToStartDrain
+		evidence.evictablePodStayed = evidence.evictablePodStayed || (drainHadTime && pod.isRunning() && isEvictable(s, pod.object))
 	}
-	evidence.stops = len(stopped)
-	evidence.began = firstStopTogether(stopped)
+	evidence.stoppedPods = len(stopped)
+	evidence.startedAt = firstSimultaneousStop(stopped)
 	return evidence
 }
 
-// drainableAt returns when a pod was removed, if a drain can be the cause.
-func (p *podInstance) drainableAt() (time.Time, bool) {
+// possibleDrainTime returns when the pod was removed, or false if a drain cannot be the cause.
+func (p *podInstance) possibleDrainTime() (time.Time, bool) {
 	if p.record != nil {
 		return p.record.At.Time, p.record.Cause == trace.Evicted
 	}
-	if p.isOpen() {
-		return p.stop.At, true
+	if p.isUnexplained() {
+		return p.stopEvent.At, true
 	}
 	return time.Time{}, false
 }
 
-// leftAt returns when a pod left its node, forever if it has not, or zero if that is not known. A service that no kubelet stopped was
-// still there when its node was deleted.
-func (p *podInstance) leftAt(nodeIsGone bool) time.Time {
+// leftNodeAt returns when the pod left its node, forever if it has not, or zero if that is unknown. A long-running pod that no kubelet
+// stopped is assumed to have stayed until its node was deleted.
+func (p *podInstance) leftNodeAt(nodeIsGone bool) time.Time {
 	switch {
 	case p.isRunning():
 		return forever
 	case p.record != nil:
 		return p.record.At.Time
-	case p.stop != nil:
-		return p.stop.At
+	case p.stopEvent != nil:
+		return p.stopEvent.At
 	case nodeIsGone && p.object == nil && p.controller.Name != "" && p.controller.Kind != workload.Job.Kind:
 		return forever
 	}
 	return time.Time{}
 }
 
-// firstStopTogether returns the first time at which pods of two controllers were removed together, or zero.
-func firstStopTogether(pods []*podInstance) time.Time {
+// firstSimultaneousStop returns the first time at which pods of two different controllers were removed together, or zero.
+func firstSimultaneousStop(pods []*podInstance) time.Time {
 	timeOf := func(pod *podInstance) time.Time {
-		at, _ := pod.drainableAt()
+		at, _ := pod.possibleDrainTime()
 		return at
 	}
 	slices.SortStableFunc(pods, func(left, right *podInstance) int { return timeOf(left).Compare(timeOf(right)) })
@@ -128,52 +130,53 @@ func firstStopTogether(pods []*podInstance) time.Time {
 	return time.Time{}
 }
 
-// showsDrain reports whether a drain was removing the node's pods at a time: it had begun, or no older pod was left afterwards.
+// showsDrain reports whether a drain was removing the node's pods at the given time: either the drain had started by then, or no pod from
+// before the cordon remained afterwards.
 func (d *drainEvidence) showsDrain(at time.Time) bool {
 	justAfter := at.Add(sameActionWindow)
-	if !d.began.IsZero() {
-		return !d.began.After(justAfter)
+	if !d.startedAt.IsZero() {
+		return !d.startedAt.After(justAfter)
 	}
-	return d.complete && !d.lastLeft.After(justAfter)
+	return d.allPodsKnown && !d.lastPodLeftAt.After(justAfter)
 }
 
-// explain returns what the node's traces say about a pod that was removed at a time. The result is never proven, because someone else
-// may have deleted the pod.
-func (n *nodeTimeline) explain(pod *podInstance, at time.Time) (attribution, bool) {
-	e, ok := n.strongestEpisode(func(e episode) bool {
-		return e.covers(at) && e.cause != trace.Empty && (e.cordon == nil || n.cordonExplains(e, pod, at))
+// explainPodRemoval attributes the removal of a pod at the given time to a drain, shutdown or deletion of the node. The result is never
+// proven, because someone else may have deleted the pod.
+func (n *nodeTimeline) explainPodRemoval(pod *podInstance, at time.Time) (attribution, bool) {
+	period, ok := n.strongestPeriod(func(period removalPeriod) bool {
+		return period.covers(at) && period.cause != trace.Empty && (period.cordon == nil || n.cordonExplains(period, pod, at))
 	})
 	if !ok {
 		return attribution{}, false
 	}
-	removal := e.capConfidence(report.Likely)
+	removal := period.capConfidence(report.Likely)
 	switch {
-	case e.isBareCordon() && !e.cordon.showsDrain(at):
+	case period.isUnattributedCordon() && !period.cordon.showsDrain(at):
 		removal.cause = trace.Cordoned
 		removal.detail = ""
-	case e.strength >= observed && at.Sub(e.at) > drainTime && (e.cordon == nil || e.cordon.began.IsZero()):
+	case period.rank >= rankObserved && at.Sub(period.at) > typicalDrainTime && (period.cordon == nil || period.cordon.startedAt.IsZero()):
 		removal = removal.capConfidence(report.Possible)
 	}
 	return removal, true
 }
 
-// cordonExplains reports whether a cordon says anything about a pod that was removed at a time.
-func (n *nodeTimeline) cordonExplains(e episode, pod *podInstance, at time.Time) bool {
-	if e.cordon.spared || pod.controller.Kind == workload.DaemonSet.Kind {
+// cordonExplains reports whether the cordon period can be the reason why the pod was removed at the given time.
+func (n *nodeTimeline) cordonExplains(period removalPeriod, pod *podInstance, at time.Time) bool {
+	if period.cordon.evictablePodStayed || pod.controller.Kind == workload.DaemonSet.Kind {
 		return false
 	}
-	if !e.isBareCordon() {
+	if !period.isUnattributedCordon() {
 		return true
 	}
-	if !n.gone.IsZero() && at.After(n.gone) {
+	if !n.deletedAt.IsZero() && at.After(n.deletedAt) {
 		return false
 	}
 	// The kubelet reports a cordon late, so an earlier removal counts only if the other pods show a drain.
-	return e.cordon.showsDrain(at) || (!e.unreported && !at.Before(e.at))
+	return period.cordon.showsDrain(at) || (!period.unreported && !at.Before(period.at))
 }
 
-// knowsPodsOf reports whether the snapshot has every pod of a node.
-func knowsPodsOf(s *snapshot.Snapshot, node string) bool {
+// hasAllPodsOfNode reports whether the snapshot has every pod of a node.
+func hasAllPodsOfNode(s *snapshot.Snapshot, node string) bool {
 	if _, err := s.Pods(); err != nil || s.Partial("nodes/"+node+"/pods.json") != nil {
 		return false
 	}
@@ -187,13 +190,13 @@ func isEvictable(s *snapshot.Snapshot, pod *corev1.Pod) bool {
 	if err != nil || controllerOfObject(pod).Name == "" {
 		return false
 	}
-	own := slices.DeleteFunc(slices.Clone(all), func(pdb policyv1.PodDisruptionBudget) bool { return pdb.Namespace != pod.Namespace })
-	budgets, err := disruption.NewPDBs(own)
-	return err == nil && len(budgets.Matching(pod)) == 0 && (len(own) > 0 || knowsNoPDBsIn(s, pod.Namespace))
+	namespacePDBs := slices.DeleteFunc(slices.Clone(all), func(pdb policyv1.PodDisruptionBudget) bool { return pdb.Namespace != pod.Namespace })
+	budgets, err := disruption.NewPDBs(namespacePDBs)
+	return err == nil && len(budgets.Matching(pod)) == 0 && (len(namespacePDBs) > 0 || pdbsWereListed(s, pod.Namespace))
 }
 
-// knowsNoPDBsIn tells a namespace without PodDisruptionBudgets from one whose budgets were not listed.
-func knowsNoPDBsIn(s *snapshot.Snapshot, namespace string) bool {
+// pdbsWereListed reports whether the namespace's PodDisruptionBudgets were listed, so that an empty list means that it has none.
+func pdbsWereListed(s *snapshot.Snapshot, namespace string) bool {
 	gaps, _ := s.Gaps()
 	return s.Partial("cluster/poddisruptionbudgets.json") == nil || slices.ContainsFunc(gaps, func(g snapshot.Gap) bool {
 		return g.Reason == snapshot.ReasonNotFound && g.Path == "cluster/poddisruptionbudgets/"+namespace

@@ -25,8 +25,8 @@ const (
 	Repeating
 )
 
-// leastRepeats is how many removals in a row make a loop.
-const leastRepeats = 3
+// minRepeats is the number of consecutive removals that count as a loop.
+const minRepeats = 3
 
 // Group is the removals of a workload that have the same actor and cause, the oldest first.
 type Group struct {
@@ -34,23 +34,24 @@ type Group struct {
 	Harm    Harm
 }
 
-// Last returns the latest record, with only the detail and the confidence that hold for all.
+// Last returns the group's latest record. Its confidence is lowered to the weakest in the group, and its detail is cleared if the records
+// disagree on it.
 func (g Group) Last() Record {
 	last := g.Records[len(g.Records)-1]
 	for _, other := range g.Records {
-		if other.Detail != last.Detail && other.Row() == last.Row() && last.Row().Detail == "" {
+		if other.Detail != last.Detail && other.CauseInfo() == last.CauseInfo() && last.CauseInfo().Detail == "" {
 			last.Detail = ""
 		}
 		if other.Confidence.Rank() > last.Confidence.Rank() {
 			last.Confidence = other.Confidence
-			last.Own = other.Own
+			last.PodTrace = other.PodTrace
 		}
 	}
 	return last
 }
 
-// ByCause groups sorted records by actor and cause: the most harmful group first, then the largest, then the latest.
-func (l *Log) ByCause(all []Record) (groups []Group) {
+// GroupByCause groups sorted records by actor and cause: the most harmful group first, then the largest, then the latest.
+func (l *Log) GroupByCause(all []Record) (groups []Group) {
 	for _, r := range slices.Backward(all) {
 		i := slices.IndexFunc(groups, func(g Group) bool { return g.Records[0].Actor == r.Actor && g.Records[0].Cause == r.Cause })
 		if i < 0 {
@@ -72,11 +73,11 @@ func (l *Log) ByCause(all []Record) (groups []Group) {
 	return groups
 }
 
-// GroupOf returns the removals of a pod's workload that have the cause of its own.
+// GroupOf returns the removals of r's workload that have the same actor and cause as r, including r.
 func (l *Log) GroupOf(r Record) Group {
 	records := []Record{r}
 	if r.Workload.Name != "" && !r.FromHistory {
-		records = slices.DeleteFunc(Listed(l.PodRemovalsOfWorkload(r.Workload)), func(other Record) bool {
+		records = slices.DeleteFunc(Reportable(l.PodRemovalsOfWorkload(r.Workload)), func(other Record) bool {
 			return other.Actor != r.Actor || other.Cause != r.Cause || (other.Subject == r.Subject && other.UID == r.UID)
 		})
 		records = append(records, r)
@@ -85,46 +86,47 @@ func (l *Log) GroupOf(r Record) Group {
 	return Group{records, l.harmOf(records)}
 }
 
-// Listed returns the records that an answer about their workload lists. It leaves out the pods of a DaemonSet that went with their nodes,
-// and pods that may still run or may have completed.
-func Listed(all []Record) []Record {
+// Reportable returns the records to list in an answer about their workload. It omits DaemonSet pods that were removed with their nodes, and
+// pods that may still be running or may have completed.
+func Reportable(all []Record) []Record {
 	return slices.DeleteFunc(slices.Clone(all), func(r Record) bool {
 		// In Prometheus, a completed Job pod and a DaemonSet pod of a removed node look the same as a deleted pod.
 		mayHaveEnded := r.FromHistory && r.Work != trace.Service && r.Actor == ""
-		return r.Unconfirmed || r.wentWithNode() || mayHaveEnded
+		return r.Unconfirmed || r.isDaemonRemovedWithNode() || mayHaveEnded
 	})
 }
 
-// harmOf judges records of one workload, actor and cause.
+// harmOf rates how much the removals affected their workload. All records must have the same workload, actor and cause.
 func (l *Log) harmOf(records []Record) Harm {
 	last := records[len(records)-1]
 	// In Prometheus, a scale-in looks the same as any other deletion, so unexplained records from there count as routine.
 	if last.Routine() || !slices.ContainsFunc(records, func(r Record) bool { return !r.FromHistory || !r.Unexplained() }) {
 		return Routine
 	}
-	witnessed := slices.DeleteFunc(slices.Clone(records), func(r Record) bool { return r.FromHistory || r.Actor == "" || (r.Own == nil && !r.stopSeen) })
+	observedDirectly := slices.DeleteFunc(slices.Clone(records), func(r Record) bool { return r.FromHistory || r.Actor == "" || (r.PodTrace == nil && !r.stopSeen) })
 	switch {
-	case longestChain(witnessed) >= leastRepeats || l.outnumberReplicas(witnessed):
+	case longestChain(observedDirectly) >= minRepeats || l.removalsOutnumberReplicas(observedDirectly):
 		return Repeating
-	case last.Row().Forced || last.Work == trace.Batch || last.Work == trace.Standalone || leftNoReplica(l.WorkloadObject(records[0].Workload), records):
+	case last.CauseInfo().Forced || last.Work == trace.Batch || last.Work == trace.Standalone || leftNoReplica(l.WorkloadObject(records[0].Workload), records):
 		return Harmful
 	}
 	return Tolerated
 }
 
-// longestChain returns the most removals within an hour of which each hit a pod that was created after the previous one.
+// longestChain returns the length of the longest chain of removals in the hour up to the last record. In a chain, each removed pod was
+// created after the previous removal.
 func longestChain(records []Record) (longest int) {
 	if len(records) == 0 {
 		return 0
 	}
 	timeOf := func(r Record) time.Time { return r.At.Time }
-	records = within(records, timeOf, records[len(records)-1].At.Add(-EventTTL), forever)
+	records = inTimeRange(records, timeOf, records[len(records)-1].At.Add(-EventTTL), forever)
 	longestUpTo := make([]int, len(records))
 	for i, r := range records {
 		length := 1
 		// A replacement can be created a moment before the event about its predecessor, or wait minutes for a node.
-		earlier := within(records[:i], timeOf, distantPast, r.born.Add(time.Second))
-		if last := len(earlier) - 1; last >= 0 && r.born.Sub(earlier[last].At.Time) <= drainTime && earlier[last].At.Before(&r.At) {
+		earlier := inTimeRange(records[:i], timeOf, distantPast, r.createdAt.Add(time.Second))
+		if last := len(earlier) - 1; last >= 0 && r.createdAt.Sub(earlier[last].At.Time) <= typicalDrainTime && earlier[last].At.Before(&r.At) {
 			length += longestUpTo[last]
 		}
 		longest = max(longest, length)
@@ -133,22 +135,22 @@ func longestChain(records []Record) (longest int) {
 	return longest
 }
 
-// outnumberReplicas shows a loop without the times of the pods' creation: each replica was removed twice, and over a longer time than a
-// rollout of nodes takes, which removes each once.
-func (l *Log) outnumberReplicas(records []Record) bool {
+// removalsOutnumberReplicas reports whether there are at least twice as many removals as replicas, over more time than a drain takes. That
+// shows a loop even without pod creation times, because a rollout of nodes removes each replica only once.
+func (l *Log) removalsOutnumberReplicas(records []Record) bool {
 	if len(records) == 0 {
 		return false
 	}
-	of := records[0].Workload
+	owner := records[0].Workload
 	// Before an HPA's last change, the workload had another number of replicas.
-	if hpa := facts.HPAOf(l.snap, objectref.Object{Kind: of.Kind, Namespace: of.Namespace, Name: of.Name}); hpa != nil && hpa.Status.LastScaleTime != nil {
-		records = within(records, func(r Record) time.Time { return r.At.Time }, hpa.Status.LastScaleTime.Time, forever)
+	if hpa := facts.HPAOf(l.snap, objectref.Object{Kind: owner.Kind, Namespace: owner.Namespace, Name: owner.Name}); hpa != nil && hpa.Status.LastScaleTime != nil {
+		records = inTimeRange(records, func(r Record) time.Time { return r.At.Time }, hpa.Status.LastScaleTime.Time, forever)
 	}
-	replicas, known := l.WorkloadObject(of).Replicas()
-	if !known || len(records) < max(leastRepeats, 2*replicas) {
+	replicas, known := l.WorkloadObject(owner).Replicas()
+	if !known || len(records) < max(minRepeats, 2*replicas) {
 		return false
 	}
-	return records[len(records)-1].At.Sub(records[0].At.Time) >= drainTime
+	return records[len(records)-1].At.Sub(records[0].At.Time) >= typicalDrainTime
 }
 
 // leftNoReplica reports whether as many pods as the workload has replicas were removed at once.
@@ -162,14 +164,14 @@ func leftNoReplica(owner *facts.Workload, records []Record) bool {
 	return false
 }
 
-// Repeating returns the workloads whose removals repeat.
-func (l *Log) Repeating() map[report.Subject]bool {
+// RepeatedlyRemovedWorkloads returns the workloads whose replacement pods keep being removed for the same cause.
+func (l *Log) RepeatedlyRemovedWorkloads() map[report.Subject]bool {
 	found := map[report.Subject]bool{}
 	for owner, all := range l.byWorkload {
-		if len(all) < leastRepeats || owner.Name == "" {
+		if len(all) < minRepeats || owner.Name == "" {
 			continue
 		}
-		if groups := l.ByCause(Listed(all)); len(groups) > 0 && groups[0].Harm == Repeating {
+		if groups := l.GroupByCause(Reportable(all)); len(groups) > 0 && groups[0].Harm == Repeating {
 			found[subjectOf(owner)] = true
 		}
 	}

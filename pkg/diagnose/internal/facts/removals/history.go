@@ -35,7 +35,7 @@ type History struct {
 	prometheus.Window
 	log   *Log
 	nodes *prometheus.Nodes
-	// Pods are the records of the pods, the oldest first. Those that events show too are the events' records.
+	// Pods are the records of the removed pods, oldest first. If events also show a removal, the record comes from the events.
 	Pods []Record
 }
 
@@ -52,7 +52,7 @@ func (l *Log) WithHistory(pods *prometheus.History, nodes *prometheus.Nodes, nod
 		lifetimes = nodes.Stays
 	}
 	fromEvents := map[report.Subject][]Record{}
-	for _, r := range l.pods {
+	for _, r := range l.podRecords {
 		if !r.Running && !r.finished && !r.At.Time.Before(h.From) && !r.At.After(h.Until) {
 			fromEvents[r.Subject] = append(fromEvents[r.Subject], r)
 		}
@@ -64,8 +64,8 @@ func (l *Log) WithHistory(pods *prometheus.History, nodes *prometheus.Nodes, nod
 	}
 	for _, s := range lifetimes {
 		r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Pod", Namespace: s.Pod.Namespace, Name: s.Pod.Name}, Node: s.Node}, UID: s.UID, Controller: h.controllerOf(s), FromHistory: true}
-		present := l.present[workload.Subject{Kind: "Pod", Namespace: s.Pod.Namespace, Name: s.Pod.Name}]
-		exists := present != nil && (s.UID == "" || s.UID == present.UID)
+		existing := l.existingPods[workload.Subject{Kind: "Pod", Namespace: s.Pod.Namespace, Name: s.Pod.Name}]
+		exists := existing != nil && (s.UID == "" || s.UID == existing.UID)
 		if i := slices.IndexFunc(fromEvents[r.Subject], func(record Record) bool { return record.UID == s.UID || record.UID == "" || s.UID == "" }); i >= 0 {
 			fromEvents[r.Subject][i].Unconfirmed = fromEvents[r.Subject][i].Unconfirmed && !h.Ended(s.Last)
 			continue
@@ -75,7 +75,7 @@ func (l *Log) WithHistory(pods *prometheus.History, nodes *prometheus.Nodes, nod
 		}
 		subject := l.owners.Workload(r.Controller)
 		r.Workload = subjectOf(subject)
-		r.Work = workOf(keyOf(r.Subject), r.Controller, false)
+		r.Work = workTypeOf(keyOf(r.Subject), r.Controller, false)
 		r.Unconfirmed = !h.Ended(s.Last)
 		r.setAttribution(s.Last, h.attributeRemoval(s, peers[subject]).withEvidence(metricEvidence(prometheus.PodInfo, "pod="+s.Pod.Name, "last sample", s.Last)))
 		if r.Cause == trace.Unknown && r.Node != "" {
@@ -112,18 +112,18 @@ func (h *History) attributeRemoval(pod prometheus.Stay, peers []prometheus.Stay)
 	// A pod that a drain removes is replaced from the same ReplicaSet.
 	var newer *prometheus.Stay
 	replaced := false
-	for _, stay := range peers {
-		if began := stay.First.Sub(pod.Last); stay.First.After(pod.First) && began >= -drainTime-h.Step && began <= drainTime+h.Step {
-			if stay.OwnerName == pod.OwnerName {
-				replaced = replaced || stay.Last.After(pod.Last)
+	for _, peer := range peers {
+		if startDelay := peer.First.Sub(pod.Last); peer.First.After(pod.First) && startDelay >= -typicalDrainTime-h.Step && startDelay <= typicalDrainTime+h.Step {
+			if peer.OwnerName == pod.OwnerName {
+				replaced = replaced || peer.Last.After(pod.Last)
 			} else {
-				newer = &stay
+				newer = &peer
 			}
 		}
 	}
 	if newer != nil && !replaced && pod.OwnerKind == workload.ReplicaSet.Kind && h.log.owners.Workload(h.controllerOf(pod)).Kind == workload.Deployment.Kind {
 		return attribution{actor: workload.Deployment.Kind, cause: trace.Rollout, confidence: report.Likely,
-			because: []report.Evidence{metricEvidence(prometheus.PodInfo, "created_by_name", newer.OwnerName, newer.First)}}
+			evidence: []report.Evidence{metricEvidence(prometheus.PodInfo, "created_by_name", newer.OwnerName, newer.First)}}
 	}
 	if removal, ok := h.attributeToNode(pod.Node, pod.Last); ok {
 		return removal
@@ -131,20 +131,20 @@ func (h *History) attributeRemoval(pod prometheus.Stay, peers []prometheus.Stay)
 	return attribution{cause: trace.Unknown, confidence: report.Likely}
 }
 
-// attributeToStatus explains a pod by the reason in its status. The node may show what a generic reason stands for.
+// attributeToStatus attributes a pod's removal to the reason in its status. The node's history may refine a generic reason.
 func (h *History) attributeToStatus(pod prometheus.Stay, row *trace.Row) attribution {
 	removal := attribution{actor: row.Actor, cause: row.Cause, confidence: report.Likely}
-	ofNode, nodeExplains := h.attributeToNode(pod.Node, pod.Last)
-	nodeStopped := ofNode.cause == trace.Shutdown || ofNode.cause == trace.NodeLost || ofNode.cause == trace.NodeDeleted
+	nodeRemoval, nodeExplains := h.attributeToNode(pod.Node, pod.Last)
+	nodeStopped := nodeRemoval.cause == trace.Shutdown || nodeRemoval.cause == trace.NodeLost || nodeRemoval.cause == trace.NodeDeleted
 	switch {
-	case nodeExplains && row.Cause == trace.Evicted && trace.CauseOf(ofNode.cause, ofNode.actor, ofNode.detail).Evicts:
-		removal = ofNode
-	case nodeExplains && row.Cause == trace.Evicted && ofNode.cause == trace.Cordoned:
-		removal = ofNode
+	case nodeExplains && row.Cause == trace.Evicted && trace.CauseOf(nodeRemoval.cause, nodeRemoval.actor, nodeRemoval.detail).Evicts:
+		removal = nodeRemoval
+	case nodeExplains && row.Cause == trace.Evicted && nodeRemoval.cause == trace.Cordoned:
+		removal = nodeRemoval
 		removal.cause = trace.Drained
 	case nodeExplains && row.Cause == trace.Terminated && nodeStopped:
 		removal.cause = trace.Shutdown
-		removal = removal.withEvidence(ofNode.because...)
+		removal = removal.withEvidence(nodeRemoval.evidence...)
 	}
 	return removal.withEvidence(metricEvidence(prometheus.PodReason, "reason", pod.Reason, pod.Last))
 }
@@ -156,33 +156,33 @@ func (h *History) attributeToNode(name string, end time.Time) (attribution, bool
 		return attribution{}, false
 	}
 	last, seen := h.nodes.Last[name]
-	gone := seen && h.nodes.Ended(last) && last.Sub(end) <= drainTime+h.Step && end.Sub(last) <= 2*time.Minute+h.Step
+	nodeDeleted := seen && h.nodes.Ended(last) && last.Sub(end) <= typicalDrainTime+h.Step && end.Sub(last) <= 2*time.Minute+h.Step
 	var removal attribution
 	bestRank := -1
 	began := end
 	for _, t := range h.nodes.Taints[name] {
 		taint, rank, known := trace.OfTaint(t.Key, t.Value)
-		during := t.First.Sub(end) <= h.Step && end.Sub(t.Last) <= 2*time.Minute+h.Step
-		recent := gone || taint.Role == trace.Removes || end.Sub(t.First) <= EventTTL+h.Step
-		if known && during && recent && (bestRank < 0 || rank < bestRank) {
+		activeAtEnd := t.First.Sub(end) <= h.Step && end.Sub(t.Last) <= 2*time.Minute+h.Step
+		recent := nodeDeleted || taint.Role == trace.Removes || end.Sub(t.First) <= EventTTL+h.Step
+		if known && activeAtEnd && recent && (bestRank < 0 || rank < bestRank) {
 			bestRank = rank
 			began = t.First
-			removal = attribution{actor: taint.Actor, cause: taint.Cause, confidence: report.Likely, because: []report.Evidence{metricEvidence(prometheus.NodeTaint, "node="+name, t.Key, t.First)}}
+			removal = attribution{actor: taint.Actor, cause: taint.Cause, confidence: report.Likely, evidence: []report.Evidence{metricEvidence(prometheus.NodeTaint, "node="+name, t.Key, t.First)}}
 		}
 	}
 	if bestRank < 0 {
 		removal = attribution{cause: trace.NodeDeleted, confidence: report.Likely}
 	}
-	if removal.cause == trace.Drained && !gone { // A cordon alone does not prove a drain.
+	if removal.cause == trace.Drained && !nodeDeleted { // A cordon alone does not prove a drain.
 		removal.cause = trace.Cordoned
 	}
 	if removal.actor == trace.Karpenter && removal.cause == trace.Unknown {
 		removal = h.withKarpenterReason(removal, began, end)
 	}
-	if gone {
+	if nodeDeleted {
 		removal = removal.withEvidence(metricEvidence(prometheus.NodeInfo, "node="+name, "last sample", last))
 	}
-	return removal, bestRank >= 0 || gone
+	return removal, bestRank >= 0 || nodeDeleted
 }
 
 // withKarpenterReason returns the removal with the disruption reason that Karpenter's metrics counted between from and until.

@@ -24,12 +24,12 @@ type podInstance struct {
 	controller workload.Subject
 	node       string
 	events     timeline
-	// status is the trace in its status, and stop the kubelet's event that it stops the pod. Both may be nil.
-	status, stop *Sign
-	// born is zero if it is not known.
-	born time.Time
-	// next is the pod that got its name, or nil.
-	next *podInstance
+	// statusTrace is the trace in the pod's status, and stopEvent is the kubelet's event about stopping the pod. Both may be nil.
+	statusTrace, stopEvent *TraceEvent
+	// createdAt is zero if it is not known.
+	createdAt time.Time
+	// successor is the later pod with the same name, or nil.
+	successor *podInstance
 	// record is nil unless something shows that the pod was removed.
 	record *Record
 }
@@ -38,44 +38,46 @@ func (p *podInstance) isRunning() bool {
 	return p.object != nil && p.object.DeletionTimestamp == nil && facts.IsActivePod(p.object)
 }
 
-// isOpen reports whether the kubelet stopped the pod for good, and nothing has explained that yet.
-func (p *podInstance) isOpen() bool { return p.stop != nil && p.record == nil && !p.isRunning() }
+// isUnexplained reports whether the kubelet stopped the pod permanently, and no cause has been found yet.
+func (p *podInstance) isUnexplained() bool {
+	return p.stopEvent != nil && p.record == nil && !p.isRunning()
+}
 
-// OnlyEventsShow reports whether a pod stands for pasted events, which do not say whether it still exists.
-func OnlyEventsShow(pod *corev1.Pod) bool {
+// IsKnownOnlyFromEvents reports whether the pod is a placeholder built from pasted events, which do not show whether it still exists.
+func IsKnownOnlyFromEvents(pod *corev1.Pod) bool {
 	return fragment.IsPartial(&pod.ObjectMeta) && pod.Status.Phase == "" && len(pod.Status.ContainerStatuses) == 0
 }
 
-// controller has the pods of one ReplicaSet, StatefulSet, DaemonSet or Job.
-type controller struct {
-	byBirth []*podInstance
-	// byStop are those that a kubelet stopped.
+// controllerPods has the pods of one ReplicaSet, StatefulSet, DaemonSet or Job.
+type controllerPods struct {
+	byCreation []*podInstance
+	// byStop are the pods that a kubelet stopped, sorted by that time.
 	byStop []*podInstance
 }
 
-// bornBetween returns the pods that were created in an inclusive time range. The controller may be nil.
-func (c *controller) bornBetween(from, until time.Time) []*podInstance {
+// createdBetween returns the pods that were created in an inclusive time range. The controller may be nil.
+func (c *controllerPods) createdBetween(from, until time.Time) []*podInstance {
 	if c == nil {
 		return nil
 	}
-	return within(c.byBirth, func(pod *podInstance) time.Time { return pod.born }, from, until)
+	return inTimeRange(c.byCreation, func(pod *podInstance) time.Time { return pod.createdAt }, from, until)
 }
 
 // stoppedBetween returns the pods that were stopped in an inclusive time range. The controller may be nil.
-func (c *controller) stoppedBetween(from, until time.Time) []*podInstance {
+func (c *controllerPods) stoppedBetween(from, until time.Time) []*podInstance {
 	if c == nil {
 		return nil
 	}
-	return within(c.byStop, func(pod *podInstance) time.Time { return pod.stop.At }, from, until)
+	return inTimeRange(c.byStop, func(pod *podInstance) time.Time { return pod.stopEvent.At }, from, until)
 }
 
-// wasReplaced reports whether the controller of a stopped pod created another within a time. The scheduler's events show that even if
-// those of the controller were dropped.
+// wasReplaced reports whether the pod's controller created a replacement between at and at+wait. The scheduler's events show the new pod
+// even if the controller's events were dropped.
 func (l *Log) wasReplaced(pod *podInstance, at time.Time, wait time.Duration) bool {
-	return slices.ContainsFunc(l.controllers[pod.controller].bornBetween(at.Add(-sameActionWindow), at.Add(wait)), func(other *podInstance) bool {
+	return slices.ContainsFunc(l.controllers[pod.controller].createdBetween(at.Add(-sameActionWindow), at.Add(wait)), func(other *podInstance) bool {
 		switch pod.controller.Kind {
 		case workload.StatefulSet.Kind:
-			return other == pod.next
+			return other == pod.successor
 		case workload.DaemonSet.Kind:
 			return other != pod && other.node == pod.node
 		}
@@ -91,14 +93,14 @@ func (l *Log) readInstances() (all []*podInstance) {
 			names[object] = true
 		}
 	}
-	for name := range l.present {
+	for name := range l.existingPods {
 		names[name] = true
 	}
 	for _, name := range sortedKeys(names) {
 		owner := l.controllerOf(name)
-		l.instances[name] = splitByInstance(l.events[name], l.present[name], l.at, name, owner)
+		l.instances[name] = splitByInstance(l.events[name], l.existingPods[name], l.asOf, name, owner)
 		for _, pod := range l.instances[name] {
-			pod.node = nodeOf(l.failures, pod)
+			pod.node = nodeOf(l.nodeFailures, pod)
 			all = append(all, pod)
 		}
 	}
@@ -106,16 +108,16 @@ func (l *Log) readInstances() (all []*podInstance) {
 		if pod.controller.Name == "" {
 			continue
 		}
-		c := cmp.Or(l.controllers[pod.controller], &controller{})
+		c := cmp.Or(l.controllers[pod.controller], &controllerPods{})
 		l.controllers[pod.controller] = c
-		c.byBirth = append(c.byBirth, pod)
-		if pod.stop != nil {
+		c.byCreation = append(c.byCreation, pod)
+		if pod.stopEvent != nil {
 			c.byStop = append(c.byStop, pod)
 		}
 	}
 	for _, c := range l.controllers {
-		slices.SortStableFunc(c.byBirth, func(left, right *podInstance) int { return left.born.Compare(right.born) })
-		slices.SortStableFunc(c.byStop, func(left, right *podInstance) int { return left.stop.At.Compare(right.stop.At) })
+		slices.SortStableFunc(c.byCreation, func(left, right *podInstance) int { return left.createdAt.Compare(right.createdAt) })
+		slices.SortStableFunc(c.byStop, func(left, right *podInstance) int { return left.stopEvent.At.Compare(right.stopEvent.At) })
 	}
 	return all
 }
@@ -132,72 +134,72 @@ func splitByInstance(events timeline, object *corev1.Pod, now time.Time, name, c
 		}
 		return byUID[uid]
 	}
-	for _, s := range events {
-		if uid := podUID(s); uid != "" {
-			instanceOf(uid).noteLife(s)
+	for _, event := range events {
+		if uid := podUID(event); uid != "" {
+			instanceOf(uid).updateLifetime(event)
 		}
 	}
 	if object != nil {
 		instanceOf(object.UID).setObject(object, now)
 	}
-	for _, s := range events {
-		pod := byUID[podUID(s)]
-		if podUID(s) == "" {
-			pod = instanceAt(instances, s)
+	for _, event := range events {
+		pod := byUID[podUID(event)]
+		if podUID(event) == "" {
+			pod = instanceAt(instances, event)
 			if pod == nil {
 				pod = instanceOf("")
 			}
-			pod.noteLife(s)
+			pod.updateLifetime(event)
 		}
-		pod.events = append(pod.events, s)
+		pod.events = append(pod.events, event)
 	}
-	slices.SortStableFunc(instances, func(left, right *podInstance) int { return left.born.Compare(right.born) })
+	slices.SortStableFunc(instances, func(left, right *podInstance) int { return left.createdAt.Compare(right.createdAt) })
 	for i := 1; i < len(instances); i++ {
-		instances[i-1].next = instances[i]
+		instances[i-1].successor = instances[i]
 	}
 	return instances
 }
 
-// podUID is "" for an event about another object that names the pod.
-func podUID(s Sign) types.UID {
-	if s.Event.InvolvedObject.Kind != "Pod" {
+// podUID returns the UID of the pod that an event is about, or "" if the event is about another object and only mentions the pod.
+func podUID(event TraceEvent) types.UID {
+	if event.Event.InvolvedObject.Kind != "Pod" {
 		return ""
 	}
-	return s.Event.InvolvedObject.UID
+	return event.Event.InvolvedObject.UID
 }
 
-// noteLife sets when the pod was created or stopped, if the event shows that.
-func (p *podInstance) noteLife(s Sign) {
+// updateLifetime sets when the pod was created or stopped, if the event shows that.
+func (p *podInstance) updateLifetime(event TraceEvent) {
 	// A StatefulSet's event for a name is repeated, so its times may be those of other pods.
-	created := s.Role == trace.Creates && p.controller.Kind != workload.StatefulSet.Kind
-	if (s.Role == trace.Begins || created) && p.object == nil && (p.born.IsZero() || s.At.Before(p.born)) {
-		p.born = s.At
+	created := event.Role == trace.Creates && p.controller.Kind != workload.StatefulSet.Kind
+	if (event.Role == trace.Begins || created) && p.object == nil && (p.createdAt.IsZero() || event.At.Before(p.createdAt)) {
+		p.createdAt = event.At
 	}
 	// The kubelet also stops the sidecars of a pod that has completed.
-	ofSidecar := p.controller.Kind == workload.Job.Kind && strings.HasPrefix(s.Event.InvolvedObject.FieldPath, "spec.initContainers")
-	if s.Role == trace.Stops && s.isLastOccurrence() && p.stop == nil && !ofSidecar {
-		p.stop = &s
+	ofSidecar := p.controller.Kind == workload.Job.Kind && strings.HasPrefix(event.Event.InvolvedObject.FieldPath, "spec.initContainers")
+	if event.Role == trace.Stops && event.isLastOccurrence() && p.stopEvent == nil && !ofSidecar {
+		p.stopEvent = &event
 	}
 }
 
 func (p *podInstance) setObject(object *corev1.Pod, now time.Time) {
 	p.object = object
-	p.born = object.CreationTimestamp.Time
+	p.createdAt = object.CreationTimestamp.Time
 	if s, ok := trace.OfStatus(object); ok && !facts.LastSeen(*s.Event).After(now) {
-		p.status = &Sign{s, facts.LastSeen(*s.Event)}
+		p.statusTrace = &TraceEvent{s, facts.LastSeen(*s.Event)}
 	}
 }
 
 // instanceAt returns the pod that an event without a UID most likely refers to: the one that stopped then, or else the newest one
 // created before. It may be nil.
-func instanceAt(instances []*podInstance, s Sign) (found *podInstance) {
-	begins := s.Role == trace.Creates || s.Role == trace.Begins
+func instanceAt(instances []*podInstance, event TraceEvent) (found *podInstance) {
+	begins := event.Role == trace.Creates || event.Role == trace.Begins
 	for _, pod := range instances {
-		if pod.stop != nil && pod.stop.At.Sub(s.At).Abs() <= sameActionWindow && !begins {
+		if pod.stopEvent != nil && pod.stopEvent.At.Sub(event.At).Abs() <= sameActionWindow && !begins {
 			return pod
 		}
-		bornBefore := pod.born.Before(s.At) || (begins && pod.born.Sub(s.At) <= sameActionWindow)
-		if bornBefore && (found == nil || pod.born.After(found.born)) {
+		bornBefore := pod.createdAt.Before(event.At) || (begins && pod.createdAt.Sub(event.At) <= sameActionWindow)
+		if bornBefore && (found == nil || pod.createdAt.After(found.createdAt)) {
 			found = pod
 		}
 	}
@@ -209,17 +211,17 @@ func instanceAt(instances []*podInstance, s Sign) (found *podInstance) {
 
 // controllerOf finds a pod's controller: from the Pod object, from the controller's event that names it, or from its name.
 func (l *Log) controllerOf(name workload.Subject) workload.Subject {
-	if pod := l.present[name]; pod != nil {
+	if pod := l.existingPods[name]; pod != nil {
 		return controllerOfObject(pod)
 	}
-	if i := slices.IndexFunc(l.events[name], func(s Sign) bool { return s.Pod != "" }); i >= 0 {
+	if i := slices.IndexFunc(l.events[name], func(event TraceEvent) bool { return event.Pod != "" }); i >= 0 {
 		return involvedObject(l.events[name][i])
 	}
 	controller, _ := l.owners.Controller(name.Namespace, name.Name)
 	return controller
 }
 
-// controllerOfObject is empty for a pod without a controller, and for a static pod.
+// controllerOfObject returns the controller in a pod's owner references. The result is empty for a pod without one and for a static pod.
 func controllerOfObject(pod *corev1.Pod) workload.Subject {
 	if owner := metav1.GetControllerOfNoCopy(pod); owner != nil && owner.Kind != "Node" {
 		return workload.Subject{Kind: owner.Kind, Namespace: pod.Namespace, Name: owner.Name}
@@ -233,27 +235,28 @@ func nodeOf(failures timeline, pod *podInstance) string {
 	if pod.object != nil && pod.object.Spec.NodeName != "" && !fragment.IsUnknown(pod.object.Spec.NodeName) {
 		return pod.object.Spec.NodeName
 	}
-	for _, s := range slices.Backward(pod.events) {
-		if s.Node != "" && s.Role != trace.Cancels {
-			return s.Node
+	for _, event := range slices.Backward(pod.events) {
+		if event.Node != "" && event.Role != trace.Cancels {
+			return event.Node
 		}
 	}
-	marked, ok := pod.events.last(trace.Fails, distantPast, forever)
+	notReady, ok := pod.events.last(trace.Fails, distantPast, forever)
 	if !ok {
 		return ""
 	}
 	name := ""
-	for _, s := range failures.between(marked.At.Add(-sameActionWindow), marked.At.Add(sameActionWindow)) {
-		if name != "" && name != involvedObject(s).Name {
+	for _, event := range failures.between(notReady.At.Add(-sameActionWindow), notReady.At.Add(sameActionWindow)) {
+		if name != "" && name != involvedObject(event).Name {
 			return ""
 		}
-		name = involvedObject(s).Name
+		name = involvedObject(event).Name
 	}
 	return name
 }
 
-// workOf returns what a pod does. If no trace names the controller of a deleted pod, its name shows whether it had one.
-func workOf(name, controller workload.Subject, exists bool) trace.Work {
+// workTypeOf classifies a pod as a service, batch, daemon or standalone pod. If the controller of a deleted pod is unknown, it is inferred
+// from the pod's name.
+func workTypeOf(name, controller workload.Subject, exists bool) trace.Work {
 	kind := controller.Kind
 	if kind == "" {
 		possible := workload.PossibleOwners(name.Namespace, name.Name)

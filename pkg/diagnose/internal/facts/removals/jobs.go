@@ -18,45 +18,46 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// explainJobStop explains a stopped pod of a Job that was ended at that time, by its own controller or by its CronJob.
+// explainJobStop attributes a stopped Job pod to the Job's deadline or suspension, or to its CronJob replacing the Job. It returns false if
+// none of these applies.
 func (l *Log) explainJobStop(pod *podInstance, removal attribution) (attribution, bool) {
-	at := pod.stop.At
-	if end, ok := l.endOfJob(pod.controller, at.Add(-skew)); ok && !end.At.After(at.Add(time.Second)) && (end.Cause == trace.DeadlineExceeded || end.Cause == trace.Suspended) {
+	at := pod.stopEvent.At
+	if end, ok := l.endOfJob(pod.controller, at.Add(-maxClockSkew)); ok && !end.At.After(at.Add(time.Second)) && (end.Cause == trace.DeadlineExceeded || end.Cause == trace.Suspended) {
 		removal.actor = workload.Job.Kind
 		removal.cause = end.Cause
 		return removal.withEvidence(end.Because...), true
 	}
 	removal.actor = workload.CronJob.Kind
 	removal.cause = trace.Replaced
-	if deleted, ok := l.events[pod.controller].last(trace.DeletesJob, at.Add(-skew), at.Add(time.Second)); ok {
+	if deleted, ok := l.events[pod.controller].last(trace.DeletesJob, at.Add(-maxClockSkew), at.Add(time.Second)); ok {
 		_, hadEnded := l.endOfJob(pod.controller, distantPast)
 		return removal.withEvidence(deleted.evidence()), !hadEnded
 	}
 	// The spam filter soon drops the events of a CronJob that runs every minute. The start of the next Job then shows the replacement.
 	owner := l.owners.Workload(pod.controller)
 	cronJob := facts.FindNamed(l.snap.CronJobs, owner.Namespace, owner.Name)
-	_, jobExists := l.objects[pod.controller]
+	_, jobExists := l.workloads[pod.controller]
 	if owner.Kind != workload.CronJob.Kind || cronJob == nil || cronJob.Spec.ConcurrencyPolicy != batchv1.ReplaceConcurrent || jobExists {
 		return removal, false
 	}
 	nextJob := owner.Name + "-" + strconv.FormatInt(at.Unix()/60, 10) // A CronJob names its Jobs by the scheduled minute.
 	nextRun := l.controllers[workload.Subject{Kind: workload.Job.Kind, Namespace: owner.Namespace, Name: nextJob}]
-	if nextRun == l.controllers[pod.controller] || len(nextRun.bornBetween(at.Add(-skew), at.Add(skew))) == 0 {
+	if nextRun == l.controllers[pod.controller] || len(nextRun.createdBetween(at.Add(-maxClockSkew), at.Add(maxClockSkew))) == 0 {
 		return removal, false
 	}
-	return removal.withEvidence(report.Evidence{Source: sourceOf(l.objects[owner]), Field: "spec.concurrencyPolicy", Value: string(batchv1.ReplaceConcurrent),
+	return removal.withEvidence(report.Evidence{Source: evidenceSource(l.workloads[owner]), Field: "spec.concurrencyPolicy", Value: string(batchv1.ReplaceConcurrent),
 		Means: "the next run began when the pod stopped"}), true
 }
 
-// jobLostPod reports whether a Job counted a pod as failed or replaced it after a time. Otherwise the pod may have completed.
+// jobLostPod reports whether the pod's Job counted it as failed or replaced it after the given time. If not, the pod may have completed.
 func (l *Log) jobLostPod(pod *podInstance, at time.Time) bool {
 	if end, ended := l.endOfJob(pod.controller, at.Add(-sameActionWindow)); ended && end.Cause != trace.Completed {
 		return true
 	}
-	if job := l.objects[pod.controller].Job; job != nil && job.Spec.PodFailurePolicy == nil {
+	if job := l.workloads[pod.controller].Job; job != nil && job.Spec.PodFailurePolicy == nil {
 		return job.Status.Failed > 0 || pod.object != nil
 	}
-	return pod.object != nil || l.wasReplaced(pod, at, drainTime)
+	return pod.object != nil || l.wasReplaced(pod, at, typicalDrainTime)
 }
 
 // JobEnd returns a record of how the named Job failed or completed, from its conditions or events, and whether there is one.
@@ -83,7 +84,7 @@ func (l *Log) endOfJob(job workload.Subject, from time.Time) (Record, bool) {
 		return Record{}, false
 	}
 	r := Record{Removal: report.Removal{Subject: subjectOf(job), Workload: subjectOf(l.owners.Workload(job))}, Controller: job, Work: trace.Batch}
-	object := l.objects[job].Job
+	object := l.workloads[job].Job
 	if object != nil {
 		r.UID = object.UID
 		i := slices.IndexFunc(object.Status.Conditions, func(c batchv1.JobCondition) bool {
@@ -92,22 +93,22 @@ func (l *Log) endOfJob(job workload.Subject, from time.Time) (Record, bool) {
 		})
 		if i >= 0 {
 			c := object.Status.Conditions[i]
-			failure := attribution{actor: workload.Job.Kind, cause: report.Reason(c.Reason), confidence: report.Proven, because: []report.Evidence{{
+			failure := attribution{actor: workload.Job.Kind, cause: report.Reason(c.Reason), confidence: report.Proven, evidence: []report.Evidence{{
 				Source: "api:jobs/" + job.Namespace + "/" + job.Name, Field: "status.conditions[" + string(c.Type) + "]", Value: c.Reason, At: c.LastTransitionTime}}}
-			if s, ok := l.events[job].last(trace.Ends, c.LastTransitionTime.Time, forever); ok {
-				failure = failure.withEvidence(s.evidence())
+			if event, ok := l.events[job].last(trace.Ends, c.LastTransitionTime.Time, forever); ok {
+				failure = failure.withEvidence(event.evidence())
 			}
 			r.setAttribution(c.LastTransitionTime.Time, failure)
 			return r, true
 		}
 	}
-	s, ok := l.events[job].last(trace.Ends, from, forever)
-	if !ok || (object != nil && s.Event.InvolvedObject.UID != object.UID) {
+	event, ok := l.events[job].last(trace.Ends, from, forever)
+	if !ok || (object != nil && event.Event.InvolvedObject.UID != object.UID) {
 		return Record{}, false
 	}
-	removal := attributionOf(s)
+	removal := attributionOf(event)
 	removal.actor = workload.Job.Kind
-	r.setAttribution(s.At, removal)
+	r.setAttribution(event.At, removal)
 	return r, true
 }
 

@@ -16,19 +16,19 @@ import (
 // NodeRemoval returns the removal record of a node that is deleted or being removed, and whether its events show a removal.
 func (l *Log) NodeRemoval(name string) (Record, bool) {
 	n := l.nodes[name]
-	if n == nil || n.end == nil {
+	if n == nil || n.finalPeriod == nil {
 		return Record{}, false
 	}
 	r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Node", Name: name}, Node: name}}
-	_, registeredAgain := n.events.last(trace.Recovers, n.gone.Add(time.Second), forever)
-	r.Unconfirmed = n.gone.IsZero() || registeredAgain
-	r.setAttribution(n.end.at, n.end.attribution)
-	if n.end.unreported {
-		r.At = metav1.NewTime(n.gone)
+	_, registeredAgain := n.events.last(trace.Recovers, n.deletedAt.Add(time.Second), forever)
+	r.Unconfirmed = n.deletedAt.IsZero() || registeredAgain
+	r.setAttribution(n.finalPeriod.at, n.finalPeriod.attribution)
+	if n.finalPeriod.unreported {
+		r.At = metav1.NewTime(n.deletedAt)
 	}
-	r.Announced = n.end.sign
-	if s, ok := n.events.last(trace.Vanishes, distantPast, forever); ok && n.end.strength != consequence && !n.end.unreported {
-		r.Because = n.end.withEvidence(s.evidence()).because
+	r.Announced = n.finalPeriod.announcement
+	if event, ok := n.events.last(trace.Vanishes, distantPast, forever); ok && n.finalPeriod.rank != rankConsequence && !n.finalPeriod.unreported {
+		r.Because = n.finalPeriod.withEvidence(event.evidence()).evidence
 	}
 	l.addNodeDetails(&r)
 	if r.Cause == trace.Empty || r.Cause == trace.ScaleDown {
@@ -48,10 +48,10 @@ func (l *Log) NodeRemovals() (all []Record) {
 	return all
 }
 
-// setEmptiedBy records in r why the node became unneeded: a drain before its removal, or else the cause of its last pod's removal.
-// Nothing emptied a node from which the autoscaler had to evict a pod.
+// setEmptiedBy records in r why the node became unneeded: a drain before its removal, or else the cause of its last pod's removal. It
+// records nothing if the autoscaler itself had to evict a pod, because the node was then not empty.
 func (l *Log) setEmptiedBy(r *Record, n *nodeTimeline) {
-	before := r.At.Add(-skew) // an autoscaler cordons the node itself
+	before := r.At.Add(-maxClockSkew) // an autoscaler cordons the node itself
 	var last *Record
 	for _, pod := range l.PodRemovalsOnNode(n.name) {
 		if pod.Work != trace.Daemon {
@@ -61,23 +61,23 @@ func (l *Log) setEmptiedBy(r *Record, n *nodeTimeline) {
 	if last != nil && (last.At.After(r.At.Time) || (last.Actor == r.Actor && last.At.After(before))) {
 		return
 	}
-	drain, wasDrained := n.strongestEpisode(func(e episode) bool {
-		emptied := !e.isBareCordon() || last == nil || last.Cause == trace.Drained
-		return e.strength == observed && e.at.Before(before) && e.covers(r.At.Time) && emptied
+	drain, wasDrained := n.strongestPeriod(func(period removalPeriod) bool {
+		emptied := !period.isUnattributedCordon() || last == nil || last.Cause == trace.Drained
+		return period.rank == rankObserved && period.at.Before(before) && period.covers(r.At.Time) && emptied
 	})
 	if wasDrained {
 		r.EmptiedBy = drain.cause
 		r.EmptiedActor = drain.actor
-		r.Because = slices.Concat(r.Because, drain.because)
+		r.Because = slices.Concat(r.Because, drain.evidence)
 		return
 	}
 	if last == nil || last.Cause == trace.Unknown {
 		return
 	}
-	outlasted := slices.ContainsFunc(n.pods, func(pod *podInstance) bool {
-		return pod.record == nil && pod.born.After(last.At.Time) && pod.controller.Kind != workload.DaemonSet.Kind
+	laterPodRan := slices.ContainsFunc(n.pods, func(pod *podInstance) bool {
+		return pod.record == nil && pod.createdAt.After(last.At.Time) && pod.controller.Kind != workload.DaemonSet.Kind
 	})
-	if !outlasted {
+	if !laterPodRan {
 		r.EmptiedBy = last.Cause
 		r.EmptiedActor = last.Actor
 		r.Because = slices.Concat(r.Because, last.Because)
@@ -91,7 +91,7 @@ func (l *Log) HasNode(name string) bool {
 }
 
 // LastRemovalEvent returns the last event in which Karpenter or another actor reports that it is removing a node.
-func (l *Log) LastRemovalEvent(name string) (Sign, bool) {
+func (l *Log) LastRemovalEvent(name string) (TraceEvent, bool) {
 	return l.events[workload.Subject{Kind: "Node", Name: name}].last(trace.Removes, distantPast, forever)
 }
 
@@ -99,7 +99,7 @@ func (l *Log) LastRemovalEvent(name string) (Sign, bool) {
 func (l *Log) lastNodeEvent(name string) (e corev1.Event, ok bool) {
 	events, _ := l.snap.Events()
 	for _, other := range events {
-		if of := other.InvolvedObject; of.Kind == "Node" && of.Name == name && (!ok || facts.LastSeen(other).After(facts.LastSeen(e))) {
+		if object := other.InvolvedObject; object.Kind == "Node" && object.Name == name && (!ok || facts.LastSeen(other).After(facts.LastSeen(e))) {
 			e = other
 			ok = true
 		}
@@ -115,6 +115,6 @@ func (l *Log) DeletedNodeRemoval(name string) (Record, bool) {
 	}
 	e, ok := l.lastNodeEvent(name)
 	r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Node", Name: name}, Node: name}, Unconfirmed: true}
-	r.setAttribution(facts.LastSeen(e), attribution{cause: trace.Unknown, confidence: report.Likely, because: []report.Evidence{facts.EventEvidence(e, "the node's last event")}})
+	r.setAttribution(facts.LastSeen(e), attribution{cause: trace.Unknown, confidence: report.Likely, evidence: []report.Evidence{facts.EventEvidence(e, "the node's last event")}})
 	return r, ok
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// nodeTimeline has the events of one node and the removal episodes derived from them. Its lookups accept nil, for a node without events.
+// nodeTimeline has the events of one node and the removal periods derived from them. Its lookups accept nil, for a node without events.
 type nodeTimeline struct {
 	name   string
 	object *corev1.Node // nil if it is gone or was not read
@@ -23,63 +23,63 @@ type nodeTimeline struct {
 	possiblePools []string
 	// pods are all that are known to have run on it.
 	pods []*podInstance
-	// gone is when it was deleted, or zero.
-	gone     time.Time
-	episodes []episode
-	// end is the episode that removed it or is removing it, or nil.
-	end *episode
+	// deletedAt is when the node was deleted, or zero.
+	deletedAt time.Time
+	periods   []removalPeriod
+	// finalPeriod is the period in which the node was removed or is being removed, or nil.
+	finalPeriod *removalPeriod
 }
 
-// episodeRank orders overlapping episodes; the lowest value is the strongest explanation. A shutdown, a failure and a deletion follow most
-// other causes.
-type episodeRank int
+// periodRank orders overlapping removal periods. The lowest value is the strongest explanation. A shutdown, failure or deletion ranks low,
+// because it also follows most other causes.
+type periodRank int
 
 const (
-	announced episodeRank = iota // an actor says that it removes the node
-	inferred                     // Karpenter terminates it without saying why
-	observed                     // a cordon or a shutdown
-	consequence
+	rankAnnounced periodRank = iota // an actor says that it removes the node
+	rankInferred                    // Karpenter terminates it without saying why
+	rankObserved                    // a cordon or a shutdown
+	rankConsequence
 )
 
-// episode is a period in which pods were removed from a node for one cause.
-type episode struct {
+// removalPeriod is a period in which pods were removed from a node for one cause.
+type removalPeriod struct {
 	attribution
-	strength episodeRank
+	rank periodRank
 	// at is when it began. from is earlier, because the kubelet reports a cordon late.
 	from, at, until time.Time
-	// sign is the event that announces it, or nil.
-	sign *Sign
-	// cordon is set if it is a cordon, and unreported if only the node's deletion suggests one.
+	// announcement is the event that announces it, or nil.
+	announcement *TraceEvent
+	// cordon is set if the period is a cordon. unreported is set if only the node's deletion suggests that there was a cordon.
 	cordon     *drainEvidence
 	unreported bool
 }
 
-// isBareCordon reports whether the episode is a cordon, and no trace shows who set it or why.
-func (e episode) isBareCordon() bool {
-	return e.cordon != nil && e.actor == "" && e.cause == trace.Drained
+// isUnattributedCordon reports whether the period is a cordon for which no trace shows who set it or why.
+func (p removalPeriod) isUnattributedCordon() bool {
+	return p.cordon != nil && p.actor == "" && p.cause == trace.Drained
 }
 
-func (e episode) covers(t time.Time) bool { return !t.Before(e.from) && !t.After(e.until) }
+func (p removalPeriod) covers(t time.Time) bool { return !t.Before(p.from) && !t.After(p.until) }
 
-// episodeAt returns the drain, shutdown or deletion of the node that best explains a pod's removal at time t, if there is one.
-func (n *nodeTimeline) episodeAt(t time.Time) (episode, bool) {
-	return n.strongestEpisode(func(e episode) bool { return e.covers(t) && e.cause != trace.Empty })
+// periodAt returns the drain, shutdown or deletion of the node that best explains a pod's removal at time t, if there is one.
+func (n *nodeTimeline) periodAt(t time.Time) (removalPeriod, bool) {
+	return n.strongestPeriod(func(period removalPeriod) bool { return period.covers(t) && period.cause != trace.Empty })
 }
 
-// episodeByActor returns the period, such as a drain, in which actor was removing pods from the node at time t.
+// periodByActor returns the period, such as a drain, in which actor was removing pods from the node at time t.
 // If several match, it returns the one with the most direct evidence.
-func (n *nodeTimeline) episodeByActor(actor string, t time.Time) (episode, bool) {
-	return n.strongestEpisode(func(e episode) bool { return e.covers(t) && e.actor == actor })
+func (n *nodeTimeline) periodByActor(actor string, t time.Time) (removalPeriod, bool) {
+	return n.strongestPeriod(func(period removalPeriod) bool { return period.covers(t) && period.actor == actor })
 }
 
-// strongestEpisode returns the matching pod removal period with the most direct evidence of its cause. Ties go to the latest period.
-func (n *nodeTimeline) strongestEpisode(match func(episode) bool) (found episode, ok bool) {
+// strongestPeriod returns the matching pod removal period with the most direct evidence of its cause. Ties go to the latest period.
+func (n *nodeTimeline) strongestPeriod(match func(removalPeriod) bool) (found removalPeriod, ok bool) {
 	if n == nil {
-		return episode{}, false
+		return removalPeriod{}, false
 	}
-	for _, e := range n.episodes {
-		if match(e) && (!ok || e.strength < found.strength || (e.strength == found.strength && e.at.Sub(found.at) > skew)) {
-			found = e
+	for _, period := range n.periods {
+		if match(period) && (!ok || period.rank < found.rank || (period.rank == found.rank && period.at.Sub(found.at) > maxClockSkew)) {
+			found = period
 			ok = true
 		}
 	}
@@ -87,20 +87,20 @@ func (n *nodeTimeline) strongestEpisode(match func(episode) bool) (found episode
 }
 
 // activeFailure returns the first failed condition from which the node had not recovered at time t.
-func (n *nodeTimeline) activeFailure(t time.Time) (Sign, bool) {
+func (n *nodeTimeline) activeFailure(t time.Time) (TraceEvent, bool) {
 	if n == nil {
-		return Sign{}, false
+		return TraceEvent{}, false
 	}
-	var failed []Sign
-	for _, s := range n.events.between(distantPast, t) {
-		if s.Role == trace.Fails {
-			failed = append(failed, s)
-		} else if s.Role == trace.Recovers {
-			failed = slices.DeleteFunc(failed, func(sign Sign) bool { return sign.Detail == s.Detail })
+	var failed []TraceEvent
+	for _, event := range n.events.between(distantPast, t) {
+		if event.Role == trace.Fails {
+			failed = append(failed, event)
+		} else if event.Role == trace.Recovers {
+			failed = slices.DeleteFunc(failed, func(failure TraceEvent) bool { return failure.Detail == event.Detail })
 		}
 	}
 	if len(failed) == 0 {
-		return Sign{}, false
+		return TraceEvent{}, false
 	}
 	return failed[0], true
 }
@@ -117,14 +117,14 @@ func (l *Log) readNodes(pods []*podInstance) {
 		if object.Kind == "Node" {
 			add(object.Name)
 		}
-		for _, s := range all {
-			if s.Node != "" {
-				add(s.Node)
+		for _, event := range all {
+			if event.Node != "" {
+				add(event.Node)
 			}
 		}
 	}
 	for _, pod := range pods {
-		if pod.status != nil && pod.node != "" {
+		if pod.statusTrace != nil && pod.node != "" {
 			add(pod.node)
 		}
 	}
@@ -134,78 +134,80 @@ func (l *Log) readNodes(pods []*podInstance) {
 		}
 	}
 	for _, n := range l.nodes {
-		if s, ok := n.events.last(trace.Vanishes, distantPast, forever); ok {
-			n.gone = s.At
+		if event, ok := n.events.last(trace.Vanishes, distantPast, forever); ok {
+			n.deletedAt = event.At
 		}
 	}
 	l.readClaims()
 	actors := l.findSilentDrainers()
 	for _, n := range l.nodes {
-		n.episodes = slices.Concat(n.announcedEpisodes(), l.claims.terminationEpisodes(n), n.cordonEpisodes(actors), n.deletionEpisodes())
-		slices.SortStableFunc(n.episodes, func(left, right episode) int { return left.at.Compare(right.at) })
+		n.periods = slices.Concat(n.announcedPeriods(), l.claims.terminationPeriods(n), n.cordonPeriods(actors), n.deletionPeriods())
+		slices.SortStableFunc(n.periods, func(left, right removalPeriod) int { return left.at.Compare(right.at) })
 	}
 }
 
-// setFinalEpisode sets n.end to the drain or other period that removed the node. Among the periods that lasted until the node's
+// setFinalPeriod sets n.finalPeriod to the drain or other period that removed the node. Among the periods that lasted until the node's
 // deletion or are still in progress, it picks the earliest with the most direct evidence.
-func (n *nodeTimeline) setFinalEpisode() {
-	for i, e := range n.episodes {
-		lasts := e.covers(n.gone) || (n.gone.IsZero() && e.until.Equal(forever))
-		leftPods := e.isBareCordon() && !n.gone.IsZero() && !e.cordon.showsDrain(n.gone)
-		if lasts && !leftPods && (n.end == nil || e.strength < n.end.strength) {
-			n.end = &n.episodes[i]
+func (n *nodeTimeline) setFinalPeriod() {
+	for i, period := range n.periods {
+		lastsToEnd := period.covers(n.deletedAt) || (n.deletedAt.IsZero() && period.until.Equal(forever))
+		cordonWithoutDrain := period.isUnattributedCordon() && !n.deletedAt.IsZero() && !period.cordon.showsDrain(n.deletedAt)
+		if lastsToEnd && !cordonWithoutDrain && (n.finalPeriod == nil || period.rank < n.finalPeriod.rank) {
+			n.finalPeriod = &n.periods[i]
 		}
 	}
 }
 
-// newEpisode returns a pod removal period that starts at the given time. It lasts until shortly after the node is deleted, or until
-// endsEpisode returns true for a later event.
-func (n *nodeTimeline) newEpisode(at time.Time, removal attribution, strength episodeRank, endsEpisode func(Sign) bool) episode {
+// newPeriod returns a pod removal period that starts at the given time. It lasts until shortly after the node is deleted, or until
+// endsPeriod returns true for a later event.
+func (n *nodeTimeline) newPeriod(at time.Time, removal attribution, rank periodRank, endsPeriod func(TraceEvent) bool) removalPeriod {
 	const podGCDelay = 2 * time.Minute // the pods of a deleted node are collected after 40 s
-	e := episode{attribution: removal, strength: strength, from: at.Add(-sameActionWindow), at: at, until: forever}
+	period := removalPeriod{attribution: removal, rank: rank, from: at.Add(-sameActionWindow), at: at, until: forever}
 	for _, later := range n.events.between(at, forever) {
 		if later.Role == trace.Vanishes {
-			e.until = later.At.Add(podGCDelay)
+			period.until = later.At.Add(podGCDelay)
 			break
 		}
-		if later.At.After(at) && endsEpisode(later) {
-			e.until = later.At
+		if later.At.After(at) && endsPeriod(later) {
+			period.until = later.At
 			break
 		}
 	}
-	return e
+	return period
 }
 
-func isUncordon(s Sign) bool { return s.Role == trace.Cancels && s.Actor == "" }
+func isUncordon(event TraceEvent) bool { return event.Role == trace.Cancels && event.Actor == "" }
 
 // isRecovery reports whether an event shows that the node became Ready again.
-func isRecovery(s Sign) bool { return s.Role == trace.Recovers && s.Detail == "" }
+func isRecovery(event TraceEvent) bool { return event.Role == trace.Recovers && event.Detail == "" }
 
-// announcedEpisodes returns a pod removal period for each removal or shutdown that an event of the node or its NodeClaim announces.
-func (n *nodeTimeline) announcedEpisodes() (out []episode) {
+// announcedPeriods returns a pod removal period for each removal or shutdown that an event of the node or its NodeClaim announces.
+func (n *nodeTimeline) announcedPeriods() (out []removalPeriod) {
 	events := n.events
 	if n.claim != nil {
 		events = slices.Concat(events, n.claim.events)
 	}
-	for _, s := range events {
-		if s.Role != trace.Removes {
+	for _, event := range events {
+		if event.Role != trace.Removes {
 			continue
 		}
-		strength := announced
-		ends := func(sign Sign) bool { return isUncordon(sign) || (sign.Role == trace.Cancels && sign.Actor == s.Actor) }
-		if s.Cause == trace.Shutdown {
-			strength = observed
+		rank := rankAnnounced
+		ends := func(later TraceEvent) bool {
+			return isUncordon(later) || (later.Role == trace.Cancels && later.Actor == event.Actor)
+		}
+		if event.Cause == trace.Shutdown {
+			rank = rankObserved
 			ends = isRecovery
 		}
-		e := n.newEpisode(s.At, attributionOf(s), strength, ends)
-		e.sign = &s
+		period := n.newPeriod(event.At, attributionOf(event), rank, ends)
+		period.announcement = &event
 		// An interruption has several events, of which only one names its kind.
-		if i := slices.IndexFunc(out, func(episode episode) bool {
-			return episode.cause == e.cause && episode.actor == e.actor && episode.until.Equal(e.until)
+		if i := slices.IndexFunc(out, func(other removalPeriod) bool {
+			return other.cause == period.cause && other.actor == period.actor && other.until.Equal(period.until)
 		}); i < 0 {
-			out = append(out, e)
-		} else if out[i].detail == "" && e.detail != "" {
-			out[i].attribution = e.attribution
+			out = append(out, period)
+		} else if out[i].detail == "" && period.detail != "" {
+			out[i].attribution = period.attribution
 		}
 	}
 	return out
@@ -220,7 +222,7 @@ type silentDrainers struct {
 // findSilentDrainers looks for a node termination handler and an EKS node group upgrade, which drain nodes without recording an event.
 func (l *Log) findSilentDrainers() (drainers silentDrainers) {
 	var handlers []workload.Subject
-	for subject := range l.objects {
+	for subject := range l.workloads {
 		if subject.Kind != workload.ReplicaSet.Kind && strings.Contains(subject.Name, "termination-handler") {
 			handlers = append(handlers, subject)
 		}
@@ -243,31 +245,31 @@ func (l *Log) findSilentDrainers() (drainers silentDrainers) {
 
 // strongestTaint returns the known taint that best identifies who is removing a node.
 func strongestTaint(taints []corev1.Taint) (found trace.Taint, ok bool) {
-	least := 0
+	bestRank := 0
 	for _, t := range taints {
-		if sign, rank, known := trace.OfTaint(t.Key, t.Value); known && (!ok || rank < least) {
-			found = sign
-			least = rank
+		if taint, rank, known := trace.OfTaint(t.Key, t.Value); known && (!ok || rank < bestRank) {
+			found = taint
+			bestRank = rank
 			ok = true
 		}
 	}
 	return found, ok
 }
 
-// cordonEpisodes returns a period for each time the node was cordoned, with the actor and cause that a drain in it would have.
-func (n *nodeTimeline) cordonEpisodes(drainers silentDrainers) (out []episode) {
-	add := func(at time.Time, actor string, because report.Evidence) {
+// cordonPeriods returns a period for each time the node was cordoned, with the actor and cause that a drain in it would have.
+func (n *nodeTimeline) cordonPeriods(drainers silentDrainers) (out []removalPeriod) {
+	add := func(at time.Time, actor string, evidence report.Evidence) {
 		if len(out) == 0 || !out[len(out)-1].covers(at) { // a kubelet that restarts reports the cordon again
-			e := n.newEpisode(at, attribution{cause: trace.Drained, confidence: report.Likely, because: []report.Evidence{because}}, observed, isUncordon)
-			e.from = at.Add(-skew)
-			e.cordon = &drainEvidence{}
-			out = append(out, e)
+			period := n.newPeriod(at, attribution{cause: trace.Drained, confidence: report.Likely, evidence: []report.Evidence{evidence}}, rankObserved, isUncordon)
+			period.from = at.Add(-maxClockSkew)
+			period.cordon = &drainEvidence{}
+			out = append(out, period)
 		}
 		out[len(out)-1].actor = cmp.Or(out[len(out)-1].actor, actor)
 	}
-	for _, s := range n.events {
-		if s.Role == trace.Cordons {
-			add(s.At, s.Actor, s.evidence())
+	for _, event := range n.events {
+		if event.Role == trace.Cordons {
+			add(event.At, event.Actor, event.evidence())
 		}
 	}
 	if n.object != nil && len(out) == 0 {
@@ -284,59 +286,59 @@ func (n *nodeTimeline) cordonEpisodes(drainers silentDrainers) (out []episode) {
 }
 
 // inferCordonCause sets the actor and cause of a drain, such as a rebalance, reboot or upgrade, from the evidence around its cordon.
-func (n *nodeTimeline) inferCordonCause(e *episode, drainers silentDrainers) {
+func (n *nodeTimeline) inferCordonCause(period *removalPeriod, drainers silentDrainers) {
 	const pollInterval = 2 * time.Minute // how late a polling termination handler can react
-	if warned, ok := n.events.last(trace.Warns, e.at.Add(-pollInterval), e.at.Add(sameActionWindow)); ok {
-		e.cause = trace.Rebalanced
-		e.actor = cmp.Or(e.actor, warned.Actor)
-		e.detail = warned.Detail
-		e.attribution.because = slices.Concat([]report.Evidence{warned.evidence()}, e.because, drainers.handler)
+	if warned, ok := n.events.last(trace.Warns, period.at.Add(-pollInterval), period.at.Add(sameActionWindow)); ok {
+		period.cause = trace.Rebalanced
+		period.actor = cmp.Or(period.actor, warned.Actor)
+		period.detail = warned.Detail
+		period.attribution.evidence = slices.Concat([]report.Evidence{warned.evidence()}, period.evidence, drainers.handler)
 		if len(drainers.handler) > 0 {
-			e.actor = trace.TerminationHandler
+			period.actor = trace.TerminationHandler
 		}
 		return
 	}
-	if e.actor != "" {
+	if period.actor != "" {
 		return
 	}
-	if rebooted, ok := n.events.first(trace.Reboots, e.at, e.until); ok {
-		e.cause = trace.Rebooted
-		e.attribution.because = append(e.because, rebooted.evidence())
+	if rebooted, ok := n.events.first(trace.Reboots, period.at, period.until); ok {
+		period.cause = trace.Rebooted
+		period.attribution.evidence = append(period.evidence, rebooted.evidence())
 	}
-	if n.isKuredsCordon(*e) {
-		e.actor = trace.Kured
-		e.cause = trace.Rebooted
-		e.attribution = e.withEvidence(report.Evidence{Source: "api:nodes/" + n.name, Field: "metadata.annotations[" + trace.KuredReboot + "]", Value: n.object.Annotations[trace.KuredReboot]})
+	if n.isKuredCordon(*period) {
+		period.actor = trace.Kured
+		period.cause = trace.Rebooted
+		period.attribution = period.withEvidence(report.Evidence{Source: "api:nodes/" + n.name, Field: "metadata.annotations[" + trace.KuredReboot + "]", Value: n.object.Annotations[trace.KuredReboot]})
 		return
 	}
-	if len(drainers.upgrade) > 0 && e.cause == trace.Drained && n.mayBeInEKSNodeGroup() {
+	if len(drainers.upgrade) > 0 && period.cause == trace.Drained && n.mayBeInEKSNodeGroup() {
 		const drainLeadTime = 90 * time.Second // EKS cordons a node a minute after it has evicted the pods
-		e.actor = trace.EKS
-		e.cause = trace.Upgraded
-		e.from = e.at.Add(-drainLeadTime)
-		e.attribution = e.withEvidence(drainers.upgrade...)
+		period.actor = trace.EKS
+		period.cause = trace.Upgraded
+		period.from = period.at.Add(-drainLeadTime)
+		period.attribution = period.withEvidence(drainers.upgrade...)
 	}
-	for _, s := range n.events.between(e.at, e.until) {
-		if e.isBareCordon() && s.Actor == trace.CloudController {
-			e.detail = trace.InstanceGone
+	for _, event := range n.events.between(period.at, period.until) {
+		if period.isUnattributedCordon() && event.Actor == trace.CloudController {
+			period.detail = trace.InstanceGone
 		}
 	}
 }
 
-// isKuredsCordon reports whether a cordon is the one that follows kured's annotation. kured annotates a node once, and may then wait for
+// isKuredCordon reports whether a cordon is the one that follows kured's annotation. kured annotates a node once, and may then wait for
 // hours for its lock. The annotation stays after the reboot.
-func (n *nodeTimeline) isKuredsCordon(e episode) bool {
+func (n *nodeTimeline) isKuredCordon(period removalPeriod) bool {
 	const longestWait = 24 * time.Hour
 	if n.object == nil {
 		return false
 	}
-	needed, err := time.Parse(time.RFC3339, n.object.Annotations[trace.KuredReboot])
-	waited := e.at.Sub(needed)
-	if _, rebootedBefore := n.events.first(trace.Reboots, needed, e.from); err != nil || rebootedBefore || waited < -skew {
+	annotatedAt, err := time.Parse(time.RFC3339, n.object.Annotations[trace.KuredReboot])
+	waited := period.at.Sub(annotatedAt)
+	if _, rebootedBefore := n.events.first(trace.Reboots, annotatedAt, period.from); err != nil || rebootedBefore || waited < -maxClockSkew {
 		return false
 	}
-	stillWaits := n.object.Annotations[trace.KuredWaits] != "" && e.until.Equal(forever)
-	return waited <= drainTime || stillWaits || (e.cause == trace.Rebooted && waited <= longestWait)
+	stillWaits := n.object.Annotations[trace.KuredWaits] != "" && period.until.Equal(forever)
+	return waited <= typicalDrainTime || stillWaits || (period.cause == trace.Rebooted && waited <= longestWait)
 }
 
 // mayBeInEKSNodeGroup reports whether the node has the taint of an EKS upgrade, or was deleted by the cloud controller and not by Karpenter.
@@ -345,34 +347,34 @@ func (n *nodeTimeline) mayBeInEKSNodeGroup() bool {
 		t, ok := strongestTaint(n.object.Spec.Taints)
 		return ok && t.Actor == trace.EKS
 	}
-	ofKarpenter := n.claim != nil || slices.ContainsFunc(n.events, func(s Sign) bool { return s.Actor == trace.Karpenter })
-	return !ofKarpenter && slices.ContainsFunc(n.events, func(s Sign) bool { return s.Actor == trace.CloudController })
+	ofKarpenter := n.claim != nil || slices.ContainsFunc(n.events, func(event TraceEvent) bool { return event.Actor == trace.Karpenter })
+	return !ofKarpenter && slices.ContainsFunc(n.events, func(event TraceEvent) bool { return event.Actor == trace.CloudController })
 }
 
-// deletionEpisodes returns a pod removal period for each deletion of the Node object. If the node was NotReady at its deletion,
+// deletionPeriods returns a pod removal period for each deletion of the Node object. If the node was NotReady at its deletion,
 // the cause is NodeLost and the period is dated to that failure.
-func (n *nodeTimeline) deletionEpisodes() (out []episode) {
-	for _, s := range n.events {
-		if s.Role != trace.Vanishes {
+func (n *nodeTimeline) deletionPeriods() (out []removalPeriod) {
+	for _, event := range n.events {
+		if event.Role != trace.Vanishes {
 			continue
 		}
-		removal := attributionOf(s)
-		at := s.At
-		if failed, ok := n.activeFailure(s.At); ok && failed.Detail == "" {
+		removal := attributionOf(event)
+		at := event.At
+		if failed, ok := n.activeFailure(event.At); ok && failed.Detail == "" {
 			removal.cause = trace.NodeLost
 			removal.detail = trace.NotReady
 			at = failed.At
 			removal = removal.withEvidence(failed.evidence())
 		}
-		e := n.newEpisode(s.At, removal, consequence, isRecovery)
-		e.at = at
+		period := n.newPeriod(event.At, removal, rankConsequence, isRecovery)
+		period.at = at
 		if removal.cause == trace.NodeDeleted {
-			e.from = s.At // Kubernetes deletes its pods later
+			period.from = event.At // Kubernetes deletes its pods later
 		}
-		if last := len(out) - 1; last < 0 || !out[last].covers(s.At) {
-			out = append(out, e)
-		} else if s.Actor != "" {
-			out[last] = e
+		if last := len(out) - 1; last < 0 || !out[last].covers(event.At) {
+			out = append(out, period)
+		} else if event.Actor != "" {
+			out[last] = period
 		}
 	}
 	return out

@@ -34,11 +34,11 @@ func (l *Log) OriginOf(r Record) Origin {
 	switch {
 	case r.revision != nil:
 		owner := keyOf(r.Workload)
-		return originOfRollout(l.objects[owner], l.events[owner], r.revision)
+		return originOfRollout(l.workloads[owner], l.events[owner], r.revision)
 	case r.rescale != nil && r.rescale.Detail != "":
-		by := r.rescale.Event.InvolvedObject
-		kind := strings.Replace(by.Kind, trace.HPA, "HPA", 1)
-		return Origin{Text: fmt.Sprintf("%s: %s", facts.KindAndName(kind, by.Name), check.Truncate(r.rescale.Detail, 100))}
+		autoscaler := r.rescale.Event.InvolvedObject
+		kind := strings.Replace(autoscaler.Kind, trace.HPA, "HPA", 1)
+		return Origin{Text: fmt.Sprintf("%s: %s", facts.KindAndName(kind, autoscaler.Name), check.Truncate(r.rescale.Detail, 100))}
 	case r.Cause == trace.Underutilized || r.Cause == trace.Empty:
 		if surge, ok := l.SurgeOf(r.NodeClaim); ok {
 			return Origin{"the node was launched for the surge of a rollout of " + surge.Workload.Namespace + "/" + surge.Workload.Name, []report.Evidence{surge.Evidence}}
@@ -47,24 +47,24 @@ func (l *Log) OriginOf(r Record) Origin {
 	return Origin{}
 }
 
-// originOfRollout says in what the two templates differ, and which tool wrote that.
+// originOfRollout describes how the old and new pod templates differ, and which tool made the change.
 func originOfRollout(owner facts.Workload, events timeline, change *revisionChange) Origin {
 	if reloaded, ok := events.last(trace.Revises, change.at.Add(-sameActionWindow), change.at.Add(sameActionWindow)); ok {
 		name, kind, _ := strings.Cut(reloaded.Detail, "' of type '")
 		return Origin{reloadedText(kind, name), []report.Evidence{reloaded.evidence()}}
 	}
-	if change.old == nil || change.template == nil || len(change.old.Spec.Containers) == 0 || len(change.template.Spec.Containers) == 0 {
+	if change.oldTemplate == nil || change.template == nil || len(change.oldTemplate.Spec.Containers) == 0 || len(change.template.Spec.Containers) == 0 {
 		return Origin{}
 	}
-	fields := facts.PodSpecDifferences(&change.old.Spec, &change.template.Spec)
-	annotations := differingKeys(change.old.Annotations, change.template.Annotations)
+	fields := facts.PodSpecDifferences(&change.oldTemplate.Spec, &change.template.Spec)
+	annotations := differingKeys(change.oldTemplate.Annotations, change.template.Annotations)
 	switch {
 	case len(fields) > 0:
-		return Origin{Text: describeFields(fields) + writerOf(owner, change, fields[0])}
+		return Origin{Text: describeFields(fields) + fieldManagerSuffix(owner, change, fields[0])}
 	case len(annotations) > 0:
 		return Origin{Text: describeAnnotations(annotations, change.template.Annotations)}
 	}
-	labels := slices.DeleteFunc(differingKeys(change.old.Labels, change.template.Labels), func(key string) bool { return strings.HasSuffix(key, "pod-template-hash") })
+	labels := slices.DeleteFunc(differingKeys(change.oldTemplate.Labels, change.template.Labels), func(key string) bool { return strings.HasSuffix(key, "pod-template-hash") })
 	if len(labels) > 0 {
 		return Origin{Text: "only the label " + check.Truncate(labels[0], 80) + andMore(labels) + " changed"}
 	}
@@ -95,7 +95,7 @@ func describeFields(fields []facts.Difference) string {
 	}
 	old := cmp.Or(first.Old, "<none>")
 	updated := cmp.Or(first.New, "<none>")
-	if repository := old[:strings.LastIndexByte(old, '/')+1]; first.Kind == facts.OfImage && strings.HasPrefix(updated, repository) {
+	if repository := old[:strings.LastIndexByte(old, '/')+1]; first.Kind == facts.ImageDifference && strings.HasPrefix(updated, repository) {
 		old = old[len(repository):]
 		updated = updated[len(repository):]
 	}
@@ -106,7 +106,7 @@ func describeFields(fields []facts.Difference) string {
 	return text
 }
 
-// describeAnnotations words a rollout that changed nothing but annotations, which is how tools restart a workload.
+// describeAnnotations describes a rollout that changed only annotations, which is how tools restart a workload.
 func describeAnnotations(keys []string, updated map[string]string) string {
 	var source struct{ Type, Name string }
 	if slices.Contains(keys, trace.ReloadedFrom) && json.Unmarshal([]byte(updated[trace.ReloadedFrom]), &source) == nil && source.Name != "" {
@@ -125,15 +125,16 @@ func reloadedText(kind, name string) string {
 	return "Reloader restarted it for " + facts.KindAndName(kind, name)
 }
 
-// writerOf names the field manager that wrote a field of the workload's present template: its only one, or the only one of an image.
-func writerOf(object facts.Workload, change *revisionChange, field facts.Difference) string {
+// fieldManagerSuffix returns ", by MANAGER" for the field manager that wrote a field of the workload's current template. That is the only
+// manager of the spec or, for an image, the only manager of that image. It returns "" if the manager is ambiguous or unknown.
+func fieldManagerSuffix(object facts.Workload, change *revisionChange, field facts.Difference) string {
 	if object.Spec == nil || len(facts.PodSpecDifferences(object.Spec, &change.template.Spec)) > 0 {
 		return ""
 	}
 	writers := slices.DeleteFunc(slices.Clone(object.Meta.ManagedFields), func(entry metav1.ManagedFieldsEntry) bool {
 		return entry.Subresource != "" || entry.FieldsV1 == nil || !bytes.Contains(entry.FieldsV1.GetRawBytes(), []byte(`"f:spec"`))
 	})
-	if len(writers) > 1 && field.Kind == facts.OfImage {
+	if len(writers) > 1 && field.Kind == facts.ImageDifference {
 		writers = slices.DeleteFunc(writers, func(entry metav1.ManagedFieldsEntry) bool { return !ownsImage(entry, field.Container) })
 	}
 	if len(writers) != 1 {
@@ -146,11 +147,11 @@ func ownsImage(entry metav1.ManagedFieldsEntry, container string) bool {
 	var fields map[string]any
 	_ = json.Unmarshal(entry.FieldsV1.GetRawBytes(), &fields) // An entry that cannot be decoded owns no fields.
 	for _, key := range []string{"f:spec", "f:template", "f:spec", "f:containers", `k:{"name":"` + container + `"}`, "f:image"} {
-		below, ok := fields[key].(map[string]any)
+		child, ok := fields[key].(map[string]any)
 		if !ok {
 			return false
 		}
-		fields = below
+		fields = child
 	}
 	return true
 }
@@ -161,33 +162,33 @@ type Surge struct {
 	Evidence report.Evidence
 }
 
-// SurgeOf returns the rollout for which a removed NodeClaim had been launched: it began in the minute before, and one of its pods was
-// scheduled on the new node.
+// SurgeOf returns the rollout for whose surge pod a removed NodeClaim was launched. Such a rollout began in the minute before the launch,
+// and one of its pods was scheduled on the new node.
 func (l *Log) SurgeOf(claimName string) (Surge, bool) {
 	const maxLaunchDelay = time.Minute
 	i := slices.IndexFunc(l.claims, func(c *nodeClaim) bool { return c.name == claimName })
 	if i < 0 || l.claims[i].node == nil || l.claims[i].isReplacement() {
 		return Surge{}, false
 	}
-	launched := l.claims[i].launched
+	launched := l.claims[i].launchedAt
 	for _, pod := range l.claims[i].node.pods {
 		owner := l.owners.Workload(pod.controller)
-		if pod.controller.Kind != workload.ReplicaSet.Kind || pod.born.Sub(launched).Abs() > drainTime {
+		if pod.controller.Kind != workload.ReplicaSet.Kind || pod.createdAt.Sub(launched).Abs() > typicalDrainTime {
 			continue
 		}
-		all := l.revisions[owner]
-		for j := 1; j < len(all); j++ {
-			if age := launched.Sub(all[j].at); age >= 0 && age <= maxLaunchDelay && all[j].name != all[j-1].name {
-				return Surge{subjectOf(owner), all[j].evidence}, true
+		revisions := l.revisions[owner]
+		for j := 1; j < len(revisions); j++ {
+			if age := launched.Sub(revisions[j].at); age >= 0 && age <= maxLaunchDelay && revisions[j].name != revisions[j-1].name {
+				return Surge{subjectOf(owner), revisions[j].evidence}, true
 			}
 		}
 	}
 	return Surge{}, false
 }
 
-// UnappliedRequests returns a pod that replaced one that the VPA evicted, and that the VPA's admission controller has not seen. The
-// updater then evicts it again. It returns nil if the newest replacement has the controller's annotation, or was not read.
-func (l *Log) UnappliedRequests(evictions []Record) *corev1.Pod {
+// ReplacementMissedByVPA returns the newest replacement of the pods that the VPA evicted, if the VPA's admission controller did not update
+// it. The VPA's updater then evicts it again. It returns nil if that pod has the controller's annotation, or was not read.
+func (l *Log) ReplacementMissedByVPA(evictions []Record) *corev1.Pod {
 	pods := l.ActivePods(evictions[len(evictions)-1].Controller)
 	if len(pods) == 0 {
 		return nil
@@ -200,10 +201,11 @@ func (l *Log) UnappliedRequests(evictions []Record) *corev1.Pod {
 	return newest
 }
 
-// MisplacedAnnotation names the place in which a pod's workload has an annotation that only counts on the pod, or returns "".
+// MisplacedAnnotation returns where the pod's workload sets an annotation that has an effect only on the pod itself, or "" if it is not
+// misplaced.
 func (l *Log) MisplacedAnnotation(r Record, key, value string) (place string, evidence report.Evidence) {
 	for _, subject := range []workload.Subject{keyOf(r.Workload), r.Controller} {
-		object, wasRead := l.objects[subject]
+		object, wasRead := l.workloads[subject]
 		if !wasRead || object.Template.Annotations[key] == value {
 			continue
 		}
@@ -217,7 +219,7 @@ func (l *Log) MisplacedAnnotation(r Record, key, value string) (place string, ev
 		for _, place := range places {
 			if place.keys[key] == value {
 				return place.field + " of " + facts.KindAndName(object.Kind, object.Name),
-					report.Evidence{Source: sourceOf(object), Field: place.field, Value: key + ": " + value, Means: "it has an effect only as an annotation of the pod"}
+					report.Evidence{Source: evidenceSource(object), Field: place.field, Value: key + ": " + value, Means: "it has an effect only as an annotation of the pod"}
 			}
 		}
 	}

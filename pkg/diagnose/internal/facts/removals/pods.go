@@ -15,27 +15,27 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// attributePods gives a record to each pod that was removed. Every step needs the result of the earlier ones for all pods, because
-// it looks at the pods that are still unexplained.
+// attributePods creates a record for each pod that was removed. Each pass must finish for all pods before the next starts, because later
+// passes look at the pods that are still unexplained.
 func (l *Log) attributePods(all []*podInstance) {
 	for _, pod := range all {
-		l.attributeByName(pod)
+		l.attributeFromPodEvents(pod)
 	}
 	for _, name := range sortedKeys(l.controllers) {
 		l.attributeToScaleDowns(name)
 	}
 	for _, pod := range all {
-		if pod.isOpen() {
+		if pod.isUnexplained() {
 			l.attributeToOwner(pod)
 		}
 	}
 	for _, n := range l.nodes {
-		n.weighDrains(l.snap, l.at)
-		n.setFinalEpisode()
+		n.collectDrainEvidence(l.snap, l.asOf)
+		n.setFinalPeriod()
 	}
 	for _, pod := range all {
 		switch {
-		case pod.isOpen():
+		case pod.isUnexplained():
 			l.attributeStop(pod)
 		case pod.record == nil && pod.object == nil:
 			l.attributeAbsence(pod)
@@ -48,9 +48,9 @@ func (l *Log) attributePods(all []*podInstance) {
 // setRecord records that a pod was removed, and returns the record.
 func (l *Log) setRecord(pod *podInstance, at time.Time, removal attribution) *Record {
 	r := &Record{Removal: report.Removal{Subject: subjectOf(pod.name), Node: pod.node}, UID: pod.uid, Controller: pod.controller,
-		Status: pod.status, Running: pod.isRunning(), born: pod.born, stopSeen: pod.stop != nil}
+		Status: pod.statusTrace, Running: pod.isRunning(), createdAt: pod.createdAt, stopSeen: pod.stopEvent != nil}
 	ownerIsKnown := pod.object != nil && !fragment.Unseen(&pod.object.ObjectMeta, fragment.Owner)
-	r.Work = workOf(pod.name, pod.controller, ownerIsKnown)
+	r.Work = workTypeOf(pod.name, pod.controller, ownerIsKnown)
 	if pod.controller.Name != "" {
 		r.Workload = subjectOf(l.owners.Workload(pod.controller))
 	}
@@ -67,28 +67,28 @@ func (l *Log) addNodeDetails(r *Record) {
 		r.NodeClaim = n.claim.name
 		r.Pool = n.claim.poolName()
 	} else if n != nil {
-		r.Pool = onlyPool(n.possiblePools, l.objects[keyOf(r.Workload)].Spec)
+		r.Pool = onlyPool(n.possiblePools, l.workloads[keyOf(r.Workload)].Spec)
 	}
 	if trace.NodeMayExplain(r.Cause) {
-		r.Unread = l.unread[r.Node]
+		r.Unread = l.unreadByNode[r.Node]
 	}
 }
 
-// attributeByName records the removal of a pod that its own trace or an event of its controller names.
-func (l *Log) attributeByName(pod *podInstance) {
+// attributeFromPodEvents records the removal of a pod from its own events or status, or from its controller's event about it.
+func (l *Log) attributeFromPodEvents(pod *podInstance) {
 	// An event after a pod terminated is not its cause: a pod that a shutdown terminated is deleted for a taint minutes later.
 	until := forever
-	if pod.stop != nil {
-		until = pod.stop.At.Add(skew)
+	if pod.stopEvent != nil {
+		until = pod.stopEvent.At.Add(maxClockSkew)
 	}
 	deletion := pod.controllerDeletion(until)
 	event := pod.removalEvent(until, deletion)
-	contradicted := event != nil && pod.status != nil && pod.status.Actor != "" && pod.status.Actor != event.Actor
+	contradicted := event != nil && pod.statusTrace != nil && pod.statusTrace.Actor != "" && pod.statusTrace.Actor != event.Actor
 	switch {
 	case event != nil && !contradicted:
 		l.attributeFromTrace(pod, *event)
-	case pod.status != nil:
-		l.attributeFromTrace(pod, *pod.status)
+	case pod.statusTrace != nil:
+		l.attributeFromTrace(pod, *pod.statusTrace)
 	case deletion != nil && !pod.isRunning():
 		l.attributeDeletion(pod, *deletion)
 	}
@@ -96,7 +96,7 @@ func (l *Log) attributeByName(pod *podInstance) {
 
 // controllerDeletion returns the first event, no later than until, in which the controller deleted the pod. It returns nil if there is
 // none, or if the controller says that it only cleaned up a pod that had already terminated.
-func (p *podInstance) controllerDeletion(until time.Time) *Sign {
+func (p *podInstance) controllerDeletion(until time.Time) *TraceEvent {
 	deleted, ok := p.events.first(trace.Deletes, distantPast, until)
 	if !ok {
 		return nil
@@ -109,74 +109,74 @@ func (p *podInstance) controllerDeletion(until time.Time) *Sign {
 
 // removalEvent returns the pod's first removal event up to until, or else the last eviction attempt if it may have succeeded.
 // It returns nil if there is none, or if the controller's deletion takes precedence.
-func (p *podInstance) removalEvent(until time.Time, deletion *Sign) *Sign {
-	if s, ok := p.events.first(trace.Removes, distantPast, until); ok {
-		if deletion != nil && s.At.Sub(deletion.At) > sameActionWindow {
+func (p *podInstance) removalEvent(until time.Time, deletion *TraceEvent) *TraceEvent {
+	if event, ok := p.events.first(trace.Removes, distantPast, until); ok {
+		if deletion != nil && event.At.Sub(deletion.At) > sameActionWindow {
 			return nil
 		}
-		return &s
+		return &event
 	}
-	s, ok := p.events.last(trace.Attempts, distantPast, until)
+	event, ok := p.events.last(trace.Attempts, distantPast, until)
 	if !ok {
 		return nil
 	}
-	failed := slices.ContainsFunc(p.events.between(s.At, forever), func(sign Sign) bool { return sign.Role == trace.Cancels && sign.Actor == s.Actor })
-	outlived := p.stop != nil && p.stop.At.Sub(s.At) > drainTime
+	failed := slices.ContainsFunc(p.events.between(event.At, forever), func(later TraceEvent) bool { return later.Role == trace.Cancels && later.Actor == event.Actor })
+	stoppedMuchLater := p.stopEvent != nil && p.stopEvent.At.Sub(event.At) > typicalDrainTime
 	// A StatefulSet deletes an evicted pod when it has terminated.
-	stoppedAtOnce := p.stop != nil && p.stop.At.Sub(s.At).Abs() <= sameActionWindow
-	overtaken := deletion != nil && deletion.At.Sub(s.At).Abs() > sameActionWindow && !stoppedAtOnce
-	if failed || outlived || overtaken {
+	stoppedAtOnce := p.stopEvent != nil && p.stopEvent.At.Sub(event.At).Abs() <= sameActionWindow
+	deletedByController := deletion != nil && deletion.At.Sub(event.At).Abs() > sameActionWindow && !stoppedAtOnce
+	if failed || stoppedMuchLater || deletedByController {
 		return nil
 	}
-	return &s
+	return &event
 }
 
 // attributeFromTrace records the actor and cause of the pod's own event or status, and fills in missing details from its node.
-func (l *Log) attributeFromTrace(pod *podInstance, own Sign) {
-	removal := attributionOf(own)
+func (l *Log) attributeFromTrace(pod *podInstance, event TraceEvent) {
+	removal := attributionOf(event)
 	n := l.nodes[pod.node]
-	e, during := n.episodeAt(own.At)
+	period, inPeriod := n.periodAt(event.At)
 	switch {
-	case own.Actor == trace.Scheduler:
-		removal.detail = preemptor(l.byUID, own)
-	case own.Actor == trace.Descheduler && own.Event.Reason != "Descheduled":
-		removal.detail = own.Event.Reason // the strategy
-	case own.Actor == trace.TaintManager:
-		removal = l.withTaint(removal, pod.node, own.At)
-	case own.Actor == trace.Karpenter && (own.Cause == trace.Deleted || own.Cause == trace.Unknown):
-		if e, ok := n.episodeByActor(trace.Karpenter, own.At); ok && e.cause != trace.Unknown {
-			removal = e.attribution.withEvidence(removal.because...)
+	case event.Actor == trace.Scheduler:
+		removal.detail = preemptor(l.podsByUID, event)
+	case event.Actor == trace.Descheduler && event.Event.Reason != "Descheduled":
+		removal.detail = event.Event.Reason // the strategy
+	case event.Actor == trace.TaintManager:
+		removal = l.withTaint(removal, pod.node, event.At)
+	case event.Actor == trace.Karpenter && (event.Cause == trace.Deleted || event.Cause == trace.Unknown):
+		if period, ok := n.periodByActor(trace.Karpenter, event.At); ok && period.cause != trace.Unknown {
+			removal = period.attribution.withEvidence(removal.evidence...)
 		}
-	case own.Actor == trace.TerminationHandler && during && (e.actor == own.Actor || e.cause == trace.Rebalanced):
-		removal = removal.withEvidence(e.because...)
-		removal.cause = e.cause
-		removal.detail = e.detail
+	case event.Actor == trace.TerminationHandler && inPeriod && (period.actor == event.Actor || period.cause == trace.Rebalanced):
+		removal = removal.withEvidence(period.evidence...)
+		removal.cause = period.cause
+		removal.detail = period.detail
 	}
-	if pod.status != nil && own.Field == "" {
-		removal = removal.withEvidence(pod.status.evidence())
+	if pod.statusTrace != nil && event.Field == "" {
+		removal = removal.withEvidence(pod.statusTrace.evidence())
 	}
-	l.setRecord(pod, own.At, removal).Own = &own
+	l.setRecord(pod, event.At, removal).PodTrace = &event
 }
 
-// refineEviction names the client of an eviction, if the pod's node was being drained.
+// refineEviction attributes a pod's eviction to the actor that was draining its node at that time, if there was one.
 func (l *Log) refineEviction(pod *podInstance) {
 	at := pod.record.At.Time
-	if drain, ok := l.nodes[pod.node].explain(pod, at); ok && trace.CauseOf(drain.cause, drain.actor, drain.detail).Evicts {
+	if drain, ok := l.nodes[pod.node].explainPodRemoval(pod, at); ok && trace.CauseOf(drain.cause, drain.actor, drain.detail).Evicts {
 		l.setRecord(pod, at, drain.withEvidence(pod.record.Because...))
 	}
 }
 
 // preemptor returns the namespace/name of the pod that caused a Preempted event, or "" if it is unknown.
 // The event identifies that pod by UID or by name.
-func preemptor(byUID map[types.UID]*corev1.Pod, s Sign) string {
-	if pod := byUID[types.UID(s.Detail)]; pod != nil && s.Detail != "" && s.Event.Related == nil {
+func preemptor(byUID map[types.UID]*corev1.Pod, event TraceEvent) string {
+	if pod := byUID[types.UID(event.Detail)]; pod != nil && event.Detail != "" && event.Event.Related == nil {
 		return pod.Namespace + "/" + pod.Name
 	}
-	if by := s.Event.Related; by != nil && by.Name != "" {
-		return by.Namespace + "/" + by.Name
+	if related := event.Event.Related; related != nil && related.Name != "" {
+		return related.Namespace + "/" + related.Name
 	}
-	if strings.Contains(s.Detail, "/") {
-		return s.Detail
+	if strings.Contains(event.Detail, "/") {
+		return event.Detail
 	}
 	return ""
 }
@@ -204,12 +204,12 @@ func (l *Log) withTaint(removal attribution, nodeName string, at time.Time) attr
 
 // attributeStop records the removal of a pod that the kubelet stopped, and that neither its own traces nor its owner explain.
 func (l *Log) attributeStop(pod *podInstance) {
-	at := pod.stop.At
-	removal, byNode := l.nodes[pod.node].explain(pod, at)
+	at := pod.stopEvent.At
+	removal, explainedByNode := l.nodes[pod.node].explainPodRemoval(pod, at)
 	late, hasLateEvent := pod.events.first(trace.Removes, distantPast, forever)
 	switch {
-	case byNode:
-		l.setRecord(pod, at, removal.withEvidence(pod.stop.evidence()))
+	case explainedByNode:
+		l.setRecord(pod, at, removal.withEvidence(pod.stopEvent.evidence()))
 	case hasLateEvent:
 		l.attributeFromTrace(pod, late)
 		return
@@ -218,8 +218,8 @@ func (l *Log) attributeStop(pod *podInstance) {
 	case l.attributeToUnrecordedScaleIn(pod):
 		return
 	default:
-		l.setRecord(pod, at, attribution{cause: trace.Unknown, confidence: report.Likely, because: []report.Evidence{pod.stop.evidence()}})
-		pod.record.Unconfirmed = pod.object == nil && !l.wasReplaced(pod, at, drainTime)
+		l.setRecord(pod, at, attribution{cause: trace.Unknown, confidence: report.Likely, evidence: []report.Evidence{pod.stopEvent.evidence()}})
+		pod.record.Unconfirmed = pod.object == nil && !l.wasReplaced(pod, at, typicalDrainTime)
 	}
 	if pod.controller.Kind == workload.Job.Kind {
 		pod.record.Unconfirmed = !l.jobLostPod(pod, at)
@@ -228,15 +228,15 @@ func (l *Log) attributeStop(pod *podInstance) {
 
 // attributeAbsence records the removal of a missing pod that no kubelet reported stopping, if the end of its node or its Job explains it.
 func (l *Log) attributeAbsence(pod *podInstance) {
-	i := slices.IndexFunc(pod.events, func(s Sign) bool { return s.Role == trace.Begins || s.Role == trace.Fails })
-	if i >= 0 && l.attributeToEndOfNode(pod, pod.events[i]) {
+	i := slices.IndexFunc(pod.events, func(event TraceEvent) bool { return event.Role == trace.Begins || event.Role == trace.Fails })
+	if i >= 0 && l.attributeToNodeRemoval(pod, pod.events[i]) {
 		if pod.controller.Kind == workload.Job.Kind {
 			pod.record.Unconfirmed = !l.jobLostPod(pod, pod.record.At.Time)
 		}
 		return
 	}
-	if end, ended := l.endOfJob(pod.controller, pod.born); ended && end.Cause != trace.Suspended {
-		r := l.setRecord(pod, end.At.Time, attribution{actor: end.Actor, cause: end.Cause, confidence: report.Proven, because: end.Because})
+	if end, ended := l.endOfJob(pod.controller, pod.createdAt); ended && end.Cause != trace.Suspended {
+		r := l.setRecord(pod, end.At.Time, attribution{actor: end.Actor, cause: end.Cause, confidence: report.Proven, evidence: end.Because})
 		if end.Cause != trace.Completed {
 			r.Detail = trace.JobHadFailed
 		}
@@ -245,24 +245,25 @@ func (l *Log) attributeAbsence(pod *podInstance) {
 	}
 }
 
-// attributeToEndOfNode records that a pod was lost with its node, if it was. seen shows that the pod existed.
-func (l *Log) attributeToEndOfNode(pod *podInstance, seen Sign) bool {
+// attributeToNodeRemoval records that a pod was lost together with its node, and reports whether it was. seen is an event that shows that
+// the pod existed.
+func (l *Log) attributeToNodeRemoval(pod *podInstance, seen TraceEvent) bool {
 	n := l.nodes[pod.node]
-	if n == nil || n.end == nil || n.gone.IsZero() || n.gone.Before(seen.At) {
-		marked, isMarked := pod.events.last(trace.Fails, distantPast, forever)
-		if isMarked {
-			lost := attribution{cause: trace.NodeLost, detail: trace.NotReady, confidence: report.Possible, because: []report.Evidence{marked.evidence()}}
-			l.setRecord(pod, marked.At, lost).Unconfirmed = true
+	if n == nil || n.finalPeriod == nil || n.deletedAt.IsZero() || n.deletedAt.Before(seen.At) {
+		notReady, wasNotReady := pod.events.last(trace.Fails, distantPast, forever)
+		if wasNotReady {
+			lost := attribution{cause: trace.NodeLost, detail: trace.NotReady, confidence: report.Possible, evidence: []report.Evidence{notReady.evidence()}}
+			l.setRecord(pod, notReady.At, lost).Unconfirmed = true
 		}
-		return isMarked
+		return wasNotReady
 	}
 	// An autoscaler writes an event for each pod that it evicts, so a pod without that event had already left the node.
-	if byAutoscaler := n.end.actor == trace.Karpenter || n.end.actor == trace.ClusterAutoscaler; byAutoscaler && pod.controller.Kind != workload.DaemonSet.Kind {
+	if byAutoscaler := n.finalPeriod.actor == trace.Karpenter || n.finalPeriod.actor == trace.ClusterAutoscaler; byAutoscaler && pod.controller.Kind != workload.DaemonSet.Kind {
 		return false
 	}
-	end := *n.end
-	if end.isBareCordon() { // a drain would have made the kubelet stop the pod
-		end, _ = n.strongestEpisode(func(e episode) bool { return e.strength == consequence && e.covers(n.gone) })
+	end := *n.finalPeriod
+	if end.isUnattributedCordon() { // a drain would have made the kubelet stop the pod
+		end, _ = n.strongestPeriod(func(period removalPeriod) bool { return period.rank == rankConsequence && period.covers(n.deletedAt) })
 	}
 	confidence, ran := l.ranUntil(pod, seen.At, end.at)
 	if ran {
@@ -277,15 +278,15 @@ func (l *Log) ranUntil(pod *podInstance, seen, end time.Time) (confidence report
 	if _, marked := pod.events.last(trace.Fails, end.Add(-sameActionWindow), forever); marked {
 		return report.Likely, true
 	}
-	hasEventInBetween := func(object workload.Subject, match func(Sign) bool) bool {
-		return slices.ContainsFunc(l.events[object].between(seen.Add(time.Second), end.Add(-skew)), match)
+	hasEventInBetween := func(object workload.Subject, match func(TraceEvent) bool) bool {
+		return slices.ContainsFunc(l.events[object].between(seen.Add(time.Second), end.Add(-maxClockSkew)), match)
 	}
-	nameReused := pod.next != nil && pod.next.born.Before(end)
-	jobEnded := hasEventInBetween(pod.controller, func(s Sign) bool { return s.Role == trace.Ends })
-	scaledToZero := hasEventInBetween(l.owners.Workload(pod.controller), func(s Sign) bool {
-		return s.Role == trace.ScalesDown && s.Set == pod.controller.Name && s.Size == "0"
+	nameReused := pod.successor != nil && pod.successor.createdAt.Before(end)
+	jobEnded := hasEventInBetween(pod.controller, func(event TraceEvent) bool { return event.Role == trace.Ends })
+	scaledToZero := hasEventInBetween(l.owners.Workload(pod.controller), func(event TraceEvent) bool {
+		return event.Role == trace.ScalesDown && event.Set == pod.controller.Name && event.Size == "0"
 	})
-	unnamedDeletions := slices.ContainsFunc(l.combined[pod.controller], func(s Sign) bool { return s.Role == trace.Deletes && s.At.After(seen) })
+	unnamedDeletions := slices.ContainsFunc(l.combinedEvents[pod.controller], func(event TraceEvent) bool { return event.Role == trace.Deletes && event.At.After(seen) })
 	mayComplete := pod.controller.Kind == workload.Job.Kind || pod.controller.Name == ""
 	confidence = report.Likely
 	if mayComplete || unnamedDeletions {

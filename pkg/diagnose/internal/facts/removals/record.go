@@ -19,10 +19,10 @@ type Record struct {
 	UID        types.UID
 	Controller workload.Subject
 	Work       trace.Work
-	// Own is a pod's own trace, if that names the actor or the way of the removal. Announced is the actor's event about a node.
-	Own, Announced *Sign
+	// PodTrace is the pod's own trace, if that names the actor or the method of the removal. Announced is the actor's event about a node.
+	PodTrace, Announced *TraceEvent
 	// Status is the trace in the status of a pod that still exists.
-	Status *Sign
+	Status *TraceEvent
 	// Pool is the NodePool of the node, if that is known.
 	Pool string
 	// EmptiedActor is the actor of EmptiedBy.
@@ -36,39 +36,39 @@ type Record struct {
 	// FromHistory is set if the record is from Prometheus.
 	FromHistory bool
 
-	// born is zero if it is not known.
-	born time.Time
+	// createdAt is zero if it is not known.
+	createdAt time.Time
 	// stopSeen is set if a kubelet reported that it stopped the pod.
 	stopSeen bool
 	// finished is set if the pod had ended with its Job, so that nothing was removed from its workload or its node.
 	finished bool
-	links
+	trigger
 }
 
-// links are the traces of what made the actor act.
-type links struct {
+// trigger holds what made the actor remove the pod.
+type trigger struct {
 	// revision is the change of the template that a rollout applied.
 	revision *revisionChange
 	// rescale is the autoscaler's decision that a scale-in followed.
-	rescale *Sign
+	rescale *TraceEvent
 }
 
-// Row returns the record's row in the table of causes.
-func (r Record) Row() *trace.Cause { return trace.CauseOf(r.Cause, r.Actor, r.Detail) }
+// CauseInfo returns the entry for the record's cause in the table of causes.
+func (r Record) CauseInfo() *trace.Cause { return trace.CauseOf(r.Cause, r.Actor, r.Detail) }
 
 // Routine reports whether the removal is part of the normal life of the pod's workload.
 func (r Record) Routine() bool {
-	return r.Row().Routine || r.wentWithNode()
+	return r.CauseInfo().Routine || r.isDaemonRemovedWithNode()
 }
 
-func (r Record) wentWithNode() bool { return r.Work == trace.Daemon && r.Row().OfNode }
+func (r Record) isDaemonRemovedWithNode() bool { return r.Work == trace.Daemon && r.CauseInfo().OfNode }
 
 // Unexplained reports whether no trace shows an actor or a cause.
 func (r Record) Unexplained() bool { return r.Actor == "" && r.Cause == trace.Unknown }
 
-// Output returns the record as a report has it.
+// Output returns the record in the form that a report uses, with its summary.
 func (r Record) Output() report.Removal {
-	r.Summary = r.Words()
+	r.Summary = r.Describe()
 	return r.Removal
 }
 
@@ -85,18 +85,18 @@ type attribution struct {
 	cause      report.Reason
 	detail     string
 	confidence report.Confidence
-	because    []report.Evidence
-	links
+	evidence   []report.Evidence
+	trigger
 }
 
 // attributionOf returns the actor and cause of a removal that a trace names, with proven confidence and the trace as evidence.
-func attributionOf(s Sign) attribution {
-	return attribution{actor: s.Actor, cause: s.Cause, detail: s.Detail, confidence: report.Proven, because: []report.Evidence{s.evidence()}}
+func attributionOf(event TraceEvent) attribution {
+	return attribution{actor: event.Actor, cause: event.Cause, detail: event.Detail, confidence: report.Proven, evidence: []report.Evidence{event.evidence()}}
 }
 
 // withEvidence returns a copy with more evidence. It does not modify the slice, which other records may share.
 func (a attribution) withEvidence(more ...report.Evidence) attribution {
-	a.because = slices.Concat(a.because, more)
+	a.evidence = slices.Concat(a.evidence, more)
 	return a
 }
 
@@ -114,6 +114,6 @@ func (r *Record) setAttribution(at time.Time, removal attribution) {
 	r.Cause = removal.cause
 	r.Detail = removal.detail
 	r.Confidence = removal.confidence
-	r.Because = removal.because
-	r.links = removal.links
+	r.Because = removal.evidence
+	r.trigger = removal.trigger
 }

@@ -24,41 +24,41 @@ const (
 	EventTTL = time.Hour
 	// sameActionWindow is how far apart the events of two components about one action can be.
 	sameActionWindow = 5 * time.Second
-	// skew is how far a clock or a kubelet status update can lag.
-	skew = 20 * time.Second
-	// drainTime is how long an eviction is retried, and a drain usually takes.
-	drainTime = 10 * time.Minute
+	// maxClockSkew is how far a clock or a kubelet status update can lag.
+	maxClockSkew = 20 * time.Second
+	// typicalDrainTime is how long an eviction is retried, and a drain usually takes.
+	typicalDrainTime = 10 * time.Minute
 )
 
 // Log has the removals that a snapshot shows up to a moment. It does not change after [Read].
 type Log struct {
 	snap *snapshot.Snapshot
-	at   time.Time
+	asOf time.Time
 	// events are by object. Those that name a pod or a workload are also among its events.
 	events map[workload.Subject]timeline
-	// combined are the events that stand for several, and written counts the occurrences of all events of an object.
-	combined map[workload.Subject][]Sign
-	written  map[workload.Subject]int
-	owners   workload.Owners
-	// objects are the workloads that were read, and sets the ReplicaSets of each Deployment or Rollout.
-	objects map[workload.Subject]facts.Workload
-	sets    map[workload.Subject][]facts.Workload
-	present map[workload.Subject]*corev1.Pod
-	byUID   map[types.UID]*corev1.Pod
-	// failures are the moments at which any node became not ready.
-	failures timeline
-	unread   map[string]string
+	// combinedEvents are the events that stand for several similar ones. eventCounts counts all occurrences of an object's events.
+	combinedEvents map[workload.Subject][]TraceEvent
+	eventCounts    map[workload.Subject]int
+	owners         workload.Owners
+	// workloads are the workloads that were read, and replicaSets are the ReplicaSets of each Deployment or Rollout.
+	workloads    map[workload.Subject]facts.Workload
+	replicaSets  map[workload.Subject][]facts.Workload
+	existingPods map[workload.Subject]*corev1.Pod
+	podsByUID    map[types.UID]*corev1.Pod
+	// nodeFailures are the moments at which any node became not ready.
+	nodeFailures timeline
+	unreadByNode map[string]string
 
 	// instances are by the pod's name, and controllers has the pods of each controller.
 	instances   map[workload.Subject][]*podInstance
-	controllers map[workload.Subject]*controller
+	controllers map[workload.Subject]*controllerPods
 	// revisions are by workload, the oldest first.
 	revisions map[workload.Subject][]revision
 
 	claims nodeClaims
 	nodes  map[string]*nodeTimeline
 
-	pods       []Record
+	podRecords []Record
 	byWorkload map[workload.Subject][]Record
 	byNode     map[string][]Record
 }
@@ -72,28 +72,28 @@ func Read(s *snapshot.Snapshot, at time.Time) *Log {
 // buildLog derives the pod and node removals from a snapshot's events and pods up to a time.
 func buildLog(s *snapshot.Snapshot, at time.Time) *Log {
 	l := &Log{
-		snap:        s,
-		at:          at,
-		events:      map[workload.Subject]timeline{},
-		combined:    map[workload.Subject][]Sign{},
-		written:     map[workload.Subject]int{},
-		objects:     map[workload.Subject]facts.Workload{},
-		sets:        map[workload.Subject][]facts.Workload{},
-		present:     map[workload.Subject]*corev1.Pod{},
-		byUID:       map[types.UID]*corev1.Pod{},
-		unread:      map[string]string{},
-		instances:   map[workload.Subject][]*podInstance{},
-		controllers: map[workload.Subject]*controller{},
-		revisions:   map[workload.Subject][]revision{},
-		nodes:       map[string]*nodeTimeline{},
-		byWorkload:  map[workload.Subject][]Record{},
-		byNode:      map[string][]Record{},
+		snap:           s,
+		asOf:           at,
+		events:         map[workload.Subject]timeline{},
+		combinedEvents: map[workload.Subject][]TraceEvent{},
+		eventCounts:    map[workload.Subject]int{},
+		workloads:      map[workload.Subject]facts.Workload{},
+		replicaSets:    map[workload.Subject][]facts.Workload{},
+		existingPods:   map[workload.Subject]*corev1.Pod{},
+		podsByUID:      map[types.UID]*corev1.Pod{},
+		unreadByNode:   map[string]string{},
+		instances:      map[workload.Subject][]*podInstance{},
+		controllers:    map[workload.Subject]*controllerPods{},
+		revisions:      map[workload.Subject][]revision{},
+		nodes:          map[string]*nodeTimeline{},
+		byWorkload:     map[workload.Subject][]Record{},
+		byNode:         map[string][]Record{},
 	}
 	l.indexObjects()
 	l.indexEvents()
 	for _, read := range s.FailedReads() {
 		if read.Node != "" && read.Path == "cluster/events.json" {
-			l.unread[read.Node] = "the events of nodes: " + cmp.Or(read.Detail, string(read.Reason))
+			l.unreadByNode[read.Node] = "the events of nodes: " + cmp.Or(read.Detail, string(read.Reason))
 		}
 	}
 	all := l.readInstances()
@@ -101,12 +101,12 @@ func buildLog(s *snapshot.Snapshot, at time.Time) *Log {
 	l.readRevisions()
 	l.attributePods(all)
 	for _, pod := range all {
-		if pod.record != nil && !isLeftOver(l.at, pod) {
-			l.pods = append(l.pods, *pod.record)
+		if pod.record != nil && !isStaleRemoval(l.asOf, pod) {
+			l.podRecords = append(l.podRecords, *pod.record)
 		}
 	}
-	Sort(l.pods)
-	for _, r := range l.pods {
+	Sort(l.podRecords)
+	for _, r := range l.podRecords {
 		if !r.Running && !r.finished {
 			l.byWorkload[keyOf(r.Workload)] = append(l.byWorkload[keyOf(r.Workload)], r)
 			l.byNode[r.Node] = append(l.byNode[r.Node], r)
@@ -115,9 +115,9 @@ func buildLog(s *snapshot.Snapshot, at time.Time) *Log {
 	return l
 }
 
-// isLeftOver reports whether only the status of a pod shows its removal, which was before the time that events cover. Failed pods can
-// stay for weeks.
-func isLeftOver(now time.Time, pod *podInstance) bool {
+// isStaleRemoval reports whether only a pod's status shows its removal, and the removal is older than the events that the API server keeps.
+// Failed pods can remain for weeks.
+func isStaleRemoval(now time.Time, pod *podInstance) bool {
 	return len(pod.events) == 0 && now.Sub(pod.record.At.Time) > EventTTL
 }
 
@@ -125,26 +125,26 @@ func isLeftOver(now time.Time, pod *podInstance) bool {
 func (l *Log) indexObjects() {
 	for _, kind := range append(workload.Kinds(), workload.CronJob) {
 		for w := range facts.WorkloadsOfKind(l.snap, kind) {
-			l.objects[workload.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}] = w
+			l.workloads[workload.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}] = w
 			l.owners.AddObject(w.Kind, w.Meta)
 			if by := metav1.GetControllerOfNoCopy(w.Meta); by != nil && w.Kind == workload.ReplicaSet.Kind {
 				owner := workload.Subject{Kind: by.Kind, Namespace: w.Namespace, Name: by.Name}
-				l.sets[owner] = append(l.sets[owner], w)
+				l.replicaSets[owner] = append(l.replicaSets[owner], w)
 			}
 		}
 	}
 	for _, w := range scaledJobs(l.snap) {
 		subject := workload.Subject{Kind: w.Kind, Namespace: w.Namespace, Name: w.Name}
-		l.objects[subject] = w
+		l.workloads[subject] = w
 		l.owners.Add(subject)
 	}
 	pods, _ := l.snap.Pods()
 	for i := range pods {
 		pod := &pods[i]
 		l.owners.AddPod(&pod.ObjectMeta)
-		if !OnlyEventsShow(pod) {
-			l.present[podKey(pod)] = pod
-			l.byUID[pod.UID] = pod
+		if !IsKnownOnlyFromEvents(pod) {
+			l.existingPods[podKey(pod)] = pod
+			l.podsByUID[pod.UID] = pod
 		}
 	}
 }
@@ -157,59 +157,59 @@ func (l *Log) indexEvents() {
 		if !ok || events[i].InvolvedObject.Name == "" {
 			continue
 		}
-		first := Sign{s, facts.FirstSeen(events[i]).Truncate(time.Second)}
-		last := Sign{s, facts.LastSeen(events[i]).Truncate(time.Second)}
-		if first.At.After(l.at) {
+		first := TraceEvent{s, facts.FirstSeen(events[i]).Truncate(time.Second)}
+		last := TraceEvent{s, facts.LastSeen(events[i]).Truncate(time.Second)}
+		if first.At.After(l.asOf) {
 			continue
 		}
 		object := involvedObject(first)
-		l.written[object] += max(1, int(events[i].Count))
+		l.eventCounts[object] += max(1, int(events[i].Count))
 		if last.isCombined() {
-			l.combined[object] = append(l.combined[object], last)
+			l.combinedEvents[object] = append(l.combinedEvents[object], last)
 		}
 		// A repeated event records only its first and last time, and a combined one has the message of the last.
 		if !last.isCombined() && !first.At.Equal(last.At) {
 			l.indexEvent(first)
 		}
-		if !last.At.After(l.at) {
+		if !last.At.After(l.asOf) {
 			l.indexEvent(last)
 		}
 	}
-	byTime := func(left, right Sign) int {
+	byTime := func(left, right TraceEvent) int {
 		return cmp.Or(left.At.Compare(right.At), cmp.Compare(left.Event.Name, right.Event.Name), cmp.Compare(left.Event.Reason, right.Event.Reason))
 	}
 	for _, all := range l.events {
 		slices.SortStableFunc(all, byTime)
 	}
-	for _, all := range l.combined {
+	for _, all := range l.combinedEvents {
 		slices.SortStableFunc(all, byTime)
 	}
-	slices.SortStableFunc(l.failures, byTime)
+	slices.SortStableFunc(l.nodeFailures, byTime)
 }
 
 // indexEvent stores an event under its involved object, and also under the pod or workload that its message names.
-func (l *Log) indexEvent(s Sign) {
-	object := involvedObject(s)
-	l.events[object] = append(l.events[object], s)
-	if s.OfWorkload() {
+func (l *Log) indexEvent(event TraceEvent) {
+	object := involvedObject(event)
+	l.events[object] = append(l.events[object], event)
+	if event.OfWorkload() {
 		l.owners.Add(object)
 	}
-	if object.Kind == "Node" && s.Role == trace.Fails {
-		l.failures = append(l.failures, s)
+	if object.Kind == "Node" && event.Role == trace.Fails {
+		l.nodeFailures = append(l.nodeFailures, event)
 	}
-	if kind, name := s.Names(); name != "" {
+	if kind, name := event.ReferencedObject(); name != "" {
 		named := workload.Subject{Kind: kind, Namespace: object.Namespace, Name: name}
-		l.events[named] = append(l.events[named], s)
+		l.events[named] = append(l.events[named], event)
 	}
 }
 
 // involvedObject returns the object of an event, without the namespace that some actors give a Node or NodeClaim.
-func involvedObject(s Sign) workload.Subject {
-	of := s.Event.InvolvedObject
-	if of.Kind == "Node" || of.Kind == "NodeClaim" {
-		of.Namespace = ""
+func involvedObject(event TraceEvent) workload.Subject {
+	ref := event.Event.InvolvedObject
+	if ref.Kind == "Node" || ref.Kind == "NodeClaim" {
+		ref.Namespace = ""
 	}
-	return workload.Subject{Kind: of.Kind, Namespace: of.Namespace, Name: of.Name}
+	return workload.Subject{Kind: ref.Kind, Namespace: ref.Namespace, Name: ref.Name}
 }
 
 func subjectOf(subject workload.Subject) report.Subject {
@@ -224,7 +224,7 @@ func podKey(pod *corev1.Pod) workload.Subject {
 	return workload.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}
 }
 
-// sortedKeys makes the order of the joins the same in every run.
+// sortedKeys returns the keys sorted by namespace, name and kind, so that results do not depend on map iteration order.
 func sortedKeys[V any](all map[workload.Subject]V) []workload.Subject {
 	return slices.SortedFunc(maps.Keys(all), func(left, right workload.Subject) int {
 		return cmp.Or(cmp.Compare(left.Namespace, right.Namespace), cmp.Compare(left.Name, right.Name), cmp.Compare(left.Kind, right.Kind))
@@ -232,7 +232,7 @@ func sortedKeys[V any](all map[workload.Subject]V) []workload.Subject {
 }
 
 // PodRemovals returns the removal records of all pods, oldest first. Callers must not modify the result of any method of Log.
-func (l *Log) PodRemovals() []Record { return l.pods }
+func (l *Log) PodRemovals() []Record { return l.podRecords }
 
 // PodRemovalsOfWorkload returns the removal records of a workload's pods, oldest first, except for pods that still run or had finished.
 func (l *Log) PodRemovalsOfWorkload(subject report.Subject) []Record {
@@ -244,7 +244,7 @@ func (l *Log) PodRemovalsOnNode(name string) []Record { return l.byNode[name] }
 
 // LastPodRemoval returns the latest removal record of the named pod, and whether there is one. An empty namespace matches any.
 func (l *Log) LastPodRemoval(namespace, name string) (Record, bool) {
-	for _, r := range slices.Backward(l.pods) {
+	for _, r := range slices.Backward(l.podRecords) {
 		if r.Subject.Name == name && cmp.Or(namespace, r.Subject.Namespace) == r.Subject.Namespace {
 			return r, true
 		}
@@ -252,16 +252,16 @@ func (l *Log) LastPodRemoval(namespace, name string) (Record, bool) {
 	return Record{}, false
 }
 
-// OfPod returns the record of a pod that exists, if its status or its events show that it is being removed or was.
+// OfPod returns the removal record of an existing pod, if its status or events show that it was removed or is being removed.
 func OfPod(pod *facts.Pod) (Record, bool) {
 	status, inStatus := trace.OfStatus(pod.Object)
-	stopped := pod.Object.DeletionTimestamp != nil || pod.Ended() || OnlyEventsShow(pod.Object)
+	stopped := pod.Object.DeletionTimestamp != nil || pod.Ended() || IsKnownOnlyFromEvents(pod.Object)
 	if !stopped || pod.Snap == nil {
 		return Record{}, false
 	}
 	l := Read(pod.Snap, pod.At)
 	for _, instance := range slices.Backward(l.instances[podKey(pod.Object)]) {
-		isPod := instance.uid == pod.Object.UID || OnlyEventsShow(pod.Object)
+		isPod := instance.uid == pod.Object.UID || IsKnownOnlyFromEvents(pod.Object)
 		if isPod && instance.record != nil && !pod.WithoutEvents {
 			return *instance.record, true
 		}
@@ -270,8 +270,8 @@ func OfPod(pod *facts.Pod) (Record, bool) {
 		return Record{}, false
 	}
 	instance := &podInstance{name: podKey(pod.Object), uid: pod.Object.UID, object: pod.Object, node: pod.Object.Spec.NodeName, controller: controllerOfObject(pod.Object)}
-	instance.status = &Sign{status, facts.LastSeen(*status.Event)}
-	l.attributeFromTrace(instance, *instance.status)
+	instance.statusTrace = &TraceEvent{status, facts.LastSeen(*status.Event)}
+	l.attributeFromTrace(instance, *instance.statusTrace)
 	return *instance.record, true
 }
 
@@ -285,18 +285,18 @@ func (l *Log) WorkloadOf(pod *corev1.Pod) report.Subject {
 
 // WorkloadObject returns the workload that a subject names, or nil if the snapshot does not have it.
 func (l *Log) WorkloadObject(subject report.Subject) *facts.Workload {
-	if owner, ok := l.objects[keyOf(subject)]; ok {
+	if owner, ok := l.workloads[keyOf(subject)]; ok {
 		return &owner
 	}
 	return nil
 }
 
 // ActivePods returns the pods of a controller that have not terminated and are not being deleted, the oldest first.
-func (l *Log) ActivePods(of workload.Subject) (pods []*corev1.Pod) {
-	if l.controllers[of] == nil {
+func (l *Log) ActivePods(owner workload.Subject) (pods []*corev1.Pod) {
+	if l.controllers[owner] == nil {
 		return nil
 	}
-	for _, pod := range l.controllers[of].byBirth {
+	for _, pod := range l.controllers[owner].byCreation {
 		if pod.isRunning() {
 			pods = append(pods, pod.object)
 		}

@@ -17,7 +17,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// revision is a moment at which a template became the workload's current one. A rollout needs one.
+// revision is a moment at which a template became the workload's current one. A removal counts as a rollout only if there is such a moment.
 type revision struct {
 	at time.Time
 	// name is that of the ReplicaSet or ControllerRevision. It is "" if only the time is known.
@@ -26,18 +26,18 @@ type revision struct {
 	number   int64
 	template *corev1.PodTemplateSpec
 	evidence report.Evidence
-	// byBirth is set if only a new pod shows it, which comes a little later.
-	byBirth bool
+	// fromPodCreation is set if only the creation of a new pod shows the revision, so that its time is a little late.
+	fromPodCreation bool
 }
 
-// revisionChange is the revision that a rollout applied, and the template of the pods that it replaced. old may be nil.
+// revisionChange is the revision that a rollout applied, with the template of the pods that it replaced. oldTemplate may be nil.
 type revisionChange struct {
 	revision
-	old *corev1.PodTemplateSpec
+	oldTemplate *corev1.PodTemplateSpec
 }
 
-// explain makes the rollout the cause of a controller's deletion.
-func (c *revisionChange) explain(removal attribution) attribution {
+// attributeToRollout returns the removal with this rollout as its cause.
+func (c *revisionChange) attributeToRollout(removal attribution) attribution {
 	removal.cause = trace.Rollout
 	removal.revision = c
 	if c.number > 0 {
@@ -80,7 +80,7 @@ func revisionOf(set facts.Workload) int64 {
 	return number
 }
 
-// isReused reports whether a rollback has made a ReplicaSet the current one again, at a time that it does not record.
+// isReused reports whether a rollback made an old ReplicaSet the current one again. Its creation time then does not show when it took over.
 func isReused(siblings []facts.Workload, set facts.Workload) bool {
 	return set.Meta.Annotations["deployment.kubernetes.io/revision-history"] != "" || slices.ContainsFunc(siblings, func(other facts.Workload) bool {
 		return other.Meta.CreationTimestamp.After(set.Meta.CreationTimestamp.Time) && revisionOf(other) < revisionOf(set)
@@ -89,69 +89,69 @@ func isReused(siblings []facts.Workload, set facts.Workload) bool {
 
 // isNewestSet reports whether a ReplicaSet was read, and has the highest revision of its owner.
 func (l *Log) isNewestSet(name workload.Subject) bool {
-	set, wasRead := l.objects[name]
+	set, wasRead := l.workloads[name]
 	owner := l.owners.Workload(name)
 	isNewer := func(other facts.Workload) bool { return revisionOf(other) > revisionOf(set) }
-	return wasRead && revisionOf(set) > 0 && !isNewer(l.objects[owner]) && !slices.ContainsFunc(l.sets[owner], isNewer)
+	return wasRead && revisionOf(set) > 0 && !isNewer(l.workloads[owner]) && !slices.ContainsFunc(l.replicaSets[owner], isNewer)
 }
 
-// replicaSetRevisions returns when each ReplicaSet of an owner took over: at its creation, or, if it was not read or was used again,
-// when it grew. controllers are the ReplicaSets that had pods.
+// replicaSetRevisions returns when each of an owner's ReplicaSets became the current one. That is its creation time or, if it was not read
+// or was reused by a rollback, the time at which it grew. controllers are the ReplicaSets that had pods.
 func (l *Log) replicaSetRevisions(owner workload.Subject, controllers []workload.Subject) (all []revision) {
-	creationTells := map[string]bool{}
-	add := func(name string, at time.Time, evidence report.Evidence, byBirth bool) {
-		set := l.objects[workload.Subject{Kind: workload.ReplicaSet.Kind, Namespace: owner.Namespace, Name: name}]
-		all = append(all, revision{at: at, name: name, number: revisionOf(set), template: set.Template, evidence: evidence, byBirth: byBirth})
+	startedAtCreation := map[string]bool{}
+	add := func(name string, at time.Time, evidence report.Evidence, fromPodCreation bool) {
+		set := l.workloads[workload.Subject{Kind: workload.ReplicaSet.Kind, Namespace: owner.Namespace, Name: name}]
+		all = append(all, revision{at: at, name: name, number: revisionOf(set), template: set.Template, evidence: evidence, fromPodCreation: fromPodCreation})
 	}
-	for _, set := range l.sets[owner] {
-		creationTells[set.Name] = !isReused(l.sets[owner], set)
+	for _, set := range l.replicaSets[owner] {
+		startedAtCreation[set.Name] = !isReused(l.replicaSets[owner], set)
 		created := set.Meta.CreationTimestamp
-		add(set.Name, created.Time, report.Evidence{Source: sourceOf(set), Field: "revision", Value: strconv.FormatInt(revisionOf(set), 10), Means: "a newer ReplicaSet existed by then", At: created}, false)
+		add(set.Name, created.Time, report.Evidence{Source: evidenceSource(set), Field: "revision", Value: strconv.FormatInt(revisionOf(set), 10), Means: "a newer ReplicaSet existed by then", At: created}, false)
 	}
-	for _, s := range l.events[owner] {
+	for _, event := range l.events[owner] {
 		// A scale-up during a rollout also adds pods to the old ReplicaSet.
-		if s.Role == trace.ScalesUp && (!creationTells[s.Set] || s.From == "0") {
-			add(s.Set, s.At, s.evidence(), false)
+		if event.Role == trace.ScalesUp && (!startedAtCreation[event.Set] || event.From == "0") {
+			add(event.Set, event.At, event.evidence(), false)
 		}
 	}
 	for _, name := range controllers {
-		if name == owner || name.Kind != workload.ReplicaSet.Kind || creationTells[name.Name] {
+		if name == owner || name.Kind != workload.ReplicaSet.Kind || startedAtCreation[name.Name] {
 			continue
 		}
 		c := l.controllers[name]
-		for _, pod := range c.bornBetween(l.at.Add(-EventTTL), forever) {
-			if isReplacement := len(c.stoppedBetween(pod.born.Add(-sameActionWindow), pod.born.Add(sameActionWindow))) > 0; !isReplacement {
-				add(name.Name, pod.born, report.Evidence{Source: "api:pods/" + pod.name.Namespace + "/" + pod.name.Name, Field: "metadata.ownerReferences", Value: name.Name,
-					Means: "another ReplicaSet had begun to create pods", At: metav1.NewTime(pod.born)}, true)
+		for _, pod := range c.createdBetween(l.asOf.Add(-EventTTL), forever) {
+			if isReplacement := len(c.stoppedBetween(pod.createdAt.Add(-sameActionWindow), pod.createdAt.Add(sameActionWindow))) > 0; !isReplacement {
+				add(name.Name, pod.createdAt, report.Evidence{Source: "api:pods/" + pod.name.Namespace + "/" + pod.name.Name, Field: "metadata.ownerReferences", Value: name.Name,
+					Means: "another ReplicaSet had begun to create pods", At: metav1.NewTime(pod.createdAt)}, true)
 			}
 		}
 	}
 	return all
 }
 
-// supersededBy returns the revision that had taken over from a pod's ReplicaSet at a time, or nil.
+// supersededBy returns the revision that had replaced the pod's ReplicaSet by the given time, or nil.
 func (l *Log) supersededBy(pod *podInstance, at time.Time) *revisionChange {
 	owner := l.owners.Workload(pod.controller)
-	own, wasRead := l.objects[pod.controller]
+	replicaSet, wasRead := l.workloads[pod.controller]
 	between := func(from, until time.Time) []revision {
-		return within(l.revisions[owner], func(r revision) time.Time { return r.at }, from, until)
+		return inTimeRange(l.revisions[owner], func(r revision) time.Time { return r.at }, from, until)
 	}
 	// Without a surge, the old pods are deleted slightly before the new ReplicaSet grows.
 	until := at.Add(time.Second)
 	if earlier := between(distantPast, until); len(earlier) > 0 {
 		current := earlier[len(earlier)-1]
 		// A ReplicaSet that was not read may be newer than all that were.
-		isNewer := wasRead || (current.at.After(pod.born) && l.at.Sub(current.at) <= EventTTL)
+		isNewer := wasRead || (current.at.After(pod.createdAt) && l.asOf.Sub(current.at) <= EventTTL)
 		if current.name != pod.controller.Name && isNewer {
-			return &revisionChange{current, own.Template}
+			return &revisionChange{current, replicaSet.Template}
 		}
 	}
-	for _, next := range between(until, at.Add(timeToStop(l.objects[owner]))) {
+	for _, next := range between(until, at.Add(maxTerminationTime(l.workloads[owner]))) {
 		if next.name == pod.controller.Name {
 			break
 		}
-		if (next.byBirth && next.at.Sub(at) <= sameActionWindow) || l.wasRecreating(pod, at, next.at) {
-			return &revisionChange{next, own.Template}
+		if (next.fromPodCreation && next.at.Sub(at) <= sameActionWindow) || l.wasRecreating(pod, at, next.at) {
+			return &revisionChange{next, replicaSet.Template}
 		}
 	}
 	return nil
@@ -160,7 +160,7 @@ func (l *Log) supersededBy(pod *podInstance, at time.Time) *revisionChange {
 // wasRecreating reports whether a pod's Deployment has the strategy Recreate, and removed all pods of its ReplicaSet with this one.
 // next is when the next revision began.
 func (l *Log) wasRecreating(pod *podInstance, at, next time.Time) bool {
-	deployment := l.objects[l.owners.Workload(pod.controller)].Deployment
+	deployment := l.workloads[l.owners.Workload(pod.controller)].Deployment
 	if deployment == nil || deployment.Spec.Strategy.Type != appsv1.RecreateDeploymentStrategyType {
 		return false
 	}
@@ -173,7 +173,7 @@ func (l *Log) wasRecreating(pod *podInstance, at, next time.Time) bool {
 // controllerRevisions returns when the template of a StatefulSet or DaemonSet changed: by its ControllerRevisions, or else by the
 // traces of a restart.
 func (l *Log) controllerRevisions(owner workload.Subject) (all []revision) {
-	object, wasRead := l.objects[owner]
+	object, wasRead := l.workloads[owner]
 	if wasRead {
 		for _, r := range object.Revisions(l.snap) {
 			all = append(all, revision{at: r.Created, name: r.Name, number: r.Number, template: r.Template, evidence: report.Evidence{
@@ -184,22 +184,22 @@ func (l *Log) controllerRevisions(owner workload.Subject) (all []revision) {
 	if len(all) > 0 {
 		return all
 	}
-	for _, s := range l.events[owner] {
-		if s.Role == trace.Revises {
-			all = append(all, revision{at: s.At, evidence: s.evidence()})
+	for _, event := range l.events[owner] {
+		if event.Role == trace.Revises {
+			all = append(all, revision{at: event.At, evidence: event.evidence()})
 		}
 	}
 	if wasRead {
 		const restartedAt = "kubectl.kubernetes.io/restartedAt"
 		if at, err := time.Parse(time.RFC3339, object.Template.Annotations[restartedAt]); err == nil {
-			all = append(all, revision{at: at, evidence: report.Evidence{Source: sourceOf(object), Field: restartedAt, Value: at.UTC().Format(time.RFC3339), At: metav1.NewTime(at)}})
+			all = append(all, revision{at: at, evidence: report.Evidence{Source: evidenceSource(object), Field: restartedAt, Value: at.UTC().Format(time.RFC3339), At: metav1.NewTime(at)}})
 		}
 	}
 	return all
 }
 
-// knowsAllRevisions reports whether the ControllerRevisions of a workload were read, and each was created when it took over. A rollback
-// only renumbers an old one.
+// knowsAllRevisions reports whether the revisions have consecutive numbers in the order of their creation. Otherwise some were not read, or
+// a rollback renumbered an old ControllerRevision, whose creation time is then misleading.
 func knowsAllRevisions(all []revision) bool {
 	for i, r := range all {
 		if r.number == 0 || (i > 0 && r.number != all[i-1].number+1) {
@@ -209,29 +209,29 @@ func knowsAllRevisions(all []revision) bool {
 	return len(all) > 0
 }
 
-// outdatedBy returns the change of the template of a StatefulSet or DaemonSet between a pod's creation and a time, or nil. It is also nil
-// if the update strategy leaves the pod alone.
+// outdatedBy returns the template change that a StatefulSet or DaemonSet had between the pod's creation and the given time. It returns nil
+// if there was none, or if the update strategy does not replace the pod.
 func (l *Log) outdatedBy(pod *podInstance, at time.Time) *revisionChange {
-	if !rollsOutTo(l.objects[pod.controller], pod) {
+	if !rollsOutTo(l.workloads[pod.controller], pod) {
 		return nil
 	}
-	born := pod.born
-	if born.IsZero() { // The pod is older than the events that are kept.
-		born = l.at.Add(-EventTTL)
+	created := pod.createdAt
+	if created.IsZero() { // The pod is older than the events that are kept.
+		created = l.asOf.Add(-EventTTL)
 	}
-	all := l.revisions[pod.controller]
-	later := slices.IndexFunc(all, func(r revision) bool { return r.at.After(born) && r.number != 1 })
-	if later < 0 || all[later].at.After(at.Add(time.Second)) {
+	revisions := l.revisions[pod.controller]
+	firstLater := slices.IndexFunc(revisions, func(r revision) bool { return r.at.After(created) && r.number != 1 })
+	if firstLater < 0 || revisions[firstLater].at.After(at.Add(time.Second)) {
 		return nil
 	}
 	change := &revisionChange{}
-	for _, r := range all[later:] {
+	for _, r := range revisions[firstLater:] {
 		if !r.at.After(at.Add(time.Second)) {
 			change.revision = r
 		}
 	}
-	if later > 0 {
-		change.old = all[later-1].template
+	if firstLater > 0 {
+		change.oldTemplate = revisions[firstLater-1].template
 	}
 	return change
 }
@@ -246,17 +246,17 @@ func rollsOutTo(object facts.Workload, pod *podInstance) bool {
 	}
 	strategy := object.StatefulSet.Spec.UpdateStrategy
 	ordinal, _ := ordinalOf(pod.name.Name)
-	held := strategy.RollingUpdate != nil && ordinal < int(ptr.Deref(strategy.RollingUpdate.Partition, 0))
-	return strategy.Type != appsv1.OnDeleteStatefulSetStrategyType && !held
+	belowPartition := strategy.RollingUpdate != nil && ordinal < int(ptr.Deref(strategy.RollingUpdate.Partition, 0))
+	return strategy.Type != appsv1.OnDeleteStatefulSetStrategyType && !belowPartition
 }
 
-// IsUntracedReplacement reports whether a pod is younger than its workload's revision, and no event shows its creation. It may then
-// have replaced a pod whose events have expired.
+// IsUntracedReplacement reports whether a pod was created well after its controller, and no event shows its creation. It may then have
+// replaced a pod whose events have expired.
 func (l *Log) IsUntracedReplacement(pod *corev1.Pod) bool {
 	const initialRolloutTime = 30 * time.Second
 	controller := controllerOfObject(pod)
-	object, wasRead := l.objects[controller]
-	if !wasRead || workOf(podKey(pod), controller, true) != trace.Service || len(l.events[podKey(pod)]) > 0 {
+	object, wasRead := l.workloads[controller]
+	if !wasRead || workTypeOf(podKey(pod), controller, true) != trace.Service || len(l.events[podKey(pod)]) > 0 {
 		return false
 	}
 	created := object.Meta.CreationTimestamp

@@ -16,9 +16,10 @@ import (
 // A StatefulSet deletes a pod for one of three reasons, with the same event: the pod is beyond its replicas, is of an old revision, or
 // has terminated.
 
-// attributeStatefulSetDeletion records why a StatefulSet deleted a pod. It leaves a terminated pod to the traces of its node.
+// attributeStatefulSetDeletion records why a StatefulSet deleted a pod. It records nothing for a pod that had already terminated with its
+// node, because the node's events explain that removal.
 func (l *Log) attributeStatefulSetDeletion(pod *podInstance, at time.Time, removal attribution) {
-	if scaleIn, ok := l.explainByReplicas(pod, at, removal); ok {
+	if scaleIn, ok := l.explainStatefulSetScaleIn(pod, at, removal); ok {
 		l.setRecord(pod, at, scaleIn)
 		return
 	}
@@ -27,17 +28,17 @@ func (l *Log) attributeStatefulSetDeletion(pod *podInstance, at time.Time, remov
 		l.attributeFromTrace(pod, rejected)
 		return
 	}
-	if endedWithNode(pod, l.nodes[pod.node], at) {
+	if terminatedWithNode(pod, l.nodes[pod.node], at) {
 		return
 	}
 	const clockError = time.Second
-	wasRunning := pod.stop != nil && !pod.stop.At.Before(at.Add(-clockError))
+	wasRunning := pod.stopEvent != nil && !pod.stopEvent.At.Before(at.Add(-clockError))
 	// The pod of a deleted node is stopped, deleted and recreated at one moment.
-	mayBeCleanup := pod.next != nil && (pod.next.born.Sub(at) <= sameActionWindow || l.unread[pod.node] != "")
+	mayBeCleanup := pod.successor != nil && (pod.successor.createdAt.Sub(at) <= sameActionWindow || l.unreadByNode[pod.node] != "")
 	change := l.outdatedBy(pod, at)
 	switch {
 	case change != nil && l.isRecreatedAtOnce(pod, at):
-		removal = change.explain(removal.capConfidence(report.Likely))
+		removal = change.attributeToRollout(removal.capConfidence(report.Likely))
 	case wasRunning && l.isRollingUpdate(pod, at):
 		removal = removal.capConfidence(report.Likely)
 		removal.cause = trace.Rollout
@@ -48,50 +49,51 @@ func (l *Log) attributeStatefulSetDeletion(pod *podInstance, at time.Time, remov
 	l.setRecord(pod, at, removal)
 }
 
-// endedWithNode reports whether the shutdown or deletion of a pod's node had terminated it by a time. The node may be nil.
-func endedWithNode(pod *podInstance, node *nodeTimeline, at time.Time) bool {
-	e, ok := node.episodeAt(at)
+// terminatedWithNode reports whether a shutdown or deletion of the pod's node had terminated the pod by the given time. node may be nil.
+func terminatedWithNode(pod *podInstance, node *nodeTimeline, at time.Time) bool {
+	period, ok := node.periodAt(at)
 	if !ok {
 		return false
 	}
-	wasDeleted := !node.gone.IsZero() && at.After(node.gone)
-	return wasDeleted || (e.cause == trace.Shutdown && pod.stop != nil)
+	wasDeleted := !node.deletedAt.IsZero() && at.After(node.deletedAt)
+	return wasDeleted || (period.cause == trace.Shutdown && pod.stopEvent != nil)
 }
 
-// explainStatefulSetStop explains a stopped pod whose deletion may have left no event: it was dropped, or counted in that of an earlier
-// pod with the same name.
+// explainStatefulSetStop attributes a stopped StatefulSet pod without a deletion event to a scale-in or a rollout. The event may have been
+// dropped, or merged into that of an earlier pod with the same name.
 func (l *Log) explainStatefulSetStop(pod *podInstance, removal attribution) (attribution, bool) {
-	at := pod.stop.At
-	if _, duringEpisode := l.nodes[pod.node].episodeAt(at); duringEpisode {
+	at := pod.stopEvent.At
+	if _, explainedByNode := l.nodes[pod.node].periodAt(at); explainedByNode {
 		return removal, false
 	}
-	if scaleIn, ok := l.explainByReplicas(pod, at, removal); ok {
+	if scaleIn, ok := l.explainStatefulSetScaleIn(pod, at, removal); ok {
 		return scaleIn, true
 	}
-	repeated := slices.ContainsFunc(l.events[pod.name].between(at, forever), func(s Sign) bool { return s.Role == trace.Deletes && s.Event.Count > 2 })
+	repeated := slices.ContainsFunc(l.events[pod.name].between(at, forever), func(event TraceEvent) bool { return event.Role == trace.Deletes && event.Event.Count > 2 })
 	if change := l.outdatedBy(pod, at); change != nil && (repeated || l.mayHaveDroppedEvents(pod.controller)) && l.isRecreatedAtOnce(pod, at) {
-		return change.explain(removal), true
+		return change.attributeToRollout(removal), true
 	}
 	return removal, false
 }
 
-// explainByReplicas explains a pod that was beyond the replicas that an autoscaler had set, or is beyond the present ones.
-func (l *Log) explainByReplicas(pod *podInstance, at time.Time, removal attribution) (attribution, bool) {
+// explainStatefulSetScaleIn attributes a removal to a scale-in if the pod's ordinal is beyond the replica count that an autoscaler had set,
+// or beyond the current count.
+func (l *Log) explainStatefulSetScaleIn(pod *podInstance, at time.Time, removal attribution) (attribution, bool) {
 	ordinal, ok := ordinalOf(pod.name.Name)
 	if !ok {
 		return removal, false
 	}
-	set := l.objects[pod.controller].StatefulSet
+	set := l.workloads[pod.controller].StatefulSet
 	if set != nil && set.Spec.Ordinals != nil {
 		ordinal -= int(set.Spec.Ordinals.Start)
 	}
 	// The pods stop one after another, so the autoscaler's event can be minutes earlier.
-	if rescale, confidence, ok := l.lastRescale(pod.controller, at.Add(-drainTime), at.Add(time.Second)); ok && rescale.At.After(pod.born) {
+	if rescale, confidence, ok := l.lastRescale(pod.controller, at.Add(-typicalDrainTime), at.Add(time.Second)); ok && rescale.At.After(pod.createdAt) {
 		if size, err := strconv.Atoi(rescale.Size); err == nil && ordinal >= size {
-			return removal.byRescale(rescale).capConfidence(confidence), true
+			return removal.withRescale(rescale).capConfidence(confidence), true
 		}
 	}
-	if set == nil || pod.next != nil || ordinal < int(ptr.Deref(set.Spec.Replicas, 1)) {
+	if set == nil || pod.successor != nil || ordinal < int(ptr.Deref(set.Spec.Replicas, 1)) {
 		return removal, false
 	}
 	removal.cause = trace.ScaledIn
@@ -104,42 +106,43 @@ func ordinalOf(pod string) (int, bool) {
 	return ordinal, err == nil
 }
 
-// isRecreatedAtOnce is also true while the replacement is still to come.
+// isRecreatedAtOnce reports whether the pod's replacement was created as soon as the pod could have terminated. It is also true if there is
+// no replacement yet.
 func (l *Log) isRecreatedAtOnce(pod *podInstance, at time.Time) bool {
-	return pod.next == nil || pod.next.born.Sub(at) <= timeToStop(l.objects[pod.controller])
+	return pod.successor == nil || pod.successor.createdAt.Sub(at) <= maxTerminationTime(l.workloads[pod.controller])
 }
 
-// isRollingUpdate reports whether a StatefulSet deleted a running pod while the next higher one stayed, which no scale-in does, or did
-// that with the next lower pod as soon as this one was replaced.
+// isRollingUpdate reports whether a StatefulSet deleted the pod in a rolling update. That is the case if the pod with the next higher
+// ordinal kept running, which rules out a scale-in, or if the next lower pod was deleted soon after this one was replaced.
 func (l *Log) isRollingUpdate(pod *podInstance, at time.Time) bool {
-	if set := l.objects[pod.controller].StatefulSet; set != nil && set.Generation == 1 {
+	if set := l.workloads[pod.controller].StatefulSet; set != nil && set.Generation == 1 {
 		return false
 	}
-	if slices.ContainsFunc(l.neighbors(pod, 1), func(higher *podInstance) bool { return higher.outlives(at) }) {
+	if slices.ContainsFunc(l.neighbors(pod, 1), func(higher *podInstance) bool { return higher.ranWellPast(at) }) {
 		return true
 	}
-	if pod.next == nil || !l.isRecreatedAtOnce(pod, at) {
+	if pod.successor == nil || !l.isRecreatedAtOnce(pod, at) {
 		return false
 	}
 	return slices.ContainsFunc(l.neighbors(pod, -1), func(lower *podInstance) bool {
-		deleted, ok := lower.events.first(trace.Deletes, pod.next.born, pod.next.born.Add(drainTime))
-		return ok && pod.next.outlives(deleted.At)
+		deleted, ok := lower.events.first(trace.Deletes, pod.successor.createdAt, pod.successor.createdAt.Add(typicalDrainTime))
+		return ok && pod.successor.ranWellPast(deleted.At)
 	})
 }
 
-// neighbors returns the pods whose ordinal differs by offset.
+// neighbors returns the instances of the StatefulSet pod whose ordinal is this pod's ordinal plus offset.
 func (l *Log) neighbors(pod *podInstance, offset int) []*podInstance {
 	ordinal, _ := ordinalOf(pod.name.Name)
 	return l.instances[workload.Subject{Kind: "Pod", Namespace: pod.name.Namespace, Name: pod.controller.Name + "-" + strconv.Itoa(ordinal+offset)}]
 }
 
-// outlives reports whether a pod existed at a time, and ran on well after it.
-func (p *podInstance) outlives(at time.Time) bool {
-	if p.born.After(at) {
+// ranWellPast reports whether the pod existed at the given time and kept running for some time afterwards.
+func (p *podInstance) ranWellPast(at time.Time) bool {
+	if p.createdAt.After(at) {
 		return false
 	}
-	if p.stop != nil {
-		return p.stop.At.Sub(at) > skew
+	if p.stopEvent != nil {
+		return p.stopEvent.At.Sub(at) > maxClockSkew
 	}
 	return p.isRunning()
 }

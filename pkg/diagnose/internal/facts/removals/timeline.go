@@ -13,62 +13,62 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Sign is one occurrence of a trace, classified by its role in the removal of a pod or node.
-type Sign struct {
+// TraceEvent is one occurrence of an event or pod status, classified by its role in the removal of a pod or node.
+type TraceEvent struct {
 	trace.Sign
 	At time.Time
 }
 
-func (s Sign) evidence() report.Evidence {
-	object := s.Event.InvolvedObject
-	e := facts.EventEvidence(*s.Event, object.Kind+" "+object.Name)
-	if s.Field != "" {
-		e = report.Evidence{Source: "api:pods/" + object.Namespace + "/" + object.Name, Field: s.Field, Value: check.Clip(s.Event.Reason), Means: check.Clip(s.Event.Message)}
+func (t TraceEvent) evidence() report.Evidence {
+	object := t.Event.InvolvedObject
+	e := facts.EventEvidence(*t.Event, object.Kind+" "+object.Name)
+	if t.Field != "" {
+		e = report.Evidence{Source: "api:pods/" + object.Namespace + "/" + object.Name, Field: t.Field, Value: check.Clip(t.Event.Reason), Means: check.Clip(t.Event.Message)}
 	}
-	e.At = metav1.NewTime(s.At)
+	e.At = metav1.NewTime(t.At)
 	return e
 }
 
 // isCombined reports whether client-go has merged similar events into this one. Its message is then only that of the last.
-func (s Sign) isCombined() bool {
-	return fragment.Unseen(&s.Event.ObjectMeta, fragment.EarlierMessages)
+func (e TraceEvent) isCombined() bool {
+	return fragment.Unseen(&e.Event.ObjectMeta, fragment.EarlierMessages)
 }
 
-// isLastOccurrence is false for the first time of an event that was repeated.
-func (s Sign) isLastOccurrence() bool {
-	return !s.At.Before(facts.LastSeen(*s.Event).Truncate(time.Second))
+// isLastOccurrence reports whether this is the latest occurrence of the event, rather than the first of a repeated event.
+func (e TraceEvent) isLastOccurrence() bool {
+	return !e.At.Before(facts.LastSeen(*e.Event).Truncate(time.Second))
 }
 
-// timeline is a list of signs, sorted by time.
-type timeline []Sign
+// timeline is a list of events, sorted by time.
+type timeline []TraceEvent
 
-// last returns the latest sign with the role in an inclusive time range.
-func (all timeline) last(role trace.Role, from, until time.Time) (Sign, bool) {
-	for _, s := range slices.Backward(all.between(from, until)) {
-		if s.Role == role {
-			return s, true
+// last returns the latest event with the given role in an inclusive time range.
+func (events timeline) last(role trace.Role, from, until time.Time) (TraceEvent, bool) {
+	for _, event := range slices.Backward(events.between(from, until)) {
+		if event.Role == role {
+			return event, true
 		}
 	}
-	return Sign{}, false
+	return TraceEvent{}, false
 }
 
-// first returns the earliest sign with the role in an inclusive time range.
-func (all timeline) first(role trace.Role, from, until time.Time) (Sign, bool) {
-	for _, s := range all.between(from, until) {
-		if s.Role == role {
-			return s, true
+// first returns the earliest event with the given role in an inclusive time range.
+func (events timeline) first(role trace.Role, from, until time.Time) (TraceEvent, bool) {
+	for _, event := range events.between(from, until) {
+		if event.Role == role {
+			return event, true
 		}
 	}
-	return Sign{}, false
+	return TraceEvent{}, false
 }
 
-// between returns the signs in an inclusive time range.
-func (all timeline) between(from, until time.Time) timeline {
-	return within(all, func(s Sign) time.Time { return s.At }, from, until)
+// between returns the events in an inclusive time range.
+func (events timeline) between(from, until time.Time) timeline {
+	return inTimeRange(events, func(event TraceEvent) time.Time { return event.At }, from, until)
 }
 
-// within returns the items of a sorted list whose time is in an inclusive range.
-func within[T any](sorted []T, timeOf func(T) time.Time, from, until time.Time) []T {
+// inTimeRange returns the items of a sorted list whose time is in an inclusive range.
+func inTimeRange[T any](sorted []T, timeOf func(T) time.Time, from, until time.Time) []T {
 	index := func(t time.Time) int {
 		i, _ := slices.BinarySearchFunc(sorted, t, func(item T, t time.Time) int { return timeOf(item).Compare(t) })
 		return i

@@ -9,7 +9,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// ActorName names the actor in a sentence. It is "" if no trace shows one.
+// ActorName returns the actor's name for use in a sentence, or "" if no trace shows an actor.
 func (r Record) ActorName() string {
 	if actor, listed := trace.Actors[r.Actor]; listed || r.Actor == "" {
 		return actor.Name
@@ -17,11 +17,11 @@ func (r Record) ActorName() string {
 	return "its " + check.Truncate(r.Actor, 30) // the workload's controller
 }
 
-// Words says who removed the subject and why, and how certain that is.
-func (r Record) Words() string {
-	phrase := r.Row().Node
+// Describe returns a phrase that says who removed the subject and why, and how certain that is.
+func (r Record) Describe() string {
+	phrase := r.CauseInfo().Node
 	if r.Subject.Kind == "Pod" {
-		phrase = r.Row().Pod
+		phrase = r.CauseInfo().Pod
 	}
 	switch {
 	case phrase.Verb == "" && (r.Unread != "" || r.FromHistory):
@@ -29,20 +29,20 @@ func (r Record) Words() string {
 	case phrase.Verb == "":
 		return "deleted; only the audit log shows by whom"
 	}
-	what := phrase.Verb
+	action := phrase.Verb
 	if actor := r.ActorName(); actor != "" && !phrase.NoActor {
-		what += " by " + actor
+		action += " by " + actor
 	}
 	why := phrase.Why
 	if phrase.Detailed != "" && r.Detail != "" {
 		why = fmt.Sprintf(phrase.Detailed, check.Truncate(r.Detail, 100))
 	}
-	doubt := map[report.Confidence]string{report.Likely: "most likely", report.Possible: "possibly"}[r.Confidence]
+	qualifier := map[report.Confidence]string{report.Likely: "most likely", report.Possible: "possibly"}[r.Confidence]
 	switch {
 	case r.Cause == trace.Cordoned: // The phrase for this cause already expresses uncertainty.
-		doubt = ""
-	case doubt != "" && r.Own != nil: // only the cause is inferred
-		return what + ", " + doubt + " " + why
+		qualifier = ""
+	case qualifier != "" && r.PodTrace != nil: // only the cause is inferred
+		return action + ", " + qualifier + " " + why
 	}
-	return strings.TrimSpace(doubt + " " + what + " " + why)
+	return strings.TrimSpace(qualifier + " " + action + " " + why)
 }

@@ -33,7 +33,7 @@ func demandOf(pod *facts.Pod, m cputime.Measurement) demand {
 		case container.Name != "":
 			d.threads = ThreadsOf(pod, container.Container)
 		case m.Level != nil:
-			d.threads.count = tasksIn(m.Level.Group)
+			d.threads.count = taskCount(m.Level.Group)
 		}
 	}
 	if len(container.Levels) == 0 {
@@ -65,35 +65,35 @@ func (d demand) averageUsage() float64 {
 func (d demand) concurrentCPUs() (int, string) {
 	const tolerance = 0.1
 	t := d.Throttle
-	wanted := 0.0
+	needed := 0.0
 	calculation := ""
 	wasThrottled := t.ThrottledUsec != 0 && t.Throttled != 0
 	switch {
 	case wasThrottled && d.Steady() && t.HasUsage:
-		wanted = (float64(t.UsageUsec) + float64(t.ThrottledUsec)) / float64(t.Periods) / float64(d.Max.Period)
-		calculation = fmt.Sprintf("(%s running + %s throttled) / (%d × %s) = %s", check.Usec(float64(t.UsageUsec)), check.Usec(float64(t.ThrottledUsec)), t.Periods, check.Usec(float64(d.Max.Period)), check.Cores(wanted))
+		needed = (float64(t.UsageUsec) + float64(t.ThrottledUsec)) / float64(t.Periods) / float64(d.Max.Period)
+		calculation = fmt.Sprintf("(%s running + %s throttled) / (%d × %s) = %s", check.Usec(float64(t.UsageUsec)), check.Usec(float64(t.ThrottledUsec)), t.Periods, check.Usec(float64(d.Max.Period)), check.Cores(needed))
 	case wasThrottled:
-		wanted = (float64(d.Max.Quota) + t.MeanStallUsec) / float64(d.Max.Period)
-		calculation = fmt.Sprintf("in an average throttled period, (%d µs running + %s throttled) / %d µs = %s", d.Max.Quota, check.Usec(t.MeanStallUsec), d.Max.Period, check.Cores(wanted))
+		needed = (float64(d.Max.Quota) + t.MeanStallUsec) / float64(d.Max.Period)
+		calculation = fmt.Sprintf("in an average throttled period, (%d µs running + %s throttled) / %d µs = %s", d.Max.Quota, check.Usec(t.MeanStallUsec), d.Max.Period, check.Cores(needed))
 	}
-	if d.runnable > wanted {
-		wanted = d.runnable
+	if d.runnable > needed {
+		needed = d.runnable
 		calculation = fmt.Sprintf("by schedstat, %.1f threads were runnable on average", d.runnable)
 	}
 	if d.threads.MaxParallel() == 1 && d.LimitCPUs() < 1 {
 		return 1, "it has one thread"
 	}
-	if wanted == 0 {
+	if needed == 0 {
 		return 0, ""
 	}
-	n := max(int(math.Ceil(min(wanted, maxCPUs)-tolerance)), 1)
+	n := max(int(math.Ceil(min(needed, maxCPUs)-tolerance)), 1)
 	for _, upperBound := range []int{d.threads.MaxParallel(), d.cpus} {
 		// A thread count that is too low to reach the limit must be from another moment, so it is ignored.
 		if float64(upperBound) > d.LimitCPUs() && upperBound < n {
 			n = upperBound
 		}
 	}
-	if float64(n) < wanted-tolerance {
+	if float64(n) < needed-tolerance {
 		calculation += fmt.Sprintf(", but it has no more threads or CPUs than %d", n)
 	}
 	return n, calculation
@@ -110,7 +110,7 @@ func (d demand) proposedLimit() (cpus int, enough bool) {
 	nextWholeCPU := int(min(d.LimitCPUs(), maxCPUs)) + 1
 	concurrent, _ := d.concurrentCPUs()
 	_, fittingThreads, tooMany := d.oversizedPool()
-	switch largestRaise := max(modestCPULimit, 4*int(math.Ceil(min(d.LimitCPUs(), maxCPUs)))); {
+	switch maxIncrease := max(modestCPULimit, 4*int(math.Ceil(min(d.LimitCPUs(), maxCPUs)))); {
 	case concurrent == 0:
 		cpus = max(nextWholeCPU, int(math.Ceil(2*min(d.LimitCPUs(), maxCPUs))))
 		if d.cpus >= nextWholeCPU {
@@ -119,21 +119,21 @@ func (d demand) proposedLimit() (cpus int, enough bool) {
 		return cpus, false
 	case tooMany && d.LimitCPUs() >= 1 && concurrent > max(modestCPULimit, 2*fittingThreads):
 		return max(modestCPULimit, 2*fittingThreads), false // the work fits the limit, so a CPU for each thread would be far too much
-	case d.Steady() && concurrent > largestRaise:
-		return largestRaise, false // a backlog makes every thread runnable, whatever the load needs
+	case d.Steady() && concurrent > maxIncrease:
+		return maxIncrease, false // a backlog makes every thread runnable, whatever the load needs
 	}
 	return max(concurrent, nextWholeCPU), true
 }
 
 // oversizedPool returns the thread pool that causes the throttling, if any, and the number of threads that fits the limit. A pool is
-// oversized if average usage fits the limit but far more threads run at once, or if it busy-waits. A limit below one CPU must rise
-// even for one thread, so there only a known pool with more concurrent threads than a modest limit has CPUs counts.
+// oversized if it busy-waits, or if average usage fits the limit but far more threads run at once. A limit below one CPU must be raised
+// even for one thread, so it then reports only a known pool with more than modestCPULimit concurrent threads.
 func (d demand) oversizedPool() (pool threadPool, fittingThreads int, ok bool) {
 	fittingThreads = max(int(min(d.LimitCPUs(), maxCPUs)), 1)
 	concurrent, _ := d.concurrentCPUs()
 	pool, ok = d.threads.findPoolLargerThan(fittingThreads, concurrent, d.cpus)
 	// OpenMP may start a thread for each core, which is half of the CPUs, and not all are runnable at every moment.
-	if wholePoolRuns := concurrent >= d.cpus/3 && concurrent >= modestCPULimit*fittingThreads; pool.spins && wholePoolRuns && d.LimitCPUs() >= 1 {
+	if wholePoolRuns := concurrent >= d.cpus/3 && concurrent >= modestCPULimit*fittingThreads; pool.busyWaits && wholePoolRuns && d.LimitCPUs() >= 1 {
 		return pool, fittingThreads, true
 	}
 	if d.Steady() || concurrent < max(2*fittingThreads, fittingThreads+2) || !d.usageFitsThreads(fittingThreads) {
@@ -182,7 +182,7 @@ func (d demand) classifyCause() cause {
 	if !d.HasUsage {
 		confidence = report.Likely
 	}
-	if totals := d.Window == cputime.Lifetime || d.Window == cputime.EarlierRuns; !d.Steady() && (totals || !d.HasUsage) {
+	if cumulative := d.Window == cputime.Lifetime || d.Window == cputime.EarlierRuns; !d.Steady() && (cumulative || !d.HasUsage) {
 		confidence = report.Possible // Steady demand between idle phases would look the same.
 	}
 	switch {

@@ -23,7 +23,7 @@ func Finding(pod *facts.Pod, m cputime.Measurement) check.Finding {
 	if m.Steady() {
 		code = report.CPUQuotaThrottled
 	}
-	f := check.NewFinding(code, m.Ceiling, pod.Subject(m.Container.Name), throttlingSummary(pod, m), m.Evidence()...)
+	f := check.NewFinding(code, m.MaxConfidence, pod.Subject(m.Container.Name), throttlingSummary(pod, m), m.Evidence()...)
 	DescribeThrottling(pod, &f, m, limitName(pod, m.Container.Name))
 	f.Reason = m.Reason()
 
@@ -80,13 +80,13 @@ func throttlingSummary(pod *facts.Pod, m cputime.Measurement) string {
 	if m.Window == cputime.EarlierUsage {
 		return fmt.Sprintf("By its pod's CPU time, container %s used %s while it ran, which is its limit of %s. Its throttling counters were deleted with its cgroup.", name, check.Cores(m.UsedCPUs), m.Container.Resources.Limits.Cpu())
 	}
-	who := "The pod"
+	subject := "The pod"
 	verb := "was"
 	limit := "its limit"
 	if name != "" {
-		_, whose := pod.LimitField(name, corev1.ResourceCPU)
-		who = "Container " + name
-		limit = fmt.Sprintf("%s limit", whose)
+		_, limitSource := pod.LimitField(name, corev1.ResourceCPU)
+		subject = "Container " + name
+		limit = fmt.Sprintf("%s limit", limitSource)
 	}
 	if m.Sampled() {
 		verb = "is"
@@ -94,12 +94,12 @@ func throttlingSummary(pod *facts.Pod, m cputime.Measurement) string {
 	if m.Limited() {
 		limit += fmt.Sprintf(" of %s (%d µs in each %d µs)", check.Cores(m.LimitCPUs()), m.Max.Quota, m.Max.Period)
 	}
-	if l := m.Level; l != nil && l.Assumed {
+	if l := m.Level; l != nil && l.MaxFromSpec {
 		limit += ", according to the spec"
 	} else if l != nil && l.Kind == cgroup.Pod {
 		limit += ", counted at " + l.Label()
 	}
-	return fmt.Sprintf("%s %s throttled in %s by %s; %s.", who, verb, m.CountsText(), limit, describeUsagePattern(m))
+	return fmt.Sprintf("%s %s throttled in %s by %s; %s.", subject, verb, m.CountsText(), limit, describeUsagePattern(m))
 }
 
 // describeUsagePattern returns a clause that says whether the quota is used steadily or in bursts, and how much of it.
@@ -123,7 +123,7 @@ func describeUsagePattern(m cputime.Measurement) string {
 
 // limitName names the source of a container's CPU limit: its own field, a LimitRange default or the pod-level limit.
 func limitName(pod *facts.Pod, container string) string {
-	switch _, whose := pod.LimitField(container, corev1.ResourceCPU); whose {
+	switch _, limitSource := pod.LimitField(container, corev1.ResourceCPU); limitSource {
 	case facts.OwnLimit:
 		return "limits.cpu"
 	case facts.DefaultLimit:

@@ -37,13 +37,13 @@ func (d demand) fixes(pod *facts.Pod) []check.Remedy {
 		return []check.Remedy{{Summary: fmt.Sprintf("Check why the limit of %s in the pod's spec is not in effect. A resize may be pending.", check.Cores(specLimit(pod, d.Container.Name))),
 			Steps: change.Describe(change.Pod(pod.Object.Namespace, pod.Object.Name))}}
 	}
-	pool, n, tooMany := d.oversizedPool()
+	pool, fittingThreads, tooMany := d.oversizedPool()
 	settable := tooMany && d.threads.canResizePool(pool)
 	var alternatives []check.Remedy
 	if tooMany && !settable {
-		alternatives = []check.Remedy{d.poolAlternative(pool, n)}
-	} else if atOnce, _ := d.concurrentCPUs(); !tooMany {
-		alternatives = d.threads.shorterStallsAdvice(atOnce, d.LimitCPUs())
+		alternatives = []check.Remedy{d.poolAlternative(pool, fittingThreads)}
+	} else if concurrent, _ := d.concurrentCPUs(); !tooMany {
+		alternatives = d.threads.shorterStallsAdvice(concurrent, d.LimitCPUs())
 	}
 	raise := d.raiseLimitFix(pod, len(alternatives) == 0)
 	if d.Container.Name == "" || pod.Sandboxed {
@@ -51,10 +51,10 @@ func (d demand) fixes(pod *facts.Pod) []check.Remedy {
 	}
 	remove, removable := d.removeLimitFix(pod)
 	if settable {
-		return []check.Remedy{d.threads.withOverwriteWarnings(d.poolFix(pod, pool, n), pool), raise, remove}
+		return []check.Remedy{d.threads.withOverwriteWarnings(d.poolFix(pod, pool, fittingThreads), pool), raise, remove}
 	}
 	if tooMany && d.LimitCPUs() >= 1 {
-		if fewer := d.manualPoolFix(pool, n); len(fewer.Settings)+len(fewer.Steps) > 0 {
+		if fewer := d.manualPoolFix(pool, fittingThreads); len(fewer.Settings)+len(fewer.Steps) > 0 {
 			return []check.Remedy{fewer, raise, remove}
 		}
 	}
@@ -77,27 +77,27 @@ func (d demand) fixes(pod *facts.Pod) []check.Remedy {
 // a thread pool that is larger than the new limit and that no command can resize.
 func (d demand) raiseLimitFix(pod *facts.Pod, mentionPool bool) check.Remedy {
 	newLimit, enough := d.proposedLimit()
-	n, how := d.concurrentCPUs()
+	concurrent, calculation := d.concurrentCPUs()
 	summary := fmt.Sprintf("Raise limits.cpu, so that %s can run without throttling.", check.Plural(newLimit, "thread"))
-	effect := check.Capitalize(how) + "."
+	effect := check.Capitalize(calculation) + "."
 	var resized threadPool
 	switch {
-	case n == 0:
+	case concurrent == 0:
 		summary = "Raise limits.cpu by a generous step."
 		effect = "The quota caps usage, and neither the throttled time nor the runnable threads were read, so demand is unknown."
 	case !enough:
 		summary = "Raise limits.cpu by a generous step."
-		if pool, ok := d.threads.findPoolLargerThan(newLimit, n, d.cpus); ok && d.threads.canResizePool(pool) {
+		if pool, ok := d.threads.findPoolLargerThan(newLimit, concurrent, d.cpus); ok && d.threads.canResizePool(pool) {
 			resized = pool
 			summary = fmt.Sprintf("Raise limits.cpu, and set %s to match.", check.Join(pool.variables))
 		} else if ok && pool.condition == "" && mentionPool {
 			summary += fmt.Sprintf(" Also consider lowering %s to %d.", check.Join(pool.variables), newLimit)
 		}
 	}
-	if n > 0 && !d.Steady() && d.Periods < 100 {
+	if concurrent > 0 && !d.Steady() && d.Periods < 100 {
 		effect += fmt.Sprintf(" This is based on only %s.", check.Plural(d.Periods, "period"))
 	}
-	if n > 0 && !d.Sampled() && d.Periods > 0 && d.Window != cputime.HistoryPeak {
+	if concurrent > 0 && !d.Sampled() && d.Periods > 0 && d.Window != cputime.HistoryPeak {
 		effect += " This is based on averages over the cgroup's lifetime, which mix busy and idle times."
 	}
 	r := setLimitFix(pod, d.Container.Name, summary, effect, float64(newLimit), resized.env(newLimit)...)
@@ -194,18 +194,18 @@ func (d demand) poolFix(pod *facts.Pod, pool threadPool, n int) check.Remedy {
 // threadAdvice returns advice to run fewer threads, for cases where that helps but is not expected to end the throttling.
 // It returns nil if the number of threads already fits the limit.
 func threadAdvice(d demand) []check.Remedy {
-	fits := cgroup.FittingThreads(d.Max.Quota, d.Max.Period)
-	counted := cgroup.CountedCPUs(d.Max.Quota, d.Max.Period)
-	if n := d.threads.MaxParallel(); n > 0 && n <= fits {
+	fittingThreads := cgroup.FittingThreads(d.Max.Quota, d.Max.Period)
+	runtimeCPUs := cgroup.CountedCPUs(d.Max.Quota, d.Max.Period)
+	if n := d.threads.MaxParallel(); n > 0 && n <= fittingThreads {
 		return nil
 	}
 	effect := "Fewer threads spend the quota more evenly; the work done per second stays the same."
 	if d.LimitCPUs() < 1 {
 		effect += fmt.Sprintf(" One thread still exhausts a limit below one CPU when it runs for more than %s of a period.", check.Usec(float64(d.Max.Quota)))
-	} else if counted != fits {
-		effect += fmt.Sprintf(" Runtimes that follow the limit round it up to %d threads, which can still reach it.", counted)
+	} else if runtimeCPUs != fittingThreads {
+		effect += fmt.Sprintf(" Runtimes that follow the limit round it up to %d threads, which can still reach it.", runtimeCPUs)
 	}
-	return []check.Remedy{{Summary: fmt.Sprintf("Run no more than %s at once in container %s: %s.", check.Plural(fits, "thread"), d.Container.Name, d.threads.Advice(counted)), Effect: effect}}
+	return []check.Remedy{{Summary: fmt.Sprintf("Run no more than %s at once in container %s: %s.", check.Plural(fittingThreads, "thread"), d.Container.Name, d.threads.Advice(runtimeCPUs)), Effect: effect}}
 }
 
 // setLimitFix returns a fix that sets the CPU limit that applies: the container's, or else the pod-level limit. If the pod's limit
@@ -215,8 +215,8 @@ func setLimitFix(pod *facts.Pod, container, summary, effect string, cpus float64
 		effect += " In a Guaranteed pod, a whole number gives the container exclusive CPUs, which have no quota."
 	}
 	var r check.Remedy
-	switch _, whose := pod.LimitField(container, corev1.ResourceCPU); {
-	case container != "" && facts.IsContainerLimit(whose):
+	switch _, limitSource := pod.LimitField(container, corev1.ResourceCPU); {
+	case container != "" && facts.IsContainerLimit(limitSource):
 		r = fix.RaiseLimit(pod, container, summary, corev1.ResourceCPU, RoundedQuantity(cpus), env...)
 	case specLimit(pod, "") > 0:
 		r = fix.ChangePod(pod, summary, nil, corev1.ResourceList{corev1.ResourceCPU: RoundedQuantity(cpus)})
@@ -242,7 +242,7 @@ func setLimitFix(pod *facts.Pod, container, summary, effect string, cpus float64
 // specLimit returns the container's CPU limit in the pod spec, or else the pod-level limit, in CPUs. It returns 0 if neither is set.
 // The limit in effect may be lower, for example during a resize.
 func specLimit(pod *facts.Pod, container string) float64 {
-	if _, whose := pod.LimitField(container, corev1.ResourceCPU); container != "" && facts.IsContainerLimit(whose) {
+	if _, limitSource := pod.LimitField(container, corev1.ResourceCPU); container != "" && facts.IsContainerLimit(limitSource) {
 		for _, containerFacts := range pod.Containers() {
 			if containerFacts.Name == container {
 				return containerFacts.Resources.Limits.Cpu().AsApproximateFloat64()

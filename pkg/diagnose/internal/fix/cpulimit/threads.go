@@ -20,27 +20,27 @@ type Threads struct {
 	profile *profile.Profile // nil where the threads are not the container's
 	count   int              // 0 where not known
 	runtime program.Name
-	// observed: the runtime is more than a guess from the image name. notGo: its signal handlers rule Go out.
-	observed, notGo bool
-	// largest is the number of threads of the process that has most.
-	largest  int
-	settings []profile.Flag
-	// derived are variables that the spec fills from another source, such as limits.cpu.
-	derived  []string
-	Evidence []report.Evidence
+	// runtimeConfirmed is set if the runtime is more than a guess from the image name. notGo is set if the signal handlers rule Go out.
+	runtimeConfirmed, notGo bool
+	// maxPerProcess is the highest number of threads in any one process.
+	maxPerProcess int
+	settings      []profile.Flag
+	// derivedVariables are variables that the spec fills from another source, such as limits.cpu.
+	derivedVariables []string
+	Evidence         []report.Evidence
 }
 
 const (
-	goThreads     = "GOMAXPROCS"
-	openMPThreads = "OMP_NUM_THREADS"
-	javaCount     = "-XX:ActiveProcessorCount"
+	envGOMAXPROCS            = "GOMAXPROCS"
+	envOMPNumThreads         = "OMP_NUM_THREADS"
+	flagActiveProcessorCount = "-XX:ActiveProcessorCount"
 )
 
 // maxTasks is the kernel's PID_MAX_LIMIT.
 const maxTasks = 1 << 22
 
-// tasksIn counts the processes and threads of a cgroup, 0 if unknown.
-func tasksIn(g cgroup.Group) int {
+// taskCount returns the number of processes and threads in a cgroup, or 0 if it is unknown.
+func taskCount(g cgroup.Group) int {
 	if n, err := g.PIDsCurrent(); err == nil && n < maxTasks {
 		return int(n)
 	}
@@ -50,32 +50,32 @@ func tasksIn(g cgroup.Group) int {
 // ThreadsOf returns a container's thread count, its runtime, and the settings that control how many threads or workers it starts.
 func ThreadsOf(pod *facts.Pod, container facts.Container) Threads {
 	p := profile.Of(pod, container)
-	threads := Threads{profile: p, runtime: p.Runtime.Name, observed: p.Basis > profile.ByImage, Evidence: slices.Clone(p.Because)}
+	threads := Threads{profile: p, runtime: p.Runtime.Name, runtimeConfirmed: p.DetectedBy > profile.ByImage, Evidence: slices.Clone(p.Because)}
 	for _, process := range p.Processes {
 		threads.count = min(threads.count+process.Threads, maxTasks)
-		threads.largest = max(threads.largest, process.Threads)
+		threads.maxPerProcess = max(threads.maxPerProcess, process.Threads)
 	}
-	if g, ok := pod.QuotaGroup(container.Name); ok && tasksIn(g) > 0 {
-		threads.count = tasksIn(g)
+	if g, ok := pod.QuotaGroup(container.Name); ok && taskCount(g) > 0 {
+		threads.count = taskCount(g)
 		threads.Evidence = slices.Insert(threads.Evidence, 0, pod.FileEvidence(g.File("pids.current"), "", fmt.Sprint(threads.count), "processes and threads that share the quota"))
 	}
 	threads.notGo = len(p.Processes) > 0 && threads.runtime != program.Go && p.Processes[0].NotGo
 	for _, f := range slices.Backward(p.Flags) {
-		sizes := f.Role == program.CPUs || f.Role == program.Threads || f.Role == program.Workers
-		if sizes && !slices.ContainsFunc(threads.settings, func(flag profile.Flag) bool { return flag.Name == f.Name }) {
+		controlsThreads := f.Role == program.CPUs || f.Role == program.Threads || f.Role == program.Workers
+		if controlsThreads && !slices.ContainsFunc(threads.settings, func(flag profile.Flag) bool { return flag.Name == f.Name }) {
 			threads.settings = append(threads.settings, f)
 			threads.Evidence = append(threads.Evidence, f.Evidence)
 		}
 	}
 	for _, e := range container.Env {
-		if s, _ := program.Named(e.Name); e.ValueFrom == nil || !s.Computes {
+		if s, _ := program.SettingNamed(e.Name); e.ValueFrom == nil || !s.Computes {
 			continue
 		}
 		source := "from another object"
 		if field := e.ValueFrom.ResourceFieldRef; field != nil {
 			source = "from " + check.Clip(field.Resource)
 		}
-		threads.derived = append(threads.derived, e.Name)
+		threads.derivedVariables = append(threads.derivedVariables, e.Name)
 		threads.Evidence = append(threads.Evidence, pod.PodField(container.Field("spec")+".env["+e.Name+"]", source, "sizes the program"))
 	}
 	return threads
@@ -94,8 +94,8 @@ func (t Threads) settingValue(name string) int {
 // MaxParallel returns how many threads can run at once, or 0 if that is unknown. It is the container's thread count, capped at
 // GOMAXPROCS unless other processes have threads too.
 func (t Threads) MaxParallel() int {
-	n := t.settingValue(goThreads)
-	mayBeOneProcess := t.largest == 0 || t.count <= t.largest+1
+	n := t.settingValue(envGOMAXPROCS)
+	mayBeOneProcess := t.maxPerProcess == 0 || t.count <= t.maxPerProcess+1
 	if n > 0 && (t.count == 0 || (n < t.count && mayBeOneProcess)) {
 		return n
 	}
@@ -111,15 +111,15 @@ type threadPool struct {
 	condition string
 	// sizing is set for a setting from the table of programs, which need not be a variable.
 	sizing *profile.Sizing
-	// spins is set if its idle threads busy-wait, as those of OpenMP do. They spend any quota, so usage says nothing of the work.
-	spins bool
+	// busyWaits is set if idle threads busy-wait, as in OpenMP. They use up any quota, so CPU usage does not show the actual work.
+	busyWaits bool
 }
 
 // canResizePool reports whether a fix can safely resize a thread pool by setting its environment variables.
 // If not, the variables may only be mentioned as advice.
 func (t Threads) canResizePool(pool threadPool) bool {
 	return pool.condition == "" && pool.sizing == nil && !slices.ContainsFunc(pool.variables, func(name string) bool {
-		s, _ := program.Named(name)
+		s, _ := program.SettingNamed(name)
 		return !t.profile.CanSetVariable(s)
 	})
 }
@@ -142,25 +142,25 @@ func (t Threads) findPoolLargerThan(n, concurrent, cpus int) (threadPool, bool) 
 			p.origin = flag.String()
 		}
 	}
-	if len(p.variables) > 0 || len(t.derived) > 0 || concurrent <= n {
+	if len(p.variables) > 0 || len(t.derivedVariables) > 0 || concurrent <= n {
 		return p, len(p.variables) > 0
 	}
-	perCPU := cpus > n && t.largest >= cpus
+	hasThreadPerCPU := cpus > n && t.maxPerProcess >= cpus
 	var s profile.Sizing
 	known := false
 	if t.profile != nil {
 		s, known = t.profile.CPUSizing()
 	}
 	switch {
-	case t.runtime == program.Go && t.observed && t.settingValue(goThreads) == 0:
-		return threadPool{variables: []string{goThreads}, origin: "GOMAXPROCS is not set"}, true
-	case t.runtime == program.Python && perCPU && t.settingValue(openMPThreads) == 0:
+	case t.runtime == program.Go && t.runtimeConfirmed && t.settingValue(envGOMAXPROCS) == 0:
+		return threadPool{variables: []string{envGOMAXPROCS}, origin: "GOMAXPROCS is not set"}, true
+	case t.runtime == program.Python && hasThreadPerCPU && t.settingValue(envOMPNumThreads) == 0:
 		// Python's own threads run one at a time, so those that run together are a library's. OpenBLAS and MKL read this variable too.
-		return threadPool{variables: []string{openMPThreads}, origin: "native libraries start one per CPU", spins: true}, true
-	case known && !s.Guess && s.DefaultsToNodeSize() && cpus > n:
+		return threadPool{variables: []string{envOMPNumThreads}, origin: "native libraries start one per CPU", busyWaits: true}, true
+	case known && !s.FromImageName && s.DefaultsToNodeSize() && cpus > n:
 		return threadPool{variables: []string{s.Name}, origin: s.OriginText(), sizing: &s}, true
-	case (t.runtime == "" || !t.observed) && !t.notGo && perCPU && concurrent >= cpus/2 && len(t.settings) == 0:
-		return threadPool{variables: []string{goThreads}, origin: fmt.Sprintf("the node has %d CPUs", cpus), condition: "If it is a Go program"}, true
+	case (t.runtime == "" || !t.runtimeConfirmed) && !t.notGo && hasThreadPerCPU && concurrent >= cpus/2 && len(t.settings) == 0:
+		return threadPool{variables: []string{envGOMAXPROCS}, origin: fmt.Sprintf("the node has %d CPUs", cpus), condition: "If it is a Go program"}, true
 	}
 	return p, false
 }
@@ -173,10 +173,10 @@ func (t Threads) Advice(n int) string {
 			text = setting.FitToLimit(s, uint64(n)).Clause()
 		}
 	}
-	if text == "" && (t.notGo || (t.observed && t.runtime != "")) {
+	if text == "" && (t.notGo || (t.runtimeConfirmed && t.runtime != "")) {
 		text = "the program's number of threads or workers"
 	} else if text == "" {
-		text = fmt.Sprintf("GOMAXPROCS=%d for a Go program (since Go 1.25 the default follows the limit, with a minimum of 2), %s for Java, or the number of workers", n, javaCount)
+		text = fmt.Sprintf("GOMAXPROCS=%d for a Go program (since Go 1.25 the default follows the limit, with a minimum of 2), %s for Java, or the number of workers", n, flagActiveProcessorCount)
 	}
 	var set []string
 	for _, flag := range t.settings {
@@ -194,26 +194,26 @@ func (t Threads) shorterStallsAdvice(concurrent int, limit float64) []check.Reme
 	if t.profile == nil || float64(concurrent) <= math.Ceil(limit) {
 		return nil
 	}
-	fits := uint64(max(limit, 1))
+	fittingThreads := uint64(max(limit, 1))
 	s, known := t.profile.CPUSizing()
-	if !known || !s.MayExceed(fits) {
+	if !known || !s.MayExceed(fittingThreads) {
 		return nil
 	}
 	// It does not end the throttling, so it has no command.
-	return []check.Remedy{check.Instead("For shorter stalls at the present limit, " + setting.FitToLimit(s, fits).Clause() + ".")}
+	return []check.Remedy{check.Instead("For shorter stalls at the present limit, " + setting.FitToLimit(s, fittingThreads).Clause() + ".")}
 }
 
 // JavaNote returns a note on how an older JVM counts CPUs in a container without a limit, or "" if that does not matter. Before 8u352,
 // 11.0.17 and 17.0.5, the JVM used the CPU request as its CPU count, unless the request was exactly 1 CPU.
 func (t Threads) JavaNote(container facts.Container, cpus int) string {
 	request := container.Resources.Requests.Cpu().MilliValue()
-	counted := max(1, (request+999)/1000)
-	if t.runtime != program.JVM || counted >= int64(cpus) || t.settingValue(javaCount) > 0 {
+	requestedCPUs := max(1, (request+999)/1000)
+	if t.runtime != program.JVM || requestedCPUs >= int64(cpus) || t.settingValue(flagActiveProcessorCount) > 0 {
 		return ""
 	}
-	sees := fmt.Sprintf("%s of %d", check.Plural(counted, "CPU"), cpus)
+	visibleCPUs := fmt.Sprintf("%s of %d", check.Plural(requestedCPUs, "CPU"), cpus)
 	if request == 1000 {
-		sees = fmt.Sprintf("all %d CPUs", cpus)
+		visibleCPUs = fmt.Sprintf("all %d CPUs", cpus)
 	}
-	return fmt.Sprintf("Java before 11.0.17 and 17.0.5 sees %s, based on requests.cpu; %s overrides that.", sees, javaCount)
+	return fmt.Sprintf("Java before 11.0.17 and 17.0.5 sees %s, based on requests.cpu; %s overrides that.", visibleCPUs, flagActiveProcessorCount)
 }

@@ -18,57 +18,58 @@ type releaseChange struct {
 	object *managedObject
 	// file is where the user saves the new values. The steps of several releases can alternate, so each has its own.
 	file string
-	// given are the values from --values, if hasGiven is set.
-	given    values.Outline
-	hasGiven bool
+	// userValues are the values from --values, if hasUserValues is set.
+	userValues    values.Outline
+	hasUserValues bool
 	// field is the place of the keys in the Application or HelmRelease, if they were found there.
 	field values.Path
 
-	keys               []values.Path
-	uncertain          bool
-	set, old           values.Tree
-	manual, undoByHand []string
+	keys                         []values.Path
+	uncertain                    bool
+	newValues, oldValues         values.Tree
+	manualSteps, manualUndoSteps []string
 
-	// unkept describes the kubectl edits that the values lack. conflicts is set if the fix changes a field that kubectl owns.
-	unkept    []string
-	conflicts bool
+	// kubectlEdits describes the edits made with kubectl that the values lack. conflicts is set if the fix changes a field that kubectl
+	// owns.
+	kubectlEdits []string
+	conflicts    bool
 	// replacesEdits is set if the new values replace an edit made with kubectl, which no revision of the release has.
 	replacesEdits bool
-	// running describes the images that the values may lack, and that neither Helm nor kubectl is known to have set.
-	running []string
-	// otherImage is set if Helm has set an image that the given values do not have, so another revision runs.
-	otherImage bool
+	// driftedImages describes the images that the values may lack, and that neither Helm nor kubectl is known to have set.
+	driftedImages []string
+	// runsOtherRevision is set if Helm has set an image that the given values do not have, so another revision runs.
+	runsOtherRevision bool
 	// flag is an extra flag for helm upgrade, if any.
 	flag string
 
-	// end is the index after the release's last step. touched marks it until that is known.
-	end     int
-	touched bool
+	// endIndex is the index after the release's last step. touched is set until that index is updated for the current step.
+	endIndex int
+	touched  bool
 }
 
 // releaseChangeFor returns the pending values change for the object's Helm release, creating it if needed, and marks it as touched by
 // the current step.
 func (r *routing) releaseChangeFor(o *managedObject) *releaseChange {
-	i := slices.IndexFunc(r.charts, func(c *releaseChange) bool { return c.object.releaseID() == o.releaseID() })
+	i := slices.IndexFunc(r.releaseChanges, func(c *releaseChange) bool { return c.object.releaseID() == o.releaseID() })
 	if i < 0 {
 		c := &releaseChange{object: o, file: fixFile}
-		if len(r.charts) > 0 {
-			c.file = fmt.Sprintf("fix-%d.yaml", len(r.charts)+1)
+		if len(r.releaseChanges) > 0 {
+			c.file = fmt.Sprintf("fix-%d.yaml", len(r.releaseChanges)+1)
 		}
-		c.given, c.hasGiven = r.userValues(o)
-		i = len(r.charts)
-		r.charts = append(r.charts, c)
+		c.userValues, c.hasUserValues = r.userValues(o)
+		i = len(r.releaseChanges)
+		r.releaseChanges = append(r.releaseChanges, c)
 	}
-	r.charts[i].touched = true
-	return r.charts[i]
+	r.releaseChanges[i].touched = true
+	return r.releaseChanges[i]
 }
 
 // routeToValues translates an edit of an object that a Helm chart renders into Helm values, and records them for its release.
 // It returns steps with the YAML to add, or with manual instructions.
 func (r *routing) routeToValues(step change.Step, o *managedObject, parts editParts) change.Steps {
 	release := r.releaseChangeFor(o)
-	first := len(release.set) == 0
-	locator := keyLocator{routing: r, chart: release, object: o, resizes: len(parts.resizes) > 0}
+	first := len(release.newValues) == 0
+	locator := keyLocator{routing: r, release: release, object: o, resizes: len(parts.resizes) > 0}
 	for _, containerResize := range parts.resizes {
 		locator.setResources(containerResize)
 	}
@@ -79,16 +80,16 @@ func (r *routing) routeToValues(step change.Step, o *managedObject, parts editPa
 	}
 	if key, value, known := o.argumentKey(step.Edits); known {
 		locator.addManualStep("Set %s to %q in %s.", key, value, release.valuesLocation())
-	} else if parts.other {
+	} else if parts.hasOtherChanges {
 		locator.addManualStep("Make the change to %s in %s. The key depends on the chart.", o.Kind+" "+o.Name, release.valuesLocation())
 	}
 	locator.extractTargetPathKeys()
 	locator.reportKubectlEdits()
-	release.set = values.Merge(release.set, locator.set)
-	release.old = values.Merge(locator.undo, release.old)
-	release.manual = append(release.manual, locator.manual...)
-	sentences := locator.manual
-	step.YAML = change.ValuesYAML(locator.set)
+	release.newValues = values.Merge(release.newValues, locator.newValues)
+	release.oldValues = values.Merge(locator.oldValues, release.oldValues)
+	release.manualSteps = append(release.manualSteps, locator.manualSteps...)
+	sentences := locator.manualSteps
+	step.YAML = change.ValuesYAML(locator.newValues)
 	switch {
 	case step.YAML != "":
 		sentences = slices.Insert(sentences, 0, r.pasteInstruction(release, first))
@@ -130,16 +131,16 @@ func (c *releaseChange) isManagedByHelm() bool { return c.object.Manager.Tool ==
 // pasteInstruction returns the sentence that tells the user where to put the values YAML. first is true for the release's first block of
 // YAML.
 func (r *routing) pasteInstruction(release *releaseChange, first bool) string {
-	own := "your own values file for Helm release " + check.Truncate(cmp.Or(release.object.releaseID().String(), "RELEASE"), 120)
+	valuesFile := "your own values file for Helm release " + check.Truncate(cmp.Or(release.object.releaseID().String(), "RELEASE"), 120)
 	switch {
 	case !release.isManagedByHelm():
 		return "Merge this into " + release.valuesLocation() + ":"
 	case !first:
-		return "Also add this to " + own + ":"
+		return "Also add this to " + valuesFile + ":"
 	case release.upgradeMayRevertEdits():
-		return "Add this to " + own + ". Applied alone, it resets the other values:"
+		return "Add this to " + valuesFile + ". Applied alone, it resets the other values:"
 	}
-	return "Add this to " + own + ", and upgrade it. Applied alone, it resets the other values:"
+	return "Add this to " + valuesFile + ", and upgrade it. Applied alone, it resets the other values:"
 }
 
 // findKeyInstruction returns text that explains why the key in the Helm values is unknown and how to find it, and a command if one helps.
@@ -177,13 +178,13 @@ func (r *routing) findKeyInstruction(c *releaseChange) (string, change.Steps) {
 func (c *releaseChange) reportValues() report.Values {
 	inline := c.findInlineValues()
 	v := report.Values{Release: c.object.releaseName(), ReleaseID: c.object.releaseID(), Object: inline.object, Field: inline.field.String(), AppliedFrom: inline.appliedFrom, Uncertain: c.uncertain,
-		YAML: change.ValuesYAML(c.set), Undo: change.ValuesYAML(c.old), Manual: c.manual}
+		YAML: change.ValuesYAML(c.newValues), Undo: change.ValuesYAML(c.oldValues), Manual: c.manualSteps}
 	for _, key := range c.keys {
 		if !slices.Contains(v.Keys, key.String()) {
 			v.Keys = append(v.Keys, key.String())
 		}
 	}
-	if len(c.old) > 0 {
+	if len(c.oldValues) > 0 {
 		v.UndoCondition = c.undo().Condition
 	}
 	return v

@@ -16,12 +16,12 @@ func (r *Router) Deliver(subject report.Subject, remedy check.Remedy, undoer fix
 	if remedy.Steps.Runnable() && remedy.Steps.Effect() == change.Deletes && !remedy.Cautions.Risky() {
 		remedy.Warn(report.CautionDataLoss, "This command deletes objects, with their status and logs.")
 	}
-	ofValues := remedy.Undo
+	valuesUndo := remedy.Undo
 	remedy.Undo, remedy.Cautions = undoer.Undo(remedy.Steps, remedy.Cautions, remedy.Settings...)
-	if undo := remedy.Undo; undo != nil && ofValues != nil {
-		undo.Values = ofValues.Values
-		undo.Command = strings.TrimSpace(ofValues.Command + "\n" + undo.Command)
-		undo.Condition = check.Sentences(undo.Condition, ofValues.Condition)
+	if undo := remedy.Undo; undo != nil && valuesUndo != nil {
+		undo.Values = valuesUndo.Values
+		undo.Command = strings.TrimSpace(valuesUndo.Command + "\n" + undo.Command)
+		undo.Condition = check.Sentences(undo.Condition, valuesUndo.Condition)
 	}
 	return remedy, releaseValues
 }

@@ -22,8 +22,8 @@ type editParts struct {
 	settings    []setting
 	counts      []countChange
 	annotations map[string]any // nil removes one
-	// other is set if it also changes fields that are not searched, such as a probe.
-	other bool
+	// hasOtherChanges is set if it also changes fields that are not searched, such as a probe.
+	hasOtherChanges bool
 }
 
 type containerResize struct {
@@ -54,7 +54,7 @@ func (e editParts) isSearchable() bool {
 func (o *managedObject) splitEdit(e change.Edit) (parts editParts) {
 	var patch values.Tree
 	if e.Type == change.TypeJSON || json.Unmarshal(e.Patch, &patch) != nil {
-		return editParts{other: true}
+		return editParts{hasOtherChanges: true}
 	}
 	if template := templateIn(e.Object, patch); template != nil {
 		return o.splitTemplatePatch(template)
@@ -64,12 +64,12 @@ func (o *managedObject) splitEdit(e change.Edit) (parts editParts) {
 	_ = json.Unmarshal(e.Patch, &after) // a field of another type is left unset, and counts as other
 	for _, field := range slices.Sorted(maps.Keys(spec)) {
 		if old, isCount := o.counts()[values.Kind(field)]; !isCount {
-			parts.other = true
+			parts.hasOtherChanges = true
 		} else if changed := after.counts()[values.Kind(field)]; !equality.Semantic.DeepEqual(old, changed) {
 			parts.counts = append(parts.counts, countChange{values.Kind(field), old, changed})
 		}
 	}
-	parts.other = parts.other || !parts.isSearchable()
+	parts.hasOtherChanges = parts.hasOtherChanges || !parts.isSearchable()
 	return parts
 }
 
@@ -98,7 +98,7 @@ func (o *managedObject) splitTemplatePatch(patch values.Tree) (parts editParts) 
 	encoded, _ := json.Marshal(patch)
 	patched, err := strategicpatch.StrategicMergePatch(before, encoded, &after)
 	if err != nil || json.Unmarshal(patched, &after) != nil {
-		return editParts{other: true}
+		return editParts{hasOtherChanges: true}
 	}
 	if metadata, _ := patch["metadata"].(values.Tree); metadata != nil {
 		parts.annotations, _ = metadata["annotations"].(values.Tree)
@@ -106,7 +106,7 @@ func (o *managedObject) splitTemplatePatch(patch values.Tree) (parts editParts) 
 	for _, old := range slices.Concat(o.template.Spec.InitContainers, o.template.Spec.Containers) {
 		updated := facts.ContainerIn(&after.Spec, old.Name)
 		if updated == nil {
-			return editParts{other: true}
+			return editParts{hasOtherChanges: true}
 		}
 		if !equality.Semantic.DeepEqual(old.Resources, updated.Resources) {
 			parts.resizes = append(parts.resizes, containerResize{old.Name, old.Resources, updated.Resources})
@@ -117,12 +117,12 @@ func (o *managedObject) splitTemplatePatch(patch values.Tree) (parts editParts) 
 			}
 			settings := changedSettings(old, variable)
 			parts.settings = append(parts.settings, settings...)
-			parts.other = parts.other || len(settings) == 0
+			parts.hasOtherChanges = parts.hasOtherChanges || len(settings) == 0
 		}
 		updated.Resources = old.Resources
 		updated.Env = old.Env
 	}
-	parts.other = parts.other || !equality.Semantic.DeepEqual(o.template.Spec, after.Spec)
+	parts.hasOtherChanges = parts.hasOtherChanges || !equality.Semantic.DeepEqual(o.template.Spec, after.Spec)
 	return parts
 }
 

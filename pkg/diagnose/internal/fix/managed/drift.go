@@ -17,7 +17,7 @@ import (
 
 // kubectlResourceFields returns the names of a container's requests and limits that kubectl has set, such as "limits.memory".
 func (o *managedObject) kubectlResourceFields(container string) (fields []string) {
-	for _, e := range o.drift {
+	for _, e := range o.kubectlEdits {
 		if e.Container == container && e.IsAmount() {
 			fields = append(fields, e.Field)
 		}
@@ -29,15 +29,15 @@ func (o *managedObject) kubectlResourceFields(container string) (fields []string
 // conflict if the resize changes one of those fields.
 func (l *keyLocator) supersedeResourceEdits(r containerResize) {
 	for _, field := range l.object.kubectlResourceFields(r.container) {
-		side, name, _ := strings.Cut(field, ".")
+		list, name, _ := strings.Cut(field, ".")
 		old := r.old.Limits
 		changed := r.new.Limits
-		if side == "requests" {
+		if list == "requests" {
 			old = r.old.Requests
 			changed = r.new.Requests
 		}
 		l.superseded = append(l.superseded, writers.Edit{Container: r.container, Field: field})
-		l.chart.conflicts = l.chart.conflicts || !old[corev1.ResourceName(name)].Equal(changed[corev1.ResourceName(name)])
+		l.release.conflicts = l.release.conflicts || !old[corev1.ResourceName(name)].Equal(changed[corev1.ResourceName(name)])
 	}
 }
 
@@ -45,14 +45,14 @@ func (l *keyLocator) supersedeResourceEdits(r containerResize) {
 // that are missing from the Helm values.
 func (l *keyLocator) reportKubectlEdits() {
 	o := l.object
-	notInValues := slices.DeleteFunc(slices.Clone(o.drift), func(e writers.Edit) bool { return slices.Contains(l.superseded, e) || l.valuesIncludeEdit(e) })
+	notInValues := slices.DeleteFunc(slices.Clone(o.kubectlEdits), func(e writers.Edit) bool { return slices.Contains(l.superseded, e) || l.valuesIncludeEdit(e) })
 	if len(l.superseded) > 0 {
-		l.chart.replacesEdits = true
+		l.release.replacesEdits = true
 		l.remedy.Warn(report.CautionOverwrite, fmt.Sprintf("kubectl has set %s. The values of this fix replace that edit.", o.describeEdits(l.superseded)))
 	}
 	if len(notInValues) > 0 {
-		l.chart.unkept = append(l.chart.unkept, o.describeEdits(notInValues))
-		l.warnOfDrift(o, notInValues)
+		l.release.kubectlEdits = append(l.release.kubectlEdits, o.describeEdits(notInValues))
+		l.warnAboutDrift(o, notInValues)
 	}
 }
 
@@ -62,22 +62,24 @@ func (l *keyLocator) recordImageDrift(container string, inValues values.Entry) {
 	o := l.object
 	image := writers.Edit{Container: container, Field: "image"}
 	spec := facts.ContainerIn(&o.template.Spec, container)
-	if spec == nil || slices.Contains(o.drift, image) {
+	if spec == nil || slices.Contains(o.kubectlEdits, image) {
 		return
 	}
 	owners := writers.ImageOwners(o.Applied.ManagedFields, container)
 	applied, patched := o.helmApplyMethods()
-	takenFromHelm := len(owners) > 0 && (applied || patched)
+	overriddenOutsideHelm := len(owners) > 0 && (applied || patched)
 	switch differs := inValues.HasOtherTag(spec.Image); {
 	case slices.ContainsFunc(owners, isHelmFieldManager):
-		l.chart.otherImage = l.chart.otherImage || differs
-	case differs, takenFromHelm:
-		l.chart.running = append(l.chart.running, o.describeEdits([]writers.Edit{image}))
+		l.release.runsOtherRevision = l.release.runsOtherRevision || differs
+	case differs, overriddenOutsideHelm:
+		l.release.driftedImages = append(l.release.driftedImages, o.describeEdits([]writers.Edit{image}))
 	}
 }
 
 // upgradeMayRevertEdits reports whether an upgrade with the release's values could revert a change that was made without Helm.
-func (c *releaseChange) upgradeMayRevertEdits() bool { return len(c.unkept)+len(c.running) > 0 }
+func (c *releaseChange) upgradeMayRevertEdits() bool {
+	return len(c.kubectlEdits)+len(c.driftedImages) > 0
+}
 
 // valuesIncludeEdit reports whether the user's Helm values already contain a change made with kubectl, so that an upgrade keeps it.
 func (l *keyLocator) valuesIncludeEdit(e writers.Edit) bool {
@@ -85,17 +87,17 @@ func (l *keyLocator) valuesIncludeEdit(e writers.Edit) bool {
 	switch {
 	case e.IsAmount():
 		target := o.searchTarget(e.Container)
-		m := l.chart.given.Resources(target)
+		m := l.release.userValues.Resources(target)
 		container := facts.ContainerIn(&o.template.Spec, e.Container)
 		return container != nil && m.Sure && m.Entries[0].Equals(container.Resources)
 	case e == writers.Edit{Field: string(values.Replicas)} && o.Spec.Replicas != nil:
-		return l.chart.given.Field(o.searchTarget(""), values.Replicas, o.Spec.Replicas.String()).Sure
+		return l.release.userValues.Field(o.searchTarget(""), values.Replicas, o.Spec.Replicas.String()).Sure
 	}
 	return false
 }
 
-// warnOfDrift warns that the managing tool's next apply, sync or upgrade may revert these kubectl edits, or conflict with them.
-func (r *routing) warnOfDrift(o *managedObject, edits []writers.Edit) {
+// warnAboutDrift warns that the managing tool's next apply, sync or upgrade may revert these kubectl edits, or conflict with them.
+func (r *routing) warnAboutDrift(o *managedObject, edits []writers.Edit) {
 	if len(edits) == 0 || !o.Manager.Known() {
 		return
 	}
@@ -109,7 +111,7 @@ func (r *routing) warnOfDrift(o *managedObject, edits []writers.Edit) {
 		case patched:
 			outcome = "an upgrade reverts that or fails with a conflict"
 		default:
-			outcome = "an upgrade fails with a conflict, and " + forceConflicts + " reverts that"
+			outcome = "an upgrade fails with a conflict, and " + flagForceConflicts + " reverts that"
 		}
 	}
 	r.remedy.Warn(report.CautionOverwrite, fmt.Sprintf("kubectl has set %s. If the source has another value, %s.", o.describeEdits(edits), outcome))
@@ -119,14 +121,14 @@ func (r *routing) warnOfDrift(o *managedObject, edits []writers.Edit) {
 func (c *releaseChange) manualUpgradeStep() change.Steps {
 	upgrade := "Then upgrade the release as you usually do."
 	if applied, patched := c.object.helmApplyMethods(); applied && !patched && c.conflicts {
-		upgrade = "Then upgrade the release as you usually do, with " + forceConflicts + "."
+		upgrade = "Then upgrade the release as you usually do, with " + flagForceConflicts + "."
 	}
 	var edited, running string
-	if len(c.unkept) > 0 {
-		edited = "Also add to your values file what kubectl has set: " + strings.Join(c.unkept, "; ") + "."
+	if len(c.kubectlEdits) > 0 {
+		edited = "Also add to your values file what kubectl has set: " + strings.Join(c.kubectlEdits, "; ") + "."
 	}
-	if len(c.running) > 0 {
-		running = "Make sure that your values file has what runs now: " + strings.Join(c.running, "; ") + "."
+	if len(c.driftedImages) > 0 {
+		running = "Make sure that your values file has what runs now: " + strings.Join(c.driftedImages, "; ") + "."
 	}
 	return change.ByHand(check.Sentences(edited, running, upgrade))
 }

@@ -20,27 +20,27 @@ import (
 // keyLocator finds the chart values keys for the parts of one edit.
 type keyLocator struct {
 	*routing
-	chart  *releaseChange
-	object *managedObject
+	release *releaseChange
+	object  *managedObject
 	// resizes is set if the edit changes resources.
 	resizes bool
 
-	set, undo values.Tree
-	manual    []string
-	// superseded are the kubectl edits that the values in set replace.
+	newValues, oldValues values.Tree
+	manualSteps          []string
+	// superseded are the kubectl edits that newValues replace.
 	superseded []writers.Edit
 	// needsValues is set if a part needs the release's values, which were not given.
 	needsValues bool
 }
 
 func (l *keyLocator) addManualStep(format string, args ...any) {
-	l.manual = append(l.manual, fmt.Sprintf(format, args...))
+	l.manualSteps = append(l.manualSteps, fmt.Sprintf(format, args...))
 }
 
 // setValue sets a key in the new Helm values, and records its old value for the undo.
 func (l *keyLocator) setValue(key values.Path, value, old any) {
-	l.set = values.Merge(l.set, key.Nest(value))
-	l.undo = values.Merge(key.Nest(old), l.undo)
+	l.newValues = values.Merge(l.newValues, key.Nest(value))
+	l.oldValues = values.Merge(key.Nest(old), l.oldValues)
 }
 
 // findKey searches the inline Helm values, which take precedence, and then those from --values. Inline values lack the chart's defaults,
@@ -48,19 +48,19 @@ func (l *keyLocator) setValue(key values.Path, value, old any) {
 func (l *keyLocator) findKey(find func(values.Outline) values.Match) (_ values.Match, searched bool) {
 	if charts := l.object.Charts; len(charts) == 1 { // With several charts, a matching value does not prove which one renders the object.
 		if m := find(charts[0].Outline); m.Sure && m.Entries[0].HasValue() {
-			l.chart.field = charts[0].Field
+			l.release.field = charts[0].Field
 			return m, true
 		}
 	}
-	l.needsValues = l.needsValues || !l.chart.hasGiven
-	return find(l.chart.given), l.chart.hasGiven
+	l.needsValues = l.needsValues || !l.release.hasUserValues
+	return find(l.release.userValues), l.release.hasUserValues
 }
 
 // recordMatch records the Helm values keys that may set the named field, and reports whether the match is certain. If it is not,
 // recordMatch adds a manual step.
 func (l *keyLocator) recordMatch(m values.Match, field string) bool {
 	for _, e := range m.Entries {
-		l.chart.keys = append(l.chart.keys, e.Path)
+		l.release.keys = append(l.release.keys, e.Path)
 	}
 	switch {
 	case m.Sure:
@@ -73,7 +73,7 @@ func (l *keyLocator) recordMatch(m values.Match, field string) bool {
 	default:
 		l.addManualStep("One of the keys %s sets %s. Check with helm template which one, then change it.", strings.Join(m.Keys(), " or "), field)
 	}
-	l.chart.uncertain = true
+	l.release.uncertain = true
 	return false
 }
 
@@ -101,10 +101,10 @@ func (l *keyLocator) setResources(r containerResize) {
 	case key.InList():
 		l.addManualStep("%s", l.wholeValueInstruction(key, "change "+key.String()))
 	case len(m.Shared) > 0 && lowersLimit(r):
-		l.chart.uncertain = true
+		l.release.uncertain = true
 		l.addManualStep("Key %s also sets the limits of %s. Lower it only if that needs no more.", key, sharedWith)
 	case workloads != "" && lowersLimit(r):
-		l.chart.uncertain = true
+		l.release.uncertain = true
 		l.addManualStep("Key %s seems to set the limits of %s too. Lower it only if that needs no more.", key, workloads)
 	default:
 		if workloads != "" {
@@ -121,8 +121,8 @@ func (l *keyLocator) setResources(r containerResize) {
 	}
 }
 
-// findUnapplied finds a container's block in inline values that the deployer has not applied. It bases the resize on that block, so that
-// the fix keeps the changes which are waiting there.
+// findUnapplied finds a container's resources in inline Helm values that the deployer has not applied yet. It rebases the resize r on those
+// resources, so that the fix keeps the pending changes.
 func (l *keyLocator) findUnapplied(target values.Target, r *containerResize) (values.Match, bool) {
 	o := l.object
 	if len(o.Charts) != 1 || o.Sync().State == "" || o.Charts[0].Outline.Resources(target).Sure {
@@ -132,19 +132,20 @@ func (l *keyLocator) findUnapplied(target values.Target, r *containerResize) (va
 	if !found {
 		return values.Match{}, false
 	}
-	waiting := block.Block()
-	r.new = corev1.ResourceRequirements{Requests: rebased(waiting.Requests, r.old.Requests, r.new.Requests), Limits: rebased(waiting.Limits, r.old.Limits, r.new.Limits)}
-	r.old = waiting
-	l.chart.field = o.Charts[0].Field
+	pending := block.Block()
+	r.new = corev1.ResourceRequirements{Requests: rebaseResources(pending.Requests, r.old.Requests, r.new.Requests), Limits: rebaseResources(pending.Limits, r.old.Limits, r.new.Limits)}
+	r.old = pending
+	l.release.field = o.Charts[0].Field
 	return values.Match{Entries: []values.Entry{block}, Sure: true}, true
 }
 
-// rebased applies the change from old to updated to other amounts, of which it keeps those that are already higher than a raise.
-func rebased(other, old, updated corev1.ResourceList) corev1.ResourceList {
-	out := facts.MergeResourceLists(other, nil)
+// rebaseResources applies the change from old to updated on top of base. Where the change raises a value and base is already higher, it
+// keeps the value of base.
+func rebaseResources(base, old, updated corev1.ResourceList) corev1.ResourceList {
+	out := facts.MergeResourceLists(base, nil)
 	for name := range facts.MergeResourceLists(old, updated) {
 		amount, kept := updated[name]
-		alreadyRaised := amount.Cmp(old[name]) > 0 && amount.Cmp(other[name]) < 0
+		alreadyRaised := amount.Cmp(old[name]) > 0 && amount.Cmp(base[name]) < 0
 		if !kept {
 			delete(out, name)
 		} else if !amount.Equal(old[name]) && !alreadyRaised {
@@ -162,14 +163,14 @@ func (l *keyLocator) routeToPostRenderer(target values.Target, r containerResize
 		return false
 	}
 	if patch.BySelector {
-		l.warnOfSelector(l.object, patch.Path.String())
+		l.warnAboutPatchSelector(l.object, patch.Path.String())
 		return false
 	}
 	l.addManualStep("Change the resources of container %s in %s, which overrides the values.", r.container, l.object.PatchLocation(patch))
 	return true
 }
 
-// sharingWorkloads names the release's other workloads that seem to take their resources from the same key.
+// sharingWorkloads returns a list, as text, of the release's other workloads that seem to take their resources from the same key.
 func (l *keyLocator) sharingWorkloads(container string) string {
 	kind, isWorkload := workload.Selectable(l.object.Kind)
 	if !isWorkload {
@@ -199,10 +200,10 @@ func lowersLimit(r containerResize) bool {
 
 // wholeValueInstruction tells the user how to edit a Helm value that must be replaced as a whole, but that the snapshot has only in part.
 func (l *keyLocator) wholeValueInstruction(key values.Path, edit string) string {
-	if !l.chart.isManagedByHelm() {
-		return fmt.Sprintf("In %s of %s, %s and keep the rest.", key.Whole(), l.chart.valuesLocation(), edit)
+	if !l.release.isManagedByHelm() {
+		return fmt.Sprintf("In %s of %s, %s and keep the rest.", key.Whole(), l.release.valuesLocation(), edit)
 	}
-	return fmt.Sprintf("Copy all of %s from %s to %s, and %s.", key.Whole(), l.chart.valuesLocation(), l.chart.file, edit)
+	return fmt.Sprintf("Copy all of %s from %s to %s, and %s.", key.Whole(), l.release.valuesLocation(), l.release.file, edit)
 }
 
 // setCounts writes replica counts or PodDisruptionBudget bounds to the Helm values. If the chart lacks a key for any of them, it adds a
@@ -211,7 +212,7 @@ func (l *keyLocator) setCounts(changes []countChange) {
 	i := slices.IndexFunc(changes, func(c countChange) bool { return c.old != nil })
 	if i < 0 {
 		if len(changes) > 0 {
-			l.addManualStep("Set %s under the chart's key for it, in %s.", changes[0].kind, l.chart.valuesLocation())
+			l.addManualStep("Set %s under the chart's key for it, in %s.", changes[0].kind, l.release.valuesLocation())
 		}
 		return
 	}
@@ -228,16 +229,16 @@ func (l *keyLocator) setCounts(changes []countChange) {
 		}
 		return found[:len(found)-1].Child(string(c.kind))
 	}
-	if found.InList() || m.Entries[0].Parameter || slices.ContainsFunc(changes, func(c countChange) bool { return c != changes[i] && !l.chart.given.Has(keyOf(c)) }) {
-		l.chart.uncertain = true
-		l.addManualStep("Change %s in %s. The values do not show that the chart accepts the new form.", found, l.chart.valuesLocation())
+	if found.InList() || m.Entries[0].Parameter || slices.ContainsFunc(changes, func(c countChange) bool { return c != changes[i] && !l.release.userValues.Has(keyOf(c)) }) {
+		l.release.uncertain = true
+		l.addManualStep("Change %s in %s. The values do not show that the chart accepts the new form.", found, l.release.valuesLocation())
 		return
 	}
 	for _, c := range changes {
 		l.setValue(keyOf(c), valueOrNil(c.new), valueOrNil(c.old))
-		if e := (writers.Edit{Field: string(c.kind)}); slices.Contains(l.object.drift, e) {
+		if e := (writers.Edit{Field: string(c.kind)}); slices.Contains(l.object.kubectlEdits, e) {
 			l.superseded = append(l.superseded, e)
-			l.chart.conflicts = true
+			l.release.conflicts = true
 		}
 	}
 }
@@ -281,7 +282,7 @@ func (l *keyLocator) setPodAnnotations(changed map[string]any) {
 func (l *keyLocator) setProgramSettings(settings []setting) (computed bool) {
 	edited := map[string]values.Entry{} // by key, because one text can hold several settings
 	var leftToChart []setting
-	var byHand []manualReplacement
+	var replacements []manualReplacement
 	for _, s := range settings {
 		if s.old == "" {
 			l.addManualSettingStep(s)
@@ -291,21 +292,21 @@ func (l *keyLocator) setProgramSettings(settings []setting) (computed bool) {
 		m, searched := l.findKey(func(o values.Outline) values.Match { return o.Setting(target, s.name, s.old) })
 		switch {
 		case !searched:
-			l.recordSettingLocation(s, l.chart.valuesLocation())
+			l.recordSettingLocation(s, l.release.valuesLocation())
 		case len(m.Entries) == 0 && !l.isSetByChart(s):
 			l.addManualSettingStep(s)
 		case len(m.Entries) == 0 && l.resizes:
 			leftToChart = append(leftToChart, s)
 		case len(m.Entries) == 0:
-			l.recordSettingLocation(s, l.chart.valuesLocation())
+			l.recordSettingLocation(s, l.release.valuesLocation())
 			l.addManualStep("No key holds %s, so the chart computes it. Its documentation says how to set it to %s.", values.Setting{Name: s.name, Value: s.old}, s.new)
 		case l.recordMatch(m, s.name):
-			byHand = l.changeSetting(s, m.Entries[0], edited, byHand)
+			replacements = l.changeSetting(s, m.Entries[0], edited, replacements)
 		default:
 			l.recordSettingLocation(s, "")
 		}
 	}
-	for _, r := range byHand {
+	for _, r := range replacements {
 		if edit := "replace " + check.Join(r.texts); r.Parameter {
 			l.addManualStep("In the parameter %s of %s, %s.", r.Path, l.object.Manager.Release(), edit)
 		} else {
@@ -333,9 +334,9 @@ func (l *keyLocator) isSetByChart(s setting) bool {
 // addManualSettingStep tells the user to add a setting that the Helm values lack. This cannot be automated, because the key for
 // environment variables differs between charts, and Helm replaces a list as a whole.
 func (l *keyLocator) addManualSettingStep(s setting) {
-	l.recordSettingLocation(s, l.chart.valuesLocation())
+	l.recordSettingLocation(s, l.release.valuesLocation())
 	if s.variable != "" {
-		l.addManualStep("Add %s to the variables of container %s in %s, under the chart's key for them.", l.formatEnvSetting(s), s.container, l.chart.valuesLocation())
+		l.addManualStep("Add %s to the variables of container %s in %s, under the chart's key for them.", l.formatEnvSetting(s), s.container, l.release.valuesLocation())
 	}
 }
 

@@ -26,8 +26,8 @@ type managedObject struct {
 	// workload is nil for any other object, and without a pod.
 	workload *facts.Workload
 	facts.Origin
-	// drift are the fields that kubectl has set in what the tool applies.
-	drift []writers.Edit
+	// kubectlEdits are the fields that kubectl has set in what the tool applies.
+	kubectlEdits []writers.Edit
 }
 
 // objectFields are the fields that a fix may change, decoded from an object of any kind.
@@ -109,7 +109,7 @@ func (r *Router) loadObject(target change.Object, pod *facts.Pod) *managedObject
 		podObject = &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Labels: o.template.Labels}}
 	}
 	o.Origin = r.sources().OriginOf(meta, podObject)
-	o.drift = writers.KubectlEdits(o.Applied.ManagedFields)
+	o.kubectlEdits = writers.KubectlEdits(o.Applied.ManagedFields)
 	return o
 }
 

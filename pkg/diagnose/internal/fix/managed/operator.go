@@ -14,7 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-const unknownField = "Make the change in %s. Its field is not known, because %s."
+const unknownFieldMessage = "Make the change in %s. Its field is not known, because %s."
 
 // hasUnreadOperator reports whether the object is generated from an operator's custom resource that is not in the snapshot.
 func (o *managedObject) hasUnreadOperator() bool {
@@ -31,7 +31,7 @@ func (r *routing) routeToOperator(step change.Step, o *managedObject, edit editP
 		return change.Steps{step}
 	}
 	if owner.Unread != "" {
-		return manual(unknownField, title, check.Truncate(owner.Unread, 120))
+		return manual(unknownFieldMessage, title, check.Truncate(owner.Unread, 120))
 	}
 	if o.Manager.Owner != nil { // The custom resource has an owner itself, which was not read.
 		return manual("Make the change in %s.", o.Manager.Source(title))
@@ -72,7 +72,7 @@ func (r *routing) routeToOperator(step change.Step, o *managedObject, edit editP
 		steps = steps.UndoneBy(undo)
 		r.remedy.Summary = check.Sentences(r.remedy.Summary, title+" sets it in "+field.String()+".")
 	}
-	if len(edit.settings)+len(edit.annotations) > 0 || edit.other {
+	if len(edit.settings)+len(edit.annotations) > 0 || edit.hasOtherChanges {
 		steps = change.ByHand("Make the other changes in the spec of " + title + ".").Then(steps)
 	}
 	return steps
@@ -96,15 +96,15 @@ func patchResourcesAt(o change.Object, field values.Path, from, to corev1.Resour
 		return change.MergePatch(o, field.Nest(block))
 	}
 	var ops []change.Op
-	for _, side := range []string{"limits", "requests"} {
-		amounts, _ := block[side].(values.Tree)
+	for _, list := range []string{"limits", "requests"} {
+		amounts, _ := block[list].(values.Tree)
 		for name, amount := range amounts {
 			if amount == nil {
 				delete(amounts, name)
 			}
 		}
 		if amounts != nil {
-			ops = append(ops, change.Op{Op: "add", Path: field.Child(side).Pointer(), Value: amounts})
+			ops = append(ops, change.Op{Op: "add", Path: field.Child(list).Pointer(), Value: amounts})
 		}
 	}
 	return change.JSONPatch(o, ops...)

@@ -88,29 +88,29 @@ func (l *keyLocator) extractTargetPathKeys() {
 		return
 	}
 	for _, o := range l.object.Deployer.Overrides {
-		value, set, found := o.Path.Take(l.set)
+		value, set, found := o.Path.Take(l.newValues)
 		if !found {
 			continue
 		}
-		old, undo, _ := o.Path.Take(l.undo)
-		l.set = set
-		l.undo = undo
+		old, undo, _ := o.Path.Take(l.oldValues)
+		l.newValues = set
+		l.oldValues = undo
 		key := fmt.Sprintf("key %s of %s %s/%s", o.Key, o.Kind, l.object.Deployer.Object.Namespace, o.Name)
 		switch {
 		case value == nil:
 			l.addManualStep("Remove the item with targetPath %s from valuesFrom of %s, and any default of that key.", o.Path, l.object.Manager.Release())
-			l.chart.undoByHand = append(l.chart.undoByHand, "Restore the item of valuesFrom.")
+			l.release.manualUndoSteps = append(l.release.manualUndoSteps, "Restore the item of valuesFrom.")
 		case fmt.Sprint(value) != fmt.Sprint(old):
 			l.addManualStep("Set %s to %v. It is the targetPath %s, which overrides spec.values.", key, value, o.Path)
-			l.chart.undoByHand = append(l.chart.undoByHand, fmt.Sprintf("Set %s back to %v.", key, old))
+			l.release.manualUndoSteps = append(l.release.manualUndoSteps, fmt.Sprintf("Set %s back to %v.", key, old))
 		}
 	}
 }
 
-// warnOfNull warns that a null in the new values may fail to remove its key: if the chart has no default for it, or if client-side apply
+// warnAboutNull warns that a null in the new values may fail to remove its key: if the chart has no default for it, or if client-side apply
 // drops it.
-func (r *routing) warnOfNull(c *releaseChange) {
-	if !values.HasNull(c.set) {
+func (r *routing) warnAboutNull(c *releaseChange) {
+	if !values.HasNull(c.newValues) {
 		return
 	}
 	text := "A null removes a default of the chart. If the chart has none, delete the key from your values instead, or it can become 0."

@@ -48,12 +48,12 @@ type routing struct {
 	*Router
 	subject report.Subject
 	remedy  check.Remedy
-	// charts are the releases that it changes, in the order of their first steps.
-	charts []*releaseChange
+	// releaseChanges are the changes of Helm releases, in the order of their first steps.
+	releaseChanges []*releaseChange
 	// editsPods is set once a step has changed a workload in a chart, which also routes the settings.
 	editsPods bool
-	// troubles are the states of deployers that the remedy already names.
-	troubles []string
+	// notedSyncStates are the states of deployers that the remedy already names.
+	notedSyncStates []string
 }
 
 // Route rewrites a remedy so that managed objects are changed at their source, such as Helm values, and adds the commands that apply the
@@ -75,42 +75,42 @@ func (r *Router) Route(subject report.Subject, remedy check.Remedy) (check.Remed
 	var steps change.Steps
 	for _, step := range remedy.Steps {
 		steps = steps.Then(routing.routeStep(step, r.objectToRoute(step, pod)))
-		for _, c := range routing.charts {
+		for _, c := range routing.releaseChanges {
 			if c.touched {
 				c.touched = false
-				c.end = len(steps)
+				c.endIndex = len(steps)
 			}
 		}
 	}
 	if len(remedy.Settings) > 0 && pod != nil && !routing.editsPods {
 		first := routing.routeSettings(pod)
-		for _, c := range routing.charts {
-			c.end += len(first)
+		for _, c := range routing.releaseChanges {
+			c.endIndex += len(first)
 		}
 		steps = first.Then(steps)
 	}
-	slices.SortStableFunc(routing.charts, func(left, right *releaseChange) int { return cmp.Compare(left.end, right.end) })
-	for _, c := range slices.Backward(routing.charts) {
-		steps = slices.Insert(steps, c.end, routing.upgradeSteps(c)...)
+	slices.SortStableFunc(routing.releaseChanges, func(left, right *releaseChange) int { return cmp.Compare(left.endIndex, right.endIndex) })
+	for _, c := range slices.Backward(routing.releaseChanges) {
+		steps = slices.Insert(steps, c.endIndex, routing.upgradeSteps(c)...)
 		routing.remedy.Cautions = routing.remedy.Cautions.And(c.findInlineValues().cautions)
-		routing.warnOfNull(c)
+		routing.warnAboutNull(c)
 	}
 	var located []report.Values
-	for _, c := range routing.charts {
+	for _, c := range routing.releaseChanges {
 		if v := c.reportValues(); len(v.Keys) > 0 {
 			located = append(located, v)
 		}
 	}
-	if len(routing.charts) == 1 {
-		routing.remedy.Release = routing.charts[0].object.releaseID()
+	if len(routing.releaseChanges) == 1 {
+		routing.remedy.Release = routing.releaseChanges[0].object.releaseID()
 		if len(located) == 1 {
 			routing.remedy.Values = &located[0]
 		}
-		if len(located) == 1 && len(routing.charts[0].old) > 0 {
-			routing.remedy.Undo = new(routing.charts[0].undo())
+		if len(located) == 1 && len(routing.releaseChanges[0].oldValues) > 0 {
+			routing.remedy.Undo = new(routing.releaseChanges[0].undo())
 		}
 	}
-	if outcome := routing.remedy.Check; len(routing.charts) > 0 && outcome != nil && outcome.Outcome == report.Admissible {
+	if outcome := routing.remedy.Check; len(routing.releaseChanges) > 0 && outcome != nil && outcome.Outcome == report.Admissible {
 		routing.remedy.Check = new(*outcome) // remedies can share it
 		routing.remedy.Check.Detail = check.Sentences(outcome.Detail, "The chart was not rendered, so the rest of the upgrade was not checked.")
 	}
@@ -137,13 +137,13 @@ func (r *routing) routeStep(step change.Step, o *managedObject) change.Steps {
 	if o == nil {
 		return change.Steps{step}
 	}
-	r.noteSync(o)
+	r.addSyncState(o)
 	editParts := o.splitEdit(step.Edits[0])
 	if o.FromChart() {
 		r.editsPods = r.editsPods || len(o.template.Spec.Containers) > 0
 		return r.routeToValues(step, o, editParts)
 	}
-	r.warnOfDrift(o, o.drift)
+	r.warnAboutDrift(o, o.kubectlEdits)
 	switch {
 	case o.Manager.Tool == facts.OLM: // the Subscription does not have the fields of the ClusterServiceVersion
 		return change.Steps{step}
@@ -151,9 +151,9 @@ func (r *routing) routeStep(step change.Step, o *managedObject) change.Steps {
 		return r.routeToOperator(step, o, editParts)
 	case o.hasUnreadOperator() && step.IsManual() && r.subject.Kind != "":
 		// YAML for the workload's container would not fit the operator's resource.
-		step.Instruction = fmt.Sprintf(unknownField, facts.KindAndName(o.Manager.Owner.Kind, o.Manager.Owner.Name), "it was not read")
+		step.Instruction = fmt.Sprintf(unknownFieldMessage, facts.KindAndName(o.Manager.Owner.Kind, o.Manager.Owner.Name), "it was not read")
 	case o.Manager.SyncsManifests():
-		return r.routeToManifest(step, o, editParts).Then(fix.ManualSync(o.Origin))
+		return r.routeToManifest(step, o, editParts).Then(fix.ManualSyncSteps(o.Origin))
 	}
 	return change.Steps{step}
 }
@@ -171,7 +171,7 @@ func (r *routing) routeSettings(pod *facts.Pod) change.Steps {
 		target = w.Object
 	}
 	o := r.loadObject(target, pod)
-	r.noteSync(o)
+	r.addSyncState(o)
 	switch {
 	case o.FromChart():
 		return r.routeToValues(change.Step{Effect: change.Modifies, Transient: true}, o, editParts{})
@@ -201,16 +201,16 @@ func addSourceToSetting(s *report.Setting, source string) {
 
 // valuesFlagNames returns the names that identify the release unambiguously in --values, shortest first. "" means that no name is needed.
 func (r *Router) valuesFlagNames(id report.ReleaseID) []string {
-	alone := true
+	onlyRelease := true
 	nameIsUnique := true
 	for other := range r.releases() {
 		if other != id {
-			alone = false
+			onlyRelease = false
 			nameIsUnique = nameIsUnique && other.Name != id.Name
 		}
 	}
 	var names []string
-	if alone {
+	if onlyRelease {
 		names = append(names, "")
 	}
 	if nameIsUnique {

@@ -10,19 +10,19 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// troubleOf returns the state of Flux or Argo CD on the route of an object's change.
-func (r *Router) troubleOf(o *managedObject, container string) (fix.SyncTrouble, bool) {
+// syncTroubleOf returns the problem that Flux or Argo CD reports for the object's source, or false if there is none.
+func (r *Router) syncTroubleOf(o *managedObject, container string) (fix.SyncTrouble, bool) {
 	return fix.SyncTroubleOf(r.snap, o.Origin, o.workload, container)
 }
 
-// noteSync makes the remedy say what state the object's deployer is in, and what else its next sync rolls out.
-func (r *routing) noteSync(o *managedObject) {
-	trouble, found := r.troubleOf(o, r.subject.Container)
-	if !found || slices.Contains(r.troubles, trouble.State) {
+// addSyncState adds to the fix the state of the object's deployer, and a warning about what else its next sync rolls out.
+func (r *routing) addSyncState(o *managedObject) {
+	trouble, found := r.syncTroubleOf(o, r.subject.Container)
+	if !found || slices.Contains(r.notedSyncStates, trouble.State) {
 		return
 	}
-	r.troubles = append(r.troubles, trouble.State)
-	if trouble.Stops || r.subject.Kind == "" { // A blocking state is shown as a separate fix, and a plan step has no summary.
+	r.notedSyncStates = append(r.notedSyncStates, trouble.State)
+	if trouble.Blocks || r.subject.Kind == "" { // A blocking state is shown as a separate fix, and a plan step has no summary.
 		r.remedy.Warn(report.CautionPrecondition, check.Sentences(trouble.State, trouble.Advice))
 	} else {
 		r.remedy.Summary = check.Sentences(trouble.State, r.remedy.Summary)
@@ -30,8 +30,9 @@ func (r *routing) noteSync(o *managedObject) {
 	r.remedy.Warn(report.CautionSideEffect, trouble.RollsOut)
 }
 
-// Obstacle returns what has to come before a pod's fix that was delivered: a look at a deployer that is suspended or fails.
-func (r *Router) Obstacle(subject report.Subject, delivered check.Remedy) (check.Remedy, bool) {
+// SyncPrerequisite returns a fix that must come before the delivered fix of a pod: inspecting a Flux or Argo CD deployer that is suspended
+// or failing. It returns false if there is no such deployer.
+func (r *Router) SyncPrerequisite(subject report.Subject, delivered check.Remedy) (check.Remedy, bool) {
 	pod := r.subjectPod(subject)
 	if pod == nil || pod.Workload() == nil || !delivered.Routed || delivered.Alternative {
 		return check.Remedy{}, false
@@ -42,18 +43,18 @@ func (r *Router) Obstacle(subject report.Subject, delivered check.Remedy) (check
 			o = edited
 		}
 	}
-	trouble, _ := r.troubleOf(o, subject.Container)
-	if !trouble.Stops {
+	trouble, _ := r.syncTroubleOf(o, subject.Container)
+	if !trouble.Blocks {
 		return check.Remedy{}, false
 	}
-	obstacle := check.Next(check.Sentences(trouble.State, trouble.Advice, laterFix(delivered.Changes)), trouble.Look)
-	obstacle.Short = trouble.Short
-	obstacle.Warn(report.CautionSideEffect, trouble.RollsOut)
-	return obstacle, true
+	prerequisite := check.Next(check.Sentences(trouble.State, trouble.Advice, deferredFixText(delivered.Changes)), trouble.Inspect)
+	prerequisite.Short = trouble.Short
+	prerequisite.Warn(report.CautionSideEffect, trouble.RollsOut)
+	return prerequisite, true
 }
 
-// laterFix names the main change of a fix that has to wait.
-func laterFix(changes []change.FieldChange) string {
+// deferredFixText returns a sentence that names the main change of a fix that must wait.
+func deferredFixText(changes []change.FieldChange) string {
 	if len(changes) == 0 {
 		return "-o wide has the fix for afterwards."
 	}
@@ -69,7 +70,7 @@ func (r *routing) routeToManifest(step change.Step, o *managedObject, parts edit
 		case patch == nil:
 			continue
 		case patch.BySelector:
-			r.warnOfSelector(o, patch.Path.String())
+			r.warnAboutPatchSelector(o, patch.Path.String())
 		default:
 			place = o.PatchLocation(patch) + ", which overrides the manifest"
 			r.remedy.Warn(report.CautionNote, "A patch from -o patch takes effect only as the last item of that list.")
@@ -78,6 +79,6 @@ func (r *routing) routeToManifest(step change.Step, o *managedObject, parts edit
 	return change.Steps{step}.In(place)
 }
 
-func (r *routing) warnOfSelector(o *managedObject, patch string) {
+func (r *routing) warnAboutPatchSelector(o *managedObject, patch string) {
 	r.remedy.Warn(report.CautionReverted, "If the selector of "+patch+" of "+o.Manager.Release()+" matches "+o.title()+", that patch overrides this change. Change the resources there instead.")
 }

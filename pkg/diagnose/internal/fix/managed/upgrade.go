@@ -18,10 +18,10 @@ import (
 
 const (
 	fixFile = "fix.yaml"
-	// clientSide makes Helm 4 patch as Helm 3 does. Its server-side apply turns a null amount into 0, and Helm passes a null on
+	// flagClientSideApply makes Helm 4 patch as Helm 3 does. Its server-side apply turns a null amount into 0, and Helm passes a null on
 	// unless it removes a default of the chart.
-	clientSide     = "--server-side=false"
-	forceConflicts = "--force-conflicts"
+	flagClientSideApply = "--server-side=false"
+	flagForceConflicts  = "--force-conflicts"
 )
 
 // helmRelease returns the release name and namespace to pass to helm. By default, Flux stores a release in its HelmRelease's namespace.
@@ -67,10 +67,10 @@ func (r *routing) upgradeSteps(c *releaseChange) change.Steps {
 	case c.object.Manager.Tool == facts.Rendered:
 		return change.ByHand("Render and apply the chart as you did before. No Helm release owns " + c.object.title() + ".")
 	case !c.isManagedByHelm():
-		return fix.ManualSync(c.object.Origin)
+		return fix.ManualSyncSteps(c.object.Origin)
 	case c.upgradeMayRevertEdits():
-		if len(c.running) > 0 {
-			r.remedy.Warn(report.CautionOverwrite, "The values may lack "+check.Join(c.running)+". An upgrade without it replaces the image or fails with a conflict.")
+		if len(c.driftedImages) > 0 {
+			r.remedy.Warn(report.CautionOverwrite, "The values may lack "+check.Join(c.driftedImages)+". An upgrade without it replaces the image or fails with a conflict.")
 		}
 		return c.manualUpgradeStep()
 	}
@@ -80,7 +80,7 @@ func (r *routing) upgradeSteps(c *releaseChange) change.Steps {
 	if release.Version == "" {
 		placeholders = append(placeholders, "INSTALLED with its version in helm list")
 	}
-	if c.otherImage {
+	if c.runsOtherRevision {
 		release.Revision = "REVISION"
 		placeholders = append(placeholders, "REVISION with the one in helm history that runs")
 		r.remedy.Warn(report.CautionPrecondition, "The values have another image tag than "+c.object.title()+", as after an upgrade that failed before it was applied.")
@@ -91,10 +91,10 @@ func (r *routing) upgradeSteps(c *releaseChange) change.Steps {
 	}
 	c.flag = c.serverSideApplyFlag()
 	switch c.flag {
-	case clientSide:
+	case flagClientSideApply:
 		r.remedy.Warn(report.CautionSideEffect, "The release keeps client-side apply until you upgrade it with --server-side=true.")
-	case forceConflicts:
-		r.remedy.Warn(report.CautionOverwrite, forceConflicts+" also overwrites edits of the release's other objects.")
+	case flagForceConflicts:
+		r.remedy.Warn(report.CautionOverwrite, flagForceConflicts+" also overwrites edits of the release's other objects.")
 	}
 	if c.flag != "" {
 		command = command.Flags(c.flag)
@@ -116,19 +116,19 @@ func (r *routing) upgradeSteps(c *releaseChange) change.Steps {
 // command cannot repeat.
 func (r *routing) largeIntegerAssignments(c *releaseChange) []string {
 	const maxNamed = 4
-	assignments, byHand := c.given.LongNumbers(c.keys)
-	if c.otherImage { // the given values are those of another revision
+	assignments, manualKeys := c.userValues.LongNumbers(c.keys)
+	if c.runsOtherRevision { // the given values are those of another revision
 		for _, assignment := range assignments {
 			key, _, _ := strings.Cut(assignment, "=")
-			byHand = append(byHand, key)
+			manualKeys = append(manualKeys, key)
 		}
 		assignments = nil
 	}
-	if more := len(byHand) - maxNamed; more > 0 {
-		byHand = append(byHand[:maxNamed], fmt.Sprintf("%d more", more))
+	if more := len(manualKeys) - maxNamed; more > 0 {
+		manualKeys = append(manualKeys[:maxNamed], fmt.Sprintf("%d more", more))
 	}
-	if len(byHand) > 0 {
-		r.remedy.Warn(report.CautionPrecondition, "If you set "+check.Join(byHand)+" with --set, add that flag again. Otherwise Helm renders a long number as a float.")
+	if len(manualKeys) > 0 {
+		r.remedy.Warn(report.CautionPrecondition, "If you set "+check.Join(manualKeys)+" with --set, add that flag again. Otherwise Helm renders a long number as a float.")
 	}
 	return assignments
 }
@@ -139,28 +139,28 @@ func (c *releaseChange) serverSideApplyFlag() string {
 	switch applied, patched := c.object.helmApplyMethods(); {
 	case !applied:
 		return ""
-	case values.HasNull(c.set), c.conflicts && patched: // Helm rejects forceConflicts if the release has since changed its method
-		return clientSide
+	case values.HasNull(c.newValues), c.conflicts && patched: // Helm rejects flagForceConflicts if the release has since changed its method
+		return flagClientSideApply
 	case c.conflicts:
-		return forceConflicts
+		return flagForceConflicts
 	}
 	return ""
 }
 
-// undo returns how to restore the release. A null removes a key only if the chart has a default for it, and otherwise fails the chart's
-// schema. So the keys that the fix adds are removed by a rollback, or by hand.
+// undo returns how to restore the release's previous values. Keys that the fix adds must be removed by a rollback or manually, because a
+// null removes a key only if the chart has a default for it, and otherwise violates the chart's schema.
 func (c *releaseChange) undo() report.Undo {
 	const removeFromFile = "Take the fix out of your own values file."
-	restored, added := values.WithoutNulls(c.old)
-	undo := report.Undo{Values: change.ValuesYAML(restored), Condition: check.Sentences(c.undoByHand...)}
-	switch byCommand := c.isManagedByHelm() && !c.upgradeMayRevertEdits(); {
-	case byCommand && len(added) == 0:
+	restored, added := values.WithoutNulls(c.oldValues)
+	undo := report.Undo{Values: change.ValuesYAML(restored), Condition: check.Sentences(c.manualUndoSteps...)}
+	switch upgradedByCommand := c.isManagedByHelm() && !c.upgradeMayRevertEdits(); {
+	case upgradedByCommand && len(added) == 0:
 		undo.Condition = "Save them as " + c.file + " and run the same upgrade. " + removeFromFile
-	case byCommand && c.otherImage:
+	case upgradedByCommand && c.runsOtherRevision:
 		release := c.object.helmRelease()
 		release.Revision = "REVISION"
 		return report.Undo{Command: release.Rollback().String(), Condition: "Replace REVISION as in the upgrade. " + removeFromFile}
-	case byCommand && !c.replacesEdits:
+	case upgradedByCommand && !c.replacesEdits:
 		return report.Undo{Command: c.object.helmRelease().Rollback().String(), Condition: "It returns to the previous revision, so run it only if the fix made the latest one. " + removeFromFile}
 	case len(added) > 0:
 		undo.Condition = check.Sentences("Also remove "+check.Join(added)+" from "+c.valuesLocation()+".", undo.Condition)

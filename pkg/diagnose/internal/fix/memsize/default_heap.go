@@ -19,9 +19,9 @@ func DefaultHeapGrows(p *profile.Profile, limit, raised uint64) bool {
 	return known && after.Bytes > before.Bytes+before.Bytes/10
 }
 
-// warnOfDefaultHeap adds a warning to r if the runtime's default heap will not grow with the raised memory limit. The warning names the
+// warnAboutDefaultHeap adds a warning to r if the runtime's default heap will not grow with the raised memory limit. The warning names the
 // setting that enlarges the heap.
-func warnOfDefaultHeap(r *check.Remedy, p *profile.Profile, limit, raised uint64) {
+func warnAboutDefaultHeap(r *check.Remedy, p *profile.Profile, limit, raised uint64) {
 	heap, known := p.ConfiguredHeap(limit)
 	if heap.Flag != nil || !p.SizedByHeap() || p.AppOrRuntime().SizesItself {
 		return
@@ -31,7 +31,7 @@ func warnOfDefaultHeap(r *check.Remedy, p *profile.Profile, limit, raised uint64
 	case p.Runtime.Name == program.NodeJS && raised/2 > nodeJSMaxDefaultHeap:
 		heap.Bytes = nodeJSMaxDefaultHeap
 		warning = fmt.Sprintf("The default heap of Node.js can stop at %s, whatever the limit.", FormatSize(heap.Bytes))
-	case known && (heap.OfApp || p.CommandLineKnown()) && !DefaultHeapGrows(p, limit, raised):
+	case known && (heap.IsAppDefault || p.CommandLineKnown()) && !DefaultHeapGrows(p, limit, raised):
 		warning = fmt.Sprintf("The default heap of %s does not grow with this limit.", FormatSize(heap.Bytes))
 	default:
 		return

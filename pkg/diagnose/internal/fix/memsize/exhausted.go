@@ -52,7 +52,7 @@ func ExhaustionAdvice(p *profile.Profile, log profile.Log, reason program.Reason
 // peakUsage returns the container's peak memory usage across restarts. It reads the pod's cgroup, which outlives the container, and so
 // returns false if other containers share that cgroup.
 func peakUsage(p *profile.Profile) (memcg.Peak, bool) {
-	if g, alone, ok := p.PodCgroup(); ok && alone {
+	if g, onlyContainer, ok := p.PodCgroup(); ok && onlyContainer {
 		return memcg.PeakOf(p.Pod, g)
 	}
 	return memcg.Peak{}, false
@@ -61,86 +61,87 @@ func peakUsage(p *profile.Profile) (memcg.Peak, bool) {
 // heapCeiling is the maximum size of the heap that ran out.
 type heapCeiling struct {
 	profile.Heap
-	text    string
-	because []report.Evidence
+	// description is the size and its source, for use in a sentence.
+	description string
+	evidence    []report.Evidence
 	// assumed is true if the size is only the runtime's default, without a measurement.
 	assumed bool
-	// hidden is true if the size is too small for the runtime's default, so the image must set it.
-	hidden bool
-	// overridden: the image seems to override the variable that sets it.
+	// setByImage is true if the size is too small for the runtime's default, so the image must set it.
+	setByImage bool
+	// overridden is true if the image seems to override the variable that sets the heap size.
 	overridden bool
-	// unread: the pod spec has variables that may set it, and usage does not show its size.
-	unread bool
-	// observed: its value, its source and what overrides it are known.
-	observed bool
+	// hasUnreadOptions is true if unread variables in the pod spec may set the heap size, and the usage does not show it.
+	hasUnreadOptions bool
+	// verified is true if the size, its source and anything that overrides it are known.
+	verified bool
 }
 
 // estimateHeapCeiling returns the maximum size of the heap that ran out, with its evidence: from a flag, a default, the last GC in the log,
 // or peak usage.
 func estimateHeapCeiling(p *profile.Profile, log profile.Log, limit uint64) heapCeiling {
 	heap, known := p.ConfiguredHeap(limit)
-	h := heapCeiling{Heap: heap, observed: p.IsKnownEffective(heap.Flag)}
+	ceiling := heapCeiling{Heap: heap, verified: p.IsKnownEffective(heap.Flag)}
 	peak, measured := peakUsage(p)
 	gc, _ := log.Find(program.NodeJSLastGC)
 	lastGC := uint64(min(gc.Numbers["usedMiB"], maxBytes/Mi)) * Mi
 	if known && heap.Flag != nil {
 		// If the heap was within 25% of the flag's value at the last GC, nothing overrides the flag.
-		endedAtFlag := lastGC >= heap.Bytes/4*3 && lastGC <= heap.Bytes/4*5
-		h.observed = h.observed || endedAtFlag
-		h.text = fmt.Sprintf("%s (%s)", FormatSize(heap.Bytes), strings.TrimSuffix(setting.DescribeFlag(*heap.Flag), ","))
-		h.because = []report.Evidence{heap.Flag.Evidence}
+		matchesLastGC := lastGC >= heap.Bytes/4*3 && lastGC <= heap.Bytes/4*5
+		ceiling.verified = ceiling.verified || matchesLastGC
+		ceiling.description = fmt.Sprintf("%s (%s)", FormatSize(heap.Bytes), strings.TrimSuffix(setting.DescribeFlag(*heap.Flag), ","))
+		ceiling.evidence = []report.Evidence{heap.Flag.Evidence}
 		// A heap of that size was never filled, so the unread command line sets a smaller one.
 		overridable := heap.Flag.Source == profile.Env && heap.Flag.Form != program.Variable && heap.Flag.Variable != javaOverride
-		unconfirmed := !h.observed && !p.CommandLineRead
+		unconfirmed := !ceiling.verified && !p.CommandLineRead
 		neverFilled := measured && peak.Bytes < heap.Bytes/2
 		if overridable && unconfirmed && neverFilled {
-			h.text = fmt.Sprintf("under %s, the peak usage, so a flag in the image most likely overrides %s", FormatSize(peak.Bytes), setting.DescribeFlag(*heap.Flag))
-			h.Bytes = peak.Bytes
-			h.because = append(h.because, peak.Because...)
-			h.overridden = true
+			ceiling.description = fmt.Sprintf("under %s, the peak usage, so a flag in the image most likely overrides %s", FormatSize(peak.Bytes), setting.DescribeFlag(*heap.Flag))
+			ceiling.Bytes = peak.Bytes
+			ceiling.evidence = append(ceiling.evidence, peak.Because...)
+			ceiling.overridden = true
 		}
-		return h
+		return ceiling
 	}
-	if known && heap.OfApp {
-		h.text = fmt.Sprintf("%s, the default of %s", FormatSize(heap.Bytes), p.App.Name)
-		h.because = p.Because
-		h.unread = p.HasUnreadOptions()
-		h.observed = p.App.Verified.Confirmed() && !p.MayHaveHiddenOptions()
-		return h
+	if known && heap.IsAppDefault {
+		ceiling.description = fmt.Sprintf("%s, the default of %s", FormatSize(heap.Bytes), p.App.Name)
+		ceiling.evidence = p.Because
+		ceiling.hasUnreadOptions = p.HasUnreadOptions()
+		ceiling.verified = p.App.Verified.Confirmed() && !p.MayHaveHiddenOptions()
+		return ceiling
 	}
 	if known {
-		h.text = FormatSize(heap.Bytes) + " by default"
-		h.assumed = !measured
-		h.unread = p.HasUnreadOptions() && peak.Bytes < heap.Bytes/4*3
-		h.because = peak.Because
-		h.observed = h.observed && measured
+		ceiling.description = FormatSize(heap.Bytes) + " by default"
+		ceiling.assumed = !measured
+		ceiling.hasUnreadOptions = p.HasUnreadOptions() && peak.Bytes < heap.Bytes/4*3
+		ceiling.evidence = peak.Because
+		ceiling.verified = ceiling.verified && measured
 		if used := peak.Bytes / 4 * 3; used > heap.Bytes+32*Mi {
-			h.Bytes = used
-			h.text = "about " + FormatSize(used) + ", judging by peak usage"
-			h.observed = false
+			ceiling.Bytes = used
+			ceiling.description = "about " + FormatSize(used) + ", judging by peak usage"
+			ceiling.verified = false
 		}
-		return h
+		return ceiling
 	}
 	if lastGC > 0 {
-		h.Bytes = lastGC
-		h.because = []report.Evidence{log.Evidence(gc, "the heap after its last collection")}
-		h.text = "about " + FormatSize(h.Bytes)
+		ceiling.Bytes = lastGC
+		ceiling.evidence = []report.Evidence{log.Evidence(gc, "the heap after its last collection")}
+		ceiling.description = "about " + FormatSize(ceiling.Bytes)
 	} else if measured {
-		h.Bytes = peak.Bytes
-		h.because = peak.Because
-		h.text = "under " + FormatSize(peak.Bytes)
+		ceiling.Bytes = peak.Bytes
+		ceiling.evidence = peak.Because
+		ceiling.description = "under " + FormatSize(peak.Bytes)
 	} else {
-		h.Bytes = limit / 2
-		h.text = "about " + FormatSize(limit/2) + " by default"
-		h.assumed = true
+		ceiling.Bytes = limit / 2
+		ceiling.description = "about " + FormatSize(limit/2) + " by default"
+		ceiling.assumed = true
 	}
 	// V8 takes about half of a limit up to 4Gi, and at least 256Mi.
-	h.hidden = !h.assumed && h.Bytes < min(max(limit/3, 128*Mi), Gi)
-	if h.hidden {
-		h.text += ", most likely by a flag in the image"
+	ceiling.setByImage = !ceiling.assumed && ceiling.Bytes < min(max(limit/3, 128*Mi), Gi)
+	if ceiling.setByImage {
+		ceiling.description += ", most likely by a flag in the image"
 	}
-	h.observed = h.observed && !h.hidden && !h.assumed
-	return h
+	ceiling.verified = ceiling.verified && !ceiling.setByImage && !ceiling.assumed
+	return ceiling
 }
 
 // heapFullAdvice explains a full heap, with a fix that raises it to what fits in the memory limit. The fix raises the limit too if the heap
@@ -152,10 +153,10 @@ func heapFullAdvice(p *profile.Profile, log profile.Log, limit uint64) (Advice, 
 	if current.Bytes == 0 || followsNode {
 		return Advice{}, false
 	}
-	if current.unread {
-		return Advice{Cause: "The heap's ceiling is unknown: variables from a ConfigMap or Secret may set it", Because: current.because, Remedies: []check.Remedy{PrintHeapEnvFix(p)}, Assumed: true}, true
+	if current.hasUnreadOptions {
+		return Advice{Cause: "The heap's ceiling is unknown: variables from a ConfigMap or Secret may set it", Because: current.evidence, Remedies: []check.Remedy{PrintHeapEnvFix(p)}, Assumed: true}, true
 	}
-	a := Advice{Cause: "The heap is capped at " + current.text, Because: current.because, Assumed: current.Flag == nil || current.overridden}
+	a := Advice{Cause: "The heap is capped at " + current.description, Because: current.evidence, Assumed: current.Flag == nil || current.overridden}
 	heap := p.MaxHeapForLimit(limit)
 	raised := uint64(0)
 	goal := fmt.Sprintf("Raise the heap to %s, which fits in the current limit.", FormatSize(heap))
@@ -187,7 +188,7 @@ func heapFullAdvice(p *profile.Profile, log profile.Log, limit uint64) (Advice, 
 	}
 	dotNetDefault := runtime == program.DotNet && current.Flag == nil
 	computed := current.Flag != nil && current.Flag.Computed
-	growsWithLimit := computed || (current.OfApp && current.FollowsLimit())
+	growsWithLimit := computed || (current.IsAppDefault && current.FollowsLimit())
 	if dotNetDefault || (growsWithLimit && raised > 0) {
 		raised = NextLimitOnNode(p.Pod, limit)
 		a.Arithmetic = ""
@@ -200,40 +201,40 @@ func heapFullAdvice(p *profile.Profile, log profile.Log, limit uint64) (Advice, 
 	return a, true
 }
 
-// largerHeapFixes returns fixes that set the maximum heap to heap bytes, in the place that most likely determines its current size.
-// goal is the summary of the fix. raised is the new memory limit, or 0 to keep the limit.
-func largerHeapFixes(p *profile.Profile, current heapCeiling, heap uint64, goal string, limit, raised uint64) []check.Remedy {
-	s, _ := p.Runtime.Setting(program.HeapMax)
+// largerHeapFixes returns fixes that set the maximum heap to heap bytes, in the place that most likely determines its current size. goal is
+// the summary of the fix. newLimit is the raised memory limit, or 0 to keep the limit.
+func largerHeapFixes(p *profile.Profile, current heapCeiling, heap uint64, goal string, limit, newLimit uint64) []check.Remedy {
+	maxHeapSetting, _ := p.Runtime.Setting(program.HeapMax)
 	_, misplaced := p.IgnoredHeapFlag()
 	jvm := p.Runtime.Name == program.JVM
 	// The full heap was smaller than the limit, so a new size of at least the limit cannot shrink it.
 	cannotShrink := jvm && limit > 0 && heap >= limit
-	edit := setHeap(p, current.Heap, heap, current.observed)
+	edit := setHeap(p, current.Heap, heap, current.verified)
 	mayOverride := p.App.Name == "" && !fix.IsManaged(p.Pod)
 	if !misplaced {
 		switch {
-		case cannotShrink && !current.observed && mayOverride:
-			edit = setJVMOptions(p, nil, heapRoles(), setting.SizeOption(s, heap))
+		case cannotShrink && !current.verified && mayOverride:
+			edit = setJVMOptions(p, nil, heapRoles(), setting.SizeOption(maxHeapSetting, heap))
 		case current.overridden && !jvm:
-			edit = setting.Manual(p, setting.InEntrypoint, setting.SizeOption(s, heap))
-		case current.hidden:
-			edit = setting.Manual(p, "the node command line, which overrides NODE_OPTIONS", setting.SizeOption(s, heap))
+			edit = setting.Manual(p, setting.InEntrypoint, setting.SizeOption(maxHeapSetting, heap))
+		case current.setByImage:
+			edit = setting.Manual(p, "the node command line, which overrides NODE_OPTIONS", setting.SizeOption(maxHeapSetting, heap))
 		case current.assumed && jvm && p.App.Name == "":
 			// Unlike an override, a percentage cannot shrink a larger heap that the image sets.
 			percent, _ := p.Runtime.Setting(program.HeapPercent)
-			edit = setting.InVariable(p, "JAVA_TOOL_OPTIONS", nil, setting.Option{Setting: percent, Value: fmt.Sprintf("%d.0", (heap*100+Mi)/max(raised, limit))}).AdviceUnless(false)
+			edit = setting.InVariable(p, "JAVA_TOOL_OPTIONS", nil, setting.Option{Setting: percent, Value: fmt.Sprintf("%d.0", (heap*100+Mi)/max(newLimit, limit))}).AdviceUnless(false)
 		}
 	}
-	remedies := []check.Remedy{SettingFix(p, edit.AsIncrease(), goal, raised)}
-	runtimeDefault := current.Flag == nil && !current.OfApp && p.Runtime.HeapPercent > 0
-	if followsLimit := current.FollowsLimit() || runtimeDefault; raised == 0 && followsLimit && !misplaced {
+	remedies := []check.Remedy{SettingFix(p, edit.AsIncrease(), goal, newLimit)}
+	runtimeDefault := current.Flag == nil && !current.IsAppDefault && p.Runtime.HeapPercent > 0
+	if followsLimit := current.FollowsLimit() || runtimeDefault; newLimit == 0 && followsLimit && !misplaced {
 		// The default heap is about the same under all smaller limits.
 		need := Need{Limit: max(2*min(limit, maxBytes), Gi), Why: "the heap grows with it."}
-		remedies = Choice{Edit: edit.AsIncrease(), Goal: goal, Leads: true, Need: &need, If: "To leave the heap options as they are"}.Fixes(p)
+		remedies = Choice{Edit: edit.AsIncrease(), Goal: goal, PreferEdit: true, Need: &need, Condition: "To leave the heap options as they are"}.Fixes(p)
 	}
-	assumedDefault := !current.observed && current.Flag == nil && !current.hidden
+	assumedDefault := !current.verified && current.Flag == nil && !current.setByImage
 	if assumedDefault && !misplaced && !cannotShrink {
-		remedies[0].Warn(report.CautionPrecondition, fmt.Sprintf("This has no effect if the image passes %s.", s.Name))
+		remedies[0].Warn(report.CautionPrecondition, fmt.Sprintf("This has no effect if the image passes %s.", maxHeapSetting.Name))
 	}
 	return remedies
 }

@@ -22,14 +22,14 @@ func SetHeap(p *profile.Profile, current profile.Heap, heap uint64) setting.Edit
 	return setHeap(p, current, heap, p.IsKnownEffective(current.Flag))
 }
 
-// setHeap returns the edit that sets the maximum heap, and related options, where they take effect. observed means that the current value,
-// its source and any overrides were all read. Without that, the edit is usually advice and has no command.
-func setHeap(p *profile.Profile, current profile.Heap, heap uint64, observed bool) setting.Edit {
-	if present := p.Present(); present != p {
-		p = present
+// setHeap returns the edit that sets the maximum heap, and related options, where they take effect. verified means that the current value,
+// its source and any overrides were all read. Otherwise, the edit is usually only advice and has no command.
+func setHeap(p *profile.Profile, current profile.Heap, heap uint64, verified bool) setting.Edit {
+	if template := p.Present(); template != p {
+		p = template
 		if edited, known := p.ConfiguredHeap(Bytes(p.Container.Resources.Limits)); known && edited.Flag != nil {
 			current = edited
-			observed = observed && p.IsKnownEffective(edited.Flag)
+			verified = verified && p.IsKnownEffective(edited.Flag)
 		}
 	}
 	s := heapSetting(p, current.Flag)
@@ -38,7 +38,7 @@ func setHeap(p *profile.Profile, current profile.Heap, heap uint64, observed boo
 	switch {
 	case s.Form == program.Variable:
 		slices.Reverse(options)
-		return setting.Set(p, options...).AdviceUnless(observed || !s.Script)
+		return setting.Set(p, options...).AdviceUnless(verified || !s.Script)
 	case current.Flag != nil && current.Flag.Source == profile.ConfigMap:
 		e = setting.InPlaceOf(p, current.Flag, options...)
 	case p.Runtime.Name == program.JVM:
@@ -52,7 +52,7 @@ func setHeap(p *profile.Profile, current profile.Heap, heap uint64, observed boo
 	default:
 		e = setting.Set(p, options...)
 	}
-	e = e.AdviceUnless(observed)
+	e = e.AdviceUnless(verified)
 	if _, misplaced := p.IgnoredHeapFlag(); misplaced && current.Flag == nil && !e.HasCommand() {
 		return setting.Manual(p, "the command line, before "+p.Runtime.Launcher.Main, options...)
 	}
@@ -61,24 +61,25 @@ func setHeap(p *profile.Profile, current profile.Heap, heap uint64, observed boo
 
 // heapSetting returns the option that sets the maximum heap. It prefers the one that is in use, and then the one that this image reads.
 func heapSetting(p *profile.Profile, current *profile.Flag) program.Setting {
-	ofRuntime, _ := p.Runtime.Setting(program.HeapMax)
+	runtimeSetting, _ := p.Runtime.Setting(program.HeapMax)
 	switch {
 	case current != nil && current.Script && current.Role == program.HeapMax:
 		return current.Setting
 	case current != nil && current.Source != profile.CommandLine:
-		return ofRuntime
+		return runtimeSetting
 	}
 	if s, ok := p.PreferredSetting(program.HeapMax); ok {
 		return s
 	}
-	return ofRuntime
+	return runtimeSetting
 }
 
-// LimitForHeap returns the memory limit that a heap of this size needs. It is larger if the application limits its heap to a share of it.
+// LimitForHeap returns the memory limit that a heap of this size needs. The result is larger for an application whose heap must stay below
+// a percentage of the limit.
 func LimitForHeap(p *profile.Profile, heap uint64) uint64 {
 	limit := LimitFor(p.Runtime.Name, heap)
-	if own := p.AppOrRuntime().Memory; own.Role == program.HeapMax && own.Share > 0 {
-		return max(limit, RoundUp(min(heap, maxBytes)*100/own.Share))
+	if appMemory := p.AppOrRuntime().Memory; appMemory.Role == program.HeapMax && appMemory.Share > 0 {
+		return max(limit, RoundUp(min(heap, maxBytes)*100/appMemory.Share))
 	}
 	return limit
 }
@@ -88,14 +89,14 @@ func LimitForHeap(p *profile.Profile, heap uint64) uint64 {
 func dependentOptions(p *profile.Profile, s program.Setting, current, size uint64) []setting.Option {
 	var out []setting.Option
 	for _, name := range s.Companions {
-		companion, _ := program.Named(name)
+		companion, _ := program.SettingNamed(name)
 		f, presence := p.Flag(companion.Role)
-		seen := presence == profile.Set
-		tooLargeOrEqual := seen && (f.Bytes > size || f.Bytes == current)
+		isSet := presence == profile.Set
+		tooLargeOrEqual := isSet && (f.Bytes > size || f.Bytes == current)
 		mayBeOnCommandLine := !p.CommandLineKnown() && (current == 0 || size <= current)
-		hidden := !seen && p.MayHaveHiddenOptions()
+		mayBeSetElsewhere := !isSet && p.MayHaveHiddenOptions()
 		shrinks := current == 0 || size < current
-		mayBeLarger := mayBeOnCommandLine || (hidden && shrinks)
+		mayBeLarger := mayBeOnCommandLine || (mayBeSetElsewhere && shrinks)
 		if p.AppOrRuntime().EqualCompanions || tooLargeOrEqual || mayBeLarger {
 			out = append(out, setting.SizeOption(companion, size))
 		}
@@ -106,26 +107,26 @@ func dependentOptions(p *profile.Profile, s program.Setting, current, size uint6
 // setJVMOptions returns an edit that sets JVM options where the current flag is, if that location is known to take effect. Otherwise it
 // uses the application's own options variable, or else _JAVA_OPTIONS. replaced lists the kinds of options to remove from the variable.
 func setJVMOptions(p *profile.Profile, current *profile.Flag, replaced []program.Role, options ...setting.Option) setting.Edit {
-	if present := p.Present(); present != p {
-		p = present
-		current = present.TemplateFlagFor(current)
+	if template := p.Present(); template != p {
+		p = template
+		current = template.TemplateFlagFor(current)
 	}
 	override := setting.InVariable(p, javaOverride, replaced, options...).WithNote(javaOverride + " overrides the JVM's other options.")
 	appVariable, hasAppVariable := p.AppOptionsVariable()
 	// Avoid adding a variable if a chart may not support one, or if the application's tools would read it too.
-	staysInPlace := hasAppVariable || fix.IsManaged(p.Pod) || p.Pod.IsManifest()
+	mustEditInPlace := hasAppVariable || fix.IsManaged(p.Pod) || p.Pod.IsManifest()
 	switch {
-	case current != nil && current.Source == profile.Args && staysInPlace:
+	case current != nil && current.Source == profile.Args && mustEditInPlace:
 		return setting.InPlaceOf(p, current, options...)
 	case current != nil && current.Source == profile.Args:
 		return setting.InPlaceOf(p, current, options...).WithFallback(override)
 	case current != nil && current.Source == profile.Env:
 		// The command line overrides the variables that the JVM reads itself, but not those that a start script expands into it.
-		o, _ := program.OptionsNamed(current.Variable)
+		variable, _ := program.OptionsNamed(current.Variable)
 		inPlace := setting.InVariable(p, current.Variable, replaced, options...)
-		wins := p.CommandLineKnown() || o.Script
-		editable := inPlace.HasCommand() || staysInPlace
-		if o.Overrides || (wins && editable) {
+		takesEffect := p.CommandLineKnown() || variable.Script
+		editable := inPlace.HasCommand() || mustEditInPlace
+		if variable.Overrides || (takesEffect && editable) {
 			return inPlace
 		}
 	}

@@ -19,8 +19,8 @@ type Need struct {
 	Limit uint64
 	// Why is the reason for that value, or advice that goes with the step.
 	Why string
-	// If makes the fix an alternative, and says when to choose it: "If the app needs all 512Mi".
-	If string
+	// Condition makes the fix an alternative, and says when to choose it, such as "If the app needs all 512Mi".
+	Condition string
 	// Replicas is the peak of healthy replicas in the history. Those whose cgroups were read are added.
 	Replicas Replicas
 }
@@ -33,7 +33,7 @@ type Replicas struct {
 
 // HeadroomNeed returns a Need of 1.5 times the limit, and at least 16Mi more, for a container that is near its limit but was not killed.
 func HeadroomNeed(limit uint64) Need {
-	return Need{Limit: max(limit/2*3, limit+fix.WholeSteps), Why: "the new limit leaves headroom above the current usage."}
+	return Need{Limit: max(limit/2*3, limit+fix.MemoryRoundingUnit), Why: "the new limit leaves headroom above the current usage."}
 }
 
 // RaiseLimit returns the fix that raises a container's memory limit and request, up to the node's allocatable memory. If the pod has a
@@ -60,18 +60,18 @@ func RaiseLimit(pod *facts.Pod, container facts.Container, podLevel bool, need N
 		want = NextLimitOnNode(pod, limit)
 	}
 	if replicas := healthyReplicaPeak(pod, container.Name, need.Replicas); guess && !podLevel && replicas.Count > 0 {
-		peaked := fmt.Sprintf("%s peaked at %s.", facts.HealthyReplicasText(replicas.Count), check.Bytes(replicas.Peak))
+		peakText := fmt.Sprintf("%s peaked at %s.", facts.HealthyReplicasText(replicas.Count), check.Bytes(replicas.Peak))
 		if replicas.Peak > limit {
 			want = WithHeadroom(replicas.Peak)
-			need.Why = peaked
+			need.Why = peakText
 			measured = true
 		} else { // the healthy replicas fit in the limit, so their peak does not show this pod's demand
-			need.Why = strings.TrimSuffix(cmp.Or(need.Why, demandUnknown), ".") + "; " + peaked
+			need.Why = strings.TrimSuffix(cmp.Or(need.Why, demandUnknown), ".") + "; " + peakText
 		}
 	}
-	if allocatable := Allocatable(pod) &^ (fix.WholeSteps - 1); allocatable > 0 && want > allocatable {
+	if allocatable := Allocatable(pod) &^ (fix.MemoryRoundingUnit - 1); allocatable > 0 && want > allocatable {
 		const advice = "Reduce memory usage or use a larger node. The limit already covers"
-		_, nodeText := fix.MostMemory(pod)
+		_, nodeText := fix.MaxNodeMemoryFor(pod)
 		want = allocatable
 		switch {
 		case want <= limit:
@@ -90,24 +90,24 @@ func RaiseLimit(pod *facts.Pod, container facts.Container, podLevel bool, need N
 		amounts = fix.CompleteResources(pod, container.Name, resourcesForTemplate(pod, container.Name, current, want, guess))
 	}
 	summary := fmt.Sprintf("Raise %s. %s", field, check.Capitalize(cmp.Or(need.Why, demandUnknown)))
-	if need.If != "" { // the screen shows no changes for an alternative
-		summary = fmt.Sprintf("%s, raise %s to %s.", need.If, field, amounts.Limits.Memory())
+	if need.Condition != "" { // the screen shows no changes for an alternative
+		summary = fmt.Sprintf("%s, raise %s to %s.", need.Condition, field, amounts.Limits.Memory())
 	}
 	r := fix.Change(pod, container.Name, summary, amounts.Requests, amounts.Limits)
 	if podLevel {
 		r = fix.ChangePod(pod, summary, amounts.Requests, amounts.Limits)
 	}
 	r.Guessed = !measured
-	r.Alternative = need.If != ""
+	r.Alternative = need.Condition != ""
 	if !podLevel {
-		warnOfDefaultHeap(&r, profile.Of(pod, container), limit, Bytes(amounts.Limits))
+		warnAboutDefaultHeap(&r, profile.Of(pod, container), limit, Bytes(amounts.Limits))
 	}
 	return r, true
 }
 
 // CanRaise reports whether the node's allocatable memory is at least 20% above limit, or is unknown.
 func CanRaise(pod *facts.Pod, limit uint64) bool {
-	allocatable := Allocatable(pod) &^ (fix.WholeSteps - 1)
+	allocatable := Allocatable(pod) &^ (fix.MemoryRoundingUnit - 1)
 	return allocatable == 0 || (allocatable > limit && allocatable-limit >= limit/5)
 }
 
@@ -143,7 +143,7 @@ func resourcesForTemplate(pod *facts.Pod, container string, current corev1.Resou
 // healthyReplicaPeak returns the number and peak memory of the pod's healthy replicas, from their cgroups and from the metrics history.
 // It skips the cgroup of a replica that reached its limit, because page cache fills any limit.
 func healthyReplicaPeak(pod *facts.Pod, container string, history Replicas) Replicas {
-	var read Replicas
+	var fromCgroups Replicas
 	for _, podFacts := range pod.Siblings(container) {
 		for _, g := range podFacts.Groups.Containers {
 			if g.Name != container {
@@ -154,11 +154,11 @@ func healthyReplicaPeak(pod *facts.Pod, container string, history Replicas) Repl
 			if err != nil || errEvents != nil {
 				continue
 			}
-			if reached, counted := events.Max(); counted && reached == 0 {
-				read = Replicas{Count: read.Count + 1, Peak: max(read.Peak, peak)}
+			if limitHits, ok := events.Max(); ok && limitHits == 0 {
+				fromCgroups = Replicas{Count: fromCgroups.Count + 1, Peak: max(fromCgroups.Peak, peak)}
 			}
 		}
 	}
 	// The counts are not added, because both sources may have the same pods.
-	return Replicas{Count: max(read.Count, history.Count), Peak: max(read.Peak, history.Peak)}
+	return Replicas{Count: max(fromCgroups.Count, history.Count), Peak: max(fromCgroups.Peak, history.Peak)}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// SettingFix returns a fix that makes an edit of the program's settings, and sets the container's memory limit too unless limit is 0.
-// goal is its summary.
+// SettingFix returns a fix that applies e to the program's settings. Unless limit is 0, the fix also sets the container's memory limit.
+// goal is the summary of the fix.
 func SettingFix(p *profile.Profile, e setting.Edit, goal string, limit uint64) check.Remedy {
 	var resources corev1.ResourceRequirements
 	if limit > 0 {
@@ -27,33 +27,34 @@ type Choice struct {
 	Edit setting.Edit
 	// Goal is the edit's summary.
 	Goal string
-	// Leads is set if the edit may be the fix: the setting or its effect was seen, and the program keeps serving at the new value.
-	Leads bool
+	// PreferEdit is set if the edit may be the first fix: the setting or its effect was observed, and the program keeps serving at the new
+	// value.
+	PreferEdit bool
 	// Need is the higher limit, nil if none would help.
 	Need *Need
-	// If is when to prefer that limit to the edit: "If the app needs all 512Mi".
-	If string
+	// Condition says when to prefer the higher limit to the edit, such as "If the app needs all 512Mi".
+	Condition string
 }
 
-// Fixes returns the fix that edits the program's setting and, if possible, a fix that raises the memory limit. The edit comes first
-// if ch.Leads is set and the edit is known to take effect.
+// Fixes returns the fix that edits the program's setting and, if possible, a fix that raises the memory limit. The edit comes first if
+// ch.PreferEdit is set and the edit is known to take effect.
 func (ch Choice) Fixes(p *profile.Profile) []check.Remedy {
 	pod := p.Pod
 	container := p.Container
 	edit := SettingFix(p, ch.Edit, ch.Goal, 0)
-	if node := Allocatable(pod); ch.Need == nil || (node > 0 && ch.Need.Limit > node) {
+	if allocatable := Allocatable(pod); ch.Need == nil || (allocatable > 0 && ch.Need.Limit > allocatable) {
 		return []check.Remedy{edit}
 	}
 	need := *ch.Need
-	editLeads := ch.Leads && ch.Edit.Reliable()
-	if editLeads {
-		need.If = ch.If
+	editFirst := ch.PreferEdit && ch.Edit.Reliable()
+	if editFirst {
+		need.Condition = ch.Condition
 	}
 	raise, ok := RaiseLimit(pod, container, false, need)
 	switch {
 	case !ok:
 		return []check.Remedy{edit}
-	case editLeads:
+	case editFirst:
 		return []check.Remedy{edit, raise}
 	}
 	raise.Short = cmp.Or(raise.Short, "raise the memory limit")

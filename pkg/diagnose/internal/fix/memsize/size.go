@@ -33,14 +33,14 @@ func NextLimit(limit uint64) uint64 {
 // NextLimitOnNode returns the higher memory limit to try where demand is unknown, capped at half of the node's memory or twice the limit,
 // whichever is larger.
 func NextLimitOnNode(pod *facts.Pod, limit uint64) uint64 {
-	step := NextLimit(limit)
-	if node := Allocatable(pod); node > 0 {
-		step = min(step, max(2*min(limit, maxBytes), RoundDown(node/2)))
+	next := NextLimit(limit)
+	if allocatable := Allocatable(pod); allocatable > 0 {
+		next = min(next, max(2*min(limit, maxBytes), RoundDown(allocatable/2)))
 	}
-	if isDecimal(limit) && step%Mi != 0 {
-		return step // a multiple of the limit, in the manifest's unit
+	if isDecimal(limit) && next%Mi != 0 {
+		return next // a multiple of the limit, in the manifest's unit
 	}
-	return (step + Mi - 1) &^ (Mi - 1) // rounded up to whole Mi
+	return (next + Mi - 1) &^ (Mi - 1) // rounded up to whole Mi
 }
 
 // isDecimal reports whether a size is a whole number of M, such as 460M, and not of Mi.
@@ -48,15 +48,15 @@ func isDecimal(bytes uint64) bool { return bytes%1e6 == 0 && bytes%Mi != 0 }
 
 // Allocatable returns the most memory, in bytes, that a node can offer the pod's replacement, or 0 if there is no known bound.
 func Allocatable(pod *facts.Pod) uint64 {
-	bytes, _ := fix.MostMemory(pod)
+	bytes, _ := fix.MaxNodeMemoryFor(pod)
 	return uint64(max(bytes, 0))
 }
 
 // CurrentLimit returns the memory limit to size a setting for. That is the pod template's limit if it was raised after the pod was
 // created, and otherwise reachedLimit.
 func CurrentLimit(p *profile.Profile, reachedLimit uint64) uint64 {
-	if present := p.Present(); present != p && Bytes(present.Container.Resources.Limits) > Bytes(p.Container.Resources.Limits) {
-		return Bytes(present.Container.Resources.Limits)
+	if template := p.Present(); template != p && Bytes(template.Container.Resources.Limits) > Bytes(p.Container.Resources.Limits) {
+		return Bytes(template.Container.Resources.Limits)
 	}
 	return reachedLimit
 }
@@ -64,9 +64,9 @@ func CurrentLimit(p *profile.Profile, reachedLimit uint64) uint64 {
 // WithHeadroom returns the memory limit for a known demand in bytes: the demand plus 25%, rounded up.
 func WithHeadroom(demand uint64) uint64 { return RoundUp(min(demand, maxBytes) / 4 * 5) }
 
-// RoundUp rounds a size up to a multiple of 16Mi ([fix.WholeSteps]).
+// RoundUp rounds a size up to a multiple of 16Mi ([fix.MemoryRoundingUnit]).
 func RoundUp(bytes uint64) uint64 {
-	return (min(bytes, 1<<60) + fix.WholeSteps - 1) &^ (fix.WholeSteps - 1)
+	return (min(bytes, 1<<60) + fix.MemoryRoundingUnit - 1) &^ (fix.MemoryRoundingUnit - 1)
 }
 
 // RoundDown rounds down to a multiple of 8Mi, which suits a small heap.
@@ -75,7 +75,7 @@ func RoundDown(bytes uint64) uint64 { return bytes &^ (8*Mi - 1) }
 // Bytes returns the memory in a resource list in bytes, or 0 if it has none.
 func Bytes(list corev1.ResourceList) uint64 { return uint64(max(list.Memory().Value(), 0)) }
 
-// Quantity converts bytes to a quantity in binary units, unless only decimal ones give a whole number.
+// Quantity converts bytes to a quantity in binary units, or in decimal units if the size is a whole number of M but not of Mi.
 func Quantity(bytes uint64) *resource.Quantity {
 	format := resource.BinarySI
 	if isDecimal(bytes) {
@@ -105,7 +105,7 @@ func FormatPartOf(part, whole uint64) string {
 // HeapFor returns the largest heap that leaves the runtime enough off-heap memory within limit, or 0 if the limit is too small.
 func HeapFor(runtime program.Name, limit uint64) uint64 { return program.HeapFor(runtime, limit) }
 
-// LimitFor returns the memory limit that holds a heap and the runtime's memory outside it. It is the inverse of [MaxHeapForLimit].
+// LimitFor returns the memory limit that holds a heap and the runtime's off-heap memory. It is the inverse of [HeapFor].
 func LimitFor(runtime program.Name, heap uint64) uint64 {
 	heap = min(heap, maxBytes)
 	if runtime == program.Go {

@@ -35,7 +35,7 @@ func NotChecked(reason report.Reason, detail string) *report.Check {
 	return &report.Check{Outcome: report.NotChecked, Reason: reason, Detail: detail}
 }
 
-// ConfigEdit returns the edit of the kubelet's configuration among the steps.
+// ConfigEdit returns the first edit of the kubelet's configuration in steps, or false if there is none.
 func ConfigEdit(steps change.Steps) (change.Edit, bool) {
 	for _, e := range steps.Edits() {
 		if e.Kind == change.KubeletKind {
@@ -88,8 +88,8 @@ func CheckResolved(n *managers.Node, r *check.Remedy, isResolved func(after *man
 	})
 }
 
-// CheckStart simulates a remedy's edit of the kubelet's configuration, and sets r.Check by whether it removes the fault that keeps the
-// kubelet from starting.
+// CheckStart simulates a remedy's edit of the kubelet's configuration, and records in r.Check whether the edit removes the fault that
+// prevents the kubelet from starting.
 func CheckStart(n *managers.Node, r *check.Remedy, fault managers.StartFault) {
 	if !slices.Contains(n.StartFaults(), fault) {
 		r.Check = NotChecked(ReplayUnavailable, "The replay of the kubelet's start does not cover this error.")

@@ -33,7 +33,8 @@ func admissionSettingsOf(edit change.Edit) (settings admissionSettings) {
 	return settings
 }
 
-func (s admissionSettings) setsOption() bool {
+// enablesOption reports whether the edit enables a policy option of the CPU Manager or the Topology Manager.
+func (s admissionSettings) enablesOption() bool {
 	for _, options := range []map[string]*string{s.CPUManagerPolicyOptions, s.TopologyManagerPolicyOptions} {
 		for _, value := range options {
 			if value != nil && *value != "false" {
@@ -47,13 +48,13 @@ func (s admissionSettings) setsOption() bool {
 // mayRejectPods reports whether the edit can make admission stricter. A kubelet admits its running pods again when it restarts.
 func (s admissionSettings) mayRejectPods() bool {
 	strictPolicy := s.TopologyManagerPolicy == "restricted" || s.TopologyManagerPolicy == "single-numa-node"
-	return s.setsOption() || strictPolicy || s.TopologyManagerScope == "pod"
+	return s.enablesOption() || strictPolicy || s.TopologyManagerScope == "pod"
 }
 
 // withOptionGate adds the feature gate without which the kubelet would reject an option that the first step sets.
 func withOptionGate(n *managers.Node, steps change.Steps) change.Steps {
 	edit, ok := ConfigEdit(steps[:min(len(steps), 1)])
-	if !ok || edit.Touches("featureGates") || !admissionSettingsOf(edit).setsOption() {
+	if !ok || edit.Touches("featureGates") || !admissionSettingsOf(edit).enablesOption() {
 		return steps
 	}
 	for _, gate := range optionGates {
@@ -67,6 +68,7 @@ func withOptionGate(n *managers.Node, steps change.Steps) change.Steps {
 	return steps
 }
 
+// withGate returns a copy of a kubelet configuration edit that also enables the feature gate.
 func withGate(edit change.Edit, gate string) change.Edit {
 	var fields map[string]any
 	_ = json.Unmarshal(edit.Patch, &fields) // the patch is our own
@@ -74,7 +76,8 @@ func withGate(edit change.Edit, gate string) change.Edit {
 	return change.KubeletConfig(edit.Name, fields).Edits()[0]
 }
 
-// needsGate knows the CPU Manager's alpha options from the kubelet's version alone. For the other gates it replays the kubelet's start.
+// needsGate reports whether the kubelet accepts edit only with the feature gate enabled. gated is the same edit with that gate. The CPU
+// Manager's alpha options are known from the kubelet's version. For other gates, it simulates the kubelet's start.
 func needsGate(n *managers.Node, edit, gated change.Edit, gate string) bool {
 	if gate != alphaCPUOptions {
 		return rejectsConfig(n, edit) && !rejectsConfig(n, gated)
@@ -92,7 +95,8 @@ func rejectsConfig(n *managers.Node, edit change.Edit) bool {
 	return after != nil && slices.ContainsFunc(after.StartFaults(), func(fault managers.StartFault) bool { return fault.Kind == managers.InvalidConfig })
 }
 
-// rejectionWarning names the node's pods that the edited kubelet would reject even on an empty node. It is "" if none is known.
+// rejectionWarning returns a warning that names the node's pods that the kubelet would reject after the edit, even on an empty node. It
+// returns "" if no such pod is known.
 func rejectionWarning(n *managers.Node, edit change.Edit) string {
 	const maxNamed = 3
 	after := n.WithConfigPatch(edit.Patch)
@@ -107,7 +111,7 @@ func rejectionWarning(n *managers.Node, edit change.Edit) string {
 	for i := range n.Pods {
 		pod := &n.Pods[i]
 		guaranteed := facts.IsActivePod(pod) && alloc.QOSClass(pod, n.Rules) == corev1.PodQOSGuaranteed
-		if guaranteed && rejectsAlone(input, pod) {
+		if guaranteed && rejectsOnEmptyNode(input, pod) {
 			names = append(names, pod.Namespace+"/"+pod.Name)
 		}
 	}
@@ -121,8 +125,9 @@ func rejectionWarning(n *managers.Node, edit change.Edit) string {
 	return fmt.Sprintf("The kubelet then rejects %s %s, and any replacement with the same requests.", pods, check.Join(names))
 }
 
-// rejectsAlone replays only the pod's CPUs and memory, because an empty node has no record of its devices.
-func rejectsAlone(input managers.ReplayInput, pod *corev1.Pod) bool {
+// rejectsOnEmptyNode reports whether the simulated kubelet rejects the pod as the only pod on the node. It checks only CPUs and memory,
+// because an empty node has no record of its devices.
+func rejectsOnEmptyNode(input managers.ReplayInput, pod *corev1.Pod) bool {
 	started, err := input.Start()
 	if err != nil || !input.Budget.TrySpend(input.Config) {
 		return false

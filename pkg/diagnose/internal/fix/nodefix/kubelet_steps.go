@@ -42,8 +42,8 @@ func WithKubeletSteps(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 	if mayReject {
 		r.Warn(report.CautionAvailability, rejectionWarning(managers.Of(n), edit))
 	}
-	settings, _ := n.KubeletSettings()
-	set := r.Steps[:1].In(settings + " on node " + n.Name)
+	configPath, _ := n.KubeletSettings()
+	steps := r.Steps[:1].In(configPath + " on node " + n.Name)
 	rest := r.Steps[1:]
 	var files []string
 	for _, checkpoint := range checkpointFields {
@@ -59,11 +59,11 @@ func WithKubeletSteps(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 		if len(files) > 0 && !down {
 			restart = change.ByHand("Delete " + check.Join(files) + ", and restart the kubelet.")
 		}
-		set = set.Then(restart)
+		steps = steps.Then(restart)
 		if needsDrain := len(files) > 0 || mayReject; needsDrain && !down {
-			set = change.ByHand("Drain the node.").Then(set, change.ByHand("Uncordon the node."))
+			steps = change.ByHand("Drain the node.").Then(steps, change.ByHand("Uncordon the node."))
 		}
 	}
-	r.Steps = set.Then(rest)
+	r.Steps = steps.Then(rest)
 	return r
 }

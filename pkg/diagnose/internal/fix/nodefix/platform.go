@@ -13,8 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// Shell returns the step that runs scripts as root on the node, in the way that its platform offers, such as SSH. If there is none, the
-// step only gives the reason.
+// Shell returns the step that runs scripts as root on the node, with the login method of its platform, such as SSH. If the platform allows
+// no login, the step has no command and only gives the reason.
 func Shell(n *facts.Node, effect change.Effect, scripts ...string) change.Steps {
 	p := n.Platform()
 	script := strings.Join(scripts, "; ")

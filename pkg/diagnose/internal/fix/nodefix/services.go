@@ -87,7 +87,7 @@ func ReadOOMKills(n *facts.Node) change.Steps {
 	return Shell(n, change.Reads, "dmesg -T"+reports)
 }
 
-// ReadLastBootLog returns the command that prints the end of the previous boot's kernel log. On Talos it prints the current kernel log.
+// ReadLastBootLog returns the command that prints the end of the previous boot's kernel log. On Talos it returns nil.
 func ReadLastBootLog(n *facts.Node) change.Steps {
 	if n.IsTalos() {
 		return nil
@@ -136,7 +136,7 @@ func expandPlaceholders(n *facts.Node, template string) string {
 	).Replace(template)
 }
 
-// RenewCredentialsFix is the fix for a kubelet certificate that the API server rejects. kubeadm issues a new one; other
+// RenewCredentialsFix returns the fix for a kubelet certificate that the API server rejects. With kubeadm, the fix issues a new one. Other
 // distributions renew it themselves and only need a kubelet restart.
 func RenewCredentialsFix(n *facts.Node) check.Remedy {
 	if rejoinAdvice(n) != "" {

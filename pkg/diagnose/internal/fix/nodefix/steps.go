@@ -60,7 +60,7 @@ func TopMemory(n *facts.Node) change.Steps {
 	return change.Plugin("top", "pods", "--sort-by", "memory", "--node", n.Name)
 }
 
-// ListPodsFix returns a remedy that lists the pods of a node, among them its plugins.
+// ListPodsFix returns a remedy that lists the pods of a node, including those of its plugins.
 func ListPodsFix(n *facts.Node) check.Remedy {
 	return check.Remedy{Steps: change.Inspect("", "get", "pods", "-A", "-o", "wide", "--field-selector", "spec.nodeName="+n.Name)}
 }

@@ -29,7 +29,7 @@ func (e Edit) inImmutableConfigMap() bool {
 		return false
 	}
 	for _, item := range list.Items {
-		if item.Immutable && item.Metadata == (types.NamespacedName{Namespace: pod.Object.Namespace, Name: e.seen.ConfigMap}) {
+		if item.Immutable && item.Metadata == (types.NamespacedName{Namespace: pod.Object.Namespace, Name: e.existing.ConfigMap}) {
 			return true
 		}
 	}
@@ -64,7 +64,7 @@ func (e Edit) otherConfigMapUsers() (users []string) {
 			continue
 		}
 		uses := func(container corev1.Container) bool {
-			return slices.Contains(program.ConfigMapsOf(&pod.Spec, &container), e.seen.ConfigMap)
+			return slices.Contains(program.ConfigMapsOf(&pod.Spec, &container), e.existing.ConfigMap)
 		}
 		if owner := workload.SubjectOf(&pod.ObjectMeta); owner != own && slices.ContainsFunc(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers), uses) {
 			users = append(users, owner.Kind+" "+owner.Name)

@@ -21,7 +21,7 @@ func (e Edit) primaryOption() Option {
 	return e.options[0]
 }
 
-// numericValue is the size or count that a setting has in a profile, 0 if it is unknown or unlimited.
+// numericValue returns the size or count that a setting has in a profile, or 0 if it is unknown or unlimited.
 func numericValue(p *profile.Profile, s program.Setting) float64 {
 	if s.Role == program.HeapMax { // a percentage sets it too
 		heap, _ := p.ConfiguredHeap(uint64(max(p.Container.Resources.Limits.Memory().Value(), 0)))
@@ -32,16 +32,17 @@ func numericValue(p *profile.Profile, s program.Setting) float64 {
 }
 
 // isAlreadyInTemplate reports whether the pod template has been changed to within 10% of the edit's value, or beyond it, so that the edit
-// is not worth a restart. resizes means that the fix also sets a new limit; then a changed limit in the template alone does not count.
+// is not worth a restart. A value that only follows from a higher limit in the template counts too, unless the fix sets a new limit itself
+// (resizes).
 func (e Edit) isAlreadyInTemplate(resizes bool) bool {
 	o := e.primaryOption()
 	target, parsed := program.Location{Name: o.Name, Text: o.Value}.Flag()
-	if e.profile.Before == nil || !parsed {
+	if e.profile.PodProfile == nil || !parsed {
 		return false
 	}
 	want := max(float64(target.Bytes), target.Number)
 	current := numericValue(e.profile, o.Setting)
-	unchanged := current == numericValue(e.profile.Before, o.Setting)
+	unchanged := current == numericValue(e.profile.PodProfile, o.Setting)
 	if current == 0 || (unchanged && (resizes || e.compareTemplateLimit() <= 0)) {
 		return false
 	}
@@ -61,10 +62,10 @@ func (e Edit) resource() corev1.ResourceName {
 
 // compareTemplateLimit returns 1 if the pod template's limit is higher than the running pod's, -1 if it is lower, and otherwise 0.
 func (e Edit) compareTemplateLimit() int {
-	if e.profile.Before == nil {
+	if e.profile.PodProfile == nil {
 		return 0
 	}
-	podLimit, limited := e.profile.Before.Container.Resources.Limits[e.resource()]
+	podLimit, limited := e.profile.PodProfile.Container.Resources.Limits[e.resource()]
 	templateLimit, stillLimited := e.profile.Container.Resources.Limits[e.resource()]
 	if !limited && stillLimited {
 		return -1

@@ -25,8 +25,8 @@ func (e Edit) Remedy(goal string, resources corev1.ResourceRequirements) check.R
 	return e.buildFix(goal, resources)
 }
 
-// buildFix returns the fix that makes the edit and sets the resources, with a command where possible, and warns of its risks. It leaves
-// the setting alone if the template already has it, or has a lower limit that the fix does not change.
+// buildFix returns the fix that makes the edit and sets the resources, with a command where possible, and with warnings about its risks. It
+// does not change the setting if the pod template already has the new value, or has a lower limit that the fix keeps.
 func (e Edit) buildFix(summary string, resources corev1.ResourceRequirements) check.Remedy {
 	pod := e.profile.Pod
 	want := change.Resources{Container: e.profile.Container.Name, Own: resources}
@@ -34,7 +34,7 @@ func (e Edit) buildFix(summary string, resources corev1.ResourceRequirements) ch
 	var r check.Remedy
 	switch {
 	case e.isAlreadyInTemplate(resizes):
-		return fix.ChangeProgramSettings(pod, summary, want, fix.Program{Made: e.profile.TemplateChanges()})
+		return fix.ChangeProgramSettings(pod, summary, want, fix.Program{AlreadySet: e.profile.TemplateChanges()})
 	case e.compareTemplateLimit() < 0 && !resizes:
 		limit := e.profile.Container.Resources.Limits[e.resource()]
 		return check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check a pod of the new template first. Its %s limit is now only %s, so this pod does not show the right value for %s.",
@@ -50,7 +50,7 @@ func (e Edit) buildFix(summary string, resources corev1.ResourceRequirements) ch
 	default:
 		r = fix.ChangeProgramSettings(pod, summary, want, fix.Program{Settings: e.reportSettings(), Arguments: e.arguments, Restart: e.editsConfigMap()})
 	}
-	if dropped := e.HasValue() && len(r.Steps) > 0 && !fix.SetsProgramSetting(r); dropped {
+	if settingOmitted := e.HasValue() && len(r.Steps) > 0 && !fix.SetsProgramSetting(r); settingOmitted {
 		return r
 	}
 	if e.variable != "" || len(want.Env) > 0 {
@@ -60,16 +60,16 @@ func (e Edit) buildFix(summary string, resources corev1.ResourceRequirements) ch
 }
 
 // AsAlternative returns the edit as an alternative to another fix. intro starts its summary, such as "To stay at 1Gi". The summary includes
-// the risks, because the output shows nothing else of an alternative.
+// the risks, because the output shows only the summary of an alternative.
 func (e Edit) AsAlternative(intro string) check.Remedy {
 	r := e.WithNote("").buildFix(check.Sentences(intro+", "+e.Clause()+".", strings.Join(e.risks(), " ")), corev1.ResourceRequirements{})
 	r.Alternative = true
 	return r
 }
 
-func (e Edit) inConfigMap() bool { return e.seen != nil && e.seen.Source == profile.ConfigMap }
+func (e Edit) inConfigMap() bool { return e.existing != nil && e.existing.Source == profile.ConfigMap }
 
-// risks are the side effects of the settings, and the related settings that the user must adjust by hand.
+// risks returns the side effects of the edit, and the related settings that the user must adjust by hand.
 func (e Edit) risks() []string {
 	var out []string
 	if e.editsConfigMap() {
@@ -85,13 +85,14 @@ func (e Edit) risks() []string {
 		if harmless := policySet || e.profile.BehaviorAtCap(o.Setting) != o.AtCap; o.Risk != "" && !harmless {
 			out = append(out, o.Risk)
 		}
-		if leftToUser := len(e.options) == 1 && e.verb != "raise" && !e.HasCommand(); leftToUser && len(o.Companions) > 0 {
+		if isManual := len(e.options) == 1 && e.verb != "raise" && !e.HasCommand(); isManual && len(o.Companions) > 0 {
 			out = append(out, fmt.Sprintf("%s must not exceed %s.", check.Join(o.Companions), o.Name))
 		}
 	}
 	return out
 }
 
+// withRisks returns r with a warning for each side effect of the edit.
 func (e Edit) withRisks(r check.Remedy) check.Remedy {
 	for _, risk := range e.risks() {
 		r.Warn(report.CautionSideEffect, risk)
@@ -102,7 +103,7 @@ func (e Edit) withRisks(r check.Remedy) check.Remedy {
 // inFile reports whether the settings are written as lines of a configuration file.
 func (e Edit) inFile() bool {
 	if e.inConfigMap() {
-		return e.seen.Variable == "" && e.seen.Form != program.Joined
+		return e.existing.Variable == "" && e.existing.Form != program.Joined
 	}
 	return e.where == "" && e.options[0].Form != program.Variable && e.owningProgram().File.Name != ""
 }
@@ -120,8 +121,8 @@ func (e Edit) location() string {
 
 // formatOption formats an option as an argument or as a line of a file. An existing line keeps its spelling.
 func (e Edit) formatOption(o Option) string {
-	if f := e.currentFlag(o); f != nil && f.Written != "" && f.Form != program.Variable {
-		return program.Rewrite(f.Written, f.Value, o.Value)
+	if f := e.currentFlag(o); f != nil && f.RawText != "" && f.Form != program.Variable {
+		return program.Rewrite(f.RawText, f.Value, o.Value)
 	}
 	if !e.inFile() {
 		return e.owningProgram().AsArgument(o.Setting, o.Value)
@@ -143,8 +144,8 @@ func (e Edit) currentFlag(o Option) *profile.Flag {
 
 // Clause describes the edit as part of a sentence, such as "set -Xmx608m in JAVA_OPTS".
 func (e Edit) Clause() string {
-	if e.how != "" {
-		return e.how
+	if e.customClause != "" {
+		return e.customClause
 	}
 	var texts []string
 	for _, o := range e.options {
@@ -176,7 +177,7 @@ func (e Edit) instruction() string {
 	var parts []string
 	for _, o := range e.options {
 		if f := e.currentFlag(o); f != nil && f.Source == profile.ConfigMap {
-			parts = append(parts, fmt.Sprintf("replace '%s' with '%s'", f.Written, e.formatOption(o)))
+			parts = append(parts, fmt.Sprintf("replace '%s' with '%s'", f.RawText, e.formatOption(o)))
 		} else {
 			parts = append(parts, fmt.Sprintf("add '%s'", e.formatOption(o)))
 		}
@@ -200,7 +201,7 @@ func (e Edit) reportSettings() []report.Setting {
 		if f := e.currentFlag(o); f != nil {
 			s.Source = sourceNames[f.Source]
 			s.Was = f.Value
-			s.Old = cmp.Or(f.Written, f.Text())
+			s.Old = cmp.Or(f.RawText, f.Text())
 			s.In = f.Variable
 			if f.Source == profile.ConfigMap {
 				s.In = f.ConfigMap + "/" + f.Key

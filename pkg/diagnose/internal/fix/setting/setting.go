@@ -30,19 +30,19 @@ func SizeOption(s program.Setting, bytes uint64) Option { return Option{s, s.Val
 type Edit struct {
 	profile *profile.Profile
 	options []Option
-	// seen is the flag whose place is edited, nil if it is another place.
-	seen *profile.Flag
+	// existing is the existing flag in the edited location, or nil if none was found there.
+	existing *profile.Flag
 	// env and arguments are what a command can set. With both, env serves where the arguments cannot be patched.
 	env       []corev1.EnvVar
 	arguments []change.Argument
 	// where is the place, "" for the program's arguments or configuration file. variable is set if the place is one.
 	where, variable string
-	// withheld: the setting may have no effect in that place, so the edit is only advice.
-	withheld bool
+	// adviceOnly is true if the setting may have no effect in that location, so the edit has no command.
+	adviceOnly bool
 	// verb describes a change that has no value: "lower", "raise" or "cap".
 	verb string
-	// how replaces the generated description of the edit.
-	how string
+	// customClause replaces the generated description of the edit, if the table of programs has its own wording.
+	customClause string
 	// condition is appended to the description of the edit.
 	condition string
 	// note says why that place was chosen.
@@ -62,11 +62,11 @@ func Set(p *profile.Profile, options ...Option) Edit {
 	first := options[0]
 	current := p.EffectiveValue(options[0].Setting).Flag
 	options = append(slices.Clip(options), loweredDependents(p, first)...)
-	envDecides := current == nil || current.Source == profile.Env || first.Script
+	envTakesEffect := current == nil || current.Source == profile.Env || first.Script
 	switch {
 	case current != nil && (current.Source == profile.ConfigMap || current.Source == profile.Args):
 		return InPlaceOf(p, current, options...)
-	case first.Form == program.Variable && envDecides:
+	case first.Form == program.Variable && envTakesEffect:
 		return setEnvVars(p, current, options)
 	case current != nil && current.Source == profile.Env && current.Form != program.Variable:
 		return InVariable(p, current.Variable, []program.Role{first.Role}, options...)
@@ -82,7 +82,7 @@ func loweredDependents(p *profile.Profile, o Option) []Option {
 	count, err := strconv.ParseFloat(o.Value, 64)
 	var out []Option
 	for _, name := range o.Companions {
-		if s, _ := program.Named(name); err == nil && p.EffectiveValue(s).Flag != nil && p.EffectiveValue(s).Number > count {
+		if s, _ := program.SettingNamed(name); err == nil && p.EffectiveValue(s).Flag != nil && p.EffectiveValue(s).Number > count {
 			out = append(out, Option{s, o.Value})
 		}
 	}
@@ -97,7 +97,7 @@ func Manual(p *profile.Profile, where string, options ...Option) Edit {
 // InPlaceOf returns an edit that sets the options where flag f was found: in a ConfigMap, the container's args or the image's command line.
 func InPlaceOf(p *profile.Profile, f *profile.Flag, options ...Option) Edit {
 	e := Manual(p, InEntrypoint, options...)
-	e.seen = f
+	e.existing = f
 	switch f.Source {
 	case profile.ConfigMap:
 		e.where = "ConfigMap " + f.ConfigMap + ", key " + f.Key
@@ -139,16 +139,16 @@ func (e Edit) argumentEdits() []change.Argument {
 // value of the first option, or nil.
 func setEnvVars(p *profile.Profile, current *profile.Flag, options []Option) Edit {
 	e := Manual(p, inEnv, options...)
-	e.seen = current
+	e.existing = current
 	e.variable = options[0].Name
 	e.cautions = p.OverwriteWarning(options[0].Name)
 	for _, o := range options {
 		// A new variable with a known risk may require other settings, which the command would not make.
 		riskyAddition := current == nil && o.Risk != ""
 		e.env = append(e.env, corev1.EnvVar{Name: o.Name, Value: o.Value})
-		e.withheld = e.withheld || riskyAddition || !p.CanSetVariable(o.Setting)
+		e.adviceOnly = e.adviceOnly || riskyAddition || !p.CanSetVariable(o.Setting)
 	}
-	return e.AdviceUnless(!e.withheld)
+	return e.AdviceUnless(!e.adviceOnly)
 }
 
 // InVariable returns an edit that adds the options to an environment variable such as NODE_OPTIONS, and removes flags of the same or the
@@ -159,15 +159,15 @@ func InVariable(p *profile.Profile, variable string, replaced []program.Role, op
 	e.variable = variable
 	e.cautions = p.OverwriteWarning(variable)
 	if f := p.EffectiveValue(options[len(options)-1].Setting).Flag; f != nil && f.Variable == variable {
-		e.seen = f
+		e.existing = f
 	}
-	holder, _ := program.OptionsNamed(variable)
-	e.withheld = !holder.Verified.Confirmed() || p.IsSetOutsidePodSpec(variable)
+	variableInfo, _ := program.OptionsNamed(variable)
+	e.adviceOnly = !variableInfo.Verified.Confirmed() || p.IsSetOutsidePodSpec(variable)
 	words, complete := optionsInVariable(p, variable)
 	if !complete || p.IsSetOutsidePodSpec(variable) {
 		e.where += ", keeping its other options"
 	}
-	if e.withheld || !complete {
+	if e.adviceOnly || !complete {
 		return e
 	}
 	words = slices.DeleteFunc(words, func(word string) bool {
@@ -202,33 +202,33 @@ func optionsInVariable(p *profile.Profile, variable string) (words []string, com
 func FitToLimit(s profile.Sizing, limit uint64) Edit {
 	value, fits := s.ValueForLimit(limit)
 	e := Set(s.Profile, Option{s.Setting, value})
-	unseenHeapFlag := s.Flag == nil && s.Form != program.Variable && s.Role == program.HeapMax
-	if own, ok := s.Profile.AppOptionsVariable(); ok && unseenHeapFlag {
-		e = Manual(s.Profile, own.Name, e.options...)
+	heapFlagNotFound := s.Flag == nil && s.Form != program.Variable && s.Role == program.HeapMax
+	if appVariable, ok := s.Profile.AppOptionsVariable(); ok && heapFlagNotFound {
+		e = Manual(s.Profile, appVariable.Name, e.options...)
 	} else if runtime := s.Profile.Runtime; e.where == "" && runtime.Launcher != nil && s.Profile.TableEntryFor(s.Setting).Name == runtime.Name {
 		e = Manual(s.Profile, runtime.Options[0].Name, e.options...)
 	}
 	if s.How != "" && (fits || !strings.Contains(s.How, "VALUE")) {
 		e = Manual(s.Profile, "", e.options...)
-		e.how = strings.ReplaceAll(s.How, "VALUE", value)
+		e.customClause = strings.ReplaceAll(s.How, "VALUE", value)
 	}
 	switch {
 	case !fits && (s.Unlimited() || s.Follows == program.Unbounded):
 		e.verb = "cap"
-	case fits && s.MayAlreadyBeLower() && e.how == "":
+	case fits && s.MayAlreadyBeLower() && e.customClause == "":
 		e.condition = ", unless it is lower already"
 		e.env = nil
 	}
 	return e
 }
 
-// AdviceUnless turns the edit into advice without a command, unless observed is true. observed means that the setting's value, its source
+// AdviceUnless turns the edit into advice without a command, unless verified is true. verified means that the setting's value, its source
 // and any overrides were all read.
-func (e Edit) AdviceUnless(observed bool) Edit {
-	if !observed {
+func (e Edit) AdviceUnless(verified bool) Edit {
+	if !verified {
 		e.env = nil
 		e.arguments = nil
-		e.withheld = true
+		e.adviceOnly = true
 	}
 	return e
 }
@@ -263,4 +263,4 @@ func (e Edit) HasValue() bool {
 }
 
 // Reliable reports whether the edit has a value for every option, and is made in a location that is known to take effect.
-func (e Edit) Reliable() bool { return e.HasValue() && !e.withheld }
+func (e Edit) Reliable() bool { return e.HasValue() && !e.adviceOnly }

@@ -7,12 +7,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 )
 
-// fieldsOf decodes a manifest as the API server would store it, as far as that bears on a comparison.
+// fieldsOf decodes a manifest, with the API server's defaults for the fields that are compared.
 func fieldsOf(manifest *revision.Manifest) map[string]any {
 	return withDefaults(manifest.Kind, manifest.JSON)
 }
 
-// withDefaults decodes an object, and fills in the defaults of the fields that are compared. Those of a NodeClass are its provider's.
+// withDefaults decodes an object, and fills in the defaults of the fields that are compared. A NodeClass is left as it is, because its
+// provider applies the defaults.
 func withDefaults(kind string, data []byte) map[string]any {
 	if kind == "NodePool" {
 		if defaulted, err := karpenter.WithDefaults(data, karpenter.DefaultRules()); err == nil {
@@ -34,7 +35,7 @@ func withDefaults(kind string, data []byte) map[string]any {
 	return object
 }
 
-// defaultHPA also converts the spec of autoscaling/v1, which has only a target for CPU, to v2.
+// defaultHPA fills in the defaults of an HPA's spec. It also converts the CPU target of autoscaling/v1 to a metric of v2.
 func defaultHPA(spec map[string]any) {
 	const defaultUtilization = 80.0
 	if spec["minReplicas"] == nil {
@@ -52,7 +53,8 @@ func defaultHPA(spec map[string]any) {
 	spec["metrics"] = []any{map[string]any{"type": "Resource", "resource": map[string]any{"name": "cpu", "target": target}}}
 }
 
-// defaultLimitRangeItem follows SetDefaults_LimitRangeItem in pkg/apis/core/v1/defaults.go.
+// defaultLimitRangeItem fills in the default limits and requests of a LimitRange item, like SetDefaults_LimitRangeItem in Kubernetes'
+// pkg/apis/core/v1/defaults.go.
 func defaultLimitRangeItem(item map[string]any) {
 	if item["type"] != "Container" {
 		return

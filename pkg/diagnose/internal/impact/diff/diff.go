@@ -24,7 +24,7 @@ type Diff struct {
 	Notes     []string
 }
 
-// Change is an object before and after the files are applied. Neither has an unknown value in a field that is judged.
+// Change is an object before and after the files are applied. Neither version has an unresolved value in a field that is compared.
 type Change struct {
 	objectref.Object
 	Manifest *revision.Manifest
@@ -32,7 +32,7 @@ type Change struct {
 	Before, After map[string]any
 	// Unread is set if the cluster's object was not read. Before is then that of the base revision, if any.
 	Unread bool
-	// Keys are the judged fields that differ.
+	// Keys are the relevant fields that differ.
 	Keys []revision.Key
 }
 
@@ -41,8 +41,8 @@ type differ struct {
 	request    *revision.Request
 	cluster    *storedObjects
 	namespaces *namespaces
-	// newUnread names an input that only the head has, and that was not read. A deleted object may have moved into it.
-	newUnread string
+	// newUnreadInput names an input that only the head has, and that was not read. A deleted object may have moved into it.
+	newUnreadInput string
 }
 
 // Of compares the files of a request with its base revision, or else with the cluster.
@@ -66,7 +66,7 @@ func Of(request *revision.Request, snap *snapshot.Snapshot) (*Diff, error) {
 	return &d.Diff, nil
 }
 
-// definitions are all that the files have for one object of the cluster. There are several if the files are for several clusters.
+// definitions holds the manifests that define one object of the cluster. There are several if the files are for several clusters.
 type definitions struct {
 	objectref.Object
 	role  revision.Role
@@ -91,7 +91,7 @@ func (d *differ) changedObjects(pairs []revision.Pair) (objects []*definitions) 
 		if needsNoCluster := role == revision.Ignored || (role == revision.Unrendered && d.request.Base != nil); needsNoCluster {
 			place.namespace = object.Namespace
 		} else {
-			place = d.namespaces.of(pair)
+			place = d.namespaces.resolve(pair)
 		}
 		object.Namespace = place.namespace
 		key := identity(object, object.Namespace)
@@ -105,12 +105,13 @@ func (d *differ) changedObjects(pairs []revision.Pair) (objects []*definitions) 
 	return objects
 }
 
-// identity is equal for all versions of an object in a namespace.
+// identity returns a map key for an object in the given namespace, which is the same for all API versions.
 func identity(object objectref.Object, namespace string) objectref.Object {
 	return objectref.Object{APIVersion: object.GroupResource().Group, Kind: object.Kind, Namespace: namespace, Name: object.Name}
 }
 
-// roleOf returns the role of a pair. An operator's resource has one if either revision sets resources, or if the change scales it.
+// roleOf returns how the check treats the object of a pair. An operator's custom resource is ignored unless either revision sets resources,
+// or the change scales it.
 func roleOf(pair revision.Pair) revision.Role {
 	role := pair.Latest().Role()
 	if role == revision.Ignored && pair.Base != nil {
@@ -122,22 +123,22 @@ func roleOf(pair revision.Pair) revision.Role {
 	return role
 }
 
-// isPodCount reports whether a key sets the number of an operator's pods.
+// isPodCount reports whether a changed key sets the number of replicas or instances in a custom resource.
 func isPodCount(key revision.Key) bool {
 	_, isNumber := key.New.(float64)
 	isCount := key.Path[0] == "spec" && slices.Contains([]string{"replicas", "instances"}, key.Path.Last())
 	return isCount && (isNumber || key.IsUnknown())
 }
 
-// compareObject adds what the files change of one object.
+// compareObject compares one object with the base revision, or else with the cluster, and records its changes.
 func (d *differ) compareObject(object *definitions) error {
-	object.pairs = withMovedJoined(object.pairs)
+	object.pairs = joinMovedDefinition(object.pairs)
 	edits := slices.DeleteFunc(slices.Clone(object.pairs), revision.Pair.Unchanged)
 	if len(edits) == 0 {
 		return nil
 	}
-	if meant := revision.SuggestKind(object.Kind); meant != "" && edits[0].Head != nil {
-		return edits[0].Head.Wrap(fmt.Errorf("unknown kind %s: did you mean %s?", object.Kind, meant))
+	if suggestion := revision.SuggestKind(object.Kind); suggestion != "" && edits[0].Head != nil {
+		return edits[0].Head.Wrap(fmt.Errorf("unknown kind %s: did you mean %s?", object.Kind, suggestion))
 	}
 	hasBase := d.request.Base != nil
 	switch object.role {
@@ -161,8 +162,9 @@ func (d *differ) compareObject(object *definitions) error {
 	return d.compareWithCluster(object, edits[0].Head)
 }
 
-// withMovedJoined joins a deleted and an added definition of one object, as when a file gains the namespace that a tool supplied.
-func withMovedJoined(pairs []revision.Pair) []revision.Pair {
+// joinMovedDefinition merges a deleted and an added definition of the same object into one pair. That happens, for example, when a file
+// gains the namespace that a tool used to supply.
+func joinMovedDefinition(pairs []revision.Pair) []revision.Pair {
 	deleted := slices.IndexFunc(pairs, func(pair revision.Pair) bool { return pair.Head == nil })
 	added := slices.IndexFunc(pairs, func(pair revision.Pair) bool { return pair.Base == nil })
 	if deleted < 0 || added < 0 {
@@ -172,7 +174,8 @@ func withMovedJoined(pairs []revision.Pair) []revision.Pair {
 	return slices.Delete(pairs, deleted, deleted+1)
 }
 
-// duplicateError rejects files that define one object in several ways, because nothing shows which of them the cluster gets.
+// duplicateError returns an error if the object has no name, or if the files have conflicting definitions of it, because it is then unknown
+// which one the cluster gets.
 func duplicateError(object *definitions) error {
 	first := object.pairs[0].Head
 	if object.Name == "" {

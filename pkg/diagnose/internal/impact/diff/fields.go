@@ -25,8 +25,8 @@ var goTypes = map[string]any{
 	"Deployment": appsv1.Deployment{}, "StatefulSet": appsv1.StatefulSet{}, "DaemonSet": appsv1.DaemonSet{}, "Job": batchv1.Job{}, "CronJob": batchv1.CronJob{},
 }
 
-// checkFields reports the unknown fields that an edit adds or changes. One that resembles a known field is an error. Any other is a gap in
-// a NodePool or NodeClass, where a newer Karpenter may replace nodes for it, and a note elsewhere.
+// checkFields reports the unknown fields that an edit adds or changes. It returns an error for a likely misspelling. Other unknown fields
+// make a NodePool or NodeClass unchecked, because a newer Karpenter may replace nodes for them. In other kinds they only get a note.
 func (d *differ) checkFields(object *definitions, edit revision.Pair) error {
 	if edit.Head == nil {
 		return nil
@@ -53,7 +53,8 @@ func (d *differ) checkFields(object *definitions, edit revision.Pair) error {
 	return nil
 }
 
-// newUnknownFields leaves out the unknown fields, and the error about misspelled ones, that the base revision has alike.
+// newUnknownFields returns the unknown fields that an edit adds or changes. It also returns the misspelled error, unless the base revision
+// has the same one.
 func newUnknownFields(edit revision.Pair, unknown []string, misspelled error) ([]string, error) {
 	oldUnknown, oldMisspelled := unknownFields(edit.Base)
 	if misspelled != nil && oldMisspelled != nil && misspelled.Error() == oldMisspelled.Error() {
@@ -67,6 +68,7 @@ func newUnknownFields(edit revision.Pair, unknown []string, misspelled error) ([
 	}), misspelled
 }
 
+// prefixes returns every non-empty prefix of path, including path itself.
 func prefixes(path revision.Path) (all []revision.Path) {
 	for i := range path {
 		all = append(all, path[:i+1])
@@ -74,7 +76,8 @@ func prefixes(path revision.Path) (all []revision.Path) {
 	return all
 }
 
-// withoutStoredFields leaves out the unknown fields that the cluster's class has too. Its comparison says whether they change.
+// withoutStoredFields removes the unknown fields that the cluster's NodeClass has too, because the comparison of the two classes covers
+// those.
 func (d *differ) withoutStoredFields(object *definitions, unknown []string) []string {
 	stored, _ := d.cluster.get(object.Object)
 	for field := range revision.MapAt(stored, "spec") {

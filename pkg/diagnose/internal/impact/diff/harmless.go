@@ -27,17 +27,18 @@ var (
 		`topologySpread|priorityClass|pdb|disrupt|evict|nodeClass|nodePool`)
 	// heapOption sets a heap, whichever variable has it.
 	heapOption = lazyregexp.New(`-Xm[sx]|RAMPercentage|max-old-space-size`)
-	// release is a version with its patch number, which is not captured.
-	release = lazyregexp.New(`^v?([0-9]+\.[0-9]+)\.[0-9]+$`)
+	// releasePattern matches a version with a patch number, and captures its major and minor number.
+	releasePattern = lazyregexp.New(`^v?([0-9]+\.[0-9]+)\.[0-9]+$`)
 )
 
-// isHarmless reports whether a key of what is not simulated is on the short list of those that pass.
+// isHarmless reports whether a changed key of an object that is not simulated is known not to affect nodes or resources, such as metadata
+// or an image.
 func isHarmless(key revision.Key) bool {
 	reconciles := len(key.Path) > 1 && key.Path[0] == "spec" && slices.Contains(reconciliationFields, key.Path[1])
 	switch {
 	case key.Path[0] == "metadata", key.Path[0] == "apiVersion", reconciles, isPatchRelease(key), isInertTemplate(key):
 		return true
-	case slices.ContainsFunc(key.Path, sizesPods), heapOption().Match(revision.Encode([]any{key.Old, key.New})):
+	case slices.ContainsFunc(key.Path, affectsSizeOrPlacement), heapOption().Match(revision.Encode([]any{key.Old, key.New})):
 		return false
 	}
 	return key.Path.Has(imageFields...) || key.Path.Has(harmlessFields...)
@@ -46,17 +47,18 @@ func isHarmless(key revision.Key) bool {
 // isInertTemplate reports whether a key is a template of a chart that has no pods in either revision.
 func isInertTemplate(key revision.Key) bool { return key.Path.Last() == revision.InertTemplate }
 
-// sizesPods reports whether a step of a path is a field or an environment variable that sizes or places pods.
-func sizesPods(step string) bool {
-	name := strings.Trim(step, "[]")
+// affectsSizeOrPlacement reports whether a path segment names a field or an environment variable that affects the size or placement of
+// pods.
+func affectsSizeOrPlacement(segment string) bool {
+	name := strings.Trim(segment, "[]")
 	return sizingWord().MatchString(name) || program.IsVariable(name) || program.HoldsOptions(name)
 }
 
-// isPatchRelease reports whether a key moves a chart to another patch of the same minor version.
+// isPatchRelease reports whether a changed key moves a chart to another patch release of the same minor version.
 func isPatchRelease(key revision.Key) bool {
-	ofChart := len(key.Path) == 1 || key.Path.Has("chart", "chartRef", "Chart.yaml")
-	isVersion := key.Path.Last() == "targetRevision" || (ofChart && key.Path.Has("version", "tag"))
-	old := release().FindStringSubmatch(revision.TextAt(key.Old))
-	next := release().FindStringSubmatch(revision.TextAt(key.New))
+	isChartField := len(key.Path) == 1 || key.Path.Has("chart", "chartRef", "Chart.yaml")
+	isVersion := key.Path.Last() == "targetRevision" || (isChartField && key.Path.Has("version", "tag"))
+	old := releasePattern().FindStringSubmatch(revision.TextAt(key.Old))
+	next := releasePattern().FindStringSubmatch(revision.TextAt(key.New))
 	return isVersion && old != nil && next != nil && old[1] == next[1]
 }

@@ -73,23 +73,24 @@ func TemplateOf(kind string, object map[string]any) map[string]any {
 	return revision.MapAt(object, templatePath(kind)...)
 }
 
-// judgedKeys returns the judged fields in which two versions of an object differ.
-func judgedKeys(kind string, old, next map[string]any) []revision.Key {
-	return revision.Compare(judged(kind, old), judged(kind, next))
+// relevantChanges returns the differences between two versions of an object, in the fields that the simulation and the rules read.
+func relevantChanges(kind string, old, next map[string]any) []revision.Key {
+	return revision.Compare(relevantFields(kind, old), relevantFields(kind, next))
 }
 
-// storedKeys is judgedKeys for the cluster's object, which has only what a snapshot keeps.
-func storedKeys(object objectref.Object, stored, next map[string]any) []revision.Key {
+// changesFromStored returns the relevant differences between the cluster's object and next. It skips the fields that a snapshot does not
+// keep.
+func changesFromStored(object objectref.Object, stored, next map[string]any) []revision.Key {
 	if provider := nodeclass.Of(object.Kind); provider != nil {
-		return classKeys(provider, stored, next)
+		return nodeClassChanges(provider, stored, next)
 	}
-	return slices.DeleteFunc(judgedKeys(object.Kind, stored, next), func(key revision.Key) bool {
+	return slices.DeleteFunc(relevantChanges(object.Kind, stored, next), func(key revision.Key) bool {
 		return key.Path.Last() != heapField && !isCollected(object, key.Path)
 	})
 }
 
-// classKeys compares two NodeClasses as their provider does.
-func classKeys(provider *nodeclass.Provider, stored, next map[string]any) (keys []revision.Key) {
+// nodeClassChanges returns the differences between two NodeClasses, as their provider compares them.
+func nodeClassChanges(provider *nodeclass.Provider, stored, next map[string]any) (keys []revision.Key) {
 	oldClass, oldErr := provider.Decode(revision.Encode(stored))
 	nextClass, nextErr := provider.Decode(revision.Encode(next))
 	if oldErr != nil || nextErr != nil {
@@ -108,8 +109,9 @@ func classKeys(provider *nodeclass.Provider, stored, next map[string]any) (keys 
 	return keys
 }
 
-// judged returns a copy of the judged fields of an object, in one spelling for what the API server stores alike.
-func judged(kind string, object map[string]any) map[string]any {
+// relevantFields returns a copy of the fields of an object that the simulation and the rules read. Values that the API server treats as
+// equal are normalized.
+func relevantFields(kind string, object map[string]any) map[string]any {
 	object = revision.Decode(revision.Encode(map[string]any{"spec": object["spec"]}))
 	switch {
 	case kind == "NodePool":
@@ -126,7 +128,8 @@ func judged(kind string, object map[string]any) map[string]any {
 	return revision.MapAt(selected)
 }
 
-// selectFields returns the selected fields of a value, or nil if it has none. An unknown value or key may stand for any field.
+// selectFields returns the selected fields of a value, or nil if it has none. A key that an unresolved variable sets is kept, because it
+// may be any field.
 func selectFields(value any, fields fieldSet) any {
 	if fields == nil {
 		return value
@@ -143,8 +146,8 @@ func selectFields(value any, fields fieldSet) any {
 	case map[string]any:
 		selected := map[string]any{}
 		for key, field := range value {
-			if below, wanted := fields[key]; wanted || revision.IsUnknown(key) {
-				selected[key] = selectFields(field, below)
+			if subfields, wanted := fields[key]; wanted || revision.IsUnknown(key) {
+				selected[key] = selectFields(field, subfields)
 			}
 		}
 		maps.DeleteFunc(selected, func(_ string, field any) bool { return field == nil })
@@ -197,6 +200,7 @@ func hashAnnotations(annotations map[string]any) {
 	}
 }
 
+// dropDefaultPolicies removes selectPolicy from an HPA's scaleUp and scaleDown behavior where it has the default value, Max.
 func dropDefaultPolicies(behavior map[string]any) {
 	for direction := range behavior {
 		if revision.TextAt(behavior, direction, "selectPolicy") == "Max" {
@@ -216,12 +220,13 @@ func ControlsInjection(key revision.Key) bool {
 // jobLabels are added to the template of a Job when it is created.
 var jobLabels = []string{"controller-uid", "job-name", "batch.kubernetes.io/controller-uid", "batch.kubernetes.io/job-name"}
 
-// reduceTemplate removes the labels and annotations of a pod template that nothing judges, and gives each container its heap flags.
+// reduceTemplate prepares a pod template for comparison. It removes the labels and annotations that no rule reads, and stores each
+// container's heap flags in heapField.
 func reduceTemplate(template map[string]any) {
 	maps.DeleteFunc(revision.MapAt(template, "metadata", "labels"), func(key string, _ any) bool { return slices.Contains(jobLabels, key) })
 	maps.DeleteFunc(revision.MapAt(template, "metadata", "annotations"), func(key string, _ any) bool {
-		ofAutoscaler := strings.HasPrefix(key, "karpenter.sh/") || strings.HasPrefix(key, "cluster-autoscaler.kubernetes.io/")
-		return !ofAutoscaler && !injectionKey().MatchString(key)
+		isAutoscalerKey := strings.HasPrefix(key, "karpenter.sh/") || strings.HasPrefix(key, "cluster-autoscaler.kubernetes.io/")
+		return !isAutoscalerKey && !injectionKey().MatchString(key)
 	})
 	onHostNetwork := revision.At(template, "spec", "hostNetwork") == true
 	for _, item := range containersOf(template) {
@@ -272,7 +277,7 @@ func heapFlags(container map[string]any) string {
 	return strings.Join(slices.Compact(texts), " ")
 }
 
-// changedImages returns the images of a workload that differ from the cluster's. They are listed, and not judged.
+// changedImages returns the images of a workload that differ from the cluster's. The report lists them, but they do not affect the verdict.
 func changedImages(stored, next map[string]any) []revision.Key {
 	images := func(object map[string]any) map[string]any {
 		containers := fieldSet{"name": nil, "image": nil}

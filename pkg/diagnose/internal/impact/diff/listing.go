@@ -19,20 +19,21 @@ const (
 	maxValueRunes = 64
 )
 
-// list adds an object to the list of what changed.
-func (d *differ) list(object *definitions, action report.ObjectAction, keys []revision.Key) {
-	showsValues := func(key revision.Key) bool { return isPlain(object.Object, key) }
+// addListed adds an object and its changed keys to the report's list of changes.
+func (d *differ) addListed(object *definitions, action report.ObjectAction, keys []revision.Key) {
+	showsValues := func(key revision.Key) bool { return isUnredacted(object.Object, key) }
 	if object.role == revision.Unrendered {
 		showsValues = isSizeOrVersion
 	}
-	d.Listed = append(d.Listed, listing(object.String(), action, keys, showsValues))
+	d.Listed = append(d.Listed, describeChange(object.String(), action, keys, showsValues))
 }
 
-// listing describes a changed object. Keys that size or place pods come first.
-func listing(name string, action report.ObjectAction, keys []revision.Key, showsValues func(revision.Key) bool) report.PlanChange {
+// describeChange returns the report's entry for a changed object. Keys that affect the size or placement of pods come first. Values are
+// included only if showsValues allows it.
+func describeChange(name string, action report.ObjectAction, keys []revision.Key, showsValues func(revision.Key) bool) report.PlanChange {
 	rank := func(key revision.Key) int {
 		switch {
-		case slices.ContainsFunc(key.Path, sizesPods):
+		case slices.ContainsFunc(key.Path, affectsSizeOrPlacement):
 			return 0
 		case isHarmless(key):
 			return 2
@@ -52,13 +53,14 @@ func listing(name string, action report.ObjectAction, keys []revision.Key, shows
 	return listed
 }
 
-// isReadable reports whether a value is known, is no digest, and is short enough or a text that can be shortened.
+// isReadable reports whether a value can be shown: it is resolved, has no digest, and is either short or a string that can be truncated.
 func isReadable(value any) bool {
 	encoded := string(revision.Encode(value))
 	_, isText := value.(string)
 	return !revision.IsUnknown(value) && !strings.Contains(encoded, `"sha256:`) && (isText || len(encoded) <= maxValueRunes)
 }
 
+// valueText formats a value for the report, truncated to maxValueRunes. It returns "(none)" for nil.
 func valueText(value any) string {
 	text, isText := value.(string)
 	switch {
@@ -70,14 +72,15 @@ func valueText(value any) string {
 	return check.TruncateMiddle(text, maxValueRunes)
 }
 
-// isSizeOrVersion reports whether the values of a key may be shown, although the object can hold credentials anywhere.
+// isSizeOrVersion reports whether a key is a resource amount, a replica count or a version. Such values are safe to show, even from an
+// object that may hold credentials.
 func isSizeOrVersion(key revision.Key) bool {
 	isAmount := key.Path.Has("requests", "limits") && slices.Contains([]string{"cpu", "memory", "ephemeral-storage"}, key.Path.Last())
 	return isAmount || slices.Contains([]string{"replicas", "replicaCount", "minReplicas", "maxReplicas", "tag", "version", "targetRevision"}, key.Path.Last())
 }
 
-// isPlain reports whether a bundle would hold the values of a key as they are. Only then does a report show them.
-func isPlain(object objectref.Object, key revision.Key) bool {
+// isUnredacted reports whether a bundle would store the values of a key without redaction. A report shows only such values.
+func isUnredacted(object objectref.Object, key revision.Key) bool {
 	rule, rest := allowlistRule(object, key.Path)
 	if rule == nil {
 		return false
@@ -88,7 +91,7 @@ func isPlain(object objectref.Object, key revision.Key) bool {
 	return rule.Filter == "" && rule.Fields == nil
 }
 
-// isCollected reports whether a snapshot has the field, in any form, if the cluster's object does.
+// isCollected reports whether a snapshot keeps the field at path, even if only in redacted form.
 func isCollected(object objectref.Object, path revision.Path) bool {
 	if allowlist.Section(object.Resource()) == nil { // this kind occurs only in hand-written bundles, which keep all fields
 		return true

@@ -30,20 +30,21 @@ type placement struct {
 type namespaces struct {
 	request *revision.Request
 	cluster *storedObjects
-	// unplaced are the manifests without a namespace, and ofDirectory the only namespace that has those of a directory, if any.
-	unplaced    map[string][]*revision.Manifest
-	ofDirectory map[string]string
+	// withoutNamespace has the manifests without a namespace, by directory.
+	withoutNamespace map[string][]*revision.Manifest
+	// byDirectory caches the results of directoryNamespace.
+	byDirectory map[string]string
 	// podsByLabel is built when a PodDisruptionBudget needs it.
 	podsByLabel map[[2]string][]*corev1.Pod
-	// relied are the objects whose assumed namespace a verdict rests on, by that namespace.
-	relied map[string][]string
+	// assumed has the objects whose namespace was assumed and affects the verdict, by that namespace.
+	assumed map[string][]string
 }
 
 func newNamespaces(request *revision.Request, cluster *storedObjects, pairs []revision.Pair) *namespaces {
-	n := &namespaces{request: request, cluster: cluster, unplaced: map[string][]*revision.Manifest{}, ofDirectory: map[string]string{}, relied: map[string][]string{}}
+	n := &namespaces{request: request, cluster: cluster, withoutNamespace: map[string][]*revision.Manifest{}, byDirectory: map[string]string{}, assumed: map[string][]string{}}
 	for _, pair := range pairs {
 		if manifest := pair.Latest(); manifest.Namespace == "" && !revision.IsClusterScoped(manifest.Kind) {
-			n.unplaced[directoryOf(manifest)] = append(n.unplaced[directoryOf(manifest)], manifest)
+			n.withoutNamespace[directoryOf(manifest)] = append(n.withoutNamespace[directoryOf(manifest)], manifest)
 		}
 	}
 	return n
@@ -53,9 +54,9 @@ func directoryOf(manifest *revision.Manifest) string {
 	return cmp.Or(manifest.Overlay, filepath.Dir(manifest.File))
 }
 
-// of returns where a pair belongs. Without -n, that is the namespace of the only object of its kind and name. A new object goes where its
-// target is, or else where the others of its directory are.
-func (n *namespaces) of(pair revision.Pair) placement {
+// resolve returns the namespace of a pair's object. If neither the file nor -n sets one, it uses that of the cluster's only object with
+// this kind and name. A new object gets the namespace of its target, or else that of the other manifests in its directory.
+func (n *namespaces) resolve(pair revision.Pair) placement {
 	manifest := cmp.Or(pair.Base, pair.Head)
 	isVariable := revision.IsUnknown(manifest.Namespace)
 	switch {
@@ -70,8 +71,8 @@ func (n *namespaces) of(pair revision.Pair) placement {
 	}
 	candidates := n.withSameName(manifest)
 	if len(candidates) == 0 {
-		candidates = n.ofTarget(manifest)
-		if neighbours := n.ofNeighbours(pair.Latest()); len(candidates) != 1 && neighbours != "" {
+		candidates = n.targetNamespaces(manifest)
+		if neighbours := n.directoryNamespace(pair.Latest()); len(candidates) != 1 && neighbours != "" {
 			candidates = []string{neighbours}
 		}
 	}
@@ -88,7 +89,7 @@ func (n *namespaces) of(pair revision.Pair) placement {
 
 // withSameName returns the namespaces that have an object of the manifest's kind and name. A workload must have the same selector too.
 func (n *namespaces) withSameName(manifest *revision.Manifest) (found []string) {
-	named := n.cluster.listOf(manifest.Ref()).named[manifest.Name]
+	named := n.cluster.listOf(manifest.Ref()).byName[manifest.Name]
 	if len(named) == 0 {
 		return nil
 	}
@@ -103,8 +104,8 @@ func (n *namespaces) withSameName(manifest *revision.Manifest) (found []string) 
 	return found
 }
 
-// ofTarget returns the namespaces that have the workload of an HPA, or the pods of a PodDisruptionBudget.
-func (n *namespaces) ofTarget(manifest *revision.Manifest) []string {
+// targetNamespaces returns the namespaces that have the workload of an HPA, or the pods of a PodDisruptionBudget.
+func (n *namespaces) targetNamespaces(manifest *revision.Manifest) []string {
 	var object struct {
 		Spec struct {
 			ScaleTargetRef struct{ Kind, Name string }
@@ -117,16 +118,18 @@ func (n *namespaces) ofTarget(manifest *revision.Manifest) []string {
 	switch manifest.Kind {
 	case "HorizontalPodAutoscaler":
 		target := objectref.Object{APIVersion: "apps/v1", Kind: object.Spec.ScaleTargetRef.Kind}
-		return slices.Sorted(maps.Keys(n.cluster.listOf(target).named[object.Spec.ScaleTargetRef.Name]))
+		return slices.Sorted(maps.Keys(n.cluster.listOf(target).byName[object.Spec.ScaleTargetRef.Name]))
 	case "PodDisruptionBudget":
-		return n.ofSelectedPods(&object.Spec.Selector)
+		return n.selectedPodNamespaces(&object.Spec.Selector)
 	}
 	return nil
 }
 
-func (n *namespaces) ofSelectedPods(written *metav1.LabelSelector) []string {
-	selector, err := metav1.LabelSelectorAsSelector(written)
-	if err != nil || len(written.MatchLabels) == 0 {
+// selectedPodNamespaces returns the sorted namespaces of the pods that match a selector. It returns nil if the selector is invalid or has
+// no matchLabels.
+func (n *namespaces) selectedPodNamespaces(labelSelector *metav1.LabelSelector) []string {
+	selector, err := metav1.LabelSelectorAsSelector(labelSelector)
+	if err != nil || len(labelSelector.MatchLabels) == 0 {
 		return nil
 	}
 	if n.podsByLabel == nil {
@@ -139,8 +142,8 @@ func (n *namespaces) ofSelectedPods(written *metav1.LabelSelector) []string {
 		}
 	}
 	found := map[string]bool{}
-	key := slices.Max(slices.Collect(maps.Keys(written.MatchLabels)))
-	for _, pod := range n.podsByLabel[[2]string{key, written.MatchLabels[key]}] {
+	key := slices.Max(slices.Collect(maps.Keys(labelSelector.MatchLabels)))
+	for _, pod := range n.podsByLabel[[2]string{key, labelSelector.MatchLabels[key]}] {
 		if selector.Matches(labels.Set(pod.Labels)) {
 			found[pod.Namespace] = true
 		}
@@ -148,36 +151,37 @@ func (n *namespaces) ofSelectedPods(written *metav1.LabelSelector) []string {
 	return slices.Sorted(maps.Keys(found))
 }
 
-// ofNeighbours returns the one namespace in which the cluster has the objects of a manifest's directory, or "".
-func (n *namespaces) ofNeighbours(manifest *revision.Manifest) string {
+// directoryNamespace returns the namespace in which the cluster has the objects of a manifest's directory. It returns "" unless there is
+// exactly one.
+func (n *namespaces) directoryNamespace(manifest *revision.Manifest) string {
 	directory := directoryOf(manifest)
-	if namespace, known := n.ofDirectory[directory]; known {
+	if namespace, known := n.byDirectory[directory]; known {
 		return namespace
 	}
 	found := map[string]bool{}
-	for _, neighbour := range n.unplaced[directory] {
+	for _, neighbour := range n.withoutNamespace[directory] {
 		if candidates := n.withSameName(neighbour); len(candidates) == 1 {
 			found[candidates[0]] = true
 		}
 	}
-	n.ofDirectory[directory] = ""
+	n.byDirectory[directory] = ""
 	if len(found) == 1 {
-		n.ofDirectory[directory] = slices.Collect(maps.Keys(found))[0]
+		n.byDirectory[directory] = slices.Collect(maps.Keys(found))[0]
 	}
-	return n.ofDirectory[directory]
+	return n.byDirectory[directory]
 }
 
-// rely notes that a verdict rests on the placement of an object.
-func (n *namespaces) rely(object objectref.Object, place placement) {
+// recordAssumption records the object for a note in the report if its namespace was assumed.
+func (n *namespaces) recordAssumption(object objectref.Object, place placement) {
 	if place.assumed {
-		n.relied[place.namespace] = append(n.relied[place.namespace], object.Kind+" "+object.Name)
+		n.assumed[place.namespace] = append(n.assumed[place.namespace], object.Kind+" "+object.Name)
 	}
 }
 
-// notes names the namespaces that were assumed.
+// notes returns a note for each assumed namespace, with the objects that it was assumed for.
 func (n *namespaces) notes() (notes []string) {
-	for _, namespace := range slices.Sorted(maps.Keys(n.relied)) {
-		notes = append(notes, fmt.Sprintf("Namespace %s is assumed for %s; -n sets another.", namespace, scaledown.JoinFirstFew(n.relied[namespace])))
+	for _, namespace := range slices.Sorted(maps.Keys(n.assumed)) {
+		notes = append(notes, fmt.Sprintf("Namespace %s is assumed for %s; -n sets another.", namespace, scaledown.JoinFirstFew(n.assumed[namespace])))
 	}
 	return notes
 }

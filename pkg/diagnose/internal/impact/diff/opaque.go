@@ -20,7 +20,8 @@ type opaqueChange struct {
 	advice string
 }
 
-// opaqueChanges returns one change for each action, because the overlays of several clusters often repeat an edit.
+// opaqueChanges returns the changes to an object that is not simulated. It merges edits with the same action, because the overlays of
+// several clusters often repeat an edit.
 func (d *differ) opaqueChanges(object *definitions, edits []revision.Pair) (changes []opaqueChange) {
 	for _, edit := range edits {
 		change := opaqueChange{action: actionOf(edit), keys: edit.Keys, advice: edit.Latest().Advice}
@@ -40,7 +41,7 @@ func (d *differ) opaqueChanges(object *definitions, edits []revision.Pair) (chan
 	return changes
 }
 
-// unionOfKeys returns each key once. A path occurs twice if its values differ.
+// unionOfKeys returns the keys of both lists without duplicates. Keys with the same path but different values are both kept.
 func unionOfKeys(first, second []revision.Key) (union []revision.Key) {
 	seen := map[string]bool{}
 	for _, key := range slices.Concat(first, second) {
@@ -52,7 +53,7 @@ func unionOfKeys(first, second []revision.Key) (union []revision.Key) {
 	return union
 }
 
-// addOpaque lists a changed object that is not simulated, and adds a gap unless all its changed keys are harmless.
+// addOpaque lists a changed object that is not simulated, and records it as unchecked unless the change is known to be harmless.
 func (d *differ) addOpaque(object *definitions, change opaqueChange) {
 	kind := report.ConsequenceUnrendered
 	advice := cmp.Or(change.advice, "its operator makes the pods")
@@ -60,18 +61,19 @@ func (d *differ) addOpaque(object *definitions, change opaqueChange) {
 		kind = report.ConsequenceUnknown
 		advice = "this kind is not simulated"
 	}
-	d.list(object, change.action, change.keys)
+	d.addListed(object, change.action, change.keys)
 	d.Listed[len(d.Listed)-1].NotRendered = object.role == revision.Unrendered
 	if onlyRemovesPods := change.action == report.ObjectDeleted && object.role == revision.Unrendered && change.advice == ""; onlyRemovesPods {
 		return
 	}
-	if what := unsettled(change.action, change.keys); what != "" {
-		d.addUnchecked(object.String(), kind, what+"; "+advice)
+	if reason := uncheckedReason(change.action, change.keys); reason != "" {
+		d.addUnchecked(object.String(), kind, reason+"; "+advice)
 	}
 }
 
-// unsettled says what of a change is not known to be harmless, or returns "".
-func unsettled(action report.ObjectAction, keys []revision.Key) string {
+// uncheckedReason returns a phrase that says why a change is not known to be harmless, such as "it is new". It returns "" for a harmless
+// change.
+func uncheckedReason(action report.ObjectAction, keys []revision.Key) string {
 	switch action {
 	case report.ObjectAdded:
 		return "it is new"
@@ -93,7 +95,8 @@ func unsettled(action report.ObjectAction, keys []revision.Key) string {
 	return "it changes " + scaledown.JoinFirstFew(slices.Compact(paths))
 }
 
-// compareOpaqueWithCluster compares the spec of an object that has no base with the cluster's.
+// compareOpaqueWithCluster compares the spec of an object that is not simulated, and not in the base revision, with the cluster's. It
+// returns the action and the changed keys.
 func (d *differ) compareOpaqueWithCluster(object *definitions, head *revision.Manifest) (report.ObjectAction, []revision.Key) {
 	stored, unread := d.cluster.get(object.Object)
 	hasBase := d.request.Base != nil
@@ -116,7 +119,8 @@ func (d *differ) compareOpaqueWithCluster(object *definitions, head *revision.Ma
 	})
 }
 
-// compareUnread adds a gap for each input that was not read and that changed. Without a base revision, any of them may have.
+// compareUnread records each changed input that could not be read or rendered as unchecked, unless its change is harmless. Without a base
+// revision, all such inputs count as changed. It returns an error for an input that the change makes invalid.
 func (d *differ) compareUnread(changed []revision.UnreadPair) error {
 	for _, pair := range changed {
 		input := cmp.Or(pair.Head, pair.Base)
@@ -142,20 +146,20 @@ func (d *differ) compareUnread(changed []revision.UnreadPair) error {
 		case pair.Base == nil:
 			action = report.ObjectAdded
 			if !input.OnlyIfChanged {
-				d.newUnread = input.Name
+				d.newUnreadInput = input.Name
 			}
 		default:
 			keys = revision.Compare(revision.Decode(pair.Base.Content), revision.Decode(pair.Head.Content))
 		}
-		listed := listing(input.Name, action, keys, func(revision.Key) bool { return false })
+		listed := describeChange(input.Name, action, keys, func(revision.Key) bool { return false })
 		listed.NotRendered = true
 		d.Listed = append(d.Listed, listed)
-		what := unsettled(action, keys)
+		reason := uncheckedReason(action, keys)
 		if action == report.ObjectChanged && (pair.Base.Content == nil || pair.Head.Content == nil) {
-			what = "it changes"
+			reason = "it changes"
 		}
-		if what != "" {
-			d.addUnchecked(input.Name, report.ConsequenceUnrendered, what+"; "+input.Advice)
+		if reason != "" {
+			d.addUnchecked(input.Name, report.ConsequenceUnrendered, reason+"; "+input.Advice)
 		}
 	}
 	return nil

@@ -9,15 +9,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// compareWithBase adds the change that the edited definitions of a simulated object or a NodeClass make.
+// compareWithBase records how the edits change a simulated object or a NodeClass, relative to the base revision.
 func (d *differ) compareWithBase(object *definitions, edits []revision.Pair) error {
 	for _, edit := range edits {
 		if err := d.checkFields(object, edit); err != nil {
 			return err
 		}
 	}
-	if !slices.ContainsFunc(edits, isJudged) {
-		d.list(object, report.ObjectChanged, edits[0].Keys)
+	if !slices.ContainsFunc(edits, isRelevantChange) {
+		d.addListed(object, report.ObjectChanged, edits[0].Keys)
 		return nil
 	}
 	stored, unread := d.cluster.get(object.Object)
@@ -29,16 +29,16 @@ func (d *differ) compareWithBase(object *definitions, edits []revision.Pair) err
 		d.Notes = append(d.Notes, fmt.Sprintf("%s changes only in a definition that this cluster does not run.", object))
 		return nil
 	}
-	d.list(object, actionOf(edit), edit.Keys)
+	d.addListed(object, actionOf(edit), edit.Keys)
 	switch {
 	case object.place.unknown != "":
 		d.addUnchecked(object.String(), report.ConsequenceUnknown, object.place.unknown)
 	case !decided:
 		d.addUnchecked(object.String(), report.ConsequenceUnknown, "the files define it in several ways; pass only the directory of this cluster")
 	case edit.Base == nil:
-		d.applyWhole(object, edit.Head, stored, unread)
-	case edit.Head == nil && d.newUnread != "":
-		d.addUnchecked(object.String(), report.ConsequenceUnrendered, "it is deleted, unless it has moved into "+d.newUnread)
+		d.applyManifest(object, edit.Head, stored, unread)
+	case edit.Head == nil && d.newUnreadInput != "":
+		d.addUnchecked(object.String(), report.ConsequenceUnrendered, "it is deleted, unless it has moved into "+d.newUnreadInput)
 	case edit.Head == nil:
 		d.applyDeletion(object, edit.Base, stored, unread)
 	default:
@@ -57,13 +57,13 @@ func actionOf(pair revision.Pair) report.ObjectAction {
 	return report.ObjectChanged
 }
 
-// isJudged reports whether a pair differs in what the simulation or the rules read.
-func isJudged(pair revision.Pair) bool {
-	return pair.Base == nil || pair.Head == nil || len(judgedKeys(pair.Base.Kind, fieldsOf(pair.Base), fieldsOf(pair.Head))) > 0
+// isRelevantChange reports whether a pair adds or deletes an object, or changes a field that the simulation or the rules read.
+func isRelevantChange(pair revision.Pair) bool {
+	return pair.Base == nil || pair.Head == nil || len(relevantChanges(pair.Base.Kind, fieldsOf(pair.Base), fieldsOf(pair.Head))) > 0
 }
 
-// definitionFor returns the definition that the cluster runs: the only one, or the one whose base is the stored object. decided is false
-// if the candidates disagree about the head.
+// definitionFor returns the pair that applies to this cluster: the only one, or one whose base matches the stored object. decided is false
+// if several pairs could apply and their heads differ.
 func definitionFor(stored map[string]any, pairs []revision.Pair) (definition revision.Pair, decided bool) {
 	if len(pairs) == 1 {
 		return pairs[0], true
@@ -72,7 +72,7 @@ func definitionFor(stored map[string]any, pairs []revision.Pair) (definition rev
 		if stored == nil || pair.Base == nil {
 			return true
 		}
-		return len(storedKeys(pair.Base.Ref(), stored, revision.FillUnknown(fieldsOf(pair.Base), stored))) > 0
+		return len(changesFromStored(pair.Base.Ref(), stored, revision.FillUnknown(fieldsOf(pair.Base), stored))) > 0
 	})
 	if len(candidates) == 0 {
 		candidates = pairs
@@ -80,12 +80,13 @@ func definitionFor(stored map[string]any, pairs []revision.Pair) (definition rev
 	first := candidates[0]
 	disagrees := func(other revision.Pair) bool {
 		bothDeleted := first.Head == nil && other.Head == nil
-		return !bothDeleted && isJudged(revision.Pair{Base: first.Head, Head: other.Head})
+		return !bothDeleted && isRelevantChange(revision.Pair{Base: first.Head, Head: other.Head})
 	}
 	return first, !slices.ContainsFunc(candidates[1:], disagrees)
 }
 
-// compareWithCluster adds the change that a simulated object or a NodeClass makes without a base revision.
+// compareWithCluster records how a manifest changes a simulated object or a NodeClass in the cluster. It is used if there is no base
+// revision.
 func (d *differ) compareWithCluster(object *definitions, head *revision.Manifest) error {
 	if err := d.checkFields(object, revision.Pair{Head: head}); err != nil {
 		return err
@@ -95,34 +96,34 @@ func (d *differ) compareWithCluster(object *definitions, head *revision.Manifest
 		return nil
 	}
 	stored, unread := d.cluster.get(object.Object)
-	d.applyWhole(object, head, stored, unread)
+	d.applyManifest(object, head, stored, unread)
 	switch after := revision.FillUnknown(fieldsOf(head), stored); {
 	case unread:
-		d.list(object, report.ObjectApplied, nil)
+		d.addListed(object, report.ObjectApplied, nil)
 	case stored == nil:
-		d.list(object, report.ObjectAdded, nil)
+		d.addListed(object, report.ObjectAdded, nil)
 	default:
 		if keys := append(d.keysAgainstCluster(object, stored, after), changedImages(stored, after)...); len(keys) > 0 {
-			d.list(object, report.ObjectChanged, keys)
+			d.addListed(object, report.ObjectChanged, keys)
 		}
 	}
 	return nil
 }
 
-// keysAgainstCluster returns the judged fields in which a manifest differs from the cluster's object. The replicas of a workload that an
-// HPA scales are the HPA's.
+// keysAgainstCluster returns the relevant fields in which a manifest differs from the cluster's object. It ignores spec.replicas if the
+// manifest omits it or an HPA scales the workload.
 func (d *differ) keysAgainstCluster(object *definitions, stored, after map[string]any) []revision.Key {
-	return slices.DeleteFunc(storedKeys(object.Object, stored, after), func(key revision.Key) bool {
+	return slices.DeleteFunc(changesFromStored(object.Object, stored, after), func(key revision.Key) bool {
 		isReplicas := hasTemplate(object.Kind) && slices.Equal(key.Path, revision.Path{"spec", "replicas"})
 		return isReplicas && (key.New == nil || d.cluster.isAutoscaled(object.Object))
 	})
 }
 
-// applyWhole puts a manifest in the place of the cluster's object, if they differ.
-func (d *differ) applyWhole(object *definitions, head *revision.Manifest, stored map[string]any, unread bool) {
+// applyManifest records a change that replaces the cluster's object with the manifest, unless the two are equal in all relevant fields.
+func (d *differ) applyManifest(object *definitions, head *revision.Manifest, stored map[string]any, unread bool) {
 	fields := fieldsOf(head)
 	isNewClass := object.role == revision.NodeClass && stored == nil // its values do not affect the verdict
-	if known := isNewClass || d.checkKnown(object, stored, fields); !known && stored == nil {
+	if known := isNewClass || d.checkResolved(object, stored, fields); !known && stored == nil {
 		return
 	}
 	change := Change{Object: object.Object, Manifest: head, Before: stored, After: revision.FillUnknown(fields, stored), Unread: unread}
@@ -146,15 +147,15 @@ func (d *differ) applyEdit(object *definitions, edit revision.Pair, stored map[s
 	if stored == nil {
 		if isCreated := !unread && object.Kind != "Job"; isCreated { // a Job may be missing only because it has finished
 			d.Notes = append(d.Notes, fmt.Sprintf("%s is not in the cluster, so it is checked as a new object.", object))
-			d.applyWhole(object, edit.Head, nil, false)
+			d.applyManifest(object, edit.Head, nil, false)
 			return
 		}
 		before = revision.FillUnknown(base, nil)
 	}
 	merged := revision.Merge(base, head, before)
-	d.checkKnown(object, before, merged)
+	d.checkResolved(object, before, merged)
 	d.addChange(object, Change{Object: object.Object, Manifest: edit.Head, Before: before, After: revision.FillUnknown(merged, before), Unread: unread,
-		Keys: judgedKeys(object.Kind, base, head)})
+		Keys: relevantChanges(object.Kind, base, head)})
 }
 
 // applyDeletion removes an object that only the base revision has.
@@ -169,17 +170,18 @@ func (d *differ) applyDeletion(object *definitions, base *revision.Manifest, sto
 }
 
 func (d *differ) addChange(object *definitions, change Change) {
-	d.namespaces.rely(object.Object, object.place)
+	d.namespaces.recordAssumption(object.Object, object.place)
 	d.Changes = append(d.Changes, change)
 }
 
-// checkKnown reports whether all judged values that differ from the cluster's are known, and adds a gap for the others.
-func (d *differ) checkKnown(object *definitions, stored, after map[string]any) bool {
+// checkResolved reports whether all relevant values that differ from the cluster's are resolved. If a variable or expression sets one, it
+// records the object as unchecked.
+func (d *differ) checkResolved(object *definitions, stored, after map[string]any) bool {
 	if !revision.IsUnknown(after) {
 		return true
 	}
 	var unknown []string
-	for _, key := range judgedKeys(object.Kind, stored, after) {
+	for _, key := range relevantChanges(object.Kind, stored, after) {
 		if key.IsUnknown() {
 			unknown = append(unknown, key.Path.String())
 		}
@@ -192,9 +194,9 @@ func (d *differ) checkKnown(object *definitions, stored, after map[string]any) b
 		advice = "pass --base, or the rendered files"
 	}
 	why := fmt.Sprintf("a variable or expression sets %s", scaledown.JoinFirstFew(unknown))
-	d.addUnchecked(object.String(), report.ConsequenceUnknown, why+stakes[object.role]+"; "+advice)
+	d.addUnchecked(object.String(), report.ConsequenceUnknown, why+riskByRole[object.role]+"; "+advice)
 	return false
 }
 
-// stakes continue the reason for a gap.
-var stakes = map[revision.Role]string{revision.NodeClass: ", and a change can replace every node that uses it"}
+// riskByRole has a clause that is appended to the reason why an object was not checked.
+var riskByRole = map[revision.Role]string{revision.NodeClass: ", and a change can replace every node that uses it"}

@@ -18,8 +18,8 @@ type storedObjects struct {
 }
 
 type storedList struct {
-	// named has the objects by name, and then by namespace.
-	named map[string]map[string]json.RawMessage
+	// byName has the objects by name, and then by namespace.
+	byName map[string]map[string]json.RawMessage
 	// complete is false if the list was not read, or only a part of it.
 	complete bool
 }
@@ -29,6 +29,7 @@ func newStoredObjects(snap *snapshot.Snapshot) *storedObjects {
 	return &storedObjects{snap: snap, lists: map[string]*storedList{}, hpas: hpas}
 }
 
+// listOf returns the cluster's objects of the same kind as object. It decodes each list once.
 func (s *storedObjects) listOf(object objectref.Object) *storedList {
 	resource := object.Resource()
 	if object.Kind == "NodePool" && object.APIVersion == "" {
@@ -42,28 +43,29 @@ func (s *storedObjects) listOf(object objectref.Object) *storedList {
 	if err == nil {
 		err = json.Unmarshal(data, &decoded)
 	}
-	list := &storedList{named: map[string]map[string]json.RawMessage{}, complete: cmp.Or(err, s.snap.Partial("cluster/"+resource+".json")) == nil}
+	list := &storedList{byName: map[string]map[string]json.RawMessage{}, complete: cmp.Or(err, s.snap.Partial("cluster/"+resource+".json")) == nil}
 	for _, item := range decoded.Items {
-		var head struct {
+		var partial struct {
 			Metadata struct{ Name, Namespace string }
 		}
-		if json.Unmarshal(item, &head) != nil {
+		if json.Unmarshal(item, &partial) != nil {
 			list.complete = false
 			continue
 		}
-		if list.named[head.Metadata.Name] == nil {
-			list.named[head.Metadata.Name] = map[string]json.RawMessage{}
+		if list.byName[partial.Metadata.Name] == nil {
+			list.byName[partial.Metadata.Name] = map[string]json.RawMessage{}
 		}
-		list.named[head.Metadata.Name][head.Metadata.Namespace] = item
+		list.byName[partial.Metadata.Name][partial.Metadata.Namespace] = item
 	}
 	s.lists[resource] = list
 	return list
 }
 
-// get returns the cluster's object, or nil. unread is true if the cluster may have it all the same, or if it lacks its pod template.
+// get returns the cluster's object with its defaults, or nil. unread is true if the object may exist but was not read, or was read without
+// its pod template.
 func (s *storedObjects) get(object objectref.Object) (stored map[string]any, unread bool) {
 	list := s.listOf(object)
-	data := list.named[object.Name][object.Namespace]
+	data := list.byName[object.Name][object.Namespace]
 	if data == nil {
 		return nil, !list.complete
 	}

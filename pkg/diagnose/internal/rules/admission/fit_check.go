@@ -36,12 +36,12 @@ type fitFailure struct {
 // fitCheck returns the kubelet's fit failures in its own order (lifecycle/predicate.go, which runs after the managers). The kubelet reports
 // the first. The node's active pods count against the new one, except those in gone. known is false without the Node object, or if the
 // result depends on a sum that overflows.
-func (n *nodeView) fitCheck(pod *corev1.Pod, source string, gone ...types.UID) (misfits []fitFailure, known bool) {
+func (n *nodeView) fitCheck(pod *corev1.Pod, source string, gone ...types.UID) (failures []fitFailure, known bool) {
 	return n.fitCheckWithPods(pod, source, n.managers.OtherActivePods(pod, gone...), n.managers.Requests())
 }
 
 // fitCheckWithPods is fitCheck for a node that runs the pods in others.
-func (n *nodeView) fitCheckWithPods(pod *corev1.Pod, source string, others []*corev1.Pod, requests managers.Requests) (misfits []fitFailure, known bool) {
+func (n *nodeView) fitCheckWithPods(pod *corev1.Pod, source string, others []*corev1.Pod, requests managers.Requests) (failures []fitFailure, known bool) {
 	found, known := n.managers.FitFailures(pod, others, requests)
 	return n.describeFitFailures(found, pod, source), known
 }
@@ -53,7 +53,7 @@ func (n *nodeView) describeFitFailures(found []facts.Misfit, pod *corev1.Pod, so
 	return out
 }
 
-// describeFitFailure adds the kubelet's reason and message, and the evidence.
+// describeFitFailure converts a failed fit check to a fitFailure, with the kubelet's reason and message, and the evidence.
 func (n *nodeView) describeFitFailure(m facts.Misfit, pod *corev1.Pod, source string) fitFailure {
 	out := fitFailure{reason: managers.MisfitReason(m)}
 	failed := "Predicate " + out.reason + " failed: node(s) "
@@ -70,7 +70,7 @@ func (n *nodeView) describeFitFailure(m facts.Misfit, pod *corev1.Pod, source st
 	case facts.NodePorts:
 		out.message = failed + "didn't have free ports for the requested pod ports"
 		out.key = m.Port
-		out.holder = m.Holder.Namespace + "/" + m.Holder.Name
+		out.holder = m.ConflictingPod.Namespace + "/" + m.ConflictingPod.Name
 		out.evidence = []report.Evidence{{Source: source, Field: "hostPort", Value: m.Port}, {Source: "api:pods/" + out.holder, Field: "hostPort", Value: m.Port, Means: "in use"}}
 	case facts.TaintToleration:
 		out.message = failed + "had taints that the pod didn't tolerate"
@@ -83,7 +83,7 @@ func (n *nodeView) describeFitFailure(m facts.Misfit, pod *corev1.Pod, source st
 	return out
 }
 
-// describePressure is the rejection of a pod for the node's conditions.
+// describePressure returns the failure with which the kubelet rejects a pod while the node has these pressure conditions.
 func (n *nodeView) describePressure(conditions []corev1.NodeConditionType) fitFailure {
 	failure := fitFailure{reason: facts.ReasonEvicted, message: fmt.Sprintf("The node had condition: %v. ", conditions)}
 	for _, c := range conditions {
@@ -111,7 +111,8 @@ func (f fitFailure) formatAmount(v int64) string {
 	return fmt.Sprint(v)
 }
 
-// formatRounded is formatAmount for the default screen. It rounds bytes that are not a whole number of Mi.
+// formatRounded formats an amount like formatAmount, but rounds a size above 1Mi that is not a whole number of Mi. It is for the default
+// screen.
 func (f fitFailure) formatRounded(v int64) string {
 	const ki = 1 << 10
 	const mi = 1 << 20
@@ -133,6 +134,7 @@ func (f fitFailure) formatTotal() string {
 	return q.String()
 }
 
+// affinityEvidence returns the entries of the pod's nodeSelector that the node's labels do not match, and the pod's required node affinity.
 func (n *nodeView) affinityEvidence(pod *corev1.Pod, source string) []report.Evidence {
 	var out []report.Evidence
 	for _, key := range slices.Sorted(maps.Keys(pod.Spec.NodeSelector)) {
@@ -163,8 +165,8 @@ func (n *nodeView) affinityEvidence(pod *corev1.Pod, source string) []report.Evi
 
 // fitRejectionFinding explains why the kubelet's fit check rejects a pod that its managers admit. It details the first failure, and names
 // the others.
-func (n *nodeView) fitRejectionFinding(misfits []fitFailure, pod *corev1.Pod, subject report.Subject, source string) check.Finding {
-	failure := misfits[0]
+func (n *nodeView) fitRejectionFinding(failures []fitFailure, pod *corev1.Pod, subject report.Subject, source string) check.Finding {
+	failure := failures[0]
 	subject.Container = ""
 	var f check.Finding
 	if failure.reason == facts.ReasonEvicted {
@@ -181,14 +183,14 @@ func (n *nodeView) fitRejectionFinding(misfits []fitFailure, pod *corev1.Pod, su
 		}
 		f.Remedies = n.failedPredicateFixes(failure, pod)
 	} else {
-		left := failure.allocatable - failure.used
+		free := failure.allocatable - failure.used
 		f = check.NewFinding(report.FitCheckRefused, report.Proven, subject,
 			fmt.Sprintf("The kubelet on %s rejects the pod in its fit check (%s): the active pods request %s of %s. The new pod's %s brings that to %s, more than the allocatable %s.",
 				n.Name, failure.reason, failure.formatAmount(failure.used), failure.resource, failure.formatAmount(failure.requested), failure.formatTotal(), failure.formatAmount(failure.allocatable)),
 			report.Evidence{Source: source, Field: "requests." + string(failure.resource), Value: failure.formatAmount(failure.requested), Means: "the pod's total, as the kubelet counts it"},
 			report.Evidence{Source: "api:pods", Field: "requests." + string(failure.resource), Value: failure.formatAmount(failure.used), Means: "the sum of the node's active pods"},
 			n.APIEvidence("status.allocatable."+string(failure.resource), failure.formatAmount(failure.allocatable), ""))
-		f.Headline = fmt.Sprintf("requests %s, but only %s is free on %s", sizeText(failure.resource, resource.MustParse(failure.formatAmount(failure.requested))), failure.formatRounded(max(left, 0)), n.Name)
+		f.Headline = fmt.Sprintf("requests %s, but only %s is free on %s", sizeText(failure.resource, resource.MustParse(failure.formatAmount(failure.requested))), failure.formatRounded(max(free, 0)), n.Name)
 		if failure.resource == corev1.ResourcePods {
 			f.Headline = fmt.Sprintf("%s is at its pod limit (maxPods)", n.Name)
 		}
@@ -196,23 +198,23 @@ func (n *nodeView) fitRejectionFinding(misfits []fitFailure, pod *corev1.Pod, su
 			share := float64(failure.used) / float64(failure.allocatable)
 			f.Figures = []report.Figure{{Name: "requests", Share: &share, Text: fmt.Sprintf("pods on the node request %s of %s", failure.formatRounded(failure.used), failure.formatRounded(failure.allocatable)) + " allocatable"}}
 		}
-		f.Arithmetic = fmt.Sprintf("%s + %s = %s > %s; %s left", failure.formatAmount(failure.used), failure.formatAmount(failure.requested), failure.formatTotal(), failure.formatAmount(failure.allocatable), failure.formatAmount(max(left, 0)))
-		less := fmt.Sprintf("Request at most %s of %s.", failure.formatAmount(left), failure.resource)
-		instead := "Lower the requests of other pods on the node."
-		if left <= 0 {
-			less = fmt.Sprintf("Lower the %s requests of other pods on the node.", failure.resource)
-			instead = "Use another node."
+		f.Arithmetic = fmt.Sprintf("%s + %s = %s > %s; %s left", failure.formatAmount(failure.used), failure.formatAmount(failure.requested), failure.formatTotal(), failure.formatAmount(failure.allocatable), failure.formatAmount(max(free, 0)))
+		advice := fmt.Sprintf("Request at most %s of %s.", failure.formatAmount(free), failure.resource)
+		alternative := "Lower the requests of other pods on the node."
+		if free <= 0 {
+			advice = fmt.Sprintf("Lower the %s requests of other pods on the node.", failure.resource)
+			alternative = "Use another node."
 		}
 		if size, huge := strings.CutPrefix(string(failure.resource), corev1.ResourceHugePagesPrefix); huge && failure.allocatable == 0 {
 			f.Headline = fmt.Sprintf("%s has no allocatable huge pages of size %s", n.Name, size)
-			less = "Restart the kubelet, which counts huge pages only at startup. If HugePages_Total in /proc/meminfo is 0, set vm.nr_hugepages first."
-			instead = ""
+			advice = "Restart the kubelet, which counts huge pages only at startup. If HugePages_Total in /proc/meminfo is 0, set vm.nr_hugepages first."
+			alternative = ""
 		}
-		if i := slices.IndexFunc(misfits, fitFailure.isPredicate); i >= 0 {
-			less = fmt.Sprintf("Use another node. A smaller request does not help here: %s.", fitHeadline(misfits[i].reason, n.Name))
-			instead = ""
+		if i := slices.IndexFunc(failures, fitFailure.isPredicate); i >= 0 {
+			advice = fmt.Sprintf("Use another node. A smaller request does not help here: %s.", fitHeadline(failures[i].reason, n.Name))
+			alternative = ""
 		}
-		f.Remedies = check.Remedy{Summary: less}.WithInstead(instead)
+		f.Remedies = check.Remedy{Summary: advice}.WithInstead(alternative)
 	}
 	f.Reason, f.Key = rejectionIdentity(corev1.PodStatus{Reason: failure.reason})
 	f.Key = cmp.Or(failure.key, f.Key)
@@ -222,8 +224,8 @@ func (n *nodeView) fitRejectionFinding(misfits []fitFailure, pod *corev1.Pod, su
 		f.Key = ""
 	}
 	f.Because = append(f.Because, report.Evidence{Source: "api:nodes/" + n.Name, Field: "replayed answer", Value: failure.reason, Means: failure.message})
-	for _, more := range misfits[1:] {
-		f.Because = append(f.Because, report.Evidence{Source: "api:nodes/" + n.Name, Field: "also", Value: more.reason, Means: more.message})
+	for _, other := range failures[1:] {
+		f.Because = append(f.Because, report.Evidence{Source: "api:nodes/" + n.Name, Field: "also", Value: other.reason, Means: other.message})
 	}
 	if managers.IsCritical(pod) && failure.resource != "" {
 		if pod.Status.Phase != corev1.PodFailed { // otherwise its status proves the rejection
@@ -239,7 +241,7 @@ func (f fitFailure) isPredicate() bool { return f.resource == "" }
 // predicateShortFixes are the short fixes where another node is not the first choice.
 var predicateShortFixes = map[string]string{"NodeAffinity": "fix the selector or label", "TaintToleration": "tolerate the taint", "NodePorts": "change the hostPort"}
 
-// fitHeadline says what a predicate of the fit check found.
+// fitHeadline returns the headline for a reason of the kubelet's fit check, such as NodePorts or OutOfcpu.
 func fitHeadline(reason, node string) string {
 	switch reason {
 	case "NodeAffinity":
@@ -286,18 +288,18 @@ func (n *nodeView) failedPredicateFixes(failure fitFailure, pod *corev1.Pod) []c
 		return []check.Remedy{{Summary: fmt.Sprintf("Add a toleration for %s to the pod template.%s", taint, bypass)}, check.Instead("Remove the taint from the node.")}
 	}
 	if failure.reason == "NodeAffinity" {
-		var lacks []string
+		var missingLabels []string
 		for _, key := range slices.Sorted(maps.Keys(pod.Spec.NodeSelector)) {
-			if has, ok := n.Object.Labels[key]; !ok || has != pod.Spec.NodeSelector[key] {
-				lacks = append(lacks, key)
+			if nodeValue, ok := n.Object.Labels[key]; !ok || nodeValue != pod.Spec.NodeSelector[key] {
+				missingLabels = append(missingLabels, key)
 			}
 		}
-		if len(lacks) == 1 && slices.Contains(nodeIdentityLabels, lacks[0]) {
-			key := lacks[0]
-			value := pod.Spec.NodeSelector[lacks[0]]
+		if len(missingLabels) == 1 && slices.Contains(nodeIdentityLabels, missingLabels[0]) {
+			key := missingLabels[0]
+			value := pod.Spec.NodeSelector[missingLabels[0]]
 			return append(out, check.Remedy{Summary: fmt.Sprintf("Use a node with %s=%s. The label describes the node and should not be changed.", key, value)}, check.Instead("Remove that selector from the pod."))
 		}
-		if len(lacks) == 1 {
+		if len(missingLabels) == 1 {
 			summary := "Restore the label if the node should have it."
 			instead := ""
 			if o := facts.CustomResourceOwner(&pod.ObjectMeta); o != nil {
@@ -305,17 +307,17 @@ func (n *nodeView) failedPredicateFixes(failure fitFailure, pod *corev1.Pod) []c
 				instead = fmt.Sprintf("Change the selector in the source of %s %s, which assigns its pods to the node directly.", o.Kind, check.Truncate(o.Name, 80))
 			}
 			out = append(out, check.Remedy{Summary: summary,
-				Steps: change.Label(change.Node(n.Name), map[string]string{lacks[0]: pod.Spec.NodeSelector[lacks[0]]})}.WithInstead(instead)...)
+				Steps: change.Label(change.Node(n.Name), map[string]string{missingLabels[0]: pod.Spec.NodeSelector[missingLabels[0]]})}.WithInstead(instead)...)
 		}
 	}
 	return append(out, check.Remedy{Summary: "Change the pod's selector, affinity, ports or tolerations to match the node."}, check.Instead("Change the node's labels or taints."))
 }
 
-// requestedByOthers returns the sum of the requests for a resource of the node's active pods, except one.
-func (n *nodeView) requestedByOthers(name corev1.ResourceName, but *corev1.Pod) int64 {
+// requestedByOthers returns the total requests for a resource of the node's active pods, without the excluded pod.
+func (n *nodeView) requestedByOthers(name corev1.ResourceName, excluded *corev1.Pod) int64 {
 	var sum int64
 	for i := range n.Pods {
-		if p := &n.Pods[i]; facts.IsActivePod(p) && p.UID != but.UID {
+		if p := &n.Pods[i]; facts.IsActivePod(p) && p.UID != excluded.UID {
 			sum = addWithoutOverflow(sum, check.CountedAmount(name, n.managers.CountedRequests(managers.KubeletPod(p).Pod)[name]))
 		}
 	}

@@ -97,15 +97,15 @@ func podNotPickedUp(pod *podView) []check.Finding {
 	if pod.Object.Spec.NodeName == "" || s.Phase != corev1.PodPending || s.StartTime != nil || len(s.ContainerStatuses) > 0 || i < 0 || s.Conditions[i].LastTransitionTime.IsZero() {
 		return nil
 	}
-	waits := pod.At.Sub(s.Conditions[i].LastTransitionTime.Time)
-	if waits < podPickupTimeout || len(deviceHintsHang(pod)) > 0 {
+	waited := pod.At.Sub(s.Conditions[i].LastTransitionTime.Time)
+	if waited < podPickupTimeout || len(deviceHintsHang(pod)) > 0 {
 		return nil
 	}
 	f := check.NewFinding(report.KubeletWouldHang, report.Likely, pod.Subject(""),
-		fmt.Sprintf("The kubelet on %s responds, but has not picked up the pod for %s. It hangs on this pod or another.", pod.Node.Name, check.Duration(waits)))
+		fmt.Sprintf("The kubelet on %s responds, but has not picked up the pod for %s. It hangs on this pod or another.", pod.Node.Name, check.Duration(waited)))
 	f.Reason = "PodNotPickedUp"
 	f.ShortFix = "read the kubelet's log"
-	f.Headline = fmt.Sprintf("the kubelet has not picked up the pod for %s", check.Duration(waits))
+	f.Headline = fmt.Sprintf("the kubelet has not picked up the pod for %s", check.Duration(waited))
 	if _, up, known := pod.Node.Ready(); !known || !up {
 		return nil // another rule reports a node that is not Ready
 	}
@@ -116,22 +116,24 @@ func podNotPickedUp(pod *podView) []check.Finding {
 
 // readmissionHangs reports a pod whose admission would hang or crash the kubelet at its next start.
 func (n *nodeView) readmissionHangs() []check.Finding {
-	_, refused, crash, err := n.restart()
+	_, rejected, crash, err := n.restart()
 	if err != nil || crash == nil {
 		return nil
 	}
-	return []check.Finding{n.crashFinding(refused[len(refused)-1].pod, crash)}
+	return []check.Finding{n.crashFinding(rejected[len(rejected)-1].pod, crash)}
 }
 
+// crashFinding returns the finding that the kubelet would hang or crash when it readmits pod p at its next start. crash is the simulation's
+// error.
 func (n *nodeView) crashFinding(p *corev1.Pod, crash error) check.Finding {
 	confidence := n.managers.StartFailureConfidence()
-	what := "would hang, so no later pod on the node would be admitted"
-	var panics *hint.Crash
-	if errors.As(crash, &panics) {
-		what = fmt.Sprintf("would crash (%s) on every start while the pod exists", panics.Panic)
+	outcome := "would hang, so no later pod on the node would be admitted"
+	var panicErr *hint.Crash
+	if errors.As(crash, &panicErr) {
+		outcome = fmt.Sprintf("would crash (%s) on every start while the pod exists", panicErr.Panic)
 	}
 	f := check.NewFinding(report.KubeletWouldHang, confidence, n.Subject(),
-		fmt.Sprintf("At its next start the kubelet readmits pod %s/%s and %s.", p.Namespace, p.Name, what),
+		fmt.Sprintf("At its next start the kubelet readmits pod %s/%s and %s.", p.Namespace, p.Name, outcome),
 		report.Evidence{Source: "api:pods/" + p.Namespace + "/" + p.Name, Field: "spec.containers[].resources.requests", Value: requestsText(p), Means: "input to the replay"},
 		n.ConfigEvidence("topologyManagerPolicyOptions", cmp.Or(managers.FormatOptions(n.Config.TopologyManagerPolicyOptions), "none"), ""),
 		n.ConfigEvidence("cpuManagerPolicyOptions", cmp.Or(managers.FormatOptions(n.Config.CPUManagerPolicyOptions), "none"), ""))
@@ -139,7 +141,7 @@ func (n *nodeView) crashFinding(p *corev1.Pod, crash error) check.Finding {
 		f.Because = append(f.Because, n.managers.NUMANodesEvidence(topo))
 		count := len(topo.NUMANodes)
 		hasIDGaps := count > 0 && topo.NUMANodes[count-1].ID >= count
-		if panics != nil && hasIDGaps && n.Config.TopologyManagerPolicyOptions["prefer-closest-numa-nodes"] == "true" {
+		if panicErr != nil && hasIDGaps && n.Config.TopologyManagerPolicyOptions["prefer-closest-numa-nodes"] == "true" {
 			f.Because = append(f.Because, n.ConfigEvidence("topologyManagerPolicyOptions.prefer-closest-numa-nodes", "true",
 				fmt.Sprintf("indexes distances by NUMA node ID, but the kernel lists %d distances and the IDs are not contiguous", len(topo.NUMANodes))))
 		}

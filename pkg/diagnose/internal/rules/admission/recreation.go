@@ -22,14 +22,14 @@ import (
 // recreation is the resource managers' verdict on a pod that is recreated while the other pods keep their assignments.
 type recreation struct {
 	admitted bool
-	parts    []string // its assignments, or the reason of the rejection
+	details  []string // its assignments, or the reason of the rejection
 }
 
-func (r recreation) text() string { return strings.Join(r.parts, "; ") }
+func (r recreation) text() string { return strings.Join(r.details, "; ") }
 
-// differenceFrom returns the parts of the verdict that the other one lacks.
+// differenceFrom returns the details of r that other does not have, or "less" if there are none.
 func (r recreation) differenceFrom(other recreation) string {
-	parts := slices.DeleteFunc(slices.Clone(r.parts), func(part string) bool { return slices.Contains(other.parts, part) })
+	parts := slices.DeleteFunc(slices.Clone(r.details), func(part string) bool { return slices.Contains(other.details, part) })
 	return cmp.Or(strings.Join(parts, "; "), "less")
 }
 
@@ -49,11 +49,11 @@ func replayRecreation(input managers.ReplayInput, pod node.Pod) (recreated recre
 	result, err := nd.Admit(pod, nil)
 	switch {
 	case err != nil:
-		return recreation{parts: []string{err.Error()}}, true
+		return recreation{details: []string{err.Error()}}, true
 	case !result.Admit:
-		return recreation{parts: []string{result.Reason}}, true
+		return recreation{details: []string{result.Reason}}, true
 	}
-	return recreation{admitted: true, parts: assignments(nd, nd.Requests(string(pod.UID)))}, true
+	return recreation{admitted: true, details: assignments(nd, nd.Requests(string(pod.UID)))}, true
 }
 
 // assignments lists a pod's assignments: "app CPUs 2-3", "app memory on NUMA node 0".
@@ -85,67 +85,67 @@ type recreationChange struct {
 
 func (c recreationChange) name() string { return c.pod.Namespace + "/" + c.pod.Name }
 
-// recreationChanges compares the current kubelet with a simulated one, on the same checkpoints. It skips pods that the restart rejects,
-// which are recreated at once. all is false if some pods could not be replayed.
-func (n *nodeView) recreationChanges(supposed *nodeView, refused []readmit) (changes []recreationChange, all bool) {
-	now, err := n.managers.ReplayInput()
+// recreationChanges returns the pods that a kubelet with the simulated settings would treat differently from the current one when they are
+// recreated. It skips the rejected pods, which are recreated immediately. complete is false if some pods could not be replayed.
+func (n *nodeView) recreationChanges(simulated *nodeView, rejected []readmit) (changes []recreationChange, complete bool) {
+	currentInput, err := n.managers.ReplayInput()
 	if err != nil {
 		return nil, false
 	}
-	then, err := supposed.managers.ReplayInput()
+	simulatedInput, err := simulated.managers.ReplayInput()
 	if err != nil {
 		return nil, false
 	}
-	all = true
-	for _, p := range now.Pods {
-		if slices.ContainsFunc(refused, func(r readmit) bool { return r.pod.UID == p.UID }) {
+	complete = true
+	for _, p := range currentInput.Pods {
+		if slices.ContainsFunc(rejected, func(r readmit) bool { return r.pod.UID == p.UID }) {
 			continue
 		}
 		if len(n.managers.ResourcesWithUnlocatedDevices(p.Pod)) > 0 {
-			all = false
+			complete = false
 			continue
 		}
-		before, ok := replayRecreation(now, p)
-		after, okAfter := replayRecreation(then, p)
+		before, ok := replayRecreation(currentInput, p)
+		after, okAfter := replayRecreation(simulatedInput, p)
 		if !ok || !okAfter {
-			all = false
+			complete = false
 			continue
 		}
-		if !slices.Equal(before.parts, after.parts) && (before.admitted || after.admitted) {
+		if !slices.Equal(before.details, after.details) && (before.admitted || after.admitted) {
 			changes = append(changes, recreationChange{pod: p.Pod, before: before, after: after})
 		}
 	}
-	supposed.managers.RecordTruncatedSearch(now.Budget.Exhausted() || then.Budget.Exhausted(), "recreated pods", "the placement that each pod would get if recreated")
-	return changes, all
+	simulated.managers.RecordTruncatedSearch(currentInput.Budget.Exhausted() || simulatedInput.Budget.Exhausted(), "recreated pods", "the placement that each pod would get if recreated")
+	return changes, complete
 }
 
 // changedOnRecreation reports pods that keep their assignments at the restart, but are rejected or placed differently once recreated.
-func (n *nodeView) changedOnRecreation(changes []recreationChange, supposed string) []check.Finding {
-	var refused, moved []recreationChange
+func (n *nodeView) changedOnRecreation(changes []recreationChange, settingsText string) []check.Finding {
+	var rejected, moved []recreationChange
 	for _, c := range changes {
 		switch {
 		case c.before.admitted && !c.after.admitted:
-			refused = append(refused, c)
+			rejected = append(rejected, c)
 		case c.before.admitted:
 			moved = append(moved, c)
 		}
 	}
-	affected := append(slices.Clone(refused), moved...)
+	affected := append(slices.Clone(rejected), moved...)
 	if len(affected) == 0 {
 		return nil
 	}
 	var texts []string
-	if len(refused) > 0 {
-		texts = append(texts, check.Plural(len(refused), "pod")+" would be rejected")
+	if len(rejected) > 0 {
+		texts = append(texts, check.Plural(len(rejected), "pod")+" would be rejected")
 	}
 	if len(moved) > 0 {
 		texts = append(texts, check.Plural(len(moved), "pod")+" would get different CPUs or memory")
 	}
 	f := check.NewFinding(report.RecreatedOtherwise, report.Likely, n.Subject(),
-		fmt.Sprintf("With %s, the pods on %s keep their placement until they are recreated. Then %s.", supposed, n.Name, check.Join(texts)))
+		fmt.Sprintf("With %s, the pods on %s keep their placement until they are recreated. Then %s.", settingsText, n.Name, check.Join(texts)))
 	f.Headline = fmt.Sprintf("%s when recreated %s", texts[0], strings.TrimSuffix(n.supposedly(), ","))
 	f.Reason = "WouldBeRejected"
-	if len(refused) == 0 {
+	if len(rejected) == 0 {
 		f.Severity = report.Info
 		f.Reason = "WouldMove"
 	}
@@ -158,10 +158,10 @@ func (n *nodeView) changedOnRecreation(changes []recreationChange, supposed stri
 			f.Figures = append(f.Figures, report.Figure{Name: "pod", Text: c.name() + ": " + text})
 		}
 		f.Because = append(f.Because, report.Evidence{Source: "api:pods/" + c.name(), Field: "replayed answer", Value: check.Clip(c.after.text()),
-			Means: "recreated with " + supposed + "; with the current kubelet: " + check.Clip(c.before.text())})
+			Means: "recreated with " + settingsText + "; with the current kubelet: " + check.Clip(c.before.text())})
 	}
-	if len(refused) > 0 {
-		first := refused[0].pod
+	if len(rejected) > 0 {
+		first := rejected[0].pod
 		f.Remedies = []check.Remedy{{
 			Summary: "Before the change, check which nodes would admit the pod.",
 			Steps:   change.Plugin("whatif", "pod/"+first.Name, "-n", first.Namespace, "--node", n.Name, "--set", strings.Join(n.Supposed.Texts(), ",")),
@@ -170,16 +170,16 @@ func (n *nodeView) changedOnRecreation(changes []recreationChange, supposed stri
 	return []check.Finding{f}
 }
 
-// changedGateDefaults quotes the gates that are on by default in one version of the kubelet and off in the other.
-func (n *nodeView) changedGateDefaults(supposed *nodeView) []report.Evidence {
+// changedGateDefaults returns evidence for each feature gate whose default differs between the current and the simulated kubelet version.
+func (n *nodeView) changedGateDefaults(simulated *nodeView) []report.Evidence {
 	before := n.Config.Gates(n.Rules.Minor)
-	after := supposed.Config.Gates(supposed.Rules.Minor)
+	after := simulated.Config.Gates(simulated.Rules.Minor)
 	var out []report.Evidence
 	for _, name := range slices.Sorted(maps.Keys(after)) {
-		was, existed := before[name]
-		if is := after[name]; existed && was != is {
+		oldDefault, existed := before[name]
+		if newDefault := after[name]; existed && oldDefault != newDefault {
 			value := map[bool]string{true: "on", false: "off"}
-			out = append(out, supposed.ConfigEvidence("featureGates."+name, value[is], fmt.Sprintf("by default in 1.%d; %s in 1.%d", supposed.Rules.Minor, value[was], n.Rules.Minor)))
+			out = append(out, simulated.ConfigEvidence("featureGates."+name, value[newDefault], fmt.Sprintf("by default in 1.%d; %s in 1.%d", simulated.Rules.Minor, value[oldDefault], n.Rules.Minor)))
 		}
 	}
 	return out

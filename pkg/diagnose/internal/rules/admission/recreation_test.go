@@ -15,8 +15,8 @@ import (
 // Recreated pods are compared by what they would get, not by what they have.
 func TestRecreationChanges(t *testing.T) {
 	options := map[string]any{"cpuManagerPolicyOptions": map[string]string{"distribute-cpus-across-cores": "true"}, "featureGates": map[string]bool{"CPUManagerPolicyAlphaOptions": true}}
-	b := bundletest.OnMachine(bundletest.Adjacent(8, 2, 8, 8), options, "0,3-4,7", bundletest.Holds("a app 1-2,5", "b app 6"),
-		bundletest.Whole("a", 1, "3"), bundletest.Whole("b", 2, "1"))(t)
+	b := bundletest.OnMachine(bundletest.AdjacentThreads(8, 2, 8, 8), options, "0,3-4,7", bundletest.CPUAssignments("a app 1-2,5", "b app 6"),
+		bundletest.GuaranteedPod("a", 1, "3"), bundletest.GuaranteedPod("b", 2, "1"))(t)
 	n := read(b.Open(), "n1", time.Time{})
 	changes := func(set string) []string {
 		t.Helper()
@@ -58,8 +58,8 @@ func TestRecreatedOtherwise(t *testing.T) {
 		return recreationChange{p, before, after}
 	}
 	moved := change("moved", recreation{true, []string{"app CPUs 1-2"}}, recreation{true, []string{"app CPUs 1,3"}})
-	refused := change("refused", recreation{true, []string{"app CPUs 1-2"}}, recreation{parts: []string{"OutOfcpu"}})
-	admitted := change("admitted", recreation{parts: []string{"OutOfcpu"}}, recreation{true, []string{"app CPUs 1-2"}})
+	refused := change("refused", recreation{true, []string{"app CPUs 1-2"}}, recreation{details: []string{"OutOfcpu"}})
+	admitted := change("admitted", recreation{details: []string{"OutOfcpu"}}, recreation{true, []string{"app CPUs 1-2"}})
 	for _, c := range []struct {
 		changes  []recreationChange
 		severity report.Severity

@@ -27,35 +27,36 @@ type candidateFix struct {
 
 // candidateFixes returns the fixes that follow from the kubelet's rejection message.
 func (p *podView) candidateFixes() []candidateFix {
-	words := p.refusedWords()
+	message := p.refusedWords()
 	pod := managers.KubeletPod(p.Object).Pod
-	if m := unalignedCPUs().FindStringSubmatch(words); m != nil {
+	if m := unalignedCPUs().FindStringSubmatch(message); m != nil {
 		perCore, _ := strconv.ParseInt(m[2], 10, 64)
 		return slices.Concat(p.wholeCoreFixes(pod, perCore, true), p.wholeCoreFixes(pod, perCore, false))
 	}
 	_, restarted, _ := p.refusedAgain()
-	switch failure := facts.ManagerErrorReason(words); {
+	switch failure := facts.ManagerErrorReason(message); {
 	case failure == facts.InsufficientCPUs && (restarted || len(p.justTerminated()) > 0), failure == facts.InsufficientMemory && restarted:
 		return []candidateFix{{p.recreateFix(), pod}} // the missing CPUs or memory have been released since
 	}
 	return nil
 }
 
-// wholeCoreFixes rounds the CPUs of all containers up or down to whole cores. A single container with a partial core gets the pod rejected.
-func (p *podView) wholeCoreFixes(pod *corev1.Pod, perCore int64, up bool) []candidateFix {
-	if perCore < 2 {
+// wholeCoreFixes returns a fix that rounds the CPU requests of all containers up or down to whole cores. It changes all of them, because
+// one container with a partial core is enough for the kubelet to reject the pod.
+func (p *podView) wholeCoreFixes(pod *corev1.Pod, threadsPerCore int64, roundUp bool) []candidateFix {
+	if threadsPerCore < 2 {
 		return nil
 	}
-	var each []check.Remedy
+	var perContainer []check.Remedy
 	var sizes []string
 	for _, container := range p.Containers() {
 		q := container.Resources.Requests[corev1.ResourceCPU]
-		if q.MilliValue()%1000 != 0 || q.Value()%perCore == 0 {
+		if q.MilliValue()%1000 != 0 || q.Value()%threadsPerCore == 0 {
 			continue
 		}
-		count := q.Value() / perCore * perCore
-		if up {
-			count += perCore
+		count := q.Value() / threadsPerCore * threadsPerCore
+		if roundUp {
+			count += threadsPerCore
 		}
 		if count <= 0 {
 			return nil
@@ -64,37 +65,38 @@ func (p *podView) wholeCoreFixes(pod *corev1.Pod, perCore int64, up bool) []cand
 		cpus := corev1.ResourceList{corev1.ResourceCPU: whole}
 		size := fmt.Sprintf("%d CPUs (whole cores) in container %s", count, container.Name)
 		r := withRequestCut(fix.Recreate(p.Pod, container.Name, "Request "+size+".", cpus, cpus), pod, container.Name, corev1.ResourceCPU, whole)
-		each = append(each, r)
+		perContainer = append(perContainer, r)
 		sizes = append(sizes, size)
 		pod = podWithRequest(pod, container.Name, corev1.ResourceCPU, whole)
 	}
 	switch machine := p.VirtualMachine(); {
-	case len(each) == 0:
+	case len(perContainer) == 0:
 		return nil
 	case machine != "": // KubeVirt computes the pod's request
-		summary := fmt.Sprintf("Remove vCPUs from VirtualMachine %s until they, plus one for isolateEmulatorThread, are a multiple of %d.", machine, perCore)
-		if up {
-			summary = fmt.Sprintf("Make the vCPUs of VirtualMachine %s, plus one for isolateEmulatorThread, a multiple of %d. KubeVirt's AlignCPUs gate with the annotation alpha.kubevirt.io/EmulatorThreadCompleteToEvenParity rounds up for you.", machine, perCore)
+		summary := fmt.Sprintf("Remove vCPUs from VirtualMachine %s until they, plus one for isolateEmulatorThread, are a multiple of %d.", machine, threadsPerCore)
+		if roundUp {
+			summary = fmt.Sprintf("Make the vCPUs of VirtualMachine %s, plus one for isolateEmulatorThread, a multiple of %d. KubeVirt's AlignCPUs gate with the annotation alpha.kubevirt.io/EmulatorThreadCompleteToEvenParity rounds up for you.", machine, threadsPerCore)
 		}
 		return []candidateFix{{check.Remedy{Summary: summary}, pod}}
-	case len(each) == 1:
-		return []candidateFix{{each[0], pod}}
+	case len(perContainer) == 1:
+		return []candidateFix{{perContainer[0], pod}}
 	}
-	all := check.Remedy{Summary: "Request " + check.Join(sizes) + ".", Cut: each[0].Cut}
+	combined := check.Remedy{Summary: "Request " + check.Join(sizes) + ".", Cut: perContainer[0].Cut}
 	if metav1.GetControllerOfNoCopy(p.Object) != nil { // the steps for a bare pod cannot be combined, because each recreates it
 		var steps change.Steps
-		for _, r := range each {
+		for _, r := range perContainer {
 			steps = steps.Then(r.Steps)
 		}
-		all.Steps = steps
-		all.Cautions = each[0].Cautions
+		combined.Steps = steps
+		combined.Cautions = perContainer[0].Cautions
 		if len(steps) > 0 {
-			all.Cautions = all.Cautions.And(p.Manager().Warning("the pod's workload"))
+			combined.Cautions = combined.Cautions.And(p.Manager().Warning("the pod's workload"))
 		}
 	}
-	return []candidateFix{{all, pod}}
+	return []candidateFix{{combined, pod}}
 }
 
+// uncheckedFixes returns the remedies of the candidates, without simulating them.
 func uncheckedFixes(candidates []candidateFix) (out []check.Remedy) {
 	for _, candidate := range candidates {
 		out = append(out, candidate.Remedy)
@@ -102,7 +104,8 @@ func uncheckedFixes(candidates []candidateFix) (out []check.Remedy) {
 	return out
 }
 
-// checkedFixes replays each candidate on the node's present state. One that the replay cannot decide stays unchecked.
+// checkedFixes simulates the admission of each candidate's pod on the node's current state, and returns the remedies with the results. A
+// remedy stays unchecked if the simulation is inconclusive.
 func (a *admissionReplay) checkedFixes(n *nodeView, candidates []candidateFix) (out []check.Remedy) {
 	for _, candidate := range candidates {
 		switch answer, rejection := n.simulateAdmission(a.remedied(), node.Pod{Pod: candidate.pod}); answer {

@@ -80,7 +80,7 @@ func TestEmptyPoolBehindHints(t *testing.T) {
 func TestGroupRuleBeforePolicy(t *testing.T) {
 	b := bundletest.Recorded("smt2-k612/bundle", "shop", "excl-a")(t)
 	b.Object().Status.Allocatable[corev1.ResourceMemory] = resource.MustParse("100Gi")
-	b.Config(map[string]any{"topologyManagerPolicy": "restricted"})
+	b.SetKubeletConfig(map[string]any{"topologyManagerPolicy": "restricted"})
 	mem, err := facts.NewNode(b.Open(), "smt2", b.Object().CreationTimestamp.Time).MemoryState()
 	if err != nil {
 		t.Fatal(err)

@@ -43,26 +43,26 @@ type deviceRejection struct {
 
 // parseDeviceRejection parses a rejection's message. It returns false if the message is not about devices.
 func parseDeviceRejection(pod *corev1.Pod) (deviceRejection, bool) {
-	words := strings.TrimSuffix(strings.TrimSuffix(pod.Status.Message, "."), ", which is unexpected")
-	if s, ok := ReadShortage(words); ok {
+	message := strings.TrimSuffix(strings.TrimSuffix(pod.Status.Message, "."), ", which is unexpected")
+	if s, ok := ReadShortage(message); ok {
 		// The fit check uses the node's allocatable, which is 0 until the device plugin registers.
 		d := deviceRejection{cause: noHealthyDevices, shortFix: "check the device plugin", resource: corev1.ResourceName(s.Resource), requested: int64(s.Requested)}
 		return d, facts.IsExtendedResource(d.resource) && s.Capacity == 0
 	}
-	m, ok := deviceManagerErrors.Match(words)
+	m, ok := deviceManagerErrors.Match(message)
 	d := deviceRejection{cause: m.Reason, shortFix: m.ShortFix, resource: corev1.ResourceName(m.Key), pluginError: m.Values["error"]}
 	if d.cause == insufficientDevices {
 		d.requested, _ = strconv.ParseInt(m.Values["requested"], 10, 64)
 		d.free, _ = strconv.ParseInt(m.Values["available"], 10, 64)
 		return d, true
 	}
-	asked := requestedDevices(pod)
-	if d.resource == "" && len(asked) == 1 {
-		for name := range asked {
+	devices := requestedDevices(pod)
+	if d.resource == "" && len(devices) == 1 {
+		for name := range devices {
 			d.resource = name
 		}
 	}
-	d.requested = asked[d.resource]
+	d.requested = devices[d.resource]
 	return d, ok
 }
 
@@ -93,11 +93,12 @@ func (d deviceRejection) resourceName() string { return cmp.Or(string(d.resource
 type deviceState struct {
 	known       bool
 	allocatable int64
-	held        int64 // the sum of the active pods' limits
+	inUse       int64 // the sum of the active pods' limits
 	unhealthy   int64
 	plugin      *corev1.Pod
 }
 
+// deviceState returns how many devices of the rejected resource are allocatable, unhealthy and in use on the node, and their device plugin.
 func (n *nodeView) deviceState(d deviceRejection) deviceState {
 	s := deviceState{plugin: facts.DevicePlugin(n.Pods, d.resource)}
 	if n.Object == nil || d.resource == "" {
@@ -106,12 +107,12 @@ func (n *nodeView) deviceState(d deviceRejection) deviceState {
 	q, ok := n.Object.Status.Allocatable[d.resource]
 	s.allocatable = q.Value()
 	s.known = ok || len(n.Object.Status.Allocatable) > 0
-	if all := n.Object.Status.Capacity[d.resource]; ok {
-		s.unhealthy = max(all.Value()-s.allocatable, 0)
+	if capacity := n.Object.Status.Capacity[d.resource]; ok {
+		s.unhealthy = max(capacity.Value()-s.allocatable, 0)
 	}
 	for i := range n.Pods {
 		if p := &n.Pods[i]; facts.IsActivePod(p) {
-			s.held += requestedDevices(p)[d.resource]
+			s.inUse += requestedDevices(p)[d.resource]
 		}
 	}
 	return s
@@ -130,13 +131,13 @@ func (n *nodeView) podsRequesting(resource corev1.ResourceName) []string {
 
 // hasEnoughFor reports whether the node now has as many free devices as the pod requests.
 func (s deviceState) hasEnoughFor(d deviceRejection) bool {
-	return s.known && d.requested > 0 && s.allocatable-s.held >= d.requested
+	return s.known && d.requested > 0 && s.allocatable-s.inUse >= d.requested
 }
 
-// deviceFinding explains a rejection for lack of a device. again means that a restarted kubelet rejected a pod it had admitted.
-func (p *podView) deviceFinding(d deviceRejection, again bool) check.Finding {
+// deviceFinding explains a rejection for lack of a device. afterRestart means that a restarted kubelet rejected a pod that it had admitted.
+func (p *podView) deviceFinding(d deviceRejection, afterRestart bool) check.Finding {
 	state := p.host.deviceState(d)
-	headline, why := p.describeDeviceRejection(d, state, again)
+	headline, why := p.describeDeviceRejection(d, state, afterRestart)
 	f := check.NewFinding(report.RefusalUnexplained, report.Proven, p.Subject(""),
 		fmt.Sprintf("The kubelet on %s rejected the pod (%s): %s.", p.Node.Name, p.Object.Status.Reason, why))
 	f.Reason = d.cause
@@ -144,7 +145,7 @@ func (p *podView) deviceFinding(d deviceRejection, again bool) check.Finding {
 	f.ShortFix = d.shortFix
 	f.Headline = headline
 	if d.cause == insufficientDevices && state.hasEnoughFor(d) && p.PodsErr == nil {
-		f.Figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("%d of %d are free now; they may have been unhealthy or allocated to deleted pods", state.allocatable-state.held, state.allocatable))}
+		f.Figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("%d of %d are free now; they may have been unhealthy or allocated to deleted pods", state.allocatable-state.inUse, state.allocatable))}
 	}
 	if holders := p.host.podsRequesting(d.resource); d.cause == insufficientDevices && !state.hasEnoughFor(d) && len(holders) > 0 {
 		text := strings.Join(holders[:min(2, len(holders))], ", ")
@@ -169,7 +170,7 @@ func (p *podView) deviceFinding(d deviceRejection, again bool) check.Finding {
 	if state.known {
 		q := p.Node.Object.Status.Allocatable[d.resource]
 		f.Because = append(f.Because, p.APIEvidence("status.allocatable["+string(d.resource)+"]", q.String(),
-			fmt.Sprintf("healthy now; the active pods request %d", state.held)))
+			fmt.Sprintf("healthy now; the active pods request %d", state.inUse)))
 	}
 	if pod := state.plugin; pod != nil {
 		restarts := int32(0)
@@ -183,7 +184,7 @@ func (p *podView) deviceFinding(d deviceRejection, again bool) check.Finding {
 }
 
 // describeDeviceRejection returns the headline and the explanation of a rejection for lack of a device.
-func (p *podView) describeDeviceRejection(d deviceRejection, s deviceState, again bool) (headline, why string) {
+func (p *podView) describeDeviceRejection(d deviceRejection, s deviceState, afterRestart bool) (headline, why string) {
 	device := d.resourceName()
 	node := p.Node.Name
 	switch d.cause {
@@ -191,7 +192,7 @@ func (p *podView) describeDeviceRejection(d deviceRejection, s deviceState, agai
 		headline = fmt.Sprintf("requests %d %s, but %s on %s", d.requested, device, onlyFreeText(fmt.Sprint(d.free)), node)
 		why = fmt.Sprintf("the pod requests %d %s, and the kubelet counted %d free", d.requested, device, d.free)
 		if s.hasEnoughFor(d) && p.PodsErr == nil {
-			why += fmt.Sprintf("; the requests of the active pods leave %d of %d free, so the devices were unhealthy or allocated to terminating or deleted pods", s.allocatable-s.held, s.allocatable)
+			why += fmt.Sprintf("; the requests of the active pods leave %d of %d free, so the devices were unhealthy or allocated to terminating or deleted pods", s.allocatable-s.inUse, s.allocatable)
 		}
 	case allocatedDevicesUnhealthy:
 		headline = fmt.Sprintf("the pod's %s is no longer healthy", device)
@@ -199,11 +200,11 @@ func (p *podView) describeDeviceRejection(d deviceRejection, s deviceState, agai
 	case noHealthyDevices:
 		headline = fmt.Sprintf("%s had no healthy %s at admission", node, device)
 		why = fmt.Sprintf("no device plugin was advertising a healthy %s", device)
-		if again {
+		if afterRestart {
 			headline = fmt.Sprintf("the kubelet on %s restarted before %s was registered", node, device)
 			why += "; after a restart the kubelet readmits pods immediately, in any order, without waiting for device plugins"
 		}
-		if noneHealthy := s.known && s.allocatable == 0 && s.unhealthy > 0; noneHealthy && again {
+		if noneHealthy := s.known && s.allocatable == 0 && s.unhealthy > 0; noneHealthy && afterRestart {
 			headline = check.Headline(fmt.Sprintf("none of %d %s is healthy after a kubelet restart", s.unhealthy, device))
 		}
 	case devicePluginUnavailable:
@@ -213,7 +214,7 @@ func (p *podView) describeDeviceRejection(d deviceRejection, s deviceState, agai
 		headline = "a device plugin on " + node + " returned an error"
 		why = "the device plugin returned an error"
 	}
-	if next := p.runningReplacement(); next != nil && !again {
+	if next := p.runningReplacement(); next != nil && !afterRestart {
 		state := "free"
 		if d.cause == noHealthyDevices {
 			state = "registered"
@@ -224,7 +225,7 @@ func (p *podView) describeDeviceRejection(d deviceRejection, s deviceState, agai
 	return headline, why
 }
 
-// runningReplacement is a later pod of the same controller that runs on the node with such a device.
+// runningReplacement returns a newer pod of the same controller that is running on the node and requests devices, or nil.
 func (p *podView) runningReplacement() *corev1.Pod {
 	owner := metav1.GetControllerOf(p.Object)
 	if owner == nil {
@@ -242,7 +243,8 @@ func (p *podView) runningReplacement() *corev1.Pod {
 	return nil
 }
 
-// deviceRejectionFixes repairs the node's devices, or recreates the pod if they are available now.
+// deviceRejectionFixes returns the fixes for a device rejection. They recreate the pod if the devices are available now, and otherwise
+// investigate the device plugin or move the pod.
 func (p *podView) deviceRejectionFixes(d deviceRejection, s deviceState) []check.Remedy {
 	recreate := p.recreateFix()
 	if p.runningReplacement() != nil {
@@ -250,9 +252,9 @@ func (p *podView) deviceRejectionFixes(d deviceRejection, s deviceState) []check
 			Steps:    deleteFailedPods(p.Object.Namespace, p.Node.Name),
 			Cautions: report.Warn(report.CautionDataLoss, "This deletes every failed pod of the namespace on that node.")}}
 	}
-	named := slices.ContainsFunc(p.Containers(), func(container facts.Container) bool { _, ok := container.Resources.Limits[d.resource]; return ok })
+	inLimits := slices.ContainsFunc(p.Containers(), func(container facts.Container) bool { _, ok := container.Resources.Limits[d.resource]; return ok })
 	switch {
-	case d.cause == noHealthyDevices && named && d.requested == 0:
+	case d.cause == noHealthyDevices && inLimits && d.requested == 0:
 		return []check.Remedy{{Summary: fmt.Sprintf("Remove %s: 0 from the pod's resources. The kubelet requires a healthy device even for a request of 0.", d.resource)}}
 	case d.cause == noHealthyDevices && s.hasEnoughFor(d):
 		recreate.Effect = fmt.Sprintf("The node now has %d %s.", s.allocatable, d.resourceName())
@@ -266,20 +268,20 @@ func (p *podView) deviceRejectionFixes(d deviceRejection, s deviceState) []check
 	case d.cause == insufficientDevices && s.unhealthy == 0:
 		return p.retryOnOtherNodeFixes(freeCapacityAdvice)
 	}
-	look := check.Remedy{Action: report.ActionNext, Summary: "Read the device plugin's log, fix or restart the plugin, then recreate the pod."}
+	readLog := check.Remedy{Action: report.ActionNext, Summary: "Read the device plugin's log, fix or restart the plugin, then recreate the pod."}
 	if devicePluginErrors.Is(d.pluginError, "SchedulerMismatch") {
-		look.Summary += " The plugin seems to disagree with its scheduler, so check the pod's schedulerName."
+		readLog.Summary += " The plugin seems to disagree with its scheduler, so check the pod's schedulerName."
 	}
-	look.Steps = nodefix.DevicePluginLogFix(p.Node.Name, p.Pods, d.resource).Steps
+	readLog.Steps = nodefix.DevicePluginLogFix(p.Node.Name, p.Pods, d.resource).Steps
 	cordon := check.Remedy{Summary: "Cordon the node until its devices work again. Look for the error in the device plugin's log and the kernel log.", Steps: change.Cordon(p.Node.Name)}
 	if p.host.cordoned(p.Node.Name) {
-		return []check.Remedy{look}
+		return []check.Remedy{readLog}
 	}
 	partlyUnhealthy := s.unhealthy > 0 && s.allocatable > 0
 	if devicePluginErrors.Is(d.pluginError, "DeviceBroken") || d.cause == insufficientDevices || partlyUnhealthy {
-		return []check.Remedy{cordon, look}
+		return []check.Remedy{cordon, readLog}
 	}
-	return []check.Remedy{look, cordon}
+	return []check.Remedy{readLog, cordon}
 }
 
 // cordoned reports whether this node has the given name and is unschedulable.

@@ -25,22 +25,22 @@ func (a *admissionReplay) hasOrHad() string {
 
 // headline says in one clause why the policy rejects the request for this resource.
 func (r resourceHints) headline(a *admissionReplay, node string) string {
-	nodes := "no NUMA node " + a.hasOrHad()
+	noNodeHas := "no NUMA node " + a.hasOrHad()
 	if policy := a.from.Config.Kubelet.TopologyManagerPolicy; policy != "single-numa-node" {
-		if least, known := r.least(); known && least > 1 {
-			nodes = fmt.Sprintf("no %d NUMA nodes %s", least, map[string]string{"has": "have", "had": "had"}[a.hasOrHad()])
+		if minNodes, known := r.least(); known && minNodes > 1 {
+			noNodeHas = fmt.Sprintf("no %d NUMA nodes %s", minNodes, map[string]string{"has": "have", "had": "had"}[a.hasOrHad()])
 		}
 	}
 	switch {
 	case r.free == nil:
-		return nodes + " " + r.text() + " free"
+		return noNodeHas + " " + r.text() + " free"
 	case r.sum() < r.need:
 		return fmt.Sprintf("requests %s, but %s on %s", r.text(), onlyFreeText(r.amount(r.sum())), node)
 	}
-	if most, at := r.most(r.allowedNUMANodeCount(a)); most >= r.need {
-		return fmt.Sprintf("%s free on %s, but the pod cannot be placed there", r.text(), numaText(at))
+	if maxFree, bestNodes := r.most(r.allowedNUMANodeCount(a)); maxFree >= r.need {
+		return fmt.Sprintf("%s free on %s, but the pod cannot be placed there", r.text(), numaText(bestNodes))
 	}
-	return nodes + " " + r.text() + " free"
+	return noNodeHas + " " + r.text() + " free"
 }
 
 // allowedNUMANodeCount returns how many NUMA nodes the policy lets the request span.
@@ -51,7 +51,8 @@ func (r resourceHints) allowedNUMANodeCount(a *admissionReplay) int {
 	return 1
 }
 
-// figures are a line of text and the free amount of each NUMA node. Equal NUMA nodes share a line if there are too many.
+// figures returns first, followed by a figure with the free amount of each NUMA node. If there are too many NUMA nodes, those with equal
+// amounts share a figure.
 func (a *admissionReplay) figures(hints resourceHints, first report.Figure) []report.Figure {
 	out := []report.Figure{first}
 	if !hints.hasLinePerNode() {
@@ -74,8 +75,9 @@ func (a *admissionReplay) figures(hints resourceHints, first report.Figure) []re
 // hasLinePerNode reports whether each NUMA node gets its own line.
 func (r resourceHints) hasLinePerNode() bool { return len(r.free) < maxFigures }
 
-// groupEqualNodes groups the NUMA nodes with equal free and total amounts, and keeps the groups with the most free.
-func (r resourceHints) groupEqualNodes(most int) [][]int {
+// groupEqualNodes groups the NUMA nodes by their free and total amounts. It returns up to maxGroups groups with the highest free amounts,
+// ordered by node ID.
+func (r resourceHints) groupEqualNodes(maxGroups int) [][]int {
 	groups := map[[2]uint64][]int{}
 	for _, id := range r.nodes() {
 		key := [2]uint64{r.free[id], r.total[id]}
@@ -84,7 +86,7 @@ func (r resourceHints) groupEqualNodes(most int) [][]int {
 	keys := slices.SortedFunc(maps.Keys(groups), func(x, y [2]uint64) int {
 		return cmp.Or(cmp.Compare(y[0], x[0]), cmp.Compare(y[1], x[1]))
 	})
-	keys = keys[:min(most, len(keys))]
+	keys = keys[:min(maxGroups, len(keys))]
 	slices.SortFunc(keys, func(x, y [2]uint64) int { return cmp.Compare(groups[x][0], groups[y][0]) })
 	var out [][]int
 	for _, key := range keys {
@@ -101,7 +103,7 @@ func (r resourceHints) formatShort(v uint64) string {
 	return r.amount(v)
 }
 
-// allocationFigure is the figure for a group of equal NUMA nodes.
+// allocationFigure returns a figure with the allocated and free amounts of a group of NUMA nodes that all have the same amounts.
 func (r resourceHints) allocationFigure(nodes []int) report.Figure {
 	free := r.free[nodes[0]]
 	total := r.total[nodes[0]]
@@ -116,7 +118,7 @@ func (r resourceHints) allocationFigure(nodes []int) report.Figure {
 	return f
 }
 
-// cpuMap is the CPU assignment at admission: other pods' CPUs, without those that this pod got before its rejection.
+// cpuMap returns the CPUs that other pods held when the pod was rejected. It omits those that the pod itself got before its rejection.
 func (a *admissionReplay) cpuMap() managers.CPUMap {
 	var holders []managers.CPUHolder
 	for _, p := range a.from.Pods {
@@ -158,7 +160,7 @@ func numaNodeCountText(nodes int) string {
 	return check.Plural(nodes, "NUMA node")
 }
 
-// onlyFreeText completes "requests 4 CPUs, but".
+// onlyFreeText returns "only 2 free" or "none is free", to complete a phrase such as "requests 4 CPUs, but".
 func onlyFreeText(amount string) string {
 	if amount == "0" {
 		return "none is free"

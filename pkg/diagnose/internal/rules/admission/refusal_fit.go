@@ -37,20 +37,20 @@ func (p *podView) explainFitRejection() []check.Finding {
 	s.Reason = facts.RejectionReason(s)
 	source := "api:pods/" + p.Object.Namespace + "/" + p.Object.Name
 	pod := managers.KubeletPod(p.Object).Pod
-	if misfits, known := p.host.fitCheck(pod, source); known {
-		if i := slices.IndexFunc(misfits, func(failure fitFailure) bool {
+	if failures, known := p.host.fitCheck(pod, source); known {
+		if i := slices.IndexFunc(failures, func(failure fitFailure) bool {
 			return failure.reason == s.Reason || (s.Reason == facts.OutOfCapacity && isCPUOrMemory(failure.resource))
 		}); i >= 0 {
-			first := misfits[i]
-			rest := slices.Delete(slices.Clone(misfits), i, i+1)
+			first := failures[i]
+			rest := slices.Delete(slices.Clone(failures), i, i+1)
 			f := p.host.fitRejectionFinding(append([]fitFailure{first}, rest...), pod, p.Subject(""), source)
-			search := otherNodeFixes(p.Pod)
+			nodeFixes := otherNodeFixes(p.Pod)
 			if r, ok := p.explainExceedsAllocatable(&f, first); ok {
 				f.Remedies = r
-				search = largerNodeFixes(p.Pod)
+				nodeFixes = largerNodeFixes(p.Pod)
 			}
 			if !p.unrelatedToCapacity(first) {
-				f.Remedies = rankByCost(append(f.Remedies, search...))
+				f.Remedies = rankByCost(append(f.Remedies, nodeFixes...))
 			}
 			return []check.Finding{f}
 		}
@@ -62,29 +62,29 @@ func (p *podView) explainFitRejection() []check.Finding {
 	}
 	f.Reason, f.Key = rejectionIdentity(s)
 	f.Headline = fitHeadline(s.Reason, p.nodeText())
-	if short, ok := ReadShortage(s.Message); ok {
-		f.Arithmetic = short.Arithmetic()
-		f.Headline = short.Headline()
-		f.Summary = fmt.Sprintf("The kubelet rejected the pod in its fit check, which runs after the resource managers (%s): %s.", s.Reason, short.Why())
-		if name := corev1.ResourceName(short.Resource); short.Used > 0 && isCPUOrMemory(name) {
-			f.Figures = []report.Figure{{Name: "requests", Text: fmt.Sprintf("other pods requested %s of %s %s, whether used or not", short.formatShort(short.Used), short.formatShort(short.Capacity), name)}}
+	if shortage, ok := ReadShortage(s.Message); ok {
+		f.Arithmetic = shortage.Arithmetic()
+		f.Headline = shortage.Headline()
+		f.Summary = fmt.Sprintf("The kubelet rejected the pod in its fit check, which runs after the resource managers (%s): %s.", s.Reason, shortage.Why())
+		if name := corev1.ResourceName(shortage.Resource); shortage.Used > 0 && isCPUOrMemory(name) {
+			f.Figures = []report.Figure{{Name: "requests", Text: fmt.Sprintf("other pods requested %s of %s %s, whether used or not", shortage.formatShort(shortage.Used), shortage.formatShort(shortage.Capacity), name)}}
 		}
-		if short.Used > 0 && len(f.Figures) == 0 {
-			f.Figures = []report.Figure{{Name: "requests", Text: fmt.Sprintf("other pods requested %s of %s", short.formatShort(short.Used), short.formatShort(short.Capacity))}}
+		if shortage.Used > 0 && len(f.Figures) == 0 {
+			f.Figures = []report.Figure{{Name: "requests", Text: fmt.Sprintf("other pods requested %s of %s", shortage.formatShort(shortage.Used), shortage.formatShort(shortage.Capacity))}}
 		}
-		if short.Resource == string(corev1.ResourcePods) {
-			f.Figures = []report.Figure{{Name: "maxPods", Text: short.formatShort(short.Capacity)}}
+		if shortage.Resource == string(corev1.ResourcePods) {
+			f.Figures = []report.Figure{{Name: "maxPods", Text: shortage.formatShort(shortage.Capacity)}}
 		}
-		if short.Used > short.Capacity {
+		if shortage.Used > shortage.Capacity {
 			// The scheduler never exceeds allocatable, so the sum must include terminated pods.
 			f.Headline = "the kubelet probably still counted terminated pods"
-			f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("the kubelet counted requests of %s, but allocatable is %s", short.formatShort(short.Used), short.formatShort(short.Capacity)))}
+			f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("the kubelet counted requests of %s, but allocatable is %s", shortage.formatShort(shortage.Used), shortage.formatShort(shortage.Capacity)))}
 			p.noteTerminatedPodBug(&f)
 		}
 	}
 
 	f.Remedies = p.retryOnOtherNodeFixes(freeCapacityAdvice)
-	if short, ok := ReadShortage(s.Message); ok && short.Capacity > 0 && short.Requested > short.Capacity {
+	if shortage, ok := ReadShortage(s.Message); ok && shortage.Capacity > 0 && shortage.Requested > shortage.Capacity {
 		f.Reason = facts.ExceedsAllocatable
 		f.ShortFix = neverFitsShortFix
 		f.Remedies = largerNodeFixes(p.Pod)
@@ -96,7 +96,7 @@ func (p *podView) explainFitRejection() []check.Finding {
 		f.Remedies = p.host.failedPredicateFixes(fitFailure{reason: s.Reason}, pod)
 	}
 	capacityKnown := strings.HasPrefix(s.Reason, "OutOf") && p.PodsErr == nil && p.hasAdmittedPods()
-	if then, ok := fitsByNow[s.Reason]; (ok || capacityKnown) && p.passesFitCheck(pod, source) {
+	if pastMismatch, ok := fitsByNow[s.Reason]; (ok || capacityKnown) && p.passesFitCheck(pod, source) {
 		f.Remedies = []check.Remedy{p.recreateFix()}
 		f.Remedies[0].Effect = "The requests of the active pods now leave enough free capacity."
 		f.Reason = fitsNow
@@ -104,7 +104,7 @@ func (p *podView) explainFitRejection() []check.Finding {
 		f.ShortFix = recreateShortFix
 		f.Figures = append(f.Figures, report.FigureNote.Row(p.Node.Name+" now has enough free capacity"))
 		if ok {
-			f.Headline = p.nodeText() + " " + then
+			f.Headline = p.nodeText() + " " + pastMismatch
 			f.Remedies[0].Effect = "The pod now matches the node."
 			f.Figures[len(f.Figures)-1].Text = "the pod now matches the node"
 		}
@@ -119,21 +119,22 @@ func (p *podView) hasAdmittedPods() bool {
 	})
 }
 
-// explainUnregistered explains a rejection for a resource that the kubelet had not registered yet, and that the node has now.
+// explainUnregistered rewrites f if the pod was rejected for a resource that the kubelet had not registered yet, and that the node has now.
+// It reports whether it did so.
 func (p *podView) explainUnregistered(f *check.Finding) bool {
-	short, ok := ReadShortage(p.Object.Status.Message)
-	if !ok || short.Capacity > 0 || p.Node.Object == nil {
+	shortage, ok := ReadShortage(p.Object.Status.Message)
+	if !ok || shortage.Capacity > 0 || p.Node.Object == nil {
 		return false
 	}
-	has := p.Node.Object.Status.Allocatable[corev1.ResourceName(short.Resource)]
-	if has.IsZero() {
+	allocatable := p.Node.Object.Status.Allocatable[corev1.ResourceName(shortage.Resource)]
+	if allocatable.IsZero() {
 		return false
 	}
 	f.Reason = "ResourceNotYetReported"
 	f.ShortFix = recreateShortFix
-	f.Headline = check.Headline("the kubelet had no " + short.Resource + " registered, as after a restart")
-	f.Figures = []report.Figure{report.FigureNote.Row("the node now has " + short.formatAmount(uint64(max(check.CountedAmount(corev1.ResourceName(short.Resource), has), 0))))}
-	f.Because = append(f.Because, p.APIEvidence("status.allocatable["+short.Resource+"]", has.String(), "the current value"))
+	f.Headline = check.Headline("the kubelet had no " + shortage.Resource + " registered, as after a restart")
+	f.Figures = []report.Figure{report.FigureNote.Row("the node now has " + shortage.formatAmount(uint64(max(check.CountedAmount(corev1.ResourceName(shortage.Resource), allocatable), 0))))}
+	f.Because = append(f.Because, p.APIEvidence("status.allocatable["+shortage.Resource+"]", allocatable.String(), "the current value"))
 	f.Remedies = []check.Remedy{p.recreateFix()}
 	return true
 }
@@ -144,47 +145,47 @@ func (p *podView) unrelatedToCapacity(failure fitFailure) bool {
 	return failure.reason == "TaintToleration" || failure.reason == "PodOSNotSupported" || noHugePages
 }
 
-// explainExceedsAllocatable explains a pod that requests more than its node has left after its daemons. If only one container has a
-// request, the fix lowers it to what is free.
+// explainExceedsAllocatable rewrites f and returns its fixes if the pod requests more CPU or memory than the node has left after its
+// daemons. If only one container has such a request, the fix lowers it to what is free.
 func (p *podView) explainExceedsAllocatable(f *check.Finding, failure fitFailure) ([]check.Remedy, bool) {
 	if !isCPUOrMemory(failure.resource) {
 		return nil, false
 	}
-	most := facts.KubeletFit(p.Node.Object, p.managers.OtherActivePods(p.Object), p.managers.CountedRequests).Emptied().Free(failure.resource)
-	if failure.requested <= most || most <= 0 {
+	maxAvailable := facts.KubeletFit(p.Node.Object, p.managers.OtherActivePods(p.Object), p.managers.CountedRequests).Emptied().Free(failure.resource)
+	if failure.requested <= maxAvailable || maxAvailable <= 0 {
 		return nil, false
 	}
 	requested := sizeText(failure.resource, resource.MustParse(failure.formatAmount(failure.requested)))
 	f.Headline = fmt.Sprintf("requests %s, but allocatable on %s is only %s", requested, p.Node.Name, failure.formatAmount(failure.allocatable))
 	if failure.requested <= failure.allocatable {
-		f.Headline = check.Headline(fmt.Sprintf("requests %s, but the daemons on %s leave only %s", requested, p.Node.Name, failure.formatRounded(most)))
+		f.Headline = check.Headline(fmt.Sprintf("requests %s, but the daemons on %s leave only %s", requested, p.Node.Name, failure.formatRounded(maxAvailable)))
 	}
 	f.Reason = facts.ExceedsAllocatable
 	f.ShortFix = "lower the request"
-	left := failure.allocatable - failure.used
-	if left <= 0 {
-		return check.Remedy{Summary: "Use a larger node."}.WithInstead(fmt.Sprintf("To stay on this node, request at most %s of %s and free that much.", failure.formatRounded(most), failure.resource)), true
+	free := failure.allocatable - failure.used
+	if free <= 0 {
+		return check.Remedy{Summary: "Use a larger node."}.WithInstead(fmt.Sprintf("To stay on this node, request at most %s of %s and free that much.", failure.formatRounded(maxAvailable), failure.resource)), true
 	}
-	var asking []facts.Container
+	var requesters []facts.Container
 	for _, container := range p.Containers() {
 		if q, ok := container.Resources.Requests[failure.resource]; ok && !q.IsZero() {
-			asking = append(asking, container)
+			requesters = append(requesters, container)
 		}
 	}
-	q := resource.MustParse(failure.formatAmount(left))
+	q := resource.MustParse(failure.formatAmount(free))
 	if failure.resource == corev1.ResourceCPU && q.MilliValue() >= 1000 {
 		q = cpuQuantity(int(q.MilliValue() / 1000))
 	}
 	summary := fmt.Sprintf("Request at most %s, which this node has free.", sizeText(failure.resource, q))
-	if len(asking) != 1 {
+	if len(requesters) != 1 {
 		return []check.Remedy{check.Instead(summary)}, true
 	}
 	requests := corev1.ResourceList{failure.resource: q}
 	limits := corev1.ResourceList{}
-	if _, limited := asking[0].Resources.Limits[failure.resource]; limited {
+	if _, limited := requesters[0].Resources.Limits[failure.resource]; limited {
 		limits = requests
 	}
-	return []check.Remedy{withRequestCut(fix.Recreate(p.Pod, asking[0].Name, summary, requests, limits), p.Object, asking[0].Name, failure.resource, q)}, true
+	return []check.Remedy{withRequestCut(fix.Recreate(p.Pod, requesters[0].Name, summary, requests, limits), p.Object, requesters[0].Name, failure.resource, q)}, true
 }
 
 // passesFitCheck reports whether the pod would pass the kubelet's fit check now.
@@ -199,7 +200,7 @@ func isCPUOrMemory(name corev1.ResourceName) bool {
 	return name == corev1.ResourceCPU || name == corev1.ResourceMemory
 }
 
-// nodeText names the pod's node in a headline. A fragment may not show it.
+// nodeText returns the name of the pod's node for a headline, or "the node" if the input does not include the name.
 func (p *podView) nodeText() string {
 	if fragment.IsUnknown(p.Node.Name) {
 		return "the node"

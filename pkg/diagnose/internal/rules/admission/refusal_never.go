@@ -34,10 +34,11 @@ func (a *admissionReplay) rejectedWhenEmpty(n *nodeView) bool {
 	return answer == facts.No
 }
 
-// markNeverFits changes the reason of a finding about lack of room. It is false for a finding with a more specific cause.
+// markNeverFits rewrites a finding about a lack of capacity to say that even an empty node rejects the pod. It returns false, and changes
+// nothing, if the finding has a more specific cause.
 func (a *admissionReplay) markNeverFits(f *check.Finding) bool {
-	reason, aboutRoom := neverFitsReasons[f.Code]
-	if !aboutRoom || f.Reason != managerReasons[f.Code] {
+	reason, aboutCapacity := neverFitsReasons[f.Code]
+	if !aboutCapacity || f.Reason != managerReasons[f.Code] {
 		return false
 	}
 	f.Reason = reason
@@ -49,7 +50,8 @@ func (a *admissionReplay) markNeverFits(f *check.Finding) bool {
 	return true
 }
 
-// largerNodeFixes replaces [otherNodeFixes] for a pod that its node would reject even if capacity were freed.
+// largerNodeFixes returns the fixes for a pod that its node would reject even if capacity were freed: a search for a larger node or, for a
+// DaemonSet pod, lower requests.
 func largerNodeFixes(pod *facts.Pod) []check.Remedy {
 	r := otherNodeFixes(pod)[0]
 	if !r.Steps.Runnable() {

@@ -29,18 +29,18 @@ func (a *admissionReplay) containerToResize(container string, name corev1.Resour
 	if container != "" {
 		return container, true
 	}
-	var asking []string
+	var requesters []string
 	for _, list := range [][]corev1.Container{a.pod.Spec.InitContainers, a.pod.Spec.Containers} {
 		for i := range list {
 			if q, ok := list[i].Resources.Requests[name]; ok && q.Sign() > 0 {
-				asking = append(asking, list[i].Name)
+				requesters = append(requesters, list[i].Name)
 			}
 		}
 	}
-	if len(asking) != 1 {
+	if len(requesters) != 1 {
 		return "", false
 	}
-	return asking[0], true
+	return requesters[0], true
 }
 
 // podWithRequest returns a copy of pod with a new request for one container. A limit that equaled the request changes with it.
@@ -64,8 +64,8 @@ func (n *nodeView) simulateAdmission(input managers.ReplayInput, pod node.Pod, g
 		return answer, rejection
 	}
 	if n.Object != nil {
-		if misfits, _ := n.fitCheck(pod.Pod, "", gone...); len(misfits) > 0 {
-			return facts.No, misfits[0].reason
+		if failures, _ := n.fitCheck(pod.Pod, "", gone...); len(failures) > 0 {
+			return facts.No, failures[0].reason
 		}
 	}
 	if n.managers.DependsOnUnlocatedDevices(input, pod.Pod, gone...) {
@@ -99,8 +99,8 @@ func (a *admissionReplay) changeRequestFixes(n *nodeView, container string, name
 	return []check.Remedy{withRequestCut(r, a.pod.Pod, container, name, q)}
 }
 
-// explainLargerRequest explains why a larger request is admitted where a smaller one is not: the policy
-// prefers no more NUMA nodes than could hold it if all were free.
+// explainLargerRequest returns a clause that explains why a larger CPU request is admitted although the current one is not, or "". The
+// policy allows only as many NUMA nodes as the request needs on an empty machine, so a larger request may span more.
 func (a *admissionReplay) explainLargerRequest(container string, name corev1.ResourceName, q resource.Quantity) string {
 	need := a.container(container).CPUs
 	if name != corev1.ResourceCPU || need == 0 || q.Value() <= int64(need) {
@@ -177,12 +177,13 @@ const AllNodesSelector = "kubernetes.io/os=linux"
 
 const searchNodesSummary = "Find a node that admits the pod (runs a debug pod on each node)."
 
-// searchNodesFix returns a fix that runs whatif for a pod on all nodes that match selector. The managers' assignments are only in node
-// files, which a debug pod reads on each node. Its answer has the command that recreates a rejected pod on a node that admits it.
-func searchNodesFix(selector string, what ...string) check.Remedy {
+// searchNodesFix returns a fix that runs whatif on all nodes that match selector, for the pod that podArgs identify. whatif needs a debug
+// pod on each node, because the managers' assignments are only in node files. Its output has the command that recreates a rejected pod on a
+// node that admits it.
+func searchNodesFix(selector string, podArgs ...string) check.Remedy {
 	return check.Remedy{
 		Summary: searchNodesSummary,
-		Steps:   change.Plugin(slices.Concat([]string{"whatif"}, what, []string{"-l", selector})...),
+		Steps:   change.Plugin(slices.Concat([]string{"whatif"}, podArgs, []string{"-l", selector})...),
 	}
 }
 
@@ -210,9 +211,9 @@ func otherNodeFixes(podFacts *facts.Pod) []check.Remedy {
 
 const freeCapacityAdvice = "free capacity or lower the requests"
 
-// retryOnOtherNodeFixes is [otherNodeFixes], and first says that the kubelet does not retry a rejected pod. then is what to do if the new
-// pod is rejected too.
-func (p *podView) retryOnOtherNodeFixes(then string) []check.Remedy {
+// retryOnOtherNodeFixes returns a search for another node, with recreating the pod as the alternative. fallback is the advice in case the
+// new pod is rejected too. For a DaemonSet pod, it returns [otherNodeFixes] unchanged.
+func (p *podView) retryOnOtherNodeFixes(fallback string) []check.Remedy {
 	search := otherNodeFixes(p.Pod)
 	r := search[0]
 	if !r.Steps.Runnable() {
@@ -223,7 +224,7 @@ func (p *podView) retryOnOtherNodeFixes(then string) []check.Remedy {
 		retry = "Delete the failed pod, and wait for its controller's replacement"
 	}
 	r.Summary = "The kubelet does not retry a rejected pod. " + r.Summary
-	return r.WithInstead(retry + ". If the new pod is also rejected, " + then + ".")
+	return r.WithInstead(retry + ". If the new pod is also rejected, " + fallback + ".")
 }
 
 // canRecreateOnChosenNode reports whether a rejected pod can be recreated on a chosen node. That requires that no controller or kubelet
@@ -240,20 +241,20 @@ func recreateOnNodeFix(pod *corev1.Pod, node string) check.Remedy {
 
 // searchOtherNodesFixes proposes a search of all nodes for a hypothetical pod, with the file or API object that it was read from.
 func (a *admissionReplay) searchOtherNodesFixes() []check.Remedy {
-	kind, where, _ := strings.Cut(a.source, ":")
+	kind, location, _ := strings.Cut(a.source, ":")
 	switch kind {
 	case "file":
-		return []check.Remedy{searchNodesFix(AllNodesSelector, "-f", where)}
+		return []check.Remedy{searchNodesFix(AllNodesSelector, "-f", location)}
 	case "api":
-		if part := strings.Split(where, "/"); len(part) == 3 {
+		if part := strings.Split(location, "/"); len(part) == 3 {
 			return []check.Remedy{searchNodesFix(AllNodesSelector, "pod/"+part[2], "-n", part[1])}
 		}
 	}
 	return []check.Remedy{{Action: report.ActionNext, Summary: "Find a node that would admit the pod."}}
 }
 
-// withGeneralFixes adds the fixes that do not depend on the cause of a replayed rejection: the candidates, or recreating the pod if it fits
-// now, and a search for another node.
+// withGeneralFixes adds the fixes that apply to any replayed rejection. If the node would admit the pod now, that is to recreate it.
+// Otherwise, these are the candidate fixes and a search for another node.
 func (a *admissionReplay) withGeneralFixes(n *nodeView, findings []check.Finding) []check.Finding {
 	if !a.past || a.object == nil {
 		for i := range findings {
@@ -264,20 +265,20 @@ func (a *admissionReplay) withGeneralFixes(n *nodeView, findings []check.Finding
 		}
 		return findings
 	}
-	now := a.recreateIfAdmittedNow(n)
-	first := now
-	if len(now) == 0 {
-		first = a.offered
+	recreateFixes := a.recreateIfAdmittedNow(n)
+	leadingFixes := recreateFixes
+	if len(recreateFixes) == 0 {
+		leadingFixes = a.offered
 	}
-	never := len(now) == 0 && a.rejectedWhenEmpty(n)
+	neverFits := len(recreateFixes) == 0 && a.rejectedWhenEmpty(n)
 	for i := range findings {
 		f := &findings[i]
 		search := otherNodeFixes(a.object)
-		if never && a.markNeverFits(f) {
+		if neverFits && a.markNeverFits(f) {
 			search = largerNodeFixes(a.object)
 		}
-		f.Remedies = slices.Concat(first, f.Remedies)
-		if len(now) > 0 {
+		f.Remedies = slices.Concat(leadingFixes, f.Remedies)
+		if len(recreateFixes) > 0 {
 			continue
 		}
 		if sameOnOtherNodes := f.Reason == notWholeCores && anyUsableFix(f.Remedies); !sameOnOtherNodes {
@@ -336,9 +337,9 @@ func (a *admissionReplay) lessMemoryFixes(n *nodeView, container string) []check
 	for _, r := range a.container(container).Memory {
 		hints := resourceHints{name: string(r.Type), need: r.Size}
 		hints.free, hints.total = a.memoryByNode(hints.name)
-		if most, _ := hints.most(1); most < r.Size && most < 1<<62 {
-			most &^= 1<<20 - 1 // round down to whole Mi
-			out = append(out, a.changeRequestFixes(n, container, r.Type, *resource.NewQuantity(int64(most), resource.BinarySI))...)
+		if maxFree, _ := hints.most(1); maxFree < r.Size && maxFree < 1<<62 {
+			maxFree &^= 1<<20 - 1 // round down to whole Mi
+			out = append(out, a.changeRequestFixes(n, container, r.Type, *resource.NewQuantity(int64(maxFree), resource.BinarySI))...)
 		}
 	}
 	return out
@@ -394,8 +395,8 @@ func (a *admissionReplay) podsWhoseRemovalAdmits(n *nodeView) []string {
 	input := a.remedied()
 	for _, p := range input.Pods {
 		uid := string(p.UID)
-		holds := (input.Recorded.CPU != nil && len(input.Recorded.CPU.Entries[uid]) > 0) || (input.Recorded.Memory != nil && len(input.Recorded.Memory.Entries[uid]) > 0) || managers.RequestsExtendedResources(p.Pod)
-		if !holds || uid == string(a.pod.UID) {
+		hasAllocation := (input.Recorded.CPU != nil && len(input.Recorded.CPU.Entries[uid]) > 0) || (input.Recorded.Memory != nil && len(input.Recorded.Memory.Entries[uid]) > 0) || managers.RequestsExtendedResources(p.Pod)
+		if !hasAllocation || uid == string(a.pod.UID) {
 			continue
 		}
 		tried++
@@ -409,7 +410,8 @@ func (a *admissionReplay) podsWhoseRemovalAdmits(n *nodeView) []string {
 	return names
 }
 
-// removeOtherPodFixes names the pods whose removal would make room. They are alternatives, because another workload pays for them.
+// removeOtherPodFixes returns a fix that names the pods whose removal would get the pod admitted. It is only an alternative, because it
+// disrupts another workload.
 func (a *admissionReplay) removeOtherPodFixes(n *nodeView) []check.Remedy {
 	const maxNamed = 6
 	names := a.podsWhoseRemovalAdmits(n)

@@ -18,28 +18,29 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// cpuShortfall is an upper bound on the missing CPUs, from the kubelet's message or else the pod's requests.
-func (p *podView) cpuShortfall(words string) int {
-	if m := missingCPUs().FindStringSubmatch(words); m != nil {
+// cpuShortfall returns an upper bound on the number of missing CPUs, from the kubelet's message or else from the pod's requests.
+func (p *podView) cpuShortfall(message string) int {
+	if m := missingCPUs().FindStringSubmatch(message); m != nil {
 		requested, _ := strconv.Atoi(m[1])
 		available, _ := strconv.Atoi(m[2])
 		return requested - available
 	}
-	most := int64(1)
+	largest := int64(1)
 	for _, container := range p.Containers() {
-		most = max(most, container.Resources.Requests.Cpu().Value())
+		largest = max(largest, container.Resources.Requests.Cpu().Value())
 	}
-	return int(most)
+	return int(largest)
 }
 
 // missingCPUs has the figures of the CPU Manager's message.
 var missingCPUs = lazyregexp.New(`requested=([0-9]{1,9}), available=([0-9]{1,9})`)
 
-// rejectionFromStatus explains a rejection from the pod's status alone, when no replay reproduces it.
-func (p *podView) rejectionFromStatus(now string) []check.Finding {
+// rejectionFromStatus explains a rejection from the pod's status alone, if no replay reproduces it. currentState is a sentence about the
+// node's present state, or "".
+func (p *podView) rejectionFromStatus(currentState string) []check.Finding {
 	reason := facts.RejectionReason(p.Object.Status)
-	words := p.refusedWords()
-	failure := facts.ManagerErrorReason(words)
+	message := p.refusedWords()
+	failure := facts.ManagerErrorReason(message)
 	code := report.Code("")
 	confidence := report.Proven
 	text := ""
@@ -47,7 +48,7 @@ func (p *podView) rejectionFromStatus(now string) []check.Finding {
 	switch {
 	case reason == "SMTAlignmentError":
 		code = report.SMTAlignmentRefused
-		text = "full-pcpus-only assigns whole cores: " + words
+		text = "full-pcpus-only assigns whole cores: " + message
 		headline = "the CPU request cannot be met with whole cores"
 	case reason == "TopologyAffinityError":
 		code = report.TopologyAffinityRefused
@@ -56,34 +57,34 @@ func (p *podView) rejectionFromStatus(now string) []check.Finding {
 		headline = "no set of NUMA nodes satisfied all of the pod's requests"
 	case reason == "EmptyPodSharedPoolError":
 		code = report.PodPoolEmpty
-		text = words
+		text = message
 		headline = "exclusive containers leave no pod-level resources for the others"
 	case failure == facts.InsufficientCPUs:
 		code = report.CPUsExhausted
-		text = "a container requested more CPUs than were free: " + words
+		text = "a container requested more CPUs than were free: " + message
 		headline = "too few CPUs were free on " + p.Node.Name
-		if m := missingCPUs().FindStringSubmatch(words); m != nil {
+		if m := missingCPUs().FindStringSubmatch(message); m != nil {
 			headline = fmt.Sprintf("requests %s CPUs, but %s on %s", m[1], onlyFreeText(m[2]), p.Node.Name)
 		}
 	case failure == facts.NUMAGroupConflict:
 		code = report.MemoryGroupConflict
-		text = "a NUMA node with other allocations cannot join the group: " + words
+		text = "a NUMA node with other allocations cannot join the group: " + message
 		headline = "NUMA nodes cannot be grouped to provide the requested memory"
 	case failure == facts.InsufficientMemory:
 		code = report.MemoryExhausted
 		confidence = report.Likely
-		text = "no set of NUMA nodes that the Memory Manager can use had enough free memory: " + words
+		text = "no set of NUMA nodes that the Memory Manager can use had enough free memory: " + message
 		headline = "the usable NUMA nodes had too little free memory"
 	default:
 		return nil
 	}
-	f := check.NewFinding(code, confidence, p.Subject(""), fmt.Sprintf("The kubelet on %s rejected the pod: %s.%s", p.Node.Name, strings.TrimSuffix(text, "."), behind(now)))
+	f := check.NewFinding(code, confidence, p.Subject(""), fmt.Sprintf("The kubelet on %s rejected the pod: %s.%s", p.Node.Name, strings.TrimSuffix(text, "."), behind(currentState)))
 	f.Reason = managerReasons[code]
-	if fault, asks := p.alignmentBug(); fault != "" && code == report.TopologyAffinityRefused {
-		f.Summary = fmt.Sprintf("The kubelet on %s rejected the pod for NUMA alignment, although the pod requests %s.", p.Node.Name, asks)
+	if bug, requests := p.alignmentBug(); bug != "" && code == report.TopologyAffinityRefused {
+		f.Summary = fmt.Sprintf("The kubelet on %s rejected the pod for NUMA alignment, although the pod requests %s.", p.Node.Name, requests)
 		f.Headline = "a bug in this kubelet version rejects pods without devices"
-		f.Because = append(f.Because, p.APIEvidence("status.nodeInfo.kubeletVersion", p.Node.Object.Status.NodeInfo.KubeletVersion, fault))
-		f.Figures = []report.Figure{{Name: "version", Text: fault}}
+		f.Because = append(f.Because, p.APIEvidence("status.nodeInfo.kubeletVersion", p.Node.Object.Status.NodeInfo.KubeletVersion, bug))
+		f.Figures = []report.Figure{{Name: "version", Text: bug}}
 		f.Remedies = []check.Remedy{{Summary: "Upgrade the kubelet. Until then, set topologyManagerPolicy to best-effort.", Cautions: report.Warn(report.CautionSideEffect, "This affects all pods on the node."),
 			Steps: change.KubeletConfig(p.Node.Name, change.Field("best-effort", "topologyManagerPolicy"))}}
 		f.Reason = "KubeletBug"
@@ -91,35 +92,35 @@ func (p *podView) rejectionFromStatus(now string) []check.Finding {
 		return []check.Finding{f}
 	}
 	f.Headline = headline
-	then := freeCapacityAdvice
+	fallback := freeCapacityAdvice
 	if code == report.TopologyAffinityRefused {
 		f.Figures = p.alignedRequestFigures()
-		then = "lower the requests to fit one NUMA node, or set topologyManagerPolicy=best-effort"
+		fallback = "lower the requests to fit one NUMA node, or set topologyManagerPolicy=best-effort"
 		if input, err := p.managers.ReplayInput(); err == nil {
 			if possibilities := p.managers.ReplayDeviceLayouts(input, managers.KubeletPod(p.Object).Pod); len(possibilities.Rejected) > 0 {
 				f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("probably the unallocated %s, whose NUMA nodes are unknown: the replay rejects the pod with %s", check.Join(possibilities.Resources), layoutsText(possibilities.Rejected))))
 			}
 		}
 	}
-	f.Remedies = p.retryOnOtherNodeFixes(then)
-	f.Remedies[0].Effect = strings.TrimSpace(now)
+	f.Remedies = p.retryOnOtherNodeFixes(fallback)
+	f.Remedies[0].Effect = strings.TrimSpace(currentState)
 	offered := uncheckedFixes(p.candidateFixes())
 	f.Remedies = slices.Concat(offered, f.Remedies)
 	if code == report.CPUsExhausted {
 		p.noteJustTerminated(&f, " the CPU Manager releases their CPUs after a delay.", "the kubelet had probably not released their CPUs yet")
-		p.host.heldForInit(&f, p.cpuShortfall(words))
+		p.host.heldForInit(&f, p.cpuShortfall(message))
 	}
-	if _, again, _ := p.refusedAgain(); again && (code == report.CPUsExhausted || code == report.MemoryExhausted) {
+	if _, afterRestart, _ := p.refusedAgain(); afterRestart && (code == report.CPUsExhausted || code == report.MemoryExhausted) {
 		// Its former allocation has been released.
 		f.Headline = "the kubelet restarted and had too few free CPUs to readmit the pod"
-		if m := missingCPUs().FindStringSubmatch(words); m != nil {
+		if m := missingCPUs().FindStringSubmatch(message); m != nil {
 			f.Headline = fmt.Sprintf("the kubelet restarted and had %s free CPUs, but the pod needs %s", m[2], m[1])
 		}
 	}
-	if m := unalignedCPUs().FindStringSubmatch(words); m != nil {
+	if m := unalignedCPUs().FindStringSubmatch(message); m != nil {
 		f.Reason = notWholeCores
-		asked, _ := strconv.Atoi(m[1])
-		f.Headline = fmt.Sprintf("requests %s, but full-pcpus-only needs a multiple of %s", check.Plural(asked, "CPU"), m[2])
+		requested, _ := strconv.Atoi(m[1])
+		f.Headline = fmt.Sprintf("requests %s, but full-pcpus-only needs a multiple of %s", check.Plural(requested, "CPU"), m[2])
 		if len(offered) > 0 {
 			f.Remedies = rankByCost(offered) // other nodes usually have the same threads per core
 		}
@@ -131,7 +132,7 @@ func (p *podView) rejectionFromStatus(now string) []check.Finding {
 }
 
 // alignmentBug returns the kubelet bug that rejects a pod without devices ("" if none), and a description of the pod's requests.
-func (p *podView) alignmentBug() (fault, asks string) {
+func (p *podView) alignmentBug() (bug, requests string) {
 	if managers.RequestsExtendedResources(p.Object) {
 		return "", ""
 	}
@@ -140,11 +141,11 @@ func (p *podView) alignmentBug() (fault, asks string) {
 			return p.Fault(facts.AlignsOnlyDevices), "CPUs and no devices"
 		}
 	}
-	fault = p.Fault(facts.AlignsNothing)
-	if fault == "" && p.Node.Object != nil && alloc.QOSClass(p.Object, p.Rules) != corev1.PodQOSGuaranteed {
-		fault = "a correct kubelet does not align a pod that is not Guaranteed and has no devices"
+	bug = p.Fault(facts.AlignsNothing)
+	if bug == "" && p.Node.Object != nil && alloc.QOSClass(p.Object, p.Rules) != corev1.PodQOSGuaranteed {
+		bug = "a correct kubelet does not align a pod that is not Guaranteed and has no devices"
 	}
-	return fault, "no exclusive CPUs and no devices"
+	return bug, "no exclusive CPUs and no devices"
 }
 
 // unalignedCPUs matches the message for a request that is not a multiple of the CPUs per core.
@@ -152,24 +153,24 @@ var unalignedCPUs = lazyregexp.New(`requested ([0-9]{1,6}) cpus not multiple cpu
 
 // alignedRequestFigures lists the pod's requests that the Topology Manager aligns, and its policy.
 func (p *podView) alignedRequestFigures() []report.Figure {
-	var asks []string
+	var requests []string
 	static, known := p.StaticCPU()
 	for _, container := range p.Containers() {
 		if cpus, _ := alloc.GuaranteedCPUs(p.Object, container.Name, p.Rules); cpus > 0 && (static || !known) {
-			asks = append(asks, check.Plural(cpus, "CPU")+" for "+container.Name)
+			requests = append(requests, check.Plural(cpus, "CPU")+" for "+container.Name)
 		}
 	}
 	if memory := p.managers.CountedRequests(p.Object)[corev1.ResourceMemory]; p.Config.MemoryManagerPolicy == "Static" && !memory.IsZero() {
-		asks = append(asks, sizeText(corev1.ResourceMemory, memory))
+		requests = append(requests, sizeText(corev1.ResourceMemory, memory))
 	}
 	devices := requestedDevices(p.Object)
 	for _, name := range slices.Sorted(maps.Keys(devices)) {
-		asks = append(asks, fmt.Sprintf("%d %s", devices[name], name))
+		requests = append(requests, fmt.Sprintf("%d %s", devices[name], name))
 	}
-	if len(asks) == 0 {
+	if len(requests) == 0 {
 		return nil
 	}
-	text := check.Truncate(strings.Join(asks, ", "), 100)
+	text := check.Truncate(strings.Join(requests, ", "), 100)
 	if p.ConfigErr == nil {
 		text += ", under policy " + p.Config.TopologyManagerPolicy
 	}

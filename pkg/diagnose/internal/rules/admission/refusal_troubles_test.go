@@ -26,7 +26,7 @@ func TestRefusalsByTheirWords(t *testing.T) {
 		{"OutOfhugepages-2Mi", "Pod was rejected: Node didn't have enough resource: hugepages-2Mi, requested: 2097152, used: 0, capacity: 0", "hugepages-2Mi"},
 		{"NodeShutdown", "Pod was rejected as the node is shutting down.", "node was shutting down"},
 	} {
-		b := bundletest.OnMachine(bundletest.Adjacent(8, 2, 8, 8), nil, "0-7", nil, bundletest.Whole("a", 1, "1"), bundletest.Whole("b", 1, "2"))(t)
+		b := bundletest.OnMachine(bundletest.AdjacentThreads(8, 2, 8, 8), nil, "0-7", nil, bundletest.GuaranteedPod("a", 1, "1"), bundletest.GuaranteedPod("b", 1, "2"))(t)
 		b.Pod().Status = corev1.PodStatus{Phase: corev1.PodFailed, Reason: c.reason, Message: c.message}
 		found := findings(b, false)
 		text, _ := json.Marshal(found)
@@ -39,9 +39,9 @@ func TestRefusalsByTheirWords(t *testing.T) {
 // A kubelet that restarts takes its pods again hours after the scheduler chose their node: the
 // scheduler's event is gone by then, and the pod does not name its node itself.
 func TestRefusedAgainWithoutTheSchedulersEvent(t *testing.T) {
-	done := bundletest.Whole("b", 1, "2")
+	done := bundletest.GuaranteedPod("b", 1, "2")
 	done.Status.Phase = corev1.PodSucceeded
-	b := bundletest.OnMachine(bundletest.Adjacent(8, 2, 8, 8), nil, "0-7", nil, bundletest.Whole("a", 1, "1"), done)(t)
+	b := bundletest.OnMachine(bundletest.AdjacentThreads(8, 2, 8, 8), nil, "0-7", nil, bundletest.GuaranteedPod("a", 1, "1"), done)(t)
 	bundletest.WithVersion("v1.22.2")(b)
 	b.Pod().Status = corev1.PodStatus{Phase: corev1.PodFailed, Reason: "OutOfcpu", StartTime: b.Pod().Status.StartTime, Message: "Pod Node didn't have enough resource: cpu, requested: 1000, used: 7000, capacity: 7000"}
 	b.Event("OutOfcpu", "", "Node didn't have enough resource: cpu", b.Pod().Status.StartTime.Add(3*time.Hour))

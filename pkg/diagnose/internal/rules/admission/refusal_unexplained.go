@@ -24,7 +24,7 @@ func everStarted(pod *corev1.Pod) bool {
 	return false
 }
 
-// rejectionIdentity is the reason and key of a finding about a rejected pod.
+// rejectionIdentity returns the reason and the key that identify a finding about a rejected pod.
 func rejectionIdentity(s corev1.PodStatus) (report.Reason, string) {
 	reason := facts.RejectionReason(s)
 	name, outOf := strings.CutPrefix(reason, "OutOf")

@@ -71,7 +71,7 @@ func refusedPod(c *podView) []check.Finding {
 		if strings.HasPrefix(s.Reason, "OutOf") && !c.explainUnregistered(&out[0]) {
 			c.explainBinding(&out[0])
 		}
-	} else if out = c.preemptionFailed(); len(out) == 0 {
+	} else if out = c.explainFailedPreemption(); len(out) == 0 {
 		out, now = c.replayedRefusal()
 		if len(out) == 0 {
 			out = c.rejectionFromStatus(now)
@@ -337,7 +337,7 @@ func (c *podView) unexplained(now string) check.Finding {
 	f.Remedies = []check.Remedy{{Summary: "Fix the error in the kubelet's message, then recreate the pod. The kubelet's log has details.", Steps: nodefix.ReadKubeletLog(c.Pod.Node)}}
 	if cause, known := diagnosis.Recognize(c.Pod.Node, s.Reason+": "+c.refusedWords(), facts.AdmissionErrors); known {
 		f.Summary = fmt.Sprintf("The kubelet on %s rejected the pod: %s (%s).", c.Node.Name, cause.Headline, s.Reason)
-		cause.Describe(&f)
+		cause.ApplyTo(&f)
 		if anew := c.recreateFix(); cause.Remedy.Summary == "" {
 			f.Remedies = []check.Remedy{anew}
 		}

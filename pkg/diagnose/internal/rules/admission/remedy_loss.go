@@ -17,17 +17,18 @@ import (
 // largeCut is the share of a request above which a workload is unlikely to run as before.
 const largeCut = 0.25
 
-// withRequestCut records the share of its request that a container loses. An init container that runs only at the start loses nothing.
+// withRequestCut sets r.Cut to the fraction by which q lowers a container's request, and adds a warning if that is large. It ignores init
+// containers that are not sidecars.
 func withRequestCut(r check.Remedy, pod *corev1.Pod, container string, name corev1.ResourceName, q resource.Quantity) check.Remedy {
 	for _, containerFacts := range facts.ContainersOf(pod) {
-		was := containerFacts.Resources.Requests[name]
+		current := containerFacts.Resources.Requests[name]
 		runsOnce := containerFacts.Init && !containerFacts.Sidecar
-		if containerFacts.Name != container || runsOnce || was.Cmp(q) <= 0 {
+		if containerFacts.Name != container || runsOnce || current.Cmp(q) <= 0 {
 			continue
 		}
-		r.Cut = 1 - q.AsApproximateFloat64()/was.AsApproximateFloat64()
+		r.Cut = 1 - q.AsApproximateFloat64()/current.AsApproximateFloat64()
 		if r.Cut > largeCut {
-			r.Summary = check.Sentences(r.Summary, fmt.Sprintf("That is %.0f%% less than %s.", 100*r.Cut, &was))
+			r.Summary = check.Sentences(r.Summary, fmt.Sprintf("That is %.0f%% less than %s.", 100*r.Cut, &current))
 			r.Warn(report.CautionSideEffect, fmt.Sprintf("Container %s may not work with so much less.", container))
 		}
 	}
@@ -46,6 +47,7 @@ const (
 	largeRequestCut
 )
 
+// costOf classifies a fix by what the workload loses with it.
 func costOf(r check.Remedy) fixCost {
 	switch {
 	case r.Cut > largeCut:
@@ -62,8 +64,8 @@ func costOf(r check.Remedy) fixCost {
 	return podKeepsSize
 }
 
-// rankByCost puts the fixes that keep the pod's size first. A lower request is only an alternative to those, and a much lower one is an
-// alternative to any other fix.
+// rankByCost removes duplicate fixes, and sorts the rest by their cost to the workload. A fix that lowers a request or changes the kubelet
+// becomes an alternative if a usable fix costs less.
 func rankByCost(remedies []check.Remedy) []check.Remedy {
 	var ranked []check.Remedy
 	for _, r := range remedies { // several causes can propose the same fix
@@ -76,9 +78,9 @@ func rankByCost(remedies []check.Remedy) []check.Remedy {
 	if first < 0 {
 		return ranked
 	}
-	least := costOf(ranked[first])
+	lowestCost := costOf(ranked[first])
 	for i, r := range ranked {
-		if own := costOf(r); own > least && (r.Cut > 0 || own == kubeletSetting) {
+		if cost := costOf(r); cost > lowestCost && (r.Cut > 0 || cost == kubeletSetting) {
 			ranked[i].Alternative = true
 		}
 	}

@@ -41,26 +41,26 @@ func (p *podView) resizeDeferred(cond corev1.PodCondition, rule resizeRule) chec
 // oldResizeStatus converts status.resize, which kubelets before 1.33 set, into the condition that later ones set. The message is derived
 // from the node's allocatable resources.
 func (p *podView) oldResizeStatus() (corev1.PodCondition, bool) {
-	said := p.Object.Status.Resize //nolint:staticcheck // older kubelets set only this deprecated field
-	cond := corev1.PodCondition{Type: "resize", Status: corev1.ConditionTrue, Reason: string(said)}
-	if said != corev1.PodResizeStatusInfeasible && said != corev1.PodResizeStatusDeferred {
+	status := p.Object.Status.Resize //nolint:staticcheck // older kubelets set only this deprecated field
+	cond := corev1.PodCondition{Type: "resize", Status: corev1.ConditionTrue, Reason: string(status)}
+	if status != corev1.PodResizeStatusInfeasible && status != corev1.PodResizeStatusDeferred {
 		return cond, false
 	}
 	if p.Node.Object == nil {
 		return cond, true
 	}
-	wants := p.managers.CountedRequests(podWithoutStatus(p.Object))
+	requests := p.managers.CountedRequests(podWithoutStatus(p.Object))
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
-		want := check.CountedAmount(name, wants[name])
-		has := check.CountedAmount(name, p.Node.Object.Status.Allocatable[name])
+		requested := check.CountedAmount(name, requests[name])
+		allocatable := check.CountedAmount(name, p.Node.Object.Status.Allocatable[name])
 		used := p.host.requestedByOthers(name, p.Object)
-		if want > has || (said == corev1.PodResizeStatusDeferred && want > has-used) {
-			cond.Message = fmt.Sprintf("Node didn't have enough resource: %s, requested: %d, used: %d, capacity: %d", name, want, used, has)
+		if requested > allocatable || (status == corev1.PodResizeStatusDeferred && requested > allocatable-used) {
+			cond.Message = fmt.Sprintf("Node didn't have enough resource: %s, requested: %d, used: %d, capacity: %d", name, requested, used, allocatable)
 			return cond, true
 		}
 	}
 	cond.Message = "kubelets before 1.33 report no reason"
-	if static, _ := p.StaticCPU(); static && said == corev1.PodResizeStatusInfeasible && alloc.QOSClass(p.Object, p.Rules) == corev1.PodQOSGuaranteed {
+	if static, _ := p.StaticCPU(); static && status == corev1.PodResizeStatusInfeasible && alloc.QOSClass(p.Object, p.Rules) == corev1.PodQOSGuaranteed {
 		cond.Message = "Resize is infeasible for Guaranteed Pods alongside CPU Manager static policy"
 	}
 	return cond, true
@@ -76,11 +76,11 @@ func podWithoutStatus(pod *corev1.Pod) *corev1.Pod {
 // resizeInProgress reports a resize that the kubelet has accepted, but has not yet applied to the cgroups or has failed to apply. It names
 // the files that still differ.
 func (p *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
-	lag := p.outdatedFiles()
+	outdated := p.outdatedFiles()
 	var subject string
-	for i, file := range lag {
+	for i, file := range outdated {
 		subject = file.container
-		if i > 0 && lag[0].container != file.container {
+		if i > 0 && outdated[0].container != file.container {
 			subject = ""
 			break
 		}
@@ -95,26 +95,26 @@ func (p *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
 			f.Reason = limitBelowUsage
 		}
 		f.Remedies = resizeErrorFixes(f.Reason)
-	case len(lag) == 0 && p.GroupsErr != nil:
+	case len(outdated) == 0 && p.GroupsErr != nil:
 		f.Summary = "The resize is in progress; the cgroups were not read, so its progress is unknown"
 		f.Cap(report.Likely)
-	case len(lag) == 0:
+	case len(outdated) == 0:
 		f.Summary = "The resize is applied in every cgroup file that was read; only the runtime's status update or a container restart is outstanding"
 	default:
 		f.Summary = "The resize is in progress"
 	}
-	if len(lag) > 0 {
+	if len(outdated) > 0 {
 		var parts []string
-		for _, file := range lag {
-			parts = append(parts, fmt.Sprintf("%s of %s is %q and should be %s", file.file, file.who, file.has, file.wants))
+		for _, file := range outdated {
+			parts = append(parts, fmt.Sprintf("%s of %s is %q and should be %s", file.file, file.owner, file.actual, file.expected))
 		}
 		f.Summary += "; not yet applied: " + strings.Join(parts, ", ")
 	}
 	f.Summary += "."
 	f.Because = append(f.Because, p.conditionEvidence(cond, "granted"))
 	f.Because = append(f.Because, p.generationEvidence(cond)...)
-	for _, file := range lag {
-		f.Because = append(f.Because, p.FileEvidence(file.group.File(file.file), "", file.has, file.who+" should have "+file.wants))
+	for _, file := range outdated {
+		f.Because = append(f.Because, p.FileEvidence(file.group.File(file.file), "", file.actual, file.owner+" should have "+file.expected))
 		if file.arithmetic != "" {
 			if f.Arithmetic != "" {
 				f.Arithmetic += "; "
@@ -127,15 +127,15 @@ func (p *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
 		f.Headline = "the resize was accepted, but applying it fails"
 		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(cond.Message))}
 	}
-	if container, has, ok := p.pendingMemoryDecrease(); ok && cond.Type == "resize" && len(f.Remedies) == 0 {
+	if container, currentLimit, ok := p.pendingMemoryDecrease(); ok && cond.Type == "resize" && len(f.Remedies) == 0 {
 		f.Cap(report.Likely)
-		f.Headline = fmt.Sprintf("%s keeps its %s memory limit: usage is above the new limit", container.Name, has.String())
-		f.Summary += fmt.Sprintf(" The kubelet does not lower a memory limit below current usage: the limit of container %s is still %s, and the desired limit is %s.", container.Name, has.String(), container.Resources.Limits.Memory().String())
-		f.Because = append(f.Because, p.PodField(container.Field("status")+".resources.limits[memory]", has.String(), "the current limit"))
+		f.Headline = fmt.Sprintf("%s keeps its %s memory limit: usage is above the new limit", container.Name, currentLimit.String())
+		f.Summary += fmt.Sprintf(" The kubelet does not lower a memory limit below current usage: the limit of container %s is still %s, and the desired limit is %s.", container.Name, currentLimit.String(), container.Resources.Limits.Memory().String())
+		f.Because = append(f.Because, p.PodField(container.Field("status")+".resources.limits[memory]", currentLimit.String(), "the current limit"))
 		f.Reason = limitBelowUsage
 		f.Remedies = resizeErrorFixes(limitBelowUsage)
 	}
-	if cond.Type == "resize" && len(f.Remedies) == 0 && len(lag) == 0 {
+	if cond.Type == "resize" && len(f.Remedies) == 0 && len(outdated) == 0 {
 		f.Headline = "the resize was accepted, but the kubelet does not complete it"
 		f.Summary += " Before 1.33, a resize can stay in progress forever if only requests change or a limit is missing, because the runtime does not report requests."
 		f.Remedies = []check.Remedy{{Summary: "Recreate the pod with the new resources. Before 1.33, a resize can get stuck if only requests change or a limit is missing."}, check.Instead("To resize in place, upgrade the kubelet.")}
@@ -147,15 +147,15 @@ func (p *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
 }
 
 // pendingMemoryDecrease returns a container whose current memory limit is still above the one in its spec.
-func (p *podView) pendingMemoryDecrease() (container facts.Container, has resource.Quantity, ok bool) {
+func (p *podView) pendingMemoryDecrease() (container facts.Container, current resource.Quantity, ok bool) {
 	for _, containerFacts := range p.Containers() {
 		if containerFacts.Status == nil || containerFacts.Status.Resources == nil {
 			continue
 		}
-		has := containerFacts.Status.Resources.Limits.Memory()
-		wants := containerFacts.Resources.Limits.Memory()
-		if !wants.IsZero() && has.Cmp(*wants) > 0 {
-			return containerFacts, *has, true
+		current := containerFacts.Status.Resources.Limits.Memory()
+		desired := containerFacts.Resources.Limits.Memory()
+		if !desired.IsZero() && current.Cmp(*desired) > 0 {
+			return containerFacts, *current, true
 		}
 	}
 	return facts.Container{}, resource.Quantity{}, false
@@ -177,12 +177,12 @@ func resizeErrorFixes(reason report.Reason) []check.Remedy {
 
 // outdatedFile is a cgroup file whose value does not match the allocated resources.
 type outdatedFile struct {
-	group      cgroup.Group
-	who        string
-	container  string
-	file       string
-	has, wants string
-	arithmetic string
+	group            cgroup.Group
+	owner            string
+	container        string
+	file             string
+	actual, expected string
+	arithmetic       string
 }
 
 // outdatedFiles returns the cgroup files whose values do not match the allocated resources.
@@ -191,29 +191,29 @@ func (p *podView) outdatedFiles() []outdatedFile {
 		return nil
 	}
 	var out []outdatedFile
-	look := func(g cgroup.Group, who, container string, files func(cgroup.Settings) []cgroup.FileValues) {
-		var wants []cgroup.FileValues
+	collect := func(g cgroup.Group, owner, container string, files func(cgroup.Settings) []cgroup.FileValues) {
+		var expected []cgroup.FileValues
 		for _, s := range p.QuotaViews() {
-			wants = facts.MergeFileValues(wants, files(s))
+			expected = facts.MergeFileValues(expected, files(s))
 		}
-		for _, want := range wants {
+		for _, want := range expected {
 			switch want.File {
 			case "cpu.max", "cpu.weight", "memory.max":
 			default:
 				continue
 			}
-			has, err := g.Text(want.File)
-			if _, ok := want.Accepts(has); err != nil || ok || len(want.Accept) == 0 {
+			actual, err := g.Text(want.File)
+			if _, ok := want.Accepts(actual); err != nil || ok || len(want.Accept) == 0 {
 				continue
 			}
-			out = append(out, outdatedFile{group: g, who: who, container: container, file: want.File, has: has, wants: diagnosis.Alternatives(want.Accept), arithmetic: want.Accept[0].Arithmetic})
+			out = append(out, outdatedFile{group: g, owner: owner, container: container, file: want.File, actual: actual, expected: diagnosis.FormatAcceptedValues(want.Accept), arithmetic: want.Accept[0].Arithmetic})
 		}
 	}
 	view := cgroup.Allocated
-	look(p.Groups.Pod, "the pod's cgroup", "", func(s cgroup.Settings) []cgroup.FileValues { return cgroup.PodValues(p.Object, view, s) })
+	collect(p.Groups.Pod, "the pod's cgroup", "", func(s cgroup.Settings) []cgroup.FileValues { return cgroup.PodValues(p.Object, view, s) })
 	for _, container := range p.Containers() {
 		if g, ok := p.ContainerGroup(container.Name); ok {
-			look(g, "container "+container.Name, container.Name, func(s cgroup.Settings) []cgroup.FileValues {
+			collect(g, "container "+container.Name, container.Name, func(s cgroup.Settings) []cgroup.FileValues {
 				values, _ := cgroup.ContainerValues(p.Object, container.Name, view, s)
 				return values
 			})

@@ -53,12 +53,12 @@ func resizesFamily() bundletest.Family {
 		{Name: "in the words of an older kubelet", On: bundletest.ExclusivePod, Edit: with(wants("4", ""), refused("Resize is infeasible for Guaranteed Pods alongside CPU Manager static policy")), Want: infeasible, Text: []string{"the CPU Manager's static policy"}},
 		{Name: "memory under the Static policy", On: bundletest.ExclusivePod, Edit: with(wants("", "512Mi"), refused(`Resize is infeasible for Guaranteed Pods alongside Memory Manager policy "Static"`)), Want: infeasible,
 			Text: []string{"memory from 256Mi to 512Mi", "InPlacePodVerticalScalingExclusiveMemory"}},
-		{Name: "CPU under a policy that the configuration no longer has", On: bundletest.ExclusivePod, Edit: with(wants("4", ""), refused(static), func(b *bundletest.Bundle) { b.Config(map[string]any{"cpuManagerPolicy": "none"}) }), Want: []string{"resize-infeasible@app likely"},
+		{Name: "CPU under a policy that the configuration no longer has", On: bundletest.ExclusivePod, Edit: with(wants("4", ""), refused(static), func(b *bundletest.Bundle) { b.SetKubeletConfig(map[string]any{"cpuManagerPolicy": "none"}) }), Want: []string{"resize-infeasible@app likely"},
 			Text: []string{"cpuManagerPolicy is now none", "reevaluates"}},
-		{Name: "memory under a policy that the configuration no longer has", On: bundletest.ExclusivePod, Edit: with(wants("", "512Mi"), refused(`Resize is infeasible for Guaranteed Pods alongside Memory Manager policy "Static"`), func(b *bundletest.Bundle) { b.Config(map[string]any{"memoryManagerPolicy": "None"}) }),
+		{Name: "memory under a policy that the configuration no longer has", On: bundletest.ExclusivePod, Edit: with(wants("", "512Mi"), refused(`Resize is infeasible for Guaranteed Pods alongside Memory Manager policy "Static"`), func(b *bundletest.Bundle) { b.SetKubeletConfig(map[string]any{"memoryManagerPolicy": "None"}) }),
 			Want: []string{"resize-infeasible@app likely"}, Text: []string{"memoryManagerPolicy is now None"}},
 		{Name: "a gate that the configuration sets", On: bundletest.ExclusivePod, Edit: with(wants("4", ""), refused(static), func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"featureGates": map[string]bool{"InPlacePodVerticalScalingExclusiveCPUs": false}})
+			b.SetKubeletConfig(map[string]any{"featureGates": map[string]bool{"InPlacePodVerticalScalingExclusiveCPUs": false}})
 		}), Want: infeasible, Text: []string{`"field":"featureGates.InPlacePodVerticalScalingExclusiveCPUs","value":"false"`}},
 		{Name: "a static pod", On: bundletest.ResizedPod, Edit: with(wants("200m", ""), refused("In-place resize of static-pods is not supported")), Want: infeasible, Text: []string{"manifest"}},
 		{Name: "in the words of 1.38", On: bundletest.ExclusivePod, Edit: with(wants("4", ""), refused("Resize is infeasible for Guaranteed Pods when CPU allocation mode is exclusive")), Want: infeasible, Text: []string{"the CPU Manager's static policy"}},
@@ -101,7 +101,7 @@ func resizesFamily() bundletest.Family {
 		}), Want: infeasible, Text: []string{`"reason":"ExceedsAllocatable"`, "100 CPUs", "allocatable is 6 CPUs"}},
 		{Name: "the word of an old kubelet, no room now", On: bundletest.ResizedPod, Edit: with(wants("6", ""), func(b *bundletest.Bundle) {
 			b.Pod().Status.Resize = corev1.PodResizeStatusDeferred //nolint:staticcheck // what old kubelets write
-			other := bundletest.Whole("other", 1, "1")
+			other := bundletest.GuaranteedPod("other", 1, "1")
 			other.Spec.NodeName = b.Pod().Spec.NodeName
 			b.Pods = append(b.Pods, other)
 		}), Want: pending, Text: []string{`"reason":"Deferred"`, "requests 6 CPUs"}},

@@ -19,16 +19,16 @@ import (
 // explainBinding explains how a pod was bound to a node without capacity: by spec.nodeName, by a custom scheduler, or by the default
 // scheduler, which stops counting terminated pods before the kubelet does.
 func (p *podView) explainBinding(f *check.Finding) {
-	if _, again, _ := p.refusedAgain(); again {
-		ended := 0
+	if _, afterRestart, _ := p.refusedAgain(); afterRestart {
+		completed := 0
 		for i := range p.Pods {
 			if !facts.IsActivePod(&p.Pods[i]) && p.Pods[i].Status.Phase == corev1.PodSucceeded {
-				ended++
+				completed++
 			}
 		}
 		f.Headline = "the kubelet restarted and counted too little free capacity"
-		if fault := p.Fault(facts.CountsEndedAgain); fault != "" && ended > 0 {
-			f.Figures = append([]report.Figure{report.FigureCause.Row(fmt.Sprintf("%s on the node; %s", check.Plural(ended, "terminated pod"), fault))}, f.Figures...)
+		if bug := p.Fault(facts.CountsEndedAgain); bug != "" && completed > 0 {
+			f.Figures = append([]report.Figure{report.FigureCause.Row(fmt.Sprintf("%s on the node; %s", check.Plural(completed, "terminated pod"), bug))}, f.Figures...)
 		}
 		return
 	}
@@ -36,9 +36,9 @@ func (p *podView) explainBinding(f *check.Finding) {
 		p.recommendScheduler(f)
 		return
 	}
-	chosen := p.PodEvents("Scheduled")
-	if static := p.staticPodsOfNewNode(); len(static) > 0 && len(chosen) > 0 {
-		e := facts.EventEvidence(chosen[len(chosen)-1], "")
+	scheduledEvents := p.PodEvents("Scheduled")
+	if static := p.staticPodsOfNewNode(); len(static) > 0 && len(scheduledEvents) > 0 {
+		e := facts.EventEvidence(scheduledEvents[len(scheduledEvents)-1], "")
 		f.Summary += " The node was new, and the scheduler counts static pods only after the kubelet creates their mirror pods."
 		f.Because = append(f.Because, e, report.Evidence{Source: "api:nodes/" + p.Node.Name, Field: "metadata.creationTimestamp", Value: check.UTC(p.Node.Object.CreationTimestamp.Time), Means: "just before the rejection; static pods: " + strings.Join(static, ", ")})
 		f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("the node was new, and the scheduler did not count its static pods yet (%s)", static[0])))
@@ -57,31 +57,32 @@ func (p *podView) explainBinding(f *check.Finding) {
 // noteCustomScheduler adds to a finding that a custom scheduler chose the node.
 func (p *podView) noteCustomScheduler(f *check.Finding) {
 	name := p.Object.Spec.SchedulerName
-	chosen := p.PodEvents("Scheduled")
+	scheduledEvents := p.PodEvents("Scheduled")
 	if name == "" || name == corev1.DefaultSchedulerName {
 		return
 	}
-	if len(chosen) == 0 {
+	if len(scheduledEvents) == 0 {
 		f.Because = append(f.Because, p.PodField("spec.schedulerName", name, "no event shows which scheduler chose the node"))
 		f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("probably scheduled by %s, which may count requests differently from the kubelet", name)))
 		return
 	}
-	f.Because = append(f.Because, facts.EventEvidence(chosen[len(chosen)-1], "a custom scheduler chose the node"))
+	f.Because = append(f.Because, facts.EventEvidence(scheduledEvents[len(scheduledEvents)-1], "a custom scheduler chose the node"))
 	f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("scheduled by %s, which counted requests differently from the kubelet", name)))
 }
 
-// noteJustTerminated adds the pods that had just terminated, whose resources the kubelet had not released. It returns false if there were none.
-func (p *podView) noteJustTerminated(f *check.Finding, why, short string) bool {
-	ended := p.justTerminated()
-	if len(ended) == 0 {
+// noteJustTerminated adds to f the pods that had just terminated, and whose resources the kubelet had not released. explanation continues
+// the summary, and shortExplanation a figure. It returns false if there were no such pods.
+func (p *podView) noteJustTerminated(f *check.Finding, explanation, shortExplanation string) bool {
+	terminated := p.justTerminated()
+	if len(terminated) == 0 {
 		return false
 	}
-	f.Summary += " Other pods on the node had just terminated:" + why
-	if chosen := p.PodEvents("Scheduled"); len(chosen) > 0 {
-		f.Because = append(f.Because, facts.EventEvidence(chosen[len(chosen)-1], ""))
+	f.Summary += " Other pods on the node had just terminated:" + explanation
+	if scheduledEvents := p.PodEvents("Scheduled"); len(scheduledEvents) > 0 {
+		f.Because = append(f.Because, facts.EventEvidence(scheduledEvents[len(scheduledEvents)-1], ""))
 	}
-	f.Because = append(f.Because, report.Evidence{Source: "api:pods", Field: "metadata.name", Value: strings.Join(ended[:min(len(ended), 5)], ", "), Means: fmt.Sprintf("%s on the node terminated in the preceding minute", check.Plural(len(ended), "pod"))})
-	f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("%s had just terminated: %s", check.Plural(len(ended), "pod"), short)))
+	f.Because = append(f.Because, report.Evidence{Source: "api:pods", Field: "metadata.name", Value: strings.Join(terminated[:min(len(terminated), 5)], ", "), Means: fmt.Sprintf("%s on the node terminated in the preceding minute", check.Plural(len(terminated), "pod"))})
+	f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("%s had just terminated: %s", check.Plural(len(terminated), "pod"), shortExplanation)))
 	p.noteTerminatedPodBug(f)
 	return true
 }
@@ -111,7 +112,8 @@ func (p *podView) staticPodsOfNewNode() []string {
 	return out
 }
 
-// rejectedAt is the time of the rejection's event or, once that has expired, the start time of a pod that never ran.
+// rejectedAt returns the time of the rejection's event or, if that has expired, the start time of a pod that never ran. It returns the zero
+// time if neither is known.
 func (p *podView) rejectedAt() time.Time {
 	if e, ok := p.refusalEvent(); ok {
 		return facts.LastSeen(e)
@@ -128,23 +130,23 @@ func (p *podView) justTerminated() []string {
 	if at.IsZero() || p.PodsErr != nil {
 		return nil
 	}
-	short, counted := ReadShortage(p.Object.Status.Message)
+	shortage, hasShortage := ReadShortage(p.Object.Status.Message)
 	var out []string
 	for i := range p.Pods {
 		pod := &p.Pods[i]
 		if facts.IsActivePod(pod) || pod.UID == p.Object.UID || facts.RejectedByKubelet(pod.Status) {
 			continue
 		}
-		if held := p.managers.CountedRequests(pod)[corev1.ResourceName(short.Resource)]; counted && short.Resource != string(corev1.ResourcePods) && held.IsZero() {
+		if request := p.managers.CountedRequests(pod)[corev1.ResourceName(shortage.Resource)]; hasShortage && shortage.Resource != string(corev1.ResourcePods) && request.IsZero() {
 			continue // it did not request the missing resource
 		}
-		var last time.Time
+		var finishedAt time.Time
 		for _, s := range pod.Status.ContainerStatuses {
-			if t := s.State.Terminated; t != nil && t.FinishedAt.After(last) {
-				last = t.FinishedAt.Time
+			if t := s.State.Terminated; t != nil && t.FinishedAt.After(finishedAt) {
+				finishedAt = t.FinishedAt.Time
 			}
 		}
-		if !last.IsZero() && !last.After(at.Add(time.Second)) && at.Sub(last) <= time.Minute {
+		if !finishedAt.IsZero() && !finishedAt.After(at.Add(time.Second)) && at.Sub(finishedAt) <= time.Minute {
 			out = append(out, pod.Namespace+"/"+pod.Name)
 		}
 	}
@@ -154,7 +156,7 @@ func (p *podView) justTerminated() []string {
 // schedulerBypassed reports whether the pod set spec.nodeName itself. The Scheduled event precedes the rejection's event, so if only
 // the latter exists, although Normal events are kept, no scheduler was involved.
 func (p *podView) schedulerBypassed() bool {
-	if _, again, _ := p.refusedAgain(); again {
+	if _, afterRestart, _ := p.refusedAgain(); afterRestart {
 		return false // the Scheduled event may have expired before the kubelet restarted
 	}
 	if p.NamedNode() != "" {

@@ -40,6 +40,7 @@ func (s Shortage) ExceedsCapacity() bool {
 	return s.Requested > s.Capacity && s.Resource != string(corev1.ResourcePods)
 }
 
+// formatAmount formats an amount of the resource, given in the kubelet's unit. All but CPU amounts include the resource's name.
 func (s Shortage) formatAmount(n uint64) string {
 	switch {
 	case s.Resource == "cpu":
@@ -52,6 +53,7 @@ func (s Shortage) formatAmount(n uint64) string {
 	return fmt.Sprintf("%d %s", n, s.Resource)
 }
 
+// formatShort formats an amount like formatAmount, but returns only the rounded size for memory.
 func (s Shortage) formatShort(n uint64) string {
 	if s.Resource == "memory" {
 		return check.Bytes(n)
@@ -59,7 +61,7 @@ func (s Shortage) formatShort(n uint64) string {
 	return s.formatAmount(n)
 }
 
-// Headline is the shortage in a few words.
+// Headline describes the shortage in a few words.
 func (s Shortage) Headline() string {
 	switch {
 	case s.Resource == string(corev1.ResourcePods):
@@ -81,7 +83,7 @@ func (s Shortage) Why() string {
 	return fmt.Sprintf("the pod would request %s, and of the node's allocatable %s other pods request %s", s.formatAmount(s.Requested), s.formatAmount(s.Capacity), s.formatAmount(s.Used))
 }
 
-// Arithmetic compares the request with the capacity.
+// Arithmetic returns the inequality that shows the shortage, such as "3 + 2 = 5 > 4".
 func (s Shortage) Arithmetic() string {
 	switch {
 	case s.Resource == string(corev1.ResourcePods):

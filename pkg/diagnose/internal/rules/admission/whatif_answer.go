@@ -15,7 +15,7 @@ import (
 
 // nodeAnswer is the predicted verdict of one node's kubelet, with its findings.
 type nodeAnswer struct {
-	fact        report.WhatIf
+	result      report.WhatIf
 	findings    []check.Finding
 	changes     []nearChange
 	suitability nodeSuitability
@@ -23,25 +23,25 @@ type nodeAnswer struct {
 	versionNote string
 }
 
-func (a nodeAnswer) admits() bool { return a.fact.Admitted != nil && *a.fact.Admitted }
+func (a nodeAnswer) admits() bool { return a.result.Admitted != nil && *a.result.Admitted }
 
-// rank puts nodes that admit the pod first, and those without a verdict last.
+// rank returns the node's sort order: 0 if it admits the pod, 1 if it rejects it, and 2 if that is unknown.
 func (a nodeAnswer) rank() int {
 	switch {
 	case a.admits():
 		return 0
-	case a.fact.Admitted != nil:
+	case a.result.Admitted != nil:
 		return 1
 	}
 	return 2
 }
 
-// drawbacks summarize the problems of the placement that the node would give.
+// drawbacks returns up to two problems that the pod would have on this node, such as a missing device or a poor placement.
 func (a nodeAnswer) drawbacks() []string {
 	const maxDrawbacks = 2
 	var out []string
-	if len(a.suitability.lacks) > 0 {
-		out = append(out, "the node has no "+check.Join(a.suitability.lacks)+", so the scheduler would not place the pod there")
+	if len(a.suitability.missingResources) > 0 {
+		out = append(out, "the node has no "+check.Join(a.suitability.missingResources)+", so the scheduler would not place the pod there")
 	}
 	for _, f := range a.findings {
 		if slices.Contains(predictedCodes, f.Code) && f.Severity != report.Info && len(out) < maxDrawbacks {
@@ -51,8 +51,9 @@ func (a nodeAnswer) drawbacks() []string {
 	return out
 }
 
-// whatIfQuestion asks whether the pod would be admitted, and where. A pod that was rejected elsewhere can be recreated where it is admitted.
-func whatIfQuestion(r report.Report, nodes []nodeAnswer, was *corev1.Pod, args []string) check.Question {
+// whatIfQuestion returns the question of which nodes would admit a pod. existing is the pod's API object, or nil. If that pod was rejected
+// and has no controller, the first fix recreates it on a node that admits it.
+func whatIfQuestion(r report.Report, nodes []nodeAnswer, existing *corev1.Pod, args []string) check.Question {
 	q := check.Question{
 		Run: func() (findings []check.Finding) {
 			for _, a := range sortedBySuitability(nodes) {
@@ -70,16 +71,16 @@ func whatIfQuestion(r report.Report, nodes []nodeAnswer, was *corev1.Pod, args [
 		},
 		Gaps: func() []report.Gap { return r.Gaps },
 		Describe: func(findings []check.Finding, _ int, d *check.Draft) {
-			describeWhatIf(findings, nodes, was, d)
+			describeWhatIf(findings, nodes, existing, d)
 			if len(args) > 0 {
-				d.Again = change.Plugin("whatif").Flags(args...)
+				d.RerunCommand = change.Plugin("whatif").Flags(args...)
 			}
 		},
 	}
-	if was != nil && canRecreateOnChosenNode(was) {
+	if existing != nil && canRecreateOnChosenNode(existing) {
 		q.Combine = append(q.Combine, func(findings []check.Finding) []check.Finding {
 			if i := check.Index(findings, report.WouldBeAdmittedNow); i >= 0 {
-				findings[i].Remedies = slices.Insert(findings[i].Remedies, 0, recreateOnNodeFix(was, bestNode(nodes)))
+				findings[i].Remedies = slices.Insert(findings[i].Remedies, 0, recreateOnNodeFix(existing, bestNode(nodes)))
 			}
 			return findings
 		})
@@ -95,7 +96,7 @@ func countAdmissions(nodes []nodeAnswer) (count admissions) {
 		switch {
 		case a.admits():
 			count.admitting++
-		case a.fact.Admitted == nil:
+		case a.result.Admitted == nil:
 			count.unknown++
 		default:
 			count.rejecting++
@@ -104,9 +105,10 @@ func countAdmissions(nodes []nodeAnswer) (count admissions) {
 	return count
 }
 
-// describeWhatIf gives the answer for all nodes. A simulated rejection must not read like one that happened.
-func describeWhatIf(findings []check.Finding, nodes []nodeAnswer, was *corev1.Pod, out *check.Draft) {
-	out.More = 0
+// describeWhatIf rewrites the draft to summarize the verdicts of all nodes, so that a simulated rejection does not read like a real one.
+// existing is the pod's API object, or nil.
+func describeWhatIf(findings []check.Finding, nodes []nodeAnswer, existing *corev1.Pod, out *check.Draft) {
+	out.OtherProblems = 0
 	if note := versionNote(nodes); note != "" {
 		out.Proof = strings.TrimPrefix(out.Proof+"; "+note, "; ")
 	}
@@ -123,11 +125,11 @@ func describeWhatIf(findings []check.Finding, nodes []nodeAnswer, was *corev1.Po
 	out.SetState(code.State())
 	if !admitted {
 		out.Remedies = nearestFix(sortedBySuitability(nodes), out.Remedies)
-	} else if was == nil || !canRecreateOnChosenNode(was) {
+	} else if existing == nil || !canRecreateOnChosenNode(existing) {
 		out.Remedies = nil
 	}
 	if len(nodes) > 1 {
-		out.About = check.SubjectText(findings[i].Subject) // the pod, without a container
+		out.SubjectText = check.SubjectText(findings[i].Subject) // the pod, without a container
 		out.Headline = admissionsHeadline(count, nodes)
 		out.Figures = nodeFigures(nodes)
 	} else if admitted {
@@ -136,19 +138,20 @@ func describeWhatIf(findings []check.Finding, nodes []nodeAnswer, was *corev1.Po
 	}
 }
 
-// versionNote names the first node that was simulated with the rules of another kubelet version, or is "".
+// versionNote returns the note of the first node that was simulated with the rules of another kubelet version, or "" if there is none.
 func versionNote(nodes []nodeAnswer) string {
 	i := slices.IndexFunc(nodes, func(a nodeAnswer) bool { return a.versionNote != "" })
 	switch {
 	case i < 0:
 		return ""
 	case len(nodes) > 1:
-		return "on " + nodes[i].fact.Node + ", " + nodes[i].versionNote
+		return "on " + nodes[i].result.Node + ", " + nodes[i].versionNote
 	}
 	return nodes[i].versionNote
 }
 
-// admissionsHeadline says how many of several nodes give the answer.
+// admissionsHeadline returns a phrase that says how many nodes admit the pod or, if none does, how many reject it, such as "by 2 of 5
+// nodes".
 func admissionsHeadline(count admissions, nodes []nodeAnswer) string {
 	var headline string
 	switch {
@@ -168,20 +171,21 @@ func admissionsHeadline(count admissions, nodes []nodeAnswer) string {
 	return headline
 }
 
-// admittingHeadline is for the only node that was asked, which admits the pod.
+// admittingHeadline returns the headline for a check of a single node that admits the pod.
 func admittingHeadline(a nodeAnswer) string {
-	if len(a.suitability.lacks) > 0 {
-		return "by the kubelet on " + a.fact.Node + ", but without its devices"
+	if len(a.suitability.missingResources) > 0 {
+		return "by the kubelet on " + a.result.Node + ", but without its devices"
 	}
 	if replicas := replicasText([]nodeAnswer{a}); replicas != "" {
-		return replicas + ", on node " + a.fact.Node
+		return replicas + ", on node " + a.result.Node
 	}
-	return "on node " + a.fact.Node
+	return "on node " + a.result.Node
 }
 
+// admittingFigures returns the figures for a node that admits the pod: the placement, why further replicas are rejected, and any drawbacks.
 func admittingFigures(a nodeAnswer) []report.Figure {
-	figures := placementFigures(a.fact.Containers)
-	if r := a.fact.Replicas; r != nil && r.Reason != "" {
+	figures := placementFigures(a.result.Containers)
+	if r := a.result.Replicas; r != nil && r.Reason != "" {
 		figures = append(figures, report.FigureOthers.Row(check.Clip(r.Reason+": "+r.Message)))
 	}
 	for _, text := range a.drawbacks() {
@@ -190,7 +194,7 @@ func admittingFigures(a nodeAnswer) []report.Figure {
 	return figures
 }
 
-// bestNode is the first that admits the pod, and of these one without drawbacks if there is any.
+// bestNode returns the name of the first node that admits the pod without drawbacks, or else of the first that admits it at all, or "".
 func bestNode(nodes []nodeAnswer) string {
 	best := ""
 	for _, a := range nodes {
@@ -198,20 +202,20 @@ func bestNode(nodes []nodeAnswer) string {
 		case !a.admits():
 			continue
 		case len(a.drawbacks()) == 0:
-			return a.fact.Node
+			return a.result.Node
 		case best == "":
-			best = a.fact.Node
+			best = a.result.Node
 		}
 	}
 	return best
 }
 
-// nearestFix returns the first change with which a node would admit the pod, or else the fix for the most promising node. A node that the
-// scheduler would not choose counts only if there is no other.
-func nearestFix(nodes []nodeAnswer, otherwise []check.Remedy) []check.Remedy {
+// nearestFix returns a fix with the first change that makes a node admit the pod, or else the fixes of the most suitable node, or fallback.
+// nodes must be sorted by suitability. A node that the scheduler would not choose is used only if there is no other.
+func nearestFix(nodes []nodeAnswer, fallback []check.Remedy) []check.Remedy {
 	best := nodes[0]
 	for _, a := range nodes {
-		if avoided := a.suitability.excluded && !best.suitability.excluded; len(a.changes) == 0 || avoided {
+		if lessSuitable := a.suitability.excluded && !best.suitability.excluded; len(a.changes) == 0 || lessSuitable {
 			continue
 		}
 		c := a.changes[0]
@@ -223,15 +227,15 @@ func nearestFix(nodes []nodeAnswer, otherwise []check.Remedy) []check.Remedy {
 		case len(c.setting) > 0:
 			action = "Try " + c.Change
 		}
-		return []check.Remedy{{Summary: fmt.Sprintf("%s. Node %s then admits the pod (simulated).", action, a.fact.Node)}}
+		return []check.Remedy{{Summary: fmt.Sprintf("%s. Node %s then admits the pod (simulated).", action, a.result.Node)}}
 	}
 	if len(nodes) == 1 {
-		return otherwise
+		return fallback
 	}
 	findings := slices.Clone(best.findings)
 	check.Order(findings)
 	if fix := check.SelectFix(findings[0].Remedies); fix != nil && len(fix.Edits) > 0 {
-		return otherwise // only the lead's edits were verified
+		return fallback // only the lead's edits were verified
 	}
 	return findings[0].Remedies
 }
@@ -259,17 +263,17 @@ func nodeFigures(nodes []nodeAnswer) []report.Figure {
 		f := report.Figure{Name: "node", Text: "could not be checked"}
 		switch {
 		case a.admits():
-			f.Text = "would admit the pod: " + placesText(a.fact.Containers)
+			f.Text = "would admit the pod: " + placesText(a.result.Containers)
 			if text := replicasText([]nodeAnswer{a}); text != "" {
-				f.Text = "would admit " + text + ": " + placesText(a.fact.Containers)
+				f.Text = "would admit " + text + ": " + placesText(a.result.Containers)
 			}
-			if but := a.drawbacks(); len(but) > 0 {
-				f.Text += "; but " + but[0]
+			if drawbacks := a.drawbacks(); len(drawbacks) > 0 {
+				f.Text += "; but " + drawbacks[0]
 			}
-		case len(a.findings) > 0 && a.fact.Admitted != nil:
+		case len(a.findings) > 0 && a.result.Admitted != nil:
 			f.Text = "would reject the pod: " + check.HeadlineOf(a.findings[0])
 		}
-		f.Text = a.fact.Node + " " + f.Text
+		f.Text = a.result.Node + " " + f.Text
 		out = append(out, f)
 	}
 	return out

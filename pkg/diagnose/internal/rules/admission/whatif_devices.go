@@ -13,12 +13,12 @@ import (
 )
 
 // layoutFigures shows the verdict for each possible NUMA layout of the devices.
-func layoutFigures(p managers.Possibilities) []report.Figure {
-	if len(p.Admitted)+len(p.Rejected) == 0 {
+func layoutFigures(replays managers.LayoutReplays) []report.Figure {
+	if len(replays.Admitted)+len(replays.Rejected) == 0 {
 		return []report.Figure{{Name: "unknown", Text: "the device manager's checkpoint was not read, or leaves too many possibilities to replay"}}
 	}
-	out := []report.Figure{{Name: "unknown", Text: "the NUMA nodes of the unallocated " + check.Join(p.Resources)}}
-	for i, list := range [][]managers.Possibility{p.Admitted, p.Rejected} {
+	out := []report.Figure{{Name: "unknown", Text: "the NUMA nodes of the unallocated " + check.Join(replays.Resources)}}
+	for i, list := range [][]managers.LayoutReplay{replays.Admitted, replays.Rejected} {
 		if len(list) > 0 {
 			outcome := []string{"admitted", "rejected"}[i]
 			out = append(out, report.Figure{Name: outcome, ShownAs: screen.Detail, Text: outcome + " with " + layoutsText(list)})
@@ -27,11 +27,12 @@ func layoutFigures(p managers.Possibilities) []report.Figure {
 	return out
 }
 
-func layoutsText(list []managers.Possibility) string {
+// layoutsText joins the descriptions of up to three device layouts, and counts the others.
+func layoutsText(list []managers.LayoutReplay) string {
 	const maxNamed = 3
 	var texts []string
-	for _, one := range list[:min(len(list), maxNamed)] {
-		texts = append(texts, one.Text)
+	for _, layout := range list[:min(len(list), maxNamed)] {
+		texts = append(texts, layout.Text)
 	}
 	if len(list) > maxNamed {
 		texts = append(texts, check.Plural(len(list)-maxNamed, "other layout"))
@@ -39,29 +40,30 @@ func layoutsText(list []managers.Possibility) string {
 	return strings.Join(texts, ", or ")
 }
 
-// answerForUnlocatedDevices answers for a pod that is admitted only if its devices and claims are ignored. If every NUMA layout of the
-// devices rejects the pod, one of those layouts explains the rejection.
-func (w *whatIf) answerForUnlocatedDevices(fact report.WhatIf, without trial, world world) (report.WhatIf, []check.Finding, bool) {
-	rejectedAnyway := !without.admitted()
-	if a := without.admissionReplay; a != nil {
+// answerForUnlocatedDevices returns the verdict for a pod whose devices have unknown NUMA nodes, or that has DRA claims. withoutDevices is
+// the trial that ignores both. If every possible layout of the devices rejects the pod, one of them explains the rejection. It returns
+// false if the devices and claims do not affect the verdict.
+func (w *whatIf) answerForUnlocatedDevices(result report.WhatIf, withoutDevices trial, world world) (report.WhatIf, []check.Finding, bool) {
+	rejectedAnyway := !withoutDevices.admitted()
+	if a := withoutDevices.admissionReplay; a != nil {
 		rejectedAnyway = a.crash != nil || !a.result.Admit
 	}
 	if rejectedAnyway {
-		return fact, nil, false
+		return result, nil, false
 	}
-	p := w.changed.managers.ReplayDeviceLayouts(world.ReplayInput, w.pod)
+	layouts := w.changed.managers.ReplayDeviceLayouts(world.ReplayInput, w.pod)
 	f := check.NewFinding(report.EvidenceMissing, report.Proven, w.subject(), "",
-		report.Evidence{Source: w.source, Field: "spec.containers[].resources", Value: check.Join(p.Resources), Means: "requested, and not located"})
+		report.Evidence{Source: w.source, Field: "spec.containers[].resources", Value: check.Join(layouts.Resources), Means: "requested, and not located"})
 	switch claims := w.changed.managers.DRARequestsOf(w.pod); {
-	case len(p.Rejected) > 0 && len(p.Admitted) == 0:
-		w.changed.managers.RecordDeviceGaps(p.Resources)
-		t := trial{admissionReplay: replayOf(p.Rejected[len(p.Rejected)/2].Replay)}
+	case len(layouts.Rejected) > 0 && len(layouts.Admitted) == 0:
+		w.changed.managers.RecordDeviceGaps(layouts.Resources)
+		t := trial{admissionReplay: replayOf(layouts.Rejected[len(layouts.Rejected)/2].Replay)}
 		t.source = w.source
-		fact, findings := w.rejected(fact, t, world)
+		result, findings := w.rejected(result, t, world)
 		headline := "rejected wherever the free devices are"
-		figures := layoutFigures(p)
-		if i := slices.IndexFunc(without.misfits, func(failure fitFailure) bool { return slices.Contains(p.Resources, string(failure.resource)) }); i >= 0 {
-			failure := without.misfits[i]
+		figures := layoutFigures(layouts)
+		if i := slices.IndexFunc(withoutDevices.misfits, func(failure fitFailure) bool { return slices.Contains(layouts.Resources, string(failure.resource)) }); i >= 0 {
+			failure := withoutDevices.misfits[i]
 			headline = check.Headline(fmt.Sprintf("requests %d %s, and the node has %d free", failure.requested, failure.resource, max(failure.allocatable-failure.used, 0)))
 			figures = nil
 		}
@@ -73,15 +75,15 @@ func (w *whatIf) answerForUnlocatedDevices(fact report.WhatIf, without trial, wo
 				f.Figures = figures
 			}
 		}
-		return fact, findings, true
-	case !without.admitted():
-		return fact, nil, false // the fit check rejects it in any case
-	case p.MayReject():
-		w.changed.managers.RecordDeviceGaps(p.Resources)
+		return result, findings, true
+	case !withoutDevices.admitted():
+		return result, nil, false // the fit check rejects it in any case
+	case layouts.MayReject():
+		w.changed.managers.RecordDeviceGaps(layouts.Resources)
 		f.Reason = "DevicePositionUnknown"
-		f.Figures = layoutFigures(p)
-		f.Headline = check.Headline("admission depends on the NUMA nodes of " + check.Join(p.Resources))
-		f.Summary = fmt.Sprintf("Admission by the kubelet on %s depends on the NUMA nodes of %s, which are unknown.", w.now.Name, check.Join(p.Resources))
+		f.Figures = layoutFigures(layouts)
+		f.Headline = check.Headline("admission depends on the NUMA nodes of " + check.Join(layouts.Resources))
+		f.Summary = fmt.Sprintf("Admission by the kubelet on %s depends on the NUMA nodes of %s, which are unknown.", w.now.Name, check.Join(layouts.Resources))
 		for _, figure := range f.Figures[1:] {
 			f.Summary += " The pod is " + figure.Text + "."
 		}
@@ -92,9 +94,9 @@ func (w *whatIf) answerForUnlocatedDevices(fact report.WhatIf, without trial, wo
 		f.Because[0].Means = "allocated by the scheduler"
 		f.Summary = fmt.Sprintf("The pod's other requests fit on %s, but whether the scheduler can allocate %s there is not simulated.", w.now.Name, check.Join(claims))
 	default:
-		return fact, nil, false
+		return result, nil, false
 	}
-	return fact, []check.Finding{f}, true
+	return result, []check.Finding{f}, true
 }
 
 // placementInAllLayouts returns a trial with the containers' placement, and whether every NUMA layout of the devices gives that same
@@ -106,7 +108,7 @@ func (w *whatIf) placementInAllLayouts(t trial, world world) (trial, bool) {
 	}
 	t.admissionReplay = replayOf(all[0].Replay)
 	t.source = w.source
-	return t, !slices.ContainsFunc(all, func(p managers.Possibility) bool {
-		return !reflect.DeepEqual(w.places(trial{admissionReplay: replayOf(p.Replay)}), w.places(t))
+	return t, !slices.ContainsFunc(all, func(replay managers.LayoutReplay) bool {
+		return !reflect.DeepEqual(w.places(trial{admissionReplay: replayOf(replay.Replay)}), w.places(t))
 	})
 }

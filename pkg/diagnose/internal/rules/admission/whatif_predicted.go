@@ -50,5 +50,5 @@ func (p *podView) markPredicted(f *check.Finding) {
 	}
 }
 
-// actsOnPod reports whether a remedy has steps and leaves the kubelet's configuration alone.
+// actsOnPod reports whether a remedy has steps and does not change the kubelet's configuration.
 func actsOnPod(r check.Remedy) bool { return len(r.Steps) > 0 && !check.ChangesKubelet(r) }

@@ -12,24 +12,25 @@ import (
 type nodeSuitability struct {
 	// excluded is set if a selector, taint, port, anti-affinity or cordon rules the node out, whatever the pod requests.
 	excluded bool
-	// missing is the largest share of a request that exceeds the node's free allocatable.
-	missing float64
-	// lacks are the pod's extended resources that the node does not advertise.
-	lacks []string
+	// shortfall is the largest fraction of a request that exceeds the node's free allocatable resources.
+	shortfall float64
+	// missingResources are the pod's extended resources that the node does not advertise.
+	missingResources []string
 }
 
+// suitability rates how close the simulated node is to being able to run the pod.
 func (w *whatIf) suitability() nodeSuitability {
 	var suitability nodeSuitability
 	n := w.changed
 	if n.Object == nil {
 		return suitability
 	}
-	misfits, _ := n.fitCheck(w.pod, w.source)
-	for _, failure := range misfits {
+	failures, _ := n.fitCheck(w.pod, w.source)
+	for _, failure := range failures {
 		if failure.isPredicate() {
 			suitability.excluded = true
 		} else {
-			suitability.missing = max(suitability.missing, 1-float64(failure.allocatable-failure.used)/float64(failure.requested))
+			suitability.shortfall = max(suitability.shortfall, 1-float64(failure.allocatable-failure.used)/float64(failure.requested))
 		}
 	}
 	if w.pod.Spec.NodeName == "" && !suitability.excluded {
@@ -37,7 +38,7 @@ func (w *whatIf) suitability() nodeSuitability {
 	}
 	for _, name := range slices.Sorted(maps.Keys(requestedDevices(w.pod))) {
 		if n.managers.LacksResource(string(name)) {
-			suitability.lacks = append(suitability.lacks, string(name))
+			suitability.missingResources = append(suitability.missingResources, string(name))
 		}
 	}
 	return suitability
@@ -48,7 +49,7 @@ func sortedBySuitability(nodes []nodeAnswer) []nodeAnswer {
 	return slices.SortedStableFunc(slices.Values(nodes), func(left, right nodeAnswer) int {
 		switch {
 		case left.suitability.excluded == right.suitability.excluded:
-			return cmp.Compare(left.suitability.missing, right.suitability.missing)
+			return cmp.Compare(left.suitability.shortfall, right.suitability.shortfall)
 		case left.suitability.excluded:
 			return 1
 		}

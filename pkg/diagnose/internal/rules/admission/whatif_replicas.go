@@ -18,7 +18,7 @@ import (
 // maxReplicas bounds the simulated admissions of one workload. No node runs more pods.
 const maxReplicas = 1000
 
-// replicasOf is the number of pods that a workload runs at once. It is 1 for a pod, and for a DaemonSet, which runs one per node.
+// replicasOf returns the number of pods that a workload runs at once. It is 1 for a pod, and for a DaemonSet, which runs one per node.
 func replicasOf(o manifest.Object) (int, error) {
 	type sized struct {
 		Replicas    *int32 `json:"replicas"`
@@ -33,28 +33,28 @@ func replicasOf(o manifest.Object) (int, error) {
 			} `json:"jobTemplate"`
 		} `json:"spec"`
 	}
-	var mistyped *json.UnmarshalTypeError
-	if err := json.Unmarshal(o.JSON, &object); errors.As(err, &mistyped) {
-		return 0, fmt.Errorf("%s is a %s, not a number", strings.ReplaceAll(mistyped.Field, "sized.", ""), mistyped.Value)
+	var typeErr *json.UnmarshalTypeError
+	if err := json.Unmarshal(o.JSON, &object); errors.As(err, &typeErr) {
+		return 0, fmt.Errorf("%s is a %s, not a number", strings.ReplaceAll(typeErr.Field, "sized.", ""), typeErr.Value)
 	} else if err != nil {
 		return 0, err
 	}
-	of := object.Spec.sized
+	counts := object.Spec.sized
 	n := int32(1)
 	if o.Kind == "CronJob" {
-		of = object.Spec.JobTemplate.Spec
+		counts = object.Spec.JobTemplate.Spec
 	}
 	switch o.Kind {
 	case "Deployment", "ReplicaSet", "StatefulSet", "ReplicationController":
-		if of.Replicas != nil {
-			n = *of.Replicas
+		if counts.Replicas != nil {
+			n = *counts.Replicas
 		}
 	case "Job", "CronJob":
-		if of.Parallelism != nil {
-			n = *of.Parallelism
+		if counts.Parallelism != nil {
+			n = *counts.Parallelism
 		}
-		if of.Completions != nil {
-			n = min(n, *of.Completions)
+		if counts.Completions != nil {
+			n = min(n, *counts.Completions)
 		}
 	}
 	if n < 0 {
@@ -63,8 +63,8 @@ func replicasOf(o manifest.Object) (int, error) {
 	return int(max(n, 1)), nil // a workload scaled to zero is checked with one pod
 }
 
-// admitReplicas admits a workload's remaining pods one by one, after the first was admitted in t. Device allocation is not simulated,
-// so the count stays unknown for pods with devices.
+// admitReplicas simulates the admission of a workload's remaining pods, after the first was admitted in t, and returns how many the node
+// admits. The count stays unknown for pods with devices, because device allocation is not simulated.
 func (w *whatIf) admitReplicas(t trial, world world) *report.WhatIfReplicas {
 	if w.wanted <= 1 {
 		return nil
@@ -116,8 +116,8 @@ func (w *whatIf) admitsAnother(kubelet *node.Node, pod *corev1.Pod, others []*co
 			return result.Reason, result.Message, false
 		}
 	}
-	if misfits, _ := w.changed.fitCheckWithPods(pod, w.source, others, w.changed.managers.Requests()); len(misfits) > 0 {
-		return misfits[0].reason, misfits[0].message, false
+	if failures, _ := w.changed.fitCheckWithPods(pod, w.source, others, w.changed.managers.Requests()); len(failures) > 0 {
+		return failures[0].reason, failures[0].message, false
 	}
 	return "", "", true
 }
@@ -129,7 +129,7 @@ func replicasText(nodes []nodeAnswer) string {
 	admitted := 0
 	known := true
 	for _, a := range nodes {
-		if r := a.fact.Replicas; r != nil {
+		if r := a.result.Replicas; r != nil {
 			wanted = r.Wanted
 			if r.Admitted == nil {
 				known = false

@@ -52,7 +52,7 @@ var removedAPIVersions = map[string]string{
 	"extensions/v1beta1": "apps/v1", "apps/v1beta1": "apps/v1", "apps/v1beta2": "apps/v1", "batch/v1beta1": "batch/v1", "batch/v2alpha1": "batch/v1",
 }
 
-// apiVersionOf is the apiVersion of a kind that holds a pod.
+// apiVersionOf returns the apiVersion of a kind that is a pod or has a pod template.
 func apiVersionOf(kind string) string {
 	switch kind {
 	case "Pod", "PodTemplate", "ReplicationController":
@@ -89,10 +89,10 @@ func Templates(objects []manifest.Object) ([]Template, error) {
 	return out, nil
 }
 
-// templateIn is the pod or the pod template of an object; has is false for a kind without one.
-func templateIn(o manifest.Object) (t Template, has bool, err error) {
-	path, has := podTemplatePaths[o.Kind]
-	if !has {
+// templateIn returns the pod or the pod template of an object. ok is false for a kind that has neither.
+func templateIn(o manifest.Object) (t Template, ok bool, err error) {
+	path, ok := podTemplatePaths[o.Kind]
+	if !ok {
 		for kind := range podTemplatePaths {
 			if strings.EqualFold(kind, o.Kind) {
 				return t, false, o.Wrap(fmt.Errorf("unknown kind %s: did you mean %s?", o.Kind, kind))
@@ -107,9 +107,10 @@ func templateIn(o manifest.Object) (t Template, has bool, err error) {
 	return t, true, err
 }
 
+// templateAt validates a manifest, and decodes the pod or pod template at path.
 func templateAt(o manifest.Object, path []string) (Template, error) {
-	if now := removedAPIVersions[o.APIVersion]; now != "" {
-		return Template{}, fmt.Errorf("%s is no longer served: use apiVersion %s", o.APIVersion, now)
+	if replacement := removedAPIVersions[o.APIVersion]; replacement != "" {
+		return Template{}, fmt.Errorf("%s is no longer served: use apiVersion %s", o.APIVersion, replacement)
 	}
 	if version := apiVersionOf(o.Kind); o.APIVersion != "" && o.APIVersion != version {
 		return Template{}, fmt.Errorf("no kind %s in %s: use apiVersion %s", o.Kind, check.Clip(o.APIVersion), version)
@@ -130,9 +131,9 @@ func templateAt(o manifest.Object, path []string) (Template, error) {
 	}
 	t := Template{Pod: &corev1.Pod{}, Source: "file:" + o.File, File: o.Place}
 	var err error
-	whole, known := workloadTypes[o.Kind]
+	workloadType, known := workloadTypes[o.Kind]
 	if known {
-		t.Ignored, err = manifest.CheckFields(o.JSON, "", whole)
+		t.Ignored, err = manifest.CheckFields(o.JSON, "", workloadType)
 	} else {
 		t.Ignored, err = manifest.CheckFields(text, strings.Join(path, "."), t.Pod)
 	}
@@ -170,8 +171,8 @@ func TemplateOf(pod *corev1.Pod) (Template, error) {
 	return Template{Pod: p, Source: "api:pods/" + pod.Namespace + "/" + pod.Name, original: pod}, nil
 }
 
-// validatePod rejects what the API server would reject, as far as the managers' sums depend on it, and amounts that would overflow those
-// sums.
+// validatePod returns an error if the API server would reject the pod's name, containers or resources, or if its amounts would overflow the
+// resource managers' sums.
 func validatePod(pod *corev1.Pod) error {
 	if pod.Name == "" {
 		return errors.New("metadata.name is missing")
@@ -207,6 +208,7 @@ func validatePod(pod *corev1.Pod) error {
 	return managers.CountableRequests(pod)
 }
 
+// validateResources returns an error if an amount is invalid, or if a request exceeds its limit.
 func validateResources(r corev1.ResourceRequirements) error {
 	for _, list := range []struct {
 		name string

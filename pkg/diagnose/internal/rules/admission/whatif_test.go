@@ -148,7 +148,7 @@ func condition(n *corev1.Node, name corev1.NodeConditionType) {
 // that does not run cannot be asked.
 func TestWhatIfOnABadState(t *testing.T) {
 	b := bundletest.Recorded("smt2-k612/bundle", "shop", "excl-a")(t)
-	b.Config(map[string]any{"reservedSystemCPUs": "0,7", "cpuManagerPolicyOptions": map[string]any{"strict-cpu-reservation": "true"}})
+	b.SetKubeletConfig(map[string]any{"reservedSystemCPUs": "0,7", "cpuManagerPolicyOptions": map[string]any{"strict-cpu-reservation": "true"}})
 	r := ask(t, b.Open(), newPod(cpuAndMemory("1", "64Mi")), "smt2")
 	if f := finding(r, report.WouldBeAdmittedNow); f.Confidence != report.Likely {
 		t.Errorf("%s: %s", f.Confidence, r.Findings[0].Summary)
@@ -182,7 +182,7 @@ func TestWhatIfOnUnlikeCores(t *testing.T) {
 	b.Files[b.Root(facts.CPUStatePath)] = `{"policyName":"static","defaultCpuSet":"0-7","checksum":0}`
 	b.Pod().Status.Phase = corev1.PodFailed
 	delete(b.Files, b.Root(facts.MemoryStatePath))
-	b.Config(map[string]any{"reservedSystemCPUs": "0", "cpuManagerPolicyOptions": map[string]any{}, "memoryManagerPolicy": "None", "topologyManagerPolicy": "none"})
+	b.SetKubeletConfig(map[string]any{"reservedSystemCPUs": "0", "cpuManagerPolicyOptions": map[string]any{}, "memoryManagerPolicy": "None", "topologyManagerPolicy": "none"})
 	r := ask(t, b.Open(), newPod(cpuAndMemory("2", "64Mi")), "smt2")
 	var codes []report.Code
 	for _, f := range r.Findings {

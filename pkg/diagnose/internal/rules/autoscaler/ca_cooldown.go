@@ -18,16 +18,16 @@ func init() { nodeRule(caCooldown, report.CACooldown) }
 
 // cooldown is a period in which Cluster Autoscaler removes no node.
 type cooldown struct {
-	what     string
+	cause    string
 	flag     string
 	length   time.Duration
-	from     time.Time
+	start    time.Time
 	evidence report.Evidence
 	// message is the message of the event that started the cooldown, if there is one.
 	message string
 }
 
-func (c cooldown) until() time.Time { return c.from.Add(c.length).UTC() }
+func (c cooldown) end() time.Time { return c.start.Add(c.length).UTC() }
 
 // caCooldown reports a node that is unneeded, but not yet for long enough, or a cooldown after a scale-up or a failed scale-down (Cluster
 // Autoscaler 1.36, core/static_autoscaler.go, core/scaledown/unneeded).
@@ -76,11 +76,11 @@ func (c Cluster) cooldownFinding() (check.Finding, bool) {
 	scaler := c.Autoscaler()
 	var last cooldown
 	for _, period := range c.cooldowns() {
-		if period.until().After(c.At) && period.until().After(last.until()) {
+		if period.end().After(c.At) && period.end().After(last.end()) {
 			last = period
 		}
 	}
-	if last.what == "" {
+	if last.cause == "" {
 		return check.Finding{}, false
 	}
 	confidence := report.Likely
@@ -88,16 +88,16 @@ func (c Cluster) cooldownFinding() (check.Finding, bool) {
 		confidence = report.Possible // only the group that was changed pauses
 	}
 	f := check.NewFinding(report.CACooldown, confidence, report.Subject{Kind: "ClusterAutoscaler", Name: "cluster-autoscaler"},
-		fmt.Sprintf("Scale-down is in cooldown until %s (%s more): %s at %s, and Cluster Autoscaler waits %s after that.", c.Instant(last.until()), scaledown.FormatDuration(last.until().Sub(c.At)), last.what, check.UTC(last.from), scaledown.FormatDuration(last.length)),
+		fmt.Sprintf("Scale-down is in cooldown until %s (%s more): %s at %s, and Cluster Autoscaler waits %s after that.", c.Instant(last.end()), scaledown.FormatDuration(last.end().Sub(c.At)), last.cause, check.UTC(last.start), scaledown.FormatDuration(last.length)),
 		last.evidence, scaler.Setting(last.flag, scaledown.FormatDuration(last.length), "length of the cooldown"))
-	f.Headline = "scale-down is in cooldown until " + c.Clock(last.until()) + ", because " + last.what
+	f.Headline = "scale-down is in cooldown until " + c.Clock(last.end()) + ", because " + last.cause
 	f.Reason = "ScaleDownInCooldown"
 	f.Key = last.flag
 	if last.flag == autoscaler.FlagDelayAfterAdd {
 		f.Figures = []report.Figure{report.FigureNote.Row("Each further scale-up restarts the cooldown.")}
 		c.describeEndlessCooldown(&f)
 	}
-	f.Arithmetic = fmt.Sprintf("%s + %s = %s", check.UTC(last.from), scaledown.FormatDuration(last.length), check.UTC(last.until()))
+	f.Arithmetic = fmt.Sprintf("%s + %s = %s", check.UTC(last.start), scaledown.FormatDuration(last.length), check.UTC(last.end()))
 	return f, true
 }
 
@@ -111,18 +111,18 @@ func (c Cluster) cooldowns() []cooldown {
 		if !scaledown.IsAutoscalerEvent(e) || seen.After(c.At) {
 			continue
 		}
-		period := cooldown{from: seen, message: e.Message, evidence: c.EventEvidence(e, "by the Cluster Autoscaler ("+check.Truncate(e.Reason, 60)+")")}
+		period := cooldown{start: seen, message: e.Message, evidence: c.EventEvidence(e, "by the Cluster Autoscaler ("+check.Truncate(e.Reason, 60)+")")}
 		switch {
 		case e.Reason == "TriggeredScaleUp" || strings.HasPrefix(e.Reason, "ScaledUp"):
-			period.what = "a scale-up occurred"
+			period.cause = "a scale-up occurred"
 			period.flag = autoscaler.FlagDelayAfterAdd
 			period.length = scaler.Settings.DelayAfterAdd
 		case e.Reason == "ScaleDownFailed":
-			period.what = "a scale-down failed"
+			period.cause = "a scale-down failed"
 			period.flag = autoscaler.FlagDelayAfterFailure
 			period.length = scaler.Settings.DelayAfterFailure
 		case (e.Reason == "ScaleDown" && e.InvolvedObject.Kind == "Node") || e.Reason == "ScaleDownEmpty":
-			period.what = "a node was removed"
+			period.cause = "a node was removed"
 			period.flag = autoscaler.FlagDelayAfterDelete
 			period.length = scaler.Settings.DelayAfterDelete
 		default:
@@ -130,9 +130,9 @@ func (c Cluster) cooldowns() []cooldown {
 		}
 		out = append(out, period)
 	}
-	if up := scaler.Status.ScaleUp; up.Status == autoscaler.InProgress && !up.Since.IsZero() && !up.Since.After(c.At) {
-		out = append(out, cooldown{what: "a scale-up started", flag: autoscaler.FlagDelayAfterAdd, length: scaler.Settings.DelayAfterAdd, from: up.Since,
-			evidence: report.Evidence{Source: scaler.StatusSource(), Field: "status.clusterWide.scaleUp.status", Value: up.Status, Means: "since " + check.UTC(up.Since), At: metav1.NewTime(up.Since)}})
+	if scaleUp := scaler.Status.ScaleUp; scaleUp.Status == autoscaler.InProgress && !scaleUp.Since.IsZero() && !scaleUp.Since.After(c.At) {
+		out = append(out, cooldown{cause: "a scale-up started", flag: autoscaler.FlagDelayAfterAdd, length: scaler.Settings.DelayAfterAdd, start: scaleUp.Since,
+			evidence: report.Evidence{Source: scaler.StatusSource(), Field: "status.clusterWide.scaleUp.status", Value: scaleUp.Status, Means: "since " + check.UTC(scaleUp.Since), At: metav1.NewTime(scaleUp.Since)}})
 	}
 	return out
 }

@@ -32,9 +32,9 @@ func caLocalStorage(node *Node) []check.Finding {
 			return scaledown.PodFieldEvidence(pod.pod, "spec.volumes", scaledown.JoinFirstFew(volumeTexts(pod.blockers[0].Volumes)), "the data would be lost with the node, so Cluster Autoscaler does not evict the pod")
 		})
 	f.Because = append(f.Because, node.Setting(autoscaler.FlagSkipLocalStorage, "true", "whether local storage blocks scale-down"))
-	by := scaledown.InjectorOf(node.Cluster.Cluster, placement.Hold{Pod: pods[0].pod, Blocker: pods[0].blockers[0]})
-	if by != nil {
-		cause := fmt.Sprintf("The volumes of pod %s are injected by %s, as in other workloads.", scaledown.PodName(pods[0].pod), by.Name)
+	injector := scaledown.InjectorOf(node.Cluster.Cluster, placement.Hold{Pod: pods[0].pod, Blocker: pods[0].blockers[0]})
+	if injector != nil {
+		cause := fmt.Sprintf("The volumes of pod %s are injected by %s, as in other workloads.", scaledown.PodName(pods[0].pod), injector.Name)
 		f.Summary += " " + cause
 		f.Figures = append(f.Figures, report.FigureCause.Row(cause))
 	}
@@ -45,6 +45,7 @@ func caLocalStorage(node *Node) []check.Finding {
 	return []check.Finding{f}
 }
 
+// volumeTexts describes each emptyDir or hostPath volume by its name and kind, such as "cache: emptyDir".
 func volumeTexts(volumes []corev1.Volume) []string {
 	var out []string
 	for _, v := range volumes {

@@ -45,47 +45,48 @@ func caMinSize(node *Node) []check.Finding {
 	return []check.Finding{f}
 }
 
+// neededByPods reports whether the node's pods keep it from being scaled down: they fit on no other node, or its utilization is too high.
 func (n *Node) neededByPods() bool {
 	return n.verdict.Need != nil || n.verdict.Barred(placement.NotUnderutilized)
 }
 
-// caMinCapacity reports a node without which the cluster would have fewer CPUs or GPUs, or less memory, than a flag requires
-// (core/scaledown/unneeded).
+// caMinCapacity reports a node that cannot be removed because the cluster would fall below a minimum of CPUs, memory or GPUs that a flag
+// sets (core/scaledown/unneeded).
 func caMinCapacity(node *Node) []check.Finding {
 	var flag, unit string
-	var left float64
-	var least int64
+	var remaining float64
+	var minimum int64
 	switch {
 	case node.verdict.Barred(placement.MinCoresReached):
 		flag = autoscaler.FlagCoresTotal
 		unit = "CPUs"
-		left = node.verdict.Cores
-		least = node.Settings.MinCores
+		remaining = node.verdict.Cores
+		minimum = node.Settings.MinCores
 	case node.verdict.Barred(placement.MinMemoryReached):
 		flag = autoscaler.FlagMemoryTotal
 		unit = "GiB of memory"
-		left = node.verdict.MemoryGiB
-		least = node.Settings.MinMemoryGiB
+		remaining = node.verdict.MemoryGiB
+		minimum = node.Settings.MinMemoryGiB
 	case node.verdict.Barred(placement.MinGPUsReached):
 		kind, _ := autoscaler.GPUs(node.State.Node)
 		flag = autoscaler.FlagGPUTotal
 		unit = kind + " GPUs"
-		left = float64(node.verdict.GPUs)
-		least = node.Settings.MinGPUs[kind]
+		remaining = float64(node.verdict.GPUs)
+		minimum = node.Settings.MinGPUs[kind]
 	default:
 		return nil
 	}
-	rest := formatNumber(math.Floor(left*10) / 10)
+	remainingText := formatNumber(math.Floor(remaining*10) / 10)
 	f := check.NewFinding(report.CAMinSize, check.MinConfidence(report.Likely, node.Belongs), node.Subject(),
-		fmt.Sprintf("%s is not scaled down: the cluster would have %s %s, and --%s requires at least %d.", node.qualifiedTitle(), rest, unit, flag, least),
-		node.Setting(flag, fmt.Sprint(least), "the least and the most of all nodes together"), node.Tie)
-	f.Headline = fmt.Sprintf("--%s keeps the cluster at %d %s or more", flag, least, unit)
+		fmt.Sprintf("%s is not scaled down: the cluster would have %s %s, and --%s requires at least %d.", node.qualifiedTitle(), remainingText, unit, flag, minimum),
+		node.Setting(flag, fmt.Sprint(minimum), "the least and the most of all nodes together"), node.Tie)
+	f.Headline = fmt.Sprintf("--%s keeps the cluster at %d %s or more", flag, minimum, unit)
 	f.Reason = "MinimalResourceLimitExceeded"
 	f.Key = flag
 	f.ShortFix = "lower --" + flag
-	f.Arithmetic = fmt.Sprintf("%s %s without the node < %d", rest, unit, least)
+	f.Arithmetic = fmt.Sprintf("%s %s without the node < %d", remainingText, unit, minimum)
 	f.Remedies = []check.Remedy{check.NoChange("The provider has no setting for that minimum.")}
-	if how, ok := node.howToSet(flag, int64(left)); ok {
+	if how, ok := node.howToSet(flag, int64(remaining)); ok {
 		f.Remedies = []check.Remedy{{Summary: "To free the node, " + how + "."}}
 	}
 	return asNeededFinding(f)
@@ -98,16 +99,16 @@ func caMinReplicas(node *Node) []check.Finding {
 		return nil
 	}
 	flag := autoscaler.FlagMinReplicaCount
-	least := node.Settings.MinReplicaCount
+	minReplicas := node.Settings.MinReplicaCount
 	workload := scaledown.WorkloadName(pods[0].pod)
 	f := check.NewFinding(report.CAMinSize, node.Belongs, node.Subject(),
-		fmt.Sprintf("%s is not scaled down: with --%s=%d, Cluster Autoscaler evicts no pod of a ReplicaSet with fewer replicas: %s.", node.qualifiedTitle(), flag, least, scaledown.JoinFirstFew(podNames(pods))),
-		node.Setting(flag, fmt.Sprint(least), "the least replicas of a ReplicaSet whose pods are evicted"), node.Tie)
-	f.Headline = check.Headline(fmt.Sprintf("%s has fewer replicas than --%s=%d", workload, flag, least))
+		fmt.Sprintf("%s is not scaled down: with --%s=%d, Cluster Autoscaler evicts no pod of a ReplicaSet with fewer replicas: %s.", node.qualifiedTitle(), flag, minReplicas, scaledown.JoinFirstFew(podNames(pods))),
+		node.Setting(flag, fmt.Sprint(minReplicas), "the least replicas of a ReplicaSet whose pods are evicted"), node.Tie)
+	f.Headline = check.Headline(fmt.Sprintf("%s has fewer replicas than --%s=%d", workload, flag, minReplicas))
 	f.Reason = report.Reason(autoscaler.MinReplicasReached)
 	f.Key = workload
 	f.ShortFix = "add a replica"
-	f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Run %d replicas of %s.", least, workload)}}
+	f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Run %d replicas of %s.", minReplicas, workload)}}
 	if how, ok := node.howToSet(flag, 0); ok {
 		f.Remedies = append(f.Remedies, check.Instead("For all workloads, "+how+"."))
 	}
@@ -117,6 +118,7 @@ func caMinReplicas(node *Node) []check.Finding {
 // atMinimum reports whether a node group has a minimum size, and its target size is not above it.
 func atMinimum(g autoscaler.Group) bool { return g.Min > 0 && g.Size() > 0 && g.Room() == 0 }
 
+// groupMinSizeFinding returns the finding that a node group is at its minimum size, with a fix that lowers the minimum by one.
 func (c Cluster) groupMinSizeFinding(g autoscaler.Group) check.Finding {
 	confidence := report.Proven
 	if c.Autoscaler().Stale(c.At) || g.Declared {

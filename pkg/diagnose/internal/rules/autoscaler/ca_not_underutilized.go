@@ -32,15 +32,15 @@ func caNotUnderutilized(node *Node) []check.Finding {
 		node.Gaps.AddText("allocatable of node "+node.State.Name(), autoscaler.ErrNoAllocatable.Error(), "the utilization that Cluster Autoscaler computes is unknown", "")
 		return nil
 	}
-	exactly := ""
+	versionNote := ""
 	limit := "less than " + formatPercent(u.Threshold)
 	if u.GoesAtThreshold {
 		limit = "at most " + formatPercent(u.Threshold)
 	} else if u.Ratio == u.Threshold {
-		exactly = "; releases from 1.33.4, 1.34.3 and 1.35 scale down a node at exactly the threshold"
+		versionNote = "; releases from 1.33.4, 1.34.3 and 1.35 scale down a node at exactly the threshold"
 	}
 	f := check.NewFinding(report.CANotUnderutilized, check.MinConfidence(report.Likely, node.Belongs), node.Subject(),
-		fmt.Sprintf("%s is not underutilized: its pods request %s of its %s, and scale-down requires %s%s.", node.qualifiedTitle(), formatPercent(u.Ratio), u.Resource, limit, exactly))
+		fmt.Sprintf("%s is not underutilized: its pods request %s of its %s, and scale-down requires %s%s.", node.qualifiedTitle(), formatPercent(u.Ratio), u.Resource, limit, versionNote))
 	f.Headline = fmt.Sprintf("pods request %s of the node's %s; scale-down requires %s", formatPercent(u.Ratio), u.Resource, limit)
 	if u.Threshold == 0 && u.Ratio == 0 {
 		f.Headline = "with a utilization threshold of 0, this release keeps even empty nodes"
@@ -88,48 +88,49 @@ const lowerRequestsAdvice = "The node can only be scaled down if its pods reques
 
 // utilizationFixes proposes the settings with which the node would count as underutilized, as far as the provider supports them.
 func (n *Node) utilizationFixes() []check.Remedy {
-	everywhere := report.Warn(report.CautionSideEffect, "This applies to every node whose node group does not override the threshold.")
-	needed := check.NoChange(lowerRequestsAdvice)
-	threshold := append(n.fixesFor(placement.NotUnderutilized), needed)[0]
+	affectsAllNodes := report.Warn(report.CautionSideEffect, "This applies to every node whose node group does not override the threshold.")
+	noChange := check.NoChange(lowerRequestsAdvice)
+	thresholdFix := append(n.fixesFor(placement.NotUnderutilized), noChange)[0]
 	if len(n.verdict.Group.Devices[n.State.Name()]) > 0 {
-		return []check.Remedy{threshold}
+		return []check.Remedy{thresholdFix}
 	}
-	without := n.Settings
+	settings := n.Settings
 	var advice []string
-	for _, perNode := range []struct {
+	for _, option := range []struct {
 		flag    string
 		ignored *bool
-	}{{autoscaler.FlagIgnoreDaemonSets, &without.IgnoreDaemonSets}, {autoscaler.FlagIgnoreMirrorPods, &without.IgnoreMirrorPods}} {
-		how, ok := n.howToSet(perNode.flag, true)
-		if !ok || *perNode.ignored {
+	}{{autoscaler.FlagIgnoreDaemonSets, &settings.IgnoreDaemonSets}, {autoscaler.FlagIgnoreMirrorPods, &settings.IgnoreMirrorPods}} {
+		how, ok := n.howToSet(option.flag, true)
+		if !ok || *option.ignored {
 			continue
 		}
-		*perNode.ignored = true
+		*option.ignored = true
 		advice = append(advice, how)
-		if less, err := autoscaler.UtilizationOf(n.State.Node, n.verdict.Pods, without, n.At); err == nil && !less.Stays() {
-			threshold.Alternative = !threshold.NoChange
-			return []check.Remedy{{Summary: fmt.Sprintf("To ignore DaemonSet and static pods, %s. Utilization then drops to %s.", check.Join(advice), formatPercent(less.Ratio)), Cautions: everywhere}, threshold}
+		if lowered, err := autoscaler.UtilizationOf(n.State.Node, n.verdict.Pods, settings, n.At); err == nil && !lowered.Stays() {
+			thresholdFix.Alternative = !thresholdFix.NoChange
+			return []check.Remedy{{Summary: fmt.Sprintf("To ignore DaemonSet and static pods, %s. Utilization then drops to %s.", check.Join(advice), formatPercent(lowered.Ratio)), Cautions: affectsAllNodes}, thresholdFix}
 		}
 	}
-	if len(threshold.Steps) > 0 { // keep a fallback in case the simulation of this fix fails
-		return []check.Remedy{threshold, needed}
+	if len(thresholdFix.Steps) > 0 { // keep a fallback in case the simulation of this fix fails
+		return []check.Remedy{thresholdFix, noChange}
 	}
-	return []check.Remedy{threshold}
+	return []check.Remedy{thresholdFix}
 }
 
+// utilizationArithmetic returns the calculation of a resource's utilization, such as "CPU: 2 / 4 = 50%".
 func utilizationArithmetic(p autoscaler.Part) string {
-	of := scaledown.FormatMilli(p.Resource, p.Allocatable)
+	denominator := scaledown.FormatMilli(p.Resource, p.Allocatable)
 	if p.Excluded > 0 {
-		of = fmt.Sprintf("(%s - %s of DaemonSets and static pods)", of, scaledown.FormatMilli(p.Resource, p.Excluded))
+		denominator = fmt.Sprintf("(%s - %s of DaemonSets and static pods)", denominator, scaledown.FormatMilli(p.Resource, p.Excluded))
 	}
 	name := string(p.Resource)
 	if p.Resource == corev1.ResourceCPU {
 		name = "CPU"
 	}
-	return fmt.Sprintf("%s: %s / %s = %s", name, scaledown.FormatMilli(p.Resource, p.Requested), of, formatPercent(p.Ratio))
+	return fmt.Sprintf("%s: %s / %s = %s", name, scaledown.FormatMilli(p.Resource, p.Requested), denominator, formatPercent(p.Ratio))
 }
 
-// formatPercent formats a ratio as a percentage.
+// formatPercent formats a ratio as a percentage with up to two decimals. It returns "over 100%" for NaN and extreme values.
 func formatPercent(ratio float64) string {
 	percent := ratio * 100
 	if math.IsNaN(percent) || percent > 1e6 || percent < -1e6 {

@@ -30,32 +30,32 @@ func caRemovalFailed(node *Node) []check.Finding {
 		return nil
 	}
 	age := scaledown.FormatDuration(node.At.Sub(facts.LastSeen(event)))
-	why := node.failureCause(event.Message)
-	failure, recognized := removalErrors.Match(why)
+	cause := node.failureCause(event.Message)
+	failure, recognized := removalErrors.Match(cause)
 	drainFailed := recognized && (failure.Step == "readLog" || failure.Reason == "EvictionRejected")
 	if drainFailed && scaledown.UnblockedByEdits(node.Node) {
 		return nil // the simulated fix removes the cause of the failed drain
 	}
 	f := check.NewFinding(report.CARemovalFailed, report.Proven, node.Subject(),
-		fmt.Sprintf("The Cluster Autoscaler tried to remove %s at %s and failed: %s.", node.Title(), check.UTC(facts.LastSeen(event)), strings.TrimSuffix(check.Truncate(why, 300), ".")),
+		fmt.Sprintf("The Cluster Autoscaler tried to remove %s at %s and failed: %s.", node.Title(), check.UTC(facts.LastSeen(event)), strings.TrimSuffix(check.Truncate(cause, 300), ".")),
 		node.EventEvidence(event, "Cluster Autoscaler retries once the node has been unneeded long enough"))
-	f.Headline = "scale-down failed " + age + " ago: " + check.Truncate(why, 90)
+	f.Headline = "scale-down failed " + age + " ago: " + check.Truncate(cause, 90)
 	if event.Count > 2 && !event.FirstTimestamp.IsZero() {
-		f.Headline = fmt.Sprintf("scale-down failed %d times in %s: %s", event.Count, check.Duration(facts.LastSeen(event).Sub(event.FirstTimestamp.Time)), check.Truncate(why, 90))
+		f.Headline = fmt.Sprintf("scale-down failed %d times in %s: %s", event.Count, check.Duration(facts.LastSeen(event).Sub(event.FirstTimestamp.Time)), check.Truncate(cause, 90))
 	}
-	what := "Fix the error in the message. Cluster Autoscaler selected the node but could not remove it."
-	see := change.Describe(change.Node(node.State.Node.Name))
-	if m, known := removalErrors.Match(why); known {
+	advice := "Fix the error in the message. Cluster Autoscaler selected the node but could not remove it."
+	steps := change.Describe(change.Node(node.State.Node.Name))
+	if m, known := removalErrors.Match(cause); known {
 		f.Reason = m.Reason
-		what = m.Fix
+		advice = m.Fix
 		if logs := node.Logs(); (logs != nil || node.Hosted) && m.Step == "readLog" { // the message names no pod
-			what = "Find the blocking pod in " + node.logName() + ": a PodDisruptionBudget protects it, or it terminates too slowly."
+			advice = "Find the blocking pod in " + node.logName() + ": a PodDisruptionBudget protects it, or it terminates too slowly."
 			if logs != nil {
-				see = logs.Flags("--since=1h")
+				steps = logs.Flags("--since=1h")
 			}
 		}
 	}
-	f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: what, Steps: see}}
+	f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: advice, Steps: steps}}
 	return []check.Finding{f}
 }
 

@@ -19,34 +19,34 @@ func caSystemPodWithoutPDB(node *Node) []check.Finding {
 	if len(pods) == 0 {
 		return nil
 	}
-	over := 0
+	expired := 0
 	for _, pod := range pods {
 		if pod.blockers[0].Over {
-			over++
+			expired++
 		}
 	}
 	timeoutKnown := (node.Settings.VersionKnown() && node.FlagsKnown) || (node.Settings.Version.Minor > 0 && node.Hosted)
-	if over == len(pods) && timeoutKnown {
+	if expired == len(pods) && timeoutKnown {
 		return nil // this version evicts the pods after the timeout
 	}
 	confidence := node.FlagConfidence(autoscaler.FlagSkipSystemPods)
-	kept := "is blocked by"
-	lasts := "each blocks scale-down until a PodDisruptionBudget selects it or the pod is removed"
+	verb := "is blocked by"
+	durationText := "each blocks scale-down until a PodDisruptionBudget selects it or the pod is removed"
 	if timeout := node.Settings.SystemPodTimeout; timeout > 0 {
-		lasts = fmt.Sprintf("each blocks scale-down for %s after the pod's creation", scaledown.FormatDuration(timeout))
+		durationText = fmt.Sprintf("each blocks scale-down for %s after the pod's creation", scaledown.FormatDuration(timeout))
 		if node.Tag == "" {
 			confidence = check.MinConfidence(confidence, report.Likely)
-			lasts += " since 1.33, and indefinitely in older versions"
+			durationText += " since 1.33, and indefinitely in older versions"
 		}
-		if over == len(pods) {
+		if expired == len(pods) {
 			confidence = report.Possible
-			kept = "may be blocked by"
-			lasts = fmt.Sprintf("since 1.33 each blocks scale-down for only %s after the pod's creation, which has elapsed; an older version, or a longer --%s, still blocks", scaledown.FormatDuration(timeout), autoscaler.FlagSystemPodTimeout)
+			verb = "may be blocked by"
+			durationText = fmt.Sprintf("since 1.33 each blocks scale-down for only %s after the pod's creation, which has elapsed; an older version, or a longer --%s, still blocks", scaledown.FormatDuration(timeout), autoscaler.FlagSystemPodTimeout)
 		}
 	}
 	f := node.blockingPodsFinding(report.CASystemPodWithoutPDB, confidence,
 		scaledown.PodsClause(podNames(pods), "has no PodDisruptionBudget", "in kube-system have no PodDisruptionBudget"),
-		fmt.Sprintf("%s %s %s in kube-system without a PodDisruptionBudget: %s; %s.", node.qualifiedTitle(), kept, check.Plural(len(pods), "pod"), scaledown.JoinFirstFew(podNames(pods)), lasts), pods,
+		fmt.Sprintf("%s %s %s in kube-system without a PodDisruptionBudget: %s; %s.", node.qualifiedTitle(), verb, check.Plural(len(pods), "pod"), scaledown.JoinFirstFew(podNames(pods)), durationText), pods,
 		func(pod blockingPod) report.Evidence {
 			b := pod.blockers[0]
 			means := "no PodDisruptionBudget selects the pod, and it is not a DaemonSet or static pod"
@@ -55,7 +55,7 @@ func caSystemPodWithoutPDB(node *Node) []check.Finding {
 			}
 			return scaledown.PodFieldEvidence(pod.pod, "metadata.creationTimestamp", check.UTC(pod.pod.CreationTimestamp.Time), means)
 		})
-	if over == len(pods) {
+	if expired == len(pods) {
 		f.Severity = report.Info
 	}
 	f.Because = append(f.Because, node.Setting(autoscaler.FlagSkipSystemPods, "true", "whether kube-system pods block scale-down"))

@@ -29,6 +29,7 @@ func caUnready(node *Node) []check.Finding {
 	return out
 }
 
+// nodeUnreadyFinding reports a node that is not ready, which Cluster Autoscaler removes after a different delay than other nodes, or never.
 func (n *Node) nodeUnreadyFinding() (check.Finding, bool) {
 	why := check.Truncate(autoscaler.Unready(n.State.Node), 200)
 	if why == "" {
@@ -41,19 +42,19 @@ func (n *Node) nodeUnreadyFinding() (check.Finding, bool) {
 		flag = n.Setting(autoscaler.FlagUnreadyEnabled, "true", "whether nodes that are not ready are removed")
 		text = fmt.Sprintf("is not ready (%s), and the Cluster Autoscaler removes no such node: it runs with --%s=false", why, autoscaler.FlagUnreadyEnabled)
 	}
-	proof := n.Field("status.conditions[Ready]", "(absent)", "without it a node counts as not ready")
+	evidence := n.Field("status.conditions[Ready]", "(absent)", "without it a node counts as not ready")
 	if n.State.ReadyStatus() != "" {
-		proof = n.Field("spec.taints", why, "Cluster Autoscaler counts such a node as not ready")
+		evidence = n.Field("spec.taints", why, "Cluster Autoscaler counts such a node as not ready")
 	}
 	for _, c := range n.State.Node.Status.Conditions {
-		ill := (c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue) || (c.Type != corev1.NodeReady && c.Status == corev1.ConditionTrue)
-		if ill && (c.Type == corev1.NodeReady || c.Type == corev1.NodeDiskPressure || c.Type == corev1.NodeNetworkUnavailable) {
-			proof = n.Field("status.conditions["+string(c.Type)+"]", string(c.Status), check.Truncate(c.Reason, 100)+", "+n.Since(c.LastTransitionTime))
-			proof.At = c.LastTransitionTime
+		unhealthy := (c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue) || (c.Type != corev1.NodeReady && c.Status == corev1.ConditionTrue)
+		if unhealthy && (c.Type == corev1.NodeReady || c.Type == corev1.NodeDiskPressure || c.Type == corev1.NodeNetworkUnavailable) {
+			evidence = n.Field("status.conditions["+string(c.Type)+"]", string(c.Status), check.Truncate(c.Reason, 100)+", "+n.Since(c.LastTransitionTime))
+			evidence.At = c.LastTransitionTime
 			break
 		}
 	}
-	f := check.NewFinding(report.CAUnready, check.MinConfidence(confidence, n.Belongs), n.Subject(), n.qualifiedTitle()+" "+text+".", proof, flag, n.Tie)
+	f := check.NewFinding(report.CAUnready, check.MinConfidence(confidence, n.Belongs), n.Subject(), n.qualifiedTitle()+" "+text+".", evidence, flag, n.Tie)
 	f.Headline = fmt.Sprintf("the node is not ready, so scale-down waits %s instead of %s", scaledown.FormatDuration(n.Settings.UnreadyTime), scaledown.FormatDuration(n.Settings.UnneededTime))
 	f.Reason = "NodeUnready"
 	if !n.Settings.UnreadyEnabled {

@@ -17,22 +17,22 @@ const endlessAfterCooldowns = 3
 
 // scaleUpSeries is a series of scale-ups, each within the cooldown of the previous one.
 type scaleUpSeries struct {
-	all        []cooldown // the latest first
+	cooldowns  []cooldown // the latest first
 	longestGap time.Duration
 }
 
-// currentScaleUpSeries is the series that keeps the present cooldown going.
+// currentScaleUpSeries returns the scale-ups that have kept scale-down in cooldown without a break until now.
 func (c Cluster) currentScaleUpSeries() (out scaleUpSeries) {
-	pauses := slices.DeleteFunc(c.cooldowns(), func(period cooldown) bool { return period.flag != autoscaler.FlagDelayAfterAdd })
-	slices.SortStableFunc(pauses, func(left, right cooldown) int { return right.from.Compare(left.from) })
+	periods := slices.DeleteFunc(c.cooldowns(), func(period cooldown) bool { return period.flag != autoscaler.FlagDelayAfterAdd })
+	slices.SortStableFunc(periods, func(left, right cooldown) int { return right.start.Compare(left.start) })
 	next := c.At
-	for _, period := range pauses {
-		if !period.until().After(next) {
+	for _, period := range periods {
+		if !period.end().After(next) {
 			break
 		}
-		out.all = append(out.all, period)
-		out.longestGap = max(out.longestGap, next.Sub(period.from))
-		next = period.from
+		out.cooldowns = append(out.cooldowns, period)
+		out.longestGap = max(out.longestGap, next.Sub(period.start))
+		next = period.start
 	}
 	return out
 }
@@ -58,37 +58,37 @@ func (c Cluster) overdueGroups() (names []string) {
 
 // describeEndlessCooldown turns the finding of a cooldown into a warning with a fix, if scale-ups keep restarting it while a node waits.
 func (c Cluster) describeEndlessCooldown(f *check.Finding) {
-	s := c.Autoscaler().Settings
-	ups := c.currentScaleUpSeries()
-	if len(ups.all) == 0 {
+	settings := c.Autoscaler().Settings
+	series := c.currentScaleUpSeries()
+	if len(series.cooldowns) == 0 {
 		return
 	}
-	first := ups.all[len(ups.all)-1]
-	lasted := c.At.Sub(first.from)
-	if lasted < endlessAfterCooldowns*s.DelayAfterAdd {
+	first := series.cooldowns[len(series.cooldowns)-1]
+	lasted := c.At.Sub(first.start)
+	if lasted < endlessAfterCooldowns*settings.DelayAfterAdd {
 		return
 	}
 	groups := c.overdueGroups()
 	// The events name the group that grew.
 	grew := func(group string) bool {
-		return slices.ContainsFunc(ups.all, func(period cooldown) bool { return strings.Contains(period.message, group) })
+		return slices.ContainsFunc(series.cooldowns, func(period cooldown) bool { return strings.Contains(period.message, group) })
 	}
 	ownGroupGrew := slices.ContainsFunc(groups, grew)
-	if len(groups) == 0 || (s.DelayTypeLocal && !ownGroupGrew) {
+	if len(groups) == 0 || (settings.DelayTypeLocal && !ownGroupGrew) {
 		return
 	}
 	f.Severity = report.Warning
 	f.Reason = scaledown.ReasonEndlessCooldown
 	f.ShortFix = "shorten the cooldown"
 	f.Headline = "scale-ups have kept scale-down in cooldown for " + scaledown.FormatDuration(lasted)
-	cause := fmt.Sprintf("Scale-ups are at most %s apart, and each stops scale-down for %s.", scaledown.FormatDuration(ups.longestGap), scaledown.FormatDuration(s.DelayAfterAdd))
+	cause := fmt.Sprintf("Scale-ups are at most %s apart, and each stops scale-down for %s.", scaledown.FormatDuration(series.longestGap), scaledown.FormatDuration(settings.DelayAfterAdd))
 	f.Summary += " " + cause
 	f.Figures = []report.Figure{report.FigureCause.Row(cause)}
 	f.Because = append(f.Because, first.evidence)
 	if !ownGroupGrew {
 		f.Remedies = c.setFlagFixes(autoscaler.FlagDelayTypeLocal, false, true, "so that a scale-up pauses only its own node group")
 	}
-	shorter := c.setFlagFixes(autoscaler.FlagDelayAfterAdd, scaledown.FormatDuration(s.DelayAfterAdd), scaledown.FormatDuration((ups.longestGap / 2).Truncate(10*time.Second)), "so that the cooldown ends between scale-ups")
+	shorter := c.setFlagFixes(autoscaler.FlagDelayAfterAdd, scaledown.FormatDuration(settings.DelayAfterAdd), scaledown.FormatDuration((series.longestGap / 2).Truncate(10*time.Second)), "so that the cooldown ends between scale-ups")
 	for _, r := range shorter {
 		r.Alternative = len(f.Remedies) > 0
 		f.Remedies = append(f.Remedies, r)
@@ -98,16 +98,18 @@ func (c Cluster) describeEndlessCooldown(f *check.Finding) {
 	}
 }
 
-// setFlagFixes returns the fix that sets a flag, with a command if the Deployment can take one. There is none if the flag cannot be set.
-func (c Cluster) setFlagFixes(flag string, was, value any, purpose string) []check.Remedy {
+// setFlagFixes returns the fix that changes a Cluster Autoscaler flag, with a command if its Deployment can be edited. It returns nil if
+// the provider does not allow setting the flag.
+func (c Cluster) setFlagFixes(flag string, current, value any, purpose string) []check.Remedy {
 	how, ok := c.howToSet(flag, value)
 	if !ok {
 		return nil
 	}
-	return []check.Remedy{scaledown.SetAutoscalerFlag(c.Cluster, flag, was, value, check.Remedy{Summary: check.Capitalize(how) + ", " + purpose + ".", Risk: report.ClusterSetting})}
+	return []check.Remedy{scaledown.SetAutoscalerFlag(c.Cluster, flag, current, value, check.Remedy{Summary: check.Capitalize(how) + ", " + purpose + ".", Risk: report.ClusterSetting})}
 }
 
-// EndlessCooldown returns the finding of a cooldown that scale-ups keep restarting. No forecast knows when that ends.
+// EndlessCooldown returns the finding about a cooldown that scale-ups keep restarting, so that its end cannot be forecast. It returns false
+// if there is none.
 func (c Cluster) EndlessCooldown() (check.Finding, bool) {
 	f, ok := c.cooldownFinding()
 	return f, ok && scaledown.StopsScaleDown(f)

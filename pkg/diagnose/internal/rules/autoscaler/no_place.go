@@ -99,6 +99,7 @@ func podFitsNoOtherNode(node *Node) []check.Finding {
 	return asNeededFinding(f)
 }
 
+// constraintCode returns the finding code for the scheduling constraint that keeps a pod off the other nodes.
 func constraintCode(c placement.Constraint) report.Code {
 	switch c.Kind {
 	case placement.BySpread:
@@ -113,11 +114,11 @@ func constraintCode(c placement.Constraint) report.Code {
 	return report.PodsFitNowhere
 }
 
-// needConfidence returns Proven only if no other order of placing the pods gives another result, and no blocker stops the autoscaler before
-// its simulation.
+// needConfidence returns the confidence that a pod of the node fits on no other node. It is Proven only if the result does not depend on
+// the order in which pods are placed, and no blocker stops the autoscaler before its simulation.
 func (n *Node) needConfidence() report.Confidence {
-	fixed := []placement.ConstraintKind{placement.ByTaint, placement.ByNodeAffinity, placement.ByVolume, placement.ByHostPort}
-	if len(n.verdict.Holds) > 0 || slices.ContainsFunc(n.verdict.Need.All, func(c placement.Constraint) bool { return !slices.Contains(fixed, c.Kind) }) {
+	orderIndependent := []placement.ConstraintKind{placement.ByTaint, placement.ByNodeAffinity, placement.ByVolume, placement.ByHostPort}
+	if len(n.verdict.Holds) > 0 || slices.ContainsFunc(n.verdict.Need.All, func(c placement.Constraint) bool { return !slices.Contains(orderIndependent, c.Kind) }) {
 		return report.Likely
 	}
 	return report.Proven

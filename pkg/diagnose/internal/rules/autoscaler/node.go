@@ -51,7 +51,8 @@ type Node struct {
 	blockingPods []blockingPod
 }
 
-// NodeOf returns nil if nothing shows that Cluster Autoscaler manages the node.
+// NodeOf returns the node with Cluster Autoscaler's verdict and its blocking pods. It returns nil if nothing shows that Cluster Autoscaler
+// manages the node.
 func (c Cluster) NodeOf(n *scaledown.Node) *Node {
 	membership := n.Autoscaled()
 	if membership == nil {
@@ -59,7 +60,7 @@ func (c Cluster) NodeOf(n *scaledown.Node) *Node {
 	}
 	node := &Node{Node: n, Cluster: c, Membership: membership, verdict: membership.Verdict()}
 	for _, h := range slices.Concat(node.verdict.Holds, node.verdict.Expired) {
-		i := slices.IndexFunc(node.blockingPods, func(held blockingPod) bool { return held.pod == h.Pod })
+		i := slices.IndexFunc(node.blockingPods, func(other blockingPod) bool { return other.pod == h.Pod })
 		if i < 0 {
 			i = len(node.blockingPods)
 			node.blockingPods = append(node.blockingPods, blockingPod{pod: h.Pod})
@@ -81,11 +82,11 @@ func (n *Node) IsBeingRemoved() bool {
 }
 
 // podsBlockingBy returns the pods with a blocker that matches, each with only the first such blocker.
-func (n *Node) podsBlockingBy(is func(autoscaler.Blocker) bool) []blockingPod {
+func (n *Node) podsBlockingBy(matches func(autoscaler.Blocker) bool) []blockingPod {
 	var out []blockingPod
 	for _, pod := range n.blockingPods {
 		for _, b := range pod.blockers {
-			if is(b) {
+			if matches(b) {
 				out = append(out, blockingPod{pod: pod.pod, blockers: []autoscaler.Blocker{b}})
 				break
 			}

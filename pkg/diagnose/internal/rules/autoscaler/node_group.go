@@ -29,18 +29,19 @@ func (c Cluster) GroupLevelFindings(groups []*autoscaler.Group) []check.Finding 
 	if f, ok := c.clusterUnhealthyFinding(); ok {
 		out = append(out, f)
 	}
-	open := len(out) == 0
+	unblocked := len(out) == 0
 	for _, g := range groups {
 		if atMinimum(*g) {
 			out = append(out, c.groupMinSizeFinding(*g))
-		} else if open {
+		} else if unblocked {
 			out = append(out, c.groupCanShrinkFinding(*g))
 		}
 	}
 	return out
 }
 
-// groupCanShrinkFinding reports how many nodes the group can lose. Cluster Autoscaler has no disruption budget.
+// groupCanShrinkFinding reports by how many nodes the group can scale down. Only its minimum size limits that, because Cluster Autoscaler
+// has no disruption budgets.
 func (c Cluster) groupCanShrinkFinding(g autoscaler.Group) check.Finding {
 	scaler := c.Autoscaler()
 	atOnce := max(0, scaler.Settings.ScaleDownParallelism)
@@ -77,14 +78,14 @@ func (c Cluster) NodeGroup(name string, groups []*autoscaler.Group, find func(*s
 	}
 	var tally scaledown.Tally
 	var members []*Node
-	var decisive, moot []check.Finding
+	var decisive, informational []check.Finding
 	complete := c.NodesErr == nil && c.PodsErr == nil
 	for _, g := range groups {
 		nodes := c.members(g)
 		members = append(members, nodes...)
-		f, lacks := c.unidentifiedNodesFinding(g, len(nodes))
-		complete = complete && !lacks
-		if lacks && check.Has(result.Findings, report.BudgetsOpen) { // otherwise the cause is known
+		f, hasUnidentified := c.unidentifiedNodesFinding(g, len(nodes))
+		complete = complete && !hasUnidentified
+		if hasUnidentified && check.Has(result.Findings, report.BudgetsOpen) { // otherwise the cause is known
 			result.Findings = append(capCanShrinkFindings(result.Findings), f)
 		}
 	}
@@ -95,12 +96,12 @@ func (c Cluster) NodeGroup(name string, groups []*autoscaler.Group, find func(*s
 		} else {
 			complete = false
 		}
-		d, m := node.findingsForGroupReport(found)
-		decisive = append(decisive, d...)
-		moot = append(moot, m...)
+		nodeDecisive, nodeInformational := node.findingsForGroupReport(found)
+		decisive = append(decisive, nodeDecisive...)
+		informational = append(informational, nodeInformational...)
 	}
 	tally.SortFindings(decisive)
-	result.Findings = append(result.Findings, c.DropUselessThresholdFixes(scaledown.CollapseFindings(subject, append(decisive, moot...)))...)
+	result.Findings = append(result.Findings, c.DropUselessThresholdFixes(scaledown.CollapseFindings(subject, append(decisive, informational...)))...)
 	if complete && len(members) > 0 {
 		result.Summary, result.Blocking = tally.Summary()
 		result.Needs = tally.Needs()
@@ -114,6 +115,7 @@ func (c Cluster) NodeGroup(name string, groups []*autoscaler.Group, find func(*s
 	return result
 }
 
+// members returns the nodes that were identified as members of a node group. It records a gap if the autoscaler's status counts more.
 func (c Cluster) members(g *autoscaler.Group) (out []*Node) {
 	for _, node := range c.Nodes {
 		n := c.Cluster.NodeOf(node)
@@ -156,7 +158,7 @@ func (c Cluster) unidentifiedNodesFinding(g *autoscaler.Group, matched int) (che
 	f.Figures = []report.Figure{report.FigureCause.Row(why)}
 	if len(candidates) > 0 {
 		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Explain the %s that can be in the group: %s.", check.Noun(len(candidates), "node"), scaledown.JoinFirstFew(candidates)),
-			Steps: change.Plugin(append([]string{"explain", "node"}, candidates[:min(len(candidates), scaledown.MostNamed)]...)...)}}
+			Steps: change.Plugin(append([]string{"explain", "node"}, candidates[:min(len(candidates), scaledown.MaxNamed)]...)...)}}
 	}
 	return f, true
 }
@@ -172,30 +174,30 @@ func capCanShrinkFindings(findings []check.Finding) []check.Finding {
 	return findings
 }
 
-// findingsForGroupReport selects the node's findings for the report of its group. moot are the blockers of a node that is needed
-// regardless.
-func (n *Node) findingsForGroupReport(found []check.Finding) (decisive, moot []check.Finding) {
+// findingsForGroupReport selects the node's findings for the report of its group. informational has the blockers that make no difference,
+// because the node is needed anyway.
+func (n *Node) findingsForGroupReport(found []check.Finding) (decisive, informational []check.Finding) {
 	for _, f := range found {
-		ofBounds := f.Subject.Kind == "ClusterAutoscaler" || isGroupMinSizeFinding(f)
+		isGroupLevel := f.Subject.Kind == "ClusterAutoscaler" || isGroupMinSizeFinding(f)
 		switch {
-		case ofBounds, f.Code == report.ProbablyRemovable, f.Code == report.CACooldown: // covered at group level
+		case isGroupLevel, f.Code == report.ProbablyRemovable, f.Code == report.CACooldown: // covered at group level
 			continue
 		case f.Code.Has(report.Liftable) && n.verdict.Needed() && !n.State.Node.Spec.Unschedulable:
 			f.Severity = report.Info
 			f.Role = report.RoleContext
-			moot = append(moot, f)
+			informational = append(informational, f)
 		default:
 			decisive = append(decisive, f)
 		}
 	}
-	return decisive, moot
+	return decisive, informational
 }
 
 // dropUselessMinSizeFixes withdraws the advice to lower the minimum size of a group whose nodes are all needed for their pods.
 func dropUselessMinSizeFixes(findings []check.Finding, members []*Node) {
 	for i, f := range findings {
-		frees := func(node *Node) bool { return GroupSubject(*node.Group) == f.Subject && !node.neededByPods() }
-		if isGroupMinSizeFinding(f) && !slices.ContainsFunc(members, frees) {
+		isRemovableMember := func(node *Node) bool { return GroupSubject(*node.Group) == f.Subject && !node.neededByPods() }
+		if isGroupMinSizeFinding(f) && !slices.ContainsFunc(members, isRemovableMember) {
 			findings[i].Severity = report.Info
 			findings[i].Remedies = []check.Remedy{check.NoChange("The pods keep every node with a lower minimum size too.")}
 		}
@@ -205,30 +207,30 @@ func dropUselessMinSizeFixes(findings []check.Finding, members []*Node) {
 // addForecast adds the group's forecast size, and a finding if nodes can be removed.
 func (c Cluster) addForecast(result *scaledown.PoolFindings, subject report.Subject, members []*Node) {
 	summary := result.Summary
-	s := c.Settlement()
-	var left scaledown.Tally
-	var names []string
+	forecast := c.Settlement()
+	var remaining scaledown.Tally
+	var removable []string
 	for i, v := range summary.Nodes {
-		if !s.Removed(v.Name) {
-			left.AddNode(v, members[i].cores())
+		if !forecast.Removed(v.Name) {
+			remaining.AddNode(v, members[i].cores())
 		}
 		if v.Verdict == report.FateDeleted {
-			names = append(names, v.Name)
+			removable = append(removable, v.Name)
 		}
 	}
-	summary.Bounded = s.Bounded
-	if s.Complete() {
-		summary.Settled = new(left.Size())
+	summary.Bounded = forecast.Bounded
+	if forecast.Complete() {
+		summary.Settled = new(remaining.Size())
 	}
-	if len(names) == 0 {
+	if len(removable) == 0 {
 		return
 	}
-	first := members[slices.IndexFunc(summary.Nodes, func(v report.NodeVerdict) bool { return v.Name == names[0] })]
+	first := members[slices.IndexFunc(summary.Nodes, func(v report.NodeVerdict) bool { return v.Name == removable[0] })]
 	_, setting := first.UnneededTime()
 	f := check.NewFinding(report.ProbablyRemovable, report.Likely, subject,
-		fmt.Sprintf("No known blocker applies to %s of node group %s, each taken alone: %s.", check.Plural(len(names), "node"), subject.Name, scaledown.JoinFirstFew(names)),
+		fmt.Sprintf("No known blocker applies to %s of node group %s, each taken alone: %s.", check.Plural(len(removable), "node"), subject.Name, scaledown.JoinFirstFew(removable)),
 		c.groupStatusEvidence(*first.Group, "scaleDown.candidates", fmt.Sprint(first.Group.ScaleDown.Candidates), "nodes that it found unneeded"), setting)
-	f.Headline = "no known blocker on " + check.Plural(len(names), "node")
+	f.Headline = "no known blocker on " + check.Plural(len(removable), "node")
 	result.Findings = append(result.Findings, f)
 	if summary.Settled != nil && summary.Settled.Nodes < summary.Now.Nodes {
 		result.Blocking = nil // which nodes a fix frees depends on where the pods of the removed ones go; plan simulates that

@@ -44,32 +44,32 @@ func (n *Node) stuckRemovalFindings() []check.Finding {
 	if f, ok := n.rescheduledOntoNodeFinding(taint, since); ok {
 		return []check.Finding{f}
 	}
-	left := 0
+	podsLeft := 0
 	for _, p := range n.State.Pods {
 		if !autoscaler.IsDaemonSet(p) && !autoscaler.IsMirror(p) {
-			left++
+			podsLeft++
 		}
 	}
-	what := "the instance to terminate; no pods are left to evict"
+	remaining := "the instance to terminate; no pods are left to evict"
 	switch {
 	case n.OwnPodsErr() != nil:
-		what = "unknown work (the pods were not read)"
-	case left > 0:
-		what = check.Plural(left, "pod") + " to evict"
+		remaining = "unknown work (the pods were not read)"
+	case podsLeft > 0:
+		remaining = check.Plural(podsLeft, "pod") + " to evict"
 	}
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
-		fmt.Sprintf("Cluster Autoscaler has been removing %s %s, which normally takes minutes; remaining: %s.", "node "+n.State.Name(), n.Since(metav1.NewTime(since)), what),
+		fmt.Sprintf("Cluster Autoscaler has been removing %s %s, which normally takes minutes; remaining: %s.", "node "+n.State.Name(), n.Since(metav1.NewTime(since)), remaining),
 		n.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when scale-down began, and removed if it fails"))
 	f.Headline = "scale-down began " + scaledown.FormatDuration(age) + " ago, but the node still exists"
 	f.Reason = "RemovalOverdue"
 	f.ShortFix = "read the autoscaler's log"
-	f.Figures = []report.Figure{{Name: "remaining", Text: what}}
-	see := check.Remedy{Action: report.ActionNext, Summary: "Check " + n.logName() + " and the cloud provider to see why the instance is not terminated.", Steps: n.Logs()}
-	f.Remedies = []check.Remedy{see}
+	f.Figures = []report.Figure{{Name: "remaining", Text: remaining}}
+	readLog := check.Remedy{Action: report.ActionNext, Summary: "Check " + n.logName() + " and the cloud provider to see why the instance is not terminated.", Steps: n.Logs()}
+	f.Remedies = []check.Remedy{readLog}
 	if n.Writes() {
 		return []check.Finding{f}
 	}
-	f.Remedies = []check.Remedy{see, {Summary: "If Cluster Autoscaler is no longer running, remove its taint yourself.",
+	f.Remedies = []check.Remedy{readLog, {Summary: "If Cluster Autoscaler is no longer running, remove its taint yourself.",
 		Steps: change.RemoveTaint(n.State.Node, autoscaler.ToBeDeletedTaint, "")}}
 	return []check.Finding{f}
 }

@@ -50,7 +50,7 @@ func (n *Node) Summary(found []check.Finding) *report.NodeVerdict {
 	return out
 }
 
-// Blockers names everything that blocks the node, each once. A need is no blocker.
+// Blockers returns the causes that block the node's scale-down, without duplicates. It omits reasons why the node's capacity is needed.
 func (n *Node) Blockers(found []check.Finding) (out []scaledown.Cause) {
 	add := func(cause scaledown.Cause) {
 		if !slices.ContainsFunc(out, func(c scaledown.Cause) bool { return c.Name == cause.Name }) {
@@ -69,30 +69,31 @@ func (n *Node) Blockers(found []check.Finding) (out []scaledown.Cause) {
 	return out
 }
 
-// causeOf names the flag or the webhook behind a block, where there is one.
+// causeOf returns the cause of a scale-down block. If a flag or an admission webhook is behind it, the cause names that.
 func (n *Node) causeOf(b scaledown.Block) scaledown.Cause {
 	cause := b.Cause()
-	switch off := b.Check == scaledown.Check(placement.ScaleDownOff); {
-	case off && n.Settings.ScaleDownEnabled:
+	switch disabled := b.Check == scaledown.Check(placement.ScaleDownOff); {
+	case disabled && n.Settings.ScaleDownEnabled:
 		cause.Code = report.CAUnready
 		cause.Name = "--" + autoscaler.FlagUnreadyEnabled + "=false"
 		cause.Object = "Cluster Autoscaler"
-	case off:
+	case disabled:
 		cause.Name = "--" + autoscaler.FlagScaleDownEnabled + "=false"
 		cause.Object = "Cluster Autoscaler"
 	case len(b.Holds) > 0:
-		h := b.Holds[0]
-		if by := scaledown.InjectorOf(n.Cluster.Cluster, h); by != nil {
-			cause.Name = "emptyDirs injected by " + by.Name
-			cause.Object = by.Name + " injector"
-		} else if h.Reason == autoscaler.NotSafeToEvict && scaledown.AnnotationIsInjected(n.Cluster.Cluster, h.Pod, autoscaler.SafeToEvict) {
+		hold := b.Holds[0]
+		if injector := scaledown.InjectorOf(n.Cluster.Cluster, hold); injector != nil {
+			cause.Name = "emptyDirs injected by " + injector.Name
+			cause.Object = injector.Name + " injector"
+		} else if hold.Reason == autoscaler.NotSafeToEvict && scaledown.AnnotationIsInjected(n.Cluster.Cluster, hold.Pod, autoscaler.SafeToEvict) {
 			cause.Name = "safe-to-evict=false, most likely from an admission webhook"
 		}
 	}
 	return cause
 }
 
-// addToTally adds the node to the tally of its group. A needed node counts for its need, whatever else blocks it.
+// addToTally adds the node, and the reason why it is not removed, to the tally of its group. A node whose capacity is needed counts as
+// needed even if it is also blocked.
 func (n *Node) addToTally(t *scaledown.Tally, summary report.NodeVerdict, found []check.Finding) {
 	t.AddNode(summary, n.cores())
 	switch v := n.verdict; {

@@ -10,8 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// DropUselessThresholdFixes withdraws, in place, the advice to change a utilization setting for each node that would stay anyway. It
-// simulates each such node, so a pool calls it only for the findings that its report keeps.
+// DropUselessThresholdFixes removes, in place, the advice to change a utilization setting for each node that would not be scaled down
+// anyway. It simulates each such node, so call it only for the findings that a report keeps.
 func (c Cluster) DropUselessThresholdFixes(findings []check.Finding) []check.Finding {
 	for i, f := range findings {
 		if f.Code != report.CANotUnderutilized || f.Subject.Kind != "Node" {
@@ -24,8 +24,8 @@ func (c Cluster) DropUselessThresholdFixes(findings []check.Finding) []check.Fin
 	return findings
 }
 
-// dropUselessThresholdFix adds to f what else prevents the node's scale-down. A fix with edits is kept, because its own simulation judges
-// it, and the search may combine it with others.
+// dropUselessThresholdFix removes the advice to raise the utilization threshold if that alone would not free the node, and adds the other
+// reason to f. A fix with steps is kept, because it is simulated separately, and the search may combine it with others.
 func (n *Node) dropUselessThresholdFix(f *check.Finding) {
 	if offersChange := slices.ContainsFunc(f.Remedies, func(r check.Remedy) bool { return !r.NoChange }); !offersChange {
 		return
@@ -54,7 +54,7 @@ func (n *Node) firstReasonToKeep(verdict *placement.GroupVerdict) string {
 	return fmt.Sprintf("%s (%s)", scaledown.BlockerOf(hold.Reason).Name, scaledown.PodName(hold.Pod))
 }
 
-// scaleDownCondition says what has to change before a busy node with this verdict can be removed.
+// scaleDownCondition returns a sentence that says what must change before a node above the utilization threshold can be scaled down.
 func scaleDownCondition(verdict *placement.GroupVerdict) string {
 	need := verdict.Need
 	if need == nil || need.Constraint.Kind == placement.ByResources || need.Constraint.Kind == "" {

@@ -13,8 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Conclude completes the findings of all rules about the node. That the node can be removed is at most Likely, because the autoscaler keeps
-// its latest result only in memory.
+// Conclude lowers the findings that do not decide whether the node is scaled down to context, and adds the overall finding, such as that
+// the node is probably removable. That is at most Likely, because the autoscaler keeps its latest result only in memory.
 func (n *Node) Conclude(found []check.Finding) []check.Finding {
 	v := n.verdict
 	if n.Considered() == nil {
@@ -63,28 +63,29 @@ func isAboutUnreadList(d placement.Doubt) bool {
 	return d.Why == placement.DoubtNodes || d.Why == placement.DoubtPods || d.Why == placement.DoubtPDBs
 }
 
+// probablyRemovableFinding returns the finding for a node without a known blocker, whose pods fit on other nodes.
 func (n *Node) probablyRemovableFinding() check.Finding {
-	length, setting := n.UnneededTime()
-	what := "it has no pod to move"
+	unneededTime, setting := n.UnneededTime()
+	podsText := "it has no pod to move"
 	headline := "the node is empty and has no known blocker"
 	var because []report.Evidence
-	var sum string
+	var arithmetic string
 	if moves := n.verdict.Moves; len(moves) > 0 {
 		fits := check.Verb(len(moves), "its pod fits", fmt.Sprintf("its %d pods fit", len(moves))) + " elsewhere"
-		what = fits + " (" + scaledown.MovesText(moves) + ")"
+		podsText = fits + " (" + scaledown.MovesText(moves) + ")"
 		headline = "no known blocker, and " + fits
-		because, sum = scaledown.MovesEvidence(moves)
+		because, arithmetic = scaledown.MovesEvidence(moves)
 	}
 	confidence := report.Possible
-	group := "unless its node group is at its minimum, which is not known,"
+	groupClause := "unless its node group is at its minimum, which is not known,"
 	if n.Group != nil {
 		confidence = report.Likely
-		group = fmt.Sprintf("and node group %s can scale down by %s, so", check.Truncate(n.Group.Name, 200), check.Plural(n.Group.Room(), "node"))
+		groupClause = fmt.Sprintf("and node group %s can scale down by %s, so", check.Truncate(n.Group.Name, 200), check.Plural(n.Group.Room(), "node"))
 	}
 	f := check.NewFinding(report.ProbablyRemovable, confidence, n.Subject(),
-		fmt.Sprintf("No known blocker applies to %s: %s, %s Cluster Autoscaler will probably remove it once it has been unneeded for %s.", "node "+n.State.Name(), what, group, scaledown.FormatDuration(length)), append(because, setting, n.Tie)...)
+		fmt.Sprintf("No known blocker applies to %s: %s, %s Cluster Autoscaler will probably remove it once it has been unneeded for %s.", "node "+n.State.Name(), podsText, groupClause, scaledown.FormatDuration(unneededTime)), append(because, setting, n.Tie)...)
 	f.Headline = headline
-	f.Arithmetic = sum
+	f.Arithmetic = arithmetic
 	f.Figures = n.taintOverrulesSettingsNote()
 	if cost, known := n.Cluster.Karpenter.Price(n.State); known {
 		f.Figures = append(f.Figures, report.FigureNote.Row("Removing the node saves "+scaledown.FormatMonthlyCost(cost)+"."))
@@ -94,12 +95,13 @@ func (n *Node) probablyRemovableFinding() check.Finding {
 		f.Headline += ", unless its group is at minimum size"
 	}
 	if _, _, marked := autoscaler.TaintOf(n.State.Node, autoscaler.DeletionCandidateTaint); !marked && n.Writes() && n.Status.ScaleDown.Status != "" {
-		f.Figures = append(f.Figures, report.FigureNote.Row("Cluster Autoscaler has not marked the node as a candidate. If it stays for another "+scaledown.FormatDuration(length)+", read the autoscaler's log: other candidates or a hidden setting may keep it."))
+		f.Figures = append(f.Figures, report.FigureNote.Row("Cluster Autoscaler has not marked the node as a candidate. If it stays for another "+scaledown.FormatDuration(unneededTime)+", read the autoscaler's log: other candidates or a hidden setting may keep it."))
 	}
 	return f
 }
 
-// taintOverrulesSettingsNote notes that the autoscaler's taint was trusted over the known settings.
+// taintOverrulesSettingsNote returns a note if the known settings would keep the node, but Cluster Autoscaler has tainted it as a
+// candidate. Otherwise it returns nil.
 func (n *Node) taintOverrulesSettingsNote() []report.Figure {
 	if !n.verdict.Overruled {
 		return nil
@@ -107,15 +109,17 @@ func (n *Node) taintOverrulesSettingsNote() []report.Figure {
 	return []report.Figure{report.FigureNote.Row("The known settings would keep the node, but Cluster Autoscaler has marked it. Pass its real settings in --autoscaler-args.")}
 }
 
+// notSimulatedFinding returns the finding for a node without a known blocker, whose pods could not be simulated on other nodes for the
+// reason in d.
 func (n *Node) notSimulatedFinding(d placement.Doubt) check.Finding {
 	why := string(d.Why)
-	proof := n.Tie
+	evidence := n.Tie
 	if d.Pod != nil {
 		why = "pod " + scaledown.PodName(d.Pod) + ": " + why
-		proof = scaledown.PodFieldEvidence(d.Pod, "spec.nodeName", n.State.Name(), string(d.Why))
+		evidence = scaledown.PodFieldEvidence(d.Pod, "spec.nodeName", n.State.Name(), string(d.Why))
 	}
 	f := check.NewFinding(report.ShrinkBlockerUnknown, report.Possible, n.Subject(),
-		fmt.Sprintf("No known blocker applies to node %s, but whether its pods fit on other nodes is not known: %s.", n.State.Name(), why), proof)
+		fmt.Sprintf("No known blocker applies to node %s, but whether its pods fit on other nodes is not known: %s.", n.State.Name(), why), evidence)
 	f.Reason = "NotSimulated"
 	f.Headline = "no known blocker, but the pods' new places were not simulated"
 	f.Figures = []report.Figure{report.FigureCause.Row(check.Capitalize(why) + ".")}
@@ -149,11 +153,11 @@ func (n *Node) overdueFinding() check.Finding {
 
 // notACandidateFinding reports a node that the simulation removes, although the autoscaler has long reported that it has no candidates.
 func (n *Node) notACandidateFinding() check.Finding {
-	down := n.Status.ScaleDown
-	age := scaledown.FormatDuration(n.Snap.Manifest().CapturedAt.Sub(down.Since).Truncate(time.Minute))
+	scaleDown := n.Status.ScaleDown
+	age := scaledown.FormatDuration(n.Snap.Manifest().CapturedAt.Sub(scaleDown.Since).Truncate(time.Minute))
 	f := check.NewFinding(report.ShrinkBlockerUnknown, report.Likely, n.Subject(),
-		fmt.Sprintf("No known blocker applies to node %s, but Cluster Autoscaler has reported no candidates since %s.", n.State.Name(), check.UTC(down.Since)),
-		report.Evidence{Source: n.StatusSource(), Field: "status.clusterWide.scaleDown.status", Value: down.Status, Means: "since " + check.UTC(down.Since)}, n.Tie)
+		fmt.Sprintf("No known blocker applies to node %s, but Cluster Autoscaler has reported no candidates since %s.", n.State.Name(), check.UTC(scaleDown.Since)),
+		report.Evidence{Source: n.StatusSource(), Field: "status.clusterWide.scaleDown.status", Value: scaleDown.Status, Means: "since " + check.UTC(scaleDown.Since)}, n.Tie)
 	f.Reason = report.Reason(placement.NotACandidate)
 	f.State = "stays"
 	f.Role = report.RoleCause

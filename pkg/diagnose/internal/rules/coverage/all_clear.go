@@ -21,8 +21,8 @@ func checkPassed(findings []check.Finding, group report.Group) bool {
 	})
 }
 
-// Healthy reports whether a pod gets the all-clear: it is Ready or about to be, both its memory and its CPU time were
-// checked, and nothing else was found.
+// Healthy reports whether a pod can be declared healthy: it is Ready or about to be, both its memory and its CPU time were checked, and
+// nothing else was found.
 func Healthy(pod *facts.Pod, findings []check.Finding) bool {
 	notable := func(f check.Finding) bool {
 		role := f.Plays()
@@ -34,7 +34,8 @@ func Healthy(pod *facts.Pod, findings []check.Finding) bool {
 	return allClear && (pod.PodReady() || awaitsReadiness(pod))
 }
 
-// isPlainDeletion reports whether a finding is about one pod that was deleted without a trace, as a user does to apply a fix.
+// isPlainDeletion reports whether a finding is about a single deleted pod with no known actor or cause, such as one that a user deleted to
+// apply a fix. The pod of a Job does not count.
 func isPlainDeletion(f check.Finding) bool {
 	if !f.OfWorkload || len(f.Removals) != 1 {
 		return false
@@ -51,9 +52,9 @@ func awaitsReadiness(pod *facts.Pod) bool {
 	})
 }
 
-// DescribeHealthy words the all-clear for the pod as a whole.
+// DescribeHealthy rewrites the draft to say that the whole pod has no memory problem and is not throttled.
 func DescribeHealthy(pod *facts.Pod, findings []check.Finding, d *check.Draft) {
-	d.About = pod.Object.Namespace + "/" + pod.Object.Name
+	d.SubjectText = pod.Object.Namespace + "/" + pod.Object.Name
 	d.Headline = "no memory problem, and not throttled"
 	d.Remedies = nil
 	if check.Has(findings, report.CPUThrottleHistoryOnly) {
@@ -73,9 +74,9 @@ func DescribeHealthy(pod *facts.Pod, findings []check.Finding, d *check.Draft) {
 	}
 }
 
-// capAllClear makes an all-clear no more confident than its weakest check. Without cpu.stat, the lack of a quota proves that a
-// container is not throttled, but not that it gets the CPU time that it needs.
-func capAllClear(pod *facts.Pod, findings []check.Finding, d *check.Draft) {
+// capHealthyConfidence limits the confidence of a healthy verdict to that of its weakest check. Without cpu.stat it is at most Likely: the
+// lack of a quota proves that a container is not throttled, but not that it gets the CPU time that it needs.
+func capHealthyConfidence(pod *facts.Pod, findings []check.Finding, d *check.Draft) {
 	for _, f := range findings {
 		if f.Code.Has(report.AllClear) {
 			d.Cap(f.Confidence)
@@ -86,12 +87,12 @@ func capAllClear(pod *facts.Pod, findings []check.Finding, d *check.Draft) {
 	}
 }
 
-// DescribeUnchecked withdraws an all-clear for which CPU time, memory or a requested device was not checked.
-func DescribeUnchecked(pod *facts.Pod, findings []check.Finding, d *check.Draft) {
+// WithdrawUncheckedVerdict changes a healthy verdict to unknown if CPU time, memory or a requested device was not checked.
+func WithdrawUncheckedVerdict(pod *facts.Pod, findings []check.Finding, d *check.Draft) {
 	if d.Role != report.RoleHealthy {
 		return
 	}
-	capAllClear(pod, findings, d)
+	capHealthyConfidence(pod, findings, d)
 	requestDiffers := d.Reason == cputime.RequestDiffersFromUsage
 	withdraw := func(headline string) {
 		d.SetState(report.EvidenceMissing.State())
@@ -100,11 +101,11 @@ func DescribeUnchecked(pod *facts.Pod, findings []check.Finding, d *check.Draft)
 		d.Headline = headline
 		d.Cap(report.Likely)
 	}
-	cpu := checkPassed(findings, report.GroupCPU)
-	memory := checkPassed(findings, report.GroupMemory)
-	oneChecked := cpu != memory && d.Code != report.NothingHappened
+	cpuChecked := checkPassed(findings, report.GroupCPU)
+	memoryChecked := checkPassed(findings, report.GroupMemory)
+	oneChecked := cpuChecked != memoryChecked && d.Code != report.NothingHappened
 	switch {
-	case oneChecked && cpu:
+	case oneChecked && cpuChecked:
 		withdraw("no CPU throttling now; " + memoryUncheckedText(d.Figures))
 		d.Title = check.TitlePartlyChecked
 		if requestDiffers { // a figure already suggests another request, which is optional and not a fix
@@ -137,7 +138,8 @@ func DescribeUnchecked(pod *facts.Pod, findings []check.Finding, d *check.Draft)
 	}
 }
 
-// memoryUncheckedText says what is unknown of a pod's memory: all of it, or only what a figure of its usage cannot show.
+// memoryUncheckedText returns a phrase that says what was not checked about a pod's memory. If the figures show its usage, that is only OOM
+// kills and memory pressure.
 func memoryUncheckedText(figures report.Figures) string {
 	if figures.Has(report.FigureMemory) {
 		return "OOM kills and memory pressure were not checked"
@@ -150,11 +152,11 @@ func hasTooFewPeriods(container cputime.Container) bool {
 	return slices.ContainsFunc(container.Levels, func(l *cputime.Level) bool { return l.HasQuota() && cputime.ThrottledInTooFewPeriods(l.Rate) })
 }
 
-// lacksPressure reports that a container's cpu.pressure was not read, although a parent shows that the kernel keeps it.
+// lacksPressure reports whether a container's cpu.pressure was not read, although a parent cgroup shows that the kernel provides the file.
 func lacksPressure(container cputime.Container) bool {
-	has := func(l *cputime.Level) bool {
+	hasPressure := func(l *cputime.Level) bool {
 		p, err := l.Group.Pressure("cpu")
 		return err == nil && p.Some != nil
 	}
-	return len(container.Levels) > 1 && !has(container.OwnLevel()) && slices.ContainsFunc(container.Levels[1:], has)
+	return len(container.Levels) > 1 && !hasPressure(container.OwnLevel()) && slices.ContainsFunc(container.Levels[1:], hasPressure)
 }

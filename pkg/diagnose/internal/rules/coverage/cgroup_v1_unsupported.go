@@ -21,24 +21,25 @@ func init() {
 // podCgroupV1 and nodeCgroupV1 report a node on cgroup v1 or in hybrid mode. Only its CPU time, cpusets and memory usage are read, and only
 // from files that a user saved, because the debug pod does not collect them. API data still applies. Since 1.35, kubelets do not start on
 // such a node by default (failCgroupV1).
-func podCgroupV1(pod *facts.Pod) []check.Finding { return cgroupV1(pod.Node, pod.Subject("")) }
+func podCgroupV1(pod *facts.Pod) []check.Finding { return cgroupV1Findings(pod.Node, pod.Subject("")) }
 
-func nodeCgroupV1(n *facts.Node) []check.Finding { return cgroupV1(n, n.Subject()) }
+func nodeCgroupV1(n *facts.Node) []check.Finding { return cgroupV1Findings(n, n.Subject()) }
 
-func cgroupV1(n *facts.Node, subject report.Subject) []check.Finding {
+// cgroupV1Findings returns a finding about subject if the node uses cgroup v1 or hybrid mode, and otherwise nil.
+func cgroupV1Findings(n *facts.Node, subject report.Subject) []check.Finding {
 	if n.TreeErr != nil || (n.Mode != cgroup.V1 && n.Mode != cgroup.Hybrid) {
 		return nil
 	}
-	what := "cgroup v1"
+	mode := "cgroup v1"
 	if n.Mode == cgroup.Hybrid {
-		what = "hybrid cgroup v1 and v2"
+		mode = "hybrid cgroup v1 and v2"
 	}
 	f := check.NewFinding(report.CgroupV1Unsupported, report.Proven, subject,
-		fmt.Sprintf("Node %s uses %s. Its files have different names, units and meanings, and only a few are read.", n.Name, what),
-		n.FileEvidence("sys/fs/cgroup", "", what, "no cgroup.controllers at the root of the hierarchy"))
-	f.Headline = "node " + n.Name + " uses " + what
+		fmt.Sprintf("Node %s uses %s. Its files have different names, units and meanings, and only a few are read.", n.Name, mode),
+		n.FileEvidence("sys/fs/cgroup", "", mode, "no cgroup.controllers at the root of the hierarchy"))
+	f.Headline = "node " + n.Name + " uses " + mode
 	if subject.Kind == "Node" {
-		f.Headline = "the node uses " + what + ", which is not analyzed"
+		f.Headline = "the node uses " + mode + ", which is not analyzed"
 	}
 	f.Remedies = []check.Remedy{{
 		Summary: "Switch the node to cgroup v2: boot it with the kernel parameter systemd.unified_cgroup_hierarchy=1.",
@@ -50,9 +51,9 @@ func cgroupV1(n *facts.Node, subject report.Subject) []check.Finding {
 	return []check.Finding{f}
 }
 
-// weighCgroupV1 lowers the cgroup v1 finding to Info if saved cgroup v1 files gave an answer. Without such evidence, it is only Likely that
-// a container runs on the CPUs in the checkpoint.
-func weighCgroupV1(_ *facts.Pod, findings []check.Finding) []check.Finding {
+// adjustForCgroupV1 lowers the cgroup v1 finding to Info if another finding has evidence from saved cgroup v1 files. It also lowers a
+// finding about exclusive CPUs to Likely if it relies only on the kubelet's checkpoint.
+func adjustForCgroupV1(_ *facts.Pod, findings []check.Finding) []check.Finding {
 	i := check.Index(findings, report.CgroupV1Unsupported)
 	if i < 0 {
 		return findings

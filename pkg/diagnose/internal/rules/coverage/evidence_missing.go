@@ -15,21 +15,22 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// evidenceMissing adds the finding for a pod that the data show neither as healthy nor as failing: no rule found a problem,
-// and neither CPU time nor memory was checked.
+// evidenceMissing adds an EvidenceMissing finding if the data show the pod neither as healthy nor as failing: no rule found a problem, and
+// neither CPU time nor memory was checked.
 func evidenceMissing(pod *facts.Pod, findings []check.Finding) []check.Finding {
-	answers := func(f check.Finding) bool {
+	isConclusive := func(f check.Finding) bool {
 		problem := f.Severity != report.Info || (f.Code.Role() == report.RoleCause && !f.OfWorkload)
 		return f.Code == report.EvidenceMissing || f.Code.Has(report.AllClear) || (problem && f.Code.Group() != report.GroupPlacement && !f.Code.Has(report.Minor))
 	}
-	if slices.ContainsFunc(findings, answers) {
+	if slices.ContainsFunc(findings, isConclusive) {
 		return findings
 	}
 	return append(findings, notCheckedFinding(pod))
 }
 
+// notCheckedFinding returns the finding that says why there is not enough data to diagnose the pod.
 func notCheckedFinding(pod *facts.Pod) check.Finding {
-	what := "its cgroups on node " + pod.Object.Spec.NodeName + " were not read"
+	missing := "its cgroups on node " + pod.Object.Spec.NodeName + " were not read"
 	switch {
 	case pod.Object.Spec.NodeName == "":
 		f := check.NewFinding(report.EvidenceMissing, report.Proven, pod.Subject(""),
@@ -40,12 +41,12 @@ func notCheckedFinding(pod *facts.Pod) check.Finding {
 		f.ShortFix = "check scheduler events"
 		return f
 	case pod.Ended():
-		return endedWithoutCause(pod)
+		return terminatedPodFinding(pod)
 	case pod.GroupsErr == nil:
-		what = "the cgroup files that were read are not sufficient"
+		missing = "the cgroup files that were read are not sufficient"
 	}
 	f := check.NewFinding(report.EvidenceMissing, report.Proven, pod.Subject(""),
-		fmt.Sprintf("There is not enough data to diagnose this pod: %s%s. The gaps list what is missing.", what, exitsText(pod, "; ")),
+		fmt.Sprintf("There is not enough data to diagnose this pod: %s%s. The gaps list what is missing.", missing, exitsText(pod, "; ")),
 		append([]report.Evidence{pod.PodField("status.phase", string(pod.Object.Status.Phase), "")}, exitsEvidence(pod)...)...)
 	f.Reason = check.ReasonNotChecked
 	f.Headline = "CPU throttling and memory usage were not checked"
@@ -62,7 +63,7 @@ func notCheckedFinding(pod *facts.Pod) check.Finding {
 	return f
 }
 
-// noteNodeRestart reports that a container restarted with its node within the last day.
+// noteNodeRestart rewrites f if a container was terminated by a restart of its node or runtime within the last day, and is running again.
 func noteNodeRestart(pod *facts.Pod, f *check.Finding) {
 	for _, container := range pod.FailedContainers() {
 		end := container.End()
@@ -86,24 +87,24 @@ func noteNodeRestart(pod *facts.Pod, f *check.Finding) {
 	}
 }
 
-// limitsText are the limits of CPU and memory of the pod's containers.
+// limitsText lists the CPU and memory limits of up to three long-running containers, and counts the others.
 func limitsText(pod *facts.Pod) string {
 	const maxNamed = 3
 	var parts []string
-	all := pod.Containers()
-	for _, container := range all {
-		var of []string
+	containers := pod.Containers()
+	for _, container := range containers {
+		var limits []string
 		if cpu := container.Resources.Limits.Cpu(); !cpu.IsZero() {
-			of = append(of, cpu.String()+" CPU")
+			limits = append(limits, cpu.String()+" CPU")
 		}
 		if memory := container.Resources.Limits.Memory(); !memory.IsZero() {
-			of = append(of, memory.String()+" of memory")
+			limits = append(limits, memory.String()+" of memory")
 		}
-		if len(of) == 0 || (container.Init && !container.Sidecar) {
+		if len(limits) == 0 || (container.Init && !container.Sidecar) {
 			continue
 		}
-		text := strings.Join(of, " and ")
-		if len(all) > 1 {
+		text := strings.Join(limits, " and ")
+		if len(containers) > 1 {
 			text = container.Name + " " + text
 		}
 		parts = append(parts, text)
@@ -114,8 +115,8 @@ func limitsText(pod *facts.Pod) string {
 	return strings.Join(parts, "; ")
 }
 
-// endedWithoutCause describes a terminated pod by its status.
-func endedWithoutCause(pod *facts.Pod) check.Finding {
+// terminatedPodFinding returns the finding for a terminated pod for which no rule found a cause. It reports what the pod's status says.
+func terminatedPodFinding(pod *facts.Pod) check.Finding {
 	summary := fmt.Sprintf("The pod has terminated (phase %s) and its cgroups are gone; the available data do not show why%s.", pod.Object.Status.Phase, exitsText(pod, ": "))
 	if pod.Object.Status.Phase == corev1.PodSucceeded {
 		summary = "The pod completed (phase Succeeded) and its cgroups are gone."
@@ -124,16 +125,16 @@ func endedWithoutCause(pod *facts.Pod) check.Finding {
 		append([]report.Evidence{pod.PodField("status.phase", string(pod.Object.Status.Phase), pod.Object.Status.Reason)}, exitsEvidence(pod)...)...)
 	f.Reason = "TerminatedWithoutCause"
 	f.Headline = "the pod terminated, and the available data do not show why"
-	if says := strings.Trim(pod.Object.Status.Reason+": "+pod.Object.Status.Message, ": "); says != "" {
-		f.Headline = check.Headline(says)
-		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(says))}
+	if statusText := strings.Trim(pod.Object.Status.Reason+": "+pod.Object.Status.Message, ": "); statusText != "" {
+		f.Headline = check.Headline(statusText)
+		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(statusText))}
 	}
-	if bad := pod.FailedContainers(); len(bad) > 0 {
+	if failed := pod.FailedContainers(); len(failed) > 0 {
 		signal := ""
-		if known, ok := facts.SignalOf(bad[0].End().ExitCode); ok {
+		if known, ok := facts.SignalOf(failed[0].End().ExitCode); ok {
 			signal = " (" + known.Name + ")"
 		}
-		f.Headline = fmt.Sprintf("%s exited with code %d%s; the available data do not show why", bad[0].Name, bad[0].End().ExitCode, signal)
+		f.Headline = fmt.Sprintf("%s exited with code %d%s; the available data do not show why", failed[0].Name, failed[0].End().ExitCode, signal)
 	}
 	if pod.Object.Status.Phase == corev1.PodSucceeded {
 		f.Reason = "Completed"
@@ -151,7 +152,8 @@ func endedWithoutCause(pod *facts.Pod) check.Finding {
 	return f
 }
 
-func exitsText(pod *facts.Pod, before string) string {
+// exitsText lists the exit codes of the pod's failed containers after prefix. It returns "" if none has failed.
+func exitsText(pod *facts.Pod, prefix string) string {
 	var parts []string
 	for _, container := range pod.FailedContainers() {
 		parts = append(parts, fmt.Sprintf("container %s exited with code %d%s", container.Name, container.End().ExitCode, explainExitCode(container.End())))
@@ -159,9 +161,10 @@ func exitsText(pod *facts.Pod, before string) string {
 	if len(parts) == 0 {
 		return ""
 	}
-	return before + strings.Join(parts, ", ")
+	return prefix + strings.Join(parts, ", ")
 }
 
+// exitsEvidence returns the last exit of each failed container as evidence.
 func exitsEvidence(pod *facts.Pod) []report.Evidence {
 	var out []report.Evidence
 	for _, container := range pod.FailedContainers() {
@@ -170,7 +173,8 @@ func exitsEvidence(pod *facts.Pod) []report.Evidence {
 	return out
 }
 
-// explainExitCode names the signal behind an exit code above 128.
+// explainExitCode returns a remark in parentheses that names the signal behind an exit code above 128, or says that the code is a
+// placeholder. Otherwise it returns "".
 func explainExitCode(end *corev1.ContainerStateTerminated) string {
 	if end.Reason == "ContainerStatusUnknown" {
 		return " (a placeholder: the kubelet could not get the container's status; it does not indicate an OOM kill)"

@@ -16,7 +16,8 @@ const (
 	SpecUnchecked = "usage, throttling, node fit, injected containers, and settings in images, ConfigMaps and Secrets"
 )
 
-// SpecOnly is the finding of a manifest in which no rule found a problem. It is no all-clear: nothing has run.
+// SpecOnly returns the finding for a manifest in which no rule found a problem. It does not declare the pod healthy, because only the spec
+// was checked.
 func SpecOnly(pod *facts.Pod) check.Finding {
 	f := check.NewFinding(report.EvidenceMissing, report.Proven, pod.Subject(""), "Only the spec was checked ("+SpecChecks+"), and it shows no problem.")
 	for _, container := range pod.Containers() {
@@ -40,7 +41,8 @@ func SpecOnly(pod *facts.Pod) check.Finding {
 	return f
 }
 
-// MissingFields names what a fragment does not show of a pod and of a container, or of any container for "". It is "" if it shows all.
+// MissingFields lists the fields of a pod that a partial input does not include, or returns "" if none is missing. It checks the named
+// container, or all containers if container is "".
 func MissingFields(pod *facts.Pod, container string) string {
 	inContainer := func(field func(string) fragment.Field) bool {
 		return slices.ContainsFunc(pod.Containers(), func(containerFacts facts.Container) bool {

@@ -21,7 +21,7 @@ var (
 
 // Rules that read other findings. The driver applies them in its own order.
 var (
-	WeighCgroupV1   = check.Combiner[*facts.Pod]{Combine: weighCgroupV1}
+	WeighCgroupV1   = check.Combiner[*facts.Pod]{Combine: adjustForCgroupV1}
 	EvidenceMissing = check.Combiner[*facts.Pod]{Codes: []report.Code{report.EvidenceMissing}, Combine: evidenceMissing}
 	PodUsage        = check.Combiner[*facts.Pod]{Combine: podUsage}
 	NodePressure    = check.Combiner[*facts.Pod]{Combine: nodePressure}

@@ -18,7 +18,7 @@ func Unchecked(f check.Finding) bool {
 	return f.Code == report.CgroupV1Unsupported || (f.Code == report.EvidenceMissing && f.Reason == check.ReasonNotChecked)
 }
 
-// addUsage gives a lead that names no cause the figures of current usage, and reports whether there are any.
+// addUsage adds the figures of current usage to a finding that names no cause. It returns false if there are no figures.
 func addUsage(f *check.Finding, figures []report.Figure, because []report.Evidence) bool {
 	if len(figures) == 0 {
 		return false
@@ -35,14 +35,15 @@ func addUsage(f *check.Finding, figures []report.Figure, because []report.Eviden
 	return true
 }
 
-// leadWithoutCause is the finding that will lead because no rule found a problem or a cause, or nil.
+// leadWithoutCause returns the finding that the report will be about if no rule found a problem or a cause: one about missing data, or else
+// a passed check. Otherwise it returns nil.
 func leadWithoutCause(findings []check.Finding) *check.Finding {
-	gap := -1
+	unchecked := -1
 	passed := -1
 	for i := range findings {
 		switch f := &findings[i]; {
 		case Unchecked(*f) && (f.Severity != report.Info || f.Code == report.EvidenceMissing):
-			gap = i
+			unchecked = i
 		case f.Severity != report.Info, f.Code.Group() == report.GroupEvidence, f.Plays() == report.RolePast && f.Code.Role() != report.RoleContext,
 			f.Plays() == report.RoleCause && f.Code.Group() != report.GroupPlacement:
 			return nil
@@ -51,8 +52,8 @@ func leadWithoutCause(findings []check.Finding) *check.Finding {
 		}
 	}
 	switch {
-	case gap >= 0:
-		return &findings[gap]
+	case unchecked >= 0:
+		return &findings[unchecked]
 	case passed >= 0 && findings[passed].Headline == "" && !check.Has(findings, report.MemoryHealthy):
 		return &findings[passed]
 	}
@@ -71,13 +72,13 @@ func podUsage(pod *facts.Pod, findings []check.Finding) []check.Finding {
 		f.Severity = report.Info
 		f.Remedies = nil
 		if h, ok := diagnosis.HintOf(pod, pod.Only); ok {
-			h.Describe(f)
+			h.ApplyTo(f)
 		}
 	}
 	return findings
 }
 
-// nodeUsage does the same for a node.
+// nodeUsage adds a node's current usage, and anything notable about it, to the finding about missing data if no problem was found.
 func nodeUsage(n *facts.Node, findings []check.Finding) []check.Finding {
 	i := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Plays() == report.RoleUnknown && f.Code.Has(report.Coverage) })
 	problem := func(f check.Finding) bool {
@@ -92,13 +93,14 @@ func nodeUsage(n *facts.Node, findings []check.Finding) []check.Finding {
 		f.Severity = report.Info
 		f.Remedies = nil
 		if h, ok := diagnosis.HintOfNode(n); ok {
-			h.Describe(f)
+			h.ApplyTo(f)
 		}
 	}
 	return findings
 }
 
-// nodePressure reports that the node of a pod about which little is known is evicting pods.
+// nodePressure rewrites the EvidenceMissing finding of a Ready pod to warn that it may be evicted, if its node is under pressure. Critical
+// pods are exempt.
 func nodePressure(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	i := check.Index(findings, report.EvidenceMissing)
 	if i < 0 || !pod.PodReady() || eviction.Critical(pod.Object) {

@@ -13,14 +13,14 @@ type Node struct {
 	*facts.Node
 	// Pool returns the shared pool and the containers that compete for its CPUs.
 	Pool func() (PoolState, bool)
-	// Time returns how the CPU time of the whole node was used.
-	Time func() (nodeCPUUsage, bool)
+	// Usage returns how the CPU time of the whole node was used.
+	Usage func() (nodeCPUUsage, bool)
 }
 
 var nodeOf = facts.MemoizePerNode(func(node *facts.Node) *Node {
 	n := &Node{Node: node}
 	n.Pool = sync.OnceValues(n.sharedPoolState)
-	n.Time = sync.OnceValues(n.readCPUUsage)
+	n.Usage = sync.OnceValues(n.readCPUUsage)
 	return n
 })
 
@@ -48,7 +48,7 @@ type (
 // CPU returns the CPU time facts of each container.
 func (p *Pod) CPU() []Container { return cputime.Containers(p.Pod) }
 
-// throttledNow reports whether any level of the pod's containers throttles.
+// throttledNow reports whether the cgroup of any container of the pod, or one of its ancestors, is being throttled.
 func (p *Pod) throttledNow() bool {
 	for _, container := range p.CPU() {
 		for _, l := range container.Levels {

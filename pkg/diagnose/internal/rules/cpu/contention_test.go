@@ -150,13 +150,13 @@ func contentionFamily() bundletest.Family {
 		{Name: "the exclusive CPUs are busy too", On: starvedPod, Edit: func(b *bundletest.Bundle) { idle(b, 0) }, Want: []string{weight + "proven"}},
 		{Name: "the container's CPUs are not busy", On: starvedPod, Edit: func(b *bundletest.Bundle) { idle(b, 40, 0, 4, 5) }, Want: nil},
 		{Name: "busy enough", On: starvedPod, Edit: func(b *bundletest.Bundle) { idle(b, 10, 0, 4, 5) }, Want: []string{weight + "proven"}},
-		{Name: "9.9% of the time", On: starvedPod, Edit: func(b *bundletest.Bundle) { b.Waits("app", 3_791_000) }, Want: nil},
-		{Name: "10% of the time", On: starvedPod, Edit: func(b *bundletest.Bundle) { b.Waits("app", 3_830_000) }, Want: []string{weight + "likely", crowded + "likely"}},
+		{Name: "9.9% of the time", On: starvedPod, Edit: func(b *bundletest.Bundle) { b.SetCPUPressure("app", 3_791_000) }, Want: nil},
+		{Name: "10% of the time", On: starvedPod, Edit: func(b *bundletest.Bundle) { b.SetCPUPressure("app", 3_830_000) }, Want: []string{weight + "likely", crowded + "likely"}},
 		{Name: "a busy thread that gets its CPU", On: noLimitPod, Want: nil},
 		{Name: "more than its weight is sure of was all it wanted", On: noLimitPod, Edit: func(b *bundletest.Bundle) {
 			idle(b, 0)
 			usesCPUs(b, 0.02, "/system.slice", otherDir(b, "two-app", ""), "/kubepods.slice/kubepods-besteffort.slice")
-			b.Waits("app", 5_000_000)
+			b.SetCPUPressure("app", 5_000_000)
 		}, Want: nil},
 		{Name: "alone on its CPUs", On: starvedPod, Edit: alone, Want: nil},
 
@@ -174,14 +174,14 @@ func contentionFamily() bundletest.Family {
 			b.Put("app", "cpu.max", "300000 100000")
 			b.CPU("app", bundletest.CPUCounts{}, bundletest.Counts(380, 30, 2_000_000, 25_000_000))
 			b.Put("app", "cpu.stat.local", "throttled_usec 1000")
-			b.Inherits("app", 2_000_000)
+			b.SetLocalThrottling("app", 2_000_000)
 		}, Want: []string{weight + "proven"}, CauseConfidence: report.Proven, Edits: []string{"requests.cpu=1400m"}, Has: details{Values: []string{"5.2%", "+30"}}},
 		{Name: "throttled longer than it waits for others", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			idle(b, 0)
 			b.Put("app", "cpu.max", "300000 100000")
 			b.CPU("app", bundletest.CPUCounts{}, bundletest.Counts(380, 300, 20_000_000, 25_000_000))
 			b.Put("app", "cpu.stat.local", "throttled_usec 1000")
-			b.Inherits("app", 20_000_000)
+			b.SetLocalThrottling("app", 20_000_000)
 		}, Want: nil},
 		{Name: "cpu.stat.local stands still", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			idle(b, 0)
@@ -199,12 +199,12 @@ func contentionFamily() bundletest.Family {
 		{Name: "the pod's cgroup was not read", On: starvedPod, Edit: func(b *bundletest.Bundle) { b.Drop(bundletest.PodGroup, "cpu.max", "cpu.stat") }, Want: []string{weight + "likely", crowded + "likely"}},
 		{Name: "the pod's cgroup was not read, and has no quota by the spec", On: noLimitPod, Edit: func(b *bundletest.Bundle) {
 			idle(b, 0)
-			b.Waits("app", 20_000_000)
+			b.SetCPUPressure("app", 20_000_000)
 			b.Drop(bundletest.PodGroup, "cpu.max", "cpu.stat")
 		}, Want: []string{weight + "likely"}},
 		{Name: "the pod's cgroup was not read, and has a quota by the spec", On: noLimitPod, Edit: func(b *bundletest.Bundle) {
 			idle(b, 0)
-			b.Waits("app", 20_000_000)
+			b.SetCPUPressure("app", 20_000_000)
 			b.Container("app").Resources.Limits = bundletest.Amounts("cpu", "2")
 			b.Drop(bundletest.PodGroup, "cpu.max", "cpu.stat")
 		}, Want: nil},
@@ -215,7 +215,7 @@ func contentionFamily() bundletest.Family {
 		}, Want: []string{weight + "proven"}},
 
 		{Name: "no PSI", On: starvedPod, Edit: func(b *bundletest.Bundle) { b.Drop("app", "cpu.pressure") }, Want: nil},
-		{Name: "PSI went down", On: starvedPod, Edit: func(b *bundletest.Bundle) { b.Waits("app", -500) }, Want: nil},
+		{Name: "PSI went down", On: starvedPod, Edit: func(b *bundletest.Bundle) { b.SetCPUPressure("app", -500) }, Want: nil},
 		{Name: "a broken cpu.pressure", On: starvedPod, Edit: func(b *bundletest.Bundle) { b.Put("app", "cpu.pressure", "some avg10=x") }, Want: nil},
 		{Name: "no /proc/stat", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			for k := range 2 {
@@ -266,14 +266,14 @@ func contentionFamily() bundletest.Family {
 			usesCPUs(b, 2.8, "/kubepods.slice", b.Dir(bundletest.QosGroup), b.Dir(bundletest.PodGroup), b.Dir("app"))
 		}, Want: nil},
 		{Name: "owned CPUs with more threads than that", On: widePod, Edit: func(b *bundletest.Bundle) {
-			b.Waits("app", 30_000_000)
+			b.SetCPUPressure("app", 30_000_000)
 			usesCPUs(b, 3.9, b.Dir(bundletest.PodGroup), b.Dir("app"))
 			idle(b, 0)
 		}, Want: nil},
 		{Name: "policy none", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			idle(b, 0)
 			b.Put("app", "cpuset.cpus.effective", "0-7")
-			b.Config(map[string]any{"cpuManagerPolicy": "none"})
+			b.SetKubeletConfig(map[string]any{"cpuManagerPolicy": "none"})
 			b.ForgetKnown(b.Root("var/lib/kubelet/cpu_manager_state"))
 		}, Want: []string{weight + "proven"}, CauseConfidence: report.Proven, Edits: []string{"requests.cpu=1500m"},
 			Has: details{Values: []string{"8"}, Evidence: []string{"cpu0-7"}}, Wording: bundletest.InArithmetic},
@@ -313,7 +313,7 @@ func contentionFamily() bundletest.Family {
 		}, Want: []string{weight + "proven"}},
 		{Name: "requests beyond the pool, nobody waits", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			overbooked(b)
-			b.Waits("app", 0)
+			b.SetCPUPressure("app", 0)
 		}, Want: nil},
 		{Name: "requests beyond the pool, no PSI", On: starvedPod, Edit: func(b *bundletest.Bundle) {
 			overbooked(b)

@@ -27,36 +27,36 @@ func cpuAffinityNarrow(pod *Pod) []check.Finding {
 	if pod.Ended() {
 		return nil
 	}
-	starter, wanted, ok := pod.Host.runtimeWithNarrowAffinity()
+	runtime, runtimeCPUs, ok := pod.Host.runtimeWithNarrowAffinity()
 	if !ok {
 		return nil
 	}
 	var out []check.Finding
 	for _, container := range pod.Containers() {
 		processes := procs.Of(pod.Pod, container)
-		all, known := pod.allowedCPUs(container)
-		narrow := wanted.Intersection(all)
-		properSubset := narrow.Size() > 0 && narrow != all
+		cgroupCPUs, known := pod.allowedCPUs(container)
+		inherited := runtimeCPUs.Intersection(cgroupCPUs)
+		properSubset := inherited.Size() > 0 && inherited != cgroupCPUs
 		if !known || len(processes) == 0 || !properSubset {
 			continue
 		}
 		inherits := true
 		for _, p := range processes {
 			allowed, err := cpuset.Parse(p.CPUsAllowed)
-			inherits = inherits && err == nil && allowed == narrow
+			inherits = inherits && err == nil && allowed == inherited
 		}
 		if !inherits {
 			continue
 		}
 		main := processes[0]
-		unit := path.Base(starter.Cgroup)
+		unit := path.Base(runtime.Cgroup)
 		f := check.NewFinding(report.CPUAffinityNarrow, report.Likely, pod.Subject(container.Name),
-			fmt.Sprintf("The processes of container %s can run only on CPUs %s, although the cgroup has %s: they inherited the CPU affinity of %s, which started them.", container.Name, narrow, all, starter.Name),
+			fmt.Sprintf("The processes of container %s can run only on CPUs %s, although the cgroup has %s: they inherited the CPU affinity of %s, which started them.", container.Name, inherited, cgroupCPUs, runtime.Name),
 			pod.FileEvidence(main.Dir()+"/status", "Cpus_allowed_list", main.CPUsAllowed, "of "+check.Clip(main.Name)),
-			pod.FileEvidence(starter.Dir()+"/status", "Cpus_allowed_list", starter.CPUsAllowed, "of "+check.Clip(starter.Name)))
-		f.Harm = float64(all.Size() - narrow.Size())
-		f.Headline = fmt.Sprintf("runs on %d of %d CPUs, inherited from %s", narrow.Size(), all.Size(), starter.Name)
-		f.Figures = []report.Figure{{Name: "CPUs", Text: fmt.Sprintf("%s, from the CPUAffinity of %s", narrow, unit)}}
+			pod.FileEvidence(runtime.Dir()+"/status", "Cpus_allowed_list", runtime.CPUsAllowed, "of "+check.Clip(runtime.Name)))
+		f.Harm = float64(cgroupCPUs.Size() - inherited.Size())
+		f.Headline = fmt.Sprintf("runs on %d of %d CPUs, inherited from %s", inherited.Size(), cgroupCPUs.Size(), runtime.Name)
+		f.Figures = []report.Figure{{Name: "CPUs", Text: fmt.Sprintf("%s, from the CPUAffinity of %s", inherited, unit)}}
 		f.Remedies = []check.Remedy{{
 			Summary: fmt.Sprintf("Remove CPUAffinity from %s and restart that unit. Then recreate the pod.", unit),
 			Effect:  "The setting is in the unit, a drop-in or /etc/systemd/system.conf.",
@@ -80,7 +80,7 @@ func (p *Pod) allowedCPUs(container facts.Container) (cpuset.Set, bool) {
 	return p.OnlineCPUs()
 }
 
-// runtimeWithNarrowAffinity is a service that starts containers and may not run on all CPUs of the node.
+// runtimeWithNarrowAffinity returns a container runtime process whose CPU affinity excludes some online CPUs, and the CPUs that it may use.
 func (n *Node) runtimeWithNarrowAffinity() (cgroup.Process, cpuset.Set, bool) {
 	online, ok := n.OnlineCPUs()
 	processes, err := n.Processes()

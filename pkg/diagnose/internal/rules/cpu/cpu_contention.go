@@ -172,7 +172,7 @@ func (c *Pod) readPressure(w *Contention) bool {
 	}
 	some, ok := c.GrowthOf(l.Group, facts.PressureSome)
 	if !ok {
-		if l.Between.Kubelet != nil && l.Rate.UsedCPUs >= runnableShare {
+		if l.Readings.Kubelet != nil && l.Rate.UsedCPUs >= runnableShare {
 			c.Gaps.AddText("nodes/"+c.Node.Name+"/"+facts.CadvisorFile, "no "+kubeletstats.CPUWaiting+" of "+l.Label(), "how long it waited for a CPU since then; the kernel's averages are used instead", "two samples")
 		}
 		// Averages of the kernel: the last minute, if it has gone on for a while.

@@ -29,8 +29,8 @@ func (l load) bundle(t *testing.T) *bundletest.Bundle {
 	quota := int64(l.limit * 100_000)
 	stalled := l.throttled * max(l.cpus*100_000-quota, 0)
 	both(young, bundletest.Counts(309, l.throttled, stalled, int64(l.used*30.9e6)))(b)
-	b.Inherits("app", stalled)
-	b.Waits("app", stalled/max(l.cpus, 1))
+	b.SetLocalThrottling("app", stalled)
+	b.SetCPUPressure("app", stalled/max(l.cpus, 1))
 	for _, who := range []string{"app", bundletest.PodGroup} {
 		b.Put(who, "cpu.max", fmt.Sprintf("%d 100000", quota))
 	}
@@ -158,7 +158,7 @@ func TestNoWarningOnceItKeepsUp(t *testing.T) {
 			b.Container("app").Resources.Requests = bundletest.Amounts("cpu", tc.request)
 			b.Put(bundletest.PodGroup, "cpu.weight", tc.weight)
 			both(bundletest.CPUCounts{}, bundletest.CPUCounts{UsageUsec: tc.usedMs * 1000})(b)
-			b.Waits("app", tc.waitMs*1000)
+			b.SetCPUPressure("app", tc.waitMs*1000)
 			warns := slices.ContainsFunc(findings(b, false), func(f report.Finding) bool { return f.Code.Group() == report.GroupCPU && f.Severity != report.Info })
 			if warns != tc.warns {
 				t.Errorf("warns: %t", warns)

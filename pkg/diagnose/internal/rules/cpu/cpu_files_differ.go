@@ -23,9 +23,8 @@ func init() {
 	nodeRule(nodeCPUFilesDiffer, report.CPUFilesDifferFromSpec)
 }
 
-// cpuFilesDifferFromSpec compares cpu.max and cpu.weight of a pod's cgroups
-// with every value that spec, allocated and actuated resources could have
-// produced, exact or rounded, by either weight formula.
+// cpuFilesDifferFromSpec reports a pod's cgroups whose cpu.max or cpu.weight matches none of the values that its desired, allocated or
+// actuated resources could produce, with any rounding or weight formula. It also reports CPU limits that are not enforced.
 func cpuFilesDifferFromSpec(pod *Pod) []check.Finding {
 	out := diagnosis.FilesDiffer(pod.Pod, report.CPUFilesDifferFromSpec, "cpu.max", "cpu.weight")
 	for i := range out {
@@ -39,7 +38,8 @@ func cpuFilesDifferFromSpec(pod *Pod) []check.Finding {
 
 const minimumQuotaBugHeadline = "the runtime limits it to 10m, although it should have no CFS quota"
 
-// minimumQuotaBugFixes returns the fixes for that runtime bug. A new pod or another limit would not help.
+// minimumQuotaBugFixes returns the fixes for the crun bug that gives a container the minimum CFS quota instead of none. A new pod or
+// another limit would not help.
 func minimumQuotaBugFixes() []check.Remedy {
 	return check.Remedy{
 		Summary: "Upgrade crun and CRI-O on the node. This runtime would set the same quota on a new pod.",
@@ -55,7 +55,7 @@ func (p *Pod) hasMinimumQuotaBug(container string) bool {
 	if !ok || !strings.Contains(g.Path, "/crio-") {
 		return false
 	}
-	if now, err := g.CPUMax(); err != nil || now.Max || now.Quota != minQuota {
+	if cpuMax, err := g.CPUMax(); err != nil || cpuMax.Max || cpuMax.Quota != minQuota {
 		return false
 	}
 	return slices.ContainsFunc(p.ContainerWants(container), func(want cgroup.FileValues) bool {
@@ -75,7 +75,7 @@ func (p *Pod) usageAboveLimitFindings() []check.Finding {
 		limit := container.Resources.Limits.Cpu()
 		const minUsage = 0.05 // in CPUs; the minimum quota and its rounding let usage exceed a tiny limit
 		limitInForce := !limit.IsZero() && !isCPUResizePending(container)
-		if !known || !limitInForce || used < max(cputime.BeyondQuota*limit.AsApproximateFloat64(), minUsage) {
+		if !known || !limitInForce || used < max(cputime.ImpossibleQuotaShare*limit.AsApproximateFloat64(), minUsage) {
 			continue
 		}
 		headline := fmt.Sprintf("uses %s, so limits.cpu: %s is not enforced", check.Cores(used), limit)
@@ -103,13 +103,13 @@ func (p *Pod) limitsNotEnforced() []check.Finding {
 		if limit.IsZero() || isCPUResizePending(total.Container.Container) || total.Max.Period == 0 {
 			continue
 		}
-		own, _ := alloc.GuaranteedCPUs(p.Object, total.Container.Name, p.Rules)
+		exclusiveCPUs, _ := alloc.GuaranteedCPUs(p.Object, total.Container.Name, p.Rules)
 		f := check.NewFinding(report.CPUFilesDifferFromSpec, report.Likely, p.Subject(total.Container.Name), "", total.Evidence()[0], p.PodField(total.Container.Field("spec")+".resources.limits.cpu", limit.String(), ""))
 		const rounding = 1000 // µs
 		quota := float64(total.Max.Quota)
 		period := float64(total.Max.Period)
 		switch {
-		case total.Max.Max && own == 0 && !cputime.QuotaDisabled(p.Pod):
+		case total.Max.Max && exclusiveCPUs == 0 && !cputime.QuotaDisabled(p.Pod):
 			f.Headline = fmt.Sprintf("limits.cpu: %s is not enforced: the cgroup has no CFS quota", limit)
 			f.Remedies = []check.Remedy{{Summary: "Check whether the kubelet runs with cpuCFSQuota: false. Some distributions set it automatically and log that.", Steps: nodefix.ReadKubeletLog(p.Pod.Node)}}
 		case !total.Max.Max && math.Abs(quota-limit.AsApproximateFloat64()*period) > max(rounding, period/100):

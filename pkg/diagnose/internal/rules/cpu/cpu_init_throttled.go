@@ -44,7 +44,7 @@ func cpuInitThrottled(c *Pod) []check.Finding {
 					k.Name, own.Lifetime.Throttled-own.Rate.Throttled, check.Plural(own.Lifetime.Periods-own.Rate.Periods, "period"), check.Percent(facts.TimeFraction(own.Lifetime.Throttled-own.Rate.Throttled, own.Lifetime.Periods-own.Rate.Periods)),
 					age.Round(time.Second), check.Plural(own.Rate.Periods, "period")))
 			f.Because = append(own.Evidence(),
-				c.PodField(k.Field("status")+".state.running.startedAt", check.UTC(k.Status.State.Running.StartedAt.Time), "the start; "+own.Between.FirstRead()))
+				c.PodField(k.Field("status")+".state.running.startedAt", check.UTC(k.Status.State.Running.StartedAt.Time), "the start; "+own.Readings.FirstRead()))
 			f.Arithmetic = fmt.Sprintf("nr_throttled %d − 0 in the sample, nr_periods %d − %d in the sample", own.Lifetime.Throttled, own.Lifetime.Periods, own.Rate.Periods)
 			f.Remedies, f.Harm = c.startRemedies(k.Name), own.MeasureLifetime().Harm()
 			out = append(out, f)
@@ -67,10 +67,10 @@ func (c *Pod) startRemedies(container string) []check.Remedy {
 // first sample, and none of the periods since was cut short.
 func (c *Pod) startThrottled(k Container) (time.Duration, bool) {
 	own := k.OwnLevel()
-	if !k.Running() || own.RateErr != nil || own.Between.From.IsZero() || !wasThrottled(own.MeasureLifetime()) || c.throttledNow() {
+	if !k.Running() || own.RateErr != nil || own.Readings.From.IsZero() || !wasThrottled(own.MeasureLifetime()) || c.throttledNow() {
 		return 0, false
 	}
-	age := own.Between.From.Sub(k.Status.State.Running.StartedAt.Time)
+	age := own.Readings.From.Sub(k.Status.State.Running.StartedAt.Time)
 	if age < 0 || age > startWindow || own.Rate.Throttled != 0 || own.Rate.Periods < cgroup.LeastPeriods {
 		return 0, false
 	}
@@ -81,7 +81,7 @@ func (c *Pod) startThrottled(k Container) (time.Duration, bool) {
 // runningInitThrottled reports an init container that is running now.
 func (c *Pod) runningInitThrottled(m Measurement) check.Finding {
 	name := m.Container.Name
-	f := check.NewFinding(report.CPUInitThrottled, m.Ceiling, c.Subject(name),
+	f := check.NewFinding(report.CPUInitThrottled, m.MaxConfidence, c.Subject(name),
 		fmt.Sprintf("Init container %s is throttled in %s: its limit of %s delays the pod's start, and has no effect afterwards.", name, m.CountsText(), check.Cores(m.LimitCPUs())), m.Evidence()...)
 	f.Arithmetic, f.Harm, f.Remedies = m.CalculationText(), m.Harm(), c.startRemedies(name)
 	return f
@@ -92,7 +92,7 @@ func (c *Pod) runningInitThrottled(m Measurement) check.Finding {
 // what the groups that still stand have used in all their life cannot have spent
 // it so often, so the rest was the init containers'.
 func (c *Pod) goneInitThrottled() []check.Finding {
-	pod := cputime.Shared(c.Pod)[0]
+	pod := cputime.PodAndAncestorLevels(c.Pod)[0]
 	if !pod.HasQuota() || pod.StatErr != nil || pod.Lifetime.Periods == 0 || !pod.Lifetime.HasUsage {
 		return nil
 	}

@@ -13,8 +13,8 @@ import (
 
 func init() { podRule(cpuLimitBelowNodeCPUs, report.CPULimitBelowNodeCPUs) }
 
-// cpuLimitBelowNodeCPUs reports, if there are no counters, how a limit below the node's CPU count would throttle a runtime that starts a
-// thread per CPU: N threads use the quota in 1/N of its length, and are throttled for the rest of the period.
+// cpuLimitBelowNodeCPUs reports containers whose cpu.stat was not read and whose CPU limit is below the number of CPUs that they can use. A
+// runtime that starts N threads, one per CPU, spends the quota N times as fast, and is throttled for the rest of the period.
 func cpuLimitBelowNodeCPUs(podFacts *Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range podFacts.CPU() {
@@ -34,16 +34,16 @@ func cpuLimitBelowNodeCPUs(podFacts *Pod) []check.Finding {
 		if float64(cpus) <= quota/period {
 			continue
 		}
-		run := quota / float64(cpus)
+		runUsec := quota / float64(cpus)
 		f := check.NewFinding(report.CPULimitBelowNodeCPUs, report.Possible, podFacts.Subject(container.Name),
 			fmt.Sprintf("Container %s may use %s of %d CPUs: a runtime that starts one thread per CPU runs for %s of each %s and is throttled for %s.",
-				container.Name, check.Cores(quota/period), cpus, check.Usec(run), check.Usec(period), check.Usec(period-run)),
+				container.Name, check.Cores(quota/period), cpus, check.Usec(runUsec), check.Usec(period), check.Usec(period-runUsec)),
 			podFacts.FileEvidence(own.Group.File("cpu.max"), "", own.Max.String(), "quota and period in µs"),
 			podFacts.APIEvidence("status.capacity.cpu", fmt.Sprint(podFacts.Node.Object.Status.Capacity.Cpu().Value()), "what a runtime unaware of the limit counts"))
-		f.Harm = 1 - run/period
-		f.Arithmetic = fmt.Sprintf("%d µs / %d threads = %s; %s − %s = %s", own.Max.Quota, cpus, check.Usec(run), check.Usec(period), check.Usec(run), check.Usec(period-run))
+		f.Harm = 1 - runUsec/period
+		f.Arithmetic = fmt.Sprintf("%d µs / %d threads = %s; %s − %s = %s", own.Max.Quota, cpus, check.Usec(runUsec), check.Usec(period), check.Usec(runUsec), check.Usec(period-runUsec))
 		f.Headline = fmt.Sprintf("limits.cpu is %s, but the app may start threads for %d CPUs", check.Cores(quota/period), cpus)
-		f.Figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("%d threads would run for %s of each %s and be throttled for the rest", cpus, check.Usec(run), check.Usec(period)))}
+		f.Figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("%d threads would run for %s of each %s and be throttled for the rest", cpus, check.Usec(runUsec), check.Usec(period)))}
 		threads := cpulimit.ThreadsOf(podFacts.Pod, container.Container)
 		f.Because = append(f.Because, threads.Evidence...)
 		f.Remedies = []check.Remedy{{
@@ -64,18 +64,18 @@ func QuotaExhaustionFigures(pod *facts.Pod) []report.Figure {
 		return nil
 	}
 	cpus := float64(podFacts.Node.Object.Status.Capacity.Cpu().Value())
-	least := 0.0
+	smallestLimit := 0.0
 	name := ""
 	for _, container := range podFacts.Containers() {
-		if limit := container.Resources.Limits.Cpu().AsApproximateFloat64(); container.Running() && limit > 0 && (name == "" || limit < least) {
-			least = limit
+		if limit := container.Resources.Limits.Cpu().AsApproximateFloat64(); container.Running() && limit > 0 && (name == "" || limit < smallestLimit) {
+			smallestLimit = limit
 			name = container.Name
 		}
 	}
-	if name == "" || cpus < 2*least {
+	if name == "" || cpus < 2*smallestLimit {
 		return nil
 	}
 	period := float64(podFacts.Config.CPUCFSQuotaPeriod.Microseconds())
 	return []report.Figure{report.FigureNote.Row(fmt.Sprintf("%s can run on all %.0f CPUs at once; that many threads would spend its quota in %s and be throttled for the rest of each %s",
-		name, cpus, check.Usec(least*period/cpus), check.Usec(period)))}
+		name, cpus, check.Usec(smallestLimit*period/cpus), check.Usec(period)))}
 }

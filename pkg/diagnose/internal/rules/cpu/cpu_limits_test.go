@@ -44,7 +44,7 @@ func cpuFloorFamily() bundletest.Family {
 		}, Want: []string{"cpu-limit-below-floor@app likely"}},
 		{Name: "cpuCFSQuota off", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			limit("5m", "1000 100000")(b)
-			b.Config(map[string]any{"cpuCFSQuota": false})
+			b.SetKubeletConfig(map[string]any{"cpuCFSQuota": false})
 		}, Want: nil},
 		{Name: "an ended pod", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			limit("5m", "1000 100000")(b)
@@ -71,7 +71,7 @@ func initFamily() bundletest.Family {
 	young := func(before time.Duration, from, by bundletest.CPUCounts) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
 			both(from, by)(b)
-			b.Inherits("app", 0)
+			b.SetLocalThrottling("app", 0)
 			started("app", before)(b)
 		}
 	}
@@ -116,7 +116,7 @@ func initFamily() bundletest.Family {
 		{Name: "an init container that dies again and again", On: bundletest.Recorded("smt2-k612/bundle", "shop", "oom-init"), Want: []string{"cpu-init-throttled@migrate proven"},
 			Has: details{Values: []string{"554"}}},
 		{Name: "an init container that runs", On: bundletest.SidecarPod, Edit: func(b *bundletest.Bundle) {
-			b.Stand("setup", "app")
+			b.CopyCgroup("setup", "app")
 			b.Status("setup").State = corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}
 			b.CPU("setup", bundletest.CPUCounts{}, bundletest.Counts(300, 290, 20_000_000, 9_000_000))
 		}, Want: []string{"cpu-init-throttled@setup proven"}, Has: details{Values: []string{"290 300"}}},
@@ -170,8 +170,8 @@ func adviceFamily() bundletest.Family {
 	quota := "cpu-quota-throttled@app proven"
 	stalls := func(by bundletest.CPUCounts) func(*bundletest.Bundle) {
 		return bundletest.InOrder(both(young, by), func(b *bundletest.Bundle) {
-			b.Inherits("app", by.ThrottledUsec)
-			b.Waits("app", by.Throttled*70_000)
+			b.SetLocalThrottling("app", by.ThrottledUsec)
+			b.SetCPUPressure("app", by.Throttled*70_000)
 		})
 	}
 	half := stalls(bundletest.Counts(300, 120, 8_400_000, 750_000))
@@ -285,11 +285,11 @@ func reservationFamily() bundletest.Family {
 		{Name: "as recorded", Node: true, On: bundletest.ThrottledPod, Want: []string{"node-reservation-weight-only@ proven"}},
 		{Name: "half of the CPUs are reserved", Node: true, On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			b.Object().Status.Capacity[corev1.ResourceCPU] = resource.MustParse("16")
-			b.Config(map[string]any{"kubeReserved": nil, "reservedSystemCPUs": "", "systemReserved": map[string]any{"cpu": "8"}})
+			b.SetKubeletConfig(map[string]any{"kubeReserved": nil, "reservedSystemCPUs": "", "systemReserved": map[string]any{"cpu": "8"}})
 			b.Put(bundletest.KubepodsGroup, "cpu.weight", "313")
 		}, Want: []string{"node-reservation-weight-only@ proven"}, Has: details{Values: []string{"3.9 8"}, Commands: []string{"CPUWeight=313"}}},
 		{Name: "pods are kept off the reserved CPUs", Node: true, On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"cpuManagerPolicy": "static", "cpuManagerPolicyOptions": map[string]any{"strict-cpu-reservation": "true"}})
+			b.SetKubeletConfig(map[string]any{"cpuManagerPolicy": "static", "cpuManagerPolicyOptions": map[string]any{"strict-cpu-reservation": "true"}})
 		}},
 		{Name: "a quota on all pods", Node: true, On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put(bundletest.KubepodsGroup, "cpu.max", "600000 100000") }},
 	}}

@@ -34,20 +34,20 @@ func (p *Pod) notThrottledByTotals() []check.Finding {
 	var out []check.Finding
 	for _, t := range cputime.Totals(p.Pod) {
 		container := t.Container
-		quiet := func(why string, because ...report.Evidence) check.Finding {
-			return check.NewFinding(report.CPUNotThrottled, t.Ceiling, p.Subject(container.Name), fmt.Sprintf("Container %s is not throttled: %s.", container.Name, why), because...)
+		notThrottled := func(why string, because ...report.Evidence) check.Finding {
+			return check.NewFinding(report.CPUNotThrottled, t.MaxConfidence, p.Subject(container.Name), fmt.Sprintf("Container %s is not throttled: %s.", container.Name, why), because...)
 		}
 		switch noLimit := container.Resources.Limits.Cpu().IsZero() && p.Object.Spec.Resources == nil; {
 		case p.OwnsCPUs(p.UID, container.Name):
 			continue
 		case !t.Limited() && noLimit:
-			f := quiet("it has no CPU limit", p.PodField(container.Field("spec")+".resources.limits[cpu]", "none", "no quota"))
+			f := notThrottled("it has no CPU limit", p.PodField(container.Field("spec")+".resources.limits[cpu]", "none", "no quota"))
 			p.addJavaNote(container, &f)
 			out = append(out, f)
 		case t.Max.Max:
-			out = append(out, quiet("its cgroup has no quota, regardless of its limit", t.Evidence()...))
+			out = append(out, notThrottled("its cgroup has no quota, regardless of its limit", t.Evidence()...))
 		case t.Limited() && t.Conclusive() && !cputime.IsSignificantThrottling(t.Throttle) && p.podQuotaDoesNotThrottle(t.Pod):
-			f := quiet(throttledCountText(t.Measurement), t.Evidence()...)
+			f := notThrottled(throttledCountText(t.Measurement), t.Evidence()...)
 			f.Figures = notThrottledFigures(t.Measurement)
 			out = append(out, f)
 		}
@@ -55,8 +55,8 @@ func (p *Pod) notThrottledByTotals() []check.Finding {
 	return out
 }
 
-// podQuotaDoesNotThrottle reports whether the pod's quota does not throttle either. If that quota was not read, it has to be the quota of
-// the only container.
+// podQuotaDoesNotThrottle reports whether the quota of the pod's cgroup causes no significant throttling. If that cgroup was not read (pod
+// is nil), this is known only for a single container without pod-level resources, which has the same quota.
 func (p *Pod) podQuotaDoesNotThrottle(pod *Measurement) bool {
 	if pod == nil {
 		return len(p.Object.Spec.Containers) == 1 && p.Object.Spec.Resources == nil
@@ -78,7 +78,7 @@ func (p *Pod) checkNotThrottled(container Container) (facts.Answer, check.Findin
 			}
 			continue
 		}
-		if l.MaxErr != nil && ((i == 0 && !l.Assumed) || l.StatErr != nil) {
+		if l.MaxErr != nil && ((i == 0 && !l.MaxFromSpec) || l.StatErr != nil) {
 			return facts.Unknown, check.Finding{}
 		}
 		if !l.HasQuota() && l.MaxErr == nil {
@@ -99,11 +99,11 @@ func (p *Pod) checkNotThrottled(container Container) (facts.Answer, check.Findin
 		case !measured, sampled && cputime.ThrottledInTooFewPeriods(t):
 			return facts.Unknown, check.Finding{}
 		case sampled && m.IsThrottled():
-			if held, _ := cputime.ThrottledByParent(p.Pod, container); i > 0 && held == facts.No {
+			if byParent, _ := cputime.ThrottledByParent(p.Pod, container); i > 0 && byParent == facts.No {
 				continue
 			}
 			return facts.No, check.Finding{}
-		case !sampled && cputime.IsSignificantThrottling(t) && !m.Stopped:
+		case !sampled && cputime.IsSignificantThrottling(t) && !m.ThrottlingEnded:
 			return facts.No, check.Finding{}
 		}
 		known = true
@@ -123,8 +123,10 @@ func (p *Pod) checkNotThrottled(container Container) (facts.Answer, check.Findin
 	return facts.Yes, p.notThrottledFinding(container, confidence, why, because)
 }
 
+// notThrottledFinding returns the finding that a container is not throttled, with the reason in why. It is only Likely if the container's
+// quota is assumed or a nested cgroup was not read.
 func (p *Pod) notThrottledFinding(container Container, confidence report.Confidence, why string, because []report.Evidence) check.Finding {
-	if container.OwnLevel().HasQuota() && (container.OwnLevel().Assumed || p.SubgroupUnread(container.Name)) {
+	if container.OwnLevel().HasQuota() && (container.OwnLevel().MaxFromSpec || p.SubgroupUnread(container.Name)) {
 		confidence = report.Likely
 	}
 	f := check.NewFinding(report.CPUNotThrottled, confidence, p.Subject(container.Name),
@@ -137,7 +139,7 @@ func (p *Pod) notThrottledFinding(container Container, confidence report.Confide
 	return f
 }
 
-// notThrottledFigures shows a limit, and how little it throttled.
+// notThrottledFigures returns a figure with the CPU limit and the number of periods in which it was reached.
 func notThrottledFigures(m Measurement) []report.Figure {
 	text := fmt.Sprintf("%s, reached in %d of %s", check.Cores(m.LimitCPUs()), m.Throttled, check.Plural(m.Periods, "period"))
 	if !m.Sampled() {
@@ -148,7 +150,8 @@ func notThrottledFigures(m Measurement) []report.Figure {
 	return []report.Figure{{Name: "limit", Text: text}}
 }
 
-// addJavaNote names what else can slow a JVM without a limit. Nothing shows its version or that it is slow, so this is no fix.
+// addJavaNote adds a note to f about what else can slow down a JVM without a CPU limit. It is not a fix, because neither the JVM's version
+// nor a slowdown is known.
 func (p *Pod) addJavaNote(container Container, f *check.Finding) {
 	threads := cpulimit.ThreadsOf(p.Pod, container.Container)
 	if note := threads.JavaNote(container.Container, cputime.UsableCPUs(p.Pod, container.Name)); note != "" {
@@ -157,6 +160,7 @@ func (p *Pod) addJavaNote(container Container, f *check.Finding) {
 	}
 }
 
+// throttledCountText returns a phrase that says in how many periods the cgroup was throttled.
 func throttledCountText(m Measurement) string {
 	if !m.Limited() {
 		return "throttled in " + m.CountsText()
@@ -164,7 +168,7 @@ func throttledCountText(m Measurement) string {
 	return fmt.Sprintf("its limit of %s was reached in %s", check.Cores(m.LimitCPUs()), m.CountsText())
 }
 
-// usageText says how much of the limit is used, or returns "" without a sample.
+// usageText returns a clause with the cgroup's CPU usage and its share of the limit, or "" without a sample.
 func usageText(l *Level) string {
 	t, sampled := l.RateOrLifetime()
 	if !sampled || !t.HasUsage || (!l.HasQuota() && t.UsedCPUs < 0.001) {

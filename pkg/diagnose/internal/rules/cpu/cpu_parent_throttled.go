@@ -35,22 +35,22 @@ func cpuParentThrottled(pod *Pod) []check.Finding {
 		if worst.Level == nil {
 			continue
 		}
-		held, because := cputime.ThrottledByParent(pod.Pod, container)
-		if held == facts.No {
+		byParent, because := cputime.ThrottledByParent(pod.Pod, container)
+		if byParent == facts.No {
 			continue
 		}
-		f := check.NewFinding(report.CPUParentThrottled, worst.Ceiling, pod.Subject(container.Name),
+		f := check.NewFinding(report.CPUParentThrottled, worst.MaxConfidence, pod.Subject(container.Name),
 			fmt.Sprintf("Container %s is throttled by %s, which was throttled in %s; its own quota does not throttle it.", container.Name, worst.Level.Label(), worst.CountsText()),
 			slices.Concat(worst.Evidence(), own.Evidence(), because)...)
-		if held != facts.Yes {
+		if byParent != facts.Yes {
 			f.Cap(report.Likely)
 		}
-		by := "a parent cgroup's quota"
+		limitName := "a parent cgroup's quota"
 		if worst.Level.Kind == cgroup.Pod {
-			by = "the pod-level limit"
+			limitName = "the pod-level limit"
 			f.Because = append(f.Because, pod.otherContainersUsageEvidence(container)...)
 		}
-		cpulimit.DescribeThrottling(pod.Pod, &f, worst.WithContainer(pod.Pod, container), by)
+		cpulimit.DescribeThrottling(pod.Pod, &f, worst.WithContainer(pod.Pod, container), limitName)
 		f.Harm *= pod.waitingShare(container) // the parent's counters are the same for all its containers
 		f.Because = append(f.Because, pod.scaledPeriodEvidence(worst.Level)...)
 		f.Remedies = pod.parentQuotaFixes(worst)
@@ -59,7 +59,7 @@ func cpuParentThrottled(pod *Pod) []check.Finding {
 	return out
 }
 
-// waitingShare is the share of the sample in which a container waited for a CPU, or 1 if that is unknown.
+// waitingShare returns the fraction of the sample in which a container waited for a CPU, or 1 if that is unknown.
 func (p *Pod) waitingShare(container Container) float64 {
 	if some, ok := p.GrowthOf(container.OwnLevel().Group, facts.PressureSome); ok {
 		return some.Share()
@@ -70,6 +70,8 @@ func (p *Pod) waitingShare(container Container) float64 {
 	return 1
 }
 
+// parentQuotaFixes returns the fixes for throttling by the parent cgroup in m: a change of limits if it is the pod's cgroup, and otherwise
+// a command to find who set the quota.
 func (p *Pod) parentQuotaFixes(m Measurement) []check.Remedy {
 	if l := m.Level; l.Kind != cgroup.Pod {
 		return []check.Remedy{{
@@ -90,7 +92,7 @@ func (p *Pod) parentQuotaFixes(m Measurement) []check.Remedy {
 	return append(cpulimit.Fixes(p.Pod, m), r)
 }
 
-// otherContainersUsageEvidence says what the pod's other containers used of its quota.
+// otherContainersUsageEvidence returns evidence of how much of the pod's quota its other containers used.
 func (p *Pod) otherContainersUsageEvidence(container Container) []report.Evidence {
 	var out []report.Evidence
 	for _, ctr := range p.CPU() {
@@ -100,7 +102,7 @@ func (p *Pod) otherContainersUsageEvidence(container Container) []report.Evidenc
 			continue
 		}
 		out = append(out, p.FileEvidence(ctr.OwnLevel().Group.File("cpu.stat"), "usage_usec", fmt.Sprint(total),
-			fmt.Sprintf("+%d µs in %s: container %s used %s of the same quota", t.UsageUsec, ctr.OwnLevel().Between.Name(), ctr.Name, check.Cores(t.UsedCPUs))))
+			fmt.Sprintf("+%d µs in %s: container %s used %s of the same quota", t.UsageUsec, ctr.OwnLevel().Readings.Name(), ctr.Name, check.Cores(t.UsedCPUs))))
 	}
 	return out
 }

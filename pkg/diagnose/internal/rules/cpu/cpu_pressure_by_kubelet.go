@@ -52,8 +52,10 @@ func cpuPressureByKubelet(pod *Pod) []check.Finding {
 	return out
 }
 
+// pressureFinding returns the finding for a container without a CPU limit that waits for CPUs. waited is the fraction of time that it
+// waited, and used is its usage in CPUs.
 func (p *Pod) pressureFinding(container facts.Container, waited, used float64) check.Finding {
-	usage, known := p.Host.Time()
+	usage, known := p.Host.Usage()
 	static, _ := p.StaticCPU()
 	code := report.CPUStarvedByWeight
 	why := "other containers use the CPUs"
@@ -77,7 +79,7 @@ func (p *Pod) pressureFinding(container facts.Container, waited, used float64) c
 		f.CapCause(report.Possible)
 	}
 	if known {
-		f.Because = append(f.Because, usage.because...)
+		f.Because = append(f.Because, usage.evidence...)
 	}
 	// Estimate the demand from the usage in the time that the container did not wait. One thread can use at most one CPU.
 	wanted := min(used/max(1-waited, 0.01), 1)

@@ -13,11 +13,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/cpulimit"
 )
 
-// quotaArithmetic shows the calculations behind the counters of a quota that throttles a container.
+// quotaArithmetic returns the calculations that explain the counters of a quota that throttles a container.
 func (p *Pod) quotaArithmetic(m Measurement) string {
 	parts := slices.Concat([]string{m.CalculationText()}, p.threadsText(m), p.doubleThrottlingText(m))
-	for _, above := range p.throttlingAncestors(m) {
-		parts = append(parts, fmt.Sprintf("its parent, %s, throttles as well, in %s, at %s", above.Label(), above.Measure().CountsText(), above.Max))
+	for _, ancestor := range p.throttlingAncestors(m) {
+		parts = append(parts, fmt.Sprintf("its parent, %s, throttles as well, in %s, at %s", ancestor.Label(), ancestor.Measure().CountsText(), ancestor.Max))
 	}
 	return strings.Join(slices.Concat(parts, p.unusedQuotaText(m), p.waitBoundsText(m)), "; ")
 }
@@ -60,21 +60,23 @@ func (p *Pod) doubleThrottlingText(m Measurement) []string {
 	return []string{"two controllers in series with the same quota and unaligned periods, each counting only its own throttling: " + strings.Join(parts, ", ")}
 }
 
-// unusedQuotaText says why periods can be throttled while quota is left: CPUs keep unused slices.
+// unusedQuotaText explains throttling while quota is left, if the time slices that idle CPUs keep can account for the unused part.
+// Otherwise it returns nil.
 func (p *Pod) unusedQuotaText(m Measurement) []string {
 	cpus := cputime.UsableCPUs(p.Pod, m.Container.Name)
 	stranded := cgroup.StrandedUsec(cpus)
 	if !m.HasUsage || m.AtLimit() || stranded == 0 {
 		return nil
 	}
-	left := float64(m.Max.Quota) * (1 - m.UsedOfQuota)
-	if left > float64(stranded) || stranded*2 < m.Max.Quota {
+	unused := float64(m.Max.Quota) * (1 - m.UsedOfQuota)
+	if unused > float64(stranded) || stranded*2 < m.Max.Quota {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s of the quota were left per period: each CPU that goes idle may keep 1 ms of it, up to %s on %d CPUs, so that a small quota is never used up", check.Usec(left), check.Usec(float64(stranded)), cpus)}
+	return []string{fmt.Sprintf("%s of the quota were left per period: each CPU that goes idle may keep 1 ms of it, up to %s on %d CPUs, so that a small quota is never used up", check.Usec(unused), check.Usec(float64(stranded)), cpus)}
 }
 
-// waitBoundsText gives the lower and upper bounds of a thread's wait.
+// waitBoundsText describes how long a throttled thread may have waited: from PSI if that was read, and otherwise from the quota and the
+// number of CPUs.
 func (p *Pod) waitBoundsText(m Measurement) []string {
 	own := m.Container.OwnLevel()
 	some, okSome := p.GrowthOf(own.Group, facts.PressureSome)

@@ -27,8 +27,8 @@ func cpuQuotaOnExclusiveCPUs(pod *Pod) []check.Finding {
 	for _, m := range cputime.Measurements(pod.Pod) {
 		container := m.Container
 		// Only cgroup v2 files prove the quota. Another source has to show that it throttles.
-		inFiles := len(container.Levels) > 0
-		if !pod.OwnsCPUs(pod.UID, container.Name) || (!inFiles && (m.Window != cputime.Lifetime || !wasThrottled(m))) {
+		hasCgroupFiles := len(container.Levels) > 0
+		if !pod.OwnsCPUs(pod.UID, container.Name) || (!hasCgroupFiles && (m.Window != cputime.Lifetime || !wasThrottled(m))) {
 			continue
 		}
 		summary := fmt.Sprintf("Container %s has exclusive CPUs and still has a CFS quota (%d µs in each %d µs)", container.Name, m.Max.Quota, m.Max.Period)
@@ -49,10 +49,10 @@ func cpuQuotaOnExclusiveCPUs(pod *Pod) []check.Finding {
 			f.Severity = report.Info
 			f.Role = report.RoleContext
 		}
-		if !inFiles {
-			f.Cap(m.Ceiling)
+		if !hasCgroupFiles {
+			f.Cap(m.MaxConfidence)
 		}
-		if state, err := pod.CPUState(); err != nil && inFiles {
+		if state, err := pod.CPUState(); err != nil && hasCgroupFiles {
 			f.Cap(report.Likely) // the CPU assignment comes from a corrupt checkpoint
 			f.Because = append(f.Because, pod.FileEvidence(facts.CPUStatePath, "entries["+pod.UID+"]["+container.Name+"]", state.Entries[pod.UID][container.Name].String(), "the CPU Manager's checkpoint, which its own checksum contradicts"))
 		}

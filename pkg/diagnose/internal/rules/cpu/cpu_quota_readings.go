@@ -21,23 +21,23 @@ func (p *Pod) quotaEvidenceFromFiles(m Measurement) []report.Evidence {
 			out = append(out, l.Evidence()...)
 		}
 	}
-	switch _, whose := p.LimitField(container.Name, corev1.ResourceCPU); {
-	case !facts.IsContainerLimit(whose):
+	switch _, limitField := p.LimitField(container.Name, corev1.ResourceCPU); {
+	case !facts.IsContainerLimit(limitField):
 		out = append(out, p.PodField("spec.resources.limits.cpu", check.QuantityOrNone(p.Object.Spec.Resources.Limits, corev1.ResourceCPU),
 			"container "+container.Name+" has no limit, so its cgroup gets the pod-level limit"))
-	case m.Level.Assumed:
+	case m.Level.MaxFromSpec:
 		out = append(out, p.PodField(container.Field("spec")+".resources.limits.cpu", check.QuantityOrNone(container.Resources.Limits, corev1.ResourceCPU), "used in place of cpu.max"))
 	}
 	return slices.Concat(out, p.burstEvidence(m.Level), p.scaledPeriodEvidence(m.Level), p.waitEvidence(container))
 }
 
-// throttlingAncestors returns the cgroups above a container that throttle it by another limit.
+// throttlingAncestors returns the ancestor cgroups of a container that throttle it with a quota other than its own limit.
 func (p *Pod) throttlingAncestors(m Measurement) []*Level {
 	above := m.Container.Levels[len(cputime.LevelsEnforcingLimit(p.Pod, m.Container)):]
 	return slices.DeleteFunc(slices.Clone(above), func(l *Level) bool { return !l.Measure().IsThrottled() })
 }
 
-// burstEvidence shows that a level may spend the unused quota of earlier periods.
+// burstEvidence returns evidence that a cgroup may spend the unused quota of earlier periods (cpu.max.burst), or nil if it may not.
 func (p *Pod) burstEvidence(l *Level) []report.Evidence {
 	burst, err := l.Group.CPUMaxBurst()
 	if err != nil || burst == 0 {
@@ -50,8 +50,8 @@ func (p *Pod) burstEvidence(l *Level) []report.Evidence {
 	return out
 }
 
-// scaledPeriodEvidence shows that the kernel itself has changed a level's period and
-// quota, if its log has a line with these values. The line names no cgroup.
+// scaledPeriodEvidence returns the kernel log line that shows that the kernel scaled a cgroup's period and quota, or nil. The line names no
+// cgroup, so it is matched by those values.
 func (p *Pod) scaledPeriodEvidence(l *Level) []report.Evidence {
 	if e, ok := p.ScaledPeriod(l.Max); ok {
 		return []report.Evidence{e}
@@ -59,7 +59,7 @@ func (p *Pod) scaledPeriodEvidence(l *Level) []report.Evidence {
 	return nil
 }
 
-// waitEvidence shows how long a container waited, and what each counter of waiting counts.
+// waitEvidence returns the counters that show how long a container waited: its throttled time, and PSI some and full.
 func (p *Pod) waitEvidence(container Container) []report.Evidence {
 	var out []report.Evidence
 	own := container.OwnLevel()

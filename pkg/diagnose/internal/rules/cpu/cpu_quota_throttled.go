@@ -15,7 +15,7 @@ import (
 
 func init() { podRule(cpuQuotaThrottled, report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled) }
 
-// cpuQuotaThrottled reports containers that their own CPU limit throttles, from whichever source was read.
+// cpuQuotaThrottled reports containers that their own CPU limit throttles, according to cgroup files or any other source that was read.
 func cpuQuotaThrottled(pod *Pod) []check.Finding {
 	var out []check.Finding
 	for _, m := range pod.throttledByOwnLimit() {
@@ -75,7 +75,8 @@ func (p *Pod) mayHaveTimedOut(container facts.Container) bool {
 	return busy
 }
 
-// addCgroupDetails adds what only the files of a running container show.
+// addCgroupDetails adds the evidence and calculations from a running container's cgroup files to its throttling finding, and accounts for
+// known kernel and runtime bugs.
 func (p *Pod) addCgroupDetails(f *check.Finding, m Measurement) {
 	f.Because = slices.Insert(f.Because, len(m.Evidence()), p.quotaEvidenceFromFiles(m)...) // before the evidence about threads
 	f.Arithmetic = p.quotaArithmetic(m)
@@ -88,7 +89,7 @@ func (p *Pod) addCgroupDetails(f *check.Finding, m Measurement) {
 	}
 }
 
-// addMemoryPeak notes a peak near the memory limit: garbage collection can be what used the CPU time.
+// addMemoryPeak adds a note to f if memory peaked above 90% of the limit, because garbage collection may then have used the CPU time.
 func (p *Pod) addMemoryPeak(f *check.Finding, m Measurement) {
 	limit := m.Container.Resources.Limits.Memory()
 	if peak, err := m.Level.Group.MemoryPeak(); err == nil && !limit.IsZero() && float64(peak) > 0.9*limit.AsApproximateFloat64() {

@@ -21,24 +21,26 @@ const (
 	reasonUnexplainedWait report.Reason = "UnexplainedWait"
 )
 
+// recheckAllClear marks the finding that a container is not throttled as inconclusive if earlier throttling may recur, or if the container
+// recently waited long for a CPU without a known cause.
 func recheckAllClear(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	podFacts := podOf(pod)
 	for _, container := range podFacts.CPU() {
-		ofCPU := func(f check.Finding) bool {
+		isAboutCPU := func(f check.Finding) bool {
 			return f.Subject.Container == container.Name && f.Code.Group() == report.GroupCPU
 		}
-		i := slices.IndexFunc(findings, func(f check.Finding) bool { return ofCPU(f) && f.Code.Has(report.AllClear) })
+		i := slices.IndexFunc(findings, func(f check.Finding) bool { return isAboutCPU(f) && f.Code.Has(report.AllClear) })
 		explained := slices.ContainsFunc(findings, func(f check.Finding) bool { return f.Code.Group() == report.GroupCPU && f.Severity != report.Info })
 		if i < 0 || explained {
 			continue
 		}
 		if container.OwnLevel().Recurrence() == cputime.Undecided {
-			podFacts.withdrawAsMayRecur(container, &findings[i])
+			podFacts.markThrottlingMayRecur(container, &findings[i])
 		} else if share, when, evidence := podFacts.recentWait(container); share >= longWait {
 			f := &findings[i]
 			f.Headline = fmt.Sprintf("not throttled, but waited for a CPU %.0f%% of %s", 100*share, when)
 			f.Summary += fmt.Sprintf(" A thread waited for a CPU %.0f%% of %s, and the data do not show why.", 100*share, when)
-			podFacts.withdrawAllClear(f, reasonUnexplainedWait, evidence)
+			podFacts.markInconclusive(f, reasonUnexplainedWait, evidence)
 		}
 	}
 	return findings
@@ -47,7 +49,8 @@ func recheckAllClear(pod *facts.Pod, findings []check.Finding) []check.Finding {
 // longWait is the share of waiting that rules out an all-clear even without a cause. A program's own threads account for some.
 const longWait = 2.5 * WaitingShare
 
-// recentWait is the share of time in which a thread waited for a CPU: in the sample, or in the last minutes if that is more.
+// recentWait returns the fraction of time in which a thread of the container waited for a CPU, during the sample or the last minute,
+// whichever is higher. when names that interval.
 func (p *Pod) recentWait(container Container) (share float64, when string, evidence []report.Evidence) {
 	own := container.OwnLevel()
 	if pressure, err := own.Group.Pressure("cpu"); err == nil && pressure.Some != nil {
@@ -63,7 +66,9 @@ func (p *Pod) recentWait(container Container) (share float64, when string, evide
 	return share, when, evidence
 }
 
-func (p *Pod) withdrawAsMayRecur(container Container, f *check.Finding) {
+// markThrottlingMayRecur rewrites a "not throttled" finding as inconclusive, for a container that was throttled since its start but not
+// during the sample.
+func (p *Pod) markThrottlingMayRecur(container Container, f *check.Finding) {
 	own := container.OwnLevel()
 	totals := own.MeasureLifetime().WithContainer(p.Pod, container)
 	f.Headline = fmt.Sprintf("throttled in %s of CFS periods since start, but not in this sample", check.Percent(totals.Ratio))
@@ -76,11 +81,11 @@ func (p *Pod) withdrawAsMayRecur(container Container, f *check.Finding) {
 	}
 	f.Summary += " The data do not show whether the throttling has ended or recurs between samples."
 	f.Figures = append(f.Figures, report.FigureNote.Row("The data do not show whether the throttling has ended or recurs."))
-	p.withdrawAllClear(f, reasonMayRecur, evidence)
+	p.markInconclusive(f, reasonMayRecur, evidence)
 }
 
-// withdrawAllClear turns an all-clear into an open question, with the command that decides it.
-func (p *Pod) withdrawAllClear(f *check.Finding, reason report.Reason, evidence []report.Evidence) {
+// markInconclusive turns a healthy finding into an inconclusive one, with a command that watches the pod for longer.
+func (p *Pod) markInconclusive(f *check.Finding, reason report.Reason, evidence []report.Evidence) {
 	f.Figures = report.Figures(f.Figures).Without(cputime.SettleFigure)
 	f.Role = report.RoleUnknown
 	f.Reason = reason

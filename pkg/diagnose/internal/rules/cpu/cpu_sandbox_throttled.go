@@ -11,16 +11,16 @@ import (
 
 func init() { podRule(cpuSandboxThrottled, report.CPUParentThrottled, report.CPUNotThrottled) }
 
-// cpuSandboxThrottled reports a pod whose containers run in a sandbox: one quota
-// holds for all of them, and only the pod's cgroup counts.
+// cpuSandboxThrottled reports a sandboxed pod as throttled or not throttled. Its containers share one quota, and only the pod's cgroup has
+// counters.
 func cpuSandboxThrottled(pod *Pod) []check.Finding {
 	if !pod.Sandboxed {
 		return nil
 	}
-	l := cputime.Shared(pod.Pod)[0]
+	l := cputime.PodAndAncestorLevels(pod.Pod)[0]
 	switch m := l.Measure(); {
 	case m.IsThrottled():
-		f := check.NewFinding(report.CPUParentThrottled, m.Ceiling, pod.Subject(""),
+		f := check.NewFinding(report.CPUParentThrottled, m.MaxConfidence, pod.Subject(""),
 			fmt.Sprintf("The pod's sandbox, in which all of its containers run, was throttled in %s by the pod's limit of %s.", m.CountsText(), check.Cores(m.LimitCPUs())), m.Evidence()...)
 		cpulimit.DescribeThrottling(pod.Pod, &f, m, "the pod's total CPU limit")
 		f.Remedies = pod.sandboxLimitFixes(m)
@@ -32,10 +32,11 @@ func cpuSandboxThrottled(pod *Pod) []check.Finding {
 	return nil
 }
 
-// sandboxLimitFixes raises the limit of the only container, because the pod's limit is the sum of its containers' limits.
+// sandboxLimitFixes returns the fixes for a throttled sandbox, whose limit is the sum of its containers' limits. With several containers it
+// only gives advice, because the busy one is unknown.
 func (p *Pod) sandboxLimitFixes(m Measurement) []check.Remedy {
-	if k := p.Object.Spec.Containers; len(k) == 1 && !k[0].Resources.Limits.Cpu().IsZero() {
-		m.Container.Name = k[0].Name
+	if containers := p.Object.Spec.Containers; len(containers) == 1 && !containers[0].Resources.Limits.Cpu().IsZero() {
+		m.Container.Name = containers[0].Name
 		return cpulimit.Fixes(p.Pod, m)
 	}
 	return []check.Remedy{{

@@ -27,7 +27,7 @@ func init() { podRule(cpuStarvedByWeight, report.CPUStarvedByWeight) }
 func cpuStarvedByWeight(pod *Pod) []check.Finding {
 	var out []check.Finding
 	for _, s := range pod.starvations() {
-		out = append(out, s.finding(""))
+		out = append(out, s.newFinding(""))
 	}
 	return out
 }
@@ -36,19 +36,20 @@ func cpuStarvedByWeight(pod *Pod) []check.Finding {
 type starvation struct {
 	container string
 	waited    float64
-	// finding takes the words that name the pod in the fix, " of shop/web", for a report about something else.
-	finding func(whose string) check.Finding
+	// newFinding builds the finding. podSuffix names the pod in the fix, such as " of shop/web", if the report is about another object.
+	newFinding func(whose string) check.Finding
 }
 
-// starvations come from the sample, or else from the totals of the pod's cgroup.
+// starvations returns the pod's containers that get too little CPU time because of their weight, according to the sample or else the totals
+// of the pod's cgroup.
 func (p *Pod) starvations() []starvation {
 	var out []starvation
 	for _, contention := range p.Contended() {
 		if confidence, _ := p.classifyContention(contention); confidence != "" {
 			out = append(out, starvation{
-				container: contention.Name,
-				waited:    contention.waited,
-				finding:   func(whose string) check.Finding { return p.starvedFinding(contention, confidence, whose) },
+				container:  contention.Name,
+				waited:     contention.waited,
+				newFinding: func(podSuffix string) check.Finding { return p.starvedFinding(contention, confidence, podSuffix) },
 			})
 		}
 	}
@@ -64,18 +65,18 @@ func (p *Pod) isStarved(container Container) bool {
 	})
 }
 
-// classifyContention distinguishes the two causes of waiting without throttling: the container's weight, and a shared pool that exclusive
-// CPUs have left too small. An empty confidence means no finding.
+// classifyContention returns the confidence in each of the two causes of waiting without throttling: a low CPU weight, and a shared pool
+// that exclusive CPUs have left too small. An empty confidence means that the cause does not apply.
 func (p *Pod) classifyContention(contention Contention) (byWeight, crowded report.Confidence) {
 	if contention.busyKnown && contention.busy < busyShare {
 		return "", "" // its CPUs had idle time, so it waits for something else
 	}
-	if usage, ok := p.Host.Time(); ok && usage.usedOutsidePods() {
+	if usage, ok := p.Host.Usage(); ok && usage.usedOutsidePods() {
 		return "", "" // the CPU time is used outside pods, where the pod's weight has no effect
 	} else if ok && usage.sampled && usage.used < busyShare {
 		return "", "" // the whole node used less than one CPU
 	}
-	known := contention.sure && contention.together && contention.busyKnown && contention.setKnown && contention.complete()
+	fullyMeasured := contention.sure && contention.together && contention.busyKnown && contention.setKnown && contention.complete()
 	pool, inPool := p.poolFor(contention)
 	if inPool && pool.tooSmall() {
 		if contention.together && contention.busyKnown {
@@ -83,28 +84,28 @@ func (p *Pod) classifyContention(contention Contention) (byWeight, crowded repor
 		}
 		return "", report.Likely
 	}
-	part, weightsKnown := contention.due()
-	rivals := slices.ContainsFunc(contention.rungs, func(level weightLevel) bool { return len(level.rivals) > 0 })
-	fits := !contention.fills() && (rivals || !contention.complete())
-	if fits && weightsKnown && contention.usedKnown && contention.setKnown && contention.complete() {
+	guaranteedShare, weightsKnown := contention.due()
+	hasRivals := slices.ContainsFunc(contention.rungs, func(level weightLevel) bool { return len(level.rivals) > 0 })
+	weightExplains := !contention.fills() && (hasRivals || !contention.complete())
+	if weightExplains && weightsKnown && contention.usedKnown && contention.setKnown && contention.complete() {
 		// The weight is the cause only if the guaranteed share is below the demand.
-		fits = part*float64(contention.set.Size()) < contention.minDemandCPUs()
+		weightExplains = guaranteedShare*float64(contention.set.Size()) < contention.minDemandCPUs()
 	}
-	fits = fits && !contention.getsEnoughCPU()
+	weightExplains = weightExplains && !contention.getsEnoughCPU()
 	idleElsewhere := contention.nodeIdleKnown && contention.nodeIdle > idleShare && !contention.others.IsEmpty()
 	switch {
 	case !idleElsewhere || !inPool || contention.idleOf(pool.exclusive) < 1:
-		if fits && known && weightsKnown && !idleElsewhere {
+		if weightExplains && fullyMeasured && weightsKnown && !idleElsewhere {
 			return report.Proven, ""
-		} else if fits {
+		} else if weightExplains {
 			return report.Likely, ""
 		}
 		return "", ""
-	case fits && (contention.outweighed() || !contention.complete()):
+	case weightExplains && (contention.outweighed() || !contention.complete()):
 		return report.Likely, report.Likely
-	case known && fits:
+	case fullyMeasured && weightExplains:
 		return "", report.Proven
-	case rivals || contention.fills():
+	case hasRivals || contention.fills():
 		return "", report.Likely
 	}
 	return "", ""
@@ -120,15 +121,15 @@ func (c *Contention) getsEnoughCPU() bool {
 	if !c.usedKnown || !c.setKnown || !c.complete() || c.used+c.waited >= alwaysRunnable || c.busiest >= alwaysRunnable {
 		return false
 	}
-	claim := float64(c.set.Size())
+	fairShare := float64(c.set.Size())
 	for _, level := range slices.Backward(c.rungs) {
-		claim = level.fairShareCPUs(claim)
+		fairShare = level.fairShareCPUs(fairShare)
 	}
-	return c.used < maxUsedFraction*min(claim, c.Resources.Requests.Cpu().AsApproximateFloat64())
+	return c.used < maxUsedFraction*min(fairShare, c.Resources.Requests.Cpu().AsApproximateFloat64())
 }
 
-// fairShareCPUs is how many of its parent's CPUs the level would get if it were always runnable. A sibling that uses less than its share
-// leaves the rest to the others.
+// fairShareCPUs returns how many of its parent's CPUs the cgroup would get if it were always runnable. A sibling that uses less than its
+// share leaves the rest to the others.
 func (w weightLevel) fairShareCPUs(cpus float64) float64 {
 	if w.idle || w.weight == 0 {
 		return 0
@@ -150,8 +151,8 @@ func (w weightLevel) fairShareCPUs(cpus float64) float64 {
 	return cpus * float64(w.weight) / weights
 }
 
-// minDemandCPUs is how many CPUs the container would have used at least: what it used,
-// and one more for the time in which a thread waited, up to its limit.
+// minDemandCPUs returns a lower bound on the container's CPU demand: its usage, plus one CPU for the time in which a thread waited, up to
+// its limit.
 func (c *Contention) minDemandCPUs() float64 {
 	if len(c.Levels) == 0 { // it has no cgroup now
 		return min(c.used+c.waited, cmp.Or(c.Resources.Limits.Cpu().AsApproximateFloat64(), math.Inf(1)))
@@ -178,11 +179,13 @@ func (c *Contention) quotaClause() string {
 	return "and is not throttled"
 }
 
-func (p *Pod) starvedFinding(contention Contention, confidence report.Confidence, whose string) check.Finding {
+// starvedFinding returns the finding for a container that waits for CPUs because of its weight. podSuffix names the pod in the fix, or is
+// "".
+func (p *Pod) starvedFinding(contention Contention, confidence report.Confidence, podSuffix string) check.Finding {
 	summary := fmt.Sprintf("Container %s waits for a CPU %s of the time (%s), %s", contention.Name, check.Percent(contention.waited), contention.window, contention.quotaClause())
-	part, known := contention.due()
-	if known && contention.setKnown && part < 1 {
-		summary += fmt.Sprintf(": its CPU weights guarantee %s of CPUs %s, that is %s, while ", check.Percent(part), contention.set, check.Cores(part*float64(contention.set.Size())))
+	guaranteedShare, known := contention.due()
+	if known && contention.setKnown && guaranteedShare < 1 {
+		summary += fmt.Sprintf(": its CPU weights guarantee %s of CPUs %s, that is %s, while ", check.Percent(guaranteedShare), contention.set, check.Cores(guaranteedShare*float64(contention.set.Size())))
 		if slices.ContainsFunc(contention.rungs, weightLevel.hasUnreadSibling) {
 			summary += "all its siblings run"
 		} else {
@@ -223,13 +226,14 @@ func (p *Pod) starvedFinding(contention Contention, confidence report.Confidence
 	} else {
 		f.CapCause(confidence)
 	}
-	f.Remedies = p.starvedFixes(contention, whose)
+	f.Remedies = p.starvedFixes(contention, podSuffix)
 	if !contention.sampled || !contention.complete() {
 		p.Gaps.AddText("nodes/"+p.Node.Name+"/samples", "the usage or weight of some siblings was not read twice", "which siblings of "+contention.OwnLevel().Label()+" use the CPUs, and how much", "two samples")
 	}
 	return f
 }
 
+// requestText formats a CPU request, or returns "no CPU" for zero.
 func requestText(q *resource.Quantity) string {
 	if q.IsZero() {
 		return "no CPU"
@@ -237,13 +241,13 @@ func requestText(q *resource.Quantity) string {
 	return check.Cores(q.AsApproximateFloat64())
 }
 
-// topSiblingsShortText names the two siblings that used most, in a few words.
+// topSiblingsShortText lists the two sibling cgroups that used the most CPU, with their usage.
 func (c *Contention) topSiblingsShortText() string {
 	var parts []string
-	for _, seen := range c.rivalsByUse() {
-		if seen.cpus >= runnableShare && len(parts) < 2 {
-			name, _, _ := strings.Cut(seen.name, " (")
-			parts = append(parts, fmt.Sprintf("%s (%s)", name, check.Cores(seen.cpus)))
+	for _, sibling := range c.siblingsByUsage() {
+		if sibling.cpus >= runnableShare && len(parts) < 2 {
+			name, _, _ := strings.Cut(sibling.name, " (")
+			parts = append(parts, fmt.Sprintf("%s (%s)", name, check.Cores(sibling.cpus)))
 		}
 	}
 	return strings.Join(parts, ", ")
@@ -252,10 +256,11 @@ func (c *Contention) topSiblingsShortText() string {
 // weighedSibling is a sibling cgroup, with the weight of the cgroup that it competes against.
 type weighedSibling struct {
 	rival
-	against uint64
+	ownWeight uint64
 }
 
-func (c *Contention) rivalsByUse() []weighedSibling {
+// siblingsByUsage returns the measured sibling cgroups of the container and its ancestors, with the highest CPU usage first.
+func (c *Contention) siblingsByUsage() []weighedSibling {
 	var all []weighedSibling
 	for _, level := range c.rungs {
 		for _, rival := range level.rivals {
@@ -268,26 +273,27 @@ func (c *Contention) rivalsByUse() []weighedSibling {
 	return all
 }
 
-// describeTopSiblings names the siblings that used most.
+// describeTopSiblings describes the three sibling cgroups that used the most CPU, with their usage and weights.
 func (c *Contention) describeTopSiblings() []string {
-	all := c.rivalsByUse()
+	all := c.siblingsByUsage()
 	var out []string
-	for _, seen := range all[:min(len(all), 3)] {
-		out = append(out, fmt.Sprintf("%s with %s (weight %d against %d)", seen.name, check.Cores(seen.cpus), seen.weight, seen.against))
+	for _, sibling := range all[:min(len(all), 3)] {
+		out = append(out, fmt.Sprintf("%s with %s (weight %d against %d)", sibling.name, check.Cores(sibling.cpus), sibling.weight, sibling.ownWeight))
 	}
 	return out
 }
 
+// usageEvidence returns the container's CPU usage during the sample as evidence, or nil if it is unknown.
 func (p *Pod) usageEvidence(contention Contention) []report.Evidence {
 	total, ok := contention.OwnLevel().Stat.UsageUsec()
 	if !contention.usedKnown || !ok {
 		return nil
 	}
 	return []report.Evidence{p.FileEvidence(contention.OwnLevel().Group.File("cpu.stat"), "usage_usec", fmt.Sprint(total),
-		fmt.Sprintf("+%d µs in %s: %s used", contention.OwnLevel().Rate.UsageUsec, contention.OwnLevel().Between.Name(), check.Cores(contention.used)))}
+		fmt.Sprintf("+%d µs in %s: %s used", contention.OwnLevel().Rate.UsageUsec, contention.OwnLevel().Readings.Name(), check.Cores(contention.used)))}
 }
 
-// quotaEvidence shows the quota that is the lesser cause of the waiting.
+// quotaEvidence returns evidence of the time that the container was throttled, or nil if a quota did not add to its waiting.
 func (p *Pod) quotaEvidence(contention Contention) []report.Evidence {
 	local, ok := p.GrowthOf(contention.OwnLevel().Group, facts.LocalThrottled)
 	if contention.quota == 0 {
@@ -309,6 +315,8 @@ func (p *Pod) cpusetEvidence(contention Contention) []report.Evidence {
 // maxShownSiblings bounds the siblings that a report shows of one level.
 const maxShownSiblings = 3
 
+// weightEvidence returns the cpu.weight of a cgroup, and the weights and usage of its first siblings, as evidence. It returns nil if the
+// cgroup has no competing sibling and cpu.idle is not set.
 func (p *Pod) weightEvidence(level weightLevel) []report.Evidence {
 	if len(level.rivals) == 0 && !level.idle {
 		return nil
@@ -336,7 +344,8 @@ func (w weightLevel) hasUnreadSibling() bool {
 	return slices.ContainsFunc(w.rivals, func(rival rival) bool { return rival.unread })
 }
 
-// shareArithmetic writes out the product of the shares.
+// shareArithmetic returns the calculation of the container's guaranteed CPU share, which is the product of its weight shares at each cgroup
+// level.
 func (c *Contention) shareArithmetic() string {
 	var parts, factors []string
 	for _, level := range c.rungs {
@@ -344,18 +353,18 @@ func (c *Contention) shareArithmetic() string {
 			continue
 		}
 		terms := []string{fmt.Sprint(level.weight)}
-		rest := uint64(0)
-		more := 0
+		otherWeights := uint64(0)
+		otherCount := 0
 		for i, rival := range level.rivals {
 			if i < maxShownSiblings {
 				terms = append(terms, fmt.Sprint(rival.weight))
 			} else {
-				rest += rival.weight
-				more++
+				otherWeights += rival.weight
+				otherCount++
 			}
 		}
-		if more > 0 {
-			terms = append(terms, fmt.Sprintf("%d of %d others", rest, more))
+		if otherCount > 0 {
+			terms = append(terms, fmt.Sprintf("%d of %d others", otherWeights, otherCount))
 		}
 		text := fmt.Sprintf("%s: %d / (%s) = %s", level.level.Label(), level.weight, strings.Join(terms, " + "), check.Percent(level.share))
 		if level.hasUnreadSibling() {
@@ -364,15 +373,15 @@ func (c *Contention) shareArithmetic() string {
 		parts = append(parts, text)
 		factors = append(factors, check.Percent(level.share))
 	}
-	part, known := c.due()
+	guaranteedShare, known := c.due()
 	if len(parts) == 0 || !known {
 		return strings.Join(parts, "; ")
 	}
 	if len(factors) > 1 {
-		parts = append(parts, fmt.Sprintf("%s = %s", strings.Join(factors, " × "), check.Percent(part)))
+		parts = append(parts, fmt.Sprintf("%s = %s", strings.Join(factors, " × "), check.Percent(guaranteedShare)))
 	}
 	if c.setKnown {
-		parts = append(parts, fmt.Sprintf("%s × %s = %s", check.Percent(part), check.Plural(int64(c.set.Size()), "CPU"), check.Cores(part*float64(c.set.Size()))))
+		parts = append(parts, fmt.Sprintf("%s × %s = %s", check.Percent(guaranteedShare), check.Plural(int64(c.set.Size()), "CPU"), check.Cores(guaranteedShare*float64(c.set.Size()))))
 	}
 	if c.usedKnown {
 		parts = append(parts, fmt.Sprintf("%s used + %s waited ≥ %s wanted%s", check.Cores(c.used), check.Percent(c.waited), check.Cores(c.minDemandCPUs()), c.limitClause()))
@@ -380,7 +389,9 @@ func (c *Contention) shareArithmetic() string {
 	return strings.Join(parts, "; ")
 }
 
-func (p *Pod) starvedFixes(contention Contention, whose string) []check.Remedy {
+// starvedFixes returns the fixes for a container with too low a CPU weight: find what set cpu.idle, or else raise its request. podSuffix
+// names the pod, or is "".
+func (p *Pod) starvedFixes(contention Contention, podSuffix string) []check.Remedy {
 	var out []check.Remedy
 	for _, level := range contention.rungs {
 		if level.idle {
@@ -392,7 +403,7 @@ func (p *Pod) starvedFixes(contention Contention, whose string) []check.Remedy {
 		}
 	}
 	if len(out) == 0 {
-		out = append(out, p.raiseRequestFix(contention, whose))
+		out = append(out, p.raiseRequestFix(contention, podSuffix))
 	}
 	return append(out, check.Remedy{
 		Alternative: true,
@@ -401,15 +412,16 @@ func (p *Pod) starvedFixes(contention Contention, whose string) []check.Remedy {
 	})
 }
 
-// raiseRequestFix raises a container's CPU request, so that its weight covers its demand.
-func (p *Pod) raiseRequestFix(contention Contention, whose string) check.Remedy {
+// raiseRequestFix returns a fix that raises a container's CPU request, so that its weight covers its demand. podSuffix names the pod, or is
+// "".
+func (p *Pod) raiseRequestFix(contention Contention, podSuffix string) check.Remedy {
 	request := contention.Resources.Requests.Cpu()
-	r := check.Remedy{Summary: "Raise requests.cpu of container " + contention.Name + whose + ". Its share of busy CPUs is proportional to the request."}
+	r := check.Remedy{Summary: "Raise requests.cpu of container " + contention.Name + podSuffix + ". Its share of busy CPUs is proportional to the request."}
 	if !contention.usedKnown {
 		r.Summary += " No value is suggested, because the container's demand was not measured."
 	} else if contention.minDemandCPUs() > request.AsApproximateFloat64() {
 		want := cpulimit.RoundedQuantity(p.generousRequest(contention))
-		r = fix.Change(p.Pod, contention.Name, fmt.Sprintf("Raise requests.cpu%s. Busy CPUs are shared in proportion to requests.", whose), corev1.ResourceList{corev1.ResourceCPU: want}, nil)
+		r = fix.Change(p.Pod, contention.Name, fmt.Sprintf("Raise requests.cpu%s. Busy CPUs are shared in proportion to requests.", podSuffix), corev1.ResourceList{corev1.ResourceCPU: want}, nil)
 	}
 	r.Effect = "The scheduler does not overcommit requests, so a request is available under contention."
 	r.Warn(report.CautionSideEffect, "Other pods get less CPU time while the node is busy.")
@@ -419,14 +431,14 @@ func (p *Pod) raiseRequestFix(contention Contention, whose string) check.Remedy 
 // generousRequest returns a request between the container's minimum demand and what its runnable threads can use, as far as the node has
 // room. The minimum alone may be too little, because PSI only partly counts a thread that moves between CPUs.
 func (p *Pod) generousRequest(contention Contention) float64 {
-	most := min(contention.runnable, max(1, 2*contention.minDemandCPUs()))
+	upperBound := min(contention.runnable, max(1, 2*contention.minDemandCPUs()))
 	if limit := contention.Resources.Limits.Cpu(); !limit.IsZero() {
-		most = min(most, limit.AsApproximateFloat64())
+		upperBound = min(upperBound, limit.AsApproximateFloat64())
 	}
 	if free, known := p.Unrequested(corev1.ResourceCPU); known {
-		most = min(most, float64(free/100)/10) // millicores to CPUs, rounded down to 0.1
+		upperBound = min(upperBound, float64(free/100)/10) // millicores to CPUs, rounded down to 0.1
 	}
-	return max(contention.minDemandCPUs(), most)
+	return max(contention.minDemandCPUs(), upperBound)
 }
 
 // waitFigures shows how much of its demand a container got, and how long it waited.

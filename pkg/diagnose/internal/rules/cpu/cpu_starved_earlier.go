@@ -12,8 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// starvedInEarlierRuns reports containers that a probe stopped while they waited for a CPU. No sample shows that in back-off, but the
-// totals of the pod's cgroup do.
+// starvedInEarlierRuns returns the containers that a failed probe stopped while they waited for a CPU, except those in sampled. A container
+// in back-off has no sample, so it uses the totals of the pod's cgroup.
 func (p *Pod) starvedInEarlierRuns(sampled []starvation) []starvation {
 	var out []starvation
 	for _, container := range p.Containers() {
@@ -21,18 +21,19 @@ func (p *Pod) starvedInEarlierRuns(sampled []starvation) []starvation {
 		if seen || !p.recentlyStoppedByProbe(container) {
 			continue
 		}
-		w, waited := cputime.CPUStarvedAcrossRuns(p.Pod, container)
-		usage, known := p.Host.Time()
-		requestCoversDemand := container.Resources.Requests.Cpu().AsApproximateFloat64() >= w.Used+w.Share
-		if !waited || requestCoversDemand || (known && usage.usedOutsidePods()) {
+		wait, starved := cputime.CPUStarvedAcrossRuns(p.Pod, container)
+		usage, known := p.Host.Usage()
+		requestCoversDemand := container.Resources.Requests.Cpu().AsApproximateFloat64() >= wait.Used+wait.Share
+		if !starved || requestCoversDemand || (known && usage.usedOutsidePods()) {
 			continue
 		}
-		out = append(out, starvation{container: container.Name, waited: w.Share, finding: func(whose string) check.Finding { return p.starvedEarlierFinding(container, w, whose) }})
+		out = append(out, starvation{container: container.Name, waited: wait.Share, newFinding: func(podSuffix string) check.Finding { return p.starvedEarlierFinding(container, wait, podSuffix) }})
 	}
 	return out
 }
 
-// recentlyStoppedByProbe reports whether a probe failed in a way that a lack of CPU explains, and no later run has outlived that one.
+// recentlyStoppedByProbe reports whether the container's last run ended after a probe failure that a lack of CPU can explain. It returns
+// false once the current run has lasted twice as long.
 func (p *Pod) recentlyStoppedByProbe(container facts.Container) bool {
 	end := container.End()
 	if end == nil || end.Reason == facts.ReasonOOMKilled {
@@ -43,25 +44,27 @@ func (p *Pod) recentlyStoppedByProbe(container facts.Container) bool {
 	return failed && probeFailure.MayBeCausedByCPUShortage() && !outlived
 }
 
-func (p *Pod) starvedEarlierFinding(container facts.Container, w cputime.Waited, whose string) check.Finding {
+// starvedEarlierFinding returns the finding for a container that waited for CPUs in its earlier runs. podSuffix names the pod in the fix,
+// or is "".
+func (p *Pod) starvedEarlierFinding(container facts.Container, wait cputime.Waited, podSuffix string) check.Finding {
 	request := requestText(container.Resources.Requests.Cpu())
 	f := check.NewFinding(report.CPUStarvedByWeight, report.Likely, p.Subject(container.Name), fmt.Sprintf(
 		"Container %s requests %s. In about %s of runs, it waited for a CPU %s of the time and used %s. No quota explains that.",
-		container.Name, request, check.Duration(w.Ran), check.Percent(w.Share), check.Cores(w.Used)), w.Evidence...)
-	f.Headline = fmt.Sprintf("waited for a CPU %.0f%% of the time behind other containers", 100*w.Share)
-	f.Harm = w.Share
-	f.Arithmetic = w.Arithmetic
+		container.Name, request, check.Duration(wait.RunTime), check.Percent(wait.Share), check.Cores(wait.Used)), wait.Evidence...)
+	f.Headline = fmt.Sprintf("waited for a CPU %.0f%% of the time behind other containers", 100*wait.Share)
+	f.Harm = wait.Share
+	f.Arithmetic = wait.Arithmetic
 	f.Starved = true
 	cause := fmt.Sprintf("It requests %s. The node may have been busy then.", request)
 	confidence := report.Possible
-	if usage, known := p.Host.Time(); known && usage.used >= busyShare*usage.cpus {
+	if usage, known := p.Host.Usage(); known && usage.used >= busyShare*usage.cpus {
 		cause = fmt.Sprintf("It requests %s, and %.1f of the node's %.3g CPUs are in use.", request, usage.used, usage.cpus)
 		confidence = report.Likely
-		f.Because = append(f.Because, usage.because...)
+		f.Because = append(f.Because, usage.evidence...)
 	}
 	f.CapCause(confidence)
-	f.Figures = []report.Figure{{Name: "waiting", ShownAs: screen.CPU, Share: &w.Share, Text: "waited " + check.Percent(w.Share) + " of the time, in all runs"}, report.FigureCause.Row(cause)}
-	demand := Contention{Container: Container{Container: container}, waited: w.Share, used: w.Used, usedKnown: true}
-	f.Remedies = p.starvedFixes(demand, whose)
+	f.Figures = []report.Figure{{Name: "waiting", ShownAs: screen.CPU, Share: &wait.Share, Text: "waited " + check.Percent(wait.Share) + " of the time, in all runs"}, report.FigureCause.Row(cause)}
+	demand := Contention{Container: Container{Container: container}, waited: wait.Share, used: wait.Used, usedKnown: true}
+	f.Remedies = p.starvedFixes(demand, podSuffix)
 	return f
 }

@@ -20,8 +20,8 @@ func Resources(pod *facts.Pod) *report.Resources {
 	if c.GroupsErr != nil {
 		return out
 	}
-	if pod := cputime.Shared(c.Pod)[0]; pod.Between.Kubelet != nil {
-		out.SampleSeconds = seconds(pod.Between.Usec)
+	if pod := cputime.PodAndAncestorLevels(c.Pod)[0]; pod.Readings.Kubelet != nil {
+		out.SampleSeconds = seconds(pod.Readings.Usec)
 	}
 	e := memcg.EventsOf(c.Pod)
 	for _, k := range c.CPU() {
@@ -32,7 +32,7 @@ func Resources(pod *facts.Pod) *report.Resources {
 		level.OOMScoreAdjLive = procs.OOMScoreAdjs(c.Pod, k.Container)
 		out.Containers = append(out.Containers, level)
 	}
-	for i, l := range cputime.Shared(c.Pod) {
+	for i, l := range cputime.PodAndAncestorLevels(c.Pod) {
 		events := e.Slice
 		if i > 0 {
 			if l.Group.Path == "/" {
@@ -73,8 +73,8 @@ func (c *Pod) cpuFacts(l *Level) *report.CPUFacts {
 		f.Usage = &t.UsageUsec
 	}
 	f.Waiting = c.waited(l)
-	if l.Between.Kubelet != nil {
-		f.SampleSeconds = seconds(l.Between.Usec)
+	if l.Readings.Kubelet != nil {
+		f.SampleSeconds = seconds(l.Readings.Usec)
 	}
 	if f == (report.CPUFacts{}) {
 		return nil
@@ -95,7 +95,7 @@ func (c *Pod) waited(l *Level) *uint64 {
 	if err != nil || now.Some == nil {
 		return nil
 	}
-	if c.First == nil && l.Between.Kubelet == nil {
+	if c.First == nil && l.Readings.Kubelet == nil {
 		return &now.Some.Total
 	}
 	waited, ok := c.GrowthOf(l.Group, facts.PressureSome)

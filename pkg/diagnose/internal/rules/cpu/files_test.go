@@ -28,7 +28,7 @@ func cpuFilesFamily() bundletest.Family {
 	pod := "cpu-files-differ-from-spec@ proven"
 	period := func(quota string) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"cpuCFSQuotaPeriod": "50ms"})
+			b.SetKubeletConfig(map[string]any{"cpuCFSQuotaPeriod": "50ms"})
 			b.Put("app", "cpu.max", quota)
 			b.Put(bundletest.PodGroup, "cpu.max", quota)
 		}
@@ -59,11 +59,11 @@ func cpuFilesFamily() bundletest.Family {
 			b.Put(bundletest.PodGroup, "cpu.max", "1000 100000")
 		}, Want: nil},
 		{Name: "cpuCFSQuota is false", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"cpuCFSQuota": false})
+			b.SetKubeletConfig(map[string]any{"cpuCFSQuota": false})
 			b.Put("app", "cpu.max", "max 100000")
 			b.Put(bundletest.PodGroup, "cpu.max", "max 100000")
 		}, Want: nil},
-		{Name: "cpuCFSQuota is false, the pod has a quota", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Config(map[string]any{"cpuCFSQuota": false}) }, Want: []string{app, pod}},
+		{Name: "cpuCFSQuota is false, the pod has a quota", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.SetKubeletConfig(map[string]any{"cpuCFSQuota": false}) }, Want: []string{app, pod}},
 		{Name: "a period of 50 ms", On: bundletest.ThrottledPod, Edit: period("2500 50000"), Want: nil},
 		{Name: "a period of 50 ms, and files of 100 ms", On: bundletest.ThrottledPod, Edit: period("5000 100000"), Want: []string{app, pod}},
 		{Name: "a period of 50 ms that only the files tell of", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
@@ -71,7 +71,7 @@ func cpuFilesFamily() bundletest.Family {
 			b.Forget("nodes/smt2/configz.json")
 		}, Loose: true, Not: []string{app, pod}},
 		{Name: "the runtime's period where the container has no limit", On: bundletest.Recorded("numa4-k61/bundle", "mill", "nolimit"), Edit: func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"cpuCFSQuotaPeriod": "50ms"})
+			b.SetKubeletConfig(map[string]any{"cpuCFSQuotaPeriod": "50ms"})
 			b.Put("app", "cpu.max", "max 50000")
 		}, Want: nil},
 		{Name: "a quota where the container has no limit", On: bundletest.Recorded("numa4-k61/bundle", "mill", "nolimit"), Edit: func(b *bundletest.Bundle) { b.Put("app", "cpu.max", "100000 100000") }, Want: []string{app}},

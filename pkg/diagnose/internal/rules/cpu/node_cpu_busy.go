@@ -25,7 +25,7 @@ func init() {
 
 // nodeCPUBusy reports a node whose CPU time is used up: by pods and services, by interrupts, or taken by the hypervisor.
 func nodeCPUBusy(n *Node) []check.Finding {
-	usage, ok := n.Time()
+	usage, ok := n.Usage()
 	if !ok {
 		return nil
 	}
@@ -65,16 +65,16 @@ func podCPUBusy(pod *Pod) []check.Finding {
 	if pod.Ended() || !pod.hasRun() {
 		return nil
 	}
-	usage, ok := pod.Host.Time()
+	usage, ok := pod.Host.Usage()
 	if !ok {
 		return nil
 	}
 	if usage.sampled {
-		fills := func(contention Contention) bool {
+		saturatesNode := func(contention Contention) bool {
 			return contention.fills() && contention.setKnown && float64(contention.set.Size()) >= usage.cpus
 		}
-		if own, known := pod.ownUsage(usage); known && slices.ContainsFunc(pod.Contended(), fills) {
-			return pod.fillsNodeFindings(usage, own)
+		if own, known := pod.ownUsage(usage); known && slices.ContainsFunc(pod.Contended(), saturatesNode) {
+			return pod.saturatesNodeFindings(usage, own)
 		}
 		if !usage.usedOutsidePods() || len(pod.Contended()) == 0 {
 			return nil // cpuStarvedByWeight reports contention between pods
@@ -82,7 +82,7 @@ func podCPUBusy(pod *Pod) []check.Finding {
 		return pod.Host.cpuShortageFindings(usage, pod.Subject(""), facts.Yes)
 	}
 	if own, known := pod.ownUsage(usage); known && own.cpus >= 0.5*usage.cpus {
-		return pod.fillsNodeFindings(usage, own)
+		return pod.saturatesNodeFindings(usage, own)
 	}
 	out := pod.Host.cpuShortageFindings(usage, pod.Subject(""), pod.Host.hasWaitingThreads(usage))
 	for i := range out {
@@ -111,12 +111,12 @@ func (p *Pod) ownUsage(usage nodeCPUUsage) (cpuConsumer, bool) {
 	return cpuConsumer{}, false
 }
 
-// fillsNodeFindings reports a pod that uses most of its node's CPUs itself.
-func (p *Pod) fillsNodeFindings(usage nodeCPUUsage, own cpuConsumer) []check.Finding {
+// saturatesNodeFindings reports a pod that uses most of its node's CPUs itself.
+func (p *Pod) saturatesNodeFindings(usage nodeCPUUsage, own cpuConsumer) []check.Finding {
 	if usage.used < busyShare*usage.cpus {
 		return nil
 	}
-	f := check.NewFinding(report.NodeCPUBusy, report.Likely, p.Subject(""), fmt.Sprintf("The pod uses %s of the %.3g CPUs of its node, which has no idle CPU time.", check.Cores(own.cpus), usage.cpus), usage.because...)
+	f := check.NewFinding(report.NodeCPUBusy, report.Likely, p.Subject(""), fmt.Sprintf("The pod uses %s of the %.3g CPUs of its node, which has no idle CPU time.", check.Cores(own.cpus), usage.cpus), usage.evidence...)
 	f.Harm = usage.used / usage.cpus
 	f.Headline = fmt.Sprintf("the pod itself uses %.1f of its node's %.3g CPUs, and none are idle", own.cpus, usage.cpus)
 	f.Remedies = []check.Remedy{{Summary: "Run the pod on a node with more CPUs."}, check.Instead("To spread the load, add replicas."), check.Instead("If this usage is unexpected, profile the program.")}
@@ -130,17 +130,19 @@ func (u nodeCPUUsage) usedOutsidePods() bool {
 	return service || u.stolen >= stolenShare*u.cpus || u.interrupts >= interruptsShare*u.cpus
 }
 
+// cpuShortageFindings reports a node that is short of CPU time because of steal time, interrupts or high usage. waits says whether threads
+// wait for a CPU. High usage is not reported if they are known not to.
 func (n *Node) cpuShortageFindings(usage nodeCPUUsage, subject report.Subject, waits facts.Answer) []check.Finding {
 	confidence := report.Likely
 	if usage.sampled && waits == facts.Yes {
 		confidence = report.Proven
 	}
-	whose := "The node"
+	nodeText := "The node"
 	if subject.Kind == "Pod" {
-		whose = "Node " + n.Name + ", which the pod is on,"
+		nodeText = "Node " + n.Name + ", which the pod is on,"
 	}
 	finding := func(code report.Code, headline string, figures []report.Figure, fix ...check.Remedy) []check.Finding {
-		f := check.NewFinding(code, confidence, subject, fmt.Sprintf("%s is short of CPU time: %s within %s.", whose, headline, usage.window), usage.because...)
+		f := check.NewFinding(code, confidence, subject, fmt.Sprintf("%s is short of CPU time: %s within %s.", nodeText, headline, usage.window), usage.evidence...)
 		f.Headline = headline
 		f.Figures = figures
 		f.Remedies = fix
@@ -150,8 +152,8 @@ func (n *Node) cpuShortageFindings(usage nodeCPUUsage, subject report.Subject, w
 		}
 		return []check.Finding{f}
 	}
-	bar := func(name string, part float64, text string) report.Figure {
-		share := min(part/usage.cpus, 1)
+	bar := func(name string, cpus float64, text string) report.Figure {
+		share := min(cpus/usage.cpus, 1)
 		return report.Figure{Name: name, Share: &share, Text: text}
 	}
 	switch {
@@ -170,15 +172,15 @@ func (n *Node) cpuShortageFindings(usage nodeCPUUsage, subject report.Subject, w
 	if shown := usage.topConsumersText(); shown != "" {
 		figures = append(figures, report.FigureCause.Row("top users: "+shown))
 	}
-	var most cpuConsumer
+	var topConsumer cpuConsumer
 	if len(usage.consumers) > 0 {
-		most = usage.consumers[0]
+		topConsumer = usage.consumers[0]
 	}
-	left := "no"
+	idleText := "no"
 	if usage.used < 0.95*usage.cpus {
-		left = "little"
+		idleText = "little"
 	}
-	out := finding(report.NodeCPUBusy, fmt.Sprintf("the node has %s idle CPU: %.1f of %.3g are in use", left, usage.used, usage.cpus), figures, n.topConsumerFixes(most)...)
+	out := finding(report.NodeCPUBusy, fmt.Sprintf("the node has %s idle CPU: %.1f of %.3g are in use", idleText, usage.used, usage.cpus), figures, n.topConsumerFixes(topConsumer)...)
 	if subject.Kind == "Node" {
 		n.addStarvedPods(&out[0])
 	}
@@ -214,27 +216,27 @@ func (n *Node) stealTimeFixes() []check.Remedy {
 var essentialServices = lazyregexp.New(`^(?:kubelet|containerd|docker|crio?|cri-docker|k3s|rke2|k0s|snap\.microk8s)\b`)
 
 // topConsumerFixes returns the fixes that stop the largest consumer from taking the CPU time of others.
-func (n *Node) topConsumerFixes(most cpuConsumer) []check.Remedy {
+func (n *Node) topConsumerFixes(top cpuConsumer) []check.Remedy {
 	switch {
-	case most.pod != nil && len(most.pod.Spec.Containers) > 0:
-		p := podOf(facts.NewPodWithoutCgroups(n.Node, most.pod))
-		busiest := most.pod.Spec.Containers[0]
-		aboveRequest := len(most.pod.Spec.Containers) == 1 && most.cpus > busiest.Resources.Requests.Cpu().AsApproximateFloat64()
-		if aboveRequest && !n.outweighsWaitingPod(most.pod) {
-			amount := corev1.ResourceList{corev1.ResourceCPU: cpulimit.RoundedQuantity(most.cpus)}
-			r := fix.Change(p.Pod, busiest.Name, fmt.Sprintf("Raise requests.cpu of %s to its usage, so that the scheduler accounts for it.", strings.TrimPrefix(most.name, "pod ")), amount, nil)
+	case top.pod != nil && len(top.pod.Spec.Containers) > 0:
+		p := podOf(facts.NewPodWithoutCgroups(n.Node, top.pod))
+		busiest := top.pod.Spec.Containers[0]
+		aboveRequest := len(top.pod.Spec.Containers) == 1 && top.cpus > busiest.Resources.Requests.Cpu().AsApproximateFloat64()
+		if aboveRequest && !n.outweighsWaitingPod(top.pod) {
+			amount := corev1.ResourceList{corev1.ResourceCPU: cpulimit.RoundedQuantity(top.cpus)}
+			r := fix.Change(p.Pod, busiest.Name, fmt.Sprintf("Raise requests.cpu of %s to its usage, so that the scheduler accounts for it.", strings.TrimPrefix(top.name, "pod ")), amount, nil)
 			return r.WithInstead("If that pod should use less, set a limit on its CPU.")
 		}
-		return check.Remedy{Summary: fmt.Sprintf("Set a CPU limit on %s.", strings.TrimPrefix(most.name, "pod "))}.WithInstead("Move that pod to a dedicated node.")
-	case essentialServices().MatchString(most.unit):
+		return check.Remedy{Summary: fmt.Sprintf("Set a CPU limit on %s.", strings.TrimPrefix(top.name, "pod "))}.WithInstead("Move that pod to a dedicated node.")
+	case essentialServices().MatchString(top.unit):
 		return []check.Remedy{{
-			Summary: fmt.Sprintf("Check the log of %s. Frequent exec probes and restarting containers are common causes of its CPU usage.", most.unit),
-			Steps:   nodefix.Shell(n.Node, change.Reads, "journalctl -u "+change.Quote(most.unit)+" -n 100 --no-pager"),
+			Summary: fmt.Sprintf("Check the log of %s. Frequent exec probes and restarting containers are common causes of its CPU usage.", top.unit),
+			Steps:   nodefix.Shell(n.Node, change.Reads, "journalctl -u "+change.Quote(top.unit)+" -n 100 --no-pager"),
 		}}
-	case most.unit != "":
+	case top.unit != "":
 		return []check.Remedy{{
-			Summary: fmt.Sprintf("Check why %s uses so much CPU.", most.unit),
-			Steps:   nodefix.Shell(n.Node, change.Reads, "systemctl status "+change.Quote(most.unit)+" --no-pager"),
+			Summary: fmt.Sprintf("Check why %s uses so much CPU.", top.unit),
+			Steps:   nodefix.Shell(n.Node, change.Reads, "systemctl status "+change.Quote(top.unit)+" --no-pager"),
 		}}
 	}
 	return check.Remedy{Summary: "Find the top processes on the node, and limit them.", Steps: nodefix.Shell(n.Node, change.Reads, "top -b -n 1 | head -20")}.WithInstead("If they need that much, add CPUs to the node.")

@@ -56,7 +56,8 @@ func podCPUSlowed(pod *Pod) []check.Finding {
 	return slices.DeleteFunc(pod.Host.slowdownFindings(pod.Subject(""), maxLogAgeForPod), func(f check.Finding) bool { return f.Confidence != report.Proven })
 }
 
-func (n *Node) slowdownFindings(subject report.Subject, lately time.Duration) []check.Finding {
+// slowdownFindings reports each kind of kernel log message about slowed or stuck CPUs, unless it is known to be older than maxAge.
+func (n *Node) slowdownFindings(subject report.Subject, maxAge time.Duration) []check.Finding {
 	log, err := n.KernelLog()
 	if err != nil {
 		return nil
@@ -68,7 +69,7 @@ func (n *Node) slowdownFindings(subject report.Subject, lately time.Duration) []
 			continue
 		}
 		note := log.Notes[i]
-		if note.Time.HasWall && n.At.Sub(note.Time.Wall) > lately {
+		if note.Time.HasWall && n.At.Sub(note.Time.Wall) > maxAge {
 			continue
 		}
 		confidence := report.Likely

@@ -34,26 +34,26 @@ func nodeReservationByWeight(n *Node) []check.Finding {
 		return nil
 	}
 	system := cgroup.Group{FS: n.FS, Path: "/system.slice"}
-	other, otherErr := system.CPUWeight()
+	systemWeight, systemErr := system.CPUWeight()
 	means := "the weight of all pods together"
-	if otherErr != nil {
-		other = 100
+	if systemErr != nil {
+		systemWeight = 100
 	}
-	share := float64(weight) / float64(weight+other)
+	share := float64(weight) / float64(weight+systemWeight)
 	f := check.NewFinding(report.NodeReservationByWeight, report.Proven, n.Subject(),
 		fmt.Sprintf("Reserved CPU is enforced by weight, not by a quota: all pods have the weight %d and system.slice %d, which is %s to %s under contention. While the system is idle, pods can use every CPU.",
-			weight, other, check.Percent(share), check.Percent(1-share)),
+			weight, systemWeight, check.Percent(share), check.Percent(1-share)),
 		n.FileEvidence(g.File("cpu.weight"), "", fmt.Sprint(weight), means))
 	if quotaErr == nil {
 		f.Because = append(f.Because, n.FileEvidence(g.File("cpu.max"), "", quota.String(), "no quota, by design"))
 	}
-	if otherErr == nil {
-		f.Because = append(f.Because, n.FileEvidence(system.File("cpu.weight"), "", fmt.Sprint(other), "system daemons"))
+	if systemErr == nil {
+		f.Because = append(f.Because, n.FileEvidence(system.File("cpu.weight"), "", fmt.Sprint(systemWeight), "system daemons"))
 	} else {
 		f.Cap(report.Likely)
-		n.Gaps.AddError(n.FilePath(system.File("cpu.weight")), otherErr, "the share of system.slice is computed with its default weight of 100", "the debug pod")
+		n.Gaps.AddError(n.FilePath(system.File("cpu.weight")), systemErr, "the share of system.slice is computed with its default weight of 100", "the debug pod")
 	}
-	f.Arithmetic = fmt.Sprintf("%d / (%d + %d) = %s", weight, weight, other, check.Percent(share))
+	f.Arithmetic = fmt.Sprintf("%d / (%d + %d) = %s", weight, weight, systemWeight, check.Percent(share))
 	if n.Object != nil && n.ConfigErr == nil {
 		for _, want := range n.KubepodsWants() {
 			if v, ok := want.Accepts(fmt.Sprint(weight)); ok && want.File == "cpu.weight" && v.Arithmetic != "" {
@@ -61,7 +61,7 @@ func nodeReservationByWeight(n *Node) []check.Finding {
 			}
 		}
 	}
-	n.describeWeakReservation(&f, weight, other)
+	n.describeWeakReservation(&f, weight, systemWeight)
 	return []check.Finding{f}
 }
 
@@ -76,33 +76,33 @@ func keepsPodsOffReservedCPUs(n *Node) bool {
 
 // describeWeakReservation adds to a finding how much CPU system services get under full load, if that is less than was reserved, and the
 // weight that would guarantee the reservation.
-func (n *Node) describeWeakReservation(f *check.Finding, pods, system uint64) {
+func (n *Node) describeWeakReservation(f *check.Finding, podsWeight, systemWeight uint64) {
 	if n.Object == nil || n.ConfigErr != nil {
 		return
 	}
-	all := n.Object.Status.Capacity.Cpu().MilliValue()
+	capacity := n.Object.Status.Capacity.Cpu().MilliValue()
 	reservation, err := n.Config.Reservation(n.Object.Status.Capacity, n.Rules.Minor)
 	r, ok := reservation[corev1.ResourceCPU]
 	reserved := r.Quantity.MilliValue()
-	reservesPart := ok && reserved > 0 && reserved < all
+	reservesPart := ok && reserved > 0 && reserved < capacity
 	if err != nil || !reservesPart {
 		return
 	}
-	kept := float64(system) / float64(pods+system) * float64(all) / 1000
-	if kept*1000 >= float64(reserved) {
+	systemCPUs := float64(systemWeight) / float64(podsWeight+systemWeight) * float64(capacity) / 1000
+	if systemCPUs*1000 >= float64(reserved) {
 		return
 	}
 	const maxWeight = 10000 // of cpu.weight
-	needs := min(uint64(math.Ceil(float64(pods)*float64(reserved)/float64(all-reserved))), maxWeight)
-	f.Headline = fmt.Sprintf("under full load, system services get only %.1f of their %.3g reserved CPUs", kept, float64(reserved)/1000)
+	neededWeight := min(uint64(math.Ceil(float64(podsWeight)*float64(reserved)/float64(capacity-reserved))), maxWeight)
+	f.Headline = fmt.Sprintf("under full load, system services get only %.1f of their %.3g reserved CPUs", systemCPUs, float64(reserved)/1000)
 	f.Figures = []report.Figure{
-		{Name: "weights", Text: fmt.Sprintf("%d for all pods, %d for system.slice", pods, system)},
+		{Name: "weights", Text: fmt.Sprintf("%d for all pods, %d for system.slice", podsWeight, systemWeight)},
 		report.FigureCause.Row("the reservation is only a CPU weight, not a quota on the pods"),
 	}
 	f.Remedies = []check.Remedy{{
-		Summary: fmt.Sprintf("Set the CPU weight of system.slice to %d, which enforces the reservation.", needs),
-		Steps: nodefix.Shell(n.Node, change.Modifies, fmt.Sprintf("systemctl set-property system.slice CPUWeight=%d", needs)).
-			UndoneBy(nodefix.Shell(n.Node, change.Modifies, fmt.Sprintf("systemctl set-property system.slice CPUWeight=%d", system))),
+		Summary: fmt.Sprintf("Set the CPU weight of system.slice to %d, which enforces the reservation.", neededWeight),
+		Steps: nodefix.Shell(n.Node, change.Modifies, fmt.Sprintf("systemctl set-property system.slice CPUWeight=%d", neededWeight)).
+			UndoneBy(nodefix.Shell(n.Node, change.Modifies, fmt.Sprintf("systemctl set-property system.slice CPUWeight=%d", systemWeight))),
 		Cautions: report.Warn(report.CautionNote, "Kernel threads are outside the slice and keep their small weight; reserve whole CPUs (reservedSystemCPUs with the static policy) if they starve."),
 	}}
 }

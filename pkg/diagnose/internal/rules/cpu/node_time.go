@@ -24,7 +24,7 @@ type nodeCPUUsage struct {
 	sampled            bool
 	window             string
 	consumers          []cpuConsumer // highest usage first
-	because            []report.Evidence
+	evidence           []report.Evidence
 }
 
 // cpuConsumer is a pod or a service of the node, with the CPUs that it used.
@@ -51,6 +51,7 @@ func (n *Node) readCPUUsage() (nodeCPUUsage, bool) {
 	return n.usageFromKubelet()
 }
 
+// usageFromSamples computes the node's CPU usage, and its largest consumers, from two readings of /proc/stat and the cgroups.
 func (n *Node) usageFromSamples() (nodeCPUUsage, bool) {
 	const file = "proc/stat"
 	before, errA := cgroup.ReadCPUTimes(n.First.Files)
@@ -65,16 +66,16 @@ func (n *Node) usageFromSamples() (nodeCPUUsage, bool) {
 		return nodeCPUUsage{}, false
 	}
 	usage := nodeCPUUsage{cpus: float64(all.Size()), sampled: true, window: check.Usec(float64(n.WallUsec))}
-	part := func(ticks uint64) float64 { return usage.cpus * float64(ticks) / total }
-	usage.used = part(u.Busy)
-	usage.interrupts = part(u.Interrupts)
-	usage.stolen = part(u.Stolen)
-	usage.because = []report.Evidence{n.FileEvidence(file, "cpu", fmt.Sprintf("+%d busy, +%d of it in interrupts, +%d idle, +%d stolen", u.Busy, u.Interrupts, u.Idle, u.Stolen), "ticks in the sample, of all CPUs")}
+	toCPUs := func(ticks uint64) float64 { return usage.cpus * float64(ticks) / total }
+	usage.used = toCPUs(u.Busy)
+	usage.interrupts = toCPUs(u.Interrupts)
+	usage.stolen = toCPUs(u.Stolen)
+	usage.evidence = []report.Evidence{n.FileEvidence(file, "cpu", fmt.Sprintf("+%d busy, +%d of it in interrupts, +%d idle, +%d stolen", u.Busy, u.Interrupts, u.Idle, u.Stolen), "ticks in the sample, of all CPUs")}
 	for _, id := range all.List() {
-		cpuTime := before[id]
-		time := after[id]
-		spent := time.Busy - cpuTime.Busy + time.Idle - min(cpuTime.Idle, time.Idle)
-		if float64(time.Interrupts-min(cpuTime.Interrupts, time.Interrupts)) >= interruptedShare*float64(max(spent, 1)) {
+		first := before[id]
+		last := after[id]
+		spent := last.Busy - first.Busy + last.Idle - min(first.Idle, last.Idle)
+		if float64(last.Interrupts-min(first.Interrupts, last.Interrupts)) >= interruptedShare*float64(max(spent, 1)) {
 			usage.interruptBoundCPUs = append(usage.interruptBoundCPUs, id)
 		}
 	}
@@ -85,6 +86,7 @@ func (n *Node) usageFromSamples() (nodeCPUUsage, bool) {
 	return usage, true
 }
 
+// usageFromKubelet returns the CPU usage of the node and its pods from the kubelet's summary stats.
 func (n *Node) usageFromKubelet() (nodeCPUUsage, bool) {
 	stats, err := n.Stats()
 	hasUsage := err == nil && stats.Node.CPU != nil && stats.Node.CPU.NanoCores != nil
@@ -92,7 +94,7 @@ func (n *Node) usageFromKubelet() (nodeCPUUsage, bool) {
 		return nodeCPUUsage{}, false
 	}
 	usage := nodeCPUUsage{cpus: n.Object.Status.Capacity.Cpu().AsApproximateFloat64(), used: float64(*stats.Node.CPU.NanoCores) / 1e9, window: "the last 10 to 15 s"}
-	usage.because = []report.Evidence{{Source: "kubelet:/stats/summary", Field: "node.cpu.usageNanoCores", Value: fmt.Sprint(*stats.Node.CPU.NanoCores), Means: "billionths of a CPU that the node uses"}}
+	usage.evidence = []report.Evidence{{Source: "kubelet:/stats/summary", Field: "node.cpu.usageNanoCores", Value: fmt.Sprint(*stats.Node.CPU.NanoCores), Means: "billionths of a CPU that the node uses"}}
 	rest := usage.used
 	for _, p := range stats.Pods {
 		if p.CPU == nil || p.CPU.NanoCores == nil {
@@ -133,8 +135,8 @@ func (n *Node) consumersBelow(g cgroup.Group, depth int) []cpuConsumer {
 	var out []cpuConsumer
 	for _, name := range names[:min(len(names), maxSiblings)] {
 		child := g.Child(name)
-		at := cgroup.ParsePath(child.Path)
-		if at.Level != cgroup.Pod && (at.Level != cgroup.Other || strings.HasPrefix(n.Tree.Kubepods+"/", child.Path+"/")) {
+		parsed := cgroup.ParsePath(child.Path)
+		if parsed.Level != cgroup.Pod && (parsed.Level != cgroup.Other || strings.HasPrefix(n.Tree.Kubepods+"/", child.Path+"/")) {
 			out = append(out, n.consumersBelow(child, depth+1)...)
 			continue
 		}
@@ -143,8 +145,8 @@ func (n *Node) consumersBelow(g cgroup.Group, depth int) []cpuConsumer {
 		if !ok || used < runnableShare {
 			continue
 		}
-		if at.Level == cgroup.Pod {
-			consumer := cpuConsumer{name: "a pod that the API server does not list (" + at.PodUID + ")", pod: n.podByUID(at.PodUID), cpus: used}
+		if parsed.Level == cgroup.Pod {
+			consumer := cpuConsumer{name: "a pod that the API server does not list (" + parsed.PodUID + ")", pod: n.podByUID(parsed.PodUID), cpus: used}
 			if consumer.pod != nil {
 				consumer.name = "pod " + consumer.pod.Namespace + "/" + consumer.pod.Name
 			}
@@ -181,7 +183,7 @@ func (n *Node) serviceConsumer(g cgroup.Group, used float64) cpuConsumer {
 	return consumer
 }
 
-// topConsumersText names the largest consumers in a few words.
+// topConsumersText lists up to three consumers that each use at least 5% of the node's CPUs.
 func (u nodeCPUUsage) topConsumersText() string {
 	var parts []string
 	for _, consumer := range u.consumers[:min(len(u.consumers), 3)] {

@@ -25,13 +25,14 @@ type starvedContainer struct {
 	starvation
 }
 
-// cpuRequest is what decides a pod's weight, in millicores.
+// cpuRequest returns a pod's total CPU request in millicores, which determines its CPU weight.
 func cpuRequest(pod *corev1.Pod) int64 {
 	requests := resourcehelper.PodRequests(pod, resourcehelper.PodResourcesOptions{})
 	return requests.Cpu().MilliValue()
 }
 
-// mayWait is false for a pod that has not started or has ended, or that was measured not to wait for a CPU.
+// mayWait reports whether a pod may be waiting for a CPU. It returns false if the pod has not started or has terminated, or if measurements
+// show that it does not wait.
 func (n *Node) mayWait(pod *corev1.Pod) bool {
 	started := pod.Status.Phase != corev1.PodPending || slices.ContainsFunc(facts.ContainersOf(pod), facts.Container.Running)
 	if !facts.IsActivePod(pod) || !started {
@@ -40,14 +41,14 @@ func (n *Node) mayWait(pod *corev1.Pod) bool {
 	if share, sampled := n.sampledWait(pod); sampled {
 		return share >= WaitingShare
 	}
-	group, read := n.podCgroup(pod)
-	if !read || !inBackOff(pod) {
+	group, hasCgroup := n.podCgroup(pod)
+	if !hasCgroup || !inBackOff(pod) {
 		return true
 	}
 	pressure, err := group.Pressure("cpu")
-	used, counted := usedTotal(group)
+	used, hasUsage := usedTotal(group)
 	// A pod in back-off counts if, over all its runs, it waited longer than it ran.
-	return err != nil || pressure.Some == nil || !counted || pressure.Some.Total > used
+	return err != nil || pressure.Some == nil || !hasUsage || pressure.Some.Total > used
 }
 
 func inBackOff(pod *corev1.Pod) bool {
@@ -56,10 +57,11 @@ func inBackOff(pod *corev1.Pod) bool {
 	})
 }
 
-// sampledWait is the part of the sample in which a pod waited for a CPU. A sample says nothing about a pod in back-off.
+// sampledWait returns the fraction of the sample in which a pod waited for a CPU. It returns false if that was not measured, or if the pod
+// is in back-off.
 func (n *Node) sampledWait(pod *corev1.Pod) (float64, bool) {
-	group, read := n.podCgroup(pod)
-	if !read || inBackOff(pod) {
+	group, hasCgroup := n.podCgroup(pod)
+	if !hasCgroup || inBackOff(pod) {
 		return 0, false
 	}
 	some, measured := n.GrowthOf(group, facts.PressureSome)
@@ -74,7 +76,7 @@ func (n *Node) podCgroup(pod *corev1.Pod) (cgroup.Group, bool) {
 	return groups.Pod, err == nil
 }
 
-// waitingPods are the pods that may wait for a CPU, those with the lowest request first.
+// waitingPods returns the pods that may be waiting for a CPU, with the lowest request first.
 func (n *Node) waitingPods() []*corev1.Pod {
 	var out []*corev1.Pod
 	for i := range n.Pods {
@@ -86,15 +88,15 @@ func (n *Node) waitingPods() []*corev1.Pod {
 	return out
 }
 
-// starvedContainers are those that are short of CPU because of their weight. The lightest pod comes first, so that its fix takes
-// nothing from a lighter one.
+// starvedContainers returns the node's containers that get too little CPU time because of their weight. The pod with the lowest request
+// comes first, so that its fix takes no CPU time from a pod with an even lower one.
 func (n *Node) starvedContainers() []starvedContainer {
 	var out []starvedContainer
-	read := slices.DeleteFunc(n.waitingPods(), func(pod *corev1.Pod) bool {
+	withCgroups := slices.DeleteFunc(n.waitingPods(), func(pod *corev1.Pod) bool {
 		_, ok := n.podCgroup(pod)
 		return !ok
 	})
-	for _, pod := range read[:min(len(read), maxExamined)] {
+	for _, pod := range withCgroups[:min(len(withCgroups), maxExamined)] {
 		for _, s := range podOf(facts.NewPod(n.Node, pod)).starvations() {
 			out = append(out, starvedContainer{pod, s})
 		}
@@ -105,12 +107,14 @@ func (n *Node) starvedContainers() []starvedContainer {
 	return out
 }
 
-// outweighsWaitingPod reports whether a higher request for a pod could take CPU time from a lighter one that waits already.
+// outweighsWaitingPod reports whether a pod with a lower CPU request may already be waiting, so that raising this pod's request would take
+// CPU time from it.
 func (n *Node) outweighsWaitingPod(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(n.waitingPods(), func(other *corev1.Pod) bool { return cpuRequest(other) < cpuRequest(pod) })
 }
 
-// addStarvedPods names the pods that wait on a busy node, and makes the fix of the lightest one the node's.
+// addStarvedPods adds the pods that wait for a CPU to the finding about a busy node. The fix for the pod with the lowest request becomes
+// the fix of the finding.
 func (n *Node) addStarvedPods(f *check.Finding) {
 	const maxNamed = 3
 	starved := n.starvedContainers()
@@ -128,16 +132,16 @@ func (n *Node) addStarvedPods(f *check.Finding) {
 		text += ", and others"
 	}
 	first := starved[0]
-	own := first.finding(" of " + first.pod.Namespace + "/" + first.pod.Name)
+	podFinding := first.newFinding(" of " + first.pod.Namespace + "/" + first.pod.Name)
 	f.Figures = append(f.Figures, report.Figure{Name: "waiting", ShownAs: screen.Pods, Text: "waiting: " + text})
-	f.Because = check.DedupeEvidence(append(f.Because, own.Because...))
+	f.Because = check.DedupeEvidence(append(f.Because, podFinding.Because...))
 	// The fix could harm a pod with a lower request that was not measured, because it is in back-off or was not read.
-	unjudged := slices.ContainsFunc(n.waitingPods(), func(pod *corev1.Pod) bool {
+	hasUnmeasured := slices.ContainsFunc(n.waitingPods(), func(pod *corev1.Pod) bool {
 		_, sampled := n.sampledWait(pod)
 		return cpuRequest(pod) < cpuRequest(first.pod) && !sampled
 	})
-	if !unjudged {
-		f.Arithmetic = own.Arithmetic
-		f.Remedies = own.Remedies
+	if !hasUnmeasured {
+		f.Arithmetic = podFinding.Arithmetic
+		f.Remedies = podFinding.Remedies
 	}
 }

@@ -35,7 +35,7 @@ func throttledAt(group, cpuMax string) func(*bundletest.Bundle) {
 		both(young, bundletest.Counts(300, 0, 0, 600_000))(b)
 		b.Put(group, "cpu.max", cpuMax)
 		b.CPU(group, bundletest.CPUCounts{}, bundletest.Counts(300, 300, 28_500_000, 1_500_000))
-		b.Inherits("app", 20_000_000)
+		b.SetLocalThrottling("app", 20_000_000)
 	}
 }
 
@@ -79,7 +79,7 @@ func throttlingFamily() bundletest.Family {
 		{Name: "9 periods of a young container", On: bundletest.ThrottledPod, Edit: both(bundletest.CPUCounts{}, bundletest.Counts(9, 9, 855_000, 45_000)), Want: nil},
 		{Name: "9 periods of an old container", On: bundletest.ThrottledPod, Edit: both(old, bundletest.Counts(9, 9, 855_000, 45_000)), Want: []string{recurring}},
 		{Name: "a container that was idle in the sample", On: bundletest.ThrottledPod, Edit: both(young, bundletest.CPUCounts{}), Want: []string{quiet}},
-		{Name: "throttled before, and no wait for minutes", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(both(old, idle), func(b *bundletest.Bundle) { b.Waits("app", 0) }),
+		{Name: "throttled before, and no wait for minutes", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(both(old, idle), func(b *bundletest.Bundle) { b.SetCPUPressure("app", 0) }),
 			Want: []string{idleNow}, NoEdits: true},
 		{Name: "a sample between two bursts", On: bundletest.ThrottledPod, Edit: both(old, idle), Want: []string{recurring}, Reason: check.ReasonSustainedThrottling, Edits: []string{"limits.cpu=1"}},
 		{Name: "idle after throttling that a start explains", On: bundletest.ThrottledPod, Edit: both(bundletest.Counts(6000, 5900, 560_000_000, 29_500_000), idle), Want: []string{idleNow}},
@@ -89,12 +89,12 @@ func throttlingFamily() bundletest.Family {
 			b.Put("app", "cpu.max", "100000 100000")
 			b.Put(bundletest.PodGroup, "cpu.max", "100000 100000")
 		}), Want: []string{idleNow}},
-		{Name: "throttled before, busy below the limit now", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(both(old, bundletest.Counts(300, 0, 0, 600_000)), func(b *bundletest.Bundle) { b.Waits("app", 0) }), Want: []string{history}},
+		{Name: "throttled before, busy below the limit now", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(both(old, bundletest.Counts(300, 0, 0, 600_000)), func(b *bundletest.Bundle) { b.SetCPUPressure("app", 0) }), Want: []string{history}},
 		{Name: "under 1% of its life", On: bundletest.ThrottledPod, Edit: both(bundletest.Counts(20_000, 190, 18_000_000, 50_000_000), bundletest.Counts(300, 0, 0, 600_000)), Want: []string{quiet}},
 		{Name: "only the pod's meter of the one limit moves", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			b.CPU("app", young, bundletest.Counts(300, 0, 0, 1_500_000))
 			b.CPU(bundletest.PodGroup, young, busy)
-			b.Inherits("app", 28_000_000)
+			b.SetLocalThrottling("app", 28_000_000)
 		}, Want: []string{quota}, Reason: check.ReasonSustainedThrottling, Edits: []string{"limits.cpu=1"}},
 
 		{Name: "one reading", On: bundletest.ThrottledPod, Edit: (*bundletest.Bundle).OneReading, Want: []string{"cpu-quota-throttled@app likely"}, Reason: check.ReasonSustainedThrottling, CauseConfidence: report.Likely},
@@ -153,38 +153,38 @@ func throttlingFamily() bundletest.Family {
 			for _, name := range []string{"a", "b"} {
 				b.CPU(name, bundletest.CPUCounts{}, bundletest.Counts(0, 0, 0, 1))
 			}
-			b.Inherits("a", 25_000_000)
+			b.SetLocalThrottling("a", 25_000_000)
 		}, Want: []string{"cpu-parent-throttled@a proven", "cpu-not-throttled@b proven"}, Edits: []string{"limits.cpu=1", "requests.cpu=1"}, Wording: bundletest.InSummary},
 		{Name: "a pod-level limit, which the cgroup of a container without one has too", On: bundletest.PodLevelPod, Want: []string{"cpu-quota-throttled@a proven"},
 			Edits: []string{"spec.resources.limits.cpu=2"}},
 		{Name: "a sidecar pod whose sum is spent by the app", On: bundletest.SidecarPod, Edit: func(b *bundletest.Bundle) {
 			b.CPU("app", young, bundletest.Counts(300, 0, 0, 8_000_000))
 			b.CPU(bundletest.PodGroup, young, bundletest.Counts(300, 280, 20_000_000, 12_000_000))
-			b.Inherits("app", 20_000_000)
-			b.Inherits("proxy", 0)
+			b.SetLocalThrottling("app", 20_000_000)
+			b.SetLocalThrottling("proxy", 0)
 		}, Want: []string{parent}, Edits: []string{"limits.cpu=1", "requests.cpu=1"},
 			Has: details{Values: []string{"280 300 93.3%", "0"}, Evidence: []string{"usage_usec=3020893"}}, Wording: bundletest.InEvidence},
 		{Name: "the sidecar waits too", On: bundletest.SidecarPod, Edit: func(b *bundletest.Bundle) {
 			b.CPU("app", young, bundletest.Counts(300, 0, 0, 8_000_000))
 			b.CPU("proxy", young, bundletest.Counts(300, 0, 0, 2_900_000))
 			b.CPU(bundletest.PodGroup, young, bundletest.Counts(300, 280, 20_000_000, 12_000_000))
-			b.Inherits("app", 20_000_000)
-			b.Inherits("proxy", 10_000_000)
+			b.SetLocalThrottling("app", 20_000_000)
+			b.SetLocalThrottling("proxy", 10_000_000)
 		}, Want: []string{parent, "cpu-parent-throttled@proxy proven"}},
 		{Name: "the pod throttles, both containers idle", On: bundletest.SidecarPod, Edit: func(b *bundletest.Bundle) {
 			b.CPU("app", young, bundletest.CPUCounts{})
 			b.CPU("proxy", young, bundletest.CPUCounts{})
 			b.CPU(bundletest.PodGroup, young, bundletest.Counts(300, 280, 20_000_000, 12_000_000))
-			b.Inherits("app", 0)
-			b.Inherits("proxy", 0)
+			b.SetLocalThrottling("app", 0)
+			b.SetLocalThrottling("proxy", 0)
 		}, Want: []string{quiet, "cpu-not-throttled@proxy proven"}},
 		{Name: "the container's own quota throttles it, the pod's too", On: bundletest.TwoAppPod, Want: []string{"cpu-quota-throttled@a proven"}},
 		{Name: "no cpu.stat.local, waiting by PSI", On: bundletest.TwoAppPod, Edit: func(b *bundletest.Bundle) {
 			b.CPU("a", young, bundletest.Counts(300, 0, 0, 3_000_000))
 			b.CPU("b", young, bundletest.CPUCounts{})
 			b.CPU(bundletest.PodGroup, young, bundletest.Counts(300, 290, 20_000_000, 3_000_000))
-			b.Waits("a", 10_000_000)
-			b.Waits("b", 0)
+			b.SetCPUPressure("a", 10_000_000)
+			b.SetCPUPressure("b", 0)
 		}, Want: []string{"cpu-parent-throttled@a likely", "cpu-not-throttled@b proven"}},
 		{Name: "no cpu.stat.local, no PSI", On: bundletest.TwoAppPod, Edit: func(b *bundletest.Bundle) {
 			b.CPU("a", young, bundletest.Counts(300, 0, 0, 3_000_000))
@@ -201,12 +201,12 @@ func throttlingFamily() bundletest.Family {
 		{Name: "a quota on kubepods, the container idle", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			throttledAt(bundletest.KubepodsGroup, "100000 100000")(b)
 			both(young, bundletest.CPUCounts{})(b)
-			b.Inherits("app", 0)
+			b.SetLocalThrottling("app", 0)
 		}, Want: []string{quiet}},
 		{Name: "a quota on kubepods that nobody reaches", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			throttledAt(bundletest.KubepodsGroup, "700000 100000")(b)
 			b.CPU(bundletest.KubepodsGroup, bundletest.CPUCounts{}, bundletest.Counts(300, 0, 0, 1_500_000))
-			b.Inherits("app", 0)
+			b.SetLocalThrottling("app", 0)
 		}, Want: []string{quiet}},
 
 		{Name: "a quota on exclusive CPUs", On: bundletest.ExclusivePod, Edit: func(b *bundletest.Bundle) {
@@ -231,11 +231,11 @@ func throttlingFamily() bundletest.Family {
 			b.Drop(bundletest.PodGroup, "cpu.stat")
 		}, Want: nil},
 		{Name: "counters of the pod's meter only", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Drop("app", "cpu.stat") }, Want: []string{quota}},
-		{Name: "only the container's own files, throttled", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.OnlyScope("app") }, Want: []string{quota}},
+		{Name: "only the container's own files, throttled", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.KeepOnlyCgroupOf("app") }, Want: []string{quota}},
 		{Name: "only the container's own files, without a limit", On: bundletest.PodLevelPod, Edit: func(b *bundletest.Bundle) {
 			b.Put("a", "cpu.max", "max 100000")
 			b.CPU("a", bundletest.CPUCounts{}, bundletest.Counts(0, 0, 0, 1))
-			b.OnlyScope("a")
+			b.KeepOnlyCgroupOf("a")
 		}, Loose: true, Not: []string{"cpu-not-throttled@a proven"}},
 
 		{Name: "cgroup v2 without the files of its root", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {

@@ -12,7 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// ObstaclesText counts the pods that obstruct a drain, as the end of a sentence.
+// ObstaclesText returns a clause that counts the pods that obstruct a drain, such as ", including 2 without a controller". It returns "" if
+// there are none.
 func ObstaclesText(p drain.Plan) string {
 	var parts []string
 	if len(p.Held) > 0 {
@@ -30,21 +31,21 @@ func ObstaclesText(p drain.Plan) string {
 	return ", including " + check.Join(parts)
 }
 
-// Evidence quotes the field of each pod that affects the drain.
+// Evidence returns, for the first few pods of each kind that obstruct a drain, the field that causes it.
 func Evidence(p drain.Plan) []report.Evidence {
 	var out []report.Evidence
 	for i, pod := range p.Lost {
-		if i < scaledown.MostNamed {
+		if i < scaledown.MaxNamed {
 			out = append(out, scaledown.PodFieldEvidence(pod, "metadata.ownerReferences", controllerText(pod), "the pod is not recreated: a drain needs "+drain.Force))
 		}
 	}
 	for i, pod := range p.Emptied {
-		if i < scaledown.MostNamed {
+		if i < scaledown.MaxNamed {
 			out = append(out, scaledown.PodFieldEvidence(pod, "spec.volumes", "emptyDir "+scaledown.JoinFirstFew(truncateAll(drain.EmptyDirs(pod))), "lost with the pod: a drain needs "+p.EmptyDirFlag))
 		}
 	}
 	for i, h := range p.Held {
-		if i < scaledown.MostNamed {
+		if i < scaledown.MaxNamed {
 			out = append(out, scaledown.PodFieldEvidence(h.Pod, "metadata.labels", check.Truncate(labelText(h.Pod.Labels), 200), "selected by "+scaledown.JoinFirstFew(pdbNames(h.PDBs))+", so the eviction API rejects it"))
 		}
 	}
@@ -93,7 +94,7 @@ func namesOf(pods []*corev1.Pod) []string {
 	return out
 }
 
-// Effect says what the drain command does with the node's pods.
+// Effect describes what the drain command does with the node's pods: which it evicts, leaves, waits for or fails on.
 func (n *Node) Effect(p drain.Plan) string {
 	text := fmt.Sprintf("evicts %s", check.Plural(len(p.Evicted), "pod"))
 	if len(p.Evicted) > 0 {
@@ -102,23 +103,23 @@ func (n *Node) Effect(p drain.Plan) string {
 	if kept := append(append([]*corev1.Pod{}, p.KeptDaemonSet...), p.KeptStatic...); len(kept) > 0 {
 		text += fmt.Sprintf("; leaves %d DaemonSet and %d static pods on the node: %s", len(p.KeptDaemonSet), len(p.KeptStatic), scaledown.JoinFirstFew(namesOf(kept)))
 	}
-	var waits, refused []string
+	var waiting, rejected []string
 	for _, h := range p.Held {
 		name := h.Pod.Namespace + "/" + h.Pod.Name + " (" + scaledown.JoinFirstFew(pdbNames(h.PDBs)) + ")"
 		if h.Several() {
-			refused = append(refused, name)
+			rejected = append(rejected, name)
 		} else {
-			waits = append(waits, name)
+			waiting = append(waiting, name)
 		}
 	}
-	if len(waits) > 0 {
-		text += fmt.Sprintf("; waits until --timeout for %s whose PodDisruptionBudget allows no eviction: %s", check.Plural(len(waits), "pod"), scaledown.JoinFirstFew(waits))
+	if len(waiting) > 0 {
+		text += fmt.Sprintf("; waits until --timeout for %s whose PodDisruptionBudget allows no eviction: %s", check.Plural(len(waiting), "pod"), scaledown.JoinFirstFew(waiting))
 	}
-	if len(refused) > 0 {
-		text += fmt.Sprintf("; fails on %s with multiple PodDisruptionBudgets: %s", check.Plural(len(refused), "pod"), scaledown.JoinFirstFew(refused))
+	if len(rejected) > 0 {
+		text += fmt.Sprintf("; fails on %s with multiple PodDisruptionBudgets: %s", check.Plural(len(rejected), "pod"), scaledown.JoinFirstFew(rejected))
 	}
-	for _, queue := range n.slowingPDBs(p) {
-		text += "; " + queue
+	for _, pdbText := range n.slowingPDBs(p) {
+		text += "; " + pdbText
 	}
 	if n.PDBsErr != nil {
 		text += "; PodDisruptionBudgets were not checked"
@@ -143,7 +144,7 @@ func (n *Node) slowingPDBs(p drain.Plan) []string {
 	var out []string
 	for i := range n.PDBs {
 		pdb := &n.PDBs[i]
-		if allowed := int(pdb.Status.DisruptionsAllowed); allowed > 0 && count[pdb] > allowed && len(out) < scaledown.MostNamed {
+		if allowed := int(pdb.Status.DisruptionsAllowed); allowed > 0 && count[pdb] > allowed && len(out) < scaledown.MaxNamed {
 			out = append(out, fmt.Sprintf("PodDisruptionBudget %s/%s allows %d of its %d pods on the node; the others wait for replacements", pdb.Namespace, pdb.Name, allowed, count[pdb]))
 		}
 	}

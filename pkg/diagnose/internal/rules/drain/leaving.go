@@ -26,7 +26,8 @@ func stuckRemoval(n *Node) []check.Finding {
 	return out
 }
 
-// nodeUpdateFailed omits a failed drain that a PodDisruptionBudget explains, because that has its own finding.
+// nodeUpdateFailed reports a failed MachineConfig update of the node. It omits a failed drain that a PodDisruptionBudget explains, because
+// that has its own finding.
 func nodeUpdateFailed(n *Node) []check.Finding {
 	out := n.MachineConfigFailed()
 	if len(out) > 0 && out[0].Reason == "DrainFailed" && len(n.Plan().Held) > 0 {

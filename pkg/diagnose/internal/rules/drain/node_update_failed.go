@@ -40,12 +40,12 @@ func (n *Node) MachineConfigFailed() []check.Finding {
 		n.Field("metadata.annotations["+configReason+"]", check.Clip(reason), "the operator's error message"))
 	f.Headline = "OpenShift's Machine Config Operator cannot update the node"
 	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(reason))}
-	see := check.Remedy{Summary: "Fix the error in the message. The operator retries automatically.", Steps: change.Inspect("", "get", "machineconfigpools")}
+	remedy := check.Remedy{Summary: "Fix the error in the message. The operator retries automatically.", Steps: change.Inspect("", "get", "machineconfigpools")}
 	if match, known := configErrors.Match(reason); known {
-		match.Describe(&f)
-		see.Summary = match.Fix
+		match.ApplyTo(&f)
+		remedy.Summary = match.Fix
 	}
-	f.Remedies = []check.Remedy{see}
+	f.Remedies = []check.Remedy{remedy}
 	return []check.Finding{f}
 }
 
@@ -61,7 +61,7 @@ func (n *Node) DrainFails() []check.Finding {
 	if !n.State.Node.Spec.Unschedulable {
 		return nil
 	}
-	if !ok || n.At.Sub(facts.LastSeen(event)) > scaledown.LastDrain {
+	if !ok || n.At.Sub(facts.LastSeen(event)) > scaledown.MaxDrainEventAge {
 		return n.talosDrainFailed()
 	}
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),

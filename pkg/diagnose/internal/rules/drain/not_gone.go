@@ -18,13 +18,14 @@ import (
 // karpenterFinalizer is on Karpenter's nodes. Karpenter removes it once the instance is terminated.
 const karpenterFinalizer = "karpenter.sh/termination"
 
-// StuckOnFinalizers reports a deleted Node that finalizers keep. idle means that Karpenter is not running to remove its own.
-func (n *Node) StuckOnFinalizers(idle bool) []check.Finding {
+// StuckOnFinalizers reports a deleted Node that still exists because of its finalizers. karpenterDown means that Karpenter is not running
+// to remove its own finalizer.
+func (n *Node) StuckOnFinalizers(karpenterDown bool) []check.Finding {
 	node := n.State.Node
 	if !n.DeletionOverdue() {
 		return nil
 	}
-	late := scaledown.FormatDuration(n.At.Sub(node.DeletionTimestamp.Time))
+	age := scaledown.FormatDuration(n.At.Sub(node.DeletionTimestamp.Time))
 	i := max(0, slices.Index(node.Finalizers, karpenterFinalizer))
 	finalizer := check.Truncate(node.Finalizers[i], 80)
 	if f, gone := n.FinalizerFinding(finalizer); gone {
@@ -34,27 +35,27 @@ func (n *Node) StuckOnFinalizers(idle bool) []check.Finding {
 	deleted := n.Field("metadata.deletionTimestamp", check.UTC(node.DeletionTimestamp.Time), "when deletion of the Node was requested")
 	deleted.At = *node.DeletionTimestamp
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
-		fmt.Sprintf("%s was deleted %s ago but still exists: the API server keeps it until its finalizers are removed: %s.", n.Title(), late, scaledown.JoinFirstFew(node.Finalizers)),
+		fmt.Sprintf("%s was deleted %s ago but still exists: the API server keeps it until its finalizers are removed: %s.", n.Title(), age, scaledown.JoinFirstFew(node.Finalizers)),
 		n.Field("metadata.finalizers", check.Truncate(strings.Join(node.Finalizers, ", "), 300), "the API server keeps the node until they are removed"), deleted)
-	f.Headline = "deleted " + late + " ago, but finalizer " + finalizer + " remains"
+	f.Headline = "deleted " + age + " ago, but finalizer " + finalizer + " remains"
 	f.Reason = "Finalizer"
 	f.Key = finalizer
 	f.ShortFix = "check the finalizer"
-	off := check.Remedy{Steps: change.RemoveFinalizers(change.Node(node.Name)),
+	remove := check.Remedy{Steps: change.RemoveFinalizers(change.Node(node.Name)),
 		Cautions: report.Warn(report.CautionPrecondition, "Removing the finalizer skips its cleanup. Confirm that the instance is terminated at the cloud provider.")}
 	if others := slices.Delete(slices.Clone(node.Finalizers), i, i+1); len(others) > 0 {
-		off.Warn(report.CautionSideEffect, "The command also removes "+check.Clip(scaledown.JoinFirstFew(others))+".")
+		remove.Warn(report.CautionSideEffect, "The command also removes "+check.Clip(scaledown.JoinFirstFew(others))+".")
 	}
 	switch {
 	case owner == "":
-		off.Summary = "Check the controller that set the finalizer, and its log. If it is uninstalled, remove the finalizer yourself."
-	case owner == "Karpenter" && idle:
-		f.Headline = "deleted " + late + " ago, but Karpenter is not running to terminate the node"
-		off.Summary = "Start Karpenter to finish the deletion. If it is uninstalled, remove its finalizer and terminate the instance yourself."
+		remove.Summary = "Check the controller that set the finalizer, and its log. If it is uninstalled, remove the finalizer yourself."
+	case owner == "Karpenter" && karpenterDown:
+		f.Headline = "deleted " + age + " ago, but Karpenter is not running to terminate the node"
+		remove.Summary = "Start Karpenter to finish the deletion. If it is uninstalled, remove its finalizer and terminate the instance yourself."
 	default:
-		off.Summary = fmt.Sprintf("Check that %s, which removes this finalizer, is running, and read its log. If it is uninstalled, remove the finalizer yourself.", owner)
+		remove.Summary = fmt.Sprintf("Check that %s, which removes this finalizer, is running, and read its log. If it is uninstalled, remove the finalizer yourself.", owner)
 	}
-	f.Remedies = []check.Remedy{off}
+	f.Remedies = []check.Remedy{remove}
 	return []check.Finding{f}
 }
 
@@ -63,34 +64,34 @@ func (n *Node) PodsStuckTerminating() []check.Finding {
 	if n.State.Node == nil || !n.State.Node.Spec.Unschedulable {
 		return nil
 	}
-	var late []*corev1.Pod
+	var stuck []*corev1.Pod
 	for _, p := range n.State.Pods {
 		if p.DeletionTimestamp != nil && n.At.Sub(p.DeletionTimestamp.Time) > passing.PodStop {
-			late = append(late, p)
+			stuck = append(stuck, p)
 		}
 	}
-	if len(late) == 0 {
+	if len(stuck) == 0 {
 		return nil
 	}
-	slices.SortStableFunc(late, func(left, right *corev1.Pod) int { return left.DeletionTimestamp.Compare(right.DeletionTimestamp.Time) })
-	first := late[0]
-	span := scaledown.FormatDuration(n.At.Sub(first.DeletionTimestamp.Time))
+	slices.SortStableFunc(stuck, func(left, right *corev1.Pod) int { return left.DeletionTimestamp.Compare(right.DeletionTimestamp.Time) })
+	oldest := stuck[0]
+	age := scaledown.FormatDuration(n.At.Sub(oldest.DeletionTimestamp.Time))
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
-		fmt.Sprintf("%s is cordoned, and a drain waits for %s stuck in Terminating. The oldest is %s, deleted %s ago.", n.Title(), check.Plural(len(late), "pod"), scaledown.PodName(first), span))
-	for _, p := range late[:min(len(late), scaledown.MostPods)] {
+		fmt.Sprintf("%s is cordoned, and a drain waits for %s stuck in Terminating. The oldest is %s, deleted %s ago.", n.Title(), check.Plural(len(stuck), "pod"), scaledown.PodName(oldest), age))
+	for _, p := range stuck[:min(len(stuck), scaledown.MaxQuotedPods)] {
 		e := scaledown.PodFieldEvidence(p, "metadata.deletionTimestamp", check.UTC(p.DeletionTimestamp.Time), "when the pod's grace period elapsed")
 		e.At = *p.DeletionTimestamp
 		f.Because = append(f.Because, e)
 	}
-	f.Headline = "a drain waits for pod " + scaledown.PodName(first) + ", stuck in Terminating for " + span
+	f.Headline = "a drain waits for pod " + scaledown.PodName(oldest) + ", stuck in Terminating for " + age
 	f.Reason = "PodsTerminating"
-	if len(first.Finalizers) > 0 {
-		f.Figures = []report.Figure{{Name: "finalizer", Text: check.Truncate(first.Finalizers[0], 80)}}
-		f.Because = append(f.Because, scaledown.PodFieldEvidence(first, "metadata.finalizers", check.Truncate(strings.Join(first.Finalizers, ", "), 200), "the API server keeps the pod until they are removed"))
+	if len(oldest.Finalizers) > 0 {
+		f.Figures = []report.Figure{{Name: "finalizer", Text: check.Truncate(oldest.Finalizers[0], 80)}}
+		f.Because = append(f.Because, scaledown.PodFieldEvidence(oldest, "metadata.finalizers", check.Truncate(strings.Join(oldest.Finalizers, ", "), 200), "the API server keeps the pod until they are removed"))
 	}
-	f.Remedies = []check.Remedy{{Summary: "Find out why the pod is stuck in Terminating.", Steps: change.ExplainPod(first.Namespace, first.Name)}}
+	f.Remedies = []check.Remedy{{Summary: "Find out why the pod is stuck in Terminating.", Steps: change.ExplainPod(oldest.Namespace, oldest.Name)}}
 	if n.State.ReadyStatus() == corev1.ConditionUnknown {
-		f.Headline = "a drain waits for " + check.Plural(len(late), "pod") + " stuck in Terminating: the kubelet is unreachable"
+		f.Headline = "a drain waits for " + check.Plural(len(stuck), "pod") + " stuck in Terminating: the kubelet is unreachable"
 		f.Reason = "NodeUnreachable"
 		f.ShortFix = "taint it out-of-service"
 		const outOfServiceMinor = 26 // the first minor version that acts on the taint without a gate
@@ -100,7 +101,7 @@ func (n *Node) PodsStuckTerminating() []check.Finding {
 		if minor := scaledown.ServerMinor(n.Cluster); minor > 0 && minor < outOfServiceMinor {
 			r.Summary = "If the machine is permanently off, force-delete these pods."
 			r.Steps = nil
-			for _, p := range late {
+			for _, p := range stuck {
 				r.Steps = r.Steps.Then(change.Delete(change.Pod(p.Namespace, p.Name)).Flags("--force", "--grace-period=0"))
 			}
 		}

@@ -38,16 +38,16 @@ func notManaged(n *Node) []check.Finding {
 		n.Gaps.AddError("cluster/nodeclaims.karpenter.sh.json", n.ClaimsErr, "only the node's labels show that Karpenter does not manage it", "collect nodeclaims.karpenter.sh (list)")
 	}
 	autoscaler := n.Autoscaler()
-	removed := "is"
-	by := "Karpenter does not manage it, and no Cluster Autoscaler was found"
+	verb := "is"
+	reason := "Karpenter does not manage it, and no Cluster Autoscaler was found"
 	switch membership := n.Autoscaled(); {
 	case membership != nil:
 		confidence = report.Possible
-		removed = "may be"
-		by = "Karpenter does not manage it, and it could not be matched to a Cluster Autoscaler node group, though it may be in one"
+		verb = "may be"
+		reason = "Karpenter does not manage it, and it could not be matched to a Cluster Autoscaler node group, though it may be in one"
 		because = append(because, membership.Tie)
 	case autoscaler.StatusErr == nil:
-		by = "Karpenter does not manage it, and it is in none of the Cluster Autoscaler's node groups"
+		reason = "Karpenter does not manage it, and it is in none of the Cluster Autoscaler's node groups"
 		because = append(because, report.Evidence{Source: n.Autoscaler().StatusSource(), Field: "status.nodeGroups", Value: check.Plural(len(autoscaler.Status.Groups), "node group"), Means: "other nodes account for their whole size"})
 	default:
 		n.NoteStatus("no Cluster Autoscaler pod was found, but one may run outside the cluster")
@@ -70,12 +70,12 @@ func notManaged(n *Node) []check.Finding {
 	}
 	if err := n.OwnPodsErr(); err != nil {
 		n.Gaps.AddError("cluster/pods.json", err, "the effect of a drain on the node's pods is unknown", "list pods of all namespaces")
-		f.Summary = fmt.Sprintf("%s %s removed only manually: %s.", n.Title(), removed, by)
+		f.Summary = fmt.Sprintf("%s %s removed only manually: %s.", n.Title(), verb, reason)
 		return []check.Finding{f}
 	}
 	n.Gaps.AddError("cluster/poddisruptionbudgets.json", n.PDBsErr, "whether a PodDisruptionBudget blocks evictions from the node is not known", "collect poddisruptionbudgets (list) of all namespaces")
 	plan := n.Plan()
-	f.Summary = fmt.Sprintf("%s %s removed only manually: %s; draining it would evict %s%s.", n.Title(), removed, by, check.Plural(len(plan.Evicted), "pod"), ObstaclesText(plan))
+	f.Summary = fmt.Sprintf("%s %s removed only manually: %s; draining it would evict %s%s.", n.Title(), verb, reason, check.Plural(len(plan.Evicted), "pod"), ObstaclesText(plan))
 	f.Because = append(f.Because, Evidence(plan)...)
 	f.Arithmetic = fmt.Sprintf("%s = %d evicted + %d of DaemonSets + %d static", check.Plural(len(n.State.Pods), "pod"), len(plan.Evicted), len(plan.KeptDaemonSet), len(plan.KeptStatic))
 	f.Remedies = []check.Remedy{{Summary: "To remove the node, drain it first.", NoChange: true, Effect: n.Effect(plan), Cautions: Warnings(plan)}}
@@ -103,6 +103,8 @@ func machineOf(node *corev1.Node) (resource, namespace, name string, ok bool) {
 // Autoscaler, by their images or the names of their pods.
 var otherAutoscalers = lazyregexp.New(`(?i)(?:^|/)(?:escalator|spotinst-kubernetes-cluster-controller|ocean-controller|castai-(?:evictor|cluster-controller)|kubernetes-ec2-autoscaler|acs-engine-autoscaler)`)
 
+// otherAutoscaler returns the namespace/name of an active pod whose name or image suggests a node autoscaler other than Karpenter and
+// Cluster Autoscaler.
 func (n *Node) otherAutoscaler() (string, bool) {
 	pods, _ := n.Snap.Pods()
 	for i := range pods {
@@ -114,7 +116,7 @@ func (n *Node) otherAutoscaler() (string, bool) {
 	return "", false
 }
 
-// nodeClaimCount is how many NodeClaims there are.
+// nodeClaimCount returns the number of NodeClaims in the cluster, including those without an instance.
 func (n *Node) nodeClaimCount() int {
 	total := len(n.Unlaunched)
 	for _, n := range n.Karpenter.Nodes {

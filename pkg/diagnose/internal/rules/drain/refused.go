@@ -29,7 +29,7 @@ func (n *Node) BlockedByPDBs() []check.Finding {
 		var because []report.Evidence
 		for i, pdb := range h.PDBs {
 			names = append(names, pdb.Namespace+"/"+pdb.Name)
-			if i < scaledown.MostNamed {
+			if i < scaledown.MaxNamed {
 				because = append(because, scaledown.PDBEvidence(pdb)...)
 			}
 		}
@@ -45,7 +45,7 @@ func (n *Node) BlockedByPDBs() []check.Finding {
 			f.Remedies = append(scaledown.Remedies(scaledown.BaseOverlay(n.Cluster).DropDuplicates(h.PDBs)...), f.Remedies...)
 		}
 		reported := slices.ContainsFunc(out, func(other check.Finding) bool { return other.Subject == f.Subject && other.Key == f.Key })
-		if !reported && len(out) < scaledown.MostPods {
+		if !reported && len(out) < scaledown.MaxQuotedPods {
 			out = append(out, f)
 		}
 	}
@@ -57,6 +57,8 @@ func (n *Node) BlockedByPDBs() []check.Finding {
 	return out
 }
 
+// unhealthyPolicyIgnoredText returns a clause that says that Cluster Autoscaler ignores unhealthyPodEvictionPolicy, if it manages the node
+// and the PodDisruptionBudget sets AlwaysAllow. Otherwise it returns "".
 func (n *Node) unhealthyPolicyIgnoredText(pdb *policyv1.PodDisruptionBudget) string {
 	if n.Considered() == nil || !scaledown.AlwaysAllowsUnhealthyEviction(pdb) {
 		return ""

@@ -11,8 +11,8 @@ import (
 
 func init() { nodeRule(volumeZone, report.VolumeZone) }
 
-// volumeZone reports a pod that a volume keeps in its zone: nodes elsewhere pass every other check, and those in the zone fail one. For an
-// autoscaler's nodes, its own simulation reports this.
+// volumeZone reports a pod that cannot move because its volume is zonal: nodes in other zones would fit it, and those in its zone do not.
+// It skips the nodes of an autoscaler, whose own simulation reports this.
 func volumeZone(n *Node) []check.Finding {
 	if !n.NotKarpenters() || n.Considered() != nil {
 		return nil
@@ -28,32 +28,33 @@ func volumeZone(n *Node) []check.Finding {
 	return nil
 }
 
+// volumeZoneFinding returns the finding for a pod that its volume confines to a zone in which no other node fits it.
 func (n *Node) volumeZoneFinding(answer *placement.Answer, pod placement.Pod, r placement.Reason) check.Finding {
 	elsewhere := pod.Failed[placement.VolumeZone]
 	inZone := answer.Targets - elsewhere
-	rest := fmt.Sprintf("the other %s fails another scheduling check", check.Plural(inZone, "node"))
+	inZoneText := fmt.Sprintf("the other %s fails another scheduling check", check.Plural(inZone, "node"))
 	switch inZone {
 	case 0:
-		rest = "there is no other node"
+		inZoneText = "there is no other node"
 	case 1:
 	default:
-		rest = fmt.Sprintf("the other %d nodes fail another scheduling check", inZone)
+		inZoneText = fmt.Sprintf("the other %d nodes fail another scheduling check", inZone)
 	}
 	f := check.NewFinding(report.VolumeZone, report.Proven, n.Subject(),
 		fmt.Sprintf("Volume %s of pod %s can be attached in %s only: %s elsewhere would fit the pod without it, and %s, so node %s cannot be deleted without a replacement in that zone.",
-			r.Volume, scaledown.PodName(pod.Pod), scaledown.JoinFirstFew(r.Zones), check.Plural(elsewhere, "node"), rest, n.State.Name()),
+			r.Volume, scaledown.PodName(pod.Pod), scaledown.JoinFirstFew(r.Zones), check.Plural(elsewhere, "node"), inZoneText, n.State.Name()),
 		report.Evidence{Source: "api:persistentvolumes/" + r.Volume, Field: "spec.nodeAffinity", Value: scaledown.JoinFirstFew(r.Zones), Means: "where the volume is"},
 		report.Evidence{Source: "api:persistentvolumeclaims/" + r.Claim, Field: "spec.volumeName", Value: r.Volume, Means: "the claim is bound to it"},
 		scaledown.PodFieldEvidence(pod.Pod, "spec.volumes[].persistentVolumeClaim", r.Claim, "the pod uses it"))
 	f.Headline = fmt.Sprintf("a volume confines pod %s to %s, where no other node fits", scaledown.PodName(pod.Pod), scaledown.JoinFirstFew(r.Zones))
-	others := scaledown.ReasonsText(pod.Reasons)
+	reasonsText := scaledown.ReasonsText(pod.Reasons)
 	for _, other := range pod.Reasons {
 		if other.Check == placement.Resources {
 			because, _ := scaledown.NoFitEvidence(placement.Pod{Pod: pod.Pod, Reasons: []placement.Reason{other}})
 			f.Because = append(f.Because, because...)
 		}
 	}
-	f.Arithmetic = others
+	f.Arithmetic = reasonsText
 	f.Key = r.Volume
 	f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Free capacity on a node in %s.", scaledown.JoinFirstFew(r.Zones)),
 		Cautions: report.Warn(report.CautionPrecondition, "Moving to another zone needs a new volume and a copy of the data.")}, check.Instead("Add a node in the volume's zone.")}

@@ -31,9 +31,9 @@ func diskExhausted(n *facts.Node) []check.Finding {
 	if s.CountsInodes() {
 		f.Headline = "the node's disk has no free inodes, so no files can be created"
 	}
-	if roomy, ok := freeSpaceOf(n, s); ok {
-		f.Figures = []report.Figure{{Name: "space", Text: roomy.FormatAmount(roomy.Available) + " free, but new files also need inodes"}}
-		f.Because = append(f.Because, roomy.Evidence...)
+	if space, ok := freeSpaceOf(n, s); ok {
+		f.Figures = []report.Figure{{Name: "space", Text: space.FormatAmount(space.Available) + " free, but new files also need inodes"}}
+		f.Because = append(f.Because, space.Evidence...)
 	}
 	f.Summary = fmt.Sprintf("%s is %s of %s. Anything that creates a file on this node fails, including probes and container starts.", s.Name, s.FormatAmount(s.Available), s.FormatAmount(s.Capacity))
 	if !nodepressure.MayEvictOn(n, s.Name) {
@@ -47,44 +47,44 @@ func diskExhausted(n *facts.Node) []check.Finding {
 	return []check.Finding{f}
 }
 
-// pidsExhausted reports a node without free PIDs, for which the kubelet has no default threshold.
+// pidsExhausted reports a node with less than 1% of its PIDs available and no PID pressure. The kubelet has no default threshold for PIDs.
 func pidsExhausted(n *facts.Node) []check.Finding {
 	const onePercent = 100
 	for _, s := range nodepressure.Signals(n) {
 		if s.Name != nodepressure.SignalPIDs || s.Capacity == 0 || s.Available >= s.Capacity/onePercent {
 			continue
 		}
-		if _, pressed := nodepressure.ConditionEvidence(n, nodepressure.SignalPIDs); pressed || signalsMeasured(n, corev1.NodePIDPressure) {
+		if _, underPressure := nodepressure.ConditionEvidence(n, nodepressure.SignalPIDs); underPressure || signalsMeasured(n, corev1.NodePIDPressure) {
 			return nil
 		}
 		f := check.NewFinding(report.PIDsLimitReached, report.Proven, n.Subject(), fmt.Sprintf(
 			"The node has %d of %d PIDs available. Starting a process or thread on it fails.", max(s.Available, 0), s.Capacity), s.Evidence...)
 		f.Headline = fmt.Sprintf("only %d of %d PIDs are available", max(s.Available, 0), s.Capacity)
 		f.Remedies = []check.Remedy{findProcessLeakFix}
-		if whose, count, ok := podWithMostProcesses(n); ok {
-			f.Figures = []report.Figure{{Name: "largest", Text: fmt.Sprintf("%d processes in pod %s", count, whose)}}
+		if podName, count, ok := podWithMostProcesses(n); ok {
+			f.Figures = []report.Figure{{Name: "largest", Text: fmt.Sprintf("%d processes in pod %s", count, podName)}}
 		}
 		return []check.Finding{f}
 	}
 	return nil
 }
 
-// podWithMostProcesses names the pod that has most processes.
-func podWithMostProcesses(n *facts.Node) (whose string, most uint64, ok bool) {
+// podWithMostProcesses returns the namespace/name of the pod with the most processes, and their number.
+func podWithMostProcesses(n *facts.Node) (name string, count uint64, ok bool) {
 	stats, err := n.Stats()
 	if err != nil {
 		return "", 0, false
 	}
 	for _, p := range stats.Pods {
-		if p.Processes != nil && p.Processes.Count != nil && *p.Processes.Count > most {
-			whose = p.PodRef.Namespace + "/" + p.PodRef.Name
-			most = *p.Processes.Count
+		if p.Processes != nil && p.Processes.Count != nil && *p.Processes.Count > count {
+			name = p.PodRef.Namespace + "/" + p.PodRef.Name
+			count = *p.Processes.Count
 		}
 	}
-	return whose, most, most > 0
+	return name, count, count > 0
 }
 
-// podDiskExhausted repeats the finding for a pod whose events show "no space left".
+// podDiskExhausted reports the full disk of a pod's node if the pod's events show "no space left".
 func podDiskExhausted(pod *facts.Pod) []check.Finding {
 	events := pod.PodEvents("Unhealthy", "Failed", "FailedCreatePodSandBox", "FailedMount", "FailedPostStartHook", "FailedPreStopHook", "BackOff")
 	i := slices.IndexFunc(events, func(e corev1.Event) bool { return diskEvents.Is(e.Message, "NoSpaceLeft") })
@@ -101,7 +101,7 @@ func podDiskExhausted(pod *facts.Pod) []check.Finding {
 // exhaustedSignal returns the first disk signal that is nearly zero while the kubelet reports no disk pressure.
 func exhaustedSignal(n *facts.Node) (nodepressure.Signal, bool) {
 	const onePerMille = 1000
-	if _, pressed := nodepressure.ConditionEvidence(n, "nodefs.available"); pressed {
+	if _, underPressure := nodepressure.ConditionEvidence(n, "nodefs.available"); underPressure {
 		return nodepressure.Signal{}, false
 	}
 	for _, p := range nodepressure.CompareWithThresholds(n) {
@@ -117,7 +117,7 @@ func exhaustedSignal(n *facts.Node) (nodepressure.Signal, bool) {
 	return nodepressure.Signal{}, false
 }
 
-// freeSpaceOf returns the free space of a disk that is out of inodes, if there is plenty.
+// freeSpaceOf returns the signal for the free space of a disk that is out of inodes. It returns false unless more than 5% is free.
 func freeSpaceOf(n *facts.Node, s nodepressure.Signal) (nodepressure.Signal, bool) {
 	name, ok := strings.CutSuffix(s.Name, ".inodesFree")
 	if !ok {

@@ -22,11 +22,11 @@ func init() { podRule(evictedLocalStorage, report.EvictedLocalStorage) }
 // localStorageEviction).
 func evictedLocalStorage(pod *facts.Pod) []check.Finding {
 	evicted, ok := nodepressure.LastEviction(pod)
-	if !ok || !evicted.Done {
+	if !ok || !evicted.Completed {
 		return nil
 	}
 	subject := pod.Subject("")
-	counted := ""
+	countedUsage := ""
 	limit := formatLimit(evicted.Limit)
 	var because []report.Evidence
 	var arithmetic string
@@ -35,7 +35,7 @@ func evictedLocalStorage(pod *facts.Pod) []check.Finding {
 	switch evicted.Kind {
 	case eviction.EmptyDirLimit:
 		headline = fmt.Sprintf("volume %s exceeded its sizeLimit of %s", evicted.Volume, limit)
-		counted = "all files in the volume"
+		countedUsage = "all files in the volume"
 		for i, v := range pod.Object.Spec.Volumes {
 			if v.Name != evicted.Volume || v.EmptyDir == nil {
 				continue
@@ -55,7 +55,7 @@ func evictedLocalStorage(pod *facts.Pod) []check.Finding {
 		}
 		remedies[0].Effect = "The kubelet measures usage at most every 10s and evicts the whole pod. sizeLimit does not block writes, except with medium: Memory, where it sets the tmpfs size."
 	case eviction.PodStorageLimit:
-		counted = "writable layers, logs and emptyDir volumes of all containers"
+		countedUsage = "writable layers, logs and emptyDir volumes of all containers"
 		headline = "the pod exceeded its total ephemeral-storage limit of " + limit
 		var terms []string
 		for _, container := range pod.Containers() {
@@ -67,15 +67,15 @@ func evictedLocalStorage(pod *facts.Pod) []check.Finding {
 		if len(terms) > 0 {
 			arithmetic = strings.Join(terms, ", ") + " → " + limit + " (only the largest init container counts)"
 		}
-		only := pod.OnlyContainerName()
-		if of := runningWithStorageLimit(pod); only == "" && len(of) == 1 {
-			only = of[0]
-			headline = fmt.Sprintf("the pod exceeded %s of ephemeral-storage, the limit set only on %s", limit, only)
+		target := pod.OnlyContainerName()
+		if limited := containersWithStorageLimit(pod); target == "" && len(limited) == 1 {
+			target = limited[0]
+			headline = fmt.Sprintf("the pod exceeded %s of ephemeral-storage, the limit set only on %s", limit, target)
 		}
-		remedies = doubleStorageLimitFixes(pod, only, limit, "Raise limits.ephemeral-storage of the container that writes the most. The kubelet does not report which container that is.")
+		remedies = doubleStorageLimitFixes(pod, target, limit, "Raise limits.ephemeral-storage of the container that writes the most. The kubelet does not report which container that is.")
 		remedies[0].Effect = "The sum of the containers' limits applies to the whole pod, including emptyDir volumes."
 	case eviction.ContainerStorageLimit:
-		counted = "the writable layer and logs"
+		countedUsage = "the writable layer and logs"
 		headline = "exceeded limits.ephemeral-storage of " + limit
 		subject = pod.Subject(evicted.Container)
 		if evicted.Container == "" {
@@ -95,7 +95,7 @@ func evictedLocalStorage(pod *facts.Pod) []check.Finding {
 	if !evicted.At.IsZero() {
 		summary += " at " + check.UTC(evicted.At)
 	}
-	f := check.NewFinding(report.EvictedLocalStorage, report.Proven, subject, fmt.Sprintf("%s: %s (%s count). The pod exceeded its own limit; the node was not short of disk or memory.", summary, evicted.CauseText(), counted))
+	f := check.NewFinding(report.EvictedLocalStorage, report.Proven, subject, fmt.Sprintf("%s: %s (%s count). The pod exceeded its own limit; the node was not short of disk or memory.", summary, evicted.CauseText(), countedUsage))
 	f.Reason = "EphemeralStorageLimit"
 	if evicted.Kind == eviction.EmptyDirLimit {
 		f.Reason = "EmptyDirSizeLimit"
@@ -109,9 +109,9 @@ func evictedLocalStorage(pod *facts.Pod) []check.Finding {
 	return []check.Finding{f}
 }
 
-// runningWithStorageLimit names the containers with an ephemeral-storage limit. It leaves out init containers, which have exited, and whose
-// limits are not added to the pod's.
-func runningWithStorageLimit(pod *facts.Pod) (names []string) {
+// containersWithStorageLimit returns the names of the containers with an ephemeral-storage limit. It omits init containers other than
+// sidecars, because they have exited and their limits are not added to the pod's.
+func containersWithStorageLimit(pod *facts.Pod) (names []string) {
 	for _, container := range pod.Containers() {
 		if _, limited := container.Resources.Limits[corev1.ResourceEphemeralStorage]; limited && (!container.Init || container.Sidecar) {
 			names = append(names, container.Name)
@@ -120,12 +120,12 @@ func runningWithStorageLimit(pod *facts.Pod) (names []string) {
 	return names
 }
 
-// doubleStorageLimitFixes doubles a container's ephemeral-storage limit. otherwise is the advice if the limit cannot be parsed, or does not
-// belong to one container.
-func doubleStorageLimitFixes(pod *facts.Pod, container, limit, otherwise string) []check.Remedy {
+// doubleStorageLimitFixes returns a fix that doubles a container's ephemeral-storage limit. If the limit cannot be parsed or container is
+// "", the fix only gives fallbackAdvice.
+func doubleStorageLimitFixes(pod *facts.Pod, container, limit, fallbackAdvice string) []check.Remedy {
 	size, ok := parseAndDouble(limit)
 	if !ok || container == "" {
-		return check.Remedy{Summary: otherwise}.WithInstead("Keep fewer temporary files and logs in the container.")
+		return check.Remedy{Summary: fallbackAdvice}.WithInstead("Keep fewer temporary files and logs in the container.")
 	}
 	return []check.Remedy{fix.Change(pod, container, "Raise limits.ephemeral-storage. The size is a guess, so check usage afterwards.", nil, corev1.ResourceList{corev1.ResourceEphemeralStorage: size})}
 }
@@ -149,9 +149,9 @@ func parseAndDouble(text string) (resource.Quantity, bool) {
 	if err != nil || q.Sign() <= 0 {
 		return q, false
 	}
-	more := q.DeepCopy()
-	more.Add(q)
-	return more, true
+	doubled := q.DeepCopy()
+	doubled.Add(q)
+	return doubled, true
 }
 
 func mediumText(m corev1.StorageMedium) string {

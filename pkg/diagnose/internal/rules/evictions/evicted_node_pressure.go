@@ -31,7 +31,7 @@ func evictedNodePressure(pod *facts.Pod) []check.Finding {
 	if !ok {
 		return predecessorEvicted(pod)
 	}
-	if !evicted.Done {
+	if !evicted.Completed {
 		return nil
 	}
 	switch evicted.Kind {
@@ -59,26 +59,28 @@ func predecessorEvicted(pod *facts.Pod) []check.Finding {
 			f.Headline = check.Headline(fmt.Sprintf("evicted %d times: %s", n, eviction.Headline()))
 			f.Remedies = evictionFixes(pod.Node, eviction)
 		}
-		if more, ok := requestAboveUsageFixes(pod, eviction); ok {
-			f.Remedies = more
+		if requestFixes, ok := requestAboveUsageFixes(pod, eviction); ok {
+			f.Remedies = requestFixes
 		}
 		return []check.Finding{f}
 	}
 	return nil
 }
 
+// evictedFinding returns the finding for a pod that the kubelet evicted or rejected under node pressure, with the fixes that suit the
+// resource and the node's current state.
 func evictedFinding(pod *facts.Pod, evicted nodepressure.Eviction) check.Finding {
-	did := "evicted the pod"
+	action := "evicted the pod"
 	if evicted.Kind == eviction.NodeCondition {
-		did = "rejected the pod at admission"
+		action = "rejected the pod at admission"
 	}
-	summary := "The kubelet " + did
+	summary := "The kubelet " + action
 	if !evicted.At.IsZero() {
 		summary += " at " + check.UTC(evicted.At)
 	}
 	summary += ": " + evicted.CauseText()
-	if who := evicted.ConsumersText(); who != "" {
-		summary += "; " + who
+	if consumers := evicted.ConsumersText(); consumers != "" {
+		summary += "; " + consumers
 	}
 	rank, because := explainEvictionRank(pod, evicted)
 	if rank != "" {
@@ -97,7 +99,7 @@ func evictedFinding(pod *facts.Pod, evicted nodepressure.Eviction) check.Finding
 	addSignal(pod.Node, &f, evicted)
 	f.Because = append(f.Because, oomKillEvidence(pod)...)
 	f.Remedies = evictionFixes(pod.Node, evicted)
-	if disk, ok := freedSince(pod.Node, evicted); ok {
+	if disk, ok := diskFreedSince(pod.Node, evicted); ok {
 		disk.addTo(pod, evicted, &f)
 	}
 	if evicted.Resource == string(corev1.ResourceMemory) && len(evicted.Consumers) == 0 && evicted.Threshold != "" && signal != nodepressure.SignalAllocatable && alloc.QOSClass(pod.Object, pod.Rules) == corev1.PodQOSGuaranteed {
@@ -110,22 +112,22 @@ func evictedFinding(pod *facts.Pod, evicted nodepressure.Eviction) check.Finding
 			f.Remedies[0] = fix.RestartPod(pod, "Recreate this pod: the node accepts pods again. If the pressure returns, check what fills the node.")
 		}
 	}
-	if _, still := nodepressure.ConditionEvidence(pod.Node, nodepressure.SignalMemory); still && evicted.Resource == string(corev1.ResourceMemory) && signal != nodepressure.SignalAllocatable {
-		if beside, ok := memoryOutsidePods(pod.Node); ok {
-			f.Figures = append(f.Figures, beside.figure)
-			f.Because = append(f.Because, beside.evidence)
-			f.Remedies = append([]check.Remedy{beside.remedy}, f.Remedies...)
+	if _, stillUnderPressure := nodepressure.ConditionEvidence(pod.Node, nodepressure.SignalMemory); stillUnderPressure && evicted.Resource == string(corev1.ResourceMemory) && signal != nodepressure.SignalAllocatable {
+		if outside, ok := memoryOutsidePods(pod.Node); ok {
+			f.Figures = append(f.Figures, outside.figure)
+			f.Because = append(f.Because, outside.evidence)
+			f.Remedies = append([]check.Remedy{outside.remedy}, f.Remedies...)
 		}
 	}
-	if lower, because, ok := lowerThresholdFix(pod.Node, nodepressure.IdentifySignal(pod.Node, evicted).Signals...); ok {
-		if _, sized := requestAboveUsageFixes(pod, evicted); sized && !evicted.IsForDisk() {
-			lower.Alternative = true
+	if thresholdFix, because, ok := lowerThresholdFix(pod.Node, nodepressure.IdentifySignal(pod.Node, evicted).Signals...); ok {
+		if _, hasRequestFix := requestAboveUsageFixes(pod, evicted); hasRequestFix && !evicted.IsForDisk() {
+			thresholdFix.Alternative = true
 		}
-		f.Remedies = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}
+		f.Remedies = []check.Remedy{thresholdFix, {Summary: f.Remedies[0].Summary}}
 		f.Because = append(f.Because, because)
 	}
-	if own, ok := fixesForCulpritPod(evicted); ok {
-		f.Remedies = own
+	if culpritFixes, ok := fixesForCulpritPod(evicted); ok {
+		f.Remedies = culpritFixes
 	}
 	f.Remedies = withRequestFix(pod, evicted, f.Remedies)
 	if n := evictionCount(pod); n > 1 && len(evictionEventsByPodName(pod)) > 1 {
@@ -150,13 +152,14 @@ func withRequestFix(pod *facts.Pod, eviction nodepressure.Eviction, remedies []c
 	return append(request, remedies...)
 }
 
-// usedMuchDisk reports whether the pod used a significant part of the disk. Old kubelets do not report how much space was missing.
+// usedMuchDisk reports whether the pod's largest consumer used at least 1Gi and 1% of the disk. It is for old kubelets, which do not report
+// how much space was missing.
 func usedMuchDisk(pod *facts.Pod, eviction nodepressure.Eviction) bool {
 	disk, _ := nodepressure.Capacity(pod.Node, "nodefs.available")
-	much := max(1<<30, disk/100)
+	threshold := max(1<<30, disk/100)
 	consumer, ok := eviction.LargestConsumer()
 	used, err := resource.ParseQuantity(consumer.Usage)
-	return ok && err == nil && used.Value() >= much
+	return ok && err == nil && used.Value() >= threshold
 }
 
 // evictionFigures shows when the eviction happened, how little the node had left, and what the pod used.
@@ -182,17 +185,17 @@ func evictionFigures(pod *facts.Pod, eviction nodepressure.Eviction) []report.Fi
 				break
 			}
 		}
-		most := withUnlistedContainers(pod, eviction)
-		if eviction.IsForDisk() && !consumer.Pod && hasEmptyDir(pod) {
+		upperBound := withUnlistedContainers(pod, eviction)
+		if eviction.IsForDisk() && !consumer.Pod && hasDiskEmptyDir(pod) {
 			text += "; emptyDir usage is additional and not reported"
-		} else if eviction.IsForDisk() && ((eviction.Threshold != "" && !most.PodCausedPressure()) || (eviction.Threshold == "" && !usedMuchDisk(pod, most))) {
+		} else if eviction.IsForDisk() && ((eviction.Threshold != "" && !upperBound.PodCausedPressure()) || (eviction.Threshold == "" && !usedMuchDisk(pod, upperBound))) {
 			if used, _ := resource.ParseQuantity(consumer.Usage); used.Value() < 10<<20 && eviction.Resource != "inodes" {
 				text += ": too little to have filled the disk"
 			} else {
 				text += ": other usage also filled the disk"
 			}
 		}
-		if eviction.Resource == string(corev1.ResourceMemory) && usedLittleMemory(pod, most) {
+		if eviction.Resource == string(corev1.ResourceMemory) && usedLittleMemory(pod, upperBound) {
 			text += ": other workloads filled the node"
 		}
 		out = append(out, report.Figure{Name: "usage", Text: text})
@@ -203,8 +206,9 @@ func evictionFigures(pod *facts.Pod, eviction nodepressure.Eviction) []report.Fi
 	return out
 }
 
-// hasEmptyDir says whether the pod has a volume on the node's disk, which the kubelet's message counts for no container.
-func hasEmptyDir(pod *facts.Pod) bool {
+// hasDiskEmptyDir reports whether the pod has an emptyDir on the node's disk. The kubelet's eviction message attributes its usage to no
+// container.
+func hasDiskEmptyDir(pod *facts.Pod) bool {
 	return slices.ContainsFunc(pod.Object.Spec.Volumes, func(v corev1.Volume) bool {
 		return v.EmptyDir != nil && v.EmptyDir.Medium == corev1.StorageMediumDefault
 	})
@@ -227,11 +231,11 @@ func withUnlistedContainers(pod *facts.Pod, evicted nodepressure.Eviction) nodep
 	return evicted
 }
 
-// usedLittleMemory reports whether the pod used so little memory that other pods must have filled the node.
+// usedLittleMemory reports whether the pod used less than 5% of the node's memory, so that other pods must have filled the node.
 func usedLittleMemory(pod *facts.Pod, eviction nodepressure.Eviction) bool {
-	least := int64(2 << 30) // assumed if the node's capacity is unknown
+	nodeMemory := int64(2 << 30) // assumed if the node's capacity is unknown
 	if pod.Node.Object != nil && !pod.Node.Object.Status.Capacity.Memory().IsZero() {
-		least = pod.Node.Object.Status.Capacity.Memory().Value()
+		nodeMemory = pod.Node.Object.Status.Capacity.Memory().Value()
 	}
 	var used int64
 	for _, consumer := range eviction.Consumers {
@@ -239,10 +243,10 @@ func usedLittleMemory(pod *facts.Pod, eviction nodepressure.Eviction) bool {
 			used += min(q.Value(), maxSummand)
 		}
 	}
-	return used > 0 && used < least/20
+	return used > 0 && used < nodeMemory/20
 }
 
-// exceedsHalfOfNodeMemory says whether so many bytes are more than half of the node's memory.
+// exceedsHalfOfNodeMemory reports whether bytes is more than half of the node's memory.
 func exceedsHalfOfNodeMemory(pod *facts.Pod, bytes int64) bool {
 	return pod.Node.Object != nil && !pod.Node.Object.Status.Capacity.Memory().IsZero() && bytes > pod.Node.Object.Status.Capacity.Memory().Value()/2
 }
@@ -256,6 +260,7 @@ func lacksMemoryLimit(pod *facts.Pod, container string) bool {
 // findProcessLeakFix is the fix for a node that runs out of PIDs.
 var findProcessLeakFix = check.Remedy{Action: report.ActionNext, Summary: "Find the pod that leaks processes or threads. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs."}
 
+// evictionFixes returns the general fixes for an eviction or rejection under node pressure, depending on the resource that was low.
 func evictionFixes(n *facts.Node, evicted nodepressure.Eviction) []check.Remedy {
 	switch {
 	case evicted.Kind == eviction.NodeCondition:
@@ -287,7 +292,7 @@ func evictionFixes(n *facts.Node, evicted nodepressure.Eviction) []check.Remedy 
 	case isSeparateImageFsSignal(n, nodepressure.IdentifySignal(n, evicted)):
 		return imageDiskFixes(n)
 	case evicted.IsForDisk():
-		if disk, freed := freedSince(n, evicted); freed {
+		if disk, freed := diskFreedSince(n, evicted); freed {
 			return disk.fixes()
 		}
 		return fullDiskFixes(n, evicted.Resource == "inodes")

@@ -40,14 +40,15 @@ var SizeAfterEvictions = check.Combiner[*facts.Pod]{Combine: func(pod *facts.Pod
 	return findings
 }}
 
-// withStorageLimitFix replaces the advice by a change of the limit for which a replica was last evicted, if the message names it.
+// withStorageLimitFix returns a fix that doubles the storage limit for which a replica of the pod's workload was last evicted. It returns
+// advice unchanged if the eviction message names no volume or container of this pod.
 func withStorageLimitFix(pod *facts.Pod, advice []check.Remedy) []check.Remedy {
 	log := removals.Read(pod.Snap, pod.At)
 	for _, r := range slices.Backward(log.PodRemovalsOfWorkload(log.WorkloadOf(pod.Object))) {
 		if r.Cause != trace.StorageLimit {
 			continue
 		}
-		message := eviction.ParseMessage(r.Own.Event.Message)
+		message := eviction.ParseMessage(r.PodTrace.Event.Message)
 		limit := formatLimit(message.Limit)
 		size, known := parseAndDouble(limit)
 		hasVolume := slices.ContainsFunc(pod.Object.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == message.Volume && v.EmptyDir != nil })
@@ -66,30 +67,31 @@ func withStorageLimitFix(pod *facts.Pod, advice []check.Remedy) []check.Remedy {
 // raiseSizeLimitFix raises the sizeLimit of an emptyDir volume to size.
 func raiseSizeLimitFix(pod *facts.Pod, volume string, size resource.Quantity) check.Remedy {
 	remedy := fix.ChangeVolume(pod, volume, fmt.Sprintf("Raise sizeLimit to %s. The size is a guess, so check usage afterwards.", size.String()), size)
-	if all := resourcehelper.PodLimits(pod.Object, resourcehelper.PodResourcesOptions{})[corev1.ResourceEphemeralStorage]; !all.IsZero() && all.Cmp(size) <= 0 {
-		remedy.Summary += fmt.Sprintf(" Also raise limits.ephemeral-storage (%s), which includes the volume.", all.String())
+	if podLimit := resourcehelper.PodLimits(pod.Object, resourcehelper.PodResourcesOptions{})[corev1.ResourceEphemeralStorage]; !podLimit.IsZero() && podLimit.Cmp(size) <= 0 {
+		remedy.Summary += fmt.Sprintf(" Also raise limits.ephemeral-storage (%s), which includes the volume.", podLimit.String())
 	}
 	return remedy
 }
 
-// largestEviction is the eviction of a replica with the highest usage that this pod's requests do not cover.
+// largestEviction returns the node-pressure eviction of a replica with the highest usage, among those whose usage exceeds this pod's
+// request.
 func largestEviction(pod *facts.Pod) (largest nodepressure.Eviction, ok bool) {
-	var most int64
+	var maxUsed int64
 	log := removals.Read(pod.Snap, pod.At)
 	for _, r := range log.PodRemovalsOfWorkload(log.WorkloadOf(pod.Object)) {
-		if r.Cause != trace.NodePressure || r.Own == nil {
+		if r.Cause != trace.NodePressure || r.PodTrace == nil {
 			continue
 		}
-		eviction := nodepressure.Eviction{Message: eviction.ParseMessage(r.Own.Event.Message), At: r.At.Time}
+		eviction := nodepressure.Eviction{Message: eviction.ParseMessage(r.PodTrace.Event.Message), At: r.At.Time}
 		consumer, used, _ := usageToRequest(eviction)
 		container, exists := pod.ContainerNamed(consumer.Name)
 		if !exists {
 			continue
 		}
-		if request := container.Resources.Requests[corev1.ResourceName(eviction.Resource)]; used > max(most, request.Value()) {
+		if request := container.Resources.Requests[corev1.ResourceName(eviction.Resource)]; used > max(maxUsed, request.Value()) {
 			largest = eviction
-			most = used
+			maxUsed = used
 		}
 	}
-	return largest, most > 0
+	return largest, maxUsed > 0
 }

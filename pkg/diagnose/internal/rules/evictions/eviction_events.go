@@ -17,7 +17,7 @@ import (
 func evictionEvidence(pod *facts.Pod, evicted nodepressure.Eviction) []report.Evidence {
 	var out []report.Evidence
 	s := pod.Object.Status
-	if evicted.Done {
+	if evicted.Completed {
 		out = []report.Evidence{pod.PodField("status.reason", s.Reason, "phase "+string(s.Phase)+": a completed eviction"),
 			pod.PodField("status.message", check.Clip(s.Message), "")}
 		if s.Reason == "" {
@@ -128,7 +128,7 @@ func rankingFromLog(n *facts.Node, at time.Time) (pods []string, line int, ok bo
 	return pods, line, ok
 }
 
-// logTime is the stamp that journalctl puts before a line.
+// logTime parses the timestamp that journalctl puts at the start of a line.
 func logTime(line string) (time.Time, error) {
 	word, _, _ := strings.Cut(line, " ")
 	t, err := time.Parse("2006-01-02T15:04:05.999999999-0700", word)
@@ -138,7 +138,7 @@ func logTime(line string) (time.Time, error) {
 	return t, err
 }
 
-// oomKillEvidence distinguishes the eviction from an OOM kill, with the pod's counters and its containers' exits.
+// oomKillEvidence returns evidence that distinguishes the eviction from an OOM kill: the pod's oom_kill counter and its containers' exits.
 func oomKillEvidence(pod *facts.Pod) []report.Evidence {
 	var out []report.Evidence
 	if pod.GroupsErr == nil {

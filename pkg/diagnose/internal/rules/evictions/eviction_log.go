@@ -16,9 +16,9 @@ import (
 // reclaimAttempt is the eviction manager's last reclaim attempt in the kubelet's log.
 type reclaimAttempt struct {
 	nodepressure.Eviction
-	line     string
-	pod      string // the evicted pod
-	noneLeft bool   // only critical pods remain
+	line            string
+	pod             string // the evicted pod
+	noEvictablePods bool   // only critical pods remain
 }
 
 var (
@@ -26,12 +26,13 @@ var (
 	loggedResource = lazyregexp.New(`to reclaim(?:" resourceName="?| )([A-Za-z-]{1,30})`)
 )
 
+// lastReclaimAttempt returns the eviction manager's last attempt to reclaim a resource, and its outcome, from the kubelet's log.
 func lastReclaimAttempt(n *facts.Node) (r reclaimAttempt, ok bool) {
 	for _, line := range n.LastOfKubelet() {
 		if !strings.Contains(line, "viction manager: ") { // matches both "Eviction" and "eviction"
 			continue
 		}
-		r.noneLeft = r.noneLeft || diskEvents.Is(line, "NoEvictablePods")
+		r.noEvictablePods = r.noEvictablePods || diskEvents.Is(line, "NoEvictablePods")
 		if m := loggedPod().FindStringSubmatch(line); m != nil {
 			r.pod = m[1] + m[2]
 		}
@@ -50,7 +51,7 @@ func addReclaimOutcome(n *facts.Node, f *check.Finding, r reclaimAttempt) {
 	if r.pod != "" {
 		f.Figures = append(f.Figures, report.Figure{Name: "evicted", Text: "pod " + r.pod})
 	}
-	if !r.noneLeft {
+	if !r.noEvictablePods {
 		return
 	}
 	f.Figures = append(f.Figures, report.FigureNote.Row("no evictable pods remain"))

@@ -29,7 +29,7 @@ func nodeEvictionNext(n *facts.Node) []check.Finding {
 	return pressureWithoutRanking(n)
 }
 
-// podEvictionNext is [nodeEvictionNext] for the report of the pod that would be evicted.
+// podEvictionNext reports that this pod is the one that the kubelet would evict next.
 func podEvictionNext(pod *facts.Pod) []check.Finding {
 	if f, uid, ok := evictionNext(pod.Node); ok && uid == pod.UID {
 		return []check.Finding{f}
@@ -37,40 +37,43 @@ func podEvictionNext(pod *facts.Pod) []check.Finding {
 	return nil
 }
 
-// evictionNext is the finding and the UID of the pod it is about.
+// evictionNext returns the finding about the pod that the kubelet would evict next, and that pod's UID. It returns false if no signal is
+// near its threshold, or the order of the pods is unknown.
 func evictionNext(n *facts.Node) (check.Finding, string, bool) {
 	if n.PodsErr != nil {
 		return check.Finding{}, "", false // a pod that was not read may rank first
 	}
-	for _, p := range nodepressure.CompareWithThresholds(n) {
-		if !p.NearThreshold() {
+	for _, pressure := range nodepressure.CompareWithThresholds(n) {
+		if !pressure.NearThreshold() {
 			continue
 		}
-		q, ok := rankForEviction(n, p.Signal)
+		queue, ok := rankForEviction(n, pressure.Signal)
 		if !ok {
 			continue
 		}
-		next, place, ok := q.next()
+		next, rank, ok := queue.next()
 		if !ok {
 			continue
 		}
-		return evictionNextFinding(n, p, q, next, place), cgroup.PodUID(next.Pod), true
+		return evictionNextFinding(n, pressure, queue, next, rank), cgroup.PodUID(next.Pod), true
 	}
 	return check.Finding{}, "", false
 }
 
-func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue, next eviction.Candidate, place int) check.Finding {
+// evictionNextFinding returns the finding about next, the pod that the kubelet would evict first under the pressure p. rank is its index in
+// the queue.
+func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, queue evictionQueue, next eviction.Candidate, rank int) check.Finding {
 	pod := next.Pod
-	when := "The kubelet would evict this pod next"
+	intro := "The kubelet would evict this pod next"
 	if p.ThresholdMet() && !p.Threshold.Soft {
-		when = "The kubelet evicts this pod next"
+		intro = "The kubelet evicts this pod next"
 	}
 	f := check.NewFinding(report.EvictionNext, report.Likely, report.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name},
-		fmt.Sprintf("%s: %s; pod %s/%s %s, and ranks first of %s%s.", when, p.Text(), pod.Namespace, pod.Name, describeRank(p, next), check.Plural(len(q.order), "pod"), tieText(p, q, place)))
+		fmt.Sprintf("%s: %s; pod %s/%s %s, and ranks first of %s%s.", intro, p.Text(), pod.Namespace, pod.Name, describeRank(p, next), check.Plural(len(queue.order), "pod"), tieText(p, queue, rank)))
 	f.Reason = report.Reason(nodepressure.ConditionOf(p.Name))
-	if len(q.unknown) > 0 {
+	if len(queue.unknown) > 0 {
 		f.Cap(report.Possible)
-		n.Gaps.AddText("nodes/"+n.Name+"/stats-summary.json", fmt.Sprintf("the usage of %s is unknown, including %s", check.Plural(len(q.unknown), "pod"), q.unknown[0]),
+		n.Gaps.AddText("nodes/"+n.Name+"/stats-summary.json", fmt.Sprintf("the usage of %s is unknown, including %s", check.Plural(len(queue.unknown), "pod"), queue.unknown[0]),
 			"another pod may be evicted before this one", facts.KubeletEndpointAdvice(statsErr(n), "/stats/summary"))
 	}
 	f.Headline = fmt.Sprintf("the node has %s; it evicts below %s", freeText(n, p), p.FormatAmount(p.Level))
@@ -80,7 +83,7 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 	if condition, ok := nodepressure.ConditionEvidence(n, p.Name); ok {
 		f.Because = append(f.Because, condition)
 	}
-	f.Because = append(f.Because, rankEvidence(p, q)...)
+	f.Because = append(f.Because, rankEvidence(p, queue)...)
 	f.Arithmetic = p.Arithmetic
 	if s, ok := nodepressure.MemorySignal(n); ok && p.Name == nodepressure.SignalMemory && p.Arithmetic == "" {
 		f.Because = append(f.Because, s.Evidence...)
@@ -90,7 +93,7 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 		f.Because = append(f.Because, n.ConfigEvidence("evictionMinimumReclaim["+p.Threshold.Signal+"]", p.Threshold.MinReclaim,
 			"once met, the threshold stays met until "+p.FormatAmount(p.Threshold.Until(p.Capacity))+" is free"))
 	}
-	if !q.fromKubeletStats {
+	if !queue.fromKubeletStats {
 		n.Gaps.AddError("nodes/"+n.Name+"/stats-summary.json", statsErr(n), "the ranking uses cgroup stats instead of the kubelet's stats", facts.KubeletEndpointAdvice(statsErr(n), "/stats/summary"))
 	}
 	f.Remedies = []check.Remedy{{
@@ -106,8 +109,8 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 		}
 		f.Remedies = append(disk, f.Remedies...)
 	}
-	if holds, ok := diskBreakdownFigure(n); ok && resourceOfSignal(p.Name) == string(corev1.ResourceEphemeralStorage) {
-		f.Figures = append(f.Figures, holds)
+	if breakdown, ok := diskBreakdownFigure(n); ok && resourceOfSignal(p.Name) == string(corev1.ResourceEphemeralStorage) {
+		f.Figures = append(f.Figures, breakdown)
 	}
 	if p.Name == nodepressure.SignalPIDs {
 		f.Remedies = append([]check.Remedy{findProcessLeakFix}, f.Remedies...)
@@ -115,14 +118,14 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, q evictionQueue
 			f.Remedies[0].Summary = fmt.Sprintf("Find what starts so many processes or threads in pod %s/%s. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs.", pod.Namespace, pod.Name)
 		}
 	}
-	if lower, because, ok := lowerThresholdFix(n, p.Name); ok && p.ThresholdMet() && p.Available > p.Capacity/5 {
-		f.Remedies = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}
+	if thresholdFix, because, ok := lowerThresholdFix(n, p.Name); ok && p.ThresholdMet() && p.Available > p.Capacity/5 {
+		f.Remedies = []check.Remedy{thresholdFix, {Summary: f.Remedies[0].Summary}}
 		f.Because = append(f.Because, because)
 	}
-	if beside, ok := memoryOutsidePods(n); ok && p.ThresholdMet() && nodepressure.ConditionOf(p.Name) == corev1.NodeMemoryPressure {
-		f.Figures = append(f.Figures, beside.figure)
-		f.Because = append(f.Because, beside.evidence)
-		f.Remedies = append([]check.Remedy{beside.remedy}, f.Remedies...)
+	if outside, ok := memoryOutsidePods(n); ok && p.ThresholdMet() && nodepressure.ConditionOf(p.Name) == corev1.NodeMemoryPressure {
+		f.Figures = append(f.Figures, outside.figure)
+		f.Because = append(f.Because, outside.evidence)
+		f.Remedies = append([]check.Remedy{outside.remedy}, f.Remedies...)
 	}
 	if !next.Known {
 		f.Remedies[len(f.Remedies)-1].Summary = "Get one of the pod's containers running. A pod with no running container is evicted first, regardless of request and priority."
@@ -159,21 +162,22 @@ func nextVictimRequestFixes(pod *facts.Pod, p nodepressure.Pressure, next evicti
 	return []check.Remedy{r}
 }
 
-// topMemoryPodFigure names the pod that uses most of the node's memory, if that is a quarter at least.
+// topMemoryPodFigure returns a figure with the pod that uses the most memory. It returns false unless that pod has more than a quarter of
+// the node's working set.
 func topMemoryPodFigure(n *facts.Node) (report.Figure, bool) {
 	stats, err := n.Stats()
 	if err != nil || stats.Node.Memory == nil || stats.Node.Memory.WorkingSet == nil {
 		return report.Figure{}, false
 	}
-	var most uint64
-	var whose string
+	var largest uint64
+	var podName string
 	for _, p := range stats.Pods {
-		if p.Memory != nil && p.Memory.WorkingSet != nil && *p.Memory.WorkingSet > most {
-			most = *p.Memory.WorkingSet
-			whose = p.PodRef.Namespace + "/" + p.PodRef.Name
+		if p.Memory != nil && p.Memory.WorkingSet != nil && *p.Memory.WorkingSet > largest {
+			largest = *p.Memory.WorkingSet
+			podName = p.PodRef.Namespace + "/" + p.PodRef.Name
 		}
 	}
-	return report.Figure{Name: "largest", Text: fmt.Sprintf("%s by pod %s", check.Bytes(most), whose)}, most > *stats.Node.Memory.WorkingSet/4
+	return report.Figure{Name: "largest", Text: fmt.Sprintf("%s by pod %s", check.Bytes(largest), podName)}, largest > *stats.Node.Memory.WorkingSet/4
 }
 
 // resourceOfSignal returns the kubelet's name for the resource that a signal measures.
@@ -204,8 +208,8 @@ func freeText(n *facts.Node, p nodepressure.Pressure) string {
 }
 
 // tieText notes that the pod shares its rank with the next one, or returns "".
-func tieText(p nodepressure.Pressure, q evictionQueue, place int) string {
-	if place+1 < len(q.order) && eviction.Tied(q.order[place], q.order[place+1], p.Name == nodepressure.SignalPIDs) {
+func tieText(p nodepressure.Pressure, q evictionQueue, rank int) string {
+	if rank+1 < len(q.order) && eviction.Tied(q.order[rank], q.order[rank+1], p.Name == nodepressure.SignalPIDs) {
 		return " (tied with the next pod, so either can be evicted)"
 	}
 	return ""
@@ -213,9 +217,9 @@ func tieText(p nodepressure.Pressure, q evictionQueue, place int) string {
 
 // describeRank explains a pod's position in the eviction order.
 func describeRank(p nodepressure.Pressure, c eviction.Candidate) string {
-	runs := slices.ContainsFunc(facts.ContainersOf(c.Pod), facts.Container.Running)
+	running := slices.ContainsFunc(facts.ContainersOf(c.Pod), facts.Container.Running)
 	switch {
-	case !c.Known && runs:
+	case !c.Known && running:
 		return fmt.Sprintf("has no stats, and such pods are evicted first (priority %d)", c.Priority())
 	case !c.Known:
 		return fmt.Sprintf("has no stats because no container is running, and such pods are evicted first (priority %d)", c.Priority())
@@ -230,6 +234,7 @@ func describeRank(p nodepressure.Pressure, c eviction.Candidate) string {
 	}
 }
 
+// describeThreshold describes a hard or soft eviction threshold, with its level and grace period.
 func describeThreshold(n *facts.Node, p nodepressure.Pressure) string {
 	means := fmt.Sprintf("hard threshold of %s, with a 1s grace period", p.FormatAmount(p.Level))
 	if p.Threshold.Soft {

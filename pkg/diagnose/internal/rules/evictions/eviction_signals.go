@@ -38,8 +38,8 @@ func (q evictionQueue) next() (eviction.Candidate, int, bool) {
 	return eviction.Candidate{}, 0, false
 }
 
-// rankForEviction ranks the node's pods for a signal; ok is false where their use
-// is not known.
+// rankForEviction returns the node's active pods in the order in which the kubelet would evict them for a signal. It returns false if their
+// usage is unknown.
 func rankForEviction(n *facts.Node, s nodepressure.Signal) (evictionQueue, bool) {
 	q := evictionQueue{evidence: map[string]report.Evidence{}}
 	stats, err := n.Stats()
@@ -73,6 +73,8 @@ func rankForEviction(n *facts.Node, s nodepressure.Signal) (evictionQueue, bool)
 	return q, len(q.order) > 0
 }
 
+// evictionRequest returns the request that the kubelet compares with a pod's usage for a signal. It is 0 for inodes and PIDs, which cannot
+// be requested.
 func evictionRequest(n *facts.Node, pod *corev1.Pod, s nodepressure.Signal) int64 {
 	switch {
 	case s.Name == nodepressure.SignalMemory || s.Name == nodepressure.SignalAllocatable:
@@ -84,20 +86,20 @@ func evictionRequest(n *facts.Node, pod *corev1.Pod, s nodepressure.Signal) int6
 	}
 }
 
-// readUsageFromCgroup takes a pod's working set from its cgroup. A pod without a running container has no stats, because kubelets leave
-// such pods out of the summary. It is false if the usage is unknown.
+// readUsageFromCgroup sets the candidate's usage to the working set of its cgroup, and adds the evidence to q. A pod without a running
+// container is left without stats, as in the kubelet's summary. It returns false if the usage is unknown.
 func readUsageFromCgroup(n *facts.Node, c *eviction.Candidate, q *evictionQueue) bool {
 	if n.TreeErr != nil || n.Mode != cgroup.V2 {
 		return false
 	}
 	groups, err := n.Tree.Pod(c.Pod)
-	runs := slices.ContainsFunc(facts.ContainersOf(c.Pod), facts.Container.Running)
+	running := slices.ContainsFunc(facts.ContainersOf(c.Pod), facts.Container.Running)
 	switch {
-	case errors.Is(err, fs.ErrNotExist) && !runs:
+	case errors.Is(err, fs.ErrNotExist) && !running:
 		return true // the pod has no cgroup, and so no stats
 	case err != nil:
 		return false
-	case len(groups.Containers) == 0 && !runs:
+	case len(groups.Containers) == 0 && !running:
 		return true
 	}
 	current, err := groups.Pod.MemoryCurrent()

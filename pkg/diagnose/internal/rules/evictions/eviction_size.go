@@ -26,44 +26,46 @@ const maxUsage = 1 << 56
 // maxSummand caps each untrusted amount that is added to a total, so that the total cannot overflow.
 const maxSummand = 1 << 50
 
-// usageToRequest returns the container that used the most at an eviction, and what its request has to cover. That is 0 if it is
-// unknown, or if the resource cannot be requested.
-func usageToRequest(eviction nodepressure.Eviction) (consumer eviction.Consumer, used int64, whose string) {
+// usageToRequest returns the container that used the most at an eviction, and the usage that its request must cover. used is 0 if that is
+// unknown, or if the resource cannot be requested. usedBy is "the container" or "the pod".
+func usageToRequest(eviction nodepressure.Eviction) (consumer eviction.Consumer, used int64, usedBy string) {
 	name := corev1.ResourceName(eviction.Resource)
-	consumer, named := eviction.LargestConsumer()
+	consumer, found := eviction.LargestConsumer()
 	usage, err := resource.ParseQuantity(consumer.Usage)
 	requestable := name == corev1.ResourceMemory || name == corev1.ResourceEphemeralStorage
-	if !named || err != nil || !requestable {
+	if !found || err != nil || !requestable {
 		return consumer, 0, ""
 	}
 	used = min(usage.Value(), maxUsage)
-	whose = "the container"
+	usedBy = "the container"
 	if excess := othersExcess(eviction, consumer.Name); excess > 0 || consumer.Pod { // the kubelet ranks the pod as a whole
 		used += excess
-		whose = "the pod"
+		usedBy = "the pod"
 	}
-	return consumer, used, whose
+	return consumer, used, usedBy
 }
 
-// diskRequestAlternative is the request for a pod that did not fill the disk, as an alternative to freeing it.
+// diskRequestAlternative returns a fix that requests ephemeral storage for a pod that did not fill the disk itself. It is an alternative to
+// freeing the disk.
 func diskRequestAlternative(pod *facts.Pod, eviction nodepressure.Eviction) []check.Remedy {
 	consumer, used, _ := usageToRequest(eviction)
-	plus := ""
-	if hasEmptyDir(pod) {
-		plus = ", plus what its emptyDir holds"
+	suffix := ""
+	if hasDiskEmptyDir(pod) {
+		suffix = ", plus what its emptyDir holds"
 	}
-	return storageRequestAlternative(pod, consumer.Name, used, plus)
+	return storageRequestAlternative(pod, consumer.Name, used, suffix)
 }
 
-// storageRequestAlternative requests ephemeral storage with headroom, and is empty if the container has that already. plus ends the sentence.
-func storageRequestAlternative(pod *facts.Pod, container string, used int64, plus string) []check.Remedy {
+// storageRequestAlternative returns an alternative fix that sets a container's ephemeral-storage request to its usage plus headroom, or nil
+// if the request would not rise. suffix is appended to the summary.
+func storageRequestAlternative(pod *facts.Pod, container string, used int64, suffix string) []check.Remedy {
 	const name = corev1.ResourceEphemeralStorage
 	containerFacts, _ := pod.ContainerNamed(container)
 	want := memsize.Quantity(memsize.WithHeadroom(uint64(max(used, 0))))
 	if limit, ok := containerFacts.Resources.Limits[name]; ok && want.Cmp(limit) > 0 {
 		want = &limit
 	}
-	summary := fmt.Sprintf("To have other pods evicted first, set requests.%s of container %s to %s%s.", name, container, want, plus)
+	summary := fmt.Sprintf("To have other pods evicted first, set requests.%s of container %s to %s%s.", name, container, want, suffix)
 	r, ok := containerRequestFix(pod, container, name, used, want.Value(), summary)
 	r.Alternative = true
 	if !ok {
@@ -72,16 +74,16 @@ func storageRequestAlternative(pod *facts.Pod, container string, used int64, plu
 	return []check.Remedy{r}
 }
 
-// requestAboveUsageFixes raises the request of the container that used the most above its usage at the eviction, which is a lower bound of
-// its need.
+// requestAboveUsageFixes returns fixes that raise the request of the largest consumer above its usage at the eviction, which is a lower
+// bound of its demand. If the node cannot hold that, they advise a larger node. It returns false if no request helps.
 func requestAboveUsageFixes(pod *facts.Pod, eviction nodepressure.Eviction) ([]check.Remedy, bool) {
 	name := corev1.ResourceName(eviction.Resource)
-	consumer, used, whose := usageToRequest(eviction)
+	consumer, used, usedBy := usageToRequest(eviction)
 	if used <= 0 {
 		return nil, false
 	}
 	want := int64(memsize.WithHeadroom(uint64(used)))
-	why := fmt.Sprintf("Raise requests.%s above the %s that %s used, because pods below their request are evicted last.", name, check.Bytes(uint64(used)), whose)
+	why := fmt.Sprintf("Raise requests.%s above the %s that %s used, because pods below their request are evicted last.", name, check.Bytes(uint64(used)), usedBy)
 	if name != corev1.ResourceMemory {
 		r, ok := containerRequestFix(pod, consumer.Name, name, used, want, why)
 		return r.WithInstead("Write the data to a persistent volume."), ok
@@ -90,11 +92,11 @@ func requestAboveUsageFixes(pod *facts.Pod, eviction nodepressure.Eviction) ([]c
 		r := check.Remedy{Short: "use a larger node", Summary: fmt.Sprintf("Run the pod on a larger node, with requests.memory of %s: %s.", memsize.Quantity(uint64(want)), reason)}
 		return r.WithInstead(limitAlternativeText(pod, consumer.Name)), true
 	}
-	room, known := roomOnEmptyNode(pod, consumer.Name)
-	fillsNode := known && want > room
+	maxRequest, known := maxMemoryRequest(pod, consumer.Name)
+	fillsNode := known && want > maxRequest
 	if fillsNode {
 		const reserveDivisor = 50 // keep 2% free, in case a daemon's request grows
-		want = (room - room/reserveDivisor) &^ (fix.WholeSteps - 1)
+		want = (maxRequest - maxRequest/reserveDivisor) &^ (fix.MemoryRoundingUnit - 1)
 		why += " The new request is the most that this type of node can hold."
 	}
 	if consumer.Pod {
@@ -114,7 +116,7 @@ func requestAboveUsageFixes(pod *facts.Pod, eviction nodepressure.Eviction) ([]c
 	return []check.Remedy{r}, ok
 }
 
-// othersExcess is how much the other containers used above their requests.
+// othersExcess returns by how much the pod's other containers exceeded their requests at the eviction, in total.
 func othersExcess(eviction nodepressure.Eviction, container string) (excess int64) {
 	for _, other := range eviction.Consumers {
 		usage, errUsage := resource.ParseQuantity(other.Usage)
@@ -126,7 +128,7 @@ func othersExcess(eviction nodepressure.Eviction, container string) (excess int6
 	return excess
 }
 
-// limitAlternativeText is the alternative for a container that should not have used so much. It is "" if the container has a limit.
+// limitAlternativeText returns advice to set a memory limit in case the container's usage is unintended, or "" if it already has a limit.
 func limitAlternativeText(pod *facts.Pod, container string) string {
 	if !lacksMemoryLimit(pod, container) {
 		return ""
@@ -134,40 +136,42 @@ func limitAlternativeText(pod *facts.Pod, container string) string {
 	return fmt.Sprintf("If %s should not use so much, set limits.memory to what it should use.", container)
 }
 
-// roomOnEmptyNode is the most memory that a container can request on this type of node, beside the daemons and its pod's other containers.
-func roomOnEmptyNode(pod *facts.Pod, container string) (room int64, known bool) {
+// maxMemoryRequest returns the most memory that a container can request on this type of node, after the requests of daemons and of its
+// pod's other containers.
+func maxMemoryRequest(pod *facts.Pod, container string) (available int64, known bool) {
 	if pod.Node.Object == nil || pod.Node.Object.Status.Allocatable.Memory().Sign() <= 0 {
 		return 0, false
 	}
-	room = pod.Node.Object.Status.Allocatable.Memory().Value()
+	available = pod.Node.Object.Status.Allocatable.Memory().Value()
 	if fit, known := pod.FitOn(pod.Node.Object, pod.Object); known {
-		room = fit.Emptied().Free(corev1.ResourceMemory)
+		available = fit.Emptied().Free(corev1.ResourceMemory)
 	}
 	for _, containerFacts := range pod.Containers() {
-		if runsBeside := !containerFacts.Init || containerFacts.Sidecar; runsBeside && containerFacts.Name != container && pod.Object.Spec.Resources == nil {
-			room -= containerFacts.Resources.Requests.Memory().Value()
+		if longRunning := !containerFacts.Init || containerFacts.Sidecar; longRunning && containerFacts.Name != container && pod.Object.Spec.Resources == nil {
+			available -= containerFacts.Resources.Requests.Memory().Value()
 		}
 	}
 	own, _ := pod.ContainerNamed(container)
-	return room, room >= own.Resources.Requests.Memory().Value() // otherwise the node has changed since it admitted the pod
+	return available, available >= own.Resources.Requests.Memory().Value() // otherwise the node has changed since it admitted the pod
 }
 
-// whyLargerNodeIsNeeded returns why no request helps on this type of node, or "".
+// whyLargerNodeIsNeeded returns the reason why no memory request that fits this type of node would prevent the eviction, or "" if one may.
 func whyLargerNodeIsNeeded(pod *facts.Pod, container string, used int64) string {
-	room, known := roomOnEmptyNode(pod, container)
+	available, known := maxMemoryRequest(pod, container)
 	const headroomDivisor = 20 // 5% of the usage
 	switch count := evictionCount(pod); {
 	case !known:
 		return ""
-	case used+used/headroomDivisor > room:
-		return fmt.Sprintf("it used %s, and this type of node has %s for it", check.Bytes(uint64(used)), check.Bytes(uint64(max(room, 0))))
-	case count >= repeatedEvictions && int64(memsize.WithHeadroom(uint64(used))) > room:
-		return fmt.Sprintf("it was evicted %d times, and this type of node has only %s for it", count, check.Bytes(uint64(room)))
+	case used+used/headroomDivisor > available:
+		return fmt.Sprintf("it used %s, and this type of node has %s for it", check.Bytes(uint64(used)), check.Bytes(uint64(max(available, 0))))
+	case count >= repeatedEvictions && int64(memsize.WithHeadroom(uint64(used))) > available:
+		return fmt.Sprintf("it was evicted %d times, and this type of node has only %s for it", count, check.Bytes(uint64(available)))
 	}
 	return ""
 }
 
-// evictionEventsByPodName are the kubelet's eviction events for this pod and for earlier ones of its name, as a StatefulSet creates them.
+// evictionEventsByPodName returns the node-pressure eviction events of this pod, and of earlier pods with the same name, such as those of a
+// StatefulSet.
 func evictionEventsByPodName(pod *facts.Pod) []corev1.Event {
 	events := pod.EventsOf(func(e *corev1.Event) bool {
 		return e.InvolvedObject.Kind == "Pod" && e.InvolvedObject.Namespace == pod.Object.Namespace && e.InvolvedObject.Name == pod.Object.Name
@@ -192,15 +196,15 @@ func evictionCount(pod *facts.Pod) int {
 // podRequestFix raises the pod-level memory request, up to the pod's limit. It is false if the pod has no pod-level resources, or if the
 // request would not rise.
 func podRequestFix(pod *facts.Pod, bytes int64, why string) (check.Remedy, bool) {
-	shared := pod.Object.Spec.Resources
-	if shared == nil {
+	podResources := pod.Object.Spec.Resources
+	if podResources == nil {
 		return check.Remedy{}, false
 	}
 	want := *resource.NewQuantity(bytes, resource.BinarySI)
-	if limit := shared.Limits.Memory(); !limit.IsZero() && want.Cmp(*limit) > 0 {
+	if limit := podResources.Limits.Memory(); !limit.IsZero() && want.Cmp(*limit) > 0 {
 		want = *limit
 	}
-	return fix.ChangePod(pod, why, corev1.ResourceList{corev1.ResourceMemory: want}, nil), want.Cmp(*shared.Requests.Memory()) > 0
+	return fix.ChangePod(pod, why, corev1.ResourceList{corev1.ResourceMemory: want}, nil), want.Cmp(*podResources.Requests.Memory()) > 0
 }
 
 // containerRequestFix raises a container's request to bytes, rounded up and capped at its limit. It is false if the request would not rise.
@@ -209,10 +213,10 @@ func containerRequestFix(pod *facts.Pod, container string, name corev1.ResourceN
 	if !ok || bytes <= 0 || bytes > 1<<60 {
 		return check.Remedy{}, false
 	}
-	want := *resource.NewQuantity((bytes+fix.WholeSteps-1)&^(fix.WholeSteps-1), resource.BinarySI)
+	want := *resource.NewQuantity((bytes+fix.MemoryRoundingUnit-1)&^(fix.MemoryRoundingUnit-1), resource.BinarySI)
 	if limit, ok := containerFacts.Resources.Limits[name]; ok && want.Cmp(limit) > 0 {
 		want = limit
-		if used > limit.Value()+fix.WholeSteps {
+		if used > limit.Value()+fix.MemoryRoundingUnit {
 			why += " This container's limit caps the request, so request the rest on the other containers."
 		}
 	}

@@ -28,7 +28,7 @@ func TestRepeatedEvictionsOfAStatefulSetPod(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			b := bundletest.OOMPod(t)
 			for i, uid := range c.uids {
-				bundletest.WithTry(bundletest.LowOnMemory, time.Duration(30-i)*time.Minute)(b)
+				bundletest.WithEvictionEvent(bundletest.LowOnMemory, time.Duration(30-i)*time.Minute)(b)
 				b.Events[len(b.Events)-1].InvolvedObject.UID = uid
 			}
 			found := findings(b, false)

@@ -71,7 +71,7 @@ func withDisk(setting string, inodes, room int) func(*bundletest.Bundle) {
 		if setting != "" {
 			thresholds = map[string]string{"memory.available": "100Mi"}
 		}
-		b.Config(map[string]any{"evictionHard": thresholds})
+		b.SetKubeletConfig(map[string]any{"evictionHard": thresholds})
 		b.Files["nodes/"+b.Node+"/stats-summary.json"] = fmt.Sprintf(`{"node":{"memory":{"availableBytes":%d,"workingSetBytes":%d},
 			"fs":{"availableBytes":%d,"capacityBytes":1000,"inodesFree":%d,"inodes":1000,"inodesUsed":%d}},"pods":[{"podRef":{"uid":"%s"},"memory":{"workingSetBytes":1}}]}`,
 			4<<30, bundletest.SMT2Memory-4<<30, room, inodes, 1000-inodes, b.Pod().UID)
@@ -129,7 +129,7 @@ func evictionsFamily() bundletest.Family {
 	low := withAvailable(93 << 20)
 	// The disk of withSummary is short as well; where memory is asked about it is not.
 	noDisk := func(b *bundletest.Bundle) {
-		b.Config(map[string]any{"evictionHard": map[string]string{"memory.available": "100Mi"}})
+		b.SetKubeletConfig(map[string]any{"evictionHard": map[string]string{"memory.available": "100Mi"}})
 	}
 	return bundletest.Family{Name: "evictions", Codes: []report.Code{
 		report.EvictedNodePressure, report.EvictedLocalStorage, report.EvictionUnfinished, report.EvictionNext, report.DiskExhausted, report.PIDsLimitReached, report.VolumeFull, report.NodeMemoryShort,
@@ -138,19 +138,19 @@ func evictionsFamily() bundletest.Family {
 			Reason: "Evicted", Has: details{Values: []string{"93Mi 100Mi"}, Evidence: []string{"evictionHard[memory.available]=100Mi"}}, Wording: bundletest.InEvidence},
 		{Name: "evicted for memory, with who used how much", On: bundletest.OOMPod, Edit: bundletest.InOrder(
 			bundletest.WithStatus(bundletest.LowOnMemory+"Container app was using 500Mi, request is 100Mi, has larger consumption of memory. "),
-			bundletest.WithTry(bundletest.LowOnMemory, time.Minute, "starved_resource", "memory", "offending_containers", "app", "offending_containers_usage", "500Mi")),
+			bundletest.WithEvictionEvent(bundletest.LowOnMemory, time.Minute, "starved_resource", "memory", "offending_containers", "app", "offending_containers_usage", "500Mi")),
 			Want: []string{pressure}, Reason: "Evicted", Edits: []string{"requests.memory=128Mi"},
 			Has: details{Values: []string{"2026-11-30T07:06:47Z", "500Mi 100Mi", "metadata.annotations[offending_containers_usage]"}}, Wording: bundletest.InSummary},
 		{Name: "evicted for memory of several containers, others filled the node", On: bundletest.OOMPod, Edit: bundletest.WithStatus(bundletest.LowOnMemory + "Container app was using 50Mi, request is 0, has larger consumption of memory. Container side was using 30Mi, request is 0, has larger consumption of memory. "),
 			Want: []string{pressure}, Reason: "Evicted", Edits: []string{"requests.memory=112Mi"}, Has: details{Values: []string{"requests.memory"}}, Wording: bundletest.InFigures},
 		{Name: "evicted for memory that is page cache", On: bundletest.OOMPod, Edit: bundletest.InOrder(withNodeMemory(6<<30, 1<<30, 1<<20), bundletest.WithStatus(bundletest.LowOnMemory)), Want: []string{pressure},
 			Reason: "Evicted", Has: details{Commands: []string{"vm.drop_caches=3"}}},
-		{Name: "evicted for memory, without statistics", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus(bundletest.LowOnMemory), bundletest.WithTry(bundletest.LowOnMemory, time.Minute)),
+		{Name: "evicted for memory, without statistics", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus(bundletest.LowOnMemory), bundletest.WithEvictionEvent(bundletest.LowOnMemory, time.Minute)),
 			Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"starved_resource"}}},
-		{Name: "evicted for memory, below its request", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus(bundletest.LowOnMemory), bundletest.WithTry(bundletest.LowOnMemory, time.Minute, "starved_resource", "memory")),
+		{Name: "evicted for memory, below its request", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus(bundletest.LowOnMemory), bundletest.WithEvictionEvent(bundletest.LowOnMemory, time.Minute, "starved_resource", "memory")),
 			Want: []string{pressure}, Reason: "Evicted", Has: details{Evidence: []string{"metadata.annotations[starved_resource]"}},
 			HasNot: details{Edits: []string{"requests.memory=128Mi"}}, Wording: bundletest.InSummary},
-		{Name: "evicted for memory, ranked in the kubelet's log", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus(bundletest.LowOnMemory), bundletest.WithTry(bundletest.LowOnMemory, time.Minute), func(b *bundletest.Bundle) {
+		{Name: "evicted for memory, ranked in the kubelet's log", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus(bundletest.LowOnMemory), bundletest.WithEvictionEvent(bundletest.LowOnMemory, time.Minute), func(b *bundletest.Bundle) {
 			b.Files["nodes/smt2/kubelet.log"] = strings.Join([]string{
 				`2026-11-30T06:00:00.100000+0000 smt2 kubelet[1]: I1130 06:00:00.1 1 eviction_manager.go:427] "Eviction manager: pods ranked for eviction" pods=["shop/oom"]`,
 				`2026-11-30T07:06:46.100000+0000 smt2 kubelet[1]: I1130 07:06:46.1 1 eviction_manager.go:427] "Eviction manager: pods ranked for eviction" pods=["shop/hog","shop/oom","shop/burst"]`,
@@ -158,7 +158,7 @@ func evictionsFamily() bundletest.Family {
 			}, "\n")
 		}), Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"2 3", "shop/hog shop/oom shop/burst"}}},
 		{Name: "evicted at a soft threshold", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithStatus("The node was low on resource: memory. Threshold quantity: 1Gi, available: 1000Mi. "), func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"evictionSoft": map[string]string{"memory.available": "1Gi"}, "evictionSoftGracePeriod": map[string]string{"memory.available": "1m30s"}})
+			b.SetKubeletConfig(map[string]any{"evictionSoft": map[string]string{"memory.available": "1Gi"}, "evictionSoftGracePeriod": map[string]string{"memory.available": "1m30s"}})
 		}), Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"1m30s"}}},
 		{Name: "evicted for disk, the threshold a percentage", On: bundletest.OOMPod, Edit: bundletest.WithStatus("The node was low on resource: ephemeral-storage. Threshold quantity: 25725992, available: 20Mi. Container app was using 1Gi, request is 0, has larger consumption of ephemeral-storage. "),
 			Want: []string{pressure}, Reason: "Evicted", Edits: []string{"requests.ephemeral-storage=1280Mi"},
@@ -193,49 +193,49 @@ func evictionsFamily() bundletest.Family {
 		}), Want: []string{local}, Reason: "EphemeralStorageLimit", Edits: []string{"limits.ephemeral-storage=2Gi"},
 			Has: details{Values: []string{"ephemeral-storage 1Gi"}}},
 
-		{Name: "an attempt that got nowhere", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
+		{Name: "an attempt that got nowhere", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithEvictionEvent(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			b.Event("ExceededGracePeriod", "", "Container runtime did not kill the pod within specified grace period.", bundletest.Captured.Add(-5*time.Minute+10*time.Second))
 		}), Want: []string{unfinished},
 			Has:     details{Values: []string{"5m0s", "starved_resource"}, Evidence: []string{"ExceededGracePeriod"}, Cautions: []report.CautionKind{report.CautionSideEffect}},
 			Wording: bundletest.InRemedies},
-		{Name: "an attempt that got nowhere, no other event", On: bundletest.OOMPod, Edit: bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), Want: []string{unfinished},
+		{Name: "an attempt that got nowhere, no other event", On: bundletest.OOMPod, Edit: bundletest.WithEvictionEvent(bundletest.LowOnMemory, 5*time.Minute), Want: []string{unfinished},
 			HasNot: details{Values: []string{"ExceededGracePeriod"}}},
-		{Name: "an attempt on a node that is not Ready", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
+		{Name: "an attempt on a node that is not Ready", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithEvictionEvent(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			for i := range b.Object().Status.Conditions {
 				if c := &b.Object().Status.Conditions[i]; c.Type == corev1.NodeReady {
 					c.Status = corev1.ConditionUnknown
 				}
 			}
 		}), Want: []string{"eviction-unfinished@ likely"}},
-		{Name: "an attempt without a time", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
+		{Name: "an attempt without a time", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithEvictionEvent(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			e := &b.Events[len(b.Events)-1]
 			e.FirstTimestamp = metav1.Time{}
 			e.LastTimestamp = metav1.Time{}
 		}), Want: []string{unfinished}, HasNot: details{Parts: []string{"0001"}}},
-		{Name: "an attempt under way", On: bundletest.OOMPod, Edit: bundletest.WithTry(bundletest.LowOnMemory, 20*time.Second), Want: []string{"eviction-unfinished@ likely"},
+		{Name: "an attempt under way", On: bundletest.OOMPod, Edit: bundletest.WithEvictionEvent(bundletest.LowOnMemory, 20*time.Second), Want: []string{"eviction-unfinished@ likely"},
 			Has: details{Values: []string{"2026-11-30T07:07:27Z"}}, Wording: bundletest.InSummary},
-		{Name: "an attempt under way for too long", On: bundletest.OOMPod, Edit: bundletest.WithTry(bundletest.LowOnMemory, 31*time.Second), Want: []string{unfinished}},
-		{Name: "an attempt for a volume", On: bundletest.OOMPod, Edit: bundletest.WithTry(`Usage of EmptyDir volume "scratch" exceeds the limit "1Gi". `, 5*time.Minute), Want: []string{unfinished},
+		{Name: "an attempt under way for too long", On: bundletest.OOMPod, Edit: bundletest.WithEvictionEvent(bundletest.LowOnMemory, 31*time.Second), Want: []string{unfinished}},
+		{Name: "an attempt for a volume", On: bundletest.OOMPod, Edit: bundletest.WithEvictionEvent(`Usage of EmptyDir volume "scratch" exceeds the limit "1Gi". `, 5*time.Minute), Want: []string{unfinished},
 			Has: details{Values: []string{"sizeLimit 1Gi"}}},
-		{Name: "an attempt, and the container started again since", On: bundletest.ExclusivePod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
+		{Name: "an attempt, and the container started again since", On: bundletest.ExclusivePod, Edit: bundletest.InOrder(bundletest.WithEvictionEvent(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			b.Status("app").State.Running.StartedAt = metav1.NewTime(bundletest.Captured.Add(-time.Minute))
 		}), Want: []string{unfinished}, Has: details{Evidence: []string{"status.containerStatuses[app].state.running.startedAt=2026-11-30T07:06:47Z"}}, Wording: bundletest.InEvidence},
-		{Name: "a grace period exceeded before", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
+		{Name: "a grace period exceeded before", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithEvictionEvent(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			b.Event("ExceededGracePeriod", "", "Container runtime did not kill the pod within specified grace period.", bundletest.Captured.Add(-time.Hour))
 		}), Want: []string{unfinished}, HasNot: details{Values: []string{"ExceededGracePeriod"}}},
-		{Name: "an attempt on an earlier pod of the name", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
+		{Name: "an attempt on an earlier pod of the name", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithEvictionEvent(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			b.Events[len(b.Events)-1].InvolvedObject.UID = "other"
 		}), Want: []string{"evicted-node-pressure@ likely"}, Has: details{Severities: []report.Severity{report.Info}, Evidence: []string{"Evicted"}}, Wording: bundletest.InEvidence},
-		{Name: "somebody else's event Evicted", On: bundletest.OOMPod, Edit: bundletest.WithTry("Evicted pod: Underutilized", 5*time.Minute), Want: none},
-		{Name: "an attempt on a pod that has ended otherwise", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) { b.Pod().Status.Phase = corev1.PodSucceeded }), Want: none},
-		{Name: "an attempt, and then a shutdown of the node", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithTry(bundletest.LowOnMemory, 30*time.Minute), func(b *bundletest.Bundle) {
+		{Name: "somebody else's event Evicted", On: bundletest.OOMPod, Edit: bundletest.WithEvictionEvent("Evicted pod: Underutilized", 5*time.Minute), Want: none},
+		{Name: "an attempt on a pod that has ended otherwise", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithEvictionEvent(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) { b.Pod().Status.Phase = corev1.PodSucceeded }), Want: none},
+		{Name: "an attempt, and then a shutdown of the node", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.WithEvictionEvent(bundletest.LowOnMemory, 30*time.Minute), func(b *bundletest.Bundle) {
 			b.Pod().Status.Phase = corev1.PodSucceeded
 			b.Pod().Status.Conditions = []corev1.PodCondition{{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue, Reason: corev1.PodReasonTerminationByKubelet, Message: "Pod was terminated in response to imminent node shutdown."}}
 		}), Want: none},
 		{Name: "a deletion by a taint", On: bundletest.OOMPod, Edit: func(b *bundletest.Bundle) {
 			b.Event("TaintManagerEviction", "", "Marking for deletion Pod shop/oom", bundletest.Captured.Add(-time.Minute))
 		}, Want: none},
-		{Name: "on the node's report: evicted and attempted", On: bundletest.OOMPod, Node: true, Edit: bundletest.InOrder(bundletest.WithOther("gone", 0, "1"), bundletest.WithTry(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
+		{Name: "on the node's report: evicted and attempted", On: bundletest.OOMPod, Node: true, Edit: bundletest.InOrder(bundletest.WithOtherPod("gone", 0, "1"), bundletest.WithEvictionEvent(bundletest.LowOnMemory, 5*time.Minute), func(b *bundletest.Bundle) {
 			b.Pods[1].Status = corev1.PodStatus{Phase: corev1.PodFailed, Reason: "Evicted", Message: bundletest.LowOnMemory}
 		}), Want: []string{pressure, unfinished}, Has: details{Values: []string{"1", "shop/gone"}}, Wording: bundletest.InSummary},
 
@@ -246,13 +246,13 @@ func evictionsFamily() bundletest.Family {
 			Has: details{Values: []string{"300Mi 200Mi 100Mi"}}, Wording: bundletest.InSummary},
 		{Name: "far from the threshold", On: bundletest.ThrottledPod, Edit: withAvailable(1 << 30), Want: none},
 		{Name: "no threshold for memory", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(low, func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"evictionHard": map[string]string{"nodefs.available": "1%"}})
+			b.SetKubeletConfig(map[string]any{"evictionHard": map[string]string{"nodefs.available": "1%"}})
 		}), Want: none},
 		{Name: "a threshold that cannot be read", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(low, func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"evictionHard": map[string]string{"memory.available": "lots"}})
+			b.SetKubeletConfig(map[string]any{"evictionHard": map[string]string{"memory.available": "lots"}})
 		}), Want: none},
 		{Name: "a soft threshold", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(withAvailable(900<<20), func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"evictionSoft": map[string]string{"memory.available": "1Gi"}, "evictionSoftGracePeriod": map[string]string{"memory.available": "2m"}, "evictionMinimumReclaim": map[string]string{"memory.available": "500Mi"}})
+			b.SetKubeletConfig(map[string]any{"evictionSoft": map[string]string{"memory.available": "1Gi"}, "evictionSoftGracePeriod": map[string]string{"memory.available": "2m"}, "evictionMinimumReclaim": map[string]string{"memory.available": "500Mi"}})
 		}), Want: []string{next}, Reason: "MemoryPressure",
 			Has: details{Values: []string{"124Mi 1Gi", "2m0s"}, Evidence: []string{"evictionMinimumReclaim[memory.available]=500Mi"}}, Wording: bundletest.InEvidence | bundletest.InSummary},
 		{Name: "all pods near their limit", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(withAvailable(2<<30), func(b *bundletest.Bundle) {
@@ -262,31 +262,31 @@ func evictionsFamily() bundletest.Family {
 		{Name: "no configuration", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(low, func(b *bundletest.Bundle) { b.ForgetKnown("nodes/smt2/configz.json") }), Want: none},
 		{Name: "by the kubelet's summary", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, withSummary(93<<20, "", "99999999")), Want: []string{next},
 			Reason: "MemoryPressure", Has: details{Values: []string{"kubelet:/stats/summary", "95.37Mi"}, Evidence: []string{"node.memory.availableBytes=97517568"}}},
-		{Name: "another pod goes first: further above its request", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, bundletest.WithOther("hog", 0, "1"), withSummary(93<<20, "", "99999999", bundletest.OtherUID, "199999999")), Want: none},
-		{Name: "another pod goes first: it has no statistics", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, bundletest.WithOther("hog", 1000, "1Gi"), withSummary(93<<20, "", "99999999")), Want: none},
-		{Name: "another pod has the higher priority", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, bundletest.WithOther("hog", 1000, "1"), withSummary(93<<20, "", "99999999", bundletest.OtherUID, "199999999")), Want: []string{next},
+		{Name: "another pod goes first: further above its request", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, bundletest.WithOtherPod("hog", 0, "1"), withSummary(93<<20, "", "99999999", bundletest.OtherUID, "199999999")), Want: none},
+		{Name: "another pod goes first: it has no statistics", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, bundletest.WithOtherPod("hog", 1000, "1Gi"), withSummary(93<<20, "", "99999999")), Want: none},
+		{Name: "another pod has the higher priority", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, bundletest.WithOtherPod("hog", 1000, "1"), withSummary(93<<20, "", "99999999", bundletest.OtherUID, "199999999")), Want: []string{next},
 			Reason: "MemoryPressure", Has: details{Values: []string{"2 shop/hog", "1000"}}},
-		{Name: "another pod stays below its request", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, bundletest.WithOther("hog", -5, "1Gi"), withSummary(93<<20, "", "99999999", bundletest.OtherUID, "199999999")), Want: []string{next}},
-		{Name: "another pod is critical", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, bundletest.WithOther("hog", 2000000000, "1"), func(b *bundletest.Bundle) {
+		{Name: "another pod stays below its request", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, bundletest.WithOtherPod("hog", -5, "1Gi"), withSummary(93<<20, "", "99999999", bundletest.OtherUID, "199999999")), Want: []string{next}},
+		{Name: "another pod is critical", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, bundletest.WithOtherPod("hog", 2000000000, "1"), func(b *bundletest.Bundle) {
 			b.Pod().Spec.Priority = new(int32)
 			*b.Pod().Spec.Priority = 2000000001 - 2
 		},
 			withSummary(93<<20, bundletest.OtherUID, "199999999", "", "99999999")), Want: []string{next}},
 		{Name: "the pod itself is critical", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(noDisk, func(b *bundletest.Bundle) { b.Pod().Spec.Priority = new(int32); *b.Pod().Spec.Priority = 2000000000 }, withSummary(93<<20, "", "99999999")), Want: none},
 		{Name: "short of disk", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"evictionHard": map[string]string{"nodefs.available": "10%"}})
+			b.SetKubeletConfig(map[string]any{"evictionHard": map[string]string{"nodefs.available": "10%"}})
 		}, withSummary(4<<30, "", "70")), Want: []string{next}, Reason: "DiskPressure", Has: details{Values: []string{"nodefs.available 90 10 100"}}},
 		{Name: "short of processes", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"evictionHard": map[string]string{"pid.available": "95%"}})
+			b.SetKubeletConfig(map[string]any{"evictionHard": map[string]string{"pid.available": "95%"}})
 		}, withSummary(4<<30, "", "70")), Want: []string{next}, Reason: "PIDPressure", Has: details{Values: []string{"pid.available 900 49 949", "70"}}},
 		{Name: "a summary that is none", On: bundletest.ThrottledPod, Edit: bundletest.InOrder(low, func(b *bundletest.Bundle) { b.Files["nodes/smt2/stats-summary.json"] = "<html>" }), Want: []string{next}},
-		{Name: "on the node's report", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(noDisk, bundletest.WithOther("hog", 0, "1"), withSummary(93<<20, "", "99999999", bundletest.OtherUID, "199999999")), Want: []string{next},
+		{Name: "on the node's report", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(noDisk, bundletest.WithOtherPod("hog", 0, "1"), withSummary(93<<20, "", "99999999", bundletest.OtherUID, "199999999")), Want: []string{next},
 			Reason: "MemoryPressure", Has: details{Subjects: []string{"Pod/hog"}, Values: []string{"2"}}, Wording: bundletest.InSummary},
-		{Name: "on the node's report, the use of another pod not read", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.WithOther("hog", 0, "1"), low, func(b *bundletest.Bundle) { delete(b.Files, "gaps.json") }), Want: []string{"eviction-next@ possible"}},
-		{Name: "on the node's report, not all its pods known", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.WithOther("hog", 0, "1"), low, func(b *bundletest.Bundle) {
+		{Name: "on the node's report, the use of another pod not read", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.WithOtherPod("hog", 0, "1"), low, func(b *bundletest.Bundle) { delete(b.Files, "gaps.json") }), Want: []string{"eviction-next@ possible"}},
+		{Name: "on the node's report, not all its pods known", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.WithOtherPod("hog", 0, "1"), low, func(b *bundletest.Bundle) {
 			b.Files["gaps.json"] = `[{"path":"nodes/smt2/pods.json","reason":"Forbidden","detail":"needs list pods"}]`
 		}), Want: none},
-		{Name: "on the node's report, pods of other nodes not known", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.WithOther("hog", 0, "1"), low, func(b *bundletest.Bundle) {
+		{Name: "on the node's report, pods of other nodes not known", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.WithOtherPod("hog", 0, "1"), low, func(b *bundletest.Bundle) {
 			b.Files["gaps.json"] = `[{"path":"cluster/pods.json","reason":"Refused","detail":"only those of the node"}]`
 		}), Want: []string{next}},
 		{Name: "on the node's report, the condition alone", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.OnlyAPI, withCondition(corev1.NodeMemoryPressure)), Want: []string{next},
@@ -311,7 +311,7 @@ func evictionsFamily() bundletest.Family {
 			b.Event("Unhealthy", "app", "Readiness probe errored: open /tmp/runc-process1: no space left on device", bundletest.Captured.Add(-time.Minute))
 		}), Want: []string{"disk-exhausted@ proven"}},
 		{Name: "evicted for inodes, at a threshold of three times the usual", On: bundletest.OOMPod, Edit: bundletest.InOrder(withDisk("", 900, 900), func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"evictionHard": map[string]string{"nodefs.inodesFree": "15%"}})
+			b.SetKubeletConfig(map[string]any{"evictionHard": map[string]string{"nodefs.inodesFree": "15%"}})
 		}, bundletest.WithStatus("The node was low on resource: inodes. ")), Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"nodefs.inodesFree", "5%"}}},
 		{Name: "on the node's report, one of two disks is short", On: bundletest.ThrottledPod, Node: true, Edit: bundletest.InOrder(bundletest.OnlyAPI, withCondition(corev1.NodeDiskPressure), func(b *bundletest.Bundle) {
 			b.Files["nodes/"+b.Node+"/stats-summary.json"] = `{"node":{"fs":{"availableBytes":30,"capacityBytes":1000},"runtime":{"imageFs":{"availableBytes":8000,"capacityBytes":9000}}}}`
@@ -342,7 +342,7 @@ func evictionsFamily() bundletest.Family {
 			}
 		}), Want: []string{pressure}, Reason: "Evicted", NoEdits: true, Has: details{Values: []string{"3 32Gi"}}},
 		{Name: "evicted for memory, at a threshold of 40 times the usual", On: bundletest.OOMPod, Edit: bundletest.InOrder(func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"evictionHard": map[string]string{"memory.available": "4Gi"}})
+			b.SetKubeletConfig(map[string]any{"evictionHard": map[string]string{"memory.available": "4Gi"}})
 		}, bundletest.WithStatus(bundletest.LowOnMemory)), Want: []string{pressure}, Reason: "Evicted", Has: details{Values: []string{"memory.available", "100Mi"}},
 			Wording: bundletest.InRemedies},
 		{Name: "on the node's report, how far it was down", On: bundletest.OOMPod, Node: true, Edit: bundletest.WithStatus("The node was low on resource: ephemeral-storage. Threshold quantity: 31189488855, available: 29362700Ki. "), Want: []string{pressure},

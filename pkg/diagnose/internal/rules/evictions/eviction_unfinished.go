@@ -30,7 +30,7 @@ func evictionUnfinished(pod *facts.Pod) []check.Finding {
 	return nil
 }
 
-// nodeEvictionUnfinished is [evictionUnfinished] for the pods of a node.
+// nodeEvictionUnfinished reports up to five pods of the node that are still running after an Evicted event.
 func nodeEvictionUnfinished(n *facts.Node) []check.Finding {
 	const maxFindings = 5
 	var out []check.Finding
@@ -42,30 +42,32 @@ func nodeEvictionUnfinished(n *facts.Node) []check.Finding {
 	return out
 }
 
+// unfinishedEvictionFinding returns the finding for a pod that the kubelet started to evict, but that has not terminated. It returns false
+// for any other pod.
 func unfinishedEvictionFinding(pod *facts.Pod) (check.Finding, bool) {
 	evicted, ok := nodepressure.LastEviction(pod)
-	if !ok || evicted.Done || pod.Ended() || evicted.Kind == eviction.NodeCondition {
+	if !ok || evicted.Completed || pod.Ended() || evicted.Kind == eviction.NodeCondition {
 		return check.Finding{}, false
 	}
 	exceeded := pod.PodEvents("ExceededGracePeriod")
 	for len(exceeded) > 0 && facts.LastSeen(exceeded[0]).Before(evicted.At) {
 		exceeded = exceeded[1:]
 	}
-	since := pod.At.Sub(evicted.At)
-	underWay := len(exceeded) == 0 && since >= 0 && since <= evictionGrace
-	began := ""
-	later := ""
+	elapsed := pod.At.Sub(evicted.At)
+	inProgress := len(exceeded) == 0 && elapsed >= 0 && elapsed <= evictionGrace
+	startText := ""
+	elapsedText := ""
 	if !evicted.At.IsZero() {
-		began = " at " + check.UTC(evicted.At)
-		if since >= 0 {
-			later = since.Round(time.Second).String() + " later "
+		startText = " at " + check.UTC(evicted.At)
+		if elapsed >= 0 {
+			elapsedText = elapsed.Round(time.Second).String() + " later "
 		}
 	}
-	state := fmt.Sprintf("%sthe pod is not evicted: its phase is %s, without reason Evicted", later, pod.Object.Status.Phase)
-	if underWay {
-		state = later + "the eviction is still in progress"
+	state := fmt.Sprintf("%sthe pod is not evicted: its phase is %s, without reason Evicted", elapsedText, pod.Object.Status.Phase)
+	if inProgress {
+		state = elapsedText + "the eviction is still in progress"
 	}
-	summary := fmt.Sprintf("The kubelet started evicting the pod%s because %s, but %s", began, evicted.CauseText(), state)
+	summary := fmt.Sprintf("The kubelet started evicting the pod%s because %s, but %s", startText, evicted.CauseText(), state)
 	if len(exceeded) > 0 {
 		summary += "; the runtime did not kill the pod in time (ExceededGracePeriod)"
 	}
@@ -80,10 +82,10 @@ func unfinishedEvictionFinding(pod *facts.Pod) (check.Finding, bool) {
 		cause = fmt.Sprintf("volume %s exceeded its sizeLimit of %s", evicted.Volume, formatLimit(evicted.Limit))
 	}
 	f.Figures = append([]report.Figure{report.FigureCause.Row(cause)}, f.Figures...)
-	if underWay {
+	if inProgress {
 		f.Headline = "the kubelet is evicting the pod, which has not terminated yet"
 	}
-	if grace := pod.Object.Spec.TerminationGracePeriodSeconds; grace != nil && since >= 0 && time.Duration(*grace)*time.Second > since {
+	if grace := pod.Object.Spec.TerminationGracePeriodSeconds; grace != nil && elapsed >= 0 && time.Duration(*grace)*time.Second > elapsed {
 		f.Figures = append(f.Figures, report.Figure{Name: "grace", Text: fmt.Sprintf("%ds in the pod spec, until %s; the pod ignores SIGTERM", *grace, pod.Clocks([]time.Time{evicted.At.Add(time.Duration(*grace) * time.Second)}))})
 	}
 	f.Because = evictionEvidence(pod, evicted)
@@ -94,7 +96,7 @@ func unfinishedEvictionFinding(pod *facts.Pod) (check.Finding, bool) {
 		f.Cap(report.Likely) // the eviction may have finished, although the kubelet cannot report it
 		f.Because = append(f.Because, ready)
 	}
-	if underWay {
+	if inProgress {
 		f.Cap(report.Likely)
 	}
 	for _, container := range pod.Containers() {
@@ -112,6 +114,8 @@ func unfinishedEvictionFinding(pod *facts.Pod) (check.Finding, bool) {
 	return f, true
 }
 
+// unfinishedEvictionFixes returns the fix for an eviction that did not finish: free memory if the node is low on it, and otherwise check
+// the pod again.
 func unfinishedEvictionFixes(pod *facts.Pod, evicted nodepressure.Eviction) []check.Remedy {
 	if evicted.Kind != eviction.NodeLow || evicted.Resource != "memory" {
 		return []check.Remedy{{Summary: "Check the pod and the node again. The kubelet retries every 10s while the cause persists.", Steps: change.Inspect(pod.Object.Namespace, "get", "pod", pod.Object.Name, "-o", "wide")}}
@@ -135,7 +139,7 @@ func podMemoryLimit(pod *facts.Pod) (uint64, bool) {
 	return limit, ok && limit > 0
 }
 
-// podsWithoutMemoryLimit are running pods of the node without a memory limit, at most eight.
+// podsWithoutMemoryLimit returns the names of up to eight active pods of the node that have no memory limit, outside the kube-* namespaces.
 func podsWithoutMemoryLimit(n *facts.Node) []string {
 	const maxNamed = 8
 	var out []string

@@ -13,7 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// signalFigure names the signal that fired, with its value at the time. Old kubelets do not report the value.
+// signalFigure returns a figure with the signal that triggered an eviction and its value at the time. Old kubelets do not report the value,
+// so for them it shows the configured thresholds.
 func signalFigure(n *facts.Node, eviction nodepressure.Eviction) (report.Figure, bool) {
 	if eviction.Available == "" {
 		return thresholdsFigure(n, eviction.Resource)
@@ -33,14 +34,15 @@ func signalFigure(n *facts.Node, eviction nodepressure.Eviction) (report.Figure,
 }
 
 // isSeparateImageFsSignal reports whether the signal measures an image filesystem that is separate from the kubelet's.
-func isSeparateImageFsSignal(n *facts.Node, fired nodepressure.Fired) bool {
+func isSeparateImageFsSignal(n *facts.Node, fired nodepressure.Trigger) bool {
 	stats, _ := n.Stats()
 	disks, _ := eviction.DisksOf(stats)
 	return strings.HasPrefix(fired.Signal(), "imagefs.") && disks != eviction.OneDisk
 }
 
-// describeShortage says what was short, and whether that is something other than the node's own memory or disk.
-func describeShortage(n *facts.Node, eviction nodepressure.Eviction) (text string, other bool) {
+// describeShortage returns a clause that says what ran low. specific is true if that is allocatable memory or a separate image filesystem,
+// and not the node's memory or main disk.
+func describeShortage(n *facts.Node, eviction nodepressure.Eviction) (text string, specific bool) {
 	switch fired := nodepressure.IdentifySignal(n, eviction); {
 	case fired.Signal() == nodepressure.SignalAllocatable:
 		return "pods used up the node's allocatable memory", true
@@ -50,8 +52,8 @@ func describeShortage(n *facts.Node, eviction nodepressure.Eviction) (text strin
 	return eviction.Headline(), false
 }
 
-// addSignal adds the evidence for which signal fired. A headline that goes beyond the kubelet's message is only as certain as that
-// inference.
+// addSignal adds the signal that triggered the eviction to f, with its evidence. It lowers the confidence if the headline relies on an
+// inferred signal.
 func addSignal(n *facts.Node, f *check.Finding, eviction nodepressure.Eviction) {
 	fired := nodepressure.IdentifySignal(n, eviction)
 	if len(fired.Signals) == 0 {
@@ -66,7 +68,7 @@ func addSignal(n *facts.Node, f *check.Finding, eviction nodepressure.Eviction) 
 		second := fired.Evidence[1]
 		f.Arithmetic = fmt.Sprintf("now %s is %s of %s, and %s is %s of %s", first.Name, first.FormatAmount(first.Available), first.FormatAmount(first.Capacity), second.Name, second.FormatAmount(second.Available), second.FormatAmount(second.Capacity))
 	}
-	if _, other := describeShortage(n, eviction); other && fired.Inferred {
+	if _, specific := describeShortage(n, eviction); specific && fired.Inferred {
 		f.Cap(report.Likely)
 	}
 }
@@ -82,7 +84,8 @@ func imageDiskFixes(n *facts.Node) []check.Remedy {
 		Steps: nodefix.Shell(n, change.Reads, "crictl stats")}.WithInstead("Move what containers write to volumes.")
 }
 
-// lowerReservationFix is for a node that had memory to spare when its pods reached the allocatable.
+// lowerReservationFix returns advice to lower kubeReserved and systemReserved, if the unused part of the reservation is at least 10% of the
+// node's memory.
 func lowerReservationFix(n *facts.Node) (check.Remedy, bool) {
 	node, okNode := nodepressure.CurrentSignal(n, nodepressure.SignalMemory)
 	pods, okPods := nodepressure.CurrentSignal(n, nodepressure.SignalAllocatable)

@@ -127,7 +127,7 @@ func TestEverySignalIsNamed(t *testing.T) {
 				hard: map[string]string{"memory.available": "500Mi", "nodefs.available": "10%", "imagefs.available": "15%", "nodefs.inodesFree": "5%", "imagefs.inodesFree": "5%", "pid.available": "10%"}}
 			tc.edit(&n)
 			b := bundletest.OOMPod(t)
-			b.Config(map[string]any{"evictionHard": n.hard})
+			b.SetKubeletConfig(map[string]any{"evictionHard": n.hard})
 			config := "nodes/" + b.Node + "/configz.json"
 			kept := b.Files[config]
 			bundletest.OnlyAPI(b)

@@ -14,37 +14,40 @@ import (
 
 // freedDisk is the kubelet's disk after an eviction, if so much has been deleted since that its present usage does not show what filled it.
 type freedDisk struct {
-	now   nodepressure.Signal
-	bytes uint64
+	current    nodepressure.Signal
+	freedBytes uint64
 }
 
-func freedSince(n *facts.Node, eviction nodepressure.Eviction) (freedDisk, bool) {
-	then, err := resource.ParseQuantity(eviction.Available)
-	now, measured := nodepressure.CurrentSignal(n, "nodefs.available")
+// diskFreedSince returns how much of the kubelet's disk was freed since an eviction for disk space. It returns false unless that is over 5%
+// of the disk, and more than the files outside pods use.
+func diskFreedSince(n *facts.Node, eviction nodepressure.Eviction) (freedDisk, bool) {
+	availableThen, err := resource.ParseQuantity(eviction.Available)
+	current, measured := nodepressure.CurrentSignal(n, "nodefs.available")
 	if eviction.Resource != string(corev1.ResourceEphemeralStorage) || err != nil || !measured || isSeparateImageFsSignal(n, nodepressure.IdentifySignal(n, eviction)) {
 		return freedDisk{}, false
 	}
 	const minFreedDivisor = 20 // 5% of the disk
-	freed := now.Available - max(then.Value(), 0)
-	if freed <= now.Capacity/minFreedDivisor {
+	freed := current.Available - max(availableThen.Value(), 0)
+	if freed <= current.Capacity/minFreedDivisor {
 		return freedDisk{}, false
 	}
 	// Files outside pods survive an eviction, so they are the more likely cause if they are larger than the freed space.
-	return freedDisk{now: now, bytes: uint64(freed)}, usageOutsidePods(n).bytes < uint64(freed)
+	return freedDisk{current: current, freedBytes: uint64(freed)}, usageOutsidePods(n).bytes < uint64(freed)
 }
 
-// addTo adds the size of the disk, and what the evicted pod may have had on it.
+// addTo adds the disk's size and the freed space to f, and replaces its fixes. It notes if the evicted pod's emptyDir may have held that
+// space.
 func (d freedDisk) addTo(pod *facts.Pod, eviction nodepressure.Eviction, f *check.Finding) {
-	size := d.now.FormatAmount(d.now.Capacity)
-	f.Figures = append(f.Figures, report.Figure{Name: "disk", Text: fmt.Sprintf("%s in all; %s were freed since, so its usage now does not show what filled it", size, check.Bytes(d.bytes))})
-	f.Because = check.DedupeEvidence(append(f.Because, d.now.Evidence...))
-	arithmetic := fmt.Sprintf("%s available now − %s at the eviction = %s freed", d.now.FormatAmount(d.now.Available), eviction.FormatAmount(eviction.Available), check.Bytes(d.bytes))
+	size := d.current.FormatAmount(d.current.Capacity)
+	f.Figures = append(f.Figures, report.Figure{Name: "disk", Text: fmt.Sprintf("%s in all; %s were freed since, so its usage now does not show what filled it", size, check.Bytes(d.freedBytes))})
+	f.Because = check.DedupeEvidence(append(f.Because, d.current.Evidence...))
+	arithmetic := fmt.Sprintf("%s available now − %s at the eviction = %s freed", d.current.FormatAmount(d.current.Available), eviction.FormatAmount(eviction.Available), check.Bytes(d.freedBytes))
 	if f.Arithmetic != "" {
 		arithmetic = f.Arithmetic + "; " + arithmetic
 	}
 	f.Arithmetic = arithmetic
 	f.Remedies = d.fixes()
-	if hasEmptyDir(pod) {
+	if hasDiskEmptyDir(pod) {
 		f.Remedies[0].Summary += " The pod's emptyDir was on this disk, and may have held the freed space."
 		f.Remedies = f.Remedies[0].WithInstead("Replace the emptyDir with a persistent or generic ephemeral volume.")
 	} else if eviction.PodCausedPressure() {
@@ -52,9 +55,10 @@ func (d freedDisk) addTo(pod *facts.Pod, eviction nodepressure.Eviction, f *chec
 	}
 }
 
+// fixes returns advice to use larger node disks, or else to set ephemeral-storage limits.
 func (d freedDisk) fixes() []check.Remedy {
 	return check.Remedy{
-		Short: "use larger node disks", Summary: fmt.Sprintf("Use node disks larger than %s.", d.now.FormatAmount(d.now.Capacity)),
+		Short: "use larger node disks", Summary: fmt.Sprintf("Use node disks larger than %s.", d.current.FormatAmount(d.current.Capacity)),
 		Effect: "The kubelet deletes unused images before it evicts, and the files of a pod after it.",
 	}.WithInstead("Set limits.ephemeral-storage on the pods that write much, so that they cannot fill the disk.")
 }

@@ -17,14 +17,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// fullDiskFixes is for a node whose disk is full.
+// fullDiskFixes returns the fixes for a node whose disk is full, depending on what uses most of it: a pod, images or host files. inodes
+// means that the disk is out of inodes instead of space.
 func fullDiskFixes(n *facts.Node, inodes bool) []check.Remedy {
 	pod, used, ok := largestWriter(n)
 	// The kubelet deletes a terminated pod's files, and kubectl exec cannot reach it.
 	ok = ok && !slices.ContainsFunc(n.Pods, func(p corev1.Pod) bool { return string(p.UID) == pod.PodRef.UID && !facts.IsActivePod(&p) })
-	if maker, files, ok := largestInodeUser(n); ok && inodes {
+	if inodeUser, files, ok := largestInodeUser(n); ok && inodes {
 		return check.Remedy{
-			Summary: fmt.Sprintf("Make pod %s/%s create fewer files. It uses %d inodes on this disk.", maker.PodRef.Namespace, maker.PodRef.Name, files),
+			Summary: fmt.Sprintf("Make pod %s/%s create fewer files. It uses %d inodes on this disk.", inodeUser.PodRef.Namespace, inodeUser.PodRef.Name, files),
 			Effect:  "Deleting the pod frees the inodes immediately.",
 		}.WithInstead("Move the files to a dedicated volume.")
 	}
@@ -39,7 +40,7 @@ func fullDiskFixes(n *facts.Node, inodes bool) []check.Remedy {
 	}
 	if otherFiles := usageOutsidePods(n); otherFiles.bytes > used && !inodes {
 		where := "outside pods and images."
-		if otherFiles.withImages {
+		if otherFiles.includesImages {
 			where = "outside pods, in images or other files."
 		}
 		return []check.Remedy{{
@@ -47,7 +48,7 @@ func fullDiskFixes(n *facts.Node, inodes bool) []check.Remedy {
 			Steps:   nodefix.Shell(n, change.Reads, "du -xkd 4 / | sort -n | tail -20"),
 		}}
 	}
-	if most, withImages := inodesOutsidePods(n); inodes && most {
+	if mostlyOutside, withImages := inodesOutsidePods(n); inodes && mostlyOutside {
 		where := " and images"
 		if withImages {
 			where = ", in images or other files"
@@ -79,10 +80,11 @@ func fullDiskFixes(n *facts.Node, inodes bool) []check.Remedy {
 	}.WithInstead("Enlarge the node's disk.")
 }
 
-// diskWithoutThresholdFixes is for a full disk without an eviction threshold. Only there has the kubelet not tried to delete unused images.
+// diskWithoutThresholdFixes returns the fixes for a full disk that has no eviction threshold. Unlike fullDiskFixes, it may advise deleting
+// unused images, because the kubelet has not tried that.
 func diskWithoutThresholdFixes(n *facts.Node, inodes bool) []check.Remedy {
-	images, most := dominantImageUsage(n)
-	if !most || inodes {
+	images, dominant := dominantImageUsage(n)
+	if !dominant || inodes {
 		return fullDiskFixes(n, inodes)
 	}
 	return check.Remedy{
@@ -95,7 +97,7 @@ func diskWithoutThresholdFixes(n *facts.Node, inodes bool) []check.Remedy {
 var diskNames = map[string]string{"nodefs.available": "the kubelet's disk (nodefs)", "imagefs.available": "the image disk (imagefs)"}
 
 // fullerDisk returns the fuller of nodefs and imagefs, if they are separate filesystems.
-func fullerDisk(n *facts.Node) (short, other nodepressure.Signal, ok bool) {
+func fullerDisk(n *facts.Node) (fuller, other nodepressure.Signal, ok bool) {
 	var disks []nodepressure.Signal
 	for _, s := range nodepressure.Signals(n) {
 		if diskNames[s.Name] != "" && s.Capacity > 0 {
@@ -123,22 +125,22 @@ func lowerThresholdFix(n *facts.Node, signals ...string) (check.Remedy, report.E
 		if !known || capacity == 0 || !slices.Contains(signals, t.Signal) {
 			continue
 		}
-		usual := check.Percent(nodepressure.DefaultShares[t.Signal])
-		strict := 1.5 * nodepressure.DefaultShares[t.Signal] * float64(capacity)
+		defaultText := check.Percent(nodepressure.DefaultDiskThresholds[t.Signal])
+		tooHigh := 1.5 * nodepressure.DefaultDiskThresholds[t.Signal] * float64(capacity)
 		if nodepressure.ConditionOf(t.Signal) == corev1.NodeMemoryPressure {
 			// A large node may need more than the default, so allow up to 10% of its memory.
-			usual = "100Mi"
-			strict = max(300<<20, float64(capacity)/10)
+			defaultText = "100Mi"
+			tooHigh = max(300<<20, float64(capacity)/10)
 		}
-		if strict == 0 || float64(t.Of(capacity)) < strict {
+		if tooHigh == 0 || float64(t.Of(capacity)) < tooHigh {
 			continue
 		}
 		settings, _ := n.KubeletSettings()
 		if t.Signal == nodepressure.SignalAllocatable {
 			t.Signal = nodepressure.SignalMemory // the allocatable threshold is a copy of this setting
 		}
-		return check.Remedy{Summary: fmt.Sprintf("Lower the %s eviction threshold: %s evicts much earlier than the default of %s (%s).", t.Signal, t.Text, usual, settings)},
-			n.ConfigEvidence(t.Field, t.Text, "the default is "+usual), true
+		return check.Remedy{Summary: fmt.Sprintf("Lower the %s eviction threshold: %s evicts much earlier than the default of %s (%s).", t.Signal, t.Text, defaultText, settings)},
+			n.ConfigEvidence(t.Field, t.Text, "the default is "+defaultText), true
 	}
 	return check.Remedy{}, report.Evidence{}, false
 }
@@ -147,34 +149,34 @@ func lowerThresholdFix(n *facts.Node, signals ...string) (check.Remedy, report.E
 func largestWriter(n *facts.Node) (kubeletstats.PodStats, uint64, bool) {
 	stats, err := n.Stats()
 	var out kubeletstats.PodStats
-	var most uint64
+	var largest uint64
 	if err != nil || stats.Node.Fs == nil || stats.Node.Fs.Capacity == nil {
 		return out, 0, false
 	}
 	for _, p := range stats.Pods {
-		if p.Ephemeral != nil && p.Ephemeral.Used != nil && *p.Ephemeral.Used > most {
+		if p.Ephemeral != nil && p.Ephemeral.Used != nil && *p.Ephemeral.Used > largest {
 			out = p
-			most = *p.Ephemeral.Used
+			largest = *p.Ephemeral.Used
 		}
 	}
-	return out, most, most > *stats.Node.Fs.Capacity/10
+	return out, largest, largest > *stats.Node.Fs.Capacity/10
 }
 
 // largestInodeUser returns the pod that uses the most inodes on the node's disk, if that is over a third of those in use.
 func largestInodeUser(n *facts.Node) (kubeletstats.PodStats, uint64, bool) {
 	stats, err := n.Stats()
 	var out kubeletstats.PodStats
-	var most uint64
+	var largest uint64
 	if err != nil || stats.Node.Fs == nil || stats.Node.Fs.InodesUsed == nil {
 		return out, 0, false
 	}
 	for _, p := range stats.Pods {
-		if p.Ephemeral != nil && p.Ephemeral.InodesUsed != nil && *p.Ephemeral.InodesUsed > most {
+		if p.Ephemeral != nil && p.Ephemeral.InodesUsed != nil && *p.Ephemeral.InodesUsed > largest {
 			out = p
-			most = *p.Ephemeral.InodesUsed
+			largest = *p.Ephemeral.InodesUsed
 		}
 	}
-	return out, most, most > *stats.Node.Fs.InodesUsed/3
+	return out, largest, largest > *stats.Node.Fs.InodesUsed/3
 }
 
 // diskBreakdown splits the usage of the node's disk as the kubelet counts it. ok is false if images are on another filesystem.
@@ -195,11 +197,11 @@ func diskBreakdown(n *facts.Node) (images, pods, rest uint64, ok bool) {
 		pods += min(*p.Ephemeral.Used, maxSummand)
 	}
 	// Some runtimes report the usage of the whole disk as that of their images.
-	sound := images < *disk.Used/100*98 && images+pods <= *disk.Used/100*105
-	return images, pods, *disk.Used - min(*disk.Used, images+pods), sound
+	plausible := images < *disk.Used/100*98 && images+pods <= *disk.Used/100*105
+	return images, pods, *disk.Used - min(*disk.Used, images+pods), plausible
 }
 
-// dominantImageUsage is what images take of the node's disk, if that is most of what is used.
+// dominantImageUsage returns the bytes that images use on the node's disk, and whether that is more than everything else together.
 func dominantImageUsage(n *facts.Node) (uint64, bool) {
 	images, pods, rest, ok := diskBreakdown(n)
 	return images, ok && images > pods+rest
@@ -241,9 +243,9 @@ func logUsage(p kubeletstats.PodStats) uint64 {
 // otherFiles is the disk usage that the kubelet attributes to no pod.
 type otherFiles struct {
 	bytes uint64
-	// withImages is set if the images' share is unknown, and so included.
-	withImages bool
-	claims     []string // the PersistentVolumeClaims that are on the same disk
+	// includesImages is set if the images' share is unknown, and so included.
+	includesImages bool
+	claims         []string // the PersistentVolumeClaims that are on the same disk
 }
 
 // usageOutsidePods returns the disk usage outside pods, or zero if it is unknown or under half of the total. Images count twice,
@@ -256,14 +258,14 @@ func usageOutsidePods(n *facts.Node) (out otherFiles) {
 	}
 	var counted uint64
 	if r := stats.Node.Runtime; r == nil || r.ImageFs == nil {
-		out.withImages = true
+		out.includesImages = true
 	} else {
 		for _, fs := range []*kubeletstats.FsStats{r.ImageFs, r.ContainerFs} {
 			switch {
 			case fs == nil, hasSize(fs) && !sameDisk(disk, fs):
 				continue
 			case fs.Used == nil:
-				out.withImages = true
+				out.includesImages = true
 			case sameDisk(disk, fs):
 				counted += 2 * min(*fs.Used, maxSummand)
 			}
@@ -289,8 +291,8 @@ func usageOutsidePods(n *facts.Node) (out otherFiles) {
 	return out
 }
 
-// inodesOutsidePods reports whether most inodes in use belong to no pod and no image. withImages means that the images' share is unknown.
-func inodesOutsidePods(n *facts.Node) (most, withImages bool) {
+// inodesOutsidePods reports whether most inodes in use belong to no pod and no image. includesImages means that the images' share is unknown.
+func inodesOutsidePods(n *facts.Node) (mostlyOutside, withImages bool) {
 	stats, err := n.Stats()
 	disk := stats.Node.Fs
 	if unread := err != nil || stats.Pods == nil; unread || disk == nil || disk.InodesUsed == nil {
@@ -311,7 +313,8 @@ func inodesOutsidePods(n *facts.Node) (most, withImages bool) {
 	return counted < *disk.InodesUsed/2, withImages
 }
 
-// sameDisk reports whether two samples, which may be a minute apart, are of the same filesystem.
+// sameDisk reports whether two samples are of the same filesystem: their capacity is equal, and their free space differs by at most 2% of
+// it, because they may be a minute apart.
 func sameDisk(left, right *kubeletstats.FsStats) bool {
 	if !hasSize(left) || !hasSize(right) || *left.Capacity != *right.Capacity {
 		return false
@@ -319,6 +322,7 @@ func sameDisk(left, right *kubeletstats.FsStats) bool {
 	return max(*left.Available, *right.Available)-min(*left.Available, *right.Available) <= *left.Capacity/50
 }
 
+// claimsOnNodeDiskText returns a sentence that names the PersistentVolumeClaims on the node's disk, or "" if there are none.
 func claimsOnNodeDiskText(claims []string) string {
 	const maxNamed = 3
 	if len(claims) == 0 {

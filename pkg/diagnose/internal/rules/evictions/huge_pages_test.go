@@ -22,7 +22,7 @@ func TestHugePagesLowerAvailableMemory(t *testing.T) {
 	} {
 		b := bundletest.OOMPod(t)
 		bundletest.WithVersion(c.version)(b)
-		b.Config(map[string]any{"featureGates": c.gates})
+		b.SetKubeletConfig(map[string]any{"featureGates": c.gates})
 		b.Object().Status.Capacity = bundletest.Amounts("memory", "16Gi", "hugepages-1Gi", "2Gi", "hugepages-2Mi", "1Gi")
 		b.Files[b.Root("proc/meminfo")] = "MemTotal: 16777216 kB\n"
 		for file := range b.Files {

@@ -29,7 +29,8 @@ func onlyAllocatableIsLow(n *facts.Node) bool {
 	return near(nodepressure.SignalAllocatable) && !near(nodepressure.SignalMemory)
 }
 
-// memoryOutsidePods reports whether most of the node's working set belongs to no pod: kernel memory, active page cache or host services.
+// memoryOutsidePods returns a figure, evidence and a fix if most of the node's working set belongs to no pod, but to the kernel, the page
+// cache or host services.
 func memoryOutsidePods(n *facts.Node) (hostMemoryUse, bool) {
 	stats, err := n.Stats()
 	m := stats.Node.Memory

@@ -18,18 +18,18 @@ import (
 
 func init() { nodeRule(nodeEvictions, report.EvictedNodePressure) }
 
-// nodeEvictions sums up on the node's report which of its pods were evicted.
+// nodeEvictions returns one finding that summarizes the node's pods that the kubelet evicted under node pressure.
 func nodeEvictions(n *facts.Node) []check.Finding {
 	const maxNamed = 5
 	var newest nodepressure.Eviction
-	var last *facts.Pod
+	var newestPod *facts.Pod
 	undated := false // an eviction without a time may be more recent than newest
 	var names []string
 	var because []report.Evidence
 	for i := range n.Pods {
 		pod := podWithoutCgroups(n, &n.Pods[i])
 		evicted, ok := nodepressure.LastEviction(pod)
-		if !ok || !evicted.Done || evicted.Kind != eviction.NodeLow {
+		if !ok || !evicted.Completed || evicted.Kind != eviction.NodeLow {
 			continue
 		}
 		names = append(names, pod.Object.Namespace+"/"+pod.Object.Name)
@@ -45,7 +45,7 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 		}
 		if evicted.At.After(newest.At) || newest.Resource == "" {
 			newest = evicted
-			last = pod
+			newestPod = pod
 		}
 	}
 	if len(names) == 0 {
@@ -62,12 +62,12 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 	}
 	f := check.NewFinding(report.EvictedNodePressure, report.Proven, n.Subject(), fmt.Sprintf(
 		"The kubelet evicted %s%s: %s; %s%s.", check.Plural(len(names), "pod"), when, newest.CauseText(), check.Join(names[:min(maxNamed, len(names))]), more), because...)
-	short, _ := describeShortage(n, newest)
-	f.Headline = fmt.Sprintf("%s evicted because %s", check.Plural(len(names), "pod"), short)
+	shortage, _ := describeShortage(n, newest)
+	f.Headline = fmt.Sprintf("%s evicted because %s", check.Plural(len(names), "pod"), shortage)
 	addSignal(n, &f, newest)
 	markOngoing(n, &f, newest, len(names))
 	if !newest.At.IsZero() {
-		f.Figures = append(f.Figures, report.Figure{Name: "last", Text: last.Clocks([]time.Time{newest.At})})
+		f.Figures = append(f.Figures, report.Figure{Name: "last", Text: newestPod.Clocks([]time.Time{newest.At})})
 	}
 	if free, ok := signalFigure(n, newest); ok {
 		f.Figures = append(f.Figures, free)
@@ -80,12 +80,12 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 		f.Figures = append(f.Figures, imageGCFigure)
 	}
 	f.Remedies = evictionFixes(n, newest)
-	if lower, because, ok := lowerThresholdFix(n, nodepressure.IdentifySignal(n, newest).Signals...); ok {
-		f.Remedies = []check.Remedy{lower, {Summary: f.Remedies[0].Summary}}
+	if thresholdFix, because, ok := lowerThresholdFix(n, nodepressure.IdentifySignal(n, newest).Signals...); ok {
+		f.Remedies = []check.Remedy{thresholdFix, {Summary: f.Remedies[0].Summary}}
 		f.Because = append(f.Because, because)
 	}
-	if most, ok := topMemoryPodFigure(n); ok && f.State == "low on memory" {
-		f.Figures = append(f.Figures, most)
+	if topPod, ok := topMemoryPodFigure(n); ok && f.State == "low on memory" {
+		f.Figures = append(f.Figures, topPod)
 	}
 	if f.State == "" {
 		markPast(n, &f, newest, undated)
@@ -93,21 +93,22 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 	return []check.Finding{f}
 }
 
-// markPast marks evictions as past if the node no longer reports the pressure. Evicted pods remain until they are deleted.
+// markPast marks the finding as past if the last sign of the pressure is old, because evicted pods remain until they are deleted. undated
+// means that some evictions have no time. The finding is then kept as it is, unless the node's condition shows when the pressure cleared.
 func markPast(n *facts.Node, f *check.Finding, newest nodepressure.Eviction, undated bool) {
-	signs := []time.Time{newest.At}
+	times := []time.Time{newest.At}
 	if signals := eviction.Signals(newest.Resource); len(signals) > 0 {
-		signs = append(signs, clearedAt(n, nodepressure.ConditionOf(signals[0])))
+		times = append(times, clearedAt(n, nodepressure.ConditionOf(signals[0])))
 	}
-	if undated && signs[len(signs)-1].IsZero() {
+	if undated && times[len(times)-1].IsZero() {
 		return
 	}
 	for _, e := range n.EventsOf(n.IsNodeEvent, "EvictionThresholdMet") {
 		if strings.HasSuffix(e.Message, newest.Resource) {
-			signs = append(signs, facts.LastSeen(e))
+			times = append(times, facts.LastSeen(e))
 		}
 	}
-	last := slices.MaxFunc(signs, time.Time.Compare)
+	last := slices.MaxFunc(times, time.Time.Compare)
 	diagnosis.MarkAge(n, f, last)
 	if f.Past && len(nodepressure.ActiveConditions(n)) > 0 {
 		f.Severity = report.Info
@@ -121,11 +122,11 @@ func clearedAt(n *facts.Node, condition corev1.NodeConditionType) time.Time {
 	}
 	for _, c := range n.Object.Status.Conditions {
 		// All conditions change at once when an unreachable kubelet returns, which does not date the pressure.
-		withReady := slices.ContainsFunc(n.Object.Status.Conditions, func(nodeCondition corev1.NodeCondition) bool {
+		changedWithReady := slices.ContainsFunc(n.Object.Status.Conditions, func(nodeCondition corev1.NodeCondition) bool {
 			return nodeCondition.Type == corev1.NodeReady && nodeCondition.LastTransitionTime.Sub(c.LastTransitionTime.Time).Abs() < time.Minute
 		})
 		cleared := c.Type == condition && c.Status == corev1.ConditionFalse
-		if cleared && !withReady && c.LastTransitionTime.Sub(n.Object.CreationTimestamp.Time) > 5*time.Minute {
+		if cleared && !changedWithReady && c.LastTransitionTime.Sub(n.Object.CreationTimestamp.Time) > 5*time.Minute {
 			return c.LastTransitionTime.Time
 		}
 	}
@@ -138,8 +139,8 @@ func markOngoing(n *facts.Node, f *check.Finding, newest nodepressure.Eviction, 
 	if len(signals) == 0 {
 		return
 	}
-	condition, now := nodepressure.ConditionEvidence(n, signals[0])
-	if !now {
+	condition, active := nodepressure.ConditionEvidence(n, signals[0])
+	if !active {
 		return
 	}
 	f.State = "low on disk"

@@ -52,7 +52,7 @@ func nodeMemoryShort(n *facts.Node) []check.Finding {
 
 // evictsForMemory reports whether the kubelet evicts for memory pressure, which another finding covers.
 func evictsForMemory(n *facts.Node) bool {
-	if _, pressed := nodepressure.ConditionEvidence(n, nodepressure.SignalMemory); pressed {
+	if _, underPressure := nodepressure.ConditionEvidence(n, nodepressure.SignalMemory); underPressure {
 		return true
 	}
 	for _, p := range nodepressure.CompareWithThresholds(n) {

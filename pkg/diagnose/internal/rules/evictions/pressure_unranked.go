@@ -20,7 +20,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// pressureWithoutRanking reports evictions when only the node's condition is known, so that the next pod cannot be named.
+// pressureWithoutRanking reports a node's pressure conditions if the signals behind them were not measured, so that the next pod to be
+// evicted is unknown. Without such a condition, it reports the pressure and image GC failures that events and the kubelet's log show.
 func pressureWithoutRanking(n *facts.Node) []check.Finding {
 	var out []check.Finding
 	for _, signal := range []string{nodepressure.SignalMemory, "nodefs.available", nodepressure.SignalPIDs} {
@@ -45,13 +46,13 @@ func pressureWithoutRanking(n *facts.Node) []check.Finding {
 				f.Headline = "DiskPressure: the disk is almost out of inodes, so the kubelet evicts pods"
 			}
 			f.Remedies = fullDiskFixes(n, inodes)
-			if holds, ok := diskBreakdownFigure(n); ok {
-				f.Figures = append(f.Figures, holds)
+			if breakdown, ok := diskBreakdownFigure(n); ok {
+				f.Figures = append(f.Figures, breakdown)
 			}
-			if short, other, ok := fullerDisk(n); ok {
-				f.Headline = fmt.Sprintf("DiskPressure: only %s free on %s", short.FormatAmount(short.Available), diskNames[short.Name])
+			if fuller, other, ok := fullerDisk(n); ok {
+				f.Headline = fmt.Sprintf("DiskPressure: only %s free on %s", fuller.FormatAmount(fuller.Available), diskNames[fuller.Name])
 				f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("%s is free on %s, which is a separate filesystem", other.FormatAmount(other.Available), diskNames[other.Name])))
-				f.Because = append(f.Because, short.Evidence...)
+				f.Because = append(f.Because, fuller.Evidence...)
 			}
 			if e, ok := imageGCEvent(n); ok {
 				f.Because = append(f.Because, e)
@@ -73,13 +74,13 @@ func pressureWithoutRanking(n *facts.Node) []check.Finding {
 				Summary: "Stop or move pods that have no memory limit or are far above their request. If all pods are small, check the node's system services.",
 				Steps:   nodefix.TopMemory(n),
 			}}
-			if most, ok := topMemoryPodFigure(n); ok {
-				f.Figures = append(f.Figures, most)
+			if topPod, ok := topMemoryPodFigure(n); ok {
+				f.Figures = append(f.Figures, topPod)
 			}
-			if beside, ok := memoryOutsidePods(n); ok {
-				f.Figures = append(f.Figures, beside.figure)
-				f.Because = append(f.Because, beside.evidence)
-				f.Remedies = []check.Remedy{beside.remedy}
+			if outside, ok := memoryOutsidePods(n); ok {
+				f.Figures = append(f.Figures, outside.figure)
+				f.Because = append(f.Because, outside.evidence)
+				f.Remedies = []check.Remedy{outside.remedy}
 			}
 		}
 		describeThresholds(n, &f, signal)
@@ -87,7 +88,7 @@ func pressureWithoutRanking(n *facts.Node) []check.Finding {
 			p := nodepressure.Pressure{Signal: nodepressure.Signals(n)[i]}
 			f.Figures = []report.Figure{{Name: "free", Text: p.FormatAmount(p.Available) + " of " + p.FormatAmount(p.Capacity)}}
 			f.Because = append(f.Because, p.Evidence...)
-			if nodepressure.ConditionOf(signal) == corev1.NodeDiskPressure && float64(p.Available) > nodepressure.DefaultShares["imagefs.available"]*float64(p.Capacity) {
+			if nodepressure.ConditionOf(signal) == corev1.NodeDiskPressure && float64(p.Available) > nodepressure.DefaultDiskThresholds["imagefs.available"]*float64(p.Capacity) {
 				f.State = "disk pressure"
 				f.Headline = "the node rejects new pods, although free space is above the default thresholds"
 				f.Figures = append(f.Figures, report.FigureCause.Row("possibly inodes, another disk, a custom threshold, or pressure that cleared in the last 5m"))
@@ -112,17 +113,17 @@ func addPressureHistory(n *facts.Node, f *check.Finding, signal string, since ti
 	if since.IsZero() || len(f.Figures) > 2 {
 		return
 	}
-	refuses := "all non-critical pods"
+	rejectedPods := "all non-critical pods"
 	if signal == nodepressure.SignalMemory {
-		refuses = "new BestEffort pods"
+		rejectedPods = "new BestEffort pods"
 	}
-	f.Figures = append(f.Figures, report.Figure{Name: "duration", Text: fmt.Sprintf("%s, since %s; the node rejects %s", check.Duration(max(n.At.Sub(since), 0)), n.Clocks([]time.Time{since}), refuses)})
+	f.Figures = append(f.Figures, report.Figure{Name: "duration", Text: fmt.Sprintf("%s, since %s; the node rejects %s", check.Duration(max(n.At.Sub(since), 0)), n.Clocks([]time.Time{since}), rejectedPods)})
 }
 
 // reclaimsInodes reports whether inodes are short, or the kubelet's last reclaim attempt was for inodes.
 func reclaimsInodes(n *facts.Node) bool {
 	if slices.ContainsFunc(nodepressure.Signals(n), func(s nodepressure.Signal) bool {
-		return s.CountsInodes() && float64(s.Available) < nodepressure.DefaultShares[s.Name]*float64(s.Capacity)
+		return s.CountsInodes() && float64(s.Available) < nodepressure.DefaultDiskThresholds[s.Name]*float64(s.Capacity)
 	}) {
 		return true
 	}
@@ -169,17 +170,17 @@ func tooFewImages(message string) bool {
 // imageGCInsufficient reports a disk between the image GC threshold and the eviction threshold, on which garbage collection frees too little.
 func imageGCInsufficient(n *facts.Node) []check.Finding {
 	const maxAge = 15 * time.Minute
-	kept, ok := imageGCEvent(n)
-	if !ok || !tooFewImages(kept.Value) || n.At.Sub(kept.At.Time) > maxAge {
+	event, ok := imageGCEvent(n)
+	if !ok || !tooFewImages(event.Value) || n.At.Sub(event.At.Time) > maxAge {
 		return nil
 	}
 	f := check.NewFinding(report.EvictedNodePressure, report.Likely, n.Subject(),
-		"Image filesystem usage is above imageGCHighThresholdPercent (85% by default), and deleting unused images did not free enough space. If usage grows further, the kubelet evicts pods.", kept)
+		"Image filesystem usage is above imageGCHighThresholdPercent (85% by default), and deleting unused images did not free enough space. If usage grows further, the kubelet evicts pods.", event)
 	f.State = "disk fills"
 	f.Headline = "image garbage collection frees too little disk space"
 	f.Reason = "FreeDiskSpaceFailed"
 	f.ShortFix = "free the node's disk"
-	if diskEvents.Is(kept.Value, "NoUnusedImages") {
+	if diskEvents.Is(event.Value, "NoUnusedImages") {
 		f.Headline = "image garbage collection finds no unused images to delete"
 	}
 	f.Remedies = fullDiskFixes(n, false)

@@ -26,7 +26,7 @@ func containerTool(n *facts.Node) string {
 	return ""
 }
 
-// sharedDiskFix is for a node that has no disk of its own.
+// sharedDiskFix returns the fix for a full disk on a node that is a container, and so shares its host's disk. tool is the container engine.
 func sharedDiskFix(tool string) check.Remedy {
 	return check.Remedy{
 		Summary: fmt.Sprintf("Free disk space on the host: this node is a container and shares the host's disk. Show what %s uses:", tool),

@@ -32,51 +32,52 @@ func volumeFull(podFacts *facts.Pod) []check.Finding {
 		if v.Claim == nil || writersText(podFacts, v.Name) == "" || onNodefs {
 			continue
 		}
-		left := v.Available
-		all := v.Capacity
+		free := v.Available
+		total := v.Capacity
 		field := "availableBytes"
-		unit := func(n uint64) string { return check.Bytes(n) }
-		what := "space"
+		format := func(n uint64) string { return check.Bytes(n) }
+		exhausted := "space"
 		if isAlmostFull(v.InodesFree, v.Inodes) {
-			left = v.InodesFree
-			all = v.Inodes
+			free = v.InodesFree
+			total = v.Inodes
 			field = "inodesFree"
-			unit = func(n uint64) string { return fmt.Sprintf("%d inodes", n) }
-			what = "inodes"
+			format = func(n uint64) string { return fmt.Sprintf("%d inodes", n) }
+			exhausted = "inodes"
 		}
-		if !isAlmostFull(left, all) {
+		if !isAlmostFull(free, total) {
 			continue
 		}
 		f := check.NewFinding(report.VolumeFull, report.Proven, podFacts.Subject(""), fmt.Sprintf(
-			"Volume %s (PersistentVolumeClaim %s) has %s of %s free. Writes to it fail with \"No space left on device\".", v.Name, v.Claim.Name, unit(*left), unit(*all)),
-			report.Evidence{Source: nodepressure.StatsSource, Field: fmt.Sprintf("pods[%s].volume[%s].%s", podFacts.Object.Name, v.Name, field), Value: fmt.Sprint(*left), Means: "of " + fmt.Sprint(*all)})
-		f.Headline = fmt.Sprintf("PersistentVolumeClaim %s has no %s left", v.Claim.Name, what)
-		if what == "inodes" && hasSize(&v.FsStats) && *v.Available > *v.Capacity/20 {
+			"Volume %s (PersistentVolumeClaim %s) has %s of %s free. Writes to it fail with \"No space left on device\".", v.Name, v.Claim.Name, format(*free), format(*total)),
+			report.Evidence{Source: nodepressure.StatsSource, Field: fmt.Sprintf("pods[%s].volume[%s].%s", podFacts.Object.Name, v.Name, field), Value: fmt.Sprint(*free), Means: "of " + fmt.Sprint(*total)})
+		f.Headline = fmt.Sprintf("PersistentVolumeClaim %s has no %s left", v.Claim.Name, exhausted)
+		if exhausted == "inodes" && hasSize(&v.FsStats) && *v.Available > *v.Capacity/20 {
 			f.Figures = []report.Figure{{Name: "space", Text: check.Bytes(*v.Available) + " free, but new files also need inodes"}}
 		}
-		f.Remedies = expandClaimFixes(v, what)
+		f.Remedies = expandClaimFixes(v, exhausted)
 		out = append(out, f)
 	}
 	return out
 }
 
-// isAlmostFull reports whether less than 0.5% is left.
-func isAlmostFull(left, all *uint64) bool {
+// isAlmostFull reports whether less than 0.5% of total is free. It returns false if either is unknown.
+func isAlmostFull(free, total *uint64) bool {
 	const halfPercent = 200
-	if left == nil || all == nil {
+	if free == nil || total == nil {
 		return false
 	}
-	return *all >= halfPercent && *left < *all/halfPercent
+	return *total >= halfPercent && *free < *total/halfPercent
 }
 
-// expandClaimFixes expands the claim by half. A larger filesystem also has more inodes.
-func expandClaimFixes(v kubeletstats.VolumeStats, what string) []check.Remedy {
+// expandClaimFixes returns a fix that expands a claim by half, rounded up to whole Gi. exhausted is "space" or "inodes"; a larger
+// filesystem also has more inodes.
+func expandClaimFixes(v kubeletstats.VolumeStats, exhausted string) []check.Remedy {
 	instead := "Delete files from the volume."
 	r := check.Remedy{
 		Summary: "Expand the PersistentVolumeClaim, if its StorageClass allows it.",
 		Effect:  "Most storage drivers expand a volume while the pod is running.",
 	}
-	if what == "inodes" {
+	if exhausted == "inodes" {
 		r.Summary = "Expand the PersistentVolumeClaim, if its StorageClass allows it. A larger volume has more inodes."
 		instead = "Delete small files from the volume."
 	}

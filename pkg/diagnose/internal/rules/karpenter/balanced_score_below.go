@@ -37,6 +37,7 @@ func balancedScoreBelow(n *nodeCase) []check.Finding {
 	return []check.Finding{f}
 }
 
+// scoresTooLow reports whether the Balanced policy keeps the node because deleting it scores below the threshold.
 func (n *nodeCase) scoresTooLow() bool {
 	if !n.priceMatters() || !n.Release.Rules.BalancedPolicy || n.pool.Object.Disruption().ConsolidationPolicy != karpenter.Balanced {
 		return false

@@ -27,10 +27,10 @@ func barePodLost(n *nodeCase) []check.Finding {
 		}
 		name := pod.Namespace + "/" + pod.Name
 		names = append(names, name)
-		if len(because) < scaledown.MostPods {
+		if len(because) < scaledown.MaxQuotedPods {
 			because = append(because, scaledown.PodFieldEvidence(pod, "metadata.ownerReferences", "(none)", "no controller recreates the pod"))
 		}
-		if len(remedies) < scaledown.MostNamed && !disruption.DoNotDisruptOf(pod, n.Release.Rules).Holds(n.At) {
+		if len(remedies) < scaledown.MaxNamed && !disruption.DoNotDisruptOf(pod, n.Release.Rules).Holds(n.At) {
 			remedies = append(remedies, check.Remedy{Summary: "Protect pod " + name + " with do-not-disrupt, until it runs under a controller.",
 				Steps:  change.Annotate(change.Pod(pod.Namespace, pod.Name), karpenter.DoNotDisruptAnnotation, "true"),
 				Effect: "the pod then protects " + n.Title() + " from voluntary disruption, but expiration still deletes the pod if terminationGracePeriod is set"})

@@ -17,14 +17,14 @@ import (
 type viewerClock struct {
 	at   time.Time
 	zone *time.Location
-	// chosen is false if the zone is UTC only by default.
-	chosen bool
-	name   string
+	// zoneSpecified is false if the zone is UTC only by default.
+	zoneSpecified bool
+	name          string
 	// offset is the zone's distance from UTC, in minutes.
 	offset int
 }
 
-// timesText names some times of the week in the viewer's time zone.
+// timesText formats times of the week in the viewer's time zone.
 func (c viewerClock) timesText(times week.Times) string {
 	if times == week.Always {
 		return "the whole week"
@@ -32,14 +32,14 @@ func (c viewerClock) timesText(times week.Times) string {
 	return check.Join(week.Summarize(times, c.offset)) + " " + c.name
 }
 
-// openText names the times at which a week allows each of the reasons.
-func (c viewerClock) openText(w week.Week, reasons []karpenter.Reason) string {
+// allowedTimesText describes when the week allows each reason. Reasons with the same times are listed together.
+func (c viewerClock) allowedTimesText(w week.Week, reasons []karpenter.Reason) string {
 	var parts []string
 	for _, reason := range reasons {
 		blocked := w.Blocked(reason)
-		alike := slices.DeleteFunc(slices.Clone(reasons), func(other karpenter.Reason) bool { return w.Blocked(other) != blocked })
-		if alike[0] == reason {
-			parts = append(parts, joinReasons(alike)+" only "+c.timesText(week.Always.Without(blocked)))
+		sameTimes := slices.DeleteFunc(slices.Clone(reasons), func(other karpenter.Reason) bool { return w.Blocked(other) != blocked })
+		if sameTimes[0] == reason {
+			parts = append(parts, joinReasons(sameTimes)+" only "+c.timesText(week.Always.Without(blocked)))
 		}
 	}
 	return strings.Join(parts, ", and ")
@@ -63,12 +63,13 @@ func (c viewerClock) windowText(b *budget.Budget) string {
 	}
 	const clock = "15:04"
 	text := w.From.UTC().Format(clock) + "-" + w.To.UTC().Format(clock) + " UTC"
-	if c.chosen {
+	if c.zoneSpecified {
 		text += ", " + w.From.In(c.zone).Format(clock) + "-" + w.To.In(c.zone).Format(clock) + " " + c.zone.String()
 	}
 	return text
 }
 
+// nextDates returns the start and length of the budget's next three windows, in the viewer's time zone.
 func (c viewerClock) nextDates(e *week.Entry) (dates []string) {
 	const maxDates = 3
 	for at, more := c.at, true; more && len(dates) < maxDates; at, more = e.NextChange(at) {
@@ -79,7 +80,8 @@ func (c viewerClock) nextDates(e *week.Entry) (dates []string) {
 	return dates
 }
 
-// utcNote translates the first window, for a viewer whose clock differs from UTC.
+// utcNote returns a note that shows the first window shorter than a day in both UTC and local time. It returns nil if the viewer's clock is
+// on UTC.
 func (c viewerClock) utcNote(entries []week.Entry) []string {
 	for i, e := range entries {
 		if !e.IsWindow() || c.offset == 0 {

@@ -50,7 +50,7 @@ func (p *Pool) dayTimelineFigures(s ReasonState) []report.Figure {
 	return []report.Figure{{Name: p.ZoneName(), Marks: strings.TrimRight(hours.String(), " ")}, {Name: "allowed", Marks: marks.String(), Text: dayLegend(seen)}}
 }
 
-// dayMark fills the cells in which a disruption is allowed.
+// dayMark returns the character for one cell of the day's timeline: "#" if a disruption is allowed, otherwise ".".
 func dayMark(allowed int) string {
 	if allowed == 0 {
 		return "."
@@ -58,7 +58,8 @@ func dayMark(allowed int) string {
 	return "#"
 }
 
-// dayLegend gives the range of allowed disruptions in the filled cells. seen has 0 and another value.
+// dayLegend returns the legend of the day's timeline, with the range of allowed disruptions in the "#" cells. seen holds the allowances of
+// all cells, and must contain 0 and at least one other value.
 func dayLegend(seen map[int]bool) string {
 	values := slices.Sorted(maps.Keys(seen))
 	least := values[1]
@@ -87,7 +88,7 @@ func (p *Pool) neededNodesNote() []report.Figure {
 		needed = max(needed, f.Nodes)
 	}
 	nodes := len(pool.Nodes)
-	if needed == 0 || needed >= nodes || nodes != p.budgets.total() {
+	if needed == 0 || needed >= nodes || nodes != p.budgets.nodeCount() {
 		return nil
 	}
 	return []report.Figure{report.FigureNote.Row(fmt.Sprintf("Pod requests need at least %d of the %d nodes.", needed, nodes))}
@@ -102,14 +103,15 @@ func (p *Pool) withNeededNodesNote(findings []check.Finding) []check.Finding {
 	return findings
 }
 
-// zeroBudgetFigure names the deciding budget, and an empty node that it keeps.
+// zeroBudgetFigure returns the row that says which budget allows 0 disruptions, when, and for which reasons. If the budget blocks every
+// reason, the row also names an empty node that is not removed.
 func (p *Pool) zeroBudgetFigure(group []ReasonState) report.Figure {
 	i := group[0].Allowance.DecidedBy[0]
 	b := &p.Spec.Budgets[i]
 	text := fmt.Sprintf("spec.disruption.budgets[%d] allows %s nodes", i, strings.Replace(b.Nodes, "%", "% of", 1))
 	if w, ok := b.Current(p.At); ok && shorterThanDay(w) {
 		text += fmt.Sprintf(" from %s to %s", w.From.In(p.ClockZone()).Format("15:04"), w.To.In(p.ClockZone()).Format("15:04"))
-		if !group[0].changes {
+		if !group[0].willChange {
 			text += ", and other windows cover the rest"
 		} else if group[0].until.After(w.To) {
 			text += ", and other windows follow it"
@@ -147,7 +149,7 @@ func (p *Pool) zeroHeadline(group []ReasonState, until string) string {
 		blocked = joinStateReasons(group)
 	}
 	nodes := ""
-	if p.NodesKnown() && p.budgets.total() > 0 {
+	if p.NodesKnown() && p.budgets.nodeCount() > 0 {
 		nodes = " (" + nodeCountText(p.budgets) + ")"
 	}
 	text := "a disruption budget blocks " + blocked + until + nodes

@@ -22,22 +22,22 @@ func budgetDefaultReplaced(p *Pool) []check.Finding {
 		return nil
 	}
 	w := p.Week()
-	open := p.corrector.unlimitedReasons(w)
-	if len(open) == 0 {
+	unlimited := p.corrector.unlimitedReasons(w)
+	if len(unlimited) == 0 {
 		return nil
 	}
 	f := check.NewFinding(report.BudgetDefaultReplaced, report.Proven, p.Subject(),
-		fmt.Sprintf("NodePool %s has no limit for %s outside its budget windows: custom disruption budgets replace the default of 10%%.", p.Object.Name, joinReasons(open)),
-		p.Field("spec.disruption.budgets", check.Plural(len(p.Spec.Budgets), "budget"), "unlimited for "+joinReasons(open)+" at some time of the week"))
-	f.Key = strings.Join(scaledown.ReasonNames(open), ",")
+		fmt.Sprintf("NodePool %s has no limit for %s outside its budget windows: custom disruption budgets replace the default of 10%%.", p.Object.Name, joinReasons(unlimited)),
+		p.Field("spec.disruption.budgets", check.Plural(len(p.Spec.Budgets), "budget"), "unlimited for "+joinReasons(unlimited)+" at some time of the week"))
+	f.Key = strings.Join(scaledown.ReasonNames(unlimited), ",")
 	f.Headline = "there is no limit on disruptions outside the budget windows"
 	switch {
 	case len(w.Entries) == 0:
 		f.Summary = fmt.Sprintf("NodePool %s has an empty list of disruption budgets, so there is no limit for any reason at any time: the default of 10%% applies only if the list is absent.", p.Object.Name)
 		f.Headline = "there is no limit on disruptions: spec.disruption.budgets is empty"
 	case len(p.budgets.scheduledBudgets()) == 0:
-		f.Summary = fmt.Sprintf("NodePool %s has no limit for %s: custom disruption budgets replace the default of 10%%.", p.Object.Name, joinReasons(open))
-		f.Headline = "no disruption budget limits " + joinReasons(open)
+		f.Summary = fmt.Sprintf("NodePool %s has no limit for %s: custom disruption budgets replace the default of 10%%.", p.Object.Name, joinReasons(unlimited))
+		f.Headline = "no disruption budget limits " + joinReasons(unlimited)
 	}
 	if p.isFromHelmValues() {
 		f.Cap(report.Possible)
@@ -48,17 +48,17 @@ func budgetDefaultReplaced(p *Pool) []check.Finding {
 		f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Check the rendered NodePool: " + renderChartCommand}}
 		return []check.Finding{f}
 	}
-	own, fixable := addLimits(w, open, true)
-	if isOnlyEmptyReason(open) {
+	edit, fixable := addLimits(w, unlimited, true)
+	if isOnlyEmptyReason(unlimited) {
 		f.Severity = report.Info // no pod moves
 	}
 	switch {
 	case !fixable:
 		f.Remedies = []check.Remedy{{Summary: "Add a disruption budget without a schedule. It also limits the windows that allow more.", Steps: p.editor.openEditor()}}
-	case isOnlyEmptyReason(open):
-		f.Remedies = []check.Remedy{p.editor.patchFix(own)}
+	case isOnlyEmptyReason(unlimited):
+		f.Remedies = []check.Remedy{p.editor.patchFix(edit)}
 	default:
-		f.Remedies = append([]check.Remedy{p.sharedWarningFix(own)}, p.otherIntentAlternatives(w, open)...)
+		f.Remedies = append([]check.Remedy{p.sharedWarningFix(edit)}, p.otherIntentAlternatives(w, unlimited)...)
 	}
 	return []check.Finding{f}
 }
@@ -78,7 +78,7 @@ func (c corrector) unlimitedReasons(w week.Week) []karpenter.Reason {
 // hasUnlimitedTime reports whether a reason has no limit at some time, even with the dated budgets. It looks at a fixed leap year, so that
 // the answer does not depend on the clock.
 func hasUnlimitedTime(w week.Week, reason karpenter.Reason) bool {
-	gaps := w.Unlimited(reason)
+	unlimited := w.Unlimited(reason)
 	var dated budget.Pool
 	for i := range w.Entries {
 		if w.Entries[i].Dated {
@@ -86,11 +86,13 @@ func hasUnlimitedTime(w week.Week, reason karpenter.Reason) bool {
 		}
 	}
 	from := time.Date(2028, time.January, 1, 0, 0, 0, 0, time.UTC)
-	return !gaps.IsEmpty() && slices.ContainsFunc(dated.Timeline(reason, 1, from, from.AddDate(1, 0, 0)), func(s budget.Segment) bool {
-		return s.Allowed == budget.Unlimited && !gaps.And(week.Span(week.MinuteOf(s.From), int(s.To.Sub(s.From).Minutes()))).IsEmpty()
+	return !unlimited.IsEmpty() && slices.ContainsFunc(dated.Timeline(reason, 1, from, from.AddDate(1, 0, 0)), func(s budget.Segment) bool {
+		return s.Allowed == budget.Unlimited && !unlimited.And(week.Span(week.MinuteOf(s.From), int(s.To.Sub(s.From).Minutes()))).IsEmpty()
 	})
 }
 
+// limitUnlimitedTimes returns the edit that adds a limit wherever a reason has none. It returns false if only Empty is unlimited, or if the
+// budgets come from Helm values, to which the chart may add more.
 func (c corrector) limitUnlimitedTimes(w week.Week) (weekEdit, bool) {
 	open := c.unlimitedReasons(w)
 	if len(open) == 0 || isOnlyEmptyReason(open) || c.fromHelmValues {
@@ -99,19 +101,20 @@ func (c corrector) limitUnlimitedTimes(w week.Week) (weekEdit, bool) {
 	return addLimits(w, open, true)
 }
 
-// addLimits sets a limit where there is none, and nowhere else. With onlyThen, a reason that has a window of its own is blocked outside it.
-func addLimits(w week.Week, open []karpenter.Reason, onlyThen bool) (e weekEdit, ok bool) {
+// addLimits returns the edit that limits the given reasons at the times when they have no limit. If blockOutsideWindow is set, a reason
+// with its own window is blocked outside that window instead. ok is false if no suitable limit exists.
+func addLimits(w week.Week, unlimited []karpenter.Reason, blockOutsideWindow bool) (e weekEdit, ok bool) {
 	e.week = w
 	var confined []karpenter.Reason
 	var values []week.Value
 	limited := map[week.Value][]karpenter.Reason{}
 	for _, reason := range week.Sorted(w.Reasons) {
 		value, exists := limitFor(w, reason)
-		switch isOpen := slices.Contains(open, reason); {
-		case isOpen && onlyThen && hasOwnWindow(w, reason, open):
+		switch isUnlimited := slices.Contains(unlimited, reason); {
+		case isUnlimited && blockOutsideWindow && hasOwnWindow(w, reason, unlimited):
 			value = week.Zero
 			confined = append(confined, reason)
-		case isOpen && !exists:
+		case isUnlimited && !exists:
 			return e, false
 		case !exists, !hasUnlimitedTime(w, reason):
 			continue
@@ -132,7 +135,8 @@ func addLimits(w week.Week, open []karpenter.Reason, onlyThen bool) (e weekEdit,
 	return e, true
 }
 
-// limitFor is Karpenter's default, unless that would lower a dated budget, around which no weekly one can be written.
+// limitFor returns the limit to add for a reason. That is Karpenter's default, or the value of a dated budget if the default would lower
+// it, because a weekly schedule cannot leave out dates. ok is false if no value fits.
 func limitFor(w week.Week, reason karpenter.Reason) (value week.Value, ok bool) {
 	values := []week.Value{week.Default}
 	for i := range w.Entries {
@@ -149,20 +153,20 @@ func limitFor(w week.Week, reason karpenter.Reason) (value week.Value, ok bool) 
 	return week.Zero, false
 }
 
-// hasOwnWindow reports whether the only budget for a reason is a window that allows some nodes, and names no other open reason.
-// People write that for "only then".
-func hasOwnWindow(w week.Week, reason karpenter.Reason, open []karpenter.Reason) bool {
-	own := slices.DeleteFunc(slices.Clone(w.Entries), func(e week.Entry) bool { return !e.AppliesTo(reason) })
-	if len(own) != 1 || !own[0].IsWindow() || own[0].Value == week.Zero || own[0].Reasons == nil {
+// hasOwnWindow reports whether the only budget for a reason is a window that allows some nodes and lists no other unlimited reason. Users
+// write such a budget to mean "only during this window".
+func hasOwnWindow(w week.Week, reason karpenter.Reason, unlimited []karpenter.Reason) bool {
+	applying := slices.DeleteFunc(slices.Clone(w.Entries), func(e week.Entry) bool { return !e.AppliesTo(reason) })
+	if len(applying) != 1 || !applying[0].IsWindow() || applying[0].Value == week.Zero || applying[0].Reasons == nil {
 		return false
 	}
-	return !slices.ContainsFunc(open, func(other karpenter.Reason) bool { return other != reason && own[0].AppliesTo(other) })
+	return !slices.ContainsFunc(unlimited, func(other karpenter.Reason) bool { return other != reason && applying[0].AppliesTo(other) })
 }
 
 // otherIntentAlternatives returns the fixes for other things that the user may have meant by a window that allows some nodes.
-func (p *Pool) otherIntentAlternatives(w week.Week, open []karpenter.Reason) []check.Remedy {
-	if slices.ContainsFunc(open, func(reason karpenter.Reason) bool { return hasOwnWindow(w, reason, open) }) {
-		e, ok := addLimits(w, open, false)
+func (p *Pool) otherIntentAlternatives(w week.Week, unlimited []karpenter.Reason) []check.Remedy {
+	if slices.ContainsFunc(unlimited, func(reason karpenter.Reason) bool { return hasOwnWindow(w, reason, unlimited) }) {
+		e, ok := addLimits(w, unlimited, false)
 		e.summary = "If disruptions are also intended outside the window, allow 10% there."
 		if ok {
 			return []check.Remedy{p.editor.alternativeFix(e)}
@@ -171,16 +175,16 @@ func (p *Pool) otherIntentAlternatives(w week.Week, open []karpenter.Reason) []c
 	}
 	var windows week.Times
 	var reasons []karpenter.Reason
-	for _, reason := range open {
+	for _, reason := range unlimited {
 		times := week.Always.Without(w.Unlimited(reason)).Without(w.Blocked(reason))
 		if reason != karpenter.Empty && !times.IsEmpty() && (windows.IsEmpty() || times == windows) {
 			windows = times
 			reasons = append(reasons, reason)
 		}
 	}
-	readings := p.intentAlternative("To evict pods only in the windows:", "--allow-only", windows, reasons)
+	alternatives := p.intentAlternative("To evict pods only in the windows:", "--allow-only", windows, reasons)
 	if len(p.budgets.scheduledBudgets()) == 1 {
-		readings = append(readings, p.intentAlternative("To evict no pods in the window:", "--block", windows, reasons)...)
+		alternatives = append(alternatives, p.intentAlternative("To evict no pods in the window:", "--block", windows, reasons)...)
 	}
-	return readings
+	return alternatives
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
 
-// liftPermanentZeroFix raises the budgets that are 0 at all times, if that is enough to unblock their reasons.
+// liftPermanentZeroFix returns the fix that raises the budgets that are always 0. If that does not unblock their reasons, it returns a
+// manual edit.
 func (p *Pool) liftPermanentZeroFix(group []ReasonState) check.Remedy {
 	// Unblock only the reasons that a node may be waiting for, as a plan does. The 0 may be meant to delay a new node image.
 	var reasons []karpenter.Reason
@@ -46,13 +47,14 @@ func (p *Pool) liftPermanentZeroFix(group []ReasonState) check.Remedy {
 	return byHand
 }
 
-// allowTwoFix raises the budgets that allow one node at a moment to two.
-func (p *Pool) allowTwoFix(at time.Time, others string) check.Remedy {
-	if fix, ok := p.fixer().AllowTwo(p.Object, p.budgets.total(), at); ok {
-		fix.Effect = allowanceText(p.budgets, p.editor.budgetsAfter(fix.Remedy), at) + "; " + others
+// allowTwoFix returns the fix that raises the budgets that allow one node at the given time to two. otherValues describes what other budget
+// values would allow, and is added to the fix's effect.
+func (p *Pool) allowTwoFix(at time.Time, otherValues string) check.Remedy {
+	if fix, ok := p.fixer().AllowTwo(p.Object, p.budgets.nodeCount(), at); ok {
+		fix.Effect = allowanceText(p.budgets, p.editor.budgetsAfter(fix.Remedy), at) + "; " + otherValues
 		return fix.Remedy
 	}
-	return check.Remedy{Summary: "Allow at least 2 disruptions for Underutilized.", Steps: p.editor.openEditor(), Effect: others}
+	return check.Remedy{Summary: "Allow at least 2 disruptions for Underutilized.", Steps: p.editor.openEditor(), Effect: otherValues}
 }
 
 // repairScheduleFix corrects an invalid schedule, and every other one too, because a single invalid schedule blocks the whole pool.
@@ -115,18 +117,18 @@ func cutZone(schedule string) (zone, rest string) {
 // splitRangeAtSunday splits a range of weekdays that wraps around, such as sat-sun, in two: a cron week begins on Sunday.
 func splitRangeAtSunday(days string) string {
 	from, to, isRange := strings.Cut(days, "-")
-	a := parseWeekday(from)
-	b := parseWeekday(to)
-	if wraps := b >= 0 && a > b; !isRange || !wraps {
+	first := parseWeekday(from)
+	last := parseWeekday(to)
+	if wraps := last >= 0 && first > last; !isRange || !wraps {
 		return days
 	}
-	all := func(from, to int) string {
+	formatRange := func(from, to int) string {
 		if from == to {
 			return strconv.Itoa(from)
 		}
 		return fmt.Sprintf("%d-%d", from, to)
 	}
-	return all(a, 6) + "," + all(0, b)
+	return formatRange(first, 6) + "," + formatRange(0, last)
 }
 
 // parseWeekday returns the number of a day by its name or number, -1 for none.
@@ -137,8 +139,8 @@ func parseWeekday(text string) int {
 	return slices.IndexFunc([]string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}, func(name string) bool { return strings.EqualFold(name, text) })
 }
 
-// repairedSchedule is the schedule that was meant, where only one can have been: a
-// Sunday that is written as 7, a weekend that runs backwards, or seconds that are 0.
+// repairedSchedule corrects the unambiguous mistakes in a cron schedule: Sunday written as 7, a range of weekdays that wraps past Sunday,
+// and a leading seconds field of 0. It returns false if nothing changed or the result is still invalid.
 func repairedSchedule(schedule string) (string, bool) {
 	fields := strings.Fields(schedule)
 	if len(fields) == 6 && fields[0] == "0" {

@@ -32,7 +32,7 @@ func (p *Pool) BudgetFacts() report.NodePoolBudgets {
 		if p.NodesKnown() || s.Allowance.Allowed == budget.Unlimited {
 			r.Remaining = toReportLimit(RemainingOf(s))
 		}
-		if s.changes {
+		if s.willChange {
 			r.Until = metav1.NewTime(s.until)
 			if p.NodesKnown() {
 				r.NextChange = toReportLimit(s.next.Allowed)
@@ -47,6 +47,7 @@ func (p *Pool) BudgetFacts() report.NodePoolBudgets {
 	return out
 }
 
+// budgetFact returns budget i as a report shows it: its spec, whether it is active, what it allows, and when that changes.
 func budgetFact(budgets *evaluatedBudgets, clock viewerClock, i int) report.Budget {
 	b := &budgets.spec.Budgets[i]
 	fact := report.Budget{Index: i, Nodes: b.Nodes}
@@ -69,7 +70,7 @@ func budgetFact(budgets *evaluatedBudgets, clock viewerClock, i int) report.Budg
 		return fact
 	}
 	fact.Active = &active
-	allowed, err := b.Allowed(budgets.total(), budgets.at)
+	allowed, err := b.Allowed(budgets.nodeCount(), budgets.at)
 	if err != nil {
 		fact.Error = err.Error()
 		allowed = 0

@@ -11,7 +11,7 @@ import (
 
 func init() { budgetRule(nodePoolInvalid, report.NodePoolInvalid, report.BudgetsSound) }
 
-// source is empty for a NodePool of the cluster.
+// source returns details of the file that the NodePool was read from. They are empty for a NodePool from the cluster.
 func (p *Pool) source() scaledown.PoolSource {
 	return scaledown.BudgetQuestionOf(p.Cluster.Cluster).Sources[p.Object.Name]
 }
@@ -21,7 +21,7 @@ func (p *Pool) isFromHelmValues() bool { return p.source().ValuesKey != "" }
 
 const renderChartCommand = "helm template CHART -f VALUES | kubectl noderes budgets -f -"
 
-// valuesNote says that the budgets in a chart's values may not be all.
+// valuesNote returns a note that the chart may add more budgets, if the budgets come from Helm values.
 func (p *Pool) valuesNote() []string {
 	if !p.isFromHelmValues() {
 		return nil
@@ -60,10 +60,11 @@ func unknownFields(p *Pool) []check.Finding {
 	return []check.Finding{f}
 }
 
-// withFileVerdict adds the finding that a file has no mistakes. Without it, the answer would depend on the current time.
+// withFileVerdict adds a "no mistakes found" finding for a NodePool from a file, unless another finding already answers the question.
+// Without it, the answer would depend on the current time.
 func (p *Pool) withFileVerdict(findings []check.Finding) []check.Finding {
-	answers := func(f check.Finding) bool { return f.Severity != report.Info || f.Code.Has(report.Decisive) }
-	if !p.Stated(p.Object.Name) || slices.ContainsFunc(findings, answers) {
+	isAnswer := func(f check.Finding) bool { return f.Severity != report.Info || f.Code.Has(report.Decisive) }
+	if !p.Stated(p.Object.Name) || slices.ContainsFunc(findings, isAnswer) {
 		return findings
 	}
 	for i, f := range findings {

@@ -39,11 +39,12 @@ type correction struct {
 type corrector struct {
 	at                        time.Time
 	onlyEmpty, fromHelmValues bool
-	wish                      *requestedWindows
+	requested                 *requestedWindows
 	loadZone                  func(name string) (*time.Location, error)
 }
 
-// corrections are those of the warnings, in the order to apply them: a window gets its right hours before other budgets are built on it.
+// corrections returns the corrections for all budget warnings, in the order to apply them. A window's hours are corrected first, because
+// the later corrections depend on them.
 func (c corrector) corrections() []correction {
 	return []correction{
 		{apply: keepFirstStartOnly, position: 0},
@@ -54,7 +55,7 @@ func (c corrector) corrections() []correction {
 	}
 }
 
-// applyCorrections lints the result of an edit and adds the fix of each warning, so that one patch has all edits.
+// applyCorrections returns the given edit extended by every correction that its week still needs, so that one patch fixes all warnings.
 func (c corrector) applyCorrections(first weekEdit) weekEdit {
 	w, err := first.week.Write()
 	if err != nil || w.Invalid() {
@@ -72,7 +73,7 @@ func (c corrector) applyCorrections(first weekEdit) weekEdit {
 			sentences[correction.position] = e.summary
 		}
 	}
-	if e, unmet := c.wish.edit(w); unmet {
+	if e, unmet := c.requested.edit(w); unmet {
 		w = e.week
 		sentences = append(sentences, e.summary)
 	}
@@ -103,7 +104,8 @@ func (p *Pool) blockerFix(e weekEdit) check.Remedy {
 	return p.editor.patchFix(e)
 }
 
-// intentAlternative is an alternative that names the command for one possible intention. flag is --block or --allow-only.
+// intentAlternative returns an alternative fix: the budgets command that blocks, or allows only, the given times. flag is --block or
+// --allow-only. It returns nil if the times form no window or more than four.
 func (p *Pool) intentAlternative(summary, flag string, times week.Times, reasons []karpenter.Reason) []check.Remedy {
 	const maxWindows = 4
 	windows := week.Describe(times, scaledown.UTCOffset(p.Cluster.Cluster))
@@ -135,7 +137,7 @@ func allowanceText(budgets *evaluatedBudgets, pool budget.Pool, at time.Time) st
 	for _, s := range budgets.states {
 		values = append(values, fmt.Sprintf("%s %s", s.Reason, FormatAmount(pool.Allowed(s.Reason, s.Usage.Total, at).Allowed)))
 	}
-	return fmt.Sprintf("evaluated over %s at %s: %s", check.Plural(budgets.total(), "node"), check.UTC(at), check.Join(values))
+	return fmt.Sprintf("evaluated over %s at %s: %s", check.Plural(budgets.nodeCount(), "node"), check.UTC(at), check.Join(values))
 }
 
 func joinReasons(reasons []karpenter.Reason) string {

@@ -17,12 +17,12 @@ func budgetInert(p *Pool) []check.Finding {
 		b := &p.Spec.Budgets[i]
 		var why, remedy string
 		reason := report.Reason("NoReasons")
-		var proof report.Evidence
+		var evidence report.Evidence
 		switch {
 		case b.IsInert():
 			why = "its reasons list is empty"
 			remedy = "List the reasons to limit. Without the field, the budget limits every reason."
-			proof = p.Field(budgetPath(i, "reasons"), "[]", "an empty list applies to no reason; an absent one to all")
+			evidence = p.Field(budgetPath(i, "reasons"), "[]", "an empty list applies to no reason; an absent one to all")
 		case b.NeverActive():
 			reason = "NoDuration"
 			why = "its duration is 0"
@@ -33,7 +33,7 @@ func budgetInert(p *Pool) []check.Finding {
 			} else {
 				why = "it has no duration"
 			}
-			proof = p.Field(budgetPath(i, "duration"), duration, "the schedule never opens a window")
+			evidence = p.Field(budgetPath(i, "duration"), duration, "the schedule never opens a window")
 		default:
 			if f, ok := p.overriddenBudgetFinding(i); ok {
 				out = append(out, f)
@@ -42,7 +42,7 @@ func budgetInert(p *Pool) []check.Finding {
 			continue
 		}
 		f := check.NewFinding(report.BudgetInert, report.Proven, p.Subject(),
-			fmt.Sprintf("budgets[%d] of NodePool %s (nodes %q) has no effect: %s.", i, p.Object.Name, b.Nodes, why), proof)
+			fmt.Sprintf("budgets[%d] of NodePool %s (nodes %q) has no effect: %s.", i, p.Object.Name, b.Nodes, why), evidence)
 		f.Headline = fmt.Sprintf("disruption budget [%d] has no effect: %s", i, why)
 		f.Reason = reason
 		f.Key = budgetPath(i, "")

@@ -31,7 +31,7 @@ func BudgetInvalid(p *Pool) []check.Finding {
 			f.Key = budgetPath(i, "")
 			repair := p.repairScheduleFix(i)
 			const unreported = "The API server accepts an invalid schedule, and no NodePool condition reports it."
-			repair.Cautions = repair.Cautions.And(scaledown.Implied(report.CautionPrecondition, unreported))
+			repair.Cautions = repair.Cautions.And(scaledown.ImpliedWarning(report.CautionPrecondition, unreported))
 			f.Remedies = []check.Remedy{repair}
 		case b.NodesError() != nil:
 			f = check.NewFinding(report.BudgetInvalid, report.Proven, p.Subject(),

@@ -41,35 +41,35 @@ func budgetNeverFires(p *Pool) []check.Finding {
 // allowsNoNodes reports whether a budget's nodes value allows no disruption in a pool of any size. That includes a number that overflows to
 // below 0.
 func allowsNoNodes(nodes string) bool {
-	whole := budget.New(karpenter.Budget{Nodes: nodes})
-	n, err := whole.Allowed(1000, time.Time{})
+	unscheduled := budget.New(karpenter.Budget{Nodes: nodes})
+	n, err := unscheduled.Allowed(1000, time.Time{})
 	return err == nil && n <= 0
 }
 
 // BudgetOneBarsMultiNode reports a pool that allows one disruption at a time, which prevents multi-node consolidation: that needs two
 // candidates.
 func BudgetOneBarsMultiNode(p *Pool) []check.Finding {
-	total := p.budgets.total()
+	total := p.budgets.nodeCount()
 	if !p.NodesKnown() || p.budgets.hasInvalid() || total < 2 || p.Object.IsStatic() || p.Object.Disruption().ConsolidationPolicy == karpenter.WhenEmpty || !p.Object.Disruption().ConsolidateAfter.Set {
 		return nil
 	}
-	most := 0
-	decided := []int(nil)
+	maxAllowed := 0
+	decidedBy := []int(nil)
 	at := p.At
 	for _, segment := range p.Spec.Timeline(karpenter.Underutilized, total, p.At, p.At.Add(7*24*time.Hour)) {
-		if segment.Allowed > most {
-			most = segment.Allowed
-			decided = segment.DecidedBy
+		if segment.Allowed > maxAllowed {
+			maxAllowed = segment.Allowed
+			decidedBy = segment.DecidedBy
 			at = segment.From
 		}
 	}
-	if most != 1 {
+	if maxAllowed != 1 {
 		return nil
 	}
 	f := check.NewFinding(report.BudgetOneBarsMultiNode, report.Proven, p.Subject(),
 		fmt.Sprintf("NodePool %s allows at most 1 of %d nodes for Underutilized at any time of the week, which prevents multi-node consolidation: that needs at least two candidates.",
-			p.Object.Name, total), p.BudgetEvidence(decided, "allows 1")...)
-	if !slices.ContainsFunc(decided, func(i int) bool { return !strings.HasSuffix(p.Spec.Budgets[i].Nodes, "%") }) {
+			p.Object.Name, total), p.BudgetEvidence(decidedBy, "allows 1")...)
+	if !slices.ContainsFunc(decidedBy, func(i int) bool { return !strings.HasSuffix(p.Spec.Budgets[i].Nodes, "%") }) {
 		f.Severity = report.Info // only percentages decide, so the 1 results from the small pool, as with the default budget
 	}
 	var effects []string
@@ -90,31 +90,31 @@ func budgetLocalTime(p *Pool) []check.Finding {
 		return nil
 	}
 	_, offset := p.At.In(p.Zone).Zone()
-	var shift time.Time
-	for day := 0; day < 366 && shift.IsZero(); day++ {
+	var clockChange time.Time
+	for day := 0; day < 366 && clockChange.IsZero(); day++ {
 		at := p.At.Add(time.Duration(day) * 24 * time.Hour)
-		if _, other := at.In(p.Zone).Zone(); other != offset {
-			shift = at
+		if _, otherOffset := at.In(p.Zone).Zone(); otherOffset != offset {
+			clockChange = at
 		}
 	}
-	if shift.IsZero() {
+	if clockChange.IsZero() {
 		return nil
 	}
-	_, other := shift.In(p.Zone).Zone()
-	var moving []int
+	_, otherOffset := clockChange.In(p.Zone).Zone()
+	var shifting []int
 	for _, i := range p.budgets.scheduledBudgets() {
 		if w := p.clock.windowText(&p.Spec.Budgets[i]); w != "" {
-			moving = append(moving, i)
+			shifting = append(shifting, i)
 		}
 	}
-	if len(moving) == 0 {
+	if len(shifting) == 0 {
 		return nil
 	}
 	f := check.NewFinding(report.BudgetLocalTime, report.Proven, p.Subject(),
 		fmt.Sprintf("The budget schedules of NodePool %s are in UTC and shift by %s in %s local time when the clocks change, within a day before %s: %s.", p.Object.Name,
-			scaledown.FormatDuration(time.Duration(max(other-offset, offset-other))*time.Second), p.Zone, check.UTC(shift), budgetTexts(p.Spec, moving)),
-		p.BudgetEvidence(moving, "")...)
-	f.Headline = fmt.Sprintf("disruption budget windows shift by %s when the clocks change in %s", scaledown.FormatDuration(time.Duration(max(other-offset, offset-other))*time.Second), p.ZoneName())
+			scaledown.FormatDuration(time.Duration(max(otherOffset-offset, offset-otherOffset))*time.Second), p.Zone, check.UTC(clockChange), budgetTexts(p.Spec, shifting)),
+		p.BudgetEvidence(shifting, "")...)
+	f.Headline = fmt.Sprintf("disruption budget windows shift by %s when the clocks change in %s", scaledown.FormatDuration(time.Duration(max(otherOffset-offset, offset-otherOffset))*time.Second), p.ZoneName())
 	f.Remedies = []check.Remedy{{Summary: "To keep local hours all year, write the budgets with --block or --allow-only, which cover both seasons."}}
 	return []check.Finding{f}
 }

@@ -15,27 +15,27 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// blockedStateText says what a pool cannot do while its budgets allow nothing for some reasons. Empty and Underutilized shrink a pool;
-// Drifted replaces nodes.
+// blockedStateText describes how the pool behaves while its budgets block the reasons in group, for example "keeps empty nodes". It returns
+// "" if the pool has no nodes or all consolidation is blocked.
 func (p *Pool) blockedStateText(group []ReasonState) string {
-	closed := func(reason karpenter.Reason) bool {
+	isBlocked := func(reason karpenter.Reason) bool {
 		i := slices.IndexFunc(p.budgets.states, func(s ReasonState) bool { return s.Reason == reason })
 		return i >= 0 && (p.budgets.IsZero(p.budgets.states[i]) || p.budgets.IsUsedUp(p.budgets.states[i]))
 	}
-	of := func(reason karpenter.Reason) bool {
+	inGroup := func(reason karpenter.Reason) bool {
 		return slices.ContainsFunc(group, func(s ReasonState) bool { return s.Reason == reason })
 	}
-	empty := closed(karpenter.Empty)
-	used := closed(karpenter.Underutilized) || p.ConsolidatesOnlyEmpty()
-	aboutConsolidation := of(karpenter.Empty) || of(karpenter.Underutilized)
+	emptyBlocked := isBlocked(karpenter.Empty)
+	underutilizedBlocked := isBlocked(karpenter.Underutilized) || p.ConsolidatesOnlyEmpty()
+	aboutConsolidation := inGroup(karpenter.Empty) || inGroup(karpenter.Underutilized)
 	switch {
-	case p.hasNoNodes(), aboutConsolidation && empty && used:
+	case p.hasNoNodes(), aboutConsolidation && emptyBlocked && underutilizedBlocked:
 		return ""
-	case of(karpenter.Empty):
+	case inGroup(karpenter.Empty):
 		return "keeps empty nodes"
-	case of(karpenter.Underutilized):
+	case inGroup(karpenter.Underutilized):
 		return "loses only empty nodes"
-	case of(karpenter.Drifted):
+	case inGroup(karpenter.Drifted):
 		return "keeps drifted nodes"
 	}
 	return "keeps unhealthy nodes"
@@ -58,8 +58,8 @@ func (p *Pool) blocksNoNode(group []ReasonState) bool {
 				if n.Node == nil {
 					return false
 				}
-				_, ill := disruption.RepairOf(n.Node, disruption.AWSRepairPolicies)
-				return ill
+				_, unhealthy := disruption.RepairOf(n.Node, disruption.AWSRepairPolicies)
+				return unhealthy
 			}) {
 				return false
 			}
@@ -73,18 +73,19 @@ func (p *Pool) blocksNoNode(group []ReasonState) bool {
 // AllowedNowFigure shows the allowed disruptions and until when they hold. Its text is empty if they are unknown, or 0, which has its own
 // finding.
 func (p *Pool) AllowedNowFigure() report.Figure {
-	if empty := p.budgets.total() == 0 && p.NodesKnown(); empty || p.budgets.hasInvalid() {
+	if empty := p.budgets.nodeCount() == 0 && p.NodesKnown(); empty || p.budgets.hasInvalid() {
 		return report.Figure{}
 	}
-	text, open := p.nowText()
+	text, open := p.allowedNowText()
 	if !open {
 		return report.Figure{}
 	}
 	return report.Figure{Name: "budget", Text: text}
 }
 
-// nowText groups the reasons that allow the same number of disruptions until the same time. open reports whether any allows one.
-func (p *Pool) nowText() (text string, open bool) {
+// allowedNowText describes the disruptions that are allowed now, grouping reasons with the same amount and end time. anyAllowed reports
+// whether any reason allows a disruption.
+func (p *Pool) allowedNowText() (text string, anyAllowed bool) {
 	type group struct {
 		amount, until string
 		closed        bool
@@ -95,14 +96,14 @@ func (p *Pool) nowText() (text string, open bool) {
 		if s.Reason == karpenter.Underutilized && p.ConsolidatesOnlyEmpty() {
 			continue // the pool never removes a node for this reason
 		}
-		amount := amountNow(p.budgets, s)
+		amount := allowedAmountText(p.budgets, s)
 		until := ""
-		if s.changes {
+		if s.willChange {
 			until = " until " + p.Clock(s.until)
 		}
-		usedUp := p.NodesKnown() && p.budgets.total() > 0 && RemainingOf(s) <= 0
+		usedUp := p.NodesKnown() && p.budgets.nodeCount() > 0 && RemainingOf(s) <= 0
 		closed := p.budgets.IsZero(s) || usedUp
-		open = open || !closed
+		anyAllowed = anyAllowed || !closed
 		i := slices.IndexFunc(groups, func(g group) bool { return g.amount == amount && g.until == until })
 		if i < 0 {
 			i = len(groups)
@@ -112,9 +113,9 @@ func (p *Pool) nowText() (text string, open bool) {
 	}
 	if len(groups) == 1 {
 		if busy := len(groups[0].states[0].Usage.Consumers); busy > 0 && !groups[0].closed {
-			return fmt.Sprintf("%s can be disrupted%s; %d more already %s the budget", groups[0].amount, groups[0].until, busy, check.Verb(busy, "uses", "use")), open
+			return fmt.Sprintf("%s can be disrupted%s; %d more already %s the budget", groups[0].amount, groups[0].until, busy, check.Verb(busy, "uses", "use")), anyAllowed
 		}
-		return groups[0].amount + " can be disrupted at a time" + groups[0].until, open
+		return groups[0].amount + " can be disrupted at a time" + groups[0].until, anyAllowed
 	}
 	slices.SortStableFunc(groups, func(left, right group) int { return len(left.amount) - len(right.amount) })
 	slices.SortStableFunc(groups, func(left, right group) int {
@@ -133,27 +134,27 @@ func (p *Pool) nowText() (text string, open bool) {
 		}
 		out = append(out, g.amount+verb+"for "+joinStateReasons(g.states)+g.until)
 	}
-	return strings.Join(out, ", "), open
+	return strings.Join(out, ", "), anyAllowed
 }
 
 const none = "none"
 
-// amountNow describes the allowed disruptions for a reason. If the nodes are not known, it quotes the budgets' values.
-func amountNow(budgets *evaluatedBudgets, s ReasonState) string {
+// allowedAmountText describes the allowed disruptions for a reason. If the nodes are not known, it quotes the budgets' values.
+func allowedAmountText(budgets *evaluatedBudgets, s ReasonState) string {
 	if budgets.IsZero(s) {
 		return none
 	}
-	if budgets.nodesKnown && budgets.total() > 0 {
-		of := check.Plural(budgets.total(), "node")
+	if budgets.nodesKnown && budgets.nodeCount() > 0 {
+		totalText := check.Plural(budgets.nodeCount(), "node")
 		switch n := RemainingOf(s); {
 		case n <= 0:
 			return none
-		case budgets.total() == 1:
+		case budgets.nodeCount() == 1:
 			return "1 of 1 node"
-		case n == budget.Unlimited || n >= budgets.total():
-			return "all " + of
+		case n == budget.Unlimited || n >= budgets.nodeCount():
+			return "all " + totalText
 		default:
-			return fmt.Sprintf("%d of %s", n, of)
+			return fmt.Sprintf("%d of %s", n, totalText)
 		}
 	}
 	var values []string

@@ -24,7 +24,7 @@ type Pool struct {
 
 	budgets   *evaluatedBudgets
 	clock     viewerClock
-	wish      *requestedWindows // nil without --block and --allow-only
+	requested *requestedWindows // nil without --block and --allow-only
 	editor    poolEditor
 	corrector corrector
 
@@ -32,7 +32,7 @@ type Pool struct {
 	allFixes *check.Remedy // see sharedWarningFix
 }
 
-// Usage counts the pool's nodes for a reason of Karpenter's version.
+// Usage returns the pool's node count and the nodes that count against its budgets for a reason.
 func (p *Pool) Usage(reason karpenter.Reason) disruption.Usage {
 	for _, s := range p.budgets.states {
 		if s.Reason == reason {

@@ -11,8 +11,8 @@ import (
 type override struct {
 	// reasons are those for which the budget never applies, and blockedReasons those among them that a budget of 0 blocks.
 	reasons, blockedReasons []karpenter.Reason
-	// by are the budgets to lift, those of 0 first.
-	by []int
+	// overriders are the indexes of the stricter budgets that must be lifted, with the budgets of 0 first.
+	overriders []int
 }
 
 // stricterBudgets are the stricter budgets that overlap one budget.
@@ -22,6 +22,7 @@ type stricterBudgets struct {
 	indexes []int
 }
 
+// stricterBudgetsOf returns the budgets that are stricter than budget i, and either always apply or overlap its window.
 func stricterBudgetsOf(w week.Week, i int, stricter func(left, right week.Value) bool) stricterBudgets {
 	e := &w.Entries[i]
 	budgets := stricterBudgets{week: w, times: week.Always}
@@ -39,55 +40,56 @@ func stricterBudgetsOf(w week.Week, i int, stricter func(left, right week.Value)
 	return budgets
 }
 
-func (b stricterBudgets) filter(is func(*week.Entry) bool) []int {
-	return slices.DeleteFunc(slices.Clone(b.indexes), func(k int) bool { return !is(&b.week.Entries[k]) })
+func (b stricterBudgets) filter(matches func(*week.Entry) bool) []int {
+	return slices.DeleteFunc(slices.Clone(b.indexes), func(k int) bool { return !matches(&b.week.Entries[k]) })
 }
 
-// coveredReasons returns the reasons for which the given budgets together apply at all of the times.
+// coveredReasons returns the reasons for which the budgets at indexes together cover all of b.times.
 func (b stricterBudgets) coveredReasons(indexes []int, reasons []karpenter.Reason) []karpenter.Reason {
 	return slices.DeleteFunc(slices.Clone(reasons), func(reason karpenter.Reason) bool {
-		left := b.times
+		uncovered := b.times
 		for _, k := range indexes {
 			if e := &b.week.Entries[k]; e.AppliesTo(reason) {
-				left = left.Without(e.Times)
+				uncovered = uncovered.Without(e.Times)
 			}
 		}
-		return !left.IsEmpty()
+		return !uncovered.IsEmpty()
 	})
 }
 
-// overrideOf finds the budgets that keep budget i from ever applying: for all its reasons, or with 0 for a reason that it names.
+// overrideOf finds the stricter budgets that keep budget i from ever taking effect, either for all of its reasons or, with a value of 0,
+// for a reason that it lists.
 func overrideOf(w week.Week, i int, stricter func(left, right week.Value) bool) (o override) {
 	e := &w.Entries[i]
-	all := w.ReasonsOf(i)
-	if w.Invalid() || len(all) == 0 || e.NeverActive() {
+	reasons := w.ReasonsOf(i)
+	if w.Invalid() || len(reasons) == 0 || e.NeverActive() {
 		return o
 	}
 	budgets := stricterBudgetsOf(w, i, stricter)
 	zeros := budgets.filter(func(other *week.Entry) bool { return other.Value == week.Zero })
-	if frozen := budgets.coveredReasons(zeros, all); len(frozen) == len(all) || (e.Schedule != nil && e.Reasons != nil) {
-		o.blockedReasons = frozen
+	if blocked := budgets.coveredReasons(zeros, reasons); len(blocked) == len(reasons) || (e.Schedule != nil && e.Reasons != nil) {
+		o.blockedReasons = blocked
 	}
-	o.reasons = budgets.coveredReasons(budgets.indexes, all)
-	if len(o.reasons) < len(all) {
+	o.reasons = budgets.coveredReasons(budgets.indexes, reasons)
+	if len(o.reasons) < len(reasons) {
 		o.reasons = o.blockedReasons
 	}
-	o.by = budgets.filter(func(other *week.Entry) bool {
+	o.overriders = budgets.filter(func(other *week.Entry) bool {
 		return other.Value == week.Zero && slices.ContainsFunc(o.blockedReasons, other.AppliesTo)
 	})
 
 	// A stricter budget for only some of the times or reasons is an exception. It stays if the budget can still decide somewhere.
-	kept := slices.DeleteFunc(zeros, func(k int) bool { return slices.Contains(o.by, k) })
+	kept := slices.DeleteFunc(zeros, func(k int) bool { return slices.Contains(o.overriders, k) })
 	for _, scope := range []struct{ allTimes, allReasons bool }{{false, false}, {true, false}, {false, true}, {true, true}} {
 		group := budgets.filter(func(other *week.Entry) bool {
 			allReasons := !slices.ContainsFunc(o.reasons, func(reason karpenter.Reason) bool { return !other.AppliesTo(reason) })
 			inScope := budgets.times.Within(other.Times) == scope.allTimes && allReasons == scope.allReasons
 			return inScope && other.Value != week.Zero && slices.ContainsFunc(o.reasons, other.AppliesTo)
 		})
-		if with := slices.Concat(kept, group); len(budgets.coveredReasons(with, o.reasons)) < len(o.reasons) {
-			kept = with
+		if extended := slices.Concat(kept, group); len(budgets.coveredReasons(extended, o.reasons)) < len(o.reasons) {
+			kept = extended
 		} else {
-			o.by = append(o.by, group...)
+			o.overriders = append(o.overriders, group...)
 		}
 	}
 	return o

@@ -46,16 +46,18 @@ func (p *Pool) scheduleMismatchFinding(i int, reason report.Reason, headline, de
 
 // hourRangeSchedule is a schedule with a range of hours, each of which starts a window of more than an hour.
 type hourRangeSchedule struct {
-	// once is the entry with only the first start, and span the time from that to the last hour of the range.
-	once week.Entry
-	span time.Duration
+	// firstStartOnly is the entry reduced to its first start. span is the time from that start to the last hour of the range.
+	firstStartOnly week.Entry
+	span           time.Duration
 }
 
-// hasClearIntent reports whether the duration repeats the range, so that both name the same hours.
+// hasClearIntent reports whether the duration matches the length of the hour range, so that both describe the same hours.
 func (s hourRangeSchedule) hasClearIntent() bool {
-	return s.once.Duration.Duration >= s.span && s.once.Duration.Duration <= s.span+time.Hour
+	return s.firstStartOnly.Duration.Duration >= s.span && s.firstStartOnly.Duration.Duration <= s.span+time.Hour
 }
 
+// hourRangeScheduleOf parses a schedule whose hour field is a range, such as "0 9-17 * * *". ok is true if the repeated starts stretch the
+// window beyond what its first start alone would cover.
 func hourRangeScheduleOf(e *week.Entry) (s hourRangeSchedule, ok bool) {
 	minutes, hours := e.Starts()
 	fields := strings.Fields(e.ScheduleText())
@@ -63,16 +65,17 @@ func hourRangeScheduleOf(e *week.Entry) (s hourRangeSchedule, ok bool) {
 		return s, false
 	}
 	// An hour starts a range if the hour before it is not listed. The range may cross midnight, as in 22-23,0-5.
-	firsts := slices.DeleteFunc(slices.Clone(hours), func(hour int) bool { return slices.Contains(hours, (hour+23)%24) })
-	if len(firsts) > 1 {
+	rangeStarts := slices.DeleteFunc(slices.Clone(hours), func(hour int) bool { return slices.Contains(hours, (hour+23)%24) })
+	if len(rangeStarts) > 1 {
 		return s, false
 	}
-	first := append(firsts, 0)[0]
+	first := append(rangeStarts, 0)[0]
 	s = hourRangeSchedule{e.WithSchedule(fmt.Sprintf("%d %d %s", minutes[0], first, strings.Join(fields[2:], " "))), time.Duration(len(hours)-1) * time.Hour}
 	everyHour := len(hours) == 24 && e.Times == week.Always
-	return s, e.Dated || (s.once.Times != e.Times && !everyHour)
+	return s, e.Dated || (s.firstStartOnly.Times != e.Times && !everyHour)
 }
 
+// hourRangeFinding reports that a range of hours in the schedule of budget i stretches its window, because each hour starts a new one.
 func (p *Pool) hourRangeFinding(i int, e *week.Entry, s hourRangeSchedule) check.Finding {
 	length := scaledown.FormatDuration(e.Duration.Duration)
 	headline := fmt.Sprintf("a range of hours stretches the window of budgets[%d]", i)
@@ -80,7 +83,7 @@ func (p *Pool) hourRangeFinding(i int, e *week.Entry, s hourRangeSchedule) check
 		headline += " to " + p.clock.timesText(e.Times)
 	}
 	minutes, hours := e.Starts()
-	_, first := s.once.Starts()
+	_, first := s.firstStartOnly.Starts()
 	lastStart := time.Duration(first[0]+len(hours)-1)*time.Hour + time.Duration(minutes[len(minutes)-1])*time.Minute
 	end := p.At.Truncate(24 * time.Hour).Add(lastStart + e.Duration.Duration).In(p.ClockZone()).Format("15:04")
 	f := p.scheduleMismatchFinding(i, "HourRange", headline, fmt.Sprintf("each hour of %q starts a window of %s, and the last one ends at %s %s", check.Truncate(*e.Schedule, 60), length, end, p.ZoneName()),
@@ -90,18 +93,18 @@ func (p *Pool) hourRangeFinding(i int, e *week.Entry, s hourRangeSchedule) check
 			f.Severity = report.Info // a short overlap may be meant
 		}
 		f.Remedies = []check.Remedy{{Summary: "Write the hours either in the schedule or in the duration."},
-			p.editor.alternativeFix(weekEdit{p.Week().Edit(i, s.once), fmt.Sprintf("For one window of %s, set schedule: %q.", length, *s.once.Schedule)}),
+			p.editor.alternativeFix(weekEdit{p.Week().Edit(i, s.firstStartOnly), fmt.Sprintf("For one window of %s, set schedule: %q.", length, *s.firstStartOnly.Schedule)}),
 			p.editor.alternativeFix(weekEdit{p.Week().Edit(i, e.WithDuration(time.Hour)), "For the hours of the range, set duration: 1h."})}
 		return f
 	}
-	own, _ := keepFirstStartOnly(p.Week())
-	f.Remedies = []check.Remedy{p.sharedWarningFix(own)}
+	edit, _ := keepFirstStartOnly(p.Week())
+	f.Remedies = []check.Remedy{p.sharedWarningFix(edit)}
 	switch now := week.MinuteOf(p.At); {
 	case e.Value != week.Zero:
 		return f
 	case e.Times == week.Always:
 		f.Explains = []report.Code{report.BudgetZeroAlways}
-	case e.Times.Has(now) && !s.once.Times.Has(now) && !p.Stated(p.Object.Name):
+	case e.Times.Has(now) && !s.firstStartOnly.Times.Has(now) && !p.Stated(p.Object.Name):
 		f.Explains = []report.Code{report.BudgetZeroNow}
 	}
 	return f
@@ -117,12 +120,12 @@ func keepFirstStartOnly(w week.Week) (edit weekEdit, found bool) {
 		if !ok || !s.hasClearIntent() {
 			continue
 		}
-		edit.week = edit.week.Edit(i, s.once)
-		schedules = append(schedules, fmt.Sprintf("%q", *s.once.Schedule))
+		edit.week = edit.week.Edit(i, s.firstStartOnly)
+		schedules = append(schedules, fmt.Sprintf("%q", *s.firstStartOnly.Schedule))
 		for _, reason := range w.ReasonsOf(i) {
 			// If disruptions were allowed only in this window, block the hours that it no longer covers.
 			if e.Value != week.Zero && e.IsWindow() && week.Always.Without(e.Times).Within(w.Blocked(reason)) {
-				edit.week = edit.week.Limit(e.Times.Without(s.once.Times), week.Zero, reason)
+				edit.week = edit.week.Limit(e.Times.Without(s.firstStartOnly.Times), week.Zero, reason)
 			}
 		}
 	}
@@ -130,7 +133,7 @@ func keepFirstStartOnly(w week.Week) (edit weekEdit, found bool) {
 	return edit, len(schedules) > 0
 }
 
-// isReportedAsAlwaysZero reports whether a window of 0 that never closes is already a warning, that of budget-zero-always.
+// isReportedAsAlwaysZero reports whether the rule budget-zero-always already warns about this budget, whose window never closes.
 func (p *Pool) isReportedAsAlwaysZero(e *week.Entry) bool {
 	return e.Value == week.Zero && !p.blocksNoNode(slices.DeleteFunc(slices.Clone(p.budgets.states), func(s ReasonState) bool { return !e.AppliesTo(s.Reason) }))
 }
@@ -149,9 +152,9 @@ func shortenWindowFixes(editor poolEditor, w week.Week, i int, e *week.Entry) []
 		editor.alternativeFix(weekEdit{w.Edit(i, e.WithoutSchedule()), "If it must always apply, remove its schedule and duration."})}
 }
 
-// meantToClose reports whether a window never closes although its schedule names a time. One that starts at each midnight or in each
-// hour, and lasts at most a day, is a way to write "always".
-func meantToClose(e *week.Entry) bool {
+// neverClosesByMistake reports whether a window never closes although its schedule names a specific time. A window that starts every
+// midnight or every hour, and lasts at most a day, is taken as a deliberate "always".
+func neverClosesByMistake(e *week.Entry) bool {
 	if e.Schedule == nil || e.Duration == nil || e.Times != week.Always || e.Invalid() || e.NeverFires() {
 		return false
 	}
@@ -182,16 +185,17 @@ func (p *Pool) unknownFieldFinding(i int, e *week.Entry) check.Finding {
 		p.Field(budgetPath(i, name), check.Truncate(e.Unknown[name], 200), "is not a field of the NodePool CRD"))
 	f.ShortFix = "remove the field"
 	f.Remedies = []check.Remedy{{Summary: "Remove the field and write the schedule in UTC.", Steps: p.editor.openEditor()}}
-	if own, ok := p.corrector.withoutUnknown(p.Week(), i); ok {
+	if own, ok := p.corrector.withoutUnknownFields(p.Week(), i); ok {
 		f.Remedies = []check.Remedy{p.sharedWarningFix(own)}
 	}
 	return f
 }
 
+// removeUnknownFields returns the edit that removes the unknown fields of all budgets. found is false if it removes none.
 func (c corrector) removeUnknownFields(w week.Week) (edit weekEdit, found bool) {
 	edit.week = w
 	for i := range w.Entries {
-		if one, ok := c.withoutUnknown(edit.week, i); ok {
+		if one, ok := c.withoutUnknownFields(edit.week, i); ok {
 			if found {
 				one.summary = "Remove the fields that Karpenter does not have, and convert windows with a time zone to UTC, covering daylight saving time."
 			}
@@ -202,8 +206,8 @@ func (c corrector) removeUnknownFields(w week.Week) (edit weekEdit, found bool) 
 	return edit, found
 }
 
-// withoutUnknown removes the unknown fields of an entry. It fails for a time zone that it cannot turn into a schedule in UTC.
-func (c corrector) withoutUnknown(w week.Week, i int) (weekEdit, bool) {
+// withoutUnknownFields removes the unknown fields of an entry. It fails for a time zone that it cannot turn into a schedule in UTC.
+func (c corrector) withoutUnknownFields(w week.Week, i int) (weekEdit, bool) {
 	e := w.Entries[i]
 	names := check.Truncate(check.Join(slices.Sorted(maps.Keys(e.Unknown))), 80)
 	field := zoneField(&e)

@@ -34,7 +34,7 @@ func nodeCountText(budgets *evaluatedBudgets) string {
 	if !budgets.nodesKnown {
 		return "an unknown number of nodes"
 	}
-	return check.Plural(budgets.total(), "node")
+	return check.Plural(budgets.nodeCount(), "node")
 }
 
 // joinStateReasons joins the reasons of the states into one text.
@@ -139,7 +139,7 @@ func (p *Pool) blockingEvents(states []ReasonState) []report.Evidence {
 	return out
 }
 
-// formatHours returns a duration in hours, with up to two decimals, and in minutes below one.
+// formatHours formats a duration as a number of hours with up to two decimals, or as minutes if it is less than an hour.
 func formatHours(d time.Duration) string {
 	if d > 0 && d < time.Hour {
 		return check.Plural(int(max(1, d.Minutes())), "minute")

@@ -10,11 +10,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// liftOverridingBudgets lifts the lower budgets within each window that they override.
+// liftOverridingBudgets returns the edit that suspends the stricter budgets during each window that they override.
 func liftOverridingBudgets(w week.Week) (edit weekEdit, found bool) {
 	edit.week = w
 	for i := range w.Entries {
-		if o := overrideOf(w, i, week.Value.Below); len(o.by) > 0 && w.Entries[i].IsWindow() {
+		if o := overrideOf(w, i, week.Value.Below); len(o.overriders) > 0 && w.Entries[i].IsWindow() {
 			one := liftOverride(edit.week, i, o)
 			if found {
 				one.summary = "Apply the lower budgets only outside the windows that allow more."
@@ -26,10 +26,11 @@ func liftOverridingBudgets(w week.Week) (edit weekEdit, found bool) {
 	return edit, found
 }
 
+// liftOverride returns the edit that suspends the stricter budgets in o during the times of budget i, so that budget i takes effect.
 func liftOverride(w week.Week, i int, o override) weekEdit {
 	e := &w.Entries[i]
 	var values []string
-	for _, k := range o.by {
+	for _, k := range o.overriders {
 		value := w.Entries[k].Value
 		reasons := o.reasons
 		if value == week.Zero {
@@ -40,14 +41,14 @@ func liftOverride(w week.Week, i int, o override) weekEdit {
 			values = append(values, value.String())
 		}
 	}
-	lower := check.Verb(len(o.by), "the budget of ", "the budgets of ") + check.Join(values)
+	lower := check.Verb(len(o.overriders), "the budget of ", "the budgets of ") + check.Join(values)
 	if e.Schedule == nil {
 		return weekEdit{w, fmt.Sprintf("To allow %s for %s, exempt it from %s.", e.Value, joinReasons(o.reasons), lower)}
 	}
 	return weekEdit{w, fmt.Sprintf("Lift %s during the window, so that %s applies%s.", lower, e.Value, o.reasonsSuffix(w, i))}
 }
 
-// reasonsSuffix names the reasons, unless they are all those of the budget.
+// reasonsSuffix returns " for " and the overridden reasons, or "" if all reasons of budget i are overridden.
 func (o override) reasonsSuffix(w week.Week, i int) string {
 	if len(o.reasons) == len(w.ReasonsOf(i)) {
 		return ""
@@ -64,21 +65,20 @@ func (o override) explainedCodes(w week.Week) []report.Code {
 	return []report.Code{report.BudgetZeroAlways}
 }
 
-// overriddenBudgetFinding reports a budget that is meant to allow more in a window or for a reason, although the most restrictive budget
-// always applies.
+// overriddenBudgetFinding reports budget i if it is meant to allow more in a window or for a reason, but a stricter budget overrides it.
 func (p *Pool) overriddenBudgetFinding(i int) (check.Finding, bool) {
-	unclear, isUnclear := p.windowUnderZero(i)
-	if isUnclear && unclear.Severity != report.Info {
-		return unclear, true
+	underZero, isUnderZero := p.windowUnderZero(i)
+	if isUnderZero && underZero.Severity != report.Info {
+		return underZero, true
 	}
 	if f, found := p.neverAppliesFinding(i); found {
 		return f, true
 	}
-	return unclear, isUnclear
+	return underZero, isUnderZero
 }
 
-// windowUnderZero reports a window without reasons while some reasons are 0 at all times. The window may be meant to unblock them, or only
-// to limit the others. It is a warning only if the window lets no pod be evicted.
+// windowUnderZero reports a window that lists no reasons, while other budgets always block some of the reasons. The window may be meant to
+// unblock those, or only to limit the rest, so this is a warning only if no pod can be evicted in it.
 func (p *Pool) windowUnderZero(i int) (f check.Finding, found bool) {
 	w := p.Week()
 	if e := &w.Entries[i]; w.Invalid() || !e.IsWindow() || e.Reasons != nil {
@@ -86,15 +86,15 @@ func (p *Pool) windowUnderZero(i int) (f check.Finding, found bool) {
 	}
 	budgets := stricterBudgetsOf(w, i, week.Value.Below)
 	zeros := budgets.filter(func(other *week.Entry) bool { return other.Value == week.Zero && other.Times == week.Always })
-	frozen := budgets.coveredReasons(zeros, w.Reasons)
-	if len(frozen) == 0 || len(frozen) == len(w.Reasons) {
+	blocked := budgets.coveredReasons(zeros, w.Reasons)
+	if len(blocked) == 0 || len(blocked) == len(w.Reasons) {
 		return f, false
 	}
-	o := override{reasons: frozen, blockedReasons: frozen, by: zeros}
-	lift := weekEdit{liftOverride(w, i, o).week, fmt.Sprintf("If the window is meant to allow %s, lift the budget of 0 during it.", joinReasons(frozen))}
+	o := override{reasons: blocked, blockedReasons: blocked, overriders: zeros}
+	lift := weekEdit{liftOverride(w, i, o).week, fmt.Sprintf("If the window is meant to allow %s, lift the budget of 0 during it.", joinReasons(blocked))}
 	f = p.overrideFinding(i, o)
 	f.Key = budgetPath(i, "reasons")
-	if evictsNothing := slices.Contains(frozen, karpenter.Underutilized) && slices.Contains(frozen, karpenter.Drifted); !evictsNothing || p.ConsolidatesOnlyEmpty() {
+	if evictsNothing := slices.Contains(blocked, karpenter.Underutilized) && slices.Contains(blocked, karpenter.Drifted); !evictsNothing || p.ConsolidatesOnlyEmpty() {
 		f.Severity = report.Info
 		f.Remedies = []check.Remedy{p.editor.patchFix(lift), keepZeroAlternative(p.editor, w, i, o)}
 		return f, true
@@ -104,23 +104,26 @@ func (p *Pool) windowUnderZero(i int) (f check.Finding, found bool) {
 	return f, true
 }
 
+// neverAppliesFinding reports budget i if stricter budgets keep it from ever taking effect, at any pool size or at the current one.
 func (p *Pool) neverAppliesFinding(i int) (f check.Finding, found bool) {
 	w := p.Week()
 	e := &w.Entries[i]
 	o := overrideOf(w, i, week.Value.Below)
-	bySize := len(o.by) == 0 && e.Schedule != nil && p.NodesKnown() && p.budgets.total() > 0
-	if bySize {
-		o = overrideOf(w, i, func(left, right week.Value) bool { return left.Of(p.budgets.total()) < right.Of(p.budgets.total()) })
+	atCurrentSize := len(o.overriders) == 0 && e.Schedule != nil && p.NodesKnown() && p.budgets.nodeCount() > 0
+	if atCurrentSize {
+		o = overrideOf(w, i, func(left, right week.Value) bool {
+			return left.Of(p.budgets.nodeCount()) < right.Of(p.budgets.nodeCount())
+		})
 	}
 	inFile := p.Stated(p.Object.Name)
 	unscopedInCluster := e.Reasons == nil && !inFile
 	ignored := e.Schedule == nil && (unscopedInCluster || len(o.blockedReasons) > 0)
-	if len(o.by) == 0 || ignored {
+	if len(o.overriders) == 0 || ignored {
 		return f, false
 	}
 	f = p.overrideFinding(i, o)
 	fix := p.sharedWarningFix
-	if bySize {
+	if atCurrentSize {
 		f.Severity = report.Info
 		f.Summary += " This holds for the current " + nodeCountText(p.budgets) + "."
 		fix = p.editor.patchFix
@@ -147,12 +150,12 @@ func (p *Pool) neverAppliesFinding(i int) (f check.Finding, found bool) {
 			f.Remedies = append(f.Remedies, keepZeroAlternative(p.editor, w, i, o))
 		}
 	default:
-		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Schedule the disruption budget of %s for the time outside that window only.", w.Entries[o.by[0]].Nodes), Steps: p.editor.openEditor()}}
+		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Schedule the disruption budget of %s for the time outside that window only.", w.Entries[o.overriders[0]].Nodes), Steps: p.editor.openEditor()}}
 	}
 	return f, true
 }
 
-// keepZeroAlternative is the alternative for a 0 that is meant to win over a window.
+// keepZeroAlternative returns the alternative fix for a user who wants the budget of 0 to apply during window i too.
 func keepZeroAlternative(editor poolEditor, w week.Week, i int, o override) check.Remedy {
 	e := w.Entries[i]
 	e.Reasons = slices.DeleteFunc(week.Sorted(w.ReasonsOf(i)), func(reason karpenter.Reason) bool { return slices.Contains(o.blockedReasons, reason) })
@@ -162,10 +165,11 @@ func keepZeroAlternative(editor poolEditor, w week.Week, i int, o override) chec
 	return editor.alternativeFix(weekEdit{w.Edit(i, e), fmt.Sprintf("If the 0 must apply in the window too, limit budgets[%d] to %s.", i, joinReasons(e.Reasons))})
 }
 
+// overrideFinding returns the finding, without fixes, that budget i has no effect because of the stricter budgets in o.
 func (p *Pool) overrideFinding(i int, o override) check.Finding {
 	w := p.Week()
 	e := &w.Entries[i]
-	k := o.by[0]
+	k := o.overriders[0]
 	lower := &w.Entries[k]
 	scope := o.reasonsSuffix(w, i)
 	where := "in its window"

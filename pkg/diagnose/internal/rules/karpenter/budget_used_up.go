@@ -21,6 +21,7 @@ func init() { budgetRule(budgetUsedUp, report.BudgetUsedUp) }
 // Karpenter emits no event for this.
 func budgetUsedUp(p *Pool) []check.Finding { return p.UsedUpFindings(p.budgets.states) }
 
+// UsedUpFindings returns a finding for each group of reasons whose allowed disruptions are all taken.
 func (p *Pool) UsedUpFindings(states []ReasonState) []check.Finding {
 	const maxEvidence = 10
 	var out []check.Finding

@@ -39,7 +39,7 @@ func (p *Pool) weekFacts() *report.BudgetWeek {
 	return out
 }
 
-// weekNotes are all notes on the week: its remarks, and what the default screen says elsewhere or leaves out.
+// weekNotes returns all notes about the week: the remarks, plus those that the default screen shows elsewhere or omits.
 func (p *Pool) weekNotes() (notes []string) {
 	if overlay := p.source().Overlay; overlay != "" {
 		notes = append(notes, "Built from the kustomization in "+overlay+".")
@@ -51,8 +51,8 @@ func (p *Pool) weekNotes() (notes []string) {
 	return notes
 }
 
-// weekRemarks returns notes on what a pool's settings may wrongly suggest. For example, a user who wants a freeze needs to know that nodes
-// still expire.
+// weekRemarks returns notes that correct common misreadings of the pool's settings. For example, a user who wants a freeze needs to know
+// that nodes still expire.
 func (p *Pool) weekRemarks() (remarks []string) {
 	wish := scaledown.BudgetQuestionOf(p.Cluster.Cluster).Wish
 	remarks = slices.Concat(p.valuesNote(), week.ZoneDoubts(p.ClockZone(), p.At))
@@ -88,7 +88,7 @@ func looksLikeRate(e week.Entry) bool {
 	return e.Times == week.Always || e.Duration.Duration <= time.Hour
 }
 
-// Calendar is the timeline of a pool whose nodes are not known, in the values of its budgets.
+// Calendar returns the timeline of a pool whose nodes are unknown. It shows budget values, such as "10%", instead of node counts.
 func (p *Pool) Calendar(length time.Duration) (out []report.CalendarSegment) {
 	w := p.Week()
 	if p.NodesKnown() || len(w.Entries) > week.MaxEntries {

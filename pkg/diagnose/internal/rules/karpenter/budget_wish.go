@@ -16,18 +16,18 @@ func init() { budgetRule(budgetWish, report.BudgetWishUnmet, report.BudgetWishMe
 
 // budgetWish compares the budgets with --block and --allow-only. Its fix changes nothing else, except for unknown fields.
 func budgetWish(p *Pool) []check.Finding {
-	wish := p.wish
+	wish := p.requested
 	if wish == nil || p.budgets.hasInvalid() {
 		return nil
 	}
 	w := p.Week()
 	offsets := wish.offsets()
 	blocked := wish.Blocked(offsets)
-	proof := p.Field("spec.disruption.budgets", check.Plural(len(w.Entries), "budget"), "compared with the requested windows in every minute of the week")
+	evidence := p.Field("spec.disruption.budgets", check.Plural(len(w.Entries), "budget"), "compared with the requested windows in every minute of the week")
 	edit, unmet := wish.edit(w)
 	if !unmet {
 		f := check.NewFinding(report.BudgetWishMet, report.Proven, p.Subject(),
-			fmt.Sprintf("The disruption budgets of NodePool %s block %s at all requested times.", p.Object.Name, joinReasons(wish.Reasons)), proof)
+			fmt.Sprintf("The disruption budgets of NodePool %s block %s at all requested times.", p.Object.Name, joinReasons(wish.Reasons)), evidence)
 		f.Headline = "the budgets " + wish.text(w, "block", "allow")
 		f.Figures = wish.figures(w, offsets)
 		if other := unblockAllowedTimesFixes(p.editor, wish, w, w); other != nil {
@@ -35,29 +35,29 @@ func budgetWish(p *Pool) []check.Finding {
 		}
 		return []check.Finding{f}
 	}
-	var open, opened week.Times
+	var notBlocked, newlyAllowed week.Times
 	var reasons []karpenter.Reason
 	for _, reason := range wish.Reasons {
 		if gaps := blocked.Without(w.Blocked(reason)); !gaps.IsEmpty() {
-			open = open.Or(gaps)
+			notBlocked = notBlocked.Or(gaps)
 			reasons = append(reasons, reason)
 		}
-		opened = opened.Or(w.Blocked(reason).Without(edit.week.Blocked(reason)))
+		newlyAllowed = newlyAllowed.Or(w.Blocked(reason).Without(edit.week.Blocked(reason)))
 	}
-	headline := fmt.Sprintf("for %s a week that you want blocked, budgets allow %s", scaledown.FormatDuration(open.Length()), joinReasons(reasons))
+	headline := fmt.Sprintf("for %s a week that you want blocked, budgets allow %s", scaledown.FormatDuration(notBlocked.Length()), joinReasons(reasons))
 	if len(reasons) == 0 {
-		headline = fmt.Sprintf("the budgets block %s, which you want allowed", p.clock.timesText(opened))
+		headline = fmt.Sprintf("the budgets block %s, which you want allowed", p.clock.timesText(newlyAllowed))
 	}
-	if len(reasons) == 0 && opened.IsEmpty() {
+	if len(reasons) == 0 && newlyAllowed.IsEmpty() {
 		headline = "the budgets allow disruption on dates that you want blocked"
 	}
-	f := check.NewFinding(report.BudgetWishUnmet, report.Proven, p.Subject(), fmt.Sprintf("In NodePool %s, %s.", p.Object.Name, headline), proof)
+	f := check.NewFinding(report.BudgetWishUnmet, report.Proven, p.Subject(), fmt.Sprintf("In NodePool %s, %s.", p.Object.Name, headline), evidence)
 	// The API server would reject a list with unknown fields, and a time zone moves the window that the edit builds on.
-	if known, found := p.corrector.removeUnknownFields(w); found {
-		if written, err := known.week.Write(); err == nil {
+	if cleaned, found := p.corrector.removeUnknownFields(w); found {
+		if written, err := cleaned.week.Write(); err == nil {
 			w = written
 			edit, _ = wish.edit(w)
-			edit.summary = check.Sentences(known.summary, edit.summary)
+			edit.summary = check.Sentences(cleaned.summary, edit.summary)
 		}
 	}
 	f.Headline = headline
@@ -81,7 +81,8 @@ func (wish *requestedWindows) offsets() week.Offsets {
 	return week.OffsetsOf(wish.clock.zone, wish.clock.at)
 }
 
-// edit changes a week so that it meets the wish. unmet is false if it already does, or there is no wish.
+// edit returns the edit that makes a week match the requested windows. unmet is false if the week already matches, or if nothing was
+// requested.
 func (wish *requestedWindows) edit(w week.Week) (edit weekEdit, unmet bool) {
 	if wish == nil {
 		return edit, false
@@ -122,7 +123,7 @@ func unblockAllowedTimesFixes(editor poolEditor, wish *requestedWindows, before,
 	return []check.Remedy{editor.alternativeFix(weekEdit{opened, fmt.Sprintf("To allow %s in all of %s, lift the budgets of 0 at those times.", joinReasons(reasons), wish.clock.timesText(allowed))})}
 }
 
-// text says what a week that meets the wish does.
+// text describes what a week with the requested windows blocks or allows. block and allow are the verbs to use.
 func (wish *requestedWindows) text(w week.Week, block, allow string) string {
 	if len(wish.Dates) == 0 {
 		return wish.weeklyText(w, block, allow)
@@ -138,9 +139,10 @@ func (wish *requestedWindows) text(w week.Week, block, allow string) string {
 	return wish.weeklyText(w, block, allow) + ", and block " + dates
 }
 
+// weeklyText describes the requested weekly windows, without any dates. block and allow are the verbs to use.
 func (wish *requestedWindows) weeklyText(w week.Week, block, allow string) string {
 	if len(wish.blockedInAllowedTimes(w)) > 0 {
-		return allow + " " + wish.clock.openText(w, wish.Reasons)
+		return allow + " " + wish.clock.allowedTimesText(w, wish.Reasons)
 	}
 	verb := block
 	only := ""
@@ -156,7 +158,8 @@ func (wish *requestedWindows) weeklyText(w week.Week, block, allow string) strin
 	return fmt.Sprintf("%s %s%s %s %s", verb, joinReasons(wish.Reasons), only, check.Join(week.Summarize(times, 0)), wish.clock.name)
 }
 
-// figures say where a week that meets the wish blocks more than was asked for.
+// figures returns rows that explain where the week blocks more than was requested: because of daylight saving time, or because of other
+// budgets.
 func (wish *requestedWindows) figures(w week.Week, offsets week.Offsets) (figures []report.Figure) {
 	if len(offsets) > 1 && wish.Allowed() != week.Always {
 		hours := "block the hours of both seasons"
@@ -166,9 +169,9 @@ func (wish *requestedWindows) figures(w week.Week, offsets week.Offsets) (figure
 		figures = append(figures, report.Figure{Name: "seasons", Text: fmt.Sprintf("%s has daylight saving time and Karpenter uses UTC, so the budgets %s", wish.clock.name, hours)})
 	}
 	if reasons := wish.blockedInAllowedTimes(w); len(reasons) > 0 {
-		closed := wish.allowedTimes().And(w.Blocked(reasons[0]))
-		alike := slices.DeleteFunc(reasons, func(reason karpenter.Reason) bool { return !closed.Within(w.Blocked(reason)) })
-		figures = append(figures, report.Figure{Name: "overlap", ShownAs: screen.Budget, Text: fmt.Sprintf("other budgets still block %s %s", joinReasons(alike), wish.clock.timesText(closed))})
+		blockedTimes := wish.allowedTimes().And(w.Blocked(reasons[0]))
+		blockedReasons := slices.DeleteFunc(reasons, func(reason karpenter.Reason) bool { return !blockedTimes.Within(w.Blocked(reason)) })
+		figures = append(figures, report.Figure{Name: "overlap", ShownAs: screen.Budget, Text: fmt.Sprintf("other budgets still block %s %s", joinReasons(blockedReasons), wish.clock.timesText(blockedTimes))})
 	}
 	return figures
 }

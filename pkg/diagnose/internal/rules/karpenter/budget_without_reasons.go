@@ -60,7 +60,8 @@ func windowsBlockingEmpty(w week.Week) (indexes []int) {
 	return indexes
 }
 
-// blocksEmptyLong is false for up to two hours a day, which cost little.
+// blocksEmptyLong reports whether the budgets block the removal of empty nodes for more than two hours a day on average. Shorter blocks
+// cost little.
 func blocksEmptyLong(w week.Week) bool {
 	const long = oneWeek / 12
 	return w.Blocked(karpenter.Empty).Length() > long || slices.ContainsFunc(windowsBlockingEmpty(w), func(i int) bool {
@@ -69,9 +70,10 @@ func blocksEmptyLong(w week.Week) bool {
 	})
 }
 
-// exemptEmpty keeps the protected hours, and lets empty nodes be removed in them.
+// exemptEmpty returns the edit that allows the removal of empty nodes during the windows of 0 that list no reasons. It returns false if
+// there is no such window, or if the user requested that Empty be blocked.
 func (c corrector) exemptEmpty(w week.Week) (weekEdit, bool) {
-	wanted := c.wish != nil && slices.Contains(c.wish.Reasons, karpenter.Empty)
+	wanted := c.requested != nil && slices.Contains(c.requested.Reasons, karpenter.Empty)
 	windows := windowsBlockingEmpty(w)
 	if len(windows) == 0 || w.Invalid() || wanted {
 		return weekEdit{}, false
@@ -101,6 +103,7 @@ func withReasons(w week.Week, indexes []int, reasons []karpenter.Reason) week.We
 	return after
 }
 
+// withEmptyEffect returns r with an effect that compares how long empty nodes are blocked before and after the fix.
 func (p *Pool) withEmptyEffect(r check.Remedy, after week.Week) check.Remedy {
 	r.Effect = fmt.Sprintf("Empty is blocked %s instead of %s", emptyBlockedText(after), emptyBlockedText(p.Week()))
 	if text := allowanceText(p.budgets, p.editor.budgetsAfter(r), p.At); text != "" {
@@ -109,7 +112,7 @@ func (p *Pool) withEmptyEffect(r check.Remedy, after week.Week) check.Remedy {
 	return r
 }
 
-// emptyBlockedText is for how long empty nodes are blocked: "for 8 of 24 hours", or a share of the week.
+// emptyBlockedText says how long the removal of empty nodes is blocked, for example "for 8 of 24 hours".
 func emptyBlockedText(w week.Week) string {
 	blocked := w.Blocked(karpenter.Empty)
 	switch {

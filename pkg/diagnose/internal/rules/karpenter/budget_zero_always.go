@@ -16,7 +16,7 @@ func budgetZeroAlways(p *Pool) []check.Finding {
 
 func (p *Pool) ZeroAlwaysFindings(states []ReasonState) []check.Finding {
 	var out []check.Finding
-	for _, group := range groupStates(states, func(s ReasonState) bool { return p.budgets.IsZero(s) && !s.changes }) {
+	for _, group := range groupStates(states, func(s ReasonState) bool { return p.budgets.IsZero(s) && !s.willChange }) {
 		first := group[0]
 		f := check.NewFinding(report.BudgetZeroAlways, report.Proven, p.Subject(),
 			fmt.Sprintf("NodePool %s never allows a disruption for %s: %s allows 0 of %s at all times.", p.Object.Name, joinStateReasons(group),
@@ -39,11 +39,12 @@ func (p *Pool) ZeroAlwaysFindings(states []ReasonState) []check.Finding {
 	return out
 }
 
-// zeroAlwaysFixes unblocks the whole week only if the budgets do not show which hours were meant.
+// zeroAlwaysFixes returns the fixes for budgets that always allow 0. It corrects a faulty window if there is one, and otherwise unblocks
+// the whole week.
 func (p *Pool) zeroAlwaysFixes(group []ReasonState) []check.Remedy {
 	w := p.Week()
 	for _, i := range group[0].Allowance.DecidedBy {
-		if e := &w.Entries[i]; meantToClose(e) {
+		if e := &w.Entries[i]; neverClosesByMistake(e) {
 			return shortenWindowFixes(p.editor, p.Week(), i, e)
 		}
 	}

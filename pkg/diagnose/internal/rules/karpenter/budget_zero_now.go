@@ -20,16 +20,17 @@ func init() { budgetRule(budgetZeroNow, report.BudgetZeroNow) }
 func budgetZeroNow(p *Pool) []check.Finding {
 	found := p.ZeroNowFindings(p.budgets.states)
 	if len(found) > 0 {
-		found[0].Figures = append(found[0].Figures, p.expiringWhileClosed()...)
+		found[0].Figures = append(found[0].Figures, p.expiryWhileBlockedNote()...)
 	}
 	return p.withNeededNodesNote(found)
 }
 
-// expiringWhileClosed counts the nodes that expire before the budgets open again, because expiry ignores budgets.
-func (p *Pool) expiringWhileClosed() []report.Figure {
+// expiryWhileBlockedNote returns a note on the nodes that expire before the budgets allow disruptions again, because expiration ignores
+// budgets.
+func (p *Pool) expiryWhileBlockedNote() []report.Figure {
 	var opens time.Time
 	for _, s := range p.budgets.states {
-		if p.budgets.IsZero(s) && s.changes {
+		if p.budgets.IsZero(s) && s.willChange {
 			opens = Later(opens, s.until)
 		}
 	}
@@ -49,9 +50,10 @@ func (p *Pool) expiringWhileClosed() []report.Figure {
 		check.Plural(len(expiries), "node"), check.Verb(len(expiries), "expires", "expire"), p.Clock(slices.MinFunc(expiries, time.Time.Compare))))}
 }
 
+// ZeroNowFindings returns a finding for each group of reasons that the budgets block now but allow later.
 func (p *Pool) ZeroNowFindings(states []ReasonState) []check.Finding {
 	var out []check.Finding
-	for _, group := range groupStates(states, func(s ReasonState) bool { return p.budgets.IsZero(s) && s.changes }) {
+	for _, group := range groupStates(states, func(s ReasonState) bool { return p.budgets.IsZero(s) && s.willChange }) {
 		first := group[0]
 		f := check.NewFinding(report.BudgetZeroNow, report.Proven, p.Subject(),
 			fmt.Sprintf("NodePool %s allows disruption of 0 of %s for %s until %s, set by %s%s.", p.Object.Name, nodeCountText(p.budgets), joinStateReasons(group),

@@ -18,9 +18,9 @@ type ReasonState struct {
 	Usage     disruption.Usage
 	remaining int
 	// until is when the allowance changes, next what it changes to.
-	until   time.Time
-	next    budget.Allowance
-	changes bool
+	until      time.Time
+	next       budget.Allowance
+	willChange bool
 }
 
 // evaluatedBudgets is what the budgets of one pool allow at a moment.
@@ -81,19 +81,20 @@ func evaluateBudgets(p *Pool) *evaluatedBudgets {
 	return e
 }
 
+// evaluate returns what the budgets allow for one reason now, and when that changes next.
 func (e *evaluatedBudgets) evaluate(reason karpenter.Reason, usage disruption.Usage) ReasonState {
 	s := ReasonState{Reason: reason, Usage: usage}
 	total := e.nodeCountFor(usage)
 	s.Allowance = e.spec.Allowed(reason, total, e.at)
 	// In a pool without nodes, every percentage is 0. Evaluate for one node to find the budget that really blocks, and until when.
-	deciding := total
-	if one := e.spec.Allowed(reason, 1, e.at); total == 0 && one.Err == nil && one.Allowed <= 0 {
-		s.Allowance = one
-		deciding = 1
+	decidingCount := total
+	if forOneNode := e.spec.Allowed(reason, 1, e.at); total == 0 && forOneNode.Err == nil && forOneNode.Allowed <= 0 {
+		s.Allowance = forOneNode
+		decidingCount = 1
 	}
 	s.remaining = s.Allowance.Remaining(len(usage.Consumers))
-	s.until, s.changes = e.spec.NextChange(reason, deciding, e.at)
-	if s.changes {
+	s.until, s.willChange = e.spec.NextChange(reason, decidingCount, e.at)
+	if s.willChange {
 		s.next = e.spec.Allowed(reason, total, s.until)
 	}
 	return s
@@ -118,8 +119,8 @@ func RemainingOf(s ReasonState) int {
 	return s.remaining
 }
 
-// total is the number of counted nodes.
-func (e *evaluatedBudgets) total() int {
+// nodeCount returns the number of nodes that the budgets are evaluated over.
+func (e *evaluatedBudgets) nodeCount() int {
 	if len(e.states) == 0 {
 		return 0
 	}
@@ -162,15 +163,16 @@ func (e *evaluatedBudgets) stateOf(reason karpenter.Reason) (ReasonState, bool) 
 	return e.states[i], true
 }
 
-// consumers returns the nodes that count against the budgets of any reason. Those of Unhealthy are a subset of the others.
+// consumers returns the nodes that count against the budgets. It takes the longest list of any reason, because the list of Unhealthy is a
+// subset of the others.
 func (e *evaluatedBudgets) consumers() []disruption.Consumer {
-	var most []disruption.Consumer
+	var longest []disruption.Consumer
 	for _, s := range e.states {
-		if len(s.Usage.Consumers) > len(most) {
-			most = s.Usage.Consumers
+		if len(s.Usage.Consumers) > len(longest) {
+			longest = s.Usage.Consumers
 		}
 	}
-	return most
+	return longest
 }
 
 // openThroughout reports whether the budgets allow a disruption for a reason at every moment of a period.

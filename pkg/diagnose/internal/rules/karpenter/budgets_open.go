@@ -23,17 +23,17 @@ func budgetsOpen(p *Pool) []check.Finding {
 		return []check.Finding{p.openFindingFromSpec()}
 	}
 	var (
-		now     = []string{}
-		because = []report.Evidence{}
+		allowedNow = []string{}
+		because    = []report.Evidence{}
 	)
-	next := ""
+	nextChange := ""
 	for _, s := range p.budgets.states {
 		if (p.budgets.IsZero(s) || p.budgets.IsUsedUp(s)) && !p.blocksNoNode([]ReasonState{s}) {
 			return nil
 		}
-		now = append(now, fmt.Sprintf("%s %s", s.Reason, FormatAmount(RemainingOf(s))))
-		if s.changes && next == "" {
-			next = fmt.Sprintf("; %s becomes %s at %s", s.Reason, FormatAmount(s.next.Allowed), p.Instant(s.until))
+		allowedNow = append(allowedNow, fmt.Sprintf("%s %s", s.Reason, FormatAmount(RemainingOf(s))))
+		if s.willChange && nextChange == "" {
+			nextChange = fmt.Sprintf("; %s becomes %s at %s", s.Reason, FormatAmount(s.next.Allowed), p.Instant(s.until))
 		}
 		because = append(because, p.BudgetEvidence(s.Allowance.DecidedBy, fmt.Sprintf("decides for %s: %s of %s", s.Reason, FormatAmount(s.Allowance.Allowed), check.Plural(s.Usage.Total, "node")))...)
 	}
@@ -44,7 +44,7 @@ func budgetsOpen(p *Pool) []check.Finding {
 		because = append(because, p.BudgetEvidence([]int{i}, "")...)
 	}
 	f := check.NewFinding(report.BudgetsOpen, report.Proven, p.Subject(),
-		fmt.Sprintf("The disruption budgets of NodePool %s (%s) currently allow: %s%s.", p.Object.Name, check.Plural(p.budgets.total(), "node"), check.Join(now), next), uniqueEvidence(because)...)
+		fmt.Sprintf("The disruption budgets of NodePool %s (%s) currently allow: %s%s.", p.Object.Name, check.Plural(p.budgets.nodeCount(), "node"), check.Join(allowedNow), nextChange), uniqueEvidence(because)...)
 	if p.hasNoNodes() {
 		f.Summary = fmt.Sprintf("NodePool %s has no nodes, so there is nothing to disrupt.", p.Object.Name)
 	}
@@ -55,15 +55,15 @@ func budgetsOpen(p *Pool) []check.Finding {
 	return []check.Finding{f}
 }
 
-// openFindingFromSpec reports what the budgets allow regardless of the pool's nodes, as for a pool in a file.
+// openFindingFromSpec returns the finding that states what the budgets allow when the pool's nodes are unknown, as for a pool in a file.
 func (p *Pool) openFindingFromSpec() check.Finding {
 	var active []int
 	for i := range p.Spec.Budgets {
-		if is, _ := p.Spec.Budgets[i].Active(p.At); is {
+		if isActive, _ := p.Spec.Budgets[i].Active(p.At); isActive {
 			active = append(active, i)
 		}
 	}
-	text, _ := p.nowText()
+	text, _ := p.allowedNowText()
 	f := check.NewFinding(report.BudgetsOpen, report.Proven, p.Subject(),
 		fmt.Sprintf("Under the disruption budgets of NodePool %s, %s; its node count and the disruptions in progress are unknown.", p.Object.Name, text),
 		p.BudgetEvidence(active, "is active now")...)
@@ -105,11 +105,11 @@ func (p *Pool) hasNoNodes() bool { return p.NodesKnown() && len(p.Members) == 0 
 func (p *Pool) openHeadline() string {
 	switch {
 	case p.hasNoNodes():
-		text, _ := p.nowText()
+		text, _ := p.allowedNowText()
 		return noNodesPrefix + text
-	case p.budgets.total() == 0:
+	case p.budgets.nodeCount() == 0:
 		return "no node is initialized, so none counts toward the disruption budgets"
 	}
-	text, _ := p.nowText()
+	text, _ := p.allowedNowText()
 	return text
 }

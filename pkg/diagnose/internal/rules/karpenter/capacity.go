@@ -104,10 +104,10 @@ func floorFact(pool *floor.Pool, f floor.Floor) report.NodeFloor {
 	case floor.NodeSelection:
 		fact.Of = f.Label
 		var parts []string
-		for _, v := range f.Values[:min(len(f.Values), scaledown.MostNamed)] {
+		for _, v := range f.Values[:min(len(f.Values), scaledown.MaxNamed)] {
 			parts = append(parts, fmt.Sprintf("%d for %s (%s)", v.Nodes, check.Truncate(v.Value, 100), check.Plural(v.Pods, "pod")))
 		}
-		if n := len(f.Values) - scaledown.MostNamed; n > 0 {
+		if n := len(f.Values) - scaledown.MaxNamed; n > 0 {
 			parts = append(parts, check.Plural(n, "other value"))
 		}
 		fact.Arithmetic = fmt.Sprintf("%s = %d: pods that select different values cannot share a node", strings.Join(parts, " + "), f.Nodes)

@@ -65,7 +65,7 @@ func (n *nodeCase) causes() []scaledown.Cause {
 	switch need := n.need(); {
 	case need == nil:
 		return out
-	case len(need.waitsFor) > 0:
+	case len(need.delayedDestinations) > 0:
 		add(n.block(scaledown.Check(placement.ByConsolidateAfter)).Cause())
 	case need.limitedPool != nil && n.isDrifted():
 		add(limitBlock(n.State, need).Cause())
@@ -108,7 +108,7 @@ func (n *nodeCase) poolCauses() (out []scaledown.Cause) {
 			cause.Code = report.BudgetUsedUp
 			cause.Name = fmt.Sprintf("disruption budget for %s is used up", reason)
 			cause.Ends = "other disruptions end"
-		case s.changes:
+		case s.willChange:
 			cause.Code = report.BudgetZeroNow
 			cause.Until = s.until
 			cause.Ends = "the window ends"

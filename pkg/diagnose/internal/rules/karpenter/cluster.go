@@ -31,7 +31,7 @@ type Cluster struct {
 	pendingPods         int                // pods that need a node and have none yet
 	plannerWithoutEmpty *placement.Planner // leaves out the empty nodes that will be removed; nil until first use
 	candidates          *[]*nodeCase       // for consolidation; nil until first use
-	lives               *podEventIndex     // nil until first use
+	podEventCache       *podEventIndex     // nil until first use
 }
 
 // Of indexes a cluster for Karpenter's rules.
@@ -49,7 +49,7 @@ func (p *Pool) fixesFor(failed disruption.Check) []check.Remedy {
 	return p.fixer().Remedies(scaledown.Block{Check: scaledown.Check(failed), Pool: p.Object})
 }
 
-// block is a check that the node fails, for some of its pods or for none.
+// block returns the Block that records that the node fails a check. pods are the pods that cause the failure, if any.
 func (n *nodeCase) block(failed scaledown.Check, pods ...*corev1.Pod) scaledown.Block {
 	b := scaledown.Block{Check: failed, Node: n.State, Pods: pods}
 	if n.pool != nil && b.Blocker().Code.Has(report.PoolWide|report.ConsolidationOnly|report.Need) {
@@ -81,7 +81,7 @@ func (c *Cluster) index() {
 	c.pdbsOf = make(map[types.NamespacedName]int, len(c.PDBs))
 	for i := range c.PDBs {
 		key := types.NamespacedName{Namespace: c.PDBs[i].Namespace, Name: c.PDBs[i].Name}
-		if _, twice := c.pdbsOf[key]; !twice {
+		if _, exists := c.pdbsOf[key]; !exists {
 			c.pdbsOf[key] = i
 		}
 	}

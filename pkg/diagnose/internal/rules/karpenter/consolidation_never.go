@@ -39,7 +39,7 @@ func consolidationNever(p *Pool) []check.Finding {
 // quotes is the last event with this message on any node of the pool.
 func (p *Pool) quotes(reason, message string) []report.Evidence {
 	for _, node := range p.Members {
-		if found := p.nodeOf(node).events.quote(reason, message); len(found) > 0 {
+		if found := p.nodeOf(node).events.messageEvidence(reason, message); len(found) > 0 {
 			return found
 		}
 	}

@@ -61,11 +61,11 @@ func (n *nodeCase) deletionLate(d disruption.Drain) []check.Finding {
 // karpenterNotRunning reports a deletion that cannot finish, because only Karpenter removes its finalizers.
 func (n *nodeCase) karpenterNotRunning(d disruption.Drain) *check.Finding {
 	claim := n.State.NodeClaim
-	late := scaledown.FormatDuration(n.At.Sub(d.Started))
+	elapsed := scaledown.FormatDuration(n.At.Sub(d.Started))
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
-		fmt.Sprintf("%s was deleted %s ago, but Karpenter is not running to drain it and terminate its instance.", n.Title(), late),
+		fmt.Sprintf("%s was deleted %s ago, but Karpenter is not running to drain it and terminate its instance.", n.Title(), elapsed),
 		n.claimField("metadata.finalizers", check.Truncate(strings.Join(claim.Finalizers, ", "), 200), "Karpenter removes the finalizer once the instance is terminated"))
-	f.Headline = "deleted " + late + " ago, but Karpenter is not running to terminate the node"
+	f.Headline = "deleted " + elapsed + " ago, but Karpenter is not running to terminate the node"
 	f.Reason = "KarpenterNotRunning"
 	f.ShortFix = "start Karpenter"
 	f.Remedies = []check.Remedy{{Action: report.ActionFix, Summary: "Start Karpenter to finish the deletion. If it is uninstalled, remove its finalizers from the NodeClaim and the Node, and terminate the instance yourself.",
@@ -100,7 +100,7 @@ func (n *nodeCase) podsNotEvictedFinding(d disruption.Drain) *check.Finding {
 	}
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
 		fmt.Sprintf("%s has been draining %s, but its pods are not evicted although no PodDisruptionBudget or annotation protects them: %s.", n.Title(), n.Since(metav1.NewTime(d.Started)), scaledown.JoinFirstFew(names)),
-		because[:min(len(because), scaledown.MostPods)]...)
+		because[:min(len(because), scaledown.MaxQuotedPods)]...)
 	if event, ok := n.LastEvent(func(e corev1.Event) bool { return e.Reason == "FailedDraining" }); ok {
 		f.Because = append(f.Because, n.EventEvidence(event, "the event counts the pods but does not name their blockers"))
 	}
@@ -124,30 +124,30 @@ var volumeAttachmentsPattern = lazyregexp.New(`^Awaiting deletion of bound volum
 // pkg/controllers/node/termination/controller.go).
 func (n *nodeCase) volumesNotDetachedFinding(d disruption.Drain) *check.Finding {
 	claim := n.State.NodeClaim
-	waits := claim.Condition(karpenter.ConditionVolumesDetached)
-	if waits == nil {
+	condition := claim.Condition(karpenter.ConditionVolumesDetached)
+	if condition == nil {
 		return n.drainedNotDeleted(d)
 	}
-	if waits.Status == metav1.ConditionTrue || waits.Reason != "AwaitingVolumeDetachment" || n.At.Sub(waits.LastTransitionTime.Time) < lateDetach {
+	if condition.Status == metav1.ConditionTrue || condition.Reason != "AwaitingVolumeDetachment" || n.At.Sub(condition.LastTransitionTime.Time) < lateDetach {
 		return nil
 	}
-	late := scaledown.FormatDuration(n.At.Sub(waits.LastTransitionTime.Time))
-	proof := n.claimField("status.conditions["+karpenter.ConditionVolumesDetached+"]", string(waits.Status)+" "+waits.Reason, "Karpenter keeps the instance until its VolumeAttachments are deleted")
-	proof.At = waits.LastTransitionTime
-	because := []report.Evidence{proof}
-	which := "VolumeAttachments"
+	waited := scaledown.FormatDuration(n.At.Sub(condition.LastTransitionTime.Time))
+	evidence := n.claimField("status.conditions["+karpenter.ConditionVolumesDetached+"]", string(condition.Status)+" "+condition.Reason, "Karpenter keeps the instance until its VolumeAttachments are deleted")
+	evidence.At = condition.LastTransitionTime
+	because := []report.Evidence{evidence}
+	attachments := "VolumeAttachments"
 	steps := change.Inspect("", "get", "volumeattachments")
-	named := false
-	event, recorded := n.LastEvent(func(e corev1.Event) bool { return volumeAttachmentsPattern().MatchString(e.Message) })
-	if recorded {
+	hasName := false
+	event, hasEvent := n.LastEvent(func(e corev1.Event) bool { return volumeAttachmentsPattern().MatchString(e.Message) })
+	if hasEvent {
 		because = append(because, n.EventEvidence(event, "the remaining VolumeAttachments"))
 		if names := strings.Split(volumeAttachmentsPattern().FindStringSubmatch(event.Message)[1], ", "); names[0] != "" {
 			names[0] = check.Truncate(names[0], 100)
-			which = "VolumeAttachment " + names[0]
+			attachments = "VolumeAttachment " + names[0]
 			steps = change.InspectNamed("", "describe", []string{"volumeattachments", names[0]})
-			named = true
+			hasName = true
 			if len(names) > 1 {
-				which += " and others"
+				attachments += " and others"
 			}
 		}
 	}
@@ -157,12 +157,12 @@ func (n *nodeCase) volumesNotDetachedFinding(d disruption.Drain) *check.Finding 
 		because = append(because, n.terminationEvidence())
 	}
 	f := check.NewFinding(report.DrainStuck, report.Proven, n.Subject(),
-		fmt.Sprintf("%s is being deleted and drained, and Karpenter has been waiting %s for its volumes to be detached: %s is still there; %s.", n.Title(), n.Since(waits.LastTransitionTime), which, ends), because...)
-	f.Headline = "drained, but " + which + " has blocked termination for " + late
+		fmt.Sprintf("%s is being deleted and drained, and Karpenter has been waiting %s for its volumes to be detached: %s is still there; %s.", n.Title(), n.Since(condition.LastTransitionTime), attachments, ends), because...)
+	f.Headline = "drained, but " + attachments + " has blocked termination for " + waited
 	f.Reason = "AwaitingVolumeDetachment"
 	f.ShortFix = "detach the volume"
-	if !named {
-		f.Headline = "drained, but " + which + " have blocked termination for " + late
+	if !hasName {
+		f.Headline = "drained, but " + attachments + " have blocked termination for " + waited
 	}
 	f.Remedies = []check.Remedy{{
 		Summary:  "Check the CSI controller, which detaches the volume. If the volume no longer exists, delete the VolumeAttachment.",
@@ -179,10 +179,10 @@ func (n *nodeCase) drainedNotDeleted(d disruption.Drain) *check.Finding {
 	if n.PodsErr != nil || n.State.Node == nil || n.At.Sub(since) < lateInstance {
 		return nil
 	}
-	late := scaledown.FormatDuration(n.At.Sub(since))
+	elapsed := scaledown.FormatDuration(n.At.Sub(since))
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
 		fmt.Sprintf("%s is being deleted and has had no pods to evict %s, but still exists: a volume may be attached, or its instance may be failing to terminate.", n.Title(), n.Since(metav1.NewTime(since))))
-	f.Headline = "drained for " + late + ", but the node still exists"
+	f.Headline = "drained for " + elapsed + ", but the node still exists"
 	f.Reason = "DrainedNotDeleted"
 	f.Remedies = []check.Remedy{{Summary: "Check for remaining VolumeAttachments, and check " + scaledown.AutoscalerLogName(n.Cluster.Cluster, support.Karpenter) + " for failed calls to terminate the instance.", Steps: change.Inspect("", "get", "volumeattachments")}}
 	if volumes := n.State.Node.Status.VolumesAttached; len(volumes) > 0 {
@@ -190,7 +190,7 @@ func (n *nodeCase) drainedNotDeleted(d disruption.Drain) *check.Finding {
 		name = check.Truncate(name[strings.LastIndexAny(name, "^/")+1:], 80)
 		f.Because = append(f.Because, n.Field("status.volumesAttached", check.Truncate(string(volumes[0].Name), 200), "the volume is still attached; Karpenter keeps the instance until it is detached"))
 		f.Summary = fmt.Sprintf("%s is being deleted and has had no pods to evict %s, but Karpenter is waiting for volume %s to detach.", n.Title(), n.Since(metav1.NewTime(since)), name)
-		f.Headline = "drained, but volume " + name + " is still attached after " + late
+		f.Headline = "drained, but volume " + name + " is still attached after " + elapsed
 		f.Reason = "AwaitingVolumeDetachment"
 		f.ShortFix = "detach the volume"
 		f.Remedies[0].Summary = "Check the CSI controller, which detaches the volume. If the volume no longer exists, delete its VolumeAttachment."
@@ -208,12 +208,12 @@ func (n *nodeCase) instanceNotTerminatedFinding() *check.Finding {
 	if i < 0 || n.At.Sub(claim.Status.Conditions[i].LastTransitionTime.Time) < lateInstance {
 		return nil
 	}
-	asked := claim.Status.Conditions[i].LastTransitionTime
-	proof := n.claimField("status.conditions["+karpenter.ConditionInstanceTerminating+"]", "True", "Karpenter has asked the provider to terminate the instance, and waits until it is gone")
-	proof.At = asked
+	requestedAt := claim.Status.Conditions[i].LastTransitionTime
+	evidence := n.claimField("status.conditions["+karpenter.ConditionInstanceTerminating+"]", "True", "Karpenter has asked the provider to terminate the instance, and waits until it is gone")
+	evidence.At = requestedAt
 	f := check.NewFinding(report.DrainStuck, report.Proven, n.Subject(),
-		fmt.Sprintf("%s is drained, and its instance %s has been terminating %s; Karpenter keeps the node until the cloud provider confirms termination.", n.Title(), check.Truncate(claim.Status.ProviderID, 100), n.Since(asked)), proof)
-	f.Headline = "drained, but the instance has been terminating for " + scaledown.FormatDuration(n.At.Sub(asked.Time))
+		fmt.Sprintf("%s is drained, and its instance %s has been terminating %s; Karpenter keeps the node until the cloud provider confirms termination.", n.Title(), check.Truncate(claim.Status.ProviderID, 100), n.Since(requestedAt)), evidence)
+	f.Headline = "drained, but the instance has been terminating for " + scaledown.FormatDuration(n.At.Sub(requestedAt.Time))
 	f.Reason = "InstanceTerminating"
 	f.ShortFix = "check the instance"
 	f.Remedies = []check.Remedy{{

@@ -17,30 +17,30 @@ import (
 
 // destinationConsolidateAfter reports that the nodes on which the pods would fit are within their own consolidateAfter. Since 1.14,
 // consolidation moves no pods to such nodes (pkg/controllers/provisioning/scheduling/scheduler.go:addToExistingNode).
-func (n *nodeCase) destinationConsolidateAfter(need *placement.Need, protected []*disruption.Node) []check.Finding {
+func (n *nodeCase) destinationConsolidateAfter(need *placement.Need, destinations []*disruption.Node) []check.Finding {
 	var first, last time.Time
 	var texts []string
 	var because []report.Evidence
-	for _, to := range protected {
-		pool := n.nodeOf(to).pool
-		timer := disruption.TimerOf(pool.Object, to.NodeClaim, n.At)
+	for _, destination := range destinations {
+		pool := n.nodeOf(destination).pool
+		timer := disruption.TimerOf(pool.Object, destination.NodeClaim, n.At)
 		last = Later(last, timer.Ends)
 		if first.IsZero() || timer.Ends.Before(first) {
 			first = timer.Ends
 		}
-		texts = append(texts, fmt.Sprintf("%s until %s", to.Name(), check.UTC(timer.Ends)))
-		if len(because) < 2*scaledown.MostNamed {
-			e := n.nodeOf(to).timerEvidence()
+		texts = append(texts, fmt.Sprintf("%s until %s", destination.Name(), check.UTC(timer.Ends)))
+		if len(because) < 2*scaledown.MaxNamed {
+			e := n.nodeOf(destination).timerEvidence()
 			e.Means = fmt.Sprintf("with consolidateAfter %s, not a consolidation destination until %s", pool.Object.Disruption().ConsolidateAfter.Text, check.UTC(timer.Ends))
 			e.At = metav1.NewTime(timer.Start)
 			because = append(because, e)
 		}
 	}
 	f := check.NewFinding(report.DestinationConsolidateAfter, report.Likely, n.Subject(),
-		fmt.Sprintf("The pods on node %s fit only by using %s that %s within consolidateAfter and so %s no pods from consolidation: %s.", n.State.Name(), check.Plural(len(protected), "node"),
-			check.Verb(len(protected), "is still", "are still"), check.Verb(len(protected), "accepts", "accept"), scaledown.JoinFirstFew(texts)), because...)
+		fmt.Sprintf("The pods on node %s fit only by using %s that %s within consolidateAfter and so %s no pods from consolidation: %s.", n.State.Name(), check.Plural(len(destinations), "node"),
+			check.Verb(len(destinations), "is still", "are still"), check.Verb(len(destinations), "accepts", "accept"), scaledown.JoinFirstFew(texts)), because...)
 	f.Arithmetic = fmt.Sprintf("the simulation places all pods only with %s; the first timer elapses at %s, in %s, the last in %s, unless a pod is added or removed first",
-		check.Verb(len(protected), "this node", "these nodes"), check.UTC(first), scaledown.FormatDuration(first.Sub(n.At)), scaledown.FormatDuration(last.Sub(n.At)))
+		check.Verb(len(destinations), "this node", "these nodes"), check.UTC(first), scaledown.FormatDuration(first.Sub(n.At)), scaledown.FormatDuration(last.Sub(n.At)))
 	f.Headline = "the pods fit only on nodes whose consolidateAfter has not elapsed"
 	until := last
 	if podsToMove(n.State.Pods) == 1 {

@@ -32,7 +32,8 @@ func (e *evaluatedBudgets) limitsReason(reason report.Reason) bool {
 	return limited
 }
 
-// allowanceFor evaluates today's budgets and size at the time of a disruption whose reason they limit.
+// allowanceFor returns what the current budgets, at the current pool size, would have allowed at the time of a disruption. Its reason must
+// be one that budgets limit.
 func (e *evaluatedBudgets) allowanceFor(d turnover.Disruption) budget.Allowance {
 	s, _ := e.stateOf(karpenter.Reason(d.Reason))
 	return e.spec.Allowed(s.Reason, max(1, e.nodeCountFor(s.Usage)), d.At)
@@ -67,7 +68,8 @@ func whyAllowedText(budgets *evaluatedBudgets, d turnover.Disruption) string {
 	}
 }
 
-// disruptionsFigure counts disruptions by reason and by the budget in force, each with its latest time. It has no text without any.
+// disruptionsFigure returns a row that counts the disruptions by reason and by the budget that allowed them, with the latest time of each
+// group. The row is empty if there are no disruptions.
 func (p *Pool) disruptionsFigure(all []turnover.Disruption) report.Figure {
 	if len(all) == 0 {
 		return report.Figure{}
@@ -86,7 +88,7 @@ func (p *Pool) disruptionsFigure(all []turnover.Disruption) report.Figure {
 		}
 	}
 	var parts []string
-	for _, d := range latest[:min(len(latest), scaledown.MostNamed)] {
+	for _, d := range latest[:min(len(latest), scaledown.MaxNamed)] {
 		why := whyAllowedText(p.budgets, d)
 		nodes := counts[kind{d.Reason, why}]
 		parts = append(parts, fmt.Sprintf("%d %s%s %s, %s", nodes, d.Reason, check.Verb(nodes, " at", ", last at"), p.Clock(d.At), why))
@@ -135,24 +137,25 @@ func disruptedInWindow(p *Pool) []check.Finding {
 	if text := p.clock.windowText(&p.Spec.Budgets[i]); text != "" {
 		window += " (" + text + ")"
 	}
-	var open []karpenter.Reason
+	var unlisted []karpenter.Reason
 	for _, d := range inside {
-		if reason := karpenter.Reason(d.Reason); p.budgets.limitsReason(d.Reason) && !slices.Contains(open, reason) {
-			open = append(open, reason)
+		if reason := karpenter.Reason(d.Reason); p.budgets.limitsReason(d.Reason) && !slices.Contains(unlisted, reason) {
+			unlisted = append(unlisted, reason)
 		}
 	}
-	if len(open) == 0 {
+	if len(unlisted) == 0 {
 		f.Reason = "NotBudgeted"
 		f.Remedies = unbudgetedReasonFixes(last.Reason)
 		f.Figures = []report.Figure{removed, report.FigureCause.Row(window + " cannot delay expiration, interruptions or repairs")}
 		return []check.Finding{f}
 	}
 	f.Reason = "ReasonNotListed"
-	f.Remedies = p.addReasonsToWindowFixes(i, open, inside)
-	f.Figures = []report.Figure{removed, report.FigureCause.Row(fmt.Sprintf("%s does not list %s among its reasons", window, joinReasons(open)))}
+	f.Remedies = p.addReasonsToWindowFixes(i, unlisted, inside)
+	f.Figures = []report.Figure{removed, report.FigureCause.Row(fmt.Sprintf("%s does not list %s among its reasons", window, joinReasons(unlisted)))}
 	return []check.Finding{f}
 }
 
+// unbudgetedReasonFixes returns the fixes for nodes that were removed for a reason that budgets do not limit, such as expiration.
 func unbudgetedReasonFixes(reason report.Reason) []check.Remedy {
 	switch reason {
 	case turnover.Expired:

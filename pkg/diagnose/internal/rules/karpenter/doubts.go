@@ -26,9 +26,9 @@ type doubt struct {
 // missingNodeClaimDoubts returns the doubt about a node that looks like Karpenter's but has no known NodeClaim. Karpenter does not disrupt
 // a node without one (Karpenter 1.14, pkg/controllers/state/statenode.go: ValidateNodeDisruptable).
 func missingNodeClaimDoubts(node *scaledown.Node, claimsErr error) []doubt {
-	sign := node.Field("metadata.labels["+karpenter.NodePoolLabel+"]", check.Truncate(node.State.Node.Labels[karpenter.NodePoolLabel], 100), "marks a Karpenter node")
+	marker := node.Field("metadata.labels["+karpenter.NodePoolLabel+"]", check.Truncate(node.State.Node.Labels[karpenter.NodePoolLabel], 100), "marks a Karpenter node")
 	if node.State.Node.Labels[karpenter.NodePoolLabel] == "" {
-		sign = node.Field("spec.taints", scaledown.UnregisteredTaint, "marks an unregistered Karpenter node")
+		marker = node.Field("spec.taints", scaledown.UnregisteredTaint, "marks an unregistered Karpenter node")
 	}
 	text := "it looks like a Karpenter node, but no NodeClaim has its providerID, so Karpenter does not disrupt it; the cloud provider may or may not garbage-collect the instance"
 	switch {
@@ -37,7 +37,7 @@ func missingNodeClaimDoubts(node *scaledown.Node, claimsErr error) []doubt {
 	case claimsErr != nil:
 		text = "it looks like a Karpenter node, but its NodeClaim, which records its state and last pod event, could not be read"
 	}
-	return []doubt{{text: text, evidence: []report.Evidence{sign, node.Field("spec.providerID", cmp.Or(check.Truncate(node.State.Node.Spec.ProviderID, 100), "(absent)"), "links a NodeClaim to its node")}}}
+	return []doubt{{text: text, evidence: []report.Evidence{marker, node.Field("spec.providerID", cmp.Or(check.Truncate(node.State.Node.Spec.ProviderID, 100), "(absent)"), "links a NodeClaim to its node")}}}
 }
 
 // doubts lists the missing information about a node without a known blocker.
@@ -97,10 +97,10 @@ const maxDoubts = 6
 func (n *nodeCase) simulationDoubts() []doubt {
 	v := n.simulatedVerdict()
 	if need := n.need(); need != nil && need.Need != nil {
-		open := doubt{text: fmt.Sprintf("it cannot be deleted, because pod %s fits on no other node (%s); %s", scaledown.PodName(need.Pod), scaledown.ConstraintsText(need.Need), replacementText(need))}
-		open.headline, open.detail = scaledown.UnmovablePodText(need.Need)
-		open.evidence, open.arithmetic = scaledown.UnmovablePodEvidence(n.Node, need.Need)
-		return []doubt{open}
+		unmovable := doubt{text: fmt.Sprintf("it cannot be deleted, because pod %s fits on no other node (%s); %s", scaledown.PodName(need.Pod), scaledown.ConstraintsText(need.Need), replacementText(need))}
+		unmovable.headline, unmovable.detail = scaledown.UnmovablePodText(need.Need)
+		unmovable.evidence, unmovable.arithmetic = scaledown.UnmovablePodEvidence(n.Node, need.Need)
+		return []doubt{unmovable}
 	}
 	if removesNode(v) || n.multiNodeCommand() != nil {
 		return nil
@@ -113,11 +113,11 @@ func (n *nodeCase) simulationDoubts() []doubt {
 		case why.Pod == nil:
 			out = append(out, doubt{text: string(why.Why)})
 		default:
-			proof := scaledown.PodFieldEvidence(why.Pod, "spec", strings.TrimPrefix(string(why.Why), "it "), "not simulated")
+			podEvidence := scaledown.PodFieldEvidence(why.Pod, "spec", strings.TrimPrefix(string(why.Why), "it "), "not simulated")
 			if setting, _ := n.DefaultSpread(); why.Why == placement.DoubtDefaultSpread {
-				proof = setting
+				podEvidence = setting
 			}
-			out = append(out, doubt{text: fmt.Sprintf("the placement of pod %s is uncertain, because %s", scaledown.PodName(why.Pod), why.Why), evidence: []report.Evidence{proof}})
+			out = append(out, doubt{text: fmt.Sprintf("the placement of pod %s is uncertain, because %s", scaledown.PodName(why.Pod), why.Why), evidence: []report.Evidence{podEvidence}})
 		}
 	}
 	if len(out) == 0 && n.PDBsErr == nil {

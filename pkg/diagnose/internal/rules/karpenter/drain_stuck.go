@@ -64,7 +64,7 @@ func drainStuck(n *nodeCase) []check.Finding {
 			if name := scaledown.PodName(w.Pod); !slices.Contains(held, name) {
 				held = append(held, name)
 			}
-			if len(because) < scaledown.MostPods {
+			if len(because) < scaledown.MaxQuotedPods {
 				because = append(because, proof)
 			}
 		}

@@ -41,43 +41,43 @@ func (d driftedNode) ageAtDrift() time.Duration { return d.at.Sub(d.claim.Creati
 
 // driftLoop reports nodes that drift soon after their creation, so that replacing them does not end the drift.
 func driftLoop(p *Pool) []check.Finding {
-	var marked []driftedNode
+	var drifted []driftedNode
 	for _, n := range p.Members {
 		if n.NodeClaim == nil {
 			continue
 		}
 		if c := n.NodeClaim.Condition(karpenter.ConditionDrifted); c != nil && c.Status == metav1.ConditionTrue && !c.LastTransitionTime.After(p.At) {
-			marked = append(marked, driftedNode{n.NodeClaim, c.Reason, c.LastTransitionTime})
+			drifted = append(drifted, driftedNode{n.NodeClaim, c.Reason, c.LastTransitionTime})
 		}
 	}
-	slices.SortStableFunc(marked, func(left, right driftedNode) int {
+	slices.SortStableFunc(drifted, func(left, right driftedNode) int {
 		return left.claim.CreationTimestamp.Compare(right.claim.CreationTimestamp.Time)
 	})
-	for _, late := range slices.Backward(marked) {
-		if late.ageAtDrift() < 0 || late.ageAtDrift() > quickDriftAge {
+	for _, recent := range slices.Backward(drifted) {
+		if recent.ageAtDrift() < 0 || recent.ageAtDrift() > quickDriftAge {
 			continue
 		}
-		before := slices.IndexFunc(marked, func(d driftedNode) bool {
-			return d.reason == late.reason && d.at.Before(&late.claim.CreationTimestamp)
+		earlier := slices.IndexFunc(drifted, func(d driftedNode) bool {
+			return d.reason == recent.reason && d.at.Before(&recent.claim.CreationTimestamp)
 		})
-		born := late.ageAtDrift() <= immediateDriftAge && p.At.Sub(late.at.Time) >= minDriftDuration && isProviderDrift(late.reason)
-		if before < 0 && !born {
+		driftedAtLaunch := recent.ageAtDrift() <= immediateDriftAge && p.At.Sub(recent.at.Time) >= minDriftDuration && isProviderDrift(recent.reason)
+		if earlier < 0 && !driftedAtLaunch {
 			continue
 		}
-		because := []report.Evidence{driftConditionEvidence(late)}
+		because := []report.Evidence{driftConditionEvidence(recent)}
 		how := "it was drifted from the start"
-		if before >= 0 {
-			because = append(because, driftConditionEvidence(marked[before]))
-			how = fmt.Sprintf("it was created after %s had drifted for the same reason", marked[before].claim.Name)
+		if earlier >= 0 {
+			because = append(because, driftConditionEvidence(drifted[earlier]))
+			how = fmt.Sprintf("it was created after %s had drifted for the same reason", drifted[earlier].claim.Name)
 		}
 		f := check.NewFinding(report.DriftLoop, report.Likely, p.Subject(),
 			fmt.Sprintf("New nodes of NodePool %s drift again quickly: NodeClaim %s drifted %s after creation (%s), and %s. Replacing the nodes does not stop the drift.",
-				p.Object.Name, late.claim.Name, scaledown.FormatDuration(late.ageAtDrift()), check.Truncate(late.reason, 60), how), because...)
-		f.Headline = fmt.Sprintf("new nodes drift %s after creation (%s)", scaledown.FormatDuration(late.ageAtDrift()), check.Truncate(late.reason, 40))
-		f.Key = check.Truncate(late.reason, 60)
+				p.Object.Name, recent.claim.Name, scaledown.FormatDuration(recent.ageAtDrift()), check.Truncate(recent.reason, 60), how), because...)
+		f.Headline = fmt.Sprintf("new nodes drift %s after creation (%s)", scaledown.FormatDuration(recent.ageAtDrift()), check.Truncate(recent.reason, 40))
+		f.Key = check.Truncate(recent.reason, 60)
 		f.Remedies = []check.Remedy{{
 			Summary: "Compare the NodeClass with the new NodeClaim and fix the mismatch. Until then, a disruption budget of 0 for Drifted stops the replacements.",
-			Steps:   change.Describe(change.NodeClaim(late.claim.Name)),
+			Steps:   change.Describe(change.NodeClaim(recent.claim.Name)),
 		}}
 		return []check.Finding{f}
 	}

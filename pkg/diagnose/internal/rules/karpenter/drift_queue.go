@@ -29,7 +29,7 @@ const (
 	driftAtNodeLimit
 )
 
-// driftQueue is where a drifted node stands on the way to its replacement: first its own blockers, then the budgets.
+// driftQueue describes what a drifted node waits for before Karpenter replaces it: first its own blockers, then the budgets.
 type driftQueue struct {
 	obstacle  driftObstacle
 	blocker   *disruption.Blocker
@@ -46,7 +46,8 @@ type driftQueue struct {
 	static, reserved bool
 }
 
-// driftQueue needs a managed node with a known pool.
+// driftQueue returns the first obstacle to replacing the drifted node, with the budget state behind it. The node must be managed by
+// Karpenter and have a known pool.
 func (n *nodeCase) driftQueue() driftQueue {
 	terminateFirst, _, _ := n.FeatureGate(karpenter.GateTerminateFirstDrift)
 	q := driftQueue{
@@ -96,6 +97,7 @@ func (q driftQueue) blockedByNodeLimit() bool {
 	return q.obstacle == driftAtNodeLimit && !q.terminatesFirst
 }
 
+// text describes what delays the replacement of the drifted node, or how Karpenter will replace it if nothing does.
 func (q driftQueue) text(spec budget.Pool, now time.Time) string {
 	switch q.obstacle {
 	case driftNodesUnread:
@@ -132,6 +134,7 @@ func (q driftQueue) text(spec budget.Pool, now time.Time) string {
 	return text
 }
 
+// arithmetic returns the calculation of the remaining disruptions for Drifted, or "" if the nodes were not read.
 func (q driftQueue) arithmetic() string {
 	if q.obstacle == driftNodesUnread {
 		return ""
@@ -142,7 +145,7 @@ func (q driftQueue) arithmetic() string {
 
 func (q driftQueue) evidence(pool *Pool, events nodeEvents) (because []report.Evidence) {
 	deciding := q.allowance.DecidedBy
-	for _, i := range deciding[:min(len(deciding), scaledown.MostNamed)] {
+	for _, i := range deciding[:min(len(deciding), scaledown.MaxNamed)] {
 		because = append(because, pool.Field(budgetPath(i, "nodes"), pool.Spec.Budgets[i].Nodes, "decides for Drifted"))
 	}
 	if q.obstacle == driftAtNodeLimit {

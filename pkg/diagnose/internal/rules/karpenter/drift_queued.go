@@ -102,7 +102,7 @@ func driftEvidence(pool *Pool, claim *karpenter.NodeClaim, reason string) []repo
 				value = "(absent)"
 			}
 			for _, r := range requirements {
-				if r.Key == key && len(out) < scaledown.MostPods {
+				if r.Key == key && len(out) < scaledown.MaxQuotedPods {
 					out = append(out, pool.Field("spec.template.spec.requirements["+check.Truncate(key, 80)+"]", fmt.Sprintf("%s %s", r.Operator, scaledown.JoinFirstFew(r.Values)), "the NodeClaim's label is "+check.Truncate(value, 80)))
 				}
 			}
@@ -112,8 +112,8 @@ func driftEvidence(pool *Pool, claim *karpenter.NodeClaim, reason string) []repo
 	return nil
 }
 
-// addPinImageFix adds to a pool's findings how to keep a new image from replacing its nodes again. With high turnover, that finding has the
-// fix instead.
+// addPinImageFix adds the fix that pins the node image to the pool's drift finding, so that a new image does not replace the nodes again.
+// If the pool has high turnover, the turnover finding has that fix instead.
 func (p *Pool) addPinImageFix(found []check.Finding) {
 	i := slices.IndexFunc(found, func(f check.Finding) bool { return f.Code == report.DriftQueued })
 	if i < 0 || len(found[i].Remedies) > 0 || scaledown.HasDisruptiveTurnover(p.Cluster.Cluster, p.Object.Name) {

@@ -28,12 +28,13 @@ func simulatedWithoutPool(pool *karpenter.NodePool, result *reportedResult) bool
 	changedSince := slices.ContainsFunc(pool.Status.Conditions, func(c metav1.Condition) bool {
 		return c.Type == "Ready" && !c.LastTransitionTime.Add(readyLag).Before(facts.LastSeen(result.Event))
 	})
-	return changedSince && onlyOtherPools(result.Message, pool.Name)
+	return changedSince && mentionsOnlyUnsuitablePools(result.Message, pool.Name)
 }
 
-// onlyOtherPools reports whether a message lists only failures of NodePools that are not meant for the pod, and does not name its own.
-func onlyOtherPools(message, own string) bool {
-	named := strings.Contains(message, "(NodePool="+own+")") || strings.Contains(message, `nodepool "`+own+`"`)
-	suitable := unsatisfiable().MatchString(message) || containsFold(message, "no instance type")
-	return unsuitablePool().MatchString(message) && !named && !suitable
+// mentionsOnlyUnsuitablePools reports whether a scheduling message lists only failures of NodePools that are not meant for the pod, and
+// does not name ownPool.
+func mentionsOnlyUnsuitablePools(message, ownPool string) bool {
+	namesOwnPool := strings.Contains(message, "(NodePool="+ownPool+")") || strings.Contains(message, `nodepool "`+ownPool+`"`)
+	suitablePoolFailed := unsatisfiable().MatchString(message) || containsFold(message, "no instance type")
+	return unsuitablePool().MatchString(message) && !namesOwnPool && !suitablePoolFailed
 }

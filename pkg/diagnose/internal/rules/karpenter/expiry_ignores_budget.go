@@ -27,54 +27,54 @@ func expiryIgnoresBudget(n *nodeCase) []check.Finding {
 		return nil
 	}
 	claim := n.State.NodeClaim
-	at, ok := disruption.ExpiresAt(claim)
+	expiresAt, ok := disruption.ExpiresAt(claim)
 	deleted := claim.DeletionTimestamp
-	if !ok || claim.CreationTimestamp.IsZero() || (deleted != nil && deleted.Time.Before(at)) {
+	if !ok || claim.CreationTimestamp.IsZero() || (deleted != nil && deleted.Time.Before(expiresAt)) {
 		return nil
 	}
-	var then string
-	var closed bool
+	var allowance string
+	var allBlocked bool
 	if n.pool != nil {
-		then, closed = allowanceAt(n.pool.budgets, at)
+		allowance, allBlocked = allowanceAt(n.pool.budgets, expiresAt)
 	}
-	if !closed && at.Sub(n.At) > expiryNear {
+	if !allBlocked && expiresAt.Sub(n.At) > expiryNear {
 		return nil
 	}
-	age := claim.Spec.ExpireAfter
-	ends := "PodDisruptionBudgets can block its drain indefinitely, because there is no terminationGracePeriod"
+	expireAfter := claim.Spec.ExpireAfter
+	drainText := "PodDisruptionBudgets can block its drain indefinitely, because there is no terminationGracePeriod"
 	if tgp := claim.Spec.TerminationGracePeriod; tgp != nil {
-		ends = fmt.Sprintf("PodDisruptionBudgets can block its drain for %s at most (terminationGracePeriod)", scaledown.FormatDuration(tgp.Duration))
+		drainText = fmt.Sprintf("PodDisruptionBudgets can block its drain for %s at most (terminationGracePeriod)", scaledown.FormatDuration(tgp.Duration))
 	}
-	when := fmt.Sprintf("expires at %s, in %s", check.UTC(at), scaledown.FormatDuration(at.Sub(n.At)))
+	when := fmt.Sprintf("expires at %s, in %s", check.UTC(expiresAt), scaledown.FormatDuration(expiresAt.Sub(n.At)))
 	confidence := report.Proven
 	switch {
-	case deleted != nil && deleted.Sub(at) < time.Minute:
-		when = fmt.Sprintf("was deleted at %s because it expired at %s", check.UTC(deleted.Time), check.UTC(at))
+	case deleted != nil && deleted.Sub(expiresAt) < time.Minute:
+		when = fmt.Sprintf("was deleted at %s because it expired at %s", check.UTC(deleted.Time), check.UTC(expiresAt))
 		confidence = report.Likely
 	case deleted != nil:
-		when = fmt.Sprintf("expired at %s, and has been terminating since %s", check.UTC(at), check.UTC(deleted.Time))
+		when = fmt.Sprintf("expired at %s, and has been terminating since %s", check.UTC(expiresAt), check.UTC(deleted.Time))
 		confidence = report.Likely
-	case !at.After(n.At):
-		when = fmt.Sprintf("expired at %s, %s ago, and is deleted when Karpenter next reconciles it", check.UTC(at), scaledown.FormatDuration(n.At.Sub(at)))
-		if n.At.Sub(at) > maxReactionTime && n.At.Equal(n.Snap.Manifest().CapturedAt) {
+	case !expiresAt.After(n.At):
+		when = fmt.Sprintf("expired at %s, %s ago, and is deleted when Karpenter next reconciles it", check.UTC(expiresAt), scaledown.FormatDuration(n.At.Sub(expiresAt)))
+		if n.At.Sub(expiresAt) > maxReactionTime && n.At.Equal(n.Snap.Manifest().CapturedAt) {
 			when += ", which is overdue: Karpenter may not be running"
 		}
 	}
 	f := check.NewFinding(report.ExpiryIgnoresBudget, confidence, n.Subject(),
-		fmt.Sprintf("%s %s (created %s, expireAfter %s), regardless of disruption budgets%s and without a replacement first; %s.", n.Title(), when, check.UTC(claim.CreationTimestamp.Time), age.Text, then, ends),
-		n.claimField("metadata.creationTimestamp", check.UTC(claim.CreationTimestamp.Time), "expireAfter counts from here"), n.claimField("spec.expireAfter", age.Text, "the age at which the NodeClaim is deleted; immutable"))
-	f.Arithmetic = fmt.Sprintf("%s + %s = %s", check.UTC(claim.CreationTimestamp.Time), age.Text, check.UTC(at))
-	f.Headline = "expireAfter elapses at " + n.Clock(at) + ", regardless of disruption budgets"
+		fmt.Sprintf("%s %s (created %s, expireAfter %s), regardless of disruption budgets%s and without a replacement first; %s.", n.Title(), when, check.UTC(claim.CreationTimestamp.Time), expireAfter.Text, allowance, drainText),
+		n.claimField("metadata.creationTimestamp", check.UTC(claim.CreationTimestamp.Time), "expireAfter counts from here"), n.claimField("spec.expireAfter", expireAfter.Text, "the age at which the NodeClaim is deleted; immutable"))
+	f.Arithmetic = fmt.Sprintf("%s + %s = %s", check.UTC(claim.CreationTimestamp.Time), expireAfter.Text, check.UTC(expiresAt))
+	f.Headline = "expireAfter elapses at " + n.Clock(expiresAt) + ", regardless of disruption budgets"
 	if deleted != nil {
 		f.Headline = "the node has expired (expireAfter)"
 		f.Because = append(f.Because, n.claimField("metadata.deletionTimestamp", check.UTC(deleted.Time), "when deletion was requested; the requester is not recorded"))
 		return []check.Finding{f}
 	}
-	if !at.After(n.At) || at.Sub(n.At) > expiryNear {
+	if !expiresAt.After(n.At) || expiresAt.Sub(n.At) > expiryNear {
 		return []check.Finding{f} // too late to choose the hour, or too early to delete a working node
 	}
 	f.Remedies = []check.Remedy{{Summary: "To choose the time yourself, delete the NodeClaim earlier.", Steps: change.Delete(change.NodeClaim(claim.Name)),
-		Effect: "the node drains then instead of at " + check.UTC(at), Cautions: report.Warn(report.CautionAvailability, "As with expiration, no replacement is launched first.")}}
+		Effect: "the node drains then instead of at " + check.UTC(expiresAt), Cautions: report.Warn(report.CautionAvailability, "As with expiration, no replacement is launched first.")}}
 	return []check.Finding{f}
 }
 
@@ -100,14 +100,14 @@ func (n *nodeCase) promoteExpiry(expiry *check.Finding, found []check.Finding) {
 	expiry.Remedies = []check.Remedy{check.NoChange("Karpenter launches no replacement first, so the pods are Pending until a new node is ready.")}
 }
 
-// blockerOutlastsExpiry reports whether a blocker still holds at the node's expiry and cannot stop it.
-// One without an end counts only for a near expiry.
+// blockerOutlastsExpiry reports whether the blocker in f still applies when the node expires, and cannot stop the expiration. A blocker
+// without an end time counts only if the expiry is near.
 func (n *nodeCase) blockerOutlastsExpiry(f check.Finding, expiry time.Time) bool {
 	near := expiry.Sub(n.At) <= expiryNear
 	switch f.Code {
 	case report.BudgetZeroNow:
 		return n.pool != nil && !slices.ContainsFunc(n.pool.budgets.states, func(s ReasonState) bool {
-			return slices.Contains(n.reasons(), s.Reason) && n.pool.budgets.IsZero(s) && s.changes && s.until.Before(expiry)
+			return slices.Contains(n.reasons(), s.Reason) && n.pool.budgets.IsZero(s) && s.willChange && s.until.Before(expiry)
 		})
 	case report.ConsolidateAfterRunning:
 		return n.timer().Ends.After(expiry)
@@ -121,20 +121,20 @@ func (n *nodeCase) blockerOutlastsExpiry(f check.Finding, expiry time.Time) bool
 	return false
 }
 
-// allowanceAt is what the pool's budgets allow at a moment, for the nodes that it
-// has now, and whether that is 0 for every reason.
-func allowanceAt(budgets *evaluatedBudgets, at time.Time) (text string, closed bool) {
+// allowanceAt describes what the budgets allow at the given time for the pool's current size. allBlocked reports whether that is 0 for
+// every reason.
+func allowanceAt(budgets *evaluatedBudgets, at time.Time) (text string, allBlocked bool) {
 	if !budgets.nodesKnown {
 		return "", false
 	}
 	var parts []string
-	closed = true
+	allBlocked = true
 	for _, s := range budgets.states {
 		a := budgets.spec.Allowed(s.Reason, s.Usage.Total, at)
-		closed = closed && s.Usage.Total > 0 && a.Allowed == 0
+		allBlocked = allBlocked && s.Usage.Total > 0 && a.Allowed == 0
 		parts = append(parts, fmt.Sprintf("%s %s", s.Reason, formatAllowed(a.Allowed)))
 	}
-	return " (at that moment " + strings.Join(parts, ", ") + ")", closed
+	return " (at that moment " + strings.Join(parts, ", ") + ")", allBlocked
 }
 
 // formatAllowed formats a number of allowed disruptions.
@@ -145,13 +145,14 @@ func formatAllowed(nodes int) string {
 	return fmt.Sprint(nodes)
 }
 
-// expiresDespiteBudgets reports whether the pool has an expireAfter, and budgets that seem to say when nodes are disrupted.
+// expiresDespiteBudgets returns the pool's expireAfter. It reports whether that is set while a budget has a schedule or is 0, because users
+// may expect such a budget to delay expiration.
 func expiresDespiteBudgets(pool *karpenter.NodePool, spec budget.Pool) (time.Duration, bool) {
 	age := pool.Spec.Template.Spec.ExpireAfter
 	return age.Duration, age.Set && age.Duration > 0 && slices.ContainsFunc(spec.Budgets, func(b budget.Budget) bool { return b.Schedule != nil || b.Nodes == "0" || b.Nodes == "0%" })
 }
 
-// poolExpiryFindings tells a user who blocks hours with budgets that expireAfter ignores them.
+// poolExpiryFindings reports that expireAfter ignores the budgets, for a pool whose budgets restrict when nodes are disrupted.
 func (p *Pool) poolExpiryFindings() []check.Finding {
 	age := p.Object.Spec.Template.Spec.ExpireAfter
 	if _, ok := expiresDespiteBudgets(p.Object, p.Spec); !ok {

@@ -12,7 +12,7 @@ import (
 
 // mergedNodeFindings returns the merged findings and verdicts of the pool's nodes. It skips the node rules whose codes the pool's own rules
 // report.
-func (p *Pool) mergedNodeFindings(others func(*scaledown.Node) []check.Finding, nodes *scaledown.Tally) []check.Finding {
+func (p *Pool) mergedNodeFindings(otherRules func(*scaledown.Node) []check.Finding, tally *scaledown.Tally) []check.Finding {
 	var rules []check.Rule[*nodeCase]
 	for _, r := range nodeRules {
 		if !reportedByPoolRules(r.Codes) {
@@ -27,10 +27,10 @@ func (p *Pool) mergedNodeFindings(others func(*scaledown.Node) []check.Finding, 
 		}
 		n := p.nodeOf(node)
 		n.recordGaps()
-		ofNode := append(n.markTransient(check.Apply(rules, n)), others(n.Node)...)
+		nodeFindings := append(n.markTransient(check.Apply(rules, n)), otherRules(n.Node)...)
 		verdicts = append(verdicts, n.verdictFindings()...)
-		n.addToTally(nodes, ofNode)
-		for _, f := range ofNode {
+		n.addToTally(tally, nodeFindings)
+		for _, f := range nodeFindings {
 			if f.Code == report.PriceUnknown {
 				verdicts = append(verdicts, f)
 				continue
@@ -41,21 +41,22 @@ func (p *Pool) mergedNodeFindings(others func(*scaledown.Node) []check.Finding, 
 			}
 		}
 	}
-	nodes.SortFindings(found)
+	tally.SortFindings(found)
 	p.addPinImageFix(found)
 	return append(scaledown.CollapseFindings(p.Subject(), found), p.mergeByCode(verdicts)...)
 }
 
+// reportedByPoolRules reports whether each of the codes belongs to a pool rule or a budget rule.
 func reportedByPoolRules(codes []report.Code) bool {
 	for _, code := range codes {
-		said := false
+		reported := false
 		for _, r := range poolRules {
-			said = said || slices.Contains(r.Codes, code)
+			reported = reported || slices.Contains(r.Codes, code)
 		}
 		for _, r := range budgetRules {
-			said = said || slices.Contains(r.Codes, code)
+			reported = reported || slices.Contains(r.Codes, code)
 		}
-		if !said {
+		if !reported {
 			return false
 		}
 	}
@@ -66,27 +67,29 @@ func reportedByPoolRules(codes []report.Code) bool {
 func (p *Pool) mergeByCode(findings []check.Finding) []check.Finding {
 	var out []check.Finding
 	for _, code := range append(slices.Clone(verdictCodes), report.PriceUnknown) {
-		var of []check.Finding
+		var matching []check.Finding
 		for _, f := range findings {
 			if f.Code == code {
-				of = append(of, f)
+				matching = append(matching, f)
 			}
 		}
-		switch len(of) {
+		switch len(matching) {
 		case 0:
 		case 1:
-			out = append(out, of...)
+			out = append(out, matching...)
 		default:
-			out = append(out, p.mergeFindings(code, of))
+			out = append(out, p.mergeFindings(code, matching))
 		}
 	}
 	return out
 }
 
-func (p *Pool) mergeFindings(code report.Code, of []check.Finding) check.Finding {
+// mergeFindings merges the findings of several nodes with the same code into one finding for the pool, with the lowest of their
+// confidences.
+func (p *Pool) mergeFindings(code report.Code, findings []check.Finding) check.Finding {
 	var names []string
 	confidence := report.Proven
-	for _, f := range of {
+	for _, f := range findings {
 		names = append(names, f.Subject.Name)
 		if f.Confidence.Rank() > confidence.Rank() {
 			confidence = f.Confidence
@@ -111,9 +114,9 @@ func (p *Pool) mergeFindings(code report.Code, of []check.Finding) check.Finding
 		headline = "the data does not show whether %d of %d nodes can be consolidated"
 		text = "For %d of the %s of NodePool %s, the data does not show whether Karpenter can remove them: %s."
 	}
-	f := check.NewFinding(code, confidence, p.Subject(), fmt.Sprintf(text, len(of), check.Plural(len(p.Members), "node"), p.Object.Name, scaledown.JoinFirstFew(names)))
-	f.Headline = fmt.Sprintf(headline, len(of), len(p.Members))
-	f.Because = scaledown.SampleEvidence(of)
+	f := check.NewFinding(code, confidence, p.Subject(), fmt.Sprintf(text, len(findings), check.Plural(len(p.Members), "node"), p.Object.Name, scaledown.JoinFirstFew(names)))
+	f.Headline = fmt.Sprintf(headline, len(findings), len(p.Members))
+	f.Because = scaledown.SampleEvidence(findings)
 	f.Remedies = []check.Remedy{remedy}
 	return f
 }

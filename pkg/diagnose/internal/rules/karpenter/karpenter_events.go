@@ -30,8 +30,8 @@ func eventsOf(c *scaledown.Cluster, node *scaledown.Node) nodeEvents {
 	return nodeEvents{at: c.At, rules: c.Release.Rules, last: node.LastEvent, evidence: c.EventEvidence}
 }
 
-// quote returns the evidence of Karpenter's event with exactly this message, if there is one.
-func (events nodeEvents) quote(reason, message string) []report.Evidence {
+// messageEvidence returns the evidence of Karpenter's event with exactly this message, if there is one.
+func (events nodeEvents) messageEvidence(reason, message string) []report.Evidence {
 	e, ok := events.last(func(e corev1.Event) bool { return e.Reason == reason && e.Message == message })
 	if !ok {
 		return nil

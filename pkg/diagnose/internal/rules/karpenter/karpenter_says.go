@@ -49,7 +49,7 @@ func (n *nodeCase) blockerFromEvents() (check.Finding, bool) {
 	f := check.NewFinding(code, report.Likely, n.Subject(),
 		fmt.Sprintf("Karpenter reported a blocker for %s %s ago: %s.", lowerTitle(n), scaledown.FormatDuration(age), m.Headline),
 		n.EventEvidence(event, "Karpenter reports only the first blocker"))
-	m.Describe(&f)
+	m.ApplyTo(&f)
 	f.Remedies = []check.Remedy{{Summary: m.Fix, Steps: describeObjectSteps(n.State.Labels()[karpenter.NodePoolLabel], m)}}
 	if pod := pendingPodIn(n.Pods, event.Message); pod != "" && code == report.PodsFitNowhere {
 		f.Reason = "PendingPod"
@@ -77,15 +77,16 @@ func pendingPodIn(pods []corev1.Pod, message string) string {
 	return ""
 }
 
-// describeObjectSteps describes the object that a message names.
+// describeObjectSteps returns the kubectl describe command for the NodePool, PodDisruptionBudget or pod that a matched event message refers
+// to, or nil.
 func describeObjectSteps(pool string, m signatures.Match) change.Steps {
-	namespace, name, named := strings.Cut(m.Values["object"], "/")
+	namespace, name, hasName := strings.Cut(m.Values["object"], "/")
 	switch {
 	case m.Step == "describeNodePool" && pool != "":
 		return change.Describe(change.NodePool(pool))
-	case m.Step == "describePDB" && named:
+	case m.Step == "describePDB" && hasName:
 		return change.Describe(change.PodDisruptionBudget(namespace, name))
-	case m.Step == "describePod" && named:
+	case m.Step == "describePod" && hasName:
 		return change.Describe(change.Pod(namespace, name))
 	}
 	return nil

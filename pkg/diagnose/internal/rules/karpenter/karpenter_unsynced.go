@@ -36,7 +36,7 @@ func karpenterUnsynced(c *Cluster) []check.Finding {
 			oldest = claim
 		}
 		names = append(names, claim.Name)
-		if len(because) >= scaledown.MostPods {
+		if len(because) >= scaledown.MaxQuotedPods {
 			continue
 		}
 		source := "api:nodeclaims.karpenter.sh/" + claim.Name

@@ -33,7 +33,8 @@ var simulationReasons = map[report.Reason]placement.Why{
 	"SeveralReplacements": placement.SeveralNodes, "PodWouldNotSchedule": placement.NoPlace,
 }
 
-// lastReportedResult is nil where Karpenter has reported none, or where the pod that it names has left the node.
+// lastReportedResult returns the result of Karpenter's last simulation of the node, from its events. It returns nil if there is none or it
+// is outdated, for example because the pod that it names has left the node.
 func (n *nodeCase) lastReportedResult() *reportedResult {
 	e, ok := n.lastVerdictEvent()
 	result := parseReportedResult(e)
@@ -53,6 +54,7 @@ func (n *nodeCase) lastReportedResult() *reportedResult {
 	return result
 }
 
+// parseReportedResult returns the simulation result in a Karpenter event, or nil if the event is not about a simulation.
 func parseReportedResult(e corev1.Event) *reportedResult {
 	if e.Message == "" {
 		return nil

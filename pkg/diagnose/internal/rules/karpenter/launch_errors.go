@@ -33,26 +33,27 @@ func (c *Cluster) launchError(claim *karpenter.NodeClaim) string {
 	return last.Reason + ": " + last.Message
 }
 
-// explainLaunchFailure names the cause in a finding on a NodeClaim without an instance.
+// explainLaunchFailure adds the launch error of a NodeClaim to f. If the error is a known one, it also replaces the headline and the first
+// fix.
 func (c *Cluster) explainLaunchFailure(f *check.Finding, claim *karpenter.NodeClaim) {
-	words := c.launchError(claim)
-	if words == "" {
+	message := c.launchError(claim)
+	if message == "" {
 		return
 	}
-	f.Figures = append(f.Figures, report.FigureMessage.Row(check.Clip(words)))
-	m, known := launchErrors.Match(words)
+	f.Figures = append(f.Figures, report.FigureMessage.Row(check.Clip(message)))
+	m, known := launchErrors.Match(message)
 	if !known {
 		return
 	}
-	m.Describe(f)
+	m.ApplyTo(f)
 	f.Headline = "launch failed: " + m.Headline
-	see := check.Remedy{Summary: m.Fix, Steps: change.Describe(change.NodeClaim(claim.Name))}
+	remedy := check.Remedy{Summary: m.Fix, Steps: change.Describe(change.NodeClaim(claim.Name))}
 	if m.Step == "describeNodeClass" {
 		kind := claim.Spec.NodeClassRef.Kind
 		name := claim.Spec.NodeClassRef.Name
 		if kind != "" && name != "" {
-			see.Steps = change.InspectNamed("", "describe", []string{strings.ToLower(kind), name})
+			remedy.Steps = change.InspectNamed("", "describe", []string{strings.ToLower(kind), name})
 		}
 	}
-	f.Remedies[0] = see
+	f.Remedies[0] = remedy
 }

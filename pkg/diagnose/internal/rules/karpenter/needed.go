@@ -28,8 +28,8 @@ type need struct {
 	// why is "" where it is not known whether a cheaper node could replace it.
 	why      placement.Why
 	reported *reportedResult
-	// waitsFor are the nodes that take the pods once their own consolidateAfter has elapsed.
-	waitsFor []*disruption.Node
+	// delayedDestinations are the nodes that can take the pods once their own consolidateAfter has elapsed.
+	delayedDestinations []*disruption.Node
 	// limitedPool is the NodePool whose limit of limitedResource prevents a new node, or nil.
 	limitedPool     *Pool
 	limitedResource corev1.ResourceName
@@ -39,10 +39,11 @@ type need struct {
 	onlyGivenPrices bool
 }
 
-// isExplained reports whether a finding says why the node stays. Otherwise it cannot be deleted, and its replacement is in doubt.
+// isExplained reports whether the reason why the node stays is known. If not, the node cannot be deleted, but a cheaper node might replace
+// it.
 func (n *need) isExplained() bool {
 	constrained := n.Need != nil && slices.Contains(floorConstraints, n.Constraint.Kind)
-	return n.why != "" || len(n.waitsFor) > 0 || constrained
+	return n.why != "" || len(n.delayedDestinations) > 0 || constrained
 }
 
 // hasPodsToMove reports whether consolidation would have to find other nodes for the node's pods.
@@ -54,17 +55,20 @@ func (n *nodeCase) hasPodsToMove() bool {
 	return n.PodsErr != nil || !n.Empty()
 }
 
-// need is nil where the node can be deleted or replaced, and where too little is known.
+// need returns why the node's capacity is required, and caches the result. It returns nil if the node can be deleted or replaced, or if too
+// little is known.
 func (n *nodeCase) need() *need {
 	if !n.hasPodsToMove() {
 		return nil
 	}
-	if v := n.Consolidation(); n.needs == nil { // called every time, because it records gaps for the current question
-		n.needs = new(n.findNeed(v))
+	if v := n.Consolidation(); n.cachedNeed == nil { // called every time, because it records gaps for the current question
+		n.cachedNeed = new(n.findNeed(v))
 	}
-	return *n.needs
+	return *n.cachedNeed
 }
 
+// findNeed combines the simulated verdict with Karpenter's last event into the reason why the node's capacity is required. It returns nil
+// if neither shows one.
 func (n *nodeCase) findNeed(v *placement.Verdict) *need {
 	need := &need{Need: v.Need, verdict: v, why: v.Why, reported: n.lastReportedResult()}
 	if need.reported != nil && n.pool != nil && refutedByLaunch(n.pool.Members, need.reported, v) {
@@ -83,11 +87,11 @@ func (n *nodeCase) findNeed(v *placement.Verdict) *need {
 		return nil
 	}
 	if need.Need != nil && need.Constraint.Kind == placement.ByConsolidateAfter {
-		protected, lasting := n.Planner().AfterTimers(n.State)
-		if n.waitsForDestination(protected) {
-			need.waitsFor = protected
-		} else if lasting != nil {
-			need.Need = lasting
+		destinations, needAfterTimers := n.Planner().AfterTimers(n.State)
+		if n.waitsForDestination(destinations) {
+			need.delayedDestinations = destinations
+		} else if needAfterTimers != nil {
+			need.Need = needAfterTimers
 		}
 	}
 	if need.why == placement.NoPlace {
@@ -115,7 +119,8 @@ func isPlacementDoubt(d placement.Doubt) bool {
 	return !slices.Contains([]placement.DoubtReason{placement.DoubtPrices, placement.DoubtSizes, placement.DoubtTypeLabels, placement.DoubtReserved}, d.Why)
 }
 
-// multiNodeCommand is Karpenter's next command if that consolidates the node together with others, although it is needed alone.
+// multiNodeCommand returns Karpenter's next simulated command if it consolidates this node together with others, although the node cannot
+// be removed alone. Otherwise it returns nil.
 func (n *nodeCase) multiNodeCommand() *placement.Command {
 	if v := n.Consolidation(); !isOnlyNeeded(v) || n.lastReportedResult() != nil {
 		return nil
@@ -127,16 +132,16 @@ func (n *nodeCase) multiNodeCommand() *placement.Command {
 	return nil
 }
 
-// neededFindings explains a node that consolidation keeps for its pods (Karpenter 1.15, pkg/controllers/disruption/consolidation.go). There is
-// a finding for Karpenter's reason, and one that explains it where a constraint of the pod is the cause.
+// neededFindings explains why consolidation keeps a node for its pods (Karpenter 1.15, pkg/controllers/disruption/consolidation.go). It
+// returns a finding with Karpenter's reason, preceded by one for the pod's scheduling constraint if that is the root cause.
 func neededFindings(n *nodeCase) []check.Finding {
 	need := n.need()
 	if need == nil {
 		return nil
 	}
 	var cause []check.Finding
-	if len(need.waitsFor) > 0 {
-		cause = n.destinationConsolidateAfter(need.Need, need.waitsFor)
+	if len(need.delayedDestinations) > 0 {
+		cause = n.destinationConsolidateAfter(need.Need, need.delayedDestinations)
 		if need.reported == nil || need.why == placement.NoPlace {
 			return cause
 		}
@@ -156,15 +161,15 @@ func neededFindings(n *nodeCase) []check.Finding {
 // needFinding builds the part that all findings about a need share. It is never proven, because Karpenter breaks ties at random.
 func (n *nodeCase) needFinding(code report.Code, need *need) check.Finding {
 	f := check.NewFinding(code, report.Likely, n.Subject(), "")
-	rest := replacementText(need)
-	f.Headline = rest
-	f.Summary = fmt.Sprintf("Consolidation keeps node %s: %s.", n.State.Name(), rest)
+	replacement := replacementText(need)
+	f.Headline = replacement
+	f.Summary = fmt.Sprintf("Consolidation keeps node %s: %s.", n.State.Name(), replacement)
 	if need.Need != nil {
 		var detail string
 		f.Headline, detail = scaledown.UnmovablePodText(need.Need)
-		f.Summary = fmt.Sprintf("Node %s cannot be deleted: in the simulation, pod %s fits on no other node (%s). %s.", n.State.Name(), scaledown.PodName(need.Pod), scaledown.ConstraintsText(need.Need), check.Capitalize(rest))
+		f.Summary = fmt.Sprintf("Node %s cannot be deleted: in the simulation, pod %s fits on no other node (%s). %s.", n.State.Name(), scaledown.PodName(need.Pod), scaledown.ConstraintsText(need.Need), check.Capitalize(replacement))
 		f.Because, f.Arithmetic = scaledown.UnmovablePodEvidence(n.Node, need.Need)
-		f.Figures = []report.Figure{report.FigureCause.Row(scaledown.JoinSentences(detail, check.Capitalize(rest)+"."))}
+		f.Figures = []report.Figure{report.FigureCause.Row(scaledown.JoinSentences(detail, check.Capitalize(replacement)+"."))}
 	}
 	if need.Need != nil && need.Constraint.Kind == placement.ByResources {
 		moving := slices.DeleteFunc(slices.Clone(n.State.Pods), func(pod *corev1.Pod) bool { return !disruption.IsReschedulable(pod) })
@@ -177,9 +182,9 @@ func (n *nodeCase) needFinding(code report.Code, need *need) check.Finding {
 			f.Summary += " The simulation would remove the node, but Karpenter's own result takes precedence."
 		}
 	}
-	if cost, priced, known := n.costText(); known {
+	if cost, priceEvidence, known := n.costText(); known {
 		f.Summary += " The node costs " + cost + "."
-		f.Because = append(f.Because, priced...)
+		f.Because = append(f.Because, priceEvidence...)
 	}
 	if need.why != "" && !n.isDrifted() {
 		f.Title = report.TitleNeeded

@@ -17,7 +17,8 @@ import (
 
 const limitsExceeded report.Reason = "LimitsExceeded"
 
-// noReplacementFinding says why the node is not replaced, with the changes that may alter that. The driver drops those that do not.
+// noReplacementFinding explains why Karpenter does not replace the node, and lists the fixes that might change that. The fixes are checked
+// later, and those without effect are dropped.
 func (n *nodeCase) noReplacementFinding(need *need) check.Finding {
 	var f check.Finding
 	preferred := need.Need != nil && need.Constraint.Preferred
@@ -62,7 +63,8 @@ func (n *nodeCase) noReplacementFinding(need *need) check.Finding {
 	return f
 }
 
-// podPreferringSpread is one of two or more pods of the node with a preferred anti-affinity or a ScheduleAnyway spread on the same key.
+// podPreferringSpread returns a pod and a topology key if at least two pods on the node prefer to spread over that key, through a preferred
+// anti-affinity or a ScheduleAnyway constraint. Otherwise it returns nil.
 func podPreferringSpread(onNode []*corev1.Pod) (*corev1.Pod, string) {
 	seen := map[string]bool{}
 	for _, pod := range onNode {
@@ -183,7 +185,8 @@ func setConstraintReason(f *check.Finding, c placement.Constraint) {
 	}
 }
 
-// limitingPool is the NodePool whose limit prevents a new node, by the simulation or by Karpenter's event; nil where there is none.
+// limitingPool returns the NodePool and the resource whose limit prevents a new node, according to the simulation or Karpenter's event. The
+// pool is nil if no limit does.
 func (n *nodeCase) limitingPool(need *need) (*Pool, corev1.ResourceName) {
 	if need.Need != nil {
 		for _, r := range need.Pools {
@@ -197,9 +200,9 @@ func (n *nodeCase) limitingPool(need *need) (*Pool, corev1.ResourceName) {
 	}
 	// The event does not name the resource, so find a limit that one more node of this size would exceed.
 	for _, name := range sortedResources(n.pool.Object.Spec.Limits) {
-		with := n.fixer().UsedCapacity(n.pool.Object, name)
-		with.Add(scaledown.CapacityOf(n.State, name))
-		if with.Cmp(n.pool.Object.Spec.Limits[name]) > 0 {
+		usedWithNewNode := n.fixer().UsedCapacity(n.pool.Object, name)
+		usedWithNewNode.Add(scaledown.CapacityOf(n.State, name))
+		if usedWithNewNode.Cmp(n.pool.Object.Spec.Limits[name]) > 0 {
 			return n.pool, name
 		}
 	}

@@ -16,7 +16,7 @@ func replacementText(need *need) string {
 	case placement.NoPlace:
 		return noNewNodeText(need)
 	case placement.SeveralNodes:
-		return fmt.Sprintf("the pods would need %s new nodes, and Karpenter launches at most 1", need.count(need.verdict.NewNodes))
+		return fmt.Sprintf("the pods would need %s new nodes, and Karpenter launches at most 1", need.reportedCountOr(need.verdict.NewNodes))
 	case placement.SpotToSpotOff:
 		if need.spotGateWouldNotHelp && need.verdict.Cheaper == 0 {
 			return "no cheaper instance type fits, so enabling SpotToSpotConsolidation would not replace this node by itself"
@@ -25,7 +25,7 @@ func replacementText(need *need) string {
 		}
 		return "the replacement would be spot, and SpotToSpotConsolidation is disabled"
 	case placement.TooFewSpot:
-		return fmt.Sprintf("%s; spot-to-spot consolidation requires %d", cheaperTypesText(need.count(need.verdict.Cheaper)), placement.MinSpotTypes)
+		return fmt.Sprintf("%s; spot-to-spot consolidation requires %d", cheaperTypesText(need.reportedCountOr(need.verdict.Cheaper)), placement.MinSpotTypes)
 	case placement.TooFewValues:
 		return "too few instance types are cheaper to satisfy the NodePool's minValues"
 	case placement.BelowThreshold:
@@ -47,14 +47,15 @@ func cheaperTypesText(count string) string {
 	return count + " cheaper instance types fit"
 }
 
-// count is the number in Karpenter's event, or else the simulated one.
-func (n *need) count(simulated int) string {
+// reportedCountOr returns the count from Karpenter's event if there is one, and otherwise the simulated count.
+func (n *need) reportedCountOr(simulated int) string {
 	if n.reported != nil {
 		return n.reported.count
 	}
 	return fmt.Sprint(simulated)
 }
 
+// noNewNodeText explains why no NodePool can launch a node for the pods.
 func noNewNodeText(need *need) string {
 	if need.limitedPool != nil {
 		return fmt.Sprintf("a new node would exceed spec.limits.%s of NodePool %s", need.limitedResource, need.limitedPool.Object.Name)

@@ -26,8 +26,8 @@ type nodeCase struct {
 	events nodeEvents
 
 	// The rest is computed when it is first asked for.
-	decided             *verdict
-	needs               **need
+	cachedVerdict       *verdict
+	cachedNeed          **need
 	verdictWithoutEmpty *placement.Verdict // see simulateWithoutEmptyNodes
 }
 
@@ -38,12 +38,13 @@ func (c *Cluster) Find(n *scaledown.Node) []check.Finding {
 	return node.markTransient(check.Apply(nodeRules, node))
 }
 
-// Conclude adds the verdict to what all rules found of a node that is Karpenter's, or looks like it.
+// Conclude adds the verdict to the findings of all rules for a node that Karpenter manages, or appears to manage.
 func (c *Cluster) Conclude(n *scaledown.Node, found []check.Finding) []check.Finding {
 	return c.capConfidence(c.nodeOf(n.State).withVerdict(found))
 }
 
-// withVerdict adds the verdict to the findings. A budget of 0 for Drifted does not keep a node that consolidation removes.
+// withVerdict returns the findings with the node's verdict added. It downgrades or drops the blockers that do not matter because the node
+// will be replaced for drift or consolidated anyway.
 func (n *nodeCase) withVerdict(found []check.Finding) []check.Finding {
 	if n.willBeReplacedForDrift() {
 		for i := range found {
@@ -52,8 +53,8 @@ func (n *nodeCase) withVerdict(found []check.Finding) []check.Finding {
 			}
 		}
 	}
-	if n.verdict().drifts {
-		describeDrift(n.State.NodeClaim, n.blockers, found)
+	if n.verdict().replacedByDrift {
+		adjustFindingsForDrift(n.State.NodeClaim, n.blockers, found)
 	}
 	if n.willBeConsolidated() {
 		found = slices.DeleteFunc(found, func(f check.Finding) bool { return slices.Contains(budgetCodes, f.Code) })
@@ -70,8 +71,9 @@ func (n *nodeCase) withVerdict(found []check.Finding) []check.Finding {
 	return found
 }
 
-// describeDrift turns the findings that only block consolidation into notes, for a node that is replaced for drift.
-func describeDrift(claim *karpenter.NodeClaim, blockers []disruption.Blocker, found []check.Finding) {
+// adjustFindingsForDrift downgrades the findings that only block consolidation to notes, for a node that is replaced for drift. It also
+// notes how long protected pods can delay the drain.
+func adjustFindingsForDrift(claim *karpenter.NodeClaim, blockers []disruption.Blocker, found []check.Finding) {
 	for i := range found {
 		f := &found[i]
 		if scaledown.BlocksRemoval(*f) && f.Code.Has(report.Liftable|report.Need) {
@@ -101,18 +103,19 @@ func (c *Cluster) FindingsWithoutProviderID(name string) []check.Finding {
 	return nil
 }
 
-// nodeOf is made once for each node.
+// nodeOf returns the nodeCase of a node, and creates it on first use.
 func (c *Cluster) nodeOf(n *disruption.Node) *nodeCase {
 	if c.nodeCases[n] == nil {
 		if c.nodeCases == nil {
 			c.nodeCases = map[*disruption.Node]*nodeCase{}
 		}
-		c.nodeCases[n] = c.nodeCase(n)
+		c.nodeCases[n] = c.newNodeCase(n)
 	}
 	return c.nodeCases[n]
 }
 
-func (c *Cluster) nodeCase(n *disruption.Node) *nodeCase {
+// newNodeCase builds the nodeCase of a node, with its blockers, events and NodePool.
+func (c *Cluster) newNodeCase(n *disruption.Node) *nodeCase {
 	node := &nodeCase{Cluster: c, Node: c.NodeOf(n), blockers: c.Karpenter.Blockers(n, c.At)}
 	node.events = eventsOf(c.Cluster, node.Node)
 	node.blockers = append(node.blockers, c.pdbsHiddenByAnnotations(n, node.blockers)...)
@@ -128,7 +131,8 @@ func (c *Cluster) nodeCase(n *disruption.Node) *nodeCase {
 	return node
 }
 
-// pdbsHiddenByAnnotations are the PodDisruptionBudgets that would only show once do-not-disrupt is removed from their pods.
+// pdbsHiddenByAnnotations returns the PodDisruptionBudget blockers that Karpenter would report only after do-not-disrupt is removed from
+// their pods.
 func (c *Cluster) pdbsHiddenByAnnotations(n *disruption.Node, blockers []disruption.Blocker) (hidden []disruption.Blocker) {
 	for _, b := range blockers {
 		if b.Check != disruption.CheckPodDoNotDisrupt {
@@ -138,10 +142,12 @@ func (c *Cluster) pdbsHiddenByAnnotations(n *disruption.Node, blockers []disrupt
 		if pod == nil {
 			continue
 		}
-		for _, behind := range c.fixer().BehindAnnotation(pod) {
-			if !slices.ContainsFunc(blockers, func(known disruption.Blocker) bool { return known.Check == behind.Check && known.Pod == behind.Pod }) {
-				behind.Forgiven = b.Forgiven
-				hidden = append(hidden, behind)
+		for _, pdbBlocker := range c.fixer().BehindAnnotation(pod) {
+			if !slices.ContainsFunc(blockers, func(known disruption.Blocker) bool {
+				return known.Check == pdbBlocker.Check && known.Pod == pdbBlocker.Pod
+			}) {
+				pdbBlocker.Forgiven = b.Forgiven
+				hidden = append(hidden, pdbBlocker)
 			}
 		}
 	}

@@ -20,11 +20,11 @@ func nodeDoNotDisrupt(n *nodeCase) []check.Finding {
 	key := karpenter.DoNotDisruptAnnotation
 	field := "metadata.annotations[" + key + "]"
 	from := ""
-	proof := n.claimField(field, "true", "blocks all voluntary disruption until it is removed")
+	evidence := n.claimField(field, "true", "blocks all voluntary disruption until it is removed")
 	if n.State.Node != nil && n.State.Registered() {
-		proof = n.Field(field, "true", proof.Means)
+		evidence = n.Field(field, "true", evidence.Means)
 	}
-	f := check.NewFinding(report.NodeDoNotDisrupt, report.Proven, n.Subject(), "", proof)
+	f := check.NewFinding(report.NodeDoNotDisrupt, report.Proven, n.Subject(), "", evidence)
 	f.Remedies = fixesFor(n, disruption.CheckNodeDoNotDisrupt)
 	if n.fixer().InheritsDoNotDisrupt(n.State) {
 		from = ", inherited from the template of NodePool " + n.pool.Object.Name
@@ -32,7 +32,7 @@ func nodeDoNotDisrupt(n *nodeCase) []check.Finding {
 		f.Reason = "NodePoolTemplate"
 	}
 	f.Summary = fmt.Sprintf("%s is annotated %s: \"true\"%s, which blocks all voluntary disruption.", n.Title(), key, from)
-	f.Because = append(f.Because, n.events.quote(disruptionBlocked, karpenter.BlockedEvent(karpenter.NodeDoNotDisrupt, n.Release.Rules))...)
+	f.Because = append(f.Because, n.events.messageEvidence(disruptionBlocked, karpenter.BlockedEvent(karpenter.NodeDoNotDisrupt, n.Release.Rules))...)
 	f.Headline = "the node is annotated karpenter.sh/do-not-disrupt"
 	return []check.Finding{f}
 }

@@ -22,7 +22,7 @@ type nodeLimit struct {
 	nodeClaims int64
 }
 
-// reachedNodeLimit is nil unless the pool is static and known to be at its limit.
+// reachedNodeLimit returns spec.limits.nodes if the pool is static and known to have reached it, and otherwise nil.
 func (p *Pool) reachedNodeLimit() *nodeLimit {
 	limit, ok := p.Object.Spec.Limits[nodesResource]
 	if !ok || !p.IsStatic() || p.ClaimsErr != nil {
@@ -46,10 +46,10 @@ func (l *nodeLimit) text() string { return check.Plural(l.limit.Value(), "node")
 // evidence quotes the limit, and Karpenter's event about it.
 func (l *nodeLimit) evidence(pool *Pool, events nodeEvents) []report.Evidence {
 	limit := pool.Field("spec.limits.nodes", l.limit.String(), fmt.Sprintf("the NodePool has %d, including terminating nodes", l.nodeClaims))
-	return append([]report.Evidence{limit}, events.quote(disruptionBlocked, karpenter.StaticAtLimit)...)
+	return append([]report.Evidence{limit}, events.messageEvidence(disruptionBlocked, karpenter.StaticAtLimit)...)
 }
 
-// raiseFixes lets the pool have one node more than its replicas for a time.
+// raiseFixes returns the fix that raises spec.limits.nodes by one, so that a replacement can be launched.
 func (l *nodeLimit) raiseFixes(editor poolEditor) []check.Remedy {
 	return []check.Remedy{{Summary: "Raise spec.limits.nodes by one so that Karpenter can launch the replacement.", Steps: editor.patchSpec(fmt.Sprint(l.nodeClaims+1), "limits", nodesResource),
 		Effect: "one node is replaced at a time; spec.replicas does not change"}}

@@ -44,7 +44,7 @@ func nodeNominated(n *nodeCase) []check.Finding {
 		if end := facts.LastSeen(e).Add(window); end.After(until) {
 			until = end
 		}
-		if len(because) < scaledown.MostNamed {
+		if len(because) < scaledown.MaxNamed {
 			because = append(because, n.EventEvidence(e, "Karpenter nominated the node for this pod"))
 		}
 	}
@@ -69,12 +69,12 @@ func nodeNominated(n *nodeCase) []check.Finding {
 	}
 	for pod := range pods {
 		f.Headline = "the node is nominated for pending pod " + pod.String()
-		if waits := n.pendingFor(pod); waits > passing.Nomination {
+		if pendingTime := n.pendingFor(pod); pendingTime > passing.Nomination {
 			f.Severity = report.Warning
 			f.Reason = "PodStaysPending"
 			f.Key = pod.String()
 			f.ShortFix = "fix the pending pod"
-			f.Headline = "pending pod " + pod.String() + " has kept the node nominated for " + scaledown.FormatDuration(waits)
+			f.Headline = "pending pod " + pod.String() + " has kept the node nominated for " + scaledown.FormatDuration(pendingTime)
 			f.Remedies = []check.Remedy{{Summary: "Find out why the pod stays Pending, then fix or delete it. Until then the nomination blocks disruption.",
 				Steps: change.Describe(change.Pod(pod.Namespace, pod.Name))}}
 		}
@@ -82,7 +82,7 @@ func nodeNominated(n *nodeCase) []check.Finding {
 	return []check.Finding{f}
 }
 
-// isNominated reports whether events show a nomination that lasts, or one that is renewed again and again.
+// isNominated reports whether events show that the node is nominated for a pending pod now, or is nominated repeatedly.
 func (n *nodeCase) isNominated() bool {
 	if !n.State.Managed() || n.isLeaving() || n.State.Node == nil {
 		return false

@@ -20,6 +20,7 @@ func (c *Cluster) Summary(n *scaledown.Node) *report.NodeVerdict {
 	return new(c.nodeOf(n.State).summary())
 }
 
+// summary returns the node's row in a report: its usage and price, its blockers, and what Karpenter will do with it.
 func (n *nodeCase) summary() report.NodeVerdict {
 	v := n.verdict()
 	labels := n.State.Labels()
@@ -40,16 +41,16 @@ func (n *nodeCase) summary() report.NodeVerdict {
 		out.Blockers = append(out.Blockers, report.KarpenterUnsynced)
 	}
 	switch {
-	case v.drifts && v.fate != report.FateDeleted:
+	case v.replacedByDrift && v.fate != report.FateDeleted:
 		out.Verdict = report.FateReplaced
-	case !v.drifts && len(out.Blockers) > 0:
+	case !v.replacedByDrift && len(out.Blockers) > 0:
 		out.Verdict = report.FateBlocked
 		out.Unblocked = v.fate
-	case !v.drifts && len(v.doubts) > 0 && v.reported == nil:
+	case !v.replacedByDrift && len(v.doubts) > 0 && v.reported == nil:
 		out.Verdict = report.FateUnknown
 	}
 	switch need := n.need(); {
-	case v.drifts:
+	case v.replacedByDrift:
 		return out
 	case need != nil && need.Need != nil:
 		out.NeededBy = scaledown.PodName(need.Pod)
@@ -61,14 +62,14 @@ func (n *nodeCase) summary() report.NodeVerdict {
 }
 
 // describeRemoval adds what replaces a node that consolidation removes, and what that saves.
-func describeRemoval(out *report.NodeVerdict, v *placement.Verdict, staysAfter *disruption.Node, merged *placement.Command) {
+func describeRemoval(out *report.NodeVerdict, v *placement.Verdict, staysAfter *disruption.Node, multiNode *placement.Command) {
 	if staysAfter != nil {
 		out.StaysAfter = staysAfter.Name()
 	} else if v.Priced {
 		out.HourlySaving = new(scaledown.Rounded(v.Saving))
 	}
-	if merged != nil && len(merged.Launched) > 0 {
-		out.Replacement = merged.Launched[0].InstanceType
+	if multiNode != nil && len(multiNode.Launched) > 0 {
+		out.Replacement = multiNode.Launched[0].InstanceType
 	} else if v.Replacement != nil {
 		out.Replacement = v.Replacement.InstanceType
 	}

@@ -32,7 +32,7 @@ func nodeClaimNotInitialized(n *nodeCase) []check.Finding {
 	}
 	claim := n.State.NodeClaim
 	progress := initializationOf(n.State)
-	held, because := pendingInitializationSteps(n.Node, progress)
+	waitingFor, because := pendingInitializationSteps(n.Node, progress)
 	since := "since its launch"
 	for _, name := range []string{karpenter.ConditionRegistered, karpenter.ConditionInitialized} {
 		condition := claim.Condition(name)
@@ -43,39 +43,39 @@ func nodeClaimNotInitialized(n *nodeCase) []check.Finding {
 		e := n.claimField("status.conditions["+name+"]", strings.TrimSpace(fmt.Sprintf("%s %s: %s", condition.Status, condition.Reason, check.Truncate(condition.Message, 300))), "what Karpenter waits for")
 		e.At = condition.LastTransitionTime
 		because = append([]report.Evidence{e}, because...)
-		if len(held) == 0 && condition.Message != "" {
-			held = []string{check.Truncate(condition.Message, 200)}
+		if len(waitingFor) == 0 && condition.Message != "" {
+			waitingFor = []string{check.Truncate(condition.Message, 200)}
 		}
 		break
 	}
 	confidence := report.Proven
-	state := fmt.Sprintf("is not initialized %s, waiting on %s", since, check.Join(held))
+	state := fmt.Sprintf("is not initialized %s, waiting on %s", since, check.Join(waitingFor))
 	switch {
-	case progress.lost:
+	case progress.nodeDeleted:
 		state = "no longer has a Node, although one registered"
 		if c := claim.Condition(karpenter.ConditionRegistered); !c.LastTransitionTime.IsZero() {
 			state += " at " + check.UTC(c.LastTransitionTime.Time)
 		}
 	case n.State.Node == nil:
 		state = fmt.Sprintf("is not initialized %s, because no node has joined", since)
-	case len(held) == 0:
+	case len(waitingFor) == 0:
 		state = fmt.Sprintf("is not initialized %s, and neither its conditions nor its node show why", since)
 		confidence = report.Likely
 	}
 	f := check.NewFinding(report.NodeClaimNotInitialized, confidence, n.Subject(),
 		fmt.Sprintf("%s %s: %s applies to it, and it does not count toward disruption budgets.", n.Title(), state, n.methodsForUninitializedText()), because...)
 	blockers := append(n.blockersOf(disruption.CheckNotInitialized), n.blockersOf(disruption.CheckNoNode)...)
-	f.Because = append(f.Because, n.events.quote(disruptionBlocked, karpenter.BlockedEvent(blockers[0].Text, n.Release.Rules))...)
+	f.Because = append(f.Because, n.events.messageEvidence(disruptionBlocked, karpenter.BlockedEvent(blockers[0].Text, n.Release.Rules))...)
 	f.Headline = "the NodeClaim is not initialized"
 	switch {
-	case progress.lost:
+	case progress.nodeDeleted:
 		f.Headline = "the Node was deleted, but its NodeClaim remains"
 	case n.State.Node != nil && len(progress.remainingTaints) > 0:
 		f.Headline = check.Headline("not initialized: startup taint " + progress.remainingTaints[0].Key + " is still on the node")
 	case n.State.Node != nil && n.State.Registered() && n.State.ReadyStatus() != corev1.ConditionTrue:
 		f.Headline = "not initialized: the node is not Ready"
-	case len(held) > 0:
-		f.Headline = "not initialized: " + check.CutAtWord(held[0], 60)
+	case len(waitingFor) > 0:
+		f.Headline = "not initialized: " + check.CutAtWord(waitingFor[0], 60)
 	}
 	f.Remedies = fixesFor(n, scaledown.CheckDeadNode)
 	if len(f.Remedies) > 0 {
@@ -84,7 +84,7 @@ func nodeClaimNotInitialized(n *nodeCase) []check.Finding {
 		f.Remedies = initializationFixes(n.State, progress)
 	}
 	switch {
-	case progress.lost:
+	case progress.nodeDeleted:
 		f.Reason = "NodeDeleted"
 	case n.State.Node == nil:
 		f.Reason = "NodeNotFound"
@@ -110,17 +110,18 @@ func (n *nodeCase) methodsForUninitializedText() string {
 
 // initialization is the progress of a node that Karpenter has not initialized.
 type initialization struct {
-	// lost: a node had registered, and is gone.
-	lost bool
+	// nodeDeleted is set if a Node had registered and no longer exists.
+	nodeDeleted bool
 	// remainingTaints are the startup taints that are still on the node.
 	remainingTaints []corev1.Taint
 	// wait is what the condition Initialized waits for, or nil if its message is not recognized.
 	wait *signatures.Match
 }
 
+// initializationOf returns what an uninitialized node is still waiting for, from its NodeClaim and its taints.
 func initializationOf(node *disruption.Node) (progress initialization) {
 	claim := node.NodeClaim
-	progress.lost = node.Node == nil && claim.IsTrue(karpenter.ConditionRegistered)
+	progress.nodeDeleted = node.Node == nil && claim.IsTrue(karpenter.ConditionRegistered)
 	for _, startup := range claim.Spec.StartupTaints {
 		same := func(t corev1.Taint) bool { return t.Key == startup.Key && t.Effect == startup.Effect }
 		if node.Node != nil && slices.ContainsFunc(node.Node.Spec.Taints, same) {
@@ -136,23 +137,23 @@ func initializationOf(node *disruption.Node) (progress initialization) {
 }
 
 // pendingInitializationSteps lists what the objects show to be missing for the node's initialization.
-func pendingInitializationSteps(node *scaledown.Node, progress initialization) (held []string, because []report.Evidence) {
+func pendingInitializationSteps(node *scaledown.Node, progress initialization) (waitingFor []string, because []report.Evidence) {
 	if node.State.Node == nil {
 		return []string{"no node has joined"}, []report.Evidence{claimEvidence(node.State.NodeClaim, "status.nodeName", cmp.Or(node.State.NodeClaim.Status.NodeName, "(absent)"), "no Node has its providerID "+check.Truncate(node.State.NodeClaim.Status.ProviderID, 100))}
 	}
 	if !node.State.Registered() {
-		held = append(held, "the node's registration")
+		waitingFor = append(waitingFor, "the node's registration")
 		because = append(because, node.Field("metadata.labels["+karpenter.RegisteredLabel+"]", cmp.Or(node.State.Node.Labels[karpenter.RegisteredLabel], "(absent)"), "Karpenter sets it to true once it has matched the node to its NodeClaim"))
 	}
 	for _, t := range progress.remainingTaints {
-		held = append(held, "the startup taint "+t.ToString())
+		waitingFor = append(waitingFor, "the startup taint "+t.ToString())
 		because = append(because, node.Field("spec.taints", t.ToString(), "a startup taint that is still on the node; its agent must remove it, Karpenter never does"))
 	}
 	if status := node.State.ReadyStatus(); status != corev1.ConditionTrue {
-		held = append(held, fmt.Sprintf("the node's condition Ready (%s)", cmp.Or(string(status), "absent")))
+		waitingFor = append(waitingFor, fmt.Sprintf("the node's condition Ready (%s)", cmp.Or(string(status), "absent")))
 		because = append(because, node.Field("status.conditions[Ready]", cmp.Or(string(status), "(absent)"), "the node must become Ready once"))
 	}
-	return held, because
+	return waitingFor, because
 }
 
 var initializationWaits = signatures.Load("karpenter-initialization")
@@ -166,7 +167,7 @@ func initializationFixes(node *disruption.Node, progress initialization) []check
 			Cautions: report.Warn(report.CautionAvailability, "If you remove the taint earlier, pods can be scheduled before the agent is ready."),
 		})
 	}
-	if progress.lost {
+	if progress.nodeDeleted {
 		return []check.Remedy{{
 			Summary:  "If the instance still exists, delete the NodeClaim. Otherwise Karpenter garbage-collects it; it checks every 2 minutes.",
 			Steps:    change.Delete(change.NodeClaim(node.NodeClaim.Name)),

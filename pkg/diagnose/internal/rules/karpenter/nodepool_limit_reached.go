@@ -21,7 +21,7 @@ func init() {
 // nodePoolLimitReached reports a pool that has reached a limit, so that Karpenter launches no further node for it (Karpenter 1.14,
 // pkg/controllers/provisioning/scheduling and pkg/apis/v1/nodepool.go: ExceededBy). A limit never removes a node.
 func nodePoolLimitReached(p *Pool) []check.Finding {
-	var resources, reached, sums []string
+	var resources, reached, calculations []string
 	var because []report.Evidence
 	exceeded := false
 	for _, name := range sortedResources(p.Object.Spec.Limits) {
@@ -36,26 +36,26 @@ func nodePoolLimitReached(p *Pool) []check.Finding {
 		}
 		exceeded = exceeded || used.Cmp(limit) > 0
 		resources = append(resources, string(name))
-		left := limit.DeepCopy()
-		left.Sub(used)
-		if left.Sign() < 0 {
-			left = resource.Quantity{}
+		remaining := limit.DeepCopy()
+		remaining.Sub(used)
+		if remaining.Sign() < 0 {
+			remaining = resource.Quantity{}
 		}
 		reached = append(reached, fmt.Sprintf("%s %s of %s", name, used.String(), limit.String()))
-		sums = append(sums, fmt.Sprintf("%s: %s used, limit %s: remaining %s", name, used.String(), limit.String(), left.String()))
+		calculations = append(calculations, fmt.Sprintf("%s: %s used, limit %s: remaining %s", name, used.String(), limit.String(), remaining.String()))
 		because = append(because, p.Field("status.resources."+string(name), used.String(), "total capacity of the NodePool's nodes"),
 			p.Field("spec.limits."+string(name), limit.String(), "Karpenter launches no node that would exceed this limit"))
 	}
 	if len(reached) == 0 {
 		return nil
 	}
-	means := "Karpenter launches no additional node, and a replacement only if it fits the limit once the replaced nodes are removed"
+	consequence := "Karpenter launches no additional node, and a replacement only if it fits the limit once the replaced nodes are removed"
 	if exceeded {
-		means = "Karpenter launches no node, not even a replacement, until usage drops to the limit; a limit never removes nodes"
+		consequence = "Karpenter launches no node, not even a replacement, until usage drops to the limit; a limit never removes nodes"
 	}
 	f := check.NewFinding(report.NodePoolLimitReached, report.Proven, p.Subject(),
-		fmt.Sprintf("NodePool %s has reached spec.limits (%s): %s.", p.Object.Name, strings.Join(reached, ", "), means), because...)
-	f.Arithmetic = strings.Join(sums, "; ")
+		fmt.Sprintf("NodePool %s has reached spec.limits (%s): %s.", p.Object.Name, strings.Join(reached, ", "), consequence), because...)
+	f.Arithmetic = strings.Join(calculations, "; ")
 	f.Key = strings.Join(resources, ",")
 	f.Remedies = []check.Remedy{{
 		Summary: "Raise spec.limits by at least the smallest allowed node, so that Karpenter can launch replacements.",
@@ -72,7 +72,7 @@ func nodePoolLimitReached(p *Pool) []check.Finding {
 	return []check.Finding{f}
 }
 
-// usedByPool is what the pool's status counts of a resource.
+// usedByPool returns how much of a resource the NodePool uses according to its status, and whether the status has that value.
 func usedByPool(pool *karpenter.NodePool, name corev1.ResourceName) (resource.Quantity, bool) {
 	if q, ok := pool.Status.Resources[name]; ok {
 		return q, true
@@ -92,7 +92,8 @@ func sortedResources(list corev1.ResourceList) []corev1.ResourceName {
 	return names
 }
 
-// raiseLimitsFix leaves room for one more node as small as the smallest of the pool.
+// raiseLimitsFix returns the fix that raises each reached limit to fit one more node of the pool's smallest size. It returns false if no
+// limit is reached or that size is unknown.
 func (p *Pool) raiseLimitsFix() (check.Remedy, bool) {
 	limits := map[corev1.ResourceName]string{}
 	for _, name := range sortedResources(p.Object.Spec.Limits) {
@@ -100,7 +101,7 @@ func (p *Pool) raiseLimitsFix() (check.Remedy, bool) {
 		if !ok || used.Cmp(p.Object.Spec.Limits[name]) < 0 {
 			continue
 		}
-		var least resource.Quantity
+		var smallest resource.Quantity
 		for _, n := range p.Members {
 			if n.Node == nil {
 				continue
@@ -109,14 +110,14 @@ func (p *Pool) raiseLimitsFix() (check.Remedy, bool) {
 			if name == "nodes" {
 				size = resource.MustParse("1")
 			}
-			if size.Sign() > 0 && (least.IsZero() || size.Cmp(least) < 0) {
-				least = size
+			if size.Sign() > 0 && (smallest.IsZero() || size.Cmp(smallest) < 0) {
+				smallest = size
 			}
 		}
-		if least.IsZero() {
+		if smallest.IsZero() {
 			return check.Remedy{}, false
 		}
-		used.Add(least)
+		used.Add(smallest)
 		limits[name] = used.String()
 	}
 	return check.Remedy{Summary: "To let the NodePool grow, raise spec.limits by the size of its smallest node.", Steps: p.editor.patchSpec(limits, "limits"),

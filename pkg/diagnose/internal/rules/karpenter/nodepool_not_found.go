@@ -47,17 +47,17 @@ func nodePoolNotFound(n *nodeCase) []check.Finding {
 		return []check.Finding{f}
 	case n.pool == nil:
 		owner := ownerPoolUID(n.State.NodeClaim, name)
-		goes := "so it remains until it is deleted"
+		outcome := "so it remains until it is deleted"
 		if owner != "" {
-			goes = "but the garbage collector deletes its NodeClaim, which the NodePool owned, regardless of disruption budgets"
+			outcome = "but the garbage collector deletes its NodeClaim, which the NodePool owned, regardless of disruption budgets"
 		}
 		f := check.NewFinding(report.NodePoolNotFound, report.Proven, n.Subject(),
-			fmt.Sprintf("%s belongs to NodePool %s, which no longer exists: Karpenter does not disrupt it, %s.", n.Title(), check.Truncate(name, 100), goes),
+			fmt.Sprintf("%s belongs to NodePool %s, which no longer exists: Karpenter does not disrupt it, %s.", n.Title(), check.Truncate(name, 100), outcome),
 			report.Evidence{Source: "api:nodepools.karpenter.sh", Field: "metadata.name", Value: scaledown.JoinFirstFew(n.NodePools()), Means: "the existing NodePools"})
 		f.Headline = "NodePool " + check.Truncate(name, 63) + " no longer exists"
 		f.Reason = "NodePoolDeleted"
 		f.Key = name
-		f.Because = append(f.Because, n.events.quote(disruptionBlocked, karpenter.BlockedEvent(karpenter.NodePoolNotFound(name), n.Release.Rules))...)
+		f.Because = append(f.Because, n.events.messageEvidence(disruptionBlocked, karpenter.BlockedEvent(karpenter.NodePoolNotFound(name), n.Release.Rules))...)
 		f.Remedies = []check.Remedy{{Summary: "If the node is no longer wanted, delete its NodeClaim.", Steps: change.Delete(change.NodeClaim(n.State.NodeClaim.Name)),
 			Cautions: report.Warn(report.CautionAvailability, "The node is drained and its instance terminated; no replacement is launched first.")},
 			check.Instead("To keep the node, recreate its NodePool.")}
@@ -72,7 +72,7 @@ func nodePoolNotFound(n *nodeCase) []check.Finding {
 		fmt.Sprintf("Karpenter reports NodePool %s as not found for %s although it exists: it cannot list the instance types, because the NodeClass or the cloud provider is failing.", name, n.Title()),
 		n.EventEvidence(event, "Karpenter reports this both for a deleted NodePool and when it cannot list instance types"))
 	for _, c := range n.pool.Object.Status.Conditions {
-		if c.Status != "True" && len(f.Because) < scaledown.MostPods {
+		if c.Status != "True" && len(f.Because) < scaledown.MaxQuotedPods {
 			f.Because = append(f.Because, n.pool.Field("status.conditions["+c.Type+"]", string(c.Status)+" "+c.Reason, check.Truncate(c.Message, 200)))
 		}
 	}
@@ -96,6 +96,8 @@ func (n *nodeCase) poolUnusable() bool {
 	return current
 }
 
+// poolNotFound returns Karpenter's last event that the NodePool was not found. current reports whether that event is recent and not
+// superseded.
 func (events nodeEvents) poolNotFound(pool string) (event corev1.Event, current bool) {
 	event, ok := events.last(func(e corev1.Event) bool {
 		return e.Reason == disruptionBlocked && strings.EqualFold(strings.TrimPrefix(e.Message, "Cannot disrupt Node: "), karpenter.NodePoolNotFound(pool))

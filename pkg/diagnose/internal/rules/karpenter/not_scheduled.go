@@ -28,15 +28,15 @@ type constraint struct{ kind, key string }
 // unmetConstraint returns the only constraint that Karpenter's message names for its first pod. The message lists a failure for each NodePool,
 // so the constraint is not the cause if another NodePool failed on its limits or instance types.
 func unmetConstraint(message string) (constraint, bool) {
-	_, of, _ := strings.Cut(message, " => ")
-	if next := nextPod().FindStringIndex(of); next != nil {
-		of = of[:next[0]]
+	_, failures, _ := strings.Cut(message, " => ")
+	if next := nextPod().FindStringIndex(failures); next != nil {
+		failures = failures[:next[0]]
 	}
-	if _, other := poolFailures.Match(of); other {
+	if _, hasOtherCause := poolFailures.Match(failures); hasOtherCause {
 		return constraint{}, false
 	}
 	var found []constraint
-	for _, m := range unsatisfiable().FindAllStringSubmatch(of, -1) {
+	for _, m := range unsatisfiable().FindAllStringSubmatch(failures, -1) {
 		if c := (constraint{kind: m[1], key: m[2]}); !slices.Contains(found, c) {
 			found = append(found, c)
 		}

@@ -54,16 +54,16 @@ func (c *Cluster) provisionerNamed(name string) *provisioner {
 // provisionerPolicyFinding reports a Provisioner that removes no node, or only empty ones.
 func provisionerPolicyFinding(node *scaledown.Node, p *provisioner) (check.Finding, bool) {
 	consolidates := p.Spec.Consolidation != nil && p.Spec.Consolidation.Enabled != nil && *p.Spec.Consolidation.Enabled
-	stay := 0
+	movablePods := 0
 	for _, pod := range node.State.Pods {
 		if disruption.IsReschedulable(pod) {
-			stay++
+			movablePods++
 		}
 	}
 	name := check.Truncate(p.Metadata.Name, 60)
 	source := "api:provisioners.karpenter.sh/" + name
 	patch := change.Field(map[string]any{"ttlSecondsAfterEmpty": nil, "consolidation": change.Field(true, "enabled")}, "spec")
-	turnOn := check.Remedy{Summary: "Enable consolidation so that Karpenter removes empty and underutilized nodes.",
+	enableConsolidation := check.Remedy{Summary: "Enable consolidation so that Karpenter removes empty and underutilized nodes.",
 		Steps: change.MergePatch(provisionerObject(p.Metadata.Name), patch), Cautions: report.Warn(report.CautionRestart, "Consolidation then evicts running pods on every node of the Provisioner.")}
 	switch {
 	case consolidates:
@@ -74,14 +74,14 @@ func provisionerPolicyFinding(node *scaledown.Node, p *provisioner) (check.Findi
 			report.Evidence{Source: source, Field: "spec.consolidation.enabled", Value: "(absent)", Means: "nodes are not consolidated"},
 			report.Evidence{Source: source, Field: "spec.ttlSecondsAfterEmpty", Value: "(absent)", Means: "empty nodes are not removed"})
 		f.Headline = "neither consolidation nor ttlSecondsAfterEmpty is set, so no node is removed"
-		f.Remedies = []check.Remedy{turnOn}
+		f.Remedies = []check.Remedy{enableConsolidation}
 		return f, true
-	case stay > 0 && node.OwnPodsErr() == nil:
+	case movablePods > 0 && node.OwnPodsErr() == nil:
 		f := check.NewFinding(report.PolicyWhenEmpty, report.Proven, node.Subject(),
-			fmt.Sprintf("%s is not removed: Provisioner %s removes only empty nodes, and %s on it.", node.Title(), name, check.Verb(stay, "a pod is", fmt.Sprintf("%d pods are", stay))),
+			fmt.Sprintf("%s is not removed: Provisioner %s removes only empty nodes, and %s on it.", node.Title(), name, check.Verb(movablePods, "a pod is", fmt.Sprintf("%d pods are", movablePods))),
 			report.Evidence{Source: source, Field: "spec.ttlSecondsAfterEmpty", Value: fmt.Sprint(*p.Spec.TTLSecondsAfterEmpty), Means: "pods of DaemonSets do not count"})
-		f.Headline = fmt.Sprintf("Provisioner %s removes only empty nodes, and %s on this one", name, check.Verb(stay, "a pod is", fmt.Sprintf("%d pods are", stay)))
-		f.Remedies = []check.Remedy{turnOn}
+		f.Headline = fmt.Sprintf("Provisioner %s removes only empty nodes, and %s on this one", name, check.Verb(movablePods, "a pod is", fmt.Sprintf("%d pods are", movablePods)))
+		f.Remedies = []check.Remedy{enableConsolidation}
 		return f, true
 	}
 	return check.Finding{}, false
@@ -102,7 +102,7 @@ func (n *nodeCase) doNotEvictFinding() (check.Finding, bool) {
 	}
 	f := check.NewFinding(report.PodDoNotDisrupt, report.Proven, n.Subject(), fmt.Sprintf("%s is blocked by pods annotated %s: %s.", n.Title(), doNotEvictAnnotation, scaledown.JoinFirstFew(names)))
 	for i, p := range marked {
-		if i < scaledown.MostPods {
+		if i < scaledown.MaxQuotedPods {
 			f.Because = append(f.Because, scaledown.PodFieldEvidence(p, "metadata.annotations["+doNotEvictAnnotation+"]", "true", "Karpenter removes no node with such a pod"))
 		}
 	}
@@ -131,19 +131,19 @@ func provisionerNodeFindings(n *nodeCase) []check.Finding {
 	if n.PDBsErr == nil && len(n.Plan().Held) > 0 {
 		return nil // a PodDisruptionBudget blocks it, which has its own finding
 	}
-	made := report.Evidence{Source: "api:nodes/" + n.State.Name(), Field: "metadata.labels[" + scaledown.ProvisionerLabel + "]", Value: check.Truncate(name, 100), Means: "launched by a Karpenter version that predates NodePools"}
+	labelEvidence := report.Evidence{Source: "api:nodes/" + n.State.Name(), Field: "metadata.labels[" + scaledown.ProvisionerLabel + "]", Value: check.Truncate(name, 100), Means: "launched by a Karpenter version that predates NodePools"}
 	if p := n.provisionerNamed(name); p != nil {
 		if f, ok := provisionerPolicyFinding(n.Node, p); ok {
-			f.Because = append(f.Because, made)
+			f.Because = append(f.Because, labelEvidence)
 			return []check.Finding{f}
 		}
 	}
 	if f, ok := n.blockerFromEvents(); ok {
-		f.Because = append(f.Because, made)
+		f.Because = append(f.Because, labelEvidence)
 		return []check.Finding{f}
 	}
 	f := check.NewFinding(report.NotManaged, report.Possible, n.Subject(),
-		fmt.Sprintf("%s is managed by a Karpenter version before 0.32; Provisioner %s controls its removal.", n.Title(), name), made)
+		fmt.Sprintf("%s is managed by a Karpenter version before 0.32; Provisioner %s controls its removal.", n.Title(), name), labelEvidence)
 	f.Headline = fmt.Sprintf("Provisioner %s (Karpenter before 0.32) controls the node's removal", name)
 	f.Remedies = []check.Remedy{{Summary: "Check that the Provisioner sets consolidation.enabled or ttlSecondsAfterEmpty. Otherwise Karpenter keeps even empty nodes.", Steps: change.Get(provisionerObject(name))}}
 	return []check.Finding{f}

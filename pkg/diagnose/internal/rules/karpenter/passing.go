@@ -36,7 +36,7 @@ func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 				f.Remedies = []check.Remedy{check.Wait("The timer elapses at " + n.Clock(n.timer().Ends) + ", unless a pod is added or removed first.")}
 			}
 		case report.DestinationConsolidateAfter:
-			if !slices.ContainsFunc(n.need().waitsFor, func(to *disruption.Node) bool { return !hasShortTimer(n.nodeOf(to).pool.Object) }) {
+			if !slices.ContainsFunc(n.need().delayedDestinations, func(to *disruption.Node) bool { return !hasShortTimer(n.nodeOf(to).pool.Object) }) {
 				passing.Wait(f, "Those nodes accept pods once their consolidateAfter has elapsed.")
 			}
 		case report.NodeNominated:
@@ -60,7 +60,8 @@ func (n *nodeCase) onlyNewJobs() bool {
 	})
 }
 
-// failedForStartingNode reports whether Karpenter's message is about a simulation that failed only for a node that was starting then.
+// failedForStartingNode reports whether Karpenter's message is about a simulation that failed only because a destination node was still
+// starting, and that node is not stuck.
 func (c *Cluster) failedForStartingNode(message string) bool {
 	stuck := func(n *disruption.Node) bool {
 		if !n.Managed() || n.Initialized() || c.Launching(n) {
@@ -72,6 +73,6 @@ func (c *Cluster) failedForStartingNode(message string) bool {
 		}
 		return containsFold(message, n.NodeClaim.Name) || containsFold(message, n.Name())
 	}
-	_, unread := c.Snap.Nodes() // a partial list is enough, because scan keeps the nodes that have a problem
-	return containsFold(message, "would schedule against") && unread == nil && !slices.ContainsFunc(c.Nodes, stuck)
+	_, nodesErr := c.Snap.Nodes() // a partial list is enough, because scan keeps the nodes that have a problem
+	return containsFold(message, "would schedule against") && nodesErr == nil && !slices.ContainsFunc(c.Nodes, stuck)
 }

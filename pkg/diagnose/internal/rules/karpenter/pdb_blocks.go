@@ -36,7 +36,8 @@ func pdbBlocks(n *nodeCase) []check.Finding {
 	return out
 }
 
-// blockingPDBs allow no eviction of some pod on the node.
+// blockingPDBs returns the PodDisruptionBudgets that block the eviction of a pod on the node, each once and in the order of the cluster's
+// list.
 func (n *nodeCase) blockingPDBs() (keys []types.NamespacedName) {
 	for _, b := range n.blockersOf(disruption.CheckPDB) {
 		keys = append(keys, b.PDBs[0])

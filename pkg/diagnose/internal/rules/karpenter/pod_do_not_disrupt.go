@@ -52,7 +52,7 @@ func podDoNotDisrupt(n *nodeCase) []check.Finding {
 		default:
 			forever++
 		}
-		if len(because) < scaledown.MostPods {
+		if len(because) < scaledown.MaxQuotedPods {
 			because = append(because, scaledown.PodFieldEvidence(pod, doNotDisruptField, check.Truncate(protection.Value, 100), means))
 		}
 		names = append(names, scaledown.PodName(pod))
@@ -111,7 +111,7 @@ func doNotDisruptIgnored(n *nodeCase) []check.Finding {
 		}
 		names = append(names, scaledown.PodName(pod))
 		texts = append(texts, fmt.Sprintf("%s/%s (%q)", pod.Namespace, pod.Name, check.Truncate(protection.Value, 60)))
-		if len(because) < scaledown.MostPods {
+		if len(because) < scaledown.MaxQuotedPods {
 			because = append(because, scaledown.PodFieldEvidence(pod, doNotDisruptField, fmt.Sprintf("%q", check.Truncate(protection.Value, 100)), check.Truncate(protection.Err.Error(), 200)))
 		}
 		pods = append(pods, pod)

@@ -31,13 +31,13 @@ func podEventNotRecorded(n *nodeCase) []check.Finding {
 	recorded := claim.Status.LastPodEventTime.Time
 	// For a node that is being deleted, evaluate at the time of deletion, to explain why that came so early.
 	at := n.At
-	counts := "becomes"
+	verb := "becomes"
 	if n.isLeaving() {
 		if claim.DeletionTimestamp == nil || claim.DeletionTimestamp.After(n.At) {
 			return nil
 		}
 		at = claim.DeletionTimestamp.Time
-		counts = "became"
+		verb = "became"
 	}
 	timer := disruption.TimerOf(n.pool.Object, claim, at)
 	events := slices.DeleteFunc(append(n.podEvents(), stoppedSince(n.Node, n.indexPodEvents(), recorded)...), func(e podEvent) bool { return e.at.After(at) })
@@ -46,10 +46,10 @@ func podEventNotRecorded(n *nodeCase) []check.Finding {
 		return nil
 	}
 	last := events[len(events)-1]
-	after := n.pool.Object.Disruption().ConsolidateAfter.Duration
-	apart := last.at.Sub(recorded)
+	consolidateAfter := n.pool.Object.Disruption().ConsolidateAfter.Duration
+	lag := last.at.Sub(recorded)
 	// Both timestamps are truncated to seconds, so a difference of one second proves nothing.
-	if apart <= time.Second || after <= 0 || at.Sub(last.at) >= after {
+	if lag <= time.Second || consolidateAfter <= 0 || at.Sub(last.at) >= consolidateAfter {
 		return nil
 	}
 	why := "Karpenter records at most one pod event every 10s"
@@ -59,23 +59,23 @@ func podEventNotRecorded(n *nodeCase) []check.Finding {
 	e := scaledown.PodFieldEvidence(last.pod, "status", last.what+" at "+check.UTC(last.at), "did not reset the consolidateAfter timer")
 	e.At = metav1.NewTime(last.at)
 	f := check.NewFinding(report.PodEventNotRecorded, report.Likely, n.Subject(),
-		fmt.Sprintf("%s %s consolidatable %s too early: pod %s/%s %s at %s, later than the recorded %s (%s).", n.Title(), counts, scaledown.FormatDuration(apart), last.pod.Namespace, last.pod.Name, last.what, check.UTC(last.at), check.UTC(recorded), why),
+		fmt.Sprintf("%s %s consolidatable %s too early: pod %s/%s %s at %s, later than the recorded %s (%s).", n.Title(), verb, scaledown.FormatDuration(lag), last.pod.Namespace, last.pod.Name, last.what, check.UTC(last.at), check.UTC(recorded), why),
 		n.claimField("status.lastPodEventTime", check.UTC(recorded), "what consolidateAfter counts from"), e)
-	f.Arithmetic = fmt.Sprintf("%s - %s = %s; consolidatable from %s instead of %s", check.UTC(last.at), check.UTC(recorded), scaledown.FormatDuration(apart), check.UTC(timer.Ends), check.UTC(last.at.Add(after)))
-	f.Headline = "Karpenter missed a pod event, so the consolidateAfter timer started " + scaledown.FormatDuration(apart) + " too early"
+	f.Arithmetic = fmt.Sprintf("%s - %s = %s; consolidatable from %s instead of %s", check.UTC(last.at), check.UTC(recorded), scaledown.FormatDuration(lag), check.UTC(timer.Ends), check.UTC(last.at.Add(consolidateAfter)))
+	f.Headline = "Karpenter missed a pod event, so the consolidateAfter timer started " + scaledown.FormatDuration(lag) + " too early"
 	return []check.Finding{f}
 }
 
 // stoppedSince returns the deleted pods that the kubelet stopped after the recorded time, from its events. Only a pod that was bound at
 // that time is certain not to belong to a DaemonSet.
-func stoppedSince(node *scaledown.Node, lives *podEventIndex, recorded time.Time) []podEvent {
+func stoppedSince(node *scaledown.Node, index *podEventIndex, recorded time.Time) []podEvent {
 	if node.State.Node == nil {
 		return nil
 	}
 	var out []podEvent
-	for _, e := range lives.killed[node.State.Node.Name] {
+	for _, e := range index.killed[node.State.Node.Name] {
 		name := eventPod(e)
-		bound := slices.ContainsFunc(lives.bound[name], func(at time.Time) bool { return at.Sub(recorded).Abs() <= 2*time.Second })
+		bound := slices.ContainsFunc(index.bound[name], func(at time.Time) bool { return at.Sub(recorded).Abs() <= 2*time.Second })
 		if !bound || node.PodNamed(name.Namespace, name.Name) != nil {
 			continue
 		}
@@ -96,25 +96,25 @@ func eventPod(e corev1.Event) types.NamespacedName {
 	return types.NamespacedName{Namespace: e.InvolvedObject.Namespace, Name: e.InvolvedObject.Name}
 }
 
-// indexPodEvents builds the index once for all nodes.
+// indexPodEvents returns the index of pod events for all nodes, and builds it on first use.
 func (c *Cluster) indexPodEvents() *podEventIndex {
-	if c.lives == nil {
-		c.lives = &podEventIndex{
+	if c.podEventCache == nil {
+		c.podEventCache = &podEventIndex{
 			killed:   map[string][]corev1.Event{},
 			debugged: map[string][]corev1.Event{},
 			bound:    map[types.NamespacedName][]time.Time{},
 		}
 		for _, e := range c.Events {
 			if strings.HasPrefix(e.InvolvedObject.Name, debugpod.NamePrefix) && e.InvolvedObject.FieldPath == "spec.containers{reader}" {
-				c.lives.debugged[e.Source.Host] = append(c.lives.debugged[e.Source.Host], e)
+				c.podEventCache.debugged[e.Source.Host] = append(c.podEventCache.debugged[e.Source.Host], e)
 			}
 			switch e.Reason {
 			case "Killing":
-				c.lives.killed[e.Source.Host] = append(c.lives.killed[e.Source.Host], e)
+				c.podEventCache.killed[e.Source.Host] = append(c.podEventCache.killed[e.Source.Host], e)
 			case "Scheduled":
-				c.lives.bound[eventPod(e)] = append(c.lives.bound[eventPod(e)], facts.LastSeen(e))
+				c.podEventCache.bound[eventPod(e)] = append(c.podEventCache.bound[eventPod(e)], facts.LastSeen(e))
 			}
 		}
 	}
-	return c.lives
+	return c.podEventCache
 }

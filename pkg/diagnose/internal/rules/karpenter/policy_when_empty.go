@@ -54,14 +54,14 @@ func nodePolicyWhenEmpty(n *nodeCase) []check.Finding {
 			continue
 		}
 		pods = append(pods, pod.Namespace+"/"+pod.Name)
-		if len(because) < scaledown.MostNamed {
+		if len(because) < scaledown.MaxNamed {
 			because = append(because, scaledown.PodFieldEvidence(pod, "spec.nodeName", pod.Spec.NodeName, fmt.Sprintf("would have to be moved (eviction cost %.4g)", cost)))
 		}
 	}
 	f := check.NewFinding(report.PolicyWhenEmpty, report.Proven, n.Subject(),
 		fmt.Sprintf("%s is not empty, and NodePool %s consolidates only empty nodes (consolidationPolicy WhenEmpty): %s would have to be moved, %s.", n.Title(), n.pool.Object.Name, check.Plural(len(pods), "pod"), scaledown.JoinFirstFew(pods)),
 		n.pool.Field("spec.disruption.consolidationPolicy", string(karpenter.WhenEmpty), "nodes with pods to reschedule are never consolidated, however underutilized"))
-	f.Because = append(append(f.Because, because...), n.events.quote(unconsolidatable, karpenter.PolicyWhenEmpty(n.pool.Object.Name, n.Release.Rules))...)
+	f.Because = append(append(f.Because, because...), n.events.messageEvidence(unconsolidatable, karpenter.PolicyWhenEmpty(n.pool.Object.Name, n.Release.Rules))...)
 	f.Remedies = fixesFor(n, disruption.CheckPolicyWhenEmpty)
 	f.Headline = "consolidationPolicy is WhenEmpty, and the node runs " + check.Plural(len(pods), "pod")
 	return []check.Finding{f}

@@ -69,8 +69,7 @@ func (p *Pool) withUnreadDataCaveat(findings []check.Finding) []check.Finding {
 	return append(findings, f)
 }
 
-// Budgets applies the rules of budgets to one pool. ok is false where there is
-// no such pool.
+// Budgets applies the budget rules to the named NodePool. ok is false if there is no such pool.
 func (c *Cluster) Budgets(name string) (answer scaledown.PoolFindings, ok bool) {
 	pool := c.Karpenter.Pools[name]
 	if pool == nil {
@@ -88,7 +87,7 @@ func (c *Cluster) Budgets(name string) (answer scaledown.PoolFindings, ok bool) 
 	return answer, true
 }
 
-// poolOf is made once for each pool.
+// poolOf returns the Pool for a NodePool, with its nodes and evaluated budgets, and creates it on first use.
 func (c *Cluster) poolOf(pool *karpenter.NodePool) *Pool {
 	if p := c.pools[pool.Name]; p != nil {
 		return p
@@ -103,12 +102,12 @@ func (c *Cluster) poolOf(pool *karpenter.NodePool) *Pool {
 	p := &Pool{Cluster: c, Object: pool, At: scaledown.BudgetEvaluationTime(c.Cluster, pool.Name), Members: nodes, Spec: budget.NewPool(pool.Disruption())}
 	question := scaledown.BudgetQuestionOf(c.Cluster)
 	p.budgets = evaluateBudgets(p)
-	p.clock = viewerClock{at: p.At, zone: c.ClockZone(), chosen: c.Zone != nil, name: c.ZoneName(), offset: scaledown.UTCOffset(c.Cluster)}
+	p.clock = viewerClock{at: p.At, zone: c.ClockZone(), zoneSpecified: c.Zone != nil, name: c.ZoneName(), offset: scaledown.UTCOffset(c.Cluster)}
 	if question.Wish != nil {
-		p.wish = &requestedWindows{Wish: question.Wish, clock: p.clock}
+		p.requested = &requestedWindows{Wish: question.Wish, clock: p.clock}
 	}
 	p.editor = poolEditor{pool: pool, spec: p.Spec, rules: c.Release.Rules, fromFile: c.Stated(pool.Name)}
-	p.corrector = corrector{at: p.At, onlyEmpty: p.ConsolidatesOnlyEmpty(), fromHelmValues: p.isFromHelmValues(), wish: p.wish, loadZone: question.LoadZone}
+	p.corrector = corrector{at: p.At, onlyEmpty: p.ConsolidatesOnlyEmpty(), fromHelmValues: p.isFromHelmValues(), requested: p.requested, loadZone: question.LoadZone}
 	c.pools[pool.Name] = p
 	return p
 }

@@ -22,7 +22,7 @@ func (editor poolEditor) patchSpec(value any, path ...string) change.Steps {
 	return change.MergePatch(change.NodePool(editor.pool.Name), change.Field(change.Field(value, path...), "spec"))
 }
 
-// openEditor is for a change of the pool that only its owner can decide. A pool from a file has no such command.
+// openEditor returns the kubectl edit step, for a change that the user must write by hand. It returns nil for a pool from a file.
 func (editor poolEditor) openEditor() change.Steps {
 	if editor.fromFile {
 		return nil

@@ -23,7 +23,7 @@ func (n *nodeCase) addToTally(t *scaledown.Tally, found []check.Finding) {
 	if n.isDrifted() && !n.isLeaving() {
 		t.Drifted++
 	}
-	if n.verdict().drifts { // its blockers will apply to its replacement too
+	if n.verdict().replacedByDrift { // its blockers will apply to its replacement too
 		t.AddBlocked(v.Name, n.verdict().causes, true)
 	}
 	need := slices.IndexFunc(found, func(f check.Finding) bool { return scaledown.IsNeed(f.Code) })
@@ -66,7 +66,8 @@ func needReason(f check.Finding, v report.NodeVerdict) string {
 	return "pods fit on no other node, no cheaper replacement"
 }
 
-// summarize is nil where the pool's nodes are not all known.
+// summarize returns the summary of the pool's nodes and what blocks them, with the forecast size of the pool. It returns nil if the pool
+// has no nodes, or if its nodes or pods were not read.
 func (p *Pool) summarize(t *scaledown.Tally) (*report.PoolSummary, []scaledown.Blocking) {
 	out, blocking := t.Summary()
 	if !p.NodesKnown() || p.PodsErr != nil || len(out.Nodes) == 0 {
@@ -75,7 +76,7 @@ func (p *Pool) summarize(t *scaledown.Tally) (*report.PoolSummary, []scaledown.B
 	scaledown.AddTurnover(p.Cluster.Cluster, p.Object.Name, out)
 	s := p.Settlement()
 	out.Bounded = s.Bounded
-	if i, found := slices.BinarySearchFunc(s.Pools, p.Object.Name, func(of placement.PoolSizes, name string) int { return cmp.Compare(of.Name, name) }); found && s.Complete() {
+	if i, found := slices.BinarySearchFunc(s.Pools, p.Object.Name, func(sizes placement.PoolSizes, name string) int { return cmp.Compare(sizes.Name, name) }); found && s.Complete() {
 		out.Settled = new(scaledown.ToPlanSize(s.Pools[i].Settled))
 	}
 	return out, blocking

@@ -20,18 +20,18 @@ func priceUnknown(n *nodeCase) []check.Finding {
 	if _, known := n.Karpenter.Price(n.State); known {
 		return nil
 	}
-	if _, judged := n.lastVerdictEvent(); judged {
+	if _, hasVerdict := n.lastVerdictEvent(); hasVerdict {
 		return nil // Karpenter knows the prices, and has already reported its verdict
 	}
 	what := "the savings from removing it, its rank among candidates and whether another type is cheaper"
 	if n.pool.Object.Disruption().ConsolidationPolicy == karpenter.Balanced {
 		what += ", and so the Balanced score"
 	}
-	supply := "needs get pods/proxy on Karpenter's controller, or --prices FILE"
+	requirement := "needs get pods/proxy on Karpenter's controller, or --prices FILE"
 	if scaledown.ProviderOf(n.Cluster.Cluster, support.Karpenter).Hosted() {
-		supply = "needs --prices FILE"
+		requirement = "needs --prices FILE"
 	}
-	n.Gaps.AddError(scaledown.MetricsFile, n.MetricsErr, "prices of nodes and instance types", supply)
+	n.Gaps.AddError(scaledown.MetricsFile, n.MetricsErr, "prices of nodes and instance types", requirement)
 	f := check.NewFinding(report.PriceUnknown, report.Proven, n.Subject(),
 		fmt.Sprintf("The price of node %s is not known; %s cannot be computed.", n.State.Name(), what),
 		n.Field("metadata.labels", n.State.Labels()["node.kubernetes.io/instance-type"]+" "+n.State.Labels()["topology.kubernetes.io/zone"]+" "+n.State.Labels()[karpenter.CapacityTypeLabel],

@@ -17,9 +17,8 @@ func (c *Cluster) totals() map[string]disruption.Totals {
 	return c.poolTotals
 }
 
-// costText is what the node costs an hour, in words and as evidence. ok is false
-// where its price is not known.
-func (n *nodeCase) costText() (text string, proof []report.Evidence, ok bool) {
+// costText returns the node's hourly and monthly cost as text, and the evidence for its price. ok is false if the price is unknown.
+func (n *nodeCase) costText() (text string, evidence []report.Evidence, ok bool) {
 	cost, ok := n.Karpenter.Price(n.State)
 	if !ok {
 		return "", nil, false

@@ -27,48 +27,48 @@ const maxReactionTime = 10 * time.Minute
 // because Karpenter orders pods and destinations in its own way, and keeps nominations in memory.
 func (n *nodeCase) probablyRemovable() check.Finding {
 	s, _ := n.pool.budgets.stateOf(n.disruptionReason())
-	leaves := fmt.Sprintf("the disruption budgets of NodePool %s allow %s for %s", n.pool.Object.Name, FormatAmount(RemainingOf(s)), s.Reason)
-	c := n.evidenceAgainstRemoval()
-	but := c.clause
-	because := c.because
-	var summary, headline, outlook, sum string
+	budgetClause := fmt.Sprintf("the disruption budgets of NodePool %s allow %s for %s", n.pool.Object.Name, FormatAmount(RemainingOf(s)), s.Reason)
+	against := n.evidenceAgainstRemoval()
+	caveat := against.clause
+	because := against.because
+	var summary, headline, outlook, arithmetic string
 	if s.Reason == karpenter.Empty {
 		headline = "the node is empty and has no known blocker"
 		outlook = "the node is empty"
 		empty := "it is empty, with no pod to move"
-		if cheap, proof := podsWithoutEvictionCost(n.State.Pods, n.Release.Rules); cheap > 0 {
-			empty = fmt.Sprintf("Karpenter treats it as empty, because evicting its %s has no disruption cost, and does not simulate rescheduling", check.Plural(cheap, "pod"))
-			because = append(proof, because...)
+		if costFreePods, evidence := podsWithoutEvictionCost(n.State.Pods, n.Release.Rules); costFreePods > 0 {
+			empty = fmt.Sprintf("Karpenter treats it as empty, because evicting its %s has no disruption cost, and does not simulate rescheduling", check.Plural(costFreePods, "pod"))
+			because = append(evidence, because...)
 		}
-		summary = fmt.Sprintf("No known blocker applies to %s: %s, and %s, so Karpenter will probably remove it%s.", lowerTitle(n), empty, leaves, but)
+		summary = fmt.Sprintf("No known blocker applies to %s: %s, and %s, so Karpenter will probably remove it%s.", lowerTitle(n), empty, budgetClause, caveat)
 	} else {
 		var plan string
 		outlook, plan = planText(n.simulatedVerdict(), n.multiNodeCommand())
 		headline = check.Headline("no known blocker, and " + outlook)
-		summary = fmt.Sprintf("No known blocker applies to %s: in the simulation %s, and %s, so Karpenter will probably consolidate it, alone or with other nodes%s.", lowerTitle(n), plan, leaves, but)
-		proof, room := scaledown.MovesEvidence(n.simulatedVerdict().Moves)
-		because = append(proof, because...)
-		sum = room
+		summary = fmt.Sprintf("No known blocker applies to %s: in the simulation %s, and %s, so Karpenter will probably consolidate it, alone or with other nodes%s.", lowerTitle(n), plan, budgetClause, caveat)
+		evidence, capacityText := scaledown.MovesEvidence(n.simulatedVerdict().Moves)
+		because = append(evidence, because...)
+		arithmetic = capacityText
 	}
 	because = append(because, n.pool.BudgetEvidence(s.Allowance.DecidedBy, "decides for "+string(s.Reason))...)
 	because = append(because, n.timerEvidence())
-	if sticks, proof := drainBlockedBySeveralPDBs(n.Karpenter, n.State, n.At); sticks != "" {
-		summary = strings.TrimSuffix(summary, ".") + sticks + "."
-		because = append(because, proof...)
+	if drainClause, evidence := drainBlockedBySeveralPDBs(n.Karpenter, n.State, n.At); drainClause != "" {
+		summary = strings.TrimSuffix(summary, ".") + drainClause + "."
+		because = append(because, evidence...)
 	}
-	text, priced, known := n.costText()
+	text, priceEvidence, known := n.costText()
 	if known {
-		because = append(because, priced...)
+		because = append(because, priceEvidence...)
 		summary = strings.TrimSuffix(summary, ".") + "; it costs " + text + "."
 	}
-	f := check.NewFinding(report.ProbablyRemovable, c.confidence, n.Subject(), summary, because...)
+	f := check.NewFinding(report.ProbablyRemovable, against.confidence, n.Subject(), summary, because...)
 	f.Headline = headline
-	f.Arithmetic = sum
+	f.Arithmetic = arithmetic
 	f.Reason = report.Reason(s.Reason)
 	if v := n.simulatedVerdict(); v.Priced {
 		f.Figures = []report.Figure{{Name: "saving", Text: scaledown.FormatMonthlyCost(v.Saving) + " (simulated)"}}
 		if v.Replacement != nil {
-			f.Arithmetic = scaledown.JoinSentences(fmt.Sprintf("$%s - $%s = $%s an hour.", formatDollars(scaledown.Rounded(v.Saving+v.Replacement.Price)), formatDollars(v.Replacement.Price), formatDollars(scaledown.Rounded(v.Saving))), sum)
+			f.Arithmetic = scaledown.JoinSentences(fmt.Sprintf("$%s - $%s = $%s an hour.", formatDollars(scaledown.Rounded(v.Saving+v.Replacement.Price)), formatDollars(v.Replacement.Price), formatDollars(scaledown.Rounded(v.Saving))), arithmetic)
 		}
 	}
 	if empty := n.requiredEmptyNode(); empty != nil {
@@ -78,9 +78,9 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 	if s := n.Settlement(); !n.Empty() && s.Complete() && len(s.Doubts) == 0 && !s.Removed(n.State.Name()) && len(s.Commands) > 0 {
 		f.Figures = append(f.Figures, report.FigureNote.Row("In the forecast other nodes go first, and this one then stays."))
 	}
-	if c.headline != "" {
+	if against.headline != "" {
 		f.Title = "Not removed yet"
-		f.Headline = c.headline
+		f.Headline = against.headline
 		f.Figures = append([]report.Figure{report.FigureNote.Row(check.Capitalize(outlook) + ".")}, f.Figures...)
 		f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Check " + scaledown.AutoscalerLogName(n.Cluster.Cluster, support.Karpenter) + " for this node, and for timeouts or failed validations of consolidation."}}
 	}
@@ -94,21 +94,21 @@ func (n *nodeCase) describeNeedsEmptyNode(f *check.Finding, empty *disruption.No
 	f.Reason = "NeedsEmptyNode"
 	f.Key = empty.Name()
 	f.Headline = check.Headline("its pods fit only by using empty node " + empty.Name() + ", which goes first")
-	then := "Whether the node can be removed afterwards is not known."
-	if rest := n.withoutEmpty(); rest != nil && rest.Need != nil {
-		then = fmt.Sprintf("Afterwards pod %s fits on no other node (%s).", scaledown.PodName(rest.Need.Pod), scaledown.ConstraintName(rest.Need.Constraint))
+	afterwards := "Whether the node can be removed afterwards is not known."
+	if rest := n.simulateWithoutEmptyNodes(); rest != nil && rest.Need != nil {
+		afterwards = fmt.Sprintf("Afterwards pod %s fits on no other node (%s).", scaledown.PodName(rest.Need.Pod), scaledown.ConstraintName(rest.Need.Constraint))
 	}
 	f.Summary = fmt.Sprintf("No known blocker applies to %s, and its pods fit elsewhere (%s), but only by using %s, which is empty and is removed first. %s",
-		lowerTitle(n), scaledown.MovesText(n.simulatedVerdict().Moves), empty.Name(), then)
-	f.Figures = []report.Figure{report.FigureCause.Row("Karpenter removes empty nodes before it consolidates others. " + then)}
+		lowerTitle(n), scaledown.MovesText(n.simulatedVerdict().Moves), empty.Name(), afterwards)
+	f.Figures = []report.Figure{report.FigureCause.Row("Karpenter removes empty nodes before it consolidates others. " + afterwards)}
 	f.Arithmetic = ""
 	f.Remedies = []check.Remedy{check.NoChange("Karpenter removes the empty node instead.")}
 }
 
 // planText says where the pods of a node go, briefly and in full.
-func planText(v *placement.Verdict, merged *placement.Command) (brief, clause string) {
-	if merged != nil {
-		others := check.Plural(len(merged.Removed)-1, "other node")
+func planText(v *placement.Verdict, multiNode *placement.Command) (brief, clause string) {
+	if multiNode != nil {
+		others := check.Plural(len(multiNode.Removed)-1, "other node")
 		return "it can be consolidated together with " + others, "it is needed alone, but multi-node consolidation removes it together with " + others
 	}
 	if r := v.Replacement; r != nil {
@@ -133,7 +133,7 @@ func drainBlockedBySeveralPDBs(evictions disruption.Cluster, node *disruption.No
 			continue
 		}
 		pods = append(pods, b.Pod.String())
-		if len(pods) > scaledown.MostNamed {
+		if len(pods) > scaledown.MaxNamed {
 			continue
 		}
 		var names []string
@@ -152,16 +152,15 @@ func drainBlockedBySeveralPDBs(evictions disruption.Cluster, node *disruption.No
 	return fmt.Sprintf("; its drain may then wait %s, because more than one PodDisruptionBudget selects %s, which the eviction API rejects", ends, scaledown.JoinFirstFew(pods)), because
 }
 
-// podsWithoutEvictionCost counts the pods of an empty node that would have to be moved if
-// their eviction cost anything (Karpenter 1.14, pkg/utils/disruption:
-// EvictionCost).
+// podsWithoutEvictionCost counts the reschedulable pods of a node that Karpenter treats as empty because evicting them has no cost, and
+// returns evidence for the first few (Karpenter 1.14, pkg/utils/disruption: EvictionCost).
 func podsWithoutEvictionCost(onNode []*corev1.Pod, rules karpenter.Rules) (pods int, because []report.Evidence) {
 	for _, p := range onNode {
 		if !disruption.IsReschedulable(p) {
 			continue
 		}
 		pods++
-		if pods > scaledown.MostNamed {
+		if pods > scaledown.MaxNamed {
 			continue
 		}
 		cost := fmt.Sprintf("eviction cost %.4g, no more than 0", disruption.EvictionCost(p, rules))
@@ -185,6 +184,8 @@ type contradiction struct {
 	because          []report.Evidence
 }
 
+// evidenceAgainstRemoval returns the signs that Karpenter will not soon remove a node without known blockers, such as an abandoned attempt
+// or a long inactivity. Each sign lowers the confidence.
 func (n *nodeCase) evidenceAgainstRemoval() contradiction {
 	c := contradiction{confidence: report.Likely}
 	if n.EventsErr != nil {
@@ -198,17 +199,17 @@ func (n *nodeCase) evidenceAgainstRemoval() contradiction {
 	if !n.At.Equal(n.Snap.Manifest().CapturedAt) {
 		return c // the objects show the state at capture time, not at the evaluated time
 	}
-	ends := n.timer().Ends
+	timerEnds := n.timer().Ends
 	condition := n.State.NodeClaim.Condition(karpenter.ConditionConsolidatable)
-	since := Later(ends, n.LastChange().At)
-	e, refused := n.events.currentBlockerEvent(since, n.Empty())
+	since := Later(timerEnds, n.LastChange().At)
+	e, blockerReported := n.events.currentBlockerEvent(since, n.Empty())
 	switch {
-	case refused:
+	case blockerReported:
 		c.because = append(c.because, n.EventEvidence(e, "the objects do not show this blocker, or it has since cleared"))
 		c.clause = fmt.Sprintf("; but at %s Karpenter reported %q, which the objects do not show", check.UTC(facts.LastSeen(e)), check.Truncate(e.Message, 200))
 		c.headline = "the objects show no blocker, but Karpenter reported one " + scaledown.FormatDuration(n.At.Sub(facts.LastSeen(e))) + " ago"
-	case (condition == nil || condition.Status != metav1.ConditionTrue) && n.At.Sub(ends) >= time.Minute:
-		c.clause = fmt.Sprintf(", once it sets the Consolidatable condition, which is missing although consolidateAfter elapsed at %s", check.UTC(ends))
+	case (condition == nil || condition.Status != metav1.ConditionTrue) && n.At.Sub(timerEnds) >= time.Minute:
+		c.clause = fmt.Sprintf(", once it sets the Consolidatable condition, which is missing although consolidateAfter elapsed at %s", check.UTC(timerEnds))
 		c.headline = "no known blocker, but Karpenter has not marked the node Consolidatable"
 	case n.At.Sub(since) > maxReactionTime && n.pool.budgets.openThroughout(n.disruptionReason(), n.At.Add(-maxReactionTime), n.At):
 		c.clause = fmt.Sprintf("; but Karpenter has not acted since %s (for %s) although it retries every 5m, so there may be another blocker", check.UTC(since), scaledown.FormatDuration(n.At.Sub(since)))
@@ -225,21 +226,21 @@ func (n *nodeCase) evidenceAgainstRemoval() contradiction {
 func (events nodeEvents) currentBlockerEvent(lastChange time.Time, empty bool) (corev1.Event, bool) {
 	nominated := karpenter.BlockedEvent(karpenter.Nominated, events.rules)
 	// These messages are about nomination, repair or drift, and name no lasting blocker of consolidation.
-	others := []string{nominated, karpenter.DoNotRepair, karpenter.EndlessRepair, karpenter.StaticAtLimit}
+	irrelevant := []string{nominated, karpenter.DoNotRepair, karpenter.EndlessRepair, karpenter.StaticAtLimit}
 	e, ok := events.last(func(e corev1.Event) bool {
-		return (e.Reason == disruptionBlocked || e.Reason == unconsolidatable) && !slices.Contains(others, e.Message)
+		return (e.Reason == disruptionBlocked || e.Reason == unconsolidatable) && !slices.Contains(irrelevant, e.Message)
 	})
 	if !ok || facts.LastSeen(e).Before(lastChange) {
 		return corev1.Event{}, false
 	}
-	age := maxEventAge
+	maxAge := maxEventAge
 	if e.Reason == unconsolidatable {
-		age = verdictRepeatInterval
+		maxAge = verdictRepeatInterval
 	}
 	if empty && e.Reason == unconsolidatable {
 		return corev1.Event{}, false // the event was about pods that are gone
 	}
-	return e, events.at.Sub(facts.LastSeen(e)) <= age
+	return e, events.at.Sub(facts.LastSeen(e)) <= maxAge
 }
 
 // timerEvidence shows when the node became consolidatable.

@@ -30,15 +30,15 @@ func repairIgnoresBudget(n *nodeCase) []check.Finding {
 	if !ok || repair.Since.IsZero() {
 		return nil
 	}
-	gate, proof, known := n.FeatureGate(karpenter.GateNodeRepair)
+	gate, gateEvidence, known := n.FeatureGate(karpenter.GateNodeRepair)
 	if known && !gate {
 		return nil
 	}
 	confidence := report.Likely
-	if_ := ""
+	condition := ""
 	if !known {
 		confidence = report.Possible
-		if_ = recordRepairGateGap(n.Gaps)
+		condition = recordRepairGateGap(n.Gaps)
 	}
 	pool, _ := n.State.NodePool()
 	breaker := disruption.BreakerOf(pool, n.nodesOf[pool], disruption.AWSRepairPolicies)
@@ -51,10 +51,10 @@ func repairIgnoresBudget(n *nodeCase) []check.Finding {
 	}
 	f := check.NewFinding(report.RepairIgnoresBudget, confidence, n.Subject(),
 		fmt.Sprintf("%s is unhealthy (%s %s since %s) and %s%s; repair ignores disruption budgets, and deletes pods regardless of PodDisruptionBudgets or annotations.",
-			n.Title(), repair.Policy.Type, repair.Policy.Status, check.UTC(repair.Since), what, if_),
+			n.Title(), repair.Policy.Type, repair.Policy.Status, check.UTC(repair.Since), what, condition),
 		n.Field(fmt.Sprintf("status.conditions[%s]", repair.Policy.Type), string(repair.Policy.Status), "since "+check.UTC(repair.Since)))
 	if known {
-		f.Because = append(f.Because, proof)
+		f.Because = append(f.Because, gateEvidence)
 	}
 	f.Arithmetic = fmt.Sprintf("%s + %s (policy of the AWS provider) = %s; ceil(20%% of %d nodes) = %d may be unhealthy, %d are", check.UTC(repair.Since), scaledown.FormatDuration(repair.Policy.Toleration), check.UTC(repair.At), breaker.Nodes, breaker.Allowed, breaker.Unhealthy)
 	f.Headline = fmt.Sprintf("%s=%s since %s; node repair will replace the node", repair.Policy.Type, repair.Policy.Status, n.Clock(repair.Since))

@@ -30,7 +30,7 @@ func repairQueued(n *nodeCase) []check.Finding {
 	if !ok || plan.Since.IsZero() {
 		return nil
 	}
-	_, proof, known := n.FeatureGate(karpenter.GateNodeRepair)
+	_, gateEvidence, known := n.FeatureGate(karpenter.GateNodeRepair)
 	confidence := report.Likely
 	condition := ""
 	if !known {
@@ -41,23 +41,23 @@ func repairQueued(n *nodeCase) []check.Finding {
 	if !plan.At.After(n.At) {
 		when = "due for repair since " + check.UTC(plan.At)
 	}
-	held := n.firstRepairBlocker(plan)
+	blocker := n.firstRepairBlocker(plan)
 	f := check.NewFinding(report.RepairQueued, confidence, n.Subject(),
-		fmt.Sprintf("%s is unhealthy (%s %s since %s) and %s%s: %s; %s.", n.Title(), plan.Policy.Type, plan.Policy.Status, check.UTC(plan.Since), when, condition, repairText(plan), held.text),
+		fmt.Sprintf("%s is unhealthy (%s %s since %s) and %s%s: %s; %s.", n.Title(), plan.Policy.Type, plan.Policy.Status, check.UTC(plan.Since), when, condition, repairText(plan), blocker.text),
 		n.Field(fmt.Sprintf("status.conditions[%s]", plan.Policy.Type), string(plan.Policy.Status), "since "+check.UTC(plan.Since)))
 	if known {
-		f.Because = append(f.Because, proof)
+		f.Because = append(f.Because, gateEvidence)
 	}
-	f.Because = append(f.Because, held.because...)
-	f.Arithmetic = fmt.Sprintf("%s + %s (policy of the AWS provider) = %s%s", check.UTC(plan.Since), scaledown.FormatDuration(plan.Policy.Toleration), check.UTC(plan.At), held.arithmetic)
+	f.Because = append(f.Because, blocker.because...)
+	f.Arithmetic = fmt.Sprintf("%s + %s (policy of the AWS provider) = %s%s", check.UTC(plan.Since), scaledown.FormatDuration(plan.Policy.Toleration), check.UTC(plan.At), blocker.arithmetic)
 	f.Headline = fmt.Sprintf("%s=%s since %s and queued for repair", plan.Policy.Type, plan.Policy.Status, n.Clock(plan.Since))
 	f.Key = string(plan.Policy.Type)
 	switch {
-	case held.reason != "":
-		f.Reason = held.reason
-		f.Headline = fmt.Sprintf("%s=%s, but repair is blocked: %s", plan.Policy.Type, plan.Policy.Status, held.headline)
+	case blocker.reason != "":
+		f.Reason = blocker.reason
+		f.Headline = fmt.Sprintf("%s=%s, but repair is blocked: %s", plan.Policy.Type, plan.Policy.Status, blocker.headline)
 		f.State = "stays"
-		f.Remedies = held.fixes
+		f.Remedies = blocker.fixes
 	case !known:
 		f.Headline = fmt.Sprintf("%s=%s since %s; repaired only if NodeRepair is enabled", plan.Policy.Type, plan.Policy.Status, n.Clock(plan.Since))
 	}
@@ -91,14 +91,14 @@ func (n *nodeCase) firstRepairBlocker(plan disruption.RepairPlan) repairBlocker 
 	when := Later(n.At, plan.At)
 	candidate, blocker := n.Karpenter.Candidate(n.State, disruption.Repairing, when)
 	if blocker == nil {
-		if left := n.Karpenter.Filter(disruption.RepairMethod, candidate); len(left) > 0 {
-			blocker = &left[0]
+		if blockers := n.Karpenter.Filter(disruption.RepairMethod, candidate); len(blockers) > 0 {
+			blocker = &blockers[0]
 		}
 	}
 	if blocker != nil && blocker.Check == disruption.CheckDoNotRepair {
 		key := karpenter.DoNotRepairAnnotation
 		return repairBlocker{text: "but the annotation " + key + " on the node blocks repair", reason: "DoNotRepair", headline: "do-not-repair annotation",
-			because: append([]report.Evidence{n.Field("metadata.annotations["+key+"]", "true", "blocks repair regardless of disruption budgets")}, n.events.quote(disruptionBlocked, karpenter.DoNotRepair)...),
+			because: append([]report.Evidence{n.Field("metadata.annotations["+key+"]", "true", "blocks repair regardless of disruption budgets")}, n.events.messageEvidence(disruptionBlocked, karpenter.DoNotRepair)...),
 			fixes:   []check.Remedy{{Summary: "Remove the annotation once you no longer need to preserve the node.", Steps: change.RemoveAnnotation(change.Node(n.State.Node.Name), key)}}}
 	}
 	poolUnread := blocker != nil && blocker.Check == disruption.CheckNodePoolNotFound && n.PoolsErr != nil
@@ -108,11 +108,11 @@ func (n *nodeCase) firstRepairBlocker(plan disruption.RepairPlan) repairBlocker 
 	if n.pool == nil || !n.pool.NodesKnown() {
 		return repairBlocker{text: "whether the disruption budgets and other nodes allow the repair is not known"}
 	}
-	if b, closed := n.tooManyUnhealthyBlocker(); closed {
+	if b, blocked := n.tooManyUnhealthyBlocker(); blocked {
 		return b
 	}
 	if n.State.Initialized() {
-		if b, closed := repairBudgetBlocker(n.pool, n.At); closed {
+		if b, blocked := repairBudgetBlocker(n.pool, n.At); blocked {
 			return b
 		}
 	}
@@ -132,11 +132,11 @@ func (n *nodeCase) firstRepairBlocker(plan disruption.RepairPlan) repairBlocker 
 func (n *nodeCase) tooManyUnhealthyBlocker() (repairBlocker, bool) {
 	pool := n.pool.Object.Name
 	breaker := disruption.BreakerOf(pool, n.nodesOf[pool], n.Karpenter.RepairPolicies)
-	sum := fmt.Sprintf("; ceil(20%% of %d nodes) = %d may be unhealthy, %d are", breaker.Nodes, breaker.Allowed, breaker.Unhealthy)
+	calculation := fmt.Sprintf("; ceil(20%% of %d nodes) = %d may be unhealthy, %d are", breaker.Nodes, breaker.Allowed, breaker.Unhealthy)
 	if !breaker.Open() {
 		return repairBlocker{}, false
 	}
-	return repairBlocker{arithmetic: sum, reason: "TooManyUnhealthy", headline: "too many unhealthy nodes", because: n.events.quote("NodeRepairBlocked", karpenter.RepairStopped(pool)),
+	return repairBlocker{arithmetic: calculation, reason: "TooManyUnhealthy", headline: "too many unhealthy nodes", because: n.events.messageEvidence("NodeRepairBlocked", karpenter.RepairStopped(pool)),
 		text:  fmt.Sprintf("but Karpenter pauses repair while more than 20%% of a NodePool is unhealthy: %d of %s are, and %d may be", breaker.Unhealthy, check.Plural(breaker.Nodes, "node"), breaker.Allowed),
 		fixes: []check.Remedy{{Summary: "Find the common cause of the unhealthy nodes. To replace a single node, delete its NodeClaim.", Steps: change.Delete(change.NodeClaim(n.State.NodeClaim.Name)), Cautions: report.Warn(report.CautionAvailability, "No replacement is launched first.")}}}, true
 }

@@ -25,10 +25,10 @@ func severalPDBs(n *nodeCase) []check.Finding {
 	if len(blockers) == 0 {
 		return nil
 	}
-	var texts, held []string
+	var texts, podNames []string
 	var because []report.Evidence
 	var remedies []check.Remedy
-	told := map[string]bool{}
+	quoted := map[string]bool{}
 	var pods []*corev1.Pod
 	for _, b := range blockers {
 		if pod := n.PodNamed(b.Pod.Namespace, b.Pod.Name); pod != nil {
@@ -38,15 +38,15 @@ func severalPDBs(n *nodeCase) []check.Finding {
 		for _, key := range b.PDBs {
 			names = append(names, key.String())
 			pdb := n.pdbNamed(key.Namespace, key.Name)
-			if told[key.String()] || pdb == nil || len(told) >= scaledown.MostPods {
+			if quoted[key.String()] || pdb == nil || len(quoted) >= scaledown.MaxQuotedPods {
 				continue
 			}
-			told[key.String()] = true
+			quoted[key.String()] = true
 			because = append(because, scaledown.PDBEvidence(pdb)...)
 		}
-		held = append(held, b.Pod.String())
+		podNames = append(podNames, b.Pod.String())
 		texts = append(texts, fmt.Sprintf("pod %s by %s", b.Pod, scaledown.JoinFirstFew(names)))
-		if len(remedies) < scaledown.MostNamed {
+		if len(remedies) < scaledown.MaxNamed {
 			remedies = append(remedies, check.Remedy{
 				Action: report.ActionFix, Summary: fmt.Sprintf("Make only one PodDisruptionBudget select pod %s: narrow the selectors of %s. If they are duplicates, keep only one.", b.Pod, scaledown.JoinFirstFew(names)),
 				Steps:  change.Inspect(b.Pod.Namespace, "get", "poddisruptionbudgets"),
@@ -59,11 +59,12 @@ func severalPDBs(n *nodeCase) []check.Finding {
 	f.Because = append(f.Because, n.blockedEvent("multiple PDBs")...)
 	f.Remedies = append(fixesFor(n, disruption.CheckSeveralPDBs, pods...), remedies...)
 	f.Key = overlappingPDBs(blockers)
-	f.Headline = scaledown.PodsClause(held, "has", "have") + " multiple PodDisruptionBudgets and cannot be evicted"
+	f.Headline = scaledown.PodsClause(podNames, "has", "have") + " multiple PodDisruptionBudgets and cannot be evicted"
 	return []check.Finding{f}
 }
 
-// overlappingPDBs lists the first PodDisruptionBudgets that share a pod on the node; "" without any.
+// overlappingPDBs returns the sorted, comma-separated names of the first few PodDisruptionBudgets in the blockers, for use as a finding's
+// key.
 func overlappingPDBs(blockers []disruption.Blocker) string {
 	var names []string
 	for _, b := range blockers {
@@ -72,7 +73,7 @@ func overlappingPDBs(blockers []disruption.Blocker) string {
 		}
 	}
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
-	return strings.Join(names[:min(len(names), scaledown.MostPods)], ",")
+	return strings.Join(names[:min(len(names), scaledown.MaxQuotedPods)], ",")
 }
 
 func (c *Cluster) pdbNamed(namespace, name string) *policyv1.PodDisruptionBudget {

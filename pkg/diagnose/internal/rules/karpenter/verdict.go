@@ -22,9 +22,9 @@ type verdict struct {
 	// kept is set if a known blocker or need prevents consolidation. Otherwise the node is removable, unless there are doubts.
 	kept   bool
 	doubts []doubt
-	// drifts: the node is kept from consolidation, but drift replaces it.
-	drifts bool
-	// reported is Karpenter's own word, which stands in for doubts where the objects that decide were not read.
+	// replacedByDrift is set if consolidation keeps the node, but Karpenter replaces it because it has drifted.
+	replacedByDrift bool
+	// reported is the blocker from Karpenter's last event. It takes the place of doubts if the deciding objects were not read.
 	reported *check.Finding
 }
 
@@ -37,13 +37,13 @@ func (n *nodeCase) willBeConsolidated() bool {
 	return n.verdict().removable() && n.requiredEmptyNode() == nil
 }
 
-// verdict is computed once.
+// verdict returns what Karpenter would do with this node alone, with its blockers and doubts. The result is cached.
 func (n *nodeCase) verdict() *verdict {
-	if n.decided != nil {
-		return n.decided
+	if n.cachedVerdict != nil {
+		return n.cachedVerdict
 	}
 	v := &verdict{fate: report.FateUnknown}
-	n.decided = v
+	n.cachedVerdict = v
 	switch {
 	case !n.State.Managed():
 		v.kept = n.NotKarpenters() || n.DeletionOverdue()
@@ -59,10 +59,10 @@ func (n *nodeCase) verdict() *verdict {
 		if !v.kept {
 			v.doubts = n.doubts()
 		}
-		v.drifts = v.kept && n.willBeReplacedForDrift() && n.podsFitSomewhere() && len(n.hangingClaims()) == 0 && !n.isNominated() && !n.poolUnusable()
+		v.replacedByDrift = v.kept && n.willBeReplacedForDrift() && n.podsFitSomewhere() && len(n.hangingClaims()) == 0 && !n.isNominated() && !n.poolUnusable()
 	}
 	if len(v.doubts) > 0 && (n.pool == nil || n.PodsErr != nil) {
-		if f, told := n.blockerFromEvents(); told {
+		if f, found := n.blockerFromEvents(); found {
 			v.reported = &f
 			if n.State.Managed() && f.Code.Has(report.Blocker) && !f.Code.Has(report.Need) {
 				v.causes = append(v.causes, scaledown.Cause{Code: f.Code, Key: f.Key, Name: check.HeadlineOf(f)})
@@ -95,7 +95,7 @@ func (n *nodeCase) fate() report.Fate {
 	}
 	if need := n.need(); need != nil {
 		switch {
-		case len(need.waitsFor) > 0:
+		case len(need.delayedDestinations) > 0:
 			return report.FateDeleted
 		case need.why == "":
 			return report.FateUnknown
@@ -104,11 +104,11 @@ func (n *nodeCase) fate() report.Fate {
 		}
 	}
 	v := n.simulatedVerdict()
-	merged := n.multiNodeCommand()
+	multiNode := n.multiNodeCommand()
 	switch {
-	case v.Decision == placement.Replace, merged != nil && len(merged.Launched) > 0:
+	case v.Decision == placement.Replace, multiNode != nil && len(multiNode.Launched) > 0:
 		return report.FateReplaced
-	case v.Decision == placement.Delete, merged != nil:
+	case v.Decision == placement.Delete, multiNode != nil:
 		return report.FateDeleted
 	}
 	return report.FateUnknown
@@ -182,11 +182,11 @@ func (n *nodeCase) methodBlockers() []disruption.Blocker {
 	return nil
 }
 
-// simulatedVerdict is the result of the simulation. Where the pods would move to an empty node that Karpenter removes first, it is the result
-// without such nodes, if that removes the node too.
+// simulatedVerdict returns the result of simulating the node's consolidation. If the pods would move to an empty node that Karpenter
+// removes first, it prefers a simulation without such nodes, provided that it also removes this node.
 func (n *nodeCase) simulatedVerdict() *placement.Verdict {
-	if rest := n.withoutEmpty(); rest != nil && removesNode(rest) {
-		return rest
+	if withoutEmpty := n.simulateWithoutEmptyNodes(); withoutEmpty != nil && removesNode(withoutEmpty) {
+		return withoutEmpty
 	}
 	return n.Consolidation()
 }
@@ -195,9 +195,10 @@ func removesNode(v *placement.Verdict) bool {
 	return v.Decision == placement.Delete || v.Decision == placement.Replace
 }
 
-// withoutEmpty is nil unless the pods would move to an empty node that Karpenter removes first.
-func (n *nodeCase) withoutEmpty() *placement.Verdict {
-	if n.verdictWithoutEmpty != nil || n.emptyTarget(n.Consolidation().Moves) == nil {
+// simulateWithoutEmptyNodes simulates the node's consolidation again, without the empty nodes that Karpenter removes first. It returns nil
+// if no pod would move to such a node.
+func (n *nodeCase) simulateWithoutEmptyNodes() *placement.Verdict {
+	if n.verdictWithoutEmpty != nil || n.emptyDestination(n.Consolidation().Moves) == nil {
 		return n.verdictWithoutEmpty
 	}
 	if n.plannerWithoutEmpty == nil {
@@ -211,11 +212,11 @@ func (n *nodeCase) withoutEmpty() *placement.Verdict {
 
 // requiredEmptyNode is the empty node without which the simulation does not remove this one; nil where there is none.
 func (n *nodeCase) requiredEmptyNode() *disruption.Node {
-	return n.emptyTarget(n.simulatedVerdict().Moves)
+	return n.emptyDestination(n.simulatedVerdict().Moves)
 }
 
-// emptyTarget returns a destination that Karpenter removes because it is empty, or nil.
-func (n *nodeCase) emptyTarget(moves []placement.Move) *disruption.Node {
+// emptyDestination returns a destination that Karpenter removes because it is empty, or nil.
+func (n *nodeCase) emptyDestination(moves []placement.Move) *disruption.Node {
 	for _, m := range moves {
 		if n.willBeRemovedAsEmpty(m.To) {
 			return m.To

@@ -29,9 +29,10 @@ func (n *nodeView) checkpointMismatchFindings() []check.Finding {
 	return out
 }
 
+// cpuStateFinding reports a CPU Manager checkpoint that does not match the node's CPUs or configuration, with the CPUs that differ.
 func (n *nodeView) cpuStateFinding(fault managers.StartFault) check.Finding {
 	state, _ := n.CPUState()
-	all := state.AllCPUs()
+	checkpointCPUs := state.AllCPUs()
 	f := check.NewFinding(report.KubeletCheckpointInvalid, report.Proven, n.Subject(),
 		fmt.Sprintf("The CPU manager's checkpoint /%s does not match the hardware and configuration, so the kubelet %s: %s.", facts.CPUStatePath, n.managers.StartFailureVerb(), fault.Message),
 		n.FileEvidence(facts.CPUStatePath, "defaultCpuSet", state.Default.String(), "the shared pool; the kubelet's message: "+fault.Message+"; invalid state, please drain node and remove policy state file"))
@@ -43,17 +44,17 @@ func (n *nodeView) cpuStateFinding(fault managers.StartFault) check.Finding {
 	if topo, err := n.Topology(); err == nil {
 		machine := topo.AllCPUs()
 		f.Because = append(f.Because, report.Evidence{Source: n.managers.CPUsSource(), Field: "CPUs", Value: machine.String(), Means: "the node's online CPUs"})
-		missing = machine.Difference(all)
+		missing = machine.Difference(checkpointCPUs)
 		if n.strictReservation() {
 			missing = missing.Difference(reserved)
 		}
 		var parts []string
 		if !missing.IsEmpty() {
-			parts = append(parts, fmt.Sprintf("%s − %s = %s: on the machine, not in the checkpoint", machine, all, missing))
+			parts = append(parts, fmt.Sprintf("%s − %s = %s: on the machine, not in the checkpoint", machine, checkpointCPUs, missing))
 			f.Figures = append(f.Figures, report.Figure{Name: "added", Text: fmt.Sprintf("%s %s: online, but not in the checkpoint", check.Noun(missing.Size(), "CPU"), missing)})
 		}
-		if unknown := all.Difference(machine); !unknown.IsEmpty() {
-			parts = append(parts, fmt.Sprintf("%s − %s = %s: in the checkpoint, not on the machine", all, machine, unknown))
+		if unknown := checkpointCPUs.Difference(machine); !unknown.IsEmpty() {
+			parts = append(parts, fmt.Sprintf("%s − %s = %s: in the checkpoint, not on the machine", checkpointCPUs, machine, unknown))
 			f.Figures = append(f.Figures, report.Figure{Name: "removed", Text: fmt.Sprintf("%s %s: in the checkpoint, but offline or absent", check.Noun(unknown.Size(), "CPU"), unknown)})
 		}
 		f.Arithmetic = check.Join(parts)
@@ -69,30 +70,30 @@ func (n *nodeView) cpuStateFinding(fault managers.StartFault) check.Finding {
 	f.Because = append(f.Because, n.managers.LogEvidence(fault.Message)...)
 	f.Because = append(f.Because, n.ReadyEvidence()...)
 	f.Remedies = nodefix.CheckpointFixes(n.managers, "/"+facts.CPUStatePath)
-	twice, _ := n.doublyAssignedCPUs()
-	if whole, split := n.reservedCores(); split && !n.Rules.GroupsByOwnSize && !twice.Intersection(reserved).IsEmpty() {
+	doublyAssigned, _ := n.doublyAssignedCPUs()
+	if coreCPUs, split := n.reservedCores(); split && !n.Rules.GroupsByOwnSize && !doublyAssigned.Intersection(reserved).IsEmpty() {
 		f.Headline = "a pod holds reserved CPUs, which stops the kubelet" + n.managers.StartFailureSuffix()
-		f.Remedies[0].Summary = fmt.Sprintf("Reserve whole cores (reservedSystemCPUs: %q), or the problem recurs. ", whole) + f.Remedies[0].Summary
-		f.Remedies[0].Steps = n.reserveCPUs(whole).Then(f.Remedies[0].Steps)
+		f.Remedies[0].Summary = fmt.Sprintf("Reserve whole cores (reservedSystemCPUs: %q), or the problem recurs. ", coreCPUs) + f.Remedies[0].Summary
+		f.Remedies[0].Steps = n.reserveCPUs(coreCPUs).Then(f.Remedies[0].Steps)
 		f.Reason = "ReservedCPUsAssigned"
 		f.ShortFix = "reserve whole cores"
 	}
 	if n.strictReservation() && missing.IsEmpty() && state.Default.IsEmpty() && len(state.Assignments()) > 0 {
 		n.explainFullPool(&f, state)
 	}
-	n.capMismatchConfidence(&f, fault, !missing.IsEmpty() && all.Difference(n.machineCPUs()).IsEmpty())
+	n.capMismatchConfidence(&f, fault, !missing.IsEmpty() && checkpointCPUs.Difference(n.machineCPUs()).IsEmpty())
 	return f
 }
 
-// capMismatchConfidence lowers the confidence if the checkpoint may be valid after all. For example, between two writes of one operation,
-// CPUs are in neither set.
-func (n *nodeView) capMismatchConfidence(f *check.Finding, fault managers.StartFault, between bool) {
-	_, up, known := n.Ready()
+// capMismatchConfidence lowers the confidence if the checkpoint may be valid after all. maybeMidUpdate means that it may have been read
+// between the two writes of one operation, when some CPUs are in neither set.
+func (n *nodeView) capMismatchConfidence(f *check.Finding, fault managers.StartFault, maybeMidUpdate bool) {
+	_, ready, known := n.Ready()
 	switch {
 	case fault.Nondeterministic:
 		f.Cap(report.Possible)
 		f.Summary += " The outcome depends on random map iteration order and can differ between starts."
-	case between && known && up:
+	case maybeMidUpdate && known && ready:
 		f.Cap(report.Likely)
 		n.Gaps.AddText("nodes/"+n.Name+"/root/"+facts.CPUStatePath, "read once while the kubelet was running", "whether the checkpoint was read between two writes", "run the command again")
 	case !n.RulesExact:
@@ -108,6 +109,7 @@ func (n *nodeView) machineCPUs() cpuset.Set {
 	return topo.AllCPUs()
 }
 
+// memoryStateFinding reports a Memory Manager checkpoint that does not match the node's memory or configuration.
 func (n *nodeView) memoryStateFinding(fault managers.StartFault) check.Finding {
 	f := check.NewFinding(report.KubeletCheckpointInvalid, report.Proven, n.Subject(),
 		fmt.Sprintf("The memory manager's checkpoint /%s does not match the hardware and configuration, so the kubelet %s: %s.", facts.MemoryStatePath, n.managers.StartFailureVerb(), fault.Message))

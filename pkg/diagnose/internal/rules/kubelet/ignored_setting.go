@@ -43,7 +43,8 @@ func ignoredSetting(n *nodeView) []check.Finding {
 	return out
 }
 
-// renameSetting moves the value of a top-level field to another.
+// renameSetting returns the step that renames a top-level field of the kubelet's configuration. It returns nil if the field is not set, or
+// if the new one is nested or already set.
 func (n *nodeView) renameSetting(from, to string) change.Steps {
 	var config map[string]any
 	data, _, err := n.KubeletConfig()

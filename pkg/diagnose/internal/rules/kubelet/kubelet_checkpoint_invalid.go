@@ -51,8 +51,10 @@ func podCheckpointInvalid(pod *podView) []check.Finding {
 	return checkpointInvalid(pod.host)
 }
 
+// checkpointFinding returns the finding for a checkpoint that is corrupt, unreadable, written with another policy, or in an unsupported
+// format.
 func (n *nodeView) checkpointFinding(fault managers.CheckpointFault) check.Finding {
-	at := fault.Path
+	filePath := fault.Path
 	file := "/" + fault.Path
 	manager := fault.Manager
 	f := check.NewFinding(report.KubeletCheckpointInvalid, report.Proven, n.Subject(), "")
@@ -62,12 +64,12 @@ func (n *nodeView) checkpointFinding(fault managers.CheckpointFault) check.Findi
 	switch fault.Reason {
 	case managers.CheckpointCorrupt:
 		f.Summary = fmt.Sprintf("The %s's checkpoint %s is corrupt (%v). The kubelet rejects it at its next start.", manager, file, fault.Err)
-		f.Because = append(f.Because, n.FileEvidence(at, "checksum", fault.Err.Error(), restoreErrorText("checkpoint is corrupted", manager, file)))
+		f.Because = append(f.Because, n.FileEvidence(filePath, "checksum", fault.Err.Error(), restoreErrorText("checkpoint is corrupted", manager, file)))
 		f.Because = append(f.Because, n.managers.LogEvidence("checkpoint is corrupted")...)
 		f.Headline = path.Base(file) + " is corrupt"
 	case managers.CheckpointUnreadable:
 		f.Summary = fmt.Sprintf("The %s's checkpoint %s cannot be read: %v.", manager, file, fault.Err)
-		f.Because = append(f.Because, n.FileEvidence(at, "", fault.Err.Error(), "the kubelet rejects a checkpoint that it cannot read"))
+		f.Because = append(f.Because, n.FileEvidence(filePath, "", fault.Err.Error(), "the kubelet rejects a checkpoint that it cannot read"))
 		f.Headline = path.Base(file) + " cannot be read"
 		// The kubelet replaces the file atomically, so only the collected copy may be truncated, unless the log confirms the error.
 		logged := n.managers.LogEvidence("could not restore state from checkpoint")
@@ -77,18 +79,18 @@ func (n *nodeView) checkpointFinding(fault managers.CheckpointFault) check.Findi
 		}
 	case managers.CheckpointPolicyChanged:
 		reason := fmt.Sprintf("configured policy %q differs from state checkpoint policy %q", fault.Configured, fault.Written)
-		if at == facts.MemoryStatePath {
+		if filePath == facts.MemoryStatePath {
 			reason = "[memorymanager] " + reason
 		}
 		f.Summary = fmt.Sprintf("The %s's checkpoint %s was written with policy %q, but the kubelet is configured for %q and will not start.", manager, file, fault.Written, fault.Configured)
-		f.Because = append(f.Because, n.FileEvidence(at, "policyName", fault.Written, restoreErrorText(reason, manager, file)), n.ConfigEvidence(fault.Field, fault.Configured, ""))
+		f.Because = append(f.Because, n.FileEvidence(filePath, "policyName", fault.Written, restoreErrorText(reason, manager, file)), n.ConfigEvidence(fault.Field, fault.Configured, ""))
 		f.Because = append(f.Because, n.managers.LogEvidence(reason)...)
 		f.Headline = fmt.Sprintf("%s changed from %s to %s", fault.Field, fault.Written, fault.Configured)
 		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("%s still records policy %s", path.Base(file), fault.Written))}
 		f.Remedies = nodefix.PolicyChangeFixes(n.managers, file)
 	case managers.CheckpointFormatUnsupported:
 		f.Summary = fmt.Sprintf("The %s's checkpoint %s has format %d (%s). Kubelet 1.%d cannot read it and will not start.", manager, file, fault.Version, fault.Format, n.Rules.Minor)
-		f.Because = append(f.Because, n.FileEvidence(at, "form", fmt.Sprint(fault.Version), restoreErrorText(checkpoint.ErrCorrupt.Error(), manager, file)))
+		f.Because = append(f.Because, n.FileEvidence(filePath, "form", fmt.Sprint(fault.Version), restoreErrorText(checkpoint.ErrCorrupt.Error(), manager, file)))
 		if n.Object != nil {
 			f.Because = append(f.Because, n.APIEvidence("status.nodeInfo.kubeletVersion", n.Object.Status.NodeInfo.KubeletVersion, fmt.Sprintf("the rules of 1.%d apply", n.Rules.Minor)))
 		}

@@ -18,7 +18,7 @@ func nodesOf(nodes int) []string {
 
 func startsFamily() bundletest.Family {
 	set := func(fields map[string]any) func(*bundletest.Bundle) {
-		return func(b *bundletest.Bundle) { b.Config(fields) }
+		return func(b *bundletest.Bundle) { b.SetKubeletConfig(fields) }
 	}
 	numa4 := bundletest.Recorded("numa4-k61/bundle", "mill", "one")
 	f := bundletest.Family{Name: "kubelet start", Codes: []report.Code{
@@ -84,7 +84,7 @@ func startsFamily() bundletest.Family {
 	add("a value that is no bool", set(map[string]any{"cpuManagerPolicyOptions": map[string]any{"full-pcpus-only": "yes"}}), config, "bad value for option")
 	add("align-by-socket with single-numa-node", bundletest.InOrder(set(options("align-by-socket")), set(map[string]any{"featureGates": map[string]bool{"CPUManagerPolicyAlphaOptions": true}, "topologyManagerPolicy": "single-numa-node", "topologyManagerPolicyOptions": nil})), config, "Topolgy manager single-numa-node policy is incompatible")
 	add("options without the static policy", func(b *bundletest.Bundle) {
-		b.Config(map[string]any{"cpuManagerPolicy": "none"})
+		b.SetKubeletConfig(map[string]any{"cpuManagerPolicy": "none"})
 		b.Files[b.Root("var/lib/kubelet/cpu_manager_state")] = `{"policyName":"none","defaultCpuSet":"","checksum":1353318690}`
 	}, config, "unsupported options")
 	add("no CPU reserved", set(map[string]any{"reservedSystemCPUs": nil, "kubeReserved": map[string]any{"memory": "424Mi"}, "systemReserved": nil}), config, "unable to determine reserved CPU resources for static policy")
@@ -127,7 +127,7 @@ func startsFamily() bundletest.Family {
 	f.Cases = append(f.Cases,
 		bundletest.RuleCase{Name: "no reservedMemory, asked about a pod", On: numa4, Edit: bundletest.InOrder(bundletest.KubeletDown, set(map[string]any{"reservedMemory": nil})), Want: []string{mismatch}},
 		bundletest.RuleCase{Name: "no reservedMemory, asked about a pod whose kubelet runs", On: numa4, Edit: set(map[string]any{"reservedMemory": nil}), Want: nil},
-		bundletest.RuleCase{Name: "prefer-closest-numa-nodes, and ids without", Node: true, On: bundletest.Sparse("0", "1"), Want: nil})
+		bundletest.RuleCase{Name: "prefer-closest-numa-nodes, and ids without", Node: true, On: bundletest.SparseNUMA("0", "1"), Want: nil})
 	add("1.36 reads what 1.37 wrote", bundletest.WithVersion("v1.36.3"), "")
 	return f
 }

@@ -32,25 +32,25 @@ func unevenCoreAverages(n *nodeView) []check.Finding {
 		return nil
 	}
 	average := topo.CPUsPerCore()
-	sizes := map[int]cpuset.Set{}
+	cpusByCoreSize := map[int]cpuset.Set{}
 	largest := 0
 	smallest := topo.NumCPUs
 	for _, core := range topo.Cores {
 		size := core.CPUs.Size()
-		sizes[size] = sizes[size].Union(core.CPUs)
+		cpusByCoreSize[size] = cpusByCoreSize[size].Union(core.CPUs)
 		largest = max(largest, size)
 		smallest = min(smallest, size)
 	}
-	overlap, who := n.doublyAssignedCPUs()
-	lost, whose := n.leakedCPUs()
-	averaged := !n.Rules.GroupsByOwnSize
-	if (largest == smallest && largest == average) || (!averaged && overlap.IsEmpty() && lost.IsEmpty()) {
+	overlap, overlapText := n.doublyAssignedCPUs()
+	leaked, leakedPodUIDs := n.leakedCPUs()
+	usesAverage := !n.Rules.GroupsByOwnSize
+	if (largest == smallest && largest == average) || (!usesAverage && overlap.IsEmpty() && leaked.IsEmpty()) {
 		return nil
 	}
 	f := check.NewFinding(report.UnevenCoreAverages, report.Proven, n.Subject(), "")
 	f.Arithmetic = fmt.Sprintf("⌊%d CPUs / %s⌋ = %d", topo.NumCPUs, check.Plural(topo.NumCores, "core"), average)
 	for size := smallest; size <= largest; size++ {
-		if set, ok := sizes[size]; ok {
+		if set, ok := cpusByCoreSize[size]; ok {
 			source, field, value, means := n.managers.CoreEvidence(topo, set, fmt.Sprintf("CPUs of cores with %s", check.Plural(size, "thread")))
 			f.Because = append(f.Because, report.Evidence{Source: source, Field: field, Value: value, Means: means})
 		}
@@ -61,7 +61,7 @@ func unevenCoreAverages(n *nodeView) []check.Finding {
 			largest, map[bool]string{true: "one thread is", false: fmt.Sprintf("%d threads are", average)}[average == 1])
 	}
 	f.Summary = fmt.Sprintf("The node's cores have %d to %d threads, but the kubelet assumes the average of %d: %s.", smallest, largest, average, effect)
-	if !averaged {
+	if !usesAverage {
 		f.Summary = fmt.Sprintf("The node's cores have %d to %d threads, and kubelets before 1.38 assumed the average of %d.", smallest, largest, average)
 	}
 	f.Headline = fmt.Sprintf("cores have %d to %d threads, but the kubelet assumes %d", smallest, largest, average)
@@ -69,39 +69,41 @@ func unevenCoreAverages(n *nodeView) []check.Finding {
 	case !overlap.IsEmpty():
 		f.Reason = "CPUsAssignedTwice"
 		f.Headline = fmt.Sprintf("%s %s %s assigned twice", check.Noun(overlap.Size(), "CPU"), overlap, check.Verb(overlap.Size(), "is", "are"))
-		f.Summary += fmt.Sprintf(" This has already happened: %s.", who)
-		f.Because = append(f.Because, n.FileEvidence(facts.CPUStatePath, "entries", overlap.String(), who))
-	case !lost.IsEmpty():
+		f.Summary += fmt.Sprintf(" This has already happened: %s.", overlapText)
+		f.Because = append(f.Because, n.FileEvidence(facts.CPUStatePath, "entries", overlap.String(), overlapText))
+	case !leaked.IsEmpty():
 		f.Reason = "CPUsLeaked"
-		f.Headline = fmt.Sprintf("%s %s %s unavailable to all pods", check.Noun(lost.Size(), "CPU"), lost, check.Verb(lost.Size(), "is", "are"))
+		f.Headline = fmt.Sprintf("%s %s %s unavailable to all pods", check.Noun(leaked.Size(), "CPU"), leaked, check.Verb(leaked.Size(), "is", "are"))
 	default:
 		next, ok := n.nextDoubleAssignment()
 		if !ok {
 			break
 		}
-		asked := check.Plural(next.requested, "CPU")
-		f.Headline = fmt.Sprintf("the next pod that requests %s gets %s", asked, next.whose)
-		f.Summary += fmt.Sprintf(" The next pod that requests %s would get %s, including %s.", asked, next.assigned, next.whose)
-		f.Because = append(f.Because, n.FileEvidence(facts.CPUStatePath, "replayed answer", next.assigned.String(), "the CPUs that a pod requesting "+asked+" would get"))
+		request := check.Plural(next.requested, "CPU")
+		f.Headline = fmt.Sprintf("the next pod that requests %s gets %s", request, next.conflict)
+		f.Summary += fmt.Sprintf(" The next pod that requests %s would get %s, including %s.", request, next.assigned, next.conflict)
+		f.Because = append(f.Because, n.FileEvidence(facts.CPUStatePath, "replayed answer", next.assigned.String(), "the CPUs that a pod requesting "+request+" would get"))
 	}
-	if !lost.IsEmpty() {
+	if !leaked.IsEmpty() {
 		f.Summary += fmt.Sprintf(" %s %s %s leaked: a pod with pod-level resources was rejected partway through allocation. Leaked CPUs belong to neither the shared pool nor a pod, and a restart does not release them.",
-			check.Noun(lost.Size(), "CPU"), lost, check.Verb(lost.Size(), "is", "are"))
-		f.Because = append(f.Because, n.FileEvidence(facts.CPUStatePath, "podEntries", lost.String(), "allocated to "+whose+", which matches no pod on the node"))
+			check.Noun(leaked.Size(), "CPU"), leaked, check.Verb(leaked.Size(), "is", "are"))
+		f.Because = append(f.Because, n.FileEvidence(facts.CPUStatePath, "podEntries", leaked.String(), "allocated to "+leakedPodUIDs+", which matches no pod on the node"))
 	}
-	f.Remedies = n.unevenCoreFixes(&f, sizes, largest, averaged, !lost.IsEmpty())
+	f.Remedies = n.unevenCoreFixes(&f, cpusByCoreSize, largest, usesAverage, !leaked.IsEmpty())
 	return []check.Finding{f}
 }
 
-func (n *nodeView) unevenCoreFixes(f *check.Finding, sizes map[int]cpuset.Set, largest int, averaged, lost bool) []check.Remedy {
+// unevenCoreFixes returns the fixes for a node whose cores have different numbers of threads. usesAverage is set if the kubelet assumes the
+// average core size, and hasLeak if CPUs have leaked. It may add evidence to f.
+func (n *nodeView) unevenCoreFixes(f *check.Finding, cpusByCoreSize map[int]cpuset.Set, largest int, usesAverage, hasLeak bool) []check.Remedy {
 	var out []check.Remedy
-	if whole, split := n.reservedCores(); split && averaged {
+	if coreCPUs, split := n.reservedCores(); split && usesAverage {
 		r := nodefix.WhileDrained(n.Node, "Reserve whole cores with reservedSystemCPUs.", nodefix.DeleteCheckpoint(n.Node, "/"+n.OnNode(facts.CPUStatePath)))
-		r.Steps = n.reserveCPUs(whole).Then(r.Steps)
+		r.Steps = n.reserveCPUs(coreCPUs).Then(r.Steps)
 		r.Effect = "Pods can still get threads of cores that other pods partly hold, so request whole cores as well."
 		out = append(out, r)
 	}
-	if set, ok := sizes[1]; ok && largest > 1 && averaged {
+	if set, ok := cpusByCoreSize[1]; ok && largest > 1 && usesAverage {
 		if topo, err := n.Topology(); err == nil && topo.Kernel.Offline.Known && !topo.Kernel.Offline.CPUs.IsEmpty() {
 			f.Because = append(f.Because, n.FileEvidence("sys/devices/system/cpu/offline", "", topo.Kernel.Offline.CPUs.String(), "siblings may be among these"))
 		}
@@ -110,14 +112,14 @@ func (n *nodeView) unevenCoreFixes(f *check.Finding, sizes map[int]cpuset.Set, l
 			Cautions: report.Warn(report.CautionPrecondition, "An assignment that overlaps reserved CPUs makes the kubelet's next start fail."),
 		}, check.Instead("Disable SMT on the node."))
 	}
-	if len(out) == 0 && averaged {
+	if len(out) == 0 && usesAverage {
 		out = append(out, check.Remedy{Summary: "Run pods with exclusive CPUs only on nodes with uniform cores.", Steps: change.Cordon(n.Name)})
 	}
-	if averaged {
+	if usesAverage {
 		out = append(out, check.Remedy{Alternative: true, Summary: "Upgrade the kubelet to 1.38, which uses each core's actual size.",
 			Effect: "Existing assignments remain: a CPU stays assigned twice until one of its pods is recreated."})
 	}
-	if lost {
+	if hasLeak {
 		out = append(out, nodefix.CheckpointFixes(n.managers, "/"+facts.CPUStatePath)...)
 	}
 	if len(out) == 0 {
@@ -147,36 +149,37 @@ func (n *nodeView) reservedCores() (whole cpuset.Set, split bool) {
 type doubleAssignment struct {
 	requested int
 	assigned  cpuset.Set
-	whose     string // "CPU 0, which the node reserves"
+	conflict  string // "CPU 0, which the node reserves"
 }
 
-// nextDoubleAssignment finds the smallest pod to which the CPU Manager would now assign such CPUs.
+// nextDoubleAssignment finds the smallest CPU request for which the CPU Manager would now assign CPUs that are reserved or belong to
+// another pod.
 func (n *nodeView) nextDoubleAssignment() (doubleAssignment, bool) {
 	input, err := n.managers.ReplayInput()
 	if err != nil || n.Rules.GroupsByOwnSize {
 		return doubleAssignment{}, false
 	}
 	const maxCPUs = 64
-	for asked := 1; asked <= maxCPUs && input.Budget.TrySpend(input.Config); asked++ {
-		nd, err := input.Start()
+	for cpuCount := 1; cpuCount <= maxCPUs && input.Budget.TrySpend(input.Config); cpuCount++ {
+		model, err := input.Start()
 		if err != nil {
 			return doubleAssignment{}, false
 		}
-		free := nd.CPU.State.Default.Difference(nd.CPU.Reserved)
-		if asked > free.Size() {
+		free := model.CPU.State.Default.Difference(model.CPU.Reserved)
+		if cpuCount > free.Size() {
 			break
 		}
-		if _, err := nd.Admit(trialPod(asked), nil); err != nil {
+		if _, err := model.Admit(trialPod(cpuCount), nil); err != nil {
 			break
 		}
-		given, own := nd.CPU.Get(trialPodName, trialPodName)
-		if taken := given.Difference(free); own && !taken.IsEmpty() {
-			whose := "which other pods hold"
-			if taken.IsSubsetOf(nd.CPU.Reserved) {
-				whose = "which the node reserves"
+		assignedCPUs, exclusive := model.CPU.Get(trialPodName, trialPodName)
+		if taken := assignedCPUs.Difference(free); exclusive && !taken.IsEmpty() {
+			owner := "which other pods hold"
+			if taken.IsSubsetOf(model.CPU.Reserved) {
+				owner = "which the node reserves"
 			}
-			return doubleAssignment{requested: asked, assigned: given,
-				whose: fmt.Sprintf("%s %s, %s", check.Noun(taken.Size(), "CPU"), taken, whose)}, true
+			return doubleAssignment{requested: cpuCount, assigned: assignedCPUs,
+				conflict: fmt.Sprintf("%s %s, %s", check.Noun(taken.Size(), "CPU"), taken, owner)}, true
 		}
 	}
 	return doubleAssignment{}, false
@@ -196,7 +199,7 @@ func trialPod(cpus int) node.Pod {
 
 // leakedCPUs returns the CPUs that the checkpoint assigns to pods that are no longer on the node, and to none of their containers. Kubelets
 // up to 1.37 leak them when they reject a container of a pod with pod-level resources.
-func (n *nodeView) leakedCPUs() (lost cpuset.Set, whose string) {
+func (n *nodeView) leakedCPUs() (leaked cpuset.Set, podUIDs string) {
 	state, ok := n.CPUCheckpoint()
 	if !ok || n.PodsErr != nil {
 		return cpuset.Set{}, ""
@@ -207,11 +210,11 @@ func (n *nodeView) leakedCPUs() (lost cpuset.Set, whose string) {
 			continue
 		}
 		if set := state.PodEntries[uid].Difference(state.Default); !set.IsEmpty() {
-			lost = lost.Union(set)
+			leaked = leaked.Union(set)
 			uids = append(uids, check.Clip(uid))
 		}
 	}
-	return lost, check.Join(uids)
+	return leaked, check.Join(uids)
 }
 
 // doublyAssignedCPUs returns the exclusive CPUs that are also reserved, in the shared pool, or assigned to another pod.
@@ -238,22 +241,22 @@ func podUnevenCores(pod *podView) []check.Finding {
 	if !facts.IsActivePod(pod.Object) {
 		return nil
 	}
-	twice, _ := pod.host.doublyAssignedCPUs()
+	doublyAssigned, _ := pod.host.doublyAssignedCPUs()
 	reserved, _ := pod.managers.ReservedCPUs()
 	for _, container := range pod.Containers() {
 		set, ok := pod.OwnedCPUs(pod.UID, container.Name)
-		both := set.Intersection(twice)
-		if !ok || both.IsEmpty() {
+		conflicting := set.Intersection(doublyAssigned)
+		if !ok || conflicting.IsEmpty() {
 			continue
 		}
 		out := unevenCoreAverages(pod.host)
 		for i := range out {
-			whose := "also assigned elsewhere"
-			if both.IsSubsetOf(reserved) {
-				whose = "reserved"
+			conflict := "also assigned elsewhere"
+			if conflicting.IsSubsetOf(reserved) {
+				conflict = "reserved"
 			}
 			out[i].Subject = pod.Subject(container.Name)
-			out[i].Headline = fmt.Sprintf("%s %s %s %s: the kubelet miscounts cores of different sizes", check.Noun(both.Size(), "CPU"), both, check.Verb(both.Size(), "is", "are"), whose)
+			out[i].Headline = fmt.Sprintf("%s %s %s %s: the kubelet miscounts cores of different sizes", check.Noun(conflicting.Size(), "CPU"), conflicting, check.Verb(conflicting.Size(), "is", "are"), conflict)
 		}
 		return out
 	}

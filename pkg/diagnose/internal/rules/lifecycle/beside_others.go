@@ -21,10 +21,10 @@ func sameDomain(key string, left, right *corev1.Node) bool {
 }
 
 // conflictingTerm returns the first anti-affinity term that keeps a pod out of another pod's topology domain, or nil.
-func conflictingTerm(pod *corev1.Pod, other scheduledPod, at *corev1.Node) *corev1.PodAffinityTerm {
+func conflictingTerm(pod *corev1.Pod, other scheduledPod, candidate *corev1.Node) *corev1.PodAffinityTerm {
 	terms := facts.AntiAffinity(pod)
 	for i := range terms {
-		if facts.TermMatches(&terms[i], pod, other.pod) && sameDomain(terms[i].TopologyKey, other.node, at) {
+		if facts.TermMatches(&terms[i], pod, other.pod) && sameDomain(terms[i].TopologyKey, other.node, candidate) {
 			return &terms[i]
 		}
 	}
@@ -33,14 +33,14 @@ func conflictingTerm(pod *corev1.Pod, other scheduledPod, at *corev1.Node) *core
 
 // antiAffinityConflict names the pods that conflict with this one, by its anti-affinity or by theirs.
 func antiAffinityConflict(pod *facts.Pod) (explanation, bool) {
-	rooms, _ := eligibleNodes(pod)
+	fits, _ := eligibleNodes(pod)
 	nodes, _ := pod.Snap.Nodes()
 	others := scheduledPods(pod, nodes)
-	var holders []scheduledPod
+	var conflicting []scheduledPod
 	var texts []string
-	var theirs bool
+	var causedByOtherPod bool
 	key := ""
-	for _, fit := range rooms {
+	for _, fit := range fits {
 		for _, scheduled := range others {
 			term := conflictingTerm(pod.Object, scheduled, fit.Node)
 			if term == nil {
@@ -48,23 +48,23 @@ func antiAffinityConflict(pod *facts.Pod) (explanation, bool) {
 				if term == nil {
 					continue
 				}
-				theirs = theirs || len(holders) == 0
+				causedByOtherPod = causedByOtherPod || len(conflicting) == 0
 			}
-			if len(holders) == 0 {
+			if len(conflicting) == 0 {
 				key = term.TopologyKey
 			}
-			holders = append(holders, scheduled)
+			conflicting = append(conflicting, scheduled)
 			texts = append(texts, fmt.Sprintf("%s on %s", scheduled.pod.Name, scheduled.node.Name))
 			break
 		}
 	}
-	if len(holders) == 0 {
+	if len(conflicting) == 0 {
 		return explanation{}, false
 	}
-	first := holders[0].pod
+	first := conflicting[0].pod
 	e := explanation{figures: []report.Figure{report.FigureCause.Row(check.Truncate("anti-affinity with "+joinDistinct(texts, 3), maxReasonLength/2))},
 		because: []report.Evidence{pod.PodField("spec.affinity.podAntiAffinity", key, "not beside "+first.Namespace+"/"+first.Name)}}
-	if theirs {
+	if causedByOtherPod {
 		e.because = []report.Evidence{{Source: "api:pods/" + first.Namespace + "/" + first.Name, Field: "spec.affinity.podAntiAffinity", Value: key, Means: "not beside this pod"}}
 	}
 	place := "node"
@@ -74,14 +74,14 @@ func antiAffinityConflict(pod *facts.Pod) (explanation, bool) {
 	ref, owned := workload.Of(&pod.Object.ObjectMeta)
 	other, _ := workload.Of(&first.ObjectMeta)
 	switch {
-	case owned && other.String() == ref.String() && len(holders) == len(rooms):
+	case owned && other.String() == ref.String() && len(conflicting) == len(fits):
 		e.headline = fmt.Sprintf("each node that it may be on has a pod of the same %s already", ref.Kind.Kind)
 		if hash := appsv1.DefaultDeploymentUniqueLabelKey; ref.Kind.Kind == workload.Deployment.Kind && pod.Object.Labels[hash] != first.Labels[hash] {
 			e.remedy = terminateOldPodsFirstFix(ref)
 			return e, true
 		}
 		e.remedy = check.Remedy{Summary: fmt.Sprintf("The pod's anti-affinity allows one replica per %s. Add a node, run fewer replicas, or make the anti-affinity preferred.", place)}
-	case theirs:
+	case causedByOtherPod:
 		e.remedy = check.Remedy{Summary: fmt.Sprintf("The anti-affinity of %s/%s excludes this pod. Add a node, or make that anti-affinity preferred.", first.Namespace, first.Name)}
 	default:
 		e.remedy = check.Remedy{Summary: fmt.Sprintf("The pod's anti-affinity excludes every %s with such a pod. Add a node, or make the anti-affinity preferred.", place)}
@@ -98,17 +98,17 @@ func podAffinityTargets(pod *facts.Pod) (explanation, bool) {
 	}
 	others := scheduledPods(pod, nodes)
 	for _, term := range a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
-		var at []string
+		var locations []string
 		for _, scheduled := range others {
 			if facts.TermMatches(&term, pod.Object, scheduled.pod) {
-				at = append(at, fmt.Sprintf("%s on %s", scheduled.pod.Name, scheduled.node.Name))
+				locations = append(locations, fmt.Sprintf("%s on %s", scheduled.pod.Name, scheduled.node.Name))
 			}
 		}
 		selects := check.Clip(metav1.FormatLabelSelector(term.LabelSelector))
 		because := []report.Evidence{pod.PodField("spec.affinity.podAffinity", selects, "pods that have to be in the same "+term.TopologyKey)}
 		switch {
-		case len(at) > 0:
-			return explanation{figures: []report.Figure{report.FigureCause.Row(check.Truncate("pod affinity requires a node with "+joinDistinct(at, 3), maxReasonLength/2))}, because: because,
+		case len(locations) > 0:
+			return explanation{figures: []report.Figure{report.FigureCause.Row(check.Truncate("pod affinity requires a node with "+joinDistinct(locations, 3), maxReasonLength/2))}, because: because,
 				remedy: check.Remedy{Summary: "Free capacity on the nodes of those pods, or make the pod affinity preferred."}}, true
 		case allPodsKnown(pod) && !facts.TermMatches(&term, pod.Object, pod.Object): // the first pod of a self-affine group may run anywhere
 			return explanation{headline: fmt.Sprintf("its affinity wants it beside a pod with %s, and none runs", selects), because: because,

@@ -26,6 +26,7 @@ func containerNotCreated(pod *facts.Pod, w Wait) check.Finding {
 	return containerNotCreatedAs(pod, w, w.Code)
 }
 
+// containerNotCreatedAs returns the finding, under the given code, for a container that the kubelet or the runtime fails to create.
 func containerNotCreatedAs(pod *facts.Pod, w Wait, code report.Code) check.Finding {
 	if f, ok := w.limitTooSmall(pod, code); ok {
 		return f
@@ -40,16 +41,18 @@ func containerNotCreatedAs(pod *facts.Pod, w Wait, code report.Code) check.Findi
 	return w.finding(pod, code, e)
 }
 
+// whyNotCreated explains why a container cannot be created. It looks for a missing ConfigMap or Secret, a known kubelet error, and a known
+// runtime error, in that order.
 func whyNotCreated(pod *facts.Pod, w Wait) explanation {
 	if e, ok := missingReference(pod, w.message); ok {
 		return e
 	}
-	own, isOwn := recognize(pod, w.reason+": "+w.message, containerErrors)
-	if isOwn && own.reason != "CPUManagerUpdateFailed" {
-		if own.reason == "InsufficientExclusiveCPUs" && metav1.GetControllerOf(pod.Object) != nil {
-			own.remedy = deletePodFix(pod.Object, "Delete the pod: its replacement may be scheduled on a node with more free CPUs.")
+	kubeletCause, isKubeletError := recognize(pod, w.reason+": "+w.message, containerErrors)
+	if isKubeletError && kubeletCause.reason != "CPUManagerUpdateFailed" {
+		if kubeletCause.reason == "InsufficientExclusiveCPUs" && metav1.GetControllerOf(pod.Object) != nil {
+			kubeletCause.remedy = deletePodFix(pod.Object, "Delete the pod: its replacement may be scheduled on a node with more free CPUs.")
 		}
-		return own
+		return kubeletCause
 	}
 	cause, known := diagnosis.RuntimeCause(pod, w.message)
 	if w.reason != "" && w.reason == pod.Object.Status.Reason {
@@ -61,17 +64,17 @@ func whyNotCreated(pod *facts.Pod, w Wait) explanation {
 			remedy: check.Remedy{Summary: "Update all API servers first, or downgrade the kubelet: from 1.31 it lists Services in a way that older API servers reject."}}
 	case known && cause.Remedy.Summary != "":
 		return explanationOf(cause)
-	case isOwn:
-		return own
+	case isKubeletError:
+		return kubeletCause
 	}
 	return explanation{remedy: check.Remedy{Summary: "Fix the error that the runtime reports, in the pod template or on the node. Its log has more.", Steps: nodefix.ReadRuntimeLog(pod.Node)}}
 }
 
 // Messages of the kubelet about what a pod refers to.
 var (
-	notFound = lazyregexp.New(`(?i)\b(configmap|secret)s? "([^"]+)" not found`)
-	noKeyOf  = lazyregexp.New(`couldn't find key (\S+) in (ConfigMap|Secret) ([^/\s]+)/(\S+)`)
-	noKey    = lazyregexp.New(`references non-existent (?:config|secret) key: (\S+)`)
+	notFound              = lazyregexp.New(`(?i)\b(configmap|secret)s? "([^"]+)" not found`)
+	missingKeyError       = lazyregexp.New(`couldn't find key (\S+) in (ConfigMap|Secret) ([^/\s]+)/(\S+)`)
+	missingVolumeKeyError = lazyregexp.New(`references non-existent (?:config|secret) key: (\S+)`)
 )
 
 // earlyHook matches the usual names of Helm's pre-install and pre-upgrade Jobs.
@@ -102,10 +105,10 @@ func missingReference(pod *facts.Pod, message string) (explanation, bool) {
 		}
 		return e, true
 	}
-	if m := noKeyOf().FindStringSubmatch(message); m != nil {
+	if m := missingKeyError().FindStringSubmatch(message); m != nil {
 		return missingKey(m[2], m[3], m[4], m[1]), true
 	}
-	if m := noKey().FindStringSubmatch(message); m != nil {
+	if m := missingVolumeKeyError().FindStringSubmatch(message); m != nil {
 		return explanation{reason: "KeyNotFound", key: m[1], shortFix: "add the missing key", headline: "the ConfigMap or Secret of a volume has no key " + m[1],
 			remedy: check.Remedy{Summary: fmt.Sprintf("Add key %s, or correct its name in the pod template.", m[1])}}, true
 	}

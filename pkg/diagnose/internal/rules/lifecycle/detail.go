@@ -42,7 +42,7 @@ func explainSignature(pod *facts.Pod, m signatures.Match) explanation {
 	return e
 }
 
-// recognize returns the cause of a message by the first table that knows it.
+// recognize returns the explanation from the first table with a signature that matches the message.
 func recognize(pod *facts.Pod, message string, tables ...*signatures.Table) (explanation, bool) {
 	for _, table := range tables {
 		if m, ok := table.Match(message); ok {
@@ -72,7 +72,7 @@ type scheduledPod struct {
 	node *corev1.Node
 }
 
-// scheduledPods are the running pods of the nodes that are known.
+// scheduledPods returns the active pods on the given nodes, each with its node.
 func scheduledPods(pod *facts.Pod, nodes []corev1.Node) []scheduledPod {
 	pods, err := pod.Snap.Pods()
 	if err != nil {
@@ -97,10 +97,10 @@ func allPodsKnown(pod *facts.Pod) bool {
 }
 
 // joinDistinct joins the distinct words of a list, up to a maximum.
-func joinDistinct(list []string, most int) string {
+func joinDistinct(list []string, limit int) string {
 	list = slices.Compact(slices.Sorted(slices.Values(list)))
-	if len(list) > most {
-		list = append(list[:most:most], "others")
+	if len(list) > limit {
+		list = append(list[:limit:limit], "others")
 	}
 	return check.Join(list)
 }

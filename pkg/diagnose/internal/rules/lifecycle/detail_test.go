@@ -146,12 +146,12 @@ func TestDetails(t *testing.T) {
 		{"a volume without the labels", unbound, claims(`, "selector": {"matchLabels": {"tier": "db"}}`, `"storageClassName": "fast"}, "status": {"phase": "Available"}`), []string{"lacks the labels that the claim selects", "tier=db"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			waiting := bundletest.Whole("a", 5, "1")
-			other := bundletest.Whole("b", 1, "2")
+			waiting := bundletest.GuaranteedPod("a", 5, "1")
+			other := bundletest.GuaranteedPod("b", 1, "2")
 			waiting.Spec.NodeName = ""
 			waiting.Status = corev1.PodStatus{Phase: corev1.PodPending, Conditions: []corev1.PodCondition{{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable, Message: c.message,
 				LastTransitionTime: metav1.NewTime(time.Date(2026, 11, 30, 8, 5, 0, 0, time.UTC))}}}
-			b := bundletest.OnMachine(bundletest.Adjacent(8, 2, 8, 8), nil, "0-7", nil, waiting, other)(t)
+			b := bundletest.OnMachine(bundletest.AdjacentThreads(8, 2, 8, 8), nil, "0-7", nil, waiting, other)(t)
 			b.Object().Labels = map[string]string{corev1.LabelHostname: "n1", "zone": "a", corev1.LabelTopologyZone: "a", "node-role.kubernetes.io/control-plane": ""}
 			c.edit(b)
 			n := facts.NewNode(b.Open(), "", time.Time{})

@@ -71,31 +71,33 @@ func (fs filterFailures) has(reason report.Reason) bool {
 }
 
 var (
-	// counted begins a part of the scheduler's message, such as "3 Insufficient cpu".
-	counted = lazyregexp.New(`(?:^|, )([0-9]+) `)
-	// countedBehind is such a part before 1.9: "Insufficient cpu (3)".
-	countedBehind = lazyregexp.New(`([^,(]+) \(([0-9]+)\)`)
-	// ofEachNode is such a part from 1.1 to 1.4, a line for each node.
-	ofEachNode = lazyregexp.New(`fit failure on node \([^)\n]{1,253}\): ([^\n]{1,200})`)
-	ofAll      = lazyregexp.New(`^0/([0-9]{1,9}) nodes are (?:un)?available`)
+	// countedReason matches the count that begins a part of the scheduler's message, such as "3 Insufficient cpu".
+	countedReason = lazyregexp.New(`(?:^|, )([0-9]+) `)
+	// trailingCountReason matches such a part before Kubernetes 1.9: "Insufficient cpu (3)".
+	trailingCountReason = lazyregexp.New(`([^,(]+) \(([0-9]+)\)`)
+	// perNodeReason matches such a part in Kubernetes 1.1 to 1.4, which has a line for each node.
+	perNodeReason    = lazyregexp.New(`fit failure on node \([^)\n]{1,253}\): ([^\n]{1,200})`)
+	totalNodesPrefix = lazyregexp.New(`^0/([0-9]{1,9}) nodes are (?:un)?available`)
 	// taintValue is free text that must not be read as a reason.
 	taintValue = lazyregexp.New(`(taint \{[^:}]*:)[^}]*\}`)
 
 	// Before 1.21 the scheduler counted a node twice: for affinity in general, and for its kind.
-	ofAnyAffinity = lazyregexp.New(`match pod affinity/anti-affinity|MatchInterPodAffinity`)
-	ofOneAffinity = lazyregexp.New(`satisfy existing pods|match pod (?:anti-)?affinity rules|AffinityRulesNotMatch`)
+	generalAffinityReason  = lazyregexp.New(`match pod affinity/anti-affinity|MatchInterPodAffinity`)
+	specificAffinityReason = lazyregexp.New(`satisfy existing pods|match pod (?:anti-)?affinity rules|AffinityRulesNotMatch`)
 )
 
+// parseFailures parses a FailedScheduling message, in the format of any Kubernetes version, into its reasons with their node counts. The
+// most relevant reason comes first.
 func parseFailures(message string) filterFailures {
 	var fs filterFailures
-	if m := ofAll().FindStringSubmatch(message); m != nil {
+	if m := totalNodesPrefix().FindStringSubmatch(message); m != nil {
 		fs.totalNodes, _ = strconv.Atoi(m[1])
 	}
 	message = taintValue().ReplaceAllString(message, "$1 }")
-	add := func(count, words string) {
-		if !ofAnyAffinity().MatchString(words) || !ofOneAffinity().MatchString(message) {
+	add := func(count, reason string) {
+		if !generalAffinityReason().MatchString(reason) || !specificAffinityReason().MatchString(message) {
 			nodes, _ := strconv.Atoi(count)
-			fs.add(nodes, words)
+			fs.add(nodes, reason)
 		}
 	}
 	_, list, ok := strings.Cut(message, "available: ")
@@ -104,7 +106,7 @@ func parseFailures(message string) filterFailures {
 	}
 	var parts [][]int
 	if strings.Contains(message, "available") {
-		parts = counted().FindAllStringSubmatchIndex(list, -1)
+		parts = countedReason().FindAllStringSubmatchIndex(list, -1)
 	}
 	for i, m := range parts {
 		end := len(list)
@@ -113,13 +115,13 @@ func parseFailures(message string) filterFailures {
 		}
 		add(list[m[2]:m[3]], list[m[3]+1:end])
 	}
-	if fits := ofEachNode().FindAllStringSubmatch(message, -1); len(fits) > 0 {
-		for _, m := range fits {
+	if perNode := perNodeReason().FindAllStringSubmatch(message, -1); len(perNode) > 0 {
+		for _, m := range perNode {
 			add("1", m[1])
 		}
-		fs.totalNodes = max(fs.totalNodes, len(fits))
+		fs.totalNodes = max(fs.totalNodes, len(perNode))
 	} else if len(parts) == 0 {
-		for _, m := range countedBehind().FindAllStringSubmatch(list, -1) {
+		for _, m := range trailingCountReason().FindAllStringSubmatch(list, -1) {
 			add(m[2], m[1])
 		}
 	}
@@ -130,8 +132,10 @@ func parseFailures(message string) filterFailures {
 	return fs
 }
 
-func (fs *filterFailures) add(nodes int, words string) {
-	m, ok := schedulerMessages.Match(words)
+// add records that the given number of nodes failed for the reason in text. It merges the count into an earlier failure of the same kind,
+// and combines different untolerated taints into one failure.
+func (fs *filterFailures) add(nodes int, text string) {
+	m, ok := schedulerMessages.Match(text)
 	if !ok {
 		fs.unknown = true
 		return
@@ -153,15 +157,15 @@ func (fs *filterFailures) add(nodes int, words string) {
 		fs.list = append(fs.list, f)
 		return
 	}
-	into := &fs.list[i]
-	into.nodes += f.nodes
-	if keys := strings.Split(into.Key, ","); !slices.Contains(keys, f.Key) { // different taints
+	existing := &fs.list[i]
+	existing.nodes += f.nodes
+	if keys := strings.Split(existing.Key, ","); !slices.Contains(keys, f.Key) { // different taints
 		keys = append(keys, f.Key)
 		slices.Sort(keys)
-		several, _ := schedulerMessages.Match("had untolerated taint(s)")
-		several.Pattern = into.Pattern
-		several.Key = strings.Join(keys, ",")
-		into.Match = several
+		combined, _ := schedulerMessages.Match("had untolerated taint(s)")
+		combined.Pattern = existing.Pattern
+		combined.Key = strings.Join(keys, ",")
+		existing.Match = combined
 	}
 }
 
@@ -195,12 +199,12 @@ func uncordonHelps(pod *facts.Pod, n corev1.Node) bool {
 	return facts.IsNodeEligible(pod.Object, &n) && !platform.IsControlPlane(&n)
 }
 
-// describeFor appends the reason to a subject such as "2 nodes".
-func (f filterFailure) describeFor(nodes string) string {
+// describeFor returns the subject, such as "2 nodes", followed by the reason in its singular or plural form.
+func (f filterFailure) describeFor(subject string) string {
 	if f.nodes == 1 {
-		return nodes + " " + f.Headline
+		return subject + " " + f.Headline
 	}
-	return nodes + " " + f.Values["plural"]
+	return subject + " " + f.Values["plural"]
 }
 
 // headlineText is the scheduler's message in one clause, "" if no reason is known.
@@ -233,26 +237,26 @@ func (fs filterFailures) countsText() string {
 	if fs.totalNodes > 0 {
 		text = first.describeFor(fmt.Sprintf("%d of %d nodes", first.nodes, fs.totalNodes))
 	}
-	rest := 0
-	others := 0
+	unlisted := 0
+	excluded := 0
 	for _, f := range fs.list[1:] {
 		switch joined := text + ", " + f.describeFor(strconv.Itoa(f.nodes)); {
 		case f.rank >= rankExcludedNodes && first.rank < rankExcludedNodes:
-			others += f.nodes
-		case rest == 0 && len(joined) <= check.LongestHeadline:
+			excluded += f.nodes
+		case unlisted == 0 && len(joined) <= check.LongestHeadline:
 			text = joined
 		default:
-			rest += f.nodes
+			unlisted += f.nodes
 		}
 	}
 	if fs.totalNodes > 0 { // a node can be counted for several reasons
-		others = min(others, fs.totalNodes-first.nodes)
+		excluded = min(excluded, fs.totalNodes-first.nodes)
 	}
 	more := ""
-	if rest > 0 {
-		more = fmt.Sprintf(", %d for other reasons", rest)
-	} else if others > 0 {
-		more = fmt.Sprintf("; %d excluded", others)
+	if unlisted > 0 {
+		more = fmt.Sprintf(", %d for other reasons", unlisted)
+	} else if excluded > 0 {
+		more = fmt.Sprintf("; %d excluded", excluded)
 	}
 	if len(text+more) <= check.LongestHeadline {
 		text += more
@@ -260,7 +264,8 @@ func (fs filterFailures) countsText() string {
 	return text
 }
 
-// shortCause is the leading reason in a few words, to precede why no node is added. It is "" if that would add little.
+// shortCause returns the leading reason in a few words, for use before the autoscaler's reason for adding no node. It returns "" if that
+// would add little.
 func (fs filterFailures) shortCause(status scaleUpStatus) string {
 	switch {
 	case fs.leadsWith(nodeAffinityMismatch) && !status.namesLabels:
@@ -298,29 +303,29 @@ var explainers = map[string]func(*facts.Pod) (explanation, bool){
 	"StatefulSetClaim": deletedStatefulSetClaim,
 }
 
-// withObjectDetails adds what the objects show about the first reason for which they show anything. If that is the leading reason, it also
-// returns their fixes.
+// withObjectDetails adds details from the API objects to e, for the first of the scheduler's reasons that has any. If that is the leading
+// reason, it also returns the fixes that those details suggest.
 func (fs filterFailures) withObjectDetails(pod *facts.Pod, e explanation) (explanation, []check.Remedy) {
 	for i, f := range fs.list {
 		find := explainers[f.Values["detail"]]
 		if find == nil {
 			continue
 		}
-		more, ok := find(pod)
+		details, ok := find(pod)
 		if !ok {
 			continue
 		}
-		e.figures = append(e.figures, more.figures...)
-		e.because = append(e.because, more.because...)
+		e.figures = append(e.figures, details.figures...)
+		e.because = append(e.because, details.because...)
 		if i > 0 {
 			break
 		}
-		if more.reason != "" {
-			e = e.withIdentity(more.reason, more.key, more.shortFix)
+		if details.reason != "" {
+			e = e.withIdentity(details.reason, details.key, details.shortFix)
 		}
-		e.headline = cmp.Or(more.headline, e.headline)
-		e.confidence = more.confidence
-		return e, more.fixes()
+		e.headline = cmp.Or(details.headline, e.headline)
+		e.confidence = details.confidence
+		return e, details.fixes()
 	}
 	return e, nil
 }

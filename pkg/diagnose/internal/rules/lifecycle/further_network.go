@@ -26,18 +26,18 @@ func additionalNetwork(pod *facts.Pod, w Wait) (headline string, r check.Remedy,
 		return "", r, nil, false
 	}
 	name := networks
-	which := "network-attachment-definitions"
+	resourceType := "network-attachment-definitions"
 	if !strings.ContainsAny(networks, ",[{ ") {
-		namespace, plain, other := strings.Cut(networks, "/")
-		if !other {
+		namespace, networkName, hasNamespace := strings.Cut(networks, "/")
+		if !hasNamespace {
 			namespace = pod.Object.Namespace
-			plain = networks
+			networkName = networks
 		}
-		plain, _, _ = strings.Cut(plain, "@")
-		r.Steps = change.InspectNamed(namespace, "get", []string{which, plain}, "-o", "yaml")
+		networkName, _, _ = strings.Cut(networkName, "@")
+		r.Steps = change.InspectNamed(namespace, "get", []string{resourceType, networkName}, "-o", "yaml")
 	} else {
 		name = "that it requests"
-		r.Steps = change.Inspect(pod.Object.Namespace, "get", which, "-o", "yaml")
+		r.Steps = change.Inspect(pod.Object.Namespace, "get", resourceType, "-o", "yaml")
 	}
 	r.Summary = "The cluster's own network is fine. Check whether the node has the device or interface that the NetworkAttachmentDefinition names, and whether its plugin is in /opt/cni/bin."
 	return check.Headline(fmt.Sprintf("the further network %s cannot be given to it", name)), r,

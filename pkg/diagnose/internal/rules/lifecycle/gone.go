@@ -31,11 +31,11 @@ func PodOfEvents(namespace, name string, events []corev1.Event) *corev1.Pod {
 			waits[container] = nil
 			pod.Spec.Containers = append(pod.Spec.Containers, corev1.Container{Name: container})
 		}
-		image, pull := strings.CutPrefix(e.Message, "Failed to pull image \"")
+		image, pullFailed := strings.CutPrefix(e.Message, "Failed to pull image \"")
 		createError, failed := strings.CutPrefix(e.Message, "Error: ")
 		aboutPull := strings.HasSuffix(createError, "ImagePull") || strings.HasSuffix(createError, "BackOff")
 		switch {
-		case e.Reason == "Failed" && pull:
+		case e.Reason == "Failed" && pullFailed:
 			image, _, _ = strings.Cut(image, "\"")
 			pod.Spec.Containers[slices.IndexFunc(pod.Spec.Containers, func(spec corev1.Container) bool { return spec.Name == container })].Image = image
 			waits[container] = &corev1.ContainerStateWaiting{Reason: "ErrImagePull", Message: e.Message}

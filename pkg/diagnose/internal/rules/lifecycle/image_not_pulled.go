@@ -68,8 +68,8 @@ func imageNotPulled(pod *facts.Pod, w Wait) check.Finding {
 		}
 	}
 	f := w.finding(pod, w.Code, e)
-	if back, ok := rollBackImageFix(pod, w.Container, image); ok && w.reason != pulling {
-		f.Remedies = append([]check.Remedy{back}, f.Remedies...)
+	if rollback, ok := rollBackImageFix(pod, w.Container, image); ok && w.reason != pulling {
+		f.Remedies = append([]check.Remedy{rollback}, f.Remedies...)
 	}
 	return f
 }
@@ -168,7 +168,7 @@ func explainDeniedPull(pod *facts.Pod, e explanation, message, image string) exp
 	return e
 }
 
-// explainWrongPlatform names the platform that the image would have to be built for.
+// explainWrongPlatform adds to e which operating system or architecture the image lacks, compared with the node.
 func explainWrongPlatform(pod *facts.Pod, e explanation, message string) explanation {
 	var info corev1.NodeSystemInfo
 	if pod.Node.Object != nil {
@@ -198,8 +198,8 @@ func rollBackImageFix(pod *facts.Pod, container, image string) (check.Remedy, bo
 		return check.Remedy{}, false
 	}
 	for i := range pods {
-		of, ok := workload.Of(&pods[i].ObjectMeta)
-		sameWorkload := of.Kind.Kind == ref.Kind.Kind && of.Namespace == ref.Namespace && of.Name == ref.Name
+		owner, ok := workload.Of(&pods[i].ObjectMeta)
+		sameWorkload := owner.Kind.Kind == ref.Kind.Kind && owner.Namespace == ref.Namespace && owner.Name == ref.Name
 		if !ok || !sameWorkload {
 			continue
 		}

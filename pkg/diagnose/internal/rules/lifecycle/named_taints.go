@@ -16,7 +16,8 @@ import (
 // unnamedTaints matches the messages of schedulers that do not name the taint: before 1.18, and since 1.34.
 var unnamedTaints = lazyregexp.New(`([0-9]{1,9}) (?:node\(s\) had (?:untolerated taint\(s\)|taints that the pod didn't tolerate)|PodToleratesNodeTaints)|PodToleratesNodeTaints \(([0-9]{1,9})\)`)
 
-// withTaintNames adds the nodes' taints to such a message. It is unchanged unless as many nodes have them as the scheduler counted.
+// withTaintNames adds the taint names to a scheduler message that only counts the nodes with untolerated taints. It returns the message
+// unchanged if the number of such nodes differs from the scheduler's count.
 func withTaintNames(pod *facts.Pod, message string) string {
 	m := unnamedTaints().FindStringSubmatch(message)
 	nodes, known := clusterNodes(pod)
@@ -25,8 +26,8 @@ func withTaintNames(pod *facts.Pod, message string) string {
 	}
 	var all, selected []corev1.Taint
 	for i := range nodes {
-		taint, barred := facts.UntoleratedTaint(pod.Object, &nodes[i])
-		if !barred {
+		taint, untolerated := facts.UntoleratedTaint(pod.Object, &nodes[i])
+		if !untolerated {
 			continue
 		}
 		all = append(all, taint)

@@ -27,9 +27,9 @@ const (
 	karpenterSourceName      = "karpenter"
 )
 
-// lastAutoscalerEvent returns the last Cluster Autoscaler or Karpenter event for the pod, and whether a node may be coming. Without events, one
-// may.
-func lastAutoscalerEvent(pod *facts.Pod) (says *corev1.Event, comes bool) {
+// lastAutoscalerEvent returns the pod's last event from Cluster Autoscaler or Karpenter, and whether a new node may be coming. That is
+// assumed if events were not read or the pod has a nominated node.
+func lastAutoscalerEvent(pod *facts.Pod) (event *corev1.Event, nodeExpected bool) {
 	if _, err := pod.Snap.Events(); err != nil || pod.Object.Status.NominatedNodeName != "" {
 		return nil, true
 	}
@@ -69,23 +69,25 @@ type scaleUpStatus struct {
 	remedy      check.Remedy
 }
 
+// scaleUpStatusOf returns what the node autoscaler is doing for a pending pod: why it adds no node, or why the node that it added does not
+// help.
 func scaleUpStatusOf(pod *facts.Pod, w Wait) (status scaleUpStatus) {
-	says, comes := lastAutoscalerEvent(pod)
-	if says == nil {
-		return ignoredByAutoscaler(pod, comes)
+	event, nodeExpected := lastAutoscalerEvent(pod)
+	if event == nil {
+		return ignoredByAutoscaler(pod, nodeExpected)
 	}
-	who := "Cluster Autoscaler"
-	if says.Reason == karpenterNominatedReason || says.Reason == karpenterFailedReason {
-		who = "Karpenter"
+	autoscaler := "Cluster Autoscaler"
+	if event.Reason == karpenterNominatedReason || event.Reason == karpenterFailedReason {
+		autoscaler = "Karpenter"
 	}
-	text := says.Message
+	text := event.Message
 	if scaleUpErrors.Is(text, "ScaleUpBackoff") { // the earlier failure is more specific
 		if failed := pod.EventsOf(func(*corev1.Event) bool { return true }, caFailedScaleUpReason); len(failed) > 0 {
 			text = failed[len(failed)-1].Message
 			status.because = append(status.because, facts.EventEvidence(failed[len(failed)-1], "why the last node could not be launched"))
 		}
 	}
-	status.message = fmt.Sprintf("%s: %s", who, karpenterMessagePrefix().ReplaceAllString(text, ""))
+	status.message = fmt.Sprintf("%s: %s", autoscaler, karpenterMessagePrefix().ReplaceAllString(text, ""))
 	if insufficientResource().MatchString(w.message) || !strings.HasSuffix(text, "if a new node is added)") { // older autoscalers give no reason
 		if m, ok := scaleUpErrors.Match(text); ok {
 			status.headline = m.Headline
@@ -95,13 +97,13 @@ func scaleUpStatusOf(pod *facts.Pod, w Wait) (status scaleUpStatus) {
 		}
 	}
 	status.remedy = newNodeInVolumeZoneFix(pod, text, status.remedy)
-	if at := nodeThatFitsIfEmpty(pod); at != "" && strings.HasSuffix(text, "if a new node is added)") {
+	if nodeName := nodeThatFitsIfEmpty(pod); nodeName != "" && strings.HasSuffix(text, "if a new node is added)") {
 		status.headline = ""
 		status.shortFix = "check the node groups"
-		status.remedy = check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check which node groups the autoscaler has (--nodes, --node-group-auto-discovery), and the labels and taints of their nodes: an empty node like %s would fit the pod.", at)}
+		status.remedy = check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check which node groups the autoscaler has (--nodes, --node-group-auto-discovery), and the labels and taints of their nodes: an empty node like %s would fit the pod.", nodeName)}
 	}
-	if !comes {
-		status.because = append(status.because, facts.EventEvidence(*says, "why no node is added"))
+	if !nodeExpected {
+		status.because = append(status.because, facts.EventEvidence(*event, "why no node is added"))
 		return status
 	}
 	if m := newNodeClaim().FindStringSubmatch(text); m != nil {
@@ -116,8 +118,8 @@ func scaleUpStatusOf(pod *facts.Pod, w Wait) (status scaleUpStatus) {
 			status.headline = "each new node is smaller than its NodeClaim"
 			status.shortFix = status.remedy.Short
 		}
-	} else if m := grownGroup().FindStringSubmatch(text); m != nil && !nodeCreatedSince(pod, *says) {
-		status.headline = fmt.Sprintf("a new node was requested %s ago and has not joined", check.Duration(pod.At.Sub(facts.LastSeen(*says))))
+	} else if m := grownGroup().FindStringSubmatch(text); m != nil && !nodeCreatedSince(pod, *event) {
+		status.headline = fmt.Sprintf("a new node was requested %s ago and has not joined", check.Duration(pod.At.Sub(facts.LastSeen(*event))))
 		status.remedy = check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check with the cloud provider why the new instance of node group %s did not launch, or in its log why it has not joined.", m[1])}
 	}
 	return status
@@ -133,10 +135,10 @@ func nodeCreatedSince(pod *facts.Pod, e corev1.Event) bool {
 const expendablePriorityCutoff = -10
 
 // ignoredByAutoscaler explains an expendable pod, for which Cluster Autoscaler adds no node.
-func ignoredByAutoscaler(pod *facts.Pod, comes bool) (status scaleUpStatus) {
+func ignoredByAutoscaler(pod *facts.Pod, nodeExpected bool) (status scaleUpStatus) {
 	priority := pod.Object.Spec.Priority
 	expendable := priority != nil && *priority < expendablePriorityCutoff
-	if comes || !expendable || !hasAutoscaler(pod) {
+	if nodeExpected || !expendable || !hasAutoscaler(pod) {
 		return status
 	}
 	status.headline = fmt.Sprintf("no node is added for a priority of %d", *priority)

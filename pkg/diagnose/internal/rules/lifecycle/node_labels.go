@@ -77,8 +77,8 @@ func requiredLabels(pod *corev1.Pod) []requiredLabel {
 func explainSelectedNodesTainted(pod *facts.Pod, selected []corev1.Node) (explanation, bool) {
 	var first corev1.Taint
 	for i := range selected {
-		taint, barred := facts.UntoleratedTaint(pod.Object, &selected[i])
-		if _, passes := conditionTaints[taint.Key]; !barred || passes {
+		taint, untolerated := facts.UntoleratedTaint(pod.Object, &selected[i])
+		if _, isConditionTaint := conditionTaints[taint.Key]; !untolerated || isConditionTaint {
 			return explanation{}, false
 		}
 		if i == 0 {
@@ -106,23 +106,23 @@ func missingNodeLabel(pod *facts.Pod) (explanation, bool) {
 	if selected := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !facts.MatchesNodeAffinity(pod.Object, &n) }); len(selected) > 0 {
 		return explainSelectedNodesTainted(pod, selected) // some nodes have the labels now
 	}
-	demands := requiredLabels(pod.Object)
-	i := slices.IndexFunc(demands, func(label requiredLabel) bool {
+	required := requiredLabels(pod.Object)
+	i := slices.IndexFunc(required, func(label requiredLabel) bool {
 		return !slices.ContainsFunc(nodes, func(n corev1.Node) bool { return label.metBy(&n) })
 	})
 	if i < 0 {
-		if len(demands) < 2 {
+		if len(required) < 2 {
 			return explanation{}, false
 		}
 		var texts []string
-		for _, label := range demands {
+		for _, label := range required {
 			texts = append(texts, label.text())
 		}
 		return explanation{reason: nodeAffinityMismatch, key: strings.Join(texts, ", "), shortFix: matchLabelsShortFix, headline: "no node has all the labels that it selects", figures: []report.Figure{{Name: "selector", Text: check.Truncate(strings.Join(texts, ", ")+": each is on some node, but no node has all", maxReasonLength/2)}},
 			because: []report.Evidence{pod.PodField("spec.nodeSelector", check.Clip(strings.Join(texts, ", ")), "what its node has to have")},
 			remedy:  check.Remedy{Action: report.ActionFix, Summary: "Add all of these labels to one node, or remove one from the pod template.", Steps: listLabels(pod)}}, true
 	}
-	label := demands[i]
+	label := required[i]
 	key := label.requirement.Key
 	values := map[string]int{}
 	for j := range nodes {
@@ -146,18 +146,18 @@ func missingNodeLabel(pod *facts.Pod) (explanation, bool) {
 }
 
 // missingLabelFix corrects the pod's selector if nodes have the label with another value, and otherwise labels a node.
-func missingLabelFix(pod *facts.Pod, nodes []corev1.Node, label requiredLabel, has []string) check.Remedy {
+func missingLabelFix(pod *facts.Pod, nodes []corev1.Node, label requiredLabel, nodeValues []string) check.Remedy {
 	key := label.requirement.Key
-	if now := renamedLabels[key]; now != "" && len(has) == 0 && slices.ContainsFunc(nodes, func(n corev1.Node) bool { _, ok := n.Labels[now]; return ok }) {
-		return check.Remedy{Summary: fmt.Sprintf("Select %s instead, in the pod template: that is what the label is called by now.", now), Steps: change.Inspect("", "get", "nodes", "-L", now)}
+	if newKey := renamedLabels[key]; newKey != "" && len(nodeValues) == 0 && slices.ContainsFunc(nodes, func(n corev1.Node) bool { _, ok := n.Labels[newKey]; return ok }) {
+		return check.Remedy{Summary: fmt.Sprintf("Select %s instead, in the pod template: that is what the label is called by now.", newKey), Steps: change.Inspect("", "get", "nodes", "-L", newKey)}
 	}
 	switch {
 	case key == corev1.LabelHostname:
 		return check.Remedy{Action: report.ActionFix, Summary: "Correct the name in the pod template. If that node and its volume are permanently gone, recreate the PVC.", Steps: listNodes(pod)}
 	case slices.Contains(machineLabels, key):
 		return check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("Add a node with %s, or select in the pod template what the nodes have.", label.text()), Steps: listLabels(pod)}
-	case len(has) > 0 && len(has) <= 3:
-		return check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("If the pod should run on a node with %s, correct the selector in the pod template. Otherwise, add the label to a node.", check.Join(has)), Steps: listLabels(pod)}
+	case len(nodeValues) > 0 && len(nodeValues) <= 3:
+		return check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("If the pod should run on a node with %s, correct the selector in the pod template. Otherwise, add the label to a node.", check.Join(nodeValues)), Steps: listLabels(pod)}
 	case label.requirement.Operator == corev1.NodeSelectorOpIn || label.requirement.Operator == corev1.NodeSelectorOpExists:
 		value := ""
 		if len(label.requirement.Values) > 0 {
@@ -167,8 +167,8 @@ func missingLabelFix(pod *facts.Pod, nodes []corev1.Node, label requiredLabel, h
 			return check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("Add the label %s to the node pool (%s) for this pod, so that new nodes get it too, or remove it from the pod template.", label.text(), pool), Steps: listLabels(pod)}
 		}
 		canTakeLabel := func(n corev1.Node) bool { // another value would be overwritten, and other pods may select that one
-			_, barred := facts.UntoleratedTaint(pod.Object, &n)
-			return !barred && n.Labels[key] == ""
+			_, untolerated := facts.UntoleratedTaint(pod.Object, &n)
+			return !untolerated && n.Labels[key] == ""
 		}
 		if i := slices.IndexFunc(nodes, canTakeLabel); i >= 0 {
 			return check.Remedy{Summary: "Label a node that is meant for this pod, or remove the selector from the pod template.", Steps: change.Label(change.Node(nodes[i].Name), map[string]string{key: value}),

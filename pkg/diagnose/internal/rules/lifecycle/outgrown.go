@@ -32,57 +32,57 @@ func formatWithResource(name corev1.ResourceName, v int64) string {
 	return formatRounded(name, v) + " " + string(name)
 }
 
-// exceedsEveryNode explains a pod that requests more of a resource than any eligible node has. most is the largest amount on one.
-func exceedsEveryNode(pod *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, wants, most int64) (headline, text string, remedy check.Remedy) {
-	asks := "requests " + formatRounded(name, wants) + requestBreakdown(pod, name, wants)
-	if n, all := nodeWithUnhealthyDevices(rooms, name); n != nil {
-		return "", fmt.Sprintf("%s; %s has %s, and %s can be used", asks, n.Name, formatRounded(name, all), formatRounded(name, check.CountedAmount(name, n.Status.Allocatable[name]))), inspectDevicePluginFix(pod, n.Name, name)
+// exceedsEveryNode explains a pod that requests more of a resource than any eligible node has. largest is the most that one node offers.
+func exceedsEveryNode(pod *facts.Pod, fits []facts.Fit, name corev1.ResourceName, requested, largest int64) (headline, text string, remedy check.Remedy) {
+	requestText := "requests " + formatRounded(name, requested) + requestBreakdown(pod, name, requested)
+	if n, capacity := nodeWithUnhealthyDevices(fits, name); n != nil {
+		return "", fmt.Sprintf("%s; %s has %s, and %s can be used", requestText, n.Name, formatRounded(name, capacity), formatRounded(name, check.CountedAmount(name, n.Status.Allocatable[name]))), inspectDevicePluginFix(pod, n.Name, name)
 	}
-	if n, why, fix := ineligibleLargeNode(pod, name, wants); n != nil {
+	if n, why, fix := ineligibleLargeNode(pod, name, requested); n != nil {
 		if facts.IsExtendedResource(name) {
 			headline = check.Headline(fmt.Sprintf("%s, which has %s, %s", n.Name, name, why))
 		}
-		return headline, fmt.Sprintf("%s; %s has %s, and %s", asks, n.Name, formatRounded(name, check.CountedAmount(name, n.Status.Allocatable[name])), why), fix
+		return headline, fmt.Sprintf("%s; %s has %s, and %s", requestText, n.Name, formatRounded(name, check.CountedAmount(name, n.Status.Allocatable[name])), why), fix
 	}
-	if most > 0 {
-		return check.Headline(fmt.Sprintf("the pod requests %s, and its eligible nodes have at most %s", formatWithResource(name, wants), formatRounded(name, most))),
-			fmt.Sprintf("%s; the largest node has %s for pods other than its daemons", asks, formatRounded(name, most)),
+	if largest > 0 {
+		return check.Headline(fmt.Sprintf("the pod requests %s, and its eligible nodes have at most %s", formatWithResource(name, requested), formatRounded(name, largest))),
+			fmt.Sprintf("%s; the largest node has %s for pods other than its daemons", requestText, formatRounded(name, largest)),
 			check.Remedy{Summary: fmt.Sprintf("Request less %s, or add a larger node: the pod fits none of the current nodes, even when empty.", name)}
 	}
 	if size, huge := strings.CutPrefix(string(name), corev1.ResourceHugePagesPrefix); huge {
-		return fmt.Sprintf("no eligible node offers huge pages of %s", size), asks + "; no eligible node reports any",
+		return fmt.Sprintf("no eligible node offers huge pages of %s", size), requestText + "; no eligible node reports any",
 			check.Remedy{Summary: "If a node has them reserved (HugePages_Total in /proc/meminfo), restart its kubelet, which counts them at its start. Else set vm.nr_hugepages there first."}
 	}
-	text = asks + "; no eligible node has any"
+	text = requestText + "; no eligible node has any"
 	if name == corev1.ResourceEphemeralStorage {
 		return "", text, check.Remedy{Summary: "Take the request for ephemeral-storage out: these kubelets do not count it (before 1.10 only with the feature gate LocalStorageCapacityIsolation, later unless localStorageCapacityIsolation is false)."}
 	}
 	headline = check.Headline(fmt.Sprintf("no eligible node offers %s", name))
-	if at := nodeWithIdlePlugin(pod, rooms, name); at != "" {
-		return headline, fmt.Sprintf("%s; %s offers none, though a device plugin runs there", asks, at), inspectDevicePluginFix(pod, at, name)
+	if nodeName := nodeWithIdlePlugin(pod, fits, name); nodeName != "" {
+		return headline, fmt.Sprintf("%s; %s offers none, though a device plugin runs there", requestText, nodeName), inspectDevicePluginFix(pod, nodeName, name)
 	}
 	return headline, text, check.Remedy{Summary: fmt.Sprintf("Add a node with %s, or start what offers it on the nodes (a device plugin).", name)}
 }
 
 // ineligibleLargeNode returns a worker that has enough of a resource, and why the pod cannot run there.
-func ineligibleLargeNode(pod *facts.Pod, name corev1.ResourceName, wants int64) (n *corev1.Node, why string, fix check.Remedy) {
+func ineligibleLargeNode(pod *facts.Pod, name corev1.ResourceName, requested int64) (n *corev1.Node, why string, fix check.Remedy) {
 	nodes, known := clusterNodes(pod)
 	if !known {
 		return nil, "", fix
 	}
 	for i := range nodes {
 		n := &nodes[i]
-		if check.CountedAmount(name, n.Status.Allocatable[name]) < wants {
+		if check.CountedAmount(name, n.Status.Allocatable[name]) < requested {
 			continue
 		}
 		if !facts.MatchesNodeAffinity(pod.Object, n) {
 			return n, "does not have the labels that it selects", check.Remedy{Action: report.ActionFix, Summary: fmt.Sprintf("Make the pod template select %s too, or remove its node selector.", n.Name), Steps: listLabels(pod)}
 		}
-		taint, barred := facts.UntoleratedTaint(pod.Object, n)
-		if state, passes := conditionTaints[taint.Key]; barred && passes {
+		taint, untolerated := facts.UntoleratedTaint(pod.Object, n)
+		if state, isConditionTaint := conditionTaints[taint.Key]; untolerated && isConditionTaint {
 			return n, state, check.Remedy{Summary: fmt.Sprintf("Check why %s %s: no other node has enough %s.", n.Name, state, name), Steps: change.ExplainNode(n.Name)}
 		}
-		if barred && !strings.HasPrefix(taint.Key, "node-role.kubernetes.io/") {
+		if untolerated && !strings.HasPrefix(taint.Key, "node-role.kubernetes.io/") {
 			return n, "has a taint that it does not tolerate", check.Remedy{Summary: fmt.Sprintf("Give the pod template a toleration for the taint %s of %s, if it is meant for that node.", taint.ToString(), n.Name)}
 		}
 	}

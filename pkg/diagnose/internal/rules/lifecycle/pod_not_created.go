@@ -30,7 +30,8 @@ type CreateRejection struct {
 	Down bool
 }
 
-// HasAllReplicas is also true while only the surge pods of a rollout are rejected.
+// HasAllReplicas reports whether the workload has as many pods as it wants. That is also the case while only the surge pods of a rollout
+// are rejected.
 func (r CreateRejection) HasAllReplicas() bool { return r.Wants > 0 && r.Has >= r.Wants }
 
 // controllerErrorPrefix matches the prefix that a controller adds to the API server's error.
@@ -47,15 +48,15 @@ const maxMessageLength = 200
 // NotCreated explains why a workload's pods are not created.
 func NotCreated(n *facts.Node, r CreateRejection) check.Finding {
 	subject := report.Subject{Kind: r.Of.Kind.Kind, Namespace: r.Of.Namespace, Name: r.Of.Name}
-	says := controllerErrorPrefix().ReplaceAllString(r.Message, "")
-	f := check.NewFinding(report.PodNotCreated, report.Proven, subject, fmt.Sprintf("The API server rejects pods of %s: %s.", r.Of, strings.TrimSuffix(check.Clip(says), ".")), r.Because...)
+	message := controllerErrorPrefix().ReplaceAllString(r.Message, "")
+	f := check.NewFinding(report.PodNotCreated, report.Proven, subject, fmt.Sprintf("The API server rejects pods of %s: %s.", r.Of, strings.TrimSuffix(check.Clip(message), ".")), r.Because...)
 	cause := diagnosis.Cause{Reason: "FailedCreate", ShortFix: "see the API error", Remedy: check.Remedy{Summary: "Correct what the message names."},
-		Headline: check.Headline(strings.TrimSuffix(forbiddenPrefix().ReplaceAllString(says, ""), "."))}
-	if m, ok := facts.CreationErrors.Match(says); ok {
+		Headline: check.Headline(strings.TrimSuffix(forbiddenPrefix().ReplaceAllString(message, ""), "."))}
+	if m, ok := facts.CreationErrors.Match(message); ok {
 		cause = diagnosis.CauseOf(n, m)
-		cause.Remedy.Steps = inspectRejection(m.Step, r.Of.Namespace, says)
+		cause.Remedy.Steps = inspectRejection(m.Step, r.Of.Namespace, message)
 	}
-	cause.Describe(&f)
+	cause.ApplyTo(&f)
 	if r.Down {
 		f.Severity = report.Critical
 	}
@@ -64,14 +65,15 @@ func NotCreated(n *facts.Node, r CreateRejection) check.Finding {
 	} else if r.Wants > 0 {
 		f.Figures = append(f.Figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%d of %d exist", r.Has, r.Wants)})
 	}
-	f.Figures = append(f.Figures, report.FigureMessage.Row(check.Truncate(says, maxMessageLength)))
+	f.Figures = append(f.Figures, report.FigureMessage.Row(check.Truncate(message, maxMessageLength)))
 	if !r.At.IsZero() {
 		f.Figures = append(f.Figures, report.Figure{Name: "last try", Text: check.Duration(n.At.Sub(r.At)) + " ago"})
 	}
 	return f
 }
 
-// inspectRejection shows the object that a rejection is about.
+// inspectRejection returns the command that shows the object behind a rejection, such as a ResourceQuota or a webhook. step is the name
+// that the matched signature gives.
 func inspectRejection(step, namespace, message string) change.Steps {
 	switch step {
 	case "DescribeQuotas":

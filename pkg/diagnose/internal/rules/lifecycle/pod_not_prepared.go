@@ -46,15 +46,17 @@ func volumeNotMounted(pod *facts.Pod, w Wait) check.Finding {
 		e.confidence = report.Likely
 		return w.finding(pod, w.Code, e)
 	}
-	if says := volumeErrorInLog(pod, w.message); says != "" {
-		w.message = says
-		w.because = append(slices.Clip(w.because), facts.KubeletLogEvidence(says, "the kubelet's message about the volume"))
+	if logMessage := volumeErrorInLog(pod, w.message); logMessage != "" {
+		w.message = logMessage
+		w.because = append(slices.Clip(w.because), facts.KubeletLogEvidence(logMessage, "the kubelet's message about the volume"))
 	}
 	return w.finding(pod, w.Code, whyNotMounted(pod, w.message))
 }
 
+// whyNotMounted explains a mount failure. It checks the pod's volume objects first, then matches the message against known errors, and
+// otherwise gives general advice.
 func whyNotMounted(pod *facts.Pod, message string) explanation {
-	if headline, figures, remedy, held := explainMultiAttach(pod, message); held {
+	if headline, figures, remedy, inUse := explainMultiAttach(pod, message); inUse {
 		return volumeInUse(headline, figures, remedy)
 	}
 	for _, find := range []func(*facts.Pod, string) (explanation, bool){unusableClaim, volumeAffinityConflict, driverNotRunning, applyingFSGroup, missingVolumeReference} {
@@ -68,7 +70,7 @@ func whyNotMounted(pod *facts.Pod, message string) explanation {
 			continue
 		}
 		if table == volumeTimeouts || table == genericVolumeErrors { // these name no cause
-			e.key = namedVolume(pod, message).driver()
+			e.key = volumeInMessage(pod, message).driver()
 			if advice, ok := storageDrivers.Match(e.key); ok {
 				e.remedy.Summary = advice.Fix
 			}
@@ -76,7 +78,7 @@ func whyNotMounted(pod *facts.Pod, message string) explanation {
 		return e
 	}
 	headline, remedy := adviceForVolumeTimeout(pod, message)
-	return explanation{key: namedVolume(pod, message).driver(), shortFix: "see the mount error", headline: headline, remedy: remedy}
+	return explanation{key: volumeInMessage(pod, message).driver(), shortFix: "see the mount error", headline: headline, remedy: remedy}
 }
 
 var storageDrivers = signatures.Load("storage-drivers")
@@ -94,7 +96,7 @@ func adviceForVolumeTimeout(pod *facts.Pod, message string) (headline string, r 
 	m := unmountedVolume().FindStringSubmatch(message)
 	if m == nil {
 		if slices.ContainsFunc(pod.Object.Spec.Volumes, isClaim) {
-			return "", inspectStorageFix(pod, namedVolume(pod, message))
+			return "", inspectStorageFix(pod, volumeInMessage(pod, message))
 		}
 		return "", check.Remedy{Summary: "Fix the error in the message, in the pod template or on the node. The kubelet retries."}
 	}
@@ -110,20 +112,20 @@ func adviceForVolumeTimeout(pod *facts.Pod, message string) (headline string, r 
 	}
 	switch v := pod.Object.Spec.Volumes[i]; {
 	case isClaim(v):
-		if twin := mountedDuplicate(pod, v, message); twin != "" {
-			return check.Headline(fmt.Sprintf("its volume %s is the same claim as %s, and not mounted again", name, twin)),
+		if duplicate := mountedDuplicate(pod, v, message); duplicate != "" {
+			return check.Headline(fmt.Sprintf("its volume %s is the same claim as %s, and not mounted again", name, duplicate)),
 				check.Remedy{Summary: fmt.Sprintf("Name the claim in one volume of the pod template, and mount that one wherever %s is mounted now.", name)}
 		}
-		of := namedVolume(pod, message)
-		if of.claim != nil && of.claim.Status.Phase == corev1.ClaimPending {
+		volume := volumeInMessage(pod, message)
+		if volume.claim != nil && volume.claim.Status.Phase == corev1.ClaimPending {
 			if e, ok := unboundClaim(pod); ok {
 				return e.headline, e.remedy
 			}
 		}
-		if len(pod.PodEvents("SuccessfulAttachVolume")) > 0 && of.claim != nil {
+		if len(pod.PodEvents("SuccessfulAttachVolume")) > 0 && volume.claim != nil {
 			headline = check.Headline(fmt.Sprintf("its volume %s is attached, and not mounted in time", name))
 		}
-		return headline, inspectStorageFix(pod, of)
+		return headline, inspectStorageFix(pod, volume)
 	case v.ConfigMap != nil:
 		return headline, check.Remedy{Summary: fmt.Sprintf("Check whether ConfigMap %s exists and has the keys that the volume names.", v.ConfigMap.Name), Steps: change.Inspect(namespace, "describe", "configmap/"+v.ConfigMap.Name)}
 	case v.Secret != nil:
@@ -145,11 +147,11 @@ func mountedDuplicate(pod *facts.Pod, v corev1.Volume, message string) string {
 		return ""
 	}
 	_, list, _ := strings.Cut(message, "mounted volumes=[")
-	list, _, whole := strings.Cut(list, "]")
-	waits := strings.Fields(list)
+	list, _, listComplete := strings.Cut(list, "]")
+	unmounted := strings.Fields(list)
 	for _, other := range pod.Object.Spec.Volumes {
 		sameClaim := other.Name != v.Name && other.PersistentVolumeClaim != nil && other.PersistentVolumeClaim.ClaimName == v.PersistentVolumeClaim.ClaimName
-		if whole && sameClaim && !slices.Contains(waits, other.Name) {
+		if listComplete && sameClaim && !slices.Contains(unmounted, other.Name) {
 			return other.Name
 		}
 	}
@@ -184,6 +186,7 @@ func sandboxNotCreated(podFacts *facts.Pod, w Wait) check.Finding {
 	return w.finding(podFacts, w.Code, e)
 }
 
+// whyNoSandbox explains why the pod's sandbox cannot be created, from known device, network and runtime errors.
 func whyNoSandbox(pod *facts.Pod, w Wait) explanation {
 	cause, known := diagnosis.Recognize(pod.Node, w.message, deviceClaimErrors, diagnosis.NetworkErrors)
 	if !known {

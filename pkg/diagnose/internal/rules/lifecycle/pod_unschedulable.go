@@ -41,11 +41,11 @@ func schedulingWaits(pod *facts.Pod) []Wait {
 		first, _, _ := strings.Cut(cond.Message, ". ")
 		w.originalMessage = strings.TrimSuffix(first, ".")
 		w.message = withTaintNames(pod, w.originalMessage)
-		if says, comes := lastAutoscalerEvent(pod); comes && !lacksClaim(w.message) && !launchedInOtherZone(pod, says) {
+		if event, nodeExpected := lastAutoscalerEvent(pod); nodeExpected && !lacksClaim(w.message) && !launchedInOtherZone(pod, event) {
 			w.usualDuration = passing.NewNode
-			if says != nil {
-				w.because = append(w.because, facts.EventEvidence(*says, "a new node was expected"))
-				w.scaleUpMessage = check.Clip(says.Message)
+			if event != nil {
+				w.because = append(w.because, facts.EventEvidence(*event, "a new node was expected"))
+				w.scaleUpMessage = check.Clip(event.Message)
 			}
 		}
 		return []Wait{w}
@@ -71,8 +71,8 @@ func schedulingWaitsFromEvents(pod *facts.Pod) []Wait {
 	}
 	last := events[len(events)-1]
 	first, _, _ := strings.Cut(last.Message, ". ")
-	says := strings.TrimSuffix(first, ".")
-	return []Wait{{Code: report.PodUnschedulable, since: pod.Object.CreationTimestamp.Time, usualDuration: passing.Scheduling, message: withTaintNames(pod, says), originalMessage: says,
+	reasons := strings.TrimSuffix(first, ".")
+	return []Wait{{Code: report.PodUnschedulable, since: pod.Object.CreationTimestamp.Time, usualDuration: passing.Scheduling, message: withTaintNames(pod, reasons), originalMessage: reasons,
 		because: []report.Evidence{facts.EventEvidence(last, "the scheduler's last word")}}}
 }
 
@@ -81,12 +81,12 @@ func podUnschedulable(pod *facts.Pod, w Wait) check.Finding {
 		return noSchedulerFinding(pod, w)
 	}
 	fs := failuresOf(pod, w.message)
-	node := scaleUpStatusOf(pod, w)
-	e, remedies := whyUnschedulable(pod, w, fs, node)
-	if node.message != "" {
-		e.figures = slices.Insert(e.figures, 0, report.Figure{Name: "nodes", Text: check.Truncate(node.message, maxReasonLength/2)})
+	scaleUp := scaleUpStatusOf(pod, w)
+	e, remedies := whyUnschedulable(pod, w, fs, scaleUp)
+	if scaleUp.message != "" {
+		e.figures = slices.Insert(e.figures, 0, report.Figure{Name: "nodes", Text: check.Truncate(scaleUp.message, maxReasonLength/2)})
 	}
-	e.because = slices.Concat(node.because, e.because)
+	e.because = slices.Concat(scaleUp.because, e.because)
 	f := w.finding(pod, w.Code, e)
 	if len(remedies) > 0 {
 		f.Remedies = remedies
@@ -94,8 +94,9 @@ func podUnschedulable(pod *facts.Pod, w Wait) check.Finding {
 	return f
 }
 
-// whyUnschedulable returns the cause, and better fixes than the cause's own if the objects suggest any.
-func whyUnschedulable(pod *facts.Pod, w Wait, fs filterFailures, node scaleUpStatus) (explanation, []check.Remedy) {
+// whyUnschedulable explains why the scheduler finds no node. It also returns specific fixes, if the nodes or the autoscaler suggest any,
+// which replace the explanation's generic fix.
+func whyUnschedulable(pod *facts.Pod, w Wait, fs filterFailures, scaleUp scaleUpStatus) (explanation, []check.Remedy) {
 	if e, ok := newNodeInOtherZone(pod); ok { // whatever capacity the other nodes have
 		return e.withIdentity("NewNodeInWrongZone", "", "select the volume's zone"), nil
 	}
@@ -103,33 +104,33 @@ func whyUnschedulable(pod *facts.Pod, w Wait, fs filterFailures, node scaleUpSta
 		return e.withIdentity("WaitingForPreemption", "", "wait for the preemption"), nil
 	}
 	e := fs.explain(pod)
-	room := explainCapacity(pod, w.message)
-	e.headline = cmp.Or(room.headline, e.headline)
-	e.figures = room.figures
-	e.because = room.because
-	remedies := room.remedies
-	if room.fits { // the nodes' own figures contradict the scheduler
+	capacity := explainCapacity(pod, w.message)
+	e.headline = cmp.Or(capacity.headline, e.headline)
+	e.figures = capacity.figures
+	e.because = capacity.because
+	remedies := capacity.remedies
+	if capacity.fits { // the nodes' own figures contradict the scheduler
 		e = e.withIdentity("FitsNow", "", "wait for the retry")
 		e.confidence = report.Likely
 		e.headline = "the scheduler found no node, but one has enough capacity now"
 	} else {
-		var first []check.Remedy
-		e, first = fs.withObjectDetails(pod, e)
-		remedies = append(first, remedies...)
-		if room.neverFits != "" && len(first) == 0 && !facts.IsExtendedResource(room.neverFits) {
-			e = e.withIdentity(facts.ExceedsAllocatable, string(room.neverFits), "add a larger node")
+		var detailFixes []check.Remedy
+		e, detailFixes = fs.withObjectDetails(pod, e)
+		remedies = append(detailFixes, remedies...)
+		if capacity.neverFits != "" && len(detailFixes) == 0 && !facts.IsExtendedResource(capacity.neverFits) {
+			e = e.withIdentity(facts.ExceedsAllocatable, string(capacity.neverFits), "add a larger node")
 		}
-		if brief := fs.shortCause(node); brief != "" && node.headline != "" {
-			e.headline = brief + ", and " + node.headline
+		if brief := fs.shortCause(scaleUp); brief != "" && scaleUp.headline != "" {
+			e.headline = brief + ", and " + scaleUp.headline
 		}
 	}
 	if selects := selectedLabels(pod); selects != "" && len(remedies) == 0 && fs.leadsWith(nodeAffinityMismatch) {
 		e.key = selects
 		e.figures = append(e.figures, report.Figure{Name: "selector", Text: check.Truncate(selects, maxReasonLength/2)})
 	}
-	if node.remedy.Summary != "" {
-		remedies = append([]check.Remedy{node.remedy}, remedies...)
-		e.shortFix = cmp.Or(node.shortFix, "check the autoscaler")
+	if scaleUp.remedy.Summary != "" {
+		remedies = append([]check.Remedy{scaleUp.remedy}, remedies...)
+		e.shortFix = cmp.Or(scaleUp.shortFix, "check the autoscaler")
 	}
 	return e, remedies
 }

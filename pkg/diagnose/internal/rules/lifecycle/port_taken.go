@@ -14,8 +14,8 @@ import (
 )
 
 // explainHostPortConflict names the pod that holds the host port: an older pod of the same rollout, or one of another workload.
-func explainHostPortConflict(pod *facts.Pod, rooms []facts.Fit) (f report.Figure, because report.Evidence, remedy check.Remedy, taken bool) {
-	for _, fit := range rooms {
+func explainHostPortConflict(pod *facts.Pod, fits []facts.Fit) (f report.Figure, because report.Evidence, remedy check.Remedy, taken bool) {
+	for _, fit := range fits {
 		port, holder := facts.PortConflict(pod.Object, fit.Pods)
 		if holder == nil {
 			continue

@@ -57,30 +57,30 @@ const maxFigures = 3
 // their pods were not read.
 func explainCapacity(pod *facts.Pod, message string) capacityAnalysis {
 	fs := failuresOf(pod, message)
-	rooms, states := eligibleNodes(pod)
+	eligible, unavailable := eligibleNodes(pod)
 	if slices.ContainsFunc(fs.list, func(f filterFailure) bool { return f.rank == rankIncidental }) {
-		states = slices.DeleteFunc(states, func(node unavailableNode) bool { return node.taint.Key == corev1.TaintNodeUnschedulable })
+		unavailable = slices.DeleteFunc(unavailable, func(node unavailableNode) bool { return node.taint.Key == corev1.TaintNodeUnschedulable })
 	}
-	figures, because, remedies := describeUnavailableNodes(pod, fs, states)
+	figures, because, remedies := describeUnavailableNodes(pod, fs, unavailable)
 	headline := ""
 	fits := false
-	never := corev1.ResourceName("")
-	if len(rooms) == 0 {
+	tooLarge := corev1.ResourceName("")
+	if len(eligible) == 0 {
 		return capacityAnalysis{figures: figures, because: because, remedies: remedies}
 	}
 	if fs.leadsWith(hostPortConflict) {
-		if f, e, r, taken := explainHostPortConflict(pod, rooms); taken {
+		if f, e, r, taken := explainHostPortConflict(pod, eligible); taken {
 			figures = append(figures, f)
 			because = append(because, e)
 			remedies = append(remedies, r)
 		}
 	}
-	all := hasPodsOfAllNamespaces(pod) // otherwise only allocatable is reliable
-	if !all && !hasAllCountedNodes(pod, message) {
+	hasAllPods := hasPodsOfAllNamespaces(pod) // otherwise only allocatable is reliable
+	if !hasAllPods && !hasAllCountedNodes(pod, message) {
 		return capacityAnalysis{figures: figures, because: because, remedies: remedies}
 	}
-	if all && fs.has(tooManyPods) {
-		if fit, ok := nodeWithoutPodSlots(rooms); ok {
+	if hasAllPods && fs.has(tooManyPods) {
+		if fit, ok := nodeWithoutPodSlots(eligible); ok {
 			most := fit.Node.Status.Allocatable[corev1.ResourcePods]
 			figures = append(figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%s has %d of %d", fit.Node.Name, len(fit.Pods), most.Value())})
 			because = append(because, report.Evidence{Source: "api:nodes/" + fit.Node.Name, Field: "status.allocatable.pods", Value: most.String(), Means: fmt.Sprintf("it has %s", check.Plural(len(fit.Pods), "pod"))})
@@ -91,10 +91,10 @@ func explainCapacity(pod *facts.Pod, message string) capacityAnalysis {
 		if name == corev1.ResourcePods || len(figures) >= maxFigures {
 			continue
 		}
-		h, f, e, r := describeShortfall(pod, rooms, name, all)
+		h, f, e, r := describeShortfall(pod, eligible, name, hasAllPods)
 		headline = cmp.Or(headline, h)
-		if most := maxFreeIfEmpty(rooms, name); most > 0 && check.CountedAmount(name, requestsOf(pod.Object)[name]) > most {
-			never = cmp.Or(never, name)
+		if most := maxFreeIfEmpty(eligible, name); most > 0 && check.CountedAmount(name, requestsOf(pod.Object)[name]) > most {
+			tooLarge = cmp.Or(tooLarge, name)
 		}
 		if len(f) > 1 && (len(figures) > 0 || len(namedResources(pod, message)) > 1) {
 			f = f[:1] // with several resources, show only the shortfall
@@ -104,13 +104,13 @@ func explainCapacity(pod *facts.Pod, message string) capacityAnalysis {
 		remedies = append(remedies, r...)
 	}
 	onlyStaleReasons := len(remedies) == 0 && verifiableFromNodes(fs)
-	if at := nodeThatFitsNow(pod, rooms); all && onlyStaleReasons && at != "" {
+	if nodeName := nodeThatFitsNow(pod, eligible); hasAllPods && onlyStaleReasons && nodeName != "" {
 		fits = true
-		because = append(because, report.Evidence{Source: "api:nodes/" + at, Field: "status.allocatable", Value: "enough", Means: "less what its pods request"})
-		figures = append(figures, report.FigureNote.Row(fmt.Sprintf("by pod requests, %s has enough free capacity", at)))
+		because = append(because, report.Evidence{Source: "api:nodes/" + nodeName, Field: "status.allocatable", Value: "enough", Means: "less what its pods request"})
+		figures = append(figures, report.FigureNote.Row(fmt.Sprintf("by pod requests, %s has enough free capacity", nodeName)))
 		remedies = []check.Remedy{{Action: report.ActionWait, Summary: "The scheduler tries again within 5 minutes. If the pod is still Pending then, run this again: the node may have pods that were not read."}}
 	}
-	return capacityAnalysis{headline: headline, figures: figures, because: because, remedies: remedies, fits: fits, neverFits: never}
+	return capacityAnalysis{headline: headline, figures: figures, because: because, remedies: remedies, fits: fits, neverFits: tooLarge}
 }
 
 // unavailableNode is a node that accepts no pods, by the taint that says so.
@@ -120,8 +120,8 @@ type unavailableNode struct {
 }
 
 // describeUnavailableNodes names the first nodes that accept no pods, with a fix if their state is the cause.
-func describeUnavailableNodes(pod *facts.Pod, fs filterFailures, states []unavailableNode) (figures []report.Figure, because []report.Evidence, remedies []check.Remedy) {
-	for _, node := range states[:min(2, len(states))] {
+func describeUnavailableNodes(pod *facts.Pod, fs filterFailures, unavailable []unavailableNode) (figures []report.Figure, because []report.Evidence, remedies []check.Remedy) {
+	for _, node := range unavailable[:min(2, len(unavailable))] {
 		text := node.node + " " + conditionTaints[node.taint.Key]
 		figures = append(figures, report.Figure{Name: "node", Text: text})
 		because = append(because, report.Evidence{Source: "api:nodes/" + node.node, Field: "spec.taints", Value: node.taint.ToString(), Means: text})
@@ -134,9 +134,9 @@ func describeUnavailableNodes(pod *facts.Pod, fs filterFailures, states []unavai
 			remedies = []check.Remedy{{Summary: fmt.Sprintf("Check why the kubelet of %s does not respond, or replace the node.", node.node), Steps: change.ExplainNode(node.node)}}
 		case node.taint.Key == corev1.TaintNodeNotReady:
 			remedies = []check.Remedy{{Summary: fmt.Sprintf("See why node %s is not ready, if it does not recover.", node.node), Steps: change.ExplainNode(node.node)}}
-			if said := notReadyMessage(pod, node.node); said != "" {
-				figures = append(figures, report.Figure{Name: "kubelet", Text: check.Truncate(said, maxReasonLength/2)})
-				if withoutNetwork().MatchString(said) {
+			if message := notReadyMessage(pod, node.node); message != "" {
+				figures = append(figures, report.Figure{Name: "kubelet", Text: check.Truncate(message, maxReasonLength/2)})
+				if withoutNetwork().MatchString(message) {
 					remedies[0].Summary = "Install a network plugin, or see why its pods do not run: until then no node is ready."
 				}
 			}
@@ -162,14 +162,15 @@ func notReadyMessage(pod *facts.Pod, name string) string {
 	return ""
 }
 
-// raiseMaxPodsFixes explains how to raise maxPods on the node's platform.
+// raiseMaxPodsFixes returns the fixes for a node without free pod slots: remove pods, or raise maxPods in the way that its platform
+// requires.
 func raiseMaxPodsFixes(pod *facts.Pod, n *corev1.Node) []check.Remedy {
 	has := func(label string) bool { _, ok := n.Labels[label]; return ok }
 	version := n.Status.NodeInfo.KubeletVersion
-	room := fmt.Sprintf("Remove pods from %s, or add a node.", n.Name)
+	freeSlots := fmt.Sprintf("Remove pods from %s, or add a node.", n.Name)
 	raise := "Raise maxPods in the kubelet's configuration and restart the kubelet."
 	if owner := metav1.GetControllerOfNoCopy(pod.Object); owner != nil && owner.Kind == "DaemonSet" {
-		room = fmt.Sprintf("Remove pods from %s, the only node that this pod can use.", n.Name)
+		freeSlots = fmt.Sprintf("Remove pods from %s, the only node that this pod can use.", n.Name)
 	}
 	switch {
 	case has("microk8s.io/cluster"):
@@ -181,7 +182,7 @@ func raiseMaxPodsFixes(pod *facts.Pod, n *corev1.Node) []check.Remedy {
 	case strings.Contains(version, "-gke."), has("kubernetes.azure.com/agentpool"), has("agentpool"):
 		raise = "Create a node pool with a higher maxPods; that of an existing pool cannot be changed."
 	}
-	return check.Remedy{Summary: room}.WithInstead(raise)
+	return check.Remedy{Summary: freeSlots}.WithInstead(raise)
 }
 
 // verifiableFromNodes reports whether every reason of the scheduler can be checked again from the nodes' resources, labels and taints.
@@ -190,8 +191,8 @@ func verifiableFromNodes(fs filterFailures) bool {
 }
 
 // nodeThatFitsNow is a node that passes the scheduler's filters, "" if none does.
-func nodeThatFitsNow(pod *facts.Pod, rooms []facts.Fit) string {
-	for _, fit := range rooms {
+func nodeThatFitsNow(pod *facts.Pod, fits []facts.Fit) string {
+	for _, fit := range fits {
 		if len(facts.Filter(pod.Object, fit)) == 0 {
 			return fit.Node.Name
 		}
@@ -201,11 +202,11 @@ func nodeThatFitsNow(pod *facts.Pod, rooms []facts.Fit) string {
 
 // nodeThatFitsIfEmpty is a node that would take the pod if it ran only its daemons.
 func nodeThatFitsIfEmpty(pod *facts.Pod) string {
-	rooms, _ := eligibleNodes(pod)
-	for i, fit := range rooms {
-		rooms[i] = fit.Emptied()
+	fits, _ := eligibleNodes(pod)
+	for i, fit := range fits {
+		fits[i] = fit.Emptied()
 	}
-	return nodeThatFitsNow(pod, rooms)
+	return nodeThatFitsNow(pod, fits)
 }
 
 // conditionTaints describes the taints that mirror node conditions.
@@ -219,8 +220,9 @@ var conditionTaints = map[string]string{
 	corev1.TaintNodeNetworkUnavailable: "has no network yet",
 }
 
-// eligibleNodes returns the nodes that are eligible except for resources, with their known pods. states are the nodes that accept no pods.
-func eligibleNodes(pod *facts.Pod) (out []facts.Fit, states []unavailableNode) {
+// eligibleNodes returns the nodes whose labels and taints allow the pod, with their pods. unavailable lists the matching nodes that a
+// condition taint, such as NotReady or cordoned, excludes.
+func eligibleNodes(pod *facts.Pod) (out []facts.Fit, unavailable []unavailableNode) {
 	nodes, err := pod.Snap.Nodes()
 	if err != nil || pod.Snap.Partial("cluster/nodes.json") != nil || pod.Snap.Partial("cluster/pods.json") != nil {
 		return nil, nil
@@ -230,9 +232,9 @@ func eligibleNodes(pod *facts.Pod) (out []facts.Fit, states []unavailableNode) {
 		if !facts.MatchesNodeAffinity(pod.Object, n) {
 			continue
 		}
-		if taint, barred := facts.UntoleratedTaint(pod.Object, n); barred {
+		if taint, untolerated := facts.UntoleratedTaint(pod.Object, n); untolerated {
 			if _, ok := conditionTaints[taint.Key]; ok {
-				states = append(states, unavailableNode{n.Name, taint})
+				unavailable = append(unavailable, unavailableNode{n.Name, taint})
 			}
 			continue
 		}
@@ -242,7 +244,7 @@ func eligibleNodes(pod *facts.Pod) (out []facts.Fit, states []unavailableNode) {
 		}
 		out = append(out, facts.SchedulerFit(n, activePods(pods)))
 	}
-	return out, states
+	return out, unavailable
 }
 
 // hasPodsOfAllNamespaces reports whether the snapshot seems to have the pods of the whole cluster. A handmade bundle may have only one
@@ -265,40 +267,40 @@ func hasAllCountedNodes(pod *facts.Pod, message string) bool {
 }
 
 // nodeWithoutPodSlots returns the node with the fewest free pod slots, or false if it has a free one.
-func nodeWithoutPodSlots(rooms []facts.Fit) (facts.Fit, bool) {
-	left := func(fit facts.Fit) int64 {
+func nodeWithoutPodSlots(fits []facts.Fit) (facts.Fit, bool) {
+	freeSlots := func(fit facts.Fit) int64 {
 		q := fit.Node.Status.Allocatable[corev1.ResourcePods]
 		return q.Value() - int64(len(fit.Pods))
 	}
-	fit := slices.MinFunc(rooms, func(first, second facts.Fit) int { return cmp.Compare(left(first), left(second)) })
-	return fit, left(fit) <= 0
+	fit := slices.MinFunc(fits, func(first, second facts.Fit) int { return cmp.Compare(freeSlots(first), freeSlots(second)) })
+	return fit, freeSlots(fit) <= 0
 }
 
-// maxFreeIfEmpty is the most of a resource that a node has left after its daemons. Where those use all of it, they are
-// what has to change, so the allocatable counts.
-func maxFreeIfEmpty(rooms []facts.Fit, name corev1.ResourceName) int64 {
-	var left, allocatable int64
-	for _, fit := range rooms {
-		left = max(left, fit.Emptied().Free(name))
+// maxFreeIfEmpty returns the largest amount of a resource that any node would have free if it ran only its daemon pods. If the daemons use
+// all of it on every node, it returns the largest allocatable amount instead, because then the daemons must change.
+func maxFreeIfEmpty(fits []facts.Fit, name corev1.ResourceName) int64 {
+	var free, allocatable int64
+	for _, fit := range fits {
+		free = max(free, fit.Emptied().Free(name))
 		allocatable = max(allocatable, fit.Allocatable(name))
 	}
-	return cmp.Or(left, allocatable)
+	return cmp.Or(free, allocatable)
 }
 
 // describeShortfall compares the pod's request with the largest allocatable, and with the most that is free if all pods are known.
-func describeShortfall(pod *facts.Pod, rooms []facts.Fit, name corev1.ResourceName, all bool) (headline string, figures []report.Figure, because []report.Evidence, remedies []check.Remedy) {
-	wants := check.CountedAmount(name, requestsOf(pod.Object)[name])
-	freest := slices.MaxFunc(rooms, func(left, right facts.Fit) int { return cmp.Compare(left.Free(name), right.Free(name)) })
-	most := maxFreeIfEmpty(rooms, name)
+func describeShortfall(pod *facts.Pod, fits []facts.Fit, name corev1.ResourceName, hasAllPods bool) (headline string, figures []report.Figure, because []report.Evidence, remedies []check.Remedy) {
+	requested := check.CountedAmount(name, requestsOf(pod.Object)[name])
+	freest := slices.MaxFunc(fits, func(left, right facts.Fit) int { return cmp.Compare(left.Free(name), right.Free(name)) })
+	largest := maxFreeIfEmpty(fits, name)
 	free := max(freest.Free(name), 0)
-	mayFit := free >= wants || (!all && wants <= most)
-	if wants == 0 || mayFit {
+	mayFit := free >= requested || (!hasAllPods && requested <= largest)
+	if requested == 0 || mayFit {
 		return "", nil, nil, nil // the request fits now, or another filter excludes these nodes
 	}
 	amount := func(v int64) string { return formatRounded(name, v) }
-	figure := report.Figure{Name: shortName(name), Text: fmt.Sprintf("requests %s%s; at most %s is free, on %s", amount(wants), requestBreakdown(pod, name, wants), amount(free), freest.Node.Name)}
+	figure := report.Figure{Name: shortName(name), Text: fmt.Sprintf("requests %s%s; at most %s is free, on %s", amount(requested), requestBreakdown(pod, name, requested), amount(free), freest.Node.Name)}
 	because = []report.Evidence{
-		pod.PodField("requests."+string(name), amount(wants), "as the scheduler counts the pod"),
+		pod.PodField("requests."+string(name), amount(requested), "as the scheduler counts the pod"),
 		{Source: "api:nodes/" + freest.Node.Name, Field: "status.allocatable." + string(name), Value: amount(check.CountedAmount(name, freest.Node.Status.Allocatable[name])), Means: fmt.Sprintf("its pods request %s", amount(freest.Used[name]))},
 	}
 	remedy := check.Remedy{Summary: fmt.Sprintf("Request at most %s of %s, free capacity on a node, or add a node.", amount(free), name)}
@@ -306,19 +308,19 @@ func describeShortfall(pod *facts.Pod, rooms []facts.Fit, name corev1.ResourceNa
 		remedy.Summary = fmt.Sprintf("Free capacity on a node, or add one: pod requests use all %s.", name)
 	}
 	if slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool { return pod.DefaultRequest(container.Name, name) }) && free > 0 {
-		figure.Text = fmt.Sprintf("requests %s by the namespace's default; at most %s is free, on %s", amount(wants), amount(free), freest.Node.Name)
+		figure.Text = fmt.Sprintf("requests %s by the namespace's default; at most %s is free, on %s", amount(requested), amount(free), freest.Node.Name)
 		remedy = check.Remedy{Summary: fmt.Sprintf("Give its containers requests of their own: without one they get that of the namespace's LimitRange. At most %s of %s would fit.", amount(free), name),
 			Steps: change.Inspect(pod.Object.Namespace, "describe", "limitranges")}
 	}
-	if waits, asks := pendingResize(pod, freest.Node.Name, name); waits != "" {
-		figure.Text += fmt.Sprintf(", where a resize of %s to %s is pending and already counts", waits, asks)
-		remedy.Summary = fmt.Sprintf("Revert or lower the resize of %s. The scheduler counts the new request although it was not granted.", waits)
+	if resizingPod, newRequest := pendingResize(pod, freest.Node.Name, name); resizingPod != "" {
+		figure.Text += fmt.Sprintf(", where a resize of %s to %s is pending and already counts", resizingPod, newRequest)
+		remedy.Summary = fmt.Sprintf("Revert or lower the resize of %s. The scheduler counts the new request although it was not granted.", resizingPod)
 	}
 	if owner := metav1.GetControllerOfNoCopy(pod.Object); owner != nil && owner.Kind == "DaemonSet" {
 		remedy.Summary = fmt.Sprintf("Free capacity on %s, or raise the DaemonSet's priorityClassName so that the scheduler preempts other pods.", freest.Node.Name)
 	}
-	if wants > most {
-		headline, figure.Text, remedy = exceedsEveryNode(pod, rooms, name, wants, most)
+	if requested > largest {
+		headline, figure.Text, remedy = exceedsEveryNode(pod, fits, name, requested, largest)
 		return headline, []report.Figure{figure}, because, []check.Remedy{remedy}
 	}
 	figures = []report.Figure{figure}
@@ -328,8 +330,9 @@ func describeShortfall(pod *facts.Pod, rooms []facts.Fit, name corev1.ResourceNa
 	return headline, figures, because, []check.Remedy{remedy}
 }
 
-// pendingResize returns a pod on the node with a pending in-place resize.
-func pendingResize(podFacts *facts.Pod, node string, name corev1.ResourceName) (pod, asks string) {
+// pendingResize returns the name of a pod on the node with a pending in-place resize, and its new request for the resource. Both are "" if
+// there is none.
+func pendingResize(podFacts *facts.Pod, node string, name corev1.ResourceName) (pod, request string) {
 	pods, _ := podFacts.Snap.PodsOf(node)
 	for i := range pods {
 		p := &pods[i]
@@ -350,8 +353,8 @@ func inspectDevicePluginFix(pod *facts.Pod, node string, name corev1.ResourceNam
 }
 
 // nodeWithIdlePlugin returns a node on which the resource's device plugin runs, but advertises no devices.
-func nodeWithIdlePlugin(pod *facts.Pod, rooms []facts.Fit, name corev1.ResourceName) string {
-	for _, fit := range rooms {
+func nodeWithIdlePlugin(pod *facts.Pod, fits []facts.Fit, name corev1.ResourceName) string {
+	for _, fit := range fits {
 		if pods, err := pod.Snap.PodsOf(fit.Node.Name); err == nil && facts.IsExtendedResource(name) && facts.DevicePlugin(pods, name) != nil {
 			return fit.Node.Name
 		}
@@ -379,16 +382,17 @@ func amountText(name corev1.ResourceName, v int64) string {
 	return fmt.Sprint(v)
 }
 
-// nodeWithUnhealthyDevices returns the node with the most unhealthy devices, and its total of devices.
-func nodeWithUnhealthyDevices(rooms []facts.Fit, name corev1.ResourceName) (node *corev1.Node, all int64) {
-	for _, fit := range rooms {
-		has := check.CountedAmount(name, fit.Node.Status.Capacity[name])
-		if facts.IsExtendedResource(name) && has > all && has > check.CountedAmount(name, fit.Node.Status.Allocatable[name]) {
+// nodeWithUnhealthyDevices returns the node with the most devices among those that have unhealthy ones, and its device capacity. The node
+// is nil if there is none.
+func nodeWithUnhealthyDevices(fits []facts.Fit, name corev1.ResourceName) (node *corev1.Node, maxCapacity int64) {
+	for _, fit := range fits {
+		capacity := check.CountedAmount(name, fit.Node.Status.Capacity[name])
+		if facts.IsExtendedResource(name) && capacity > maxCapacity && capacity > check.CountedAmount(name, fit.Node.Status.Allocatable[name]) {
 			node = fit.Node
-			all = has
+			maxCapacity = capacity
 		}
 	}
-	return node, all
+	return node, maxCapacity
 }
 
 // shortName is a resource's name without its domain.

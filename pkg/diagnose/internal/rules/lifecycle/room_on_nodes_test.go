@@ -73,12 +73,12 @@ func TestRoomOnNodes(t *testing.T) {
 		}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			waiting := bundletest.Whole("a", 5, "1")
+			waiting := bundletest.GuaranteedPod("a", 5, "1")
 			waiting.Spec.NodeName = ""
 			waiting.Status = corev1.PodStatus{Phase: corev1.PodPending}
-			other := bundletest.Whole("b", 1, "2")
+			other := bundletest.GuaranteedPod("b", 1, "2")
 			other.Namespace = "kube-system"
-			b := bundletest.OnMachine(bundletest.Adjacent(8, 2, 8, 8), nil, "0-7", nil, waiting, other)(t)
+			b := bundletest.OnMachine(bundletest.AdjacentThreads(8, 2, 8, 8), nil, "0-7", nil, waiting, other)(t)
 			b.Object().Status.Allocatable[corev1.ResourcePods] = resource.MustParse("110")
 			c.edit(b)
 			n := facts.NewNode(b.Open(), "", time.Time{})

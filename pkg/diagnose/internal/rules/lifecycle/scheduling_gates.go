@@ -15,7 +15,7 @@ import (
 type knownGate struct {
 	// name is the full name, or a prefix that ends in a slash.
 	name     string
-	waits    string // a clause of its own
+	message  string // a clause of its own
 	fix      string
 	resource string // the objects to inspect in the pod's namespace
 }
@@ -37,13 +37,13 @@ func explainSchedulingGate(pod *facts.Pod, name string) (message string, remedy 
 			continue
 		}
 		if queue := pod.Object.Labels["kueue.x-k8s.io/queue-name"]; queue != "" && strings.HasPrefix(name, "kueue.") {
-			g.waits += " (queue " + queue + ")"
+			g.message += " (queue " + queue + ")"
 		}
 		remedy = check.Remedy{Summary: g.fix}
 		if g.resource != "" {
 			remedy.Steps = change.Inspect(pod.Object.Namespace, "describe", g.resource)
 		}
-		return g.waits, remedy
+		return g.message, remedy
 	}
 	domain, _, _ := strings.Cut(name, "/")
 	return "scheduling gate " + name + " is not removed",

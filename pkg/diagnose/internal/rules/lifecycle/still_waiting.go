@@ -17,6 +17,7 @@ var (
 // StillWaiting quotes what a pod waits for, where it has no problem and the wait is not unusually long yet.
 var StillWaiting = check.Combiner[*facts.Pod]{Codes: []report.Code{report.EvidenceMissing}, Combine: stillWaiting}
 
+// stillWaiting adds a finding that states what the pod is waiting for, if it has no other problem and the wait is not yet unusually long.
 func stillWaiting(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	if slices.ContainsFunc(findings, func(f check.Finding) bool { return f.Severity != report.Info || f.Code == report.CrashLoopBackOff }) {
 		return findings

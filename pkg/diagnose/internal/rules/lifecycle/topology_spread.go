@@ -24,8 +24,8 @@ type topologyDomain struct {
 	eligible bool
 }
 
-// countPodsByDomain counts the pods of a topology spread constraint by domain, as the scheduler does:
-// nodes that the pod does not select are left out, and tainted ones are not unless it says so.
+// countPodsByDomain counts the pods that a topology spread constraint selects in each domain, as the scheduler does. By default, nodes that
+// the pod does not select are left out, and tainted nodes are included.
 func countPodsByDomain(pod *facts.Pod, s *corev1.TopologySpreadConstraint, nodes []corev1.Node, others []scheduledPod) map[string]*topologyDomain {
 	selector, err := metav1.LabelSelectorAsSelector(s.LabelSelector)
 	if err != nil {
@@ -38,19 +38,19 @@ func countPodsByDomain(pod *facts.Pod, s *corev1.TopologySpreadConstraint, nodes
 			}
 		}
 	}
-	honors := func(policy *corev1.NodeInclusionPolicy, usual corev1.NodeInclusionPolicy) bool {
+	honors := func(policy *corev1.NodeInclusionPolicy, defaultPolicy corev1.NodeInclusionPolicy) bool {
 		if policy != nil {
 			return *policy == corev1.NodeInclusionPolicyHonor
 		}
-		return usual == corev1.NodeInclusionPolicyHonor
+		return defaultPolicy == corev1.NodeInclusionPolicyHonor
 	}
 	out := map[string]*topologyDomain{}
 	for i := range nodes {
 		n := &nodes[i]
 		value, ok := n.Labels[s.TopologyKey]
-		_, barred := facts.UntoleratedTaint(pod.Object, n)
+		_, untolerated := facts.UntoleratedTaint(pod.Object, n)
 		excludedByAffinity := honors(s.NodeAffinityPolicy, corev1.NodeInclusionPolicyHonor) && !facts.MatchesNodeAffinity(pod.Object, n)
-		excludedByTaint := honors(s.NodeTaintsPolicy, corev1.NodeInclusionPolicyIgnore) && barred
+		excludedByTaint := honors(s.NodeTaintsPolicy, corev1.NodeInclusionPolicyIgnore) && untolerated
 		if !ok || excludedByAffinity || excludedByTaint {
 			continue
 		}
@@ -71,7 +71,8 @@ func countPodsByDomain(pod *facts.Pod, s *corev1.TopologySpreadConstraint, nodes
 	return out
 }
 
-// unevenSpread counts the pods per domain for the constraint that excludes the most nodes, and names the domains that remain.
+// unevenSpread explains the first DoNotSchedule topology spread constraint that excludes a domain, with the pod counts and the domains that
+// remain.
 func unevenSpread(pod *facts.Pod) (explanation, bool) {
 	nodes, ok := clusterNodes(pod)
 	if !ok || pod.Snap.Partial("cluster/pods.json") != nil {
@@ -84,61 +85,63 @@ func unevenSpread(pod *facts.Pod) (explanation, bool) {
 		if s.WhenUnsatisfiable != corev1.DoNotSchedule || len(domains) == 0 {
 			continue
 		}
-		least := domains[slices.MinFunc(slices.Collect(maps.Keys(domains)), func(a, b string) int { return cmp.Compare(domains[a].pods, domains[b].pods) })].pods
+		minPods := domains[slices.MinFunc(slices.Collect(maps.Keys(domains)), func(a, b string) int { return cmp.Compare(domains[a].pods, domains[b].pods) })].pods
 		if s.MinDomains != nil && len(domains) < int(*s.MinDomains) {
-			least = 0
+			minPods = 0
 		}
 		self := 0 // the pod counts toward its domain if the selector matches it
 		if selector, err := metav1.LabelSelectorAsSelector(s.LabelSelector); err == nil && selector.Matches(labels.Set(pod.Object.Labels)) {
 			self = 1
 		}
-		var counts, may []string
-		open := false
-		barred := 0
+		var counts, allowed []string
+		hasEligibleNode := false
+		excluded := 0
 		for _, name := range slices.SortedFunc(maps.Keys(domains), func(a, b string) int {
 			return cmp.Or(cmp.Compare(domains[a].pods, domains[b].pods), cmp.Compare(a, b))
 		}) {
 			d := domains[name]
 			counts = append(counts, fmt.Sprintf("%s %d", name, d.pods))
-			if d.pods+self-least <= int(s.MaxSkew) {
-				may = append(may, name)
-				open = open || d.eligible
+			if d.pods+self-minPods <= int(s.MaxSkew) {
+				allowed = append(allowed, name)
+				hasEligibleNode = hasEligibleNode || d.eligible
 			} else {
-				barred++
+				excluded++
 			}
 		}
-		if barred == 0 {
+		if excluded == 0 {
 			continue
 		}
-		return explainSpread(pod, s, counts, may, open), true
+		return explainSpread(pod, s, counts, allowed, hasEligibleNode), true
 	}
 	return explanation{}, false
 }
 
-func explainSpread(pod *facts.Pod, s *corev1.TopologySpreadConstraint, counts, may []string, open bool) explanation {
+// explainSpread returns the explanation for a violated topology spread constraint. counts has the pod count of each domain as text, and
+// allowed the domains within maxSkew. hasEligibleNode is set if the pod can run on a node in one of those.
+func explainSpread(pod *facts.Pod, s *corev1.TopologySpreadConstraint, counts, allowed []string, hasEligibleNode bool) explanation {
 	const maxDomains = 4
 	if len(counts) > maxDomains {
 		counts = append(counts[:maxDomains:maxDomains], "…")
 	}
-	where := joinDistinct(may, 2)
+	where := joinDistinct(allowed, 2)
 	e := explanation{
 		figures: []report.Figure{{Name: "spread", Text: check.Truncate(fmt.Sprintf("%s; maxSkew %d", strings.Join(counts, ", "), s.MaxSkew), maxReasonLength/2)}},
 		because: []report.Evidence{pod.PodField("spec.topologySpreadConstraints["+s.TopologyKey+"]", fmt.Sprintf("maxSkew %d", s.MaxSkew), "pods by "+s.TopologyKey+": "+strings.Join(counts, ", "))},
 	}
 	switch {
-	case len(may) == 0:
+	case len(allowed) == 0:
 		e.remedy = check.Remedy{Summary: fmt.Sprintf("Its spread wants more places (minDomains): add a node with another %s, or set whenUnsatisfiable to ScheduleAnyway.", s.TopologyKey)}
-	case !open:
+	case !hasEligibleNode:
 		// Tainted nodes count as empty domains, although the pod cannot run there.
 		e.headline = fmt.Sprintf("topology spread requires %s, whose taints it does not tolerate", where)
 		e.remedy = check.Remedy{Summary: "Set nodeTaintsPolicy: Honor in its topology spread constraint, so that nodes whose taints it does not tolerate no longer count (Kubernetes 1.26 on)."}
 	default:
 		e.headline = fmt.Sprintf("topology spread requires %s, where no node fits it", where)
-		room := fmt.Sprintf("Free capacity on %s or add a node there", where)
+		advice := fmt.Sprintf("Free capacity on %s or add a node there", where)
 		if len(facts.AntiAffinity(pod.Object)) > 0 {
-			room = fmt.Sprintf("Add a node to %s, because its anti-affinity may exclude the existing ones", where)
+			advice = fmt.Sprintf("Add a node to %s, because its anti-affinity may exclude the existing ones", where)
 		}
-		e.remedy = check.Remedy{Summary: room + "."}
+		e.remedy = check.Remedy{Summary: advice + "."}
 		e.alternatives = check.Alternatives("Raise maxSkew, or set whenUnsatisfiable to ScheduleAnyway.")
 	}
 	return e

@@ -19,9 +19,9 @@ import (
 
 // The kubelet's errors about an unusable PVC, for a pod that bypassed the scheduler or whose PVC changed later.
 var (
-	noClaim     = lazyregexp.New(`persistentvolumeclaims? "([^"]{1,253})" not found`)
-	claimFree   = lazyregexp.New(`PVC (?:is not bound|has empty pvc\.Spec\.VolumeName)|is not bound yet`)
-	notItsOwner = lazyregexp.New(`PVC \S*?([^/\s]{1,253}) was not created for pod`)
+	claimNotFoundError = lazyregexp.New(`persistentvolumeclaims? "([^"]{1,253})" not found`)
+	claimUnboundError  = lazyregexp.New(`PVC (?:is not bound|has empty pvc\.Spec\.VolumeName)|is not bound yet`)
+	claimOwnerError    = lazyregexp.New(`PVC \S*?([^/\s]{1,253}) was not created for pod`)
 )
 
 // unusableClaim explains a PVC that is missing, unbound, owned by another pod or in use.
@@ -30,7 +30,7 @@ func unusableClaim(pod *facts.Pod, message string) (explanation, bool) {
 	if readWriteOncePodError().MatchString(message) {
 		return readWriteOncePodHolder(pod)
 	}
-	if m := noClaim().FindStringSubmatch(message); m != nil {
+	if m := claimNotFoundError().FindStringSubmatch(message); m != nil {
 		e, ok := deletedStatefulSetClaim(pod)
 		if !ok {
 			e.remedy = check.Remedy{Action: report.ActionFix, Summary: "Create it, or correct its name in the pod template. These are there:", Steps: listClaims(pod)}
@@ -38,14 +38,14 @@ func unusableClaim(pod *facts.Pod, message string) (explanation, bool) {
 		e.headline = check.Headline("there is no PersistentVolumeClaim " + m[1])
 		return e.withIdentity(pvcNotFound, m[1], "create the PVC"), true
 	}
-	if claimFree().MatchString(message) {
+	if claimUnboundError().MatchString(message) {
 		e, ok := unboundClaim(pod)
 		if !ok {
 			e.remedy = check.Remedy{Summary: "Check why no volume was provisioned for the PVC. Its StorageClass may be missing, or the provisioner may be down.", Steps: describeClaims(pod)}
 		}
 		return withUnboundDefaults(e), true
 	}
-	if m := notItsOwner().FindStringSubmatch(message); m != nil {
+	if m := claimOwnerError().FindStringSubmatch(message); m != nil {
 		return explanation{reason: "EphemeralPVCConflict", shortFix: "rename the volume", headline: check.Headline(fmt.Sprintf("the claim %s of its volume belongs to something else", m[1])),
 			remedy: check.Remedy{Summary: "Rename that PVC or the pod's volume. The PVC of an ephemeral volume is created automatically, with the name POD-VOLUME.",
 				Steps: change.InspectNamed(namespace, "get", []string{"persistentvolumeclaim", m[1]}, "-o", "yaml")}}, true
@@ -65,25 +65,25 @@ var volumeAffinityError = lazyregexp.New(`no matching NodeSelectorTerms|NodeAffi
 
 // volumeAffinityConflict explains a pod that bypassed the scheduler, on a node outside its volume's node affinity.
 func volumeAffinityConflict(pod *facts.Pod, message string) (explanation, bool) {
-	of := namedVolume(pod, message)
-	if !volumeAffinityError().MatchString(message) || of.persistentVolume == nil || pod.Node.Object == nil {
+	volume := volumeInMessage(pod, message)
+	if !volumeAffinityError().MatchString(message) || volume.persistentVolume == nil || pod.Node.Object == nil {
 		return explanation{}, false
 	}
-	key, values := volumeTopology(of.persistentVolume)
+	key, values := volumeTopology(volume.persistentVolume)
 	if len(values) == 0 {
 		return explanation{}, false
 	}
-	e := explanation{reason: "VolumeNodeAffinityConflict", shortFix: "reschedule the pod", because: []report.Evidence{{Source: "api:persistentvolumes/" + of.persistentVolume.Name, Field: "spec.nodeAffinity", Value: key + "=" + check.Join(values), Means: "where the volume is"}},
+	e := explanation{reason: "VolumeNodeAffinityConflict", shortFix: "reschedule the pod", because: []report.Evidence{{Source: "api:persistentvolumes/" + volume.persistentVolume.Name, Field: "spec.nodeAffinity", Value: key + "=" + check.Join(values), Means: "where the volume is"}},
 		remedy: check.Remedy{Summary: "Delete the pod, so that the scheduler puts it where the volume is. If nodeName or a DaemonSet pins it to this node, remove nodeName or use a volume that all nodes can reach."}}
-	at := topologyLabelValue(pod.Node.Object, key)
+	nodeValue := topologyLabelValue(pod.Node.Object, key)
 	switch {
 	case key == corev1.LabelHostname:
 		e.headline = fmt.Sprintf("its volume is on node %s, not on this one", check.Join(values[:min(len(values), 3)]))
-	case at == "":
+	case nodeValue == "":
 		e.headline = fmt.Sprintf("its volume is in %s, and the node has no label %s", check.Join(values[:min(len(values), 3)]), key)
 		e.remedy = check.Remedy{Summary: "The node has lost that label, or never got it from the cloud's controller: give it the zone in which its machine is.", Steps: change.Inspect("", "get", "nodes", "-L", key)}
 	default:
-		e.headline = fmt.Sprintf("its volume is in %s, and the node in %s", check.Join(values[:min(len(values), 3)]), at)
+		e.headline = fmt.Sprintf("its volume is in %s, and the node in %s", check.Join(values[:min(len(values), 3)]), nodeValue)
 	}
 	e.headline = check.Headline(e.headline)
 	return e, true
@@ -104,21 +104,21 @@ func applyingFSGroup(pod *facts.Pod, _ string) (explanation, bool) {
 }
 
 // inspectStorageFix gives advice by storage type, for a mount that times out without a cause.
-func inspectStorageFix(pod *facts.Pod, of volumeRef) check.Remedy {
-	if r, ok := fsGroupPolicyFix(pod, of); ok {
+func inspectStorageFix(pod *facts.Pod, volume volumeRef) check.Remedy {
+	if r, ok := fsGroupPolicyFix(pod, volume); ok {
 		return r
 	}
-	switch driver := of.driver(); {
-	case of.persistentVolume != nil && of.persistentVolume.Spec.NFS != nil:
-		return inspectNFSFix(of.persistentVolume.Spec.NFS)
-	case of.persistentVolume != nil && of.persistentVolume.Spec.CSI != nil && of.persistentVolume.Spec.CSI.VolumeAttributes["server"] != "": // of csi-driver-nfs
-		at := of.persistentVolume.Spec.CSI.VolumeAttributes
-		return inspectNFSFix(&corev1.NFSVolumeSource{Server: at["server"], Path: cmp.Or(at["share"], "its share")})
+	switch driver := volume.driver(); {
+	case volume.persistentVolume != nil && volume.persistentVolume.Spec.NFS != nil:
+		return inspectNFSFix(volume.persistentVolume.Spec.NFS)
+	case volume.persistentVolume != nil && volume.persistentVolume.Spec.CSI != nil && volume.persistentVolume.Spec.CSI.VolumeAttributes["server"] != "": // of csi-driver-nfs
+		attributes := volume.persistentVolume.Spec.CSI.VolumeAttributes
+		return inspectNFSFix(&corev1.NFSVolumeSource{Server: attributes["server"], Path: cmp.Or(attributes["share"], "its share")})
 	case driver != "":
 		r := nodefix.ListPodsFix(pod.Node)
 		r.Summary = fmt.Sprintf("Check whether the pod of the storage driver %s runs on the node, and what it logs.", driver)
 		return r
-	case of.claim != nil && of.claim.Status.Phase == corev1.ClaimBound:
+	case volume.claim != nil && volume.claim.Status.Phase == corev1.ClaimBound:
 		return check.Remedy{Summary: "The PVC is bound. Check the kubelet's log for why the volume is not mounted.", Steps: nodefix.ReadKubeletLog(pod.Node)}
 	}
 	return check.Remedy{Summary: "Check whether its PVCs are bound, and the storage driver's events for them.", Steps: describeClaims(pod)}
@@ -129,12 +129,12 @@ func inspectNFSFix(v *corev1.NFSVolumeSource) check.Remedy {
 }
 
 // fsGroupPolicyFix suggests fsGroupChangePolicy if an attached volume times out and the kubelet applies fsGroup to every file.
-func fsGroupPolicyFix(pod *facts.Pod, of volumeRef) (check.Remedy, bool) {
+func fsGroupPolicyFix(pod *facts.Pod, volume volumeRef) (check.Remedy, bool) {
 	s := pod.Object.Spec.SecurityContext
 	hasFSGroup := s != nil && s.FSGroup != nil
-	always := hasFSGroup && (s.FSGroupChangePolicy == nil || *s.FSGroupChangePolicy == corev1.FSGroupChangeAlways)
-	bound := of.claim != nil && of.claim.Status.Phase == corev1.ClaimBound
-	if !always || !bound || len(pod.PodEvents("SuccessfulAttachVolume")) == 0 {
+	changesAllFiles := hasFSGroup && (s.FSGroupChangePolicy == nil || *s.FSGroupChangePolicy == corev1.FSGroupChangeAlways)
+	bound := volume.claim != nil && volume.claim.Status.Phase == corev1.ClaimBound
+	if !changesAllFiles || !bound || len(pod.PodEvents("SuccessfulAttachVolume")) == 0 {
 		return check.Remedy{}, false
 	}
 	return check.Remedy{Summary: "If the volume has many files, applying fsGroup is slow: set securityContext.fsGroupChangePolicy: OnRootMismatch. Otherwise check the kubelet's log.", Steps: nodefix.ReadKubeletLog(pod.Node)}, true
@@ -146,15 +146,15 @@ func mountedSince(pod *facts.Pod, failure, later corev1.Event) bool {
 	if m == nil {
 		m = volumeName().FindStringSubmatch(failure.Message)
 	}
-	_, list, waits := strings.Cut(later.Message, "mounted volumes=[")
-	list, _, whole := strings.Cut(list, "]")
-	listsUnmounted := waits && whole
+	_, list, hasList := strings.Cut(later.Message, "mounted volumes=[")
+	list, _, listComplete := strings.Cut(list, "]")
+	listsUnmounted := hasList && listComplete
 	if m == nil || !listsUnmounted || !facts.LastSeen(later).After(facts.LastSeen(failure)) {
 		return false
 	}
-	of := namedVolume(pod, failure.Message).volume
-	identified := of != nil && (of.Name == m[1] || claimOf(pod.Object, of) != "")
-	return identified && !slices.Contains(strings.Fields(list), of.Name)
+	volume := volumeInMessage(pod, failure.Message).volume
+	identified := volume != nil && (volume.Name == m[1] || claimOf(pod.Object, volume) != "")
+	return identified && !slices.Contains(strings.Fields(list), volume.Name)
 }
 
 // volumeCauseWithoutEvents finds a PVC that is missing, unbound or in use elsewhere from the objects, after the events have expired.
@@ -175,11 +175,11 @@ func volumeCauseWithoutEvents(pod *facts.Pod) (e explanation, ok bool) {
 	if holder == nil {
 		return e, false
 	}
-	held := claimNames(holder)
+	holderClaims := claimNames(holder)
 	volumes, _ := pod.Snap.PersistentVolumes()
 	for i := range claims {
 		claim := &claims[i]
-		if claim.Namespace != pod.Object.Namespace || !slices.Contains(held, claim.Name) || !slices.Contains(claimNames(pod.Object), claim.Name) {
+		if claim.Namespace != pod.Object.Namespace || !slices.Contains(holderClaims, claim.Name) || !slices.Contains(claimNames(pod.Object), claim.Name) {
 			continue
 		}
 		k := slices.IndexFunc(volumes, func(v corev1.PersistentVolume) bool { return v.Name == claim.Spec.VolumeName })

@@ -112,10 +112,10 @@ func deletedStatefulSetClaim(pod *facts.Pod) (explanation, bool) {
 	}
 	claims, err := pod.Snap.PersistentVolumeClaims()
 	for _, name := range claimNames(pod.Object) {
-		there := err == nil && slices.ContainsFunc(claims, func(p corev1.PersistentVolumeClaim) bool {
+		exists := err == nil && slices.ContainsFunc(claims, func(p corev1.PersistentVolumeClaim) bool {
 			return p.Namespace == pod.Object.Namespace && p.Name == name
 		})
-		if !there && strings.HasSuffix(name, "-"+pod.Object.Name) {
+		if !exists && strings.HasSuffix(name, "-"+pod.Object.Name) {
 			return explanation{reason: pvcNotFound, shortFix: "recreate the pod", remedy: deletePodFix(pod.Object, fmt.Sprintf("Delete the pod. StatefulSet %s recreates it and its PVCs.", owner.Name))}, true
 		}
 	}
@@ -149,24 +149,24 @@ func unmatchedClaim(pod *facts.Pod, names []string) (explanation, bool) {
 		return explanation{}, false
 	}
 	claim := &claims[i]
-	class, named := classOf(claim)
+	class, hasClass := classOf(claim)
 	size := claim.Spec.Resources.Requests[corev1.ResourceStorage]
-	wants := fmt.Sprintf("%s of class %s", size.String(), cmp.Or(class, `""`))
-	if !named {
-		wants = size.String() + ", and names no StorageClass"
+	request := fmt.Sprintf("%s of class %s", size.String(), cmp.Or(class, `""`))
+	if !hasClass {
+		request = size.String() + ", and names no StorageClass"
 	}
-	e := explanation{reason: unboundPVC, key: class, shortFix: "bind the PVC", because: []report.Evidence{{Source: "api:persistentvolumeclaims/" + claim.Namespace + "/" + claim.Name, Field: "status.phase", Value: cmp.Or(string(claim.Status.Phase), "Pending"), Means: "requests " + wants}},
-		figures: []report.Figure{{Name: "claim", Text: check.Truncate(fmt.Sprintf("%s requests %s", claim.Name, wants), maxReasonLength/2)}},
+	e := explanation{reason: unboundPVC, key: class, shortFix: "bind the PVC", because: []report.Evidence{{Source: "api:persistentvolumeclaims/" + claim.Namespace + "/" + claim.Name, Field: "status.phase", Value: cmp.Or(string(claim.Status.Phase), "Pending"), Means: "requests " + request}},
+		figures: []report.Figure{{Name: "claim", Text: check.Truncate(fmt.Sprintf("%s requests %s", claim.Name, request), maxReasonLength/2)}},
 		remedy: check.Remedy{Summary: fmt.Sprintf("Create a PersistentVolume of class %s with %s at least, or check why the provisioner created none.", cmp.Or(class, `""`), size.String()),
 			Steps: change.Inspect("", "get", "persistentvolumes,storageclasses")}}
-	if !named {
+	if !hasClass {
 		e.remedy = check.Remedy{Summary: "Make a StorageClass the default, or recreate the PVC with a storageClassName. Without any, create a PersistentVolume that fits.", Steps: change.Inspect("", "get", "storageclasses")}
 	}
 	for _, key := range provisionerAnnotations {
-		if by := claim.Annotations[key]; by != "" {
-			e.headline = check.Headline(fmt.Sprintf("%s has not provisioned a volume for PVC %s", by, claim.Name))
-			e.remedy = check.Remedy{Summary: fmt.Sprintf("Check whether the pods of %s run, and what they log.", by), Steps: listAllPods(pod)}
-			return e.withIdentity("ExternalProvisioning", by, "check the provisioner"), true
+		if provisioner := claim.Annotations[key]; provisioner != "" {
+			e.headline = check.Headline(fmt.Sprintf("%s has not provisioned a volume for PVC %s", provisioner, claim.Name))
+			e.remedy = check.Remedy{Summary: fmt.Sprintf("Check whether the pods of %s run, and what they log.", provisioner), Steps: listAllPods(pod)}
+			return e.withIdentity("ExternalProvisioning", provisioner, "check the provisioner"), true
 		}
 	}
 	volumes, err := pod.Snap.PersistentVolumes()
@@ -184,14 +184,14 @@ func unmatchedClaim(pod *facts.Pod, names []string) (explanation, bool) {
 		if claim.Spec.VolumeName != "" && v.Name != claim.Spec.VolumeName {
 			continue
 		}
-		if bars := bindingMismatches(v, claim); len(bars) == 1 {
-			if its := cmp.Or(v.Spec.StorageClassName, v.Annotations[corev1.BetaStorageClassAnnotation]); !named && its != "" {
+		if mismatches := bindingMismatches(v, claim); len(mismatches) == 1 {
+			if volumeClass := cmp.Or(v.Spec.StorageClassName, v.Annotations[corev1.BetaStorageClassAnnotation]); !hasClass && volumeClass != "" {
 				e.headline = check.Headline(fmt.Sprintf("its claim %s names no StorageClass, and there is no default one", claim.Name))
-				e.remedy.Summary = fmt.Sprintf("Make a StorageClass the default, or recreate the PVC with a storageClassName. Volume %s is free in class %s.", v.Name, its)
+				e.remedy.Summary = fmt.Sprintf("Make a StorageClass the default, or recreate the PVC with a storageClassName. Volume %s is free in class %s.", v.Name, volumeClass)
 				return e.withIdentity("NoStorageClass", "", "set a StorageClass"), true
 			}
-			e.headline = check.Headline(bars[0].headline)
-			e.remedy = bars[0].remedy
+			e.headline = check.Headline(mismatches[0].headline)
+			e.remedy = mismatches[0].remedy
 			e.because = append(e.because, report.Evidence{Source: "api:persistentvolumes/" + v.Name, Field: "status.phase", Value: string(v.Status.Phase)})
 			return e.withIdentity("VolumeMismatch", v.Name, "match the PVC to its PV"), true
 		}
@@ -200,29 +200,29 @@ func unmatchedClaim(pod *facts.Pod, names []string) (explanation, bool) {
 }
 
 // bindingMismatches lists why a PersistentVolume cannot bind to a PVC. It is nil for a bound volume.
-func bindingMismatches(v *corev1.PersistentVolume, claim *corev1.PersistentVolumeClaim) (bars []explanation) {
+func bindingMismatches(v *corev1.PersistentVolume, claim *corev1.PersistentVolumeClaim) (mismatches []explanation) {
 	add := func(headline, fix string) {
-		bars = append(bars, explanation{headline: headline, remedy: check.Remedy{Summary: fix}})
+		mismatches = append(mismatches, explanation{headline: headline, remedy: check.Remedy{Summary: fix}})
 	}
-	of := v.Spec.ClaimRef
-	has := v.Spec.Capacity[corev1.ResourceStorage]
-	wants := claim.Spec.Resources.Requests[corev1.ResourceStorage]
+	claimRef := v.Spec.ClaimRef
+	capacity := v.Spec.Capacity[corev1.ResourceStorage]
+	requested := claim.Spec.Resources.Requests[corev1.ResourceStorage]
 	class, _ := classOf(claim)
 	switch {
 	case v.Status.Phase == corev1.VolumeBound:
 		return nil
-	case v.Status.Phase == corev1.VolumeReleased && of != nil:
-		bars = append(bars, explanation{headline: fmt.Sprintf("volume %s would fit, and is still bound to a deleted PVC", v.Name),
+	case v.Status.Phase == corev1.VolumeReleased && claimRef != nil:
+		mismatches = append(mismatches, explanation{headline: fmt.Sprintf("volume %s would fit, and is still bound to a deleted PVC", v.Name),
 			remedy: check.Remedy{Summary: "If the new PVC can have its data, remove its claimRef.", Cautions: report.Warn(report.CautionSideEffect, "The old PVC's data is still on the volume."),
 				Steps: change.MergePatch(change.Object{APIVersion: "v1", Kind: "PersistentVolume", Name: v.Name}, change.Field(nil, "spec", "claimRef"))}})
-	case of != nil && (of.Name != claim.Name || of.Namespace != claim.Namespace):
-		add(fmt.Sprintf("volume %s would fit, and is kept for claim %s/%s", v.Name, of.Namespace, of.Name), "Take claimRef out of the volume, or write this claim into it.")
+	case claimRef != nil && (claimRef.Name != claim.Name || claimRef.Namespace != claim.Namespace):
+		add(fmt.Sprintf("volume %s would fit, and is kept for claim %s/%s", v.Name, claimRef.Namespace, claimRef.Name), "Take claimRef out of the volume, or write this claim into it.")
 	}
-	if its := cmp.Or(v.Spec.StorageClassName, v.Annotations[corev1.BetaStorageClassAnnotation]); its != class {
-		add(fmt.Sprintf("volume %s is free, but of class %s", v.Name, cmp.Or(its, `""`)), fmt.Sprintf("Recreate the PVC with storageClassName %s, or the volume with the PVC's class.", cmp.Or(its, `""`)))
+	if volumeClass := cmp.Or(v.Spec.StorageClassName, v.Annotations[corev1.BetaStorageClassAnnotation]); volumeClass != class {
+		add(fmt.Sprintf("volume %s is free, but of class %s", v.Name, cmp.Or(volumeClass, `""`)), fmt.Sprintf("Recreate the PVC with storageClassName %s, or the volume with the PVC's class.", cmp.Or(volumeClass, `""`)))
 	}
-	if has.Cmp(wants) < 0 {
-		add(fmt.Sprintf("volume %s is free, but has only %s", v.Name, has.String()), fmt.Sprintf("Recreate the PVC with a size of at most %s, or create a larger volume.", has.String()))
+	if capacity.Cmp(requested) < 0 {
+		add(fmt.Sprintf("volume %s is free, but has only %s", v.Name, capacity.String()), fmt.Sprintf("Recreate the PVC with a size of at most %s, or create a larger volume.", capacity.String()))
 	}
 	if slices.ContainsFunc(claim.Spec.AccessModes, func(m corev1.PersistentVolumeAccessMode) bool { return !slices.Contains(v.Spec.AccessModes, m) }) {
 		add(fmt.Sprintf("volume %s is free, but not with the access mode of the claim", v.Name), "Recreate the PVC with an access mode that the volume has.")
@@ -230,9 +230,9 @@ func bindingMismatches(v *corev1.PersistentVolume, claim *corev1.PersistentVolum
 	if s, err := metav1.LabelSelectorAsSelector(claim.Spec.Selector); claim.Spec.Selector != nil && err == nil && !s.Matches(labels.Set(v.Labels)) {
 		add(fmt.Sprintf("volume %s is free, but lacks the labels that the claim selects", v.Name), fmt.Sprintf("Label the volume (%s), or recreate the PVC without its selector.", metav1.FormatLabelSelector(claim.Spec.Selector)))
 	}
-	bare := func(m *corev1.PersistentVolumeMode) bool { return m != nil && *m == corev1.PersistentVolumeBlock }
-	if bare(v.Spec.VolumeMode) != bare(claim.Spec.VolumeMode) {
+	isBlock := func(m *corev1.PersistentVolumeMode) bool { return m != nil && *m == corev1.PersistentVolumeBlock }
+	if isBlock(v.Spec.VolumeMode) != isBlock(claim.Spec.VolumeMode) {
 		add(fmt.Sprintf("volume %s is free, but has another volumeMode", v.Name), "Recreate the PVC with the volume's volumeMode.")
 	}
-	return bars
+	return mismatches
 }

@@ -37,7 +37,7 @@ const doubleMountWarning = "Only if the machine is surely off: two that write to
 var outOfServiceTaintSince = version.MustParseGeneric("1.26")
 
 // explainMultiAttach names the pod that holds a ReadWriteOnce volume on another node, and how to release it.
-func explainMultiAttach(pod *facts.Pod, message string) (headline string, figures []report.Figure, r check.Remedy, held bool) {
+func explainMultiAttach(pod *facts.Pod, message string) (headline string, figures []report.Figure, r check.Remedy, ok bool) {
 	if !multiAttachError().MatchString(message) {
 		return "", nil, r, false
 	}
@@ -59,22 +59,22 @@ func explainMultiAttach(pod *facts.Pod, message string) (headline string, figure
 
 // explainAttachedForPod explains how to release a volume that a pod on another node uses.
 func explainAttachedForPod(pod *facts.Pod, holder *corev1.Pod) (headline string, figures []report.Figure, r check.Remedy) {
-	on := holder.Spec.NodeName
+	nodeName := holder.Spec.NodeName
 	name := holder.Name
-	figures = []report.Figure{{Name: "used by", Text: fmt.Sprintf("%s on %s", name, on)}}
-	if node, err := pod.Snap.NodeNamed(on); err == nil && node != nil && isUnreachable(node) {
-		headline = check.Headline(fmt.Sprintf("node %s has its volume and does not answer", on))
+	figures = []report.Figure{{Name: "used by", Text: fmt.Sprintf("%s on %s", name, nodeName)}}
+	if node, err := pod.Snap.NodeNamed(nodeName); err == nil && node != nil && isUnreachable(node) {
+		headline = check.Headline(fmt.Sprintf("node %s has its volume and does not answer", nodeName))
 		return headline, figures, detachFromUnreachableFix(pod, node, name)
 	}
 	headline = check.Headline(fmt.Sprintf("pod %s still has its volume on another node", name))
 	ref, owned := workload.Of(&pod.Object.ObjectMeta)
 	other, _ := workload.Of(&holder.ObjectMeta)
-	ends, old := recreateStrategyFix(pod, holder)
+	recreateFix, heldByOldRevision := recreateStrategyFix(pod, holder)
 	switch {
 	case holder.DeletionTimestamp != nil:
 		return headline, figures, check.Remedy{Summary: "That pod is terminating. Check why that takes so long.", Steps: change.ExplainPod(pod.Object.Namespace, name)}
-	case old:
-		return headline, figures, ends
+	case heldByOldRevision:
+		return headline, figures, recreateFix
 	case owned && ref.String() == other.String():
 		return headline, figures, check.Remedy{Summary: "All its replicas name the same volume, which only one node at a time can have: use a StatefulSet, which gives each its own, or a volume of ReadWriteMany."}
 	}
@@ -92,35 +92,36 @@ func explainAttachedWithoutPod(pod *facts.Pod, message string) (headline string,
 		return "a pod of another namespace has the disk of its volume", nil, check.Remedy{
 			Summary: "Two PersistentVolumes name the same disk: give each claim a disk of its own, or end the other pod.", Steps: change.Inspect("", "get", "persistentvolumes", "-o", "wide")}
 	}
-	of := namedVolume(pod, message)
-	on, there := machineWithVolume(pod, of, message)
+	volume := volumeInMessage(pod, message)
+	machine, node := machineWithVolume(pod, volume, message)
 	attachments := check.Remedy{
 		Summary: "Stop the pod that uses the volume there. If there is none or the node is gone, find that node's stale VolumeAttachment by the volume's name and delete it.",
 		Steps:   change.Inspect("", "get", "volumeattachments")}
-	if on == "" {
+	if machine == "" {
 		return "another node still has its volume", nil, attachments
 	}
-	if name := attachmentName(of, on); name != "" && there != nil {
+	if name := attachmentName(volume, machine); name != "" && node != nil {
 		attachments.Steps = change.InspectNamed("", "describe", []string{"volumeattachment", name})
 	}
-	figures = []report.Figure{{Name: "held by", Text: check.Truncate(on, maxReasonLength/2)}}
+	figures = []report.Figure{{Name: "held by", Text: check.Truncate(machine, maxReasonLength/2)}}
 	switch {
-	case there == nil:
+	case node == nil:
 		attachments.Summary = "Detach the disk from that machine in the cloud, if it is still there, and delete what is left over of it here: its VolumeAttachment."
-		return check.Headline(fmt.Sprintf("%s still has its volume, and is no node of the cluster", on)), figures, attachments
-	case isUnreachable(there):
-		return check.Headline(fmt.Sprintf("node %s has its volume and does not answer", on)), figures, detachFromUnreachableFix(pod, there, "")
+		return check.Headline(fmt.Sprintf("%s still has its volume, and is no node of the cluster", machine)), figures, attachments
+	case isUnreachable(node):
+		return check.Headline(fmt.Sprintf("node %s has its volume and does not answer", machine)), figures, detachFromUnreachableFix(pod, node, "")
 	}
 	if stillMounted().MatchString(message) {
-		return check.Headline(fmt.Sprintf("node %s still has its volume mounted", on)), figures, check.Remedy{
+		return check.Headline(fmt.Sprintf("node %s still has its volume mounted", machine)), figures, check.Remedy{
 			Summary: "End the pod that uses it there. If there is none, that node did not unmount it: restart the pod of the storage driver there, or the node.",
-			Steps:   change.Inspect("", "get", "pods", "-A", "-o", "wide", "--field-selector", "spec.nodeName="+on)}
+			Steps:   change.Inspect("", "get", "pods", "-A", "-o", "wide", "--field-selector", "spec.nodeName="+machine)}
 	}
 	attachments.Summary = "As a rule it comes free within 6 minutes. If it does not, and no pod there uses it, delete its VolumeAttachment."
-	return check.Headline(fmt.Sprintf("node %s still has its volume, though no pod there is known to use it", on)), figures, attachments
+	return check.Headline(fmt.Sprintf("node %s still has its volume, though no pod there is known to use it", machine)), figures, attachments
 }
 
-// detachFromUnreachableFix explains how to release a volume from an unreachable node, and from its pod there if one is known.
+// detachFromUnreachableFix returns the fix that releases a volume from an unreachable node. pod is the name of the pod that uses the volume
+// there, or "" if none is known.
 func detachFromUnreachableFix(podFacts *facts.Pod, node *corev1.Node, pod string) check.Remedy {
 	if v, err := version.ParseGeneric(node.Status.NodeInfo.KubeletVersion); err == nil && v.LessThan(outOfServiceTaintSince) {
 		if pod == "" {
@@ -140,7 +141,7 @@ func detachFromUnreachableFix(podFacts *facts.Pod, node *corev1.Node, pod string
 
 // machineWithVolume finds the machine that has the volume attached, from the message or the nodes' status. node is nil if it is not in the
 // cluster.
-func machineWithVolume(pod *facts.Pod, of volumeRef, message string) (name string, node *corev1.Node) {
+func machineWithVolume(pod *facts.Pod, volume volumeRef, message string) (name string, node *corev1.Node) {
 	nodes, known := clusterNodes(pod)
 	if m := usedByMachine().FindStringSubmatch(message); m != nil {
 		name = m[1] + m[2]
@@ -154,12 +155,12 @@ func machineWithVolume(pod *facts.Pod, of volumeRef, message string) (name strin
 		}
 		return name, nil
 	}
-	if of.persistentVolume == nil || of.persistentVolume.Spec.CSI == nil {
+	if volume.persistentVolume == nil || volume.persistentVolume.Spec.CSI == nil {
 		return "", nil
 	}
 	for i := range nodes {
 		if nodes[i].Name != pod.Object.Spec.NodeName && slices.ContainsFunc(nodes[i].Status.VolumesAttached, func(v corev1.AttachedVolume) bool {
-			return strings.HasSuffix(string(v.Name), "/"+of.persistentVolume.Spec.CSI.Driver+"^"+of.persistentVolume.Spec.CSI.VolumeHandle)
+			return strings.HasSuffix(string(v.Name), "/"+volume.persistentVolume.Spec.CSI.Driver+"^"+volume.persistentVolume.Spec.CSI.VolumeHandle)
 		}) {
 			return nodes[i].Name, &nodes[i]
 		}
@@ -168,11 +169,11 @@ func machineWithVolume(pod *facts.Pod, of volumeRef, message string) (name strin
 }
 
 // attachmentName computes the name of the VolumeAttachment for a CSI volume and a node.
-func attachmentName(of volumeRef, node string) string {
-	if of.persistentVolume == nil || of.persistentVolume.Spec.CSI == nil {
+func attachmentName(volume volumeRef, node string) string {
+	if volume.persistentVolume == nil || volume.persistentVolume.Spec.CSI == nil {
 		return ""
 	}
-	return fmt.Sprintf("csi-%x", sha256.Sum256([]byte(of.persistentVolume.Spec.CSI.VolumeHandle+of.persistentVolume.Spec.CSI.Driver+node)))
+	return fmt.Sprintf("csi-%x", sha256.Sum256([]byte(volume.persistentVolume.Spec.CSI.VolumeHandle+volume.persistentVolume.Spec.CSI.Driver+node)))
 }
 
 // claimUserOnOtherNode is a pod on another node that uses one of the pod's claims.
@@ -231,8 +232,8 @@ func recreateStrategyFix(pod *facts.Pod, holder *corev1.Pod) (r check.Remedy, ok
 	}
 	r.Summary = "Let its Deployment end the old pod before it starts the new one: only one at a time can have the volume."
 	r.Steps = change.MergePatch(facts.ObjectRefOf(ref), change.Field(map[string]any{"type": "Recreate", "rollingUpdate": nil}, "spec", "strategy"))
-	if by := pod.Manager().Tool; by != "" {
-		r.Summary = fmt.Sprintf("Set strategy.type: Recreate in the Deployment's source for %s. Only one pod can have the volume, so the old one must stop first.", by)
+	if tool := pod.Manager().Tool; tool != "" {
+		r.Summary = fmt.Sprintf("Set strategy.type: Recreate in the Deployment's source for %s. Only one pod can have the volume, so the old one must stop first.", tool)
 		r.Steps = r.Steps.Manual()
 	}
 	return r, true

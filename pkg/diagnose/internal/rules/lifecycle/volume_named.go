@@ -31,8 +31,9 @@ type volumeRef struct {
 	persistentVolume *corev1.PersistentVolume
 }
 
-// namedVolume finds the volume that a message refers to, or else the pod's only one.
-func namedVolume(pod *facts.Pod, message string) volumeRef {
+// volumeInMessage returns the volume that a message refers to, with its PVC and PersistentVolume. If the message names none, it returns the
+// pod's PVC volume, provided that there is exactly one.
+func volumeInMessage(pod *facts.Pod, message string) volumeRef {
 	name := ""
 	for _, re := range []*regexp.Regexp{volumeSpecName(), volumeName(), unmountedVolume()} {
 		if m := re.FindStringSubmatch(message); m != nil {
@@ -42,7 +43,7 @@ func namedVolume(pod *facts.Pod, message string) volumeRef {
 	}
 	claims, _ := pod.Snap.PersistentVolumeClaims()
 	volumes, _ := pod.Snap.PersistentVolumes()
-	var out, only volumeRef
+	var out, soleClaim volumeRef
 	for i := range pod.Object.Spec.Volumes {
 		v := &pod.Object.Spec.Volumes[i]
 		found := volumeRef{volume: v}
@@ -55,10 +56,10 @@ func namedVolume(pod *facts.Pod, message string) volumeRef {
 					found.persistentVolume = &volumes[k]
 				}
 			}
-			if only.volume == nil {
-				only = found
+			if soleClaim.volume == nil {
+				soleClaim = found
 			} else {
-				only = volumeRef{volume: &corev1.Volume{}} // the empty name marks that there are several
+				soleClaim = volumeRef{volume: &corev1.Volume{}} // the empty name marks that there are several
 			}
 		}
 		boundToIt := found.claim != nil && name != "" && found.claim.Spec.VolumeName == name
@@ -67,8 +68,8 @@ func namedVolume(pod *facts.Pod, message string) volumeRef {
 			break
 		}
 	}
-	if out.volume == nil && only.volume != nil && only.volume.Name != "" {
-		return only
+	if out.volume == nil && soleClaim.volume != nil && soleClaim.volume.Name != "" {
+		return soleClaim
 	}
 	return out
 }
@@ -82,34 +83,34 @@ func volumeErrorInLog(pod *facts.Pod, message string) string {
 	if err != nil {
 		return ""
 	}
-	of := namedVolume(pod, message)
+	volume := volumeInMessage(pod, message)
 	keys := []string{string(pod.Object.UID)}
-	if of.volume != nil {
-		if kind, name := sourceOfKey(of.volume, false, ""); kind != "" {
+	if volume.volume != nil {
+		if kind, name := sourceOfKey(volume.volume, false, ""); kind != "" {
 			keys = append(keys, pod.Object.Namespace+"/"+name)
 		}
 	}
-	if of.persistentVolume != nil {
-		keys = append(keys, of.persistentVolume.Name)
+	if volume.persistentVolume != nil {
+		keys = append(keys, volume.persistentVolume.Name)
 	}
 	lines := strings.Split(string(data), "\n")
 	for _, line := range slices.Backward(lines) {
-		says := logLinePrefix().ReplaceAllString(line, "")
-		if !ofMount().MatchString(says) || strings.Contains(says, "waiting for") || !slices.ContainsFunc(keys, func(key string) bool { return key != "" && strings.Contains(says, key) }) {
+		text := logLinePrefix().ReplaceAllString(line, "")
+		if !mountErrorPattern().MatchString(text) || strings.Contains(text, "waiting for") || !slices.ContainsFunc(keys, func(key string) bool { return key != "" && strings.Contains(text, key) }) {
 			continue
 		}
-		if _, cause, ok := strings.Cut(says, `Error: "`); ok {
-			says = cause
+		if _, cause, ok := strings.Cut(text, `Error: "`); ok {
+			text = cause
 		}
-		return strings.ReplaceAll(strings.TrimSuffix(says, `"`), `\"`, `"`)
+		return strings.ReplaceAll(strings.TrimSuffix(text, `"`), `\"`, `"`)
 	}
 	return ""
 }
 
 var (
 	// logLinePrefix matches the journald and klog prefixes of a line.
-	logLinePrefix = lazyregexp.New(`^.*?\b[EWI]\d{4} [0-9:.]+\s+\d+ [\w.-]+:\d+\] `)
-	ofMount       = lazyregexp.New(`(?:Mount|Map|Attach|Verify)\w*\.\w+ failed|(?i:couldn't get (?:configmap|secret))|failed to provision`)
+	logLinePrefix     = lazyregexp.New(`^.*?\b[EWI]\d{4} [0-9:.]+\s+\d+ [\w.-]+:\d+\] `)
+	mountErrorPattern = lazyregexp.New(`(?:Mount|Map|Attach|Verify)\w*\.\w+ failed|(?i:couldn't get (?:configmap|secret))|failed to provision`)
 )
 
 // driver returns the volume's CSI driver, or "" if it is unknown.
@@ -162,7 +163,7 @@ func missingVolumeReference(pod *facts.Pod, message string) (explanation, bool) 
 		return e, true
 	}
 	if m := nonExistentKey().FindStringSubmatch(message); m != nil {
-		if v := namedVolume(pod, message).volume; v != nil {
+		if v := volumeInMessage(pod, message).volume; v != nil {
 			if kind, name := sourceOfKey(v, m[1] == "secret", m[2]); name != "" {
 				return missingKey(kind, pod.Object.Namespace, name, m[2]), true
 			}

@@ -23,7 +23,7 @@ type zonalClaim struct {
 	values []string
 }
 
-// locationPhrase names the place with its preposition.
+// locationPhrase returns where the volume is, as "on NODE" or "in ZONE".
 func (z zonalClaim) locationPhrase() string {
 	if z.key == corev1.LabelHostname {
 		return "on " + z.location()
@@ -60,22 +60,22 @@ func zonalClaims(pod *facts.Pod) []zonalClaim {
 
 // explainVolumeTopology names the zone or node that a claim's volume is tied to.
 func explainVolumeTopology(pod *facts.Pod) (explanation, bool) {
-	ties := zonalClaims(pod)
+	claims := zonalClaims(pod)
 	nodes, known := clusterNodes(pod)
-	if len(ties) == 0 || !known {
+	if len(claims) == 0 || !known {
 		return explanation{}, false
 	}
-	for i, claim := range ties {
-		for _, other := range ties[:i] {
+	for i, claim := range claims {
+		for _, other := range claims[:i] {
 			if claim.key == other.key && !slices.ContainsFunc(claim.values, func(v string) bool { return slices.Contains(other.values, v) }) {
 				return conflictingVolumes(other, claim), true
 			}
 		}
 	}
 	var out explanation
-	for _, claim := range ties {
-		e, bars := explainNodesNearVolume(pod, claim, nodes)
-		if bars {
+	for _, claim := range claims {
+		e, conclusive := explainNodesNearVolume(pod, claim, nodes)
+		if conclusive {
 			return e, true
 		}
 		if out.remedy.Summary == "" {
@@ -97,13 +97,13 @@ func conflictingVolumes(left, right zonalClaim) explanation {
 			Cautions: report.Warn(report.CautionDataLoss, "A new PVC starts without the old one's data.")}}
 }
 
-// explainNodesNearVolume explains why the pod cannot run on the nodes that can reach its volume. bars is false if only resources can be the
-// cause.
-func explainNodesNearVolume(pod *facts.Pod, claim zonalClaim, nodes []corev1.Node) (e explanation, bars bool) {
-	there := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !slices.Contains(claim.values, topologyLabelValue(&n, claim.key)) })
+// explainNodesNearVolume explains why the pod cannot run on the nodes that can reach its volume. conclusive is false if only a lack of
+// resources can be the cause.
+func explainNodesNearVolume(pod *facts.Pod, claim zonalClaim, nodes []corev1.Node) (e explanation, conclusive bool) {
+	reachable := slices.DeleteFunc(slices.Clone(nodes), func(n corev1.Node) bool { return !slices.Contains(claim.values, topologyLabelValue(&n, claim.key)) })
 	e = explanation{because: claim.evidence(), figures: []report.Figure{{Name: "volume", Text: check.Truncate(fmt.Sprintf("of claim %s is %s", claim.claim.Name, claim.locationPhrase()), maxReasonLength/2)}}}
 	switch {
-	case claim.key == corev1.LabelHostname && len(there) == 0:
+	case claim.key == corev1.LabelHostname && len(reachable) == 0:
 		e.headline = fmt.Sprintf("its volume is tied to node %s, and there is none of that name", claim.location())
 		e.remedy = check.Remedy{Summary: "Bring that node back, or delete the PVC and the pod so that both are recreated elsewhere.",
 			Steps: change.Delete(change.Object{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: claim.claim.Namespace, Name: claim.claim.Name}).Flags("--wait=false").
@@ -112,72 +112,73 @@ func explainNodesNearVolume(pod *facts.Pod, claim zonalClaim, nodes []corev1.Nod
 		if claim.volume.Annotations["pv.kubernetes.io/provisioned-by"] == "" { // created by hand, not by a provisioner
 			e.remedy = check.Remedy{Summary: fmt.Sprintf("Recreate the PersistentVolume with an existing node in spec.nodeAffinity, such as %s.", nodes[0].Name), Steps: change.Inspect("", "get", "nodes")}
 		}
-	case len(there) == 0:
+	case len(reachable) == 0:
 		e.headline = fmt.Sprintf("its volume is %s, where the cluster has no node", claim.locationPhrase())
 		e.remedy = check.Remedy{Summary: fmt.Sprintf("Add a node %s.", claim.locationPhrase()), Cautions: report.Warn(report.CautionPrecondition, "An autoscaler needs a node group in that zone alone to choose it.")}
-	case !slices.ContainsFunc(there, func(n corev1.Node) bool { return facts.MatchesNodeAffinity(pod.Object, &n) }):
+	case !slices.ContainsFunc(reachable, func(n corev1.Node) bool { return facts.MatchesNodeAffinity(pod.Object, &n) }):
 		e.headline = fmt.Sprintf("its volume is %s, which its node selector excludes", claim.locationPhrase())
 		e.remedy = check.Remedy{Summary: fmt.Sprintf("Make the pod select %s, or recreate the PVC so that its volume is provisioned where the pod can run.", claim.location()), Cautions: report.Warn(report.CautionDataLoss, "A new PVC starts without the old one's data.")}
 	default:
-		return describeEligibleNodesNearVolume(pod, claim, there, e)
+		return describeEligibleNodesNearVolume(pod, claim, reachable, e)
 	}
 	return e, true
 }
 
-// describeEligibleNodesNearVolume describes the free resources of the eligible nodes that can reach the volume.
-func describeEligibleNodesNearVolume(pod *facts.Pod, claim zonalClaim, there []corev1.Node, e explanation) (explanation, bool) {
+// describeEligibleNodesNearVolume adds to e which of the nodes that can reach the volume have an untolerated taint, and the fix. It returns
+// true if all of them have one. Otherwise, the fix is to free capacity there.
+func describeEligibleNodesNearVolume(pod *facts.Pod, claim zonalClaim, reachable []corev1.Node, e explanation) (explanation, bool) {
 	var states []string
-	var bar corev1.Taint
-	for i := range there {
-		if taint, barred := facts.UntoleratedTaint(pod.Object, &there[i]); barred {
-			bar = taint
-			states = append(states, fmt.Sprintf("%s %s", there[i].Name, cmp.Or(conditionTaints[taint.Key], "has the taint "+taint.Key)))
+	var lastTaint corev1.Taint
+	for i := range reachable {
+		if taint, untolerated := facts.UntoleratedTaint(pod.Object, &reachable[i]); untolerated {
+			lastTaint = taint
+			states = append(states, fmt.Sprintf("%s %s", reachable[i].Name, cmp.Or(conditionTaints[taint.Key], "has the taint "+taint.Key)))
 		}
 	}
-	if len(states) > 0 && len(there) > 1 {
+	if len(states) > 0 && len(reachable) > 1 {
 		e.figures = append(e.figures, report.Figure{Name: "nodes", Text: check.Truncate(strings.Join(states, ", "), maxReasonLength/2)})
 	}
 	e.remedy = check.Remedy{Summary: fmt.Sprintf("Free capacity on the nodes %s, or add one there. The volume is available only there.", claim.locationPhrase())}
 	if claim.key == corev1.LabelHostname {
 		e.remedy.Summary = fmt.Sprintf("Free capacity %s. The volume is available only there.", claim.locationPhrase())
 	}
-	if len(states) < len(there) {
+	if len(states) < len(reachable) {
 		return e, false
 	}
-	name := there[0].Name
-	if len(there) > 1 {
+	name := reachable[0].Name
+	if len(reachable) > 1 {
 		e.headline = fmt.Sprintf("its volume is %s, where no node accepts the pod", claim.locationPhrase())
 		e.remedy.Summary = fmt.Sprintf("Make a node %s schedulable again, or add one there. The volume is available only there.", claim.locationPhrase())
 		return e, true
 	}
-	e.headline = fmt.Sprintf("only node %s reaches its volume, and %s", name, cmp.Or(conditionTaints[bar.Key], "has the taint "+bar.Key))
-	end := ": its volume is nowhere else."
+	e.headline = fmt.Sprintf("only node %s reaches its volume, and %s", name, cmp.Or(conditionTaints[lastTaint.Key], "has the taint "+lastTaint.Key))
+	suffix := ": its volume is nowhere else."
 	if claim.key != corev1.LabelHostname {
-		end = fmt.Sprintf(", or add another %s.", claim.locationPhrase())
+		suffix = fmt.Sprintf(", or add another %s.", claim.locationPhrase())
 	}
-	switch bar.Key {
+	switch lastTaint.Key {
 	case corev1.TaintNodeUnschedulable:
-		e.remedy = check.Remedy{Summary: "Uncordon that node" + end, Steps: change.Uncordon(name)}
+		e.remedy = check.Remedy{Summary: "Uncordon that node" + suffix, Steps: change.Uncordon(name)}
 	case corev1.TaintNodeNotReady, corev1.TaintNodeUnreachable, corev1.TaintNodeDiskPressure, corev1.TaintNodeMemoryPressure, corev1.TaintNodePIDPressure, corev1.TaintNodeNetworkUnavailable:
-		e.remedy = check.Remedy{Summary: "Fix that node" + end, Steps: change.ExplainNode(name)}
+		e.remedy = check.Remedy{Summary: "Fix that node" + suffix, Steps: change.ExplainNode(name)}
 	default:
-		e.remedy = check.Remedy{Summary: "Give the pod a toleration for " + bar.Key + end}
+		e.remedy = check.Remedy{Summary: "Give the pod a toleration for " + lastTaint.Key + suffix}
 	}
 	return e, true
 }
 
 // Karpenter's and the Cluster Autoscaler's words for a node that they cannot make where the volume is.
 var (
-	zoneMismatch = lazyregexp.New(`key (?:topology\.|failure-domain\.)[^\s,]{0,100}zone, |volume node affinity conflict`)
-	ofNodePool   = lazyregexp.New(`(?:nodepool|provisioner) "([a-z0-9.-]{1,253})"`)
+	zoneMismatch        = lazyregexp.New(`key (?:topology\.|failure-domain\.)[^\s,]{0,100}zone, |volume node affinity conflict`)
+	nodePoolNamePattern = lazyregexp.New(`(?:nodepool|provisioner) "([a-z0-9.-]{1,253})"`)
 )
 
 // nominatedNodeName captures the node that Karpenter nominated. Old versions omit the "node/" prefix.
 var nominatedNodeName = lazyregexp.New(`should schedule on:?.*?(?:node/)?([a-z0-9][a-z0-9.-]{0,252})(?: \(|$)`)
 
 // nominatedInOtherZone returns the node that Karpenter nominated for a pod, if one of the pod's volumes cannot be attached there.
-func nominatedInOtherZone(pod *facts.Pod, says string) (claim zonalClaim, n corev1.Node, apart bool) {
-	m := nominatedNodeName().FindStringSubmatch(says)
+func nominatedInOtherZone(pod *facts.Pod, message string) (claim zonalClaim, n corev1.Node, found bool) {
+	m := nominatedNodeName().FindStringSubmatch(message)
 	nodes, err := pod.Snap.Nodes()
 	if m == nil || err != nil {
 		return claim, n, false
@@ -187,7 +188,7 @@ func nominatedInOtherZone(pod *facts.Pod, says string) (claim zonalClaim, n core
 		return claim, n, false
 	}
 	for _, zonalClaim := range zonalClaims(pod) {
-		if at := topologyLabelValue(&nodes[i], zonalClaim.key); at != "" && !slices.Contains(zonalClaim.values, at) {
+		if nodeValue := topologyLabelValue(&nodes[i], zonalClaim.key); nodeValue != "" && !slices.Contains(zonalClaim.values, nodeValue) {
 			return zonalClaim, nodes[i], true
 		}
 	}
@@ -195,28 +196,28 @@ func nominatedInOtherZone(pod *facts.Pod, says string) (claim zonalClaim, n core
 }
 
 // launchedInOtherZone reports whether the node launched for a pod is outside its volume's zone.
-func launchedInOtherZone(pod *facts.Pod, says *corev1.Event) bool {
-	if says == nil {
+func launchedInOtherZone(pod *facts.Pod, event *corev1.Event) bool {
+	if event == nil {
 		return false
 	}
-	_, _, apart := nominatedInOtherZone(pod, says.Message)
-	return apart
+	_, _, found := nominatedInOtherZone(pod, event.Message)
+	return found
 }
 
 // newNodeInOtherZone explains a pod for which Karpenter launches nodes outside its volume's zone.
 func newNodeInOtherZone(pod *facts.Pod) (explanation, bool) {
-	says, comes := lastAutoscalerEvent(pod)
-	if !comes || says == nil {
+	event, nodeExpected := lastAutoscalerEvent(pod)
+	if !nodeExpected || event == nil {
 		return explanation{}, false
 	}
-	claim, n, apart := nominatedInOtherZone(pod, says.Message)
-	if !apart {
+	claim, n, found := nominatedInOtherZone(pod, event.Message)
+	if !found {
 		return explanation{}, false
 	}
-	at := topologyLabelValue(&n, claim.key)
-	e := explanation{headline: check.Headline(fmt.Sprintf("its volume is %s, but Karpenter launches its node in %s", claim.locationPhrase(), at)),
-		figures: []report.Figure{{Name: "node", Text: check.Truncate(fmt.Sprintf("%s is in %s", n.Name, at), maxReasonLength/2)}},
-		because: append(claim.evidence(), facts.EventEvidence(*says, "the nominated node"))}
+	nodeZone := topologyLabelValue(&n, claim.key)
+	e := explanation{headline: check.Headline(fmt.Sprintf("its volume is %s, but Karpenter launches its node in %s", claim.locationPhrase(), nodeZone)),
+		figures: []report.Figure{{Name: "node", Text: check.Truncate(fmt.Sprintf("%s is in %s", n.Name, nodeZone), maxReasonLength/2)}},
+		because: append(claim.evidence(), facts.EventEvidence(*event, "the nominated node"))}
 	e.remedy = check.Remedy{Summary: fmt.Sprintf("Have its pod template select the volume's zone (%s: %s) until Karpenter is up to date: it finds that zone by itself then.", claim.key, claim.location())}
 	if hasAlternativeNodeTerms(pod.Object.Spec.Affinity) {
 		e.remedy = check.Remedy{Summary: "Leave one term in the pod's required node affinity: old versions of Karpenter add the volume's zone to the first alone."}
@@ -225,24 +226,24 @@ func newNodeInOtherZone(pod *facts.Pod) (explanation, bool) {
 	return e, true
 }
 
-// newNodeInVolumeZoneFix explains how to get a new node in the volume's zone. It keeps the other fix if the autoscaler also reports a
-// limit.
-func newNodeInVolumeZoneFix(pod *facts.Pod, says string, other check.Remedy) check.Remedy {
-	otherCause := other.Summary != "" && (strings.Contains(says, "limit") || !strings.Contains(says, "zone, "))
-	if !zoneMismatch().MatchString(says) || otherCause {
-		return other
+// newNodeInVolumeZoneFix returns the fix for an autoscaler message that no node can be launched in the volume's zone. It returns fallback
+// if the message has another cause, such as a limit.
+func newNodeInVolumeZoneFix(pod *facts.Pod, message string, fallback check.Remedy) check.Remedy {
+	otherCause := fallback.Summary != "" && (strings.Contains(message, "limit") || !strings.Contains(message, "zone, "))
+	if !zoneMismatch().MatchString(message) || otherCause {
+		return fallback
 	}
 	for _, claim := range zonalClaims(pod) {
 		if claim.key == corev1.LabelHostname {
 			continue
 		}
-		if m := ofNodePool().FindStringSubmatch(says); m != nil {
+		if m := nodePoolNamePattern().FindStringSubmatch(message); m != nil {
 			return check.Remedy{Summary: fmt.Sprintf("Let Karpenter launch nodes %s, where the volume is: allow that zone in the requirements of NodePool %s, and give its node class a subnet there.", claim.locationPhrase(), m[1]),
 				Steps: change.Get(change.NodePool(m[1]))}
 		}
 		return check.Remedy{Summary: fmt.Sprintf("Give the autoscaler a node group %s alone, where the volume is: of one over several zones it cannot choose the zone.", claim.locationPhrase())}
 	}
-	return other
+	return fallback
 }
 
 // topologyLabelValue is a node's value of a label, for zones also by its name before Kubernetes 1.17.

@@ -112,6 +112,8 @@ func codeOf(reason string) report.Code {
 	return report.ContainerNotCreated
 }
 
+// waitOfContainer returns the Wait for a waiting container, with the reason and message from its status, or from an event that has more
+// detail.
 func waitOfContainer(pod *facts.Pod, container facts.Container, code report.Code) Wait {
 	w := container.Status.State.Waiting
 	out := Wait{Code: code, Container: container.Name, reason: w.Reason, message: w.Message, since: earliestStart(pod, container), usualDuration: passing.ContainerCreation,
@@ -152,6 +154,7 @@ func earliestStart(pod *facts.Pod, container facts.Container) time.Time {
 	return last
 }
 
+// onNodeSince returns when the pod was scheduled, or when it was created if that is not recorded.
 func onNodeSince(pod *facts.Pod) time.Time {
 	for _, cond := range pod.Object.Status.Conditions {
 		if cond.Type == corev1.PodScheduled && cond.Status == corev1.ConditionTrue && !cond.LastTransitionTime.IsZero() {
@@ -176,22 +179,23 @@ const (
 	notScheduled  report.Reason = "NoSchedulerResponse"
 )
 
-// volumeOrSandboxWaits quotes the volume or sandbox failure of a pod in which no container can start. That can recur after a node reboot.
+// volumeOrSandboxWaits returns the wait of a pod whose containers cannot start because a volume or the sandbox fails. That can also happen
+// after a node restart.
 func volumeOrSandboxWaits(pod *facts.Pod) []Wait {
 	since := onNodeSince(pod)
-	lost := false
+	endedByNodeRestart := false
 	for _, container := range pod.Containers() {
 		if container.Status == nil {
 			continue
 		}
 		end := container.Status.State.Terminated
 		done := container.RunsToCompletion() && end != nil && end.ExitCode == 0
-		waits := container.Status.State.Waiting
-		hasStarted := waits == nil || waits.Reason == "CrashLoopBackOff"
+		waiting := container.Status.State.Waiting
+		hasStarted := waiting == nil || waiting.Reason == "CrashLoopBackOff"
 		if hasStarted && !done && !facts.TerminatedByNodeRestart(end) {
 			return nil
 		}
-		lost = lost || facts.TerminatedByNodeRestart(end)
+		endedByNodeRestart = endedByNodeRestart || facts.TerminatedByNodeRestart(end)
 		if end := container.End(); end != nil && end.FinishedAt.After(since) {
 			since = end.FinishedAt.Time
 		}
@@ -199,7 +203,7 @@ func volumeOrSandboxWaits(pod *facts.Pod) []Wait {
 	w := Wait{since: since, usualDuration: passing.PodSetup}
 	events := slices.DeleteFunc(pod.PodEvents(setupFailureReasons...), func(e corev1.Event) bool { return facts.LastSeen(e).Before(since) })
 	if len(events) == 0 {
-		if !lost {
+		if !endedByNodeRestart {
 			return nil
 		}
 		w.Code = report.SandboxNotCreated
@@ -234,7 +238,8 @@ const (
 	maxReasonLength   = 300 // and of one that is shown on one screen
 )
 
-// Finding reports a wait that is not unusual yet, as evidence-missing: nothing is wrong, and nothing else is known.
+// Finding returns the finding, under the given code, for a wait that is not yet unusually long. If the cause is known, its fix advises
+// waiting first.
 func (w Wait) Finding(pod *facts.Pod, code report.Code) check.Finding {
 	var f check.Finding
 	switch {
@@ -257,6 +262,7 @@ func (w Wait) Finding(pod *facts.Pod, code report.Code) check.Finding {
 	return f
 }
 
+// waitingForNewNodeFinding returns the finding for a pod whose new node is being launched, and says if that takes unusually long.
 func (w Wait) waitingForNewNodeFinding(pod *facts.Pod, code report.Code) check.Finding {
 	e := explanation{reason: "WaitingForNewNode", shortFix: "wait for the new node", headline: "a node is on its way for it, as is usual",
 		figures: []report.Figure{{Name: "node", Text: check.Truncate(w.scaleUpMessage, maxReasonLength/2)}}}
@@ -272,7 +278,8 @@ func (w Wait) waitingForNewNodeFinding(pod *facts.Pod, code report.Code) check.F
 // kubernetesReason excludes the free text that old kubelets put into a reason field.
 var kubernetesReason = lazyregexp.New(`^[A-Z][A-Za-z0-9]{1,63}$`)
 
-// finding reports the wait with a cause. Kubernetes' own message is always shown: as the headline if the cause has none.
+// finding builds the finding for the wait from an explanation. The message from Kubernetes becomes the headline if the explanation has
+// none.
 func (w Wait) finding(pod *facts.Pod, code report.Code, e explanation) check.Finding {
 	text := w.message
 	if w.reason != "" {
@@ -296,19 +303,19 @@ func (w Wait) finding(pod *facts.Pod, code report.Code, e explanation) check.Fin
 		}
 	}
 	f.Figures = report.Figures(e.figures).Top(maxFigures)
-	says := facts.InnermostError(cmp.Or(w.originalMessage, w.message))
-	quoted := w.cause == "" && w.message != ""
+	message := facts.InnermostError(cmp.Or(w.originalMessage, w.message))
+	showMessage := w.cause == "" && w.message != ""
 	if e.headline == "" {
-		line, _, _ := strings.Cut(says, "\n")
+		line, _, _ := strings.Cut(message, "\n")
 		f.Headline = check.Truncate(line, maxHeadlineReason)
-		quoted = true
+		showMessage = true
 		if len(text) <= maxHeadlineReason {
 			f.Headline = strings.TrimSuffix(text, ".")
-			quoted = false
+			showMessage = false
 		}
 	}
-	if quoted {
-		f.Figures = append(f.Figures, report.FigureMessage.Row(check.TruncateMiddle(says, maxReasonLength)))
+	if showMessage {
+		f.Figures = append(f.Figures, report.FigureMessage.Row(check.TruncateMiddle(message, maxReasonLength)))
 	}
 	if code == w.Code && !w.since.IsZero() && len(f.Figures) <= maxFigures {
 		f.Figures = append(f.Figures, report.Figure{Name: "waiting", ShownAs: screen.When, Text: fmt.Sprintf("waiting since %s, for %s", pod.Clocks([]time.Time{w.since}), check.Duration(pod.At.Sub(w.since)))})

@@ -15,21 +15,21 @@ import (
 )
 
 // requestBreakdown lists the containers that make up a pod's request, if there are several: " (proxy 3500m, app 1)".
-func requestBreakdown(pod *facts.Pod, name corev1.ResourceName, wants int64) string {
+func requestBreakdown(pod *facts.Pod, name corev1.ResourceName, total int64) string {
 	var parts []string
 	var sum int64
 	for _, container := range pod.Containers() {
-		asks := check.CountedAmount(name, container.Resources.Requests[name])
+		request := check.CountedAmount(name, container.Resources.Requests[name])
 		switch {
-		case asks == 0:
+		case request == 0:
 			continue
 		case container.Init && !container.Sidecar:
-			if asks == wants { // an init container, whose request exceeds the sum of the others
+			if request == total { // an init container, whose request exceeds the sum of the others
 				return fmt.Sprintf(" (for init container %s)", container.Name)
 			}
 		default:
-			parts = append(parts, container.Name+" "+formatRounded(name, asks))
-			sum += asks
+			parts = append(parts, container.Name+" "+formatRounded(name, request))
+			sum += request
 		}
 	}
 	if overhead := check.CountedAmount(name, pod.Object.Spec.Overhead[name]); overhead > 0 {
@@ -37,7 +37,7 @@ func requestBreakdown(pod *facts.Pod, name corev1.ResourceName, wants int64) str
 		sum += overhead
 	}
 	const maxParts = 3
-	if len(parts) < 2 || len(parts) > maxParts || sum != wants {
+	if len(parts) < 2 || len(parts) > maxParts || sum != total {
 		return ""
 	}
 	return " (" + strings.Join(parts, ", ") + ")"

@@ -35,14 +35,14 @@ func initContainerWaits(pod *facts.Pod) []Wait {
 		since := container.Status.State.Running.StartedAt.Time
 		w := Wait{Code: report.InitContainerRuns, Container: container.Name, cause: "InitContainerRunning", message: "the pod waits for it: it still runs", since: since, usualDuration: passing.Rollout,
 			because: []report.Evidence{pod.PodField(container.Field("status")+".state.running.startedAt", check.UTC(since), "the containers after it start when it completes")}}
-		if what, host := polledTarget(&container.Container); what != "" {
-			w.message = "it waits for " + what
-			w.because = append(w.because, pod.PodField(container.Field("spec")+".command", what, "what it polls until it gets a response"))
-			w.remedy = inspectServiceFix(pod, what, host)
+		if target, host := polledTarget(&container.Container); target != "" {
+			w.message = "it waits for " + target
+			w.because = append(w.because, pod.PodField(container.Field("spec")+".command", target, "what it polls until it gets a response"))
+			w.remedy = inspectServiceFix(pod, target, host)
 		}
-		if again := container.Status.RestartCount; again > 0 { // some init containers exit after a timeout and are restarted
+		if restarts := container.Status.RestartCount; restarts > 0 { // some init containers exit after a timeout and are restarted
 			w.since = onNodeSince(pod)
-			w.because = append(w.because, pod.PodField(container.Field("status")+".restartCount", fmt.Sprint(again), "it exited before completing"))
+			w.because = append(w.because, pod.PodField(container.Field("status")+".restartCount", fmt.Sprint(restarts), "it exited before completing"))
 		}
 		return []Wait{w}
 	}
@@ -50,10 +50,10 @@ func initContainerWaits(pod *facts.Pod) []Wait {
 }
 
 // inspectServiceFix is the advice to inspect the host that an init container polls.
-func inspectServiceFix(pod *facts.Pod, what, host string) check.Remedy {
+func inspectServiceFix(pod *facts.Pod, target, host string) check.Remedy {
 	service, namespace := serviceOf(host, pod.Object.Namespace)
 	if service == "" {
-		return check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check whether %s exists and responds to the node's pods.", what)}
+		return check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check whether %s exists and responds to the node's pods.", target)}
 	}
 	return check.Remedy{Summary: fmt.Sprintf("Check whether Service %s exists and has ready endpoints.", service),
 		Steps: change.InspectNamed(namespace, "describe", []string{"service", service})}
@@ -61,11 +61,11 @@ func inspectServiceFix(pod *facts.Pod, what, host string) check.Remedy {
 
 // initContainerRuns explains a long-running init container. Many wait for a Service.
 func initContainerRuns(pod *facts.Pod, w Wait) check.Finding {
-	lasts := check.Duration(pod.At.Sub(w.since))
+	duration := check.Duration(pod.At.Sub(w.since))
 	if w.remedy.Summary != "" {
-		return w.finding(pod, w.Code, explanation{shortFix: "check what it waits for", headline: fmt.Sprintf("%s, for %s so far", w.message, lasts)})
+		return w.finding(pod, w.Code, explanation{shortFix: "check what it waits for", headline: fmt.Sprintf("%s, for %s so far", w.message, duration)})
 	}
-	return w.finding(pod, w.Code, explanation{shortFix: "read the init log", headline: "the pod waits for it: it runs for " + lasts,
+	return w.finding(pod, w.Code, explanation{shortFix: "read the init log", headline: "the pod waits for it: it runs for " + duration,
 		remedy: check.Remedy{Summary: "Check its log. If it waits for a service, check that the service is running.",
 			Steps: change.Inspect(pod.Object.Namespace, "logs", pod.Object.Name, "-c", w.Container, "--tail=50")}})
 }
@@ -85,7 +85,7 @@ var pollCommands = sync.OnceValue(func() []*regexp.Regexp {
 var variablePattern = lazyregexp.New(`\$(?:\w+|\{\w+\}|\(\w+\))`)
 
 // polledTarget returns the target that a container's script polls, and its host; "" if unknown.
-func polledTarget(container *corev1.Container) (what, host string) {
+func polledTarget(container *corev1.Container) (target, host string) {
 	script := strings.Join(slices.Concat(container.Command, container.Args), " ")
 	expand := func(text string) string {
 		return variablePattern().ReplaceAllStringFunc(text, func(name string) string {
@@ -114,7 +114,7 @@ func polledTarget(container *corev1.Container) (what, host string) {
 }
 
 // serviceOf returns the Service that a host name refers to within the cluster, or "" for another host.
-func serviceOf(host, namespace string) (service, in string) {
+func serviceOf(host, namespace string) (service, serviceNamespace string) {
 	parts := strings.Split(host, ".")
 	switch {
 	case net.ParseIP(host) != nil:
@@ -150,16 +150,17 @@ func imagePullWaits(pod *facts.Pod) []Wait {
 // maxDaemonSetBackoff is the DaemonSet controller's longest back-off after failed pods.
 const maxDaemonSetBackoff = 15 * time.Minute
 
-// failedDaemonPodWaits returns the wait of a DaemonSet pod whose predecessors on the node failed and were deleted. Only they had the reason.
+// failedDaemonPodWaits returns the wait of a DaemonSet pod whose predecessors on the node failed and were deleted. Only those pods had the
+// failure reason in their status.
 func failedDaemonPodWaits(pod *facts.Pod) []Wait {
-	by := metav1.GetControllerOfNoCopy(pod.Object)
-	ofDaemonSet := by != nil && by.Kind == "DaemonSet"
+	owner := metav1.GetControllerOfNoCopy(pod.Object)
+	ofDaemonSet := owner != nil && owner.Kind == "DaemonSet"
 	if !ofDaemonSet || pod.Object.Status.Phase != corev1.PodPending || slices.ContainsFunc(pod.Containers(), facts.Container.Running) {
 		return nil
 	}
 	failed := pod.EventsOf(func(e *corev1.Event) bool {
 		o := e.InvolvedObject
-		aboutOwner := o.Kind == by.Kind && o.Name == by.Name && o.Namespace == pod.Object.Namespace
+		aboutOwner := o.Kind == owner.Kind && o.Name == owner.Name && o.Namespace == pod.Object.Namespace
 		recent := !facts.LastSeen(*e).Before(pod.Object.CreationTimestamp.Add(-maxDaemonSetBackoff))
 		return aboutOwner && recent && strings.Contains(e.Message, " on node "+pod.Object.Spec.NodeName+",")
 	}, "FailedDaemonPod")
@@ -184,8 +185,8 @@ func unexplainedWaits(pod *facts.Pod) []Wait {
 	}
 	since := onNodeSince(pod)
 	noKubeletStatus := len(pod.Object.Status.ContainerStatuses) == 0 && pod.Object.Status.StartTime == nil
-	unseen := pod.Object.Spec.NodeName != "" && pod.Object.Status.Phase == corev1.PodPending && noKubeletStatus
-	starting := (unseen || slices.ContainsFunc(all, creating)) && !slices.ContainsFunc(all, facts.Container.Running)
+	unseenByKubelet := pod.Object.Spec.NodeName != "" && pod.Object.Status.Phase == corev1.PodPending && noKubeletStatus
+	starting := (unseenByKubelet || slices.ContainsFunc(all, creating)) && !slices.ContainsFunc(all, facts.Container.Running)
 	if pod.Object.DeletionTimestamp != nil || !starting || pod.At.Sub(since) < passing.PodSetup {
 		return nil
 	}
@@ -193,7 +194,7 @@ func unexplainedWaits(pod *facts.Pod) []Wait {
 		return nil
 	}
 	message := fmt.Sprintf("not started for %s, and no event is left that says why", check.Duration(pod.At.Sub(since)))
-	if unseen {
+	if unseenByKubelet {
 		message = fmt.Sprintf("the kubelet of %s has not begun with it for %s", check.Truncate(pod.Object.Spec.NodeName, 40), check.Duration(pod.At.Sub(since)))
 	}
 	if last, ok := lastWarning(pod); ok { // a warning that no other rule recognizes

@@ -20,58 +20,59 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// limitFromUnattributedKill takes the limit from a "Killed process" line without its OOM report, as left by grep or by the kernel's rate
-// limit. The line names no cgroup, but shows whether a cgroup's limit was hit or the node ran out of memory.
+// limitFromUnattributedKill sets in v which limit was hit, from a "Killed process" line that lacks its OOM report, as left by grep or the
+// kernel's rate limit. Such a line shows only whether a cgroup or the node ran out of memory. It returns false if no line matches.
 func limitFromUnattributedKill(pod *facts.Pod, e oomEvidence, v *oomVerdict) bool {
 	end := v.container.End()
 	if end == nil {
 		return false
 	}
-	var of *unattributedKill
+	var match *unattributedKill
 	for i := range e.lone {
 		k := &e.lone[i]
 		if !killMatchesExit(pod, k.Kill, v.container, end) {
 			continue
 		}
-		if of != nil && of.Global != k.Global {
+		if match != nil && match.Global != k.Global {
 			return false
 		}
-		of = k
+		match = k
 	}
-	sure := report.Likely
-	if i := slices.IndexFunc(e.lone, func(kill unattributedKill) bool { return isOnlyPossibleVictim(pod, kill.Kill, v.container, end) }); of == nil && i >= 0 {
-		of = &e.lone[i]
-		sure = report.Possible
-		if end.Reason == facts.ReasonOOMKilled && !of.Global { // the status alone would make that likely
-			sure = report.Likely
+	matchConfidence := report.Likely
+	if i := slices.IndexFunc(e.lone, func(kill unattributedKill) bool { return isOnlyPossibleVictim(pod, kill.Kill, v.container, end) }); match == nil && i >= 0 {
+		match = &e.lone[i]
+		matchConfidence = report.Possible
+		if end.Reason == facts.ReasonOOMKilled && !match.Global { // the status alone would make that likely
+			matchConfidence = report.Likely
 		}
 	}
-	if of == nil {
+	if match == nil {
 		earlier, confidence, ok := killOfEarlierRun(pod, v.container)
 		if !ok {
 			return false
 		}
-		of = &earlier
-		sure = confidence
+		match = &earlier
+		matchConfidence = confidence
 		v.earlier = true
 	}
 	switch {
-	case of.Global:
+	case match.Global:
 		v.limit = limitNode
 		v.why = "the log line names no cgroup limit"
-	case of.Constraint == kernlog.ConstraintMemcg && len(memcg.ContainerLimits(v.container)) > 0:
+	case match.Constraint == kernlog.ConstraintMemcg && len(memcg.ContainerLimits(v.container)) > 0:
 		v.limit = limitContainer
 		v.why = "the log line reports a cgroup limit, and the container's limit is the closest"
 	default:
 		return false
 	}
-	v.confidence = sure
-	v.line = &of.Kill
-	v.because = append(v.because, of.evidence("the only record of the kill"))
+	v.confidence = matchConfidence
+	v.line = &match.Kill
+	v.because = append(v.because, match.evidence("the only record of the kill"))
 	return true
 }
 
-// killOfEarlierRun returns the last kill without a cgroup that most likely terminated an earlier run, which the status no longer shows.
+// killOfEarlierRun returns the last logged kill without a cgroup that probably terminated an earlier run of the container, one that its
+// status no longer shows.
 func killOfEarlierRun(pod *facts.Pod, container facts.Container) (unattributedKill, report.Confidence, bool) {
 	end := container.End()
 	if pod.GroupsErr == nil || end == nil || container.Status.RestartCount == 0 {
@@ -189,10 +190,10 @@ func PossibleOOMKill(pod *facts.Pod) (report.Figure, report.Evidence, bool) {
 	if pod.GroupsErr == nil || pod.Node.Name == "" {
 		return report.Figure{}, report.Evidence{}, false
 	}
-	lone := oomOf(pod).lone
-	for _, k := range slices.Backward(lone[max(0, len(lone)-maxAttributed):]) {
-		fits := slices.ContainsFunc(pod.Containers(), func(in facts.Container) bool {
-			return (k.Constraint != kernlog.ConstraintMemcg || victimFitsLimit(pod, k.Kill, in)) && matchKill(pod.Object, pod.Node, in, k.Kill).sameScoreAdj != facts.No
+	kills := oomOf(pod).lone
+	for _, k := range slices.Backward(kills[max(0, len(kills)-maxAttributed):]) {
+		fits := slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool {
+			return (k.Constraint != kernlog.ConstraintMemcg || victimFitsLimit(pod, k.Kill, container)) && matchKill(pod.Object, pod.Node, container, k.Kill).sameScoreAdj != facts.No
 		})
 		tooOld := k.Time.HasWall && (k.Time.Wall.Before(pod.Object.CreationTimestamp.Time) || pod.At.Sub(k.Time.Wall) > 24*time.Hour)
 		if !fits || tooOld || matchesOtherExit(pod, k.Kill) {
@@ -207,8 +208,8 @@ func PossibleOOMKill(pod *facts.Pod) (report.Figure, report.Evidence, bool) {
 	return report.Figure{}, report.Evidence{}, false
 }
 
-// killMatchesExit reports whether a kill without a cgroup matches a container's exit: within two seconds, or less closely but with the
-// oom_score_adj that the kubelet assigned.
+// killMatchesExit reports whether a kill without a cgroup matches a container's exit. It matches by time, by process name if it has no
+// timestamp, or by the oom_score_adj that the kubelet assigned.
 func killMatchesExit(pod *facts.Pod, kill kernlog.Kill, container facts.Container, end *corev1.ContainerStateTerminated) bool {
 	if kill.Time.HasWall && !end.FinishedAt.IsZero() {
 		apart := check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall))
@@ -277,10 +278,10 @@ func unattributedKillWhileRunning(pod *facts.Pod, container facts.Container) (un
 	}
 	var last unattributedKill
 	var why string
-	sure := report.Confidence("")
+	confidence := report.Confidence("")
 	for _, kill := range slices.Backward(e.lone) {
 		// Of processes that were killed together, the largest is the best evidence.
-		if sure != "" && (!killedWithin(kill.Kill, last.Kill, 2*time.Second) || victimBytes(kill.Kill) <= victimBytes(last.Kill)) {
+		if confidence != "" && (!killedWithin(kill.Kill, last.Kill, 2*time.Second) || victimBytes(kill.Kill) <= victimBytes(last.Kill)) {
 			continue
 		}
 		switch {
@@ -300,7 +301,7 @@ func unattributedKillWhileRunning(pod *facts.Pod, container facts.Container) (un
 		}
 		last = kill
 		why = "the process name matches the container's program"
-		sure = report.Possible
+		confidence = report.Possible
 		switch {
 		case !match.isStrong():
 			why = "the process used almost as much memory as the container's limit"
@@ -311,10 +312,10 @@ func unattributedKillWhileRunning(pod *facts.Pod, container facts.Container) (un
 		small := !kill.Global && victimBytes(kill.Kill) > 0 && victimBytes(kill.Kill) < uint64(container.Resources.Limits.Memory().Value())/50
 		wellMatched := match.isStrong() && kill.Time.HasWall && !small
 		if wellMatched && !matchesOtherPod(pod, kill.Kill, match) {
-			sure = report.Likely
+			confidence = report.Likely
 		}
 	}
-	return last, why, sure, sure != ""
+	return last, why, confidence, confidence != ""
 }
 
 // victimBytes is the resident memory of the processes that were killed, in bytes.
@@ -334,24 +335,24 @@ func killedWithin(left, right kernlog.Kill, d time.Duration) bool {
 
 // childKillFromLogLine reports a running container that most likely lost a process, judging by a log line without a cgroup.
 func childKillFromLogLine(pod *facts.Pod, container facts.Container) (check.Finding, bool) {
-	kill, why, sure, ok := unattributedKillWhileRunning(pod, container)
+	kill, why, confidence, ok := unattributedKillWhileRunning(pod, container)
 	if !ok {
 		return check.Finding{}, false
 	}
 	where := "at a memory limit"
 	remedies := []check.Remedy(nil)
-	if more, ok := memsize.RaiseLimit(pod, container, false, memsize.Need{}); ok {
-		remedies = []check.Remedy{more}
+	if raise, ok := memsize.RaiseLimit(pod, container, false, memsize.Need{}); ok {
+		remedies = []check.Remedy{raise}
 	}
 	if kill.Global {
 		where = "when the node ran out of memory"
 		remedies = nodeOOMFixes(pod.Node)
 	}
 	likely := "most likely"
-	if sure == report.Possible {
+	if confidence == report.Possible {
 		likely = "possibly"
 	}
-	f := check.NewFinding(report.OOMVictimChild, sure, pod.Subject(container.Name), fmt.Sprintf(
+	f := check.NewFinding(report.OOMVictimChild, confidence, pod.Subject(container.Name), fmt.Sprintf(
 		"The kernel killed process %d (%s) %s. The log does not name the container. The process %s belonged to container %s, which is still running: %s.", kill.PID, quoteName(kill.Task), where, likely, container.Name, why))
 	f.Headline = fmt.Sprintf("still running, but %s lost its process %s %s", likely, quoteName(kill.Task), where)
 	f.Because = []report.Evidence{kill.evidence(why), pod.PodField(container.Field("status")+".state.running.startedAt", check.UTC(container.Status.State.Running.StartedAt.Time), "start of the running container")}

@@ -23,7 +23,7 @@ func loneLine(begin string, more int, after time.Duration) func(*bundletest.Bund
 			b.T.Fatal(err)
 		}
 		b.KernelLog(fmt.Sprintf("%s smt2 kernel: %sKilled process 288 (eat) total-vm:1329244kB, anon-rss:69596kB, file-rss:0kB, shmem-rss:1548kB, UID:0 pgtables:216kB oom_score_adj:%d\n",
-			b.End("app").FinishedAt.Add(after).UTC().Format(time.RFC3339), begin, adj+more))
+			b.LastExit("app").FinishedAt.Add(after).UTC().Format(time.RFC3339), begin, adj+more))
 	}
 }
 

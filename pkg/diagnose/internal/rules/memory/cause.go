@@ -28,8 +28,9 @@ type exhaustedLimit struct {
 	killed bool
 	// thrashing is set for a container that thrashes, so that its demand is unknown too.
 	thrashing bool
-	// fill and processes are from the kill, where the kernel logged it. They are the same while running and in back-off.
-	fill      fill
+	// usage is the memory usage by kind. Like processes, it comes from the kernel's report of the kill if there is one, so it is the same
+	// while the container runs and while it is in back-off.
+	usage     fill
 	processes []profile.Process
 	// kill is the kernel's report, if it has one.
 	kill    profile.Kill
@@ -97,7 +98,8 @@ func (e exhaustedLimit) diagnose() cause {
 	return why
 }
 
-// addSettingNote adds a sentence about a setting, which by itself says nothing of what filled the limit.
+// addSettingNote appends a sentence about a memory setting to the cause. If the cause has no other text, its confidence becomes Possible,
+// because a setting alone does not show what filled the limit.
 func (why *cause) addSettingNote(text string) {
 	if why.text == "" {
 		why.confidence = report.Possible
@@ -155,7 +157,7 @@ func exhaustedLimitAtKill(pod *facts.Pod, v oomVerdict) exhaustedLimit {
 	container := v.container
 	exhausted := exhaustedLimit{Profile: profile.ForContainerName(pod, container.Name), limit: reachedLimitBytes(pod, v), killed: true, swapped: v.swappedBytes(), runDuration: killedRunDuration(pod, v)}
 	exhausted.podLevel = v.limit == limitPod || len(memcg.ContainerLimits(container)) == 0
-	exhausted.fill, _ = fillOf(pod, v)
+	exhausted.usage, _ = usageAtKill(pod, v)
 	if kill, ok := exhausted.LastOOMKill(); ok {
 		exhausted.kill = kill
 		exhausted.processes = kill.Processes
@@ -174,8 +176,8 @@ func exhaustedLimitNow(pod *facts.Pod, name string, limit uint64) exhaustedLimit
 	exhausted.podLevel = len(memcg.ContainerLimits(exhausted.Container)) == 0
 	exhausted.processes = exhausted.Processes
 	for _, f := range fillsOf(pod) {
-		if f.subject == name && f.group != nil && f.shmem >= exhausted.fill.shmem {
-			exhausted.fill = f
+		if f.subject == name && f.group != nil && f.shmem >= exhausted.usage.shmem {
+			exhausted.usage = f
 		}
 	}
 	exhausted.trend, exhausted.sampled = memcg.TrendOf(pod, exhausted.Container)
@@ -231,9 +233,10 @@ func (e exhaustedLimit) estimatedNeed() memsize.Need {
 	return memsize.Need{}
 }
 
-// trialRaiseFixes returns a one-time increase of the limit that shows whether growth is bounded. It is empty if no higher limit can be set.
-func (e exhaustedLimit) trialRaiseFixes(bounded, find string) []check.Remedy {
-	why := fmt.Sprintf("Do this once, as a test. If usage levels off, %s. If usage keeps growing, it is a leak that no limit fixes: %s.", bounded, find)
+// trialRaiseFixes returns a fix that raises the limit once, to test whether growth levels off. ifBounded and ifLeak complete the advice for
+// the two outcomes. It returns nil if no higher limit can be set.
+func (e exhaustedLimit) trialRaiseFixes(ifBounded, ifLeak string) []check.Remedy {
+	why := fmt.Sprintf("Do this once, as a test. If usage levels off, %s. If usage keeps growing, it is a leak that no limit fixes: %s.", ifBounded, ifLeak)
 	r, ok := e.raiseLimitAndHeap(why)
 	if !ok {
 		r, ok = memsize.RaiseLimit(e.Pod, e.Container, e.podLevel, memsize.Need{Why: why})
@@ -251,25 +254,25 @@ func unknownDemandCause(exhausted exhaustedLimit) cause {
 		return why
 	}
 	subject := exhausted.programName()
-	_, named := exhausted.dominantGroup()
-	if named {
+	_, hasDominantProgram := exhausted.dominantGroup()
+	if hasDominantProgram {
 		subject = "The " + subject + " process" // a bare name, such as node, can be misread
 	}
-	needs := fmt.Sprintf("%s most likely needs more than %s", subject, memsize.FormatSize(exhausted.limit))
+	needsMore := fmt.Sprintf("%s most likely needs more than %s", subject, memsize.FormatSize(exhausted.limit))
 	flat := exhausted.sampled && !exhausted.trend.Growing() && exhausted.trend.Now < exhausted.limit/4*3
 	switch {
 	case exhausted.podLevel:
 		return why
-	case named && exhausted.Pod.VirtualMachine() != "" && strings.HasPrefix(exhausted.programName(), "qemu"):
+	case hasDominantProgram && exhausted.Pod.VirtualMachine() != "" && strings.HasPrefix(exhausted.programName(), "qemu"):
 		why.text = "The limit is the guest's memory plus a fixed overhead, and QEMU most likely needs more overhead"
 		why.confidence = report.Likely
-	case exhausted.describeUsageShape(needs) != "":
-		why.text = exhausted.describeUsageShape(needs)
+	case exhausted.describeUsageShape(needsMore) != "":
+		why.text = exhausted.describeUsageShape(needsMore)
 		why.because = exhausted.usageShape.Because
 		why.confidence = report.Likely
 	case exhausted.killedBeforeReady():
 		// A pod that was never ready also fits a leak, or load that arrives at once.
-		why.text = needs + " at startup: it never became ready"
+		why.text = needsMore + " at startup: it never became ready"
 		why.confidence = report.Likely
 	case flat && exhausted.mayBeSpike():
 		why.text = fmt.Sprintf("Most likely a spike: between kills, usage is flat at %s", memsize.FormatSize(exhausted.trend.Now))
@@ -279,10 +282,10 @@ func unknownDemandCause(exhausted exhaustedLimit) cause {
 		why.text = "An occasional spike or a slow leak"
 		why.confidence = report.Possible
 	case exhausted.mayHaveBeenStarting():
-		why.text = needs + " as it starts"
+		why.text = needsMore + " as it starts"
 		why.confidence = report.Likely
-	case named:
-		why.text = needs
+	case hasDominantProgram:
+		why.text = needsMore
 		why.confidence = report.Likely
 	}
 	if others, ok := exhausted.describeLargestPrograms(); ok {

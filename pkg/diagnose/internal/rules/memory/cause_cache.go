@@ -22,10 +22,10 @@ import (
 // memoryVolumeCause finds files in a memory-backed emptyDir, which count against the limit and outlive the container.
 func memoryVolumeCause(exhausted exhaustedLimit) (cause, bool) {
 	v, ok := fullestVolume(exhausted.Pod)
-	mapped := slices.ContainsFunc(exhausted.processes, func(p profile.Process) bool { return p.Shmem > exhausted.fill.shmem/2 })
+	mapped := slices.ContainsFunc(exhausted.processes, func(p profile.Process) bool { return p.Shmem > exhausted.usage.shmem/2 })
 	used, measured := volumeUse(exhausted.Pod, v.Name)
-	sharedSegment := mapped && (!measured || used < exhausted.fill.shmem/2)
-	if !ok || exhausted.fill.largestKind() != shmemKind || sharedSegment {
+	sharedSegment := mapped && (!measured || used < exhausted.usage.shmem/2)
+	if !ok || exhausted.usage.largestKind() != shmemKind || sharedSegment {
 		return cause{}, false
 	}
 	why := cause{reason: reasonVolumeFull, because: volumeEvidence(exhausted.Pod),
@@ -40,11 +40,11 @@ func memoryVolumeCause(exhausted exhaustedLimit) (cause, bool) {
 func fullestVolume(pod *facts.Pod) (corev1.Volume, bool) {
 	volumes := exits.MemoryVolumes(pod)
 	var fullest corev1.Volume
-	var most uint64
+	var maxUsed uint64
 	for _, v := range volumes {
-		if used, _ := volumeUse(pod, v.Name); used > most || len(volumes) == 1 {
+		if used, _ := volumeUse(pod, v.Name); used > maxUsed || len(volumes) == 1 {
 			fullest = v
-			most = used
+			maxUsed = used
 		}
 	}
 	return fullest, fullest.Name != ""
@@ -82,23 +82,23 @@ func volumeFix(pod *facts.Pod, container facts.Container, v corev1.Volume, limit
 // sharedBuffersCause finds a PostgreSQL buffer pool that is too large. The pool is shared memory, which the kernel cannot reclaim.
 func sharedBuffersCause(exhausted exhaustedLimit) (cause, bool) {
 	flag, presence := exhausted.Flag(program.SharedBuffers)
-	seen := presence == profile.Set
-	fits := memsize.RoundDown(exhausted.limit / 4)
-	filled := exhausted.fill.largestKind() == shmemKind
-	if exhausted.Runtime.Name != program.PostgreSQL || fits == 0 {
+	isSet := presence == profile.Set
+	targetSize := memsize.RoundDown(exhausted.limit / 4)
+	filled := exhausted.usage.largestKind() == shmemKind
+	if exhausted.Runtime.Name != program.PostgreSQL || targetSize == 0 {
 		return cause{}, false
 	}
-	smallEnough := seen && flag.Bytes <= exhausted.limit/2
-	otherMemory := !filled && (!seen || exhausted.fill.total > 0)
+	smallEnough := isSet && flag.Bytes <= exhausted.limit/2
+	otherMemory := !filled && (!isSet || exhausted.usage.total > 0)
 	if smallEnough || otherMemory {
 		return cause{}, false
 	}
-	why := cause{reason: reasonSharedBuffers, shortFix: "lower shared_buffers", confidence: provenIf(seen && filled), because: exhausted.Because,
-		text: "Most likely PostgreSQL's shared_buffers is too large for the limit", arithmetic: fmt.Sprintf("25%% of %s = %s", memsize.FormatSize(exhausted.limit), memsize.FormatSize(fits))}
+	why := cause{reason: reasonSharedBuffers, shortFix: "lower shared_buffers", confidence: provenIf(isSet && filled), because: exhausted.Because,
+		text: "Most likely PostgreSQL's shared_buffers is too large for the limit", arithmetic: fmt.Sprintf("25%% of %s = %s", memsize.FormatSize(exhausted.limit), memsize.FormatSize(targetSize))}
 	s, _ := exhausted.Runtime.Setting(program.SharedBuffers)
 	// Shared memory that fills the limit is evidence of the pool, even if its size was not seen.
-	choice := memsize.Choice{Edit: setting.Set(exhausted.Profile, setting.SizeOption(s, fits)), Goal: "Give the buffer pool a quarter of the limit.", Leads: true, Need: &memsize.Need{}, If: "To keep the buffer pool's size"}
-	if seen {
+	choice := memsize.Choice{Edit: setting.Set(exhausted.Profile, setting.SizeOption(s, targetSize)), Goal: "Give the buffer pool a quarter of the limit.", PreferEdit: true, Need: &memsize.Need{}, Condition: "To keep the buffer pool's size"}
+	if isSet {
 		why.text = setting.DescribeFlag(flag) + " is too large for the limit"
 		why.because = append(slices.Clip(why.because), flag.Evidence)
 		choice.Need = needForCache(flag.Bytes)
@@ -116,14 +116,14 @@ func needForCache(size uint64) *memsize.Need {
 // rest for connections, fragmentation and forks.
 func oversizedCacheCause(exhausted exhaustedLimit) (cause, bool) {
 	flag, presence := exhausted.Flag(program.CacheMax)
-	seen := presence == profile.Set
-	fits := memsize.RoundDown(exhausted.limit / 2)
-	if !seen || flag.Bytes <= exhausted.limit/5*4 || fits == 0 {
+	isSet := presence == profile.Set
+	targetSize := memsize.RoundDown(exhausted.limit / 2)
+	if !isSet || flag.Bytes <= exhausted.limit/5*4 || targetSize == 0 {
 		return cause{}, false
 	}
 	why := cause{reason: reasonCacheExceedsLimit, shortFix: "shrink the cache", because: []report.Evidence{flag.Evidence},
 		text: fmt.Sprintf("%s lets the cache grow to %s, and the program needs memory beyond that", setting.DescribeFlag(flag), memsize.FormatSize(flag.Bytes))}
-	if minimum := uint64(flag.Minimum); fits < minimum {
+	if minimum := uint64(flag.Minimum); targetSize < minimum {
 		raised := max(memsize.RoundUp(2*minimum), memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit))
 		why.shortFix = "raise the memory limit"
 		if flag.Bytes <= raised/2 {
@@ -134,15 +134,15 @@ func oversizedCacheCause(exhausted exhaustedLimit) (cause, bool) {
 		why.fixes = []check.Remedy{memsize.SettingFix(exhausted.Profile, setting.Set(exhausted.Profile, setting.SizeOption(flag.Setting, raised/2)), goal, raised)}
 		return why, true
 	}
-	why.arithmetic = fmt.Sprintf("50%% of %s = %s", memsize.FormatSize(exhausted.limit), memsize.FormatSize(fits))
+	why.arithmetic = fmt.Sprintf("50%% of %s = %s", memsize.FormatSize(exhausted.limit), memsize.FormatSize(targetSize))
 	goal := "Give the cache half of the limit."
-	if rounded := flag.RoundDown(fits); rounded < fits {
-		fits = rounded
+	if rounded := flag.RoundDown(targetSize); rounded < targetSize {
+		targetSize = rounded
 		goal = "Give the cache at most half of the limit."
-		why.arithmetic += fmt.Sprintf(", which the program would round up; the next lower size is %s", memsize.FormatSize(fits))
+		why.arithmetic += fmt.Sprintf(", which the program would round up; the next lower size is %s", memsize.FormatSize(targetSize))
 	}
-	why.fixes = memsize.Choice{Edit: setting.Set(exhausted.Profile, setting.SizeOption(flag.Setting, fits)), Goal: goal,
-		Leads: exhausted.BehaviorAtCap(flag.Setting).KeepsServing(), Need: needForCache(flag.Bytes), If: "To keep its size"}.Fixes(exhausted.Profile)
+	why.fixes = memsize.Choice{Edit: setting.Set(exhausted.Profile, setting.SizeOption(flag.Setting, targetSize)), Goal: goal,
+		PreferEdit: exhausted.BehaviorAtCap(flag.Setting).KeepsServing(), Need: needForCache(flag.Bytes), Condition: "To keep its size"}.Fixes(exhausted.Profile)
 	return why, true
 }
 
@@ -150,40 +150,40 @@ func oversizedCacheCause(exhausted exhaustedLimit) (cause, bool) {
 // never visible.
 func unboundedCacheCause(exhausted exhaustedLimit) (cause, bool) {
 	flag, presence := exhausted.Flag(program.CacheMax)
-	seen := presence == profile.Set
-	fits := memsize.RoundDown(exhausted.limit / 2)
+	isSet := presence == profile.Set
+	targetSize := memsize.RoundDown(exhausted.limit / 2)
 	// maxmemory does not apply while a saved data set is loaded.
 	loading := exhausted.mayHaveBeenStarting() && slices.ContainsFunc(exhausted.Pod.Object.Spec.Volumes, func(v corev1.Volume) bool {
 		survivesRestart := v.EmptyDir != nil || v.Ephemeral != nil
 		return survivesRestart || v.PersistentVolumeClaim != nil || v.HostPath != nil
 	})
-	if exhausted.Runtime.Name != program.Redis || fits == 0 {
+	if exhausted.Runtime.Name != program.Redis || targetSize == 0 {
 		return cause{}, false
 	}
-	capped := seen && flag.Bytes > 0
+	capped := isSet && flag.Bytes > 0
 	stable := !exhausted.killed && !exhausted.trend.Growing() && exhausted.trend.Now <= exhausted.limit/100*97
 	if capped || loading || stable {
 		return cause{}, false
 	}
 	why := cause{reason: reasonUnboundedCache, shortFix: "set maxmemory", confidence: report.Likely, because: exhausted.Because,
 		text:       "Most likely Redis has no maxmemory below the limit, so its data fills any limit",
-		arithmetic: fmt.Sprintf("50%% of %s = %s; the rest is for %s", memsize.FormatSize(exhausted.limit), memsize.FormatSize(fits), exhausted.Runtime.OffHeap)}
+		arithmetic: fmt.Sprintf("50%% of %s = %s; the rest is for %s", memsize.FormatSize(exhausted.limit), memsize.FormatSize(targetSize), exhausted.Runtime.OffHeap)}
 	if exhausted.growsLikeKilledRun() {
 		why.text += "; it grows " + formatGrowthRate(exhausted.trend)
 		why.because = slices.Concat(why.because, exhausted.trend.Because)
 	}
 	size, _ := exhausted.Runtime.Setting(program.CacheMax)
 	policy, _ := exhausted.Runtime.Setting(program.EvictionPolicy)
-	options := []setting.Option{setting.SizeOption(size, fits)}
-	chosen := exhausted.EffectiveValue(policy).Flag != nil
-	if !chosen {
+	options := []setting.Option{setting.SizeOption(size, targetSize)}
+	hasPolicy := exhausted.EffectiveValue(policy).Flag != nil
+	if !hasPolicy {
 		options = append(options, setting.Option{Setting: policy, Value: "allkeys-lru"})
 	}
 	// Keep an eviction policy that the user set. With noeviction, the cap would make Redis reject writes.
-	evicts := !chosen || exhausted.BehaviorAtCap(size).KeepsServing()
-	why.fixes = memsize.Choice{Edit: setting.Set(exhausted.Profile, options...), Goal: "Cap the data set at half of the memory limit.", Leads: evicts, Need: &memsize.Need{},
-		If: "If Redis must keep all keys"}.Fixes(exhausted.Profile)
-	if !chosen {
+	evicts := !hasPolicy || exhausted.BehaviorAtCap(size).KeepsServing()
+	why.fixes = memsize.Choice{Edit: setting.Set(exhausted.Profile, options...), Goal: "Cap the data set at half of the memory limit.", PreferEdit: evicts, Need: &memsize.Need{},
+		Condition: "If Redis must keep all keys"}.Fixes(exhausted.Profile)
+	if !hasPolicy {
 		why.fixes[0].Warn(report.CautionDataLoss, "allkeys-lru deletes keys, so use it only if Redis is a cache.")
 	}
 	return why, true

@@ -12,16 +12,16 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// prefersHeapCap reports whether a lower heap may be the first fix. If the live data do not fit in the cap, the program fails at every
-// start. Neither -Xms nor a long run shows how much is live.
+// prefersHeapCap reports whether lowering the heap to capped should be the first fix. That is risky, because the program fails at every
+// start if its live data do not fit, and neither -Xms nor a long run shows how much is live.
 func (e exhaustedLimit) prefersHeapCap(heap, capped uint64) bool {
 	maximum := uint64(e.AppOrRuntime().Memory.Maximum)
 	aboveDocumentedMaximum := maximum > 0 && heap > maximum
 	return e.liveDataFit(capped) || aboveDocumentedMaximum || !memsize.CanRaise(e.Pod, e.limit)
 }
 
-// liveDataFit reports whether the data show that a program works with a heap of this size: its recorded run served with less, or it is
-// a Go program, whose limit is soft, and GOGC explains the garbage.
+// liveDataFit reports whether the program is known to work with a heap of this size. Either its recorded run used less before a spike, or
+// it is a Go program whose GOGC setting explains the usage as garbage.
 func (e exhaustedLimit) liveDataFit(heap uint64) bool {
 	flatBelow := e.usageShape.Kind == report.ShapeSpike && !e.usageShape.Unsampled && e.usageShape.From <= heap
 	return e.collectsLazily() || (flatBelow && !e.runsToCompletion() && !e.mayHaveBeenStarting())
@@ -36,7 +36,7 @@ func (e exhaustedLimit) ranLongWithinLimit() bool {
 	return !e.runsToCompletion() && !e.killedBeforeReady() && e.runDuration >= long
 }
 
-// collectsLazily reports whether GOGC lets garbage fill the heap, whatever is live.
+// collectsLazily reports whether GOGC is off or above 100, so that garbage can fill the heap regardless of how much is live.
 func (e exhaustedLimit) collectsLazily() bool {
 	gc, presence := e.Flag(program.GCPercent)
 	return presence == profile.Set && (gc.Number == 0 || gc.Number > 100)
@@ -55,8 +55,8 @@ func (e exhaustedLimit) addHeapCapWarning(r *check.Remedy, heap uint64) {
 	r.Warn(report.CautionSideEffect, risk)
 }
 
-// raiseLimitKeepingHeap raises the limit, and keeps a heap that would follow it at its present size. It is false if the setting has no
-// known value.
+// raiseLimitKeepingHeap returns the fix that raises the limit while keeping the heap, which would otherwise grow with it, at its present
+// size. It returns false if the value for the heap setting is unknown.
 func (e exhaustedLimit) raiseLimitKeepingHeap(heap profile.Heap, raised uint64) (check.Remedy, bool) {
 	size := heap.Bytes &^ (memsize.Mi - 1) // rounded down to whole Mi
 	goal := fmt.Sprintf("Raise limits.memory and keep the heap at %s, which leaves room for off-heap memory.", memsize.FormatSize(size))
@@ -76,8 +76,8 @@ func (e exhaustedLimit) raiseLimitKeepingHeap(heap profile.Heap, raised uint64) 
 	return r, edit.HasValue()
 }
 
-// raiseLimitAndHeap raises the limit by a step, and with it a fixed heap that takes most of it. If that heap is what grows, the limit alone
-// would only turn the OOM kill into a heap error or constant garbage collection. why is a sentence that follows the goal.
+// raiseLimitAndHeap returns the fix that raises the limit together with a fixed heap that takes most of it. If the heap is what grows, a
+// higher limit alone would only turn the OOM kill into a heap error or constant garbage collection. why is appended to the summary.
 func (e exhaustedLimit) raiseLimitAndHeap(why string) (check.Remedy, bool) {
 	heap, known := e.Heap(e.limit)
 	isFixed := known && heap.Flag != nil && !heap.FollowsLimit()
@@ -85,10 +85,10 @@ func (e exhaustedLimit) raiseLimitAndHeap(why string) (check.Remedy, bool) {
 		return check.Remedy{}, false
 	}
 	raised := memsize.NextLimitOnNode(e.Pod, e.limit)
-	node := memsize.Allocatable(e.Pod)
+	allocatable := memsize.Allocatable(e.Pod)
 	size := memsize.RoundDown(uint64(float64(heap.Bytes) / float64(e.limit) * float64(raised)))
 	edit := memsize.SetHeap(e.Profile, heap, size).AsIncrease()
-	if tooLarge := node > 0 && raised > node; tooLarge || size <= heap.Bytes || !edit.Reliable() {
+	if tooLarge := allocatable > 0 && raised > allocatable; tooLarge || size <= heap.Bytes || !edit.Reliable() {
 		return check.Remedy{}, false
 	}
 	r := memsize.SettingFix(e.Profile, edit, "Raise limits.memory, and the heap with it. "+why, raised)

@@ -45,39 +45,39 @@ func execProbeCause(exhausted exhaustedLimit) (cause, bool) {
 	fields, atOnce := execProbesAndHooks(exhausted.Container)
 	large := slices.DeleteFunc(slices.Clone(exhausted.processes), func(p profile.Process) bool { return p.PrivateMemory() < exhausted.limit/8 })
 	severalProcesses := len(large) > 0 && len(exhausted.processes) >= 2
-	if len(fields) == 0 || !severalProcesses || !exhausted.fill.mayBeAnon() {
+	if len(fields) == 0 || !severalProcesses || !exhausted.usage.mayBeAnon() {
 		return cause{}, false
 	}
 	slices.SortFunc(large, func(left, right profile.Process) int { return left.PID - right.PID })
-	entered, because := exhausted.processesStartedByExec(large)
-	if len(entered) == 0 || len(entered) == len(exhausted.processes) {
+	execProcesses, because := exhausted.processesStartedByExec(large)
+	if len(execProcesses) == 0 || len(execProcesses) == len(exhausted.processes) {
 		return cause{}, false
 	}
 	var application, original uint64
-	second := slices.MaxFunc(entered, func(left, right profile.Process) int { return cmp.Compare(left.PrivateMemory(), right.PrivateMemory()) })
+	largestExec := slices.MaxFunc(execProcesses, func(left, right profile.Process) int { return cmp.Compare(left.PrivateMemory(), right.PrivateMemory()) })
 	for _, p := range exhausted.processes {
-		if slices.ContainsFunc(entered, func(process profile.Process) bool { return process.PID == p.PID }) {
+		if slices.ContainsFunc(execProcesses, func(process profile.Process) bool { return process.PID == p.PID }) {
 			continue
 		}
 		application = saturated(application, p.PrivateMemory())
-		if p.Name == second.Name {
+		if p.Name == largestExec.Name {
 			original = max(original, p.PrivateMemory())
 		}
 	}
-	by := "exec " + strings.Join(fields, " or ")
+	probeName := "exec " + strings.Join(fields, " or ")
 	why := cause{reason: reasonExecProbeCopy, shortFix: "raise the memory limit", confidence: report.Likely, because: because,
-		text: fmt.Sprintf("The %s most likely starts %s, which held %s beside the application's %s", by, quoteName(second.Name), memsize.FormatSize(second.PrivateMemory()), memsize.FormatSize(application))}
+		text: fmt.Sprintf("The %s most likely starts %s, which held %s beside the application's %s", probeName, quoteName(largestExec.Name), memsize.FormatSize(largestExec.PrivateMemory()), memsize.FormatSize(application))}
 	need := exhausted.estimatedNeed()
 	if original > 0 {
-		why.text = fmt.Sprintf("The %s most likely starts a second %s, which held %s beside the first one's %s", by, quoteName(second.Name), memsize.FormatSize(second.PrivateMemory()), memsize.FormatSize(original))
+		why.text = fmt.Sprintf("The %s most likely starts a second %s, which held %s beside the first one's %s", probeName, quoteName(largestExec.Name), memsize.FormatSize(largestExec.PrivateMemory()), memsize.FormatSize(original))
 	}
 	// A much smaller copy was still loading, so the original shows its full size, unless the original may have been loading too.
-	if copies := max(atOnce, uint64(len(entered))); original > second.PrivateMemory()/4*5 && !exhausted.killedBeforeReady() && original < exhausted.limit {
+	if copies := max(atOnce, uint64(len(execProcesses))); original > largestExec.PrivateMemory()/4*5 && !exhausted.killedBeforeReady() && original < exhausted.limit {
 		need.Limit = min(memsize.WithHeadroom(saturated(application, copies*original)), memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit))
 		need.Why = "it has to hold the application and its copies."
 		why.arithmetic = fmt.Sprintf("%s + %d × %s + 25%% ≈ %s", memsize.FormatSize(application), copies, memsize.FormatSize(original), memsize.FormatSize(need.Limit))
 	}
-	why.fixes = exhausted.raiseLimitFixes(need, exhausted.keepLimitAlternative(fmt.Sprintf("replace the %s with a check that starts no large program, such as an httpGet probe", by)))
+	why.fixes = exhausted.raiseLimitFixes(need, exhausted.keepLimitAlternative(fmt.Sprintf("replace the %s with a check that starts no large program, such as an httpGet probe", probeName)))
 	return why, true
 }
 
@@ -92,11 +92,11 @@ func (e exhaustedLimit) processesStartedByExec(large []profile.Process) ([]profi
 	for _, t := range e.kill.Tasks {
 		adj[int(t.PID)] = t.OOMScoreAdj
 	}
-	own, _, err := e.Pod.OOMScoreAdj(e.Container.Name)
-	entered := slices.DeleteFunc(slices.Clone(large), func(p profile.Process) bool { return adj[p.PID] >= min(own, 0) || adj[p.PID] == unkillable })
-	if err == nil && e.kill.Complete && len(entered) > 0 {
-		return entered, []report.Evidence{{Source: "kernel:log", Field: fmt.Sprintf("line %d", e.kill.Line), Value: fmt.Sprintf("pid=%d oom_score_adj=%d", entered[0].PID, adj[entered[0].PID]),
-			Means: fmt.Sprintf("the container's own processes have %d, so the runtime started this one", own)}}
+	containerAdj, _, err := e.Pod.OOMScoreAdj(e.Container.Name)
+	execProcesses := slices.DeleteFunc(slices.Clone(large), func(p profile.Process) bool { return adj[p.PID] >= min(containerAdj, 0) || adj[p.PID] == unkillable })
+	if err == nil && e.kill.Complete && len(execProcesses) > 0 {
+		return execProcesses, []report.Evidence{{Source: "kernel:log", Field: fmt.Sprintf("line %d", e.kill.Line), Value: fmt.Sprintf("pid=%d oom_score_adj=%d", execProcesses[0].PID, adj[execProcesses[0].PID]),
+			Means: fmt.Sprintf("the container's own processes have %d, so the runtime started this one", containerAdj)}}
 	}
 	// Otherwise: a probe failed at the kill, and the youngest process shares no pages with the others, as a forked worker would.
 	var sum uint64
@@ -116,16 +116,16 @@ func (e exhaustedLimit) processesStartedByExec(large []profile.Process) ([]profi
 // execFailedAtKill finds the event of a probe or hook that failed within seconds of the kill.
 func (e exhaustedLimit) execFailedAtKill() (corev1.Event, bool) {
 	const tolerance = 3 * time.Second
-	var at []time.Time
+	var killTimes []time.Time
 	if e.kill.Time.HasWall {
-		at = append(at, e.kill.Time.Wall)
+		killTimes = append(killTimes, e.kill.Time.Wall)
 	}
 	if end := e.Container.End(); end != nil && e.runDuration > 0 {
-		at = append(at, end.FinishedAt.Time)
+		killTimes = append(killTimes, end.FinishedAt.Time)
 	}
 	for _, reason := range []string{"Unhealthy", "FailedPostStartHook", "FailedPreStopHook"} {
 		for _, event := range exits.ContainerEvents(e.Pod, e.Container, reason) {
-			if slices.ContainsFunc(at, func(t time.Time) bool {
+			if slices.ContainsFunc(killTimes, func(t time.Time) bool {
 				return facts.LastSeen(event).Sub(t).Abs() <= tolerance || facts.FirstSeen(event).Sub(t).Abs() <= tolerance
 			}) {
 				return event, true
@@ -135,7 +135,8 @@ func (e exhaustedLimit) execFailedAtKill() (corev1.Event, bool) {
 	return corev1.Event{}, false
 }
 
-// processesOutsideMainTree picks the running processes that do not descend from the container's first process.
+// processesOutsideMainTree returns the processes in large that do not descend from the container's first process. It returns nil if the
+// process tree cannot distinguish them from workers.
 func (e exhaustedLimit) processesOutsideMainTree(large []profile.Process) ([]profile.Process, []report.Evidence) {
 	parents := map[int]int{}
 	for _, p := range e.processes {
@@ -150,11 +151,11 @@ func (e exhaustedLimit) processesOutsideMainTree(large []profile.Process) ([]pro
 		return pid
 	}
 	oldest := slices.MinFunc(e.processes, func(left, right profile.Process) int { return left.PID - right.PID })
-	first := root(oldest.PID)
-	entered := slices.DeleteFunc(slices.Clone(large), func(p profile.Process) bool { return root(p.PID) == first })
+	mainRoot := root(oldest.PID)
+	outside := slices.DeleteFunc(slices.Clone(large), func(p profile.Process) bool { return root(p.PID) == mainRoot })
 	// Without parents, or with the pod's PID namespace adopting orphans, every worker looks like this.
-	if _, atOnce := execProbesAndHooks(e.Container); uint64(len(entered)) > atOnce || oldest.Parent == 0 || ptr.Deref(e.Pod.Object.Spec.ShareProcessNamespace, false) {
+	if _, atOnce := execProbesAndHooks(e.Container); uint64(len(outside)) > atOnce || oldest.Parent == 0 || ptr.Deref(e.Pod.Object.Spec.ShareProcessNamespace, false) {
 		return nil, nil
 	}
-	return entered, e.Because
+	return outside, e.Because
 }

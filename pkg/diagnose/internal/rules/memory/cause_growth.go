@@ -44,15 +44,15 @@ func unboundedGrowthCause(exhausted exhaustedLimit) (cause, bool) {
 	}
 	t := exhausted.trend
 	tool := cmp.Or(exhausted.Runtime.Profiler, "a heap profiler")
-	either := exhausted.describeGrowthCause()
+	possibleCause := exhausted.describeGrowthCause()
 	why := cause{reason: reasonUnboundedGrowth, shortFix: "find the memory leak", confidence: report.Likely, because: t.Because,
-		text: fmt.Sprintf("%s: usage grows %s, from %s now to the limit in about %s", either, formatGrowthRate(t), memsize.FormatSize(t.Now), check.Duration(t.TimeToLimit(exhausted.limit))),
+		text: fmt.Sprintf("%s: usage grows %s, from %s now to the limit in about %s", possibleCause, formatGrowthRate(t), memsize.FormatSize(t.Now), check.Duration(t.TimeToLimit(exhausted.limit))),
 		arithmetic: fmt.Sprintf("(%d − %d) / %.1f s = %.0f bytes/s; (%d − %d) / %.0f = %.0f s",
-			t.Now, t.Before, t.Over.Seconds(), t.BytesPerSecond(), exhausted.limit, t.Now, t.BytesPerSecond(), t.TimeToLimit(exhausted.limit).Seconds()),
+			t.Now, t.Before, t.Interval.Seconds(), t.BytesPerSecond(), exhausted.limit, t.Now, t.BytesPerSecond(), t.TimeToLimit(exhausted.limit).Seconds()),
 		fixes: []check.Remedy{profileMemoryFix(tool)},
 	}
 	if !exhausted.killed {
-		why.text = fmt.Sprintf("%s: usage has grown %s since the start %s ago", either, formatGrowthRate(t), check.Duration(t.Age))
+		why.text = fmt.Sprintf("%s: usage has grown %s since the start %s ago", possibleCause, formatGrowthRate(t), check.Duration(t.Age))
 	}
 	if exhausted.killed || float64(t.Now) >= nearLimit*float64(exhausted.limit) { // otherwise the present limit still has room for that test
 		why.fixes = append(exhausted.trialRaiseFixes("it was a cache", "find it with "+tool), why.fixes...)
@@ -66,7 +66,7 @@ func unboundedGrowthCause(exhausted exhaustedLimit) (cause, bool) {
 
 // describeGrowthCause names the possible causes of steady growth.
 func (e exhaustedLimit) describeGrowthCause() string {
-	if s, sized := e.memorySetting(); sized && s.Fills {
+	if s, sized := e.memorySetting(); sized && s.FillsByDesign {
 		return fmt.Sprintf("Most likely %s is still filling its %s", s.Program, s.Label())
 	}
 	return "A leak, or a cache that is still filling"
@@ -91,7 +91,7 @@ func hasMemoryCeiling(p *profile.Profile, limit uint64) (has, fits bool) {
 		return true, heap.Bytes < limit
 	}
 	s, known := p.MemorySizing()
-	return p.Runtime.Bounded || (known && s.Fills), false
+	return p.Runtime.Bounded || (known && s.FillsByDesign), false
 }
 
 // growthFinding reports a container that has not reached its limit, but will if it keeps growing as it has since its start.
@@ -109,22 +109,22 @@ func growthFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 		return check.Finding{}, false
 	}
 	exhausted := exhaustedLimitNow(pod, group.Container, group.Limit.Bytes)
-	ceiling, fits := hasMemoryCeiling(exhausted.Profile, exhausted.limit)
+	hasCeiling, fits := hasMemoryCeiling(exhausted.Profile, exhausted.limit)
 	if _, grows := unboundedGrowthCause(exhausted); !grows || fits {
 		return check.Finding{}, false
 	}
 	t := exhausted.trend
-	left := exhausted.trend.TimeToLimit(exhausted.limit)
+	timeToLimit := exhausted.trend.TimeToLimit(exhausted.limit)
 	f := check.NewFinding(report.MemoryNearLimit, report.Likely, pod.Subject(container.Name), fmt.Sprintf(
 		"Container %s uses %s of its limit of %s and grows %s, as it has on average since it started %s ago. At that rate it is OOM-killed in %s.",
-		container.Name, check.BytesWithExact(t.Now), check.BytesWithExact(exhausted.limit), formatGrowthRate(t), check.Duration(t.Age), check.Duration(left)),
+		container.Name, check.BytesWithExact(t.Now), check.BytesWithExact(exhausted.limit), formatGrowthRate(t), check.Duration(t.Age), check.Duration(timeToLimit)),
 		pod.FileEvidence(group.Group.File("memory.max"), "", group.Limit.String(), group.Who))
-	f.Headline = fmt.Sprintf("memory grows steadily; at this rate, an OOM kill in %s", check.Duration(left))
+	f.Headline = fmt.Sprintf("memory grows steadily; at this rate, an OOM kill in %s", check.Duration(timeToLimit))
 	share := min(float64(t.Now)/float64(exhausted.limit), 1)
 	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: memsize.FormatPartOf(t.Now, exhausted.limit) + " now (unreclaimable)"}}
 	why := exhausted.diagnose()
 	// A short run does not predict growth over a much longer time.
-	early := t.Age < warmUp && left/2 > t.Age
+	early := t.Age < warmUp && timeToLimit/2 > t.Age
 	if early && why.reason == reasonUnboundedGrowth {
 		why.text = fmt.Sprintf("Usage has grown %s since the start %s ago: too early to tell a leak from warm-up", formatGrowthRate(t), check.Duration(t.Age))
 		why.shortFix = "check again later"
@@ -133,7 +133,7 @@ func growthFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	why.because = append(why.because, t.Because...)
 	f.Harm = share
 	why.addTo(&f)
-	if ceiling || early || left > soon { // it may level off
+	if hasCeiling || early || timeToLimit > soon { // it may level off
 		f.Severity = report.Info
 		f.Cap(report.Possible)
 	}
@@ -159,7 +159,7 @@ func isUsageFlat(pod *facts.Pod, name string, limit uint64) bool {
 		return false
 	}
 	peak, measured := memcg.PeakOf(pod, g)
-	ceiling, _ := hasMemoryCeiling(p, limit)
-	levelsOff := t.TimeToLimit(limit) >= minTimeToLimit || (ceiling && t.GrowthBytes() <= limit/500)
+	hasCeiling, _ := hasMemoryCeiling(p, limit)
+	levelsOff := t.TimeToLimit(limit) >= minTimeToLimit || (hasCeiling && t.GrowthBytes() <= limit/500)
 	return measured && inuse.IsFlatBelowLimit(peak.Bytes, t.Now, limit) && levelsOff
 }

@@ -17,7 +17,7 @@ import (
 
 // heapMayFillLimit reports whether a heap can be what filled the limit: the usage is anonymous memory, and not that of another program.
 func (e exhaustedLimit) heapMayFillLimit() bool {
-	if !e.SizedByHeap() || e.fill.anon < e.fill.total/2 {
+	if !e.SizedByHeap() || e.usage.anon < e.usage.total/2 {
 		return false
 	}
 	if len(e.processes) == 0 || e.processes[0].Runtime == e.Runtime.Name {
@@ -25,8 +25,8 @@ func (e exhaustedLimit) heapMayFillLimit() bool {
 	}
 	// An unknown process name does not contradict a runtime that the pod spec or the log shows.
 	// An init container may only share the variables of the main one.
-	renamed := e.processes[0].Runtime == "" && e.Basis > profile.ByImage && !e.Container.Init
-	return renamed || e.Runtime.Name == program.Go || e.Basis == profile.ByProcess
+	renamed := e.processes[0].Runtime == "" && e.DetectedBy > profile.ByImage && !e.Container.Init
+	return renamed || e.Runtime.Name == program.Go || e.DetectedBy == profile.ByProcess
 }
 
 // oversizedHeapCause finds a maximum heap size that leaves too little for off-heap memory. A runtime lets garbage grow up to that maximum,
@@ -34,15 +34,15 @@ func (e exhaustedLimit) heapMayFillLimit() bool {
 func oversizedHeapCause(exhausted exhaustedLimit) (cause, bool) {
 	runtime := exhausted.Runtime.Name
 	heap, known := exhausted.Heap(exhausted.limit)
-	fits := exhausted.MaxHeapForLimit(exhausted.limit)
+	safeHeap := exhausted.MaxHeapForLimit(exhausted.limit)
 	// The default heap of a JVM is a quarter of the limit and rarely fills it, so a flag that was not seen is the likelier cause.
-	killedJVM := runtime == program.JVM && exhausted.Basis > profile.ByImage && exhausted.killed
-	unseen := killedJVM && heap.Flag == nil && !exhausted.CommandLineKnown()
-	oversized := known && heap.Flag != nil && heap.Bytes > fits+fits/10
-	if !exhausted.heapMayFillLimit() || (!unseen && !oversized) {
+	killedJVM := runtime == program.JVM && exhausted.DetectedBy > profile.ByImage && exhausted.killed
+	flagUnread := killedJVM && heap.Flag == nil && !exhausted.CommandLineKnown()
+	oversized := known && heap.Flag != nil && heap.Bytes > safeHeap+safeHeap/10
+	if !exhausted.heapMayFillLimit() || (!flagUnread && !oversized) {
 		return cause{}, false
 	}
-	if unseen {
+	if flagUnread {
 		return exhausted.unreadJVMHeapCause(), true
 	}
 	why := cause{reason: reasonHeapExceedsLimit, shortFix: "fit the heap to the limit", because: append(slices.Clip(exhausted.Because), heap.Flag.Evidence)}
@@ -58,28 +58,28 @@ func oversizedHeapCause(exhausted exhaustedLimit) (cause, bool) {
 	why.confidence = provenIf(exhausted.CommandLineRead && !mayBeOverridden)
 
 	// The template's heap may have changed since. A higher limit must hold that heap, and a cap that is already there is kept.
-	present := memsize.CurrentLimit(exhausted.Profile, exhausted.limit)
-	fits = exhausted.MaxHeapForLimit(present)
-	edited, _ := exhausted.Present().ConfiguredHeap(present)
-	alreadyCapped := edited.Bytes < heap.Bytes && edited.Bytes <= fits+fits/10
-	choice := memsize.Choice{Leads: fits > 0 && (alreadyCapped || exhausted.prefersHeapCap(heap.Bytes, fits))}
+	currentLimit := memsize.CurrentLimit(exhausted.Profile, exhausted.limit)
+	safeHeap = exhausted.MaxHeapForLimit(currentLimit)
+	edited, _ := exhausted.Present().ConfiguredHeap(currentLimit)
+	alreadyCapped := edited.Bytes < heap.Bytes && edited.Bytes <= safeHeap+safeHeap/10
+	choice := memsize.Choice{PreferEdit: safeHeap > 0 && (alreadyCapped || exhausted.prefersHeapCap(heap.Bytes, safeHeap))}
 	if !heap.FollowsLimit() {
 		size := max(heap.Bytes, edited.Bytes)
 		choice.Need = exhausted.needForHeap(size)
-		choice.If = "If the app needs all " + memsize.FormatSize(size)
+		choice.Condition = "If the app needs all " + memsize.FormatSize(size)
 		return exhausted.withHeapFix(why, heap, choice), true
 	}
 	raised := memsize.LimitForHeap(exhausted.Profile, heap.Bytes&^(memsize.Mi-1))
-	node := memsize.Allocatable(exhausted.Pod)
-	kept, hasValue := exhausted.raiseLimitKeepingHeap(heap, raised)
-	if helps := raised > present && (node == 0 || raised <= node); choice.Leads || !helps || !hasValue {
+	allocatable := memsize.Allocatable(exhausted.Pod)
+	keepHeapFix, hasValue := exhausted.raiseLimitKeepingHeap(heap, raised)
+	if helps := raised > currentLimit && (allocatable == 0 || raised <= allocatable); choice.PreferEdit || !helps || !hasValue {
 		return exhausted.withHeapFix(why, heap, choice), true
 	}
 	why.arithmetic = exhausted.limitArithmetic(heap.Bytes, raised)
-	why.fixes = []check.Remedy{kept}
-	if fits > 0 {
-		why.fixes = append(why.fixes, memsize.SetHeap(exhausted.Profile, heap, fits).AsAlternative(memsize.StayAtText(present)))
-		exhausted.addHeapCapWarning(&why.fixes[1], fits)
+	why.fixes = []check.Remedy{keepHeapFix}
+	if safeHeap > 0 {
+		why.fixes = append(why.fixes, memsize.SetHeap(exhausted.Profile, heap, safeHeap).AsAlternative(memsize.StayAtText(currentLimit)))
+		exhausted.addHeapCapWarning(&why.fixes[1], safeHeap)
 	}
 	return why, true
 }
@@ -88,11 +88,11 @@ func oversizedHeapCause(exhausted exhaustedLimit) (cause, bool) {
 func (e exhaustedLimit) unreadJVMHeapCause() cause {
 	why := cause{reason: reasonHeapExceedsLimit, shortFix: "fit the heap to the limit", because: e.Because, confidence: report.Likely, assumesFlagUnset: true,
 		text: "Most likely -Xmx or MaxRAMPercentage lets the JVM outgrow the limit; its command line was not read"}
-	fits := e.MaxHeapForLimit(memsize.CurrentLimit(e.Profile, e.limit))
-	choice := memsize.Choice{Leads: e.prefersHeapCap(0, fits), Need: &memsize.Need{}, If: "If the app needs a larger heap"}
+	safeHeap := e.MaxHeapForLimit(memsize.CurrentLimit(e.Profile, e.limit))
+	choice := memsize.Choice{PreferEdit: e.prefersHeapCap(0, safeHeap), Need: &memsize.Need{}, Condition: "If the app needs a larger heap"}
 	s, _ := e.MemorySizing()
 	switch size := s.FixedSize(); {
-	case size > fits && s.Flag == nil:
+	case size > safeHeap && s.Flag == nil:
 		choice.Need = e.needForHeap(size)
 		why.text = fmt.Sprintf("%s, which is too large for the limit; its command line was not read", s.OriginText())
 	case s.DefaultsToNodeSize():
@@ -102,40 +102,41 @@ func (e exhaustedLimit) unreadJVMHeapCause() cause {
 		why.fixNeedsRecording = true // a fixed heap only needs a higher limit, but a percentage must also be lowered
 	}
 	why = e.withHeapFix(why, profile.Heap{}, choice)
-	if why.fixNeedsRecording && !choice.Leads {
+	if why.fixNeedsRecording && !choice.PreferEdit {
 		why.fixes[0].Warn(report.CautionPrecondition, "If the heap is a percentage of the limit, lower that percentage too.")
 	}
 	return why
 }
 
-// withHeapFix offers the higher limit of a choice and a heap that fits the present limit, in the order that the choice gives.
+// withHeapFix returns why with up to two fixes: the higher limit in choice, and a heap cap that fits the current limit. choice decides
+// which comes first.
 func (e exhaustedLimit) withHeapFix(why cause, heap profile.Heap, choice memsize.Choice) cause {
 	limit := memsize.CurrentLimit(e.Profile, e.limit)
-	fits := e.MaxHeapForLimit(limit)
-	choice.Goal = fmt.Sprintf("Cap the heap at %s, which leaves the rest of the limit for off-heap memory.", memsize.FormatSize(fits))
-	if fits == 0 { // the runtime alone needs the limit
+	safeHeap := e.MaxHeapForLimit(limit)
+	choice.Goal = fmt.Sprintf("Cap the heap at %s, which leaves the rest of the limit for off-heap memory.", memsize.FormatSize(safeHeap))
+	if safeHeap == 0 { // the runtime alone needs the limit
 		limit = memsize.NextLimitOnNode(e.Pod, e.limit)
-		fits = e.MaxHeapForLimit(limit)
-		if choice.Need != nil || fits == 0 {
+		safeHeap = e.MaxHeapForLimit(limit)
+		if choice.Need != nil || safeHeap == 0 {
 			why.shortFix = "raise the memory limit"
 			why.fixes = e.raiseLimitFixes(*cmp.Or(choice.Need, &memsize.Need{}))
 			return why
 		}
 		goal := "Raise limits.memory, and cap the heap to fit it."
-		why.fixes = []check.Remedy{memsize.SettingFix(e.Profile, memsize.SetHeap(e.Profile, heap, fits), goal, limit)}
+		why.fixes = []check.Remedy{memsize.SettingFix(e.Profile, memsize.SetHeap(e.Profile, heap, safeHeap), goal, limit)}
 	} else {
-		choice.Edit = memsize.SetHeap(e.Profile, heap, fits)
+		choice.Edit = memsize.SetHeap(e.Profile, heap, safeHeap)
 		why.fixes = choice.Fixes(e.Profile)
 	}
-	why.arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", memsize.FormatSize(limit), memsize.FormatSize(limit-fits), e.Runtime.OffHeap, memsize.FormatSize(fits))
-	capAt := len(why.fixes) - 1
-	if choice.Leads && choice.Edit.Reliable() {
-		capAt = 0
+	why.arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", memsize.FormatSize(limit), memsize.FormatSize(limit-safeHeap), e.Runtime.OffHeap, memsize.FormatSize(safeHeap))
+	capIndex := len(why.fixes) - 1
+	if choice.PreferEdit && choice.Edit.Reliable() {
+		capIndex = 0
 	}
-	if capAt > 0 && heap.Bytes > 0 && choice.Need.Limit > heap.Bytes {
+	if capIndex > 0 && heap.Bytes > 0 && choice.Need.Limit > heap.Bytes {
 		why.arithmetic = e.limitArithmetic(heap.Bytes, choice.Need.Limit) + "; " + why.arithmetic
 	}
-	e.addHeapCapWarning(&why.fixes[capAt], fits)
+	e.addHeapCapWarning(&why.fixes[capIndex], safeHeap)
 	return why
 }
 
@@ -163,20 +164,20 @@ func offHeapCause(exhausted exhaustedLimit) (cause, bool) {
 		return cause{}, false
 	}
 	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", confidence: report.Likely, because: append(slices.Clip(exhausted.Because), heap.Flag.Evidence)}
-	by := heap.Flag.String()
+	flagText := heap.Flag.String()
 	if exhausted.Runtime.Name == program.Go { // a soft limit, which live data exceed
 		raised := memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit)
 		why.reason = reasonLiveHeap
-		why.text = fmt.Sprintf("Usage exceeded %s, so it is live data, not garbage", by)
+		why.text = fmt.Sprintf("Usage exceeded %s, so it is live data, not garbage", flagText)
 		goal := "Raise limits.memory, and GOMEMLIMIT with it."
 		why.fixes = []check.Remedy{memsize.SettingFix(exhausted.Profile, memsize.SetHeap(exhausted.Profile, heap, memsize.HeapFor(program.Go, raised)).AsIncrease(), goal, raised)}
 		why.fixes[0].Guessed = true
 		return why, true
 	}
-	rest := exhausted.limit - heap.Bytes
-	raised := min(memsize.RoundUp(heap.Bytes+memsize.NextLimit(rest)), memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit))
-	why.text = fmt.Sprintf("The heap is at most %s (%s), so %s need more than %s", memsize.FormatSize(heap.Bytes), by, exhausted.Runtime.OffHeap, memsize.FormatSize(rest))
-	why.arithmetic = fmt.Sprintf("heap %s + off-heap %s, up from %s = limit %s", memsize.FormatSize(heap.Bytes), memsize.FormatSize(raised-heap.Bytes), memsize.FormatSize(rest), memsize.FormatSize(raised))
+	offHeap := exhausted.limit - heap.Bytes
+	raised := min(memsize.RoundUp(heap.Bytes+memsize.NextLimit(offHeap)), memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit))
+	why.text = fmt.Sprintf("The heap is at most %s (%s), so %s need more than %s", memsize.FormatSize(heap.Bytes), flagText, exhausted.Runtime.OffHeap, memsize.FormatSize(offHeap))
+	why.arithmetic = fmt.Sprintf("heap %s + off-heap %s, up from %s = limit %s", memsize.FormatSize(heap.Bytes), memsize.FormatSize(raised-heap.Bytes), memsize.FormatSize(offHeap), memsize.FormatSize(raised))
 	why.fixes = exhausted.raiseLimitFixes(memsize.Need{Limit: raised, Why: "leave the heap as it is."})
 	// A percentage or a computed size would grow with the limit, and an unread command line may set a larger heap than the pod spec.
 	mayBeOverridden := !exhausted.CommandLineKnown() && heap.Flag.Source == profile.Env
@@ -265,8 +266,8 @@ func missingGoMemLimitCause(exhausted exhaustedLimit) (cause, bool) {
 		why.confidence = report.Possible
 		why.fixNeedsRecording = true
 	}
-	choice := memsize.Choice{Edit: memsize.SetHeap(exhausted.Profile, profile.Heap{}, heap), Leads: supported, Need: &memsize.Need{},
-		Goal: "Set GOMEMLIMIT, so that Go collects garbage before it reaches the limit.", If: "If the live heap is above " + memsize.FormatSize(heap)}
+	choice := memsize.Choice{Edit: memsize.SetHeap(exhausted.Profile, profile.Heap{}, heap), PreferEdit: supported, Need: &memsize.Need{},
+		Goal: "Set GOMEMLIMIT, so that Go collects garbage before it reaches the limit.", Condition: "If the live heap is above " + memsize.FormatSize(heap)}
 	if tuned && gc.Number == 0 { // without collections, garbage fills any limit
 		choice.Need = nil
 	}

@@ -8,14 +8,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// loggedSize is a size in MiB that the killed run wrote to its log.
-func (e exhaustedLimit) loggedSize(reason program.Reason, number string) (program.Match, uint64) {
+// loggedSize returns the log line of a killed Redis that matches reason, and the size in its named MiB field, in bytes. The size is 0 for
+// other programs and if nothing was killed.
+func (e exhaustedLimit) loggedSize(reason program.Reason, field string) (program.Match, uint64) {
 	const maxMiB = 1 << 30
 	m, _ := e.LastLog().Find(reason)
 	if !e.killed || e.Runtime.Name != program.Redis {
 		return m, 0
 	}
-	return m, uint64(min(m.Numbers[number], maxMiB) * memsize.Mi)
+	return m, uint64(min(m.Numbers[field], maxMiB) * memsize.Mi)
 }
 
 // redisDataSetCause finds a saved Redis data set that does not fit. Redis logs its size before loading it, and maxmemory does not apply

@@ -44,9 +44,9 @@ func (f fill) mayBeAnon() bool { return f.largestKind() <= anonKind }
 
 // kernelMemoryCause names the part of kernel memory that fills the limit.
 func kernelMemoryCause(exhausted exhaustedLimit) (cause, bool) {
-	f := exhausted.fill
+	f := exhausted.usage
 	// Each worker has page tables and sockets of its own.
-	if _, crowded := workersPerCPUCause(exhausted); (crowded && !exhausted.podLevel) || f.largestKind() != kernelKind {
+	if _, tooManyWorkers := workersPerCPUCause(exhausted); (tooManyWorkers && !exhausted.podLevel) || f.largestKind() != kernelKind {
 		return cause{}, false
 	}
 	if strings.HasPrefix(exhausted.Pod.Versions().Kernel, "3.10.") {
@@ -83,14 +83,14 @@ func kernelMemoryCause(exhausted exhaustedLimit) (cause, bool) {
 
 // kernelObjectsCause is the cause for slab caches and pipe buffers. The counters do not show whether their number is bounded.
 func kernelObjectsCause(exhausted exhaustedLimit, bytes uint64) (cause, bool) {
-	if exhausted.fill.kernel < exhausted.fill.limit/3 { // a truncated OOM report may lack larger kinds of memory
+	if exhausted.usage.kernel < exhausted.usage.limit/3 { // a truncated OOM report may lack larger kinds of memory
 		return cause{}, false
 	}
 	why := cause{reason: reasonKernelMemory, shortFix: "find the kernel objects", fixes: []check.Remedy{{
 		Summary: "Find the kernel objects that fill the limit, and make the program create fewer files, sockets or threads. A higher limit may only delay the kill.",
 		Steps:   nodefix.Shell(exhausted.Pod.Node, change.Reads, "slabtop -o -s c"),
 	}}}
-	if exhausted.fill.stat("anon") > 0 { // cgroup v1 counts kernel memory without its parts, and may leak it
+	if exhausted.usage.stat("anon") > 0 { // cgroup v1 counts kernel memory without its parts, and may leak it
 		why.text = fmt.Sprintf("Kernel objects, such as open files, inodes and pipe buffers, hold %s", memsize.FormatSize(bytes))
 		why.fixes = append(exhausted.trialRaiseFixes("the number of objects is bounded", "find them with slabtop on the node"), why.fixes...)
 		why.shortFix = "raise the limit as a test"
@@ -100,13 +100,13 @@ func kernelObjectsCause(exhausted exhaustedLimit, bytes uint64) (cause, bool) {
 
 // sharedMemoryCause finds tmpfs usage that no volume explains. Pages that no process maps are files.
 func sharedMemoryCause(exhausted exhaustedLimit) (cause, bool) {
-	if exhausted.fill.largestKind() != shmemKind {
+	if exhausted.usage.largestKind() != shmemKind {
 		return cause{}, false
 	}
 	why := cause{reason: reasonSharedMemory, shortFix: "raise the memory limit", confidence: report.Likely,
-		text: fmt.Sprintf("Shared memory or files in a tmpfs such as /dev/shm hold %s, which the kernel cannot reclaim", memsize.FormatSize(exhausted.fill.shmem))}
+		text: fmt.Sprintf("Shared memory or files in a tmpfs such as /dev/shm hold %s, which the kernel cannot reclaim", memsize.FormatSize(exhausted.usage.shmem))}
 	instead := []check.Remedy{exhausted.keepLimitAlternative("delete the files or write them to disk")}
-	if i := slices.IndexFunc(exhausted.processes, func(p profile.Process) bool { return p.Shmem > exhausted.fill.shmem/2 }); i >= 0 {
+	if i := slices.IndexFunc(exhausted.processes, func(p profile.Process) bool { return p.Shmem > exhausted.usage.shmem/2 }); i >= 0 {
 		why.text = fmt.Sprintf("%s maps %s of shared memory, which the kernel cannot reclaim", quoteName(exhausted.processes[i].Name), memsize.FormatSize(exhausted.processes[i].Shmem))
 		instead = exhausted.settingAlternatives()
 		if len(instead) == 0 {
@@ -119,7 +119,7 @@ func sharedMemoryCause(exhausted exhaustedLimit) (cause, bool) {
 
 // pinnedPageCacheCause finds page cache that the kernel could not free in time. Other page cache causes no kill.
 func pinnedPageCacheCause(exhausted exhaustedLimit) (cause, bool) {
-	f := exhausted.fill
+	f := exhausted.usage
 	splitAtKill := f.group == nil && !f.unsplit
 	if !exhausted.killed || !splitAtKill || f.largestKind() != fileKind {
 		return cause{}, false

@@ -18,7 +18,7 @@ import (
 // forkCopyCause finds copy-on-write after a fork. Two processes that each use more than half of the limit must share pages, and every page
 // that one of them writes is copied.
 func forkCopyCause(exhausted exhaustedLimit) (cause, bool) {
-	if exhausted.fill.anon < exhausted.fill.total/2 || exhausted.Runtime.Name == program.PostgreSQL {
+	if exhausted.usage.anon < exhausted.usage.total/2 || exhausted.Runtime.Name == program.PostgreSQL {
 		return cause{}, false
 	}
 	why := cause{reason: reasonForkCopy, shortFix: "raise the memory limit", confidence: provenIf(exhausted.killed)}
@@ -67,20 +67,20 @@ type workerPool struct {
 // findWorkerPool returns the server's worker processes, if they can be what filled the limit.
 func (e exhaustedLimit) findWorkerPool() (workerPool, bool) {
 	pool := workerPool{server: cmp.Or(e.Program, e.programName())}
-	if all := e.largestGroupProcesses(); len(all) >= 3 {
-		pool.workers = uint64(len(all) - 1)
-		pool.workerBytes = all[0].PrivateMemory()
-		pool.parentBytes = all[len(all)-1].PrivateMemory()
+	if processes := e.largestGroupProcesses(); len(processes) >= 3 {
+		pool.workers = uint64(len(processes) - 1)
+		pool.workerBytes = processes[0].PrivateMemory()
+		pool.parentBytes = processes[len(processes)-1].PrivateMemory()
 		// Two workers at the same size beside one that is still growing show the size at which they level off.
-		pool.fullSizeKnown = all[1].PrivateMemory() >= pool.workerBytes/20*19 && all[len(all)-2].PrivateMemory() < pool.workerBytes/4*3
-		if e.fill.largestKind() == kernelKind {
-			pool.workerBytes += e.fill.kernel / uint64(len(all))
+		pool.fullSizeKnown = processes[1].PrivateMemory() >= pool.workerBytes/20*19 && processes[len(processes)-2].PrivateMemory() < pool.workerBytes/4*3
+		if e.usage.largestKind() == kernelKind {
+			pool.workerBytes += e.usage.kernel / uint64(len(processes))
 		}
-		if uint64(len(profile.WorkerPool(all)))*pool.workerBytes < e.limit/2 || pool.workerBytes > e.limit/5*3 {
+		if uint64(len(profile.WorkerPool(processes)))*pool.workerBytes < e.limit/2 || pool.workerBytes > e.limit/5*3 {
 			return pool, false // they are not what filled the limit, or only one of them did
 		}
-		pool.workerBytes -= min(e.sharedWithParent(all), pool.parentBytes) / 2 // a worker may still copy the other half on write
-	} else if len(all) > 0 && all[0].PrivateMemory() > e.limit/2 {
+		pool.workerBytes -= min(e.sharedWithParent(processes), pool.parentBytes) / 2 // a worker may still copy the other half on write
+	} else if len(processes) > 0 && processes[0].PrivateMemory() > e.limit/2 {
 		return pool, false
 	}
 	flag, presence := e.Flag(program.Workers)
@@ -91,10 +91,10 @@ func (e exhaustedLimit) findWorkerPool() (workerPool, bool) {
 	}
 	name, _, _ := strings.Cut(path.Base(e.Container.Image), ":")
 	nginxImage := strings.Contains(e.Container.Image, "nginx") && !strings.Contains(name, "exporter")
-	if e.Basis == profile.Unknown && len(e.processes) == 0 && nginxImage {
+	if e.DetectedBy == profile.Unknown && len(e.processes) == 0 && nginxImage {
 		pool.server = "nginx"
 	}
-	return pool, e.fill.shmem <= e.fill.total/2
+	return pool, e.usage.shmem <= e.usage.total/2
 }
 
 // sharedWithParent returns the memory that each worker still shares with its parent. The sizes of the processes exceed the cgroup's usage
@@ -104,13 +104,14 @@ func (e exhaustedLimit) sharedWithParent(family []profile.Process) uint64 {
 	for _, p := range family {
 		sum = saturated(sum, p.PrivateMemory())
 	}
-	if !e.killed || e.fill.anon == 0 || sum < e.fill.anon {
+	if !e.killed || e.usage.anon == 0 || sum < e.usage.anon {
 		return 0
 	}
-	return (sum - e.fill.anon) / uint64(len(family)-1)
+	return (sum - e.usage.anon) / uint64(len(family)-1)
 }
 
-// workerSetting is what sizes a pool: the flag that was seen, or else the setting of its server.
+// workerSetting returns the setting that controls the number of workers: the flag that was seen, or else the server's setting from the
+// table of programs.
 func (e exhaustedLimit) workerSetting(pool workerPool) (program.Setting, bool) {
 	if pool.configured {
 		return pool.flag.Setting, true
@@ -121,7 +122,7 @@ func (e exhaustedLimit) workerSetting(pool workerPool) (program.Setting, bool) {
 	row, _ := e.dominantProfile().TableEntry()
 	s, ok := e.dominantProfile().WorkerSizing()
 	appliesToServer := row.Spawns || len(s.Programs) == 0 || slices.Contains(s.Programs, pool.server)
-	if ok && !s.Guess && appliesToServer {
+	if ok && !s.FromImageName && appliesToServer {
 		return s.Setting, true
 	}
 	return program.SettingOf(pool.server, program.Workers)
@@ -151,11 +152,11 @@ func workersPerCPUCause(exhausted exhaustedLimit) (cause, bool) {
 	pool, ok := exhausted.findWorkerPool()
 	s, known := program.SettingOf(pool.server, program.Workers)
 	perCPU := program.RowOf(pool.server).Memory.Follows == program.NodeCPUs
-	switch own, sized := exhausted.dominantProfile().WorkerSizing(); {
-	case sized && own.Follows == program.Limit:
+	switch sizing, sized := exhausted.dominantProfile().WorkerSizing(); {
+	case sized && sizing.Follows == program.Limit:
 		perCPU = false
-	case sized && !own.Guess && own.DefaultsToNodeSize():
-		s = own.Setting
+	case sized && !sizing.FromImageName && sizing.DefaultsToNodeSize():
+		s = sizing.Setting
 		known = true
 		perCPU = true
 	}
@@ -167,41 +168,41 @@ func workersPerCPUCause(exhausted exhaustedLimit) (cause, bool) {
 		return cause{}, false
 	}
 	cpus := exhausted.nodeCPUs()
-	want := exhausted.containerCPUs()
-	counted := pool.workers > 0
+	targetWorkers := exhausted.containerCPUs()
+	workersCounted := pool.workers > 0
 	const manyPerCPU = 8 // workers for each CPU that the container can use
-	byDefault := perCPU && pool.flag.Number == 0 && cpus >= manyPerCPU*want
-	plausibleUnseen := !exhausted.Container.Resources.Limits.Cpu().IsZero() && (pool.server != "nginx" || exhausted.mayHaveBeenStarting())
-	killedWhileStarting := byDefault && pool.workers >= manyPerCPU*want
+	byDefault := perCPU && pool.flag.Number == 0 && cpus >= manyPerCPU*targetWorkers
+	plausibleWithoutCount := !exhausted.Container.Resources.Limits.Cpu().IsZero() && (pool.server != "nginx" || exhausted.mayHaveBeenStarting())
+	killedWhileStarting := byDefault && pool.workers >= manyPerCPU*targetWorkers
 	switch {
-	case pool.workers == 0 && byDefault && plausibleUnseen:
+	case pool.workers == 0 && byDefault && plausibleWithoutCount:
 		pool.workers = cpus
 	case !killedWhileStarting && !derivesFromCPUCount(pool.workers, cpus):
 		return cause{}, false
 	}
 	if pool.server != "nginx" {
-		want = max(want, 2) // one request at a time would block health checks
+		targetWorkers = max(targetWorkers, 2) // one request at a time would block health checks
 	}
 	why := cause{reason: reasonWorkerPerCPU, shortFix: "run fewer workers", confidence: report.Likely, because: exhausted.Because,
 		text: fmt.Sprintf("%s most likely starts one worker for each of the node's %d CPUs", pool.server, cpus)}
 	if pool.workerBytes > 0 {
-		want = min(want, pool.workersThatFit(exhausted.limit))
+		targetWorkers = min(targetWorkers, pool.workersThatFit(exhausted.limit))
 		why.text = fmt.Sprintf("%s runs %d workers of up to %s each, most likely sized by the node's %d CPUs", pool.server, pool.workers, memsize.FormatSize(pool.workerBytes), cpus)
-		why.arithmetic = fmt.Sprintf("%d × %s + parent %s ≤ 85%% of %s", want, memsize.FormatSize(pool.workerBytes), memsize.FormatSize(pool.parentBytes), memsize.FormatSize(exhausted.limit))
+		why.arithmetic = fmt.Sprintf("%d × %s + parent %s ≤ 85%% of %s", targetWorkers, memsize.FormatSize(pool.workerBytes), memsize.FormatSize(pool.parentBytes), memsize.FormatSize(exhausted.limit))
 	}
-	if want == 0 || want > pool.workers/2 {
+	if targetWorkers == 0 || targetWorkers > pool.workers/2 {
 		return cause{}, false
 	}
 	if pool.configured {
 		why.because = append(slices.Clip(why.because), pool.flag.Evidence)
 	}
 	p := exhausted.dominantProfile()
-	if p.Basis == profile.Unknown && pool.server == "nginx" { // by its image alone
+	if p.DetectedBy == profile.Unknown && pool.server == "nginx" { // by its image alone
 		p = &profile.Profile{Pod: p.Pod, Container: p.Container, Runtime: program.Lookup(program.Nginx), App: p.App}
 	}
 	s, _ = exhausted.workerSetting(pool)
-	choice := memsize.Choice{Edit: setting.Set(p, setting.Option{Setting: s, Value: fmt.Sprint(want)}), Leads: counted, Need: &memsize.Need{},
-		Goal: fmt.Sprintf("Run %s, to match the CPUs that the container can use.", check.Plural(want, "worker")), If: fmt.Sprintf("If the app needs all %d workers", pool.workers)}
+	choice := memsize.Choice{Edit: setting.Set(p, setting.Option{Setting: s, Value: fmt.Sprint(targetWorkers)}), PreferEdit: workersCounted, Need: &memsize.Need{},
+		Goal: fmt.Sprintf("Run %s, to match the CPUs that the container can use.", check.Plural(targetWorkers, "worker")), Condition: fmt.Sprintf("If the app needs all %d workers", pool.workers)}
 	if pool.workerBytes > 0 {
 		choice.Need = &memsize.Need{Limit: memsize.WithHeadroom(pool.workers*pool.workerBytes + pool.parentBytes), Why: fmt.Sprintf("it has to hold %d workers.", pool.workers)}
 	}
@@ -228,15 +229,15 @@ func manyWorkersCause(exhausted exhaustedLimit) (cause, bool) {
 	if pool.workerBytes > 0 {
 		why.text = fmt.Sprintf("%d %s processes of up to %s each share the limit", pool.workers, exhausted.processGroups()[0].name(), memsize.FormatSize(pool.workerBytes))
 		// They were killed while they grew, so their sizes are a lower bound.
-		all := memsize.WithHeadroom(pool.workers*pool.workerBytes + pool.parentBytes)
-		if measured := pool.fullSizeKnown && known && all > exhausted.limit; measured || all > memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit) {
-			need = memsize.Need{Limit: all, Why: fmt.Sprintf("it has to hold %d workers.", pool.workers)}
-			why.arithmetic = fmt.Sprintf("%d × %s + %s + 25%% ≈ %s", pool.workers, memsize.FormatSize(pool.workerBytes), memsize.FormatSize(pool.parentBytes), memsize.FormatSize(all))
+		neededLimit := memsize.WithHeadroom(pool.workers*pool.workerBytes + pool.parentBytes)
+		if measured := pool.fullSizeKnown && known && neededLimit > exhausted.limit; measured || neededLimit > memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit) {
+			need = memsize.Need{Limit: neededLimit, Why: fmt.Sprintf("it has to hold %d workers.", pool.workers)}
+			why.arithmetic = fmt.Sprintf("%d × %s + %s + 25%% ≈ %s", pool.workers, memsize.FormatSize(pool.workerBytes), memsize.FormatSize(pool.parentBytes), memsize.FormatSize(neededLimit))
 		}
 	}
-	want := pool.workers / 2 // a guess, used if no worker size was measured
+	targetWorkers := pool.workers / 2 // a guess, used if no worker size was measured
 	if pool.workerBytes > 0 {
-		want = max(min(pool.workersThatFit(exhausted.limit), pool.workers/3*2), 1)
+		targetWorkers = max(min(pool.workersThatFit(exhausted.limit), pool.workers/3*2), 1)
 	}
 	if !known {
 		// On a small node, many numbers match by chance.
@@ -244,12 +245,12 @@ func manyWorkersCause(exhausted exhaustedLimit) (cause, bool) {
 			why.reason = reasonWorkerPerCPU
 			why.text = fmt.Sprintf("%s, most likely sized by the node's %d CPUs", why.text, cpus)
 		}
-		why.fixes = exhausted.raiseLimitFixes(need, exhausted.keepLimitAlternative("run at most "+check.Plural(want, "worker")))
+		why.fixes = exhausted.raiseLimitFixes(need, exhausted.keepLimitAlternative("run at most "+check.Plural(targetWorkers, "worker")))
 		return why, true
 	}
 	// Only a worker's full size shows how many fit, and a single one would block health checks.
-	why.fixes = memsize.Choice{Edit: setting.Set(exhausted.dominantProfile(), setting.Option{Setting: s, Value: fmt.Sprint(want)}), Leads: pool.fullSizeKnown && want >= 2, Need: &need,
-		Goal: fmt.Sprintf("Run %s, which fit in the limit. Extra work waits for a free worker.", check.Plural(want, "worker")), If: "If that is too slow"}.Fixes(exhausted.dominantProfile())
+	why.fixes = memsize.Choice{Edit: setting.Set(exhausted.dominantProfile(), setting.Option{Setting: s, Value: fmt.Sprint(targetWorkers)}), PreferEdit: pool.fullSizeKnown && targetWorkers >= 2, Need: &need,
+		Goal: fmt.Sprintf("Run %s, which fit in the limit. Extra work waits for a free worker.", check.Plural(targetWorkers, "worker")), Condition: "If that is too slow"}.Fixes(exhausted.dominantProfile())
 	why.shortFix = "run fewer workers"
 	return why, true
 }

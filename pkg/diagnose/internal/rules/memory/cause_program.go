@@ -31,7 +31,7 @@ func (e exhaustedLimit) memorySetting() (profile.Sizing, bool) {
 	if !ok || e.podLevel || s.Role == program.HeapMax {
 		return s, false
 	}
-	return s, s.Role != program.SharedBuffers || e.fill.largestKind() != anonKind
+	return s, s.Role != program.SharedBuffers || e.usage.largestKind() != anonKind
 }
 
 // settingAlternatives returns a change of the program's memory setting as the alternative to a higher limit, if there is such a setting.
@@ -58,10 +58,10 @@ func (e exhaustedLimit) killedWithinSeconds() bool {
 	return e.runDuration > 0 && e.runDuration <= 5*time.Second
 }
 
-// settingOrLimitFixes chooses between a setting at the present limit and a higher limit. A pod that completed has to be run again, which only
-// the command of the higher limit does.
+// settingOrLimitFixes returns the fixes that change a setting or raise the limit, in the order that choice gives. For a completed pod, the
+// higher limit comes first, because only its command runs the pod again.
 func (e exhaustedLimit) settingOrLimitFixes(choice memsize.Choice) []check.Remedy {
-	choice.Leads = choice.Leads && e.Pod.Object.Status.Phase != corev1.PodSucceeded
+	choice.PreferEdit = choice.PreferEdit && e.Pod.Object.Status.Phase != corev1.PodSucceeded
 	if choice.Need == nil {
 		choice.Need = new(e.estimatedNeed())
 	}
@@ -72,7 +72,7 @@ func (e exhaustedLimit) settingOrLimitFixes(choice memsize.Choice) []check.Remed
 // value, so this is never proven. The setting is the first fix only if the address space or the number of threads matches the default.
 func sizedByNodeCause(exhausted exhaustedLimit) (cause, bool) {
 	s, ok := exhausted.memorySetting()
-	if byNode := ok && s.DefaultsToNodeSize(); !byNode || !exhausted.fill.mayBeAnon() || !exhausted.killedOrMeasured() {
+	if byNode := ok && s.DefaultsToNodeSize(); !byNode || !exhausted.usage.mayBeAnon() || !exhausted.killedOrMeasured() {
 		return cause{}, false
 	}
 	why := cause{reason: reasonSizedByNode, shortFix: "set " + s.Label(), confidence: report.Likely, because: s.Because, text: s.OriginText()}
@@ -81,18 +81,18 @@ func sizedByNodeCause(exhausted exhaustedLimit) (cause, bool) {
 	matches := false
 	switch s.Follows {
 	case program.NodeMemory:
-		ok = !s.Guess && nodeMemory(exhausted.Pod) > exhausted.limit/2*3
+		ok = !s.FromImageName && nodeMemory(exhausted.Pod) > exhausted.limit/2*3
 		matches = s.Role != program.MemoryMax && virtual/2 >= exhausted.limit && virtual >= nodeMemory(exhausted.Pod)/10 // a maximum alone reserves no address space
 		why.text += fmt.Sprintf(", and the node has %s", memsize.FormatSize(nodeMemory(exhausted.Pod)))
 	case program.OpenFiles: // a usual limit on open files costs little
 		ok = virtual/4 >= exhausted.limit || (virtual == 0 && exhausted.killedWithinSeconds())
-		matches = ok && (virtual > 0 || !s.Guess)
+		matches = ok && (virtual > 0 || !s.FromImageName)
 		why.text += " (nofile), which some runtimes set to a billion"
 	default:
 		threads, counted := exhausted.dominantProfile().CPUSizing()
 		want := exhausted.containerCPUs()
 		sizesThreads := counted && threads.Name == s.Name && s.Role != program.Workers
-		ok = sizesThreads && !s.Guess && exhausted.nodeCPUs() >= 4*want
+		ok = sizesThreads && !s.FromImageName && exhausted.nodeCPUs() >= 4*want
 		matches = slices.ContainsFunc(exhausted.Processes, func(p profile.Process) bool { return uint64(p.Threads) >= exhausted.nodeCPUs() })
 		if ok {
 			why.reason = reasonWorkerPerCPU
@@ -103,14 +103,14 @@ func sizedByNodeCause(exhausted exhaustedLimit) (cause, bool) {
 	if !ok {
 		return cause{}, false
 	}
-	if s.Guess || !matches {
+	if s.FromImageName || !matches {
 		why.confidence = report.Possible
 	}
 	if exhausted.killed && virtual/4 >= exhausted.limit {
 		why.text += fmt.Sprintf(". %s had reserved %s", exhausted.programName(), memsize.FormatSize(virtual))
 	}
 	usualDefault := s.Follows == program.OpenFiles && s.Count > 0 // as on a host with an ordinary open-file limit
-	why.fixes = exhausted.settingOrLimitFixes(memsize.Choice{Edit: edit, Leads: matches && (s.KeepsServing() || usualDefault), If: "If it is set already",
+	why.fixes = exhausted.settingOrLimitFixes(memsize.Choice{Edit: edit, PreferEdit: matches && (s.SafeToLower() || usualDefault), Condition: "If it is set already",
 		Goal: fmt.Sprintf("Set %s, so that %s no longer derives it from the node.", s.Label(), s.Program)})
 	return why, true
 }
@@ -141,22 +141,21 @@ func (e exhaustedLimit) largeAddressSpaceHint() (string, bool) {
 	return fmt.Sprintf("It had reserved %s, so it may size itself by the node's memory or open-file limit", memsize.FormatSize(virtual)), true
 }
 
-// oversizedBufferPoolCause finds a program that fills a pool or buffer by design, whose size is unlimited or leaves too little for the
-// rest. Growth toward that size is no leak. If the size was not read, the program itself must fill the limit, and the pool must be its
-// cache.
+// oversizedBufferPoolCause finds a program with a cache or buffer pool that it fills by design, and whose size is unlimited or too large
+// for the limit. If that size was not read, the program itself must use most of the limit.
 func oversizedBufferPoolCause(exhausted exhaustedLimit) (cause, bool) {
 	s, ok := exhausted.memorySetting()
-	group, named := exhausted.dominantGroup()
+	group, hasDominant := exhausted.dominantGroup()
 	// Workers, Redis and PostgreSQL have their own causes. A kill within seconds, checked below, came before any pool was full.
-	own := s.Role == program.Workers || s.Role == program.SharedBuffers || exhausted.dominantProfile().Runtime.Name == program.Redis
-	if !ok || own || s.Guess {
+	hasOtherCause := s.Role == program.Workers || s.Role == program.SharedBuffers || exhausted.dominantProfile().Runtime.Name == program.Redis
+	if !ok || hasOtherCause || s.FromImageName {
 		return cause{}, false
 	}
-	if otherMemory := (len(exhausted.processes) > 0 && !named) || exhausted.fill.largestKind() == fileKind; otherMemory || !exhausted.killedOrMeasured() || exhausted.killedWithinSeconds() {
+	if otherMemory := (len(exhausted.processes) > 0 && !hasDominant) || exhausted.usage.largestKind() == fileKind; otherMemory || !exhausted.killedOrMeasured() || exhausted.killedWithinSeconds() {
 		return cause{}, false
 	}
 	why := cause{reason: reasonCacheExceedsLimit, shortFix: "lower " + s.Label(), confidence: report.Likely, because: s.Because}
-	choice := memsize.Choice{Edit: setting.FitToLimit(s, memsize.CurrentLimit(exhausted.Profile, exhausted.limit)), Leads: s.KeepsServing(), If: "If the program needs more", Goal: fmt.Sprintf("Fit %s into the limit.", s.Label())}
+	choice := memsize.Choice{Edit: setting.FitToLimit(s, memsize.CurrentLimit(exhausted.Profile, exhausted.limit)), PreferEdit: s.SafeToLower(), Condition: "If the program needs more", Goal: fmt.Sprintf("Fit %s into the limit.", s.Label())}
 	if s.Share > 0 {
 		choice.Goal = fmt.Sprintf("Give %s %d%% of the limit.", s.Label(), s.Share)
 	}
@@ -169,14 +168,14 @@ func oversizedBufferPoolCause(exhausted exhaustedLimit) (cause, bool) {
 	case seenTooLarge && (fits || !s.Confirmed()):
 		why.text = setting.DescribeFlag(*s.Flag) + " leaves too little of the limit for the rest of the program"
 		choice.Need = needForCache(s.Flag.Bytes)
-	case s.Flag == nil && named && exhausted.mayBeFullCache(s):
+	case s.Flag == nil && hasDominant && exhausted.mayBeFullCache(s):
 		why.text = fmt.Sprintf("Most likely %s's %s is too large for the limit", s.Program, s.Label())
 		// If the setting is unset, a value above its default would enlarge the cache.
-		choice.Leads = choice.Leads && s.Amount("", exhausted.limit) <= s.FixedSize()
+		choice.PreferEdit = choice.PreferEdit && s.Amount("", exhausted.limit) <= s.FixedSize()
 	default:
 		return cause{}, false
 	}
-	if named {
+	if hasDominant {
 		why.text += fmt.Sprintf(": %s holds %s", group.name(), memsize.FormatSize(min(group.bytes, exhausted.limit)))
 	}
 	why.fixes = exhausted.settingOrLimitFixes(choice)
@@ -197,28 +196,28 @@ func sessionMemoryCause(exhausted exhaustedLimit) (cause, bool) {
 	const defaultWorkMem = 4 * memsize.Mi // PostgreSQL's default
 	p := exhausted.dominantProfile()
 	s, ok := p.Runtime.Setting(program.WorkMemory)
-	group, named := exhausted.dominantGroup()
-	if isPostgres := ok && p.Runtime.Name == program.PostgreSQL; !isPostgres || !named || exhausted.fill.largestKind() != anonKind {
+	group, hasDominant := exhausted.dominantGroup()
+	if isPostgres := ok && p.Runtime.Name == program.PostgreSQL; !isPostgres || !hasDominant || exhausted.usage.largestKind() != anonKind {
 		return cause{}, false
 	}
 	largest := slices.MaxFunc(group.processes, func(left, right profile.Process) int { return cmp.Compare(left.PrivateMemory(), right.PrivateMemory()) })
 	why := cause{reason: reasonSessionMemory, shortFix: "raise the memory limit", confidence: report.Likely, because: exhausted.Because,
-		text: fmt.Sprintf("%s holds %s outside the shared pool, and each sort or hash may use %s", group.name(), memsize.FormatSize(exhausted.fill.anon), s.Name)}
-	now := p.EffectiveValue(s)
-	if now.Flag != nil {
-		why.text = fmt.Sprintf("%s holds %s outside the shared pool: %s applies to each sort or hash", group.name(), memsize.FormatSize(exhausted.fill.anon), setting.DescribeFlag(*now.Flag))
-		why.because = append(slices.Clip(why.because), now.Flag.Evidence)
+		text: fmt.Sprintf("%s holds %s outside the shared pool, and each sort or hash may use %s", group.name(), memsize.FormatSize(exhausted.usage.anon), s.Name)}
+	current := p.EffectiveValue(s)
+	if current.Flag != nil {
+		why.text = fmt.Sprintf("%s holds %s outside the shared pool: %s applies to each sort or hash", group.name(), memsize.FormatSize(exhausted.usage.anon), setting.DescribeFlag(*current.Flag))
+		why.because = append(slices.Clip(why.because), current.Flag.Evidence)
 	}
-	largeSession := largest.HasParts && largest.PrivateMemory() >= 6*defaultWorkMem
-	if alreadySmall := now.Flag != nil && now.Bytes <= defaultWorkMem; alreadySmall || (now.Flag == nil && !largeSession) {
+	largeSession := largest.HasRSSParts && largest.PrivateMemory() >= 6*defaultWorkMem
+	if alreadySmall := current.Flag != nil && current.Bytes <= defaultWorkMem; alreadySmall || (current.Flag == nil && !largeSession) {
 		why.fixes = exhausted.raiseLimitFixes(exhausted.estimatedNeed(), exhausted.keepLimitAlternative("lower max_connections"))
 		return why, true
 	}
 	why.shortFix = "lower " + s.Name
 	why.fixes = exhausted.settingOrLimitFixes(memsize.Choice{Edit: setting.Set(p, setting.SizeOption(s, defaultWorkMem)), Goal: "Let large sorts use the disk, as PostgreSQL's default does.",
-		Leads: largeSession || now.Bytes*uint64(len(group.processes)) > exhausted.limit, If: "If the sorts must stay in memory"})
+		PreferEdit: largeSession || current.Bytes*uint64(len(group.processes)) > exhausted.limit, Condition: "If the sorts must stay in memory"})
 	return why, true
 }
 
 // killedOrMeasured reports whether the container was killed, or its usage was measured.
-func (e exhaustedLimit) killedOrMeasured() bool { return e.killed || e.fill.total > 0 }
+func (e exhaustedLimit) killedOrMeasured() bool { return e.killed || e.usage.total > 0 }

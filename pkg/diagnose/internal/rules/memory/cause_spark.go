@@ -21,7 +21,8 @@ func (e exhaustedLimit) sparkRole() (string, bool) {
 	return role, runsSpark && (role == "executor" || (role == "driver" && !fromTemplate))
 }
 
-// sparkHeap is 0 if the heap size was not seen. An executor's entrypoint passes SPARK_EXECUTOR_MEMORY as -Xmx.
+// sparkHeap returns the heap size of a Spark driver or executor and its evidence, or 0 if it was not seen. An executor's entrypoint passes
+// SPARK_EXECUTOR_MEMORY as -Xmx.
 func (e exhaustedLimit) sparkHeap(role string) (uint64, report.Evidence) {
 	if heap, known := e.ConfiguredHeap(e.limit); known && heap.Flag != nil && heap.Flag.Observed && heap.Flag.Role == program.HeapMax {
 		return heap.Bytes, heap.Flag.Evidence

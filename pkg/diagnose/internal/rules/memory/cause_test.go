@@ -93,7 +93,9 @@ func peakMiB(peak int64) edit {
 }
 
 func lived(d time.Duration) edit {
-	return func(b *bundletest.Bundle) { b.End("app").StartedAt = metav1.NewTime(b.End("app").FinishedAt.Add(-d)) }
+	return func(b *bundletest.Bundle) {
+		b.LastExit("app").StartedAt = metav1.NewTime(b.LastExit("app").FinishedAt.Add(-d))
+	}
 }
 
 // heldAtKill moves the memory of a kill from anon to other keys of memory.stat.

@@ -31,7 +31,7 @@ func containerStartFailed(pod *facts.Pod) []check.Finding {
 			cause = diagnosis.Cause{Reason: "StartError", Headline: "the runtime failed to start the container", ShortFix: "see the runtime's error",
 				Remedy: check.Remedy{Summary: "Fix the error that the runtime reports. The container has no log because its program never ran."}}
 		}
-		cause.Describe(&f)
+		cause.ApplyTo(&f)
 		if initDiedWithoutMessage(pod, container) {
 			f.Cap(report.Likely)
 		}

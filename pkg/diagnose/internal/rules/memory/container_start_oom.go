@@ -37,25 +37,25 @@ func containerStartOOM(podFacts *facts.Pod) []check.Finding {
 			out = append(out, runtimeOOMKilledAtStart(podFacts, container)...)
 			continue
 		}
-		said := startErrorIndicatesOOM(container)
+		errorIndicatesOOM := startErrorIndicatesOOM(container)
 		ooms, known := e.Slice.SubtreeCount("oom")
-		if (!known || ooms == 0) && !said {
+		if (!known || ooms == 0) && !errorIndicatesOOM {
 			if volume, ok := volumeThatMayFillLimit(podFacts, container); ok && initDiedWithoutMessage(podFacts, container) {
 				out = append(out, suspectedFullVolumeFinding(podFacts, container, volume))
 			}
 			continue
 		}
-		pod := e.Slice.Group
+		podCgroup := e.Slice.Group
 		limit, limited := podFacts.MemoryLimit()
 		var stat cgroup.MemoryStat
 		var current uint64
 		var statErr, curErr error
 		if podFacts.GroupsErr == nil {
-			stat, statErr = pod.MemoryStat()
-			current, curErr = pod.MemoryCurrent()
+			stat, statErr = podCgroup.MemoryStat()
+			current, curErr = podCgroup.MemoryCurrent()
 		}
 		if podFacts.GroupsErr != nil || !limited || statErr != nil || curErr != nil {
-			if said {
+			if errorIndicatesOOM {
 				out = append(out, startLimitTooLow(podFacts, container))
 			}
 			continue
@@ -64,7 +64,7 @@ func containerStartOOM(podFacts *facts.Pod) []check.Finding {
 		// If the pod has memory left, an OOM that the runtime reports means that the start itself needed too much.
 		full := float64(current) >= nearLimit*float64(limit) || float64(shmem) >= tmpfsShare*float64(limit)
 		if !full {
-			if said {
+			if errorIndicatesOOM {
 				out = append(out, startLimitTooLow(podFacts, container))
 			}
 			continue
@@ -78,13 +78,13 @@ func containerStartOOM(podFacts *facts.Pod) []check.Finding {
 			f.Cap(report.Likely)
 		}
 		f.Headline = fmt.Sprintf("the pod already uses %s of memory before the container starts", memsize.FormatPartOf(current, limit))
-		held := min(float64(shmem)/float64(limit), 1)
-		f.Figures = []report.Figure{{Name: "tmpfs", Share: &held, Text: memsize.FormatPartOf(shmem, limit) + " remains from the previous container"}}
+		tmpfsPart := min(float64(shmem)/float64(limit), 1)
+		f.Figures = []report.Figure{{Name: "tmpfs", Share: &tmpfsPart, Text: memsize.FormatPartOf(shmem, limit) + " remains from the previous container"}}
 		f.Because = append(f.Because, podFacts.EndEvidence(container, "the runtime failed to start the container"),
-			podFacts.FileEvidence(pod.File("memory.current"), "", fmt.Sprint(current), "current usage of the pod"),
-			podFacts.FileEvidence(pod.File("memory.stat"), "shmem", fmt.Sprint(shmem), "tmpfs pages remain after the container that wrote them exits"))
-		if l, err := pod.MemoryMax(); err == nil {
-			f.Because = append(f.Because, podFacts.FileEvidence(pod.File("memory.max"), "", l.String(), "the pod's limit"))
+			podFacts.FileEvidence(podCgroup.File("memory.current"), "", fmt.Sprint(current), "current usage of the pod"),
+			podFacts.FileEvidence(podCgroup.File("memory.stat"), "shmem", fmt.Sprint(shmem), "tmpfs pages remain after the container that wrote them exits"))
+		if l, err := podCgroup.MemoryMax(); err == nil {
+			f.Because = append(f.Because, podFacts.FileEvidence(podCgroup.File("memory.max"), "", l.String(), "the pod's limit"))
 		}
 		f.Because = append(f.Because, eventsEvidence(podFacts.Node, e.Slice, false, "the pod's cgroup", "oom", "oom_kill")...)
 		f.Because = append(f.Because, volumeEvidence(podFacts)...)
@@ -206,12 +206,12 @@ func startLimitTooLow(pod *facts.Pod, container facts.Container) check.Finding {
 	f.Reason = "MemoryLimitTooSmall"
 	f.ShortFix = "raise limits.memory"
 	f.Headline = "limits.memory of " + limit + " is too low to start a container"
-	more, ok := memsize.RaiseLimit(pod, container, false, memsize.Need{Limit: max(minProposedLimit, 2*memsize.Bytes(container.Resources.Limits)), Why: "the runtime needs a few MiB to start a container."})
+	raise, ok := memsize.RaiseLimit(pod, container, false, memsize.Need{Limit: max(minProposedLimit, 2*memsize.Bytes(container.Resources.Limits)), Why: "the runtime needs a few MiB to start a container."})
 	if !ok {
-		more.Summary = "Raise limits.memory. The runtime needs a few MiB to start a container."
+		raise.Summary = "Raise limits.memory. The runtime needs a few MiB to start a container."
 	}
-	more.Effect = "The limit also applies to the runtime's init process, before the program runs."
-	f.Remedies = []check.Remedy{more}
+	raise.Effect = "The limit also applies to the runtime's init process, before the program runs."
+	f.Remedies = []check.Remedy{raise}
 	return f
 }
 

@@ -69,7 +69,8 @@ type sigkill struct {
 	senderKnown bool
 }
 
-// sigkillOf is nil if a container did not end by SIGKILL, or if the data point to an OOM kill.
+// sigkillOf returns what is known about a container's exit by SIGKILL. It returns nil if the exit was not by SIGKILL, or if the data point
+// to an OOM kill.
 func sigkillOf(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) *sigkill {
 	if end == nil || end.ExitCode != exits.SIGKILL || end.Reason == "ContainerStatusUnknown" {
 		return nil
@@ -94,6 +95,7 @@ func explainedElsewhere(pod *facts.Pod, container facts.Container, end *corev1.C
 	return exitedAtNodeOOM(pod, container, end) || exitedByUnattributedKill(pod, container, end) || sigkilledAtPeak(pod, container, end) || exits.DeletedByControlPlane(pod)
 }
 
+// confidence returns Proven if an OOM kill is ruled out and the rest of the evidence agrees, and otherwise Likely.
 func (s *sigkill) confidence(end *corev1.ContainerStateTerminated) report.Confidence {
 	certain := end.Reason != facts.ReasonOOMKilled
 	if s.senderKnown {
@@ -105,6 +107,7 @@ func (s *sigkill) confidence(end *corev1.ContainerStateTerminated) report.Confid
 	return report.Likely
 }
 
+// sigkillFinding returns the finding for a container that exited by a SIGKILL that was not an OOM kill, with the sender if it is known.
 func sigkillFinding(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated, kill *sigkill) check.Finding {
 	cause := kill.sender
 	summary := fmt.Sprintf("Container %s was terminated by SIGKILL (exit code 137) at %s, and no OOM kill explains it", container.Name, check.UTC(end.FinishedAt.Time))
@@ -132,7 +135,7 @@ func sigkillFinding(pod *facts.Pod, container facts.Container, end *corev1.Conta
 		f.Headline = "SIGKILL from an unknown sender, not an OOM kill"
 		cause.fix = "Check the container's last log lines, then look on the node for a process that sends SIGKILL."
 	}
-	if eviction, _ := nodepressure.LastEviction(pod); eviction.Done {
+	if eviction, _ := nodepressure.LastEviction(pod); eviction.Completed {
 		// The eviction's own finding has the cause and the fix.
 		f.Severity = report.Info
 		f.Headline = ""
@@ -152,7 +155,8 @@ func (s sigkillCause) sigtermSuffix() string {
 	return ""
 }
 
-// oomKillRuledOut says whether this exit is known not to be an OOM kill.
+// oomKillRuledOut returns Yes, with evidence, if the counters or the kernel log show that this exit was not an OOM kill. It returns No if
+// it was or may have been one, and Unknown without data.
 func oomKillRuledOut(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) (facts.Answer, []report.Evidence) {
 	e := oomOf(pod)
 	id := cgroup.ContainerID(end.ContainerID)
@@ -247,13 +251,13 @@ func findSIGKILLSender(pod *facts.Pod, container facts.Container, end *corev1.Co
 			evidence: []report.Evidence{hook.Evidence, graceEvidence}}, true
 	}
 	if s, ok := exits.FindKubeletRestart(pod, container, end); ok {
-		return sigkillCause{reason: s.Reason, shortFix: s.ShortFix, text: s.Headline, headline: s.Headline, fix: s.Fix, duringThisRun: s.Sure, evidence: []report.Evidence{s.Event}}, true
+		return sigkillCause{reason: s.Reason, shortFix: s.ShortFix, text: s.Headline, headline: s.Headline, fix: s.Fix, duringThisRun: s.Certain, evidence: []report.Evidence{s.Event}}, true
 	}
 	if p, failed := exits.FindProbeFailure(pod, container, end); failed {
-		cause := sigkillCause{reason: "ProbeFailed", key: exits.ProbeKind(p.Reason), shortFix: "check the failing probe", ignoredSIGTERM: p.InRun, duringThisRun: p.InRun, headline: "the " + p.Name() + " failed", fix: p.Fix(), figures: p.Figure(),
+		cause := sigkillCause{reason: "ProbeFailed", key: exits.ProbeKind(p.Reason), shortFix: "check the failing probe", ignoredSIGTERM: p.InRun, duringThisRun: p.InRun, headline: "the " + p.Name() + " failed", fix: p.Fix(), figures: p.Figures(),
 			text: "the " + p.Name() + " failed, the container ignored SIGTERM, and SIGKILL followed after the grace period"}
-		if p.Stopped != nil && exits.DuringRun(end, facts.LastSeen(*p.Stopped)) {
-			at := facts.LastSeen(*p.Stopped)
+		if p.KillingEvent != nil && exits.DuringRun(end, facts.LastSeen(*p.KillingEvent)) {
+			at := facts.LastSeen(*p.KillingEvent)
 			cause.text = fmt.Sprintf("the %s failed: the kubelet sent SIGTERM at %s, the container ignored it, and SIGKILL followed %s later (grace period %ds)", p.Name(), check.UTC(at), end.FinishedAt.Sub(at).Round(time.Second), grace)
 		}
 		if !cause.duringThisRun {
@@ -274,9 +278,9 @@ func findSIGKILLSender(pod *facts.Pod, container facts.Container, end *corev1.Co
 
 // preStopHookTimedOut reports whether the container's preStop hook was still running when the grace period expired: it failed then, and not
 // earlier.
-func preStopHookTimedOut(pod *facts.Pod, container facts.Container, over time.Time) (report.Evidence, bool) {
+func preStopHookTimedOut(pod *facts.Pod, container facts.Container, graceEnd time.Time) (report.Evidence, bool) {
 	events := exits.ContainerEvents(pod, container, "FailedPreStopHook")
-	if len(events) == 0 || container.Lifecycle == nil || container.Lifecycle.PreStop == nil || facts.LastSeen(events[len(events)-1]).Before(over.Add(-2*time.Second)) {
+	if len(events) == 0 || container.Lifecycle == nil || container.Lifecycle.PreStop == nil || facts.LastSeen(events[len(events)-1]).Before(graceEnd.Add(-2*time.Second)) {
 		return report.Evidence{}, false
 	}
 	return facts.EventEvidence(events[len(events)-1], "the hook was still running when the grace period elapsed"), true
@@ -285,7 +289,8 @@ func preStopHookTimedOut(pod *facts.Pod, container facts.Container, over time.Ti
 // exitOnSIGTERMAdvice asks for a change of the program, because a longer grace period only delays the kill.
 const exitOnSIGTERMAdvice = "Make the main process exit on SIGTERM. A longer grace period only delays the kill."
 
-// gracePeriodAdvice blames the program only if it had the time to exit.
+// gracePeriodAdvice returns the fix for a container that outlasted its grace period. It suggests a longer period only if the current one is
+// very short.
 func gracePeriodAdvice(seconds int64) string {
 	if seconds < 5 {
 		return "Raise terminationGracePeriodSeconds (the default is 30), and check that the main process exits on SIGTERM."
@@ -296,7 +301,7 @@ func gracePeriodAdvice(seconds int64) string {
 // podTerminatedByKubelet explains a pod that the kubelet terminated as a whole.
 func podTerminatedByKubelet(pod *facts.Pod) (sigkillCause, bool) {
 	r, ok := removals.OfPod(pod)
-	if !ok || r.Status == nil || r.Actor != trace.Kubelet || r.Row().ForLeftover == "" {
+	if !ok || r.Status == nil || r.Actor != trace.Kubelet || r.CauseInfo().ForLeftover == "" {
 		return sigkillCause{}, false
 	}
 	because := slices.Clone(r.Because)
@@ -307,5 +312,5 @@ func podTerminatedByKubelet(pod *facts.Pod) (sigkillCause, bool) {
 	if r.Cause == trace.NodePressure || r.Cause == trace.StorageLimit { // some kubelets lose status.reason
 		reason = facts.ReasonEvicted
 	}
-	return sigkillCause{reason: reason, text: "the pod was " + r.Words(), headline: check.Headline(r.Words()), fix: r.Row().ForLeftover, duringThisRun: true, evidence: because}, true
+	return sigkillCause{reason: reason, text: "the pod was " + r.Describe(), headline: check.Headline(r.Describe()), fix: r.CauseInfo().ForLeftover, duringThisRun: true, evidence: because}, true
 }

@@ -40,10 +40,10 @@ func highFilesFamily() bundletest.Family {
 		{Name: "memory.high without a throttling factor", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put("app", "memory.high", "60395520") }, Want: []string{"memory-files-differ-from-spec@app proven"}},
 		{Name: "memory.high of a throttling factor that was the default once", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put("app", "memory.high", "63750144") },
 			Want: []string{"memory-files-differ-from-spec@app likely"}, Edits: []string{"Pod shop/throttled-2 create"}, Has: details{Values: []string{"0.9 1.36"}}},
-		{Name: "no memory.high, of a container older than the throttling factor", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Config(map[string]any{"memoryThrottlingFactor": 0.8}) },
+		{Name: "no memory.high, of a container older than the throttling factor", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.SetKubeletConfig(map[string]any{"memoryThrottlingFactor": 0.8}) },
 			Want: []string{"memory-files-differ-from-spec@app likely"}, Edits: []string{"Pod shop/throttled-2 create"}, Wording: bundletest.InSummary},
 		{Name: "memory.high of a throttling factor of 0.8", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"memoryThrottlingFactor": 0.8})
+			b.SetKubeletConfig(map[string]any{"memoryThrottlingFactor": 0.8})
 			b.Put("app", "memory.high", "60395520")
 		}, Want: nil},
 		{Name: "memory.high under a kubelet without rules of its own", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {

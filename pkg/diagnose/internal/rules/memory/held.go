@@ -32,19 +32,19 @@ func largestPrograms(k kernlog.Kill) string {
 		pages[t.Name] = min(pages[t.Name]+min(t.RSS, maxPages), maxPages)
 	}
 	// A sum above the total memory means that they share nearly all pages, so the largest one is the better measure.
-	if all := max(k.RAMPages, k.LimitKB/k.PageKB()); all > 0 {
+	if totalPages := max(k.RAMPages, k.LimitKB/k.PageKB()); totalPages > 0 {
 		largest := map[string]uint64{}
 		for _, t := range k.Tasks {
 			largest[t.Name] = max(largest[t.Name], min(t.RSS, maxPages))
 		}
 		for _, name := range names {
-			if pages[name] > all+all/4 {
+			if pages[name] > totalPages+totalPages/4 {
 				pages[name] = largest[name]
 				count[name] = 1
 			}
 		}
 	}
-	single, _ := largestProcess(k)
+	largestName, _ := largestProcess(k)
 	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(pages[b], pages[a]) })
 	var parts []string
 	for _, name := range names[:min(maxShown, len(names))] {
@@ -52,7 +52,7 @@ func largestPrograms(k kernlog.Kill) string {
 		switch {
 		case pages[name] == 0:
 			continue
-		case pages[name] < pages[names[0]]/10 && name != single:
+		case pages[name] < pages[names[0]]/10 && name != largestName:
 			continue
 		case count[name] == 1:
 			parts = append(parts, size+" by "+quoteName(name))
@@ -105,9 +105,9 @@ func describeVictims(k kernlog.Kill) string {
 
 // nonProcessMemory is node memory that killing a process does not free.
 type nonProcessMemory struct {
-	pages       uint64
-	what, field string
-	fix, shows  string // what helps, and a command on the node for it
+	pages        uint64
+	what, field  string
+	fix, command string // what helps, and a command on the node for it
 }
 
 // describeNonProcessMemory adds to a node OOM finding what held more than half of the memory, if that was not a process. Pod limits and
@@ -117,7 +117,7 @@ func describeNonProcessMemory(n *facts.Node, k kernlog.Kill, f *check.Finding) {
 	if !plausibleRAM || k.HighMemPages > 0 {
 		return
 	}
-	all := k.RAMPages - k.ReservedPages
+	usablePages := k.RAMPages - k.ReservedPages
 	page := k.PageKB() << 10
 	slab, _ := k.MemInfo.Get("slab_unreclaimable")
 	shmem, _ := k.MemInfo.Get("shmem")
@@ -126,16 +126,16 @@ func describeNonProcessMemory(n *facts.Node, k kernlog.Kill, f *check.Finding) {
 		{slab, "unreclaimable kernel slab", "slab_unreclaimable", "Find the kernel slab cache that grows: OOM kills do not free it. Reboot the node, and update its kernel or the leaking driver.", "slabtop -o -s c"},
 		{shmem, "tmpfs and shared memory", "shmem", "Find the full tmpfs and limit its size (sizeLimit for an emptyDir). Its files remain after the writer exits.", "df -h -t tmpfs"},
 		{huge, "reserved for huge pages", "hugepages_total × hugepages_size", "Reserve fewer huge pages. Ordinary allocations cannot use huge pages.", "grep -i huge /proc/meminfo"},
-		{unaccountedPages(k.MemInfo, all-min(all, huge)), "not accounted for by the kernel", "pages RAM − reserved − huge pages − " + strings.Join(disjointMemInfoKeys, " − "),
+		{unaccountedPages(k.MemInfo, usablePages-min(usablePages, huge)), "not accounted for by the kernel", "pages RAM − reserved − huge pages − " + strings.Join(disjointMemInfoKeys, " − "),
 			"Look for memory that the kernel does not account for: a hypervisor balloon, the ZFS cache, socket buffers or a driver.", "cat /proc/net/sockstat /proc/meminfo"},
 	}, func(left, right nonProcessMemory) int { return cmp.Compare(left.pages, right.pages) })
-	if largest.pages <= all/2 || largest.pages > all {
+	if largest.pages <= usablePages/2 || largest.pages > usablePages {
 		return
 	}
-	share := float64(largest.pages) / float64(all)
-	f.Figures = slices.Insert(f.Figures, 0, report.Figure{Name: "memory", Share: &share, Text: fmt.Sprintf("%s of %s was %s at the kill", check.Bytes(largest.pages*page), check.Bytes(all*page), largest.what)})
-	f.Because = append(f.Because, report.Evidence{Source: "kernel:log", Field: fmt.Sprintf("Mem-Info of line %d, %s", k.Line, largest.field), Value: fmt.Sprintf("%d of %d pages", largest.pages, all), Means: largest.what})
-	f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: largest.fix, Steps: nodefix.Shell(n, change.Reads, largest.shows)})
+	share := float64(largest.pages) / float64(usablePages)
+	f.Figures = slices.Insert(f.Figures, 0, report.Figure{Name: "memory", Share: &share, Text: fmt.Sprintf("%s of %s was %s at the kill", check.Bytes(largest.pages*page), check.Bytes(usablePages*page), largest.what)})
+	f.Because = append(f.Because, report.Evidence{Source: "kernel:log", Field: fmt.Sprintf("Mem-Info of line %d, %s", k.Line, largest.field), Value: fmt.Sprintf("%d of %d pages", largest.pages, usablePages), Means: largest.what})
+	f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: largest.fix, Steps: nodefix.Shell(n, change.Reads, largest.command)})
 }
 
 // disjointMemInfoKeys are the counters of the kernel's Mem-Info that share no page.

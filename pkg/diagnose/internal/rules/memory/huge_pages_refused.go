@@ -23,27 +23,27 @@ func init() { podRule(hugePagesRefused, report.HugePagesRefused) }
 // are free on the node, because the limit is checked only at the first access, which then raises SIGBUS.
 func hugePagesRefused(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
-	for _, h := range memcg.RefusedHugePages(pod) {
-		if container, end, ok := containerHitBySIGBUS(pod); ok {
-			out = append(out, hugePagesFinding(pod, h, container, end))
+	for _, h := range memcg.RejectedHugePages(pod) {
+		if container, confirmed, ok := containerHitBySIGBUS(pod); ok {
+			out = append(out, hugePagesFinding(pod, h, container, confirmed))
 		}
 	}
 	return out
 }
 
-// containerHitBySIGBUS returns the container that exited with SIGBUS, or else one that exited with an error: its main process may have
-// outlived the one that received the signal.
-func containerHitBySIGBUS(pod *facts.Pod) (container facts.Container, sure, ok bool) {
-	for _, one := range pod.Containers() {
-		switch end := one.End(); {
+// containerHitBySIGBUS returns the container that exited with SIGBUS, in which case confirmed is true. Otherwise it returns one that exited
+// with an error, because a child process may have received the signal.
+func containerHitBySIGBUS(pod *facts.Pod) (container facts.Container, confirmed, ok bool) {
+	for _, candidate := range pod.Containers() {
+		switch end := candidate.End(); {
 		case end == nil || end.ExitCode == 0:
 			continue
 		case end.ExitCode == exits.SIGBUS:
-			return one, true, true
+			return candidate, true, true
 		case ok || end.Reason == facts.ReasonOOMKilled:
 			continue
-		case end.ExitCode < 128 && childMayHaveReceivedSIGBUS(pod, one):
-			container = one
+		case end.ExitCode < 128 && childMayHaveReceivedSIGBUS(pod, candidate):
+			container = candidate
 			ok = true
 		}
 	}
@@ -67,7 +67,9 @@ func childMayHaveReceivedSIGBUS(pod *facts.Pod, container facts.Container) bool 
 	return err != nil || mem["HugePages_Total"] > 0 || mem["Hugetlb"] > 0
 }
 
-func hugePagesFinding(pod *facts.Pod, h cgroup.HugePages, container facts.Container, sure bool) check.Finding {
+// hugePagesFinding reports a container whose huge page allocation failed at the pod's limit. confirmed is set if the container itself
+// exited with SIGBUS.
+func hugePagesFinding(pod *facts.Pod, h cgroup.HugePages, container facts.Container, confirmed bool) check.Finding {
 	name := h.Resource()
 	limit := "a limit that was not read"
 	g := pod.Groups.Pod
@@ -82,13 +84,13 @@ func hugePagesFinding(pod *facts.Pod, h cgroup.HugePages, container facts.Contai
 	if h.Max != nil && !h.Max.Max && h.Max.Bytes == 0 {
 		f.Headline = "SIGBUS: the container uses huge pages, but its huge page limit is 0"
 	}
-	if !sure {
+	if !confirmed {
 		f.Cap(report.Likely)
 		f.Summary = fmt.Sprintf("Allocating huge pages of %s failed %s in the pod at %s. The process received SIGBUS, and container %s exited with code %d.",
 			h.Size, check.Plural(h.Refused, "time"), limit, container.Name, container.End().ExitCode)
 	}
 	f.Because = append(append(f.Because, because...), pod.EndEvidence(container, "135 = 128 + 7 is SIGBUS"))
-	own, has := container.Resources.Limits[name]
+	current, has := container.Resources.Limits[name]
 	f.Because = append(f.Because, pod.PodField(container.Field("spec")+".resources.limits."+string(name), check.QuantityOrNone(container.Resources.Limits, name), "without this limit the pod cannot use huge pages"))
 	if mem, err := cgroup.ReadMeminfo(pod.FS); err == nil {
 		if free, ok := mem["HugePages_Free"]; ok {
@@ -97,11 +99,11 @@ func hugePagesFinding(pod *facts.Pod, h cgroup.HugePages, container facts.Contai
 	}
 	const disableAdvice = "Disable huge pages in the program (PostgreSQL: huge_pages = off)."
 	f.Remedies = []check.Remedy{{Summary: disableAdvice}, check.Instead(fmt.Sprintf("To use huge pages, set limits.%s to the amount that the program maps, which is unknown.", name))}
-	if has && !own.IsZero() {
-		more := own.DeepCopy()
-		more.Add(own)
-		list := corev1.ResourceList{name: more}
-		f.Remedies = []check.Remedy{fix.Recreate(pod, container.Name, fmt.Sprintf("Raise limits.%s to %s. The amount that the program maps is unknown.", name, more.String()), list, list), check.Instead(disableAdvice)}
+	if has && !current.IsZero() {
+		doubled := current.DeepCopy()
+		doubled.Add(current)
+		list := corev1.ResourceList{name: doubled}
+		f.Remedies = []check.Remedy{fix.Recreate(pod, container.Name, fmt.Sprintf("Raise limits.%s to %s. The amount that the program maps is unknown.", name, doubled.String()), list, list), check.Instead(disableAdvice)}
 	}
 	return f
 }

@@ -28,14 +28,15 @@ type limitUnawareJVM struct {
 // defaultRAMPercentage is the default of MaxRAMPercentage.
 const defaultRAMPercentage = 25
 
-// findLimitUnawareJVM detects such a JVM by its address space at the kill, which includes the reserved heap, or else by /proc/cgroups.
+// findLimitUnawareJVM detects a JVM that ignores its container's limit. The signs are a flag, its address space at the kill, its image tag,
+// or controllers that /proc/cgroups does not list.
 func findLimitUnawareJVM(pod *facts.Pod, container facts.Container, limit uint64) (limitUnawareJVM, bool) {
 	p := profile.Of(pod, container)
 	if p.Runtime.Name != program.JVM || limit == 0 {
 		return limitUnawareJVM{}, false
 	}
-	_, sized := p.Flag(program.HeapMax)
-	if _, visible := p.Flag(program.VisibleMemory); sized == profile.Set || visible == profile.Set {
+	_, heapMaxPresence := p.Flag(program.HeapMax)
+	if _, visible := p.Flag(program.VisibleMemory); heapMaxPresence == profile.Set || visible == profile.Set {
 		return limitUnawareJVM{}, false
 	}
 	jvm := limitUnawareJVM{percent: defaultRAMPercentage}
@@ -53,7 +54,7 @@ func findLimitUnawareJVM(pod *facts.Pod, container facts.Container, limit uint64
 	if space, because, logged := jvmAddressSpace(pod, container); logged {
 		reservesHeap := space >= jvm.heap && space > uint64(jvm.percent/100*float64(limit))+maxJVMNonHeapAddressSpace(pod)
 		// An -Xmx that was not read reserves address space too, but is rarely more than twice the limit.
-		mayBeXmx := sized == profile.Unread && space <= 2*limit+maxJVMNonHeapAddressSpace(pod)
+		mayBeXmx := heapMaxPresence == profile.Unread && space <= 2*limit+maxJVMNonHeapAddressSpace(pod)
 		if !reservesHeap || !mayBeXmx {
 			jvm.because = because
 			return jvm, reservesHeap
@@ -127,11 +128,11 @@ func limitUnawareJVMCause(exhausted exhaustedLimit) (cause, bool) {
 	why := cause{reason: reasonJVMIgnoresLimit, shortFix: "fit the heap to the limit", confidence: provenIf(!jvm.inferred && exhausted.CommandLineRead && !exhausted.HasUnreadOptions()),
 		because: []report.Evidence{jvm.because},
 	}
-	misses := "does not detect"
+	verb := "does not detect"
 	if why.confidence != report.Proven {
-		misses = "most likely " + misses
+		verb = "most likely " + verb
 	}
-	why.text = fmt.Sprintf("The JVM %s the limit, and sizes its heap at %g%% of node memory, %s", misses, jvm.percent, check.Bytes(jvm.heap))
+	why.text = fmt.Sprintf("The JVM %s the limit, and sizes its heap at %g%% of node memory, %s", verb, jvm.percent, check.Bytes(jvm.heap))
 	newer := "JDK 25 or later"
 	if jvm.old || exhausted.Pod.Mode == cgroup.V1 {
 		newer = "a newer JDK (8u372, 11.0.16, 17)"

@@ -45,7 +45,8 @@ func invokingContainerID(kill kernlog.Kill) (string, bool) {
 	return id, ok
 }
 
-// positionsFor returns the positions of a pod's kills, oldest first. An invoker counts only if it has a limit of its own.
+// positionsFor returns the positions of a pod's kills in the kernel log, oldest first. A kill that names only the container that triggered
+// it counts only if that container has its own limit.
 func (index killIndex) positionsFor(pod *facts.Pod) []int {
 	positions := slices.Clone(index.byPod[pod.UID])
 	for _, container := range pod.Containers() {

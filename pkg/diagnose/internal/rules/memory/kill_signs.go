@@ -67,7 +67,8 @@ func likelyProcessNames(container facts.Container) []string {
 	return out
 }
 
-// matchesOtherExit reports whether a container that was OOM-killed at the same time matches the kill at least as well as this pod's.
+// matchesOtherExit reports whether a container on the node that was OOM-killed at the same time matches the kill at least as well as this
+// pod's containers do.
 func matchesOtherExit(pod *facts.Pod, kill kernlog.Kill) bool {
 	named := slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool { return matchKill(pod.Object, pod.Node, container, kill).sameName })
 	return slices.ContainsFunc(containersOOMKilledAt(pod.Node, kill.Time.Wall), func(o owner) bool {
@@ -101,7 +102,7 @@ func matchesOtherPod(podFacts *facts.Pod, kill kernlog.Kill, own killMatch) bool
 // likelyVictimContainer returns the one container on the node that best matches a kill without a cgroup: one that exited by SIGKILL at that
 // time, or else one with that program or oom_score_adj.
 func likelyVictimContainer(n *facts.Node, kill kernlog.Kill) (owner, bool) {
-	var ended, runs []owner
+	var exitedAtKill, matching []owner
 	id, _, invoked := cgroup.ParseContainerDir(kill.InvokedIn)
 	invoked = invoked && kill.Constraint == kernlog.ConstraintMemcg // the process that hits a limit is in that cgroup
 	for i := range n.Pods {
@@ -117,17 +118,17 @@ func likelyVictimContainer(n *facts.Node, kill kernlog.Kill) (owner, bool) {
 			case match.sameScoreAdj == facts.No:
 				continue
 			case killed && kill.Time.HasWall && check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall)) <= 2*time.Second:
-				ended = append(ended, o)
+				exitedAtKill = append(exitedAtKill, o)
 			case match.isStrong() && facts.IsActivePod(pod):
-				runs = append(runs, o)
+				matching = append(matching, o)
 			}
 		}
 	}
 	switch {
-	case len(ended) == 1:
-		return ended[0], true
-	case len(ended) == 0 && len(runs) == 1:
-		return runs[0], true
+	case len(exitedAtKill) == 1:
+		return exitedAtKill[0], true
+	case len(exitedAtKill) == 0 && len(matching) == 1:
+		return matching[0], true
 	}
 	return owner{}, false
 }

@@ -60,7 +60,7 @@ func exitsFamily() bundletest.Family {
 	// earlier is a log of the whole run, with a kill of an earlier container.
 	earlier := func(more string) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
-			log := b.Block("pod-6.12", strings.Repeat("0f", 32))
+			log := b.OOMReport("pod-6.12", strings.Repeat("0f", 32))
 			b.KernelLog("[    1.000000] Linux version 6.12\n", log, more, "[ 4200.000000] eth0: link up\n")
 		}
 	}
@@ -76,35 +76,35 @@ func exitsFamily() bundletest.Family {
 			Has: details{Values: []string{"startup"}}},
 		{Name: "a readiness probe, which kills nobody", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
-			b.Event("Unhealthy", "app", "Readiness probe failed: HTTP probe failed with statuscode: 503", b.End("app").FinishedAt.Add(-10*time.Second))
+			b.Event("Unhealthy", "app", "Readiness probe failed: HTTP probe failed with statuscode: 503", b.LastExit("app").FinishedAt.Add(-10*time.Second))
 		}, Want: []string{proven}, Reason: "UnknownSender", HasNot: details{Reasons: []report.Reason{"ProbeFailed"}}},
 		{Name: "the probe of another container", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
-			b.Event("Killing", "proxy", "Container proxy failed liveness probe, will be restarted", b.End("app").FinishedAt.Add(-10*time.Second))
+			b.Event("Killing", "proxy", "Container proxy failed liveness probe, will be restarted", b.LastExit("app").FinishedAt.Add(-10*time.Second))
 		}, Want: []string{proven}, Reason: "UnknownSender"},
 		{Name: "a definition that was changed", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
-			b.Event("Killing", "app", "Container app definition changed, will be restarted", b.End("app").FinishedAt.Add(-30*time.Second))
+			b.Event("Killing", "app", "Container app definition changed, will be restarted", b.LastExit("app").FinishedAt.Add(-30*time.Second))
 		}, Want: []string{proven}, Reason: "DefinitionChanged", Wording: bundletest.InSummary},
 		{Name: "a sandbox that had ended", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
-			b.Event("SandboxChanged", "", "Pod sandbox changed, it will be killed and re-created.", b.End("app").FinishedAt.Add(2*time.Second))
+			b.Event("SandboxChanged", "", "Pod sandbox changed, it will be killed and re-created.", b.LastExit("app").FinishedAt.Add(2*time.Second))
 		}, Want: []string{likely}, Reason: "SandboxChanged"},
 		{Name: "the grace period ran out", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
-			b.Event("Killing", "app", "Stopping container app", b.End("app").FinishedAt.Add(-12*time.Second))
+			b.Event("Killing", "app", "Stopping container app", b.LastExit("app").FinishedAt.Add(-12*time.Second))
 			b.Pod().Spec.TerminationGracePeriodSeconds = new(int64)
 			*b.Pod().Spec.TerminationGracePeriodSeconds = 10
 		}, Want: []string{proven}, Reason: "GracePeriodExceeded", Has: details{Values: []string{"SIGTERM 2026-11-30T07:02:00Z", "10s", "12s"}}},
 		{Name: "an eviction", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
 			bundletest.WithEviction(b)
-			b.Status("app").State = corev1.ContainerState{Terminated: b.End("app")}
+			b.Status("app").State = corev1.ContainerState{Terminated: b.LastExit("app")}
 		}, Want: []string{proven}, Reason: "Evicted", Has: details{Values: []string{"100Mi"}}, Wording: bundletest.InSummary},
 		{Name: "an eviction, the pod's cgroup gone", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
 			bundletest.WithEviction(b)
-			b.Status("app").State = corev1.ContainerState{Terminated: b.End("app")}
+			b.Status("app").State = corev1.ContainerState{Terminated: b.LastExit("app")}
 			bundletest.OnlyAPI(b)
 		}, Want: []string{likely}},
 		{Name: "an unknown sender", On: sigkillPod, Edit: noEvents, Want: []string{proven}, Reason: "UnknownSender", Has: details{Evidence: []string{"oom_kill=0"}}},
@@ -121,26 +121,26 @@ func exitsFamily() bundletest.Family {
 		{Name: "an OOM of the node at that moment, and nothing else known", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
 			bundletest.OnlyAPI(b)
-			withNodeOOM(b, b.End("app").FinishedAt.Add(-time.Second))
+			withNodeOOM(b, b.LastExit("app").FinishedAt.Add(-time.Second))
 		}, Want: []string{"node-oom@app likely"}},
 		{Name: "a probe that failed while the node ran out of memory", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			bundletest.WithProbe("liveness", 20*time.Second)(b)
 			bundletest.OnlyAPI(b)
-			withNodeOOM(b, b.End("app").FinishedAt.Add(-time.Second))
+			withNodeOOM(b, b.LastExit("app").FinishedAt.Add(-time.Second))
 		}, Want: []string{likely}},
 		{Name: "an exit without a time", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
-			b.End("app").FinishedAt.Reset()
+			b.LastExit("app").FinishedAt.Reset()
 		}, Want: []string{proven}, Reason: "UnknownSender", HasNot: details{Parts: []string{"0001-01-01"}}},
 		{Name: "a lost status", On: sigkillPod, Edit: bundletest.WithEnd("app", "ContainerStatusUnknown", 137), Want: nil},
 		{Name: "exit code 143", On: sigkillPod, Edit: bundletest.WithEnd("app", "Error", 143), Want: nil},
 		{Name: "the log has the kill of this very container", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			withPodEvents(counted{"oom": 1, "oom_kill": 2, "oom_group_kill": 1}, counted{"oom": 1})(b)
-			b.KernelLog(b.Block("pod-6.12", b.EndedID("app")))
+			b.KernelLog(b.OOMReport("pod-6.12", b.EndedID("app")))
 		}, Want: []string{limit}},
 		{Name: "the log has the kill of this very container, a probe failed too, no counters", On: sigkillPod, Edit: bundletest.InOrder(bundletest.WithProbe("liveness", 20*time.Second), func(b *bundletest.Bundle) {
 			b.ForgetTree()
-			b.KernelLog(b.Block("pod-6.12", b.EndedID("app")))
+			b.KernelLog(b.OOMReport("pod-6.12", b.EndedID("app")))
 		}), Want: []string{limit}},
 		{Name: "kills before this exit, which the log has whole", On: sigkillPod, Edit: bundletest.InOrder(bundletest.WithProbe("liveness", 20*time.Second), withPodEvents(counted{"oom": 1, "oom_kill": 1}, counted{"oom": 1}), earlier("")),
 			Want: []string{limit, proven}, Reason: "ContainerLimit", CauseConfidence: report.Likely, Edits: []string{"limits.memory=512Mi", "requests.memory=64Mi"},
@@ -149,7 +149,7 @@ func exitsFamily() bundletest.Family {
 			Want: []string{limit}},
 		{Name: "kills before this exit, and a kill at its end without a report", On: sigkillPod, Edit: bundletest.InOrder(noEvents, withPodEvents(counted{"oom": 2, "oom_kill": 2}, counted{"oom": 2}), func(b *bundletest.Bundle) {
 			// at.json says that 4113.95 s after boot it was 07:05:09.
-			up := 4113.95 - time.Date(2026, 11, 30, 7, 5, 9, 0, time.UTC).Sub(b.End("app").FinishedAt.Time).Seconds()
+			up := 4113.95 - time.Date(2026, 11, 30, 7, 5, 9, 0, time.UTC).Sub(b.LastExit("app").FinishedAt.Time).Seconds()
 			earlier(fmt.Sprintf("[ %.6f] Memory cgroup out of memory%s", up, strings.TrimPrefix(bare, "Out of memory")))(b)
 		}), Loose: true, Not: []string{proven}},
 		{Name: "a neighbour's kills", On: bundletest.SidecarPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(counted{"oom": 3, "oom_kill": 3}, nil), func(b *bundletest.Bundle) {
@@ -160,7 +160,7 @@ func exitsFamily() bundletest.Family {
 		}), Loose: true, Not: []string{limit}},
 		{Name: "a deletion long after the exit", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			noEvents(b)
-			at := metav1.NewTime(b.End("app").FinishedAt.Add(time.Hour))
+			at := metav1.NewTime(b.LastExit("app").FinishedAt.Add(time.Hour))
 			b.Pod().DeletionTimestamp = &at
 		}, Want: []string{proven}, Reason: "UnknownSender", Wording: bundletest.InSummary},
 		{Name: "a child's OOM kill an hour before a probe's kill", On: sigkillPod, Edit: bundletest.InOrder(bundletest.WithProbe("liveness", 20*time.Second), oldKill("app")),
@@ -170,12 +170,12 @@ func exitsFamily() bundletest.Family {
 			Want: []string{limit, "oom-reason-stale@app likely", likely}, Reason: "ContainerLimit", CauseConfidence: report.Likely,
 			Edits: []string{"limits.memory=512Mi", "requests.memory=64Mi"}, Wording: bundletest.InSummary},
 		{Name: "a start that the runtime could not finish", On: sigkillPod, Edit: bundletest.InOrder(bundletest.WithEnd("app", "StartError", 128), func(b *bundletest.Bundle) {
-			b.End("app").Message = `failed to create containerd task: failed to create shim task: OCI runtime create failed: runc create failed: unable to start container process: exec: "serve": executable file not found in $PATH: unknown`
+			b.LastExit("app").Message = `failed to create containerd task: failed to create shim task: OCI runtime create failed: runc create failed: unable to start container process: exec: "serve": executable file not found in $PATH: unknown`
 		}), Want: []string{"container-start-failed@app proven"}, Reason: "ExecutableNotFound"},
 		{Name: "a preStop hook that was cut off", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
 			b.Events = nil
-			b.Event("Killing", "app", "Stopping container app", b.End("app").FinishedAt.Add(-3*time.Second))
-			b.Event("FailedPreStopHook", "app", "PreStopHook failed", b.End("app").FinishedAt.Time)
+			b.Event("Killing", "app", "Stopping container app", b.LastExit("app").FinishedAt.Add(-3*time.Second))
+			b.Event("FailedPreStopHook", "app", "PreStopHook failed", b.LastExit("app").FinishedAt.Time)
 			b.Container("app").Lifecycle = &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{Exec: &corev1.ExecAction{Command: []string{"x"}}}}
 		}, Want: []string{"exit-137-not-oom@app proven"}, Reason: "FailedPreStopHook"},
 		{Name: "a deadline", On: sigkillPod, Edit: bundletest.InOrder(noEvents, bundletest.OnlyAPI, func(b *bundletest.Bundle) {
@@ -204,8 +204,8 @@ func withNodeOOM(b *bundletest.Bundle, at time.Time) {
 // an hour before its end.
 func oldKill(name string) func(*bundletest.Bundle) {
 	return func(b *bundletest.Bundle) {
-		b.End(name).StartedAt = metav1.NewTime(time.Date(2026, 11, 30, 5, 57, 0, 0, time.UTC))
-		b.KernelLog(b.Block("pod-6.12", b.EndedID(name)))
+		b.LastExit(name).StartedAt = metav1.NewTime(time.Date(2026, 11, 30, 5, 57, 0, 0, time.UTC))
+		b.KernelLog(b.OOMReport("pod-6.12", b.EndedID(name)))
 		withPodEvents(counted{"oom": 1, "oom_kill": 1}, counted{"oom": 1})(b)
 	}
 }

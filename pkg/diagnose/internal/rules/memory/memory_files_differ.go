@@ -82,8 +82,8 @@ func swapDiffers(pod *facts.Pod) []check.Finding {
 	return out
 }
 
-// acceptedSwapValues are the values that the container's files may have under either swapBehavior and under an older kubelet, because a
-// running container keeps what it was started with.
+// acceptedSwapValues returns the values that the container's cgroup files may have under either swapBehavior or an older kubelet, because a
+// running container keeps the values that it started with.
 func acceptedSwapValues(pod *facts.Pod, container string) []cgroup.FileValues {
 	wants := pod.ContainerWants(container)
 	other := pod.Settings(pod.UID)
@@ -118,8 +118,8 @@ func tooFewHugePages(pod *facts.Pod) []check.Finding {
 				continue
 			}
 			enough := slices.ContainsFunc(want.Accept, func(v cgroup.Value) bool {
-				asked, err := strconv.ParseUint(v.Text, 10, 64)
-				return err != nil || errLimit != nil || limit >= asked
+				requested, err := strconv.ParseUint(v.Text, 10, 64)
+				return err != nil || errLimit != nil || limit >= requested
 			})
 			if !enough {
 				out = append(out, diagnosis.CompareFile(pod.Node, report.MemoryFilesDifferFromSpec, pod.Subject(container), who, g, want)...)

@@ -38,17 +38,17 @@ func memoryFilesFamily() bundletest.Family {
 		{Name: "huge pages as asked for, or without a limit", On: bundletest.ThrottledPod, Edit: hugePages("max", "268435456"), Loose: true, Not: []string{app, pod}},
 		{Name: "more of them", On: bundletest.ThrottledPod, Edit: hugePages("268435456", "536870912"), Want: []string{pod},
 			HasNot: details{Severities: []report.Severity{report.Warning}}},
-		{Name: "swapped out without a limit", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Swaps("app", "max", 4096, 1<<30) }, Loose: true, Want: []string{app},
+		{Name: "swapped out without a limit", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.SetSwap("app", "max", 4096, 1<<30) }, Loose: true, Want: []string{app},
 			Has: details{Values: []string{"memory.swap.max"}}},
 		{Name: "swapped out without a limit, as of Docker", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
-			b.Swaps("app", "max", 4096, 1<<30)
+			b.SetSwap("app", "max", 4096, 1<<30)
 			b.Object().Status.NodeInfo.ContainerRuntimeVersion = "docker://26.0.0"
 		}, Loose: true, Want: []string{app}, Has: details{Values: []string{"cri-dockerd", "containerd CRI-O"}}},
-		{Name: "no limit of swap, and none used", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Swaps("app", "max", 0, 1<<30) }, Want: []string{app},
+		{Name: "no limit of swap, and none used", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.SetSwap("app", "max", 0, 1<<30) }, Want: []string{app},
 			HasNot: details{Severities: []report.Severity{report.Warning}}},
 		{Name: "barred from swap before the kubelet allowed it", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"memorySwap": map[string]any{"swapBehavior": "LimitedSwap"}})
-			b.Swaps("app", "0", 4096, 1<<30)
+			b.SetKubeletConfig(map[string]any{"memorySwap": map[string]any{"swapBehavior": "LimitedSwap"}})
+			b.SetSwap("app", "0", 4096, 1<<30)
 		}, Loose: true, Not: []string{app}},
 		{Name: "another limit", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put("app", "memory.max", "134217728") }, Want: []string{app},
 			Has: details{Values: []string{"134217728", "67108864"}}},
@@ -64,7 +64,7 @@ func memoryFilesFamily() bundletest.Family {
 		}, Want: nil},
 		{Name: "memory.low by hand", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.Put("app", "memory.low", "1048576") }, Want: []string{app}},
 		{Name: "memory.low by tiered reservation", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"memoryReservationPolicy": "TieredReservation"})
+			b.SetKubeletConfig(map[string]any{"memoryReservationPolicy": "TieredReservation"})
 			b.Put("app", "memory.low", "33554432")
 			b.Put(bundletest.PodGroup, "memory.low", "33554432")
 		}, Want: nil},

@@ -29,7 +29,7 @@ func memoryHealthy(pod *facts.Pod) []check.Finding {
 			return nil
 		}
 		for _, container := range pod.Containers() {
-			if _, stands := pod.ContainerGroup(container.Name); !stands {
+			if _, exists := pod.ContainerGroup(container.Name); !exists {
 				continue
 			}
 			if n, known := e.Scopes[container.Name].SubtreeCount(key); n > 0 || (!known && !inPod) {
@@ -52,8 +52,8 @@ func memoryHealthy(pod *facts.Pod) []check.Finding {
 			continue
 		}
 		scope := e.Scopes[container.Name]
-		text, quoted, well := describeMemoryHeadroom(pod, container.Name, g)
-		if !well {
+		text, quoted, hasHeadroom := describeMemoryHeadroom(pod, container.Name, g)
+		if !hasHeadroom {
 			return nil
 		}
 		parts = append(parts, text)
@@ -93,7 +93,8 @@ func hasMemoryWarning(pod *facts.Pod) bool {
 	return len(hugePagesRefused(pod)) > 0
 }
 
-// podNearLimit judges the pod's own cgroup, which holds all its containers and what their earlier runs left behind.
+// podNearLimit returns whether the pod's own cgroup is near its memory limit. That cgroup includes all containers, and what their earlier
+// runs left behind.
 func podNearLimit(pod *facts.Pod) facts.Answer {
 	m := inuse.MemoryOfCgroup(pod, memcg.ReadGroup(pod, pod.Groups.Pod, "the pod's cgroup", "", oomOf(pod).Slice))
 	if limit, limited := pod.MemoryLimit(); limited {
@@ -140,8 +141,8 @@ func describeMemoryHeadroom(pod *facts.Pod, name string, g cgroup.Group) (string
 	m := inuse.MemoryOfCgroup(pod, group)
 	held := current
 	text := "in use"
-	if h, _ := group.Stat.Held(); m.Basis == inuse.Unreclaimable && m.Held <= current {
-		held = m.Held
+	if h, _ := group.Stat.Held(); m.Basis == inuse.Unreclaimable && m.UnreclaimableBytes <= current {
+		held = m.UnreclaimableBytes
 		text = "unreclaimable"
 		because = append(because, pod.FileEvidence(g.File("memory.stat"), "anon + shmem + kernel − slab_reclaimable + sock + unevictable", fmt.Sprint(held), "unreclaimable without swap: "+h.Arithmetic))
 	}

@@ -19,10 +19,10 @@ func memoryHighHistoryOnly(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
 	for _, group := range memoryGroups(pod) {
 		times, local, counted := group.EventCount("high")
-		if ofContainers := group.IsPod(pod) && !local; !counted || times == 0 || ofContainers {
+		if countsContainers := group.IsPod(pod) && !local; !counted || times == 0 || countsContainers {
 			continue // without memory.events.local the pod's count is that of its containers
 		}
-		if now, _, _ := atMemoryHigh(pod, group); now {
+		if atHighNow, _, _ := atMemoryHigh(pod, group); atHighNow {
 			continue // reclaim keeps up; otherwise there would be another finding
 		}
 		name := "memory.high"

@@ -178,7 +178,7 @@ func memoryHighDiffers(c *facts.Pod) []check.Finding {
 			}
 			if known && stale != "" {
 				f.Cap(report.Likely)
-				f.Summary = fmt.Sprintf("memory.high of %s is %q, the value for %s, but the kubelet would now set %s. The container predates the current kubelet configuration.", m.Who, high, stale, diagnosis.Alternatives(want.Accept))
+				f.Summary = fmt.Sprintf("memory.high of %s is %q, the value for %s, but the kubelet would now set %s. The container predates the current kubelet configuration.", m.Who, high, stale, diagnosis.FormatAcceptedValues(want.Accept))
 				f.Remedies = []check.Remedy{fix.Restart(c, "Recreate the pod. A running container keeps the memory.high that it started with.")}
 			}
 			if times, local, ok := m.EventCount("high"); ok && times > 0 && !(m.IsPod(c) && !local) {

@@ -28,6 +28,7 @@ func memoryHighThrottled(pod *facts.Pod) []check.Finding {
 	return out
 }
 
+// memoryHighFinding reports a cgroup that memory.high is throttling now, unless reclaim keeps up without stalling its tasks.
 func memoryHighFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	high, highErr := group.Group.MemoryHigh()
 	if highErr == nil && high.Max {
@@ -37,36 +38,36 @@ func memoryHighFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) 
 	if (counted && times == 0) || (!counted && highErr != nil) {
 		return check.Finding{}, false
 	}
-	now, grown, sampled := atMemoryHigh(pod, group)
-	if !now {
+	atHighNow, increase, sampled := atMemoryHigh(pod, group)
+	if !atHighNow {
 		return check.Finding{}, false // in the past, if ever
 	}
-	left, leftKnown := reclaimableBytes(pod, group)
-	nothingLeft := leftKnown && float64(left) < memcg.LittleLeft*float64(group.Current)
+	reclaimable, reclaimableKnown := reclaimableBytes(pod, group)
+	littleReclaimable := reclaimableKnown && float64(reclaimable) < memcg.MinReclaimableShare*float64(group.Current)
 	psi, psiKnown := memoryStall(pod, group.Group)
 
 	confidence := report.Proven
 	switch {
 	case psiKnown && psi.maxShare() < memcg.StalledShare:
 		return check.Finding{}, false // reclaim copes
-	case sampled && grown == 0 && psi.maxShare() < 0.1:
+	case sampled && increase == 0 && psi.maxShare() < 0.1:
 		return check.Finding{}, false // the stall comes from another cgroup's limit
-	case psiKnown && ((sampled && grown == 0) || !counted || (!sampled && !nothingLeft && psi.full < 0.1)):
+	case psiKnown && ((sampled && increase == 0) || !counted || (!sampled && !littleReclaimable && psi.full < 0.1)):
 		confidence = report.Likely
-	case !psiKnown && nothingLeft:
+	case !psiKnown && littleReclaimable:
 		confidence = report.Likely
-	case !psiKnown && leftKnown:
+	case !psiKnown && reclaimableKnown:
 		return check.Finding{}, false
 	case !psiKnown:
 		confidence = report.Possible
 	}
-	if highErr != nil && grown == 0 {
+	if highErr != nil && increase == 0 {
 		confidence = check.MinConfidence(confidence, report.Likely)
 	}
 	if hit, _, ok := group.EventCount("max"); ok && hit > 0 && group.HasLimit() && float64(group.Current) >= memcg.AtHigh*float64(group.Limit.Bytes) {
 		confidence = check.MinConfidence(confidence, report.Likely) // memory.max is reached too, and may cause the stall
 	}
-	f := check.NewFinding(report.MemoryHighThrottled, confidence, pod.Subject(group.Container), memoryHighSummary(group, high, highErr, times, grown, sampled, psi, psiKnown, left, leftKnown))
+	f := check.NewFinding(report.MemoryHighThrottled, confidence, pod.Subject(group.Container), memoryHighSummary(group, high, highErr, times, increase, sampled, psi, psiKnown, reclaimable, reclaimableKnown))
 	f.Because = memoryEventEvidence(pod, group, "high", "memory.high throttling events")
 	if highErr == nil {
 		f.Because = append(f.Because, pod.FileEvidence(group.Group.File("memory.high"), "", high.String(), group.Who))
@@ -102,15 +103,16 @@ func memoryHighFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) 
 	return f, true
 }
 
-// atMemoryHigh reports whether a cgroup is at its memory.high now, or reached it during the sample. grown is how often it did.
-func atMemoryHigh(pod *facts.Pod, group memcg.Group) (now bool, grown uint64, sampled bool) {
-	grown, sampled = eventIncrease(pod, group, "high")
+// atMemoryHigh reports whether a cgroup is at its memory.high now, or reached it during the sample. increase is how often it did, and is
+// valid only if sampled is set.
+func atMemoryHigh(pod *facts.Pod, group memcg.Group) (now bool, increase uint64, sampled bool) {
+	increase, sampled = eventIncrease(pod, group, "high")
 	high, err := group.Group.MemoryHigh()
 	if err != nil && !sampled { // without these, only a stall shows that throttling continues
 		psi, known := memoryStall(pod, group.Group)
 		return known && psi.maxShare() >= memcg.StalledShare, 0, false
 	}
-	return grown > 0 || (err == nil && !high.Max && group.CurrentErr == nil && float64(group.Current) >= memcg.AtHigh*float64(high.Bytes)), grown, sampled
+	return increase > 0 || (err == nil && !high.Max && group.CurrentErr == nil && float64(group.Current) >= memcg.AtHigh*float64(high.Bytes)), increase, sampled
 }
 
 // reclaimableBytes returns what the kernel can reclaim from the cgroup: page cache, slab and, up to the available swap, anonymous memory.
@@ -118,7 +120,7 @@ func reclaimableBytes(pod *facts.Pod, group memcg.Group) (uint64, bool) {
 	if group.StatErr != nil || group.CurrentErr != nil {
 		return 0, false
 	}
-	left, ok := group.Stat.Evictable()
+	evictable, ok := group.Stat.Evictable()
 	if !ok {
 		return 0, false
 	}
@@ -128,10 +130,12 @@ func reclaimableBytes(pod *facts.Pod, group memcg.Group) (uint64, bool) {
 	}
 	anon, _ := group.Stat.Anon()
 	shmem, _ := group.Stat.Shmem()
-	return left + min(swap, anon+min(shmem, math.MaxUint64-anon)), true
+	return evictable + min(swap, anon+min(shmem, math.MaxUint64-anon)), true
 }
 
-func memoryHighSummary(group memcg.Group, high cgroup.Limit, highErr error, times, grown uint64, sampled bool, psi stall, psiKnown bool, left uint64, leftKnown bool) string {
+// memoryHighSummary returns the summary of a memory.high finding: how often the cgroup was throttled, how long its tasks stalled, and how
+// much memory is reclaimable.
+func memoryHighSummary(group memcg.Group, high cgroup.Limit, highErr error, times, increase uint64, sampled bool, psi stall, psiKnown bool, reclaimable uint64, reclaimableKnown bool) string {
 	var b strings.Builder
 	limit := "memory.high, whose value was not read"
 	if highErr == nil {
@@ -141,7 +145,7 @@ func memoryHighSummary(group memcg.Group, high cgroup.Limit, highErr error, time
 	if times > 0 {
 		fmt.Fprintf(&b, ": its tasks were forced into reclaim %s", check.Plural(times, "time"))
 		if sampled {
-			fmt.Fprintf(&b, " (%d during the sample)", grown)
+			fmt.Fprintf(&b, " (%d during the sample)", increase)
 		}
 	}
 	if psiKnown {
@@ -149,8 +153,8 @@ func memoryHighSummary(group memcg.Group, high cgroup.Limit, highErr error, time
 	}
 	if group.CurrentErr == nil {
 		fmt.Fprintf(&b, ". Current usage is %s", check.BytesWithExact(group.Current))
-		if leftKnown {
-			fmt.Fprintf(&b, ", of which %s is reclaimable", check.Bytes(left))
+		if reclaimableKnown {
+			fmt.Fprintf(&b, ", of which %s is reclaimable", check.Bytes(reclaimable))
 		}
 	}
 	if group.HasLimit() && highErr == nil && high.Bytes < group.Limit.Bytes {

@@ -73,7 +73,8 @@ func nearLimitWithCause(pod *facts.Pod, m inuse.Memory, container, who string) (
 	return f, near
 }
 
-// groupNearLimit adds what only a cgroup shows: its trend and its events.
+// groupNearLimit reports a cgroup that is near its memory limit, with its event counters, or one that is growing toward it. Usage that is
+// flat near the limit is not reported.
 func groupNearLimit(pod *facts.Pod, g memcg.Group) (check.Finding, bool) {
 	m := inuse.MemoryOfCgroup(pod, g)
 	if m.Basis == inuse.Usage && m.NearLimit() == facts.Unknown {
@@ -114,8 +115,8 @@ func oomWithoutKill(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	f.Figures = []report.Figure{report.FigureCause.Row("most likely oom_score_adj is -1000, so processes hang or allocations fail")}
 	f.Harm = float64(ooms)
 	f.CapCause(report.Likely)
-	if more, ok := raiseCgroupLimitFix(pod, group, memsize.Need{}); ok {
-		f.Remedies = []check.Remedy{more}
+	if raise, ok := raiseCgroupLimitFix(pod, group, memsize.Need{}); ok {
+		f.Remedies = []check.Remedy{raise}
 	}
 	return f, true
 }

@@ -60,7 +60,7 @@ func refaulted(b *bundletest.Bundle, who string, file, anon int64) {
 // throttledHigh is container app at its memory.high of 96Mi: request 64Mi, limit
 // 128Mi, factor 0.5. What it holds is its heap.
 func throttledHigh(b *bundletest.Bundle) {
-	b.Config(map[string]any{"memoryThrottlingFactor": 0.5})
+	b.SetKubeletConfig(map[string]any{"memoryThrottlingFactor": 0.5})
 	b.Put("app", "memory.high", "100663296")
 	uses(b, "app", 95<<20, 0, 0)
 	uses(b, bundletest.PodGroup, 97<<20, 0, 0)
@@ -133,18 +133,18 @@ func memoryPressureFamily() bundletest.Family {
 			counts(b, "app", "high", 0, 0)
 		}), Want: []string{well}},
 		{Name: "swap left to take the heap", On: bundletest.CachePod, Edit: after(throttledHigh, func(b *bundletest.Bundle) {
-			b.Swaps("app", "67108864", 0, 2<<30)
+			b.SetSwap("app", "67108864", 0, 2<<30)
 			b.Drop("app", "memory.pressure")
 		}), Want: nil},
 		{Name: "memory.high of a kubelet that is no more", On: bundletest.CachePod, Edit: func(b *bundletest.Bundle) {
 			// 67108864 + 67108864 × 0.9, down to a page; 1.37 writes none.
 			throttledHigh(b)
-			b.Config(map[string]any{"memoryThrottlingFactor": nil})
+			b.SetKubeletConfig(map[string]any{"memoryThrottlingFactor": nil})
 			b.Put("app", "memory.high", "127504384")
 			uses(b, "app", 121<<20, 0, 0)
 			uses(b, bundletest.PodGroup, 122<<20, 0, 0)
 		}, Want: []string{high}, Edits: []string{"Pod shop/cache-2 create"}, Has: details{Values: []string{"0.9 1.36"}}},
-		{Name: "memory.high that no kubelet wrote", On: bundletest.CachePod, Edit: after(throttledHigh, func(b *bundletest.Bundle) { b.Config(map[string]any{"memoryThrottlingFactor": 0.7}) }),
+		{Name: "memory.high that no kubelet wrote", On: bundletest.CachePod, Edit: after(throttledHigh, func(b *bundletest.Bundle) { b.SetKubeletConfig(map[string]any{"memoryThrottlingFactor": 0.7}) }),
 			Want: []string{high}, Has: details{Values: []string{"MemoryHigh"}}},
 		{Name: "memory.high of the pod", On: bundletest.PodLevelPod, Edit: func(b *bundletest.Bundle) {
 			b.Put(bundletest.PodGroup, "memory.high", "100663296")
@@ -176,9 +176,9 @@ func memoryPressureFamily() bundletest.Family {
 			counts(b, bundletest.PodGroup, "oom", 1, 0)
 			counts(b, bundletest.PodGroup, "oom_kill", 1, 0)
 		}), Want: nil},
-		{Name: "heap near the limit, with swap to go to", On: bundletest.CachePod, Edit: after(heap(120<<20), func(b *bundletest.Bundle) { b.Swaps("app", "67108864", 0, 2<<30) }), Want: nil},
-		{Name: "heap near the limit, its swap full", On: bundletest.CachePod, Edit: after(heap(120<<20), func(b *bundletest.Bundle) { b.Swaps("app", "67108864", 67108864, 1<<30) }), Want: []string{near}},
-		{Name: "heap near the limit, the node's swap full", On: bundletest.CachePod, Edit: after(heap(120<<20), func(b *bundletest.Bundle) { b.Swaps("app", "67108864", 0, 0) }), Want: []string{near}},
+		{Name: "heap near the limit, with swap to go to", On: bundletest.CachePod, Edit: after(heap(120<<20), func(b *bundletest.Bundle) { b.SetSwap("app", "67108864", 0, 2<<30) }), Want: nil},
+		{Name: "heap near the limit, its swap full", On: bundletest.CachePod, Edit: after(heap(120<<20), func(b *bundletest.Bundle) { b.SetSwap("app", "67108864", 67108864, 1<<30) }), Want: []string{near}},
+		{Name: "heap near the limit, the node's swap full", On: bundletest.CachePod, Edit: after(heap(120<<20), func(b *bundletest.Bundle) { b.SetSwap("app", "67108864", 0, 0) }), Want: []string{near}},
 		{Name: "memory.stat not read", On: bundletest.CachePod, Edit: after(heap(120<<20), func(b *bundletest.Bundle) {
 			b.Drop("app", "memory.stat")
 			b.Drop(bundletest.PodGroup, "memory.stat")
@@ -232,7 +232,7 @@ func memoryPressureFamily() bundletest.Family {
 		{Name: "heap that travels to swap and back", On: bundletest.CachePod, Edit: after(thrashes, func(b *bundletest.Bundle) {
 			uses(b, "app", 120<<20, 6<<20, 0)
 			uses(b, bundletest.PodGroup, 122<<20, 4<<20, 0)
-			b.Swaps("app", "67108864", 50<<20, 1<<30)
+			b.SetSwap("app", "67108864", 50<<20, 1<<30)
 			refaulted(b, "app", 10, 40_000)
 		}), Want: []string{thrash}, Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Has: details{Evidence: []string{"workingset_refault_anon"}},
 			Wording: bundletest.InSummary},

@@ -32,6 +32,7 @@ func memoryReclaimThrash(pod *facts.Pod) []check.Finding {
 	return out
 }
 
+// thrashFinding reports a cgroup that keeps reaching its memory limit and reading reclaimed pages back, without an OOM kill.
 func thrashFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	if group.StatErr != nil || !group.HasLimit() {
 		return check.Finding{}, false
@@ -39,8 +40,8 @@ func thrashFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	if _, throttled := memoryHighFinding(pod, group); throttled {
 		return check.Finding{}, false
 	}
-	met, local, ok := group.EventCount("max")
-	if !ok || met == 0 || (!local && group.IsPod(pod) && group.Container == "") {
+	limitHits, local, ok := group.EventCount("max")
+	if !ok || limitHits == 0 || (!local && group.IsPod(pod) && group.Container == "") {
 		return check.Finding{}, false // the pod's hierarchical counter may count a container's limit
 	}
 	r := refaultsOf(pod, group)
@@ -60,11 +61,11 @@ func thrashFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	}
 	// Reclaim and refaults run on the CPU quota of the container.
 	f.Explains = []report.Code{report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled, report.CPUInitThrottled}
-	grown, sampled := eventIncrease(pod, group, "max")
+	hitsInSample, sampled := eventIncrease(pod, group, "max")
 	switch {
 	case sampled && r.sampled:
 		ooms, counted := eventIncrease(pod, group, "oom")
-		if grown == 0 || ooms > 0 {
+		if hitsInSample == 0 || ooms > 0 {
 			return check.Finding{}, false
 		}
 		if !psiKnown && float64(r.bytes) < 0.1*float64(group.Limit.Bytes) {
@@ -83,23 +84,23 @@ func thrashFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 		pod.Gaps.AddText("nodes/"+pod.Node.Name+"/samples", "no second sample", "whether reclaim and refaults continue", "collect with two samples")
 	}
 	what := "page cache"
-	remedy := "the files in active use, including program code, do not fit in the limit"
+	conclusion := "the files in active use, including program code, do not fit in the limit"
 	if r.anon > r.file {
 		what = "swapped memory"
-		remedy = "the heap does not fit in the limit, so pages are repeatedly swapped out and in"
+		conclusion = "the heap does not fit in the limit, so pages are repeatedly swapped out and in"
 	}
-	over := "since the cgroup was created"
-	times := met
+	period := "since the cgroup was created"
+	times := limitHits
 	if sampled && r.sampled {
-		over = "during a sample of " + check.Usec(float64(pod.WallUsec))
-		times = grown
+		period = "during a sample of " + check.Usec(float64(pod.WallUsec))
+		times = hitsInSample
 	}
 	f.Summary = fmt.Sprintf("%s reached its limit of %s %s %s without an OOM kill, and %s of reclaimed %s was read again",
-		check.Capitalize(group.Who), check.BytesWithExact(group.Limit.Bytes), check.Plural(times, "time"), over, check.Bytes(r.bytes), what)
+		check.Capitalize(group.Who), check.BytesWithExact(group.Limit.Bytes), check.Plural(times, "time"), period, check.Bytes(r.bytes), what)
 	if psiKnown {
 		f.Summary += fmt.Sprintf("; for %s %s at least one thread waited for memory", check.Percent(psi.some), psi.period)
 	}
-	f.Summary += ": " + remedy + "."
+	f.Summary += ": " + conclusion + "."
 	f.Because = append(f.Because, memoryEventEvidence(pod, group, "max", "times the limit was reached")...)
 	f.Because = append(f.Because, memoryEventEvidence(pod, group, "oom", "OOMs")...)
 	f.Because = append(f.Because, r.evidence...)
@@ -115,17 +116,17 @@ func thrashFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 
 // thrashCause distinguishes files that do not fit in the limit from a program whose own memory leaves no room for them.
 func thrashCause(pod *facts.Pod, group memcg.Group, r refaults) cause {
-	more, ok := raiseCgroupLimitFix(pod, group, memsize.Need{Why: "the pages in active use do not fit in the current limit."})
+	raise, ok := raiseCgroupLimitFix(pod, group, memsize.Need{Why: "the pages in active use do not fit in the current limit."})
 	var instead string
 	if !ok {
-		more.Summary = "Raise limits.memory to fit the pages in active use."
+		raise.Summary = "Raise limits.memory to fit the pages in active use."
 		instead = "To keep the limit, process less data at a time."
 	}
-	more.Effect = "The counters do not show how much more memory is needed."
-	why := cause{fixes: more.WithInstead(instead)}
+	raise.Effect = "The counters do not show how much more memory is needed."
+	why := cause{fixes: raise.WithInstead(instead)}
 	exhausted := exhaustedLimitNow(pod, group.Container, group.Limit.Bytes)
 	exhausted.thrashing = true
-	now, read := fillNow(pod, group.Container, group)
+	usage, read := fillNow(pod, group.Container, group)
 	switch {
 	case r.anon > 0 || !read:
 		return why
@@ -134,16 +135,16 @@ func thrashCause(pod *facts.Pod, group memcg.Group, r refaults) cause {
 		why = exhausted.diagnose()
 		if why.text == "" && why.reason == "" {
 			why.confidence = report.Likely
-			why.text = fmt.Sprintf("%s holds %s of anonymous memory, which leaves %s for its code and files. An OOM kill may follow", exhausted.programName(), memsize.FormatSize(now.anon), memsize.FormatSize(now.file))
+			why.text = fmt.Sprintf("%s holds %s of anonymous memory, which leaves %s for its code and files. An OOM kill may follow", exhausted.programName(), memsize.FormatSize(usage.anon), memsize.FormatSize(usage.file))
 		}
 	default:
 		why.reason = reasonFilesInUse
 		why.shortFix = "raise the memory limit"
-		why.text = fmt.Sprintf("The files in use need more than the %s of page cache that fits beside %s of anonymous memory", memsize.FormatSize(now.file), memsize.FormatSize(now.anon))
-		if instead := exhausted.settingAlternatives(); len(instead) > 0 && now.anon > now.file {
+		why.text = fmt.Sprintf("The files in use need more than the %s of page cache that fits beside %s of anonymous memory", memsize.FormatSize(usage.file), memsize.FormatSize(usage.anon))
+		if instead := exhausted.settingAlternatives(); len(instead) > 0 && usage.anon > usage.file {
 			why.fixes = exhausted.raiseLimitFixes(exhausted.estimatedNeed(), instead...)
 		}
-		if mapped := now.stat("file_mapped"); mapped > now.file/2 {
+		if mapped := usage.stat("file_mapped"); mapped > usage.file/2 {
 			why.text += fmt.Sprintf("; %s of the cache is memory-mapped", memsize.FormatSize(mapped))
 		}
 	}
@@ -176,20 +177,20 @@ func cpuUsageUsec(g cgroup.Group) (uint64, bool) {
 	return usage, err == nil && ok
 }
 
-// stallsWhileBusy finds thrashing in a program that is mostly idle, so that its stalls are a small share of the sample but not of
-// its work.
+// stallsWhileBusy reports whether a mostly idle program thrashes while it works, so that its stalls are small relative to the sample but
+// large relative to its CPU time.
 func stallsWhileBusy(pod *facts.Pod, group memcg.Group, r refaults) (report.Evidence, bool) {
 	stalled, _ := pod.Node.Grown(group.Group, stalledUsec("some"))
 	busy, measured := pod.Node.Grown(group.Group, cpuUsageUsec)
-	again := refaultsShowThrashing(func(key string) (uint64, bool) { return statIncrease(pod, group, key) })
-	if !measured || busy == 0 || !again || !r.areFrequent(group) || float64(stalled) < minStallPerCPUTime*float64(busy) {
+	thrashing := refaultsShowThrashing(func(key string) (uint64, bool) { return statIncrease(pod, group, key) })
+	if !measured || busy == 0 || !thrashing || !r.areFrequent(group) || float64(stalled) < minStallPerCPUTime*float64(busy) {
 		return report.Evidence{}, false
 	}
 	return pod.FileEvidence(group.Group.File("cpu.stat"), "usage_usec", fmt.Sprintf("+%d", busy),
 		fmt.Sprintf("CPU time during the sample; waiting for memory added %s to it", check.Percent(float64(stalled)/float64(busy)))), true
 }
 
-// thrashBetweenSamples judges by the lifetime counters where the sample fell between two bursts of work.
+// thrashBetweenSamples reports thrashing from the cgroup's lifetime counters, for a program that was idle during the sample.
 func thrashBetweenSamples(pod *facts.Pod, group memcg.Group, r refaults) (check.Finding, bool) {
 	const (
 		minRecentStall   = 0.1 // percent of the last minute

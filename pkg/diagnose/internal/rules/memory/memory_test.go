@@ -33,7 +33,7 @@ func fillsFamily() bundletest.Family {
 	// logged takes the statistics of a kernel's report for the last OOM.
 	logged := func(block string, values counted) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
-			text := b.Block(block, b.EndedID("app"))
+			text := b.OOMReport(block, b.EndedID("app"))
 			for key, value := range values {
 				before, rest, ok := strings.Cut(text, "] "+key+" ")
 				if !ok {
@@ -109,7 +109,7 @@ func healthFamily() bundletest.Family {
 		{Name: "an OOM without a kill", On: bundletest.ThrottledPod, Edit: one("oom"), Want: nil},
 		{Name: "a kill", On: bundletest.ThrottledPod, Edit: one("oom_kill"), Want: nil},
 		{Name: "kills of containers that are gone", On: bundletest.ThrottledPod, Edit: withPodEvents(counted{"oom": 1, "oom_kill": 1}, nil), Want: nil},
-		{Name: "a kill that only the log has", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.KernelLog(b.Block("global-6.12", strings.Repeat("0f", 32))) }, Want: nil},
+		{Name: "a kill that only the log has", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) { b.KernelLog(b.OOMReport("global-6.12", strings.Repeat("0f", 32))) }, Want: nil},
 		{Name: "between 80% and 90% of its limit", On: bundletest.ThrottledPod, Edit: withStat("app", 54*mi, 52*mi, 0, 0), Want: []string{"memory-healthy@ likely"}},
 		{Name: "at its limit", On: bundletest.ThrottledPod, Edit: withStat("app", 63*mi, 62*mi, 0, 0), Want: nil},
 		{Name: "near its limit, of which half is tmpfs", On: bundletest.ThrottledPod, Edit: withStat("app", 63*mi, 31*mi, 31*mi, 31*mi), Want: nil},

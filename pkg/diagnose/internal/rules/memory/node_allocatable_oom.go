@@ -20,13 +20,13 @@ func allocatableOOM(n *facts.Node, kills []nodeKill) []check.Finding {
 		events := memcg.Events{Group: g}
 		events.Local, events.LocalErr = g.MemoryEventsLocal()
 		oom, _ := events.LocalCount("oom")
-		mine := slices.DeleteFunc(slices.Clone(kills), func(k nodeKill) bool { return !isSameCgroup(k.OOMMemcg, g.Path) })
-		if oom == 0 && len(mine) == 0 {
+		groupKills := slices.DeleteFunc(slices.Clone(kills), func(k nodeKill) bool { return !isSameCgroup(k.OOMMemcg, g.Path) })
+		if oom == 0 && len(groupKills) == 0 {
 			continue
 		}
-		f := allocatableFinding(n, events, mine)
+		f := allocatableFinding(n, events, groupKills)
 		if oom == 0 {
-			f.Cap(confidenceOf(mine))
+			f.Cap(confidenceOf(groupKills))
 		}
 		out = append(out, f)
 	}
@@ -53,6 +53,8 @@ func kubepodsAndQoSCgroups(n *facts.Node, kills []nodeKill) []cgroup.Group {
 	return groups
 }
 
+// allocatableFinding reports OOM kills at the memory limit of the kubepods cgroup or of a QoS class, which the node's pods reached
+// together.
 func allocatableFinding(n *facts.Node, events memcg.Events, kills []nodeKill) check.Finding {
 	const rows = 4
 	g := events.Group

@@ -35,11 +35,12 @@ func nodeOOM(n *facts.Node) []check.Finding {
 		return nil
 	}
 	kills := killsAbovePods(n)
-	return slices.Concat(withLastKillTime(n, kills.own, nodeContainerOOM(n, kills.own)...), withLastKillTime(n, kills.global, globalOOM(n, kills.global, len(kills.own)+len(kills.numa) > 0)...),
-		withLastKillTime(n, kills.limited, allocatableOOM(n, kills.limited)...), withLastKillTime(n, kills.numa, numaOOMOfNode(n, kills.numa)...), serviceOOM(n, kills.services))
+	return slices.Concat(withLastKillTime(n, kills.nodeContainer, nodeContainerOOM(n, kills.nodeContainer)...), withLastKillTime(n, kills.global, globalOOM(n, kills.global, len(kills.nodeContainer)+len(kills.numa) > 0)...),
+		withLastKillTime(n, kills.allocatable, allocatableOOM(n, kills.allocatable)...), withLastKillTime(n, kills.numa, numaOOMOfNode(n, kills.numa)...), serviceOOM(n, kills.services))
 }
 
-// withLastKillTime adds the time of the last kill to each finding.
+// withLastKillTime adds the time of the last kill to each finding. It also marks the finding's age, unless events show a later OOM of the
+// node.
 func withLastKillTime(n *facts.Node, kills []nodeKill, findings ...check.Finding) []check.Finding {
 	if len(kills) == 0 || !kills[len(kills)-1].Time.HasWall {
 		return findings
@@ -85,24 +86,26 @@ type nodeKill struct {
 	event  *corev1.Event // SystemOOM of this very process
 	// likelyContainer names the container that a victim without a cgroup most likely ran in, or is "" if none stands out.
 	likelyContainer string
-	// unsure: nothing proves that the log is this node's, or the line does not name the cgroup.
-	unsure bool
+	// uncertain is set if nothing proves that the log is this node's, or if the line does not name the cgroup.
+	uncertain bool
 }
 
 // confidenceOf returns Proven if any of the kills certainly belongs to this node, and its report names the victim and what ran out.
 func confidenceOf(kills []nodeKill) report.Confidence {
 	if slices.ContainsFunc(kills, func(k nodeKill) bool {
-		return !k.unsure && k.Task != "" && (k.Global || k.HasLimit || k.TaskMemcg != "")
+		return !k.uncertain && k.Task != "" && (k.Global || k.HasLimit || k.TaskMemcg != "")
 	}) {
 		return report.Proven
 	}
 	return report.Likely
 }
 
-// nodeLevelKills are the kills that no pod's limit explains. They happened at no limit (global), at the limit of a node that is itself a
-// container (own), of kubepods or a QoS class (limited), of a service, or on full NUMA nodes.
-type nodeLevelKills struct{ global, own, limited, services, numa []nodeKill }
+// nodeLevelKills groups the kills that no pod's limit explains by what ran out: the whole node, the node's own container, the kubepods or a
+// QoS cgroup, a service, or some NUMA nodes.
+type nodeLevelKills struct{ global, nodeContainer, allocatable, services, numa []nodeKill }
 
+// killsAbovePods classifies the kills in the node's kernel log that no pod or container limit explains. It skips kills that belong to
+// another machine or node, and records a gap if all of them do.
 func killsAbovePods(n *facts.Node) (out nodeLevelKills) {
 	log, err := n.KernelLog()
 	if err != nil {
@@ -110,14 +113,14 @@ func killsAbovePods(n *facts.Node) (out nodeLevelKills) {
 	}
 	ownLog := isLogOfNode(n, log)
 	events := n.EventsOf(n.IsNodeEvent, "SystemOOM")
-	stands := map[string]bool{}
-	holds := cgroupsContainingPods(n, log)
-	above := 0
-	foreign := 0
+	podOnNode := map[string]bool{}
+	nodeCgroups := cgroupsContainingPods(n, log)
+	abovePodCount := 0
+	foreignCount := 0
 	for i, k := range log.Kills {
 		if group, ok := reservedCgroupThatWasHit(n, k); ok && (ownLog || mayBeLogOfNode(n, log)) {
 			k.OOMMemcg = group
-			out.services = append(out.services, nodeKill{Kill: k, unsure: true})
+			out.services = append(out.services, nodeKill{Kill: k, uncertain: true})
 			continue
 		}
 		level := cgroup.ParsePath(k.OOMMemcg).Level
@@ -125,44 +128,44 @@ func killsAbovePods(n *facts.Node) (out nodeLevelKills) {
 		if !isGlobal && (k.OOMMemcg == "" || level == cgroup.Pod || level == cgroup.Container) {
 			continue
 		}
-		above++
+		abovePodCount++
 		path := victimCgroup(k)
 		kill := nodeKill{Kill: k, victim: ownerOf(n, path), event: eventOfPID(events, k.PID)}
-		fits := mayBeLogOfNode(n, log) && !isPodOnOtherNode(n, kill.victim.PodUID)
+		mayBeThisNode := mayBeLogOfNode(n, log) && !isPodOnOtherNode(n, kill.victim.PodUID)
 		if kill.victim.Unknown && i >= len(log.Kills)-maxAttributed {
 			if o, ok := likelyVictimContainer(n, k); ok {
 				kill.likelyContainer = ", most likely in " + o.Whose()
-				fits = fits || (isGlobal && exitedBySIGKILL(o))
+				mayBeThisNode = mayBeThisNode || (isGlobal && exitedBySIGKILL(o))
 			}
 		}
 		uid := kill.victim.PodUID
-		if _, looked := stands[uid]; !looked {
-			stands[uid] = kill.victim.Pod != nil || hasPodCgroup(n, uid)
+		if _, checked := podOnNode[uid]; !checked {
+			podOnNode[uid] = kill.victim.Pod != nil || hasPodCgroup(n, uid)
 		}
-		mine, isNode := holds[k.OOMMemcg]
+		isThisNode, isNode := nodeCgroups[k.OOMMemcg]
 		isService := !isGlobal && !isNode && level == cgroup.Other && cgroup.ParsePath(path).Level == cgroup.Other
-		kill.unsure = !stands[uid] && kill.event == nil && !ownLog && !(isService && isServiceOfNode(n, k.OOMMemcg))
+		kill.uncertain = !podOnNode[uid] && kill.event == nil && !ownLog && !(isService && isServiceOfNode(n, k.OOMMemcg))
 		switch {
-		case isNode && !mine && (len(holds) > 1 || isPodOnOtherNode(n, uid)):
-			foreign++ // another node's container on the same machine
+		case isNode && !isThisNode && (len(nodeCgroups) > 1 || isPodOnOtherNode(n, uid)):
+			foreignCount++ // another node's container on the same machine
 		case isService && n.Platform().SharedKernel && log.NodeCgroup == "" && !isServiceOfNode(n, k.OOMMemcg):
-			above-- // a container or service of the host
-		case kill.unsure && !fits:
-			foreign++
+			abovePodCount-- // a container or service of the host
+		case kill.uncertain && !mayBeThisNode:
+			foreignCount++
 		case isNUMAConstrained(k):
 			out.numa = append(out.numa, kill)
 		case isService:
 			out.services = append(out.services, kill)
 		case !isGlobal && level == cgroup.Other:
-			out.own = append(out.own, kill)
+			out.nodeContainer = append(out.nodeContainer, kill)
 		case isGlobal || level == cgroup.Root:
 			out.global = append(out.global, kill)
 		default:
-			out.limited = append(out.limited, kill)
+			out.allocatable = append(out.allocatable, kill)
 		}
 	}
-	if foreign > 0 && foreign == above {
-		n.Gaps.AddText("nodes/"+n.Name+"/kernel.log", fmt.Sprintf("%s above the pod level, none naming a pod on this node", check.Plural(foreign, "OOM kill")),
+	if foreignCount > 0 && foreignCount == abovePodCount {
+		n.Gaps.AddText("nodes/"+n.Name+"/kernel.log", fmt.Sprintf("%s above the pod level, none naming a pod on this node", check.Plural(foreignCount, "OOM kill")),
 			"the log covers deleted pods or another machine, so it was not used for this node", "provide this node's kernel log and the pods from that time")
 	}
 	return out
@@ -170,7 +173,7 @@ func killsAbovePods(n *facts.Node) (out nodeLevelKills) {
 
 var eventPID = lazyregexp.New(`pid: ([0-9]{1,10})`)
 
-// eventOfPID is the kubelet's event about a process.
+// eventOfPID returns the first event whose message names the process ID, or nil.
 func eventOfPID(events []corev1.Event, pid int64) *corev1.Event {
 	for i := range events {
 		if m := eventPID().FindStringSubmatch(events[i].Message); m != nil && pid > 0 && m[1] == strconv.FormatInt(pid, 10) {
@@ -257,7 +260,7 @@ func globalOOM(n *facts.Node, kills []nodeKill, explained bool) []check.Finding 
 	if last.Time.HasWall {
 		when = ", most recently at " + check.UTC(last.Time.Wall)
 	}
-	f.Summary = fmt.Sprintf("The node ran out of memory (%s in the kernel log%s). The latest victim was %s of %s", check.Plural(len(kills), "OOM"), when, last.process(), last.victim.Whose())
+	f.Summary = fmt.Sprintf("The node ran out of memory (%s in the kernel log%s). The latest victim was %s of %s", check.Plural(len(kills), "OOM"), when, last.processText(), last.victim.Whose())
 	f.Headline = fmt.Sprintf("the node ran out of memory: %s", check.Plural(len(kills), "OOM kill"))
 	largest := largestOfBurst(kills)
 	f.Figures = append(last.figures()[:1], largest.figures()[1:]...)
@@ -277,9 +280,9 @@ func globalOOM(n *facts.Node, kills []nodeKill, explained bool) []check.Finding 
 		f.Remedies = []check.Remedy{lowMemoryFix(low)}
 		return []check.Finding{f}
 	}
-	if spared, ok := protectedTasksUsedMost(last.Kill); ok {
+	if protected, ok := protectedTasksUsedMost(last.Kill); ok {
 		f.Remedies = append([]check.Remedy{{
-			Summary: fmt.Sprintf("Run fewer OOM-protected pods on the node: processes with oom_score_adj %d (Guaranteed and critical pods) used %s. Check that their pods still exist.", spared.adj, check.Bytes(spared.bytes)),
+			Summary: fmt.Sprintf("Run fewer OOM-protected pods on the node: processes with oom_score_adj %d (Guaranteed and critical pods) used %s. Check that their pods still exist.", protected.adj, check.Bytes(protected.bytes)),
 		}}, f.Remedies...)
 	}
 	if last.Task == "" || (len(last.Tasks) == 0 && len(limitLargestProcessFixes(n, largest.Kill)) == 0 && nodepressure.MayEvictOn(n, nodepressure.SignalMemory)) {
@@ -314,8 +317,8 @@ func victimName(k kernlog.Kill) string {
 	return "a process (name not logged)"
 }
 
-// process names the victim, unless the log lacks that line.
-func (k nodeKill) process() string {
+// processText names the victim, unless the log lacks that line.
+func (k nodeKill) processText() string {
 	if k.Task == "" {
 		return "a process"
 	}
@@ -354,15 +357,15 @@ const guaranteedAdj = -997
 // protectedTasksUsedMost reports whether the processes of Guaranteed and critical pods used more than half of the memory of all processes.
 func protectedTasksUsedMost(k kernlog.Kill) (protectedTasks, bool) {
 	out := protectedTasks{adj: guaranteedAdj}
-	var all uint64
+	var total uint64
 	for _, t := range k.Tasks {
 		bytes := min(t.RSS, 1<<40) * k.PageKB() * 1024
-		all += bytes
+		total += bytes
 		if t.OOMScoreAdj == guaranteedAdj {
 			out.bytes += bytes
 		}
 	}
-	return out, out.bytes > all/2
+	return out, out.bytes > total/2
 }
 
 // explainVictimChoice adds to a finding why the kernel chose the most recent victim whose choice can be replayed, and returns the evidence.

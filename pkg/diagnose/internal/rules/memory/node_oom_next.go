@@ -34,43 +34,44 @@ func podOOMNext(pod *facts.Pod) []check.Finding {
 	return []check.Finding{oomNextFinding(pod.Node, q)}
 }
 
-func oomNextFinding(n *facts.Node, q oomQueue) check.Finding {
+// oomNextFinding returns the finding that names the process that the kernel would kill first, with the next few candidates as evidence.
+func oomNextFinding(n *facts.Node, queue oomQueue) check.Finding {
 	const maxRows = 5
-	first := q.processes[0]
+	first := queue.processes[0]
 	subject := n.Subject()
 	if first.Pod != nil {
 		subject = report.Subject{Kind: "Pod", Namespace: first.Pod.Namespace, Name: first.Pod.Name, Container: first.Container}
 	}
 	f := check.NewFinding(report.NodeOOMNext, report.Likely, subject, fmt.Sprintf(
 		"If the node ran out of memory now, the kernel would kill process %d (%s) of %s first: %s, the highest of %s. This does not depend on any memory limit.",
-		first.PID, quoteName(first.Name), first.Whose(), perMille(first.task, q.total), check.Plural(len(q.processes), "process")))
-	f.Because = append(f.Because, oomRow(n, q, first, 1))
+		first.PID, quoteName(first.Name), first.Whose(), perMille(first.task, queue.total), check.Plural(len(queue.processes), "process")))
+	f.Because = append(f.Because, oomRow(n, queue, first, 1))
 	f.Because = append(f.Because, n.FileEvidence(first.Dir()+"/oom_score_adj", "", fmt.Sprint(first.OOMScoreAdj), "current value, in thousandths of total memory"))
 	if score, ok := oomScore(n, first.PID); ok {
 		f.Because = append(f.Because, n.FileEvidence(first.Dir()+"/oom_score", "", score,
-			fmt.Sprintf("reported by the kernel; (1000 + 1000 × points / pages) × 2 / 3 = %d", cgroup.OOMScore(first.badness, q.total))))
+			fmt.Sprintf("reported by the kernel; (1000 + 1000 × points / pages) × 2 / 3 = %d", cgroup.OOMScore(first.badness, queue.total))))
 	}
-	f.Because = append(f.Because, n.FileEvidence("proc/meminfo", "MemTotal", fmt.Sprintf("%d kB", q.mem["MemTotal"]/1024), ""))
-	if swap := q.mem["SwapTotal"]; swap > 0 {
+	f.Because = append(f.Because, n.FileEvidence("proc/meminfo", "MemTotal", fmt.Sprintf("%d kB", queue.mem["MemTotal"]/1024), ""))
+	if swap := queue.mem["SwapTotal"]; swap > 0 {
 		f.Because = append(f.Because, n.FileEvidence("proc/meminfo", "SwapTotal", fmt.Sprintf("%d kB", swap/1024), "counts toward total memory"))
 	}
 	seen := map[string]bool{first.Scope: first.Scope != ""}
 	shown := 1
-	for i, inQueue := range q.processes {
+	for i, process := range queue.processes {
 		if shown == maxRows {
 			break
 		}
-		if inQueue.Scope != "" && seen[inQueue.Scope] {
+		if process.Scope != "" && seen[process.Scope] {
 			continue // one process stands for its container
 		}
-		seen[inQueue.Scope] = true
+		seen[process.Scope] = true
 		if i > 0 {
 			shown++
-			f.Because = append(f.Because, oomRow(n, q, inQueue, i+1))
+			f.Because = append(f.Because, oomRow(n, queue, process, i+1))
 		}
 	}
 	f.Arithmetic = fmt.Sprintf("pages = (%d + %d) kB / %d = %d; points = rss + swap + page tables / %d + oom_score_adj × (pages / 1000) = %s",
-		q.mem["MemTotal"]/1024, q.mem["SwapTotal"]/1024, first.task.PageBytes/1024, q.total, first.task.PageBytes, first.task.Arithmetic(q.total))
+		queue.mem["MemTotal"]/1024, queue.mem["SwapTotal"]/1024, first.task.PageBytes/1024, queue.total, first.task.PageBytes, first.task.Arithmetic(queue.total))
 	if first.Pod != nil && first.Container != "" {
 		pod := facts.NewPod(n, first.Pod)
 		if adj, arithmetic, err := pod.OOMScoreAdj(first.Container); err == nil && adj == first.OOMScoreAdj {
@@ -82,7 +83,7 @@ func oomNextFinding(n *facts.Node, q oomQueue) check.Finding {
 			}
 		}
 	}
-	if !q.host {
+	if !queue.host {
 		n.Gaps.AddText(n.FilePath("proc"), "only pod processes were read", "a host process with a higher oom_score_adj would be killed first", "check /proc/[0-9]*/oom_score on the node: the highest is killed first")
 	}
 	f.Remedies = []check.Remedy{{

@@ -23,6 +23,8 @@ type nodeContainerLimit struct {
 	bytes uint64 // 0: not known
 }
 
+// nodeContainerLimitOf returns the cgroup and limit that a kill hit, if that cgroup is outside the Kubernetes hierarchy and so may be the
+// node's own container.
 func nodeContainerLimitOf(k kernlog.Kill) (nodeContainerLimit, bool) {
 	if k.OOMMemcg == "" || cgroup.ParsePath(k.OOMMemcg).Level != cgroup.Other {
 		return nodeContainerLimit{}, false
@@ -74,10 +76,12 @@ var lxcPattern = lazyregexp.New(`^/lxc(?:\.payload)?[./]([A-Za-z0-9_-]{1,63})(?:
 // doubleLimitSteps returns the command that doubles the memory of the node's container.
 func (l nodeContainerLimit) doubleLimitSteps() (steps change.Steps, ok bool) {
 	steps, ok = l.setLimitSteps(2 * l.bytes >> 20)
-	back, _ := l.setLimitSteps(l.bytes >> 20)
-	return steps.UndoneBy(back), ok
+	undo, _ := l.setLimitSteps(l.bytes >> 20)
+	return steps.UndoneBy(undo), ok
 }
 
+// setLimitSteps returns the command that sets the memory limit of the node's Docker, Podman, Proxmox or LXC container. ok is false for any
+// other cgroup.
 func (l nodeContainerLimit) setLimitSteps(mib uint64) (steps change.Steps, ok bool) {
 	if id, tool, ok := parseNonPodContainer(l.group); ok {
 		return change.Run(change.Modifies, tool, "update", "--memory", fmt.Sprintf("%dm", mib), "--memory-swap", fmt.Sprintf("%dm", 2*mib), id[:12]), true
@@ -135,7 +139,7 @@ func nodeContainerOOM(n *facts.Node, kills []nodeKill) []check.Finding {
 	if text := largestPrograms(last.Kill); text != "" {
 		f.Figures = append(f.Figures, report.Figure{Name: "usage", Text: text})
 	}
-	f.Summary = fmt.Sprintf("The node %s (%s in the kernel log%s). The latest victim was %s of %s", l.hitText(), check.Plural(len(kills), "OOM"), when, last.process(), last.victim.Whose())
+	f.Summary = fmt.Sprintf("The node %s (%s in the kernel log%s). The latest victim was %s of %s", l.hitText(), check.Plural(len(kills), "OOM"), when, last.processText(), last.victim.Whose())
 	for _, k := range kills[max(0, len(kills)-rows):] {
 		f.Because = append(f.Because, killEvidence(podKill{Kill: k.Kill}, "the limit for the whole node; the victim belonged to "+k.victim.Whose()))
 	}

@@ -19,16 +19,16 @@ func init() { nodeRule(nodePodKills, report.PodsOOMKilled) }
 
 // limitKill is an OOM kill at a container's or a pod's limit, from the kernel log or an event of node-problem-detector.
 type limitKill struct {
-	task          string
-	at            time.Time
-	who           string       // the container, "" where it is not known
-	explain       change.Steps // a command that explains its pod
-	unsure        bool         // the log may be another machine's
-	evidence      report.Evidence
-	times         int  // an event may count many
-	atPodLimit    bool // the limit is known to be a pod's or a container's
-	held, limit   uint64
-	deletedPodUID string // the UID of its pod, which the API no longer has
+	task             string
+	at               time.Time
+	victimOwner      string       // the container, "" where it is not known
+	explain          change.Steps // a command that explains its pod
+	uncertain        bool         // the log may be another machine's
+	evidence         report.Evidence
+	count            int  // an event may count many
+	atPodLimit       bool // the limit is known to be a pod's or a container's
+	usedBytes, limit uint64
+	deletedPodUID    string // the UID of its pod, which the API no longer has
 }
 
 // nodePodKills reports kills at container and pod limits in the node's report. They are easily mistaken for a node memory shortage.
@@ -43,16 +43,16 @@ func nodePodKills(n *facts.Node) []check.Finding {
 	last := kills[len(kills)-1]
 	count := 0
 	for _, k := range kills {
-		count += max(k.times, 1)
+		count += max(k.count, 1)
 	}
-	whose := "containers or pods"
-	anonymous := slices.ContainsFunc(kills, func(k limitKill) bool { return !k.atPodLimit && k.who == "" })
-	if anonymous {
-		whose = "containers, pods or services"
+	owners := "containers or pods"
+	hasUnknownOwner := slices.ContainsFunc(kills, func(k limitKill) bool { return !k.atPodLimit && k.victimOwner == "" })
+	if hasUnknownOwner {
+		owners = "containers, pods or services"
 	}
 	f := check.NewFinding(report.PodsOOMKilled, report.Proven, n.Subject(), fmt.Sprintf(
-		"The kernel reports %s at memory limits of %s on this node, independent of free node memory. The latest victim was %s", check.Plural(count, "kill"), whose, last.task))
-	if last.unsure {
+		"The kernel reports %s at memory limits of %s on this node, independent of free node memory. The latest victim was %s", check.Plural(count, "kill"), owners, last.task))
+	if last.uncertain {
 		f.Cap(report.Likely)
 	}
 	limits := "pod memory limits"
@@ -60,10 +60,10 @@ func nodePodKills(n *facts.Node) []check.Finding {
 		limits = "memory limits"
 	}
 	f.Headline = "the kernel logged " + check.Plural(count, "OOM kill") + " at " + limits
-	if first := kills[0]; count > 1 && first.times <= 1 && !first.at.IsZero() { // the log may have lost earlier ones
+	if first := kills[0]; count > 1 && first.count <= 1 && !first.at.IsZero() { // the log may have lost earlier ones
 		f.Headline += " since " + n.Clocks([]time.Time{first.at})
 	}
-	if anonymous {
+	if hasUnknownOwner {
 		f.State = "OOM-killed"
 		f.Headline = check.Plural(count, "OOM kill") + " at memory limits, not from a node memory shortage"
 		if count == 1 && !strings.Contains(last.task, " ") {
@@ -71,9 +71,9 @@ func nodePodKills(n *facts.Node) []check.Finding {
 		}
 	}
 	text := last.task
-	if last.who != "" {
-		f.Summary += " in " + last.who
-		text += " in " + last.who
+	if last.victimOwner != "" {
+		f.Summary += " in " + last.victimOwner
+		text += " in " + last.victimOwner
 	}
 	if !last.at.IsZero() {
 		f.Summary += ", at " + check.UTC(last.at)
@@ -81,8 +81,8 @@ func nodePodKills(n *facts.Node) []check.Finding {
 	}
 	f.Summary += "."
 	f.Figures = []report.Figure{{Name: "last kill", Text: text}}
-	if last.held > 0 {
-		f.Figures = append(f.Figures, report.Figure{Name: "usage", Text: check.Bytes(last.held) + " at the kill"})
+	if last.usedBytes > 0 {
+		f.Figures = append(f.Figures, report.Figure{Name: "usage", Text: check.Bytes(last.usedBytes) + " at the kill"})
 	}
 	if last.limit > 0 {
 		f.Figures = append(f.Figures, report.Figure{Name: "limit", Text: check.Bytes(last.limit)})
@@ -103,7 +103,7 @@ func nodePodKills(n *facts.Node) []check.Finding {
 	return []check.Finding{f}
 }
 
-// otherVictims counts the first few programs that were killed beside the last one.
+// otherVictims lists up to three killed programs other than the last victim, each with its number of kills.
 func otherVictims(kills []limitKill) string {
 	const maxShown = 3
 	var names []string
@@ -112,7 +112,7 @@ func otherVictims(kills []limitKill) string {
 		if times[k.task] == 0 && len(names) < maxShown && k.task != kills[len(kills)-1].task {
 			names = append(names, k.task)
 		}
-		times[k.task] += uint64(max(k.times, 1))
+		times[k.task] += uint64(max(k.count, 1))
 	}
 	for i, name := range names {
 		names[i] += " " + check.Times(times[name])
@@ -127,7 +127,7 @@ const maxAttributed = 50
 func limitKills(n *facts.Node) []limitKill {
 	var out []limitKill
 	if log, err := n.KernelLog(); err == nil {
-		own := isLogOfNode(n, log)
+		isOwnLog := isLogOfNode(n, log)
 		for i, k := range log.Kills {
 			level := cgroup.ParsePath(k.OOMMemcg).Level
 			otherLimit := k.OOMMemcg != "" && level != cgroup.Container && level != cgroup.Pod
@@ -138,17 +138,17 @@ func limitKills(n *facts.Node) []limitKill {
 				continue
 			}
 			victim := ownerOf(n, victimCgroup(k))
-			foreignLog := !own && !mayBeLogOfNode(n, log)
+			foreignLog := !isOwnLog && !mayBeLogOfNode(n, log)
 			if victim.Pod == nil && (foreignLog || isPodOnOtherNode(n, victim.PodUID)) {
 				continue
 			}
-			unsure := (victim.Pod == nil && !own) || k.Task == ""
-			kill := limitKill{task: victimName(k), atPodLimit: k.OOMMemcg != "", held: victimBytes(k), limit: podKill{Kill: k}.limitBytes(), unsure: unsure, evidence: killEvidence(podKill{Kill: k}, "a memory limit was reached")}
+			unsure := (victim.Pod == nil && !isOwnLog) || k.Task == ""
+			kill := limitKill{task: victimName(k), atPodLimit: k.OOMMemcg != "", usedBytes: victimBytes(k), limit: podKill{Kill: k}.limitBytes(), uncertain: unsure, evidence: killEvidence(podKill{Kill: k}, "a memory limit was reached")}
 			if k.Time.HasWall {
 				kill.at = k.Time.Wall
 			}
 			if victim.Pod != nil {
-				kill.who = victim.Whose()
+				kill.victimOwner = victim.Whose()
 				kill.explain = change.ExplainPod(victim.Pod.Namespace, victim.Pod.Name)
 			} else if i >= len(log.Kills)-maxAttributed {
 				attributeVictim(n, &kill, k)
@@ -163,31 +163,32 @@ func limitKills(n *facts.Node) []limitKill {
 		if k.Constraint != kernlog.ConstraintMemcg {
 			continue
 		}
-		kill := limitKill{task: victimName(k.Kill), at: k.Time.Wall, held: victimBytes(k.Kill), times: int(k.event.Count), evidence: k.evidence("kernel log line: a memory limit was reached")}
+		kill := limitKill{task: victimName(k.Kill), at: k.Time.Wall, usedBytes: victimBytes(k.Kill), count: int(k.event.Count), evidence: k.evidence("kernel log line: a memory limit was reached")}
 		attributeVictim(n, &kill, k.Kill)
 		out = append(out, kill)
 	}
 	return out
 }
 
-// attributeVictim attributes a victim whose cgroup belongs to no known pod.
+// attributeVictim fills in the owner of a kill whose cgroup belongs to no known pod. It uses the pod UID in the cgroup path, a container
+// that was OOM-killed at that time, or the best matching container.
 func attributeVictim(n *facts.Node, kill *limitKill, k kernlog.Kill) {
 	if uid := cgroup.ParsePath(victimCgroup(k)).PodUID; uid != "" {
-		kill.who = "the pod with UID " + uid
+		kill.victimOwner = "the pod with UID " + uid
 		kill.explain = change.Inspect("", "get", "pods", "-A", "--field-selector", "spec.nodeName="+n.Name, "-o", "custom-columns=UID:.metadata.uid,NAMESPACE:.metadata.namespace,NAME:.metadata.name")
 		if n.PodsErr == nil && len(n.Pods) > 0 {
-			kill.who = "a deleted pod"
+			kill.victimOwner = "a deleted pod"
 			kill.deletedPodUID = uid
 		}
 		return
 	}
 	if ended := containersOOMKilledAt(n, kill.at); len(ended) > 0 {
-		kill.who = ended[0].Whose()
+		kill.victimOwner = ended[0].Whose()
 		kill.explain = change.ExplainPod(ended[0].Pod.Namespace, ended[0].Pod.Name)
 		return
 	}
 	if o, ok := likelyVictimContainer(n, k); ok {
-		kill.who = o.Whose() + " (most likely)"
+		kill.victimOwner = o.Whose() + " (most likely)"
 		kill.explain = change.ExplainPod(o.Pod.Namespace, o.Pod.Name)
 	}
 }

@@ -23,14 +23,14 @@ func nodeUserKills(n *facts.Node) []check.Finding {
 	byKiller := map[kernlog.Killer][]facts.UserKill{}
 	var order []kernlog.Killer
 	for _, k := range n.UserKills() {
-		of := byKiller[k.Killer]
-		if slices.ContainsFunc(of[max(0, len(of)-maxAttributed):], func(userKill facts.UserKill) bool { return sameKill(userKill, k) }) {
+		earlier := byKiller[k.Killer]
+		if slices.ContainsFunc(earlier[max(0, len(earlier)-maxAttributed):], func(userKill facts.UserKill) bool { return sameKill(userKill, k) }) {
 			continue
 		}
-		if len(of) == 0 {
+		if len(earlier) == 0 {
 			order = append(order, k.Killer)
 		}
-		byKiller[k.Killer] = append(of, k)
+		byKiller[k.Killer] = append(earlier, k)
 	}
 	var out []check.Finding
 	for _, killer := range order {
@@ -49,6 +49,7 @@ func sameKill(first, later facts.UserKill) bool {
 	return first.PID == later.PID && strings.HasSuffix(first.Cgroup, later.Cgroup)
 }
 
+// userKillsFinding reports the kills of one user-space OOM killer on the node, with the cause and victim of the latest.
 func userKillsFinding(n *facts.Node, killer kernlog.Killer, kills []facts.UserKill) check.Finding {
 	const rows = 4
 	last := kills[len(kills)-1]

@@ -26,6 +26,8 @@ func isNUMAConstrained(k kernlog.Kill) bool {
 	return k.Constraint == kernlog.ConstraintCpuset || k.Constraint == kernlog.ConstraintMemoryPolicy
 }
 
+// numaOOMOf describes an OOM kill that was constrained to some NUMA nodes: which nodes were full, and which process or container was
+// restricted to them.
 func numaOOMOf(n *facts.Node, k kernlog.Kill) numaOOM {
 	o := numaOOM{reason: reasonCpusetMems, nodes: "NUMA " + nodesText(k.MemsAllowed), restricted: "a process"}
 	if k.InvokedBy != "" {
@@ -57,11 +59,11 @@ func numaOOMOf(n *facts.Node, k kernlog.Kill) numaOOM {
 func (o numaOOM) headline() string { return o.nodes + " ran out of memory" }
 
 func (o numaOOM) cause() string {
-	by := "cpuset.mems"
+	restriction := "cpuset.mems"
 	if o.reason == reasonMemoryPolicy {
-		by = "its memory policy"
+		restriction = "its memory policy"
 	}
-	text := fmt.Sprintf("%s needed memory, and %s allows only %s", check.Capitalize(o.restricted), by, o.nodes)
+	text := fmt.Sprintf("%s needed memory, and %s allows only %s", check.Capitalize(o.restricted), restriction, o.nodes)
 	if o.reason == reasonPinnedNeighbor {
 		text += ". The kernel chose the victim among all processes that may use that memory"
 	}
@@ -91,7 +93,7 @@ func numaOOMOfNode(n *facts.Node, kills []nodeKill) []check.Finding {
 	}
 	last := kills[len(kills)-1]
 	o := numaOOMOf(n, last.Kill)
-	summary := fmt.Sprintf("The kernel log has %s on full NUMA nodes. The latest victim was %s of %s. %s.", check.Plural(len(kills), "OOM kill"), last.process(), last.victim.Whose(), o.cause())
+	summary := fmt.Sprintf("The kernel log has %s on full NUMA nodes. The latest victim was %s of %s. %s.", check.Plural(len(kills), "OOM kill"), last.processText(), last.victim.Whose(), o.cause())
 	f := check.NewFinding(report.NUMAConstrainedOOM, confidenceOf(kills), n.Subject(), summary, killEvidence(podKill{Kill: last.Kill}, o.headline()))
 	f.Reason = o.reason
 	f.Headline = o.headline()

@@ -20,6 +20,7 @@ func oomHeadline(pod *facts.Pod, v oomVerdict) string {
 	return describeOOMKill(pod, v)
 }
 
+// describeOOMKill returns the headline for an OOM kill, which names the limit that was hit.
 func describeOOMKill(pod *facts.Pod, v oomVerdict) string {
 	size := ""
 	if bytes := reachedLimitBytes(pod, v); bytes > 0 {
@@ -156,20 +157,20 @@ func reachedLimitBytes(pod *facts.Pod, v oomVerdict) uint64 {
 // include kills at other limits, or if several containers were killed and their exits do not add up to the kills.
 func exactKillCount(pod *facts.Pod, v oomVerdict) (uint64, bool) {
 	e := oomOf(pod)
-	ooms, okO := e.Slice.SubtreeCount("oom")
-	kills, okK := e.Slice.SubtreeCount("oom_kill")
+	ooms, hasOOMCount := e.Slice.SubtreeCount("oom")
+	kills, hasKillCount := e.Slice.SubtreeCount("oom_kill")
 	if groups, ok := e.Slice.SubtreeCount("oom_group_kill"); ok && groups > 0 {
 		kills = groups
 	}
-	if counted := okO && okK; !counted || kills == 0 || kills > ooms {
+	if counted := hasOOMCount && hasKillCount; !counted || kills == 0 || kills > ooms {
 		return 0, false
 	}
 	if victims := oomVictims(pod, e); len(victims) != 1 {
-		all := uint64(0)
+		totalExits := uint64(0)
 		for _, container := range victims {
-			all += exitCount(container)
+			totalExits += exitCount(container)
 		}
-		if all != kills {
+		if totalExits != kills {
 			return 0, false
 		}
 		kills = exitCount(v.container)

@@ -25,7 +25,8 @@ func podPeakUsage(pod *facts.Pod) (uint64, report.Evidence, bool) {
 // peakAtLimitShare is the share of a limit from which a peak counts as reaching it, because pages are charged in batches.
 const peakAtLimitShare = 0.99
 
-// peakAtLimit reports whether the pod's peak usage reached its limit. Page cache can reach it too, without a kill.
+// peakAtLimit reports whether the pod's peak usage reached its limit. That does not prove a kill, because page cache can reach the limit
+// too.
 func peakAtLimit(pod *facts.Pod) (report.Evidence, bool) {
 	peak, e, ok := podPeakUsage(pod)
 	limit, limited := pod.MemoryLimit()
@@ -53,17 +54,18 @@ func sigkilledAtPeak(pod *facts.Pod, container facts.Container, end *corev1.Cont
 	if e.logWouldShow(end) || kubeletMayHaveStopped(pod, container) {
 		return false
 	}
-	_, met := peakAtLimit(pod)
-	_, found := findSIGKILLSender(pod, container, end)
-	_, short := nodeLowOnMemory(pod, end)
-	otherCause := found || short
-	return met && !otherCause && !killedByOOMD(pod, container, end)
+	_, reachedLimit := peakAtLimit(pod)
+	_, senderFound := findSIGKILLSender(pod, container, end)
+	_, nodeLow := nodeLowOnMemory(pod, end)
+	otherCause := senderFound || nodeLow
+	return reachedLimit && !otherCause && !killedByOOMD(pod, container, end)
 }
 
-// limitFromPeak takes the limit from the peak, where no counter of kills was read.
+// limitFromPeak sets the limit in v if the pod's peak usage reached it, and reports whether it did. It is used when no OOM kill counter was
+// read.
 func limitFromPeak(pod *facts.Pod, v *oomVerdict) bool {
-	e, met := peakAtLimit(pod)
-	if !met {
+	e, reached := peakAtLimit(pod)
+	if !reached {
 		return false
 	}
 	v.limit = limitPod

@@ -43,9 +43,9 @@ func othersKilledFigure(pod *facts.Pod, v oomVerdict, all []oomVerdict) (report.
 // oomFigures shows what filled the memory, when the container was killed and how long it had run.
 func oomFigures(pod *facts.Pod, v oomVerdict) []report.Figure {
 	var out []report.Figure
-	fill, filled := largestUsageFigure(pod, v)
-	if filled {
-		out = append(out, fill)
+	usage, hasUsage := largestUsageFigure(pod, v)
+	if hasUsage {
+		out = append(out, usage)
 	}
 	if swapped := v.swappedBytes(); swapped > reachedLimitBytes(pod, v)/10 {
 		out = append(out, report.Figure{Name: "swap", Text: check.Bytes(swapped) + " more was swapped out"})
@@ -72,11 +72,11 @@ func oomFigures(pod *facts.Pod, v oomVerdict) []report.Figure {
 		out = append(out, report.FigureNote.Row(text))
 	}
 	if v.container.Init && !v.container.Sidecar && pod.Object.Status.Phase == corev1.PodPending {
-		waits := report.FigureNote.Row("the other containers start only after this init container succeeds")
+		initNote := report.FigureNote.Row("the other containers start only after this init container succeeds")
 		if pod.Object.Spec.RestartPolicy == corev1.RestartPolicyNever {
-			waits = report.FigureNote.Row("restartPolicy Never prevents a restart, so the pod must be recreated")
+			initNote = report.FigureNote.Row("restartPolicy Never prevents a restart, so the pod must be recreated")
 		}
-		out = append(out, waits)
+		out = append(out, initNote)
 	}
 	if others := survivorText(pod, v); others != "" {
 		out = append(out, report.FigureNote.Row("restartPolicy Never prevents a restart, and the pod stays Running while "+others))
@@ -85,7 +85,7 @@ func oomFigures(pod *facts.Pod, v oomVerdict) []report.Figure {
 		out = append(out, report.FigureNote.Row("the last kill did not end the main process"))
 	}
 	// A victim that held almost nothing, such as pause, says nothing about the usage.
-	if held := v.victimRSS(); held >= 1<<20 && !filled && len(out) < 4 {
+	if held := v.victimRSS(); held >= 1<<20 && !hasUsage && len(out) < 4 {
 		out = append(out, report.Figure{Name: "usage", Text: check.Bytes(held) + " by " + describeVictims(v.lastLoggedKill()) + " at the kill"})
 	}
 	return out
@@ -125,8 +125,9 @@ func survivorText(pod *facts.Pod, v oomVerdict) string {
 // tmpfsText is the name of the memory that memory-backed volumes use.
 const tmpfsText = "tmpfs and shared memory"
 
-// fillOf is the memory.stat of the last kill, or the present one if that is mostly tmpfs, which outlives its writer.
-func fillOf(pod *facts.Pod, v oomVerdict) (fill, bool) {
+// usageAtKill returns the memory usage by kind at the last kill. It also accepts the current usage if that is mostly tmpfs, which outlives
+// the killed process.
+func usageAtKill(pod *facts.Pod, v oomVerdict) (fill, bool) {
 	if v.limit != limitContainer && v.limit != limitPod {
 		return fill{}, false
 	}
@@ -139,9 +140,10 @@ func fillOf(pod *facts.Pod, v oomVerdict) (fill, bool) {
 	return fill{}, false
 }
 
-// largestUsageFigure shows the largest kind of memory in the usage that fillOf returns.
+// largestUsageFigure returns a bar for the largest kind of memory at the kill, such as anonymous RSS or page cache, as a share of the
+// limit.
 func largestUsageFigure(pod *facts.Pod, v oomVerdict) (report.Figure, bool) {
-	f, ok := fillOf(pod, v)
+	f, ok := usageAtKill(pod, v)
 	if !ok {
 		return report.Figure{}, false
 	}
@@ -167,32 +169,32 @@ func largestUsageFigure(pod *facts.Pod, v oomVerdict) (report.Figure, bool) {
 // killTimes lists the times of the kills, or only the last one if there are too many or some have no time.
 func killTimes(pod *facts.Pod, v oomVerdict) (report.Figure, bool) {
 	const maxShown = 4
-	var at []time.Time
+	var times []time.Time
 	for _, k := range v.kills {
 		if k.Time.HasWall && k.Global == v.kills[len(v.kills)-1].Global {
-			at = append(at, k.Time.Wall)
+			times = append(times, k.Time.Wall)
 		}
 	}
 	if v.earlier && v.line.Time.HasWall {
-		at = append(at, v.line.Time.Wall)
+		times = append(times, v.line.Time.Wall)
 	}
 	end := v.container.End()
 	exitIsKill := end != nil && (end.Reason == facts.ReasonOOMKilled || v.line != nil)
-	if undated := len(at) == 0 && !v.earlier; undated && exitIsKill && !end.FinishedAt.IsZero() {
-		at = append(at, end.FinishedAt.Time)
+	if undated := len(times) == 0 && !v.earlier; undated && exitIsKill && !end.FinishedAt.IsZero() {
+		times = append(times, end.FinishedAt.Time)
 	}
-	if len(at) == 0 {
+	if len(times) == 0 {
 		return report.Figure{}, false
 	}
-	at = at[max(0, len(at)-maxShown):]
-	minutes := slices.CompactFunc(slices.Clone(at), func(left, right time.Time) bool { return left.Truncate(time.Minute).Equal(right.Truncate(time.Minute)) })
-	last := pod.Clocks(at[len(at)-1:])
-	figure := report.FigureKilled.Row(pod.Clocks(at))
+	times = times[max(0, len(times)-maxShown):]
+	minutes := slices.CompactFunc(slices.Clone(times), func(left, right time.Time) bool { return left.Truncate(time.Minute).Equal(right.Truncate(time.Minute)) })
+	last := pod.Clocks(times[len(times)-1:])
+	figure := report.FigureKilled.Row(pod.Clocks(times))
 	figure.Clause = ", last at " + last
 	switch {
 	case estimatedKillCount(pod, v) > uint64(len(minutes)):
 		figure.Text = "last at " + last
-	case len(at) == 1:
+	case len(times) == 1:
 		figure.Clause = " at " + last
 	}
 	return figure, true
@@ -236,8 +238,8 @@ func killedRunDuration(pod *facts.Pod, v oomVerdict) time.Duration {
 	return max(end.FinishedAt.Sub(end.StartedAt.Time), time.Second) // the status has whole seconds
 }
 
-// firstRunDuration is from the first Started event to the kill in the kernel log. The status loses its lastState when the kubelet
-// garbage-collects the dead container.
+// firstRunDuration returns the time from the container's first Started event to its kill in the kernel log, or 0 if that is unknown. It is
+// needed because the status loses lastState when the kubelet garbage-collects the dead container.
 func firstRunDuration(pod *facts.Pod, v oomVerdict) time.Duration {
 	container := v.container
 	started := exits.ContainerEvents(pod, v.container, "Started")

@@ -213,7 +213,7 @@ func limitReadings(pod *facts.Pod, v oomVerdict) []limitReading {
 // allocatableLimit returns the limit of the cgroup above the pods that was hit, and the evidence for it.
 func allocatableLimit(pod *facts.Pod, v oomVerdict) (string, []report.Evidence) {
 	for _, e := range oomOf(pod).Above {
-		if met, known := metGroup(pod, v); known && !isSameCgroup(met, e.Group.Path) {
+		if hitCgroup, known := metGroup(pod, v); known && !isSameCgroup(hitCgroup, e.Group.Path) {
 			continue
 		}
 		if l, err := e.Group.MemoryMax(); err == nil && !l.Max {
@@ -235,10 +235,10 @@ func killLimitEvidence(k podKill) report.Evidence {
 // describeKillCounts describes the pod's OOM counters, which outlive its containers.
 func describeKillCounts(e oomEvidence, container facts.Container) string {
 	var parts []string
-	ooms, okO := e.Slice.SubtreeCount("oom")
-	kills, okK := e.Slice.SubtreeCount("oom_kill")
+	ooms, hasOOMCount := e.Slice.SubtreeCount("oom")
+	kills, hasKillCount := e.Slice.SubtreeCount("oom_kill")
 	switch {
-	case okO && okK && (kills > 0 || len(e.of(container.Name)) == 0):
+	case hasOOMCount && hasKillCount && (kills > 0 || len(e.of(container.Name)) == 0):
 		parts = append(parts, fmt.Sprintf("the pod's cgroup counts %s and %s", check.Plural(ooms, "OOM"), check.Plural(kills, "kill")))
 	case len(e.of(container.Name)) > 0:
 		parts = append(parts, fmt.Sprintf("the kernel log has %s", check.Plural(len(e.of(container.Name)), "kill")))
@@ -291,8 +291,8 @@ func oomCounterEvidence(pod *facts.Pod, e oomEvidence, container facts.Container
 // killArithmetic shows how the number of killed processes follows from oom_kill, which counts one process twice in each group kill.
 func killArithmetic(e oomEvidence) string {
 	kills, ok := e.Slice.SubtreeCount("oom_kill")
-	groups, okG := e.Slice.SubtreeCount("oom_group_kill")
-	if !ok || !okG || groups == 0 || groups > kills {
+	groups, hasGroupCount := e.Slice.SubtreeCount("oom_group_kill")
+	if !ok || !hasGroupCount || groups == 0 || groups > kills {
 		return ""
 	}
 	if least := memcg.MinOOMVictims(kills, groups); least > kills-groups {
@@ -320,18 +320,19 @@ func fixesForKillAbovePod(pod *facts.Pod, v oomVerdict) []check.Remedy {
 	}
 }
 
-// raiseRequestFixes raises the request of a container that used much of the node's memory to that usage.
+// raiseRequestFixes returns the fix that raises requests.memory to what the killed container used, if that was between 20% and 90% of the
+// node's memory and not below its request.
 func raiseRequestFixes(pod *facts.Pod, v oomVerdict) []check.Remedy {
 	const minNodeShare = 0.2 // of the node's memory
-	held := v.victimRSS()
-	asked := v.container.Resources.Requests.Memory()
-	node := nodeMemory(pod)
-	if held < uint64(max(asked.Value(), 0)) || node == 0 || float64(held) < minNodeShare*float64(node) || float64(held) > 0.9*float64(node) {
+	used := v.victimRSS()
+	request := v.container.Resources.Requests.Memory()
+	capacity := nodeMemory(pod)
+	if used < uint64(max(request.Value(), 0)) || capacity == 0 || float64(used) < minNodeShare*float64(capacity) || float64(used) > 0.9*float64(capacity) {
 		return nil
 	}
-	amount := memsize.Quantity(memsize.RoundUp(held))
+	amount := memsize.Quantity(memsize.RoundUp(used))
 	// A resize in place, or a request that is cut to fit this node, would leave the pod where the memory ran out.
-	return []check.Remedy{fix.Recreate(pod, v.container.Name, fmt.Sprintf("Raise requests.memory to cover the %s that the container used, so that it is scheduled on a node with enough memory.", check.Bytes(held)),
+	return []check.Remedy{fix.Recreate(pod, v.container.Name, fmt.Sprintf("Raise requests.memory to cover the %s that the container used, so that it is scheduled on a node with enough memory.", check.Bytes(used)),
 		corev1.ResourceList{corev1.ResourceMemory: *amount}, nil)}
 }
 

@@ -21,14 +21,14 @@ func oomdLine(at time.Time, group string) string {
 // withOOMD puts systemd-oomd's line about the container's last run into a log.
 func withOOMD(file string, group func(*bundletest.Bundle) string, after time.Duration) func(*bundletest.Bundle) {
 	return func(b *bundletest.Bundle) {
-		b.Files["nodes/"+b.Node+"/"+file] += oomdLine(b.End("app").FinishedAt.Add(after), group(b))
+		b.Files["nodes/"+b.Node+"/"+file] += oomdLine(b.LastExit("app").FinishedAt.Add(after), group(b))
 	}
 }
 
 // withLine puts a line of the second before the container's end into the kernel log.
 func withLine(line func(*bundletest.Bundle) string) func(*bundletest.Bundle) {
 	return func(b *bundletest.Bundle) {
-		b.Files["nodes/"+b.Node+"/kernel.log"] += fmt.Sprintf(line(b)+"\n", b.End("app").FinishedAt.Add(-time.Second).UTC().Format(time.RFC3339))
+		b.Files["nodes/"+b.Node+"/kernel.log"] += fmt.Sprintf(line(b)+"\n", b.LastExit("app").FinishedAt.Add(-time.Second).UTC().Format(time.RFC3339))
 	}
 }
 
@@ -44,7 +44,7 @@ func oomdFamily() bundletest.Family {
 		{Name: "killed by systemd-oomd, by the kubelet's log", On: sigkillPod, Edit: withOOMD("kubelet.log", endedScope, -time.Second), Want: []string{oomd}, Reason: "SystemdOOMD",
 			CauseConfidence: report.Proven, Has: details{Values: []string{"kubelet:log"}}},
 		{Name: "killed by systemd-oomd, by systemd's line", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
-			b.Files["nodes/smt2/kernel.log"] += b.End("app").FinishedAt.UTC().Format("2006-01-02T15:04:05.000000+0000") + " smt2 systemd[1]: " + b.ScopeName(b.EndedID("app")) + ": systemd-oomd killed 5 process(es) in this unit.\n"
+			b.Files["nodes/smt2/kernel.log"] += b.LastExit("app").FinishedAt.UTC().Format("2006-01-02T15:04:05.000000+0000") + " smt2 systemd[1]: " + b.ScopeName(b.EndedID("app")) + ": systemd-oomd killed 5 process(es) in this unit.\n"
 		}, Want: []string{oomd}},
 		{Name: "killed by systemd-oomd, the whole pod", On: sigkillPod, Edit: withOOMD("kernel.log", func(b *bundletest.Bundle) string { return b.Dir(bundletest.PodGroup) }, -time.Second), Want: []string{"systemd-oomd-kill@ likely"}},
 		{Name: "killed by systemd-oomd, the kernel killed too", On: sigkillPod, Edit: bundletest.InOrder(withoutLog, withOOMD("kernel.log", endedScope, -time.Second), withPodEvents(counted{"oom": 1, "oom_kill": 2}, counted{"oom": 1})),
@@ -65,7 +65,7 @@ func oomdFamily() bundletest.Family {
 			b.Files["nodes/smt2/kernel.log"] = oomdLine(bundletest.Captured, bundletest.OtherScope) + oomdLine(bundletest.Captured, "/kubepods.slice")
 		}, Want: nil},
 		{Name: "somebody who says he is systemd-oomd", On: sigkillPod, Edit: func(b *bundletest.Bundle) {
-			b.Files["nodes/smt2/kernel.log"] += strings.Replace(oomdLine(b.End("app").FinishedAt.Time, endedScope(b)), "systemd-oomd[612]:", "app[7]: systemd-oomd[612]:", 1)
+			b.Files["nodes/smt2/kernel.log"] += strings.Replace(oomdLine(b.LastExit("app").FinishedAt.Time, endedScope(b)), "systemd-oomd[612]:", "app[7]: systemd-oomd[612]:", 1)
 		}, Want: []string{"exit-137-not-oom@app likely"}},
 	}}
 }
@@ -80,7 +80,7 @@ func bareLog(killed string) func(*bundletest.Bundle) {
 
 // withKill makes the kernel log one report of a kill in a pod.
 func withKill(name string, change func(*bundletest.Bundle, string) string) func(*bundletest.Bundle) {
-	return func(b *bundletest.Bundle) { b.KernelLog(change(b, b.Block(name, b.EndedID("app")))) }
+	return func(b *bundletest.Bundle) { b.KernelLog(change(b, b.OOMReport(name, b.EndedID("app")))) }
 }
 
 func asItIs(_ *bundletest.Bundle, s string) string { return s }
@@ -118,7 +118,7 @@ func nodeOOMFamily() bundletest.Family {
 	ofThisNode := "Nov 30 07:00:00 smt2 kernel: "
 	ofAnother := "Nov 30 07:00:00 other kernel: "
 	enforce := func(b *bundletest.Bundle) {
-		b.Config(map[string]any{"kubeReserved": map[string]string{"memory": "100Mi"}, "kubeReservedCgroup": "/podruntime.slice", "enforceNodeAllocatable": []string{"pods", "kube-reserved"}})
+		b.SetKubeletConfig(map[string]any{"kubeReserved": map[string]string{"memory": "100Mi"}, "kubeReservedCgroup": "/podruntime.slice", "enforceNodeAllocatable": []string{"pods", "kube-reserved"}})
 	}
 	oom := "node-oom@ proven"
 	allocatable := "node-allocatable-oom@ proven"
@@ -148,7 +148,7 @@ func nodeOOMFamily() bundletest.Family {
 			Reason: "SystemOOM", Has: details{Values: []string{"eat"}, Commands: []string{"dmesg -T"}}},
 		{Name: "kills at the limits of pods", On: bundletest.OOMPod, Node: true, Want: []string{pods}, Has: details{Values: []string{"23"}}, Wording: bundletest.InRemedies},
 		{Name: "a kill at a limit, by node-problem-detector alone", On: bundletest.OOMPod, Node: true, Edit: bundletest.InOrder(withoutLog, func(b *bundletest.Bundle) {
-			b.Events = []corev1.Event{{LastTimestamp: b.End("app").FinishedAt, InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: b.Node}, Reason: "OOMKilling",
+			b.Events = []corev1.Event{{LastTimestamp: b.LastExit("app").FinishedAt, InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: b.Node}, Reason: "OOMKilling",
 				Message: "Memory cgroup out of memory: Killed process 1371 (eat) total-vm:783352kB, anon-rss:201844kB, file-rss:22852kB, shmem-rss:0kB, UID:0 pgtables:1012kB oom_score_adj:987"}}
 		}), Want: []string{pods}, Has: details{Values: []string{"eat shop/oom"}}},
 		{Name: "a kill for cpuset.mems", On: bundletest.OOMPod, Node: true, Edit: withKill("cpuset-6.12", asItIs), Want: nil},

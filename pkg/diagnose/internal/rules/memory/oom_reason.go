@@ -52,7 +52,8 @@ const (
 	reasonMemoryPolicy    report.Reason = "MemoryPolicy"
 )
 
-// oomReason says which limit was hit, where the verdict's code has several. A cause inside the container replaces it.
+// oomReason returns the reason that distinguishes the limits that share a finding code, or "". A cause found inside the container later
+// replaces it.
 func oomReason(pod *facts.Pod, v oomVerdict) report.Reason {
 	switch v.limit {
 	case limitContainer:

@@ -41,16 +41,16 @@ func oomReasonStale(pod *facts.Pod) []check.Finding {
 			f.Summary = fmt.Sprintf("Container %s exited with code %d at %s, within seconds of the OOM kill of one of its processes (%s). That kill most likely caused the exit.", container.Name, end.ExitCode, check.UTC(end.FinishedAt.Time), quoteName(kill.Task))
 			f.Because = append(f.Because, killEvidence(kill, "the kill just before the exit"))
 		}
-		perhaps := "The OOM kill of a child process may have caused it"
-		if met, ok := oomOf(pod).spared(end); ok {
-			perhaps = "The kernel killed no process, so an allocation may have failed"
+		hint := "The OOM kill of a child process may have caused it"
+		if ooms, ok := oomOf(pod).spared(end); ok {
+			hint = "The kernel killed no process, so an allocation may have failed"
 			f.Summary = fmt.Sprintf("Container %s is reported as OOMKilled, but no process was killed. A memory limit was reached %s (oom %d, oom_kill 0), and the container exited with code %d at %s.",
-				container.Name, check.Times(met), met, end.ExitCode, check.UTC(end.FinishedAt.Time))
+				container.Name, check.Times(ooms), ooms, end.ExitCode, check.UTC(end.FinishedAt.Time))
 			f.Reason = "NoProcessKilled"
 			f.Headline = fmt.Sprintf("hit its memory limit; reported as OOMKilled, but exited by itself with code %d", end.ExitCode)
 			f.Because = append(f.Because, eventsEvidence(pod.Node, oomOf(pod).Slice, false, "the pod's cgroup", "oom", "oom_kill")...)
 		}
-		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, fmt.Sprintf("Check the log for why the main process exited with code %d. %s.", end.ExitCode, perhaps))}
+		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, fmt.Sprintf("Check the log for why the main process exited with code %d. %s.", end.ExitCode, hint))}
 		out = append(out, f)
 	}
 	return out

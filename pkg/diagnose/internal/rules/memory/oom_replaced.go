@@ -63,8 +63,8 @@ func killsOfPredecessors(pod *facts.Pod, container facts.Container) []podKill {
 		skew                = 5 * time.Second
 	)
 	created := pod.Object.CreationTimestamp.Time
-	own := memcg.ContainerLimits(container)
-	if len(own) == 0 || !container.Running() {
+	limits := memcg.ContainerLimits(container)
+	if len(limits) == 0 || !container.Running() {
 		return nil
 	}
 	var out []podKill
@@ -77,7 +77,7 @@ func killsOfPredecessors(pod *facts.Pod, container facts.Container) []podKill {
 		if !inDeletedPod || seen[uid] {
 			continue
 		}
-		if candidate.limitBytes() != own[0] || !beforeCreation {
+		if candidate.limitBytes() != limits[0] || !beforeCreation {
 			continue
 		}
 		latestTooOld := len(out) == 0 && created.Sub(kill.Time.Wall) > maxReplacementDelay

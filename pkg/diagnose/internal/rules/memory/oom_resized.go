@@ -38,13 +38,14 @@ func resizedSinceKill(pod *facts.Pod, v oomVerdict) bool {
 	return resized && endedByKill && at.After(end.FinishedAt.Time) && !pod.KilledSinceStatus(container)
 }
 
-// describeResized offers no further change, because the new limit has not failed, unless that limit will never be in force.
+// describeResized updates a finding for a container that was resized after its kill. It suggests no further change, because the new limit
+// has not failed, unless the resize is infeasible.
 func describeResized(pod *facts.Pod, v oomVerdict, f *check.Finding) {
 	limit := v.container.Resources.Limits.Memory()
 	if limitDuringPendingResize(v.container) > 0 && fix.ResizeInfeasible(pod) {
 		why := fmt.Sprintf("the resize to %s is infeasible, and demand above %s is unknown.", limit, memsize.FormatSize(limitDuringPendingResize(v.container)))
-		if more, ok := memsize.RaiseLimit(pod, v.container, false, memsize.Need{Why: why}); ok {
-			f.Remedies = []check.Remedy{more}
+		if raise, ok := memsize.RaiseLimit(pod, v.container, false, memsize.Need{Why: why}); ok {
+			f.Remedies = []check.Remedy{raise}
 			return
 		}
 	}

@@ -37,7 +37,7 @@ func onlyLog(blocks ...string) func(*bundletest.Bundle) {
 		b.ForgetTree()
 		var text []string
 		for _, name := range blocks {
-			text = append(text, b.Block(name, b.EndedID("app")))
+			text = append(text, b.OOMReport(name, b.EndedID("app")))
 		}
 		b.KernelLog(text...)
 	}
@@ -142,7 +142,7 @@ func oomLimitsFamily() bundletest.Family {
 			b.MemEvents(bundletest.QosGroup, counted{"oom": 105, "oom_kill": 225}, counted{"oom": 1})
 		}), Want: []string{"node-allocatable-oom@app likely"}},
 		{Name: "the limit of all pods, by the log", On: bundletest.OOMPod, Edit: func(b *bundletest.Bundle) {
-			b.KernelLog(strings.ReplaceAll(b.Block("pod-6.12", b.EndedID("app")), "oom_memcg="+b.Dir(bundletest.PodGroup), "oom_memcg=/kubepods.slice"))
+			b.KernelLog(strings.ReplaceAll(b.OOMReport("pod-6.12", b.EndedID("app")), "oom_memcg="+b.Dir(bundletest.PodGroup), "oom_memcg=/kubepods.slice"))
 		}, Want: []string{"node-allocatable-oom@app proven"}},
 		{Name: "the limit of a node that is itself a container, by the log", On: bundletest.OOMPod, Edit: bundletest.InOrder(onlyLog("pod-6.12"), func(b *bundletest.Bundle) {
 			log := "nodes/" + b.Node + "/kernel.log"
@@ -164,7 +164,7 @@ func oomLimitsFamily() bundletest.Family {
 		}), Want: []string{"node-oom@app likely"}},
 
 		{Name: "a global OOM, by the log", On: bundletest.OOMPod, Edit: onlyLog("global-6.12"), Want: []string{"node-oom@app proven"}},
-		{Name: "a global OOM, by the log beside the counters of others", On: bundletest.OOMPod, Edit: func(b *bundletest.Bundle) { b.KernelLog(b.Block("global-6.12", b.EndedID("app"))) }, Want: []string{"node-oom@app proven"}},
+		{Name: "a global OOM, by the log beside the counters of others", On: bundletest.OOMPod, Edit: func(b *bundletest.Bundle) { b.KernelLog(b.OOMReport("global-6.12", b.EndedID("app"))) }, Want: []string{"node-oom@app proven"}},
 		{Name: "kills without an OOM at any level, and the event SystemOOM", On: bundletest.OOMPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(counted{"oom_kill": 2}, nil), func(b *bundletest.Bundle) {
 			b.Events = append(b.Events, corev1.Event{
 				ObjectMeta:     metav1.ObjectMeta{Name: "smt2.1", Namespace: "default"},
@@ -175,7 +175,7 @@ func oomLimitsFamily() bundletest.Family {
 		{Name: "SystemOOM without a kill in the pod", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			b.Events = append(b.Events, corev1.Event{InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: "smt2"}, Reason: "SystemOOM", Message: "System OOM encountered, victim process: eat, pid: 333"})
 		}, Want: []string{"memory-healthy@ proven"}},
-		{Name: "a global OOM of an init container", On: initPod, Edit: func(b *bundletest.Bundle) { b.KernelLog(b.Block("global-6.12", b.EndedID("migrate"))) }, Want: []string{"node-oom@migrate proven"}},
+		{Name: "a global OOM of an init container", On: initPod, Edit: func(b *bundletest.Bundle) { b.KernelLog(b.OOMReport("global-6.12", b.EndedID("migrate"))) }, Want: []string{"node-oom@migrate proven"}},
 
 		{Name: "cpuset.mems", On: bundletest.OOMPod, Edit: onlyLog("cpuset-6.12"), Want: []string{"numa-constrained-oom@app proven"}, Reason: "CpusetMems",
 			Has: details{Values: []string{"1 cpuset.mems"}}},
@@ -190,7 +190,7 @@ func oomLimitsFamily() bundletest.Family {
 		}), Want: []string{container}},
 		{Name: "the group of crun", On: childPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(counted{"oom": 3, "oom_kill": 2}, nil), func(b *bundletest.Bundle) {
 			b.MemEvents("app", counted{"oom": 3, "oom_kill": 2}, counted{"oom": 3})
-			b.Nested("app", "container", map[string]string{"memory.max": "max\n", "memory.events": "oom 0\noom_kill 2\n", "memory.events.local": "oom 0\noom_kill 2\n"})
+			b.AddChildCgroup("app", "container", map[string]string{"memory.max": "max\n", "memory.events": "oom 0\noom_kill 2\n", "memory.events.local": "oom 0\noom_kill 2\n"})
 		}), Want: []string{container}},
 		{Name: "a group that the application made, by the log alone", On: bundletest.OOMPod, Edit: bundletest.InOrder(onlyLog("container-6.1"), func(b *bundletest.Bundle) {
 			log := "nodes/" + b.Node + "/kernel.log"
@@ -233,25 +233,25 @@ func oomLimitsFamily() bundletest.Family {
 			Edits: []string{"Pod shop/oom-tmpfs-2 create"}, Has: details{Values: []string{"58.61Mi 61456384", "sizeLimit 200Mi"}}},
 		{Name: "a start that failed for another reason", On: tmpfsPod, Edit: bundletest.InOrder(withoutLog, withPodEvents(nil, nil)), Want: nil},
 		{Name: "a start that the runtime calls an OOM, nothing left behind", On: tmpfsPod, Edit: bundletest.InOrder(bundletest.OnlyAPI, func(b *bundletest.Bundle) {
-			b.End("app").Message = "failed to create containerd task: runc create failed: container init was OOM-killed (memory limit too low?): unknown"
+			b.LastExit("app").Message = "failed to create containerd task: runc create failed: container init was OOM-killed (memory limit too low?): unknown"
 		}), Want: []string{"container-start-oom@app likely"}, Reason: "MemoryLimitTooSmall", Edits: []string{"limits.memory=128Mi", "requests.memory=128Mi"}},
 		{Name: "a SystemOOM at the end, and no limit", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.OnlyAPI, func(b *bundletest.Bundle) {
 			b.Container("app").Resources.Limits = nil
-			b.Events = append(b.Events, corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: "smt2.2", Namespace: "default"}, LastTimestamp: b.End("app").FinishedAt,
+			b.Events = append(b.Events, corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: "smt2.2", Namespace: "default"}, LastTimestamp: b.LastExit("app").FinishedAt,
 				InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: "smt2"}, Reason: "SystemOOM", Message: "System OOM encountered, victim process: eat, pid: 333"})
 		}), Want: []string{"node-oom@app likely"}, Reason: "NodeMemoryExhausted", Has: details{Evidence: []string{"SystemOOM"}}, Wording: bundletest.InFigures},
 		{Name: "a SystemOOM at the end, no counters", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.OnlyAPI, func(b *bundletest.Bundle) {
-			at := b.End("app").FinishedAt
+			at := b.LastExit("app").FinishedAt
 			b.Events = append(b.Events, corev1.Event{ObjectMeta: metav1.ObjectMeta{Name: "smt2.2", Namespace: "default"}, LastTimestamp: at,
 				InvolvedObject: corev1.ObjectReference{Kind: "Node", Name: "smt2"}, Reason: "SystemOOM", Message: "System OOM encountered, victim process: eat, pid: 333"})
 		}), Want: []string{"node-oom@app likely"}},
 		{Name: "a SystemOOM at the end, of a kubelet that says so of every OOM", On: bundletest.OOMPod, Edit: bundletest.InOrder(bundletest.OnlyAPI, bundletest.WithVersion("v1.20.4"), func(b *bundletest.Bundle) {
-			b.End("app").Reason = "OOM Killed"
-			withNodeOOM(b, b.End("app").FinishedAt.Time)
+			b.LastExit("app").Reason = "OOM Killed"
+			withNodeOOM(b, b.LastExit("app").FinishedAt.Time)
 		}), Want: []string{"container-memory-limit-oom@app likely"}, Reason: "ContainerLimit", CauseConfidence: report.Likely,
 			Edits: []string{"limits.memory=512Mi", "requests.memory=128Mi"}, Has: details{Values: []string{"SystemOOM"}}},
 		{Name: "the same on the node's report", On: bundletest.OOMPod, Node: true, Edit: bundletest.InOrder(bundletest.OnlyAPI, bundletest.WithVersion("v1.20.4"), func(b *bundletest.Bundle) {
-			withNodeOOM(b, b.End("app").FinishedAt.Time)
+			withNodeOOM(b, b.LastExit("app").FinishedAt.Time)
 		}), Want: []string{"node-oom@ possible"}},
 		{Name: "the limit was resized after the kill", On: bundletest.OOMPod, Edit: func(b *bundletest.Bundle) {
 			b.Put(bundletest.PodGroup, "memory.max", "268435456")
@@ -260,17 +260,17 @@ func oomLimitsFamily() bundletest.Family {
 		{Name: "a start that failed with room to spare", On: tmpfsPod, Edit: bundletest.InOrder(withoutLog, func(b *bundletest.Bundle) {
 			b.Put(bundletest.PodGroup, "memory.current", "2097152")
 			b.Set(bundletest.PodGroup, "memory.stat", map[string]int64{"anon": 200_000, "file": 0, "shmem": 0})
-			b.End("app").Message = `exec: "server": executable file not found in $PATH: unknown`
+			b.LastExit("app").Message = `exec: "server": executable file not found in $PATH: unknown`
 		}), Loose: true, Not: []string{"container-start-oom@app likely", "container-start-oom@app proven"}},
 
 		{Name: "the pod's limit in the cgroup of a container without one", On: bundletest.PodLimitPod, Edit: func(b *bundletest.Bundle) {
 			id := b.EndedID("a")
-			b.KernelLog(strings.ReplaceAll(b.Block("pod-6.12", id), "oom_memcg="+b.Dir(bundletest.PodGroup), "oom_memcg="+b.Dir(bundletest.PodGroup)+"/"+b.ScopeName(id)))
+			b.KernelLog(strings.ReplaceAll(b.OOMReport("pod-6.12", id), "oom_memcg="+b.Dir(bundletest.PodGroup), "oom_memcg="+b.Dir(bundletest.PodGroup)+"/"+b.ScopeName(id)))
 		}, Loose: true, Want: []string{"container-memory-limit-oom@a proven"}, Reason: "PodLimit", Edits: []string{"limits.memory=640Mi", "requests.memory=160Mi"},
 			Has: details{Commands: []string{`{"spec":{"resources":{"limits":{"memory":"640Mi"}`}}, Wording: bundletest.InSummary},
 		{Name: "a container that two restarts ago cannot be told from its neighbour", On: bundletest.PodLimitPod, Edit: func(b *bundletest.Bundle) {
 			b.ForgetTree()
-			b.KernelLog(b.Block("pod-6.12", strings.Repeat("0f", 32)))
+			b.KernelLog(b.OOMReport("pod-6.12", strings.Repeat("0f", 32)))
 			for _, name := range []string{"a", "b"} {
 				bundletest.WithEnd(name, "Error", 1)(b)
 			}
@@ -285,7 +285,7 @@ func withNestedJob(tree, local counted, limit string) func(*bundletest.Bundle) {
 		text := func(c counted) string {
 			return bundletest.WithKeys(b.T, "low 0\nhigh 0\nmax 0\noom 0\noom_kill 0\noom_group_kill 0\n", c)
 		}
-		b.Nested("app", "job", map[string]string{"memory.max": limit + "\n", "memory.events": text(tree), "memory.events.local": text(local)})
+		b.AddChildCgroup("app", "job", map[string]string{"memory.max": limit + "\n", "memory.events": text(tree), "memory.events.local": text(local)})
 		b.MemEvents("app", tree, nil)
 		b.MemEvents(bundletest.PodGroup, tree, nil)
 	}

@@ -16,7 +16,7 @@ func explainVictim(pod *facts.Pod, f *check.Finding, v oomVerdict) {
 	switch v.limit {
 	case limitNode, limitAbovePods, limitPod:
 	case limitAllocatable:
-		if met, ok := metGroup(pod, v); ok && cgroup.ParsePath(met).Level == cgroup.Kubepods {
+		if hitCgroup, ok := metGroup(pod, v); ok && cgroup.ParsePath(hitCgroup).Level == cgroup.Kubepods {
 			f.Arithmetic = joinText(f.Arithmetic, allocatableArithmetic(pod.Node))
 		}
 	default:
@@ -69,6 +69,6 @@ func processLargerThanVictim(pod *facts.Pod, v oomVerdict) (string, bool) {
 		return "", false
 	}
 	kill := v.lastLoggedKill()
-	name, most := largestProcess(kill)
-	return name, v.victimRSS() > 0 && name != kill.Task && most > 4*max(v.victimRSS(), rssOfProgram(kill, kill.Task)) && most > nodeMemory(pod)/8
+	name, largestBytes := largestProcess(kill)
+	return name, v.victimRSS() > 0 && name != kill.Task && largestBytes > 4*max(v.victimRSS(), rssOfProgram(kill, kill.Task)) && largestBytes > nodeMemory(pod)/8
 }

@@ -59,7 +59,7 @@ func oomVictimChild(pod *facts.Pod) []check.Finding {
 // killedProcessCount counts the OOM-killed processes of a container that is still running.
 func killedProcessCount(pod *facts.Pod, container facts.Container) uint64 {
 	e := oomOf(pod)
-	scope, stands := e.Scopes[container.Name]
+	scope, exists := e.Scopes[container.Name]
 	kills, ok := scope.SubtreeCount("oom_kill")
 	if !container.Running() {
 		return 0
@@ -67,7 +67,7 @@ func killedProcessCount(pod *facts.Pod, container facts.Container) uint64 {
 	if pod.GroupsErr != nil {
 		return killedProcessCountFromLog(pod, cgroup.ContainerID(container.Status.ContainerID))
 	}
-	if !stands || !ok {
+	if !exists || !ok {
 		return 0
 	}
 	if groups, known := scope.SubtreeCount("oom_group_kill"); known && groups > 0 {
@@ -113,19 +113,19 @@ func childKillFromCounter(pod *facts.Pod, container facts.Container) (check.Find
 	if pod.GroupsErr == nil {
 		return check.Finding{}, false
 	}
-	kills, counted := inuse.OOMKillCount(pod, container)
+	kills, evidence := inuse.OOMKillCount(pod, container)
 	if kills == 0 {
 		return check.Finding{}, false
 	}
 	f := check.NewFinding(report.OOMVictimChild, report.Likely, pod.Subject(container.Name), fmt.Sprintf("%s OOM-killed in container %s, which has kept running since %s.",
 		processesWereText(kills), container.Name, check.UTC(container.Status.State.Running.StartedAt.Time)),
-		counted)
+		evidence)
 	f.Harm = float64(kills)
 	f.Headline = killsText(kills) + " OOM-killed; the container is still running"
-	if own := memcg.ContainerLimits(container); len(own) > 0 {
-		f.Headline = fmt.Sprintf("still running, but lost %s, most likely at its %s memory limit", killsText(kills), formatLimitAsInSpec(pod, container, own[0]))
-		if more, ok := memsize.RaiseLimit(pod, container, false, memsize.Need{}); ok {
-			f.Remedies = []check.Remedy{more}
+	if limits := memcg.ContainerLimits(container); len(limits) > 0 {
+		f.Headline = fmt.Sprintf("still running, but lost %s, most likely at its %s memory limit", killsText(kills), formatLimitAsInSpec(pod, container, limits[0]))
+		if raise, ok := memsize.RaiseLimit(pod, container, false, memsize.Need{}); ok {
+			f.Remedies = []check.Remedy{raise}
 		}
 	}
 	return f, true

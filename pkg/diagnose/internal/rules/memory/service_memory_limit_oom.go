@@ -23,20 +23,21 @@ import (
 // enforced. Each such limit gets a finding.
 func serviceOOM(n *facts.Node, kills []nodeKill) []check.Finding {
 	var groups []string
-	of := map[string][]nodeKill{}
+	killsByCgroup := map[string][]nodeKill{}
 	for _, k := range kills {
-		if of[k.OOMMemcg] == nil {
+		if killsByCgroup[k.OOMMemcg] == nil {
 			groups = append(groups, k.OOMMemcg)
 		}
-		of[k.OOMMemcg] = append(of[k.OOMMemcg], k)
+		killsByCgroup[k.OOMMemcg] = append(killsByCgroup[k.OOMMemcg], k)
 	}
 	var out []check.Finding
 	for _, group := range groups {
-		out = append(out, withLastKillTime(n, of[group], serviceFinding(n, group, of[group]))...)
+		out = append(out, withLastKillTime(n, killsByCgroup[group], serviceFinding(n, group, killsByCgroup[group]))...)
 	}
 	return out
 }
 
+// serviceFinding reports the OOM kills at the memory limit of one cgroup outside all pods, such as a systemd service or a Docker container.
 func serviceFinding(n *facts.Node, group string, kills []nodeKill) check.Finding {
 	const rows = 4
 	last := kills[len(kills)-1]
@@ -51,7 +52,7 @@ func serviceFinding(n *facts.Node, group string, kills []nodeKill) check.Finding
 	}
 	f := check.NewFinding(report.ServiceMemoryLimitOOM, confidenceOf(kills), n.Subject(), fmt.Sprintf(
 		"%s, which belongs to no pod, was killed at the memory limit%s of cgroup %s (%s in the kernel log%s). The node still had free memory, and no pod caused the kill",
-		check.Capitalize(last.process()), size, group, check.Plural(len(kills), "OOM"), when))
+		check.Capitalize(last.processText()), size, group, check.Plural(len(kills), "OOM"), when))
 	victim := cmp.Or(last.Task, "a process")
 	f.Reason = "ServiceLimit"
 	f.Headline = fmt.Sprintf("%s hit its service's memory limit%s", victim, size)
@@ -135,7 +136,7 @@ func reservationEnforcedOn(n *facts.Node, group string) (enforcedReservation, bo
 	return enforcedReservation{}, false
 }
 
-// raiseFix doubles the reservation, because demand above a limit is unknown.
+// raiseFix returns the fix that doubles the reservation. The size is a guess, because demand above a limit is unknown.
 func (e enforcedReservation) raiseFix(node string, limit uint64) check.Remedy {
 	out := check.Remedy{
 		Summary:  fmt.Sprintf("Raise %s.memory in the kubelet configuration and restart the kubelet.", e.field),

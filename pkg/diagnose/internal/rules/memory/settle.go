@@ -25,6 +25,8 @@ type limitSizing struct {
 	cached     bool // page cache is a large part of its usage
 }
 
+// measureLimitSizing measures a running container's peak memory usage, and computes a lower limit if the current one is safely oversized.
+// It returns false if the container has no limit or its peak is unknown.
 func measureLimitSizing(pod *facts.Pod, container facts.Container) (limitSizing, bool) {
 	g, exists := pod.ContainerGroup(container.Name)
 	if !exists || !container.Running() || container.Status.State.Running.StartedAt.IsZero() {
@@ -37,7 +39,7 @@ func measureLimitSizing(pod *facts.Pod, container facts.Container) (limitSizing,
 	}
 	p := profile.Of(pod, container)
 	for _, process := range p.Processes { // a process's peak RSS can show an earlier, higher peak
-		if process.HasParts && process.PeakRSS > process.File {
+		if process.HasRSSParts && process.PeakRSS > process.File {
 			s.peak.Bytes = max(s.peak.Bytes, min(process.PeakRSS-process.File, s.limit))
 		}
 	}
@@ -82,8 +84,8 @@ func filesInUse(g cgroup.Group, processes []profile.Process, limit uint64) (uint
 	entries, _ := stat.Get("slab_reclaimable") // cached directory entries and inodes
 	files = saturated(files, entries)
 	reread, _ := stat.Get("workingset_refault_file")
-	rereadBefore59, _ := stat.Get("workingset_refault")
-	return files, max(reread, rereadBefore59) < limit/memcg.PageSize/10
+	legacyReread, _ := stat.Get("workingset_refault")
+	return files, max(reread, legacyReread) < limit/memcg.PageSize/10
 }
 
 // limitNeededBySettings returns the limit that a program's own settings require, although it may not have used that much yet. It is false
@@ -94,11 +96,11 @@ func limitNeededBySettings(p *profile.Profile, limit, peak uint64) (uint64, bool
 		return 0, false
 	}
 	if heap, ok := p.Heap(limit); ok || name == program.JVM {
-		beside := uint64(32 * memsize.Mi)
+		offHeap := uint64(32 * memsize.Mi)
 		if name == program.JVM { // the heap may still be untouched, so the whole peak may be off-heap memory
-			beside = max(beside, peak)
+			offHeap = max(offHeap, peak)
 		}
-		return max(memsize.WithHeadroom(heap.Bytes), memsize.RoundUp(saturated(heap.Bytes, beside))), !heap.FollowsLimit() && heap.Flag != nil
+		return max(memsize.WithHeadroom(heap.Bytes), memsize.RoundUp(saturated(heap.Bytes, offHeap))), !heap.FollowsLimit() && heap.Flag != nil
 	}
 	floor := uint64(0)
 	if cache, presence := p.Flag(program.CacheMax); presence == profile.Set {
@@ -108,7 +110,7 @@ func limitNeededBySettings(p *profile.Profile, limit, peak uint64) (uint64, bool
 		return max(floor, memsize.RoundUp(2*peak)), true
 	}
 	s, sized := p.MemorySizing()
-	if hasPool := sized && s.Fills && s.Role != program.HeapMax; hasPool && floor == 0 { // a pool of unknown size may not be full yet
+	if hasPool := sized && s.FillsByDesign && s.Role != program.HeapMax; hasPool && floor == 0 { // a pool of unknown size may not be full yet
 		return 0, false
 	}
 	// The default heap of Node.js follows the limit down to 256Mi.

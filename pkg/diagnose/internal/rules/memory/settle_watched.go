@@ -28,17 +28,17 @@ func LowerLimitFixes(pod *facts.Pod, demands []watch.Demand) []check.Remedy {
 		container := p.Container
 		files := d.Cache
 		counted := true
-		settled := d.Over == 0
+		cacheStable := d.WatchedFor == 0
 		limit := memsize.Bytes(container.Resources.Limits)
 		if s, ok := measureLimitSizing(pod, container); ok {
 			g, _ := pod.ContainerGroup(container.Name)
 			files, counted = filesInUse(g, p.Processes, limit)
-			settled = isPageCacheStable(pod, g)
+			cacheStable = isPageCacheStable(pod, g)
 			d.Peak = max(d.Peak, s.peak.Bytes)
 			files = max(files, d.Cache)
 		}
 		floor, known := limitNeededBySettings(p, limit, d.Peak)
-		enough := max(sufficientLimit(d.Peak, files, floor, settled), memsize.WithHeadroom(d.Failed))
+		enough := max(sufficientLimit(d.Peak, files, floor, cacheStable), memsize.WithHeadroom(d.FailedLimit))
 		if oversized := limit > d.Peak/2*3 && enough < limit; known && counted && oversized {
 			all = append(all, saving{limit - enough, lowerLimitAfterWatchFix(pod, container, d, enough)})
 		}
@@ -56,18 +56,18 @@ func lowerLimitAfterWatchFix(pod *facts.Pod, container facts.Container, d watch.
 	if pod.Workload() == nil && !container.Running() { // its command would run the pod again
 		r = check.Remedy{Summary: fmt.Sprintf("Lower limits.memory to %s for container %s in the pod's manifest.", memsize.Quantity(enough), container.Name)}
 	}
-	if d.Over == 0 {
+	if d.WatchedFor == 0 {
 		r.Warn(report.CautionPrecondition, "The peak is that of one run: other input, or a heap that follows the limit, may need more.")
 		return r
 	}
-	return memsize.WithSideEffect(r, "The peak covers only a watch of %s, so wait until the workload has seen its highest load.", check.Duration(d.Over))
+	return memsize.WithSideEffect(r, "The peak covers only a watch of %s, so wait until the workload has seen its highest load.", check.Duration(d.WatchedFor))
 }
 
 // sufficientLimit returns a limit that is enough for a peak and for the files in use. A limit below those files causes thrashing instead of
 // a kill, so they count twice unless the page cache is stable.
-func sufficientLimit(peak, files, floor uint64, settled bool) uint64 {
+func sufficientLimit(peak, files, floor uint64, cacheStable bool) uint64 {
 	spare := files
-	if settled {
+	if cacheStable {
 		spare /= 4
 	}
 	return max(memsize.WithHeadroom(peak), memsize.RoundUp(saturated(peak, files, spare)), floor, 32*memsize.Mi)

@@ -35,13 +35,13 @@ func unexplainedSIGKILLFinding(pod *facts.Pod, container facts.Container, end *c
 		return f
 	}
 	const otherSenders = "a user or process on the node"
-	short, isShort := nodeLowOnMemory(pod, end)
+	lowMemoryEvidence, nodeLow := nodeLowOnMemory(pod, end)
 	peak, peakEvidence, below := peakBelowLimit(pod, container)
-	if below && !isShort {
+	if below && !nodeLow {
 		f.Figures = append(f.Figures, peak)
 		f.Because = append(f.Because, peakEvidence)
 	}
-	if !isShort && (below || hasNoLimit(pod, container)) {
+	if !nodeLow && (below || hasNoLimit(pod, container)) {
 		f.Figures = append(f.Figures, report.FigureCause.Row("possibly the node ran out of memory, or the signal came from "+otherSenders))
 		f.CapCause(report.Possible)
 		return f
@@ -51,15 +51,15 @@ func unexplainedSIGKILLFinding(pod *facts.Pod, container facts.Container, end *c
 		container.Name, check.UTC(end.FinishedAt.Time), otherSenders)
 	f.Reason = "SuspectedOOMKill"
 	f.Headline = "SIGKILL, most likely an OOM kill that the runtime missed"
-	if isShort {
+	if nodeLow {
 		f.Reason = "SuspectedNodeOOM"
 		f.Headline = "SIGKILL, most likely because the node ran out of memory"
-		f.Because = append(f.Because, short)
-		f.Figures = append(f.Figures, report.Figure{Name: "node", Text: short.Means})
+		f.Because = append(f.Because, lowMemoryEvidence)
+		f.Figures = append(f.Figures, report.Figure{Name: "node", Text: lowMemoryEvidence.Means})
 		f.Remedies[0].Summary += " If the node ran out of memory, raise requests.memory."
-	} else if more, ok := memsize.RaiseLimit(pod, container, false, memsize.Need{}); ok {
+	} else if raise, ok := memsize.RaiseLimit(pod, container, false, memsize.Need{}); ok {
 		f.Remedies[0].Summary += " If it was the container's limit, raise limits.memory."
-		f.Remedies = append(f.Remedies, more)
+		f.Remedies = append(f.Remedies, raise)
 	}
 	f.Figures = append(f.Figures, report.FigureNote.Row(otherSenders+" could also have sent the signal; no failed probe or pod deletion explains it"))
 	return f

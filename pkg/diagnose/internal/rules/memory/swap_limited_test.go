@@ -12,8 +12,8 @@ func swapFamily() bundletest.Family {
 	limited := "swap-limited@app proven"
 	// 67108864 / 6230904832 × 2147483648, request of the node's memory.
 	given := func(b *bundletest.Bundle) {
-		b.Config(map[string]any{"memorySwap": map[string]any{"swapBehavior": "LimitedSwap"}})
-		b.Swaps("app", "23126016", 4<<20, 2<<30)
+		b.SetKubeletConfig(map[string]any{"memorySwap": map[string]any{"swapBehavior": "LimitedSwap"}})
+		b.SetSwap("app", "23126016", 4<<20, 2<<30)
 	}
 	return bundletest.Family{Name: "swap", Codes: []report.Code{report.SwapLimited}, Cases: []bundletest.RuleCase{
 		{Name: "in proportion to the request", On: bundletest.CachePod, Edit: given, Want: []string{limited},
@@ -38,8 +38,8 @@ func swapFamily() bundletest.Family {
 			given(b)
 			delete(b.Files, b.Root("proc/meminfo"))
 		}, Want: []string{"swap-limited@app likely"}},
-		{Name: "a limit of swap where the kubelet gives none", On: bundletest.CachePod, Edit: func(b *bundletest.Bundle) { b.Swaps("app", "23126016", 0, 2<<30) }, Want: []string{"swap-limited@app likely"}},
-		{Name: "no limit of swap at all", On: bundletest.CachePod, Edit: func(b *bundletest.Bundle) { b.Swaps("app", "max", 0, 2<<30) }, Want: nil},
+		{Name: "a limit of swap where the kubelet gives none", On: bundletest.CachePod, Edit: func(b *bundletest.Bundle) { b.SetSwap("app", "23126016", 0, 2<<30) }, Want: []string{"swap-limited@app likely"}},
+		{Name: "no limit of swap at all", On: bundletest.CachePod, Edit: func(b *bundletest.Bundle) { b.SetSwap("app", "max", 0, 2<<30) }, Want: nil},
 		{Name: "no swap controller", On: bundletest.CachePod, Edit: func(b *bundletest.Bundle) { b.Drop("app", "memory.swap.max") }, Want: nil},
 	}}
 }

@@ -86,8 +86,8 @@ func limitFromSimultaneousKills(pod *facts.Pod, v *oomVerdict) bool {
 		young := slices.ContainsFunc(facts.ContainersOf(o.Pod), func(container facts.Container) bool {
 			return container.Name == o.Container && container.End() != nil && container.End().FinishedAt.Sub(container.End().StartedAt.Time) < 10*time.Minute
 		})
-		if of := workload.SubjectOf(&o.Pod.ObjectMeta); !young && !workloads[of] && len(workloads) < minWorkloads {
-			workloads[of] = true
+		if subject := workload.SubjectOf(&o.Pod.ObjectMeta); !young && !workloads[subject] && len(workloads) < minWorkloads {
+			workloads[subject] = true
 			because = append(because, report.Evidence{Source: "api:pods/" + o.Pod.Namespace + "/" + o.Pod.Name, Field: "status", Value: facts.ReasonOOMKilled, Means: "container " + o.Container + ", within 2s"})
 		}
 	}

@@ -65,9 +65,9 @@ func oomdKills(pod *facts.Pod) []oomdKill {
 			continue
 		}
 		if (k.Killer == kernlog.UnitOOM && unitContainsNode(pod, k.Cgroup)) || isAncestorCgroup(pod, k.Cgroup) {
-			for _, one := range pod.Containers() {
-				if end := one.End(); end != nil && end.ExitCode == exits.SIGKILL && end.Reason != facts.ReasonOOMKilled && k.Time.HasWall && check.AbsDuration(end.FinishedAt.Sub(k.Time.Wall)) <= oomdSlack {
-					out = append(out, oomdKill{UserKill: k, container: one.Name})
+			for _, candidate := range pod.Containers() {
+				if end := candidate.End(); end != nil && end.ExitCode == exits.SIGKILL && end.Reason != facts.ReasonOOMKilled && k.Time.HasWall && check.AbsDuration(end.FinishedAt.Sub(k.Time.Wall)) <= oomdSlack {
+					out = append(out, oomdKill{UserKill: k, container: candidate.Name})
 				}
 			}
 			continue
@@ -119,6 +119,8 @@ func containerKilledByEarlyOOM(pod *facts.Pod, kill facts.UserKill) (string, boo
 	return "", false
 }
 
+// oomdFinding reports a kill in the pod by systemd-oomd or another user-space OOM killer. It is proven only if the exit matches the kill
+// and the kernel counted no OOM kill.
 func oomdFinding(pod *facts.Pod, kill oomdKill) check.Finding {
 	what := "A cgroup of the pod"
 	if kill.container != "" {
@@ -129,9 +131,9 @@ func oomdFinding(pod *facts.Pod, kill oomdKill) check.Finding {
 		at = " at " + check.UTC(kill.Time.Wall)
 	}
 	cause := kill.Cause
-	account := "the daemon's log line"
+	lineMeaning := "the daemon's log line"
 	if kill.Killer == kernlog.SystemdOOMD {
-		account = "systemd's log line"
+		lineMeaning = "systemd's log line"
 	}
 	if cause == "" {
 		cause = "memory pressure or swap usage (the daemon's log would show which)"
@@ -143,7 +145,7 @@ func oomdFinding(pod *facts.Pod, kill oomdKill) check.Finding {
 		f.Cap(report.Possible)
 		f.Summary = fmt.Sprintf("%s exited when earlyoom killed process %d (%s)%s because of %s. The log line does not name the container, but nothing else explains the exit.", what, kill.PID, quoteName(kill.Task), at, cause)
 	}
-	line := report.Evidence{Source: "kernel:log", Field: fmt.Sprintf("line %d", kill.Line), Value: check.Clip(kill.Text), Means: account}
+	line := report.Evidence{Source: "kernel:log", Field: fmt.Sprintf("line %d", kill.Line), Value: check.Clip(kill.Text), Means: lineMeaning}
 	f.Headline = fmt.Sprintf("killed by %s, not at a pod memory limit", kill.Killer)
 	if kill.Cause != "" {
 		f.Figures = append(f.Figures, report.FigureCause.Row(userKillCause(kill.Killer, kill.Cause)))
@@ -173,7 +175,7 @@ func oomdFinding(pod *facts.Pod, kill oomdKill) check.Finding {
 	}
 	f.Cap(confidence)
 	f.Remedies = userKillerFixes(pod.Node, kill.Killer)
-	if limit, all := pod.MemoryLimit(); kill.Killer == kernlog.TalosOOM && all && limit > 0 {
+	if limit, limited := pod.MemoryLimit(); kill.Killer == kernlog.TalosOOM && limited && limit > 0 {
 		f.Remedies[0].Summary = "Find the source of memory pressure on the node. An OOMConfig document in the machine configuration controls when and what Talos kills."
 	} else if names := containersWithoutLimit(pod); kill.Killer == kernlog.TalosOOM && len(names) > 0 {
 		f.ShortFix = "set limits.memory"
@@ -212,7 +214,8 @@ var userKillers = map[kernlog.Killer]struct {
 	},
 }
 
-// userKillCause explains the finding's code where the killer is not systemd-oomd itself.
+// userKillCause returns the text of the Cause row for a user-space kill. For Talos, it adds that the killer is the equivalent of
+// systemd-oomd.
 func userKillCause(killer kernlog.Killer, cause string) string {
 	if killer == kernlog.TalosOOM {
 		return check.Clip("Talos' equivalent of systemd-oomd reacted to " + cause)

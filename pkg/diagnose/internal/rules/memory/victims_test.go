@@ -60,9 +60,9 @@ func oomQueueFamily() bundletest.Family {
 		{Name: "with pages of 64 KiB", On: bundletest.ThrottledPod, Edit: app(withProcess(500, "labtool", "app", 5888, "995"), func(b *bundletest.Bundle) {
 			b.Files[b.Root("proc/meminfo")] = "MemTotal: 6084864 kB\nMemFree: 640000 kB\nMemAvailable: 704000 kB\nBuffers: 64 kB\nCached: 320000 kB\nActive: 1280 kB\nInactive: 1920 kB\nAnonPages: 128 kB\nMapped: 64 kB\nSwapTotal: 0 kB\n"
 		}), Want: []string{first}, Has: details{Arithmetic: []string{"6084864 + 0 / 64 = 95076", "92 + 0 + 40960 / 65536 + 995 × 95076 / 1000 = 94617"}}},
-		{Name: "another pod's is", On: bundletest.ThrottledPod, Edit: app(bundletest.WithOther("hog", 0, "1"), withProcess(500, "labtool", "app", 5876, "995"), withProcess(501, "eat", bundletest.OtherScope, 4, "1000")), Want: nil},
+		{Name: "another pod's is", On: bundletest.ThrottledPod, Edit: app(bundletest.WithOtherPod("hog", 0, "1"), withProcess(500, "labtool", "app", 5876, "995"), withProcess(501, "eat", bundletest.OtherScope, 4, "1000")), Want: nil},
 		{Name: "a daemon without protection is, before a Guaranteed pod", On: bundletest.ExclusivePod, Edit: app(withProcess(500, "labtool", "app", 107020, "-997"), withProcess(7, "daemon", hostDaemon, 300<<10, "0")), Want: nil},
-		{Name: "of equals the younger one", On: bundletest.ThrottledPod, Edit: app(bundletest.WithOther("hog", 0, "1"), withProcess(500, "labtool", "app", 100, "995"), withProcess(400, "eat", bundletest.OtherScope, 100, "995")), Want: []string{first}},
+		{Name: "of equals the younger one", On: bundletest.ThrottledPod, Edit: app(bundletest.WithOtherPod("hog", 0, "1"), withProcess(500, "labtool", "app", 100, "995"), withProcess(400, "eat", bundletest.OtherScope, 100, "995")), Want: []string{first}},
 		{Name: "never process 1, a kernel thread or one at -1000", On: bundletest.ThrottledPod, Edit: app(withProcess(1, "systemd", "/init.scope", 99999, "1000"), withProcess(8, "protected", hostDaemon, 5<<20, "-1000"),
 			withProcess(500, "labtool", "app", 100, "995"), func(b *bundletest.Bundle) {
 				b.Files[b.Root("proc/2/status")] = "Name:\tkthreadd\n"

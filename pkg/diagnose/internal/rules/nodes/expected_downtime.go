@@ -5,7 +5,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// ExpectNotReady is for a node that its autoscaler is rebooting, or whose instance it has removed: NotReady then needs no fix.
+// ExpectNotReady lowers the severity of NodeNotReady findings to Info. It applies when the autoscaler is rebooting the node or has removed
+// its instance, because NotReady then needs no fix.
 func ExpectNotReady(findings []check.Finding) []check.Finding {
 	for i := range findings {
 		if findings[i].Code == report.NodeNotReady {

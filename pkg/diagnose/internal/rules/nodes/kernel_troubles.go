@@ -31,7 +31,7 @@ var kernelMemoryMessages = map[kernlog.NoteKind]struct {
 		"Check the full kernel log for an OOM kill and the largest process. Limit it, or add memory to the node."},
 }
 
-// nodeKernelMemory reports the last such message of each kind.
+// nodeKernelMemory reports memory problems other than OOM kills from the node's kernel log, using the last message of each kind.
 func nodeKernelMemory(n *Node) []check.Finding {
 	log, err := n.KernelLog()
 	if err != nil {

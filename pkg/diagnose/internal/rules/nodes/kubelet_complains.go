@@ -19,7 +19,8 @@ var (
 	loggedPod       = lazyregexp.New(`\bpod(?:="|: )([a-z0-9./-]{1,120})`)
 )
 
-var usualAtStart = lazyregexp.New(`invalid capacity 0|in memory cache|failed to get node info|(?i:listAndWatch)`)
+// commonAtStartup matches the warnings that a healthy kubelet also logs at startup.
+var commonAtStartup = lazyregexp.New(`invalid capacity 0|in memory cache|failed to get node info|(?i:listAndWatch)`)
 
 // repeatedKubeletWarning reports the most severe warning that repeats in the recent log or events. It is only informational: a healthy kubelet
 // logs several of them at startup, and a log does not show whether they continue.
@@ -43,12 +44,12 @@ func repeatedKubeletWarning(n *Node) []check.Finding {
 	}
 	for _, signature := range kubeletWarnings.Signatures() {
 		var last report.Evidence
-		var words string
+		var message string
 		times := 0
 		for _, e := range events {
 			if n.At.Sub(facts.LastSeen(e)) < 10*time.Minute && kubeletWarnings.Is(e.Message, signature.Reason) {
 				times = max(times, int(e.Count))
-				words = e.Message
+				message = e.Message
 				last = facts.EventEvidence(e, "what it complains of")
 			}
 		}
@@ -56,21 +57,21 @@ func repeatedKubeletWarning(n *Node) []check.Finding {
 			if reasons[j] == signature.Reason {
 				logged++
 				times = max(times, logged)
-				words = lines[j]
+				message = lines[j]
 				last = facts.KubeletLogEvidence(lines[j], "what it complains of")
 			}
 		}
 		// In a short excerpt, the user chose each line, so one occurrence counts.
-		inExcerpt := len(lines) <= 2*minRepeats && last.Source == "kubelet:log" && !usualAtStart().MatchString(words)
+		inExcerpt := len(lines) <= 2*minRepeats && last.Source == "kubelet:log" && !commonAtStartup().MatchString(message)
 		if times == 0 || (times < minRepeats && !inExcerpt) {
 			continue
 		}
-		m, _ := kubeletWarnings.Match(words)
+		m, _ := kubeletWarnings.Match(message)
 		f := check.NewFinding(report.NodeImpaired, report.Likely, n.Subject(), "By the words of the node's kubelet, "+m.Headline+".", last)
 		f.Severity = report.Info
-		diagnosis.CauseOf(n.Node, m).Describe(&f)
-		f.Figures = []report.Figure{report.FigureMessage.Row(check.TruncateMiddle(facts.InnermostError(facts.KlogHead().ReplaceAllString(words, "")), 200))}
-		if m := loggedPod().FindStringSubmatch(words); m != nil {
+		diagnosis.CauseOf(n.Node, m).ApplyTo(&f)
+		f.Figures = []report.Figure{report.FigureMessage.Row(check.TruncateMiddle(facts.InnermostError(facts.KlogHead().ReplaceAllString(message, "")), 200))}
+		if m := loggedPod().FindStringSubmatch(message); m != nil {
 			f.Figures = append(f.Figures, report.Figure{Name: "pod", Text: m[1]})
 		}
 		return []check.Finding{f}

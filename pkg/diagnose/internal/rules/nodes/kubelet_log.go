@@ -33,7 +33,7 @@ type kubeletLog struct {
 	runtime           logEntry // why it starts no pods
 	network           logEntry // why its node has no pod network
 	lastNotReadyCause logEntry // the later of runtime and network, even if it is resolved
-	plugin            logEntry // the failure of its CNI pod; message is the pod's namespace/name
+	cniPod            logEntry // the failure of its CNI pod; message is the pod's namespace/name
 	lastError         string
 	running           bool // it has started, and none of the above is set
 }
@@ -73,8 +73,8 @@ var systemdExitMessages = []lazyregexp.Regexp{
 // unitOrProgram captures the systemd unit, or the program that embeds the kubelet.
 var unitOrProgram = lazyregexp.New(`\b(k3s|k3s-agent|rke2-server|rke2-agent|k0scontroller|k0sworker|snap\.microk8s\.daemon-kubelite|snap\.microk8s\.daemon-kubelet)\.service\b|\b(k3s|rke2|k0s|microk8s\.daemon-kubelite)\[[0-9]+\]: `)
 
-// unitIn returns the systemd unit that wrote a log; "" for kubelet.service or if unknown.
-func unitIn(data []byte) string {
+// detectSystemdUnit returns the systemd unit that wrote the log, such as k3s-agent. It returns "" for kubelet.service or an unknown unit.
+func detectSystemdUnit(data []byte) string {
 	m := unitOrProgram().FindSubmatch(data)
 	if m == nil {
 		return ""
@@ -145,7 +145,7 @@ func (n *Node) readLog() kubeletLog {
 		return kubeletLog{}
 	}
 	if n.Object == nil {
-		n.Unit = unitIn(data[:min(maxLogBytes, len(data))])
+		n.Unit = detectSystemdUnit(data[:min(maxLogBytes, len(data))])
 	}
 	r := logReader{node: n.Name}
 	for line := range facts.LogTail(data, maxLogBytes) {
@@ -171,50 +171,51 @@ type logReader struct {
 	networkAt             time.Time
 }
 
+// read parses one log line, in klog or logrus format, and updates the reader's state.
 func (r *logReader) read(line string) {
 	text := strings.TrimSpace(line)
-	grave := ""
+	severity := ""
 	if m := logrusLine().FindStringSubmatch(text); m != nil {
-		grave = map[string]string{"fatal": "F", "FATA": "F", "error": "E", "ERRO": "E"}[m[1]+m[2]]
+		severity = map[string]string{"fatal": "F", "FATA": "F", "error": "E", "ERRO": "E"}[m[1]+m[2]]
 		text = m[3]
 		if quoted, err := strconv.QuotedPrefix(text); err == nil {
 			text, _ = strconv.Unquote(quoted)
 		}
 	}
-	head := facts.KlogHead().FindStringSubmatchIndex(text)
-	if head != nil {
-		grave = text[head[2]:head[3]]
-		if at, err := time.Parse("0102 15:04:05", text[head[4]:head[5]]); err == nil {
+	header := facts.KlogHead().FindStringSubmatchIndex(text)
+	if header != nil {
+		severity = text[header[2]:header[3]]
+		if at, err := time.Parse("0102 15:04:05", text[header[4]:header[5]]); err == nil {
 			r.at = at
 		}
 	}
 	r.readHealth(text, line)
 	r.readAPIError(text, line)
-	r.readExitError(text, line, grave, head)
+	r.readExitError(text, line, severity, header)
 	r.readService(text, line)
-	if head != nil && (grave == "E" || grave == "F") {
-		r.log.lastError = strings.TrimSpace(text[head[1]:])
-	} else if head == nil && (grave == "E" || grave == "F") {
+	if header != nil && (severity == "E" || severity == "F") {
+		r.log.lastError = strings.TrimSpace(text[header[1]:])
+	} else if header == nil && (severity == "E" || severity == "F") {
 		r.log.lastError = text
 	}
 }
 
-// readHealth looks for the kubelet's messages about the health of its node.
+// readHealth records whether a log line shows that the kubelet started, that the node became Ready, or why it is not ready.
 func (r *logReader) readHealth(text, line string) {
-	for _, sign := range startedPhrases {
-		if strings.Contains(text, sign) {
+	for _, startedPhrase := range startedPhrases {
+		if strings.Contains(text, startedPhrase) {
 			r.log.exitCause = logEntry{}
 			r.service = logEntry{}
 			r.servicePriority = 0
 			r.stopped = logEntry{}
 			r.log.running = true
-			if strings.HasPrefix(sign, "SyncLoop") { // the sync loop runs only while the runtime is healthy
+			if strings.HasPrefix(startedPhrase, "SyncLoop") { // the sync loop runs only while the runtime is healthy
 				r.log.runtime = logEntry{}
 			}
 		}
 	}
 	if m := cniPodFailure().FindStringSubmatch(text); m != nil {
-		r.log.plugin = logEntry{m[1], strings.TrimSpace(line), r.log.plugin.times + 1}
+		r.log.cniPod = logEntry{m[1], strings.TrimSpace(line), r.log.cniPod.times + 1}
 	}
 	if becameReady().MatchString(text) {
 		r.log.runtime = logEntry{}
@@ -226,19 +227,19 @@ func (r *logReader) readHealth(text, line string) {
 		if i < 0 {
 			continue
 		}
-		words := conditionIn(text[i+len(phrase):])
-		if words == "" {
+		message := extractConditionMessage(text[i+len(phrase):])
+		if message == "" {
 			return
 		}
-		to := &r.log.runtime
-		at := &r.runtimeAt
-		if strings.Contains(words, "NetworkReady=false") && !strings.Contains(words, "PLEG") && !strings.Contains(words, "container runtime is down") {
-			to = &r.log.network
-			at = &r.networkAt
+		entry := &r.log.runtime
+		lastSeen := &r.runtimeAt
+		if strings.Contains(message, "NetworkReady=false") && !strings.Contains(message, "PLEG") && !strings.Contains(message, "container runtime is down") {
+			entry = &r.log.network
+			lastSeen = &r.networkAt
 		}
-		*to = logEntry{words, strings.TrimSpace(line), to.times + 1}
-		*at = r.at
-		r.log.lastNotReadyCause = *to
+		*entry = logEntry{message, strings.TrimSpace(line), entry.times + 1}
+		*lastSeen = r.at
+		r.log.lastNotReadyCause = *entry
 		return
 	}
 }
@@ -253,9 +254,11 @@ var conditionPatterns = []lazyregexp.Regexp{
 	lazyregexp.New(`(?:err|networkReady|runtimeReady)="((?:[^"\\]|\\.){1,1000})`),
 }
 
-func conditionIn(rest string) string {
-	for _, of := range conditionPatterns {
-		if m := of().FindStringSubmatch(rest); m != nil {
+// extractConditionMessage returns the message of the node condition in the rest of a log line, or the trimmed text if no known format
+// matches.
+func extractConditionMessage(rest string) string {
+	for _, pattern := range conditionPatterns {
+		if m := pattern().FindStringSubmatch(rest); m != nil {
 			return strings.ReplaceAll(m[1], `\"`, `"`)
 		}
 	}
@@ -274,11 +277,11 @@ func (r *logReader) readAPIError(text, line string) {
 	// With a wrong node name this error is permanent. With the right one, it appears until the node is registered.
 	noOtherError := !r.log.apiError.found() || strings.HasPrefix(r.log.apiError.message, notRegistered)
 	if m := nodeNotFound().FindStringSubmatch(text); m != nil && (m[1] != r.node || noOtherError) {
-		words := fmt.Sprintf("node %q not found", m[1])
+		message := fmt.Sprintf("node %q not found", m[1])
 		if m[1] == r.node {
-			words = notRegistered + words
+			message = notRegistered + message
 		}
-		r.log.apiError = logEntry{words, line, r.log.apiError.times + 1}
+		r.log.apiError = logEntry{message, line, r.log.apiError.times + 1}
 	}
 	if m := awaitsCertificate().FindString(text); m != "" {
 		r.log.apiError = logEntry{m, line, r.log.apiError.times + 1}
@@ -288,17 +291,17 @@ func (r *logReader) readAPIError(text, line string) {
 		if i < 0 {
 			continue
 		}
-		words := errorIn(text, i+len(phrase))
-		if strings.Contains(words, "could not find the requested resource") { // the API server does not serve this kind
+		message := extractError(text, i+len(phrase))
+		if strings.Contains(message, "could not find the requested resource") { // the API server does not serve this kind
 			continue
 		}
-		if _, why, ok := strings.Cut(words, "with API server: "); ok { // the format before structured logging
-			words = why
+		if _, cause, ok := strings.Cut(message, "with API server: "); ok { // the format before structured logging
+			message = cause
 		}
-		if _, why, ok := strings.Cut(words, ": "); ok && strings.HasPrefix(phrase, "ailed to list") { // skip the kind of object
-			words = why
+		if _, cause, ok := strings.Cut(message, ": "); ok && strings.HasPrefix(phrase, "ailed to list") { // skip the kind of object
+			message = cause
 		}
-		r.log.apiError = logEntry{words, line, r.log.apiError.times + 1}
+		r.log.apiError = logEntry{message, line, r.log.apiError.times + 1}
 	}
 }
 
@@ -308,45 +311,46 @@ var specificCauses = []lazyregexp.Regexp{
 	lazyregexp.New(`(?i)(part of the existing bootstrap client certificate .{1,300}?is expired: [0-9-]+ [0-9:]+)`),
 }
 
-// readExitError looks for the error with which the kubelet exits.
-func (r *logReader) readExitError(text, line, grave string, head []int) {
+// readExitError records the error with which the kubelet exits, if the log line has one. severity is the klog severity letter, and header
+// has the submatch indexes of the klog header, or is nil.
+func (r *logReader) readExitError(text, line, severity string, header []int) {
 	line = strings.TrimSpace(line)
-	end := func(words string) {
-		words = strings.TrimSpace(words)
-		if words != "" {
-			r.log.exitCause = logEntry{words, line, 1}
+	setExitCause := func(message string) {
+		message = strings.TrimSpace(message)
+		if message != "" {
+			r.log.exitCause = logEntry{message, line, 1}
 			r.log.running = false
 			r.stopped = logEntry{}
 		}
 	}
 	if m := legacyExitError().FindStringSubmatch(text); m != nil {
-		end(m[1])
+		setExitCause(m[1])
 	}
-	phrased := false
+	matchedPhrase := false
 	for _, phrase := range exitPhrases {
 		if i := strings.Index(text, phrase); i >= 0 {
-			end(untruncated(errorIn(text, i+len(phrase)), r.previousError))
-			phrased = true
+			setExitCause(restoreTruncated(extractError(text, i+len(phrase)), r.previousError))
+			matchedPhrase = true
 			break
 		}
 	}
 	for _, phrase := range embeddedFatalPhrases {
-		if i := strings.Index(text, phrase); i >= 0 && !phrased {
-			end(text[i:])
-			phrased = true
+		if i := strings.Index(text, phrase); i >= 0 && !matchedPhrase {
+			setExitCause(text[i:])
+			matchedPhrase = true
 		}
 	}
-	if grave == "F" && !phrased { // a fatal line is the last one before the exit
-		if head != nil {
-			text = text[head[1]:]
+	if severity == "F" && !matchedPhrase { // a fatal line is the last one before the exit
+		if header != nil {
+			text = text[header[1]:]
 		}
-		end(text)
+		setExitCause(text)
 	}
 	if m := flagUnknown().FindStringSubmatch(text); m != nil {
-		end(m[1] + m[2])
+		setExitCause(m[1] + m[2])
 	}
-	for _, of := range specificCauses {
-		if m := of().FindStringSubmatch(text); m != nil {
+	for _, pattern := range specificCauses {
+		if m := pattern().FindStringSubmatch(text); m != nil {
 			r.reason = strings.TrimSpace(m[1])
 		}
 	}
@@ -370,8 +374,8 @@ func (r *logReader) readService(text, line string) {
 			r.stopped = logEntry{strings.TrimSpace("it was stopped " + m[1]), line, 1}
 		}
 	}
-	for i, of := range systemdExitMessages[:len(systemdExitMessages)-max(r.servicePriority-1, 0)] {
-		m := of().FindStringSubmatch(text)
+	for i, pattern := range systemdExitMessages[:len(systemdExitMessages)-max(r.servicePriority-1, 0)] {
+		m := pattern().FindStringSubmatch(text)
 		if m == nil || cleanExit().MatchString(m[1]) {
 			continue
 		}
@@ -384,7 +388,8 @@ func (r *logReader) readService(text, line string) {
 	}
 }
 
-// result drops the errors that have stopped repeating.
+// result returns the parsed log without the errors that have stopped repeating. If the kubelet logged no exit error, systemd's message is
+// used as the exit cause.
 func (r *logReader) result() kubeletLog {
 	if r.log.runtime.found() && r.at.Sub(r.runtimeAt) > resolvedAfter {
 		r.log.runtime = logEntry{}
@@ -401,39 +406,39 @@ func (r *logReader) result() kubeletLog {
 	return r.log
 }
 
-// untruncated restores an error that a pager truncated, from the earlier error that it wraps.
-func untruncated(words, whole string) string {
-	cut, ok := strings.CutSuffix(words, ">")
+// restoreTruncated completes an error message that a pager cut off with ">", using the earlier error that the message wraps.
+func restoreTruncated(message, previousError string) string {
+	truncated, ok := strings.CutSuffix(message, ">")
 	if !ok {
-		return words
+		return message
 	}
-	if i := strings.LastIndex(cut, ": ") + 2; i >= 2 && len(cut) > i && strings.HasPrefix(whole, cut[i:]) {
-		return cut[:i] + whole
+	if i := strings.LastIndex(truncated, ": ") + 2; i >= 2 && len(truncated) > i && strings.HasPrefix(previousError, truncated[i:]) {
+		return truncated[:i] + previousError
 	}
-	return words
+	return message
 }
 
-// errorIn extracts the error from a log line: the err field of a JSON or structured line, or else the text after the phrase.
-func errorIn(line string, after int) string {
-	words := strings.TrimLeft(line[after:], `": `)
+// extractError returns the error in a log line: the err field of a JSON or structured line, or else the text from offset on.
+func extractError(line string, offset int) string {
+	message := strings.TrimLeft(line[offset:], `": `)
 	if i := strings.Index(line, "{"); i >= 0 {
 		var object struct{ Err, Error string }
 		if json.NewDecoder(strings.NewReader(line[i:])).Decode(&object) == nil && object.Err+object.Error != "" {
-			words = object.Err + object.Error
+			message = object.Err + object.Error
 		}
 	}
 	for _, field := range []string{`err="`, `error="`} {
-		if _, rest, ok := strings.Cut(line[after:], field); ok {
-			words = strings.TrimSuffix(strings.TrimSpace(rest), `"`)
+		if _, rest, ok := strings.Cut(line[offset:], field); ok {
+			message = strings.TrimSuffix(strings.TrimSpace(rest), `"`)
 			// If the log was copied without its escapes, the first quote does not end the field.
 			if quoted, err := strconv.QuotedPrefix(`"` + rest); err == nil && (len(quoted) > len(rest) || rest[len(quoted)-1] == ' ') {
-				words, _ = strconv.Unquote(quoted)
+				message, _ = strconv.Unquote(quoted)
 			}
 			break
 		}
 	}
-	for _, layer := range []string{"failed to run Kubelet: ", "Failed to start ContainerManager "} {
-		words = strings.TrimPrefix(words, layer)
+	for _, prefix := range []string{"failed to run Kubelet: ", "Failed to start ContainerManager "} {
+		message = strings.TrimPrefix(message, prefix)
 	}
-	return strings.TrimSpace(words)
+	return strings.TrimSpace(message)
 }

@@ -15,7 +15,7 @@ func TestUnitOfLog(t *testing.T) {
 		"n1 systemd[1]: rke2-server.service: Failed":        "rke2-server",
 		"n1 microk8s.daemon-kubelite[1]: Starting kubelite": "snap.microk8s.daemon-kubelite",
 	} {
-		if got := unitIn([]byte(text)); got != want {
+		if got := detectSystemdUnit([]byte(text)); got != want {
 			t.Errorf("%s: %q, want %q", text, got, want)
 		}
 	}

@@ -6,13 +6,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// DescribeMissingEvidence adds the Ready condition or the end of the kubelet log to a finding that evidence is missing. A healthy kubelet
-// logs errors too, so they are only quoted.
+// DescribeMissingEvidence adds the Ready condition or the kubelet's last logged error to an EvidenceMissing finding. A healthy kubelet logs
+// errors too, so the error is only quoted.
 func DescribeMissingEvidence(node *facts.Node, f *check.Finding) {
 	n := nodeOf(node)
 	log := n.log()
-	_, up, known := n.Ready()
-	if up {
+	_, ready, known := n.Ready()
+	if ready {
 		f.Headline = "the node is Ready, but there is too little data to check it further"
 		f.Because = append(f.Because, n.ReadyEvidence()...)
 	}

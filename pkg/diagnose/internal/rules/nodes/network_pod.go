@@ -14,64 +14,65 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// explainNoNetwork finds the fault from the CNI plugin's pods, because the runtime's message is the same for every cause.
+// explainNoNetwork adds to f why the node has no pod network. It inspects the CNI plugin's pods, because the runtime's message is the same
+// for every cause.
 func (n *Node) explainNoNetwork(f *check.Finding) {
 	pods, err := n.Snap.Pods()
 	if err != nil {
 		n.explainCNIPodFromLog(f)
 		return
 	}
-	var here, waits, elsewhere *corev1.Pod
-	var why string
-	system := false
+	var localPod, pendingPod, otherNodePod *corev1.Pod
+	var localProblem string
+	sawKubeSystem := false
 	for i := range pods {
 		p := &pods[i]
-		system = system || p.Namespace == metav1.NamespaceSystem
+		sawKubeSystem = sawKubeSystem || p.Namespace == metav1.NamespaceSystem
 		if !facts.IsNetworkPlugin(p) || !facts.IsActivePod(p) {
 			continue
 		}
-		trouble := facts.DescribePodProblem(p)
-		moreRelevant := here == nil || (why == "" && trouble != "")
+		problem := facts.DescribePodProblem(p)
+		moreRelevant := localPod == nil || (localProblem == "" && problem != "")
 		switch {
 		case p.Spec.NodeName == n.Name && moreRelevant:
-			here = p
-			why = trouble
+			localPod = p
+			localProblem = problem
 		case p.Spec.NodeName == "" && targetsNode(p, n.Name):
-			waits = p
+			pendingPod = p
 		case p.Spec.NodeName != "" && p.Spec.NodeName != n.Name:
-			elsewhere = p
+			otherNodePod = p
 		}
 	}
-	tell := func(p *corev1.Pod, text, field, means string) {
+	addPodEvidence := func(p *corev1.Pod, text, field, means string) {
 		name := p.Namespace + "/" + p.Name
 		f.Figures = append([]report.Figure{{Name: "pod", Text: check.Truncate(name+" "+text, 200)}}, f.Figures...)
 		f.Because = append(f.Because, report.Evidence{Source: "api:pods/" + name, Field: field, Value: check.Clip(text), Means: means})
 	}
-	whole := n.Snap.Partial("cluster/pods.json") == nil
+	allPodsListed := n.Snap.Partial("cluster/pods.json") == nil
 	switch {
-	case here != nil && why != "":
+	case localPod != nil && localProblem != "":
 		f.Headline = "it has no pod network, for its network plugin does not work"
-		tell(here, why, "status.containerStatuses", "the node's network plugin pod")
-		f.Remedies = []check.Remedy{{Summary: "Diagnose that pod. The node becomes Ready once it works.", Steps: change.ExplainPod(here.Namespace, here.Name)}}
-	case here != nil:
+		addPodEvidence(localPod, localProblem, "status.containerStatuses", "the node's network plugin pod")
+		f.Remedies = []check.Remedy{{Summary: "Diagnose that pod. The node becomes Ready once it works.", Steps: change.ExplainPod(localPod.Namespace, localPod.Name)}}
+	case localPod != nil:
 		f.Headline = "it has no pod network, though its network plugin runs"
-		tell(here, "is ready", "status.containerStatuses", "the node's network plugin pod")
+		addPodEvidence(localPod, "is ready", "status.containerStatuses", "the node's network plugin pod")
 		f.Remedies = []check.Remedy{{Summary: "Delete the plugin's pod, so that it rewrites its configuration in /etc/cni/net.d. If the files exist, restart the container runtime.",
-			Steps: change.Delete(change.Pod(here.Namespace, here.Name)), Cautions: report.Warn(report.CautionAvailability, "Its DaemonSet recreates the pod; until then new pods get no network.")}}
-	case waits != nil:
-		reason := unschedulableMessage(waits)
+			Steps: change.Delete(change.Pod(localPod.Namespace, localPod.Name)), Cautions: report.Warn(report.CautionAvailability, "Its DaemonSet recreates the pod; until then new pods get no network.")}}
+	case pendingPod != nil:
+		reason := unschedulableMessage(pendingPod)
 		f.Headline = "its network plugin does not get onto it"
-		tell(waits, "waits: "+reason, "status.conditions[PodScheduled]", "the node's network plugin pod")
-		f.Remedies = []check.Remedy{{Summary: "Check why that pod is not scheduled. The node becomes Ready once it runs.", Steps: change.ExplainPod(waits.Namespace, waits.Name)}}
-	case n.log().plugin.found():
+		addPodEvidence(pendingPod, "waits: "+reason, "status.conditions[PodScheduled]", "the node's network plugin pod")
+		f.Remedies = []check.Remedy{{Summary: "Check why that pod is not scheduled. The node becomes Ready once it runs.", Steps: change.ExplainPod(pendingPod.Namespace, pendingPod.Name)}}
+	case n.log().cniPod.found():
 		n.explainCNIPodFromLog(f)
-	case elsewhere != nil && whole && n.PodsErr == nil:
-		owner := metav1.GetControllerOfNoCopy(elsewhere).Name
+	case otherNodePod != nil && allPodsListed && n.PodsErr == nil:
+		owner := metav1.GetControllerOfNoCopy(otherNodePod).Name
 		f.Headline = "its network plugin has no pod on it"
-		tell(elsewhere, "runs on "+elsewhere.Spec.NodeName, "metadata.ownerReferences", "the network plugin's pod of another node")
+		addPodEvidence(otherNodePod, "runs on "+otherNodePod.Spec.NodeName, "metadata.ownerReferences", "the network plugin's pod of another node")
 		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Check why the DaemonSet %s leaves the node out: its nodeSelector, its affinity, or a taint that it does not tolerate.", owner),
-			Steps: change.Inspect(elsewhere.Namespace, "describe", "daemonset", owner)}}
-	case system && whole && n.PodsErr == nil:
+			Steps: change.Inspect(otherNodePod.Namespace, "describe", "daemonset", owner)}}
+	case sawKubeSystem && allPodsListed && n.PodsErr == nil:
 		if !n.noneReady() {
 			return
 		}
@@ -82,9 +83,9 @@ func (n *Node) explainNoNetwork(f *check.Finding) {
 	}
 }
 
-// explainCNIPodFromLog names the CNI pod if only the kubelet log mentions it.
+// explainCNIPodFromLog rewrites f to name the failing CNI pod that the kubelet log mentions. It does nothing if the log mentions none.
 func (n *Node) explainCNIPodFromLog(f *check.Finding) {
-	e := n.log().plugin
+	e := n.log().cniPod
 	namespace, name, ok := strings.Cut(e.message, "/")
 	if !ok {
 		return

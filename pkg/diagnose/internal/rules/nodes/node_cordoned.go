@@ -45,7 +45,7 @@ var cordoningPrograms = []struct {
 	{"kubevirt.io/drain", "a NodeMaintenance object", nil},
 }
 
-// nodeMarkers are a node's annotations and labels, and the values of its taints.
+// nodeMarkers returns the node's labels, annotations and taints in one map. A taint without a value maps to its effect.
 func nodeMarkers(node *corev1.Node) map[string]string {
 	out := maps.Clone(node.Labels)
 	if out == nil {
@@ -77,9 +77,9 @@ func (n *Node) upgradePod() *corev1.Pod {
 
 // cordonedBy returns the program that cordoned the node, and the marker that identifies it.
 func (n *Node) cordonedBy() (who, key, state string) {
-	all := nodeMarkers(n.Object)
+	markers := nodeMarkers(n.Object)
 	for _, c := range cordoningPrograms {
-		if state := all[c.key]; state != "" && !slices.Contains(c.idle, state) {
+		if state := markers[c.key]; state != "" && !slices.Contains(c.idle, state) {
 			return c.who, c.key, state
 		}
 	}
@@ -104,12 +104,12 @@ func nodeCordoned(n *Node) []check.Finding {
 	f := check.NewFinding(report.NodeCordoned, report.Proven, n.Subject(), "The node is cordoned: the scheduler gives it no new pods, and those that are there go on.", n.APIEvidence("spec.unschedulable", "true", ""))
 	f.Headline = "the node accepts no new pods until it is uncordoned"
 	f.Remedies = []check.Remedy{{Summary: "Uncordon the node if it can accept pods again. Only the audit log shows who cordoned it; a drain does that too.", Steps: change.Uncordon(n.Name)}}
-	who, key, state := n.cordonedBy()
-	if who != "" {
+	program, key, state := n.cordonedBy()
+	if program != "" {
 		f.Reason = reasonCordonedByController
 		f.Key = key
 		f.ShortFix = "wait for the controller"
-		f.Figures = append(f.Figures, report.FigureCause.Row("cordoned by "+who))
+		f.Figures = append(f.Figures, report.FigureCause.Row("cordoned by "+program))
 		if key != "" {
 			f.Because = append(f.Because, n.APIEvidence("metadata["+key+"]", check.Clip(state), "it is at work there"))
 		}
@@ -129,12 +129,12 @@ func nodeCordoned(n *Node) []check.Finding {
 		f.Figures = append(f.Figures, report.Figure{Name: "duration", Text: check.Duration(n.At.Sub(facts.LastSeen(last)))})
 		f.Because = append(f.Because, facts.EventEvidence(last, "when its kubelet noticed"))
 	}
-	if stay := n.drainablePods(); len(stay) > 0 && n.PodsErr == nil {
-		f.Figures = append(f.Figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%s remaining: %s", check.Plural(len(stay), "pod"), check.Truncate(strings.Join(stay, ", "), 100))})
+	if remaining := n.drainablePods(); len(remaining) > 0 && n.PodsErr == nil {
+		f.Figures = append(f.Figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%s remaining: %s", check.Plural(len(remaining), "pod"), check.Truncate(strings.Join(remaining, ", "), 100))})
 	}
-	drainedByHand := who == "" && !n.isSingleNodeCluster()
-	if stops := n.drainBlockers(); stops != "" && n.PodsErr == nil && drainedByHand {
-		f.Figures = append(f.Figures, report.Figure{Name: "drain", Text: stops})
+	drainedByHand := program == "" && !n.isSingleNodeCluster()
+	if blockers := n.drainBlockers(); blockers != "" && n.PodsErr == nil && drainedByHand {
+		f.Figures = append(f.Figures, report.Figure{Name: "drain", Text: blockers})
 		f.Remedies = append(f.Remedies, nodefix.Drain(n.Node, "To empty the node, drain it with the flags that its pods need.", ""))
 	}
 	if !n.NoClock && passing.Within(passing.Drain, n.cordonedAt(), n.At) {
@@ -151,7 +151,7 @@ func IsTemporaryCordon(f check.Finding) bool {
 	return f.Passing || f.Reason == reasonCordonedByController
 }
 
-// cordonedAt is when the node lifecycle controller tainted the node for its cordon. It is zero if that is not recorded.
+// cordonedAt returns when the node lifecycle controller added the unschedulable taint, or the zero time if that is not recorded.
 func (n *Node) cordonedAt() time.Time {
 	for _, t := range n.Object.Spec.Taints {
 		if t.Key == corev1.TaintNodeUnschedulable && t.TimeAdded != nil {
@@ -161,8 +161,8 @@ func (n *Node) cordonedAt() time.Time {
 	return time.Time{}
 }
 
-// isSingleNodeCluster reports whether the node is a whole cluster, so that its pods have nowhere to go. One worker alone
-// may just be all that was collected.
+// isSingleNodeCluster reports whether this is the cluster's only node, so that its pods cannot move. It must be a control plane node,
+// because a single worker may only mean that the other nodes were not collected.
 func (n *Node) isSingleNodeCluster() bool {
 	nodes, err := n.Snap.Nodes()
 	singleNode := err == nil && len(nodes) == 1
@@ -177,18 +177,18 @@ func (n *Node) drainBlockers() string {
 	}
 	plan := drain.PlanOf(pods, drain.Lookup{Minor: n.ServerMinor()})
 	var out []string
-	for _, of := range []struct {
+	for _, group := range []struct {
 		pods      []*corev1.Pod
 		has, flag string
 	}{{plan.Emptied, "an emptyDir", plan.EmptyDirFlag}, {plan.Lost, "no controller", drain.Force}} {
-		if len(of.pods) == 0 {
+		if len(group.pods) == 0 {
 			continue
 		}
-		who := of.pods[0].Namespace + "/" + of.pods[0].Name
-		if more := len(of.pods) - 1; more > 0 {
-			who = fmt.Sprintf("%s and %d more", who, more)
+		podNames := group.pods[0].Namespace + "/" + group.pods[0].Name
+		if more := len(group.pods) - 1; more > 0 {
+			podNames = fmt.Sprintf("%s and %d more", podNames, more)
 		}
-		out = append(out, fmt.Sprintf("%s for %s, with %s", of.flag, who, of.has))
+		out = append(out, fmt.Sprintf("%s for %s, with %s", group.flag, podNames, group.has))
 	}
 	if len(out) == 0 {
 		return ""
@@ -196,7 +196,7 @@ func (n *Node) drainBlockers() string {
 	return "needs " + strings.Join(out, "; ")
 }
 
-// drainablePods are the running pods of the node that a drain would move.
+// drainablePods returns the namespace/name of each active pod on the node that a drain would evict.
 func (n *Node) drainablePods() []string {
 	var out []string
 	for i := range n.Pods {

@@ -27,52 +27,54 @@ var Healthy = check.Combiner[*facts.Node]{
 	},
 }
 
+// nodeHealthy returns a NodeHealthy finding that lists the checks that passed, or an EvidenceMissing finding if nothing could be checked.
+// It returns nil if any existing finding is more severe than Info.
 func nodeHealthy(n *facts.Node, findings []check.Finding) []check.Finding {
 	if slices.ContainsFunc(findings, func(f check.Finding) bool { return f.Severity != report.Info }) {
 		return nil
 	}
 	var checked []string
-	var because []report.Evidence
+	var evidence []report.Evidence
 	if state, err := n.CPUState(); err == nil {
-		if what := managers.Of(n).DescribeCheckpointCheck("CPU", n.Config.CPUManagerPolicy == "static", state.Checksums); what != "" {
-			checked = append(checked, what)
-			because = append(because, n.FileEvidence(facts.CPUStatePath, "policyName", state.PolicyName, managers.ChecksumStatusText(state.Checksums)))
+		if description := managers.Of(n).DescribeCheckpointCheck("CPU", n.Config.CPUManagerPolicy == "static", state.Checksums); description != "" {
+			checked = append(checked, description)
+			evidence = append(evidence, n.FileEvidence(facts.CPUStatePath, "policyName", state.PolicyName, managers.ChecksumStatusText(state.Checksums)))
 		}
 	}
 	if state, err := n.MemoryState(); err == nil {
-		if what := managers.Of(n).DescribeCheckpointCheck("Memory", n.Config.MemoryManagerPolicy == "Static", state.Checksums); what != "" {
-			checked = append(checked, what)
-			because = append(because, n.FileEvidence(facts.MemoryStatePath, "policyName", state.PolicyName, managers.ChecksumStatusText(state.Checksums)))
+		if description := managers.Of(n).DescribeCheckpointCheck("Memory", n.Config.MemoryManagerPolicy == "Static", state.Checksums); description != "" {
+			checked = append(checked, description)
+			evidence = append(evidence, n.FileEvidence(facts.MemoryStatePath, "policyName", state.PolicyName, managers.ChecksumStatusText(state.Checksums)))
 		}
 	}
 	settingsKnown := n.Object != nil && n.ConfigErr == nil
 	if g, ok := n.Kubepods(); ok && settingsKnown && n.KubepodsWants() != nil {
 		if l, err := g.MemoryMax(); err == nil {
 			checked = append(checked, "the limits of all pods against capacity minus reservations")
-			because = append(because, n.FileEvidence(g.File("memory.max"), "", l.String(), "the limit of all pods"))
+			evidence = append(evidence, n.FileEvidence(g.File("memory.max"), "", l.String(), "the limit of all pods"))
 		}
 	}
 	arithmetic := ""
-	if said, quoted, sums := managers.Of(n).PassedStartChecks(); len(said) > 0 {
-		checked = append(checked, said...)
-		because = append(because, quoted...)
-		arithmetic = sums
+	if passed, passedEvidence, calculation := managers.Of(n).PassedStartChecks(); len(passed) > 0 {
+		checked = append(checked, passed...)
+		evidence = append(evidence, passedEvidence...)
+		arithmetic = calculation
 	}
-	if ps := nodepressure.CompareWithThresholds(n); len(ps) > 0 {
+	if signals := nodepressure.CompareWithThresholds(n); len(signals) > 0 {
 		checked = append(checked, "the eviction signals")
-		because = append(because, n.ConfigEvidence(ps[0].Threshold.Field, ps[0].Threshold.Text, ps[0].Text()))
+		evidence = append(evidence, n.ConfigEvidence(signals[0].Threshold.Field, signals[0].Threshold.Text, signals[0].Text()))
 	}
 	if len(checked) == 0 {
 		if slices.ContainsFunc(findings, func(f check.Finding) bool { return f.Plays() != report.RoleContext }) {
 			return nil
 		}
-		f := check.NewFinding(report.EvidenceMissing, report.Proven, n.Subject(), "There is not enough data to diagnose this node: "+unreadSources(n)+".")
+		f := check.NewFinding(report.EvidenceMissing, report.Proven, n.Subject(), "There is not enough data to diagnose this node: "+describeUnreadSources(n)+".")
 		f.Reason = check.ReasonNotChecked
 		f.Headline = "not enough data to diagnose the node"
 		DescribeMissingEvidence(n, &f)
 		return []check.Finding{f}
 	}
-	f := check.NewFinding(report.NodeHealthy, report.Proven, n.Subject(), fmt.Sprintf("No fault found in %s.", check.Join(checked)), because...)
+	f := check.NewFinding(report.NodeHealthy, report.Proven, n.Subject(), fmt.Sprintf("No fault found in %s.", check.Join(checked)), evidence...)
 	f.Headline = "the checks found no fault"
 	f.Arithmetic = arithmetic
 	if active := len(slices.DeleteFunc(slices.Clone(n.Pods), func(p corev1.Pod) bool { return !facts.IsActivePod(&p) })); n.PodsErr == nil && len(n.Pods) > 0 {
@@ -104,7 +106,7 @@ func absentLimitNote(n *facts.Node) []report.Figure {
 	return nil
 }
 
-// unmeasuredUsage lists the usage of the node that neither /proc nor the kubelet's statistics gave.
+// unmeasuredUsage returns "CPU usage", "memory usage" or both, if neither /proc nor the kubelet's statistics provide them.
 func unmeasuredUsage(n *facts.Node) (missing []string) {
 	_, cpuErr := fs.ReadFile(n.FS, "proc/stat")
 	_, memoryErr := cgroup.ReadMeminfo(n.FS)
@@ -152,8 +154,8 @@ func missingSources(n *facts.Node) (missing []string) {
 	return missing
 }
 
-// unreadSources names what would show whether the node is healthy, and was not read.
-func unreadSources(n *facts.Node) string {
+// describeUnreadSources returns a clause that lists the data that a health check of the node needs and that could not be read.
+func describeUnreadSources(n *facts.Node) string {
 	var out []string
 	_, cpuErr := n.CPUState()
 	_, memErr := n.MemoryState()

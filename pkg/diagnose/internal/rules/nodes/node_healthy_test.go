@@ -14,7 +14,7 @@ func TestUnreadSources(t *testing.T) {
 	b.Forget(b.Root("sys/devices/system"))
 	b.ForgetTree()
 	b.Forget("nodes/" + b.Node + "/lscpu.txt")
-	got := unreadSources(facts.NewNode(b.Open(), b.Node, time.Time{}))
+	got := describeUnreadSources(facts.NewNode(b.Open(), b.Node, time.Time{}))
 	if want := "its checkpoints, the machine's topology, which its configuration must match and its cgroups could not be read"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -42,7 +42,8 @@ var problemConditions = map[corev1.NodeConditionType]struct{ headline, fix strin
 	corev1.NodeNetworkUnavailable: {"it has no route to the pod network", "Check whether the network plugin's pod runs there, and whether the cloud controller can create a route for the node."},
 }
 
-// nodeImpaired reports problems of a node that is Ready.
+// nodeImpaired reports the problems of a Ready node: problem conditions, a lingering uninitialized taint, recurring events and undercounted
+// capacity.
 func nodeImpaired(n *Node) []check.Finding {
 	if !n.InService() {
 		return nil
@@ -76,7 +77,7 @@ func nodeImpaired(n *Node) []check.Finding {
 					Steps: change.Inspect("kube-system", "get", "pods")}, nil, n.APIEvidence("spec.taints", t.Key, string(t.Effect)))
 		}
 	}
-	return slices.Concat(out, n.flappingFindings(), n.underreportsCapacity())
+	return slices.Concat(out, n.flappingFindings(), n.undercountedCapacityFindings())
 }
 
 // recurringEvents are node events that are normal once, and a problem if they recur.
@@ -93,7 +94,8 @@ var recurringEvents = []struct {
 	{"Starting", "kubelet", 5, "its kubelet was started %s", "Check the kubelet's log for why it exits or what restarts it.", nodefix.ReadKubeletLogFix},
 }
 
-// flappingFindings reports a Ready node that was NotReady several times in a day, most recently within the last hour.
+// flappingFindings reports a Ready node that was rebooted, was NotReady or restarted its kubelet several times in a day, most recently
+// within the last hour.
 func (n *Node) flappingFindings() []check.Finding {
 	for _, r := range recurringEvents {
 		times := 0
@@ -131,11 +133,11 @@ func (n *Node) flappingFindings() []check.Finding {
 	return nil
 }
 
-// underreportsCapacity reports a kubelet whose capacity is below the machine's CPUs or memory. The kubelet counts them only at startup.
-func (n *Node) underreportsCapacity() []check.Finding {
+// undercountedCapacityFindings reports a kubelet whose capacity is below the machine's CPUs or memory. The kubelet counts them only at startup.
+func (n *Node) undercountedCapacityFindings() []check.Finding {
 	capacity := n.Object.Status.Capacity
-	finding := func(name corev1.ResourceName, told, has string, machine report.Evidence) []check.Finding {
-		headline := fmt.Sprintf("its kubelet counts %s, and the machine has %s", told, has)
+	finding := func(name corev1.ResourceName, reported, actual string, machine report.Evidence) []check.Finding {
+		headline := fmt.Sprintf("its kubelet counts %s, and the machine has %s", reported, actual)
 		f := check.NewFinding(report.NodeImpaired, report.Likely, n.Subject(), "The node is ready, but "+headline+".",
 			n.APIEvidence("status.capacity."+string(name), check.QuantityOrNone(capacity, name), "what the scheduler uses"), machine)
 		f.Reason = "CapacityUndercounted"
@@ -154,10 +156,10 @@ func (n *Node) underreportsCapacity() []check.Finding {
 			report.Evidence{Source: managers.Of(n.Node).CPUsSource(), Field: "CPUs", Value: topo.AllCPUs().String(), Means: "online"})
 	}
 	info, _ := cgroup.ReadMeminfo(n.FS)
-	told := capacity.Memory().Value()
+	reported := capacity.Memory().Value()
 	total := info["MemTotal"]
-	if told > 0 && uint64(told) < total/10*9 {
-		return finding(corev1.ResourceMemory, check.Bytes(uint64(told))+" of memory", check.Bytes(total),
+	if reported > 0 && uint64(reported) < total/10*9 {
+		return finding(corev1.ResourceMemory, check.Bytes(uint64(reported))+" of memory", check.Bytes(total),
 			n.FileEvidence("proc/meminfo", "MemTotal", fmt.Sprintf("%d kB", total>>10), "all memory"))
 	}
 	return nil
@@ -177,7 +179,7 @@ func (n *Node) addLastNotReadyCause(f *check.Finding) {
 		f.Because = append(f.Because, e.evidence("why it was not ready, by its kubelet"))
 		if cause, known := diagnosis.Recognize(n.Node, e.message, e.table); known {
 			f.Figures = append([]report.Figure{report.FigureNote.Row(f.Headline)}, f.Figures...)
-			cause.Describe(f)
+			cause.ApplyTo(f)
 		}
 		return
 	}

@@ -33,14 +33,14 @@ var (
 	notReadyMessages = signatures.Load("node-not-ready")
 )
 
-// repairedAfter is how long a node is NotReady before Karpenter repairs it, if node repair is enabled.
-const repairedAfter = 30 * time.Minute
+// nodeRepairDelay is how long a node is NotReady before Karpenter repairs it, if node repair is enabled.
+const nodeRepairDelay = 30 * time.Minute
 
-// nodeNotReady explains a NotReady node that no other rule does: from the kubelet log if it failed to start, or else from the Ready
-// condition.
+// nodeNotReady explains a NotReady node that no other rule explains. It uses the kubelet log if the kubelet failed to start, and otherwise
+// the Ready condition.
 func nodeNotReady(n *Node) []check.Finding {
-	cond, up, known := n.Ready()
-	if n.Name == "" || len(n.Supposed) > 0 || up {
+	cond, ready, known := n.Ready()
+	if n.Name == "" || len(n.Supposed) > 0 || ready {
 		return nil
 	}
 	if managers.Of(n.Node).FailsToStart() {
@@ -56,8 +56,8 @@ func nodeNotReady(n *Node) []check.Finding {
 	if n.Object.DeletionTimestamp != nil {
 		return nil
 	}
-	if _, words, ok := strings.Cut(cond.Message, "Failed to start ContainerManager "); ok {
-		f := n.startFailedFinding(logEntry{message: words, line: cond.Message})
+	if _, startError, ok := strings.Cut(cond.Message, "Failed to start ContainerManager "); ok {
+		f := n.startFailedFinding(logEntry{message: startError, line: cond.Message})
 		f.Because = n.ReadyEvidence()
 		return []check.Finding{f}
 	}
@@ -88,19 +88,19 @@ func (n *Node) findingsFromLogOnly(log kubeletLog) []check.Finding {
 // justStarted matches the Ready messages of a kubelet that has not checked its runtime yet.
 var justStarted = lazyregexp.New(`status check may not have completed yet|has yet to be successful|missing node capacity|network state unknown`)
 
-// explainStillStarting handles a node that is briefly NotReady after it joined or its kubelet restarted.
+// explainStillStarting rewrites f if the node has only just joined or its kubelet has just restarted, and reports whether it did.
 func (n *Node) explainStillStarting(cond corev1.NodeCondition, f *check.Finding) bool {
 	const kubeletStartupTime = 2 * time.Minute
 	age := n.At.Sub(n.Object.CreationTimestamp.Time)
-	since := n.At.Sub(cond.LastTransitionTime.Time)
+	notReadyFor := n.At.Sub(cond.LastTransitionTime.Time)
 	switch {
 	case n.NoClock: // its age is only a lower bound
 		return false
 	case age < passing.NodeStart:
 		f.Figures = append([]report.Figure{report.FigureCause.Row(f.Headline)}, f.Figures...)
 		f.Headline = fmt.Sprintf("it joined %s ago and is not ready yet", check.Duration(age))
-	case since < kubeletStartupTime && justStarted().MatchString(cond.Message):
-		f.Headline = fmt.Sprintf("its kubelet started %s ago and is not ready yet", check.Duration(since))
+	case notReadyFor < kubeletStartupTime && justStarted().MatchString(cond.Message):
+		f.Headline = fmt.Sprintf("its kubelet started %s ago and is not ready yet", check.Duration(notReadyFor))
 	default:
 		return false
 	}
@@ -126,7 +126,7 @@ func (n *Node) startFailedFinding(e logEntry) check.Finding {
 	if _, _, known := n.Ready(); !known {
 		f.Cap(report.Likely)
 	}
-	cause.Describe(&f)
+	cause.ApplyTo(&f)
 	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(e.message))}
 	f.Because = append(f.Because, n.ReadyEvidence()...)
 	if strings.Contains(e.message, "memorymanager") {
@@ -151,36 +151,36 @@ func (n *Node) startFailedFinding(e logEntry) check.Finding {
 var stateFile = lazyregexp.New(`checkpoint file "?(/[A-Za-z0-9._/-]{1,200})`)
 
 // explainStartError returns the code, the cause and the fixes for an error with which the kubelet exits.
-func (n *Node) explainStartError(words string) (report.Code, diagnosis.Cause, []check.Remedy) {
-	if m := reservedCgroup().FindStringSubmatch(words); m != nil {
+func (n *Node) explainStartError(message string) (report.Code, diagnosis.Cause, []check.Remedy) {
+	if m := reservedCgroup().FindStringSubmatch(message); m != nil {
 		return report.KubeletConfigInvalid, diagnosis.Cause{Reason: "ReservedCgroupMissing", Key: m[2], Headline: "the cgroup of what it reserves is not there"},
-			[]check.Remedy{reservedCgroupFix(strings.ToLower(m[1]), m[2], words, nodefix.RestartKubelet(n.Node))}
+			[]check.Remedy{reservedCgroupFix(strings.ToLower(m[1]), m[2], message, nodefix.RestartKubelet(n.Node))}
 	}
-	if cause, known := diagnosis.Recognize(n.Node, words, startErrors); known {
+	if cause, known := diagnosis.Recognize(n.Node, message, startErrors); known {
 		return report.NodeNotReady, cause, cause.Fixes()
 	}
-	m, known := stateErrors.Match(words)
+	m, known := stateErrors.Match(message)
 	switch code := report.Code(m.Values["code"]); {
 	case code == report.KubeletCheckpointInvalid:
-		cause, remedies := n.rejectedCheckpoint(m, words)
+		cause, remedies := n.explainRejectedCheckpoint(m, message)
 		return code, cause, remedies
 	case known && code != report.KubeletConfigInvalid:
 		cause := diagnosis.CauseOf(n.Node, m)
 		return code, cause, cause.Fixes()
 	}
-	if remedies, isSetting := nodefix.ConfigFixes(managers.Of(n.Node), words); isSetting || known {
-		return report.KubeletConfigInvalid, diagnosis.Cause{Reason: "ConfigRejected", Headline: managers.ConfigErrorHeadline(words)}, remedies
+	if remedies, isSetting := nodefix.ConfigFixes(managers.Of(n.Node), message); isSetting || known {
+		return report.KubeletConfigInvalid, diagnosis.Cause{Reason: "ConfigRejected", Headline: managers.ConfigErrorHeadline(message)}, remedies
 	}
 	return report.NodeNotReady, diagnosis.Cause{Reason: "KubeletStartFailed", ShortFix: "check the kubelet's log", Headline: "the kubelet exits at startup"},
 		[]check.Remedy{{Summary: "Fix the error in the message, then restart the kubelet.", Steps: nodefix.RestartKubelet(n.Node)}}
 }
 
-// rejectedCheckpoint names the checkpoint file that the kubelet rejects, and how to replace it.
-func (n *Node) rejectedCheckpoint(m signatures.Match, words string) (diagnosis.Cause, []check.Remedy) {
+// explainRejectedCheckpoint returns the cause and the fixes for a CPU or Memory Manager checkpoint file that the kubelet rejects.
+func (n *Node) explainRejectedCheckpoint(m signatures.Match, message string) (diagnosis.Cause, []check.Remedy) {
 	file := "/" + facts.CPUStatePath
-	if named := stateFile().FindStringSubmatch(words); named != nil {
-		file = named[1]
-	} else if strings.Contains(words, "memorymanager") || strings.Contains(words, "memory manager") {
+	if fileMatch := stateFile().FindStringSubmatch(message); fileMatch != nil {
+		file = fileMatch[1]
+	} else if strings.Contains(message, "memorymanager") || strings.Contains(message, "memory manager") {
 		file = "/" + facts.MemoryStatePath
 	}
 	name := path.Base(file)
@@ -199,20 +199,21 @@ func (n *Node) rejectedCheckpoint(m signatures.Match, words string) (diagnosis.C
 // reservedCgroup matches the error of a kubelet that cannot enforce a reservation on its cgroup.
 var reservedCgroup = lazyregexp.New(`enforce (System|Kube) Reserved Cgroup Limits on \\?"([^"\\]*)`)
 
-// reservedCgroupFix fixes the cgroup of a reservation. who is "system" or "kube".
-func reservedCgroupFix(who, group, words string, restart change.Steps) check.Remedy {
-	setting := who + "ReservedCgroup"
+// reservedCgroupFix returns the fix for a kubelet that cannot enforce a reservation on its cgroup. reservation is "system" or "kube", and
+// message is the kubelet's error.
+func reservedCgroupFix(reservation, group, message string, restart change.Steps) check.Remedy {
+	setting := reservation + "ReservedCgroup"
 	r := check.Remedy{
-		Summary: fmt.Sprintf("Remove %s-reserved from enforceNodeAllocatable, or create %s before the kubelet starts. Then restart the kubelet.", who, group), Steps: restart,
+		Summary: fmt.Sprintf("Remove %s-reserved from enforceNodeAllocatable, or create %s before the kubelet starts. Then restart the kubelet.", reservation, group), Steps: restart,
 		Effect: "The reservation is still subtracted from allocatable; only the limit on the reserved cgroup is removed.",
 	}
 	switch {
 	case group == "":
-		r.Summary = fmt.Sprintf("Set %s, which names no cgroup, or remove %s-reserved from enforceNodeAllocatable. Then restart the kubelet.", setting, who)
+		r.Summary = fmt.Sprintf("Set %s, which names no cgroup, or remove %s-reserved from enforceNodeAllocatable. Then restart the kubelet.", setting, reservation)
 	case !strings.HasPrefix(group, "/"):
-		r.Summary = fmt.Sprintf("Write %s as /%s, or remove %s-reserved from enforceNodeAllocatable. Then restart the kubelet.", setting, group, who)
-	case strings.Contains(words, "missing paths"):
-		r.Summary = fmt.Sprintf("Remove %s-reserved from enforceNodeAllocatable: on cgroup v1, systemd does not create %s in every controller. Then restart the kubelet.", who, group)
+		r.Summary = fmt.Sprintf("Write %s as /%s, or remove %s-reserved from enforceNodeAllocatable. Then restart the kubelet.", setting, group, reservation)
+	case strings.Contains(message, "missing paths"):
+		r.Summary = fmt.Sprintf("Remove %s-reserved from enforceNodeAllocatable: on cgroup v1, systemd does not create %s in every controller. Then restart the kubelet.", reservation, group)
 	}
 	return r
 }
@@ -232,14 +233,14 @@ func (n *Node) notReadyFinding(cond corev1.NodeCondition, log kubeletLog) check.
 }
 
 // explainNotReady adds why a node cannot run pods, from its kubelet's message.
-func (n *Node) explainNotReady(f *check.Finding, words string) {
+func (n *Node) explainNotReady(f *check.Finding, message string) {
 	f.Reason = "KubeletNotReady"
 	f.ShortFix = "check the kubelet's log"
 	f.Headline = "the kubelet reports the node as not ready"
-	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(words))}
+	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(message))}
 	f.Remedies = []check.Remedy{{Summary: "Read the kubelet's log on the node.", Steps: nodefix.ReadKubeletLog(n.Node)}}
-	if cause, known := diagnosis.Recognize(n.Node, words, notReadyMessages); known {
-		cause.Describe(f)
+	if cause, known := diagnosis.Recognize(n.Node, message, notReadyMessages); known {
+		cause.ApplyTo(f)
 		if cause.Reason == "NetworkPluginNotReady" {
 			n.explainNoNetwork(f)
 		}
@@ -288,7 +289,7 @@ func (n *Node) unreachableFinding(cond corev1.NodeCondition, log kubeletLog, sin
 	n.addOutageContext(&f, cond)
 	n.Gaps.AddFailure("nodes/"+n.Name+"/kubelet.log", report.FailureNotCollected, "", "why the kubelet does not answer", "the kubelet's log, from the node itself")
 	preserved := n.Object.Annotations[karpenter.DoNotRepairAnnotation] == "true" // someone wants to examine the machine
-	if n.Object.Labels[karpenter.NodePoolLabel] != "" && !preserved && n.At.Sub(cond.LastTransitionTime.Time) > repairedAfter {
+	if n.Object.Labels[karpenter.NodePoolLabel] != "" && !preserved && n.At.Sub(cond.LastTransitionTime.Time) > nodeRepairDelay {
 		f.Remedies = append([]check.Remedy{{Summary: "Delete the node; Karpenter then terminates the instance and launches another if needed. If its feature gate NodeRepair is on, you can wait for that instead.",
 			Steps: change.Delete(change.Node(n.Name)), Cautions: report.Warn(report.CautionDataLoss, "Data on the node's local disk is lost.")}}, f.Remedies...)
 	}
@@ -343,7 +344,7 @@ func (n *Node) addOutageContext(f *check.Finding, cond corev1.NodeCondition) {
 	}
 }
 
-// otherNodesText names one node, or says how many there are.
+// otherNodesText returns the end of the sentence "it has not answered, nor ...": "has NAME" for one node, or "have N other nodes".
 func otherNodesText(names []string) string {
 	if len(names) == 1 {
 		return "has " + names[0]
@@ -360,7 +361,7 @@ func (n *Node) cannotPostStatusFinding(e logEntry, since string) check.Finding {
 	}
 	f := check.NewFinding(report.NodeNotReady, report.Likely, n.Subject(), fmt.Sprintf("The node's kubelet runs, and the API server does not accept its status%s: %s.", since, strings.TrimSuffix(check.Clip(e.message), ".")), e.evidence("the kubelet's last message about the API server"))
 	f.Because = append(f.Because, n.ReadyEvidence()...)
-	cause.Describe(&f)
+	cause.ApplyTo(&f)
 	f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(e.message))}
 	return f
 }

@@ -253,7 +253,7 @@ func TestErrorIn(t *testing.T) {
 	} {
 		for _, phrase := range fatalPhrases {
 			if i := strings.Index(line, phrase); i >= 0 {
-				if got := errorIn(line, i+len(phrase)); got != want {
+				if got := extractError(line, i+len(phrase)); got != want {
 					t.Errorf("%s: %q, want %q", line, got, want)
 				}
 			}

@@ -21,14 +21,14 @@ type suspect struct {
 	startedBefore time.Duration
 }
 
-// suspects returns the suspect pods. It returns none if many of them started together, as after a node start, because no pod then stands
-// out.
-func (n *Node) suspects(silent time.Time) []suspect {
+// suspects returns the pods without a memory limit that started shortly before the node became unreachable, latest first. It returns none
+// if many started together, as after a node start, because no pod then stands out.
+func (n *Node) suspects(unreachableAt time.Time) []suspect {
 	const (
 		window      = 10 * time.Minute
 		maxSuspects = 3
 	)
-	if n.PodsErr != nil || silent.IsZero() || silent.Sub(n.Object.CreationTimestamp.Time) < window {
+	if n.PodsErr != nil || unreachableAt.IsZero() || unreachableAt.Sub(n.Object.CreationTimestamp.Time) < window {
 		return nil
 	}
 	var out []suspect
@@ -47,7 +47,7 @@ func (n *Node) suspects(silent time.Time) []suspect {
 			if !container.Running() || !container.Resources.Limits.Memory().IsZero() {
 				continue
 			}
-			if before := silent.Sub(container.Status.State.Running.StartedAt.Time); before > 0 && before <= window {
+			if before := unreachableAt.Sub(container.Status.State.Running.StartedAt.Time); before > 0 && before <= window {
 				out = append(out, suspect{pod, container.Name, before})
 				break
 			}
@@ -61,8 +61,8 @@ func (n *Node) suspects(silent time.Time) []suspect {
 }
 
 // addSuspect names a pod that may have made the node unreachable, as a suspicion only.
-func (n *Node) addSuspect(f *check.Finding, silent time.Time) {
-	all := n.suspects(silent)
+func (n *Node) addSuspect(f *check.Finding, unreachableAt time.Time) {
+	all := n.suspects(unreachableAt)
 	if len(all) == 0 {
 		return
 	}

@@ -47,9 +47,9 @@ func (p *Pod) LastSeenFigure() report.Figure {
 	return report.Figure{Name: "pod", Text: "deleted; last seen at " + p.formatTime(p.History.Last(p.name))}
 }
 
-// successorHasHigherLimit returns a fix that says that no change is needed, if the successor's limit is above the one that this pod
-// reached.
-func (p *Pod) successorHasHigherLimit(container string, r corev1.ResourceName, limitReached float64) (check.Remedy, bool) {
+// noChangeIfSuccessorRaised returns a "no change is needed" fix if the pod that replaced this one has no limit for resource r, or one above
+// limitReached.
+func (p *Pod) noChangeIfSuccessorRaised(container string, r corev1.ResourceName, limitReached float64) (check.Remedy, bool) {
 	if p.successor == nil {
 		return check.Remedy{}, false
 	}
@@ -57,12 +57,12 @@ func (p *Pod) successorHasHigherLimit(container string, r corev1.ResourceName, l
 		if spec.Name != container {
 			continue
 		}
-		now, bounded := spec.Resources.Limits[r]
+		limit, hasLimit := spec.Resources.Limits[r]
 		switch {
-		case !bounded || now.IsZero():
+		case !hasLimit || limit.IsZero():
 			return check.Remedy{NoChange: true, Summary: fmt.Sprintf("No change is needed: newer pods have no %s limit.", r)}, true
-		case now.AsApproximateFloat64() > 1.01*limitReached:
-			return check.Remedy{NoChange: true, Summary: fmt.Sprintf("No change is needed if that is enough: newer pods have a %s limit of %s.", r, now.String())}, true
+		case limit.AsApproximateFloat64() > 1.01*limitReached:
+			return check.Remedy{NoChange: true, Summary: fmt.Sprintf("No change is needed if that is enough: newer pods have a %s limit of %s.", r, limit.String())}, true
 		}
 	}
 	return check.Remedy{}, false
@@ -89,7 +89,8 @@ func (p *Pod) formatTime(t time.Time) string { return p.Clocks([]time.Time{t}) }
 // IsRangeOver reports whether the queried time range ended so long ago that the current state says nothing about it.
 func (p *Pod) IsRangeOver() bool { return p.At.Sub(p.History.Until) > p.History.Silence() }
 
-// NoProblemFindings returns the finding that the history has no problem, with the metrics and the share of the time that it covers.
+// NoProblemFindings returns the finding that the history shows no kill, restart or throttling, or that it is too incomplete to rule them
+// out. It returns nil if the history has no data about the pod.
 func (p *Pod) NoProblemFindings() []check.Finding {
 	if !p.History.Complete(p.name) {
 		f := check.NewFinding(report.EvidenceMissing, report.Proven, p.Subject(""), "The history is incomplete: kills and restarts "+p.timeRangeText()+" cannot be ruled out.")
@@ -98,31 +99,31 @@ func (p *Pod) NoProblemFindings() []check.Finding {
 		f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Run this again when the history store answers in full. -o wide has its warning and the time that the data cover."}}
 		return []check.Finding{f}
 	}
-	known := 0
+	coveredCells := 0
 	for _, seen := range p.History.Seen(p.name, timelineCells) {
 		if seen {
-			known++
+			coveredCells++
 		}
 	}
-	var absent []string
+	var ruledOut []string
 	var because []report.Evidence
 	if p.History.Tells(prometheus.Restarts, p.name) || p.History.Tells(prometheus.CPUSeconds, p.name) {
-		absent = append(absent, "no OOM kill", "no restart")
+		ruledOut = append(ruledOut, "no OOM kill", "no restart")
 		because = append(because, report.Evidence{Source: metricSource(prometheus.Restarts), Field: "restarts", Value: "none"})
 	}
 	if p.History.Tells(prometheus.Periods, p.name) {
-		absent = append(absent, "almost no throttling")
+		ruledOut = append(ruledOut, "almost no throttling")
 		because = append(because, report.Evidence{Source: metricSource(prometheus.ThrottledPeriods), Field: "throttled", Value: "less than 10 minutes"})
 	}
-	if known == 0 || len(absent) == 0 {
+	if coveredCells == 0 || len(ruledOut) == 0 {
 		return nil
 	}
-	text := check.Join(absent)
-	f := check.NewFinding(report.NothingHappened, report.Likely, p.Subject(""), fmt.Sprintf("%s of the pod %s recorded %s.", check.Capitalize(text), check.Verb(len(absent), "is", "are"), p.timeRangeText()), because...)
+	text := check.Join(ruledOut)
+	f := check.NewFinding(report.NothingHappened, report.Likely, p.Subject(""), fmt.Sprintf("%s of the pod %s recorded %s.", check.Capitalize(text), check.Verb(len(ruledOut), "is", "are"), p.timeRangeText()), because...)
 	f.Headline = text + " " + p.timeRangeText()
-	if known < timelineCells*9/10 {
+	if coveredCells < timelineCells*9/10 {
 		f.Cap(report.Possible)
-		f.Summary = strings.TrimSuffix(f.Summary, ".") + fmt.Sprintf(", but the history covers only %d%% of that time.", 100*known/timelineCells)
+		f.Summary = strings.TrimSuffix(f.Summary, ".") + fmt.Sprintf(", but the history covers only %d%% of that time.", 100*coveredCells/timelineCells)
 	}
 	return []check.Finding{f}
 }

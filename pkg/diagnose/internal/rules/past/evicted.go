@@ -19,22 +19,22 @@ func evicted(pod *Pod) []check.Finding {
 	if !ok || pod.Object.Status.Reason != "" { // the status has the cause
 		return nil
 	}
-	since := "gone"
+	fate := "gone"
 	if pod.Object.UID != "" {
-		since = "recreated"
+		fate = "recreated"
 	}
-	node := ""
-	name := pod.History.NodeAt(pod.name, e.After)
-	if name != "" {
-		node = " by node " + name
+	byNode := ""
+	nodeName := pod.History.NodeAt(pod.name, e.After)
+	if nodeName != "" {
+		byNode = " by node " + nodeName
 	}
 	f := check.NewFinding(report.EvictedNodePressure, report.Possible, pod.Subject(""),
-		fmt.Sprintf("The pod was evicted%s %s and has since been %s. The history does not record which node resource or pod limit caused that.", node, pod.terminationTimeText(e), since))
-	f.Headline = fmt.Sprintf("evicted%s %s, and since %s", node, pod.terminationTimeText(e), since)
+		fmt.Sprintf("The pod was evicted%s %s and has since been %s. The history does not record which node resource or pod limit caused that.", byNode, pod.terminationTimeText(e), fate))
+	f.Headline = fmt.Sprintf("evicted%s %s, and since %s", byNode, pod.terminationTimeText(e), fate)
 	f.Because = []report.Evidence{{Source: metricSource(prometheus.PodReason), Value: "Evicted", At: metav1.NewTime(e.At)}}
 	f.Figures, f.Course = pod.timeline("evicted", "", func(cell int) rune { return map[bool]rune{true: markKilled}[pod.cellOf(e.At) == cell] })
-	f.Remedies = []check.Remedy{{Summary: "Check whether the node is under pressure now.", Steps: change.ExplainNode(name)}}
-	if name == "" {
+	f.Remedies = []check.Remedy{{Summary: "Check whether the node is under pressure now.", Steps: change.ExplainNode(nodeName)}}
+	if nodeName == "" {
 		f.Remedies[0] = check.Remedy{Summary: "Set requests close to the usage. The kubelet first evicts pods that exceed their requests."}
 	}
 	return []check.Finding{f}

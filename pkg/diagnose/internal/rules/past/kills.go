@@ -28,13 +28,13 @@ const (
 // termination is a container termination, with the memory usage before it.
 type termination struct {
 	prometheus.End
-	// limit is the memory limit that was reached, and size its value in bytes.
-	limit limitKind
-	size  float64
+	// limit is the memory limit that was reached, and limitBytes is its value.
+	limit      limitKind
+	limitBytes float64
 	// peak is the highest recorded usage before it, and anon the highest anonymous memory.
 	peak peakSample
 	anon prometheus.Point
-	// oom: it was an OOM kill. reported: the runtime or the kernel said so; otherwise it is inferred.
+	// oom is true for an OOM kill. reported is true if the runtime or the kernel recorded the kill, and false if it is inferred.
 	oom, reported bool
 	// startOOM: the runtime could not start the container, because memory that outlives containers filled the limit.
 	startOOM bool
@@ -65,7 +65,7 @@ func (p *Pod) terminations(container string) []termination {
 	recordsOOM := p.History.NamesOOM(p.name, container) || slices.ContainsFunc(ends, prometheus.End.Killed)
 	for _, e := range ends {
 		end := termination{End: e, reported: e.Killed()}
-		end.limit, end.size, end.peak = p.limitReached(container, runStart, e.At)
+		end.limit, end.limitBytes, end.peak = p.limitReached(container, runStart, e.At)
 		end.anon, _ = p.History.Highest(prometheus.Anon, p.name, container, runStart, e.At)
 		end.startOOM = end.limit != noLimitReached && slices.Contains(startErrors, e.Reason)
 		end.oom = end.reported || end.startOOM || p.inferOOM(container, end, runStart, recordsOOM)
@@ -75,12 +75,13 @@ func (p *Pod) terminations(container string) []termination {
 	return out
 }
 
-// inferOOM reports whether an exit at the memory limit was an OOM kill. recordsOOM: the history would have named one.
+// inferOOM reports whether an exit at the memory limit was an OOM kill, although none was reported. recordsOOM is true if the history
+// normally records OOM kills, in which case stronger evidence is required.
 func (p *Pod) inferOOM(container string, end termination, runStart time.Time, recordsOOM bool) bool {
 	if end.limit == noLimitReached {
 		return false
 	}
-	anonAtLimit := end.anon.Value >= atLimitShare*end.size
+	anonAtLimit := end.anon.Value >= atLimitShare*end.limitBytes
 	switch {
 	case recordsOOM:
 		return end.ExitCode == exitSIGKILL && anonAtLimit
@@ -91,7 +92,8 @@ func (p *Pod) inferOOM(container string, end termination, runStart time.Time, re
 	return unknownExit && anonAtLimit
 }
 
-// filledByCache reports whether page cache, which causes no OOM kill, may have filled the limit. Without the metric, it may have.
+// filledByCache reports whether page cache, which causes no OOM kill, may have filled the limit. It returns true if the history has no page
+// cache metric.
 func (p *Pod) filledByCache(container string, end termination, runStart time.Time) bool {
 	cgroup := container
 	if end.limit == podLimit {
@@ -101,42 +103,42 @@ func (p *Pod) filledByCache(container string, end termination, runStart time.Tim
 	if !ok {
 		cache, ok = p.History.Highest(prometheus.Cache, p.name, container, runStart, end.At)
 	}
-	return !ok || cache.Value+end.anon.Value >= atLimitShare*end.size
+	return !ok || cache.Value+end.anon.Value >= atLimitShare*end.limitBytes
 }
 
-// limitReached returns the memory limit that a container reached in a time range. The container's own metrics come first, because the
-// peak of the pod's cgroup outlives its containers.
+// limitReached returns which memory limit a container reached in a time range, that limit in bytes, and the peak usage. It checks the
+// container's own metrics first, because the peak of the pod's cgroup outlives its containers.
 func (p *Pod) limitReached(container string, from, until time.Time) (limitKind, float64, peakSample) {
 	var peak peakSample
-	own, bounded := p.History.Limit(string(corev1.ResourceMemory), p.name, container, until)
-	if !bounded {
-		own, bounded = p.specLimit(container, corev1.ResourceMemory)
+	containerLimit, hasLimit := p.History.Limit(string(corev1.ResourceMemory), p.name, container, until)
+	if !hasLimit {
+		containerLimit, hasLimit = p.specLimit(container, corev1.ResourceMemory)
 	}
 	for _, metric := range []string{prometheus.Peak, prometheus.WorkingSet, prometheus.Anon} {
 		point, ok := p.History.Highest(metric, p.name, container, from, until)
 		if ok && point.Value > peak.Value {
 			peak = peakSample{point, metric}
 		}
-		if ok && bounded && point.Value >= atLimitShare*own {
-			return ownLimit, own, peak
+		if ok && hasLimit && point.Value >= atLimitShare*containerLimit {
+			return ownLimit, containerLimit, peak
 		}
 	}
-	whole, ok := p.History.Highest(prometheus.Peak, p.name, "", from, until)
+	podPeak, ok := p.History.Highest(prometheus.Peak, p.name, "", from, until)
 	if !ok {
-		return noLimitReached, own, peak
+		return noLimitReached, containerLimit, peak
 	}
-	if shared := p.Object.Spec.Resources; shared != nil && !shared.Limits.Memory().IsZero() {
-		if size := shared.Limits.Memory().AsApproximateFloat64(); whole.Value >= atLimitShare*size {
-			return podLimit, size, peakSample{whole, prometheus.Peak}
+	if podResources := p.Object.Spec.Resources; podResources != nil && !podResources.Limits.Memory().IsZero() {
+		if size := podResources.Limits.Memory().AsApproximateFloat64(); podPeak.Value >= atLimitShare*size {
+			return podLimit, size, peakSample{podPeak, prometheus.Peak}
 		}
-	} else if bounded && whole.Value >= atLimitShare*own && p.onlyContainer(container, from, until) {
-		return ownLimit, own, peakSample{whole, prometheus.Peak}
+	} else if hasLimit && podPeak.Value >= atLimitShare*containerLimit && p.ranAlone(container, from, until) {
+		return ownLimit, containerLimit, peakSample{podPeak, prometheus.Peak}
 	}
-	return noLimitReached, own, peak
+	return noLimitReached, containerLimit, peak
 }
 
-// onlyContainer reports whether no other container is known to have run in a time range, so that the pod's usage was this container's.
-func (p *Pod) onlyContainer(container string, from, until time.Time) bool {
+// ranAlone reports whether no other container is known to have run in a time range, so that the pod's usage was this container's.
+func (p *Pod) ranAlone(container string, from, until time.Time) bool {
 	for _, other := range p.History.Containers(p.name) {
 		if _, ran := p.History.Highest(prometheus.WorkingSet, p.name, other, from, until); ran && other != container {
 			return false
@@ -145,7 +147,7 @@ func (p *Pod) onlyContainer(container string, from, until time.Time) bool {
 	return true
 }
 
-// specLimit is the limit that the pod has now.
+// specLimit returns the container's limit for resource r from the pod's current spec, and whether it has one.
 func (p *Pod) specLimit(container string, r corev1.ResourceName) (float64, bool) {
 	for _, containerFacts := range p.Containers() {
 		if q := containerFacts.Resources.Limits[r]; containerFacts.Name == container && !q.IsZero() {
@@ -174,38 +176,39 @@ func oomKills(pod *Pod) []check.Finding {
 	return out
 }
 
+// killFinding builds the finding for a container's OOM kills, with a timeline and a fix. count is the total number of kills.
 func (p *Pod) killFinding(container string, kills []termination, count int) check.Finding {
 	last := kills[len(kills)-1]
 	for _, end := range kills { // if the last kill has no known limit, use that of an earlier kill
 		if last.limit == noLimitReached && end.limit != noLimitReached {
 			last.limit = end.limit
-			last.size = end.size
+			last.limitBytes = end.limitBytes
 			last.peak = end.peak
 		}
 	}
-	often := "killed " + p.terminationTimeText(last.End)
+	occurrence := "killed " + p.terminationTimeText(last.End)
 	if count > 1 {
-		often = fmt.Sprintf("%d kills %s", count, p.timeRangeText())
+		occurrence = fmt.Sprintf("%d kills %s", count, p.timeRangeText())
 	}
 	code := report.OOMCauseUnproven
 	where := " (which limit was hit is unknown)"
 	switch last.limit {
 	case ownLimit:
 		code = report.ContainerMemoryLimitOOM
-		where = " at its memory limit of " + check.Bytes(uint64(last.size))
+		where = " at its memory limit of " + check.Bytes(uint64(last.limitBytes))
 	case podLimit:
 		code = report.PodMemoryLimitOOM
-		where = " at the pod's limit of " + check.Bytes(uint64(last.size))
+		where = " at the pod's limit of " + check.Bytes(uint64(last.limitBytes))
 	}
 	if last.startOOM {
 		return p.startOOMFinding(container, last, count)
 	}
 	f := check.NewFinding(code, report.Likely, p.Subject(container), fmt.Sprintf("Container %s was OOM-killed %s %s%s, the last time %s.",
 		container, check.Times(uint64(count)), p.timeRangeText(), where, p.terminationTimeText(last.End)))
-	if filled := last.anon.Value >= atLimitShare*last.size && last.ExitCode == exitSIGKILL; !last.reported && !filled {
+	if anonAtLimit := last.anon.Value >= atLimitShare*last.limitBytes && last.ExitCode == exitSIGKILL; !last.reported && !anonAtLimit {
 		f.Cap(report.Possible)
 	}
-	f.Headline = often + where
+	f.Headline = occurrence + where
 	f.Because = p.killEvidence(container, last)
 	text := ""
 	if count > 1 {
@@ -219,8 +222,8 @@ func (p *Pod) killFinding(container string, kills []termination, count int) chec
 		}
 		return 0
 	})
-	if last.size > 0 && last.anon.Value > 0 && last.limit != noLimitReached {
-		share := min(last.anon.Value/last.size, 1)
+	if last.limitBytes > 0 && last.anon.Value > 0 && last.limit != noLimitReached {
+		share := min(last.anon.Value/last.limitBytes, 1)
 		f.Figures = append(f.Figures, report.Figure{Name: "memory", Share: &share, Text: check.Bytes(uint64(last.anon.Value)) + " before the kill (anonymous RSS)"})
 	}
 	f.Harm = float64(count)
@@ -230,7 +233,7 @@ func (p *Pod) killFinding(container string, kills []termination, count int) chec
 
 // startOOMFinding reports a container that could not start, because memory-backed volumes keep their data when a container exits.
 func (p *Pod) startOOMFinding(container string, last termination, count int) check.Finding {
-	size := check.Bytes(uint64(last.size))
+	size := check.Bytes(uint64(last.limitBytes))
 	f := check.NewFinding(report.ContainerStartOOM, report.Likely, p.Subject(container), fmt.Sprintf(
 		"Container %s could not be started %s %s: memory that outlives the pod's containers filled the limit of %s, the last time %s.", container, check.Times(uint64(count)), p.timeRangeText(), size, p.terminationTimeText(last.End)))
 	f.Headline = fmt.Sprintf("%s %s: the memory limit of %s was full", check.Plural(count, "failed start"), p.timeRangeText(), size)
@@ -251,6 +254,7 @@ func (p *Pod) terminationTimeText(e prometheus.End) string {
 	return p.betweenText(e.After, e.At)
 }
 
+// killEvidence returns the metrics that document the last kill: restarts, reason, exit code, OOM events and peak memory.
 func (p *Pod) killEvidence(container string, last termination) []report.Evidence {
 	at := metav1.NewTime(last.At)
 	var out []report.Evidence
@@ -272,7 +276,7 @@ func (p *Pod) killEvidence(container string, last termination) []report.Evidence
 	if last.peak.Value > 0 {
 		means := "its highest recorded memory usage"
 		if last.limit != noLimitReached {
-			means = fmt.Sprintf("its memory was at the limit of %s", check.BytesWithExact(uint64(last.size)))
+			means = fmt.Sprintf("its memory was at the limit of %s", check.BytesWithExact(uint64(last.limitBytes)))
 		}
 		out = append(out, report.Evidence{Source: metricSource(last.peak.metric), Field: "memory", Value: check.BytesWithExact(uint64(last.peak.Value)), Means: means, At: metav1.NewTime(last.peak.At())})
 	}

@@ -23,90 +23,91 @@ var (
 
 // Merge adds the findings of the history to the current ones. Where both have one cause, a proven finding keeps its text and gets the
 // timeline; otherwise the history replaces it. For a time range that ended long ago, current findings are dropped.
-func Merge(pod *facts.Pod, now []check.Finding, h *prometheus.History) []check.Finding {
+func Merge(pod *facts.Pod, current []check.Finding, h *prometheus.History) []check.Finding {
 	p := NewPod(pod, h)
-	before := check.Apply(PodRules, p)
+	historical := check.Apply(PodRules, p)
 	if p.IsRangeOver() {
-		now = nil
+		current = nil
 	}
-	for _, f := range before {
-		i := slices.IndexFunc(now, func(finding check.Finding) bool { return sameCause(finding, f) })
+	for _, f := range historical {
+		i := slices.IndexFunc(current, func(finding check.Finding) bool { return sameCause(finding, f) })
 		switch {
 		case i < 0:
-			now = append(now, f)
-		case supersedes(f, now[i]):
+			current = append(current, f)
+		case supersedes(f, current[i]):
 			// The history has every occurrence, while the current state shows at most the last one.
-			f.Because = append(f.Because, now[i].Because...)
-			f.Figures = withTimelines(f.Figures, slices.Concat(f.Figures, missingFigures(now[i], f)))
-			f.Remedies = mergedFixes(now[i], f)
-			now[i] = f
+			f.Because = append(f.Because, current[i].Because...)
+			f.Figures = withTimelines(f.Figures, slices.Concat(f.Figures, missingFigures(current[i], f)))
+			f.Remedies = mergedFixes(current[i], f)
+			current[i] = f
 		default:
-			now[i].Because = append(now[i].Because, f.Because...)
-			now[i].Figures = withTimelines(f.Figures, now[i].Figures)
+			current[i].Because = append(current[i].Because, f.Because...)
+			current[i].Figures = withTimelines(f.Figures, current[i].Figures)
 		}
 	}
-	if len(before) == 0 && !h.Unasked {
-		now = append(now, p.NoProblemFindings()...)
+	if len(historical) == 0 && !h.Unasked {
+		current = append(current, p.NoProblemFindings()...)
 	}
-	return now
+	return current
 }
 
-// supersedes reports whether a finding of the history replaces a current one: that is not proven, and the history has its code or its cause.
-func supersedes(history, now check.Finding) bool {
-	explainsKill := slices.Contains(unexplainedKills, now.Code) && slices.Contains(provenKills, history.Code)
-	return now.Confidence != report.Proven && (now.Code == history.Code || explainsKill)
+// supersedes reports whether a finding from the history replaces a current one. The current finding must be unproven, and must have the
+// same code or be a kill that the history explains.
+func supersedes(history, current check.Finding) bool {
+	explainsKill := slices.Contains(unexplainedKills, current.Code) && slices.Contains(provenKills, history.Code)
+	return current.Confidence != report.Proven && (current.Code == history.Code || explainsKill)
 }
 
 // sameCause reports whether a current finding and one of the history are about the same problem.
-func sameCause(now, before check.Finding) bool {
-	if now.Subject.Container != before.Subject.Container {
+func sameCause(current, history check.Finding) bool {
+	if current.Subject.Container != history.Subject.Container {
 		return false
 	}
-	nowIsOneOf := func(codes ...report.Code) bool { return slices.Contains(codes, now.Code) }
-	switch before.Code {
+	currentIsOneOf := func(codes ...report.Code) bool { return slices.Contains(codes, current.Code) }
+	switch history.Code {
 	case report.ContainerMemoryLimitOOM, report.PodMemoryLimitOOM, report.OOMCauseUnproven, report.ContainerStartOOM:
-		return nowIsOneOf(provenKills...) || nowIsOneOf(unexplainedKills...)
+		return currentIsOneOf(provenKills...) || currentIsOneOf(unexplainedKills...)
 	case report.ContainerRestarted:
-		return nowIsOneOf(terminations...)
+		return currentIsOneOf(terminations...)
 	case report.CPUQuotaThrottled, report.CPUQuotaBurstThrottled:
-		return nowIsOneOf(throttling...)
+		return currentIsOneOf(throttling...)
 	}
 	return false
 }
 
-// mergedFixes replaces the first fix of a current finding by those of the history, which has the memory peaks. CPU demand and a program's
-// settings are known only for the present, so a fix that changes those stays first.
-func mergedFixes(now, history check.Finding) []check.Remedy {
-	if len(now.Remedies) == 0 {
+// mergedFixes returns the current finding's fixes with the first one replaced by the history's fixes, which are based on memory peaks. It
+// keeps the current fixes if the first one changes CPU or program settings, because the history has no data on those.
+func mergedFixes(current, history check.Finding) []check.Remedy {
+	if len(current.Remedies) == 0 {
 		return history.Remedies
 	}
-	first := now.Remedies[0]
-	changesCPU := now.Code.Has(report.Throttling) && len(first.Steps.Edits()) > 0
+	first := current.Remedies[0]
+	changesCPU := current.Code.Has(report.Throttling) && len(first.Steps.Edits()) > 0
 	if len(first.Settings) > 0 || changesCPU {
-		return now.Remedies
+		return current.Remedies
 	}
-	return slices.Concat(history.Remedies, now.Remedies[1:])
+	return slices.Concat(history.Remedies, current.Remedies[1:])
 }
 
 // missingFigures returns the Cause row and the bar of a current finding, if the finding that replaces it has none.
-func missingFigures(now, replacement check.Finding) []report.Figure {
+func missingFigures(current, replacement check.Finding) []report.Figure {
 	isBar := func(f report.Figure) bool { return f.Share != nil }
 	hasCause := report.Figures(replacement.Figures).Has(report.FigureCause)
 	hasBar := slices.ContainsFunc(replacement.Figures, isBar)
-	return slices.DeleteFunc(slices.Clone(now.Figures), func(f report.Figure) bool {
+	return slices.DeleteFunc(slices.Clone(current.Figures), func(f report.Figure) bool {
 		missingCause := f.Kind == report.FigureCause && !hasCause
 		missingBar := isBar(f) && !hasBar
 		return !missingCause && !missingBar
 	})
 }
 
-// withTimelines puts the timelines of the history before other figures, as many as an answer has room for.
+// withTimelines returns the timeline figures of history, followed by as many of the other figures as fit in an answer.
 func withTimelines(history, others []report.Figure) []report.Figure {
-	strips := slices.DeleteFunc(slices.Clone(history), func(f report.Figure) bool { return f.Marks == "" })
+	timelines := slices.DeleteFunc(slices.Clone(history), func(f report.Figure) bool { return f.Marks == "" })
 	others = slices.DeleteFunc(slices.Clone(others), func(f report.Figure) bool {
-		return slices.Contains(strips, f) || (len(strips) > 0 && f.Kind == report.FigureKilled) // a timeline shows when
+		return slices.Contains(timelines, f) || (len(timelines) > 0 && f.Kind == report.FigureKilled) // a timeline shows when
 	})
-	return append(strips, report.Figures(others).Top(report.MaxFigures-len(strips))...)
+	return append(timelines, report.Figures(others).Top(report.MaxFigures-len(timelines))...)
 }
 
 // FindingsOfDeleted returns the findings of a deleted pod from its history, for one container or with "" for all.

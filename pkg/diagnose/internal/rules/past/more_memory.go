@@ -21,15 +21,16 @@ import (
 type memoryDemand struct {
 	// peak is the highest anonymous memory in any replica, and healthyPeak that in the replicas that were not killed.
 	peak, healthyPeak float64
-	replicas          int // replicas that were not killed
+	healthyReplicas   int // replicas that were not killed
 	// peakAfterStartup leaves out the first minutes of each run. cache is the highest page cache, which is reclaimable.
 	peakAfterStartup, cache float64
 	// pods counts the replicas in the history, and kills their OOM kills.
 	pods, kills int
-	// perHour is the fastest steady growth in any run, in bytes, or 0.
-	perHour float64
+	// leakPerHour is the fastest steady growth in any run, in bytes, or 0.
+	leakPerHour float64
 }
 
+// measureDemand summarizes the memory usage, OOM kills and growth of a container across the pod and its replicas in the history.
 func (p *Pod) measureDemand(container string) memoryDemand {
 	var demand memoryDemand
 	for _, pod := range p.History.Pods() {
@@ -57,12 +58,12 @@ func (p *Pod) measureDemand(container string) memoryDemand {
 		}
 		if pod != p.name && !killed {
 			demand.healthyPeak = max(demand.healthyPeak, point.Value)
-			demand.replicas++
+			demand.healthyReplicas++
 		}
 	}
 	for _, life := range p.History.Lives(prometheus.Anon, p.name, container) {
 		if perHour, ok := life.Leak(); ok {
-			demand.perHour = max(demand.perHour, perHour)
+			demand.leakPerHour = max(demand.leakPerHour, perHour)
 		}
 	}
 	return demand
@@ -73,32 +74,32 @@ func (p *Pod) isReplica(pod types.NamespacedName) bool {
 	return pod == p.name || sameController(p.Object, pod.Name)
 }
 
-// addMemoryFix raises the limit to what healthy replicas need, or else by the same step as for a current kill. For a leak, it proposes no
-// higher limit.
+// addMemoryFix sets the fix of an OOM finding: raise the limit to what healthy replicas need, or else by the same step as for a current
+// kill. For a memory leak, it proposes no higher limit.
 func (p *Pod) addMemoryFix(f *check.Finding, container string, last termination, count int) {
-	if last.limit == noLimitReached || last.size <= 0 {
+	if last.limit == noLimitReached || last.limitBytes <= 0 {
 		f.Remedies = []check.Remedy{{
 			Summary: "After the next kill, read the kernel log and the pod's cgroup, which show which limit was hit.",
 			Steps:   change.ExplainPod(p.Object.Namespace, p.Object.Name).Flags("--access=node"),
 		}}
 		return
 	}
-	if r, ok := p.successorHasHigherLimit(container, corev1.ResourceMemory, last.size); ok && last.limit == ownLimit {
+	if r, ok := p.noChangeIfSuccessorRaised(container, corev1.ResourceMemory, last.limitBytes); ok && last.limit == ownLimit {
 		f.Remedies = []check.Remedy{r}
 		return
 	}
 	demand := p.measureDemand(container)
-	if demand.perHour > 0 {
+	if demand.leakPerHour > 0 {
 		f.CapCause(report.Likely)
 		f.Remedies = []check.Remedy{{
 			Action:  report.ActionNext,
-			Summary: fmt.Sprintf("Find the memory leak: usage grew steadily by %s an hour, and will reach any limit.", check.Bytes(uint64(demand.perHour))),
+			Summary: fmt.Sprintf("Find the memory leak: usage grew steadily by %s an hour, and will reach any limit.", check.Bytes(uint64(demand.leakPerHour))),
 			Effect:  "A higher limit only lengthens the time between kills. " + p.describeBasis(demand, count),
 		}}
 		return
 	}
-	replicas := memsize.Replicas{Count: demand.replicas, Peak: uint64(min(demand.healthyPeak, 1<<60))}
-	r, ok := p.raiseLimitFix(container, last.limit == podLimit, last.size, memsize.Need{Replicas: replicas})
+	replicas := memsize.Replicas{Count: demand.healthyReplicas, Peak: uint64(min(demand.healthyPeak, 1<<60))}
+	r, ok := p.raiseLimitFix(container, last.limit == podLimit, last.limitBytes, memsize.Need{Replicas: replicas})
 	if !ok {
 		r = check.NoChange("No change is needed: the container no longer has a memory limit.")
 	}
@@ -106,36 +107,37 @@ func (p *Pod) addMemoryFix(f *check.Finding, container string, last termination,
 	f.Remedies = []check.Remedy{r}
 }
 
-// raiseLimitFix sizes a limit as for a current reading, unless it has been raised since the container reached it.
-func (p *Pod) raiseLimitFix(container string, podLevel bool, reached float64, need memsize.Need) (check.Remedy, bool) {
+// raiseLimitFix returns a fix that raises the container's or pod's memory limit, or a "no change" fix if the limit has been raised since it
+// was reached. It returns false if there is no limit to raise.
+func (p *Pod) raiseLimitFix(container string, podLevel bool, reachedLimit float64, need memsize.Need) (check.Remedy, bool) {
 	containers := p.Containers()
 	i := slices.IndexFunc(containers, func(containerFacts facts.Container) bool { return containerFacts.Name == container })
 	if i < 0 {
 		return check.Remedy{}, false
 	}
-	if now := containers[i].Resources.Limits.Memory(); !podLevel && now.AsApproximateFloat64() >= 1.5*reached {
-		return check.Remedy{NoChange: true, Summary: fmt.Sprintf("No change is needed if that is enough: limits.memory is now %s.", now)}, true
+	if currentLimit := containers[i].Resources.Limits.Memory(); !podLevel && currentLimit.AsApproximateFloat64() >= 1.5*reachedLimit {
+		return check.Remedy{NoChange: true, Summary: fmt.Sprintf("No change is needed if that is enough: limits.memory is now %s.", currentLimit)}, true
 	}
-	if r, ok := p.successorHasHigherLimit(container, corev1.ResourceMemory, reached); ok && !podLevel {
+	if r, ok := p.noChangeIfSuccessorRaised(container, corev1.ResourceMemory, reachedLimit); ok && !podLevel {
 		return r, true
 	}
 	return memsize.RaiseLimit(p.Pod, containers[i], podLevel, need)
 }
 
 // describeBasis describes the data behind a proposed limit: the time covered, the number of pods and their usage.
-func (p *Pod) describeBasis(demand memoryDemand, count int) string {
-	known := 0
+func (p *Pod) describeBasis(demand memoryDemand, kills int) string {
+	coveredCells := 0
 	for _, seen := range p.History.Seen(p.name, timelineCells) {
 		if seen {
-			known++
+			coveredCells++
 		}
 	}
-	covered := p.History.Until.Sub(p.History.From) * time.Duration(known) / timelineCells
+	covered := p.History.Until.Sub(p.History.From) * time.Duration(coveredCells) / timelineCells
 	text := fmt.Sprintf("This is based on %s of this pod", check.Duration(covered.Round(time.Minute)))
 	if demand.pods > 1 {
 		text += fmt.Sprintf(" and on %s with the same spec", check.Plural(demand.pods-1, "pod"))
 	}
-	text += fmt.Sprintf(", with %s in all.", check.Plural(max(demand.kills, count), "kill"))
+	text += fmt.Sprintf(", with %s in all.", check.Plural(max(demand.kills, kills), "kill"))
 	if demand.peak > 0 {
 		text += fmt.Sprintf(" Anonymous memory peaked at %s", check.Bytes(uint64(demand.peak)))
 		if demand.peakAfterStartup > 0 && demand.peakAfterStartup < 0.8*demand.peak {

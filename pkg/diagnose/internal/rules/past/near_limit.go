@@ -13,7 +13,8 @@ import (
 
 func init() { podRule(nearMemoryLimit, report.MemoryNearLimit) }
 
-// nearMemoryLimit reports containers that came close to an OOM kill. A current reading or a kill says more, and takes precedence.
+// nearMemoryLimit reports containers that came close to their memory limit in the history. It skips containers with a current measurement
+// or an OOM kill, because those are more informative.
 func nearMemoryLimit(pod *Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range pod.Containers() {

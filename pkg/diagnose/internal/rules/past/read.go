@@ -102,15 +102,15 @@ func SetControllerFromRecord(pod *corev1.Pod, r removals.Record) {
 // sameController reports whether the pod's controller could have generated that pod name.
 func sameController(pod *corev1.Pod, name string) bool {
 	base := strings.TrimSuffix(pod.GenerateName, "-")
-	parts := 1
+	suffixParts := 1
 	if deployment, ok := workload.DeploymentOf(base, pod.Labels); ok {
 		base = deployment
-		parts = 2
+		suffixParts = 2
 	}
 	suffix, ok := strings.CutPrefix(name, base+"-")
 	if base == "" || !ok {
 		return false
 	}
 	// Generated suffixes have no vowels, so web-api-0 is not a pod of web.
-	return strings.Count(suffix, "-") == parts-1 && !strings.ContainsAny(suffix, "aeiouy")
+	return strings.Count(suffix, "-") == suffixParts-1 && !strings.ContainsAny(suffix, "aeiouy")
 }

@@ -17,18 +17,18 @@ func init() { podRule(nonOOMRestarts, report.ContainerRestarted) }
 func nonOOMRestarts(pod *Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range pod.History.Containers(pod.name) {
-		var others []termination
+		var exits []termination
 		count := 0
 		for _, t := range pod.terminations(container) {
 			if !t.oom {
-				others = append(others, t)
+				exits = append(exits, t)
 				count += t.Count
 			}
 		}
-		if len(others) == 0 {
+		if len(exits) == 0 {
 			continue
 		}
-		last := others[len(others)-1]
+		last := exits[len(exits)-1]
 		var how string
 		switch {
 		case last.ExitCode >= 0:
@@ -46,16 +46,16 @@ func nonOOMRestarts(pod *Pod) []check.Finding {
 			f.Because = append(f.Because, report.Evidence{Source: metricSource(prometheus.LastReason), Field: "reason", Value: check.Clip(last.Reason), At: metav1.NewTime(last.At)})
 		}
 		f.Figures, f.Course = pod.timeline("exited", "", func(cell int) rune {
-			for _, t := range others {
+			for _, t := range exits {
 				if pod.cellOf(t.At) == cell {
 					return markExited
 				}
 			}
 			return 0
 		})
-		anonFullOrUnknown := last.anon.Value == 0 || last.anon.Value >= atLimitShare*last.size
+		anonFullOrUnknown := last.anon.Value == 0 || last.anon.Value >= atLimitShare*last.limitBytes
 		if last.limit != noLimitReached && last.ExitCode != 0 && anonFullOrUnknown {
-			f.Figures = append(f.Figures, report.Figure{Name: "memory", Text: fmt.Sprintf("was at the limit of %s, so it may have been OOM-killed", check.Bytes(uint64(last.size)))})
+			f.Figures = append(f.Figures, report.Figure{Name: "memory", Text: fmt.Sprintf("was at the limit of %s, so it may have been OOM-killed", check.Bytes(uint64(last.limitBytes)))})
 		}
 		f.Remedies = []check.Remedy{fix.ShowLastLog(pod.Pod, container, "Read the log of the previous container.")}
 		out = append(out, f)

@@ -24,7 +24,8 @@ const (
 	markUnknown = ' '
 )
 
-// timeline returns a timeline with one mark per cell below a time axis, and the same data as spans.
+// timeline returns the figures of a timeline (a time axis and a row with one mark per cell), and the same data as spans. mark returns the
+// mark of a cell, or 0 if nothing happened in it.
 func (p *Pod) timeline(name, text string, mark func(cell int) rune) ([]report.Figure, *report.Course) {
 	seen := p.History.Seen(p.name, timelineCells)
 	marks := make([]rune, timelineCells)
@@ -60,7 +61,7 @@ func legend(marks []rune) string {
 // spanKinds maps the marks of a timeline to the spans of the report.
 var spanKinds = map[rune]report.SpanKind{markKilled: report.SpanKilled, markExited: report.SpanEnded, markPartly: report.SpanPartly, markMostly: report.SpanMostly, markUnknown: report.SpanUnknown}
 
-// timelineSpans has a span for each run of equal marks, as exact as the cells are.
+// timelineSpans converts the marks of a timeline into time spans, one for each run of equal marks. Times are accurate to one cell.
 func (p *Pod) timelineSpans(marks []rune) *report.Course {
 	length := p.History.Until.Sub(p.History.From)
 	edge := func(cell int) metav1.Time {
@@ -95,7 +96,7 @@ func (p *Pod) axis() report.Figure {
 	length := p.History.Until.Sub(p.History.From)
 	tick := time.Duration(0)
 	name := "UTC"
-	form := "15"
+	layout := "15"
 	for _, hours := range tickHours {
 		tick = time.Duration(hours) * time.Hour
 		if length/tick*minCellsPerTick <= timelineCells {
@@ -104,14 +105,14 @@ func (p *Pod) axis() report.Figure {
 	}
 	if tick >= 24*time.Hour {
 		name = "date"
-		form = "01-02"
+		layout = "01-02"
 	}
 	switch {
 	case length < 2*time.Hour:
 		tick = length / 4
-		form = "15:04"
+		layout = "15:04"
 	case length > 24*time.Hour && tick < 24*time.Hour:
-		form = "15:04" // midnight ticks show the date instead
+		layout = "15:04" // midnight ticks show the date instead
 	}
 	marks := []rune(strings.Repeat(" ", timelineCells))
 	first := p.History.From.Truncate(tick)
@@ -119,13 +120,13 @@ func (p *Pod) axis() report.Figure {
 		first = p.History.From
 	}
 	for t := first; t.Before(p.History.Until); t = t.Add(tick) {
-		at := p.cellOf(t)
-		label := []rune(t.UTC().Format(form))
-		if form == "15:04" && length > 24*time.Hour && t.Equal(t.Truncate(24*time.Hour)) {
+		cell := p.cellOf(t)
+		label := []rune(t.UTC().Format(layout))
+		if layout == "15:04" && length > 24*time.Hour && t.Equal(t.Truncate(24*time.Hour)) {
 			label = []rune(t.UTC().Format("01-02"))
 		}
-		if !t.Before(p.History.From) && at+len(label) <= timelineCells {
-			copy(marks[at:], label)
+		if !t.Before(p.History.From) && cell+len(label) <= timelineCells {
+			copy(marks[cell:], label)
 		}
 	}
 	return report.Figure{Name: name, Marks: strings.TrimRight(string(marks), " ")}

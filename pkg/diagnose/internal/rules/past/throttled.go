@@ -21,17 +21,17 @@ func init() { podRule(throttled, report.CPUQuotaThrottled, report.CPUQuotaBurstT
 
 // stepSummary sums up the steps in which throttling or waiting reached a threshold.
 type stepSummary struct {
-	lasted time.Duration
+	duration time.Duration
 	// worst is the step with the most throttled periods, or seconds of waiting, per second.
 	worst prometheus.Share
-	// all sums up the times that count.
-	all prometheus.Share
+	// total is the sum of the steps that reached the threshold.
+	total prometheus.Share
 }
 
 // summarizeSteps sums up the steps whose ratio is at least minRatio. Gaps in the history do not count.
 func (p *Pod) summarizeSteps(shares []prometheus.Share, minRatio float64) stepSummary {
 	var s stepSummary
-	counts := func(i int) bool {
+	qualifies := func(i int) bool {
 		if i < 0 || i >= len(shares) {
 			return false
 		}
@@ -39,27 +39,27 @@ func (p *Pod) summarizeSteps(shares []prometheus.Share, minRatio float64) stepSu
 		return scraped && shares[i].Ratio() >= minRatio
 	}
 	for i, share := range shares {
-		if !counts(i) {
+		if !qualifies(i) {
 			continue
 		}
 		// Throttling or waiting may cover only part of its first or last step. The neighboring step gives an estimate.
-		part := 1.0
+		fraction := 1.0
 		switch {
-		case counts(i-1) && !counts(i+1):
-			part = min(1, share.Ratio()/shares[i-1].Ratio())
-		case counts(i+1) && !counts(i-1):
-			part = min(1, share.Ratio()/shares[i+1].Ratio())
+		case qualifies(i-1) && !qualifies(i+1):
+			fraction = min(1, share.Ratio()/shares[i-1].Ratio())
+		case qualifies(i+1) && !qualifies(i-1):
+			fraction = min(1, share.Ratio()/shares[i+1].Ratio())
 		}
-		s.lasted += time.Duration(part * float64(share.Until.Sub(share.From)))
-		s.all.Part += share.Part
-		s.all.Whole += share.Whole
+		s.duration += time.Duration(fraction * float64(share.Until.Sub(share.From)))
+		s.total.Part += share.Part
+		s.total.Whole += share.Whole
 		if s.worst.From.IsZero() || perSecond(share) > perSecond(s.worst) {
 			s.worst = share
 		}
-		if s.all.From.IsZero() {
-			s.all.From = share.From
+		if s.total.From.IsZero() {
+			s.total.From = share.From
 		}
-		s.all.Until = share.Until
+		s.total.Until = share.Until
 	}
 	return s
 }
@@ -98,22 +98,22 @@ func throttled(pod *Pod) []check.Finding {
 	return out
 }
 
-// throttledSteps are the steps in which a cgroup was throttled, and whether that lasted longer than a start explains. A history has
-// no throttled time, so only frequent throttling counts.
+// throttledSteps returns a cgroup's throttling per history step, its summary, and whether it lasted longer than a startup explains. The
+// history has no throttled time, so only frequent throttling counts.
 func (p *Pod) throttledSteps(cgroup string) ([]prometheus.Share, stepSummary, bool) {
 	shares := withoutStartup(p.History.Throttled(p.name, cgroup))
 	s := p.summarizeSteps(shares, cputime.FrequentShare)
-	return shares, s, s.lasted >= cputime.BeyondStartup
+	return shares, s, s.duration >= cputime.MaxStartupThrottling
 }
 
-// throttlingFinding reports a subject's throttling by the worst step of one cgroup, and adds the timeline. cgroup is a container's name, or
-// "" for the pod.
+// throttlingFinding returns the finding for a throttled cgroup, based on its worst step and with a timeline. cgroup is a container's name
+// or "" for the pod, and subject is the container that the finding names.
 func (p *Pod) throttlingFinding(cgroup, subject string) (check.Finding, bool) {
-	shares, s, long := p.throttledSteps(cgroup)
-	if !long {
+	shares, summary, sustained := p.throttledSteps(cgroup)
+	if !sustained {
 		return check.Finding{}, false
 	}
-	m := p.measureStep(cgroup, subject, s.worst)
+	m := p.measureStep(cgroup, subject, summary.worst)
 	f := cpulimit.Finding(p.Pod, m)
 	limit := "its own limit"
 	if cgroup == "" {
@@ -123,25 +123,25 @@ func (p *Pod) throttlingFinding(cgroup, subject string) (check.Finding, bool) {
 		limit += " of " + check.Cores(m.LimitCPUs())
 	}
 	f.State = "was throttled"
-	f.Headline = fmt.Sprintf("throttled for %s %s by %s", check.Duration(s.lasted), p.timeRangeText(), limit)
-	f.Summary += fmt.Sprintf(" The peak was at %s. Throttling lasted %s %s, in %s of the periods.", p.formatTime(s.worst.Until), check.Duration(s.lasted), p.timeRangeText(), check.Percent(roundToPercent(s.all.Ratio())))
-	f.Harm = s.all.Ratio() * p.shareOfWindow(s.lasted)
+	f.Headline = fmt.Sprintf("throttled for %s %s by %s", check.Duration(summary.duration), p.timeRangeText(), limit)
+	f.Summary += fmt.Sprintf(" The peak was at %s. Throttling lasted %s %s, in %s of the periods.", p.formatTime(summary.worst.Until), check.Duration(summary.duration), p.timeRangeText(), check.Percent(roundToPercent(summary.total.Ratio())))
+	f.Harm = summary.total.Ratio() * p.shareOfWindow(summary.duration)
 
-	joined := p.History.Join(shares, timelineCells)
-	var strip []report.Figure
-	strip, f.Course = p.timeline("throttled", "", func(cell int) rune { return shareMark(joined[cell], cputime.FrequentShare) })
+	cells := p.History.Join(shares, timelineCells)
+	var figures []report.Figure
+	figures, f.Course = p.timeline("throttled", "", func(cell int) rune { return shareMark(cells[cell], cputime.FrequentShare) })
 	if waits := p.summarizeSteps(p.History.Waited(prometheus.CPUWaiting, p.name, cgroup), cputime.FrequentShare); waits.worst.Whole > 0 {
 		share := waits.worst.Ratio()
-		strip = append(strip, report.Figure{Name: "waiting", ShownAs: screen.CPU, Share: &share, Text: "waited " + check.Percent(share) + " of the time at the peak, " + p.formatTime(waits.worst.Until)})
+		figures = append(figures, report.Figure{Name: "waiting", ShownAs: screen.CPU, Share: &share, Text: "waited " + check.Percent(share) + " of the time at the peak, " + p.formatTime(waits.worst.Until)})
 	}
-	f.Figures = report.Figures(append(strip, f.Figures...)).Top(report.MaxFigures)
+	f.Figures = report.Figures(append(figures, f.Figures...)).Top(report.MaxFigures)
 	if cgroup == "" && p.Object.Spec.Resources != nil {
 		m.Container = cputime.Container{} // the pod-level limit is the one to raise
 		f.Remedies = cpulimit.Fixes(p.Pod, m)
 	}
 	// The alternatives depend on the current threads and limit, so only a current finding offers them.
 	f.Remedies = slices.Clip(f.Remedies[:min(1, len(f.Remedies))])
-	if r, ok := p.successorHasHigherLimit(subject, corev1.ResourceCPU, m.LimitCPUs()); ok && m.Limited() {
+	if r, ok := p.noChangeIfSuccessorRaised(subject, corev1.ResourceCPU, m.LimitCPUs()); ok && m.Limited() {
 		f.Remedies = []check.Remedy{r}
 	}
 	return f, true
@@ -151,7 +151,7 @@ func (p *Pod) shareOfWindow(d time.Duration) float64 {
 	return d.Seconds() / max(p.History.Until.Sub(p.History.From).Seconds(), 1)
 }
 
-// measureStep returns one step of a cgroup's history, under the limit of that time.
+// measureStep converts one step of a cgroup's throttling history into a measurement, using the CPU limit that applied at that time.
 func (p *Pod) measureStep(group, subject string, step prometheus.Share) cputime.Measurement {
 	limit, known := p.History.Limit(string(corev1.ResourceCPU), p.name, group, step.Until)
 	if !known {

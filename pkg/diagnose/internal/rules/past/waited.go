@@ -22,25 +22,25 @@ const (
 func waitedForCPU(podFacts *Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range podFacts.History.Containers(podFacts.name) {
-		_, _, own := podFacts.throttledSteps(container)
-		if _, _, pod := podFacts.throttledSteps(""); own || pod {
+		_, _, containerThrottled := podFacts.throttledSteps(container)
+		if _, _, podThrottled := podFacts.throttledSteps(""); containerThrottled || podThrottled {
 			continue
 		}
 		shares := withoutStartup(podFacts.History.Waited(prometheus.CPUWaiting, podFacts.name, container))
 		s := podFacts.summarizeSteps(shares, minWaitShare)
-		if s.lasted < minWaitTotal {
+		if s.duration < minWaitTotal {
 			continue
 		}
 		f := check.NewFinding(report.CPUStarvedByWeight, report.Possible, podFacts.Subject(container), fmt.Sprintf(
 			"A thread of container %s waited for a CPU for %s of the time over %s %s, at worst %s (%s), and was not throttled: other containers used the CPUs, or it has more threads than CPUs.",
-			container, check.Percent(roundToPercent(s.all.Ratio())), check.Duration(s.lasted), podFacts.timeRangeText(), check.Percent(roundToPercent(s.worst.Ratio())), podFacts.formatTime(s.worst.Until)))
+			container, check.Percent(roundToPercent(s.total.Ratio())), check.Duration(s.duration), podFacts.timeRangeText(), check.Percent(roundToPercent(s.worst.Ratio())), podFacts.formatTime(s.worst.Until)))
 		f.Severity = report.Info
 		f.State = "waited for CPU"
-		f.Harm = s.all.Ratio() * podFacts.shareOfWindow(s.lasted)
-		f.Headline = fmt.Sprintf("waited for a CPU for %s %s, without being throttled", check.Duration(s.lasted), podFacts.timeRangeText())
-		f.Because = []report.Evidence{{Source: metricSource(prometheus.CPUWaiting), Field: "waited", Value: fmt.Sprintf("+%.0f", s.all.Part), Means: fmt.Sprintf("seconds of %.0f in which some thread waited", s.all.Whole)}}
-		joined := podFacts.History.Join(shares, timelineCells)
-		f.Figures, f.Course = podFacts.timeline("waited", "", func(cell int) rune { return shareMark(joined[cell], minWaitShare) })
+		f.Harm = s.total.Ratio() * podFacts.shareOfWindow(s.duration)
+		f.Headline = fmt.Sprintf("waited for a CPU for %s %s, without being throttled", check.Duration(s.duration), podFacts.timeRangeText())
+		f.Because = []report.Evidence{{Source: metricSource(prometheus.CPUWaiting), Field: "waited", Value: fmt.Sprintf("+%.0f", s.total.Part), Means: fmt.Sprintf("seconds of %.0f in which some thread waited", s.total.Whole)}}
+		cells := podFacts.History.Join(shares, timelineCells)
+		f.Figures, f.Course = podFacts.timeline("waited", "", func(cell int) rune { return shareMark(cells[cell], minWaitShare) })
 		out = append(out, f)
 	}
 	return out

@@ -24,7 +24,7 @@ func isNodeContainer(g cgroup.Group) bool {
 	return isContainer || (g.Path == "/" && !g.IsRoot())
 }
 
-// groupName names a group above the pods.
+// groupName returns the name that messages use for an ancestor cgroup of the pods.
 func groupName(n *facts.Node, g cgroup.Group) string {
 	if isNodeContainer(g) {
 		return "the container that node " + n.Name + " runs in"
@@ -48,7 +48,8 @@ func nodeContainerPIDsFix(n *facts.Node) check.Remedy {
 	}
 }
 
-// nodeLimitReached checks the limits that all pods share: that of kubepods, and that of a container that the node runs in.
+// nodeLimitReached reports a PID limit that all pods share and that was reached: that of kubepods, of a container that the node runs in, or
+// of the kernel.
 func nodeLimitReached(n *facts.Node) []check.Finding {
 	kubepods, ok := n.Kubepods()
 	if !ok {
@@ -68,29 +69,30 @@ func nodeLimitReached(n *facts.Node) []check.Finding {
 
 func isPositive(count *uint64) bool { return count != nil && *count > 0 }
 
+// sharedLimitFinding builds the finding that kubepods or one of its ancestor cgroups reached its PID limit.
 func sharedLimitFinding(n *facts.Node, p cgroup.PIDs) check.Finding {
 	g := p.Group
-	who := "the node's pods"
-	together := "The node's pods together"
+	headlineSubject := "the node's pods"
+	summarySubject := "The node's pods together"
 	remedy := check.Remedy{Action: report.ActionNext, Summary: "Find the pod with the highest pids.current, and set podPidsLimit so that one pod cannot use all PIDs."}
 	means := "task limit for all pods: the node's limit minus reserved PIDs"
 	if g.Path != n.Tree.Kubepods {
-		who = "the node"
-		together = check.Capitalize(groupName(n, g))
+		headlineSubject = "the node"
+		summarySubject = check.Capitalize(groupName(n, g))
 		means = "task limit for everything in this cgroup"
 		if isNodeContainer(g) {
 			remedy = nodeContainerPIDsFix(n)
 		}
 	}
-	f := check.NewFinding(report.PIDsLimitReached, report.Proven, n.Subject(), together+" reached the PID limit")
-	f.Headline = who + " hit a PID limit"
+	f := check.NewFinding(report.PIDsLimitReached, report.Proven, n.Subject(), summarySubject+" reached the PID limit")
+	f.Headline = headlineSubject + " hit a PID limit"
 	if p.Limited() {
-		f.Headline = fmt.Sprintf("%s hit the PID limit of %d processes and threads", who, p.Max.Bytes)
+		f.Headline = fmt.Sprintf("%s hit the PID limit of %d processes and threads", headlineSubject, p.Max.Bytes)
 		f.Summary += fmt.Sprintf(" (pids.max %d)", p.Max.Bytes)
 		f.Because = append(f.Because, n.FileEvidence(g.File("pids.max"), "", p.Max.String(), means))
 	}
 	if isPositive(p.Local) {
-		f.Summary = fmt.Sprintf("%s reached the PID limit: %s rejected since the cgroup was created", together, forks(*p.Local))
+		f.Summary = fmt.Sprintf("%s reached the PID limit: %s rejected since the cgroup was created", summarySubject, forks(*p.Local))
 		f.Because = append(f.Because, n.FileEvidence(g.File("pids.events.local"), "max", fmt.Sprint(*p.Local), "rejected forks"))
 	} else {
 		f.Cap(report.Likely)
@@ -107,8 +109,8 @@ func sharedLimitFinding(n *facts.Node, p cgroup.PIDs) check.Finding {
 // not reusable at once.
 const nearlyAllPIDs = 0.98
 
-// kernelLimitReached looks at the kernel's own limit, the smaller of kernel.pid_max and
-// kernel.threads-max (kubelet, pidlimit.Stats): no cgroup counts the forks that it rejects.
+// kernelLimitReached reports a node whose task count is near the kernel's limit, which is the smaller of kernel.pid_max and
+// kernel.threads-max (kubelet, pidlimit.Stats). No cgroup counts the forks that this limit rejects.
 func kernelLimitReached(n *facts.Node, subject report.Subject) []check.Finding {
 	var limit uint64
 	var because []report.Evidence

@@ -36,7 +36,7 @@ func pidsFamily() bundletest.Family {
 	groups := []string{"app", bundletest.PodGroup, bundletest.QosGroup, bundletest.KubepodsGroup}
 	// atPod is the pod at its podPidsLimit of 100, as 6.12 counts it.
 	atPod := func(b *bundletest.Bundle) {
-		b.Config(map[string]any{"podPidsLimit": 100})
+		b.SetKubeletConfig(map[string]any{"podPidsLimit": 100})
 		pids(b, "app", "7119", 92, 93, 0, 0, 0)
 		pids(b, bundletest.PodGroup, "100", 99, 100, 1500, 1500, 32)
 		pids(b, bundletest.QosGroup, "max", 190, 200, 1500, 0, 32)
@@ -109,7 +109,7 @@ func pidsFamily() bundletest.Family {
 		}, Want: []string{"pids-limit-reached@ likely"}, Text: []string{"fork rejected by pids controller"}},
 		{Name: "refused by the kernel log alone, with the kubelet's limit", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
 			b.ForgetTree()
-			b.Config(map[string]any{"podPidsLimit": 10000})
+			b.SetKubeletConfig(map[string]any{"podPidsLimit": 10000})
 			b.Files["nodes/"+b.Node+"/kernel.log"] = "[ 4000.000000] cgroup: fork rejected by pids controller in " + b.Dir("app") + "\n"
 		}, Want: []string{"pids-limit-reached@app likely"}, Text: []string{"podPidsLimit of 10000", "raise podPidsLimit"}},
 		{Name: "refused in another pod, by the kernel log", On: bundletest.ThrottledPod, Edit: func(b *bundletest.Bundle) {
@@ -120,7 +120,7 @@ func pidsFamily() bundletest.Family {
 			pids(b, bundletest.PodGroup, "100", 99, 100, 0, 0, 0)
 			pids(b, bundletest.KubepodsGroup, "47466", 300, 310, 0, 0, 0)
 			olderKernel(b, groups...)
-			b.Nested("app", "container", map[string]string{"pids.max": "max\n", "pids.current": "92\n", "pids.peak": "93\n", "pids.events": "max 7\n"})
+			b.AddChildCgroup("app", "container", map[string]string{"pids.max": "max\n", "pids.current": "92\n", "pids.peak": "93\n", "pids.events": "max 7\n"})
 		}), Want: []string{pod}, Text: []string{"7 forks were rejected"}},
 		{Name: "the kernel's limit", On: bundletest.ThrottledPod, Edit: kernelLimit("32700", "32768"), Want: []string{"pids-limit-reached@ likely"}, Text: []string{"32700 / 32768"}},
 		{Name: "below the kernel's limit", On: bundletest.ThrottledPod, Edit: kernelLimit("12000", "32768"), Want: nil},
@@ -154,7 +154,7 @@ func nearFamily() bundletest.Family {
 		return func(b *bundletest.Bundle) { pids(b, who, limit, current, current, 0, 0, 0) }
 	}
 	podLimit := func(limit int) func(*bundletest.Bundle) {
-		return func(b *bundletest.Bundle) { b.Config(map[string]any{"podPidsLimit": limit}) }
+		return func(b *bundletest.Bundle) { b.SetKubeletConfig(map[string]any{"podPidsLimit": limit}) }
 	}
 	return bundletest.Family{Name: "few processes left", Codes: []report.Code{report.PIDsNearLimit}, Cases: []bundletest.RuleCase{
 		{Name: "of the runtime's limit", On: bundletest.ThrottledPod, Edit: near("app", "1024", 951), Want: []string{"pids-near-limit@app proven"}, Text: []string{"73 more processes", "951 / 1024 = 92.9%", "pids_limit"}},

@@ -20,16 +20,16 @@ func nearLimit(pod *facts.Pod) []check.Finding {
 	}
 	var out []check.Finding
 	seen := map[string]bool{}
-	for _, way := range pidsChains(pod) {
-		for _, l := range way.levels {
-			if isAbovePod(pod, l) || seen[l.Group.Path] || l.Current == nil {
+	for _, chain := range pidsChains(pod) {
+		for _, level := range chain.levels {
+			if isAbovePod(pod, level) || seen[level.Group.Path] || level.Current == nil {
 				continue
 			}
-			seen[l.Group.Path] = true
-			if l.Limited() && float64(*l.Current) >= nearShare*float64(l.Max.Bytes) {
-				out = append(out, nearLimitFinding(pod, l))
-			} else if l.Group.Path == pod.Groups.Pod.Path && exceedsPodPidsLimit(pod, *l.Current) {
-				out = append(out, aboveNewLimitFinding(pod, l))
+			seen[level.Group.Path] = true
+			if level.Limited() && float64(*level.Current) >= nearShare*float64(level.Max.Bytes) {
+				out = append(out, nearLimitFinding(pod, level))
+			} else if level.Group.Path == pod.Groups.Pod.Path && exceedsPodPidsLimit(pod, *level.Current) {
+				out = append(out, aboveNewLimitFinding(pod, level))
 			}
 		}
 	}
@@ -40,16 +40,17 @@ func exceedsPodPidsLimit(pod *facts.Pod, tasks uint64) bool {
 	return pod.ConfigErr == nil && pod.Config.PodPidsLimit > 0 && tasks > uint64(pod.Config.PodPidsLimit)
 }
 
-func nearLimitFinding(pod *facts.Pod, l pidsLevel) check.Finding {
-	left := l.Max.Bytes - min(*l.Current, l.Max.Bytes)
-	origin, remedies, because := pidsOrigin(pod, l)
-	f := check.NewFinding(report.PIDsNearLimit, report.Proven, pod.Subject(l.container), fmt.Sprintf(
-		"%s has %s and a PID limit of %d (pids.max), above which forks fail; %s.", check.Capitalize(l.who), check.Plural(*l.Current, "task"), l.Max.Bytes, origin))
+// nearLimitFinding builds the finding that a container or pod is close to the PID limit of the given cgroup level.
+func nearLimitFinding(pod *facts.Pod, level pidsLevel) check.Finding {
+	left := level.Max.Bytes - min(*level.Current, level.Max.Bytes)
+	origin, remedies, because := pidsOrigin(pod, level)
+	f := check.NewFinding(report.PIDsNearLimit, report.Proven, pod.Subject(level.container), fmt.Sprintf(
+		"%s has %s and a PID limit of %d (pids.max), above which forks fail; %s.", check.Capitalize(level.who), check.Plural(*level.Current, "task"), level.Max.Bytes, origin))
 	f.Headline = fmt.Sprintf("the PID limit allows only %d more processes or threads", left)
-	share := float64(*l.Current) / float64(l.Max.Bytes)
-	f.Figures = []report.Figure{{Name: "tasks", Share: &share, Text: fmt.Sprintf("%d of %d are in use", *l.Current, l.Max.Bytes)}}
-	f.Because = append(pidsFiles(pod, l), because...)
-	f.Arithmetic = fmt.Sprintf("%d / %d = %s", *l.Current, l.Max.Bytes, check.Percent(share))
+	share := float64(*level.Current) / float64(level.Max.Bytes)
+	f.Figures = []report.Figure{{Name: "tasks", Share: &share, Text: fmt.Sprintf("%d of %d are in use", *level.Current, level.Max.Bytes)}}
+	f.Because = append(pidsFiles(pod, level), because...)
+	f.Arithmetic = fmt.Sprintf("%d / %d = %s", *level.Current, level.Max.Bytes, check.Percent(share))
 	f.Remedies = append(remedies, check.Instead("Look for a process or thread leak: per-request thread pools, unreaped children or hanging probes."))
 	return f
 }

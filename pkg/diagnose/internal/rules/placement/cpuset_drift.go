@@ -47,7 +47,7 @@ func podCPUSetDrift(pod *podView) []check.Finding {
 // The kubelet rewrites a cpuset only when its own assignment changes, not when something else writes the file.
 func (p *podView) checkpointDrift() []check.Finding {
 	if managers.CheckpointUnread(p.Node) {
-		return p.cpusetSizeDiffers()
+		return p.cpusetSizeDrift()
 	}
 	state, ok := p.CPUCheckpoint()
 	if !ok || state.PolicyName != "static" || !facts.IsActivePod(p.Object) {
@@ -101,9 +101,9 @@ func (p *podView) checkpointDrift() []check.Finding {
 		}
 		f.Reason = "DiffersFromCheckpoint"
 		f.Headline = fmt.Sprintf("runs on CPUs %s, but the kubelet assigned %s", cpusetOrNone(live), cpusetOrNone(want.String()))
-		again := fix.Restart(p.Pod, "Find what else writes the cpuset (an NRI plugin, a tuning agent, a manual edit), then recreate the pod.")
-		again.Effect = "The kubelet compares against the cpuset it last wrote, not the cgroup, so it will not correct this."
-		f.Remedies = []check.Remedy{again}
+		restart := fix.Restart(p.Pod, "Find what else writes the cpuset (an NRI plugin, a tuning agent, a manual edit), then recreate the pod.")
+		restart.Effect = "The kubelet compares against the cpuset it last wrote, not the cgroup, so it will not correct this."
+		f.Remedies = []check.Remedy{restart}
 		out = append(out, f)
 	}
 	return out
@@ -116,7 +116,7 @@ func cpusetOrNone(set string) string {
 	return set
 }
 
-// reconcilePeriod is how often the CPU Manager writes sets that changed.
+// reconcilePeriod returns how often the CPU Manager writes changed cpusets. The kubelet's default is 10 seconds.
 func (n *nodeView) reconcilePeriod() time.Duration {
 	if n.Config.CPUManagerReconcilePeriod > 0 {
 		return n.Config.CPUManagerReconcilePeriod
@@ -136,8 +136,9 @@ func nodeCPUSetDrift(n *nodeView) []check.Finding {
 	return out
 }
 
-// cpusetSizeDiffers needs no checkpoint: under the static policy, a container that qualifies for exclusive CPUs has as many as it requests.
-func (p *podView) cpusetSizeDiffers() []check.Finding {
+// cpusetSizeDrift reports running containers whose cpuset size differs from the number of exclusive CPUs that they request under the static
+// policy. It works without the CPU Manager's checkpoint.
+func (p *podView) cpusetSizeDrift() []check.Finding {
 	if p.ConfigErr != nil || p.Config.CPUManagerPolicy != "static" || !facts.IsActivePod(p.Object) || !p.recordIsLater() {
 		return nil
 	}

@@ -32,13 +32,13 @@ func deviceNUMAMismatch(pod *podView) []check.Finding {
 	var out []check.Finding
 	for _, pinned := range managers.PinnedInTopology(pod.Pod, topo) {
 		nodes := nodeIDs(numaNodesWith(topo, pinned.CPUs))
-		far := pod.devicesOutside(pinned, nodes)
-		if len(far) == 0 {
+		remoteDevices := pod.devicesOutside(pinned, nodes)
+		if len(remoteDevices) == 0 {
 			continue
 		}
 		var names []string
 		f := check.NewFinding(report.DeviceNUMAMismatch, pinned.Confidence, pod.Subject(pinned.Name), "", pinned.Because...)
-		for _, d := range far {
+		for _, d := range remoteDevices {
 			names = append(names, fmt.Sprintf("%s %s on %s %s", check.Clip(d.Resource), check.Clip(d.ID), check.Noun(len(d.Nodes), "node"), facts.FormatIDList(d.Nodes)))
 			f.Because = append(f.Because, d.Evidence())
 		}
@@ -46,20 +46,20 @@ func deviceNUMAMismatch(pod *podView) []check.Finding {
 			f.Because = append(f.Because, pod.managers.TopologyEvidence(topo, n, n.CPUs.Intersection(pinned.CPUs)))
 		}
 		f.Summary = fmt.Sprintf("The %s %s of container %s %s on NUMA %s %s, but it uses the %s %s, so device traffic crosses NUMA nodes.",
-			check.Noun(pinned.CPUs.Size(), "CPU"), pinned.CPUs, pinned.Name, check.Verb(pinned.CPUs.Size(), "is", "are"), check.Noun(len(nodes), "node"), facts.FormatIDList(nodes), check.Noun(len(far), "device"), check.Join(names))
-		f.Key = check.Clip(far[0].Resource)
-		f.Harm = float64(len(far))
-		f.Headline = fmt.Sprintf("CPUs on NUMA %s, %s on NUMA %s", facts.FormatIDList(nodes), check.Clip(far[0].Resource), facts.FormatIDList(far[0].Nodes))
+			check.Noun(pinned.CPUs.Size(), "CPU"), pinned.CPUs, pinned.Name, check.Verb(pinned.CPUs.Size(), "is", "are"), check.Noun(len(nodes), "node"), facts.FormatIDList(nodes), check.Noun(len(remoteDevices), "device"), check.Join(names))
+		f.Key = check.Clip(remoteDevices[0].Resource)
+		f.Harm = float64(len(remoteDevices))
+		f.Headline = fmt.Sprintf("CPUs on NUMA %s, %s on NUMA %s", facts.FormatIDList(nodes), check.Clip(remoteDevices[0].Resource), facts.FormatIDList(remoteDevices[0].Nodes))
 		if pod.ConfigErr == nil {
 			f.Because = append(f.Because, pod.ConfigEvidence("topologyManagerPolicy", pod.Config.TopologyManagerPolicy, "how strictly the kubelet enforces NUMA alignment"))
 			f.Remedies = pod.alignmentFixes()
 		}
-		if on := pod.deviceNUMANodes(pinned); len(on) > 1 {
-			f.Remedies = pod.spreadLikeDevicesFixes(topo, pinned, len(on))
+		if deviceNodes := pod.deviceNUMANodes(pinned); len(deviceNodes) > 1 {
+			f.Remedies = pod.spreadLikeDevicesFixes(topo, pinned, len(deviceNodes))
 			f.Reason = "DevicesSpanNUMANodes"
 			f.ShortFix = "spread the CPUs too"
 		}
-		if slices.ContainsFunc(far, func(d managers.Device) bool { return d.DRA }) && pinned.By == managers.Kubelet {
+		if slices.ContainsFunc(remoteDevices, func(d managers.Device) bool { return d.DRA }) && pinned.By == managers.Kubelet {
 			f.Reason = "DRADeviceNotAligned"
 			f.ShortFix = "select the NUMA node"
 			f.Remedies = []check.Remedy{{Summary: "The Topology Manager does not align DRA devices. Request the CPUs in the same ResourceClaim with the dra.cpu driver, and constrain both to one NUMA node.",
@@ -83,30 +83,30 @@ func (p *podView) deviceNUMANodes(pinned managers.Pinned) []int {
 	return slices.Compact(on)
 }
 
-// spreadLikeDevicesFixes spreads a container's CPUs over the NUMA nodes of its devices, if those are on several. No policy can then align
-// all of them, and the CPU Manager uses as few NUMA nodes as the CPUs need.
-func (p *podView) spreadLikeDevicesFixes(topo *topology.Topology, pinned managers.Pinned, spread int) []check.Remedy {
+// spreadLikeDevicesFixes returns a fix that spreads a container's CPUs over all NUMA nodes that its devices are on. No policy can align
+// devices on several NUMA nodes, and the CPU Manager uses as few as it can, so the fix raises the CPU request or splits the workload.
+func (p *podView) spreadLikeDevicesFixes(topo *topology.Topology, pinned managers.Pinned, deviceNodeCount int) []check.Remedy {
 	reserved, _ := p.managers.ReservedCPUs()
 	var sizes []int
-	all := 0
+	totalCPUs := 0
 	for _, n := range topo.NUMANodes {
 		size := n.CPUs.Difference(reserved).Size()
 		sizes = append(sizes, size)
-		all += size
+		totalCPUs += size
 	}
 	slices.Sort(sizes)
-	per := max(topo.NumCPUs/max(topo.NumCores, 1), 1)
+	threadsPerCore := max(topo.NumCPUs/max(topo.NumCores, 1), 1)
 	// Request one core more than the largest NUMA nodes can supply if one node fewer is used, in whole cores.
-	need := per
-	for _, size := range sizes[max(len(sizes)-spread+1, 0):] {
+	need := threadsPerCore
+	for _, size := range sizes[max(len(sizes)-deviceNodeCount+1, 0):] {
 		need += size
 	}
-	need = need / per * per
-	if spread < len(topo.NUMANodes) || need > all {
-		return []check.Remedy{{Summary: fmt.Sprintf("Split the workload into one container for each of the %d NUMA nodes that its devices are on.", spread)}}
+	need = need / threadsPerCore * threadsPerCore
+	if deviceNodeCount < len(topo.NUMANodes) || need > totalCPUs {
+		return []check.Remedy{{Summary: fmt.Sprintf("Split the workload into one container for each of the %d NUMA nodes that its devices are on.", deviceNodeCount)}}
 	}
 	cpus := corev1.ResourceList{corev1.ResourceCPU: *resource.NewQuantity(int64(need), resource.DecimalSI)}
-	r := fix.Recreate(p.Pod, pinned.Name, fmt.Sprintf("Request %d CPUs, more than %s. The CPU Manager uses as few NUMA nodes as possible.", need, check.Plural(spread-1, "NUMA node")+check.Verb(spread-1, " has", " have")), cpus, cpus)
+	r := fix.Recreate(p.Pod, pinned.Name, fmt.Sprintf("Request %d CPUs, more than %s. The CPU Manager uses as few NUMA nodes as possible.", need, check.Plural(deviceNodeCount-1, "NUMA node")+check.Verb(deviceNodeCount-1, " has", " have")), cpus, cpus)
 	return []check.Remedy{r}
 }
 

@@ -54,17 +54,17 @@ func exclusiveCPUs(pod *podView) []check.Finding {
 			f.Because = append(f.Because, pod.FileEvidence(file, "", live, "the cgroup's cpuset"))
 		}
 		// Use the allocated request, because a pending resize may request more.
-		asked, _ := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules)
-		why := fmt.Sprintf("the pod is Guaranteed and the container requests %d whole CPUs", asked)
+		requested, _ := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules)
+		why := fmt.Sprintf("the pod is Guaranteed and the container requests %d whole CPUs", requested)
 		topo, topoErr := pod.Topology()
 		switch {
 		case pinned.By != managers.Kubelet:
 			why = fmt.Sprintf("%s set its cpuset, not the kubelet", pinned.By)
 		case managers.CheckpointUnread(pod.Node):
 			why = "the pod is Guaranteed and its cgroup has as many CPUs as the container requests"
-		case asked == 0, topoErr == nil && !set.IsSubsetOf(topo.AllCPUs()), asked != int64(set.Size()):
+		case requested == 0, topoErr == nil && !set.IsSubsetOf(topo.AllCPUs()), requested != int64(set.Size()):
 			why = "the CPU Manager's checkpoint assigns them"
-		case asked == 1:
+		case requested == 1:
 			why = "the pod is Guaranteed and the container requests one whole CPU"
 		}
 		f.Because = append(f.Because, pod.PodField("status.qosClass", string(pod.Object.Status.QOSClass), why))
@@ -88,29 +88,30 @@ func exclusiveCPUs(pod *podView) []check.Finding {
 		out = append(out, f)
 	}
 	// List running containers before completed init containers, because they answer the question.
-	slices.SortStableFunc(out, func(left, right check.Finding) int { return rank[left.Past] - rank[right.Past] })
+	slices.SortStableFunc(out, func(left, right check.Finding) int { return trueLast[left.Past] - trueLast[right.Past] })
 	return out
 }
 
-var rank = map[bool]int{true: 1}
+// trueLast is a sort key that orders true after false.
+var trueLast = map[bool]int{true: 1}
 
 // otherExclusiveContainersNote names the pod's other containers that have exclusive CPUs. That is rarely intended for a sidecar, which uses
 // the shared pool only with a fractional request.
 func (p *podView) otherExclusiveContainersNote(name string) []report.Figure {
 	own, _ := p.OwnedCPUs(p.UID, name)
 	var texts []string
-	helper := false
+	hasSmallerContainer := false
 	for _, container := range p.Containers() {
 		if set, ok := p.OwnedCPUs(p.UID, container.Name); ok && !set.IsEmpty() && container.Name != name && (!container.Init || container.Sidecar) {
 			texts = append(texts, fmt.Sprintf("%s has exclusive %s %s", container.Name, check.Noun(set.Size(), "CPU"), set))
-			helper = helper || set.Size() < own.Size()
+			hasSmallerContainer = hasSmallerContainer || set.Size() < own.Size()
 		}
 	}
 	if len(texts) == 0 {
 		return nil
 	}
 	text := "container " + check.Truncate(check.Join(texts), 100)
-	if helper {
+	if hasSmallerContainer {
 		text += "; a fractional request would use the shared pool"
 	}
 	return []report.Figure{report.FigureNote.Row(text)}

@@ -10,10 +10,11 @@ import (
 )
 
 // SpecRules are the rules that need only a pod's spec.
-var SpecRules = []check.Rule[*facts.Pod]{{Codes: []report.Code{report.SidecarBreaksGuaranteed}, Find: guaranteesInSpec}}
+var SpecRules = []check.Rule[*facts.Pod]{{Codes: []report.Code{report.SidecarBreaksGuaranteed}, Find: notGuaranteedFromSpec}}
 
-// guaranteesInSpec is sidecarBreaksGuaranteed for a node whose CPU Manager policy is unknown.
-func guaranteesInSpec(pod *facts.Pod) []check.Finding {
+// notGuaranteedFromSpec reports a pod that a sidecar keeps from being Guaranteed, using only the pod's spec. The findings are at most
+// likely, because the node's CPU Manager policy is unknown.
+func notGuaranteedFromSpec(pod *facts.Pod) []check.Finding {
 	if slices.ContainsFunc(pod.Containers(), func(container facts.Container) bool {
 		return pod.Unseen(fragment.Limits(container.Name)) || pod.Unseen(fragment.Requests(container.Name))
 	}) {

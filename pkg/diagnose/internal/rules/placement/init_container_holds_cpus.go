@@ -25,17 +25,17 @@ func podInitContainerCPUs(pod *podView) []check.Finding {
 		}
 		return nil
 	}
-	h, ok := managers.InitContainerCPUsOf(pod.Pod)
+	held, ok := managers.InitContainerCPUsOf(pod.Pod)
 	if !ok {
 		return nil
 	}
-	f := check.NewFinding(report.InitContainerHoldsCPUs, report.Proven, pod.Subject(h.Names[0]), fmt.Sprintf(
+	f := check.NewFinding(report.InitContainerHoldsCPUs, report.Proven, pod.Subject(held.Names[0]), fmt.Sprintf(
 		"%s %s of pod %s/%s %s allocated to %s %s, which %s complete. No later container reused %s, and no other pod can use %s until this pod is deleted.",
-		check.Noun(h.CPUs.Size(), "CPU"), h.CPUs, pod.Object.Namespace, pod.Object.Name, check.Verb(h.CPUs.Size(), "stays", "stay"), check.Noun(len(h.Names), "init container"), check.Join(h.Names),
-		check.Verb(len(h.Names), "is", "are"), check.Verb(h.CPUs.Size(), "it", "them"), check.Verb(h.CPUs.Size(), "it", "them")), h.Because...)
-	f.Headline = h.Text()
-	f.Arithmetic = fmt.Sprintf("%s of init containers − %s of the others = %s", h.Inits, h.Apps, h.CPUs)
-	f.Remedies = fix.ReuseInitCPUs(h)
+		check.Noun(held.CPUs.Size(), "CPU"), held.CPUs, pod.Object.Namespace, pod.Object.Name, check.Verb(held.CPUs.Size(), "stays", "stay"), check.Noun(len(held.Names), "init container"), check.Join(held.Names),
+		check.Verb(len(held.Names), "is", "are"), check.Verb(held.CPUs.Size(), "it", "them"), check.Verb(held.CPUs.Size(), "it", "them")), held.Because...)
+	f.Headline = held.Text()
+	f.Arithmetic = fmt.Sprintf("%s of init containers − %s of the others = %s", held.InitCPUs, held.AppCPUs, held.CPUs)
+	f.Remedies = fix.ReuseInitCPUs(held)
 	return []check.Finding{f}
 }
 

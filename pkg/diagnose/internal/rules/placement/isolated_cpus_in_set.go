@@ -39,15 +39,15 @@ func isolatedCPUsInSet(pod *podView) []check.Finding {
 		if isolated.IsEmpty() || set.Size() < 2 {
 			continue
 		}
-		whose := "has exclusive CPUs"
+		placement := "has exclusive CPUs"
 		because := pinned.Because
 		if !owns {
-			whose = "runs in the shared pool"
+			placement = "runs in the shared pool"
 			because = []report.Evidence{pod.FileEvidence(facts.CPUStatePath, "defaultCpuSet", set.String(), "the shared pool")}
 		}
 		f := check.NewFinding(report.IsolatedCPUsInSet, confidence, pod.Subject(container.Name), fmt.Sprintf(
 			"Container %s %s %s, of which the kernel isolates %s (isolcpus). The kernel does not balance load across isolated CPUs, so threads stay on their initial CPU while other CPUs are idle.",
-			container.Name, whose, set, isolated), because...)
+			container.Name, placement, set, isolated), because...)
 		f.Because = append(f.Because, source)
 		f.Headline = fmt.Sprintf("threads are not load-balanced across isolated CPUs %s", isolated)
 		f.Figures = []report.Figure{report.FigureCause.Row("isolcpus disables load balancing, so some CPUs idle while others are saturated")}

@@ -20,16 +20,17 @@ func (p *podView) setKubeletField(value string, path ...string) change.Steps {
 	return change.KubeletConfig(p.Node.Name, change.Field(value, path...))
 }
 
-// CheckSettings checks the remedies of this package's findings that edit the kubelet's configuration or the pod's requests: it recreates
-// the pod with the edit and runs the finding's rule again. It is not part of the rules, so that only the fixes that are shown cost a replay.
+// CheckSettings simulates the fixes of this package's findings that edit the kubelet's configuration or the pod's requests: it recreates
+// the pod with the edit and runs the finding's rule again. It is separate from the rules, so that only the fixes that are shown cost a
+// replay.
 func CheckSettings(pod *facts.Pod, findings []check.Finding) {
-	for at, f := range findings {
-		i := slices.IndexFunc(PodRules, func(r check.Rule[*facts.Pod]) bool { return slices.Contains(r.Codes, f.Code) })
-		if i < 0 || pod == nil {
+	for findingIndex, f := range findings {
+		ruleIndex := slices.IndexFunc(PodRules, func(r check.Rule[*facts.Pod]) bool { return slices.Contains(r.Codes, f.Code) })
+		if ruleIndex < 0 || pod == nil {
 			continue
 		}
 		remains := func(recreated *facts.Pod) bool {
-			return slices.ContainsFunc(PodRules[i].Find(recreated), func(finding check.Finding) bool { return finding.Code == f.Code && finding.Subject == f.Subject })
+			return slices.ContainsFunc(PodRules[ruleIndex].Find(recreated), func(finding check.Finding) bool { return finding.Code == f.Code && finding.Subject == f.Subject })
 		}
 		for j := range f.Remedies {
 			if !check.Failed(f.Remedies[j]) {
@@ -40,7 +41,7 @@ func CheckSettings(pod *facts.Pod, findings []check.Finding) {
 			}
 		}
 		if len(f.Remedies) > 0 && !slices.ContainsFunc(f.Remedies, func(r check.Remedy) bool { return !check.Failed(r) }) {
-			findings[at].Remedies = append([]check.Remedy{freeCapacityFirstFix(f.Remedies[0])}, f.Remedies...)
+			findings[findingIndex].Remedies = append([]check.Remedy{freeCapacityFirstFix(f.Remedies[0])}, f.Remedies...)
 		}
 	}
 }
@@ -55,6 +56,8 @@ func CheckNodeSettings(n *facts.Node, findings []check.Finding) {
 	}
 }
 
+// simulateSetting simulates recreating the pod with the fix's kubelet configuration, and records the outcome in r. remains reports whether
+// the recreated pod still has the finding.
 func simulateSetting(pod *facts.Pod, r *check.Remedy, remains func(recreated *facts.Pod) bool) {
 	nodefix.CheckConfig(managers.Of(pod.Node), r, func(after *managers.Node) *report.Check {
 		recreated, failed := simulateRecreation(after, pod.Object)
@@ -68,9 +71,10 @@ func simulateSetting(pod *facts.Pod, r *check.Remedy, remains func(recreated *fa
 	})
 }
 
-// simulateRequest leaves a rejection to the check of the pod's fix, which also knows other nodes.
+// simulateRequest simulates recreating the pod with the fix's requests, and records in r whether the finding remains. It records nothing if
+// this node would reject the pod, because the general check of pod fixes also considers other nodes.
 func simulateRequest(pod *facts.Pod, r *check.Remedy, remains func(recreated *facts.Pod) bool) {
-	changed, ok := fix.PodWithAmounts(*r)
+	changed, ok := fix.PodWithNewResources(*r)
 	if !ok {
 		return
 	}
@@ -85,8 +89,8 @@ func simulateRequest(pod *facts.Pod, r *check.Remedy, remains func(recreated *fa
 	r.Check = &report.Check{Outcome: report.Clears, Detail: "Simulated: the kubelet admits the new pod, and the finding is gone."}
 }
 
-// freeCapacityFirstFix is the advice for a setting under which the node would reject the pod now. It has no edit, which could be applied
-// too early.
+// freeCapacityFirstFix returns the advice to free a NUMA node before applying a setting under which the node would now reject the pod. It
+// has no edit, so that the setting cannot be applied too early.
 func freeCapacityFirstFix(setting check.Remedy) check.Remedy {
 	return check.Remedy{Short: "free one NUMA node",
 		Summary: "First free enough on one NUMA node, by moving other pods or lowering this pod's requests: the node would now reject the recreated pod. Only then: " + setting.Summary}
@@ -96,7 +100,8 @@ func wouldBeRejected(reason string) *report.Check {
 	return &report.Check{Outcome: report.Fails, Reason: nodefix.PodWouldBeRejected, Detail: "With this edit the node would reject the recreated pod as it is now: " + reason + "."}
 }
 
-// simulateRecreation admits the pod again while the other pods keep their assignments. The check says why that failed.
+// simulateRecreation replays the pod's admission while the other pods keep their assignments. It returns the admitted pod, or a check that
+// says why the replay failed.
 func simulateRecreation(n *managers.Node, pod *corev1.Pod) (*facts.Pod, *report.Check) {
 	if n.FailsToStart() {
 		return nil, nodefix.NotChecked("CheckpointMustBeDeleted", "The kubelet starts with this edit only on a drained node without its checkpoint, so the placement is not predicted.")

@@ -33,8 +33,8 @@ func TestSettingsAreCheckedByReplay(t *testing.T) {
 		"a NUMA node has two free CPUs": {"0-2,6-7", "5", "1", report.Check{Outcome: report.Clears}},
 		"none has":                      {"0", "1-2,5-7", "5", report.Check{Outcome: report.Fails, Reason: "PodWouldBeRejected"}},
 	} {
-		b := bundletest.OnMachine(bundletest.Adjacent(8, 1, 4, 4), map[string]any{"reservedSystemCPUs": "0"}, c.pool,
-			map[string]map[string]string{"a": {"app": "3-4"}, "b": {"app": c.other}}, bundletest.Whole("a", 2, "2"), bundletest.Whole("b", 1, c.cpus))(t)
+		b := bundletest.OnMachine(bundletest.AdjacentThreads(8, 1, 4, 4), map[string]any{"reservedSystemCPUs": "0"}, c.pool,
+			map[string]map[string]string{"a": {"app": "3-4"}, "b": {"app": c.other}}, bundletest.GuaranteedPod("a", 2, "2"), bundletest.GuaranteedPod("b", 1, c.cpus))(t)
 		remedies := found(t, b, report.NUMASplit).Remedies
 		if check.Failed(remedies[0]) || (c.want.Outcome == report.Fails && len(remedies[0].Steps) > 0) {
 			t.Errorf("%s: the first remedy is %+v", name, remedies[0])

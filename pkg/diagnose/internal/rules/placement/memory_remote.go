@@ -38,20 +38,20 @@ func memoryRemote(pod *podView) []check.Finding {
 	}
 	var out []check.Finding
 	for _, pinned := range managers.PinnedInTopology(pod.Pod, topo) {
-		near := nodeIDs(numaNodesWith(topo, pinned.CPUs))
-		if f, bound := pod.memoryBoundElsewhere(topo, pinned, near); bound {
+		localNodes := nodeIDs(numaNodesWith(topo, pinned.CPUs))
+		if f, bound := pod.memoryBoundElsewhere(topo, pinned, localNodes); bound {
 			out = append(out, f)
 			continue
 		}
 		g, ok := pod.ContainerGroup(pinned.Name)
 		stat, err := g.MemoryNUMAStat()
 		if !ok || err != nil {
-			if f, far := pod.memoryExceedsLocalNodes(pinned, near); far {
+			if f, exceeds := pod.memoryExceedsLocalNodes(pinned, localNodes); exceeds {
 				out = append(out, f)
 				continue
 			}
 		}
-		if !ok || !pinned.Running() || len(near) == 0 {
+		if !ok || !pinned.Running() || len(localNodes) == 0 {
 			continue
 		}
 		if err != nil {
@@ -66,7 +66,7 @@ func memoryRemote(pod *podView) []check.Finding {
 		var parts []string
 		for _, v := range values {
 			total += v.Value
-			if !slices.Contains(near, v.Node) {
+			if !slices.Contains(localNodes, v.Node) {
 				remote += v.Value
 			}
 			parts = append(parts, fmt.Sprintf("N%d=%d", v.Node, v.Value))
@@ -77,7 +77,7 @@ func memoryRemote(pod *podView) []check.Finding {
 		share := float64(remote) / float64(total)
 		f := check.NewFinding(report.MemoryRemote, pinned.Confidence, pod.Subject(pinned.Name), fmt.Sprintf(
 			"%s of the anonymous memory of container %s (%s of %s) is on other NUMA nodes than its %s %s (%s %s).",
-			check.Percent(share), pinned.Name, check.Bytes(remote), check.Bytes(total), check.Noun(pinned.CPUs.Size(), "CPU"), pinned.CPUs, check.Noun(len(near), "node"), facts.FormatIDList(near)), pinned.Because...)
+			check.Percent(share), pinned.Name, check.Bytes(remote), check.Bytes(total), check.Noun(pinned.CPUs.Size(), "CPU"), pinned.CPUs, check.Noun(len(localNodes), "node"), facts.FormatIDList(localNodes)), pinned.Because...)
 		f.Because = append(f.Because, pod.FileEvidence(g.File("memory.numa_stat"), "anon", check.Join(parts), "bytes on each NUMA node"))
 		if mems, err := g.CPUSetMemsEffective(); err == nil {
 			f.Because = append(f.Because, pod.FileEvidence(g.File("cpuset.mems.effective"), "", mems.String(), "the NUMA nodes that the container can allocate memory from"))
@@ -85,7 +85,7 @@ func memoryRemote(pod *podView) []check.Finding {
 		f.Reason = "PagesRemote"
 		f.Harm = float64(remote)
 		f.Headline = fmt.Sprintf("%s of the container's memory is on remote NUMA nodes", check.Percent(share))
-		f.Figures = []report.Figure{{Name: "remote", Share: &share, Text: fmt.Sprintf("%s of %s; the CPUs are on NUMA %s", check.Bytes(remote), check.Bytes(total), facts.FormatIDList(near))}}
+		f.Figures = []report.Figure{{Name: "remote", Share: &share, Text: fmt.Sprintf("%s of %s; the CPUs are on NUMA %s", check.Bytes(remote), check.Bytes(total), facts.FormatIDList(localNodes))}}
 		f.Arithmetic = fmt.Sprintf("%d / %d = %s (thresholds: %s and %s)", remote, total, check.Percent(share), check.Percent(remoteShare), check.Bytes(remoteBytes))
 		f.Remedies = pod.localMemoryFixes()
 		out = append(out, f)
@@ -94,7 +94,7 @@ func memoryRemote(pod *podView) []check.Finding {
 }
 
 // memoryBoundElsewhere reports that the Memory Manager binds a container's memory to NUMA nodes that have none of its exclusive CPUs.
-func (p *podView) memoryBoundElsewhere(topo *topology.Topology, pinned managers.Pinned, near []int) (check.Finding, bool) {
+func (p *podView) memoryBoundElsewhere(topo *topology.Topology, pinned managers.Pinned, localNodes []int) (check.Finding, bool) {
 	blocks := p.MemoryBlocks(p.UID, pinned.Name)
 	var nodes []int
 	for _, b := range blocks {
@@ -102,14 +102,14 @@ func (p *podView) memoryBoundElsewhere(topo *topology.Topology, pinned managers.
 	}
 	slices.Sort(nodes)
 	nodes = slices.Compact(nodes)
-	if len(near) == 0 || len(nodes) == 0 || slices.ContainsFunc(nodes, func(id int) bool { return slices.Contains(near, id) }) {
+	if len(localNodes) == 0 || len(nodes) == 0 || slices.ContainsFunc(nodes, func(id int) bool { return slices.Contains(localNodes, id) }) {
 		return check.Finding{}, false
 	}
 	f := check.NewFinding(report.MemoryRemote, pinned.Confidence, p.Subject(pinned.Name), fmt.Sprintf(
 		"The memory of container %s is allocated on NUMA %s %s and restricted to %s, but its %s %s %s on NUMA %s %s, where it cannot allocate memory.",
-		pinned.Name, check.Noun(len(nodes), "node"), facts.FormatIDList(nodes), check.Verb(len(nodes), "it", "them"), check.Noun(pinned.CPUs.Size(), "CPU"), pinned.CPUs, check.Verb(pinned.CPUs.Size(), "is", "are"), check.Noun(len(near), "node"), facts.FormatIDList(near)), pinned.Because...)
+		pinned.Name, check.Noun(len(nodes), "node"), facts.FormatIDList(nodes), check.Verb(len(nodes), "it", "them"), check.Noun(pinned.CPUs.Size(), "CPU"), pinned.CPUs, check.Verb(pinned.CPUs.Size(), "is", "are"), check.Noun(len(localNodes), "node"), facts.FormatIDList(localNodes)), pinned.Because...)
 	f.Reason = "BoundToRemoteNode"
-	f.Headline = fmt.Sprintf("CPUs on NUMA %s, memory restricted to NUMA %s", facts.FormatIDList(near), facts.FormatIDList(nodes))
+	f.Headline = fmt.Sprintf("CPUs on NUMA %s, memory restricted to NUMA %s", facts.FormatIDList(localNodes), facts.FormatIDList(nodes))
 	for _, b := range blocks {
 		f.Harm += float64(b.Size)
 		f.Because = append(f.Because, p.FileEvidence(facts.MemoryStatePath, "entries["+p.UID+"]["+pinned.Name+"] "+b.Type, fmt.Sprint(b.Size), "bytes on NUMA node "+facts.FormatIDList(b.NUMANodes)))
@@ -119,7 +119,7 @@ func (p *podView) memoryBoundElsewhere(topo *topology.Topology, pinned managers.
 	}
 	if g, ok := p.ContainerGroup(pinned.Name); ok {
 		if mems, err := g.CPUSetMemsEffective(); err == nil {
-			if slices.ContainsFunc(near, func(id int) bool { return mems.Contains(id) }) {
+			if slices.ContainsFunc(localNodes, func(id int) bool { return mems.Contains(id) }) {
 				return check.Finding{}, false // the binding is not in force
 			}
 			f.Because = append(f.Because, p.FileEvidence(g.File("cpuset.mems.effective"), "", mems.String(), "the NUMA nodes that the container can allocate memory from"))
@@ -132,56 +132,56 @@ func (p *podView) memoryBoundElsewhere(topo *topology.Topology, pinned managers.
 	return f, true
 }
 
-// memoryExceedsLocalNodes reports a container that is allocated more memory than the NUMA nodes of its CPUs have. If it uses its whole
-// limit, the rest is remote, whatever the kernel prefers. Page counts take precedence if they were read.
-func (p *podView) memoryExceedsLocalNodes(pinned managers.Pinned, near []int) (check.Finding, bool) {
+// memoryExceedsLocalNodes reports a container that is allocated more memory than the NUMA nodes of its CPUs have, so that part of it must
+// be remote at full usage. It is the fallback for when memory.numa_stat was not read.
+func (p *podView) memoryExceedsLocalNodes(pinned managers.Pinned, localNodes []int) (check.Finding, bool) {
 	state, err := p.MemoryState()
-	if err != nil || len(near) == 0 {
+	if err != nil || len(localNodes) == 0 {
 		return check.Finding{}, false
 	}
-	var booked, far, most uint64
-	var sums []string
+	var allocated, remote, largestNode uint64
+	var calculations []string
 	var because []report.Evidence
 	for _, b := range p.MemoryBlocks(p.UID, pinned.Name) {
-		var room uint64
+		var localCapacity uint64
 		for _, id := range b.NUMANodes {
 			table := state.MachineState[id].MemoryMap[corev1.ResourceName(b.Type)]
 			if b.Type == string(corev1.ResourceMemory) {
-				most = max(most, table.Allocatable)
+				largestNode = max(largestNode, table.Allocatable)
 			}
-			if slices.Contains(near, id) {
-				room += min(table.Total, math.MaxUint64-room)
+			if slices.Contains(localNodes, id) {
+				localCapacity += min(table.Total, math.MaxUint64-localCapacity)
 			}
 		}
-		booked += min(b.Size, math.MaxUint64-booked)
-		if room == 0 || b.Size <= room {
+		allocated += min(b.Size, math.MaxUint64-allocated)
+		if localCapacity == 0 || b.Size <= localCapacity {
 			continue // the block fits, is entirely remote (see memoryBoundElsewhere), or the total was not read
 		}
-		far += b.Size - room
-		sums = append(sums, fmt.Sprintf("%s: %s − %s = %s", b.Type, check.Bytes(b.Size), check.Bytes(room), check.Bytes(b.Size-room)))
+		remote += b.Size - localCapacity
+		calculations = append(calculations, fmt.Sprintf("%s: %s − %s = %s", b.Type, check.Bytes(b.Size), check.Bytes(localCapacity), check.Bytes(b.Size-localCapacity)))
 		because = append(because, p.FileEvidence(facts.MemoryStatePath, "entries["+p.UID+"]["+pinned.Name+"] "+b.Type, fmt.Sprint(b.Size), "bytes on NUMA nodes "+facts.FormatIDList(b.NUMANodes)),
-			p.FileEvidence(facts.MemoryStatePath, "machineState "+b.Type+" total", fmt.Sprint(room), "total bytes on NUMA "+check.Noun(len(near), "node")+" "+facts.FormatIDList(near)))
+			p.FileEvidence(facts.MemoryStatePath, "machineState "+b.Type+" total", fmt.Sprint(localCapacity), "total bytes on NUMA "+check.Noun(len(localNodes), "node")+" "+facts.FormatIDList(localNodes)))
 	}
-	if far < remoteBytes || float64(far) < remoteShare*float64(booked) {
+	if remote < remoteBytes || float64(remote) < remoteShare*float64(allocated) {
 		return check.Finding{}, false
 	}
-	share := float64(far) / float64(booked)
+	share := float64(remote) / float64(allocated)
 	f := check.NewFinding(report.MemoryRemote, report.Likely, p.Subject(pinned.Name), fmt.Sprintf(
 		"Container %s has %s allocated, more than the capacity of NUMA %s %s, where its %s %s %s. At full usage at least %s (%s) is remote.",
-		pinned.Name, check.Bytes(booked), check.Noun(len(near), "node"), facts.FormatIDList(near), check.Noun(pinned.CPUs.Size(), "CPU"), pinned.CPUs, check.Verb(pinned.CPUs.Size(), "is", "are"), check.Bytes(far), check.Percent(share)), pinned.Because...)
+		pinned.Name, check.Bytes(allocated), check.Noun(len(localNodes), "node"), facts.FormatIDList(localNodes), check.Noun(pinned.CPUs.Size(), "CPU"), pinned.CPUs, check.Verb(pinned.CPUs.Size(), "is", "are"), check.Bytes(remote), check.Percent(share)), pinned.Because...)
 	f.Reason = "AssignedAcrossNUMANodes"
-	f.Headline = fmt.Sprintf("%s of memory allocated, but only %s is local to the CPUs", check.Bytes(booked), check.Bytes(booked-far))
-	f.Figures = []report.Figure{{Name: "remote", Share: &share, Text: fmt.Sprintf("at least %s at full usage", check.Bytes(far))}}
+	f.Headline = fmt.Sprintf("%s of memory allocated, but only %s is local to the CPUs", check.Bytes(allocated), check.Bytes(allocated-remote))
+	f.Figures = []report.Figure{{Name: "remote", Share: &share, Text: fmt.Sprintf("at least %s at full usage", check.Bytes(remote))}}
 	f.Because = append(f.Because, because...)
-	f.Arithmetic = strings.Join(sums, "; ")
+	f.Arithmetic = strings.Join(calculations, "; ")
 	f.Remedies = p.alignmentFixes()
-	if q := pinned.Resources.Limits.Memory(); most > 0 && q.Value() > 0 && uint64(q.Value()) > most {
-		fits := corev1.ResourceList{corev1.ResourceMemory: *resource.NewQuantity(int64(min(most, math.MaxInt64)), resource.BinarySI)}
+	if q := pinned.Resources.Limits.Memory(); largestNode > 0 && q.Value() > 0 && uint64(q.Value()) > largestNode {
+		fits := corev1.ResourceList{corev1.ResourceMemory: *resource.NewQuantity(int64(min(largestNode, math.MaxInt64)), resource.BinarySI)}
 		f.Reason = exceedsNUMANode
 		f.ShortFix = largerNUMANodeShortFix
-		less := fix.Shrink(p.Pod, pinned.Name, fmt.Sprintf("Request at most %s, which fits one NUMA node. More replicas can take the rest of the load.", check.Bytes(most)), fits)
-		less.Warn(report.CautionAvailability, "The container is OOM-killed if it needs more than that.")
-		f.Remedies = []check.Remedy{p.largerNUMANodeFix(check.Bytes(uint64(q.Value())) + " of memory"), less}
+		shrink := fix.Shrink(p.Pod, pinned.Name, fmt.Sprintf("Request at most %s, which fits one NUMA node. More replicas can take the rest of the load.", check.Bytes(largestNode)), fits)
+		shrink.Warn(report.CautionAvailability, "The container is OOM-killed if it needs more than that.")
+		f.Remedies = []check.Remedy{p.largerNUMANodeFix(check.Bytes(uint64(q.Value())) + " of memory"), shrink}
 	}
 	return f, true
 }

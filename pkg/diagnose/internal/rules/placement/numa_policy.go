@@ -26,8 +26,8 @@ func (p *podView) whyPolicyAllowedSplit() string {
 	if !p.host.enforcesAlignment() {
 		return fmt.Sprintf("topologyManagerPolicy %s does not enforce alignment", policy)
 	}
-	switch _, s, ok := p.pastStep(); {
-	case ok && (s.Verdict == history.Follows || s.Verdict == history.FollowsListed || s.Verdict == history.NeedsHeld):
+	switch _, step, ok := p.pastStep(); {
+	case ok && (step.Verdict == history.Follows || step.Verdict == history.FollowsListed || step.Verdict == history.NeedsHeld):
 		return fmt.Sprintf("policy %s still admits the pod in the replay", policy)
 	case policy == "single-numa-node":
 		return "policy single-numa-node rejects such a placement, so the pod predates a policy or state change"
@@ -42,9 +42,9 @@ func (p *podView) alignmentFixes() []check.Remedy {
 		return nil
 	}
 	if p.host.enforcesAlignment() {
-		again := fix.Restart(p.Pod, fmt.Sprintf("Recreate the pod once one NUMA node has enough free capacity. Until then, policy %s would reject it.", p.Config.TopologyManagerPolicy))
-		again.Warn(report.CautionAvailability, "Without enough free capacity the pod is rejected, and its controller recreates it in a loop.")
-		return []check.Remedy{again}
+		restart := fix.Restart(p.Pod, fmt.Sprintf("Recreate the pod once one NUMA node has enough free capacity. Until then, policy %s would reject it.", p.Config.TopologyManagerPolicy))
+		restart.Warn(report.CautionAvailability, "Without enough free capacity the pod is rejected, and its controller recreates it in a loop.")
+		return []check.Remedy{restart}
 	}
 	return []check.Remedy{{
 		Summary:  "Set topologyManagerPolicy to restricted. The kubelet then rejects a pod instead of splitting it.",
@@ -58,7 +58,7 @@ const exceedsNUMANode = facts.ExceedsNUMANode
 
 const largerNUMANodeShortFix = "use larger NUMA nodes"
 
-// largerNUMANodeFix looks for a node on which the container fits into one NUMA node.
+// largerNUMANodeFix returns the advice to find a node on which one NUMA node has the given amount of CPUs or memory.
 func (p *podView) largerNUMANodeFix(amount string) check.Remedy {
 	return check.Remedy{
 		Summary: fmt.Sprintf("No NUMA node here has %s. If the application is sensitive to memory latency, find a node with larger NUMA nodes.", amount),

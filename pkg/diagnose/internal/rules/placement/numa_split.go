@@ -35,9 +35,9 @@ func numaSplit(pod *podView) []check.Finding {
 	var out []check.Finding
 	for _, pinned := range managers.PinnedInTopology(pod.Pod, topo) {
 		nodes := numaNodesWith(topo, pinned.CPUs)
-		on := pod.deviceNUMANodes(pinned)
-		lacksDevice := func(id int) bool { return !slices.Contains(on, id) }
-		if len(nodes) < 2 || (len(on) > 1 && !slices.ContainsFunc(nodeIDs(nodes), lacksDevice)) {
+		deviceNodes := pod.deviceNUMANodes(pinned)
+		lacksDevice := func(id int) bool { return !slices.Contains(deviceNodes, id) }
+		if len(nodes) < 2 || (len(deviceNodes) > 1 && !slices.ContainsFunc(nodeIDs(nodes), lacksDevice)) {
 			continue // not split, or split only across the NUMA nodes of its devices
 		}
 		if live, _, ok := pod.LiveCPUs(pinned.Name); ok && live != "" && live != pinned.CPUs.String() && len(podCPUSetDrift(pod)) > 0 {
@@ -53,7 +53,7 @@ func numaSplit(pod *podView) []check.Finding {
 			f.Because = append(f.Because, pod.managers.TopologyEvidence(topo, n, here))
 		}
 		f.Summary = fmt.Sprintf("The %d CPUs of container %s span NUMA nodes %s: %s%s.", pinned.CPUs.Size(), pinned.Name, facts.FormatIDList(nodeIDs(nodes)), check.Join(parts), pod.describeMaxDistance(topo, nodes, &f))
-		f.Summary += pod.whySplit(topo, pinned, &f)
+		f.Summary += pod.explainSplit(topo, pinned, &f)
 		f.Headline = fmt.Sprintf("the %d exclusive CPUs span NUMA nodes %s", pinned.CPUs.Size(), facts.FormatIDList(nodeIDs(nodes)))
 		if managers.CheckpointUnread(pod.Node) {
 			f.Figures = append([]report.Figure{{Name: "cpuset", Text: check.Join(parts[:min(len(parts), maxFigures)])}}, f.Figures...)
@@ -62,39 +62,41 @@ func numaSplit(pod *podView) []check.Finding {
 		} else {
 			f.Figures = rows
 		}
-		if beside := pod.otherExclusiveContainersNote(pinned.Name); len(f.Figures)+len(beside) <= maxFigures {
-			f.Figures = append(f.Figures, beside...)
+		if note := pod.otherExclusiveContainersNote(pinned.Name); len(f.Figures)+len(note) <= maxFigures {
+			f.Figures = append(f.Figures, note...)
 		}
 		out = append(out, f)
 	}
 	return out
 }
 
-// describeMaxDistance names the greatest distance between two of the nodes.
+// describeMaxDistance returns a clause with the greatest distance between two of the NUMA nodes, and adds its evidence to f. It returns ""
+// if no distance is known.
 func (p *podView) describeMaxDistance(topo *topology.Topology, nodes []topology.NUMANode, f *check.Finding) string {
-	most := uint64(0)
-	from := -1
+	maxDistance := uint64(0)
+	fromID := -1
 	for _, numaNode := range nodes {
 		for _, node := range nodes {
 			// Distances has one value for each NUMA node, in the order of their IDs.
 			i := slices.IndexFunc(topo.NUMANodes, func(n topology.NUMANode) bool { return n.ID == node.ID })
-			if numaNode.ID != node.ID && numaNode.HasDistances && i < len(numaNode.Distances) && numaNode.Distances[i] > most {
-				most = numaNode.Distances[i]
-				from = numaNode.ID
+			if numaNode.ID != node.ID && numaNode.HasDistances && i < len(numaNode.Distances) && numaNode.Distances[i] > maxDistance {
+				maxDistance = numaNode.Distances[i]
+				fromID = numaNode.ID
 			}
 		}
 	}
-	if from < 0 {
+	if fromID < 0 {
 		return ""
 	}
-	path := fmt.Sprintf("sys/devices/system/node/node%d/distance", from)
-	node, _ := topo.NUMANode(from)
+	path := fmt.Sprintf("sys/devices/system/node/node%d/distance", fromID)
+	node, _ := topo.NUMANode(fromID)
 	f.Because = append(f.Because, p.FileEvidence(path, "", strings.Trim(fmt.Sprint(node.Distances), "[]"), "10 is local memory"))
-	return fmt.Sprintf(", at a distance of up to %d (10 is local)", most)
+	return fmt.Sprintf(", at a distance of up to %d (10 is local)", maxDistance)
 }
 
-// whySplit says whether one NUMA node could have held the CPUs, and which setting allows the split.
-func (p *podView) whySplit(topo *topology.Topology, pinned managers.Pinned, f *check.Finding) string {
+// explainSplit returns a sentence on whether one NUMA node could have held the container's CPUs and which setting allows the split. It also
+// sets the reason, evidence and fixes of f.
+func (p *podView) explainSplit(topo *topology.Topology, pinned managers.Pinned, f *check.Finding) string {
 	reserved, _ := p.managers.ReservedCPUs()
 	largest := 0
 	for _, n := range topo.NUMANodes {
@@ -130,59 +132,60 @@ func (p *podView) whySplit(topo *topology.Topology, pinned managers.Pinned, f *c
 	}
 	f.Remedies = p.alignmentFixes()
 	why := "one NUMA node is large enough, but " + p.whyPolicyAllowedSplit()
-	if on := p.deviceNUMANodes(pinned); len(on) > 0 && policy == "best-effort" {
-		why = "the devices are on NUMA nodes " + facts.FormatIDList(on)
-		if len(on) == 1 {
+	if deviceNodes := p.deviceNUMANodes(pinned); len(deviceNodes) > 0 && policy == "best-effort" {
+		why = "the devices are on NUMA nodes " + facts.FormatIDList(deviceNodes)
+		if len(deviceNodes) == 1 {
 			device := check.Clip(p.devicesOutside(pinned, nil)[0].Resource)
-			why = fmt.Sprintf("device %s is on NUMA %d, so policy %s takes that node's free CPUs first and the rest elsewhere", device, on[0], policy)
-			f.Remedies = p.deviceNodeFullFixes(topo, pinned, device, on[0], f.Remedies)
+			why = fmt.Sprintf("device %s is on NUMA %d, so policy %s takes that node's free CPUs first and the rest elsewhere", device, deviceNodes[0], policy)
+			f.Remedies = p.deviceNodeFullFixes(topo, pinned, device, deviceNodes[0], f.Remedies)
 		}
 	}
 	f.Figures = []report.Figure{report.FigureCause.Row(why)}
 	return fmt.Sprintf(" One NUMA node is large enough (up to %s), but %s.", check.Plural(largest, "CPU"), p.whyPolicyAllowedSplit())
 }
 
-// deviceNodeFullFixes adds the fixes for CPUs that are split because the NUMA node of the container's device has too few free. A stricter
-// policy would reject the pod, which the checkpoint shows without a replay.
-func (p *podView) deviceNodeFullFixes(topo *topology.Topology, pinned managers.Pinned, device string, on int, stricter []check.Remedy) []check.Remedy {
+// deviceNodeFullFixes returns the fixes for CPUs that are split because the device's NUMA node has too few free CPUs. It marks the policy
+// fixes as failing, because the checkpoint shows that a stricter policy would reject the pod.
+func (p *podView) deviceNodeFullFixes(topo *topology.Topology, pinned managers.Pinned, device string, deviceNode int, policyFixes []check.Remedy) []check.Remedy {
 	if managers.CheckpointUnread(p.Node) {
-		return stricter
+		return policyFixes
 	}
 	cpus := p.managers.CPUMap()
-	near := 0
-	far := 0
+	freeOnDeviceNode := 0
+	freeElsewhere := 0
 	for _, n := range topo.NUMANodes {
-		if available := cpus.FreeCPUCount(n) + n.CPUs.Intersection(pinned.CPUs).Size(); n.ID == on {
-			near = available
+		if available := cpus.FreeCPUCount(n) + n.CPUs.Intersection(pinned.CPUs).Size(); n.ID == deviceNode {
+			freeOnDeviceNode = available
 		} else {
-			far = max(far, available)
+			freeElsewhere = max(freeElsewhere, available)
 		}
 	}
-	if near >= pinned.CPUs.Size() {
-		return stricter
+	if freeOnDeviceNode >= pinned.CPUs.Size() {
+		return policyFixes
 	}
 	var out []check.Remedy
-	if far >= pinned.CPUs.Size() && !strings.Contains(device, "gpu") { // GPU plugins have no such option
+	if freeElsewhere >= pinned.CPUs.Size() && !strings.Contains(device, "gpu") { // GPU plugins have no such option
 		out = append(out, check.Remedy{Short: "let the CPUs choose the node",
-			Summary:  fmt.Sprintf("Make the device plugin report no NUMA node for %s (excludeTopology in the SR-IOV plugin), then recreate the pod. A NUMA node without that device has %d free CPUs.", device, far),
+			Summary:  fmt.Sprintf("Make the device plugin report no NUMA node for %s (excludeTopology in the SR-IOV plugin), then recreate the pod. A NUMA node without that device has %d free CPUs.", device, freeElsewhere),
 			Cautions: report.Warn(report.CautionSideEffect, "Device traffic then crosses NUMA nodes, and no pod is aligned with that resource any more.")})
 	}
 	out = append(out, check.Remedy{Short: "free the device's NUMA node",
-		Summary: fmt.Sprintf("To stay beside the device, free %s more on NUMA node %d by moving other pods, then recreate the pod.", check.Plural(pinned.CPUs.Size()-near, "CPU"), on)})
-	for _, r := range stricter {
+		Summary: fmt.Sprintf("To stay beside the device, free %s more on NUMA node %d by moving other pods, then recreate the pod.", check.Plural(pinned.CPUs.Size()-freeOnDeviceNode, "CPU"), deviceNode)})
+	for _, r := range policyFixes {
 		r.Check = wouldBeRejected("TopologyAffinityError")
 		out = append(out, r)
 	}
 	return out
 }
 
-// fewerCPUsFixes lowers a container's request to what one NUMA node has.
-func (p *podView) fewerCPUsFixes(pinned managers.Pinned, most int) []check.Remedy {
-	summary := fmt.Sprintf("Request at most %s to fit one NUMA node. More containers of that size can take the rest of the load.", check.Plural(most, "CPU"))
-	if most == 0 {
+// fewerCPUsFixes returns the fixes for a container that needs more CPUs than one NUMA node has: use larger NUMA nodes, or request at most
+// maxCPUs.
+func (p *podView) fewerCPUsFixes(pinned managers.Pinned, maxCPUs int) []check.Remedy {
+	summary := fmt.Sprintf("Request at most %s to fit one NUMA node. More containers of that size can take the rest of the load.", check.Plural(maxCPUs, "CPU"))
+	if maxCPUs == 0 {
 		return []check.Remedy{{Summary: "Reserve fewer CPUs. No NUMA node has an unreserved CPU."}}
 	}
-	cpus := corev1.ResourceList{corev1.ResourceCPU: *resource.NewQuantity(int64(most), resource.DecimalSI)}
+	cpus := corev1.ResourceList{corev1.ResourceCPU: *resource.NewQuantity(int64(maxCPUs), resource.DecimalSI)}
 	fewer := fix.Shrink(p.Pod, pinned.Name, summary, cpus)
 	fewer.Warn(report.CautionSideEffect, "Fewer CPUs can cost more than remote memory does. A machine type with larger NUMA nodes avoids both.")
 	return []check.Remedy{p.largerNUMANodeFix(check.Plural(pinned.CPUs.Size(), "CPU")), fewer}
@@ -226,7 +229,7 @@ func numaAligned(pod *podView) []check.Finding {
 	return out
 }
 
-// numaNodesWith are the NUMA nodes that a set touches.
+// numaNodesWith returns the NUMA nodes that have at least one CPU of the set.
 func numaNodesWith(topo *topology.Topology, set cpuset.Set) []topology.NUMANode {
 	var out []topology.NUMANode
 	for _, n := range topo.NUMANodes {

@@ -22,31 +22,32 @@ const (
 	differsFromClaim report.Reason = "DiffersFromClaim"
 )
 
-// claimDrift compares a container's claim of CPUs with the cgroups.
+// claimDrift reports a running container whose cpuset differs from the CPUs of its ResourceClaim, is also written by the static CPU
+// Manager, or overlaps with other containers.
 func (p *podView) claimDrift(container facts.Container, claim managers.CPUClaim) []check.Finding {
 	if !container.Running() {
 		return nil
 	}
-	o, read := managers.ReadCPUSet(p.Pod, container)
+	observed, read := managers.ReadCPUSet(p.Pod, container)
 	f := check.NewFinding(report.CPUSetDrift, report.Proven, p.Subject(container.Name), "", claim.AllocationEvidence())
 	f.Key = claim.Name
-	promised := fmt.Sprintf("ResourceClaim %s has %s", check.Truncate(claim.Name, 63), claim.AllocationEvidence().Value)
+	claimText := fmt.Sprintf("ResourceClaim %s has %s", check.Truncate(claim.Name, 63), claim.AllocationEvidence().Value)
 	if read {
-		f.Because = append(f.Because, o.Evidence())
-		f.Summary = fmt.Sprintf("Container %s runs on CPUs %s, and %s.", container.Name, o.CPUs, promised)
-		f.Figures = []report.Figure{{Name: "cpuset", Text: o.CPUs.String() + ", but " + promised}}
+		f.Because = append(f.Because, observed.Evidence())
+		f.Summary = fmt.Sprintf("Container %s runs on CPUs %s, and %s.", container.Name, observed.CPUs, claimText)
+		f.Figures = []report.Figure{{Name: "cpuset", Text: observed.CPUs.String() + ", but " + claimText}}
 	}
 	switch static, known := p.StaticCPU(); {
 	case static:
-		if !read || claim.Matches(o.CPUs) {
+		if !read || claim.Matches(observed.CPUs) {
 			f.Cap(report.Likely) // the kubelet overwrites it when its shared pool next changes
-			f.Summary = fmt.Sprintf("For container %s, %s.", container.Name, promised)
-			f.Figures = []report.Figure{{Name: "claim", Text: promised}}
+			f.Summary = fmt.Sprintf("For container %s, %s.", container.Name, claimText)
+			f.Figures = []report.Figure{{Name: "claim", Text: claimText}}
 		}
 		p.describeAllocatorConflict(&f, managers.DRADriver)
 	case !read:
 		return nil
-	case !claim.Matches(o.CPUs):
+	case !claim.Matches(observed.CPUs):
 		f.Reason = differsFromClaim
 		f.ShortFix = "check the DRA driver"
 		f.Headline = "does not run on the CPUs of its ResourceClaim"
@@ -55,7 +56,7 @@ func (p *podView) claimDrift(container facts.Container, claim managers.CPUClaim)
 			f.Remedies[0].Summary += " The kubelet's cpuManagerPolicy must be none."
 		}
 	default:
-		if !p.describeClaimSharers(&f, o, claim) {
+		if !p.describeClaimSharers(&f, observed, claim) {
 			return nil
 		}
 	}
@@ -65,7 +66,7 @@ func (p *podView) claimDrift(container facts.Container, claim managers.CPUClaim)
 	return []check.Finding{f}
 }
 
-// describeAllocatorConflict describes the kubelet's static policy beside another allocator.
+// describeAllocatorConflict rewrites f to say that the kubelet's static policy and another allocator overwrite each other's cpusets.
 func (p *podView) describeAllocatorConflict(f *check.Finding, other managers.Allocator) {
 	f.Reason = twoAllocators
 	f.ShortFix = "set cpuManagerPolicy none"
@@ -86,12 +87,13 @@ func (p *podView) checkDriverFix() check.Remedy {
 		Steps: change.Inspect("", "get", "pods", "-A", "--field-selector", "spec.nodeName="+p.Node.Name)}
 }
 
-// describeClaimSharers describes the containers that run on a claim's CPUs without using the claim.
-func (p *podView) describeClaimSharers(f *check.Finding, o managers.Observed, claim managers.CPUClaim) bool {
-	sharing, _ := o.OverlappingContainers()
-	sharing = slices.DeleteFunc(sharing, func(other managers.Observed) bool {
-		same, ok := managers.CPUClaimOf(other.Pod, other.Container)
-		return ok && same.Namespace == claim.Namespace && same.Name == claim.Name
+// describeClaimSharers turns f into a ClaimedCPUsShared finding if other containers can run on the claim's CPUs without using the claim. It
+// reports whether there are any.
+func (p *podView) describeClaimSharers(f *check.Finding, observed managers.ContainerCPUSet, claim managers.CPUClaim) bool {
+	sharing, _ := observed.OverlappingContainers()
+	sharing = slices.DeleteFunc(sharing, func(other managers.ContainerCPUSet) bool {
+		otherClaim, ok := managers.CPUClaimOf(other.Pod, other.Container)
+		return ok && otherClaim.Namespace == claim.Namespace && otherClaim.Name == claim.Name
 	})
 	if len(sharing) == 0 {
 		return false
@@ -102,13 +104,14 @@ func (p *podView) describeClaimSharers(f *check.Finding, o managers.Observed, cl
 	f.Headline = check.Plural(len(sharing), "other container") + " can run on its claimed CPUs"
 	neighbor := fmt.Sprintf("%s/%s, container %s, has CPUs %s", first.Pod.Object.Namespace, first.Pod.Object.Name, first.Name, first.CPUs)
 	f.Summary += fmt.Sprintf(" They are not exclusive: %s.", neighbor)
-	f.Figures = []report.Figure{{Name: "claim", Text: fmt.Sprintf("%s has CPUs %s", claim.Name, o.CPUs)}, {Name: "neighbor", Text: neighbor}}
+	f.Figures = []report.Figure{{Name: "claim", Text: fmt.Sprintf("%s has CPUs %s", claim.Name, observed.CPUs)}, {Name: "neighbor", Text: neighbor}}
 	f.Because = append(f.Because, first.Evidence())
 	f.Remedies = []check.Remedy{p.checkDriverFix()}
 	return true
 }
 
-// movedByCRIO reports whether the pod's annotations explain a cpuset that differs from the kubelet's.
+// movedByCRIO reports whether CRI-O's workload partitioning or shared CPUs annotation explains why a container's cpuset (have) differs from
+// the kubelet's assignment (want).
 func (p *podView) movedByCRIO(container facts.Container, have, want, pool cpuset.Set) bool {
 	reserved, known := p.managers.ReservedCPUs()
 	if p.Partitioned() {
@@ -117,9 +120,9 @@ func (p *podView) movedByCRIO(container facts.Container, have, want, pool cpuset
 	return p.HasSharedCPUs(container.Name) && want.IsSubsetOf(have) && have.Difference(want).IsSubsetOf(pool.Union(reserved))
 }
 
-// sharedPoolUnderOtherAllocator replaces the kubelet's reasons for a shared pool where another allocator decides. It gives no finding for a
-// container whose exclusive CPUs would not be visible.
-func (p *podView) sharedPoolUnderOtherAllocator(container facts.Container, static bool) (findings []check.Finding, decides bool) {
+// sharedPoolUnderOtherAllocator explains why a container has no exclusive CPUs if an allocator other than the kubelet is responsible.
+// handled is true if the kubelet's reasons do not apply. There is no finding if the container may have exclusive CPUs that are not visible.
+func (p *podView) sharedPoolUnderOtherAllocator(container facts.Container, static bool) (findings []check.Finding, handled bool) {
 	if _, claimed := managers.CPUClaimOf(p.Pod, container); claimed {
 		return nil, true
 	}
@@ -133,10 +136,10 @@ func (p *podView) sharedPoolUnderOtherAllocator(container facts.Container, stati
 	other := managers.OtherAllocatorOn(p.Node)
 	f := check.NewFinding(report.SharedPolicyNone, report.Likely, p.Subject(container.Name), "")
 	f.Reason = "OtherAllocator"
-	if o, by, confined := managers.RestrictedByOtherAllocator(p.Pod, container); confined {
-		f.Summary = fmt.Sprintf("Container %s runs on CPUs %s, set by %s. The kubelet's CPU Manager policy is none.", container.Name, o.CPUs, by)
-		f.Headline = check.Headline(fmt.Sprintf("runs on CPUs %s, set by %s", o.CPUs, by))
-		f.Because = []report.Evidence{o.Evidence()}
+	if observed, allocator, confined := managers.RestrictedByOtherAllocator(p.Pod, container); confined {
+		f.Summary = fmt.Sprintf("Container %s runs on CPUs %s, set by %s. The kubelet's CPU Manager policy is none.", container.Name, observed.CPUs, allocator)
+		f.Headline = check.Headline(fmt.Sprintf("runs on CPUs %s, set by %s", observed.CPUs, allocator))
+		f.Because = []report.Evidence{observed.Evidence()}
 		return []check.Finding{f}, true
 	}
 	if !other.Runs {
@@ -147,7 +150,8 @@ func (p *podView) sharedPoolUnderOtherAllocator(container facts.Container, stati
 	return []check.Finding{f}, true
 }
 
-// forAnyAllocator replaces a rule's fixes where the kubelet's settings have no effect on the container's CPUs or devices.
+// forAnyAllocator wraps a rule so that its fixes address the right allocator. For a container whose CPUs the kubelet did not assign, it
+// replaces the fixes with advice to configure that allocator for goal.
 func forAnyAllocator(find func(*podView) []check.Finding, goal, shortFix string) func(*podView) []check.Finding {
 	return func(pod *podView) []check.Finding {
 		out := find(pod)
@@ -163,6 +167,7 @@ func forAnyAllocator(find func(*podView) []check.Finding, goal, shortFix string)
 	}
 }
 
+// allocatorFix returns the advice to configure a DRA driver, an NRI plugin or another allocator so that the container gets goal.
 func allocatorFix(by managers.Allocator, goal string) check.Remedy {
 	const effect = "The kubelet's CPU and Topology Manager settings do not apply to these CPUs."
 	if by == managers.DRADriver {

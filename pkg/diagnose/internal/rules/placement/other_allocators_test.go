@@ -15,8 +15,8 @@ import (
 // observed is a node under the policy none whose pods a (2 CPUs) and b (100m) have these cpusets.
 func observed(a, b string) func(testing.TB) *bundletest.Bundle {
 	return func(t testing.TB) *bundletest.Bundle {
-		pods := []corev1.Pod{bundletest.Whole("a", 1, "2"), bundletest.Whole("b", 2, "100m")}
-		bundle := bundletest.OnMachine(bundletest.Adjacent(8, 2, 4, 4), map[string]any{"cpuManagerPolicy": "none"}, "", nil, pods...)(t)
+		pods := []corev1.Pod{bundletest.GuaranteedPod("a", 1, "2"), bundletest.GuaranteedPod("b", 2, "100m")}
+		bundle := bundletest.OnMachine(bundletest.AdjacentThreads(8, 2, 4, 4), map[string]any{"cpuManagerPolicy": "none"}, "", nil, pods...)(t)
 		bundle.Files[bundle.Root("var/lib/kubelet/cpu_manager_state")] = `{"policyName":"none","defaultCpuSet":""}`
 		bundle.Files[bundle.Root("sys/fs/cgroup/cgroup.controllers")] = "cpuset cpu memory\n"
 		for i, set := range []string{a, b} {
@@ -57,7 +57,7 @@ func allocatorsFamily() bundletest.Family {
 	cpus := claiming("dra.cpu/cpu4", "dra.cpu/cpu5")
 	pending := func(b *bundletest.Bundle) { b.Pod().Status = corev1.PodStatus{Phase: corev1.PodPending} }
 	static := func(b *bundletest.Bundle) {
-		b.Config(map[string]any{"cpuManagerPolicy": "static"})
+		b.SetKubeletConfig(map[string]any{"cpuManagerPolicy": "static"})
 		b.Files[b.Root("var/lib/kubelet/cpu_manager_state")] = `{"policyName":"static","defaultCpuSet":"0-1,4-7","entries":{"a":{"app":"2-3"}}}`
 	}
 	nri := func(b *bundletest.Bundle) {

@@ -15,7 +15,8 @@ import (
 
 func init() { nodeRule(provenReplayMismatches, report.PlacementDiffers) }
 
-// replaySummary sums up the replay of all pods that hold CPUs or memory.
+// replaySummary replays the admission of all pods with exclusive CPUs or pinned memory, and reports whether the result matches the
+// kubelet's checkpoints.
 func replaySummary(n *nodeView) []check.Finding {
 	recordedReplay, err := n.recordedReplay()
 	if err != nil {
@@ -41,17 +42,17 @@ func replaySummary(n *nodeView) []check.Finding {
 		}
 		return []check.Finding{f}
 	}
-	var holders, open []history.Step
+	var holders, mismatches []history.Step
 	for _, s := range recordedReplay.Steps {
 		if s.Verdict != history.Nothing {
 			holders = append(holders, s)
 			if s.Verdict != history.Follows && s.Verdict != history.FollowsListed {
-				open = append(open, s)
+				mismatches = append(mismatches, s)
 			}
 		}
 	}
-	if len(open) > 0 {
-		return n.mismatchFindings(recordedReplay.Explanation, holders, open)
+	if len(mismatches) > 0 {
+		return n.mismatchFindings(recordedReplay.Explanation, holders, mismatches)
 	}
 	f := check.NewFinding(report.PlacementReplayed, report.Proven, n.Subject(), "", n.placementEvidence(holders)...)
 	if !n.RulesExact {
@@ -76,54 +77,54 @@ func replaySummary(n *nodeView) []check.Finding {
 	if recordedReplay.invalid != nil {
 		f.Summary += fmt.Sprintf(" The kubelet would still reject the checkpoint at its next start (%s).", check.Clip(recordedReplay.invalid.Error()))
 	}
-	if left := len(n.managers.UnlistedCPUHolders()); left > 0 {
-		f.Summary += fmt.Sprintf(" The checkpoint also has entries for %s missing from the collected data.", check.Plural(left, "pod"))
+	if unlisted := len(n.managers.UnlistedCPUHolders()); unlisted > 0 {
+		f.Summary += fmt.Sprintf(" The checkpoint also has entries for %s missing from the collected data.", check.Plural(unlisted, "pod"))
 		f.Cap(report.Likely)
 	}
 	return []check.Finding{f}
 }
 
 // mismatchFindings returns one node finding for each kind of placement that the replay does not reproduce.
-func (n *nodeView) mismatchFindings(e history.Explanation, holders, open []history.Step) []check.Finding {
+func (n *nodeView) mismatchFindings(explanation history.Explanation, holders, mismatches []history.Step) []check.Finding {
 	byCode := map[report.Code][]check.Finding{}
-	for _, s := range open {
+	for _, s := range mismatches {
 		for i := range n.Pods {
 			pod := n.pod(&n.Pods[i])
 			if pod.UID != string(s.Pod.UID) {
 				continue
 			}
-			f := pod.replayFinding(e, s)
-			f.Because = append(pod.recordEvidence(s), pod.orderEvidence(e))
+			f := pod.replayFinding(explanation, s)
+			f.Because = append(pod.recordEvidence(s), pod.orderEvidence(explanation))
 			byCode[f.Code] = append(byCode[f.Code], f)
 		}
 	}
 	var out []check.Finding
 	for _, code := range []report.Code{report.PlacementNeedsGonePods, report.PlacementDiffers} {
-		list := byCode[code]
-		if len(list) == 0 {
+		podFindings := byCode[code]
+		if len(podFindings) == 0 {
 			continue
 		}
-		f := check.NewFinding(code, list[0].Confidence, n.Subject(), fmt.Sprintf(
-			"%d of the %s with exclusive CPUs or pinned memory %s from the earlier pods, in the order of %s.", len(holders)-len(open), check.Plural(len(holders), "pod"), check.Verb(len(holders)-len(open), "follows", "follow"), e.Order))
-		f.Headline = fmt.Sprintf("%s not placed as the replay predicts", check.Plural(len(list), "pod")+check.Verb(len(list), " is", " are"))
+		f := check.NewFinding(code, podFindings[0].Confidence, n.Subject(), fmt.Sprintf(
+			"%d of the %s with exclusive CPUs or pinned memory %s from the earlier pods, in the order of %s.", len(holders)-len(mismatches), check.Plural(len(holders), "pod"), check.Verb(len(holders)-len(mismatches), "follows", "follow"), explanation.Order))
+		f.Headline = fmt.Sprintf("%s not placed as the replay predicts", check.Plural(len(podFindings), "pod")+check.Verb(len(podFindings), " is", " are"))
 		if code == report.PlacementNeedsGonePods {
-			f.Headline = fmt.Sprintf("the placement of %s depends on pods that were since deleted", check.Plural(len(list), "pod"))
+			f.Headline = fmt.Sprintf("the placement of %s depends on pods that were since deleted", check.Plural(len(podFindings), "pod"))
 		}
 		const maxPods = 8
-		for i, one := range list {
-			f.Cap(one.Confidence)
+		for i, podFinding := range podFindings {
+			f.Cap(podFinding.Confidence)
 			if i < maxPods {
-				f.Summary += fmt.Sprintf(" Pod %s/%s: %s", one.Subject.Namespace, one.Subject.Name, strings.ToLower(one.Summary[:1])+one.Summary[1:])
-				f.Because = append(f.Because, one.Because...)
+				f.Summary += fmt.Sprintf(" Pod %s/%s: %s", podFinding.Subject.Namespace, podFinding.Subject.Name, strings.ToLower(podFinding.Summary[:1])+podFinding.Summary[1:])
+				f.Because = append(f.Because, podFinding.Because...)
 			}
 			if i == 0 {
-				f.Reason = one.Reason
-				f.Arithmetic = one.Arithmetic
-				f.Remedies = one.Remedies
+				f.Reason = podFinding.Reason
+				f.Arithmetic = podFinding.Arithmetic
+				f.Remedies = podFinding.Remedies
 			}
 		}
-		if len(list) > maxPods {
-			f.Summary += fmt.Sprintf(" The same applies to %d more.", len(list)-maxPods)
+		if len(podFindings) > maxPods {
+			f.Summary += fmt.Sprintf(" The same applies to %d more.", len(podFindings)-maxPods)
 		}
 		out = append(out, f)
 	}

@@ -41,7 +41,7 @@ func poolsFamily() bundletest.Family {
 			b.Status("b").AllocatedResources = bundletest.Amounts("cpu", "1", "memory", "32Mi")
 		}, Want: []string{"shared-pool-no-limit@a proven", "shared-pool-pod-level@b proven"}},
 		{Name: "pod-level resources, PodLevelResourceManagers on", On: bundletest.PodLevelPod, Edit: func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"featureGates": map[string]bool{"PodLevelResourceManagers": true}})
+			b.SetKubeletConfig(map[string]any{"featureGates": map[string]bool{"PodLevelResourceManagers": true}})
 		}, Want: []string{"shared-pool-pod-level@a proven", "shared-pool-pod-level@b proven"}, Text: []string{"equal CPU and memory requests and limits"}},
 		{Name: "policy none", On: bundletest.ExclusivePod, Edit: bundletest.WithPolicyNone, Want: []string{"shared-pool-policy-none@app proven"}},
 		{Name: "policy none of a Burstable pod", On: bundletest.ThrottledPod, Edit: bundletest.WithPolicyNone, Want: []string{"shared-pool-policy-none@app proven"}},

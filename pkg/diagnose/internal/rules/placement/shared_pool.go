@@ -34,15 +34,15 @@ func sharedPool(pod *podView) []check.Finding {
 		if _, owns := pod.OwnedCPUs(pod.UID, container.Name); owns || container.Finished() {
 			continue
 		}
-		if findings, decides := pod.sharedPoolUnderOtherAllocator(container, static); decides {
+		if findings, handled := pod.sharedPoolUnderOtherAllocator(container, static); handled {
 			out = append(out, findings...)
 			continue
 		}
-		n, why := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules)
-		if static && n > 0 {
+		exclusiveCPUCount, why := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules)
+		if static && exclusiveCPUCount > 0 {
 			continue // the container qualifies for exclusive CPUs, so the replay explains why it has none
 		}
-		code, text, because := pod.sharedReason(container, static, why)
+		code, text, because := pod.sharedPoolReason(container, static, why)
 		if code == "" {
 			continue
 		}
@@ -59,8 +59,8 @@ func sharedPool(pod *podView) []check.Finding {
 	return out
 }
 
-// addExclusiveCPUsFix adds what a container lacks for exclusive CPUs, if it seems meant to have them: it requests at least one CPU with an
-// equal limit, and its pod is Guaranteed, or would be except for its memory.
+// addExclusiveCPUsFix adds to f the fix that would give the container exclusive CPUs, if it seems meant to have them: it requests at least
+// one CPU with an equal limit, and its pod is Guaranteed, or would be except for its memory.
 func (p *podView) addExclusiveCPUsFix(f *check.Finding, container facts.Container) {
 	request := container.Resources.Requests.Cpu()
 	limit := container.Resources.Limits.Cpu()
@@ -69,11 +69,11 @@ func (p *podView) addExclusiveCPUsFix(f *check.Finding, container facts.Containe
 		return
 	}
 	const prefix = "For exclusive CPUs, "
-	whole := resource.NewQuantity((request.MilliValue()+999)/1000, resource.DecimalSI)
+	roundedUp := resource.NewQuantity((request.MilliValue()+999)/1000, resource.DecimalSI)
 	switch f.Code {
 	case report.SharedFractionalCPU:
-		if guaranteed && whole.Value() > 0 {
-			amount := corev1.ResourceList{corev1.ResourceCPU: *whole}
+		if guaranteed && roundedUp.Value() > 0 {
+			amount := corev1.ResourceList{corev1.ResourceCPU: *roundedUp}
 			f.Headline = fmt.Sprintf("no exclusive CPUs: requests.cpu %s is not an integer", request)
 			f.Remedies = []check.Remedy{fix.Recreate(p.Pod, container.Name, prefix+"request a whole number of CPUs.", amount, amount)}
 		}
@@ -85,7 +85,7 @@ func (p *podView) addExclusiveCPUsFix(f *check.Finding, container facts.Containe
 		}
 	case report.SharedNotGuaranteed:
 		offenders := alloc.QOSOffenders(p.Object, p.Rules)
-		if own := slices.ContainsFunc(offenders, func(o alloc.Offender) bool { return o.Container == container.Name }); own && alloc.IsWhole(*request) {
+		if isOffender := slices.ContainsFunc(offenders, func(o alloc.Offender) bool { return o.Container == container.Name }); isOffender && alloc.IsWhole(*request) {
 			f.Headline = "no exclusive CPUs: " + notGuaranteedBecause(container)
 			for _, o := range offenders[:min(3, len(offenders))] {
 				f.Figures = append(f.Figures, offenderFigure(o))
@@ -102,7 +102,9 @@ func (p *podView) addExclusiveCPUsFix(f *check.Finding, container facts.Containe
 	}
 }
 
-func (p *podView) sharedReason(container facts.Container, static bool, why alloc.NoExclusive) (report.Code, string, []report.Evidence) {
+// sharedPoolReason returns the finding code, the explanation and the evidence for why a container has no exclusive CPUs. The code is empty
+// if why is not a known reason.
+func (p *podView) sharedPoolReason(container facts.Container, static bool, why alloc.NoExclusive) (report.Code, string, []report.Evidence) {
 	requests := p.PodField(container.Field("spec")+".resources.requests.cpu", check.QuantityOrNone(container.Resources.Requests, corev1.ResourceCPU), "")
 	if !static {
 		because := p.ConfigEvidence("cpuManagerPolicy", p.Config.CPUManagerPolicy, "no container on the node gets exclusive CPUs")
@@ -116,11 +118,11 @@ func (p *podView) sharedReason(container facts.Container, static bool, why alloc
 	case alloc.NotGuaranteed:
 		text := "the pod is " + string(alloc.QOSClass(p.Object, p.Rules)) + ", not Guaranteed"
 		because := []report.Evidence{p.PodField("status.qosClass", string(alloc.QOSClass(p.Object, p.Rules)), "")}
-		offenders, offences := p.describeQoSOffenders()
+		offenders, offenderEvidence := p.describeQoSOffenders()
 		if offenders != "" {
 			text += " (" + offenders + ")"
 		}
-		because = append(because, offences...)
+		because = append(because, offenderEvidence...)
 		return report.SharedNotGuaranteed, text, because
 	case alloc.Fractional:
 		return report.SharedFractionalCPU, fmt.Sprintf("it requests %s, which is not a whole number of CPUs", container.Resources.Requests.Cpu()), []report.Evidence{requests}
@@ -162,27 +164,28 @@ func sidecarBreaksGuaranteed(pod *podView) []check.Finding {
 	return pod.notGuaranteedFindings()
 }
 
-// notGuaranteedFindings is the part of [sidecarBreaksGuaranteed] that needs only the pod's spec.
+// notGuaranteedFindings reports each container that would get exclusive CPUs if other containers did not keep the pod from being
+// Guaranteed. It needs only the pod's spec.
 func (p *podView) notGuaranteedFindings() []check.Finding {
 	if alloc.QOSClass(p.Object, p.Rules) == corev1.PodQOSGuaranteed || p.Object.Spec.Resources != nil {
 		return nil
 	}
 	offenders := alloc.QOSOffenders(p.Object, p.Rules)
-	broken := func(name string) bool {
+	isOffender := func(name string) bool {
 		return slices.ContainsFunc(offenders, func(o alloc.Offender) bool { return o.Container == name })
 	}
-	var losers []string
+	var affected []string
 	for _, container := range p.Containers() {
 		cpu := container.Resources.Requests.Cpu()
-		if !container.Init && len(container.Resources.Claims) == 0 && !broken(container.Name) && cpu.Sign() > 0 && alloc.IsWhole(*cpu) {
-			losers = append(losers, container.Name)
+		if !container.Init && len(container.Resources.Claims) == 0 && !isOffender(container.Name) && cpu.Sign() > 0 && alloc.IsWhole(*cpu) {
+			affected = append(affected, container.Name)
 		}
 	}
-	if len(losers) == 0 {
+	if len(affected) == 0 {
 		return nil
 	}
 	var out []check.Finding
-	for _, name := range losers {
+	for _, name := range affected {
 		f := check.NewFinding(report.SidecarBreaksGuaranteed, report.Proven, p.Subject(name), "")
 		parts, because := p.describeQoSOffenders()
 		f.Because = append(f.Because, because...)
@@ -209,15 +212,15 @@ func (p *podView) guaranteedQoSFixes(offenders []alloc.Offender) []check.Remedy 
 	r := check.Remedy{Summary: "Set CPU and memory requests equal to limits in every container, including init containers."}
 	amounts := corev1.ResourceList{}
 	name := offenders[0].Container
-	known := true
+	canRaiseRequests := true
 	for _, o := range offenders {
-		known = known && o.Limit != nil && !o.Limit.IsZero() && o.Container != "" && o.Container == name
-		if known {
+		canRaiseRequests = canRaiseRequests && o.Limit != nil && !o.Limit.IsZero() && o.Container != "" && o.Container == name
+		if canRaiseRequests {
 			amounts[o.Resource] = *o.Limit
 		}
 	}
 	switch {
-	case known:
+	case canRaiseRequests:
 		r = fix.Recreate(p.Pod, name, fmt.Sprintf("Raise the requests of %s to its limits.", name), amounts, amounts)
 	case name != "" && !slices.ContainsFunc(offenders, func(o alloc.Offender) bool { return o.Container != name }):
 		r.Summary = fmt.Sprintf("Set CPU and memory limits on %s, with equal requests. The amounts it needs are unknown.", name)
@@ -226,8 +229,8 @@ func (p *podView) guaranteedQoSFixes(offenders []alloc.Offender) []check.Remedy 
 	return []check.Remedy{r}
 }
 
-// describeQoSOffenders names what keeps the pod from being Guaranteed: the first few, for
-// a pod may have hundreds of containers.
+// describeQoSOffenders returns text and evidence for the requests and limits that keep the pod from being Guaranteed. It lists only the
+// first few, because a pod may have hundreds of containers.
 func (p *podView) describeQoSOffenders() (string, []report.Evidence) {
 	const maxListed = 6
 	all := alloc.QOSOffenders(p.Object, p.Rules)
@@ -251,6 +254,7 @@ func offenderFigure(o alloc.Offender) report.Figure {
 	return report.Figure{Name: "container", Text: o.Container + ": " + text}
 }
 
+// offenderText describes a request and limit that keep the pod from being Guaranteed.
 func offenderText(o alloc.Offender) string {
 	kind := "container"
 	if o.Init {
@@ -269,6 +273,7 @@ func orNone(q *resource.Quantity) string {
 	return q.String()
 }
 
+// offenderEvidence returns the evidence for a request and limit that keep the pod from being Guaranteed.
 func (p *podView) offenderEvidence(o alloc.Offender) report.Evidence {
 	field := fmt.Sprintf("spec.containers[%s].resources %s", o.Container, o.Resource)
 	switch {

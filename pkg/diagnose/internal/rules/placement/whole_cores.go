@@ -14,7 +14,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// roundedToCores returns the next number of CPUs that fills whole cores, and whether the container's request is not such a number.
+// roundedToCores returns the container's CPU request rounded up to whole cores, and whether the request leaves a core partly used.
 func (p *podView) roundedToCores(container string) (cpus int64, partial bool) {
 	topo, err := p.Topology()
 	spec, found := p.ContainerNamed(container)
@@ -35,8 +35,8 @@ func (p *podView) requestCPUsFix(container string, cpus int64, why string) check
 	return r
 }
 
-// wholeCoreFixes says how a container gets whole cores. The option that enforces them rejects a pod with any other request, so it is
-// offered only once the requests are right.
+// wholeCoreFixes returns the fixes that give a container whole cores. It offers full-pcpus-only only once all requests fill whole cores,
+// because that option rejects any other request.
 func (p *podView) wholeCoreFixes(container string) []check.Remedy {
 	if cpus, partial := p.roundedToCores(container); partial {
 		return []check.Remedy{p.requestCPUsFix(container, cpus, "Any other number leaves a thread to other pods.")}
@@ -56,7 +56,8 @@ func (p *podView) wholeCoreFixes(container string) []check.Remedy {
 		Cautions: report.Warn(report.CautionSideEffect, "With full-pcpus-only, a request that is not a multiple of the threads per core is rejected.")}}
 }
 
-// sharedCacheFixes says how a container gets CPUs that share a cache.
+// sharedCacheFixes returns the fixes that place a container's CPUs on one uncore (L3) cache, depending on the kubelet's version and CPU
+// Manager options.
 func (p *podView) sharedCacheFixes(container string) []check.Remedy {
 	options := p.Config.CPUManagerPolicyOptions
 	static := p.ConfigErr == nil && p.Config.CPUManagerPolicy == "static"

@@ -13,7 +13,7 @@ import (
 var reservesOneCore = map[string]any{"reservedSystemCPUs": "0-1"}
 
 func TestOddRequestIsRoundedUpAndSimulated(t *testing.T) {
-	b := bundletest.OnMachine(bundletest.Adjacent(16, 2, 16, 16), reservesOneCore, "0-1,5-15", bundletest.Holds("a app 2-4"), bundletest.Whole("a", 1, "3"))(t)
+	b := bundletest.OnMachine(bundletest.AdjacentThreads(16, 2, 16, 16), reservesOneCore, "0-1,5-15", bundletest.CPUAssignments("a app 2-4"), bundletest.GuaranteedPod("a", 1, "3"))(t)
 	r := found(t, b, report.SMTSiblingShared).Remedies[0]
 	const both = `{"limits":{"cpu":"4"},"requests":{"cpu":"4"}}`
 	if edits := r.Steps.Edits(); len(edits) != 1 || !strings.Contains(string(edits[0].Patch), both) || check.ChangesKubelet(r) {
@@ -25,8 +25,8 @@ func TestOddRequestIsRoundedUpAndSimulated(t *testing.T) {
 }
 
 func TestOptionComesWithItsDrainAndThePodsThatItRejects(t *testing.T) {
-	b := bundletest.OnMachine(bundletest.Adjacent(16, 2, 16, 16), reservesOneCore, "0-1,3,5,9-15", bundletest.Holds("a app 2,4", "b app 6-8"),
-		bundletest.Whole("a", 1, "2"), bundletest.Whole("b", 2, "3"))(t)
+	b := bundletest.OnMachine(bundletest.AdjacentThreads(16, 2, 16, 16), reservesOneCore, "0-1,3,5,9-15", bundletest.CPUAssignments("a app 2,4", "b app 6-8"),
+		bundletest.GuaranteedPod("a", 1, "2"), bundletest.GuaranteedPod("b", 2, "3"))(t)
 	r := nodefix.WithKubeletSteps(b.Open(), found(t, b, report.SMTSiblingShared).Remedies[0])
 	if !check.ChangesKubelet(r) || r.Steps[0].Instruction != "Drain the node." {
 		t.Errorf("got %+v, want a drain, and then the option", r.Steps)
@@ -38,7 +38,7 @@ func TestOptionComesWithItsDrainAndThePodsThatItRejects(t *testing.T) {
 
 func TestAlphaOptionComesWithItsGate(t *testing.T) {
 	for version, needsGate := range map[string]bool{"v1.32.8": true, "v1.35.0": false} {
-		on := bundletest.OnMachine(bundletest.Adjacent(16, 2, 16, 8), reservesOneCore, "0-5,10-15", bundletest.Holds("a app 6-9"), bundletest.Whole("a", 1, "4"))
+		on := bundletest.OnMachine(bundletest.AdjacentThreads(16, 2, 16, 8), reservesOneCore, "0-5,10-15", bundletest.CPUAssignments("a app 6-9"), bundletest.GuaranteedPod("a", 1, "4"))
 		b := bundletest.InVersion(on, version)(t)
 		edit, ok := nodefix.ConfigEdit(found(t, b, report.UncoreCacheSplit).Remedies[0].Steps)
 		if !ok || edit.Touches("CPUManagerPolicyAlphaOptions") != needsGate {

@@ -10,7 +10,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// inferExclusiveCPUs derives the exclusively assigned CPUs from the cpuset of a container in the shared pool, when no checkpoint was read.
+// inferExclusiveCPUs rewrites f to show the exclusively assigned CPUs when no checkpoint was read. It infers them from the cpuset of a
+// container in the shared pool.
 func (n *nodeView) inferExclusiveCPUs(f *check.Finding) {
 	topo, err := n.Topology()
 	if static, _ := n.StaticCPU(); err != nil || !static {
@@ -18,32 +19,32 @@ func (n *nodeView) inferExclusiveCPUs(f *check.Finding) {
 	}
 	var pool cpuset.Set
 	var because []report.Evidence
-	var entitled int64
+	var totalRequested int64
 	for i := range n.Pods {
 		if !facts.IsActivePod(&n.Pods[i]) {
 			continue
 		}
 		pod := n.pod(&n.Pods[i])
 		for _, container := range pod.Containers() {
-			own, _ := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules)
-			entitled += own
-			if live, file, ok := pod.LiveCPUs(container.Name); ok && own == 0 && pool.IsEmpty() {
+			requested, _ := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules)
+			totalRequested += requested
+			if live, file, ok := pod.LiveCPUs(container.Name); ok && requested == 0 && pool.IsEmpty() {
 				pool, _ = cpuset.Parse(live)
 				because = []report.Evidence{pod.FileEvidence(file, "", live, "a container in the shared pool")}
 			}
 		}
 	}
 	reserved, _ := n.managers.ReservedCPUs()
-	withheld := topo.AllCPUs().Difference(pool).Difference(reserved)
-	if pool.IsEmpty() || withheld.IsEmpty() {
+	exclusive := topo.AllCPUs().Difference(pool).Difference(reserved)
+	if pool.IsEmpty() || exclusive.IsEmpty() {
 		return
 	}
 	f.Cap(report.Likely)
 	f.Because = because
 	f.State = "placed"
-	f.Headline = check.Headline(fmt.Sprintf("the shared pool is CPUs %s and excludes %s", pool, withheld))
-	if int64(withheld.Size()) > entitled {
-		f.Figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("listed pods account for up to %d; the rest may be allocated to deleted pods", entitled))}
+	f.Headline = check.Headline(fmt.Sprintf("the shared pool is CPUs %s and excludes %s", pool, exclusive))
+	if int64(exclusive.Size()) > totalRequested {
+		f.Figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("listed pods account for up to %d; the rest may be allocated to deleted pods", totalRequested))}
 		f.Remedies = []check.Remedy{{Summary: "Check the assignments in cpu_manager_state. The next admission or a kubelet restart releases the CPUs of deleted pods."}}
 	}
 }

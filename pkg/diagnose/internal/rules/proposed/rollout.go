@@ -50,18 +50,19 @@ type measuredContainer struct {
 	used     resource.Quantity
 }
 
-// forEachMeasuredContainer makes a rule of a condition about one container.
-func forEachMeasuredContainer(name corev1.ResourceName, judge func(measuredContainer) *check.Finding) func(*impact.Rollout) []check.Finding {
+// forEachMeasuredContainer returns a rule that calls evaluate for each long-running container of the next pod whose usage of the resource
+// is known.
+func forEachMeasuredContainer(name corev1.ResourceName, evaluate func(measuredContainer) *check.Finding) func(*impact.Rollout) []check.Finding {
 	return func(rollout *impact.Rollout) (findings []check.Finding) {
-		if rollout.Used == nil {
+		if rollout.PeakUsage == nil {
 			return nil
 		}
 		for _, container := range facts.ContainersOf(rollout.After) {
-			used, known := rollout.Used(container.Name, name)
+			used, known := rollout.PeakUsage(container.Name, name)
 			if !known || container.RunsToCompletion() || facts.ContainerIn(&rollout.Before.Spec, container.Name) == nil {
 				continue
 			}
-			if finding := judge(measuredContainer{rollout: rollout, Container: container, resource: name, used: roundedUsage(name, used)}); finding != nil {
+			if finding := evaluate(measuredContainer{rollout: rollout, Container: container, resource: name, used: roundedUsage(name, used)}); finding != nil {
 				findings = append(findings, *finding)
 			}
 		}
@@ -82,7 +83,8 @@ func roundedUsage(name corev1.ResourceName, used float64) resource.Quantity {
 	return *resource.NewQuantity(int64(min(math.Ceil(used/mebibyte-epsilon), maxUnits))*mebibyte, resource.BinarySI)
 }
 
-// finding describes a new request or limit of the container, and what follows from its usage.
+// finding builds a finding that compares the container's new request or limit with its usage. field is "requests" or "limits", and effect
+// completes the headline.
 func (m measuredContainer) finding(code report.Code, reason report.Reason, title, field string, amount *resource.Quantity, effect string) *check.Finding {
 	setting := fmt.Sprintf("%s.%s of %s", field, m.resource, amount)
 	finding := check.NewFinding(code, report.Likely, m.rollout.Subject(m.Name),

@@ -22,7 +22,8 @@ var protections = map[trace.Edit]protection{
 	trace.NotSafeToEvict: {autoscaler.SafeToEvict, "false", "safe-to-evict"},
 }
 
-// annotate sets the annotation in the object that makes the next pod. The measure's text is its cost.
+// annotate completes r as the fix that adds the annotation to the workload's pod template. On entry, r.Summary describes the annotation's
+// downside, which becomes a warning.
 func (guard protection) annotate(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
 	r.Warn(report.CautionSideEffect, r.Summary)
 	r.Summary = fmt.Sprintf("To prevent the eviction, annotate %s with %s: %q.", templateLocationText(builder), guard.key, guard.value)
@@ -34,9 +35,9 @@ func (guard protection) annotate(builder fixBuilder, r check.Remedy) (check.Reme
 	case builder.owner.Job != nil:
 		return guard.annotateRunningPods(builder, r), true
 	case builder.owner.Kind == trace.ScaledJob:
-		return fix.AnnotateScaledJob(builder.next, builder.owner, guard.key, guard.value, r), true
+		return fix.AnnotateScaledJob(builder.nextPod, builder.owner, guard.key, guard.value, r), true
 	}
-	return fix.EditHealthyTemplate(builder.next, builder.owner, fix.AnnotationPatch(guard.key, guard.value), r), true
+	return fix.EditHealthyTemplate(builder.nextPod, builder.owner, fix.AnnotationPatch(guard.key, guard.value), r), true
 }
 
 // templateLocationText names the place from which the next pod gets its annotations.
@@ -60,7 +61,7 @@ func templateLocationText(builder fixBuilder) string {
 	return "spec.template in the Job's manifest"
 }
 
-// annotateRunningPods protects the present run of a Job, whose template cannot be changed.
+// annotateRunningPods completes r as the fix that annotates a Job's running pods, because a Job's template cannot be changed.
 func (guard protection) annotateRunningPods(builder fixBuilder, r check.Remedy) check.Remedy {
 	const maxPods = 5
 	var names []string

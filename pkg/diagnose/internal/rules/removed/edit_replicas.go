@@ -22,7 +22,7 @@ func stayAvailableFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
 	if !known || replicas == 0 {
 		return r, true
 	}
-	existing, create := fix.PDBFor(builder.next, builder.owner)
+	existing, create := fix.PDBFor(builder.nextPod, builder.owner)
 	switch {
 	case replicas == 1:
 		return addReplicaFix(builder, r, existing != "", create)
@@ -39,7 +39,8 @@ func stayAvailableFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
 	return r, true
 }
 
-// addReplicaFix has commands only if the workload's own rollouts run two pods side by side, because not every application supports that.
+// addReplicaFix completes r as the fix that adds a second replica and a PodDisruptionBudget, or returns false if the workload must run
+// alone. The fix has commands only if rollouts already run two pods side by side, because not every application supports that.
 func addReplicaFix(builder fixBuilder, r check.Remedy, hasPDB bool, createPDB change.Steps) (check.Remedy, bool) {
 	if mustRunAlone(builder.owner) {
 		return r, false
@@ -49,8 +50,8 @@ func addReplicaFix(builder fixBuilder, r check.Remedy, hasPDB bool, createPDB ch
 		r.Summary = fmt.Sprintf("To stay available during evictions, set minReplicas: 2 in HPA %s, and add a PodDisruptionBudget.", hpa.Name)
 		return r, true
 	}
-	_, hpasUnread := builder.host.Snap.HorizontalPodAutoscalers()
-	if hpasUnread != nil || !rolloutSurges(builder.owner) || (len(createPDB) == 0 && !hasPDB) {
+	_, hpaErr := builder.host.Snap.HorizontalPodAutoscalers()
+	if hpaErr != nil || !rolloutSurges(builder.owner) || (len(createPDB) == 0 && !hasPDB) {
 		r.Summary = "To stay available during evictions, run a second replica with a PodDisruptionBudget, if the application supports that."
 		return r, true
 	}

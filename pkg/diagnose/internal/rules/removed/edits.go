@@ -28,9 +28,9 @@ type fixBuilder struct {
 	log *removals.Log
 	// host is the node of the pod that was asked about, which is the replacement in the answer about a workload.
 	host *facts.Node
-	// owner is the workload as it is now, and next the pod that it would create. Both are nil if it was not read.
-	owner *facts.Workload
-	next  *facts.Pod
+	// owner is the workload as it is now, and nextPod is the pod that it would create. Both are nil if the workload was not read.
+	owner   *facts.Workload
+	nextPod *facts.Pod
 	// pool is the NodePool of the old node, or nil.
 	pool *karpenter.NodePool
 }
@@ -42,7 +42,7 @@ func newFixBuilder(n *facts.Node, r removals.Record) fixBuilder {
 		pod := &corev1.Pod{ObjectMeta: w.Template.ObjectMeta, Spec: w.Template.Spec}
 		pod.Namespace = w.Namespace
 		pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: w.APIVersion, Kind: w.Kind, Name: w.Name, Controller: new(true)}}
-		builder.next = facts.NewPodWithoutCgroups(n, pod)
+		builder.nextPod = facts.NewPodWithoutCgroups(n, pod)
 	}
 	return builder
 }
@@ -67,6 +67,7 @@ var measureBuilders = [trace.EditCount]measureBuilder{
 	trace.AuditLog:          searchAuditLogFix,
 }
 
+// build returns the fix for a preventive measure, or false if the measure does not apply to the workload.
 func (b fixBuilder) build(measure trace.Measure) (check.Remedy, bool) {
 	remedy := check.Remedy{Summary: measure.Text, Short: measure.Short, Action: report.ActionFix}
 	switch measure.Action {
@@ -78,7 +79,8 @@ func (b fixBuilder) build(measure trace.Measure) (check.Remedy, bool) {
 	return measureBuilders[measure.Edit](b, remedy)
 }
 
-// requireOnDemandFix has an edit only if the NodePool can launch such nodes. Otherwise the new pods would stay Pending.
+// requireOnDemandFix completes r as the fix that moves a workload from spot to on-demand nodes. The fix has an edit only if the NodePool
+// can launch such nodes, because the new pods would otherwise stay Pending.
 func requireOnDemandFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
 	if builder.Detail != trace.Spot {
 		return r, true
@@ -99,7 +101,7 @@ func requireOnDemandFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool)
 	}
 	r.Summary = "To avoid spot interruptions, require on-demand nodes."
 	r.Warn(report.CautionSideEffect, "Karpenter may launch on-demand nodes for the new pods, at a higher price.")
-	return fix.EditHealthyTemplate(builder.next, builder.owner, fix.PodSpecPatch(change.Field(selector, "nodeSelector")), r), true
+	return fix.EditHealthyTemplate(builder.nextPod, builder.owner, fix.PodSpecPatch(change.Field(selector, "nodeSelector")), r), true
 }
 
 // constrainsLabel reports whether a node selector for a label could contradict a pod's spec.
@@ -114,6 +116,7 @@ func constrainsLabel(spec *corev1.PodSpec, key string) bool {
 	return spec.NodeSelector[key] != "" || slices.ContainsFunc(spec.TopologySpreadConstraints, func(c corev1.TopologySpreadConstraint) bool { return c.TopologyKey == key })
 }
 
+// raiseExpireAfterFix replaces r with the fix that raises the NodePool's expireAfter, if the pool's nodes expire soon.
 func raiseExpireAfterFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
 	if builder.pool == nil || !disruption.ExpiresSoon(builder.pool.Spec.Template.Spec) {
 		return r, true
@@ -131,9 +134,10 @@ func stopVPAEvictionsFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool
 	if builder.owner == nil {
 		return r, true
 	}
-	return fix.StopVPAEvictions(builder.next, r), true
+	return fix.StopVPAEvictions(builder.nextPod, r), true
 }
 
+// forbidConcurrencyFix completes r as the fix that changes a CronJob's concurrencyPolicy from Replace to Forbid.
 func forbidConcurrencyFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
 	cronJob := facts.FindNamed(builder.host.Snap.CronJobs, builder.Workload.Namespace, builder.Workload.Name)
 	r.Warn(report.CautionSideEffect, "A run that hangs then blocks all later ones, unless it has an activeDeadlineSeconds.")
@@ -147,7 +151,7 @@ func forbidConcurrencyFix(builder fixBuilder, r check.Remedy) (check.Remedy, boo
 	return fix.RedirectToManager(facts.ManagerOf(builder.owner.Meta, nil), builder.owner.Object, r), true
 }
 
-// finishWorkFix adds KEDA's way to run work that must not be interrupted.
+// finishWorkFix appends to r the advice to use a ScaledJob for long tasks, if KEDA scales the workload.
 func finishWorkFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
 	byKEDA := builder.Actor == trace.KEDA
 	if builder.owner != nil {
@@ -168,6 +172,7 @@ func raiseStorageLimitFix(builder fixBuilder, r check.Remedy) (check.Remedy, boo
 	return r, true
 }
 
+// explainNodeFix adds to r the command that explains the removed pod's node, if that node still exists.
 func explainNodeFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
 	if builder.log.HasNode(builder.Node) && !fragment.IsUnknown(builder.Node) {
 		r.Steps = change.ExplainNode(builder.Node)
@@ -175,7 +180,8 @@ func explainNodeFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
 	return r, true
 }
 
-// explainPoolFix takes the pool of the replacement if no trace names that of the old node.
+// explainPoolFix adds to r the command that explains the NodePool, or returns false if Karpenter was not the actor or no pool is known. If
+// the old node's pool is unknown, it uses the pool of the replacement pod's node.
 func explainPoolFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
 	pool := builder.Pool
 	if pool == "" && builder.host.Object != nil {

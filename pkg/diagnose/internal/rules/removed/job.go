@@ -13,15 +13,16 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Job explains a Job that has no pods, or that is gone itself. It returns false if there is nothing to add to its status.
-func Job(n *facts.Node, end removals.Record) (check.Finding, bool) {
+// JobFinding returns the finding for a Job that has no pods or was deleted. end is the record of how the Job ended. It returns false if
+// there is nothing to add to the Job's status.
+func JobFinding(n *facts.Node, end removals.Record) (check.Finding, bool) {
 	log := logOf(n)
 	job := log.WorkloadObject(end.Subject)
 	failed := end.Cause != trace.Completed && end.Cause != trace.Suspended
 	if !failed && job != nil {
 		return check.Finding{}, false
 	}
-	pods := slices.DeleteFunc(removals.Listed(log.PodRemovalsOfWorkload(end.Workload)), func(pod removals.Record) bool { return pod.Controller != end.Controller })
+	pods := slices.DeleteFunc(removals.Reportable(log.PodRemovalsOfWorkload(end.Workload)), func(pod removals.Record) bool { return pod.Controller != end.Controller })
 	text := describeJobEnd(end, job)
 	cause := removals.Group{Records: []removals.Record{end}}
 	if last, ok := removalThatFailedJob(end, pods); ok {
@@ -41,8 +42,8 @@ func Job(n *facts.Node, end removals.Record) (check.Finding, bool) {
 	origin := addPreventionFixes(&f, n, cause)
 	last := cause.Last()
 	if last.Subject.Kind == "Pod" {
-		words := strings.TrimSuffix(last.Words()+"; "+origin, "; ")
-		f.Figures = []report.Figure{report.FigureCause.Row("pod " + last.Subject.Name + " was " + words)}
+		description := strings.TrimSuffix(last.Describe()+"; "+origin, "; ")
+		f.Figures = []report.Figure{report.FigureCause.Row("pod " + last.Subject.Name + " was " + description)}
 	}
 	f.Figures = append(f.Figures, timeFigure(n, last)...)
 	attachLastHour(&f, n, pods...)
@@ -51,7 +52,8 @@ func Job(n *facts.Node, end removals.Record) (check.Finding, bool) {
 	return f, true
 }
 
-// removalThatFailedJob returns the removal of the pod whose failure ended a Job. The Job counts a pod when it has terminated.
+// removalThatFailedJob returns the latest pod removal that happened shortly before the Job failed on its backoffLimit or podFailurePolicy.
+// The Job counts a failure only once the pod has terminated, which can take minutes.
 func removalThatFailedJob(end removals.Record, pods []removals.Record) (removals.Record, bool) {
 	const maxTerminationTime = 3 * time.Minute
 	countsFailures := end.Cause == trace.BackoffLimitExceeded || end.Cause == trace.PodFailurePolicy

@@ -16,26 +16,26 @@ import (
 // maxDrainDuration is how long before the recorded removal of a node its drain can have begun.
 const maxDrainDuration = 15 * time.Minute
 
-// Node explains a node or a NodeClaim that is gone. pods are the records of all that ran on it.
-func Node(n *facts.Node, r removals.Record, pods []removals.Record) check.Finding {
+// NodeFinding returns the finding for a node or NodeClaim that no longer exists. pods are the removal records of all pods that ran on it.
+func NodeFinding(n *facts.Node, r removals.Record, pods []removals.Record) check.Finding {
 	pods = slices.DeleteFunc(slices.Clone(pods), func(pod removals.Record) bool {
-		leftEarlier := pod.At.Time.Before(r.At.Add(-maxDrainDuration)) || (pod.At.Before(&r.At) && !pod.Row().OfNode && !pod.Unexplained())
+		leftEarlier := pod.At.Time.Before(r.At.Add(-maxDrainDuration)) || (pod.At.Before(&r.At) && !pod.CauseInfo().OfNode && !pod.Unexplained())
 		return pod.Routine() || pod.Work == trace.Daemon || leftEarlier
 	})
-	f := newFinding(report.NodeRemoved, r.Subject, r, fmt.Sprintf("%s %s no longer exists: at %s it was %s.", r.Subject.Kind, r.Subject.Name, check.UTC(r.At.Time), r.Words()))
+	f := newFinding(report.NodeRemoved, r.Subject, r, fmt.Sprintf("%s %s no longer exists: at %s it was %s.", r.Subject.Kind, r.Subject.Name, check.UTC(r.At.Time), r.Describe()))
 	f.Reason = r.Cause
 	f.Key = r.Actor
-	f.Headline = check.Headline(r.Words())
+	f.Headline = check.Headline(r.Describe())
 	f.Figures = timeFigure(n, r)
-	advice := r.Row().ForNode
+	advice := r.CauseInfo().ForNode
 	if origin := logOf(n).OriginOf(r); origin.Text != "" {
 		f.Figures = append(f.Figures, report.FigureCause.Row(origin.Text))
 		f.Because = append(f.Because, origin.Because...)
 	} else if r.EmptiedBy != "" {
 		emptier := removals.Record{Removal: report.Removal{Subject: report.Subject{Kind: "Pod"}, Actor: r.EmptiedActor, Cause: r.EmptiedBy, Confidence: report.Likely}}
-		f.Figures = append(f.Figures, report.FigureCause.Row("its last pods were "+emptier.Words()))
+		f.Figures = append(f.Figures, report.FigureCause.Row("its last pods were "+emptier.Describe()))
 		if r.EmptiedBy == trace.Rebalanced {
-			advice = emptier.Row().ForNode
+			advice = emptier.CauseInfo().ForNode
 		}
 	}
 	remedy, _ := newFixBuilder(n, r).build(advice)

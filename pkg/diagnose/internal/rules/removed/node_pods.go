@@ -23,16 +23,16 @@ func nodePodsRemoved(n *facts.Node) []check.Finding {
 		return nil
 	}
 	log := logOf(n)
-	all := slices.DeleteFunc(removals.Listed(log.PodRemovalsOnNode(n.Name)), func(r removals.Record) bool {
-		return r.Routine() || r.Unexplained() || (r.Actor == trace.Kubelet && r.Row().Evicts)
+	records := slices.DeleteFunc(removals.Reportable(log.PodRemovalsOnNode(n.Name)), func(r removals.Record) bool {
+		return r.Routine() || r.Unexplained() || (r.Actor == trace.Kubelet && r.CauseInfo().Evicts)
 	})
 	taint := evictingTaint(n.Object)
-	if len(all) == 0 {
+	if len(records) == 0 {
 		return emptiedByTaint(n, taint)
 	}
-	last := slices.MaxFunc(log.ByCause(all), func(left, right removals.Group) int { return len(left.Records) - len(right.Records) }).Last()
-	headline := fmt.Sprintf("%s %s removed from it %s", check.Plural(len(all), "pod"), check.Verb(len(all), "was", "were"), periodOfEvents(n, all).text)
-	f := newFinding(report.NodePodsRemoved, n.Subject(), last, fmt.Sprintf("Node %s: %s. At %s, pod %s was %s.", n.Name, headline, check.UTC(last.At.Time), check.SubjectText(last.Subject), last.Words()))
+	last := slices.MaxFunc(log.GroupByCause(records), func(left, right removals.Group) int { return len(left.Records) - len(right.Records) }).Last()
+	headline := fmt.Sprintf("%s %s removed from it %s", check.Plural(len(records), "pod"), check.Verb(len(records), "was", "were"), periodOfEvents(n, records).text)
+	f := newFinding(report.NodePodsRemoved, n.Subject(), last, fmt.Sprintf("Node %s: %s. At %s, pod %s was %s.", n.Name, headline, check.UTC(last.At.Time), check.SubjectText(last.Subject), last.Describe()))
 	f.Reason = last.Cause
 	f.Key = last.Actor
 	f.Title = "Pods removed"
@@ -41,22 +41,23 @@ func nodePodsRemoved(n *facts.Node) []check.Finding {
 	if last.Cause == trace.Tainted {
 		f.Remedies = taintAdvice(taint)
 	}
-	attachLastHour(&f, n, all...)
+	attachLastHour(&f, n, records...)
 	return []check.Finding{f}
 }
 
-// evictingTaint returns the node's first NoExecute taint that neither Kubernetes nor Karpenter has set for a state of the node, or nil.
+// evictingTaint returns the node's first NoExecute taint that does not belong to Kubernetes or Karpenter, or nil.
 func evictingTaint(node *corev1.Node) *corev1.Taint {
 	for i, taint := range node.Spec.Taints {
-		ofState := strings.HasPrefix(taint.Key, "node.kubernetes.io/") || strings.HasPrefix(taint.Key, "karpenter.sh/")
-		if taint.Effect == corev1.TaintEffectNoExecute && !ofState {
+		builtIn := strings.HasPrefix(taint.Key, "node.kubernetes.io/") || strings.HasPrefix(taint.Key, "karpenter.sh/")
+		if taint.Effect == corev1.TaintEffectNoExecute && !builtIn {
 			return &node.Spec.Taints[i]
 		}
 	}
 	return nil
 }
 
-// emptiedByTaint reports a NoExecute taint that no pod but those of DaemonSets tolerates. A node that is dedicated by its taint has others.
+// emptiedByTaint reports a node on which a NoExecute taint has left only DaemonSet pods. If other pods run there, the taint only dedicates
+// the node to them, and nothing is reported.
 func emptiedByTaint(n *facts.Node, taint *corev1.Taint) []check.Finding {
 	hasWork := slices.ContainsFunc(n.Pods, func(pod corev1.Pod) bool {
 		return facts.IsActivePod(&pod) && workload.SubjectOf(&pod.ObjectMeta).Kind != workload.DaemonSet.Kind
@@ -75,7 +76,8 @@ func emptiedByTaint(n *facts.Node, taint *corev1.Taint) []check.Finding {
 	return []check.Finding{f}
 }
 
-// taintAdvice has no command, because someone has set the taint on purpose. taint may be nil.
+// taintAdvice returns the advice for pods that a taint evicted. It has no command, because someone set the taint on purpose. taint may be
+// nil.
 func taintAdvice(taint *corev1.Taint) []check.Remedy {
 	if taint == nil {
 		return []check.Remedy{check.Next("Search the API server's audit log for who changed the node's taints or conditions.", nil)}

@@ -24,11 +24,12 @@ import (
 
 func init() { podRule(podDisrupted, report.PodDisrupted) }
 
-// podDisrupted reports the removal of a pod that the input still has. The exit codes of its containers are only a consequence.
+// podDisrupted reports the removal of a pod that is still in the snapshot. The exit codes of its containers are only a consequence of the
+// removal.
 func podDisrupted(pod *facts.Pod) []check.Finding {
-	if removals.OnlyEventsShow(pod.Object) {
+	if removals.IsKnownOnlyFromEvents(pod.Object) {
 		if r, ok := removals.OfPod(pod); ok && !r.Unexplained() {
-			return []check.Finding{Pod(pod.Node, r)}
+			return []check.Finding{PodFinding(pod.Node, r)}
 		}
 		return nil
 	}
@@ -44,11 +45,11 @@ func podDisrupted(pod *facts.Pod) []check.Finding {
 
 // beingDeletedFinding reports a pod that the control plane terminates.
 func beingDeletedFinding(pod *facts.Pod, r removals.Record) check.Finding {
-	f := check.NewFinding(report.PodDisrupted, report.Proven, pod.Subject(""), fmt.Sprintf("The pod was %s. This was not a failure of the pod or an OOM kill.", r.Words()), slices.Clone(r.Because)...)
+	f := check.NewFinding(report.PodDisrupted, report.Proven, pod.Subject(""), fmt.Sprintf("The pod was %s. This was not a failure of the pod or an OOM kill.", r.Describe()), slices.Clone(r.Because)...)
 	if r.Confidence != report.Proven {
 		f.CapCause(r.Confidence)
 	}
-	f.Headline = check.Headline(r.Words())
+	f.Headline = check.Headline(r.Describe())
 	f.Reason = trace.Actors[r.Actor].Condition
 	if r.Status != nil && r.Status.OfCondition() {
 		f.Reason = report.Reason(r.Status.Event.Reason)
@@ -76,13 +77,13 @@ func isBeingReplaced(pod *facts.Pod) bool {
 	return pod.At.Sub(deadline.Time) < passing.PodCleanup
 }
 
-// leftoverPodFinding reports a failed pod by its status.reason.
+// leftoverPodFinding builds the finding for a failed pod that remains in the API, based on its status.reason.
 func leftoverPodFinding(pod *facts.Pod, r removals.Record) check.Finding {
-	f := check.NewFinding(report.PodDisrupted, report.Proven, pod.Subject(""), fmt.Sprintf("The pod was %s. This was not an OOM kill.", r.Words()), slices.Clone(r.Because)...)
+	f := check.NewFinding(report.PodDisrupted, report.Proven, pod.Subject(""), fmt.Sprintf("The pod was %s. This was not an OOM kill.", r.Describe()), slices.Clone(r.Because)...)
 	f.Reason = report.Reason(pod.Object.Status.Reason)
 	f.State = "ended"
-	f.Headline = check.Headline(r.Words())
-	remedy := check.Remedy{Summary: r.Row().ForLeftover}
+	f.Headline = check.Headline(r.Describe())
+	remedy := check.Remedy{Summary: r.CauseInfo().ForLeftover}
 	owner := metav1.GetControllerOfNoCopy(pod.Object)
 	needsItsLog := r.Cause == trace.DeadlineExceeded
 	if owner != nil && !needsItsLog {
@@ -96,26 +97,26 @@ func leftoverPodFinding(pod *facts.Pod, r removals.Record) check.Finding {
 	return f
 }
 
-// Pod explains the removal of a pod that only traces show. It is a warning if the pod's own event names an actor that disrupts
-// workloads, or if the removal repeats.
-func Pod(n *facts.Node, r removals.Record) check.Finding {
+// PodFinding returns the finding for a removed pod that is known only from events or history. It is a warning if the pod's own event names
+// an actor that disrupts workloads, or if the removal repeats.
+func PodFinding(n *facts.Node, r removals.Record) check.Finding {
 	code := report.PodDisrupted
 	if r.Unexplained() {
 		code = report.EvidenceMissing
 	}
-	summary := fmt.Sprintf("At %s, the pod was %s.", check.UTC(r.At.Time), r.Words())
+	summary := fmt.Sprintf("At %s, the pod was %s.", check.UTC(r.At.Time), r.Describe())
 	if r.At.IsZero() {
-		summary = fmt.Sprintf("The pod was %s.", r.Words())
+		summary = fmt.Sprintf("The pod was %s.", r.Describe())
 	}
 	f := newFinding(code, r.Subject, r, summary)
 	f.State = "gone"
-	f.Headline = check.Headline(r.Words())
+	f.Headline = check.Headline(r.Describe())
 	f.Reason = r.Cause
 	group := logOf(n).GroupOf(r)
 	switch actor := trace.Actors[r.Actor]; {
 	case r.Unexplained():
 		f.Reason = "Stopping"
-	case actor.Condition != "" && r.Own != nil:
+	case actor.Condition != "" && r.PodTrace != nil:
 		f.Reason = actor.Condition
 		f.Key = actor.Key
 		if r.Routine() {
@@ -138,6 +139,8 @@ func Pod(n *facts.Node, r removals.Record) check.Finding {
 	return f
 }
 
+// podFigures returns the rows that describe a pod's removal, such as the preemptor, the time, the node and how many pods were removed in
+// the same way.
 func podFigures(n *facts.Node, r removals.Record, group removals.Group) []report.Figure {
 	figures := append(preemptorFigure(n, r), timeFigure(n, r)...)
 	if r.Node != "" && !fragment.IsUnknown(r.Node) {
@@ -147,19 +150,20 @@ func podFigures(n *facts.Node, r removals.Record, group removals.Group) []report
 		figures = append(figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%d of %s were removed in this way", len(group.Records), facts.KindAndName(r.Workload.Kind, r.Workload.Name))})
 	}
 	figures = append(figures, missingFigure(r)...)
-	if r.Own != nil && r.Actor == trace.Kubelet {
-		figures = append(figures, report.FigureMessage.Row(check.Clip(r.Own.Event.Message)))
+	if r.PodTrace != nil && r.Actor == trace.Kubelet {
+		figures = append(figures, report.FigureMessage.Row(check.Clip(r.PodTrace.Event.Message)))
 	}
 	return figures
 }
 
-// sizeByWorkloadFixes refers to the workload's answer, because a request is sized and checked with a pod that exists.
+// sizeByWorkloadFixes returns the advice to explain the workload of a pod that was evicted under node pressure, or nil for other removals.
+// Requests can be sized and checked only with a pod that still exists.
 func sizeByWorkloadFixes(n *facts.Node, r removals.Record) []check.Remedy {
 	replicas, _ := logOf(n).WorkloadObject(r.Workload).Replicas()
-	if r.Cause != trace.NodePressure || r.Own == nil || replicas == 0 || len(eviction.ParseMessage(r.Own.Event.Message).Consumers) == 0 {
+	if r.Cause != trace.NodePressure || r.PodTrace == nil || replicas == 0 || len(eviction.ParseMessage(r.PodTrace.Event.Message).Consumers) == 0 {
 		return nil
 	}
-	return []check.Remedy{{Summary: r.Row().ByWork[r.Work][0].Text + " To size the requests, explain the workload.", Short: "explain the workload", Steps: explainWorkloadSteps(r)}}
+	return []check.Remedy{{Summary: r.CauseInfo().ByWork[r.Work][0].Text + " To size the requests, explain the workload.", Short: "explain the workload", Steps: explainWorkloadSteps(r)}}
 }
 
 // explainWorkloadSteps returns the command that explains a record's workload, or its pod if it has none of a built-in kind.

@@ -22,7 +22,7 @@ func addPreventionFixes(f *check.Finding, n *facts.Node, group removals.Group) (
 	last := group.Records[len(group.Records)-1]
 	link := log.OriginOf(last)
 	if last.Cause == trace.Resized && group.Harm == removals.Repeating {
-		if pod := log.UnappliedRequests(group.Records); pod != nil {
+		if pod := log.ReplacementMissedByVPA(group.Records); pod != nil {
 			last.Detail = trace.NotApplied
 			link = unappliedRequests(pod)
 			f.CapCause(report.Likely)
@@ -38,15 +38,16 @@ func addPreventionFixes(f *check.Finding, n *facts.Node, group removals.Group) (
 	return link.Text
 }
 
-// measuresFor returns what prevents a removal, best first. A loop is ended at its source, unless an annotation protects work that ends.
+// measuresFor returns the measures that prevent a removal, best first. For repeating removals it returns those that stop the loop, unless
+// an annotation can protect a batch workload until it finishes.
 func measuresFor(r removals.Record, harm removals.Harm) []trace.Measure {
 	if deletedAtNodeDeadline(r) {
 		return []trace.Measure{trace.LongerGrace}
 	}
-	byWork := r.Row().ByWork[r.Work]
+	byWork := r.CauseInfo().ByWork[r.Work]
 	_, isProtected := protections[byWork[0].Edit]
 	if harm == removals.Repeating && !(r.Work == trace.Batch && isProtected) {
-		return r.Row().Loop
+		return r.CauseInfo().Loop
 	}
 	return byWork
 }
@@ -54,11 +55,11 @@ func measuresFor(r removals.Record, harm removals.Harm) []trace.Measure {
 // deletedAtNodeDeadline reports whether Karpenter deleted a pod at the node's terminationGracePeriod. Node repair sets a deadline of its own.
 func deletedAtNodeDeadline(r removals.Record) bool {
 	mayBeRepair := r.Cause == trace.Unhealthy || r.Cause == trace.Deleted
-	return r.Own != nil && r.Own.Event.Reason == "Disrupted" && !mayBeRepair && r.Cause != trace.Interrupted && r.Work != trace.Daemon
+	return r.PodTrace != nil && r.PodTrace.Event.Reason == "Disrupted" && !mayBeRepair && r.Cause != trace.Interrupted && r.Work != trace.Daemon
 }
 
-// fixes builds the measures that apply. Unless a fix is needed, changes are only offered: a replica that moves now and then is the
-// normal operation of a cluster.
+// fixes returns the fixes for the measures that apply. If needsFix is false, a "no change is needed" entry comes first, because occasional
+// evictions are normal in a cluster.
 func (b fixBuilder) fixes(measures []trace.Measure, needsFix bool) []check.Remedy {
 	var all []check.Remedy
 	for _, measure := range measures {
@@ -68,7 +69,7 @@ func (b fixBuilder) fixes(measures []trace.Measure, needsFix bool) []check.Remed
 			all = append(all, remedy)
 		}
 	}
-	note := b.Row().Note
+	note := b.CauseInfo().Note
 	switch {
 	case len(all) == 0:
 		return []check.Remedy{check.NoChange(check.Sentences(note, "No change to the workload prevents this."))}
@@ -95,6 +96,7 @@ func misplacedAnnotation(log *removals.Log, r removals.Record, measures []trace.
 	return removals.Origin{}, false
 }
 
+// unappliedRequests returns the explanation and evidence for repeated VPA evictions whose replacement pods keep the old requests.
 func unappliedRequests(replacement *corev1.Pod) removals.Origin {
 	return removals.Origin{Text: "new pods keep the old requests, because the VPA's admission webhook does not change them",
 		Because: []report.Evidence{{Source: "api:pods/" + replacement.Namespace + "/" + replacement.Name, Field: "metadata.annotations[vpaUpdates]", Value: "not set",

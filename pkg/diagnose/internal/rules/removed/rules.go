@@ -29,10 +29,11 @@ var (
 // logOf returns the log of removals up to the time of the question.
 func logOf(n *facts.Node) *removals.Log { return removals.Read(n.Snap, n.At) }
 
-// newFinding is proven if the pod's own trace names the actor, even if the cause is inferred.
+// newFinding returns a finding about a removal, with the record's evidence and confidence. If the pod's own event or status names the
+// actor, the finding is proven, and only its cause can be less certain.
 func newFinding(code report.Code, subject report.Subject, r removals.Record, summary string) check.Finding {
 	f := check.NewFinding(code, report.Proven, subject, summary, slices.Clone(r.Because)...)
-	if r.Own == nil {
+	if r.PodTrace == nil {
 		f.Cap(r.Confidence)
 	} else if r.Confidence != report.Proven {
 		f.CapCause(r.Confidence)
@@ -62,7 +63,7 @@ func attachLastHour(f *check.Finding, n *facts.Node, all ...removals.Record) {
 	attachRemovals(f, all, n.At.Add(-removals.EventTTL), n.At)
 }
 
-// timeFigure is empty for pasted events, which have only ages.
+// timeFigure returns the row with the time of a removal, or nil if the time is unknown, as for pasted events that have only ages.
 func timeFigure(n *facts.Node, r removals.Record) []report.Figure {
 	if r.At.IsZero() {
 		return nil
@@ -74,7 +75,8 @@ func timeFigure(n *facts.Node, r removals.Record) []report.Figure {
 	return []report.Figure{{Name: "time", Text: text}}
 }
 
-// missingFigure says which traces were not read for any of the records. The screen has them as a gap.
+// missingFigure returns a row that names the data that was not read for one of the records, or nil. Only wide output shows it, because the
+// default screen reports it as a gap.
 func missingFigure(all ...removals.Record) []report.Figure {
 	i := slices.IndexFunc(all, func(r removals.Record) bool { return r.Unread != "" })
 	if i < 0 {

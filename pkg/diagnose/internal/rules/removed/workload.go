@@ -23,7 +23,7 @@ func workloadEvicted(pod *facts.Pod) []check.Finding {
 	}
 	log := logOf(pod.Node)
 	all := earlierPods(pod, log.PodRemovalsOfWorkload(log.WorkloadOf(pod.Object)))
-	return removedPods(pod.Node, pod.Subject(""), all, periodOfEvents(pod.Node, all))
+	return workloadEvictedFindings(pod.Node, pod.Subject(""), all, periodOfEvents(pod.Node, all))
 }
 
 // WithHistory replaces the finding of [workloadEvicted] by one for the time range of a history.
@@ -33,7 +33,7 @@ func WithHistory(pod *facts.Pod, findings []check.Finding, h *removals.History) 
 	}
 	subject := logOf(pod.Node).WorkloadOf(pod.Object)
 	all := earlierPods(pod, h.Select(func(r removals.Record) bool { return r.Workload == subject }))
-	found := removedPods(pod.Node, pod.Subject(""), all, periodOfHistory(pod.Node, h))
+	found := workloadEvictedFindings(pod.Node, pod.Subject(""), all, periodOfHistory(pod.Node, h))
 	if len(found) == 0 {
 		return findings
 	}
@@ -42,13 +42,13 @@ func WithHistory(pod *facts.Pod, findings []check.Finding, h *removals.History) 
 
 // EmptyWorkload reports what removed the pods of a workload that has none left. h may be nil.
 func EmptyWorkload(n *facts.Node, subject report.Subject, h *removals.History) (check.Finding, bool) {
-	all := removals.Listed(logOf(n).PodRemovalsOfWorkload(subject))
+	all := removals.Reportable(logOf(n).PodRemovalsOfWorkload(subject))
 	when := periodOfEvents(n, all)
-	if past := removals.Listed(h.Select(func(r removals.Record) bool { return r.Workload == subject })); len(past) > 0 {
+	if past := removals.Reportable(h.Select(func(r removals.Record) bool { return r.Workload == subject })); len(past) > 0 {
 		all = past
 		when = periodOfHistory(n, h)
 	}
-	found := removedPods(n, subject, all, when)
+	found := workloadEvictedFindings(n, subject, all, when)
 	if len(found) == 0 {
 		return check.Finding{}, false
 	}
@@ -62,9 +62,9 @@ func hasEarlierPods(pod *facts.Pod) bool {
 	return !pod.WithoutEvents && pod.Object.DeletionTimestamp == nil && metav1.GetControllerOfNoCopy(pod.Object) != nil
 }
 
-// earlierPods leaves out the pod itself.
+// earlierPods returns the removal records that are not about the pod itself.
 func earlierPods(pod *facts.Pod, all []removals.Record) []removals.Record {
-	return slices.DeleteFunc(removals.Listed(all), func(r removals.Record) bool {
+	return slices.DeleteFunc(removals.Reportable(all), func(r removals.Record) bool {
 		mayBeItself := r.UID == "" && !r.At.Before(&pod.Object.CreationTimestamp)
 		return r.Subject.Name == pod.Object.Name && (r.UID == pod.Object.UID || mayBeItself)
 	})
@@ -91,17 +91,18 @@ func periodOfHistory(n *facts.Node, h *removals.History) period {
 	return period{h.From, h.Until, "since " + n.Clocks([]time.Time{h.From})}
 }
 
-// removedPods lists the removals of a workload. Its reason and its fix are those of the cause that did most harm.
-func removedPods(n *facts.Node, subject report.Subject, all []removals.Record, when period) []check.Finding {
+// workloadEvictedFindings returns one finding that lists the pod removals of a workload, or nil if there are none. Its reason and fix are
+// those of the most harmful cause.
+func workloadEvictedFindings(n *facts.Node, subject report.Subject, all []removals.Record, when period) []check.Finding {
 	if len(all) == 0 {
 		return nil
 	}
-	groups := logOf(n).ByCause(all)
+	groups := logOf(n).GroupByCause(all)
 	main := groups[0]
 	last := main.Last()
 	headline := workloadHeadline(main, len(all), when)
 	f := newFinding(report.WorkloadEvicted, subject, last, fmt.Sprintf("%s %s: %s. At %s, pod %s was %s.",
-		last.Workload.Kind, last.Workload.Name, headline, check.UTC(last.At.Time), last.Subject.Name, last.Words()))
+		last.Workload.Kind, last.Workload.Name, headline, check.UTC(last.At.Time), last.Subject.Name, last.Describe()))
 	f.OfWorkload = true
 	f.Reason = last.Cause
 	f.Key = last.Workload.Name
@@ -112,7 +113,7 @@ func removedPods(n *facts.Node, subject report.Subject, all []removals.Record, w
 	}
 	f.Figures = append(f.Figures, missingFigure(all...)...)
 	attachRemovals(&f, all, when.from, when.until)
-	if !slices.ContainsFunc(all, func(r removals.Record) bool { return r.Row().Evicts }) {
+	if !slices.ContainsFunc(all, func(r removals.Record) bool { return r.CauseInfo().Evicts }) {
 		f.State = "removed"
 	}
 	if main.Harm == removals.Routine {
@@ -124,12 +125,13 @@ func removedPods(n *facts.Node, subject report.Subject, all []removals.Record, w
 	return []check.Finding{f}
 }
 
-// workloadHeadline names who removed the pods of the main group, unless that would claim too much.
+// workloadHeadline returns a headline that counts the removed pods. It names the actor of the main group only if that actor is known and
+// certain enough.
 func workloadHeadline(main removals.Group, total int, when period) string {
 	last := main.Last()
-	agent := cmp.Or(last.Row().Agent, last.ActorName())
+	agent := cmp.Or(last.CauseInfo().Agent, last.ActorName())
 	switch count := len(main.Records); {
-	case agent == "" || (last.Confidence != report.Proven && last.Own == nil):
+	case agent == "" || (last.Confidence != report.Proven && last.PodTrace == nil):
 		return fmt.Sprintf("%d of its pods %s removed %s", total, check.Verb(total, "was", "were"), when.text)
 	case count < total:
 		return fmt.Sprintf("%d of its pods were removed %s, %d by %s", total, when.text, count, agent)

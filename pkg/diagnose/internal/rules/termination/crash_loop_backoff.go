@@ -43,17 +43,19 @@ func crashLoopBackOff(pod *facts.Pod) []check.Finding {
 	return out
 }
 
+// backOffFinding builds the finding for a container in CrashLoopBackOff. The delay comes from the kubelet's message, or is estimated from
+// the restart count.
 func backOffFinding(pod *facts.Pod, container facts.Container, rule kubeletconfig.RestartBackOff) check.Finding {
 	waiting := container.Status.State.Waiting
 	f := check.NewFinding(report.CrashLoopBackOff, report.Proven, pod.Subject(container.Name), "")
 	f.Because = append(f.Because, pod.PodField(container.Field("status")+".state.waiting", waiting.Reason, waiting.Message))
 	end := container.End()
-	delay, said := backOffDelay(waiting.Message)
-	if !said {
+	delay, delayReported := backOffDelay(waiting.Message)
+	if !delayReported {
 		f.Cap(report.Likely)
 		delay = rule.Delay(int(container.Status.RestartCount) + 1)
 	}
-	describeBackOff(pod, &f, container, rule, delay, said, end)
+	describeBackOff(pod, &f, container, rule, delay, delayReported, end)
 	return f
 }
 
@@ -75,8 +77,9 @@ func expectedBackOffFinding(pod *facts.Pod, container facts.Container, rule kube
 	return f
 }
 
-// describeBackOff adds the delay, its rule and the time of the next start to a finding.
-func describeBackOff(pod *facts.Pod, f *check.Finding, container facts.Container, rule kubeletconfig.RestartBackOff, delay time.Duration, said bool, end *corev1.ContainerStateTerminated) {
+// describeBackOff fills in a CrashLoopBackOff finding: why the container exited, the fix, the back-off delay and the time of the next
+// start. delayReported is true if the delay comes from the kubelet's message. end may be nil.
+func describeBackOff(pod *facts.Pod, f *check.Finding, container facts.Container, rule kubeletconfig.RestartBackOff, delay time.Duration, delayReported bool, end *corev1.ContainerStateTerminated) {
 	restarts := check.Plural(int64(container.Status.RestartCount), "restart")
 	if pod.Unseen(fragment.Restarts(container.Name)) {
 		restarts = "an unknown number of restarts"
@@ -85,8 +88,8 @@ func describeBackOff(pod *facts.Pod, f *check.Finding, container facts.Container
 		f.Reason = "InitContainerRerun"
 		f.ShortFix = "recreate the pod"
 		f.Headline = "a completed init container is rerun while the app containers are running"
-		anew := fix.RestartPod(pod, "Recreate the pod, and exclude Kubernetes containers from node cleanup such as docker system prune. Old kubelets rerun an init container that was deleted.")
-		f.Remedies = []check.Remedy{anew}
+		restart := fix.RestartPod(pod, "Recreate the pod, and exclude Kubernetes containers from node cleanup such as docker system prune. Old kubelets rerun an init container that was deleted.")
+		f.Remedies = []check.Remedy{restart}
 	}
 	if hook, failed := exits.FindHookFailure(pod, container); failed && end != nil && end.ExitCode != exits.SIGKILL {
 		f.Headline = exits.HookHeadline
@@ -121,28 +124,28 @@ func describeBackOff(pod *facts.Pod, f *check.Finding, container facts.Container
 		// The process exited by itself if it ran too briefly for a probe to stop it, or if it has no such probe.
 		const quickExit = 10 * time.Second
 		ran := end.FinishedAt.Sub(end.StartedAt.Time)
-		soon := !end.StartedAt.IsZero() && ran >= 0 && ran < quickExit
-		if end.ExitCode == 0 && (soon || (container.LivenessProbe == nil && container.StartupProbe == nil)) {
+		exitedQuickly := !end.StartedAt.IsZero() && ran >= 0 && ran < quickExit
+		if end.ExitCode == 0 && (exitedQuickly || (container.LivenessProbe == nil && container.StartupProbe == nil)) {
 			f.Headline = fmt.Sprintf("the main process exits successfully (exit code 0), %s", restarts)
 			f.Remedies = []check.Remedy{{Summary: "Use a long-running command, or run the workload as a Job. The pod restarts every container that exits."}}
 		}
 	}
-	what := "Container " + container.Name
+	subject := "Container " + container.Name
 	if container.Init {
-		what = "Init container " + container.Name
+		subject = "Init container " + container.Name
 	}
-	ended := ""
+	exitText := ""
 	if end != nil && end.Reason != "" {
-		ended = fmt.Sprintf(" (%s, exit code %d)", end.Reason, end.ExitCode)
+		exitText = fmt.Sprintf(" (%s, exit code %d)", end.Reason, end.ExitCode)
 	}
 	f.Because = append(f.Because, backOffConfigEvidence(pod, rule)...)
 	f.Because = append(f.Because, matchingRestartRule(pod, container, end)...)
 	if end == nil || end.FinishedAt.IsZero() {
 		f.Cap(report.Likely)
 		addFailedProbe(pod, f)
-		f.Summary = fmt.Sprintf("%s is waiting to restart (%s so far). The back-off is %s, counted from an exit time that the status does not show.", what, restarts, delay)
-		if !said {
-			f.Summary = fmt.Sprintf("%s is waiting to restart (%s so far). The status shows neither the back-off nor the exit time.", what, restarts)
+		f.Summary = fmt.Sprintf("%s is waiting to restart (%s so far). The back-off is %s, counted from an exit time that the status does not show.", subject, restarts, delay)
+		if !delayReported {
+			f.Summary = fmt.Sprintf("%s is waiting to restart (%s so far). The status shows neither the back-off nor the exit time.", subject, restarts)
 		}
 		return
 	}
@@ -152,27 +155,28 @@ func describeBackOff(pod *facts.Pod, f *check.Finding, container facts.Container
 		state = fmt.Sprintf("the next restart was due at %s, before the data was collected (%s)", check.UTC(next), check.UTC(pod.At))
 	}
 	evicted, isEvicted := nodepressure.LastEviction(pod)
-	if f.Headline == "" && said && next.After(pod.At) && !isEvicted {
+	if f.Headline == "" && delayReported && next.After(pod.At) && !isEvicted {
 		f.Headline = fmt.Sprintf("the next restart is at %s UTC", next.UTC().Format("15:04"))
 	}
-	if isEvicted && !evicted.Done {
+	if isEvicted && !evicted.Completed {
 		state += "; the kubelet starts no containers while it is evicting the pod"
 	}
-	wait := fmt.Sprintf("backs off for %s after exiting at %s%s", delay, check.UTC(end.FinishedAt.Time), ended)
-	if !said {
-		wait = fmt.Sprintf("exited at %s%s and is backing off. The status does not show the delay, which is %s after %s in a row, or less if one run was long", check.UTC(end.FinishedAt.Time), ended, delay, restarts)
+	wait := fmt.Sprintf("backs off for %s after exiting at %s%s", delay, check.UTC(end.FinishedAt.Time), exitText)
+	if !delayReported {
+		wait = fmt.Sprintf("exited at %s%s and is backing off. The status does not show the delay, which is %s after %s in a row, or less if one run was long", check.UTC(end.FinishedAt.Time), exitText, delay, restarts)
 	}
 	f.Summary = fmt.Sprintf("%s %s; %s (%s so far). The back-off doubles from %s up to %s and resets after a run longer than %s.",
-		what, wait, state, restarts, rule.Initial, rule.Max, kubeletconfig.RestartBackOffReset)
+		subject, wait, state, restarts, rule.Initial, rule.Max, kubeletconfig.RestartBackOffReset)
 	f.Because = append(f.Because, pod.EndEvidence(container, "the back-off starts here"))
 	f.Arithmetic = fmt.Sprintf("%s + %s = %s", check.UTC(end.FinishedAt.Time), delay, check.UTC(next))
-	if said && !rule.Has(delay) {
+	if delayReported && !rule.Has(delay) {
 		f.Because = append(f.Because, pod.PodField(container.Field("status")+".state.waiting.message", delay.String(),
 			fmt.Sprintf("not a step between %s and %s: the kubelet had different settings when the back-off began", rule.Initial, rule.Max)))
 	}
 }
 
-// addFailedProbe shows the failures of a probe that restarts containers. Without an exit, no other rule can tie them to the restarts.
+// addFailedProbe adds the latest liveness or startup probe failure to f, for a pod with one container. When the status shows no exit, no
+// other rule can connect that failure to the restarts.
 func addFailedProbe(pod *facts.Pod, f *check.Finding) {
 	if len(pod.Containers()) != 1 {
 		return
@@ -229,15 +233,15 @@ func matchingRestartRule(pod *facts.Pod, container facts.Container, end *corev1.
 			continue
 		}
 		var values []string
-		hit := false
+		matches := false
 		for _, v := range r.ExitCodes.Values {
 			values = append(values, fmt.Sprint(v))
-			hit = hit || (end != nil && end.ExitCode == v)
+			matches = matches || (end != nil && end.ExitCode == v)
 		}
 		if r.ExitCodes.Operator == corev1.ContainerRestartRuleOnExitCodesOpNotIn {
-			hit = !hit
+			matches = !matches
 		}
-		if !hit {
+		if !matches {
 			continue
 		}
 		out = append(out, pod.PodField(fmt.Sprintf("%s.restartPolicyRules[%d]", container.Field("spec"), i),
@@ -293,7 +297,8 @@ func backOffDelay(message string) (time.Duration, bool) {
 // reasonExited is the reason of a back-off after an exit whose code no other finding explains.
 const reasonExited report.Reason = "Exited"
 
-// RestatesStatus reports whether a finding is a side note that has only the exit code and the restarts.
+// RestatesStatus reports whether f is an informational CrashLoopBackOff finding that only repeats the exit code and restart count of the
+// pod's status.
 func RestatesStatus(f check.Finding) bool {
 	return f.Code == report.CrashLoopBackOff && f.Reason == reasonExited && f.Severity == report.Info
 }

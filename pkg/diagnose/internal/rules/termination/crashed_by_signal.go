@@ -52,7 +52,7 @@ func crashedBySignal(pod *facts.Pod) []check.Finding {
 		if end == nil || !isCrashSignal(end) {
 			continue
 		}
-		if end.ExitCode == exits.SIGBUS && len(memcg.RefusedHugePages(pod)) > 0 {
+		if end.ExitCode == exits.SIGBUS && len(memcg.RejectedHugePages(pod)) > 0 {
 			continue
 		}
 		if _, exhausted := exitResourceError(pod, container); exhausted {

@@ -42,16 +42,16 @@ func jobHeldBySidecar(pod *facts.Pod) []check.Finding {
 		return nil
 	}
 	sidecar := sidecars[0]
-	work := done[len(done)-1]
-	end := work.Status.State.Terminated
+	mainContainer := done[len(done)-1]
+	end := mainContainer.Status.State.Terminated
 	f := check.NewFinding(report.JobHeldBySidecar, report.Likely, pod.Subject(sidecar.Name), fmt.Sprintf(
-		"Container %s exited at %s with code %d, but %s is still running. The pod completes only when all of its containers have exited.", work.Name, check.UTC(end.FinishedAt.Time), end.ExitCode, sidecar.Name),
-		pod.EndEvidence(work, "the main container has finished"), pod.PodField(sidecar.Field("status")+".state.running.startedAt", check.UTC(sidecar.Status.State.Running.StartedAt.Time), "still running"))
+		"Container %s exited at %s with code %d, but %s is still running. The pod completes only when all of its containers have exited.", mainContainer.Name, check.UTC(end.FinishedAt.Time), end.ExitCode, sidecar.Name),
+		pod.EndEvidence(mainContainer, "the main container has finished"), pod.PodField(sidecar.Field("status")+".state.running.startedAt", check.UTC(sidecar.Status.State.Running.StartedAt.Time), "still running"))
 	how := "completed"
 	if end.ExitCode != 0 {
 		how = fmt.Sprintf("exited with code %d", end.ExitCode)
 	}
-	f.Headline = check.Truncate(fmt.Sprintf("%s %s, but this sidecar is still running", work.Name, how), check.LongestHeadline)
+	f.Headline = check.Truncate(fmt.Sprintf("%s %s, but this sidecar is still running", mainContainer.Name, how), check.LongestHeadline)
 	f.Figures = []report.Figure{{Name: "exited", Text: fmt.Sprintf("%s, %s ago", pod.Clocks([]time.Time{end.FinishedAt.Time}), check.Duration(pod.At.Sub(end.FinishedAt.Time)))}}
 	fix := "Move the sidecar to initContainers with restartPolicy: Always (Kubernetes 1.29+), so that the kubelet stops it when the other containers exit."
 	if strings.Contains(sidecar.Name+sidecar.Image, "istio") {

@@ -18,9 +18,10 @@ import (
 
 func init() { podRule(restartedInEvents, report.RestartedByProbe) }
 
-// restartedInEvents reports the restarts by a probe in pasted events, which have no status of the container.
+// restartedInEvents reports restarts caused by a liveness or startup probe, for a pod that is known only from pasted events and so has no
+// container status.
 func restartedInEvents(pod *facts.Pod) []check.Finding {
-	if !removals.OnlyEventsShow(pod.Object) {
+	if !removals.IsKnownOnlyFromEvents(pod.Object) {
 		return nil
 	}
 	for _, stop := range slices.Backward(pod.PodEvents("Killing")) {
@@ -36,6 +37,7 @@ func restartedInEvents(pod *facts.Pod) []check.Finding {
 	return nil
 }
 
+// probeRestartFinding builds the finding for a Killing event that a failed probe caused, with the probe's last failure as evidence.
 func probeRestartFinding(pod *facts.Pod, stop corev1.Event, probe string, reason report.Reason) check.Finding {
 	headline := fmt.Sprintf("the %s probe failed, and restarted it %s", probe, check.Plural(int(max(stop.Count, 1)), "time"))
 	f := check.NewFinding(report.RestartedByProbe, report.Proven, pod.Subject(pod.OnlyContainerName()), "The kubelet stopped the container: "+headline+".", facts.EventEvidence(stop, "the restart"))

@@ -79,7 +79,8 @@ func exitResourceError(pod *facts.Pod, container facts.Container) (resourceError
 	})
 }
 
-// killedForTimeout reports whether it was gunicorn that killed a worker, which it does a second after it logs the timeout.
+// killedForTimeout reports whether the "worker killed" log message m follows a gunicorn worker timeout. In that case gunicorn killed the
+// worker, not the kernel.
 func killedForTimeout(log profile.Log, m program.Match) bool {
 	timeout, logged := log.Find(program.WorkerTimeout)
 	if logged != profile.Set || m.Reason != program.WorkerKilled {
@@ -108,30 +109,31 @@ func runningResourceError(pod *facts.Pod, container facts.Container) (resourceEr
 	}
 	p := profile.Of(pod, container)
 	// Where the kernel's count of OOM kills was read, other rules report them, and a count of zero excludes them.
-	g, counted := pod.ContainerGroup(container.Name)
-	if counted {
+	g, oomCountRead := pod.ContainerGroup(container.Name)
+	if oomCountRead {
 		_, err := g.MemoryEvents()
-		counted = err == nil
+		oomCountRead = err == nil
 	}
 	log := p.CurrentLog()
 	return resourceErrorIn(log, func(m program.Match) bool {
-		from := m.Signature().Runtime
+		sourceRuntime := m.Signature().Runtime
 		if m.Reason == program.SharedMemoryFull && m.Numbers["bytes"] > 0 {
-			from = program.PostgreSQL
+			sourceRuntime = program.PostgreSQL
 		}
-		postgresImage := p.Basis == profile.Unknown && strings.Contains(container.Image, "postgres")
-		own := from == "" || from == p.Runtime.Name || postgresImage
-		lostChild := !counted && slices.Contains(killedChildReasons, m.Reason) && !killedForTimeout(log, m)
+		postgresImage := p.DetectedBy == profile.Unknown && strings.Contains(container.Image, "postgres")
+		ownRuntime := sourceRuntime == "" || sourceRuntime == p.Runtime.Name || postgresImage
+		lostChild := !oomCountRead && slices.Contains(killedChildReasons, m.Reason) && !killedForTimeout(log, m)
 		survived := lostChild || slices.Contains(survivableErrors, m.Reason)
-		return survived && own && loggedWithin(m, recent, pod.At)
+		return survived && ownRuntime && loggedWithin(m, recent, pod.At)
 	})
 }
 
-func resourceErrorIn(log profile.Log, counts func(program.Match) bool) (resourceError, bool) {
+// resourceErrorIn returns the first log match that reports an exhausted resource and that accept approves.
+func resourceErrorIn(log profile.Log, accept func(program.Match) bool) (resourceError, bool) {
 	for _, m := range log.Matches {
 		text := m.Signature().Text
-		if known, ok := exhaustedResources.Match(text); ok && counts(m) {
-			return resourceError{known, text, log, log.Evidence(m, "the container's log")}, true
+		if match, ok := exhaustedResources.Match(text); ok && accept(m) {
+			return resourceError{match, text, log, log.Evidence(m, "the container's log")}, true
 		}
 	}
 	return resourceError{}, false

@@ -8,14 +8,14 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/cputime"
 )
 
-// NextStart is the end of a container's back-off, if the kubelet's message names its length.
+// NextStart returns when a container's back-off ends, or false if the kubelet's message does not give the delay.
 func NextStart(container facts.Container) (time.Time, bool) {
 	end := container.End()
 	if end == nil || end.FinishedAt.IsZero() || container.Status.State.Waiting == nil {
 		return time.Time{}, false
 	}
-	delay, named := backOffDelay(container.Status.State.Waiting.Message)
-	return end.FinishedAt.Add(delay), named
+	delay, ok := backOffDelay(container.Status.State.Waiting.Message)
+	return end.FinishedAt.Add(delay), ok
 }
 
 // Restarts reports whether the kubelet starts a container again after its last termination.

@@ -22,8 +22,8 @@ import (
 
 func init() { podRule(nodeNotReady, report.NodeNotReady) }
 
-// nodeNotReady reports a pod on a node that is unreachable, so that its status is stale. If the node is only NotReady, that is the cause
-// just for pods that are otherwise healthy or were never started.
+// nodeNotReady reports a pod whose node is unreachable, so that the pod's status is stale. If the node is only NotReady, it reports only
+// pods that are otherwise healthy or were never started.
 func nodeNotReady(pod *facts.Pod) []check.Finding {
 	cond := notReadyCondition(pod)
 	if cond == nil || pod.Ended() {
@@ -141,7 +141,8 @@ func evictionForecast(pod *facts.Pod, cond *corev1.NodeCondition) string {
 	}
 }
 
-// nodeBeingRemoved reports whether the pod's node is being deleted, and by which component.
+// nodeBeingRemoved reports whether the pod's node is being deleted, with the evidence. by is a phrase such as " by Karpenter", or "" if the
+// actor is unknown.
 func nodeBeingRemoved(pod *facts.Pod) (by string, why []report.Evidence, removing bool) {
 	node := pod.Node.Object
 	if node == nil || node.DeletionTimestamp == nil {
@@ -153,12 +154,12 @@ func nodeBeingRemoved(pod *facts.Pod) (by string, why []report.Evidence, removin
 			by = " by Karpenter"
 		}
 	}
-	if s, ok := removals.Read(pod.Snap, pod.At).LastRemovalEvent(node.Name); ok && s.Actor == trace.Karpenter {
+	if event, ok := removals.Read(pod.Snap, pod.At).LastRemovalEvent(node.Name); ok && event.Actor == trace.Karpenter {
 		by = " by Karpenter"
-		if s.Cause != trace.Unknown {
-			by += ", reason: " + strings.ToLower(string(s.Cause))
+		if event.Cause != trace.Unknown {
+			by += ", reason: " + strings.ToLower(string(event.Cause))
 		}
-		why = append(why, facts.EventEvidence(*s.Event, "the reason for the removal"))
+		why = append(why, facts.EventEvidence(*event.Event, "the reason for the removal"))
 	}
 	return by, why, true
 }

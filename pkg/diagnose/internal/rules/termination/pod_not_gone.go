@@ -30,30 +30,30 @@ func init() { podRule(podNotGone, report.PodNotGone) }
 
 // podNotGone reports a pod that still exists after its deletionTimestamp, which is the end of its grace period.
 func podNotGone(podFacts *facts.Pod) []check.Finding {
-	since := podFacts.Object.DeletionTimestamp
-	if since == nil || podFacts.At.Sub(since.Time) < passing.PodCleanup {
+	deadline := podFacts.Object.DeletionTimestamp
+	if deadline == nil || podFacts.At.Sub(deadline.Time) < passing.PodCleanup {
 		return nil
 	}
 	if unreachableCondition(podFacts) != nil && exits.IsDisrupted(podFacts) { // PodDisrupted reports the unreachable node
 		return nil
 	}
-	late := check.Duration(podFacts.At.Sub(since.Time))
-	f := check.NewFinding(report.PodNotGone, report.Proven, podFacts.Subject(""), "", podFacts.PodField("metadata.deletionTimestamp", check.UTC(since.Time), "the deletion deadline"))
-	f.Figures = []report.Figure{{Name: "overdue", Text: fmt.Sprintf("deletion was due at %s, %s ago", podFacts.Clocks([]time.Time{since.Time}), late)}}
-	name := check.Truncate(podFacts.Object.Spec.NodeName, 40)
+	overdue := check.Duration(podFacts.At.Sub(deadline.Time))
+	f := check.NewFinding(report.PodNotGone, report.Proven, podFacts.Subject(""), "", podFacts.PodField("metadata.deletionTimestamp", check.UTC(deadline.Time), "the deletion deadline"))
+	f.Figures = []report.Figure{{Name: "overdue", Text: fmt.Sprintf("deletion was due at %s, %s ago", podFacts.Clocks([]time.Time{deadline.Time}), overdue)}}
+	nodeName := check.Truncate(podFacts.Object.Spec.NodeName, 40)
 	pod := change.Pod(podFacts.Object.Namespace, podFacts.Object.Name)
-	force := check.Remedy{Steps: change.Delete(pod).Flags("--force", "--grace-period=0"), Cautions: report.Warn(report.CautionDataLoss, "If the machine is still running, the old containers keep running alongside the replacement pod.")}
+	forceDelete := check.Remedy{Steps: change.Delete(pod).Flags("--force", "--grace-period=0"), Cautions: report.Warn(report.CautionDataLoss, "If the machine is still running, the old containers keep running alongside the replacement pod.")}
 	switch {
 	case nodeGone(podFacts):
 		f.Reason = "NodeDeleted"
-		f.Headline = fmt.Sprintf("node %s no longer exists, so no kubelet can confirm the deletion", name)
-		force.Summary = "Force-delete the pod. No kubelet is left to confirm that it has stopped."
-		f.Remedies = []check.Remedy{force}
+		f.Headline = fmt.Sprintf("node %s no longer exists, so no kubelet can confirm the deletion", nodeName)
+		forceDelete.Summary = "Force-delete the pod. No kubelet is left to confirm that it has stopped."
+		f.Remedies = []check.Remedy{forceDelete}
 	case unreachableCondition(podFacts) != nil:
 		f.Reason = "NodeUnreachable"
-		f.Headline = fmt.Sprintf("node %s is unreachable", name)
+		f.Headline = fmt.Sprintf("node %s is unreachable", nodeName)
 		f.Because = append(f.Because, podFacts.APIEvidence("status.conditions[Ready]", string(corev1.ConditionUnknown), unreachableCondition(podFacts).Message))
-		describeStuckOnUnreachableNode(podFacts, &f, force)
+		describeStuckOnUnreachableNode(podFacts, &f, forceDelete)
 	case len(podFacts.Object.Finalizers) > 0 && !anyRunning(podFacts):
 		f.Headline = check.Truncate("blocked by finalizer "+podFacts.Object.Finalizers[0], check.LongestHeadline)
 		f.Because = append(f.Because, podFacts.PodField("metadata.finalizers", strings.Join(podFacts.Object.Finalizers, ", "), "the API server keeps the pod until these are removed"))
@@ -75,7 +75,7 @@ func podNotGone(podFacts *facts.Pod) []check.Finding {
 		f.Reason = "KubeletPending"
 		explainKubeletDelay(podFacts, &f)
 	}
-	f.Summary = fmt.Sprintf("The pod's deletion was due at %s, but the pod still exists: %s.", check.UTC(since.Time), f.Headline)
+	f.Summary = fmt.Sprintf("The pod's deletion was due at %s, but the pod still exists: %s.", check.UTC(deadline.Time), f.Headline)
 	return []check.Finding{f}
 }
 
@@ -99,22 +99,22 @@ func sinceNodeRecovered(pod *facts.Pod) time.Duration {
 const outOfServiceMinor = 26
 
 // describeStuckOnUnreachableNode adds whether and when a terminating pod on an unreachable node is replaced, and the fix.
-func describeStuckOnUnreachableNode(pod *facts.Pod, f *check.Finding, force check.Remedy) {
-	force.Summary = "Restore the node, and the deletion completes. If the machine is permanently off, force-delete the pod."
+func describeStuckOnUnreachableNode(pod *facts.Pod, f *check.Finding, forceDelete check.Remedy) {
+	forceDelete.Summary = "Restore the node, and the deletion completes. If the machine is permanently off, force-delete the pod."
 	owner := metav1.GetControllerOfNoCopy(pod.Object)
 	if other := replacementPod(pod, owner); other != nil {
 		f.Figures = append(f.Figures, report.FigureNote.Row(check.Truncate(fmt.Sprintf("replaced by %s on %s", other.Name, other.Spec.NodeName), 150)))
-		force.Summary = "Wait: the deletion completes when the node recovers or is deleted. If the machine is permanently off, force-delete the pod."
+		forceDelete.Summary = "Wait: the deletion completes when the node recovers or is deleted. If the machine is permanently off, force-delete the pod."
 	} else if owner != nil && owner.Kind == "StatefulSet" {
 		f.Figures = append(f.Figures, report.Figure{Name: "next", Text: "the StatefulSet creates no replacement until this pod is deleted"})
 		kubelet, err := version.ParseGeneric(pod.Node.Object.Status.NodeInfo.KubeletVersion)
 		if err == nil && kubelet.Minor() >= outOfServiceMinor {
-			force.Summary = "Restore the node, and the deletion completes. If the machine is permanently off, taint the node out-of-service to release its pods and volumes."
-			force.Steps = change.Taint(pod.Node.Object, corev1.Taint{Key: corev1.TaintNodeOutOfService, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute})
-			force.Steps = force.Steps.Making(change.Deletes, force.Steps.Edits()...)
+			forceDelete.Summary = "Restore the node, and the deletion completes. If the machine is permanently off, taint the node out-of-service to release its pods and volumes."
+			forceDelete.Steps = change.Taint(pod.Node.Object, corev1.Taint{Key: corev1.TaintNodeOutOfService, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute})
+			forceDelete.Steps = forceDelete.Steps.Making(change.Deletes, forceDelete.Steps.Edits()...)
 		}
 	}
-	f.Remedies = []check.Remedy{force}
+	f.Remedies = []check.Remedy{forceDelete}
 }
 
 // replacementPod returns a running pod of the same controller that was created after this one was deleted.
@@ -126,8 +126,8 @@ func replacementPod(pod *facts.Pod, owner *metav1.OwnerReference) *corev1.Pod {
 	pods, _ := pod.Snap.Pods()
 	for i := range pods {
 		p := &pods[i]
-		by := metav1.GetControllerOfNoCopy(p)
-		sibling := by != nil && by.UID == owner.UID && p.UID != pod.Object.UID
+		controller := metav1.GetControllerOfNoCopy(p)
+		sibling := controller != nil && controller.UID == owner.UID && p.UID != pod.Object.UID
 		running := p.DeletionTimestamp == nil && p.Status.Phase == corev1.PodRunning
 		if sibling && running && !p.CreationTimestamp.Time.Before(deleted) {
 			return p
@@ -138,7 +138,7 @@ func replacementPod(pod *facts.Pod, owner *metav1.OwnerReference) *corev1.Pod {
 
 var teardownErrors = signatures.Load("pod-teardown")
 
-// explainKubeletDelay adds the error for which a healthy kubelet has not terminated the pod.
+// explainKubeletDelay adds to f why a reachable kubelet has not terminated the pod, based on the pod's events or the kubelet log.
 func explainKubeletDelay(pod *facts.Pod, f *check.Finding) {
 	message := ""
 	events := slices.DeleteFunc(pod.PodEvents("FailedKillPod", "FailedSync"), func(e corev1.Event) bool { // kubelets up to 1.7 use FailedSync
@@ -157,7 +157,7 @@ func explainKubeletDelay(pod *facts.Pod, f *check.Finding) {
 		f.Figures = append([]report.Figure{report.FigureMessage.Row(check.Clip(facts.InnermostError(message)))}, f.Figures...)
 		f.Remedies = []check.Remedy{{Summary: "Fix the error that the kubelet reports on the node. The kubelet retries automatically.", Steps: nodefix.ReadKubeletLog(pod.Node)}}
 		if cause, known := diagnosis.Recognize(pod.Node, message, teardownErrors, diagnosis.NetworkErrors, diagnosis.RuntimeErrors); known {
-			cause.Describe(f)
+			cause.ApplyTo(f)
 		}
 		return
 	}

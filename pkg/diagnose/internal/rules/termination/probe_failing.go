@@ -53,19 +53,19 @@ func probeFailing(pod *facts.Pod) []check.Finding {
 				last = facts.LastSeen(e)
 			}
 			if failures >= 2 && pod.At.Sub(last) <= recentFailure {
-				inRow := cmp.Or(container.LivenessProbe.FailureThreshold, 3)
-				out = append(out, probeFailingFinding(pod, container, exits.LivenessProbeFailed, container.LivenessProbe, fmt.Sprintf("the liveness probe is failing; %d failures in a row trigger a restart", inRow), report.Likely))
+				threshold := cmp.Or(container.LivenessProbe.FailureThreshold, 3)
+				out = append(out, probeFailingFinding(pod, container, exits.LivenessProbeFailed, container.LivenessProbe, fmt.Sprintf("the liveness probe is failing; %d failures in a row trigger a restart", threshold), report.Likely))
 			}
 		}
 	}
 	return out
 }
 
-// maxTimeToReady is the longest that a container can stay unready without failing its probe: the kubelet's probe timer is not aligned with
-// the initial delay.
+// maxTimeToReady returns how long a container can stay unready without failing its readiness probe. It includes one extra period, because
+// the kubelet's probe timer is not aligned with the initial delay.
 func maxTimeToReady(p *corev1.Probe) time.Duration {
-	runs := int64(min(max(p.SuccessThreshold, 1), 1000)) * int64(cmp.Or(p.PeriodSeconds, 10))
-	return time.Duration(min(int64(p.InitialDelaySeconds)+runs+int64(max(p.TimeoutSeconds, 1)), math.MaxInt32)) * time.Second
+	probingSeconds := int64(min(max(p.SuccessThreshold, 1), 1000)) * int64(cmp.Or(p.PeriodSeconds, 10))
+	return time.Duration(min(int64(p.InitialDelaySeconds)+probingSeconds+int64(max(p.TimeoutSeconds, 1)), math.MaxInt32)) * time.Second
 }
 
 // probeEvents returns a probe's Unhealthy events in the container's current run.
@@ -79,6 +79,8 @@ func probeEvents(pod *facts.Pod, container facts.Container, reason report.Reason
 	return out
 }
 
+// probeFailingFinding builds the finding for a running container whose probe fails, with the probe's last failure and a fix that matches
+// it.
 func probeFailingFinding(pod *facts.Pod, container facts.Container, reason report.Reason, probe *corev1.Probe, headline string, confidence report.Confidence) check.Finding {
 	f := check.NewFinding(report.ProbeFailing, confidence, pod.Subject(container.Name), fmt.Sprintf("Container %s %s.", container.Name, headline))
 	name := exits.ProbeKind(reason)
@@ -91,14 +93,14 @@ func probeFailingFinding(pod *facts.Pod, container facts.Container, reason repor
 	f.Because = []report.Evidence{pod.PodField(container.Field("status")+".ready", fmt.Sprint(container.Status.Ready), "set by the container's probes")}
 	fix := fmt.Sprintf("Check the log for why the %s probe fails.", name)
 	if events := probeEvents(pod, container, reason); len(events) > 0 {
-		p := exits.ProbeFailure{Reason: reason, Failed: &events[len(events)-1], Probe: probe, Pod: pod.Object, CPULimit: *container.Resources.Limits.Cpu()}
-		f.Figures = p.Figure()
-		f.Because = append(f.Because, p.Evidence()...)
-		f.ShortFix = p.ShortFix()
-		if text, answered := p.ResultAndFix(); text != "" {
-			fix = answered
+		failure := exits.ProbeFailure{Reason: reason, UnhealthyEvent: &events[len(events)-1], Probe: probe, Pod: pod.Object, CPULimit: *container.Resources.Limits.Cpu()}
+		f.Figures = failure.Figures()
+		f.Because = append(f.Because, failure.Evidence()...)
+		f.ShortFix = failure.ShortFix()
+		if text, resultFix := failure.ResultAndFix(); text != "" {
+			fix = resultFix
 		}
-		if p.TimedOut() {
+		if failure.TimedOut() {
 			timeout := max(probe.TimeoutSeconds, 1)
 			if len(f.Figures) > 1 {
 				fix = "Raise the probe's timeoutSeconds, and raise limits.cpu if the container is throttled. Check the log for other causes of slowness."
@@ -107,7 +109,7 @@ func probeFailingFinding(pod *facts.Pod, container facts.Container, reason repor
 			f.Because = append(f.Because, pod.PodField(fmt.Sprintf("%s.%sProbe.timeoutSeconds", container.Field("spec"), name), fmt.Sprint(timeout), "how long the probe waits for a response"))
 		}
 		const maxMessageLength = 200
-		f.Figures = append(f.Figures, report.FigureMessage.Row(check.TruncateMiddle(p.Failed.Message, maxMessageLength)))
+		f.Figures = append(f.Figures, report.FigureMessage.Row(check.TruncateMiddle(failure.UnhealthyEvent.Message, maxMessageLength)))
 	}
 	if hint := imageHint(container, probeFailureCode); hint != "" {
 		fix += " " + hint

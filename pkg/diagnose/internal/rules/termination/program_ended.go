@@ -16,7 +16,8 @@ import (
 
 func init() { podRule(programEnded, report.ProgramEnded) }
 
-// programEnded reports a container whose program chose its exit code: one that is terminated, or one that runs and keeps exiting.
+// programEnded reports containers whose program exited by itself, not by a signal. The container is either still terminated, or is running
+// again after repeated exits.
 func programEnded(pod *facts.Pod) []check.Finding {
 	_, evicted := nodepressure.LastEviction(pod)
 	if evicted || pod.Object.DeletionTimestamp != nil || exits.IsDisrupted(pod) {
@@ -42,7 +43,8 @@ type ownExit struct {
 	earlierProbe string
 }
 
-// ownExitOf is nil if the program did not choose its exit, if that is past, or if another rule explains it.
+// ownExitOf describes how a container's program exited by itself. It returns nil if the program did not, if the exit is no longer relevant,
+// or if another rule explains it.
 func ownExitOf(pod *facts.Pod, container facts.Container) *ownExit {
 	end := container.End()
 	if end == nil || end.FinishedAt.IsZero() {
@@ -73,18 +75,19 @@ func ownExitOf(pod *facts.Pod, container facts.Container) *ownExit {
 	return exit
 }
 
+// ownExitFinding builds the finding for a container whose program exited by itself, with advice for its exit code.
 func ownExitFinding(pod *facts.Pod, container facts.Container, exit *ownExit) check.Finding {
 	end := container.End()
-	again := "It will not be restarted."
+	restartNote := "It will not be restarted."
 	switch {
 	case exit.keepsExiting:
-		again = fmt.Sprintf("It was restarted, and had been restarted %s before.", check.Times(uint64(container.Status.RestartCount-1)))
+		restartNote = fmt.Sprintf("It was restarted, and had been restarted %s before.", check.Times(uint64(container.Status.RestartCount-1)))
 	case exit.willRestart:
-		again = "It will be restarted soon."
+		restartNote = "It will be restarted soon."
 	}
 	f := check.NewFinding(report.ProgramEnded, report.Proven, pod.Subject(container.Name), fmt.Sprintf(
 		"The main process of container %s exited at %s with code %d. The program set that code itself; an OOM kill or another signal would not produce it. %s",
-		container.Name, check.UTC(end.FinishedAt.Time), end.ExitCode, again), pod.EndEvidence(container, "the program set this exit code; no signal produces it"))
+		container.Name, check.UTC(end.FinishedAt.Time), end.ExitCode, restartNote), pod.EndEvidence(container, "the program set this exit code; no signal produces it"))
 	f.Reason = report.Reason(end.Reason)
 	f.Key = fmt.Sprint(end.ExitCode)
 	advice := "Check the log for the cause of the exit. An unavailable dependency is a common cause."

@@ -47,7 +47,7 @@ func programLackedMemory(pod *facts.Pod) []check.Finding {
 		} else {
 			continue
 		}
-		logged.Describe(&f)
+		logged.ApplyTo(&f)
 		f.Figures = append([]report.Figure{report.FigureMessage.Row(check.Clip(logged.line))}, f.Figures...)
 		addExhaustedResourceFix(pod, container, logged, &f)
 		out = append(out, f)

@@ -16,8 +16,8 @@ import (
 
 func init() { podRule(restartedByProbe, report.RestartedByProbe) }
 
-// restartedByProbe reports a container that exited on SIGTERM, often with code 0 or 143, after its liveness or startup probe failed. One
-// that needed SIGKILL is exit-137-not-oom.
+// restartedByProbe reports a container that exited on SIGTERM, often with code 0 or 143, after its liveness or startup probe failed. A
+// container that needed SIGKILL is reported as Exit137NotOOM instead.
 func restartedByProbe(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range pod.Containers() {
@@ -46,7 +46,7 @@ func restartedByProbe(pod *facts.Pod) []check.Finding {
 		}
 		f := check.NewFinding(report.RestartedByProbe, report.Proven, pod.Subject(container.Name), fmt.Sprintf(
 			"The kubelet stopped container %s because its %s failed. It exited at %s (%s).", container.Name, p.Name(), check.UTC(end.FinishedAt.Time), code))
-		if !exits.DuringRun(end, facts.LastSeen(*p.Stopped)) {
+		if !exits.DuringRun(end, facts.LastSeen(*p.KillingEvent)) {
 			f.Cap(report.Likely) // repeated events are not all recorded
 		}
 		f.Reason = p.Reason
@@ -55,7 +55,7 @@ func restartedByProbe(pod *facts.Pod) []check.Finding {
 			f.Headline += "; OnFailure does not restart after exit code 0"
 			f.Summary += " restartPolicy OnFailure treats exit code 0 as success, so the container was not restarted."
 		}
-		f.Figures = append(exits.TerminationFigures(pod, container, "stopped", ""), p.Figure()...)
+		f.Figures = append(exits.TerminationFigures(pod, container, "stopped", ""), p.Figures()...)
 		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, p.Fix())}
 		f.Because = append(p.Evidence(), pod.EndEvidence(container, "the resulting exit"))
 		out = append(out, f)
@@ -63,10 +63,10 @@ func restartedByProbe(pod *facts.Pod) []check.Finding {
 	return out
 }
 
-// probeFailsEveryRun reports whether a probe failed often enough for several stops of a container that is restarted again and again, and
-// its last run was long enough for one more. The kubelet drops events of a pod that has had many.
+// probeFailsEveryRun reports whether a probe probably causes each restart of a crash-looping container: it failed often enough for two
+// restarts, and the last run was long enough for another. This must be inferred, because the kubelet drops repeated events.
 func probeFailsEveryRun(pod *facts.Pod, container facts.Container, p exits.ProbeFailure) bool {
-	if p.Failed == nil || p.Probe == nil {
+	if p.UnhealthyEvent == nil || p.Probe == nil {
 		return false
 	}
 	crashLooping := container.Status.RestartCount >= 2 && !container.Running()
@@ -74,9 +74,9 @@ func probeFailsEveryRun(pod *facts.Pod, container facts.Container, p exits.Probe
 		return false
 	}
 	end := container.End()
-	failures := cmp.Or(p.Probe.FailureThreshold, 3)
-	least := time.Duration(p.Probe.InitialDelaySeconds+(failures-1)*cmp.Or(p.Probe.PeriodSeconds, 10)) * time.Second
-	return p.Failed.Count >= 2*failures && end.FinishedAt.Sub(end.StartedAt.Time) >= least
+	threshold := cmp.Or(p.Probe.FailureThreshold, 3)
+	minRunTime := time.Duration(p.Probe.InitialDelaySeconds+(threshold-1)*cmp.Or(p.Probe.PeriodSeconds, 10)) * time.Second
+	return p.UnhealthyEvent.Count >= 2*threshold && end.FinishedAt.Sub(end.StartedAt.Time) >= minRunTime
 }
 
 // exitMatchesProbeStop reports whether an exit looks like the response to a SIGTERM after a failed probe.
@@ -84,8 +84,8 @@ func exitMatchesProbeStop(end *corev1.ContainerStateTerminated, probe *corev1.Pr
 	return end.ExitCode == 0 || ranUntilProbeKill(end, probe)
 }
 
-// ranUntilProbeKill reports whether a program that chose its own exit code ran no longer than a probe that always
-// fails allows. Some programs answer SIGTERM with an error code.
+// ranUntilProbeKill reports whether an unexplained error exit came no later than a failing probe would have stopped the container. Some
+// programs exit with an error code on SIGTERM.
 func ranUntilProbeKill(end *corev1.ContainerStateTerminated, probe *corev1.Probe) bool {
 	const shutdown = 5 * time.Second
 	if _, _, exhausted := exhaustedInMessage(end); exhausted || !exitedByItself(end) {
@@ -99,6 +99,7 @@ func ranUntilProbeKill(end *corev1.ContainerStateTerminated, probe *corev1.Probe
 	return (end.FinishedAt.Sub(end.StartedAt.Time) - shutdown).Seconds() <= float64(seconds)
 }
 
+// repeatedProbeFinding builds the finding that a probe that failed in earlier runs probably stopped the last run too.
 func repeatedProbeFinding(pod *facts.Pod, container facts.Container, p exits.ProbeFailure) check.Finding {
 	f := check.NewFinding(report.RestartedByProbe, report.Likely, pod.Subject(container.Name),
 		fmt.Sprintf("The %s of container %s failed in earlier runs and most likely stopped the last run too. Not every repeated event is recorded.", p.Name(), container.Name),
@@ -106,7 +107,7 @@ func repeatedProbeFinding(pod *facts.Pod, container facts.Container, p exits.Pro
 	f.Reason = p.Reason
 	f.Explains = []report.Code{report.CrashLoopBackOff}
 	f.Headline = "most likely the " + p.Name() + " failed"
-	f.Figures = append(exits.TerminationFigures(pod, container, "stopped", ""), p.Figure()...)
+	f.Figures = append(exits.TerminationFigures(pod, container, "stopped", ""), p.Figures()...)
 	f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, p.Fix())}
 	return f
 }

@@ -22,12 +22,13 @@ func KilledByProbe(f check.Finding) bool {
 	return f.Code == report.RestartedByProbe || (f.Code == report.Exit137NotOOM && f.Reason == "ProbeFailed")
 }
 
+// slowedStart rewrites the findings about failed probes if a CPU-bound startup or a CPU shortage of the container explains them.
 func slowedStart(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	for i := range findings {
 		f := &findings[i]
-		at := slices.IndexFunc(pod.Containers(), func(container facts.Container) bool { return container.Name == f.Subject.Container })
+		containerIndex := slices.IndexFunc(pod.Containers(), func(container facts.Container) bool { return container.Name == f.Subject.Container })
 		aboutProbe := KilledByProbe(*f) || f.Code == report.ProbeFailing
-		if at < 0 || !aboutProbe {
+		if containerIndex < 0 || !aboutProbe {
 			continue
 		}
 		if slices.ContainsFunc(findings, func(finding check.Finding) bool {
@@ -36,8 +37,8 @@ func slowedStart(pod *facts.Pod, findings []check.Finding) []check.Finding {
 			f.Figures = report.Figures(f.Figures).Without(report.FigureCPU)
 		}
 		shortage := findCPUShortage(findings, f.Subject)
-		if !explainSlowStartup(pod, pod.Containers()[at], f, shortage) && shortage != nil {
-			explainProbeByCPUShortage(pod, pod.Containers()[at], f, shortage)
+		if !explainSlowStartup(pod, pod.Containers()[containerIndex], f, shortage) && shortage != nil {
+			explainProbeByCPUShortage(pod, pod.Containers()[containerIndex], f, shortage)
 		}
 		if starved := shortage != nil && isStarved(*shortage); !starved && check.Has(findings, report.NodeCPUBusy) && len(f.Remedies) > 0 {
 			f.Remedies[0].Summary += " The node is busy, so a higher requests.cpu may also help."
@@ -71,8 +72,8 @@ func mostlyThrottled(f check.Finding) bool {
 	return f.Code == report.CPUQuotaThrottled && f.Reason != check.ReasonOccasionalThrottling
 }
 
-// explainSlowStartup rewrites the finding if the probe never passed and the container was CPU-bound meanwhile. An idle one waits for
-// something else, or listens elsewhere, and its log says which.
+// explainSlowStartup rewrites f if the probe never passed while the container was CPU-bound, and reports whether it did. An idle container
+// is left alone, because it waits for something else or listens on another port. shortage may be nil.
 func explainSlowStartup(pod *facts.Pod, container facts.Container, f *check.Finding, shortage *check.Finding) bool {
 	if f.Reason == exits.ReadinessProbeFailed {
 		return false
@@ -96,9 +97,9 @@ func explainSlowStartup(pod *facts.Pod, container facts.Container, f *check.Find
 	}
 	allowed := facts.StartupProbeBudget(&container.Container)
 	cause := report.FigureCause.Row(fmt.Sprintf("The probe allows %.0fs for startup, and startup is CPU-bound: the container %s.", allowed.Seconds(), busy.Text))
-	f.Figures = slices.Concat([]report.Figure{cause}, report.Figures(p.Figure()).Without(report.FigureCPU), report.Figures(f.Figures).Without(report.FigureCPU, report.FigureProbe, report.FigureUptime, report.FigureMessage, report.FigureTimeout))
+	f.Figures = slices.Concat([]report.Figure{cause}, report.Figures(p.Figures()).Without(report.FigureCPU), report.Figures(f.Figures).Without(report.FigureCPU, report.FigureProbe, report.FigureUptime, report.FigureMessage, report.FigureTimeout))
 	f.Because = append(f.Because, busy.Evidence...)
-	first := []check.Remedy{fix.ExtendStartupTime(p, pod, container)}
+	leadingFixes := []check.Remedy{fix.ExtendStartupTime(p, pod, container)}
 	f.Key = "SlowStart"
 	f.ShortFix = "allow more time to start"
 	switch {
@@ -117,20 +118,21 @@ func explainSlowStartup(pod *facts.Pod, container facts.Container, f *check.Find
 		f.Headline = "is still starting, and its " + p.Name() + " is about to restart it"
 	}
 	if shortage != nil {
-		first = append(first, shortage.Remedies[0])
-		shortage.Remedies = slices.Concat(first[:1], shortage.Remedies) // both findings lead with the same fix
+		leadingFixes = append(leadingFixes, shortage.Remedies[0])
+		shortage.Remedies = slices.Concat(leadingFixes[:1], shortage.Remedies) // both findings lead with the same fix
 	}
-	f.Remedies = append(first, f.Remedies...)
+	f.Remedies = append(leadingFixes, f.Remedies...)
 	return true
 }
 
-// explainProbeByCPUShortage gives a probe that fails while its container is short of CPU the cause and the fix of that shortage.
+// explainProbeByCPUShortage copies the cause and the fix of a CPU shortage finding to the probe finding f, if the shortage can explain the
+// probe's failure.
 func explainProbeByCPUShortage(pod *facts.Pod, container facts.Container, f, shortage *check.Finding) {
 	p, _ := exits.FindNeverPassedProbe(pod, container, f.Code == report.ProbeFailing)
 	if !p.MayBeCausedByCPUShortage() {
 		return
 	}
-	first := slices.Clone(shortage.Remedies[:1])
+	leadingFixes := slices.Clone(shortage.Remedies[:1])
 	if isStarved(*shortage) {
 		if f.Code != report.ProbeFailing || p.RespondedTooSlowly() || readinessTimedOut(pod, container, f) {
 			explainProbeByStarvation(f, shortage)
@@ -138,19 +140,19 @@ func explainProbeByCPUShortage(pod *facts.Pod, container facts.Container, f, sho
 		return
 	}
 	if f.Reason != exits.ReadinessProbeFailed && p.Reason == exits.LivenessProbeFailed && p.IsExpensiveExecProbe() {
-		first = slices.Insert(first, 0, explainExpensiveExecProbe(pod, container, f))
-		shortage.Remedies = slices.Concat(first[:1], shortage.Remedies) // both findings lead with the same fix
+		leadingFixes = slices.Insert(leadingFixes, 0, explainExpensiveExecProbe(pod, container, f))
+		shortage.Remedies = slices.Concat(leadingFixes[:1], shortage.Remedies) // both findings lead with the same fix
 	}
 	if f.Code == report.ProbeFailing {
 		if p.RespondedTooSlowly() || readinessTimedOut(pod, container, f) {
-			f.Remedies = append(first, f.Remedies...)
+			f.Remedies = append(leadingFixes, f.Remedies...)
 		}
 		return
 	}
 	f.Headline += " while CPU throttled"
 	f.Figures = slices.Insert(report.Figures(f.Figures).Without(report.FigureCPU, report.FigureUptime), 0, report.FigureCPU.Row(check.HeadlineOf(*shortage)))
 	f.Figures = report.Figures(f.Figures).Top(report.MaxFigures)
-	f.Remedies = append(first, f.Remedies...)
+	f.Remedies = append(leadingFixes, f.Remedies...)
 }
 
 // readinessTimedOut reports whether a finding is about a readiness probe whose last failure was a timeout.
@@ -159,7 +161,7 @@ func readinessTimedOut(pod *facts.Pod, container facts.Container, f *check.Findi
 		return false
 	}
 	events := probeEvents(pod, container, f.Reason)
-	return len(events) > 0 && exits.ProbeFailure{Failed: &events[len(events)-1]}.RespondedTooSlowly()
+	return len(events) > 0 && exits.ProbeFailure{UnhealthyEvent: &events[len(events)-1]}.RespondedTooSlowly()
 }
 
 // explainProbeByStarvation rewrites the finding of a probe that fails because other containers take the CPUs.

@@ -56,19 +56,19 @@ func endsFamily() bundletest.Family {
 		{Name: "it stopped with code 0 when a probe failed", On: sigkillPod, Edit: bundletest.InOrder(bundletest.WithProbe("liveness", 20*time.Second), bundletest.WithEnd("app", "Completed", 0)), Want: []string{probe}},
 		{Name: "a probe of an earlier run", On: sigkillPod, Edit: exit(143), Want: []string{"restarted-by-probe@app likely"}},
 		{Name: "a probe that had not passed once", On: sigkillPod, Edit: bundletest.InOrder(failing("dial tcp: connect: connection refused", time.Second), exit(2), func(b *bundletest.Bundle) {
-			b.End("app").StartedAt = metav1.NewTime(b.End("app").FinishedAt.Add(-15 * time.Second))
+			b.LastExit("app").StartedAt = metav1.NewTime(b.LastExit("app").FinishedAt.Add(-15 * time.Second))
 			for i := range b.Pod().Spec.Containers {
 				b.Pod().Spec.Containers[i].LivenessProbe = &corev1.Probe{InitialDelaySeconds: 5, PeriodSeconds: 5, FailureThreshold: 2}
 			}
 		}), Want: []string{probe}, Reason: "LivenessProbeFailed", Has: details{Values: []string{"startupProbe"}}, Wording: bundletest.InFigures},
 		{Name: "a probe without an answer in time", On: sigkillPod, Edit: bundletest.InOrder(failing("Get \"http://x/\": context deadline exceeded", 20*time.Second), exit(143), func(b *bundletest.Bundle) {
-			b.End("app").StartedAt = metav1.NewTime(b.End("app").FinishedAt.Add(-time.Hour))
+			b.LastExit("app").StartedAt = metav1.NewTime(b.LastExit("app").FinishedAt.Add(-time.Hour))
 		}), Want: []string{probe}, Reason: "LivenessProbeFailed", Has: details{Values: []string{"10s", "timeoutSeconds"}}},
 		{Name: "the segmentation fault", On: sigkillPod, Edit: exit(139), Want: []string{crash}, Reason: "SIGSEGV"},
 		{Name: "an instruction that the CPU lacks", On: sigkillPod, Edit: exit(132), Want: []string{crash}, Reason: "SIGILL"},
 		{Name: "an exit code of the program's", On: sigkillPod, Edit: exit(1), Want: nil},
 		{Name: "a pod that a taint ended", On: sigkillPod, Edit: bundletest.InOrder(exit(0), func(b *bundletest.Bundle) {
-			at := metav1.NewTime(b.End("app").FinishedAt.Add(time.Minute))
+			at := metav1.NewTime(b.LastExit("app").FinishedAt.Add(time.Minute))
 			b.Pod().DeletionTimestamp = &at
 			b.Pod().Status.Conditions = append(b.Pod().Status.Conditions, corev1.PodCondition{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue, Reason: "DeletionByTaintManager"})
 		}), Want: []string{"pod-disrupted@ proven"}, Reason: "DeletionByTaintManager", Has: details{Commands: []string{"kubectl noderes explain node smt2"}}},
@@ -82,15 +82,15 @@ func endsFamily() bundletest.Family {
 			b.Pod().Status.Reason = "DeadlineExceeded"
 		}), Want: []string{"pod-disrupted@ proven"}, Reason: "DeadlineExceeded", Has: details{Values: []string{"activeDeadlineSeconds"}}},
 		{Name: "a full /dev/shm by its last words", On: sigkillPod, Edit: bundletest.InOrder(exit(1), func(b *bundletest.Bundle) {
-			b.End("app").Message = "Traceback\nRuntimeError: DataLoader worker (pid 11) is killed by signal: Bus error.\n"
+			b.LastExit("app").Message = "Traceback\nRuntimeError: DataLoader worker (pid 11) is killed by signal: Bus error.\n"
 		}), Want: []string{"program-lacked-memory@app likely"}, Reason: "SharedMemoryFull", CauseConfidence: report.Likely,
 			Edits: []string{"limits.memory=256Mi", "requests.memory=64Mi"}, Has: details{Edits: []string{"volumeMounts[dev-shm].mountPath=/dev/shm"}}},
 		{Name: "refused a thread at podPidsLimit", On: sigkillPod, Edit: bundletest.InOrder(exit(134), func(b *bundletest.Bundle) {
-			b.End("app").Message = "Failed to create thread: Resource temporarily unavailable (11)\nAborted (core dumped)\n"
-			b.Config(map[string]any{"podPidsLimit": 100})
+			b.LastExit("app").Message = "Failed to create thread: Resource temporarily unavailable (11)\nAborted (core dumped)\n"
+			b.SetKubeletConfig(map[string]any{"podPidsLimit": 100})
 		}), Want: []string{"program-lacked-memory@app likely"}, Reason: "ThreadLimit", Has: details{Values: []string{"100", "podPidsLimit"}}},
 		{Name: "last words of something else", On: sigkillPod, Edit: bundletest.InOrder(exit(1), func(b *bundletest.Bundle) {
-			b.End("app").Message = "no such table: users"
+			b.LastExit("app").Message = "no such table: users"
 		}), Want: nil},
 		{Name: "a node that does not answer", On: sigkillPod, Edit: bundletest.InOrder(exit(1), func(b *bundletest.Bundle) {
 			for i := range b.Nodes[0].Status.Conditions {
@@ -114,12 +114,12 @@ func backOffFamily() bundletest.Family {
 	}
 	gates := func(period string, gates map[string]bool) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"featureGates": gates, "crashLoopBackOff": map[string]string{"maxContainerRestartPeriod": period}})
+			b.SetKubeletConfig(map[string]any{"featureGates": gates, "crashLoopBackOff": map[string]string{"maxContainerRestartPeriod": period}})
 		}
 	}
 	ended := func(restarts int32, code int32) func(*bundletest.Bundle) {
 		return func(b *bundletest.Bundle) {
-			end := *b.End("app")
+			end := *b.LastExit("app")
 			end.ExitCode = code
 			end.Reason = "Error"
 			b.Status("app").State = corev1.ContainerState{Terminated: &end}
@@ -135,7 +135,7 @@ func backOffFamily() bundletest.Family {
 			Want: []string{proven}, Has: details{Values: []string{"1s 5m0s", "featureGates.ReduceDefaultCrashLoopBackOffDecay"}},
 			HasNot: details{Evidence: []string{"status.containerStatuses[app].state.waiting.message"}}},
 		{Name: "by the reduced decay of 1.34", On: bundletest.OOMPod, Edit: bundletest.InOrder(message("back-off 32s restarting failed container=app pod=x"), bundletest.WithKubelet("v1.34.4", func(b *bundletest.Bundle) {
-			b.Config(map[string]any{"featureGates": map[string]bool{"ReduceDefaultCrashLoopBackOffDecay": true}})
+			b.SetKubeletConfig(map[string]any{"featureGates": map[string]bool{"ReduceDefaultCrashLoopBackOffDecay": true}})
 		})), Want: []string{proven}, Has: details{Values: []string{"1s 1m0s"}}},
 		{Name: "the gate of the maximum off", On: bundletest.OOMPod, Edit: gates("40s", map[string]bool{"KubeletCrashLoopBackOffMax": false}), Want: []string{proven},
 			Has: details{Values: []string{"KubeletCrashLoopBackOffMax", "5m0s"}}, Wording: bundletest.InEvidence},
@@ -147,12 +147,12 @@ func backOffFamily() bundletest.Family {
 		{Name: "an init container", On: initPod, Want: []string{"crash-loop-backoff@migrate proven"},
 			Has: details{Evidence: []string{"status.initContainerStatuses[migrate].state.waiting"}}, Wording: bundletest.InSummary},
 		{Name: "an init container that had done its work", On: initPod, Edit: func(b *bundletest.Bundle) {
-			b.End("migrate").Reason = "Error"
-			b.End("migrate").ExitCode = 1
-			b.Status("app").State = corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(b.End("migrate").StartedAt.Add(-time.Hour))}}
+			b.LastExit("migrate").Reason = "Error"
+			b.LastExit("migrate").ExitCode = 1
+			b.Status("app").State = corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.NewTime(b.LastExit("migrate").StartedAt.Add(-time.Hour))}}
 		}, Want: []string{"crash-loop-backoff@migrate proven"}, Reason: "InitContainerRerun", Edits: []string{"Pod shop/oom-init-2 create"}},
 		{Name: "a start that failed", On: tmpfsPod, Want: []string{proven}, Has: details{Values: []string{"StartError 128"}}},
-		{Name: "a pod that is being evicted", On: bundletest.OOMPod, Edit: bundletest.WithTry(bundletest.LowOnMemory, time.Minute), Want: []string{proven},
+		{Name: "a pod that is being evicted", On: bundletest.OOMPod, Edit: bundletest.WithEvictionEvent(bundletest.LowOnMemory, time.Minute), Want: []string{proven},
 			Wording: bundletest.InSummary},
 		{Name: "a pod that was evicted", On: bundletest.OOMPod, Edit: bundletest.WithStatus(bundletest.LowOnMemory), Want: nil},
 		{Name: "ended and not yet said to wait", On: bundletest.OOMPod, Edit: ended(3, 1), Want: []string{likely}, Reason: "Exited",
@@ -200,7 +200,7 @@ func keepsEndingFamily() bundletest.Family {
 	again := func(restarts int32, before time.Duration, message string) func(*bundletest.Bundle) {
 		return bundletest.InOrder(bundletest.WithEnd("app", "Error", 1), func(b *bundletest.Bundle) {
 			s := b.Status("app")
-			end := b.End("app").DeepCopy()
+			end := b.LastExit("app").DeepCopy()
 			end.Message = message
 			end.FinishedAt = metav1.NewTime(bundletest.Captured.Add(-before))
 			end.StartedAt = metav1.NewTime(end.FinishedAt.Add(-time.Hour))
@@ -230,7 +230,7 @@ func over(phase corev1.PodPhase) func(*bundletest.Bundle) {
 	return func(b *bundletest.Bundle) {
 		b.Pod().Status.Phase = phase
 		b.Pod().Spec.RestartPolicy = corev1.RestartPolicyNever
-		end := *b.End("app")
+		end := *b.LastExit("app")
 		b.Status("app").State = corev1.ContainerState{Terminated: &end}
 		b.Status("app").LastTerminationState = corev1.ContainerState{}
 		b.Status("app").RestartCount = 0

@@ -30,9 +30,9 @@ func mostInformativeLine(message string) string {
 	if m := errorLine().FindStringIndex(message); m != nil {
 		at = m[0]
 	}
-	if whole, ok := programErrors.Match(message); ok {
+	if known, ok := programErrors.Match(message); ok {
 		for line := range strings.Lines(message) {
-			if programErrors.Is(line, whole.Reason) {
+			if programErrors.Is(line, known.Reason) {
 				return strings.TrimSpace(line)
 			}
 		}
@@ -81,7 +81,7 @@ func incompatibleArchitecture(pod *facts.Pod, container facts.Container) string 
 
 // exitAdvice returns the fix for a program that exited by itself. If its termination message or its image
 // names the cause, that becomes the finding's reason and headline.
-func exitAdvice(pod *facts.Pod, f *check.Finding, container facts.Container, end *corev1.ContainerStateTerminated, otherwise string) string {
+func exitAdvice(pod *facts.Pod, f *check.Finding, container facts.Container, end *corev1.ContainerStateTerminated, fallback string) string {
 	cause, known := diagnosis.Recognize(pod.Node, end.Message, programErrors)
 	if arch := incompatibleArchitecture(pod, container); !known && arch != "" {
 		known = true
@@ -102,7 +102,7 @@ func exitAdvice(pod *facts.Pod, f *check.Finding, container facts.Container, end
 	}
 	const immediately = 2 * time.Second
 	if end.StartedAt.IsZero() || end.FinishedAt.Sub(end.StartedAt.Time) > immediately {
-		return otherwise
+		return fallback
 	}
 	if user := nonRootUser(pod, container); user != "" {
 		return fmt.Sprintf("Check the log for why the process exited immediately. \"permission denied\" means that it cannot access its files as %s.", user)
@@ -112,5 +112,5 @@ func exitAdvice(pod *facts.Pod, f *check.Finding, container facts.Container, end
 			return fmt.Sprintf("Check the log for why the process exited immediately. \"exec format error\" means that the image is not built for %s.", check.Truncate(arch, 20))
 		}
 	}
-	return otherwise
+	return fallback
 }

@@ -24,7 +24,7 @@ const (
 	dailyWindow = 4 * time.Hour
 )
 
-// turnoverFixes are the changes that lower the turnover for its main reason, the mildest first.
+// turnoverFixes returns the fixes for the pool's main disruption reason, the least invasive first.
 func (p highTurnoverPool) turnoverFixes() []check.Remedy {
 	var out []check.Remedy
 	switch p.Reason {
@@ -65,10 +65,10 @@ func (p highTurnoverPool) turnoverFixes() []check.Remedy {
 // nodeLifetime is how long a node lasts at the present rate.
 func (p highTurnoverPool) nodeLifetime() time.Duration { return time.Duration(float64(day) / p.PerDay) }
 
-// isAlreadySlowed reports whether the pool's settings have changed so that consolidation cannot keep up its rate. A node lasts at least
-// consolidateAfter; the factor allows for the nodes that were old when the time range began.
+// isAlreadySlowed reports whether the pool's current settings no longer allow the observed consolidation rate. A node lasts at least
+// consolidateAfter, and the factor of 2 allows for nodes that were already old when the time range began.
 func (p highTurnoverPool) isAlreadySlowed() bool {
-	d := p.object.Disruption()
+	d := p.nodePool.Disruption()
 	return d.ConsolidationPolicy == karpenter.WhenEmpty || !d.ConsolidateAfter.Set || d.ConsolidateAfter.Duration > 2*p.nodeLifetime()
 }
 
@@ -86,11 +86,11 @@ func (p highTurnoverPool) longerConsolidateAfterFixes() []check.Remedy {
 	if i := slices.IndexFunc(consolidateAfterChoices, func(d time.Duration) bool { return d >= 4*p.nodeLifetime() }); i >= 0 {
 		after = consolidateAfterChoices[i]
 	}
-	if after <= p.object.Disruption().ConsolidateAfter.Duration {
+	if after <= p.nodePool.Disruption().ConsolidateAfter.Duration {
 		return nil
 	}
 	text := scaledown.FormatDuration(after)
-	idle := min(p.Idle, float64(p.Nodes[turnover.Underutilized]+p.Nodes[turnover.Empty])*float64(after)/float64(p.Window()))
+	idle := min(p.MeanNodesSaved, float64(p.Nodes[turnover.Underutilized]+p.Nodes[turnover.Empty])*float64(after)/float64(p.Window()))
 	return p.checkFix(check.Remedy{
 		Summary: fmt.Sprintf("Raise consolidateAfter to %s. A node now lasts about %s.", text, scaledown.FormatDuration(p.nodeLifetime().Round(time.Minute))), Short: "raise consolidateAfter",
 		Steps:    p.patchSpec(text, "disruption", "consolidateAfter"),
@@ -105,10 +105,10 @@ func (p highTurnoverPool) whenEmptyPolicyFixes() []check.Remedy {
 		Steps:    p.patchSpec(karpenter.WhenEmpty, "disruption", "consolidationPolicy"),
 		Effect:   "consolidation evicts no more pods",
 		Cautions: report.Warn(report.CautionSideEffect, "Underutilized nodes are kept until their pods end, so the cost can grow over time."),
-	}, p.Idle)
+	}, p.MeanNodesSaved)
 }
 
-// allowedTimePerWeek is for how long in the next week the budgets allow a disruption for a reason.
+// allowedTimePerWeek returns how much time in the next week the budgets allow disruptions for the reason.
 func (p highTurnoverPool) allowedTimePerWeek(d karpenter.Disruption, reason karpenter.Reason) (open time.Duration) {
 	for _, s := range budget.NewPool(d).Timeline(reason, max(p.Size, 1), p.cluster.At, p.cluster.At.Add(week)) {
 		if s.Allowed > 0 {
@@ -118,28 +118,29 @@ func (p highTurnoverPool) allowedTimePerWeek(d karpenter.Disruption, reason karp
 	return open
 }
 
-// nightlyWindowFixes adds a budget that blocks a reason outside of one window a day: the first from 02:00 on that the other budgets leave open.
+// nightlyWindowFixes returns a fix that adds a budget which allows the reason only in one daily window. It picks the first window from
+// 02:00 on that the existing budgets leave open.
 func (p highTurnoverPool) nightlyWindowFixes(reason karpenter.Reason) []check.Remedy {
-	d := p.object.Disruption()
-	before := p.allowedTimePerWeek(d, reason)
-	if before <= 7*dailyWindow {
+	d := p.nodePool.Disruption()
+	allowedBefore := p.allowedTimePerWeek(d, reason)
+	if allowedBefore <= 7*dailyWindow {
 		return nil
 	}
 	now := p.cluster.At.In(p.cluster.ClockZone())
 	for hour := 2; hour < 24; hour += int(dailyWindow / time.Hour) {
 		opens := time.Date(now.Year(), now.Month(), now.Day(), hour, 0, 0, 0, now.Location())
 		closes := opens.Add(dailyWindow)
-		steps, open := p.dailyWindowPatch(reason, opens)
-		if open == 0 {
+		steps, allowedAfter := p.dailyWindowPatch(reason, opens)
+		if allowedAfter == 0 {
 			continue
 		}
 		r := check.Remedy{
 			Summary: fmt.Sprintf("Allow %s only from %s to %s %s, with a budget.", reason, opens.Format("15:04"), closes.Format("15:04"), p.cluster.ZoneName()), Short: "add a budget window",
 			Steps:  steps,
-			Effect: fmt.Sprintf("the budgets allow %s for %s a week instead of %s", reason, scaledown.FormatDuration(open), scaledown.FormatDuration(before)),
+			Effect: fmt.Sprintf("the budgets allow %s for %s a week instead of %s", reason, scaledown.FormatDuration(allowedAfter), scaledown.FormatDuration(allowedBefore)),
 		}
 		if reason != karpenter.Drifted {
-			return p.checkFix(r, p.Idle*(1-float64(open)/float64(before)))
+			return p.checkFix(r, p.MeanNodesSaved*(1-float64(allowedAfter)/float64(allowedBefore)))
 		}
 		r.Summary += " Then find what keeps changing the NodePool or its node class."
 		r.Warn(report.CautionSideEffect, "New images and settings reach existing nodes only in that window.")
@@ -148,29 +149,31 @@ func (p highTurnoverPool) nightlyWindowFixes(reason karpenter.Reason) []check.Re
 	return nil
 }
 
-// dailyWindowPatch is the patch that blocks a reason outside of a daily window, and for how long in a week the reason is then allowed.
+// dailyWindowPatch returns the steps that block the reason outside of a daily window, and how much time per week the reason is then
+// allowed.
 func (p highTurnoverPool) dailyWindowPatch(reason karpenter.Reason, opens time.Time) (steps change.Steps, open time.Duration) {
 	blocked := weekly.Always
 	for day := range 7 {
 		blocked = blocked.Without(weekly.Span(weekly.MinuteOf(opens)+day*weekly.Day, int(dailyWindow.Minutes())))
 	}
 	rules := p.cluster.Release.Rules
-	steps, _ = scaledown.BudgetPatch(p.object, rules, weekly.Of(p.object, rules).Limit(blocked, weekly.Zero, reason))
+	steps, _ = scaledown.BudgetPatch(p.nodePool, rules, weekly.Of(p.nodePool, rules).Limit(blocked, weekly.Zero, reason))
 	if len(steps) == 0 {
 		return nil, 0
 	}
-	limited, err := scaledown.PatchedNodePool(p.object, steps.Edits()[0])
+	limited, err := scaledown.PatchedNodePool(p.nodePool, steps.Edits()[0])
 	if err != nil {
 		return nil, 0
 	}
 	return steps, p.allowedTimePerWeek(limited.Disruption(), reason)
 }
 
+// longerExpireAfterFixes returns a fix that raises expireAfter, if the pool's nodes expire soon.
 func (p highTurnoverPool) longerExpireAfterFixes() []check.Remedy {
-	if !disruption.ExpiresSoon(p.object.Spec.Template.Spec) {
+	if !disruption.ExpiresSoon(p.nodePool.Spec.Template.Spec) {
 		return nil
 	}
-	r := scaledown.RaiseExpireAfter(p.object, scaledown.ProviderOf(p.cluster, support.Karpenter))
+	r := scaledown.RaiseExpireAfter(p.nodePool, scaledown.ProviderOf(p.cluster, support.Karpenter))
 	if len(r.Steps) == 0 {
 		return []check.Remedy{r}
 	}
@@ -181,12 +184,12 @@ func alreadySlowedFixes() []check.Remedy {
 	return []check.Remedy{{Summary: "Wait: the pool's current settings do not allow this rate, so the count falls as the disruptions age.", Short: "wait: already slowed"}}
 }
 
-// pinImageFixes pins the node image, if nothing else drifts.
+// pinImageFixes returns a fix that pins the node image, if the image is the only cause of drift.
 func (p highTurnoverPool) pinImageFixes() []check.Remedy {
 	if len(p.Drift) != 1 {
 		return nil
 	}
-	fixes := scaledown.PinImage(p.cluster, p.object, p.Drift[0])
+	fixes := scaledown.PinImage(p.cluster, p.nodePool, p.Drift[0])
 	if len(fixes) == 0 || len(fixes[0].Steps) == 0 {
 		return fixes
 	}

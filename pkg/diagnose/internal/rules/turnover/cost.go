@@ -9,14 +9,15 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// checkFix validates a fix and simulates its cost. idle is the mean number of nodes that it keeps between a removal and the next launch.
+// checkFix returns r with the outcome of validating its NodePool edit and simulating its cost. idle is the mean number of idle nodes that
+// the fix would keep running.
 func (p highTurnoverPool) checkFix(r check.Remedy, idle float64) []check.Remedy {
 	r = scaledown.RedirectToSource(p.cluster, r)
 	after, err := p.cluster.After(r.Steps.Edits())
 	if err == nil {
 		var violations []karpenter.Violation
 		violations, err = karpenter.DisruptionViolations(after.Karpenter.Pools[p.NodePool].Raw, p.cluster.Release.Rules)
-		if before, _ := karpenter.DisruptionViolations(p.object.Raw, p.cluster.Release.Rules); len(violations) > len(before) {
+		if before, _ := karpenter.DisruptionViolations(p.nodePool.Raw, p.cluster.Release.Rules); len(violations) > len(before) {
 			r.Check = &report.Check{Outcome: report.Fails, Reason: "InvalidNodePool", Detail: "The API server would reject the changed NodePool."}
 			return []check.Remedy{r}
 		}
@@ -29,44 +30,44 @@ func (p highTurnoverPool) checkFix(r check.Remedy, idle float64) []check.Remedy 
 	return []check.Remedy{r}
 }
 
-// estimateCost returns the larger of two estimates, which overlap: the nodes that Karpenter no longer removes from the cluster as it is now, and
-// the idle ones at the recent rate.
+// estimateCost returns a check with the extra cost of a fix. It takes the larger of two overlapping estimates: the nodes that the forecast
+// keeps only after the fix, and the idle nodes expected at the recent rate.
 func (p highTurnoverPool) estimateCost(after *scaledown.Cluster, idle float64) *report.Check {
-	was := p.cluster.Settlement()
-	is := after.Settlement()
-	if !was.Complete() || !is.Complete() {
+	withoutFix := p.cluster.Settlement()
+	withFix := after.Settlement()
+	if !withoutFix.Complete() || !withFix.Complete() {
 		why := "The cluster is too large to simulate the cost."
-		if !was.Bounded && !is.Bounded {
+		if !withoutFix.Bounded && !withFix.Bounded {
 			why = "Simulating the cost needs all pods and nodes, which explain nodepool reads."
 		}
 		return &report.Check{Outcome: report.NotChecked, Reason: "CostUnknown", Detail: why}
 	}
-	var nodes, cost, price float64
+	var extraNodes, cost, nodePrice float64
 	priced := true
-	for i, pool := range was.Pools {
-		then := is.Pools[i].Settled
-		nodes += float64(then.Nodes - pool.Settled.Nodes)
-		cost = cost + then.Cost - pool.Settled.Cost
-		priced = priced && then.Unpriced == pool.Settled.Unpriced
+	for i, pool := range withoutFix.Pools {
+		settledWithFix := withFix.Pools[i].Settled
+		extraNodes += float64(settledWithFix.Nodes - pool.Settled.Nodes)
+		cost = cost + settledWithFix.Cost - pool.Settled.Cost
+		priced = priced && settledWithFix.Unpriced == pool.Settled.Unpriced
 		if pool.Name == p.NodePool {
 			priced = priced && pool.Now.Unpriced == 0 && pool.Now.Nodes > 0
-			price = pool.Now.Cost / float64(max(pool.Now.Nodes, 1))
+			nodePrice = pool.Now.Cost / float64(max(pool.Now.Nodes, 1))
 		}
 	}
-	nodes = max(nodes, idle)
-	cost = max(cost, idle*price, 0)
+	extraNodes = max(extraNodes, idle)
+	cost = max(cost, idle*nodePrice, 0)
 	out := &report.Check{Outcome: report.Clears}
 	if priced {
 		out.HourlyCost = new(scaledown.Rounded(cost))
 	}
-	kept := fmt.Sprintf("keeps %s more %s on average", formatNumber(nodes), check.Verb(int(max(nodes, 1)+0.95), "node", "nodes"))
+	kept := fmt.Sprintf("keeps %s more %s on average", formatNumber(extraNodes), check.Verb(int(max(extraNodes, 1)+0.95), "node", "nodes"))
 	effect := "costs nothing now, because the number of nodes does not grow."
-	switch costs := cost*report.HoursPerMonth >= 0.5; {
-	case nodes >= 0.05 && priced:
+	switch noticeableCost := cost*report.HoursPerMonth >= 0.5; {
+	case extraNodes >= 0.05 && priced:
 		effect = kept + ", and costs about " + scaledown.FormatMonthlyCost(cost) + "."
-	case nodes >= 0.05:
+	case extraNodes >= 0.05:
 		effect = kept + "; prices are not known."
-	case costs:
+	case noticeableCost:
 		effect = "costs about " + scaledown.FormatMonthlyCost(cost) + "."
 	}
 	out.Detail = "Simulated: " + effect

@@ -9,12 +9,13 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// explainEmptier sets the key, the cause and the fix of a loop in which something else empties the nodes.
+// explainEmptier handles a relaunch loop in which something other than the autoscaler empties the nodes, such as a rollout or a drain. It
+// sets the key and the fix of f, and returns the cause.
 func (p highTurnoverPool) explainEmptier(f *check.Finding) (cause string) {
 	e := p.Emptier
-	name, _ := p.scaleDownDelay()
+	delayName, _ := p.scaleDownDelay()
 	nodes := fmt.Sprintf("%d of the %d nodes", e.Nodes, e.Of)
-	noTimer := " A longer " + name + " would only keep the emptied nodes."
+	delayNote := " A longer " + delayName + " would only keep the emptied nodes."
 	f.Key = string(e.Cause)
 	f.Because = slices.Concat(e.Because, f.Because)
 	f.CapCause(report.Likely)
@@ -32,9 +33,9 @@ func (p highTurnoverPool) explainEmptier(f *check.Finding) (cause string) {
 			Cautions: report.Warn(report.CautionSideEffect, "Rollouts then take longer, or run with fewer available pods.")}}
 		return "rollouts emptied " + nodes + ": a surge needs a new node, and leaves the old one empty"
 	case trace.Drained, trace.Rebooted, trace.Upgraded:
-		f.Remedies = []check.Remedy{{Summary: "Find out what drains the nodes: the API server's audit log shows who cordons them." + noTimer, Short: "find what drains the nodes"}}
+		f.Remedies = []check.Remedy{{Summary: "Find out what drains the nodes: the API server's audit log shows who cordons them." + delayNote, Short: "find what drains the nodes"}}
 		return nodes + " were cordoned and drained before the autoscaler removed them"
 	}
-	f.Remedies = []check.Remedy{{Summary: "Explain a workload of this pool to see what removes its pods." + noTimer, Short: "find what removes the pods"}}
+	f.Remedies = []check.Remedy{{Summary: "Explain a workload of this pool to see what removes its pods." + delayNote, Short: "find what removes the pods"}}
 	return fmt.Sprintf("the last pods of %s were removed before them (%s)", nodes, e.Cause)
 }

@@ -31,7 +31,8 @@ func (p highTurnoverPool) hasRelaunchLoop() bool {
 	return p.Reason == turnover.Empty || p.Reason == turnover.ScaleDown
 }
 
-// explainRelaunches sets the key, the cause and the fixes of such a loop.
+// explainRelaunches explains why the pool's nodes are removed and then launched again. It sets the key and the fixes of f, and returns the
+// cause.
 func (p highTurnoverPool) explainRelaunches(f *check.Finding) (cause string) {
 	pod := p.neverScheduledPod()
 	if pod == nil && p.Emptier != nil {
@@ -42,7 +43,7 @@ func (p highTurnoverPool) explainRelaunches(f *check.Finding) (cause string) {
 		f.Remedies = p.longerDelayFixes()
 		f.CapCause(report.Likely) // a drain can leave no trace
 		name, wait := p.scaleDownDelay()
-		if p.delayMayBeRaised() {
+		if p.delayMayHaveBeenRaised() {
 			return fmt.Sprintf("the load returned within %s of each removal", scaledown.FormatDuration(p.LongestGap))
 		}
 		return fmt.Sprintf("%s is %s, and the load returns within %s of a removal", name, scaledown.FormatDuration(wait), scaledown.FormatDuration(p.LongestGap))
@@ -63,7 +64,7 @@ func (p highTurnoverPool) explainRelaunches(f *check.Finding) (cause string) {
 
 var nominatedClaim = lazyregexp.New(`nodeclaim/([a-z0-9.-]+)-[a-z0-9]{5}\b`)
 
-// neverScheduledPod is a Pending pod for which the autoscaler has launched nodes of the pool again and again.
+// neverScheduledPod returns a Pending pod for which the autoscaler has repeatedly launched nodes in the pool, or nil.
 func (p highTurnoverPool) neverScheduledPod() *corev1.Pod {
 	cluster := p.cluster
 	for i := range cluster.Pods {
@@ -104,11 +105,11 @@ func (p highTurnoverPool) scaleDownDelay() (name string, wait time.Duration) {
 	if p.NodeGroup {
 		return "--" + autoscaler.FlagUnneededTime, p.cluster.Autoscaler().Settings.UnneededTime
 	}
-	return "consolidateAfter", p.object.Disruption().ConsolidateAfter.Duration
+	return "consolidateAfter", p.nodePool.Disruption().ConsolidateAfter.Duration
 }
 
-// delayMayBeRaised reports whether the timer may be longer now than it was for the loops.
-func (p highTurnoverPool) delayMayBeRaised() bool {
+// delayMayHaveBeenRaised reports whether the scale-down delay may have been raised since the observed relaunch loops.
+func (p highTurnoverPool) delayMayHaveBeenRaised() bool {
 	_, wait := p.scaleDownDelay()
 	// Prefer the autoscaler's start time, because the ages of a group's removed nodes are only lower bounds.
 	if started := p.autoscalerStartTime(); !started.IsZero() {
@@ -128,15 +129,15 @@ func (p highTurnoverPool) autoscalerStartTime() time.Time {
 // scaleDownDelayChoices are the delays that are proposed to bridge a pause of the load.
 var scaleDownDelayChoices = []time.Duration{5 * time.Minute, 10 * time.Minute, 15 * time.Minute, 30 * time.Minute, time.Hour, 2 * time.Hour}
 
-// longerDelayFixes proposes a timer of twice the longest pause of the load. Unless the autoscaler's restart will show that it was raised,
-// it also exceeds the shortest life of a node, by which a later run recognizes that.
+// longerDelayFixes returns a fix that raises the scale-down delay to twice the longest pause in load. Unless an autoscaler restart will
+// reveal the change, the new delay also exceeds the shortest node lifetime, so that a later diagnosis can detect that it was raised.
 func (p highTurnoverPool) longerDelayFixes() []check.Remedy {
 	name, wait := p.scaleDownDelay()
-	disabled := !p.NodeGroup && !p.object.Disruption().ConsolidateAfter.Set
+	disabled := !p.NodeGroup && !p.nodePool.Disruption().ConsolidateAfter.Set
 	switch {
-	case p.delayMayBeRaised() && !p.autoscalerStartTime().IsZero():
+	case p.delayMayHaveBeenRaised() && !p.autoscalerStartTime().IsZero():
 		return []check.Remedy{{Summary: "Wait: Cluster Autoscaler has restarted since the last of these loops, perhaps with a longer timer. If another follows, run this again.", Short: "wait: autoscaler restarted"}}
-	case p.delayMayBeRaised(), disabled:
+	case p.delayMayHaveBeenRaised(), disabled:
 		return alreadySlowedFixes()
 	case p.cluster.PodsErr != nil:
 		return []check.Remedy{{Summary: "Explain the pool, which also reads the pods: a Pending pod can cause this loop, and then no timer ends it.",
@@ -155,7 +156,7 @@ func (p highTurnoverPool) longerDelayFixes() []check.Remedy {
 		Cautions: report.Warn(report.CautionSideEffect, "Every unneeded node is then kept for "+text+".")}
 	if !p.NodeGroup {
 		r.Steps = p.patchSpec(text, "disruption", "consolidateAfter")
-		return p.checkFix(r, p.Idle)
+		return p.checkFix(r, p.MeanNodesSaved)
 	}
 	how, settable := scaledown.HowToSet(p.cluster, support.Feature(autoscaler.FlagUnneededTime), text)
 	r.Steps = scaledown.SetAutoscalerFlag(p.cluster, autoscaler.FlagUnneededTime, scaledown.FormatDuration(wait), text, check.Remedy{}).Steps

@@ -22,11 +22,11 @@ import (
 // Codes are those that the package reports.
 var Codes = []report.Code{report.HighTurnover}
 
-// highTurnoverPool is a pool with high turnover. object is nil for a node group.
+// highTurnoverPool is a pool with high turnover. nodePool is nil for a Cluster Autoscaler node group.
 type highTurnoverPool struct {
 	*turnover.Pool
-	cluster *scaledown.Cluster
-	object  *karpenter.NodePool
+	cluster  *scaledown.Cluster
+	nodePool *karpenter.NodePool
 }
 
 // Combine adds the finding of a NodePool with high turnover to those about the pool or one of its nodes, and withholds their fixes
@@ -45,6 +45,7 @@ func Combine(c *scaledown.Cluster, pool string) func([]check.Finding) []check.Fi
 	}
 }
 
+// finding builds the pool's HighTurnover finding, with its rate, cause, evidence and fixes.
 func (p highTurnoverPool) finding() check.Finding {
 	rate := fmt.Sprintf("%s replacements per node per day", formatNumber(p.PerDay))
 	window := scaledown.FormatDuration(p.Window())
@@ -52,7 +53,7 @@ func (p highTurnoverPool) finding() check.Finding {
 	because := p.Removals
 	reasonInferred := p.Source != turnover.FromHistory && (p.Reason == turnover.Deleted || p.Reason == turnover.Expired)
 	// A node group's turnover is never proven, because no event names the group of a removed node.
-	if counted := p.Recorded && !p.ByExpiry; counted && !reasonInferred && !p.NodeGroup {
+	if counted := p.AllLaunchesKnown && !p.ByExpiry; counted && !reasonInferred && !p.NodeGroup {
 		confidence = report.Proven
 	}
 	switch {
@@ -84,8 +85,8 @@ func (p highTurnoverPool) finding() check.Finding {
 	}
 	arithmetic := fmt.Sprintf("%s / %s × 24h / %s = %s", check.Plural(p.Replaced, "replacement"), check.Plural(max(p.Size, 1), "node"), window, formatNumber(p.PerDay))
 	if p.ByExpiry {
-		age := p.object.Spec.Template.Spec.ExpireAfter
-		headline = fmt.Sprintf("expireAfter: %s evicts %s %s times a day", scaledown.FormatDuration(age.Duration), check.Plural(len(p.Services), "service"), formatNumber(p.PerDay))
+		age := p.nodePool.Spec.Template.Spec.ExpireAfter
+		headline = fmt.Sprintf("expireAfter: %s evicts %s %s times a day", scaledown.FormatDuration(age.Duration), check.Plural(len(p.LongRunningWorkloads), "service"), formatNumber(p.PerDay))
 		arithmetic = fmt.Sprintf("24h / %s = %s", scaledown.FormatDuration(age.Duration), formatNumber(p.PerDay))
 		because = append([]report.Evidence{p.fieldEvidence("spec.template.spec.expireAfter", age.Text, "each node is drained at this age, regardless of disruption budgets")}, because...)
 	}
@@ -133,13 +134,14 @@ func (p highTurnoverPool) fieldEvidence(path, value, means string) report.Eviden
 	return report.Evidence{Source: "api:nodepools.karpenter.sh/" + p.NodePool, Field: path, Value: value, Means: means}
 }
 
+// causeText describes the main reason for which the pool's nodes are disrupted.
 func (p highTurnoverPool) causeText() string {
 	switch p.Reason {
 	case turnover.Underutilized:
 		if p.Stockouts > 0 {
 			return fmt.Sprintf("consolidation, while InsufficientCapacityError failed %d of its launches", p.Stockouts)
 		}
-		if after := p.object.Disruption().ConsolidateAfter; after.Set && !p.isAlreadySlowed() {
+		if after := p.nodePool.Disruption().ConsolidateAfter; after.Set && !p.isAlreadySlowed() {
 			return "consolidation, with consolidateAfter: " + scaledown.FormatDuration(after.Duration)
 		}
 		return "consolidation"
@@ -170,7 +172,7 @@ func (p highTurnoverPool) causeText() string {
 	return "forceful deletion, which no disruption budget can limit"
 }
 
-// unrelatedToSpot reports whether the metrics name the interruptions, and none reclaimed spot capacity.
+// unrelatedToSpot reports whether the types of the interruptions are known and none is a spot interruption.
 func (p highTurnoverPool) unrelatedToSpot() bool {
 	return len(p.Interruptions) > 0 && !slices.Contains(p.Interruptions, "spot_interrupted")
 }
@@ -193,7 +195,7 @@ func (p highTurnoverPool) workloadsFigure() report.Figure {
 		return report.Figure{Name: "evicted", Text: check.Plural(p.Pods, "pod") + recently + ": " + joinFirstFew(names)}
 	}
 	if p.ByExpiry {
-		for _, subject := range p.Services {
+		for _, subject := range p.LongRunningWorkloads {
 			names = append(names, subject.Namespace+"/"+subject.Name)
 		}
 	}
@@ -208,11 +210,11 @@ func joinFirstFew(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// recurrenceFigure shows the removal loop, or the next expiration.
+// recurrenceFigure returns the row that shows the next expiration or the relaunch loop, or an empty figure.
 func (p highTurnoverPool) recurrenceFigure() report.Figure {
-	if p.Reason == turnover.Expired && p.Next != nil {
-		at, _ := disruption.ExpiresAt(p.Next.NodeClaim)
-		return report.Figure{Name: "expires", Text: "node " + p.Next.Name() + " at " + p.cluster.Clock(at)}
+	if p.Reason == turnover.Expired && p.NextToExpire != nil {
+		at, _ := disruption.ExpiresAt(p.NextToExpire.NodeClaim)
+		return report.Figure{Name: "expires", Text: "node " + p.NextToExpire.Name() + " at " + p.cluster.Clock(at)}
 	}
 	kind := "node"
 	if p.Type != "" {

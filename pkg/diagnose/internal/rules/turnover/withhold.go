@@ -15,7 +15,8 @@ var codesThatAddDisruption = []report.Code{
 	report.DriftQueued, report.ExpiryIgnoresBudget, report.ConsolidationRecheckDue, report.ProbablyRemovable,
 }
 
-// withholdEvictingFixes replaces the fixes that add evictions.
+// withholdEvictingFixes returns a copy of findings in which fixes that would cause more evictions are replaced by the advice to lower the
+// turnover first.
 func (p highTurnoverPool) withholdEvictingFixes(findings []check.Finding) []check.Finding {
 	findings = slices.Clone(findings)
 	changes := func(r check.Remedy) bool { return len(r.Steps) > 0 && r.Steps.Effect() != change.Reads }
@@ -31,6 +32,7 @@ func (p highTurnoverPool) withholdEvictingFixes(findings []check.Finding) []chec
 	return findings
 }
 
+// addsEvictions reports whether fixing f would make the autoscaler evict more pods.
 func (p highTurnoverPool) addsEvictions(f check.Finding) bool {
 	if f.Code.Has(report.Budgeted) && f.Key == string(karpenter.Empty) {
 		return false

@@ -38,9 +38,9 @@ func (c *Cluster) checkRemainingFixes(about report.Subject, findings []check.Fin
 	}
 }
 
-// checkFix simulates the fixes of f in order and records each outcome, until one does not fail. The report shows that fix, so later fixes
-// are marked as not checked. If shown is false, all are marked that way.
-func (c *Cluster) checkFix(about report.Subject, f *check.Finding, shown bool, goal fixGoal) {
+// checkFix tries the fixes of f in order and records each outcome, until one does not fail. The report shows that fix, so later fixes are
+// marked as not checked. If isDisplayed is false, all are marked that way.
+func (c *Cluster) checkFix(about report.Subject, f *check.Finding, isDisplayed bool, goal fixGoal) {
 	if !scaledown.HasSimulatedFixes(*f) {
 		return
 	}
@@ -51,14 +51,14 @@ func (c *Cluster) checkFix(about report.Subject, f *check.Finding, shown bool, g
 	for i := range f.Remedies {
 		remedy := &f.Remedies[i]
 		if scaledown.CanSimulate(*f, *remedy) && remedy.Check == nil {
-			if shown {
+			if isDisplayed {
 				remedy.Check = c.tryFix(about, *f, remedy.Steps.Edits(), goal)
 			} else {
 				remedy.Check = &report.Check{Outcome: report.NotChecked, Reason: "NotShown", Detail: "Only the first fix of the answer and of each warning is checked."}
 			}
 		}
-		if shown && len(remedy.Steps) > 0 && !check.Failed(*remedy) {
-			shown = false
+		if isDisplayed && len(remedy.Steps) > 0 && !check.Failed(*remedy) {
+			isDisplayed = false
 		}
 	}
 }

@@ -19,28 +19,28 @@ func fixFreesNode(f check.Finding) bool { return freesNode(check.FirstFixCheck(f
 // recordNodeOutcome records in out whether the named node is removed or still needed after the trial of a fix that resolves f. found
 // are the node's findings with the fix applied.
 func (c *Cluster) recordNodeOutcome(trial *plan.Trial, name string, f check.Finding, found []check.Finding, out *report.Check) {
-	v := c.rulesAfter(trial).verdictOf(name, found)
-	if v == nil || v.Verdict == report.FateLeaving {
+	verdict := c.rulesAfter(trial).verdictOf(name, found)
+	if verdict == nil || verdict.Verdict == report.FateLeaving {
 		return
 	}
-	unblocked := v.Verdict != report.FateBlocked
+	unblocked := verdict.Verdict != report.FateBlocked
 	drifted := scaledown.HasDriftFinding(found)
-	removableAlone := v.Verdict == report.FateDeleted || v.Verdict == report.FateReplaced
+	removableAlone := verdict.Verdict == report.FateDeleted || verdict.Verdict == report.FateReplaced
 	var effect scaledown.Effect
 	if unblocked || drifted {
 		effect = trial.Effect()
 	}
 	removed := slices.Contains(effect.Frees, name) || (slices.Contains(effect.Anyway, name) && !isNodeNeededFinding(f))
 	switch {
-	case unblocked && v.StaysAfter != "" && !removed:
+	case unblocked && verdict.StaysAfter != "" && !removed:
 		out.Reason = scaledown.ReasonNodeNeeded
-		out.Detail = "the change frees nothing: the pods fit only by using " + v.StaysAfter + ", which is empty and is removed first."
-		out.Effect = "That frees nothing, because the pods would need " + v.StaysAfter + "."
+		out.Detail = "the change frees nothing: the pods fit only by using " + verdict.StaysAfter + ", which is empty and is removed first."
+		out.Effect = "That frees nothing, because the pods would need " + verdict.StaysAfter + "."
 	case removableAlone || removed:
-		c.recordFreedNode(out, name, v, effect)
+		c.recordFreedNode(out, name, verdict, effect)
 	case drifted:
 		return
-	case v.Verdict == report.FateNeeded, v.Unblocked == report.FateNeeded:
+	case verdict.Verdict == report.FateNeeded, verdict.Unblocked == report.FateNeeded:
 		out.Reason = scaledown.ReasonNodeNeeded
 		if isNodeNeededFinding(f) {
 			out.Outcome = report.Fails
@@ -63,9 +63,9 @@ func (c *Cluster) recordFreedNode(out *report.Check, name string, after *report.
 	drifted := scaledown.HasDrifted(c.Cluster, name)
 	byKarpenter := c.Managed(name)
 	out.MayStay = effect.Known && !drifted && !slices.Contains(effect.Frees, name) && !slices.Contains(effect.Anyway, name)
-	futile := effect.Known && !drifted && !effect.Worthwhile && !slices.Contains(effect.Anyway, name)
+	savesNothing := effect.Known && !drifted && !effect.Worthwhile && !slices.Contains(effect.Anyway, name)
 	switch {
-	case out.MayStay || futile:
+	case out.MayStay || savesNothing:
 		out.Detail = "the node can then be removed."
 	case !byKarpenter:
 		out.Detail = "Cluster Autoscaler then removes node " + name + "."
@@ -78,12 +78,12 @@ func (c *Cluster) recordFreedNode(out *report.Check, name string, after *report.
 	default:
 		out.Detail = "Karpenter then consolidates the node."
 	}
-	if out.MayStay && !futile {
+	if out.MayStay && !savesNothing {
 		out.Detail += " It may stay, because other nodes go first."
 	}
-	out.Effect = c.freedNodeText(name, effect, out.MayStay, futile)
+	out.Effect = c.freedNodeText(name, effect, out.MayStay, savesNothing)
 	switch {
-	case futile:
+	case savesNothing:
 		out.ShrinksAnyway = true
 		out.RemovedAnyway = effect.Anyway
 		if !effect.EndsSmaller() {
@@ -101,10 +101,11 @@ func (c *Cluster) recordFreedNode(out *report.Check, name string, after *report.
 	}
 }
 
-// freedNodeText is the effect of a fix that makes the named node removable, as a sentence of that fix.
-func (c *Cluster) freedNodeText(name string, effect scaledown.Effect, mayStay, futile bool) string {
+// freedNodeText returns the sentence that describes the effect of a fix that makes the named node removable. savesNothing means that the
+// cluster ends no smaller with the fix.
+func (c *Cluster) freedNodeText(name string, effect scaledown.Effect, mayStay, savesNothing bool) string {
 	switch {
-	case futile:
+	case savesNothing:
 		return "Do that only if you need this very node removed."
 	case mayStay && effect.Worthwhile:
 		return c.effectText(effect) + " This node may stay, because others go first."
@@ -160,7 +161,7 @@ func (c *Cluster) savingText(e scaledown.Effect) string {
 	return text + "."
 }
 
-// effectText is the same as a sentence of the fix, such as "That frees 2 nodes and saves $140/month."
+// effectText describes the effect of a fix as a sentence, such as "That frees 2 nodes and saves $140/month."
 func (c *Cluster) effectText(e scaledown.Effect) string {
 	text := "That " + c.nodesText(e, "frees ")
 	if saving := e.HourlySaving(); saving != nil {
@@ -169,11 +170,12 @@ func (c *Cluster) effectText(e scaledown.Effect) string {
 	return text + "."
 }
 
-// nodesText counts the nodes that a fix removes, after the verb removes, or else those that it replaces.
-func (c *Cluster) nodesText(e scaledown.Effect, removes string) string {
+// nodesText returns a phrase such as "frees 2 nodes" or "replaces 1 node". removalVerb is the verb for nodes that are removed without a
+// replacement.
+func (c *Cluster) nodesText(e scaledown.Effect, removalVerb string) string {
 	switch {
 	case e.Saves.Nodes > 0:
-		return removes + check.Plural(e.Saves.Nodes, "node")
+		return removalVerb + check.Plural(e.Saves.Nodes, "node")
 	case !e.Worthwhile && c.allDrifted(e.Frees):
 		return "replaces " + check.Plural(len(e.Frees), "drifted node")
 	}

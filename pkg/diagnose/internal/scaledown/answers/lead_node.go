@@ -120,18 +120,18 @@ func rankTurnover(r check.Ranking, tiers []check.Tier, askedKind string) []check
 // nothing and the node is needed regardless.
 func rankBlockers(r check.Ranking, tiers []check.Tier, v *report.NodeVerdict) {
 	i := check.Lead(r.Findings, tiers)
-	consolidates := scaledown.DependsOnConsolidation(r.Findings)
+	dependsOnConsolidation := scaledown.DependsOnConsolidation(r.Findings)
 	if isNodeNeededFinding(r.Findings[i]) {
 		i = slices.IndexFunc(r.Findings, func(f check.Finding) bool { return scaledown.BlocksRemoval(f) && !isNodeNeededFinding(f) && !f.Passing })
-		if i < 0 || (!consolidates && r.Findings[i].Severity == report.Info) {
+		if i < 0 || (!dependsOnConsolidation && r.Findings[i].Severity == report.Info) {
 			return
 		}
 	}
 	blocker := r.Findings[i]
 	freesNothing := r.Tried[i] && !fixFreesNode(blocker)
-	neededRegardless := consolidates && v.Unblocked == report.FateNeeded
-	futile := freesNothing && neededRegardless && blocker.Code.Has(report.Liftable)
-	if need := slices.IndexFunc(r.Findings, isNodeNeededFinding); need >= 0 && futile && scaledown.BlocksRemoval(blocker) {
+	neededRegardless := dependsOnConsolidation && v.Unblocked == report.FateNeeded
+	fixIsUseless := freesNothing && neededRegardless && blocker.Code.Has(report.Liftable)
+	if need := slices.IndexFunc(r.Findings, isNodeNeededFinding); need >= 0 && fixIsUseless && scaledown.BlocksRemoval(blocker) {
 		tiers[need] = check.TierNeeded
 	} else {
 		tiers[i] = check.TierBlocks

@@ -85,7 +85,7 @@ func rankPoolBlockers(r check.Ranking, tiers []check.Tier, about report.Subject,
 	if i := slices.IndexFunc(r.Findings, func(f check.Finding) bool { return scaledown.IsWidespreadDrift(pool.Summary, f) }); i >= 0 {
 		tiers[i] = min(tiers[i], check.TierWaits)
 	}
-	lasting := false // an earlier blocker stays
+	earlierBlockerStays := false // an earlier blocker stays
 	blocking := rankTransientBlockers(r, tiers, pool.Blocking)
 	for position, b := range blocking[:min(len(blocking), maxCandidates)] {
 		i := findingIndex(r.Findings, b)
@@ -95,15 +95,15 @@ func rankPoolBlockers(r check.Ranking, tiers []check.Tier, about report.Subject,
 		if b.Freeable == 0 && r.Findings[i].Subject != about {
 			continue // only a setting of the whole NodePool can free nodes that are each needed
 		}
-		c := check.FirstFixCheck(r.Findings[i])
-		futile := c != nil && c.Reason == scaledown.ReasonFreesNothing
-		outlasted := lasting && b.Code == report.ConsolidateAfterRunning // waiting does not help while the other blocker stays
+		fixCheck := check.FirstFixCheck(r.Findings[i])
+		freesNothing := fixCheck != nil && fixCheck.Reason == scaledown.ReasonFreesNothing
+		outlasted := earlierBlockerStays && b.Code == report.ConsolidateAfterRunning // waiting does not help while the other blocker stays
 		switch {
-		case !r.Tried[i], fixFreesNode(r.Findings[i]), !futile && b.Freeable > 0 && !outlasted:
+		case !r.Tried[i], fixFreesNode(r.Findings[i]), !freesNothing && b.Freeable > 0 && !outlasted:
 			tiers[i] = min(tiers[i], check.TierFrees+check.Tier(position))
-		case b.Freeable > 0, !futile:
+		case b.Freeable > 0, !freesNothing:
 			tiers[i] = min(tiers[i], check.TierBlocks+check.Tier(position))
-			lasting = true
+			earlierBlockerStays = true
 		}
 	}
 	if need := slices.IndexFunc(r.Findings, isNodeNeededFinding); need >= 0 && scaledown.CountNeededNodes(pool.Summary) > 0 {

@@ -16,9 +16,9 @@ import (
 
 // NodeQuestion is the part of a question about a node that concerns its scale-down. Its methods are the steps of a [check.Question].
 type NodeQuestion struct {
-	in    *Cluster
-	about report.Subject
-	found []check.Finding
+	cluster *Cluster
+	about   report.Subject
+	found   []check.Finding
 	// verdict is nil unless an autoscaler manages the node.
 	verdict  func() *report.NodeVerdict
 	searched bool
@@ -31,7 +31,7 @@ type NodeQuestion struct {
 // AskNode runs the scale-down rules on a node, and returns a NodeQuestion that ranks their findings, checks fixes and words the answer.
 // others are the findings of the other rules about the node.
 func (c *Cluster) AskNode(name string, others []check.Finding) *NodeQuestion {
-	q := &NodeQuestion{in: c, about: report.Subject{Kind: "Node", Name: name}, found: append(others, c.DiagnoseNode(name)...)}
+	q := &NodeQuestion{cluster: c, about: report.Subject{Kind: "Node", Name: name}, found: append(others, c.DiagnoseNode(name)...)}
 	q.verdict = sync.OnceValue(func() *report.NodeVerdict { return c.verdictOf(name, q.found) })
 	return q
 }
@@ -41,7 +41,7 @@ func (q *NodeQuestion) Findings() []check.Finding { return q.found }
 
 // Combine adds findings on the node turnover of the node's pool, and gives untitled findings the autoscaler's own term as their title.
 func (q *NodeQuestion) Combine(findings []check.Finding) []check.Finding {
-	c := q.in
+	c := q.cluster
 	name := q.about.Name
 	return titleSetter(c.Managed(name))(turnover.Combine(c.Cluster, scaledown.PoolOf(c.Cluster, name))(findings))
 }
@@ -55,7 +55,7 @@ func (q *NodeQuestion) Tiers(r check.Ranking, whatIfRestart bool) []check.Tier {
 // Try checks the fixes of findings[i]. If they do not free the node, it searches once for a fix that does, and attaches it to the finding
 // that it resolves.
 func (q *NodeQuestion) Try(findings []check.Finding, i int) {
-	c := q.in
+	c := q.cluster
 	name := q.about.Name
 	c.checkFix(q.about, &findings[i], true, forSubject)
 	if !q.nodeStaysAfterFix(findings[i]) || q.searched {
@@ -98,7 +98,7 @@ func (q *NodeQuestion) nodeStaysAfterFix(f check.Finding) bool {
 	case v == nil, f.Severity == report.Critical:
 		return false
 	case isRemovableFinding(f):
-		s := q.in.Settlement()
+		s := q.cluster.Settlement()
 		return s.Complete() && !s.Removed(v.Name)
 	}
 	shown := check.SelectFix(f.Remedies)
@@ -127,13 +127,13 @@ func markAlternatives(remedies []check.Remedy) []check.Remedy {
 
 // CheckFixes simulates the fixes that [NodeQuestion.Try] has not checked, and records their outcomes in findings.
 func (q *NodeQuestion) CheckFixes(findings []check.Finding) {
-	q.in.checkRemainingFixes(q.about, findings)
+	q.cluster.checkRemainingFixes(q.about, findings)
 }
 
 // Describe rewrites the answer d, which is about findings[lead], so that it has one scale-down verdict and one action. It also hides the
 // findings that repeat the answer.
 func (q *NodeQuestion) Describe(findings []check.Finding, lead int, d *check.Draft) {
-	c := q.in
+	c := q.cluster
 	name := q.about.Name
 	c.describeScaleDown(name, findings, lead, d)
 	if q.verdict() == nil {
@@ -170,12 +170,12 @@ func (c *Cluster) relevantBlockers(node string, blockers []scaledown.Cause) []sc
 
 // Verdict returns the node's scale-down verdict with its blockers, for the report. It is nil unless an autoscaler manages the node.
 func (q *NodeQuestion) Verdict(findings []check.Finding) *report.NodeVerdict {
-	v := q.in.verdictOf(q.about.Name, findings)
+	v := q.cluster.verdictOf(q.about.Name, findings)
 	for _, cause := range q.listed {
 		b := report.NodeBlocker{Code: cause.Code, Summary: cause.Name, Ends: cause.Ends}
 		if !cause.Until.IsZero() {
 			b.Until = new(metav1.NewTime(cause.Until))
-			b.Ends = "it is " + q.in.Clock(cause.Until)
+			b.Ends = "it is " + q.cluster.Clock(cause.Until)
 		}
 		v.BlockedBy = append(v.BlockedBy, b)
 	}

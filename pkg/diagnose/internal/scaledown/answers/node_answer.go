@@ -145,7 +145,7 @@ func (c *Cluster) describeScaleDown(name string, findings []check.Finding, lead 
 	describeCordon(findings, d)
 	if d.Code.Has(report.PoolWide) {
 		d.State = "stays"
-		d.About = "node " + name + " of " + d.About
+		d.SubjectText = "node " + name + " of " + d.SubjectText
 	}
 	if i := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Code.Has(report.Queued) }); i >= 0 && i != lead {
 		d.PrependFigure(report.FigureNote.Row(findings[i].Headline))

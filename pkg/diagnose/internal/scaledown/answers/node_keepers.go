@@ -26,7 +26,7 @@ func (c *Cluster) addNodeWorkloads(v report.NodeVerdict, d *check.Draft) {
 	if len(keepers) == 0 {
 		return
 	}
-	tiedToNode := slices.ContainsFunc(keepers, func(k scaledown.Keeper) bool { return k.Hold != "" })
+	tiedToNode := slices.ContainsFunc(keepers, func(k scaledown.Keeper) bool { return k.Constraint != "" })
 	if !d.Code.Has(report.Need) || tiedToNode { // a lack of capacity lists the largest requests already
 		addFigure(d, report.Figure{Name: "runs", Text: "only " + joinWorkloadNames(keepers), Wide: !tiedToNode || d.Code.Has(report.Need)})
 	}
@@ -51,7 +51,7 @@ func (c *Cluster) addPoolWorkload(pool *report.PoolSummary, lead check.Finding, 
 			continue
 		}
 		// Skip an ordinary service that fills its nodes.
-		if keepers := scaledown.WorkloadsKeepingNode(n, v); len(keepers) == 1 && (keepers[0].Hold != "" || nearlyEmpty(v)) {
+		if keepers := scaledown.WorkloadsKeepingNode(n, v); len(keepers) == 1 && (keepers[0].Constraint != "" || nearlyEmpty(v)) {
 			counts[joinWorkloadNames(keepers)]++
 		}
 	}
@@ -85,7 +85,7 @@ func addFigure(d *check.Draft, f report.Figure) {
 	}
 }
 
-// hideFigures leaves some rows of the answer d to -o wide.
+// hideFigures moves the rows of the answer d for which hidden is true to -o wide.
 func hideFigures(d *check.Draft, hidden func(report.Figure) bool) {
 	d.Figures = slices.Clone(d.Figures)
 	for i, figure := range d.Figures {

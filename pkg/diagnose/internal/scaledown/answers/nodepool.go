@@ -37,7 +37,7 @@ func (c *Cluster) PoolNames() ([]string, error) {
 // PoolQuestion asks about one NodePool or node group.
 type PoolQuestion struct {
 	check.Question
-	in       *Cluster
+	cluster  *Cluster
 	kind     report.Kind
 	name     string
 	versions report.Versions
@@ -53,7 +53,7 @@ func (c *Cluster) AskPool(kind report.Kind, name string) (*PoolQuestion, error) 
 		diagnosePool = c.DiagnoseBudgets
 		diagnoseGroup = c.DiagnoseGroupLimits
 	}
-	q := &PoolQuestion{in: c, kind: kind, name: name, versions: report.Versions{Karpenter: c.Version(), Replay: c.RulesName()}}
+	q := &PoolQuestion{cluster: c, kind: kind, name: name, versions: report.Versions{Karpenter: c.Version(), Replay: c.RulesName()}}
 	var ok bool
 	q.pool, ok = diagnosePool(name)
 	if !ok {
@@ -85,7 +85,7 @@ func (c *Cluster) poolNotFoundError(name string) error {
 
 // Report builds the pool's report from the findings and the answer.
 func (q *PoolQuestion) Report(findings []check.Finding, answer *report.Answer) report.Report {
-	c := q.in
+	c := q.cluster
 	pool := q.pool
 	var prices string
 	if pool.Summary != nil {
@@ -168,7 +168,7 @@ func (c *Cluster) poolDescriber(kind report.Kind, name string, pool scaledown.Po
 			}
 		}
 		if d.Subject.Kind == "NodeGroup" {
-			d.About = "node group " + d.Subject.Name
+			d.SubjectText = "node group " + d.Subject.Name
 		}
 		if kind == report.BudgetReport {
 			c.addWeek(pool, d)

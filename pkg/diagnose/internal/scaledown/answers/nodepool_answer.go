@@ -19,7 +19,7 @@ func describePool(poolTitle string, result scaledown.PoolFindings, findings []ch
 	pool := result.Summary
 	f := findings[lead]
 	if headline := rewordForPool(result, f, out); headline != "" {
-		out.About = poolTitle
+		out.SubjectText = poolTitle
 		out.Headline = headline
 		out.Title = cmp.Or(titleOfPoolLosingNodes(f), out.Title)
 	}
@@ -36,9 +36,9 @@ func describePool(poolTitle string, result scaledown.PoolFindings, findings []ch
 	}
 	for i, other := range findings {
 		listed := slices.ContainsFunc(pool.Causes, func(c report.PoolCause) bool { return c.Code == other.Code })
-		moot := other.Code.Has(report.Liftable) && other.Role == report.RoleContext
+		irrelevant := other.Code.Has(report.Liftable) && other.Role == report.RoleContext
 		distantExpiry := other.Code == report.ExpiryIgnoresBudget && other.Severity == report.Info && len(other.Remedies) == 0
-		summarized := listed || moot || distantExpiry || other.Code.Has(report.Need|report.InPoolSummary)
+		summarized := listed || irrelevant || distantExpiry || other.Code.Has(report.Need|report.InPoolSummary)
 		if i != lead && (summarized || scaledown.RepeatsLead(f, other)) {
 			findings[i].Repeats = true
 		}
@@ -79,7 +79,7 @@ func rewordForPool(result scaledown.PoolFindings, f check.Finding, out *check.Dr
 	return out.Headline
 }
 
-// rewordNeed returns the headline of a pool whose nodes are needed, with the reason that keeps the node of f.
+// rewordNeed rewords the answer for a pool whose nodes are needed, and returns its headline, which has the reason that keeps the node of f.
 func rewordNeed(result scaledown.PoolFindings, f check.Finding, out *check.Draft) (headline string) {
 	out.Figures = nil
 	hasFix := mayFreeNodes(out.Remedies)
@@ -110,7 +110,8 @@ func needOf(result scaledown.PoolFindings, f check.Finding) (need scaledown.Need
 	return result.Needs[i], true
 }
 
-// titleOfPoolLosingNodes replaces the title "Being removed", which is true of a node and not of its pool. It is "" for any other finding.
+// titleOfPoolLosingNodes returns the title for a pool whose finding f is about a drifted or disrupted node. For any other finding, it
+// returns "".
 func titleOfPoolLosingNodes(f check.Finding) string {
 	switch {
 	case f.Title != "":

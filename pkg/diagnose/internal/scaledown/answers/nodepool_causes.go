@@ -21,7 +21,7 @@ func addPoolCauses(result scaledown.PoolFindings, lead check.Finding, d *check.D
 	if aboutKeptNodes := scaledown.BlocksRemoval(lead) || isRemovableFinding(lead); !aboutKeptNodes {
 		return
 	}
-	causes := causesBehind(result, lead)
+	causes := orderedCauses(result, lead)
 	isOther := func(cause report.PoolCause) bool { return cause.Code != lead.Code }
 	switch {
 	case len(causes) == 0:
@@ -45,22 +45,22 @@ func addDriftDelay(blocking []scaledown.Blocking, d *check.Draft) {
 	}
 }
 
-// causesBehind returns the pool's causes, with that of lead first. If the answer is that nodes are needed, they count for their needs, and
-// not for blockers whose removal would free none of them.
-func causesBehind(result scaledown.PoolFindings, lead check.Finding) []report.PoolCause {
+// orderedCauses returns the pool's causes, with that of lead first. If lead says that nodes are needed, the list has the reasons for that
+// instead of the blockers of those nodes.
+func orderedCauses(result scaledown.PoolFindings, lead check.Finding) []report.PoolCause {
 	causes := slices.Clone(result.Summary.Causes)
-	var treated report.PoolCause
+	var leadCause report.PoolCause
 	if need, known := needOf(result, lead); known && isNodeNeededFinding(lead) {
 		causes = withNeeds(causes, result.Needs)
-		treated = need.Cause()
+		leadCause = need.Cause()
 	}
 	if i := slices.IndexFunc(result.Blocking, func(b scaledown.Blocking) bool { return b.Code == lead.Code && b.Key == lead.Key }); i >= 0 {
-		treated = result.Blocking[i].Row()
+		leadCause = result.Blocking[i].Row()
 	}
 	distance := func(cause report.PoolCause) int {
 		cause.Saves = nil // the saving is added later, and must not affect the comparison
 		switch {
-		case cause == treated:
+		case cause == leadCause:
 			return 0
 		case cause.Code == lead.Code:
 			return 1

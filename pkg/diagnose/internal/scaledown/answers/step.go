@@ -59,7 +59,7 @@ func (c *Cluster) attachPlanFix(pool string, summary *report.PoolSummary, findin
 func (c *Cluster) fixFromStep(node string, step plan.Step) check.Remedy {
 	fix := step.Remedy
 	fix.Check = &report.Check{Outcome: report.Clears, Reason: scaledown.ReasonPlanStep}
-	if len(step.Lifts) > 1 && !slices.ContainsFunc(step.Lifts, func(cause scaledown.Cause) bool { return !isBlocker(cause) }) {
+	if len(step.Resolves) > 1 && !slices.ContainsFunc(step.Resolves, func(cause scaledown.Cause) bool { return !isBlocker(cause) }) {
 		fix.Check.Reason = scaledown.ReasonAllBlockers
 	}
 	c.recordFreedNode(fix.Check, node, nil, step.Effect)
@@ -80,7 +80,7 @@ func isBlocker(cause scaledown.Cause) bool {
 // stepResolves reports whether a plan step removes the blocker that a finding reports.
 func stepResolves(step plan.Step, f check.Finding) bool {
 	onFreedNode := f.Subject.Kind != "Node" || slices.Contains(step.Effect.Frees, f.Subject.Name)
-	return scaledown.BlocksRemoval(f) && slices.ContainsFunc(step.Lifts, func(cause scaledown.Cause) bool {
+	return scaledown.BlocksRemoval(f) && slices.ContainsFunc(step.Resolves, func(cause scaledown.Cause) bool {
 		sameObject := cause.Key == "" || f.Key == cause.Key || (f.Code.Has(report.Budgeted) && slices.Contains(strings.Split(f.Key, ","), cause.Key))
 		anyObject := f.Key == "" || (f.Subject.Kind == "Node" && f.Code.Has(report.CoversAllPods|report.Need|report.BlocksEviction) && onFreedNode)
 		return f.Code == cause.Code && (sameObject || (anyObject && onFreedNode))
@@ -118,8 +118,8 @@ func findingIndexForStep(step plan.Step, findings []check.Finding, preferred int
 // addSavings sets the saving of each cause to that of the plan step that removes it. It skips steps that concern several objects.
 func addSavings(causes []report.PoolCause, steps []plan.Step) {
 	for _, step := range steps {
-		lifted := step.Lifts[0]
-		if slices.ContainsFunc(step.Lifts, func(cause scaledown.Cause) bool { return cause.Object != lifted.Object }) {
+		lifted := step.Resolves[0]
+		if slices.ContainsFunc(step.Resolves, func(cause scaledown.Cause) bool { return cause.Object != lifted.Object }) {
 			continue
 		}
 		named := slices.ContainsFunc(causes, func(c report.PoolCause) bool { return c.Object == lifted.Object })

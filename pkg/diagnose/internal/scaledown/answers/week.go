@@ -14,14 +14,14 @@ import (
 // maxWeekLines is more than other tables have, because a part of the week would mislead.
 const maxWeekLines = 9
 
-// addWeek gives the answer d about budgets the week as its table, and the remarks without which that week would be misread.
+// addWeek sets the table of the answer d to the weekly schedule of the pool's budgets, and adds the notes about that schedule.
 func (c *Cluster) addWeek(pool scaledown.PoolFindings, d *check.Draft) {
 	if len(pool.Budgets) == 0 || pool.Budgets[0].Week == nil {
 		return
 	}
 	budgets := pool.Budgets[0]
 	if overlay := scaledown.BudgetQuestionOf(c.Cluster).Sources[budgets.NodePool].Overlay; overlay != "" {
-		d.About += " in " + overlay
+		d.SubjectText += " in " + overlay
 	}
 	for _, remark := range pool.WeekRemarks {
 		addFigure(d, report.FigureNote.Row(remark))
@@ -36,7 +36,7 @@ func (c *Cluster) addWeek(pool scaledown.PoolFindings, d *check.Draft) {
 	}
 }
 
-// datedRows has a row for the next window of each budget that does not repeat every week.
+// datedRows returns a table row for the next window of each budget that does not repeat every week.
 func datedRows(pool report.NodePoolBudgets) (rows [][]string) {
 	for _, dated := range pool.Week.Dated {
 		i := slices.IndexFunc(pool.Budgets, func(b report.Budget) bool { return b.Index == dated.Index })
@@ -57,7 +57,7 @@ func datedRows(pool report.NodePoolBudgets) (rows [][]string) {
 	return rows
 }
 
-// presentRows has what the budgets allow for the pool's present nodes, and how much of that is in use if any is.
+// presentRows returns a table row with the disruptions that the budgets allow now, and another with those in progress if there are any.
 func (c *Cluster) presentRows(pool report.NodePoolBudgets) [][]string {
 	if pool.Nodes == nil || *pool.Nodes == 0 {
 		return nil

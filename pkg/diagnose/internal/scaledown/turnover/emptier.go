@@ -13,7 +13,7 @@ type Emptier struct {
 	Cause report.Reason
 	// Actor is empty if no trace shows one.
 	Actor string
-	// Nodes counts those that it emptied, of all that were removed as unneeded.
+	// Nodes counts the nodes that it emptied. Of counts all nodes that were removed as unneeded.
 	Nodes, Of int
 	// Because is the evidence for the last of them.
 	Because []report.Evidence
@@ -27,28 +27,28 @@ func (p *Pool) findEmptier(log *removals.Log, lifecycles []*nodeLifecycle) {
 	}
 	unneeded := 0
 	counts := map[report.Reason]int{}
-	last := map[report.Reason]removals.Record{}
+	latestByCause := map[report.Reason]removals.Record{}
 	for _, l := range lifecycles {
 		if l.reason != Empty && l.reason != ScaleDown {
 			continue
 		}
 		unneeded++
-		find := log.NodeClaimRemoval
+		findRemoval := log.NodeClaimRemoval
 		if p.NodeGroup {
-			find = log.NodeRemoval
+			findRemoval = log.NodeRemoval
 		}
-		r, _ := find(l.name)
+		r, _ := findRemoval(l.name)
 		loadPaused := r.EmptiedBy != trace.Rollout && trace.CauseOf(r.EmptiedBy, r.EmptiedActor, "").Routine
 		if r.EmptiedBy == "" || loadPaused {
 			continue
 		}
 		counts[r.EmptiedBy]++
-		if r.At.After(last[r.EmptiedBy].At.Time) {
-			last[r.EmptiedBy] = r
+		if r.At.After(latestByCause[r.EmptiedBy].At.Time) {
+			latestByCause[r.EmptiedBy] = r
 		}
 	}
 	if causes := ReasonsByFrequency(counts); len(causes) > 0 && 2*counts[causes[0]] >= unneeded {
-		r := last[causes[0]]
+		r := latestByCause[causes[0]]
 		p.Emptier = &Emptier{Cause: r.EmptiedBy, Actor: r.EmptiedActor, Nodes: counts[r.EmptiedBy], Of: unneeded, Because: r.Because}
 	}
 }

@@ -20,7 +20,7 @@ const (
 )
 
 // countEvents counts the pool's recent launches and removals from events and NodeClaims, and decides whether turnover is high. Removals
-// must recur to count as high, because a rollout and a scale-down have many too.
+// must recur to count as high, because a single rollout or scale-down also removes many nodes.
 func (p *Pool) countEvents(lifecycles []*nodeLifecycle, at time.Time) {
 	from := at.Add(-eventTTL)
 	var removals, launches []*nodeLifecycle
@@ -41,7 +41,7 @@ func (p *Pool) countEvents(lifecycles []*nodeLifecycle, at time.Time) {
 		}
 		if !l.launched.Before(from) {
 			launches = append(launches, l)
-			p.Recorded = p.Recorded || l.hasLaunchEvent
+			p.AllLaunchesKnown = p.AllLaunchesKnown || l.hasLaunchEvent
 		}
 		if !l.removed.Before(from) {
 			removals = append(removals, l)
@@ -52,7 +52,7 @@ func (p *Pool) countEvents(lifecycles []*nodeLifecycle, at time.Time) {
 	slices.SortStableFunc(removals, func(left, right *nodeLifecycle) int { return left.removed.Compare(right.removed) })
 	slices.SortStableFunc(launches, func(left, right *nodeLifecycle) int { return left.launched.Compare(right.launched) })
 	p.Launched = len(launches)
-	p.Size = peakNodeCount(lifecycles, from, p.Recorded)
+	p.Size = peakNodeCount(lifecycles, from, p.AllLaunchesKnown)
 	p.Type = commonInstanceType(launches)
 
 	for _, l := range removals {
@@ -72,46 +72,46 @@ func (p *Pool) checkRelaunchRate(loops replacementLoops, removed int, minPerDay 
 	}
 	p.markHighIfAtLeast(loops.reason, removed, minPerDay)
 	if p.High {
-		p.LastLoop = loops.last
+		p.LastLoop = loops.lastRelaunchedRemoval
 		p.Loops = loops.relaunched
 		p.Relaunched = loops.relaunched
-		p.Removals = loops.quoted
+		p.Removals = loops.evidence
 		p.LongestGap = loops.longestGap
 		p.ShortestLife = cmp.Or(loops.shortestLife, Soon)
-		p.Idle = float64(loops.absent) / float64(p.Window())
+		p.MeanNodesSaved = float64(loops.totalGap) / float64(p.Window())
 	}
 }
 
 // checkEvictionRate marks turnover as high if removals for a reason that evicts pods recur often enough, and the pool did not simply
 // shrink.
 func (p *Pool) checkEvictionRate(lifecycles, removals, launches []*nodeLifecycle) {
-	var most replacementLoops
+	var worst replacementLoops
 	for _, reason := range ReasonsByFrequency(p.Nodes) {
-		if l := findReplacementLoops(reason, removals, launches); p.countsAsTurnover(reason) && l.count > most.count {
-			most = l
+		if l := findReplacementLoops(reason, removals, launches); p.countsAsTurnover(reason) && l.count > worst.count {
+			worst = l
 		}
 	}
-	p.Loops = most.count
-	p.Relaunched = most.relaunched
-	p.Removals = most.quoted
-	if most.count < MinLoops || p.shrank(lifecycles, removals) {
+	p.Loops = worst.count
+	p.Relaunched = worst.relaunched
+	p.Removals = worst.evidence
+	if worst.count < MinLoops || p.shrank(lifecycles, removals) {
 		return
 	}
-	p.markHighIfAtLeast(most.reason, p.Nodes[most.reason], hourlyThreshold)
-	if most.reason == Underutilized && most.relaunched > 0 {
-		gaps := most.relaunched
-		if !p.Recorded {
-			gaps = p.Nodes[Underutilized]
+	p.markHighIfAtLeast(worst.reason, p.Nodes[worst.reason], hourlyThreshold)
+	if worst.reason == Underutilized && worst.relaunched > 0 {
+		absences := worst.relaunched
+		if !p.AllLaunchesKnown {
+			absences = p.Nodes[Underutilized]
 		}
 		// The mean number of nodes saved: the mean absence of a node, times the number of absences, over the window.
-		p.Idle = float64(most.absent) / float64(most.relaunched) * float64(gaps) / float64(p.Window())
+		p.MeanNodesSaved = float64(worst.totalGap) / float64(worst.relaunched) * float64(absences) / float64(p.Window())
 	}
 }
 
 // shrank reports whether the pool scaled down instead of replacing nodes, with fewer than two launches for three removals. Consolidation
 // that repeatedly merges two nodes into one launches half as many as it removes.
 func (p *Pool) shrank(lifecycles, removals []*nodeLifecycle) bool {
-	if p.Recorded {
+	if p.AllLaunchesKnown {
 		return 3*p.Launched < 2*len(removals)
 	}
 	return 3*p.Launched < 2*len(removals) && slices.ContainsFunc(lifecycles, func(l *nodeLifecycle) bool {
@@ -144,12 +144,12 @@ func peakNodeCount(lifecycles []*nodeLifecycle, from time.Time, launchesRecorded
 		}
 	}
 	slices.SortStableFunc(steps, func(left, right step) int { return right.at.Compare(left.at) })
-	most := size
+	peak := size
 	for _, s := range steps { // go back in time from the current size, undoing each launch and removal
 		size += s.by
-		most = max(most, size)
+		peak = max(peak, size)
 	}
-	return most
+	return peak
 }
 
 // commonInstanceType returns the instance type of the launched nodes that still exist, or "" if they differ.
@@ -158,11 +158,11 @@ func commonInstanceType(launches []*nodeLifecycle) (name string) {
 		if l.node == nil {
 			continue
 		}
-		own := l.node.Labels()[corev1.LabelInstanceTypeStable]
-		if name != "" && own != "" && own != name {
+		instanceType := l.node.Labels()[corev1.LabelInstanceTypeStable]
+		if name != "" && instanceType != "" && instanceType != name {
 			return ""
 		}
-		name = max(name, own)
+		name = max(name, instanceType)
 	}
 	return name
 }
@@ -172,14 +172,14 @@ type replacementLoops struct {
 	reason report.Reason
 	// count is the number of such removals, and relaunched counts those after which pending pods needed a new node. The durations are
 	// the total and the longest time from such a removal to the launch.
-	count, relaunched  int
-	absent, longestGap time.Duration
-	// These are the number of removed nodes that a launch soon followed, and the time of the latest such removal.
-	followed int
-	last     time.Time
+	count, relaunched    int
+	totalGap, longestGap time.Duration
+	// These are the number of removed nodes that a launch soon nodesFollowedByLaunch, and the time of the latest such removal.
+	nodesFollowedByLaunch int
+	lastRelaunchedRemoval time.Time
 	// shortestLife is zero if no launch of a removed node is recorded.
 	shortestLife time.Duration
-	quoted       []report.Evidence
+	evidence     []report.Evidence
 }
 
 // findReplacementLoops counts the node removals for a reason that a launch soon followed, or that removed a recent replacement. Both lists
@@ -187,42 +187,42 @@ type replacementLoops struct {
 func findReplacementLoops(reason report.Reason, removals, launches []*nodeLifecycle) replacementLoops {
 	out := replacementLoops{reason: reason}
 	// A node that expired or drifted is always replaced, so only the removal of its replacement is a loop.
-	relaunches := slices.Contains([]report.Reason{Underutilized, Interrupted, Unhealthy, Empty, ScaleDown}, reason)
-	launches = slices.DeleteFunc(slices.Clone(launches), func(l *nodeLifecycle) bool { return l.replaces != "" })
-	var first, lastLaunch time.Time
+	relaunchIsLoop := slices.Contains([]report.Reason{Underutilized, Interrupted, Unhealthy, Empty, ScaleDown}, reason)
+	launches = slices.DeleteFunc(slices.Clone(launches), func(l *nodeLifecycle) bool { return l.replacementReason != "" })
+	var firstRemoval, lastLaunch time.Time
 	for _, l := range removals {
 		if l.reason != reason {
 			continue
 		}
-		if first.IsZero() {
-			first = l.removed
+		if firstRemoval.IsZero() {
+			firstRemoval = l.removed
 		}
 		for len(launches) > 0 && launches[0].launched.Before(l.removed) {
 			launches = launches[1:]
 		}
 		// Nodes that are removed before the same launch count as one loop.
 		launchedSoon := len(launches) > 0 && launches[0].launched.Sub(l.removed) <= Soon
-		followed := relaunches && l.removed.After(lastLaunch) && launchedSoon
+		relaunched := relaunchIsLoop && l.removed.After(lastLaunch) && launchedSoon
 		if launchedSoon {
-			out.followed += 1 + l.removedWith
+			out.nodesFollowedByLaunch += 1 + l.removedWith
 		}
-		if followed {
+		if relaunched {
 			lastLaunch = launches[0].launched
-			out.last = l.removed
+			out.lastRelaunchedRemoval = l.removed
 			out.relaunched++
-			out.absent += lastLaunch.Sub(l.removed)
+			out.totalGap += lastLaunch.Sub(l.removed)
 			out.longestGap = max(out.longestGap, lastLaunch.Sub(l.removed))
 		}
 		if age := l.removed.Sub(l.launched); !l.launched.IsZero() && age > 0 {
 			out.shortestLife = min(age, cmp.Or(out.shortestLife, age))
 		}
-		if followed || l.replaces == reason || l.launched.After(first) {
+		if relaunched || l.replacementReason == reason || l.launched.After(firstRemoval) {
 			out.count++
 		}
 		if l.event != nil {
-			out.quoted = append(out.quoted, facts.EventEvidence(*l.event, l.event.InvolvedObject.Kind+" "+l.name))
+			out.evidence = append(out.evidence, facts.EventEvidence(*l.event, l.event.InvolvedObject.Kind+" "+l.name))
 		}
 	}
-	out.quoted = out.quoted[max(0, len(out.quoted)-maxQuoted):]
+	out.evidence = out.evidence[max(0, len(out.evidence)-maxQuoted):]
 	return out
 }

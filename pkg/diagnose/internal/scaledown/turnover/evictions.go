@@ -26,10 +26,10 @@ type Eviction struct {
 // evictionsIn returns Karpenter's pod evictions in the log, the oldest first.
 func evictionsIn(log *removals.Log) (out []Eviction) {
 	for _, r := range log.PodRemovals() {
-		if r.Own == nil || r.Actor != trace.Karpenter || r.Own.Event.Reason != facts.ReasonEvicted {
+		if r.PodTrace == nil || r.Actor != trace.Karpenter || r.PodTrace.Event.Reason != facts.ReasonEvicted {
 			continue
 		}
-		e := Eviction{Event: r.Own.Event, At: r.At.Time, Reason: emptyIfUnknown(r.Own.Cause), workload: r.Workload, pool: r.Pool}
+		e := Eviction{Event: r.PodTrace.Event, At: r.At.Time, Reason: emptyIfUnknown(r.PodTrace.Cause), workload: r.Workload, pool: r.Pool}
 		if e.workload.Name == "" {
 			e.workload = r.Subject
 		}
@@ -56,28 +56,28 @@ func inferEvictionPool(e Eviction, workloadPools []string, removed []*nodeLifecy
 		return e.pool
 	}
 	first, _ := slices.BinarySearchFunc(removed, e.At.Add(-drainTime), func(l *nodeLifecycle, t time.Time) int { return l.removed.Compare(t) })
-	var own, other *nodeLifecycle
+	var inWorkloadPool, inOtherPool *nodeLifecycle
 	for _, l := range removed[first:] {
 		if l.removed.Sub(e.At) > drainTime {
 			break
 		}
-		nearest := &other
+		nearest := &inOtherPool
 		if slices.Contains(workloadPools, l.pool) {
-			nearest = &own
+			nearest = &inWorkloadPool
 		}
 		bothForceful := e.Reason == Deleted && Forceful(l.reason)
-		same := e.Reason == "" || e.Reason == l.reason || bothForceful
-		if same && (*nearest == nil || l.removed.Sub(e.At).Abs() < (*nearest).removed.Sub(e.At).Abs()) {
+		sameReason := e.Reason == "" || e.Reason == l.reason || bothForceful
+		if sameReason && (*nearest == nil || l.removed.Sub(e.At).Abs() < (*nearest).removed.Sub(e.At).Abs()) {
 			*nearest = l
 		}
 	}
 	switch {
-	case own != nil:
-		return own.pool
-	case len(workloadPools) == 1 && (other == nil || e.Reason == Deleted): // a forceful removal may leave no event
+	case inWorkloadPool != nil:
+		return inWorkloadPool.pool
+	case len(workloadPools) == 1 && (inOtherPool == nil || e.Reason == Deleted): // a forceful removal may leave no event
 		return workloadPools[0]
-	case other != nil:
-		return other.pool
+	case inOtherPool != nil:
+		return inOtherPool.pool
 	}
 	return ""
 }

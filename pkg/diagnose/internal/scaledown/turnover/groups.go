@@ -23,11 +23,11 @@ type scaleUp struct {
 	from, to int
 }
 
-// grownGroup matches each group of a TriggeredScaleUp event: "[{ng-1 3->4 (max: 9)}]".
-var grownGroup = lazyregexp.New(`\{(\S{1,300}) ([0-9]{1,6})->([0-9]{1,6}) `)
+// scaleUpPattern matches each group of a TriggeredScaleUp event: "[{ng-1 3->4 (max: 9)}]".
+var scaleUpPattern = lazyregexp.New(`\{(\S{1,300}) ([0-9]{1,6})->([0-9]{1,6}) `)
 
-// sameScan is how far apart the events of the pods that trigger one scale-up can be.
-const sameScan = 30 * time.Second
+// maxScaleUpEventSpread is how far apart the events of the pods that trigger one scale-up can be.
+const maxScaleUpEventSpread = 30 * time.Second
 
 // ReadGroups returns the turnover of each of Cluster Autoscaler's node groups, in the order of groups. history may be nil. Events do not
 // name a removed node's group, so it is inferred from the node's name, or from a drop in the group's size between two scale-ups.
@@ -77,7 +77,7 @@ func parseScaleUps(events []corev1.Event, at time.Time) map[string][]scaleUp {
 		if e.Reason != "TriggeredScaleUp" || cmp.Or(e.Source.Component, e.ReportingController) != autoscaler.EventSource || seen.After(at) {
 			continue
 		}
-		for _, m := range grownGroup().FindAllStringSubmatch(e.Message, -1) {
+		for _, m := range scaleUpPattern().FindAllStringSubmatch(e.Message, -1) {
 			from, _ := strconv.Atoi(m[2])
 			to, _ := strconv.Atoi(m[3])
 			scaleUps[m[1]] = append(scaleUps[m[1]], scaleUp{seen, from, to})
@@ -85,7 +85,9 @@ func parseScaleUps(events []corev1.Event, at time.Time) map[string][]scaleUp {
 	}
 	for name, ups := range scaleUps {
 		slices.SortStableFunc(ups, func(left, right scaleUp) int { return left.at.Compare(right.at) })
-		scaleUps[name] = slices.CompactFunc(ups, func(left, right scaleUp) bool { return left.to == right.to && left.at.Sub(right.at).Abs() <= sameScan })
+		scaleUps[name] = slices.CompactFunc(ups, func(left, right scaleUp) bool {
+			return left.to == right.to && left.at.Sub(right.at).Abs() <= maxScaleUpEventSpread
+		})
 	}
 	return scaleUps
 }
@@ -125,7 +127,7 @@ func (p *Pool) countScaling(removals []*nodeLifecycle, ups []scaleUp, size int, 
 	}
 	p.setRange(FromEvents, from, at)
 	p.Size = size
-	p.Recorded = true
+	p.AllLaunchesKnown = true
 	var launches []*nodeLifecycle
 	for _, up := range ups {
 		launches = append(launches, &nodeLifecycle{launched: up.at})

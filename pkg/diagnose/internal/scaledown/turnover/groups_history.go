@@ -34,12 +34,12 @@ func newGroupHistory(scaler *prometheus.Autoscaler, groups []autoscaler.Group) g
 // updateTurnover replaces p's counts from events with counts from Cluster Autoscaler's metrics, unless only the events show high turnover.
 // If the metrics give no counts for the group, it sets p.Uncounted to the reason.
 func (h groupHistory) updateTurnover(p *Pool, g autoscaler.Group) {
-	fromMetrics := Pool{Turnover: report.Turnover{NodePool: g.Name, NodeGroup: true}, Recorded: true}
+	fromMetrics := Pool{Turnover: report.Turnover{NodePool: g.Name, NodeGroup: true}, AllLaunchesKnown: true}
 	var resizes []prometheus.Resize
 	peak, hasGroupMetrics := h.Peaks[g.Name]
 	switch {
 	case 2*h.Step > Soon:
-		p.Uncounted = "the steps of so long a range hide loops; use --since=7d"
+		p.UncountedReason = "the steps of so long a range hide loops; use --since=7d"
 		return
 	case hasGroupMetrics:
 		resizes = slices.DeleteFunc(slices.Clone(h.Groups[g.Name]), h.isExternalScaleDown)
@@ -47,10 +47,10 @@ func (h groupHistory) updateTurnover(p *Pool, g autoscaler.Group) {
 		fromMetrics.Metric = prometheus.GroupTarget
 	case g.Name == h.onlyElasticGroup:
 		resizes = h.Cluster
-		fromMetrics.Size = peakBefore(int(g.Size()), h.Cluster)
+		fromMetrics.Size = peakGroupSize(int(g.Size()), h.Cluster)
 		fromMetrics.Metric = prometheus.NodesScaledDown
 	default:
-		p.Uncounted = fmt.Sprintf("Cluster Autoscaler's removals (%d) name no group without its flag --emit-per-nodegroup-metrics", -netNodeChange(h.removals))
+		p.UncountedReason = fmt.Sprintf("Cluster Autoscaler's removals (%d) name no group without its flag --emit-per-nodegroup-metrics", -netNodeChange(h.removals))
 		return
 	}
 	fromMetrics.setRange(FromHistory, h.From, h.Until)
@@ -77,8 +77,8 @@ func netNodeChange(resizes []prometheus.Resize) (nodes int) {
 	return nodes
 }
 
-// peakBefore returns the largest size that a group had, given its current size and the resizes that led to it.
-func peakBefore(size int, resizes []prometheus.Resize) int {
+// peakGroupSize returns the largest size that a group had, given its current size and the resizes that led to it.
+func peakGroupSize(size int, resizes []prometheus.Resize) int {
 	peak := size
 	for _, r := range slices.Backward(resizes) {
 		size -= r.By
@@ -108,10 +108,10 @@ func (p *Pool) countResizes(resizes []prometheus.Resize, step time.Duration) {
 		return
 	}
 	p.Nodes = map[report.Reason]int{ScaleDown: removed}
-	l := findReplacementLoops(ScaleDown, removals, launches)
-	if replaced := min(l.followed, p.Launched); replaced >= 2*p.Size {
-		l.longestGap += step
-		l.shortestLife += step
-		p.checkRelaunchRate(l, replaced, threshold)
+	loops := findReplacementLoops(ScaleDown, removals, launches)
+	if replaced := min(loops.nodesFollowedByLaunch, p.Launched); replaced >= 2*p.Size {
+		loops.longestGap += step
+		loops.shortestLife += step
+		p.checkRelaunchRate(loops, replaced, dailyThreshold)
 	}
 }

@@ -21,11 +21,11 @@ func (p *Pool) countHistory(karpenter *prometheus.Karpenter) {
 	fromMetrics.Turnover = report.Turnover{NodePool: p.NodePool, Nodes: map[report.Reason]int{}, Drift: slices.Clone(p.Drift), Loops: p.Loops, Pods: p.Pods, Workloads: p.Workloads}
 	fromMetrics.setRange(FromHistory, karpenter.From, karpenter.Until)
 	fromMetrics.Launched = counts.Created
-	fromMetrics.Recorded = true
+	fromMetrics.AllLaunchesKnown = true
 	fromMetrics.Drained = karpenter.Drained
 	fromMetrics.Stockouts = counts.Disrupted["insufficient_capacity"]
 	fromMetrics.Size = cmp.Or(int(counts.PeakNodes), p.Size)
-	fromMetrics.Idle = counts.PeakNodes - counts.MeanNodes
+	fromMetrics.MeanNodesSaved = counts.PeakNodes - counts.MeanNodes
 	evicting := 0
 	for label, nodes := range counts.Disrupted {
 		if slices.Contains(failedLaunches, strings.ToLower(label)) {
@@ -55,7 +55,7 @@ func (p *Pool) countHistory(karpenter *prometheus.Karpenter) {
 	// Require two replacements per node, because in a short time range a single rollout would reach the daily rate.
 	if replaced := min(evicting, fromMetrics.Launched); replaced >= max(MinLoops, 2*fromMetrics.Size) {
 		reasons := ReasonsByFrequency(fromMetrics.Nodes)
-		fromMetrics.markHighIfAtLeast(reasons[slices.IndexFunc(reasons, p.countsAsTurnover)], replaced, threshold)
+		fromMetrics.markHighIfAtLeast(reasons[slices.IndexFunc(reasons, p.countsAsTurnover)], replaced, dailyThreshold)
 	}
 	if fromMetrics.Reason != p.Reason {
 		fromMetrics.Loops = 0

@@ -24,18 +24,18 @@ type nodeLifecycle struct {
 	// launched and removed are zero if they are not known, or have not happened.
 	launched, removed time.Time
 	hasLaunchEvent    bool
-	// replaces is the reason of the disruption that it was launched for; empty if pending pods needed it.
-	replaces report.Reason
-	reason   report.Reason
-	event    *corev1.Event // of its removal
-	drift    string
-	stockout bool
+	// replacementReason is the reason of the disruption that the node was launched for. It is empty if pending pods needed the node.
+	replacementReason report.Reason
+	reason            report.Reason
+	event             *corev1.Event // of its removal
+	drift             string
+	stockout          bool
 	// removedWith counts the further nodes that were removed with it, where metrics record only their number.
 	removedWith int
 }
 
-// becameTrue matches the event for a condition of a NodeClaim, whose reason is the condition's type.
-var becameTrue = lazyregexp.New(`-> True, Reason: (\w{1,60})`)
+// conditionTruePattern matches the event for a condition of a NodeClaim, whose reason is the condition's type.
+var conditionTruePattern = lazyregexp.New(`-> True, Reason: (\w{1,60})`)
 
 // recordEvent updates l from a NodeClaim event about its launch, drift, removal or lack of capacity.
 func (l *nodeLifecycle) recordEvent(e *corev1.Event) {
@@ -47,27 +47,27 @@ func (l *nodeLifecycle) recordEvent(e *corev1.Event) {
 		}
 	}
 	remove := func(reason report.Reason) {
-		refines := l.reason == "" && (reason != "" || at.Before(l.removed))
-		if l.event == nil || refines {
+		addsDetail := l.reason == "" && (reason != "" || at.Before(l.removed))
+		if l.event == nil || addsDetail {
 			l.removed = at
 			l.reason = reason
 			l.event = e
 		}
 	}
-	switch s, ok := trace.Of(e); {
+	switch signature, ok := trace.Of(e); {
 	case e.Reason == karpenter.ConditionDrifted:
-		if m := becameTrue().FindStringSubmatch(e.Message); m != nil {
+		if m := conditionTruePattern().FindStringSubmatch(e.Message); m != nil {
 			l.drift = m[1]
 		}
 	case e.Reason == "InsufficientCapacityError":
 		l.stockout = true
 	case !ok:
 		return
-	case s.Role == trace.Begins:
+	case signature.Role == trace.Begins:
 		launch()
-		l.replaces = cmp.Or(s.Cause, l.replaces)
-	case s.Role == trace.Removes, s.Role == trace.Terminates:
-		remove(emptyIfUnknown(s.Cause))
+		l.replacementReason = cmp.Or(signature.Cause, l.replacementReason)
+	case signature.Role == trace.Removes, signature.Role == trace.Terminates:
+		remove(emptyIfUnknown(signature.Cause))
 	}
 }
 
@@ -85,7 +85,7 @@ func (l *nodeLifecycle) recordNodeClaim(n *disruption.Node, at time.Time) {
 	}
 	l.removed = deleted.Time
 	if claim.IsTrue(karpenter.ConditionDisruptionReason) {
-		l.reason = cmp.Or(l.reason, trace.Voluntary(claim.Condition(karpenter.ConditionDisruptionReason).Reason))
+		l.reason = cmp.Or(l.reason, trace.DisruptionReason(claim.Condition(karpenter.ConditionDisruptionReason).Reason))
 	}
 }
 

@@ -34,8 +34,7 @@ const (
 	ScaleDown     = trace.ScaleDown
 )
 
-// Forceful reports whether a node removal for this reason bypasses what consolidation and drift wait for: a replacement node and the
-// disruption budgets.
+// Forceful reports whether a node removal for this reason ignores disruption budgets and does not wait for a replacement node.
 func Forceful(reason report.Reason) bool {
 	return slices.Contains([]report.Reason{Expired, Interrupted, Unhealthy, Deleted}, reason)
 }
@@ -48,8 +47,8 @@ const (
 
 const (
 	day = 24 * time.Hour
-	// threshold is in replacements per node and day. A daily scale-down or a rollout replaces each node only once.
-	threshold = float64(day) / float64(disruption.ShortExpiry)
+	// dailyThreshold is in replacements per node and day. A daily scale-down or a rollout replaces each node only once.
+	dailyThreshold = float64(day) / float64(disruption.ShortExpiry)
 	// hourlyThreshold is a quarter of the pool in an hour. It is higher because events are a small sample.
 	hourlyThreshold = 6.0
 	// MinLoops is how often a node removal must be followed by a replacement before that counts as a pattern.
@@ -75,8 +74,8 @@ type Pool struct {
 	Size, Replaced int
 	// ByExpiry says that PerDay follows from expireAfter and not from the counts.
 	ByExpiry bool
-	// Recorded says that launches are counted in full. Otherwise only those of the remaining nodes are known.
-	Recorded bool
+	// AllLaunchesKnown is set if every launch is counted. Otherwise only the launches of the remaining nodes are known.
+	AllLaunchesKnown bool
 	// Relaunched counts the loops in which a new node followed a removal, and Type is the instance type of all recent nodes, if they have one.
 	Relaunched int
 	Type       string
@@ -85,8 +84,8 @@ type Pool struct {
 	LongestGap, ShortestLife time.Duration
 	// LastLoop is the latest removal of an unneeded node that a launch followed.
 	LastLoop time.Time
-	// Metric is what a node group's history is counted from, and Uncounted why that history, although read, gives no counts.
-	Metric, Uncounted string
+	// Metric is what a node group's history is counted from. UncountedReason says why that history, although read, gives no counts.
+	Metric, UncountedReason string
 	// Interruptions are the reasons in Karpenter's metrics that count as Interrupted.
 	Interruptions []string
 	// Recent are the disruptions that events and NodeClaims show, the oldest first.
@@ -95,13 +94,14 @@ type Pool struct {
 	OtherLabels []string
 	// Stockouts counts the launches that failed for lack of capacity.
 	Stockouts int
-	// Idle is the mean number of nodes that consolidation saved between a removal and the next launch.
-	Idle float64
+	// MeanNodesSaved is the mean number of nodes that consolidation saved between a removal and the next launch.
+	MeanNodesSaved float64
 	// Drained counts the pods that history shows as evicted in all NodePools.
 	Drained int
-	// Services are the Deployments and StatefulSets on nodes with a short expireAfter, and Next is the first of those nodes to expire.
-	Services []report.Subject
-	Next     *disruption.Node
+	// LongRunningWorkloads are the Deployments and StatefulSets on nodes with a short expireAfter. NextToExpire is the first of those nodes
+	// to expire.
+	LongRunningWorkloads []report.Subject
+	NextToExpire         *disruption.Node
 	// Removals are the latest events of the main reason.
 	Removals []report.Evidence
 	// Evictions are sorted by time.
@@ -157,7 +157,7 @@ func Read(in Input) map[string]*Pool {
 // countsAsTurnover reports whether removals for a reason count toward high turnover. A short expireAfter is deliberate on nodes that run
 // only Jobs.
 func (p *Pool) countsAsTurnover(reason report.Reason) bool {
-	return reason != Empty && (reason != Expired || len(p.Services) > 0)
+	return reason != Empty && (reason != Expired || len(p.LongRunningWorkloads) > 0)
 }
 
 // markHighIfAtLeast marks turnover as high for the reason if there were at least minPerDay replacements per node and day.
@@ -212,13 +212,13 @@ func (p *Pool) findExpiringWorkloads(pool *karpenter.NodePool, lifecycles []*nod
 				continue
 			}
 			seen[report.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}] = true
-			if at, _ := disruption.ExpiresAt(l.node.NodeClaim); l.removed.IsZero() && (p.Next == nil || at.Before(next)) {
-				p.Next = l.node
+			if at, _ := disruption.ExpiresAt(l.node.NodeClaim); l.removed.IsZero() && (p.NextToExpire == nil || at.Before(next)) {
+				p.NextToExpire = l.node
 				next = at
 			}
 		}
 	}
-	p.Services = slices.SortedFunc(maps.Keys(seen), compareSubjects)
+	p.LongRunningWorkloads = slices.SortedFunc(maps.Keys(seen), compareSubjects)
 }
 
 func compareSubjects(left, right report.Subject) int {
@@ -230,7 +230,7 @@ func compareSubjects(left, right report.Subject) int {
 func (p *Pool) checkExpiryRate(pool *karpenter.NodePool, at time.Time) {
 	spec := pool.Spec.Template.Spec
 	expiredTwice := !pool.CreationTimestamp.IsZero() && at.Sub(pool.CreationTimestamp.Time) >= 2*spec.ExpireAfter.Duration
-	if !disruption.ExpiresSoon(spec) || len(p.Services) == 0 || !expiredTwice {
+	if !disruption.ExpiresSoon(spec) || len(p.LongRunningWorkloads) == 0 || !expiredTwice {
 		return
 	}
 	otherCause := p.High && p.Reason != Expired && p.Reason != Deleted
@@ -239,7 +239,7 @@ func (p *Pool) checkExpiryRate(pool *karpenter.NodePool, at time.Time) {
 		p.ByExpiry = true
 		p.Reason = Expired
 		p.PerDay = perDay
-		p.Threshold = threshold
+		p.Threshold = dailyThreshold
 	}
 }
 
@@ -249,29 +249,29 @@ func addEvictions(in Input, log *removals.Log, pools map[string]*Pool, removed [
 	if len(evictions) == 0 {
 		return
 	}
-	runsIn := map[report.Subject][]string{}
-	placed := map[report.Subject]bool{}
+	poolsByWorkload := map[report.Subject][]string{}
+	hasPodOnNode := map[report.Subject]bool{}
 	for _, n := range in.Nodes {
 		pool, _ := n.NodePool()
 		for _, pod := range n.Pods {
 			subject := log.WorkloadOf(pod)
-			placed[subject] = placed[subject] || disruption.IsReschedulable(pod)
-			if pool != "" && !slices.Contains(runsIn[subject], pool) {
-				runsIn[subject] = append(runsIn[subject], pool)
+			hasPodOnNode[subject] = hasPodOnNode[subject] || disruption.IsReschedulable(pod)
+			if pool != "" && !slices.Contains(poolsByWorkload[subject], pool) {
+				poolsByWorkload[subject] = append(poolsByWorkload[subject], pool)
 			}
 		}
 	}
 	counts := map[*Pool]map[report.Subject]int{}
 	for _, e := range evictions {
 		subject := e.workload
-		p := pools[inferEvictionPool(e, runsIn[subject], removed)]
+		p := pools[inferEvictionPool(e, poolsByWorkload[subject], removed)]
 		if p == nil || subject.Kind == workload.DaemonSet.Kind {
 			continue
 		}
 		if counts[p] == nil {
 			counts[p] = map[report.Subject]int{}
 		}
-		if e.Reason == Deleted && isLongRunningKind(subject.Kind) && !placed[subject] {
+		if e.Reason == Deleted && isLongRunningKind(subject.Kind) && !hasPodOnNode[subject] {
 			p.displaced = append(p.displaced, subject)
 		}
 		counts[p][subject]++

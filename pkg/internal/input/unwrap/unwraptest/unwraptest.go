@@ -53,8 +53,8 @@ var Layers = [][]Wrapper{
 	{replacing("CRLF", "\n", "\r\n"), replacing("CR", "\n", "\r")},
 }
 
-// Each calls check with the text in each wrapper alone, and in n combinations that pick chooses. pick returns a number below its
-// argument, as rand.IntN does.
+// Each calls check with the text in each single wrapper, and then in n random combinations of wrappers. pick returns a random number below
+// its argument, like rand.IntN.
 func Each(text string, n int, pick func(int) int, check func(name, wrapped string)) {
 	for _, layer := range Layers {
 		for _, w := range layer {

@@ -87,11 +87,11 @@ func timeAt(t *testing.T, second string) time.Time {
 func parseEvent(t *testing.T, name, line string) corev1.Event {
 	t.Helper()
 	words := strings.SplitN(line, " ", 5)
-	span, times, isCounted := strings.Cut(words[0], "x")
+	span, countText, isCounted := strings.Cut(words[0], "x")
 	seconds := strings.Split(span, "-")
 	count := len(seconds)
 	if isCounted {
-		count, _ = strconv.Atoi(times)
+		count, _ = strconv.Atoi(countText)
 	}
 	object := append(strings.Split(words[1], "/"), "")
 	component, host, _ := strings.Cut(words[2], "@")
