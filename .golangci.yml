@@ -1,7 +1,5 @@
 # A short set of rules, each of which has found a real fault. `make lint` runs it on what changed since the revision below.
 version: "2"
-run:
-  timeout: 15m
 linters:
   default: none
   enable:

@@ -71,10 +71,11 @@ install: build
 install-krew: build
 	@hack/install-krew $(BIN) '$(VERSION)'
 
-# Tests make much garbage, which is collected late while memory is plenty.
-test sweeps: export GOGC ?= 400
-test: export GOMEMLIMIT ?= 2GiB
-sweeps: export GOMEMLIMIT ?= 3GiB
+# Tests, compilers and linters make much garbage, which is collected late while memory is plenty.
+test sweeps race lint check-api integration-build: export GOGC ?= 400
+test race: export GOMEMLIMIT ?= 2GiB
+sweeps check-api integration-build: export GOMEMLIMIT ?= 3GiB
+lint: export GOMEMLIMIT ?= 6GiB
 
 ## test: run the unit tests and recorded cases
 test:

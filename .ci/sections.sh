@@ -2,6 +2,9 @@
 # Nothing is ever skipped: a section that fails, exceeds its limit or has no time left fails the run.
 
 failed=()
+background_titles=()
+background_pids=()
+background_logs=()
 
 # A test that lacks a prerequisite fails instead of being skipped.
 export CI=true
@@ -33,8 +36,29 @@ section() {
 	((status == 0)) || failed+=("$title")
 }
 
-# finish: print the result and exit with it.
+# background TITLE COMMAND...: run a section beside those that follow. It has the lowest priority, so it uses only the CPU time that they
+# leave idle, and only the total limits it.
+background() {
+	local log
+	log=$(mktemp)
+	(
+		failed=()
+		section "$1" "$total_minutes" nice -n 19 "${@:2}"
+		((${#failed[@]} == 0))
+	) >"$log" 2>&1 &
+	background_pids+=($!)
+	background_titles+=("$1")
+	background_logs+=("$log")
+}
+
+# finish: wait for the background sections and print their output. Then print the result and exit with it.
 finish() {
+	local i
+	for i in "${!background_pids[@]}"; do
+		wait "${background_pids[i]}" || failed+=("${background_titles[i]}")
+		cat "${background_logs[i]}"
+		rm "${background_logs[i]}"
+	done
 	if ((${#failed[@]})); then
 		printf '\nFAILED: %s\n' "${failed[*]}"
 		exit 1

@@ -18,7 +18,7 @@ var ciTargets = map[string][]string{
 const (
 	stubMake    = `echo "$1" >>"$HOME/ran"; [ "$1" != "$HANG" ] || exec sleep 60; [ "$1" != "$FAIL" ]`
 	stubTimeout = `PATH=/usr/bin:/bin; real=$(command -v timeout); PATH=$HOME:$PATH
-limit=$2; shift 2; [ "$1 $2" != "make $HANG" ] || limit=0.1; exec "$real" "$limit" "$@"`
+limit=$2; shift 2; case " $* " in *" make $HANG "*) limit=0.1 ;; esac; exec "$real" "$limit" "$@"`
 )
 
 // runCI runs a script on a machine where every program is a stand-in, so nothing is built or installed.
@@ -40,7 +40,9 @@ func TestCIRunsEverySection(t *testing.T) {
 	makefile := read(t, filepath.Join(root, "Makefile"))
 	for script, want := range ciTargets {
 		out, status, ran := runCI(t, script)
-		if status != 0 || !strings.HasSuffix(out, "\nok\n") || !slices.Equal(ran, want) {
+		// The background sections start in no fixed order.
+		ranAll := slices.Equal(slices.Sorted(slices.Values(ran)), slices.Sorted(slices.Values(want)))
+		if status != 0 || !strings.HasSuffix(out, "\nok\n") || !ranAll {
 			t.Errorf("%s ran %q and exited with %d; want %q and 0:\n%s", script, ran, status, want, out)
 		}
 		for _, target := range ran {
