@@ -9,13 +9,7 @@ func (p PodGroups) Sandboxed(pod *corev1.Pod) bool {
 	if !ok || podUsed == 0 {
 		return false
 	}
-	// A container that is merely newer than the pod's status also has an unknown cgroup. Unlike a sandbox, that cgroup
-	// lacks most of the pod's CPU time, which includes that of exited containers.
-	oneCgroupDominates := len(p.Unknown) == 1
-	if oneCgroupDominates {
-		cgroupUsed, ok := p.Unknown[0].usedCPU()
-		oneCgroupDominates = ok && cgroupUsed >= podUsed/2
-	}
+	hasSandboxCgroup := p.hasSandboxCgroup(podUsed)
 	running := 0
 	for status := range containerStatuses(pod) {
 		if status.State.Running == nil {
@@ -23,16 +17,24 @@ func (p PodGroups) Sandboxed(pod *corev1.Pod) bool {
 		}
 		running++
 		c, hasCgroup := p.Container(status.ContainerID)
-		switch {
-		case hasCgroup && c.Group.unused():
-			continue
-		case !hasCgroup && pod.Spec.RuntimeClassName != nil && oneCgroupDominates:
-			continue
-		default:
+		likeGVisor := hasCgroup && c.Group.unused()
+		likeKata := !hasCgroup && pod.Spec.RuntimeClassName != nil && hasSandboxCgroup
+		if !likeGVisor && !likeKata {
 			return false
 		}
 	}
 	return running > 0
+}
+
+// hasSandboxCgroup reports whether the pod has exactly one unknown cgroup, and that cgroup has used at least half of the pod's CPU time.
+// A container that is merely newer than the pod's status also has an unknown cgroup. Unlike a sandbox, that cgroup lacks most of the
+// pod's CPU time, which includes that of exited containers.
+func (p PodGroups) hasSandboxCgroup(podUsedUsec uint64) bool {
+	if len(p.Unknown) != 1 {
+		return false
+	}
+	cgroupUsed, ok := p.Unknown[0].usedCPU()
+	return ok && cgroupUsed >= podUsedUsec/2
 }
 
 // unused reports whether the cgroup's counters show that it has never used CPU time and holds no memory.

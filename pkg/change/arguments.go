@@ -36,6 +36,8 @@ func EditArguments(o Object, before, after *corev1.PodSpec) Steps {
 	return patch(before, after).UndoneBy(patch(after, before))
 }
 
+// containerOps returns the JSON patch operations for the changed arguments, limits and requests of the containers at path. Both lists must
+// have the same containers in the same order.
 func containerOps(path string, before, after []corev1.Container) (ops []Op) {
 	for i, old := range before {
 		at := fmt.Sprintf("%s/%d", path, i)

@@ -86,7 +86,7 @@ func SSH(effect Effect, host string, scripts ...string) Steps {
 	for _, script := range scripts {
 		remote := strings.Fields("sudo " + script)
 		if slices.ContainsFunc(remote, func(word string) bool { return !isShellSafe(word) }) {
-			remote = []string{"sudo " + script}
+			remote = []string{"sudo " + script} // one quoted word, so that only the remote shell interprets it
 		}
 		out = out.Then(Run(effect, append([]string{"ssh", host}, remote...)...))
 	}

@@ -84,6 +84,17 @@ func (c Connection) addConnectionFlags(words []string) []string {
 	if !usesKubeconfig(program) {
 		return words
 	}
+	flags := c.flagWordsFor(program)
+	for i := range words {
+		if slices.Equal(words[i:min(i+len(flags), len(words))], flags) {
+			return words
+		}
+	}
+	return slices.Insert(words, connectionFlagIndex(words), flags...)
+}
+
+// flagWordsFor returns the connection flags that a program has, under its own names for them, as quoted shell words.
+func (c Connection) flagWordsFor(program string) []string {
 	var flags []string
 	for _, f := range c.Flags {
 		switch name := flagName(program, f.Name); {
@@ -95,19 +106,19 @@ func (c Connection) addConnectionFlags(words []string) []string {
 			flags = append(flags, "--"+name, Quote(f.Value))
 		}
 	}
-	at := 1
-	if words[0] != "kubectl" || words[1] == "noderes" { // kubectl accepts no flag before a plugin's name
-		at = slices.IndexFunc(words, func(word string) bool { return slices.Contains([]string{"-n", "--", "|", ">"}, word) })
+	return flags
+}
+
+// connectionFlagIndex returns where the connection flags belong in a command: directly after "kubectl", or else before the namespace flag
+// or the end of the command's own arguments.
+func connectionFlagIndex(words []string) int {
+	if words[0] == "kubectl" && words[1] != "noderes" { // kubectl accepts no flag before a plugin's name
+		return 1
 	}
-	if at < 0 {
-		at = len(words)
+	if at := slices.IndexFunc(words, func(word string) bool { return slices.Contains([]string{"-n", "--", "|", ">"}, word) }); at >= 0 {
+		return at
 	}
-	for i := range words {
-		if slices.Equal(words[i:min(i+len(flags), len(words))], flags) {
-			return words
-		}
-	}
-	return slices.Insert(words, at, flags...)
+	return len(words)
 }
 
 // Caveats returns a sentence for each flag that [Connection.Apply] cannot add to the script's commands: secrets, and flags that Helm lacks.

@@ -123,17 +123,28 @@ func (e Edit) snippet(nameWorkload bool) string {
 		fields = template
 		target = "the pod template" + ownerSuffix
 	}
-	if spec := soleObjectAt(fields, "spec"); len(spec) == 1 {
-		for _, list := range []string{"containers", "initContainers"} {
-			if items, _ := spec[list].([]any); len(items) == 1 {
-				fields, _ = items[0].(map[string]any)
-				target = fmt.Sprint("container ", fields["name"], ownerSuffix)
-				delete(fields, "name")
-			}
-		}
+	if container, ok := soleContainerIn(fields); ok {
+		fields = container
+		target = fmt.Sprint("container ", fields["name"], ownerSuffix)
+		delete(fields, "name")
 	}
 	text, _ := yaml.JSONToYAML(encode(fields))
 	return "# merge into " + strings.Join(strings.Fields(target), " ") + "\n" + string(text)
+}
+
+// soleContainerIn returns the fields of a container if the patch of a pod or pod template changes that container and nothing else.
+func soleContainerIn(patch map[string]any) (map[string]any, bool) {
+	spec := soleObjectAt(patch, "spec")
+	if len(spec) != 1 {
+		return nil, false
+	}
+	for _, list := range []string{"containers", "initContainers"} {
+		if items, _ := spec[list].([]any); len(items) == 1 {
+			container, _ := items[0].(map[string]any)
+			return container, true
+		}
+	}
+	return nil, false
 }
 
 // soleObjectAt returns the object at a path, or nil if there are fields outside that path.

@@ -60,7 +60,7 @@ func (e Edit) changes(store Store) []FieldChange {
 	case e.CopyOf != "": // the patch's metadata only serves to make the API server accept the copy
 		w.changes = append(w.changes, FieldChange{Object: e.Object, Field: "name", Old: e.CopyOf, New: e.Name})
 		patch = withoutGenerated(patch)
-	case e.Type == TypeCreate:
+	case e.Type == TypeCreate: // a new object is known to have no old values
 		old = nil
 		patch = map[string]any{"spec": patch["spec"]}
 		w.objectRead = true
@@ -73,6 +73,7 @@ func (e Edit) changes(store Store) []FieldChange {
 		patch = decodeObject(resolved.AsMerge)
 	}
 	if patched, err := e.Apply(before, goTypeOf(source)); e.Type == TypeStrategic && err == nil {
+		// A strategic patch names only parts of a list, so the walker also needs the result.
 		w.after = decodeObject(patched)
 	}
 	w.walk(nil, old, patch, false)
@@ -121,7 +122,7 @@ func pathOf(pointer string, object any) (path []segment) {
 		if err == nil && index >= 0 && index < len(items) {
 			object = items[index]
 		}
-		path[len(path)-1].item = cmp.Or(itemKey(object), strings.ReplaceAll(name, "-", "new"))
+		path[len(path)-1].item = cmp.Or(itemKey(object), strings.ReplaceAll(name, "-", "new")) // the index "-" appends an item
 	}
 	return path
 }
@@ -183,12 +184,13 @@ func (w *fieldWalker) walkObject(path []segment, old any, patch map[string]any, 
 	fields := maps.Clone(patch)
 	if replaced && fields != nil {
 		for name := range oldFields {
-			fields[name] = patch[name]
+			fields[name] = patch[name] // nil, which means removed, if the patch lacks the field
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		isItemKey := len(path) > 0 && fields[name] == path[len(path)-1].item && slices.Contains(itemKeys, name)
-		if !isItemKey && !strings.HasPrefix(name, "$") {
+		isDirective := strings.HasPrefix(name, "$") // such as $setElementOrder
+		if !isItemKey && !isDirective {
 			w.walk(append(slices.Clip(path), segment{name: name}), oldFields[name], fields[name], replaced)
 		}
 	}
@@ -208,52 +210,76 @@ func itemKey(item any) string {
 }
 
 // walkList records the changes that a patch makes to the list at path. It matches items by their key if all have one, and otherwise by
-// position or content.
+// position or content. A list of scalars is recorded as one value.
 func (w *fieldWalker) walkList(path []segment, old any, patch []any) {
 	oldItems, _ := old.([]any)
-	itemPath := func(item string) []segment {
-		return append(slices.Clone(path[:len(path)-1]), segment{path[len(path)-1].name, item})
-	}
 	unkeyed := func(item any) bool { return itemKey(item) == "" }
 	isScalar := func(item any) bool { _, isObject := item.(map[string]any); return !isObject }
-	merged := w.edit.Type == TypeStrategic || w.edit.CopyOf != ""
 	if result, ok := w.patchedList(path); ok && slices.ContainsFunc(patch, unkeyed) {
-		patch = result
+		patch = result // items without a key can only be compared as whole lists
 	}
 	switch all := slices.Concat(oldItems, patch); {
 	case len(path) == 0:
 		return
 	case len(all) > 0 && !slices.ContainsFunc(all, unkeyed):
-		findByKey := func(in []any, like any) any {
-			if i := slices.IndexFunc(in, func(item any) bool { return itemKey(item) == itemKey(like) }); i >= 0 {
-				return in[i]
-			}
-			return nil
-		}
-		for _, item := range patch {
-			outer := w.inNewItem
-			old := findByKey(oldItems, item)
-			w.inNewItem = outer || (old == nil && w.objectRead && w.isExact(append(namesOf(path), "name"), nil))
-			w.walk(itemPath(itemKey(item)), old, item, !merged)
-			w.inNewItem = outer
-		}
-		for _, item := range oldItems {
-			if !merged && findByKey(patch, item) == nil {
-				w.recordChange(itemPath(itemKey(item)), item, nil)
-			}
-		}
+		w.walkItemsByKey(path, oldItems, patch)
 	case len(all) == 0, slices.ContainsFunc(all, isScalar):
 		w.recordChange(path, old, patch)
-	case len(oldItems) == len(patch), len(oldItems) < len(patch) && slices.ContainsFunc(oldItems, func(item any) bool { return !hasItem(patch, item) }):
-		for i, item := range patch { // items were edited in place, and any new ones appended
-			if i < len(oldItems) {
-				w.walk(itemPath(strconv.Itoa(i)), oldItems[i], item, true)
-			} else {
-				w.recordChange(itemPath(strconv.Itoa(i)), nil, item)
-			}
-		}
+	case looksEditedInPlace(oldItems, patch):
+		w.walkItemsByPosition(path, oldItems, patch)
 	default:
-		w.recordAddedAndRemoved(itemPath, oldItems, patch)
+		w.recordAddedAndRemoved(func(item string) []segment { return pathToItem(path, item) }, oldItems, patch)
+	}
+}
+
+// pathToItem returns the path of an item, given by its key or index, in the list at path.
+func pathToItem(path []segment, item string) []segment {
+	return append(slices.Clone(path[:len(path)-1]), segment{path[len(path)-1].name, item})
+}
+
+// walkItemsByKey compares each item of the patch with the old item that has the same key. Old items that the patch lacks are recorded as
+// removed, unless the patch is a strategic one, which keeps them.
+func (w *fieldWalker) walkItemsByKey(path []segment, oldItems, patch []any) {
+	replacesList := w.edit.Type != TypeStrategic && w.edit.CopyOf == ""
+	for _, item := range patch {
+		wasInNewItem := w.inNewItem
+		old := itemWithKey(oldItems, itemKey(item))
+		if old == nil && !wasInNewItem {
+			// The item is certainly new only if the stored list is known to lack no names.
+			w.inNewItem = w.objectRead && w.isExact(append(namesOf(path), "name"), nil)
+		}
+		w.walk(pathToItem(path, itemKey(item)), old, item, replacesList)
+		w.inNewItem = wasInNewItem
+	}
+	for _, item := range oldItems {
+		if replacesList && itemWithKey(patch, itemKey(item)) == nil {
+			w.recordChange(pathToItem(path, itemKey(item)), item, nil)
+		}
+	}
+}
+
+// itemWithKey returns the first item that has the key, or nil if there is none.
+func itemWithKey(items []any, key string) any {
+	if i := slices.IndexFunc(items, func(item any) bool { return itemKey(item) == key }); i >= 0 {
+		return items[i]
+	}
+	return nil
+}
+
+// looksEditedInPlace reports whether a list has kept its length, or has grown while one of its old items has changed.
+func looksEditedInPlace(oldItems, newItems []any) bool {
+	changed := func(item any) bool { return !hasItem(newItems, item) }
+	return len(oldItems) == len(newItems) || (len(oldItems) < len(newItems) && slices.ContainsFunc(oldItems, changed))
+}
+
+// walkItemsByPosition compares each item of the patch with the old item at the same index, and records further items as appended.
+func (w *fieldWalker) walkItemsByPosition(path []segment, oldItems, patch []any) {
+	for i, item := range patch {
+		if i < len(oldItems) {
+			w.walk(pathToItem(path, strconv.Itoa(i)), oldItems[i], item, true)
+		} else {
+			w.recordChange(pathToItem(path, strconv.Itoa(i)), nil, item)
+		}
 	}
 }
 
@@ -333,7 +359,8 @@ func valueText(value any) string {
 	return string(encode(value))
 }
 
-// fieldName shortens a path to the name that people use, and takes the container out of it.
+// fieldName shortens a path to the name that people use, such as "limits.memory", "env JAVA_OPTS" or "template label app". For a field of
+// a container, it returns the container's name separately.
 func fieldName(path []segment) (container, field string) {
 	inTemplate := false
 	for len(path) > 1 && slices.Contains([]string{"spec", "template", "jobTemplate", "jobTargetRef", "metadata"}, path[0].name) {

@@ -20,11 +20,11 @@ type HelmRelease struct {
 	Revision string
 }
 
-// Upgrade adds a file to the values that the user gave the release. The user fills in CHART, which a release does not record, and
-// INSTALLED if the version is not known.
+// Upgrade returns the step that upgrades the release with its current user-supplied values and an additional values file. The user fills
+// in the placeholder CHART, which a release does not record, and INSTALLED if the version is not known.
 //
-// Helm's reuse flags would take the values of the last deployed revision, which after a failed upgrade is not the one that runs.
-// They also lose a null. The values are piped, because they can hold passwords.
+// The step does not use Helm's reuse flags. They take the values of the last deployed revision, which after a failed upgrade is not the
+// one that runs, and they drop null values. The values are piped and not saved, because they can hold passwords.
 func (r HelmRelease) Upgrade(file string) Steps {
 	name := cmp.Or(r.Name, "RELEASE")
 	steps := Run(Modifies, "helm", "get", "values", name, "-n", r.Namespace, "-o", "yaml")

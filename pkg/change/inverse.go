@@ -94,7 +94,7 @@ func (exact inverter) invertObject(path []string, patch, old map[string]any, key
 		createsOpenMap := old[name] == nil && slices.Contains(openMaps, name)
 		var err error
 		switch {
-		case isObject && (wasObject || createsOpenMap):
+		case isObject && (wasObject || createsOpenMap): // revert key by key, which keeps the keys of other writers
 			out[name], err = exact.invertObject(at, fields, oldFields, below)
 		case mergeKey != "":
 			oldItems, _ := old[name].([]any)
@@ -103,7 +103,7 @@ func (exact inverter) invertObject(path []string, patch, old map[string]any, key
 			if order != nil {
 				out["$setElementOrder/"+name] = order
 			}
-		case exact(at, old[name]):
+		case exact(at, old[name]): // the old value is known exactly
 			out[name] = old[name]
 		default:
 			err = errNotRead
@@ -115,8 +115,8 @@ func (exact inverter) invertObject(path []string, patch, old map[string]any, key
 	return out, nil
 }
 
-// invertList inverts the items of a list that a strategic patch merges by a key. order is the old order if the patch changes it, which
-// matters for variables that refer to each other.
+// invertList returns the patch items that revert a list which a strategic patch merges by a key: changed items are restored, and added
+// items are deleted. If the patch reorders items, order is the old order, which matters for variables that refer to each other.
 func (exact inverter) invertList(path []string, patch, old []any, mergeKey string, keys strategicpatch.LookupPatchMeta) (out, order []any, err error) {
 	keyOf := func(item any) any {
 		fields, _ := item.(map[string]any)
@@ -125,15 +125,16 @@ func (exact inverter) invertList(path []string, patch, old []any, mergeKey strin
 	oldIndex := func(item any) int {
 		return slices.IndexFunc(old, func(was any) bool { return reflect.DeepEqual(keyOf(was), keyOf(item)) })
 	}
-	var kept []any
+	var restored, deletions []any
 	for _, item := range patch {
 		fields, _ := item.(map[string]any)
 		at := oldIndex(item)
+		// An item with a directive is not inverted. An item that the stored list lacks is new only if that list is known to be complete.
 		if fields["$patch"] != nil || (at < 0 && !exact(path, nil)) {
 			return nil, nil, errNotRead
 		}
 		if at < 0 {
-			out = append(out, map[string]any{mergeKey: keyOf(item), "$patch": "delete"})
+			deletions = append(deletions, map[string]any{mergeKey: keyOf(item), "$patch": "delete"})
 			continue
 		}
 		oldFields, _ := old[at].(map[string]any)
@@ -141,15 +142,15 @@ func (exact inverter) invertList(path []string, patch, old []any, mergeKey strin
 		if err != nil {
 			return nil, nil, err
 		}
-		kept = append(kept, fields)
+		restored = append(restored, fields)
 	}
-	if byOldIndex := func(a, b any) int { return oldIndex(a) - oldIndex(b) }; !slices.IsSortedFunc(kept, byOldIndex) {
-		slices.SortFunc(kept, byOldIndex)
+	if byOldIndex := func(a, b any) int { return oldIndex(a) - oldIndex(b) }; !slices.IsSortedFunc(restored, byOldIndex) {
+		slices.SortFunc(restored, byOldIndex)
 		for _, item := range old {
 			order = append(order, map[string]any{mergeKey: keyOf(item)})
 		}
 	}
-	return append(kept, out...), order, nil
+	return append(restored, deletions...), order, nil
 }
 
 // lookUpMergeKeys returns the patch metadata below a field and, if the field is a merged list, its merge key.

@@ -141,9 +141,11 @@ func (r Resources) String() string {
 		parts = append(parts, "env "+e.Name+"="+Quote(e.Value))
 	}
 	for _, field := range slices.Sorted(maps.Keys(r.probes())) {
-		parts = append(parts, field+": "+strings.NewReplacer(`"`, "", ":", ": ", ",", ", ").Replace(string(encode(r.probes()[field]))))
+		jsonToYAML := strings.NewReplacer(`"`, "", ":", ": ", ",", ", ")
+		parts = append(parts, field+": "+jsonToYAML.Replace(string(encode(r.probes()[field]))))
 	}
-	if r.resizes() || r.OfPod() || len(parts)+len(r.Others) == 0 {
+	nothingElseToShow := len(parts)+len(r.Others) == 0
+	if r.resizes() || r.OfPod() || nothingElseToShow {
 		parts = append(parts, r.resourcesText())
 	}
 	for _, other := range r.Others {

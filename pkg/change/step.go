@@ -126,7 +126,7 @@ func (s Steps) Confirmation() (confirm Steps) {
 	for _, step := range s {
 		confirm = append(confirm, step.Confirm...)
 		if i := slices.IndexFunc(step.Edits, step.destroys); i >= 0 && len(confirm) == 0 {
-			confirm = Describe(step.Edits[i].Object)
+			confirm = Describe(step.Edits[i].Object) // the default, if no step so far has declared a confirmation
 		}
 	}
 	return confirm
@@ -157,12 +157,12 @@ func (s Steps) Manual() Steps {
 	for _, step := range s {
 		if step.Instruction != "" && len(step.Edits) == 0 {
 			if step.Aid.Effect() != Reads {
-				step.Aid = nil
+				step.Aid = nil // a helper command is kept only if it changes nothing
 			}
 			out = append(out, step)
 		}
 	}
-	if edits := s.Edits(); len(edits) > 0 {
+	if edits := s.Edits(); len(edits) > 0 { // all edits become one step
 		first := slices.IndexFunc(s, func(step Step) bool { return len(step.Edits) > 0 })
 		out = append(out, Step{Effect: s.Effect(), Edits: edits, Place: s[first].Place})
 	}
@@ -221,17 +221,7 @@ func sameEdit(left, right Edit) bool {
 func (s Steps) String() string {
 	var lines []string
 	for at, step := range s {
-		commands := make([]string, len(step.Pipeline))
-		for i, argv := range step.Pipeline {
-			commands[i] = Line(argv...)
-		}
-		if step.Guarded && len(commands) > 1 {
-			commands[0] = "(" + commands[0] + " || echo FAILED)"
-		}
-		if n := len(commands); len(step.Prelude) > 0 && n > 1 {
-			commands[0] = "(" + Line(step.Prelude...) + " &&\n" + commands[0]
-			commands[n-2] += ")"
-		}
+		commands := step.quotedPipeline()
 		line := strings.Join(commands, " |\n")
 		if step.Output != "" {
 			line += " > " + Quote(step.Output)
@@ -244,4 +234,22 @@ func (s Steps) String() string {
 		}
 	}
 	return strings.Join(lines, "\n")
+}
+
+// quotedPipeline returns the shell text of each command of the step's pipeline, with the guard and the prelude added.
+func (s Step) quotedPipeline() []string {
+	commands := make([]string, len(s.Pipeline))
+	for i, argv := range s.Pipeline {
+		commands[i] = Line(argv...)
+	}
+	if s.Guarded && len(commands) > 1 {
+		// FAILED is invalid input for the next command, which would otherwise run with empty input.
+		commands[0] = "(" + commands[0] + " || echo FAILED)"
+	}
+	if n := len(commands); len(s.Prelude) > 0 && n > 1 {
+		// In "(PRELUDE && A | B) | LAST", the last command reads the prelude's output and then that of the others.
+		commands[0] = "(" + Line(s.Prelude...) + " &&\n" + commands[0]
+		commands[n-2] += ")"
+	}
+	return commands
 }

@@ -39,10 +39,11 @@ type Ledger struct {
 // NewLedger starts from the stored objects.
 func NewLedger(store Store) *Ledger { return &Ledger{store, map[Object][]byte{}} }
 
-// Undo records a fix, and returns what restores the state before it. It is empty for a fix that changes nothing.
+// Undo records a fix, and returns what restores the state before it, in reverse order of the fix's steps. A step's declared undo takes
+// precedence over the one that follows from its edits. The result is empty for a fix that only reads or is transient.
 func (l *Ledger) Undo(fix Steps) Undo {
 	var u Undo
-	var noOps Steps
+	var noOps Steps // these revert edits that set the values which an object already has
 	for _, step := range fix {
 		switch {
 		case step.Effect == Reads, step.Transient:
@@ -55,7 +56,7 @@ func (l *Ledger) Undo(fix Steps) Undo {
 		case step.Final != "":
 			u.Lost = appendUnique(u.Lost, step.Final)
 		case step.Effect == Deletes && !slices.ContainsFunc(step.Edits, func(e Edit) bool { return e.Type == TypeDelete }):
-			u.Lost = appendUnique(u.Lost, deletionIsFinal)
+			u.Lost = appendUnique(u.Lost, deletionIsFinal) // no edit says what the command deletes
 		case len(step.Edits) == 0:
 			u.Unknown = appendUnique(u.Unknown, "No undo is known for this command.")
 		default:
@@ -65,7 +66,7 @@ func (l *Ledger) Undo(fix Steps) Undo {
 		}
 	}
 	if len(u.Steps)+len(u.Lost)+len(u.Unknown) == 0 {
-		u.Steps = noOps
+		u.Steps = noOps // shown only if there is nothing else to say
 	}
 	return u
 }
@@ -86,16 +87,7 @@ func (l *Ledger) undoEdit(u *Undo, e Edit, hasCommand bool) (noOps Steps) {
 			u.Conditions = appendUnique(u.Conditions, fmt.Sprintf("It deletes the copy, so run it only while pod %s exists.", e.CopyOf))
 		}
 	default:
-		before := l.currentJSON(e.Object)
-		inverse, differs, err := l.invert(e, before)
-		if err != nil {
-			steps = u.rollBack(e, before, hasCommand)
-		} else if why := l.store.Refuses(e, inverse); why != "" {
-			u.Lost = appendUnique(u.Lost, why)
-		} else {
-			steps = commandOf(inverse)
-			changes = differs
-		}
+		steps, changes = l.undoPatch(u, e, hasCommand)
 	}
 	if !hasCommand {
 		steps = steps.Manual()
@@ -105,6 +97,21 @@ func (l *Ledger) undoEdit(u *Undo, e Edit, hasCommand bool) (noOps Steps) {
 	}
 	u.Steps = steps.Then(u.Steps)
 	return nil
+}
+
+// undoPatch returns the steps that revert a patch: its inverse, or a rollback if the old values are unknown. If there are no such steps, it
+// adds the reason to u. changes is false only if the patch is known to change nothing.
+func (l *Ledger) undoPatch(u *Undo, e Edit, hasCommand bool) (steps Steps, changes bool) {
+	before := l.currentJSON(e.Object)
+	inverse, changes, err := l.invert(e, before)
+	if err != nil {
+		return u.rollBack(e, before, hasCommand), true
+	}
+	if why := l.store.Refuses(e, inverse); why != "" {
+		u.Lost = appendUnique(u.Lost, why)
+		return nil, true
+	}
+	return commandOf(inverse), changes
 }
 
 // currentJSON returns the JSON of an object after the edits recorded so far, or nil if it is not known.

@@ -60,20 +60,31 @@ func (o *windowOptions) parse() (*week.Wish, error) {
 		wish.AllowOnly = append(wish.AllowOnly, window.Times)
 		wish.Doubts = append(wish.Doubts, window.Doubts...)
 	}
-	for _, name := range o.reasons {
+	reasons, err := parseBudgetReasons(o.reasons)
+	if err != nil {
+		return nil, err
+	}
+	wish.Reasons = reasons
+	return &wish, nil
+}
+
+// parseBudgetReasons converts the values of --reasons, in any letter case, to a sorted list of disruption reasons.
+func parseBudgetReasons(names []string) ([]karpenter.Reason, error) {
+	var reasons []karpenter.Reason
+	for _, name := range names {
 		if strings.EqualFold(name, "all") {
-			wish.Reasons = append(wish.Reasons, karpenter.Empty, karpenter.Underutilized, karpenter.Drifted)
+			reasons = append(reasons, karpenter.Empty, karpenter.Underutilized, karpenter.Drifted)
 			continue
 		}
 		i := slices.IndexFunc(budgetReasons, func(reason string) bool { return strings.EqualFold(reason, strings.TrimSpace(name)) })
 		if i < 0 {
 			return nil, fmt.Errorf("--reasons: %q is not a reason that budgets limit: use Underutilized, Drifted, Empty or all", name)
 		}
-		wish.Reasons = append(wish.Reasons, karpenter.Reason(budgetReasons[i]))
+		reasons = append(reasons, karpenter.Reason(budgetReasons[i]))
 	}
-	wish.Reasons = week.Sorted(wish.Reasons)
-	if len(wish.Reasons) == 0 {
+	reasons = week.Sorted(reasons)
+	if len(reasons) == 0 {
 		return nil, errors.New("--reasons is empty: use Underutilized, Drifted or Empty")
 	}
-	return &wish, nil
+	return reasons, nil
 }

@@ -101,6 +101,7 @@ func (o *clusterOptions) restConfig() (*rest.Config, error) {
 	if config.Host != clientcmd.ClusterDefaults.Server || *o.connection.APIServer != "" {
 		return config, nil
 	}
+	// The host is client-go's fallback, localhost:8080. Accept it only if the kubeconfig really names a server.
 	raw, err := loader.RawConfig()
 	if err != nil {
 		return nil, err

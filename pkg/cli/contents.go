@@ -58,7 +58,7 @@ func formatNames(noun string, names []string) string {
 	room := maxListedBytes - len(names[0])
 	shown := names[:1]
 	for _, name := range names[1:] {
-		room -= len(name) + 2
+		room -= len(name) + len(", ")
 		if room < 0 {
 			return fmt.Sprintf("%s, such as %s", formatCount(len(names), noun), strings.Join(shown, ", "))
 		}

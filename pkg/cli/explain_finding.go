@@ -58,7 +58,8 @@ func newCmdExplainFinding(o *explainOptions) *cobra.Command {
 // It continues after an unknown word, and returns the errors for all unknown words at the end.
 func explainFindings(streams genericiooptions.IOStreams, words []string, format string) error {
 	var errs []error
-	for i, word := range words {
+	printedBefore := false
+	for _, word := range words {
 		word = strings.TrimPrefix(word, "finding/")
 		code := strings.ToLower(word)
 		page := ""
@@ -72,9 +73,10 @@ func explainFindings(streams genericiooptions.IOStreams, words []string, format 
 			errs = append(errs, errUnknownFinding(word))
 			continue
 		}
-		if printedBefore := i > len(errs); printedBefore {
+		if printedBefore {
 			fmt.Fprintln(streams.Out)
 		}
+		printedBefore = true
 		var err error
 		switch {
 		case isCode:

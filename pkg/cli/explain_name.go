@@ -111,7 +111,9 @@ func (o *ExplainPodOptions) workloadsNamed(ctx context.Context, namespace, name 
 		pods, _ := s.Pods() // the input may have only the workload
 		return slices.DeleteFunc(candidates, func(ref workload.Ref) bool {
 			hasPod := slices.ContainsFunc(pods, func(p corev1.Pod) bool { return workload.Owner{Ref: ref}.Owns(&p.ObjectMeta) })
-			return !hasPod && (ref.Kind.IsCustom() || !slices.Contains(diagnose.WorkloadNames(s, ref.Kind, namespace), name))
+			// A custom controller is known only through its pods.
+			exists := hasPod || (!ref.Kind.IsCustom() && slices.Contains(diagnose.WorkloadNames(s, ref.Kind, namespace), name))
+			return !exists
 		}), nil
 	}
 	client, err := o.cluster.client()

@@ -99,47 +99,51 @@ type runWaiter struct {
 // collectWithNextRun implements --wait: it reads the cluster, records the container's next run, and reads the cluster again, unless
 // the wait was interrupted. It returns the last snapshot with the run added, the errors by object name, and the client.
 func (o *ExplainPodOptions) collectWithNextRun(ctx context.Context, want collect.Request) (*snapshot.Snapshot, map[string]error, *collect.Client, error) {
-	subject := workload.Ref{Kind: workload.Pod}
-	if want.Select != nil {
-		subject = want.Select.Workloads[0]
-	} else {
-		subject.Namespace = want.Pods[0].Namespace
-		subject.Name = want.Pods[0].Name
-	}
-	first, failed, client, err := o.cluster.read(ctx, want)
-	lacksOnlyPods := errors.As(errors.Join(err, failed[subject.String()]), new(*workload.NoPodsError))
-	readFailed := err != nil || len(failed) > 0
+	subject := subjectOfWait(want)
+	s, failed, client, readErr := o.cluster.read(ctx, want)
+	// A workload without pods is no reason to stop, because a pod may start during the wait.
+	lacksOnlyPods := errors.As(errors.Join(readErr, failed[subject.String()]), new(*workload.NoPodsError))
+	readFailed := readErr != nil || len(failed) > 0
 	if o.cluster.interrupted || (readFailed && !lacksOnlyPods) {
-		return first, failed, client, err
+		return s, failed, client, readErr
 	}
-	if err == nil && o.container != "" && !hasContainer(first, subject.Namespace, o.container) && !lacksOnlyPods {
-		return first, failed, client, nil // the report will show that the container is unknown
+	if readErr == nil && o.container != "" && !hasContainer(s, subject.Namespace, o.container) && !lacksOnlyPods {
+		return s, failed, client, nil // the report will show that the container is unknown
 	}
-	firstErr := err
+
 	w := &runWaiter{ExplainPodOptions: o, client: client, line: newProgressLine(o.ErrOut), observer: diagnose.NewWait(subject, o.container), began: time.Now(), shownTopics: map[string]bool{}}
-	if err == nil {
-		w.showPreliminaryAnswer(first, want)
+	if readErr == nil {
+		w.showPreliminaryAnswer(s, want)
 	}
 	progress, err := w.recordRun(ctx)
 	if err != nil {
 		return nil, nil, nil, err
 	}
 	waited := time.Since(w.began)
-	s := first
-	if nothingNew := len(w.observer.Runs.Runs()) == 0 && waited < waitPause; progress.Stop != runs.Interrupted && !nothingNew {
+
+	endedAtOnce := len(w.observer.Runs.Runs()) == 0 && waited < waitPause // the first snapshot is still current
+	if progress.Stop != runs.Interrupted && !endedAtOnce {
 		if last, lastFailed, err := w.collectAfterRun(ctx, want, progress.Pod); err == nil {
 			s = last
 			failed = lastFailed
-			firstErr = nil
+			readErr = nil
 		} else {
 			w.warn("the answer is from before the run, because the second reading failed: " + err.Error())
 		}
 	}
-	if firstErr != nil {
-		return nil, nil, nil, firstErr
+	if readErr != nil { // neither read has produced a snapshot
+		return nil, nil, nil, readErr
 	}
 	s, err = w.observer.AddTo(s, progress.Stop, waited)
 	return s, failed, w.client, err
+}
+
+// subjectOfWait returns the one workload or pod that a request with --wait names.
+func subjectOfWait(want collect.Request) workload.Ref {
+	if want.Select != nil {
+		return want.Select.Workloads[0]
+	}
+	return workload.Ref{Kind: workload.Pod, Namespace: want.Pods[0].Namespace, Name: want.Pods[0].Name}
 }
 
 // hasContainer reports whether any pod in the namespace has a container or init container of this name.
@@ -162,12 +166,14 @@ func (w *runWaiter) collectAfterRun(ctx context.Context, want collect.Request, r
 	if err != nil {
 		return nil, nil, err
 	}
+	// One of the two pods is enough: the requested one, or its replacement if the requested one is gone.
 	if replaced && len(failed) == 1 {
-		if collect.IsGone(failed[want.Pods[0].String()]) {
+		requestedErr := failed[want.Pods[0].String()]
+		if collect.IsGone(requestedErr) {
 			w.wait.replacement = recordedPod
 			w.printStatus(hinted + "pod " + want.Pods[0].Name + " is gone, so this explains its replacement")
 		}
-		if w.wait.replacement != "" || failed[want.Pods[0].String()] == nil {
+		if w.wait.replacement != "" || requestedErr == nil {
 			clear(failed)
 		}
 	}
@@ -222,8 +228,17 @@ func (w *runWaiter) recordRun(ctx context.Context) (progress diagnose.WaitProgre
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if !w.line.isTerminal {
-		w.line.w = cancelingWriter{w.line.w, cancel}
+		w.line.w = cancelingWriter{w.line.w, cancel} // a closed pipe ends the wait
 	}
+	w.configureDebugPods()
+	defer w.line.clear()
+	sampler := collect.NewTop(w.client, collect.TopRequest{Access: w.access, NodePods: w.nodePods, Runs: w.observer.Runs, Inspect: !w.cluster.access.noInspect})
+	defer sampler.Close()
+	return w.poll(ctx, sampler)
+}
+
+// configureDebugPods sets the options of the debug pods that record the run, and has the first of those pods announced to the user.
+func (w *runWaiter) configureDebugPods() {
 	var announce sync.Once
 	w.nodePods.Sample = 0
 	w.nodePods.Warn = w.warn
@@ -234,10 +249,6 @@ func (w *runWaiter) recordRun(ctx context.Context) (progress diagnose.WaitProgre
 				pod.Namespace, nodepod.MaxLife.Minutes()))
 		})
 	}
-	defer w.line.clear()
-	sampler := collect.NewTop(w.client, collect.TopRequest{Access: w.access, NodePods: w.nodePods, Runs: w.observer.Runs, Inspect: !w.cluster.access.noInspect})
-	defer sampler.Close()
-	return w.poll(ctx, sampler)
 }
 
 // poll reads the pod or workload repeatedly, samples its containers and shows progress until the wait ends.
@@ -253,7 +264,7 @@ func (w *runWaiter) poll(ctx context.Context, sampler *collect.Top) (progress di
 			case err == nil:
 				progress = next
 				failingSince = time.Time{}
-			case collect.IsGone(err) && w.observer.FollowOwner():
+			case collect.IsGone(err) && w.observer.FollowOwner(): // the pod was deleted, so watch its workload instead
 				continue
 			case collect.IsGone(err):
 				progress.Stop = runs.NoNextRun
@@ -275,10 +286,7 @@ func (w *runWaiter) poll(ctx context.Context, sampler *collect.Top) (progress di
 			return progress, nil
 		}
 		w.showProgress(progress)
-		w.sampleWithoutDebugPod(ctx, progress, sampler.Record(progress.Record))
-		if len(progress.RunNow) > 0 && !sampler.RecorderIsStarting() && w.firstTimeFor("job") {
-			w.printStatus(hinted + "to start a Job now, run: " + w.cluster.formatCommand(progress.RunNow))
-		}
+		w.samplePods(ctx, sampler, progress)
 		pause := waitPause
 		if progress.Hurried {
 			pause /= 2
@@ -292,6 +300,15 @@ func (w *runWaiter) poll(ctx context.Context, sampler *collect.Top) (progress di
 
 // waitPause is the time between two readings of the subject. Tests shorten it.
 var waitPause = 2 * time.Second
+
+// samplePods samples the pods that are being recorded. If the wait is for a Job, it suggests starting one as soon as the recorder is ready.
+func (w *runWaiter) samplePods(ctx context.Context, sampler *collect.Top, progress diagnose.WaitProgress) {
+	unrecorded := sampler.Record(progress.Record)
+	w.sampleWithoutDebugPod(ctx, progress, unrecorded)
+	if len(progress.RunNow) > 0 && !sampler.RecorderIsStarting() && w.firstTimeFor("job") {
+		w.printStatus(hinted + "to start a Job now, run: " + w.cluster.formatCommand(progress.RunNow))
+	}
+}
 
 // pollOnce reads the pod or workload and returns the updated progress of the wait. left is the time that remains.
 func (w *runWaiter) pollOnce(ctx context.Context, left time.Duration) (diagnose.WaitProgress, error) {
@@ -341,9 +358,10 @@ func (w *runWaiter) sampleWithoutDebugPod(ctx context.Context, p diagnose.WaitPr
 		}
 	}
 	if len(want.Pods) == 0 {
-		w.sampled = time.Time{}
+		w.sampled = time.Time{} // the next pod that runs is sampled at once
 		return
 	}
+	// The interval is 5% of the time waited so far, and at most five polls.
 	if time.Since(w.sampled) < min(time.Since(w.began)/20, 5*waitPause) {
 		return
 	}

@@ -57,7 +57,7 @@ func firstProblem(s *snapshot.Snapshot, want collect.Request) *report.Answer {
 	pods := want.Pods
 	if want.Select != nil {
 		if found, err := diagnose.Select(s, *want.Select); err == nil && len(found.Pods) > 0 {
-			pods = append(pods[:0:0], types.NamespacedName{Namespace: found.Pods[0].Namespace, Name: found.Pods[0].Name})
+			pods = []types.NamespacedName{{Namespace: found.Pods[0].Namespace, Name: found.Pods[0].Name}} // only the first of a selection
 		}
 	}
 	isProblem := func(r report.Report) bool {

@@ -28,13 +28,38 @@ func formatSubcommands(cmd *cobra.Command, width int) string {
 	if !cmd.HasParent() {
 		groups = commandGroups
 	}
-	var rows, index [][2]string
+	rows, headings := subcommandRows(cmd, groups)
+	all := "Available Commands:\n" + formatTwoColumns(rows, width)
+	switch {
+	case len(groups) == 0:
+		return all
+	case width == 0:
+		// Scripts parse the first word of each line under "Available Commands" as a command, so in a pipe the questions get their
+		// own section.
+		var index [][2]string
+		for _, group := range groups {
+			index = append(index, [2]string{"  " + group.question, strings.Join(group.names, ", ")})
+		}
+		return "Commands by question:\n" + formatTwoColumns(index, 0) + "\n" + all
+	}
+	var text strings.Builder
+	for i, row := range alignColumns(rows, width) {
+		if heading, ok := headings[i]; ok {
+			text.WriteString("\n" + heading + "\n")
+		}
+		text.WriteString(row)
+	}
+	return strings.TrimPrefix(text.String(), "\n")
+}
+
+// subcommandRows returns the name and summary of each available subcommand, in the order of the groups and then those without a group.
+// headings maps the index of each group's first row to the group's heading.
+func subcommandRows(cmd *cobra.Command, groups []commandGroup) (rows [][2]string, headings map[int]string) {
 	add := func(c *cobra.Command) { rows = append(rows, [2]string{"  " + c.Name(), c.Short}) }
 	others := slices.DeleteFunc(slices.Clone(cmd.Commands()), func(c *cobra.Command) bool { return !c.IsAvailableCommand() })
-	headings := map[int]string{} // by the group's first row
+	headings = map[int]string{}
 	for _, group := range groups {
 		headings[len(rows)] = group.question
-		index = append(index, [2]string{"  " + group.question, strings.Join(group.names, ", ")})
 		for _, name := range group.names {
 			if i := slices.IndexFunc(others, func(c *cobra.Command) bool { return c.Name() == name }); i >= 0 {
 				add(others[i])
@@ -46,21 +71,5 @@ func formatSubcommands(cmd *cobra.Command, width int) string {
 	for _, c := range others {
 		add(c)
 	}
-	all := "Available Commands:\n" + formatTwoColumns(rows, width)
-	switch {
-	case len(groups) == 0:
-		return all
-	case width == 0:
-		// Scripts parse the first word of each line under "Available Commands" as a command, so in a pipe the questions get their
-		// own section.
-		return "Commands by question:\n" + formatTwoColumns(index, 0) + "\n" + all
-	}
-	var text strings.Builder
-	for i, row := range alignColumns(rows, width) {
-		if heading, ok := headings[i]; ok {
-			text.WriteString("\n" + heading + "\n")
-		}
-		text.WriteString(row)
-	}
-	return strings.TrimPrefix(text.String(), "\n")
+	return rows, headings
 }

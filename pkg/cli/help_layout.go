@@ -47,7 +47,8 @@ func formatTwoColumns(rows [][2]string, width int) string {
 	return strings.Join(alignColumns(rows, width), "")
 }
 
-// alignColumns formats each row as a padded name and a wrapped description, and returns one string per row.
+// alignColumns formats each row as a padded name and a wrapped description, and returns one string per row. Descriptions start two spaces
+// after the longest name, not counting names that would take more than two fifths of the width.
 func alignColumns(rows [][2]string, width int) (aligned []string) {
 	const minIndent = 8 // wrapped lines must be indented further than a flag's name
 	column := minIndent

@@ -88,14 +88,11 @@ func (o *historyOptions) request() (*collect.History, error) {
 	if o.url == noPrometheus {
 		return nil, nil
 	}
-	want := &collect.History{Since: o.since, Until: o.until}
-	for _, pair := range o.match {
-		name, value, ok := strings.Cut(pair, "=")
-		if !ok || name == "" || strings.Trim(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_") != "" {
-			return nil, fmt.Errorf("--prometheus-match=%q is not NAME=VALUE", pair)
-		}
-		want.Match = append(want.Match, fmt.Sprintf("%s=%q", name, strings.Trim(value, `"`)))
+	matchers, err := parseLabelMatchers(o.match)
+	if err != nil {
+		return nil, err
 	}
+	want := &collect.History{Since: o.since, Until: o.until, Match: matchers}
 	address := o.url
 	if address == "" {
 		address = os.Getenv(prometheusVariable)
@@ -109,6 +106,29 @@ func (o *historyOptions) request() (*collect.History, error) {
 		}
 		return want, nil
 	}
+	want.Server, err = o.serverAt(address)
+	if err != nil {
+		return nil, err
+	}
+	return want, nil
+}
+
+// parseLabelMatchers converts the NAME=VALUE pairs of --prometheus-match to PromQL label matchers.
+func parseLabelMatchers(pairs []string) ([]string, error) {
+	const labelNameBytes = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
+	var matchers []string
+	for _, pair := range pairs {
+		name, value, ok := strings.Cut(pair, "=")
+		if !ok || name == "" || strings.Trim(name, labelNameBytes) != "" {
+			return nil, fmt.Errorf("--prometheus-match=%q is not NAME=VALUE", pair)
+		}
+		matchers = append(matchers, fmt.Sprintf("%s=%q", name, strings.Trim(value, `"`)))
+	}
+	return matchers, nil
+}
+
+// serverAt returns the Prometheus server at a URL, with the headers and credentials from the flags.
+func (o *historyOptions) serverAt(address string) (*history.Server, error) {
 	o.credentials.Header = http.Header{}
 	for _, pair := range o.headers {
 		name, value, ok := strings.Cut(pair, "=")
@@ -121,8 +141,7 @@ func (o *historyOptions) request() (*collect.History, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--prometheus: %w", err)
 	}
-	want.Server = &server
-	return want, nil
+	return &server, nil
 }
 
 // read returns the snapshot's history for the requested time range.
@@ -138,7 +157,8 @@ func (o *historyOptions) withSinceHint(err error) error {
 	podGone := collect.IsGone(err) && !errors.As(err, &noWorkload) && !errors.As(err, new(interface{ NamesOtherObject() }))
 	var empty *workload.NoPodsError
 	hasNoPods := errors.As(err, &empty) && empty.Selection == nil
-	if o.since > 0 || (!notInBundle && !podGone && !hasNoPods && !collect.IsNodeGone(err)) {
+	mayBeInHistory := notInBundle || podGone || hasNoPods || collect.IsNodeGone(err)
+	if o.since > 0 || !mayBeInHistory {
 		return err
 	}
 	return errors.Join(err, errors.New("events last an hour; for an earlier removal, add --since=24h to read Prometheus"))
@@ -150,8 +170,9 @@ func parseDurationFlag(flag, text string) (time.Duration, error) {
 	goDuration := text
 	if days, ok := strings.CutSuffix(text, "d"); ok {
 		var n int
+		// The "!" makes Sscanf fail on any text after the number.
 		if _, err := fmt.Sscanf(days+"!", "%d!", &n); err != nil || n > 31 {
-			n = 0
+			n = 0 // rejected below
 		}
 		goDuration = fmt.Sprintf("%dh", 24*n)
 	}

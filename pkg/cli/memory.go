@@ -21,6 +21,7 @@ func limitMemory(bytes int64) (restore func()) {
 	if !tunesCollector {
 		return func() {}
 	}
-	previous := debug.SetMemoryLimit(min(debug.SetMemoryLimit(-1), bytes))
+	current := debug.SetMemoryLimit(-1) // a negative value only reads the limit
+	previous := debug.SetMemoryLimit(min(current, bytes))
 	return func() { debug.SetMemoryLimit(previous) }
 }

@@ -64,17 +64,23 @@ func (o *BudgetsOptions) readNodePools() (sets []poolSet, unread []report.Failed
 	case o.output == formatText:
 		noteSkipped(o.ErrOut, files, func(kind string) bool { return kind == "NodePool" })
 	}
-	var others []fileset.Unread
+	missingParts, others := splitUnrenderedInputs(files)
+	noteUnrendered(o.ErrOut, others, "NodePools")
+	return sets, append(unread, missingParts...), nil
+}
+
+// splitUnrenderedInputs returns a failed read for each unrendered input that is part of an overlay with a NodePool, because it may change
+// that NodePool. It returns the other unrendered inputs as they are.
+func splitUnrenderedInputs(files *fileset.Files) (missingParts []report.FailedRead, others []fileset.Unread) {
 	for _, input := range unrenderedInputs(files) {
 		isBuiltWithPool := func(object fileset.Object) bool { return object.Kind == "NodePool" && object.Overlay == input.Overlay }
 		if input.Overlay != "" && slices.ContainsFunc(files.Objects, isBuiltWithPool) {
-			unread = append(unread, report.FailedRead{Request: "check " + input.Name, Reason: report.FailureInsufficient, Error: input.Advice})
+			missingParts = append(missingParts, report.FailedRead{Request: "check " + input.Name, Reason: report.FailureInsufficient, Error: input.Advice})
 		} else {
 			others = append(others, input)
 		}
 	}
-	noteUnrendered(o.ErrOut, others, "NodePools")
-	return sets, unread, nil
+	return missingParts, others
 }
 
 // addNodePool parses a NodePool and adds it to the first set that has no NodePool of that name, or to a new set.
@@ -86,6 +92,7 @@ func (o *BudgetsOptions) addNodePool(sets []poolSet, object fileset.Object) ([]p
 	source := diagnose.BudgetSource{ValuesKey: object.ValuesKey, Overlay: object.Overlay}
 	pool, ignored, err := parseNodePool(object.Object, o.karpenter.version)
 	if err != nil {
+		// The budgets of an invalid NodePool can still be checked.
 		var found bool
 		pool, found = parseBudgetsOnly(object.Object, o.karpenter.version)
 		if !found {
@@ -100,7 +107,12 @@ func (o *BudgetsOptions) addNodePool(sets []poolSet, object fileset.Object) ([]p
 	} else { // in Helm values, the chart may use the unknown fields
 		noteUnknownFields(o.ErrOut, object.Place, ignored)
 	}
-	origin := cmp.Or(object.Overlay, path.Dir(object.Source))
+	return addToFirstFreeSet(sets, pool, source, cmp.Or(object.Overlay, path.Dir(object.Source)))
+}
+
+// addToFirstFreeSet adds a NodePool to the first set that has no NodePool of that name, or to a new set. It fails if a NodePool of that
+// name has the same origin, which is an overlay or a directory.
+func addToFirstFreeSet(sets []poolSet, pool karpenter.NodePool, source diagnose.BudgetSource, origin string) ([]poolSet, error) {
 	i := 0
 	for ; i < len(sets); i++ {
 		other, taken := sets[i].origins[pool.Name]

@@ -76,6 +76,7 @@ func templatePrinter(output string, noHeaders bool) (func(io.Writer, any) error,
 			return render.Columns(w, document, &get.CustomColumnsPrinter{Columns: printer.Columns, NoHeaders: noHeaders})
 		}, nil
 	}
+	// The remaining format is jsonpath. A trial run on an empty document finds syntax errors.
 	if err := render.JSONPath(io.Discard, struct{}{}, template); errors.Is(err, render.ErrBadJSONPath) {
 		return nil, err
 	}

@@ -26,7 +26,8 @@ func (o *sourceOptions) cutCustomControllers(args []string, namespace string) (o
 			continue
 		}
 		ref := workload.Ref{Kind: workload.Custom(word), Namespace: namespace, Name: name}
-		isPod, isOwner, err := o.lookUpPodOrController(ref, namespace == "")
+		tryPod := namespace == ""
+		isPod, isOwner, err := o.lookUpPodOrController(ref, tryPod)
 		switch {
 		case err != nil:
 			return nil, nil, err
@@ -35,9 +36,9 @@ func (o *sourceOptions) cutCustomControllers(args []string, namespace string) (o
 			continue
 		case namespace != "" && isUnsupportedType(word):
 			return nil, nil, o.errNotAType(word, name, namespace)
-		case namespace != "":
+		case namespace != "": // with -n, the argument cannot be NAMESPACE/POD in another namespace
 			return nil, nil, errors.Join(fmt.Errorf("%q is not in namespace %q as a pod or a controller of pods", arg, namespace), o.errNotAType(word, name, namespace))
-		case !isPod:
+		case !isPod: // it may be a deleted pod, so the hint is shown only if the command fails
 			o.typeHint = o.errNotAType(word, name, namespace)
 		}
 		rest = append(rest, arg)
@@ -101,7 +102,8 @@ func (o *sourceOptions) lookUpPodOrController(ref workload.Ref, tryPod bool) (is
 		}
 		pods, _ := s.Pods() // the command reports an input without pods later
 		isPod = tryPod && slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Namespace == ref.Kind.Kind && p.Name == ref.Name })
-		return isPod, !isPod && slices.ContainsFunc(pods, func(p corev1.Pod) bool { return workload.Owner{Ref: ref}.Owns(&p.ObjectMeta) }), nil
+		isOwner = !isPod && slices.ContainsFunc(pods, func(p corev1.Pod) bool { return workload.Owner{Ref: ref}.Owns(&p.ObjectMeta) })
+		return isPod, isOwner, nil
 	}
 	ref.Namespace, err = o.cluster.namespace(ref.Namespace)
 	if err != nil {
@@ -117,7 +119,8 @@ func (o *sourceOptions) lookUpPodOrController(ref workload.Ref, tryPod bool) (is
 		return true, false, nil
 	}
 	isOwner, err = collect.ControlsPods(ctx, client, ref)
-	if tryPod && ctx.Err() == nil { // the pod's own error says more, such as a missing permission
+	// Drop an error other than a timeout. The command then reads the argument as a pod, whose error says more, such as a missing permission.
+	if tryPod && ctx.Err() == nil {
 		err = nil
 	}
 	return false, isOwner, err

@@ -47,15 +47,8 @@ func redactSnapshot(s *snapshot.Snapshot) *snapshot.Snapshot {
 func (o *outputOptions) writeHTML(w io.Writer, reports []report.Report, selection *report.Selection) error {
 	options := page.Options{Selection: selection}
 	if o.data != nil && o.embedsBundle() {
-		options.Bundle = newPageBundle(o.data, func(namespace string) bool {
-			if fragment.IsUnknown(namespace) {
-				return true
-			}
-			if o.scanned != nil {
-				return o.scanned.Namespace == "" || o.scanned.Namespace == namespace
-			}
-			return slices.ContainsFunc(reports, func(r report.Report) bool { return r.Metadata.Namespace == namespace })
-		})
+		options.Bundle = newPageBundle(o.data, func(namespace string) bool { return isNamespaceOfPage(namespace, o, reports) })
+		// The page shows the command that reproduces its reports from the embedded bundle.
 		words := o.asked
 		if len(words) == 0 {
 			words = argsToReproduce(reports)
@@ -64,6 +57,18 @@ func (o *outputOptions) writeHTML(w io.Writer, reports []report.Report, selectio
 		options.Bundle.Question = commandName + " " + shellJoin(append(words, "--from", "report.html"))
 	}
 	return page.Write(w, reports, options)
+}
+
+// isNamespaceOfPage reports whether an HTML page is about a namespace: one that was scanned or, for other commands, one that has a report.
+// The placeholder for an unknown namespace always counts.
+func isNamespaceOfPage(namespace string, o *outputOptions, reports []report.Report) bool {
+	if fragment.IsUnknown(namespace) {
+		return true
+	}
+	if o.scanned != nil {
+		return o.scanned.Namespace == "" || o.scanned.Namespace == namespace
+	}
+	return slices.ContainsFunc(reports, func(r report.Report) bool { return r.Metadata.Namespace == namespace })
 }
 
 // newPageBundle redacts and archives a snapshot for embedding in an HTML page, and describes its contents.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/collect"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose"
+	"github.com/noderes/kubectl-noderes/pkg/internal/revision"
 	"github.com/noderes/kubectl-noderes/pkg/render"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
@@ -109,6 +110,7 @@ func (o *planOptions) completeAndValidate(args []string) (err error) {
 	return nil
 }
 
+// run reads the cluster or the bundle, simulates consolidation, and prints the plan. Its error sets the exit status.
 func (o *planOptions) run(ctx context.Context) (err error) {
 	defer o.withUnsaved(&err)
 	// All pods stay in memory, and each simulation leaves garbage.
@@ -118,23 +120,17 @@ func (o *planOptions) run(ctx context.Context) (err error) {
 		line.say(fmt.Sprintf("simulating consolidation: run %d", simulations))
 		return ctx.Err()
 	}}
-	want := collect.Request{Removal: collect.WholeCluster, Plan: true}
+	var revisions *revision.Request
 	if len(o.manifests.files) > 0 {
-		request, err := o.readRevisions()
+		revisions, err = o.readRevisions()
 		if err != nil {
 			return err
 		}
-		options.Files = &diagnose.PlanFiles{Request: request}
-		requestComparedKinds(&want, request)
+		options.Files = &diagnose.PlanFiles{Request: revisions}
 	}
-	if o.from == "" && o.history.since > 0 {
-		want.History, err = o.history.request()
-		if err != nil {
-			return err
-		}
-		if want.History != nil {
-			want.History.Peaks = true
-		}
+	want, err := o.collectRequest(revisions)
+	if err != nil {
+		return err
 	}
 	s, failed, err := o.read(ctx, want)
 	if err = errors.Join(err, failed[collect.NodePools]); err != nil {
@@ -156,6 +152,31 @@ func (o *planOptions) run(ctx context.Context) (err error) {
 	if err := o.document(o.Out, r, func(w io.Writer) error { return o.printPlan(w, r) }); err != nil {
 		return err
 	}
+	return o.exitForPlan(r)
+}
+
+// collectRequest returns what plan has to read: the whole cluster, the objects that the files of -f are compared with, and the peak usage
+// for --since. revisions is nil without -f.
+func (o *planOptions) collectRequest(revisions *revision.Request) (want collect.Request, err error) {
+	want = collect.Request{Removal: collect.WholeCluster, Plan: true}
+	if revisions != nil {
+		requestComparedKinds(&want, revisions)
+	}
+	if o.from == "" && o.history.since > 0 {
+		want.History, err = o.history.request()
+		if err != nil {
+			return want, err
+		}
+		if want.History != nil {
+			want.History.Peaks = true
+		}
+	}
+	return want, nil
+}
+
+// exitForPlan returns the error that sets the exit status for a printed plan. A missing forecast is an error if the files of -f need a
+// simulation or, without -f, if --fail-on is set.
+func (o *planOptions) exitForPlan(r report.Report) error {
 	needsForecast := o.failOn != ""
 	if r.Plan.Applied != nil {
 		needsForecast = r.Plan.Applied.Simulated
@@ -179,23 +200,7 @@ func (o *planOptions) printPlan(w io.Writer, r report.Report) error {
 	case formatMarkdown:
 		return render.PlanMarkdown(w, r)
 	case formatHTML:
-		o.asked = slices.Concat([]string{"plan"}, o.names, nonEmptyFlags("--at", o.atFlag, "--since", o.history.sinceFlag, "--until", o.history.untilFlag, "--karpenter-version", o.karpenter.version, "--autoscaler-args", o.karpenter.autoscalerArgs, "--prices", o.karpenter.pricesFile))
-		for _, schedule := range o.windows {
-			o.asked = append(o.asked, "--window", schedule)
-		}
-		for _, file := range o.manifests.files {
-			o.asked = append(o.asked, "-f", file)
-		}
-		if len(o.manifests.files) > 0 {
-			o.asked = append(o.asked, nonEmptyFlags("-n", o.namespaceFlag)...)
-		}
-		for _, base := range o.change.bases {
-			o.asked = append(o.asked, "--base", base)
-		}
-		o.asked = append(o.asked, nonEmptyFlags("--accept", strings.Join(o.change.accept, ","))...)
-		if o.manifests.recursive {
-			o.asked = append(o.asked, "-R")
-		}
+		o.asked = o.argsOfPlan()
 		return o.writeHTML(w, []report.Report{r}, nil)
 	case formatValues:
 		return render.Values(w, []report.Report{r})
@@ -203,4 +208,26 @@ func (o *planOptions) printPlan(w io.Writer, r report.Report) error {
 		return render.PlanPatches(w, r)
 	}
 	return render.Plan(w, r, o.style(w), o.output == formatWide)
+}
+
+// argsOfPlan returns the arguments that reproduce this plan from a bundle.
+func (o *planOptions) argsOfPlan() []string {
+	args := slices.Concat([]string{"plan"}, o.names, nonEmptyFlags("--at", o.atFlag, "--since", o.history.sinceFlag, "--until", o.history.untilFlag, "--karpenter-version", o.karpenter.version, "--autoscaler-args", o.karpenter.autoscalerArgs, "--prices", o.karpenter.pricesFile))
+	for _, schedule := range o.windows {
+		args = append(args, "--window", schedule)
+	}
+	for _, file := range o.manifests.files {
+		args = append(args, "-f", file)
+	}
+	if len(o.manifests.files) > 0 {
+		args = append(args, nonEmptyFlags("-n", o.namespaceFlag)...)
+	}
+	for _, base := range o.change.bases {
+		args = append(args, "--base", base)
+	}
+	args = append(args, nonEmptyFlags("--accept", strings.Join(o.change.accept, ","))...)
+	if o.manifests.recursive {
+		args = append(args, "-R")
+	}
+	return args
 }

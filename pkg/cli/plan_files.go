@@ -55,7 +55,8 @@ func (o *changeOptions) validate(files []string, from string) error {
 	return nil
 }
 
-// readRevisions reads the files of -f, and those of --base in the same way.
+// readRevisions reads the files of -f as the head revision, and those of --base as the base revision. With --base, an empty directory
+// is a valid head that deletes everything. Without --base, any invalid file is an error.
 func (o *planOptions) readRevisions() (*revision.Request, error) {
 	head, err := o.manifests.read(o.In, false)
 	if deletesAll := errors.Is(err, manifest.ErrEmpty) && len(o.change.bases) > 0 && isOneDirectory(o.manifests.files); deletesAll {
@@ -149,7 +150,8 @@ func requestComparedKinds(want *collect.Request, request *revision.Request) {
 			}
 			role := object.Role()
 			want.NodeClasses = want.NodeClasses || role == revision.NodeClass
-			if needsStored := role == revision.Simulated || (role != revision.Ignored && request.Base == nil); needsStored {
+			// A simulated kind always needs the cluster's objects. Other kinds need them only if there is no base to compare with.
+			if role == revision.Simulated || (role != revision.Ignored && request.Base == nil) {
 				want.Compared = append(want.Compared, object.Kind)
 			}
 		}

@@ -140,27 +140,8 @@ func (o *ScanOptions) Complete(_ *cobra.Command, args []string) error {
 	}
 	o.namespaceInferred = o.namespaceFlag != requestedNamespace
 	for _, arg := range args {
-		resource, name, typed := strings.Cut(arg, "/")
-		switch {
-		case typed && resourceKind(resource) == kindNodePool && name != "":
-			if o.scope.NodePool != "" {
-				return errors.New("specify only one NodePool")
-			}
-			o.scope.NodePool = name
-		case !typed:
-			o.filter.Names = append(o.filter.Names, scan.Name{Name: arg})
-		default:
-			kind := string(resourceKind(resource))
-			if k, ok := workload.Selectable(resource); ok {
-				kind = k.Kind
-			}
-			if kind == "" || name == "" || strings.Contains(name, "/") {
-				return fmt.Errorf("%q is not a valid name of a workload, pod, node or NodePool", arg)
-			}
-			o.filter.Names = append(o.filter.Names, scan.Name{Kind: kind, Name: name})
-			if kind == string(kindNode) && o.from == "" && o.namespaceFlag == "" { // the context's namespace has no nodes
-				o.allNamespaces = true
-			}
+		if err := o.addNameArgument(arg); err != nil {
+			return err
 		}
 	}
 	for _, code := range o.codes {
@@ -171,6 +152,33 @@ func (o *ScanOptions) Complete(_ *cobra.Command, args []string) error {
 	}
 	o.filter.Severity = report.Severity(o.severity)
 	o.scope.OwnerLabel = o.ownerLabel
+	return nil
+}
+
+// addNameArgument narrows the scan by one argument: nodepool/NAME sets the scope, and NAME or TYPE/NAME filters the rows.
+func (o *ScanOptions) addNameArgument(arg string) error {
+	resource, name, typed := strings.Cut(arg, "/")
+	switch {
+	case typed && resourceKind(resource) == kindNodePool && name != "":
+		if o.scope.NodePool != "" {
+			return errors.New("specify only one NodePool")
+		}
+		o.scope.NodePool = name
+	case !typed:
+		o.filter.Names = append(o.filter.Names, scan.Name{Name: arg})
+	default:
+		kind := string(resourceKind(resource))
+		if k, ok := workload.Selectable(resource); ok {
+			kind = k.Kind
+		}
+		if kind == "" || name == "" || strings.Contains(name, "/") {
+			return fmt.Errorf("%q is not a valid name of a workload, pod, node or NodePool", arg)
+		}
+		o.filter.Names = append(o.filter.Names, scan.Name{Kind: kind, Name: name})
+		if kind == string(kindNode) && o.from == "" && o.namespaceFlag == "" { // the context's namespace has no nodes
+			o.allNamespaces = true
+		}
+	}
 	return nil
 }
 
@@ -196,7 +204,7 @@ func (o *ScanOptions) Validate(cmd *cobra.Command) error {
 	if err := validateColumn(cmp.Or(o.sortBy, scanOrders[0]), scanOrders); err != nil {
 		return err
 	}
-	if o.severity != "" && o.filter.Severity.Rank() == len(report.Severities()) {
+	if o.severity != "" && o.filter.Severity.Rank() == len(report.Severities()) { // an unknown severity ranks after all others
 		return fmt.Errorf("--severity=%q must be one of: %s", o.severity, strings.Join(severityNames(), ", "))
 	}
 	if o.nodes && (o.selector != "" || o.namespaceFlag != "") {
@@ -285,31 +293,12 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	if o.from != "" { // all pods stay in memory: collect garbage earlier as they near 1 GB
 		defer limitMemory(750 << 20)()
 	}
-	if !o.nodes {
-		sel := &workload.Selection{Namespace: o.namespaceFlag}
-		sel.Labels, err = parseSelector(o.selector)
-		if err != nil {
-			return err
-		}
-		if o.from == "" && !o.allNamespaces && o.scope.NodePool == "" {
-			sel.Namespace, err = o.cluster.namespace(o.namespaceFlag)
-			if err != nil {
-				return err
-			}
-		}
-		o.scope.Pods = sel
+	if err := o.completeScope(); err != nil {
+		return err
 	}
-	o.scope.Nodes = o.includesNodes()
-	want := collect.Request{Census: &collect.Census{Pods: o.scope.Pods, Nodes: o.scope.Nodes, NodePool: o.scope.NodePool, MostNodes: o.maxNodes}}
-	if o.scope.Nodes {
-		want.Removal = collect.WholeCluster
-	}
-	if o.cluster.access.access == string(collect.AccessNode) && !o.maxNodesFlag.Changed {
-		want.Census.MostNodes = defaultDebugPodNodes
-	}
-	want.Census.Earlier, err = o.openResumeBundle()
+	want, err := o.censusRequest()
 	if err != nil {
-		return fmt.Errorf("--resume: %w", err)
+		return err
 	}
 	s, _, err := o.read(ctx, want)
 	if err != nil {
@@ -330,34 +319,81 @@ func (o *ScanOptions) Run(ctx context.Context) (err error) {
 	scan.Keep(&r, o.filter)
 	sortScan(&r, o.sortBy)
 	r.Connect(o.cluster.flagsToRepeat())
-	if err := o.document(o.Out, r, func(w io.Writer) error {
-		switch o.output {
-		case formatCSV:
-			return render.ScanCSV(w, r)
-		case formatJSONL:
-			return render.ScanLines(w, r)
-		case formatMetrics:
-			return render.ScanMetrics(w, r)
-		case formatMarkdown:
-			return render.ScanMarkdown(w, r)
-		case formatName:
-			return render.ScanNames(w, r)
-		case formatText, formatWide:
-			return o.printText(w, r)
-		}
-		return o.reports(w, []report.Report{r})
-	}); err != nil {
+	if err := o.document(o.Out, r, func(w io.Writer) error { return o.printScan(w, r) }); err != nil {
 		return err
 	}
+	if !o.forPrograms() && len(r.Scan.Rows) == 0 {
+		o.printWhyNoRows(r, foundObjects)
+	}
+	return o.checkFailOn([]report.Report{r})
+}
+
+// printWhyNoRows prints why a scan has no rows, if it found no objects or a filter may have removed the rows.
+func (o *ScanOptions) printWhyNoRows(r report.Report, foundObjects bool) {
 	switch {
-	case o.forPrograms() || len(r.Scan.Rows) > 0 || (r.Scan.Incomplete && !foundObjects):
-		return o.checkFailOn([]report.Report{r})
+	case !foundObjects && r.Scan.Incomplete: // there may be objects that could not be read
+		return
 	case !foundObjects:
 		printMessage(o.ErrOut, noResourcesMessage(o.scope.Pods.Namespace))
 	case len(o.filter.Names) > 0 || o.filter.Owner != "":
 		printMessage(o.ErrOut, hinted+"no row matches: either no problem was found, or nothing has that name")
 	}
-	return o.checkFailOn([]report.Report{r})
+}
+
+// printScan prints a scan report in the selected output format.
+func (o *ScanOptions) printScan(w io.Writer, r report.Report) error {
+	switch o.output {
+	case formatCSV:
+		return render.ScanCSV(w, r)
+	case formatJSONL:
+		return render.ScanLines(w, r)
+	case formatMetrics:
+		return render.ScanMetrics(w, r)
+	case formatMarkdown:
+		return render.ScanMarkdown(w, r)
+	case formatName:
+		return render.ScanNames(w, r)
+	case formatText, formatWide:
+		return o.printText(w, r)
+	}
+	return o.reports(w, []report.Report{r})
+}
+
+// censusRequest returns what the scan has to read from the cluster. With --resume, it includes the bundle of the earlier scan.
+func (o *ScanOptions) censusRequest() (want collect.Request, err error) {
+	want = collect.Request{Census: &collect.Census{Pods: o.scope.Pods, Nodes: o.scope.Nodes, NodePool: o.scope.NodePool, MostNodes: o.maxNodes}}
+	if o.scope.Nodes {
+		want.Removal = collect.WholeCluster
+	}
+	if o.cluster.access.access == string(collect.AccessNode) && !o.maxNodesFlag.Changed {
+		want.Census.MostNodes = defaultDebugPodNodes
+	}
+	want.Census.Earlier, err = o.openResumeBundle()
+	if err != nil {
+		return want, fmt.Errorf("--resume: %w", err)
+	}
+	return want, nil
+}
+
+// completeScope sets which pods the scan covers, and whether it covers nodes. A live scan without -A or a NodePool is limited to the
+// namespace of -n or of the current context.
+func (o *ScanOptions) completeScope() (err error) {
+	if !o.nodes {
+		sel := &workload.Selection{Namespace: o.namespaceFlag}
+		sel.Labels, err = parseSelector(o.selector)
+		if err != nil {
+			return err
+		}
+		if o.from == "" && !o.allNamespaces && o.scope.NodePool == "" {
+			sel.Namespace, err = o.cluster.namespace(o.namespaceFlag)
+			if err != nil {
+				return err
+			}
+		}
+		o.scope.Pods = sel
+	}
+	o.scope.Nodes = o.includesNodes()
+	return nil
 }
 
 // includesNodes reports whether the scan covers nodes: with --nodes, for a NodePool, or when it covers all pods of the cluster.

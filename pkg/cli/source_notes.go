@@ -29,17 +29,22 @@ func warnUnreadable(w io.Writer, s *snapshot.Snapshot) {
 
 // printDumpSummary prints notes on another tool's dump: what was read, what was skipped, and the time that the diagnosis treats as now.
 func printDumpSummary(w io.Writer, s *snapshot.Snapshot, summary dump.Summary, at time.Time) {
-	defer func() {
-		for _, note := range summary.Notes {
-			printMessage(w, hinted+note)
+	if summary.Layout != "" {
+		for _, line := range describeDump(s, summary, at) {
+			printMessage(w, line)
 		}
-		for _, warning := range summary.Warnings {
-			printMessage(w, "warning: "+warning)
-		}
-	}()
-	if summary.Layout == "" {
-		return
 	}
+	for _, note := range summary.Notes {
+		printMessage(w, hinted+note)
+	}
+	for _, warning := range summary.Warnings {
+		printMessage(w, "warning: "+warning)
+	}
+}
+
+// describeDump returns notes on what was read from a dump, whether it may lack pods, and the time that the diagnosis treats as now.
+// at is the value of --at, or zero.
+func describeDump(s *snapshot.Snapshot, summary dump.Summary, at time.Time) []string {
 	text := fmt.Sprintf("read %s: %s, %s, %s", summary.Layout, formatListCount(s.Pods, "pod"), formatListCount(s.Nodes, "node"), formatListCount(s.Events, "event"))
 	if n := len(s.ReadNodes()); n > 0 {
 		text += ", files of " + formatCount(n, "node")
@@ -67,9 +72,7 @@ func printDumpSummary(w io.Writer, s *snapshot.Snapshot, summary dump.Summary, a
 	default:
 		lines = append(lines, hinted+"the input does not record when it was taken, so ages may be too short; set the time with --at")
 	}
-	for _, line := range lines {
-		printMessage(w, line)
-	}
+	return lines
 }
 
 // formatListCount formats the number of items in a list, and distinguishes a missing list from an empty one.

@@ -50,20 +50,7 @@ func (o *TopPodsOptions) printHistory(ctx context.Context) error {
 // It calls onIncomplete with the reason if only part of the history could be read.
 func (o *TopPodsOptions) readHistoryTotals(ctx context.Context, onIncomplete func(why string)) (prometheus.Totals, prometheus.Window, error) {
 	if o.from != "" {
-		s, err := o.open()
-		if err != nil {
-			return nil, prometheus.Window{}, err
-		}
-		pods, _ := s.Pods() // needed only to tell apart same-named pods of several clusters
-		h, err := prometheus.ReadOf(s.File, o.history.since, o.history.until, workload.UIDs(pods))
-		if h != nil && err != nil {
-			onIncomplete(err.Error())
-		} else if err != nil {
-			return nil, prometheus.Window{}, fmt.Errorf("the bundle has no history; use collect --since to include it: %w", err)
-		}
-		totals := prometheus.Totals{}
-		totals.Add(h)
-		return totals, h.Window, nil
+		return o.historyTotalsInBundle(onIncomplete)
 	}
 	want, err := o.history.request()
 	if err != nil {
@@ -92,4 +79,23 @@ func (o *TopPodsOptions) readHistoryTotals(ctx context.Context, onIncomplete fun
 		err = fmt.Errorf("reading history timed out after %s: use --timeout=5m, a shorter --since or a single namespace", o.cluster.timeout)
 	}
 	return totals, window, err
+}
+
+// historyTotalsInBundle returns the pods' usage totals for the --since range from the input of --from. It calls onIncomplete with the
+// reason if only part of the history could be read.
+func (o *TopPodsOptions) historyTotalsInBundle(onIncomplete func(why string)) (prometheus.Totals, prometheus.Window, error) {
+	s, err := o.open()
+	if err != nil {
+		return nil, prometheus.Window{}, err
+	}
+	pods, _ := s.Pods() // needed only to tell apart same-named pods of several clusters
+	h, err := prometheus.ReadOf(s.File, o.history.since, o.history.until, workload.UIDs(pods))
+	if h != nil && err != nil {
+		onIncomplete(err.Error())
+	} else if err != nil {
+		return nil, prometheus.Window{}, fmt.Errorf("the bundle has no history; use collect --since to include it: %w", err)
+	}
+	totals := prometheus.Totals{}
+	totals.Add(h)
+	return totals, h.Window, nil
 }

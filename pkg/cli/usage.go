@@ -59,21 +59,7 @@ func writeUsage(w io.Writer, cmd *cobra.Command) {
 	if cmd.HasAvailableSubCommands() {
 		fmt.Fprintln(w, formatSubcommands(cmd, terminalWidth(w)))
 	}
-	own := pflag.NewFlagSet("", pflag.ContinueOnError)
-	sharedFlags := []string{}
-	hasConnectionFlags := false
-	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		switch group := flagGroupOf(f); {
-		case f.Hidden:
-			return
-		case group == "":
-			own.AddFlag(f)
-		case group == connectionFlags, group == debugPodFlags:
-			hasConnectionFlags = true
-		case !strings.HasPrefix(f.Name, "prometheus-"): // --prometheus represents these flags
-			sharedFlags = append(sharedFlags, "--"+f.Name)
-		}
-	})
+	own, sharedFlags, hasConnectionFlags := classifyHelpFlags(cmd)
 	if own.HasFlags() {
 		fmt.Fprintf(w, "Flags:\n%s\n", formatTwoColumns(flagRows(own), width))
 	}
@@ -92,6 +78,25 @@ func writeUsage(w io.Writer, cmd *cobra.Command) {
 		sharedFlagList := strings.TrimPrefix(strings.Join(sharedFlags, ", ")+" and ", " and ")
 		fmt.Fprint(w, "\n"+wrapText("", "", fmt.Sprintf("Use \"%s options\" for %sthe connection flags.", commandName, sharedFlagList), width))
 	}
+}
+
+// classifyHelpFlags divides a command's visible flags into those that its help describes, and the shared ones that it only names.
+// Connection and debug pod flags are not even named, so the result only says whether there are any.
+func classifyHelpFlags(cmd *cobra.Command) (own *pflag.FlagSet, sharedFlags []string, hasConnectionFlags bool) {
+	own = pflag.NewFlagSet("", pflag.ContinueOnError)
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		switch group := flagGroupOf(f); {
+		case f.Hidden:
+			return
+		case group == "":
+			own.AddFlag(f)
+		case group == connectionFlags, group == debugPodFlags:
+			hasConnectionFlags = true
+		case !strings.HasPrefix(f.Name, "prometheus-"): // --prometheus represents these flags
+			sharedFlags = append(sharedFlags, "--"+f.Name)
+		}
+	})
+	return own, sharedFlags, hasConnectionFlags
 }
 
 // newCmdOptions lists the flags that several commands share.

@@ -116,7 +116,24 @@ func (o *valuesOptions) addToSnapshot(s *snapshot.Snapshot) *snapshot.Snapshot {
 // checkOneRelease returns an error if a single --values argument matches the fixes of several Helm releases, because a values file
 // belongs to only one release.
 func (o *valuesOptions) checkOneRelease(reports []report.Report) error {
-	releasesByArg := map[string]map[report.ReleaseID]bool{} // by the name in the argument
+	releasesByArg := o.matchReleases(reports)
+	for _, name := range slices.Sorted(maps.Keys(releasesByArg)) {
+		var releases []string
+		for id := range releasesByArg[name] {
+			releases = append(releases, id.String())
+		}
+		slices.Sort(releases)
+		if len(releases) > 1 {
+			return fmt.Errorf("the pods belong to the releases %s: use --values %s=FILE, and likewise for the others", strings.Join(releases, ", "), releases[0])
+		}
+	}
+	return nil
+}
+
+// matchReleases maps the release name in each --values argument, which may be empty, to the Helm releases of the fixes that the argument
+// applies to. A release belongs to the most specific argument: NAMESPACE/RELEASE, then RELEASE, then one without a name.
+func (o *valuesOptions) matchReleases(reports []report.Report) map[string]map[report.ReleaseID]bool {
+	releasesByArg := map[string]map[report.ReleaseID]bool{}
 	for _, arg := range o.args {
 		name, _ := splitValuesArg(arg)
 		releasesByArg[name] = map[report.ReleaseID]bool{}
@@ -132,15 +149,5 @@ func (o *valuesOptions) checkOneRelease(reports []report.Report) error {
 			}
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(releasesByArg)) {
-		var releases []string
-		for id := range releasesByArg[name] {
-			releases = append(releases, id.String())
-		}
-		slices.Sort(releases)
-		if len(releases) > 1 {
-			return fmt.Errorf("the pods belong to the releases %s: use --values %s=FILE, and likewise for the others", strings.Join(releases, ", "), releases[0])
-		}
-	}
-	return nil
+	return releasesByArg
 }

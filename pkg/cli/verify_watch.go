@@ -62,7 +62,7 @@ func (o *verifyOptions) watchCluster(ctx context.Context) (*snapshot.Snapshot, e
 		w.printStatus(hinted + "the rollout of " + subject.String() + " is not known, so its present pods count as new ones")
 	}
 	var last *snapshot.Snapshot
-	for done := false; !done; done = err != nil || ctx.Err() != nil || w.isOver(w.observer.Progress()) {
+	for {
 		w.sampler = collect.NewTop(w.client, w.usage)
 		err = w.pollUntilDone(ctx)
 		w.sampler.Close()
@@ -70,28 +70,41 @@ func (o *verifyOptions) watchCluster(ctx context.Context) (*snapshot.Snapshot, e
 		if err == nil && ctx.Err() == nil {
 			last, err = w.collectPodsToExplain(ctx)
 		}
+		// The observer has now also seen the full snapshot, which can extend the watch.
+		if err != nil || ctx.Err() != nil || w.isOver(w.observer.Progress()) {
+			break
+		}
 	}
 	switch {
 	case ctx.Err() != nil && w.objects == nil:
 		return nil, errInterrupted
 	case ctx.Err() != nil:
-		last = w.objects
+		last = w.objects // after an interruption, the answer is based on the latest poll
 	case err != nil:
 		return nil, err
 	}
+	last, err = w.withRunsAndFailedReads(last)
+	if err != nil {
+		return nil, err
+	}
+	return w.observer.AddTo(last, ctx.Err() != nil)
+}
+
+// withRunsAndFailedReads returns the snapshot with the runs that the watch has recorded and the reads that failed during it.
+func (w *watcher) withRunsAndFailedReads(s *snapshot.Snapshot) (_ *snapshot.Snapshot, err error) {
 	if recorded := w.usage.Runs.Runs(); len(recorded) > 0 {
-		last, err = last.WithFile(runs.File, runs.Record{Runs: recorded}.JSON())
+		s, err = s.WithFile(runs.File, runs.Record{Runs: recorded}.JSON())
 		if err != nil {
 			return nil, err
 		}
 	}
 	if gaps := slices.Concat(w.firstPollFailures, w.lastSampleFailures); len(gaps) > 0 {
-		last, err = last.WithFailedReads(gaps)
+		s, err = s.WithFailedReads(gaps)
 		if err != nil {
 			return nil, err
 		}
 	}
-	return w.observer.AddTo(last, ctx.Err() != nil)
+	return s, nil
 }
 
 // cancelingWriter cancels the watch when a write fails, as when piped to head, so that the debug pods are deleted.
@@ -162,7 +175,7 @@ func (w *watcher) pollUntilDone(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case err != nil && w.objects == nil:
+		case err != nil && w.objects == nil: // the first read is not retried
 			return err
 		case collect.IsGone(err):
 			return w.deletedError()
@@ -204,13 +217,14 @@ func (w *watcher) showProgress(p diagnose.WatchProgress) {
 	w.line.say(p.Text)
 	p.Elapsed = max(p.Elapsed, time.Since(w.began)) // p.Elapsed does not advance while reads fail
 	changed := first || p.Phase != w.reported.Phase
+	// Print now if the silence would be too long by the next sample.
 	if changed || p.Elapsed+w.nextInterval(p)-w.reported.Elapsed >= maxSilence {
 		w.reported = &p
 		if !w.line.isTerminal {
 			w.printStatus(w.watch.Of.String() + ": " + p.Text)
 		}
 	}
-	// A short Job that starts before the recorder is not measured.
+	// The hint to start a Job is due once per phase. It waits for the recorder, because a short Job that starts earlier is not measured.
 	w.jobHintDue = (w.jobHintDue || changed) && len(p.RunNow) > 0
 	if w.jobHintDue && !w.sampler.RecorderIsStarting() {
 		w.jobHintDue = false
@@ -285,6 +299,13 @@ func (w *watcher) observe(ctx context.Context, s *snapshot.Snapshot) error {
 	if dryRun, _ := w.cluster.access.dry(); dryRun || len(p.Sample) == 0 || doneWithoutSamples {
 		return nil
 	}
+	w.sampleUsage(ctx, p)
+	return nil
+}
+
+// sampleUsage reads the usage of the pods that p selects, and adds it to the watch. It keeps the failed reads of this sample, unless the
+// watch was interrupted.
+func (w *watcher) sampleUsage(ctx context.Context, p diagnose.WatchProgress) {
 	ctx, cancel := context.WithTimeout(ctx, w.cluster.timeout)
 	defer cancel()
 	w.sampler.Follow(p.Sample)
@@ -296,7 +317,6 @@ func (w *watcher) observe(ctx context.Context, s *snapshot.Snapshot) error {
 	case !errors.Is(ctx.Err(), context.Canceled):
 		w.lastSampleFailures = []snapshot.FailedRead{collect.FailedRead(diagnose.WatchGaps+"sample", "sample the pods", err)}
 	}
-	return nil
 }
 
 // prefixWatchGaps prepends diagnose.WatchGaps to the path of each failed read, in place. This separates failures during the watch

@@ -40,14 +40,7 @@ func (p *parser) calibrate() {
 	if p.clock.Run == nil {
 		return
 	}
-	points := p.syncPoints()
-	for _, k := range p.log.Kills {
-		run, known := p.runOf(k)
-		if at, ok := correctTime(points, k.Time.Wall); known && ok && !run.includes(at) {
-			points = append(points, syncPoint{logged: k.Time.Wall, unknown: true})
-			sortSyncPoints(points)
-		}
-	}
+	points := p.withMisdatedKills(p.syncPoints())
 	for _, syncPoint := range points {
 		p.log.ClockJumped = p.log.ClockJumped || syncPoint.jumped()
 		if syncPoint.correction.Abs() > p.log.ClockError.Abs() {
@@ -59,6 +52,19 @@ func (p *parser) calibrate() {
 			s.Wall, s.HasWall = correctTime(points, s.Wall)
 		}
 	}
+}
+
+// withMisdatedKills adds a sync point with an unknown correction for each kill that lies outside its container's run even after its time
+// is corrected. Such a kill shows that the clock was wrong, but not by how much.
+func (p *parser) withMisdatedKills(points []syncPoint) []syncPoint {
+	for _, k := range p.log.Kills {
+		run, known := p.runOf(k)
+		if at, ok := correctTime(points, k.Time.Wall); known && ok && !run.includes(at) {
+			points = append(points, syncPoint{logged: k.Time.Wall, unknown: true})
+			sortSyncPoints(points)
+		}
+	}
+	return points
 }
 
 // anchorUptime links uptime to wall-clock time if the node's uptime was not read. It matches the last kill that terminated a known
@@ -107,11 +113,11 @@ func (p *parser) syncPoints() []syncPoint {
 		if !run.OOMKilled || run.Finished.IsZero() {
 			continue
 		}
-		switch by := run.Finished.Sub(k.Time.Wall); {
-		case by >= -killSlack && by <= exitLag:
+		switch untilExit := run.Finished.Sub(k.Time.Wall); {
+		case untilExit >= -killSlack && untilExit <= exitLag: // the logged time is right
 			points = append(points, syncPoint{logged: k.Time.Wall})
-		case k.GroupKill != "" || by < 0 || !run.includes(k.Time.Wall):
-			points = append(points, syncPoint{logged: k.Time.Wall, correction: by})
+		case k.GroupKill != "" || untilExit < 0 || !run.includes(k.Time.Wall):
+			points = append(points, syncPoint{logged: k.Time.Wall, correction: untilExit})
 		}
 	}
 	sortSyncPoints(points)
@@ -139,13 +145,13 @@ func correctTime(points []syncPoint, logged time.Time) (time.Time, bool) {
 	switch {
 	case nearest.unknown:
 		return time.Time{}, false
-	case distance <= groupGap:
+	case distance <= groupGap: // logged together with the kill of the sync point
 		return logged.Add(nearest.correction), true
-	case before.unknown || after.unknown || (before.correction-after.correction).Abs() > maxDrift:
+	case before.unknown || after.unknown || (before.correction-after.correction).Abs() > maxDrift: // the clock may have jumped in between
 		return time.Time{}, false
-	case between || distance <= maxSyncDistance:
+	case between || distance <= maxSyncDistance: // the points on both sides agree, or one is near enough
 		return logged.Add(nearest.correction), true
-	case !nearest.jumped():
+	case !nearest.jumped(): // too far away for a correction, but the clock has only drifted
 		return logged, true
 	}
 	return time.Time{}, false

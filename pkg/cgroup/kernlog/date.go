@@ -68,12 +68,13 @@ func layoutOf(text []byte) layout {
 	return 0
 }
 
-// cutDate removes a leading date and the separator after it.
+// cutDate stores a leading date in h, and returns the line after the date and its separator. It returns false if there is no date.
 func (h *head) cutDate(b []byte) (rest []byte, ok bool) {
 	switch {
 	case hasShape(b, "0000-00-00T00:00:00"):
 		end := dateEnd(b, "+-:Z")
-		if end > 40 || end == len(b) || !strings.ContainsRune(cellSeparators, rune(b[end])) {
+		const maxISOLength = 40
+		if end > maxISOLength || end == len(b) || !strings.ContainsRune(cellSeparators, rune(b[end])) {
 			return b, false
 		}
 		h.wall = b[:end]
@@ -84,9 +85,10 @@ func (h *head) cutDate(b []byte) (rest []byte, ok bool) {
 	case hasShape(b, "aaa 0000-00-00 00:00:00"): // journalctl -o short-full
 		return h.cutSpacedDate(b[4:]), true
 	case hasShape(b, "0000000000.000000 "):
-		h.wall = b[:17]
+		const unixTimeLength = 17
+		h.wall = b[:unixTimeLength]
 		h.layout = layoutUnix
-		return b[18:], true
+		return b[unixTimeLength+1:], true
 	}
 	return h.cutSyslogDate(b)
 }
@@ -94,7 +96,8 @@ func (h *head) cutDate(b []byte) (rest []byte, ok bool) {
 // cellSeparators separate the columns in exports of log stores.
 const cellSeparators = " \t|,;\""
 
-// dateEnd returns the end of a date, including a fraction of a second and any of the characters in zone.
+// dateEnd returns the index after the ISO date with which b begins. The date extends over a fraction of a second and over any of the
+// characters in zone, which are those that a zone suffix may contain.
 func dateEnd(b []byte, zone string) int {
 	end := len("2026-11-30 02:46:02")
 	for ; end < len(b); end++ {

@@ -79,11 +79,12 @@ func (e *entry) begin(in *lines, line []byte) bool {
 		e.form = exportEntry
 		return true
 	}
+	// journalctl puts a record separator before each entry with -o json-seq, and "data: " with -o json-sse.
 	text := bytes.TrimPrefix(bytes.TrimPrefix(line, []byte("\x1e")), []byte("data: "))
 	text = bytes.TrimSpace(text)
-	text, isObject := bytes.CutSuffix(text, []byte("{"))
+	text, opensObject := bytes.CutSuffix(text, []byte("{"))
 	switch {
-	case isObject && (len(text) == 0 || string(text) == "["):
+	case opensObject && (len(text) == 0 || string(text) == "["):
 		e.form = jsonEntry
 		return true
 	case string(text) == "}", string(text) == "]", string(text) == "[":
@@ -91,27 +92,31 @@ func (e *entry) begin(in *lines, line []byte) bool {
 	case len(text) < 2 || text[0] != '{':
 		return false
 	}
-	text = bytes.TrimSuffix(text, []byte(","))
+	return e.readJSONObject(in.number, bytes.TrimSuffix(text, []byte(",")))
+}
+
+// readJSONObject completes the entry from a JSON object on one line, and reports whether the text is such an object.
+func (e *entry) readJSONObject(number int, text []byte) bool {
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(text, &fields) != nil {
 		return false
 	}
 	e.done = true
-	e.line = in.number
+	e.line = number
 	for key, value := range fields {
 		e.set(key, jsonText(value))
 	}
 	return true
 }
 
-// readJSONField reads `"MESSAGE" : "text",`.
+// readJSONField stores the field on one line of a multi-line JSON entry, such as `"MESSAGE" : "text",`. number is the line number.
 func (e *entry) readJSONField(number int, text []byte) {
-	key, value, ok := bytes.Cut(text, []byte(`"`))
-	if !ok || len(key) > 0 {
+	afterQuote, ok := bytes.CutPrefix(text, []byte(`"`))
+	if !ok {
 		return
 	}
-	key, value, ok = bytes.Cut(value, []byte(`"`))
-	value, isField := bytes.CutPrefix(bytes.TrimSpace(value), []byte(":"))
+	key, afterKey, ok := bytes.Cut(afterQuote, []byte(`"`))
+	value, isField := bytes.CutPrefix(bytes.TrimSpace(afterKey), []byte(":"))
 	if !ok || !isField {
 		return
 	}
@@ -206,6 +211,13 @@ func (e *entry) record() (head, []byte) {
 		}
 		return h, e.message
 	}
+	e.setJournalTimes(&h)
+	return h, e.message
+}
+
+// setJournalTimes copies the uptime and the wall-clock time of a journal entry to h. It prefers the times at the message's source to
+// those at which the journal received it.
+func (e *entry) setJournalTimes(h *head) {
 	for _, usec := range []string{e.sourceMonotonic, e.monotonic} {
 		if h.usec == nil && usec != "" {
 			h.usec = []byte(usec)
@@ -217,5 +229,4 @@ func (e *entry) record() (head, []byte) {
 			h.layout = layoutUnix
 		}
 	}
-	return h, e.message
 }

@@ -39,7 +39,7 @@ func (p *parser) parseLine(number int, line []byte) {
 	if indented && (!h.known || p.prior.foreign) {
 		// An indented line continues a multi-line message, or holds the key-value pairs of a /dev/kmsg record.
 		switch {
-		case p.prior.foreign:
+		case p.prior.foreign: // the message is from a program, not from the kernel
 			p.others(&p.prior.head, text)
 		case !p.prior.kmsg:
 			p.message(number, &p.prior.head, text)
@@ -121,23 +121,25 @@ func startsWithBullet(text []byte) bool {
 const maxPrefixes = 8
 
 // splitPrefixed splits a line into header and message after skipping a prefix that another tool added: a line number, a file name from
-// grep, or a name in brackets.
+// grep, or a name in brackets. It looks for a header with a timestamp after each separator. If there is none, it returns an empty header
+// and the line, from which it removes only a line number.
 func splitPrefixed(line []byte) (head, []byte) {
 	const separators = ":-\t ]"
 	tries := 0
-	numbered := true // all digits so far
+	onlyDigits := true // whether the line has had only digits so far
 	for i, c := range line[:min(len(line), 256)] {
 		switch {
 		case isDigit(c):
 			continue
-		case c == ' ' && !numbered && line[0] != '[':
+		case c == ' ' && !onlyDigits && line[0] != '[': // only a line number or a name in brackets may be followed by a space
 			return head{}, line
 		case i > 0 && bytes.IndexByte([]byte(separators), c) >= 0:
 			rest := bytes.TrimLeft(line[i+1:], " ")
 			if h, text := splitHead(rest); h.known && h.timed() {
 				return h, text
 			}
-			if numbered && c != ' ' && !hasShape(line, "00:00") {
+			afterLineNumber := onlyDigits && c != ' ' && !hasShape(line, "00:00") // "12:34" is a time, not line 12
+			if afterLineNumber {
 				return head{}, rest
 			}
 			tries++
@@ -145,7 +147,7 @@ func splitPrefixed(line []byte) (head, []byte) {
 				return head{}, line
 			}
 		}
-		numbered = false
+		onlyDigits = false
 	}
 	return head{}, line
 }

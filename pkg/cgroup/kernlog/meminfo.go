@@ -18,28 +18,52 @@ func (p *parser) parseMemInfo(number int, h *head, text []byte) bool {
 	if bytes.HasPrefix(text, []byte("Node ")) {
 		pages, isHuge := parseNumberAfter(text, " hugepages_total=")
 		if size, ok := parseNumberAfter(text, " hugepages_size="); isHuge && ok && inReport {
-			p.open.HugeKB += min(pages, 1<<24) * min(size, 1<<24)
+			const maxFactor = 1 << 24 // keeps the product from overflowing
+			p.open.HugeKB += min(pages, maxFactor) * min(size, maxFactor)
 		}
-		switch full, large := zoneExhausted(text); {
-		case !large, p.zoneHasRoom != nil && within(*p.zoneHasRoom, p.stampOf(h), groupGap):
-			return isHuge
-		case full:
-			p.addNote(ZoneUsedUp, number, h, text)
-		case !bytes.Contains(text, []byte(" DMA32 ")): // DMA32 is reserved against allocations that can use other zones
-			p.zoneHasRoom = new(p.stampOf(h))
-			p.log.Notes = slices.DeleteFunc(p.log.Notes, func(n Note) bool { return n.Kind == ZoneUsedUp })
-		}
+		p.noteExhaustedZone(number, h, text)
 		return isHuge
 	}
-	// Up to order 3 the kernel retries until it OOM-kills. Atomic callers, such as network drivers, retry by themselves.
-	const costly = 3
-	if order, ok := parseNumberAfter(text, "page allocation failure: order:"); ok && order > costly && blockingAllocMode().Match(text) {
+	if isLargeAllocationFailure(text) {
 		p.addNote(NoLargeBlock, number, h, text)
 		return true
 	}
 	if key, _, ok := bytes.Cut(text, []byte(":")); !inReport || !ok || !slices.Contains(memInfoKeys, string(key)) {
 		return false
 	}
+	p.addPageCounts(text)
+	return true
+}
+
+// noteExhaustedZone adds a note if the line describes a large memory zone that is full, unless another zone had room at that time. A large
+// zone with room removes all such notes.
+func (p *parser) noteExhaustedZone(number int, h *head, text []byte) {
+	full, large := zoneExhausted(text)
+	if !large {
+		return
+	}
+	otherZoneHasRoom := p.zoneHasRoom != nil && within(*p.zoneHasRoom, p.stampOf(h), groupGap)
+	switch {
+	case otherZoneHasRoom:
+		return
+	case full:
+		p.addNote(ZoneUsedUp, number, h, text)
+	case !bytes.Contains(text, []byte(" DMA32 ")): // DMA32 is reserved against allocations that can use other zones
+		p.zoneHasRoom = new(p.stampOf(h))
+		p.log.Notes = slices.DeleteFunc(p.log.Notes, func(n Note) bool { return n.Kind == ZoneUsedUp })
+	}
+}
+
+// isLargeAllocationFailure reports whether a line says that a blocking allocation of an order above 3 failed. Up to order 3 the kernel
+// retries until it OOM-kills. Atomic callers, such as network drivers, retry by themselves.
+func isLargeAllocationFailure(text []byte) bool {
+	const costly = 3
+	order, ok := parseNumberAfter(text, "page allocation failure: order:")
+	return ok && order > costly && blockingAllocMode().Match(text)
+}
+
+// addPageCounts adds the counts of a Mem-Info line, such as "active_anon:512", to the open report. It keeps the first value of each key.
+func (p *parser) addPageCounts(text []byte) {
 	// Syslog writes the line ends within one message as #012.
 	for field := range bytes.FieldsSeq(bytes.ReplaceAll(text, []byte("#012"), []byte(" "))) {
 		key, digits, _ := bytes.Cut(field, []byte(":"))
@@ -49,7 +73,6 @@ func (p *parser) parseMemInfo(number int, h *head, text []byte) bool {
 			p.open.MemInfo = append(p.open.MemInfo, Stat{memInfoKeys[i], pages})
 		}
 	}
-	return true
 }
 
 // blockingAllocMode matches the allocation modes that can block, by name or as old kernels print GFP_KERNEL.

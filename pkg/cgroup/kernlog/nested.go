@@ -19,21 +19,31 @@ func (p *parser) dropOtherNodes() {
 	}
 	root := commonValue(roots)
 	tree := commonValue(trees)
+	nodeHasNoKill := len(roots) == 0 && p.clock.NoPodKilled
 	onOtherNode := func(k Kill) bool {
-		if cgroupPath := nodeContainer(k.TaskMemcg); cgroupPath != "" && len(roots) == 0 && p.clock.NoPodKilled {
-			return k.OOMMemcg != "" && isBelow(k.OOMMemcg, cgroupPath)
+		if nestedNode := nodeContainer(k.TaskMemcg); nestedNode != "" && nodeHasNoKill {
+			return k.OOMMemcg != "" && isBelow(k.OOMMemcg, nestedNode)
 		}
-		if cgroupPath := podTree(k.OOMMemcg); tree != "" && cgroupPath != "" && path.Dir(cgroupPath) != path.Dir(tree) { // the name differs by cgroup driver
-			return true
-		}
-		if root == "" || k.OOMMemcg == "" {
-			return false
-		}
-		return !isBelow(k.OOMMemcg, root) && !isBelow(root, k.OOMMemcg)
+		return isInOtherPodTree(k.OOMMemcg, tree) || isOnOtherBranch(k.OOMMemcg, root)
 	}
 	p.log.NodeCgroup = root
 	p.log.Kills = slices.DeleteFunc(p.log.Kills, onOtherNode)
 	p.log.NoKillable = slices.DeleteFunc(p.log.NoKillable, onOtherNode)
+}
+
+// isInOtherPodTree reports whether a cgroup is below another kubelet's kubepods cgroup than ownTree. It compares their parents, because
+// the name of that cgroup differs by cgroup driver.
+func isInOtherPodTree(memcg, ownTree string) bool {
+	tree := podTree(memcg)
+	return ownTree != "" && tree != "" && path.Dir(tree) != path.Dir(ownTree)
+}
+
+// isOnOtherBranch reports whether a cgroup is neither inside nor above the node's cgroup. It returns false if either is unknown.
+func isOnOtherBranch(memcg, nodeCgroup string) bool {
+	if nodeCgroup == "" || memcg == "" {
+		return false
+	}
+	return !isBelow(memcg, nodeCgroup) && !isBelow(nodeCgroup, memcg)
 }
 
 // isKnownContainer reports whether the API knows a container on this node.

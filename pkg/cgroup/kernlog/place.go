@@ -33,7 +33,7 @@ const (
 func zoneBetween(local, utc time.Time, slack time.Duration) (time.Duration, bool) {
 	difference := local.Sub(utc)
 	offset := difference.Round(quarter)
-	// Only half hours count: zones with a quarter-hour offset are so rare that a mismatch is as likely.
+	// Only multiples of half an hour count. Zones with a quarter-hour offset are so rare that such a difference is as likely to be an error.
 	isZone := offset%(2*quarter) == 0 && offset >= westmost && offset <= eastmost
 	if !isZone || (difference-offset).Abs() > slack {
 		return 0, false
@@ -58,7 +58,8 @@ func (p *placer) addAnchor(local, utc time.Time, slack time.Duration) {
 	}
 }
 
-// learnTime adds an anchor if a kernel message contains the true time, as audit messages and the clock setting at boot do.
+// learnTime relates the log's clocks to UTC if the true time of a kernel message is known. Audit messages and the clock setting at boot
+// contain that time, and the "Linux version" line is logged at boot. A local time then gives the zone offset, and an uptime the boot time.
 func (p *parser) learnTime(h *head, text []byte) {
 	datedByUptime := h.wall == nil && h.delta == nil && !p.clock.Wall.IsZero()
 	if datedByUptime || h.layout == layoutUnix {
@@ -114,7 +115,8 @@ func (p *placer) withYear(t, reference time.Time) (time.Time, bool) {
 		return t, false
 	}
 	latest := reference.UTC().Add(24 * time.Hour)
-	for year := latest.Year(); year > latest.Year()-9; year-- {
+	const yearsToTry = 9 // leap years are at most eight years apart
+	for year := latest.Year(); year > latest.Year()-yearsToTry; year-- {
 		dated := time.Date(year, t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), time.UTC)
 		// 29 February does not exist in every year.
 		if dated.Day() == t.Day() && !dated.After(latest) {

@@ -25,6 +25,8 @@ type lines struct {
 	err          error
 }
 
+// newLines returns a line reader for a log in UTF-8 or UTF-16. It skips a byte order mark, and detects the wrapping and the margin from
+// the start of the log.
 func newLines(r io.Reader) *lines {
 	in := bufio.NewReaderSize(r, maxLine)
 	if order, is := utf16Order(in); is {
@@ -34,7 +36,12 @@ func newLines(r io.Reader) *lines {
 		_, _ = in.Discard(3)
 	}
 	start, _ := in.Peek(maxLine)
-	return &lines{in: in, wrap: detectWrapping(start), margin: bytes.Clone(start[:len(start)-len(bytes.TrimLeft(start, " \t>"))])}
+	return &lines{in: in, wrap: detectWrapping(start), margin: bytes.Clone(leadingMargin(start))}
+}
+
+// leadingMargin returns the indentation and the quoting with ">" at the beginning of text.
+func leadingMargin(text []byte) []byte {
+	return text[:len(text)-len(bytes.TrimLeft(text, " \t>"))]
 }
 
 // withoutMargin removes the indentation or quoting that a pasted log has before each line. It returns nil for an empty line, whose margin
@@ -135,9 +142,10 @@ func colourCodeLength(text []byte, start string) int {
 	if !bytes.HasPrefix(text, []byte(start)) {
 		return 0
 	}
-	for i := len(start); i < len(text) && i < 24; i++ {
+	const maxCodeLength = 24
+	for i := len(start); i < len(text) && i < maxCodeLength; i++ {
 		switch c := text[i]; {
-		case c == 'm', c == 'K' && start != "[":
+		case c == 'm', c == 'K' && start != "[": // "m" sets a color, and "K" erases the rest of the line
 			return i + 1
 		case !isDigit(c) && c != ';':
 			return 0
@@ -177,6 +185,7 @@ func utf16Order(in *bufio.Reader) (order unicode.Endianness, is bool) {
 	case len(start) < 8:
 		return order, false
 	}
+	// Four ASCII characters have four NUL bytes: at the odd offsets in little-endian order, and at the even ones in big-endian order.
 	var nuls [2]int
 	for i, c := range start {
 		if c == 0 {

@@ -19,57 +19,68 @@ type wrapping struct {
 	atSpaces bool // at blanks, which are gone; a longer word stands alone
 }
 
-// detectWrapping detects from the start of a log how its lines were wrapped. A line without a header is a continuation if the line before
-// it is as long as the longest line, or had no room for the next word.
+// detectWrapping detects from the start of a log how its lines were wrapped. A log is wrapped at a fixed width if the continued lines are
+// as long as the longest line. It is wrapped at spaces if no continued line had room for the next word.
 func detectWrapping(start []byte) wrapping {
-	start = start[:bytes.LastIndexByte(start, '\n')+1] // the last line may be incomplete
-	longest := 0
-	longestWithSpace := 0
-	// The minimum length of the continued lines, without and with the next word.
-	shortestWrapped := math.MaxInt
-	shortestWithNextWord := math.MaxInt
-	withHeader := 0
-	continuations := 0
-	fullWidthLines := 0
+	s := sampleWrapping(start[:bytes.LastIndexByte(start, '\n')+1]) // the last line may be incomplete
+	inRange := func(width int) bool { return width >= minWrapWidth && width <= maxWrapWidth }
+	tooFewHeads := s.withHeader == 0 || s.withHeader < s.continuations/4
+	tooShort := s.continuations < 3 && s.withHeader < 3*s.continuations
+	enoughSamples := s.continuations >= 2 && s.withHeader >= 3
+	noRoomForNextWord := s.longestWithSpace < s.shortestWithNextWord
+	switch {
+	case s.continuations == 0 || tooFewHeads || tooShort:
+		return wrapping{}
+	case s.shortestWrapped == s.longest && inRange(s.longest):
+		return wrapping{width: s.longest}
+	case enoughSamples && noRoomForNextWord && inRange(s.shortestWithNextWord-1):
+		return wrapping{width: s.shortestWithNextWord - 1, atSpaces: true}
+	case s.fullWidthLines >= 3 && inRange(s.longest):
+		return wrapping{width: s.longest} // the shorter lines come from other programs
+	}
+	return wrapping{}
+}
+
+// wrapSample holds the line counts and line lengths that show how a log was wrapped.
+type wrapSample struct {
+	withHeader     int // lines that start a record
+	continuations  int // lines without a header that can continue the line before them
+	fullWidthLines int // continued lines that are as long as the longest line
+
+	longest              int // length of the longest line
+	longestWithSpace     int // length of the longest line that has several words
+	shortestWrapped      int // length of the shortest continued line
+	shortestWithNextWord int // the same, with the first word of each continuation appended
+}
+
+// sampleWrapping counts the lines of a text that start or continue a record, and measures their lengths.
+func sampleWrapping(text []byte) wrapSample {
+	s := wrapSample{shortestWrapped: math.MaxInt, shortestWithNextWord: math.MaxInt}
 	var previous []byte
-	for len(start) > 0 {
+	for len(text) > 0 {
 		var line []byte
-		line, start = cutLine(start)
-		if len(line) > longest {
-			longest = len(line)
-			fullWidthLines = 0
+		line, text = cutLine(text)
+		if len(line) > s.longest {
+			s.longest = len(line)
+			s.fullWidthLines = 0
 		}
 		if bytes.IndexByte(line, ' ') > 0 {
-			longestWithSpace = max(longestWithSpace, len(line))
+			s.longestWithSpace = max(s.longestWithSpace, len(line))
 		}
 		switch {
 		case hasHead(line):
-			withHeader++
+			s.withHeader++
 		case len(previous) > 0 && canContinue(line):
-			continuations++
-			if len(previous) == longest {
-				fullWidthLines++
+			s.continuations++
+			if len(previous) == s.longest {
+				s.fullWidthLines++
 			}
-			shortestWrapped = min(shortestWrapped, len(previous))
-			shortestWithNextWord = min(shortestWithNextWord, lengthWithNextWord(previous, line))
+			s.shortestWrapped = min(s.shortestWrapped, len(previous))
+			s.shortestWithNextWord = min(s.shortestWithNextWord, lengthWithNextWord(previous, line))
 		}
 		previous = line
 	}
-	inRange := func(width int) bool { return width >= minWrapWidth && width <= maxWrapWidth }
-	tooFewHeads := withHeader == 0 || withHeader < continuations/4
-	tooShort := continuations < 3 && withHeader < 3*continuations
-	enoughSamples := continuations >= 2 && withHeader >= 3
-	switch {
-	case continuations == 0 || tooFewHeads || tooShort:
-		return wrapping{}
-	case shortestWrapped == longest && inRange(longest):
-		return wrapping{width: longest}
-	case enoughSamples && longestWithSpace < shortestWithNextWord && inRange(shortestWithNextWord-1):
-		return wrapping{width: shortestWithNextWord - 1, atSpaces: true}
-	case fullWidthLines >= 3 && inRange(longest):
-		return wrapping{width: longest} // the shorter lines come from other programs
-	}
-	return wrapping{}
+	return s
 }
 
 // cutLine takes the first line off a text, without its end.
@@ -87,6 +98,8 @@ func lengthWithNextWord(line, next []byte) int {
 	return len(line) + 1 + len(word)
 }
 
+// hasHead reports whether a line starts with a log header. A short line that ends with "]" may be a header whose whole message was wrapped
+// to the next line, so it is tried again with a placeholder message.
 func hasHead(line []byte) bool {
 	text, _ := unquote(line)
 	h, _ := splitHead(text)
@@ -107,15 +120,12 @@ func (l *lines) unwrap(line []byte) []byte {
 	}
 	longest := l.wrap.width
 	if l.wrap.atSpaces {
-		longest = maxMessage
+		longest = maxMessage // a word that is longer than the width stands alone on its line
 	}
 	l.buffer = append(l.buffer[:0], piece...) // copied, because Peek may overwrite the reader's buffer
 	piece = l.buffer
 	for len(l.buffer) < maxLine {
-		next, _ := l.in.Peek(longest + len("\r\n"))
-		if end := bytes.IndexByte(next, '\n'); end >= 0 {
-			next = next[:end+1]
-		}
+		next := l.peekLine(longest)
 		more := bytes.TrimRight(next, "\r\n")
 		if len(more) > longest || !l.wrap.continuesIn(piece, more) {
 			break
@@ -129,6 +139,15 @@ func (l *lines) unwrap(line []byte) []byte {
 		_, _ = l.in.Discard(len(next))
 	}
 	return l.buffer
+}
+
+// peekLine returns the next line with its line ending, without consuming it. It looks ahead only for maxLength bytes and a CRLF.
+func (l *lines) peekLine(maxLength int) []byte {
+	next, _ := l.in.Peek(maxLength + len("\r\n"))
+	if end := bytes.IndexByte(next, '\n'); end >= 0 {
+		return next[:end+1]
+	}
+	return next
 }
 
 // continuesIn reports whether a line was wrapped into the next.

@@ -10,26 +10,34 @@ import (
 // unwrapKill joins a wrapped line about an OOM victim with the following lines that complete it. It returns the line unchanged if they do
 // not.
 func (l *lines) unwrapKill(line []byte) []byte {
-	const maxPieces = 16 // lines that a record is wrapped into
 	if !mentionsVictim(line) {
 		return line
 	}
 	l.buffer = append(l.buffer[:0], line...) // copied, because Peek may overwrite the reader's buffer
-	line = l.buffer
-	joined := bytes.Clone(bytes.TrimRight(line, "\r\n"))
-	indent := joined[:len(joined)-len(bytes.TrimLeft(joined, " \t>"))]
-	complete := []byte(nil)
-	linesUsed := 0
-	bytesUsed := 0
-	next, _ := l.in.Peek(maxMessage)
-	for n, at := 1, 0; n <= maxPieces && at < len(next); n++ {
-		end := bytes.IndexByte(next[at:], '\n') + 1
-		if end == 0 {
-			end = len(next) - at
-		}
-		more := bytes.TrimPrefix(bytes.TrimRight(next[at:at+end], "\r\n "), indent)
-		at += end
-		if len(more) == 0 || startsRecord(more) {
+	following, _ := l.in.Peek(maxMessage)
+	complete, linesUsed, bytesUsed := longestCompleteKillLine(l.buffer, following)
+	if linesUsed == 0 {
+		return l.buffer
+	}
+	l.number += linesUsed
+	_, _ = l.in.Discard(bytesUsed)
+	l.buffer = append(l.buffer[:0], complete...)
+	return l.buffer
+}
+
+// longestCompleteKillLine appends the following lines to first, one at a time, until a new record starts. It returns the longest result
+// that is a complete kill message, and how many lines and bytes of following it contains. linesUsed is 0 if no result is complete.
+func longestCompleteKillLine(first, following []byte) (complete []byte, linesUsed, bytesUsed int) {
+	const maxPieces = 16 // lines that a record is wrapped into
+	joined := bytes.Clone(bytes.TrimRight(first, "\r\n"))
+	indent := leadingMargin(joined)
+	linesRead := 0
+	bytesRead := 0
+	for line := range bytes.Lines(following) {
+		linesRead++
+		bytesRead += len(line)
+		more := bytes.TrimPrefix(bytes.TrimRight(line, "\r\n "), indent)
+		if linesRead > maxPieces || len(more) == 0 || startsRecord(more) {
 			break
 		}
 		if wrappedAtSpace(joined, more) {
@@ -38,17 +46,11 @@ func (l *lines) unwrapKill(line []byte) []byte {
 		joined = append(joined, more...)
 		if isCompleteKillLine(joined) {
 			complete = slices.Clone(joined)
-			linesUsed = n
-			bytesUsed = at
+			linesUsed = linesRead
+			bytesUsed = bytesRead
 		}
 	}
-	if linesUsed == 0 {
-		return line
-	}
-	l.number += linesUsed
-	_, _ = l.in.Discard(bytesUsed)
-	l.buffer = append(l.buffer[:0], complete...)
-	return l.buffer
+	return complete, linesUsed, bytesUsed
 }
 
 // startsRecord reports whether a line begins a new message.
@@ -83,7 +85,8 @@ func wrappedAtSpace(line, next []byte) bool {
 	return slices.ContainsFunc(victimFields[:], begins) || slices.ContainsFunc([]string{"process ", "score ", "or sacrifice", "sacrifice ", "child"}, begins)
 }
 
-// isCompleteKillLine reports whether a line about a kill is complete.
+// isCompleteKillLine reports whether a line about a kill ends as the kernel ends it: with a UID, with "or sacrifice child", or with the
+// victim's memory usage.
 func isCompleteKillLine(line []byte) bool {
 	if _, record, ok := bytes.Cut(line, []byte("oom-kill:constraint=")); ok {
 		uid := bytes.LastIndex(record, []byte(",uid="))
@@ -93,11 +96,16 @@ func isCompleteKillLine(line []byte) bool {
 	if start < 0 {
 		return bytes.HasSuffix(line, []byte(" or sacrifice child"))
 	}
-	fields := bytes.Fields(line[start:])
+	return areCompleteVictimFields(bytes.Fields(line[start:]))
+}
+
+// areCompleteVictimFields reports whether the words are fields of a "Killed process" message, such as "anon-rss:512kB,". They must be in
+// the kernel's order, have numeric values, and reach at least to file-rss.
+func areCompleteVictimFields(fields [][]byte) bool {
 	last := -1
 	for _, field := range fields {
 		position := slices.IndexFunc(victimFields[:], func(name string) bool { return bytes.HasPrefix(field, []byte(name)) })
-		if position <= last {
+		if position <= last { // unknown or out of order
 			return false
 		}
 		value := bytes.TrimSuffix(bytes.TrimSuffix(field[len(victimFields[position]):], []byte(",")), []byte("kB"))

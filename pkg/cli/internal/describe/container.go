@@ -22,7 +22,8 @@ func (o *object) parseContainers(key string) (specs []corev1.Container, statuses
 	}
 	for i, entry := range entries {
 		fields := parseBlocks(entry.lines)
-		o.markUnseenContainerFields(entry.key, fields, i+1 < len(entries) || o.top[len(o.top)-1].key != key)
+		textContinues := i+1 < len(entries) || o.top[len(o.top)-1].key != key // another container or section follows
+		o.markUnseenContainerFields(entry.key, fields, textContinues)
 		specs = append(specs, corev1.Container{
 			Name: entry.key, Image: fields.value("Image"), Command: fields.valueLines("Command"), Args: fields.valueLines("Args"),
 			Resources: corev1.ResourceRequirements{
@@ -144,17 +145,23 @@ func (o *object) parseProbe(container, text string) *corev1.Probe {
 		InitialDelaySeconds: o.parseInt32(m[3]), TimeoutSeconds: o.parseInt32(m[4]), PeriodSeconds: o.parseInt32(m[5]),
 		SuccessThreshold: o.parseInt32(m[6]), FailureThreshold: o.parseInt32(m[7]),
 	}
-	target, _, _ := strings.Cut(m[2], " ")
-	port := intstr.Parse(target[strings.LastIndex(target, ":")+1:])
-	switch u := httpProbe().FindStringSubmatch(m[2]); {
-	case m[1] == "http-get" && u != nil:
-		p.HTTPGet = &corev1.HTTPGetAction{Scheme: corev1.URIScheme(strings.ToUpper(u[1])), Host: u[2], Port: intstr.Parse(u[3]), Path: u[4]}
-	case m[1] == "tcp-socket":
-		p.TCPSocket = &corev1.TCPSocketAction{Port: port}
-	case m[1] == "grpc":
-		p.GRPC = &corev1.GRPCAction{Port: port.IntVal}
-	case m[1] == "exec":
-		p.Exec = &corev1.ExecAction{Command: strings.Fields(strings.TrimSuffix(strings.TrimPrefix(m[2], "["), "]"))}
-	}
+	p.ProbeHandler = parseProbeHandler(m[1], m[2])
 	return p
+}
+
+// parseProbeHandler parses the action of a probe from its kind, such as "http-get", and the URL, address or command after it.
+func parseProbeHandler(kind, action string) (handler corev1.ProbeHandler) {
+	target, _, _ := strings.Cut(action, " ")
+	port := intstr.Parse(target[strings.LastIndex(target, ":")+1:])
+	switch u := httpProbe().FindStringSubmatch(action); {
+	case kind == "http-get" && u != nil:
+		handler.HTTPGet = &corev1.HTTPGetAction{Scheme: corev1.URIScheme(strings.ToUpper(u[1])), Host: u[2], Port: intstr.Parse(u[3]), Path: u[4]}
+	case kind == "tcp-socket":
+		handler.TCPSocket = &corev1.TCPSocketAction{Port: port}
+	case kind == "grpc":
+		handler.GRPC = &corev1.GRPCAction{Port: port.IntVal}
+	case kind == "exec":
+		handler.Exec = &corev1.ExecAction{Command: strings.Fields(strings.TrimSuffix(strings.TrimPrefix(action, "["), "]"))}
+	}
+	return handler
 }

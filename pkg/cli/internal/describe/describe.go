@@ -74,10 +74,17 @@ func Parse(into *fragment.Set, fallback time.Time, texts ...string) Result {
 		r.Now = fallback
 	}
 	for _, o := range all {
-		if r.NowFrom != "" && o.latestTime.After(r.Now) { // ages are rounded down
+		// An estimate from the text can be too early, because ages are rounded down. It must not precede any timestamp in the text.
+		if r.NowFrom != "" && o.latestTime.After(r.Now) {
 			r.Now = o.latestTime
 		}
 	}
+	r.addObjects(all)
+	return r
+}
+
+// addObjects adds the parsed pods and nodes, each with its own events, to the result. Events that name their object are added last.
+func (r *Result) addObjects(all []*object) {
 	var standaloneEvents []corev1.Event
 	for _, o := range all {
 		events := o.eventsAt(r.Now)
@@ -96,34 +103,22 @@ func Parse(into *fragment.Set, fallback time.Time, texts ...string) Result {
 		}
 	}
 	r.AddEvents(standaloneEvents)
-	return r
 }
 
 // parseObject detects the kind of a described object from its top-level keys, and parses it with its events. It returns nil for an
 // invalid object or an unsupported kind, and records that in r.Broken or r.Other. It may also advance r.Now.
 func (r *Result) parseObject(top section) *object {
 	o := &object{top: top, set: r.Set}
-	hasAny := func(keys ...string) bool { return slices.ContainsFunc(keys, top.has) }
-	kind := "Event"
-	switch {
-	case hasAny(nodeKeys...) && !top.has("Namespace"), slices.ContainsFunc(top.valueLines("Conditions"), nodeCondition().MatchString):
-		kind = "Node"
-		o.node = o.parseNode()
-	case hasAny("Selector", "Pod Template", "API Version"):
+	kind, supported := describedKind(top)
+	if !supported {
 		r.Other++
 		return nil
-	case hasAny("Containers", "Init Containers", "Node", "QoS Class", "Controlled By", "Start Time", "Reason"):
-		kind = "Pod"
-		o.parsePod()
-	case top.has("Name") && top.has("Events") && !top.has("Namespace"):
-		kind = "Node"
+	}
+	switch kind {
+	case "Node":
 		o.node = o.parseNode()
-	case top.has("Events") && (top.has("Name") || top.has("Status")):
-		kind = "Pod"
+	case "Pod":
 		o.parsePod()
-	case top.has("Name"):
-		r.Other++
-		return nil
 	}
 	o.parseEvents()
 	if o.err != nil {
@@ -135,6 +130,27 @@ func (r *Result) parseObject(top section) *object {
 		r.NowFrom = from
 	}
 	return o
+}
+
+// describedKind infers from the top-level keys of a possibly partial description whether it is of a Node or a Pod. A text without a name
+// or any key of those kinds can only contain events. It returns false for other kinds.
+func describedKind(top section) (kind string, supported bool) {
+	hasAny := func(keys ...string) bool { return slices.ContainsFunc(keys, top.has) }
+	switch {
+	case hasAny(nodeKeys...) && !top.has("Namespace"), slices.ContainsFunc(top.valueLines("Conditions"), nodeCondition().MatchString):
+		return "Node", true
+	case hasAny("Selector", "Pod Template", "API Version"): // a workload or a custom resource
+		return "", false
+	case hasAny("Containers", "Init Containers", "Node", "QoS Class", "Controlled By", "Start Time", "Reason"):
+		return "Pod", true
+	case top.has("Name") && top.has("Events") && !top.has("Namespace"): // little but the events is left, and only a pod has a namespace
+		return "Node", true
+	case top.has("Events") && (top.has("Name") || top.has("Status")):
+		return "Pod", true
+	case top.has("Name"):
+		return "", false
+	}
+	return "Event", true
 }
 
 // object is one described object while it is read.

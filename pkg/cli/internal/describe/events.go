@@ -44,12 +44,14 @@ func (o *object) parseEvents() {
 	for _, line := range o.top.get("Events").lines {
 		last := len(o.events) - 1
 		if m := describedRow().FindStringSubmatch(line); m != nil {
+			// The groups are the type, the reason, three parts of the age, and the source with the message.
 			e := o.newEvent(m[1], m[2], m[3:6])
 			source, message := splitSource(strings.TrimSpace(m[6]))
 			e.Source.Component, e.Source.Host, _ = strings.Cut(source, ", ")
 			e.Message = message
 			o.events = append(o.events, e)
 		} else if m := listedRow().FindStringSubmatch(line); m != nil {
+			// The groups are the namespace, three parts of the age, the type, the reason, the object's kind and name, and the message.
 			e := o.newEvent(m[5], m[6], m[2:5])
 			e.InvolvedObject = corev1.ObjectReference{Kind: strings.ToUpper(m[7][:1]) + m[7][1:], Namespace: m[1], Name: m[8]}
 			e.Message = m[9]
@@ -77,6 +79,7 @@ func splitSource(text string) (source, message string) {
 	if columns := columnGap().Split(text, 2); len(columns) == 2 {
 		return columns[0], columns[1]
 	}
+	// A source is one word, or "component, host". Text with any other space is a message.
 	if strings.Contains(strings.Replace(text, ", ", "", 1), " ") {
 		return "", text
 	}
@@ -117,6 +120,7 @@ func eventFieldPath(pod *corev1.Pod, e *corev1.Event) (path, message string) {
 	nameMatch := namedContainer().FindStringSubmatch(e.Message)
 	useOnlyContainer := len(pod.Spec.InitContainers)+len(pod.Spec.Containers) == 1
 	if useOnlyContainer && nameMatch != nil && fragment.Unseen(&pod.ObjectMeta, fragment.OtherContainers) {
+		// The message may name a container that was cut off, so assume the visible one only if its own name is unknown.
 		useOnlyContainer = len(pod.Spec.Containers) == 1 && fragment.IsUnknown(pod.Spec.Containers[0].Name)
 	}
 	for i, containers := range [][]corev1.Container{pod.Spec.Containers, pod.Spec.InitContainers} {

@@ -86,11 +86,7 @@ var grepPrefix = lazyregexp.New(`^[0-9]+[:-]`)
 // It strips the line numbers that grep -n adds, and keeps a multi-line value together as one line.
 func parseLines(text string) []line {
 	raw := strings.Split(strings.Trim(strings.ReplaceAll(text, "\r", ""), "\n"), "\n")
-	if !slices.ContainsFunc(raw, func(text string) bool { return !grepPrefix().MatchString(text) && text != "--" }) {
-		for i := range raw {
-			raw[i] = grepPrefix().ReplaceAllString(raw[i], "")
-		}
-	}
+	stripGrepPrefixes(raw)
 	var lines []line
 	margin := 0 // the object's indentation, which is removed from the continuation lines of a value
 	for i := 0; i < len(raw); i++ {
@@ -103,7 +99,7 @@ func parseLines(text string) []line {
 		}
 		for n := countValueLines(raw[i:]); n > 1; n-- {
 			i++
-			if more := strings.TrimRight(raw[i], " \t"); more != "" || n > 2 {
+			if more := strings.TrimRight(raw[i], " \t"); more != "" || n > 2 { // only an empty last line is dropped
 				l.text += "\n" + more[min(margin, indentOf(more)):]
 			}
 		}
@@ -112,7 +108,7 @@ func parseLines(text string) []line {
 			l.value = strings.TrimSpace(value)
 		}
 		if len(lines) == 0 && l.indent == 0 && l.key != "Name" {
-			l.indent = -1
+			l.indent = -1 // a paste that starts within an object may have lost the indentation of its first line
 		}
 		lines = append(lines, l)
 	}
@@ -120,6 +116,16 @@ func parseLines(text string) []line {
 }
 
 var execProbe = lazyregexp.New(`^\s*(?:Liveness|Readiness|Startup): +exec \[`)
+
+// stripGrepPrefixes removes the line numbers of grep -n in place, if every line has one or is the separator "--".
+func stripGrepPrefixes(lines []string) {
+	if slices.ContainsFunc(lines, func(text string) bool { return !grepPrefix().MatchString(text) && text != "--" }) {
+		return
+	}
+	for i := range lines {
+		lines[i] = grepPrefix().ReplaceAllString(lines[i], "")
+	}
+}
 
 // countValueLines returns how many lines the value that starts in lines[0] spans. Only termination messages and exec probe scripts
 // span several lines, which kubectl prints without indentation.
@@ -132,11 +138,11 @@ func countValueLines(lines []string) int {
 	for n, text := range lines[:min(len(lines), maxLines)] {
 		trimmed := strings.TrimSpace(text)
 		switch {
-		case stateLine().MatchString(trimmed):
+		case stateLine().MatchString(trimmed): // the next state begins before the end of the value was found
 			return 1
-		case message && strings.HasPrefix(trimmed, "Exit Code:"):
+		case message && strings.HasPrefix(trimmed, "Exit Code:"): // the line after a message
 			return n
-		case !message && strings.Contains(text, "] delay="):
+		case !message && strings.Contains(text, "] delay="): // the last line of a probe
 			return n + 1
 		}
 	}
@@ -160,7 +166,8 @@ func (o *outline) inContainers() bool { return strings.HasSuffix(o.section.key, 
 // inState reports whether the current container field is State or Last State.
 func (o *outline) inState() bool { return strings.HasSuffix(o.field.key, "State") }
 
-// addLine decides where a line of pasted describe output belongs, and writes it there with kubectl's indentation.
+// addLine decides where a line of pasted describe output belongs, and writes it there with kubectl's indentation: 2 for the entries of a
+// section, 4 for the fields of a container, and 6 for the entries of such a field.
 func (o *outline) addLine(l line) {
 	isState := stateLine().MatchString(l.text)
 	switch {
@@ -178,7 +185,7 @@ func (o *outline) addLine(l line) {
 		o.openContainer(l.key)
 	case slices.Contains(containerKeys, l.key):
 		o.addContainerField(l)
-	case o.addHeadlessState(l):
+	case o.addHeadlessState(l): // the call has consumed the line
 		return
 	case o.isSectionHeader(l):
 		o.addSection(l)
@@ -217,6 +224,7 @@ func (o *outline) addEvent(l line) {
 	if isEventRow(l.text) {
 		o.appendLine(2, l.text)
 	} else {
+		// Other lines keep their indentation relative to the section.
 		o.appendLine(l.indent-min(l.indent, max(o.section.indent, 0)), l.text)
 	}
 }
@@ -240,8 +248,9 @@ func (o *outline) isContainerHeader(l line) bool {
 		return false
 	}
 	if len(o.remaining) > 1 && slices.Contains(containerKeys, o.remaining[1].key) {
-		// Otherwise it may be a word that introduces the paste, such as "error:".
-		return o.inContainers() || l.indent > 0 || slices.Contains(containerKeys[:2], o.remaining[1].key)
+		// Without one of these signs, the line may be a word that introduces the paste, such as "error:".
+		nextIsFirstField := slices.Contains(containerKeys[:2], o.remaining[1].key) // Container ID or Image
+		return o.inContainers() || l.indent > 0 || nextIsFirstField
 	}
 	return o.inContainers() && (len(o.remaining) == 1 || fragment.IsElision(o.remaining[1].text))
 }
@@ -291,32 +300,39 @@ func (o *outline) addContainerField(l line) {
 // addHeadlessState handles a line such as Reason or Exit Code whose "State:" line was cut off: it infers the missing line and writes
 // both. It reports whether it consumed l.
 func (o *outline) addHeadlessState(l line) bool {
-	stateLines := 0
-	reason := ""
-	hasExitCode := false
-	for ; stateLines < len(o.remaining) && stateLines < len(stateKeys) && slices.Contains(stateKeys, o.remaining[stateLines].key); stateLines++ {
-		if o.remaining[stateLines].key == "Reason" {
-			if stateLines > 0 {
-				break
-			}
-			reason = o.remaining[stateLines].value
-		}
-		hasExitCode = hasExitCode || o.remaining[stateLines].key == "Exit Code"
-	}
+	stateLines, reason, hasExitCode := scanStateLines(o.remaining)
+	isTerminated := hasExitCode || slices.Contains(terminationReasons, reason)
 	beforeLastState := stateLines < len(o.remaining) && o.remaining[stateLines].key == "Last State"
 	switch {
-	case !hasExitCode && !slices.Contains(terminationReasons, reason):
-		if !strings.HasSuffix(reason, "BackOff") {
-			return stateLines > 0 && l.key != "Reason" && l.key != "Message" // consume and drop a timestamp without its state
-		}
-		o.addContainerField(line{text: "State: Waiting", key: "State"})
-	case beforeLastState:
+	case isTerminated && beforeLastState:
 		o.addContainerField(line{text: "State: Terminated", key: "State"})
-	default: // it may be an earlier run
+	case isTerminated: // it may be an earlier run
 		o.addContainerField(line{text: "Last State: Terminated", key: "Last State"})
+	case strings.HasSuffix(reason, "BackOff"):
+		o.addContainerField(line{text: "State: Waiting", key: "State"})
+	default:
+		// Consume and drop a timestamp without its state. Reason and Message are left to the caller, because a pod has these keys too.
+		return stateLines > 0 && l.key != "Reason" && l.key != "Message"
 	}
 	o.appendLine(6, l.text)
 	return true
+}
+
+// scanStateLines counts the leading lines that are fields of one container state. It also returns their Reason, and whether they have an
+// Exit Code.
+func scanStateLines(lines []line) (count int, reason string, hasExitCode bool) {
+	for _, l := range lines[:min(len(lines), len(stateKeys))] {
+		startsNextState := l.key == "Reason" && count > 0 // kubectl prints Reason first
+		if !slices.Contains(stateKeys, l.key) || startsNextState {
+			break
+		}
+		if l.key == "Reason" {
+			reason = l.value
+		}
+		hasExitCode = hasExitCode || l.key == "Exit Code"
+		count++
+	}
+	return count, reason, hasExitCode
 }
 
 // isSectionHeader reports whether a line starts a top-level section of a described object, such as "Labels:".
@@ -328,6 +344,7 @@ func (o *outline) isSectionHeader(l line) bool {
 		return true
 	}
 	const maxSections = 100
+	// An unknown key counts only outside the containers of an object whose start is present, and at the level of the previous section.
 	inWholeObject := len(o.sections) < maxSections && slices.Contains(o.sections, "Name") && o.seenContainerKeys == nil
 	return inWholeObject && otherKey().MatchString(l.key) && l.indent == o.section.indent
 }
@@ -373,9 +390,9 @@ func (o *outline) addUnindented(l line) {
 		} else {
 			o.markMissingLines()
 		}
-	case o.field.key != "" && o.field.value == "":
+	case o.field.key != "" && o.field.value == "": // an entry of a list, such as Args or Environment
 		o.appendLine(6, l.text)
-	case o.seenContainerKeys != nil:
+	case o.seenContainerKeys != nil: // a container is open
 		if !l.isIndentedUnder(o.field) {
 			o.markMissingLines()
 		}

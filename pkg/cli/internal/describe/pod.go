@@ -54,23 +54,30 @@ func (o *object) parsePod() {
 	pod.Spec.InitContainers, pod.Status.InitContainerStatuses = o.parseContainers("Init Containers")
 	pod.Spec.Containers, pod.Status.ContainerStatuses = o.parseContainers("Containers")
 	if pod.Status.Reason != "" && pod.Status.Phase == "" {
-		pod.Status.Phase = corev1.PodFailed
+		pod.Status.Phase = corev1.PodFailed // the Status line was cut off, but a reason such as Evicted is left
 	}
 	for _, row := range top.valueLines("Conditions") {
 		if f := strings.Fields(row); len(f) == 2 && (f[1] == "True" || f[1] == "False") {
 			pod.Status.Conditions = append(pod.Status.Conditions, corev1.PodCondition{Type: corev1.PodConditionType(f[0]), Status: corev1.ConditionStatus(f[1])})
 		}
 	}
-	if m := terminating().FindStringSubmatch(top.value("Status")); m != nil {
+	o.parseTerminatingStatus()
+	o.markUnseenPodFields()
+}
+
+// parseTerminatingStatus handles the status "Terminating (lasts 5m)", which kubectl prints instead of the phase. It stores the duration
+// and the grace period, and infers the phase: Running if any container has started, and otherwise Pending.
+func (o *object) parseTerminatingStatus() {
+	pod := o.pod
+	if m := terminating().FindStringSubmatch(o.top.value("Status")); m != nil {
 		terminatingFor, _ := parseAge(m[1])
 		o.terminatingFor = &terminatingFor
 		pod.Status.Phase = corev1.PodPending
 		if slices.ContainsFunc(pod.Status.ContainerStatuses, func(s corev1.ContainerStatus) bool { return s.State.Waiting == nil || s.RestartCount > 0 }) {
 			pod.Status.Phase = corev1.PodRunning
 		}
-		pod.DeletionGracePeriodSeconds = ptr.To(int64(o.parseInt32(strings.TrimSuffix(top.value("Termination Grace Period"), "s"))))
+		pod.DeletionGracePeriodSeconds = ptr.To(int64(o.parseInt32(strings.TrimSuffix(o.top.value("Termination Grace Period"), "s"))))
 	}
-	o.markUnseenPodFields()
 }
 
 // inferPodFields fills in pod fields that kubectl describe does not print: the deletion timestamp, the reason and message of an

@@ -51,13 +51,20 @@ func (o *object) markUnseenContainerFields(name string, fields section, textCont
 			fragment.MarkUnseen(&o.pod.ObjectMeta, field)
 		}
 	}
+	hasCut := fields.has(cutKey)
 	mark(fragment.Limits(name), fields.areResourcesKnown("Limits", textContinues))
-	showsEnvironment := fields.has("Mounts") || (textContinues && fields.has("Environment"))
-	blockComplete := textContinues && !fields.has(cutKey)
-	mark(fragment.Requests(name), fields.areResourcesKnown("Requests", textContinues) || (fields.has("Limits") && blockComplete))
+
+	// Requests follow Limits, so they are unset if the block has Limits and nothing is missing from it.
+	requestsWouldShow := fields.has("Limits") && textContinues && !hasCut
+	mark(fragment.Requests(name), fields.areResourcesKnown("Requests", textContinues) || requestsWouldShow)
+
+	// Only a container with a state has a restart count that could be missing.
 	hasState := fields.has("State") || fields.has("Last State")
 	mark(fragment.Restarts(name), fields.has("Restart Count") || !hasState)
-	mark(fragment.Settings(name), !fields.has(cutKey) && showsEnvironment)
+
+	// The settings end with Environment, which is complete if Mounts or other text follows it.
+	showsEnvironment := fields.has("Mounts") || (textContinues && fields.has("Environment"))
+	mark(fragment.Settings(name), !hasCut && showsEnvironment)
 }
 
 // markUnseenPodFields marks the pod fields that the pasted text may have cut off, so that they are not mistaken for unset: the owner,
@@ -72,6 +79,7 @@ func (o *object) markUnseenPodFields() {
 		fragment.MarkUnseen(meta, fragment.Scheduling)
 	}
 	i := slices.IndexFunc(top, func(b block) bool { return b.key == "Containers" })
+	// The list of containers is complete if uncut text precedes it, text follows it, and nothing was cut from it.
 	containersComplete := i > 0 && i+1 < len(top) && top[i-1].key != cutKey
 	if !containersComplete || slices.ContainsFunc(top[i].lines, func(text string) bool { return strings.HasSuffix(text, cutMark) }) {
 		fragment.MarkUnseen(meta, fragment.OtherContainers)

@@ -52,7 +52,9 @@ type Summary struct {
 // at is the time to assume for a text that has only ages, and may be zero.
 func Open(path string, at time.Time) (*snapshot.Snapshot, Summary, error) {
 	info, err := os.Stat(path)
-	if _, manifestErr := os.Lstat(filepath.Join(path, manifestName)); err != nil || manifestErr == nil {
+	_, manifestErr := os.Lstat(filepath.Join(path, manifestName))
+	isBundleFolder := manifestErr == nil
+	if err != nil || isBundleFolder { // snapshot.Open also reports why a path cannot be opened
 		s, err := snapshot.Open(path)
 		return s, Summary{}, err
 	}

@@ -115,10 +115,11 @@ func (r *reading) visitEntry(layouts []*layout, e entry) error {
 		r.warnSkipped(e.path, e.err)
 		return nil
 	case strings.HasPrefix(base, "._"), parts[0] == "..": // "._" files hold the extended attributes of macOS
-		layouts = nil
+		layouts = nil // no rule can match, so the file is counted below
 	}
 	for _, l := range layouts {
 		for _, rule := range l.rules {
+			// A path that other inputs have too is skipped without a warning if it is unreadable.
 			if prefixLen, ok := rule.match(parts); ok && !(rule.common && e.err != nil) {
 				return r.readEntry(l, rule, e, file{path: e.path, root: path.Join(parts[:prefixLen]...), parts: parts[prefixLen:]})
 			}
@@ -134,7 +135,7 @@ func (r *reading) visitEntry(layouts []*layout, e entry) error {
 
 // readEntry opens a file and passes it to the rule that matched it. A skipError becomes a warning; other errors abort the reading.
 func (r *reading) readEntry(l *layout, rule rule, e entry, f file) error {
-	if !rule.common {
+	if !rule.common { // a path that other inputs have too does not identify the layout
 		if err := r.setLayout(l, f.root); err != nil {
 			return err
 		}
@@ -169,11 +170,11 @@ func (r *reading) readEntry(l *layout, rule rule, e entry, f file) error {
 // dumps may come from different clusters or times and must not be merged.
 func (r *reading) setLayout(l *layout, root string) error {
 	if l == &savedFiles {
-		root = ""
+		root = "" // saved files may be in any folder
 	} else if top, _, deep := strings.Cut(root, "/"); l.nested && deep {
-		root = top
+		root = top // the trees below one top folder are one dump
 	} else if l.nested {
-		root = r.root
+		root = r.root // a file this near the top belongs to the dump found so far
 	}
 	sameRoot := root == r.root || (l.nested && r.root == "")
 	if r.layout != nil && (r.layout != l || !sameRoot) {

@@ -85,19 +85,20 @@ func readJournals(r *reading, f file) error {
 	logs := map[string]*tail{}
 	var log *tail // the log of the most recently named host
 	in := bufio.NewReaderSize(f, 64<<10)
-	for atLineStart := true; ; {
+	atLineStart := true // false within a line that is longer than the buffer
+	for {
 		line, err := in.ReadSlice('\n')
 		if m := journalHost().FindSubmatch(line); atLineStart && m != nil {
 			log = logs[string(m[1])]
 			if log == nil {
-				if len(logs)+len(r.truncated) >= maxLogHosts {
+				if len(logs)+len(r.truncated) >= maxLogHosts { // r.truncated has an entry for each log that is already buffered
 					return skipError{fmt.Errorf("more than %d hosts", maxLogHosts)}
 				}
 				log = &tail{}
 				logs[string(m[1])] = log
 			}
 		}
-		if log != nil && !bytes.HasPrefix(line, []byte("-- ")) {
+		if log != nil && !bytes.HasPrefix(line, []byte("-- ")) { // journalctl's own remarks, such as "-- Reboot --"
 			_, _ = log.Write(line)
 		}
 		atLineStart = err == nil
@@ -118,7 +119,7 @@ func readJournals(r *reading, f file) error {
 // readNodeJournal decompresses the kubelet log in a node's folder of a must-gather, and buffers its end.
 func readNodeJournal(r *reading, f file) error {
 	name := journalPrefix + f.parts[1]
-	if _, held := r.buffered[name]; !held && len(r.truncated) >= maxLogHosts {
+	if _, held := r.buffered[name]; !held && len(r.truncated) >= maxLogHosts { // r.truncated has an entry for each buffered log
 		return skipError{fmt.Errorf("more than %d hosts", maxLogHosts)}
 	}
 	in, err := gzip.NewReader(f)

@@ -43,6 +43,7 @@ var (
 // readPaste builds a snapshot from text that may have been pasted from an issue, a chat or a terminal. Input that is already valid is
 // read unchanged. Otherwise it extracts the objects, kubectl describe output and logs from the surrounding text.
 func readPaste(data []byte, name string, at time.Time) (*snapshot.Snapshot, Summary, error) {
+	// This result stands, including its error, unless the blocks of the text give a better one.
 	s, summary, err := readRaw(bytes.NewReader(data), name)
 	text, decodeErr := unwrap.Decode(data)
 	isPage := htmlPage().Match(text) || bytes.Contains(text, []byte(snapshot.PageLink))
@@ -62,13 +63,14 @@ func readPaste(data []byte, name string, at time.Time) (*snapshot.Snapshot, Summ
 	hasFragments := len(p.lines)+len(p.described)+len(p.fragments.Pods)+len(p.fragments.Nodes) > 0
 	unwrapped := p.log
 	switch {
-	case hasFragments, len(p.objects) > 0 && len(p.log) > 0:
+	case hasFragments, len(p.objects) > 0 && len(p.log) > 0: // readRaw accepts only whole objects, or only a log
 		return p.build(at)
 	case len(p.objects) > 0:
 		unwrapped = bytes.Join(p.objects, []byte("---\n"))
 	case len(p.log) == 0 && len(p.fragments.Dropped) > 0:
 		return nil, Summary{}, errNothingDescribed(describe.Result{Set: &p.fragments})
 	case len(p.log) == 0 && errors.Is(err, snapshot.ErrNoBundleInPage) && bytes.Contains(text, []byte("<details")):
+		// This is Markdown with HTML tags, not an HTML page that lacks its bundle.
 		return nil, Summary{}, fmt.Errorf("%w: %w", ErrUnknown, snapshot.ErrNoObjects)
 	}
 	if len(unwrapped) > 0 && !isSameText(unwrapped, text) {
@@ -99,23 +101,24 @@ func isComplete(s *snapshot.Snapshot) bool {
 // classifyBlocks assigns each block of a paste to objects, describe output, logs or status messages. YAML and JSON are handled block by
 // block. Other adjacent blocks are classified together, because describe output and logs can have lines that look like prose.
 func (p *paste) classifyBlocks(blocks []unwrap.Block) {
-	var adjacent []unwrap.Block
-	inMessage := false
+	var adjacent []unwrap.Block // text blocks that are not classified yet
+	inMessage := false          // whether the previous block was part of a status message, which may be wrapped
 	for _, b := range blocks {
 		inMessage = inMessage && b.Continues && fragment.ContinuesMessage(b.Text)
 		if inMessage {
 			p.lines = append(p.lines, string(b.Text))
 			continue
 		}
-		consumed := !b.Prose && p.addYAMLBlock(b)
-		if consumed || !b.Continues {
+		isYAML := !b.Prose && p.addYAMLBlock(b)
+		if isYAML || !b.Continues {
 			p.addTextBlocks(adjacent)
 			adjacent = nil
 		}
-		if !consumed {
-			adjacent = append(adjacent, b)
+		if isYAML {
+			continue
 		}
-		if !consumed && fragment.HasLines(string(b.Text)) && !snapshot.IsLog(b.Text) {
+		adjacent = append(adjacent, b)
+		if fragment.HasLines(string(b.Text)) && !snapshot.IsLog(b.Text) {
 			p.lines = append(p.lines, string(b.Text))
 			inMessage = true
 		}
@@ -126,21 +129,13 @@ func (p *paste) classifyBlocks(blocks []unwrap.Block) {
 // addYAMLBlock adds a block that holds API objects or a fragment of one, in YAML or JSON. It reports whether it consumed the block.
 func (p *paste) addYAMLBlock(b unwrap.Block) bool {
 	isObject := unwrap.FindNear(objectStart(), b.Text, "apiVersion", "kind", "items") != nil
-	var s *snapshot.Snapshot
-	if isObject {
-		var err error
-		s, err = snapshot.Read(bytes.NewReader(b.Text), p.name)
-		if err == nil && isComplete(s) {
-			pods, _ := s.Pods()
-			p.objects = append(p.objects, b.Text)
-			p.pods = append(p.pods, pods...)
-			return true
-		}
+	if isObject && p.addCompleteObjects(b.Text) {
+		return true
 	}
 	if describe.Recognizes(b.Text) {
 		return false
 	}
-	if fragment.IsYAML(string(b.Text)) && !manyObjects().Match(b.Text) {
+	if fragment.IsYAML(string(b.Text)) && !manyObjects().Match(b.Text) { // try it as a fragment of one object
 		err := p.fragments.AddYAML(string(b.Text), snapshot.CheckQuantities)
 		if err == nil {
 			return true
@@ -155,6 +150,18 @@ func (p *paste) addYAMLBlock(b unwrap.Block) bool {
 		p.objects = append(p.objects, b.Text)
 	}
 	return isObject
+}
+
+// addCompleteObjects adds a text to the paste's objects if it consists of valid and complete API objects, and reports whether it does.
+func (p *paste) addCompleteObjects(text []byte) bool {
+	s, err := snapshot.Read(bytes.NewReader(text), p.name)
+	if err != nil || !isComplete(s) {
+		return false
+	}
+	pods, _ := s.Pods()
+	p.objects = append(p.objects, text)
+	p.pods = append(p.pods, pods...)
+	return true
 }
 
 // addTextBlocks trims the prose around adjacent blocks, and adds the rest as kubectl describe output or as a log.
@@ -175,7 +182,7 @@ func (p *paste) addTextBlocks(blocks []unwrap.Block) {
 		}
 	}
 	switch {
-	case describe.Recognizes(text):
+	case describe.Recognizes(text): // a log between the parts of the output is kept separately
 		p.described = append(p.described, string(withoutLogs))
 		for _, b := range blocks {
 			if snapshot.IsLog(b.Text) && !describe.Recognizes(b.Text) {
@@ -184,7 +191,7 @@ func (p *paste) addTextBlocks(blocks []unwrap.Block) {
 		}
 	case snapshot.IsLog(text):
 		p.log = append(p.log, text...)
-	case fragment.HasLines(string(text)):
+	case fragment.HasLines(string(text)): // status messages, which classifyBlocks has already added
 		return
 	case slices.ContainsFunc(blocks, func(b unwrap.Block) bool { return !b.Prose && !isMarkdown().Match(b.Text) }):
 		p.unknown = append(p.unknown, blocks[0].Line)
@@ -219,6 +226,7 @@ func (p *paste) build(at time.Time) (*snapshot.Snapshot, Summary, error) {
 	if found.Err != nil {
 		return nil, Summary{}, found.Err
 	}
+	// Loose status messages are used only if no pod has a status of its own.
 	if !slices.ContainsFunc(slices.Concat(p.pods, found.Pods), hasStatus) {
 		p.fragments.AddLines(strings.Join(p.lines, ""))
 	}
@@ -226,16 +234,8 @@ func (p *paste) build(at time.Time) (*snapshot.Snapshot, Summary, error) {
 	if len(p.objects)+len(p.log)+len(found.Pods)+len(found.Nodes) == 0 {
 		return nil, Summary{}, errNothingDescribed(found)
 	}
-	for _, text := range p.objects {
-		added, err := r.builder.AddObjects(bytes.NewReader(text), p.name, "")
-		if errors.Is(err, snapshot.ErrNoObjects) {
-			r.warnSkipped("an object", err)
-		} else if err != nil {
-			return nil, Summary{}, err
-		}
-		for kind := range added.Kept {
-			r.listed[kind] = true
-		}
+	if err := p.addWholeObjects(r); err != nil {
+		return nil, Summary{}, err
 	}
 	// Drop a described pod if the paste also has its full object, which contains the same data.
 	found.Pods = slices.DeleteFunc(found.Pods, func(described corev1.Pod) bool {
@@ -253,6 +253,22 @@ func (p *paste) build(at time.Time) (*snapshot.Snapshot, Summary, error) {
 		}
 	}
 	return r.build()
+}
+
+// addWholeObjects adds the paste's API objects to the snapshot being built. A block that turns out to have no object becomes a warning.
+func (p *paste) addWholeObjects(r *reading) error {
+	for _, text := range p.objects {
+		added, err := r.builder.AddObjects(bytes.NewReader(text), p.name, "")
+		if errors.Is(err, snapshot.ErrNoObjects) {
+			r.warnSkipped("an object", err)
+		} else if err != nil {
+			return err
+		}
+		for kind := range added.Kept {
+			r.listed[kind] = true
+		}
+	}
+	return nil
 }
 
 // hasStatus reports whether a pod has a container status, a condition or a status reason.
@@ -279,11 +295,24 @@ func (p *paste) dropOrphanResources() {
 // addLog adds the pasted log to the snapshot. A log without a host name is assigned to a pod's node only if it mentions the pod's UID
 // or one of its container IDs.
 func (p *paste) addLog(r *reading) error {
+	pods := slices.Concat(p.pods, p.fragments.Pods)
+	podsNode := nodeOfMentionedPod(p.log, pods)
+	const otherNode = "<unknown-host>"
+	node, err := r.builder.AddLog(p.log, cmp.Or(podsNode, otherNode))
+	r.nodeFiles++
+	if len(pods) > 0 && !slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return pod.Spec.NodeName == node }) {
+		r.summary.Notes = append(r.summary.Notes, "nothing shows that the log is from the node of a pod; explain node or scan answers from it")
+	}
+	return err
+}
+
+// nodeOfMentionedPod returns the node of the last pod whose UID or container ID is in the log, or "" if there is none. It also accepts a
+// UID with underscores, as in the name of a systemd cgroup.
+func nodeOfMentionedPod(log []byte, pods []corev1.Pod) string {
 	mentions := func(id string) bool {
 		const minLen = 12
-		return len(id) >= minLen && (bytes.Contains(p.log, []byte(id)) || bytes.Contains(p.log, []byte(strings.ReplaceAll(id, "-", "_"))))
+		return len(id) >= minLen && (bytes.Contains(log, []byte(id)) || bytes.Contains(log, []byte(strings.ReplaceAll(id, "-", "_"))))
 	}
-	pods := slices.Concat(p.pods, p.fragments.Pods)
 	podsNode := ""
 	for i := range pods {
 		ids := []string{string(pods[i].UID)}
@@ -295,11 +324,5 @@ func (p *paste) addLog(r *reading) error {
 			podsNode = pods[i].Spec.NodeName
 		}
 	}
-	const otherNode = "<unknown-host>"
-	node, err := r.builder.AddLog(p.log, cmp.Or(podsNode, otherNode))
-	r.nodeFiles++
-	if len(pods) > 0 && !slices.ContainsFunc(pods, func(pod corev1.Pod) bool { return pod.Spec.NodeName == node }) {
-		r.summary.Notes = append(r.summary.Notes, "nothing shows that the log is from the node of a pod; explain node or scan answers from it")
-	}
-	return err
+	return podsNode
 }
