@@ -1,6 +1,7 @@
 package collect
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -13,8 +14,9 @@ import (
 const neighbour = "neighbour-"
 
 // prune redacts a JSON value in place to the fields that the allowlist rule permits. It returns the result, or nil if nothing is kept.
-// parent is the object that contains the value; program holds the settings of the enclosing pod or template.
+// parent is the object that contains the value. programSettings holds the settings of the enclosing pod or template.
 func prune(r *allowlist.Rule, value any, parent map[string]any, programSettings *settings) any {
+	// A rule without fields filters the value as a whole, except that "empty" keeps an object and drops all its fields.
 	if r.Fields == nil && r.Filter != "empty" {
 		return applyFilter(r.Filter, value, parent, programSettings)
 	}
@@ -25,29 +27,33 @@ func prune(r *allowlist.Rule, value any, parent map[string]any, programSettings 
 		}
 		return slices.DeleteFunc(v, func(item any) bool { return item == nil })
 	case map[string]any:
-		if meta, ok := v["metadata"].(map[string]any); ok {
-			programSettings = settingsOf(meta)
-		}
-		if isContainer := r.Fields["args"] != nil; isContainer && programSettings == nil {
-			expandReferences(v)
-		}
-		for key, field := range v {
-			sub := r.Fields[key]
-			if sub == nil {
-				sub = r.Fields["*"]
-			}
-			if sub != nil {
-				field = prune(sub, field, v, programSettings)
-			}
-			if sub == nil || field == nil {
-				delete(v, key)
-			} else {
-				v[key] = field
-			}
-		}
+		pruneObjectFields(r, v, programSettings)
 		return v
 	}
 	return nil
+}
+
+// pruneObjectFields redacts each field of a JSON object in place, and deletes those that the rule does not permit. An object with
+// metadata, such as a pod or template, supplies the program settings for everything below it.
+func pruneObjectFields(r *allowlist.Rule, object map[string]any, programSettings *settings) {
+	if meta, ok := object["metadata"].(map[string]any); ok {
+		programSettings = settingsOf(meta)
+	}
+	if isContainer := r.Fields["args"] != nil; isContainer && programSettings == nil {
+		expandReferences(object)
+	}
+	for key, field := range object {
+		fieldRule := cmp.Or(r.Fields[key], r.Fields["*"])
+		if fieldRule == nil {
+			delete(object, key)
+			continue
+		}
+		if kept := prune(fieldRule, field, object, programSettings); kept != nil {
+			object[key] = kept
+		} else {
+			delete(object, key)
+		}
+	}
 }
 
 // applyFilter redacts a value with the named filter of allowlist.txt, and returns the result. It returns nil to drop the value, as it
@@ -125,9 +131,9 @@ func replaceStrings(value any, replace func(key, text string) string) any {
 // than the rules see.
 func maskField(text string, parent map[string]any) string {
 	switch {
-	case parent["message"] != text:
+	case parent["message"] != text: // the field is not a message
 		return mask.Text(text)
-	case parent["exitCode"] != nil:
+	case parent["exitCode"] != nil: // a container's termination message
 		return mask.Message(text, mask.MaxTerminationBytes)
 	}
 	return mask.Message(text, mask.MaxMessageBytes)

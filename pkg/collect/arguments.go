@@ -20,17 +20,24 @@ func recordArgumentPositions(o map[string]any, isOriginal func(arguments []any, 
 	initContainers, _ := o["initContainers"].([]any)
 	for _, item := range slices.Concat(containers, initContainers) {
 		container, _ := item.(map[string]any)
-		for field, programName := range map[string]string{"command": "", "args": programOf(container)} {
-			list, _ := container[field].([]any)
-			texts := toStrings(list)
-			if len(list) == 0 || len(program.Locations(texts)) > 0 || !isOriginal(list, programName) {
-				continue
-			}
-			for _, l := range program.Locate(programName, texts) {
-				list = append(list, l.String())
-			}
-			container[field] = list
+		appendPositionMarkers(container, isOriginal)
+	}
+}
+
+// appendPositionMarkers appends to a container's command and args a marker for the position of each setting in them. It skips a list that
+// has markers already, or for which isOriginal returns false because it may have been redacted.
+func appendPositionMarkers(container map[string]any, isOriginal func(arguments []any, programName string) bool) {
+	programByField := map[string]string{"command": "", "args": programOf(container)} // a command names its own program
+	for field, programName := range programByField {
+		list, _ := container[field].([]any)
+		texts := toStrings(list)
+		if len(list) == 0 || len(program.Locations(texts)) > 0 || !isOriginal(list, programName) {
+			continue
 		}
+		for _, location := range program.Locate(programName, texts) {
+			list = append(list, location.String())
+		}
+		container[field] = list
 	}
 }
 

@@ -41,18 +41,18 @@ func (c *Client) Awaited(longerThan time.Duration) []string {
 func describeRequestPath(path string) string {
 	parts := strings.Split(strings.Trim(path, "/"), "/")
 	switch {
-	case parts[0] == "api" && len(parts) > 2:
+	case parts[0] == "api" && len(parts) > 2: // drop api/VERSION
 		parts = parts[2:]
-	case parts[0] == "apis" && len(parts) > 3:
+	case parts[0] == "apis" && len(parts) > 3: // drop apis/GROUP/VERSION
 		parts = parts[3:]
 	default:
 		return path
 	}
-	if parts[0] == "namespaces" && len(parts) > 2 {
+	if parts[0] == "namespaces" && len(parts) > 2 { // drop namespaces/NAME
 		parts = parts[2:]
 	}
 	if parts[0] == "nodes" && len(parts) > 2 {
 		return "the kubelet of " + parts[1]
 	}
-	return strings.Join(parts[:min(len(parts), 3)], "/")
+	return strings.Join(parts[:min(len(parts), 3)], "/") // at most RESOURCE/NAME/SUBRESOURCE
 }

@@ -100,14 +100,9 @@ func countPods(ctx context.Context, c *collector) {
 		return
 	}
 	if state.want.NodePool != "" {
-		state.poolNodes = map[string]bool{}
-		names, err := nodesWith(ctx, c.client, labels.SelectorFromSet(labels.Set{poolLabel: state.want.NodePool}))
-		state.err = err
-		if err != nil {
+		state.err = state.readPoolNodes(ctx, c.client)
+		if state.err != nil {
 			return
-		}
-		for _, name := range names {
-			state.poolNodes[name] = true
 		}
 	}
 	for _, name := range previouslyScannedNodes(c) {
@@ -122,45 +117,14 @@ func countPods(ctx context.Context, c *collector) {
 		defer cancel()
 	}
 	err := listPodsIn(withoutIdleTimeout(ctx), c, namespace, query, func(l listed) error {
-		keepAll := state.keepsAll()
-		pod, err := state.decodeListedPod(l, keepAll)
-		if err != nil {
-			return errNoPod
-		}
-		if nodepod.Ours(pod) {
-			return nil
-		}
-		pod.ManagedFields = resizeEntries(pod.ManagedFields)
-		name := pod.Namespace + "/" + pod.Name
-		node := pod.Spec.NodeName
-		sampled := false
-		if state.census.At.IsZero() {
-			state.census.At = c.client.serverTime()
-		}
-		if state.selectsPod(pod) {
-			state.nodesWithPods[node] = true
-			sampled = state.trySampleNode(pod)
-			if state.census.Count(pod) {
-				pod = pod.DeepCopy() // the census keeps the original, and podBeside trims its argument
-			}
-		}
-		if !keepAll && !sampled && !state.scannedBefore[node] {
-			return nil
-		}
-		raw, err := podBeside(pod)
-		if keepAll || state.scannedBefore[node] {
-			items[name] = item{raw, ofCluster}
-		} else {
-			state.sample.pods[node][name] = item{raw, ofCluster}
-		}
-		return err
+		return state.countListedPod(c.client, l, items)
 	})
 	if err != nil {
 		if state.census.Pods == 0 {
 			state.err = err
 			return
 		}
-		state.census.Partial = true
+		state.census.Partial = true // the pods that were counted before the failure are still reported
 		c.recordGap("cluster/pods.json", err, "list pods of all namespaces")
 	}
 	c.store.putAll("pods", items)
@@ -173,7 +137,60 @@ func countPods(ctx context.Context, c *collector) {
 	state.census.Close()
 }
 
-// listScope returns the namespace and the query of the scan's list of pods.
+// readPoolNodes fills c.poolNodes with the names of the nodes in the scan's NodePool.
+func (c *censusState) readPoolNodes(ctx context.Context, client *Client) error {
+	c.poolNodes = map[string]bool{}
+	names, err := nodesWith(ctx, client, labels.SelectorFromSet(labels.Set{poolLabel: c.want.NodePool}))
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		c.poolNodes[name] = true
+	}
+	return nil
+}
+
+// countListedPod counts one pod of a list response if the scan selects it. It adds a trimmed copy of the pod to items if all pods are
+// kept or a previous scan read its node, or else to the sample if its node is sampled. The plugin's own debug pods are ignored.
+func (c *censusState) countListedPod(client *Client, l listed, items map[string]item) error {
+	keepAll := c.keepsAll()
+	pod, err := c.decodeListedPod(l, keepAll)
+	if err != nil {
+		return errNoPod
+	}
+	if nodepod.Ours(pod) {
+		return nil
+	}
+	pod.ManagedFields = resizeEntries(pod.ManagedFields)
+	name := pod.Namespace + "/" + pod.Name
+	node := pod.Spec.NodeName
+	if c.census.At.IsZero() {
+		c.census.At = client.serverTime()
+	}
+	sampled := false
+	if c.selectsPod(pod) {
+		c.nodesWithPods[node] = true
+		sampled = c.trySampleNode(pod)
+		if keptByCensus := c.census.Count(pod); keptByCensus {
+			pod = pod.DeepCopy() // the census keeps the original, and podBeside trims its argument
+		}
+	}
+	var destination map[string]item
+	switch {
+	case keepAll || c.scannedBefore[node]:
+		destination = items
+	case sampled:
+		destination = c.sample.pods[node]
+	default:
+		return nil
+	}
+	raw, err := podBeside(pod)
+	destination[name] = item{raw, ofCluster}
+	return err
+}
+
+// listScope returns the namespace and the query for the scan's list of pods. The list is narrowed to the selection, unless the scale-down
+// rules need all pods.
 func (c *censusState) listScope() (namespace string, query url.Values) {
 	query = url.Values{}
 	selection := c.want.Pods
@@ -181,8 +198,9 @@ func (c *censusState) listScope() (namespace string, query url.Values) {
 		return "", query
 	}
 	byLabel := selection.Labels != nil && !selection.Labels.Empty()
-	// A list of all pods is the same request either way, so it does not wait for the discovery of autoscalers.
-	if (selection.Namespace == "" && !byLabel) || c.keepsAll() {
+	selectsAll := selection.Namespace == "" && !byLabel
+	// selectsAll is tested first, because keepsAll blocks until the autoscalers have been discovered.
+	if selectsAll || c.keepsAll() {
 		return "", query
 	}
 	if byLabel {
@@ -222,31 +240,34 @@ func (c *censusState) trySampleNode(pod *corev1.Pod) bool {
 }
 
 // listPodsIn calls visit for each pod of a namespace, or of all namespaces if it is "". If RBAC denies the cluster-wide list, it lists
-// the namespaces one by one.
+// the namespaces one by one, and returns the denial unless all of them could be listed.
 func listPodsIn(ctx context.Context, c *collector, namespace string, query url.Values, visit func(listed) error) error {
 	if namespace == "" {
 		err := c.client.each(ctx, "/api/v1/pods", query, protobuf, visit)
-		if !hasStatus(err, http.StatusForbidden) {
-			return wrapRequestError(err, "", "list pods of all namespaces")
+		wrapped := wrapRequestError(err, "", "list pods of all namespaces")
+		if hasStatus(err, http.StatusForbidden) && listPodsOfEachNamespace(ctx, c, query, visit) {
+			return nil
 		}
-		forbidden := wrapRequestError(err, "", "list pods of all namespaces")
-		names := c.client.names(ctx, "/api/v1/namespaces")
-		listedCount := 0
-		for _, name := range names {
-			if err = listPodsIn(ctx, c, name, query, visit); err == nil {
-				listedCount++
-			}
-		}
-		if listedCount == 0 || listedCount < len(names) {
-			return forbidden // the pods that were listed still count
-		}
-		return nil
+		return wrapped
 	}
 	if err := validatePathSegments(namespace); err != nil {
 		return err
 	}
 	err := c.client.each(ctx, "/api/v1/namespaces/"+url.PathEscape(namespace)+"/pods", query, protobuf, visit)
 	return wrapRequestError(err, "", fmt.Sprintf("list pods in namespace %q", namespace))
+}
+
+// listPodsOfEachNamespace calls visit for the pods of each namespace in turn, and continues after a failure. It reports whether it found
+// any namespace and listed the pods of all of them.
+func listPodsOfEachNamespace(ctx context.Context, c *collector, query url.Values, visit func(listed) error) bool {
+	names := c.client.names(ctx, "/api/v1/namespaces")
+	listedCount := 0
+	for _, name := range names {
+		if listPodsIn(ctx, c, name, query, visit) == nil {
+			listedCount++
+		}
+	}
+	return listedCount > 0 && listedCount == len(names)
 }
 
 // previouslyScannedNodes returns the nodes that were read by the scan that is being resumed, if any.
@@ -294,26 +315,9 @@ func storeCensus(ctx context.Context, c *collector, nodesToRead map[string]bool)
 	if state.want.NodePool == "" {
 		c.work.Go(func() { readRejectedControllers(ctx, c, state.want.Pods.Namespace) })
 	}
-	listsNodes := state.want.Nodes || state.keepsAll()
-	owners := map[workload.Subject]bool{}
-	for _, pod := range state.census.Kept() {
-		pod.TypeMeta = kinds["pods"]
-		raw, err := json.Marshal(pod)
-		if err == nil {
-			err = c.store.redactAndPut("pods", raw)
-		}
-		if err != nil {
-			return err
-		}
-		if owner := workload.SubjectOf(&pod.ObjectMeta); !owners[owner] && len(owners) < maxOwnerChains {
-			owners[owner] = true
-			readOwnerChain(ctx, c, &pod.ObjectMeta)
-			readNamespaceConstraints(ctx, c, pod.Namespace)
-		}
-		if pod.Spec.NodeName == "" && !listsNodes {
-			listsNodes = true
-			c.work.Go(func() { listWholeOnce(ctx, c, "nodes", "/api/v1/nodes") })
-		}
+	listsNodes, err := storeExamplePods(ctx, c)
+	if err != nil {
+		return err
 	}
 	data, err := json.Marshal(&state.census)
 	if err == nil {
@@ -326,6 +330,42 @@ func storeCensus(ctx context.Context, c *collector, nodesToRead map[string]bool)
 	if len(keptPods) > 0 {
 		c.work.Go(func() { readScannedEvents(ctx, c, state.want.Pods.Namespace, keptPods) })
 	}
+	chooseScanNodes(c, nodesToRead)
+	return copyPreviouslyScannedNodes(ctx, c, listsNodes)
+}
+
+// storeExamplePods stores the pods that a scan kept as examples, and reads their owners and the constraints of their namespaces. If one of
+// them is not scheduled, it also lists all nodes. listsNodes reports whether the nodes are listed, for that or any other reason.
+func storeExamplePods(ctx context.Context, c *collector) (listsNodes bool, err error) {
+	state := c.counting
+	listsNodes = state.want.Nodes || state.keepsAll()
+	owners := map[workload.Subject]bool{}
+	for _, pod := range state.census.Kept() {
+		pod.TypeMeta = kinds["pods"]
+		raw, err := json.Marshal(pod)
+		if err == nil {
+			err = c.store.redactAndPut("pods", raw)
+		}
+		if err != nil {
+			return false, err
+		}
+		if owner := workload.SubjectOf(&pod.ObjectMeta); !owners[owner] && len(owners) < maxOwnerChains {
+			owners[owner] = true
+			readOwnerChain(ctx, c, &pod.ObjectMeta)
+			readNamespaceConstraints(ctx, c, pod.Namespace)
+		}
+		if pod.Spec.NodeName == "" && !listsNodes {
+			listsNodes = true
+			c.work.Go(func() { listWholeOnce(ctx, c, "nodes", "/api/v1/nodes") })
+		}
+	}
+	return listsNodes, nil
+}
+
+// chooseScanNodes chooses the nodes that a scan reads, adds them to nodesToRead, and stores their sampled pods. With --access=exec, it
+// also chooses the pods in which a command is run.
+func chooseScanNodes(c *collector, nodesToRead map[string]bool) {
+	state := c.counting
 	state.chosen = state.chooseNodes()
 	for _, name := range state.chosen {
 		nodesToRead[name] = true
@@ -334,6 +374,12 @@ func storeCensus(ctx context.Context, c *collector, nodesToRead map[string]bool)
 	if c.nodes.access == AccessExec {
 		selectExecPods(c, state.chosen, state.selectsPod)
 	}
+}
+
+// copyPreviouslyScannedNodes copies into the snapshot what the resumed scan read of the nodes that still run selected pods. Unless
+// listsNodes says that the nodes are listed anyway, it fetches their Node objects in the background.
+func copyPreviouslyScannedNodes(ctx context.Context, c *collector, listsNodes bool) error {
+	state := c.counting
 	for _, name := range previouslyScannedNodes(c) {
 		if !state.nodesWithPods[name] { // it no longer runs selected pods
 			continue
@@ -380,8 +426,8 @@ type sampledNodes struct {
 	last string                     // the node with the largest hash, once the sample is full
 }
 
-// tryAdd offers a node to the sample, which keeps the limit nodes whose names have the smallest hashes. It reports whether the node is
-// in the sample. An evicted node can never return, so the sample has all pods of each of its nodes.
+// tryAdd offers a node to the sample, and reports whether the node is in it afterwards. The sample holds at most limit nodes: those whose
+// names have the smallest hashes. An evicted node can never return, so the sample has all pods of each of its nodes.
 func (s *sampledNodes) tryAdd(node string, limit int) bool {
 	switch {
 	case node == "" || limit <= 0:
@@ -390,7 +436,7 @@ func (s *sampledNodes) tryAdd(node string, limit int) bool {
 		return true
 	case len(s.pods) >= limit && compareHashes(node, s.last) > 0:
 		return false
-	case len(s.pods) >= limit:
+	case len(s.pods) >= limit: // make room by evicting the node with the largest hash
 		delete(s.pods, s.last)
 	case s.pods == nil:
 		s.pods = map[string]map[string]item{}

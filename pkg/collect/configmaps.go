@@ -42,20 +42,27 @@ func readConfigMap(ctx context.Context, c *collector, name types.NamespacedName,
 	if validatePathSegments(name.Namespace, name.Name) != nil {
 		return
 	}
-	read, _ := c.asked.LoadOrStore(path, onceValue(func() (full configMap) {
-		data, err := c.client.get(ctx, path, nil)
-		if err == nil {
-			err = errors.Join(c.store.putRequested(program.ConfigMaps, name, data), json.Unmarshal(data, &full))
-		}
-		if err != nil && !hasStatus(err, http.StatusNotFound) {
-			c.recordGap(program.ConfigMapsFile, err, "get "+program.ConfigMaps+" in namespace "+name.Namespace)
-		}
-		return full
-	}))
+	// All containers that use the ConfigMap share one request.
+	shared, _ := c.asked.LoadOrStore(path, onceValue(func() configMap { return fetchAndStoreConfigMap(ctx, c, name, path) }))
 	c.work.Go(func() {
-		settings := read.(func() configMap)().settingsFor(container)
+		fetchOnce := shared.(func() configMap)
+		settings := fetchOnce().settingsFor(container)
 		c.store.update(program.ConfigMaps, name, func(stored *item) { stored.object = withConfigMapData(stored.object, settings) })
 	})
+}
+
+// fetchAndStoreConfigMap fetches the ConfigMap at an API path, stores a redacted copy, and returns the unredacted one. Any failure other
+// than a 404 is recorded as a gap.
+func fetchAndStoreConfigMap(ctx context.Context, c *collector, name types.NamespacedName, path string) configMap {
+	var full configMap
+	data, err := c.client.get(ctx, path, nil)
+	if err == nil {
+		err = errors.Join(c.store.putRequested(program.ConfigMaps, name, data), json.Unmarshal(data, &full))
+	}
+	if err != nil && !hasStatus(err, http.StatusNotFound) {
+		c.recordGap(program.ConfigMapsFile, err, "get "+program.ConfigMaps+" in namespace "+name.Namespace)
+	}
+	return full
 }
 
 type configMap struct {

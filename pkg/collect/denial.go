@@ -22,11 +22,10 @@ func describeForbidden(message, permission string) (reason, detail string) {
 		return snapshot.ReasonForbidden, "needs " + permission
 	}
 	explanation := strings.TrimSpace(m[2])
-	if m[1] != "" {
-		explanation = strings.ReplaceAll(explanation, m[1], "USER") // the text is stored in bundles
+	if user := m[1]; user != "" {
+		explanation = strings.ReplaceAll(explanation, user, "USER") // the text is stored in bundles
 	}
-	lower := strings.ToLower(explanation)
-	if !strings.Contains(lower, "[denied by") && slices.ContainsFunc(grantable, func(word string) bool { return strings.Contains(lower, word) }) {
+	if isGrantableDenial(explanation) {
 		return snapshot.ReasonForbidden, "needs " + permission
 	}
 	// Rules treat a list with ReasonRefused as not requested rather than missing, so it is used only for the kubelet proxy.
@@ -35,4 +34,11 @@ func describeForbidden(message, permission string) (reason, detail string) {
 		reason = snapshot.ReasonRefused
 	}
 	return reason, "the cluster's policy denies " + permission + ", whatever the role (" + explanation + ")"
+}
+
+// isGrantableDenial reports whether an authorizer's explanation of a denial points to a missing permission, which a role can grant,
+// rather than to an explicit denial by a policy.
+func isGrantableDenial(explanation string) bool {
+	lower := strings.ToLower(explanation)
+	return !strings.Contains(lower, "[denied by") && slices.ContainsFunc(grantable, func(word string) bool { return strings.Contains(lower, word) })
 }

@@ -75,24 +75,7 @@ func (p draPod) mayBeDriver() bool {
 // readDRAObjects reads, in the background, the ResourceClaims of the pods on the given nodes, the ResourceSlices of those nodes, and the
 // DeviceClasses. It makes no request unless one of the pods has a claim or looks like a DRA driver.
 func readDRAObjects(ctx context.Context, c *collector, nodes map[string]nodeObject) {
-	claims := map[types.NamespacedName]bool{}
-	nodesUsingDRA := map[string]bool{}
-	for _, it := range c.store.all("pods") {
-		var pod draPod
-		if !mentionsDRA(it.object) || json.Unmarshal(it.object, &pod) != nil || isTerminalPhase(pod.Status.Phase) {
-			continue
-		}
-		if _, read := nodes[pod.Spec.NodeName]; !read {
-			continue
-		}
-		names := pod.claimNames()
-		for _, name := range names {
-			claims[types.NamespacedName{Namespace: pod.Metadata.Namespace, Name: name}] = true
-		}
-		if len(names) > 0 || pod.mayBeDriver() {
-			nodesUsingDRA[pod.Spec.NodeName] = true
-		}
-	}
+	claims, nodesUsingDRA := findDRAUsers(c.store, nodes)
 	for name := range claims {
 		c.work.Go(func() { readResourceClaim(ctx, c, name) })
 	}
@@ -108,6 +91,30 @@ func readDRAObjects(ctx context.Context, c *collector, nodes map[string]nodeObje
 			c.settle(deviceClasses, err)
 		})
 	}
+}
+
+// findDRAUsers returns the ResourceClaims of the active pods on the given nodes, and those of the nodes that run a pod with a claim or a
+// likely DRA driver.
+func findDRAUsers(store *objectStore, nodes map[string]nodeObject) (claims map[types.NamespacedName]bool, nodesUsingDRA map[string]bool) {
+	claims = map[types.NamespacedName]bool{}
+	nodesUsingDRA = map[string]bool{}
+	for _, it := range store.all("pods") {
+		var pod draPod
+		if !mentionsDRA(it.object) || json.Unmarshal(it.object, &pod) != nil || isTerminalPhase(pod.Status.Phase) {
+			continue
+		}
+		if _, read := nodes[pod.Spec.NodeName]; !read {
+			continue
+		}
+		names := pod.claimNames()
+		for _, name := range names {
+			claims[types.NamespacedName{Namespace: pod.Metadata.Namespace, Name: name}] = true
+		}
+		if len(names) > 0 || pod.mayBeDriver() {
+			nodesUsingDRA[pod.Spec.NodeName] = true
+		}
+	}
+	return claims, nodesUsingDRA
 }
 
 // mentionsDRA reports whether a pod's JSON mentions a ResourceClaim or a CDI path. This cheap check avoids decoding every pod in the

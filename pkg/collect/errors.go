@@ -43,7 +43,8 @@ func FailedRead(path, request string, err error) snapshot.FailedRead {
 func newFailedRead(path string, err error, permission string) snapshot.FailedRead {
 	failedRead := snapshot.FailedRead{Gap: snapshot.Gap{Path: path}}
 	failedRead.Reason, failedRead.Detail = reasonOf(err, permission)
-	if unavailable := failedRead.Reason == snapshot.ReasonNotFound || failedRead.Reason == snapshot.ReasonRefused || errors.Is(err, errNoSeries); !unavailable {
+	unavailable := failedRead.Reason == snapshot.ReasonNotFound || failedRead.Reason == snapshot.ReasonRefused || errors.Is(err, errNoSeries)
+	if !unavailable {
 		failedRead.Request = permission
 	}
 	return failedRead
@@ -55,8 +56,9 @@ func isConnectionFailure(err error) bool {
 	return ended || errors.As(err, new(*serverError)) || (isStatusError(err) && !refuses(err))
 }
 
-// wrapRequestError adds the request's RBAC permission, such as "list pods", to its error, as the permission needed or as the request
-// that failed. notFound, if set, replaces the message of a 404. It returns nil if err is nil.
+// wrapRequestError makes the error of a request explain which request it was. permission describes the request in RBAC terms, such as
+// "list pods". For a 403 it is shown as the permission that is needed, and for a timeout or server failure as the request that failed.
+// notFound, if set, replaces the message of a 404. It returns nil if err is nil.
 func wrapRequestError(err error, notFound, permission string) error {
 	var server *serverError
 	switch {

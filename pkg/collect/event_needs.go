@@ -121,17 +121,23 @@ func (n *eventNeeds) setSelectedPods(pods map[types.NamespacedName]bool) {
 // fieldSelector returns the field selector for the shared event list of a namespace, or of all namespaces if it is "". It excludes events
 // that no reader needs, as far as that is possible without an OR operator.
 func (n *eventNeeds) fieldSelector(namespace string) string {
-	hasPods := n.podNamespaces[namespace] || n.podNamespaces[""] || (namespace == "" && len(n.podNamespaces) > 0)
+	hasPods := n.mayHavePodsIn(namespace)
 	hasDebugPods := namespace == "" && n.scaleDown && len(n.nodes) > 0
 	switch {
 	case hasDebugPods, hasPods && !n.bySelector:
-		return ""
-	case namespace == metav1.NamespaceDefault && !hasPods: // it has the events of nodes
-		return "involvedObject.kind!=Pod"
+		return "" // the events of these pods are taken from this list, whatever their reason
+	case namespace == metav1.NamespaceDefault && !hasPods:
+		return "involvedObject.kind!=Pod" // this namespace is listed for the events of nodes
 	case n.bySelector && !n.scaleDown:
+		// The object's own events come from a separate request, so this list need only show who removed a pod or node.
 		return excludeReasons(trace.FrequentUnrelatedReasons())
 	}
 	return excludeReasons(containerStartReasons)
+}
+
+// mayHavePodsIn reports whether a pod that the question is about may be in a namespace, or in any namespace if it is "".
+func (n *eventNeeds) mayHavePodsIn(namespace string) bool {
+	return n.podNamespaces[namespace] || n.podNamespaces[""] || (namespace == "" && len(n.podNamespaces) > 0)
 }
 
 func excludeReasons(reasons []string) string {

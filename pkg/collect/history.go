@@ -66,7 +66,7 @@ func collectHistory(ctx context.Context, c *collector, want Request, chosen []se
 	}
 	since := h.Since
 	timeout := implicitHistoryTimeout
-	if since == 0 {
+	if since == 0 { // without --since, history is read only if a kill needs it
 		since = lookbackForKills(c.store, want, chosen, until)
 		if since == 0 {
 			return
@@ -90,6 +90,12 @@ func collectHistory(ctx context.Context, c *collector, want Request, chosen []se
 	if len(query.Subjects) == 0 {
 		return
 	}
+	queryAndStoreHistory(ctx, c, h, query, folder)
+}
+
+// queryAndStoreHistory runs a history query, stores its results in a folder of the snapshot, and calls the Used and Lost callbacks of h.
+// A failure is recorded, unless the user set neither --since nor a server.
+func queryAndStoreHistory(ctx context.Context, c *collector, h *History, query history.Ask, folder string) {
 	answers, server, err := readHistory(ctx, c, h.Server, query)
 	if err != nil && h.Since == 0 && h.Server == nil {
 		return // the cluster may have no Prometheus, and the report lists what is missing
@@ -100,6 +106,18 @@ func collectHistory(ctx context.Context, c *collector, want Request, chosen []se
 		h.notifyLost("History is unavailable: " + cmp.Or(detail, string(reason)))
 		return
 	}
+	storeHistoryAnswers(c, h, folder, answers)
+	if h.Used != nil {
+		h.Used(server)
+	}
+	if failed := len(answers.Failed); failed > 0 {
+		first := slices.Min(slices.Collect(maps.Keys(answers.Failed)))
+		h.notifyLost(fmt.Sprintf("%d of %d history queries failed, so the report may be incomplete: %v", failed, failed+len(answers.Files)-1, answers.Failed[first]))
+	}
+}
+
+// storeHistoryAnswers adds the results of history queries to a folder of the snapshot, and records each failed query as a failed read.
+func storeHistoryAnswers(c *collector, h *History, folder string, answers history.Answers) {
 	for name, data := range answers.Files {
 		if err := c.builder.Add(folder+"/"+name, data); err != nil {
 			c.recordGap(folder+"/"+name, err, "")
@@ -108,13 +126,6 @@ func collectHistory(ctx context.Context, c *collector, want Request, chosen []se
 	for name, err := range answers.Failed {
 		reason, detail := reasonOf(err, "")
 		c.builder.FailedRead(snapshot.FailedRead{Gap: snapshot.Gap{Path: folder + "/" + name, Reason: reason, Detail: detail}, Request: h.requestName()})
-	}
-	if h.Used != nil {
-		h.Used(server)
-	}
-	if failed := len(answers.Failed); failed > 0 {
-		first := slices.Min(slices.Collect(maps.Keys(answers.Failed)))
-		h.notifyLost(fmt.Sprintf("%d of %d history queries failed, so the report may be incomplete: %v", failed, failed+len(answers.Files)-1, answers.Failed[first]))
 	}
 }
 
@@ -161,6 +172,7 @@ func lookbackForKills(store *objectStore, want Request, chosen []selectedPod, no
 			if terminated == nil || !wasKilled(terminated) {
 				continue
 			}
+			// The range is a quarter longer than the age of the kill. Older kills are skipped, so that it stays within maxRange.
 			if ago := now.Sub(terminated.FinishedAt.Time); ago > eventTTL && ago < maxRange*3/4 {
 				since = max(since, minRange, ago*5/4)
 			}
@@ -177,7 +189,30 @@ func wasKilled(end *corev1.ContainerStateTerminated) bool {
 // historySubjects returns the Prometheus selectors for the requested pods and for other pods of their workloads. It adds the UIDs of the
 // collected pods to uids.
 func historySubjects(store *objectStore, want Request, chosen []selectedPod, uids map[types.UID]bool) []prometheus.Subject {
-	names := map[string][]string{} // by namespace
+	names := requestedPodPatterns(want, chosen)
+	for _, pod := range chosen {
+		uids[pod.pod.UID] = true
+	}
+	peers := peerPodPatterns(store, want.Pods, uids)
+	var out []prometheus.Subject
+	for namespace, pods := range names {
+		slices.Sort(pods)
+		out = append(out, prometheus.Subject{Namespace: namespace, Pods: strings.Join(slices.Compact(pods), "|"), Match: want.History.Match})
+	}
+	slices.SortFunc(out, func(left, right prometheus.Subject) int { return strings.Compare(left.Namespace, right.Namespace) })
+	if want.History.Since == 0 { // without --since, the time limit is too short to query the peers
+		return out
+	}
+	for _, namespace := range slices.Sorted(maps.Keys(peers)) {
+		out = append(out, prometheus.Subject{Namespace: namespace, Pods: strings.Join(peers[namespace], "|"), Match: want.History.Match, Peers: true})
+	}
+	return out
+}
+
+// requestedPodPatterns returns regular expressions for the names of the requested pods, by namespace. A workload contributes the pattern
+// of its pod names. The chosen pods are named one by one if no workload was requested, or if a workload's pattern is unknown.
+func requestedPodPatterns(want Request, chosen []selectedPod) map[string][]string {
+	names := map[string][]string{}
 	for _, pod := range want.Pods {
 		names[pod.Namespace] = append(names[pod.Namespace], prometheus.Named(pod.Name))
 	}
@@ -203,38 +238,35 @@ func historySubjects(store *objectStore, want Request, chosen []selectedPod, uid
 			names[pod.name.Namespace] = append(names[pod.name.Namespace], prometheus.Named(pod.name.Name))
 		}
 	}
-	for _, pod := range chosen {
-		uids[pod.pod.UID] = true
+	return names
+}
+
+// peerPodPatterns returns regular expressions for the names of the other pods in the workloads of the given pods, by namespace. It adds
+// the UIDs of the given pods that still exist to uids.
+func peerPodPatterns(store *objectStore, pods []types.NamespacedName, uids map[types.UID]bool) map[string][]string {
+	peers := map[string][]string{}
+	addOnce := func(namespace, pattern string) {
+		if !slices.Contains(peers[namespace], pattern) {
+			peers[namespace] = append(peers[namespace], pattern)
+		}
 	}
-	peers := map[string][]string{} // by namespace
-	for _, name := range want.Pods {
+	for _, name := range pods {
 		var pod metav1.PartialObjectMetadata
 		if json.Unmarshal(store.object("pods", name), &pod) == nil {
 			uids[pod.UID] = true
-			if peerPattern := workload.PeerNames(&pod.ObjectMeta); peerPattern != "" && !slices.Contains(peers[name.Namespace], peerPattern) {
-				peers[name.Namespace] = append(peers[name.Namespace], peerPattern)
+			if pattern := workload.PeerNames(&pod.ObjectMeta); pattern != "" {
+				addOnce(name.Namespace, pattern)
 			}
 			continue
 		}
-		for _, ref := range workload.PossibleOwners(name.Namespace, name.Name) { // the peers of a deleted pod show a rollout
-			if peerPattern := workload.PodNames(ref); ref.Kind.Kind == workload.Deployment.Kind && !slices.Contains(peers[name.Namespace], peerPattern) {
-				peers[name.Namespace] = append(peers[name.Namespace], peerPattern)
+		// The pod was deleted, so its Deployment is guessed from its name. The other pods of that Deployment can show a rollout.
+		for _, ref := range workload.PossibleOwners(name.Namespace, name.Name) {
+			if pattern := workload.PodNames(ref); ref.Kind.Kind == workload.Deployment.Kind {
+				addOnce(name.Namespace, pattern)
 			}
 		}
 	}
-	var out []prometheus.Subject
-	for namespace, pods := range names {
-		slices.Sort(pods)
-		out = append(out, prometheus.Subject{Namespace: namespace, Pods: strings.Join(slices.Compact(pods), "|"), Match: want.History.Match})
-	}
-	slices.SortFunc(out, func(left, right prometheus.Subject) int { return strings.Compare(left.Namespace, right.Namespace) })
-	if want.History.Since == 0 { // an implicit query has no time for peers
-		return out
-	}
-	for _, namespace := range slices.Sorted(maps.Keys(peers)) {
-		out = append(out, prometheus.Subject{Namespace: namespace, Pods: strings.Join(peers[namespace], "|"), Match: want.History.Match, Peers: true})
-	}
-	return out
+	return peers
 }
 
 // readHistory queries the named Prometheus server or, if named is nil, the discovered servers until one has data for the pods.
@@ -276,15 +308,21 @@ func queryServers[T any](ctx context.Context, client *Client, named *history.Ser
 			first = err
 		}
 	}
+	return none, "", explainNoServerAnswered(services, first)
+}
+
+// explainNoServerAnswered returns the error to report when none of the discovered Services answered. failure is the most relevant of
+// their errors, or nil if there were no Services.
+func explainNoServerAnswered(services []history.Service, failure error) error {
 	if slices.ContainsFunc(services, history.Service.OpenShift) {
 		// The user's token is not sent to a server that the user did not name.
-		return none, "", fmt.Errorf("OpenShift's monitoring requires a token: pass the host of route openshift-monitoring/thanos-querier as --prometheus https://HOST, "+
-			"and the output of oc whoami -t in --prometheus-token-file (%w)", first)
+		return fmt.Errorf("OpenShift's monitoring requires a token: pass the host of route openshift-monitoring/thanos-querier as --prometheus https://HOST, "+
+			"and the output of oc whoami -t in --prometheus-token-file (%w)", failure)
 	}
-	if first == nil {
-		first = errors.New("no Prometheus Service was found in the cluster: set --prometheus URL")
+	if failure == nil {
+		return errors.New("no Prometheus Service was found in the cluster: set --prometheus URL")
 	}
-	return none, "", first
+	return failure
 }
 
 // proxyDeniedError says that the user lacks the RBAC permission for services/proxy.

@@ -19,19 +19,11 @@ func HistoryTotals(ctx context.Context, client *Client, want History, namespace 
 	var window prometheus.Window
 	namespaces := []string{namespace}
 	if namespace == "" {
-		namespaces = nil
-		err := client.each(ctx, "/api/v1/namespaces", nil, metadataOnly, func(l listed) error {
-			var one metav1.PartialObjectMetadata
-			if err := l.decode(&one); err != nil {
-				return fmt.Errorf("a list item is not a namespace")
-			}
-			namespaces = append(namespaces, one.Name)
-			return nil
-		})
+		all, err := listSortedNamespaces(ctx, client)
 		if err != nil {
-			return nil, window, wrapRequestError(err, "", "list namespaces")
+			return nil, window, err
 		}
-		slices.Sort(namespaces)
+		namespaces = all
 	}
 	until := want.Until
 	if until.IsZero() {
@@ -46,7 +38,7 @@ func HistoryTotals(ctx context.Context, client *Client, want History, namespace 
 		for _, name := range namespaces {
 			ask := history.Ask{Window: window, Subjects: []prometheus.Subject{{Namespace: name, Pods: ".+", Match: want.Match}}}
 			err := history.Sum(ctx, server, ask, all)
-			if errors.As(err, &partial) {
+			if errors.As(err, &partial) { // partial totals are still used, and the user is notified below
 				err = nil
 			}
 			if err != nil && err != history.ErrNothing {
@@ -66,4 +58,22 @@ func HistoryTotals(ctx context.Context, client *Client, want History, namespace 
 		want.notifyLost(partial.Error())
 	}
 	return totals, window, err
+}
+
+// listSortedNamespaces returns the names of all namespaces in alphabetical order.
+func listSortedNamespaces(ctx context.Context, client *Client) ([]string, error) {
+	var namespaces []string
+	err := client.each(ctx, "/api/v1/namespaces", nil, metadataOnly, func(l listed) error {
+		var one metav1.PartialObjectMetadata
+		if err := l.decode(&one); err != nil {
+			return fmt.Errorf("a list item is not a namespace")
+		}
+		namespaces = append(namespaces, one.Name)
+		return nil
+	})
+	if err != nil {
+		return nil, wrapRequestError(err, "", "list namespaces")
+	}
+	slices.Sort(namespaces)
+	return namespaces, nil
 }

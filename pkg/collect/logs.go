@@ -56,7 +56,8 @@ func readLog(ctx context.Context, c *collector, pod *corev1.Pod, s corev1.Contai
 	file := program.LogFile(pod.Namespace, pod.Name, s.Name, previous)
 	log, err := c.client.scanLog(ctx, pod, s.Name, previous)
 	if errors.Is(err, errLogGone) && s.State.Waiting != nil {
-		// The kubelet removes a run's log when the next run ends. The status lags behind, and the last crash is the current log.
+		// The kubelet removes the log of a run when the next run ends. The pod's status can lag behind that, and then the log of the last
+		// crash is the current log instead of the previous one.
 		log, err = c.client.scanLog(ctx, pod, s.Name, false)
 	}
 	if err == nil {

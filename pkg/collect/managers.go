@@ -47,7 +47,9 @@ func followManagers(ctx context.Context, c *collector, object *metav1.ObjectMeta
 		return
 	}
 	for _, ref := range values.References(object) {
-		if validatePathSegments(ref.Name, cmp.Or(ref.Namespace, "any"), ref.GroupResource().Group) != nil || !c.firstTime("manager "+ref.APIVersion+" "+ref.String()) {
+		// A reference may lack a namespace, so a placeholder is validated in its place.
+		isValid := validatePathSegments(ref.Name, cmp.Or(ref.Namespace, "any"), ref.GroupResource().Group) == nil
+		if !isValid || !c.firstTime("manager "+ref.APIVersion+" "+ref.String()) {
 			continue
 		}
 		c.work.Go(func() {

@@ -51,13 +51,15 @@ func readNamespaceConstraints(ctx context.Context, c *collector, name string) {
 func readNamespacePolicy(ctx context.Context, c *collector, resource, namespace string) {
 	path := policyAPIPath(resource) + "namespaces/" + url.PathEscape(namespace) + "/" + resource
 	// Only a successful cluster-wide list counts: RBAC may deny that list but allow this one.
-	if _, inAll := c.asked.Load(policyAPIPath(resource) + resource); inAll || validatePathSegments(namespace) != nil || !c.firstTime(path) {
+	_, listedClusterWide := c.asked.Load(policyAPIPath(resource) + resource)
+	if listedClusterWide || validatePathSegments(namespace) != nil || !c.firstTime(path) {
 		return
 	}
 	c.work.Go(func() {
 		if err := c.list(ctx, resource, path, nil, own); err != nil {
 			c.recordGap("cluster/"+resource+".json", err, "list "+resource+" in namespace "+namespace)
-		} else if len(c.store.inNamespace(resource, namespace)) == 0 { // else an empty namespace would look like one that was not listed
+		} else if len(c.store.inNamespace(resource, namespace)) == 0 {
+			// Record the empty result. Otherwise the namespace would look like one that was not listed.
 			c.builder.Gap(snapshot.Gap{Path: "cluster/" + resource + "/" + namespace, Reason: snapshot.ReasonNotFound, Detail: "the namespace has none"})
 		}
 	})

@@ -60,23 +60,19 @@ func (a *nodeAccess) readsCountersFirst() bool {
 	return readsPodFiles && (a.asNeeded || a.pauses.sample == 0)
 }
 
-// useSingleSampleIfPossible schedules one sample of a node instead of two if the kubelet's recent counters for all selected pods can
-// serve as the first, and no pod is short of memory. That sample is taken one interval after the counters, by the node's clock.
+// useSingleSampleIfPossible schedules one sample of a node instead of two, if the kubelet's recent counters for all selected pods can
+// serve as the first sample and no pod is short of memory. That sample is taken one interval after the counters. received is the local
+// time at which metrics arrived. The node is also marked if one of the checked cgroups is short of CPU.
 func useSingleSampleIfPossible(c *collector, node string, configz, metrics []byte, received time.Time) {
 	interval, _ := c.nodes.pauses.forNode(node)
 	groups, _ := kubeletstats.ReadPaths(string(metrics))
-	var nodeNow time.Time
-	for _, counters := range groups {
-		if counters.At.After(nodeNow) {
-			nodeNow = counters.At
-		}
-	}
+	nodeNow := newestCounterTime(groups) // approximates the node's clock when the metrics were received
 	serverNow := c.client.serverTime()
 	staleOrSkewed := !serverNow.IsZero() && serverNow.Sub(nodeNow).Abs() > maxCounterAge
 	if interval == 0 || nodeNow.IsZero() || staleOrSkewed {
 		return
 	}
-	latestCounters := nodeNow.Add(-interval)
+	latestCounters := nodeNow.Add(-interval) // older counters need no wait
 	for _, name := range c.nodes.subjects.on(node) {
 		object := c.store.object("pods", name)
 		for _, path := range cgroupPathsOf(targetsOf(name, object, configz)) {
@@ -92,7 +88,19 @@ func useSingleSampleIfPossible(c *collector, node string, configz, metrics []byt
 			}
 		}
 	}
-	c.nodes.pauses.setSingleSample(node, received.Add(latestCounters.Add(interval).Sub(nodeNow)))
+	wait := latestCounters.Add(interval).Sub(nodeNow) // by the node's clock, which may differ from the local one
+	c.nodes.pauses.setSingleSample(node, received.Add(wait))
+}
+
+// newestCounterTime returns the latest timestamp among the counters of a node's cgroups, or the zero time if there are none.
+func newestCounterTime(groups map[string]kubeletstats.Counters) time.Time {
+	var newest time.Time
+	for _, counters := range groups {
+		if counters.At.After(newest) {
+			newest = counters.At
+		}
+	}
+	return newest
 }
 
 // cgroupPathsOf returns the cgroup paths of the target containers and of their pods, which are the cgroups that rates are computed for.

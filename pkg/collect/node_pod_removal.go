@@ -49,7 +49,7 @@ func isSameDebugPod(pod, current *corev1.Pod) bool {
 // removePod deletes a debug pod without a grace period and waits until it is gone. Another pod of the same name is left alone. It retries an
 // unreachable API server until ctx ends.
 func (c *Client) removePod(ctx context.Context, pod *corev1.Pod) error {
-	created := pod.UID != ""
+	created := pod.UID != "" // without a UID, the response to the create request was lost
 	notFoundCount := 0
 	var lastErr error
 	var firstResponse time.Time // of the API server's first response
@@ -58,9 +58,10 @@ func (c *Client) removePod(ctx context.Context, pod *corev1.Pod) error {
 	}
 
 	const pollInterval = 300 * time.Millisecond
-	for pause := pollInterval / 16; ; pause = min(2*pause, removalTimeout/2) { // capped, so that a retry fits after the run's end
+	// The pause starts short and doubles. It is capped at half of removalTimeout, so that a retry fits after the run's end.
+	for pause := pollInterval / 16; ; pause = min(2*pause, removalTimeout/2) {
 		current, err := c.getPodNow(ctx, pod.Namespace, pod.Name)
-		if err == nil || refuses(err) {
+		if serverAnswered := err == nil || refuses(err); serverAnswered {
 			pause = min(pause, pollInterval)
 			if firstResponse.IsZero() {
 				firstResponse = time.Now()
@@ -68,7 +69,7 @@ func (c *Client) removePod(ctx context.Context, pod *corev1.Pod) error {
 		}
 		switch {
 		case hasStatus(err, http.StatusNotFound):
-			// A create request whose response was lost may still succeed.
+			// A create request whose response was lost may still succeed, so in that case the pod must be missing several times.
 			notFoundCount++
 			if created || notFoundCount > 3 {
 				return nil
@@ -80,7 +81,7 @@ func (c *Client) removePod(ctx context.Context, pod *corev1.Pod) error {
 		case err == nil:
 			created = true
 			lastErr = cmp.Or(c.deletePod(ctx, pod, current.UID), errStillTerminating)
-		case ctx.Err() == nil || lastErr == nil:
+		case ctx.Err() == nil || lastErr == nil: // the error of an ended context does not replace an earlier one
 			lastErr = err
 		}
 		if !firstResponse.IsZero() && time.Since(firstResponse) > removalTimeout {

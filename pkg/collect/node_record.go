@@ -29,23 +29,10 @@ const (
 // pod may start there. Record returns the nodes that cannot be recorded, each with the reason.
 func (t *Top) Record(pods []corev1.Pod) map[string]error {
 	failed := map[string]error{}
-	uidsByNode := map[string][]string{}
-	var nodes []string
-	for i := range pods {
-		node := pods[i].Spec.NodeName
-		if node == "" || validatePathSegments(node) != nil {
-			continue
-		}
-		if !slices.Contains(nodes, node) {
-			nodes = append(nodes, node)
-		}
-		if !isTerminalPhase(pods[i].Status.Phase) {
-			uidsByNode[node] = append(uidsByNode[node], cgroup.PodUID(&pods[i]))
-		}
-	}
+	nodes, uidsByNode := groupPodsToRecord(pods)
 	if t.streams != nil {
 		t.streams.recorded = nodes
-		t.streams.follow(t.streams.shown)
+		t.streams.follow(t.streams.shown) // applies the new list of recorded nodes
 	}
 	for _, node := range nodes {
 		err := errNoRecorder
@@ -58,6 +45,24 @@ func (t *Top) Record(pods []corev1.Pod) map[string]error {
 		}
 	}
 	return failed
+}
+
+// groupPodsToRecord returns the nodes to which the pods are scheduled, and by node the UIDs of the pods that have not terminated.
+func groupPodsToRecord(pods []corev1.Pod) (nodes []string, uidsByNode map[string][]string) {
+	uidsByNode = map[string][]string{}
+	for i := range pods {
+		node := pods[i].Spec.NodeName
+		if node == "" || validatePathSegments(node) != nil {
+			continue
+		}
+		if !slices.Contains(nodes, node) {
+			nodes = append(nodes, node)
+		}
+		if !isTerminalPhase(pods[i].Status.Phase) {
+			uidsByNode[node] = append(uidsByNode[node], cgroup.PodUID(&pods[i]))
+		}
+	}
+	return nodes, uidsByNode
 }
 
 // RecorderIsStarting reports whether a debug pod of [Top.Record] is still starting, so that a short container run would be missed.
@@ -78,6 +83,28 @@ func (n *nodeStream) ensureRecording(podUIDs []string) error {
 	}
 	slices.Sort(podUIDs)
 	n.recording.Store(&podUIDs)
+	n.dropEndedRecorder()
+	switch {
+	case n.pod == nil && time.Now().Before(n.again): // it is too early to try again after a failure
+		return n.failed
+	case n.pod == nil:
+		n.pod = n.open(recorderStart, nil)
+	case n.next != nil && isClosed(n.next.ready) && !isClosed(n.next.ended): // the replacement is running, so switch to it
+		n.pod.cancel()
+		n.pod = n.next
+		n.next = nil
+	case n.pod.age() > renewal: // the node has no capacity for a second debug pod
+		n.renew(recorderStart)
+	case n.pod.age() > renewal-overlap && n.next == nil && n.pods.Via == (nodepod.Via{}):
+		// Start the replacement early, so that no container run is missed. With --via, there is no debug pod to replace.
+		n.next = n.open(overlap, nil)
+	}
+	return nil
+}
+
+// dropEndedRecorder drops the node's debug pod if it has ended. If the pod never ran or ended soon after its start, it also records the
+// failure and delays the next debug pod.
+func (n *nodeStream) dropEndedRecorder() {
 	if p := n.pod; p != nil && isClosed(p.ended) {
 		n.drop()
 		if !p.ran || p.age() <= youth {
@@ -85,21 +112,6 @@ func (n *nodeStream) ensureRecording(podUIDs []string) error {
 			n.again = time.Now().Add(abstinence)
 		}
 	}
-	switch {
-	case n.pod == nil && time.Now().Before(n.again):
-		return n.failed
-	case n.pod == nil:
-		n.pod = n.open(recorderStart, nil)
-	case n.next != nil && isClosed(n.next.ready) && !isClosed(n.next.ended):
-		n.pod.cancel()
-		n.pod = n.next
-		n.next = nil
-	case n.pod.age() > renewal: // the node has no capacity for a second debug pod
-		n.renew(recorderStart)
-	case n.pod.age() > renewal-overlap && n.next == nil && n.pods.Via == (nodepod.Via{}):
-		n.next = n.open(overlap, nil)
-	}
-	return nil
 }
 
 func isClosed(c <-chan struct{}) bool {
@@ -128,20 +140,27 @@ type nodeRecorder struct {
 // nextSampleDetail decides which optional steps the next sample performs: locating cgroups, searching for processes and reading their
 // status. The search is the most expensive, so it is frequent only just after a container starts, when processes change most.
 func (r *nodeRecorder) nextSampleDetail(pods []string, now time.Time) reader.Detail {
-	const (
-		longestPause         = 5 * time.Second
-		processesPerInterval = 32
-	)
+	const processesPerInterval = 32
 	changed := !slices.Equal(pods, r.pods)
-	searchDue := now.Sub(r.lastSearch) >= min(max(r.seen.Youngest/4, 2*recordInterval), longestPause)
-	// A process can replace another without changing the count.
-	mayHaveChanged := r.seen.Tasks != r.tasks || r.seen.Youngest < 2*longestPause || now.Sub(r.lastSearch) >= 6*longestPause
-	pause := max(min(r.seen.Youngest/50, time.Second), time.Duration(r.processes/processesPerInterval)*recordInterval)
+
+	// The status is read less often as the youngest container ages, up to once a second, and still less often if there are many processes.
+	statusPause := max(min(r.seen.Youngest/50, time.Second), time.Duration(r.processes/processesPerInterval)*recordInterval)
 	return reader.Detail{
 		Locate: changed || r.seen.Unlocated,
-		Find:   changed || r.seen.NewProgram || (searchDue && mayHaveChanged),
-		Status: now.Sub(r.lastStatusRead) >= pause,
+		Find:   changed || r.seen.NewProgram || r.isProcessSearchDue(now),
+		Status: now.Sub(r.lastStatusRead) >= statusPause,
 	}
+}
+
+// isProcessSearchDue reports whether enough time has passed for another search for processes, and they may have changed since the last.
+func (r *nodeRecorder) isProcessSearchDue(now time.Time) bool {
+	const longestPause = 5 * time.Second
+	sinceSearch := now.Sub(r.lastSearch)
+	// The pause is a quarter of the youngest container's age, but at least two samples and at most longestPause.
+	searchDue := sinceSearch >= min(max(r.seen.Youngest/4, 2*recordInterval), longestPause)
+	// A process can replace another without changing the task count, so also search while a container is young, and after a long gap.
+	mayHaveChanged := r.seen.Tasks != r.tasks || r.seen.Youngest < 2*longestPause || sinceSearch >= 6*longestPause
+	return searchDue && mayHaveChanged
 }
 
 // sample takes one sample and adds it to the recorder, unless there are no pods to record.

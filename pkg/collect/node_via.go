@@ -73,7 +73,7 @@ func (p *nodePods) withViaPod(ctx context.Context, node string, use func(place) 
 
 // readerOptions returns o with the paths at which this container sees the node's root and the kubelet's directory.
 func (at place) readerOptions(o reader.Options) reader.Options {
-	if at.of != "" {
+	if at.of != "" { // a debug pod, rather than a pod that --via names
 		return nodepod.Reader(string(at.of), at.kubelet, o)
 	}
 	o.Root = at.root

@@ -26,19 +26,27 @@ func readNodePools(ctx context.Context, c *collector) (apiPath string, err error
 			err = groupErr
 		}
 	} else if hasStatus(err, http.StatusNotFound) {
-		switch served, discoveryErr := karpenterVersions(ctx, c.client); {
-		case discoveryErr != nil && !refuses(discoveryErr):
-			err = discoveryErr
-		case strings.Contains(served, "/v1beta1 "):
-			apiPath = karpenterGroup + "/v1beta1"
-			err = c.list(ctx, NodePools, apiPath+"/nodepools", nil, ofCluster)
-		case strings.Contains(served, "/v1alpha5 "):
-			apiPath = provisionersAPIPath
-			_ = c.whole(ctx, provisioners, apiPath+"/provisioners", "")
-		}
+		apiPath, err = readOlderNodePools(ctx, c, err)
 	}
 	c.settle(NodePools, err)
 	return apiPath, err
+}
+
+// readOlderNodePools reads v1beta1 NodePools or v1alpha5 Provisioners, whichever the API server serves, and returns that version's API
+// path. notFoundErr is the error of the v1 list. It is returned if there are no NodePools in any version.
+func readOlderNodePools(ctx context.Context, c *collector, notFoundErr error) (apiPath string, err error) {
+	switch served, discoveryErr := karpenterVersions(ctx, c.client); {
+	case discoveryErr != nil && !refuses(discoveryErr):
+		return karpenterGroup + "/v1", discoveryErr
+	case strings.Contains(served, "/v1beta1 "):
+		apiPath = karpenterGroup + "/v1beta1"
+		return apiPath, c.list(ctx, NodePools, apiPath+"/nodepools", nil, ofCluster)
+	case strings.Contains(served, "/v1alpha5 "):
+		apiPath = provisionersAPIPath
+		_ = c.whole(ctx, provisioners, apiPath+"/provisioners", "")
+		return apiPath, notFoundErr
+	}
+	return karpenterGroup + "/v1", notFoundErr
 }
 
 // karpenterVersions returns the served group versions of karpenter.sh, each followed by a space.

@@ -81,20 +81,9 @@ func readOwner(ctx context.Context, c *collector, ref workload.Ref) {
 		return
 	}
 	c.work.Go(func() {
-		name := types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}
-		data := c.store.fullObject(ref.Kind.Resource, name)
-		if data == nil {
-			var err error
-			data, err = c.client.get(ctx, path, nil)
-			if err == nil {
-				err = c.store.putRequested(ref.Kind.Resource, name, data)
-			}
-			if err != nil {
-				if !hasStatus(err, http.StatusNotFound) {
-					c.recordGap("cluster/"+ref.Kind.Resource+".json", err, "get "+ref.Kind.QualifiedResource()+" in namespace "+ref.Namespace)
-				}
-				return
-			}
+		data, found := storedOrFetchedOwner(ctx, c, ref, path)
+		if !found {
+			return
 		}
 		var object metav1.PartialObjectMetadata
 		if json.Unmarshal(data, &object) == nil {
@@ -103,6 +92,23 @@ func readOwner(ctx context.Context, c *collector, ref workload.Ref) {
 			readPendingRestartRevisions(ctx, c, ref, data)
 		}
 	})
+}
+
+// storedOrFetchedOwner returns the JSON of a workload from the store, or else fetches it from an API path and stores it. Any failure other
+// than a 404 is recorded as a gap.
+func storedOrFetchedOwner(ctx context.Context, c *collector, ref workload.Ref, path string) (data []byte, found bool) {
+	name := types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}
+	if stored := c.store.fullObject(ref.Kind.Resource, name); stored != nil {
+		return stored, true
+	}
+	data, err := c.client.get(ctx, path, nil)
+	if err == nil {
+		err = c.store.putRequested(ref.Kind.Resource, name, data)
+	}
+	if err != nil && !hasStatus(err, http.StatusNotFound) {
+		c.recordGap("cluster/"+ref.Kind.Resource+".json", err, "get "+ref.Kind.QualifiedResource()+" in namespace "+ref.Namespace)
+	}
+	return data, err == nil
 }
 
 // onceValue is like sync.OnceValue, except that concurrent callers wait on a channel, which tests with a simulated clock require.

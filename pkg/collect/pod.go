@@ -25,23 +25,10 @@ func readNamedPod(ctx context.Context, c *collector, name types.NamespacedName) 
 	readNamespaceConstraints(ctx, c, name.Namespace)
 	data, err := c.client.get(withoutIdleTimeout(ctx), pods+"/"+url.PathEscape(name.Name), nil)
 	if hasStatus(err, http.StatusNotFound) {
-		notFound := fmt.Sprintf("pods %q not found in namespace %q", name.Name, name.Namespace)
 		// A pod's events outlive it for an hour. An empty pod list records that the pod is gone, and not merely unread.
 		c.store.markRead("pods")
 		c.work.Go(func() { readPodEventsOnce(ctx, c, name) })
-		if others := c.client.namespacesWithObject(ctx, "/api/v1/pods", name.Name); len(others) > 0 {
-			notFound += "; it exists in namespace " + strings.Join(others, ", ")
-		} else if c.client.objectExists(ctx, "/api/v1/nodes", name.Name) {
-			notFound += "; for the node, use node/" + name.Name
-		} else if c.client.objectExists(ctx, resourcePath(workload.Deployment, name.Namespace), name.Name) {
-			notFound += "; for the Deployment, use deploy/" + name.Name
-		} else {
-			if near := workload.Nearest(c.client.names(ctx, pods), name.Name); len(near) > 0 {
-				notFound += "; nearest: " + strings.Join(near, ", ")
-			}
-			return "", podGoneError(notFound)
-		}
-		return "", otherObjectError{podGoneError(notFound)}
+		return "", explainMissingPod(ctx, c, name, pods)
 	}
 	if err != nil {
 		return "", wrapRequestError(err, "", fmt.Sprintf("get pods in namespace %q", name.Namespace))
@@ -75,7 +62,26 @@ func readNamedPod(ctx context.Context, c *collector, name types.NamespacedName) 
 	if pod.Spec.NodeName != "" {
 		return pod.Spec.NodeName, validatePathSegments(pod.Spec.NodeName)
 	}
-	return pod.Spec.NodeName, err
+	return "", nil
+}
+
+// explainMissingPod returns the error for a pod that does not exist. The error names a pod in another namespace, a node or a Deployment
+// with that name, or else the most similar names among the pods at listPath.
+func explainMissingPod(ctx context.Context, c *collector, name types.NamespacedName, listPath string) error {
+	notFound := fmt.Sprintf("pods %q not found in namespace %q", name.Name, name.Namespace)
+	if others := c.client.namespacesWithObject(ctx, "/api/v1/pods", name.Name); len(others) > 0 {
+		notFound += "; it exists in namespace " + strings.Join(others, ", ")
+	} else if c.client.objectExists(ctx, "/api/v1/nodes", name.Name) {
+		notFound += "; for the node, use node/" + name.Name
+	} else if c.client.objectExists(ctx, resourcePath(workload.Deployment, name.Namespace), name.Name) {
+		notFound += "; for the Deployment, use deploy/" + name.Name
+	} else {
+		if near := workload.Nearest(c.client.names(ctx, listPath), name.Name); len(near) > 0 {
+			notFound += "; nearest: " + strings.Join(near, ", ")
+		}
+		return podGoneError(notFound)
+	}
+	return otherObjectError{podGoneError(notFound)}
 }
 
 // otherObjectError says that a pod was not found, but that another object has its name.

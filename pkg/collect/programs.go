@@ -113,8 +113,10 @@ func replicaContainerID(c *collector, node string, pod *corev1.Pod, container st
 		return ""
 	}
 	candidates := map[string]json.RawMessage{}
+	// Replicas are named after their owner. Only the start of its name is compared, because a long one is truncated in pod names.
+	replicaPrefix := pod.Namespace + "/" + owner.Name[:min(len(owner.Name), 50)]
 	for key, it := range c.store.all("pods") {
-		if strings.HasPrefix(key, pod.Namespace+"/"+owner.Name[:min(len(owner.Name), 50)]) { // a long name is truncated in its pods' names
+		if strings.HasPrefix(key, replicaPrefix) {
 			candidates[key] = it.object
 		}
 	}
@@ -151,7 +153,7 @@ func storeContainerProcFiles(c *collector, root string, t target, files []reader
 	for _, f := range files {
 		dest := path.Join(root, program.ContainerFolder(t.id), f.Path)
 		switch {
-		case f.Path == "proc/uptime":
+		case f.Path == "proc/uptime": // it has no PID, and is stored as a file of the node
 			dest = path.Join(root, f.Path)
 		case !strings.HasPrefix(f.Path, "proc/") || strings.HasPrefix(f.Path, "proc/self/"):
 			continue

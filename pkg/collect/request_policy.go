@@ -124,20 +124,20 @@ func (c *Client) withRetries(ctx context.Context, attempt func() ([]byte, time.D
 		var server *serverError
 		switch {
 		case errors.As(err, &server) && server.login == loginRejected && !retriedLogin && !c.serverTime().IsZero():
-			// the token has expired during the run, and client-go has fetched another
+			// The server has answered before, so the token expired during the run. client-go has fetched another, so retry once.
 			wait = 0
 			retriedLogin = true
-		case server != nil && server.login != loginOK:
+		case server != nil && server.login != loginOK: // any other login failure is final
 			c.recordLoginError(err)
 			return nil, err
-		case mayRetryTimeout && isTimeout(err) && ctx.Err() == nil:
+		case mayRetryTimeout && isTimeout(err) && ctx.Err() == nil: // a costly read is never sent twice at once, so it is retried once
 			wait = 0
 			mayRetryTimeout = false
 		case wait < 0 && isTransient(err):
 			wait = backoff
 			backoff = 3 * backoff
 		}
-		if wait < 0 || n >= limit {
+		if isFinal := wait < 0; isFinal || n >= limit {
 			return data, err
 		}
 		select {
@@ -225,28 +225,33 @@ func (c *Client) startIdleTimer(ctx context.Context) (limited context.Context, r
 		return limited, func() {}, stop
 	}
 	progress := make(chan struct{}, 1)
-	go func() {
-		if policy.subjectRead != nil {
-			select {
-			case <-policy.subjectRead:
-			case <-limited.Done():
-			}
-		}
-		for limited.Err() == nil {
-			select {
-			case <-progress:
-			case <-limited.Done():
-			case <-time.After(max(policy.idleTimeout, 2*c.hedgeDelay())):
-				cancel(context.DeadlineExceeded)
-			}
-		}
-	}()
-	return limited, func() {
+	go c.cancelWhenIdle(limited, cancel, policy, progress)
+	reset = func() {
 		select {
 		case progress <- struct{}{}:
-		default:
+		default: // a reset is already pending
 		}
-	}, stop
+	}
+	return limited, reset, stop
+}
+
+// cancelWhenIdle calls cancel if nothing arrives on progress for the policy's idle timeout, which is extended for a slow server. It starts
+// counting once the subject has been read, and returns when ctx ends.
+func (c *Client) cancelWhenIdle(ctx context.Context, cancel context.CancelCauseFunc, policy readPolicy, progress <-chan struct{}) {
+	if policy.subjectRead != nil {
+		select {
+		case <-policy.subjectRead:
+		case <-ctx.Done():
+		}
+	}
+	for ctx.Err() == nil {
+		select {
+		case <-progress:
+		case <-ctx.Done():
+		case <-time.After(max(policy.idleTimeout, 2*c.hedgeDelay())):
+			cancel(context.DeadlineExceeded)
+		}
+	}
 }
 
 // notifyingReader calls a function on every Read.

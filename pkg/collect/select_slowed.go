@@ -30,28 +30,8 @@ const (
 // rankBySlowness sorts pods by how urgent their problems are, including CPU throttling and CPU wait time, which only kubelet metrics show.
 // The Metrics API is the fallback. The measurements are stored in the snapshot, so that a bundle gives the same order.
 func rankBySlowness(ctx context.Context, c *collector, pods []selectedPod) {
-	podsPerNode := map[string]int{}
-	for _, pod := range pods {
-		if pod.node != "" && validatePathSegments(pod.node) == nil && !isTerminalPhase(pod.pod.Status.Phase) {
-			podsPerNode[pod.node]++
-		}
-	}
-	nodes := slices.SortedFunc(maps.Keys(podsPerNode), func(a, b string) int { return cmp.Or(cmp.Compare(podsPerNode[b], podsPerNode[a]), cmp.Compare(a, b)) })
-	countersByNode := make([]map[kubeletstats.Cgroup]kubeletstats.Counters, min(len(nodes), maxRankingKubelets))
-	kubeletCtx, cancel := context.WithTimeout(ctx, rankingTimeout)
-	defer cancel()
-	kubeletCtx = withReadPolicy(kubeletCtx, func(p *readPolicy) { p.narrow = false }) // each response has megabytes
-	var wg sync.WaitGroup
-	for i := range countersByNode {
-		wg.Go(func() {
-			data, err := c.kubelets.fetchMetricsEarly(kubeletCtx, nodes[i])
-			if err != nil {
-				return // a report of the node will say why
-			}
-			countersByNode[i], _ = kubeletstats.Read(string(data))
-		})
-	}
-	wg.Wait()
+	nodes := nodesByActivePodCount(pods)
+	countersByNode := fetchCountersForRanking(ctx, c, nodes)
 	found := workload.Slowed{Pods: map[string]workload.Slowness{}}
 	var withoutCounters []selectedPod
 	for _, pod := range pods {
@@ -59,9 +39,11 @@ func rankBySlowness(ctx context.Context, c *collector, pods []selectedPod) {
 		if i < 0 {
 			continue
 		}
-		if i >= len(countersByNode) || countersByNode[i] == nil {
+		wasQueried := i < len(countersByNode)
+		if !wasQueried || countersByNode[i] == nil {
 			found.Unknown++
-			if i < len(countersByNode) || countersByNode[0] == nil {
+			// A node beyond the limit on kubelets falls back to the Metrics API only if the first kubelet failed too.
+			if wasQueried || countersByNode[0] == nil {
 				withoutCounters = append(withoutCounters, pod)
 			}
 			continue
@@ -78,6 +60,38 @@ func rankBySlowness(ctx context.Context, c *collector, pods []selectedPod) {
 		pods[i].look = pods[i].look.With(found.Pods[pods[i].name.String()])
 	}
 	slices.SortFunc(pods, func(left, right selectedPod) int { return left.look.Compare(right.look) })
+}
+
+// fetchCountersForRanking reads the cAdvisor counters of the first maxRankingKubelets nodes concurrently, and returns them in the order of
+// nodes. An entry is nil if the kubelet could not be read.
+func fetchCountersForRanking(ctx context.Context, c *collector, nodes []string) []map[kubeletstats.Cgroup]kubeletstats.Counters {
+	countersByNode := make([]map[kubeletstats.Cgroup]kubeletstats.Counters, min(len(nodes), maxRankingKubelets))
+	kubeletCtx, cancel := context.WithTimeout(ctx, rankingTimeout)
+	defer cancel()
+	kubeletCtx = withReadPolicy(kubeletCtx, func(p *readPolicy) { p.narrow = false }) // each response has megabytes
+	var wg sync.WaitGroup
+	for i := range countersByNode {
+		wg.Go(func() {
+			data, err := c.kubelets.fetchMetricsEarly(kubeletCtx, nodes[i])
+			if err != nil {
+				return // a report of the node will say why
+			}
+			countersByNode[i], _ = kubeletstats.Read(string(data))
+		})
+	}
+	wg.Wait()
+	return countersByNode
+}
+
+// nodesByActivePodCount returns the nodes of the pods that have not terminated, those with the most such pods first.
+func nodesByActivePodCount(pods []selectedPod) []string {
+	podsPerNode := map[string]int{}
+	for _, pod := range pods {
+		if pod.node != "" && validatePathSegments(pod.node) == nil && !isTerminalPhase(pod.pod.Status.Phase) {
+			podsPerNode[pod.node]++
+		}
+	}
+	return slices.SortedFunc(maps.Keys(podsPerNode), func(a, b string) int { return cmp.Or(cmp.Compare(podsPerNode[b], podsPerNode[a]), cmp.Compare(a, b)) })
 }
 
 // findPodsNearLimits returns the pods with a container at 90% or more of its CPU or memory limit, according to the Metrics API.
@@ -110,6 +124,7 @@ func worstSlowness(byCgroup map[kubeletstats.Cgroup]kubeletstats.Counters, pod *
 			worst = workload.Slowness{State: state, Share: min(share, 1)}
 		}
 	}
+	// The start time of each container, or zero if it is not running. The empty name stands for the pod's own cgroup.
 	started := map[string]time.Time{"": {}}
 	for _, s := range pod.Status.ContainerStatuses {
 		started[s.Name] = time.Time{}

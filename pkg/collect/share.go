@@ -79,11 +79,17 @@ func redactClusterFile(name string, data []byte, inScope func(string) bool) []by
 		return mask.Log(data)
 	}
 	resource := strings.TrimSuffix(path.Base(name), path.Ext(name))
-	if _, known := kinds[resource]; !known && !slices.Contains([]string{NodePools, "nodeclaims.karpenter.sh", provisioners, ec2NodeClasses, aksNodeClasses, kubeletstats.PodMetrics,
-		helmReleases, fluxKustomizations, argoApplications}, resource) {
+	if !isSharedResource(resource) {
 		return nil
 	}
 	return redactList(data, resource, inScope)
+}
+
+// isSharedResource reports whether a shared bundle keeps the list of a resource.
+func isSharedResource(resource string) bool {
+	_, known := kinds[resource]
+	return known || slices.Contains([]string{NodePools, "nodeclaims.karpenter.sh", provisioners, ec2NodeClasses, aksNodeClasses,
+		kubeletstats.PodMetrics, helmReleases, fluxKustomizations, argoApplications}, resource)
 }
 
 // redactList redacts each item of a list. It is idempotent, so that sharing a bundle again does not change its bytes.

@@ -47,12 +47,13 @@ func (t *Top) chooseNodes(ctx context.Context, c *collector) (chosen []topNode, 
 	nodeLimit := min(len(nodes), t.maxNodes())
 	for i := range nodes {
 		for _, pod := range nodes[i].listed {
-			if i >= nodeLimit || pod.received.data == nil {
+			if i >= nodeLimit || pod.received.data == nil { // the node is skipped, or the full pod was dropped to save memory
 				c.store.putRedacted("pods", pod.key, pod.headJSON)
 			} else if err := nodes[i].addListedPod(c, pod.received); err != nil {
 				return nil, 0, err
 			}
 		}
+		// A chosen node needs its full pods, so list them again if they were dropped.
 		if i < nodeLimit && len(nodes[i].podUIDs) == 0 && !t.want.OfNodes {
 			if err := t.relistPods(ctx, c, &nodes[i]); err != nil {
 				return nil, 0, err
@@ -144,23 +145,24 @@ func (t *Top) listByNode(ctx context.Context, c *collector) ([]topNode, error) {
 		return nil, err
 	}
 	if t.want.Node != "" && len(table.nodes) == 0 {
-		err := validatePathSegments(t.want.Node)
-		if err == nil {
-			_, err = c.client.get(ctx, nodePath(t.want.Node), nil)
-		}
-		noResponse := err != nil && !isStatusError(err)
-		if hasStatus(err, http.StatusNotFound) || noResponse {
-			return nil, wrapRequestError(err, fmt.Sprintf("nodes %q not found", t.want.Node), "get nodes")
+		if err := checkTopNodeExists(ctx, c.client, t.want.Node); err != nil {
+			return nil, err
 		}
 	}
 	c.store.markRead("pods")
+	return table.readableNodes(c)
+}
+
+// readableNodes returns the table's nodes that have a valid name. The pods of the others are stored at once, because no usage will be read
+// for them.
+func (t *podTable) readableNodes(c *collector) ([]topNode, error) {
 	var nodes []topNode
-	for name, n := range table.nodes {
+	for name, n := range t.nodes {
 		if name != "" && validatePathSegments(name) == nil {
 			nodes = append(nodes, *n)
 			continue
 		}
-		for _, pod := range n.listed { // pods without a valid node name
+		for _, pod := range n.listed {
 			if pod.received.data == nil {
 				c.store.putRedacted("pods", pod.key, pod.headJSON)
 			} else if err := n.addListedPod(c, pod.received); err != nil {
@@ -169,6 +171,20 @@ func (t *Top) listByNode(ctx context.Context, c *collector) ([]topNode, error) {
 		}
 	}
 	return nodes, nil
+}
+
+// checkTopNodeExists returns an error if a node's name is invalid, the node does not exist, or the API server does not respond. It ignores
+// other error responses, such as a denial.
+func checkTopNodeExists(ctx context.Context, client *Client, node string) error {
+	err := validatePathSegments(node)
+	if err == nil {
+		_, err = client.get(ctx, nodePath(node), nil)
+	}
+	noResponse := err != nil && !isStatusError(err)
+	if hasStatus(err, http.StatusNotFound) || noResponse {
+		return wrapRequestError(err, fmt.Sprintf("nodes %q not found", node), "get nodes")
+	}
+	return nil
 }
 
 // getNamedPods fetches each pod that the request names and passes it to add. A failed request is recorded, not returned.
@@ -211,6 +227,7 @@ type podTable struct {
 // add appends a pod to its node's group, unless it is a debug pod. Once there are more than nodeLimit nodes, it drops all full pod objects
 // to save memory. It fails if the table exceeds the size limit.
 func (t *podTable) add(head podHead, received listed) error {
+	// The whole pod is decoded only to get its container names, or to check whether it is a debug pod.
 	if t.containers || strings.HasPrefix(head.Metadata.Name, nodepod.NamePrefix) {
 		var pod corev1.Pod
 		if err := received.decode(&pod); err != nil {
@@ -228,13 +245,7 @@ func (t *podTable) add(head podHead, received listed) error {
 		n = &topNode{name: head.Spec.NodeName}
 		t.nodes[n.name] = n
 		if !t.headsOnly && len(t.nodes) > t.nodeLimit {
-			t.headsOnly = true
-			t.size = 0
-			for _, n := range t.nodes {
-				for i := range n.listed {
-					n.listed[i].received = listed{}
-				}
-			}
+			t.dropFullPods()
 		}
 	}
 	headJSON, err := json.Marshal(head)
@@ -251,6 +262,17 @@ func (t *podTable) add(head podHead, received listed) error {
 	}
 	n.listed = append(n.listed, pod)
 	return nil
+}
+
+// dropFullPods discards the full objects of all pods in the table, and makes it keep only the heads of later pods.
+func (t *podTable) dropFullPods() {
+	t.headsOnly = true
+	t.size = 0
+	for _, n := range t.nodes {
+		for i := range n.listed {
+			n.listed[i].received = listed{}
+		}
+	}
 }
 
 // podHead is what the table shows of a pod whose usage is not read.

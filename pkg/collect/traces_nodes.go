@@ -59,34 +59,55 @@ func readNodeRemovalEvents(ctx context.Context, c *collector, want nodeTraceFilt
 		}
 	}
 	storeMatchingEvents(c, events, func(t traceEvent) bool { return want.names[t.involvedObject().Name] })
-	gone := map[string]bool{}
-	cordoned := map[string]bool{}
-	byKarpenter := false
-	byNodeGroup := false
-	for _, t := range events {
-		if name := t.involvedObject().Name; want.names[name] {
-			gone[name] = gone[name] || t.Role == trace.Vanishes
-			cordoned[name] = cordoned[name] || t.Role == trace.Cordons
-			byKarpenter = byKarpenter || t.Actor == trace.Karpenter
-			byNodeGroup = byNodeGroup || (cordoned[name] && t.Actor == trace.CloudController)
-		}
-	}
+	signs := summarizeNodeRemovals(events, want.names)
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	present := slices.DeleteFunc(slices.Sorted(maps.Keys(want.names)), func(name string) bool { return gone[name] || validatePathSegments(name) != nil })
+	present := slices.DeleteFunc(slices.Sorted(maps.Keys(want.names)), func(name string) bool {
+		return signs.gone[name] || validatePathSegments(name) != nil
+	})
 	for _, name := range present[:min(len(present), maxOldNodes)] {
-		wg.Go(func() { readOldNode(ctx, c, name, cordoned[name], want.neighbors) })
+		wg.Go(func() { readOldNode(ctx, c, name, signs.cordoned[name], want.neighbors) })
 	}
 	if want.neighbors != nil {
-		maps.DeleteFunc(gone, func(_ string, isGone bool) bool { return !isGone })
-		storeTracesOnNodes(c, *want.neighbors, gone)
+		// The removal events of the other pods on a deleted node show whether it was drained.
+		storeTracesOnNodes(c, *want.neighbors, signs.gone)
 	}
-	if byKarpenter && !c.readsRemoval { // the scale-down collector already reads all Karpenter events
+	if signs.byKarpenter && !c.readsRemoval { // the scale-down collector already reads all Karpenter events
 		wg.Go(func() { readRemovedNodeClaims(ctx, c) })
 	}
-	if byNodeGroup {
+	if signs.byNodeGroup {
 		wg.Go(func() { readEKSUpgradeNode(ctx, c) })
 	}
+}
+
+// nodeRemovalSigns is what the events of some nodes show about their removal.
+type nodeRemovalSigns struct {
+	// gone has the nodes that no longer exist, and cordoned those that were cordoned.
+	gone, cordoned map[string]bool
+	// byKarpenter is set if Karpenter acted on one of the nodes.
+	byKarpenter bool
+	// byNodeGroup is set if the cloud controller acted on a cordoned node, as in an EKS node group upgrade.
+	byNodeGroup bool
+}
+
+// summarizeNodeRemovals returns what the events show about the removal of the named nodes.
+func summarizeNodeRemovals(events []traceEvent, names map[string]bool) nodeRemovalSigns {
+	signs := nodeRemovalSigns{gone: map[string]bool{}, cordoned: map[string]bool{}}
+	for _, t := range events {
+		name := t.involvedObject().Name
+		if !names[name] {
+			continue
+		}
+		if t.Role == trace.Vanishes {
+			signs.gone[name] = true
+		}
+		if t.Role == trace.Cordons {
+			signs.cordoned[name] = true
+		}
+		signs.byKarpenter = signs.byKarpenter || t.Actor == trace.Karpenter
+		signs.byNodeGroup = signs.byNodeGroup || (signs.cordoned[name] && t.Actor == trace.CloudController)
+	}
+	return signs
 }
 
 // readOldNode reads a node from which a pod was removed. If the node was cordoned, it also reads its remaining pods, which show whether it
@@ -207,21 +228,12 @@ func readDeletedNodes(ctx context.Context, c *collector, want Request) {
 		c.builder.Gap(snapshot.Gap{Path: "nodes/" + name, Reason: snapshot.ReasonNotFound, Detail: "the node does not exist"})
 	}
 	if h := want.History; h != nil && h.Since > 0 && len(deleted) > 0 {
-		sortedNames := slices.Sorted(maps.Keys(deleted))
-		c.work.Go(func() {
-			readControllerHistory(ctx, c, want, controllerMetrics{prometheus.NodesIndexFile, prometheus.NewWindow,
-				func(ctx context.Context, server history.Server, w prometheus.Window, match []string) (map[string][]byte, error) {
-					return history.ReadNodes(ctx, server, w, sortedNames, match)
-				}}, true)
-		})
+		startDeletedNodeHistory(ctx, c, want, slices.Sorted(maps.Keys(deleted)))
 	}
-	if len(want.GoneClaims) > 0 { // no event of a NodeClaim names its node
+	if len(want.GoneClaims) > 0 {
 		readRemovedNodeClaims(ctx, c)
-		all, _ := listRemovalEvents(ctx, c.events, metav1.NamespaceDefault, "involvedObject.kind=Node") // readNodeRemovalEvents reports a failure
-		for _, t := range all {
-			deleted[t.involvedObject().Name] = deleted[t.involvedObject().Name] || t.Actor == trace.Karpenter
-		}
-		maps.DeleteFunc(deleted, func(_ string, wanted bool) bool { return !wanted })
+		// No event of a NodeClaim names its node, so any node that Karpenter acted on may be that of a deleted NodeClaim.
+		maps.Copy(deleted, nodesWithKarpenterEvents(ctx, c))
 	}
 	readNodeRemovalEvents(ctx, c, nodeTraceFilter{names: deleted})
 	if len(deleted) == 0 {
@@ -233,30 +245,41 @@ func readDeletedNodes(ctx context.Context, c *collector, want Request) {
 	}
 }
 
+// startDeletedNodeHistory starts reading the Prometheus history of the named nodes in the background.
+func startDeletedNodeHistory(ctx context.Context, c *collector, want Request, names []string) {
+	c.work.Go(func() {
+		readControllerHistory(ctx, c, want, controllerMetrics{prometheus.NodesIndexFile, prometheus.NewWindow,
+			func(ctx context.Context, server history.Server, w prometheus.Window, match []string) (map[string][]byte, error) {
+				return history.ReadNodes(ctx, server, w, names, match)
+			}}, true)
+	})
+}
+
+// nodesWithKarpenterEvents returns the nodes that have a removal event from Karpenter. It ignores a failed list, which
+// readNodeRemovalEvents reports.
+func nodesWithKarpenterEvents(ctx context.Context, c *collector) map[string]bool {
+	events, _ := listRemovalEvents(ctx, c.events, metav1.NamespaceDefault, "involvedObject.kind=Node")
+	nodes := map[string]bool{}
+	for _, t := range events {
+		if t.Actor == trace.Karpenter {
+			nodes[t.involvedObject().Name] = true
+		}
+	}
+	return nodes
+}
+
 // readEmptiedNodeEvents reads the events of nodes that an autoscaler removed as empty or unneeded, if there are enough of them to suggest a
 // scale-up and scale-down loop. With withPods, it also reads the events of their pods, and those of consolidated nodes, which a rollout
 // may have launched.
 func readEmptiedNodeEvents(ctx context.Context, c *collector, withPods bool) {
 	const minEmptiedNodes = 3
-	consolidated := map[string]bool{}
-	names := map[string]bool{}
-	for _, raw := range c.store.inNamespace("events", metav1.NamespaceDefault) {
-		var e corev1.Event
-		if !bytes.Contains(raw, []byte(`"Node"`)) || json.Unmarshal(raw, &e) != nil || e.InvolvedObject.Kind != "Node" {
-			continue
-		}
-		s, _ := trace.Of(&e)
-		if s.Cause == trace.Empty || s.Cause == trace.ScaleDown {
-			names[e.InvolvedObject.Name] = true
-		}
-		if withPods && (s.Cause == trace.Empty || s.Cause == trace.Underutilized) {
-			consolidated[e.InvolvedObject.Name] = true
-		}
-	}
+	names, consolidated := scaledDownNodes(c.store)
 	if len(names) < minEmptiedNodes {
 		clear(names)
 	}
-	maps.Copy(names, consolidated)
+	if withPods {
+		maps.Copy(names, consolidated)
+	}
 	if len(names) == 0 {
 		return
 	}
@@ -264,4 +287,25 @@ func readEmptiedNodeEvents(ctx context.Context, c *collector, withPods bool) {
 	if withPods {
 		readPodRemovalEventsOnNodes(ctx, c, names)
 	}
+}
+
+// scaledDownNodes returns two sets of nodes, according to the stored events: those that an autoscaler removed as empty or unneeded, and
+// those that were consolidated as empty or underutilized.
+func scaledDownNodes(store *objectStore) (emptied, consolidated map[string]bool) {
+	consolidated = map[string]bool{}
+	emptied = map[string]bool{}
+	for _, raw := range store.inNamespace("events", metav1.NamespaceDefault) {
+		var e corev1.Event
+		if !bytes.Contains(raw, []byte(`"Node"`)) || json.Unmarshal(raw, &e) != nil || e.InvolvedObject.Kind != "Node" {
+			continue
+		}
+		s, _ := trace.Of(&e)
+		if s.Cause == trace.Empty || s.Cause == trace.ScaleDown {
+			emptied[e.InvolvedObject.Name] = true
+		}
+		if s.Cause == trace.Empty || s.Cause == trace.Underutilized {
+			consolidated[e.InvolvedObject.Name] = true
+		}
+	}
+	return emptied, consolidated
 }

@@ -131,21 +131,10 @@ func readDeletedPod(ctx context.Context, c *collector, name types.NamespacedName
 	if !withHistory && !slices.ContainsFunc(events, func(t traceEvent) bool { return t.PodName() == name.Name }) {
 		return
 	}
-	owners := &workload.Owners{}
-	controller, isKnown := groupByWorkload(events, owners).owners.Controller(name.Namespace, name.Name)
-	for _, ref := range workload.PossibleOwners(name.Namespace, name.Name) {
-		guess := workload.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}
-		mayOwnReplicaSet := guess.Kind == workload.Deployment.Kind && owners.Workload(controller) == controller && controller.Kind == workload.ReplicaSet.Kind
-		if !isKnown || mayOwnReplicaSet {
-			owners.Add(guess)
-			addLikelyCronJob(owners, guess)
-			readOwner(ctx, c, ref)
-		}
-	}
-	addLikelyCronJob(owners, controller)
+	owners := guessOwnersOfDeletedPod(ctx, c, name, events)
 	traces := groupByWorkload(events, owners)
 	pod := workload.Subject{Kind: "Pod", Namespace: name.Namespace, Name: name.Name}
-	controller, isKnown = owners.Controller(name.Namespace, name.Name)
+	controller, isKnown := owners.Controller(name.Namespace, name.Name)
 	if !isKnown {
 		controller = pod
 	}
@@ -154,13 +143,30 @@ func readDeletedPod(ctx context.Context, c *collector, name types.NamespacedName
 	readRemovals(ctx, c, traces, owners.Workload(controller), map[string]bool{name.Name: true})
 }
 
-// removedPods returns the names of a workload's pods that an event shows as removed. A pod that is lost with its node leaves only its
-// scheduling event, so if all pods were collected (allListed), it is enough that the pod is not among them and its Job has not ended.
-func removedPods(c *collector, traces workloadTraces, owner workload.Subject, allListed bool) map[string]bool {
-	completed := map[workload.Subject]bool{}
-	for _, t := range traces.byWorkload[owner] {
-		completed[t.involvedObject()] = completed[t.involvedObject()] || (t.Role == trace.Ends && t.Cause == trace.Completed)
+// guessOwnersOfDeletedPod returns the possible owners of a deleted pod. Where the events do not name them, it guesses them from the pod's
+// name and starts reading those workloads.
+func guessOwnersOfDeletedPod(ctx context.Context, c *collector, name types.NamespacedName, events []traceEvent) *workload.Owners {
+	owners := &workload.Owners{}
+	controller, isKnown := groupByWorkload(events, owners).owners.Controller(name.Namespace, name.Name)
+	for _, ref := range workload.PossibleOwners(name.Namespace, name.Name) {
+		guess := workload.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}
+		// The events may name the pod's ReplicaSet, but not its Deployment.
+		mayOwnReplicaSet := guess.Kind == workload.Deployment.Kind && owners.Workload(controller) == controller && controller.Kind == workload.ReplicaSet.Kind
+		if !isKnown || mayOwnReplicaSet {
+			owners.Add(guess)
+			addLikelyCronJob(owners, guess)
+			readOwner(ctx, c, ref)
+		}
 	}
+	addLikelyCronJob(owners, controller)
+	return owners
+}
+
+// removedPods returns the names of the pods of a workload that were removed. Usually an event shows the removal. A pod that is lost with
+// its node leaves only its scheduling event. So if allListed says that all pods of the workload were collected, a missing pod also counts,
+// unless it belongs to a DaemonSet or a completed Job.
+func removedPods(c *collector, traces workloadTraces, owner workload.Subject, allListed bool) map[string]bool {
+	completed := completedJobsIn(traces.byWorkload[owner])
 	removed := map[string]bool{}
 	for _, t := range traces.byWorkload[owner] {
 		switch t.Role {
@@ -176,6 +182,15 @@ func removedPods(c *collector, traces workloadTraces, owner workload.Subject, al
 	return removed
 }
 
+// completedJobsIn reports, for the object of each event, whether an event shows that it ran to completion.
+func completedJobsIn(events []traceEvent) map[workload.Subject]bool {
+	completed := map[workload.Subject]bool{}
+	for _, t := range events {
+		completed[t.involvedObject()] = completed[t.involvedObject()] || (t.Role == trace.Ends && t.Cause == trace.Completed)
+	}
+	return completed
+}
+
 // readRemovals stores the removal events of a workload that lost pods. It also reads its revisions, preempting pods and the objects that
 // fixes need. If the events do not explain a removal, it reads the events of the pod's node too.
 func readRemovals(ctx context.Context, c *collector, traces workloadTraces, owner workload.Subject, removed map[string]bool) {
@@ -188,9 +203,41 @@ func readRemovals(ctx context.Context, c *collector, traces workloadTraces, owne
 	c.work.Go(func() { readRevisionsOf(ctx, c, traces, owner) })
 	c.work.Go(func() { readJobsOf(ctx, c, traces, owner, removed) })
 	readPDBsAndVPAs(ctx, c, events, removed)
-	if slices.ContainsFunc(events, func(t traceEvent) bool { return t.Actor == trace.VPA }) || owner.Kind == workload.Job.Kind {
-		c.work.Go(func() { readNewestPod(ctx, c, events) }) // it shows whether the VPA changes new pods, and a fix may annotate it
+	// The newest pod shows whether the VPA changes new pods, and a fix may annotate it.
+	involvesVPA := slices.ContainsFunc(events, func(t traceEvent) bool { return t.Actor == trace.VPA })
+	if involvesVPA || owner.Kind == workload.Job.Kind {
+		c.work.Go(func() { readNewestPod(ctx, c, events) })
 	}
+	readPreemptorsAndNodeEvents(ctx, c, traces, owner, removed)
+}
+
+// readPreemptorsAndNodeEvents looks for the causes that the events of a workload's removed pods do not name. It reads the preempting pod
+// if the scheduler gave only its UID, and the events of the node of each pod whose removal is not explained.
+func readPreemptorsAndNodeEvents(ctx context.Context, c *collector, traces workloadTraces, owner workload.Subject, removed map[string]bool) {
+	events := traces.byWorkload[owner]
+	explained := podsWithExplainedRemoval(events, owner)
+	want := nodeTraceFilter{names: map[string]bool{}, neighbors: &traces}
+	for _, t := range events {
+		switch {
+		case !removed[t.PodName()]:
+			continue
+		case t.Actor == trace.Scheduler && t.Event.Related == nil && t.Node != "" && t.Detail != "":
+			preemptorUID := types.UID(t.Detail)
+			c.work.Go(func() { readPreemptor(ctx, c, t.Node, preemptorUID) })
+		case explained[t.PodName()]:
+			continue
+		case t.Node != "":
+			want.names[t.Node] = true
+		case t.Role == trace.Fails:
+			want.includeFailed = true // the event names no node, so every node that became NotReady is a candidate
+		}
+	}
+	readNodeRemovalEvents(ctx, c, want)
+}
+
+// podsWithExplainedRemoval returns the names of the pods whose own events name the cause of their removal, so that the events of their
+// nodes are not needed.
+func podsWithExplainedRemoval(events []traceEvent, owner workload.Subject) map[string]bool {
 	explained := map[string]bool{}
 	for _, t := range events {
 		namesCause := t.Role == trace.Deletes || (t.Role == trace.Removes && !trace.NodeMayExplain(t.Cause))
@@ -200,22 +247,7 @@ func readRemovals(ctx context.Context, c *collector, traces workloadTraces, owne
 			explained[t.PodName()] = true
 		}
 	}
-	want := nodeTraceFilter{names: map[string]bool{}, neighbors: &traces}
-	for _, t := range events {
-		switch {
-		case !removed[t.PodName()]:
-			continue
-		case t.Actor == trace.Scheduler && t.Event.Related == nil && t.Node != "" && t.Detail != "":
-			c.work.Go(func() { readPreemptor(ctx, c, t.Node, types.UID(t.Detail)) })
-		case explained[t.PodName()]:
-			continue
-		case t.Node != "":
-			want.names[t.Node] = true
-		case t.Role == trace.Fails:
-			want.includeFailed = true
-		}
-	}
-	readNodeRemovalEvents(ctx, c, want)
+	return explained
 }
 
 // storeTracesOf stores the removal events of the wanted workloads. It also stores the events of all HPAs in their namespaces, because those
@@ -282,8 +314,10 @@ func readRevisionsOf(ctx context.Context, c *collector, traces workloadTraces, o
 func readJobsOf(ctx context.Context, c *collector, traces workloadTraces, owner workload.Subject, removed map[string]bool) {
 	for _, job := range latestControllers(traces, owner, workload.Job.Kind, func(t traceEvent) bool { return removed[t.PodName()] }) {
 		readWorkload(ctx, c, job)
+		nameWithoutSuffix := job.Name[:max(0, strings.LastIndexByte(job.Name, '-'))]
+		creator := workload.Subject{Kind: trace.ScaledJob, Namespace: job.Namespace, Name: nameWithoutSuffix}
+		// Owners decides whether the name of the Job fits that ScaledJob.
 		var guess workload.Owners
-		creator := workload.Subject{Kind: trace.ScaledJob, Namespace: job.Namespace, Name: job.Name[:max(0, strings.LastIndexByte(job.Name, '-'))]}
 		guess.Add(creator)
 		if guess.Workload(job) == creator && c.firstTime(fmt.Sprint("removals of ", creator)) {
 			path := "/apis/keda.sh/v1alpha1/namespaces/" + url.PathEscape(job.Namespace) + "/scaledjobs"
@@ -325,10 +359,7 @@ func readNewestPod(ctx context.Context, c *collector, events []traceEvent) []byt
 // readRepeatedRemovals reads, for a scan, the workloads from which one actor has removed several pods, and one pod of each. The scan would
 // otherwise miss them, because their current pods can all be healthy.
 func readRepeatedRemovals(ctx context.Context, c *collector, namespace string) {
-	const (
-		minRemovals  = 3
-		maxWorkloads = 20
-	)
+	const maxWorkloads = 20
 	events, err := listRemovalEvents(ctx, c.events, namespace, nonNodeSelector)
 	if err != nil {
 		c.recordGap("cluster/events.json", err, permissionToListEvents(namespace))
@@ -340,18 +371,7 @@ func readRepeatedRemovals(ctx context.Context, c *collector, namespace string) {
 		}
 	}
 	traces := groupByWorkload(events, owners)
-	counts := map[workload.Subject]int{}
-	for owner, ownerEvents := range traces.byWorkload {
-		if count := mostRemovalsByOneActor(ownerEvents); count >= minRemovals && owner.Kind != "Pod" {
-			counts[owner] = count
-		}
-	}
-	worstFirst := slices.SortedFunc(maps.Keys(counts), func(left, right workload.Subject) int {
-		if counts[left] != counts[right] {
-			return counts[right] - counts[left]
-		}
-		return strings.Compare(fmt.Sprint(left), fmt.Sprint(right))
-	})
+	worstFirst := workloadsWithRepeatedRemovals(traces)
 	for _, owner := range worstFirst[:min(len(worstFirst), maxWorkloads)] {
 		c.work.Go(func() {
 			if readNewestPod(ctx, c, traces.byWorkload[owner]) != nil {
@@ -360,6 +380,23 @@ func readRepeatedRemovals(ctx context.Context, c *collector, namespace string) {
 			}
 		})
 	}
+}
+
+// workloadsWithRepeatedRemovals returns the workloads from which one actor has removed at least three pods, most removals first.
+func workloadsWithRepeatedRemovals(traces workloadTraces) []workload.Subject {
+	const minRemovals = 3
+	counts := map[workload.Subject]int{}
+	for owner, ownerEvents := range traces.byWorkload {
+		if count := mostRemovalsByOneActor(ownerEvents); count >= minRemovals && owner.Kind != "Pod" {
+			counts[owner] = count
+		}
+	}
+	return slices.SortedFunc(maps.Keys(counts), func(left, right workload.Subject) int {
+		if counts[left] != counts[right] {
+			return counts[right] - counts[left]
+		}
+		return strings.Compare(fmt.Sprint(left), fmt.Sprint(right))
+	})
 }
 
 // addLikelyOwner adds to owners the Deployment or StatefulSet that a pod's name suggests. The guess is needed because an unchanged workload

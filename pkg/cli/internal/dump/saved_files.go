@@ -61,11 +61,20 @@ func readSavedObjects(r *reading, f file) error {
 	}
 	r.perNamespace = r.perNamespace || added.IsClusterInfoDump()
 	if kind != "" && slices.Contains(added.Lists, kind) {
-		r.listed[kind] = true
-		r.perNamespace = r.perNamespace || (kind == "Pod" && f.root != "")
-		r.allNamespaces[kind] = r.allNamespaces[kind] || strings.HasSuffix("/"+f.root, "/"+allNamespacesMarker)
+		r.recordListNamedAfterKind(f, kind)
 	}
 	return err
+}
+
+// recordListNamedAfterKind records that f, a file such as pods.json, lists the objects of a kind. Its folder shows which namespaces the
+// list covers: kubectl cluster-info dump writes the pods of each namespace to a subfolder.
+func (r *reading) recordListNamedAfterKind(f file, kind string) {
+	r.listed[kind] = true
+	if kind == "Pod" && f.root != "" {
+		r.perNamespace = true
+	}
+	inAllNamespacesFolder := strings.HasSuffix("/"+f.root, "/"+allNamespacesMarker)
+	r.allNamespaces[kind] = r.allNamespaces[kind] || inAllNamespacesFolder
 }
 
 // finishSavedFiles runs after all saved files are read. It decides whether they came from kubectl cluster-info dump, and assigns the
@@ -77,13 +86,21 @@ func finishSavedFiles(r *reading) {
 	} else {
 		r.builder.SavedByHand()
 	}
+	r.addScrapedCadvisorMetrics()
+}
+
+// addScrapedCadvisorMetrics adds each buffered cAdvisor scrape to the node that the stats summary in the same folder names.
+func (r *reading) addScrapedCadvisorMetrics() {
 	for _, name := range r.bufferedPaths() {
-		if root, ok := strings.CutSuffix(name, "kubelet/metrics/cadvisor"); ok {
-			if node := string(r.buffered[scrapedPrefix+strings.TrimSuffix(root, "/")]); node != "" {
-				r.addNodeFile(node, "metrics-cadvisor.txt", r.buffered[name])
-			} else {
-				r.warnSkipped(name, errors.New("no stats summary beside it names the node"))
-			}
+		folder, ok := strings.CutSuffix(name, "kubelet/metrics/cadvisor")
+		if !ok {
+			continue
 		}
+		node := string(r.buffered[scrapedPrefix+strings.TrimSuffix(folder, "/")]) // stored by readScrapedSummary
+		if node == "" {
+			r.warnSkipped(name, errors.New("no stats summary beside it names the node"))
+			continue
+		}
+		r.addNodeFile(node, "metrics-cadvisor.txt", r.buffered[name])
 	}
 }

@@ -48,7 +48,9 @@ func sosKind(parts []string) string {
 	if !strings.Contains(name, "_get_") || !strings.Contains(name, "_-o_json") {
 		return ""
 	}
-	words := strings.Split(strings.NewReplacer("_-o_json", "", "_--all-namespaces=true", "", "_--all-namespaces", "").Replace(name), "_")
+	// Without these flags, the last word of the command is the resource, unless it is the value of --namespace or the name of a Secret.
+	flagRemover := strings.NewReplacer("_-o_json", "", "_--all-namespaces=true", "", "_--all-namespaces", "")
+	words := strings.Split(flagRemover.Replace(name), "_")
 	if n := len(words); n < 2 || words[n-2] == "--namespace" || strings.Contains(name, "_get_secret") {
 		return ""
 	}
@@ -86,7 +88,18 @@ func finishSosreport(r *reading) {
 	r.updateCaptureTime(parseDate(cmp.Or(fileText("sos_commands/date/date_--utc"), fileText("sos_commands/date/date"))), "its output of date")
 	r.markPartialLists()
 
-	var described bytes.Buffer // only for kinds without a JSON list
+	r.addSosDescribeOutput()
+	host := cmp.Or(fileText("sos_commands/host/hostname"), fileText("proc/sys/kernel/hostname"))
+	node := cmp.Or(r.nodeOfHost(host), host)
+	if node == "" && len(r.listed) == 0 {
+		node = fragment.Unknown
+	}
+	r.addSosHostFiles(node)
+}
+
+// addSosDescribeOutput parses the buffered kubectl describe output of the kinds that have no JSON list in the sosreport.
+func (r *reading) addSosDescribeOutput() {
+	var described bytes.Buffer
 	for _, name := range r.bufferedPaths() {
 		if kind := describedKind(path.Base(name)); kind != "" && !r.listed[kind] {
 			described.Write(r.buffered[name])
@@ -98,12 +111,10 @@ func finishSosreport(r *reading) {
 			r.warnSkipped("the output of kubectl describe", err)
 		}
 	}
+}
 
-	host := cmp.Or(fileText("sos_commands/host/hostname"), fileText("proc/sys/kernel/hostname"))
-	node := cmp.Or(r.nodeOfHost(host), host)
-	if node == "" && len(r.listed) == 0 {
-		node = fragment.Unknown
-	}
+// addSosHostFiles adds the buffered logs and system files of a sosreport to a node. If node is empty, it warns that they are skipped.
+func (r *reading) addSosHostFiles(node string) {
 	for _, name := range r.bufferedPaths() {
 		relative, ok := strings.CutPrefix(name, strings.TrimPrefix(r.root+"/", "/"))
 		switch bundlePath := bundlePathOfSosFile(relative); {

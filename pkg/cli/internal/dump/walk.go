@@ -86,7 +86,7 @@ func walkTar(f format, r io.Reader, maxBytes int64, visit visitor) error {
 		header, err := archive.Next()
 		badHeader := errors.Is(err, tar.ErrHeader) || (errors.Is(err, io.ErrUnexpectedEOF) && stream.ended)
 		switch {
-		case err == io.EOF && stream.ended:
+		case err == io.EOF && stream.ended: // the stream ended before the end-of-archive marker
 			return snapshot.ErrTruncated
 		case err == io.EOF:
 			_, err = io.Copy(io.Discard, stream) // the checksum comes last
@@ -102,14 +102,19 @@ func walkTar(f format, r io.Reader, maxBytes int64, visit visitor) error {
 		case header.Typeflag == tar.TypeDir || header.Typeflag == tar.TypeXGlobalHeader:
 			continue
 		}
-		mode := header.FileInfo().Mode()
-		if header.Typeflag == tar.TypeLink {
-			mode = fs.ModeSymlink
-		}
-		if err := visit(newArchiveEntry(header.Name, mode, header.Size, func() (io.ReadCloser, error) { return io.NopCloser(archive), nil })); err != nil {
+		if err := visit(newTarEntry(header, archive)); err != nil {
 			return err
 		}
 	}
+}
+
+// newTarEntry returns the entry for the current file of a tar archive. A hard link is treated like a symbolic link.
+func newTarEntry(header *tar.Header, archive *tar.Reader) entry {
+	mode := header.FileInfo().Mode()
+	if header.Typeflag == tar.TypeLink {
+		mode = fs.ModeSymlink
+	}
+	return newArchiveEntry(header.Name, mode, header.Size, func() (io.ReadCloser, error) { return io.NopCloser(archive), nil })
 }
 
 // walkZip calls visit for each file of a zip archive, within the limits on entries and unpacked size.
@@ -163,7 +168,6 @@ func checkRegularFile(mode fs.FileMode) error {
 func walkFolder(root *os.Root, visit visitor) error {
 	n := 0
 	return fs.WalkDir(root.FS(), ".", func(name string, d fs.DirEntry, err error) error {
-		parts := strings.Split(name, "/")
 		n++
 		switch {
 		case err != nil && name == ".":
@@ -176,11 +180,17 @@ func walkFolder(root *os.Root, visit visitor) error {
 			return visit(entry{path: name, err: checkRegularFile(d.Type()), open: func() (io.ReadCloser, error) {
 				return root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a FIFO put here since the listing must not block
 			}})
-		case name != "." && strings.HasPrefix(d.Name(), "."), len(parts) > maxPrefix && !slices.ContainsFunc(parts[:maxPrefix+1], isLayoutTopFolder):
+		case name != "." && strings.HasPrefix(d.Name(), "."), isTooDeepOutsideLayouts(name):
 			return fs.SkipDir
 		}
 		return nil
 	})
+}
+
+// isTooDeepOutsideLayouts reports whether a folder is more than maxPrefix levels deep, and is not part of a known collector's layout.
+func isTooDeepOutsideLayouts(folder string) bool {
+	parts := strings.Split(folder, "/")
+	return len(parts) > maxPrefix && !slices.ContainsFunc(parts[:maxPrefix+1], isLayoutTopFolder)
 }
 
 var errUnlisted = errors.New("the folder cannot be listed")
@@ -221,29 +231,37 @@ func readBundleAsTarGzip(walk func(visitor) error) (*snapshot.Snapshot, error) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		packed, _ := gzip.NewWriterLevel(w, gzip.NoCompression)
-		archive := tar.NewWriter(packed)
-		err := walk(func(e entry) error {
-			if e.err != nil {
-				return fmt.Errorf("archive entry %.80q: %w", e.path, e.err)
-			}
-			in, err := e.open()
-			if err != nil {
-				return err
-			}
-			defer in.Close()
-			if err = archive.WriteHeader(&tar.Header{Name: e.path, Size: e.size}); err == nil {
-				_, err = io.Copy(archive, in)
-			}
-			return err
-		})
-		if err == nil {
-			err = errors.Join(archive.Close(), packed.Close())
-		}
-		w.CloseWithError(err)
+		w.CloseWithError(writeTarGzip(w, walk))
 	}()
 	s, err := snapshot.ReadArchive(r)
 	_ = r.Close()
 	<-done
 	return s, err
+}
+
+// writeTarGzip writes the entries that walk visits to w, as a tar.gz without compression.
+func writeTarGzip(w io.Writer, walk func(visitor) error) error {
+	packed, _ := gzip.NewWriterLevel(w, gzip.NoCompression)
+	archive := tar.NewWriter(packed)
+	if err := walk(func(e entry) error { return copyEntryToTar(archive, e) }); err != nil {
+		return err
+	}
+	return errors.Join(archive.Close(), packed.Close())
+}
+
+// copyEntryToTar writes the header and the content of an entry to archive.
+func copyEntryToTar(archive *tar.Writer, e entry) error {
+	if e.err != nil {
+		return fmt.Errorf("archive entry %.80q: %w", e.path, e.err)
+	}
+	in, err := e.open()
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	if err := archive.WriteHeader(&tar.Header{Name: e.path, Size: e.size}); err != nil {
+		return err
+	}
+	_, err = io.Copy(archive, in)
+	return err
 }

@@ -44,7 +44,7 @@ func textContent(text []byte) any {
 	}
 	data, err := safeyaml.ToJSON(text)
 	isCollection := err == nil && (data[0] == '{' || data[0] == '[')
-	// A template can look like a comment, and its output need not be one.
+	// A template action inside a YAML comment can print lines that are not comments, so a change to it must count.
 	if !isCollection || bytes.Contains(text, []byte("{{")) {
 		return contentWithDigest(data, text)
 	}

@@ -142,7 +142,7 @@ func isStream(name string) bool {
 	return err == nil && !info.IsDir() && !info.Mode().IsRegular()
 }
 
-// readArgument reads one -f argument into files.
+// readArgument reads one -f argument into files. The argument is standard input, a pipe, a glob pattern, a directory or a file.
 func (s *session) readArgument(name string, files *Files) error {
 	s.watchdog.begin(name)
 	if strings.HasPrefix(name, "http://") || strings.HasPrefix(name, "https://") {
@@ -162,7 +162,7 @@ func (s *session) readArgument(name string, files *Files) error {
 	switch {
 	case isMissing && len(matches) > 0:
 		return readerAt(globRoot(name)).readMatches(matches)
-	case isMissing && s.Head != nil:
+	case isMissing && s.Head != nil: // the file need not exist in the base revision
 		return nil
 	case err != nil:
 		return err
@@ -198,7 +198,8 @@ func (r *reader) readNamedFile(name string) error {
 	return r.readNamedManifest(name, data)
 }
 
-// failUnlessBase calls read, and returns an error if what it added is empty or invalid. For a base revision, both are accepted.
+// failUnlessBase calls read, which adds objects or unread inputs to r. It returns an error if read added nothing, or added an invalid
+// input. Both are accepted in a base revision, which is when r.Head is set.
 func (r *reader) failUnlessBase(read func() error, name string) error {
 	objectsBefore := len(r.Objects)
 	unreadBefore := len(r.Unread)
@@ -212,7 +213,8 @@ func (r *reader) failUnlessBase(read func() error, name string) error {
 	return added.Err()
 }
 
-// readNamedManifest adds the objects of a YAML or JSON argument. If its name suggests a template, an error says how to render it.
+// readNamedManifest adds the objects of a YAML or JSON argument. In a base revision (r.Head is set), an empty file is ignored and an
+// invalid one is recorded as unread. Otherwise both are errors, which say how to render the file if its name suggests a template.
 func (r *reader) readNamedManifest(name string, data []byte) error {
 	objects, err := r.decode(data, name)
 	switch {

@@ -71,6 +71,12 @@ func (r *reader) readFoundFile(path string, at place) error {
 		r.addUnrenderedFile(Template, path)
 		return nil
 	}
+	return r.readFoundManifest(path, shown, at)
+}
+
+// readFoundManifest decodes a file that no kustomization uses, and adds its objects if it lies outside all kustomizations. Any other file
+// that is not empty is recorded as skipped or unread. shown is the path for messages.
+func (r *reader) readFoundManifest(path, shown string, at place) error {
 	data, err := readFile(path)
 	var objects []manifest.Object
 	if err == nil {
@@ -83,9 +89,9 @@ func (r *reader) readFoundFile(path string, at place) error {
 		return nil
 	case !holdsObject(path, data, objects, err):
 		r.addOtherFile(path, data)
-	case at == besideUsedFiles:
+	case at == besideUsedFiles: // the kustomization leaves it out on purpose
 		r.Skipped = append(r.Skipped, Skipped{Path: shown, Unreferenced: true})
-	case at == belowKustomization:
+	case at == belowKustomization: // Flux or Argo CD may apply it on its own
 		r.addUnread(Unread{Kind: Unreferenced, Name: shown, ID: r.relative(path), Digest: fileDigest(path), OnlyIfChanged: true,
 			Advice: "no kustomization uses it; if another tool applies it, add -f " + quotePath(shown)})
 	case err == nil:
@@ -114,6 +120,12 @@ func holdsObject(path string, data []byte, objects []manifest.Object, err error)
 	if data == nil {
 		return isRegular(path) // it could not be opened
 	}
+	return looksLikeManifest(data, errors.Is(err, errTooLarge))
+}
+
+// looksLikeManifest reports whether a file that could not be decoded has the keys of a Kubernetes object. If the file is truncated or is
+// not valid YAML, it searches the text for those keys.
+func looksLikeManifest(data []byte, isTruncated bool) bool {
 	if text, err := manifest.Text(data); err == nil {
 		data = text
 	}
@@ -121,7 +133,7 @@ func holdsObject(path string, data []byte, objects []manifest.Object, err error)
 		return true
 	}
 	hasObjectKeys := anyKind().Match(data) && anyVersion().Match(data)
-	if errors.Is(err, errTooLarge) {
+	if isTruncated {
 		return hasObjectKeys
 	}
 	document, err := safeyaml.ToJSON(data)
@@ -134,7 +146,8 @@ func holdsObject(path string, data []byte, objects []manifest.Object, err error)
 	return lacksOnlyKind || (fields["kind"] != nil && fields["apiVersion"] != nil)
 }
 
-// addUnparsedFile records a manifest that could not be read.
+// addUnparsedFile records a manifest that could not be decoded as an unread input: as a template if it has template actions, and otherwise
+// as invalid. data is nil if the file could not be opened, and err is the reason for the failure.
 func (r *reader) addUnparsedFile(path string, data []byte, err error) {
 	shown := r.displayPath(path)
 	file := Unread{Kind: Invalid, Name: shown, ID: r.relative(path), Digest: fileDigest(path), Err: err}
@@ -152,16 +165,23 @@ func (r *reader) addUnparsedFile(path string, data []byte, err error) {
 // addOtherFile records a file that is not a manifest as skipped, or as unread if it looks like Helm values, which can change what a cluster
 // runs.
 func (r *reader) addOtherFile(path string, data []byte) {
-	name := strings.ToLower(r.relative(path))
-	isHidden := strings.HasPrefix(name, ".") || strings.Contains(name, "/.")
-	isNamedValues := strings.Contains(name, "values") || strings.Contains(name, "helmfile")
-	mayBeValues := !isHidden && filepath.Ext(name) != ".json" && !strings.Contains(filepath.Base(name), "compose") && data != nil
-	if mayBeValues && (isNamedValues || sizingKey().Match(data)) {
+	if looksLikeHelmValues(r.relative(path), data) {
 		r.addUnrenderedFile(HelmValues, path)
 		return
 	}
 	r.Skipped = append(r.Skipped, Skipped{Path: r.displayPath(path)})
-	delete(r.covered, realPath(path)) // an Application may still name it as its values
+	delete(r.covered, realPath(path)) // an Argo CD Application may still name it as its values file
+}
+
+// looksLikeHelmValues reports whether a file is named like Helm values, or has a key for resources or replicas. Hidden files, JSON files,
+// Docker Compose files and files that could not be read never count.
+func looksLikeHelmValues(relativePath string, data []byte) bool {
+	name := strings.ToLower(relativePath)
+	isHidden := strings.HasPrefix(name, ".") || strings.Contains(name, "/.")
+	if isHidden || filepath.Ext(name) == ".json" || strings.Contains(filepath.Base(name), "compose") || data == nil {
+		return false
+	}
+	return strings.Contains(name, "values") || strings.Contains(name, "helmfile") || sizingKey().Match(data)
 }
 
 // addUnrenderedFile records a Helm values file or a template as an unread input. It is for files that no known kustomization or Terraform
@@ -169,7 +189,7 @@ func (r *reader) addOtherFile(path string, data []byte) {
 func (r *reader) addUnrenderedFile(kind UnreadKind, path string) {
 	stray := Unread{Kind: kind, Name: string(kind) + " " + r.displayPath(path), ID: r.relative(path), OnlyIfChanged: true, Advice: renderFileAdvice(path)}
 	content := toJSON(r.content(r.dir, path))
-	if content[0] == '{' {
+	if content[0] == '{' { // a JSON object can be compared key by key
 		stray.Content = content
 	} else {
 		stray.Digest = digestOf(content)

@@ -80,7 +80,8 @@ func (k *kustomization) graph() []*kustomization {
 	return all
 }
 
-// scanOverlays scans the kustomizations in dirs, and returns those that no other one uses.
+// scanOverlays scans the kustomizations in dirs, and returns those that no other one uses. Components are returned separately, except for
+// one in the directory that the user named, which is built like an overlay.
 func (r *reader) scanOverlays(dirs []string) (overlays, unusedComponents []*kustomization) {
 	isUsed := map[*kustomization]bool{}
 	var all []*kustomization
@@ -157,14 +158,21 @@ func (r *reader) addUnbuiltOverlay(b *build, err error) {
 	if byKustomize {
 		overlay.Err = fmt.Errorf("%w; `%s` shows the details, which can include values", overlay.Err, b.command(shown))
 	}
-	for _, k := range b.graph {
-		if len(k.files) == 0 { // its files are unknown, so the texts would be incomplete
-			overlay.texts = nil
-			break
-		}
-		overlay.texts = slices.AppendSeq(overlay.texts, maps.Values(k.files))
-	}
+	overlay.texts = b.inputTexts()
 	r.addUnread(overlay)
+}
+
+// inputTexts returns the contents of all files of the build. It returns nil if the files of any kustomization are unknown, because the
+// result would be incomplete.
+func (b *build) inputTexts() [][]byte {
+	var texts [][]byte
+	for _, k := range b.graph {
+		if len(k.files) == 0 {
+			return nil
+		}
+		texts = slices.AppendSeq(texts, maps.Values(k.files))
+	}
+	return texts
 }
 
 // addUnusedComponent records a component that no kustomization uses. A Kustomization of Flux may.

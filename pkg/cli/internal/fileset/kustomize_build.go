@@ -53,7 +53,8 @@ func (r *reader) newBuild(top *kustomization) *build {
 	return b
 }
 
-// run returns the built objects as JSON.
+// run runs kustomize on the scanned files and returns the built objects as JSON. If the build fails, it returns the first syntax error in
+// those files, or else a description of the failure that quotes no values.
 func (b *build) run() ([][]byte, error) {
 	if b.top.err != nil {
 		return nil, b.top.err
@@ -67,7 +68,8 @@ func (b *build) run() ([][]byte, error) {
 			defer openapi.ResetOpenAPI()
 		}
 		if slices.ContainsFunc(b.graph, func(k *kustomization) bool { return len(*k.spec.CheckDeprecatedFields()) > 0 }) {
-			defer discardStderr()()
+			restoreStderr := discardStderr() // hides the warnings about deprecated fields
+			defer restoreStderr()
 		}
 		return krusty.MakeKustomizer(options).Run(b.files, b.top.dir)
 	})
@@ -147,6 +149,7 @@ func discardStderr() (restore func()) {
 // fatalTrap discards log messages. It panics within log.Fatal, before that can end the process.
 type fatalTrap struct{}
 
+// Write discards a log message. If log.Fatal is among its callers, it panics, so that the process does not exit.
 func (fatalTrap) Write(message []byte) (int, error) {
 	callers := make([]uintptr, 8)
 	callers = callers[:runtime.Callers(1, callers)]

@@ -56,7 +56,8 @@ func (l *localObjects) addGenerated(kind string, generator types.GeneratorArgs) 
 	}
 }
 
-// has reports whether a name is that of a local object, also after overlays have added their prefixes and suffixes.
+// has reports whether kind and name identify a local object. Overlays may have renamed the object, so it also tries the name with the
+// namePrefix and nameSuffix of each kustomization removed in turn.
 func (l *localObjects) has(kind, name string) bool {
 	for i := range l.prefixes {
 		if l.names[[2]string{kind, name}] {
@@ -67,9 +68,9 @@ func (l *localObjects) has(kind, name string) bool {
 	return l.names[[2]string{kind, name}]
 }
 
-// split separates what a kustomization does to local objects from what it does to those of omitted remote bases, charts and plugins. spec
-// can be built offline, and edits has all that may change the omitted objects. A wrong guess is safe: it only fails the build or enlarges
-// edits.
+// split divides a kustomization's edits between local objects and the objects of the remote bases, charts and plugins that the build
+// leaves out. It returns a spec that can be built offline, and the edits that may change the omitted objects, or nil if there are none.
+// Misjudging an edit is safe: the build fails, or edits has an extra entry.
 func (l *localObjects) split(k *kustomization) (spec types.Kustomization, edits any) {
 	splitter := &editSplitter{local: l, kustomization: k, remoteEdits: map[string]any{}}
 	spec = k.spec
@@ -97,6 +98,7 @@ type editSplitter struct {
 // addSettings records the kustomization's fields that apply to every object, and the files that they name, as remote edits.
 func (e *editSplitter) addSettings() {
 	settings, _ := toUntyped(e.spec).(map[string]any)
+	// These fields do not apply to every object. All others do.
 	for _, field := range []string{"apiVersion", "kind", "metadata", "resources", "patches", "patchesJson6902", "patchesStrategicMerge",
 		"replicas", "configMapGenerator", "secretGenerator", "generators", "generatorOptions", "sortOptions", "buildMetadata"} {
 		delete(settings, field)
@@ -109,6 +111,7 @@ func (e *editSplitter) addSettings() {
 func (e *editSplitter) addFilesNamedIn(value any) {
 	text := toJSON(value)
 	for path, data := range e.files {
+		// The name ends a JSON string. Its closing quote is escaped if the string is nested in another one.
 		if name := relativeTo(e.dir, path); bytes.Contains(text, []byte(name+`"`)) || bytes.Contains(text, []byte(name+`\"`)) {
 			e.remoteEdits["(file) "+name] = textContent(data)
 		}
@@ -127,14 +130,18 @@ func (e *editSplitter) localPatches(patches []types.Patch) (local []types.Patch)
 		if patch.Path != "" {
 			text = e.files[resolve(e.dir, patch.Path)]
 		}
-		if target := patch.Target; target != nil { // kustomize accepts a target that matches nothing
-			if !e.local.has(target.Kind, target.Name) {
-				e.addRemotePatch(target.Kind+" "+target.Name, map[string]any{"target": target, "patch": textContent(text)})
+		target := patch.Target
+		if target == nil { // each document of the patch names its own object
+			if kept := e.localDocuments(text); kept != "" {
+				local = append(local, types.Patch{Patch: kept, Options: patch.Options})
 			}
-			local = append(local, patch)
-		} else if kept := e.localDocuments(text); kept != "" {
-			local = append(local, types.Patch{Patch: kept, Options: patch.Options})
+			continue
 		}
+		if !e.local.has(target.Kind, target.Name) {
+			e.addRemotePatch(target.Kind+" "+target.Name, map[string]any{"target": target, "patch": textContent(text)})
+		}
+		// A patch with a target is always kept, because kustomize accepts a target that matches nothing.
+		local = append(local, patch)
 	}
 	return local
 }

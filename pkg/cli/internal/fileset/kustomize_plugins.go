@@ -62,7 +62,8 @@ func (s *scan) buildConfigurations(name string) [][]byte {
 	if len(below) == 0 {
 		return nil
 	}
-	// The annotation local-config removes an object from the output of a build, but not from a list of plugins.
+	// A build drops objects with the local-config annotation from its output, but kustomize still runs such plugins. Build a copy
+	// that turns the annotation off, so that they are returned too.
 	top := *below[0]
 	top.spec.CommonAnnotations = map[string]string{konfig.IgnoredByKustomizeAnnotation: "false"}
 	configurations, err := s.reader.newBuild(&top).run()

@@ -122,8 +122,8 @@ func (s *scan) isRemote(name string) bool {
 	return isURL(name) || (hasHostAndPath && !isRegular(resolve(s.dir, name)))
 }
 
-// localResources loads the files and scans the directories of a resources or components field, and returns these local entries. Remote
-// entries are recorded as left out.
+// localResources returns the local entries of a resources or components field, after loading those that are files and scanning those that
+// are directories. Remote entries are recorded as left out of the build.
 func (s *scan) localResources(field string, names []string) (local []string) {
 	for _, name := range names {
 		switch {
@@ -138,7 +138,8 @@ func (s *scan) localResources(field string, names []string) (local []string) {
 			}
 		}
 		if repositoryPrefix().MatchString(name) {
-			name = "./" + name // kustomize would clone it if it failed as a file
+			// This local name looks like a repository. Without "./", kustomize would try to clone it if the file failed to load.
+			name = "./" + name
 		}
 		local = append(local, name)
 	}
@@ -225,7 +226,8 @@ func entryName(field, name string) string {
 
 var errOutside = errors.New("outside the kustomization's directory and the Git checkout")
 
-// load reads a file for the build. what names it in an error.
+// load reads a file that the kustomization names, stores it for the build, and records its digest in s.definition. If the file is
+// unreadable or outside the allowed directories, it fails the scan and returns false. what describes the file in errors.
 func (s *scan) load(what, name string) (data []byte, loaded bool) {
 	path := resolve(s.dir, name)
 	if !s.reader.mayRead(s.dir, path) {

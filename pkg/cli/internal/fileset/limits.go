@@ -103,8 +103,9 @@ func (w *watchdog) check(start time.Time, memoryBefore uint64) error {
 	return nil
 }
 
-// needsTooMuchMemory reports whether memory has grown beyond the limit since before. It starts a garbage collection to count only live
-// memory, but counts garbage too if the heap exceeds the limit by half.
+// needsTooMuchMemory reports whether memory has grown by more than w.memoryBytes above the baseline before. Only live memory counts, so it
+// starts a garbage collection in the background when the heap is over the limit. It does not wait for that collection if the heap,
+// including garbage, has grown by 1.5 times w.memoryBytes.
 func (w *watchdog) needsTooMuchMemory(before uint64) bool {
 	limit := before + w.memoryBytes
 	now := readMemory()

@@ -27,6 +27,7 @@ func locate(dir string, head *Files) location {
 	if head == nil {
 		return at
 	}
+	// If the head has /repo/deploy/ at "/deploy/", then a base at /tmp/base/deploy/ has the root /tmp/base. The longest match wins.
 	longest := ""
 	for _, place := range head.placesInCheckout {
 		if root, found := strings.CutSuffix(at.dir+string(filepath.Separator), place); found && len(place) > len(longest) {

@@ -82,12 +82,13 @@ func (r *reader) noteSyncedPaths(o manifest.Object) {
 	checkout := location{dir: r.root, shownDir: r.displayPath(r.root), root: r.root}
 	for _, name := range object.Spec.paths() {
 		pattern := pathParameter().ReplaceAllString(name, "*")
-		if strings.Trim(pattern, "*/.") == "" {
+		if strings.Trim(pattern, "*/.") == "" { // it names no particular file or directory
 			continue
 		}
 		for _, path := range globIn(r.root, pattern) {
 			path = realPath(path)
-			if r.mayRead(r.root, path) && !isInDir(r.dir, path) {
+			containsArgument := isInDir(r.dir, path)
+			if r.mayRead(r.root, path) && !containsArgument {
 				r.synced = append(r.synced, syncedPath{path: path, checkout: checkout})
 			}
 		}
@@ -115,7 +116,7 @@ func (s *session) addSyncedPaths(files *Files) error {
 		}
 		done[synced.path] = true
 		r := newReader(s, files, synced.checkout)
-		if !isDir(synced.path) {
+		if !isDir(synced.path) { // the only files that such objects name are Helm values
 			r.addUnrenderedFile(HelmValues, synced.path)
 			continue
 		}
@@ -140,15 +141,22 @@ func (r *reader) addSyncedDirectory(dir string) error {
 	if err := inner.readListing(found); err != nil {
 		return err
 	}
-	content := map[string]string{}
-	for _, o := range inner.Objects {
-		key := o.Kind + " " + strings.TrimPrefix(o.Namespace+"/"+o.Name, "/")
-		content[key] = digestOf(append([]byte(content[key]), o.JSON...))
-	}
-	for _, unread := range inner.Unread {
-		content[unread.ID] = unread.Digest
-	}
+	content := digestsByInput(inner.Files)
 	r.addUnread(Unread{Kind: SyncedPath, Name: "synced path " + shown, ID: r.relative(dir), Content: toJSON(content), OnlyIfChanged: true,
 		Advice: "Flux or Argo CD syncs it, and it is not among the arguments: add -R -f " + quotePath(shown)})
 	return nil
+}
+
+// digestsByInput returns a digest of each object, by kind and name, and of each unread input, by ID. Objects with the same kind and name
+// share one digest that covers all of them.
+func digestsByInput(files *Files) map[string]string {
+	digests := map[string]string{}
+	for _, o := range files.Objects {
+		key := o.Kind + " " + strings.TrimPrefix(o.Namespace+"/"+o.Name, "/")
+		digests[key] = digestOf(append([]byte(digests[key]), o.JSON...))
+	}
+	for _, unread := range files.Unread {
+		digests[unread.ID] = unread.Digest
+	}
+	return digests
 }

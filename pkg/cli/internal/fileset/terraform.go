@@ -35,15 +35,7 @@ func (r *reader) addTerraform(files []string) error {
 	for _, file := range files {
 		byDir[filepath.Dir(file)] = append(byDir[filepath.Dir(file)], file)
 	}
-	called := map[string]bool{}
-	for _, dir := range sortedKeys(byDir) {
-		if called[dir] {
-			continue
-		}
-		r.watchdog.begin(r.displayPath(dir))
-		r.collectCalledModules(r.loadModule(dir), called)
-		delete(called, dir) // in a cycle, the first one is the root
-	}
+	called := r.findCalledModules(sortedKeys(byDir))
 	for _, dir := range sortedKeys(byDir) {
 		if called[dir] {
 			continue
@@ -53,6 +45,21 @@ func (r *reader) addTerraform(files []string) error {
 		}
 	}
 	return nil
+}
+
+// findCalledModules returns the directories of the local modules that the modules in dirs call, directly or not. If modules call each
+// other in a cycle, the first of them is left out, so that it counts as a root module.
+func (r *reader) findCalledModules(dirs []string) map[string]bool {
+	called := map[string]bool{}
+	for _, dir := range dirs {
+		if called[dir] {
+			continue
+		}
+		r.watchdog.begin(r.displayPath(dir))
+		r.collectCalledModules(r.loadModule(dir), called)
+		delete(called, dir)
+	}
+	return called
 }
 
 // addRootModule evaluates dir as a Terraform root module, and adds the resources and modules that the given files declare. The directory's
@@ -122,12 +129,14 @@ func (i *moduleInstance) expandInstances(call *block) (instances []blockInstance
 	switch {
 	case isNumber && number <= maxInstances:
 		for index := range int(number) {
-			instances = append(instances, blockInstance{scope: single.with("count", map[string]any{"index": float64(index)}), call: call, name: fmt.Sprintf("%s[%d]", single.name, index)})
+			withIndex := single.with("count", map[string]any{"index": float64(index)})
+			instances = append(instances, blockInstance{scope: withIndex, call: call, name: fmt.Sprintf("%s[%d]", single.name, index)})
 		}
 		return instances
 	case isCollection && len(byKey) <= maxInstances:
 		for _, key := range sortedKeys(byKey) {
-			instances = append(instances, blockInstance{scope: single.with("each", map[string]any{"key": key, "value": byKey[key]}), call: call, name: fmt.Sprintf("%s[%q]", single.name, key)})
+			withItem := single.with("each", map[string]any{"key": key, "value": byKey[key]})
+			instances = append(instances, blockInstance{scope: withItem, call: call, name: fmt.Sprintf("%s[%q]", single.name, key)})
 		}
 		return instances
 	case hasCount || hasItems:
@@ -137,7 +146,8 @@ func (i *moduleInstance) expandInstances(call *block) (instances []blockInstance
 	return []blockInstance{single}
 }
 
-// itemsByKey returns the items of a map or a set whose keys are all known.
+// itemsByKey returns the items of a for_each value by key. The value is a map, or a set in which each item is its own key. isKnown is
+// false for any other value, and if a key is unknown.
 func itemsByKey(value any) (items map[string]any, isKnown bool) {
 	items, isKnown = value.(map[string]any)
 	if set, isSet := value.([]any); isSet {
@@ -222,7 +232,8 @@ func (b blockInstance) expandHelmRelease(content map[string]any) {
 	}
 }
 
-// addManifest adds the object of a kubernetes_manifest or kubectl_manifest, or records it as not read if its kind is unknown.
+// addManifest adds the object of a kubernetes_manifest or kubectl_manifest resource. argument names the attribute that holds it, as an HCL
+// object or as YAML text. A manifest that is invalid, or whose kind or top-level keys are unknown, is recorded as unread.
 func (b blockInstance) addManifest(argument string) error {
 	value, _ := b.attribute(b.call.attributes, argument)
 	document := value
@@ -237,7 +248,7 @@ func (b blockInstance) addManifest(argument string) error {
 	if namespace, isSet := b.attribute(b.call.attributes, "override_namespace"); isSet && namespace != nil && namespace != "" {
 		object["metadata"].(map[string]any)["namespace"] = textOrUnknown(namespace)
 	}
-	if argument == "manifest" {
+	if argument == "manifest" { // only kubernetes_manifest converts values to the types of the schema
 		convertTypes(object)
 	}
 	data := withVariables(toJSON(object))

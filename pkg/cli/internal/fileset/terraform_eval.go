@@ -68,7 +68,7 @@ func (s scope) evaluate(expression hclsyntax.Expression) any {
 	s.depth++
 	defer func() { s.depth-- }()
 	if s.depth > maxDepth {
-		s.steps = maxTerraformSteps + 1
+		s.steps = maxTerraformSteps + 1 // exhausts the evaluation, which ends it
 	}
 	if s.isExhausted() {
 		return nil
@@ -154,12 +154,17 @@ func (s scope) evaluateTemplate(e *hclsyntax.TemplateExpr) string {
 	var text strings.Builder
 	for _, part := range e.Parts {
 		value := textOrUnknown(s.evaluate(part))
-		if isDirective(part) && unknownPattern().FindString(value) == value && value != "" {
+		if isDirective(part) && isSinglePlaceholder(value) {
 			value = unknownValue(directiveName, value)
 		}
 		text.WriteString(value)
 	}
 	return text.String()
+}
+
+// isSinglePlaceholder reports whether text consists of exactly one placeholder for an unknown value.
+func isSinglePlaceholder(text string) bool {
+	return unknownPattern().FindString(text) == text && text != ""
 }
 
 // isDirective reports whether a part of a template is %{ for }, or %{ if } around whole lines.
@@ -191,6 +196,7 @@ var operations = []*hclsyntax.Operation{
 
 // applyOperator applies an HCL operator to its operands. The result is an unknown value if an operand is unknown or the operation fails.
 func applyOperator(operation *hclsyntax.Operation, operands ...any) any {
+	// The index in operations identifies the operator in the digest of an unknown result.
 	unknown := unknownValue(expressionName, slices.Index(operations, operation), operands)
 	var arguments []cty.Value
 	for _, operand := range operands {
@@ -238,11 +244,11 @@ func valueAt(value any, keys []string) any {
 	return value
 }
 
-// nameOfPart returns the name of an unknown reference extended by keys, as in var.pool.limit. For any other value it returns
-// expressionName.
+// nameOfPart returns the name to show for the part of value at keys. If value is the placeholder of an unknown reference such as var.pool,
+// the result is that name followed by the keys, as in var.pool.limit. Otherwise it is expressionName.
 func nameOfPart(value any, keys []string) string {
 	text, _ := value.(string)
-	match := unknownPattern().FindStringSubmatch(text)
+	match := unknownPattern().FindStringSubmatch(text) // the whole placeholder, then its name
 	if match == nil || match[0] != text || match[1] == expressionName {
 		return expressionName
 	}

@@ -56,7 +56,8 @@ func decodeDocument(value any) (document any, ok bool) {
 		return known.Value, true
 	}
 	text, isText := value.(string)
-	if !isText || strings.Contains(text, unknownPrefix+directiveName+")") || hasSeveralDocuments(text) {
+	hasUnknownDirective := strings.Contains(text, unknownPrefix+directiveName+")") // it can change the structure of the text
+	if !isText || hasUnknownDirective || hasSeveralDocuments(text) {
 		return nil, false
 	}
 	data, err := safeyaml.ObjectToJSON([]byte(text))
@@ -66,7 +67,7 @@ func decodeDocument(value any) (document any, ok bool) {
 	return document, true
 }
 
-// hasSeveralDocuments reports whether a separator has content before and after it.
+// hasSeveralDocuments reports whether a YAML text has more than one document that is not empty. An invalid document counts too.
 func hasSeveralDocuments(text string) bool {
 	documents := 0
 	for document := range strings.SplitSeq("\n"+text, "\n---") {
@@ -166,15 +167,16 @@ func (s scope) filesOfDataSource(source *block) map[string]any {
 	return files
 }
 
-// filesMatching returns the digests of the files and directories that match a pattern, in which an unknown part matches anything.
-// Alternatives and ** count as the whole directory before them.
+// filesMatching returns the digests of the files and directories that match a glob pattern, in which an unknown value acts as *. A pattern
+// with {a,b} or ** matches the whole directory before that part. It returns nil if the pattern is absolute or has only wildcards.
 func (s scope) filesMatching(pattern string) map[string]any {
 	pattern = unknownPattern().ReplaceAllString(pattern, "*")
 	if strings.Trim(pattern, "*/") == "" || filepath.IsAbs(pattern) {
 		return nil
 	}
+	// filepath.Glob supports neither {a,b} nor **, so cut the pattern at the first of them.
 	if i := strings.Index(strings.Replace(pattern, "{", "**", 1), "**"); i >= 0 {
-		pattern = filepath.Dir(pattern[:i] + "x")
+		pattern = filepath.Dir(pattern[:i] + "x") // "x" stands for the rest of the file name
 	}
 	files := map[string]any{}
 	for _, path := range globIn(s.root.dir, pattern) {

@@ -46,6 +46,8 @@ func parseTerraformFile(path string) (*block, error) {
 	return blockOf(&hclsyntax.Block{Body: file.Body.(*hclsyntax.Body)}, path), nil
 }
 
+// readTerraformText reads a Terraform file or template as text, up to maxTerraformBytes. If its lines end only in carriage returns, they
+// are converted to newlines.
 func readTerraformText(path string) ([]byte, error) {
 	data, err := readFile(path)
 	if len(data) > maxTerraformBytes {
@@ -183,6 +185,8 @@ func (p *jsonParser) attributes(fields map[string]any) map[string]hclsyntax.Expr
 	return attributes
 }
 
+// expression converts a value of a .tf.json file to an HCL expression. Strings are parsed as templates. An invalid template sets p.err
+// and is returned as a literal.
 func (p *jsonParser) expression(value any) hclsyntax.Expression {
 	switch value := value.(type) {
 	case []any:

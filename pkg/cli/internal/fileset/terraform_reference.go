@@ -37,7 +37,8 @@ func (s scope) child(call *block, address string) *moduleInstance {
 	return &moduleInstance{evaluation: s.evaluation, module: s.reader.loadModule(dir), address: address + ".", block: call, caller: s, evaluated: map[string]any{}}
 }
 
-// reference returns the value of a name such as local.limits.cpu.
+// reference returns the value of a reference such as local.limits.cpu, given as its keys. The first key is looked up among the names of
+// the scope, such as each and count, and then in the module. It returns nil once the evaluation has exceeded its step limit.
 func (s scope) reference(keys []string) any {
 	var value any
 	if named, isNamed := s.names[keys[0]]; isNamed {
@@ -129,24 +130,32 @@ func (i *moduleInstance) variable(name string) any {
 	if hasOptionalAttributes(declaration.attributes["type"]) {
 		optionalDefaults = here.evaluate(declaration.attributes["type"])
 	}
-	if i.block == nil {
-		assigned := map[string]any{}
-		for file, attributes := range i.module.assigned {
-			if value, isSet := here.attribute(attributes, name); isSet {
-				assigned[file] = value
-			}
-		}
-		return unknownValue("var."+name, name, defaultValue, optionalDefaults, assigned)
+	if isRootModule := i.block == nil; isRootModule {
+		return unknownValue("var."+name, name, defaultValue, optionalDefaults, i.valuesInVariableFiles(name))
 	}
 	value, isSet := i.caller.attribute(i.block.attributes, name)
 	nullable, _ := here.attribute(declaration.attributes, "nullable")
+	// Terraform also uses the default if the caller passes null for a variable with nullable = false.
 	if !isSet || (value == nil && nullable == false) {
 		value = defaultValue
 	}
+	// The value is unknown if optional() in the type may add attributes to it, or if nothing sets it.
 	if optionalDefaults != nil || (!isSet && !hasDefault) {
 		return unknownValue("var."+name, name, value, optionalDefaults)
 	}
 	return value
+}
+
+// valuesInVariableFiles returns the values that the module's .tfvars files assign to a variable, by file.
+func (i *moduleInstance) valuesInVariableFiles(name string) map[string]any {
+	here := scope{moduleInstance: i}
+	assigned := map[string]any{}
+	for file, attributes := range i.module.assigned {
+		if value, isSet := here.attribute(attributes, name); isSet {
+			assigned[file] = value
+		}
+	}
+	return assigned
 }
 
 // hasOptionalAttributes reports whether the type of a variable can add attributes to its value.

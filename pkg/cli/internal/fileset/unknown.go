@@ -72,8 +72,9 @@ func (o *Object) UnknownAdvice() string {
 	return "Terraform expressions set " + strings.Join(names, ", ") + ": " + renderAdvice(terraformCommand)
 }
 
-// FillUnknown replaces the unknown fields with those of stored, which is the JSON of another version of the object, and removes those that
-// stored lacks. An unknown name is kept, or in Terraform is derived from the resource's name.
+// FillUnknown replaces each unknown field of the object with its value in stored, the JSON of another version of the object. It removes
+// the field if stored lacks it. The name is never taken from stored: it is kept, or derived from the Terraform resource's name if an
+// expression sets it.
 func (o *Object) FillUnknown(stored []byte) error {
 	unknown := o.unknownFields()
 	if len(unknown) == 0 {

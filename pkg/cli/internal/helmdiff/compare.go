@@ -108,14 +108,18 @@ func (c *comparison) compare(path string, old, updated node) {
 func (c *comparison) compareLeaves(path string, old, updated node) {
 	oldText := old.leafText()
 	newText := updated.leafText()
+	// A collection that gains its first child or loses its last one is reported through those children.
 	isFilledOrEmptied := old.isCollection() && updated.isCollection() && old.hasChildren() != updated.hasChildren()
 	switch {
 	case oldText == newText || isFilledOrEmptied:
 		return
 	case c.mayShow(path, old) && c.mayShow(path, updated):
 		c.fields = append(c.fields, Field{Path: path, Shows: Values, Old: oldText, New: newText})
-	case !c.addSettings(path, old.settings(), updated.settings()):
-		c.fields = append(c.fields, Field{Path: path, Shows: Nothing})
+	default:
+		// The values must stay hidden. Show their sizing settings if possible, and otherwise only the path.
+		if !c.addSettings(path, old.settings(), updated.settings()) {
+			c.fields = append(c.fields, Field{Path: path, Shows: Nothing})
+		}
 	}
 }
 
@@ -129,12 +133,13 @@ func (c *comparison) addSettings(path, old, updated string) bool {
 	return true
 }
 
-// compareItems matches the items of two lists by name if they have one, so that inserting an item does not shift the others.
+// compareItems records the differences between two versions of a list: removed, added and changed items, and a new order. Items are
+// matched by name if they have one, so that inserting an item does not shift the others.
 func (c *comparison) compareItems(path string, old, updated node) {
 	oldItems := old.items()
 	newItems := updated.items()
-	var oldOrder, newOrder []string
-	first := len(c.fields)
+	var oldOrder, newOrder []string // the keys that both lists have
+	fieldsBefore := len(c.fields)
 	for i, key := range oldItems.keys {
 		if _, stays := newItems.byKey[key]; stays {
 			oldOrder = append(oldOrder, key)
@@ -148,7 +153,8 @@ func (c *comparison) compareItems(path string, old, updated node) {
 		}
 		c.compare(c.itemPath(path, newItems.byKey[key], i), oldItems.byKey[key], newItems.byKey[key])
 	}
-	if slices.ContainsFunc(c.fields[first:], func(field Field) bool { return field.Shows == Nothing }) {
+	// The list may be a command line. If the change of an item is hidden, show at least the sizing settings of the whole list.
+	if slices.ContainsFunc(c.fields[fieldsBefore:], func(field Field) bool { return field.Shows == Nothing }) {
 		c.addSettings(path, old.argumentSettings(), updated.argumentSettings())
 	}
 	if !slices.Equal(oldOrder, newOrder) {

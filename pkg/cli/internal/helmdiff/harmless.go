@@ -22,6 +22,7 @@ const maxShown = 200
 func withRedacted(id identity, object tree) node {
 	plural, _ := meta.UnsafeGuessKindToResource(schema.GroupVersionKind{Group: id.group, Kind: id.kind})
 	resource := plural.Resource
+	// The allowlist names custom resources as PLURAL.GROUP, except for VerticalPodAutoscalers.
 	if strings.Contains(id.group, ".") && id.group != "autoscaling.k8s.io" {
 		resource += "." + id.group
 	}
@@ -71,10 +72,11 @@ func (c *comparison) isPlainName(name string) bool {
 	return len(name) <= maxShown && mask.Text(name) == name && !slices.Contains(c.secrets, name)
 }
 
-// settings returns the part of a text that sizes a program, such as the heap in JAVA_OPTS, as JSON. It returns None without one.
+// settings returns, as JSON, what redaction keeps of a text: the part that sizes a program, such as the heap size in JAVA_OPTS. It returns
+// None if nothing is kept, or only a digest.
 func (n node) settings() string {
 	text, _ := n.redacted.(string)
-	if text == "" || mask.Digest(text) == text { // the digest of a short secret gives it away
+	if text == "" || mask.Digest(text) == text { // text is a digest, from which a short secret could be guessed
 		return None
 	}
 	return jsonText(text)

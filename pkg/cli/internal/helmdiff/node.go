@@ -36,20 +36,8 @@ func (n node) items() items {
 		return items{}
 	}
 	kept, _ := n.redacted.([]any)
-	keptWords := map[string]any{}
-	for _, item := range kept {
-		if word, isWord := item.(string); isWord {
-			keptWords[word] = word
-		}
-	}
 	all := items{byKey: map[string]node{}}
-	for i, value := range list {
-		item := node{value: value}
-		if word, isWord := value.(string); isWord {
-			item.redacted = keptWords[word] // the allowlist drops and moves arguments
-		} else if len(kept) == len(list) {
-			item.redacted = kept[i]
-		}
+	for i, item := range pairWithRedacted(list, kept) {
 		name, _ := item.field("name").value.(string)
 		key := "name " + name
 		if _, isTaken := all.byKey[key]; isTaken || name == "" {
@@ -59,6 +47,27 @@ func (n node) items() items {
 		all.byKey[key] = item
 	}
 	return all
+}
+
+// pairWithRedacted pairs each item of a list with its counterpart in kept, the redacted list. Strings are matched by value, because
+// redaction drops and moves arguments. Other items are matched by index, and only if both lists have the same length.
+func pairWithRedacted(list, kept []any) []node {
+	keptWords := map[string]any{}
+	for _, item := range kept {
+		if word, isWord := item.(string); isWord {
+			keptWords[word] = word
+		}
+	}
+	pairs := make([]node, len(list))
+	for i, value := range list {
+		pairs[i].value = value
+		if word, isWord := value.(string); isWord {
+			pairs[i].redacted = keptWords[word]
+		} else if len(kept) == len(list) {
+			pairs[i].redacted = kept[i]
+		}
+	}
+	return pairs
 }
 
 func (n node) isCollection() bool {

@@ -56,14 +56,9 @@ func Read(in io.Reader) (Preview, error) {
 	if err != nil {
 		return Preview{}, fmt.Errorf("standard input: %w", err)
 	}
-	start := bytes.LastIndex(data, []byte("\n{")) + 1 // also of indented JSON
-	var next release
-	if json.Unmarshal(data[start:], &next) != nil || next.Manifest == nil {
-		return Preview{}, errors.New("standard input does not end with the output of helm upgrade --dry-run=server -o json: did a command before it fail?")
-	}
-	stored := data[:start]
-	if progress := pullProgress().FindIndex(stored); progress != nil {
-		stored = stored[:progress[0]]
+	stored, next, err := splitHelmOutput(data)
+	if err != nil {
+		return Preview{}, err
 	}
 	before, err := parseManifest(stored, next.Namespace)
 	if err != nil {
@@ -83,6 +78,22 @@ func Read(in io.Reader) (Preview, error) {
 		}
 	}
 	return p, nil
+}
+
+// splitHelmOutput splits the input into the release's stored manifest and the decoded dry run that follows it. It drops the progress that
+// Helm prints between the two.
+func splitHelmOutput(data []byte) ([]byte, release, error) {
+	// The dry run starts at the last line that begins with a brace, even if its JSON is indented.
+	start := bytes.LastIndex(data, []byte("\n{")) + 1
+	var next release
+	if json.Unmarshal(data[start:], &next) != nil || next.Manifest == nil {
+		return nil, release{}, errors.New("standard input does not end with the output of helm upgrade --dry-run=server -o json: did a command before it fail?")
+	}
+	stored := data[:start]
+	if progress := pullProgress().FindIndex(stored); progress != nil {
+		stored = stored[:progress[0]]
+	}
+	return stored, next, nil
 }
 
 // identity is what Helm matches the objects of two revisions by. namespace is empty for that of the release.
