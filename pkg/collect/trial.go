@@ -34,6 +34,7 @@ func NewTrials(client *Client) *Trials { return &Trials{client: client} }
 
 // Run sends the server-side dry runs concurrently, in two round trips at most, and returns a result for each.
 func (t *Trials) Run(ctx context.Context, requests []dryrun.Request) dryrun.Log {
+	// A NewPod request builds on the dry run of the Command request for the same fix. That dry run is shared, so it is sent only once.
 	firstEdits := map[string]func() ([]byte, error){}
 	warnings := make([]warningLog, len(requests))
 	for i, r := range requests {
@@ -45,25 +46,28 @@ func (t *Trials) Run(ctx context.Context, requests []dryrun.Request) dryrun.Log 
 	var wg sync.WaitGroup
 	for i, r := range requests {
 		wg.Go(func() {
-			command := r
-			command.Target = dryrun.Command
-			var pod *dryrun.Pod
-			var err error
-			if r.Target == dryrun.NewPod {
-				pod, err = t.dryRunNewPod(warnings[i].attachTo(ctx), r, firstEdits[command.Key()])
-			} else {
-				var data []byte
-				data, err = firstEdits[r.Key()]()
-				if err == nil && r.Object.Kind == "Pod" {
-					pod, err = parseAdmittedPod(data)
-				}
-			}
+			pod, err := t.dryRunRequest(warnings[i].attachTo(ctx), r, firstEdits)
 			results[i] = dryrun.Result{Key: r.Key(), Target: r.Target, Object: r.Object, Pod: pod, Warnings: warnings[i]}
 			results[i].Verdict, results[i].Message = dryRunVerdict(err)
 		})
 	}
 	wg.Wait()
 	return results
+}
+
+// dryRunRequest dry-runs one request, and returns the admitted pod. The pod is nil for a command that edits a workload. firstEdits has
+// the dry run of each Command request, by the request's key.
+func (t *Trials) dryRunRequest(ctx context.Context, r dryrun.Request, firstEdits map[string]func() ([]byte, error)) (*dryrun.Pod, error) {
+	if r.Target == dryrun.NewPod {
+		command := r
+		command.Target = dryrun.Command
+		return t.dryRunNewPod(ctx, r, firstEdits[command.Key()])
+	}
+	data, err := firstEdits[r.Key()]()
+	if err != nil || r.Object.Kind != "Pod" {
+		return nil, err
+	}
+	return parseAdmittedPod(data)
 }
 
 // goTypes are the Go types of the kinds that a fix patches. They supply the strategic merge keys.
@@ -116,10 +120,11 @@ func (t *Trials) dryRunFirstEdit(ctx context.Context, r dryrun.Request) ([]byte,
 		return nil, err
 	}
 	e := r.Edits[0]
-	if e.CopyOf == "" {
+	if e.CopyOf == "" { // the edit patches an existing object
 		path = strings.TrimSuffix(path+"/"+url.PathEscape(e.Name)+"/"+e.Subresource, "/")
 		return t.client.dryRun(ctx, http.MethodPatch, path, string(patchTypes[e.Type]), e.Patch)
 	}
+	// The edit creates a patched copy of the object.
 	object, err := t.getLiveObject(ctx, r.Object)
 	if err == nil {
 		object, err = applyEdits(object, r.Edits[:1])
@@ -142,7 +147,8 @@ func (t *Trials) dryRunNewPod(ctx context.Context, r dryrun.Request, firstEdit f
 		return nil, err
 	}
 	after := patched
-	if firstEdit != nil && r.Edits[0].CopyOf == "" { // a copy is sent after the read, so waiting for it would add a round trip
+	// The dry run of an edit that copies the object is sent only after the object is read, so waiting for it would add a round trip.
+	if firstEdit != nil && r.Edits[0].CopyOf == "" {
 		if stored, editErr := firstEdit(); editErr == nil {
 			after, err = applyEdits(stored, r.Edits[1:])
 			if err != nil {

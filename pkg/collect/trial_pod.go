@@ -117,7 +117,9 @@ func markOverwritten(pod *dryrun.Pod, before, after, admitted map[string]any) {
 	for name, settings := range wanted {
 		container := pod.Container(name)
 		for _, field := range slices.Sorted(maps.Keys(settings)) {
-			if value := settings[field]; container != nil && value != old[name][field] && !containsAllWords(got[name][field], value) {
+			value := settings[field]
+			changedByFix := value != old[name][field]
+			if container != nil && changedByFix && !containsAllWords(got[name][field], value) {
 				container.Overwritten = append(container.Overwritten, field)
 			}
 		}

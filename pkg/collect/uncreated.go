@@ -37,6 +37,7 @@ func readRejectedControllers(ctx context.Context, c *collector, namespace string
 	var reading sync.WaitGroup
 	for i, controller := range controllers {
 		reading.Go(func() {
+			// The events of a deleted controller are dropped. Beyond the limit, they are kept without reading the controller.
 			if i < maxRejectedControllers && !readControllerIfExists(ctx, c, controller) {
 				return
 			}
@@ -56,8 +57,9 @@ func isCreateFailure(event *corev1.Event) bool {
 	return isController
 }
 
-// checkForRejectedPods reads the controllers whose pods the API server rejected. It reports whether a selection without pods still needs a
-// report: if there are such controllers, or the read failed. With byLabel a failed read is ignored, in favor of the "no match" error.
+// checkForRejectedPods reads the controllers whose pods the API server rejected. It reports whether a selection that matched no pods
+// still needs a report, which it does if such controllers exist or the read failed. If the pods were selected by label, a failed read
+// does not count, so that the user gets the "no match" error.
 func checkForRejectedPods(ctx context.Context, c *collector, namespace string, byLabel bool) bool {
 	c.events.needs.setSelectedPods(nil)
 	found, failed := readRejectedControllers(ctx, c, namespace)

@@ -13,7 +13,8 @@ import (
 // readVolumeHolders reads the pods that share a PVC with the named pod, and their nodes. If the pod's volume cannot be attached, it is
 // usually still attached to one of these nodes.
 func readVolumeHolders(ctx context.Context, c *collector, name types.NamespacedName) {
-	if c.counting == nil && c.firstTime("volume holders in "+name.Namespace) { // a scan has read all pods
+	isScan := c.counting != nil // a scan has already read all pods
+	if !isScan && c.firstTime("volume holders in "+name.Namespace) {
 		if err := c.list(ctx, "pods", "/api/v1/namespaces/"+url.PathEscape(name.Namespace)+"/pods", url.Values{"resourceVersion": {"0"}}, ofNode); err != nil {
 			c.recordGap("cluster/pods.json", err, "list pods in namespace "+name.Namespace)
 			return

@@ -20,12 +20,12 @@ func readWatchedObjects(ctx context.Context, c *collector, ref workload.Ref) ([]
 		_, err := readNamedPod(ctx, c, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name})
 		return nil, err
 	}
-	var all selected
-	if err := c.workload(ctx, ref, &all); err != nil && !errors.As(err, new(*workload.NoPodsError)) {
+	var selection selected
+	if err := c.workload(ctx, ref, &selection); err != nil && !errors.As(err, new(*workload.NoPodsError)) {
 		return nil, err
 	}
 	c.store.markRead("pods")
-	all.cut(mostKept)
+	selection.cut(mostKept)
 	if ref.Kind.Kind == workload.StatefulSet.Kind || ref.Kind.Kind == workload.DaemonSet.Kind {
 		c.work.Go(func() {
 			if err := readRevisions(ctx, c, ref); err != nil {
@@ -34,13 +34,14 @@ func readWatchedObjects(ctx context.Context, c *collector, ref workload.Ref) ([]
 		})
 	}
 	c.work.Go(func() { readFailedCreateEvents(ctx, c, ref) })
-	return all.pods, c.keepSelected(all)
+	return selection.pods, c.keepSelected(selection)
 }
 
 // readFailedCreateEvents reads the FailedCreate events of a workload and of its ReplicaSets or Jobs.
 func readFailedCreateEvents(ctx context.Context, c *collector, ref workload.Ref) {
 	const reason = "FailedCreate"
 	isOfWorkload := func(event *corev1.Event) bool {
+		// The name is the workload's own, or that name followed by a dash and a generated suffix.
 		return event.Reason == reason && strings.HasPrefix(event.InvolvedObject.Name+"-", ref.Name+"-")
 	}
 	var events []*corev1.Event

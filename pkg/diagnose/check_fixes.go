@@ -39,18 +39,20 @@ func deliverFixes(s *snapshot.Snapshot, router *managed.Router, findings []check
 	for i := range findings {
 		remedies := slices.Clone(findings[i].Remedies) // several findings can share this slice
 		for j, r := range remedies {
-			r = fix.CheckReplicas(s, nodefix.RestrictToPlatform(s, nodefix.WithKubeletSteps(s, r)))
+			r = nodefix.WithKubeletSteps(s, r)
+			r = nodefix.RestrictToPlatform(s, r)
+			r = fix.CheckReplicas(s, r)
 			if check.Failed(r) {
 				remedies[j] = check.Remedy{Summary: r.Summary, Check: r.Check}
 				continue
 			}
-			before := s
+			before := s // supplies the old values, for the undo and the list of changes
 			poolFromFile := r.Check != nil && r.Check.Reason == scaledown.ReasonPoolFromFile
 			if poolFromFile {
 				before = nil // the cluster's NodePool does not have the file's values
 			}
 			r, _ = router.Deliver(findings[i].Subject, r, fix.NewUndoer(before))
-			if poolFromFile { // the file itself has the old values
+			if poolFromFile { // the lack of an undo needs no warning, because the file itself has the old values
 				r.Cautions = slices.DeleteFunc(slices.Clone(r.Cautions), func(c report.Caution) bool { return c.Kind == report.CautionNoUndo })
 			} else if len(r.Steps.Edits()) > 0 {
 				r = withEditsChecked(s, r, access())
@@ -64,8 +66,8 @@ func deliverFixes(s *snapshot.Snapshot, router *managed.Router, findings []check
 	}
 }
 
-// withObstacle inserts a remedy that reports the trouble of a GitOps tool, such as a suspended sync, before the first fix that the tool
-// would not apply.
+// withObstacle finds the first fix that a GitOps tool would not apply, for example because its sync is suspended. It returns the remedies
+// with one that reports this obstacle inserted before that fix.
 func withObstacle(router *managed.Router, subject report.Subject, remedies []check.Remedy) []check.Remedy {
 	for i, r := range remedies {
 		if obstacle, found := router.SyncPrerequisite(subject, r); found {

@@ -12,12 +12,12 @@ import (
 )
 
 // fragmentSubjectText returns the display name of a subject from a partial input, leaving out the names that are only placeholders.
-// If the subject has no placeholder, it returns fullText.
+// If the subject has no placeholder, it returns fullText. If it has no real name, the result is "the container" or "the pod".
 func fragmentSubjectText(pod *facts.Pod, subject report.Subject, fullText string) string {
-	var parts []string
 	if !strings.Contains(subject.Namespace+subject.Name+subject.Container, fragment.UnknownPrefix) {
 		return fullText
 	}
+	var parts []string
 	if !fragment.IsUnknown(subject.Name) {
 		if fragment.IsUnknown(subject.Namespace) || subject.Namespace == "" {
 			parts = append(parts, strings.ToLower(subject.Kind)+" "+subject.Name)
@@ -25,17 +25,16 @@ func fragmentSubjectText(pod *facts.Pod, subject report.Subject, fullText string
 			parts = append(parts, subject.Namespace+"/"+subject.Name)
 		}
 	}
-	switch {
-	case subject.Container != "" && !fragment.IsUnknown(subject.Container):
+	if subject.Container != "" && !fragment.IsUnknown(subject.Container) {
 		parts = append(parts, "container "+subject.Container)
-	case len(parts) > 0:
-		return strings.Join(parts, ", ")
-	case subject.Container != "" && len(pod.Object.Spec.Containers) == 1:
-		return "the container"
-	default:
-		return "the pod"
 	}
-	return strings.Join(parts, ", ")
+	if len(parts) > 0 {
+		return strings.Join(parts, ", ")
+	}
+	if subject.Container != "" && len(pod.Object.Spec.Containers) == 1 {
+		return "the container"
+	}
+	return "the pod"
 }
 
 // describeMissingFields makes the answer list the pod fields that a partial input lacks. They replace the note on unread node data,

@@ -29,13 +29,14 @@ func explainDeletedNode(s *snapshot.Snapshot, name string, o Options) (report.Re
 	history := o.removalHistory(n)
 	removal, ok := log.DeletedNodeRemoval(name)
 	pods := log.PodRemovalsOnNode(name)
-	if !ok || removal.Unconfirmed {
+	if !ok || removal.Unconfirmed { // the events do not prove the removal, so prefer the history
 		if fromHistory, known := history.NodeRemoval(name); known {
 			removal = fromHistory
 			ok = true
 			pods = history.Select(func(pod removals.Record) bool { return pod.Node == name })
 		}
 	}
+	// An unconfirmed removal counts only if the node certainly does not exist.
 	if !ok || (removal.Unconfirmed && !isKnownAbsent(s, name)) {
 		return report.Report{}, false
 	}
@@ -80,23 +81,30 @@ func EndedJobs(s *snapshot.Snapshot, err error, o Options) ([]report.Report, err
 		}
 		return reports, errors.Join(remaining...)
 	}
-	var noPods *workload.NoPodsError
-	var notFound *workload.NotFoundError
-	var f check.Finding
-	explained := false
 	n := facts.NewNode(s, "", o.At)
-	if errors.As(err, &noPods) {
-		f, explained = explainEndedJob(n, noPods.Workload)
-		if ref := noPods.Workload; !explained && ref.Name != "" {
-			f, explained = removed.EmptyWorkload(n, report.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}, o.removalHistory(n))
-		}
-	} else if errors.As(err, &notFound) {
-		f, explained = explainEndedJob(n, notFound.Ref)
-	}
+	f, explained := explainSelectionError(n, err, o)
 	if !explained {
 		return nil, err
 	}
 	return []report.Report{deletedObjectReport(n, report.PodReport, f, "")}, nil
+}
+
+// explainSelectionError returns the finding on how a Job ended or why a workload lost its last pods, if err says that the workload has no
+// pods or does not exist. It returns false for any other error, or if nothing shows the cause.
+func explainSelectionError(n *facts.Node, err error, o Options) (check.Finding, bool) {
+	var noPods *workload.NoPodsError
+	if errors.As(err, &noPods) {
+		ref := noPods.Workload
+		if f, explained := explainEndedJob(n, ref); explained || ref.Name == "" {
+			return f, explained
+		}
+		return removed.EmptyWorkload(n, report.Subject{Kind: ref.Kind.Kind, Namespace: ref.Namespace, Name: ref.Name}, o.removalHistory(n))
+	}
+	var notFound *workload.NotFoundError
+	if errors.As(err, &notFound) {
+		return explainEndedJob(n, notFound.Ref)
+	}
+	return check.Finding{}, false
 }
 
 // explainEndedJob returns the finding on how a Job ended. It returns false if ref is not a Job, or if no event shows how the Job ended.
@@ -133,7 +141,7 @@ func (o Options) removalHistory(n *facts.Node) *removals.History {
 		h = wholeHistory(n.Snap)
 	}
 	pods := h.data
-	if pods != nil && pods.Unasked {
+	if pods != nil && pods.Unasked { // the user did not set --since, and this history was read only to explain a kill
 		pods = nil
 	}
 	if pods == nil && h.nodes == nil {
@@ -143,6 +151,7 @@ func (o Options) removalHistory(n *facts.Node) *removals.History {
 		history *History
 		at      int64
 	}
+	// The snapshot caches the result for each history and time.
 	return n.Snap.Derived(key{h, n.At.UnixNano()}, func() any { return removals.Read(n.Snap, n.At).WithHistory(pods, h.nodes, h.nodesUnreadReason) }).(*removals.History)
 }
 

@@ -82,6 +82,7 @@ type readDependencies struct {
 // readDependenciesOf returns which reads could have changed a report, based on its kind and findings.
 func readDependenciesOf(r report.Report) readDependencies {
 	var d readDependencies
+	// Quotas, LimitRanges and the like matter only for a plan, or for a problem whose fix is checked against them.
 	d.needsFixData = r.Plan != nil || slices.ContainsFunc(r.Findings, func(f report.Finding) bool {
 		return f.Severity != report.Info && slices.ContainsFunc(f.Remedies, func(fix report.Remedy) bool { return fix.Check != nil })
 	})
@@ -123,19 +124,20 @@ func (d readDependencies) includes(read snapshot.FailedRead) bool {
 	purpose := purposeOf(read)
 	switch {
 	case read.Node != "" && !d.anyNode && !slices.Contains(d.nodes, read.Node):
-		return false
+		return false // the report does not depend on that node
 	case d.cgroupsSampled && (purpose == forUsage || isFromKubeletAPI(read)):
-		return false
+		return false // the cgroup samples have everything that this read would add
 	case read.Node != "" || purpose == forUsage:
+		// If usage was measured, a missing permission for another source changes nothing.
 		return !d.usageMeasured || !toReportedRead(read).LacksPermission()
 	case strings.HasPrefix(read.Path, program.LogsFolder+"/"):
 		return d.logsFolder != "" && strings.HasPrefix(read.Path, d.logsFolder+"/")
 	case purpose == forFiles:
-		return false
+		return false // plan -f itself reports what it could not check
 	case purpose == forFix:
 		return d.needsFixData
 	case purpose == forPools:
-		return d.needsBudgets || d.needsFixData
+		return d.needsBudgets || d.needsFixData // NodePools also bound the size of a fix
 	case purpose == forBudgets:
 		return d.needsBudgets
 	case purpose == forScaleDown:
@@ -151,31 +153,10 @@ func isFromKubeletAPI(read snapshot.FailedRead) bool {
 }
 
 // markIncomplete returns r with the relevant failed reads in Incomplete, merged by request and reason. If there are any, a healthy answer
-// becomes unknown, and a scan is marked incomplete. The answer is then final, so this also chooses its brief.
+// becomes unknown, and a scan is marked incomplete. Except for a scan, it also chooses what the default screen shows, because the answer
+// is then final.
 func (d readDependencies) markIncomplete(s *snapshot.Snapshot, r report.Report) report.Report {
-	type key struct {
-		request string
-		reason  report.GapFailure
-	}
-	index := map[key]int{}
-	for _, failedRead := range slices.Concat(s.FailedReads(), s.FailedParses(), failedDryRuns(s, r)) {
-		if !d.includes(failedRead) {
-			continue
-		}
-		read := toReportedRead(failedRead)
-		i, known := index[key{read.Request, read.Reason}]
-		if !known {
-			i = len(r.Incomplete)
-			r.Incomplete = append(r.Incomplete, read)
-			index[key{read.Request, read.Reason}] = i
-		}
-		if failedRead.Node != "" {
-			r.Incomplete[i].Nodes = append(r.Incomplete[i].Nodes, failedRead.Node)
-		}
-	}
-	for i, read := range r.Incomplete {
-		r.Incomplete[i].Nodes = slices.Compact(slices.Sorted(slices.Values(read.Nodes)))
-	}
+	r.Incomplete = d.appendRelevantReads(r.Incomplete, slices.Concat(s.FailedReads(), s.FailedParses(), failedDryRuns(s, r)))
 	if r.Scan != nil {
 		r.Scan.Incomplete = r.Scan.Incomplete || len(r.Incomplete) > 0
 		return r
@@ -184,6 +165,35 @@ func (d readDependencies) markIncomplete(s *snapshot.Snapshot, r report.Report) 
 		r.Answer = check.Incomplete(r)
 	}
 	return brief.Add(r)
+}
+
+// appendRelevantReads appends to reported the failed reads that could have changed the report. Reads with the same request and reason
+// become one entry, which lists their nodes.
+func (d readDependencies) appendRelevantReads(reported []report.FailedRead, failed []snapshot.FailedRead) []report.FailedRead {
+	type key struct {
+		request string
+		reason  report.GapFailure
+	}
+	index := map[key]int{}
+	for _, failedRead := range failed {
+		if !d.includes(failedRead) {
+			continue
+		}
+		read := toReportedRead(failedRead)
+		i, known := index[key{read.Request, read.Reason}]
+		if !known {
+			i = len(reported)
+			reported = append(reported, read)
+			index[key{read.Request, read.Reason}] = i
+		}
+		if failedRead.Node != "" {
+			reported[i].Nodes = append(reported[i].Nodes, failedRead.Node)
+		}
+	}
+	for i, read := range reported {
+		reported[i].Nodes = slices.Compact(slices.Sorted(slices.Values(read.Nodes)))
+	}
+	return reported
 }
 
 // failedDryRuns returns, as failed reads, the dry runs in a pod report's namespace that admission neither accepted nor denied.

@@ -20,7 +20,8 @@ func podTiers(r check.Ranking, healthy bool) []check.Tier {
 	return r.MapTiers(func(f check.Finding) check.Tier {
 		group := f.Code.Group()
 		role := f.Plays()
-		switch tier, problem := check.ProblemTier(f); {
+		tier, problem := check.ProblemTier(f)
+		switch { // the first case that matches decides
 		case healthy && f.Code.Has(report.AllClear) && group == report.GroupMemory:
 			return check.TierDecisive
 		case problem && crashing && group == report.GroupCPU:

@@ -13,8 +13,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// shouldShowPodProblems reports whether the answer about a node should show its pods' problems instead of the node's main finding. This is
-// the case if that finding is not a current fault of the node.
+// shouldShowPodProblems reports whether the answer about a node should show its pods' problems instead of the node's main finding. It
+// should if that finding only says how much was checked, or is merely a note on the past, on an impaired node or on a pod that ended.
 func shouldShowPodProblems(lead check.Finding) bool {
 	minor := lead.Past || lead.Code == report.NodeImpaired || lead.Code.Has(report.EndsPod)
 	return lead.Code.Has(report.Coverage) || (minor && lead.Severity == report.Info)
@@ -30,29 +30,35 @@ func describePodProblems(n *facts.Node, problems []check.Finding, draft *check.D
 	draft.Role = report.RoleCause
 	draft.Figures = nil
 	draft.Status = ""
-	draft.Headline = fmt.Sprintf("at least %d of %s affected", len(problems), check.Plural(len(n.Pods), "pod"))
-	if len(problems) == len(n.Pods) {
-		draft.Headline = check.Plural(len(problems), "pod") + " affected"
-	}
+	draft.Headline = affectedPodsHeadline(len(problems), len(n.Pods))
 	if original.Code.Role() == report.RoleHealthy && !check.Has(problems, report.NodeOOM) {
 		if original.Role == report.RoleHealthy {
 			draft.Headline += "; the node itself is healthy"
-		} else {
+		} else { // the finding is a healthy one, but the answer could not confirm it
 			draft.Headline += "; the node itself looks healthy so far"
 		}
 	}
+	// Show the first pod of each kind of problem.
 	for i, f := range problems {
 		if len(draft.Figures) < maxRows && !check.Has(problems[:i], f.Code) {
 			draft.Figures = append(draft.Figures, report.Figure{Name: "pod", Text: fmt.Sprintf("%s/%s %s: %s", f.Subject.Namespace, f.Subject.Name, f.Heading(), check.HeadlineOf(f))})
 			draft.Cap(f.Confidence)
 		}
 	}
-	if original.Code.Has(report.Coverage) {
+	if original.Code.Has(report.Coverage) { // fill the remaining rows with what was checked on the node
 		draft.Figures = append(draft.Figures, report.Figures(original.Figures).Top(report.MaxFigures-len(draft.Figures))...)
 	}
 	worst := problems[0]
 	draft.Proof = check.EvidenceSources(worst.Because)
 	draft.Remedies = []check.Remedy{{Summary: "Explain each pod to get its cause and fix, starting with the worst.", Steps: change.ExplainPod(worst.Subject.Namespace, worst.Subject.Name)}}
+}
+
+// affectedPodsHeadline says how many of a node's pods have a problem.
+func affectedPodsHeadline(affected, total int) string {
+	if affected == total {
+		return check.Plural(affected, "pod") + " affected"
+	}
+	return fmt.Sprintf("at least %d of %s affected", affected, check.Plural(total, "pod"))
 }
 
 // demoteMinorFinding turns a minor finding, such as the lack of an autoscaler, into context if the node could not be fully checked and its
@@ -72,14 +78,15 @@ func demoteMinorFinding(n *facts.Node, findings []check.Finding) []check.Finding
 // because a controller can leave thousands. It does not use pod cgroups or events, which are not collected for a node report.
 func podProblems(n *facts.Node) (out []check.Finding) {
 	const maxPerFailureKind = 30
-	countByKind := map[string]int{}
+	type failureKind struct{ active, rejected, evicted bool }
+	countByKind := map[failureKind]int{}
 	for i := range n.Pods {
 		pod := &n.Pods[i]
 		failing := failedRecently(n, pod) || hasWaitingContainer(pod)
 		if failing {
-			failureKind := fmt.Sprint(facts.IsActivePod(pod), facts.RejectedByKubelet(pod.Status), pod.Status.Reason == facts.ReasonEvicted)
-			countByKind[failureKind]++
-			if countByKind[failureKind] > maxPerFailureKind {
+			kind := failureKind{facts.IsActivePod(pod), facts.RejectedByKubelet(pod.Status), pod.Status.Reason == facts.ReasonEvicted}
+			countByKind[kind]++
+			if countByKind[kind] > maxPerFailureKind {
 				continue
 			}
 		} else if !facts.IsActivePod(pod) {
@@ -87,6 +94,7 @@ func podProblems(n *facts.Node) (out []check.Finding) {
 		}
 		podFacts := facts.NewPodWithoutCgroups(n, pod)
 		podFacts.WithoutEvents = true
+		// Every pod is checked for a split across NUMA nodes. Only a failing pod is checked for what ended it.
 		found := applyOnly(podRules, podFacts, func(code report.Code) bool { return code == report.NUMASplit || (failing && code.Has(report.EndsPod)) })
 		check.Order(found)
 		if len(found) > 0 && found[0].Severity != report.Info {

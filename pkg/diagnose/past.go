@@ -86,8 +86,8 @@ func GonePods(s *snapshot.Snapshot, o Options) []report.Report {
 	return out
 }
 
-// hadProblem reports whether a deleted pod's report has an eviction, or a warning or critical finding other than its removal. The finding
-// of its workload already lists removals.
+// hadProblem reports whether a deleted pod's report has a warning or critical finding. A finding about the pod's removal counts only if
+// it is an eviction, because the finding of the pod's workload already lists removals.
 func hadProblem(r report.Report) bool {
 	return slices.ContainsFunc(r.Findings, func(f report.Finding) bool {
 		return f.Severity != report.Info && (len(f.Removals) == 0 || f.Category() == report.CategoryEvicted)
@@ -111,9 +111,10 @@ func explainDeletedPod(s *snapshot.Snapshot, existing []corev1.Pod, namespace, n
 // the pod's absence is valid only if listing pods succeeded.
 func (o Options) findPodRemoval(n *facts.Node, namespace, name string) (removals.Record, bool) {
 	r, ok := removals.Read(n.Snap, n.At).LastPodRemoval(namespace, name)
-	if fromHistory := o.removalHistory(n).Select(func(r removals.Record) bool {
+	isOfPod := func(r removals.Record) bool {
 		return r.Subject.Name == name && (namespace == "" || r.Subject.Namespace == namespace)
-	}); len(fromHistory) > 0 {
+	}
+	if fromHistory := o.removalHistory(n).Select(isOfPod); len(fromHistory) > 0 {
 		r = fromHistory[len(fromHistory)-1]
 		ok = true
 	}
@@ -133,7 +134,7 @@ func explainByEvents(s *snapshot.Snapshot, o Options, namespace, name string) (r
 	for _, e := range all {
 		if involved := e.InvolvedObject; refersToPod(involved, namespace, name) {
 			events = append(events, e)
-			namespace = involved.Namespace
+			namespace = involved.Namespace // if no namespace was given, the first match selects it
 		}
 	}
 	if len(events) == 0 && !wasRemoved {
@@ -194,7 +195,7 @@ func explainByHistory(s *snapshot.Snapshot, o Options, h *prometheus.History, po
 	existing, _ := s.Pods()
 	gonePod := past.NewDeletedPod(facts.NewPodWithoutCgroups(n, pod), h, existing)
 	gaps := &gap.Log{}
-	o.podHistory(s, gaps)
+	o.podHistory(s, gaps) // called only to record which parts of the history could not be read
 	found := gonePod.FindingsOfDeleted(o.Container)
 	if wasRemoved {
 		found = mergeRemovalFinding(found, removed.PodFinding(n, removal))

@@ -33,7 +33,9 @@ const DefaultWait = 10 * time.Minute
 func runToShow(pod *facts.Pod, container string) (shown lastrun.Run, found bool) {
 	for _, candidate := range pod.Containers() {
 		r, ok := lastrun.Of(pod, candidate)
-		if ok && cmp.Or(container, pod.Only, candidate.Name) == candidate.Name && (!found || r.Lasted() > shown.Lasted()) {
+		wanted := cmp.Or(container, pod.Only) // "" for any container
+		selected := wanted == "" || wanted == candidate.Name
+		if ok && selected && (!found || r.Lasted() > shown.Lasted()) {
 			shown = r
 			found = true
 		}
@@ -157,14 +159,7 @@ func runSummaryParts(r lastrun.Run) []string {
 	if !r.FromStart() {
 		out = append(out, "the last "+check.Duration(max(r.Lasted()-r.Age(r.Samples[0]), time.Second))+" recorded")
 	}
-	shape := r.Shape()
-	if shape.PerSecond > 0 && (killed || shape.Kind == report.ShapeGrowth) {
-		out = append(out, memsize.FormatRate(shape.PerSecond))
-	} else if r.KilledFarBelowLimit() && !r.Exact {
-		out = append(out, "highest sample "+memsize.FormatSize(r.Peak))
-	} else {
-		out = append(out, "peak "+memsize.FormatSize(r.Peak))
-	}
+	out = append(out, runMemoryPhrase(r, killed))
 	if g, ok := r.ProcessesWithMostGrowth(); ok && killed {
 		out = append(out, describeGrowthShare(g))
 	}
@@ -174,11 +169,24 @@ func runSummaryParts(r lastrun.Run) []string {
 	return out
 }
 
+// runMemoryPhrase returns the rate at which a run's memory grew, if it grew steadily or until an OOM kill. Otherwise it returns the peak.
+func runMemoryPhrase(r lastrun.Run, oomKilled bool) string {
+	shape := r.Shape()
+	if shape.PerSecond > 0 && (oomKilled || shape.Kind == report.ShapeGrowth) {
+		return memsize.FormatRate(shape.PerSecond)
+	}
+	if r.KilledFarBelowLimit() && !r.Exact { // the samples may have missed the real peak
+		return "highest sample " + memsize.FormatSize(r.Peak)
+	}
+	return "peak " + memsize.FormatSize(r.Peak)
+}
+
 // describeGrowthShare says how much of the memory growth was in one program, such as "80% in 4 php-fpm processes".
 func describeGrowthShare(g lastrun.ProcessGroup) string {
 	part := "all"
 	name := "the " + check.Clip(g.Name) + " process"
-	if g.Share < 0.95 {
+	const nearlyAll = 0.95
+	if g.Share < nearlyAll {
 		part = fmt.Sprintf("%.0f%%", 100*g.Share)
 	}
 	if g.Count > 1 {
@@ -201,14 +209,16 @@ func suggestWait(pod *facts.Pod, draft *check.Draft) {
 	container := pod.Containers()[index]
 	command := change.ExplainPod(pod.Object.Namespace, pod.Object.Name)
 	end := container.End()
-	if end == nil || end.StartedAt.Unix() <= 0 {
+	if end == nil || end.StartedAt.Unix() <= 0 { // there is no earlier run from which to estimate the duration
 		return
 	}
 	lastRunDuration := end.FinishedAt.Sub(end.StartedAt.Time)
+	// A container that has already run much longer than last time is not expected to end soon.
 	outlivesLastRun := container.Running() && pod.Snap.Manifest().CapturedAt.Sub(container.Status.State.Running.StartedAt.Time) > 2*lastRunDuration+time.Minute
 	if lastRunDuration > maxRunDuration || outlivesLastRun {
 		return
 	}
+	// If this pod will not run the container again, only a CronJob has a next run to wait for.
 	if pod.Ended() || !termination.Restarts(pod, container) {
 		owner := pod.Workload()
 		if owner == nil || owner.Kind != workload.CronJob.Kind {
@@ -216,6 +226,7 @@ func suggestWait(pod *facts.Pod, draft *check.Draft) {
 		}
 		command = change.Plugin("explain", "cronjob/"+owner.Name, "-n", owner.Namespace)
 	}
+	// Allow for the longest restart back-off, and for twice the duration of the last run.
 	flag := "--wait"
 	if needed := (maxBackOff + 2*lastRunDuration).Round(time.Minute); needed > DefaultWait {
 		flag += "=" + watch.FormatDuration(needed)

@@ -64,21 +64,12 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 	}
 	scanner.findNotReadyNodes()
 	if scope.Pods != nil {
-		scanner.out.Of = scope.Pods.String()
-		hasManifests := scanner.scanManifests()
-		if err := scanner.scanPods(); err != nil && !(hasManifests && absent(err)) {
-			if !scope.Nodes || !absent(err) {
-				return report.Report{}, err
-			}
-			scanner.gaps.AddError(podsFile, err, "what is wrong with the pods", "")
-			scanner.out.Of = "nodes only: the pods were not read"
-			scanner.out.Pods.AtLeast = true
-		}
-		if scope.NodePool == "" {
-			scanner.addRejectedPods()
+		if err := scanner.scanPodScope(); err != nil {
+			return report.Report{}, err
 		}
 	}
-	if _, err := s.Nodes(); scope.Nodes && scope.Pods == nil && snapshot.Reason(err) == snapshot.ReasonForbidden {
+	nodesOnly := scope.Nodes && scope.Pods == nil
+	if _, err := s.Nodes(); nodesOnly && snapshot.Reason(err) == snapshot.ReasonForbidden {
 		return report.Report{}, fmt.Errorf("nodes: %w", err)
 	}
 	if scope.Nodes {
@@ -88,11 +79,7 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 			return report.Report{}, &facts.NotFoundError{What: "nodepools.karpenter.sh", Name: scope.NodePool, In: "what was read", Known: names}
 		}
 	}
-	for _, g := range s.Unreadable() {
-		scanner.gaps.AddError(g.Path, &snapshot.GapError{Gap: g}, "problems of the objects that could not be read", "")
-		scanner.out.Pods.AtLeast = scanner.out.Pods.AtLeast || g.Path == podsFile
-		scanner.out.Nodes.AtLeast = scanner.out.Nodes.AtLeast || g.Path == "cluster/nodes.json"
-	}
+	scanner.recordUnreadableObjects()
 	findings := scan.Rank(scanner.results, o.At, &scanner.out)
 	r := report.Report{
 		APIVersion: report.APIVersion,
@@ -107,6 +94,34 @@ func Scan(s *snapshot.Snapshot, scope Scope, o Options) (report.Report, error) {
 	dependencies.needsBudgets = scope.Nodes
 	dependencies.needsScaleDown = scope.Nodes
 	return dependencies.markIncomplete(s, withoutPlaceholderNames(r)), nil
+}
+
+// scanPodScope adds the results for the selected manifests, pods and rejected pods to the scan. It fails if the pods cannot be read,
+// unless the input simply has no pod list and there are manifests or nodes to scan instead.
+func (s *scanner) scanPodScope() error {
+	s.out.Of = s.scope.Pods.String()
+	hasManifests := s.scanManifests()
+	if err := s.scanPods(); err != nil && !(hasManifests && absent(err)) {
+		if !s.scope.Nodes || !absent(err) {
+			return err
+		}
+		s.gaps.AddError(podsFile, err, "what is wrong with the pods", "")
+		s.out.Of = "nodes only: the pods were not read"
+		s.out.Pods.AtLeast = true
+	}
+	if s.scope.NodePool == "" { // a rejected pod has no node, so it belongs to no pool
+		s.addRejectedPods()
+	}
+	return nil
+}
+
+// recordUnreadableObjects adds a gap for each file with unreadable objects. If these are pods or nodes, their count becomes a lower bound.
+func (s *scanner) recordUnreadableObjects() {
+	for _, g := range s.snap.Unreadable() {
+		s.gaps.AddError(g.Path, &snapshot.GapError{Gap: g}, "problems of the objects that could not be read", "")
+		s.out.Pods.AtLeast = s.out.Pods.AtLeast || g.Path == podsFile
+		s.out.Nodes.AtLeast = s.out.Nodes.AtLeast || g.Path == "cluster/nodes.json"
+	}
 }
 
 // scannedHost is a node whose pods are scanned.
@@ -199,17 +214,10 @@ func (s *scanner) scanPods() error {
 			byName[pods[i].Namespace+"/"+pods[i].Name] = &pods[i]
 		}
 	}
-	unfiltered := s.scope.Pods.Namespace == "" && s.scope.Pods.Labels == nil && s.scope.NodePool == ""
-	if census.Of != "" && unfiltered {
-		s.out.Of = census.Of // the selection that the bundle was collected with
-	}
-	if census.Of == "" || census.Of == s.out.Of { // otherwise the census covers more pods than the scan
-		s.out.Pods.Total = census.Pods
-		s.out.Pods.AtLeast = census.Partial
-	}
+	s.takeCensusTotals(census)
 	for _, group := range census.Looks {
 		var examples []*corev1.Pod
-		for _, name := range group.Judged {
+		for _, name := range group.Judged { // the pods that the census chose as examples
 			if pod := byName[group.Of.Namespace+"/"+name]; pod != nil {
 				examples = append(examples, pod)
 			}
@@ -227,10 +235,23 @@ func (s *scanner) scanPods() error {
 	return nil
 }
 
+// takeCensusTotals copies the number of pods from the census into the scan, if both cover the same selection. A scan without a filter
+// adopts the selection of the census.
+func (s *scanner) takeCensusTotals(census *workload.Census) {
+	unfiltered := s.scope.Pods.Namespace == "" && s.scope.Pods.Labels == nil && s.scope.NodePool == ""
+	if census.Of != "" && unfiltered {
+		s.out.Of = census.Of // the selection that the bundle was collected with
+	}
+	if census.Of == "" || census.Of == s.out.Of { // otherwise the census covers more pods than the scan
+		s.out.Pods.Total = census.Pods
+		s.out.Pods.AtLeast = census.Partial
+	}
+}
+
 // explainGroup diagnoses the example pods of a group of pods with the same status, and adds the results to the scan.
 // The first example represents the whole group. An example with a different cause gets its own result, which counts as one pod.
 func (s *scanner) explainGroup(group *workload.Look, examples []*corev1.Pod) {
-	firstKey := ""
+	firstKey := "" // the verdict of the example that represents the group, once there is one
 	firstIndex := len(s.results)
 	for _, pod := range examples {
 		host := s.cachedHost(pod.Spec.NodeName)
@@ -252,7 +273,7 @@ func (s *scanner) explainGroup(group *workload.Look, examples []*corev1.Pod) {
 			firstKey = key
 		case key == firstKey:
 			continue
-		default:
+		default: // a different cause, so move this pod out of the first result's counts
 			first := &s.results[firstIndex]
 			result.Pods = 1
 			result.Down = min(first.Down, 1)

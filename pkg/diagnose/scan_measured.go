@@ -2,7 +2,9 @@ package diagnose
 
 import (
 	"cmp"
+	"maps"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -19,7 +21,7 @@ import (
 )
 
 // scanHealthyLookingPods diagnoses the pods whose status looks healthy but for which other evidence exists, and adds their warnings to the
-// scan. It uses the same rules as explain, so that, up to the maxUnremarkablePods limit, a scan misses no warning that explain would give.
+// scan. It uses the same rules as explain, so that a scan gives the same warnings, except for the pods beyond maxUnremarkablePods.
 func (s *scanner) scanHealthyLookingPods(pods map[string]*corev1.Pod) {
 	type group struct {
 		look *workload.Look
@@ -47,6 +49,7 @@ func (s *scanner) scanHealthyLookingPods(pods map[string]*corev1.Pod) {
 		k := key{workload.SubjectOf(&pod.ObjectMeta), verdictKey(report.Report{Metadata: report.Metadata{Namespace: pod.Namespace, Name: pod.Name, Node: node}, Findings: check.Output(warnings)})}
 		g := groups[k]
 		if g == nil {
+			// Pods of one workload with the same warnings form a group, and the first is its only example.
 			g = &group{look: &workload.Look{Of: k.of, On: map[string]int{}}, pods: []*corev1.Pod{pod}}
 			groups[k] = g
 			order = append(order, g)
@@ -60,62 +63,26 @@ func (s *scanner) scanHealthyLookingPods(pods map[string]*corev1.Pod) {
 }
 
 // podsWithEvidence returns, sorted by name, the pods whose status looks healthy but that have usage data, a past failure, or a node that
-// was read or is being deleted. It also returns the set of pods whose throttling was read, and updates the scan's counts.
+// was read or is being deleted. At most maxUnremarkablePods of them have unremarkable usage and no past failure. It also returns the set
+// of pods whose throttling was read, and updates the scan's counts.
 func (s *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, map[string]bool) {
-	nodes := map[string]bool{}
-	unremarkable := map[string]bool{}
-	measured := map[string]bool{}
-	usageOnly := map[string]bool{}
-	usage := top.ReadUsage(s.snap, nil)
-	for _, node := range s.snap.ReadNodes() {
-		nodes[node] = true
-		table, _ := top.Pods(s.snap, top.Options{Node: node, Usage: usage, NoMetricsAPI: true}) // an error means that it has no pods
-		for _, row := range table.Pods {
-			switch name := row.Namespace + "/" + row.Name; {
-			case pods[name] != nil && row.CPU.Throttled != nil:
-				measured[name] = true
-			case pods[name] != nil && row.Memory.Current != nil:
-				usageOnly[name] = true
-			}
-			unremarkable[row.Namespace+"/"+row.Name] = !hasNotableUsage(&row)
+	usage := s.readUsageFromNodes(pods)
+	s.addUsageFromMetricsAPI(usage, pods)
+	s.out.Pods.Measured = len(usage.measured)
+	s.out.Pods.UsageOnly = len(usage.usageOnly)
+	nodeHasEvidence := maps.Clone(usage.readNodes)
+	nodes, _ := s.snap.Nodes()
+	for i := range nodes {
+		if nodes[i].DeletionTimestamp != nil {
+			nodeHasEvidence[nodes[i].Name] = true
 		}
 	}
-	metrics, _ := s.metrics()
-	for name, pod := range pods {
-		hasUsage := measured[name] || usageOnly[name]
-		if len(metrics) == 0 || hasUsage || pod.Status.Phase != corev1.PodRunning {
-			continue
-		}
-		if cpu, memory, known := kubeletstats.SharesOfLimits(metrics, pod); known {
-			usageOnly[name] = true
-			unremarkable[name] = max(cpu, memory) < nearLimitShare
-		}
-	}
-	s.out.Pods.Measured = len(measured)
-	s.out.Pods.UsageOnly = len(usageOnly)
-	objects, _ := s.snap.Nodes()
-	for i := range objects {
-		if objects[i].DeletionTimestamp != nil {
-			nodes[objects[i].Name] = true
-		}
-	}
-	failed := map[string]bool{}
-	for _, e := range s.snap.EventsFor("Unhealthy", "Evicted") {
-		failed[e.InvolvedObject.Namespace+"/"+e.InvolvedObject.Name] = true
-	}
-	for _, name := range podsOfRepeatedRemovals(s.snap, s.options.At, pods) {
-		failed[name] = true
-	}
+	failedBefore := s.podsThatFailedBefore(pods)
 	var names []string
 	for name, pod := range pods {
-		failedBefore := failed[name] || pod.Status.Reason != ""
-		if !nodes[pod.Spec.NodeName] && !usageOnly[name] && !failedBefore {
-			continue
-		}
-		if debugpod.Is(pod) {
-			continue // its CPU limit throttles it by design
-		}
-		if census := (workload.Census{At: s.options.At}); !census.Count(pod) { // the census already groups the others
+		hasEvidence := nodeHasEvidence[pod.Spec.NodeName] || usage.usageOnly[name] || failedBefore[name]
+		// A debug pod is left out, because its CPU limit throttles it by design.
+		if hasEvidence && !debugpod.Is(pod) && statusLooksHealthy(pod, s.options.At) {
 			names = append(names, name)
 		}
 	}
@@ -123,24 +90,101 @@ func (s *scanner) podsWithEvidence(pods map[string]*corev1.Pod) ([]*corev1.Pod, 
 	slices.SortFunc(names, func(a, b string) int {
 		return cmp.Or(cmp.Compare(pods[a].Spec.NodeName, pods[b].Spec.NodeName), cmp.Compare(a, b))
 	})
-	unremarkableCount := 0
-	names = slices.DeleteFunc(names, func(name string) bool {
-		if !unremarkable[name] || failed[name] || pods[name].Status.Reason != "" {
-			return false
-		}
-		unremarkableCount++
-		return unremarkableCount > maxUnremarkablePods
-	})
+	names = s.limitUnremarkablePods(names, func(name string) bool { return usage.unremarkable[name] && !failedBefore[name] })
 	slices.Sort(names)
-	if unremarkableCount > maxUnremarkablePods {
-		s.gaps.AddText(podsFile, check.Plural(unremarkableCount-maxUnremarkablePods, "pod")+" with unremarkable CPU and memory figures were judged by those figures alone",
-			"their placement and configuration", "a narrower selection: -n or -l")
-	}
 	out := make([]*corev1.Pod, len(names))
 	for i, name := range names {
 		out[i] = pods[name]
 	}
-	return out, measured
+	return out, usage.measured
+}
+
+// scannedUsage says what usage data a scan has. Its sets of pods are keyed by NAMESPACE/NAME.
+type scannedUsage struct {
+	// readNodes are the nodes whose data was read.
+	readNodes map[string]bool
+	// measured are the pods whose throttling is known. usageOnly are those of which only the usage is known.
+	measured, usageOnly map[string]bool
+	// unremarkable is true for the pods whose figures suggest no problem.
+	unremarkable map[string]bool
+}
+
+// readUsageFromNodes classifies the pods by the usage data of the nodes that were read.
+func (s *scanner) readUsageFromNodes(pods map[string]*corev1.Pod) *scannedUsage {
+	out := &scannedUsage{readNodes: map[string]bool{}, measured: map[string]bool{}, usageOnly: map[string]bool{}, unremarkable: map[string]bool{}}
+	usage := top.ReadUsage(s.snap, nil)
+	for _, node := range s.snap.ReadNodes() {
+		out.readNodes[node] = true
+		table, _ := top.Pods(s.snap, top.Options{Node: node, Usage: usage, NoMetricsAPI: true}) // an error means that it has no pods
+		for _, row := range table.Pods {
+			name := row.Namespace + "/" + row.Name
+			switch {
+			case pods[name] != nil && row.CPU.Throttled != nil:
+				out.measured[name] = true
+			case pods[name] != nil && row.Memory.Current != nil:
+				out.usageOnly[name] = true
+			}
+			out.unremarkable[name] = !hasNotableUsage(&row)
+		}
+	}
+	return out
+}
+
+// addUsageFromMetricsAPI adds to usage the running pods that have no data from their node, but have some from the Metrics API.
+func (s *scanner) addUsageFromMetricsAPI(usage *scannedUsage, pods map[string]*corev1.Pod) {
+	metrics, _ := s.metrics()
+	for name, pod := range pods {
+		hasUsage := usage.measured[name] || usage.usageOnly[name]
+		if len(metrics) == 0 || hasUsage || pod.Status.Phase != corev1.PodRunning {
+			continue
+		}
+		if cpu, memory, known := kubeletstats.SharesOfLimits(metrics, pod); known {
+			usage.usageOnly[name] = true
+			usage.unremarkable[name] = max(cpu, memory) < nearLimitShare
+		}
+	}
+}
+
+// podsThatFailedBefore returns the set of pods, by NAMESPACE/NAME, that have an Unhealthy or Evicted event or a reason in their status.
+// It includes the newest pod of each workload whose pods are removed repeatedly.
+func (s *scanner) podsThatFailedBefore(pods map[string]*corev1.Pod) map[string]bool {
+	failed := map[string]bool{}
+	for _, e := range s.snap.EventsFor("Unhealthy", "Evicted") {
+		failed[e.InvolvedObject.Namespace+"/"+e.InvolvedObject.Name] = true
+	}
+	for _, name := range podsOfRepeatedRemovals(s.snap, s.options.At, pods) {
+		failed[name] = true
+	}
+	for name, pod := range pods {
+		if pod.Status.Reason != "" {
+			failed[name] = true
+		}
+	}
+	return failed
+}
+
+// statusLooksHealthy reports whether a pod's status shows no problem at the given time, so that a census puts it into no group.
+func statusLooksHealthy(pod *corev1.Pod, at time.Time) bool {
+	census := workload.Census{At: at}
+	grouped := census.Count(pod)
+	return !grouped
+}
+
+// limitUnremarkablePods removes from names the unremarkable pods after the first maxUnremarkablePods, and records a gap for them.
+func (s *scanner) limitUnremarkablePods(names []string, isUnremarkable func(name string) bool) []string {
+	count := 0
+	names = slices.DeleteFunc(names, func(name string) bool {
+		if !isUnremarkable(name) {
+			return false
+		}
+		count++
+		return count > maxUnremarkablePods
+	})
+	if count > maxUnremarkablePods {
+		s.gaps.AddText(podsFile, check.Plural(count-maxUnremarkablePods, "pod")+" with unremarkable CPU and memory figures were judged by those figures alone",
+			"their placement and configuration", "a narrower selection: -n or -l")
+	}
+	return names
 }
 
 // maxUnremarkablePods limits how many pods with unremarkable usage are checked by all rules, which take milliseconds for each pod.

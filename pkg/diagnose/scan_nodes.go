@@ -100,14 +100,7 @@ func (s *scanner) scanNodes() {
 
 // scanNode runs the rules on one node, of which only the name may be known, and adds the result to the scan.
 func (s *scanner) scanNode(node *corev1.Node) {
-	var since time.Time
-	for _, cond := range node.Status.Conditions {
-		// Ready should be True, and no other condition should be.
-		unhealthy := (cond.Type == corev1.NodeReady) != (cond.Status == corev1.ConditionTrue)
-		if unhealthy {
-			since = earliest(since, cond.LastTransitionTime.Time)
-		}
-	}
+	since := firstUnhealthyTransition(node)
 	found, answer := nodeQuestion(s.cachedHost(node.Name).Node).Answer() // scanPools reports its scale-down blockers
 	if len(found) == 0 {
 		return
@@ -124,7 +117,7 @@ func (s *scanner) scanNode(node *corev1.Node) {
 		Report: report.Report{Metadata: report.Metadata{Name: node.Name}, Answer: answer, Findings: check.Output(found)},
 		Owner:  node.Labels[s.scope.OwnerLabel], Pool: node.Labels[karpenter.NodePoolLabel], Since: since,
 	})
-	if affected := s.podsOnNotReady[node.Name]; affected != nil {
+	if affected := s.podsOnNotReady[node.Name]; affected != nil { // the row of a NotReady node also counts its pods
 		result := &s.results[len(s.results)-1]
 		result.Pods = affected.pods
 		result.Down = affected.pods
@@ -132,6 +125,19 @@ func (s *scanner) scanNode(node *corev1.Node) {
 		result.Workloads = affected.workloads
 		result.Owners = affected.owners
 	}
+}
+
+// firstUnhealthyTransition returns the earliest time at which one of a node's conditions became unhealthy, or the zero time.
+func firstUnhealthyTransition(node *corev1.Node) time.Time {
+	var since time.Time
+	for _, cond := range node.Status.Conditions {
+		// Ready should be True, and no other condition should be.
+		unhealthy := (cond.Type == corev1.NodeReady) != (cond.Status == corev1.ConditionTrue)
+		if unhealthy {
+			since = earliest(since, cond.LastTransitionTime.Time)
+		}
+	}
+	return since
 }
 
 // conditionsHealthy reports whether a node is Ready and none of its other conditions is True.

@@ -30,12 +30,7 @@ func (s *scanner) isStarting(pod *corev1.Pod) bool {
 	if len(pod.Spec.SchedulingGates) > 0 && pod.Spec.NodeName == "" {
 		return true // a controller will remove the scheduling gate
 	}
-	allowed := passing.PodStart
-	for _, container := range pod.Spec.Containers {
-		if p := container.StartupProbe; p != nil {
-			allowed = max(allowed, time.Duration(p.InitialDelaySeconds+max(p.PeriodSeconds, 1)*max(p.FailureThreshold, 1))*time.Second)
-		}
-	}
+	allowed := allowedStartupTime(pod)
 	for _, container := range pod.Status.ContainerStatuses {
 		if container.RestartCount > 0 || container.State.Running == nil {
 			return false
@@ -50,6 +45,17 @@ func (s *scanner) isStarting(pod *corev1.Pod) bool {
 	age := s.options.At.Sub(started) // negative if --at is earlier
 	young := !started.IsZero() && age >= 0 && age < allowed
 	return pod.Status.Phase == corev1.PodRunning && young
+}
+
+// allowedStartupTime returns how long a pod may take to become ready: the usual time, or the longest that a startup probe allows.
+func allowedStartupTime(pod *corev1.Pod) time.Duration {
+	allowed := passing.PodStart
+	for _, container := range pod.Spec.Containers {
+		if p := container.StartupProbe; p != nil {
+			allowed = max(allowed, time.Duration(p.InitialDelaySeconds+max(p.PeriodSeconds, 1)*max(p.FailureThreshold, 1))*time.Second)
+		}
+	}
+	return allowed
 }
 
 // firstProblemEventTime returns the time of the pod's first failure event, such as BackOff or FailedMount, or the zero time.

@@ -56,13 +56,13 @@ func statusReasonsOf(pod *facts.Pod, container string) statusReasons {
 func (s statusReasons) titleFor(f check.Finding) string {
 	switch category := f.Category(); {
 	case f.Plays() == report.RolePast, f.Code.Has(report.ChildProcess):
-		return ""
+		return "" // the current status shows neither a past problem nor the fate of a child process
 	case category == report.CategoryOOMKill && s.terminated == "OOMKilled":
 		return s.terminated
 	case category == report.CategoryEvicted, category == report.CategoryRejected && !f.Code.Has(report.Standing):
 		return s.pod
 	case category == report.CategoryNotStarted && s.waiting == "CrashLoopBackOff" && s.terminated != "Error":
-		return cmp.Or(s.terminated, s.waiting)
+		return cmp.Or(s.terminated, s.waiting) // a reason other than the generic "Error" says more than CrashLoopBackOff
 	case category == report.CategoryNotStarted:
 		return cmp.Or(s.pod, s.waiting, s.terminated)
 	case category == report.CategoryTerminated && s.waiting == "CrashLoopBackOff":
@@ -81,7 +81,7 @@ func (s statusReasons) runsAfterRestart() bool {
 // repeat the number of OOM kills in the headline.
 func (s statusReasons) restartsText(killsInHeadline uint64) string {
 	n := uint64(max(s.container.Status.RestartCount, 0))
-	awaitsRestart := killsInHeadline == n+1 && !s.container.Running()
+	awaitsRestart := killsInHeadline == n+1 && !s.container.Running() // only the last kill has had no restart yet
 	switch {
 	case n == 0, n == killsInHeadline, awaitsRestart:
 		return ""
@@ -100,27 +100,38 @@ func (s statusReasons) statusLine(reasonInHeadline string, killsInHeadline uint6
 			parts = append(parts, reason)
 		}
 	}
-	if container := s.container; container.Status != nil {
-		if end := container.End(); end != nil && end.ExitCode != 0 && container.Status.State.Running != nil {
-			if s.terminated != "" && s.terminated != reasonInHeadline {
-				parts[len(parts)-1] = "last terminated with " + s.terminated
-			}
-			parts = slices.Insert(parts, 0, "Running")
-		}
-		if end := container.End(); end != nil && end.ExitCode != 0 && !s.exitCodeMissing {
-			if slices.Equal(parts, []string{"Running"}) {
-				parts[0] = fmt.Sprintf("Running again after exit code %d", end.ExitCode)
-			} else if len(parts) == 0 && container.Status.State.Terminated != nil {
-				parts = []string{fmt.Sprintf("Terminated with exit code %d", end.ExitCode)}
-			} else {
-				parts = append(parts, fmt.Sprintf("exit code %d", end.ExitCode))
-			}
-		}
+	if s.container.Status != nil {
+		parts = s.withFailedExit(parts, reasonInHeadline)
 		if restarts := s.restartsText(killsInHeadline); restarts != "" {
 			parts = append(parts, restarts)
 		}
 	}
 	return check.Truncate(strings.Join(parts, ", "), 2*check.LongestHeadline)
+}
+
+// withFailedExit adds the container's last non-zero exit code to parts, the reasons of the Status line. If the container has restarted
+// since, the line begins with "Running". The container must have a status.
+func (s statusReasons) withFailedExit(parts []string, reasonInHeadline string) []string {
+	end := s.container.End()
+	if end == nil || end.ExitCode == 0 {
+		return parts
+	}
+	state := s.container.Status.State
+	if state.Running != nil {
+		if s.terminated != "" && s.terminated != reasonInHeadline { // the termination reason is then the last part
+			parts[len(parts)-1] = "last terminated with " + s.terminated
+		}
+		parts = slices.Insert(parts, 0, "Running")
+	}
+	switch {
+	case s.exitCodeMissing:
+		return parts
+	case slices.Equal(parts, []string{"Running"}):
+		return []string{fmt.Sprintf("Running again after exit code %d", end.ExitCode)}
+	case len(parts) == 0 && state.Terminated != nil:
+		return []string{fmt.Sprintf("Terminated with exit code %d", end.ExitCode)}
+	}
+	return append(parts, fmt.Sprintf("exit code %d", end.ExitCode))
 }
 
 // setStatusTitles sets the title of each of the pod's findings to the status reason that it explains.

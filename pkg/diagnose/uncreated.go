@@ -56,7 +56,7 @@ func (s *scanner) addRejectedPods() {
 	n := facts.NewNode(s.snap, "", s.options.At)
 	templates := templateLabels{snap: s.snap}
 	for _, r := range rejectionsOf(s.snap, n, *s.scope.Pods) {
-		missing := int(max(r.Wants-r.Has, 1))
+		missing := int(max(r.Wants-r.Has, 1)) // at least the rejected pod, even if the counts are unknown or complete
 		down := missing
 		if r.HasAllReplicas() {
 			down = 0
@@ -106,9 +106,14 @@ func WithoutExplained(err error, reports []report.Report) error {
 		return errors.Join(remaining...)
 	}
 	var noPods *workload.NoPodsError
-	if errors.As(err, &noPods) && slices.ContainsFunc(reports, func(r report.Report) bool {
+	if !errors.As(err, &noPods) {
+		return err
+	}
+	explains := func(r report.Report) bool {
+		// Any report explains an empty selection. A named workload needs its own report.
 		return noPods.Selection != nil || (r.Metadata.Name == noPods.Workload.Name && r.Metadata.Namespace == noPods.Workload.Namespace)
-	}) {
+	}
+	if slices.ContainsFunc(reports, explains) {
 		return nil
 	}
 	return err
@@ -117,34 +122,31 @@ func WithoutExplained(err error, reports []report.Report) error {
 // latestRejections returns the last rejected pod creation of each top-level workload that still lacks pods, from events and ReplicaFailure
 // conditions. A ReplicaSet or Job in requested is reported itself, instead of its owner.
 func latestRejections(s *snapshot.Snapshot, n *facts.Node, requested []workload.Ref) []lifecycle.CreateRejection {
-	var out []lifecycle.CreateRejection
-	add := func(r lifecycle.CreateRejection) {
-		i := slices.IndexFunc(out, func(other lifecycle.CreateRejection) bool { return other.Of.String() == r.Of.String() })
-		if i < 0 {
-			out = append(out, r)
-			return
-		}
-		setLacksPods := r.SetLacksPods || out[i].SetLacksPods
-		if r.At.After(out[i].At) {
-			r.Because = append(r.Because, out[i].Because...)
-			out[i] = r
-		}
-		out[i].SetLacksPods = setLacksPods
-	}
 	objectsByKind := map[string][]workload.Object{}
 	for _, k := range workload.Kinds() {
 		objectsByKind[k.Kind], _ = workloads(s, k)
 	}
-	subjectOf := func(controller workload.Ref) workload.Ref {
-		if containsWorkload(controller, requested) {
-			return controller
+	var out []lifecycle.CreateRejection
+	for _, r := range slices.Concat(rejectionsFromEvents(s, n, objectsByKind), rejectionsFromConditions(objectsByKind)) {
+		r.Of = r.By
+		if !containsWorkload(r.By, requested) {
+			r.Of = topLevelOwner(objectsByKind, r.By)
 		}
-		return topLevelOwner(objectsByKind, controller)
+		out = mergeRejection(out, r)
 	}
+	setReplicaCounts(s, objectsByKind, out)
+	return slices.DeleteFunc(out, func(r lifecycle.CreateRejection) bool { return r.HasAllReplicas() && !r.SetLacksPods })
+}
+
+// rejectionsFromEvents returns a rejection for each recent event of a controller that failed to create a pod and still lacks it.
+// The caller sets the workload to report, in the field Of.
+func rejectionsFromEvents(s *snapshot.Snapshot, n *facts.Node, objectsByKind map[string][]workload.Object) []lifecycle.CreateRejection {
+	var out []lifecycle.CreateRejection
 	daemonSets := sync.OnceValue(func() map[types.NamespacedName]*appsv1.DaemonSet { return upToDateDaemonSets(s) })
 	for _, e := range n.EventsOf(func(*corev1.Event) bool { return true }, workload.CreateFailures()...) {
 		kind, known := workload.KindOf(e.InvolvedObject.Kind)
 		at := facts.LastSeen(e)
+		// A controller that still lacked pods would have retried within the back-off, so an older event is obsolete.
 		if !known || n.At.Sub(at) > maxCreateBackoff || createdPodSince(s, n, e) {
 			continue
 		}
@@ -153,35 +155,62 @@ func latestRejections(s *snapshot.Snapshot, n *facts.Node, requested []workload.
 		if object != nil && needsNoMorePods(object) {
 			continue
 		}
-		r := lifecycle.CreateRejection{Of: subjectOf(controllerRef), By: controllerRef, Message: e.Message, At: at, SetLacksPods: isReplicaSetMissingPods(kind, object),
+		r := lifecycle.CreateRejection{By: controllerRef, Message: e.Message, At: at, SetLacksPods: isReplicaSetMissingPods(kind, object),
 			Because: []report.Evidence{facts.EventEvidence(e, "the controller's last attempt")}}
 		if kind.Kind == workload.DaemonSet.Kind {
 			if d := daemonSets()[types.NamespacedName{Namespace: controllerRef.Namespace, Name: controllerRef.Name}]; d != nil && !setDaemonSetCounts(&r, d) {
 				continue
 			}
 		}
-		add(r)
+		out = append(out, r)
 	}
+	return out
+}
+
+// rejectionsFromConditions returns a rejection for each Deployment or ReplicaSet that has a ReplicaFailure condition and still lacks pods.
+// The caller sets the workload to report, in the field Of.
+func rejectionsFromConditions(objectsByKind map[string][]workload.Object) []lifecycle.CreateRejection {
+	var out []lifecycle.CreateRejection
 	for _, k := range []workload.Kind{workload.Deployment, workload.ReplicaSet} {
 		for i := range objectsByKind[k.Kind] {
 			o := &objectsByKind[k.Kind][i]
 			if message := o.Refused(); message != "" && !needsNoMorePods(o) {
 				controllerRef := workload.Ref{Kind: k, Namespace: o.Namespace, Name: o.Name}
-				add(lifecycle.CreateRejection{Of: subjectOf(controllerRef), By: controllerRef, Message: message, SetLacksPods: isReplicaSetMissingPods(k, o),
+				out = append(out, lifecycle.CreateRejection{By: controllerRef, Message: message, SetLacksPods: isReplicaSetMissingPods(k, o),
 					Because: []report.Evidence{{Source: "api:" + k.Resource + "/" + o.Namespace + "/" + o.Name, Field: "status.conditions[ReplicaFailure]", Value: message}}})
 			}
 		}
 	}
+	return out
+}
+
+// mergeRejection adds r to rejections, which has one entry for each workload. A later rejection replaces the workload's entry, and
+// inherits its evidence. SetLacksPods is true if it is true for either.
+func mergeRejection(rejections []lifecycle.CreateRejection, r lifecycle.CreateRejection) []lifecycle.CreateRejection {
+	i := slices.IndexFunc(rejections, func(other lifecycle.CreateRejection) bool { return other.Of.String() == r.Of.String() })
+	if i < 0 {
+		return append(rejections, r)
+	}
+	setLacksPods := r.SetLacksPods || rejections[i].SetLacksPods
+	if r.At.After(rejections[i].At) {
+		r.Because = append(r.Because, rejections[i].Because...)
+		rejections[i] = r
+	}
+	rejections[i].SetLacksPods = setLacksPods
+	return rejections
+}
+
+// setReplicaCounts records in each rejection how many replicas its workload wants and has, and whether none of them is ready.
+func setReplicaCounts(s *snapshot.Snapshot, objectsByKind map[string][]workload.Object, rejections []lifecycle.CreateRejection) {
 	typedWorkloads := sync.OnceValue(func() facts.Workloads { return facts.ReadWorkloads(s) })
-	for i := range out {
-		r := &out[i]
+	for i := range rejections {
+		r := &rejections[i]
 		if object, _, _ := objectOf(objectsByKind[r.Of.Kind.Kind], r.Of); object != nil && object.Spec.Replicas != nil {
 			r.Wants = int64(*object.Spec.Replicas)
 			r.Has, _ = object.Count()
 		}
 		r.Down = r.Wants > 0 && (r.Has == 0 || hasNoReadyPod(typedWorkloads()[facts.ObjectRefOf(r.Of)]))
 	}
-	return slices.DeleteFunc(out, func(r lifecycle.CreateRejection) bool { return r.HasAllReplicas() && !r.SetLacksPods })
 }
 
 // hasNoReadyPod reports whether a workload is known to have no ready pod.
@@ -301,6 +330,7 @@ func topLevelOwner(objectsByKind map[string][]workload.Object, ref workload.Ref)
 	if o, _, _ := objectOf(objectsByKind[ref.Kind.Kind], ref); o != nil {
 		if controller := metav1.GetControllerOfNoCopy(o); controller != nil {
 			owner, _ := workload.Selectable(controller.Kind)
+			// The owner counts only if it manages its pods through objects of ref's kind.
 			if through, indirect := owner.Through(); indirect && through.Kind == ref.Kind.Kind {
 				ref.Kind = owner
 				ref.Name = controller.Name

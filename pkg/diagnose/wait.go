@@ -100,7 +100,7 @@ func (w *Wait) Observe(s *snapshot.Snapshot, timeLeft time.Duration) (WaitProgre
 	untilStart, startKnown := w.timeToNextStart(n, object, live)
 
 	p := WaitProgress{Record: live, Hurried: len(live) == 0}
-	if object != nil && object.Rollout(s).Batch {
+	if object != nil && object.Rollout(s).Batch { // for a Job or CronJob, also record the pod that ended last
 		if last, ok := watch.LastEnded(pods); ok {
 			p.Record = append(slices.Clip(live), last)
 		}
@@ -108,15 +108,16 @@ func (w *Wait) Observe(s *snapshot.Snapshot, timeLeft time.Duration) (WaitProgre
 	}
 	noNextRun := len(live) == 0 && !mayStartPod(s, w.subject, object, pods)
 	if noNextRun && w.FollowOwner() {
-		noNextRun = false
+		noNextRun = false // the pod has ended, but its workload may start another
 	}
 	peakKnown := false
 	for i := range recorded {
 		r := &recorded[i]
+		// A run that was not recorded from its start ends the wait only if a debug pod cannot record a whole run in the time left.
 		canRecordAnotherRun := !noNextRun && timeLeft > r.Lasted()+max(untilStart, 0) && r.Source == runs.FromNode
 		if w.isAwaitedRun(pods, r) && (r.FromStart() || !canRecordAnotherRun) {
 			p.Pod = r.Pod
-			peakKnown = r.Exact || r.Source != runs.FromNode
+			peakKnown = r.Exact || r.Source != runs.FromNode // only a debug pod can still deliver the kernel's peak
 		}
 	}
 	switch {
@@ -150,9 +151,10 @@ func (w *Wait) waitsForContainer(container string) bool {
 // exitEndsWait reports whether this container's exit ends the wait. An exit caused by the pod's deletion does not, nor does the success of
 // an init container that was neither named nor failing.
 func (w *Wait) exitEndsWait(pod *corev1.Pod, container facts.Container, failed bool) bool {
-	named := w.container != "" || len(w.failingContainers) > 0
+	namedOrFailing := w.container != "" || len(w.failingContainers) > 0
+	// A sidecar is stopped when its pod ends.
 	stoppedFromOutside := pod.DeletionTimestamp != nil || (container.Sidecar && !facts.IsActivePod(pod))
-	return w.waitsForContainer(container.Name) && !stoppedFromOutside && (failed || named || !container.Init)
+	return w.waitsForContainer(container.Name) && !stoppedFromOutside && (failed || namedOrFailing || !container.Init)
 }
 
 // isAwaitedRun reports whether a recorded run has ended, and is of a container whose exit ends the wait.
@@ -172,8 +174,8 @@ func lastRunFailed(container facts.Container) bool {
 	return end != nil && (end.ExitCode != 0 || end.Reason == facts.ReasonOOMKilled)
 }
 
-// observeTerminations records, on its first call, which containers last failed. On later calls it counts the runs that ended without a
-// sample.
+// observeTerminations records, on its first call, which pods exist and which containers last failed. On later calls it counts the runs
+// that ended without a sample. If the subject is a pod, it also remembers the pod's workload, which the wait follows after the pod ends.
 func (w *Wait) observeTerminations(n *facts.Node, pods []corev1.Pod, recorded []runs.Run) {
 	first := w.initialPods == nil
 	if first {
@@ -195,10 +197,11 @@ func (w *Wait) observeTerminations(n *facts.Node, pods []corev1.Pod, recorded []
 			}
 			id := cgroup.ContainerID(cmp.Or(end.ContainerID, container.Status.ContainerID))
 			sampled := slices.ContainsFunc(recorded, func(r runs.Run) bool { return r.ContainerID == id })
+			endedUnsampled := !first && !w.endedRuns[id] && !sampled
 			switch {
 			case first && lastRunFailed(container):
 				w.failingContainers = append(w.failingContainers, container.Name)
-			case !first && !w.endedRuns[id] && !sampled && w.wasFollowed(pod) && w.exitEndsWait(pod, container, lastRunFailed(container)):
+			case endedUnsampled && w.wasFollowed(pod) && w.exitEndsWait(pod, container, lastRunFailed(container)):
 				w.missedRuns++
 			}
 			w.endedRuns[id] = true
@@ -223,6 +226,7 @@ func (w *Wait) selectPodsToRecord(pods []corev1.Pod) []corev1.Pod {
 	if slices.ContainsFunc(live, isNewOrFailing) {
 		live = slices.DeleteFunc(live, func(pod corev1.Pod) bool { return !isNewOrFailing(pod) })
 	}
+	// The pods that were picked before come first, and unscheduled pods come last.
 	rank := func(pod corev1.Pod) int {
 		switch {
 		case pod.Spec.NodeName == "":
@@ -288,11 +292,16 @@ func (w *Wait) describeProgress(p *WaitProgress, n *facts.Node, live []corev1.Po
 		}
 	}
 	p.Running = slices.Compact(p.Running)
-	if len(p.Running) > 0 {
-		return
+	if len(p.Running) == 0 {
+		w.describeIdleWait(p, n, len(live) > 0, untilStart, startKnown)
 	}
+}
+
+// describeIdleWait fills in the progress text and phase while no awaited container runs. For a CronJob without active pods, it adds the
+// command that starts a Job.
+func (w *Wait) describeIdleWait(p *WaitProgress, n *facts.Node, hasActivePods bool, untilStart time.Duration, startKnown bool) {
 	p.Phase = "waiting for the next start"
-	if len(live) == 0 && w.subject.Kind.Kind == workload.CronJob.Kind {
+	if !hasActivePods && w.subject.Kind.Kind == workload.CronJob.Kind {
 		p.Phase = "waiting for the next Job"
 		p.RunNow = watch.StartJob(w.subject, n.At)
 	}

@@ -168,7 +168,7 @@ func Watched(s *snapshot.Snapshot, o WatchOptions) (report.Report, error) {
 		return report.Report{}, err
 	}
 	log, err := watch.Read(s, o.Of)
-	w := &Watch{cmp.Or(log, NewWatch(o).log)}
+	w := &Watch{cmp.Or(log, NewWatch(o).log)} // log is nil without stored samples
 	if err = errors.Join(err, w.Observe(s)); err != nil {
 		return report.Report{}, err
 	}
@@ -205,7 +205,7 @@ func (w *Watch) choosePodToReport(s *snapshot.Snapshot, verdict *watch.Verdict) 
 			continue
 		}
 		if podFacts, q := newQuestion(&pods[i]); verdict.ApplyFindings(podFacts, q.Findings()) {
-			return newQuestion(&pods[i])
+			return newQuestion(&pods[i]) // q has already been evaluated, so the caller gets a fresh one
 		}
 		first = cmp.Or(first, &pods[i])
 	}
@@ -225,7 +225,7 @@ func (w *Watch) choosePodToReport(s *snapshot.Snapshot, verdict *watch.Verdict) 
 func watchQuestion(s *snapshot.Snapshot, pod *facts.Pod, q check.Question, verdict *watch.Verdict, verification *report.Verification) check.Question {
 	q.Combine = append(q.Combine, func(findings []check.Finding) []check.Finding {
 		findings = verdict.AddFinding(pod, findings)
-		if verdict.State == report.StateFixed && pod != nil {
+		if verdict.State == report.StateFixed && pod != nil { // the verdict is now the last finding
 			findings[len(findings)-1].Remedies = rightsizingRemedies(pod, verdict, findings)
 		}
 		return findings
@@ -238,7 +238,8 @@ func watchQuestion(s *snapshot.Snapshot, pod *facts.Pod, q check.Question, verdi
 	}
 	q.Tiers = watchTiers
 	q.Describe = func(findings []check.Finding, _ int, d *check.Draft) {
-		for i, f := range findings { // the answer shows the rollout of the fix as Applied
+		// Pods that the fix's own rollout removed are a repeat, because the answer already shows that rollout as Applied.
+		for i, f := range findings {
 			findings[i].Repeats = f.Repeats || (f.OfWorkload && f.Reason == trace.Rollout)
 		}
 		verdict.Describe(d)
@@ -246,24 +247,29 @@ func watchQuestion(s *snapshot.Snapshot, pod *facts.Pod, q check.Question, verdi
 		if pod != nil && d.Severity != report.Info {
 			d.Status = statusReasonsOf(pod, d.Subject.Container).statusLine("", 0)
 		}
-		if verdict.State != report.StateWorse {
-			return
-		}
-		undo := []check.Finding{{Remedies: []check.Remedy{verdict.Undo(s, pod)}}}
-		finalizeFixes(s, undo)
-		undo[0].Remedies[0].Verify = verdict.CommandText()
-		verification.Undo = &report.Undo{Command: undo[0].Remedies[0].Steps.String()}
-		d.Remedies = undo[0].Remedies
-		if r := d.Remedies[0]; !r.Steps.Runnable() {
-			verification.Undo.Irreversible = r.Summary
+		if verdict.State == report.StateWorse {
+			d.Remedies, verification.Undo = undoOfWatchedFix(s, pod, verdict)
 		}
 	}
 	return q
 }
 
-// rightsizingRemedies returns the fixes that adjust limits and requests to the measured usage. A fix that lowers a guessed memory limit
-// becomes the next step, unless CPU was raised. Otherwise the verdict's conclusion comes first. As a side effect, it removes the fixes from
-// the healthy findings.
+// undoOfWatchedFix returns the remedies that revert a fix that made things worse, and the same undo in its form for the report.
+func undoOfWatchedFix(s *snapshot.Snapshot, pod *facts.Pod, verdict *watch.Verdict) ([]check.Remedy, *report.Undo) {
+	findings := []check.Finding{{Remedies: []check.Remedy{verdict.Undo(s, pod)}}} // finalizeFixes works on findings
+	finalizeFixes(s, findings)
+	remedies := findings[0].Remedies
+	remedies[0].Verify = verdict.CommandText()
+	undo := &report.Undo{Command: remedies[0].Steps.String()}
+	if !remedies[0].Steps.Runnable() {
+		undo.Irreversible = remedies[0].Summary
+	}
+	return remedies, undo
+}
+
+// rightsizingRemedies returns the fixes that adjust limits and requests to the measured usage. If a guessed memory limit can be lowered
+// and the watched fix did not raise CPU, that fix comes first, as the next step. Otherwise the verdict's conclusion comes first.
+// It also removes the fixes from the healthy findings, in place.
 func rightsizingRemedies(pod *facts.Pod, verdict *watch.Verdict, findings []check.Finding) []check.Remedy {
 	var cpuFixes []check.Remedy
 	for i, f := range findings {

@@ -4,9 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"maps"
 	"path"
-	"slices"
 	"time"
 
 	"github.com/noderes/kubectl-noderes/pkg/prometheus"
@@ -29,13 +27,14 @@ func readQuerySet[T any](ctx context.Context, server Server, indexFile string, w
 	parse func(func(string) ([]byte, error), time.Duration, time.Time) (T, error)) (map[string][]byte, error) {
 	answers := queryAll(ctx, server, queries)
 	if len(answers.Failed) > 0 {
-		return nil, answers.Failed[slices.Min(slices.Collect(maps.Keys(answers.Failed)))]
+		return nil, firstQueryError(answers.Failed)
 	}
 	data, err := json.Marshal(prometheus.Index{Server: server.Name, Window: w, Queries: queries})
 	files := map[string][]byte{indexFile: append(data, '\n')}
 	for name, answer := range answers.Files {
 		files[path.Join(path.Dir(indexFile), name)] = answer
 	}
+	// The responses are parsed only to validate them.
 	_, parseErr := parse(func(name string) ([]byte, error) { return files[name], nil }, 0, time.Time{})
 	if err := errors.Join(err, parseErr); err != nil {
 		return nil, err

@@ -29,7 +29,7 @@ type seriesInfo struct {
 // cluster.
 func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.Subject) (seriesInfo, error) {
 	series, warning, err := listSeries(ctx, server, ask.Window, subject)
-	probed := isUnsupported(err)
+	probed := isUnsupported(err) // such a server needs range queries instead
 	if probed {
 		series, warning, err = probeSeries(ctx, server, ask.Window, subject)
 	}
@@ -52,18 +52,23 @@ func findSeries(ctx context.Context, server Server, ask Ask, subject prometheus.
 		}
 	}
 	if probed {
-		// Only a few metrics were probed, so assume that the other metrics of an exporter have the same labels.
-		for _, m := range prometheus.Metrics() {
-			for _, probe := range probeMetrics {
-				if labels, ok := out.labels[probe]; ok && exporterPrefix(probe) == exporterPrefix(m.Name) {
-					out.labels[m.Name] = labels
-				}
-			}
-		}
+		copyProbedLabels(out.labels)
 	}
 	out.pods = len(pods)
 	out.match, err = prometheus.OneCluster(series, ask.UIDs)
 	return out, err
+}
+
+// copyProbedLabels gives all metrics of an exporter the label names that were found for its probed metric. Only a few metrics are probed,
+// so the others are assumed to use the same names.
+func copyProbedLabels(labelsByMetric map[string]prometheus.Labels) {
+	for _, m := range prometheus.Metrics() {
+		for _, probe := range probeMetrics {
+			if labels, ok := labelsByMetric[probe]; ok && exporterPrefix(probe) == exporterPrefix(m.Name) {
+				labelsByMetric[m.Name] = labels
+			}
+		}
+	}
 }
 
 // listSeries returns the label sets of the subject's series from /api/v1/series, and the server's warning if the response is partial.

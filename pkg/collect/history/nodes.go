@@ -53,23 +53,24 @@ func (a Answers) addNodeHistory(ctx context.Context, server Server, index promet
 
 // nodesOfEndedPods returns up to maxNodes nodes that hosted a pod whose kube_pod_info series has ended, most recent first.
 func (a Answers) nodesOfEndedPods(index prometheus.Index) []string {
-	lastSeen := map[[3]string]time.Time{} // by node, pod and UID
+	type podOnNode struct{ node, name, uid string }
+	lastSeen := map[podOnNode]time.Time{}
 	for _, q := range index.Queries {
 		if q.Metric != prometheus.PodInfo {
 			continue
 		}
 		all, _ := prometheus.ParseAnswer(a.Files[q.File]) // the report names a response that cannot be parsed
 		for _, s := range all {
-			key := [3]string{s.Labels["node"], s.Labels[q.Labels.Pod], s.Labels["uid"]}
-			if n := len(s.Points); n > 0 && key[0] != "" && s.Points[n-1].At().After(lastSeen[key]) {
+			key := podOnNode{node: s.Labels["node"], name: s.Labels[q.Labels.Pod], uid: s.Labels["uid"]}
+			if n := len(s.Points); n > 0 && key.node != "" && s.Points[n-1].At().After(lastSeen[key]) {
 				lastSeen[key] = s.Points[n-1].At()
 			}
 		}
 	}
 	lastEndByNode := map[string]time.Time{}
 	for key, at := range lastSeen {
-		if index.Ended(at) && at.After(lastEndByNode[key[0]]) {
-			lastEndByNode[key[0]] = at
+		if index.Ended(at) && at.After(lastEndByNode[key.node]) {
+			lastEndByNode[key.node] = at
 		}
 	}
 	nodes := slices.Sorted(maps.Keys(lastEndByNode))

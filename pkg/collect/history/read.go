@@ -83,36 +83,9 @@ var ErrNothing = errors.New("it has no data for these pods in that time range")
 // Read queries the server for the requested metrics of each subject. Errors of single queries are returned in [Answers.Failed].
 // It fails if a subject's series cannot be listed, if the server has no data, or if all queries fail.
 func Read(ctx context.Context, server Server, ask Ask) (Answers, error) {
-	index := prometheus.Index{Server: server.Name, Window: ask.Window, Unasked: ask.Unasked}
-	var match []string // selects the cluster
-	for i, subject := range ask.Subjects {
-		series, err := findSeries(ctx, server, ask, subject)
-		metrics := ask.Metrics
-		if subject.Peers {
-			if err != nil || series.pods > maxPeers {
-				continue // peers are optional
-			}
-			metrics = prometheus.PeerMetrics()
-		}
-		if err != nil {
-			return Answers{}, err
-		}
-		if !subject.Peers {
-			index.Warning = cmp.Or(index.Warning, series.warning)
-		}
-		subject.Match = append(slices.Clone(subject.Match), series.match...)
-		if i == 0 {
-			match = subject.Match
-		}
-		prefix := ""
-		if i > 0 {
-			prefix = strconv.Itoa(i) + "-"
-		}
-		for _, m := range metrics {
-			if labels, ok := series.labels[m.Name]; ok {
-				index.Queries = append(index.Queries, m.Queries(subject, labels, ask.Window, prefix)...)
-			}
-		}
+	index, match, err := planQueries(ctx, server, ask)
+	if err != nil {
+		return Answers{}, err
 	}
 	if len(index.Queries) == 0 && index.Warning != "" {
 		return Answers{}, &prometheus.PartialError{Warning: index.Warning}
@@ -122,7 +95,7 @@ func Read(ctx context.Context, server Server, ask Ask) (Answers, error) {
 	}
 	out := queryAll(ctx, server, index.Queries)
 	if len(out.Files) == 0 {
-		return Answers{}, out.Failed[slices.Min(slices.Collect(maps.Keys(out.Failed)))]
+		return Answers{}, firstQueryError(out.Failed)
 	}
 	data, err := json.Marshal(index)
 	if err != nil {
@@ -133,6 +106,43 @@ func Read(ctx context.Context, server Server, ask Ask) (Answers, error) {
 		out.addNodeHistory(ctx, server, index, match)
 	}
 	return out, nil
+}
+
+// planQueries returns an index with a query for each requested metric that the server has for a subject. It also returns the label
+// matchers of the first subject, which select the cluster.
+func planQueries(ctx context.Context, server Server, ask Ask) (prometheus.Index, []string, error) {
+	index := prometheus.Index{Server: server.Name, Window: ask.Window, Unasked: ask.Unasked}
+	var match []string
+	for i, subject := range ask.Subjects {
+		series, err := findSeries(ctx, server, ask, subject)
+		metrics := ask.Metrics
+		if subject.Peers {
+			if err != nil || series.pods > maxPeers {
+				continue // peers are optional
+			}
+			metrics = prometheus.PeerMetrics()
+		}
+		if err != nil {
+			return prometheus.Index{}, nil, err
+		}
+		if !subject.Peers {
+			index.Warning = cmp.Or(index.Warning, series.warning)
+		}
+		subject.Match = append(slices.Clone(subject.Match), series.match...)
+		if i == 0 {
+			match = subject.Match
+		}
+		prefix := "" // keeps the file names of the subjects distinct
+		if i > 0 {
+			prefix = strconv.Itoa(i) + "-"
+		}
+		for _, m := range metrics {
+			if labels, ok := series.labels[m.Name]; ok {
+				index.Queries = append(index.Queries, m.Queries(subject, labels, ask.Window, prefix)...)
+			}
+		}
+	}
+	return index, match, nil
 }
 
 // queryAll runs range queries concurrently, and returns each response or error by file name.
@@ -159,6 +169,11 @@ func queryAll(ctx context.Context, server Server, queries []prometheus.Query) An
 	return out
 }
 
+// firstQueryError returns the error whose file name sorts first, so that the choice is deterministic. failed must not be empty.
+func firstQueryError(failed map[string]error) error {
+	return failed[slices.Min(slices.Collect(maps.Keys(failed)))]
+}
+
 // successPrefix is how a successful response begins.
 var successPrefix = []byte(`{"status":"success","data":{"resultType":"matrix",`)
 
@@ -172,7 +187,7 @@ func queryRange(ctx context.Context, server Server, q prometheus.Query) ([]byte,
 		return nil, withHint(err)
 	}
 	if bytes.HasPrefix(data, successPrefix) && bytes.HasSuffix(bytes.TrimSpace(data), []byte("}")) {
-		return data, nil // it is parsed later
+		return data, nil // it looks successful and complete, so parsing can wait until it is used
 	}
 	if _, err := prometheus.ParseAnswer(data); err != nil {
 		return nil, err
@@ -188,6 +203,7 @@ func withHint(err error) error {
 	if !errors.As(err, &status) {
 		return err
 	}
+	// If the body is a JSON error of the Prometheus API, show only its message.
 	if _, parseErr := prometheus.ParseAnswer([]byte(status.Text)); errors.As(parseErr, new(*prometheus.ServerError)) {
 		status = &StatusError{Code: status.Code, Text: parseErr.Error()}
 	}
@@ -213,6 +229,7 @@ func Sum(ctx context.Context, server Server, ask Ask, totals prometheus.Totals) 
 	for _, day := range ask.Days() {
 		ask.Window = day
 		answers, err := Read(ctx, server, ask)
+		// Skip a day without data. If its response was partial, partial keeps the warning until all days are read.
 		if errors.Is(err, ErrNothing) || errors.As(err, &partial) {
 			continue
 		}

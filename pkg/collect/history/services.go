@@ -46,6 +46,7 @@ func Selectors() []string {
 	values := map[string][]string{}
 	var keys []string
 	for _, signature := range knownServices {
+		// One label of a signature is enough to list its Services, so use the first of these that it has.
 		for _, key := range []string{"app.kubernetes.io/name", "app", "operated-prometheus"} {
 			value, ok := signature.labels[key]
 			if !ok {

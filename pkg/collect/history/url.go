@@ -53,22 +53,9 @@ func AtURL(address string, credentials Credentials) (Server, error) {
 		}
 		user = url.UserPassword(name, password)
 	}
-	transport := http.DefaultTransport.(*http.Transport).Clone()
-	if credentials.CAFile != "" {
-		pem, err := os.ReadFile(credentials.CAFile)
-		if err != nil {
-			return Server{}, err
-		}
-		pool := x509.NewCertPool()
-		if !pool.AppendCertsFromPEM(pem) {
-			return Server{}, fmt.Errorf("%s has no certificate", credentials.CAFile)
-		}
-		transport.TLSClientConfig = &tls.Config{RootCAs: pool}
-	}
-	client := &http.Client{
-		Transport: transport,
-		// A redirect must not receive the credentials.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	client, err := newPrometheusClient(credentials.CAFile)
+	if err != nil {
+		return Server{}, err
 	}
 	parameters := base.RawQuery // such as VictoriaMetrics' extra_label
 	base.User = nil
@@ -86,6 +73,28 @@ func AtURL(address string, credentials Credentials) (Server, error) {
 			req.SetBasicAuth(user.Username(), password)
 		}
 	}), nil
+}
+
+// newPrometheusClient returns an HTTP client that follows no redirects. If caFile is set, it trusts only the certificates in that file.
+func newPrometheusClient(caFile string) (*http.Client, error) {
+	transport := http.DefaultTransport.(*http.Transport).Clone()
+	if caFile != "" {
+		pem, err := os.ReadFile(caFile)
+		if err != nil {
+			return nil, err
+		}
+		pool := x509.NewCertPool()
+		if !pool.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("%s has no certificate", caFile)
+		}
+		transport.TLSClientConfig = &tls.Config{RootCAs: pool}
+	}
+	client := &http.Client{
+		Transport: transport,
+		// A redirect must not receive the credentials.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	return client, nil
 }
 
 func isHTTPURL(u *url.URL) bool { return (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" }

@@ -98,8 +98,10 @@ func (r *Room) shortages() []string {
 	var descriptions []string
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
 		allocatable, known := r.allocatable[name]
-		if free := quantityValue(name, allocatable) - r.requested[name]; known && free < quantityValue(name, defaultResources()[name]) {
-			descriptions = append(descriptions, fmt.Sprintf("%s of %s %s", formatQuantity(name, max(free, 0)), formatQuantity(name, quantityValue(name, allocatable)), name))
+		total := quantityValue(name, allocatable)
+		free := total - r.requested[name]
+		if known && free < quantityValue(name, defaultResources()[name]) {
+			descriptions = append(descriptions, fmt.Sprintf("%s of %s %s", formatQuantity(name, max(free, 0)), formatQuantity(name, total), name))
 		}
 	}
 	return descriptions
@@ -123,11 +125,12 @@ func Unadmitted(pod *corev1.Pod) corev1.ResourceName {
 		return ""
 	}
 	reason := pod.Status.Reason
-	switch name, ok := strings.CutPrefix(reason, "OutOf"); {
-	case ok:
+	if name, ok := strings.CutPrefix(reason, "OutOf"); ok {
 		return corev1.ResourceName(name)
+	}
 	// The Memory Manager needs a Guaranteed pod's memory on one NUMA node.
-	case reason == "TopologyAffinityError", reason == "UnexpectedAdmissionError" && strings.Contains(pod.Status.Message, "[memorymanager]"):
+	byMemoryManager := reason == "UnexpectedAdmissionError" && strings.Contains(pod.Status.Message, "[memorymanager]")
+	if reason == "TopologyAffinityError" || byMemoryManager {
 		return corev1.ResourceMemory
 	}
 	return ""

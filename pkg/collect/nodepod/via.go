@@ -90,28 +90,7 @@ func Views(spec *corev1.PodSpec) []View {
 	}
 	var views []View
 	for _, c := range spec.Containers {
-		var best *View
-		for _, m := range c.VolumeMounts {
-			// If a host path is mounted at PREFIX/<host path>, PREFIX stands for the node's root.
-			root, ok := strings.CutSuffix(path.Clean(m.MountPath), strings.TrimSuffix(hostPaths[m.Name], "/"))
-			if hostPaths[m.Name] == "" || !ok {
-				continue
-			}
-			view := View{Container: c.Name, Root: strings.TrimSuffix(root, "/")}
-			lacks := func(file string) bool { return !mountsHostFile(c.VolumeMounts, hostPaths, view.Root, file) }
-			if slices.ContainsFunc(requiredHostPaths, lacks) {
-				continue
-			}
-			for _, m := range (Kubelet{}).mounts() {
-				if !lacks(m.path) {
-					view.mountedPaths++
-				}
-			}
-			if best == nil || view.mountedPaths > best.mountedPaths {
-				best = &view
-			}
-		}
-		if best != nil {
+		if best := bestViewOf(c, hostPaths); best != nil {
 			views = append(views, *best)
 		}
 	}
@@ -119,11 +98,38 @@ func Views(spec *corev1.PodSpec) []View {
 	return views
 }
 
+// bestViewOf returns the View of a container whose root has the most of the host paths that a debug pod would mount. It returns nil if
+// no root has all required paths. hostPaths maps volume names to host paths.
+func bestViewOf(c corev1.Container, hostPaths map[string]string) *View {
+	var best *View
+	for _, m := range c.VolumeMounts {
+		// If a host path is mounted at PREFIX/<host path>, PREFIX stands for the node's root.
+		root, ok := strings.CutSuffix(path.Clean(m.MountPath), strings.TrimSuffix(hostPaths[m.Name], "/"))
+		if hostPaths[m.Name] == "" || !ok {
+			continue
+		}
+		view := View{Container: c.Name, Root: strings.TrimSuffix(root, "/")}
+		lacks := func(file string) bool { return !mountsHostFile(c.VolumeMounts, hostPaths, view.Root, file) }
+		if slices.ContainsFunc(requiredHostPaths, lacks) {
+			continue
+		}
+		for _, useful := range (Kubelet{}).mounts() {
+			if !lacks(useful.path) {
+				view.mountedPaths++
+			}
+		}
+		if best == nil || view.mountedPaths > best.mountedPaths {
+			best = &view
+		}
+	}
+	return best
+}
+
 // mountsHostFile reports whether a container with these mounts sees the node's file at root+file. hostPaths maps volume names to host
 // paths.
 func mountsHostFile(mounts []corev1.VolumeMount, hostPaths map[string]string, root, file string) bool {
 	deepestMount := ""
-	hostFile := ""
+	hostFile := "" // the node's file that the deepest mount puts at root+file, or "" if that mount is no plain host path
 	for _, m := range mounts {
 		folder := path.Clean(m.MountPath)
 		below, ok := strings.CutPrefix(root+file, strings.TrimSuffix(folder, "/"))

@@ -7,22 +7,24 @@ import (
 	"strings"
 )
 
-// attributeErrors assigns each line of the script's error output to the file that could not be read.
+// attributeErrors assigns each line of the script's error output to the file that could not be read. If a file is still open, the last
+// line is its error. Errors that cannot be assigned to a file are noted in s.unclear.
 func (s *stream) attributeErrors(text string) {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
-	switch {
-	case s.open != "":
+	if s.open != "" {
 		s.recordReadError(s.open, lines[len(lines)-1])
 		return
-	case len(lines) >= maxErrors:
+	}
+	if len(lines) >= maxErrors { // the list may have been truncated
 		s.unclear = "more files than are named"
 	}
 	for _, line := range lines {
-		if file, message := s.parseErrorLine(line); file != "." {
-			s.recordReadError(file, message)
-		} else {
+		file, message := s.parseErrorLine(line)
+		if file == "." { // the line names no file
 			s.unclear = line
+			continue
 		}
+		s.recordReadError(file, message)
 	}
 }
 
@@ -36,7 +38,8 @@ func (s *stream) parseErrorLine(line string) (file, message string) {
 	}
 	file = rest[:colon]
 	message = rest[colon+2:]
-	if quote := before[max(len(before)-1, 0):]; quote == "'" || quote == `"` {
+	quote := before[max(len(before)-1, 0):] // the character before the path, if any
+	if quote == "'" || quote == `"` {
 		file = strings.TrimSuffix(strings.TrimSuffix(file, " for reading"), quote)
 		if i := strings.IndexAny(file, `'"`); i >= 0 {
 			file = path.Dir(file[:i])
@@ -51,7 +54,7 @@ func (s *stream) parseErrorLine(line string) (file, message string) {
 // recordReadError discards any data of a file that could not be read, and records the failure. A file that vanished while it was read
 // counts as nonexistent, not as a failure.
 func (s *stream) recordReadError(file, message string) {
-	i, opened := s.places[file]
+	i, opened := s.places[file] // i is the index of the file's entry, or negative if it has none
 	// BusyBox reports the read of a removed cgroup's file as an I/O error.
 	vanishedInBusybox := message == "Input/output error" && opened && !s.cgroupSurvived(file, i)
 	vanished := vanishedInBusybox || slices.Contains([]string{"No such file or directory", "No such device", "No such process"}, message)

@@ -68,6 +68,7 @@ func (o Options) programScript() string {
 func awkAllowlist() string {
 	forms := map[program.Form]string{program.Option: "option", program.Joined: "joined", program.Switch: "switch"}
 	var b strings.Builder
+	// set writes array[key] = value for each key. An array with empty values serves as a set.
 	set := func(array, value string, keys ...string) {
 		for _, key := range keys {
 			fmt.Fprintf(&b, "%s[%q] = %q\n", array, key, value)
@@ -83,9 +84,10 @@ func awkAllowlist() string {
 			if s.Form == program.Key {
 				continue
 			}
-			set("forms", forms[s.Form], append([]string{s.Name}, s.Aliases...)...)
+			names := append([]string{s.Name}, s.Aliases...)
+			set("forms", forms[s.Form], names...)
 			if s.Form == program.Joined {
-				set("joined", "", append([]string{s.Name}, s.Aliases...)...)
+				set("joined", "", names...)
 			}
 			set("words", "", s.Words...)
 			for _, name := range slices.Sorted(maps.Keys(s.Short)) {

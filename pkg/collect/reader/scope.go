@@ -140,7 +140,8 @@ func (s scopeFiles) fileLists() []fileList {
 // filesToRead returns the files to read for these options, with kubelet files under the node's actual kubelet root directory.
 func (o Options) filesToRead() scopeFiles {
 	scopeFiles := filesByScope[o.Scope]
-	if o.Devices && len(scopeFiles.process) > 0 {
+	scopeReadsProcesses := len(scopeFiles.process) > 0
+	if o.Devices && scopeReadsProcesses {
 		scopeFiles.checkpoint = deviceplugin.CheckpointPath
 		scopeFiles.nodeOnce = append(slices.Clip(scopeFiles.nodeOnce), deviceplugin.PCIDevices+"/*/numa_node", deviceplugin.NVIDIAGPUs+"/*/information")
 	}
@@ -170,7 +171,7 @@ func (o Options) filesToRead() scopeFiles {
 // Kubelet state files match in any directory named kubelet.
 func Reads(file string) bool {
 	all := Options{Scope: Whole, Devices: true}.filesToRead()
-	all.programs = filesByScope[Whole].programs
+	all.programs = filesByScope[Whole].programs // filesToRead leaves these out, because the options select no process
 	if all.includes(file) {
 		return true
 	}

@@ -29,27 +29,37 @@ func AdviceFor(code report.Code, gaps []report.Gap) Advice {
 	if code == report.EvidenceMissing {
 		needed = measurementSources(typed)
 	}
+	// Only a debug pod can read the cgroup tree, so a gap in the whole tree means that none ran.
 	noDebugPod := slices.ContainsFunc(typed, func(g report.Gap) bool { return g.Source == report.SourceCgroupTree })
 	best := bestAccessOption(typed, needed, noDebugPod)
-
-	wantsUsage := len(best.needed) == 0 || slices.Contains(needed, report.SourceMetricsAPI)
-	if permissionAdvice := leastPrivilegeAdvice(typed); noDebugPod && wantsUsage && permissionAdvice.Text != "" {
-		permissionAdvice.Needed = len(best.needed) > 0
+	suppliesNeeded := len(best.needed) > 0
+	// Without a debug pod, prefer a permission that a namespace user can get. It supplies only usage data, so it wins only if the answer
+	// reads usage, or if the best option supplies nothing that the answer reads either.
+	usageIsAsUseful := !suppliesNeeded || slices.Contains(needed, report.SourceMetricsAPI)
+	if permissionAdvice := leastPrivilegeAdvice(typed); noDebugPod && usageIsAsUseful && permissionAdvice.Text != "" {
+		permissionAdvice.Needed = suppliesNeeded
 		return permissionAdvice
 	}
 	if best.gapCount == 0 {
 		return Advice{}
 	}
+	return best.describe(noDebugPod)
+}
+
+// describe returns the option's advice, prefixed with the names of up to three sources that it supplies. It names the sources that the
+// answer needs, or the others if there are none.
+func (o *accessOption) describe(noDebugPod bool) Advice {
 	const maxNames = 3
-	names := best.needed
-	if len(names) == 0 {
-		names = best.others
+	advice := o.advice
+	advice.Needed = len(o.needed) > 0
+	names := o.others
+	if advice.Needed {
+		names = o.needed
 	}
-	if noDebugPod && best.enablesDebugPod && best.advice.Flag == "" {
-		best.advice.Action = trimServerMessage(best.advice.Text)
+	if noDebugPod && o.enablesDebugPod && advice.Flag == "" { // only the text says how to get the debug pod, so it must not be cut
+		advice.Action = trimServerMessage(advice.Text)
 	}
-	best.advice.Needed = len(best.needed) > 0
-	return best.advice.withSources(strings.Join(names[:min(len(names), maxNames)], ", "))
+	return advice.withSources(strings.Join(names[:min(len(names), maxNames)], ", "))
 }
 
 // measurementSources returns the data sources without which a subject cannot be checked. It also sets a default fix, in place, on the gaps
@@ -85,7 +95,7 @@ func (o *accessOption) addGap(name string, needed bool) {
 	}
 }
 
-// isBetterThan reports whether s supplies more needed sources than other does, or as many while closing more gaps.
+// isBetterThan reports whether o supplies more needed sources than other does, or as many while closing more gaps.
 func (o *accessOption) isBetterThan(other *accessOption) bool {
 	if len(o.needed) != len(other.needed) {
 		return len(o.needed) > len(other.needed)
@@ -110,7 +120,7 @@ func bestAccessOption(gaps []report.Gap, needed []report.GapSource, noDebugPod b
 		name := sourceName(g)
 		option := byAdvice[advice]
 		switch {
-		case advice.Text == "":
+		case advice.Text == "": // only the gap's own Fix says what helps, so the gap is an option by itself
 			option = &accessOption{advice: parseAdvice(g.Fix)}
 			name = g.Costs
 		case option == nil:

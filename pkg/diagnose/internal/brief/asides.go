@@ -12,11 +12,11 @@ import (
 )
 
 // chooseAsides fills in the brief's alternative fix and note, using at most [screen.MaxAsides] rows. A warning is never left out, and a
-// caveat on the answer takes priority over an alternative.
+// caveat on the answer takes priority over an alternative. It sets HasMore if an alternative or a note is left out.
 func chooseAsides(brief *screen.Brief, r report.Report) {
 	answer := r.Answer
 	freeRows := screen.MaxAsides
-	if answer.Fix != nil && compose.HasAside(*answer.Fix) {
+	if answer.Fix != nil && compose.HasAside(*answer.Fix) { // the fix brings its own Warning or Instead row
 		freeRows--
 	}
 	caveats, others := notesOf(r)
@@ -31,12 +31,13 @@ func chooseAsides(brief *screen.Brief, r report.Report) {
 		shown++
 		freeRows--
 	}
-	if len(caveats) == 0 && len(others) > 0 && freeRows > 0 {
+	if len(caveats) == 0 && len(others) > 0 && freeRows > 0 { // there is only one note, and a caveat comes first
 		brief.Note = others[0]
 	}
 	if !brief.Note.IsEmpty() {
 		shown++
 	}
+	// If a caveat has taken the note, the note on reserved CPUs goes to the Also rows instead.
 	if note, ok := reservedCPUsNote(r); ok && len(caveats) > 0 && freeRows > 0 {
 		brief.Also = slices.Insert(brief.Also, 0, note)
 		shown++
@@ -58,7 +59,8 @@ func reservedCPUsNote(r report.Report) (screen.Row, bool) {
 // trusted.
 func notesOf(r report.Report) (caveats, others []screen.Row) {
 	answer := r.Answer
-	if offer := waitSuggestionRow(answer); answer.Record != nil && answer.Record.Decides {
+	offer := waitSuggestionRow(answer)
+	if answer.Record != nil && answer.Record.Decides { // the fix depends on a run that was not recorded
 		caveats = append(caveats, offer)
 	} else {
 		others = append(others, offer)
@@ -68,7 +70,7 @@ func notesOf(r report.Report) (caveats, others []screen.Row) {
 			caveats = append(caveats, screen.Note.Row(headlineOf(finding)))
 		}
 	}
-	if foundNoProblem(answer) {
+	if foundNoProblem(answer) { // the missing data could hide a problem
 		caveats = append(caveats, missingDataRow(r))
 	} else {
 		others = slices.Insert(others, 0, missingDataRow(r))
@@ -99,7 +101,7 @@ func alternativesOf(r report.Report) (complete []string, total int) {
 		return nil, 0
 	}
 	total = len(fix.Instead) + len(fix.Readings)
-	if fix.Safer != "" { // the fix itself is the alternative
+	if fix.Safer != "" { // safer advice is shown first, so the fix itself takes the row of the alternative
 		return nil, total
 	}
 	summaries := slices.Clone(fix.Instead)
@@ -114,7 +116,8 @@ func alternativesOf(r report.Report) (complete []string, total int) {
 	return complete, total
 }
 
-// fitsInsteadRow reports whether an alternative is short enough for the screen. It may have two sentences, and a third if all fit three rows.
+// fitsInsteadRow reports whether an alternative is short enough for the screen. It may have two sentences, or three sentences that
+// together fit in three rows.
 func fitsInsteadRow(text string) bool {
 	sentences := countSentences(text)
 	return sentences <= 2 || (sentences == 3 && utf8.RuneCountInString(text) <= 3*rowWidth)

@@ -27,6 +27,7 @@ func chooseFacts(brief *screen.Brief, r report.Report) {
 	total := len(figures)
 
 	maxFacts := screen.MaxFacts
+	// A long fix leaves no room for a table, unless the table is essential.
 	if table := answer.Table; table != nil && (table.Essential || !hasLongFix(answer)) {
 		brief.Table = table.First(cmp.Or(table.MaxLines, screen.MaxTableRows))
 	}
@@ -40,7 +41,8 @@ func chooseFacts(brief *screen.Brief, r report.Report) {
 	brief.Facts = compose.Facts(figures)
 	isShown := func(figure report.Figure) bool { return slices.Contains(figures, figure) }
 	brief.OmittedFacts = compose.Facts(slices.DeleteFunc(compose.Figures(answer.Status, answer.Figures), isShown))
-	brief.HasMore = len(figures) < total || (answer.Table != nil && (brief.Table == nil || brief.Table.Omitted > 0))
+	omitsTableRows := answer.Table != nil && (brief.Table == nil || brief.Table.Omitted > 0)
+	brief.HasMore = len(figures) < total || omitsTableRows
 }
 
 func hasLongFix(answer report.Answer) bool {
@@ -82,18 +84,18 @@ func isAutoscalerEvent(figure report.Figure, answer report.Answer) bool {
 	return figure.Kind == report.FigureStatus && answer.Code.Group() == report.GroupShrinking && explained
 }
 
-// mostImportant returns, in their original order, the figures that are charts or a recorded run, and up to limit others. It drops the
-// others of the lowest rank first, and among equals the last.
+// mostImportant returns the figures to show, in their original order. Charts and a recorded run are always kept. Of the other figures, it
+// keeps up to limit with the highest rank, and prefers the earlier one in a tie.
 func mostImportant(figures report.Figures, limit int) (kept []report.Figure) {
 	alwaysKept := func(figure report.Figure) bool { return compose.IsPicture(figure) || figure.Kind == report.FigureRun }
-	if figures.Has(report.FigureRun) {
+	if figures.Has(report.FigureRun) { // the run takes one of the rows for facts
 		limit = min(limit, screen.MaxFacts-1)
 	}
 	others := slices.DeleteFunc(slices.Clone(figures), alwaysKept).Top(limit)
 	for _, figure := range figures {
 		if alwaysKept(figure) {
 			kept = append(kept, figure)
-		} else if len(others) > 0 && others[0] == figure {
+		} else if len(others) > 0 && others[0] == figure { // others is in the same order as figures
 			kept = append(kept, figure)
 			others = others[1:]
 		}

@@ -37,6 +37,7 @@ func missingDataInstruction(answer *report.Answer) string {
 		return "Read the missing data (" + gap.Sources + "):"
 	}
 	why := gap.Why
+	// A reason of more than three rows is replaced by its essential part, which says what to do.
 	if tooLong := utf8.RuneCountInString(why) > 3*rowWidth; tooLong && answer.UnreadAction != "" {
 		why = strings.TrimPrefix(answer.UnreadAction, gap.Sources+": ")
 	}

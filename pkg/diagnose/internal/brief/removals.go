@@ -12,8 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// listedRemovals returns the removed pods that the answer lists, the oldest first. An answer about one removed object lists none: its
-// title and facts have that removal.
+// listedRemovals returns the removed pods that the answer lists, the oldest first. It returns nil if the answer is about a single
+// removed object, because the title and the facts already describe that removal.
 func listedRemovals(r report.Report) []report.Removal {
 	lead := leadOf(r)
 	isOwn := func(removal report.Removal) bool {
@@ -58,8 +58,10 @@ func mainCauseFirst(finding report.Finding) [][]report.Removal {
 	groups := groupByCause(finding.Removals)
 	mainIndex := 0
 	for i, group := range groups {
-		isBetter := groups[mainIndex][0].Cause != finding.Reason || groups[mainIndex][0].At.Before(&group[0].At)
-		if group[0].Cause == finding.Reason && isBetter {
+		latest := group[0] // a group starts with its latest removal
+		latestOfMain := groups[mainIndex][0]
+		isBetter := latestOfMain.Cause != finding.Reason || latestOfMain.At.Before(&latest.At)
+		if latest.Cause == finding.Reason && isBetter {
 			mainIndex = i
 		}
 	}
@@ -125,7 +127,7 @@ func groupByCause(removals []report.Removal) (groups [][]report.Removal) {
 	return groups
 }
 
-// interleaveGroups returns the first removal of each group, then the second of each, and so on.
+// interleaveGroups returns the first removal of each group, then the second of each, and so on. The first group must be the largest.
 func interleaveGroups(groups [][]report.Removal) (removals []report.Removal) {
 	for turn := range groups[0] {
 		for _, group := range groups {

@@ -131,7 +131,7 @@ func (b *Bundle) isRelevantFile(file string, podDir func() string) bool {
 	if inTree == "/system.slice/cpu.weight" || strings.HasPrefix(inTree, podDir()+"/") {
 		return true
 	}
-	return strings.HasPrefix(podDir(), path.Dir(inTree))
+	return strings.HasPrefix(podDir(), path.Dir(inTree)) // a file of one of the pod's ancestor cgroups
 }
 
 // archives are the recordings that were unpacked, each once.
@@ -148,7 +148,8 @@ func ArchiveFiles(archive string) (map[string]string, error) {
 // casesFolder returns the relative path of pkg/diagnose/testdata/cases, which it searches for upward from the test's directory.
 func casesFolder() string {
 	folder := filepath.Join("testdata", "cases")
-	for range 5 {
+	const maxLevelsUp = 5
+	for range maxLevelsUp {
 		if _, err := os.Stat(folder); err == nil {
 			break
 		}
@@ -328,10 +329,7 @@ func (b *Bundle) SetKubeletConfig(fields map[string]any) {
 // UseCgroupfs renames the pod's cgroups from the systemd driver's layout to that of the cgroupfs driver.
 func (b *Bundle) UseCgroupfs() {
 	b.T.Helper()
-	names := map[string]string{}
-	for _, level := range []string{KubepodsGroup, QosGroup, PodGroup} {
-		names[b.Dir(level)] = ""
-	}
+	// The deepest folder comes first, because only the first match is replaced.
 	oldDirs := []string{b.Dir(PodGroup), b.Dir(QosGroup), b.Dir(KubepodsGroup)}
 	b.Driver = cgroup.Cgroupfs
 	newDirs := []string{b.Dir(PodGroup), b.Dir(QosGroup), b.Dir(KubepodsGroup)}

@@ -40,6 +40,7 @@ func patchedFields(e change.Edit) (fields []string) {
 	}
 	var patch any
 	var ops []change.Op
+	// A JSON patch is a list of operations. Any other patch has the shape of the object.
 	target := any(&patch)
 	if e.Type == change.TypeJSON {
 		target = &ops
@@ -81,7 +82,7 @@ func flatten(path string, value any) (fields []string) {
 	case nil:
 		value = "null"
 	}
-	if len(fields) == 0 {
+	if len(fields) == 0 { // a scalar, or an empty map or list
 		return []string{fmt.Sprint(strings.TrimPrefix(path, "."), "=", value)}
 	}
 	return fields

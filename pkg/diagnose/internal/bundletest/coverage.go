@@ -37,7 +37,7 @@ func Cover(t *testing.T, codes []report.Code, families []Family) {
 			for _, code := range f.Codes {
 				has := slices.ContainsFunc(c.Want, func(w string) bool { return strings.HasPrefix(w, string(code)+"@") })
 				expected[code] = expected[code] || has
-				forbidden[code] = forbidden[code] || (!has && !c.Loose)
+				forbidden[code] = forbidden[code] || (!has && !c.Loose) // a strict case forbids the codes that it does not want
 			}
 		}
 	}

@@ -30,8 +30,8 @@ type Details struct {
 	Cautions        []report.CautionKind
 }
 
-// CheckDetails returns an error message if the findings lack a detail of has, if they contain one of hasNot, and for each expected value
-// that is a phrase instead of numbers and names.
+// CheckDetails checks that the findings contain every detail in has and none in hasNot, and returns the error messages. It also rejects
+// an expected value that is a phrase instead of numbers and names.
 func CheckDetails(findings []report.Finding, has, hasNot Details) []string {
 	data, err := json.Marshal(findings)
 	if err != nil {

@@ -155,6 +155,23 @@ func (c RuleCase) Check(findings []report.Finding, codes []report.Code) []string
 	faults = append(faults, Malformed(findings)...)
 	faults = append(faults, c.checkFirstWanted(findings)...)
 	faults = append(faults, CheckDetails(family, c.Has, c.HasNot)...)
+	faults = append(faults, c.checkReportedFindings(got)...)
+	for _, s := range c.Text {
+		if !strings.Contains(text.String(), s) {
+			faults = append(faults, fmt.Sprintf("lacks %q: %s", s, text.String()))
+		}
+	}
+	for _, s := range c.Lacks {
+		if strings.Contains(text.String(), s) {
+			faults = append(faults, fmt.Sprintf("has %q: %s", s, text.String()))
+		}
+	}
+	return faults
+}
+
+// checkReportedFindings compares got, the formatted findings of the family, with Want and Not, and returns the mismatches. A loose case
+// allows findings that Want does not name. It sorts got.
+func (c RuleCase) checkReportedFindings(got []string) (faults []string) {
 	want := slices.Clone(c.Want)
 	slices.Sort(want)
 	slices.Sort(got)
@@ -169,16 +186,6 @@ func (c RuleCase) Check(findings []report.Finding, codes []report.Code) []string
 	for _, n := range c.Not {
 		if slices.Contains(got, n) {
 			faults = append(faults, "unwanted "+n)
-		}
-	}
-	for _, s := range c.Text {
-		if !strings.Contains(text.String(), s) {
-			faults = append(faults, fmt.Sprintf("lacks %q: %s", s, text.String()))
-		}
-	}
-	for _, s := range c.Lacks {
-		if strings.Contains(text.String(), s) {
-			faults = append(faults, fmt.Sprintf("has %q: %s", s, text.String()))
 		}
 	}
 	return faults
@@ -241,32 +248,39 @@ func Malformed(findings []report.Finding) []string {
 		}
 	}
 	for _, f := range findings {
-		entry, ok := report.Lookup(f.Code)
-		if !ok || f.Severity.Rank() < entry.Severity.Rank() {
-			faults = append(faults, fmt.Sprintf("%s [%s] is not in the catalogue, or graver than there", f.Code, f.Severity))
+		faults = append(faults, faultsOfFinding(f)...)
+	}
+	return faults
+}
+
+// faultsOfFinding returns a message for each fault in one finding's severity, required fields, confidence, evidence or formatting.
+func faultsOfFinding(f report.Finding) (faults []string) {
+	// A lower rank means a higher severity or confidence.
+	entry, ok := report.Lookup(f.Code)
+	if !ok || f.Severity.Rank() < entry.Severity.Rank() {
+		faults = append(faults, fmt.Sprintf("%s [%s] is not in the catalogue, or graver than there", f.Code, f.Severity))
+	}
+	if f.Confidence.Rank() > report.Possible.Rank() || f.Subject.Kind == "" || f.Subject.Name == "" || !strings.HasSuffix(f.Summary, ".") {
+		faults = append(faults, fmt.Sprintf("%s is incomplete: %+v", f.Code, f))
+	}
+	if f.CauseConfidence != "" && f.CauseConfidence.Rank() < f.Confidence.Rank() {
+		faults = append(faults, fmt.Sprintf("%s is more confident of its cause (%s) than of the event", FormatFinding(f), f.CauseConfidence))
+	}
+	if len(f.Because) == 0 && f.Code != report.EvidenceMissing && f.Code != report.ShrinkBlockerUnknown {
+		faults = append(faults, fmt.Sprintf("%s has no evidence", f.Code))
+	}
+	for _, e := range f.Because {
+		if kind, _, ok := strings.Cut(e.Source, ":"); !ok || !slices.Contains([]string{"node", "kubelet", "api", "kernel", "karpenter", "prometheus", "flag", "run"}, kind) {
+			faults = append(faults, fmt.Sprintf("%s: source %q", f.Code, e.Source))
 		}
-		if f.Confidence.Rank() > report.Possible.Rank() || f.Subject.Kind == "" || f.Subject.Name == "" || !strings.HasSuffix(f.Summary, ".") {
-			faults = append(faults, fmt.Sprintf("%s is incomplete: %+v", f.Code, f))
-		}
-		if f.CauseConfidence != "" && f.CauseConfidence.Rank() < f.Confidence.Rank() {
-			faults = append(faults, fmt.Sprintf("%s is more confident of its cause (%s) than of the event", FormatFinding(f), f.CauseConfidence))
-		}
-		if len(f.Because) == 0 && f.Code != report.EvidenceMissing && f.Code != report.ShrinkBlockerUnknown {
-			faults = append(faults, fmt.Sprintf("%s has no evidence", f.Code))
-		}
-		for _, e := range f.Because {
-			if kind, _, ok := strings.Cut(e.Source, ":"); !ok || !slices.Contains([]string{"node", "kubelet", "api", "kernel", "karpenter", "prometheus", "flag", "run"}, kind) {
-				faults = append(faults, fmt.Sprintf("%s: source %q", f.Code, e.Source))
-			}
-		}
-		data, err := json.Marshal(f)
-		if err != nil {
-			faults = append(faults, err.Error())
-		}
-		for _, s := range []string{"%!", "NaN", "Inf ", "+Inf", "<nil>"} {
-			if strings.Contains(string(data), s) {
-				faults = append(faults, fmt.Sprintf("%s has %q: %s", f.Code, s, data))
-			}
+	}
+	data, err := json.Marshal(f)
+	if err != nil {
+		faults = append(faults, err.Error())
+	}
+	for _, s := range []string{"%!", "NaN", "Inf ", "+Inf", "<nil>"} {
+		if strings.Contains(string(data), s) {
+			faults = append(faults, fmt.Sprintf("%s has %q: %s", f.Code, s, data))
 		}
 	}
 	return faults

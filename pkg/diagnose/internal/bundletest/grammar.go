@@ -95,10 +95,10 @@ func actionFaults(s screen.Screen, answer report.Answer) (faults []string) {
 	lastPosition := 0
 	for _, row := range s.Action[1:] {
 		position := slices.Index(actionOrder, row.Label)
-		if row.Label == screen.NoLabel {
+		if row.Label == screen.NoLabel { // it continues the row above
 			position = lastPosition
 		}
-		if row.Label == screen.NoLabel && row.Command+row.YAML != "" {
+		if row.Label == screen.NoLabel && row.Command+row.YAML != "" { // a command without a label counts as a step
 			position = slices.Index(actionOrder, screen.Step)
 		}
 		if position < lastPosition {

@@ -38,7 +38,7 @@ func NewDraft(findings []Finding, lead int) Draft {
 	d := Draft{Finding: f, SubjectText: SubjectText(f.Subject), Proof: EvidenceSources(f.Because)}
 	d.State = f.Happened()
 	d.Role = f.Plays()
-	d.Past = false
+	d.Past = false // State and Role now reflect whether the problem is past
 	d.Headline = strings.TrimPrefix(HeadlineOf(f), f.Subject.Container+" ")
 	d.Figures = slices.Clip(f.Figures)
 	for i, other := range findings {
@@ -62,21 +62,15 @@ func (d *Draft) PrependFigure(figure report.Figure) {
 
 // NewAnswer builds a report's summary from a draft, and adds the fix to show and advice on missing data. All answers are built here.
 func NewAnswer(d Draft) *report.Answer {
-	adviceCode := d.Code
-	if d.Role == report.RoleUnknown && d.Code.Group() != report.GroupShrinking {
-		adviceCode = report.EvidenceMissing // what matters is the data of the checks that did not run
-	}
-	advice := gap.Advice{Text: d.Unread, Missing: d.Unread, Flag: d.UnreadFlag, Needed: true}
-	if d.Unread == "" {
-		advice = gap.AdviceFor(adviceCode, d.Gaps)
-	}
+	advice := missingDataAdvice(d)
 	unread := advice.Text
 	command := ""
-	if advice.Flag != "" && len(d.RerunCommand) > 0 {
+	if advice.Flag != "" && len(d.RerunCommand) > 0 { // show the flag in a command, and leave it out of the text
 		unread = advice.Missing
-		command = d.RerunCommand.Flags(advice.Flag).String()
-		if len(d.Remedies) > 0 && d.Remedies[0].Steps.Equal(d.RerunCommand.Flags(advice.Flag)) {
-			command = "" // the fix is that command
+		rerunWithFlag := d.RerunCommand.Flags(advice.Flag)
+		command = rerunWithFlag.String()
+		if len(d.Remedies) > 0 && d.Remedies[0].Steps.Equal(rerunWithFlag) {
+			command = "" // the fix already is that command
 			advice.Needed = false
 		}
 	} else if advice.Flag != "" {
@@ -89,6 +83,18 @@ func NewAnswer(d Draft) *report.Answer {
 		Unread: unread, UnreadCommand: command, UnreadAction: advice.Action, Record: d.Record, More: d.OtherProblems,
 		Gap: screen.Gap{Sources: advice.Sources, Why: advice.Why, Flag: advice.Flag, Needed: advice.Needed},
 	}
+}
+
+// missingDataAdvice returns what data a draft lacks and how to get it: the draft's own text if it has one, or else advice on its gaps.
+func missingDataAdvice(d Draft) gap.Advice {
+	if d.Unread != "" {
+		return gap.Advice{Text: d.Unread, Missing: d.Unread, Flag: d.UnreadFlag, Needed: true}
+	}
+	code := d.Code
+	if d.Role == report.RoleUnknown && d.Code.Group() != report.GroupShrinking {
+		code = report.EvidenceMissing // what matters is the data of the checks that did not run
+	}
+	return gap.AdviceFor(code, d.Gaps)
 }
 
 // HeadlineOf returns the finding's headline, or the title of its code if it has none.
@@ -169,16 +175,7 @@ func sourceName(source string) string {
 		}
 		return "kubelet"
 	case "api":
-		resource, _, _ := strings.Cut(where, "/")
-		if strings.HasSuffix(resource, ".metrics.k8s.io") {
-			return "Metrics API"
-		}
-		if resource == "configmaps" && strings.HasSuffix(where, "/cluster-autoscaler-status") {
-			return "Cluster Autoscaler status"
-		}
-		resource, _, _ = strings.Cut(resource, ".")
-		return map[string]string{"pods": "pod", "nodes": "node", "events": "events", "nodepools": "NodePool", "nodeclaims": "NodeClaim", "persistentvolumes": "PersistentVolume", "persistentvolumeclaims": "PVC",
-			"poddisruptionbudgets": "PodDisruptionBudget", "resourceclaims": "ResourceClaim", "resourceslices": "ResourceSlice", "configmaps": "ConfigMap"}[resource]
+		return apiSourceName(where)
 	case "run":
 		return "recorded run"
 	case "karpenter":
@@ -187,4 +184,18 @@ func sourceName(source string) string {
 		return "Prometheus"
 	}
 	return ""
+}
+
+// apiSourceName returns the display name of an API object, given as RESOURCE/NAMESPACE/NAME, or "" for an unknown resource.
+func apiSourceName(where string) string {
+	resource, _, _ := strings.Cut(where, "/")
+	if strings.HasSuffix(resource, ".metrics.k8s.io") {
+		return "Metrics API"
+	}
+	if resource == "configmaps" && strings.HasSuffix(where, "/cluster-autoscaler-status") {
+		return "Cluster Autoscaler status"
+	}
+	resource, _, _ = strings.Cut(resource, ".")
+	return map[string]string{"pods": "pod", "nodes": "node", "events": "events", "nodepools": "NodePool", "nodeclaims": "NodeClaim", "persistentvolumes": "PersistentVolume", "persistentvolumeclaims": "PVC",
+		"poddisruptionbudgets": "PodDisruptionBudget", "resourceclaims": "ResourceClaim", "resourceslices": "ResourceSlice", "configmaps": "ConfigMap"}[resource]
 }

@@ -15,19 +15,21 @@ func Incomplete(r report.Report) *report.Answer {
 	}
 	a := *r.Answer
 	i := slices.IndexFunc(r.Incomplete, func(f report.FailedRead) bool { return !f.LacksPermission() })
-	if i >= 0 { // suggest a retry before more permissions
+	retryMayHelp := i >= 0
+	if retryMayHelp { // suggest a retry before more permissions
 		read := r.Incomplete[i]
 		a.Unread = "could not " + read.Request + ": " + cmp.Or(read.Error, string(read.Reason))
 		a.UnreadCommand = ""
 	}
-	switch isVerify := r.Kind == report.VerifyReport; {
-	case isVerify && a.State == report.StateFixed && i >= 0:
+	isVerify := r.Kind == report.VerifyReport
+	switch {
+	case isVerify && a.State == report.StateFixed && retryMayHelp: // a missing permission alone does not withdraw "fixed"
 		a.State = report.StateTooEarly
 		a.Fix = nil
 	case !isVerify && a.Role == report.RoleHealthy:
 		a.State = report.EvidenceMissing.State()
 	default:
-		return &a
+		return &a // the result stands
 	}
 	if a.Fix == nil {
 		a.Action = report.ActionNext

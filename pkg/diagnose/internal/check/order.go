@@ -87,21 +87,10 @@ func Mark(findings []Finding, lead int) {
 	}
 	markedByObject := map[report.Subject][]*Finding{}
 	mark := func(finding *Finding) {
-		object := finding.Subject
-		object.Container = ""
 		finding.Consequence = slices.ContainsFunc(causes, func(cause Finding) bool { return Explains(cause, *finding) })
-		for _, earlier := range markedByObject[object] {
-			if isSameInOtherContainer(earlier, finding) {
-				finding.Repeats = true
-				if finding.Plays() != report.RoleHealthy && !slices.Contains(earlier.Alike, finding.Subject.Container) {
-					earlier.Alike = append(earlier.Alike, finding.Subject.Container)
-				}
-				return
-			}
-			finding.Repeats = finding.Repeats || sameCause(earlier, finding)
-		}
-		markedByObject[object] = append(markedByObject[object], finding)
+		markRepeat(finding, markedByObject)
 	}
+	// The main finding is marked first, so that it is never the repeat of another.
 	mark(&findings[lead])
 	for i := range findings {
 		if i != lead {
@@ -116,6 +105,24 @@ func Mark(findings []Finding, lead int) {
 	}
 }
 
+// markRepeat sets Repeats if a finding repeats one that was marked earlier for the same object. If the two differ only in their
+// container, the earlier one lists that container in Alike, unless they are healthy findings. Otherwise finding joins markedByObject.
+func markRepeat(finding *Finding, markedByObject map[report.Subject][]*Finding) {
+	object := finding.Subject
+	object.Container = ""
+	for _, earlier := range markedByObject[object] {
+		if isSameInOtherContainer(earlier, finding) {
+			finding.Repeats = true
+			if finding.Plays() != report.RoleHealthy && !slices.Contains(earlier.Alike, finding.Subject.Container) {
+				earlier.Alike = append(earlier.Alike, finding.Subject.Container)
+			}
+			return
+		}
+		finding.Repeats = finding.Repeats || sameCause(earlier, finding)
+	}
+	markedByObject[object] = append(markedByObject[object], finding)
+}
+
 // isRedundant reports whether f restates the main finding, lead, or offers a fix that the main finding makes pointless.
 func isRedundant(lead, f Finding) bool {
 	tunesBudgets := f.Code.Has(report.Budgeted) && f.Code.Role() == report.RoleContext
@@ -124,13 +131,13 @@ func isRedundant(lead, f Finding) bool {
 		return Explains(lead, f)
 	case f.Code == report.InitContainerHoldsCPUs:
 		return lead.Reason == ReasonHeldByInitContainer
-	case f.Code.Has(report.ChildProcess):
+	case f.Code.Has(report.ChildProcess): // the main finding already reports the OOM kill in that container
 		return lead.Category() == report.CategoryOOMKill && lead.Subject == f.Subject
 	case f.Code.Has(report.Minor) && f.Code.Group() == report.GroupShrinking: // the user did not ask about scale-down
 		return lead.Severity != report.Info
-	case lead.Code.Has(report.Need | report.Churn):
+	case lead.Code.Has(report.Need | report.Churn): // the nodes are needed or replaced too often, so advice on budgets is beside the point
 		return tunesBudgets
-	case lead.Code.Has(report.Forced) && lead.Subject.Kind == "Node":
+	case lead.Code.Has(report.Forced) && lead.Subject.Kind == "Node": // the node is removed regardless of budgets and consolidation
 		return tunesBudgets || f.Code.Has(report.PoolWide|report.ConsolidationOnly)
 	case lead.Code.Has(report.Blocker) && lead.Severity == report.Critical: // a stuck removal implies that the node is being removed
 		return f.Code.Has(report.Forced) && f.Plays() == report.RoleCause && f.Subject == lead.Subject
@@ -147,8 +154,9 @@ func isSameInOtherContainer(left, right *Finding) bool {
 	return sameIdentity && left.Severity == right.Severity && differentContainers(left.Subject, right.Subject)
 }
 
-// sameCause reports whether two findings about one subject describe the same problem: their first fixes have the same steps, or they are
-// different codes for the same event and f has no steps of its own.
+// sameCause reports whether two findings about one subject describe the same problem. If f's first fix has steps, they do if
+// the earlier finding's first fix has the same steps. Otherwise they do if they are different codes for the same event, unless f is about
+// scale-down. An info finding never repeats another.
 func sameCause(earlier, f *Finding) bool {
 	if earlier.Subject != f.Subject || f.Severity == report.Info {
 		return false

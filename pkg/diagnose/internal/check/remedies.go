@@ -66,16 +66,8 @@ func rankFixes(f *Finding) {
 	if len(f.Remedies) == 0 {
 		return
 	}
-	all := slices.Clone(f.Remedies) // several findings can share this slice
-	preferred := all[0]
-	var usable, failures []Remedy
-	for _, r := range all {
-		if Failed(r) {
-			failures = append(failures, r)
-		} else {
-			usable = append(usable, r)
-		}
-	}
+	preferred := f.Remedies[0]
+	usable, failures := splitFailedFixes(f.Remedies)
 	if len(usable) == 0 {
 		usable = []Remedy{{Summary: strings.TrimSpace("No fix passed its check. " + preferred.Check.Detail), Short: "no fix passed its check", Action: report.ActionNext}}
 	}
@@ -84,7 +76,7 @@ func rankFixes(f *Finding) {
 	sortMatching(usable, func(r Remedy) bool { return isCheckable(r) && ChangesKubelet(r) })
 	sortMatching(usable, func(r Remedy) bool { return isCheckable(r) && !ChangesKubelet(r) })
 	if i, adviceFirst := firstActionable(usable); !adviceFirst {
-		usable = slices.Concat(usable[i:i+1], usable[:i], usable[i+1:])
+		usable = slices.Concat(usable[i:i+1], usable[:i], usable[i+1:]) // move the first actionable fix ahead of mere advice
 	}
 	// The finding's short fix describes the remedy that its rule preferred, so it must not be shown for another one.
 	first := &usable[0]
@@ -93,6 +85,19 @@ func rankFixes(f *Finding) {
 		first.Short = "run explain on it"
 	}
 	f.Remedies = slices.Concat(confirmationStep(*f, usable), usable, alternatives, failures)
+}
+
+// splitFailedFixes separates the fixes that failed their check from the others. It returns new slices, because several findings can share
+// remedies.
+func splitFailedFixes(remedies []Remedy) (usable, failures []Remedy) {
+	for _, r := range remedies {
+		if Failed(r) {
+			failures = append(failures, r)
+		} else {
+			usable = append(usable, r)
+		}
+	}
+	return usable, failures
 }
 
 // splitAlternatives separates the primary fixes from those marked as alternatives. If all are alternatives, the first becomes primary.
@@ -170,13 +175,13 @@ func SelectFix(remedies []Remedy) *report.Fix {
 	fix.Verify = r.Verify
 	fix.Guessed = r.Guessed
 	for _, other := range alternatives[:min(len(alternatives), maxAlternatives)] {
-		if other.Steps.Runs("kubectl", "noderes", "budgets") {
+		if other.Steps.Runs("kubectl", "noderes", "budgets") { // this alternative keeps its command, and the others only their summary
 			fix.Readings = append(fix.Readings, report.Step{Manual: other.Summary, Command: other.Steps.String()})
 			continue
 		}
 		fix.Instead = append(fix.Instead, other.Summary)
 	}
-	// The summary of one of the plugin's own commands says what it is for.
+	// A read-only command is marked as an investigation. The plugin's own commands are not, because their summary says what they are for.
 	fix.Investigates = r.Steps.Runnable() && r.Steps.Effect() == change.Reads && !r.Steps.Runs("kubectl", "noderes")
 	fix.Caution = fix.Cautions.String()
 	if adviceFirst {

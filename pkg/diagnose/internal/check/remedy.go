@@ -88,25 +88,32 @@ func manualProcedure(r Remedy) (out []report.Step) {
 	if len(r.Settings) == 0 && !r.Steps.HasManual() {
 		return nil
 	}
-	for i, s := range r.Settings {
-		samePlace := func(other report.Setting) bool { return other.Where == s.Where && !other.InStep }
-		if s.InStep || slices.ContainsFunc(r.Settings[:i], samePlace) {
-			continue
-		}
-		var arguments []string
-		for _, other := range r.Settings[i:] {
-			if samePlace(other) {
-				arguments = append(arguments, other.Argument)
-			}
-		}
-		out = append(out, report.Step{Manual: cmp.Or(s.Instruction, "Set "+Join(arguments)+" in "+cmp.Or(s.Where, "the program's arguments or configuration")+".")})
-	}
+	out = settingInstructions(r.Settings)
 	for i, step := range r.Steps {
 		if manual, yaml := r.Steps.Instructions(i); manual != "" {
 			out = append(out, report.Step{Manual: manual, YAML: yaml, Command: step.Aid.String(), Optional: step.Optional})
 		} else if len(step.Pipeline) > 0 {
 			out = append(out, report.Step{Command: r.Steps[i : i+1].String()})
 		}
+	}
+	return out
+}
+
+// settingInstructions returns one instruction for each place where application settings are made, which names all settings of that place.
+// It skips the settings that a step of the fix already covers.
+func settingInstructions(settings []report.Setting) (out []report.Step) {
+	for i, s := range settings {
+		samePlace := func(other report.Setting) bool { return other.Where == s.Where && !other.InStep }
+		if s.InStep || slices.ContainsFunc(settings[:i], samePlace) {
+			continue
+		}
+		var arguments []string
+		for _, other := range settings[i:] {
+			if samePlace(other) {
+				arguments = append(arguments, other.Argument)
+			}
+		}
+		out = append(out, report.Step{Manual: cmp.Or(s.Instruction, "Set "+Join(arguments)+" in "+cmp.Or(s.Where, "the program's arguments or configuration")+".")})
 	}
 	return out
 }

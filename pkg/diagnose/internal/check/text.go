@@ -99,10 +99,12 @@ func Headline(s string) string {
 	length := -1 // the first word has no space before it
 	for i, word := range words {
 		wordLength := utf8.RuneCountInString(word)
-		if wordLength <= longestName && !strings.ContainsFunc(word, func(r rune) bool { return r > unicode.MaxASCII }) {
+		mayBeName := wordLength <= longestName && !strings.ContainsFunc(word, func(r rune) bool { return r > unicode.MaxASCII })
+		if mayBeName {
 			wordLength = min(wordLength, ordinaryWordLength)
 		}
 		length += 1 + wordLength
+		// Only the last word may reach the limit, because any other must leave room for the ellipsis.
 		if isLast := i == len(words)-1; length < LongestHeadline || (isLast && length == LongestHeadline) {
 			continue
 		}

@@ -29,11 +29,12 @@ func FilesDiffer(pod *facts.Pod, code report.Code, files ...string) []check.Find
 		}
 		for _, want := range withDefaults(pod.ContainerWants(container.Name), files) {
 			if want.File == "memory.oom.group" && pod.SubgroupUnread(container.Name) {
-				continue
+				continue // the value may be set in a child cgroup that was not read
 			}
 			out = append(out, CompareFile(pod.Node, code, pod.Subject(container.Name), "container "+container.Name, groups.Binding(want.File), want)...)
 		}
 	}
+	// Resource claims add to the pod's values by an unknown amount, so the differences prove nothing.
 	if len(out) > 0 && pod.ClaimsCount() {
 		pod.Gaps.AddText("status.extraNodeAllocatableResources", "not read", "whether "+check.Join(files)+" of pod "+pod.Object.Name+" differ from the spec by what its resource claims add to it", "")
 		return nil
@@ -85,12 +86,19 @@ func CompareFile(n *facts.Node, code report.Code, subject report.Subject, cgroup
 		}
 	}
 	f.Arithmetic = strings.Join(calculations, "; ")
+	addFileMismatchRemedy(&f, n, g, want.File)
+	return []check.Finding{f}
+}
+
+// addFileMismatchRemedy sets the remedy of a finding about an unexpected value in a cgroup file: to find out what else writes the file.
+// If the kernel itself has scaled the CFS period in cpu.max, it adds that evidence and suggests a longer period instead.
+func addFileMismatchRemedy(f *check.Finding, n *facts.Node, g cgroup.Group, file string) {
 	f.Remedies = []check.Remedy{{
 		Action:  report.ActionNext,
-		Summary: "Find what else writes " + want.File + ": a systemd drop-in, an NRI plugin, a manual change, or a runtime that was replaced under the running container.",
+		Summary: "Find what else writes " + file + ": a systemd drop-in, an NRI plugin, a manual change, or a runtime that was replaced under the running container.",
 		Effect:  "Restarting the container (for the pod's own cgroup: deleting the pod) makes the kubelet and the runtime rewrite it.",
 	}}
-	if cpuMax, err := g.CPUMax(); err == nil && want.File == "cpu.max" {
+	if cpuMax, err := g.CPUMax(); err == nil && file == "cpu.max" {
 		if e, ok := n.ScaledPeriod(cpuMax); ok {
 			f.Because = append(f.Because, e)
 			f.Remedies = []check.Remedy{{
@@ -99,7 +107,6 @@ func CompareFile(n *facts.Node, code report.Code, subject report.Subject, cgroup
 			}}
 		}
 	}
-	return []check.Finding{f}
 }
 
 // haveSameEffect reports whether two contents of a cgroup file have the same effect. Without a quota, the period in cpu.max
@@ -170,45 +177,57 @@ func KubepodsDiffer(n *facts.Node, code report.Code, files ...string) []check.Fi
 
 // fileHeadline returns a headline that compares a cgroup file's actual and expected values, in the pod spec's terms where possible.
 func fileHeadline(file, got, want string) string {
-	name := file
-	format := func(text string) string { return text }
-	switch file {
-	case "cpu.max":
-		name = "CPU limit"
-		format = func(text string) string {
-			var quota, period float64
-			if n, err := fmt.Sscanf(text, "%f %f", &quota, &period); n == 2 && err == nil && period > 0 {
-				return check.Cores(quota / period)
-			}
-			return "none"
-		}
-	case "cpu.weight":
-		name = "CPU weight"
-	case "memory.max", "memory.high", "memory.low", "memory.min", "memory.swap.max":
-		if file == "memory.max" {
-			name = "memory limit"
-		} else if file == "memory.swap.max" {
-			name = "swap limit"
-		}
-		format = func(text string) string {
-			if bytes, err := strconv.ParseUint(text, 10, 64); err == nil && bytes > 0 {
-				return check.Bytes(bytes)
-			}
-			return map[string]string{"max": "none", "0": "0"}[text]
-		}
-	}
-	if file == "cpu.max" && format(got) == format(want) {
+	name, format := specTermsOfFile(file)
+	if file == "cpu.max" && format(got) == format(want) { // the limit is the same, so the period must differ
 		name = "CFS period"
-		format = func(text string) string {
-			_, period, _ := strings.Cut(text, " ")
-			usec, _ := strconv.ParseUint(period, 10, 64)
-			return check.Usec(float64(usec))
-		}
+		format = formatCFSPeriod
 	}
 	gotText := format(got)
 	wantText := format(want)
-	if gotText != wantText {
-		return fmt.Sprintf("%s is %s, but the kubelet sets %s", name, gotText, wantText)
+	if gotText == wantText { // formatting hides the difference, so quote the raw values
+		return fmt.Sprintf("%s is %q, but the kubelet sets %q", name, got, want)
 	}
-	return fmt.Sprintf("%s is %q, but the kubelet sets %q", name, got, want)
+	return fmt.Sprintf("%s is %s, but the kubelet sets %s", name, gotText, wantText)
+}
+
+// specTermsOfFile returns the name that a user knows a cgroup file's setting by, and a function that formats the file's content.
+func specTermsOfFile(file string) (name string, format func(text string) string) {
+	unchanged := func(text string) string { return text }
+	switch file {
+	case "cpu.max":
+		return "CPU limit", formatCPUMaxAsCores
+	case "cpu.weight":
+		return "CPU weight", unchanged
+	case "memory.max":
+		return "memory limit", formatMemoryFile
+	case "memory.swap.max":
+		return "swap limit", formatMemoryFile
+	case "memory.high", "memory.low", "memory.min":
+		return file, formatMemoryFile
+	}
+	return file, unchanged
+}
+
+// formatCPUMaxAsCores formats the content of cpu.max as a number of CPUs, or as "none" if it has no quota.
+func formatCPUMaxAsCores(text string) string {
+	var quota, period float64
+	if n, err := fmt.Sscanf(text, "%f %f", &quota, &period); n == 2 && err == nil && period > 0 {
+		return check.Cores(quota / period)
+	}
+	return "none"
+}
+
+// formatCFSPeriod formats the period in the content of cpu.max as a duration.
+func formatCFSPeriod(text string) string {
+	_, period, _ := strings.Cut(text, " ")
+	usec, _ := strconv.ParseUint(period, 10, 64)
+	return check.Usec(float64(usec))
+}
+
+// formatMemoryFile formats the content of a file such as memory.max as a size, or as "none" for "max". It returns "" for invalid content.
+func formatMemoryFile(text string) string {
+	if bytes, err := strconv.ParseUint(text, 10, 64); err == nil && bytes > 0 {
+		return check.Bytes(bytes)
+	}
+	return map[string]string{"max": "none", "0": "0"}[text]
 }

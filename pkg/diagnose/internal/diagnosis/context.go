@@ -44,9 +44,7 @@ func CountOtherFailures(pod *facts.Pod, f *check.Finding) {
 			continue
 		case p.Status.Reason == facts.ReasonEvicted:
 			evicted++
-		case slices.ContainsFunc(facts.ContainersOf(p), func(container facts.Container) bool {
-			return container.End() != nil && container.End().Reason == facts.ReasonOOMKilled
-		}):
+		case slices.ContainsFunc(facts.ContainersOf(p), lastRunWasOOMKilled):
 			killed++
 		}
 	}
@@ -67,6 +65,10 @@ func CountOtherFailures(pod *facts.Pod, f *check.Finding) {
 		others.ShownAs = screen.Pods
 		f.Figures = append(f.Figures, others)
 	}
+}
+
+func lastRunWasOOMKilled(container facts.Container) bool {
+	return container.End() != nil && container.End().Reason == facts.ReasonOOMKilled
 }
 
 // MarkAge marks a node finding as past once it is a day old, and lowers it to info after a week.

@@ -88,7 +88,7 @@ func noMemoryLimitHint(pod *facts.Pod, container facts.Container) (Hint, bool) {
 	}
 	m, _ := inuse.MemoryOf(pod, container)
 	usage := m.Total
-	if m.Anon > 0 {
+	if m.Anon > 0 { // the breakdown is known, so leave out the page cache
 		usage = m.Anon + m.Shared
 	}
 	_, podLimited := pod.MemoryLimit()
@@ -111,11 +111,11 @@ func nearCPULimitHint(pod *facts.Pod, container facts.Container) (Hint, bool) {
 	share := used / limit.AsApproximateFloat64()
 	exclusive, _ := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules)
 	static, _ := pod.StaticCPU()
-	quotaEnabled := pod.ConfigErr != nil || pod.Config.CPUCFSQuota
+	quotaEnabled := pod.ConfigErr != nil || pod.Config.CPUCFSQuota // it is enabled by default
 	inSharedPool := !static || exclusive == 0
 	throttleable := limit.Sign() > 0 && quotaEnabled && inSharedPool
 	if node := pod.Node.Object; node != nil && node.Status.Capacity.Cpu().Sign() > 0 && limit.Cmp(*node.Status.Capacity.Cpu()) >= 0 {
-		return Hint{}, false
+		return Hint{}, false // a container cannot exceed a limit of all the node's CPUs
 	}
 	return Hint{
 		Reason: "UsageNearCPULimit", State: "may be throttled",
@@ -125,7 +125,8 @@ func nearCPULimitHint(pod *facts.Pod, container facts.Container) (Hint, bool) {
 	}, throttleable && share >= minShare
 }
 
-// aboveCPURequestHint returns a hint, and true if a container has no CPU limit and uses at least 1.5 times its request.
+// aboveCPURequestHint returns a hint, and true if a container has no CPU limit and uses at least 1.5 times its request, and at
+// least a quarter of a CPU.
 func aboveCPURequestHint(pod *facts.Pod, container facts.Container) (Hint, bool) {
 	const minUsage = 0.25
 	used, _, _ := inuse.CPUUsageOf(pod, container)
