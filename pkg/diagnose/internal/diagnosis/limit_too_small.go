@@ -22,6 +22,44 @@ func LimitTooSmall(pod *facts.Pod, container, message string, f *check.Finding) 
 	if !facts.KilledAtStart(message) {
 		return false
 	}
+	smallest, limit := smallestMemoryLimit(pod, container)
+	if limit.IsZero() || limit.Value() >= facts.NeededToStart {
+		return false // the limit is large enough, so the start failed for another reason
+	}
+	f.Cap(report.Likely)
+	f.Reason = "MemoryLimitTooSmall"
+	f.Key = ""
+	f.ShortFix = "raise limits.memory"
+	limitText := limit.String()
+	if strings.HasSuffix(limitText, "m") && limit.Value() >= 1024 { // in thousandths of a byte, a tiny limit would look large
+		limitText = check.Bytes(uint64(limit.Value()))
+	}
+	f.Headline = fmt.Sprintf("limits.memory: %s is too small for the runtime to start the container", limitText)
+	f.Because = append(f.Because, pod.PodField(smallest.Field("spec")+".resources.limits.memory", limit.String(), "the runtime's init process and hooks run within this limit"))
+	f.Remedies = []check.Remedy{fix.Change(pod, smallest.Name, "Raise limits.memory to "+enoughToStart+" or more. The runtime starts the container within this limit.", nil, corev1.ResourceList{corev1.ResourceMemory: resource.MustParse(enoughToStart)})}
+	if intended, ok := intendedMebibytes(limit); ok {
+		f.Remedies = []check.Remedy{fix.Change(pod, smallest.Name, fmt.Sprintf("Set the limit to %s. The suffix m means thousandths of a byte.", &intended), nil, corev1.ResourceList{corev1.ResourceMemory: intended})}
+	}
+	return true
+}
+
+// intendedMebibytes returns the quantity that was probably meant by a memory limit with the suffix m, such as 512Mi for "512m". It returns
+// false if the limit has another suffix, or if that many MiB would be too small to start a container or implausibly large.
+func intendedMebibytes(limit resource.Quantity) (resource.Quantity, bool) {
+	const (
+		minPlausibleMi = facts.NeededToStart >> 20
+		maxPlausibleMi = 1 << 17
+	)
+	number := limit.MilliValue() // 512 for "512m"
+	if number < minPlausibleMi || number > maxPlausibleMi || !strings.HasSuffix(limit.String(), "m") {
+		return resource.Quantity{}, false
+	}
+	return *resource.NewQuantity(number<<20, resource.BinarySI), true
+}
+
+// smallestMemoryLimit returns the named container and its memory limit. If container is "", it returns the container with the smallest
+// limit. The limit is zero if none is set.
+func smallestMemoryLimit(pod *facts.Pod, container string) (facts.Container, resource.Quantity) {
 	var smallest facts.Container
 	var limit resource.Quantity
 	for _, containerFacts := range pod.Containers() {
@@ -34,25 +72,5 @@ func LimitTooSmall(pod *facts.Pod, container, message string, f *check.Finding) 
 			limit = *containerLimit
 		}
 	}
-	if limit.IsZero() || limit.Value() >= facts.NeededToStart {
-		return false // the runtime's message names any other cause
-	}
-	f.Cap(report.Likely)
-	f.Reason = "MemoryLimitTooSmall"
-	f.Key = ""
-	f.ShortFix = "raise limits.memory"
-	limitText := limit.String()
-	if strings.HasSuffix(limitText, "m") && limit.Value() >= 1024 { // thousandths of a byte look like a large limit
-		limitText = check.Bytes(uint64(limit.Value()))
-	}
-	f.Headline = fmt.Sprintf("limits.memory: %s is too small for the runtime to start the container", limitText)
-	f.Because = append(f.Because, pod.PodField(smallest.Field("spec")+".resources.limits.memory", limit.String(), "the runtime's init process and hooks run within this limit"))
-	f.Remedies = []check.Remedy{fix.Change(pod, smallest.Name, "Raise limits.memory to "+enoughToStart+" or more. The runtime starts the container within this limit.", nil, corev1.ResourceList{corev1.ResourceMemory: resource.MustParse(enoughToStart)})}
-	// A limit such as "512m" was probably meant as 512Mi.
-	const maxPlausibleMi = 1 << 17
-	if milli := limit.MilliValue(); milli >= facts.NeededToStart>>20 && milli <= maxPlausibleMi && strings.HasSuffix(limit.String(), "m") {
-		intended := *resource.NewQuantity(milli<<20, resource.BinarySI)
-		f.Remedies = []check.Remedy{fix.Change(pod, smallest.Name, fmt.Sprintf("Set the limit to %s. The suffix m means thousandths of a byte.", &intended), nil, corev1.ResourceList{corev1.ResourceMemory: intended})}
-	}
-	return true
+	return smallest, limit
 }

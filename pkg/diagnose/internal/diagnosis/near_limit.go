@@ -20,22 +20,17 @@ func NearLimitFinding(m inuse.Memory, subject report.Subject, cgroupName string)
 	unreclaimable := m.UnreclaimableBytes - m.Swappable
 	share := min(m.UnreclaimableShare(), 1)
 	remaining := check.Bytes(m.Limit - min(unreclaimable, m.Limit))
-	kind := "unreclaimable"
+	kind := measuredMemoryKind(m)
 	amount := check.BytesWithExact(unreclaimable)
-	headline := remaining + " of memory remains before an OOM kill"
-	switch {
-	case m.Basis == inuse.PartlyUnreclaimable:
+	if m.Basis == inuse.PartlyUnreclaimable {
 		amount = "at least " + amount
-	case m.Basis == inuse.Anonymous && m.Shared > 0:
-		kind = "anonymous memory and tmpfs"
-	case m.Basis == inuse.Anonymous:
-		kind = "anonymous memory"
-	case m.Basis == inuse.WorkingSet:
-		kind = "in use, possibly including page cache"
+	}
+	headline := remaining + " of memory remains before an OOM kill"
+	if m.Basis == inuse.WorkingSet { // it may include page cache, so the remaining amount is not known
 		headline = "memory usage is close to the limit"
 	}
 	verb := "uses"
-	if !m.Until.IsZero() {
+	if isPastPeak := !m.Until.IsZero(); isPastPeak {
 		verb = "peaked at"
 		headline = fmt.Sprintf("memory usage peaked at %s of the limit", check.Percent(share))
 	}
@@ -51,4 +46,17 @@ func NearLimitFinding(m inuse.Memory, subject report.Subject, cgroupName string)
 	f.Arithmetic = strings.TrimPrefix(fmt.Sprintf("%s; %d / %d = %s", m.Arithmetic, unreclaimable, m.Limit, check.Percent(m.UnreclaimableShare())), "; ")
 	f.Figures = []report.Figure{{Name: "memory", Share: &share, Text: memsize.FormatPartOf(unreclaimable, m.Limit) + " now (" + kind + ")"}}
 	return f, true
+}
+
+// measuredMemoryKind returns a phrase for the kind of memory that m counts.
+func measuredMemoryKind(m inuse.Memory) string {
+	switch {
+	case m.Basis == inuse.Anonymous && m.Shared > 0:
+		return "anonymous memory and tmpfs"
+	case m.Basis == inuse.Anonymous:
+		return "anonymous memory"
+	case m.Basis == inuse.WorkingSet:
+		return "in use, possibly including page cache"
+	}
+	return "unreclaimable"
 }

@@ -66,16 +66,18 @@ func relabelsVolumes(pod *facts.Pod) bool {
 		slices.ContainsFunc(pod.Object.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil || v.NFS != nil })
 }
 
-// explainRejectedQuota returns why the kernel rejected a CFS quota: a CPU limit is written like a byte size, or is below 1 ms per period.
-// Otherwise, if systemd rounds none of the limits, the quota of a cgroup above the pod must be the cause, and only the fix changes.
+// explainRejectedQuota returns a more specific cause for a CFS quota that the kernel rejected: a CPU limit that is written like a byte
+// size, or one that is below 1 ms per period. If there is neither, and systemd rounds none of the limits, the quota of a cgroup above the
+// pod must be the cause. It then returns cause with a fix for that.
 func explainRejectedQuota(pod *facts.Pod, cause Cause) Cause {
 	const (
-		implausibleCPUs = 1000 * 1000
-		minMilliCPU     = 10
+		implausibleCPUs     = 1000 * 1000
+		minMilliCPU         = 10 // 1 ms of the default period of 100 ms
+		systemdStepMilliCPU = 10 // systemd rounds a quota to whole percents of a CPU
 	)
 	roundedBySystemd := false
 	for _, container := range pod.Containers() {
-		roundedBySystemd = roundedBySystemd || container.Resources.Limits.Cpu().MilliValue()%minMilliCPU != 0
+		roundedBySystemd = roundedBySystemd || container.Resources.Limits.Cpu().MilliValue()%systemdStepMilliCPU != 0
 		switch limit := container.Resources.Limits.Cpu(); {
 		case container.Running() || container.Finished(): // its quota was accepted
 			continue

@@ -29,6 +29,7 @@ func ReadAccess(s *snapshot.Snapshot) Access {
 // namespace, or if no rule matches but the review is incomplete, as with authorizers other than RBAC.
 func (a Access) Allowed(verb string, o objectref.Object, subresource string) Answer {
 	i := slices.IndexFunc(a, func(r authorizationv1.SelfSubjectRulesReview) bool {
+		// Any review will do for a cluster-scoped object.
 		return o.Namespace == "" || r.Spec.Namespace == o.Namespace
 	})
 	if i < 0 {
@@ -43,6 +44,7 @@ func (a Access) Allowed(verb string, o objectref.Object, subresource string) Ans
 		return slices.ContainsFunc(list, func(item string) bool { return item == "*" || slices.Contains(wanted, item) })
 	}
 	for _, rule := range a[i].Status.ResourceRules {
+		// RBAC cannot restrict a create request by resource name.
 		forObject := len(rule.ResourceNames) == 0 || (verb != "create" && covers(rule.ResourceNames, o.Name))
 		forResource := covers(rule.APIGroups, target.Group) && covers(rule.Resources, resources...)
 		if forObject && forResource && covers(rule.Verbs, verb) {

@@ -20,6 +20,7 @@ type Argument struct {
 // ArgumentsOf returns the items of a container's command and args that hold a known runtime setting, such as a heap size, in order.
 func ArgumentsOf(s *snapshot.Snapshot, container *corev1.Container) (out []Argument) {
 	add := func(field, programName string, words []string) {
+		// Redaction records where the settings were. A list that was not redacted has no such record, and is searched instead.
 		locations := program.Locations(words)
 		if len(locations) == 0 && hasOriginalArgumentIndexes(s, container) {
 			locations = program.Locate(programName, words)
@@ -38,9 +39,11 @@ func ArgumentsOf(s *snapshot.Snapshot, container *corev1.Container) (out []Argum
 func hasOriginalArgumentIndexes(s *snapshot.Snapshot, container *corev1.Container) bool {
 	words := slices.Concat(container.Command, container.Args)
 	emptied := container.Command != nil && len(container.Command) == 0
-	if emptied || slices.Contains(words, program.Omitted) || slices.Contains(words, program.Main) {
+	hasRedactionMarker := slices.Contains(words, program.Omitted) || slices.Contains(words, program.Main)
+	if emptied || hasRedactionMarker {
 		return false
 	}
+	// The plugin redacts every snapshot that it collects itself.
 	return s != nil && !strings.HasPrefix(s.Manifest().Tool, "kubectl-noderes")
 }
 
@@ -55,13 +58,19 @@ func WithArgumentsInPlace(s *snapshot.Snapshot, spec *corev1.PodSpec) *corev1.Po
 			container.Command = nil
 			container.Args = nil
 			for _, a := range arguments {
-				words := ArgumentList(container, a.Field)
-				*words = append(*words, make([]string, max(a.Index+1-len(*words), 0))...)
-				(*words)[a.Index] = a.Text
+				putArgumentAtIndex(container, a)
 			}
 		}
 	}
 	return out
+}
+
+// putArgumentAtIndex stores an argument at its index in a container's command or args, and pads the list with empty items if it is short.
+func putArgumentAtIndex(container *corev1.Container, a Argument) {
+	words := ArgumentList(container, a.Field)
+	missing := max(a.Index+1-len(*words), 0)
+	*words = append(*words, make([]string, missing)...)
+	(*words)[a.Index] = a.Text
 }
 
 // ArgumentList returns a pointer to a container's Command if field is "command", and otherwise to its Args.

@@ -23,7 +23,7 @@ func (n *Node) RuntimeName() string {
 			id = cmp.Or(id, s.ContainerID)
 		}
 	}
-	name, _, _ := strings.Cut(id, ":")
+	name, _, _ := strings.Cut(id, ":") // both start with the name, as in "containerd://"
 	return name
 }
 
@@ -32,7 +32,7 @@ func (n *Node) RuntimeUnit() string {
 	switch runtime := n.RuntimeName(); {
 	case strings.HasPrefix(n.KubeletUnit(), "snap.microk8s."):
 		return "snap.microk8s.daemon-containerd"
-	case n.KubeletUnit() != "kubelet":
+	case n.KubeletUnit() != "kubelet": // distributions such as K3s run the kubelet and the runtime in one unit
 		return n.KubeletUnit()
 	case runtime == "docker":
 		return "docker"

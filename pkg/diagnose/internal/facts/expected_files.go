@@ -76,27 +76,28 @@ func (p *Pod) ContainerWants(name string) []cgroup.FileValues {
 	return out
 }
 
-// QuotaViews returns the variants of the node's settings under which a cgroup file counts as correct: with other page sizes, and
-// with or without a quota on exclusive CPUs, because a leftover quota is reported separately as cpu-quota-on-exclusive-cpus.
+// QuotaViews returns the variants of the node's settings under which a cgroup file counts as correct. They differ in the page size, and in
+// whether a container with exclusive CPUs has a CFS quota. Such a leftover quota is accepted here because cpu-quota-on-exclusive-cpus
+// reports it separately.
 func (p *Pod) QuotaViews() []cgroup.Settings {
 	withoutQuota := p.Settings(p.UID)
 	withQuota := withoutQuota
-	withQuota.Exclusive = nil
-	variants := []cgroup.Settings{withoutQuota, withQuota}
+	withQuota.Exclusive = nil // if no container counts as exclusive, each one gets a quota
 	if _, known := p.CPUCheckpoint(); !known {
 		// Without the checkpoint, any container that qualifies for exclusive CPUs may have no quota.
-		variants[0].Exclusive = func(name string) bool {
-			n, _ := alloc.GuaranteedCPUs(p.Object, name, p.Rules)
-			return n > 0
+		withoutQuota.Exclusive = func(name string) bool {
+			exclusiveCPUs, _ := alloc.GuaranteedCPUs(p.Object, name, p.Rules)
+			return exclusiveCPUs > 0
 		}
 	}
+	variants := []cgroup.Settings{withoutQuota, withQuota}
 	if arch := p.architecture(); arch == "arm64" || arch == "ppc64le" {
 		// On these architectures the kernel may round limits to pages of 16Ki or 64Ki.
-		for _, s := range variants[:len(variants):len(variants)] {
-			larger := s
-			s.PageSize = 16 << 10
-			larger.PageSize = 64 << 10
-			variants = append(variants, s, larger)
+		for _, settings := range []cgroup.Settings{withoutQuota, withQuota} {
+			for _, pageSize := range []int64{16 << 10, 64 << 10} {
+				settings.PageSize = pageSize
+				variants = append(variants, settings)
+			}
 		}
 	}
 	return variants

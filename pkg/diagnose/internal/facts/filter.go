@@ -91,7 +91,7 @@ func ReplicasThatFit(pod *corev1.Pod, node Fit) (int64, Misfit) {
 		return 0, misfits[i] // a smaller request would not help
 	}
 	count, shortage := node.CapacityFor(pod)
-	if count > 1 {
+	if count > 1 { // the copies may conflict with each other
 		if port, holder := PortConflict(pod, []*corev1.Pod{pod}); holder != nil {
 			return 1, Misfit{Predicate: NodePorts, Port: port, ConflictingPod: pod}
 		}
@@ -108,8 +108,8 @@ func MatchesNodeAffinity(pod *corev1.Pod, node *corev1.Node) bool {
 	return err == nil && match
 }
 
-// UntoleratedTaint returns a taint for which the scheduler keeps the pod off the node, if any. A cordon and a NotReady condition count as
-// their taints, because a node gets those with a delay, and did not get them before Kubernetes 1.12.
+// UntoleratedTaint returns a taint for which the scheduler keeps the pod off the node, if any. A node that is cordoned or NotReady is
+// treated as having the matching taint, because that taint is added with a delay, and was not added before Kubernetes 1.12.
 func UntoleratedTaint(pod *corev1.Pod, node *corev1.Node) (corev1.Taint, bool) {
 	taints := slices.Clone(node.Spec.Taints)
 	if node.Spec.Unschedulable {
@@ -139,8 +139,8 @@ func (p filterProfile) untoleratedTaint(pod *corev1.Pod, node *corev1.Node) (cor
 	return scheduling.FindMatchingUntoleratedTaint(klog.Background(), node.Spec.Taints, pod.Spec.Tolerations, noExecute, false)
 }
 
-// hasAntiAffinityTo reports whether a pod's anti-affinity keeps it off a node that runs another pod. A term with matchLabelKeys is left
-// out: it selects by labels such as the revision hash, which a replacement pod does not share.
+// hasAntiAffinityTo reports whether pod's required anti-affinity keeps it off a node that runs other. It ignores terms with matchLabelKeys
+// or mismatchLabelKeys, because they select by labels such as the revision hash, which a replacement pod does not share.
 func hasAntiAffinityTo(pod, other *corev1.Pod, node *corev1.Node) bool {
 	return slices.ContainsFunc(AntiAffinity(pod), func(term corev1.PodAffinityTerm) bool {
 		_, inDomain := node.Labels[term.TopologyKey]

@@ -91,9 +91,9 @@ func FindPod(pods []corev1.Pod, namespace, name string) (*corev1.Pod, error) {
 		return nil, &AmbiguousError{What: "pods", Name: name, Namespaces: namespacesWithName}
 	case len(found) > 1:
 		return nil, fmt.Errorf("pod %q appears %d times in namespace %q of the bundle", name, len(found), namespace)
-	case len(namespacesWithName) > 0:
+	case len(namespacesWithName) > 0: // only other namespaces have a pod with the name
 		return nil, &NotFoundError{What: "pods", Name: name, In: fmt.Sprintf("namespace %q of the bundle", namespace), Known: withPrefix("namespace ", namespacesWithName)}
-	case len(known) == 0 && len(pods) > 0:
+	case len(known) == 0 && len(pods) > 0: // only other namespaces have any pods
 		return nil, &NotFoundError{What: "pods", Name: name, In: fmt.Sprintf("namespace %q of the bundle", namespace)}
 	default:
 		return nil, &NotFoundError{What: "pods", Name: name, Known: known}

@@ -140,12 +140,13 @@ func (h *HPA) reconcileOnce(pod *corev1.Pod, replicas int, load Load) (out Forec
 	targets := UtilizationTargets(h.HorizontalPodAutoscaler)
 	minDesired := 0
 	if len(targets) < len(h.Spec.Metrics) {
+		// Metrics that do not depend on requests are assumed to need the running replicas.
 		minDesired = load.Replicas
 	}
 	for _, t := range targets {
 		request := float64(t.request(pod))
 		if request <= 0 || t.Percent <= 0 {
-			// a metric that fails prevents scaling down
+			// The HPA cannot compute this metric, and does not scale down while a metric fails.
 			out.NoRequest = t.Resource
 			minDesired = max(minDesired, replicas)
 			continue
@@ -154,24 +155,13 @@ func (h *HPA) reconcileOnce(pod *corev1.Pod, replicas int, load Load) (out Forec
 		if !measured {
 			return Forecast{Unknown: true}
 		}
-		if t.Resource == corev1.ResourceCPU {
-			used *= 1000 // requests are in millicores
-		}
-		// The cap prevents an overflow, and the epsilon keeps a whole percentage from being rounded down.
-		currentPercent := min(100*used/request, 1e9) + 1e-9
+		currentPercent := hpaUtilizationPercent(t.Resource, used, request)
 		projectedPercent := currentPercent * float64(load.Replicas) / float64(replicas)
-		if t.Resource != corev1.ResourceCPU {
+		if t.Resource != corev1.ResourceCPU { // only CPU usage spreads over more replicas
 			projectedPercent = max(projectedPercent, currentPercent)
 		}
-		desired := replicas
-		ratio := math.Floor(projectedPercent) / float64(t.Percent)
-		aboveTarget := ratio > 1+tolerance(h.scalingRules(true))
-		if aboveTarget && t.Resource != corev1.ResourceCPU {
-			desired = math.MaxInt32 // more replicas do not lower the memory usage of each
-		} else if aboveTarget || ratio < 1-tolerance(h.scalingRules(false)) {
-			desired = int(min(math.Ceil(ratio*float64(replicas)), math.MaxInt32))
-		}
-		if desired > out.Replicas || out.Resource == "" {
+		desired := h.replicasForUtilization(t, projectedPercent, replicas)
+		if desired > out.Replicas || out.Resource == "" { // the metric that needs the most replicas decides
 			out.Replicas = desired
 			out.Resource = t.Resource
 			out.Utilization = int(currentPercent)
@@ -180,6 +170,29 @@ func (h *HPA) reconcileOnce(pod *corev1.Pod, replicas int, load Load) (out Forec
 	}
 	out.Replicas = max(out.Replicas, minDesired)
 	return out
+}
+
+// hpaUtilizationPercent returns usage, in cores or bytes, as a percentage of a request, in millicores or bytes.
+func hpaUtilizationPercent(name corev1.ResourceName, used, request float64) float64 {
+	if name == corev1.ResourceCPU {
+		used *= 1000
+	}
+	// The cap prevents an overflow, and the epsilon keeps a whole percentage from being rounded down.
+	return min(100*used/request, 1e9) + 1e-9
+}
+
+// replicasForUtilization returns the replica count that one target calls for, given the utilization in percent at the current replicas.
+// Within the HPA's tolerance, the count does not change.
+func (h *HPA) replicasForUtilization(target utilizationTarget, percent float64, replicas int) int {
+	ratio := math.Floor(percent) / float64(target.Percent)
+	aboveTarget := ratio > 1+tolerance(h.scalingRules(true))
+	if aboveTarget && target.Resource != corev1.ResourceCPU {
+		return math.MaxInt32 // more replicas do not lower the memory usage of each
+	}
+	if aboveTarget || ratio < 1-tolerance(h.scalingRules(false)) {
+		return int(min(math.Ceil(ratio*float64(replicas)), math.MaxInt32))
+	}
+	return replicas
 }
 
 // scalingRules returns spec.behavior.scaleUp if up is set, and otherwise scaleDown.

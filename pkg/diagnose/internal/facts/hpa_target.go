@@ -51,22 +51,24 @@ func (t utilizationTarget) ScalingPoint(pod *corev1.Pod) int64 {
 }
 
 // request returns the total request that the target is a percentage of, in millicores or bytes, or 0 if a counted container has no request.
+// For a target on the whole pod, a pod-level request takes precedence over the sum of the containers.
 func (t utilizationTarget) request(pod *corev1.Pod) int64 {
-	request := check.CountedAmount(t.Resource, PodLevelResources(&pod.Spec).Requests[t.Resource])
-	if request == 0 || t.container != "" {
-		request = 0
-		for _, container := range ContainersOf(pod) {
-			if container.RunsToCompletion() || !t.covers(container.Name) {
-				continue
-			}
-			q, set := container.Resources.Requests[t.Resource]
-			if !set {
-				return 0
-			}
-			request += check.CountedAmount(t.Resource, q)
-		}
+	podLevel := check.CountedAmount(t.Resource, PodLevelResources(&pod.Spec).Requests[t.Resource])
+	if podLevel != 0 && t.container == "" {
+		return podLevel
 	}
-	return request
+	var total int64
+	for _, container := range ContainersOf(pod) {
+		if container.RunsToCompletion() || !t.covers(container.Name) {
+			continue
+		}
+		q, set := container.Resources.Requests[t.Resource]
+		if !set {
+			return 0
+		}
+		total += check.CountedAmount(t.Resource, q)
+	}
+	return total
 }
 
 // covers reports whether a container's usage counts toward the target.

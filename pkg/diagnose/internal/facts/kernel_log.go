@@ -40,7 +40,7 @@ func (n *Node) readKernelLog() (kernlog.Log, error) {
 // whyLogIsInconclusive returns why a log without OOM kills does not prove that there were none, or "" if the log is usable.
 func whyLogIsInconclusive(log kernlog.Log) string {
 	switch {
-	case len(log.Kills)+len(log.NoKillable)+len(log.Notes)+len(log.UserKills)+log.Missed > 0:
+	case len(log.Kills)+len(log.NoKillable)+len(log.Notes)+len(log.UserKills)+log.Missed > 0: // it has relevant lines
 		return ""
 	case log.Lines > 0 && log.Unread == log.Lines:
 		return "it has no line of a kernel log"
@@ -141,14 +141,30 @@ func (n *Node) kernelLogClock() kernlog.Clock {
 		}
 	}
 	for _, t := range []time.Time{c.Wall, c.Captured} {
-		// Tools print these times in UTC, whatever the node's time zone.
+		// Only a time with an offset shows the node's time zone, because tools may print UTC whatever that zone is.
 		if _, offset := t.Zone(); offset != 0 && c.Zone == nil {
 			c.Zone = time.FixedZone("", offset)
 		}
 	}
-	runs := map[string]kernlog.Run{}
-	for i := range n.Pods {
-		status := &n.Pods[i].Status
+	runs, killTimes := containerRunsForKernelLog(n.Pods)
+	c.OOMKilled = killTimes
+	c.Run = func(container string) (kernlog.Run, bool) {
+		run, ok := runs[container]
+		return run, ok
+	}
+	c.Ended = func(container string) (time.Time, bool) {
+		end := runs[container].Finished
+		return end, !end.IsZero()
+	}
+	return c
+}
+
+// containerRunsForKernelLog returns the runs in the pods' container statuses, by container ID. killTimes are the end times of the runs that
+// may have been OOM-killed: those with the reason OOMKilled or the exit code of SIGKILL.
+func containerRunsForKernelLog(pods []corev1.Pod) (runs map[string]kernlog.Run, killTimes []time.Time) {
+	runs = map[string]kernlog.Run{}
+	for i := range pods {
+		status := &pods[i].Status
 		for _, s := range slices.Concat(status.InitContainerStatuses, status.ContainerStatuses, status.EphemeralContainerStatuses) {
 			if running := s.State.Running; running != nil {
 				runs[cgroup.ContainerID(s.ContainerID)] = kernlog.Run{Started: running.StartedAt.Time}
@@ -161,19 +177,11 @@ func (n *Node) kernelLogClock() kernlog.Clock {
 				killed := end.ExitCode == 128+9 // SIGKILL
 				runs[cgroup.ContainerID(end.ContainerID)] = kernlog.Run{Started: end.StartedAt.Time, Finished: end.FinishedAt.Time, OOMKilled: oom && killed}
 				if oom || killed {
-					c.OOMKilled = append(c.OOMKilled, end.FinishedAt.Time)
+					killTimes = append(killTimes, end.FinishedAt.Time)
 				}
 			}
 		}
 	}
-	delete(runs, "")
-	c.Run = func(container string) (kernlog.Run, bool) {
-		run, ok := runs[container]
-		return run, ok
-	}
-	c.Ended = func(container string) (time.Time, bool) {
-		end := runs[container].Finished
-		return end, !end.IsZero()
-	}
-	return c
+	delete(runs, "") // statuses without a container ID
+	return runs, killTimes
 }

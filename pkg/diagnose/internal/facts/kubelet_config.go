@@ -38,12 +38,7 @@ func (n *Node) KubeletConfig() (data []byte, file string, err error) {
 		return data, "", nil
 	}
 	for _, file := range configFiles {
-		config := map[string]any{}
-		if !addConfigFile(n.FS, config, file) {
-			addConfigDir(n.FS, config, file)
-		} else if strings.HasSuffix(file, ".json") {
-			addConfigDir(n.FS, config, file+".d")
-		}
+		config := readKubeletConfigPath(n.FS, file)
 		if len(config) == 0 {
 			continue
 		}
@@ -52,6 +47,18 @@ func (n *Node) KubeletConfig() (data []byte, file string, err error) {
 		}
 	}
 	return nil, "", err
+}
+
+// readKubeletConfigPath returns the KubeletConfiguration at a location, which is either a file or a drop-in directory. A JSON file is
+// merged with its own drop-in directory, which has the suffix ".d". The result is empty if nothing was found.
+func readKubeletConfigPath(files fs.FS, location string) map[string]any {
+	config := map[string]any{}
+	if isFile := addConfigFile(files, config, location); !isFile {
+		addConfigDir(files, config, location)
+	} else if strings.HasSuffix(location, ".json") {
+		addConfigDir(files, config, location+".d")
+	}
+	return config
 }
 
 // addConfigFile merges a KubeletConfiguration file into config. It returns false if the file is unreadable or of another kind.
@@ -114,7 +121,7 @@ func (n *Node) readConfig() {
 	case err != nil:
 		n.Gaps.AddError("nodes/"+n.Name+"/configz.json", err, "the kubelet's configuration: policies, reservations, CFS period", KubeletEndpointAdvice(err, "/configz"))
 		n.Config, _ = kubeletconfig.Decode([]byte("{}"))
-	case file != "":
+	case file != "": // a file was used because /configz could not be read
 		n.Gaps.AddError("nodes/"+n.Name+"/configz.json", configzErr, "whether the kubelet runs with what /"+file+" says; command-line flags take precedence", KubeletEndpointAdvice(configzErr, "/configz"))
 	}
 }

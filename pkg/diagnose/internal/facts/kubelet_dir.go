@@ -15,7 +15,8 @@ const KubeletDir = "var/lib/kubelet"
 // otherKubeletDirs are the root directories of k0s, MicroK8s and early K3s, tried when the distribution is unknown.
 var otherKubeletDirs = []string{"var/lib/k0s/kubelet", "var/snap/microk8s/common/var/lib/kubelet", "var/lib/rancher/k3s/agent/kubelet"}
 
-// OnNode maps a path below var/lib/kubelet to the kubelet root directory that this node uses. Other paths are unchanged.
+// OnNode maps a path below var/lib/kubelet to the kubelet root directory that this node uses. That is the first candidate directory that
+// has the file, or else the one that the kubelet's log names. Other paths are unchanged.
 func (n *Node) OnNode(path string) string {
 	file, inKubeletDir := strings.CutPrefix(path, KubeletDir+"/")
 	if !inKubeletDir {
@@ -31,7 +32,7 @@ func (n *Node) OnNode(path string) string {
 		}
 	}
 	if dir := n.loggedDir(); len(dir) > 1 {
-		return dir[1:] + "/" + file
+		return dir[1:] + "/" + file // paths in a bundle have no leading slash
 	}
 	return path
 }

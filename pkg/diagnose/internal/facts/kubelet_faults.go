@@ -51,7 +51,7 @@ func (n *Node) Fault(f KubeletFault) string {
 		if v.LessThan(fixed) {
 			return fmt.Sprintf("kubelet %s %s; this is fixed in %s", v, f.description, fixedVersion)
 		}
-		if v.Minor() == fixed.Minor() {
+		if v.Minor() == fixed.Minor() { // this patch release has the fix
 			return ""
 		}
 	}

@@ -19,6 +19,16 @@ var KlogHead = lazyregexp.New(`^.{0,100}?\b([IWEF])([0-9]{4} [0-9]{2}:[0-9]{2}:[
 // LogTail yields the newest lines of a klog file, up to maxBytes, oldest first. It detects and reverses a log that lists the newest line
 // first, as log viewers often do.
 func LogTail(data []byte, maxBytes int) iter.Seq[string] {
+	if isKlogOldestFirst(data) {
+		return strings.SplitSeq(string(data[max(0, len(data)-maxBytes):]), "\n")
+	}
+	all := strings.Split(string(data[:min(maxBytes, len(data))]), "\n")
+	slices.Reverse(all)
+	return slices.Values(all)
+}
+
+// isKlogOldestFirst reports whether a klog file lists its oldest line first, judging by its first and last timestamp.
+func isKlogOldestFirst(data []byte) bool {
 	const probeBytes = 16 << 10 // how much of each end to search for a timestamp
 	first := ""
 	last := ""
@@ -32,13 +42,11 @@ func LogTail(data []byte, maxBytes int) iter.Seq[string] {
 			last = string(m[2])
 		}
 	}
-	spansNewYear := (isDecember(first) && isJanuary(last)) || (isJanuary(first) && isDecember(last)) // the times have no year
-	if inOrder := first <= last; inOrder != spansNewYear {
-		return strings.SplitSeq(string(data[max(0, len(data)-maxBytes):]), "\n")
+	spansNewYear := (isDecember(first) && isJanuary(last)) || (isJanuary(first) && isDecember(last))
+	if spansNewYear { // the timestamps have no year, so January sorts before the December that precedes it
+		return first > last
 	}
-	all := strings.Split(string(data[:min(maxBytes, len(data))]), "\n")
-	slices.Reverse(all)
-	return slices.Values(all)
+	return first <= last
 }
 
 func isJanuary(klogTime string) bool  { return strings.HasPrefix(klogTime, "01") }
@@ -57,7 +65,7 @@ func (n *Node) readKubeletLogTail() []string {
 	var end time.Time
 	for _, line := range slices.Backward(slices.Collect(LogTail(data, maxBytes))) {
 		if at, ok := parseLogTime(n.At, line); ok {
-			if end.IsZero() {
+			if end.IsZero() { // the newest timestamp of the log
 				end = at
 			}
 			outdated := n.Object != nil && n.At.Sub(at) > maxAge
@@ -84,7 +92,7 @@ func parseLogTime(now time.Time, line string) (time.Time, bool) {
 	}
 	at, err := time.Parse("0102 15:04:05", m[1])
 	at = at.AddDate(now.Year(), 0, 0)
-	if at.Sub(now) > 24*time.Hour {
+	if at.Sub(now) > 24*time.Hour { // too far in the future for a time zone offset, so it is from last year
 		at = at.AddDate(-1, 0, 0)
 	}
 	return at, err == nil

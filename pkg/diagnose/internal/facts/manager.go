@@ -58,12 +58,14 @@ func ManagerOf(object *metav1.ObjectMeta, pod *corev1.Pod) Manager {
 		metadata.pod = &pod.ObjectMeta
 	}
 	m := metadata.detectManager()
+	// If the object is part of a release or belongs to OLM, that tool also applies its owner, so the owner is not the place for a change.
 	if m.release == "" && m.Tool != OLM {
-		m.Owner = CustomResourceOwner(object) // otherwise the tool applies that resource too
+		m.Owner = CustomResourceOwner(object)
 	}
 	if m.Owner != nil {
 		m.editableParent = metadata.editableParent(m.Owner, object.Name)
 	}
+	// The two built-in NodePools of EKS Auto Mode cannot be edited.
 	hasBuiltInPoolName := object != nil && object.Namespace == "" && (object.Name == "general-purpose" || object.Name == "system")
 	m.builtIn = m.Tool == "eks" && hasBuiltInPoolName
 	return m
@@ -206,7 +208,8 @@ func (m Manager) displayName() string {
 // SourceOf describes where to edit a managed workload, such as the values of its Helm release. It is "" if nothing is known to revert a
 // change made with kubectl.
 func (p *Pod) SourceOf(owner *Workload) string {
-	if owner.Kind == "Job" { // a Job inherits the labels of a tool that never applied it
+	if owner.Kind == "Job" {
+		// A Job can inherit the labels of a tool that never applied it, so a custom resource that owns the Job takes precedence.
 		m := ManagerOf(owner.Meta, p.Object)
 		m.Owner = CustomResourceOwner(owner.Meta)
 		return m.Source(owner.Title())
@@ -282,6 +285,7 @@ func CreatorConfigLocation(pod *corev1.Pod) string {
 	}
 	for _, m := range podCreators {
 		for key, value := range pod.Labels {
+			// A label that ends in "/" stands for every key with that prefix, and an empty value for any value.
 			keyMatches := key == m.label || (strings.HasSuffix(m.label, "/") && strings.HasPrefix(key, m.label))
 			if keyMatches && (m.value == "" || m.value == value) {
 				return m.where

@@ -104,18 +104,7 @@ func (s toolSignature) matches(metadata markers) bool {
 // detectManager returns the first known tool whose labels, annotations or field managers match, or else the one in the managed-by label.
 func (metadata markers) detectManager() Manager {
 	if i := slices.IndexFunc(toolSignatures, func(s toolSignature) bool { return s.matches(metadata) }); i >= 0 {
-		s := toolSignatures[i]
-		name, _, _ := strings.Cut(metadata.firstValue(s.nameKeys...), ":") // an Argo CD tracking ID is APPLICATION:OBJECT
-		m := Manager{Tool: s.tool, Name: name, InValues: s.chart, Operator: s.operator}
-		m.release = strings.Replace(s.title, " NAME", strings.TrimRight(" "+name, " "), 1)
-		if s.tool == Helm && name == "" {
-			m.release = "a Helm release"
-		}
-		if s.tool == fleet { // Fleet also wraps plain manifests in a release, and Helm then adds managed-by
-			chart, _ := values.Chart(cmp.Or(metadata.object, metadata.pod).Labels)
-			m.InValues = chart != ""
-		}
-		return m
+		return toolSignatures[i].managerFor(metadata)
 	}
 	managedByValue := metadata.firstValue(managedByLabel)
 	copiedByOperator := managedByValue == Helm && !metadata.isNotOperatorGenerated()
@@ -126,6 +115,23 @@ func (metadata markers) detectManager() Manager {
 	return Manager{}
 }
 
+// managerFor returns the Manager of an object that matches this signature, with the name of its release or application.
+func (s toolSignature) managerFor(metadata markers) Manager {
+	name, _, _ := strings.Cut(metadata.firstValue(s.nameKeys...), ":") // an Argo CD tracking ID is APPLICATION:OBJECT
+	m := Manager{Tool: s.tool, Name: name, InValues: s.chart, Operator: s.operator}
+	spaceAndName := strings.TrimRight(" "+name, " ") // empty if the name is unknown
+	m.release = strings.Replace(s.title, " NAME", spaceAndName, 1)
+	if s.tool == Helm && name == "" {
+		m.release = "a Helm release"
+	}
+	if s.tool == fleet {
+		// Fleet also wraps plain manifests in a Helm release, so only a label that names a chart shows that there is one.
+		chart, _ := values.Chart(cmp.Or(metadata.object, metadata.pod).Labels)
+		m.InValues = chart != ""
+	}
+	return m
+}
+
 // hasChart reports whether a label or annotation shows that the object comes from a Helm chart.
 func (metadata markers) hasChart() bool { return metadata.has(chartKeys...) }
 
@@ -133,19 +139,24 @@ func (metadata markers) hasChart() bool { return metadata.has(chartKeys...) }
 func (metadata markers) hasRelease() bool { return metadata.has(releaseNameAnnotation) }
 
 // isNotInHelmRelease reports whether an object certainly belongs to no Helm release: it has no release annotation, no "helm" field manager
-// and no owner. The annotation alone is not enough, because Helm does not annotate hooks, and a controller copies only its owner's labels.
+// and no owner. A missing annotation alone proves nothing, because Helm does not annotate hooks, and an object that a controller creates
+// may get only the labels of its owner.
 func (metadata markers) isNotInHelmRelease() bool {
 	return metadata.object != nil && len(metadata.object.OwnerReferences) == 0 && !metadata.hasRelease() && !metadata.writtenBy("helm")
 }
 
-// isNotOperatorGenerated reports whether no custom resource controls the object. An operator's objects may have a chart's labels, but it
-// would revert a Helm upgrade. An owner that is not the controller counts only if the object is in no Helm release.
+// isNotOperatorGenerated reports whether no operator generated the object. An operator's objects may have a chart's labels, but the
+// operator would revert a Helm upgrade. An object counts as generated if a custom resource is its controller, or if one merely owns it and
+// the object is in no Helm release.
 func (metadata markers) isNotOperatorGenerated() bool {
 	owner := CustomResourceOwner(metadata.object)
 	if owner == nil {
 		return true
 	}
-	return metav1.GetControllerOfNoCopy(metadata.object) == nil && (metadata.hasRelease() || metadata.writtenBy("helm"))
+	if metav1.GetControllerOfNoCopy(metadata.object) != nil {
+		return false
+	}
+	return metadata.hasRelease() || metadata.writtenBy("helm")
 }
 
 // isNotRabbitMQOperator reports whether the object is not the RabbitMQ operator itself, which has the same part-of label as its clusters.

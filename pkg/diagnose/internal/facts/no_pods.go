@@ -11,7 +11,7 @@ type NoPodsError struct{ Err error }
 
 func (e NoPodsError) Error() string {
 	why := e.Err.Error()
-	// The bundle's file and the reason's code say nothing to someone who passed a log.
+	// Drop the file name in the bundle and the prefix with the reason code. They mean nothing to a user whose input was a log.
 	if gap := (*snapshot.GapError)(nil); errors.As(e.Err, &gap) && gap.Reason == snapshot.ReasonNotCollected && gap.Detail != "" {
 		why = gap.Error()[len(snapshot.ReasonNotCollected+": "):]
 	}

@@ -176,7 +176,7 @@ func (n *Node) readSamples() {
 	first := samples[0]
 	last := samples[len(samples)-1]
 	interval := last.Time.Sub(first.Time)
-	if first.Uptime > 0 && last.Uptime > 0 {
+	if first.Uptime > 0 && last.Uptime > 0 { // prefer uptime, which a clock adjustment does not affect
 		uptimeInterval := last.Uptime - first.Uptime
 		// Allow for a small clock adjustment between the samples.
 		if first.HasTime && last.HasTime && (uptimeInterval-interval).Abs() > max(2*time.Second, uptimeInterval/5) {
@@ -216,18 +216,29 @@ func (n *Node) readCgroupTree() {
 	if n.TreeErr == nil {
 		return
 	}
-	const impact = "limits and counters of the kernel: throttling, memory, kills"
-	fix := "the debug pod, or exec into the container"
-	// A reading that timed out lists only the directories that had arrived, and one that was denied lists none.
-	_, err = fs.Stat(n.FS, "sys/fs/cgroup/kubepods")
+	n.TreeErr = n.cgroupTreeFailureCause()
+	n.recordCgroupTreeGap()
+}
+
+// cgroupTreeFailureCause returns the error of a failed read if that is why the cgroup tree seems to be missing, and otherwise TreeErr.
+// A read that timed out lists only the directories that had arrived, and one that was denied lists none.
+func (n *Node) cgroupTreeFailureCause() error {
+	_, err := fs.Stat(n.FS, "sys/fs/cgroup/kubepods")
 	readFailed := slices.Contains([]string{snapshot.ReasonTimeout, snapshot.ReasonForbidden, snapshot.ReasonUnreadable}, snapshot.Reason(err))
 	if readFailed && (errors.Is(n.TreeErr, fs.ErrNotExist) || errors.Is(n.TreeErr, errNoTree)) {
-		n.TreeErr = err
+		return err
 	}
+	return n.TreeErr
+}
+
+// recordCgroupTreeGap records TreeErr in n.Gaps, with advice on how to get the cgroup files.
+func (n *Node) recordCgroupTreeGap() {
+	const impact = "limits and counters of the kernel: throttling, memory, kills"
+	fix := "the debug pod, or exec into the container"
 	if snapshot.Reason(n.TreeErr) == snapshot.ReasonForbidden && n.debugPodRan() {
 		fix = "the debug pod with --privileged"
 	}
-	if errors.Is(n.TreeErr, fs.ErrNotExist) {
+	if errors.Is(n.TreeErr, fs.ErrNotExist) { // AddError ignores a file that does not exist
 		n.Gaps.AddFailure(n.FilePath("sys/fs/cgroup"), report.FailureNotFound, "there is no kubepods cgroup", impact, fix)
 	}
 	n.Gaps.AddError(n.FilePath("sys/fs/cgroup"), n.TreeErr, impact, fix)
@@ -262,24 +273,31 @@ func (n *Node) resolveContainerIDs(state *checkpoint.CPUState) {
 				if !ok {
 					continue
 				}
-				if state.Entries == nil {
-					state.Entries = map[string]map[string]cpuset.Set{}
-				}
-				if state.Entries[uid] == nil {
-					state.Entries[uid] = map[string]cpuset.Set{}
-				}
-				state.Entries[uid][container.Name] = set
+				putCPUCheckpointEntry(state, uid, container.Name, set)
 				delete(unresolved, id)
 			}
 		}
 	}
-	if len(state.Entries) > 0 { // the rest belong to unlisted pods, and remain allocated
+	// The remaining IDs belong to pods that are not listed. Their CPUs are still allocated, so each ID stands in for a pod UID and a
+	// container name. If there are no entries at all, the checkpoint stays keyed by ID.
+	if len(state.Entries) > 0 {
 		for id, set := range unresolved {
 			state.Entries[id] = map[string]cpuset.Set{id: set}
 		}
 		unresolved = nil
 	}
 	state.ContainerIDs = unresolved
+}
+
+// putCPUCheckpointEntry assigns CPUs to a container of the pod with this UID, and creates the checkpoint's maps as needed.
+func putCPUCheckpointEntry(state *checkpoint.CPUState, uid, container string, set cpuset.Set) {
+	if state.Entries == nil {
+		state.Entries = map[string]map[string]cpuset.Set{}
+	}
+	if state.Entries[uid] == nil {
+		state.Entries[uid] = map[string]cpuset.Set{}
+	}
+	state.Entries[uid][container] = set
 }
 
 // notReadError means that the plugin could not read a file. It does not imply that the kubelet cannot.
@@ -291,8 +309,9 @@ func (e notReadError) Unwrap() error { return e.error }
 func (n *Node) readMemoryState() (checkpoint.MemoryState, error) {
 	data, err := fs.ReadFile(n.FS, n.OnNode(MemoryStatePath))
 	if err != nil {
-		if n.ConfigErr != nil || n.Config.MemoryManagerPolicy == "Static" {
-			n.noteCheckpointGap(MemoryStatePath, err, n.ConfigErr == nil, "which containers have memory on which NUMA node")
+		policyKnown := n.ConfigErr == nil
+		if !policyKnown || n.Config.MemoryManagerPolicy == "Static" { // under another policy, the checkpoint is not needed
+			n.noteCheckpointGap(MemoryStatePath, err, policyKnown, "which containers have memory on which NUMA node")
 		}
 		return checkpoint.MemoryState{}, notReadError{err}
 	}

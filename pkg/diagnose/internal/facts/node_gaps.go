@@ -20,13 +20,18 @@ func KubeletEndpointAdvice(err error, endpoint string) string {
 	switch reason := snapshot.Reason(err); {
 	case reason == snapshot.ReasonForbidden, reason == snapshot.ReasonNotCollected:
 		return "get nodes/proxy (kubelet " + endpoint + ")"
-		// The gap must name the file itself, not a whole folder that was not requested.
-	case errors.As(err, &gap) && reason == snapshot.ReasonRefused && path.Ext(gap.Path) != "" && strings.Count(gap.Path, "/") > 1:
+	case errors.As(err, &gap) && reason == snapshot.ReasonRefused && namesSingleNodeFile(gap.Path):
 		return "an exception from the cluster's policy, for the kubelet's " + endpoint
 	case errors.As(err, &gap) && (reason == snapshot.ReasonTimeout || reason == snapshot.ReasonUnreadable):
 		return "another run, once the kubelet answers " + endpoint
 	}
 	return ""
+}
+
+// namesSingleNodeFile reports whether the path of a gap is that of one file, such as nodes/NAME/configz.json, rather than of a whole
+// directory that was not requested.
+func namesSingleNodeFile(gapPath string) bool {
+	return path.Ext(gapPath) != "" && strings.Count(gapPath, "/") > 1
 }
 
 // debugPodRan reports whether a debug pod collected files on the node, judging by /proc/meminfo, which every debug pod can read.
@@ -51,7 +56,8 @@ func (n *Node) recordKernelLogGap(file string, err error) {
 	}
 }
 
-// readProcesses reads the node's processes from /proc. If the node hid them, which the collector reports at /proc/1, it adds to n.Gaps.
+// readProcesses reads the node's processes from /proc. If there are none because the node hid them, it records that in n.Gaps. The
+// collector reports hidden processes as a gap for /proc/1.
 func (n *Node) readProcesses() ([]cgroup.Process, error) {
 	all, err := cgroup.Processes(n.FS)
 	if len(all) == 0 {
@@ -63,8 +69,9 @@ func (n *Node) readProcesses() ([]cgroup.Process, error) {
 	return all, err
 }
 
-// ShortReadError returns a shortened message for a failed file read. It drops a long detail, which the report's list of missing data
-// already shows, and the path of a damaged file.
+// ShortReadError returns a shortened message for a failed file read. It replaces a long detail with the reason code, because the report's
+// list of missing data already shows the detail. If the detail of an unreadable file starts with the file's name, it returns only that
+// detail.
 func ShortReadError(err error) string {
 	const maxDetailLength = 100
 	var gap *snapshot.GapError
@@ -99,7 +106,8 @@ func (n *Node) ManagersFix() string {
 	return strings.Join(fixes, ", and ")
 }
 
-// recordContainerCgroupGaps adds each container cgroup that could not be read to n.Gaps. The entry for the whole tree lacks the reason.
+// recordContainerCgroupGaps adds each container cgroup that could not be read to n.Gaps. These are recorded separately because the gap for
+// the whole cgroup tree does not say why they failed.
 func (n *Node) recordContainerCgroupGaps() {
 	all, _ := n.Snap.Gaps()
 	for _, g := range all {

@@ -86,7 +86,7 @@ func (n *Node) SingleProcessOOMKill() bool {
 // OwnsCPUs reports whether the CPU Manager's checkpoint assigns exclusive CPUs to the container of the pod with this UID.
 func (n *Node) OwnsCPUs(uid, container string) bool {
 	state, err := n.CPUState()
-	if err != nil && !errors.Is(err, checkpoint.ErrCorrupt) {
+	if err != nil && !errors.Is(err, checkpoint.ErrCorrupt) { // a corrupt checkpoint can still have readable entries
 		return false
 	}
 	_, owns := state.Entries[uid][container]

@@ -44,18 +44,8 @@ func (all Sources) traceOrigin(object *metav1.ObjectMeta, pod *corev1.Pod, visit
 			o.Applied = &metav1.ObjectMeta{Namespace: pod.Namespace, Labels: pod.Labels, Annotations: pod.Annotations}
 		}
 	}
-	for followsOwners := !o.Manager.OwnerIsGenerated(); followsOwners; {
-		owner := all.findReferenced(o.Applied, func(s *values.Source) bool { return !s.IsDeployer() && !visited[s] })
-		if owner == nil {
-			break
-		}
-		// An operator copies its resource's labels, so only that resource shows which tool applies it.
-		o.Generator = owner
-		visited[owner] = true
-		if owner.Unread == "" {
-			o.Applied = &owner.Metadata
-			o.Manager = ManagerOf(&owner.Metadata, nil)
-		}
+	if !o.Manager.OwnerIsGenerated() {
+		o = all.followCustomResourceOwners(o, visited)
 	}
 	maps.Copy(o.Labels, o.Applied.Labels)
 	o.Deployer = all.findReferenced(o.Applied, (*values.Source).IsDeployer)
@@ -68,6 +58,7 @@ func (all Sources) traceOrigin(object *metav1.ObjectMeta, pod *corev1.Pod, visit
 		return o
 	}
 	visited[o.Deployer] = true
+	// A fix may go into the deployer itself, so find out what would overwrite the deployer in turn.
 	if parent := all.traceOrigin(&o.Deployer.Metadata, nil, visited); parent.Manager.Known() || parent.Generator != nil {
 		o.PatchParent = &parent
 		if len(o.Charts) > 0 {
@@ -75,6 +66,23 @@ func (all Sources) traceOrigin(object *metav1.ObjectMeta, pod *corev1.Pod, visit
 		}
 	}
 	return o
+}
+
+// followCustomResourceOwners returns o with the topmost custom resource that owns the object as its Generator. Applied and Manager come
+// from the topmost one that was read: an operator copies its resource's labels, so only that resource shows which tool applies it.
+func (all Sources) followCustomResourceOwners(o Origin, visited map[*values.Source]bool) Origin {
+	for {
+		owner := all.findReferenced(o.Applied, func(s *values.Source) bool { return !s.IsDeployer() && !visited[s] })
+		if owner == nil {
+			return o
+		}
+		o.Generator = owner
+		visited[owner] = true
+		if owner.Unread == "" {
+			o.Applied = &owner.Metadata
+			o.Manager = ManagerOf(&owner.Metadata, nil)
+		}
+	}
 }
 
 // releaseNameFromLabels returns the Helm release name from the chart's labels, or "". The pod's labels take precedence: if Argo CD tracks
@@ -85,6 +93,7 @@ func (o Origin) releaseNameFromLabels(pod *corev1.Pod) string {
 		fromPod = cmp.Or(pod.Labels[instanceLabel], pod.Labels["release"])
 	}
 	fromObject := o.Applied.Labels[instanceLabel]
+	// Without Argo CD's own tracking keys, an instance label that equals the manager's name may be such an overwritten label.
 	if fromObject == o.Manager.Name && !(markers{object: o.Applied}).has(argoKeys...) {
 		fromObject = ""
 	}
@@ -108,10 +117,11 @@ func (o Origin) DeployerWasRead() bool { return o.Deployer != nil && o.Deployer.
 
 // FromChart reports whether a Helm chart renders the object, or the custom resource that generates the object.
 func (o Origin) FromChart() bool {
-	switch {
-	case o.Manager.Tool != ArgoCD:
-		return o.Manager.InValues
-	case o.DeployerWasRead():
+	if o.Manager.Tool != ArgoCD {
+		return o.Manager.InValues // set if the tool's labels or annotations show a chart
+	}
+	// Argo CD marks objects from charts and from plain manifests alike. Its Application, or else the chart's own labels, must decide.
+	if o.DeployerWasRead() {
 		return len(o.Charts) > 0
 	}
 	return values.HasChartLabels(o.Labels)
@@ -126,11 +136,11 @@ func (o Origin) ValuesInGit() bool {
 // EditLocation describes where the user must make a change so that no owner or deployment tool overwrites it.
 func (o Origin) EditLocation() string {
 	switch {
-	case o.Parent != nil && !o.ValuesInGit():
+	case o.Parent != nil && !o.ValuesInGit(): // the values are in the deployer, which something else overwrites
 		return o.Parent.EditLocation()
-	case o.Generator != nil && !o.Manager.Known():
+	case o.Generator != nil && !o.Manager.Known(): // no tool manages the custom resource that generates the object
 		return KindAndName(o.Generator.Object.Kind, o.Generator.Object.Name)
-	case o.Manager.Tool == ArgoCD && o.DeployerWasRead() && o.FromChart() && !o.ValuesInGit():
+	case o.Manager.Tool == ArgoCD && o.DeployerWasRead() && o.FromChart() && !o.ValuesInGit(): // the values are in the Application
 		return "the values of " + o.Manager.release
 	}
 	return o.Manager.editLocation()
@@ -139,7 +149,8 @@ func (o Origin) EditLocation() string {
 // DescribeSourceOfTruth describes where to edit an object so that none of its owners and tools reverts the change. It is "" if nothing manages it.
 func (o Origin) DescribeSourceOfTruth(object string) string {
 	generatorWasRead := o.Generator != nil && o.Generator.Unread == ""
-	if o.Manager.OwnerIsGenerated() || (o.Parent == nil && !generatorWasRead) {
+	chainEndsAtManager := o.Parent == nil && !generatorWasRead
+	if o.Manager.OwnerIsGenerated() || chainEndsAtManager { // the manager alone shows where to edit
 		return o.Manager.Source(object)
 	}
 	return o.EditLocation() + ", which manages " + object

@@ -24,10 +24,7 @@ func (p *Pod) PendingFor(pod *corev1.Pod, owner *Workload) Pending {
 	if owner.Spec == nil || owner.Kind == "Job" || owner.Kind == "CronJob" {
 		return Pending{}
 	}
-	// A paused Deployment counts no updated pod once anything in its template has changed.
-	d := owner.Deployment
-	statusIsCurrent := d != nil && d.Status.ObservedGeneration > 0 && d.Status.ObservedGeneration >= d.Generation && d.Status.Replicas > 0
-	changedWhilePaused := statusIsCurrent && d.Spec.Paused && d.Status.UpdatedReplicas == 0
+	changedWhilePaused := templateChangedWhilePaused(owner.Deployment)
 	revision := p.RevisionOf(pod, owner)
 	if revision == CurrentRevision {
 		return Pending{Unseen: changedWhilePaused}
@@ -36,12 +33,21 @@ func (p *Pod) PendingFor(pod *corev1.Pod, owner *Workload) Pending {
 		return Pending{}
 	}
 	before := inferPodTemplate(&pod.Spec, owner.Spec)
-	if owner.Deployment != nil && revision == OutdatedRevision {
+	if owner.Deployment != nil && revision == OutdatedRevision { // the pod's ReplicaSet has the exact template
 		before = &FindNamed(p.Snap.ReplicaSets, pod.Namespace, metav1.GetControllerOfNoCopy(pod).Name).Spec.Template.Spec
 	}
 	fields := PodSpecDifferences(before, owner.Spec)
 	changed := revision == OutdatedRevision || changedWhilePaused
-	return Pending{Fields: fields, Unseen: changed && len(fields) == 0 && !onlyRestarted(owner.Revisions(p.Snap), pod)}
+	// A change without a visible difference is in a field that the snapshot does not keep, unless it was only a rollout restart.
+	unseen := changed && len(fields) == 0 && !onlyRestarted(owner.Revisions(p.Snap), pod)
+	return Pending{Fields: fields, Unseen: unseen}
+}
+
+// templateChangedWhilePaused reports whether d is a paused Deployment whose template has changed. Such a Deployment counts none of its pods
+// as updated. d may be nil.
+func templateChangedWhilePaused(d *appsv1.Deployment) bool {
+	statusIsCurrent := d != nil && d.Status.ObservedGeneration > 0 && d.Status.ObservedGeneration >= d.Generation && d.Status.Replicas > 0
+	return statusIsCurrent && d.Spec.Paused && d.Status.UpdatedReplicas == 0
 }
 
 // onlyRestarted reports whether every revision after the pod's was created by kubectl rollout restart. That command changes only the
@@ -49,19 +55,23 @@ func (p *Pod) PendingFor(pod *corev1.Pod, owner *Workload) Pending {
 func onlyRestarted(revisions []Revision, pod *corev1.Pod) bool {
 	hash := pod.Labels[appsv1.ControllerRevisionHashLabelKey] // for a StatefulSet, the label holds the revision's whole name
 	podIndex := slices.IndexFunc(revisions, func(r Revision) bool { return r.Name == hash || strings.HasSuffix(r.Name, "-"+hash) })
-	for i := range max(podIndex, 0) {
+	if podIndex <= 0 { // the pod's revision is unknown, or is the newest
+		return false
+	}
+	for i := range podIndex {
 		newer := revisions[i]
 		older := revisions[i+1]
-		if newer.Number != older.Number+1 || newer.RestartedAt <= older.RestartedAt {
+		consecutive := newer.Number == older.Number+1
+		if !consecutive || newer.RestartedAt <= older.RestartedAt {
 			return false
 		}
 	}
-	return podIndex > 0
+	return true
 }
 
-// inferPodTemplate approximates the template that a pod was created from: the current one, with the pod's values for the fields that it
-// sets. Containers, variables, volumes and tolerations that only the pod has are ignored, because those added by admission or controllers
-// look the same as items removed from the template.
+// inferPodTemplate approximates the template that a pod was created from. It copies the current template, and replaces the fields that the
+// template sets with the pod's values. It ignores containers, variables, volumes and tolerations that only the pod has, because an item
+// that admission or a controller added looks the same as one that was removed from the template.
 func inferPodTemplate(pod, template *corev1.PodSpec) *corev1.PodSpec {
 	out := template.DeepCopy()
 	out.InitContainers = containersWithPodValues(out.InitContainers, pod)
@@ -122,7 +132,8 @@ func restrictToTemplateKeys(ofTemplate, ofPod corev1.ResourceList) corev1.Resour
 	return out
 }
 
-// pinsNodeByName reports whether the affinity selects a node by matchFields, as the DaemonSet controller does in place of the template's.
+// pinsNodeByName reports whether an affinity selects a node by matchFields. The DaemonSet controller gives each pod such an affinity,
+// which replaces the one in the template.
 func pinsNodeByName(a *corev1.Affinity) bool {
 	if a == nil || a.NodeAffinity == nil || a.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution == nil {
 		return false

@@ -67,18 +67,8 @@ func (p *Pod) FitOn(node *corev1.Node, excluded ...*corev1.Pod) (fit Fit, known 
 	if err != nil {
 		return Fit{}, false
 	}
-	fits := fitsOf(p.Node)
-	withAllPods, cached := fits[node.Name]
-	if !cached {
-		var active []*corev1.Pod
-		for i := range pods {
-			if IsActivePod(&pods[i]) {
-				active = append(active, &pods[i])
-			}
-		}
-		withAllPods = SchedulerFit(node, active)
-		fits[node.Name] = withAllPods
-	}
+	withAllPods := cachedSchedulerFit(fitsOf(p.Node), node, pods)
+	// Copy the cached fit, and subtract the requests of the excluded pods.
 	fit = withAllPods
 	fit.Pods = nil
 	fit.Used = maps.Clone(withAllPods.Used)
@@ -93,6 +83,22 @@ func (p *Pod) FitOn(node *corev1.Node, excluded ...*corev1.Pod) (fit Fit, known 
 		}
 	}
 	return fit, true
+}
+
+// cachedSchedulerFit returns the scheduler's view of a node with those of pods that are active, and stores it in cache on first use.
+func cachedSchedulerFit(cache map[string]Fit, node *corev1.Node, pods []corev1.Pod) Fit {
+	if fit, cached := cache[node.Name]; cached {
+		return fit
+	}
+	var active []*corev1.Pod
+	for i := range pods {
+		if IsActivePod(&pods[i]) {
+			active = append(active, &pods[i])
+		}
+	}
+	fit := SchedulerFit(node, active)
+	cache[node.Name] = fit
+	return fit
 }
 
 // fitsOf caches the summed requests of each node, because every fix of every pod needs them.

@@ -119,6 +119,7 @@ func (p *Pod) MaySwap(container *corev1.Container) bool {
 		return false
 	}
 	critical := ptr.Deref(p.Object.Spec.Priority, 0) >= systemCritical
+	// Only a non-critical Burstable pod may swap, and only in containers whose memory request differs from the limit.
 	return !critical && alloc.QOSClass(p.Object, p.Rules) == corev1.PodQOSBurstable && !container.Resources.Requests.Memory().Equal(*container.Resources.Limits.Memory())
 }
 

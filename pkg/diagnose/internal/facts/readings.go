@@ -45,11 +45,12 @@ func (n *Node) ReadingsOf(path string) (Readings, bool) {
 		return Readings{}, false
 	}
 	interval := n.Only.Time.Sub(counters.At)
-	if interval.Abs() < minReadingInterval || interval.Abs() > maxReadingInterval || interval >= n.Only.Uptime {
+	predatesBoot := interval >= n.Only.Uptime
+	if interval.Abs() < minReadingInterval || interval.Abs() > maxReadingInterval || predatesBoot {
 		return Readings{}, false
 	}
 	r := Readings{Usec: uint64(interval.Abs().Microseconds()), From: counters.At, Kubelet: &counters}
-	if interval < 0 {
+	if interval < 0 { // the kubelet's reading came after the sample
 		r.From = n.Only.Time
 		r.Later = true
 	}
@@ -96,10 +97,16 @@ func (r Readings) Scaled(count uint64, other Readings) uint64 {
 // It returns false if the kubelet's value is unknown or the counter was reset.
 func (r Readings) Grew(fileUsec uint64, kubeletSeconds float64) (uint64, bool) {
 	kubelet, ok := kubeletstats.Usec(kubeletSeconds)
+	before := kubelet
+	after := fileUsec
 	if r.Later {
-		fileUsec, kubelet = kubelet, fileUsec
+		before = fileUsec
+		after = kubelet
 	}
-	return fileUsec - min(fileUsec, kubelet), ok && fileUsec >= kubelet
+	if after < before {
+		return 0, false
+	}
+	return after - before, ok
 }
 
 // Evidence quotes the named cAdvisor series from the kubelet's reading. It returns nil if both readings are samples of node files.

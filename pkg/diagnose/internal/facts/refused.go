@@ -19,7 +19,7 @@ func RejectedByKubelet(s corev1.PodStatus) bool {
 		"InitContainerRestartPolicyForbidden", "PodLevelResourcesNotSupported", "PerPodPIDLimitNotSupported", "SecurityProfileOCIUnsupported", "PodFeatureUnsupported", "SysctlUnsupported", "UnknownReason":
 		return true
 	}
-	if RejectionReason(s) != s.Reason {
+	if isLegacyRejection := RejectionReason(s) != s.Reason; isLegacyRejection {
 		return true
 	}
 	return strings.HasPrefix(s.Reason, "OutOf") || (s.Reason != "" && strings.HasPrefix(s.Message, "Pod was rejected"))

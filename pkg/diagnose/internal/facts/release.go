@@ -35,12 +35,7 @@ func (all Sources) ContainersSharingValuesKey(s *snapshot.Snapshot, owner *Workl
 	if release == "" || resources == nil {
 		return nil
 	}
-	var given values.Outline
-	for _, name := range []string{"", owner.Meta.Annotations["meta.helm.sh/release-name"], release} {
-		if outline, ok := all.ValuesFor(name); ok {
-			given = outline
-		}
-	}
+	given := all.mostSpecificValues(owner, release)
 	key := given.Resources(owner.valuesTarget(container))
 	if !key.Sure {
 		return nil
@@ -57,13 +52,26 @@ func (all Sources) ContainersSharingValuesKey(s *snapshot.Snapshot, owner *Workl
 				// Equal amounts suggest a shared key, but two containers without any amounts need a certain match.
 				otherKey := given.Resources(other.valuesTarget(spec.Name))
 				hasAmounts := len(resources.Requests)+len(resources.Limits) > 0
-				if len(otherKey.Entries) > 0 && slices.Equal(otherKey.Entries[0].Path, key.Entries[0].Path) && (hasAmounts || otherKey.Sure) {
+				sameBestKey := len(otherKey.Entries) > 0 && slices.Equal(otherKey.Entries[0].Path, key.Entries[0].Path)
+				if sameBestKey && (hasAmounts || otherKey.Sure) {
 					sharers = append(sharers, Sharer{&other, spec.Name})
 				}
 			}
 		}
 	}
 	return sharers
+}
+
+// mostSpecificValues returns the --values that apply to a workload. Values given for release take precedence over those for the name in
+// the workload's Helm annotation, and those over values given without a name.
+func (all Sources) mostSpecificValues(owner *Workload, release string) values.Outline {
+	var given values.Outline
+	for _, name := range []string{"", owner.Meta.Annotations["meta.helm.sh/release-name"], release} {
+		if outline, ok := all.ValuesFor(name); ok {
+			given = outline
+		}
+	}
+	return given
 }
 
 // valuesTarget returns the workload's name, labels and containers in the form needed to find the named container's key in Helm values.

@@ -66,7 +66,7 @@ func PodSpecDifferences(old, updated *corev1.PodSpec) []Difference {
 			out = append(out, Difference{Kind: ProgramDifference, Field: "container " + container.Name})
 		}
 	}
-	for _, removed := range before {
+	for _, removed := range before { // the loop above left only the containers that updated lacks
 		out = append(out, Difference{Kind: ProgramDifference, Field: "container " + removed.Name})
 	}
 	for _, field := range differingFields(old, updated, "containers", "initContainers") {

@@ -98,15 +98,21 @@ func RolloutOfPod(pod *corev1.Pod) Rollout {
 			}
 		}
 	}
-	for _, container := range ContainersOf(pod) { // the kubelet may not have seen the resize yet
-		reportsResources := container.Running() && container.Status.Resources != nil
-		if pod.Generation > 1 && reportsResources && !CoversResources(container.Status.Resources.Limits, cpuAndMemoryOnly(container.Resources.Limits)) {
-			r.Updated = 0
-		}
+	if hasLimitsNotYetRaised(pod) { // the kubelet may not have seen the resize yet, and then sets no condition
+		r.Updated = 0
 	}
 	started := r.Ready == 1 || (r.Batch && pod.Status.Phase == corev1.PodRunning)
 	r.Done = r.Complete || (r.Updated == 1 && started)
 	return r
+}
+
+// hasLimitsNotYetRaised reports whether the pod's spec was edited, and a running container still has a lower CPU or memory limit than the
+// spec.
+func hasLimitsNotYetRaised(pod *corev1.Pod) bool {
+	return pod.Generation > 1 && slices.ContainsFunc(ContainersOf(pod), func(container Container) bool {
+		reportsResources := container.Running() && container.Status.Resources != nil
+		return reportsResources && !CoversResources(container.Status.Resources.Limits, cpuAndMemoryOnly(container.Resources.Limits))
+	})
 }
 
 // RolloutOfPods derives a rollout's progress from the pods alone, for an unknown controller. It is done when every active pod has started.
@@ -155,21 +161,22 @@ func (w *Workload) Rollout(s *snapshot.Snapshot) Rollout {
 		return jobRollout(w.Job, onlyRevision)
 	case w.Kind == workload.CronJob.Kind:
 		return w.cronJobRollout(s)
-	default:
+	default: // a ReplicaSet or ReplicationController, whose status does not count updated pods
 		set := w.ReplicaSet
 		r = Rollout{Revision: onlyRevision, Wanted: ptr.Deref(set.Spec.Replicas, 1), Updated: set.Status.Replicas, Ready: set.Status.AvailableReplicas}
 		observed = set.Status.ObservedGeneration
 		pods = set.Status.Replicas
 		r.Updated -= min(w.countOutdatedPods(s), r.Updated)
 	}
-	if observed < w.Meta.Generation {
+	if observed < w.Meta.Generation { // the status is still that of an earlier spec
 		return Rollout{Wanted: max(r.Wanted, 1)}
 	}
-	allUpdated := r.Updated >= r.Wanted && pods <= r.Updated
+	hasOldPods := pods > r.Updated
+	allUpdated := r.Updated >= r.Wanted && !hasOldPods
 	r.Done = r.Revision != "" && allUpdated && r.Ready >= r.Wanted
 	r.Held = r.Updated < r.Wanted && !w.ReplacesAllPods()
-	if w.OnlyReplicates() {
-		r.Held = r.Updated < pods
+	if w.OnlyReplicates() { // a bare ReplicaSet creates missing pods, but never replaces old ones
+		r.Held = hasOldPods
 	}
 	return r
 }
@@ -282,6 +289,7 @@ func (w *Workload) Revisions(s *snapshot.Snapshot) []Revision {
 	var all []Revision
 	if w.Kind == workload.CronJob.Kind {
 		for _, job := range slices.Backward(w.ownedJobs(s)) {
+			// Several Jobs can share a template. The newest of them represents it.
 			if id := templateID(&job.Spec.Template.Spec); !slices.ContainsFunc(all, func(r Revision) bool { return r.Name == id }) {
 				all = append(all, Revision{Spec: &job.Spec.Template.Spec, Name: id, Created: job.CreationTimestamp.Time})
 			}
@@ -296,6 +304,14 @@ func (w *Workload) Revisions(s *snapshot.Snapshot) []Revision {
 			}
 		}
 	}
+	all = append(all, w.controllerRevisions(s)...)
+	slices.SortStableFunc(all, func(left, right Revision) int { return cmp.Compare(right.Number, left.Number) })
+	return all
+}
+
+// controllerRevisions returns the templates in the ControllerRevisions that the workload controls.
+func (w *Workload) controllerRevisions(s *snapshot.Snapshot) []Revision {
+	var all []Revision
 	var list struct {
 		Items []struct {
 			Metadata metav1.ObjectMeta
@@ -314,7 +330,6 @@ func (w *Workload) Revisions(s *snapshot.Snapshot) []Revision {
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(left, right Revision) int { return cmp.Compare(right.Number, left.Number) })
 	return all
 }
 

@@ -38,13 +38,7 @@ func ExtractRuncErrors(message string) string {
 // InnermostError returns the root cause in an error message of a container runtime or plugin, without the prefixes that each layer added.
 func InnermostError(message string) string {
 	message, _, _ = strings.Cut(ExtractRuncErrors(message), ", failed to clean up sandbox")
-	for _, match := range slices.Backward(errorPrefixes().FindAllStringIndex(message, -1)) {
-		const punctuation = "\\\":.,] \n"
-		if rest := strings.TrimSpace(message[match[1]:]); strings.TrimPrefix(strings.Trim(rest, punctuation), "unknown") != "" {
-			message = rest
-			break
-		}
-	}
+	message = textAfterErrorPrefixes(message)
 	message = strings.TrimSuffix(strings.TrimSpace(strings.ReplaceAll(message, `\"`, `"`)), ": unknown")
 	if m := dockerErrorWrapper().FindStringSubmatch(message); m != nil {
 		message = m[1]
@@ -52,6 +46,19 @@ func InnermostError(message string) string {
 	message = cgroupPathPattern().ReplaceAllString(message, "…/")
 	if strings.Count(message, `"`)%2 == 1 { // the opening quote was in a removed prefix
 		message = strings.TrimSuffix(message, `"`)
+	}
+	return message
+}
+
+// textAfterErrorPrefixes returns the text after the last known error prefix that is followed by more than punctuation and the word
+// "unknown". It returns the whole message if there is no such prefix.
+func textAfterErrorPrefixes(message string) string {
+	const punctuation = "\\\":.,] \n"
+	for _, match := range slices.Backward(errorPrefixes().FindAllStringIndex(message, -1)) {
+		rest := strings.TrimSpace(message[match[1]:])
+		if strings.TrimPrefix(strings.Trim(rest, punctuation), "unknown") != "" {
+			return rest
+		}
 	}
 	return message
 }

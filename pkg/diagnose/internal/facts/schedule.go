@@ -11,8 +11,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// NextSchedule returns when a CronJob starts its next Job after the given time, and false if that is unknown or the CronJob is suspended.
-// Without spec.timeZone, it assumes that the controller runs in UTC.
+// NextSchedule returns when a CronJob starts its next Job after the given time. It returns false if that is unknown, if the CronJob is
+// suspended, or if its schedule has an inline time zone ("TZ="). Without spec.timeZone, it assumes that the controller runs in UTC.
 func (w *Workload) NextSchedule(s *snapshot.Snapshot, after time.Time) (time.Time, bool) {
 	if w.Kind != workload.CronJob.Kind {
 		return time.Time{}, false
@@ -24,6 +24,7 @@ func (w *Workload) NextSchedule(s *snapshot.Snapshot, after time.Time) (time.Tim
 			continue
 		}
 		schedule, err := cron.ParseStandard("TZ=" + ptr.Deref(job.Spec.TimeZone, "UTC") + " " + job.Spec.Schedule)
+		// An "@every" schedule names no calendar times, so its next start is unknown.
 		if _, onCalendar := schedule.(*cron.SpecSchedule); err == nil && onCalendar {
 			next := schedule.Next(after)
 			return next, !next.IsZero()

@@ -15,7 +15,8 @@ func (p *Pod) OriginOf(owner *Workload) Origin {
 	return sourcesOf(p.Node).OriginOf(owner.Meta, p.Object)
 }
 
-// Route returns the origins whose GitOps tools a change passes through, from this one to the one that reads Git.
+// Route returns the chain of origins whose GitOps tools must sync before a change reaches the object. It starts with o, and ends with the
+// origin whose tool reads the change from Git.
 func (o Origin) Route() []Origin {
 	if o.Parent == nil || o.ValuesInGit() {
 		return []Origin{o}
@@ -65,7 +66,7 @@ type Unapplied struct {
 // UnappliedTo returns the limits and image tag that the deployer's patches or inline values set for a container, but that the workload does
 // not have yet. The result is empty if the deployer reports that it has applied everything, because a difference then has another cause.
 func (o Origin) UnappliedTo(owner *Workload, container string) Unapplied {
-	if owner.Spec == nil || o.Generator != nil || o.Sync().State == "" {
+	if owner.Spec == nil || o.Generator != nil || o.Sync().State == "" { // an empty State reports nothing abnormal
 		return Unapplied{}
 	}
 	running := ContainerIn(owner.Spec, container)
@@ -79,7 +80,7 @@ func (o Origin) UnappliedTo(owner *Workload, container string) Unapplied {
 			found = Unapplied{Key: o.Charts[0].Field, Limits: block.Block().Limits, OtherTag: block.OverridesTag(running.Image)}
 		}
 	}
-	if patch := o.SizingPatch(target); patch != nil && !patch.BySelector {
+	if patch := o.SizingPatch(target); patch != nil && !patch.BySelector { // a patch overrides the chart's values
 		found.Key = patch.Path
 		found.Limits = patch.LimitsOf(target)
 	}
@@ -93,8 +94,8 @@ func (o Origin) UnappliedTo(owner *Workload, container string) Unapplied {
 	return found
 }
 
-// RevertedChanges returns what the workload's last change would have set, if that change was rolled back. A rollback reuses an older
-// revision, so the reverted one is the previous one, but was created later.
+// RevertedChanges returns what the workload's last change would have set, if that change was rolled back. A rollback gives an older
+// revision the highest number. It is therefore detected by a previous revision that was created later than the current one.
 func (w *Workload) RevertedChanges(s *snapshot.Snapshot) []Difference {
 	revisions := w.Revisions(s)
 	if len(revisions) < 2 || !revisions[1].Created.After(revisions[0].Created) {

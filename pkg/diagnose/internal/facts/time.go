@@ -30,19 +30,19 @@ func (n *Node) setClock() {
 func (n *Node) Clocks(times []time.Time) string {
 	showDates := times[0].Before(n.At.Truncate(24*time.Hour)) || n.At.Before(times[0])
 	var words []string
-	date := ""
-	last := ""
+	lastDay := ""
+	lastClock := ""
 	for _, t := range times {
-		word := t.UTC().Format("15:04")
-		if day := t.UTC().Format(time.DateOnly); showDates && day != date {
-			date = day
-			last = ""
-			word = day + " " + word
+		day := t.UTC().Format(time.DateOnly)
+		clock := t.UTC().Format("15:04")
+		switch {
+		case showDates && day != lastDay:
+			words = append(words, day+" "+clock)
+		case clock != lastClock:
+			words = append(words, clock)
 		}
-		if !strings.HasSuffix(word, last) || last == "" {
-			words = append(words, word)
-		}
-		last = t.UTC().Format("15:04")
+		lastDay = day
+		lastClock = clock
 	}
 	return strings.Join(words, "  ") + " UTC"
 }

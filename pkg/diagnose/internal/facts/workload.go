@@ -57,7 +57,8 @@ func (w *Workload) ReplacesAllPods() bool {
 	return false
 }
 
-// RolloutCausesDowntime reports whether no pod is available for a part of a rollout.
+// RolloutCausesDowntime reports whether no pod is available for a part of a rollout. That is so with the Recreate strategy, and for a
+// StatefulSet whose rolling update may take down all replicas at once.
 func (w *Workload) RolloutCausesDowntime() bool {
 	if set := w.StatefulSet; set != nil {
 		replicas := int(ptr.Deref(set.Spec.Replicas, 1))
@@ -151,7 +152,8 @@ func resolveWorkload(pod *corev1.Pod, find func(workload.Ref) *Workload) *Worklo
 	if w.Kind != workload.ReplicaSet.Kind {
 		return w
 	}
-	// Without the label pod-template-hash, the ReplicaSet's owner or its name identifies the Deployment.
+	// A pod without the label pod-template-hash may still belong to a Deployment. The ReplicaSet's controller shows that. If the
+	// ReplicaSet was not read, its name without the hash must be that of a Deployment that was read.
 	if w.Meta != nil {
 		if controller := metav1.GetControllerOfNoCopy(w.Meta); controller != nil && controller.Kind == workload.Deployment.Kind && isBuiltInOwner(controller) {
 			return get(workload.Deployment, controller.Name)

@@ -49,8 +49,9 @@ func busyInRecordedRun(pod *facts.Pod, container facts.Container) (b Busy, busy 
 	return b, share >= busyShare
 }
 
-// inferThrottlingFromPodUsage infers that a container's earlier runs were throttled if the pod's CPU time, which survives restarts, matches
-// the container's limit and the pod also waited for CPU. It serves pods whose cgroup has no quota because another container has no limit.
+// inferThrottlingFromPodUsage infers that a container's earlier runs were throttled from the pod's CPU counters, which survive restarts.
+// The usage must match the container's limit, and the pod must also have waited for CPU. This is needed if another container has no limit,
+// because the pod's cgroup then has no quota and counts no throttling.
 func inferThrottlingFromPodUsage(pod *facts.Pod, container facts.Container) (Measurement, bool) {
 	limit := container.Resources.Limits.Cpu().AsApproximateFloat64()
 	if pod.GroupsErr != nil || container.Status == nil || limit <= 0 || QuotaDisabled(pod) || !wasSampledBetweenRuns(pod, container) {
@@ -59,7 +60,8 @@ func inferThrottlingFromPodUsage(pod *facts.Pod, container facts.Container) (Mea
 	runSeconds, known := totalRunSeconds(pod, container)
 	used, measured := podCounterWithoutOthers(pod, container, usageUsec)
 	busy, _ := podCounterWithoutOthers(pod, container, busyUsec)
-	if waitSeconds := float64(busy-min(busy, used)) / 1e6; !known || !measured || waitSeconds < busyShare*runSeconds {
+	waitSeconds := float64(busy-min(busy, used)) / 1e6 // busy is the time spent running or waiting for CPU
+	if !known || !measured || waitSeconds < busyShare*runSeconds {
 		return Measurement{}, false
 	}
 	meaning := fmt.Sprintf("µs that the pod used without its other containers, in about %s of runs; it waited for %d µs more", time.Duration(min(runSeconds, 1e9))*time.Second, busy-used)

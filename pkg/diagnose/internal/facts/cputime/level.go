@@ -132,7 +132,7 @@ func ReadLevel(n *facts.Node, kind cgroup.Level, name string, g cgroup.Group, ex
 	l := &Level{Kind: kind, Name: name, Group: g, node: n}
 	l.Stat, l.StatErr = g.CPUStat()
 	l.Max, l.MaxErr = g.CPUMax()
-	if l.MaxErr != nil && g.Path != "/" {
+	if l.MaxErr != nil && g.Path != "/" { // the root cgroup has no cpu.max
 		n.Gaps.AddError(n.FilePath(g.File("cpu.max")), l.MaxErr, "the effective CPU limit of "+string(kind)+" "+name, "")
 		if expectedValues != nil {
 			periods, _ := l.Stat.NrPeriods()
@@ -140,14 +140,18 @@ func ReadLevel(n *facts.Node, kind cgroup.Level, name string, g cgroup.Group, ex
 		}
 	}
 	if l.StatErr != nil {
-		if g.Path == "/" {
-			l.RateErr = l.StatErr
-			return l
+		if g.Path != "/" {
+			n.Gaps.AddError(n.FilePath(g.File("cpu.stat")), l.StatErr, "whether "+string(kind)+" "+name+" is throttled", "")
 		}
-		n.Gaps.AddError(n.FilePath(g.File("cpu.stat")), l.StatErr, "whether "+string(kind)+" "+name+" is throttled", "")
 		l.RateErr = l.StatErr
 		return l
 	}
+	setLifetimeAndRate(n, l)
+	return l
+}
+
+// setLifetimeAndRate computes a cgroup's throttling since its creation, and between two readings if there are two. l.Stat must be valid.
+func setLifetimeAndRate(n *facts.Node, l *Level) {
 	quota := uint64(0)
 	period := uint64(0)
 	if l.HasQuota() {
@@ -160,25 +164,30 @@ func ReadLevel(n *facts.Node, kind cgroup.Level, name string, g cgroup.Group, ex
 	}
 	l.RateErr = ErrNoSample
 	var hasTwoReadings bool
-	l.Readings, hasTwoReadings = n.ReadingsOf(g.Path)
-	if !hasTwoReadings {
+	l.Readings, hasTwoReadings = n.ReadingsOf(l.Group.Path)
+	switch {
+	case !hasTwoReadings:
 		recordMissingReading(n, l)
-		return l
-	}
-	if l.Readings.Kubelet != nil {
+	case l.Readings.Kubelet != nil:
 		setRateFromKubeletReading(n, l, latest, quota, period)
-		return l
+	default:
+		setRateFromSamples(n, l, quota, period)
 	}
-	before, err := cgroup.Group{FS: n.First.Files, Path: g.Path}.CPUStat()
+}
+
+// setRateFromSamples sets l.Rate to the throttling between the node's first and last sample. It leaves l unchanged if either sample lacks
+// the cgroup's cpu.stat.
+func setRateFromSamples(n *facts.Node, l *Level, quota, period uint64) {
+	before, err := cgroup.Group{FS: n.First.Files, Path: l.Group.Path}.CPUStat()
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) && !facts.IsAbsent(err) {
-			n.Gaps.AddError(n.FilePath(g.File("cpu.stat")), err, "the first of two samples of "+string(kind)+" "+name, "")
+			n.Gaps.AddError(n.FilePath(l.Group.File("cpu.stat")), err, "the first of two samples of "+string(l.Kind)+" "+l.Name, "")
 		}
-		return l
+		return
 	}
-	after, err := cgroup.Group{FS: n.Last.Files, Path: g.Path}.CPUStat()
+	after, err := cgroup.Group{FS: n.Last.Files, Path: l.Group.Path}.CPUStat()
 	if err != nil {
-		return l
+		return
 	}
 	l.Rate, l.RateErr = cgroup.Throttling(before.Counters(), after.Counters(), l.Readings.Usec, quota, period)
 	if l.RateErr == nil && l.maxChanged(n) {
@@ -186,7 +195,6 @@ func ReadLevel(n *facts.Node, kind cgroup.Level, name string, g cgroup.Group, ex
 	}
 	l.validateRate()
 	recordRateGap(n, l)
-	return l
 }
 
 // validateRate sets RateErr if more CFS periods were counted than fit between the two readings.
@@ -212,7 +220,7 @@ func recordRateGap(n *facts.Node, l *Level) {
 // fails, it marks the cgroup as read only once, so that its lifetime totals are used.
 func setRateFromKubeletReading(n *facts.Node, l *Level, current cgroup.CPUCounters, quota, period uint64) {
 	reported := l.Readings.Kubelet.CPUStat()
-	reportedQuota, reportedPeriod, ok := l.Readings.Kubelet.CPUMax()
+	reportedQuota, reportedPeriod, reportsMax := l.Readings.Kubelet.CPUMax()
 	if !reported.HasBandwidth && quota == 0 && reportedQuota == 0 {
 		// Without a quota the kubelet reports no period counters, and they do not advance.
 		reported.Periods = current.Periods
@@ -220,12 +228,15 @@ func setRateFromKubeletReading(n *facts.Node, l *Level, current cgroup.CPUCounte
 		reported.ThrottledUsec = current.ThrottledUsec
 		reported.HasBandwidth = current.HasBandwidth
 	}
+	before := reported
+	after := current
 	if l.Readings.Later {
-		reported, current = current, reported
+		before = current
+		after = reported
 	}
-	l.Rate, l.RateErr = cgroup.Throttling(reported, current, l.Readings.Usec, quota, period)
+	l.Rate, l.RateErr = cgroup.Throttling(before, after, l.Readings.Usec, quota, period)
 	maxDiffers := reportedQuota != quota || (!l.Max.Max && reportedPeriod != period)
-	if ok && l.MaxErr == nil && l.Group.Path != "/" && maxDiffers {
+	if reportsMax && l.MaxErr == nil && l.Group.Path != "/" && maxDiffers {
 		l.RateErr = errMaxChanged
 	}
 	if l.RateErr == nil && resizedSince(n, cgroup.ParsePath(l.Group.Path).PodUID, l.Readings.From) {
@@ -256,8 +267,9 @@ func recordMissingReading(n *facts.Node, l *Level) {
 	}
 }
 
-// expectedCPUMax returns the quota among the expected cgroup file values, or false if no quota is expected. If hasPeriods is set, the
-// kernel counted CFS periods, so there must be a quota, and an accepted alternative to the first cpu.max value also counts.
+// expectedCPUMax returns the quota among the expected values of cpu.max, or false if no quota is expected. Normally only the first
+// accepted value counts. hasPeriods says that the kernel counted CFS periods, which proves that there is a quota, so the first accepted
+// value that has one is used.
 func expectedCPUMax(expected []cgroup.FileValues, hasPeriods bool) (cgroup.CPUMax, bool) {
 	for _, fileValues := range expected {
 		if fileValues.File != "cpu.max" || len(fileValues.Accept) == 0 {

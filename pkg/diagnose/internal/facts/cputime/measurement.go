@@ -84,7 +84,7 @@ func NewMeasurement(w Window, counters cgroup.CPUCounters, elapsed time.Duration
 func CountersFromCadvisor(periods, throttled, throttledSeconds, usageSeconds float64) cgroup.CPUCounters {
 	var c cgroup.CPUCounters
 	c.UsageUsec, c.HasUsage = kubeletstats.Usec(usageSeconds)
-	if min(periods, throttled) >= 0 && max(periods, throttled) <= math.MaxInt32 {
+	if min(periods, throttled) >= 0 && max(periods, throttled) <= math.MaxInt32 { // false if either is NaN
 		c.Periods = int64(periods)
 		c.Throttled = int64(throttled)
 		c.HasBandwidth = true
@@ -172,9 +172,11 @@ func (m Measurement) Harm() float64 {
 		return min(m.UsedOfQuota, 1)
 	}
 	if m.WallUsec > 0 && period > 0 {
+		// Count the throttled periods as a share of the elapsed time, which includes idle time.
 		harm = min(float64(m.Throttled)*period/float64(m.WallUsec), 1)
 	}
 	if m.MeanStallUsec > 0 && period > 0 {
+		// A stall may last for only a part of its period.
 		harm *= min(m.MeanStallUsec/period, 1)
 	}
 	return harm
@@ -218,12 +220,15 @@ func (m Measurement) WithContainer(pod *facts.Pod, container Container) Measurem
 		return m
 	}
 	uptime := pod.Snap.Manifest().CapturedAt.Sub(container.Status.State.Running.StartedAt.Time).Microseconds()
-	if uptime > 0 && float64(uptime) >= float64(m.Periods)*float64(m.Max.Period) {
-		m.WallUsec = uint64(uptime)
-		m.UsedCPUs = facts.TimeFraction(m.UsageUsec, m.WallUsec)
-		if m.Level != nil && m.Level.RateErr == nil { // the sample was idle, so its demand is not steady
-			m.ActiveShare = float64(m.Periods) * float64(m.Max.Period) / float64(uptime)
-		}
+	activeUsec := float64(m.Periods) * float64(m.Max.Period)
+	if uptime <= 0 || float64(uptime) < activeUsec { // the uptime contradicts the counters
+		return m
+	}
+	m.WallUsec = uint64(uptime)
+	m.UsedCPUs = facts.TimeFraction(m.UsageUsec, m.WallUsec)
+	// Totals are used despite a valid sample only if that sample was idle. Demand is then not steady, which ActiveShare shows.
+	if m.Level != nil && m.Level.RateErr == nil {
+		m.ActiveShare = activeUsec / float64(uptime)
 	}
 	return m
 }

@@ -29,25 +29,32 @@ func (l *Level) Recurrence() Recurrence {
 	if !l.throttledOnlyBeforeSample() || l.noRecentWait() {
 		return Over
 	}
-	lifetime := l.Lifetime
 	beyondStartup := l.throttledTime() >= MaxStartupThrottling
 	p, err := l.Group.Pressure("cpu")
-	if hasPSI := err == nil && p.Some != nil && p.Some.Total > 0; !hasPSI || l.uptime() <= 0 {
-		switch idle := l.Rate.Periods < cgroup.LeastPeriods; {
-		case !beyondStartup:
-			return Over
-		case idle: // the totals are all that is known
-			return Recurs
-		}
-		return Undecided
+	if hasPSI := err == nil && p.Some != nil && p.Some.Total > 0; hasPSI && l.uptime() > 0 {
+		return l.recurrenceFromPressure(p.Some, beyondStartup)
 	}
-	waited := time.Duration(min(p.Some.Total, math.MaxInt64/1000)) * time.Microsecond
-	mostlyWaitedForQuota := lifetime.ThrottledUsec >= p.Some.Total/2
+	switch idle := l.Rate.Periods < cgroup.LeastPeriods; {
+	case !beyondStartup: // the container's startup can explain all of the throttling
+		return Over
+	case idle: // the sample shows nothing, so the totals are all that is known
+		return Recurs
+	}
+	return Undecided
+}
+
+// recurrenceFromPressure decides whether throttling recurs by comparing the container's recent CPU waiting with its lifetime average. The
+// closer they are, the more likely the throttling continues. beyondStartup says that startup cannot explain all of the throttling, in which
+// case less recent waiting is enough.
+func (l *Level) recurrenceFromPressure(some *cgroup.PressureLine, beyondStartup bool) Recurrence {
+	waited := time.Duration(min(some.Total, math.MaxInt64/1000)) * time.Microsecond
+	mostlyWaitedForQuota := l.Lifetime.ThrottledUsec >= some.Total/2
 	lifetimeWaitShare := waited.Seconds() / l.uptime().Seconds()
 	recentWaitShare, _ := l.RecentWaitShare()
-	// The closer the recent wait is to the lifetime average, the more likely the throttling continues.
 	switch {
-	case mostlyWaitedForQuota && beyondStartup && recentWaitShare >= 0.25*lifetimeWaitShare, mostlyWaitedForQuota && l.recentWaitMatchesLifetime(p.Some, lifetimeWaitShare):
+	case mostlyWaitedForQuota && beyondStartup && recentWaitShare >= 0.25*lifetimeWaitShare:
+		return Recurs
+	case mostlyWaitedForQuota && l.recentWaitMatchesLifetime(some, lifetimeWaitShare):
 		return Recurs
 	case l.throttledTime() < waited/4: // most waiting has another cause
 		return Over
@@ -84,11 +91,13 @@ func (l *Level) recentWaitMatchesLifetime(some *cgroup.PressureLine, lifetimeSha
 		minShare   = 0.6
 	)
 	age := l.uptime()
+	// An average counts only once the container is twice as old as its window, so that startup has decayed from it.
 	near := func(percent float64, window time.Duration) bool {
 		return age >= 2*window && percent/100 >= minShare*lifetimeShare
 	}
-	mostlyUnthrottled := l.Lifetime.Throttled >= minPeriods && l.throttledTime() <= age/2
-	return mostlyUnthrottled && (near(some.Avg60, time.Minute) || near(some.Avg300, 5*time.Minute))
+	enoughPeriods := l.Lifetime.Throttled >= minPeriods
+	mostlyUnthrottled := l.throttledTime() <= age/2
+	return enoughPeriods && mostlyUnthrottled && (near(some.Avg60, time.Minute) || near(some.Avg300, 5*time.Minute))
 }
 
 // RecentWaitShare returns the larger of PSI's 1- and 5-minute averages of CPU waiting, as a fraction, and the window of that average.
@@ -99,15 +108,14 @@ func (l *Level) RecentWaitShare() (share float64, window time.Duration) {
 	if err != nil || p.Some == nil || age <= 0 {
 		return 0, 0
 	}
-	// Startup is throttled in most of its periods, which bounds its length. Assume that all waiting happened at its end.
-	startupSeconds := min(10+1.5*l.throttledTime().Seconds(), MaxStartupThrottling.Seconds())
+	secondsSinceStartup := max(age-longestStartupSeconds(l.throttledTime()), 0)
 	for _, average := range []struct {
 		percent float64
 		window  time.Duration
 	}{{p.Some.Avg60, time.Minute}, {p.Some.Avg300, 5 * time.Minute}} {
 		windowSeconds := average.window.Seconds()
 		current := average.percent / 100
-		explainedByStartup := min(float64(p.Some.Total)/1e6/windowSeconds, 1) * math.Exp(-max(age-startupSeconds, 0)/windowSeconds)
+		explainedByStartup := pressureLeftFromStartup(p.Some.Total, secondsSinceStartup, windowSeconds)
 		warmUp := 1 - math.Exp(-age/windowSeconds) // a PSI average starts at 0, so it is too low in a young container
 		if current >= minWaitShare && current > explainedByStartup && current/warmUp > share {
 			share = min(current/warmUp, 1)
@@ -115,4 +123,21 @@ func (l *Level) RecentWaitShare() (share float64, window time.Duration) {
 		}
 	}
 	return share, window
+}
+
+// longestStartupSeconds estimates how long a container's startup can have lasted, given its total throttled time. Startup is throttled in
+// most of its CFS periods, so it is not much longer than that time.
+func longestStartupSeconds(throttled time.Duration) float64 {
+	const (
+		marginSeconds             = 10
+		secondsPerThrottledSecond = 1.5
+	)
+	return min(marginSeconds+secondsPerThrottledSecond*throttled.Seconds(), MaxStartupThrottling.Seconds())
+}
+
+// pressureLeftFromStartup returns the highest PSI average, as a fraction, that waiting during startup can explain now. It assumes that all
+// waiting happened at the very end of startup. The average has decayed exponentially since then, by a factor of e in each window.
+func pressureLeftFromStartup(totalWaitUsec uint64, secondsSinceStartup, windowSeconds float64) float64 {
+	atEndOfStartup := min(float64(totalWaitUsec)/1e6/windowSeconds, 1)
+	return atEndOfStartup * math.Exp(-secondsSinceStartup/windowSeconds)
 }

@@ -38,6 +38,7 @@ func measureContainer(pod *facts.Pod, container facts.Container) (Measurement, b
 		m, ok := inferThrottlingFromPodUsage(pod, container)
 		return m.WithContainer(pod, Container{Container: container}), ok
 	}
+	// No container of the pod has a cgroup v2 that was read. Try the other sources, the best one first.
 	for _, source := range []func(*facts.Pod, facts.Container) (Measurement, bool){measureLifetimeCounters, measureEarlierRuns, inferThrottlingFromPodUsage, measureRecentUsage} {
 		if m, ok := source(pod, container); ok {
 			return m.WithContainer(pod, Container{Container: container}), m.Limited()
@@ -49,7 +50,8 @@ func measureContainer(pod *facts.Pod, container facts.Container) (Measurement, b
 // LevelsEnforcingLimit returns the cgroups whose counters reflect a container's own CPU limit: the container's and, in a pod with one
 // container, also the pod's, which has the same quota with unaligned periods.
 func LevelsEnforcingLimit(pod *facts.Pod, container Container) []*Level {
-	if PodQuotaMirrorsContainer(pod, container.OwnLevel(), container.Levels[1]) && !pod.OwnsCPUs(pod.UID, container.Name) {
+	podLevel := container.Levels[1]
+	if PodQuotaMirrorsContainer(pod, container.OwnLevel(), podLevel) && !pod.OwnsCPUs(pod.UID, container.Name) {
 		return container.Levels[:2]
 	}
 	return container.Levels[:1]
@@ -80,8 +82,9 @@ func measureLifetimeCounters(pod *facts.Pod, container facts.Container) (Measure
 	}
 	const idleShare = 0.1 // of the limit
 	used, _, known := inuse.CPUUsageOf(pod, container)
+	// If the container is nearly idle now, the throttling in its totals is over.
 	m.ThrottlingEnded = known && used < idleShare*m.LimitCPUs()
-	return m, m.HasBandwidth || m.Max.Max
+	return m, m.HasBandwidth || m.Max.Max // the source has throttling counters, or shows that there is no quota
 }
 
 // measureEarlierRuns measures throttling in the past runs of a pod's only container. It reads the pod's cgroup, which outlives the

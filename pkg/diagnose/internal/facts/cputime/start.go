@@ -37,15 +37,24 @@ func CPUBound(pod *facts.Pod, container facts.Container) (Busy, bool) {
 		if own.Name != container.Name || level.RateErr != nil {
 			continue
 		}
-		m := level.Measure()
-		sustained := m.Reason() == check.ReasonSustainedThrottling && !m.Intermittent()
-		if m.Sampled() && m.Conclusive() && sustained {
-			return Busy{"is throttled in " + check.Percent(level.Rate.Ratio) + " of CFS periods", level.Evidence()}, true
+		if b, busy := busyBetweenReadings(pod, level); busy {
+			return b, true
 		}
-		waited, _ := pod.GrowthOf(level.Group, facts.PressureSome)
-		if share := level.Rate.UsedCPUs + waited.Share(); share >= busyShare {
-			return Busy{busyText("runs or waits", share), level.Evidence()}, true
-		}
+	}
+	return Busy{}, false
+}
+
+// busyBetweenReadings reports whether a container's cgroup was CPU-bound between its two readings: it was throttled continuously, or ran or
+// waited for a CPU at least half of the time.
+func busyBetweenReadings(pod *facts.Pod, level *Level) (Busy, bool) {
+	m := level.Measure()
+	sustained := m.Reason() == check.ReasonSustainedThrottling && !m.Intermittent()
+	if m.Sampled() && m.Conclusive() && sustained {
+		return Busy{"is throttled in " + check.Percent(level.Rate.Ratio) + " of CFS periods", level.Evidence()}, true
+	}
+	waited, _ := pod.GrowthOf(level.Group, facts.PressureSome)
+	if share := level.Rate.UsedCPUs + waited.Share(); share >= busyShare {
+		return Busy{busyText("runs or waits", share), level.Evidence()}, true
 	}
 	return Busy{}, false
 }
@@ -72,16 +81,16 @@ func totalRunSeconds(pod *facts.Pod, container facts.Container) (float64, bool) 
 	if len(pod.Object.Spec.InitContainers) > 0 && !container.Init && container.Status.RestartCount < 2 {
 		return 0, false // init containers may account for the pod's CPU time
 	}
-	runs := float64(container.Status.RestartCount)
+	endedRuns := float64(container.Status.RestartCount)
 	seconds := 0.0
 	if container.Running() {
 		seconds = pod.Snap.Manifest().CapturedAt.Sub(container.Status.State.Running.StartedAt.Time).Seconds()
 	} else {
-		runs++
+		endedRuns++ // RestartCount does not include the run that ended last
 	}
 	if end := container.End(); end != nil && end.StartedAt.Unix() > 0 {
-		seconds += runs * end.FinishedAt.Sub(end.StartedAt.Time).Seconds()
-	} else if runs > 0 {
+		seconds += endedRuns * end.FinishedAt.Sub(end.StartedAt.Time).Seconds()
+	} else if endedRuns > 0 { // their length is unknown
 		return 0, false
 	}
 	return seconds, seconds >= 1
@@ -106,7 +115,7 @@ func busyUsec(g cgroup.Group) (uint64, bool) {
 	used, ok := stat.UsageUsec()
 	waited, _ := stat.ThrottledUsec()
 	if p, err := g.Pressure("cpu"); err == nil && p.Some != nil {
-		waited = max(waited, p.Some.Total)
+		waited = max(waited, p.Some.Total) // PSI includes throttling, so the two are not added
 	}
 	return min(used, 1<<62) + min(waited, 1<<62), err == nil && ok
 }

@@ -41,8 +41,9 @@ func (c *Container) MaxThrottledShare() float64 {
 	return sum
 }
 
-// ThrottledByParent reports whether a parent cgroup's quota throttled the container. cpu.stat.local counts that (Linux 6.12 has it,
-// 6.1 does not); PSI counts waiting for any reason.
+// ThrottledByParent reports whether a parent cgroup's quota throttled the container. Only cpu.stat.local, which Linux 6.12 has and 6.1
+// does not, can prove that. PSI counts waiting for any reason, so it can only rule it out. A container that used no CPU was not throttled
+// either.
 func ThrottledByParent(pod *facts.Pod, container Container) (facts.Answer, []report.Evidence) {
 	if local, ok := pod.GrowthOf(container.OwnLevel().Group, facts.LocalThrottled); ok {
 		if local.Share() >= ThrottledShare {

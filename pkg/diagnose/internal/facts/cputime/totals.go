@@ -37,7 +37,7 @@ var Totals = facts.MemoizePerPod(func(pod *facts.Pod) []Total {
 func kubeletTotals(podFacts *facts.Pod) []Total {
 	groups, err := podFacts.OwnCadvisor()
 	if err != nil {
-		// If the kubelet was not queried, the gap of the cgroups is enough.
+		// If the kubelet was not queried, record nothing: the report already says that the cgroup files are missing.
 		if reason := snapshot.Reason(err); reason != snapshot.ReasonNotCollected && reason != snapshot.ReasonRefused {
 			podFacts.Gaps.AddError("nodes/"+podFacts.Node.Name+"/"+facts.CadvisorFile, err, "whether containers were throttled since they started", facts.KubeletEndpointAdvice(err, "/metrics/cadvisor"))
 		}
@@ -92,7 +92,7 @@ func kubeletEvidence(counters kubeletstats.Counters, withQuota bool) []report.Ev
 		{kubeletstats.UsageSeconds, "seconds of CPU used"},
 	}
 	if !withQuota {
-		all = all[2:]
+		all = all[2:] // drop the quota and the period
 	}
 	var out []report.Evidence
 	for _, series := range all {

@@ -33,7 +33,8 @@ func CPUStarvedAcrossRuns(pod *facts.Pod, container facts.Container) (Waited, bo
 	podCgroup := pod.Groups.Pod
 	var throttled uint64
 	if limited := !container.Resources.Limits.Cpu().IsZero() || PodAndAncestorLevels(pod)[0].HasQuota(); limited {
-		// PSI also counts throttling. The counters of earlier runs are gone, so only high usage shows that the limit was the cause.
+		// PSI also counts throttling, so the pod's throttled time is subtracted below. The container's own throttling counters are
+		// lost at each restart. Usage above half of its limit is therefore taken as a sign that the limit caused the waiting.
 		stat, _ := podCgroup.CPUStat()
 		throttled, _ = stat.ThrottledUsec()
 		limit := container.Resources.Limits.Cpu().AsApproximateFloat64()
@@ -41,13 +42,18 @@ func CPUStarvedAcrossRuns(pod *facts.Pod, container facts.Container) (Waited, bo
 			return Waited{}, false
 		}
 	}
-	w := Waited{Share: min(float64(waited-min(waited, throttled))/1e6/runSeconds, 1), Used: float64(used) / 1e6 / runSeconds, RunTime: time.Duration(min(runSeconds, 1e9)) * time.Second}
+	waitedForOthersUsec := waited - min(waited, throttled)
+	w := Waited{
+		Share:   min(float64(waitedForOthersUsec)/1e6/runSeconds, 1),
+		Used:    float64(used) / 1e6 / runSeconds,
+		RunTime: time.Duration(min(runSeconds, 1e9)) * time.Second,
+	}
 	w.Evidence = []report.Evidence{
 		pod.FileEvidence(podCgroup.File("cpu.pressure"), "some total", fmt.Sprint(waited), fmt.Sprintf("µs in which the pod waited for a CPU, without its other containers, in about %s of runs", w.RunTime)),
 		pod.FileEvidence(podCgroup.File("cpu.stat"), "usage_usec", fmt.Sprint(used), "µs of CPU that it used in that time"),
 	}
 	w.Arithmetic = fmt.Sprintf("(%d µs waited − %d µs throttled) / %.0f s of runs = %.0f%%", waited, throttled, runSeconds, 100*w.Share)
-	// A program with more threads than CPUs competes with itself, but then its usage is high too.
+	// A program with more threads than CPUs waits for its own threads, but then its usage is high too. So it must wait more than it runs.
 	return w, IsStarved(w.Share, w.Used) && w.Used < w.Share
 }
 

@@ -19,8 +19,8 @@ func DeletedByControlPlane(pod *facts.Pod) bool {
 	return ok && (byCondition || byTaint)
 }
 
-// Disruption returns the removal record of a pod that the control plane is deleting, or that failed for the cause in its status.reason. It
-// returns false for the kubelet's evictions and for a pod with a killed container, which other rules explain.
+// Disruption returns the removal record of a pod that the control plane is deleting, or that failed for the cause in its status.reason. In
+// the second case, it returns false for an eviction by the kubelet and for a pod with a killed container, which other rules explain.
 func Disruption(pod *facts.Pod) (removals.Record, bool) {
 	r, ok := removals.OfPod(pod)
 	if !ok || DeletedByControlPlane(pod) {
@@ -30,7 +30,8 @@ func Disruption(pod *facts.Pod) (removals.Record, bool) {
 		return container.End() != nil && container.End().ExitCode == SIGKILL
 	})
 	byReason := r.Status != nil && !r.Status.OfCondition() && r.Status.Role == trace.Removes && pod.Object.Status.Phase == corev1.PodFailed
-	return r, byReason && !killed && r.Cause != trace.NodePressure && r.Cause != trace.StorageLimit
+	evictedByKubelet := r.Cause == trace.NodePressure || r.Cause == trace.StorageLimit
+	return r, byReason && !killed && !evictedByKubelet
 }
 
 // IsDisrupted reports whether [Disruption] has a record.

@@ -26,12 +26,12 @@ func FindKubeletRestart(pod *facts.Pod, container facts.Container, end *corev1.C
 	const maxSandboxDelay = 2 * time.Minute // how long the kubelet may take to notice that a sandbox has ended
 	for _, e := range slices.Concat(pod.PodEvents("Killing"), pod.PodEvents("SandboxChanged")) {
 		m, _ := Stops.Match(e.Message)
-		if m.Fix == "" {
+		if m.Fix == "" { // only the messages of these restarts have a fix
 			continue
 		}
 		sandbox := m.Reason == "SandboxChanged"
 		explains := namesContainer(e, container.Name) && DuringRun(end, facts.LastSeen(e))
-		if sandbox {
+		if sandbox { // the event names no container, so only its time can link it to the termination
 			explains = facts.LastSeen(e).Sub(end.FinishedAt.Time).Abs() < maxSandboxDelay
 		}
 		if explains {

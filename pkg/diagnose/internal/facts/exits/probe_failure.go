@@ -65,16 +65,7 @@ type ProbeFailure struct {
 // kubelet stopped the container for it in the run that terminated with end.
 func FindProbeFailure(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) (ProbeFailure, bool) {
 	p := ProbeFailure{Pod: pod.Object, CPULimit: *container.Resources.Limits.Cpu()}
-	for _, e := range ContainerEvents(pod, container, "Killing") {
-		if m, _ := Stops.Match(e.Message); m.Reason == LivenessProbeFailed || m.Reason == StartupProbeFailed || m.Reason == "ProbeFailed" {
-			p.KillingEvent = &e
-		}
-	}
-	for _, e := range ContainerEvents(pod, container, "Unhealthy") {
-		if !ProbeEvents.Is(e.Message, ReadinessProbeFailed) {
-			p.UnhealthyEvent = &e
-		}
-	}
+	p.KillingEvent, p.UnhealthyEvent = lastProbeEvents(pod, container)
 	if p.KillingEvent == nil && p.UnhealthyEvent == nil {
 		return p, false
 	}
@@ -91,13 +82,32 @@ func FindProbeFailure(pod *facts.Pod, container facts.Container, end *corev1.Con
 		return p, false
 	}
 	p.stoppedEarly = p.InRun && !p.gotResponse() && p.stoppedBeforeFirstPass(container, end)
-	const startupWindow = 5 * time.Minute
-	refused := p.UnhealthyEvent != nil && probeResults.Is(p.UnhealthyEvent.Message, "ConnectionRefused")
-	unprotectedStart := container.StartupProbe == nil && end.FinishedAt.Sub(end.StartedAt.Time) < startupWindow
-	if p.InRun || failedInRun {
-		p.refusedAtStartup = refused && unprotectedStart && !p.stoppedEarly
-	}
+	p.refusedAtStartup = (p.InRun || failedInRun) && !p.stoppedEarly && refusedDuringUnprotectedStart(p.UnhealthyEvent, container, end)
 	return p, true
+}
+
+// refusedDuringUnprotectedStart reports whether a probe's connection was refused in a run that lasted only a few minutes, in a container
+// without a startup probe. unhealthy may be nil.
+func refusedDuringUnprotectedStart(unhealthy *corev1.Event, container facts.Container, end *corev1.ContainerStateTerminated) bool {
+	const startupWindow = 5 * time.Minute
+	refused := unhealthy != nil && probeResults.Is(unhealthy.Message, "ConnectionRefused")
+	return refused && container.StartupProbe == nil && end.FinishedAt.Sub(end.StartedAt.Time) < startupWindow
+}
+
+// lastProbeEvents returns a container's last Killing event for a failed probe, and its last Unhealthy event that is not about the readiness
+// probe. Either may be nil.
+func lastProbeEvents(pod *facts.Pod, container facts.Container) (killing, unhealthy *corev1.Event) {
+	for _, e := range ContainerEvents(pod, container, "Killing") {
+		if m, _ := Stops.Match(e.Message); m.Reason == LivenessProbeFailed || m.Reason == StartupProbeFailed || m.Reason == "ProbeFailed" {
+			killing = &e
+		}
+	}
+	for _, e := range ContainerEvents(pod, container, "Unhealthy") {
+		if !ProbeEvents.Is(e.Message, ReadinessProbeFailed) {
+			unhealthy = &e
+		}
+	}
+	return killing, unhealthy
 }
 
 // ContainerEvents returns the pod's events with that reason that refer to the container.
@@ -171,16 +181,7 @@ func (p ProbeFailure) ResultAndFix() (text, fix string) {
 	text = strings.TrimSpace(p.UnhealthyEvent.Message[m[1]:])
 	if code, ok := strings.CutPrefix(text, "HTTP probe failed with statuscode: "); ok {
 		code = check.Truncate(code, 3)
-		path := p.httpPath()
-		switch {
-		case path != "" && slices.Contains([]string{"401", "403", "404"}, code):
-			fix = fmt.Sprintf("Correct the probe's path: %s returns HTTP %s.", path, code)
-		case code == "400":
-			fix = "Check the log for why the probe got HTTP 400. If the port uses TLS, set scheme: HTTPS in the probe."
-		default:
-			fix = fmt.Sprintf("Check the log for why the probe got HTTP %s.", code)
-		}
-		return "HTTP status " + code, fix
+		return "HTTP status " + code, probeStatusCodeAdvice(code, p.httpPath())
 	}
 	result, known := probeResults.Match(text)
 	if known {
@@ -198,6 +199,17 @@ func (p ProbeFailure) ResultAndFix() (text, fix string) {
 	return check.CutAtWord(line, maxLength), fix
 }
 
+// probeStatusCodeAdvice returns advice for an HTTP probe that got this status code. path is the probe's URL path, or "" if it is unknown.
+func probeStatusCodeAdvice(code, path string) string {
+	switch {
+	case path != "" && slices.Contains([]string{"401", "403", "404"}, code):
+		return fmt.Sprintf("Correct the probe's path: %s returns HTTP %s.", path, code)
+	case code == "400":
+		return "Check the log for why the probe got HTTP 400. If the port uses TLS, set scheme: HTTPS in the probe."
+	}
+	return fmt.Sprintf("Check the log for why the probe got HTTP %s.", code)
+}
+
 // probeResultPrefix precedes the result in an Unhealthy event. The kubelet writes "errored" if it could not run the probe.
 var probeResultPrefix = lazyregexp.New(`probe (?:failed: |errored(?: and resulted in \w+ state)?: )(?:rpc error: code = \w+ desc = )?`)
 
@@ -205,7 +217,7 @@ var probeResultPrefix = lazyregexp.New(`probe (?:failed: |errored(?: and resulte
 func (p ProbeFailure) Fix() string {
 	_, fix := p.ResultAndFix()
 	switch {
-	case p.undeclaredPortAdvice() != "":
+	case p.undeclaredPortAdvice() != "": // fix already has that advice, which takes precedence
 		return fix
 	case p.Reason == StartupProbeFailed && !p.gotResponse():
 		return "Check the log for how far startup got. If the container only needs more time, raise startupProbe.failureThreshold."
@@ -276,7 +288,7 @@ func (p ProbeFailure) TimedOut() bool { return p.result() == "Timeout" }
 // failedProbeReason determines whether the liveness or the startup probe failed, from the events or else the spec.
 func failedProbeReason(container facts.Container, stopped, failed *corev1.Event) report.Reason {
 	if stopped != nil {
-		if m, _ := Stops.Match(stopped.Message); m.Reason != "ProbeFailed" {
+		if m, _ := Stops.Match(stopped.Message); m.Reason != "ProbeFailed" { // that message does not say which probe failed
 			return m.Reason
 		}
 	}

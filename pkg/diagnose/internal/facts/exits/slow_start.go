@@ -14,7 +14,7 @@ import (
 // to. It examines the running container if current is set, and otherwise the last run.
 func FindNeverPassedProbe(pod *facts.Pod, container facts.Container, current bool) (ProbeFailure, bool) {
 	end := container.End()
-	if current && container.Running() {
+	if current && container.Running() { // treat the current run as if it ended now
 		end = &corev1.ContainerStateTerminated{StartedAt: container.Status.State.Running.StartedAt}
 		end.FinishedAt.Time = pod.At
 	}
@@ -25,13 +25,19 @@ func FindNeverPassedProbe(pod *facts.Pod, container facts.Container, current boo
 	if !ok || p.Probe == nil || !p.MayBeCausedByCPUShortage() {
 		return p, false
 	}
-	// The kubelet drops repeated events, so the length of the run is the better sign.
-	grace := cmp.Or(p.Probe.TerminationGracePeriodSeconds, pod.Object.Spec.TerminationGracePeriodSeconds, new(int64(corev1.DefaultTerminationGracePeriodSeconds)))
-	beyondProbeBudget := end.FinishedAt.Sub(end.StartedAt.Time) - facts.StartupProbeBudget(&container.Container)
-	const slackSeconds = 10
-	shortRun := container.StartupProbe == nil && !p.RespondedTooSlowly() && beyondProbeBudget.Seconds() <= float64(*grace)+slackSeconds
+	// The kubelet drops repeated events, so a short run also counts if the events do not show that the probe never passed.
+	shortRun := container.StartupProbe == nil && !p.RespondedTooSlowly() && endedWithinProbeBudget(pod, container, p.Probe, end)
 	neverPassed := p.Reason == StartupProbeFailed || p.stoppedEarly || p.refusedAtStartup
 	return p, neverPassed || shortRun
+}
+
+// endedWithinProbeBudget reports whether a run was no longer than it takes a probe that fails from the start to stop the container,
+// including the termination grace period.
+func endedWithinProbeBudget(pod *facts.Pod, container facts.Container, probe *corev1.Probe, end *corev1.ContainerStateTerminated) bool {
+	const slackSeconds = 10
+	grace := cmp.Or(probe.TerminationGracePeriodSeconds, pod.Object.Spec.TerminationGracePeriodSeconds, new(int64(corev1.DefaultTerminationGracePeriodSeconds)))
+	beyondProbeBudget := end.FinishedAt.Sub(end.StartedAt.Time) - facts.StartupProbeBudget(&container.Container)
+	return beyondProbeBudget.Seconds() <= float64(*grace)+slackSeconds
 }
 
 // MayBeCausedByCPUShortage reports whether too little CPU could explain the probe failure. It is false if the probe's result shows another
@@ -47,8 +53,8 @@ func (p ProbeFailure) MayBeCausedByCPUShortage() bool {
 // RespondedTooSlowly reports whether the probe reached the program, but got no response in time.
 func (p ProbeFailure) RespondedTooSlowly() bool { return p.TimedOut() || p.result() == "SlowCommand" }
 
-// IsExpensiveExecProbe reports whether an exec probe timed out because its command is expensive: the command starts a large program, or,
-// as a snapshot may lack the command, the timeout is longer than throttling can delay a small program.
+// IsExpensiveExecProbe reports whether an exec probe timed out because its command is expensive. That is so if the command starts a large
+// program. A snapshot may lack the command, so it is also assumed if the timeout is longer than throttling can delay a small program.
 func (p ProbeFailure) IsExpensiveExecProbe() bool {
 	const longSeconds = 10
 	if p.Probe == nil || p.Probe.Exec == nil {

@@ -27,15 +27,15 @@ func MemoryOf(pod *facts.Pod, container facts.Container) (Memory, bool) {
 		if m := read(pod, container); m.Basis > best.Basis {
 			best = m
 		}
-		if best.Basis >= Anonymous {
+		if best.Basis >= Anonymous { // it excludes page cache, which is precise enough
 			break
 		}
 	}
 	if best.LimitEvidence == nil {
 		best.setLimitFromSpec(pod, container)
 	}
-	best.Total = max(best.Total, best.Anon+best.Cache+best.Slab)
-	best.Cache -= min(best.Cache, best.Shared)
+	best.Total = max(best.Total, best.Anon+best.Cache+best.Slab) // a source may have the parts, but no total
+	best.Cache -= min(best.Cache, best.Shared)                   // the kernel counts tmpfs as page cache too
 	return best, best.Total > 0
 }
 
@@ -120,13 +120,13 @@ func MemoryOfCgroup(pod *facts.Pod, g memcg.Group) (m Memory) {
 	m.Basis = Unreclaimable
 	m.MaxConfidence = report.Proven
 	m.Arithmetic = unreclaimable.Arithmetic
-	if unreclaimable.Floor {
+	if unreclaimable.Floor { // memory.stat is incomplete, so the sum is a lower bound
 		m.Basis = PartlyUnreclaimable
 	}
 	m.UnreclaimableEvidence = g.StatEvidence(pod, "anon", memcg.AnonMeans, "shmem", sharedLabel, "kernel", "kernel memory",
 		"slab_reclaimable", "the reclaimable part of kernel memory", "sock", "socket buffers")
 	switch freeSwap, known := memcg.AvailableSwap(pod, g); {
-	case !known:
+	case !known: // some of the memory might still be swapped out
 		m.MaxConfidence = report.Likely
 	case freeSwap > 0:
 		m.Swappable = min(freeSwap, m.Anon+m.Shared, m.UnreclaimableBytes)
@@ -135,8 +135,8 @@ func MemoryOfCgroup(pod *facts.Pod, g memcg.Group) (m Memory) {
 	return m
 }
 
-// findV1MemoryCgroup returns a container's memory cgroup on a cgroup v1 node, with isContainer set. If there is none, it returns the pod's
-// cgroup, and ok is true only if the pod has no other container.
+// findV1MemoryCgroup returns the cgroup that shows a container's memory on a cgroup v1 node. isContainer is true if that is the
+// container's own cgroup. Otherwise it is the pod's cgroup, which is usable (ok) only if the pod has no other container.
 func findV1MemoryCgroup(podFacts *facts.Pod, container facts.Container) (g cgroup.V1Group, isContainer, ok bool) {
 	if podFacts.Mode != cgroup.V1 && podFacts.Mode != cgroup.Hybrid {
 		return g, false, false

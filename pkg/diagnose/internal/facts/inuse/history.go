@@ -20,6 +20,7 @@ func MemoryFromHistory(podFacts *facts.Pod, container facts.Container, h *promet
 	metric := prometheus.Anon
 	highest, ok := h.Highest(metric, pod, container.Name, h.From, h.Until)
 	if !ok {
+		// The history lacks anonymous memory, so fall back to the working set, which includes page cache.
 		metric = prometheus.WorkingSet
 		highest, ok = h.Highest(metric, pod, container.Name, h.From, h.Until)
 		if !ok {
@@ -45,7 +46,8 @@ func MemoryFromHistory(podFacts *facts.Pod, container facts.Container, h *promet
 	peak = memoryAt(highest, h.From)
 	for _, life := range h.Lives(metric, pod, container.Name) {
 		peak.Flat = peak.Flat || endsInPlateau(life, peak.UnreclaimableBytes, peak.Limit)
-		if end := life.Points[len(life.Points)-1]; h.Until.Sub(end.At()) <= h.Silence() {
+		end := life.Points[len(life.Points)-1]
+		if lastsToEndOfHistory := h.Until.Sub(end.At()) <= h.Silence(); lastsToEndOfHistory {
 			last = memoryAt(end, end.At())
 		}
 	}

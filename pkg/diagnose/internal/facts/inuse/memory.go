@@ -66,9 +66,13 @@ func (m Memory) NearLimit() facts.Answer {
 	switch {
 	case m.Limit == 0 || m.Flat:
 		return facts.No
-	case m.Basis > Usage && isNearLimit(m.UnreclaimableBytes-m.Swappable):
+	case m.Basis == NotMeasured:
+		return facts.Unknown
+	case m.Basis > Usage && isNearLimit(m.UnreclaimableBytes-m.Swappable): // plain usage proves nothing, as page cache fills any limit
 		return facts.Yes
-	case m.Basis == NotMeasured, isNearLimit(m.UnreclaimableBytes), lowerBound && (m.Total == 0 || isNearLimit(m.Total)):
+	case isNearLimit(m.UnreclaimableBytes): // page cache or free swap may still leave room
+		return facts.Unknown
+	case lowerBound && (m.Total == 0 || isNearLimit(m.Total)): // the part that was not measured may fill the rest
 		return facts.Unknown
 	}
 	return facts.No

@@ -19,7 +19,7 @@ func usageFromMetricsAPI(pod *facts.Pod, container facts.Container, name corev1.
 		return resource.Quantity{}, report.Evidence{}, false
 	}
 	usage, err := pod.PodMetrics()
-	if pod.GroupsErr != nil {
+	if pod.GroupsErr != nil { // the failure matters only if the pod's cgroups were not read either
 		pod.Gaps.AddError(facts.PodMetricsFile, err, "CPU and memory usage", "list "+kubeletstats.PodMetrics)
 	}
 	amount, ok := usage[kubeletstats.Cgroup{Namespace: pod.Object.Namespace, Pod: pod.Object.Name, Container: container.Name}][name]

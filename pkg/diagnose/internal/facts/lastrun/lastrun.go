@@ -56,7 +56,8 @@ func Of(pod *facts.Pod, container facts.Container) (Run, bool) {
 		r := Run{Run: &record.Runs[i], InThisPod: record.Runs[i].PodUID == pod.Object.UID, hasProbe: container.ReadinessProbe != nil || container.StartupProbe != nil}
 		r.limit = cmp.Or(r.MemoryLimit, uint64(max(container.Resources.Limits.Memory().Value(), 0)))
 		sameName := r.Namespace == pod.Object.Namespace && r.Container == container.Name
-		if sameName && (r.InThisPod || ranInReplica(pod, container, r)) && (best.Run == nil || r.rank() >= best.rank()) {
+		sameContainer := sameName && (r.InThisPod || ranInReplica(pod, container, r))
+		if sameContainer && (best.Run == nil || r.rank() >= best.rank()) {
 			best = r
 		}
 	}
@@ -111,7 +112,8 @@ func OfLastTermination(pod *facts.Pod, container facts.Container) (Run, bool) {
 	}
 	lasted := end.FinishedAt.Sub(end.StartedAt.Time)
 	sameExit := end.Reason == r.End.Reason && end.ExitCode == r.End.ExitCode
-	if sameExit && lasted/maxFactor <= r.Lasted()+slack && r.Lasted()/maxFactor <= lasted+slack {
+	similarDuration := lasted/maxFactor <= r.Lasted()+slack && r.Lasted()/maxFactor <= lasted+slack
+	if sameExit && similarDuration {
 		return r, true
 	}
 	return Run{}, false
@@ -151,8 +153,8 @@ func (r Run) ProcessesWithMostGrowth() (ProcessGroup, bool) {
 		counts[p.Name]++
 		total += bytes
 	}
-	// Memory in tmpfs or the kernel belongs to no process.
-	if initialUsage := r.Samples[0].Held; total == 0 || total < (r.Peak-min(r.Peak, initialUsage))/2 {
+	runGrowth := r.Peak - min(r.Peak, r.Samples[0].Held)
+	if total == 0 || total < runGrowth/2 { // most of it is in tmpfs or the kernel, which belongs to no process
 		return ProcessGroup{}, false
 	}
 	largest := slices.MaxFunc(r.Processes, func(left, right runs.Process) int { return cmp.Compare(grown[left.Name], grown[right.Name]) })

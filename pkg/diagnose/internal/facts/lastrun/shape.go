@@ -57,12 +57,15 @@ func (r Run) KilledFarBelowLimit() bool {
 // that is startup, or growth fast enough to explain the kill. Otherwise it assumes a spike after the last sample, if one is possible.
 func (r Run) shapeWithUnsampledSpike(sampled Shape) Shape {
 	sinceLastSample := max(r.Lasted()-r.Age(r.Last()), time.Second)
+	growthExplainsKill := sampled.PerSecond*sinceLastSample.Seconds() >= float64(r.limit-r.Peak)/2 // half of the way to the limit suffices
 	switch {
 	case sampled.Kind == report.ShapeStartup:
 		return sampled
-	case sampled.Kind == report.ShapeGrowth && (r.Exact || sampled.PerSecond*sinceLastSample.Seconds() >= float64(r.limit-r.Peak)/2):
+	case sampled.Kind == report.ShapeGrowth && (r.Exact || growthExplainsKill):
 		return sampled
-	case r.Exact || len(r.Samples) < minSamples: // with the kernel's peak, another limit must have caused the kill
+	case r.Exact: // the peak is the kernel's own, so no spike was missed, and another limit must have caused the kill
+		return Shape{}
+	case len(r.Samples) < minSamples:
 		return Shape{}
 	}
 	return r.withPeakEvidence(Shape{Kind: report.ShapeSpike, From: r.Last().Held, Over: sinceLastSample, Unsampled: true})
@@ -89,31 +92,19 @@ func (r Run) sampledShape() Shape {
 	if len(r.Samples) < minSamples || r.Peak == 0 {
 		return Shape{}
 	}
-	span := end - begin
-	ageAt := func(share float64) time.Duration { return begin + time.Duration(share*float64(span)) }
-	peakByHalf := r.peakUntil(ageAt(0.5))
-	peakByThreeQuarters := r.peakUntil(ageAt(0.75))
-	// A run that was recorded late has grown from more than zero.
-	rise := r.Peak - min(r.Peak, r.Samples[0].Held)
-	pastStartup := end >= Startup || (r.hasProbe && r.WasReady)
-	if r.hasProbe && !r.WasReady && r.FromStart() {
-		pastStartup = false
-	}
-	latePeak := r.peakBetween(ageAt(0.7), ageAt(0.85))
-	midPeak := r.peakBetween(ageAt(0.3), ageAt(0.5))
-	flatBeforeEnd := latePeak > 0 && midPeak > 0 && latePeak <= midPeak+r.Peak/20 // it grew by at most 5% of the peak
-	minGrowth := max(rise/8, r.Peak/50)
-
+	longEnough := end-begin >= minSpan
+	pastStartup := r.gotPastStartup()
+	halfway := r.ageAtShare(0.5)
+	peakByHalf := r.peakUntil(halfway)
+	nearPeak := r.Peak - r.Peak/50 // within 2%
 	var s Shape
-	switch {
-	// Usage was flat and well below the peak, and then rose in the last 15% of the run.
-	case span >= minSpan && flatBeforeEnd && latePeak <= r.Peak/4*3 && r.peakBetween(ageAt(0.85), end) >= r.peakUntil(ageAt(0.85)):
-		s = Shape{Kind: report.ShapeSpike, From: latePeak, Over: max(end-r.lastAgeWithUsageAtMost(latePeak+r.Peak/20), time.Second)}
-		// Usage came within 2% of the peak in the first half of the run.
-	case span >= minSpan && peakByHalf >= r.Peak-r.Peak/50:
-		return r.withPeakEvidence(Shape{Kind: report.ShapeLevel, From: peakByHalf, Over: end - r.firstAgeWithUsageAtLeast(r.Peak-r.Peak/50)})
-	case pastStartup && span >= minSpan && isSteadyGrowth(peakByThreeQuarters-peakByHalf, r.peakUntil(end)-peakByThreeQuarters, minGrowth):
-		s = Shape{Kind: report.ShapeGrowth, From: peakByHalf, Over: end - ageAt(0.5)}
+	switch spike, isSpike := r.finalSpike(); {
+	case longEnough && isSpike:
+		s = spike
+	case longEnough && peakByHalf >= nearPeak: // usage hardly grew in the second half
+		return r.withPeakEvidence(Shape{Kind: report.ShapeLevel, From: peakByHalf, Over: end - r.firstAgeWithUsageAtLeast(nearPeak)})
+	case longEnough && pastStartup && r.grewSteadilyInSecondHalf():
+		s = Shape{Kind: report.ShapeGrowth, From: peakByHalf, Over: end - halfway}
 	case !pastStartup && r.FromStart() && r.End != nil:
 		s = Shape{Kind: report.ShapeStartup, Over: max(r.Lasted(), time.Second)}
 	default:
@@ -121,6 +112,50 @@ func (r Run) sampledShape() Shape {
 	}
 	s.PerSecond = float64(r.Peak-min(r.Peak, s.From)) / s.Over.Seconds()
 	return r.withPeakEvidence(s)
+}
+
+// ageAtShare returns the run's age at a fraction of the time from its first to its last sample.
+func (r Run) ageAtShare(share float64) time.Duration {
+	begin := r.Age(r.Samples[0])
+	span := r.Age(r.Last()) - begin
+	return begin + time.Duration(share*float64(span))
+}
+
+// gotPastStartup reports whether the program had finished starting by the last sample. A probe decides that if it passed, or if it was
+// watched from the start and never did. Otherwise the run's age decides.
+func (r Run) gotPastStartup() bool {
+	if r.hasProbe && (r.WasReady || r.FromStart()) {
+		return r.WasReady
+	}
+	return r.Age(r.Last()) >= Startup
+}
+
+// finalSpike returns a spike if usage was flat and at most 75% of the peak, and then rose in the last 15% of the sampled time.
+func (r Run) finalSpike() (Shape, bool) {
+	end := r.Age(r.Last())
+	finalPartStart := r.ageAtShare(0.85)
+	flatTolerance := r.Peak / 20 // 5% of the peak
+	midPeak := r.peakBetween(r.ageAtShare(0.3), r.ageAtShare(0.5))
+	latePeak := r.peakBetween(r.ageAtShare(0.7), finalPartStart)
+	wasFlat := latePeak > 0 && midPeak > 0 && latePeak <= midPeak+flatTolerance
+	wasWellBelowPeak := latePeak <= r.Peak/4*3
+	peakedAtEnd := r.peakBetween(finalPartStart, end) >= r.peakUntil(finalPartStart)
+	if !wasFlat || !wasWellBelowPeak || !peakedAtEnd {
+		return Shape{}, false
+	}
+	riseStart := r.lastAgeWithUsageAtMost(latePeak + flatTolerance)
+	return Shape{Kind: report.ShapeSpike, From: latePeak, Over: max(end-riseStart, time.Second)}, true
+}
+
+// grewSteadilyInSecondHalf reports whether usage grew by similar amounts in the third and fourth quarter of the sampled time. Together they
+// must be at least an eighth of the whole rise, and 2% of the peak.
+func (r Run) grewSteadilyInSecondHalf() bool {
+	rise := r.Peak - min(r.Peak, r.Samples[0].Held) // a run that was recorded late has grown from more than zero
+	minGrowth := max(rise/8, r.Peak/50)
+	peakByHalf := r.peakUntil(r.ageAtShare(0.5))
+	peakByThreeQuarters := r.peakUntil(r.ageAtShare(0.75))
+	peakByEnd := r.peakUntil(r.Age(r.Last()))
+	return isSteadyGrowth(peakByThreeQuarters-peakByHalf, peakByEnd-peakByThreeQuarters, minGrowth)
 }
 
 // isSteadyGrowth reports whether the increases in two equally long intervals are similar, and add up to at least minGrowth.
@@ -158,16 +193,7 @@ func (r Run) withPeakEvidence(s Shape) Shape {
 // ChartPoints downsamples the run for a chart. It keeps the sample with the most memory in each of at most n equal intervals, and the last
 // sample. Each point also has the CPU usage and throttling since the previous point.
 func (r Run) ChartPoints(n int) []report.RunPoint {
-	width := r.Last().Millis/int64(n) + 1
-	var kept []runs.Sample
-	for i, s := range r.Samples {
-		switch last := len(kept) - 1; {
-		case i == 0 || i == len(r.Samples)-1 || s.Millis/width != kept[last].Millis/width:
-			kept = append(kept, s)
-		case s.Held >= kept[last].Held:
-			kept[last] = s
-		}
-	}
+	kept := r.peakSamples(n)
 	points := make([]report.RunPoint, len(kept))
 	for i, s := range kept {
 		points[i] = report.RunPoint{Seconds: roundToThousandths(r.Age(s).Seconds()), Bytes: s.Held}
@@ -181,6 +207,21 @@ func (r Run) ChartPoints(n int) []report.RunPoint {
 		}
 	}
 	return points
+}
+
+// peakSamples returns the sample with the most memory in each of at most n equal intervals, and the last sample.
+func (r Run) peakSamples(n int) []runs.Sample {
+	width := r.Last().Millis/int64(n) + 1
+	var kept []runs.Sample
+	for i, s := range r.Samples {
+		switch last := len(kept) - 1; {
+		case i == 0 || i == len(r.Samples)-1 || s.Millis/width != kept[last].Millis/width:
+			kept = append(kept, s)
+		case s.Held >= kept[last].Held:
+			kept[last] = s
+		}
+	}
+	return kept
 }
 
 func roundToThousandths(v float64) float64 { return math.Round(v*1000) / 1000 }

@@ -59,7 +59,8 @@ func (n *Node) ManagerState(running bool) (Host, error) {
 	_, podsErr := n.Snap.Pods()
 	h := Host{PodsUnknown: podsErr != nil}
 	allNone := n.Config.CPUManagerPolicy == "none" && n.Config.MemoryManagerPolicy == "None" && n.Config.TopologyManagerPolicy == "none"
-	kubeletStarts := running || len(n.Config.CPUManagerPolicyOptions) == 0 // the policy none takes no options
+	// A kubelet does not start if the CPU Manager policy none has options, so that case must still be simulated.
+	kubeletStarts := running || len(n.Config.CPUManagerPolicyOptions) == 0
 	h.Unmanaged = n.ConfigErr == nil && allNone && kubeletStarts
 	if h.Unmanaged {
 		return h, nil
@@ -171,7 +172,7 @@ func MisfitReason(m facts.Misfit) string {
 func (n *Node) RejectionAsReplacement(pod, old *corev1.Pod) (string, error) {
 	h, err := n.ManagerState(true)
 	if err == nil && !h.Unmanaged {
-		_, err = h.Start()
+		_, err = h.Start() // only to check that the simulated kubelet starts
 	}
 	if err != nil {
 		return "", err

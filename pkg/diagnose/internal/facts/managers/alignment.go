@@ -29,17 +29,10 @@ func AlignmentFigures(pod *facts.Pod) []report.Figure {
 		return nil
 	}
 	var cpus cpuset.Set
-	hasMemory := map[int]bool{}
 	for _, p := range pinned {
 		cpus = cpus.Union(p.CPUs)
 	}
-	for _, container := range pod.Containers() {
-		for _, b := range pod.MemoryBlocks(pod.UID, container.Name) {
-			for _, id := range b.NUMANodes {
-				hasMemory[id] = true
-			}
-		}
-	}
+	hasMemory := numaNodesWithPodMemory(pod)
 	var out []report.Figure
 	for _, node := range topo.NUMANodes {
 		var parts []string
@@ -64,6 +57,19 @@ func AlignmentFigures(pod *facts.Pod) []report.Figure {
 	return out
 }
 
+// numaNodesWithPodMemory returns the IDs of the NUMA nodes on which the Memory Manager has allocated memory to the pod.
+func numaNodesWithPodMemory(pod *facts.Pod) map[int]bool {
+	ids := map[int]bool{}
+	for _, container := range pod.Containers() {
+		for _, b := range pod.MemoryBlocks(pod.UID, container.Name) {
+			for _, id := range b.NUMANodes {
+				ids[id] = true
+			}
+		}
+	}
+	return ids
+}
+
 func numaName(id int) string { return fmt.Sprintf("NUMA %d", id) }
 
 // noNUMANode stands for the NUMA node of devices that have none.
@@ -85,7 +91,9 @@ func countDevices(devices []Device, numaNode int) (allocated, total int) {
 	for _, d := range devices {
 		if slices.Contains(d.Nodes, numaNode) || (numaNode == noNUMANode && len(d.Nodes) == 0) {
 			total++
-			allocated += min(len(d.Holders), 1)
+			if len(d.Holders) > 0 {
+				allocated++
+			}
 		}
 	}
 	return allocated, total
@@ -98,7 +106,9 @@ func (n *Node) MachineMapFigures() []report.Figure {
 		return nil
 	}
 	nodes := m.topology.NUMANodes
-	if len(nodes) > 4 || slices.ContainsFunc(nodes, func(node topology.NUMANode) bool { return len(m.drawCores(node)) > maxMapWidth }) {
+	const maxDrawnNodes = 4
+	tooWide := func(node topology.NUMANode) bool { return len(m.drawCores(node)) > maxMapWidth }
+	if len(nodes) > maxDrawnNodes || slices.ContainsFunc(nodes, tooWide) {
 		return n.compactMachineFigures(m)
 	}
 	out := m.Figures(nodes)

@@ -144,6 +144,7 @@ func (s ContainerCPUSet) OverlappingContainers() (sharing []ContainerCPUSet, com
 // RestrictedByOtherAllocator returns a container's cpuset and the component that narrowed it, if that is not the kubelet. Under the none
 // policy the kubelet writes no cpuset, so a container normally has all CPUs of its pod's cgroup.
 func RestrictedByOtherAllocator(pod *facts.Pod, container facts.Container) (ContainerCPUSet, Allocator, bool) {
+	// The kubelet narrows cpusets under the static policy. If the policy is unknown, assume that unless another allocator was detected.
 	if static, known := pod.StaticCPU(); static || (!known && OtherAllocatorOn(pod.Node).Allocator == Kubelet) {
 		return ContainerCPUSet{}, Kubelet, false
 	}
@@ -154,29 +155,35 @@ func RestrictedByOtherAllocator(pod *facts.Pod, container facts.Container) (Cont
 		return ContainerCPUSet{}, Kubelet, false
 	}
 	observed.Pod = pod
-	podCPUs, err := pod.Groups.Pod.CPUSetCPUsEffective()
-	if pod.GroupsErr != nil || err != nil {
-		if topo, err := pod.Topology(); err == nil {
-			podCPUs = topo.AllCPUs()
-		}
-	}
+	podCPUs := cpusAvailableToPod(pod)
 	switch allocator := OtherAllocatorOn(pod.Node).Allocator; {
-	case podCPUs.Difference(observed.CPUs).IsEmpty():
+	case podCPUs.Difference(observed.CPUs).IsEmpty(): // the container has all of the pod's CPUs
 		return ContainerCPUSet{}, Kubelet, false
 	case pod.Partitioned():
 		return observed, CRIO, true
 	case allocator != Kubelet:
 		return observed, allocator, true
 	}
-	// A limit on all pods, such as systemd's AllowedCPUs, gives every container the same set.
+	// Some program assigns CPUs only if the cpusets differ. A limit on all pods, such as systemd's AllowedCPUs, gives each the same set.
 	return observed, Unidentified, slices.ContainsFunc(containerCPUSets(pod.Node), func(other ContainerCPUSet) bool { return other.CPUs != observed.CPUs })
+}
+
+// cpusAvailableToPod returns the cpuset of the pod's cgroup, or all CPUs of the machine if that cpuset was not read.
+func cpusAvailableToPod(pod *facts.Pod) cpuset.Set {
+	podCPUs, err := pod.Groups.Pod.CPUSetCPUsEffective()
+	if pod.GroupsErr != nil || err != nil {
+		if topo, err := pod.Topology(); err == nil {
+			podCPUs = topo.AllCPUs()
+		}
+	}
+	return podCPUs
 }
 
 // pinnedByOtherAllocator returns a container's exclusive CPUs if the kubelet did not assign them. A cpuset is exclusive if it matches
 // a DRA claim, or if it is no larger than the CPU request and overlaps no other container's.
 func pinnedByOtherAllocator(pod *facts.Pod, container facts.Container) (Pinned, bool) {
 	observed, allocator, restricted := RestrictedByOtherAllocator(pod, container)
-	if !restricted || allocator == CRIO {
+	if !restricted || allocator == CRIO { // partitioned pods share the reserved CPUs
 		return Pinned{}, false
 	}
 	p := Pinned{Container: container, CPUs: observed.CPUs, Because: []report.Evidence{observed.Evidence()}, Confidence: report.Likely, By: allocator}

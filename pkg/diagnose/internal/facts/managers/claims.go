@@ -217,7 +217,9 @@ func lookupClaim(n *facts.Node, namespace, name, request string) Claim {
 	c.Allocated = object.Status.Allocation != nil
 	if c.Allocated {
 		for _, device := range object.Status.Allocation.Devices.Results {
-			if parentRequest, _, _ := strings.Cut(device.Request, "/"); (request == "" || parentRequest == request) && !device.AdminAccess {
+			// A subrequest is named REQUEST/SUBREQUEST. Admin access does not take the device from other users.
+			parentRequest, _, _ := strings.Cut(device.Request, "/")
+			if (request == "" || parentRequest == request) && !device.AdminAccess {
 				c.results = append(c.results, device)
 			}
 		}
@@ -274,7 +276,7 @@ func CPUClaimOf(pod *facts.Pod, container facts.Container) (CPUClaim, bool) {
 			}
 		}
 	}
-	if out.CPUs.Size() != out.Count {
+	if out.CPUs.Size() != out.Count { // the ResourceSlices do not name every CPU
 		out.CPUs = cpuset.Set{}
 	}
 	return out, out.Count > 0

@@ -32,7 +32,7 @@ func (n *Node) applyPatch(patch []byte) *Node {
 	var configz struct {
 		Config json.RawMessage `json:"kubeletconfig"`
 	}
-	if json.Unmarshal(data, &configz) == nil && configz.Config != nil {
+	if json.Unmarshal(data, &configz) == nil && configz.Config != nil { // /configz wraps the configuration, and a file does not
 		patch = slices.Concat([]byte(`{"kubeletconfig":`), patch, []byte("}"))
 	}
 	data, err = jsonpatch.MergePatch(data, patch)

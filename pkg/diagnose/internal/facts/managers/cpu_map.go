@@ -161,6 +161,7 @@ func (m CPUMap) legend(cpus cpuset.Set, withIDs bool) string {
 		add(m.letters[i], m.holders[i].Name, m.holders[i].CPUs)
 		exclusive = exclusive.Difference(m.holders[i].CPUs)
 	}
+	// exclusive now has only the CPUs of the holders that are not shown. If there are none, add does nothing.
 	add("other letters", check.Plural(len(holderIndexes)-len(shown), "more pod"), exclusive)
 	add(m.unassignedMark(), m.unassignedState, m.unassigned(cpus))
 	return strings.Join(out, ", ")
@@ -185,7 +186,7 @@ func (m CPUMap) Figures(nodes []topology.NUMANode) []report.Figure {
 		nodes = slices.Clone(nodes)
 		// NUMA nodes with at least one holder come first.
 		slices.SortStableFunc(nodes, func(left, right topology.NUMANode) int { return min(holderCount(right), 1) - min(holderCount(left), 1) })
-		omitted++
+		omitted++ // the last row is needed for the count of omitted nodes
 		nodes = nodes[:maxRows-1]
 	}
 	var out []report.Figure
@@ -216,17 +217,26 @@ func (n *Node) ExclusiveCPUSummary() (string, []report.Figure) {
 		return "", n.MachineMapFigures()
 	}
 	free := m.topology.AllCPUs().Difference(m.reserved).Difference(exclusive)
-	text := fmt.Sprintf("%s exclusive to %s, %s free", check.Plural(exclusive.Size(), "CPU"), check.Plural(len(m.holders), "pod"), check.Plural(free.Size(), "CPU"))
-	if len(m.holders) == 0 {
-		text = fmt.Sprintf("no pod has exclusive CPUs; %d available", free.Size())
+	text := exclusiveAndFreeCPUsText(m, exclusive.Size(), free.Size())
+	return text, append(n.MachineMapFigures(), n.unusedAllocationFigures()...)
+}
+
+// exclusiveAndFreeCPUsText describes how many CPUs are exclusive and how many are free. If the map knows no reserved CPUs, the free count
+// may include them, and the text says so.
+func exclusiveAndFreeCPUsText(m CPUMap, exclusive, free int) string {
+	var text string
+	switch {
+	case len(m.holders) > 0:
+		text = fmt.Sprintf("%s exclusive to %s, %s free", check.Plural(exclusive, "CPU"), check.Plural(len(m.holders), "pod"), check.Plural(free, "CPU"))
+	case m.reserved.IsEmpty():
+		text = fmt.Sprintf("no pod has exclusive CPUs; %d free", free)
+	default:
+		text = fmt.Sprintf("no pod has exclusive CPUs; %d available", free)
 	}
 	if m.reserved.IsEmpty() {
-		if len(m.holders) == 0 {
-			text = fmt.Sprintf("no pod has exclusive CPUs; %d free", free.Size())
-		}
 		text += " or reserved"
 	}
-	return text, append(n.MachineMapFigures(), n.unusedAllocationFigures()...)
+	return text
 }
 
 // unusedAllocationFigures returns a report note on exclusive CPUs that are allocated to completed init containers or to unlisted pods.
@@ -290,7 +300,9 @@ func (n *Node) CPUMap() CPUMap {
 	m := NewCPUMap(topo, reserved, n.cpuHolders())
 	_, read := n.CPUCheckpoint()
 	switch static, known := n.StaticCPU(); {
-	case !known, static && !read, !static && n.TreeErr != nil && OtherAllocatorOn(n.Node).Runs:
+	case !known, static && !read: // the policy or the kubelet's assignments were not read
+		m.unassignedState = cpusUnknown
+	case !static && n.TreeErr != nil && OtherAllocatorOn(n.Node).Runs: // only cgroup files would show another allocator's assignments
 		m.unassignedState = cpusUnknown
 	case !static:
 		m.unassignedState = cpusShared
@@ -306,8 +318,11 @@ func (n *Node) ExclusiveCPUOwnerFigures() []report.Figure {
 	var out []report.Figure
 	holders := n.cpuHolders()
 	for i, h := range holders {
-		const maxRows = 4
-		if i == maxRows-2 && len(holders) >= maxRows {
+		const (
+			maxListedInFull = 3
+			listedIfMore    = 2
+		)
+		if i == listedIfMore && len(holders) > maxListedInFull {
 			return append(out, report.FigureOthers.Row(fmt.Sprintf("%d more pods", len(holders)-i)))
 		}
 		out = append(out, report.Figure{Name: "CPUs", Text: fmt.Sprintf("%s assigned to %s", h.CPUs, h.Name)})

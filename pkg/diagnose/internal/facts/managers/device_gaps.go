@@ -40,14 +40,17 @@ func (n *Node) RecordDeviceNUMAGaps(devices []Device) {
 			continue
 		}
 		missingData := "the NUMA alignment of " + check.Clip(d.Resource)
-		if d.DRA && draOf(n.Node).slicesErr != nil {
+		switch {
+		case d.DRA && draOf(n.Node).slicesErr != nil:
 			recordDRAListGap(n.Node, "resourceslices", draOf(n.Node).slicesErr, missingData, "list resourceslices")
-		} else if d.DRA {
+		case d.DRA:
 			n.Gaps.AddText("resourceslices of "+check.Clip(d.Resource), "the driver publishes no known attribute for the device's NUMA node", missingData, "")
-		} else if d.NUMAUnknown {
+		case d.NUMAUnknown:
 			n.RecordDeviceGaps([]string{check.Clip(d.Resource)})
-		} else if nodes, _, ok := n.pciNUMANodes(d.ID); ok && len(nodes) == 0 {
-			n.Gaps.AddText(n.FilePath(deviceplugin.PCIDevices+"/*/numa_node"), "numa_node is -1: the firmware or hypervisor reports no NUMA node", missingData, "")
+		default: // the device plugin reports no NUMA node, and sysfs may show why
+			if nodes, _, ok := n.pciNUMANodes(d.ID); ok && len(nodes) == 0 {
+				n.Gaps.AddText(n.FilePath(deviceplugin.PCIDevices+"/*/numa_node"), "numa_node is -1: the firmware or hypervisor reports no NUMA node", missingData, "")
+			}
 		}
 	}
 }
@@ -59,6 +62,7 @@ func UnreadAllocations(pod *facts.Pod) []string {
 	var out []string
 	for _, name := range requestedDevices(pod.Object) {
 		listed := slices.ContainsFunc(n.DevicesOf(pod.Object, ""), func(d Device) bool { return d.Resource == name })
+		// The pod's devices are unread only if the list of devices is incomplete, and DRA does not provide them instead.
 		if !listed && !n.pluginDevices().includesFree && !servedByClaim(pod.Object, name) {
 			out = append(out, name)
 		}

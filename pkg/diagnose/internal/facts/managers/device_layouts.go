@@ -74,7 +74,7 @@ func (l DeviceLayout) expandResource(name string, nodes []int) []DeviceLayout {
 		}
 		out = append(out, l.withAssumedNUMANodes(name, positions, strings.Join(parts, " + ")))
 	}
-	if !located {
+	if !located { // no device of this resource has a known NUMA node, so its plugin may report none at all
 		out = append(out, l.withAssumedNUMANodes(name, nil, "no NUMA affinity"))
 	}
 	return out

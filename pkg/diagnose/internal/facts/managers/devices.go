@@ -25,6 +25,7 @@ func (n *Node) readDevices() (*podresources.Resources, error) {
 	}
 	r := &podresources.Resources{HasAllocatable: true}
 	for group := range byResource(plugins.all) {
+		// A resource's devices are listed as allocatable only if all of them are located. Allocations to pods are listed in any case.
 		located := !slices.ContainsFunc(group, func(d Device) bool { return d.NUMAUnknown })
 		for _, d := range group {
 			if located {
@@ -135,18 +136,20 @@ func PodResourcesEvidence(pod *facts.Pod, name string, recorded cpuset.Set) []re
 // ResourcesWithUnlocatedDevices returns the extended resources that a pod requests and for which the NUMA node of some device is unknown,
 // so that their topology hints cannot be simulated.
 func (n *Node) ResourcesWithUnlocatedDevices(pod *corev1.Pod) []string {
-	return slices.DeleteFunc(requestedDevices(pod), func(name string) bool {
-		plugins := n.pluginDevices()
-		listed := false
-		for _, d := range plugins.all {
-			if d.Resource == name && d.NUMAUnknown {
-				return false
-			}
-			listed = listed || d.Resource == name
-		}
-		// The checkpoint names every resource that has a plugin.
-		return plugins.includesFree && (listed || plugins.podResources == nil)
-	})
+	return slices.DeleteFunc(requestedDevices(pod), func(name string) bool { return n.pluginDevices().locatesAllDevicesOf(name) })
+}
+
+// locatesAllDevicesOf reports whether the NUMA affinity of every device of a resource is known, including that of its free devices.
+func (p pluginDevices) locatesAllDevicesOf(name string) bool {
+	hasUnlocatedDevice := slices.ContainsFunc(p.all, func(d Device) bool { return d.Resource == name && d.NUMAUnknown })
+	if hasUnlocatedDevice || !p.includesFree {
+		return false
+	}
+	if fromCheckpoint := p.podResources == nil; fromCheckpoint {
+		// The checkpoint names every resource that has a device plugin, so a resource that it omits has no devices to locate.
+		return true
+	}
+	return slices.ContainsFunc(p.all, func(d Device) bool { return d.Resource == name })
 }
 
 // ResourcesWithInferredNUMANodes returns the extended resources that a pod requests and whose devices were located only through sysfs.
@@ -190,10 +193,11 @@ func (n *Node) DeviceCounts(name string, terminated ...types.UID) (free, total m
 		}
 		id := d.Nodes[0]
 		total[id]++
-		free[id]++
+		freeCount := uint64(1)
 		if slices.ContainsFunc(d.Holders, func(h DeviceHolder) bool { return keepsDevices(h.Namespace, h.Pod) }) {
-			free[id]--
+			freeCount = 0
 		}
+		free[id] += freeCount // adding 0 still gives the NUMA node an entry
 	}
 	return free, total
 }
