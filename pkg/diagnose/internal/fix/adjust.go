@@ -45,7 +45,7 @@ func checkedFixes(r check.Remedy, result evaluation) []check.Remedy {
 func fixesAfterDryRun(e evaluation, toRemedy func(evaluation) check.Remedy) []check.Remedy {
 	checked, alternative := checkOnServer(e)
 	switch {
-	case e.rejection != nil, checked.rejection == nil:
+	case e.rejection != nil, checked.rejection == nil: // The local checks had already rejected the fix, or the server accepts it.
 		return []check.Remedy{toRemedy(checked)}
 	case alternative != nil:
 		return []check.Remedy{alternative.adjustedFix(checked.rejection), toRemedy(checked)}
@@ -80,21 +80,18 @@ func alternativeFixes(requested check.Remedy, original evaluation) []check.Remed
 	keptRequests := violation != nil && e.intent.setsSameLimits(original.intent, violation.Resource)
 	keepsFullSize := e.rejection == nil && (keptRequests || equality.Semantic.DeepEqual(e.intent.want, original.intent.want))
 	if keepsFullSize || original.rejection == nil {
-		return out
+		return out // Raising a policy would gain nothing.
 	}
-	raisePolicy, mayEdit, ok := raisePolicyFix(requested, original)
+	raisePolicy, mayEdit, canRaise := raisePolicyFix(requested, original)
 	switch {
-	case ok && check.Failed(raisePolicy) && len(out) == 0 && raisePolicy.Check.Reason != DeniedByAdmission:
-		return []check.Remedy{{Summary: check.Sentences(raisePolicy.Check.Detail, "Correct that first.", e.preconditionText())}, raisePolicy}
-	case ok && check.Failed(raisePolicy) && len(out) == 0:
-		return []check.Remedy{{Summary: e.preconditionText()}, raisePolicy}
-	case ok && check.Failed(raisePolicy):
-		return append(out, raisePolicy)
-	case !ok && len(out) == 0:
-		return []check.Remedy{{Summary: e.preconditionText()}}
-	case !ok:
+	case len(out) == 0:
+		return fixesWithoutAdjustment(e, raisePolicy, canRaise)
+	case !canRaise:
 		return out
-	case len(out) == 0, mayEdit && !e.stillDoubles(violation):
+	case check.Failed(raisePolicy):
+		return append(out, raisePolicy)
+	case mayEdit && !e.stillDoubles(violation):
+		// The adjusted size is less than double the current one, and the user can edit the policy, so raising it comes first.
 		return append([]check.Remedy{raisePolicy}, out...)
 	}
 	if raisePolicy.Check.Reason != DeniedByAdmission { // If admission lowered the size, raising the policy would not allow the full amount.
@@ -103,6 +100,20 @@ func alternativeFixes(requested check.Remedy, original evaluation) []check.Remed
 		out[0].Summary = check.Sentences(out[0].Summary, fmt.Sprintf("If that is not enough, %s and set %s.", raisePolicy.Short, &amount))
 	}
 	return append(out, raisePolicy)
+}
+
+// fixesWithoutAdjustment returns the fixes to offer if no adjusted values pass the local checks. raisePolicy raises the LimitRange or
+// ResourceQuota, and is valid only if canRaise is set. If it is missing or fails too, advice on what to change comes first.
+func fixesWithoutAdjustment(e evaluation, raisePolicy check.Remedy, canRaise bool) []check.Remedy {
+	switch {
+	case !canRaise:
+		return []check.Remedy{{Summary: e.preconditionText()}}
+	case !check.Failed(raisePolicy):
+		return []check.Remedy{raisePolicy}
+	case raisePolicy.Check.Reason == DeniedByAdmission:
+		return []check.Remedy{{Summary: e.preconditionText()}, raisePolicy}
+	}
+	return []check.Remedy{{Summary: check.Sentences(raisePolicy.Check.Detail, "Correct that first.", e.preconditionText())}, raisePolicy}
 }
 
 // isMemoryRequestCutByNode reports whether a fix that raises only a memory request had to be lowered to what the node has left.
@@ -247,9 +258,10 @@ func findAcceptedVariant(e evaluation) (evaluation, bool) {
 		}
 	}
 	if e.rejection.Reason == policy.QuotaExceeded {
-		if limitOnly, ok := e.withRequestsKept(e.rejection.Resource, e.rejection.RejectedBy); ok && limitOnly.rejection == nil {
-			return limitOnly, true
-		} else if ok {
+		if limitOnly, ok := e.withRequestsKept(e.rejection.Resource, e.rejection.RejectedBy); ok {
+			if limitOnly.rejection == nil {
+				return limitOnly, true
+			}
 			attempts = append(attempts, limitOnly)
 		}
 	}
@@ -362,13 +374,18 @@ func findLargestAccepted(e evaluation, bound *policy.Violation, minShare float64
 	}
 	// All bounds but the kubelet's are monotonic: with full-pcpus-only it admits 2 and 4 CPUs, but not 3.
 	isNonMonotonic := func(violation *policy.Violation) bool { return s.wholeCPUs && violation.Reason == KubeletRejects }
-	maxSteps := minSteps - 1 + int64(sort.Search(int(max(s.maxSteps-minSteps+1, 0)), func(i int) bool {
+	// A binary search finds the smallest size that a monotonic bound rejects.
+	sizeCount := int(max(s.maxSteps-minSteps+1, 0))
+	firstRejected := sort.Search(sizeCount, func(i int) bool {
 		violation := findViolation(try(minSteps+int64(i), bound))
-		if violation != nil && !isNonMonotonic(violation) {
-			bound = violation // the last one found is the tightest
+		if violation == nil || isNonMonotonic(violation) {
+			return false
 		}
-		return violation != nil && !isNonMonotonic(violation)
-	}))
+		bound = violation // The last one found is the tightest.
+		return true
+	})
+	// The kubelet may still reject the sizes below it, so try a limited number of them, the largest first.
+	maxSteps := minSteps + int64(firstRejected) - 1
 	const maxReplays = 16
 	for steps := maxSteps; steps >= minSteps && steps > maxSteps-maxReplays; steps-- {
 		lowered := try(steps, bound)

@@ -191,6 +191,7 @@ func (in intent) buildFix() check.Remedy {
 	in.alreadyInTemplate = p.alreadyInTemplate
 	r.Intent = &in
 	r.Short = in.shortFix(p)
+	// A fix without steps has no edits from which to list the changed fields, so they are listed here.
 	describedInWords := len(p.steps) == 0 && !p.avoidsRollout && (p.delivery == unknownDelivery || !p.overrides.Empty())
 	if describedInWords && !in.want.Empty() && in.pod.VirtualMachine() == "" { // KubeVirt derives the pod's values from the VM.
 		r.Changes = in.changesOfPod()
@@ -226,6 +227,7 @@ func (in intent) buildPlan() plan {
 		p = in.planAtSource()
 	}
 	p = in.withPendingChanges(p)
+	// Only a plan that makes the change lists the program's settings.
 	if !p.alreadyInTemplate && !p.avoidsRollout {
 		p.settings = slices.Clone(in.program.Settings)
 	}
@@ -271,6 +273,13 @@ func (in intent) planAtSource() plan {
 		}
 		return in.planBarePod()
 	}
+	return planForControlledPod(in, controller)
+}
+
+// planForControlledPod plans the change for a pod that has a controller: in the injector that adds the container, in the VPA that manages
+// its resources, or else in the pod's workload.
+func planForControlledPod(in intent, controller *metav1.OwnerReference) plan {
+	pod := in.pod
 	owner := facts.WorkloadOf(pod)
 	if owner == nil {
 		return in.planCustomOwner(controller)

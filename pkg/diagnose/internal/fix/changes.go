@@ -30,6 +30,7 @@ func Changes(s *snapshot.Snapshot, subject report.Subject, r check.Remedy) (out 
 		}
 		for _, e := range step.Edits {
 			fields := change.Steps{{Edits: []change.Edit{e}}}.Changes(store)
+			// The requests and limits of an admitted pod replace those of the template.
 			if ofPod, ok := podChanges(s, store.podOf(e.Object), e); ok {
 				fields = append(slices.DeleteFunc(fields, isContainerResourceChange), ofPod...)
 			}
@@ -91,6 +92,7 @@ func (p podFallbackStore) ObjectJSON(o change.Object) ([]byte, error) {
 		return p.snapshotStore.ObjectJSON(o)
 	}
 	pod, err := p.snapshotStore.ObjectJSON(change.Pod(p.subject.Namespace, p.subject.Name))
+	// An infeasible resize leaves values in the spec that never took effect.
 	if subjectPod := p.podOf(o); err == nil && withoutInfeasibleResize(subjectPod) != subjectPod {
 		pod, err = json.Marshal(withoutInfeasibleResize(subjectPod))
 	}

@@ -93,18 +93,30 @@ func (in intent) evaluate() evaluation {
 		e.rejection = fargateViolation(e.predictedPod)
 		return e
 	}
-	copied := e.plan.delivery == deliverAsCopy
-	pendingChanged := unscheduled && !e.plan.overrides.Empty()
+	checkSchedulerAndKubelet(&e)
+	return e
+}
+
+// checkSchedulerAndKubelet records in e whether the scheduler would place the predicted pod, and the kubelet would admit it. Each check
+// runs only if the fix can change its result.
+func checkSchedulerAndKubelet(e *evaluation) {
+	oldPod := e.intent.pod.Object
+	// A copy needs room beside the old pod. A pod that was never scheduled has no room yet for its new values.
+	isCopy := e.plan.delivery == deliverAsCopy
+	changesUnscheduledPod := oldPod.Spec.NodeName == "" && !e.plan.overrides.Empty()
 	if e.placementChanges() {
 		e.checkNewPlacement()
-	} else if copied || pendingChanged || facts.RequestsMore(pod.Object, e.predictedPod) {
-		e.checkScheduling(replacement.Surge)
+	} else if isCopy || changesUnscheduledPod || facts.RequestsMore(oldPod, e.predictedPod) {
+		e.checkScheduling(e.replacement.Surge)
 	}
-	replacedChanged := e.plan.delivery != deliverInPlace && !in.want.Empty()
-	if readmitted := copied || replacedChanged; readmitted && e.rejection == nil && e.noFit == nil {
+	if e.rejection != nil || e.noFit != nil {
+		return
+	}
+	// The kubelet's resource managers have a new decision to make only for an additional pod, or for a replacement with other values.
+	replacesWithChangedPod := e.plan.delivery != deliverInPlace && !e.intent.want.Empty()
+	if isCopy || replacesWithChangedPod {
 		e.checkKubeletAdmission()
 	}
-	return e
 }
 
 // limitRangeViolation returns the LimitRange violation of the new or resized pod that the fix produces, or nil.
@@ -173,7 +185,7 @@ func quotaReplacement(pod *facts.Pod, p plan, newPod *corev1.Pod) policy.Replace
 	case p.delivery == deliverByRollout:
 		r.Created, r.Removed, r.Surge = rolloutCounts(facts.WorkloadOf(pod))
 		if r.Surge {
-			r.Removed--
+			r.Removed-- // One old pod still runs beside the new ones.
 			r.SurgesAgain = true
 		} else if facts.WorkloadOf(pod).Kind == "CronJob" && !facts.IsActivePod(pod.Object) {
 			r.Removed = 0 // no quota counts a pod that has ended
@@ -214,15 +226,23 @@ func (e *evaluation) checkKubeletAdmission() {
 	if err != nil {
 		e.kubeletUnchecked = true
 		e.recordUnchecked(notChecked(KubeletStateUnreadable, "The kubelet of %s cannot be replayed without its configuration, topology, checkpoints and devices.", pod.Node.Name))
-	} else if rejection != "" {
-		name := corev1.ResourceCPU
-		if _, cpu := facts.MergeResourceLists(e.intent.want.Own.Requests, e.intent.want.Pod.Requests)[name]; !cpu {
-			name = corev1.ResourceMemory
-		}
-		e.rejection = &policy.Violation{Reason: KubeletRejects, Resource: name, RejectedBy: "the kubelet of " + pod.Node.Name, Detail: "would reject the pod with " + rejection}
-	} else {
-		e.passedChecks = append(e.passedChecks, report.CheckKubeletManagers)
+		return
 	}
+	if rejection != "" {
+		e.rejection = &policy.Violation{Reason: KubeletRejects, Resource: resourceRejectedByKubelet(e.intent.want),
+			RejectedBy: "the kubelet of " + pod.Node.Name, Detail: "would reject the pod with " + rejection}
+		return
+	}
+	e.passedChecks = append(e.passedChecks, report.CheckKubeletManagers)
+}
+
+// resourceRejectedByKubelet returns the resource to blame if the kubelet rejects a change: CPU if the change sets a CPU request, and
+// otherwise memory.
+func resourceRejectedByKubelet(want change.Resources) corev1.ResourceName {
+	if _, setsCPU := facts.MergeResourceLists(want.Own.Requests, want.Pod.Requests)[corev1.ResourceCPU]; setsCPU {
+		return corev1.ResourceCPU
+	}
+	return corev1.ResourceMemory
 }
 
 // qosChangeText returns a sentence on how the fix changes the pod's QoS class, or "" if it does not.

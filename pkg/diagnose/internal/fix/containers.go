@@ -138,8 +138,8 @@ func (in intent) forContainer(other change.Resources) intent {
 	return in
 }
 
-// withOthersScaled reduces the increase of each additional container to the given share. Each container still gets at least 10% more than
-// it has.
+// withOthersScaled returns a copy of the intent in which each additional container gets only the given share of its increase of a
+// resource, rounded up. Each container still gets at least 10% more than it has, but never more than was requested.
 func (in intent) withOthersScaled(name corev1.ResourceName, share float64) intent {
 	in.want.Others = slices.Clone(in.want.Others)
 	unit := facts.RoundingUnit(name)

@@ -38,6 +38,7 @@ func (n *Node) FitFailures(pod *corev1.Pod, others []*corev1.Pod, requests Reque
 		n.Gaps.AddText("cluster/pods.json", uncountable+", which the API server rejects or which overflows the kubelet's sums",
 			"whether a pod passes the kubelet's resource fit check", "")
 	}
+	// If a request cannot be counted, the resource check is unreliable. A failure of any other check still decides the result.
 	for _, m := range facts.Filter(pod, facts.KubeletFit(n.Object, others, requests.Counted)) {
 		if m.Predicate != facts.NodeResources || uncountable == "" {
 			misfits = append(misfits, m)

@@ -20,7 +20,7 @@ type InitHold struct {
 }
 
 // InitContainerCPUsOf returns the exclusive CPUs that remain allocated to a pod's completed init containers, and that its app containers
-// do not reuse.
+// do not reuse. It returns false if there are none, or if no app container has exclusive CPUs.
 func InitContainerCPUsOf(pod *facts.Pod) (InitHold, bool) {
 	h := InitHold{Pod: pod}
 	for _, container := range pod.Containers() {

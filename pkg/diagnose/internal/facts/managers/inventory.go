@@ -127,13 +127,14 @@ func (n *Node) devicesFromCheckpoint(state deviceplugin.Checkpoint) []Device {
 		if pod := pods[e.PodUID]; pod != nil && facts.IsActivePod(pod) {
 			holders = []DeviceHolder{{pod.Namespace, pod.Name, e.ContainerName}}
 		} else if pod == nil && (n.PodsErr != nil || listErr != nil) {
+			// The pods could not be listed, so this one may still be active.
 			holders = []DeviceHolder{{Pod: "UID " + check.Truncate(e.PodUID, 9), Container: e.ContainerName}}
 		}
 		for _, node := range slices.Sorted(maps.Keys(e.DeviceIDs)) {
 			for _, id := range e.DeviceIDs[node] {
 				key := deviceKey{e.ResourceName, id}
 				if devices[key] == nil && holders == nil {
-					continue
+					continue // The device is neither healthy nor in use.
 				}
 				devices[key] = cmp.Or(devices[key], &Device{Device: podresources.Device{Resource: e.ResourceName, ID: id}, Source: source})
 				devices[key].addAllocation(node, holders)
@@ -177,34 +178,46 @@ func byResource(all []Device) iter.Seq[[]Device] {
 // locateFreeDevices sets the NUMA nodes of one resource's free devices from sysfs, unless the allocated devices show that the device
 // plugin disagrees with sysfs.
 func (n *Node) locateFreeDevices(devices []Device) {
-	var confirmed, contradicted, withAffinity, withoutAffinity bool
+	confirmed, contradicted := compareDevicesWithSysfs(n, devices)
+	noTopology := pluginReportsNoTopology(devices)
+	for i := range devices {
+		d := &devices[i]
+		if !d.NUMAUnknown {
+			continue
+		}
+		switch nodes, file, inSysfs := n.pciNUMANodes(d.ID); {
+		case inSysfs && !contradicted:
+			d.Nodes = nodes
+			d.NUMAUnknown = false
+			d.Inferred = !confirmed
+			d.Source = n.Source(file)
+		case noTopology:
+			d.NUMAUnknown = false // The device has no NUMA affinity, like the allocated ones.
+		}
+	}
+}
+
+// compareDevicesWithSysfs compares the NUMA nodes that the device plugin reported with those in sysfs. confirmed is true if they are the
+// same for any device, and contradicted is true if they differ for any.
+func compareDevicesWithSysfs(n *Node, devices []Device) (confirmed, contradicted bool) {
 	for _, d := range devices {
 		if d.NUMAUnknown {
 			continue
 		}
-		withAffinity = withAffinity || len(d.Nodes) > 0
-		withoutAffinity = withoutAffinity || len(d.Nodes) == 0
 		if nodes, _, ok := n.pciNUMANodes(d.ID); ok && slices.Equal(nodes, d.Nodes) {
 			confirmed = true
 		} else if ok {
 			contradicted = true
 		}
 	}
-	for i := range devices {
-		d := &devices[i]
-		if !d.NUMAUnknown {
-			continue
-		}
-		switch nodes, file, ok := n.pciNUMANodes(d.ID); {
-		case ok && !contradicted:
-			d.Nodes = nodes
-			d.NUMAUnknown = false
-			d.Inferred = !confirmed
-			d.Source = n.Source(file)
-		case withoutAffinity && !withAffinity:
-			d.NUMAUnknown = false // the plugin reports no topology
-		}
-	}
+	return confirmed, contradicted
+}
+
+// pluginReportsNoTopology reports whether the NUMA affinity of some devices is known, and none of those has a NUMA node.
+func pluginReportsNoTopology(devices []Device) bool {
+	known := func(d Device) bool { return !d.NUMAUnknown }
+	onNUMANode := func(d Device) bool { return known(d) && len(d.Nodes) > 0 }
+	return slices.ContainsFunc(devices, known) && !slices.ContainsFunc(devices, onNUMANode)
 }
 
 // maxNUMANodeID is the highest NUMA node ID that fits the bit mask of the Topology Manager.
@@ -226,6 +239,7 @@ func (n *Node) pciNUMANodes(id string) (nodes []int, file string, ok bool) {
 	if !read || err != nil || node > maxNUMANodeID {
 		return nil, "", false
 	}
+	// The kernel writes -1 for a device without NUMA affinity.
 	if node >= 0 {
 		nodes = []int{node}
 	}
@@ -278,6 +292,7 @@ func (n *Node) draDevices() []Device {
 			for _, claim := range claims {
 				for _, device := range claim.results {
 					d := getOrCreate(draDeviceID{device.Driver, device.Pool, device.Device})
+					// The pod as a whole is listed only if none of its containers is.
 					if container != "" || !d.allocatedTo(pod, "") {
 						d.Holders = append(d.Holders, DeviceHolder{pod.Namespace, pod.Name, container})
 					}

@@ -16,6 +16,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/signatures"
+	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
 // FaultKind is why the kubelet does not start.
@@ -73,6 +74,7 @@ func (n *Node) findStartFaults() []StartFault {
 	if err != nil {
 		return append(faults, reservationFaults(err)...)
 	}
+	// The start of the managers can be simulated only with a known topology and a valid configuration.
 	if topoErr != nil || len(faults) > 0 {
 		return faults
 	}
@@ -128,6 +130,7 @@ var startErrors = signatures.Load("resource-managers-start")
 func (n *Node) managerFaults(c node.Config) []StartFault {
 	var faults []StartFault
 	state, readable := n.readableCheckpointState()
+	kubelet := &c.Kubelet
 	for range 8 { // Each round disables one manager or drops one checkpoint.
 		_, err := node.Start(c, state)
 		var startErr *node.StartError
@@ -135,53 +138,24 @@ func (n *Node) managerFaults(c node.Config) []StartFault {
 			return faults
 		}
 		fault := StartFault{Kind: InvalidCheckpoint, Stage: startErr.Stage, Nondeterministic: node.MayStart(err)}
-		for _, e := range startErr.Possible {
-			if e != nil && fault.Message == "" {
-				fault.Message = e.Error()
-			}
-		}
+		fault.Message = firstStartErrorMessage(startErr)
 		match, _ := startErrors.Match(fault.Message)
-		kubelet := &c.Kubelet
 		switch startErr.Stage {
 		case node.TopologyManager:
-			fault.Kind = InvalidConfig
-			fault.Field = "topologyManagerPolicyOptions"
-			fault.Value = FormatOptions(kubelet.TopologyManagerPolicyOptions)
-			if match.Reason == "TooManyNUMANodes" {
-				fault.Kind = TooManyNUMANodes
-				fault.Field = "topologyManagerPolicy"
-				fault.Value = kubelet.TopologyManagerPolicy
-			}
+			fault.Kind, fault.Field, fault.Value = topologyManagerSettingAtFault(kubelet, match.Reason)
 			kubelet.TopologyManagerPolicy = "none"
-		case node.CPUManager:
-			fault.Kind = InvalidConfig
-			fault.Field = "cpuManagerPolicyOptions"
-			fault.Value = FormatOptions(kubelet.CPUManagerPolicyOptions)
-			switch {
-			case errors.Is(err, hint.ErrWouldHang):
-				fault.Kind = WouldHang
-			case match.Reason == "UnknownPolicy":
-				fault.Field = "cpuManagerPolicy"
-				fault.Value = kubelet.CPUManagerPolicy
-			case match.Reason == "InvalidReservation":
-				fault.Field, fault.Value = CPUReservationField(kubelet)
+			if match.Reason == "NUMADistancesMissing" && !n.numaDistancesKnown(c.Topology) {
+				n.Gaps.AddText(n.FilePath("sys/devices/system/node/node*/distance"), "not collected",
+					"whether the kubelet finds the distances that prefer-closest-numa-nodes needs", "the debug pod")
+				continue
 			}
+		case node.CPUManager:
+			fault.Kind, fault.Field, fault.Value = cpuManagerSettingAtFault(kubelet, match.Reason, err)
 			kubelet.CPUManagerPolicy = "none"
 			kubelet.CPUManagerPolicyOptions = nil
 			state.CPU = nil
 		case node.MemoryManager:
-			fault.Kind = InvalidConfig
-			fault.Field = "memoryManagerPolicy"
-			fault.Value = kubelet.MemoryManagerPolicy
-			switch {
-			case match.Reason == "InvalidReservedMemory":
-				fault.Field = "reservedMemory"
-				fault.Value = reservedMemoryText(kubelet.ReservedMemory)
-			case kubelet.MemoryManagerPolicy == "Static":
-				fault.Kind = ReservedMemoryMismatch
-				fault.Field = "reservedMemory"
-				fault.Value = reservedMemoryText(kubelet.ReservedMemory)
-			}
+			fault.Kind, fault.Field, fault.Value = memoryManagerSettingAtFault(kubelet, match.Reason)
 			kubelet.MemoryManagerPolicy = "None"
 			state.Memory = nil
 		case node.CPUManagerStart:
@@ -195,19 +169,58 @@ func (n *Node) managerFaults(c node.Config) []StartFault {
 			}
 		case node.MemoryManagerStart:
 			fault.Field = "memory_manager_state"
-			skip := !readable.memory || state.MemoryPolicy != kubelet.MemoryManagerPolicy || !n.numaMemoryKnown(c.Topology)
+			verifiable := readable.memory && state.MemoryPolicy == kubelet.MemoryManagerPolicy && n.numaMemoryKnown(c.Topology)
 			state.Memory = nil
-			if skip {
+			if !verifiable {
 				continue
 			}
-		}
-		if startErr.Stage == node.TopologyManager && match.Reason == "NUMADistancesMissing" && !n.numaDistancesKnown(c.Topology) {
-			n.Gaps.AddText(n.FilePath("sys/devices/system/node/node*/distance"), "not collected", "whether the kubelet finds the distances that prefer-closest-numa-nodes needs", "the debug pod")
-			continue
 		}
 		faults = append(faults, fault)
 	}
 	return faults
+}
+
+// firstStartErrorMessage returns the first message among the errors with which the start can fail.
+func firstStartErrorMessage(startErr *node.StartError) string {
+	for _, err := range startErr.Possible {
+		if err != nil && err.Error() != "" {
+			return err.Error()
+		}
+	}
+	return ""
+}
+
+// topologyManagerSettingAtFault returns the kind of fault and the kubelet setting that explain why the Topology Manager does not start.
+func topologyManagerSettingAtFault(config *kubeletconfig.Config, reason report.Reason) (kind FaultKind, field, value string) {
+	if reason == "TooManyNUMANodes" {
+		return TooManyNUMANodes, "topologyManagerPolicy", config.TopologyManagerPolicy
+	}
+	return InvalidConfig, "topologyManagerPolicyOptions", FormatOptions(config.TopologyManagerPolicyOptions)
+}
+
+// cpuManagerSettingAtFault returns the kind of fault and the kubelet setting that explain why the CPU Manager does not start.
+func cpuManagerSettingAtFault(config *kubeletconfig.Config, reason report.Reason, err error) (kind FaultKind, field, value string) {
+	switch {
+	case errors.Is(err, hint.ErrWouldHang):
+		return WouldHang, "cpuManagerPolicyOptions", FormatOptions(config.CPUManagerPolicyOptions)
+	case reason == "UnknownPolicy":
+		return InvalidConfig, "cpuManagerPolicy", config.CPUManagerPolicy
+	case reason == "InvalidReservation":
+		field, value = CPUReservationField(config)
+		return InvalidConfig, field, value
+	}
+	return InvalidConfig, "cpuManagerPolicyOptions", FormatOptions(config.CPUManagerPolicyOptions)
+}
+
+// memoryManagerSettingAtFault returns the kind of fault and the kubelet setting that explain why the Memory Manager does not start.
+func memoryManagerSettingAtFault(config *kubeletconfig.Config, reason report.Reason) (kind FaultKind, field, value string) {
+	switch {
+	case reason == "InvalidReservedMemory":
+		return InvalidConfig, "reservedMemory", reservedMemoryText(config.ReservedMemory)
+	case config.MemoryManagerPolicy == "Static":
+		return ReservedMemoryMismatch, "reservedMemory", reservedMemoryText(config.ReservedMemory)
+	}
+	return InvalidConfig, "memoryManagerPolicy", config.MemoryManagerPolicy
 }
 
 type readableStates struct{ cpu, memory bool }

@@ -30,6 +30,11 @@ func ExclusiveCPUs(pod *facts.Pod, container facts.Container) (Pinned, bool) {
 		set, ok := pod.OwnedCPUs(pod.UID, container.Name)
 		return Pinned{container, set, pod.OwnershipEvidence(container.Name), report.Proven, Kubelet}, ok && !set.IsEmpty()
 	}
+	return pinnedByCgroupCPUSet(pod, container)
+}
+
+// pinnedByCgroupCPUSet infers the exclusive CPUs of a running container from the cpuset of its cgroup, for use without the checkpoint.
+func pinnedByCgroupCPUSet(pod *facts.Pod, container facts.Container) (Pinned, bool) {
 	sharedPoolOnly := pod.ConfigErr == nil && pod.Config.CPUManagerPolicy != "static"
 	if guaranteedCPUs, _ := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules); guaranteedCPUs == 0 || !container.Running() || sharedPoolOnly {
 		return Pinned{}, false

@@ -117,7 +117,8 @@ func (n *Node) placementNUMA() []report.NUMANode {
 	return out
 }
 
-// placementContainers returns the CPUs and NUMA memory assigned to each of a pod's containers for the report.
+// placementContainers returns the CPUs and NUMA memory assigned to each of a pod's containers for the report. The CPUs come from the CPU
+// Manager's checkpoint. If that is unknown, they come from the PodResources API, or else from the container's cgroup.
 func placementContainers(pod *facts.Pod) []report.PlacementContainer {
 	state, stateKnown := pod.CPUCheckpoint()
 	var out []report.PlacementContainer
@@ -135,12 +136,14 @@ func placementContainers(pod *facts.Pod) []report.PlacementContainer {
 			p.Source = PodResourcesSource
 			pod.Gaps.AddText(pod.FilePath(facts.CPUStatePath)+" (PodResources instead)", "the checkpoint was not read", "the shared pool and the CPUs of regular init containers, which PodResources does not report", "the debug pod")
 		} else if stateKnown && state.PolicyName == "static" && !container.Finished() {
+			// A container without exclusive CPUs runs in the shared pool.
 			p.CPUs = check.CPUSetText(state.Default)
 			p.Source = pod.Source(facts.CPUStatePath)
 		}
 		p.Memory = pod.MemoryBlocks(pod.UID, container.Name)
 		if live, file, ok := pod.LiveCPUs(container.Name); ok {
 			p.Live = &live
+			// The cgroup's cpuset is the last resort.
 			if inferred, ok := inferExclusiveCPUs(pod, container.Name, live); ok && !stateKnown && p.CPUs == nil {
 				p.CPUs = &live
 				p.Exclusive = true

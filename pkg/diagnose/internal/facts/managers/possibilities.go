@@ -51,7 +51,8 @@ func (n *Node) ReplayDeviceLayouts(input ReplayInput, pod *corev1.Pod, terminate
 	return replays
 }
 
-// DependsOnUnlocatedDevices reports whether the admission of a pod cannot be decided, because the NUMA nodes of devices are unknown.
+// DependsOnUnlocatedDevices reports whether the admission of a pod cannot be decided, because the NUMA nodes of devices are unknown. The
+// best-effort policy admits a pod wherever its devices are.
 func (n *Node) DependsOnUnlocatedDevices(input ReplayInput, pod *corev1.Pod, terminated ...types.UID) bool {
 	return input.Config.Kubelet.TopologyManagerPolicy != "best-effort" && n.ReplayDeviceLayouts(input, pod, terminated...).MayReject()
 }

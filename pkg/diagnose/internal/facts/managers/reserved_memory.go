@@ -74,6 +74,7 @@ func (n *Node) ReservationEvidence(sum MemorySum) []report.Evidence {
 			means += ": " + t.Quantity.String()
 		}
 		field := t.Field
+		// A field such as evictionHard[memory.available] already names its key.
 		if !strings.Contains(field, "[") {
 			field += "." + string(sum.Name)
 		}

@@ -26,9 +26,10 @@ func (n *Node) PassedStartChecks() (checks []string, evidence []report.Evidence,
 		n.ConfigEvidence("topologyManagerPolicy", n.Config.TopologyManagerPolicy, ""),
 		n.ConfigEvidence("memoryManagerPolicy", n.Config.MemoryManagerPolicy, "the resource managers start with this setting in the replay"),
 	}
-	if _, known := capacity[corev1.ResourceMemory]; n.Config.MemoryManagerPolicy != "Static" {
+	if n.Config.MemoryManagerPolicy != "Static" {
 		return []string{"the kubelet's configuration"}, evidence, ""
-	} else if !known {
+	}
+	if _, known := capacity[corev1.ResourceMemory]; !known {
 		return nil, nil, ""
 	}
 	evidence = append(evidence, n.ConfigEvidence("reservedMemory", reservedMemoryText(n.Config.ReservedMemory), "the totals match the node's reservation"))

@@ -40,7 +40,7 @@ func runsConcurrently(other, container facts.Container) bool {
 	case !container.Init:
 		return !other.Init || other.Sidecar
 	}
-	return true
+	return true // container is a sidecar.
 }
 
 // ContainerLimits returns the memory limits that a container's cgroup may have, rounded down to pages: the limit in the spec, and then that

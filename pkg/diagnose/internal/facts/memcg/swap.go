@@ -25,6 +25,7 @@ func AvailableSwap(pod *facts.Pod, group Group) (available uint64, known bool) {
 	if len(pod.Groups.Containers) > 0 {
 		return available, true
 	}
+	// No container has a cgroup, so the kubelet's configuration or the pod's own cgroup decides.
 	if swapDisabled(pod.Node) {
 		return 0, true
 	}
@@ -48,7 +49,7 @@ func availableSwapOfCgroup(n *facts.Node, g cgroup.Group) (available uint64, kno
 	case errors.Is(err, fs.ErrNotExist):
 		limit.Max = true
 	case err != nil:
-		return 0, swapDisabled(n)
+		return 0, swapDisabled(n) // Without the limit, the result is known only if the kubelet allows no swap.
 	case !limit.Max && limit.Bytes == 0:
 		return 0, true
 	}

@@ -70,6 +70,7 @@ func TrendOf(pod *facts.Pod, container facts.Container) (Trend, bool) {
 	}
 	before, okBefore := readUnreclaimableBytes(cgroup.Group{FS: pod.First.Files, Path: g.Path})
 	now, okNow := readUnreclaimableBytes(cgroup.Group{FS: pod.Last.Files, Path: g.Path})
+	// A pod's cgroup with this little memory held only the sandbox at the first sample, so the container had not restarted yet.
 	const maxSandboxBytes = 1 << 20
 	onlySandbox := !container.Running() && before < maxSandboxBytes
 	if !okBefore || !okNow || onlySandbox {
@@ -99,8 +100,8 @@ func (t Trend) TimeToLimit(limit uint64) time.Duration {
 	return time.Duration(min(float64(limit-min(limit, t.Now))/t.BytesPerSecond(), year.Seconds()) * float64(time.Second))
 }
 
-// Steady reports whether memory is growing at a rate that, kept up since the container started, would explain its current usage. This is a
-// second, independent check, because growth between two close samples proves little.
+// Steady reports whether memory is growing at a rate that, kept up since the container started, would explain its current usage within a
+// factor of two. This is a second, independent check, because growth between two close samples proves little.
 func (t Trend) Steady() bool {
 	explainedShare := t.BytesPerSecond() * t.Age.Seconds() / float64(t.Now)
 	return t.Growing() && explainedShare >= 0.5 && explainedShare <= 2

@@ -95,35 +95,16 @@ type Eviction struct {
 	Completed bool
 }
 
-// LastEviction returns the pod's last eviction by the kubelet, from its events and status. Other components also use the reason Evicted,
-// so an event counts only if it has the kubelet's wording.
+// LastEviction returns the pod's last eviction by the kubelet, from its events and status.
 func LastEviction(pod *facts.Pod) (Eviction, bool) {
-	var result Eviction
-	events := pod.PodEvents(facts.ReasonEvicted)
-	for i := range slices.Backward(events) {
-		if m := eviction.ParseMessage(events[i].Message); m.Kind != eviction.Unknown {
-			result = Eviction{Message: m, Text: events[i].Message, At: facts.LastSeen(events[i]), Event: &events[i]}
-			break
-		}
-	}
-	s := pod.Object.Status
-	if s.Phase == corev1.PodFailed && s.Reason == facts.ReasonEvicted {
-		result.Completed = true
-		// Kubelets 1.8 to 1.10 name an exceeded limit only in the event.
-		fromStatus := eviction.ParseMessage(s.Message)
-		disk, diskPressure := ConditionEvidence(pod.Node, "nodefs.available")
-		conditionUnnamed := fromStatus.Kind == eviction.NodeCondition && !strings.Contains(s.Message, "[")
-		if conditionUnnamed && diskPressure && !disk.At.After(pod.Object.CreationTimestamp.Time) {
-			fromStatus.Conditions = string(corev1.NodeDiskPressure) // Kubelet 1.4 uses the same message for disk pressure.
-		}
-		if vague := fromStatus.Threshold == "" && len(fromStatus.Consumers) == 0 && fromStatus.Limit == ""; !vague || result.Limit == "" {
-			result.Message = fromStatus
-			result.Text = s.Message
-		}
+	result := lastEvictionEvent(pod)
+	status := pod.Object.Status
+	if status.Phase == corev1.PodFailed && status.Reason == facts.ReasonEvicted {
+		result.addEvictedStatus(pod)
 	}
 	condition := KubeletDisruptionCondition(pod)
 	// Since 1.22, the kubelet may drop the reason and mark the pod Succeeded if its containers exit with 0 on SIGTERM.
-	if pod.Ended() && s.Reason == "" {
+	if pod.Ended() && status.Reason == "" {
 		if condition != nil && eviction.ParseMessage(condition.Message).Kind == eviction.Unknown {
 			condition = nil // Node shutdown and preemption also set this condition.
 		}
@@ -131,7 +112,7 @@ func LastEviction(pod *facts.Pod) (Eviction, bool) {
 			result.Message = eviction.ParseMessage(condition.Message)
 			result.Text = condition.Message
 		}
-		exitedAfterEvent := !LastTerminationTime(pod).Before(result.At.Add(-time.Second)) && LastTerminationTime(pod).Sub(result.At) < 5*time.Minute
+		exitedAfterEvent := terminatedSoonAfter(pod, result.At)
 		result.Completed = result.Kind != eviction.Unknown && (condition != nil || exitedAfterEvent)
 	}
 	if result.Completed && result.At.IsZero() && condition != nil {
@@ -139,6 +120,43 @@ func LastEviction(pod *facts.Pod) (Eviction, bool) {
 	}
 	inferVolumeOrContainer(pod, &result)
 	return result, result.Completed || result.Event != nil
+}
+
+// lastEvictionEvent returns the eviction in the pod's last Evicted event, or the zero value if there is none. Other components also use
+// that reason, so an event counts only if it has the kubelet's wording.
+func lastEvictionEvent(pod *facts.Pod) Eviction {
+	events := pod.PodEvents(facts.ReasonEvicted)
+	for i := range slices.Backward(events) {
+		if m := eviction.ParseMessage(events[i].Message); m.Kind != eviction.Unknown {
+			return Eviction{Message: m, Text: events[i].Message, At: facts.LastSeen(events[i]), Event: &events[i]}
+		}
+	}
+	return Eviction{}
+}
+
+// addEvictedStatus marks the eviction as completed, and takes its message from the status of the evicted pod, unless only the event has
+// the details.
+func (e *Eviction) addEvictedStatus(pod *facts.Pod) {
+	e.Completed = true
+	text := pod.Object.Status.Message
+	fromStatus := eviction.ParseMessage(text)
+	// Kubelet 1.4 does not name the condition, and uses the same message for disk pressure.
+	conditionUnnamed := fromStatus.Kind == eviction.NodeCondition && !strings.Contains(text, "[")
+	disk, diskPressure := ConditionEvidence(pod.Node, "nodefs.available")
+	if conditionUnnamed && diskPressure && !disk.At.After(pod.Object.CreationTimestamp.Time) {
+		fromStatus.Conditions = string(corev1.NodeDiskPressure)
+	}
+	statusIsVague := fromStatus.Threshold == "" && len(fromStatus.Consumers) == 0 && fromStatus.Limit == ""
+	if statusIsVague && e.Limit != "" {
+		return // Kubelets 1.8 to 1.10 name an exceeded limit only in the event.
+	}
+	e.Message = fromStatus
+	e.Text = text
+}
+
+// terminatedSoonAfter reports whether the pod's last container terminated within five minutes after at, or at most a second before it.
+func terminatedSoonAfter(pod *facts.Pod, at time.Time) bool {
+	return !LastTerminationTime(pod).Before(at.Add(-time.Second)) && LastTerminationTime(pod).Sub(at) < 5*time.Minute
 }
 
 // LastTerminationTime returns when the pod's last container terminated, or the zero time if that is unknown.

@@ -51,22 +51,15 @@ func IdentifySignal(n *facts.Node, evicted Eviction) Trigger {
 		return Trigger{}
 	}
 	possible := signalsOf(evicted.Resource)
-	var thresholds []kubeletconfig.EvictionThreshold
-	if n.ConfigErr == nil {
-		all, _ := n.Config.EvictionThresholds()
-		thresholds = slices.DeleteFunc(all, func(threshold kubeletconfig.EvictionThreshold) bool {
-			unenforced := threshold.Signal == SignalAllocatable && !slices.Contains(n.Config.EnforceNodeAllocatable, "pods")
-			return unenforced || !slices.Contains(possible, threshold.Signal)
-		})
-	}
+	thresholds := enforcedThresholdsOf(n, possible)
 	matching, unknown := thresholdsMatchingAmount(n, thresholds, evicted.Threshold)
 	trigger := Trigger{Signals: possible}
-	// If no configured threshold can match the message, the configuration has changed since the eviction.
 	if candidates := firstNonEmpty(matching, unknown); len(candidates) > 0 {
 		trigger.Signals = slices.DeleteFunc(possible, func(s string) bool {
 			return !slices.ContainsFunc(candidates, func(threshold kubeletconfig.EvictionThreshold) bool { return threshold.Signal == s })
 		})
 	} else if s, ok := signalByDefaultThreshold(n, evicted); ok {
+		// No configured threshold can match the message, so the configuration has changed since the eviction.
 		trigger.Signals = []string{s}
 		trigger.Inferred = true
 	}
@@ -79,6 +72,18 @@ func IdentifySignal(n *facts.Node, evicted Eviction) Trigger {
 		trigger.Threshold = &matching[i]
 	}
 	return trigger
+}
+
+// enforcedThresholdsOf returns the eviction thresholds that the kubelet enforces for the signals, or nil if its configuration is unknown.
+func enforcedThresholdsOf(n *facts.Node, signals []string) []kubeletconfig.EvictionThreshold {
+	if n.ConfigErr != nil {
+		return nil
+	}
+	all, _ := n.Config.EvictionThresholds()
+	return slices.DeleteFunc(all, func(threshold kubeletconfig.EvictionThreshold) bool {
+		unenforced := threshold.Signal == SignalAllocatable && !slices.Contains(n.Config.EnforceNodeAllocatable, "pods")
+		return unenforced || !slices.Contains(signals, threshold.Signal)
+	})
 }
 
 func firstNonEmpty[T any](a, b []T) []T {
@@ -139,14 +144,7 @@ func signalByDefaultThreshold(n *facts.Node, eviction Eviction) (string, bool) {
 
 // narrowSignals reduces two candidate eviction signals to one, if both measure the same thing or one currently has clearly less available.
 func (t *Trigger) narrowSignals(n *facts.Node, evicted Eviction) {
-	stats, _ := n.Stats()
-	disks, known := eviction.DisksOf(stats)
-	oneDisk := known && disks == eviction.OneDisk
-	equivalent := oneDisk && (evicted.Threshold != "" || evicted.Resource == "inodes")
-	if !evicted.IsForDisk() {
-		equivalent = noMemoryReserved(n, evicted)
-	}
-	if equivalent {
+	if signalsAreEquivalent(n, evicted) {
 		t.Signals = t.Signals[:1] // The signals measure the same amount, so either one will do.
 		return
 	}
@@ -158,6 +156,7 @@ func (t *Trigger) narrowSignals(n *facts.Node, evicted Eviction) {
 	// Evicting a pod raises both memory signals by the same amount, so the lower one stays the lower one.
 	difference := float64(second.Available-first.Available) / float64(first.Capacity)
 	if evicted.IsForDisk() {
+		// Two filesystems can differ in size, so their free shares are compared.
 		difference = float64(second.Available)/float64(second.Capacity) - float64(first.Available)/float64(first.Capacity)
 	}
 	const minDifference = 0.02 // as a share of capacity
@@ -170,6 +169,18 @@ func (t *Trigger) narrowSignals(n *facts.Node, evicted Eviction) {
 	t.Signals = []string{first.Name}
 	t.Inferred = true
 	t.Evidence = []Signal{first, second}
+}
+
+// signalsAreEquivalent reports whether the candidate signals of an eviction measure the same amount. Disk signals do on a node with a
+// single filesystem, and memory signals do on a node that reserves no memory.
+func signalsAreEquivalent(n *facts.Node, evicted Eviction) bool {
+	stats, _ := n.Stats()
+	disks, known := eviction.DisksOf(stats)
+	if !evicted.IsForDisk() {
+		return noMemoryReserved(n, evicted)
+	}
+	oneDisk := known && disks == eviction.OneDisk
+	return oneDisk && (evicted.Threshold != "" || evicted.Resource == "inodes")
 }
 
 // noMemoryReserved reports whether the node reserves no memory beyond the eviction's threshold. Pods may then use all memory down to the
@@ -197,6 +208,7 @@ func Capacity(n *facts.Node, signal string) (int64, bool) {
 	if s, ok := CurrentSignal(n, signal); ok {
 		return s.Capacity, true
 	}
+	// The Node's status has the capacity for two of the signals.
 	name, inStatus := map[string]corev1.ResourceName{SignalMemory: corev1.ResourceMemory, "nodefs.available": corev1.ResourceEphemeralStorage}[signal]
 	if n.Object == nil || !inStatus {
 		return 0, false

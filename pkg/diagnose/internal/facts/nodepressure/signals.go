@@ -48,8 +48,8 @@ func Signals(n *facts.Node) []Signal {
 			out = append(out, Signal{Name: o.Signal, Available: o.Available, Capacity: o.Capacity, Evidence: []report.Evidence{e}})
 		}
 	}
-	for _, s := range []func(*facts.Node) (Signal, bool){MemorySignal, allocatableSignal} {
-		if s, ok := s(n); ok {
+	for _, compute := range []func(*facts.Node) (Signal, bool){MemorySignal, allocatableSignal} {
+		if s, ok := compute(n); ok {
 			out = append(out, s)
 		}
 	}
@@ -161,7 +161,7 @@ func (p Pressure) margin() int64 { return p.Available - p.Level }
 // NearThreshold reports whether the signal is below its eviction threshold or close above it. By this project's convention, close means
 // within 5% of capacity for memory, and within 2% for other signals.
 func (p Pressure) NearThreshold() bool {
-	if isMemory := signalRank(p.Name) < signalRank(""); isMemory {
+	if p.Name == SignalMemory || p.Name == SignalAllocatable {
 		return p.margin() < p.Capacity/20
 	}
 	return p.margin() < p.Capacity/50

@@ -28,8 +28,8 @@ func CheckLimitRangesForResize(pod, stored *corev1.Pod, ranges []corev1.LimitRan
 	return findLimitRangeViolation(pod, stored, ranges)
 }
 
-// findLimitRangeViolation returns a pod's first violation of the LimitRanges, or nil. If stored is not nil, it must have the same
-// containers, and resources whose request and limit are the same in stored are not checked.
+// findLimitRangeViolation returns a pod's first violation of the LimitRanges, or nil. stored is the pod before a resize, or nil. It must
+// have the same containers as pod. A resource is not checked if the resize changes neither its request nor its limit.
 func findLimitRangeViolation(pod, stored *corev1.Pod, ranges []corev1.LimitRange) *Violation {
 	for i := range ranges {
 		for index, item := range ranges[i].Spec.Limits {
@@ -125,11 +125,14 @@ func inMilli(q resource.Quantity) float64 { return math.Round(q.AsApproximateFlo
 func MinRequestForLimit(name corev1.ResourceName, limit resource.Quantity, ranges []corev1.LimitRange) (minRequest float64, rangeName string) {
 	for i := range ranges {
 		for _, item := range ranges[i].Spec.Limits {
-			if ratio := item.MaxLimitRequestRatio[name]; item.Type == corev1.LimitTypeContainer && inMilli(ratio) >= 1000 {
-				if request := inMilli(limit) / inMilli(ratio); request > minRequest {
-					minRequest = request
-					rangeName = ranges[i].Name
-				}
+			ratio := item.MaxLimitRequestRatio[name]
+			ratioApplies := item.Type == corev1.LimitTypeContainer && inMilli(ratio) >= 1000 // A valid ratio is at least 1.
+			if !ratioApplies {
+				continue
+			}
+			if request := inMilli(limit) / inMilli(ratio); request > minRequest {
+				minRequest = request
+				rangeName = ranges[i].Name
 			}
 		}
 	}

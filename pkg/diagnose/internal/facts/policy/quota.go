@@ -52,18 +52,7 @@ func CheckQuotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 				continue
 			}
 			hardLimit := hard[key]
-			needed := q.Status.Used[key].DeepCopy()
-			if inQuotaScope(r.Old, q) {
-				needed.Sub(multiply(before[key], r.Removed))
-			}
-			if needed.Sign() < 0 {
-				needed = resource.Quantity{}
-			}
-			if r.SurgesAgain && perPod.Cmp(before[key]) > 0 && inQuotaScope(r.Old, q) {
-				needed.Add(perPod)
-				needed.Sub(before[key])
-			}
-			needed.Add(multiply(perPod, r.Created))
+			needed := r.peakQuotaUsage(q, key, before[key], perPod)
 			if needed.Cmp(hardLimit) > 0 {
 				detail := fmt.Sprintf("allows %s of %s, and the namespace would use %s", &hardLimit, key, &needed)
 				if r.SurgesAgain {
@@ -77,6 +66,25 @@ func CheckQuotas(r Replacement, quotas []corev1.ResourceQuota) *Violation {
 		}
 	}
 	return nil
+}
+
+// peakQuotaUsage returns the namespace's highest usage of one key of a quota during the replacement. perOldPod and perNewPod are the
+// amounts that one pod counts against that key.
+func (r Replacement) peakQuotaUsage(q *corev1.ResourceQuota, key corev1.ResourceName, perOldPod, perNewPod resource.Quantity) resource.Quantity {
+	usage := q.Status.Used[key].DeepCopy()
+	if inQuotaScope(r.Old, q) {
+		usage.Sub(multiply(perOldPod, r.Removed))
+	}
+	if usage.Sign() < 0 {
+		usage = resource.Quantity{}
+	}
+	// In a later rollout, the old pod that runs beside its replacement already has the new size.
+	if r.SurgesAgain && perNewPod.Cmp(perOldPod) > 0 && inQuotaScope(r.Old, q) {
+		usage.Add(perNewPod)
+		usage.Sub(perOldPod)
+	}
+	usage.Add(multiply(perNewPod, r.Created))
+	return usage
 }
 
 // QuotasAfter returns copies of the quotas whose status.used includes the increase from replacing a workload's pods.
@@ -132,12 +140,13 @@ func (d QuotaDenial) Fits(r Replacement, raised corev1.ResourceList) bool {
 		if hard, set := raised[key]; set {
 			hardLimit = hard
 		}
+		// With a surge or a resize, the first pod must fit before any old pod is removed.
 		withFirstPod := inUse.DeepCopy()
-		withAllPods := inUse.DeepCopy()
 		withFirstPod.Add(perPod)
 		if (r.Surge || r.InPlace) && withFirstPod.Cmp(hardLimit) > 0 {
 			return false
 		}
+		withAllPods := inUse.DeepCopy()
 		// If the quota's usage is below that of the old pods, it does not include them. For a resize, the error has only the increase.
 		if freed := multiply(before[key], r.Removed); freed.Cmp(inUse) <= 0 && !r.InPlace {
 			withAllPods.Sub(freed)
@@ -176,6 +185,7 @@ func quotaUsage(pod *corev1.Pod) corev1.ResourceList {
 	out := corev1.ResourceList{corev1.ResourcePods: one, "count/pods": one}
 	for name, q := range resourcehelper.PodRequests(pod, resourcehelper.PodResourcesOptions{}) {
 		out["requests."+name] = q
+		// A quota can name a built-in resource without the prefix "requests.", but not an extended resource.
 		if !strings.Contains(string(name), "/") {
 			out[name] = q
 		}

@@ -40,10 +40,7 @@ func (p *Profile) recognizeApp() {
 				return slices.Contains(r.Beside, process.Name) || slices.Contains(r.Programs, process.Program)
 			})
 		},
-		func(r *program.Runtime) bool {
-			return slices.ContainsFunc(r.Options, func(o program.Options) bool { return p.hasEnv(o.Name) && !sharedWithRuntime(r, o) }) ||
-				slices.ContainsFunc(r.Settings, func(s program.Setting) bool { return s.Form == program.Variable && p.hasEnv(s.Name) })
-		},
+		func(r *program.Runtime) bool { return definesVariableOfApp(p, r) },
 		func(r *program.Runtime) bool { return r.HasImage(image) && p.runsImageApp(*r) },
 	}
 	known := program.Runtimes()
@@ -56,6 +53,12 @@ func (p *Profile) recognizeApp() {
 			}
 		}
 	}
+}
+
+// definesVariableOfApp reports whether the container's env defines a variable that is specific to the application r.
+func definesVariableOfApp(p *Profile, r *program.Runtime) bool {
+	return slices.ContainsFunc(r.Options, func(o program.Options) bool { return p.hasEnv(o.Name) && !sharedWithRuntime(r, o) }) ||
+		slices.ContainsFunc(r.Settings, func(s program.Setting) bool { return s.Form == program.Variable && p.hasEnv(s.Name) })
 }
 
 // hasLogged reports whether the log of the current or the last run has the known message with that reason.
@@ -76,9 +79,11 @@ func (p *Profile) flagApplies(f program.Flag) bool {
 	}
 	container := p.Container
 	repository, _ := program.SplitImage(container.Image)
-	names := append(program.Parse(slices.Concat(container.Command, container.Args)...).Programs, p.Program, path.Base(repository), program.ProgramOf(container.Image, container.Command))
+	names := program.Parse(slices.Concat(container.Command, container.Args)...).Programs
+	names = append(names, p.Program, path.Base(repository), program.ProgramOf(container.Image, container.Command))
 	for _, process := range p.allProcesses() {
-		names = append(append(names, process.Program), process.command.Programs...)
+		names = append(names, process.Program)
+		names = append(names, process.command.Programs...)
 	}
 	return slices.ContainsFunc(f.Programs, func(name string) bool { return slices.Contains(names, name) })
 }

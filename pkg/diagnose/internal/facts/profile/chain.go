@@ -80,15 +80,8 @@ func (p *Profile) CommandLineKnown() bool {
 // IsKnownEffective reports whether the JVM or Node.js flag f is known to be in effect, meaning that no unseen flag can override it.
 // If f is nil, it reports whether the runtime is known to have no such flag.
 func (p *Profile) IsKnownEffective(f *Flag) bool {
-	// An absolute size overrides a percentage, wherever each of them is set.
-	overrides := func(place flagPrecedence) bool { return f != nil && f.Bytes > 0 && f.precedence > place }
-	for _, o := range p.Runtime.Options {
-		if o.Overrides && p.IsSetOutsidePodSpec(o.Name) {
-			return false
-		}
-		if !o.Script && p.usesValueFrom(o.Name) && !p.environment().inConfigMap(o.Name) && !overrides(inScript) {
-			return false
-		}
+	if unseenVariableMayOverride(p, f) {
+		return false
 	}
 	switch {
 	case f == nil:
@@ -98,7 +91,28 @@ func (p *Profile) IsKnownEffective(f *Flag) bool {
 	case f.precedence == inScript, f.precedence == inMountedFile: // The flag was not observed on the command line.
 		return p.readByApp(*f)
 	}
-	return overrides(onCommandLine) || p.CommandLineKnown()
+	return isSizeThatOverrides(f, onCommandLine) || p.CommandLineKnown()
+}
+
+// unseenVariableMayOverride reports whether the runtime reads options from a variable whose value the pod spec does not show, and
+// whose flags could take precedence over f. f may be nil.
+func unseenVariableMayOverride(p *Profile, f *Flag) bool {
+	for _, o := range p.Runtime.Options {
+		if o.Overrides && p.IsSetOutsidePodSpec(o.Name) {
+			return true
+		}
+		valueUnread := !o.Script && p.usesValueFrom(o.Name) && !p.environment().inConfigMap(o.Name)
+		if valueUnread && !isSizeThatOverrides(f, inScript) {
+			return true
+		}
+	}
+	return false
+}
+
+// isSizeThatOverrides reports whether f is an absolute size with a higher precedence than place. A percentage does not qualify, because
+// an absolute size overrides it wherever each of them is set.
+func isSizeThatOverrides(f *Flag, place flagPrecedence) bool {
+	return f != nil && f.Bytes > 0 && f.precedence > place
 }
 
 // mayBeOverriddenByXmx reports whether a flag sizes the JVM's heap only in the absence of -Xmx, and -Xmx is not known to be absent.
@@ -132,7 +146,8 @@ func (p *Profile) CanSetVariable(s program.Setting) bool {
 			return f.Source == Env // an assignment in a shell command overrides the environment
 		}
 	}
-	programReadsIt := p.DetectedBy > ByImage && slices.ContainsFunc(slices.Concat(p.Runtime.Settings, p.AppOrRuntime().Settings), func(known program.Setting) bool { return known.Name == s.Name })
+	hasName := func(known program.Setting) bool { return known.Name == s.Name }
+	programReadsIt := p.DetectedBy > ByImage && slices.ContainsFunc(slices.Concat(p.Runtime.Settings, p.AppOrRuntime().Settings), hasName)
 	return programReadsIt && !p.hasEnv(s.Name) && !p.environment().hasUnreadEnvFrom()
 }
 

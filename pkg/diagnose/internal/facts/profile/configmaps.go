@@ -76,7 +76,8 @@ func (env environment) expandedContainer() corev1.Container {
 	return program.Expand(*env.container, env.configMapValue)
 }
 
-// hasUnreadEnvFrom reports whether the container takes variables from a Secret, or from a ConfigMap that was not read.
+// hasUnreadEnvFrom reports whether the container takes variables from a Secret, or from a ConfigMap that was not read. A source with a
+// prefix also counts as unread.
 func (env environment) hasUnreadEnvFrom() bool {
 	return slices.ContainsFunc(env.container.EnvFrom, func(from corev1.EnvFromSource) bool {
 		if from.ConfigMapRef == nil || from.Prefix != "" {
@@ -145,22 +146,28 @@ func (p *Profile) mountedFileFlags() []Flag {
 	for _, mount := range program.MountsOf(&p.Pod.Object.Spec, &p.Container.Container) {
 		data, _ := p.environment().configMap(mount.ConfigMap)
 		for _, key := range slices.DeleteFunc(slices.Sorted(maps.Keys(data)), func(key string) bool { return !mount.Has(key) }) {
-			var inFile []Flag
-			for _, line := range program.ParseFile(key, data[key]) {
-				if line.Row != entry.Name && line.Row != entry.RunsOn {
-					continue
-				}
-				inFile = slices.DeleteFunc(inFile, func(f Flag) bool { return f.Name == line.Name && f.Role != program.Buffer })
-				inFile = append(inFile, Flag{Flag: line.Flag, Source: ConfigMap, ConfigMap: mount.ConfigMap, Key: key, RawText: line.Text, precedence: inMountedFile,
-					Evidence: p.environment().configMapEvidence(mount.ConfigMap, key, line.Text)})
-			}
-			out = append(out, inFile...)
+			out = append(out, flagsInMountedFile(p, entry, mount.ConfigMap, key, data[key])...)
 		}
 	}
 	slices.SortStableFunc(out, func(left, right Flag) int {
 		return cmp.Or(cmp.Compare(left.Bytes, right.Bytes), cmp.Compare(left.Number, right.Number))
 	})
 	return out
+}
+
+// flagsInMountedFile returns the settings of the program entry, and of its runtime, in one file of a ConfigMap. A later line replaces an
+// earlier one with the same name, except for buffers.
+func flagsInMountedFile(p *Profile, entry program.Runtime, configMap, key, content string) []Flag {
+	var flags []Flag
+	for _, line := range program.ParseFile(key, content) {
+		if line.Row != entry.Name && line.Row != entry.RunsOn {
+			continue
+		}
+		flags = slices.DeleteFunc(flags, func(f Flag) bool { return f.Name == line.Name && f.Role != program.Buffer })
+		flags = append(flags, Flag{Flag: line.Flag, Source: ConfigMap, ConfigMap: configMap, Key: key, RawText: line.Text, precedence: inMountedFile,
+			Evidence: p.environment().configMapEvidence(configMap, key, line.Text)})
+	}
+	return flags
 }
 
 // recordUnreadConfigMaps adds the container's unreadable ConfigMaps to the report's list of unread data, if the program is recognized.

@@ -83,6 +83,7 @@ func (p *Profile) scriptIgnores(o program.Options) bool {
 // the default behavior.
 func (p *Profile) BehaviorAtCap(s program.Setting) program.AtCap {
 	if policy, ok := program.SettingNamed(s.EvictsWith); ok {
+		// The first of a policy's words is the one that does not evict.
 		if v := p.EffectiveValue(policy); v.Flag != nil && v.Text != policy.Words[0] {
 			return program.Evicts
 		}

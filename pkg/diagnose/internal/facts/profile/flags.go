@@ -142,14 +142,40 @@ func (p *Profile) IgnoredHeapFlag() (Flag, bool) {
 // It returns false if the size cannot be computed. Unlike [Profile.Heap], it ignores actual memory usage.
 func (p *Profile) ConfiguredHeap(limit uint64) (Heap, bool) {
 	percent, percentPresence := p.Flag(program.HeapPercent)
-	percentWins := percentPresence == Set && p.Runtime.Name == program.NodeJS
+	percentOverridesSize := percentPresence == Set && p.Runtime.Name == program.NodeJS
 	size := p.EffectiveValue(program.Setting{Name: "heap", Role: program.HeapMax})
-	if size.Bytes > 0 && !percentWins {
+	if size.Bytes > 0 && !percentOverridesSize {
 		return Heap{Bytes: size.Bytes, Flag: size.Flag, IsAppDefault: size.Flag == nil}, true
 	}
-	h := Heap{Percent: p.Runtime.HeapPercent}
+	h, known := heapAsPercentage(p, size, percent)
+	if !known {
+		return Heap{}, false
+	}
+	// A flag such as -XX:MaxRAM replaces the limit as the amount that the percentage refers to.
+	maxRAM, presence := p.Flag(program.VisibleMemory)
+	hasFixedMemory := presence == Set
+	_, ignoresLimits := p.Flag(program.IgnoresLimits)
+	if hasFixedMemory {
+		limit = maxRAM.Bytes
+	} else if ignoresLimits == Set {
+		return Heap{}, false
+	}
+	h.Bytes = percentOfMemory(h.Percent, limit)
+	if p.Runtime.Name == program.JVM {
+		h = withHotSpotMinimums(p, h, limit)
+	}
+	if hasFixedMemory {
+		h.Percent = 0 // The heap does not follow the limit.
+	}
+	return h, h.Bytes > 0 && limit > 0
+}
+
+// heapAsPercentage returns the heap as a percentage of memory, without its size in bytes. The percent flag has the highest precedence,
+// followed by a fraction flag, the application's default in size, and the runtime's default.
+func heapAsPercentage(p *Profile, size Value, percent Flag) (h Heap, known bool) {
+	h = Heap{Percent: p.Runtime.HeapPercent}
 	if size.Source == AppDefault && p.Runtime.Name == program.JVM {
-		h = (Heap{Percent: size.Default.DefaultPercent(), IsAppDefault: true})
+		h = Heap{Percent: size.Default.DefaultPercent(), IsAppDefault: true}
 		if h.Percent == 0 {
 			return Heap{}, false // The default depends on the node's memory, not on the limit.
 		}
@@ -160,37 +186,35 @@ func (p *Profile) ConfiguredHeap(limit uint64) (Heap, bool) {
 	if percent.Number > 0 && percent.Number <= 100 {
 		h = Heap{Percent: percent.Number, Flag: &percent}
 	}
-	maxRAM, presence := p.Flag(program.VisibleMemory)
-	hasFixedMemory := presence == Set
-	if _, ignoresLimits := p.Flag(program.IgnoresLimits); hasFixedMemory {
-		limit = maxRAM.Bytes
-	} else if ignoresLimits == Set {
-		return Heap{}, false
+	return h, true
+}
+
+// withHotSpotMinimums corrects a heap that was computed as a percentage of memory. HotSpot uses MinRAMPercentage where that gives less
+// than its built-in heap size, and otherwise at least that size. The maximum heap is also never below the initial heap.
+func withHotSpotMinimums(p *Profile, h Heap, memory uint64) Heap {
+	const (
+		builtInHeapBytes        = 124 << 20
+		defaultMinRAMPercentage = 50
+	)
+	small := Heap{Percent: defaultMinRAMPercentage}
+	if f, presence := p.Flag(program.SmallHeapPercent); presence == Set && f.Number > 0 && f.Number <= 100 {
+		small = Heap{Percent: f.Number, Flag: &f}
 	}
-	percentOfLimit := func(percent float64) uint64 { return uint64(float64(limit) * percent / 100) }
-	h.Bytes = percentOfLimit(h.Percent)
-	if p.Runtime.Name == program.JVM {
-		// HotSpot uses MinRAMPercentage where that gives less than its built-in heap size, and otherwise at least that size.
-		const builtInHeapBytes = 124 << 20
-		small := Heap{Percent: 50}
-		if f, presence := p.Flag(program.SmallHeapPercent); presence == Set && f.Number > 0 && f.Number <= 100 {
-			small = Heap{Percent: f.Number, Flag: &f}
-		}
-		small.Bytes = percentOfLimit(small.Percent)
-		if small.Bytes < builtInHeapBytes {
-			h = small
-		} else if h.Bytes < builtInHeapBytes {
-			h.Bytes = builtInHeapBytes
-			h.Percent = 0
-		}
-		if f, presence := p.Flag(program.HeapInitial); presence == Set && f.Bytes > h.Bytes {
-			h = Heap{Bytes: f.Bytes, Flag: &f}
-		}
-	}
-	if hasFixedMemory {
+	small.Bytes = percentOfMemory(small.Percent, memory)
+	if small.Bytes < builtInHeapBytes {
+		h = small
+	} else if h.Bytes < builtInHeapBytes {
+		h.Bytes = builtInHeapBytes
 		h.Percent = 0
 	}
-	return h, h.Bytes > 0 && limit > 0
+	if f, presence := p.Flag(program.HeapInitial); presence == Set && f.Bytes > h.Bytes {
+		return Heap{Bytes: f.Bytes, Flag: &f}
+	}
+	return h
+}
+
+func percentOfMemory(percent float64, memory uint64) uint64 {
+	return uint64(float64(memory) * percent / 100)
 }
 
 // specCommand is a container's parsed command or args, with the path of that field.
@@ -209,6 +233,7 @@ func (p *Profile) parseSpecCommand() []specCommand {
 		line = slices.Concat([]string{p.Program}, line)
 	}
 	command := program.Parse(line...)
+	// The args are parsed together with the command, whose own flags are then removed.
 	args := program.Parse(slices.Concat(line, container.Args)...)
 	args.Flags = args.Flags[min(len(command.Flags), len(args.Flags)):]
 	args.Ignored = args.Ignored[min(len(command.Ignored), len(args.Ignored)):]
@@ -237,7 +262,7 @@ func (p *Profile) specFlags() []Flag {
 	for _, r := range program.Runtimes() {
 		for _, s := range slices.Backward(r.Settings) {
 			if s.Form == program.Variable {
-				addEnv(s.Name, map[bool]flagPrecedence{true: inScript}[s.Script], parseVariable)
+				addEnv(s.Name, precedenceOfVariable(s), parseVariable)
 			}
 		}
 		for _, o := range r.Options {
@@ -273,6 +298,14 @@ func precedenceOf(o program.Options) flagPrecedence {
 		return inOverride
 	}
 	return inOptions
+}
+
+// precedenceOfVariable returns the precedence of a setting that is an environment variable, such as GOMEMLIMIT.
+func precedenceOfVariable(s program.Setting) flagPrecedence {
+	if s.Script {
+		return inScript
+	}
+	return inVariable
 }
 
 // sortByPrecedence sorts flags in place from lowest to highest precedence, and returns them.
@@ -316,6 +349,7 @@ func (p *Profile) readFlags() {
 			p.CommandLineRead = !p.Runtime.Retitles && !p.AppOrRuntime().Retitles && !isRetitled(process.Name)
 			for _, f := range process.command.Ignored {
 				p.IgnoredFlags = append(p.IgnoredFlags, Flag{Flag: f, Source: CommandLine, Evidence: source.processEvidence(process, "cmdline", "", f.String(), noEffect)})
+				// The same flag in the pod spec's args has no effect either.
 				flags = slices.DeleteFunc(flags, func(flag Flag) bool { return flag.precedence == inArgs && flag.String() == f.String() })
 			}
 			flags = p.mergeProcessFlags(flags, source, process)
@@ -387,6 +421,7 @@ func (p *Profile) loggedGOMAXPROCS() []Flag {
 // loggedHeapFlag returns the heap flag in a JVM's "Picked up" log message. It skips one that the pod spec also sets, unless it comes from
 // _JAVA_OPTIONS.
 func (p *Profile) loggedHeapFlag(reason program.Reason) (Flag, bool) {
+	// Only the numbers of a log message are stored, so the flag is rebuilt from the name of its number.
 	forms := map[string]string{"heapKiB": "-Xmx%sk", "heapMiB": "-Xmx%sm", "heapGiB": "-Xmx%sg", "heapPercent": "-XX:MaxRAMPercentage=%s", "heapFraction": "-XX:MaxRAMFraction=%s"}
 	for _, log := range []Log{p.CurrentLog(), p.LastLog()} {
 		m, _ := log.Find(reason)
@@ -416,9 +451,7 @@ func (p *Profile) mergeProcessFlags(spec []Flag, source *Profile, process Proces
 		flag := Flag{Flag: f, Source: CommandLine, Evidence: source.processEvidence(process, "cmdline", "", f.String(),
 			fmt.Sprintf("on the command line of %s in pod %s", check.Clip(process.Name), source.podName()))}
 		for _, specFlag := range spec {
-			reachesCommandLine := specFlag.precedence == inMountedFile || specFlag.precedence == inScript || specFlag.precedence == inArgs
-			sameValue := specFlag.Value == f.Value || (specFlag.Bytes > 0 && specFlag.Bytes == f.Bytes)
-			if reachesCommandLine && specFlag.Role == f.Role && sameValue {
+			if isOriginOfProcessFlag(specFlag, f) {
 				flag = specFlag
 			}
 		}
@@ -428,8 +461,17 @@ func (p *Profile) mergeProcessFlags(spec []Flag, source *Profile, process Proces
 	}
 	spec = slices.DeleteFunc(spec, func(flag Flag) bool {
 		merged := slices.ContainsFunc(observed, func(f Flag) bool { return f.Evidence == flag.Evidence })
+		// A flag that the start script had passed on would be on the command line.
 		droppedByScript := flag.precedence == inScript && p.CommandLineRead
 		return merged || droppedByScript
 	})
 	return sortByPrecedence(append(spec, observed...))
+}
+
+// isOriginOfProcessFlag reports whether a flag of the spec can be the origin of a flag on a process's command line: it is set in a place
+// that reaches the command line, and has the same role and value.
+func isOriginOfProcessFlag(specFlag Flag, processFlag program.Flag) bool {
+	reachesCommandLine := specFlag.precedence == inMountedFile || specFlag.precedence == inScript || specFlag.precedence == inArgs
+	sameValue := specFlag.Value == processFlag.Value || (specFlag.Bytes > 0 && specFlag.Bytes == processFlag.Bytes)
+	return reachesCommandLine && specFlag.Role == processFlag.Role && sameValue
 }

@@ -26,27 +26,34 @@ func (p *Profile) Present() *Profile {
 	podFlags := p.specFlags()
 	templateFlags := updated.specFlags()
 	added := slices.DeleteFunc(slices.Clone(templateFlags), func(f Flag) bool { return slices.ContainsFunc(podFlags, f.equals) || p.ignoresFlag(f) })
-	updated.Flags = slices.DeleteFunc(slices.Clone(p.Flags), func(f Flag) bool {
+	removedFromTemplate := func(f Flag) bool {
 		// Without the revisions, a flag that only the pod has may come from a webhook.
 		edited := revision == facts.OutdatedRevision || slices.ContainsFunc(added, f.sameNameAndSource)
 		return edited && slices.ContainsFunc(podFlags, f.equals) && !slices.ContainsFunc(templateFlags, f.equals)
-	})
-	if len(added) == 0 && len(updated.Flags) == len(p.Flags) {
+	}
+	kept := slices.DeleteFunc(slices.Clone(p.Flags), removedFromTemplate)
+	if flagsUnchanged := len(added) == 0 && len(kept) == len(p.Flags); flagsUnchanged {
 		updated.Container = p.Container
 	}
-	for _, f := range added {
-		if i := slices.IndexFunc(p.Flags, f.sameNameAndSource); i >= 0 { // Only the value changed, so the observed precedence still applies.
-			f.Observed = p.Flags[i].Observed
-			f.precedence = p.Flags[i].precedence
-		}
-		updated.Flags = append(updated.Flags, f)
-	}
-	updated.Flags = sortByPrecedence(updated.Flags)
+	updated.Flags = withTemplateFlags(kept, added, p.Flags)
 	updated.Container.Resources.Limits = facts.MergeResourceLists(p.Container.Resources.Limits, template.Resources.Limits)
 	if len(updated.TemplateChanges()) == 0 {
 		return p
 	}
 	return &updated
+}
+
+// withTemplateFlags appends the flags that a template added to kept, and sorts the result by precedence. An added flag that only changes
+// the value of one of podFlags inherits the precedence that was observed for it.
+func withTemplateFlags(kept, added, podFlags []Flag) []Flag {
+	for _, f := range added {
+		if i := slices.IndexFunc(podFlags, f.sameNameAndSource); i >= 0 {
+			f.Observed = podFlags[i].Observed
+			f.precedence = podFlags[i].precedence
+		}
+		kept = append(kept, f)
+	}
+	return sortByPrecedence(kept)
 }
 
 func (f Flag) sameNameAndSource(other Flag) bool {

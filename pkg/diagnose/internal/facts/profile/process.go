@@ -111,6 +111,7 @@ func (p *Process) parseStatus(status string) {
 			if err != nil || p.Runtime == program.Go {
 				continue
 			}
+			// A Go program always has several threads.
 			p.NotGo = !program.CatchesLikeGo(mask) || p.Threads <= 1
 			if !p.NotGo {
 				p.Runtime = program.Go
@@ -166,8 +167,10 @@ func (p *Profile) LastOOMKill() (Kill, bool) {
 	for _, kill := range slices.Backward(killsByPod(p.Pod.Node)[p.Pod.UID]) {
 		if singleContainer || slices.Contains(p.Container.IDs(), cgroup.ParsePath(kill.TaskMemcg).ContainerID) {
 			oomCgroup := cgroup.ParsePath(kill.OOMMemcg)
+			// The kernel lists the tasks of the cgroup that ran out of memory, which may hold more than this container.
 			ownCgroup := oomCgroup.ContainerID != "" || (singleContainer && oomCgroup.PodUID != "")
-			return newKill(*kill, len(kill.Tasks) > 0 && !kill.Truncated && ownCgroup), true
+			taskListComplete := len(kill.Tasks) > 0 && !kill.Truncated && ownCgroup
+			return newKill(*kill, taskListComplete), true
 		}
 	}
 	return Kill{}, false

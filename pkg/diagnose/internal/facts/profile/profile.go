@@ -69,6 +69,7 @@ func Of(pod *facts.Pod, container facts.Container) *Profile {
 	if cache[container.Name] == nil {
 		p := &Profile{Pod: pod, Container: container, Processes: processesOf(pod, container), Replica: recordedProfile(pod, container)}
 		if len(p.Processes) == 0 && p.Replica == nil {
+			// The processes of a newer run, or else those of another pod, stand in for the container's own.
 			p.Replica = restartedProfile(pod, container)
 			if p.Replica == nil {
 				p.Replica = replicaProfile(pod, container)
@@ -116,6 +117,7 @@ func (p *Profile) detectProgram() {
 		p.Because = []report.Evidence{found.evidence}
 		p.Program = found.program
 	}
+	// The command may name a more specific program than the interpreter, such as gunicorn for python.
 	onlyInterpreter := p.Runtime.Language && slices.Contains(p.Runtime.Programs, p.Program)
 	if p.Program == "" || onlyInterpreter {
 		for _, name := range program.Parse(slices.Concat(p.Container.Command, p.Container.Args)...).Programs {

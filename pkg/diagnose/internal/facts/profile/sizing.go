@@ -31,7 +31,8 @@ type Sizing struct {
 	isCount bool
 }
 
-// ForProcessName returns a profile for the container's processes with the given name. It returns p if they run the main program.
+// ForProcessName returns a profile for the container's processes with the given name. It returns p if they run the main program, or if
+// they are not recognized and include the largest process.
 func (p *Profile) ForProcessName(name string) *Profile {
 	runtime, programName, _ := program.OfProcess(name)
 	all := p.allProcesses()
@@ -61,17 +62,21 @@ func (p *Profile) TableEntry() (entry program.Runtime, guess bool) {
 	if p.Runtime.Name != "" && p.DetectedBy != ByImage {
 		return p.AppOrRuntime(), false
 	}
+	// No runtime was observed. A known program whose children hold the memory counts even if it is not the largest process.
 	processes := p.allProcesses()
-	if i := slices.IndexFunc(processes, func(process Process) bool { return program.RowOf(process.Program).Spawns }); i >= 0 && p.DetectedBy != ByProcess {
-		return program.RowOf(processes[i].Program), false
+	spawner := slices.IndexFunc(processes, func(process Process) bool { return program.RowOf(process.Program).Spawns })
+	if spawner >= 0 && p.DetectedBy != ByProcess {
+		return program.RowOf(processes[spawner].Program), false
 	}
+	// Processes that were seen and not recognized outweigh the image name.
 	if len(processes) > 0 || p.DetectedBy == ByProcess {
 		return program.Lookup(""), false
 	}
 	entry, _ = program.OfImage(p.Container.Image)
 	if p.App.Name != "" {
-		entry = p.App
-	} else if !p.runsImageProgram(entry) {
+		return p.App, true
+	}
+	if !p.runsImageProgram(entry) {
 		return program.Lookup(""), false
 	}
 	return entry, true
@@ -102,8 +107,10 @@ func (p *Profile) SizedByHeap() bool {
 // MemorySizing returns the setting that sizes the program's memory. It returns false if there is none, or if it is a worker count and only one
 // worker runs.
 func (p *Profile) MemorySizing() (Sizing, bool) {
-	if s, ok := p.resolveSizing(func(r program.Runtime) program.Sizer { return r.AtStart }, program.NodeMemory); ok && s.DefaultsToNodeSize() && p.oomKilledAtStartup() {
-		return s, true
+	// After an OOM kill at startup, a setting that allocates by the node's size at startup takes precedence.
+	atStart, found := p.resolveSizing(func(r program.Runtime) program.Sizer { return r.AtStart }, program.NodeMemory)
+	if found && atStart.DefaultsToNodeSize() && p.oomKilledAtStartup() {
+		return atStart, true
 	}
 	s, ok := p.resolveSizing(func(r program.Runtime) program.Sizer { return r.Memory }, program.NodeMemory)
 	if s.Role == program.Workers {
@@ -113,7 +120,8 @@ func (p *Profile) MemorySizing() (Sizing, bool) {
 			processCount = max(processCount, len(kill.Processes))
 		}
 		oneConfigured := s.Flag != nil && s.Flag.Number == 1
-		ok = (processCount == 0 || processCount >= parentAndTwoWorkers) && !oneConfigured
+		countUnknown := processCount == 0
+		ok = (countUnknown || processCount >= parentAndTwoWorkers) && !oneConfigured
 	}
 	return s, ok
 }
@@ -167,33 +175,55 @@ func (p *Profile) resolveSizing(selectSizer func(program.Runtime) program.Sizer,
 	if s.Name == "" {
 		s.Sizer = selectSizer(base)
 	}
-	if s.Name == "" || (s.Until != "" && !entry.Predates(p.Container.Image, s.Until)) {
+	if s.Name == "" {
 		return Sizing{}, false
+	}
+	if s.Until != "" && !entry.Predates(p.Container.Image, s.Until) {
+		return Sizing{}, false // The setting matters only in older versions of the program.
 	}
 	if guess {
 		s.Because = []report.Evidence{p.imageEvidence(entry.Name)}
 	}
+	correctWhatDefaultFollows(&s, entry, base, nodeResource)
+	adoptSettingInUse(&s)
+	return s, true
+}
+
+// correctWhatDefaultFollows makes the default of a setting follow nodeResource instead of the container's limit, if the program's version
+// ignores cgroup limits or if there is no CPU limit to follow. entry is the program, and base is its runtime.
+func correctWhatDefaultFollows(s *Sizing, entry, base program.Runtime, nodeResource program.Follows) {
+	p := s.Profile
 	if entry.Predates(p.Container.Image, s.Since) {
 		s.Follows = nodeResource
 		s.Default = ""
 		if s.Role == program.HeapMax && base.Name == program.Go {
-			s.Follows = base.Memory.Follows
+			s.Follows = base.Memory.Follows // The default of the Go runtime applies.
 		}
 	}
 	noCPULimit := p.Container.Resources.Limits.Cpu().IsZero() && p.Pod.Object.Spec.Resources == nil
 	if s.Follows == program.Limit && nodeResource == program.NodeCPUs && noCPULimit {
 		s.Follows = nodeResource
 	}
-	if f := p.EffectiveValue(s.Setting).Flag; f != nil {
-		s.Flag = f
-		s.Because = append(slices.Clip(s.Because), f.Evidence)
-		if f.Name != s.Name && (!s.Script || f.Source != CommandLine) {
-			s.Setting = f.Setting
+}
+
+// adoptSettingInUse records the flag that was seen for a setting, and switches to that flag's setting if it has another name. Without a
+// flag, it switches to the setting that suits the container's image.
+func adoptSettingInUse(s *Sizing) {
+	f := s.Profile.EffectiveValue(s.Setting).Flag
+	if f == nil {
+		preferred, ok := s.Profile.PreferredSetting(s.Role)
+		dependsOnImage := len(preferred.Images) > 0 || len(s.Images) > 0
+		if ok && dependsOnImage {
+			s.Setting = preferred
 		}
-	} else if preferred, ok := p.PreferredSetting(s.Role); ok && len(preferred.Images)+len(s.Images) > 0 {
-		s.Setting = preferred
+		return
 	}
-	return s, true
+	s.Flag = f
+	s.Because = append(slices.Clip(s.Because), f.Evidence)
+	passedByStartScript := s.Script && f.Source == CommandLine
+	if f.Name != s.Name && !passedByStartScript {
+		s.Setting = f.Setting
+	}
 }
 
 // currentValue returns the setting's observed size or count. It returns 0 if the setting was not seen or is a word such as "auto".
@@ -262,8 +292,8 @@ func (s Sizing) OriginText() string {
 	return fmt.Sprintf("%s's %s %s by default", s.Program, s.Label(), follows)
 }
 
-// ValueForLimit returns the formatted value to recommend for a limit. It returns false if none can be computed, or if the current value is
-// no larger.
+// ValueForLimit returns the formatted value to recommend for a limit. It returns false if none can be computed, if the current value is no
+// larger, if the setting counts workers that mostly wait, or if its behavior was not verified.
 func (s Sizing) ValueForLimit(limit uint64) (string, bool) {
 	amount := limit
 	if !s.isCount {

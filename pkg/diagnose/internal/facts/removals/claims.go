@@ -105,6 +105,7 @@ func (l *Log) readClaims() {
 		}
 		l.claims = append(l.claims, c)
 	}
+	// A NodeClaim that still exists is a better source than its events and its NodePool.
 	for _, object := range decodeList(l.snap, "nodeclaims.karpenter.sh", karpenter.DecodeNodeClaims) {
 		if c := byName[object.Name]; c != nil {
 			c.spec = &object.Spec
@@ -190,6 +191,7 @@ func (claims nodeClaims) candidatesFor(n *nodeTimeline) (out []*nodeClaim) {
 	}
 	begin := n.events[i]
 	announcement, wasAnnounced := n.events.first(trace.Removes, begin.At, begin.At.Add(sameActionWindow))
+	// The NodeClaim's removal falls between Karpenter's first event on the node and the announcement, or else the node's deletion.
 	until := begin.At.Add(EventTTL)
 	if wasAnnounced {
 		until = announcement.At.Add(time.Second)
@@ -201,7 +203,9 @@ func (claims nodeClaims) candidatesFor(n *nodeTimeline) (out []*nodeClaim) {
 		if c.removedAt.After(until) {
 			break
 		}
-		if sameReason := wasAnnounced == (c.announcement != nil) && (!wasAnnounced || c.announcement.Cause == announcement.Cause); sameReason && c.node == nil {
+		neitherAnnounced := !wasAnnounced && c.announcement == nil
+		sameCause := wasAnnounced && c.announcement != nil && c.announcement.Cause == announcement.Cause
+		if (neitherAnnounced || sameCause) && c.node == nil {
 			out = append(out, c)
 		}
 	}
@@ -223,7 +227,7 @@ func (claims nodeClaims) terminationPeriods(n *nodeTimeline) []removalPeriod {
 		removal.cause = warning.Cause
 		removal.detail = warning.Detail
 		removal = removal.capConfidence(report.Likely).withEvidence(warning.evidence())
-	} else if len(candidates) > 0 && !slices.ContainsFunc(candidates, func(c *nodeClaim) bool { return !c.expiredAt(event.At) }) {
+	} else if allClaimsExpired(candidates, event.At) {
 		removal = candidates[0].attributeToExpiry(removal)
 	} else if failed, ok := n.activeFailure(event.At); ok && event.At.Sub(failed.At) >= RepairToleration {
 		removal.cause = trace.Unhealthy
@@ -233,6 +237,11 @@ func (claims nodeClaims) terminationPeriods(n *nodeTimeline) []removalPeriod {
 	period := n.newPeriod(event.At, removal, rankInferred, func(TraceEvent) bool { return false })
 	period.from = event.At.Add(-maxClockSkew)
 	return []removalPeriod{period}
+}
+
+// allClaimsExpired reports whether there are NodeClaims, and all of them had reached their expireAfter at the given time.
+func allClaimsExpired(claims []*nodeClaim, at time.Time) bool {
+	return len(claims) > 0 && !slices.ContainsFunc(claims, func(c *nodeClaim) bool { return !c.expiredAt(at) })
 }
 
 func (c *nodeClaim) expiredAt(t time.Time) bool {

@@ -73,11 +73,10 @@ func (l *Log) explainReplicaDeletion(pod *podInstance, at time.Time, removal att
 	}
 	_, setWasRead := l.workloads[pod.controller]
 	isStandalone := owner == pod.controller && (setWasRead || owner.Kind != workload.ReplicaSet.Kind)
-	switch {
-	case wasScaledDown:
+	if wasScaledDown {
 		removal.detail = scaleDown.Size
-	case !isStandalone && !l.isNewestSet(pod.controller):
-		return removal
+	} else if !isStandalone && !l.isNewestSet(pod.controller) {
+		return removal // For an older ReplicaSet, a scale-in cannot be distinguished from a rollout.
 	}
 	removal.cause = trace.ScaledIn
 	return l.withAutoscaler(removal, owner, at)
@@ -137,6 +136,7 @@ func (l *Log) attributeToScaleDowns(set workload.Subject) {
 				unattributed--
 			}
 		}
+		// If the numbers differ, drop the pods that something else seems to have deleted.
 		if len(candidates) != unattributed {
 			candidates = slices.DeleteFunc(candidates, func(pod *podInstance) bool { return l.wasReplacedImmediately(pod) })
 		}

@@ -60,7 +60,8 @@ func (n *nodeTimeline) unreportedDrain() (removalPeriod, bool) {
 	return removalPeriod{attribution: deletion.capConfidence(report.Likely), rank: rankObserved, from: begin, at: begin, until: n.deletedAt, unreported: true}, true
 }
 
-// drainEvidenceFor returns what the node's pods show about whether the cordon e was part of a drain.
+// drainEvidenceFor returns what the node's pods show about whether the cordon in period was part of a drain. It ignores DaemonSet and
+// static pods, which a drain does not evict.
 func (n *nodeTimeline) drainEvidenceFor(s *snapshot.Snapshot, now time.Time, period removalPeriod) *drainEvidence {
 	deletedDuringCordon := !n.deletedAt.IsZero() && period.covers(n.deletedAt)
 	evidence := &drainEvidence{allPodsKnown: deletedDuringCordon || hasAllPodsOfNode(s, n.name)}
@@ -74,14 +75,16 @@ func (n *nodeTimeline) drainEvidenceFor(s *snapshot.Snapshot, now time.Time, per
 			stopped = append(stopped, pod)
 		}
 		if !pod.createdAt.Before(period.at) && !period.unreported {
-			continue
+			continue // The pod was created after the cordon.
 		}
 		if left := pod.leftNodeAt(deletedDuringCordon); left.After(evidence.lastPodLeftAt) {
 			evidence.lastPodLeftAt = left
 		}
 		const timeToStartDrain = 2 * time.Minute
 		drainHadTime := !period.until.Equal(forever) || now.Sub(period.at) >= timeToStartDrain
-		evidence.evictablePodStayed = evidence.evictablePodStayed || (drainHadTime && pod.isRunning() && isEvictable(s, pod.object))
+		if !evidence.evictablePodStayed && drainHadTime && pod.isRunning() {
+			evidence.evictablePodStayed = isEvictable(s, pod.object)
+		}
 	}
 	evidence.stoppedPods = len(stopped)
 	evidence.startedAt = firstSimultaneousStop(stopped)
@@ -152,12 +155,19 @@ func (n *nodeTimeline) explainPodRemoval(pod *podInstance, at time.Time) (attrib
 	removal := period.capConfidence(report.Likely)
 	switch {
 	case period.isUnattributedCordon() && !period.cordon.showsDrain(at):
-		removal.cause = trace.Cordoned
+		removal.cause = trace.Cordoned // A cordon alone does not prove a drain.
 		removal.detail = ""
-	case period.rank >= rankObserved && at.Sub(period.at) > typicalDrainTime && (period.cordon == nil || period.cordon.startedAt.IsZero()):
+	case period.explainsOnlyWeakly(at):
 		removal = removal.capConfidence(report.Possible)
 	}
 	return removal, true
+}
+
+// explainsOnlyWeakly reports whether the period is weak evidence for a pod's removal at the given time: no autoscaler or other actor is
+// known to have begun removing the node, the period began longer ago than a drain takes, and no pods were stopped together in it.
+func (p removalPeriod) explainsOnlyWeakly(at time.Time) bool {
+	drainObserved := p.cordon != nil && !p.cordon.startedAt.IsZero()
+	return p.rank >= rankObserved && at.Sub(p.at) > typicalDrainTime && !drainObserved
 }
 
 // cordonExplains reports whether the cordon period can be the reason why the pod was removed at the given time.

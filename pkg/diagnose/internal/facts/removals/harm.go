@@ -39,6 +39,7 @@ type Group struct {
 func (g Group) Last() Record {
 	last := g.Records[len(g.Records)-1]
 	for _, other := range g.Records {
+		// A detail that selects the row in the table of causes is kept.
 		if other.Detail != last.Detail && other.CauseInfo() == last.CauseInfo() && last.CauseInfo().Detail == "" {
 			last.Detail = ""
 		}
@@ -100,10 +101,11 @@ func Reportable(all []Record) []Record {
 func (l *Log) harmOf(records []Record) Harm {
 	last := records[len(records)-1]
 	// In Prometheus, a scale-in looks the same as any other deletion, so unexplained records from there count as routine.
-	if last.Routine() || !slices.ContainsFunc(records, func(r Record) bool { return !r.FromHistory || !r.Unexplained() }) {
+	hasEventOrCause := func(r Record) bool { return !r.FromHistory || !r.Unexplained() }
+	if last.Routine() || !slices.ContainsFunc(records, hasEventOrCause) {
 		return Routine
 	}
-	observedDirectly := slices.DeleteFunc(slices.Clone(records), func(r Record) bool { return r.FromHistory || r.Actor == "" || (r.PodTrace == nil && !r.stopSeen) })
+	observedDirectly := slices.DeleteFunc(slices.Clone(records), isIndirectRecord)
 	switch {
 	case longestChain(observedDirectly) >= minRepeats || l.removalsOutnumberReplicas(observedDirectly):
 		return Repeating
@@ -111,6 +113,11 @@ func (l *Log) harmOf(records []Record) Harm {
 		return Harmful
 	}
 	return Tolerated
+}
+
+// isIndirectRecord reports whether a removal was only inferred: it comes from Prometheus, has no actor, or has no trace on the pod itself.
+func isIndirectRecord(r Record) bool {
+	return r.FromHistory || r.Actor == "" || (r.PodTrace == nil && !r.stopSeen)
 }
 
 // longestChain returns the length of the longest chain of removals in the hour up to the last record. In a chain, each removed pod was
@@ -121,12 +128,14 @@ func longestChain(records []Record) (longest int) {
 	}
 	timeOf := func(r Record) time.Time { return r.At.Time }
 	records = inTimeRange(records, timeOf, records[len(records)-1].At.Add(-EventTTL), forever)
-	longestUpTo := make([]int, len(records))
+	longestUpTo := make([]int, len(records)) // longestUpTo[i] is the longest chain in records[:i+1].
 	for i, r := range records {
 		length := 1
 		// A replacement can be created a moment before the event about its predecessor, or wait minutes for a node.
 		earlier := inTimeRange(records[:i], timeOf, distantPast, r.createdAt.Add(time.Second))
-		if last := len(earlier) - 1; last >= 0 && r.createdAt.Sub(earlier[last].At.Time) <= typicalDrainTime && earlier[last].At.Before(&r.At) {
+		last := len(earlier) - 1
+		continuesChain := last >= 0 && r.createdAt.Sub(earlier[last].At.Time) <= typicalDrainTime && earlier[last].At.Before(&r.At)
+		if continuesChain {
 			length += longestUpTo[last]
 		}
 		longest = max(longest, length)
@@ -156,8 +165,10 @@ func (l *Log) removalsOutnumberReplicas(records []Record) bool {
 // leftNoReplica reports whether as many pods as the workload has replicas were removed at once.
 func leftNoReplica(owner *facts.Workload, records []Record) bool {
 	replicas, _ := owner.Replicas()
-	for i := replicas - 1; i >= 0 && i < len(records); i++ {
-		if records[i].At.Sub(records[i-replicas+1].At.Time) <= sameActionWindow {
+	// Check each sequence of that many consecutive removals.
+	for last := replicas - 1; last >= 0 && last < len(records); last++ {
+		first := last - replicas + 1
+		if records[last].At.Sub(records[first].At.Time) <= sameActionWindow {
 			return true
 		}
 	}

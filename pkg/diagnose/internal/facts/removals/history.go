@@ -51,12 +51,7 @@ func (l *Log) WithHistory(pods *prometheus.History, nodes *prometheus.Nodes, nod
 		h.Window = nodes.Window
 		lifetimes = nodes.Stays
 	}
-	fromEvents := map[report.Subject][]Record{}
-	for _, r := range l.podRecords {
-		if !r.Running && !r.finished && !r.At.Time.Before(h.From) && !r.At.After(h.Until) {
-			fromEvents[r.Subject] = append(fromEvents[r.Subject], r)
-		}
-	}
+	fromEvents := h.recordsFromEvents()
 	peers := map[workload.Subject][]prometheus.Stay{}
 	for _, s := range lifetimes {
 		subject := l.owners.Workload(h.controllerOf(s))
@@ -64,13 +59,14 @@ func (l *Log) WithHistory(pods *prometheus.History, nodes *prometheus.Nodes, nod
 	}
 	for _, s := range lifetimes {
 		r := Record{Removal: report.Removal{Subject: report.Subject{Kind: "Pod", Namespace: s.Pod.Namespace, Name: s.Pod.Name}, Node: s.Node}, UID: s.UID, Controller: h.controllerOf(s), FromHistory: true}
-		existing := l.existingPods[workload.Subject{Kind: "Pod", Namespace: s.Pod.Namespace, Name: s.Pod.Name}]
-		exists := existing != nil && (s.UID == "" || s.UID == existing.UID)
-		if i := slices.IndexFunc(fromEvents[r.Subject], func(record Record) bool { return record.UID == s.UID || record.UID == "" || s.UID == "" }); i >= 0 {
-			fromEvents[r.Subject][i].Unconfirmed = fromEvents[r.Subject][i].Unconfirmed && !h.Ended(s.Last)
+		samePod := func(record Record) bool { return record.UID == s.UID || record.UID == "" || s.UID == "" }
+		if i := slices.IndexFunc(fromEvents[r.Subject], samePod); i >= 0 {
+			// The record from the events is kept. The end of the pod's series confirms it.
+			record := &fromEvents[r.Subject][i]
+			record.Unconfirmed = record.Unconfirmed && !h.Ended(s.Last)
 			continue
 		}
-		if exists {
+		if h.podStillExists(s) {
 			continue
 		}
 		subject := l.owners.Workload(r.Controller)
@@ -88,6 +84,24 @@ func (l *Log) WithHistory(pods *prometheus.History, nodes *prometheus.Nodes, nod
 	}
 	Sort(h.Pods)
 	return h
+}
+
+// recordsFromEvents returns, by pod, the removals that events show within the history's window. It omits pods that still run or that
+// ended with their Job.
+func (h *History) recordsFromEvents() map[report.Subject][]Record {
+	fromEvents := map[report.Subject][]Record{}
+	for _, r := range h.log.podRecords {
+		if !r.Running && !r.finished && !r.At.Time.Before(h.From) && !r.At.After(h.Until) {
+			fromEvents[r.Subject] = append(fromEvents[r.Subject], r)
+		}
+	}
+	return fromEvents
+}
+
+// podStillExists reports whether the snapshot has a pod that was seen in Prometheus.
+func (h *History) podStillExists(s prometheus.Stay) bool {
+	existing := h.log.existingPods[workload.Subject{Kind: "Pod", Namespace: s.Pod.Namespace, Name: s.Pod.Name}]
+	return existing != nil && (s.UID == "" || s.UID == existing.UID)
 }
 
 func metricEvidence(metric, field, value string, at time.Time) report.Evidence {
@@ -109,19 +123,7 @@ func (h *History) attributeRemoval(pod prometheus.Stay, peers []prometheus.Stay)
 	if row, ok := trace.OfMetricReason(pod.Reason); ok {
 		return h.attributeToStatus(pod, row)
 	}
-	// A pod that a drain removes is replaced from the same ReplicaSet.
-	var newer *prometheus.Stay
-	replaced := false
-	for _, peer := range peers {
-		if startDelay := peer.First.Sub(pod.Last); peer.First.After(pod.First) && startDelay >= -typicalDrainTime-h.Step && startDelay <= typicalDrainTime+h.Step {
-			if peer.OwnerName == pod.OwnerName {
-				replaced = replaced || peer.Last.After(pod.Last)
-			} else {
-				newer = &peer
-			}
-		}
-	}
-	if newer != nil && !replaced && pod.OwnerKind == workload.ReplicaSet.Kind && h.log.owners.Workload(h.controllerOf(pod)).Kind == workload.Deployment.Kind {
+	if newer := h.successorInRollout(pod, peers); newer != nil {
 		return attribution{actor: workload.Deployment.Kind, cause: trace.Rollout, confidence: report.Likely,
 			evidence: []report.Evidence{metricEvidence(prometheus.PodInfo, "created_by_name", newer.OwnerName, newer.First)}}
 	}
@@ -129,6 +131,31 @@ func (h *History) attributeRemoval(pod prometheus.Stay, peers []prometheus.Stay)
 		return removal
 	}
 	return attribution{cause: trace.Unknown, confidence: report.Likely}
+}
+
+// successorInRollout returns a pod of another ReplicaSet that started around the end of a Deployment's pod, or nil. It also returns nil if
+// the pod was replaced from its own ReplicaSet, as happens in a drain. peers are the pods of the same workload.
+func (h *History) successorInRollout(pod prometheus.Stay, peers []prometheus.Stay) *prometheus.Stay {
+	var successor *prometheus.Stay
+	for _, peer := range peers {
+		startDelay := peer.First.Sub(pod.Last)
+		startedNearEnd := startDelay >= -typicalDrainTime-h.Step && startDelay <= typicalDrainTime+h.Step
+		if !peer.First.After(pod.First) || !startedNearEnd {
+			continue
+		}
+		if peer.OwnerName != pod.OwnerName {
+			successor = &peer
+		} else if peer.Last.After(pod.Last) {
+			return nil
+		}
+	}
+	if successor == nil || pod.OwnerKind != workload.ReplicaSet.Kind {
+		return nil
+	}
+	if h.log.owners.Workload(h.controllerOf(pod)).Kind != workload.Deployment.Kind {
+		return nil
+	}
+	return successor
 }
 
 // attributeToStatus attributes a pod's removal to the reason in its status. The node's history may refine a generic reason.
@@ -156,21 +183,10 @@ func (h *History) attributeToNode(name string, end time.Time) (attribution, bool
 		return attribution{}, false
 	}
 	last, seen := h.nodes.Last[name]
+	// The node's series must have ended around the pod's. Each bound allows for one step between samples.
 	nodeDeleted := seen && h.nodes.Ended(last) && last.Sub(end) <= typicalDrainTime+h.Step && end.Sub(last) <= 2*time.Minute+h.Step
-	var removal attribution
-	bestRank := -1
-	began := end
-	for _, t := range h.nodes.Taints[name] {
-		taint, rank, known := trace.OfTaint(t.Key, t.Value)
-		activeAtEnd := t.First.Sub(end) <= h.Step && end.Sub(t.Last) <= 2*time.Minute+h.Step
-		recent := nodeDeleted || taint.Role == trace.Removes || end.Sub(t.First) <= EventTTL+h.Step
-		if known && activeAtEnd && recent && (bestRank < 0 || rank < bestRank) {
-			bestRank = rank
-			began = t.First
-			removal = attribution{actor: taint.Actor, cause: taint.Cause, confidence: report.Likely, evidence: []report.Evidence{metricEvidence(prometheus.NodeTaint, "node="+name, t.Key, t.First)}}
-		}
-	}
-	if bestRank < 0 {
+	removal, began, tainted := h.attributeToTaint(name, end, nodeDeleted)
+	if !tainted {
 		removal = attribution{cause: trace.NodeDeleted, confidence: report.Likely}
 	}
 	if removal.cause == trace.Drained && !nodeDeleted { // A cordon alone does not prove a drain.
@@ -182,7 +198,25 @@ func (h *History) attributeToNode(name string, end time.Time) (attribution, bool
 	if nodeDeleted {
 		removal = removal.withEvidence(metricEvidence(prometheus.NodeInfo, "node="+name, "last sample", last))
 	}
-	return removal, bestRank >= 0 || nodeDeleted
+	return removal, tainted || nodeDeleted
+}
+
+// attributeToTaint explains a pod removal at time end by the most significant taint that the named node had then, and returns when that
+// taint appeared. An old taint counts only if it announces the node's removal, or if the node was deleted.
+func (h *History) attributeToTaint(name string, end time.Time, nodeDeleted bool) (removal attribution, began time.Time, found bool) {
+	bestRank := -1
+	began = end
+	for _, t := range h.nodes.Taints[name] {
+		taint, rank, known := trace.OfTaint(t.Key, t.Value)
+		activeAtEnd := t.First.Sub(end) <= h.Step && end.Sub(t.Last) <= 2*time.Minute+h.Step
+		recent := nodeDeleted || taint.Role == trace.Removes || end.Sub(t.First) <= EventTTL+h.Step
+		if known && activeAtEnd && recent && (bestRank < 0 || rank < bestRank) {
+			bestRank = rank
+			began = t.First
+			removal = attribution{actor: taint.Actor, cause: taint.Cause, confidence: report.Likely, evidence: []report.Evidence{metricEvidence(prometheus.NodeTaint, "node="+name, t.Key, t.First)}}
+		}
+	}
+	return removal, began, bestRank >= 0
 }
 
 // withKarpenterReason returns the removal with the disruption reason that Karpenter's metrics counted between from and until.

@@ -104,22 +104,27 @@ func (l *Log) readInstances() (all []*podInstance) {
 			all = append(all, pod)
 		}
 	}
+	indexByController(l.controllers, all)
+	return all
+}
+
+// indexByController adds each pod that has a controller to that controller's lists, and sorts the lists by time.
+func indexByController(controllers map[workload.Subject]*controllerPods, all []*podInstance) {
 	for _, pod := range all {
 		if pod.controller.Name == "" {
 			continue
 		}
-		c := cmp.Or(l.controllers[pod.controller], &controllerPods{})
-		l.controllers[pod.controller] = c
+		c := cmp.Or(controllers[pod.controller], &controllerPods{})
+		controllers[pod.controller] = c
 		c.byCreation = append(c.byCreation, pod)
 		if pod.stopEvent != nil {
 			c.byStop = append(c.byStop, pod)
 		}
 	}
-	for _, c := range l.controllers {
+	for _, c := range controllers {
 		slices.SortStableFunc(c.byCreation, func(left, right *podInstance) int { return left.createdAt.Compare(right.createdAt) })
 		slices.SortStableFunc(c.byStop, func(left, right *podInstance) int { return left.stopEvent.At.Compare(right.stopEvent.At) })
 	}
-	return all
 }
 
 // splitByInstance groups the events of all pods with the same name by UID, the oldest pod first. An event without a UID is assigned to
@@ -134,6 +139,7 @@ func splitByInstance(events timeline, object *corev1.Pod, now time.Time, name, c
 		}
 		return byUID[uid]
 	}
+	// The lifetimes of the pods must be known before the events without a UID can be assigned.
 	for _, event := range events {
 		if uid := podUID(event); uid != "" {
 			instanceOf(uid).updateLifetime(event)
@@ -172,7 +178,9 @@ func podUID(event TraceEvent) types.UID {
 func (p *podInstance) updateLifetime(event TraceEvent) {
 	// A StatefulSet's event for a name is repeated, so its times may be those of other pods.
 	created := event.Role == trace.Creates && p.controller.Kind != workload.StatefulSet.Kind
-	if (event.Role == trace.Begins || created) && p.object == nil && (p.createdAt.IsZero() || event.At.Before(p.createdAt)) {
+	showsStart := event.Role == trace.Begins || created
+	isEarliest := p.createdAt.IsZero() || event.At.Before(p.createdAt)
+	if showsStart && isEarliest && p.object == nil {
 		p.createdAt = event.At
 	}
 	// The kubelet also stops the sidecars of a pod that has completed.
@@ -203,6 +211,7 @@ func instanceAt(instances []*podInstance, event TraceEvent) (found *podInstance)
 			found = pod
 		}
 	}
+	// The creation time of a deleted pod is only that of its first known event, so the oldest pod may be older than it seems.
 	if found == nil && len(instances) > 0 && instances[0].object == nil {
 		return instances[0]
 	}

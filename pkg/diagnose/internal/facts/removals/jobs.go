@@ -22,15 +22,24 @@ import (
 // none of these applies.
 func (l *Log) explainJobStop(pod *podInstance, removal attribution) (attribution, bool) {
 	at := pod.stopEvent.At
-	if end, ok := l.endOfJob(pod.controller, at.Add(-maxClockSkew)); ok && !end.At.After(at.Add(time.Second)) && (end.Cause == trace.DeadlineExceeded || end.Cause == trace.Suspended) {
+	end, ended := l.endOfJob(pod.controller, at.Add(-maxClockSkew))
+	endStopsPods := end.Cause == trace.DeadlineExceeded || end.Cause == trace.Suspended
+	if ended && endStopsPods && !end.At.After(at.Add(time.Second)) {
 		removal.actor = workload.Job.Kind
 		removal.cause = end.Cause
 		return removal.withEvidence(end.Because...), true
 	}
+	return explainJobReplacement(l, pod, removal)
+}
+
+// explainJobReplacement attributes a stopped Job pod to its CronJob, which replaced the running Job with the next one. It returns false if
+// neither the CronJob's event nor the start of the next Job shows that.
+func explainJobReplacement(l *Log, pod *podInstance, removal attribution) (attribution, bool) {
+	at := pod.stopEvent.At
 	removal.actor = workload.CronJob.Kind
 	removal.cause = trace.Replaced
 	if deleted, ok := l.events[pod.controller].last(trace.DeletesJob, at.Add(-maxClockSkew), at.Add(time.Second)); ok {
-		_, hadEnded := l.endOfJob(pod.controller, distantPast)
+		_, hadEnded := l.endOfJob(pod.controller, distantPast) // Deleting a Job that has ended is only a cleanup.
 		return removal.withEvidence(deleted.evidence()), !hadEnded
 	}
 	// The spam filter soon drops the events of a CronJob that runs every minute. The start of the next Job then shows the replacement.
@@ -54,6 +63,7 @@ func (l *Log) jobLostPod(pod *podInstance, at time.Time) bool {
 	if end, ended := l.endOfJob(pod.controller, at.Add(-sameActionWindow)); ended && end.Cause != trace.Completed {
 		return true
 	}
+	// A podFailurePolicy can keep a lost pod out of status.failed, so that count is reliable only without one.
 	if job := l.workloads[pod.controller].Job; job != nil && job.Spec.PodFailurePolicy == nil {
 		return job.Status.Failed > 0 || pod.object != nil
 	}

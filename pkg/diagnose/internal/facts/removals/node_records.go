@@ -24,10 +24,12 @@ func (l *Log) NodeRemoval(name string) (Record, bool) {
 	r.Unconfirmed = n.deletedAt.IsZero() || registeredAgain
 	r.setAttribution(n.finalPeriod.at, n.finalPeriod.attribution)
 	if n.finalPeriod.unreported {
-		r.At = metav1.NewTime(n.deletedAt)
+		r.At = metav1.NewTime(n.deletedAt) // The start of an unreported drain is only an estimate.
 	}
 	r.Announced = n.finalPeriod.announcement
-	if event, ok := n.events.last(trace.Vanishes, distantPast, forever); ok && n.finalPeriod.rank != rankConsequence && !n.finalPeriod.unreported {
+	// Add the node's deletion as evidence, unless the period was itself derived from that deletion.
+	derivedFromDeletion := n.finalPeriod.rank == rankConsequence || n.finalPeriod.unreported
+	if event, ok := n.events.last(trace.Vanishes, distantPast, forever); ok && !derivedFromDeletion {
 		r.Because = n.finalPeriod.withEvidence(event.evidence()).evidence
 	}
 	l.addNodeDetails(&r)
@@ -52,16 +54,18 @@ func (l *Log) NodeRemovals() (all []Record) {
 // records nothing if the autoscaler itself had to evict a pod, because the node was then not empty.
 func (l *Log) setEmptiedBy(r *Record, n *nodeTimeline) {
 	before := r.At.Add(-maxClockSkew) // an autoscaler cordons the node itself
-	var last *Record
+	var last *Record                  // the last removal of a pod that does not belong to a DaemonSet
 	for _, pod := range l.PodRemovalsOnNode(n.name) {
 		if pod.Work != trace.Daemon {
 			last = &pod
 		}
 	}
-	if last != nil && (last.At.After(r.At.Time) || (last.Actor == r.Actor && last.At.After(before))) {
+	evictedByAutoscaler := last != nil && (last.At.After(r.At.Time) || (last.Actor == r.Actor && last.At.After(before)))
+	if evictedByAutoscaler {
 		return
 	}
 	drain, wasDrained := n.strongestPeriod(func(period removalPeriod) bool {
+		// A cordon by an unknown actor does not count if the node's last pod left for another reason than a drain.
 		emptied := !period.isUnattributedCordon() || last == nil || last.Cause == trace.Drained
 		return period.rank == rankObserved && period.at.Before(before) && period.covers(r.At.Time) && emptied
 	})

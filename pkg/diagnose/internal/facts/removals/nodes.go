@@ -72,13 +72,18 @@ func (n *nodeTimeline) periodByActor(actor string, t time.Time) (removalPeriod, 
 	return n.strongestPeriod(func(period removalPeriod) bool { return period.covers(t) && period.actor == actor })
 }
 
-// strongestPeriod returns the matching pod removal period with the most direct evidence of its cause. Ties go to the latest period.
+// strongestPeriod returns the matching pod removal period with the most direct evidence of its cause, which is the one with the lowest
+// rank. In a tie, a later period wins if it began more than maxClockSkew later.
 func (n *nodeTimeline) strongestPeriod(match func(removalPeriod) bool) (found removalPeriod, ok bool) {
 	if n == nil {
 		return removalPeriod{}, false
 	}
 	for _, period := range n.periods {
-		if match(period) && (!ok || period.rank < found.rank || (period.rank == found.rank && period.at.Sub(found.at) > maxClockSkew)) {
+		if !match(period) {
+			continue
+		}
+		winsTie := period.rank == found.rank && period.at.Sub(found.at) > maxClockSkew
+		if !ok || period.rank < found.rank || winsTie {
 			found = period
 			ok = true
 		}
@@ -107,6 +112,27 @@ func (n *nodeTimeline) activeFailure(t time.Time) (TraceEvent, bool) {
 
 // readNodes builds the timeline of each node that events mention: its NodeClaim, its drains and its removal.
 func (l *Log) readNodes(pods []*podInstance) {
+	addMentionedNodes(l, pods)
+	for _, pod := range pods {
+		if n := l.nodes[pod.node]; n != nil {
+			n.pods = append(n.pods, pod)
+		}
+	}
+	for _, n := range l.nodes {
+		if event, ok := n.events.last(trace.Vanishes, distantPast, forever); ok {
+			n.deletedAt = event.At
+		}
+	}
+	l.readClaims()
+	actors := l.findSilentDrainers()
+	for _, n := range l.nodes {
+		n.periods = slices.Concat(n.announcedPeriods(), l.claims.terminationPeriods(n), n.cordonPeriods(actors), n.deletionPeriods())
+		slices.SortStableFunc(n.periods, func(left, right removalPeriod) int { return left.at.Compare(right.at) })
+	}
+}
+
+// addMentionedNodes adds a timeline to the log for each node that an event mentions, or that has a pod whose status shows a removal.
+func addMentionedNodes(l *Log, pods []*podInstance) {
 	add := func(name string) {
 		if l.nodes[name] == nil {
 			object, _ := l.snap.NodeNamed(name)
@@ -127,22 +153,6 @@ func (l *Log) readNodes(pods []*podInstance) {
 		if pod.statusTrace != nil && pod.node != "" {
 			add(pod.node)
 		}
-	}
-	for _, pod := range pods {
-		if n := l.nodes[pod.node]; n != nil {
-			n.pods = append(n.pods, pod)
-		}
-	}
-	for _, n := range l.nodes {
-		if event, ok := n.events.last(trace.Vanishes, distantPast, forever); ok {
-			n.deletedAt = event.At
-		}
-	}
-	l.readClaims()
-	actors := l.findSilentDrainers()
-	for _, n := range l.nodes {
-		n.periods = slices.Concat(n.announcedPeriods(), l.claims.terminationPeriods(n), n.cordonPeriods(actors), n.deletionPeriods())
-		slices.SortStableFunc(n.periods, func(left, right removalPeriod) int { return left.at.Compare(right.at) })
 	}
 }
 
@@ -202,9 +212,10 @@ func (n *nodeTimeline) announcedPeriods() (out []removalPeriod) {
 		period := n.newPeriod(event.At, attributionOf(event), rank, ends)
 		period.announcement = &event
 		// An interruption has several events, of which only one names its kind.
-		if i := slices.IndexFunc(out, func(other removalPeriod) bool {
+		sameRemoval := func(other removalPeriod) bool {
 			return other.cause == period.cause && other.actor == period.actor && other.until.Equal(period.until)
-		}); i < 0 {
+		}
+		if i := slices.IndexFunc(out, sameRemoval); i < 0 {
 			out = append(out, period)
 		} else if out[i].detail == "" && period.detail != "" {
 			out[i].attribution = period.attribution
@@ -318,6 +329,7 @@ func (n *nodeTimeline) inferCordonCause(period *removalPeriod, drainers silentDr
 		period.from = period.at.Add(-drainLeadTime)
 		period.attribution = period.withEvidence(drainers.upgrade...)
 	}
+	// If no actor was found, an event of the cloud controller shows that the node's instance is gone.
 	for _, event := range n.events.between(period.at, period.until) {
 		if period.isUnattributedCordon() && event.Actor == trace.CloudController {
 			period.detail = trace.InstanceGone
@@ -334,11 +346,14 @@ func (n *nodeTimeline) isKuredCordon(period removalPeriod) bool {
 	}
 	annotatedAt, err := time.Parse(time.RFC3339, n.object.Annotations[trace.KuredReboot])
 	waited := period.at.Sub(annotatedAt)
-	if _, rebootedBefore := n.events.first(trace.Reboots, annotatedAt, period.from); err != nil || rebootedBefore || waited < -maxClockSkew {
+	_, rebootedBefore := n.events.first(trace.Reboots, annotatedAt, period.from)
+	annotatedAfterCordon := waited < -maxClockSkew
+	if err != nil || rebootedBefore || annotatedAfterCordon {
 		return false
 	}
 	stillWaits := n.object.Annotations[trace.KuredWaits] != "" && period.until.Equal(forever)
-	return waited <= typicalDrainTime || stillWaits || (period.cause == trace.Rebooted && waited <= longestWait)
+	rebootedAfterWait := period.cause == trace.Rebooted && waited <= longestWait
+	return waited <= typicalDrainTime || stillWaits || rebootedAfterWait
 }
 
 // mayBeInEKSNodeGroup reports whether the node has the taint of an EKS upgrade, or was deleted by the cloud controller and not by Karpenter.
@@ -371,6 +386,7 @@ func (n *nodeTimeline) deletionPeriods() (out []removalPeriod) {
 		if removal.cause == trace.NodeDeleted {
 			period.from = event.At // Kubernetes deletes its pods later
 		}
+		// Several events can report the same deletion. One that names the actor is preferred.
 		if last := len(out) - 1; last < 0 || !out[last].covers(event.At) {
 			out = append(out, period)
 		} else if event.Actor != "" {

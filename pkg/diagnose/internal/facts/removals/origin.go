@@ -95,6 +95,7 @@ func describeFields(fields []facts.Difference) string {
 	}
 	old := cmp.Or(first.Old, "<none>")
 	updated := cmp.Or(first.New, "<none>")
+	// Omit the part of the image's path that did not change.
 	if repository := old[:strings.LastIndexByte(old, '/')+1]; first.Kind == facts.ImageDifference && strings.HasPrefix(updated, repository) {
 		old = old[len(repository):]
 		updated = updated[len(repository):]

@@ -112,7 +112,7 @@ func (p *podInstance) controllerDeletion(until time.Time) *TraceEvent {
 func (p *podInstance) removalEvent(until time.Time, deletion *TraceEvent) *TraceEvent {
 	if event, ok := p.events.first(trace.Removes, distantPast, until); ok {
 		if deletion != nil && event.At.Sub(deletion.At) > sameActionWindow {
-			return nil
+			return nil // The controller had already deleted the pod.
 		}
 		return &event
 	}
@@ -144,6 +144,7 @@ func (l *Log) attributeFromTrace(pod *podInstance, event TraceEvent) {
 	case event.Actor == trace.TaintManager:
 		removal = l.withTaint(removal, pod.node, event.At)
 	case event.Actor == trace.Karpenter && (event.Cause == trace.Deleted || event.Cause == trace.Unknown):
+		// The pod's event has no specific cause, but the events of its node may.
 		if period, ok := n.periodByActor(trace.Karpenter, event.At); ok && period.cause != trace.Unknown {
 			removal = period.attribution.withEvidence(removal.evidence...)
 		}
@@ -152,6 +153,7 @@ func (l *Log) attributeFromTrace(pod *podInstance, event TraceEvent) {
 		removal.cause = period.cause
 		removal.detail = period.detail
 	}
+	// A trace without a field is an event, so the pod's status is additional evidence.
 	if pod.statusTrace != nil && event.Field == "" {
 		removal = removal.withEvidence(pod.statusTrace.evidence())
 	}
@@ -215,12 +217,14 @@ func (l *Log) attributeStop(pod *podInstance) {
 		return
 	case pod.object != nil && pod.object.DeletionTimestamp == nil:
 		return // The pod terminated without being deleted, and its status has the reason.
-	case l.attributeToUnrecordedScaleIn(pod):
-		return
 	default:
+		if l.attributeToUnrecordedScaleIn(pod) {
+			return
+		}
 		l.setRecord(pod, at, attribution{cause: trace.Unknown, confidence: report.Likely, evidence: []report.Evidence{pod.stopEvent.evidence()}})
 		pod.record.Unconfirmed = pod.object == nil && !l.wasReplaced(pod, at, typicalDrainTime)
 	}
+	// A Job's pod may have completed instead.
 	if pod.controller.Kind == workload.Job.Kind {
 		pod.record.Unconfirmed = !l.jobLostPod(pod, at)
 	}
@@ -249,27 +253,46 @@ func (l *Log) attributeAbsence(pod *podInstance) {
 // the pod existed.
 func (l *Log) attributeToNodeRemoval(pod *podInstance, seen TraceEvent) bool {
 	n := l.nodes[pod.node]
-	if n == nil || n.finalPeriod == nil || n.deletedAt.IsZero() || n.deletedAt.Before(seen.At) {
-		notReady, wasNotReady := pod.events.last(trace.Fails, distantPast, forever)
-		if wasNotReady {
-			lost := attribution{cause: trace.NodeLost, detail: trace.NotReady, confidence: report.Possible, evidence: []report.Evidence{notReady.evidence()}}
-			l.setRecord(pod, notReady.At, lost).Unconfirmed = true
-		}
-		return wasNotReady
+	nodeWasRemoved := n != nil && n.finalPeriod != nil && !n.deletedAt.IsZero()
+	if !nodeWasRemoved || n.deletedAt.Before(seen.At) {
+		return attributeToNotReadyNode(l, pod)
 	}
 	// An autoscaler writes an event for each pod that it evicts, so a pod without that event had already left the node.
-	if byAutoscaler := n.finalPeriod.actor == trace.Karpenter || n.finalPeriod.actor == trace.ClusterAutoscaler; byAutoscaler && pod.controller.Kind != workload.DaemonSet.Kind {
+	byAutoscaler := n.finalPeriod.actor == trace.Karpenter || n.finalPeriod.actor == trace.ClusterAutoscaler
+	if byAutoscaler && pod.controller.Kind != workload.DaemonSet.Kind {
 		return false
 	}
-	end := *n.finalPeriod
-	if end.isUnattributedCordon() { // a drain would have made the kubelet stop the pod
-		end, _ = n.strongestPeriod(func(period removalPeriod) bool { return period.rank == rankConsequence && period.covers(n.deletedAt) })
-	}
+	end := n.periodThatEndedUnstoppedPods()
 	confidence, ran := l.ranUntil(pod, seen.At, end.at)
 	if ran {
-		l.setRecord(pod, slices.MaxFunc([]time.Time{end.at, seen.At}, time.Time.Compare), end.capConfidence(confidence).withEvidence(seen.evidence()))
+		removedAt := slices.MaxFunc([]time.Time{end.at, seen.At}, time.Time.Compare)
+		l.setRecord(pod, removedAt, end.capConfidence(confidence).withEvidence(seen.evidence()))
 	}
 	return ran
+}
+
+// attributeToNotReadyNode records that a pod may have been lost with its node, if one of the pod's events says that the node was not
+// ready. It reports whether there is such an event.
+func attributeToNotReadyNode(l *Log, pod *podInstance) bool {
+	notReady, found := pod.events.last(trace.Fails, distantPast, forever)
+	if !found {
+		return false
+	}
+	lost := attribution{cause: trace.NodeLost, detail: trace.NotReady, confidence: report.Possible, evidence: []report.Evidence{notReady.evidence()}}
+	l.setRecord(pod, notReady.At, lost).Unconfirmed = true
+	return true
+}
+
+// periodThatEndedUnstoppedPods returns the period that explains the end of the pods that the kubelet of a removed node never stopped.
+// That is the period in which the node was removed, unless it is a cordon by an unknown actor. A drain would have made the kubelet stop
+// the pods, so the deletion of the node explains them instead.
+func (n *nodeTimeline) periodThatEndedUnstoppedPods() removalPeriod {
+	if !n.finalPeriod.isUnattributedCordon() {
+		return *n.finalPeriod
+	}
+	isDeletion := func(period removalPeriod) bool { return period.rank == rankConsequence && period.covers(n.deletedAt) }
+	deletion, _ := n.strongestPeriod(isDeletion)
+	return deletion
 }
 
 // ranUntil reports whether a pod that existed at time seen was still running when its node was removed at time end, and how certain

@@ -245,7 +245,7 @@ func (l *Log) PodRemovalsOnNode(name string) []Record { return l.byNode[name] }
 // LastPodRemoval returns the latest removal record of the named pod, and whether there is one. An empty namespace matches any.
 func (l *Log) LastPodRemoval(namespace, name string) (Record, bool) {
 	for _, r := range slices.Backward(l.podRecords) {
-		if r.Subject.Name == name && cmp.Or(namespace, r.Subject.Namespace) == r.Subject.Namespace {
+		if r.Subject.Name == name && (namespace == "" || r.Subject.Namespace == namespace) {
 			return r, true
 		}
 	}
@@ -269,6 +269,7 @@ func OfPod(pod *facts.Pod) (Record, bool) {
 	if !inStatus {
 		return Record{}, false
 	}
+	// The log has no record to use, so build one from the pod's status alone.
 	instance := &podInstance{name: podKey(pod.Object), uid: pod.Object.UID, object: pod.Object, node: pod.Object.Spec.NodeName, controller: controllerOfObject(pod.Object)}
 	instance.statusTrace = &TraceEvent{status, facts.LastSeen(*status.Event)}
 	l.attributeFromTrace(instance, *instance.statusTrace)

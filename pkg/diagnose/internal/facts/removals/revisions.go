@@ -46,14 +46,15 @@ func (c *revisionChange) attributeToRollout(removal attribution) attribution {
 	return removal.withEvidence(c.evidence)
 }
 
-// readRevisions finds the revisions of each workload that has lost a pod or was scaled up.
+// readRevisions finds the revisions of each workload that has a stopped pod, or events of its own or of its controllers.
 func (l *Log) readRevisions() {
 	sets := map[workload.Subject][]workload.Subject{}
 	affected := map[workload.Subject]bool{}
 	for _, name := range sortedKeys(l.controllers) {
 		owner := l.owners.Workload(name)
 		sets[owner] = append(sets[owner], name)
-		affected[owner] = affected[owner] || len(l.controllers[name].byStop)+len(l.events[name])+len(l.events[owner]) > 0
+		hasActivity := len(l.controllers[name].byStop) > 0 || len(l.events[name]) > 0 || len(l.events[owner]) > 0
+		affected[owner] = affected[owner] || hasActivity
 	}
 	for owner, isAffected := range affected {
 		var all []revision
@@ -120,7 +121,9 @@ func (l *Log) replicaSetRevisions(owner workload.Subject, controllers []workload
 		}
 		c := l.controllers[name]
 		for _, pod := range c.createdBetween(l.asOf.Add(-EventTTL), forever) {
-			if isReplacement := len(c.stoppedBetween(pod.createdAt.Add(-sameActionWindow), pod.createdAt.Add(sameActionWindow))) > 0; !isReplacement {
+			// A pod that only replaces a stopped one does not show that the ReplicaSet grew.
+			isReplacement := len(c.stoppedBetween(pod.createdAt.Add(-sameActionWindow), pod.createdAt.Add(sameActionWindow))) > 0
+			if !isReplacement {
 				add(name.Name, pod.createdAt, report.Evidence{Source: "api:pods/" + pod.name.Namespace + "/" + pod.name.Name, Field: "metadata.ownerReferences", Value: name.Name,
 					Means: "another ReplicaSet had begun to create pods", At: metav1.NewTime(pod.createdAt)}, true)
 			}
@@ -146,6 +149,7 @@ func (l *Log) supersededBy(pod *podInstance, at time.Time) *revisionChange {
 			return &revisionChange{current, replicaSet.Template}
 		}
 	}
+	// A revision can also begin after the removal, if only a new pod shows it, or if the strategy Recreate waits for the old pods.
 	for _, next := range between(until, at.Add(maxTerminationTime(l.workloads[owner]))) {
 		if next.name == pod.controller.Name {
 			break
@@ -220,6 +224,7 @@ func (l *Log) outdatedBy(pod *podInstance, at time.Time) *revisionChange {
 		created = l.asOf.Add(-EventTTL)
 	}
 	revisions := l.revisions[pod.controller]
+	// Revision 1 is the initial template, not a change.
 	firstLater := slices.IndexFunc(revisions, func(r revision) bool { return r.at.After(created) && r.number != 1 })
 	if firstLater < 0 || revisions[firstLater].at.After(at.Add(time.Second)) {
 		return nil

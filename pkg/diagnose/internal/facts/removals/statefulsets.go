@@ -23,6 +23,7 @@ func (l *Log) attributeStatefulSetDeletion(pod *podInstance, at time.Time, remov
 		l.setRecord(pod, at, scaleIn)
 		return
 	}
+	// The pod had already failed, so that event explains its removal.
 	if rejected, ok := pod.events.last(trace.Ends, distantPast, at); ok {
 		rejected.Detail = rejected.Event.Reason
 		l.attributeFromTrace(pod, rejected)
@@ -43,6 +44,7 @@ func (l *Log) attributeStatefulSetDeletion(pod *podInstance, at time.Time, remov
 		removal = removal.capConfidence(report.Likely)
 		removal.cause = trace.Rollout
 	case wasRunning && knowsAllRevisions(l.revisions[pod.controller]) && change == nil && !mayBeCleanup:
+		// The pod was neither outdated nor terminated, which leaves only a scale-in.
 		removal = removal.capConfidence(report.Likely)
 		removal.cause = trace.ScaledIn
 	}
@@ -69,8 +71,10 @@ func (l *Log) explainStatefulSetStop(pod *podInstance, removal attribution) (att
 	if scaleIn, ok := l.explainStatefulSetScaleIn(pod, at, removal); ok {
 		return scaleIn, true
 	}
-	repeated := slices.ContainsFunc(l.events[pod.name].between(at, forever), func(event TraceEvent) bool { return event.Role == trace.Deletes && event.Event.Count > 2 })
-	if change := l.outdatedBy(pod, at); change != nil && (repeated || l.mayHaveDroppedEvents(pod.controller)) && l.isRecreatedAtOnce(pod, at) {
+	// An event records only its first and last time, so a count above 2 hides a deletion in between.
+	hidesDeletion := func(event TraceEvent) bool { return event.Role == trace.Deletes && event.Event.Count > 2 }
+	mayBeMerged := slices.ContainsFunc(l.events[pod.name].between(at, forever), hidesDeletion)
+	if change := l.outdatedBy(pod, at); change != nil && (mayBeMerged || l.mayHaveDroppedEvents(pod.controller)) && l.isRecreatedAtOnce(pod, at) {
 		return change.attributeToRollout(removal), true
 	}
 	return removal, false
@@ -116,7 +120,7 @@ func (l *Log) isRecreatedAtOnce(pod *podInstance, at time.Time) bool {
 // ordinal kept running, which rules out a scale-in, or if the next lower pod was deleted soon after this one was replaced.
 func (l *Log) isRollingUpdate(pod *podInstance, at time.Time) bool {
 	if set := l.workloads[pod.controller].StatefulSet; set != nil && set.Generation == 1 {
-		return false
+		return false // The spec has never changed.
 	}
 	if slices.ContainsFunc(l.neighbors(pod, 1), func(higher *podInstance) bool { return higher.ranWellPast(at) }) {
 		return true
