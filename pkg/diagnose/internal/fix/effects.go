@@ -64,6 +64,7 @@ func (e evaluation) serverSideApplyWarning() string {
 	if owner.Meta == nil || !e.plan.steps.Runnable() || (want.Empty() && len(e.intent.program.Arguments) == 0) {
 		return ""
 	}
+	// If the fix changes only requests and limits, only the managers of those fields matter.
 	var resourceFields []string
 	if !e.intent.hasSizedSettings() && !want.OfProbes() {
 		for prefix, list := range map[string]corev1.ResourceList{"requests.": want.Own.Requests, "limits.": want.Own.Limits} {
@@ -90,7 +91,8 @@ func (e evaluation) resizeWarning() string {
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
 		before := old.Resources
 		after := resized.Resources
-		if same := before.Requests[name].Equal(after.Requests[name]) && before.Limits[name].Equal(after.Limits[name]); !same && restartsOnResize(old, name) {
+		same := before.Requests[name].Equal(after.Requests[name]) && before.Limits[name].Equal(after.Limits[name])
+		if !same && restartsOnResize(old, name) {
 			return fmt.Sprintf("This restarts container %s: its resizePolicy for %s is RestartContainer.", old.Name, name)
 		}
 	}

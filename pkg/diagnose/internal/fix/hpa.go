@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
@@ -39,8 +40,7 @@ func CheckReplicas(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 		}
 		hpa := facts.HPAOf(s, target)
 		if hpa == nil {
-			_, err := s.HorizontalPodAutoscalers()
-			if unread := err != nil || s.Partial("cluster/"+facts.HPAResource+".json") != nil; unread && replicas > 0 && !noted {
+			if hasUnreadHPAs(s) && replicas > 0 && !noted {
 				r = noteHPAsUnread(r)
 				noted = true
 			}
@@ -54,7 +54,7 @@ func CheckReplicas(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 		case replicas == 0, replicas < minReplicas, hpa.Spec.MaxReplicas == 0: // maxReplicas is 0 in older bundles, which lack the bounds.
 			return check.Remedy{Summary: r.Summary, Check: &report.Check{Outcome: report.Fails, Reason: ResetByHPA, Detail: title + " would reset the replicas."}}
 		case replicas == minReplicas:
-			continue
+			continue // The HPA does not scale below this number.
 		}
 		steps, advice := raiseHPABounds(hpa, replicas)
 		r.Steps = slices.Concat(r.Steps[:i], steps, r.Steps[i+1:])
@@ -134,7 +134,8 @@ func (e evaluation) withHPAWarnings(r check.Remedy) check.Remedy {
 	if hpa != nil {
 		r.Warn(report.CautionAvailability, e.hpaQuotaWarning(hpa))
 	}
-	if !facts.RequestsMore(pod.Object, e.predictedPod) && !facts.RequestsMore(e.predictedPod, pod.Object) {
+	requestsChange := facts.RequestsMore(pod.Object, e.predictedPod) || facts.RequestsMore(e.predictedPod, pod.Object)
+	if !requestsChange {
 		return r
 	}
 	if hpa == nil {
@@ -145,9 +146,15 @@ func (e evaluation) withHPAWarnings(r check.Remedy) check.Remedy {
 		}
 		return r
 	}
+	return withScalingPointWarnings(r, hpa, pod.Object, e.predictedPod)
+}
+
+// withScalingPointWarnings adds a warning to r for each utilization target that makes the HPA scale at a different usage for newPod than
+// for oldPod. It adds none if minReplicas equals maxReplicas.
+func withScalingPointWarnings(r check.Remedy, hpa *autoscalingv2.HorizontalPodAutoscaler, oldPod, newPod *corev1.Pod) check.Remedy {
 	for _, t := range facts.UtilizationTargets(hpa) {
-		oldThreshold := t.ScalingPoint(pod.Object)
-		newThreshold := t.ScalingPoint(e.predictedPod)
+		oldThreshold := t.ScalingPoint(oldPod)
+		newThreshold := t.ScalingPoint(newPod)
 		moves := oldThreshold != 0 && newThreshold != 0 && oldThreshold != newThreshold
 		if fixedSize := ptr.Deref(hpa.Spec.MinReplicas, 1) == hpa.Spec.MaxReplicas; fixedSize || !moves {
 			continue
@@ -162,4 +169,10 @@ func (e evaluation) withHPAWarnings(r check.Remedy) check.Remedy {
 			hpaKind, hpa.Name, t.Percent, t.Resource, &to, &from, replicas))
 	}
 	return r
+}
+
+// hasUnreadHPAs reports whether the snapshot's list of HorizontalPodAutoscalers is missing or incomplete.
+func hasUnreadHPAs(s *snapshot.Snapshot) bool {
+	_, err := s.HorizontalPodAutoscalers()
+	return err != nil || s.Partial("cluster/"+facts.HPAResource+".json") != nil
 }

@@ -50,7 +50,7 @@ func (in intent) stepsAfterSource(w *facts.Workload, origin facts.Origin) (chang
 		return change.ByHand(followUp.manualText), cautions
 	}
 	wait := in.waitForSyncSteps(w, origin)
-	if len(wait) == 0 || len(followUp.deletion) == 0 {
+	if len(wait) == 0 || len(followUp.deletion) == 0 { // Commands are shown only if a wait command can guard the deletion.
 		return change.ByHand(check.Sentences("Wait until the sync has changed "+w.Title()+".", followUp.manualText)), cautions
 	}
 	var steps change.Steps
@@ -95,7 +95,7 @@ func (in intent) waitForSyncSteps(w *facts.Workload, origin facts.Origin) change
 	field := fmt.Sprintf("%s.spec.%s[%d].resources.%s.%s", template, containersField, index, resourceField, strings.ReplaceAll(string(name), ".", `\.`))
 	wait := change.Inspect(w.Namespace, "wait", strings.ToLower(w.Kind)+"/"+w.Name, fmt.Sprintf("--timeout=%.0fm", origin.SyncTimeout().Minutes()),
 		fmt.Sprintf("--for=jsonpath={%s}=%s", field, &amount))
-	wait[0].Gate = true
+	wait[0].Gate = true // The next command runs only if this one succeeds.
 	return wait
 }
 
@@ -103,9 +103,11 @@ func (in intent) waitForSyncSteps(w *facts.Workload, origin facts.Origin) change
 // StatefulSet has a failing pod, because the StatefulSet does not replace that pod.
 func upgradeWouldFail(w *facts.Workload, origin facts.Origin, followUp rolloutFollowUp) bool {
 	unready := slices.ContainsFunc(followUp.deletedPods, func(pod *corev1.Pod) bool { return !facts.PodReady(pod) })
-	return unready && w.StatefulSet != nil && manualRolloutCause(w) == "" && origin.Sync().AwaitsPods && origin.Generator == nil
+	blocksRollout := unready && w.StatefulSet != nil && manualRolloutCause(w) == ""
+	return blocksRollout && origin.Sync().AwaitsPods && origin.Generator == nil
 }
 
+// failedUpgradeCaution returns a warning about what Flux does after a failing pod fails the Helm upgrade, or nil if the upgrade would pass.
 func failedUpgradeCaution(w *facts.Workload, origin facts.Origin, followUp rolloutFollowUp) report.Cautions {
 	const avoid = " To avoid that, set spec.upgrade.disableWait: true until the pods are Ready."
 	switch {
@@ -143,8 +145,8 @@ func (in intent) resizeAgainstRollback(w *facts.Workload, origin facts.Origin) (
 	return steps, true
 }
 
-// withUnappliedLimits returns the intent with the higher limits that the deployer's values already have but that are not applied yet. It
-// returns false if one is missing. An increase of 50% is enough, so that the fix does not replace one that was never tried.
+// withUnappliedLimits returns the intent with its limits replaced by the higher ones that the deployer's values already have, but that are
+// not applied yet. It returns false unless the values have a sufficient increase for every limit that the fix sets.
 func (in intent) withUnappliedLimits(w *facts.Workload, origin facts.Origin) (intent, bool) {
 	var changes []change.Resources
 	for _, want := range splitByContainer(in.want) {
@@ -159,8 +161,7 @@ func (in intent) withUnappliedLimits(w *facts.Workload, origin facts.Origin) (in
 				return in, false
 			}
 			current := check.CountedAmount(name, facts.ResourcesIn(w.Spec, want.Container).Limits[name])
-			minAmount := min(check.CountedAmount(name, wanted), current/2*3)
-			if amount := check.CountedAmount(name, limit); amount <= current || amount < minAmount {
+			if !isIncreaseWorthTrying(current, check.CountedAmount(name, limit), check.CountedAmount(name, wanted)) {
 				return in, false
 			}
 			limits[name] = limit
@@ -171,12 +172,19 @@ func (in intent) withUnappliedLimits(w *facts.Workload, origin facts.Origin) (in
 	return in, true
 }
 
+// isIncreaseWorthTrying reports whether an unapplied limit is above the current one, and either reaches the wanted limit or adds 50%.
+// Accepting 50% keeps a new fix from replacing an earlier one that was never tried.
+func isIncreaseWorthTrying(current, unapplied, wanted int64) bool {
+	return unapplied > current && unapplied >= min(wanted, current/2*3)
+}
+
 // planUnappliedFix returns a plan for a fix that the deployer already has. It explains why the workload does not have the fix yet, and how
 // to apply it.
 func (in intent) planUnappliedFix(w *facts.Workload, origin facts.Origin) plan {
 	unapplied := origin.UnappliedTo(w, in.want.Container)
 	trouble, _ := SyncTroubleOf(in.pod.Snap, origin, w, in.want.Container)
 	pendingText := fmt.Sprintf("Its %s already has %s, which is not applied yet.", unapplied.Key, describeLimits(unapplied))
+	// If trouble.State is about another deployer, "Its" would refer to the wrong one.
 	if troubled, _ := origin.Troubled(); troubled.Deployer != origin.Deployer {
 		pendingText = fmt.Sprintf("%s already has %s, which is not applied yet.", origin.Manager.Release(), describeLimits(unapplied))
 	}

@@ -67,7 +67,7 @@ func injectorOf(pod *corev1.Pod, container string) (injector, bool) {
 // resourcesFromAnnotations returns an injected container's resources: before, overridden by the values in the injector's annotations.
 func (webhook injector) resourcesFromAnnotations(before corev1.ResourceRequirements, annotations map[string]string) corev1.ResourceRequirements {
 	read := func(keys map[corev1.ResourceName]string, amounts corev1.ResourceList) corev1.ResourceList {
-		amounts = facts.MergeResourceLists(amounts, nil)
+		amounts = facts.MergeResourceLists(amounts, nil) // a copy that is safe to change
 		for name, key := range keys {
 			if q, err := resource.ParseQuantity(annotations[key]); err == nil {
 				amounts[name] = q
@@ -110,7 +110,8 @@ func (in intent) planInjectedContainer(webhook injector, owner *facts.Workload) 
 	want := in.want.Own
 	values := webhook.annotationsFor(in.want.Own)
 	onlyResources := len(in.want.Env) == 0 && !in.want.OfProbes() && in.want.Volume == "" && in.want.NoLimit == ""
-	if !onlyResources || len(values) < len(want.Requests)+len(want.Limits) {
+	allHaveAnnotations := len(values) >= len(want.Requests)+len(want.Limits)
+	if !onlyResources || !allHaveAnnotations {
 		return plan{summary: in.summaryWithPlaceAndValues("the configuration of the webhook that injects container " + in.want.Container), delivery: deliverFromPodSpec, overrides: in.want}
 	}
 	old := *facts.ResourcesIn(&in.pod.Object.Spec, in.want.Container)
@@ -118,14 +119,12 @@ func (in intent) planInjectedContainer(webhook injector, owner *facts.Workload) 
 	if owner.Template != nil {
 		inTemplate = webhook.resourcesFromAnnotations(old, owner.Template.Annotations)
 	}
-	alreadyRaised := len(facts.ResourcesAbove(inTemplate.Limits, old.Limits))+len(facts.ResourcesAbove(inTemplate.Requests, old.Requests)) > 0
-	coversFix := facts.CoversResources(inTemplate.Limits, want.Limits) && (len(want.Limits) > 0 || facts.CoversResources(inTemplate.Requests, want.Requests))
-	if alreadyRaised && coversFix {
+	if annotationsAlreadyRaise(inTemplate, old, want) {
 		p := planNotRolledOut(in.pod, owner, fmt.Sprintf("%s already has annotations that give container %s %s.", owner.Title(), in.want.Container, change.Resources{Own: inTemplate}))
 		p.alreadyInTemplate = true
 		return p
 	}
-	if webhook.dropsDefaults {
+	if webhook.dropsDefaults { // Annotate the unchanged values too, or the container would lose them.
 		values = webhook.annotationsFor(corev1.ResourceRequirements{Requests: facts.MergeResourceLists(inTemplate.Requests, want.Requests), Limits: facts.MergeResourceLists(inTemplate.Limits, want.Limits)})
 	}
 	edit := change.StrategicPatch(owner.Object, change.InTemplate(owner.Object, change.Field(values, "metadata", "annotations")))
@@ -135,4 +134,12 @@ func (in intent) planInjectedContainer(webhook injector, owner *facts.Workload) 
 		return plan{summary: in.summary, steps: edit.InSource().In(where), delivery: deliverByRollout, overrides: in.want}
 	}
 	return in.planRollout(owner, edit)
+}
+
+// annotationsAlreadyRaise reports whether the resources from the template's annotations exceed the running ones, and are at least what the
+// fix wants. The wanted requests are compared only if the fix sets no limit.
+func annotationsAlreadyRaise(inTemplate, running, want corev1.ResourceRequirements) bool {
+	raised := len(facts.ResourcesAbove(inTemplate.Limits, running.Limits))+len(facts.ResourcesAbove(inTemplate.Requests, running.Requests)) > 0
+	coversLimits := facts.CoversResources(inTemplate.Limits, want.Limits)
+	return raised && coversLimits && (len(want.Limits) > 0 || facts.CoversResources(inTemplate.Requests, want.Requests))
 }

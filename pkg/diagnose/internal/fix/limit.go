@@ -19,20 +19,25 @@ func RaiseLimit(pod *facts.Pod, container, summary string, name corev1.ResourceN
 	if name == corev1.ResourceCPU {
 		in.short = "raise the CPU limit"
 	}
-	if pod.Object.Spec.Resources != nil {
+	if hasPodLevelResources := pod.Object.Spec.Resources != nil; hasPodLevelResources {
 		return in.buildFix()
 	}
-	if _, requestChanges := in.want.Own.Requests[name]; requestChanges {
-		changed := changedPod(pod.Object, in.want)
-		fit, known := pod.FitOn(pod.Node.Object)
-		mayFit := !known || len(fit.Insufficient(changed)) == 0 || canProvisionNode(pod, changed)
-		if mayFit || hasStaticManager(pod) || in.resizesInPlace() {
-			in.summary = check.Sentences(in.summary, "The request changes too, so that the pod stays Guaranteed.")
-			return in.buildFix()
-		}
+	if _, requestChanges := in.want.Own.Requests[name]; requestChanges && shouldStayGuaranteed(in) {
+		in.summary = check.Sentences(in.summary, "The request changes too, so that the pod stays Guaranteed.")
+		return in.buildFix()
 	}
 	in.want.Own.Requests = nil
 	return in.buildFix()
+}
+
+// shouldStayGuaranteed reports whether a fix should raise the request along with the limit. It should if the larger pod may fit on a node,
+// if a static resource manager places the pod by its QoS class, or if the pod is resized in place, which cannot change that class.
+func shouldStayGuaranteed(in intent) bool {
+	pod := in.pod
+	changed := changedPod(pod.Object, in.want)
+	fit, known := pod.FitOn(pod.Node.Object)
+	mayFit := !known || len(fit.Insufficient(changed)) == 0 || canProvisionNode(pod, changed)
+	return mayFit || hasStaticManager(pod) || in.resizesInPlace()
 }
 
 // hasStaticManager reports whether the static CPU or Memory Manager runs, so that the QoS class decides the pod's placement.

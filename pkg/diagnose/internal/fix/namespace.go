@@ -56,16 +56,23 @@ var policiesOf = facts.MemoizePerPod(func(pod *facts.Pod) namespacePolicies {
 })
 
 // isListComplete reports whether all objects of a resource in the pod's namespace were read. items is how many the snapshot has there.
-// A live run lists only the namespaces of the selected pods, and records which were empty. Older bundles lack that record, so their
-// RBAC reviews are used instead: those were made in the same namespaces, and for a node also in "default".
 func isListComplete(pod *facts.Pod, resource string, items int) bool {
-	if recorded := recordedAsListed(pod, resource, items); recorded || !listedByNamespace(pod, resource) {
-		return recorded
+	if recordedAsListed(pod, resource, items) {
+		return true
 	}
+	// A live run lists only the namespaces of the selected pods, and records which were empty. Older bundles lack that record.
+	return listedByNamespace(pod, resource) && reviewsShowNamespaceListed(pod)
+}
+
+// reviewsShowNamespaceListed reports whether the snapshot's RBAC reviews show that the pod's namespace was listed. Reviews are made in the
+// listed namespaces, and for a node also in "default". A review in "default" therefore counts only if it is the only one.
+func reviewsShowNamespaceListed(pod *facts.Pod) bool {
 	reviews := facts.AccessOf(pod.Node)
 	namespace := pod.Object.Namespace
-	return (namespace != metav1.NamespaceDefault || len(reviews) == 1) &&
-		slices.ContainsFunc(reviews, func(r authorizationv1.SelfSubjectRulesReview) bool { return r.Spec.Namespace == namespace })
+	if namespace == metav1.NamespaceDefault && len(reviews) != 1 {
+		return false
+	}
+	return slices.ContainsFunc(reviews, func(r authorizationv1.SelfSubjectRulesReview) bool { return r.Spec.Namespace == namespace })
 }
 
 func inNamespace[T any, P interface {
@@ -87,6 +94,7 @@ func recordedAsListed(pod *facts.Pod, resource string, items int) bool {
 	if !listedByNamespace(pod, resource) {
 		return pod.Snap.Partial("cluster/"+resource+".json") == nil
 	}
+	// A namespace that was listed but had no objects is recorded as a NotFound gap.
 	gaps, _ := pod.Snap.Gaps()
 	return items > 0 || slices.ContainsFunc(gaps, func(g snapshot.Gap) bool {
 		return g.Reason == snapshot.ReasonNotFound && g.Path == "cluster/"+resource+"/"+pod.Object.Namespace

@@ -35,6 +35,7 @@ func (in intent) planCustomOwner(controller *metav1.OwnerReference) plan {
 func customOwnerSource(pod *facts.Pod, owner *metav1.OwnerReference) string {
 	meta := &pod.Object.ObjectMeta
 	manager := pod.Manager()
+	// A tool is taken to apply the owner unless the tool is an operator. For an operator, the owner's kind must end in "Set".
 	appliesOwner := !manager.Operator || strings.HasSuffix(owner.Kind, "Set")
 	switch {
 	case facts.ArgoRolloutOf(meta) != "":

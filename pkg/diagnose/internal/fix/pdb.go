@@ -42,6 +42,15 @@ func PDBFor(pod *facts.Pod, w *facts.Workload) (existing string, create change.S
 	if byOperator := facts.CustomResourceOwner(w.Meta) != nil; !known || byOperator || int(ready) < replicas || !HasOnlyMatchLabels(w.Selector) {
 		return "", nil
 	}
+	if newPDBConflicts(pod, w, inScope, pdbs) {
+		return "", nil
+	}
+	return "", CreatePDB(w.Namespace, w.Name, w.Selector.MatchLabels)
+}
+
+// newPDBConflicts reports whether a PodDisruptionBudget with the workload's name and selector would overlap an existing one, or select a
+// pod of another workload. inScope are the budgets of the namespace, and pdbs is their parsed form.
+func newPDBConflicts(pod *facts.Pod, w *facts.Workload, inScope []policyv1.PodDisruptionBudget, pdbs disruption.PDBs) bool {
 	selector := labels.SelectorFromSet(w.Selector.MatchLabels)
 	conflicts := slices.ContainsFunc(inScope, func(other policyv1.PodDisruptionBudget) bool {
 		return other.Name == w.Name || (other.Spec.Selector != nil && selector.Matches(labels.Set(other.Spec.Selector.MatchLabels)))
@@ -53,8 +62,5 @@ func PDBFor(pod *facts.Pod, w *facts.Workload) (existing string, create change.S
 			conflicts = conflicts || workload.SubjectOf(&p.ObjectMeta) != subject || len(pdbs.Matching(p)) > 0
 		}
 	}
-	if conflicts {
-		return "", nil
-	}
-	return "", CreatePDB(w.Namespace, w.Name, w.Selector.MatchLabels)
+	return conflicts
 }

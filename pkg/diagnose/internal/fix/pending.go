@@ -64,13 +64,15 @@ func (in intent) withPendingChanges(p plan) plan {
 	if owner == nil || len(p.steps) == 0 {
 		return p
 	}
+	// Earlier template changes reach the pods through a rollout, or when a pod is deleted from a workload that has no automatic rollout.
 	var pending facts.Pending
 	var heldBy string
+	createsNewPod := p.delivery == deliverFromPodSpec || p.delivery == deliverFromTemplate
 	switch {
 	case p.delivery == deliverByRollout:
 		pending = pendingInRollout(pod)
 		heldBy = followUpOf(pod, owner).heldBy
-	case (p.delivery == deliverFromPodSpec || p.delivery == deliverFromTemplate) && p.steps.Effect() == change.Deletes && manualRolloutCause(owner) != "":
+	case createsNewPod && p.steps.Effect() == change.Deletes && manualRolloutCause(owner) != "":
 		pending = pendingOf(pod)
 		heldBy = manualRolloutCause(owner)
 	}
@@ -78,7 +80,8 @@ func (in intent) withPendingChanges(p plan) plan {
 	if len(others) == 0 && !pending.Unseen {
 		return p
 	}
-	list := describePending(others, pending.Unseen, len(owner.Spec.InitContainers)+len(owner.Spec.Containers) > 1)
+	severalContainers := len(owner.Spec.InitContainers)+len(owner.Spec.Containers) > 1
+	list := describePending(others, pending.Unseen, severalContainers)
 	onlySizingChanges := !pending.Unseen && !slices.ContainsFunc(others, func(d facts.Difference) bool { return !in.isSizingDifference(d) })
 	switch {
 	case heldBy != "" && !onlySizingChanges && !in.mayReleaseRollout:
@@ -97,20 +100,26 @@ func (in intent) changesField(d facts.Difference) bool {
 	switch {
 	case slices.ContainsFunc(want.Others, func(other change.Resources) bool { return in.forContainer(other).changesField(d) }):
 		return true
-	case d.Container == "":
+	case d.Container == "": // a field of the pod
 		return (d.Field == "volumes" && want.Volume != "") || (d.Field == "resources" && want.OfPod())
 	case d.Container != want.Container:
 		return false
 	case d.Kind == facts.ResourcesDifference:
-		_, request := want.Own.Requests[d.Resource]
-		_, limit := want.Own.Limits[d.Resource]
-		return (d.Limit && (limit || want.NoLimit == d.Resource)) || (!d.Limit && request)
+		if d.Limit {
+			_, setsLimit := want.Own.Limits[d.Resource]
+			return setsLimit || want.NoLimit == d.Resource
+		}
+		_, setsRequest := want.Own.Requests[d.Resource]
+		return setsRequest
 	case d.Field == "livenessProbe", d.Field == "startupProbe":
 		return want.OfProbes()
 	case d.Field == "args", d.Field == "command":
 		return len(in.program.Arguments)+len(in.program.AlreadySet) > 0
 	}
-	return (len(in.program.AlreadySet) > 0 && in.isSettingDifference(d)) || slices.ContainsFunc(want.Env, func(e corev1.EnvVar) bool { return d.Field == "env "+e.Name })
+	if len(in.program.AlreadySet) > 0 && in.isSettingDifference(d) {
+		return true // The fix relies on a setting that the template already has.
+	}
+	return slices.ContainsFunc(want.Env, func(e corev1.EnvVar) bool { return d.Field == "env "+e.Name })
 }
 
 // isSizingDifference reports whether d is in the container's resources or in a setting that sizes its program.

@@ -61,9 +61,20 @@ func raisePolicyFix(requested check.Remedy, original evaluation) (r check.Remedy
 	if !e.plan.steps.Equal(original.plan.steps) {
 		r = e.plan.toRemedy() // A maxLimitRequestRatio also required a higher request.
 	}
+	r, mayEdit = withBoundsRaisedFirst(r, e, bounds)
+	r = e.withCheck(r)
+	if r.Check.Outcome != report.NotChecked {
+		r.Check.Detail = check.Sentences(r.Check.Detail, "This assumes the raised "+bounds[0].Kind+".")
+	}
+	return r, mayEdit, true
+}
+
+// withBoundsRaisedFirst puts the steps that raise the bounds before those of the fix r, and explains them. It also reports whether the user
+// may run those steps. If not, because a tool manages a bound or RBAC forbids the patch, all steps become manual.
+func withBoundsRaisedFirst(r check.Remedy, e evaluation, bounds []policy.Bound) (check.Remedy, bool) {
 	var edits change.Steps
 	var changes, obstacles []string
-	permitted := true
+	knownPermitted := true
 	for _, b := range bounds {
 		edits = edits.Then(raiseBound(b))
 		changes = append(changes, b.DescribeIncrease())
@@ -72,18 +83,19 @@ func raisePolicyFix(requested check.Remedy, original evaluation) (r check.Remedy
 		}
 		allowed := facts.AccessOf(e.intent.pod.Node).Allowed("patch", b.Object(), "")
 		title := b.Kind + " " + b.Meta.Name
-		permitted = permitted && allowed == facts.Yes
+		knownPermitted = knownPermitted && allowed == facts.Yes
 		if where := facts.ManagerOf(b.Meta, nil).Source(title); where != "" {
 			obstacles = append(obstacles, "Do that in "+where+".")
 		} else if allowed == facts.No {
 			obstacles = append(obstacles, "Ask an administrator: your RBAC permissions do not allow patching "+title+".")
 		}
 	}
-	mayEdit = len(obstacles) == 0
+	mayEdit := len(obstacles) == 0
 	r.Summary = check.Sentences(fmt.Sprintf("First raise %s.", check.Join(changes)), check.Sentences(slices.Compact(obstacles)...), r.Summary)
 	// A shell runs all pasted commands. If the first is forbidden, the rest must not remove a pod whose replacement is rejected.
 	destructive := !e.oldPodSurvives || r.Steps.Effect() == change.Deletes
-	if risksPod := destructive && !permitted; r.Steps.Runnable() && (!mayEdit || risksPod) {
+	risksPod := destructive && !knownPermitted
+	if r.Steps.Runnable() && (!mayEdit || risksPod) {
 		r.Summary = check.Sentences(r.Summary, "After the first change, run this again to get the next command.")
 		r.Steps = r.Steps.Manual()
 	}
@@ -93,11 +105,7 @@ func raisePolicyFix(requested check.Remedy, original evaluation) (r check.Remedy
 	r.Steps = edits.Then(r.Steps)
 	r.Short = "raise the " + bounds[0].Kind
 	r.Warn(report.CautionSideEffect, fmt.Sprintf("The %s applies to the whole namespace: ask its owner first.", bounds[0].Kind))
-	r = e.withCheck(r)
-	if r.Check.Outcome != report.NotChecked {
-		r.Check.Detail = check.Sentences(r.Check.Detail, "This assumes the raised "+bounds[0].Kind+".")
-	}
-	return r, mayEdit, true
+	return r, mayEdit
 }
 
 // stillDoubles reports whether a fix that was lowered to avoid a violation still at least doubles the current amount of that resource.

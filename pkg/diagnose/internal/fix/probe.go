@@ -22,17 +22,21 @@ const defaultStartupTime = 10 * time.Minute
 // liveness probe.
 func ExtendStartupTime(failure exits.ProbeFailure, pod *facts.Pod, container facts.Container) check.Remedy {
 	allowed := facts.StartupProbeBudget(&container.Container)
+	// The start never finished, so its length is unknown. Allow at least three times as long as now.
 	wanted := max(defaultStartupTime, 3*allowed)
 	want := change.Resources{Container: container.Name}
 	var summary string
-	if port, ok := failure.RefusedPort(); container.StartupProbe != nil {
-		period := time.Duration(max(cmp.Or(container.StartupProbe.PeriodSeconds, 10), 1)) * time.Second
+	const defaultPeriodSeconds = 10
+	port, portKnown := failure.RefusedPort()
+	switch {
+	case container.StartupProbe != nil:
+		period := time.Duration(max(cmp.Or(container.StartupProbe.PeriodSeconds, defaultPeriodSeconds), 1)) * time.Second
 		want.StartupProbe = &corev1.Probe{PeriodSeconds: int32(period.Seconds()), FailureThreshold: int32((wanted + period - 1) / period)}
 		summary = fmt.Sprintf("Let the startupProbe wait %s: %d failures × %s.", check.Duration(wanted), want.StartupProbe.FailureThreshold, period)
-	} else if ok {
-		want.StartupProbe = &corev1.Probe{ProbeHandler: corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: port}}, FailureThreshold: int32(wanted.Seconds() / 10)}
+	case portKnown:
+		want.StartupProbe = &corev1.Probe{ProbeHandler: corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: port}}, FailureThreshold: int32(wanted.Seconds() / defaultPeriodSeconds)}
 		summary = fmt.Sprintf("Add a startupProbe. It holds off the liveness probe until port %s is open, for up to %d × 10s.", port.String(), want.StartupProbe.FailureThreshold)
-	} else {
+	default:
 		// A snapshot has no commands, headers or queries of probes, so the handler cannot be copied.
 		wanted = max(defaultStartupTime/2, 3*allowed)
 		want.LivenessProbe = &corev1.Probe{InitialDelaySeconds: int32(wanted.Seconds())}
@@ -47,17 +51,18 @@ func ExtendStartupTime(failure exits.ProbeFailure, pod *facts.Pod, container fac
 // at most half of the time.
 func RaiseLivenessTimeout(pod *facts.Pod, container facts.Container) check.Remedy {
 	const (
-		minTimeout = 30
-		maxValue   = 3600
+		minTimeout              = 30
+		maxValue                = 3600 // caps the probe's values, so that the products below cannot overflow
+		timeoutFactor           = 4
+		defaultFailureThreshold = 3
 	)
 	probe := container.LivenessProbe
-	timeout := max(4*min(probe.TimeoutSeconds, maxValue), minTimeout)
+	timeout := max(timeoutFactor*min(probe.TimeoutSeconds, maxValue), minTimeout)
 	period := max(probe.PeriodSeconds, 2*timeout)
 	summary := fmt.Sprintf("Raise livenessProbe.timeoutSeconds to %d and set periodSeconds to %d, so that the probe finishes and uses less of the CPU limit.", timeout, period)
 	r := Configure(pod, summary, change.Resources{Container: container.Name, LivenessProbe: &corev1.Probe{TimeoutSeconds: timeout, PeriodSeconds: period}})
 	r.Effect = "How long the command needs is unknown, because it timed out. An HTTP probe would cost almost nothing."
-	// The caps keep the product from overflowing.
-	timeToRestart := time.Duration(min(cmp.Or(probe.FailureThreshold, 3), maxValue)) * time.Duration(min(period, 24*maxValue)) * time.Second
+	timeToRestart := time.Duration(min(cmp.Or(probe.FailureThreshold, defaultFailureThreshold), maxValue)) * time.Duration(min(period, 24*maxValue)) * time.Second
 	r.Warn(report.CautionSideEffect, fmt.Sprintf("A container that hangs is then restarted only after about %s.", check.Duration(timeToRestart)))
 	return r
 }

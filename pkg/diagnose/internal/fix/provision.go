@@ -12,7 +12,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 )
 
-// canProvisionNode reports whether Fargate, Autopilot or the NodePool of the pod's current node can launch a node that fits needsNewPod.
+// canProvisionNode reports whether Fargate, Autopilot or the NodePool of the pod's current node can launch a node that fits newPod.
 // There is no catalog of instance types, so node sizes are estimated as multiples of the current node.
 func canProvisionNode(pod *facts.Pod, newPod *corev1.Pod) bool {
 	if sizedByRequests(pod) {
@@ -26,6 +26,12 @@ func canProvisionNode(pod *facts.Pod, newPod *corev1.Pod) bool {
 	if !growsOnDemand(pod, pool) || (pool != nil && !hasRoomForNode(pool, pod.Node.Object, need)) {
 		return false
 	}
+	return allowsLargeEnoughNode(pod, newPod, pool, need)
+}
+
+// allowsLargeEnoughNode reports whether the NodePool's requirements, and the node selector and required node affinity of newPod, all allow
+// a node of the needed size. pool may be nil.
+func allowsLargeEnoughNode(pod *facts.Pod, newPod *corev1.Pod, pool *karpenter.NodePool, need nodeShare) bool {
 	allows := func(requirements []corev1.NodeSelectorRequirement) bool {
 		return !slices.ContainsFunc(requirements, func(r corev1.NodeSelectorRequirement) bool { return allowsOnlySmallerNodes(pod, r, need) })
 	}
@@ -51,11 +57,11 @@ type nodeShare struct{ cpu, memory float64 }
 
 func (s nodeShare) largest() float64 { return max(s.cpu, s.memory) }
 
-// neededNodeShare returns the requests of needsNewPod plus the daemon pods of the current node, as multiples of that node's allocatable.
+// neededNodeShare returns the requests of newPod plus the daemon pods of the current node, as multiples of that node's allocatable.
 func neededNodeShare(podFacts *facts.Pod, newPod *corev1.Pod) nodeShare {
 	pods := []*corev1.Pod{newPod}
 	if fit, known := podFacts.FitOn(podFacts.Node.Object, podFacts.Object); known {
-		pods = append(pods, fit.Emptied().Pods...)
+		pods = append(pods, fit.Emptied().Pods...) // Only the daemon pods remain on an emptied node.
 	}
 	var sum nodeShare
 	for _, pod := range pods {
@@ -126,17 +132,20 @@ func allowsOnlySmallerNodes(pod *facts.Pod, r corev1.NodeSelectorRequirement, ne
 	}
 	nodes, _ := pod.Snap.Nodes()
 	family, size, _ := strings.Cut(node.Labels[corev1.LabelInstanceTypeStable], ".")
-	return !slices.ContainsFunc(r.Values, func(value string) bool {
-		if value == node.Labels[r.Key] {
+	isLargeEnough := func(value string) bool {
+		if value == node.Labels[r.Key] { // the size of the current node
 			return need.largest() <= 1
 		}
+		// Another node of this type or size shows its allocatable.
 		if i := slices.IndexFunc(nodes, func(n corev1.Node) bool { return n.Labels[r.Key] == value }); i >= 0 {
 			available := shareOf(nodes[i].Status.Allocatable, node)
 			return available.cpu >= need.cpu && available.memory >= need.memory
 		}
+		// Otherwise, compare the EC2 size names. That works only within one instance family.
 		other, sameFamily := strings.CutPrefix(value, family+".")
 		return (isSizeLabel || sameFamily) && ratio(xlargeMultiple(other), xlargeMultiple(size)) >= need.largest()
-	})
+	}
+	return !slices.ContainsFunc(r.Values, isLargeEnough)
 }
 
 // exceedsRequirement reports whether a node that is larger than node by the factor multiple would exceed a requirement on a numeric label,
@@ -150,7 +159,7 @@ func exceedsRequirement(r corev1.NodeSelectorRequirement, node *corev1.Node, fal
 	switch r.Operator {
 	case corev1.NodeSelectorOpIn:
 		return current*multiple > bound
-	case corev1.NodeSelectorOpLt:
+	case corev1.NodeSelectorOpLt: // Unlike In, this names no sizes, so assume that they double.
 		return current*roundUpToPowerOfTwo(multiple) >= bound
 	case "Lte":
 		return current*roundUpToPowerOfTwo(multiple) > bound

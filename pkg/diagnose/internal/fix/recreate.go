@@ -92,7 +92,7 @@ func copyConflict(pod *corev1.Pod) string {
 	if !facts.IsActivePod(pod) {
 		return ""
 	}
-	writable := map[string]bool{}
+	writable := map[string]bool{} // by volume name
 	usesHostPorts := pod.Spec.HostNetwork
 	for _, container := range facts.ContainersOf(pod) {
 		for _, m := range container.VolumeMounts {
@@ -146,17 +146,26 @@ func (in intent) planJob(job *facts.Workload) plan {
 		p.summary += " This resizes only this pod: change the Job's manifest too."
 		return p
 	}
-	// A completed Job is run again only if its pod succeeded although one of its processes was killed.
-	lostProcess := pod.Object.Status.Phase == corev1.PodSucceeded && !workload.HealthOf(pod.Object).Well()
-	needsRerun := job.Job != nil && slices.ContainsFunc(job.Job.Status.Conditions, func(c batchv1.JobCondition) bool {
+	if !jobNeedsRerun(job, pod.Object) || job.Spec == nil || ptr.Deref(job.Job.Spec.ManualSelector, false) {
+		return plan{summary: in.summaryWithPlaceAndValues("a new Job (the template of this one is immutable)"), steps: edit, delivery: deliverFromTemplate, overrides: in.want}
+	}
+	return planJobCopy(in, job)
+}
+
+// jobNeedsRerun reports whether a Job has failed, or has completed although one of the processes of its pod was killed.
+func jobNeedsRerun(job *facts.Workload, pod *corev1.Pod) bool {
+	lostProcess := pod.Status.Phase == corev1.PodSucceeded && !workload.HealthOf(pod).Well()
+	return job.Job != nil && slices.ContainsFunc(job.Job.Status.Conditions, func(c batchv1.JobCondition) bool {
 		if c.Status != corev1.ConditionTrue {
 			return false
 		}
 		return c.Type == batchv1.JobFailed || (c.Type == batchv1.JobComplete && lostProcess)
 	})
-	if !needsRerun || job.Spec == nil || ptr.Deref(job.Job.Spec.ManualSelector, false) {
-		return plan{summary: in.summaryWithPlaceAndValues("a new Job (the template of this one is immutable)"), steps: edit, delivery: deliverFromTemplate, overrides: in.want}
-	}
+}
+
+// planJobCopy plans to run a finished Job again, as a copy that has a new name and the fix.
+func planJobCopy(in intent, job *facts.Workload) plan {
+	pod := in.pod
 	// The API server generates the selector and these labels, and rejects those of another Job.
 	generated := map[string]any{}
 	for _, key := range []string{batchv1.ControllerUidLabel, batchv1.JobNameLabel, "controller-uid", "job-name"} {

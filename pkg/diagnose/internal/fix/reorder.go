@@ -26,7 +26,7 @@ func ReorderContainers(pod *facts.Pod, summary string, oldOrder, newOrder []stri
 		return r
 	}
 	switch owner := pod.Workload(); {
-	case facts.IsBare(pod.Object) && facts.CreatorConfigLocation(pod.Object) == "" && pod.Manager().Source("the pod") == "":
+	case isUnmanagedBarePod(pod):
 		name := copyName(pod.Object.Name, func(name string) bool { return facts.FindNamed(pod.Snap.Pods, pod.Object.Namespace, name) != nil })
 		r.Steps = change.CopyInOrder(change.Pod(pod.Object.Namespace, pod.Object.Name), name, oldOrder, newOrder)
 		r.Warn(report.CautionSideEffect, fmt.Sprintf("This creates a new pod, %s.", name))
@@ -59,4 +59,9 @@ func containerNames(spec *corev1.PodSpec) (names []string) {
 
 func equalIgnoringOrder(a, b []string) bool {
 	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
+}
+
+// isUnmanagedBarePod reports whether a pod has no controller, and no known program or tool created it.
+func isUnmanagedBarePod(pod *facts.Pod) bool {
+	return facts.IsBare(pod.Object) && facts.CreatorConfigLocation(pod.Object) == "" && pod.Manager().Source("the pod") == ""
 }

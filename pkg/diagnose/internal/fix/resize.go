@@ -30,8 +30,8 @@ func (in intent) planResize() plan {
 	return plan{summary: in.summary, steps: change.Resize(change.Pod(pod.Namespace, pod.Name), withoutUnchangedResources(pod, in.want)), delivery: deliverInPlace, overrides: in.want}
 }
 
-// withoutUnchangedResources drops from want the requests and limits that the pod already has, unless nothing would remain. Unlike a
-// template, a pod has explicit requests, so none would default to a new limit.
+// withoutUnchangedResources returns want without the requests and limits that the pod already has, or all of want if nothing would remain.
+// Omitting a request is safe for a pod, whose requests are explicit. In a template, an omitted request could default to the new limit.
 func withoutUnchangedResources(pod *corev1.Pod, want change.Resources) change.Resources {
 	without := func(amounts, current corev1.ResourceList) corev1.ResourceList {
 		amounts = maps.Clone(amounts)
@@ -65,11 +65,7 @@ func (in intent) resizeBlocker() string {
 			return why
 		}
 	}
-	changed := facts.MergeResourceLists(facts.MergeResourceLists(want.Own.Requests, want.Own.Limits), facts.MergeResourceLists(want.Pod.Requests, want.Pod.Limits))
-	_, cpu := changed[corev1.ResourceCPU]
-	_, memory := changed[corev1.ResourceMemory]
-	delete(changed, corev1.ResourceCPU)
-	delete(changed, corev1.ResourceMemory)
+	cpu, memory, otherResource := changedResourceKinds(want)
 	container, _ := pod.ContainerNamed(want.Container)
 	class := alloc.QOSClass(pod.Object, pod.Rules)
 	guaranteed := class == corev1.PodQOSGuaranteed && pod.ConfigErr == nil
@@ -86,13 +82,13 @@ func (in intent) resizeBlocker() string {
 		return "its environment is immutable"
 	case want.OfProbes():
 		return "its probes are immutable"
-	case len(changed) > 0:
+	case otherResource:
 		return "only CPU and memory can be resized"
 	case pod.OnWindows():
 		return "Windows pods cannot be resized"
 	case !statusReportsResources(pod) || predatesResize(pod) || pod.OnFargate():
 		return "its node does not support in-place resize"
-	case container.Init && (!container.Sidecar || pod.KubeletMinor() < 33):
+	case container.Init && (!container.Sidecar || pod.KubeletMinor() < 33): // A sidecar can be resized since 1.33.
 		return "an init container cannot be resized"
 	case pod.Object.Spec.Resources != nil && pod.Rules.Minor < 36:
 		return "pod-level resources cannot be resized"
@@ -101,6 +97,12 @@ func (in intent) resizeBlocker() string {
 	case resizeForbidden(pod):
 		return "your RBAC permissions do not include pods/resize"
 	}
+	return newSizeBlocker(pod, want, class)
+}
+
+// newSizeBlocker returns why a pod that can be resized in place cannot get the amounts in want, or "" if it can.
+// class is the pod's current QoS class.
+func newSizeBlocker(pod *facts.Pod, want change.Resources, class corev1.PodQOSClass) string {
 	resized := changedPod(pod.Object, want)
 	if alloc.QOSClass(resized, pod.Rules) != class {
 		return "a resize cannot change its QoS class"
@@ -219,4 +221,14 @@ func withoutInfeasibleResize(pod *corev1.Pod) *corev1.Pod {
 		*facts.ResourcesIn(&pod.Spec, container.Name) = EffectiveResources(podFacts, container)
 	}
 	return pod
+}
+
+// changedResourceKinds reports whether want sets a request or limit of CPU, of memory, and of any other resource.
+func changedResourceKinds(want change.Resources) (cpu, memory, other bool) {
+	changed := facts.MergeResourceLists(facts.MergeResourceLists(want.Own.Requests, want.Own.Limits), facts.MergeResourceLists(want.Pod.Requests, want.Pod.Limits))
+	_, cpu = changed[corev1.ResourceCPU]
+	_, memory = changed[corev1.ResourceMemory]
+	delete(changed, corev1.ResourceCPU)
+	delete(changed, corev1.ResourceMemory)
+	return cpu, memory, len(changed) > 0
 }

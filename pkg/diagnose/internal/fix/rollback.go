@@ -90,6 +90,7 @@ func (regression Regression) rollbackViolation(s *snapshot.Snapshot) *policy.Vio
 		if d.Limit {
 			list = &r.Limits
 		}
+		// The value stays unset if the old revision had none.
 		delete(*list, d.Resource)
 		if old, err := resource.ParseQuantity(d.Old); err == nil {
 			*list = facts.MergeResourceLists(*list, corev1.ResourceList{d.Resource: old})
@@ -108,10 +109,11 @@ func (regression Regression) newestAdmissibleRollback(s *snapshot.Snapshot) (Reg
 			return difference.Container == d.Container && difference.Resource == d.Resource
 		})
 	}
-	rest := slices.DeleteFunc(slices.Clone(regression.Fields), isResourceDifference)
+	otherFields := slices.DeleteFunc(slices.Clone(regression.Fields), isResourceDifference)
 	for _, revision := range regression.Older {
 		amounts := slices.DeleteFunc(facts.PodSpecDifferences(revision.Spec, &regression.Workload.Template.Spec), unrelated)
-		if older := (Regression{Workload: regression.Workload, Fields: slices.Concat(amounts, rest)}); len(amounts) > 0 && older.rollbackViolation(s) == nil {
+		older := Regression{Workload: regression.Workload, Fields: slices.Concat(amounts, otherFields)}
+		if len(amounts) > 0 && older.rollbackViolation(s) == nil {
 			return older, true
 		}
 	}

@@ -200,41 +200,60 @@ func statefulSetFollowUp(pod *facts.Pod, w *facts.Workload) rolloutFollowUp {
 	if strategy.Type == appsv1.RecreateStatefulSetStrategyType { // it deletes all pods, whether they are ready or not
 		return rolloutFollowUp{}
 	}
-	var f rolloutFollowUp
-	index := statefulSetPodIndex(set, pod.Object)
+	index := lowestFailingPodIndex(pod, set)
 	partition := int32(0)
 	if strategy.RollingUpdate != nil {
 		partition = ptr.Deref(strategy.RollingUpdate.Partition, 0)
 	}
+	var partitionChange rolloutFollowUp
+	if index >= 0 && index < partition {
+		partitionChange = lowerPartitionFollowUp(w, set, partition, index)
+		partition = index
+	}
+	unready := podsBlockingRollout(pod, w, partition, false)
+	if len(unready) == 0 {
+		return partitionChange
+	}
+	if strategy.Type == appsv1.RollingUpdateStatefulSetStrategyType && strategy.RollingUpdate == nil && ptr.Deref(set.Spec.Replicas, 1) > 1 {
+		// Without this field the controller recreates a deleted pod from the old revision (newVersionedStatefulSetPod).
+		partitionChange.steps = setPartitionSteps(w, 0)
+		partitionChange.manualText = "Also set its updateStrategy.rollingUpdate.partition to 0, or a deleted pod comes back unchanged."
+	}
+	deletion := deletePodsFollowUp("A StatefulSet does not replace a pod that is not ready.", unready...)
+	// The status also counts unready pods that were not read, and that the command therefore cannot name.
+	unseen := int(set.Status.Replicas-set.Status.ReadyReplicas) - len(unready)
+	if unseen > 0 && len(facts.ReplicasOf(pod)) < int(set.Status.Replicas) && partition == 0 {
+		deletion.explanation += fmt.Sprintf(" Delete its %s too.", check.Plural(unseen, "other unready pod"))
+	}
+	return deletion.withPartitionChange(partitionChange)
+}
+
+// lowestFailingPodIndex returns the lowest StatefulSet index among the pod and the replicas that fail in the same way.
+// The result is negative if the pod itself has no index.
+func lowestFailingPodIndex(pod *facts.Pod, set *appsv1.StatefulSet) int32 {
+	index := statefulSetPodIndex(set, pod.Object)
 	for _, p := range replicasWithSameFailure(pod) {
 		if other := statefulSetPodIndex(set, p); other >= 0 && index >= 0 {
 			index = min(index, other)
 		}
 	}
-	setPartition := func(to int32) change.Steps {
-		return change.MergePatch(w.Object, change.Field(to, "spec", "updateStrategy", "rollingUpdate", "partition"))
+	return index
+}
+
+// lowerPartitionFollowUp returns the step that lowers a StatefulSet's partition to index, so that the pod at that index is updated.
+func lowerPartitionFollowUp(w *facts.Workload, set *appsv1.StatefulSet, partition, index int32) rolloutFollowUp {
+	podName := statefulSetPodName(set, index)
+	return rolloutFollowUp{
+		steps:       setPartitionSteps(w, index),
+		explanation: fmt.Sprintf("Its partition of %d keeps pod %s on the old revision.", partition, podName),
+		heldBy:      fmt.Sprintf("The partition of %d in %s", partition, w.Title()),
+		manualText:  fmt.Sprintf("Also lower its partition from %d to %d.", partition, index),
+		cautions:    report.Warn(report.CautionRestart, fmt.Sprintf("Lowering the partition to %d updates pod %s and all above it.", index, podName)),
 	}
-	if index >= 0 && index < partition {
-		f = rolloutFollowUp{steps: setPartition(index), explanation: fmt.Sprintf("Its partition of %d keeps pod %s on the old revision.", partition, statefulSetPodName(set, index)),
-			heldBy:     fmt.Sprintf("The partition of %d in %s", partition, w.Title()),
-			manualText: fmt.Sprintf("Also lower its partition from %d to %d.", partition, index),
-			cautions:   report.Warn(report.CautionRestart, fmt.Sprintf("Lowering the partition to %d updates pod %s and all above it.", index, statefulSetPodName(set, index)))}
-		partition = index
-	}
-	unready := podsBlockingRollout(pod, w, partition, false)
-	if len(unready) == 0 {
-		return f
-	}
-	if strategy.Type == appsv1.RollingUpdateStatefulSetStrategyType && strategy.RollingUpdate == nil && ptr.Deref(set.Spec.Replicas, 1) > 1 {
-		// Without this field the controller recreates a deleted pod from the old revision (newVersionedStatefulSetPod).
-		f.steps = setPartition(0)
-		f.manualText = "Also set its updateStrategy.rollingUpdate.partition to 0, or a deleted pod comes back unchanged."
-	}
-	deletion := deletePodsFollowUp("A StatefulSet does not replace a pod that is not ready.", unready...)
-	if unseen := int(set.Status.Replicas-set.Status.ReadyReplicas) - len(unready); unseen > 0 && len(facts.ReplicasOf(pod)) < int(set.Status.Replicas) && partition == 0 {
-		deletion.explanation += fmt.Sprintf(" Delete its %s too.", check.Plural(unseen, "other unready pod"))
-	}
-	return deletion.withPartitionChange(f)
+}
+
+func setPartitionSteps(w *facts.Workload, partition int32) change.Steps {
+	return change.MergePatch(w.Object, change.Field(partition, "spec", "updateStrategy", "rollingUpdate", "partition"))
 }
 
 // withPartitionChange returns the deletion f, preceded by the steps that change the StatefulSet's partition.
@@ -263,7 +282,7 @@ func podsBlockingRollout(pod *facts.Pod, w *facts.Workload, minIndex int32, incl
 			out = append(out, p)
 		}
 	}
-	if includeSelf && len(out) == 0 {
+	if includeSelf && len(out) == 0 { // The pod is not among the replicas.
 		out = append(out, pod.Object)
 	}
 	slices.SortFunc(out, func(left, right *corev1.Pod) int { return strings.Compare(left.Name, right.Name) })
@@ -343,7 +362,9 @@ func rolloutCounts(owner *facts.Workload) (created, old int, surge bool) {
 		current = d.Status.Replicas
 		rolling := ptr.Deref(d.Spec.Strategy.RollingUpdate, appsv1.RollingUpdateDeployment{})
 		defaultPercent := intstr.FromString("25%")
-		surge = d.Spec.Strategy.Type != appsv1.RecreateDeploymentStrategyType && resolved(rolling.MaxUnavailable, defaultPercent, false) == 0 && resolved(rolling.MaxSurge, defaultPercent, true) > 0
+		// As in the Deployment controller, maxUnavailable is rounded down and maxSurge is rounded up.
+		surge = d.Spec.Strategy.Type != appsv1.RecreateDeploymentStrategyType &&
+			resolved(rolling.MaxUnavailable, defaultPercent, false) == 0 && resolved(rolling.MaxSurge, defaultPercent, true) > 0
 	case owner.StatefulSet != nil:
 		desired = ptr.Deref(owner.StatefulSet.Spec.Replicas, 1)
 		current = owner.StatefulSet.Status.Replicas
@@ -357,7 +378,8 @@ func rolloutCounts(owner *facts.Workload) (created, old int, surge bool) {
 			surge = resolved(rolling.MaxSurge, intstr.FromInt32(0), true) > 0
 		}
 	default:
-		surge = owner.Kind == "Deployment" // the default strategy, for up to three replicas
+		// A Deployment that was not read is assumed to have the default strategy, which allows no unavailable pod for up to three replicas.
+		surge = owner.Kind == "Deployment"
 	}
 	desired = max(desired, 1)
 	if current <= 0 {

@@ -16,21 +16,15 @@ func (e *evaluation) checkScheduling(surge bool) {
 	pod := e.intent.pod
 	owner := facts.WorkloadOf(e.intent.pod)
 	isDaemonSet := owner != nil && owner.Kind == "DaemonSet"
+	// A bound pod bypasses the scheduler. A pinned pod can run only on its current node.
 	bound := e.plan.delivery == deliverInPlace || e.plan.node != "" || pod.NamedNode() != ""
 	oneNodeOnly := bound || isDaemonSet || e.predictedPod.Spec.NodeSelector[corev1.LabelHostname] != ""
 	pinned := pod.Node.Name != "" && oneNodeOnly && !e.placementChanges()
-	replaced := []*corev1.Pod{pod.Object}
-	if e.plan.delivery == deliverByRollout && !isDaemonSet {
-		replaced = facts.ReplicasOf(pod)
-	}
-	leaving := replaced
-	if surge || e.plan.delivery == deliverAsCopy {
-		leaving = slices.DeleteFunc(slices.Clone(replaced), func(p *corev1.Pod) bool { return p == pod.Object })
-	}
-	var podsThatFit, needed int64
-	var nearest facts.Misfit
+	replaced, leaving := podsReplacedBy(e.plan.delivery, pod, isDaemonSet, surge)
+	var podsThatFit, replacedOnReadNodes int64
+	var nearest facts.Misfit // why the pod does not fit on nearestNode, the node where it comes closest
 	var nearestNode string
-	tooLarge := true
+	tooLarge := true // whether the pod is too large for every node, even when emptied
 	for _, node := range pod.CandidateNodes(e.predictedPod, pinned) {
 		fit, known := pod.FitOn(node, leaving...)
 		if !known {
@@ -50,7 +44,7 @@ func (e *evaluation) checkScheduling(surge bool) {
 		tooLarge = tooLarge && len(fit.Emptied().Insufficient(e.predictedPod)) > 0
 		for _, p := range replaced {
 			if p.Spec.NodeName == node.Name {
-				needed++
+				replacedOnReadNodes++
 			}
 		}
 		if nearestNode == "" || misfit.CloserToFitThan(nearest) {
@@ -61,7 +55,7 @@ func (e *evaluation) checkScheduling(surge bool) {
 	switch {
 	case nearestNode == "":
 		e.recordUnchecked(notChecked(NodeUnreadable, "Free capacity on the nodes was not read."))
-	case podsThatFit >= max(needed, 1):
+	case podsThatFit >= max(replacedOnReadNodes, 1): // Replicas on the other nodes are not checked.
 		e.passedChecks = append(e.passedChecks, report.CheckScheduler)
 	case pinned:
 		e.rejection = schedulingViolation(nearest, nearestNode)
@@ -94,6 +88,7 @@ func (e *evaluation) checkNewPlacement() {
 		e.checkScheduling(e.replacement.Surge)
 		return
 	}
+	// No node that was read matches. A replica that already has the current template and is Unschedulable shows that the rollout is stuck.
 	for _, p := range facts.ReplicasOf(pod) {
 		if isUnschedulable(p) && len(pod.PendingFor(p, owner).Fields) == 0 && !canProvisionNode(pod, e.predictedPod) {
 			e.rejection = &policy.Violation{Reason: RolloutUnschedulable, RejectedBy: "the rollout of " + owner.Title(),
@@ -122,8 +117,23 @@ func schedulingViolation(m facts.Misfit, node string) *policy.Violation {
 		v.Reason = PodAntiAffinity
 		v.Detail = fmt.Sprintf("is excluded by anti-affinity with pod %s/%s", m.ConflictingPod.Namespace, m.ConflictingPod.Name)
 	default:
-		free := facts.Quantity(m.Resource, m.Free()/facts.RoundingUnit(m.Resource)*facts.RoundingUnit(m.Resource))
+		unit := facts.RoundingUnit(m.Resource)
+		free := facts.Quantity(m.Resource, m.Free()/unit*unit) // rounded down
 		v.Detail = fmt.Sprintf("has too little unrequested %s (%s)", m.Resource, &free)
 	}
 	return v
+}
+
+// podsReplacedBy returns the pods that a fix replaces, and those of them that free their capacity before a new pod is scheduled.
+// A DaemonSet's pod is considered alone. With surge, or if the fix creates a copy, the pod itself keeps running.
+func podsReplacedBy(how delivery, pod *facts.Pod, isDaemonSet, surge bool) (replaced, leaving []*corev1.Pod) {
+	replaced = []*corev1.Pod{pod.Object}
+	if how == deliverByRollout && !isDaemonSet {
+		replaced = facts.ReplicasOf(pod)
+	}
+	leaving = replaced
+	if surge || how == deliverAsCopy {
+		leaving = slices.DeleteFunc(slices.Clone(replaced), func(p *corev1.Pod) bool { return p == pod.Object })
+	}
+	return replaced, leaving
 }

@@ -152,8 +152,10 @@ func (e evaluation) dryRunTargets(r dryrun.Request) (targets []dryrun.Target) {
 	if edit.CopyOf != "" {
 		verb = "create"
 	}
-	// The copy of a pod is the new pod, and the spec of a pod or Job cannot be patched.
-	commandNeedsDryRun := e.plan.delivery == deliverInPlace || (edit.Kind == "Job" && edit.CopyOf != "") || (edit.Kind != "Job" && edit.Kind != "Pod")
+	// The spec of a pod or Job cannot be patched. The copy of a pod needs no dry run of its own, because it is the new pod.
+	copiesJob := edit.Kind == "Job" && edit.CopyOf != ""
+	hasMutableSpec := edit.Kind != "Job" && edit.Kind != "Pod"
+	commandNeedsDryRun := e.plan.delivery == deliverInPlace || copiesJob || hasMutableSpec
 	if commandNeedsDryRun && access.Allowed(verb, edit.Object, edit.Subresource) != facts.No {
 		targets = append(targets, dryrun.Command)
 	}
@@ -176,7 +178,8 @@ func (e evaluation) evaluateDryRuns(only ...dryrun.Target) serverCheck {
 	if len(r.Edits) > 0 {
 		server.object = r.Edits[0].Object
 	}
-	for _, r.Target = range e.dryRunTargets(r) {
+	for _, target := range e.dryRunTargets(r) {
+		r.Target = target
 		if len(only) > 0 && !slices.Contains(only, r.Target) {
 			continue
 		}
@@ -189,7 +192,7 @@ func (e evaluation) evaluateDryRuns(only ...dryrun.Target) serverCheck {
 			if len(only) == 0 {
 				server.probeQuotas(e, r)
 			}
-		} else if result != nil && server.outcome != outcomeDeniedForSize {
+		} else if result != nil && server.outcome != outcomeDeniedForSize { // A denial of the new pod takes precedence.
 			server.recordCommandResult(e, result)
 		}
 	}
@@ -235,14 +238,20 @@ func (s *serverCheck) recordPodResult(e evaluation, result, unchanged *dryrun.Re
 	s.outcome = outcomeDeniedForSize
 	s.denial = &d
 	s.deniedTarget = dryrun.NewPod
-	if !deniedByPolicy(unchanged) || d.ByQuota {
-		return
-	}
-	// Of several webhooks that deny a pod, the API server reports the fastest.
-	unchangedDenial := facts.ParseDenial(unchanged.Message)
-	if otherRule := unchangedDenial.DeniedBy == d.DeniedBy && unchangedDenial.Message != d.Message; !otherRule && !s.deniesCurrentSize(e) {
+	if deniesBothPodsAlike(d, unchanged) && !s.deniesCurrentSize(e) {
 		s.outcome = outcomeDeniedAtAnySize
 	}
+}
+
+// deniesBothPodsAlike reports whether a policy denies the unchanged pod too, possibly for the same reason as d, the denial of the new pod.
+// Only another message from the same policy shows another reason: of several webhooks that deny a pod, the API server reports the fastest.
+func deniesBothPodsAlike(d facts.Denial, unchanged *dryrun.Result) bool {
+	if !deniedByPolicy(unchanged) || d.ByQuota {
+		return false
+	}
+	unchangedDenial := facts.ParseDenial(unchanged.Message)
+	otherRule := unchangedDenial.DeniedBy == d.DeniedBy && unchangedDenial.Message != d.Message
+	return !otherRule
 }
 
 // deniedByPolicy reports whether a dry run was denied by something other than a ResourceQuota or LimitRange, such as a webhook.
@@ -276,7 +285,9 @@ func (s *serverCheck) recordCommandResult(e evaluation, result *dryrun.Result) {
 	s.inconclusive = s.inconclusive || result.Verdict == dryrun.Forbidden || result.Verdict == dryrun.Failed
 	switch {
 	case result.Verdict == dryrun.Denied:
-		if d := facts.ParseDenial(result.Message); !resizes || !s.dismissDenial(e, d) {
+		d := facts.ParseDenial(result.Message)
+		dismissed := resizes && s.dismissDenial(e, d) // Only a resize is subject to the quotas and LimitRanges of pods.
+		if !dismissed {
 			s.outcome = outcomeDeniedForSize
 			s.denial = &d
 			s.deniedTarget = dryrun.Command
@@ -316,7 +327,8 @@ func (s *serverCheck) recordWarnings(result *dryrun.Result) {
 }
 
 // dismissDenial reports whether a dry-run denial will not apply to the real pod, because the old pod is gone by then or the fix raises
-// the quota or LimitRange, and records that. ResourceQuota is the last admission plugin, so such a pod has passed all the others.
+// the quota or LimitRange. After a dismissed quota denial, it records the pod as admitted, because ResourceQuota is the last admission
+// plugin. After a dismissed LimitRange denial, it records why the later admission policies were not checked.
 func (s *serverCheck) dismissDenial(e evaluation, d facts.Denial) bool {
 	switch raised := e.intent.policies; {
 	case d.ByQuota && exceededQuota(d).Fits(e.replacement, raised.hardLimits(d.Quota)):

@@ -66,13 +66,7 @@ func (e evaluation) overwriteViolation(admitted *dryrun.Pod, predicted map[resou
 		if actual[f] == predicted[f] {
 			continue
 		}
-		currentAmount := f.numericValue(current)
-		requestedAmount := f.numericValue(predicted)
-		admittedAmount := f.numericValue(actual)
-		// An increase below 10% is not worth a restart, and a program setting that was sized for the full amount needs all of it.
-		isIncrease := requestedAmount > currentAmount && admittedAmount > 0
-		tooSmall := admittedAmount < currentAmount+currentAmount/10 || (admittedAmount < requestedAmount && e.intent.hasSizedSettings())
-		if admittedAmount == currentAmount || (isIncrease && tooSmall) {
+		if admissionUndoesChange(e.intent, f.numericValue(current), f.numericValue(predicted), f.numericValue(actual)) {
 			return violation(f.name, fmt.Sprintf("sets %s to %s in every new pod, instead of %s", f, f.formatValue(actual), f.formatValue(predicted)))
 		}
 	}
@@ -89,11 +83,11 @@ func (in intent) mainFields() (fields []resourceField) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(facts.MergeResourceLists(want.Requests, want.Limits))) {
 		if _, limit := want.Limits[name]; name != in.want.NoLimit {
-			fields = append(fields, resourceField{container, limit, name})
+			fields = append(fields, resourceField{container: container, limit: limit, name: name})
 		}
 	}
 	if in.want.NoLimit != "" {
-		fields = append(fields, resourceField{container, true, in.want.NoLimit})
+		fields = append(fields, resourceField{container: container, limit: true, name: in.want.NoLimit})
 	}
 	return fields
 }
@@ -129,12 +123,12 @@ func AsAdmitted(r check.Remedy) check.Remedy {
 	for _, f := range sortedFields(all) {
 		i := slices.IndexFunc(changes, func(c change.FieldChange) bool { return c.Container == f.container && c.Field == f.String() })
 		switch changed := before[f] != after[f]; {
-		case changed && i < 0:
+		case changed && i < 0: // The change is not listed yet.
 			changes = append(changes, change.FieldChange{Object: s.Object, Container: f.container, Field: f.String(), Old: f.formatValue(before), New: f.formatValue(after)})
 		case changed:
 			changes[i].Old = f.formatValue(before)
 			changes[i].New = f.formatValue(after)
-		case i >= 0 && changes[i].New != f.formatValue(after):
+		case i >= 0 && changes[i].New != f.formatValue(after): // The change is listed, but admission keeps the old value.
 			changes = slices.Delete(changes, i, i+1)
 		}
 	}
@@ -224,4 +218,12 @@ func copyAdmittedResources(spec *corev1.PodSpec, admitted *dryrun.Pod) {
 			*r = container.Resources
 		}
 	}
+}
+
+// admissionUndoesChange reports whether the admitted amount of a request or limit defeats a fix from the current to the requested amount.
+func admissionUndoesChange(in intent, current, requested, admitted int64) bool {
+	isIncrease := requested > current && admitted > 0
+	// An increase below 10% is not worth a restart, and a program setting that was sized for the full amount needs all of it.
+	tooSmall := admitted < current+current/10 || (admitted < requested && in.hasSizedSettings())
+	return admitted == current || (isIncrease && tooSmall)
 }

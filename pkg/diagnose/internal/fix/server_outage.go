@@ -48,7 +48,7 @@ func (e evaluation) withOutageCheck() evaluation {
 	case server.outcome == outcomeDeniedAtAnySize && server.denial.RequiresController():
 		e.server.unknownReason = fmt.Sprintf("%s lets only controllers create pods: %s.", check.Capitalize(server.denial.DeniedBy), quoteDenial(server.denial))
 		e.server.outcome = outcomeUnknown
-	case server.outcome == outcomeDeniedAtAnySize && (e.deletesReadyPodFirst() || (e.deletesOldPodsFirst() && !server.denial.MayDependOnUser)):
+	case server.outcome == outcomeDeniedAtAnySize && deniedDryRunRisksOutage(e):
 		e.rejection = &policy.Violation{Reason: DeniedAtAnySize, RejectedBy: server.denial.DeniedBy, Detail: "denies even the unchanged pod in a dry run: " + quoteDenial(server.denial)}
 	case server.outcome == outcomeDeniedAtAnySize:
 		effect := "No new pod starts until that is corrected."
@@ -57,13 +57,23 @@ func (e evaluation) withOutageCheck() evaluation {
 		}
 		e.server.caution = fmt.Sprintf("%s denies even the unchanged pod in your dry run: %s. %s", check.Capitalize(server.denial.DeniedBy), quoteDenial(server.denial), effect)
 		e.unchecked = notChecked(DeniedAtAnySize, "The API server denied the dry run, with and without the fix.")
-	case server.failure != nil && (e.deletesReadyPodFirst() || (e.deletesOldPodsFirst() && server.failure.WebhookDown())):
+	case server.failure != nil && failedDryRunRisksOutage(e):
 		e.rejection = &policy.Violation{Reason: DryRunFailed, RejectedBy: "the dry run of the new pod", Detail: "failed: " + quoteDenial(server.failure)}
 	case server.failure != nil && server.failure.WebhookDown():
 		e.server.caution = "A webhook failed in the dry run. Nothing that it must admit succeeds until it works again."
 	}
 	e.server.searching = server.searching || e.rejection != nil
 	return e
+}
+
+// deniedDryRunRisksOutage reports whether the fix deletes a Ready pod first, or any pod although the denial applies to its controller too.
+func deniedDryRunRisksOutage(e evaluation) bool {
+	return e.deletesReadyPodFirst() || (e.deletesOldPodsFirst() && !e.server.denial.MayDependOnUser)
+}
+
+// failedDryRunRisksOutage reports whether the fix deletes a Ready pod first, or any pod while a webhook is down.
+func failedDryRunRisksOutage(e evaluation) bool {
+	return e.deletesReadyPodFirst() || (e.deletesOldPodsFirst() && e.server.failure.WebhookDown())
 }
 
 // unblockAdmissionFix returns advice on what to repair first, for a fix that was rejected because its dry run failed or denied even
@@ -117,9 +127,9 @@ func (e evaluation) uncheckedDeletionWarning() string {
 		return "A Ready pod is deleted before its replacement exists, and the quota has no room for a dry run that shows the pod as admitted."
 	case server.outcome != outcomeUnknown:
 		return ""
-	case server.denial != nil:
+	case server.denial != nil: // Only controllers may create pods, so no user can check more.
 		return risk
-	case server.unknownReason != "" && e.intent.policies != nil:
+	case server.unknownReason != "" && e.intent.policies != nil: // The fix raises a LimitRange or quota first.
 		return risk + " To check them, raise only the LimitRange, and run this again."
 	case server.unknownReason != "" || !e.mayCreatePods():
 		return risk + " To check them, ask someone who may create pods to run explain."

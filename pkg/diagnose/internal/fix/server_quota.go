@@ -19,7 +19,9 @@ func (s *serverCheck) probeQuotas(e evaluation, r dryrun.Request) {
 	replicas := int64(e.replacement.Created)
 	want := e.plan.overrides
 	denied := s.outcome == outcomeDeniedForSize || s.outcome == outcomeDeniedAtAnySize
-	if denied || replicas < 2 || len(want.Own.Requests)+len(want.Own.Limits) == 0 || slices.Contains(e.passedChecks, report.CheckResourceQuotas) || !e.deletesOldPodsFirst() {
+	resizesSeveralPods := replicas >= 2 && len(want.Own.Requests)+len(want.Own.Limits) > 0
+	quotasChecked := slices.Contains(e.passedChecks, report.CheckResourceQuotas)
+	if denied || !resizesSeveralPods || quotasChecked || !e.deletesOldPodsFirst() {
 		return
 	}
 	total := corev1.ResourceList{}
@@ -43,7 +45,9 @@ func (s *serverCheck) checkQuotaForReplicas(e evaluation, workload change.Object
 		if result.Object != workload || result.Target != dryrun.NewPod || result.Verdict != dryrun.Denied {
 			continue
 		}
-		if d := facts.ParseDenial(result.Message); d.ByQuota && known.hardLimits(d.Quota) == nil && !exceededQuota(d).WithRequestsOf(e.predictedPod).Fits(e.replacement, nil) {
+		d := facts.ParseDenial(result.Message)
+		byUnreadQuota := d.ByQuota && known.hardLimits(d.Quota) == nil
+		if byUnreadQuota && !exceededQuota(d).WithRequestsOf(e.predictedPod).Fits(e.replacement, nil) {
 			s.outcome = outcomeDeniedForSize
 			s.denial = &d
 			s.deniedTarget = dryrun.NewPod

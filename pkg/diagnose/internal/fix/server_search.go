@@ -36,15 +36,20 @@ func checkOnServer(e evaluation) (checked evaluation, alternative *evaluation) {
 	e.server.searching = true
 	// Helm or a GitOps controller will make this change, and the policy may allow that even though it denies the user.
 	if mayDenyOnlyUser := e.server.deniedTarget == dryrun.Command && !e.plan.steps.Runnable() && alternative == nil; mayDenyOnlyUser {
-		denied := e.server
-		e.rejection = nil
-		e.server = e.evaluateDryRuns(dryrun.NewPod)
-		e.server.caution = fmt.Sprintf("%s denies this change when you make it: %s.", check.Capitalize(denied.denial.DeniedBy), quoteDenial(denied.denial))
-		e.server.pending = denied.pending
-		e.server.searching = true
-		return withServerCheck(e, e.server), nil
+		return withCommandDenialAsWarning(e), nil
 	}
 	return e, alternative
+}
+
+// withCommandDenialAsWarning turns the denial of the fix's command into a warning, and checks the fix by the dry run of its new pod alone.
+func withCommandDenialAsWarning(e evaluation) evaluation {
+	denied := e.server
+	e.rejection = nil
+	e.server = e.evaluateDryRuns(dryrun.NewPod)
+	e.server.caution = fmt.Sprintf("%s denies this change when you make it: %s.", check.Capitalize(denied.denial.DeniedBy), quoteDenial(denied.denial))
+	e.server.pending = denied.pending
+	e.server.searching = true
+	return withServerCheck(e, e.server)
 }
 
 // sizeSearch looks for the largest size that the API server admits. It stops at the first dry run that has no result yet.
@@ -81,12 +86,18 @@ func (s *sizeSearch) run() *evaluation {
 			base = e
 		}
 	}
+	return s.bisect(base, name)
+}
+
+// bisect returns the fix with the largest admitted size of the named resource below that of base, a denied fix. It first tries the sizes
+// that the denial mentions. It returns nil if no size passes, or if a dry run has no result yet.
+func (s *sizeSearch) bisect(base evaluation, name corev1.ResourceName) *evaluation {
 	sizes, ok := base.smallerSizes(name, 0)
 	if !ok {
 		return nil
 	}
 	var best *evaluation
-	// the largest size that passed, and the smallest that did not
+	// low is the largest size that passed and high is the smallest that did not, as multiples of sizes.step.
 	low := sizes.minSteps - 1
 	high := sizes.maxSteps + 1
 	hints := sizesFromDenial(base.server.denial.Message, sizes)
@@ -96,7 +107,7 @@ func (s *sizeSearch) run() *evaluation {
 		if len(hints) > 0 {
 			steps = hints[0]
 		} else if lastChance := best == nil && s.requests == maxSearchRequests-2; lastChance {
-			steps = sizes.minSteps
+			steps = sizes.minSteps // Nothing has passed, so spend the last request on the size that is most likely to.
 		}
 		amount := facts.Quantity(name, steps*sizes.step)
 		summary := fmt.Sprintf("Raise %ss.%s to %s, the most that %s admitted in a dry run.", sizes.kind, name, &amount, base.rejection.RejectedBy)
@@ -187,9 +198,9 @@ func sizesFromDenial(message string, sizes sizeRange) []int64 {
 // roundingUnits returns the round amounts in which a policy's maximum is usually written, as multiples of s.step, largest first.
 func (s sizeRange) roundingUnits() []int64 {
 	units := []int64{1}
-	first := int64(2)
+	first := int64(2) // Each unit from this one on is double the one before.
 	if s.name == corev1.ResourceCPU && !s.wholeCPUs {
-		units = []int64{1, 10, 50, 100}
+		units = []int64{1, 10, 50, 100} // millicores
 		first = 500
 	}
 	for unit := first; unit <= s.maxSteps; unit *= 2 {

@@ -34,11 +34,15 @@ func ChangeProgramSettings(pod *facts.Pod, summary string, want change.Resources
 // SetsProgramSetting reports whether a fix changes a setting of the container's program. It is false if the template already has the
 // setting, in which case warnings about the new value do not apply.
 func SetsProgramSetting(r check.Remedy) bool {
+	if len(r.Settings) > 0 {
+		return true
+	}
 	in, hasIntent := r.Intent.(*intent)
-	if !hasIntent || len(r.Settings) > 0 {
-		return len(r.Settings) > 0
+	if !hasIntent {
+		return false
 	}
 	p := in.buildPlan()
+	// A plan for a controller that is not modelled has no overrides, although its edit sets the variables.
 	describedOnly := p.delivery == unknownDelivery && len(in.want.Env) > 0 && len(p.steps.Edits()) > 0
 	return !p.alreadyInTemplate && (len(p.overrides.Env) > 0 || describedOnly)
 }

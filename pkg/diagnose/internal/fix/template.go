@@ -43,17 +43,7 @@ func (in intent) planTemplateChange(w *facts.Workload) plan {
 		return plan{summary: in.summaryWithPlaceAndValues(fmt.Sprintf("the configuration of the admission webhook that adds container %s, which is not in the template of %s", in.want.Container, w.Title())),
 			unchecked: notChecked(EditDoesNotApply, "The template of %s has no container %s.", w.Title(), in.want.Container)}
 	}
-	missing, alreadySet := in.diffTemplate(w)
-	parts := splitByContainer(missing)
-	for i, other := range in.want.Others {
-		parts[i+1], _ = in.forContainer(other).diffTemplate(w)
-	}
-	missing = joinContainers(parts)
-	for _, edit := range in.program.AlreadySet {
-		if !slices.Contains(alreadySet, edit) {
-			alreadySet = append(alreadySet, edit)
-		}
-	}
+	missing, alreadySet := diffTemplateOfAllContainers(in, w)
 	if missing.Empty() && len(in.program.Arguments) == 0 {
 		return in.planAlreadyInTemplate(w, alreadySet)
 	}
@@ -63,6 +53,23 @@ func (in intent) planTemplateChange(w *facts.Workload) plan {
 	in.want = missing
 	in = in.withRequestsPreserved(w.Spec)
 	return in.planRollout(w, in.templateEditSteps(w))
+}
+
+// diffTemplateOfAllContainers is like [intent.diffTemplate], but also returns what the template lacks for the fix's other containers, and
+// also describes the program settings that it already has.
+func diffTemplateOfAllContainers(in intent, w *facts.Workload) (change.Resources, []string) {
+	missing, alreadySet := in.diffTemplate(w)
+	parts := splitByContainer(missing) // The main container comes first.
+	for i, other := range in.want.Others {
+		parts[i+1], _ = in.forContainer(other).diffTemplate(w)
+	}
+	missing = joinContainers(parts)
+	for _, edit := range in.program.AlreadySet {
+		if !slices.Contains(alreadySet, edit) {
+			alreadySet = append(alreadySet, edit)
+		}
+	}
+	return missing, alreadySet
 }
 
 // templateEditSteps returns the command that makes the change in a template that was read. If arguments change, its patch is the difference
@@ -101,89 +108,129 @@ func (in intent) planRollout(w *facts.Workload, edit change.Steps) plan {
 // diffTemplate compares the requested change with the workload's template. It returns the parts that the template lacks, and describes
 // those that it already has. A value beyond the requested one counts as already set, so that a fix never reverts an earlier fix.
 func (in intent) diffTemplate(w *facts.Workload) (missing change.Resources, alreadySet []string) {
-	pod := in.pod
-	missingAmounts := func(want, inPod, template corev1.ResourceList, kind string) corev1.ResourceList {
-		missingValues := corev1.ResourceList{}
-		for _, name := range slices.Sorted(maps.Keys(want)) {
-			q := want[name]
-			current, set := inPod[name]
-			direction := 1
-			if set && q.Cmp(current) < 0 {
-				direction = -1
-			}
-			raisesLimit := set && kind == "limit" && direction > 0
-			switch inTemplate, ok := template[name]; {
-			case ok && inTemplate.Cmp(q)*direction >= 0:
-				alreadySet = append(alreadySet, fmt.Sprintf("a %s %s of %s", name, kind, &inTemplate))
-			case !ok && raisesLimit && in.limitDropped(w, name):
-				alreadySet = append(alreadySet, fmt.Sprintf("no %s limit", name))
-			default:
-				missingValues[name] = q
-			}
-		}
-		return missingValues
-	}
-	missingResources := func(want, inPod, template, defaults corev1.ResourceRequirements) corev1.ResourceRequirements {
-		requests := facts.MergeResourceLists(template.Limits, template.Requests) // a missing request defaults to the limit
-		return corev1.ResourceRequirements{Requests: missingAmounts(want.Requests, inPod.Requests, facts.MergeResourceLists(defaults.Requests, requests), "request"),
-			Limits: missingAmounts(want.Limits, inPod.Limits, facts.MergeResourceLists(defaults.Limits, template.Limits), "limit")}
-	}
-	missing = in.want
-	missing.Pod = missingResources(in.want.Pod, facts.PodLevelResources(&pod.Object.Spec), facts.PodLevelResources(w.Spec), corev1.ResourceRequirements{})
+	d := templateDiff{intent: in, workload: w, missing: in.want}
+	d.missing.Pod = d.missingResources(in.want.Pod, facts.PodLevelResources(&in.pod.Object.Spec), facts.PodLevelResources(w.Spec), corev1.ResourceRequirements{})
 	if in.want.OfContainer() {
-		running, _ := pod.ContainerNamed(in.want.Container)
-		missing.Own = missingResources(in.want.Own, EffectiveResources(pod, running), *facts.ResourcesIn(w.Spec, in.want.Container), in.changedDefaults())
-		missing.Env = slices.DeleteFunc(slices.Clone(in.want.Env), func(e corev1.EnvVar) bool {
-			set := slices.Contains(facts.ContainerIn(w.Spec, in.want.Container).Env, e)
-			if set {
-				alreadySet = append(alreadySet, e.Name+"="+change.Quote(e.Value))
-			}
-			return set
-		})
-		templateContainer := facts.ContainerIn(w.Spec, in.want.Container)
-		if probe := in.want.LivenessProbe; probe != nil && probe.TimeoutSeconds > 0 {
-			switch {
-			case templateContainer.LivenessProbe == nil:
-				missing.LivenessProbe = nil
-				alreadySet = append(alreadySet, "no liveness probe")
-			case templateContainer.LivenessProbe.TimeoutSeconds >= probe.TimeoutSeconds:
-				missing.LivenessProbe = nil
-				alreadySet = append(alreadySet, fmt.Sprintf("a probe timeout of %ds", templateContainer.LivenessProbe.TimeoutSeconds))
-			}
-		} else if in.want.OfProbes() && facts.StartupProbeBudget(templateContainer) >= facts.StartupProbeBudget(&corev1.Container{StartupProbe: in.want.StartupProbe, LivenessProbe: in.want.LivenessProbe}) {
-			missing.StartupProbe = nil
-			missing.LivenessProbe = nil
-			alreadySet = append(alreadySet, "probes that allow "+check.Duration(facts.StartupProbeBudget(templateContainer))+" to start")
+		running, _ := in.pod.ContainerNamed(in.want.Container)
+		d.missing.Own = d.missingResources(in.want.Own, EffectiveResources(in.pod, running), *facts.ResourcesIn(w.Spec, in.want.Container), in.changedDefaults())
+		container := facts.ContainerIn(w.Spec, in.want.Container)
+		d.compareEnv(container)
+		d.compareProbes(container)
+	}
+	d.compareVolume()
+	return d.missing, d.alreadySet
+}
+
+// templateDiff collects the result of comparing a requested change with a workload's template.
+type templateDiff struct {
+	intent   intent
+	workload *facts.Workload
+	// missing is the part of the change that the template lacks. alreadySet describes the rest.
+	missing    change.Resources
+	alreadySet []string
+}
+
+// missingResources returns the wanted requests and limits that the template does not reach, and adds the others to d.alreadySet.
+// defaults apply to the values that the template does not set.
+func (d *templateDiff) missingResources(want, inPod, template, defaults corev1.ResourceRequirements) corev1.ResourceRequirements {
+	requests := facts.MergeResourceLists(template.Limits, template.Requests) // a missing request defaults to the limit
+	return corev1.ResourceRequirements{
+		Requests: d.missingAmounts(want.Requests, inPod.Requests, facts.MergeResourceLists(defaults.Requests, requests), "request"),
+		Limits:   d.missingAmounts(want.Limits, inPod.Limits, facts.MergeResourceLists(defaults.Limits, template.Limits), "limit"),
+	}
+}
+
+// missingAmounts returns the wanted amounts that the template does not reach, and adds the others to d.alreadySet. If the fix lowers the
+// pod's amount, the template reaches it with an equal or lower one. kind is "request" or "limit".
+func (d *templateDiff) missingAmounts(want, inPod, template corev1.ResourceList, kind string) corev1.ResourceList {
+	missing := corev1.ResourceList{}
+	for _, name := range slices.Sorted(maps.Keys(want)) {
+		wanted := want[name]
+		current, set := inPod[name]
+		direction := 1
+		if set && wanted.Cmp(current) < 0 {
+			direction = -1
+		}
+		raisesLimit := set && kind == "limit" && direction > 0
+		switch inTemplate, ok := template[name]; {
+		case ok && inTemplate.Cmp(wanted)*direction >= 0:
+			d.alreadySet = append(d.alreadySet, fmt.Sprintf("a %s %s of %s", name, kind, &inTemplate))
+		case !ok && raisesLimit && d.intent.limitDropped(d.workload, name):
+			d.alreadySet = append(d.alreadySet, fmt.Sprintf("no %s limit", name))
+		default:
+			missing[name] = wanted
 		}
 	}
-	for _, v := range w.Spec.Volumes {
+	return missing
+}
+
+// compareEnv moves the environment variables that the template's container already has from d.missing to d.alreadySet.
+func (d *templateDiff) compareEnv(container *corev1.Container) {
+	d.missing.Env = slices.DeleteFunc(slices.Clone(d.intent.want.Env), func(e corev1.EnvVar) bool {
+		set := slices.Contains(container.Env, e)
+		if set {
+			d.alreadySet = append(d.alreadySet, e.Name+"="+change.Quote(e.Value))
+		}
+		return set
+	})
+}
+
+// compareProbes moves a probe change from d.missing to d.alreadySet if the template's container makes it unnecessary. The change either
+// raises the timeout of the liveness probe, or allows more time to start.
+func (d *templateDiff) compareProbes(container *corev1.Container) {
+	want := d.intent.want
+	if probe := want.LivenessProbe; probe != nil && probe.TimeoutSeconds > 0 {
 		switch {
-		case v.Name != in.want.Volume || v.EmptyDir == nil:
+		case container.LivenessProbe == nil:
+			d.missing.LivenessProbe = nil
+			d.alreadySet = append(d.alreadySet, "no liveness probe")
+		case container.LivenessProbe.TimeoutSeconds >= probe.TimeoutSeconds:
+			d.missing.LivenessProbe = nil
+			d.alreadySet = append(d.alreadySet, fmt.Sprintf("a probe timeout of %ds", container.LivenessProbe.TimeoutSeconds))
+		}
+		return
+	}
+	wanted := &corev1.Container{StartupProbe: want.StartupProbe, LivenessProbe: want.LivenessProbe}
+	if want.OfProbes() && facts.StartupProbeBudget(container) >= facts.StartupProbeBudget(wanted) {
+		d.missing.StartupProbe = nil
+		d.missing.LivenessProbe = nil
+		d.alreadySet = append(d.alreadySet, "probes that allow "+check.Duration(facts.StartupProbeBudget(container))+" to start")
+	}
+}
+
+// compareVolume moves the change of an emptyDir volume from d.missing to d.alreadySet if the template already has it. The change either
+// moves the volume to disk, or raises its sizeLimit.
+func (d *templateDiff) compareVolume() {
+	want := d.intent.want
+	for _, v := range d.workload.Spec.Volumes {
+		switch {
+		case v.Name != want.Volume || v.EmptyDir == nil:
 			continue
-		case in.want.OnDisk:
+		case want.OnDisk:
 			if v.EmptyDir.Medium == corev1.StorageMediumDefault {
-				missing.Volume = ""
-				missing.OnDisk = false
-				alreadySet = append(alreadySet, "volume "+v.Name+" on disk")
+				d.missing.Volume = ""
+				d.missing.OnDisk = false
+				d.alreadySet = append(d.alreadySet, "volume "+v.Name+" on disk")
 			}
-		case v.EmptyDir.SizeLimit != nil && v.EmptyDir.SizeLimit.Cmp(in.want.SizeLimit) >= 0:
-			missing.Volume = ""
-			missing.MountPath = ""
-			alreadySet = append(alreadySet, "a sizeLimit of "+v.EmptyDir.SizeLimit.String())
+		case v.EmptyDir.SizeLimit != nil && v.EmptyDir.SizeLimit.Cmp(want.SizeLimit) >= 0:
+			d.missing.Volume = ""
+			d.missing.MountPath = ""
+			d.alreadySet = append(d.alreadySet, "a sizeLimit of "+v.EmptyDir.SizeLimit.String())
 		}
 	}
-	return missing, alreadySet
 }
 
 // planAlreadyInTemplate plans the next step if the template already has the change: it recreates the pod, or explains why the change
 // has not reached the pod. alreadySet describes the values found in the template.
 func (in intent) planAlreadyInTemplate(w *facts.Workload, alreadySet []string) plan {
+	// If the pod has the values too, only a new pod can change anything.
 	if len(in.program.AlreadySet) == 0 && in.podHasValues() {
 		return intent{pod: in.pod, summary: in.summary, needsNewPod: true}.planRestart()
 	}
 	pod := in.pod
 	alreadyFixed := fmt.Sprintf("%s already has %s.", w.Title(), check.Join(alreadySet))
 	p := planNotRolledOut(pod, w, alreadyFixed)
+	// A pod of the current revision was changed after the template, so the template's values do not count as an applied fix.
 	alreadyApplied := pod.Revision(w) != facts.CurrentRevision
 	if noRollout := pod.Revision(w) != facts.OutdatedRevision && !isEndedOrJobPod(pod); noRollout && in.overlapsChangedDefault() {
 		summary := fmt.Sprintf("Recreate the pod. The LimitRange's defaults have changed, so a new pod gets %s.", check.Join(alreadySet))

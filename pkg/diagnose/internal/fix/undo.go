@@ -145,14 +145,14 @@ func (st snapshotStore) Exact(o change.Object, path []string, value any) bool {
 		return false
 	case parent == "spec" && field == "replicas":
 		return value != nil // the API server always sets it
-	case parent == "annotations" && value == nil:
+	case parent == "annotations" && value == nil: // An annotation is known to be absent only if the collector would have kept it.
 		return allowlist.KeepsAnnotation(field)
 	case parent == "env" && field == "value": // The collector may drop or reorder options if there are several.
 		singleOption := isText && text != "" && !strings.ContainsAny(text, " ,")
 		return singleOption && !strings.Contains(text, program.Omitted) && isUnredacted(value)
-	case field == "command", field == "args", parent == "httpGet":
+	case field == "command", field == "args", parent == "httpGet": // The collector does not store these in full.
 		return false
-	case value == nil:
+	case value == nil: // An absent field was not set, but an absent template was not read.
 		return field != "template"
 	}
 	return isUnredacted(map[string]any{field: value})
@@ -197,7 +197,9 @@ func (st snapshotStore) Refuses(edit, inverse change.Edit) string {
 		return ""
 	}
 	for _, container := range slices.Concat(resized.Spec.InitContainers, resized.Spec.Containers) {
-		if original := facts.ContainerIn(&pod.Spec, container.Name); original != nil && container.Resources.Limits.Memory().Cmp(*original.Resources.Limits.Memory()) > 0 && !restartsOnResize(original, corev1.ResourceMemory) {
+		original := facts.ContainerIn(&pod.Spec, container.Name)
+		raisesLimit := original != nil && container.Resources.Limits.Memory().Cmp(*original.Resources.Limits.Memory()) > 0
+		if raisesLimit && !restartsOnResize(original, corev1.ResourceMemory) {
 			return "Kubernetes 1.33 cannot lower the memory limit again: only a new pod can."
 		}
 	}

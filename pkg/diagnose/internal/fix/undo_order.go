@@ -29,11 +29,8 @@ func (st snapshotStore) orderUndo(fix, undo change.Steps) (ordered change.Steps,
 	if len(last) == 0 || len(rolledBack) == 0 {
 		return undo, ""
 	}
-	// kubectl cannot wait for a workload that replaces no pod by itself, nor for a change that is made in a source.
-	canWait := !first.HasManual() && last.Runnable() && !slices.ContainsFunc(rolledBack, func(o change.Object) bool {
-		w := storedWorkload(st.s, o)
-		return w != nil && (manualRolloutCause(w) != "" || (w.StatefulSet != nil && w.StatefulSet.Spec.UpdateStrategy.Type == appsv1.RecreateStatefulSetStrategyType))
-	})
+	// kubectl cannot wait for a change that is made in a source.
+	canWait := !first.HasManual() && last.Runnable() && !slices.ContainsFunc(rolledBack, st.lacksRolloutStatus)
 	if !canWait {
 		return first.Then(last), "Make the last change only after the pods have the old values again."
 	}
@@ -41,9 +38,19 @@ func (st snapshotStore) orderUndo(fix, undo change.Steps) (ordered change.Steps,
 		first = first.Then(change.AwaitRollout(o))
 	}
 	for i := range last[:len(last)-1] {
-		last[i].Gate = true
+		last[i].Gate = true // The next step runs only if this one succeeds.
 	}
 	return first.Then(last), "What follows kubectl rollout status runs only once the rollback has finished."
+}
+
+// lacksRolloutStatus reports whether kubectl cannot wait for the rollout of workload o, because o replaces no pod by itself or is a
+// StatefulSet with the Recreate strategy.
+func (st snapshotStore) lacksRolloutStatus(o change.Object) bool {
+	w := storedWorkload(st.s, o)
+	if w == nil {
+		return false
+	}
+	return manualRolloutCause(w) != "" || (w.StatefulSet != nil && w.StatefulSet.Spec.UpdateStrategy.Type == appsv1.RecreateStatefulSetStrategyType)
 }
 
 // mayBlockRollout reports whether an edit changes a ResourceQuota, a Deployment's paused field or a StatefulSet's partition.

@@ -20,6 +20,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
+const vpaListName = "verticalpodautoscalers"
+
 const vpaKind = "VerticalPodAutoscaler"
 
 // vpa is what the VerticalPodAutoscaler of a pod's workload does to one of its containers.
@@ -66,23 +68,15 @@ type listedVPA struct {
 // controller, that is the oldest one that is not Off, then the first by name. The fallback is fromAnnotation, the VPA that updated
 // this pod, unless the list of VPAs rules it out.
 func activeVPAName(pod *facts.Pod, fromAnnotation string) string {
-	const listName = "verticalpodautoscalers"
 	var list struct{ Items []listedVPA }
 	if pod.Snap == nil {
 		return fromAnnotation
 	}
-	if data, err := pod.Snap.CustomList(listName); err != nil || json.Unmarshal(data, &list) != nil {
+	if data, err := pod.Snap.CustomList(vpaListName); err != nil || json.Unmarshal(data, &list) != nil {
 		return fromAnnotation
 	}
 	targets := scaleTargets(pod)
-	inNamespace := func(v listedVPA) bool { return v.Metadata.Namespace == pod.Object.Namespace }
-	wasRead := pod.Snap.Partial("cluster/"+listName+".json") == nil && (len(list.Items) == 0 || slices.ContainsFunc(list.Items, inNamespace))
-	// The list can rule the VPA out only if its target has a known kind. Any other kind may be an owner that was not read.
-	undecided := func(v listedVPA) bool {
-		knownKind := slices.ContainsFunc(targets, func(o change.Object) bool { return o.Kind == v.Spec.TargetRef.Kind })
-		return inNamespace(v) && v.Metadata.Name == fromAnnotation && !knownKind
-	}
-	if wasRead && !slices.ContainsFunc(list.Items, undecided) {
+	if vpaListIsConclusive(pod, list.Items, targets, fromAnnotation) {
 		fromAnnotation = ""
 	}
 	active := slices.DeleteFunc(list.Items, func(v listedVPA) bool {
@@ -97,6 +91,18 @@ func activeVPAName(pod *facts.Pod, fromAnnotation string) string {
 	}).Metadata.Name
 }
 
+// vpaListIsConclusive reports whether the listed VPAs decide if the VPA with the given name applies to the pod. They do not if the pod's
+// namespace may not have been listed, or if that VPA targets a kind that is not among targets, which may be an owner that was not read.
+func vpaListIsConclusive(pod *facts.Pod, listed []listedVPA, targets []change.Object, name string) bool {
+	inNamespace := func(v listedVPA) bool { return v.Metadata.Namespace == pod.Object.Namespace }
+	wasRead := pod.Snap.Partial("cluster/"+vpaListName+".json") == nil && (len(listed) == 0 || slices.ContainsFunc(listed, inNamespace))
+	undecided := func(v listedVPA) bool {
+		knownKind := slices.ContainsFunc(targets, func(o change.Object) bool { return o.Kind == v.Spec.TargetRef.Kind })
+		return inNamespace(v) && v.Metadata.Name == name && !knownKind
+	}
+	return wasRead && !slices.ContainsFunc(listed, undecided)
+}
+
 // vpaOf returns the VerticalPodAutoscaler that sizes the container in the workload's next pod, or nil if none is known.
 func vpaOf(pod *facts.Pod, container string) *vpa {
 	name, updates := workload.VPAUpdates(&pod.Object.ObjectMeta)
@@ -106,6 +112,7 @@ func vpaOf(pod *facts.Pod, container string) *vpa {
 		return nil
 	}
 	v := readVPA(pod, name)
+	// updates has the form "container 0: cpu request, memory request; container 1: ...".
 	for part := range strings.SplitSeq(updates, "; ") {
 		if notes, ok := strings.CutPrefix(part, fmt.Sprintf("container %d: ", containerFacts.Index)); ok {
 			v.updates = strings.Split(notes, ", ")
@@ -218,15 +225,9 @@ func (in intent) planVPAChange(owner *facts.Workload) (p plan, ok bool) {
 	var settings []string
 	for _, name := range slices.Sorted(maps.Keys(facts.MergeResourceLists(want.Requests, want.Limits))) {
 		currentRequest := container.Resources.Requests[name]
-		limit := container.Resources.Limits[name]
-		request := want.Requests[name]
-		setsRequest, setsLimit := v.controls(name)
-		scalesLimit := setsLimit && !limit.IsZero() && !currentRequest.IsZero()
-		switch wanted, limited := want.Limits[name]; {
-		case limited && scalesLimit:
-			request = facts.RoundUpQuantity(name, currentRequest.AsApproximateFloat64()*wanted.AsApproximateFloat64()/limit.AsApproximateFloat64())
-		case limited && !wanted.Equal(limit), !setsRequest, request.IsZero():
-			continue // The VPA does not control this value, so it belongs in the template.
+		request, controlled := v.requestToReach(name, want, container.Resources)
+		if !controlled {
+			continue
 		}
 		for _, field := range v.boundsToSet(name, currentRequest, request) {
 			bounds[field] = facts.MergeResourceLists(bounds[field], corev1.ResourceList{name: request})
@@ -256,6 +257,21 @@ func (in intent) planVPAChange(owner *facts.Workload) (p plan, ok bool) {
 		p.cautions = report.Warn(report.CautionOverwrite, "Keep the other containerPolicies, which the edit in -o patch would replace, and keep minAllowed below maxAllowed.")
 	}
 	return p, true
+}
+
+// requestToReach returns the request that the VPA must set so that a container with the current resources gets the wanted amounts of the
+// named resource. It returns false if the VPA does not control the wanted value, which then belongs in the template.
+func (v *vpa) requestToReach(name corev1.ResourceName, want, current corev1.ResourceRequirements) (resource.Quantity, bool) {
+	currentRequest := current.Requests[name]
+	currentLimit := current.Limits[name]
+	wantedLimit, wantsLimit := want.Limits[name]
+	setsRequest, setsLimit := v.controls(name)
+	if wantsLimit && setsLimit && !currentLimit.IsZero() && !currentRequest.IsZero() { // The VPA keeps the ratio of limit to request.
+		return facts.RoundUpQuantity(name, currentRequest.AsApproximateFloat64()*wantedLimit.AsApproximateFloat64()/currentLimit.AsApproximateFloat64()), true
+	}
+	request := want.Requests[name]
+	changesLimit := wantsLimit && !wantedLimit.Equal(currentLimit)
+	return request, !changesLimit && setsRequest && !request.IsZero()
 }
 
 // overridingVPA returns the name of the VerticalPodAutoscaler that would overwrite a request that the fix sets, if there is one.

@@ -63,19 +63,8 @@ func (d demand) averageUsage() float64 {
 
 // concurrentCPUs estimates how many CPUs the threads needed at the same time, 0 if unknown. It also returns the calculation as text.
 func (d demand) concurrentCPUs() (int, string) {
-	const tolerance = 0.1
-	t := d.Throttle
-	needed := 0.0
-	calculation := ""
-	wasThrottled := t.ThrottledUsec != 0 && t.Throttled != 0
-	switch {
-	case wasThrottled && d.Steady() && t.HasUsage:
-		needed = (float64(t.UsageUsec) + float64(t.ThrottledUsec)) / float64(t.Periods) / float64(d.Max.Period)
-		calculation = fmt.Sprintf("(%s running + %s throttled) / (%d × %s) = %s", check.Usec(float64(t.UsageUsec)), check.Usec(float64(t.ThrottledUsec)), t.Periods, check.Usec(float64(d.Max.Period)), check.Cores(needed))
-	case wasThrottled:
-		needed = (float64(d.Max.Quota) + t.MeanStallUsec) / float64(d.Max.Period)
-		calculation = fmt.Sprintf("in an average throttled period, (%d µs running + %s throttled) / %d µs = %s", d.Max.Quota, check.Usec(t.MeanStallUsec), d.Max.Period, check.Cores(needed))
-	}
+	const tolerance = 0.1 // An estimate of up to this many CPUs above a whole number is rounded down.
+	needed, calculation := d.cpusFromThrottledTime()
 	if d.runnable > needed {
 		needed = d.runnable
 		calculation = fmt.Sprintf("by schedstat, %.1f threads were runnable on average", d.runnable)
@@ -99,6 +88,22 @@ func (d demand) concurrentCPUs() (int, string) {
 	return n, calculation
 }
 
+// cpusFromThrottledTime estimates the CPUs that the threads needed as their running time plus their throttled time, per CFS period.
+// For bursts, it counts only the throttled periods. It also returns the calculation as text. It returns 0 if nothing was throttled.
+func (d demand) cpusFromThrottledTime() (needed float64, calculation string) {
+	t := d.Throttle
+	wasThrottled := t.ThrottledUsec != 0 && t.Throttled != 0
+	switch {
+	case wasThrottled && d.Steady() && t.HasUsage:
+		needed = (float64(t.UsageUsec) + float64(t.ThrottledUsec)) / float64(t.Periods) / float64(d.Max.Period)
+		calculation = fmt.Sprintf("(%s running + %s throttled) / (%d × %s) = %s", check.Usec(float64(t.UsageUsec)), check.Usec(float64(t.ThrottledUsec)), t.Periods, check.Usec(float64(d.Max.Period)), check.Cores(needed))
+	case wasThrottled:
+		needed = (float64(d.Max.Quota) + t.MeanStallUsec) / float64(d.Max.Period)
+		calculation = fmt.Sprintf("in an average throttled period, (%d µs running + %s throttled) / %d µs = %s", d.Max.Quota, check.Usec(t.MeanStallUsec), d.Max.Period, check.Cores(needed))
+	}
+	return needed, calculation
+}
+
 // maxCPUs caps a number of CPUs before it is converted to an integer.
 const maxCPUs = 1 << 16
 
@@ -110,17 +115,19 @@ func (d demand) proposedLimit() (cpus int, enough bool) {
 	nextWholeCPU := int(min(d.LimitCPUs(), maxCPUs)) + 1
 	concurrent, _ := d.concurrentCPUs()
 	_, fittingThreads, tooMany := d.oversizedPool()
-	switch maxIncrease := max(modestCPULimit, 4*int(math.Ceil(min(d.LimitCPUs(), maxCPUs)))); {
-	case concurrent == 0:
+	maxForBacklog := max(modestCPULimit, 4*int(math.Ceil(min(d.LimitCPUs(), maxCPUs))))
+	maxForOversizedPool := max(modestCPULimit, 2*fittingThreads)
+	switch {
+	case concurrent == 0: // The demand is unknown, so double the limit, up to the usable CPUs.
 		cpus = max(nextWholeCPU, int(math.Ceil(2*min(d.LimitCPUs(), maxCPUs))))
 		if d.cpus >= nextWholeCPU {
 			cpus = min(cpus, d.cpus)
 		}
 		return cpus, false
-	case tooMany && d.LimitCPUs() >= 1 && concurrent > max(modestCPULimit, 2*fittingThreads):
-		return max(modestCPULimit, 2*fittingThreads), false // the work fits the limit, so a CPU for each thread would be far too much
-	case d.Steady() && concurrent > maxIncrease:
-		return maxIncrease, false // a backlog makes every thread runnable, whatever the load needs
+	case tooMany && d.LimitCPUs() >= 1 && concurrent > maxForOversizedPool:
+		return maxForOversizedPool, false // the work fits the limit, so a CPU for each thread would be far too much
+	case d.Steady() && concurrent > maxForBacklog:
+		return maxForBacklog, false // a backlog makes every thread runnable, whatever the load needs
 	}
 	return max(concurrent, nextWholeCPU), true
 }
@@ -136,7 +143,8 @@ func (d demand) oversizedPool() (pool threadPool, fittingThreads int, ok bool) {
 	if wholePoolRuns := concurrent >= d.cpus/3 && concurrent >= modestCPULimit*fittingThreads; pool.busyWaits && wholePoolRuns && d.LimitCPUs() >= 1 {
 		return pool, fittingThreads, true
 	}
-	if d.Steady() || concurrent < max(2*fittingThreads, fittingThreads+2) || !d.usageFitsThreads(fittingThreads) {
+	farMoreRun := concurrent >= max(2*fittingThreads, fittingThreads+2)
+	if d.Steady() || !farMoreRun || !d.usageFitsThreads(fittingThreads) {
 		return threadPool{}, 0, false
 	}
 	knownLargePool := concurrent > modestCPULimit && pool.condition == ""
@@ -165,26 +173,11 @@ type cause struct {
 // classifyCause classifies the throttling as steady demand, bursts or too many threads, with an explanation and a confidence.
 func (d demand) classifyCause() cause {
 	n, _ := d.concurrentCPUs()
-	threads := check.Plural(n, "thread")
 	pool, _, tooMany := d.oversizedPool()
-	if tooMany {
-		threads += " (" + pool.origin + ")"
-	} else if p, ok := d.threads.findPoolLargerThan(int(math.Ceil(min(d.LimitCPUs(), maxCPUs))), 0, d.cpus); ok && n > 1 {
-		threads += " (" + p.origin + ")"
-	} else if d.hasThreadPerCPU() {
-		threads += " (most likely one for each of the node's CPUs)"
-	}
-	if n == d.cpus && n > 1 && d.threads.MaxParallel() != n {
-		threads = "At least " + threads
-	}
-	quotaText := fmt.Sprintf("the quota in %s of a %s period", check.Usec(math.Round(float64(d.Max.Quota)/float64(max(n, 1))/100)*100), check.Usec(float64(d.Max.Period)))
-	confidence := report.Proven
-	if !d.HasUsage {
-		confidence = report.Likely
-	}
-	if cumulative := d.Window == cputime.Lifetime || d.Window == cputime.EarlierRuns; !d.Steady() && (cumulative || !d.HasUsage) {
-		confidence = report.Possible // Steady demand between idle phases would look the same.
-	}
+	threads := d.describeThreads(n, pool, tooMany)
+	usecToSpendQuota := math.Round(float64(d.Max.Quota)/float64(max(n, 1))/100) * 100 // rounded to 0.1 ms
+	quotaText := fmt.Sprintf("the quota in %s of a %s period", check.Usec(usecToSpendQuota), check.Usec(float64(d.Max.Period)))
+	confidence := d.causeConfidence()
 	switch {
 	case n == 0 && d.Steady():
 		return cause{steadyDemand, "Demand is above the limit; by how much was not measured.", confidence}
@@ -204,6 +197,35 @@ func (d demand) classifyCause() cause {
 		return cause{bursts, "Bursts. One thread spends " + quotaText + ".", confidence}
 	}
 	return cause{bursts, fmt.Sprintf("Bursts. %s run at once and spend %s.", threads, quotaText), confidence}
+}
+
+// describeThreads returns a phrase for n concurrent threads, with their origin if that is known. tooMany is set if pool is oversized.
+// The phrase starts with "At least" if the number of usable CPUs capped n.
+func (d demand) describeThreads(n int, pool threadPool, tooMany bool) string {
+	threads := check.Plural(n, "thread")
+	if tooMany {
+		threads += " (" + pool.origin + ")"
+	} else if p, ok := d.threads.findPoolLargerThan(int(math.Ceil(min(d.LimitCPUs(), maxCPUs))), 0, d.cpus); ok && n > 1 {
+		threads += " (" + p.origin + ")"
+	} else if d.hasThreadPerCPU() {
+		threads += " (most likely one for each of the node's CPUs)"
+	}
+	if n == d.cpus && n > 1 && d.threads.MaxParallel() != n {
+		threads = "At least " + threads
+	}
+	return threads
+}
+
+// causeConfidence returns how certain it is that the measurement separates steady demand from bursts.
+func (d demand) causeConfidence() report.Confidence {
+	cumulative := d.Window == cputime.Lifetime || d.Window == cputime.EarlierRuns
+	switch {
+	case !d.Steady() && (cumulative || !d.HasUsage):
+		return report.Possible // Steady demand between idle phases would look the same.
+	case !d.HasUsage:
+		return report.Likely
+	}
+	return report.Proven
 }
 
 // hasThreadPerCPU reports whether the number of busy threads equals the number of usable CPUs, or that number plus a main thread.

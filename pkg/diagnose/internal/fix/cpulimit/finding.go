@@ -32,7 +32,7 @@ func Finding(pod *facts.Pod, m cputime.Measurement) check.Finding {
 	f.Key = cause.key
 	f.Because = append(f.Because, d.threads.Evidence...)
 	f.Remedies = d.fixes(pod)
-	f.Figures = slices.Insert(f.Figures, min(1, len(f.Figures)), report.FigureCause.Row(cause.text))
+	f.Figures = slices.Insert(f.Figures, min(1, len(f.Figures)), report.FigureCause.Row(cause.text)) // after the usage row, if any
 	f.CapCause(cause.confidence)
 	if pool, _, tooMany := d.oversizedPool(); tooMany && d.threads.canResizePool(pool) {
 		f.ShortFix = "run fewer threads"

@@ -29,16 +29,11 @@ func (d demand) fixes(pod *facts.Pod) []check.Remedy {
 	if !d.Limited() {
 		return nil
 	}
-	const roundingMargin = 1.01
-	if limitInSpec := specLimit(pod, d.Container.Name); d.Window == cputime.HistoryPeak && limitInSpec > roundingMargin*d.LimitCPUs() {
-		return []check.Remedy{check.NoChange(fmt.Sprintf("No change is needed if that is enough: limits.cpu is now %s.", check.Cores(limitInSpec)))}
-	}
-	if proposed, _ := d.proposedLimit(); specLimit(pod, d.Container.Name) >= float64(proposed) {
-		return []check.Remedy{{Summary: fmt.Sprintf("Check why the limit of %s in the pod's spec is not in effect. A resize may be pending.", check.Cores(specLimit(pod, d.Container.Name))),
-			Steps: change.Describe(change.Pod(pod.Object.Namespace, pod.Object.Name))}}
+	if advice := d.adviceIfSpecIsRaised(pod); advice != nil {
+		return advice
 	}
 	pool, fittingThreads, tooMany := d.oversizedPool()
-	settable := tooMany && d.threads.canResizePool(pool)
+	settable := tooMany && d.threads.canResizePool(pool) // A command can shrink the pool.
 	var alternatives []check.Remedy
 	if tooMany && !settable {
 		alternatives = []check.Remedy{d.poolAlternative(pool, fittingThreads)}
@@ -59,18 +54,36 @@ func (d demand) fixes(pod *facts.Pod) []check.Remedy {
 		}
 	}
 	out := []check.Remedy{raise, remove}
-	// Prefer removing the limit if a limit that covers the bursts would allow all CPUs, or many times the current limit.
-	proposed, enough := d.proposedLimit()
-	capsNothing := d.cpus > 0 && proposed >= d.cpus
-	capsLittle := proposed > modestCPULimit && float64(proposed) > 4*d.LimitCPUs()
-	if removable && !d.Steady() && enough && (capsNothing || capsLittle) {
-		out[0] = remove
-		out[1] = raise
+	if removable && d.prefersNoLimit() {
+		out = []check.Remedy{remove, raise}
 	}
 	if len(alternatives) == 0 {
 		alternatives = threadAdvice(d)
 	}
 	return append(out, alternatives...)
+}
+
+// adviceIfSpecIsRaised returns advice to use instead of a fix if the pod's spec already has a higher CPU limit than the measured one:
+// it was raised after the peak in the history, or it is high enough but not in effect. Otherwise it returns nil.
+func (d demand) adviceIfSpecIsRaised(pod *facts.Pod) []check.Remedy {
+	const roundingMargin = 1.01
+	if limitInSpec := specLimit(pod, d.Container.Name); d.Window == cputime.HistoryPeak && limitInSpec > roundingMargin*d.LimitCPUs() {
+		return []check.Remedy{check.NoChange(fmt.Sprintf("No change is needed if that is enough: limits.cpu is now %s.", check.Cores(limitInSpec)))}
+	}
+	if proposed, _ := d.proposedLimit(); specLimit(pod, d.Container.Name) >= float64(proposed) {
+		return []check.Remedy{{Summary: fmt.Sprintf("Check why the limit of %s in the pod's spec is not in effect. A resize may be pending.", check.Cores(specLimit(pod, d.Container.Name))),
+			Steps: change.Describe(change.Pod(pod.Object.Namespace, pod.Object.Name))}}
+	}
+	return nil
+}
+
+// prefersNoLimit reports whether removing the CPU limit is better than raising it. That is so for bursts, if a limit that covers them would
+// allow all CPUs, or many times the current limit.
+func (d demand) prefersNoLimit() bool {
+	proposed, enough := d.proposedLimit()
+	capsNothing := d.cpus > 0 && proposed >= d.cpus
+	capsLittle := proposed > modestCPULimit && float64(proposed) > 4*d.LimitCPUs()
+	return !d.Steady() && enough && (capsNothing || capsLittle)
 }
 
 // raiseLimitFix returns the fix that raises the CPU limit to the proposed value. If mentionPool is set, it also suggests shrinking
@@ -80,7 +93,7 @@ func (d demand) raiseLimitFix(pod *facts.Pod, mentionPool bool) check.Remedy {
 	concurrent, calculation := d.concurrentCPUs()
 	summary := fmt.Sprintf("Raise limits.cpu, so that %s can run without throttling.", check.Plural(newLimit, "thread"))
 	effect := check.Capitalize(calculation) + "."
-	var resized threadPool
+	var resized threadPool // the pool that the fix shrinks to the new limit, if any
 	switch {
 	case concurrent == 0:
 		summary = "Raise limits.cpu by a generous step."
@@ -94,7 +107,8 @@ func (d demand) raiseLimitFix(pod *facts.Pod, mentionPool bool) check.Remedy {
 			summary += fmt.Sprintf(" Also consider lowering %s to %d.", check.Join(pool.variables), newLimit)
 		}
 	}
-	if concurrent > 0 && !d.Steady() && d.Periods < 100 {
+	const fewPeriods = 100
+	if concurrent > 0 && !d.Steady() && d.Periods < fewPeriods {
 		effect += fmt.Sprintf(" This is based on only %s.", check.Plural(d.Periods, "period"))
 	}
 	if concurrent > 0 && !d.Sampled() && d.Periods > 0 && d.Window != cputime.HistoryPeak {
@@ -222,14 +236,7 @@ func setLimitFix(pod *facts.Pod, container, summary, effect string, cpus float64
 		r = fix.ChangePod(pod, summary, nil, corev1.ResourceList{corev1.ResourceCPU: RoundedQuantity(cpus)})
 	default:
 		// The pod's limit is the sum of its containers': raise the limit of the busiest one.
-		busiest := ""
-		used := -1.0
-		for _, ctr := range cputime.Containers(pod) {
-			if m := ctr.OwnLevel().Measure().WithContainer(pod, ctr); m.UsedCPUs > used {
-				busiest = ctr.Name
-				used = m.UsedCPUs
-			}
-		}
+		busiest := busiestContainer(pod)
 		if busiest == "" {
 			return check.Remedy{Summary: "Raise limits.cpu of the busiest container; the pod's limit is the sum of all."}
 		}
@@ -237,6 +244,19 @@ func setLimitFix(pod *facts.Pod, container, summary, effect string, cpus float64
 	}
 	r.Effect = effect
 	return r
+}
+
+// busiestContainer returns the name of the pod's container that uses the most CPU, or "" if none was measured.
+func busiestContainer(pod *facts.Pod) string {
+	busiest := ""
+	used := -1.0
+	for _, ctr := range cputime.Containers(pod) {
+		if m := ctr.OwnLevel().Measure().WithContainer(pod, ctr); m.UsedCPUs > used {
+			busiest = ctr.Name
+			used = m.UsedCPUs
+		}
+	}
+	return busiest
 }
 
 // specLimit returns the container's CPU limit in the pod spec, or else the pod-level limit, in CPUs. It returns 0 if neither is set.
@@ -257,7 +277,11 @@ func specLimit(pod *facts.Pod, container string) float64 {
 
 // RoundedQuantity converts a number of CPUs to a quantity, rounding up to a multiple of 10m above 100m, and of 100m above 1 CPU.
 func RoundedQuantity(cpus float64) resource.Quantity {
-	milli := math.Ceil(cpus*1000 - 1e-6)
+	const (
+		floatError = 1e-6
+		maxMilli   = 1e9 // keeps the conversion to an integer from overflowing
+	)
+	milli := math.Ceil(cpus*1000 - floatError)
 	step := 1.0
 	switch {
 	case milli > 1000:
@@ -265,5 +289,5 @@ func RoundedQuantity(cpus float64) resource.Quantity {
 	case milli > 100:
 		step = 10
 	}
-	return *resource.NewMilliQuantity(int64(min(math.Ceil(milli/step)*step, 1e9)), resource.DecimalSI)
+	return *resource.NewMilliQuantity(int64(min(math.Ceil(milli/step)*step, maxMilli)), resource.DecimalSI)
 }

@@ -60,13 +60,24 @@ func ThreadsOf(pod *facts.Pod, container facts.Container) Threads {
 		threads.Evidence = slices.Insert(threads.Evidence, 0, pod.FileEvidence(g.File("pids.current"), "", fmt.Sprint(threads.count), "processes and threads that share the quota"))
 	}
 	threads.notGo = len(p.Processes) > 0 && threads.runtime != program.Go && p.Processes[0].NotGo
-	for _, f := range slices.Backward(p.Flags) {
+	addThreadSettings(&threads, p.Flags)
+	addDerivedVariables(&threads, pod, container)
+	return threads
+}
+
+// addThreadSettings records the flags that set a number of CPUs, threads or workers. Of several with the same name, it keeps the last.
+func addThreadSettings(t *Threads, flags []profile.Flag) {
+	for _, f := range slices.Backward(flags) {
 		controlsThreads := f.Role == program.CPUs || f.Role == program.Threads || f.Role == program.Workers
-		if controlsThreads && !slices.ContainsFunc(threads.settings, func(flag profile.Flag) bool { return flag.Name == f.Name }) {
-			threads.settings = append(threads.settings, f)
-			threads.Evidence = append(threads.Evidence, f.Evidence)
+		if controlsThreads && !slices.ContainsFunc(t.settings, func(flag profile.Flag) bool { return flag.Name == f.Name }) {
+			t.settings = append(t.settings, f)
+			t.Evidence = append(t.Evidence, f.Evidence)
 		}
 	}
+}
+
+// addDerivedVariables records the variables that size a pool of compute threads and that the container fills with valueFrom.
+func addDerivedVariables(t *Threads, pod *facts.Pod, container facts.Container) {
 	for _, e := range container.Env {
 		if s, _ := program.SettingNamed(e.Name); e.ValueFrom == nil || !s.Computes {
 			continue
@@ -75,10 +86,9 @@ func ThreadsOf(pod *facts.Pod, container facts.Container) Threads {
 		if field := e.ValueFrom.ResourceFieldRef; field != nil {
 			source = "from " + check.Clip(field.Resource)
 		}
-		threads.derivedVariables = append(threads.derivedVariables, e.Name)
-		threads.Evidence = append(threads.Evidence, pod.PodField(container.Field("spec")+".env["+e.Name+"]", source, "sizes the program"))
+		t.derivedVariables = append(t.derivedVariables, e.Name)
+		t.Evidence = append(t.Evidence, pod.PodField(container.Field("spec")+".env["+e.Name+"]", source, "sizes the program"))
 	}
-	return threads
 }
 
 // settingValue returns the value of the named flag or variable, or 0 if it is not set to a number.
@@ -142,9 +152,19 @@ func (t Threads) findPoolLargerThan(n, concurrent, cpus int) (threadPool, bool) 
 			p.origin = flag.String()
 		}
 	}
-	if len(p.variables) > 0 || len(t.derivedVariables) > 0 || concurrent <= n {
-		return p, len(p.variables) > 0
+	if len(p.variables) > 0 {
+		return p, true
 	}
+	if len(t.derivedVariables) > 0 || concurrent <= n { // The spec already sizes the pool, or no more than n threads ran at once.
+		return threadPool{}, false
+	}
+	return t.defaultPoolLargerThan(n, concurrent, cpus)
+}
+
+// defaultPoolLargerThan returns a thread pool with more than n threads that no setting sizes, inferred from the runtime's defaults.
+// concurrent is how many threads were seen to run at once, and cpus is how many CPUs the container can use.
+func (t Threads) defaultPoolLargerThan(n, concurrent, cpus int) (threadPool, bool) {
+	mayBeGo := (t.runtime == "" || !t.runtimeConfirmed) && !t.notGo
 	hasThreadPerCPU := cpus > n && t.maxPerProcess >= cpus
 	var s profile.Sizing
 	known := false
@@ -159,10 +179,10 @@ func (t Threads) findPoolLargerThan(n, concurrent, cpus int) (threadPool, bool) 
 		return threadPool{variables: []string{envOMPNumThreads}, origin: "native libraries start one per CPU", busyWaits: true}, true
 	case known && !s.FromImageName && s.DefaultsToNodeSize() && cpus > n:
 		return threadPool{variables: []string{s.Name}, origin: s.OriginText(), sizing: &s}, true
-	case (t.runtime == "" || !t.runtimeConfirmed) && !t.notGo && hasThreadPerCPU && concurrent >= cpus/2 && len(t.settings) == 0:
+	case mayBeGo && hasThreadPerCPU && concurrent >= cpus/2 && len(t.settings) == 0:
 		return threadPool{variables: []string{envGOMAXPROCS}, origin: fmt.Sprintf("the node has %d CPUs", cpus), condition: "If it is a Go program"}, true
 	}
-	return p, false
+	return threadPool{}, false
 }
 
 // Advice returns a phrase that says how to limit the detected runtime to n threads, followed by its current thread settings.

@@ -75,7 +75,8 @@ func (r *routing) routeToValues(step change.Step, o *managedObject, parts editPa
 	}
 	locator.setCounts(parts.counts)
 	locator.setPodAnnotations(parts.annotations)
-	if locator.setProgramSettings(append(parts.settings, r.settingsOf(o)...)) && len(parts.settings) > 0 {
+	computedByChart := locator.setProgramSettings(append(parts.settings, r.settingsOf(o)...))
+	if computedByChart && len(parts.settings) > 0 {
 		step = withoutVariables(step)
 	}
 	if key, value, known := o.argumentKey(step.Edits); known {
@@ -88,19 +89,25 @@ func (r *routing) routeToValues(step change.Step, o *managedObject, parts editPa
 	release.newValues = values.Merge(release.newValues, locator.newValues)
 	release.oldValues = values.Merge(locator.oldValues, release.oldValues)
 	release.manualSteps = append(release.manualSteps, locator.manualSteps...)
-	sentences := locator.manualSteps
-	step.YAML = change.ValuesYAML(locator.newValues)
+	return locator.instructionSteps(step, first)
+}
+
+// instructionSteps returns the step with the located values as YAML and an instruction, followed by the remaining manual steps. It returns
+// nil if there is nothing to do. first is true for the release's first block of YAML.
+func (l *keyLocator) instructionSteps(step change.Step, first bool) change.Steps {
+	sentences := l.manualSteps
+	step.YAML = change.ValuesYAML(l.newValues)
 	switch {
 	case step.YAML != "":
-		sentences = slices.Insert(sentences, 0, r.pasteInstruction(release, first))
-	case locator.needsValues:
-		sentence, command := r.findKeyInstruction(release)
+		sentences = slices.Insert(sentences, 0, l.pasteInstruction(l.release, first))
+	case l.needsValues:
+		sentence, command := l.findKeyInstruction(l.release)
 		sentences = slices.Insert(sentences, 0, sentence)
 		step.Aid = command
 	case len(sentences) == 0 && len(step.Edits) == 0:
 		return nil
 	case len(sentences) == 0:
-		sentences = []string{"Make the change in " + release.valuesLocation() + "."}
+		sentences = []string{"Make the change in " + l.release.valuesLocation() + "."}
 	}
 	step.Instruction = sentences[0]
 	steps := change.Steps{step}
@@ -146,23 +153,8 @@ func (r *routing) pasteInstruction(release *releaseChange, first bool) string {
 // findKeyInstruction returns text that explains why the key in the Helm values is unknown and how to find it, and a command if one helps.
 func (r *routing) findKeyInstruction(c *releaseChange) (string, change.Steps) {
 	o := c.object
-	why := ""
-	if o.Deployer != nil {
-		switch {
-		case o.Deployer.Unread != "":
-			why = fmt.Sprintf("The %s was not read: %s.", o.Deployer.Object.Kind, check.Truncate(o.Deployer.Unread, 120))
-		case len(o.Charts) > 1:
-			why = "Several sources of the Application may render " + o.title() + "."
-		case len(o.Charts) == 1 && len(o.Charts[0].Outline.Resources(o.searchTarget(r.subject.Container)).Entries) > 0:
-			why = "Its inline values do not show which key has the workload's amounts."
-		case o.Manager.Tool == facts.ArgoCD && !o.ValuesInGit(), !o.Deployer.External:
-			why = "Its inline values do not have the key."
-		case o.Manager.Tool == facts.Flux:
-			why = "Its inline values do not have the key, and those of valuesFrom are not read."
-		default:
-			why = "Its inline values do not have the key, and those in Git are not read."
-		}
-	}
+	why := whyInlineValuesLackKey(o, r.subject.Container)
+	// The command reads the values from standard input, and names the release only if the report concerns several.
 	argument := "-"
 	if names := r.valuesFlagNames(o.releaseID()); !slices.Contains(names, "") {
 		argument = cmp.Or(cmp.Or(names...), "RELEASE") + "=-"
@@ -172,6 +164,28 @@ func (r *routing) findKeyInstruction(c *releaseChange) (string, change.Steps) {
 	}
 	release := o.helmRelease()
 	return check.Sentences(why, "Print the change for "+c.valuesLocation()+":"), change.HelmValues(release.Name, release.Namespace, r.rerunCommand().Flags("--values", argument))
+}
+
+// whyInlineValuesLackKey returns a sentence that says why the key for a container was not found in the object's Application or HelmRelease.
+// It returns "" if the object has no such deployer.
+func whyInlineValuesLackKey(o *managedObject, container string) string {
+	if o.Deployer == nil {
+		return ""
+	}
+	switch {
+	case o.Deployer.Unread != "":
+		return fmt.Sprintf("The %s was not read: %s.", o.Deployer.Object.Kind, check.Truncate(o.Deployer.Unread, 120))
+	case len(o.Charts) > 1:
+		return "Several sources of the Application may render " + o.title() + "."
+	case len(o.Charts) == 1 && len(o.Charts[0].Outline.Resources(o.searchTarget(container)).Entries) > 0:
+		return "Its inline values do not show which key has the workload's amounts."
+	case o.Manager.Tool == facts.ArgoCD && !o.ValuesInGit(), !o.Deployer.External:
+		return "Its inline values do not have the key."
+	case o.Manager.Tool == facts.Flux:
+		return "Its inline values do not have the key, and those of valuesFrom are not read."
+	default:
+		return "Its inline values do not have the key, and those in Git are not read."
+	}
 }
 
 // reportValues converts the change of a Helm release to its form in a report: the keys, the new values and the values that undo them.

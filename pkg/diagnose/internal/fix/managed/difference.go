@@ -119,6 +119,7 @@ func (o *managedObject) splitTemplatePatch(patch values.Tree) (parts editParts) 
 			parts.settings = append(parts.settings, settings...)
 			parts.hasOtherChanges = parts.hasOtherChanges || len(settings) == 0
 		}
+		// Revert what is accounted for, so that the comparison below finds only other changes.
 		updated.Resources = old.Resources
 		updated.Env = old.Env
 	}
@@ -147,7 +148,8 @@ func currentSettingValue(container corev1.Container, preferredVariable, name str
 			preferred = values.SettingsOf(e.Name, e.Value)
 		}
 	}
-	for _, s := range slices.Concat(all, values.SettingsOf("", strings.Join(slices.Concat(container.Command, container.Args), " ")), preferred) {
+	inCommandLine := values.SettingsOf("", strings.Join(slices.Concat(container.Command, container.Args), " "))
+	for _, s := range slices.Concat(all, inCommandLine, preferred) { // The last match wins.
 		if s.Is(name) {
 			value = s.Value
 		}

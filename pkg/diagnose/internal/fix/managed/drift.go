@@ -56,8 +56,8 @@ func (l *keyLocator) reportKubectlEdits() {
 	}
 }
 
-// recordImageDrift records whether a container may run a different image than the Helm values specify. The running image is in a release
-// revision only if Helm is a field manager of the image.
+// recordImageDrift records whether a container may run a different image than the Helm values specify. If Helm set the image, a difference
+// means that another revision of the release runs. If Helm did not, the image has drifted, and an upgrade may replace it.
 func (l *keyLocator) recordImageDrift(container string, inValues values.Entry) {
 	o := l.object
 	image := writers.Edit{Container: container, Field: "image"}
@@ -67,7 +67,7 @@ func (l *keyLocator) recordImageDrift(container string, inValues values.Entry) {
 	}
 	owners := writers.ImageOwners(o.Applied.ManagedFields, container)
 	applied, patched := o.helmApplyMethods()
-	overriddenOutsideHelm := len(owners) > 0 && (applied || patched)
+	overriddenOutsideHelm := len(owners) > 0 && (applied || patched) // Helm wrote the object, but another manager owns the image.
 	switch differs := inValues.HasOtherTag(spec.Image); {
 	case slices.ContainsFunc(owners, isHelmFieldManager):
 		l.release.runsOtherRevision = l.release.runsOtherRevision || differs

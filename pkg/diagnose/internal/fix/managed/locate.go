@@ -85,7 +85,7 @@ func (l *keyLocator) setResources(r containerResize) {
 		return
 	}
 	m, searched := l.findUnapplied(target, &r)
-	if !searched {
+	if !searched { // No change is pending, so search for the current resources.
 		m, searched = l.findKey(func(o values.Outline) values.Match { return o.Resources(target) })
 	}
 	if !searched || !l.recordMatch(m, "the resources of container "+r.container) {
@@ -107,17 +107,24 @@ func (l *keyLocator) setResources(r containerResize) {
 		l.release.uncertain = true
 		l.addManualStep("Key %s seems to set the limits of %s too. Lower it only if that needs no more.", key, workloads)
 	default:
-		if workloads != "" {
-			l.remedy.Warn(report.CautionRestart, fmt.Sprintf("Key %s seems to set the resources of %s too, which the upgrade then resizes and restarts.", key, workloads))
-		}
 		l.setValue(key, values.Replacing(r.old, r.new), values.Replacing(r.new, r.old))
 		l.supersedeResourceEdits(r)
-		if len(m.Shared) > 0 {
-			l.remedy.Warn(report.CautionSideEffect, fmt.Sprintf("Key %s also sets the resources of %s.", key, sharedWith))
-		}
-		if m.ChartWide {
-			l.remedy.Warn(report.CautionSideEffect, fmt.Sprintf("Key %s is a default for the other containers of the release too.", key))
-		}
+		l.warnAboutSharedKey(m, workloads, sharedWith)
+	}
+}
+
+// warnAboutSharedKey warns if the matched key also sets the resources of other workloads or containers. workloads and sharedWith list those
+// as text.
+func (l *keyLocator) warnAboutSharedKey(m values.Match, workloads, sharedWith string) {
+	key := m.Entries[0].Path
+	if workloads != "" {
+		l.remedy.Warn(report.CautionRestart, fmt.Sprintf("Key %s seems to set the resources of %s too, which the upgrade then resizes and restarts.", key, workloads))
+	}
+	if len(m.Shared) > 0 {
+		l.remedy.Warn(report.CautionSideEffect, fmt.Sprintf("Key %s also sets the resources of %s.", key, sharedWith))
+	}
+	if m.ChartWide {
+		l.remedy.Warn(report.CautionSideEffect, fmt.Sprintf("Key %s is a default for the other containers of the release too.", key))
 	}
 }
 
@@ -125,6 +132,7 @@ func (l *keyLocator) setResources(r containerResize) {
 // resources, so that the fix keeps the pending changes.
 func (l *keyLocator) findUnapplied(target values.Target, r *containerResize) (values.Match, bool) {
 	o := l.object
+	// Values are pending only if the deployer reports a sync problem, and no inline key has the current resources.
 	if len(o.Charts) != 1 || o.Sync().State == "" || o.Charts[0].Outline.Resources(target).Sure {
 		return values.Match{}, false
 	}
@@ -209,6 +217,7 @@ func (l *keyLocator) wholeValueInstruction(key values.Path, edit string) string 
 // setCounts writes replica counts or PodDisruptionBudget bounds to the Helm values. If the chart lacks a key for any of them, it adds a
 // manual step instead, because a budget must not end up with both minAvailable and maxUnavailable.
 func (l *keyLocator) setCounts(changes []countChange) {
+	// A key is found by its current value, so search for a count that is set. The other counts are expected next to it.
 	i := slices.IndexFunc(changes, func(c countChange) bool { return c.old != nil })
 	if i < 0 {
 		if len(changes) > 0 {
@@ -229,7 +238,8 @@ func (l *keyLocator) setCounts(changes []countChange) {
 		}
 		return found[:len(found)-1].Child(string(c.kind))
 	}
-	if found.InList() || m.Entries[0].Parameter || slices.ContainsFunc(changes, func(c countChange) bool { return c != changes[i] && !l.release.userValues.Has(keyOf(c)) }) {
+	lacksKey := func(c countChange) bool { return c != changes[i] && !l.release.userValues.Has(keyOf(c)) }
+	if found.InList() || m.Entries[0].Parameter || slices.ContainsFunc(changes, lacksKey) {
 		l.release.uncertain = true
 		l.addManualStep("Change %s in %s. The values do not show that the chart accepts the new form.", found, l.release.valuesLocation())
 		return
@@ -295,7 +305,7 @@ func (l *keyLocator) setProgramSettings(settings []setting) (computed bool) {
 			l.recordSettingLocation(s, l.release.valuesLocation())
 		case len(m.Entries) == 0 && !l.isSetByChart(s):
 			l.addManualSettingStep(s)
-		case len(m.Entries) == 0 && l.resizes:
+		case len(m.Entries) == 0 && l.resizes: // The chart may compute the setting from the resources.
 			leftToChart = append(leftToChart, s)
 		case len(m.Entries) == 0:
 			l.recordSettingLocation(s, l.release.valuesLocation())
@@ -306,6 +316,13 @@ func (l *keyLocator) setProgramSettings(settings []setting) (computed bool) {
 			l.recordSettingLocation(s, "")
 		}
 	}
+	l.addReplacementSteps(replacements)
+	l.leaveSettingsToChart(leftToChart)
+	return len(leftToChart) == len(settings)
+}
+
+// addReplacementSteps adds a manual step for each Helm value in which the user must replace text.
+func (l *keyLocator) addReplacementSteps(replacements []manualReplacement) {
 	for _, r := range replacements {
 		if edit := "replace " + check.Join(r.texts); r.Parameter {
 			l.addManualStep("In the parameter %s of %s, %s.", r.Path, l.object.Manager.Release(), edit)
@@ -313,13 +330,16 @@ func (l *keyLocator) setProgramSettings(settings []setting) (computed bool) {
 			l.addManualStep("%s", l.wholeValueInstruction(r.Path, edit))
 		}
 	}
-	for _, s := range slices.Backward(leftToChart) {
+}
+
+// leaveSettingsToChart removes from the fix the settings that the chart is expected to compute from the new resources, with a warning.
+func (l *keyLocator) leaveSettingsToChart(settings []setting) {
+	for _, s := range slices.Backward(settings) { // backward, so that a deletion does not shift the remaining indexes
 		l.remedy.Warn(report.CautionPrecondition, fmt.Sprintf("%s is not in the values, so the chart computes it. If it is still %s after the upgrade, see the chart's documentation.", s.name, s.old))
 		if s.variable == "" {
 			l.remedy.Settings = slices.Delete(l.remedy.Settings, s.index, s.index+1)
 		}
 	}
-	return len(leftToChart) == len(settings)
 }
 
 // isSetByChart reports whether the setting's current value comes from the rendered chart, and not from the image or a program default.

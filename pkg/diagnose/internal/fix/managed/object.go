@@ -78,7 +78,8 @@ func (r *Router) objectToRoute(step change.Step, subject *facts.Pod) *managedObj
 	if subject != nil && subject.Workload() != nil && subject.Workload().Object == target {
 		return r.loadObject(target, subject)
 	}
-	return r.loadObject(target, r.podFacts(cmp.Or(r.snap.Replicas(workload.Subject{Kind: target.Kind, Namespace: target.Namespace, Name: target.Name})...)))
+	anyReplica := cmp.Or(r.snap.Replicas(workload.Subject{Kind: target.Kind, Namespace: target.Namespace, Name: target.Name})...)
+	return r.loadObject(target, r.podFacts(anyReplica))
 }
 
 // loadObject loads the target from the snapshot, and fills in missing parts from the pod, which may be nil.
@@ -102,7 +103,7 @@ func (r *Router) loadObject(target change.Object, pod *facts.Pod) *managedObject
 		}
 	}
 	meta := &o.Metadata
-	if meta.Name == "" {
+	if meta.Name == "" { // The object was not read.
 		meta = nil
 	}
 	if podObject == nil && meta != nil { // the labels of a chart can be on the template alone

@@ -51,7 +51,7 @@ func (c *releaseChange) findInlineValues() inlineValues {
 		inline.title = facts.KindAndName(owner.Kind, owner.Name)
 		inline.field = values.Path{"spec", "template"}.Child(inline.field...)
 		inline.cautions = report.Warn(report.CautionSideEffect, fmt.Sprintf("%s reverts an edit of the Application. Its template also serves its other Applications.", inline.title))
-		if inline.appliedFrom == inline.title {
+		if inline.appliedFrom == inline.title { // Nothing else applies the ApplicationSet, so an edit of it persists.
 			inline.appliedFrom = ""
 			return inline
 		}
@@ -88,13 +88,13 @@ func (l *keyLocator) extractTargetPathKeys() {
 		return
 	}
 	for _, o := range l.object.Deployer.Overrides {
-		value, set, found := o.Path.Take(l.newValues)
+		value, otherNewValues, found := o.Path.Take(l.newValues)
 		if !found {
 			continue
 		}
-		old, undo, _ := o.Path.Take(l.oldValues)
-		l.newValues = set
-		l.oldValues = undo
+		old, otherOldValues, _ := o.Path.Take(l.oldValues)
+		l.newValues = otherNewValues
+		l.oldValues = otherOldValues
 		key := fmt.Sprintf("key %s of %s %s/%s", o.Key, o.Kind, l.object.Deployer.Object.Namespace, o.Name)
 		switch {
 		case value == nil:

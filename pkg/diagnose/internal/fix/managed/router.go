@@ -69,53 +69,81 @@ func (r *Router) Route(subject report.Subject, remedy check.Remedy) (check.Remed
 	routing := &routing{Router: r, subject: subject, remedy: remedy}
 	pod := r.subjectPod(subject)
 	// Steps that edit the Helm values make the revert warning redundant. A plan keeps it, because its screen shows no steps.
-	if subject.Kind != "" && r.editsOnlyValues(remedy.Steps, pod) {
+	if isPlan := subject.Kind == ""; !isPlan && r.editsOnlyValues(remedy.Steps, pod) {
 		routing.remedy.Cautions = slices.DeleteFunc(slices.Clone(remedy.Cautions), func(c report.Caution) bool { return c.Kind == report.CautionReverted })
 	}
+	steps := routing.routeAllSteps(remedy.Steps, pod)
+	steps = routing.withUpgradeSteps(steps)
+	located := routing.reportLocatedValues()
+	routing.noteChartNotRendered()
+	routing.remedy.Steps = steps
+	return routing.remedy, located
+}
+
+// routeAllSteps redirects each step, and then the program settings unless a step has covered them. It records where the steps of each
+// release end. pod is the subject of the report, or nil.
+func (r *routing) routeAllSteps(original change.Steps, pod *facts.Pod) change.Steps {
+	hasSettings := len(r.remedy.Settings) > 0
 	var steps change.Steps
-	for _, step := range remedy.Steps {
-		steps = steps.Then(routing.routeStep(step, r.objectToRoute(step, pod)))
-		for _, c := range routing.releaseChanges {
+	for _, step := range original {
+		steps = steps.Then(r.routeStep(step, r.objectToRoute(step, pod)))
+		for _, c := range r.releaseChanges {
 			if c.touched {
 				c.touched = false
 				c.endIndex = len(steps)
 			}
 		}
 	}
-	if len(remedy.Settings) > 0 && pod != nil && !routing.editsPods {
-		first := routing.routeSettings(pod)
-		for _, c := range routing.releaseChanges {
-			c.endIndex += len(first)
-		}
-		steps = first.Then(steps)
+	if !hasSettings || pod == nil || r.editsPods {
+		return steps
 	}
-	slices.SortStableFunc(routing.releaseChanges, func(left, right *releaseChange) int { return cmp.Compare(left.endIndex, right.endIndex) })
-	for _, c := range slices.Backward(routing.releaseChanges) {
-		steps = slices.Insert(steps, c.endIndex, routing.upgradeSteps(c)...)
-		routing.remedy.Cautions = routing.remedy.Cautions.And(c.findInlineValues().cautions)
-		routing.warnAboutNull(c)
+	settingSteps := r.routeSettings(pod)
+	for _, c := range r.releaseChanges {
+		c.endIndex += len(settingSteps)
 	}
+	return settingSteps.Then(steps)
+}
+
+// withUpgradeSteps inserts the steps that upgrade each release after the last step that changes its values, and adds their warnings.
+func (r *routing) withUpgradeSteps(steps change.Steps) change.Steps {
+	slices.SortStableFunc(r.releaseChanges, func(left, right *releaseChange) int { return cmp.Compare(left.endIndex, right.endIndex) })
+	for _, c := range slices.Backward(r.releaseChanges) { // backward, so that an insertion does not shift the remaining indexes
+		steps = slices.Insert(steps, c.endIndex, r.upgradeSteps(c)...)
+		r.remedy.Cautions = r.remedy.Cautions.And(c.findInlineValues().cautions)
+		r.warnAboutNull(c)
+	}
+	return steps
+}
+
+// reportLocatedValues returns the values of each release in which a key was found. If the remedy changes only one release, it also stores
+// that release, its values and their undo in the remedy.
+func (r *routing) reportLocatedValues() []report.Values {
 	var located []report.Values
-	for _, c := range routing.releaseChanges {
+	for _, c := range r.releaseChanges {
 		if v := c.reportValues(); len(v.Keys) > 0 {
 			located = append(located, v)
 		}
 	}
-	if len(routing.releaseChanges) == 1 {
-		routing.remedy.Release = routing.releaseChanges[0].object.releaseID()
-		if len(located) == 1 {
-			routing.remedy.Values = &located[0]
-		}
-		if len(located) == 1 && len(routing.releaseChanges[0].oldValues) > 0 {
-			routing.remedy.Undo = new(routing.releaseChanges[0].undo())
+	if len(r.releaseChanges) != 1 {
+		return located
+	}
+	only := r.releaseChanges[0]
+	r.remedy.Release = only.object.releaseID()
+	if len(located) == 1 {
+		r.remedy.Values = &located[0]
+		if len(only.oldValues) > 0 {
+			r.remedy.Undo = new(only.undo())
 		}
 	}
-	if outcome := routing.remedy.Check; len(routing.releaseChanges) > 0 && outcome != nil && outcome.Outcome == report.Admissible {
-		routing.remedy.Check = new(*outcome) // remedies can share it
-		routing.remedy.Check.Detail = check.Sentences(outcome.Detail, "The chart was not rendered, so the rest of the upgrade was not checked.")
+	return located
+}
+
+// noteChartNotRendered adds to the passed check of a remedy that changes Helm values that the rest of the upgrade was not checked.
+func (r *routing) noteChartNotRendered() {
+	if outcome := r.remedy.Check; len(r.releaseChanges) > 0 && outcome != nil && outcome.Outcome == report.Admissible {
+		r.remedy.Check = new(*outcome) // remedies can share it
+		r.remedy.Check.Detail = check.Sentences(outcome.Detail, "The chart was not rendered, so the rest of the upgrade was not checked.")
 	}
-	routing.remedy.Steps = steps
-	return routing.remedy, located
 }
 
 // editsOnlyValues reports whether every edit of a managed object is made in the values of a Helm release.
@@ -138,22 +166,23 @@ func (r *routing) routeStep(step change.Step, o *managedObject) change.Steps {
 		return change.Steps{step}
 	}
 	r.addSyncState(o)
-	editParts := o.splitEdit(step.Edits[0])
+	parts := o.splitEdit(step.Edits[0])
 	if o.FromChart() {
 		r.editsPods = r.editsPods || len(o.template.Spec.Containers) > 0
-		return r.routeToValues(step, o, editParts)
+		return r.routeToValues(step, o, parts)
 	}
 	r.warnAboutDrift(o, o.kubectlEdits)
+	isPlan := r.subject.Kind == ""
 	switch {
 	case o.Manager.Tool == facts.OLM: // the Subscription does not have the fields of the ClusterServiceVersion
 		return change.Steps{step}
-	case o.Generator != nil && r.subject.Kind != "": // a plan keeps the edits that it simulated
-		return r.routeToOperator(step, o, editParts)
-	case o.hasUnreadOperator() && step.IsManual() && r.subject.Kind != "":
+	case o.Generator != nil && !isPlan: // a plan keeps the edits that it simulated
+		return r.routeToOperator(step, o, parts)
+	case o.hasUnreadOperator() && step.IsManual() && !isPlan:
 		// YAML for the workload's container would not fit the operator's resource.
 		step.Instruction = fmt.Sprintf(unknownFieldMessage, facts.KindAndName(o.Manager.Owner.Kind, o.Manager.Owner.Name), "it was not read")
 	case o.Manager.SyncsManifests():
-		return r.routeToManifest(step, o, editParts).Then(fix.ManualSyncSteps(o.Origin))
+		return r.routeToManifest(step, o, parts).Then(fix.ManualSyncSteps(o.Origin))
 	}
 	return change.Steps{step}
 }
@@ -233,23 +262,24 @@ func (r *routing) userValues(o *managedObject) (values.Outline, bool) {
 func (r *routing) rerunCommand() change.Steps {
 	pod := r.subjectPod(r.subject)
 	_, err := r.snap.File(workload.WatchFile)
+	fromVerify := err == nil // Only verify writes this file.
 	kind, isWorkload := workload.Selectable(r.subject.Kind)
 	switch {
 	case r.subject.Kind == "":
 		return change.Plugin("plan", "-o", "wide")
 	case isWorkload:
-		verb := "verify"
-		if err != nil {
-			verb = "explain"
+		verb := "explain"
+		if fromVerify {
+			verb = "verify"
 		}
 		return change.Plugin(verb, workload.Ref{Kind: kind, Name: r.subject.Name}.Argument(), "-n", r.subject.Namespace)
 	case pod == nil && r.subject.Namespace == "":
 		return change.Plugin("explain", strings.ToLower(r.subject.Kind), r.subject.Name)
 	case pod == nil:
 		return change.Plugin("explain", strings.ToLower(r.subject.Kind), r.subject.Name, "-n", r.subject.Namespace)
-	case err != nil && len(r.Rerun) > 0:
+	case !fromVerify && len(r.Rerun) > 0:
 		return r.Rerun
-	case err != nil:
+	case !fromVerify:
 		return change.ExplainPod(r.subject.Namespace, r.subject.Name)
 	}
 	ref, owned := workload.Of(&pod.Object.ObjectMeta)

@@ -85,6 +85,22 @@ func (r *routing) upgradeSteps(c *releaseChange) change.Steps {
 		placeholders = append(placeholders, "REVISION with the one in helm history that runs")
 		r.remedy.Warn(report.CautionPrecondition, "The values have another image tag than "+c.object.title()+", as after an upgrade that failed before it was applied.")
 	}
+	command := r.upgradeCommand(c, release)
+	r.remedy.Warn(report.CautionNote, "Helm rejects the upgrade while another one is pending. Wait for that one, or if it was interrupted, run helm rollback with its own revision.")
+	save := "To upgrade without your own pipeline, save these values as " + c.file
+	if len(r.releases()) == 1 {
+		save += " (-o values prints them)"
+	}
+	preview := change.ByHand(save + ". Preview the upgrade. Replace " + check.Join(placeholders) + ", and repeat any --post-renderer:").Showing(release.Preview(command))
+	steps := preview.Then(change.ByHand("If the preview shows only the changes that you want, upgrade the release in the same way:").Showing(command))
+	for i := range steps {
+		steps[i].Optional = true
+	}
+	return steps
+}
+
+// upgradeCommand returns the helm upgrade command with the flags that the release needs, and adds a warning about their side effects.
+func (r *routing) upgradeCommand(c *releaseChange, release change.HelmRelease) change.Steps {
 	command := release.Upgrade(c.file)
 	if numbers := r.largeIntegerAssignments(c); len(numbers) > 0 {
 		command = command.Flags("--set", strings.Join(numbers, ","))
@@ -99,17 +115,7 @@ func (r *routing) upgradeSteps(c *releaseChange) change.Steps {
 	if c.flag != "" {
 		command = command.Flags(c.flag)
 	}
-	r.remedy.Warn(report.CautionNote, "Helm rejects the upgrade while another one is pending. Wait for that one, or if it was interrupted, run helm rollback with its own revision.")
-	save := "To upgrade without your own pipeline, save these values as " + c.file
-	if len(r.releases()) == 1 {
-		save += " (-o values prints them)"
-	}
-	preview := change.ByHand(save + ". Preview the upgrade. Replace " + check.Join(placeholders) + ", and repeat any --post-renderer:").Showing(release.Preview(command))
-	steps := preview.Then(change.ByHand("If the preview shows only the changes that you want, upgrade the release in the same way:").Showing(command))
-	for i := range steps {
-		steps[i].Optional = true
-	}
-	return steps
+	return command
 }
 
 // largeIntegerAssignments returns the --set assignments that keep Helm from rendering large integers as floats. It warns of those that the
@@ -160,7 +166,7 @@ func (c *releaseChange) undo() report.Undo {
 		release := c.object.helmRelease()
 		release.Revision = "REVISION"
 		return report.Undo{Command: release.Rollback().String(), Condition: "Replace REVISION as in the upgrade. " + removeFromFile}
-	case upgradedByCommand && !c.replacesEdits:
+	case upgradedByCommand && !c.replacesEdits: // A rollback would not restore a kubectl edit, which no revision has.
 		return report.Undo{Command: c.object.helmRelease().Rollback().String(), Condition: "It returns to the previous revision, so run it only if the fix made the latest one. " + removeFromFile}
 	case len(added) > 0:
 		undo.Condition = check.Sentences("Also remove "+check.Join(added)+" from "+c.valuesLocation()+".", undo.Condition)

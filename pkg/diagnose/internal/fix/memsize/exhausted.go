@@ -9,6 +9,7 @@ import (
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/exits"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/memcg"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts/profile"
@@ -84,43 +85,17 @@ func estimateHeapCeiling(p *profile.Profile, log profile.Log, limit uint64) heap
 	peak, measured := peakUsage(p)
 	gc, _ := log.Find(program.NodeJSLastGC)
 	lastGC := uint64(min(gc.Numbers["usedMiB"], maxBytes/Mi)) * Mi
-	if known && heap.Flag != nil {
-		// If the heap was within 25% of the flag's value at the last GC, nothing overrides the flag.
-		matchesLastGC := lastGC >= heap.Bytes/4*3 && lastGC <= heap.Bytes/4*5
-		ceiling.verified = ceiling.verified || matchesLastGC
-		ceiling.description = fmt.Sprintf("%s (%s)", FormatSize(heap.Bytes), strings.TrimSuffix(setting.DescribeFlag(*heap.Flag), ","))
-		ceiling.evidence = []report.Evidence{heap.Flag.Evidence}
-		// A heap of that size was never filled, so the unread command line sets a smaller one.
-		overridable := heap.Flag.Source == profile.Env && heap.Flag.Form != program.Variable && heap.Flag.Variable != javaOverride
-		unconfirmed := !ceiling.verified && !p.CommandLineRead
-		neverFilled := measured && peak.Bytes < heap.Bytes/2
-		if overridable && unconfirmed && neverFilled {
-			ceiling.description = fmt.Sprintf("under %s, the peak usage, so a flag in the image most likely overrides %s", FormatSize(peak.Bytes), setting.DescribeFlag(*heap.Flag))
-			ceiling.Bytes = peak.Bytes
-			ceiling.evidence = append(ceiling.evidence, peak.Because...)
-			ceiling.overridden = true
-		}
-		return ceiling
-	}
-	if known && heap.IsAppDefault {
+	switch {
+	case known && heap.Flag != nil:
+		return ceilingFromFlag(p, ceiling, peak, measured, lastGC)
+	case known && heap.IsAppDefault:
 		ceiling.description = fmt.Sprintf("%s, the default of %s", FormatSize(heap.Bytes), p.App.Name)
 		ceiling.evidence = p.Because
 		ceiling.hasUnreadOptions = p.HasUnreadOptions()
 		ceiling.verified = p.App.Verified.Confirmed() && !p.MayHaveHiddenOptions()
 		return ceiling
-	}
-	if known {
-		ceiling.description = FormatSize(heap.Bytes) + " by default"
-		ceiling.assumed = !measured
-		ceiling.hasUnreadOptions = p.HasUnreadOptions() && peak.Bytes < heap.Bytes/4*3
-		ceiling.evidence = peak.Because
-		ceiling.verified = ceiling.verified && measured
-		if used := peak.Bytes / 4 * 3; used > heap.Bytes+32*Mi {
-			ceiling.Bytes = used
-			ceiling.description = "about " + FormatSize(used) + ", judging by peak usage"
-			ceiling.verified = false
-		}
-		return ceiling
+	case known:
+		return ceilingFromRuntimeDefault(p, ceiling, peak, measured)
 	}
 	if lastGC > 0 {
 		ceiling.Bytes = lastGC
@@ -144,6 +119,46 @@ func estimateHeapCeiling(p *profile.Profile, log profile.Log, limit uint64) heap
 	return ceiling
 }
 
+// ceilingFromFlag completes the ceiling of a heap that a flag sets, or lowers it to the peak usage if the image seems to override the flag.
+// measured is set if peak is known. lastGC is the heap's size after the last collection in the log, or 0.
+func ceilingFromFlag(p *profile.Profile, ceiling heapCeiling, peak memcg.Peak, measured bool, lastGC uint64) heapCeiling {
+	heap := ceiling.Heap
+	// If the heap was within 25% of the flag's value at the last GC, nothing overrides the flag.
+	matchesLastGC := lastGC >= heap.Bytes/4*3 && lastGC <= heap.Bytes/4*5
+	ceiling.verified = ceiling.verified || matchesLastGC
+	ceiling.description = fmt.Sprintf("%s (%s)", FormatSize(heap.Bytes), strings.TrimSuffix(setting.DescribeFlag(*heap.Flag), ","))
+	ceiling.evidence = []report.Evidence{heap.Flag.Evidence}
+	// A heap of that size was never filled, so the unread command line sets a smaller one.
+	overridable := heap.Flag.Source == profile.Env && heap.Flag.Form != program.Variable && heap.Flag.Variable != javaOverride
+	unconfirmed := !ceiling.verified && !p.CommandLineRead
+	neverFilled := measured && peak.Bytes < heap.Bytes/2
+	if overridable && unconfirmed && neverFilled {
+		ceiling.description = fmt.Sprintf("under %s, the peak usage, so a flag in the image most likely overrides %s", FormatSize(peak.Bytes), setting.DescribeFlag(*heap.Flag))
+		ceiling.Bytes = peak.Bytes
+		ceiling.evidence = append(ceiling.evidence, peak.Because...)
+		ceiling.overridden = true
+	}
+	return ceiling
+}
+
+// ceilingFromRuntimeDefault completes the ceiling of a heap that has the runtime's default size, or raises it if the peak usage shows a
+// larger heap. measured is set if peak is known.
+func ceilingFromRuntimeDefault(p *profile.Profile, ceiling heapCeiling, peak memcg.Peak, measured bool) heapCeiling {
+	heap := ceiling.Heap
+	ceiling.description = FormatSize(heap.Bytes) + " by default"
+	ceiling.assumed = !measured
+	ceiling.hasUnreadOptions = p.HasUnreadOptions() && peak.Bytes < heap.Bytes/4*3
+	ceiling.evidence = peak.Because
+	ceiling.verified = ceiling.verified && measured
+	// If three quarters of the peak usage clearly exceed the default, the heap was larger than that.
+	if used := peak.Bytes / 4 * 3; used > heap.Bytes+32*Mi {
+		ceiling.Bytes = used
+		ceiling.description = "about " + FormatSize(used) + ", judging by peak usage"
+		ceiling.verified = false
+	}
+	return ceiling
+}
+
 // heapFullAdvice explains a full heap, with a fix that raises it to what fits in the memory limit. The fix raises the limit too if the heap
 // would grow by less than half.
 func heapFullAdvice(p *profile.Profile, log profile.Log, limit uint64) (Advice, bool) {
@@ -156,23 +171,15 @@ func heapFullAdvice(p *profile.Profile, log profile.Log, limit uint64) (Advice, 
 	if current.hasUnreadOptions {
 		return Advice{Cause: "The heap's ceiling is unknown: variables from a ConfigMap or Secret may set it", Because: current.evidence, Remedies: []check.Remedy{PrintHeapEnvFix(p)}, Assumed: true}, true
 	}
-	a := Advice{Cause: "The heap is capped at " + current.description, Because: current.evidence, Assumed: current.Flag == nil || current.overridden}
 	heap := p.MaxHeapForLimit(limit)
-	raised := uint64(0)
+	a := describeFullHeap(p, current, limit, heap)
+	raised := uint64(0) // the new memory limit, or 0 to keep the current one
 	goal := fmt.Sprintf("Raise the heap to %s, which fits in the current limit.", FormatSize(heap))
-	if limit > 0 {
-		a.Cause += fmt.Sprintf("; limits.memory is %s", Quantity(limit))
-		a.Arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", FormatSize(limit), FormatSize(limit-heap), p.Runtime.OffHeap, FormatSize(heap))
-	}
-	if text, because, ok := DescribeIgnoredHeapFlag(p); ok {
-		a.Cause += ". " + text
-		a.Because = append(slices.Clip(a.Because), because)
-	}
-	if heap < current.Bytes/2*3 {
+	if heap < current.Bytes/2*3 { // The limit leaves too little room, so double the heap and raise the limit.
 		heap = RoundUp(max(2*current.Bytes, 128*Mi))
 		if maximum := uint64(p.AppOrRuntime().Memory.Maximum); maximum > 0 && heap > maximum {
 			heap = maximum
-			if current.Bytes > maximum/10*9 {
+			if current.Bytes > maximum/10*9 { // The heap is already within 10% of the program's maximum.
 				a.Arithmetic = ""
 				a.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Spread the load over more replicas. %s should not have a heap above %s.", p.AppOrRuntime().Name, FormatSize(maximum))}}
 				return a, true
@@ -201,6 +208,20 @@ func heapFullAdvice(p *profile.Profile, log profile.Log, limit uint64) (Advice, 
 	return a, true
 }
 
+// describeFullHeap returns advice, without fixes, that explains a full heap. heap is the largest size that fits in the memory limit.
+func describeFullHeap(p *profile.Profile, current heapCeiling, limit, heap uint64) Advice {
+	a := Advice{Cause: "The heap is capped at " + current.description, Because: current.evidence, Assumed: current.Flag == nil || current.overridden}
+	if limit > 0 {
+		a.Cause += fmt.Sprintf("; limits.memory is %s", Quantity(limit))
+		a.Arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", FormatSize(limit), FormatSize(limit-heap), p.Runtime.OffHeap, FormatSize(heap))
+	}
+	if text, because, ok := DescribeIgnoredHeapFlag(p); ok {
+		a.Cause += ". " + text
+		a.Because = append(slices.Clip(a.Because), because)
+	}
+	return a
+}
+
 // largerHeapFixes returns fixes that set the maximum heap to heap bytes, in the place that most likely determines its current size. goal is
 // the summary of the fix. newLimit is the raised memory limit, or 0 to keep the limit.
 func largerHeapFixes(p *profile.Profile, current heapCeiling, heap uint64, goal string, limit, newLimit uint64) []check.Remedy {
@@ -211,9 +232,9 @@ func largerHeapFixes(p *profile.Profile, current heapCeiling, heap uint64, goal 
 	cannotShrink := jvm && limit > 0 && heap >= limit
 	edit := setHeap(p, current.Heap, heap, current.verified)
 	mayOverride := p.App.Name == "" && !fix.IsManaged(p.Pod)
-	if !misplaced {
+	if !misplaced { // For a misplaced flag, setHeap has already chosen the place.
 		switch {
-		case cannotShrink && !current.verified && mayOverride:
+		case cannotShrink && !current.verified && mayOverride: // The source of the size is uncertain, so override all sources.
 			edit = setJVMOptions(p, nil, heapRoles(), setting.SizeOption(maxHeapSetting, heap))
 		case current.overridden && !jvm:
 			edit = setting.Manual(p, setting.InEntrypoint, setting.SizeOption(maxHeapSetting, heap))
@@ -285,7 +306,7 @@ func jvmPoolAdvice(p *profile.Profile, role program.Role, poolName string, limit
 	if currentCap == 0 {
 		return a, false
 	}
-	size := RoundUp(max(2*currentCap, min(4*currentCap, 256*Mi)))
+	size := RoundUp(max(2*currentCap, min(4*currentCap, 256*Mi))) // A small cap is quadrupled, up to 256Mi, and a large one is doubled.
 	raised := uint64(0)
 	goal := fmt.Sprintf("Raise the cap to %s.", FormatSize(size))
 	if peak, ok := peakUsage(p); limit > 0 && (!ok || WithHeadroom(peak.Bytes+size-currentCap) > limit) {
@@ -348,23 +369,7 @@ func DevShmFullAdvice(p *profile.Profile) (Advice, bool) {
 func sharedMemoryAdvice(p *profile.Profile, limit, segmentBytes uint64) (Advice, bool) {
 	pod := p.Pod
 	container := p.Container
-	want := change.Resources{Container: container.Name, Volume: "dev-shm", MountPath: DevShm}
-	currentSize := uint64(defaultShm)
-	if i := slices.IndexFunc(container.VolumeMounts, func(m corev1.VolumeMount) bool { return strings.TrimSuffix(m.MountPath, "/") == DevShm }); i >= 0 {
-		want.Volume = container.VolumeMounts[i].Name
-		want.MountPath = ""
-		currentSize = 0
-	}
-	for _, v := range pod.Object.Spec.Volumes {
-		switch {
-		case v.Name != want.Volume:
-			continue
-		case want.MountPath != "":
-			return Advice{}, false // the name is taken
-		case v.EmptyDir != nil && v.EmptyDir.SizeLimit != nil:
-			currentSize = uint64(max(v.EmptyDir.SizeLimit.Value(), 0))
-		}
-	}
+	want, currentSize := devShmVolume(pod, container)
 	if currentSize == 0 || pod.Object.Spec.HostIPC {
 		return Advice{}, false
 	}
@@ -387,4 +392,27 @@ func sharedMemoryAdvice(p *profile.Profile, limit, segmentBytes uint64) (Advice,
 	}
 	a.Remedies = []check.Remedy{fix.Configure(pod, goal+".", want)}
 	return a, true
+}
+
+// devShmVolume returns a change that names the container's volume at /dev/shm, and the current size of that. If none is mounted, the change
+// mounts a new one, and the size is the runtime's default. The size is 0 if the volume has no sizeLimit, or the new one's name is taken.
+func devShmVolume(pod *facts.Pod, container facts.Container) (change.Resources, uint64) {
+	want := change.Resources{Container: container.Name, Volume: "dev-shm", MountPath: DevShm}
+	currentSize := uint64(defaultShm)
+	if i := slices.IndexFunc(container.VolumeMounts, func(m corev1.VolumeMount) bool { return strings.TrimSuffix(m.MountPath, "/") == DevShm }); i >= 0 {
+		want.Volume = container.VolumeMounts[i].Name
+		want.MountPath = ""
+		currentSize = 0
+	}
+	for _, v := range pod.Object.Spec.Volumes {
+		switch {
+		case v.Name != want.Volume:
+			continue
+		case want.MountPath != "":
+			return want, 0 // the name is taken
+		case v.EmptyDir != nil && v.EmptyDir.SizeLimit != nil:
+			currentSize = uint64(max(v.EmptyDir.SizeLimit.Value(), 0))
+		}
+	}
+	return want, currentSize
 }

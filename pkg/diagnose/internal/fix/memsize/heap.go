@@ -25,6 +25,7 @@ func SetHeap(p *profile.Profile, current profile.Heap, heap uint64) setting.Edit
 // setHeap returns the edit that sets the maximum heap, and related options, where they take effect. verified means that the current value,
 // its source and any overrides were all read. Otherwise, the edit is usually only advice and has no command.
 func setHeap(p *profile.Profile, current profile.Heap, heap uint64, verified bool) setting.Edit {
+	// If the template has changed since the pod was created, start from the heap that the template sets.
 	if template := p.Present(); template != p {
 		p = template
 		if edited, known := p.ConfiguredHeap(Bytes(p.Container.Resources.Limits)); known && edited.Flag != nil {
@@ -37,7 +38,7 @@ func setHeap(p *profile.Profile, current profile.Heap, heap uint64, verified boo
 	var e setting.Edit
 	switch {
 	case s.Form == program.Variable:
-		slices.Reverse(options)
+		slices.Reverse(options) // The maximum comes first.
 		return setting.Set(p, options...).AdviceUnless(verified || !s.Script)
 	case current.Flag != nil && current.Flag.Source == profile.ConfigMap:
 		e = setting.InPlaceOf(p, current.Flag, options...)

@@ -55,7 +55,7 @@ func RaiseLimit(pod *facts.Pod, container facts.Container, podLevel bool, need N
 	guess := need.Limit == 0
 	const demandUnknown = "the size is a guess."
 	want := RoundUp(need.Limit)
-	measured := need.Limit > limit
+	measured := need.Limit > limit // whether the new limit comes from a measurement
 	if want <= limit {
 		want = NextLimitOnNode(pod, limit)
 	}
@@ -69,19 +69,11 @@ func RaiseLimit(pod *facts.Pod, container facts.Container, podLevel bool, need N
 			need.Why = strings.TrimSuffix(cmp.Or(need.Why, demandUnknown), ".") + "; " + peakText
 		}
 	}
-	if allocatable := Allocatable(pod) &^ (fix.MemoryRoundingUnit - 1); allocatable > 0 && want > allocatable {
-		const advice = "Reduce memory usage or use a larger node. The limit already covers"
+	if allocatable := allocatableRoundedDown(pod); allocatable > 0 && want > allocatable {
 		_, nodeText := fix.MaxNodeMemoryFor(pod)
 		want = allocatable
-		switch {
-		case want <= limit:
-			return check.Remedy{Summary: fmt.Sprintf("%s all allocatable memory of %s.", advice, nodeText)}, true
-		case !CanRaise(pod, limit):
-			summary := fmt.Sprintf("%s almost all allocatable memory of %s.", advice, nodeText)
-			if need.Why != "" {
-				summary += " " + check.Capitalize(need.Why)
-			}
-			return check.Remedy{Summary: summary}, true
+		if advice := nodeTooSmallAdvice(pod, limit, allocatable, nodeText, need.Why); advice != "" {
+			return check.Remedy{Summary: advice}, true
 		}
 		need.Why = cmp.Or(need.Why, "the new limit is all allocatable memory of "+nodeText+", so the pod may need a larger node.")
 	}
@@ -105,9 +97,31 @@ func RaiseLimit(pod *facts.Pod, container facts.Container, podLevel bool, need N
 	return r, true
 }
 
+// nodeTooSmallAdvice returns the advice for a memory limit that covers all or almost all of the allocatable memory, or "" if there is room
+// to raise it. nodeText names the node, and why is the reason for needing a higher limit, if any.
+func nodeTooSmallAdvice(pod *facts.Pod, limit, allocatable uint64, nodeText, why string) string {
+	const advice = "Reduce memory usage or use a larger node. The limit already covers"
+	if allocatable <= limit {
+		return fmt.Sprintf("%s all allocatable memory of %s.", advice, nodeText)
+	}
+	if CanRaise(pod, limit) {
+		return ""
+	}
+	summary := fmt.Sprintf("%s almost all allocatable memory of %s.", advice, nodeText)
+	if why != "" {
+		summary += " " + check.Capitalize(why)
+	}
+	return summary
+}
+
+// allocatableRoundedDown returns [Allocatable], rounded down to a multiple of [fix.MemoryRoundingUnit].
+func allocatableRoundedDown(pod *facts.Pod) uint64 {
+	return Allocatable(pod) &^ (fix.MemoryRoundingUnit - 1)
+}
+
 // CanRaise reports whether the node's allocatable memory is at least 20% above limit, or is unknown.
 func CanRaise(pod *facts.Pod, limit uint64) bool {
-	allocatable := Allocatable(pod) &^ (fix.MemoryRoundingUnit - 1)
+	allocatable := allocatableRoundedDown(pod)
 	return allocatable == 0 || (allocatable > limit && allocatable-limit >= limit/5)
 }
 
@@ -132,9 +146,9 @@ func resourcesForTemplate(pod *facts.Pod, container string, current corev1.Resou
 		return corev1.ResourceRequirements{Limits: memory(want)}
 	case templateLimit == 0, revision == facts.CurrentRevision && !defaulted: // any difference comes from a webhook or a resize
 		return ResourcesForLimit(current, want)
-	case Bytes(template.Requests) == templateLimit:
+	case Bytes(template.Requests) == templateLimit: // the request keeps following the limit
 		return corev1.ResourceRequirements{Requests: memory(want), Limits: memory(want)}
-	case Bytes(template.Requests) >= limit:
+	case Bytes(template.Requests) >= limit: // the request already covers the pod's old limit
 		return corev1.ResourceRequirements{Limits: memory(want)}
 	}
 	return corev1.ResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceMemory: *current.Limits.Memory()}, Limits: memory(want)}

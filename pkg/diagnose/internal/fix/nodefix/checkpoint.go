@@ -34,7 +34,7 @@ func CheckpointFixes(n *managers.Node, file string) []check.Remedy {
 		consequence = "stay on NUMA nodes whose memory the kubelet can then allocate to other pods"
 	}
 	path := "/" + n.OnNode(strings.TrimPrefix(file, "/"))
-	if kubeletDown(n) && len(n.Supposed) == 0 {
+	if fromSetFlag := len(n.Supposed) > 0; kubeletDown(n) && !fromSetFlag {
 		cautions := report.Warn(report.CautionPrecondition, fmt.Sprintf("Running containers %s, so delete their pods afterwards. A reboot avoids this.", consequence))
 		if file != "/"+facts.CPUStatePath && file != "/"+facts.MemoryStatePath {
 			cautions = report.Warn(report.CautionDataLoss, "In-place resizes recorded in the checkpoint are lost.")

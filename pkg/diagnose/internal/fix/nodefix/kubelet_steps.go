@@ -25,8 +25,8 @@ var checkpointFields = []struct {
 // option's feature gate, and the pods that the edit rejects. Unless the remedy has commands, it adds steps to drain the node, delete stale
 // checkpoints and restart the kubelet.
 //
-// These steps are manual, because a user could
-// run commands without making the edit. A remedy that already names the file is returned unchanged.
+// These steps are manual, because a user could run commands without making the edit.
+// A remedy that already names the file is returned unchanged.
 func WithKubeletSteps(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 	if s == nil || len(r.Steps) == 0 || r.Steps[0].Place != "" {
 		return r
@@ -45,25 +45,40 @@ func WithKubeletSteps(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 	configPath, _ := n.KubeletSettings()
 	steps := r.Steps[:1].In(configPath + " on node " + n.Name)
 	rest := r.Steps[1:]
+	staleFiles := staleCheckpointFiles(n, edit)
+	_, up, known := n.Ready()
+	if !rest.Runnable() {
+		down := known && !up
+		steps = withManualKubeletRestart(steps, staleFiles, mayReject, down)
+	}
+	r.Steps = steps.Then(rest)
+	return r
+}
+
+// staleCheckpointFiles returns the paths on the node of the checkpoints that the kubelet would reject after the edit.
+func staleCheckpointFiles(n *facts.Node, edit change.Edit) []string {
 	var files []string
 	for _, checkpoint := range checkpointFields {
 		if slices.ContainsFunc(checkpoint.fields, edit.Touches) {
 			files = append(files, "/"+n.OnNode(checkpoint.file))
 		}
 	}
-	_, up, known := n.Ready()
-	if !rest.Runnable() {
-		// A kubelet that does not start has its own finding if it rejects a checkpoint.
-		down := known && !up
-		restart := change.ByHand("Restart the kubelet.")
-		if len(files) > 0 && !down {
-			restart = change.ByHand("Delete " + check.Join(files) + ", and restart the kubelet.")
-		}
-		steps = steps.Then(restart)
-		if needsDrain := len(files) > 0 || mayReject; needsDrain && !down {
-			steps = change.ByHand("Drain the node.").Then(steps, change.ByHand("Uncordon the node."))
-		}
+	return files
+}
+
+// withManualKubeletRestart adds to the edit the manual steps that delete the stale checkpoints and restart the kubelet. It also drains the
+// node if there are such checkpoints, or if the new configuration may reject running pods. A kubelet that is down is only restarted.
+func withManualKubeletRestart(edit change.Steps, staleFiles []string, mayReject, down bool) change.Steps {
+	restart := change.ByHand("Restart the kubelet.")
+	if down { // A kubelet that does not start has its own finding if it rejects a checkpoint.
+		return edit.Then(restart)
 	}
-	r.Steps = steps.Then(rest)
-	return r
+	if len(staleFiles) > 0 {
+		restart = change.ByHand("Delete " + check.Join(staleFiles) + ", and restart the kubelet.")
+	}
+	steps := edit.Then(restart)
+	if len(staleFiles) > 0 || mayReject {
+		return change.ByHand("Drain the node.").Then(steps, change.ByHand("Uncordon the node."))
+	}
+	return steps
 }

@@ -19,7 +19,7 @@ func Shell(n *facts.Node, effect change.Effect, scripts ...string) change.Steps 
 	p := n.Platform()
 	script := strings.Join(scripts, "; ")
 	host := strings.TrimPrefix(p.User+"@"+n.Name, "@")
-	if n.Snap != nil && n.Snap.Unnamed() {
+	if n.Snap != nil && n.Snap.Unnamed() { // The node's name is not known, so the user must log in first.
 		return change.Run(effect, "sudo", "sh", "-c", script)
 	}
 	switch p.Login {
@@ -48,7 +48,7 @@ func RestrictToPlatform(s *snapshot.Snapshot, r check.Remedy) check.Remedy {
 		}
 	}
 	if len(r.Steps) > 0 && (s.Unnamed() || hasPlaceholderName(r.Steps)) {
-		if r.Steps.Runs("sudo") && !r.Steps.Runs("kubectl") {
+		if r.Steps.Runs("sudo") && !r.Steps.Runs("kubectl") { // A command that runs on the node needs no names.
 			r.Warn(report.CautionPrecondition, "Run this on the node.")
 			return r
 		}

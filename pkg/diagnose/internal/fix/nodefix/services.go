@@ -139,7 +139,7 @@ func expandPlaceholders(n *facts.Node, template string) string {
 // RenewCredentialsFix returns the fix for a kubelet certificate that the API server rejects. With kubeadm, the fix issues a new one. Other
 // distributions renew it themselves and only need a kubelet restart.
 func RenewCredentialsFix(n *facts.Node) check.Remedy {
-	if rejoinAdvice(n) != "" {
+	if notKubeadm := rejoinAdvice(n) != ""; notKubeadm {
 		return RestartKubeletFix(n)
 	}
 	return check.Remedy{Steps: change.Run(change.Modifies, "kubeadm", "kubeconfig", "user", "--org", "system:nodes", "--client-name", "system:node:"+n.Name).To("kubelet.conf").Irreversible("A certificate cannot be revoked.")}

@@ -31,9 +31,8 @@ func numericValue(p *profile.Profile, s program.Setting) float64 {
 	return max(float64(v.Bytes), v.Number)
 }
 
-// isAlreadyInTemplate reports whether the pod template has been changed to within 10% of the edit's value, or beyond it, so that the edit
-// is not worth a restart. A value that only follows from a higher limit in the template counts too, unless the fix sets a new limit itself
-// (resizes).
+// isAlreadyInTemplate reports whether someone has changed the pod template so that the edit is no longer worth a restart. That is so if the
+// template's value is within 10% of the edit's value, or beyond it. resizes is set if the fix also sets a new limit.
 func (e Edit) isAlreadyInTemplate(resizes bool) bool {
 	o := e.primaryOption()
 	target, parsed := program.Location{Name: o.Name, Text: o.Value}.Flag()
@@ -43,13 +42,18 @@ func (e Edit) isAlreadyInTemplate(resizes bool) bool {
 	want := max(float64(target.Bytes), target.Number)
 	current := numericValue(e.profile, o.Setting)
 	unchanged := current == numericValue(e.profile.PodProfile, o.Setting)
-	if current == 0 || (unchanged && (resizes || e.compareTemplateLimit() <= 0)) {
+	if current == 0 {
 		return false
 	}
-	if e.verb == "raise" {
-		return current >= want/1.1
+	// A value that equals the pod's counts only if the template has a higher limit, and the fix does not replace that limit.
+	if unchanged && (resizes || e.compareTemplateLimit() <= 0) {
+		return false
 	}
-	return current <= want*1.1
+	const tolerance = 1.1
+	if e.verb == "raise" {
+		return current >= want/tolerance
+	}
+	return current <= want*tolerance
 }
 
 // resource returns the resource whose limit the setting is sized for: CPU for a count of threads or CPUs, and otherwise memory.
