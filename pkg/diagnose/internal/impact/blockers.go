@@ -23,28 +23,35 @@ type podProbe struct{ before, after *corev1.Pod }
 
 // checkBlockers reports the scale-down blockers that the change adds to workloads whose pods or PodDisruptionBudgets it edits.
 func (a *assessment) checkBlockers() {
-	key := func(finding report.Finding) []string { return []string{finding.Key} }
 	for _, round := range a.probeRounds() {
-		oldPods := map[string]*corev1.Pod{}
-		newPods := map[string]*corev1.Pod{}
-		for node, pods := range round {
-			oldPods[node] = pods.before
-			newPods[node] = pods.after
+		a.checkProbeRound(round)
+	}
+}
+
+// checkProbeRound runs each workload's pod alone on its node, without and with the change, and reports the blockers that only the new pod
+// has. round maps node names to those pods.
+func (a *assessment) checkProbeRound(round map[string]podProbe) {
+	oldPods := map[string]*corev1.Pod{}
+	newPods := map[string]*corev1.Pod{}
+	for node, pods := range round {
+		oldPods[node] = pods.before
+		newPods[node] = pods.after
+	}
+	// The old pods are evaluated only if a new pod has a blocker.
+	blockersBefore := sync.OnceValue(func() func(string) []report.Finding {
+		return a.Rules.Blockers(a.Cluster.With(withOnlyPods(a.before, oldPods)))
+	})
+	blockersAfter := a.Rules.Blockers(a.Cluster.With(withOnlyPods(a.after, newPods)))
+	key := func(finding report.Finding) []string { return []string{finding.Key} }
+	for _, node := range slices.Sorted(maps.Keys(round)) {
+		found := blockersAfter(node)
+		if len(found) > 0 && round[node].before != nil {
+			found = addedFindings(blockersBefore()(node), found, key)
 		}
-		blockersBefore := sync.OnceValue(func() func(string) []report.Finding {
-			return a.Rules.Blockers(a.Cluster.With(withOnlyPods(a.before, oldPods)))
-		})
-		blockersAfter := a.Rules.Blockers(a.Cluster.With(withOnlyPods(a.after, newPods)))
-		for _, node := range slices.Sorted(maps.Keys(round)) {
-			found := blockersAfter(node)
-			if len(found) > 0 && round[node].before != nil {
-				found = addedFindings(blockersBefore()(node), found, key)
-			}
-			for _, finding := range found {
-				name := scaledown.WorkloadName(round[node].after)
-				finding.Summary = check.Capitalize(finding.Headline) + "." // the original summary names the probe node
-				a.addFinding(finding, subjectOf(round[node].after), "Scale-down blocked", fmt.Sprintf("%s would keep its nodes", name))
-			}
+		for _, finding := range found {
+			name := scaledown.WorkloadName(round[node].after)
+			finding.Summary = check.Capitalize(finding.Headline) + "." // the original summary names the probe node
+			a.addFinding(finding, subjectOf(round[node].after), "Scale-down blocked", fmt.Sprintf("%s would keep its nodes", name))
 		}
 	}
 }
@@ -62,7 +69,7 @@ func (a *assessment) probeRounds() (rounds []map[string]podProbe) {
 	probesByNode := map[string]int{}
 	for _, name := range slices.Sorted(maps.Keys(after)) {
 		pods := podProbe{before: before[name], after: after[name]}
-		if !disruption.IsReschedulable(pods.after) || (pods.before == pods.after && deepEqual(pdbsOf(&a.before, pods.before), pdbsOf(&a.after, pods.after))) {
+		if !disruption.IsReschedulable(pods.after) || a.isProbeUnchanged(pods) {
 			continue
 		}
 		node := pods.after.Spec.NodeName
@@ -72,13 +79,19 @@ func (a *assessment) probeRounds() (rounds []map[string]podProbe) {
 		if hosts[node] == nil {
 			continue
 		}
-		if probesByNode[node] == len(rounds) {
+		firstFreeRound := probesByNode[node]
+		if firstFreeRound == len(rounds) {
 			rounds = append(rounds, map[string]podProbe{})
 		}
-		rounds[probesByNode[node]][node] = pods
+		rounds[firstFreeRound][node] = pods
 		probesByNode[node]++
 	}
 	return rounds
+}
+
+// isProbeUnchanged reports whether the change leaves both a workload's pod and its PodDisruptionBudgets as they are.
+func (a *assessment) isProbeUnchanged(pods podProbe) bool {
+	return pods.before == pods.after && deepEqual(pdbsOf(&a.before, pods.before), pdbsOf(&a.after, pods.after))
 }
 
 func pdbsOf(overlay *scaledown.Overlay, pod *corev1.Pod) []*policyv1.PodDisruptionBudget {
@@ -93,14 +106,16 @@ func subjectOf(pod *corev1.Pod) report.Subject {
 	return report.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name}
 }
 
-// samplePods returns one pod of each workload. It prefers one on a node that an autoscaler may remove, and then one that can be scheduled to
-// such a node.
+// samplePods returns one pod of each workload, by workload name. It prefers a pod on one of the hosts, which are the nodes that an
+// autoscaler may remove, and then an unscheduled pod, which can still be placed on such a node.
 func samplePods(overlay *scaledown.Overlay, hosts map[string]*disruption.Node) map[string]*corev1.Pod {
 	samples := map[string]*corev1.Pod{}
 	for pod := range overlay.Pods {
 		name := scaledown.WorkloadName(pod)
-		known := samples[name]
-		isBetter := known == nil || (hosts[known.Spec.NodeName] == nil && (hosts[pod.Spec.NodeName] != nil || pod.Spec.NodeName == ""))
+		chosen := samples[name]
+		chosenIsOnHost := chosen != nil && hosts[chosen.Spec.NodeName] != nil
+		isOnHostOrUnscheduled := hosts[pod.Spec.NodeName] != nil || pod.Spec.NodeName == ""
+		isBetter := chosen == nil || (!chosenIsOnHost && isOnHostOrUnscheduled)
 		if isBetter && pod.DeletionTimestamp == nil {
 			samples[name] = pod
 		}

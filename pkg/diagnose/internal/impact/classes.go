@@ -15,12 +15,7 @@ import (
 
 // compareClasses returns how each changed NodeClass that has nodes differs from the cluster's, and records incomplete comparisons.
 func (a *assessment) compareClasses(classes []diff.Change) (map[karpenter.NodeClassRef]nodeclass.Difference, error) {
-	hasNodes := map[karpenter.NodeClassRef]bool{}
-	for name, old := range a.before.Cluster.Pools {
-		if pool := a.after.Cluster.Pools[name]; pool != nil && classOf(pool) == classOf(old) && len(a.nodesOfPool(name)) > 0 {
-			hasNodes[classOf(pool)] = true
-		}
-	}
+	hasNodes := a.classesWithNodes()
 	differences := map[karpenter.NodeClassRef]nodeclass.Difference{}
 	for _, class := range classes {
 		key := karpenter.NodeClassRef{Kind: class.Kind, Name: class.Name}
@@ -36,13 +31,24 @@ func (a *assessment) compareClasses(classes []diff.Change) (map[karpenter.NodeCl
 			if gap != "" {
 				a.addUnchecked(class.String(), gap+", and a change can replace every node that uses it")
 			}
-		default: // a NodeClass without nodes is not read from the cluster, so it may be unchanged
+		default: // a NodeClass without nodes is not read from the cluster, so it may be unchanged and is not listed as changed
 			a.result.Changed = slices.DeleteFunc(a.result.Changed, func(listed report.PlanChange) bool {
 				return listed.Action == report.ObjectApplied && listed.Object == class.String()
 			})
 		}
 	}
 	return differences, nil
+}
+
+// classesWithNodes returns the NodeClasses of the NodePools that have nodes, and that use the same NodeClass before and after the change.
+func (a *assessment) classesWithNodes() map[karpenter.NodeClassRef]bool {
+	hasNodes := map[karpenter.NodeClassRef]bool{}
+	for name, old := range a.before.Cluster.Pools {
+		if pool := a.after.Cluster.Pools[name]; pool != nil && classOf(pool) == classOf(old) && len(a.nodesOfPool(name)) > 0 {
+			hasNodes[classOf(pool)] = true
+		}
+	}
+	return hasNodes
 }
 
 // compareClass returns how a NodeClass differs from the cluster's. gap explains a failed or incomplete comparison.

@@ -81,7 +81,8 @@ func (a *assessment) costIncreaseReason(all *workloads) string {
 func (a *assessment) savingReason(outlook *plan.Outlook, all *workloads) string {
 	freedBy := map[placement.Step]bool{}
 	for _, node := range outlook.Effect.Frees {
-		freedBy[outlook.After.Commands[outlook.After.Removes[node]].Step] = true
+		removal := outlook.After.Commands[outlook.After.Removes[node]]
+		freedBy[removal.Step] = true
 	}
 	switch _, shrinks := demandChange(all); {
 	case shrinks:
@@ -98,6 +99,19 @@ const spot = "spot"
 
 // reportSpot adds a consequence that names the NodePools and workloads that the change newly allows to use spot nodes.
 func (a *assessment) reportSpot(outlook *plan.Outlook, pools []edit[karpenter.NodePool], rollouts []*Rollout) {
+	names := append(a.poolsGainingSpot(outlook, pools), a.workloadsGainingSpot(rollouts)...)
+	if len(names) == 0 {
+		return
+	}
+	a.raiseRisk(report.Interruptions)
+	a.addConsequence(report.PlanConsequence{
+		Kind: report.ConsequenceSpot, Severity: report.Warning, Title: "Spot", Headline: "this change allows spot nodes for " + joinAbbreviated(names),
+		Pods: "The provider can interrupt a spot node with 2 minutes' notice or less, whatever PodDisruptionBudgets, budgets and do-not-disrupt say.",
+	})
+}
+
+// poolsGainingSpot names the NodePools that allow spot nodes only with the change, and the new ones that launch any in the forecast.
+func (a *assessment) poolsGainingSpot(outlook *plan.Outlook, pools []edit[karpenter.NodePool]) []string {
 	var names []string
 	for _, change := range pools {
 		old := a.before.Cluster.Pools[change.Name]
@@ -107,6 +121,12 @@ func (a *assessment) reportSpot(outlook *plan.Outlook, pools []edit[karpenter.No
 			names = append(names, change.String())
 		}
 	}
+	return names
+}
+
+// workloadsGainingSpot names the running workloads whose node selector now selects spot nodes, or no longer excludes them.
+func (a *assessment) workloadsGainingSpot(rollouts []*Rollout) []string {
+	var names []string
 	hasSpot := slices.ContainsFunc(slices.Collect(maps.Values(a.after.Cluster.Pools)), allowsSpot)
 	for _, rollout := range rollouts {
 		if rollout.newestPod == nil || rollout.After == nil {
@@ -119,14 +139,7 @@ func (a *assessment) reportSpot(outlook *plan.Outlook, pools []edit[karpenter.No
 			names = append(names, rollout.String())
 		}
 	}
-	if len(names) == 0 {
-		return
-	}
-	a.raiseRisk(report.Interruptions)
-	a.addConsequence(report.PlanConsequence{
-		Kind: report.ConsequenceSpot, Severity: report.Warning, Title: "Spot", Headline: "this change allows spot nodes for " + joinAbbreviated(names),
-		Pods: "The provider can interrupt a spot node with 2 minutes' notice or less, whatever PodDisruptionBudgets, budgets and do-not-disrupt say.",
-	})
+	return names
 }
 
 func allowsSpot(pool *karpenter.NodePool) bool {

@@ -31,21 +31,31 @@ func (a *assessment) rollOutDaemonSet(schedule *schedule, rollout *Rollout) (ful
 			continue
 		}
 		node := schedule.hosts[state.Node.Name]
-		old := running[node.node.Name]
 		pod := schedule.dropUnboundVolumes(rollout.newReplica(rollout.After, i, a.now()))
 		pod.Spec.Affinity = rollout.templates.next.Spec.Affinity // the controller pins each pod to its node
-		selectedBefore := rollout.templates.old != nil && node.admits(withTolerationsOf(rollout.Before, rollout.templates.old))
-		if staysSelected := old != nil && !selectedBefore; !staysSelected && !node.admits(pod) {
-			continue
-		}
-		fitsInOldRequests := old != nil && !exceeds(requestsOf(pod), requestsOf(old))
-		if fitsInOldRequests || schedule.makeRoom(node, pod) {
-			node.add(pod)
-		} else if wasPending := old == nil && selectedBefore; !wasPending {
+		if newlyFull := placeDaemonPod(schedule, rollout, node, running[node.node.Name], pod); newlyFull {
 			full = append(full, node.node.Name)
 		}
 	}
 	return full
+}
+
+// placeDaemonPod adds the new pod of a DaemonSet to a node, if the DaemonSet selects the node and the pod fits. old is the pod that it
+// replaces there, or nil. It reports whether the node has no room for the pod because of the change.
+func placeDaemonPod(schedule *schedule, rollout *Rollout, node *host, old, pod *corev1.Pod) (newlyFull bool) {
+	selectedBefore := rollout.templates.old != nil && node.admits(withTolerationsOf(rollout.Before, rollout.templates.old))
+	// If a pod runs on a node that the old template does not seem to select, the node is assumed to stay selected.
+	staysSelected := old != nil && !selectedBefore
+	if !staysSelected && !node.admits(pod) {
+		return false
+	}
+	fitsInOldRequests := old != nil && !exceeds(requestsOf(pod), requestsOf(old))
+	if fitsInOldRequests || schedule.makeRoom(node, pod) {
+		node.add(pod)
+		return false
+	}
+	wasPending := old == nil && selectedBefore
+	return !wasPending
 }
 
 // withTolerationsOf returns a pod with the spec of template and the tolerations of pod, which include those that the controller and
@@ -66,6 +76,7 @@ func (s *schedule) makeRoom(node *host, pod *corev1.Pod) bool {
 		return priority(other) >= priority(pod) || !disruption.IsReschedulable(other)
 	})
 	slices.SortStableFunc(victims, func(left, right *corev1.Pod) int { return cmp.Compare(priority(left), priority(right)) })
+	// Remove the victims from a copy of the node until the pod fits. If it never does, lastVictim is -1 and no pod is preempted.
 	trial := &host{node: node.node, pods: slices.Clone(node.pods)}
 	lastVictim := slices.IndexFunc(victims, func(victim *corev1.Pod) bool {
 		trial.remove(victim)

@@ -62,6 +62,12 @@ func (a *assessment) applyDrift(objects *changes) error {
 			drifts[node] = true
 		}
 	}
+	a.markDrifted(drifts)
+	return nil
+}
+
+// markDrifted replaces the given nodes in a.after with copies whose NodeClaims have the Drifted condition.
+func (a *assessment) markDrifted(drifts map[*disruption.Node]bool) {
 	condition := metav1.Condition{Type: karpenter.ConditionDrifted, Status: metav1.ConditionTrue, LastTransitionTime: a.now()}
 	a.after.MapNodes(func(node *disruption.Node) *disruption.Node {
 		if !drifts[node] {
@@ -73,7 +79,6 @@ func (a *assessment) applyDrift(objects *changes) error {
 		drifted.NodeClaim = &claim
 		return &drifted
 	})
-	return nil
 }
 
 // summarizeDrift describes the drift in a NodePool of poolSize nodes: which workloads move, what blocks the replacement, and how many nodes
@@ -105,11 +110,12 @@ func summarizeDrift(fixer *scaledown.Fixer, pool *karpenter.NodePool, drifted dr
 
 // lastingBlockers returns the names of the blockers that prevent Karpenter from replacing a node until the user removes them.
 func lastingBlockers(fixer *scaledown.Fixer, node *disruption.Node) (names []string) {
-	failed := slices.DeleteFunc(fixer.Cluster.Blockers(node, fixer.Known.Now), func(blocker disruption.Blocker) bool {
-		row := scaledown.BlockerOf(blocker.Check)
-		return blocker.Forgiven || !row.Code.Has(report.Liftable) || row.Fixes == nil
+	lasting := slices.DeleteFunc(fixer.Cluster.Blockers(node, fixer.Known.Now), func(blocker disruption.Blocker) bool {
+		kind := scaledown.BlockerOf(blocker.Check)
+		userCanRemove := kind.Code.Has(report.Liftable) && kind.Fixes != nil
+		return blocker.Forgiven || !userCanRemove
 	})
-	for _, block := range fixer.BlocksOf(node, failed) {
+	for _, block := range fixer.BlocksOf(node, lasting) {
 		names = append(names, block.Cause().Name)
 	}
 	return names
@@ -120,13 +126,7 @@ func lastingBlockers(fixer *scaledown.Fixer, node *disruption.Node) (names []str
 func findDriftedNodes(old, pool *karpenter.NodePool, class nodeclass.Difference, nodes []*disruption.Node) (certain, possible driftedNodes) {
 	hashed := changedHashFields(&old.Spec.Template, &pool.Spec.Template)
 	for _, node := range nodes {
-		causes := slices.Clone(hashed)
-		before := disruption.Unsatisfied(node.Labels(), old.Spec.Template.Spec.Requirements)
-		for _, label := range disruption.Unsatisfied(node.Labels(), pool.Spec.Template.Spec.Requirements) {
-			if !slices.Contains(before, label) {
-				causes = append(causes, "spec.requirements["+label+"]")
-			}
-		}
+		causes := append(slices.Clone(hashed), newlyUnsatisfiedRequirements(node, old, pool)...)
 		effect, classFields := class.EffectOn(nodeclass.Node{ImageID: node.NodeClaim.Status.ImageID, Reserved: node.Labels()[karpenter.CapacityTypeLabel] == "reserved"})
 		switch {
 		case node.NodeClaim.IsTrue(karpenter.ConditionDrifted):
@@ -140,6 +140,17 @@ func findDriftedNodes(old, pool *karpenter.NodePool, class nodeclass.Difference,
 		}
 	}
 	return certain, possible
+}
+
+// newlyUnsatisfiedRequirements returns the field paths of the requirements that a node's labels satisfy in old, but not in pool.
+func newlyUnsatisfiedRequirements(node *disruption.Node, old, pool *karpenter.NodePool) (fields []string) {
+	before := disruption.Unsatisfied(node.Labels(), old.Spec.Template.Spec.Requirements)
+	for _, label := range disruption.Unsatisfied(node.Labels(), pool.Spec.Template.Spec.Requirements) {
+		if !slices.Contains(before, label) {
+			fields = append(fields, "spec.requirements["+label+"]")
+		}
+	}
+	return fields
 }
 
 // changedHashFields returns the changed template fields that are part of the NodePool's hash, and so drift every node

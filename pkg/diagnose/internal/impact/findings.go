@@ -201,10 +201,14 @@ func addedFindings(before, after []report.Finding, keysOf func(report.Finding) [
 		}
 	}
 	return slices.DeleteFunc(after, func(finding report.Finding) bool {
+		// Each key uses up one occurrence in before. The finding is new if any key has none left.
 		isOld := true
 		for _, key := range keysOf(finding) {
-			unmatched[cause{finding.Code, finding.Reason, key}]--
-			isOld = isOld && unmatched[cause{finding.Code, finding.Reason, key}] >= 0
+			c := cause{finding.Code, finding.Reason, key}
+			if unmatched[c] <= 0 {
+				isOld = false
+			}
+			unmatched[c]--
 		}
 		return isOld
 	})

@@ -179,17 +179,10 @@ func urgency(consequence report.PlanConsequence) int {
 
 // fillStep sets the plan's severity from the consequences, and fills in the changes, the risk and the warnings of its only step.
 func (a *assessment) fillStep(forecast *report.Plan) {
-	var warnings report.Cautions
 	for _, consequence := range a.result.Consequences {
+		// Warning is the highest severity of a consequence, so nothing replaces it.
 		if consequence.Severity != "" && !consequence.Accepted && forecast.Severity != report.Warning {
 			forecast.Severity = consequence.Severity
-		}
-		kind := report.CautionSideEffect
-		if consequence.Severity == report.Warning {
-			kind = report.CautionAvailability
-		}
-		if hasOwnField := slices.Contains(kindsWithFields, consequence.Kind); !hasOwnField {
-			warnings = append(warnings, report.Caution{Kind: kind, Text: check.Capitalize(consequence.Headline) + "."})
 		}
 	}
 	if len(forecast.Steps) == 0 {
@@ -202,8 +195,23 @@ func (a *assessment) fillStep(forecast *report.Plan) {
 	}
 	step.Summary = check.Clip(strings.Join(step.Changes, "; "))
 	step.Risk = scaledown.HigherRisk(step.Risk, a.risk)
-	step.Warnings = append(warnings, step.Warnings...)
+	step.Warnings = append(consequenceWarnings(a.result.Consequences), step.Warnings...)
 	step.Cautions = step.Warnings.Texts()
+}
+
+// consequenceWarnings returns a warning for each consequence, except for those that the report shows in a field of their own.
+func consequenceWarnings(consequences []report.PlanConsequence) (warnings report.Cautions) {
+	for _, consequence := range consequences {
+		if slices.Contains(kindsWithFields, consequence.Kind) {
+			continue
+		}
+		kind := report.CautionSideEffect
+		if consequence.Severity == report.Warning {
+			kind = report.CautionAvailability
+		}
+		warnings = append(warnings, report.Caution{Kind: kind, Text: check.Capitalize(consequence.Headline) + "."})
+	}
+	return warnings
 }
 
 // kindsWithFields are not repeated in the step's warnings.

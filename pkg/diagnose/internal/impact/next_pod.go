@@ -98,6 +98,8 @@ func (t templates) withoutOverridden(running *corev1.Pod) (known templates, over
 		}
 		old := facts.ResourcesIn(&t.old.Spec, container.Name)
 		next := facts.ResourcesIn(&t.next.Spec, container.Name)
+		// restore sets an edited amount in next back to its old value if admission overrides it. That is so under a VPA, or if the old
+		// template states an amount and the running pod has another.
 		restore := func(field string, written, old, actual corev1.ResourceList, next *corev1.ResourceList, underVPA bool) {
 			for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
 				_, isWritten := written[name]

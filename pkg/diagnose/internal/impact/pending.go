@@ -23,6 +23,19 @@ func (a *assessment) reportPending(outlook *plan.Outlook, all *workloads) (allSc
 		pods := pending[workload]
 		a.addPending(workload, pods, fmt.Sprintf("%s of %s would stay Pending", check.Plural(len(pods), "pod"), workload))
 	}
+	a.reportPendingJobs(outlook, all)
+	for _, rollout := range all.rollouts {
+		if nodes := all.fullNodes[rollout]; len(nodes) > 0 {
+			a.addPendingDaemonSet(rollout, nodes)
+		}
+	}
+	slices.Sort(a.result.Pending)
+	hasUnsimulatedPods := a.reportUnsimulated(outlook)
+	return !hasUnsimulatedPods && len(pending) == 0
+}
+
+// reportPendingJobs reports the Jobs and CronJobs whose trial pod fits on no node, unless it fits on none without the change either.
+func (a *assessment) reportPendingJobs(outlook *plan.Outlook, all *workloads) {
 	unfitBefore := map[*Rollout]bool{}
 	for _, pod := range outlook.Before.Unfit {
 		unfitBefore[all.jobByProbe[pod]] = true
@@ -32,13 +45,6 @@ func (a *assessment) reportPending(outlook *plan.Outlook, all *workloads) (allSc
 			a.addPending(rollout.String(), []*corev1.Pod{pod}, fmt.Sprintf("the pods of %s would stay Pending", rollout))
 		}
 	}
-	for _, rollout := range all.rollouts {
-		if nodes := all.fullNodes[rollout]; len(nodes) > 0 {
-			a.addPendingDaemonSet(rollout, nodes)
-		}
-	}
-	slices.Sort(a.result.Pending)
-	return !a.reportUnsimulated(outlook) && len(pending) == 0
 }
 
 // surplusByWorkload returns, by workload, the pods in after that exceed the workload's number of pods in before. It compares counts, so a

@@ -32,6 +32,7 @@ func (a *assessment) applyPools(edits []edit[karpenter.NodePool]) {
 		pools[change.Name] = change.next
 		addsPool = addsPool || old == nil
 	}
+	// Without a base revision, a renamed NodePool looks like an added one.
 	if addsPool && !a.result.Base {
 		a.notePoolsWithoutFile()
 	}

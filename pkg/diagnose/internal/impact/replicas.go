@@ -16,16 +16,43 @@ import (
 // target of each changed HPA.
 func (a *assessment) applyHPAs(all *workloads, edits []edit[autoscalingv2.HorizontalPodAutoscaler]) {
 	before, readErr := facts.ReadHPAs(a.Cluster.Snap)
-	after := facts.HPAs{}
+	after := hpasWithEdits(before, edits)
+	a.addHPATargets(all, edits)
+	for _, rollout := range all.rollouts {
+		if hpa := after.Of(rollout.Object); hpa != nil && rollout.After != nil {
+			a.applyHPA(rollout, before.Of(rollout.Object), hpa, all.usage.Load(rollout.pods))
+		} else if readErr != nil && rollout.hasReplicas() && rollout.isResized() {
+			a.addNote("HPAs were not read; one with a utilization target would change the replicas of %s.", rollout)
+		}
+	}
+}
+
+// hpasWithEdits returns the cluster's HPAs with the edits applied. It sets the namespace and name of each edited HPA, because only its spec
+// was decoded.
+func hpasWithEdits(before facts.HPAs, edits []edit[autoscalingv2.HorizontalPodAutoscaler]) facts.HPAs {
 	edited := map[[2]string]bool{}
 	for _, change := range edits {
 		edited[[2]string{change.Namespace, change.Name}] = true
 	}
+	after := facts.HPAs{}
 	for target, hpa := range before {
 		if !edited[[2]string{hpa.Namespace, hpa.Name}] {
 			after[target] = hpa
 		}
 	}
+	for _, change := range edits {
+		if change.next != nil {
+			change.next.Namespace = change.Namespace
+			change.next.Name = change.Name
+			after.Put(change.next)
+		}
+	}
+	return after
+}
+
+// addHPATargets adds a rollout for the target of each added or changed HPA, if the target has pods and no rollout yet. It records an HPA
+// as unchecked if its target is not a Deployment or StatefulSet.
+func (a *assessment) addHPATargets(all *workloads, edits []edit[autoscalingv2.HorizontalPodAutoscaler]) {
 	rolledOut := map[objectref.Object]bool{}
 	for _, rollout := range all.rollouts {
 		rolledOut[rollout.Object] = true
@@ -34,22 +61,13 @@ func (a *assessment) applyHPAs(all *workloads, edits []edit[autoscalingv2.Horizo
 		if change.next == nil {
 			continue
 		}
-		change.next.Namespace = change.Namespace
-		change.next.Name = change.Name
-		after.Put(change.next)
-		target := objectref.Object{Kind: change.next.Spec.ScaleTargetRef.Kind, Namespace: change.Namespace, Name: change.next.Spec.ScaleTargetRef.Name}
+		ref := change.next.Spec.ScaleTargetRef
+		target := objectref.Object{Kind: ref.Kind, Namespace: change.Namespace, Name: ref.Name}
 		if rollout := all.unchangedRollout(target); !rollout.hasReplicas() {
 			a.addUnchecked(change.String(), "its target is no Deployment or StatefulSet")
 		} else if !rolledOut[target] && rollout.newestPod != nil {
 			rolledOut[target] = true
 			all.rollouts = append(all.rollouts, rollout)
-		}
-	}
-	for _, rollout := range all.rollouts {
-		if hpa := after.Of(rollout.Object); hpa != nil && rollout.After != nil {
-			a.applyHPA(rollout, before.Of(rollout.Object), hpa, all.usage.Load(rollout.pods))
-		} else if readErr != nil && rollout.hasReplicas() && rollout.isResized() {
-			a.addNote("HPAs were not read; one with a utilization target would change the replicas of %s.", rollout)
 		}
 	}
 }
@@ -81,16 +99,22 @@ func (a *assessment) applyHPA(rollout *Rollout, oldHPA, hpa *facts.HPA, load fac
 	}
 	a.result.Replicas = append(a.result.Replicas, replicas)
 	consequence := describeScaling(rollout, hpa, forecast)
-	// Scaling that follows from an edit of the HPA alone is intended, and needs no warning.
-	grows := forecast.Replicas > max(current, baseline.Replicas)
-	isSideEffect := rollout.isResized() && (grows || forecast.Unknown)
-	losesRequest := current > 0 && forecast.NoRequest != "" && baseline.NoRequest == ""
-	if isSideEffect || losesRequest {
+	if isUnintendedScaling(rollout, baseline, forecast) {
 		consequence.Severity = report.Warning
 	}
 	if consequence.Severity != "" || forecast.Replicas != current {
 		a.addConsequence(consequence)
 	}
+}
+
+// isUnintendedScaling reports whether changed requests may make an HPA add replicas, or the HPA loses a request that it needs. baseline
+// and forecast are its results without and with the change. Scaling that follows from an edit of the HPA alone is intended.
+func isUnintendedScaling(rollout *Rollout, baseline, forecast facts.Forecast) bool {
+	current := len(rollout.pods)
+	grows := forecast.Replicas > max(current, baseline.Replicas)
+	isSideEffect := rollout.isResized() && (grows || forecast.Unknown)
+	losesRequest := current > 0 && forecast.NoRequest != "" && baseline.NoRequest == ""
+	return isSideEffect || losesRequest
 }
 
 // describeScaling explains how an HPA would scale a workload.

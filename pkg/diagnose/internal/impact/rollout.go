@@ -65,11 +65,7 @@ func keyOf(workload objectref.Object) objectref.Object {
 // unchangedRollout returns the Rollout of a workload in its current state, without any change.
 func (w *workloads) unchangedRollout(object objectref.Object) *Rollout {
 	rollout := &Rollout{Object: keyOf(object), pods: w.podsOf[keyOf(object)], stored: w.stored[keyOf(object)], LimitRanges: w.limitRanges[object.Namespace]}
-	slices.SortFunc(rollout.pods, func(left, right *corev1.Pod) int {
-		// A controller removes unscheduled pods first, and then the highest ordinals.
-		scheduledFirst := min(len(right.Spec.NodeName), 1) - min(len(left.Spec.NodeName), 1)
-		return cmp.Or(scheduledFirst, len(left.Name)-len(right.Name), cmp.Compare(left.Name, right.Name))
-	})
+	slices.SortFunc(rollout.pods, compareForScaleIn)
 	if len(rollout.pods) > 0 {
 		rollout.newestPod = slices.MaxFunc(rollout.pods, func(left, right *corev1.Pod) int { return left.CreationTimestamp.Compare(right.CreationTimestamp.Time) })
 		rollout.setTemplates(templates{old: rollout.newestPod, next: rollout.newestPod})
@@ -79,6 +75,20 @@ func (w *workloads) unchangedRollout(object objectref.Object) *Rollout {
 		rollout.replicas = min(desired, maxReplicas)
 	}
 	return rollout
+}
+
+// compareForScaleIn sorts the pods that a controller removes first to the end: unscheduled pods, and before them the highest ordinals.
+func compareForScaleIn(left, right *corev1.Pod) int {
+	leftScheduled := left.Spec.NodeName != ""
+	rightScheduled := right.Spec.NodeName != ""
+	switch {
+	case leftScheduled && !rightScheduled:
+		return -1
+	case !leftScheduled && rightScheduled:
+		return 1
+	}
+	// Shorter names come first, so that web-9 sorts before web-10.
+	return cmp.Or(len(left.Name)-len(right.Name), cmp.Compare(left.Name, right.Name))
 }
 
 // editedRollout returns the Rollout of a workload with the change applied, and records which parts of its next pod are unknown.
@@ -93,8 +103,18 @@ func (a *assessment) editedRollout(all *workloads, change edit[workloadSpec]) *R
 	if isScaled && change.next.replicas != nil {
 		rollout.replicas = int(*change.next.replicas)
 	} else if rollout.stored == nil {
-		rollout.replicas = max(rollout.replicas, 1)
+		rollout.replicas = max(rollout.replicas, 1) // the default for a new workload
 	}
+	rollout.setTemplates(a.editedTemplates(all, rollout, change))
+	// Admission sets the priority from the PriorityClass, so it is taken from another pod of that class.
+	if rollout.After.Spec.Priority == nil || rollout.Before == nil || rollout.Before.Spec.PriorityClassName != rollout.After.Spec.PriorityClassName {
+		rollout.After.Spec.Priority = all.priorities[rollout.After.Spec.PriorityClassName]
+	}
+	return rollout
+}
+
+// editedTemplates returns a workload's pod templates before and after the change, and records which parts of its next pod are unknown.
+func (a *assessment) editedTemplates(all *workloads, rollout *Rollout, change edit[workloadSpec]) templates {
 	pair := templates{next: defaultedPod(&change.next.template, rollout.LimitRanges)}
 	if old, err := decodeWorkload(change.Kind, change.Before); err == nil {
 		pair.original = &old.template.Spec
@@ -109,11 +129,7 @@ func (a *assessment) editedRollout(all *workloads, change edit[workloadSpec]) *R
 	default:
 		pair = a.withoutUnknownParts(rollout, pair, change.Keys)
 	}
-	rollout.setTemplates(pair)
-	if rollout.After.Spec.Priority == nil || rollout.Before == nil || rollout.Before.Spec.PriorityClassName != rollout.After.Spec.PriorityClassName {
-		rollout.After.Spec.Priority = all.priorities[rollout.After.Spec.PriorityClassName]
-	}
-	return rollout
+	return pair
 }
 
 func isReplicas(key revision.Key) bool {
@@ -142,6 +158,7 @@ func (a *assessment) withoutUnknownParts(rollout *Rollout, pair templates, keys 
 	if len(admissionInputs) > 0 {
 		a.addUnchecked(rollout.String(), "it changes "+scaledown.JoinFirstFew(admissionInputs)+", so what admission adds to its pods is not known")
 	}
+	// A pod of an older revision can differ from the template without any override by admission.
 	if mayBeOutdated := rollout.stored != nil && !rollout.stored.ReplacesAllPods(); mayBeOutdated {
 		return pair
 	}
@@ -214,7 +231,9 @@ func (r *Rollout) newReplica(base *corev1.Pod, ordinal int, now metav1.Time) *co
 	pod.Spec.NodeName = ""
 	if r.Kind == "StatefulSet" {
 		pod.Spec.Volumes = slices.DeleteFunc(slices.Clone(pod.Spec.Volumes), func(volume corev1.Volume) bool {
-			inTemplate := r.templates.next != r.newestPod && slices.ContainsFunc(r.templates.next.Spec.Volumes, func(own corev1.Volume) bool { return own.Name == volume.Name })
+			// For an unchanged workload, the newest pod stands in for the template, and does not show which claims the template has.
+			hasTemplate := r.templates.next != r.newestPod
+			inTemplate := hasTemplate && slices.ContainsFunc(r.templates.next.Spec.Volumes, func(own corev1.Volume) bool { return own.Name == volume.Name })
 			return volume.PersistentVolumeClaim != nil && !inTemplate
 		})
 	}

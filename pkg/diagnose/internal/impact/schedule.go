@@ -157,7 +157,10 @@ func (h *host) hasRoomFor(pod *corev1.Pod) bool {
 	for name, amount := range requestsOf(pod) {
 		_, isReported := h.node.Status.Allocatable[name]
 		isOnEveryNode := name == corev1.ResourcePods || name == corev1.ResourceEphemeralStorage
-		if (isReported || !isOnEveryNode) && !amount.IsZero() && amount.Cmp(h.free[name]) > 0 {
+		if isOnEveryNode && !isReported {
+			continue // the node has this resource, but its amount is unknown
+		}
+		if !amount.IsZero() && amount.Cmp(h.free[name]) > 0 {
 			return false
 		}
 	}

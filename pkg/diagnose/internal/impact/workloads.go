@@ -88,6 +88,7 @@ func (a *assessment) applyWorkloads(objects *changes) (*workloads, error) {
 		}
 		a.rollOut(schedule, rollout)
 	}
+	// DaemonSets and Jobs follow, so that they see the nodes as the rollouts above leave them.
 	for _, rollout := range all.rollouts {
 		if rollout.Kind == "DaemonSet" {
 			all.fullNodes[rollout] = a.rollOutDaemonSet(schedule, rollout)
@@ -182,6 +183,13 @@ func (a *assessment) applyPDBs(edits []edit[policyv1.PodDisruptionBudget]) error
 		}
 	}
 	err := scaledown.ReplacePDBs(&a.before, &a.after, pdbs)
+	a.raiseRiskForWeakerPDBs(edited, stored)
+	return err
+}
+
+// raiseRiskForWeakerPDBs raises the risk if an edited PodDisruptionBudget allows more disruptions than in its stored status, and further
+// if it requires no healthy pod. Both maps are keyed by namespace and name.
+func (a *assessment) raiseRiskForWeakerPDBs(edited map[[2]string]bool, stored map[[2]string]policyv1.PodDisruptionBudgetStatus) {
 	for _, pdb := range a.after.PDBs {
 		key := [2]string{pdb.Namespace, pdb.Name}
 		if old, existed := stored[key]; !edited[key] || !existed || pdb.Status.DisruptionsAllowed <= old.DisruptionsAllowed {
@@ -192,5 +200,4 @@ func (a *assessment) applyPDBs(edits []edit[policyv1.PodDisruptionBudget]) error
 			a.raiseRisk(report.Downtime)
 		}
 	}
-	return err
 }

@@ -102,7 +102,7 @@ func (c *candidates) fixesFor(b scaledown.Block, isNeed bool) []*candidateFix {
 		if candidate := c.newCandidateFix(option); candidate != nil {
 			candidate.removes = b.Cause()
 			candidate.forNeed = isNeed
-			if option.CoversAll {
+			if option.CoversAll { // the fix is not specific to this blocker's object
 				candidate.removes.Object = candidate.target
 				candidate.removes.Key = ""
 			}
@@ -110,15 +110,21 @@ func (c *candidates) fixesFor(b scaledown.Block, isNeed bool) []*candidateFix {
 		}
 	}
 	slices.SortStableFunc(all, func(left, right *candidateFix) int { return cmp.Compare(left.tier, right.tier) })
-	for i, candidate := range slices.Backward(all) {
-		if i+1 < len(all) && all[i+1].tier == candidate.tier {
-			candidate.fallback = all[i+1]
-		}
-		all[i] = cmp.Or(c.byEdits[candidate.key], candidate)
-		c.byEdits[candidate.key] = all[i]
-	}
+	c.linkAndShareFixes(all)
 	c.byBlock[id] = all
 	return all
+}
+
+// linkAndShareFixes makes each fix the fallback of the one before it, if both are in the same tier. It also replaces each fix in the slice
+// with the known one that has the same edits, so that equal fixes are the same pointer. The fixes must be sorted by tier.
+func (c *candidates) linkAndShareFixes(fixes []*candidateFix) {
+	for i, candidate := range slices.Backward(fixes) { // backward, so that a fallback is already the shared one
+		if i+1 < len(fixes) && fixes[i+1].tier == candidate.tier {
+			candidate.fallback = fixes[i+1]
+		}
+		fixes[i] = cmp.Or(c.byEdits[candidate.key], candidate)
+		c.byEdits[candidate.key] = fixes[i]
+	}
 }
 
 // newCandidateFix converts a fix from the table of blockers to a candidate for the search, and rates it as routine, unusual or a last
@@ -141,19 +147,24 @@ func (c *candidates) newCandidateFix(option scaledown.FixOption) *candidateFix {
 			return scaledown.RedirectToSource(c.cluster, check.Remedy{Steps: option.Rebuild(&cluster.Overlay)}).Steps
 		}
 	}
-	if onlyPods := edits[len(edits)-1].Kind == "Pod"; onlyPods && len(edits) == 1 { // its siblings get fixes of their own
+	if editsOnePod := len(edits) == 1 && edits[0].Kind == "Pod"; editsOnePod { // the workload's other pods get fixes of their own
 		candidate.target = edits[0].Object.String()
 	}
 	candidate.irreplaceable = !option.Planned && (c.fixer.ExposesIrreplaceable(edits) || r.Cautions.Has(report.CautionDataLoss))
+	candidate.tier = tierOfFix(option, candidate)
+	return candidate
+}
+
+// tierOfFix rates the candidate that was made from option. A fix is routine if the table of blockers marks it as planned. It is a last
+// resort if it can lose a pod or its data, only shortens a wait, or is at least as risky as a weaker PodDisruptionBudget.
+func tierOfFix(option scaledown.FixOption, candidate *candidateFix) tier {
 	switch {
 	case option.Planned:
-		return candidate
+		return routine
 	case candidate.irreplaceable, option.OnlySooner, candidate.risk.Rank() >= report.WeakerPDB.Rank():
-		candidate.tier = lastResort
-	default:
-		candidate.tier = unusual
+		return lastResort
 	}
-	return candidate
+	return unusual
 }
 
 // appendUnique appends the candidate fixes that are not in fixes yet.

@@ -83,7 +83,7 @@ type rightsizing struct {
 	freedCost float64
 }
 
-// podSpecUnchangedIn reports whether the workload's pod spec is still unchanged by earlier plan steps in the simulated cluster cluster.
+// podSpecUnchangedIn reports whether the workload's pod spec is still unchanged by earlier plan steps in the simulated cluster.
 func (r *rightsizing) podSpecUnchangedIn(cluster *editedCluster) bool {
 	return !slices.Contains(cluster.Rolled, r.object)
 }
@@ -102,7 +102,7 @@ func (s *search) findOversized() {
 	s.oversizedOn = map[string][]*rightsizing{}
 	for _, d := range s.demands.all {
 		if d.idleNodes <= 0 {
-			break
+			break // the workloads are sorted by their unused requests, so the rest have none either
 		}
 		sizing := s.rightsize(d)
 		s.sizings[d.object] = sizing
@@ -152,32 +152,8 @@ func (s *search) rightsize(workloadDemand *demand) *rightsizing {
 		return result
 	}
 	resized := &corev1.Pod{Spec: *pods[0].Spec.DeepCopy()}
-	var remedy check.Remedy
-	var freed, largest amounts
-	for _, c := range stored.Template.Spec.Containers {
-		requests := corev1.ResourceList{}
-		for i, resourceName := range sizedResources {
-			from := c.Resources.Requests[resourceName]
-			pastPeak := workloadDemand.peaks[peakKey{c.Name, resourceName}]
-			to, used, why := s.lowerRequest(workloadDemand, pods, &c, resourceName)
-			if why != "" {
-				if requested := from.AsApproximateFloat64(); requested > largest[i] || result.keptBecause[i] == "" {
-					result.keptBecause[i] = why
-					largest[i] = requested
-				}
-				continue
-			}
-			requests[resourceName] = to
-			freed[i] = freed[i] + from.AsApproximateFloat64() - to.AsApproximateFloat64()
-			containerNamed(resized, c.Name).Resources.Requests[resourceName] = to
-			result.fromHistory = result.fromHistory && pastPeak.coversDay
-			result.covered = min(result.covered, pastPeak.Covered)
-			result.requests = append(result.requests, report.PlanRequest{Workload: name, Container: c.Name, Resource: string(resourceName), From: from.String(), To: to.String(), Used: used.String(), Basis: s.usage.describeBasis(pastPeak)})
-		}
-		if len(requests) > 0 {
-			remedy.Steps = remedy.Steps.Then(change.SetResources(workloadDemand.object, change.Resources{Container: c.Name, Own: corev1.ResourceRequirements{Requests: requests}}))
-		}
-	}
+	steps, freed := s.lowerTemplateRequests(result, stored.Template.Spec.Containers, pods, resized)
+	remedy := check.Remedy{Steps: steps}
 	if len(remedy.Steps) == 0 {
 		return result
 	}
@@ -202,6 +178,38 @@ func (s *search) rightsize(workloadDemand *demand) *rightsizing {
 	result.fix = &candidateFix{key: editsKey(remedy.Steps.Edits()), target: name, action: "lower requests", sizing: result,
 		removes: scaledown.Cause{Object: name}, forNeed: true, risk: risk, cautions: remedy.Cautions, steps: func(*editedCluster) change.Steps { return remedy.Steps }}
 	return result
+}
+
+// lowerTemplateRequests returns the steps that lower the requests of a workload's containers, and the amounts that this frees per pod. It
+// writes the new requests to the pod resized. In result, it records each lowered request, and why the largest unchanged one stays.
+func (s *search) lowerTemplateRequests(result *rightsizing, containers []corev1.Container, pods []*corev1.Pod, resized *corev1.Pod) (steps change.Steps, freed amounts) {
+	var largestKept amounts
+	for _, c := range containers {
+		requests := corev1.ResourceList{}
+		for i, resourceName := range sizedResources {
+			from := c.Resources.Requests[resourceName]
+			pastPeak := result.peaks[peakKey{c.Name, resourceName}]
+			to, used, why := s.lowerRequest(result.demand, pods, &c, resourceName)
+			if why != "" {
+				if requested := from.AsApproximateFloat64(); requested > largestKept[i] || result.keptBecause[i] == "" {
+					result.keptBecause[i] = why
+					largestKept[i] = requested
+				}
+				continue
+			}
+			requests[resourceName] = to
+			freed[i] = freed[i] + from.AsApproximateFloat64() - to.AsApproximateFloat64()
+			containerNamed(resized, c.Name).Resources.Requests[resourceName] = to
+			result.fromHistory = result.fromHistory && pastPeak.coversDay
+			result.covered = min(result.covered, pastPeak.Covered)
+			result.requests = append(result.requests, report.PlanRequest{Workload: result.object.String(), Container: c.Name, Resource: string(resourceName),
+				From: from.String(), To: to.String(), Used: used.String(), Basis: s.usage.describeBasis(pastPeak)})
+		}
+		if len(requests) > 0 {
+			steps = steps.Then(change.SetResources(result.object, change.Resources{Container: c.Name, Own: corev1.ResourceRequirements{Requests: requests}}))
+		}
+	}
+	return steps, freed
 }
 
 // reasonNotToResize returns why none of a workload's requests may be lowered, or "" if they may.
@@ -242,12 +250,9 @@ func (s *search) lowerRequest(workloadDemand *demand, pods []*corev1.Pod, c *cor
 	pastPeak := workloadDemand.peaks[peakKey{c.Name, resourceName}]
 	limit, limited := c.Resources.Limits[resourceName]
 	switch {
-	case limited && (request.Sign() <= 0 || request.Cmp(limit) >= 0):
+	case limited && (request.Sign() <= 0 || request.Cmp(limit) >= 0): // an absent request defaults to the limit
 		return to, used, staysAtLimit
-	case request.Sign() <= 0 || slices.ContainsFunc(pods, func(pod *corev1.Pod) bool {
-		running := containerNamed(pod, c.Name)
-		return running == nil || !request.Equal(running.Resources.Requests[resourceName])
-	}):
+	case request.Sign() <= 0 || anyPodRequestsOtherAmount(pods, c.Name, resourceName, request):
 		return to, used, staysNoRequest
 	}
 	highest, keptBecause := s.highestUsage(pods, c.Name, resourceName, pastPeak)
@@ -256,22 +261,24 @@ func (s *search) lowerRequest(workloadDemand *demand, pods []*corev1.Pod, c *cor
 	if pastPeak.coversDay {
 		margin = marginsForPeak
 	}
-	target := 1.0
+	targetUtilization := 1.0 // with an HPA, the usage must stay below this share of the new request
 	scaledByHPA := false
 	if hpa := s.hpas.Of(workloadDemand.object); hpa != nil {
-		target, scaledByHPA = hpa.TargetUtilization(c.Name, resourceName)
+		targetUtilization, scaledByHPA = hpa.TargetUtilization(c.Name, resourceName)
 	}
-	to = roundUp(resourceName, max(margin.headroom*highest/target, margin.minShare*requested), true)
+	to = roundUp(resourceName, max(margin.headroom*highest/targetUtilization, margin.minShare*requested), true)
 	used = roundUp(resourceName, highest, false)
 	const maxRemainingShare = 0.8 // a smaller reduction is not worth a rollout
+	reductionTooSmall := to.AsApproximateFloat64() > maxRemainingShare*requested
+	looksOversized := marginsForPeak.minRatio*highest <= requested
 	switch {
 	case keptBecause != "":
 		return to, used, keptBecause
-	case resourceName == corev1.ResourceMemory && !pastPeak.coversDay && marginsForPeak.minRatio*highest <= requested:
+	case looksOversized && resourceName == corev1.ResourceMemory && !pastPeak.coversDay: // one sample does not show the peaks of memory
 		keptBecause = staysNoHistory
-	case to.AsApproximateFloat64() > maxRemainingShare*requested && scaledByHPA && marginsForPeak.minRatio*highest <= requested:
+	case looksOversized && reductionTooSmall && scaledByHPA:
 		keptBecause = staysHPA
-	case margin.minRatio*highest > requested || to.AsApproximateFloat64() > maxRemainingShare*requested:
+	case margin.minRatio*highest > requested || reductionTooSmall:
 		keptBecause = staysUsed
 	case s.violatesLimitRange(workloadDemand.object.Namespace, resourceName, to, limit):
 		keptBecause = staysLimitRange
@@ -279,7 +286,15 @@ func (s *search) lowerRequest(workloadDemand *demand, pods []*corev1.Pod, c *cor
 	return to, used, keptBecause
 }
 
-// highestUsage returns the container's highest usage in any replica, or the reason why it is unknown. Unless the peak pastPeak covers a day of
+// anyPodRequestsOtherAmount reports whether any of the pods lacks the container, or has a request in it that differs from the given one.
+func anyPodRequestsOtherAmount(pods []*corev1.Pod, container string, resourceName corev1.ResourceName, request resource.Quantity) bool {
+	return slices.ContainsFunc(pods, func(pod *corev1.Pod) bool {
+		running := containerNamed(pod, container)
+		return running == nil || !request.Equal(running.Resources.Requests[resourceName])
+	})
+}
+
+// highestUsage returns the container's highest usage in any replica, or the reason why it is unknown. Unless pastPeak covers a day of
 // history, every replica must have run for 10 minutes and have a usage sample.
 func (s *search) highestUsage(pods []*corev1.Pod, container string, resourceName corev1.ResourceName, pastPeak peak) (most float64, unknownBecause report.Reason) {
 	most = pastPeak.Peak
@@ -312,16 +327,16 @@ func (s *search) hpaKeepsReplicas(d *demand, pods []*corev1.Pod, resized *corev1
 		}
 		return true
 	}
-	points := hpa.DescribeScalingChanges(pods[0], resized)
+	thresholds := hpa.DescribeScalingChanges(pods[0], resized)
 	least, most, known := hpa.Bounds()
-	if pinned := known && least == most; len(points) == 0 || pinned {
+	if pinned := known && least == most; len(thresholds) == 0 || pinned {
 		return true
 	}
 	if f := hpa.Settle(resized, len(pods), averageLoad(pods, d.highestUsageFunc(&s.usage))); f.Unknown || f.Replicas > len(pods) {
 		return false
 	}
 	r.Warn(report.CautionSideEffect, fmt.Sprintf("HPA %s/%s needs no more than its %s at this usage, but will add replicas above %s.",
-		hpa.Namespace, hpa.Name, check.Plural(len(pods), "replica"), check.Join(points)))
+		hpa.Namespace, hpa.Name, check.Plural(len(pods), "replica"), check.Join(thresholds)))
 	return true
 }
 
@@ -360,7 +375,7 @@ func largestShare(freed, allocatable amounts) (share float64) {
 func roundUp(r corev1.ResourceName, amount float64, coarse bool) resource.Quantity {
 	unit := 1e-3
 	step := 50.0
-	least := 1.0
+	minSteps := 1.0
 	suffix := "m"
 	if r == corev1.ResourceMemory {
 		unit = 1 << 20
@@ -369,23 +384,28 @@ func roundUp(r corev1.ResourceName, amount float64, coarse bool) resource.Quanti
 	}
 	if !coarse {
 		step = 1
-		least = 0
+		minSteps = 0
 	}
-	return resource.MustParse(fmt.Sprintf("%.0f%s", min(math.Ceil(max(amount/unit/step-1e-6, least))*step, 1e12), suffix))
+	const (
+		tolerance = 1e-6 // keeps a floating-point error from adding a step
+		maxUnits  = 1e12
+	)
+	steps := math.Ceil(max(amount/unit/step-tolerance, minSteps))
+	return resource.MustParse(fmt.Sprintf("%.0f%s", min(steps*step, maxUnits), suffix))
 }
 
 // addRequestChanges adds the lowered requests of several workloads to a plan step, as one change with its warnings. It returns a
 // description of where the usage data came from.
 func (s *search) addRequestChanges(all []*rightsizing, step *report.PlanStep) (usage string) {
-	peaks := false
-	sampled := false
-	covered := time.Duration(math.MaxInt64)
+	anyFromHistory := false
+	anyFromSample := false
+	shortestHistory := time.Duration(math.MaxInt64)
 	for _, rightsizing := range all {
 		step.Requests = append(step.Requests, rightsizing.requests...)
-		peaks = peaks || rightsizing.fromHistory
-		sampled = sampled || !rightsizing.fromHistory
+		anyFromHistory = anyFromHistory || rightsizing.fromHistory
+		anyFromSample = anyFromSample || !rightsizing.fromHistory
 		if rightsizing.fromHistory {
-			covered = min(covered, rightsizing.covered)
+			shortestHistory = min(shortestHistory, rightsizing.covered)
 		}
 	}
 	subject := all[0].fix.target
@@ -394,16 +414,16 @@ func (s *search) addRequestChanges(all []*rightsizing, step *report.PlanStep) (u
 	}
 	cautions := report.Cautions{{Kind: report.CautionRestart, Text: "Restarts " + subject + ".", Routine: "This restarts the pods."}}
 	usage = s.usage.source
-	if peaks {
+	if anyFromHistory {
 		usage = s.usage.describeHistory()
 	}
 	switch {
-	case sampled && s.usage.history == nil:
+	case anyFromSample && s.usage.history == nil:
 		cautions = cautions.Warn(report.CautionPrecondition, "The CPU request is based on one sample. Add --since=7d to use peak usage.")
-	case sampled:
+	case anyFromSample:
 		cautions = cautions.Warn(report.CautionPrecondition, "With less than 24h of complete history, only CPU is lowered, as by one sample.")
 	}
-	if covered < 6*24*time.Hour {
+	if shortestHistory < 6*24*time.Hour {
 		cautions = cautions.Warn(report.CautionPrecondition, "Less than a week of history can miss weekly peaks.")
 	}
 	step.Changes = append(step.Changes, subject+": lower requests")

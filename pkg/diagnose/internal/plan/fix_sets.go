@@ -53,6 +53,7 @@ func levelOf(fixes []*candidateFix) level {
 func (l level) compare(other level) int {
 	rank := func(l level) int {
 		if l.needsOwner {
+			// The offset sorts this after every change of a setting, whose risk is at most ClusterSetting.
 			return l.risk.Rank() + report.ClusterSetting.Rank() + 1
 		}
 		return l.risk.Rank()
@@ -104,6 +105,7 @@ func mergeFixSets(sets []*fixSet) *fixSet {
 		}
 		maps.Copy(merged.targetNodes, set.targetNodes)
 	}
+	// A fix and its fallback are alternatives. If both are present, only the fallback is kept.
 	merged.fixes = slices.DeleteFunc(merged.fixes, func(candidate *candidateFix) bool { return seen[candidate.fallback] })
 	return merged
 }
@@ -151,9 +153,9 @@ func (s *search) candidateFixSets(from *forecast) *fixSetCollector {
 
 // addKarpenterNode adds the fix sets that could let Karpenter remove the node of verdict v.
 func (c *fixSetCollector) addKarpenterNode(v *placement.Verdict) {
-	dead := c.fixesFor(scaledown.Block{Check: scaledown.CheckDeadNode, Node: v.Node}, false)
-	if len(dead) > 0 {
-		c.addFixSet(dead, v.Node)
+	deadNodeFixes := c.fixesFor(scaledown.Block{Check: scaledown.CheckDeadNode, Node: v.Node}, false)
+	if len(deadNodeFixes) > 0 {
+		c.addFixSet(deadNodeFixes, v.Node)
 	}
 	// Replacing a drifted node saves nothing, so only a question about that node looks for it.
 	if blocks, drifted := c.fixer.DriftBlocks(v); drifted && c.node != "" && len(blocks) > 0 {
@@ -166,26 +168,13 @@ func (c *fixSetCollector) addKarpenterNode(v *placement.Verdict) {
 // addNode adds the fix sets that remove all blockers of a node: the first fix of each blocker, then the second, and so on.
 // needs are the reasons why the node's pods cannot move elsewhere. A node whose blocker expires by itself is only recorded as waiting.
 func (c *fixSetCollector) addNode(n *disruption.Node, blocks, needs []scaledown.Block) {
-	var fixesPerBlocker [][]*candidateFix
-	var until time.Time
-	longest := 1
-	removable := true
-	for _, b := range blocks {
-		if list := c.fixesFor(b, false); len(list) > 0 {
-			fixesPerBlocker = append(fixesPerBlocker, list)
-			longest = max(longest, len(list))
-		} else {
-			removable = removable && !b.Until.IsZero()
-			if b.Until.After(until) {
-				until = b.Until
-			}
-		}
-	}
-	c.recordProtections(fixesPerBlocker, !until.IsZero())
-	switch {
-	case !removable:
+	fixesPerBlocker, until, hasPermanent := c.fixesOfBlockers(blocks)
+	mustWait := !until.IsZero()
+	c.recordProtections(fixesPerBlocker, mustWait)
+	if hasPermanent {
 		return
-	case !until.IsZero():
+	}
+	if mustWait {
 		c.waiting[n.Name()] = until
 		if len(fixesPerBlocker) > 0 {
 			c.postponed = append(c.postponed, n.Name())
@@ -196,56 +185,104 @@ func (c *fixSetCollector) addNode(n *disruption.Node, blocks, needs []scaledown.
 	for _, b := range needs {
 		fixesPerNeed = append(fixesPerNeed, c.fixesFor(b, true))
 	}
-	for i := range longest {
-		var unblocking []*candidateFix
-		for _, list := range fixesPerBlocker {
-			unblocking = appendUnique(unblocking, list[min(i, len(list)-1)])
-		}
+	for _, unblocking := range unblockingAlternatives(fixesPerBlocker) {
 		c.addCombinations(n, unblocking, fixesPerNeed)
 	}
 }
 
+// fixesOfBlockers returns the fixes of each blocker that has any. until is the time when the last of the other blockers expires, and
+// hasPermanent is true if one of them never does.
+func (c *fixSetCollector) fixesOfBlockers(blocks []scaledown.Block) (fixesPerBlocker [][]*candidateFix, until time.Time, hasPermanent bool) {
+	for _, b := range blocks {
+		switch fixes := c.fixesFor(b, false); {
+		case len(fixes) > 0:
+			fixesPerBlocker = append(fixesPerBlocker, fixes)
+		case b.Until.IsZero():
+			hasPermanent = true
+		case b.Until.After(until):
+			until = b.Until
+		}
+	}
+	return fixesPerBlocker, until, hasPermanent
+}
+
+// unblockingAlternatives returns lists of fixes that each remove all blockers: the first fix of each blocker, then the second, and so on. A
+// blocker with fewer fixes repeats its last one. Without blockers, the result is one empty list.
+func unblockingAlternatives(fixesPerBlocker [][]*candidateFix) [][]*candidateFix {
+	count := 1
+	for _, fixes := range fixesPerBlocker {
+		count = max(count, len(fixes))
+	}
+	alternatives := make([][]*candidateFix, count)
+	for i := range alternatives {
+		for _, fixes := range fixesPerBlocker {
+			alternatives[i] = appendUnique(alternatives[i], fixes[min(i, len(fixes)-1)])
+		}
+	}
+	return alternatives
+}
+
 // recordProtections records, for each blocker of a node, the routine fix that would remove a protection such as a PodDisruptionBudget.
-// waits means that the node must also wait for a timer or budget window.
+// mustWait means that the node must also wait for a timer or budget window.
 func (c *fixSetCollector) recordProtections(fixesPerBlocker [][]*candidateFix, mustWait bool) {
-	for _, list := range fixesPerBlocker {
-		if candidate := cmp.Or(list[0].fallback, list[0]); candidate.tier == routine && candidate.risk.Rank() > report.LowerRequests.Rank() {
+	for _, fixes := range fixesPerBlocker {
+		candidate := cmp.Or(fixes[0].fallback, fixes[0])
+		removesProtection := candidate.risk.Rank() > report.LowerRequests.Rank()
+		if candidate.tier == routine && removesProtection {
 			c.protections[candidate] = c.protections[candidate] || mustWait
 		}
 	}
 }
 
-// addCombinations adds fix sets for node n: the unblocking fixes alone, together with each single fix that helps the node's
-// pods move elsewhere, and together with the first routine fix from every list in helping.
+// addCombinations adds fix sets for node n: the unblocking fixes alone, and their combinations with the fixes that help the node's pods
+// move elsewhere. It skips sets with more than maxFixesPerNode fixes, except for the unblocking fixes in a search for one node.
 func (c *fixSetCollector) addCombinations(n *disruption.Node, unblocking []*candidateFix, fixesPerNeed [][]*candidateFix) {
-	additions := slices.Concat(fixesPerNeed...)
+	combinations := c.combineWithNeeds(n, unblocking, fixesPerNeed)
+	if len(unblocking) > 0 && (c.node != "" || len(unblocking) <= maxFixesPerNode) {
+		c.addFixSet(unblocking, n).onlyUnblocks = true
+	}
+	for _, fixes := range combinations {
+		if len(fixes) > 0 && len(fixes) <= maxFixesPerNode {
+			c.addFixSet(fixes, n)
+		}
+	}
+}
+
+// combineWithNeeds returns lists that extend the unblocking fixes of node n. The first adds the first fix of every need, where that is
+// routine. Each of the others adds a single fix: one for a need or, if the node is blocked, lower requests of a workload on it.
+func (c *fixSetCollector) combineWithNeeds(n *disruption.Node, unblocking []*candidateFix, fixesPerNeed [][]*candidateFix) [][]*candidateFix {
+	singleFixes := slices.Concat(fixesPerNeed...)
 	blocked := len(unblocking) > 0
-	oversized := c.oversizedOn[n.Name()]
-	if i := slices.IndexFunc(oversized, func(rightsizing *rightsizing) bool {
-		return rightsizing.freedCost >= c.minStepSaving && rightsizing.podSpecUnchangedIn(c.world)
-	}); i >= 0 && blocked {
-		additions = append(additions, oversized[i].fix)
+	if lowerRequests := c.largestRightsizingOn(n); lowerRequests != nil && blocked {
+		singleFixes = append(singleFixes, lowerRequests)
 	}
 	if blocked && c.limits.postpone {
-		additions = slices.DeleteFunc(additions, func(candidate *candidateFix) bool { return candidate.risk.Rank() <= highestRisk(unblocking).Rank() })
+		// In a large cluster, the mild fixes for the needs of a blocked node are postponed. Only the riskier ones are tried now.
+		singleFixes = slices.DeleteFunc(singleFixes, func(candidate *candidateFix) bool { return candidate.risk.Rank() <= highestRisk(unblocking).Rank() })
 		fixesPerNeed = nil
 	}
-	all := unblocking
-	for _, list := range fixesPerNeed {
-		if len(list) > 0 && list[0].tier == routine {
-			all = appendUnique(all, list[0])
+	withRoutineFixes := unblocking
+	for _, fixes := range fixesPerNeed {
+		if len(fixes) > 0 && fixes[0].tier == routine {
+			withRoutineFixes = appendUnique(withRoutineFixes, fixes[0])
 		}
 	}
-	sets := [][]*candidateFix{unblocking, all}
-	for _, candidate := range additions {
-		sets = append(sets, appendUnique(unblocking, candidate))
+	combinations := [][]*candidateFix{withRoutineFixes}
+	for _, candidate := range singleFixes {
+		combinations = append(combinations, appendUnique(unblocking, candidate))
 	}
-	for i, fixes := range sets {
-		if len(fixes) > 0 && ((i == 0 && c.node != "") || len(fixes) <= maxFixesPerNode) {
-			added := c.addFixSet(fixes, n)
-			added.onlyUnblocks = added.onlyUnblocks || i == 0
+	return combinations
+}
+
+// largestRightsizingOn returns the fix that lowers the requests of the most oversized workload on a node. It skips workloads that an
+// earlier step has edited, and returns nil if no fix frees enough for a plan step.
+func (c *fixSetCollector) largestRightsizingOn(n *disruption.Node) *candidateFix {
+	for _, sizing := range c.oversizedOn[n.Name()] {
+		if sizing.freedCost >= c.minStepSaving && sizing.podSpecUnchangedIn(c.world) {
+			return sizing.fix
 		}
 	}
+	return nil
 }
 
 // addLowerRequestSets adds one fix set that lowers the requests of the oversized workloads, and another that includes those whose rollout
@@ -259,7 +296,7 @@ func (c *fixSetCollector) addLowerRequestSets() {
 				c.addTargetNodes(candidate, rightsizing.nodes...)
 			}
 		}
-		if len(candidate.fixes) > 0 && highestRisk(candidate.fixes) == risk {
+		if len(candidate.fixes) > 0 && highestRisk(candidate.fixes) == risk { // otherwise the second set would repeat the first
 			c.fixSets = append(c.fixSets, candidate)
 		}
 	}

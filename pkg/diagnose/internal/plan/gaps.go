@@ -18,6 +18,23 @@ import (
 // recordDataGaps records what the plan could not read or simulate, so that the report can list it. current is the cluster's present size,
 // and last is the forecast after the plan's last step.
 func (s *search) recordDataGaps(current placement.Size, last *forecast, plan *report.Plan) {
+	s.recordUnreadLists()
+	if !s.baseline.Simulated {
+		return
+	}
+	if len(s.baseline.Pools) > 0 {
+		s.recordKarpenterGaps()
+	}
+	pricesAdvice := s.recordPriceGap(current)
+	if len(s.baseline.cluster.Known.Groups) > 0 {
+		s.recordAutoscalerGaps(last, plan)
+	}
+	s.recordWorkloadGaps(plan)
+	s.recordDoubts(slices.Concat(s.baseline.Doubts, last.Doubts, s.doubts), current, pricesAdvice)
+}
+
+// recordUnreadLists records a gap for each list that the simulation needs and that was not read.
+func (s *search) recordUnreadLists() {
 	c := s.cluster
 	known := &s.baseline.cluster.Known
 	for _, list := range []struct {
@@ -32,33 +49,34 @@ func (s *search) recordDataGaps(current placement.Size, last *forecast, plan *re
 			c.Gaps.AddFailure(file, report.FailureNotFound, "", consequence, "list "+list.name) // AddError takes an absent file for no gap
 		}
 	}
-	if !s.baseline.Simulated {
-		return
-	}
+}
+
+// recordPriceGap records a gap if some of the current nodes have no price. In any case, it returns the advice on how to supply prices.
+func (s *search) recordPriceGap(current placement.Size) (advice string) {
+	c := s.cluster
 	source := "prices of node groups"
-	unpriced := "without prices, savings are counted in nodes and CPUs"
-	prices := scaledown.PricesHint
+	consequence := "without prices, savings are counted in nodes and CPUs"
+	advice = scaledown.PricesHint
 	if current.Cost > 0 {
-		unpriced = "costs leave out " + check.Plural(current.Unpriced, "node") + " without a price"
-	}
-	if len(s.baseline.Pools) > 0 {
-		s.recordKarpenterGaps()
+		consequence = "costs leave out " + check.Plural(current.Unpriced, "node") + " without a price"
 	}
 	if slices.ContainsFunc(s.baseline.Pools, func(p placement.PoolSizes) bool { return p.Now.Unpriced > 0 }) {
 		source = scaledown.MetricsFile
-		unpriced += ", and replacements are not simulated"
+		consequence += ", and replacements are not simulated"
 		if !scaledown.ProviderOf(c, support.Karpenter).Hosted() {
-			prices = "get pods/proxy on Karpenter's controller, or " + prices
+			advice = "get pods/proxy on Karpenter's controller, or " + advice
 		}
 	}
 	if current.Unpriced > 0 {
-		c.Gaps.AddText(source, "no price for "+check.Plural(current.Unpriced, "node"), unpriced, prices)
+		c.Gaps.AddText(source, "no price for "+check.Plural(current.Unpriced, "node"), consequence, advice)
 	}
-	if len(known.Groups) > 0 {
-		s.recordAutoscalerGaps(last, plan)
-	}
-	s.recordWorkloadGaps(plan)
-	for _, d := range slices.Concat(s.baseline.Doubts, last.Doubts, s.doubts) {
+	return advice
+}
+
+// recordDoubts records a gap for each reason why a simulation may be inaccurate. It skips missing prices if some of the current nodes have
+// none, because that has a gap of its own.
+func (s *search) recordDoubts(doubts []placement.Doubt, current placement.Size, pricesAdvice string) {
+	for _, d := range doubts {
 		consequence := "the plan may keep nodes that can be replaced or deleted: " + string(d.Why)
 		fix := ""
 		switch {
@@ -68,11 +86,11 @@ func (s *search) recordDataGaps(current placement.Size, last *forecast, plan *re
 			consequence = fmt.Sprintf("nodes with pods like %s/%s were not simulated: %s", d.Pod.Namespace, d.Pod.Name, d.Why)
 		case d.Why == placement.DoubtPrices:
 			consequence = "the plan may keep nodes that can be replaced or deleted: the nodes' own prices are known, but not those of other instance types"
-			fix = prices
+			fix = pricesAdvice
 		case d.Why == placement.DoubtSizes:
-			fix = prices + " with the columns cpu_cores and memory_gib"
+			fix = pricesAdvice + " with the columns cpu_cores and memory_gib"
 		}
-		c.Gaps.AddText("simulation: "+string(d.Why), "not modelled", consequence, fix)
+		s.cluster.Gaps.AddText("simulation: "+string(d.Why), "not modelled", consequence, fix)
 	}
 }
 
@@ -125,7 +143,7 @@ func (s *search) recordWorkloadGaps(plan *report.Plan) {
 		s.cluster.Gaps.AddError(prometheus.PeaksFolder, err, costs, fix)
 		s.cluster.Gaps.AddFailure(prometheus.PeaksFolder, report.FailureNotFound, "", costs, fix)
 	}
-	if s.Files != nil {
+	if s.Files != nil { // a check of files lowers no requests
 		return
 	}
 	note := func(list string, err error, costs string) {

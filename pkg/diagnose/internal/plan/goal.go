@@ -23,18 +23,12 @@ type goal struct {
 func (s *search) goals(yield func(goal) bool) {
 	anySaving := scaledown.MinSaving(s.baseline.initialSize())
 	if s.node != "" {
-		if !yield(goal{before: s.baseline, minSaving: anySaving, maxTier: lastResort}) {
-			return
-		}
-		for wait := range s.nodeWaitTimes {
-			if !yield(goal{before: s.forecastAt(wait), wait: wait, minSaving: anySaving, maxTier: lastResort}) {
-				return
-			}
-		}
+		s.yieldNodeGoals(anySaving, yield)
 		return
 	}
 	for _, maxTier := range []tier{unusual, lastResort} {
-		for _, wait := range append([]blockerExpiry{{}}, s.nextBlockerExpiries()...) {
+		noWait := blockerExpiry{}
+		for _, wait := range append([]blockerExpiry{noWait}, s.nextBlockerExpiries()...) {
 			if !wait.at.IsZero() && (s.shouldStop() || !s.sizeUnchangedUntil(wait)) {
 				break
 			}
@@ -43,6 +37,18 @@ func (s *search) goals(yield func(goal) bool) {
 					return
 				}
 			}
+		}
+	}
+}
+
+// yieldNodeGoals yields the goals of a search for one node: to free it now, and then at each later time that is worth a retry.
+func (s *search) yieldNodeGoals(anySaving float64, yield func(goal) bool) {
+	if !yield(goal{before: s.baseline, minSaving: anySaving, maxTier: lastResort}) {
+		return
+	}
+	for wait := range s.nodeWaitTimes {
+		if !yield(goal{before: s.forecastAt(wait), wait: wait, minSaving: anySaving, maxTier: lastResort}) {
+			return
 		}
 	}
 }
@@ -71,20 +77,28 @@ func (s *search) nodeWaitTimes(yield func(blockerExpiry) bool) {
 // are the forecasts without and with set. after may be nil.
 func (s *search) reachesGoal(before *forecast, set *fixSet, after *forecast) bool {
 	effect := s.effect(before, after)
-	switch {
-	case !effect.Known || effect.AddsPending:
+	if !effect.Known || effect.AddsPending {
 		return false
-	case s.node != "" && after.Removed(s.node) && scaledown.HasDrifted(s.cluster, s.node): // whatever its replacement costs
-		return true
-	case s.node != "" && set.onlyUnblocks:
-		return effect.EndsSmaller() && (after.Removed(s.node) || s.removableAlone(after))
-	case s.node != "":
-		return after.Removed(s.node) && s.savesEnough(before, after)
+	}
+	if s.node != "" {
+		return s.freesTargetNode(before, set, after, effect)
 	}
 	// A saving on other nodes than the target nodes can depend on the order in which the autoscaler acts. It does not justify
 	// removing a protection, and if it is small and removes no node, it may only be a different bin packing.
 	mustFreeTargetNode := set.removesProtection() || (effect.Saving < s.minStepSaving && effect.Saves.Nodes == 0)
 	return effect.Saving >= s.goal.minSaving && (!mustFreeTargetNode || after.removesAny(set.targetNodes))
+}
+
+// freesTargetNode reports whether a fix set reaches the goal of a search for one node. effect is the difference between the forecasts
+// before and after it.
+func (s *search) freesTargetNode(before *forecast, set *fixSet, after *forecast, effect scaledown.Effect) bool {
+	switch {
+	case after.Removed(s.node) && scaledown.HasDrifted(s.cluster, s.node): // a drifted node is replaced whatever its replacement costs
+		return true
+	case set.onlyUnblocks: // it is enough that the node becomes removable, even if the autoscaler picks another one first
+		return effect.EndsSmaller() && (after.Removed(s.node) || s.removableAlone(after))
+	}
+	return after.Removed(s.node) && s.savesEnough(before, after)
 }
 
 // savesEnough reports whether the forecast after saves at least the goal's minimum, compared with before. after may be nil.
@@ -100,16 +114,16 @@ func (s *search) removableAlone(f *forecast) bool {
 	if node == nil {
 		return false
 	}
-	if groupNode := node.Considered(); groupNode != nil {
+	if groupNode := node.Considered(); groupNode != nil { // Cluster Autoscaler manages the node
 		return groupNode.Verdict().Removable()
 	}
 	verdict := node.Consolidation()
 	if verdict == nil || len(verdict.Blockers) > 0 || verdict.NoBudget {
 		return false
 	}
-	needsEmptyNode := slices.ContainsFunc(verdict.Moves, func(groupNode placement.Move) bool { // the autoscaler removes an empty node first
-		to := s.cluster.NodeNamed(groupNode.To.Name())
-		return to != nil && to.Empty() && f.Removed(groupNode.To.Name())
+	needsEmptyNode := slices.ContainsFunc(verdict.Moves, func(move placement.Move) bool { // the autoscaler removes an empty node first
+		to := s.cluster.NodeNamed(move.To.Name())
+		return to != nil && to.Empty() && f.Removed(move.To.Name())
 	})
 	return !needsEmptyNode && (verdict.Decision == placement.Delete || verdict.Decision == placement.Replace)
 }

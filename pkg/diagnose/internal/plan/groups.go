@@ -16,9 +16,10 @@ func recordGroupGaps(c *scaledown.Cluster) {
 	}
 	groups := scaledown.GroupsOf(c).All
 	consequence := "nodes that could not be matched to one node group are left out"
-	if len(groups) > len(status) {
+	if hasUnmatchedGroup := len(groups) > len(status); hasUnmatchedGroup {
 		consequence = "nodes that could not be matched to one node group are simulated as " + scaledown.Unmatched + ", with their groups' minimum sizes added up"
 	}
+	// The groups are in the same order as in the status.
 	for i, g := range groups[:min(len(groups), len(status))] {
 		if total := status[i].Health.Total; int64(len(g.Nodes)) < total {
 			c.Gaps.AddText("nodes of node groups", fmt.Sprintf("the status counts %d in %s, and %d were identified", total, check.Truncate(g.Name, 200), len(g.Nodes)), consequence, "")

@@ -104,17 +104,23 @@ func (u *usage) demands(nodes []*disruption.Node) (out demands) {
 		}
 	}
 	for _, d := range byObject {
-		for i := range sizedResources {
-			if idle := (d.requested[i] - d.used[i]) * float64(len(nodes)) / allocatable[i]; allocatable[i] > 0 && idle > d.idleNodes {
-				d.idleNodes = idle
-				d.mostIdle = i
-			}
-		}
+		d.setIdleNodes(len(nodes), allocatable)
 	}
 	out.all = slices.SortedFunc(maps.Values(byObject), func(left, right *demand) int {
 		return cmp.Or(cmp.Compare(right.idleNodes, left.idleNodes), cmp.Compare(left.object.Namespace, right.object.Namespace), cmp.Compare(left.object.Name, right.object.Name), cmp.Compare(left.object.Kind, right.object.Kind))
 	})
 	return out
+}
+
+// setIdleNodes sets how many average nodes the workload's unused requests fill, for the resource where that number is largest. allocatable
+// is the total of nodeCount nodes.
+func (d *demand) setIdleNodes(nodeCount int, allocatable amounts) {
+	for i := range sizedResources {
+		if idle := (d.requested[i] - d.used[i]) * float64(nodeCount) / allocatable[i]; allocatable[i] > 0 && idle > d.idleNodes {
+			d.idleNodes = idle
+			d.mostIdle = i
+		}
+	}
 }
 
 // addMeasuredPod adds a pod's requests and usage to d if the usage of all its containers is known, and reports whether it did.
@@ -175,6 +181,7 @@ func (s *search) workloadRow(workloadDemand *demand, steps []planStep) report.Pl
 		out.HPA = hpa.Name
 	}
 	sizing := s.sizings[workloadDemand.object]
+	// Steps are numbered from 1, so 0 means that no step lowers the requests.
 	out.Step = 1 + slices.IndexFunc(steps, func(st planStep) bool { return sizing.fix != nil && slices.Contains(st.fixes, sizing.fix) })
 	keptBecause := sizing.keptBecause[workloadDemand.mostIdle]
 	if keptBecause == "" && out.Step == 0 {

@@ -16,12 +16,13 @@ import (
 // keptNodesByCause counts the nodes that remain in f by the reason that they are not removed, the largest count first.
 func (s *search) keptNodesByCause(f *forecast) []report.PlanKept {
 	counts := map[report.PlanKept]int{}
-	ofReason := map[report.Reason]int{}
+	nodesByReason := map[report.Reason]int{}
+	// A node counts once for each of its causes, and once for each reason, even if several causes share it.
 	countNode := func(causes []report.PlanKept) {
 		for i, cause := range causes {
 			counts[cause]++
 			if isNewReason := !slices.ContainsFunc(causes[:i], func(other report.PlanKept) bool { return other.Reason == cause.Reason }); isNewReason {
-				ofReason[cause.Reason]++
+				nodesByReason[cause.Reason]++
 			}
 		}
 	}
@@ -36,7 +37,7 @@ func (s *search) keptNodesByCause(f *forecast) []report.PlanKept {
 	var out []report.PlanKept
 	for cause, nodes := range counts {
 		cause.Nodes = nodes
-		cause.NodesOfReason = ofReason[cause.Reason]
+		cause.NodesOfReason = nodesByReason[cause.Reason]
 		cause.Summary = scaledown.BlockerOf(cause.Reason).Name
 		if cause.Reason == report.Reason(disruption.CheckNotConsolidatable) {
 			cause.Reason = "ConsolidateAfter"

@@ -27,30 +27,31 @@ type blockerExpiry struct {
 func (s *search) nextBlockerExpiries() []blockerExpiry {
 	now := s.baseline.cluster.Known.Now
 	moments := map[time.Time]blockerExpiry{}
-	ends := map[disruption.Check]time.Time{}
+	lastEndByCheck := map[disruption.Check]time.Time{}
+	// add keeps the first expiry for each future time.
 	add := func(expiry blockerExpiry) {
 		expiry.at = expiry.at.UTC()
 		if _, known := moments[expiry.at]; !known && expiry.at.After(now) {
 			moments[expiry.at] = expiry
 		}
 	}
-	asked := map[[2]string]bool{}
+	seenPoolAndReason := map[[2]string]bool{}
 	verdicts, _ := s.baseline.verdicts()
 	for _, v := range verdicts {
 		name, _ := v.Node.NodePool()
-		if key := [2]string{name, string(v.Reason)}; v.NoBudget && !asked[key] {
-			asked[key] = true
+		if key := [2]string{name, string(v.Reason)}; v.NoBudget && !seenPoolAndReason[key] {
+			seenPoolAndReason[key] = true
 			at, _ := scaledown.NextAllowedDisruption(s.baseline.cluster.Cluster.Pools[name], v.Reason, 1, now)
 			add(blockerExpiry{at: at, summary: "the budget window of NodePool " + name + " ends"})
 		}
 		for _, b := range v.Blockers {
-			if b.Until.After(ends[b.Check]) {
-				ends[b.Check] = b.Until
+			if b.Until.After(lastEndByCheck[b.Check]) {
+				lastEndByCheck[b.Check] = b.Until
 			}
 		}
 	}
-	add(blockerExpiry{at: ends[disruption.CheckPodDoNotDisrupt], summary: "timed do-not-disrupt annotations have expired"})
-	add(blockerExpiry{at: ends[disruption.CheckNotConsolidatable], summary: "consolidateAfter has elapsed, if no pod is added or removed"})
+	add(blockerExpiry{at: lastEndByCheck[disruption.CheckPodDoNotDisrupt], summary: "timed do-not-disrupt annotations have expired"})
+	add(blockerExpiry{at: lastEndByCheck[disruption.CheckNotConsolidatable], summary: "consolidateAfter has elapsed, if no pod is added or removed"})
 	sorted := slices.SortedFunc(maps.Values(moments), func(left, right blockerExpiry) int { return left.at.Compare(right.at) })
 	return sorted[:min(len(sorted), maxLaterMoments)]
 }

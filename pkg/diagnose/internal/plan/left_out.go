@@ -27,9 +27,11 @@ func (r *result) recordOmittedFixes(last *forecast) {
 	const leftOut = "left out"
 	sets := r.candidateFixSets(last)
 	gaps := r.cluster.Gaps
-	if slices.ContainsFunc(sets.fixSets, func(set *fixSet) bool {
-		return r.failed[attemptKey{last, set.key}] >= scaledown.MinSaving(r.baseline.initialSize())
-	}) {
+	savesButTooLittle := func(set *fixSet) bool {
+		rejectedSaving := r.failed[attemptKey{last, set.key}]
+		return rejectedSaving >= scaledown.MinSaving(r.baseline.initialSize())
+	}
+	if slices.ContainsFunc(sets.fixSets, savesButTooLittle) {
 		gaps.AddText("fixes with small savings", leftOut, "the plan leaves out a fix of explain that saves less than its minimum for a step", "")
 	}
 	if nodes := r.nodesFreedBy(last, slices.Concat(groupByLevel(sets.fixSets, lastResort)...)); len(nodes) > 0 {

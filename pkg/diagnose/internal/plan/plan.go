@@ -85,6 +85,7 @@ func (s *search) finishPlan(plan *report.Plan, last *forecast) {
 	if whole := s.measure(s.baseline.size); last != s.baseline {
 		plan.Saves = new(scaledown.Saving(s.baseline.size, last.size))
 		if whole > 0 {
+			// Round to four decimal places. Adding 0 turns a negative zero into 0.
 			plan.SavesShare = new(math.Round((whole-s.measure(last.size))/whole*1e4)/1e4 + 0)
 		}
 	}
@@ -121,6 +122,7 @@ func (r *result) fillPlan(out *report.Plan) *forecast {
 		out.Usage = cmp.Or(usage, out.Usage)
 		st.steps = r.safeSteps(current, st)
 		routed, located := router.Deliver(report.Subject{}, check.Remedy{Steps: st.steps, Cautions: described.Warnings}, undoer)
+		// The manual steps are shown only if the step's YAML does not cover them, or if the fix was redirected to the object's manager.
 		manual := slices.DeleteFunc(routed.Output().Procedure, func(step report.Step) bool { return step.Manual == "" })
 		if beyondYAML := slices.ContainsFunc(manual, func(step report.Step) bool { return step.YAML == "" }); routed.Routed || beyondYAML {
 			described.Manual = manual
@@ -141,18 +143,24 @@ func (r *result) fillPlan(out *report.Plan) *forecast {
 		out.Severity = report.Info
 		current = st.forecast
 	}
+	r.splitSaving(out, settingSteps, current)
+	out.Requests = r.summarizeRequests(r.steps)
+	out.NoSaving = r.protectionsWithoutSaving(current)
+	r.recordOmittedFixes(current)
+	return current
+}
+
+// splitSaving writes to out how much the first settingSteps steps save, which only change settings, and how much the other steps save,
+// which need a workload's owner. last is the forecast after all steps.
+func (r *result) splitSaving(out *report.Plan, settingSteps int, last *forecast) {
 	afterSettings := r.baseline
 	if settingSteps > 0 {
 		afterSettings = r.steps[settingSteps-1].forecast
 		out.SettingsSave = new(scaledown.Saving(r.baseline.size, afterSettings.size))
 	}
 	if settingSteps < len(r.steps) {
-		out.OwnersSave = new(scaledown.Saving(afterSettings.size, current.size))
+		out.OwnersSave = new(scaledown.Saving(afterSettings.size, last.size))
 	}
-	out.Requests = r.summarizeRequests(r.steps)
-	out.NoSaving = r.protectionsWithoutSaving(current)
-	r.recordOmittedFixes(current)
-	return current
 }
 
 // safeSteps returns the commands of a plan step. If the step can lose a pod or its data permanently, it returns manual instructions
@@ -271,15 +279,12 @@ func poolRows(start, last *forecast) []report.PlanPool {
 			before = start.Groups
 		}
 		if start.Simulated {
-			p.Settled = new(scaledown.ToPlanSize(placement.Size{}))
-			if i := slices.IndexFunc(before, func(s placement.PoolSizes) bool { return s.Name == pool.Name }); i >= 0 {
-				p.Settled = new(scaledown.ToPlanSize(before[i].Settled))
-			}
+			p.Settled = new(scaledown.ToPlanSize(settledSizeOfPool(before, pool.Name)))
 		}
 		if last != start {
 			p.After = new(scaledown.ToPlanSize(pool.Settled))
 		}
-		if start.size.Unpriced > 0 && start.size.Cost == 0 {
+		if noPriceKnown := start.size.Unpriced > 0 && start.size.Cost == 0; noPriceKnown {
 			for _, size := range []*report.PlanSize{&p.Now, p.Settled, p.After} {
 				if size != nil && size.Nodes == 0 {
 					size.HourlyCost = nil // "$0" among CPUs would read as a price
@@ -289,4 +294,12 @@ func poolRows(start, last *forecast) []report.PlanPool {
 		out = append(out, p)
 	}
 	return out
+}
+
+// settledSizeOfPool returns the forecast size of the named pool, or an empty size if it is not among the pools.
+func settledSizeOfPool(pools []placement.PoolSizes, name string) placement.Size {
+	if i := slices.IndexFunc(pools, func(pool placement.PoolSizes) bool { return pool.Name == name }); i >= 0 {
+		return pools[i].Settled
+	}
+	return placement.Size{}
 }

@@ -104,9 +104,11 @@ func (p *Planner) startFrom(settlement *scaledown.Settlement) {
 	p.baseline = p.newForecast(cluster, settlement)
 	now := p.baseline.initialSize()
 	p.measure = scaledown.SizeScorer(now)
-	average := p.measure(now) / float64(max(now.Nodes, 1))
-	p.minDifference = max(average/10, 1e-6)
-	p.minStepSaving = max(p.minDifference, min(p.measure(now)/400, average*0.9))
+	averageNodeCost := p.measure(now) / float64(max(now.Nodes, 1))
+	// A difference counts from a tenth of an average node. A step must also save 0.25% of the cluster, because any change in a large
+	// cluster shifts the cost slightly, but 90% of an average node is always enough.
+	p.minDifference = max(averageNodeCost/10, 1e-6)
+	p.minStepSaving = max(p.minDifference, min(p.measure(now)/400, averageNodeCost*0.9))
 }
 
 // Each search or trial passes over the whole cluster, so a command about many pools or nodes gets only its first ones: minPasses of each
@@ -129,6 +131,7 @@ func (p *Planner) solve(q question) *result {
 	if p.results[q] == nil {
 		p.searches++
 		if p.searches > p.passLimit() {
+			// The command has used up its searches, so the result is empty.
 			return &result{search: &search{Planner: p, goal: goal{before: p.baseline}, bounded: true}}
 		}
 		gaps := p.cluster.Gaps
@@ -188,7 +191,7 @@ func (p *Planner) simulate(cluster editedCluster) *forecast {
 	return p.newForecast(cluster, scaledown.Forecast(&cluster.Overlay, nil, p.effort))
 }
 
-// forecastAfter simulates the edited cluster cluster, which was made from the cluster of from. Every fix is simulated here.
+// forecastAfter simulates the edited cluster, which was made from the cluster of from. Every fix is simulated here.
 func (p *Planner) forecastAfter(from *forecast, cluster editedCluster) *forecast {
 	return p.newForecast(cluster, scaledown.Forecast(&cluster.Overlay, from.Settlement, p.effort))
 }

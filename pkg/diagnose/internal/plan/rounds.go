@@ -17,22 +17,10 @@ const maxSingleSteps = 12
 func (s *search) fixSetBatches(current *forecast, stepsTaken int) iter.Seq[[]*fixSet] {
 	return func(yield func([]*fixSet) bool) {
 		all := s.candidateFixSets(current).fixSets
-		var later [][]*fixSet
 		for tier := routine; tier <= s.goal.maxTier; tier++ {
-			for _, sets := range groupByLevel(all, tier) {
-				if many := len(sets) > s.limits.maxSingleSets || stepsTaken >= maxSingleSteps; many && s.node == "" {
-					sets = []*fixSet{mergeFixSets(sets)}
-				}
-				fresh := slices.DeleteFunc(slices.Clone(sets), func(set *fixSet) bool { return s.limits.postpone && s.triedBefore[set.key] })
-				later = append(later, sets)
-				if !yield(fresh) {
-					return
-				}
-			}
-			if slices.ContainsFunc(later, func(sets []*fixSet) bool { return !yield(sets) }) {
+			if !s.yieldLevelBatches(groupByLevel(all, tier), stepsTaken, yield) {
 				return
 			}
-			later = nil
 			for sets := range s.followUpFixSets(current, tier) {
 				if !yield(sets) {
 					return
@@ -43,6 +31,28 @@ func (s *search) fixSetBatches(current *forecast, stepsTaken int) iter.Seq[[]*fi
 			s.fixSetsFromPoolPlans(yield)
 		}
 	}
+}
+
+// yieldLevelBatches yields one batch for each level of fix sets, and reports whether the caller wants more. It makes two passes: in a large
+// cluster, the first leaves out the fix sets that were tried before the last step, and the second includes them.
+func (s *search) yieldLevelBatches(levels [][]*fixSet, stepsTaken int, yield func([]*fixSet) bool) bool {
+	var secondPass [][]*fixSet
+	for _, sets := range levels {
+		if tooManyToTrySingly := len(sets) > s.limits.maxSingleSets || stepsTaken >= maxSingleSteps; tooManyToTrySingly && s.node == "" {
+			sets = []*fixSet{mergeFixSets(sets)}
+		}
+		fresh := slices.DeleteFunc(slices.Clone(sets), func(set *fixSet) bool { return s.limits.postpone && s.triedBefore[set.key] })
+		secondPass = append(secondPass, sets)
+		if !yield(fresh) {
+			return false
+		}
+	}
+	for _, sets := range secondPass {
+		if !yield(sets) {
+			return false
+		}
+	}
+	return true
 }
 
 // groupByLevel returns the fix sets of one tier, grouped by equal search order (see [level]). The fix sets must already be sorted.
@@ -78,8 +88,8 @@ func (s *search) followUpFixSets(current *forecast, wanted tier) iter.Seq[[]*fix
 	}
 }
 
-// combineWithFollowUps returns pairs of fix sets. Each pair is the given fix set and one that targets
-// one of the same nodes after that fix set was simulated. The result is cached.
+// combineWithFollowUps simulates the fix set first, and returns its union with each fix set that then targets one of the same nodes. It
+// skips unions that are too large or are candidates already, and caches the result.
 func (s *search) combineWithFollowUps(current *forecast, first *fixSet) []*fixSet {
 	joined, known := s.followUpSets[first]
 	if known {
@@ -142,7 +152,7 @@ func (s *search) poolPlans() iter.Seq[*result] {
 		}
 	}
 	if len(names) > 1 {
-		names = append(names, "")
+		names = append(names, "") // no name means all pools
 	}
 	return func(yield func(*result) bool) {
 		for _, name := range names {

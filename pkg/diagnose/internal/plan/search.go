@@ -134,22 +134,29 @@ func (s *search) nextFixSet(current *forecast, stepsTaken int) (*fixSet, *foreca
 	var tried []*fixSet
 	for sets := range s.fixSetBatches(current, stepsTaken) {
 		if s.brief && stepsTaken > 0 && slices.ContainsFunc(sets, func(set *fixSet) bool { return set.trimmable }) {
-			break
+			break // such a step is costly to find, and a brief answer does not show it
 		}
 		best, after := s.bestFixSet(current, sets)
 		tried = append(tried, sets...)
 		if best == nil && !s.shouldStop() {
 			continue
 		}
-		for _, set := range tried {
-			_, failed := s.failed[attemptKey{current, set.key}]
-			for _, part := range append(set.parts, set) {
-				s.triedBefore[part.key] = s.triedBefore[part.key] || failed || len(set.parts) > 0
-			}
-		}
+		s.markTriedBefore(current, tried)
 		return best, after
 	}
 	return nil, nil
+}
+
+// markTriedBefore records which of the fix sets that were tried from a forecast can be postponed in later steps: those that failed, and
+// merged ones together with their parts.
+func (s *search) markTriedBefore(from *forecast, tried []*fixSet) {
+	for _, set := range tried {
+		_, failed := s.failed[attemptKey{from, set.key}]
+		isMerged := len(set.parts) > 0
+		for _, part := range append(set.parts, set) {
+			s.triedBefore[part.key] = s.triedBefore[part.key] || failed || isMerged
+		}
+	}
 }
 
 // bestFixSet simulates the fix sets and returns the one that saves the most per change, with its forecast. A search for one node
@@ -157,6 +164,7 @@ func (s *search) nextFixSet(current *forecast, stepsTaken int) (*fixSet, *foreca
 func (s *search) bestFixSet(from *forecast, sets []*fixSet) (best *fixSet, after *forecast) {
 	var bestSaving float64
 	for _, set := range sets {
+		// A fix set saves at most about the cost of its nodes, and the sets are sorted by that cost per change.
 		cannotWin := best != nil && (s.node != "" || set.nodeCost/set.changeCount() <= bestSaving)
 		if cannotWin || s.shouldStop() {
 			break
@@ -212,7 +220,7 @@ func (s *search) simulateFixes(from *forecast, fixes []*candidateFix) *forecast 
 	return f
 }
 
-// applyFixes returns the simulated cluster cluster with the fixes applied, and the steps that were applied, which are exactly those that the plan
+// applyFixes returns the simulated cluster with the fixes applied, and the steps that were applied, which are exactly those that the plan
 // prints. ok is false if a fix cannot be applied.
 func applyFixes(cluster editedCluster, fixes []*candidateFix) (_ editedCluster, all change.Steps, ok bool) {
 	var edits []change.Edit
@@ -221,18 +229,10 @@ func applyFixes(cluster editedCluster, fixes []*candidateFix) (_ editedCluster, 
 		if len(steps) == 0 {
 			return cluster, nil, false
 		}
-		editsNodePool := false
-		for _, step := range steps {
-			for i, e := range step.Edits {
-				if e.Kind == "NodePool" {
-					step.Edits[i], _ = e.Resolved(cluster.Cluster.Pools[e.Name].Raw) // with fails the same way
-					editsNodePool = true
-				}
-			}
-		}
-		// Only the steps for a NodePool depend on earlier ones. The others share a pass over the pods.
+		editsNodePool := resolveNodePoolEdits(&cluster, steps)
 		all = append(all, steps...)
 		edits = append(edits, steps.Edits()...)
+		// Edits of a NodePool are applied at once, because later steps depend on them. The others share one pass over the pods.
 		if editsNodePool || i == len(fixes)-1 {
 			var err error
 			cluster, err = cluster.withEdits(edits)
@@ -243,6 +243,20 @@ func applyFixes(cluster editedCluster, fixes []*candidateFix) (_ editedCluster, 
 		}
 	}
 	return cluster, all, true
+}
+
+// resolveNodePoolEdits resolves each edit of a NodePool in the steps, in place, against that NodePool in the cluster. It reports whether
+// there is such an edit.
+func resolveNodePoolEdits(cluster *editedCluster, steps change.Steps) (editsNodePool bool) {
+	for _, step := range steps {
+		for i, e := range step.Edits {
+			if e.Kind == "NodePool" {
+				step.Edits[i], _ = e.Resolved(cluster.Cluster.Pools[e.Name].Raw) // withEdits reports the same error
+				editsNodePool = true
+			}
+		}
+	}
+	return editsNodePool
 }
 
 // applicableFixes returns the fixes without those that conflict with an earlier one.

@@ -36,14 +36,21 @@ func (r *result) toStep(from *forecast, st planStep) Step {
 		out.Summary = cmp.Or(first.advice, check.Capitalize(described.Summary)+".")
 		out.Short = first.action
 	}
-	for _, needs := range []bool{false, true} {
-		for _, candidate := range st.fixes {
-			if candidate.forNeed == needs {
-				out.Resolves = append(out.Resolves, candidate.removes)
-			}
+	out.Resolves = causesRemovedBy(st.fixes)
+	return out
+}
+
+// causesRemovedBy returns the causes that the fixes remove: first the blockers, then the needs.
+func causesRemovedBy(fixes []*candidateFix) []scaledown.Cause {
+	var blockers, needs []scaledown.Cause
+	for _, candidate := range fixes {
+		if candidate.forNeed {
+			needs = append(needs, candidate.removes)
+		} else {
+			blockers = append(blockers, candidate.removes)
 		}
 	}
-	return out
+	return append(blockers, needs...)
 }
 
 // describeByTarget returns "object (change; change)" for each object that the fixes edit. Workloads whose requests are lowered share one
@@ -61,20 +68,7 @@ func describeByTarget(fixes []*candidateFix) (out []string) {
 		}
 		actions[candidate.target] = append(actions[candidate.target], candidate.action)
 	}
-	alike := map[string][]string{}
-	for _, target := range targets {
-		changes := strings.Join(actions[target], "; ")
-		alike[changes] = append(alike[changes], target)
-	}
-	for _, target := range targets {
-		changes := strings.Join(actions[target], "; ")
-		switch same := alike[changes]; {
-		case len(same) < minSimilarToMerge:
-			out = append(out, target+" ("+changes+")")
-		case target == same[0]:
-			out = append(out, firstAndCount(same)+" ("+changes+")")
-		}
-	}
+	out = describeTargetActions(targets, actions)
 	switch len(lowered) {
 	case 0:
 		return out
@@ -82,4 +76,24 @@ func describeByTarget(fixes []*candidateFix) (out []string) {
 		return append(out, lowered[0]+" (lower requests)")
 	}
 	return append(out, check.Plural(len(lowered), "workload")+" (lower requests)")
+}
+
+// describeTargetActions returns "target (action; action)" for each target. If at least minSimilarToMerge targets have the same actions,
+// they share one entry, at the place of the first.
+func describeTargetActions(targets []string, actions map[string][]string) (out []string) {
+	targetsByChanges := map[string][]string{}
+	for _, target := range targets {
+		changes := strings.Join(actions[target], "; ")
+		targetsByChanges[changes] = append(targetsByChanges[changes], target)
+	}
+	for _, target := range targets {
+		changes := strings.Join(actions[target], "; ")
+		switch same := targetsByChanges[changes]; {
+		case len(same) < minSimilarToMerge:
+			out = append(out, target+" ("+changes+")")
+		case target == same[0]:
+			out = append(out, firstAndCount(same)+" ("+changes+")")
+		}
+	}
+	return out
 }

@@ -28,20 +28,20 @@ func Summarize(c *scaledown.Cluster, plan *report.Plan, pools []string, gaps []r
 	out := &screen.Screen{Facts: s.facts(), Evidence: s.evidence(), EvidenceInFull: s.evidence()}
 	out.Title, out.Headline = s.verdict()
 	plan.Action, out.Action = s.action()
-	asides := screen.MaxAsides
+	maxNotes := screen.MaxAsides
 	if len(plan.Steps) > 0 {
 		out.Table = firstSteps(plan)
 		if warning := stepWarning(plan.Steps[:len(out.Table.Rows)]); !warning.IsEmpty() {
 			out.Action = append(out.Action, warning)
-			asides--
+			maxNotes-- // the warning takes the place of a note
 		}
 	} else if len(plan.Kept) > 0 {
 		out.Table = keptTable(plan.Kept)
 		out.More = "more in -o wide"
 	}
 	notes := s.notes()
-	out.Notes = append(notes[:min(len(notes), asides)], s.otherProblems()...)
-	if len(notes) > asides {
+	out.Notes = append(notes[:min(len(notes), maxNotes)], s.otherProblems()...)
+	if len(notes) > maxNotes {
 		out.More = "more in -o wide"
 	}
 	plan.Screen = out
@@ -164,7 +164,9 @@ func firstSteps(plan *report.Plan) *screen.Table {
 	table := compose.PlanSteps(plan, maxChanges)
 	lines := 0
 	for i, cells := range table.Rows {
-		lines += 1 + len(cells[1])/(cellsPerLine+1)
+		changeText := cells[1]
+		lines += 1 + len(changeText)/(cellsPerLine+1) // a long text wraps
+		// The last row may exceed the limit by one line, because the count of omitted steps would need that line too.
 		replacesCount := i == len(table.Rows)-1 && lines == maxLines+1
 		if lines > maxLines && i > 0 && !replacesCount {
 			table.Omitted = len(table.Rows) - i

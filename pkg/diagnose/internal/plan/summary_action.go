@@ -93,11 +93,12 @@ func stepWarning(steps []report.PlanStep) screen.Row {
 	for _, step := range steps {
 		all = all.And(slices.DeleteFunc(slices.Clone(step.Warnings), isEvidentFromStep))
 	}
-	worst := all[:min(len(all), maxCautions)]
+	// Each warning is shown once, with the first step that has it.
+	unshown := all[:min(len(all), maxCautions)]
 	var sentences []string
 	for i, step := range steps {
-		own := slices.DeleteFunc(slices.Clone(worst), func(caution report.Caution) bool { return !slices.Contains(step.Warnings, caution) })
-		worst = slices.DeleteFunc(worst, func(caution report.Caution) bool { return slices.Contains(own, caution) })
+		own := slices.DeleteFunc(slices.Clone(unshown), func(caution report.Caution) bool { return !slices.Contains(step.Warnings, caution) })
+		unshown = slices.DeleteFunc(unshown, func(caution report.Caution) bool { return slices.Contains(own, caution) })
 		if len(own) > 0 {
 			sentences = append(sentences, fmt.Sprintf("Step %d: %s", i+1, own))
 		}

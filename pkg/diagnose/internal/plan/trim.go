@@ -44,7 +44,12 @@ func (s *search) dropUnusedFixes(from *forecast, set *fixSet, after *forecast) (
 // savesAboutAsMuch reports whether candidate saves enough for a plan step, and nearly as much as reference. Both are compared with from.
 // The tolerance covers differences that come from the order of bin packing.
 func (s *search) savesAboutAsMuch(from, candidate, reference *forecast) bool {
-	return s.savesEnough(from, candidate) && s.saving(candidate, reference) < max(s.goal.minSaving, s.saving(from, reference)/50)
+	if !s.savesEnough(from, candidate) {
+		return false
+	}
+	lostSaving := s.saving(candidate, reference)
+	tolerance := max(s.goal.minSaving, s.saving(from, reference)/50) // at least 2% of the reference's saving
+	return lostSaving < tolerance
 }
 
 // maxTrimmedPath is the largest number of fixes for which minimalStep checks whether each fix can be left out.
@@ -53,7 +58,10 @@ const maxTrimmedPath = 8
 // minimalStep returns the fix set as a step, without the fixes that are not needed to free the searched node.
 func (s *search) minimalStep(set *fixSet, after *forecast) planStep {
 	smallest := planStep{set.fixes, after}
-	for i := len(set.fixes) - 1; i >= 0 && !set.onlyUnblocks && len(set.fixes) <= maxTrimmedPath && len(smallest.fixes) > 1 && !s.shouldStop(); i-- {
+	if set.onlyUnblocks || len(set.fixes) > maxTrimmedPath {
+		return smallest // each fix removes a blocker, or there are too many to test
+	}
+	for i := len(set.fixes) - 1; i >= 0 && len(smallest.fixes) > 1 && !s.shouldStop(); i-- {
 		without := slices.Delete(slices.Clone(smallest.fixes), i, i+1)
 		if f := s.simulateFixes(s.goal.before, without); s.reachesGoal(s.goal.before, set, f) {
 			smallest = planStep{without, f}
@@ -72,7 +80,7 @@ func countSettingSteps(steps []planStep) int {
 
 // simplifySteps drops the fixes that are not needed, gathers all lowered requests in the first step that has any, and simulates the changed
 // steps again.
-func (s *search) simplifySteps(steps []planStep) (out []planStep) {
+func (s *search) simplifySteps(steps []planStep) []planStep {
 	// The steps that only change settings may be all that gets applied, so a later step does not make one of them unnecessary.
 	settings := countSettingSteps(steps)
 	needed := map[*candidateFix]bool{}
@@ -80,6 +88,11 @@ func (s *search) simplifySteps(steps []planStep) (out []planStep) {
 	for _, candidate := range s.appendNeededFixes(kept, steps[settings:]) {
 		needed[candidate] = true
 	}
+	return s.resimulateSteps(steps, regroupNeededFixes(steps, needed))
+}
+
+// regroupNeededFixes returns the needed fixes of each step. It moves all fixes that lower requests into the first step that has one.
+func regroupNeededFixes(steps []planStep, needed map[*candidateFix]bool) [][]*candidateFix {
 	fixesPerStep := make([][]*candidateFix, len(steps))
 	firstWithRequests := -1
 	for i, st := range steps {
@@ -97,7 +110,13 @@ func (s *search) simplifySteps(steps []planStep) (out []planStep) {
 			}
 		}
 	}
-	var fixes []*candidateFix // those of a step that no longer saves anything alone join the next
+	return fixesPerStep
+}
+
+// resimulateSteps returns the steps with their fixes replaced by fixesPerStep. It reuses the forecasts up to the first step that differs.
+// The fixes of a step that no longer saves enough alone join the next step.
+func (s *search) resimulateSteps(steps []planStep, fixesPerStep [][]*candidateFix) (out []planStep) {
+	var fixes []*candidateFix
 	current := s.goal.before
 	unchanged := true
 	for i, list := range fixesPerStep {
@@ -126,12 +145,13 @@ func (s *search) appendNeededFixes(before []*candidateFix, steps []planStep) []*
 	for _, st := range steps {
 		kept = append(kept, st.fixes...)
 	}
-	all := len(kept)
-	affordable := func(i int) bool { return all-i <= s.limits.trims && s.err == nil && s.effort.Spent < s.limit*3/2 }
-	for i := all - 1; i >= len(before) && len(kept) > 1 && affordable(i); i-- {
+	total := len(kept)
+	// At most limits.trims fixes are tested, and the tests may exceed the search's limit on simulation work by half.
+	mayTest := func(i int) bool { return total-i <= s.limits.trims && s.err == nil && s.effort.Spent < s.limit*3/2 }
+	for i := total - 1; i >= len(before) && len(kept) > 1 && mayTest(i); i-- {
 		last := steps[len(steps)-1]
-		if len(last.fixes) == 1 && i == all-1 {
-			continue // it was chosen for what it adds
+		if len(last.fixes) == 1 && i == total-1 {
+			continue // the only fix of the last step is known to add a saving
 		}
 		without := slices.Delete(slices.Clone(kept), i, i+1)
 		if f := s.simulateFixes(s.goal.before, without); f.complete() && s.saving(f, last.forecast) < s.goal.minSaving {

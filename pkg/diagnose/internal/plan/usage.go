@@ -111,17 +111,7 @@ func (u *usage) peaks(pod *corev1.Pod) map[peakKey]peak {
 	if len(u.historyPods[pod.Namespace]) == 0 {
 		return nil
 	}
-	pods := []types.NamespacedName{{Namespace: pod.Namespace, Name: pod.Name}}
-	if ref, owned := workload.Of(&pod.ObjectMeta); owned {
-		if names, err := regexp.Compile("^(?:" + workload.PodNames(ref) + ")$"); err == nil {
-			prefix := ref.Name[:min(len(ref.Name), 40)] // pod names truncate a longer workload name
-			for _, other := range u.historyPods[pod.Namespace] {
-				if strings.HasPrefix(other.Name, prefix) && names.MatchString(other.Name) {
-					pods = append(pods, other)
-				}
-			}
-		}
-	}
+	pods := u.replicasInHistory(pod)
 	out := map[peakKey]peak{}
 	for _, container := range longRunningContainers(pod) {
 		if used, ok := u.history.CPUUsage(pods, container); ok {
@@ -134,13 +124,29 @@ func (u *usage) peaks(pod *corev1.Pod) map[peakKey]peak {
 	return out
 }
 
+// replicasInHistory returns the pod, followed by the pods in the history whose names match those of its workload's replicas.
+func (u *usage) replicasInHistory(pod *corev1.Pod) []types.NamespacedName {
+	pods := []types.NamespacedName{{Namespace: pod.Namespace, Name: pod.Name}}
+	if ref, owned := workload.Of(&pod.ObjectMeta); owned {
+		if names, err := regexp.Compile("^(?:" + workload.PodNames(ref) + ")$"); err == nil {
+			prefix := ref.Name[:min(len(ref.Name), 40)] // pod names truncate a longer workload name
+			for _, other := range u.historyPods[pod.Namespace] {
+				if strings.HasPrefix(other.Name, prefix) && names.MatchString(other.Name) {
+					pods = append(pods, other)
+				}
+			}
+		}
+	}
+	return pods
+}
+
 // describeBasis names the measurement behind a peak: "one sample", or "peak of" and the duration covered.
 func (u *usage) describeBasis(p peak) string {
 	if !p.coversDay {
 		return "one sample"
 	}
 	if length := u.history.Until.Sub(u.history.From); p.Covered >= length-3*u.history.Step {
-		p.Covered = length
+		p.Covered = length // the steps at the ends of the window do not count as covered, so round up to the whole window
 	}
 	return "peak of " + check.Duration(p.Covered)
 }
@@ -169,7 +175,7 @@ func averageLoad(pods []*corev1.Pod, used func(*corev1.Pod, string, corev1.Resou
 		var sum, count float64
 		for _, pod := range pods {
 			names := []string{container}
-			if container == "" {
+			if container == "" { // the whole pod
 				names = longRunningContainers(pod)
 			}
 			if own, measured := sumUsage(names, func(name string) (float64, bool) { return used(pod, name, r) }); measured {

@@ -13,47 +13,55 @@ const minSimilarToMerge = 3
 // mergedWarnings returns the warnings of the fixes without duplicates. If the same action gives similar warnings for three or more objects,
 // they are merged into one warning that names the other objects.
 func mergedWarnings(fixes []*candidateFix) (out report.Cautions) {
-	type alike struct {
-		cautions report.Cautions
-		targets  []string
+	groups := groupSimilarWarnings(fixes)
+	for i, group := range groups {
+		if len(group.cautions) < minSimilarToMerge {
+			out = append(out, slices.DeleteFunc(group.cautions, func(c report.Caution) bool { return slices.Contains(out, c) })...)
+			continue
+		}
+		caution := group.cautions[0]
+		// The other objects are named only once, in the last harmful warning about them.
+		isHarmfulForSameTargets := func(later *similarWarnings) bool {
+			return slices.Equal(later.targets, group.targets) && len(later.cautions.Harmful()) > 0
+		}
+		if len(group.cautions.Harmful()) > 0 && !slices.ContainsFunc(groups[i+1:], isHarmfulForSameTargets) {
+			caution.Text += " Similar warnings apply to " + scaledown.JoinFirstFew(group.targets[1:]) + "."
+		}
+		out = append(out, caution)
 	}
-	// form is the place of a caution among those of a change.
-	type form struct {
+	return out
+}
+
+// similarWarnings holds the corresponding warnings of several fixes, and the object that each fix edits.
+type similarWarnings struct {
+	cautions report.Cautions
+	targets  []string
+}
+
+// groupSimilarWarnings groups the distinct warnings of the fixes, in the order of their first occurrence. Two warnings are similar if they
+// are at the same position in fixes that have the same action and the same kinds of warnings.
+func groupSimilarWarnings(fixes []*candidateFix) (groups []*similarWarnings) {
+	type groupKey struct {
 		action, kinds string
 		index         int
 	}
-	var order []*alike
-	byForm := map[form]*alike{}
+	byKey := map[groupKey]*similarWarnings{}
 	for _, candidate := range fixes {
 		kinds := ""
 		for _, c := range candidate.cautions {
 			kinds += string(c.Kind) + " "
 		}
 		for i, c := range candidate.cautions {
-			form := form{candidate.action, kinds, i}
-			if byForm[form] == nil {
-				byForm[form] = &alike{}
-				order = append(order, byForm[form])
+			key := groupKey{candidate.action, kinds, i}
+			if byKey[key] == nil {
+				byKey[key] = &similarWarnings{}
+				groups = append(groups, byKey[key])
 			}
-			if group := byForm[form]; !slices.Contains(group.cautions, c) {
+			if group := byKey[key]; !slices.Contains(group.cautions, c) {
 				group.cautions = append(group.cautions, c)
 				group.targets = append(group.targets, candidate.target)
 			}
 		}
 	}
-	for i, group := range order {
-		if len(group.cautions) < minSimilarToMerge {
-			out = append(out, slices.DeleteFunc(group.cautions, func(c report.Caution) bool { return slices.Contains(out, c) })...)
-			continue
-		}
-		caution := group.cautions[0]
-		isLaterHarm := func(later *alike) bool {
-			return slices.Equal(later.targets, group.targets) && len(later.cautions.Harmful()) > 0
-		}
-		if len(group.cautions.Harmful()) > 0 && !slices.ContainsFunc(order[i+1:], isLaterHarm) {
-			caution.Text += " Similar warnings apply to " + scaledown.JoinFirstFew(group.targets[1:]) + "."
-		}
-		out = append(out, caution)
-	}
-	return out
+	return groups
 }

@@ -35,13 +35,13 @@ func (e Edit) buildFix(summary string, resources corev1.ResourceRequirements) ch
 	switch {
 	case e.isAlreadyInTemplate(resizes):
 		return fix.ChangeProgramSettings(pod, summary, want, fix.Program{AlreadySet: e.profile.TemplateChanges()})
-	case e.compareTemplateLimit() < 0 && !resizes:
+	case e.compareTemplateLimit() < 0 && !resizes: // the template has a lower limit than this pod
 		limit := e.profile.Container.Resources.Limits[e.resource()]
 		return check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check a pod of the new template first. Its %s limit is now only %s, so this pod does not show the right value for %s.",
 			e.resource(), &limit, cmp.Or(e.primaryOption().Label, e.primaryOption().Name))}
-	case !e.HasValue() && !resizes:
+	case !e.HasValue() && !resizes: // a command would have nothing to set
 		r = check.Remedy{Summary: summary}
-	case !e.HasValue():
+	case !e.HasValue(): // a command sets the resources, and the user changes the setting by hand
 		r = fix.Configure(pod, summary, want)
 		r.Steps = change.ByHand(check.Capitalize(e.Clause()) + ".").Then(r.Steps)
 	case len(e.arguments) == 0 && len(e.env) > 0:
@@ -51,9 +51,9 @@ func (e Edit) buildFix(summary string, resources corev1.ResourceRequirements) ch
 		r = fix.ChangeProgramSettings(pod, summary, want, fix.Program{Settings: e.reportSettings(), Arguments: e.arguments, Restart: e.editsConfigMap()})
 	}
 	if settingOmitted := e.HasValue() && len(r.Steps) > 0 && !fix.SetsProgramSetting(r); settingOmitted {
-		return r
+		return r // the steps do not change the setting, so its risks do not apply
 	}
-	if e.variable != "" || len(want.Env) > 0 {
+	if setsVariable := e.variable != "" || len(want.Env) > 0; setsVariable {
 		r.Cautions = r.Cautions.And(e.cautions)
 	}
 	return e.withRisks(r)
@@ -81,8 +81,7 @@ func (e Edit) risks() []string {
 		if e.verb == "raise" && o.Role != program.HeapMax {
 			continue // the risks below apply only to a lower value
 		}
-		policySet := slices.ContainsFunc(e.options, func(other Option) bool { return other.Name == o.EvictsWith })
-		if harmless := policySet || e.profile.BehaviorAtCap(o.Setting) != o.AtCap; o.Risk != "" && !harmless {
+		if e.keepsDefaultBehaviorAtCap(o) && o.Risk != "" {
 			out = append(out, o.Risk)
 		}
 		if isManual := len(e.options) == 1 && e.verb != "raise" && !e.HasCommand(); isManual && len(o.Companions) > 0 {
@@ -90,6 +89,13 @@ func (e Edit) risks() []string {
 		}
 	}
 	return out
+}
+
+// keepsDefaultBehaviorAtCap reports whether the program still reacts in its default way when it reaches the option's value. That is not so
+// if the edit sets an eviction policy, or if the program is already configured to react differently.
+func (e Edit) keepsDefaultBehaviorAtCap(o Option) bool {
+	setsEvictionPolicy := slices.ContainsFunc(e.options, func(other Option) bool { return other.Name == o.EvictsWith })
+	return !setsEvictionPolicy && e.profile.BehaviorAtCap(o.Setting) == o.AtCap
 }
 
 // withRisks returns r with a warning for each side effect of the edit.
@@ -100,12 +106,14 @@ func (e Edit) withRisks(r check.Remedy) check.Remedy {
 	return r
 }
 
-// inFile reports whether the settings are written as lines of a configuration file.
+// inFile reports whether the settings are written as lines of a configuration file, and not as arguments or environment variables.
 func (e Edit) inFile() bool {
 	if e.inConfigMap() {
-		return e.existing.Variable == "" && e.existing.Form != program.Joined
+		readAsVariable := e.existing.Variable != ""
+		return !readAsVariable && e.existing.Form != program.Joined
 	}
-	return e.where == "" && e.options[0].Form != program.Variable && e.owningProgram().File.Name != ""
+	inDefaultPlace := e.where == ""
+	return inDefaultPlace && e.options[0].Form != program.Variable && e.owningProgram().File.Name != ""
 }
 
 // owningProgram returns the entry in the table of programs that defines the edit's first setting.
@@ -149,16 +157,7 @@ func (e Edit) Clause() string {
 	}
 	var texts []string
 	for _, o := range e.options {
-		switch {
-		case !e.HasValue() && e.inFile():
-			texts = append(texts, o.FileKey())
-		case !e.HasValue():
-			texts = append(texts, cmp.Or(o.Label, o.Name))
-		case e.inFile():
-			texts = append(texts, "'"+e.formatOption(o)+"'")
-		default:
-			texts = append(texts, e.formatOption(o))
-		}
+		texts = append(texts, e.optionInClause(o))
 	}
 	switch {
 	case !e.HasValue():
@@ -166,7 +165,21 @@ func (e Edit) Clause() string {
 	case e.inFile() || e.options[0].Form == program.Variable:
 		return fmt.Sprintf("set %s in %s%s", check.Join(texts), e.location(), e.condition)
 	}
+	// Arguments are joined as on a command line.
 	return fmt.Sprintf("set %s in %s%s", strings.Join(texts, " "), e.location(), e.condition)
+}
+
+// optionInClause formats an option for use in a sentence. If the edit has no value, it returns only the option's name.
+func (e Edit) optionInClause(o Option) string {
+	switch {
+	case !e.HasValue() && e.inFile():
+		return o.FileKey()
+	case !e.HasValue():
+		return cmp.Or(o.Label, o.Name)
+	case e.inFile():
+		return "'" + e.formatOption(o) + "'"
+	}
+	return e.formatOption(o)
 }
 
 // instruction returns the sentence that tells the user how to make the edit by hand. For a ConfigMap it quotes the old and the new line.

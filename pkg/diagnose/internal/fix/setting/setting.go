@@ -68,7 +68,7 @@ func Set(p *profile.Profile, options ...Option) Edit {
 		return InPlaceOf(p, current, options...)
 	case first.Form == program.Variable && envTakesEffect:
 		return setEnvVars(p, current, options)
-	case current != nil && current.Source == profile.Env && current.Form != program.Variable:
+	case current != nil && current.Source == profile.Env && current.Form != program.Variable: // a flag in a variable such as JAVA_OPTS
 		return InVariable(p, current.Variable, []program.Role{first.Role}, options...)
 	case current != nil && current.Source == profile.CommandLine:
 		return InPlaceOf(p, current, options...)
@@ -76,14 +76,18 @@ func Set(p *profile.Profile, options ...Option) Edit {
 	return Manual(p, "", options...)
 }
 
-// loweredDependents returns options that lower each dependent setting that exceeds o's new value to that value, because the program would
+// loweredDependents returns options that lower the companion settings of o to o's new value, if they are set above it. The program would
 // not start otherwise.
 func loweredDependents(p *profile.Profile, o Option) []Option {
-	count, err := strconv.ParseFloat(o.Value, 64)
+	newValue, err := strconv.ParseFloat(o.Value, 64)
+	if err != nil {
+		return nil
+	}
 	var out []Option
 	for _, name := range o.Companions {
-		if s, _ := program.SettingNamed(name); err == nil && p.EffectiveValue(s).Flag != nil && p.EffectiveValue(s).Number > count {
-			out = append(out, Option{s, o.Value})
+		companion, _ := program.SettingNamed(name)
+		if p.EffectiveValue(companion).Flag != nil && p.EffectiveValue(companion).Number > newValue {
+			out = append(out, Option{companion, o.Value})
 		}
 	}
 	return out
@@ -170,16 +174,21 @@ func InVariable(p *profile.Profile, variable string, replaced []program.Role, op
 	if e.adviceOnly || !complete {
 		return e
 	}
-	words = slices.DeleteFunc(words, func(word string) bool {
-		return slices.ContainsFunc(program.ParseOptions(variable, word), func(f program.Flag) bool {
-			return slices.Contains(replaced, f.Role) || slices.ContainsFunc(options, func(o Option) bool { return o.Role == f.Role })
-		})
-	})
+	e.env = []corev1.EnvVar{{Name: variable, Value: valueWithOptions(variable, words, replaced, options)}}
+	return e
+}
+
+// valueWithOptions returns the new value of a variable that now consists of words. It appends the options, and drops the flags that have
+// the role of an option or one of the replaced roles.
+func valueWithOptions(variable string, words []string, replaced []program.Role, options []Option) string {
+	isSuperseded := func(f program.Flag) bool {
+		return slices.Contains(replaced, f.Role) || slices.ContainsFunc(options, func(o Option) bool { return o.Role == f.Role })
+	}
+	words = slices.DeleteFunc(words, func(word string) bool { return slices.ContainsFunc(program.ParseOptions(variable, word), isSuperseded) })
 	for _, o := range options {
 		words = append(words, o.Format(o.Value))
 	}
-	e.env = []corev1.EnvVar{{Name: variable, Value: strings.Join(words, " ")}}
-	return e
+	return strings.Join(words, " ")
 }
 
 // optionsInVariable returns the options in an environment variable. It returns nil and false if the value was not read in full, or has
@@ -201,13 +210,8 @@ func optionsInVariable(p *profile.Profile, variable string) (words []string, com
 // setting.
 func FitToLimit(s profile.Sizing, limit uint64) Edit {
 	value, fits := s.ValueForLimit(limit)
-	e := Set(s.Profile, Option{s.Setting, value})
-	heapFlagNotFound := s.Flag == nil && s.Form != program.Variable && s.Role == program.HeapMax
-	if appVariable, ok := s.Profile.AppOptionsVariable(); ok && heapFlagNotFound {
-		e = Manual(s.Profile, appVariable.Name, e.options...)
-	} else if runtime := s.Profile.Runtime; e.where == "" && runtime.Launcher != nil && s.Profile.TableEntryFor(s.Setting).Name == runtime.Name {
-		e = Manual(s.Profile, runtime.Options[0].Name, e.options...)
-	}
+	e := setSizing(s, value)
+	// s.How is the program's own wording of the change. It can be used only if there is a value for its placeholder, or it has none.
 	if s.How != "" && (fits || !strings.Contains(s.How, "VALUE")) {
 		e = Manual(s.Profile, "", e.options...)
 		e.customClause = strings.ReplaceAll(s.How, "VALUE", value)
@@ -217,7 +221,23 @@ func FitToLimit(s profile.Sizing, limit uint64) Edit {
 		e.verb = "cap"
 	case fits && s.MayAlreadyBeLower() && e.customClause == "":
 		e.condition = ", unless it is lower already"
-		e.env = nil
+		e.env = nil // a command could raise the value
+	}
+	return e
+}
+
+// setSizing returns the edit that sets a sizing setting to value. If the setting was not found in the pod, the edit is a manual one in the
+// options variable of the application or of its runtime, where there is such a variable.
+func setSizing(s profile.Sizing, value string) Edit {
+	e := Set(s.Profile, Option{s.Setting, value})
+	heapFlagNotFound := s.Flag == nil && s.Form != program.Variable && s.Role == program.HeapMax
+	if appVariable, ok := s.Profile.AppOptionsVariable(); ok && heapFlagNotFound {
+		return Manual(s.Profile, appVariable.Name, e.options...)
+	}
+	runtime := s.Profile.Runtime
+	placeUnknown := e.where == ""
+	if placeUnknown && runtime.Launcher != nil && s.Profile.TableEntryFor(s.Setting).Name == runtime.Name {
+		return Manual(s.Profile, runtime.Options[0].Name, e.options...)
 	}
 	return e
 }

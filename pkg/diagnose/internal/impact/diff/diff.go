@@ -76,9 +76,11 @@ type definitions struct {
 
 // changedObjects groups the pairs by the cluster's object that they define, and returns the groups that have a changed pair.
 func (d *differ) changedObjects(pairs []revision.Pair) (objects []*definitions) {
+	// The namespaces are not resolved yet, so a change counts for the objects of that kind and name in every namespace.
 	changed := map[objectref.Object]bool{}
 	for _, pair := range pairs {
-		changed[identity(pair.Latest().Ref(), "")] = changed[identity(pair.Latest().Ref(), "")] || !pair.Unchanged()
+		key := identity(pair.Latest().Ref(), "")
+		changed[key] = changed[key] || !pair.Unchanged()
 	}
 	byIdentity := map[objectref.Object]*definitions{}
 	for _, pair := range pairs {
@@ -87,12 +89,7 @@ func (d *differ) changedObjects(pairs []revision.Pair) (objects []*definitions) 
 			continue
 		}
 		role := roleOf(pair)
-		var place placement
-		if needsNoCluster := role == revision.Ignored || (role == revision.Unrendered && d.request.Base != nil); needsNoCluster {
-			place.namespace = object.Namespace
-		} else {
-			place = d.namespaces.resolve(pair)
-		}
+		place := d.placementOfPair(pair, role)
 		object.Namespace = place.namespace
 		key := identity(object, object.Namespace)
 		if byIdentity[key] == nil {
@@ -103,6 +100,14 @@ func (d *differ) changedObjects(pairs []revision.Pair) (objects []*definitions) 
 		byIdentity[key].pairs = append(byIdentity[key].pairs, pair)
 	}
 	return objects
+}
+
+// placementOfPair returns the namespace of a pair's object. An object that is not compared with the cluster keeps the one in its manifest.
+func (d *differ) placementOfPair(pair revision.Pair, role revision.Role) placement {
+	if needsNoCluster := role == revision.Ignored || (role == revision.Unrendered && d.request.Base != nil); needsNoCluster {
+		return placement{namespace: pair.Latest().Ref().Namespace}
+	}
+	return d.namespaces.resolve(pair)
 }
 
 // identity returns a map key for an object in the given namespace, which is the same for all API versions.
@@ -183,7 +188,7 @@ func duplicateError(object *definitions) error {
 	}
 	for _, pair := range object.pairs[1:] {
 		switch other := pair.Head; {
-		case object.place.unknown != "":
+		case object.place.unknown != "": // the definitions may be for different namespaces
 			return nil
 		case first.Overlay != "" && other.Overlay != "" && first.Overlay != other.Overlay:
 			return fmt.Errorf("the overlays %s and %s both have %s %s: name the one for this cluster with -k", first.Overlay, other.Overlay, object.Kind, object.Name)

@@ -53,8 +53,8 @@ func (d *differ) checkFields(object *definitions, edit revision.Pair) error {
 	return nil
 }
 
-// newUnknownFields returns the unknown fields that an edit adds or changes. It also returns the misspelled error, unless the base revision
-// has the same one.
+// newUnknownFields narrows the result of unknownFields for an edit's head to what the edit introduces. It keeps the unknown fields that the
+// edit adds or changes, and keeps the error about misspelled fields unless the base revision has the same error.
 func newUnknownFields(edit revision.Pair, unknown []string, misspelled error) ([]string, error) {
 	oldUnknown, oldMisspelled := unknownFields(edit.Base)
 	if misspelled != nil && oldMisspelled != nil && misspelled.Error() == oldMisspelled.Error() {

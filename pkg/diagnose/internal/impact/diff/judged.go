@@ -94,7 +94,7 @@ func nodeClassChanges(provider *nodeclass.Provider, stored, next map[string]any)
 	oldClass, oldErr := provider.Decode(revision.Encode(stored))
 	nextClass, nextErr := provider.Decode(revision.Encode(next))
 	if oldErr != nil || nextErr != nil {
-		return []revision.Key{{Path: revision.Path{"spec"}}}
+		return []revision.Key{{Path: revision.Path{"spec"}}} // they cannot be compared, so the whole spec counts as changed
 	}
 	for _, field := range nodeclass.Compare(oldClass, nextClass).Fields() {
 		only := func(class *nodeclass.Class) map[string]any {
@@ -102,6 +102,7 @@ func nodeClassChanges(provider *nodeclass.Provider, stored, next map[string]any)
 		}
 		below := revision.Compare(only(oldClass), only(nextClass))
 		if len(below) == 0 {
+			// Only the provider sees a difference, so report the field as a whole.
 			below = []revision.Key{{Path: revision.Path{"spec", field}, Old: revision.At(stored, "spec", field), New: revision.At(next, "spec", field)}}
 		}
 		keys = append(keys, below...)
@@ -166,7 +167,8 @@ var (
 	labelFields = []string{"labels", "matchLabels", "nodeSelector"}
 )
 
-// withoutEmpty removes the empty values that the API server drops from a built-in kind, or adds to it. It returns nil if nothing is left.
+// withoutEmpty removes the empty values from the maps in value, in place, because the API server drops or adds such values in a built-in
+// kind. field is the key that holds value. It returns value, or nil if value itself is empty and can be removed.
 func withoutEmpty(field string, value any) any {
 	switch value := value.(type) {
 	case []any:
@@ -265,7 +267,7 @@ func heapFlags(container map[string]any) string {
 		}
 		flags = append(flags, program.ParseOptions(name, value)...)
 		if program.IsVariable(name) || program.HoldsOptions(name) {
-			texts = append(texts, unknownHeap().FindAllString(value, -1)...)
+			texts = append(texts, unknownHeap().FindAllString(value, -1)...) // an unresolved ${...} may set the heap
 		}
 	}
 	for _, flag := range flags {
@@ -279,14 +281,13 @@ func heapFlags(container map[string]any) string {
 
 // changedImages returns the images of a workload that differ from the cluster's. The report lists them, but they do not affect the verdict.
 func changedImages(stored, next map[string]any) []revision.Key {
-	images := func(object map[string]any) map[string]any {
-		containers := fieldSet{"name": nil, "image": nil}
-		fields := fieldSet{"spec": {"containers": containers, "initContainers": containers}}
-		for _, step := range slices.Backward(templatePath(fmt.Sprint(next["kind"]))) {
-			fields = fieldSet{step: fields}
-		}
-		return revision.MapAt(selectFields(object, fields))
+	containers := fieldSet{"name": nil, "image": nil}
+	fields := fieldSet{"spec": {"containers": containers, "initContainers": containers}}
+	// Nest the fields below the path of the pod template, from the inside out.
+	for _, step := range slices.Backward(templatePath(fmt.Sprint(next["kind"]))) {
+		fields = fieldSet{step: fields}
 	}
+	images := func(object map[string]any) map[string]any { return revision.MapAt(selectFields(object, fields)) }
 	return slices.DeleteFunc(revision.Compare(images(stored), images(next)), func(key revision.Key) bool {
 		return key.Path.Last() != "image" || key.Old == nil || key.New == nil || key.IsUnknown()
 	})

@@ -88,7 +88,8 @@ func isUnredacted(object objectref.Object, key revision.Key) bool {
 	if isAnnotation := key.Path.Has("annotations") && len(rest) == 1; isAnnotation {
 		return allowlist.KeepsAnnotation(rest[0])
 	}
-	return rule.Filter == "" && rule.Fields == nil
+	keepsWholeValue := rule.Filter == "" && rule.Fields == nil
+	return keepsWholeValue
 }
 
 // isCollected reports whether a snapshot keeps the field at path, even if only in redacted form.

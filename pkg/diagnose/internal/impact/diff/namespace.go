@@ -69,13 +69,7 @@ func (n *namespaces) resolve(pair revision.Pair) placement {
 	case n.request.Namespace != "" && !isVariable:
 		return placement{namespace: n.request.Namespace}
 	}
-	candidates := n.withSameName(manifest)
-	if len(candidates) == 0 {
-		candidates = n.targetNamespaces(manifest)
-		if neighbours := n.directoryNamespace(pair.Latest()); len(candidates) != 1 && neighbours != "" {
-			candidates = []string{neighbours}
-		}
-	}
+	candidates := n.candidateNamespaces(pair)
 	switch {
 	case len(candidates) == 1:
 		return placement{namespace: candidates[0], assumed: true}
@@ -85,6 +79,20 @@ func (n *namespaces) resolve(pair revision.Pair) placement {
 		return placement{unknown: "its file has no namespace, and it could be in " + scaledown.JoinFirstFew(candidates) + "; pass -n"}
 	}
 	return placement{namespace: cmp.Or(n.request.DefaultNamespace, metav1.NamespaceDefault), assumed: true}
+}
+
+// candidateNamespaces returns the namespaces in which a pair's object could be. These are the ones that have an object of its kind and
+// name. For a new object, it is the namespace of its target if that is unique, or else that of the other manifests in its directory.
+func (n *namespaces) candidateNamespaces(pair revision.Pair) []string {
+	manifest := cmp.Or(pair.Base, pair.Head)
+	if existing := n.withSameName(manifest); len(existing) > 0 {
+		return existing
+	}
+	ofTarget := n.targetNamespaces(manifest)
+	if ofDirectory := n.directoryNamespace(pair.Latest()); len(ofTarget) != 1 && ofDirectory != "" {
+		return []string{ofDirectory}
+	}
+	return ofTarget
 }
 
 // withSameName returns the namespaces that have an object of the manifest's kind and name. A workload must have the same selector too.
@@ -132,6 +140,20 @@ func (n *namespaces) selectedPodNamespaces(labelSelector *metav1.LabelSelector) 
 	if err != nil || len(labelSelector.MatchLabels) == 0 {
 		return nil
 	}
+
+	found := map[string]bool{}
+	// A matching pod has all the labels, so any one of them narrows the search.
+	anyKey := slices.Max(slices.Collect(maps.Keys(labelSelector.MatchLabels)))
+	for _, pod := range n.podsWithLabel(anyKey, labelSelector.MatchLabels[anyKey]) {
+		if selector.Matches(labels.Set(pod.Labels)) {
+			found[pod.Namespace] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(found))
+}
+
+// podsWithLabel returns the cluster's pods that have a label. It builds an index on its first call.
+func (n *namespaces) podsWithLabel(labelKey, labelValue string) []*corev1.Pod {
 	if n.podsByLabel == nil {
 		n.podsByLabel = map[[2]string][]*corev1.Pod{}
 		pods, _ := n.cluster.snap.Pods()
@@ -141,14 +163,7 @@ func (n *namespaces) selectedPodNamespaces(labelSelector *metav1.LabelSelector) 
 			}
 		}
 	}
-	found := map[string]bool{}
-	key := slices.Max(slices.Collect(maps.Keys(labelSelector.MatchLabels)))
-	for _, pod := range n.podsByLabel[[2]string{key, labelSelector.MatchLabels[key]}] {
-		if selector.Matches(labels.Set(pod.Labels)) {
-			found[pod.Namespace] = true
-		}
-	}
-	return slices.Sorted(maps.Keys(found))
+	return n.podsByLabel[[2]string{labelKey, labelValue}]
 }
 
 // directoryNamespace returns the namespace in which the cluster has the objects of a manifest's directory. It returns "" unless there is

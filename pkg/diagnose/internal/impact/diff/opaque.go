@@ -63,8 +63,9 @@ func (d *differ) addOpaque(object *definitions, change opaqueChange) {
 	}
 	d.addListed(object, change.action, change.keys)
 	d.Listed[len(d.Listed)-1].NotRendered = object.role == revision.Unrendered
-	if onlyRemovesPods := change.action == report.ObjectDeleted && object.role == revision.Unrendered && change.advice == ""; onlyRemovesPods {
-		return
+	isOperatorResource := object.role == revision.Unrendered && change.advice == ""
+	if isOperatorResource && change.action == report.ObjectDeleted {
+		return // this only removes pods
 	}
 	if reason := uncheckedReason(change.action, change.keys); reason != "" {
 		d.addUnchecked(object.String(), kind, reason+"; "+advice)
@@ -100,20 +101,24 @@ func uncheckedReason(action report.ObjectAction, keys []revision.Key) string {
 func (d *differ) compareOpaqueWithCluster(object *definitions, head *revision.Manifest) (report.ObjectAction, []revision.Key) {
 	stored, unread := d.cluster.get(object.Object)
 	hasBase := d.request.Base != nil
+	isRelease := head.Advice != "" // an operator's resource has no advice
 	switch {
-	case stored == nil && (hasBase || !unread), hasBase && head.Advice != "":
+	case hasBase && (stored == nil || isRelease): // the base revision lacks it
 		return report.ObjectAdded, nil
-	case stored == nil:
+	case stored == nil && !unread:
+		return report.ObjectAdded, nil
+	case stored == nil: // it may or may not exist
 		return report.ObjectApplied, nil
 	}
 	oldSpec := stored["spec"]
 	spec := fieldsOf(head)["spec"]
-	if head.Advice != "" { // a snapshot has only digests of a release's values
+	if isRelease { // a snapshot has only digests of a release's values
 		oldSpec = allowlist.Digests(oldSpec)
 		spec = allowlist.Digests(spec)
 	}
 	keys := revision.Compare(map[string]any{"spec": oldSpec}, map[string]any{"spec": spec})
 	return report.ObjectChanged, slices.DeleteFunc(keys, func(key revision.Key) bool {
+		// A field that only the cluster has may be a default, unless it is among the values or resources.
 		mayBeDefault := key.New == nil && object.role == revision.Unrendered && !key.Path.Has("values", "valuesObject", "resources")
 		return mayBeDefault || !isCollected(object.Object, key.Path)
 	})
@@ -124,43 +129,51 @@ func (d *differ) compareOpaqueWithCluster(object *definitions, head *revision.Ma
 func (d *differ) compareUnread(changed []revision.UnreadPair) error {
 	for _, pair := range changed {
 		input := cmp.Or(pair.Head, pair.Base)
-		action := report.ObjectChanged
-		var keys []revision.Key
 		switch {
 		case input.Err != nil && pair.Head != nil && pair.Base != nil: // the input is invalid in the base revision too
 			d.addUnchecked(input.Name, report.ConsequenceUnknown, input.Advice)
-			continue
 		case input.Err != nil && pair.Head != nil:
 			return input.Err
 		case d.request.Base == nil && input.OnlyIfChanged:
 			continue
 		case d.request.Base == nil:
 			d.addUnchecked(input.Name, report.ConsequenceUnrendered, input.Advice)
-			continue
 		case pair.Head == nil && input.Err != nil: // the change repairs it, and its objects are compared with the cluster
 			continue
-		case pair.Head == nil:
-			action = report.ObjectDeleted
-			// The original name and advice contain a path in the base revision.
-			input = &revision.Unread{Name: input.ID, Advice: "its objects were not read"}
-		case pair.Base == nil:
-			action = report.ObjectAdded
-			if !input.OnlyIfChanged {
-				d.newUnreadInput = input.Name
-			}
 		default:
-			keys = revision.Compare(revision.Decode(pair.Base.Content), revision.Decode(pair.Head.Content))
-		}
-		listed := describeChange(input.Name, action, keys, func(revision.Key) bool { return false })
-		listed.NotRendered = true
-		d.Listed = append(d.Listed, listed)
-		reason := uncheckedReason(action, keys)
-		if action == report.ObjectChanged && (pair.Base.Content == nil || pair.Head.Content == nil) {
-			reason = "it changes"
-		}
-		if reason != "" {
-			d.addUnchecked(input.Name, report.ConsequenceUnrendered, reason+"; "+input.Advice)
+			d.addUnreadChange(pair)
 		}
 	}
 	return nil
+}
+
+// addUnreadChange lists an input that was not read and that differs from the base revision. It also records the input as unchecked, unless
+// only harmless keys change.
+func (d *differ) addUnreadChange(pair revision.UnreadPair) {
+	input := cmp.Or(pair.Head, pair.Base)
+	action := report.ObjectChanged
+	var keys []revision.Key
+	switch {
+	case pair.Head == nil:
+		action = report.ObjectDeleted
+		// The original name and advice contain a path in the base revision.
+		input = &revision.Unread{Name: input.ID, Advice: "its objects were not read"}
+	case pair.Base == nil:
+		action = report.ObjectAdded
+		if !input.OnlyIfChanged {
+			d.newUnreadInput = input.Name
+		}
+	default:
+		keys = revision.Compare(revision.Decode(pair.Base.Content), revision.Decode(pair.Head.Content))
+	}
+	listed := describeChange(input.Name, action, keys, func(revision.Key) bool { return false })
+	listed.NotRendered = true
+	d.Listed = append(d.Listed, listed)
+	reason := uncheckedReason(action, keys)
+	if action == report.ObjectChanged && (pair.Base.Content == nil || pair.Head.Content == nil) {
+		reason = "it changes" // without the content, the changed keys are unknown
+	}
+	if reason != "" {
+		d.addUnchecked(input.Name, report.ConsequenceUnrendered, reason+"; "+input.Advice)
+	}
 }

@@ -123,8 +123,9 @@ func (d *differ) keysAgainstCluster(object *definitions, stored, after map[strin
 func (d *differ) applyManifest(object *definitions, head *revision.Manifest, stored map[string]any, unread bool) {
 	fields := fieldsOf(head)
 	isNewClass := object.role == revision.NodeClass && stored == nil // its values do not affect the verdict
-	if known := isNewClass || d.checkResolved(object, stored, fields); !known && stored == nil {
-		return
+	hasUnresolved := !isNewClass && !d.checkResolved(object, stored, fields)
+	if hasUnresolved && stored == nil {
+		return // there is no stored object to take the unresolved values from
 	}
 	change := Change{Object: object.Object, Manifest: head, Before: stored, After: revision.FillUnknown(fields, stored), Unread: unread}
 	if stored != nil {
@@ -133,7 +134,7 @@ func (d *differ) applyManifest(object *definitions, head *revision.Manifest, sto
 			return
 		}
 		if hasTemplate(object.Kind) && d.cluster.isAutoscaled(object.Object) {
-			delete(revision.MapAt(change.After, "spec"), "replicas")
+			delete(revision.MapAt(change.After, "spec"), "replicas") // the HPA sets them
 		}
 	}
 	d.addChange(object, change)
@@ -150,7 +151,7 @@ func (d *differ) applyEdit(object *definitions, edit revision.Pair, stored map[s
 			d.applyManifest(object, edit.Head, nil, false)
 			return
 		}
-		before = revision.FillUnknown(base, nil)
+		before = revision.FillUnknown(base, nil) // the base revision stands in for the cluster's object
 	}
 	merged := revision.Merge(base, head, before)
 	d.checkResolved(object, before, merged)

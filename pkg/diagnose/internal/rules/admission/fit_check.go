@@ -169,52 +169,13 @@ func (n *nodeView) fitRejectionFinding(failures []fitFailure, pod *corev1.Pod, s
 	failure := failures[0]
 	subject.Container = ""
 	var f check.Finding
-	if failure.reason == facts.ReasonEvicted {
-		f = check.NewFinding(report.FitCheckRefused, report.Likely, subject,
-			fmt.Sprintf("The kubelet on %s rejects this pod while the node is under pressure: %s", n.Name, strings.TrimSpace(failure.message)), failure.evidence...)
-		f.Headline = "node " + n.Name + " is under pressure"
-		f.Remedies = []check.Remedy{{Action: report.ActionWait, Summary: "The node admits pods again when the condition clears. MemoryPressure alone rejects only BestEffort pods that do not tolerate it."}}
-	} else if failure.resource == "" {
-		f = check.NewFinding(report.FitCheckRefused, report.Proven, subject,
-			fmt.Sprintf("The kubelet on %s rejects the pod in its fit check, which runs after the resource managers: %s.", n.Name, failure.message), failure.evidence...)
-		f.Headline = fitHeadline(failure.reason, n.Name)
-		if failure.holder != "" {
-			f.Figures = []report.Figure{{Name: "port", Text: failure.key + ", in use by pod " + failure.holder}}
-		}
-		f.Remedies = n.failedPredicateFixes(failure, pod)
-	} else {
-		free := failure.allocatable - failure.used
-		f = check.NewFinding(report.FitCheckRefused, report.Proven, subject,
-			fmt.Sprintf("The kubelet on %s rejects the pod in its fit check (%s): the active pods request %s of %s. The new pod's %s brings that to %s, more than the allocatable %s.",
-				n.Name, failure.reason, failure.formatAmount(failure.used), failure.resource, failure.formatAmount(failure.requested), failure.formatTotal(), failure.formatAmount(failure.allocatable)),
-			report.Evidence{Source: source, Field: "requests." + string(failure.resource), Value: failure.formatAmount(failure.requested), Means: "the pod's total, as the kubelet counts it"},
-			report.Evidence{Source: "api:pods", Field: "requests." + string(failure.resource), Value: failure.formatAmount(failure.used), Means: "the sum of the node's active pods"},
-			n.APIEvidence("status.allocatable."+string(failure.resource), failure.formatAmount(failure.allocatable), ""))
-		f.Headline = fmt.Sprintf("requests %s, but only %s is free on %s", sizeText(failure.resource, resource.MustParse(failure.formatAmount(failure.requested))), failure.formatRounded(max(free, 0)), n.Name)
-		if failure.resource == corev1.ResourcePods {
-			f.Headline = fmt.Sprintf("%s is at its pod limit (maxPods)", n.Name)
-		}
-		if failure.allocatable > 0 {
-			share := float64(failure.used) / float64(failure.allocatable)
-			f.Figures = []report.Figure{{Name: "requests", Share: &share, Text: fmt.Sprintf("pods on the node request %s of %s", failure.formatRounded(failure.used), failure.formatRounded(failure.allocatable)) + " allocatable"}}
-		}
-		f.Arithmetic = fmt.Sprintf("%s + %s = %s > %s; %s left", failure.formatAmount(failure.used), failure.formatAmount(failure.requested), failure.formatTotal(), failure.formatAmount(failure.allocatable), failure.formatAmount(max(free, 0)))
-		advice := fmt.Sprintf("Request at most %s of %s.", failure.formatAmount(free), failure.resource)
-		alternative := "Lower the requests of other pods on the node."
-		if free <= 0 {
-			advice = fmt.Sprintf("Lower the %s requests of other pods on the node.", failure.resource)
-			alternative = "Use another node."
-		}
-		if size, huge := strings.CutPrefix(string(failure.resource), corev1.ResourceHugePagesPrefix); huge && failure.allocatable == 0 {
-			f.Headline = fmt.Sprintf("%s has no allocatable huge pages of size %s", n.Name, size)
-			advice = "Restart the kubelet, which counts huge pages only at startup. If HugePages_Total in /proc/meminfo is 0, set vm.nr_hugepages first."
-			alternative = ""
-		}
-		if i := slices.IndexFunc(failures, fitFailure.isPredicate); i >= 0 {
-			advice = fmt.Sprintf("Use another node. A smaller request does not help here: %s.", fitHeadline(failures[i].reason, n.Name))
-			alternative = ""
-		}
-		f.Remedies = check.Remedy{Summary: advice}.WithInstead(alternative)
+	switch {
+	case failure.reason == facts.ReasonEvicted:
+		f = pressureRejectionFinding(n, failure, subject)
+	case failure.isPredicate():
+		f = failedPredicateFinding(n, failure, pod, subject)
+	default:
+		f = insufficientResourceFinding(n, failures, subject, source)
 	}
 	f.Reason, f.Key = rejectionIdentity(corev1.PodStatus{Reason: failure.reason})
 	f.Key = cmp.Or(failure.key, f.Key)
@@ -234,6 +195,74 @@ func (n *nodeView) fitRejectionFinding(failures []fitFailure, pod *corev1.Pod, s
 		f.Because = append(f.Because, report.Evidence{Source: source, Field: "spec.priorityClassName", Value: pod.Spec.PriorityClassName, Means: "to admit a critical pod, the kubelet evicts lower-priority pods if that frees enough"})
 	}
 	return f
+}
+
+// pressureRejectionFinding returns the finding for a pod that the kubelet rejects because the node has a pressure condition.
+func pressureRejectionFinding(n *nodeView, failure fitFailure, subject report.Subject) check.Finding {
+	f := check.NewFinding(report.FitCheckRefused, report.Likely, subject,
+		fmt.Sprintf("The kubelet on %s rejects this pod while the node is under pressure: %s", n.Name, strings.TrimSpace(failure.message)), failure.evidence...)
+	f.Headline = "node " + n.Name + " is under pressure"
+	f.Remedies = []check.Remedy{{Action: report.ActionWait, Summary: "The node admits pods again when the condition clears. MemoryPressure alone rejects only BestEffort pods that do not tolerate it."}}
+	return f
+}
+
+// failedPredicateFinding returns the finding for a pod that fails a predicate of the fit check, such as node affinity or a host port.
+func failedPredicateFinding(n *nodeView, failure fitFailure, pod *corev1.Pod, subject report.Subject) check.Finding {
+	f := check.NewFinding(report.FitCheckRefused, report.Proven, subject,
+		fmt.Sprintf("The kubelet on %s rejects the pod in its fit check, which runs after the resource managers: %s.", n.Name, failure.message), failure.evidence...)
+	f.Headline = fitHeadline(failure.reason, n.Name)
+	if failure.holder != "" {
+		f.Figures = []report.Figure{{Name: "port", Text: failure.key + ", in use by pod " + failure.holder}}
+	}
+	f.Remedies = n.failedPredicateFixes(failure, pod)
+	return f
+}
+
+// insufficientResourceFinding returns the finding for a pod that requests more of a resource than the node has free. The first of the
+// failures is about that resource.
+func insufficientResourceFinding(n *nodeView, failures []fitFailure, subject report.Subject, source string) check.Finding {
+	failure := failures[0]
+	free := failure.allocatable - failure.used
+	f := check.NewFinding(report.FitCheckRefused, report.Proven, subject,
+		fmt.Sprintf("The kubelet on %s rejects the pod in its fit check (%s): the active pods request %s of %s. The new pod's %s brings that to %s, more than the allocatable %s.",
+			n.Name, failure.reason, failure.formatAmount(failure.used), failure.resource, failure.formatAmount(failure.requested), failure.formatTotal(), failure.formatAmount(failure.allocatable)),
+		report.Evidence{Source: source, Field: "requests." + string(failure.resource), Value: failure.formatAmount(failure.requested), Means: "the pod's total, as the kubelet counts it"},
+		report.Evidence{Source: "api:pods", Field: "requests." + string(failure.resource), Value: failure.formatAmount(failure.used), Means: "the sum of the node's active pods"},
+		n.APIEvidence("status.allocatable."+string(failure.resource), failure.formatAmount(failure.allocatable), ""))
+	f.Headline = fmt.Sprintf("requests %s, but only %s is free on %s", sizeText(failure.resource, resource.MustParse(failure.formatAmount(failure.requested))), failure.formatRounded(max(free, 0)), n.Name)
+	if failure.resource == corev1.ResourcePods {
+		f.Headline = fmt.Sprintf("%s is at its pod limit (maxPods)", n.Name)
+	}
+	if failure.allocatable > 0 {
+		share := float64(failure.used) / float64(failure.allocatable)
+		f.Figures = []report.Figure{{Name: "requests", Share: &share, Text: fmt.Sprintf("pods on the node request %s of %s", failure.formatRounded(failure.used), failure.formatRounded(failure.allocatable)) + " allocatable"}}
+	}
+	f.Arithmetic = fmt.Sprintf("%s + %s = %s > %s; %s left", failure.formatAmount(failure.used), failure.formatAmount(failure.requested), failure.formatTotal(), failure.formatAmount(failure.allocatable), failure.formatAmount(max(free, 0)))
+	size, isHugePages := strings.CutPrefix(string(failure.resource), corev1.ResourceHugePagesPrefix)
+	noHugePages := isHugePages && failure.allocatable == 0
+	if noHugePages {
+		f.Headline = fmt.Sprintf("%s has no allocatable huge pages of size %s", n.Name, size)
+	}
+	advice, alternative := insufficientResourceAdvice(failures, n.Name, noHugePages)
+	f.Remedies = check.Remedy{Summary: advice}.WithInstead(alternative)
+	return f
+}
+
+// insufficientResourceAdvice returns the advice for the resource of the first failure, and an alternative or "". noHugePages means that the
+// resource is a size of huge pages of which the node has none.
+func insufficientResourceAdvice(failures []fitFailure, nodeName string, noHugePages bool) (advice, alternative string) {
+	if i := slices.IndexFunc(failures, fitFailure.isPredicate); i >= 0 {
+		return fmt.Sprintf("Use another node. A smaller request does not help here: %s.", fitHeadline(failures[i].reason, nodeName)), ""
+	}
+	if noHugePages {
+		return "Restart the kubelet, which counts huge pages only at startup. If HugePages_Total in /proc/meminfo is 0, set vm.nr_hugepages first.", ""
+	}
+	failure := failures[0]
+	free := failure.allocatable - failure.used
+	if free <= 0 {
+		return fmt.Sprintf("Lower the %s requests of other pods on the node.", failure.resource), "Use another node."
+	}
+	return fmt.Sprintf("Request at most %s of %s.", failure.formatAmount(free), failure.resource), "Lower the requests of other pods on the node."
 }
 
 func (f fitFailure) isPredicate() bool { return f.resource == "" }
@@ -288,29 +317,38 @@ func (n *nodeView) failedPredicateFixes(failure fitFailure, pod *corev1.Pod) []c
 		return []check.Remedy{{Summary: fmt.Sprintf("Add a toleration for %s to the pod template.%s", taint, bypass)}, check.Instead("Remove the taint from the node.")}
 	}
 	if failure.reason == "NodeAffinity" {
-		var missingLabels []string
-		for _, key := range slices.Sorted(maps.Keys(pod.Spec.NodeSelector)) {
-			if nodeValue, ok := n.Object.Labels[key]; !ok || nodeValue != pod.Spec.NodeSelector[key] {
-				missingLabels = append(missingLabels, key)
+		if keys := unmatchedSelectorKeys(n, pod); len(keys) == 1 {
+			key := keys[0]
+			if slices.Contains(nodeIdentityLabels, key) {
+				return []check.Remedy{{Summary: fmt.Sprintf("Use a node with %s=%s. The label describes the node and should not be changed.", key, pod.Spec.NodeSelector[key])}, check.Instead("Remove that selector from the pod.")}
 			}
-		}
-		if len(missingLabels) == 1 && slices.Contains(nodeIdentityLabels, missingLabels[0]) {
-			key := missingLabels[0]
-			value := pod.Spec.NodeSelector[missingLabels[0]]
-			return append(out, check.Remedy{Summary: fmt.Sprintf("Use a node with %s=%s. The label describes the node and should not be changed.", key, value)}, check.Instead("Remove that selector from the pod."))
-		}
-		if len(missingLabels) == 1 {
-			summary := "Restore the label if the node should have it."
-			instead := ""
-			if o := facts.CustomResourceOwner(&pod.ObjectMeta); o != nil {
-				summary = "Label the node if it should run these pods."
-				instead = fmt.Sprintf("Change the selector in the source of %s %s, which assigns its pods to the node directly.", o.Kind, check.Truncate(o.Name, 80))
-			}
-			out = append(out, check.Remedy{Summary: summary,
-				Steps: change.Label(change.Node(n.Name), map[string]string{missingLabels[0]: pod.Spec.NodeSelector[missingLabels[0]]})}.WithInstead(instead)...)
+			out = append(out, addSelectedLabelFixes(n, pod, key)...)
 		}
 	}
 	return append(out, check.Remedy{Summary: "Change the pod's selector, affinity, ports or tolerations to match the node."}, check.Instead("Change the node's labels or taints."))
+}
+
+// unmatchedSelectorKeys returns the sorted keys of the pod's nodeSelector that the node's labels do not match.
+func unmatchedSelectorKeys(n *nodeView, pod *corev1.Pod) (keys []string) {
+	for _, key := range slices.Sorted(maps.Keys(pod.Spec.NodeSelector)) {
+		if nodeValue, ok := n.Object.Labels[key]; !ok || nodeValue != pod.Spec.NodeSelector[key] {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// addSelectedLabelFixes returns a fix that gives the node the label that the pod selects with key. If a custom resource owns the pod, the
+// alternative is to change the selector there.
+func addSelectedLabelFixes(n *nodeView, pod *corev1.Pod, key string) []check.Remedy {
+	summary := "Restore the label if the node should have it."
+	instead := ""
+	if o := facts.CustomResourceOwner(&pod.ObjectMeta); o != nil {
+		summary = "Label the node if it should run these pods."
+		instead = fmt.Sprintf("Change the selector in the source of %s %s, which assigns its pods to the node directly.", o.Kind, check.Truncate(o.Name, 80))
+	}
+	steps := change.Label(change.Node(n.Name), map[string]string{key: pod.Spec.NodeSelector[key]})
+	return check.Remedy{Summary: summary, Steps: steps}.WithInstead(instead)
 }
 
 // requestedByOthers returns the total requests for a resource of the node's active pods, without the excluded pod.

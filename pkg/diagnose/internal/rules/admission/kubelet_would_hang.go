@@ -53,8 +53,12 @@ func nodeWouldHang(n *nodeView) []check.Finding {
 // deviceHintsHang reports a pod with devices on a machine with many NUMA nodes. Before 1.37, the kubelet evaluates every subset of them,
 // including those without CPUs, such as GPUs with their own memory.
 func deviceHintsHang(pod *podView) []check.Finding {
-	if pod.Ended() || pod.Object.Status.StartTime != nil || pod.Object.Spec.NodeName == "" || pod.ConfigErr != nil || pod.Rules.Minor >= 37 ||
-		pod.Config.TopologyManagerPolicy == "none" || len(requestedDevices(pod.Object)) == 0 {
+	awaitsAdmission := !pod.Ended() && pod.Object.Status.StartTime == nil && pod.Object.Spec.NodeName != ""
+	if !awaitsAdmission {
+		return nil
+	}
+	evaluatesEverySubset := pod.ConfigErr == nil && pod.Rules.Minor < 37 && pod.Config.TopologyManagerPolicy != "none"
+	if !evaluatesEverySubset || len(requestedDevices(pod.Object)) == 0 {
 		return nil
 	}
 	topo, err := pod.Topology()
@@ -88,13 +92,16 @@ func deviceHintsHang(pod *podView) []check.Finding {
 // podPickupTimeout is how long a kubelet may take to notice a new pod.
 const podPickupTimeout = 3 * time.Minute
 
-// podNotPickedUp reports a pod that its node's kubelet has never picked up, because the kubelet is down or hangs on this pod or another.
+// podNotPickedUp reports a pod that the kubelet of a Ready node has never picked up, because the kubelet hangs on this pod or another. It
+// skips a pod that deviceHintsHang explains.
 func podNotPickedUp(pod *podView) []check.Finding {
 	s := pod.Object.Status
 	i := slices.IndexFunc(s.Conditions, func(cond corev1.PodCondition) bool {
 		return cond.Type == corev1.PodScheduled && cond.Status == corev1.ConditionTrue
 	})
-	if pod.Object.Spec.NodeName == "" || s.Phase != corev1.PodPending || s.StartTime != nil || len(s.ContainerStatuses) > 0 || i < 0 || s.Conditions[i].LastTransitionTime.IsZero() {
+	untouchedByKubelet := s.Phase == corev1.PodPending && s.StartTime == nil && len(s.ContainerStatuses) == 0
+	hasSchedulingTime := i >= 0 && !s.Conditions[i].LastTransitionTime.IsZero()
+	if pod.Object.Spec.NodeName == "" || !untouchedByKubelet || !hasSchedulingTime {
 		return nil
 	}
 	waited := pod.At.Sub(s.Conditions[i].LastTransitionTime.Time)
@@ -120,7 +127,8 @@ func (n *nodeView) readmissionHangs() []check.Finding {
 	if err != nil || crash == nil {
 		return nil
 	}
-	return []check.Finding{n.crashFinding(rejected[len(rejected)-1].pod, crash)}
+	crashingPod := rejected[len(rejected)-1].pod
+	return []check.Finding{n.crashFinding(crashingPod, crash)}
 }
 
 // crashFinding returns the finding that the kubelet would hang or crash when it readmits pod p at its next start. crash is the simulation's

@@ -51,7 +51,8 @@ func (p *podView) wholeCoreFixes(pod *corev1.Pod, threadsPerCore int64, roundUp 
 	var sizes []string
 	for _, container := range p.Containers() {
 		q := container.Resources.Requests[corev1.ResourceCPU]
-		if q.MilliValue()%1000 != 0 || q.Value()%threadsPerCore == 0 {
+		inSharedPool := q.MilliValue()%1000 != 0 // a fractional request gets no exclusive CPUs
+		if inSharedPool || q.Value()%threadsPerCore == 0 {
 			continue
 		}
 		count := q.Value() / threadsPerCore * threadsPerCore
@@ -81,6 +82,13 @@ func (p *podView) wholeCoreFixes(pod *corev1.Pod, threadsPerCore int64, roundUp 
 	case len(perContainer) == 1:
 		return []candidateFix{{perContainer[0], pod}}
 	}
+	combined := combineRequestFixes(p, perContainer, sizes)
+	return []candidateFix{{combined, pod}}
+}
+
+// combineRequestFixes merges the fixes that each resize one container of the pod. sizes describes their new requests. For a pod without a
+// controller, the result has no steps.
+func combineRequestFixes(p *podView, perContainer []check.Remedy, sizes []string) check.Remedy {
 	combined := check.Remedy{Summary: "Request " + check.Join(sizes) + ".", Cut: perContainer[0].Cut}
 	if metav1.GetControllerOfNoCopy(p.Object) != nil { // the steps for a bare pod cannot be combined, because each recreates it
 		var steps change.Steps
@@ -93,7 +101,7 @@ func (p *podView) wholeCoreFixes(pod *corev1.Pod, threadsPerCore int64, roundUp 
 			combined.Cautions = combined.Cautions.And(p.Manager().Warning("the pod's workload"))
 		}
 	}
-	return []candidateFix{{combined, pod}}
+	return combined
 }
 
 // uncheckedFixes returns the remedies of the candidates, without simulating them.

@@ -144,6 +144,15 @@ func (p *podView) deviceFinding(d deviceRejection, afterRestart bool) check.Find
 	f.Key = string(d.resource)
 	f.ShortFix = d.shortFix
 	f.Headline = headline
+	addDeviceCauseFigures(p, &f, d, state)
+	addDeviceStateEvidence(p, &f, d, state)
+	f.Remedies = p.deviceRejectionFixes(d, state)
+	return f
+}
+
+// addDeviceCauseFigures sets the figures of f to what best explains a device rejection: the devices that are available now, the pods that
+// use them, or the device plugin's error. A later one replaces an earlier one.
+func addDeviceCauseFigures(p *podView, f *check.Finding, d deviceRejection, state deviceState) {
 	if d.cause == insufficientDevices && state.hasEnoughFor(d) && p.PodsErr == nil {
 		f.Figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("%d of %d are free now; they may have been unhealthy or allocated to deleted pods", state.allocatable-state.inUse, state.allocatable))}
 	}
@@ -155,7 +164,7 @@ func (p *podView) deviceFinding(d deviceRejection, afterRestart bool) check.Find
 		f.Figures = []report.Figure{{Name: "used by", Text: text}}
 	}
 	if d.cause == insufficientDevices {
-		p.noteCustomScheduler(&f)
+		p.noteCustomScheduler(f)
 	}
 	if d.cause == noHealthyDevices && state.hasEnoughFor(d) {
 		f.Figures = []report.Figure{report.FigureNote.Row(fmt.Sprintf("the node now has %d; the device plugin had probably not registered yet", state.allocatable))}
@@ -163,6 +172,10 @@ func (p *podView) deviceFinding(d deviceRejection, afterRestart bool) check.Find
 	if d.pluginError != "" {
 		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(d.pluginError))}
 	}
+}
+
+// addDeviceStateEvidence adds the node's current state to f: its unhealthy and allocatable devices, and the restarts of the device plugin.
+func addDeviceStateEvidence(p *podView, f *check.Finding, d deviceRejection, state deviceState) {
 	if state.unhealthy > 0 {
 		f.Figures = append(f.Figures, report.Figure{Name: "unhealthy", Text: fmt.Sprintf("%d of the node's %d, according to the device plugin", state.unhealthy, state.unhealthy+state.allocatable)})
 		f.Because = append(f.Because, p.APIEvidence("status.capacity["+string(d.resource)+"]", fmt.Sprint(state.unhealthy+state.allocatable), "includes unhealthy devices"))
@@ -179,8 +192,6 @@ func (p *podView) deviceFinding(d deviceRejection, afterRestart bool) check.Find
 		}
 		f.Because = append(f.Because, report.Evidence{Source: "api:pods/" + pod.Namespace + "/" + pod.Name, Field: "status.containerStatuses[].restartCount", Value: fmt.Sprint(restarts), Means: "the device plugin, judging by its name"})
 	}
-	f.Remedies = p.deviceRejectionFixes(d, state)
-	return f
 }
 
 // describeDeviceRejection returns the headline and the explanation of a rejection for lack of a device.
@@ -268,6 +279,12 @@ func (p *podView) deviceRejectionFixes(d deviceRejection, s deviceState) []check
 	case d.cause == insufficientDevices && s.unhealthy == 0:
 		return p.retryOnOtherNodeFixes(freeCapacityAdvice)
 	}
+	return devicePluginFaultFixes(p, d, s)
+}
+
+// devicePluginFaultFixes returns the fixes to read the device plugin's log and to cordon the node, unless it is cordoned already. The
+// cordon comes first if devices seem to be broken, rather than the plugin.
+func devicePluginFaultFixes(p *podView, d deviceRejection, s deviceState) []check.Remedy {
 	readLog := check.Remedy{Action: report.ActionNext, Summary: "Read the device plugin's log, fix or restart the plugin, then recreate the pod."}
 	if devicePluginErrors.Is(d.pluginError, "SchedulerMismatch") {
 		readLog.Summary += " The plugin seems to disagree with its scheduler, so check the pod's schedulerName."

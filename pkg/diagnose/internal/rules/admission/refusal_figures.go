@@ -32,7 +32,7 @@ func (r resourceHints) headline(a *admissionReplay, node string) string {
 		}
 	}
 	switch {
-	case r.free == nil:
+	case r.free == nil: // the free amounts are not known
 		return noNodeHas + " " + r.text() + " free"
 	case r.sum() < r.need:
 		return fmt.Sprintf("requests %s, but %s on %s", r.text(), onlyFreeText(r.amount(r.sum())), node)
@@ -78,16 +78,17 @@ func (r resourceHints) hasLinePerNode() bool { return len(r.free) < maxFigures }
 // groupEqualNodes groups the NUMA nodes by their free and total amounts. It returns up to maxGroups groups with the highest free amounts,
 // ordered by node ID.
 func (r resourceHints) groupEqualNodes(maxGroups int) [][]int {
-	groups := map[[2]uint64][]int{}
+	type freeAndTotal struct{ free, total uint64 }
+	groups := map[freeAndTotal][]int{}
 	for _, id := range r.nodes() {
-		key := [2]uint64{r.free[id], r.total[id]}
+		key := freeAndTotal{r.free[id], r.total[id]}
 		groups[key] = append(groups[key], id)
 	}
-	keys := slices.SortedFunc(maps.Keys(groups), func(x, y [2]uint64) int {
-		return cmp.Or(cmp.Compare(y[0], x[0]), cmp.Compare(y[1], x[1]))
+	keys := slices.SortedFunc(maps.Keys(groups), func(left, right freeAndTotal) int {
+		return cmp.Or(cmp.Compare(right.free, left.free), cmp.Compare(right.total, left.total))
 	})
 	keys = keys[:min(maxGroups, len(keys))]
-	slices.SortFunc(keys, func(x, y [2]uint64) int { return cmp.Compare(groups[x][0], groups[y][0]) })
+	slices.SortFunc(keys, func(left, right freeAndTotal) int { return cmp.Compare(groups[left][0], groups[right][0]) })
 	var out [][]int
 	for _, key := range keys {
 		out = append(out, groups[key])

@@ -41,18 +41,7 @@ func (p *podView) explainFitRejection() []check.Finding {
 		if i := slices.IndexFunc(failures, func(failure fitFailure) bool {
 			return failure.reason == s.Reason || (s.Reason == facts.OutOfCapacity && isCPUOrMemory(failure.resource))
 		}); i >= 0 {
-			first := failures[i]
-			rest := slices.Delete(slices.Clone(failures), i, i+1)
-			f := p.host.fitRejectionFinding(append([]fitFailure{first}, rest...), pod, p.Subject(""), source)
-			nodeFixes := otherNodeFixes(p.Pod)
-			if r, ok := p.explainExceedsAllocatable(&f, first); ok {
-				f.Remedies = r
-				nodeFixes = largerNodeFixes(p.Pod)
-			}
-			if !p.unrelatedToCapacity(first) {
-				f.Remedies = rankByCost(append(f.Remedies, nodeFixes...))
-			}
-			return []check.Finding{f}
+			return []check.Finding{currentFitFailureFinding(p, failures, i, pod, source)}
 		}
 	}
 	f := check.NewFinding(report.FitCheckRefused, report.Proven, p.Subject(""),
@@ -63,24 +52,7 @@ func (p *podView) explainFitRejection() []check.Finding {
 	f.Reason, f.Key = rejectionIdentity(s)
 	f.Headline = fitHeadline(s.Reason, p.nodeText())
 	if shortage, ok := ReadShortage(s.Message); ok {
-		f.Arithmetic = shortage.Arithmetic()
-		f.Headline = shortage.Headline()
-		f.Summary = fmt.Sprintf("The kubelet rejected the pod in its fit check, which runs after the resource managers (%s): %s.", s.Reason, shortage.Why())
-		if name := corev1.ResourceName(shortage.Resource); shortage.Used > 0 && isCPUOrMemory(name) {
-			f.Figures = []report.Figure{{Name: "requests", Text: fmt.Sprintf("other pods requested %s of %s %s, whether used or not", shortage.formatShort(shortage.Used), shortage.formatShort(shortage.Capacity), name)}}
-		}
-		if shortage.Used > 0 && len(f.Figures) == 0 {
-			f.Figures = []report.Figure{{Name: "requests", Text: fmt.Sprintf("other pods requested %s of %s", shortage.formatShort(shortage.Used), shortage.formatShort(shortage.Capacity))}}
-		}
-		if shortage.Resource == string(corev1.ResourcePods) {
-			f.Figures = []report.Figure{{Name: "maxPods", Text: shortage.formatShort(shortage.Capacity)}}
-		}
-		if shortage.Used > shortage.Capacity {
-			// The scheduler never exceeds allocatable, so the sum must include terminated pods.
-			f.Headline = "the kubelet probably still counted terminated pods"
-			f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("the kubelet counted requests of %s, but allocatable is %s", shortage.formatShort(shortage.Used), shortage.formatShort(shortage.Capacity)))}
-			p.noteTerminatedPodBug(&f)
-		}
+		describeFitShortage(p, &f, shortage, s.Reason)
 	}
 
 	f.Remedies = p.retryOnOtherNodeFixes(freeCapacityAdvice)
@@ -95,21 +67,66 @@ func (p *podView) explainFitRejection() []check.Finding {
 	if s.Reason == "PodOSNotSupported" {
 		f.Remedies = p.host.failedPredicateFixes(fitFailure{reason: s.Reason}, pod)
 	}
-	capacityKnown := strings.HasPrefix(s.Reason, "OutOf") && p.PodsErr == nil && p.hasAdmittedPods()
-	if pastMismatch, ok := fitsByNow[s.Reason]; (ok || capacityKnown) && p.passesFitCheck(pod, source) {
+	noteIfFitsNow(p, &f, s.Reason, pod, source)
+	return []check.Finding{f}
+}
+
+// currentFitFailureFinding explains a rejection that the fit check would repeat now. failures are the current ones, and the one at index i
+// is the one that the pod's status names.
+func currentFitFailureFinding(p *podView, failures []fitFailure, i int, pod *corev1.Pod, source string) check.Finding {
+	first := failures[i]
+	rest := slices.Delete(slices.Clone(failures), i, i+1)
+	f := p.host.fitRejectionFinding(append([]fitFailure{first}, rest...), pod, p.Subject(""), source)
+	nodeFixes := otherNodeFixes(p.Pod)
+	if r, ok := p.explainExceedsAllocatable(&f, first); ok {
+		f.Remedies = r
+		nodeFixes = largerNodeFixes(p.Pod)
+	}
+	if !p.unrelatedToCapacity(first) {
+		f.Remedies = rankByCost(append(f.Remedies, nodeFixes...))
+	}
+	return f
+}
+
+// describeFitShortage rewrites the text and the figures of f with the amounts from the kubelet's message. reason is that of the rejection.
+func describeFitShortage(p *podView, f *check.Finding, shortage Shortage, reason string) {
+	f.Arithmetic = shortage.Arithmetic()
+	f.Headline = shortage.Headline()
+	f.Summary = fmt.Sprintf("The kubelet rejected the pod in its fit check, which runs after the resource managers (%s): %s.", reason, shortage.Why())
+	if name := corev1.ResourceName(shortage.Resource); shortage.Used > 0 && isCPUOrMemory(name) {
+		f.Figures = []report.Figure{{Name: "requests", Text: fmt.Sprintf("other pods requested %s of %s %s, whether used or not", shortage.formatShort(shortage.Used), shortage.formatShort(shortage.Capacity), name)}}
+	}
+	if shortage.Used > 0 && len(f.Figures) == 0 {
+		f.Figures = []report.Figure{{Name: "requests", Text: fmt.Sprintf("other pods requested %s of %s", shortage.formatShort(shortage.Used), shortage.formatShort(shortage.Capacity))}}
+	}
+	if shortage.Resource == string(corev1.ResourcePods) {
+		f.Figures = []report.Figure{{Name: "maxPods", Text: shortage.formatShort(shortage.Capacity)}}
+	}
+	if shortage.Used > shortage.Capacity {
+		// The scheduler never exceeds allocatable, so the sum must include terminated pods.
+		f.Headline = "the kubelet probably still counted terminated pods"
+		f.Figures = []report.Figure{report.FigureCause.Row(fmt.Sprintf("the kubelet counted requests of %s, but allocatable is %s", shortage.formatShort(shortage.Used), shortage.formatShort(shortage.Capacity)))}
+		p.noteTerminatedPodBug(f)
+	}
+}
+
+// noteIfFitsNow rewrites f to advise recreating the pod, if the pod would pass the fit check now. reason is that of the rejection. A lack
+// of capacity counts as resolved only if the node's other pods were read.
+func noteIfFitsNow(p *podView, f *check.Finding, reason string, pod *corev1.Pod, source string) {
+	capacityKnown := strings.HasPrefix(reason, "OutOf") && p.PodsErr == nil && p.hasAdmittedPods()
+	if pastMismatch, wasMismatch := fitsByNow[reason]; (wasMismatch || capacityKnown) && p.passesFitCheck(pod, source) {
 		f.Remedies = []check.Remedy{p.recreateFix()}
 		f.Remedies[0].Effect = "The requests of the active pods now leave enough free capacity."
 		f.Reason = fitsNow
-		f.Key = cmp.Or(f.Key, s.Reason)
+		f.Key = cmp.Or(f.Key, reason)
 		f.ShortFix = recreateShortFix
 		f.Figures = append(f.Figures, report.FigureNote.Row(p.Node.Name+" now has enough free capacity"))
-		if ok {
+		if wasMismatch {
 			f.Headline = p.nodeText() + " " + pastMismatch
 			f.Remedies[0].Effect = "The pod now matches the node."
 			f.Figures[len(f.Figures)-1].Text = "the pod now matches the node"
 		}
 	}
-	return []check.Finding{f}
 }
 
 // hasAdmittedPods reports whether any admitted pod of the node was read. Rejected pods say nothing about its free capacity.
@@ -166,6 +183,12 @@ func (p *podView) explainExceedsAllocatable(f *check.Finding, failure fitFailure
 	if free <= 0 {
 		return check.Remedy{Summary: "Use a larger node."}.WithInstead(fmt.Sprintf("To stay on this node, request at most %s of %s and free that much.", failure.formatRounded(maxAvailable), failure.resource)), true
 	}
+	return []check.Remedy{requestAtMostFix(p, failure, free)}, true
+}
+
+// requestAtMostFix returns a fix that lowers the pod's request for the failure's resource to the free amount. Unless exactly one container
+// requests that resource, the fix is only advice.
+func requestAtMostFix(p *podView, failure fitFailure, free int64) check.Remedy {
 	var requesters []facts.Container
 	for _, container := range p.Containers() {
 		if q, ok := container.Resources.Requests[failure.resource]; ok && !q.IsZero() {
@@ -174,18 +197,18 @@ func (p *podView) explainExceedsAllocatable(f *check.Finding, failure fitFailure
 	}
 	q := resource.MustParse(failure.formatAmount(free))
 	if failure.resource == corev1.ResourceCPU && q.MilliValue() >= 1000 {
-		q = cpuQuantity(int(q.MilliValue() / 1000))
+		q = cpuQuantity(int(q.MilliValue() / 1000)) // round down to whole CPUs
 	}
 	summary := fmt.Sprintf("Request at most %s, which this node has free.", sizeText(failure.resource, q))
 	if len(requesters) != 1 {
-		return []check.Remedy{check.Instead(summary)}, true
+		return check.Instead(summary)
 	}
 	requests := corev1.ResourceList{failure.resource: q}
 	limits := corev1.ResourceList{}
 	if _, limited := requesters[0].Resources.Limits[failure.resource]; limited {
 		limits = requests
 	}
-	return []check.Remedy{withRequestCut(fix.Recreate(p.Pod, requesters[0].Name, summary, requests, limits), p.Object, requesters[0].Name, failure.resource, q)}, true
+	return withRequestCut(fix.Recreate(p.Pod, requesters[0].Name, summary, requests, limits), p.Object, requesters[0].Name, failure.resource, q)
 }
 
 // passesFitCheck reports whether the pod would pass the kubelet's fit check now.

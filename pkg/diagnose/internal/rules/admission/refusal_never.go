@@ -54,7 +54,7 @@ func (a *admissionReplay) markNeverFits(f *check.Finding) bool {
 // DaemonSet pod, lower requests.
 func largerNodeFixes(pod *facts.Pod) []check.Remedy {
 	r := otherNodeFixes(pod)[0]
-	if !r.Steps.Runnable() {
+	if isDaemonSetPod := !r.Steps.Runnable(); isDaemonSetPod { // only such a pod gets no command that searches for a node
 		return check.Remedy{Summary: "Lower the pod's requests. A DaemonSet pod cannot move to another node, and freeing capacity does not help."}.WithInstead("Exclude this machine type from the DaemonSet.")
 	}
 	r.Summary = fmt.Sprintf("Run the pod on a larger machine type: freeing capacity on node %s does not help. This finds a node that admits it (runs a debug pod on each node):", pod.Node.Name)

@@ -246,7 +246,7 @@ func (a *admissionReplay) searchOtherNodesFixes() []check.Remedy {
 	case "file":
 		return []check.Remedy{searchNodesFix(AllNodesSelector, "-f", location)}
 	case "api":
-		if part := strings.Split(location, "/"); len(part) == 3 {
+		if part := strings.Split(location, "/"); len(part) == 3 { // pods/NAMESPACE/NAME
 			return []check.Remedy{searchNodesFix(AllNodesSelector, "pod/"+part[2], "-n", part[1])}
 		}
 	}
@@ -256,7 +256,7 @@ func (a *admissionReplay) searchOtherNodesFixes() []check.Remedy {
 // withGeneralFixes adds the fixes that apply to any replayed rejection. If the node would admit the pod now, that is to recreate it.
 // Otherwise, these are the candidate fixes and a search for another node.
 func (a *admissionReplay) withGeneralFixes(n *nodeView, findings []check.Finding) []check.Finding {
-	if !a.past || a.object == nil {
+	if isHypothetical := !a.past || a.object == nil; isHypothetical { // there is no rejected pod to recreate
 		for i := range findings {
 			if f := &findings[i]; len(f.Remedies) == 0 {
 				f.Remedies = a.searchOtherNodesFixes()
@@ -266,11 +266,12 @@ func (a *admissionReplay) withGeneralFixes(n *nodeView, findings []check.Finding
 		return findings
 	}
 	recreateFixes := a.recreateIfAdmittedNow(n)
+	admittedNow := len(recreateFixes) > 0
 	leadingFixes := recreateFixes
-	if len(recreateFixes) == 0 {
+	if !admittedNow {
 		leadingFixes = a.offered
 	}
-	neverFits := len(recreateFixes) == 0 && a.rejectedWhenEmpty(n)
+	neverFits := !admittedNow && a.rejectedWhenEmpty(n)
 	for i := range findings {
 		f := &findings[i]
 		search := otherNodeFixes(a.object)
@@ -278,7 +279,7 @@ func (a *admissionReplay) withGeneralFixes(n *nodeView, findings []check.Finding
 			search = largerNodeFixes(a.object)
 		}
 		f.Remedies = slices.Concat(leadingFixes, f.Remedies)
-		if len(recreateFixes) > 0 {
+		if admittedNow {
 			continue
 		}
 		if sameOnOtherNodes := f.Reason == notWholeCores && anyUsableFix(f.Remedies); !sameOnOtherNodes {
@@ -298,7 +299,7 @@ func (a *admissionReplay) recreateIfAdmittedNow(n *nodeView) []check.Remedy {
 	if facts.IsStatic(a.object.Object) {
 		r.Summary = fmt.Sprintf("Node %s would admit the pod now. %s", n.Name, fix.StaticPodAdvice(a.object.Object))
 	} else if !a.object.Replaced() && metav1.GetControllerOfNoCopy(a.object.Object) != nil {
-		return nil
+		return nil // its controller no longer needs the pod
 	} else if owner := metav1.GetControllerOf(a.object.Object); owner != nil {
 		r.Summary = fmt.Sprintf("Node %s would admit the pod now, and its %s creates a replacement.", n.Name, owner.Kind)
 	} else {
@@ -323,7 +324,7 @@ func (a *admissionReplay) cpuCountFixes(n *nodeView, container string, first, st
 // fewerDevicesFixes proposes the largest smaller number of devices with which the pod is admitted.
 func (a *admissionReplay) fewerDevicesFixes(n *nodeView, container string, hints resourceHints) []check.Remedy {
 	const maxCount = 17
-	for count := min(hints.need, maxCount); count > 1; count-- {
+	for count := min(hints.need, maxCount); count > 1; count-- { // each pass tries count-1 devices, so from at most 16 down to 1
 		if r := a.changeRequestFixes(n, container, corev1.ResourceName(hints.name), *resource.NewQuantity(int64(count-1), resource.DecimalSI)); len(r) > 0 {
 			return r
 		}
@@ -337,7 +338,7 @@ func (a *admissionReplay) lessMemoryFixes(n *nodeView, container string) []check
 	for _, r := range a.container(container).Memory {
 		hints := resourceHints{name: string(r.Type), need: r.Size}
 		hints.free, hints.total = a.memoryByNode(hints.name)
-		if maxFree, _ := hints.most(1); maxFree < r.Size && maxFree < 1<<62 {
+		if maxFree, _ := hints.most(1); maxFree < r.Size && maxFree < 1<<62 { // the amount must fit in an int64
 			maxFree &^= 1<<20 - 1 // round down to whole Mi
 			out = append(out, a.changeRequestFixes(n, container, r.Type, *resource.NewQuantity(int64(maxFree), resource.BinarySI))...)
 		}
@@ -395,7 +396,9 @@ func (a *admissionReplay) podsWhoseRemovalAdmits(n *nodeView) []string {
 	input := a.remedied()
 	for _, p := range input.Pods {
 		uid := string(p.UID)
-		hasAllocation := (input.Recorded.CPU != nil && len(input.Recorded.CPU.Entries[uid]) > 0) || (input.Recorded.Memory != nil && len(input.Recorded.Memory.Entries[uid]) > 0) || managers.RequestsExtendedResources(p.Pod)
+		hasCPUs := input.Recorded.CPU != nil && len(input.Recorded.CPU.Entries[uid]) > 0
+		hasMemory := input.Recorded.Memory != nil && len(input.Recorded.Memory.Entries[uid]) > 0
+		hasAllocation := hasCPUs || hasMemory || managers.RequestsExtendedResources(p.Pod)
 		if !hasAllocation || uid == string(a.pod.UID) {
 			continue
 		}

@@ -40,11 +40,57 @@ var missingCPUs = lazyregexp.New(`requested=([0-9]{1,9}), available=([0-9]{1,9})
 func (p *podView) rejectionFromStatus(currentState string) []check.Finding {
 	reason := facts.RejectionReason(p.Object.Status)
 	message := p.refusedWords()
+	code, confidence, text, headline := classifyManagerRejection(p, reason, message)
+	if code == "" {
+		return nil
+	}
+	f := check.NewFinding(code, confidence, p.Subject(""), fmt.Sprintf("The kubelet on %s rejected the pod: %s.%s", p.Node.Name, strings.TrimSuffix(text, "."), behind(currentState)))
+	f.Reason = managerReasons[code]
+	if bug, requests := p.alignmentBug(); bug != "" && code == report.TopologyAffinityRefused {
+		blameAlignmentBug(p, &f, bug, requests)
+		return []check.Finding{f}
+	}
+	f.Headline = headline
+	fallback := freeCapacityAdvice
+	if code == report.TopologyAffinityRefused {
+		f.Figures = p.alignedRequestFigures()
+		fallback = "lower the requests to fit one NUMA node, or set topologyManagerPolicy=best-effort"
+		noteUnlocatedDeviceCause(p, &f)
+	}
+	f.Remedies = p.retryOnOtherNodeFixes(fallback)
+	f.Remedies[0].Effect = strings.TrimSpace(currentState)
+	offered := uncheckedFixes(p.candidateFixes())
+	f.Remedies = slices.Concat(offered, f.Remedies)
+	if code == report.CPUsExhausted {
+		p.noteJustTerminated(&f, " the CPU Manager releases their CPUs after a delay.", "the kubelet had probably not released their CPUs yet")
+		p.host.heldForInit(&f, p.cpuShortfall(message))
+	}
+	if _, afterRestart, _ := p.refusedAgain(); afterRestart && (code == report.CPUsExhausted || code == report.MemoryExhausted) {
+		// Its former allocation has been released.
+		f.Headline = "the kubelet restarted and had too few free CPUs to readmit the pod"
+		if m := missingCPUs().FindStringSubmatch(message); m != nil {
+			f.Headline = fmt.Sprintf("the kubelet restarted and had %s free CPUs, but the pod needs %s", m[2], m[1])
+		}
+	}
+	if m := unalignedCPUs().FindStringSubmatch(message); m != nil {
+		f.Reason = notWholeCores
+		requested, _ := strconv.Atoi(m[1])
+		f.Headline = fmt.Sprintf("requests %s, but full-pcpus-only needs a multiple of %s", check.Plural(requested, "CPU"), m[2])
+		if len(offered) > 0 {
+			f.Remedies = rankByCost(offered) // other nodes usually have the same threads per core
+		}
+	}
+	if confidence != report.Proven {
+		p.Gaps.AddText("nodes/"+p.Node.Name+"/root/"+facts.KubeletDir, "the state at the time of the rejection is not recorded", "which resource was short on which NUMA node", "the kubelet's log from that time")
+	}
+	return []check.Finding{f}
+}
+
+// classifyManagerRejection returns the code, confidence, explanation and headline for the reason and message with which a resource manager
+// rejected the pod. The code is "" if they are not recognized.
+func classifyManagerRejection(p *podView, reason, message string) (code report.Code, confidence report.Confidence, text, headline string) {
 	failure := facts.ManagerErrorReason(message)
-	code := report.Code("")
-	confidence := report.Proven
-	text := ""
-	headline := ""
+	confidence = report.Proven
 	switch {
 	case reason == "SMTAlignmentError":
 		code = report.SMTAlignmentRefused
@@ -75,60 +121,29 @@ func (p *podView) rejectionFromStatus(currentState string) []check.Finding {
 		confidence = report.Likely
 		text = "no set of NUMA nodes that the Memory Manager can use had enough free memory: " + message
 		headline = "the usable NUMA nodes had too little free memory"
-	default:
-		return nil
 	}
-	f := check.NewFinding(code, confidence, p.Subject(""), fmt.Sprintf("The kubelet on %s rejected the pod: %s.%s", p.Node.Name, strings.TrimSuffix(text, "."), behind(currentState)))
-	f.Reason = managerReasons[code]
-	if bug, requests := p.alignmentBug(); bug != "" && code == report.TopologyAffinityRefused {
-		f.Summary = fmt.Sprintf("The kubelet on %s rejected the pod for NUMA alignment, although the pod requests %s.", p.Node.Name, requests)
-		f.Headline = "a bug in this kubelet version rejects pods without devices"
-		f.Because = append(f.Because, p.APIEvidence("status.nodeInfo.kubeletVersion", p.Node.Object.Status.NodeInfo.KubeletVersion, bug))
-		f.Figures = []report.Figure{{Name: "version", Text: bug}}
-		f.Remedies = []check.Remedy{{Summary: "Upgrade the kubelet. Until then, set topologyManagerPolicy to best-effort.", Cautions: report.Warn(report.CautionSideEffect, "This affects all pods on the node."),
-			Steps: change.KubeletConfig(p.Node.Name, change.Field("best-effort", "topologyManagerPolicy"))}}
-		f.Reason = "KubeletBug"
-		f.ShortFix = "upgrade the kubelet"
-		return []check.Finding{f}
-	}
-	f.Headline = headline
-	fallback := freeCapacityAdvice
-	if code == report.TopologyAffinityRefused {
-		f.Figures = p.alignedRequestFigures()
-		fallback = "lower the requests to fit one NUMA node, or set topologyManagerPolicy=best-effort"
-		if input, err := p.managers.ReplayInput(); err == nil {
-			if possibilities := p.managers.ReplayDeviceLayouts(input, managers.KubeletPod(p.Object).Pod); len(possibilities.Rejected) > 0 {
-				f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("probably the unallocated %s, whose NUMA nodes are unknown: the replay rejects the pod with %s", check.Join(possibilities.Resources), layoutsText(possibilities.Rejected))))
-			}
+	return code, confidence, text, headline
+}
+
+// blameAlignmentBug rewrites f to say that a kubelet bug caused the rejection. bug and requests are the results of alignmentBug.
+func blameAlignmentBug(p *podView, f *check.Finding, bug, requests string) {
+	f.Summary = fmt.Sprintf("The kubelet on %s rejected the pod for NUMA alignment, although the pod requests %s.", p.Node.Name, requests)
+	f.Headline = "a bug in this kubelet version rejects pods without devices"
+	f.Because = append(f.Because, p.APIEvidence("status.nodeInfo.kubeletVersion", p.Node.Object.Status.NodeInfo.KubeletVersion, bug))
+	f.Figures = []report.Figure{{Name: "version", Text: bug}}
+	f.Remedies = []check.Remedy{{Summary: "Upgrade the kubelet. Until then, set topologyManagerPolicy to best-effort.", Cautions: report.Warn(report.CautionSideEffect, "This affects all pods on the node."),
+		Steps: change.KubeletConfig(p.Node.Name, change.Field("best-effort", "topologyManagerPolicy"))}}
+	f.Reason = "KubeletBug"
+	f.ShortFix = "upgrade the kubelet"
+}
+
+// noteUnlocatedDeviceCause adds a figure to f if the replay rejects the pod for some placement of the devices whose NUMA nodes are unknown.
+func noteUnlocatedDeviceCause(p *podView, f *check.Finding) {
+	if input, err := p.managers.ReplayInput(); err == nil {
+		if possibilities := p.managers.ReplayDeviceLayouts(input, managers.KubeletPod(p.Object).Pod); len(possibilities.Rejected) > 0 {
+			f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("probably the unallocated %s, whose NUMA nodes are unknown: the replay rejects the pod with %s", check.Join(possibilities.Resources), layoutsText(possibilities.Rejected))))
 		}
 	}
-	f.Remedies = p.retryOnOtherNodeFixes(fallback)
-	f.Remedies[0].Effect = strings.TrimSpace(currentState)
-	offered := uncheckedFixes(p.candidateFixes())
-	f.Remedies = slices.Concat(offered, f.Remedies)
-	if code == report.CPUsExhausted {
-		p.noteJustTerminated(&f, " the CPU Manager releases their CPUs after a delay.", "the kubelet had probably not released their CPUs yet")
-		p.host.heldForInit(&f, p.cpuShortfall(message))
-	}
-	if _, afterRestart, _ := p.refusedAgain(); afterRestart && (code == report.CPUsExhausted || code == report.MemoryExhausted) {
-		// Its former allocation has been released.
-		f.Headline = "the kubelet restarted and had too few free CPUs to readmit the pod"
-		if m := missingCPUs().FindStringSubmatch(message); m != nil {
-			f.Headline = fmt.Sprintf("the kubelet restarted and had %s free CPUs, but the pod needs %s", m[2], m[1])
-		}
-	}
-	if m := unalignedCPUs().FindStringSubmatch(message); m != nil {
-		f.Reason = notWholeCores
-		requested, _ := strconv.Atoi(m[1])
-		f.Headline = fmt.Sprintf("requests %s, but full-pcpus-only needs a multiple of %s", check.Plural(requested, "CPU"), m[2])
-		if len(offered) > 0 {
-			f.Remedies = rankByCost(offered) // other nodes usually have the same threads per core
-		}
-	}
-	if confidence != report.Proven {
-		p.Gaps.AddText("nodes/"+p.Node.Name+"/root/"+facts.KubeletDir, "the state at the time of the rejection is not recorded", "which resource was short on which NUMA node", "the kubelet's log from that time")
-	}
-	return []check.Finding{f}
 }
 
 // alignmentBug returns the kubelet bug that rejects a pod without devices ("" if none), and a description of the pod's requests.
