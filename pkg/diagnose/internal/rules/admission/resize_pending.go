@@ -3,6 +3,7 @@ package admission
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -77,14 +78,7 @@ func podWithoutStatus(pod *corev1.Pod) *corev1.Pod {
 // the files that still differ.
 func (p *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
 	outdated := p.outdatedFiles()
-	var subject string
-	for i, file := range outdated {
-		subject = file.container
-		if i > 0 && outdated[0].container != file.container {
-			subject = ""
-			break
-		}
-	}
+	subject := soleContainerOf(outdated)
 	f := check.NewFinding(report.ResizePending, report.Proven, p.Subject(subject), "")
 	f.Reason = "InProgress"
 	switch {
@@ -113,6 +107,21 @@ func (p *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
 	f.Summary += "."
 	f.Because = append(f.Because, p.conditionEvidence(cond, "granted"))
 	f.Because = append(f.Because, p.generationEvidence(cond)...)
+	p.addOutdatedFileEvidence(&f, outdated)
+	f.Headline = "the resize was accepted and is still in progress"
+	if cond.Reason == corev1.PodReasonError {
+		f.Headline = "the resize was accepted, but applying it fails"
+		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(cond.Message))}
+	}
+	p.explainStuckOldResize(&f, cond, outdated)
+	if len(f.Remedies) == 0 {
+		f.Remedies = []check.Remedy{{Action: report.ActionWait, Summary: "The resize is under way. The kubelet resizes memory before CPU, the pod's cgroup first when growing and the containers first when shrinking."}}
+	}
+	return f
+}
+
+// addOutdatedFileEvidence adds to f the content of each outdated file, and the calculation of the value that it should have.
+func (p *podView) addOutdatedFileEvidence(f *check.Finding, outdated []outdatedFile) {
 	for _, file := range outdated {
 		f.Because = append(f.Because, p.FileEvidence(file.group.File(file.file), "", file.actual, file.owner+" should have "+file.expected))
 		if file.arithmetic != "" {
@@ -122,11 +131,11 @@ func (p *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
 			f.Arithmetic += file.arithmetic
 		}
 	}
-	f.Headline = "the resize was accepted and is still in progress"
-	if cond.Reason == corev1.PodReasonError {
-		f.Headline = "the resize was accepted, but applying it fails"
-		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(cond.Message))}
-	}
+}
+
+// explainStuckOldResize adds to f why a kubelet before 1.33 does not complete a resize, unless f already has a fix. The condition type
+// "resize" marks such a kubelet: it stands for the deprecated field status.resize.
+func (p *podView) explainStuckOldResize(f *check.Finding, cond corev1.PodCondition, outdated []outdatedFile) {
 	if container, currentLimit, ok := p.pendingMemoryDecrease(); ok && cond.Type == "resize" && len(f.Remedies) == 0 {
 		f.Cap(report.Likely)
 		f.Headline = fmt.Sprintf("%s keeps its %s memory limit: usage is above the new limit", container.Name, currentLimit.String())
@@ -140,10 +149,19 @@ func (p *podView) resizeInProgress(cond corev1.PodCondition) check.Finding {
 		f.Summary += " Before 1.33, a resize can stay in progress forever if only requests change or a limit is missing, because the runtime does not report requests."
 		f.Remedies = []check.Remedy{{Summary: "Recreate the pod with the new resources. Before 1.33, a resize can get stuck if only requests change or a limit is missing."}, check.Instead("To resize in place, upgrade the kubelet.")}
 	}
-	if len(f.Remedies) == 0 {
-		f.Remedies = []check.Remedy{{Action: report.ActionWait, Summary: "The resize is under way. The kubelet resizes memory before CPU, the pod's cgroup first when growing and the containers first when shrinking."}}
+}
+
+// soleContainerOf returns the container that all the files belong to, or "" if they do not belong to a single container.
+func soleContainerOf(outdated []outdatedFile) string {
+	var subject string
+	for i, file := range outdated {
+		subject = file.container
+		if i > 0 && outdated[0].container != file.container {
+			subject = ""
+			break
+		}
 	}
-	return f
+	return subject
 }
 
 // pendingMemoryDecrease returns a container whose current memory limit is still above the one in its spec.
@@ -197,9 +215,7 @@ func (p *podView) outdatedFiles() []outdatedFile {
 			expected = facts.MergeFileValues(expected, files(s))
 		}
 		for _, want := range expected {
-			switch want.File {
-			case "cpu.max", "cpu.weight", "memory.max":
-			default:
+			if !slices.Contains([]string{"cpu.max", "cpu.weight", "memory.max"}, want.File) {
 				continue
 			}
 			actual, err := g.Text(want.File)

@@ -16,20 +16,11 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/workload"
 )
 
-// explainBinding explains how a pod was bound to a node without capacity: by spec.nodeName, by a custom scheduler, or by the default
-// scheduler, which stops counting terminated pods before the kubelet does.
+// explainBinding adds to f why the pod was on a node without capacity for it. It uses the first cause that applies: a kubelet restart,
+// spec.nodeName, static pods of a new node, terminated pods that the kubelet still counted, or a custom scheduler.
 func (p *podView) explainBinding(f *check.Finding) {
 	if _, afterRestart, _ := p.refusedAgain(); afterRestart {
-		completed := 0
-		for i := range p.Pods {
-			if !facts.IsActivePod(&p.Pods[i]) && p.Pods[i].Status.Phase == corev1.PodSucceeded {
-				completed++
-			}
-		}
-		f.Headline = "the kubelet restarted and counted too little free capacity"
-		if bug := p.Fault(facts.CountsEndedAgain); bug != "" && completed > 0 {
-			f.Figures = append([]report.Figure{report.FigureCause.Row(fmt.Sprintf("%s on the node; %s", check.Plural(completed, "terminated pod"), bug))}, f.Figures...)
-		}
+		p.noteKubeletRestart(f)
 		return
 	}
 	if p.schedulerBypassed() {
@@ -38,11 +29,7 @@ func (p *podView) explainBinding(f *check.Finding) {
 	}
 	scheduledEvents := p.PodEvents("Scheduled")
 	if static := p.staticPodsOfNewNode(); len(static) > 0 && len(scheduledEvents) > 0 {
-		e := facts.EventEvidence(scheduledEvents[len(scheduledEvents)-1], "")
-		f.Summary += " The node was new, and the scheduler counts static pods only after the kubelet creates their mirror pods."
-		f.Because = append(f.Because, e, report.Evidence{Source: "api:nodes/" + p.Node.Name, Field: "metadata.creationTimestamp", Value: check.UTC(p.Node.Object.CreationTimestamp.Time), Means: "just before the rejection; static pods: " + strings.Join(static, ", ")})
-		f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("the node was new, and the scheduler did not count its static pods yet (%s)", static[0])))
-		f.Remedies = append([]check.Remedy{p.recreateFix()}, f.Remedies...)
+		p.noteUncountedStaticPods(f, static, scheduledEvents)
 		return
 	}
 	if p.noteJustTerminated(f, " the scheduler no longer counts them, but the kubelet does until it has cleaned them up.", "the kubelet still counted them") {
@@ -52,6 +39,30 @@ func (p *podView) explainBinding(f *check.Finding) {
 		return
 	}
 	p.noteCustomScheduler(f)
+}
+
+// noteUncountedStaticPods adds to f that the scheduler chose a new node before it knew the node's static pods. Neither list may be empty.
+func (p *podView) noteUncountedStaticPods(f *check.Finding, static []string, scheduledEvents []corev1.Event) {
+	e := facts.EventEvidence(scheduledEvents[len(scheduledEvents)-1], "")
+	f.Summary += " The node was new, and the scheduler counts static pods only after the kubelet creates their mirror pods."
+	f.Because = append(f.Because, e, report.Evidence{Source: "api:nodes/" + p.Node.Name, Field: "metadata.creationTimestamp", Value: check.UTC(p.Node.Object.CreationTimestamp.Time), Means: "just before the rejection; static pods: " + strings.Join(static, ", ")})
+	f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("the node was new, and the scheduler did not count its static pods yet (%s)", static[0])))
+	f.Remedies = append([]check.Remedy{p.recreateFix()}, f.Remedies...)
+}
+
+// noteKubeletRestart rewords f for a pod that the kubelet rejected after a restart. If the node has completed pods and this kubelet version
+// is known to count them again, it names that bug as the cause.
+func (p *podView) noteKubeletRestart(f *check.Finding) {
+	completed := 0
+	for i := range p.Pods {
+		if !facts.IsActivePod(&p.Pods[i]) && p.Pods[i].Status.Phase == corev1.PodSucceeded {
+			completed++
+		}
+	}
+	f.Headline = "the kubelet restarted and counted too little free capacity"
+	if bug := p.Fault(facts.CountsEndedAgain); bug != "" && completed > 0 {
+		f.Figures = append([]report.Figure{report.FigureCause.Row(fmt.Sprintf("%s on the node; %s", check.Plural(completed, "terminated pod"), bug))}, f.Figures...)
+	}
 }
 
 // noteCustomScheduler adds to a finding that a custom scheduler chose the node.
@@ -70,8 +81,8 @@ func (p *podView) noteCustomScheduler(f *check.Finding) {
 	f.Figures = append(f.Figures, report.FigureCause.Row(fmt.Sprintf("scheduled by %s, which counted requests differently from the kubelet", name)))
 }
 
-// noteJustTerminated adds to f the pods that had just terminated, and whose resources the kubelet had not released. explanation continues
-// the summary, and shortExplanation a figure. It returns false if there were no such pods.
+// noteJustTerminated adds to f the pods that had just terminated, and whose resources the kubelet had not released. It appends explanation
+// to the summary, and shows shortExplanation in a figure. It returns false if there were no such pods.
 func (p *podView) noteJustTerminated(f *check.Finding, explanation, shortExplanation string) bool {
 	terminated := p.justTerminated()
 	if len(terminated) == 0 {
@@ -140,12 +151,7 @@ func (p *podView) justTerminated() []string {
 		if request := p.managers.CountedRequests(pod)[corev1.ResourceName(shortage.Resource)]; hasShortage && shortage.Resource != string(corev1.ResourcePods) && request.IsZero() {
 			continue // it did not request the missing resource
 		}
-		var finishedAt time.Time
-		for _, s := range pod.Status.ContainerStatuses {
-			if t := s.State.Terminated; t != nil && t.FinishedAt.After(finishedAt) {
-				finishedAt = t.FinishedAt.Time
-			}
-		}
+		finishedAt := lastContainerExit(pod)
 		if !finishedAt.IsZero() && !finishedAt.After(at.Add(time.Second)) && at.Sub(finishedAt) <= time.Minute {
 			out = append(out, pod.Namespace+"/"+pod.Name)
 		}
@@ -153,8 +159,19 @@ func (p *podView) justTerminated() []string {
 	return out
 }
 
-// schedulerBypassed reports whether the pod set spec.nodeName itself. The Scheduled event precedes the rejection's event, so if only
-// the latter exists, although Normal events are kept, no scheduler was involved.
+// lastContainerExit returns the time when the last of the pod's terminated containers finished, or the zero time if there is none.
+func lastContainerExit(pod *corev1.Pod) time.Time {
+	var finishedAt time.Time
+	for _, s := range pod.Status.ContainerStatuses {
+		if t := s.State.Terminated; t != nil && t.FinishedAt.After(finishedAt) {
+			finishedAt = t.FinishedAt.Time
+		}
+	}
+	return finishedAt
+}
+
+// schedulerBypassed reports whether the pod set spec.nodeName itself. It also infers this from a pod that has the event of its rejection
+// but no Scheduled event, provided that the cluster keeps Normal events such as Scheduled at all.
 func (p *podView) schedulerBypassed() bool {
 	if _, afterRestart, _ := p.refusedAgain(); afterRestart {
 		return false // the Scheduled event may have expired before the kubelet restarted
@@ -184,6 +201,15 @@ func (p *podView) recommendScheduler(f *check.Finding) {
 	}
 	f.Because = append(f.Because, because)
 	f.Figures = append(f.Figures, report.FigureCause.Row("spec.nodeName bypasses the scheduler and its capacity check"))
+	r := p.useSchedulerFix()
+	if !r.Steps.Runnable() {
+		f.Remedies = nil // without nodeName, the scheduler finds a node, so the other fixes are not needed
+	}
+	f.Remedies = append([]check.Remedy{r}, f.Remedies...)
+}
+
+// useSchedulerFix returns the fix that lets the scheduler choose the pod's node. For a workload other than a Job, it edits the template.
+func (p *podView) useSchedulerFix() check.Remedy {
 	r := check.Remedy{
 		Summary:  "Remove nodeName from the pod spec, so that the scheduler picks a node with free capacity.",
 		Cautions: report.Warn(report.CautionNote, "To restrict the pod to certain nodes, use a nodeSelector instead."),
@@ -195,8 +221,5 @@ func (p *podView) recommendScheduler(f *check.Finding) {
 	if ref, known := workload.Of(&p.Object.ObjectMeta); known && ref.Kind.Kind != workload.Job.Kind {
 		r = fix.EditTemplate(p.Pod, cmp.Or(p.Workload(), &facts.Workload{Object: objectOf(ref)}), fix.RemoveNodeName(), r)
 	}
-	if !r.Steps.Runnable() {
-		f.Remedies = nil // without nodeName, the scheduler finds a node, so the other fixes are not needed
-	}
-	f.Remedies = append([]check.Remedy{r}, f.Remedies...)
+	return r
 }

@@ -119,14 +119,17 @@ func describeWhatIf(findings []check.Finding, nodes []nodeAnswer, existing *core
 		code = report.WouldBeAdmittedNow
 	}
 	i := check.Index(findings, code)
-	if kubeletFails := !admitted && out.Subject.Kind == "Node"; i < 0 || kubeletFails {
-		return // no node's answer is known, or the kubelet would not start
+	if i < 0 {
+		return // no node's answer is known
+	}
+	if !admitted && out.Subject.Kind == "Node" {
+		return // the report is about the node, whose kubelet would not start
 	}
 	out.SetState(code.State())
 	if !admitted {
 		out.Remedies = nearestFix(sortedBySuitability(nodes), out.Remedies)
 	} else if existing == nil || !canRecreateOnChosenNode(existing) {
-		out.Remedies = nil
+		out.Remedies = nil // an admitted pod needs no fix, unless it must be recreated
 	}
 	if len(nodes) > 1 {
 		out.SubjectText = check.SubjectText(findings[i].Subject) // the pod, without a container
@@ -218,15 +221,7 @@ func nearestFix(nodes []nodeAnswer, fallback []check.Remedy) []check.Remedy {
 		if lessSuitable := a.suitability.excluded && !best.suitability.excluded; len(a.changes) == 0 || lessSuitable {
 			continue
 		}
-		c := a.changes[0]
-		action := "Request " + c.Change
-
-		switch {
-		case c.endsPod:
-			action = "Free capacity by " + c.Change
-		case len(c.setting) > 0:
-			action = "Try " + c.Change
-		}
+		action := nearChangeInstruction(a.changes[0])
 		return []check.Remedy{{Summary: fmt.Sprintf("%s. Node %s then admits the pod (simulated).", action, a.result.Node)}}
 	}
 	if len(nodes) == 1 {
@@ -235,9 +230,22 @@ func nearestFix(nodes []nodeAnswer, fallback []check.Remedy) []check.Remedy {
 	findings := slices.Clone(best.findings)
 	check.Order(findings)
 	if fix := check.SelectFix(findings[0].Remedies); fix != nil && len(fix.Edits) > 0 {
-		return fallback // only the lead's edits were verified
+		return fallback // this fix has edits, but only the edits of the report's lead finding were verified
 	}
 	return findings[0].Remedies
+}
+
+// nearChangeInstruction words a change as an instruction: to end another pod, to try a kubelet setting, or to change the requests.
+func nearChangeInstruction(c nearChange) string {
+	action := "Request " + c.Change
+
+	switch {
+	case c.endsPod:
+		action = "Free capacity by " + c.Change
+	case len(c.setting) > 0:
+		action = "Try " + c.Change
+	}
+	return action
 }
 
 // placementFigures shows the CPUs and memory that the first containers would get.
@@ -260,21 +268,26 @@ func nodeFigures(nodes []nodeAnswer) []report.Figure {
 		if left := len(sorted) - i; i == maxFigures-1 && left > 1 {
 			return append(out, report.FigureOthers.Row(fmt.Sprintf("%d more nodes: -o wide", left)))
 		}
-		f := report.Figure{Name: "node", Text: "could not be checked"}
-		switch {
-		case a.admits():
-			f.Text = "would admit the pod: " + placesText(a.result.Containers)
-			if text := replicasText([]nodeAnswer{a}); text != "" {
-				f.Text = "would admit " + text + ": " + placesText(a.result.Containers)
-			}
-			if drawbacks := a.drawbacks(); len(drawbacks) > 0 {
-				f.Text += "; but " + drawbacks[0]
-			}
-		case len(a.findings) > 0 && a.result.Admitted != nil:
-			f.Text = "would reject the pod: " + check.HeadlineOf(a.findings[0])
-		}
-		f.Text = a.result.Node + " " + f.Text
-		out = append(out, f)
+		out = append(out, nodeVerdictFigure(a))
 	}
 	return out
+}
+
+// nodeVerdictFigure shows whether one node would admit the pod, with the placement or the reason for the rejection.
+func nodeVerdictFigure(a nodeAnswer) report.Figure {
+	f := report.Figure{Name: "node", Text: "could not be checked"}
+	switch {
+	case a.admits():
+		f.Text = "would admit the pod: " + placesText(a.result.Containers)
+		if text := replicasText([]nodeAnswer{a}); text != "" {
+			f.Text = "would admit " + text + ": " + placesText(a.result.Containers)
+		}
+		if drawbacks := a.drawbacks(); len(drawbacks) > 0 {
+			f.Text += "; but " + drawbacks[0]
+		}
+	case len(a.findings) > 0 && a.result.Admitted != nil:
+		f.Text = "would reject the pod: " + check.HeadlineOf(a.findings[0])
+	}
+	f.Text = a.result.Node + " " + f.Text
+	return f
 }

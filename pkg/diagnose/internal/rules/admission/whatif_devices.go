@@ -18,12 +18,13 @@ func layoutFigures(replays managers.LayoutReplays) []report.Figure {
 		return []report.Figure{{Name: "unknown", Text: "the device manager's checkpoint was not read, or leaves too many possibilities to replay"}}
 	}
 	out := []report.Figure{{Name: "unknown", Text: "the NUMA nodes of the unallocated " + check.Join(replays.Resources)}}
-	for i, list := range [][]managers.LayoutReplay{replays.Admitted, replays.Rejected} {
+	addOutcome := func(outcome string, list []managers.LayoutReplay) {
 		if len(list) > 0 {
-			outcome := []string{"admitted", "rejected"}[i]
 			out = append(out, report.Figure{Name: outcome, ShownAs: screen.Detail, Text: outcome + " with " + layoutsText(list)})
 		}
 	}
+	addOutcome("admitted", replays.Admitted)
+	addOutcome("rejected", replays.Rejected)
 	return out
 }
 
@@ -44,6 +45,7 @@ func layoutsText(list []managers.LayoutReplay) string {
 // the trial that ignores both. If every possible layout of the devices rejects the pod, one of them explains the rejection. It returns
 // false if the devices and claims do not affect the verdict.
 func (w *whatIf) answerForUnlocatedDevices(result report.WhatIf, withoutDevices trial, world world) (report.WhatIf, []check.Finding, bool) {
+	// If the resource managers were replayed, only their verdict counts here. The fit check is considered below.
 	rejectedAnyway := !withoutDevices.admitted()
 	if a := withoutDevices.admissionReplay; a != nil {
 		rejectedAnyway = a.crash != nil || !a.result.Admit
@@ -57,24 +59,7 @@ func (w *whatIf) answerForUnlocatedDevices(result report.WhatIf, withoutDevices 
 	switch claims := w.changed.managers.DRARequestsOf(w.pod); {
 	case len(layouts.Rejected) > 0 && len(layouts.Admitted) == 0:
 		w.changed.managers.RecordDeviceGaps(layouts.Resources)
-		t := trial{admissionReplay: replayOf(layouts.Rejected[len(layouts.Rejected)/2].Replay)}
-		t.source = w.source
-		result, findings := w.rejected(result, t, world)
-		headline := "rejected wherever the free devices are"
-		figures := layoutFigures(layouts)
-		if i := slices.IndexFunc(withoutDevices.misfits, func(failure fitFailure) bool { return slices.Contains(layouts.Resources, string(failure.resource)) }); i >= 0 {
-			failure := withoutDevices.misfits[i]
-			headline = check.Headline(fmt.Sprintf("requests %d %s, and the node has %d free", failure.requested, failure.resource, max(failure.allocatable-failure.used, 0)))
-			figures = nil
-		}
-		for i := range findings {
-			f := &findings[i]
-			f.Summary += " The positions of the unallocated devices are unknown, and every possibility is rejected."
-			if f.Code != report.WouldBeRefusedNow || len(findings) == 1 {
-				f.Headline = headline
-				f.Figures = figures
-			}
-		}
+		result, findings := w.rejectedInAllLayouts(result, layouts, withoutDevices, world)
 		return result, findings, true
 	case !withoutDevices.admitted():
 		return result, nil, false // the fit check rejects it in any case
@@ -97,6 +82,30 @@ func (w *whatIf) answerForUnlocatedDevices(result report.WhatIf, withoutDevices 
 		return result, nil, false
 	}
 	return result, []check.Finding{f}, true
+}
+
+// rejectedInAllLayouts returns the verdict and the findings for a pod that every possible layout of the devices rejects. One of the layouts
+// serves as the example. If withoutDevices shows that too few devices are free, the headline says that instead.
+func (w *whatIf) rejectedInAllLayouts(result report.WhatIf, layouts managers.LayoutReplays, withoutDevices trial, world world) (report.WhatIf, []check.Finding) {
+	t := trial{admissionReplay: replayOf(layouts.Rejected[len(layouts.Rejected)/2].Replay)}
+	t.source = w.source
+	result, findings := w.rejected(result, t, world)
+	headline := "rejected wherever the free devices are"
+	figures := layoutFigures(layouts)
+	if i := slices.IndexFunc(withoutDevices.misfits, func(failure fitFailure) bool { return slices.Contains(layouts.Resources, string(failure.resource)) }); i >= 0 {
+		failure := withoutDevices.misfits[i]
+		headline = check.Headline(fmt.Sprintf("requests %d %s, and the node has %d free", failure.requested, failure.resource, max(failure.allocatable-failure.used, 0)))
+		figures = nil
+	}
+	for i := range findings {
+		f := &findings[i]
+		f.Summary += " The positions of the unallocated devices are unknown, and every possibility is rejected."
+		if f.Code != report.WouldBeRefusedNow || len(findings) == 1 {
+			f.Headline = headline
+			f.Figures = figures
+		}
+	}
+	return result, findings
 }
 
 // placementInAllLayouts returns a trial with the containers' placement, and whether every NUMA layout of the devices gives that same

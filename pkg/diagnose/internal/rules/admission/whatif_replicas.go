@@ -73,6 +73,7 @@ func (w *whatIf) admitReplicas(t trial, world world) *report.WhatIfReplicas {
 	if managers.RequestsExtendedResources(w.pod) || !t.fitKnown || world.PodsUnknown {
 		return out
 	}
+	// Replay the resource managers with the first pod admitted. kubelet stays nil if they admit every pod.
 	var kubelet *node.Node
 	if !world.Unmanaged {
 		var err error

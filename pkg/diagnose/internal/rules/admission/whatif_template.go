@@ -118,19 +118,11 @@ func templateAt(o manifest.Object, path []string) (Template, error) {
 	if err := snapshot.CheckQuantities(o.JSON); err != nil {
 		return Template{}, err
 	}
-	text := json.RawMessage(o.JSON)
-	for i, key := range path {
-		var fields map[string]json.RawMessage
-		if err := json.Unmarshal(text, &fields); err != nil {
-			return Template{}, err
-		}
-		text = fields[key]
-		if len(text) == 0 {
-			return Template{}, fmt.Errorf("%s is missing", strings.Join(path[:i+1], "."))
-		}
+	text, err := rawJSONAt(o.JSON, path)
+	if err != nil {
+		return Template{}, err
 	}
 	t := Template{Pod: &corev1.Pod{}, Source: "file:" + o.File, File: o.Place}
-	var err error
 	workloadType, known := workloadTypes[o.Kind]
 	if known {
 		t.Ignored, err = manifest.CheckFields(o.JSON, "", workloadType)
@@ -153,7 +145,7 @@ func templateAt(o manifest.Object, path []string) (Template, error) {
 	pod := t.Pod
 	pod.Status = corev1.PodStatus{}
 	pod.Name = o.Name
-	if pod.Namespace == "" || len(path) > 0 {
+	if inWorkload := len(path) > 0; pod.Namespace == "" || inWorkload {
 		pod.Namespace = cmp.Or(o.Namespace, corev1.NamespaceDefault)
 	}
 	managers.RoundUp(pod)
@@ -226,4 +218,19 @@ func validateResources(r corev1.ResourceRequirements) error {
 		}
 	}
 	return nil
+}
+
+// rawJSONAt returns the value that the keys of path lead to in a JSON object. It returns an error if a key is missing.
+func rawJSONAt(text json.RawMessage, path []string) (json.RawMessage, error) {
+	for i, key := range path {
+		var fields map[string]json.RawMessage
+		if err := json.Unmarshal(text, &fields); err != nil {
+			return nil, err
+		}
+		text = fields[key]
+		if len(text) == 0 {
+			return nil, fmt.Errorf("%s is missing", strings.Join(path[:i+1], "."))
+		}
+	}
+	return text, nil
 }

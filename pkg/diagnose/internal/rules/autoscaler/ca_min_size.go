@@ -24,7 +24,7 @@ func init() {
 func caMinSize(node *Node) []check.Finding {
 	g := node.Group
 	if node.AllAtMinimum() {
-		g = node.OneOf[0]
+		g = node.OneOf[0] // every group that the node can be in is at its minimum, so any of them serves as the example
 	}
 	if g == nil || !node.verdict.Barred(placement.MinSizeReached) || !atMinimum(*g) {
 		return nil

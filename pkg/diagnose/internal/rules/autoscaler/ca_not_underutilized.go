@@ -45,21 +45,7 @@ func caNotUnderutilized(node *Node) []check.Finding {
 	if u.Threshold == 0 && u.Ratio == 0 {
 		f.Headline = "with a utilization threshold of 0, this release keeps even empty nodes"
 	}
-	for _, p := range u.Parts {
-		if p.Resource == u.Resource {
-			f.Figures = []report.Figure{utilizationFigure(p)}
-			for _, largest := range scaledown.LargestRequests(node.verdict.Pods, p.Resource) {
-				largest.Wide = false // show it on the default screen, where no other row names a workload
-				f.Figures = append(f.Figures, largest)
-			}
-		}
-		f.Because = append(f.Because, node.Field("status.allocatable."+string(p.Resource), check.QuantityOrNone(node.State.Node.Status.Allocatable, p.Resource),
-			fmt.Sprintf("%s requested by %s: %s", scaledown.FormatMilli(p.Resource, p.Requested), check.Plural(p.Pods, "pod"), formatPercent(p.Ratio))))
-		if f.Arithmetic != "" {
-			f.Arithmetic += "; "
-		}
-		f.Arithmetic += utilizationArithmetic(p)
-	}
+	node.addUtilizationParts(&f)
 	f.Because = append(f.Because, node.Setting(u.ThresholdFlag, formatNumber(u.Threshold), "nodes above this utilization are not scaled down; a node group can override this"), node.Tie)
 	f.Arithmetic += fmt.Sprintf("; the highest applies, %s ≥ %s", formatPercent(u.Ratio), formatPercent(u.Threshold))
 	if u.GPULabel != "" {
@@ -72,6 +58,27 @@ func caNotUnderutilized(node *Node) []check.Finding {
 	f.Remedies = node.utilizationFixes()
 	f.Key = string(u.Resource)
 	return asNeededFinding(f)
+}
+
+// addUtilizationParts adds to f the evidence and the calculation for each resource, and figures for the resource that decides the node's
+// utilization.
+func (n *Node) addUtilizationParts(f *check.Finding) {
+	u := n.verdict.Utilization
+	for _, p := range u.Parts {
+		if p.Resource == u.Resource {
+			f.Figures = []report.Figure{utilizationFigure(p)}
+			for _, largest := range scaledown.LargestRequests(n.verdict.Pods, p.Resource) {
+				largest.Wide = false // show it on the default screen, where no other row names a workload
+				f.Figures = append(f.Figures, largest)
+			}
+		}
+		f.Because = append(f.Because, n.Field("status.allocatable."+string(p.Resource), check.QuantityOrNone(n.State.Node.Status.Allocatable, p.Resource),
+			fmt.Sprintf("%s requested by %s: %s", scaledown.FormatMilli(p.Resource, p.Requested), check.Plural(p.Pods, "pod"), formatPercent(p.Ratio))))
+		if f.Arithmetic != "" {
+			f.Arithmetic += "; "
+		}
+		f.Arithmetic += utilizationArithmetic(p)
+	}
 }
 
 // utilizationFigure shows the requests behind the utilization of a resource.
@@ -90,10 +97,14 @@ const lowerRequestsAdvice = "The node can only be scaled down if its pods reques
 func (n *Node) utilizationFixes() []check.Remedy {
 	affectsAllNodes := report.Warn(report.CautionSideEffect, "This applies to every node whose node group does not override the threshold.")
 	noChange := check.NoChange(lowerRequestsAdvice)
-	thresholdFix := append(n.fixesFor(placement.NotUnderutilized), noChange)[0]
+	thresholdFix := noChange
+	if fixes := n.fixesFor(placement.NotUnderutilized); len(fixes) > 0 {
+		thresholdFix = fixes[0]
+	}
 	if len(n.verdict.Group.Devices[n.State.Name()]) > 0 {
 		return []check.Remedy{thresholdFix}
 	}
+	// Enable the flags one after the other in a copy of the settings, until the node counts as underutilized.
 	settings := n.Settings
 	var advice []string
 	for _, option := range []struct {

@@ -32,6 +32,7 @@ func caRemovalFailed(node *Node) []check.Finding {
 	age := scaledown.FormatDuration(node.At.Sub(facts.LastSeen(event)))
 	cause := node.failureCause(event.Message)
 	failure, recognized := removalErrors.Match(cause)
+	// The step "readLog" marks an error that does not name the blocking pod, so that only the log shows it.
 	drainFailed := recognized && (failure.Step == "readLog" || failure.Reason == "EvictionRejected")
 	if drainFailed && scaledown.UnblockedByEdits(node.Node) {
 		return nil // the simulated fix removes the cause of the failed drain
@@ -43,20 +44,25 @@ func caRemovalFailed(node *Node) []check.Finding {
 	if event.Count > 2 && !event.FirstTimestamp.IsZero() {
 		f.Headline = fmt.Sprintf("scale-down failed %d times in %s: %s", event.Count, check.Duration(facts.LastSeen(event).Sub(event.FirstTimestamp.Time)), check.Truncate(cause, 90))
 	}
+	node.addRemovalFailureFix(&f, cause)
+	return []check.Finding{f}
+}
+
+// addRemovalFailureFix sets the fix of f to the next step of the investigation. For a known cause, it also sets the reason of f.
+func (n *Node) addRemovalFailureFix(f *check.Finding, cause string) {
 	advice := "Fix the error in the message. Cluster Autoscaler selected the node but could not remove it."
-	steps := change.Describe(change.Node(node.State.Node.Name))
+	steps := change.Describe(change.Node(n.State.Node.Name))
 	if m, known := removalErrors.Match(cause); known {
 		f.Reason = m.Reason
 		advice = m.Fix
-		if logs := node.Logs(); (logs != nil || node.Hosted) && m.Step == "readLog" { // the message names no pod
-			advice = "Find the blocking pod in " + node.logName() + ": a PodDisruptionBudget protects it, or it terminates too slowly."
+		if logs := n.Logs(); (logs != nil || n.Hosted) && m.Step == "readLog" { // the message names no pod
+			advice = "Find the blocking pod in " + n.logName() + ": a PodDisruptionBudget protects it, or it terminates too slowly."
 			if logs != nil {
 				steps = logs.Flags("--since=1h")
 			}
 		}
 	}
 	f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: advice, Steps: steps}}
-	return []check.Finding{f}
 }
 
 // failureCause returns the cause in the message of a ScaleDownFailed event.

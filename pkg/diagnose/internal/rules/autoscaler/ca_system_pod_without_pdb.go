@@ -25,25 +25,12 @@ func caSystemPodWithoutPDB(node *Node) []check.Finding {
 			expired++
 		}
 	}
+	allExpired := expired == len(pods)
 	timeoutKnown := (node.Settings.VersionKnown() && node.FlagsKnown) || (node.Settings.Version.Minor > 0 && node.Hosted)
-	if expired == len(pods) && timeoutKnown {
+	if allExpired && timeoutKnown {
 		return nil // this version evicts the pods after the timeout
 	}
-	confidence := node.FlagConfidence(autoscaler.FlagSkipSystemPods)
-	verb := "is blocked by"
-	durationText := "each blocks scale-down until a PodDisruptionBudget selects it or the pod is removed"
-	if timeout := node.Settings.SystemPodTimeout; timeout > 0 {
-		durationText = fmt.Sprintf("each blocks scale-down for %s after the pod's creation", scaledown.FormatDuration(timeout))
-		if node.Tag == "" {
-			confidence = check.MinConfidence(confidence, report.Likely)
-			durationText += " since 1.33, and indefinitely in older versions"
-		}
-		if expired == len(pods) {
-			confidence = report.Possible
-			verb = "may be blocked by"
-			durationText = fmt.Sprintf("since 1.33 each blocks scale-down for only %s after the pod's creation, which has elapsed; an older version, or a longer --%s, still blocks", scaledown.FormatDuration(timeout), autoscaler.FlagSystemPodTimeout)
-		}
-	}
+	confidence, verb, durationText := systemPodBlockWording(node, allExpired)
 	f := node.blockingPodsFinding(report.CASystemPodWithoutPDB, confidence,
 		scaledown.PodsClause(podNames(pods), "has no PodDisruptionBudget", "in kube-system have no PodDisruptionBudget"),
 		fmt.Sprintf("%s %s %s in kube-system without a PodDisruptionBudget: %s; %s.", node.qualifiedTitle(), verb, check.Plural(len(pods), "pod"), scaledown.JoinFirstFew(podNames(pods)), durationText), pods,
@@ -55,7 +42,7 @@ func caSystemPodWithoutPDB(node *Node) []check.Finding {
 			}
 			return scaledown.PodFieldEvidence(pod.pod, "metadata.creationTimestamp", check.UTC(pod.pod.CreationTimestamp.Time), means)
 		})
-	if expired == len(pods) {
+	if allExpired {
 		f.Severity = report.Info
 	}
 	f.Because = append(f.Because, node.Setting(autoscaler.FlagSkipSystemPods, "true", "whether kube-system pods block scale-down"))
@@ -63,4 +50,25 @@ func caSystemPodWithoutPDB(node *Node) []check.Finding {
 		f.Because = append(f.Because, node.Setting(autoscaler.FlagSystemPodTimeout, scaledown.FormatDuration(node.Settings.SystemPodTimeout), "how long, since 1.33"))
 	}
 	return []check.Finding{f}
+}
+
+// systemPodBlockWording returns how certain it is that kube-system pods block the node, the matching verb, and a clause that says for how
+// long they block it. allExpired is set if the timeout of every pod has elapsed.
+func systemPodBlockWording(node *Node, allExpired bool) (confidence report.Confidence, verb, durationText string) {
+	confidence = node.FlagConfidence(autoscaler.FlagSkipSystemPods)
+	verb = "is blocked by"
+	durationText = "each blocks scale-down until a PodDisruptionBudget selects it or the pod is removed"
+	if timeout := node.Settings.SystemPodTimeout; timeout > 0 {
+		durationText = fmt.Sprintf("each blocks scale-down for %s after the pod's creation", scaledown.FormatDuration(timeout))
+		if node.Tag == "" { // the autoscaler's version is unknown
+			confidence = check.MinConfidence(confidence, report.Likely)
+			durationText += " since 1.33, and indefinitely in older versions"
+		}
+		if allExpired {
+			confidence = report.Possible
+			verb = "may be blocked by"
+			durationText = fmt.Sprintf("since 1.33 each blocks scale-down for only %s after the pod's creation, which has elapsed; an older version, or a longer --%s, still blocks", scaledown.FormatDuration(timeout), autoscaler.FlagSystemPodTimeout)
+		}
+	}
+	return confidence, verb, durationText
 }

@@ -42,18 +42,7 @@ func (n *Node) nodeUnreadyFinding() (check.Finding, bool) {
 		flag = n.Setting(autoscaler.FlagUnreadyEnabled, "true", "whether nodes that are not ready are removed")
 		text = fmt.Sprintf("is not ready (%s), and the Cluster Autoscaler removes no such node: it runs with --%s=false", why, autoscaler.FlagUnreadyEnabled)
 	}
-	evidence := n.Field("status.conditions[Ready]", "(absent)", "without it a node counts as not ready")
-	if n.State.ReadyStatus() != "" {
-		evidence = n.Field("spec.taints", why, "Cluster Autoscaler counts such a node as not ready")
-	}
-	for _, c := range n.State.Node.Status.Conditions {
-		unhealthy := (c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue) || (c.Type != corev1.NodeReady && c.Status == corev1.ConditionTrue)
-		if unhealthy && (c.Type == corev1.NodeReady || c.Type == corev1.NodeDiskPressure || c.Type == corev1.NodeNetworkUnavailable) {
-			evidence = n.Field("status.conditions["+string(c.Type)+"]", string(c.Status), check.Truncate(c.Reason, 100)+", "+n.Since(c.LastTransitionTime))
-			evidence.At = c.LastTransitionTime
-			break
-		}
-	}
+	evidence := n.unreadyEvidence(why)
 	f := check.NewFinding(report.CAUnready, check.MinConfidence(confidence, n.Belongs), n.Subject(), n.qualifiedTitle()+" "+text+".", evidence, flag, n.Tie)
 	f.Headline = fmt.Sprintf("the node is not ready, so scale-down waits %s instead of %s", scaledown.FormatDuration(n.Settings.UnreadyTime), scaledown.FormatDuration(n.Settings.UnneededTime))
 	f.Reason = "NodeUnready"
@@ -62,6 +51,23 @@ func (n *Node) nodeUnreadyFinding() (check.Finding, bool) {
 	}
 	f.Remedies = []check.Remedy{{Summary: "Find out why the node is not ready.", Steps: change.Describe(change.Node(n.State.Name()))}}
 	return f, true
+}
+
+// unreadyEvidence returns the field that makes the node count as not ready: an unhealthy condition, or else a missing Ready condition, or
+// else the taint that why describes.
+func (n *Node) unreadyEvidence(why string) report.Evidence {
+	evidence := n.Field("status.conditions[Ready]", "(absent)", "without it a node counts as not ready")
+	if n.State.ReadyStatus() != "" {
+		evidence = n.Field("spec.taints", why, "Cluster Autoscaler counts such a node as not ready")
+	}
+	for _, c := range n.State.Node.Status.Conditions {
+		if conditionMakesUnready(c) {
+			evidence = n.Field("status.conditions["+string(c.Type)+"]", string(c.Status), check.Truncate(c.Reason, 100)+", "+n.Since(c.LastTransitionTime))
+			evidence.At = c.LastTransitionTime
+			break
+		}
+	}
+	return evidence
 }
 
 // clusterUnhealthyFinding reports that the autoscaler has stopped all scaling, because too many nodes are unready.
@@ -85,4 +91,12 @@ func (c Cluster) clusterUnhealthyFinding() (check.Finding, bool) {
 	f.Remedies = []check.Remedy{{Summary: "Find the nodes that are not ready.", Steps: change.Inspect("", "get", "nodes")}}
 	f.Arithmetic = fmt.Sprintf("%d of %d nodes not ready, %d long unregistered", h.Unready, h.Total, h.LongUnregistered)
 	return f, true
+}
+
+// conditionMakesUnready reports whether Cluster Autoscaler counts a node with this condition as not ready.
+func conditionMakesUnready(c corev1.NodeCondition) bool {
+	if c.Type == corev1.NodeReady {
+		return c.Status != corev1.ConditionTrue
+	}
+	return c.Status == corev1.ConditionTrue && (c.Type == corev1.NodeDiskPressure || c.Type == corev1.NodeNetworkUnavailable)
 }

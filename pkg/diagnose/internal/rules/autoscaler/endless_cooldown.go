@@ -75,7 +75,7 @@ func (c Cluster) describeEndlessCooldown(f *check.Finding) {
 	}
 	ownGroupGrew := slices.ContainsFunc(groups, grew)
 	if len(groups) == 0 || (settings.DelayTypeLocal && !ownGroupGrew) {
-		return
+		return // no node is waiting, or the cooldown applies only to other node groups
 	}
 	f.Severity = report.Warning
 	f.Reason = scaledown.ReasonEndlessCooldown
@@ -85,10 +85,16 @@ func (c Cluster) describeEndlessCooldown(f *check.Finding) {
 	f.Summary += " " + cause
 	f.Figures = []report.Figure{report.FigureCause.Row(cause)}
 	f.Because = append(f.Because, first.evidence)
+	c.addEndlessCooldownFixes(f, series, settings.DelayAfterAdd, ownGroupGrew)
+}
+
+// addEndlessCooldownFixes adds to f the flags that let the cooldown end. Limiting the cooldown to the group that grew helps only if that is
+// not the group of a waiting node. The shorter cooldown is half of the longest gap between the scale-ups.
+func (c Cluster) addEndlessCooldownFixes(f *check.Finding, series scaleUpSeries, currentDelay time.Duration, ownGroupGrew bool) {
 	if !ownGroupGrew {
 		f.Remedies = c.setFlagFixes(autoscaler.FlagDelayTypeLocal, false, true, "so that a scale-up pauses only its own node group")
 	}
-	shorter := c.setFlagFixes(autoscaler.FlagDelayAfterAdd, scaledown.FormatDuration(settings.DelayAfterAdd), scaledown.FormatDuration((series.longestGap / 2).Truncate(10*time.Second)), "so that the cooldown ends between scale-ups")
+	shorter := c.setFlagFixes(autoscaler.FlagDelayAfterAdd, scaledown.FormatDuration(currentDelay), scaledown.FormatDuration((series.longestGap / 2).Truncate(10*time.Second)), "so that the cooldown ends between scale-ups")
 	for _, r := range shorter {
 		r.Alternative = len(f.Remedies) > 0
 		f.Remedies = append(f.Remedies, r)

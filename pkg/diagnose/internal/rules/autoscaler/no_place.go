@@ -40,6 +40,12 @@ func podFitsNoOtherNode(node *Node) []check.Finding {
 	if detail != "" {
 		f.Figures = []report.Figure{report.FigureCause.Row(detail)}
 	}
+	addConstraintAdvice(node, &f, c, workload)
+	return asNeededFinding(f)
+}
+
+// addConstraintAdvice sets the reason, key and fixes of f for the scheduling constraint that keeps a pod of workload off the other nodes.
+func addConstraintAdvice(node *Node, f *check.Finding, c placement.Constraint, workload string) {
 	advise := func(format string, args ...any) {
 		f.Remedies = append(f.Remedies, check.Remedy{Summary: fmt.Sprintf(format, args...)})
 	}
@@ -58,7 +64,7 @@ func podFitsNoOtherNode(node *Node) []check.Finding {
 		f.Remedies = append(f.Remedies, check.NoChange("The node can only be scaled down if its pods, or those on other nodes, request less."))
 	case placement.BySpread:
 		f.Key = workload
-		node.explainEmptiedNodeInSpread(&f)
+		node.explainEmptiedNodeInSpread(f)
 		advise("If availability allows, raise maxSkew of the topology spread of %s.", workload)
 	case placement.ByPodAntiAffinity:
 		f.Key = workload
@@ -68,7 +74,7 @@ func podFitsNoOtherNode(node *Node) []check.Finding {
 		f.Key = workload
 		advise("To free the node, narrow the anti-affinity of the pods on %s that selects %s.", c.Example.Name(), workload)
 	case placement.ByVolume:
-		node.describeVolumeConstraint(&f)
+		node.describeVolumeConstraint(f)
 	case placement.ByHostPort:
 		f.Reason = "NodePorts"
 		f.Key = workload
@@ -80,10 +86,9 @@ func podFitsNoOtherNode(node *Node) []check.Finding {
 		f.Key = c.Key
 		f.ShortFix = "tolerate the taint"
 		f.Remedies = node.constraintFixes()
-		if len(f.Remedies) > 0 {
-			break
+		if len(f.Remedies) == 0 {
+			advise("If %s can run on those nodes, let it tolerate the taint %s.", workload, check.Truncate(c.Key, 100))
 		}
-		advise("If %s can run on those nodes, let it tolerate the taint %s.", workload, check.Truncate(c.Key, 100))
 	case placement.ByNodeAffinity:
 		f.Reason = "NodeAffinity"
 		f.Key = c.Key
@@ -96,7 +101,6 @@ func podFitsNoOtherNode(node *Node) []check.Finding {
 		f.ShortFix = "add capacity for the pod"
 		f.Remedies = []check.Remedy{check.NoChange(fmt.Sprintf("The node can only be scaled down if %s runs with fewer scheduling constraints.", workload))}
 	}
-	return asNeededFinding(f)
 }
 
 // constraintCode returns the finding code for the scheduling constraint that keeps a pod off the other nodes.

@@ -77,18 +77,10 @@ func (c Cluster) NodeGroup(name string, groups []*autoscaler.Group, find func(*s
 		subject.Name = check.Truncate(name, 250)
 	}
 	var tally scaledown.Tally
-	var members []*Node
 	var decisive, informational []check.Finding
-	complete := c.NodesErr == nil && c.PodsErr == nil
-	for _, g := range groups {
-		nodes := c.members(g)
-		members = append(members, nodes...)
-		f, hasUnidentified := c.unidentifiedNodesFinding(g, len(nodes))
-		complete = complete && !hasUnidentified
-		if hasUnidentified && check.Has(result.Findings, report.BudgetsOpen) { // otherwise the cause is known
-			result.Findings = append(capCanShrinkFindings(result.Findings), f)
-		}
-	}
+	members, allIdentified := c.identifyMembers(groups, &result)
+	// A summary and a forecast need a verdict for every node.
+	complete := c.NodesErr == nil && c.PodsErr == nil && allIdentified
 	for _, node := range members {
 		found := find(node.Node)
 		if summary := node.Summary(found); summary != nil {
@@ -108,9 +100,7 @@ func (c Cluster) NodeGroup(name string, groups []*autoscaler.Group, find func(*s
 		c.addForecast(&result, subject, members)
 		scaledown.AddTurnover(c.Cluster, name, result.Summary)
 		dropUselessMinSizeFixes(result.Findings, members)
-		if unpriced := scaledown.CountNodes(result.Summary, func(v report.NodeVerdict) bool { return v.HourlyCost == nil }); unpriced > 0 {
-			c.Gaps.AddText("prices of node groups", "no price for "+check.Plural(unpriced, "node"), "the cost of these nodes, and what removing them saves, is unknown", scaledown.PricesHint)
-		}
+		c.recordUnpricedNodes(&result)
 	}
 	return result
 }
@@ -138,6 +128,7 @@ func (c Cluster) unidentifiedNodesFinding(g *autoscaler.Group, matched int) (che
 		}
 	}
 	mayHaveNodes := g.Min > 0 || len(candidates) > 0
+	// For a group that only a flag declares, no status counts the nodes, so finding none does not show that it is empty.
 	sizeUnknown := g.Declared && matched == 0 && mayHaveNodes
 	if int64(matched) >= g.Health.Total && !sizeUnknown {
 		return check.Finding{}, false
@@ -204,7 +195,7 @@ func dropUselessMinSizeFixes(findings []check.Finding, members []*Node) {
 	}
 }
 
-// addForecast adds the group's forecast size, and a finding if nodes can be removed.
+// addForecast adds the group's forecast size, and a finding if nodes can be removed. members must be in the order of result.Summary.Nodes.
 func (c Cluster) addForecast(result *scaledown.PoolFindings, subject report.Subject, members []*Node) {
 	summary := result.Summary
 	forecast := c.Settlement()
@@ -238,3 +229,29 @@ func (c Cluster) addForecast(result *scaledown.PoolFindings, subject report.Subj
 }
 
 func isGroupMinSizeFinding(f check.Finding) bool { return f.Code == report.CAMinSize && f.Reason == "" }
+
+// recordUnpricedNodes records a gap if the price of any node in the summary of result is unknown.
+func (c Cluster) recordUnpricedNodes(result *scaledown.PoolFindings) {
+	if unpriced := scaledown.CountNodes(result.Summary, func(v report.NodeVerdict) bool { return v.HourlyCost == nil }); unpriced > 0 {
+		c.Gaps.AddText("prices of node groups", "no price for "+check.Plural(unpriced, "node"), "the cost of these nodes, and what removing them saves, is unknown", scaledown.PricesHint)
+	}
+}
+
+// identifyMembers returns the nodes of the groups, and whether all of them were identified. For a group with unidentified nodes, it adds a
+// finding to result, unless result already has the cause that keeps the groups from shrinking.
+func (c Cluster) identifyMembers(groups []*autoscaler.Group, result *scaledown.PoolFindings) (members []*Node, allIdentified bool) {
+	allIdentified = true
+	for _, g := range groups {
+		nodes := c.members(g)
+		members = append(members, nodes...)
+		f, hasUnidentified := c.unidentifiedNodesFinding(g, len(nodes))
+		if !hasUnidentified {
+			continue
+		}
+		allIdentified = false
+		if canShrink := check.Has(result.Findings, report.BudgetsOpen); canShrink {
+			result.Findings = append(capCanShrinkFindings(result.Findings), f)
+		}
+	}
+	return members, allIdentified
+}

@@ -30,20 +30,31 @@ func (n *Node) stuckRemovalFindings() []check.Finding {
 		return nil
 	}
 	if unreachableSince(n.State.Node, since) {
-		f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
-			fmt.Sprintf("Cluster Autoscaler has been removing %s %s, and its kubelet has stopped reporting, but the Node object remains: the cloud controller manager should delete it.", "node "+n.State.Name(), n.Since(metav1.NewTime(since))),
-			n.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when scale-down began"), n.Field("status.conditions[Ready]", "Unknown", "the kubelet stopped reporting"))
-		f.Headline = "Cluster Autoscaler removed the instance, but the Node object remains"
-		f.Reason = "MachineGone"
-		f.ShortFix = "delete the Node object"
-		f.Remedies = []check.Remedy{{Summary: "Confirm that the instance is terminated, then delete the Node. If this happens to every node, no cloud controller manager is running.",
-			Steps:    change.Delete(change.Node(n.State.Name())),
-			Cautions: report.Warn(report.CautionDataLoss, "If the instance is still running, its pods are deleted from the API but keep running there.")}}
-		return []check.Finding{f}
+		return []check.Finding{n.machineGoneFinding(taint, since)}
 	}
 	if f, ok := n.rescheduledOntoNodeFinding(taint, since); ok {
 		return []check.Finding{f}
 	}
+	remaining := n.remainingRemovalWork()
+	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
+		fmt.Sprintf("Cluster Autoscaler has been removing %s %s, which normally takes minutes; remaining: %s.", "node "+n.State.Name(), n.Since(metav1.NewTime(since)), remaining),
+		n.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when scale-down began, and removed if it fails"))
+	f.Headline = "scale-down began " + scaledown.FormatDuration(age) + " ago, but the node still exists"
+	f.Reason = "RemovalOverdue"
+	f.ShortFix = "read the autoscaler's log"
+	f.Figures = []report.Figure{{Name: "remaining", Text: remaining}}
+	readLog := check.Remedy{Action: report.ActionNext, Summary: "Check " + n.logName() + " and the cloud provider to see why the instance is not terminated.", Steps: n.Logs()}
+	f.Remedies = []check.Remedy{readLog}
+	if n.Writes() { // the autoscaler still writes its status, so it is running
+		return []check.Finding{f}
+	}
+	f.Remedies = []check.Remedy{readLog, {Summary: "If Cluster Autoscaler is no longer running, remove its taint yourself.",
+		Steps: change.RemoveTaint(n.State.Node, autoscaler.ToBeDeletedTaint, "")}}
+	return []check.Finding{f}
+}
+
+// remainingRemovalWork returns a phrase that says what is left before the node is removed, such as "2 pods to evict".
+func (n *Node) remainingRemovalWork() string {
 	podsLeft := 0
 	for _, p := range n.State.Pods {
 		if !autoscaler.IsDaemonSet(p) && !autoscaler.IsMirror(p) {
@@ -57,21 +68,22 @@ func (n *Node) stuckRemovalFindings() []check.Finding {
 	case podsLeft > 0:
 		remaining = check.Plural(podsLeft, "pod") + " to evict"
 	}
+	return remaining
+}
+
+// machineGoneFinding reports a Node object that remains although Cluster Autoscaler appears to have removed its instance. since is the time
+// of the scale-down taint.
+func (n *Node) machineGoneFinding(taint corev1.Taint, since time.Time) check.Finding {
 	f := check.NewFinding(report.DrainStuck, report.Likely, n.Subject(),
-		fmt.Sprintf("Cluster Autoscaler has been removing %s %s, which normally takes minutes; remaining: %s.", "node "+n.State.Name(), n.Since(metav1.NewTime(since)), remaining),
-		n.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when scale-down began, and removed if it fails"))
-	f.Headline = "scale-down began " + scaledown.FormatDuration(age) + " ago, but the node still exists"
-	f.Reason = "RemovalOverdue"
-	f.ShortFix = "read the autoscaler's log"
-	f.Figures = []report.Figure{{Name: "remaining", Text: remaining}}
-	readLog := check.Remedy{Action: report.ActionNext, Summary: "Check " + n.logName() + " and the cloud provider to see why the instance is not terminated.", Steps: n.Logs()}
-	f.Remedies = []check.Remedy{readLog}
-	if n.Writes() {
-		return []check.Finding{f}
-	}
-	f.Remedies = []check.Remedy{readLog, {Summary: "If Cluster Autoscaler is no longer running, remove its taint yourself.",
-		Steps: change.RemoveTaint(n.State.Node, autoscaler.ToBeDeletedTaint, "")}}
-	return []check.Finding{f}
+		fmt.Sprintf("Cluster Autoscaler has been removing %s %s, and its kubelet has stopped reporting, but the Node object remains: the cloud controller manager should delete it.", "node "+n.State.Name(), n.Since(metav1.NewTime(since))),
+		n.Field("spec.taints", check.Truncate(taint.ToString(), 200), "set when scale-down began"), n.Field("status.conditions[Ready]", "Unknown", "the kubelet stopped reporting"))
+	f.Headline = "Cluster Autoscaler removed the instance, but the Node object remains"
+	f.Reason = "MachineGone"
+	f.ShortFix = "delete the Node object"
+	f.Remedies = []check.Remedy{{Summary: "Confirm that the instance is terminated, then delete the Node. If this happens to every node, no cloud controller manager is running.",
+		Steps:    change.Delete(change.Node(n.State.Name())),
+		Cautions: report.Warn(report.CautionDataLoss, "If the instance is still running, its pods are deleted from the API but keep running there.")}}
+	return f
 }
 
 // rescheduledOntoNodeFinding reports a pod that tolerates the scale-down taint and was created after the drain began. Each replacement of

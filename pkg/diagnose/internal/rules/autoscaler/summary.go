@@ -44,7 +44,7 @@ func (n *Node) Summary(found []check.Finding) *report.NodeVerdict {
 		}
 	}
 	if len(out.Blockers) > 0 {
-		out.Unblocked = out.Verdict
+		out.Unblocked = out.Verdict // what would happen without the blockers
 		out.Verdict = report.FateBlocked
 	}
 	return out
@@ -73,7 +73,7 @@ func (n *Node) Blockers(found []check.Finding) (out []scaledown.Cause) {
 func (n *Node) causeOf(b scaledown.Block) scaledown.Cause {
 	cause := b.Cause()
 	switch disabled := b.Check == scaledown.Check(placement.ScaleDownOff); {
-	case disabled && n.Settings.ScaleDownEnabled:
+	case disabled && n.Settings.ScaleDownEnabled: // scale-down is off only for unready nodes
 		cause.Code = report.CAUnready
 		cause.Name = "--" + autoscaler.FlagUnreadyEnabled + "=false"
 		cause.Object = "Cluster Autoscaler"

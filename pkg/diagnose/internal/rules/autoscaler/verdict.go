@@ -13,13 +13,33 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Conclude lowers the findings that do not decide whether the node is scaled down to context, and adds the overall finding, such as that
-// the node is probably removable. That is at most Likely, because the autoscaler keeps its latest result only in memory.
+// Conclude adds the overall finding about the node, such as that it is probably removable, and turns findings that decide nothing into
+// context. The overall finding is at most Likely, because the autoscaler keeps its latest result only in memory.
 func (n *Node) Conclude(found []check.Finding) []check.Finding {
 	v := n.verdict
 	if n.Considered() == nil {
 		return found
 	}
+	n.markIndecisiveFindings(found)
+	switch {
+	case check.Has(found, report.CACooldown) && (v.Removable() || v.Barred(placement.Overdue)):
+		return found // the cooldown already explains why the node still exists
+	case v.Barred(placement.Overdue):
+		return append(found, n.overdueFinding())
+	case v.Barred(placement.NotACandidate):
+		return append(found, n.notACandidateFinding())
+	case n.isRemovable(found) && n.EventsErr == nil && !check.Has(found, report.CAUnready):
+		return append(found, n.probablyRemovableFinding())
+	case !v.Kept() && len(v.Doubts) > 0 && !slices.ContainsFunc(v.Doubts, isAboutUnreadList):
+		return append(found, n.notSimulatedFinding(v.Doubts[0]))
+	}
+	return found
+}
+
+// markIndecisiveFindings turns, in place, the findings that do not decide whether the node is scaled down into context. If only a cooldown
+// delays the removal, its finding says that the node can be removed.
+func (n *Node) markIndecisiveFindings(found []check.Finding) {
+	v := n.verdict
 	decidedOtherwise := v.Kept() || (n.EventsErr == nil && v.Removable())
 	for i, f := range found {
 		blocksOnlyScaleDown := f.Code.Has(report.Liftable) && !f.Code.Has(report.BlocksEviction)
@@ -36,26 +56,15 @@ func (n *Node) Conclude(found []check.Finding) []check.Finding {
 			found[i].Role = report.RoleContext
 		}
 	}
-	switch {
-	case check.Has(found, report.CACooldown) && (v.Removable() || v.Barred(placement.Overdue)):
-		return found
-	case v.Barred(placement.Overdue):
-		return append(found, n.overdueFinding())
-	case v.Barred(placement.NotACandidate):
-		return append(found, n.notACandidateFinding())
-	case n.isRemovable(found) && n.EventsErr == nil && !check.Has(found, report.CAUnready):
-		return append(found, n.probablyRemovableFinding())
-	case !v.Kept() && len(v.Doubts) > 0 && !slices.ContainsFunc(v.Doubts, isAboutUnreadList):
-		return append(found, n.notSimulatedFinding(v.Doubts[0]))
-	}
-	return found
 }
 
 // isRemovable reports whether the verdict removes the node, and neither a failed attempt nor a stuck drain contradicts that.
 func (n *Node) isRemovable(found []check.Finding) bool {
-	return n.verdict.Removable() && !slices.ContainsFunc(found, func(f check.Finding) bool {
-		return f.Severity != report.Info && !slices.Contains([]report.Code{report.CAUnready, report.BarePodLost, report.DoNotDisruptIgnored}, f.Code)
-	})
+	compatibleWithRemoval := []report.Code{report.CAUnready, report.BarePodLost, report.DoNotDisruptIgnored}
+	contradictsRemoval := func(f check.Finding) bool {
+		return f.Severity != report.Info && !slices.Contains(compatibleWithRemoval, f.Code)
+	}
+	return n.verdict.Removable() && !slices.ContainsFunc(found, contradictsRemoval)
 }
 
 // isAboutUnreadList reports whether a doubt is about a list that was not read, which a gap already reports.
@@ -168,7 +177,7 @@ func (n *Node) notACandidateFinding() check.Finding {
 	if n.Hosted {
 		fix = "Search " + n.logName() + " for the node. " + check.Capitalize(scaledown.ProviderOf(n.Cluster.Cluster, support.ClusterAutoscaler).Settings) + "."
 	}
-	if g := n.Unfilled(); g != nil {
+	if g := n.Unfilled(); g != nil { // a group with fewer nodes than its target is a likelier cause than a hidden setting
 		f.Reason = "TargetSizeMismatch"
 		f.Key = check.Truncate(g.Name, 200)
 		f.Headline = fmt.Sprintf("a node group's target size is %d, but it has %s", g.Target, check.Plural(g.Health.Total, "node"))
@@ -179,8 +188,8 @@ func (n *Node) notACandidateFinding() check.Finding {
 	f.Summary += " " + cause
 	f.Figures = []report.Figure{report.FigureCause.Row(cause)}
 	f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: fix, Steps: n.Logs()}}
-	suspected := n.Unfilled() == nil && scaledown.PodBlockedByLocalStorage(n.Cluster.Cluster, n.verdict) != nil
-	if how, ok := n.howToSet(autoscaler.FlagSkipLocalStorage, false); ok && suspected {
+	localStorageSuspected := n.Unfilled() == nil && scaledown.PodBlockedByLocalStorage(n.Cluster.Cluster, n.verdict) != nil
+	if how, ok := n.howToSet(autoscaler.FlagSkipLocalStorage, false); ok && localStorageSuspected {
 		f.Remedies = append(f.Remedies, check.Instead("If that setting is true and no pod's local data matters, "+how+"."))
 	}
 	return f

@@ -66,7 +66,8 @@ func DescribeHealthy(pod *facts.Pod, findings []check.Finding, d *check.Draft) {
 	}
 	d.Proof = check.EvidenceSources(because)
 	if i := slices.IndexFunc(findings, func(f check.Finding) bool { return f.Reason == cputime.RequestDiffersFromUsage }); i >= 0 {
-		d.Figures = append(d.Figures, findings[i].Figures[len(findings[i].Figures)-1])
+		suggestedRequest := findings[i].Figures[len(findings[i].Figures)-1]
+		d.Figures = append(d.Figures, suggestedRequest)
 	}
 	if !pod.PodReady() {
 		d.Headline += "; the pod is not Ready yet"
@@ -94,26 +95,19 @@ func WithdrawUncheckedVerdict(pod *facts.Pod, findings []check.Finding, d *check
 	}
 	capHealthyConfidence(pod, findings, d)
 	requestDiffers := d.Reason == cputime.RequestDiffersFromUsage
-	withdraw := func(headline string) {
-		d.SetState(report.EvidenceMissing.State())
-		d.Role = report.RoleUnknown
-		d.Reason = check.ReasonNotChecked
-		d.Headline = headline
-		d.Cap(report.Likely)
-	}
 	cpuChecked := checkPassed(findings, report.GroupCPU)
 	memoryChecked := checkPassed(findings, report.GroupMemory)
 	oneChecked := cpuChecked != memoryChecked && d.Code != report.NothingHappened
 	switch {
 	case oneChecked && cpuChecked:
-		withdraw("no CPU throttling now; " + memoryUncheckedText(d.Figures))
+		markNotChecked(d, "no CPU throttling now; "+memoryUncheckedText(d.Figures))
 		d.Title = check.TitlePartlyChecked
 		if requestDiffers { // a figure already suggests another request, which is optional and not a fix
 			d.Remedies = nil
 		}
 		return
 	case oneChecked:
-		withdraw("no memory problem; CPU throttling was not checked")
+		markNotChecked(d, "no memory problem; CPU throttling was not checked")
 		d.Title = check.TitlePartlyChecked
 		d.Remedies = nil // a lower memory limit is optional, and not a fix
 		if slices.ContainsFunc(cputime.Containers(pod), hasTooFewPeriods) {
@@ -122,6 +116,12 @@ func WithdrawUncheckedVerdict(pod *facts.Pod, findings []check.Finding, d *check
 		}
 		return
 	}
+	withdrawIfNodeFilesUnread(pod, d)
+}
+
+// withdrawIfNodeFilesUnread changes the healthy verdict of a running pod to unknown if its resource allocations or its CPU pressure were
+// not read. It also gives a draft without figures those of the pod's alignment.
+func withdrawIfNodeFilesUnread(pod *facts.Pod, d *check.Draft) {
 	if pod.Object.Status.Phase != corev1.PodRunning {
 		return
 	}
@@ -134,7 +134,7 @@ func WithdrawUncheckedVerdict(pod *facts.Pod, findings []check.Finding, d *check
 	}
 	if len(unread) > 0 {
 		d.PrependFigure(report.Figure{Name: "checked", Text: d.Headline})
-		withdraw(check.Headline(check.Join(unread) + check.Verb(len(unread), " was", " were") + " not checked"))
+		markNotChecked(d, check.Headline(check.Join(unread)+check.Verb(len(unread), " was", " were")+" not checked"))
 	}
 }
 
@@ -159,4 +159,13 @@ func lacksPressure(container cputime.Container) bool {
 		return err == nil && p.Some != nil
 	}
 	return len(container.Levels) > 1 && !hasPressure(container.OwnLevel()) && slices.ContainsFunc(container.Levels[1:], hasPressure)
+}
+
+// markNotChecked changes the verdict of d to unknown, with a headline that says what was not checked.
+func markNotChecked(d *check.Draft, headline string) {
+	d.SetState(report.EvidenceMissing.State())
+	d.Role = report.RoleUnknown
+	d.Reason = check.ReasonNotChecked
+	d.Headline = headline
+	d.Cap(report.Likely)
 }

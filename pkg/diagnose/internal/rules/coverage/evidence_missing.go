@@ -18,11 +18,7 @@ import (
 // evidenceMissing adds an EvidenceMissing finding if the data show the pod neither as healthy nor as failing: no rule found a problem, and
 // neither CPU time nor memory was checked.
 func evidenceMissing(pod *facts.Pod, findings []check.Finding) []check.Finding {
-	isConclusive := func(f check.Finding) bool {
-		problem := f.Severity != report.Info || (f.Code.Role() == report.RoleCause && !f.OfWorkload)
-		return f.Code == report.EvidenceMissing || f.Code.Has(report.AllClear) || (problem && f.Code.Group() != report.GroupPlacement && !f.Code.Has(report.Minor))
-	}
-	if slices.ContainsFunc(findings, isConclusive) {
+	if slices.ContainsFunc(findings, answersPodQuestion) {
 		return findings
 	}
 	return append(findings, notCheckedFinding(pod))
@@ -188,4 +184,14 @@ func explainExitCode(end *corev1.ContainerStateTerminated) string {
 		text += ": " + s.Means
 	}
 	return " (" + text + ")"
+}
+
+// answersPodQuestion reports whether a finding can serve as the answer about a pod: it says that data are missing, that a check passed, or
+// that there is a problem. Minor problems and those of placement do not count.
+func answersPodQuestion(f check.Finding) bool {
+	if f.Code == report.EvidenceMissing || f.Code.Has(report.AllClear) {
+		return true
+	}
+	problem := f.Severity != report.Info || (f.Code.Role() == report.RoleCause && !f.OfWorkload)
+	return problem && f.Code.Group() != report.GroupPlacement && !f.Code.Has(report.Minor)
 }

@@ -44,8 +44,7 @@ func leadWithoutCause(findings []check.Finding) *check.Finding {
 		switch f := &findings[i]; {
 		case Unchecked(*f) && (f.Severity != report.Info || f.Code == report.EvidenceMissing):
 			unchecked = i
-		case f.Severity != report.Info, f.Code.Group() == report.GroupEvidence, f.Plays() == report.RolePast && f.Code.Role() != report.RoleContext,
-			f.Plays() == report.RoleCause && f.Code.Group() != report.GroupPlacement:
+		case outranksUsage(*f):
 			return nil
 		case f.Plays() == report.RoleHealthy && passed < 0:
 			passed = i
@@ -69,6 +68,7 @@ func podUsage(pod *facts.Pod, findings []check.Finding) []check.Finding {
 	figures, because := inuse.PodUsageFigures(pod, pod.Only)
 	looksHealthy := pod.PodReady() && len(pod.FailedContainers()) == 0
 	if addUsage(f, figures, because) && Unchecked(*f) && looksHealthy {
+		// The pod looks healthy and its usage is known, so the missing data are only a note.
 		f.Severity = report.Info
 		f.Remedies = nil
 		if h, ok := diagnosis.HintOf(pod, pod.Only); ok {
@@ -90,6 +90,7 @@ func nodeUsage(n *facts.Node, findings []check.Finding) []check.Finding {
 	f := &findings[i]
 	figures, because := inuse.NodeUsageFigures(n)
 	if _, ready, _ := n.Ready(); addUsage(f, figures, because) && ready && f.Code != report.NodeHealthy {
+		// The node is Ready and its usage is known, so the missing data are only a note.
 		f.Severity = report.Info
 		f.Remedies = nil
 		if h, ok := diagnosis.HintOfNode(n); ok {
@@ -116,4 +117,15 @@ func nodePressure(pod *facts.Pod, findings []check.Finding) []check.Finding {
 		f.Remedies = []check.Remedy{{Summary: "Check what uses the node's resources.", Steps: change.ExplainNode(pod.Node.Name)}}
 	}
 	return findings
+}
+
+// outranksUsage reports whether a finding says more than current usage would: it is a problem, another finding about the evidence, a past
+// event that is more than context, or a cause other than placement.
+func outranksUsage(f check.Finding) bool {
+	if f.Severity != report.Info || f.Code.Group() == report.GroupEvidence {
+		return true
+	}
+	pastEvent := f.Plays() == report.RolePast && f.Code.Role() != report.RoleContext
+	cause := f.Plays() == report.RoleCause && f.Code.Group() != report.GroupPlacement
+	return pastEvent || cause
 }

@@ -40,12 +40,7 @@ func cpuAffinityNarrow(pod *Pod) []check.Finding {
 		if !known || len(processes) == 0 || !properSubset {
 			continue
 		}
-		inherits := true
-		for _, p := range processes {
-			allowed, err := cpuset.Parse(p.CPUsAllowed)
-			inherits = inherits && err == nil && allowed == inherited
-		}
-		if !inherits {
+		if !allHaveAffinity(processes, inherited) {
 			continue
 		}
 		main := processes[0]
@@ -67,7 +62,8 @@ func cpuAffinityNarrow(pod *Pod) []check.Finding {
 	return out
 }
 
-// allowedCPUs returns the CPUs that a container's cgroup lets it run on.
+// allowedCPUs returns the CPUs that a container's cgroup lets it run on. If its cpuset was not read, it assumes all online CPUs, or returns
+// false for a container with exclusive CPUs.
 func (p *Pod) allowedCPUs(container facts.Container) (cpuset.Set, bool) {
 	if g, ok := p.ContainerGroup(container.Name); ok {
 		if set, err := g.CPUSetCPUsEffective(); err == nil && !set.IsEmpty() {
@@ -95,4 +91,14 @@ func (n *Node) runtimeWithNarrowAffinity() (cgroup.Process, cpuset.Set, bool) {
 		}
 	}
 	return cgroup.Process{}, cpuset.Set{}, false
+}
+
+// allHaveAffinity reports whether the CPU affinity of every process is exactly cpus.
+func allHaveAffinity(processes []cgroup.Process, cpus cpuset.Set) bool {
+	for _, p := range processes {
+		if allowed, err := cpuset.Parse(p.CPUsAllowed); err != nil || allowed != cpus {
+			return false
+		}
+	}
+	return true
 }

@@ -35,9 +35,7 @@ func (p *Pod) estimateBusyFromCgroups(contention *Contention) {
 	// The root's usage includes time that a hypervisor stole. How much of that falls within the sample is unknown.
 	var stolen uint64
 	if used, ok := stat.UsageUsec(); ok {
-		if userAndSystem, ok := cputime.UserAndSystemUsec(root); ok {
-			stolen = used - min(used, userAndSystem)
-		}
+		stolen = stolenUsecOfRoot(root, used)
 	}
 	allCPUs := cpuTimes.CPUs()
 	daemonUsage := total - min(total, pods) // daemons, which may run on any CPU
@@ -56,13 +54,13 @@ func (p *Pod) estimateBusyFromCgroups(contention *Contention) {
 	}
 	uncertainty := stolen
 	if !contention.others.IsEmpty() {
-		uncertainty += daemonUsage
+		uncertainty += daemonUsage // the daemons may have run on the other CPUs
 	}
 	size := float64(contention.set.Size())
 	upperBound := contention.usedOf(contention.set) / size
 	lowerBound := upperBound - facts.TimeFraction(uncertainty, interval.Usec)/size
 	if lowerBound < busyShare && upperBound >= busyShare {
-		return
+		return // the bounds lie on both sides of the threshold
 	}
 	contention.busy = min(upperBound, 1)
 	contention.busyKnown = true
@@ -86,5 +84,16 @@ func (p *Pod) rootUsageIsComplete(root cgroup.Group) bool {
 		used, _ := usedTotal(root.Child(name))
 		childUsage += min(used, math.MaxUint64-childUsage) // saturates instead of overflowing
 	}
-	return float64(childUsage) <= 1.1*float64(rootUsage)
+	const tolerance = 1.1
+	return float64(childUsage) <= tolerance*float64(rootUsage)
+}
+
+// stolenUsecOfRoot returns the part of the root cgroup's usage, in microseconds, that is neither user nor system time, or 0 if that is
+// unknown.
+func stolenUsecOfRoot(root cgroup.Group, usedUsec uint64) uint64 {
+	userAndSystem, ok := cputime.UserAndSystemUsec(root)
+	if !ok {
+		return 0
+	}
+	return usedUsec - min(usedUsec, userAndSystem)
 }

@@ -108,11 +108,13 @@ func (p *Pod) limitsNotEnforced() []check.Finding {
 		const rounding = 1000 // µs
 		quota := float64(total.Max.Quota)
 		period := float64(total.Max.Period)
+		tolerance := max(rounding, period/100)
+		unlimited := total.Max.Max
 		switch {
-		case total.Max.Max && exclusiveCPUs == 0 && !cputime.QuotaDisabled(p.Pod):
+		case unlimited && exclusiveCPUs == 0 && !cputime.QuotaDisabled(p.Pod):
 			f.Headline = fmt.Sprintf("limits.cpu: %s is not enforced: the cgroup has no CFS quota", limit)
 			f.Remedies = []check.Remedy{{Summary: "Check whether the kubelet runs with cpuCFSQuota: false. Some distributions set it automatically and log that.", Steps: nodefix.ReadKubeletLog(p.Pod.Node)}}
-		case !total.Max.Max && math.Abs(quota-limit.AsApproximateFloat64()*period) > max(rounding, period/100):
+		case !unlimited && math.Abs(quota-limit.AsApproximateFloat64()*period) > tolerance:
 			f.Headline = fmt.Sprintf("the CFS quota is %s, but limits.cpu is %s", check.Cores(quota/period), limit)
 			f.Arithmetic = fmt.Sprintf("%d µs / %d µs = %s", total.Max.Quota, total.Max.Period, check.Cores(quota/period))
 			f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Find what else writes cpu.cfs_quota_us: systemd, a node agent or a manual change."}}

@@ -44,7 +44,7 @@ func (p *Pod) notThrottledByTotals() []check.Finding {
 			f := notThrottled("it has no CPU limit", p.PodField(container.Field("spec")+".resources.limits[cpu]", "none", "no quota"))
 			p.addJavaNote(container, &f)
 			out = append(out, f)
-		case t.Max.Max:
+		case t.Max.Max: // the quota is "max"
 			out = append(out, notThrottled("its cgroup has no quota, regardless of its limit", t.Evidence()...))
 		case t.Limited() && t.Conclusive() && !cputime.IsSignificantThrottling(t.Throttle) && p.podQuotaDoesNotThrottle(t.Pod):
 			f := notThrottled(throttledCountText(t.Measurement), t.Evidence()...)
@@ -64,25 +64,27 @@ func (p *Pod) podQuotaDoesNotThrottle(pod *Measurement) bool {
 	return !pod.Limited() || (pod.Periods > 0 && !cputime.IsSignificantThrottling(pod.Throttle))
 }
 
-// checkNotThrottled reports whether none of the container's cgroups throttles it, and returns the finding that says so.
+// checkNotThrottled reports whether none of the container's cgroups throttles it, and returns the finding that says so. It checks the
+// container's own cgroup first, and then each ancestor. At least one of them must show that it does not throttle.
 func (p *Pod) checkNotThrottled(container Container) (facts.Answer, check.Finding) {
 	var because []report.Evidence
 	why := "neither its cgroup nor a parent has a quota"
 	known := false
 	confidence := report.Proven
 	for i, l := range container.Levels {
-		if i > 0 && l.MaxErr != nil && l.StatErr != nil {
+		isOwn := i == 0
+		if !isOwn && l.MaxErr != nil && l.StatErr != nil {
 			// This ancestor was not read. The kubelet may set a quota on the pod's cgroup, but sets none above it.
 			if l.Kind == cgroup.Pod {
 				confidence = report.Likely
 			}
 			continue
 		}
-		if l.MaxErr != nil && ((i == 0 && !l.MaxFromSpec) || l.StatErr != nil) {
-			return facts.Unknown, check.Finding{}
+		if l.MaxErr != nil && ((isOwn && !l.MaxFromSpec) || l.StatErr != nil) {
+			return facts.Unknown, check.Finding{} // cpu.max was not read, and neither the spec nor the counters make up for it
 		}
 		if !l.HasQuota() && l.MaxErr == nil {
-			if i == 0 {
+			if isOwn {
 				known = true
 				because = append(because, p.FileEvidence(l.Group.File("cpu.max"), "", l.Max.String(), "no quota"))
 			}
@@ -93,14 +95,14 @@ func (p *Pod) checkNotThrottled(container Container) (facts.Answer, check.Findin
 		sampled := m.Sampled()
 		measured := m.HasBandwidth // false also if the two readings contradict each other
 		switch {
-		case i > 0 && l.HasQuota() && l.StatErr != nil && facts.IsAbsent(l.StatErr):
+		case !isOwn && l.HasQuota() && l.StatErr != nil && facts.IsAbsent(l.StatErr): // an ancestor with a quota, but no counters
 			confidence = report.Likely
 			continue
 		case !measured, sampled && cputime.ThrottledInTooFewPeriods(t):
 			return facts.Unknown, check.Finding{}
 		case sampled && m.IsThrottled():
-			if byParent, _ := cputime.ThrottledByParent(p.Pod, container); i > 0 && byParent == facts.No {
-				continue
+			if byParent, _ := cputime.ThrottledByParent(p.Pod, container); !isOwn && byParent == facts.No {
+				continue // the ancestor is throttled, but that does not affect this container
 			}
 			return facts.No, check.Finding{}
 		case !sampled && cputime.IsSignificantThrottling(t) && !m.ThrottlingEnded:
@@ -110,10 +112,10 @@ func (p *Pod) checkNotThrottled(container Container) (facts.Answer, check.Findin
 		if !sampled && l.HasQuota() {
 			confidence = report.Likely // totals hide throttling that began recently
 		}
-		if i <= 1 {
+		if isOwnOrParent := i <= 1; isOwnOrParent {
 			because = append(because, l.Evidence()...)
 		}
-		if i == 0 {
+		if isOwn {
 			why = throttledCountText(m)
 		}
 	}

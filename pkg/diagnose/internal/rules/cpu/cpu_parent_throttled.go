@@ -26,12 +26,7 @@ func cpuParentThrottled(pod *Pod) []check.Finding {
 		if own.Measure().IsThrottled() {
 			continue
 		}
-		var worst Measurement
-		for _, l := range container.Levels[1:] {
-			if m := l.Measure(); m.IsThrottled() && m.Ratio > worst.Ratio && !cputime.PodQuotaMirrorsContainer(pod.Pod, own, l) {
-				worst = m
-			}
-		}
+		worst := mostThrottledAncestor(pod, container, own)
 		if worst.Level == nil {
 			continue
 		}
@@ -57,6 +52,18 @@ func cpuParentThrottled(pod *Pod) []check.Finding {
 		out = append(out, f)
 	}
 	return out
+}
+
+// mostThrottledAncestor returns the measurement of the container's ancestor cgroup with the most throttling. It skips a pod quota that only
+// mirrors own, the container's cgroup. The result has no Level if no ancestor is throttled.
+func mostThrottledAncestor(pod *Pod, container Container, own *Level) Measurement {
+	var worst Measurement
+	for _, l := range container.Levels[1:] {
+		if m := l.Measure(); m.IsThrottled() && m.Ratio > worst.Ratio && !cputime.PodQuotaMirrorsContainer(pod.Pod, own, l) {
+			worst = m
+		}
+	}
+	return worst
 }
 
 // waitingShare returns the fraction of the sample in which a container waited for a CPU, or 1 if that is unknown.

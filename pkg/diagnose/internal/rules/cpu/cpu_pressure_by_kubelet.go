@@ -88,11 +88,16 @@ func (p *Pod) pressureFinding(container facts.Container, waited, used float64) c
 		f.Figures = append(f.Figures, report.FigureCause.Row("The node has idle CPUs, which other pods may hold exclusively"))
 		f.Remedies = append(f.Remedies, check.Remedy{Summary: "See which pods hold exclusive CPUs, and how many CPUs are left to share.", Steps: change.Plugin("placement", p.Node.Name)})
 	}
+	f.Remedies = append(f.Remedies, p.cpuPressureFix(container, wanted))
+	return f
+}
+
+// cpuPressureFix returns the fix that raises a container's CPU request to wanted, in CPUs. If the request already covers that, it returns
+// a command that lists the pods that use the node's CPUs.
+func (p *Pod) cpuPressureFix(container facts.Container, wanted float64) check.Remedy {
 	if wanted > container.Resources.Requests.Cpu().AsApproximateFloat64() {
 		request := corev1.ResourceList{corev1.ResourceCPU: cpulimit.RoundedQuantity(wanted)}
-		f.Remedies = append(f.Remedies, fix.Change(p.Pod, container.Name, "Raise requests.cpu: under contention, CPU time is shared in proportion to it.", request, nil))
-	} else {
-		f.Remedies = append(f.Remedies, check.Remedy{Summary: "See which pods use the node's CPUs.", Steps: change.Plugin("top", "pods", "--node", p.Node.Name)})
+		return fix.Change(p.Pod, container.Name, "Raise requests.cpu: under contention, CPU time is shared in proportion to it.", request, nil)
 	}
-	return f
+	return check.Remedy{Summary: "See which pods use the node's CPUs.", Steps: change.Plugin("top", "pods", "--node", p.Node.Name)}
 }

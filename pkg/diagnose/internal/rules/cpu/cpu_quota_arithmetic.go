@@ -70,7 +70,7 @@ func (p *Pod) unusedQuotaText(m Measurement) []string {
 	}
 	unused := float64(m.Max.Quota) * (1 - m.UsedOfQuota)
 	if unused > float64(stranded) || stranded*2 < m.Max.Quota {
-		return nil
+		return nil // idle CPUs cannot keep that much, or could keep less than half of the quota
 	}
 	return []string{fmt.Sprintf("%s of the quota were left per period: each CPU that goes idle may keep 1 ms of it, up to %s on %d CPUs, so that a small quota is never used up", check.Usec(unused), check.Usec(float64(stranded)), cpus)}
 }

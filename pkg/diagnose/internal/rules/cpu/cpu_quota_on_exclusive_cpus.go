@@ -28,7 +28,10 @@ func cpuQuotaOnExclusiveCPUs(pod *Pod) []check.Finding {
 		container := m.Container
 		// Only cgroup v2 files prove the quota. Another source has to show that it throttles.
 		hasCgroupFiles := len(container.Levels) > 0
-		if !pod.OwnsCPUs(pod.UID, container.Name) || (!hasCgroupFiles && (m.Window != cputime.Lifetime || !wasThrottled(m))) {
+		if !pod.OwnsCPUs(pod.UID, container.Name) {
+			continue
+		}
+		if !hasCgroupFiles && (m.Window != cputime.Lifetime || !wasThrottled(m)) {
 			continue
 		}
 		summary := fmt.Sprintf("Container %s has exclusive CPUs and still has a CFS quota (%d µs in each %d µs)", container.Name, m.Max.Quota, m.Max.Period)

@@ -19,17 +19,14 @@ func init() { podRule(cpuQuotaThrottled, report.CPUQuotaThrottled, report.CPUQuo
 func cpuQuotaThrottled(pod *Pod) []check.Finding {
 	var out []check.Finding
 	for _, m := range pod.throttledByOwnLimit() {
-		if pod.isStarved(m.Container) || (m.CoversEarlierRuns() && !pod.killedWhileThrottled(m)) {
-			continue
+		if pod.isStarved(m.Container) {
+			continue // it would also wait without a limit
+		}
+		if m.CoversEarlierRuns() && !pod.killedWhileThrottled(m) {
+			continue // the throttling of earlier runs matters only if it ended them
 		}
 		f := cpulimit.Finding(pod.Pod, m)
-		if len(m.Container.Levels) > 0 {
-			pod.addCgroupDetails(&f, m)
-		} else if m.Window == cputime.EarlierRuns && m.Level != nil {
-			pod.addMemoryPeak(&f, m)
-		} else if !m.Steady() {
-			pod.addKernelQuotaBug(m.Throttle, &f)
-		}
+		pod.addThrottlingDetails(&f, m)
 		if m.Window == cputime.EarlierUsage {
 			f.RunShows = "how much it is throttled"
 		}
@@ -95,5 +92,18 @@ func (p *Pod) addMemoryPeak(f *check.Finding, m Measurement) {
 	if peak, err := m.Level.Group.MemoryPeak(); err == nil && !limit.IsZero() && float64(peak) > 0.9*limit.AsApproximateFloat64() {
 		f.Summary += fmt.Sprintf(" Its memory peaked at %s of %s, including page cache, so check that too once it has more CPU.", check.Bytes(peak), limit)
 		f.Because = append(f.Because, p.FileEvidence(m.Level.Group.File("memory.peak"), "", fmt.Sprint(peak), "the most that the pod has used"))
+	}
+}
+
+// addThrottlingDetails adds to a throttling finding what the source of m can show: the container's cgroup files, the pod's memory peak in
+// earlier runs, or else whether a kernel bug can explain throttling that is not steady.
+func (p *Pod) addThrottlingDetails(f *check.Finding, m Measurement) {
+	switch {
+	case len(m.Container.Levels) > 0:
+		p.addCgroupDetails(f, m)
+	case m.Window == cputime.EarlierRuns && m.Level != nil:
+		p.addMemoryPeak(f, m)
+	case !m.Steady():
+		p.addKernelQuotaBug(m.Throttle, f)
 	}
 }

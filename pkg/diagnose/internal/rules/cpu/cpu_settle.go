@@ -33,9 +33,9 @@ func (p *Pod) suggestRequest(container Container, f *check.Finding) {
 	request := container.Resources.Requests.Cpu().AsApproximateFloat64()
 	limit := container.Resources.Limits.Cpu().AsApproximateFloat64()
 	guaranteed := alloc.QOSClass(p.Object, p.Rules) == corev1.PodQOSGuaranteed
-	factor := 1.25
+	factor := 1.25 // headroom above the usage
 	if guaranteed {
-		factor = 1.4
+		factor = 1.4 // the request is also the limit
 	}
 	want := cpulimit.RoundedQuantity(factor * peak)
 	requestFits := request >= peak && request <= 2*peak

@@ -86,21 +86,20 @@ func (p *Pod) classifyContention(contention Contention) (byWeight, crowded repor
 	}
 	guaranteedShare, weightsKnown := contention.due()
 	hasRivals := slices.ContainsFunc(contention.rungs, func(level weightLevel) bool { return len(level.rivals) > 0 })
-	weightExplains := !contention.fills() && (hasRivals || !contention.complete())
-	if weightExplains && weightsKnown && contention.usedKnown && contention.setKnown && contention.complete() {
-		// The weight is the cause only if the guaranteed share is below the demand.
-		weightExplains = guaranteedShare*float64(contention.set.Size()) < contention.minDemandCPUs()
-	}
-	weightExplains = weightExplains && !contention.getsEnoughCPU()
+	weightExplains := weightExplainsWait(&contention, hasRivals, guaranteedShare, weightsKnown)
 	idleElsewhere := contention.nodeIdleKnown && contention.nodeIdle > idleShare && !contention.others.IsEmpty()
-	switch {
-	case !idleElsewhere || !inPool || contention.idleOf(pool.exclusive) < 1:
-		if weightExplains && fullyMeasured && weightsKnown && !idleElsewhere {
+	if !idleElsewhere || !inPool || contention.idleOf(pool.exclusive) < 1 {
+		// A larger shared pool would not give the container another CPU, so only the weight can be the cause.
+		switch {
+		case !weightExplains:
+			return "", ""
+		case fullyMeasured && weightsKnown && !idleElsewhere:
 			return report.Proven, ""
-		} else if weightExplains {
-			return report.Likely, ""
 		}
-		return "", ""
+		return report.Likely, ""
+	}
+	// The exclusive CPUs have at least one CPU of idle time, which the container cannot use.
+	switch {
 	case weightExplains && (contention.outweighed() || !contention.complete()):
 		return report.Likely, report.Likely
 	case fullyMeasured && weightExplains:
@@ -134,6 +133,7 @@ func (w weightLevel) fairShareCPUs(cpus float64) float64 {
 	if w.idle || w.weight == 0 {
 		return 0
 	}
+	// Sort by usage per weight, so that the siblings that use less than their share come first.
 	rivals := slices.SortedFunc(slices.Values(w.rivals), func(left, right rival) int {
 		return cmp.Compare(left.cpus*float64(right.weight), right.cpus*float64(left.weight))
 	})
@@ -182,24 +182,7 @@ func (c *Contention) quotaClause() string {
 // starvedFinding returns the finding for a container that waits for CPUs because of its weight. podSuffix names the pod in the fix, or is
 // "".
 func (p *Pod) starvedFinding(contention Contention, confidence report.Confidence, podSuffix string) check.Finding {
-	summary := fmt.Sprintf("Container %s waits for a CPU %s of the time (%s), %s", contention.Name, check.Percent(contention.waited), contention.window, contention.quotaClause())
-	guaranteedShare, known := contention.due()
-	if known && contention.setKnown && guaranteedShare < 1 {
-		summary += fmt.Sprintf(": its CPU weights guarantee %s of CPUs %s, that is %s, while ", check.Percent(guaranteedShare), contention.set, check.Cores(guaranteedShare*float64(contention.set.Size())))
-		if slices.ContainsFunc(contention.rungs, weightLevel.hasUnreadSibling) {
-			summary += "all its siblings run"
-		} else {
-			summary += "its siblings are busy"
-		}
-	} else {
-		summary += ": other containers use its CPUs"
-	}
-	if contention.usedKnown {
-		summary += fmt.Sprintf("; it got %s", check.Cores(contention.used))
-	}
-	if names := contention.describeTopSiblings(); len(names) > 0 {
-		summary += "; most went to " + check.Join(names)
-	}
+	summary := starvedSummary(&contention)
 	f := check.NewFinding(report.CPUStarvedByWeight, confidence, p.Subject(contention.Name), summary+".")
 	f.Headline = fmt.Sprintf("waits for a CPU %.0f%% of the time behind other containers", contention.waited*100)
 	f.Figures = contention.waitFigures()
@@ -231,6 +214,29 @@ func (p *Pod) starvedFinding(contention Contention, confidence report.Confidence
 		p.Gaps.AddText("nodes/"+p.Node.Name+"/samples", "the usage or weight of some siblings was not read twice", "which siblings of "+contention.OwnLevel().Label()+" use the CPUs, and how much", "two samples")
 	}
 	return f
+}
+
+// starvedSummary says how long a container waits for a CPU, what its weights guarantee, and who uses the CPUs. It has no final period.
+func starvedSummary(contention *Contention) string {
+	summary := fmt.Sprintf("Container %s waits for a CPU %s of the time (%s), %s", contention.Name, check.Percent(contention.waited), contention.window, contention.quotaClause())
+	guaranteedShare, known := contention.due()
+	if known && contention.setKnown && guaranteedShare < 1 {
+		summary += fmt.Sprintf(": its CPU weights guarantee %s of CPUs %s, that is %s, while ", check.Percent(guaranteedShare), contention.set, check.Cores(guaranteedShare*float64(contention.set.Size())))
+		if slices.ContainsFunc(contention.rungs, weightLevel.hasUnreadSibling) {
+			summary += "all its siblings run"
+		} else {
+			summary += "its siblings are busy"
+		}
+	} else {
+		summary += ": other containers use its CPUs"
+	}
+	if contention.usedKnown {
+		summary += fmt.Sprintf("; it got %s", check.Cores(contention.used))
+	}
+	if names := contention.describeTopSiblings(); len(names) > 0 {
+		summary += "; most went to " + check.Join(names)
+	}
+	return summary
 }
 
 // requestText formats a CPU request, or returns "no CPU" for zero.
@@ -352,25 +358,7 @@ func (c *Contention) shareArithmetic() string {
 		if len(level.rivals) == 0 || level.weightErr != nil {
 			continue
 		}
-		terms := []string{fmt.Sprint(level.weight)}
-		otherWeights := uint64(0)
-		otherCount := 0
-		for i, rival := range level.rivals {
-			if i < maxShownSiblings {
-				terms = append(terms, fmt.Sprint(rival.weight))
-			} else {
-				otherWeights += rival.weight
-				otherCount++
-			}
-		}
-		if otherCount > 0 {
-			terms = append(terms, fmt.Sprintf("%d of %d others", otherWeights, otherCount))
-		}
-		text := fmt.Sprintf("%s: %d / (%s) = %s", level.level.Label(), level.weight, strings.Join(terms, " + "), check.Percent(level.share))
-		if level.hasUnreadSibling() {
-			text += ", if all siblings run: how much they use was not read"
-		}
-		parts = append(parts, text)
+		parts = append(parts, weightShareArithmetic(level))
 		factors = append(factors, check.Percent(level.share))
 	}
 	guaranteedShare, known := c.due()
@@ -387,6 +375,29 @@ func (c *Contention) shareArithmetic() string {
 		parts = append(parts, fmt.Sprintf("%s used + %s waited ≥ %s wanted%s", check.Cores(c.used), check.Percent(c.waited), check.Cores(c.minDemandCPUs()), c.limitClause()))
 	}
 	return strings.Join(parts, "; ")
+}
+
+// weightShareArithmetic returns the calculation of one cgroup's share among its siblings. It sums the weights of all but the first ones.
+func weightShareArithmetic(level weightLevel) string {
+	terms := []string{fmt.Sprint(level.weight)}
+	otherWeights := uint64(0)
+	otherCount := 0
+	for i, rival := range level.rivals {
+		if i < maxShownSiblings {
+			terms = append(terms, fmt.Sprint(rival.weight))
+		} else {
+			otherWeights += rival.weight
+			otherCount++
+		}
+	}
+	if otherCount > 0 {
+		terms = append(terms, fmt.Sprintf("%d of %d others", otherWeights, otherCount))
+	}
+	text := fmt.Sprintf("%s: %d / (%s) = %s", level.level.Label(), level.weight, strings.Join(terms, " + "), check.Percent(level.share))
+	if level.hasUnreadSibling() {
+		text += ", if all siblings run: how much they use was not read"
+	}
+	return text
 }
 
 // starvedFixes returns the fixes for a container with too low a CPU weight: find what set cpu.idle, or else raise its request. podSuffix
@@ -449,4 +460,20 @@ func (c *Contention) waitFigures() []report.Figure {
 		out = slices.Insert(out, 0, report.Figure{Name: "usage", Share: &got, Text: fmt.Sprintf("%s, but it needs at least %s", check.Cores(c.used), check.Cores(c.minDemandCPUs()))})
 	}
 	return out
+}
+
+// weightExplainsWait reports whether a low CPU weight can explain why a container waits. hasRivals is set if sibling cgroups were seen to
+// compete with it. guaranteedShare is the fraction of its CPUs that its weights guarantee, and is valid only if weightsKnown is set.
+func weightExplainsWait(c *Contention, hasRivals bool, guaranteedShare float64, weightsKnown bool) bool {
+	if c.fills() {
+		return false // the container keeps its CPUs busy itself
+	}
+	if !hasRivals && c.complete() {
+		return false // all siblings were read, and none competes
+	}
+	if weightsKnown && c.usedKnown && c.setKnown && c.complete() {
+		belowDemand := guaranteedShare*float64(c.set.Size()) < c.minDemandCPUs()
+		return belowDemand && !c.getsEnoughCPU()
+	}
+	return !c.getsEnoughCPU()
 }

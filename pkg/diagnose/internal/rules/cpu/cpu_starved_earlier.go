@@ -12,8 +12,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// starvedInEarlierRuns returns the containers that a failed probe stopped while they waited for a CPU, except those in sampled. A container
-// in back-off has no sample, so it uses the totals of the pod's cgroup.
+// starvedInEarlierRuns returns the containers that waited for a CPU until a failed probe stopped them. It skips those that sampled already
+// lists. A container in back-off has no sample, so the function uses the totals of the pod's cgroup.
 func (p *Pod) starvedInEarlierRuns(sampled []starvation) []starvation {
 	var out []starvation
 	for _, container := range p.Containers() {

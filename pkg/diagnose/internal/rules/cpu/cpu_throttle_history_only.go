@@ -18,12 +18,7 @@ func cpuThrottleHistoryOnly(pod *Pod) []check.Finding {
 	if pod.throttledNow() {
 		return nil
 	}
-	var out []check.Finding
-	for _, m := range cputime.Measurements(pod.Pod) {
-		if m.Level == nil && m.ThrottlingEnded && wasThrottled(m) && !pod.OwnsCPUs(pod.UID, m.Container.Name) {
-			out = append(out, pod.idleNowFinding(m))
-		}
-	}
+	out := idleAfterThrottlingFindings(pod)
 	for _, container := range pod.CPU() {
 		own := container.OwnLevel()
 		totals := container.OwnLevel().MeasureLifetime().WithContainer(pod.Pod, container)
@@ -49,6 +44,17 @@ func cpuThrottleHistoryOnly(pod *Pod) []check.Finding {
 		}
 		pod.suggestRequest(container, &f)
 		out = append(out, f)
+	}
+	return out
+}
+
+// idleAfterThrottlingFindings reports the containers without cgroup files whose totals show throttling that has ended. It skips containers
+// with exclusive CPUs.
+func idleAfterThrottlingFindings(pod *Pod) (out []check.Finding) {
+	for _, m := range cputime.Measurements(pod.Pod) {
+		if m.Level == nil && m.ThrottlingEnded && wasThrottled(m) && !pod.OwnsCPUs(pod.UID, m.Container.Name) {
+			out = append(out, pod.idleNowFinding(m))
+		}
 	}
 	return out
 }

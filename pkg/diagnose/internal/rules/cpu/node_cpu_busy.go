@@ -35,16 +35,7 @@ func nodeCPUBusy(n *Node) []check.Finding {
 // hasWaitingThreads reports whether PSI shows threads that wait for a CPU. A node that is fully used while nothing waits is no problem.
 func (n *Node) hasWaitingThreads(usage nodeCPUUsage) facts.Answer {
 	if !usage.sampled {
-		stats, err := n.Stats()
-		switch {
-		case err != nil, stats.Node.CPU == nil, stats.Node.CPU.PSI == nil:
-			return facts.Unknown
-		case stats.Node.CPU.PSI.Some == nil || stats.Node.CPU.PSI.Some.Avg10 == nil:
-			return facts.Unknown
-		case *stats.Node.CPU.PSI.Some.Avg10 >= 100*WaitingShare:
-			return facts.Yes
-		}
-		return facts.No
+		return hasWaitingThreadsByKubelet(n)
 	}
 	pods, ok := n.Kubepods()
 	if !ok {
@@ -60,6 +51,20 @@ func (n *Node) hasWaitingThreads(usage nodeCPUUsage) facts.Answer {
 	return facts.No
 }
 
+// hasWaitingThreadsByKubelet reports whether the 10-second PSI average in the kubelet's stats shows threads that wait for a CPU.
+func hasWaitingThreadsByKubelet(n *Node) facts.Answer {
+	stats, err := n.Stats()
+	switch {
+	case err != nil, stats.Node.CPU == nil, stats.Node.CPU.PSI == nil:
+		return facts.Unknown
+	case stats.Node.CPU.PSI.Some == nil || stats.Node.CPU.PSI.Some.Avg10 == nil:
+		return facts.Unknown
+	case *stats.Node.CPU.PSI.Some.Avg10 >= 100*WaitingShare:
+		return facts.Yes
+	}
+	return facts.No
+}
+
 // podCPUBusy reports a pod that waits for a CPU on a busy node. If it is unknown whether the pod waits, the finding is only Possible.
 func podCPUBusy(pod *Pod) []check.Finding {
 	if pod.Ended() || !pod.hasRun() {
@@ -70,16 +75,7 @@ func podCPUBusy(pod *Pod) []check.Finding {
 		return nil
 	}
 	if usage.sampled {
-		saturatesNode := func(contention Contention) bool {
-			return contention.fills() && contention.setKnown && float64(contention.set.Size()) >= usage.cpus
-		}
-		if own, known := pod.ownUsage(usage); known && slices.ContainsFunc(pod.Contended(), saturatesNode) {
-			return pod.saturatesNodeFindings(usage, own)
-		}
-		if !usage.usedOutsidePods() || len(pod.Contended()) == 0 {
-			return nil // cpuStarvedByWeight reports contention between pods
-		}
-		return pod.Host.cpuShortageFindings(usage, pod.Subject(""), facts.Yes)
+		return sampledPodCPUBusy(pod, usage)
 	}
 	if own, known := pod.ownUsage(usage); known && own.cpus >= 0.5*usage.cpus {
 		return pod.saturatesNodeFindings(usage, own)
@@ -89,6 +85,21 @@ func podCPUBusy(pod *Pod) []check.Finding {
 		out[i].Cap(report.Possible)
 	}
 	return out
+}
+
+// sampledPodCPUBusy reports a pod that waited for a CPU during the sample, either because it uses all of the node's CPUs itself or because
+// the CPU time is used outside pods.
+func sampledPodCPUBusy(pod *Pod, usage nodeCPUUsage) []check.Finding {
+	saturatesNode := func(contention Contention) bool {
+		return contention.fills() && contention.setKnown && float64(contention.set.Size()) >= usage.cpus
+	}
+	if own, known := pod.ownUsage(usage); known && slices.ContainsFunc(pod.Contended(), saturatesNode) {
+		return pod.saturatesNodeFindings(usage, own)
+	}
+	if !usage.usedOutsidePods() || len(pod.Contended()) == 0 {
+		return nil // cpuStarvedByWeight reports contention between pods
+	}
+	return pod.Host.cpuShortageFindings(usage, pod.Subject(""), facts.Yes)
 }
 
 // hasRun reports whether a container of the pod is running, or failed its probes while it ran. Only then can it have waited for a CPU.
@@ -176,11 +187,7 @@ func (n *Node) cpuShortageFindings(usage nodeCPUUsage, subject report.Subject, w
 	if len(usage.consumers) > 0 {
 		topConsumer = usage.consumers[0]
 	}
-	idleText := "no"
-	if usage.used < 0.95*usage.cpus {
-		idleText = "little"
-	}
-	out := finding(report.NodeCPUBusy, fmt.Sprintf("the node has %s idle CPU: %.1f of %.3g are in use", idleText, usage.used, usage.cpus), figures, n.topConsumerFixes(topConsumer)...)
+	out := finding(report.NodeCPUBusy, fmt.Sprintf("the node has %s idle CPU: %.1f of %.3g are in use", idleCPUWord(usage), usage.used, usage.cpus), figures, n.topConsumerFixes(topConsumer)...)
 	if subject.Kind == "Node" {
 		n.addStarvedPods(&out[0])
 	}
@@ -240,4 +247,12 @@ func (n *Node) topConsumerFixes(top cpuConsumer) []check.Remedy {
 		}}
 	}
 	return check.Remedy{Summary: "Find the top processes on the node, and limit them.", Steps: nodefix.Shell(n.Node, change.Reads, "top -b -n 1 | head -20")}.WithInstead("If they need that much, add CPUs to the node.")
+}
+
+// idleCPUWord returns the word for how much idle CPU time a busy node has: "little" below 95% usage, and otherwise "no".
+func idleCPUWord(usage nodeCPUUsage) string {
+	if usage.used < 0.95*usage.cpus {
+		return "little"
+	}
+	return "no"
 }

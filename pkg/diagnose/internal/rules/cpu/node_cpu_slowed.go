@@ -53,6 +53,7 @@ func podCPUSlowed(pod *Pod) []check.Finding {
 	if pod.Ended() || !pod.hasRun() {
 		return nil
 	}
+	// Only a stuck CPU with a known time is Proven.
 	return slices.DeleteFunc(pod.Host.slowdownFindings(pod.Subject(""), maxLogAgeForPod), func(f check.Finding) bool { return f.Confidence != report.Proven })
 }
 

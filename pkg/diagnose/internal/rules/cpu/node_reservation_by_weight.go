@@ -37,7 +37,7 @@ func nodeReservationByWeight(n *Node) []check.Finding {
 	systemWeight, systemErr := system.CPUWeight()
 	means := "the weight of all pods together"
 	if systemErr != nil {
-		systemWeight = 100
+		systemWeight = 100 // the default of cpu.weight
 	}
 	share := float64(weight) / float64(weight+systemWeight)
 	f := check.NewFinding(report.NodeReservationByWeight, report.Proven, n.Subject(),
@@ -93,6 +93,7 @@ func (n *Node) describeWeakReservation(f *check.Finding, podsWeight, systemWeigh
 		return
 	}
 	const maxWeight = 10000 // of cpu.weight
+	// Choose the weight so that it is to the weight of the pods as the reserved CPUs are to the remaining ones.
 	neededWeight := min(uint64(math.Ceil(float64(podsWeight)*float64(reserved)/float64(capacity-reserved))), maxWeight)
 	f.Headline = fmt.Sprintf("under full load, system services get only %.1f of their %.3g reserved CPUs", systemCPUs, float64(reserved)/1000)
 	f.Figures = []report.Figure{

@@ -74,8 +74,9 @@ func (n *Node) usageFromSamples() (nodeCPUUsage, bool) {
 	for _, id := range all.List() {
 		first := before[id]
 		last := after[id]
-		spent := last.Busy - first.Busy + last.Idle - min(first.Idle, last.Idle)
-		if float64(last.Interrupts-min(first.Interrupts, last.Interrupts)) >= interruptedShare*float64(max(spent, 1)) {
+		elapsedTicks := last.Busy - first.Busy + last.Idle - min(first.Idle, last.Idle)
+		interruptTicks := last.Interrupts - min(first.Interrupts, last.Interrupts)
+		if float64(interruptTicks) >= interruptedShare*float64(max(elapsedTicks, 1)) {
 			usage.interruptBoundCPUs = append(usage.interruptBoundCPUs, id)
 		}
 	}
@@ -136,7 +137,8 @@ func (n *Node) consumersBelow(g cgroup.Group, depth int) []cpuConsumer {
 	for _, name := range names[:min(len(names), maxSiblings)] {
 		child := g.Child(name)
 		parsed := cgroup.ParsePath(child.Path)
-		if parsed.Level != cgroup.Pod && (parsed.Level != cgroup.Other || strings.HasPrefix(n.Tree.Kubepods+"/", child.Path+"/")) {
+		isOutsidePods := parsed.Level == cgroup.Other && !strings.HasPrefix(n.Tree.Kubepods+"/", child.Path+"/")
+		if parsed.Level != cgroup.Pod && !isOutsidePods { // a cgroup that contains pods, such as kubepods or that of a QoS class
 			out = append(out, n.consumersBelow(child, depth+1)...)
 			continue
 		}

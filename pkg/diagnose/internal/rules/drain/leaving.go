@@ -20,7 +20,7 @@ func stuckRemoval(n *Node) []check.Finding {
 		return out
 	}
 	out = n.PodsStuckTerminating()
-	if len(out) == 0 && len(n.Plan().Held) == 0 {
+	if len(out) == 0 && len(n.Plan().Held) == 0 { // a blocking PodDisruptionBudget has its own finding
 		out = n.DrainFails()
 	}
 	return out

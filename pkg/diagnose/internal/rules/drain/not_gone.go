@@ -26,7 +26,7 @@ func (n *Node) StuckOnFinalizers(karpenterDown bool) []check.Finding {
 		return nil
 	}
 	age := scaledown.FormatDuration(n.At.Sub(node.DeletionTimestamp.Time))
-	i := max(0, slices.Index(node.Finalizers, karpenterFinalizer))
+	i := max(0, slices.Index(node.Finalizers, karpenterFinalizer)) // Karpenter's finalizer, or else the first
 	finalizer := check.Truncate(node.Finalizers[i], 80)
 	if f, gone := n.FinalizerFinding(finalizer); gone {
 		return []check.Finding{f}
@@ -91,21 +91,27 @@ func (n *Node) PodsStuckTerminating() []check.Finding {
 	}
 	f.Remedies = []check.Remedy{{Summary: "Find out why the pod is stuck in Terminating.", Steps: change.ExplainPod(oldest.Namespace, oldest.Name)}}
 	if n.State.ReadyStatus() == corev1.ConditionUnknown {
-		f.Headline = "a drain waits for " + check.Plural(len(stuck), "pod") + " stuck in Terminating: the kubelet is unreachable"
-		f.Reason = "NodeUnreachable"
-		f.ShortFix = "taint it out-of-service"
-		const outOfServiceMinor = 26 // the first minor version that acts on the taint without a gate
-		r := check.Remedy{Summary: "If the machine is permanently off, taint the node out-of-service. Kubernetes then deletes the pods and detaches their volumes.",
-			Steps:    change.Taint(n.State.Node, corev1.Taint{Key: corev1.TaintNodeOutOfService, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute}),
-			Cautions: report.Warn(report.CautionDataLoss, "Do not do this while the machine is running: its containers would run alongside their replacements.")}
-		if minor := scaledown.ServerMinor(n.Cluster); minor > 0 && minor < outOfServiceMinor {
-			r.Summary = "If the machine is permanently off, force-delete these pods."
-			r.Steps = nil
-			for _, p := range stuck {
-				r.Steps = r.Steps.Then(change.Delete(change.Pod(p.Namespace, p.Name)).Flags("--force", "--grace-period=0"))
-			}
-		}
-		f.Remedies = []check.Remedy{r}
+		describeUnreachableKubelet(n, &f, stuck)
 	}
 	return []check.Finding{f}
+}
+
+// describeUnreachableKubelet rewrites f for pods that are stuck because their kubelet is unreachable. The fix is the out-of-service taint,
+// or a forced deletion if the cluster is too old for that taint.
+func describeUnreachableKubelet(n *Node, f *check.Finding, stuck []*corev1.Pod) {
+	f.Headline = "a drain waits for " + check.Plural(len(stuck), "pod") + " stuck in Terminating: the kubelet is unreachable"
+	f.Reason = "NodeUnreachable"
+	f.ShortFix = "taint it out-of-service"
+	const outOfServiceMinor = 26 // the first minor version that acts on the taint without a gate
+	r := check.Remedy{Summary: "If the machine is permanently off, taint the node out-of-service. Kubernetes then deletes the pods and detaches their volumes.",
+		Steps:    change.Taint(n.State.Node, corev1.Taint{Key: corev1.TaintNodeOutOfService, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute}),
+		Cautions: report.Warn(report.CautionDataLoss, "Do not do this while the machine is running: its containers would run alongside their replacements.")}
+	if minor := scaledown.ServerMinor(n.Cluster); minor > 0 && minor < outOfServiceMinor {
+		r.Summary = "If the machine is permanently off, force-delete these pods."
+		r.Steps = nil
+		for _, p := range stuck {
+			r.Steps = r.Steps.Then(change.Delete(change.Pod(p.Namespace, p.Name)).Flags("--force", "--grace-period=0"))
+		}
+	}
+	f.Remedies = []check.Remedy{r}
 }

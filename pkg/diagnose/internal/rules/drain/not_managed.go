@@ -11,6 +11,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/scaledown"
+	"github.com/noderes/kubectl-noderes/pkg/disruption/drain"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/internal/lazyregexp"
 	"github.com/noderes/kubectl-noderes/pkg/report"
@@ -28,15 +29,7 @@ func notManaged(n *Node) []check.Finding {
 		return nil
 	}
 	confidence := report.Likely
-	label := report.Evidence{Source: "api:nodes/" + n.State.Name(), Field: "metadata.labels[" + karpenter.NodePoolLabel + "]", Value: "(absent)", Means: "every Karpenter node has this label"}
-	because := []report.Evidence{label}
-	if n.ClaimsErr == nil {
-		because = append(because, report.Evidence{Source: "api:nodeclaims.karpenter.sh", Field: "items", Value: fmt.Sprint(n.nodeClaimCount()), Means: "NodeClaims, none of them with the node's provider ID"})
-	} else if n.NodePoolsNotServed() {
-		because = append(because, report.Evidence{Source: "api:nodepools.karpenter.sh", Field: "items", Value: "NotFound", Means: "the API server serves no NodePools: Karpenter is not installed"})
-	} else {
-		n.Gaps.AddError("cluster/nodeclaims.karpenter.sh.json", n.ClaimsErr, "only the node's labels show that Karpenter does not manage it", "collect nodeclaims.karpenter.sh (list)")
-	}
+	because := notKarpenterNodeEvidence(n)
 	autoscaler := n.Autoscaler()
 	verb := "is"
 	reason := "Karpenter does not manage it, and no Cluster Autoscaler was found"
@@ -58,14 +51,7 @@ func notManaged(n *Node) []check.Finding {
 		f.Headline = "no autoscaler is known to manage the node: it matches no node group"
 	}
 	if other, ok := n.otherAutoscaler(); ok && n.Autoscaled() == nil && autoscaler.StatusErr != nil {
-		f.Cap(report.Possible)
-		f.Reason = "OtherAutoscaler"
-		f.Headline = "neither Karpenter nor Cluster Autoscaler manages the node"
-		f.Figures = []report.Figure{report.FigureNote.Row("pod " + other + " looks like another autoscaler")}
-		f.Summary = fmt.Sprintf("Neither Karpenter nor Cluster Autoscaler is known to manage %s; pod %s looks like another autoscaler.", n.Title(), other)
-		f.Because = append(f.Because, report.Evidence{Source: "api:pods/" + other, Field: "metadata.name", Value: other, Means: "another autoscaler by its name"})
-		namespace, name, _ := strings.Cut(other, "/")
-		f.Remedies = []check.Remedy{{Summary: "Check that autoscaler's log to see why it keeps the node.", Steps: change.InspectNamed(namespace, "logs", []string{name})}}
+		describeOtherAutoscaler(n, &f, other)
 		return []check.Finding{f}
 	}
 	if err := n.OwnPodsErr(); err != nil {
@@ -76,6 +62,12 @@ func notManaged(n *Node) []check.Finding {
 	n.Gaps.AddError("cluster/poddisruptionbudgets.json", n.PDBsErr, "whether a PodDisruptionBudget blocks evictions from the node is not known", "collect poddisruptionbudgets (list) of all namespaces")
 	plan := n.Plan()
 	f.Summary = fmt.Sprintf("%s %s removed only manually: %s; draining it would evict %s%s.", n.Title(), verb, reason, check.Plural(len(plan.Evicted), "pod"), ObstaclesText(plan))
+	addManualRemovalAdvice(n, &f, plan)
+	return []check.Finding{f}
+}
+
+// addManualRemovalAdvice adds to f what a drain would do, and how to remove the node: by a drain, or by its MachineSet if it has a Machine.
+func addManualRemovalAdvice(n *Node, f *check.Finding, plan drain.Plan) {
 	f.Because = append(f.Because, Evidence(plan)...)
 	f.Arithmetic = fmt.Sprintf("%s = %d evicted + %d of DaemonSets + %d static", check.Plural(len(n.State.Pods), "pod"), len(plan.Evicted), len(plan.KeptDaemonSet), len(plan.KeptStatic))
 	f.Remedies = []check.Remedy{{Summary: "To remove the node, drain it first.", NoChange: true, Effect: n.Effect(plan), Cautions: Warnings(plan)}}
@@ -85,7 +77,32 @@ func notManaged(n *Node) []check.Finding {
 		f.Remedies = []check.Remedy{{Summary: "To remove the node, scale its MachineSet down by one. If you only delete the Machine, the MachineSet replaces it.",
 			Steps: change.InspectNamed(namespace, "get", []string{resource, machine})}}
 	}
-	return []check.Finding{f}
+}
+
+// describeOtherAutoscaler rewrites f to say that a third autoscaler may manage the node. other is the namespace/name of its pod.
+func describeOtherAutoscaler(n *Node, f *check.Finding, other string) {
+	f.Cap(report.Possible)
+	f.Reason = "OtherAutoscaler"
+	f.Headline = "neither Karpenter nor Cluster Autoscaler manages the node"
+	f.Figures = []report.Figure{report.FigureNote.Row("pod " + other + " looks like another autoscaler")}
+	f.Summary = fmt.Sprintf("Neither Karpenter nor Cluster Autoscaler is known to manage %s; pod %s looks like another autoscaler.", n.Title(), other)
+	f.Because = append(f.Because, report.Evidence{Source: "api:pods/" + other, Field: "metadata.name", Value: other, Means: "another autoscaler by its name"})
+	namespace, name, _ := strings.Cut(other, "/")
+	f.Remedies = []check.Remedy{{Summary: "Check that autoscaler's log to see why it keeps the node.", Steps: change.InspectNamed(namespace, "logs", []string{name})}}
+}
+
+// notKarpenterNodeEvidence returns evidence that Karpenter does not manage the node. It records a gap if only the labels show that.
+func notKarpenterNodeEvidence(n *Node) []report.Evidence {
+	label := report.Evidence{Source: "api:nodes/" + n.State.Name(), Field: "metadata.labels[" + karpenter.NodePoolLabel + "]", Value: "(absent)", Means: "every Karpenter node has this label"}
+	because := []report.Evidence{label}
+	if n.ClaimsErr == nil {
+		because = append(because, report.Evidence{Source: "api:nodeclaims.karpenter.sh", Field: "items", Value: fmt.Sprint(n.nodeClaimCount()), Means: "NodeClaims, none of them with the node's provider ID"})
+	} else if n.NodePoolsNotServed() {
+		because = append(because, report.Evidence{Source: "api:nodepools.karpenter.sh", Field: "items", Value: "NotFound", Means: "the API server serves no NodePools: Karpenter is not installed"})
+	} else {
+		n.Gaps.AddError("cluster/nodeclaims.karpenter.sh.json", n.ClaimsErr, "only the node's labels show that Karpenter does not manage it", "collect nodeclaims.karpenter.sh (list)")
+	}
+	return because
 }
 
 // machineOf returns the node's Machine, from OpenShift or Cluster API.

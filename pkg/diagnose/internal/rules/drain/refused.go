@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 
 	"github.com/noderes/kubectl-noderes/pkg/change"
@@ -18,43 +19,50 @@ func init() { nodeRule(evictionRejected, report.PDBBlocks, report.SeveralPDBs) }
 // BlockedByPDBs reports the pods whose eviction the API server rejects because of their PodDisruptionBudgets.
 func (n *Node) BlockedByPDBs() []check.Finding {
 	var out []check.Finding
-	pods := map[*policyv1.PodDisruptionBudget][]string{}
+	podsByPDB := map[*policyv1.PodDisruptionBudget][]string{}
 	for _, h := range n.Budgeted() {
 		name := h.Pod.Namespace + "/" + h.Pod.Name
 		if !h.Several() {
-			pods[h.PDBs[0]] = append(pods[h.PDBs[0]], name)
+			podsByPDB[h.PDBs[0]] = append(podsByPDB[h.PDBs[0]], name)
 			continue
 		}
-		var names []string
-		var because []report.Evidence
-		for i, pdb := range h.PDBs {
-			names = append(names, pdb.Namespace+"/"+pdb.Name)
-			if i < scaledown.MaxNamed {
-				because = append(because, scaledown.PDBEvidence(pdb)...)
-			}
-		}
-		f := check.NewFinding(report.SeveralPDBs, report.Proven, report.Subject{Kind: "Pod", Namespace: h.Pod.Namespace, Name: h.Pod.Name},
-			fmt.Sprintf("%s cannot be drained of pod %s: %d PodDisruptionBudgets select it, %s, and the eviction API always rejects such a pod.", n.Title(), name, len(h.PDBs), scaledown.JoinFirstFew(names)), because...)
-		f.Headline = fmt.Sprintf("%d PodDisruptionBudgets select the pod, so it cannot be evicted", len(h.PDBs))
-		f.Key = strings.Join(names, ",")
-		f.Remedies = []check.Remedy{{Action: report.ActionFix, Summary: "Make only one PodDisruptionBudget select the pod: narrow the selectors of " + scaledown.JoinFirstFew(names) + ".",
-			Steps: change.Inspect(h.Pod.Namespace, "get", "poddisruptionbudgets"), Effect: "the remaining PodDisruptionBudget then decides"}, check.Instead("If they are duplicates, delete all but one.")}
-		if n.Considered() != nil { // under Cluster Autoscaler this blocks the node's scale-down, so the fix is simulated
-			f.Subject = n.Subject()
-			f.Headline = check.Headline(fmt.Sprintf("%d PodDisruptionBudgets select pod %s, so it cannot be evicted", len(h.PDBs), name))
-			f.Remedies = append(scaledown.Remedies(scaledown.BaseOverlay(n.Cluster).DropDuplicates(h.PDBs)...), f.Remedies...)
-		}
+		f := severalPDBsFinding(n, h.Pod, h.PDBs)
 		reported := slices.ContainsFunc(out, func(other check.Finding) bool { return other.Subject == f.Subject && other.Key == f.Key })
 		if !reported && len(out) < scaledown.MaxQuotedPods {
 			out = append(out, f)
 		}
 	}
-	for i := 0; i < len(n.PDBs) && len(pods) > 0; i++ {
-		if held := pods[&n.PDBs[i]]; len(held) > 0 {
+	for i := 0; i < len(n.PDBs) && len(podsByPDB) > 0; i++ {
+		if held := podsByPDB[&n.PDBs[i]]; len(held) > 0 {
 			out = append(out, n.PDBFinding(&n.PDBs[i], held, n.unhealthyPolicyIgnoredText(&n.PDBs[i])))
 		}
 	}
 	return out
+}
+
+// severalPDBsFinding reports a pod that cannot be evicted because more than one PodDisruptionBudget selects it.
+func severalPDBsFinding(n *Node, pod *corev1.Pod, pdbs []*policyv1.PodDisruptionBudget) check.Finding {
+	name := pod.Namespace + "/" + pod.Name
+	var names []string
+	var because []report.Evidence
+	for i, pdb := range pdbs {
+		names = append(names, pdb.Namespace+"/"+pdb.Name)
+		if i < scaledown.MaxNamed {
+			because = append(because, scaledown.PDBEvidence(pdb)...)
+		}
+	}
+	f := check.NewFinding(report.SeveralPDBs, report.Proven, report.Subject{Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name},
+		fmt.Sprintf("%s cannot be drained of pod %s: %d PodDisruptionBudgets select it, %s, and the eviction API always rejects such a pod.", n.Title(), name, len(pdbs), scaledown.JoinFirstFew(names)), because...)
+	f.Headline = fmt.Sprintf("%d PodDisruptionBudgets select the pod, so it cannot be evicted", len(pdbs))
+	f.Key = strings.Join(names, ",")
+	f.Remedies = []check.Remedy{{Action: report.ActionFix, Summary: "Make only one PodDisruptionBudget select the pod: narrow the selectors of " + scaledown.JoinFirstFew(names) + ".",
+		Steps: change.Inspect(pod.Namespace, "get", "poddisruptionbudgets"), Effect: "the remaining PodDisruptionBudget then decides"}, check.Instead("If they are duplicates, delete all but one.")}
+	if n.Considered() != nil { // under Cluster Autoscaler this blocks the node's scale-down, so the fix is simulated
+		f.Subject = n.Subject()
+		f.Headline = check.Headline(fmt.Sprintf("%d PodDisruptionBudgets select pod %s, so it cannot be evicted", len(pdbs), name))
+		f.Remedies = append(scaledown.Remedies(scaledown.BaseOverlay(n.Cluster).DropDuplicates(pdbs)...), f.Remedies...)
+	}
+	return f
 }
 
 // unhealthyPolicyIgnoredText returns a clause that says that Cluster Autoscaler ignores unhealthyPodEvictionPolicy, if it manages the node

@@ -30,16 +30,9 @@ func volumeZone(n *Node) []check.Finding {
 
 // volumeZoneFinding returns the finding for a pod that its volume confines to a zone in which no other node fits it.
 func (n *Node) volumeZoneFinding(answer *placement.Answer, pod placement.Pod, r placement.Reason) check.Finding {
-	elsewhere := pod.Failed[placement.VolumeZone]
+	elsewhere := pod.Failed[placement.VolumeZone] // the number of nodes outside the volume's zone
 	inZone := answer.Targets - elsewhere
-	inZoneText := fmt.Sprintf("the other %s fails another scheduling check", check.Plural(inZone, "node"))
-	switch inZone {
-	case 0:
-		inZoneText = "there is no other node"
-	case 1:
-	default:
-		inZoneText = fmt.Sprintf("the other %d nodes fail another scheduling check", inZone)
-	}
+	inZoneText := otherNodesInZoneText(inZone)
 	f := check.NewFinding(report.VolumeZone, report.Proven, n.Subject(),
 		fmt.Sprintf("Volume %s of pod %s can be attached in %s only: %s elsewhere would fit the pod without it, and %s, so node %s cannot be deleted without a replacement in that zone.",
 			r.Volume, scaledown.PodName(pod.Pod), scaledown.JoinFirstFew(r.Zones), check.Plural(elsewhere, "node"), inZoneText, n.State.Name()),
@@ -64,4 +57,15 @@ func (n *Node) volumeZoneFinding(answer *placement.Answer, pod placement.Pod, r 
 		}
 	}
 	return f
+}
+
+// otherNodesInZoneText returns a clause that says why none of the count other nodes in a volume's zone can take its pod.
+func otherNodesInZoneText(count int) string {
+	switch count {
+	case 0:
+		return "there is no other node"
+	case 1:
+		return fmt.Sprintf("the other %s fails another scheduling check", check.Plural(count, "node"))
+	}
+	return fmt.Sprintf("the other %d nodes fail another scheduling check", count)
 }

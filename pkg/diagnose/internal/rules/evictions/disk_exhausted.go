@@ -19,7 +19,8 @@ func init() {
 }
 
 // diskExhausted reports a disk without free space or inodes for which the kubelet has no threshold, and so neither evicts nor reports
-// DiskPressure. That is the case for inodes on K3s, and wherever evictionHard lists only other signals.
+// DiskPressure. That is the case for inodes on K3s, and wherever evictionHard lists only other signals. If no disk is exhausted, it
+// checks the node's PIDs instead.
 func diskExhausted(n *facts.Node) []check.Finding {
 	s, ok := exhaustedSignal(n)
 	if !ok {

@@ -26,68 +26,16 @@ func evictedLocalStorage(pod *facts.Pod) []check.Finding {
 		return nil
 	}
 	subject := pod.Subject("")
-	countedUsage := ""
 	limit := formatLimit(evicted.Limit)
-	var because []report.Evidence
-	var arithmetic string
-	var remedies []check.Remedy
-	var headline string
+	var explanation storageLimitExplanation
 	switch evicted.Kind {
 	case eviction.EmptyDirLimit:
-		headline = fmt.Sprintf("volume %s exceeded its sizeLimit of %s", evicted.Volume, limit)
-		countedUsage = "all files in the volume"
-		for i, v := range pod.Object.Spec.Volumes {
-			if v.Name != evicted.Volume || v.EmptyDir == nil {
-				continue
-			}
-			size := "none"
-			if v.EmptyDir.SizeLimit != nil {
-				size = v.EmptyDir.SizeLimit.String()
-			}
-			because = append(because, pod.PodField(fmt.Sprintf("spec.volumes[%d].emptyDir.sizeLimit", i), size, "volume "+v.Name+mediumText(v.EmptyDir.Medium)+writersText(pod, v.Name)))
-		}
-		remedies = check.Remedy{Summary: fmt.Sprintf("Raise the sizeLimit of volume %s.", evicted.Volume)}.WithInstead("Write the data to a PersistentVolumeClaim.")
-		if evicted.Volume == "" {
-			headline = "an emptyDir volume exceeded its sizeLimit"
-			remedies[0].Summary = "Raise the sizeLimit of the busiest emptyDir volume."
-		} else if size, ok := parseAndDouble(limit); ok {
-			remedies = []check.Remedy{raiseSizeLimitFix(pod, evicted.Volume, size)}
-		}
-		remedies[0].Effect = "The kubelet measures usage at most every 10s and evicts the whole pod. sizeLimit does not block writes, except with medium: Memory, where it sets the tmpfs size."
+		explanation = explainEmptyDirLimit(pod, evicted, limit)
 	case eviction.PodStorageLimit:
-		countedUsage = "writable layers, logs and emptyDir volumes of all containers"
-		headline = "the pod exceeded its total ephemeral-storage limit of " + limit
-		var terms []string
-		for _, container := range pod.Containers() {
-			if q, ok := container.Resources.Limits[corev1.ResourceEphemeralStorage]; ok {
-				terms = append(terms, q.String())
-				because = append(because, pod.PodField(container.Field("spec")+".resources.limits.ephemeral-storage", q.String(), ""))
-			}
-		}
-		if len(terms) > 0 {
-			arithmetic = strings.Join(terms, ", ") + " → " + limit + " (only the largest init container counts)"
-		}
-		target := pod.OnlyContainerName()
-		if limited := containersWithStorageLimit(pod); target == "" && len(limited) == 1 {
-			target = limited[0]
-			headline = fmt.Sprintf("the pod exceeded %s of ephemeral-storage, the limit set only on %s", limit, target)
-		}
-		remedies = doubleStorageLimitFixes(pod, target, limit, "Raise limits.ephemeral-storage of the container that writes the most. The kubelet does not report which container that is.")
-		remedies[0].Effect = "The sum of the containers' limits applies to the whole pod, including emptyDir volumes."
+		explanation = explainPodStorageLimit(pod, limit)
 	case eviction.ContainerStorageLimit:
-		countedUsage = "the writable layer and logs"
-		headline = "exceeded limits.ephemeral-storage of " + limit
 		subject = pod.Subject(evicted.Container)
-		if evicted.Container == "" {
-			headline = "a container exceeded limits.ephemeral-storage of " + limit
-		}
-		for _, container := range pod.Containers() {
-			if container.Name == evicted.Container {
-				because = append(because, pod.PodField(container.Field("spec")+".resources.limits.ephemeral-storage", check.QuantityOrNone(container.Resources.Limits, corev1.ResourceEphemeralStorage), ""))
-			}
-		}
-		remedies = doubleStorageLimitFixes(pod, evicted.Container, limit, "Raise limits.ephemeral-storage of container "+evicted.Container+".")
-		remedies[0].Effect = "Volumes count toward the pod's total limit, but not toward a single container's limit."
+		explanation = explainContainerStorageLimit(pod, evicted, limit)
 	default:
 		return nil
 	}
@@ -95,18 +43,93 @@ func evictedLocalStorage(pod *facts.Pod) []check.Finding {
 	if !evicted.At.IsZero() {
 		summary += " at " + check.UTC(evicted.At)
 	}
-	f := check.NewFinding(report.EvictedLocalStorage, report.Proven, subject, fmt.Sprintf("%s: %s (%s count). The pod exceeded its own limit; the node was not short of disk or memory.", summary, evicted.CauseText(), countedUsage))
+	f := check.NewFinding(report.EvictedLocalStorage, report.Proven, subject, fmt.Sprintf("%s: %s (%s count). The pod exceeded its own limit; the node was not short of disk or memory.", summary, evicted.CauseText(), explanation.countedUsage))
 	f.Reason = "EphemeralStorageLimit"
 	if evicted.Kind == eviction.EmptyDirLimit {
 		f.Reason = "EmptyDirSizeLimit"
 		f.Key = evicted.Volume
 	}
-	f.Headline = headline
+	f.Headline = explanation.headline
 	f.Figures = evictionFigures(pod, evicted)
-	f.Because = append(evictionEvidence(pod, evicted), because...)
-	f.Arithmetic = arithmetic
-	f.Remedies = remedies
+	f.Because = append(evictionEvidence(pod, evicted), explanation.because...)
+	f.Arithmetic = explanation.arithmetic
+	f.Remedies = explanation.remedies
 	return []check.Finding{f}
+}
+
+// storageLimitExplanation has the parts of a finding that depend on which local storage limit the pod exceeded.
+type storageLimitExplanation struct {
+	headline     string
+	countedUsage string // what counts toward the limit
+	because      []report.Evidence
+	arithmetic   string
+	remedies     []check.Remedy
+}
+
+// explainEmptyDirLimit explains an eviction for exceeding the sizeLimit of an emptyDir volume.
+func explainEmptyDirLimit(pod *facts.Pod, evicted nodepressure.Eviction, limit string) (out storageLimitExplanation) {
+	out.headline = fmt.Sprintf("volume %s exceeded its sizeLimit of %s", evicted.Volume, limit)
+	out.countedUsage = "all files in the volume"
+	for i, v := range pod.Object.Spec.Volumes {
+		if v.Name != evicted.Volume || v.EmptyDir == nil {
+			continue
+		}
+		size := "none"
+		if v.EmptyDir.SizeLimit != nil {
+			size = v.EmptyDir.SizeLimit.String()
+		}
+		out.because = append(out.because, pod.PodField(fmt.Sprintf("spec.volumes[%d].emptyDir.sizeLimit", i), size, "volume "+v.Name+mediumText(v.EmptyDir.Medium)+writersText(pod, v.Name)))
+	}
+	out.remedies = check.Remedy{Summary: fmt.Sprintf("Raise the sizeLimit of volume %s.", evicted.Volume)}.WithInstead("Write the data to a PersistentVolumeClaim.")
+	if evicted.Volume == "" {
+		out.headline = "an emptyDir volume exceeded its sizeLimit"
+		out.remedies[0].Summary = "Raise the sizeLimit of the busiest emptyDir volume."
+	} else if size, ok := parseAndDouble(limit); ok {
+		out.remedies = []check.Remedy{raiseSizeLimitFix(pod, evicted.Volume, size)}
+	}
+	out.remedies[0].Effect = "The kubelet measures usage at most every 10s and evicts the whole pod. sizeLimit does not block writes, except with medium: Memory, where it sets the tmpfs size."
+	return out
+}
+
+// explainPodStorageLimit explains an eviction for exceeding the sum of the containers' ephemeral-storage limits.
+func explainPodStorageLimit(pod *facts.Pod, limit string) (out storageLimitExplanation) {
+	out.countedUsage = "writable layers, logs and emptyDir volumes of all containers"
+	out.headline = "the pod exceeded its total ephemeral-storage limit of " + limit
+	var terms []string
+	for _, container := range pod.Containers() {
+		if q, ok := container.Resources.Limits[corev1.ResourceEphemeralStorage]; ok {
+			terms = append(terms, q.String())
+			out.because = append(out.because, pod.PodField(container.Field("spec")+".resources.limits.ephemeral-storage", q.String(), ""))
+		}
+	}
+	if len(terms) > 0 {
+		out.arithmetic = strings.Join(terms, ", ") + " → " + limit + " (only the largest init container counts)"
+	}
+	target := pod.OnlyContainerName()
+	if limited := containersWithStorageLimit(pod); target == "" && len(limited) == 1 {
+		target = limited[0]
+		out.headline = fmt.Sprintf("the pod exceeded %s of ephemeral-storage, the limit set only on %s", limit, target)
+	}
+	out.remedies = doubleStorageLimitFixes(pod, target, limit, "Raise limits.ephemeral-storage of the container that writes the most. The kubelet does not report which container that is.")
+	out.remedies[0].Effect = "The sum of the containers' limits applies to the whole pod, including emptyDir volumes."
+	return out
+}
+
+// explainContainerStorageLimit explains an eviction for exceeding the ephemeral-storage limit of one container.
+func explainContainerStorageLimit(pod *facts.Pod, evicted nodepressure.Eviction, limit string) (out storageLimitExplanation) {
+	out.countedUsage = "the writable layer and logs"
+	out.headline = "exceeded limits.ephemeral-storage of " + limit
+	if evicted.Container == "" {
+		out.headline = "a container exceeded limits.ephemeral-storage of " + limit
+	}
+	for _, container := range pod.Containers() {
+		if container.Name == evicted.Container {
+			out.because = append(out.because, pod.PodField(container.Field("spec")+".resources.limits.ephemeral-storage", check.QuantityOrNone(container.Resources.Limits, corev1.ResourceEphemeralStorage), ""))
+		}
+	}
+	out.remedies = doubleStorageLimitFixes(pod, evicted.Container, limit, "Raise limits.ephemeral-storage of container "+evicted.Container+".")
+	out.remedies[0].Effect = "Volumes count toward the pod's total limit, but not toward a single container's limit."
+	return out
 }
 
 // containersWithStorageLimit returns the names of the containers with an ephemeral-storage limit. It omits init containers other than

@@ -70,18 +70,7 @@ func predecessorEvicted(pod *facts.Pod) []check.Finding {
 // evictedFinding returns the finding for a pod that the kubelet evicted or rejected under node pressure, with the fixes that suit the
 // resource and the node's current state.
 func evictedFinding(pod *facts.Pod, evicted nodepressure.Eviction) check.Finding {
-	action := "evicted the pod"
-	if evicted.Kind == eviction.NodeCondition {
-		action = "rejected the pod at admission"
-	}
-	summary := "The kubelet " + action
-	if !evicted.At.IsZero() {
-		summary += " at " + check.UTC(evicted.At)
-	}
-	summary += ": " + evicted.CauseText()
-	if consumers := evicted.ConsumersText(); consumers != "" {
-		summary += "; " + consumers
-	}
+	summary := nodePressureSummary(evicted)
 	rank, because := explainEvictionRank(pod, evicted)
 	if rank != "" {
 		summary += "; " + rank
@@ -98,34 +87,25 @@ func evictedFinding(pod *facts.Pod, evicted nodepressure.Eviction) check.Finding
 	f.Because = append(evictionEvidence(pod, evicted), because...)
 	addSignal(pod.Node, &f, evicted)
 	f.Because = append(f.Because, oomKillEvidence(pod)...)
+	// Start with the general fixes. Each of the following steps replaces or precedes them if it knows a more specific cause.
 	f.Remedies = evictionFixes(pod.Node, evicted)
 	if disk, ok := diskFreedSince(pod.Node, evicted); ok {
 		disk.addTo(pod, evicted, &f)
 	}
-	if evicted.Resource == string(corev1.ResourceMemory) && len(evicted.Consumers) == 0 && evicted.Threshold != "" && signal != nodepressure.SignalAllocatable && alloc.QOSClass(pod.Object, pod.Rules) == corev1.PodQOSGuaranteed {
+	nodeMemoryWasLow := evicted.Resource == string(corev1.ResourceMemory) && signal != nodepressure.SignalAllocatable
+	stayedWithinRequests := len(evicted.Consumers) == 0 && evicted.Threshold != "" // the message names no container above its request
+	if nodeMemoryWasLow && stayedWithinRequests && alloc.QOSClass(pod.Object, pod.Rules) == corev1.PodQOSGuaranteed {
 		f.Remedies = []check.Remedy{{Summary: "Free memory on the node. A Guaranteed pod is evicted only because of other usage, such as system services."}, check.Instead("To have other pods evicted first, raise the pod's priority."), check.Instead("If the eviction threshold is higher than the node needs, lower it.")}
 	}
-	if since := clearedAt(pod.Node, corev1.NodeConditionType(evicted.Conditions)); since.After(pod.Object.CreationTimestamp.Time) && len(nodepressure.ActiveConditions(pod.Node)) == 0 {
-		f.Figures = append(f.Figures, report.FigureNote.Row("the pressure cleared at "+pod.Clocks([]time.Time{since})))
-		f.Remedies = []check.Remedy{{Summary: "Delete this pod and recreate it, unless its controller already has. The node accepts pods again; if the pressure returns, check what fills the node.", Steps: change.Delete(change.Pod(pod.Object.Namespace, pod.Object.Name))}}
-		if metav1.GetControllerOfNoCopy(pod.Object) == nil { // deleting it would lose its spec
-			f.Remedies[0] = fix.RestartPod(pod, "Recreate this pod: the node accepts pods again. If the pressure returns, check what fills the node.")
-		}
-	}
-	if _, stillUnderPressure := nodepressure.ConditionEvidence(pod.Node, nodepressure.SignalMemory); stillUnderPressure && evicted.Resource == string(corev1.ResourceMemory) && signal != nodepressure.SignalAllocatable {
+	noteClearedPressure(pod, evicted, &f)
+	if _, stillUnderPressure := nodepressure.ConditionEvidence(pod.Node, nodepressure.SignalMemory); stillUnderPressure && nodeMemoryWasLow {
 		if outside, ok := memoryOutsidePods(pod.Node); ok {
 			f.Figures = append(f.Figures, outside.figure)
 			f.Because = append(f.Because, outside.evidence)
 			f.Remedies = append([]check.Remedy{outside.remedy}, f.Remedies...)
 		}
 	}
-	if thresholdFix, because, ok := lowerThresholdFix(pod.Node, nodepressure.IdentifySignal(pod.Node, evicted).Signals...); ok {
-		if _, hasRequestFix := requestAboveUsageFixes(pod, evicted); hasRequestFix && !evicted.IsForDisk() {
-			thresholdFix.Alternative = true
-		}
-		f.Remedies = []check.Remedy{thresholdFix, {Summary: f.Remedies[0].Summary}}
-		f.Because = append(f.Because, because)
-	}
+	preferLowerThreshold(pod, evicted, &f)
 	if culpritFixes, ok := fixesForCulpritPod(evicted); ok {
 		f.Remedies = culpritFixes
 	}
@@ -137,6 +117,47 @@ func evictedFinding(pod *facts.Pod, evicted nodepressure.Eviction) check.Finding
 	return f
 }
 
+// noteClearedPressure replaces the fixes of f with recreating the pod, if the condition for which it was rejected has cleared since its
+// creation and the node is under no other pressure.
+func noteClearedPressure(pod *facts.Pod, evicted nodepressure.Eviction, f *check.Finding) {
+	if since := clearedAt(pod.Node, corev1.NodeConditionType(evicted.Conditions)); since.After(pod.Object.CreationTimestamp.Time) && len(nodepressure.ActiveConditions(pod.Node)) == 0 {
+		f.Figures = append(f.Figures, report.FigureNote.Row("the pressure cleared at "+pod.Clocks([]time.Time{since})))
+		f.Remedies = []check.Remedy{{Summary: "Delete this pod and recreate it, unless its controller already has. The node accepts pods again; if the pressure returns, check what fills the node.", Steps: change.Delete(change.Pod(pod.Object.Namespace, pod.Object.Name))}}
+		if metav1.GetControllerOfNoCopy(pod.Object) == nil { // deleting it would lose its spec
+			f.Remedies[0] = fix.RestartPod(pod, "Recreate this pod: the node accepts pods again. If the pressure returns, check what fills the node.")
+		}
+	}
+}
+
+// preferLowerThreshold makes a lower eviction threshold the first fix of f, if the threshold is far above the default. Only the summary of
+// the previous first fix is kept.
+func preferLowerThreshold(pod *facts.Pod, evicted nodepressure.Eviction, f *check.Finding) {
+	if thresholdFix, because, ok := lowerThresholdFix(pod.Node, nodepressure.IdentifySignal(pod.Node, evicted).Signals...); ok {
+		if _, hasRequestFix := requestAboveUsageFixes(pod, evicted); hasRequestFix && !evicted.IsForDisk() {
+			thresholdFix.Alternative = true
+		}
+		f.Remedies = []check.Remedy{thresholdFix, {Summary: f.Remedies[0].Summary}}
+		f.Because = append(f.Because, because)
+	}
+}
+
+// nodePressureSummary says when and why the kubelet evicted or rejected a pod, and what the pod used. It has no final period.
+func nodePressureSummary(evicted nodepressure.Eviction) string {
+	action := "evicted the pod"
+	if evicted.Kind == eviction.NodeCondition {
+		action = "rejected the pod at admission"
+	}
+	summary := "The kubelet " + action
+	if !evicted.At.IsZero() {
+		summary += " at " + check.UTC(evicted.At)
+	}
+	summary += ": " + evicted.CauseText()
+	if consumers := evicted.ConsumersText(); consumers != "" {
+		summary += "; " + consumers
+	}
+	return summary
+}
+
 // withRequestFix adds a higher request to the fixes, because the kubelet chose this pod for exceeding its request. That fix comes first,
 // unless something else filled the disk: a request then only makes the kubelet evict another pod.
 func withRequestFix(pod *facts.Pod, eviction nodepressure.Eviction, remedies []check.Remedy) []check.Remedy {
@@ -145,6 +166,7 @@ func withRequestFix(pod *facts.Pod, eviction nodepressure.Eviction, remedies []c
 	case !ok:
 		return remedies
 	case !eviction.IsForDisk():
+		// The request replaces the general advice. Commands and alternatives stay.
 		remedies = slices.DeleteFunc(remedies, func(r check.Remedy) bool { return len(r.Steps) == 0 && !r.Alternative })
 	case !eviction.PodCausedPressure() && (eviction.Threshold != "" || !usedMuchDisk(pod, eviction)):
 		return append(remedies, diskRequestAlternative(pod, eviction)...)
@@ -172,38 +194,31 @@ func evictionFigures(pod *facts.Pod, eviction nodepressure.Eviction) []report.Fi
 		out = append(out, free)
 	}
 	if consumer, ok := eviction.LargestConsumer(); ok {
-		text := fmt.Sprintf("%s by %s, which requested %s", eviction.FormatAmount(consumer.Usage), consumer.Name, eviction.FormatAmount(consumer.Request))
-		if consumer.Pod {
-			text = fmt.Sprintf("%s, with a request of %s", eviction.FormatAmount(consumer.Usage), eviction.FormatAmount(consumer.Request))
-		}
-		if unit := countedResources[eviction.Resource]; unit != "" {
-			text = fmt.Sprintf("%s %s by %s", eviction.FormatAmount(consumer.Usage), unit, consumer.Name)
-		}
-		for _, other := range eviction.Consumers {
-			if size, err := resource.ParseQuantity(other.Usage); err == nil && other.Name != consumer.Name && size.Value() >= 256<<20 {
-				text += fmt.Sprintf("; %s by %s, which requested %s", eviction.FormatAmount(other.Usage), other.Name, eviction.FormatAmount(other.Request))
-				break
-			}
-		}
-		upperBound := withUnlistedContainers(pod, eviction)
-		if eviction.IsForDisk() && !consumer.Pod && hasDiskEmptyDir(pod) {
-			text += "; emptyDir usage is additional and not reported"
-		} else if eviction.IsForDisk() && ((eviction.Threshold != "" && !upperBound.PodCausedPressure()) || (eviction.Threshold == "" && !usedMuchDisk(pod, upperBound))) {
-			if used, _ := resource.ParseQuantity(consumer.Usage); used.Value() < 10<<20 && eviction.Resource != "inodes" {
-				text += ": too little to have filled the disk"
-			} else {
-				text += ": other usage also filled the disk"
-			}
-		}
-		if eviction.Resource == string(corev1.ResourceMemory) && usedLittleMemory(pod, upperBound) {
-			text += ": other workloads filled the node"
-		}
-		out = append(out, report.Figure{Name: "usage", Text: text})
+		out = append(out, evictedUsageFigure(pod, eviction, consumer))
 	}
 	if grace := pod.Object.Spec.TerminationGracePeriodSeconds; atHardThreshold(pod, eviction) && grace != nil && *grace > 1 {
 		out = append(out, report.Figure{Name: "grace", Text: fmt.Sprintf("1s instead of the pod's %ds, because the threshold is hard", *grace)})
 	}
 	return out
+}
+
+// evictedUsageFigure shows what the largest consumer used at an eviction, another container that used at least 256Mi, and whether the pod
+// can have filled the node itself.
+func evictedUsageFigure(pod *facts.Pod, evicted nodepressure.Eviction, consumer eviction.Consumer) report.Figure {
+	text := fmt.Sprintf("%s by %s, which requested %s", evicted.FormatAmount(consumer.Usage), consumer.Name, evicted.FormatAmount(consumer.Request))
+	if consumer.Pod {
+		text = fmt.Sprintf("%s, with a request of %s", evicted.FormatAmount(consumer.Usage), evicted.FormatAmount(consumer.Request))
+	}
+	if unit := countedResources[evicted.Resource]; unit != "" {
+		text = fmt.Sprintf("%s %s by %s", evicted.FormatAmount(consumer.Usage), unit, consumer.Name)
+	}
+	for _, other := range evicted.Consumers {
+		if size, err := resource.ParseQuantity(other.Usage); err == nil && other.Name != consumer.Name && size.Value() >= 256<<20 {
+			text += fmt.Sprintf("; %s by %s, which requested %s", evicted.FormatAmount(other.Usage), other.Name, evicted.FormatAmount(other.Request))
+			break
+		}
+	}
+	return report.Figure{Name: "usage", Text: text + otherUsageRemark(pod, evicted, consumer)}
 }
 
 // hasDiskEmptyDir reports whether the pod has an emptyDir on the node's disk. The kubelet's eviction message attributes its usage to no
@@ -325,4 +340,43 @@ func fixesForCulpritPod(eviction nodepressure.Eviction) ([]check.Remedy, bool) {
 		return check.Remedy{Summary: fmt.Sprintf("Make %s keep fewer files on the node's disk.", consumer.Name)}.WithInstead("Move the files to a dedicated volume."), true
 	}
 	return nil, false
+}
+
+// otherUsageRemark returns a remark that the reported usage is incomplete, or that it was too low to have filled the node. It returns "" if
+// neither applies. consumer is the pod's largest consumer.
+func otherUsageRemark(pod *facts.Pod, evicted nodepressure.Eviction, consumer eviction.Consumer) string {
+	upperBound := withUnlistedContainers(pod, evicted)
+	var remark string
+	if evicted.IsForDisk() {
+		remark = otherDiskUsageRemark(pod, upperBound, consumer)
+	}
+	if evicted.Resource == string(corev1.ResourceMemory) && usedLittleMemory(pod, upperBound) {
+		remark += ": other workloads filled the node"
+	}
+	return remark
+}
+
+// otherDiskUsageRemark returns a remark that the reported disk usage omits an emptyDir, or that the pod did not fill the disk alone. It
+// returns "" if neither applies. upperBound is the eviction with the most that each container can have used.
+func otherDiskUsageRemark(pod *facts.Pod, upperBound nodepressure.Eviction, consumer eviction.Consumer) string {
+	const negligibleBytes = 10 << 20
+	if !consumer.Pod && hasDiskEmptyDir(pod) {
+		return "; emptyDir usage is additional and not reported"
+	}
+	if mayHaveFilledDisk(pod, upperBound) {
+		return ""
+	}
+	if used, _ := resource.ParseQuantity(consumer.Usage); used.Value() < negligibleBytes && upperBound.Resource != "inodes" {
+		return ": too little to have filled the disk"
+	}
+	return ": other usage also filled the disk"
+}
+
+// mayHaveFilledDisk reports whether the pod used enough disk to have caused its eviction. Old kubelets do not report the threshold, so for
+// them only the size of the usage counts.
+func mayHaveFilledDisk(pod *facts.Pod, evicted nodepressure.Eviction) bool {
+	if evicted.Threshold == "" {
+		return usedMuchDisk(pod, evicted)
+	}
+	return evicted.PodCausedPressure()
 }

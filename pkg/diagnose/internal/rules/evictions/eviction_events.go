@@ -15,6 +15,33 @@ import (
 
 // evictionEvidence quotes the pod's status, the event, and the node's data about an eviction.
 func evictionEvidence(pod *facts.Pod, evicted nodepressure.Eviction) []report.Evidence {
+	out := evictionStatusEvidence(pod, evicted)
+	if evicted.Event != nil {
+		out = append(out, facts.EventEvidence(*evicted.Event, "emitted before the pod is killed"))
+		for _, key := range []string{eviction.StarvedResource, eviction.OffendingContainers, eviction.OffendingContainersUsage} {
+			if v := evicted.Event.Annotations[key]; v != "" {
+				out = append(out, report.Evidence{Source: "api:events/" + evicted.Event.Namespace + "/" + evicted.Event.Name, Field: "metadata.annotations[" + key + "]", Value: check.Clip(v)})
+			}
+		}
+	}
+	for _, e := range pod.EventsOf(pod.Node.IsNodeEvent, "EvictionThresholdMet") {
+		if evicted.At.IsZero() || check.AbsDuration(facts.LastSeen(e).Sub(evicted.At)) <= time.Minute {
+			out = append(out, facts.EventEvidence(e, "the kubelet started evicting"))
+		}
+	}
+	if evicted.Kind == eviction.NodeLow {
+		out = append(out, thresholdEvidence(pod, evicted)...)
+		if signals := eviction.Signals(evicted.Resource); len(signals) > 0 {
+			if e, ok := nodepressure.ConditionEvidence(pod.Node, signals[0]); ok {
+				out = append(out, e)
+			}
+		}
+	}
+	return out
+}
+
+// evictionStatusEvidence quotes the fields of the pod's status that show whether the eviction completed.
+func evictionStatusEvidence(pod *facts.Pod, evicted nodepressure.Eviction) []report.Evidence {
 	var out []report.Evidence
 	s := pod.Object.Status
 	if evicted.Completed {
@@ -33,27 +60,6 @@ func evictionEvidence(pod *facts.Pod, evicted nodepressure.Eviction) []report.Ev
 		}
 	} else {
 		out = append(out, pod.PodField("status.phase", string(s.Phase), "a completed eviction sets phase Failed and reason Evicted"))
-	}
-	if evicted.Event != nil {
-		out = append(out, facts.EventEvidence(*evicted.Event, "emitted before the pod is killed"))
-		for _, key := range []string{eviction.StarvedResource, eviction.OffendingContainers, eviction.OffendingContainersUsage} {
-			if v := evicted.Event.Annotations[key]; v != "" {
-				out = append(out, report.Evidence{Source: "api:events/" + evicted.Event.Namespace + "/" + evicted.Event.Name, Field: "metadata.annotations[" + key + "]", Value: check.Clip(v)})
-			}
-		}
-	}
-	for _, e := range pod.EventsOf(pod.Node.IsNodeEvent, "EvictionThresholdMet") {
-		if evicted.At.IsZero() || check.AbsDuration(facts.LastSeen(e).Sub(evicted.At)) <= time.Minute {
-			out = append(out, facts.EventEvidence(e, "the kubelet started evicting"))
-		}
-	}
-	if evicted.Kind == eviction.NodeLow {
-		out = append(out, thresholdEvidence(pod, evicted)...)
-		for _, signal := range eviction.Signals(evicted.Resource)[:min(1, len(eviction.Signals(evicted.Resource)))] {
-			if e, ok := nodepressure.ConditionEvidence(pod.Node, signal); ok {
-				out = append(out, e)
-			}
-		}
 	}
 	return out
 }

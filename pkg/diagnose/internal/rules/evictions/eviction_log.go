@@ -34,7 +34,7 @@ func lastReclaimAttempt(n *facts.Node) (r reclaimAttempt, ok bool) {
 		}
 		r.noEvictablePods = r.noEvictablePods || diskEvents.Is(line, "NoEvictablePods")
 		if m := loggedPod().FindStringSubmatch(line); m != nil {
-			r.pod = m[1] + m[2]
+			r.pod = m[1] + m[2] // one group for each log format; the other is empty
 		}
 		if m := loggedResource().FindStringSubmatch(line); m != nil {
 			r.line = line

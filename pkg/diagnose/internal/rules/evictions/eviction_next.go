@@ -78,6 +78,16 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, queue evictionQ
 	}
 	f.Headline = fmt.Sprintf("the node has %s; it evicts below %s", freeText(n, p), p.FormatAmount(p.Level))
 	f.Figures = []report.Figure{{Name: "signal", Text: fmt.Sprintf("%s: %s of %s", p.Name, p.FormatAmount(p.Available), p.FormatAmount(p.Capacity))}, {Name: "rank", Text: "this pod is evicted first, because it " + describeRank(p, next)}}
+	addNextEvictionEvidence(n, &f, p, queue)
+	if !queue.fromKubeletStats {
+		n.Gaps.AddError("nodes/"+n.Name+"/stats-summary.json", statsErr(n), "the ranking uses cgroup stats instead of the kubelet's stats", facts.KubeletEndpointAdvice(statsErr(n), "/stats/summary"))
+	}
+	addNextEvictionFixes(n, &f, p, next)
+	return f
+}
+
+// addNextEvictionEvidence adds to f the signal with its threshold and calculation, and the order in which pods would be evicted.
+func addNextEvictionEvidence(n *facts.Node, f *check.Finding, p nodepressure.Pressure, queue evictionQueue) {
 	f.Because = append(f.Because, p.Evidence...)
 	f.Because = append(f.Because, n.ConfigEvidence(p.Threshold.Field, p.Threshold.Text, describeThreshold(n, p)))
 	if condition, ok := nodepressure.ConditionEvidence(n, p.Name); ok {
@@ -93,32 +103,30 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, queue evictionQ
 		f.Because = append(f.Because, n.ConfigEvidence("evictionMinimumReclaim["+p.Threshold.Signal+"]", p.Threshold.MinReclaim,
 			"once met, the threshold stays met until "+p.FormatAmount(p.Threshold.Until(p.Capacity))+" is free"))
 	}
-	if !queue.fromKubeletStats {
-		n.Gaps.AddError("nodes/"+n.Name+"/stats-summary.json", statsErr(n), "the ranking uses cgroup stats instead of the kubelet's stats", facts.KubeletEndpointAdvice(statsErr(n), "/stats/summary"))
-	}
+}
+
+// addNextEvictionFixes adds to f the fixes for next, the pod that would be evicted first, with their figures and evidence. It starts with
+// general advice, and puts each more specific fix in front.
+func addNextEvictionFixes(n *facts.Node, f *check.Finding, p nodepressure.Pressure, next eviction.Candidate) {
+	pod := next.Pod
 	f.Remedies = []check.Remedy{{
 		Summary: "Set requests close to actual usage. Pods above their requests are evicted first.",
 		Effect:  "The kubelet evicts one pod every 10s: first pods without stats (no running container), then pods above their request, then by lower priority, then by larger excess.",
 	}}
 	f.Remedies = append(nextVictimRequestFixes(podWithoutCgroups(n, pod), p, next), f.Remedies...)
 	if nodepressure.ConditionOf(p.Name) == corev1.NodeDiskPressure && p.ThresholdMet() {
-		disk := fullDiskFixes(n, p.CountsInodes())
-		if !p.CountsInodes() && onImageDisk(n, p) {
-			disk[0].Summary = "Enlarge the disk that holds the runtime's root directory. It stores images and writable container layers."
-			disk = disk[0].WithInstead("Move the runtime's root directory to a larger disk.")
-		}
-		f.Remedies = append(disk, f.Remedies...)
+		f.Remedies = append(diskPressureFixes(n, p), f.Remedies...)
 	}
 	if breakdown, ok := diskBreakdownFigure(n); ok && resourceOfSignal(p.Name) == string(corev1.ResourceEphemeralStorage) {
 		f.Figures = append(f.Figures, breakdown)
 	}
 	if p.Name == nodepressure.SignalPIDs {
 		f.Remedies = append([]check.Remedy{findProcessLeakFix}, f.Remedies...)
-		if next.Usage > p.Capacity/4 {
+		if next.Usage > p.Capacity/4 { // this pod alone uses over a quarter of the node's PIDs
 			f.Remedies[0].Summary = fmt.Sprintf("Find what starts so many processes or threads in pod %s/%s. Set podPidsLimit in the kubelet configuration so that one pod cannot use all PIDs.", pod.Namespace, pod.Name)
 		}
 	}
-	if thresholdFix, because, ok := lowerThresholdFix(n, p.Name); ok && p.ThresholdMet() && p.Available > p.Capacity/5 {
+	if thresholdFix, because, ok := lowerThresholdFix(n, p.Name); ok && p.ThresholdMet() && p.Available > p.Capacity/5 { // met with over 20% free
 		f.Remedies = []check.Remedy{thresholdFix, {Summary: f.Remedies[0].Summary}}
 		f.Because = append(f.Because, because)
 	}
@@ -130,7 +138,6 @@ func evictionNextFinding(n *facts.Node, p nodepressure.Pressure, queue evictionQ
 	if !next.Known {
 		f.Remedies[len(f.Remedies)-1].Summary = "Get one of the pod's containers running. A pod with no running container is evicted first, regardless of request and priority."
 	}
-	return f
 }
 
 // nextVictimRequestFixes raises the request of a pod that would be evicted next because it exceeds that request. Once a disk is full,
@@ -280,4 +287,15 @@ func rankEvidence(p nodepressure.Pressure, q evictionQueue) (out []report.Eviden
 		out = append(out, e)
 	}
 	return out
+}
+
+// diskPressureFixes returns the fixes for a disk whose eviction threshold is met. If a separate image disk is out of space, they are to
+// enlarge or replace that disk.
+func diskPressureFixes(n *facts.Node, p nodepressure.Pressure) []check.Remedy {
+	disk := fullDiskFixes(n, p.CountsInodes())
+	if p.CountsInodes() || !onImageDisk(n, p) {
+		return disk
+	}
+	disk[0].Summary = "Enlarge the disk that holds the runtime's root directory. It stores images and writable container layers."
+	return disk[0].WithInstead("Move the runtime's root directory to a larger disk.")
 }

@@ -46,7 +46,7 @@ func rankForEviction(n *facts.Node, s nodepressure.Signal) (evictionQueue, bool)
 	q.fromKubeletStats = err == nil
 	memory := s.Name == nodepressure.SignalMemory || s.Name == nodepressure.SignalAllocatable
 	if !q.fromKubeletStats && !memory {
-		return q, false
+		return q, false // without the kubelet's stats, only memory usage can be read, from the cgroups
 	}
 	disks, _ := eviction.DisksOf(stats)
 	var all []eviction.Candidate

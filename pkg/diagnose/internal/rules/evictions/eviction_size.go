@@ -88,6 +88,12 @@ func requestAboveUsageFixes(pod *facts.Pod, eviction nodepressure.Eviction) ([]c
 		r, ok := containerRequestFix(pod, consumer.Name, name, used, want, why)
 		return r.WithInstead("Write the data to a persistent volume."), ok
 	}
+	return memoryRequestFixes(pod, eviction, consumer, used, want, why)
+}
+
+// memoryRequestFixes returns fixes that raise the memory request of consumer to want, as far as the node can hold it, or else advise a
+// larger node. used is the usage at the eviction, and why is the summary of the fix. It returns false if the request would not rise.
+func memoryRequestFixes(pod *facts.Pod, evicted nodepressure.Eviction, consumer eviction.Consumer, used, want int64, why string) ([]check.Remedy, bool) {
 	if reason := whyLargerNodeIsNeeded(pod, consumer.Name, used); reason != "" {
 		r := check.Remedy{Short: "use a larger node", Summary: fmt.Sprintf("Run the pod on a larger node, with requests.memory of %s: %s.", memsize.Quantity(uint64(want)), reason)}
 		return r.WithInstead(limitAlternativeText(pod, consumer.Name)), true
@@ -95,20 +101,20 @@ func requestAboveUsageFixes(pod *facts.Pod, eviction nodepressure.Eviction) ([]c
 	maxRequest, known := maxMemoryRequest(pod, consumer.Name)
 	fillsNode := known && want > maxRequest
 	if fillsNode {
-		const reserveDivisor = 50 // keep 2% free, in case a daemon's request grows
-		want = (maxRequest - maxRequest/reserveDivisor) &^ (fix.MemoryRoundingUnit - 1)
+		const reserveDivisor = 50                                                       // keep 2% free, in case a daemon's request grows
+		want = (maxRequest - maxRequest/reserveDivisor) &^ (fix.MemoryRoundingUnit - 1) // rounded down
 		why += " The new request is the most that this type of node can hold."
 	}
 	if consumer.Pod {
 		r, ok := podRequestFix(pod, want, why)
 		return []check.Remedy{r}, ok
 	}
-	r, ok := containerRequestFix(pod, consumer.Name, name, used, want, why)
+	r, ok := containerRequestFix(pod, consumer.Name, corev1.ResourceMemory, used, want, why)
 	if fillsNode {
 		r.Warn(report.CautionSideEffect, "If its usage grows further, the pod needs a larger node.")
 	}
 	switch {
-	case usedLittleMemory(pod, withUnlistedContainers(pod, eviction)):
+	case usedLittleMemory(pod, withUnlistedContainers(pod, evicted)):
 		r.Warn(report.CautionSideEffect, "The kubelet then evicts other pods first: limit those that are far above their requests.")
 	case exceedsHalfOfNodeMemory(pod, used):
 		return r.WithInstead(check.Sentences("If it keeps growing, run it on a larger node.", limitAlternativeText(pod, consumer.Name))), ok

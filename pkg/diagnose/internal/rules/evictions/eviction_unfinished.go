@@ -51,10 +51,27 @@ func unfinishedEvictionFinding(pod *facts.Pod) (check.Finding, bool) {
 	}
 	exceeded := pod.PodEvents("ExceededGracePeriod")
 	for len(exceeded) > 0 && facts.LastSeen(exceeded[0]).Before(evicted.At) {
-		exceeded = exceeded[1:]
+		exceeded = exceeded[1:] // this event belongs to an earlier attempt
 	}
 	elapsed := pod.At.Sub(evicted.At)
 	inProgress := len(exceeded) == 0 && elapsed >= 0 && elapsed <= evictionGrace
+	summary := unfinishedEvictionSummary(pod, evicted, inProgress)
+	if len(exceeded) > 0 {
+		summary += "; the runtime did not kill the pod in time (ExceededGracePeriod)"
+	}
+	f := check.NewFinding(report.EvictionUnfinished, report.Proven, pod.Subject(""), summary+". The event records an attempt, not a completed eviction.")
+	describeUnfinishedEviction(pod, &f, evicted, inProgress)
+	addUnfinishedEvictionEvidence(pod, &f, evicted, exceeded)
+	if inProgress {
+		f.Cap(report.Likely)
+	}
+	f.Remedies = unfinishedEvictionFixes(pod, evicted)
+	return f, true
+}
+
+// unfinishedEvictionSummary says when and why the kubelet started to evict the pod, and what its state is now. It has no final period.
+func unfinishedEvictionSummary(pod *facts.Pod, evicted nodepressure.Eviction, inProgress bool) string {
+	elapsed := pod.At.Sub(evicted.At)
 	startText := ""
 	elapsedText := ""
 	if !evicted.At.IsZero() {
@@ -67,11 +84,12 @@ func unfinishedEvictionFinding(pod *facts.Pod) (check.Finding, bool) {
 	if inProgress {
 		state = elapsedText + "the eviction is still in progress"
 	}
-	summary := fmt.Sprintf("The kubelet started evicting the pod%s because %s, but %s", startText, evicted.CauseText(), state)
-	if len(exceeded) > 0 {
-		summary += "; the runtime did not kill the pod in time (ExceededGracePeriod)"
-	}
-	f := check.NewFinding(report.EvictionUnfinished, report.Proven, pod.Subject(""), summary+". The event records an attempt, not a completed eviction.")
+	return fmt.Sprintf("The kubelet started evicting the pod%s because %s, but %s", startText, evicted.CauseText(), state)
+}
+
+// describeUnfinishedEviction sets the headline and figures of f: the cause of the eviction, and the pod's grace period if it has not ended.
+func describeUnfinishedEviction(pod *facts.Pod, f *check.Finding, evicted nodepressure.Eviction, inProgress bool) {
+	elapsed := pod.At.Sub(evicted.At)
 	f.Headline = "the kubelet tried to evict the pod, but it is still running"
 	f.Figures = evictionFigures(pod, evicted)
 	cause := evicted.Headline()
@@ -88,6 +106,11 @@ func unfinishedEvictionFinding(pod *facts.Pod) (check.Finding, bool) {
 	if grace := pod.Object.Spec.TerminationGracePeriodSeconds; grace != nil && elapsed >= 0 && time.Duration(*grace)*time.Second > elapsed {
 		f.Figures = append(f.Figures, report.Figure{Name: "grace", Text: fmt.Sprintf("%ds in the pod spec, until %s; the pod ignores SIGTERM", *grace, pod.Clocks([]time.Time{evicted.At.Add(time.Duration(*grace) * time.Second)}))})
 	}
+}
+
+// addUnfinishedEvictionEvidence adds to f the evidence of an eviction attempt and of what followed. exceeded are the ExceededGracePeriod
+// events since the attempt. It lowers the confidence if the node is not Ready.
+func addUnfinishedEvictionEvidence(pod *facts.Pod, f *check.Finding, evicted nodepressure.Eviction, exceeded []corev1.Event) {
 	f.Because = evictionEvidence(pod, evicted)
 	if len(exceeded) > 0 {
 		f.Because = append(f.Because, facts.EventEvidence(exceeded[len(exceeded)-1], "the pod was still running 10s, or 1.5 grace periods, after the attempt"))
@@ -95,9 +118,6 @@ func unfinishedEvictionFinding(pod *facts.Pod) (check.Finding, bool) {
 	if ready, ok := readyConditionEvidence(pod.Node); ok && ready.Value != "True" {
 		f.Cap(report.Likely) // the eviction may have finished, although the kubelet cannot report it
 		f.Because = append(f.Because, ready)
-	}
-	if inProgress {
-		f.Cap(report.Likely)
 	}
 	for _, container := range pod.Containers() {
 		if container.Running() && container.Status.State.Running.StartedAt.After(evicted.At) {
@@ -110,8 +130,6 @@ func unfinishedEvictionFinding(pod *facts.Pod) (check.Finding, bool) {
 		f.Arithmetic = "Eviction order: " + rank
 	}
 	f.Because = append(f.Because, oomKillEvidence(pod)...)
-	f.Remedies = unfinishedEvictionFixes(pod, evicted)
-	return f, true
 }
 
 // unfinishedEvictionFixes returns the fix for an eviction that did not finish: free memory if the node is low on it, and otherwise check

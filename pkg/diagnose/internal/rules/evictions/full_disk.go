@@ -20,9 +20,9 @@ import (
 // fullDiskFixes returns the fixes for a node whose disk is full, depending on what uses most of it: a pod, images or host files. inodes
 // means that the disk is out of inodes instead of space.
 func fullDiskFixes(n *facts.Node, inodes bool) []check.Remedy {
-	pod, used, ok := largestWriter(n)
+	pod, used, hasLargeWriter := largestWriter(n)
 	// The kubelet deletes a terminated pod's files, and kubectl exec cannot reach it.
-	ok = ok && !slices.ContainsFunc(n.Pods, func(p corev1.Pod) bool { return string(p.UID) == pod.PodRef.UID && !facts.IsActivePod(&p) })
+	hasLargeWriter = hasLargeWriter && !slices.ContainsFunc(n.Pods, func(p corev1.Pod) bool { return string(p.UID) == pod.PodRef.UID && !facts.IsActivePod(&p) })
 	if inodeUser, files, ok := largestInodeUser(n); ok && inodes {
 		return check.Remedy{
 			Summary: fmt.Sprintf("Make pod %s/%s create fewer files. It uses %d inodes on this disk.", inodeUser.PodRef.Namespace, inodeUser.PodRef.Name, files),
@@ -34,7 +34,7 @@ func fullDiskFixes(n *facts.Node, inodes bool) []check.Remedy {
 			Summary: fmt.Sprintf("Use larger node disks. Images use %s of this disk, and the kubelet deletes the unused ones before it evicts.", check.Bytes(images)),
 		}.WithInstead("Run fewer or smaller images on the node.")
 	}
-	noPodDominates := !ok || usageOutsidePods(n).bytes > used
+	noPodDominates := !hasLargeWriter || usageOutsidePods(n).bytes > used
 	if tool := containerTool(n); tool != "" && !inodes && noPodDominates {
 		return []check.Remedy{sharedDiskFix(tool)}
 	}
@@ -58,26 +58,32 @@ func fullDiskFixes(n *facts.Node, inodes bool) []check.Remedy {
 			Steps:   nodefix.Shell(n, change.Reads, "du --inodes -xd 4 / | sort -n | tail -20"),
 		}}
 	}
-	if ok && !inodes {
-		if logs := logUsage(pod); logs > used/2 {
-			return []check.Remedy{{
-				Summary: fmt.Sprintf("Reduce the logging of pod %s/%s, whose logs use %s of the disk. The kubelet's containerLogMaxSize and containerLogMaxFiles cap log size.",
-					pod.PodRef.Namespace, pod.PodRef.Name, check.Bytes(logs)),
-				Steps:  change.Inspect(pod.PodRef.Namespace, "logs", pod.PodRef.Name, "--all-containers", "--tail", "20"),
-				Effect: "Deleting the pod frees the space immediately.",
-			}}
-		}
-		return []check.Remedy{{
-			Summary: fmt.Sprintf("Clean up the files of pod %s/%s (%s), and set limits.ephemeral-storage. List its largest directories:", pod.PodRef.Namespace, pod.PodRef.Name, check.Bytes(used)),
-			Steps:   change.Inspect(pod.PodRef.Namespace, "exec", pod.PodRef.Name, "--", "sh", "-c", "du -xk / | sort -n | tail"),
-			Effect:  "Files written outside volumes are deleted with the pod.",
-		}}
+	if hasLargeWriter && !inodes {
+		return largestWriterFixes(pod, used)
 	}
 	return check.Remedy{
 		Summary: "Find what fills the node's disk. If pod logs, emptyDir volumes and writable layers are small, check images and host files.",
 		Steps:   listLargestDirsSteps(n, inodes),
 		Effect:  "The kubelet deletes unused images before it evicts. Pods below their requests.ephemeral-storage are evicted only after pods above theirs.",
 	}.WithInstead("Enlarge the node's disk.")
+}
+
+// largestWriterFixes returns the fix for a pod that fills the node's disk with used bytes: less logging if its logs are more than half of
+// that, and otherwise a cleanup of its files.
+func largestWriterFixes(pod kubeletstats.PodStats, used uint64) []check.Remedy {
+	if logs := logUsage(pod); logs > used/2 {
+		return []check.Remedy{{
+			Summary: fmt.Sprintf("Reduce the logging of pod %s/%s, whose logs use %s of the disk. The kubelet's containerLogMaxSize and containerLogMaxFiles cap log size.",
+				pod.PodRef.Namespace, pod.PodRef.Name, check.Bytes(logs)),
+			Steps:  change.Inspect(pod.PodRef.Namespace, "logs", pod.PodRef.Name, "--all-containers", "--tail", "20"),
+			Effect: "Deleting the pod frees the space immediately.",
+		}}
+	}
+	return []check.Remedy{{
+		Summary: fmt.Sprintf("Clean up the files of pod %s/%s (%s), and set limits.ephemeral-storage. List its largest directories:", pod.PodRef.Namespace, pod.PodRef.Name, check.Bytes(used)),
+		Steps:   change.Inspect(pod.PodRef.Namespace, "exec", pod.PodRef.Name, "--", "sh", "-c", "du -xk / | sort -n | tail"),
+		Effect:  "Files written outside volumes are deleted with the pod.",
+	}}
 }
 
 // diskWithoutThresholdFixes returns the fixes for a full disk that has no eviction threshold. Unlike fullDiskFixes, it may advise deleting
@@ -126,6 +132,7 @@ func lowerThresholdFix(n *facts.Node, signals ...string) (check.Remedy, report.E
 			continue
 		}
 		defaultText := check.Percent(nodepressure.DefaultDiskThresholds[t.Signal])
+		// A disk threshold counts as too high from 1.5 times its default.
 		tooHigh := 1.5 * nodepressure.DefaultDiskThresholds[t.Signal] * float64(capacity)
 		if nodepressure.ConditionOf(t.Signal) == corev1.NodeMemoryPressure {
 			// A large node may need more than the default, so allow up to 10% of its memory.
@@ -262,7 +269,7 @@ func usageOutsidePods(n *facts.Node) (out otherFiles) {
 	} else {
 		for _, fs := range []*kubeletstats.FsStats{r.ImageFs, r.ContainerFs} {
 			switch {
-			case fs == nil, hasSize(fs) && !sameDisk(disk, fs):
+			case fs == nil, hasSize(fs) && !sameDisk(disk, fs): // absent, or on another disk
 				continue
 			case fs.Used == nil:
 				out.includesImages = true
@@ -291,7 +298,8 @@ func usageOutsidePods(n *facts.Node) (out otherFiles) {
 	return out
 }
 
-// inodesOutsidePods reports whether most inodes in use belong to no pod and no image. includesImages means that the images' share is unknown.
+// inodesOutsidePods reports whether most inodes in use belong to no pod and no image. withImages is set if the share of the images
+// is unknown, so that their inodes count as outside.
 func inodesOutsidePods(n *facts.Node) (mostlyOutside, withImages bool) {
 	stats, err := n.Stats()
 	disk := stats.Node.Fs
