@@ -49,6 +49,7 @@ func memoryOutsidePods(n *facts.Node) (hostMemoryUse, bool) {
 	if pods > used/2 {
 		return hostMemoryUse{}, false
 	}
+	// If processes use at most half, the rest is page cache or kernel memory. Otherwise, host services use it.
 	if m.RSS != nil && *m.RSS <= used/2 {
 		return hostMemoryUse{
 			figure:   report.Figure{Name: "usage", Text: fmt.Sprintf("%s, of which processes use %s; the rest is page cache or kernel memory", check.Bytes(used), check.Bytes(*m.RSS))},

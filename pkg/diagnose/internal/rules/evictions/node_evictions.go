@@ -21,33 +21,9 @@ func init() { nodeRule(nodeEvictions, report.EvictedNodePressure) }
 // nodeEvictions returns one finding that summarizes the node's pods that the kubelet evicted under node pressure.
 func nodeEvictions(n *facts.Node) []check.Finding {
 	const maxNamed = 5
-	var newest nodepressure.Eviction
-	var newestPod *facts.Pod
-	undated := false // an eviction without a time may be more recent than newest
-	var names []string
-	var because []report.Evidence
-	for i := range n.Pods {
-		pod := podWithoutCgroups(n, &n.Pods[i])
-		evicted, ok := nodepressure.LastEviction(pod)
-		if !ok || !evicted.Completed || evicted.Kind != eviction.NodeLow {
-			continue
-		}
-		names = append(names, pod.Object.Namespace+"/"+pod.Object.Name)
-		if len(because) < maxNamed {
-			because = append(because, pod.PodField("status.message", check.Clip(pod.Object.Status.Message), "evicted"))
-			if pod.Object.Status.Message == "" {
-				because[len(because)-1] = evictionEvidence(pod, evicted)[1]
-			}
-		}
-		if evicted.At.IsZero() {
-			evicted.At = nodepressure.LastTerminationTime(pod)
-			undated = undated || evicted.At.IsZero()
-		}
-		if evicted.At.After(newest.At) || newest.Resource == "" {
-			newest = evicted
-			newestPod = pod
-		}
-	}
+	evicted := pressureEvictionsOn(n, maxNamed)
+	names := evicted.names
+	newest := evicted.newest
 	if len(names) == 0 {
 		return nil
 	}
@@ -61,13 +37,13 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 		when = ", most recently at " + check.UTC(newest.At)
 	}
 	f := check.NewFinding(report.EvictedNodePressure, report.Proven, n.Subject(), fmt.Sprintf(
-		"The kubelet evicted %s%s: %s; %s%s.", check.Plural(len(names), "pod"), when, newest.CauseText(), check.Join(names[:min(maxNamed, len(names))]), more), because...)
+		"The kubelet evicted %s%s: %s; %s%s.", check.Plural(len(names), "pod"), when, newest.CauseText(), check.Join(names[:min(maxNamed, len(names))]), more), evicted.evidence...)
 	shortage, _ := describeShortage(n, newest)
 	f.Headline = fmt.Sprintf("%s evicted because %s", check.Plural(len(names), "pod"), shortage)
 	addSignal(n, &f, newest)
 	markOngoing(n, &f, newest, len(names))
 	if !newest.At.IsZero() {
-		f.Figures = append(f.Figures, report.Figure{Name: "last", Text: newestPod.Clocks([]time.Time{newest.At})})
+		f.Figures = append(f.Figures, report.Figure{Name: "last", Text: evicted.newestPod.Clocks([]time.Time{newest.At})})
 	}
 	if free, ok := signalFigure(n, newest); ok {
 		f.Figures = append(f.Figures, free)
@@ -87,10 +63,50 @@ func nodeEvictions(n *facts.Node) []check.Finding {
 	if topPod, ok := topMemoryPodFigure(n); ok && f.State == "low on memory" {
 		f.Figures = append(f.Figures, topPod)
 	}
+	// markOngoing sets a state only if the pressure persists.
 	if f.State == "" {
-		markPast(n, &f, newest, undated)
+		markPast(n, &f, newest, evicted.undated)
 	}
 	return []check.Finding{f}
+}
+
+// pressureEvictions describes the pods that the kubelet evicted from a node under node pressure.
+type pressureEvictions struct {
+	names     []string
+	evidence  []report.Evidence
+	newest    nodepressure.Eviction
+	newestPod *facts.Pod
+	// undated is set if an eviction has no time, and so may be more recent than newest.
+	undated bool
+}
+
+// pressureEvictionsOn collects the node's completed evictions for node pressure, with evidence for the first maxEvidence of them.
+func pressureEvictionsOn(n *facts.Node, maxEvidence int) pressureEvictions {
+	var found pressureEvictions
+	for i := range n.Pods {
+		pod := podWithoutCgroups(n, &n.Pods[i])
+		evicted, ok := nodepressure.LastEviction(pod)
+		if !ok || !evicted.Completed || evicted.Kind != eviction.NodeLow {
+			continue
+		}
+		found.names = append(found.names, pod.Object.Namespace+"/"+pod.Object.Name)
+		if len(found.evidence) < maxEvidence {
+			evidence := pod.PodField("status.message", check.Clip(pod.Object.Status.Message), "evicted")
+			if pod.Object.Status.Message == "" {
+				evidence = evictionEvidence(pod, evicted)[1]
+			}
+			found.evidence = append(found.evidence, evidence)
+		}
+		if evicted.At.IsZero() {
+			evicted.At = nodepressure.LastTerminationTime(pod)
+			found.undated = found.undated || evicted.At.IsZero()
+		}
+		if evicted.At.After(found.newest.At) || found.newest.Resource == "" {
+			found.newest = evicted
+			found.newestPod = pod
+		}
+	}
+	return found
 }
 
 // markPast marks the finding as past if the last sign of the pressure is old, because evicted pods remain until they are deleted. undated
@@ -126,7 +142,9 @@ func clearedAt(n *facts.Node, condition corev1.NodeConditionType) time.Time {
 			return nodeCondition.Type == corev1.NodeReady && nodeCondition.LastTransitionTime.Sub(c.LastTransitionTime.Time).Abs() < time.Minute
 		})
 		cleared := c.Type == condition && c.Status == corev1.ConditionFalse
-		if cleared && !changedWithReady && c.LastTransitionTime.Sub(n.Object.CreationTimestamp.Time) > 5*time.Minute {
+		// A condition that has been false since the node's first minutes was never set.
+		changedAfterStartup := c.LastTransitionTime.Sub(n.Object.CreationTimestamp.Time) > 5*time.Minute
+		if cleared && !changedWithReady && changedAfterStartup {
 			return c.LastTransitionTime.Time
 		}
 	}

@@ -40,62 +40,15 @@ func pressureWithoutRanking(n *facts.Node) []check.Finding {
 		n.Gaps.AddError("nodes/"+n.Name+"/stats-summary.json", statsErr(n), "eviction signals and the eviction order of pods", facts.KubeletEndpointAdvice(statsErr(n), "/stats/summary"))
 		switch nodepressure.ConditionOf(signal) {
 		case corev1.NodeDiskPressure:
-			inodes := reclaimsInodes(n)
-			f.Headline = "DiskPressure: free disk space crossed the kubelet's eviction threshold"
-			if inodes {
-				f.Headline = "DiskPressure: the disk is almost out of inodes, so the kubelet evicts pods"
-			}
-			f.Remedies = fullDiskFixes(n, inodes)
-			if breakdown, ok := diskBreakdownFigure(n); ok {
-				f.Figures = append(f.Figures, breakdown)
-			}
-			if fuller, other, ok := fullerDisk(n); ok {
-				f.Headline = fmt.Sprintf("DiskPressure: only %s free on %s", fuller.FormatAmount(fuller.Available), diskNames[fuller.Name])
-				f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("%s is free on %s, which is a separate filesystem", other.FormatAmount(other.Available), diskNames[other.Name])))
-				f.Because = append(f.Because, fuller.Evidence...)
-			}
-			if e, ok := imageGCEvent(n); ok {
-				f.Because = append(f.Because, e)
-				f.Figures = append(f.Figures, imageGCFigure)
-			}
+			describeUnrankedDiskPressure(n, &f)
 		case corev1.NodePIDPressure:
 			f.Headline = "PIDPressure: almost all PIDs are in use, so the kubelet evicts pods"
 			f.Remedies = []check.Remedy{findProcessLeakFix}
 		default:
-			if e, ok := impossibleMemorySignal(n); ok {
-				f.Headline = "false MemoryPressure: the kubelet logs negative available memory"
-				f.Summary = "The node reports MemoryPressure and evicts pods based on an impossible value for available memory. This is a kubelet bug, not a memory shortage."
-				f.Because = append(f.Because, e)
-				f.Remedies = []check.Remedy{{Summary: "Restart the kubelet. If the problem returns, upgrade the kubelet.", Steps: nodefix.RestartKubelet(n)}}
-				break
-			}
-			f.Headline = "MemoryPressure: available memory crossed the kubelet's eviction threshold"
-			f.Remedies = []check.Remedy{{
-				Summary: "Stop or move pods that have no memory limit or are far above their request. If all pods are small, check the node's system services.",
-				Steps:   nodefix.TopMemory(n),
-			}}
-			if topPod, ok := topMemoryPodFigure(n); ok {
-				f.Figures = append(f.Figures, topPod)
-			}
-			if outside, ok := memoryOutsidePods(n); ok {
-				f.Figures = append(f.Figures, outside.figure)
-				f.Because = append(f.Because, outside.evidence)
-				f.Remedies = []check.Remedy{outside.remedy}
-			}
+			describeUnrankedMemoryPressure(n, &f)
 		}
 		describeThresholds(n, &f, signal)
-		if i := slices.IndexFunc(nodepressure.Signals(n), func(s nodepressure.Signal) bool { return s.Name == signal }); i >= 0 && len(f.Figures) == 0 && !reclaimsInodes(n) {
-			p := nodepressure.Pressure{Signal: nodepressure.Signals(n)[i]}
-			f.Figures = []report.Figure{{Name: "free", Text: p.FormatAmount(p.Available) + " of " + p.FormatAmount(p.Capacity)}}
-			f.Because = append(f.Because, p.Evidence...)
-			if nodepressure.ConditionOf(signal) == corev1.NodeDiskPressure && float64(p.Available) > nodepressure.DefaultDiskThresholds["imagefs.available"]*float64(p.Capacity) {
-				f.State = "disk pressure"
-				f.Headline = "the node rejects new pods, although free space is above the default thresholds"
-				f.Figures = append(f.Figures, report.FigureCause.Row("possibly inodes, another disk, a custom threshold, or pressure that cleared in the last 5m"))
-				f.Remedies = []check.Remedy{{Summary: "Check free space and inodes on both nodefs and imagefs, and clean up the one that is low.",
-					Steps: showFreeSpaceSteps(n)}}
-			}
-		}
+		addFreeAmountFallback(n, &f, signal)
 		addPressureHistory(n, &f, signal, condition.At.Time)
 		out = append(out, f)
 	}
@@ -105,7 +58,75 @@ func pressureWithoutRanking(n *facts.Node) []check.Finding {
 	return slices.Concat(outOfDisk(n), recentPressureFromEvents(n), pressureFromLog(n), imageGCInsufficient(n), imageGCFailing(n))
 }
 
-// addPressureHistory adds what the kubelet has done about a pressure, and how long it has lasted.
+// describeUnrankedDiskPressure sets the headline, figures and fixes of a finding about DiskPressure.
+func describeUnrankedDiskPressure(n *facts.Node, f *check.Finding) {
+	inodes := reclaimsInodes(n)
+	f.Headline = "DiskPressure: free disk space crossed the kubelet's eviction threshold"
+	if inodes {
+		f.Headline = "DiskPressure: the disk is almost out of inodes, so the kubelet evicts pods"
+	}
+	f.Remedies = fullDiskFixes(n, inodes)
+	if breakdown, ok := diskBreakdownFigure(n); ok {
+		f.Figures = append(f.Figures, breakdown)
+	}
+	if fuller, other, ok := fullerDisk(n); ok {
+		f.Headline = fmt.Sprintf("DiskPressure: only %s free on %s", fuller.FormatAmount(fuller.Available), diskNames[fuller.Name])
+		f.Figures = append(f.Figures, report.FigureNote.Row(fmt.Sprintf("%s is free on %s, which is a separate filesystem", other.FormatAmount(other.Available), diskNames[other.Name])))
+		f.Because = append(f.Because, fuller.Evidence...)
+	}
+	if e, ok := imageGCEvent(n); ok {
+		f.Because = append(f.Because, e)
+		f.Figures = append(f.Figures, imageGCFigure)
+	}
+}
+
+// describeUnrankedMemoryPressure sets the headline, figures and fixes of a finding about MemoryPressure. The cause is a kubelet bug, the
+// pods, or memory that belongs to no pod.
+func describeUnrankedMemoryPressure(n *facts.Node, f *check.Finding) {
+	if e, ok := impossibleMemorySignal(n); ok {
+		f.Headline = "false MemoryPressure: the kubelet logs negative available memory"
+		f.Summary = "The node reports MemoryPressure and evicts pods based on an impossible value for available memory. This is a kubelet bug, not a memory shortage."
+		f.Because = append(f.Because, e)
+		f.Remedies = []check.Remedy{{Summary: "Restart the kubelet. If the problem returns, upgrade the kubelet.", Steps: nodefix.RestartKubelet(n)}}
+		return
+	}
+	f.Headline = "MemoryPressure: available memory crossed the kubelet's eviction threshold"
+	f.Remedies = []check.Remedy{{
+		Summary: "Stop or move pods that have no memory limit or are far above their request. If all pods are small, check the node's system services.",
+		Steps:   nodefix.TopMemory(n),
+	}}
+	if topPod, ok := topMemoryPodFigure(n); ok {
+		f.Figures = append(f.Figures, topPod)
+	}
+	if outside, ok := memoryOutsidePods(n); ok {
+		f.Figures = append(f.Figures, outside.figure)
+		f.Because = append(f.Because, outside.evidence)
+		f.Remedies = []check.Remedy{outside.remedy}
+	}
+}
+
+// addFreeAmountFallback shows the signal's free amount in a finding that has no figure yet, unless the pressure is about inodes. If free
+// disk space is above the default thresholds, it does not explain the pressure, and the finding is reworded to say so.
+func addFreeAmountFallback(n *facts.Node, f *check.Finding, signal string) {
+	i := slices.IndexFunc(nodepressure.Signals(n), func(s nodepressure.Signal) bool { return s.Name == signal })
+	if i < 0 || len(f.Figures) > 0 || reclaimsInodes(n) {
+		return
+	}
+	p := nodepressure.Pressure{Signal: nodepressure.Signals(n)[i]}
+	f.Figures = []report.Figure{{Name: "free", Text: p.FormatAmount(p.Available) + " of " + p.FormatAmount(p.Capacity)}}
+	f.Because = append(f.Because, p.Evidence...)
+	aboveDiskDefaults := float64(p.Available) > nodepressure.DefaultDiskThresholds["imagefs.available"]*float64(p.Capacity)
+	if nodepressure.ConditionOf(signal) == corev1.NodeDiskPressure && aboveDiskDefaults {
+		f.State = "disk pressure"
+		f.Headline = "the node rejects new pods, although free space is above the default thresholds"
+		f.Figures = append(f.Figures, report.FigureCause.Row("possibly inodes, another disk, a custom threshold, or pressure that cleared in the last 5m"))
+		f.Remedies = []check.Remedy{{Summary: "Check free space and inodes on both nodefs and imagefs, and clean up the one that is low.",
+			Steps: showFreeSpaceSteps(n)}}
+	}
+}
+
+// addPressureHistory adds what the kubelet has done about a pressure. If the finding has at most two figures, it also adds how long the
+// pressure has lasted.
 func addPressureHistory(n *facts.Node, f *check.Finding, signal string, since time.Time) {
 	if r, ok := lastReclaimAttempt(n); ok && slices.ContainsFunc(eviction.Signals(r.Resource), func(s string) bool { return nodepressure.ConditionOf(s) == nodepressure.ConditionOf(signal) }) {
 		addReclaimOutcome(n, f, r)
@@ -204,7 +225,8 @@ func outOfDisk(n *facts.Node) []check.Finding {
 	return nil
 }
 
-// recentPressureFromEvents reports cleared pressure from the kubelet's events, which are kept for an hour.
+// recentPressureFromEvents reports cleared pressure from the kubelet's events, which are kept for an hour. It returns nil if evicted pods
+// already show that pressure.
 func recentPressureFromEvents(n *facts.Node) []check.Finding {
 	events := n.EventsOf(n.IsNodeEvent, "EvictionThresholdMet")
 	if len(events) == 0 || len(nodeEvictions(n)) > 0 || n.At.Sub(facts.LastSeen(events[len(events)-1])) > time.Hour {
@@ -212,6 +234,7 @@ func recentPressureFromEvents(n *facts.Node) []check.Finding {
 	}
 	last := events[len(events)-1]
 	resource := strings.TrimPrefix(last.Message, "Attempting to reclaim ")
+	// Reword the event as an eviction message, so that the parser and the fixes for evictions apply.
 	evicted := nodepressure.Eviction{Message: eviction.ParseMessage("The node was low on resource: " + resource + ".")}
 	if evicted.Kind != eviction.NodeLow {
 		return nil
@@ -232,7 +255,8 @@ func recentPressureFromEvents(n *facts.Node) []check.Finding {
 // negativeMemory matches a negative memory.available in the kubelet's log, in structured or older format.
 var negativeMemory = lazyregexp.New(`signal="?memory\.available"?[^\n]*?(?:observed |available: |available=")(-[0-9]+[KMG]?i?)`)
 
-// impossibleMemorySignal finds in the kubelet's log a negative memory.available that exceeds the node's capacity.
+// impossibleMemorySignal returns evidence if the kubelet's log shows a memory.available that is below zero by at least the node's whole
+// capacity.
 func impossibleMemorySignal(n *facts.Node) (report.Evidence, bool) {
 	data, err := n.Files.File("kubelet.log")
 	if err != nil || n.Object == nil {

@@ -51,7 +51,7 @@ func volumeFull(podFacts *facts.Pod) []check.Finding {
 			"Volume %s (PersistentVolumeClaim %s) has %s of %s free. Writes to it fail with \"No space left on device\".", v.Name, v.Claim.Name, format(*free), format(*total)),
 			report.Evidence{Source: nodepressure.StatsSource, Field: fmt.Sprintf("pods[%s].volume[%s].%s", podFacts.Object.Name, v.Name, field), Value: fmt.Sprint(*free), Means: "of " + fmt.Sprint(*total)})
 		f.Headline = fmt.Sprintf("PersistentVolumeClaim %s has no %s left", v.Claim.Name, exhausted)
-		if exhausted == "inodes" && hasSize(&v.FsStats) && *v.Available > *v.Capacity/20 {
+		if exhausted == "inodes" && hasSize(&v.FsStats) && *v.Available > *v.Capacity/20 { // over 5% of the space is free
 			f.Figures = []report.Figure{{Name: "space", Text: check.Bytes(*v.Available) + " free, but new files also need inodes"}}
 		}
 		f.Remedies = expandClaimFixes(v, exhausted)
@@ -81,9 +81,11 @@ func expandClaimFixes(v kubeletstats.VolumeStats, exhausted string) []check.Reme
 		r.Summary = "Expand the PersistentVolumeClaim, if its StorageClass allows it. A larger volume has more inodes."
 		instead = "Delete small files from the volume."
 	}
-	if v.Capacity != nil && *v.Capacity > 0 && *v.Capacity < 1<<60 {
+	if v.Capacity != nil && *v.Capacity > 0 && *v.Capacity < 1<<60 { // the upper bound prevents an overflow
 		const gi = 1 << 30
-		size := resource.NewQuantity(int64((*v.Capacity/2*3+gi-1)/gi*gi), resource.BinarySI)
+		expanded := *v.Capacity / 2 * 3
+		wholeGi := (expanded + gi - 1) / gi
+		size := resource.NewQuantity(int64(wholeGi*gi), resource.BinarySI)
 		claim := change.Object{APIVersion: "v1", Kind: "PersistentVolumeClaim", Namespace: v.Claim.Namespace, Name: v.Claim.Name}
 		r.Steps = change.MergePatch(claim, change.Field(size.String(), "spec", "resources", "requests", "storage"))
 	}

@@ -38,7 +38,7 @@ func (c viewerClock) allowedTimesText(w week.Week, reasons []karpenter.Reason) s
 	for _, reason := range reasons {
 		blocked := w.Blocked(reason)
 		sameTimes := slices.DeleteFunc(slices.Clone(reasons), func(other karpenter.Reason) bool { return w.Blocked(other) != blocked })
-		if sameTimes[0] == reason {
+		if sameTimes[0] == reason { // list each group once, at its first reason
 			parts = append(parts, joinReasons(sameTimes)+" only "+c.timesText(week.Always.Without(blocked)))
 		}
 	}

@@ -23,6 +23,7 @@ const (
 // empty if the allowance does not change, or if the nodes are unknown.
 func (p *Pool) dayTimelineFigures(s ReasonState) []report.Figure {
 	from := p.At.In(p.ClockZone())
+	// Start at the full hour in the viewer's time zone.
 	from = from.Add(-time.Duration(from.Minute())*time.Minute - time.Duration(from.Second())*time.Second - time.Duration(from.Nanosecond()))
 	segments := p.Spec.Timeline(s.Reason, p.budgets.nodeCountFor(s.Usage), from, from.Add(dayCells*dayCell))
 	if !p.NodesKnown() || len(segments) < 2 {
@@ -32,7 +33,7 @@ func (p *Pool) dayTimelineFigures(s ReasonState) []report.Figure {
 	seen := map[int]bool{}
 	for i := range dayCells {
 		at := from.Add(time.Duration(i) * dayCell)
-		if i%12 == 0 {
+		if i%12 == 0 { // label every sixth hour: two digits and ten spaces span its 12 cells
 			hours.WriteString(at.Format("15") + strings.Repeat(" ", 10))
 		}
 		least := budget.Unlimited
@@ -44,6 +45,7 @@ func (p *Pool) dayTimelineFigures(s ReasonState) []report.Figure {
 		seen[least] = true
 		marks.WriteString(dayMark(least))
 	}
+	// The marks only distinguish blocked from allowed, so the day must have both.
 	if len(seen) < 2 || !seen[0] {
 		return nil
 	}
@@ -94,7 +96,7 @@ func (p *Pool) neededNodesNote() []report.Figure {
 	return []report.Figure{report.FigureNote.Row(fmt.Sprintf("Pod requests need at least %d of the %d nodes.", needed, nodes))}
 }
 
-// withNeededNodesNote adds to the first finding of a pool how many nodes it needs.
+// withNeededNodesNote adds a note on how many nodes the pool needs to the first finding, if that has room for another figure.
 func (p *Pool) withNeededNodesNote(findings []check.Finding) []check.Finding {
 	const mostFigures = 4
 	if len(findings) > 0 && len(findings[0].Figures) < mostFigures {
@@ -109,11 +111,27 @@ func (p *Pool) zeroBudgetFigure(group []ReasonState) report.Figure {
 	i := group[0].Allowance.DecidedBy[0]
 	b := &p.Spec.Budgets[i]
 	text := fmt.Sprintf("spec.disruption.budgets[%d] allows %s nodes", i, strings.Replace(b.Nodes, "%", "% of", 1))
+	text += zeroBudgetTimesText(p, i, group[0])
+	if b.Reasons == nil && len(group) < len(p.budgets.states) {
+		text += "; it lists no reasons, so it covers " + joinStateReasons(group)
+	} else if b.Reasons == nil {
+		text += " for every reason"
+		if name := p.emptyNode(); name != "" && !p.BudgetsOnly {
+			text += ", so even empty node " + name + " is not removed"
+		}
+	}
+	return report.FigureCause.Row(text)
+}
+
+// zeroBudgetTimesText says when budget i applies, with a leading space. state is that of a reason that the budget blocks now.
+func zeroBudgetTimesText(p *Pool, i int, state ReasonState) string {
+	b := &p.Spec.Budgets[i]
+	text := ""
 	if w, ok := b.Current(p.At); ok && shorterThanDay(w) {
 		text += fmt.Sprintf(" from %s to %s", w.From.In(p.ClockZone()).Format("15:04"), w.To.In(p.ClockZone()).Format("15:04"))
-		if !group[0].willChange {
+		if !state.willChange {
 			text += ", and other windows cover the rest"
-		} else if group[0].until.After(w.To) {
+		} else if state.until.After(w.To) {
 			text += ", and other windows follow it"
 		}
 	}
@@ -131,15 +149,7 @@ func (p *Pool) zeroBudgetFigure(group []ReasonState) report.Figure {
 			text += " " + p.clock.timesText(entry.Times)
 		}
 	}
-	if b.Reasons == nil && len(group) < len(p.budgets.states) {
-		text += "; it lists no reasons, so it covers " + joinStateReasons(group)
-	} else if b.Reasons == nil {
-		text += " for every reason"
-		if name := p.emptyNode(); name != "" && !p.BudgetsOnly {
-			text += ", so even empty node " + name + " is not removed"
-		}
-	}
-	return report.FigureCause.Row(text)
+	return text
 }
 
 // zeroHeadline says which reasons the budgets block, and until when.

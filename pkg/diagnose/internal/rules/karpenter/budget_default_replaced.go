@@ -75,10 +75,13 @@ func (c corrector) unlimitedReasons(w week.Week) []karpenter.Reason {
 	})
 }
 
-// hasUnlimitedTime reports whether a reason has no limit at some time, even with the dated budgets. It looks at a fixed leap year, so that
-// the answer does not depend on the clock.
+// hasUnlimitedTime reports whether a reason has no limit at some time, even with the budgets that apply only on certain dates. It looks at
+// a fixed leap year, so that the answer does not depend on the clock.
 func hasUnlimitedTime(w week.Week, reason karpenter.Reason) bool {
-	unlimited := w.Unlimited(reason)
+	unlimitedWeekly := w.Unlimited(reason)
+	if unlimitedWeekly.IsEmpty() {
+		return false
+	}
 	var dated budget.Pool
 	for i := range w.Entries {
 		if w.Entries[i].Dated {
@@ -86,8 +89,13 @@ func hasUnlimitedTime(w week.Week, reason karpenter.Reason) bool {
 		}
 	}
 	from := time.Date(2028, time.January, 1, 0, 0, 0, 0, time.UTC)
-	return !unlimited.IsEmpty() && slices.ContainsFunc(dated.Timeline(reason, 1, from, from.AddDate(1, 0, 0)), func(s budget.Segment) bool {
-		return s.Allowed == budget.Unlimited && !unlimited.And(week.Span(week.MinuteOf(s.From), int(s.To.Sub(s.From).Minutes()))).IsEmpty()
+	// Look for a period that no dated budget limits, and that includes a time that no weekly budget limits.
+	return slices.ContainsFunc(dated.Timeline(reason, 1, from, from.AddDate(1, 0, 0)), func(s budget.Segment) bool {
+		if s.Allowed != budget.Unlimited {
+			return false
+		}
+		period := week.Span(week.MinuteOf(s.From), int(s.To.Sub(s.From).Minutes()))
+		return !unlimitedWeekly.And(period).IsEmpty()
 	})
 }
 
@@ -105,32 +113,34 @@ func (c corrector) limitUnlimitedTimes(w week.Week) (weekEdit, bool) {
 // with its own window is blocked outside that window instead. ok is false if no suitable limit exists.
 func addLimits(w week.Week, unlimited []karpenter.Reason, blockOutsideWindow bool) (e weekEdit, ok bool) {
 	e.week = w
-	var confined []karpenter.Reason
-	var values []week.Value
-	limited := map[week.Value][]karpenter.Reason{}
+	var onlyInWindow []karpenter.Reason
+	var limits []week.Value // the keys of reasonsByLimit, in the order in which they were added
+	reasonsByLimit := map[week.Value][]karpenter.Reason{}
 	for _, reason := range week.Sorted(w.Reasons) {
-		value, exists := limitFor(w, reason)
-		switch isUnlimited := slices.Contains(unlimited, reason); {
-		case isUnlimited && blockOutsideWindow && hasOwnWindow(w, reason, unlimited):
-			value = week.Zero
-			confined = append(confined, reason)
-		case isUnlimited && !exists:
-			return e, false
-		case !exists, !hasUnlimitedTime(w, reason):
+		limit, hasLimit := limitFor(w, reason)
+		needsLimit := slices.Contains(unlimited, reason)
+		if needsLimit && blockOutsideWindow && hasOwnWindow(w, reason, unlimited) {
+			onlyInWindow = append(onlyInWindow, reason)
+			e.week = e.week.Limit(w.Unlimited(reason), week.Zero, reason)
 			continue
-		default: // an unused reason gets the limit too, which keeps the list short
-			limited[value] = append(limited[value], reason)
-			if !slices.Contains(values, value) {
-				values = append(values, value)
-			}
 		}
-		e.week = e.week.Limit(w.Unlimited(reason), value, reason)
+		if needsLimit && !hasLimit {
+			return e, false
+		}
+		// A reason that the pool does not use gets the limit too, which keeps the list of budgets short.
+		if hasLimit && hasUnlimitedTime(w, reason) {
+			reasonsByLimit[limit] = append(reasonsByLimit[limit], reason)
+			if !slices.Contains(limits, limit) {
+				limits = append(limits, limit)
+			}
+			e.week = e.week.Limit(w.Unlimited(reason), limit, reason)
+		}
 	}
-	if len(confined) > 0 {
-		e.summary = fmt.Sprintf("Allow %s only in %s.", joinReasons(confined), check.Verb(len(confined), "its window", "their windows"))
+	if len(onlyInWindow) > 0 {
+		e.summary = fmt.Sprintf("Allow %s only in %s.", joinReasons(onlyInWindow), check.Verb(len(onlyInWindow), "its window", "their windows"))
 	}
-	for _, value := range values {
-		e.summary = check.Sentences(e.summary, fmt.Sprintf("Limit %s to %s where there is no limit.", joinReasons(limited[value]), value))
+	for _, limit := range limits {
+		e.summary = check.Sentences(e.summary, fmt.Sprintf("Limit %s to %s where there is no limit.", joinReasons(reasonsByLimit[limit]), limit))
 	}
 	return e, true
 }
@@ -146,7 +156,11 @@ func limitFor(w week.Week, reason karpenter.Reason) (value week.Value, ok bool) 
 	}
 	for _, value := range values {
 		limitsNothing := value.Percent && value.N >= 100
-		if value != week.Zero && !limitsNothing && !slices.ContainsFunc(values[1:], func(dated week.Value) bool { return !dated.AtMost(value) }) {
+		if value == week.Zero || limitsNothing {
+			continue
+		}
+		lowersDatedBudget := slices.ContainsFunc(values[1:], func(dated week.Value) bool { return !dated.AtMost(value) })
+		if !lowersDatedBudget {
 			return value, true
 		}
 	}
@@ -173,6 +187,17 @@ func (p *Pool) otherIntentAlternatives(w week.Week, unlimited []karpenter.Reason
 		}
 		return nil
 	}
+	windows, reasons := sharedLimitedTimes(w, unlimited)
+	alternatives := p.intentAlternative("To evict pods only in the windows:", "--allow-only", windows, reasons)
+	if len(p.budgets.scheduledBudgets()) == 1 {
+		alternatives = append(alternatives, p.intentAlternative("To evict no pods in the window:", "--block", windows, reasons)...)
+	}
+	return alternatives
+}
+
+// sharedLimitedTimes returns the times at which a reason is limited but not blocked, for the first of the given reasons that has such
+// times. It also returns all of those reasons that have the same times. Empty is skipped, because it evicts no pod.
+func sharedLimitedTimes(w week.Week, unlimited []karpenter.Reason) (week.Times, []karpenter.Reason) {
 	var windows week.Times
 	var reasons []karpenter.Reason
 	for _, reason := range unlimited {
@@ -182,9 +207,5 @@ func (p *Pool) otherIntentAlternatives(w week.Week, unlimited []karpenter.Reason
 			reasons = append(reasons, reason)
 		}
 	}
-	alternatives := p.intentAlternative("To evict pods only in the windows:", "--allow-only", windows, reasons)
-	if len(p.budgets.scheduledBudgets()) == 1 {
-		alternatives = append(alternatives, p.intentAlternative("To evict no pods in the window:", "--block", windows, reasons)...)
-	}
-	return alternatives
+	return windows, reasons
 }

@@ -15,19 +15,10 @@ import (
 // liftPermanentZeroFix returns the fix that raises the budgets that are always 0. If that does not unblock their reasons, it returns a
 // manual edit.
 func (p *Pool) liftPermanentZeroFix(group []ReasonState) check.Remedy {
-	// Unblock only the reasons that a node may be waiting for, as a plan does. The 0 may be meant to delay a new node image.
-	var reasons []karpenter.Reason
-	for _, s := range group {
-		if !p.blocksNoNode([]ReasonState{s}) {
-			reasons = append(reasons, s.Reason)
-		}
-	}
+	reasons := reasonsToUnblock(p, group)
 	byHand := check.Remedy{Summary: "Give each disruption budget of 0 a higher value, a schedule and duration, or a list of reasons.", Steps: p.editor.openEditor()}
 	if len(reasons) == 0 {
 		return byHand
-	}
-	if slices.Contains(reasons, karpenter.Underutilized) && !slices.Contains(reasons, karpenter.Drifted) {
-		reasons = []karpenter.Reason{karpenter.Underutilized}
 	}
 	nodes := max(1, p.budgets.nodeCountFor(group[0].Usage))
 	opened, fix, ok := p.fixer().OpenWeek(p.Object, nodes, nil, reasons...)
@@ -36,6 +27,7 @@ func (p *Pool) liftPermanentZeroFix(group []ReasonState) check.Remedy {
 	}
 	r := p.blockerFix(weekEdit{opened, fix.Summary})
 	after := p.editor.budgetsAfter(r)
+	// Offer the fix only if it allows a disruption within the next week.
 	for _, s := range after.Timeline(reasons[len(reasons)-1], nodes, p.At, p.At.Add(oneWeek)) {
 		if s.Allowed > 0 {
 			r.Risk = fix.Risk
@@ -45,6 +37,21 @@ func (p *Pool) liftPermanentZeroFix(group []ReasonState) check.Remedy {
 		}
 	}
 	return byHand
+}
+
+// reasonsToUnblock returns the reasons in group that a fix should unblock. Like a plan, it picks only those that a node may be waiting for,
+// because the 0 may be meant to delay a new node image. If they include Underutilized but not Drifted, it returns Underutilized alone.
+func reasonsToUnblock(p *Pool, group []ReasonState) []karpenter.Reason {
+	var reasons []karpenter.Reason
+	for _, s := range group {
+		if !p.blocksNoNode([]ReasonState{s}) {
+			reasons = append(reasons, s.Reason)
+		}
+	}
+	if slices.Contains(reasons, karpenter.Underutilized) && !slices.Contains(reasons, karpenter.Drifted) {
+		reasons = []karpenter.Reason{karpenter.Underutilized}
+	}
+	return reasons
 }
 
 // allowTwoFix returns the fix that raises the budgets that allow one node at the given time to two. otherValues describes what other budget
@@ -57,13 +64,15 @@ func (p *Pool) allowTwoFix(at time.Time, otherValues string) check.Remedy {
 	return check.Remedy{Summary: "Allow at least 2 disruptions for Underutilized.", Steps: p.editor.openEditor(), Effect: otherValues}
 }
 
-// repairScheduleFix corrects an invalid schedule, and every other one too, because a single invalid schedule blocks the whole pool.
+// repairScheduleFix returns the fix that corrects the invalid schedule of budget i. It corrects the other invalid schedules too, because a
+// single one blocks the whole pool. If budget i cannot be corrected automatically, the fix opens an editor.
 func (p *Pool) repairScheduleFix(i int) check.Remedy {
 	w := p.Week()
 	edit := weekEdit{w, scheduleAdvice(w.Entries[i].ScheduleText())}
 	byHand := check.Remedy{Summary: edit.summary, Steps: p.editor.openEditor()}
-	var written []string
-	zones := map[int]string{}
+	var written []string      // the repaired schedules that need no conversion to UTC
+	zones := map[int]string{} // the time zone of each repaired budget, or "" if it names none
+	// First make each schedule valid, without its time zone.
 	for k := range w.Entries {
 		e := &w.Entries[k]
 		if e.ScheduleError() == nil {
@@ -84,6 +93,7 @@ func (p *Pool) repairScheduleFix(i int) check.Remedy {
 	if _, repaired := zones[i]; !repaired {
 		return byHand
 	}
+	// Then convert the windows that named a time zone to UTC.
 	for k := range w.Entries {
 		if zones[k] == "" {
 			continue

@@ -92,7 +92,8 @@ func budgetFact(budgets *evaluatedBudgets, clock viewerClock, i int) report.Budg
 	return fact
 }
 
-// toReportLimit converts an allowance for a report, in which Karpenter's largest number means unlimited.
+// toReportLimit converts a number of allowed disruptions to a report.Limit. budget.Unlimited becomes unlimited, and a negative number
+// becomes 0.
 func toReportLimit(n int) *report.Limit {
 	if n == budget.Unlimited {
 		return &report.Limit{Unlimited: true}

@@ -77,10 +77,13 @@ func (c corrector) applyCorrections(first weekEdit) weekEdit {
 		w = e.week
 		sentences = append(sentences, e.summary)
 	}
-	return weekEdit{w, strings.Join(slices.DeleteFunc(slices.Insert(sentences, 0, first.summary), func(s string) bool { return s == "" }), " ")}
+	sentences = slices.Insert(sentences, 0, first.summary)
+	sentences = slices.DeleteFunc(sentences, func(s string) bool { return s == "" })
+	return weekEdit{w, strings.Join(sentences, " ")}
 }
 
-// sharedWarningFix returns the one fix that all warnings about the budgets share. own is the edit for the calling finding alone.
+// sharedWarningFix returns one cached fix that corrects all mistakes in the budgets, so that all warnings show the same patch. own is the
+// edit for the calling finding alone. It is used instead if single fixes were requested, or if the shared fix corrects nothing.
 func (p *Pool) sharedWarningFix(own weekEdit) check.Remedy {
 	if scaledown.BudgetQuestionOf(p.Cluster.Cluster).SingleFixes {
 		return p.editor.patchFix(own)

@@ -10,46 +10,53 @@ import (
 
 func init() { budgetRule(budgetInert, report.BudgetInert) }
 
-// budgetInert reports a budget that limits nothing, because it names no reason or because its duration is zero.
+// budgetInert reports budgets that do not have the intended effect: they name no reason, have no duration, are overridden by a stricter
+// budget, or omit nodes.
 func budgetInert(p *Pool) []check.Finding {
 	var out []check.Finding
 	for i := range p.Spec.Budgets {
 		b := &p.Spec.Budgets[i]
-		var why, remedy string
-		reason := report.Reason("NoReasons")
-		var evidence report.Evidence
-		switch {
-		case b.IsInert():
-			why = "its reasons list is empty"
-			remedy = "List the reasons to limit. Without the field, the budget limits every reason."
-			evidence = p.Field(budgetPath(i, "reasons"), "[]", "an empty list applies to no reason; an absent one to all")
-		case b.NeverActive():
-			reason = "NoDuration"
-			why = "its duration is 0"
-			remedy = "Set a duration above 0."
-			duration := "not set"
-			if b.Duration != nil {
-				duration = b.Duration.Duration.String()
-			} else {
-				why = "it has no duration"
-			}
-			evidence = p.Field(budgetPath(i, "duration"), duration, "the schedule never opens a window")
-		default:
-			if f, ok := p.overriddenBudgetFinding(i); ok {
-				out = append(out, f)
-			}
-			out = append(out, p.nodesOmitted(i)...)
+		if b.IsInert() || b.NeverActive() {
+			out = append(out, inertBudgetFinding(p, i))
 			continue
 		}
-		f := check.NewFinding(report.BudgetInert, report.Proven, p.Subject(),
-			fmt.Sprintf("budgets[%d] of NodePool %s (nodes %q) has no effect: %s.", i, p.Object.Name, b.Nodes, why), evidence)
-		f.Headline = fmt.Sprintf("disruption budget [%d] has no effect: %s", i, why)
-		f.Reason = reason
-		f.Key = budgetPath(i, "")
-		f.Remedies = []check.Remedy{{Summary: remedy, Steps: p.editor.openEditor()}}
-		out = append(out, f)
+		if f, ok := p.overriddenBudgetFinding(i); ok {
+			out = append(out, f)
+		}
+		out = append(out, p.nodesOmitted(i)...)
 	}
 	return out
+}
+
+// inertBudgetFinding reports that budget i has no effect. Either its list of reasons is empty, or its duration is zero or missing.
+func inertBudgetFinding(p *Pool, i int) check.Finding {
+	b := &p.Spec.Budgets[i]
+	var why, remedy string
+	var reason report.Reason
+	var evidence report.Evidence
+	if b.IsInert() {
+		reason = "NoReasons"
+		why = "its reasons list is empty"
+		remedy = "List the reasons to limit. Without the field, the budget limits every reason."
+		evidence = p.Field(budgetPath(i, "reasons"), "[]", "an empty list applies to no reason; an absent one to all")
+	} else {
+		reason = "NoDuration"
+		why = "it has no duration"
+		remedy = "Set a duration above 0."
+		duration := "not set"
+		if b.Duration != nil {
+			why = "its duration is 0"
+			duration = b.Duration.Duration.String()
+		}
+		evidence = p.Field(budgetPath(i, "duration"), duration, "the schedule never opens a window")
+	}
+	f := check.NewFinding(report.BudgetInert, report.Proven, p.Subject(),
+		fmt.Sprintf("budgets[%d] of NodePool %s (nodes %q) has no effect: %s.", i, p.Object.Name, b.Nodes, why), evidence)
+	f.Headline = fmt.Sprintf("disruption budget [%d] has no effect: %s", i, why)
+	f.Reason = reason
+	f.Key = budgetPath(i, "")
+	f.Remedies = []check.Remedy{{Summary: remedy, Steps: p.editor.openEditor()}}
+	return f
 }
 
 // nodesOmitted reports a budget with a schedule or reasons but no nodes. It looks like a block, but the API server sets nodes to 10%. Only

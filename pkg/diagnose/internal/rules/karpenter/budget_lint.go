@@ -42,7 +42,8 @@ func budgetNeverFires(p *Pool) []check.Finding {
 // below 0.
 func allowsNoNodes(nodes string) bool {
 	unscheduled := budget.New(karpenter.Budget{Nodes: nodes})
-	n, err := unscheduled.Allowed(1000, time.Time{})
+	const largePool = 1000
+	n, err := unscheduled.Allowed(largePool, time.Time{})
 	return err == nil && n <= 0
 }
 
@@ -50,7 +51,11 @@ func allowsNoNodes(nodes string) bool {
 // candidates.
 func BudgetOneBarsMultiNode(p *Pool) []check.Finding {
 	total := p.budgets.nodeCount()
-	if !p.NodesKnown() || p.budgets.hasInvalid() || total < 2 || p.Object.IsStatic() || p.Object.Disruption().ConsolidationPolicy == karpenter.WhenEmpty || !p.Object.Disruption().ConsolidateAfter.Set {
+	if !p.NodesKnown() || p.budgets.hasInvalid() || total < 2 {
+		return nil
+	}
+	// The budget does not matter if the pool never consolidates underutilized nodes.
+	if p.Object.IsStatic() || p.Object.Disruption().ConsolidationPolicy == karpenter.WhenEmpty || !p.Object.Disruption().ConsolidateAfter.Set {
 		return nil
 	}
 	maxAllowed := 0
@@ -89,18 +94,10 @@ func budgetLocalTime(p *Pool) []check.Finding {
 	if p.Zone == nil || scaledown.BudgetQuestionOf(p.Cluster.Cluster).Wish != nil { // requested windows already cover summer and winter time
 		return nil
 	}
-	_, offset := p.At.In(p.Zone).Zone()
-	var clockChange time.Time
-	for day := 0; day < 366 && clockChange.IsZero(); day++ {
-		at := p.At.Add(time.Duration(day) * 24 * time.Hour)
-		if _, otherOffset := at.In(p.Zone).Zone(); otherOffset != offset {
-			clockChange = at
-		}
-	}
+	clockChange, shift := nextClockChange(p.At, p.Zone)
 	if clockChange.IsZero() {
 		return nil
 	}
-	_, otherOffset := clockChange.In(p.Zone).Zone()
 	var shifting []int
 	for _, i := range p.budgets.scheduledBudgets() {
 		if w := p.clock.windowText(&p.Spec.Budgets[i]); w != "" {
@@ -112,9 +109,22 @@ func budgetLocalTime(p *Pool) []check.Finding {
 	}
 	f := check.NewFinding(report.BudgetLocalTime, report.Proven, p.Subject(),
 		fmt.Sprintf("The budget schedules of NodePool %s are in UTC and shift by %s in %s local time when the clocks change, within a day before %s: %s.", p.Object.Name,
-			scaledown.FormatDuration(time.Duration(max(otherOffset-offset, offset-otherOffset))*time.Second), p.Zone, check.UTC(clockChange), budgetTexts(p.Spec, shifting)),
+			scaledown.FormatDuration(shift), p.Zone, check.UTC(clockChange), budgetTexts(p.Spec, shifting)),
 		p.BudgetEvidence(shifting, "")...)
-	f.Headline = fmt.Sprintf("disruption budget windows shift by %s when the clocks change in %s", scaledown.FormatDuration(time.Duration(max(otherOffset-offset, offset-otherOffset))*time.Second), p.ZoneName())
+	f.Headline = fmt.Sprintf("disruption budget windows shift by %s when the clocks change in %s", scaledown.FormatDuration(shift), p.ZoneName())
 	f.Remedies = []check.Remedy{{Summary: "To keep local hours all year, write the budgets with --block or --allow-only, which cover both seasons."}}
 	return []check.Finding{f}
+}
+
+// nextClockChange returns a time within a day after the zone's clocks next change, and by how much they shift. The time is zero if they do
+// not change within a year.
+func nextClockChange(from time.Time, zone *time.Location) (time.Time, time.Duration) {
+	_, offset := from.In(zone).Zone()
+	for day := range 366 {
+		at := from.Add(time.Duration(day) * 24 * time.Hour)
+		if _, newOffset := at.In(zone).Zone(); newOffset != offset {
+			return at, (time.Duration(newOffset-offset) * time.Second).Abs()
+		}
+	}
+	return time.Time{}, 0
 }

@@ -22,20 +22,17 @@ func (p *Pool) blockedStateText(group []ReasonState) string {
 		i := slices.IndexFunc(p.budgets.states, func(s ReasonState) bool { return s.Reason == reason })
 		return i >= 0 && (p.budgets.IsZero(p.budgets.states[i]) || p.budgets.IsUsedUp(p.budgets.states[i]))
 	}
-	inGroup := func(reason karpenter.Reason) bool {
-		return slices.ContainsFunc(group, func(s ReasonState) bool { return s.Reason == reason })
-	}
 	emptyBlocked := isBlocked(karpenter.Empty)
 	underutilizedBlocked := isBlocked(karpenter.Underutilized) || p.ConsolidatesOnlyEmpty()
-	aboutConsolidation := inGroup(karpenter.Empty) || inGroup(karpenter.Underutilized)
+	aboutConsolidation := statesInclude(group, karpenter.Empty) || statesInclude(group, karpenter.Underutilized)
 	switch {
 	case p.hasNoNodes(), aboutConsolidation && emptyBlocked && underutilizedBlocked:
 		return ""
-	case inGroup(karpenter.Empty):
+	case statesInclude(group, karpenter.Empty):
 		return "keeps empty nodes"
-	case inGroup(karpenter.Underutilized):
+	case statesInclude(group, karpenter.Underutilized):
 		return "loses only empty nodes"
-	case inGroup(karpenter.Drifted):
+	case statesInclude(group, karpenter.Drifted):
 		return "keeps drifted nodes"
 	}
 	return "keeps unhealthy nodes"
@@ -43,29 +40,28 @@ func (p *Pool) blockedStateText(group []ReasonState) string {
 
 // blocksNoNode reports whether no node is waiting for any of the reasons, so that budgets of 0 for them block nothing.
 func (p *Pool) blocksNoNode(group []ReasonState) bool {
-	for _, s := range group {
-		switch {
-		case s.Reason == karpenter.Underutilized && p.ConsolidatesOnlyEmpty():
-			continue
-		case s.Reason == karpenter.Drifted:
-			if scaledown.BudgetQuestionOf(p.Cluster.Cluster).ExpectsDrift || slices.ContainsFunc(p.Members, func(n *disruption.Node) bool {
-				return n.NodeClaim != nil && n.NodeClaim.IsTrue(karpenter.ConditionDrifted)
-			}) {
+	return !slices.ContainsFunc(group, func(s ReasonState) bool { return nodeMayWaitFor(p, s.Reason) })
+}
+
+// nodeMayWaitFor reports whether a node of the pool may be waiting to be disrupted for the reason. For consolidation, that is assumed
+// whenever the pool's policy uses the reason.
+func nodeMayWaitFor(p *Pool, reason karpenter.Reason) bool {
+	if reason == karpenter.Underutilized {
+		return !p.ConsolidatesOnlyEmpty()
+	}
+	if reason == karpenter.Drifted {
+		return scaledown.BudgetQuestionOf(p.Cluster.Cluster).ExpectsDrift || slices.ContainsFunc(p.Members, func(n *disruption.Node) bool {
+			return n.NodeClaim != nil && n.NodeClaim.IsTrue(karpenter.ConditionDrifted)
+		})
+	}
+	if reason == karpenter.Unhealthy {
+		return slices.ContainsFunc(p.Members, func(n *disruption.Node) bool {
+			if n.Node == nil {
 				return false
 			}
-		case s.Reason == karpenter.Unhealthy:
-			if slices.ContainsFunc(p.Members, func(n *disruption.Node) bool {
-				if n.Node == nil {
-					return false
-				}
-				_, unhealthy := disruption.RepairOf(n.Node, disruption.AWSRepairPolicies)
-				return unhealthy
-			}) {
-				return false
-			}
-		default:
-			return false
-		}
+			_, unhealthy := disruption.RepairOf(n.Node, disruption.AWSRepairPolicies)
+			return unhealthy
+		})
 	}
 	return true
 }
@@ -86,39 +82,16 @@ func (p *Pool) AllowedNowFigure() report.Figure {
 // allowedNowText describes the disruptions that are allowed now, grouping reasons with the same amount and end time. anyAllowed reports
 // whether any reason allows a disruption.
 func (p *Pool) allowedNowText() (text string, anyAllowed bool) {
-	type group struct {
-		amount, until string
-		closed        bool
-		states        []ReasonState
-	}
-	var groups []group
-	for _, s := range p.budgets.states {
-		if s.Reason == karpenter.Underutilized && p.ConsolidatesOnlyEmpty() {
-			continue // the pool never removes a node for this reason
-		}
-		amount := allowedAmountText(p.budgets, s)
-		until := ""
-		if s.willChange {
-			until = " until " + p.Clock(s.until)
-		}
-		usedUp := p.NodesKnown() && p.budgets.nodeCount() > 0 && RemainingOf(s) <= 0
-		closed := p.budgets.IsZero(s) || usedUp
-		anyAllowed = anyAllowed || !closed
-		i := slices.IndexFunc(groups, func(g group) bool { return g.amount == amount && g.until == until })
-		if i < 0 {
-			i = len(groups)
-			groups = append(groups, group{amount: amount, until: until, closed: closed})
-		}
-		groups[i].states = append(groups[i].states, s)
-	}
+	groups, anyAllowed := groupByAllowedAmount(p)
 	if len(groups) == 1 {
 		if busy := len(groups[0].states[0].Usage.Consumers); busy > 0 && !groups[0].closed {
 			return fmt.Sprintf("%s can be disrupted%s; %d more already %s the budget", groups[0].amount, groups[0].until, busy, check.Verb(busy, "uses", "use")), anyAllowed
 		}
 		return groups[0].amount + " can be disrupted at a time" + groups[0].until, anyAllowed
 	}
-	slices.SortStableFunc(groups, func(left, right group) int { return len(left.amount) - len(right.amount) })
-	slices.SortStableFunc(groups, func(left, right group) int {
+	// List the groups that allow disruptions first, and shorter amounts before longer ones.
+	slices.SortStableFunc(groups, func(left, right allowedAmountGroup) int { return len(left.amount) - len(right.amount) })
+	slices.SortStableFunc(groups, func(left, right allowedAmountGroup) int {
 		if left.closed == right.closed {
 			return 0
 		} else if right.closed {
@@ -135,6 +108,39 @@ func (p *Pool) allowedNowText() (text string, anyAllowed bool) {
 		out = append(out, g.amount+verb+"for "+joinStateReasons(g.states)+g.until)
 	}
 	return strings.Join(out, ", "), anyAllowed
+}
+
+// allowedAmountGroup holds the reasons that allow the same number of disruptions until the same time.
+type allowedAmountGroup struct {
+	amount, until string
+	// closed is set if the reasons allow no disruption now.
+	closed bool
+	states []ReasonState
+}
+
+// groupByAllowedAmount groups the reasons that the pool uses by the disruptions that they allow now, and by when that changes. anyAllowed
+// reports whether any reason allows a disruption.
+func groupByAllowedAmount(p *Pool) (groups []allowedAmountGroup, anyAllowed bool) {
+	for _, s := range p.budgets.states {
+		if s.Reason == karpenter.Underutilized && p.ConsolidatesOnlyEmpty() {
+			continue // the pool never removes a node for this reason
+		}
+		amount := allowedAmountText(p.budgets, s)
+		until := ""
+		if s.willChange {
+			until = " until " + p.Clock(s.until)
+		}
+		usedUp := p.NodesKnown() && p.budgets.nodeCount() > 0 && RemainingOf(s) <= 0
+		closed := p.budgets.IsZero(s) || usedUp
+		anyAllowed = anyAllowed || !closed
+		i := slices.IndexFunc(groups, func(g allowedAmountGroup) bool { return g.amount == amount && g.until == until })
+		if i < 0 {
+			i = len(groups)
+			groups = append(groups, allowedAmountGroup{amount: amount, until: until, closed: closed})
+		}
+		groups[i].states = append(groups[i].states, s)
+	}
+	return groups, anyAllowed
 }
 
 const none = "none"
@@ -157,10 +163,15 @@ func allowedAmountText(budgets *evaluatedBudgets, s ReasonState) string {
 			return fmt.Sprintf("%d of %s", n, totalText)
 		}
 	}
+	return activeValuesText(budgets, s.Reason)
+}
+
+// activeValuesText quotes the lowest values among the budgets that are active for a reason, such as "10% of nodes".
+func activeValuesText(budgets *evaluatedBudgets, reason karpenter.Reason) string {
 	var values []string
 	for i := range budgets.spec.Budgets {
 		b := &budgets.spec.Budgets[i]
-		if active, _ := b.Active(budgets.at); active && b.AppliesTo(s.Reason) && !slices.Contains(values, b.Nodes) {
+		if active, _ := b.Active(budgets.at); active && b.AppliesTo(reason) && !slices.Contains(values, b.Nodes) {
 			values = append(values, b.Nodes)
 		}
 	}
@@ -180,7 +191,7 @@ func allowedAmountText(budgets *evaluatedBudgets, s ReasonState) string {
 
 // lowestValues returns the lowest percentage and the lowest number among budget values.
 func lowestValues(values []string) []string {
-	least := map[bool]string{}
+	least := map[bool]string{} // the key is whether the value is a percentage
 	amount := func(value string) float64 {
 		n, err := strconv.ParseFloat(strings.TrimSuffix(value, "%"), 64)
 		if err != nil {

@@ -67,10 +67,12 @@ func overrideOf(w week.Week, i int, stricter func(left, right week.Value) bool) 
 	}
 	budgets := stricterBudgetsOf(w, i, stricter)
 	zeros := budgets.filter(func(other *week.Entry) bool { return other.Value == week.Zero })
+	// Budgets of 0 count if they block all of its reasons, or if it is a window that explicitly lists a blocked reason.
 	if blocked := budgets.coveredReasons(zeros, reasons); len(blocked) == len(reasons) || (e.Schedule != nil && e.Reasons != nil) {
 		o.blockedReasons = blocked
 	}
 	o.reasons = budgets.coveredReasons(budgets.indexes, reasons)
+	// If the budget still takes effect for some reason, only the blocked reasons count as overridden.
 	if len(o.reasons) < len(reasons) {
 		o.reasons = o.blockedReasons
 	}
@@ -78,19 +80,30 @@ func overrideOf(w week.Week, i int, stricter func(left, right week.Value) bool) 
 		return other.Value == week.Zero && slices.ContainsFunc(o.blockedReasons, other.AppliesTo)
 	})
 
-	// A stricter budget for only some of the times or reasons is an exception. It stays if the budget can still decide somewhere.
-	kept := slices.DeleteFunc(zeros, func(k int) bool { return slices.Contains(o.overriders, k) })
+	keptZeros := slices.DeleteFunc(zeros, func(k int) bool { return slices.Contains(o.overriders, k) })
+	o.overriders = append(o.overriders, budgets.nonZeroToLift(o.reasons, keptZeros)...)
+	return o
+}
+
+// nonZeroToLift returns the indexes of the stricter budgets above 0 that must be lifted, so that the overridden budget takes effect for one
+// of the reasons. kept holds the indexes of the budgets that stay in any case.
+//
+// A stricter budget for only some of the times or reasons is an exception. It stays if the overridden budget can still decide somewhere.
+func (b stricterBudgets) nonZeroToLift(reasons []karpenter.Reason, kept []int) []int {
+	var lifted []int
+	// Try to keep the narrowest budgets first.
 	for _, scope := range []struct{ allTimes, allReasons bool }{{false, false}, {true, false}, {false, true}, {true, true}} {
-		group := budgets.filter(func(other *week.Entry) bool {
-			allReasons := !slices.ContainsFunc(o.reasons, func(reason karpenter.Reason) bool { return !other.AppliesTo(reason) })
-			inScope := budgets.times.Within(other.Times) == scope.allTimes && allReasons == scope.allReasons
-			return inScope && other.Value != week.Zero && slices.ContainsFunc(o.reasons, other.AppliesTo)
+		group := b.filter(func(other *week.Entry) bool {
+			allReasons := !slices.ContainsFunc(reasons, func(reason karpenter.Reason) bool { return !other.AppliesTo(reason) })
+			inScope := b.times.Within(other.Times) == scope.allTimes && allReasons == scope.allReasons
+			return inScope && other.Value != week.Zero && slices.ContainsFunc(reasons, other.AppliesTo)
 		})
-		if extended := slices.Concat(kept, group); len(budgets.coveredReasons(extended, o.reasons)) < len(o.reasons) {
+		extended := slices.Concat(kept, group)
+		if stillDecides := len(b.coveredReasons(extended, reasons)) < len(reasons); stillDecides {
 			kept = extended
 		} else {
-			o.overriders = append(o.overriders, group...)
+			lifted = append(lifted, group...)
 		}
 	}
-	return o
+	return lifted
 }

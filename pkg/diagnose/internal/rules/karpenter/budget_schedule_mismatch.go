@@ -69,8 +69,14 @@ func hourRangeScheduleOf(e *week.Entry) (s hourRangeSchedule, ok bool) {
 	if len(rangeStarts) > 1 {
 		return s, false
 	}
-	first := append(rangeStarts, 0)[0]
-	s = hourRangeSchedule{e.WithSchedule(fmt.Sprintf("%d %d %s", minutes[0], first, strings.Join(fields[2:], " "))), time.Duration(len(hours)-1) * time.Hour}
+	first := 0 // a range of all 24 hours has no start, so use midnight
+	if len(rangeStarts) == 1 {
+		first = rangeStarts[0]
+	}
+	s = hourRangeSchedule{
+		firstStartOnly: e.WithSchedule(fmt.Sprintf("%d %d %s", minutes[0], first, strings.Join(fields[2:], " "))),
+		span:           time.Duration(len(hours)-1) * time.Hour,
+	}
 	everyHour := len(hours) == 24 && e.Times == week.Always
 	return s, e.Dated || (s.firstStartOnly.Times != e.Times && !everyHour)
 }
@@ -99,9 +105,11 @@ func (p *Pool) hourRangeFinding(i int, e *week.Entry, s hourRangeSchedule) check
 	}
 	edit, _ := keepFirstStartOnly(p.Week())
 	f.Remedies = []check.Remedy{p.sharedWarningFix(edit)}
-	switch now := week.MinuteOf(p.At); {
-	case e.Value != week.Zero:
+	if e.Value != week.Zero {
 		return f
+	}
+	// A stretched window of 0 is the cause if the pool is always blocked, or is blocked now only by the extra hours.
+	switch now := week.MinuteOf(p.At); {
 	case e.Times == week.Always:
 		f.Explains = []report.Code{report.BudgetZeroAlways}
 	case e.Times.Has(now) && !s.firstStartOnly.Times.Has(now) && !p.Stated(p.Object.Name):
@@ -135,7 +143,11 @@ func keepFirstStartOnly(w week.Week) (edit weekEdit, found bool) {
 
 // isReportedAsAlwaysZero reports whether the rule budget-zero-always already warns about this budget, whose window never closes.
 func (p *Pool) isReportedAsAlwaysZero(e *week.Entry) bool {
-	return e.Value == week.Zero && !p.blocksNoNode(slices.DeleteFunc(slices.Clone(p.budgets.states), func(s ReasonState) bool { return !e.AppliesTo(s.Reason) }))
+	if e.Value != week.Zero {
+		return false
+	}
+	blocked := slices.DeleteFunc(slices.Clone(p.budgets.states), func(s ReasonState) bool { return !e.AppliesTo(s.Reason) })
+	return !p.blocksNoNode(blocked)
 }
 
 func (p *Pool) neverClosesFinding(i int, e *week.Entry) check.Finding {
@@ -173,6 +185,8 @@ func zoneField(e *week.Entry) string {
 	return ""
 }
 
+// unknownFieldFinding reports a field of budget i that Karpenter does not define. Of several such fields, it prefers one that names a time
+// zone.
 func (p *Pool) unknownFieldFinding(i int, e *week.Entry) check.Finding {
 	name := zoneField(e)
 	detail := "the API server rejects or drops it"
@@ -196,7 +210,7 @@ func (c corrector) removeUnknownFields(w week.Week) (edit weekEdit, found bool) 
 	edit.week = w
 	for i := range w.Entries {
 		if one, ok := c.withoutUnknownFields(edit.week, i); ok {
-			if found {
+			if found { // several budgets change, so use a general summary
 				one.summary = "Remove the fields that Karpenter does not have, and convert windows with a time zone to UTC, covering daylight saving time."
 			}
 			edit = one
@@ -222,8 +236,9 @@ func (c corrector) withoutUnknownFields(w week.Week, i int) (weekEdit, bool) {
 	return edit, ok
 }
 
-// convertToUTC moves a window that was written in the hours of a time zone. With daylight saving time, a window that restricts covers the hours
-// of both seasons, and one that allows more only those common to both.
+// convertToUTC returns the edit that converts the window of budget i from the hours of a time zone to UTC, or false if that is not
+// possible. With daylight saving time, a window that restricts disruption covers the hours of both seasons. A window that allows more
+// covers only the hours common to both.
 func (c corrector) convertToUTC(w week.Week, i int, zoneName string) (weekEdit, bool) {
 	e := &w.Entries[i]
 	if c.loadZone == nil || e.Dated || zoneName == "" {

@@ -16,7 +16,7 @@ func liftOverridingBudgets(w week.Week) (edit weekEdit, found bool) {
 	for i := range w.Entries {
 		if o := overrideOf(w, i, week.Value.Below); len(o.overriders) > 0 && w.Entries[i].IsWindow() {
 			one := liftOverride(edit.week, i, o)
-			if found {
+			if found { // several windows change, so use a general summary
 				one.summary = "Apply the lower budgets only outside the windows that allow more."
 			}
 			edit = one
@@ -65,7 +65,8 @@ func (o override) explainedCodes(w week.Week) []report.Code {
 	return []report.Code{report.BudgetZeroAlways}
 }
 
-// overriddenBudgetFinding reports budget i if it is meant to allow more in a window or for a reason, but a stricter budget overrides it.
+// overriddenBudgetFinding reports budget i if it is meant to allow more in a window or for a reason, but a stricter budget overrides it. A
+// warning from windowUnderZero takes precedence over neverAppliesFinding, but an informational finding does not.
 func (p *Pool) overriddenBudgetFinding(i int) (check.Finding, bool) {
 	underZero, isUnderZero := p.windowUnderZero(i)
 	if isUnderZero && underZero.Severity != report.Info {
@@ -77,8 +78,9 @@ func (p *Pool) overriddenBudgetFinding(i int) (check.Finding, bool) {
 	return underZero, isUnderZero
 }
 
-// windowUnderZero reports a window that lists no reasons, while other budgets always block some of the reasons. The window may be meant to
-// unblock those, or only to limit the rest, so this is a warning only if no pod can be evicted in it.
+// windowUnderZero reports budget i if it is a window that lists no reasons, while other budgets always block some of the reasons. The
+// window may be meant to unblock those reasons, or only to limit the others. The finding is therefore a warning only if no pod can be
+// evicted during the window.
 func (p *Pool) windowUnderZero(i int) (f check.Finding, found bool) {
 	w := p.Week()
 	if e := &w.Entries[i]; w.Invalid() || !e.IsWindow() || e.Reasons != nil {
@@ -109,6 +111,7 @@ func (p *Pool) neverAppliesFinding(i int) (f check.Finding, found bool) {
 	w := p.Week()
 	e := &w.Entries[i]
 	o := overrideOf(w, i, week.Value.Below)
+	// If no budget is stricter at every pool size, compare a scheduled budget with the others at the current size.
 	atCurrentSize := len(o.overriders) == 0 && e.Schedule != nil && p.NodesKnown() && p.budgets.nodeCount() > 0
 	if atCurrentSize {
 		o = overrideOf(w, i, func(left, right week.Value) bool {
@@ -116,6 +119,7 @@ func (p *Pool) neverAppliesFinding(i int) (f check.Finding, found bool) {
 		})
 	}
 	inFile := p.Stated(p.Object.Name)
+	// A budget without a schedule is not reported if a budget of 0 overrides it, or if it is in a cluster and lists no reasons.
 	unscopedInCluster := e.Reasons == nil && !inFile
 	ignored := e.Schedule == nil && (unscopedInCluster || len(o.blockedReasons) > 0)
 	if len(o.overriders) == 0 || ignored {

@@ -65,21 +65,25 @@ func (p *Pool) UsedUpFindings(states []ReasonState) []check.Finding {
 
 // disruptionsAreRecent reports whether all nodes that count against a budget were chosen for disruption recently.
 func disruptionsAreRecent(at time.Time, consumers []disruption.Consumer) bool {
-	return !slices.ContainsFunc(consumers, func(c disruption.Consumer) bool {
-		claim := c.Node.NodeClaim
-		if slices.Contains(c.Why, disruption.Reboot) {
-			return at.Sub(claim.Condition(karpenter.ConditionRebooting).LastTransitionTime.Time) > passing.Reboot
-		}
-		if slices.Contains(c.Why, disruption.NotReady) || claim == nil {
-			return true
-		}
-		since := claim.DeletionTimestamp
-		if chosen := claim.Condition(karpenter.ConditionDisruptionReason); since == nil && chosen != nil {
-			since = &chosen.LastTransitionTime
-		}
-		// Karpenter taints a node before it records the reason, and removes a taint that no command needs in its next pass.
-		return since != nil && at.Sub(since.Time) > passing.Drain
-	})
+	return !slices.ContainsFunc(consumers, func(c disruption.Consumer) bool { return mayHoldBudgetLong(c, at) })
+}
+
+// mayHoldBudgetLong reports whether a node that counts against a budget is not expected to release it soon. That is so if its reboot or
+// drain is overdue, if it is NotReady, or if it has no NodeClaim.
+func mayHoldBudgetLong(c disruption.Consumer, at time.Time) bool {
+	claim := c.Node.NodeClaim
+	if slices.Contains(c.Why, disruption.Reboot) {
+		return at.Sub(claim.Condition(karpenter.ConditionRebooting).LastTransitionTime.Time) > passing.Reboot
+	}
+	if slices.Contains(c.Why, disruption.NotReady) || claim == nil {
+		return true
+	}
+	since := claim.DeletionTimestamp
+	if chosen := claim.Condition(karpenter.ConditionDisruptionReason); since == nil && chosen != nil {
+		since = &chosen.LastTransitionTime
+	}
+	// Karpenter taints a node before it records the reason, and removes a taint that no command needs in its next pass.
+	return since != nil && at.Sub(since.Time) > passing.Drain
 }
 
 // describeConsumers says why nodes count against a budget.

@@ -107,6 +107,7 @@ func (p *Pool) Calendar(length time.Duration) (out []report.CalendarSegment) {
 		for i, from := range moments[:len(moments)-1] {
 			a := w.At(reason, from)
 			to := metav1.NewTime(moments[i+1])
+			// Extend the previous segment of this reason if nothing changes.
 			if last := len(out) - 1; i > 0 && out[last].Nodes == a.String() && slices.Equal(out[last].DecidedBy, a.SetBy) {
 				out[last].To = to
 				continue

@@ -35,22 +35,7 @@ func budgetWish(p *Pool) []check.Finding {
 		}
 		return []check.Finding{f}
 	}
-	var notBlocked, newlyAllowed week.Times
-	var reasons []karpenter.Reason
-	for _, reason := range wish.Reasons {
-		if gaps := blocked.Without(w.Blocked(reason)); !gaps.IsEmpty() {
-			notBlocked = notBlocked.Or(gaps)
-			reasons = append(reasons, reason)
-		}
-		newlyAllowed = newlyAllowed.Or(w.Blocked(reason).Without(edit.week.Blocked(reason)))
-	}
-	headline := fmt.Sprintf("for %s a week that you want blocked, budgets allow %s", scaledown.FormatDuration(notBlocked.Length()), joinReasons(reasons))
-	if len(reasons) == 0 {
-		headline = fmt.Sprintf("the budgets block %s, which you want allowed", p.clock.timesText(newlyAllowed))
-	}
-	if len(reasons) == 0 && newlyAllowed.IsEmpty() {
-		headline = "the budgets allow disruption on dates that you want blocked"
-	}
+	headline := unmetWishHeadline(p, blocked, w, edit.week)
 	f := check.NewFinding(report.BudgetWishUnmet, report.Proven, p.Subject(), fmt.Sprintf("In NodePool %s, %s.", p.Object.Name, headline), evidence)
 	// The API server would reject a list with unknown fields, and a time zone moves the window that the edit builds on.
 	if cleaned, found := p.corrector.removeUnknownFields(w); found {
@@ -69,6 +54,27 @@ func budgetWish(p *Pool) []check.Finding {
 	}
 	f.Remedies = append([]check.Remedy{r}, unblockAllowedTimesFixes(p.editor, wish, w, edit.week)...)
 	return []check.Finding{f}
+}
+
+// unmetWishHeadline says how the current budgets differ from the requested windows. blocked holds the times that the user wants blocked,
+// and fixed holds the budgets after the fix.
+func unmetWishHeadline(p *Pool, blocked week.Times, current, fixed week.Week) string {
+	var notBlocked, newlyAllowed week.Times
+	var reasons []karpenter.Reason
+	for _, reason := range p.requested.Reasons {
+		if gaps := blocked.Without(current.Blocked(reason)); !gaps.IsEmpty() {
+			notBlocked = notBlocked.Or(gaps)
+			reasons = append(reasons, reason)
+		}
+		newlyAllowed = newlyAllowed.Or(current.Blocked(reason).Without(fixed.Blocked(reason)))
+	}
+	if len(reasons) > 0 {
+		return fmt.Sprintf("for %s a week that you want blocked, budgets allow %s", scaledown.FormatDuration(notBlocked.Length()), joinReasons(reasons))
+	}
+	if !newlyAllowed.IsEmpty() {
+		return fmt.Sprintf("the budgets block %s, which you want allowed", p.clock.timesText(newlyAllowed))
+	}
+	return "the budgets allow disruption on dates that you want blocked"
 }
 
 // requestedWindows is what --block and --allow-only request, with their time zone.
@@ -98,12 +104,12 @@ func (wish *requestedWindows) edit(w week.Week) (edit weekEdit, unmet bool) {
 	return edit, unmet
 }
 
-// allowedTimes are the times in UTC that --allow-only asks for.
+// allowedTimes returns the times in UTC that --allow-only requests.
 func (wish *requestedWindows) allowedTimes() week.Times {
 	return wish.offsets().InAll(wish.Allowed())
 }
 
-// blockedInAllowedTimes returns the reasons that a week blocks during a part of the times of --allow-only.
+// blockedInAllowedTimes returns the requested reasons that the budgets in w block at some time that --allow-only names.
 func (wish *requestedWindows) blockedInAllowedTimes(w week.Week) []karpenter.Reason {
 	if len(wish.AllowOnly) == 0 {
 		return nil
@@ -112,7 +118,8 @@ func (wish *requestedWindows) blockedInAllowedTimes(w week.Week) []karpenter.Rea
 	return slices.DeleteFunc(slices.Clone(wish.Reasons), func(reason karpenter.Reason) bool { return allowed.And(w.Blocked(reason)).IsEmpty() })
 }
 
-// unblockAllowedTimesFixes returns the alternative that allows all times of --allow-only, if the week after the fix still blocks some.
+// unblockAllowedTimesFixes returns an alternative fix that lifts the budgets of 0 during the times of --allow-only. before and after are
+// the budgets without and with the main fix. It returns nil if the main fix leaves none of those times blocked.
 func unblockAllowedTimesFixes(editor poolEditor, wish *requestedWindows, before, after week.Week) []check.Remedy {
 	reasons := wish.blockedInAllowedTimes(after)
 	if len(reasons) == 0 {

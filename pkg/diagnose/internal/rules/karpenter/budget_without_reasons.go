@@ -87,7 +87,8 @@ func (c corrector) exemptEmptyIfCostly(w week.Week) (weekEdit, bool) {
 	return e, found && blocksEmptyLong(w)
 }
 
-// withReasons gives some budgets a list of reasons. A reason that had a limit at all times keeps one.
+// withReasons returns w with the given reasons set on the budgets at indexes. If that leaves a reason without a limit that it had at all
+// times, Karpenter's default limit is added for it.
 func withReasons(w week.Week, indexes []int, reasons []karpenter.Reason) week.Week {
 	after := w
 	for _, i := range indexes {
@@ -118,7 +119,7 @@ func emptyBlockedText(w week.Week) string {
 	switch {
 	case blocked.IsEmpty() && len(windowsBlockingEmpty(w)) > 0:
 		return "on some dates"
-	case blocked.Shift(week.Day) == blocked:
+	case blocked.Shift(week.Day) == blocked: // the same hours on every day
 		return "for " + formatHours(blocked.Length()/7) + " of 24 hours"
 	}
 	return "for " + formatHours(blocked.Length()) + " of 168 hours a week"

@@ -14,6 +14,7 @@ func budgetZeroAlways(p *Pool) []check.Finding {
 	return p.withNeededNodesNote(p.ZeroAlwaysFindings(p.budgets.states))
 }
 
+// ZeroAlwaysFindings returns a finding for each group of reasons for which the budgets allow 0 disruptions at all times.
 func (p *Pool) ZeroAlwaysFindings(states []ReasonState) []check.Finding {
 	var out []check.Finding
 	for _, group := range groupStates(states, func(s ReasonState) bool { return p.budgets.IsZero(s) && !s.willChange }) {
@@ -49,6 +50,7 @@ func (p *Pool) zeroAlwaysFixes(group []ReasonState) []check.Remedy {
 		}
 	}
 	for i := range w.Entries {
+		// The fix of an overridden window is enough if its finding explains the permanent block.
 		if f, found := p.overriddenBudgetFinding(i); found && len(f.Explains) > 0 {
 			return f.Remedies
 		}

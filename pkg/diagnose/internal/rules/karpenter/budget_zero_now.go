@@ -90,7 +90,8 @@ func (p *Pool) ZeroNowFindings(states []ReasonState) []check.Finding {
 
 // laterBlockingBudgetsText names the budgets that keep the allowance at 0 after the current window closes, or returns "".
 func laterBlockingBudgetsText(budgets *evaluatedBudgets, s ReasonState) string {
-	last := budgets.spec.Allowed(s.Reason, max(1, budgets.nodeCountFor(s.Usage)), s.until.Add(-1)).DecidedBy
+	lastBlockedMoment := s.until.Add(-time.Nanosecond)
+	last := budgets.spec.Allowed(s.Reason, max(1, budgets.nodeCountFor(s.Usage)), lastBlockedMoment).DecidedBy
 	last = slices.DeleteFunc(slices.Clone(last), func(i int) bool { return slices.Contains(s.Allowance.DecidedBy, i) })
 	if len(last) == 0 {
 		return ""
@@ -135,34 +136,52 @@ func (p *Pool) isAboutSpecOnly() bool {
 	return p.BudgetsOnly && (p.Stated(p.Object.Name) || scaledown.BudgetQuestionOf(p.Cluster.Cluster).Wish != nil)
 }
 
-// zeroNowFixes returns the fixes while a window of 0 is active. The window is deliberate, so waiting comes before lifting it.
+// zeroNowFixes returns the fixes while a window of 0 blocks the reasons in states. The window is deliberate, so waiting comes before
+// lifting it.
 func (p *Pool) zeroNowFixes(states []ReasonState) []check.Remedy {
-	blocks := func(reason karpenter.Reason) bool {
-		return slices.ContainsFunc(states, func(s ReasonState) bool { return s.Reason == reason })
-	}
-	var exempt []check.Remedy
-	if e, ok := p.corrector.exemptEmpty(p.Week()); ok && blocks(karpenter.Empty) {
-		fix := p.blockerFix
-		if p.BudgetsOnly && blocksEmptyLong(p.Week()) {
-			fix = p.sharedWarningFix
-		}
-		exempt = []check.Remedy{p.withEmptyEffect(fix(e), e.week)}
-	}
-	if exempt != nil && (p.BudgetsOnly || len(states) == 1) {
-		return exempt
+	exemptEmpty := exemptEmptyNowFixes(p, states)
+	// Exempting empty nodes is the only fix if the question is only about budgets, or if Empty is the only blocked reason.
+	if exemptEmpty != nil && (p.BudgetsOnly || len(states) == 1) {
+		return exemptEmpty
 	}
 	wait := scaledown.WaitWithoutChange("The window ends at " + p.Clock(states[0].until) + ", as scheduled.")
-	if exempt != nil && p.emptyNode() != "" {
-		return append([]check.Remedy{wait}, exempt...)
+	// If the pool has an empty node, the exemption removes a node without evicting a pod.
+	if exemptEmpty != nil && p.emptyNode() != "" {
+		return append([]check.Remedy{wait}, exemptEmpty...)
 	}
-	if consolidates := blocks(karpenter.Underutilized) && !p.BudgetsOnly && p.PodsErr == nil && !p.ConsolidatesOnlyEmpty(); !consolidates {
-		return []check.Remedy{wait, {Summary: "To allow disruptions sooner, lower the duration of that budget.", Steps: p.editor.openEditor(), Alternative: true}}
+	podsKnown := !p.BudgetsOnly && p.PodsErr == nil
+	if podsKnown && statesInclude(states, karpenter.Underutilized) && !p.ConsolidatesOnlyEmpty() {
+		return append([]check.Remedy{wait, allowUnderutilizedNowFix(p)}, exemptEmpty...)
 	}
-	open := p.editor.patchFix(weekEdit{scaledown.RaiseBudgets(p.Week(), []karpenter.Reason{karpenter.Underutilized}, week.Default, func(e *week.Entry) bool {
-		return e.Value == week.Zero && e.Times.Has(week.MinuteOf(p.At))
-	}), "Allow 10% for Underutilized during the window."})
-	open.Effect = allowanceText(p.budgets, p.editor.budgetsAfter(open), p.At)
-	open.Risk = report.PodsMove
-	open.Warn(report.CautionRestart, "Pods are then evicted during the hours that the window protects.")
-	return append([]check.Remedy{wait, open}, exempt...)
+	return []check.Remedy{wait, {Summary: "To allow disruptions sooner, lower the duration of that budget.", Steps: p.editor.openEditor(), Alternative: true}}
+}
+
+// exemptEmptyNowFixes returns the fix that exempts empty nodes from the windows of 0. It returns nil if they cannot be exempted, or if
+// Empty is not among the blocked reasons.
+func exemptEmptyNowFixes(p *Pool, blocked []ReasonState) []check.Remedy {
+	edit, ok := p.corrector.exemptEmpty(p.Week())
+	if !ok || !statesInclude(blocked, karpenter.Empty) {
+		return nil
+	}
+	if p.BudgetsOnly && blocksEmptyLong(p.Week()) {
+		// The rule budgetWithoutReasons warns about the same windows, so both findings show the same fix.
+		return []check.Remedy{p.withEmptyEffect(p.sharedWarningFix(edit), edit.week)}
+	}
+	return []check.Remedy{p.withEmptyEffect(p.blockerFix(edit), edit.week)}
+}
+
+// allowUnderutilizedNowFix returns the fix that raises the budgets of 0 that are active now to 10% for Underutilized.
+func allowUnderutilizedNowFix(p *Pool) check.Remedy {
+	blocksNow := func(e *week.Entry) bool { return e.Value == week.Zero && e.Times.Has(week.MinuteOf(p.At)) }
+	raised := scaledown.RaiseBudgets(p.Week(), []karpenter.Reason{karpenter.Underutilized}, week.Default, blocksNow)
+	fix := p.editor.patchFix(weekEdit{raised, "Allow 10% for Underutilized during the window."})
+	fix.Effect = allowanceText(p.budgets, p.editor.budgetsAfter(fix), p.At)
+	fix.Risk = report.PodsMove
+	fix.Warn(report.CautionRestart, "Pods are then evicted during the hours that the window protects.")
+	return fix
+}
+
+// statesInclude reports whether one of the states is for the reason.
+func statesInclude(states []ReasonState, reason karpenter.Reason) bool {
+	return slices.ContainsFunc(states, func(s ReasonState) bool { return s.Reason == reason })
 }

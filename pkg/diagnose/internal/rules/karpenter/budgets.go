@@ -54,7 +54,8 @@ func (e *evaluatedBudgets) canEvaluate(i int) bool {
 	return e.nodesKnown || !strings.HasSuffix(nodes, "%") || allowsNoNodes(nodes)
 }
 
-// isAllowanceKnown reports whether the current allowance for a reason is known, despite any unknown number of nodes.
+// isAllowanceKnown reports whether the current allowance for a reason is known. An active percentage of an unknown number of nodes makes
+// it unknown, unless another budget allows 0.
 func (e *evaluatedBudgets) isAllowanceKnown(s ReasonState) bool {
 	for i := range e.spec.Budgets {
 		b := &e.spec.Budgets[i]

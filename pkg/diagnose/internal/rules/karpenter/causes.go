@@ -30,7 +30,7 @@ func (c *Cluster) Blockers(n *scaledown.Node) []scaledown.Cause {
 	return c.nodeOf(n.State).verdict().causes
 }
 
-// causes are the node's blockers, each once. Those of its NodePool come first.
+// causes returns the node's blockers without duplicates. Those of its NodePool come first.
 func (n *nodeCase) causes() []scaledown.Cause {
 	out := n.poolCauses()
 	add := func(cause scaledown.Cause) {
@@ -42,6 +42,7 @@ func (n *nodeCase) causes() []scaledown.Cause {
 	keys := map[report.Code]string{report.SeveralPDBs: overlappingPDBs(n.blockersOf(disruption.CheckSeveralPDBs))}
 	for _, b := range n.fixer().BlocksOf(n.State, n.blockers) {
 		cause := b.Cause()
+		// The refined checks are evaluated below, with more data.
 		refined := slices.ContainsFunc(refinedChecks, func(r refinedCheck) bool { return scaledown.BlockerOf(r.check).Code == cause.Code })
 		if cause.Code == "" || refined {
 			continue
@@ -62,6 +63,7 @@ func (n *nodeCase) causes() []scaledown.Cause {
 		timer.Until = n.timer().Ends
 		add(timer.Cause())
 	}
+	// Two needs count as blockers: the consolidateAfter of a destination, and a NodePool limit that keeps a drifted node.
 	switch need := n.need(); {
 	case need == nil:
 		return out
@@ -73,7 +75,7 @@ func (n *nodeCase) causes() []scaledown.Cause {
 	return out
 }
 
-// poolCauses are the settings of the node's NodePool that block it.
+// poolCauses returns the settings of the node's NodePool that block it, including its disruption budgets.
 func (n *nodeCase) poolCauses() (out []scaledown.Cause) {
 	p := n.pool
 	setting := func(failed disruption.Check) scaledown.Cause { return n.block(scaledown.Check(failed)).Cause() }
@@ -87,23 +89,31 @@ func (n *nodeCase) poolCauses() (out []scaledown.Cause) {
 	case p.ConsolidatesOnlyEmpty() && n.PodsErr == nil && !n.Empty():
 		out = append(out, setting(disruption.CheckPolicyWhenEmpty))
 	}
+	return append(out, budgetCausesOf(n)...)
+}
+
+// budgetCausesOf returns a cause for each reason for which the node could be disrupted, but which the budgets block now. The node must have
+// a known pool.
+func budgetCausesOf(n *nodeCase) (out []scaledown.Cause) {
+	p := n.pool
 	reasons := []karpenter.Reason{n.disruptionReason()}
 	if n.isDrifted() {
 		reasons = append(reasons, karpenter.Drifted)
 	}
 	for _, reason := range reasons {
+		if !p.budgets.isBlocked(reason) {
+			continue
+		}
 		s, _ := p.budgets.stateOf(reason)
 		cause := n.block(scaledown.CheckBudget).Cause()
 		cause.Key = string(reason)
 		switch {
-		case !p.budgets.isBlocked(reason):
-			continue
 		case s.Allowance.Err != nil:
 			cause.Code = report.BudgetInvalid
 			cause.Key = ""
 			cause.Name = "an invalid disruption budget"
 			cause.Ends = "the budget is corrected"
-			return append(out, cause)
+			return append(out, cause) // an invalid budget blocks every reason, so report it once
 		case p.budgets.IsUsedUp(s):
 			cause.Code = report.BudgetUsedUp
 			cause.Name = fmt.Sprintf("disruption budget for %s is used up", reason)

@@ -41,6 +41,7 @@ func (n *nodeCase) deletionLate(d disruption.Drain) []check.Finding {
 	case disruption.DrainInstance:
 		f = n.instanceNotTerminatedFinding()
 	}
+	// A stopped Karpenter, or a finding about finalizers, replaces the finding about the stage.
 	if n.KarpenterStopped() && n.At.Sub(d.Started) > lateEviction {
 		f = n.karpenterNotRunning(d)
 	}
@@ -85,10 +86,11 @@ func (n *nodeCase) podsNotEvictedFinding(d disruption.Drain) *check.Finding {
 	var deletions change.Steps
 	var because []report.Evidence
 	for _, w := range d.Waiting {
-		switch {
-		case !w.Turn:
+		if !w.Turn { // the drain has not reached this pod yet
 			continue
-		case len(w.Holds) > 0, w.Terminating, len(n.Karpenter.PDBs.Matching(w.Pod)) > 0, n.At.Sub(w.Pod.CreationTimestamp.Time) < lateEviction:
+		}
+		// A pod that is protected, terminating or new is enough to explain the delay.
+		if len(w.Holds) > 0 || w.Terminating || len(n.Karpenter.PDBs.Matching(w.Pod)) > 0 || n.At.Sub(w.Pod.CreationTimestamp.Time) < lateEviction {
 			return nil
 		}
 		names = append(names, scaledown.PodName(w.Pod))
@@ -172,8 +174,8 @@ func (n *nodeCase) volumesNotDetachedFinding(d disruption.Drain) *check.Finding 
 	return &f
 }
 
-// drainedNotDeleted reports a drained node that still exists. Before 1.6, no condition says what its deletion waits for, but the node's
-// status has the attached volumes.
+// drainedNotDeleted reports a drained node that still exists. Before Karpenter 1.6, no condition shows what the deletion waits for, so
+// this checks the node's status for attached volumes.
 func (n *nodeCase) drainedNotDeleted(d disruption.Drain) *check.Finding {
 	since := Later(d.Started, n.State.NodeClaim.Status.LastPodEventTime.Time)
 	if n.PodsErr != nil || n.State.Node == nil || n.At.Sub(since) < lateInstance {
@@ -187,6 +189,7 @@ func (n *nodeCase) drainedNotDeleted(d disruption.Drain) *check.Finding {
 	f.Remedies = []check.Remedy{{Summary: "Check for remaining VolumeAttachments, and check " + scaledown.AutoscalerLogName(n.Cluster.Cluster, support.Karpenter) + " for failed calls to terminate the instance.", Steps: change.Inspect("", "get", "volumeattachments")}}
 	if volumes := n.State.Node.Status.VolumesAttached; len(volumes) > 0 {
 		name := string(volumes[0].Name)
+		// The name has a form such as kubernetes.io/csi/DRIVER^HANDLE. Keep its last part.
 		name = check.Truncate(name[strings.LastIndexAny(name, "^/")+1:], 80)
 		f.Because = append(f.Because, n.Field("status.volumesAttached", check.Truncate(string(volumes[0].Name), 200), "the volume is still attached; Karpenter keeps the instance until it is detached"))
 		f.Summary = fmt.Sprintf("%s is being deleted and has had no pods to evict %s, but Karpenter is waiting for volume %s to detach.", n.Title(), n.Since(metav1.NewTime(since)), name)

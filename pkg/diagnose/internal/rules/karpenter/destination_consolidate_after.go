@@ -42,6 +42,7 @@ func (n *nodeCase) destinationConsolidateAfter(need *placement.Need, destination
 	f.Arithmetic = fmt.Sprintf("the simulation places all pods only with %s; the first timer elapses at %s, in %s, the last in %s, unless a pod is added or removed first",
 		check.Verb(len(destinations), "this node", "these nodes"), check.UTC(first), scaledown.FormatDuration(first.Sub(n.At)), scaledown.FormatDuration(last.Sub(n.At)))
 	f.Headline = "the pods fit only on nodes whose consolidateAfter has not elapsed"
+	// Several pods may need all destinations, but a single pod needs only the first one that fits it.
 	until := last
 	if podsToMove(n.State.Pods) == 1 {
 		until = need.Constraint.Until

@@ -96,10 +96,11 @@ func (p *Pool) disruptionsFigure(all []turnover.Disruption) report.Figure {
 	return report.Figure{Name: "removed", ShownAs: screen.Nodes, Text: "removed " + strings.Join(parts, "; ")}
 }
 
-// blockingWindow is the index of a scheduled budget of 0 that was active during a disruption and does not cover its reason, or -1.
+// blockingWindow returns the index of a scheduled budget of 0 that was active during a disruption but does not cover its reason. It
+// returns -1 if there is none. A window that never closes does not count.
 func (e *evaluatedBudgets) blockingWindow(d turnover.Disruption) int {
 	if e.limitsReason(d.Reason) && e.allowanceFor(d).Allowed <= 0 {
-		return -1 // the budgets have changed since
+		return -1 // the current budgets would have prevented this disruption, so they have changed since
 	}
 	for _, i := range e.scheduledBudgets() {
 		b := &e.spec.Budgets[i]
@@ -111,8 +112,8 @@ func (e *evaluatedBudgets) blockingWindow(d turnover.Disruption) int {
 	return -1
 }
 
-// disruptedInWindow explains why nodes were removed during a window that allowed 0. Only the budgets command reports this; for explain
-// nodepool, a removal is what the user wants.
+// disruptedInWindow explains why nodes were removed during a window that allowed 0. Only the budgets command reports this, because a user
+// of "explain nodepool" wants nodes to be removed.
 func disruptedInWindow(p *Pool) []check.Finding {
 	if !p.BudgetsOnly || p.budgets.hasInvalid() {
 		return nil
@@ -124,6 +125,7 @@ func disruptedInWindow(p *Pool) []check.Finding {
 	if len(inside) == 0 {
 		return nil
 	}
+	// Report only the window of the most recent disruption.
 	last := inside[len(inside)-1]
 	i := p.budgets.blockingWindow(last)
 	inside = slices.DeleteFunc(inside, func(d turnover.Disruption) bool { return p.budgets.blockingWindow(d) != i })
@@ -137,6 +139,7 @@ func disruptedInWindow(p *Pool) []check.Finding {
 	if text := p.clock.windowText(&p.Spec.Budgets[i]); text != "" {
 		window += " (" + text + ")"
 	}
+	// If budgets can limit the reason of a disruption, the window allowed it only because it does not list that reason.
 	var unlisted []karpenter.Reason
 	for _, d := range inside {
 		if reason := karpenter.Reason(d.Reason); p.budgets.limitsReason(d.Reason) && !slices.Contains(unlisted, reason) {
@@ -166,7 +169,8 @@ func unbudgetedReasonFixes(reason report.Reason) []check.Remedy {
 	return []check.Remedy{{Action: report.ActionNext, Summary: "Check the audit log and Karpenter's log for what deleted the nodes.", Short: "find what deletes nodes"}}
 }
 
-// addReasonsToWindowFixes adds reasons to a budget of 0, which can only lower what the budgets allow.
+// addReasonsToWindowFixes returns the fix that adds reasons to budget i, a window of 0. That can only lower what the budgets allow. The
+// fix states how many of the disruptions inside the window it would have blocked.
 func (p *Pool) addReasonsToWindowFixes(i int, reasons []karpenter.Reason, inside []turnover.Disruption) []check.Remedy {
 	e := p.Week().Entries[i]
 	e.Reasons = slices.Concat(e.Reasons, reasons)

@@ -76,7 +76,9 @@ func (n *nodeCase) doubts() []doubt {
 		}
 	}
 	s, known := n.pool.budgets.stateOf(n.disruptionReason())
-	if uncounted := !n.pool.NodesKnown() && s.Allowance.Allowed != budget.Unlimited; !known || uncounted || s.Allowance.Allowed == 0 {
+	uncounted := !n.pool.NodesKnown() && s.Allowance.Allowed != budget.Unlimited
+	// A real budget of 0 would be a known blocker, so a 0 here results from the count of nodes.
+	if !known || uncounted || s.Allowance.Allowed == 0 {
 		add("allowed disruptions for %s cannot be computed without all nodes and NodeClaims", n.disruptionReason())
 	}
 	if n.Empty() {

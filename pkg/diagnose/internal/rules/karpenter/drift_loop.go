@@ -57,6 +57,7 @@ func driftLoop(p *Pool) []check.Finding {
 		if recent.ageAtDrift() < 0 || recent.ageAtDrift() > quickDriftAge {
 			continue
 		}
+		// It is a loop if an older node had drifted for the same reason before this one was created, or if this one drifted at launch.
 		earlier := slices.IndexFunc(drifted, func(d driftedNode) bool {
 			return d.reason == recent.reason && d.at.Before(&recent.claim.CreationTimestamp)
 		})

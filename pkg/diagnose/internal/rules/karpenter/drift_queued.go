@@ -61,8 +61,8 @@ func driftQueued(n *nodeCase) []check.Finding {
 	return []check.Finding{f}
 }
 
-// unmarkedDrift returns the drift that the objects show. A label that the NodeClaim lacks does not count: every NodeClaim has the labels of
-// its pool's requirements from its launch, so the bundle must be incomplete.
+// unmarkedDrift returns the drift that was computed from the objects, or "" if it rests only on labels that the NodeClaim lacks. Every
+// NodeClaim has the labels of its pool's requirements from its launch, so a missing label means that the bundle is incomplete.
 func unmarkedDrift(computed disruption.DriftReason, pool *karpenter.NodePool, claim *karpenter.NodeClaim) disruption.DriftReason {
 	if computed != disruption.RequirementsDrifted {
 		return computed

@@ -45,21 +45,7 @@ func expiryIgnoresBudget(n *nodeCase) []check.Finding {
 	if tgp := claim.Spec.TerminationGracePeriod; tgp != nil {
 		drainText = fmt.Sprintf("PodDisruptionBudgets can block its drain for %s at most (terminationGracePeriod)", scaledown.FormatDuration(tgp.Duration))
 	}
-	when := fmt.Sprintf("expires at %s, in %s", check.UTC(expiresAt), scaledown.FormatDuration(expiresAt.Sub(n.At)))
-	confidence := report.Proven
-	switch {
-	case deleted != nil && deleted.Sub(expiresAt) < time.Minute:
-		when = fmt.Sprintf("was deleted at %s because it expired at %s", check.UTC(deleted.Time), check.UTC(expiresAt))
-		confidence = report.Likely
-	case deleted != nil:
-		when = fmt.Sprintf("expired at %s, and has been terminating since %s", check.UTC(expiresAt), check.UTC(deleted.Time))
-		confidence = report.Likely
-	case !expiresAt.After(n.At):
-		when = fmt.Sprintf("expired at %s, %s ago, and is deleted when Karpenter next reconciles it", check.UTC(expiresAt), scaledown.FormatDuration(n.At.Sub(expiresAt)))
-		if n.At.Sub(expiresAt) > maxReactionTime && n.At.Equal(n.Snap.Manifest().CapturedAt) {
-			when += ", which is overdue: Karpenter may not be running"
-		}
-	}
+	when, confidence := expiryStatusText(n, expiresAt)
 	f := check.NewFinding(report.ExpiryIgnoresBudget, confidence, n.Subject(),
 		fmt.Sprintf("%s %s (created %s, expireAfter %s), regardless of disruption budgets%s and without a replacement first; %s.", n.Title(), when, check.UTC(claim.CreationTimestamp.Time), expireAfter.Text, allowance, drainText),
 		n.claimField("metadata.creationTimestamp", check.UTC(claim.CreationTimestamp.Time), "expireAfter counts from here"), n.claimField("spec.expireAfter", expireAfter.Text, "the age at which the NodeClaim is deleted; immutable"))
@@ -76,6 +62,26 @@ func expiryIgnoresBudget(n *nodeCase) []check.Finding {
 	f.Remedies = []check.Remedy{{Summary: "To choose the time yourself, delete the NodeClaim earlier.", Steps: change.Delete(change.NodeClaim(claim.Name)),
 		Effect: "the node drains then instead of at " + check.UTC(expiresAt), Cautions: report.Warn(report.CautionAvailability, "As with expiration, no replacement is launched first.")}}
 	return []check.Finding{f}
+}
+
+// expiryStatusText says whether the node will expire, has expired, or was deleted after it expired. The confidence is Likely for a deleted
+// node, because the requester of a deletion is not recorded.
+func expiryStatusText(n *nodeCase, expiresAt time.Time) (string, report.Confidence) {
+	if deleted := n.State.NodeClaim.DeletionTimestamp; deleted != nil {
+		if deleted.Sub(expiresAt) < time.Minute {
+			return fmt.Sprintf("was deleted at %s because it expired at %s", check.UTC(deleted.Time), check.UTC(expiresAt)), report.Likely
+		}
+		return fmt.Sprintf("expired at %s, and has been terminating since %s", check.UTC(expiresAt), check.UTC(deleted.Time)), report.Likely
+	}
+	if expiresAt.After(n.At) {
+		return fmt.Sprintf("expires at %s, in %s", check.UTC(expiresAt), scaledown.FormatDuration(expiresAt.Sub(n.At))), report.Proven
+	}
+	text := fmt.Sprintf("expired at %s, %s ago, and is deleted when Karpenter next reconciles it", check.UTC(expiresAt), scaledown.FormatDuration(n.At.Sub(expiresAt)))
+	// Only the time of the snapshot shows that Karpenter has not reacted.
+	if n.At.Sub(expiresAt) > maxReactionTime && n.At.Equal(n.Snap.Manifest().CapturedAt) {
+		text += ", which is overdue: Karpenter may not be running"
+	}
+	return text, report.Proven
 }
 
 // promoteExpiry makes an expiry the answer if it comes before the node's blockers end.
@@ -106,9 +112,10 @@ func (n *nodeCase) blockerOutlastsExpiry(f check.Finding, expiry time.Time) bool
 	near := expiry.Sub(n.At) <= expiryNear
 	switch f.Code {
 	case report.BudgetZeroNow:
-		return n.pool != nil && !slices.ContainsFunc(n.pool.budgets.states, func(s ReasonState) bool {
+		opensBeforeExpiry := func(s ReasonState) bool {
 			return slices.Contains(n.reasons(), s.Reason) && n.pool.budgets.IsZero(s) && s.willChange && s.until.Before(expiry)
-		})
+		}
+		return n.pool != nil && !slices.ContainsFunc(n.pool.budgets.states, opensBeforeExpiry)
 	case report.ConsolidateAfterRunning:
 		return n.timer().Ends.After(expiry)
 	case report.PodDoNotDisrupt, report.PDBBlocks, report.SeveralPDBs:

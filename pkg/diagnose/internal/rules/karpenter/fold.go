@@ -31,7 +31,7 @@ func (p *Pool) mergedNodeFindings(otherRules func(*scaledown.Node) []check.Findi
 		verdicts = append(verdicts, n.verdictFindings()...)
 		n.addToTally(tally, nodeFindings)
 		for _, f := range nodeFindings {
-			if f.Code == report.PriceUnknown {
+			if f.Code == report.PriceUnknown { // merged into one finding for the pool, like the verdicts
 				verdicts = append(verdicts, f)
 				continue
 			}

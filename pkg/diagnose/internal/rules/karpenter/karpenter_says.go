@@ -44,7 +44,7 @@ func (n *nodeCase) blockerFromEvents() (check.Finding, bool) {
 		return check.Finding{}, false
 	}
 	if code == report.NodeClaimNotInitialized && n.State.Initialized() {
-		return check.Finding{}, false
+		return check.Finding{}, false // the node was initialized after the event
 	}
 	f := check.NewFinding(code, report.Likely, n.Subject(),
 		fmt.Sprintf("Karpenter reported a blocker for %s %s ago: %s.", lowerTitle(n), scaledown.FormatDuration(age), m.Headline),

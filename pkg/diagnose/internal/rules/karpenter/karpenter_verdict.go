@@ -45,9 +45,13 @@ func (n *nodeCase) lastReportedResult() *reportedResult {
 		})
 		result = parseReportedResult(e)
 	}
-	if !ok || (result.pod != "" && n.PodsErr == nil && podByKey(n.Node, result.pod) == nil) {
+	if !ok {
 		return nil
 	}
+	if podLeft := result.pod != "" && n.PodsErr == nil && podByKey(n.Node, result.pod) == nil; podLeft {
+		return nil
+	}
+	// The simulation may have failed for a temporary reason: a node was starting, or the NodePool was not Ready.
 	if n.failedForStartingNode(result.Message) || (n.pool != nil && simulatedWithoutPool(n.pool.Object, result)) {
 		return nil
 	}
@@ -76,9 +80,9 @@ func podByKey(node *scaledown.Node, key string) *corev1.Pod {
 // minutes, and checks again after 5.
 const verdictRepeatInterval = 20*time.Minute + 10*time.Second
 
-// lastVerdictEvent returns consolidation's last event about the node, if it may still be valid: it came after the node became
-// consolidatable, and is not so old that Karpenter would have repeated it. For an empty node there is none, because the event was about
-// pods that are gone.
+// lastVerdictEvent returns consolidation's last event about the node. ok is true only if that is an Unconsolidatable event that may still
+// be valid: it came after the node became consolidatable, and is not so old that Karpenter would have repeated it. For an empty node ok is
+// false, because the event was about pods that are gone.
 func (n *nodeCase) lastVerdictEvent() (last corev1.Event, ok bool) {
 	if n.PodsErr == nil && n.pool != nil && n.Empty() {
 		return corev1.Event{}, false

@@ -77,22 +77,18 @@ func (n *nodeCase) findNeed(v *placement.Verdict) *need {
 	// An event that the pods do not fit is outdated if they fit now. An event about prices stays valid, as only Karpenter knows them.
 	aboutFit := need.reported != nil && (need.reported.why == placement.NoPlace || need.reported.why == placement.SeveralNodes)
 	outdated := aboutFit && v.Decision == placement.Delete
+	// The pods do not fit on other nodes, and only the replacement is in doubt.
 	probablyNeeded := v.Decision == placement.Undecided && v.Need != nil && !slices.ContainsFunc(v.Doubts, isPlacementDoubt)
 	switch {
-	case need.reported != nil && !outdated:
+	case need.reported != nil && !outdated: // Karpenter's own result takes precedence
 		need.why = need.reported.why
-	case v.Decision == placement.Needed && n.multiNodeCommand() == nil:
+	case v.Decision == placement.Needed && n.multiNodeCommand() == nil: // only the simulation shows the need
 		need.reported = nil
 	case !probablyNeeded:
 		return nil
 	}
 	if need.Need != nil && need.Constraint.Kind == placement.ByConsolidateAfter {
-		destinations, needAfterTimers := n.Planner().AfterTimers(n.State)
-		if n.waitsForDestination(destinations) {
-			need.delayedDestinations = destinations
-		} else if needAfterTimers != nil {
-			need.Need = needAfterTimers
-		}
+		resolveDestinationTimers(n, need)
 	}
 	if need.why == placement.NoPlace {
 		need.limitedPool, need.limitedResource = n.limitingPool(need)
@@ -100,6 +96,17 @@ func (n *nodeCase) findNeed(v *placement.Verdict) *need {
 	need.spotGateWouldNotHelp = v.Why == placement.SpotToSpotOff && n.Karpenter.Types != nil && v.Cheaper < placement.MinSpotTypes
 	need.onlyGivenPrices = n.Karpenter.Types == nil && len(n.Karpenter.Prices) > 0
 	return need
+}
+
+// resolveDestinationTimers refines a need whose constraint is the consolidateAfter of other nodes. If the node only waits for those timers,
+// it records the destinations. Otherwise, it switches to the need that remains after the timers have elapsed, if there is one.
+func resolveDestinationTimers(n *nodeCase, need *need) {
+	destinations, needAfterTimers := n.Planner().AfterTimers(n.State)
+	if n.waitsForDestination(destinations) {
+		need.delayedDestinations = destinations
+	} else if needAfterTimers != nil {
+		need.Need = needAfterTimers
+	}
 }
 
 // refutedByLaunch reports whether an event that no node can be launched for the pods is outdated: the simulation finds no obstacle, and the
@@ -148,6 +155,7 @@ func neededFindings(n *nodeCase) []check.Finding {
 	} else if need.Need != nil && need.why != placement.BelowThreshold {
 		cause = n.constraintFindings(need)
 	}
+	// Add no second finding if the reason is unknown, or if the rule balancedScoreBelow reports it.
 	if need.why == "" || (need.why == placement.BelowThreshold && n.scoresTooLow()) {
 		return cause
 	}

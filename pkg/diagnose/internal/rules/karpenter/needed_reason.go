@@ -36,6 +36,7 @@ func (n *nodeCase) noReplacementFinding(need *need) check.Finding {
 	case placement.SpotToSpotOff:
 		f = n.needFinding(report.SpotToSpotBarred, need)
 		f.Reason = "SpotToSpotDisabled"
+		// Omit the fix only if the feature gate can be set but would not help.
 		if !need.spotGateWouldNotHelp || !scaledown.Settable(n.Cluster.Cluster, support.SpotToSpot) {
 			f.Remedies = fixesFor(n, need.why)
 		}
@@ -119,16 +120,8 @@ func (n *nodeCase) podsFitNowhere(need *need) check.Finding {
 	f := n.needFinding(report.PodsFitNowhere, need)
 	f.Reason = "PodWouldNotSchedule"
 	f.ShortFix = "see the Karpenter event"
-	if pool := need.limitedPool; pool != nil {
-		name := need.limitedResource
-		limit := pool.Object.Spec.Limits[name]
-		f.Reason = limitsExceeded
-		f.Key = string(name)
-		f.ShortFix = ""
-		f.Because = append(f.Because, pool.Field("spec.limits."+string(name), limit.String(), "Karpenter launches no node that would exceed this limit"))
-		total := n.fixer().UsedCapacity(pool.Object, name)
-		f.Arithmetic = strings.TrimPrefix(fmt.Sprintf("%s; %s of NodePool %s: its nodes have %s of the limit of %s", f.Arithmetic, name, pool.Object.Name, &total, &limit), "; ")
-		f.Remedies = append(n.fixer().Remedies(limitBlock(n.State, need)), neededNodeAdvice(need))
+	if need.limitedPool != nil {
+		explainPoolLimit(n, &f, need)
 		return f
 	}
 	if need.Need != nil {
@@ -152,6 +145,20 @@ func (n *nodeCase) podsFitNowhere(need *need) check.Finding {
 	}
 	f.Remedies = append(f.Remedies, neededNodeAdvice(need))
 	return f
+}
+
+// explainPoolLimit adds to f the limit of need.limitedPool that prevents a new node, with the fixes for it.
+func explainPoolLimit(n *nodeCase, f *check.Finding, need *need) {
+	pool := need.limitedPool
+	name := need.limitedResource
+	limit := pool.Object.Spec.Limits[name]
+	f.Reason = limitsExceeded
+	f.Key = string(name)
+	f.ShortFix = ""
+	f.Because = append(f.Because, pool.Field("spec.limits."+string(name), limit.String(), "Karpenter launches no node that would exceed this limit"))
+	total := n.fixer().UsedCapacity(pool.Object, name)
+	f.Arithmetic = strings.TrimPrefix(fmt.Sprintf("%s; %s of NodePool %s: its nodes have %s of the limit of %s", f.Arithmetic, name, pool.Object.Name, &total, &limit), "; ")
+	f.Remedies = append(n.fixer().Remedies(limitBlock(n.State, need)), neededNodeAdvice(need))
 }
 
 // setConstraintReason gives the finding the reason and key of the closest constraint.

@@ -53,7 +53,7 @@ func nodeNominated(n *nodeCase) []check.Finding {
 		because = append(because, n.EventEvidence(last, "the node was nominated at that time; the start is not recorded"))
 		until = Later(until, facts.LastSeen(last).Add(window))
 	}
-	if len(because) == 0 {
+	if len(because) == 0 { // no nomination is active now, so isNominated found repeated ones
 		return n.keepsBeingNominated(last)
 	}
 	what := "a pending pod"
@@ -64,22 +64,26 @@ func nodeNominated(n *nodeCase) []check.Finding {
 		fmt.Sprintf("%s was recently nominated for %s, which blocks disruption until %s at the latest, unless it is nominated again.", n.Title(), what, check.UTC(until)), because...)
 	f.Arithmetic = fmt.Sprintf("a nomination lasts max(2 × %s, 10s) = %s from the last one on, with the default BATCH_MAX_DURATION", scaledown.FormatDuration(batchMaxDuration), scaledown.FormatDuration(window))
 	f.Headline = what + check.Verb(max(len(pods), 1), " is", " are") + " about to be scheduled on this nominated node"
-	if len(pods) != 1 {
-		return []check.Finding{f}
-	}
-	for pod := range pods {
-		f.Headline = "the node is nominated for pending pod " + pod.String()
-		if pendingTime := n.pendingFor(pod); pendingTime > passing.Nomination {
-			f.Severity = report.Warning
-			f.Reason = "PodStaysPending"
-			f.Key = pod.String()
-			f.ShortFix = "fix the pending pod"
-			f.Headline = "pending pod " + pod.String() + " has kept the node nominated for " + scaledown.FormatDuration(pendingTime)
-			f.Remedies = []check.Remedy{{Summary: "Find out why the pod stays Pending, then fix or delete it. Until then the nomination blocks disruption.",
-				Steps: change.Describe(change.Pod(pod.Namespace, pod.Name))}}
+	if len(pods) == 1 {
+		for pod := range pods {
+			nameNominatedPod(&f, pod, n.pendingFor(pod))
 		}
 	}
 	return []check.Finding{f}
+}
+
+// nameNominatedPod rewords f for the only pod that the node is nominated for. If that pod has been pending for long, f becomes a warning.
+func nameNominatedPod(f *check.Finding, pod types.NamespacedName, pendingTime time.Duration) {
+	f.Headline = "the node is nominated for pending pod " + pod.String()
+	if pendingTime > passing.Nomination {
+		f.Severity = report.Warning
+		f.Reason = "PodStaysPending"
+		f.Key = pod.String()
+		f.ShortFix = "fix the pending pod"
+		f.Headline = "pending pod " + pod.String() + " has kept the node nominated for " + scaledown.FormatDuration(pendingTime)
+		f.Remedies = []check.Remedy{{Summary: "Find out why the pod stays Pending, then fix or delete it. Until then the nomination blocks disruption.",
+			Steps: change.Describe(change.Pod(pod.Namespace, pod.Name))}}
+	}
 }
 
 // isNominated reports whether events show that the node is nominated for a pending pod now, or is nominated repeatedly.
@@ -89,8 +93,13 @@ func (n *nodeCase) isNominated() bool {
 	}
 	const minRepeats = 3
 	e, reported := n.events.nominatedEvent()
-	repeated := e.Count >= minRepeats && !e.FirstTimestamp.IsZero() && facts.LastSeen(e).Sub(e.FirstTimestamp.Time) >= maxReactionTime && n.At.Sub(facts.LastSeen(e)) <= maxEventAge
-	return (reported && (repeated || n.events.withinNomination(e))) || slices.ContainsFunc(n.nominations()[n.State.Node.Name], n.events.withinNomination)
+	repeatedForLong := e.Count >= minRepeats && !e.FirstTimestamp.IsZero() && facts.LastSeen(e).Sub(e.FirstTimestamp.Time) >= maxReactionTime
+	stillRepeating := repeatedForLong && n.At.Sub(facts.LastSeen(e)) <= maxEventAge
+	if reported && (stillRepeating || n.events.withinNomination(e)) {
+		return true
+	}
+	// The events of pending pods also name the nominated node.
+	return slices.ContainsFunc(n.nominations()[n.State.Node.Name], n.events.withinNomination)
 }
 
 func (events nodeEvents) withinNomination(e corev1.Event) bool {

@@ -40,16 +40,9 @@ func (n *nodeCase) summary() report.NodeVerdict {
 	if len(n.hangingClaims()) > 0 {
 		out.Blockers = append(out.Blockers, report.KarpenterUnsynced)
 	}
+	adjustSummaryFate(&out, v.replacedByDrift, len(v.doubts) > 0 && v.reported == nil)
+	need := n.need()
 	switch {
-	case v.replacedByDrift && v.fate != report.FateDeleted:
-		out.Verdict = report.FateReplaced
-	case !v.replacedByDrift && len(out.Blockers) > 0:
-		out.Verdict = report.FateBlocked
-		out.Unblocked = v.fate
-	case !v.replacedByDrift && len(v.doubts) > 0 && v.reported == nil:
-		out.Verdict = report.FateUnknown
-	}
-	switch need := n.need(); {
 	case v.replacedByDrift:
 		return out
 	case need != nil && need.Need != nil:
@@ -61,7 +54,24 @@ func (n *nodeCase) summary() report.NodeVerdict {
 	return out
 }
 
-// describeRemoval adds what replaces a node that consolidation removes, and what that saves.
+// adjustSummaryFate overrides the fate that consolidation gives a node. Replacement for drift takes precedence over blockers, and blockers
+// take precedence over doubts. inDoubt means that data is missing and Karpenter has reported no result of its own.
+func adjustSummaryFate(out *report.NodeVerdict, replacedByDrift, inDoubt bool) {
+	switch {
+	case replacedByDrift:
+		if out.Verdict != report.FateDeleted {
+			out.Verdict = report.FateReplaced
+		}
+	case len(out.Blockers) > 0:
+		out.Unblocked = out.Verdict
+		out.Verdict = report.FateBlocked
+	case inDoubt:
+		out.Verdict = report.FateUnknown
+	}
+}
+
+// describeRemoval adds what replaces a node that consolidation removes, and what that saves. If staysAfter is set, the row names that node
+// instead of a saving. multiNode is the command that consolidates the node together with others, or nil.
 func describeRemoval(out *report.NodeVerdict, v *placement.Verdict, staysAfter *disruption.Node, multiNode *placement.Command) {
 	if staysAfter != nil {
 		out.StaysAfter = staysAfter.Name()

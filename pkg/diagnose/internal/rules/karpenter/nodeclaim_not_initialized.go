@@ -19,6 +19,7 @@ import (
 
 func init() { nodeRule(nodeClaimNotInitialized, report.NodeClaimNotInitialized) }
 
+// uninitialized reports whether the NodeClaim has no initialized node. A NodeClaim that is being deleted or rebooted does not count.
 func (n *nodeCase) uninitialized() bool {
 	return n.State.NodeClaim != nil && n.State.NodeClaim.DeletionTimestamp == nil && len(n.blockersOf(disruption.CheckRebooting)) == 0 &&
 		len(n.blockersOf(disruption.CheckNotInitialized))+len(n.blockersOf(disruption.CheckNoNode)) > 0
@@ -34,6 +35,7 @@ func nodeClaimNotInitialized(n *nodeCase) []check.Finding {
 	progress := initializationOf(n.State)
 	waitingFor, because := pendingInitializationSteps(n.Node, progress)
 	since := "since its launch"
+	// The first of these conditions that is not yet true shows since when Karpenter waits, and for what.
 	for _, name := range []string{karpenter.ConditionRegistered, karpenter.ConditionInitialized} {
 		condition := claim.Condition(name)
 		if condition == nil || condition.Status == "True" {
@@ -66,27 +68,39 @@ func nodeClaimNotInitialized(n *nodeCase) []check.Finding {
 		fmt.Sprintf("%s %s: %s applies to it, and it does not count toward disruption budgets.", n.Title(), state, n.methodsForUninitializedText()), because...)
 	blockers := append(n.blockersOf(disruption.CheckNotInitialized), n.blockersOf(disruption.CheckNoNode)...)
 	f.Because = append(f.Because, n.events.messageEvidence(disruptionBlocked, karpenter.BlockedEvent(blockers[0].Text, n.Release.Rules))...)
-	f.Headline = "the NodeClaim is not initialized"
-	switch {
-	case progress.nodeDeleted:
-		f.Headline = "the Node was deleted, but its NodeClaim remains"
-	case n.State.Node != nil && len(progress.remainingTaints) > 0:
-		f.Headline = check.Headline("not initialized: startup taint " + progress.remainingTaints[0].Key + " is still on the node")
-	case n.State.Node != nil && n.State.Registered() && n.State.ReadyStatus() != corev1.ConditionTrue:
-		f.Headline = "not initialized: the node is not Ready"
-	case len(waitingFor) > 0:
-		f.Headline = "not initialized: " + check.CutAtWord(waitingFor[0], 60)
-	}
+	f.Headline = uninitializedHeadline(n.State, progress, waitingFor)
+	// Prefer the fix for a dead node, if it applies.
 	f.Remedies = fixesFor(n, scaledown.CheckDeadNode)
 	if len(f.Remedies) > 0 {
 		f.Remedies[0].Warn(report.CautionNote, "If new nodes fail to initialize too, explain one of them for the cause.")
 	} else {
 		f.Remedies = initializationFixes(n.State, progress)
 	}
+	setUninitializedReason(&f, n.State, progress)
+	return []check.Finding{f}
+}
+
+// uninitializedHeadline names the main thing that an uninitialized node is waiting for.
+func uninitializedHeadline(node *disruption.Node, progress initialization, waitingFor []string) string {
+	switch {
+	case progress.nodeDeleted:
+		return "the Node was deleted, but its NodeClaim remains"
+	case node.Node != nil && len(progress.remainingTaints) > 0:
+		return check.Headline("not initialized: startup taint " + progress.remainingTaints[0].Key + " is still on the node")
+	case node.Node != nil && node.Registered() && node.ReadyStatus() != corev1.ConditionTrue:
+		return "not initialized: the node is not Ready"
+	case len(waitingFor) > 0:
+		return "not initialized: " + check.CutAtWord(waitingFor[0], 60)
+	}
+	return "the NodeClaim is not initialized"
+}
+
+// setUninitializedReason sets the reason and key of the finding about an uninitialized node, if the cause is known.
+func setUninitializedReason(f *check.Finding, node *disruption.Node, progress initialization) {
 	switch {
 	case progress.nodeDeleted:
 		f.Reason = "NodeDeleted"
-	case n.State.Node == nil:
+	case node.Node == nil:
 		f.Reason = "NodeNotFound"
 	case len(progress.remainingTaints) > 0:
 		f.Reason = "StartupTaintsExist"
@@ -96,7 +110,6 @@ func nodeClaimNotInitialized(n *nodeCase) []check.Finding {
 		f.Key = progress.wait.Key
 		f.ShortFix = progress.wait.ShortFix
 	}
-	return []check.Finding{f}
 }
 
 // methodsForUninitializedText names the disruption methods that consider an uninitialized node. Since 1.15, repair does, once the node has

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
+	"github.com/noderes/kubectl-noderes/pkg/disruption"
 	"github.com/noderes/kubectl-noderes/pkg/disruption/karpenter"
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
@@ -101,19 +102,7 @@ func (p *Pool) raiseLimitsFix() (check.Remedy, bool) {
 		if !ok || used.Cmp(p.Object.Spec.Limits[name]) < 0 {
 			continue
 		}
-		var smallest resource.Quantity
-		for _, n := range p.Members {
-			if n.Node == nil {
-				continue
-			}
-			size := n.Node.Status.Capacity[name]
-			if name == "nodes" {
-				size = resource.MustParse("1")
-			}
-			if size.Sign() > 0 && (smallest.IsZero() || size.Cmp(smallest) < 0) {
-				smallest = size
-			}
-		}
+		smallest := smallestNodeCapacity(p.Members, name)
 		if smallest.IsZero() {
 			return check.Remedy{}, false
 		}
@@ -122,4 +111,23 @@ func (p *Pool) raiseLimitsFix() (check.Remedy, bool) {
 	}
 	return check.Remedy{Summary: "To let the NodePool grow, raise spec.limits by the size of its smallest node.", Steps: p.editor.patchSpec(limits, "limits"),
 		Effect: "one more node can be launched; a limit never removes nodes, so lowering it does not scale down"}, len(limits) > 0
+}
+
+// smallestNodeCapacity returns the smallest capacity above 0 that any of the nodes has of a resource, or 0 if there is none. Each node has
+// 1 of the resource "nodes".
+func smallestNodeCapacity(nodes []*disruption.Node, name corev1.ResourceName) resource.Quantity {
+	var smallest resource.Quantity
+	for _, n := range nodes {
+		if n.Node == nil {
+			continue
+		}
+		size := n.Node.Status.Capacity[name]
+		if name == "nodes" {
+			size = resource.MustParse("1")
+		}
+		if size.Sign() > 0 && (smallest.IsZero() || size.Cmp(smallest) < 0) {
+			smallest = size
+		}
+	}
+	return smallest
 }

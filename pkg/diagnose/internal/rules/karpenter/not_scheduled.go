@@ -28,6 +28,7 @@ type constraint struct{ kind, key string }
 // unmetConstraint returns the only constraint that Karpenter's message names for its first pod. The message lists a failure for each NodePool,
 // so the constraint is not the cause if another NodePool failed on its limits or instance types.
 func unmetConstraint(message string) (constraint, bool) {
+	// The message has the form "namespace/pod => failures", repeated for each pod.
 	_, failures, _ := strings.Cut(message, " => ")
 	if next := nextPod().FindStringIndex(failures); next != nil {
 		failures = failures[:next[0]]

@@ -36,11 +36,12 @@ func (n *nodeCase) markTransient(found []check.Finding) []check.Finding {
 				f.Remedies = []check.Remedy{check.Wait("The timer elapses at " + n.Clock(n.timer().Ends) + ", unless a pod is added or removed first.")}
 			}
 		case report.DestinationConsolidateAfter:
-			if !slices.ContainsFunc(n.need().delayedDestinations, func(to *disruption.Node) bool { return !hasShortTimer(n.nodeOf(to).pool.Object) }) {
+			hasLongTimer := func(to *disruption.Node) bool { return !hasShortTimer(n.nodeOf(to).pool.Object) }
+			if !slices.ContainsFunc(n.need().delayedDestinations, hasLongTimer) {
 				passing.Wait(f, "Those nodes accept pods once their consolidateAfter has elapsed.")
 			}
 		case report.NodeNominated:
-			f.Passing = f.Reason == ""
+			f.Passing = f.Reason == "" // only a lasting or repeated nomination has a reason
 		case report.AlreadyDisrupting:
 			f.Passing = true // the finding drain-stuck reports a disruption that takes too long
 		}

@@ -18,7 +18,7 @@ func init() { nodeRule(pdbBlocks, report.PDBBlocks) }
 // 1.14, pkg/utils/pdb/pdb.go).
 func pdbBlocks(n *nodeCase) []check.Finding {
 	pods := map[types.NamespacedName][]string{}
-	forgiven := false
+	forgiven := false // whether terminationGracePeriod lets drift ignore one of the blockers
 	for _, b := range n.blockersOf(disruption.CheckPDB) {
 		pods[b.PDBs[0]] = append(pods[b.PDBs[0]], b.Pod.String())
 		forgiven = forgiven || b.Forgiven

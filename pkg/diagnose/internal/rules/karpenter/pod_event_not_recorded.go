@@ -20,9 +20,9 @@ import (
 
 func init() { nodeRule(podEventNotRecorded, report.PodEventNotRecorded) }
 
-// podEventNotRecorded reports a pod event after status.lastPodEventTime, which did not reset the consolidateAfter timer. Within 10s of the
-// recorded event, that is by design (Karpenter 1.14, pkg/controllers/nodeclaim/podevents). It is reported while it makes the node
-// consolidatable too early.
+// podEventNotRecorded reports a pod event that came after status.lastPodEventTime, and so did not reset the consolidateAfter timer.
+// Karpenter deliberately skips events within 10s of the recorded one (Karpenter 1.14, pkg/controllers/nodeclaim/podevents). The event is
+// reported only until consolidateAfter has elapsed since it, because the node is consolidatable too early until then.
 func podEventNotRecorded(n *nodeCase) []check.Finding {
 	if n.pool == nil || !n.State.Managed() || n.PodsErr != nil {
 		return nil
@@ -66,8 +66,8 @@ func podEventNotRecorded(n *nodeCase) []check.Finding {
 	return []check.Finding{f}
 }
 
-// stoppedSince returns the deleted pods that the kubelet stopped after the recorded time, from its events. Only a pod that was bound at
-// that time is certain not to belong to a DaemonSet.
+// stoppedSince returns an event for each deleted pod that was bound within 2s of the recorded pod event, and that the kubelet then
+// stopped. Karpenter records no events of DaemonSet pods, so only a pod that was bound at that time is certain not to be one.
 func stoppedSince(node *scaledown.Node, index *podEventIndex, recorded time.Time) []podEvent {
 	if node.State.Node == nil {
 		return nil
@@ -75,8 +75,8 @@ func stoppedSince(node *scaledown.Node, index *podEventIndex, recorded time.Time
 	var out []podEvent
 	for _, e := range index.killed[node.State.Node.Name] {
 		name := eventPod(e)
-		bound := slices.ContainsFunc(index.bound[name], func(at time.Time) bool { return at.Sub(recorded).Abs() <= 2*time.Second })
-		if !bound || node.PodNamed(name.Namespace, name.Name) != nil {
+		boundAtRecorded := slices.ContainsFunc(index.bound[name], func(at time.Time) bool { return at.Sub(recorded).Abs() <= 2*time.Second })
+		if !boundAtRecorded || node.PodNamed(name.Namespace, name.Name) != nil {
 			continue
 		}
 		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: name.Namespace, Name: name.Name}}

@@ -39,6 +39,7 @@ func policyWhenEmpty(p *Pool) []check.Finding {
 	return []check.Finding{f}
 }
 
+// nodePolicyWhenEmpty reports a node that has pods to move, in a pool that consolidates only empty nodes.
 func nodePolicyWhenEmpty(n *nodeCase) []check.Finding {
 	if n.pool == nil || !n.State.Managed() || n.isLeaving() || !n.pool.ConsolidatesOnlyEmpty() || n.PodsErr != nil || disruption.IsEmpty(n.State.Pods, n.Release.Rules) {
 		return nil
@@ -51,7 +52,7 @@ func nodePolicyWhenEmpty(n *nodeCase) []check.Finding {
 		}
 		cost := disruption.EvictionCost(pod, n.Release.Rules)
 		if n.Release.Rules.EmptyByCost && cost <= 0 {
-			continue
+			continue // this Karpenter version treats a node with only such pods as empty
 		}
 		pods = append(pods, pod.Namespace+"/"+pod.Name)
 		if len(because) < scaledown.MaxNamed {

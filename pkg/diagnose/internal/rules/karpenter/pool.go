@@ -41,7 +41,8 @@ func (c *Cluster) Settings(name string) []check.Finding {
 	return nil
 }
 
-// withUnreadDataCaveat keeps open budgets from counting as an all-clear if the data on what blocks the pool's nodes was not read.
+// withUnreadDataCaveat lowers the confidence of a finding that the budgets are open, if the pool's nodes, NodeClaims or pods were not
+// read. It also adds a finding that the blockers are unknown, so that open budgets are not taken to mean that nothing blocks the nodes.
 func (p *Pool) withUnreadDataCaveat(findings []check.Finding) []check.Finding {
 	var unread []string
 	var because []report.Evidence

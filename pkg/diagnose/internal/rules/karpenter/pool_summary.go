@@ -26,16 +26,17 @@ func (n *nodeCase) addToTally(t *scaledown.Tally, found []check.Finding) {
 	if n.verdict().replacedByDrift { // its blockers will apply to its replacement too
 		t.AddBlocked(v.Name, n.verdict().causes, true)
 	}
-	need := slices.IndexFunc(found, func(f check.Finding) bool { return scaledown.IsNeed(f.Code) })
+	needIndex := slices.IndexFunc(found, func(f check.Finding) bool { return scaledown.IsNeed(f.Code) })
 	switch v.Verdict {
 	case report.FateBlocked:
-		t.AddBlocked(v.Name, n.verdict().causes, v.Unblocked != report.FateNeeded || n.isDrifted())
-		if need >= 0 && v.Unblocked == report.FateNeeded {
-			t.NoteNeed(v.Name, found[need].Code, needReason(found[need], v))
+		mayBeRemovedIfUnblocked := v.Unblocked != report.FateNeeded || n.isDrifted()
+		t.AddBlocked(v.Name, n.verdict().causes, mayBeRemovedIfUnblocked)
+		if needIndex >= 0 && v.Unblocked == report.FateNeeded {
+			t.NoteNeed(v.Name, found[needIndex].Code, needReason(found[needIndex], v))
 		}
 	case report.FateNeeded:
-		if need >= 0 {
-			t.AddNeeded(v.Name, found[need].Code, needReason(found[need], v))
+		if needIndex >= 0 {
+			t.AddNeeded(v.Name, found[needIndex].Code, needReason(found[needIndex], v))
 		}
 	case report.FateDeleted, report.FateReplaced:
 		if v.StaysAfter != "" {

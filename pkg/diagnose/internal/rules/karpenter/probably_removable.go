@@ -56,35 +56,46 @@ func (n *nodeCase) probablyRemovable() check.Finding {
 		summary = strings.TrimSuffix(summary, ".") + drainClause + "."
 		because = append(because, evidence...)
 	}
-	text, priceEvidence, known := n.costText()
-	if known {
+	if cost, priceEvidence, known := n.costText(); known {
 		because = append(because, priceEvidence...)
-		summary = strings.TrimSuffix(summary, ".") + "; it costs " + text + "."
+		summary = strings.TrimSuffix(summary, ".") + "; it costs " + cost + "."
 	}
 	f := check.NewFinding(report.ProbablyRemovable, against.confidence, n.Subject(), summary, because...)
 	f.Headline = headline
 	f.Arithmetic = arithmetic
 	f.Reason = report.Reason(s.Reason)
-	if v := n.simulatedVerdict(); v.Priced {
-		f.Figures = []report.Figure{{Name: "saving", Text: scaledown.FormatMonthlyCost(v.Saving) + " (simulated)"}}
-		if v.Replacement != nil {
-			f.Arithmetic = scaledown.JoinSentences(fmt.Sprintf("$%s - $%s = $%s an hour.", formatDollars(scaledown.Rounded(v.Saving+v.Replacement.Price)), formatDollars(v.Replacement.Price), formatDollars(scaledown.Rounded(v.Saving))), arithmetic)
-		}
-	}
+	addSimulatedSaving(&f, n.simulatedVerdict())
 	if empty := n.requiredEmptyNode(); empty != nil {
 		n.describeNeedsEmptyNode(&f, empty)
 		return f
 	}
-	if s := n.Settlement(); !n.Empty() && s.Complete() && len(s.Doubts) == 0 && !s.Removed(n.State.Name()) && len(s.Commands) > 0 {
+	if staysAfterOthersInForecast(n) {
 		f.Figures = append(f.Figures, report.FigureNote.Row("In the forecast other nodes go first, and this one then stays."))
 	}
-	if against.headline != "" {
+	if against.headline != "" { // there are signs that the removal is not imminent
 		f.Title = "Not removed yet"
 		f.Headline = against.headline
 		f.Figures = append([]report.Figure{report.FigureNote.Row(check.Capitalize(outlook) + ".")}, f.Figures...)
 		f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Check " + scaledown.AutoscalerLogName(n.Cluster.Cluster, support.Karpenter) + " for this node, and for timeouts or failed validations of consolidation."}}
 	}
 	return f
+}
+
+// addSimulatedSaving adds the saving to f if the simulation has prices. For a replacement, it also shows the calculation.
+func addSimulatedSaving(f *check.Finding, v *placement.Verdict) {
+	if v.Priced {
+		f.Figures = []report.Figure{{Name: "saving", Text: scaledown.FormatMonthlyCost(v.Saving) + " (simulated)"}}
+		if v.Replacement != nil {
+			f.Arithmetic = scaledown.JoinSentences(fmt.Sprintf("$%s - $%s = $%s an hour.", formatDollars(scaledown.Rounded(v.Saving+v.Replacement.Price)), formatDollars(v.Replacement.Price), formatDollars(scaledown.Rounded(v.Saving))), f.Arithmetic)
+		}
+	}
+}
+
+// staysAfterOthersInForecast reports whether the node is not empty, and a complete forecast without doubts keeps it while it disrupts
+// other nodes.
+func staysAfterOthersInForecast(n *nodeCase) bool {
+	s := n.Settlement()
+	return !n.Empty() && s.Complete() && len(s.Doubts) == 0 && !s.Removed(n.State.Name()) && len(s.Commands) > 0
 }
 
 // describeNeedsEmptyNode describes a node whose pods fit only on an empty node that Karpenter removes first.
@@ -126,6 +137,7 @@ func planText(v *placement.Verdict, multiNode *placement.Command) (brief, clause
 // drainBlockedBySeveralPDBs explains that a Karpenter version without the check for several PodDisruptionBudgets on one pod chooses the
 // node, and that the eviction API then rejects the pod (Kubernetes 1.37, pkg/registry/core/pod/storage/eviction.go).
 func drainBlockedBySeveralPDBs(evictions disruption.Cluster, node *disruption.Node, at time.Time) (text string, because []report.Evidence) {
+	// Enable the check in this copy of the cluster, to find the pods that the eviction API rejects.
 	evictions.Rules.SeveralPDBsBlock = true
 	var pods []string
 	for _, b := range evictions.PodBlockers(node, at) {
@@ -164,6 +176,7 @@ func podsWithoutEvictionCost(onNode []*corev1.Pod, rules karpenter.Rules) (pods 
 			continue
 		}
 		cost := fmt.Sprintf("eviction cost %.4g, no more than 0", disruption.EvictionCost(p, rules))
+		// Quote the cost annotation if it is set, otherwise the priority, otherwise the node name.
 		annotation, value := disruption.StatedCost(p, rules)
 		e := scaledown.PodFieldEvidence(p, "metadata.annotations["+annotation+"]", check.Truncate(value, 60), cost)
 		if e.Value == "" && p.Spec.Priority != nil {

@@ -15,9 +15,9 @@ import (
 
 func init() { nodeRule(repairIgnoresBudget, report.RepairIgnoresBudget) }
 
-// repairIgnoresBudget reports an unhealthy node that is replaced after a time, regardless of budgets and pod protections, unless too many
-// nodes of its pool are unhealthy (Karpenter 1.6 to 1.14, pkg/controllers/node/health, and later with the flag --legacy-node-repair). The
-// policies are the provider's, and the feature gate is off by default.
+// repairIgnoresBudget reports an unhealthy node that Karpenter replaces after a time, regardless of budgets and pod protections. Repair
+// pauses if too many nodes of the pool are unhealthy. The repair policies come from the cloud provider, and the feature gate is off by
+// default. This applies to Karpenter 1.6 to 1.14 (pkg/controllers/node/health), and to later versions with the flag --legacy-node-repair.
 func repairIgnoresBudget(n *nodeCase) []check.Finding {
 	rules := n.Release.Rules
 	if !n.State.Managed() || n.State.Node == nil || n.isLeaving() || rules.RepairByMethod || !rules.Has(support.RepairPolicies) {

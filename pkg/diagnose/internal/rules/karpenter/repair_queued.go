@@ -86,7 +86,9 @@ type repairBlocker struct {
 	fixes                      []check.Remedy
 }
 
-// firstRepairBlocker returns the first thing that prevents the repair when it is due.
+// firstRepairBlocker returns the first thing that prevents the repair when it is due: a blocker of the node, too many unhealthy nodes, the
+// budgets, or the pool's limit of nodes. If nothing is known to prevent it, the result has no reason, and its text says what happens
+// instead.
 func (n *nodeCase) firstRepairBlocker(plan disruption.RepairPlan) repairBlocker {
 	when := Later(n.At, plan.At)
 	candidate, blocker := n.Karpenter.Candidate(n.State, disruption.Repairing, when)
@@ -111,11 +113,12 @@ func (n *nodeCase) firstRepairBlocker(plan disruption.RepairPlan) repairBlocker 
 	if b, blocked := n.tooManyUnhealthyBlocker(); blocked {
 		return b
 	}
-	if n.State.Initialized() {
+	if n.State.Initialized() { // an uninitialized node counts in no budget
 		if b, blocked := repairBudgetBlocker(n.pool, n.At); blocked {
 			return b
 		}
 	}
+	// A reboot launches no node, so the pool's limit does not block it.
 	if limit := n.pool.reachedNodeLimit(); limit != nil {
 		if on, _, _ := n.FeatureGate(karpenter.GateTerminateFirstRepair); on && !plan.Reboot && canLaunch(n.pool.Object) {
 			return repairBlocker{text: fmt.Sprintf("its NodePool is at its limit of %s, so the node is terminated before its replacement launches", limit.text())}

@@ -59,8 +59,9 @@ func (n *nodeCase) verdict() *verdict {
 		if !v.kept {
 			v.doubts = n.doubts()
 		}
-		v.replacedByDrift = v.kept && n.willBeReplacedForDrift() && n.podsFitSomewhere() && len(n.hangingClaims()) == 0 && !n.isNominated() && !n.poolUnusable()
+		v.replacedByDrift = v.kept && driftReplacementSucceeds(n)
 	}
+	// Without the NodePool or the pods, fall back to the blocker in Karpenter's last event.
 	if len(v.doubts) > 0 && (n.pool == nil || n.PodsErr != nil) {
 		if f, found := n.blockerFromEvents(); found {
 			v.reported = &f
@@ -70,6 +71,12 @@ func (n *nodeCase) verdict() *verdict {
 		}
 	}
 	return v
+}
+
+// driftReplacementSucceeds reports whether Karpenter can complete the replacement of a drifted node. Nothing may block the drift, the pods
+// must fit somewhere, and no state may stop all disruption of the node, such as a nomination.
+func driftReplacementSucceeds(n *nodeCase) bool {
+	return n.willBeReplacedForDrift() && n.podsFitSomewhere() && len(n.hangingClaims()) == 0 && !n.isNominated() && !n.poolUnusable()
 }
 
 // verdictFindings returns the finding of a verdict that no rule describes.
@@ -95,9 +102,9 @@ func (n *nodeCase) fate() report.Fate {
 	}
 	if need := n.need(); need != nil {
 		switch {
-		case len(need.delayedDestinations) > 0:
+		case len(need.delayedDestinations) > 0: // the pods fit once the consolidateAfter of other nodes has elapsed
 			return report.FateDeleted
-		case need.why == "":
+		case need.why == "": // a cheaper node might replace it
 			return report.FateUnknown
 		default:
 			return report.FateNeeded
@@ -132,22 +139,28 @@ func (n *nodeCase) isKept() bool {
 	if need := n.need(); !empty && ((need != nil && need.isExplained()) || n.lacksPriceLabels() || n.scoresTooLow()) {
 		return true
 	}
-	if slices.ContainsFunc(n.blockers, func(b disruption.Blocker) bool {
+	// An unknown instance type is only a doubt, and so is a missing NodePool if the NodePools were not read.
+	isCertain := func(b disruption.Blocker) bool {
 		return b.Check != disruption.CheckInstanceTypeNotFound && (b.Check != disruption.CheckNodePoolNotFound || n.PoolsErr == nil)
-	}) {
+	}
+	if slices.ContainsFunc(n.blockers, isCertain) {
 		return true
 	}
-	if n.pool == nil {
-		return false
-	}
+	return n.pool != nil && keptByPoolSettings(n, empty)
+}
+
+// keptByPoolSettings reports whether the consolidateAfter, policy or budgets of the node's NodePool keep it from consolidation. empty means
+// that the node is known to be empty.
+func keptByPoolSettings(n *nodeCase, empty bool) bool {
 	switch n.timer().State {
 	case disruption.TimerRunning, disruption.TimerOff:
 		return true
 	case disruption.TimerStatic:
+		// The pool has spec.replicas. If this Karpenter version does not support that, its other settings decide.
 		d := n.pool.Object.Disruption()
 		return n.pool.IsStatic() || !d.ConsolidateAfter.Set || (n.pool.ConsolidatesOnlyEmpty() && n.PodsErr == nil && !empty)
 	}
-	if n.PodsErr != nil {
+	if n.PodsErr != nil { // it is unknown which of the two reasons applies, so both must be blocked
 		return n.pool.budgets.isBlocked(karpenter.Empty) && n.pool.budgets.isBlocked(karpenter.Underutilized)
 	}
 	return n.pool.budgets.isBlocked(n.disruptionReason()) || slices.ContainsFunc(n.methodBlockers(), func(b disruption.Blocker) bool { return b.Check != disruption.CheckInstanceTypeNotFound })

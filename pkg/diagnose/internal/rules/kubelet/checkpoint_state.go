@@ -45,19 +45,10 @@ func (n *nodeView) cpuStateFinding(fault managers.StartFault) check.Finding {
 		machine := topo.AllCPUs()
 		f.Because = append(f.Because, report.Evidence{Source: n.managers.CPUsSource(), Field: "CPUs", Value: machine.String(), Means: "the node's online CPUs"})
 		missing = machine.Difference(checkpointCPUs)
-		if n.strictReservation() {
+		if n.strictReservation() { // the reserved CPUs are then not in the shared pool
 			missing = missing.Difference(reserved)
 		}
-		var parts []string
-		if !missing.IsEmpty() {
-			parts = append(parts, fmt.Sprintf("%s − %s = %s: on the machine, not in the checkpoint", machine, checkpointCPUs, missing))
-			f.Figures = append(f.Figures, report.Figure{Name: "added", Text: fmt.Sprintf("%s %s: online, but not in the checkpoint", check.Noun(missing.Size(), "CPU"), missing)})
-		}
-		if unknown := checkpointCPUs.Difference(machine); !unknown.IsEmpty() {
-			parts = append(parts, fmt.Sprintf("%s − %s = %s: in the checkpoint, not on the machine", checkpointCPUs, machine, unknown))
-			f.Figures = append(f.Figures, report.Figure{Name: "removed", Text: fmt.Sprintf("%s %s: in the checkpoint, but offline or absent", check.Noun(unknown.Size(), "CPU"), unknown)})
-		}
-		f.Arithmetic = check.Join(parts)
+		describeCPUSetDifference(&f, machine, checkpointCPUs, missing)
 	}
 	for _, a := range state.Assignments() {
 		if shared := a.CPUs.Intersection(state.Default); !shared.IsEmpty() {
@@ -70,6 +61,7 @@ func (n *nodeView) cpuStateFinding(fault managers.StartFault) check.Finding {
 	f.Because = append(f.Because, n.managers.LogEvidence(fault.Message)...)
 	f.Because = append(f.Because, n.ReadyEvidence()...)
 	f.Remedies = nodefix.CheckpointFixes(n.managers, "/"+facts.CPUStatePath)
+	// A kubelet that assumes the average core size can give a pod the reserved threads of a partly reserved core.
 	doublyAssigned, _ := n.doublyAssignedCPUs()
 	if coreCPUs, split := n.reservedCores(); split && !n.Rules.GroupsByOwnSize && !doublyAssigned.Intersection(reserved).IsEmpty() {
 		f.Headline = "a pod holds reserved CPUs, which stops the kubelet" + n.managers.StartFailureSuffix()
@@ -78,11 +70,28 @@ func (n *nodeView) cpuStateFinding(fault managers.StartFault) check.Finding {
 		f.Reason = "ReservedCPUsAssigned"
 		f.ShortFix = "reserve whole cores"
 	}
+	// The shared pool is empty because pods hold all CPUs that are not reserved.
 	if n.strictReservation() && missing.IsEmpty() && state.Default.IsEmpty() && len(state.Assignments()) > 0 {
 		n.explainFullPool(&f, state)
 	}
-	n.capMismatchConfidence(&f, fault, !missing.IsEmpty() && checkpointCPUs.Difference(n.machineCPUs()).IsEmpty())
+	// If CPUs are only missing from the checkpoint, it may have been read between two writes.
+	onlyLacksCPUs := !missing.IsEmpty() && checkpointCPUs.Difference(n.machineCPUs()).IsEmpty()
+	n.capMismatchConfidence(&f, fault, onlyLacksCPUs)
 	return f
+}
+
+// describeCPUSetDifference adds to f the CPUs that are missing from the checkpoint, and those that it lists but the machine lacks.
+func describeCPUSetDifference(f *check.Finding, machine, checkpointCPUs, missing cpuset.Set) {
+	var parts []string
+	if !missing.IsEmpty() {
+		parts = append(parts, fmt.Sprintf("%s − %s = %s: on the machine, not in the checkpoint", machine, checkpointCPUs, missing))
+		f.Figures = append(f.Figures, report.Figure{Name: "added", Text: fmt.Sprintf("%s %s: online, but not in the checkpoint", check.Noun(missing.Size(), "CPU"), missing)})
+	}
+	if unknown := checkpointCPUs.Difference(machine); !unknown.IsEmpty() {
+		parts = append(parts, fmt.Sprintf("%s − %s = %s: in the checkpoint, not on the machine", checkpointCPUs, machine, unknown))
+		f.Figures = append(f.Figures, report.Figure{Name: "removed", Text: fmt.Sprintf("%s %s: in the checkpoint, but offline or absent", check.Noun(unknown.Size(), "CPU"), unknown)})
+	}
+	f.Arithmetic = check.Join(parts)
 }
 
 // capMismatchConfidence lowers the confidence if the checkpoint may be valid after all. maybeMidUpdate means that it may have been read

@@ -44,7 +44,9 @@ func unevenCoreAverages(n *nodeView) []check.Finding {
 	overlap, overlapText := n.doublyAssignedCPUs()
 	leaked, leakedPodUIDs := n.leakedCPUs()
 	usesAverage := !n.Rules.GroupsByOwnSize
-	if (largest == smallest && largest == average) || (!usesAverage && overlap.IsEmpty() && leaked.IsEmpty()) {
+	uniformCores := largest == smallest && largest == average
+	unaffected := !usesAverage && overlap.IsEmpty() && leaked.IsEmpty()
+	if uniformCores || unaffected {
 		return nil
 	}
 	f := check.NewFinding(report.UnevenCoreAverages, report.Proven, n.Subject(), "")
@@ -55,11 +57,7 @@ func unevenCoreAverages(n *nodeView) []check.Finding {
 			f.Because = append(f.Because, report.Evidence{Source: source, Field: field, Value: value, Means: means})
 		}
 	}
-	effect := fmt.Sprintf("a core with %d threads never counts as entirely free", largest)
-	if average < largest {
-		effect = fmt.Sprintf("a core with %d threads counts as free as soon as %s, and the kubelet then assigns all its threads, even reserved or allocated ones",
-			largest, map[bool]string{true: "one thread is", false: fmt.Sprintf("%d threads are", average)}[average == 1])
-	}
+	effect := averageCoreSizeEffectText(largest, average)
 	f.Summary = fmt.Sprintf("The node's cores have %d to %d threads, but the kubelet assumes the average of %d: %s.", smallest, largest, average, effect)
 	if !usesAverage {
 		f.Summary = fmt.Sprintf("The node's cores have %d to %d threads, and kubelets before 1.38 assumed the average of %d.", smallest, largest, average)
@@ -75,14 +73,7 @@ func unevenCoreAverages(n *nodeView) []check.Finding {
 		f.Reason = "CPUsLeaked"
 		f.Headline = fmt.Sprintf("%s %s %s unavailable to all pods", check.Noun(leaked.Size(), "CPU"), leaked, check.Verb(leaked.Size(), "is", "are"))
 	default:
-		next, ok := n.nextDoubleAssignment()
-		if !ok {
-			break
-		}
-		request := check.Plural(next.requested, "CPU")
-		f.Headline = fmt.Sprintf("the next pod that requests %s gets %s", request, next.conflict)
-		f.Summary += fmt.Sprintf(" The next pod that requests %s would get %s, including %s.", request, next.assigned, next.conflict)
-		f.Because = append(f.Because, n.FileEvidence(facts.CPUStatePath, "replayed answer", next.assigned.String(), "the CPUs that a pod requesting "+request+" would get"))
+		addNextDoubleAssignment(n, &f)
 	}
 	if !leaked.IsEmpty() {
 		f.Summary += fmt.Sprintf(" %s %s %s leaked: a pod with pod-level resources was rejected partway through allocation. Leaked CPUs belong to neither the shared pool nor a pod, and a restart does not release them.",
@@ -91,6 +82,31 @@ func unevenCoreAverages(n *nodeView) []check.Finding {
 	}
 	f.Remedies = n.unevenCoreFixes(&f, cpusByCoreSize, largest, usesAverage, !leaked.IsEmpty())
 	return []check.Finding{f}
+}
+
+// averageCoreSizeEffectText says how the kubelet treats the largest cores when it assumes that every core has the average size.
+func averageCoreSizeEffectText(largest, average int) string {
+	if average >= largest {
+		return fmt.Sprintf("a core with %d threads never counts as entirely free", largest)
+	}
+	threadsAre := fmt.Sprintf("%d threads are", average)
+	if average == 1 {
+		threadsAre = "one thread is"
+	}
+	return fmt.Sprintf("a core with %d threads counts as free as soon as %s, and the kubelet then assigns all its threads, even reserved or allocated ones",
+		largest, threadsAre)
+}
+
+// addNextDoubleAssignment adds to f the smallest CPU request that would get reserved or allocated CPUs, if there is one.
+func addNextDoubleAssignment(n *nodeView, f *check.Finding) {
+	next, ok := n.nextDoubleAssignment()
+	if !ok {
+		return
+	}
+	request := check.Plural(next.requested, "CPU")
+	f.Headline = fmt.Sprintf("the next pod that requests %s gets %s", request, next.conflict)
+	f.Summary += fmt.Sprintf(" The next pod that requests %s would get %s, including %s.", request, next.assigned, next.conflict)
+	f.Because = append(f.Because, n.FileEvidence(facts.CPUStatePath, "replayed answer", next.assigned.String(), "the CPUs that a pod requesting "+request+" would get"))
 }
 
 // unevenCoreFixes returns the fixes for a node whose cores have different numbers of threads. usesAverage is set if the kubelet assumes the
@@ -103,6 +119,7 @@ func (n *nodeView) unevenCoreFixes(f *check.Finding, cpusByCoreSize map[int]cpus
 		r.Effect = "Pods can still get threads of cores that other pods partly hold, so request whole cores as well."
 		out = append(out, r)
 	}
+	// A single-thread core among larger ones may have an offline sibling, or be of another type.
 	if set, ok := cpusByCoreSize[1]; ok && largest > 1 && usesAverage {
 		if topo, err := n.Topology(); err == nil && topo.Kernel.Offline.Known && !topo.Kernel.Offline.CPUs.IsEmpty() {
 			f.Because = append(f.Because, n.FileEvidence("sys/devices/system/cpu/offline", "", topo.Kernel.Offline.CPUs.String(), "siblings may be among these"))
@@ -122,7 +139,7 @@ func (n *nodeView) unevenCoreFixes(f *check.Finding, cpusByCoreSize map[int]cpus
 	if hasLeak {
 		out = append(out, nodefix.CheckpointFixes(n.managers, "/"+facts.CPUStatePath)...)
 	}
-	if len(out) == 0 {
+	if len(out) == 0 { // the kubelet counts correctly, but an earlier double assignment remains
 		out = append(out, check.Remedy{Summary: "Delete one of the pods that share the CPUs. Its replacement gets different CPUs."})
 	}
 	return out
@@ -217,7 +234,8 @@ func (n *nodeView) leakedCPUs() (leaked cpuset.Set, podUIDs string) {
 	return leaked, check.Join(uids)
 }
 
-// doublyAssignedCPUs returns the exclusive CPUs that are also reserved, in the shared pool, or assigned to another pod.
+// doublyAssignedCPUs returns the exclusive CPUs that are also reserved, in the shared pool, or assigned to another pod, and a clause that
+// describes them.
 func (n *nodeView) doublyAssignedCPUs() (cpuset.Set, string) {
 	state, ok := n.CPUCheckpoint()
 	if !ok {
@@ -236,7 +254,8 @@ func (n *nodeView) doublyAssignedCPUs() (cpuset.Set, string) {
 	return twice, fmt.Sprintf("%s %s assigned to a container and also to another container, the shared pool or the reservation", check.Noun(twice.Size(), "CPU")+" "+twice.String(), check.Verb(twice.Size(), "is", "are"))
 }
 
-// podUnevenCores is [unevenCoreAverages] for a pod whose CPUs are also assigned elsewhere.
+// podUnevenCores returns the node's [unevenCoreAverages] finding, reworded for the first container of the pod whose CPUs are also reserved
+// or assigned elsewhere. It returns nil if there is no such container.
 func podUnevenCores(pod *podView) []check.Finding {
 	if !facts.IsActivePod(pod.Object) {
 		return nil

@@ -36,32 +36,20 @@ func antiAffinityConflict(pod *facts.Pod) (explanation, bool) {
 	fits, _ := eligibleNodes(pod)
 	nodes, _ := pod.Snap.Nodes()
 	others := scheduledPods(pod, nodes)
-	var conflicting []scheduledPod
+	var conflicts []antiAffinityClash // at most one for each eligible node
 	var texts []string
-	var causedByOtherPod bool
-	key := ""
 	for _, fit := range fits {
-		for _, scheduled := range others {
-			term := conflictingTerm(pod.Object, scheduled, fit.Node)
-			if term == nil {
-				term = conflictingTerm(scheduled.pod, scheduledPod{pod.Object, fit.Node}, scheduled.node)
-				if term == nil {
-					continue
-				}
-				causedByOtherPod = causedByOtherPod || len(conflicting) == 0
-			}
-			if len(conflicting) == 0 {
-				key = term.TopologyKey
-			}
-			conflicting = append(conflicting, scheduled)
-			texts = append(texts, fmt.Sprintf("%s on %s", scheduled.pod.Name, scheduled.node.Name))
-			break
+		if clash, found := firstAntiAffinityClash(pod.Object, fit.Node, others); found {
+			conflicts = append(conflicts, clash)
+			texts = append(texts, fmt.Sprintf("%s on %s", clash.other.pod.Name, clash.other.node.Name))
 		}
 	}
-	if len(conflicting) == 0 {
+	if len(conflicts) == 0 {
 		return explanation{}, false
 	}
-	first := conflicting[0].pod
+	first := conflicts[0].other.pod
+	key := conflicts[0].topologyKey
+	causedByOtherPod := conflicts[0].causedByOther
 	e := explanation{figures: []report.Figure{report.FigureCause.Row(check.Truncate("anti-affinity with "+joinDistinct(texts, 3), maxReasonLength/2))},
 		because: []report.Evidence{pod.PodField("spec.affinity.podAntiAffinity", key, "not beside "+first.Namespace+"/"+first.Name)}}
 	if causedByOtherPod {
@@ -74,8 +62,9 @@ func antiAffinityConflict(pod *facts.Pod) (explanation, bool) {
 	ref, owned := workload.Of(&pod.Object.ObjectMeta)
 	other, _ := workload.Of(&first.ObjectMeta)
 	switch {
-	case owned && other.String() == ref.String() && len(conflicting) == len(fits):
+	case owned && other.String() == ref.String() && len(conflicts) == len(fits):
 		e.headline = fmt.Sprintf("each node that it may be on has a pod of the same %s already", ref.Kind.Kind)
+		// Different template hashes mean that a rollout is blocked by its own old pods.
 		if hash := appsv1.DefaultDeploymentUniqueLabelKey; ref.Kind.Kind == workload.Deployment.Kind && pod.Object.Labels[hash] != first.Labels[hash] {
 			e.remedy = terminateOldPodsFirstFix(ref)
 			return e, true
@@ -87,6 +76,27 @@ func antiAffinityConflict(pod *facts.Pod) (explanation, bool) {
 		e.remedy = check.Remedy{Summary: fmt.Sprintf("The pod's anti-affinity excludes every %s with such a pod. Add a node, or make the anti-affinity preferred.", place)}
 	}
 	return e, true
+}
+
+// antiAffinityClash is a scheduled pod that keeps a pending pod off a node.
+type antiAffinityClash struct {
+	other       scheduledPod
+	topologyKey string
+	// causedByOther is set if the anti-affinity is that of the scheduled pod.
+	causedByOther bool
+}
+
+// firstAntiAffinityClash returns the first of the other pods that keeps pod off the candidate node, by the anti-affinity of either pod.
+func firstAntiAffinityClash(pod *corev1.Pod, candidate *corev1.Node, others []scheduledPod) (antiAffinityClash, bool) {
+	for _, other := range others {
+		if term := conflictingTerm(pod, other, candidate); term != nil {
+			return antiAffinityClash{other: other, topologyKey: term.TopologyKey}, true
+		}
+		if term := conflictingTerm(other.pod, scheduledPod{pod, candidate}, other.node); term != nil {
+			return antiAffinityClash{other: other, topologyKey: term.TopologyKey, causedByOther: true}, true
+		}
+	}
+	return antiAffinityClash{}, false
 }
 
 // podAffinityTargets reports where the pods that its pod affinity selects run, or that there are none.
