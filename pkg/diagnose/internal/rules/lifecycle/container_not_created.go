@@ -48,6 +48,7 @@ func whyNotCreated(pod *facts.Pod, w Wait) explanation {
 		return e
 	}
 	kubeletCause, isKubeletError := recognize(pod, w.reason+": "+w.message, containerErrors)
+	// CPUManagerUpdateFailed is used only if the message has no runtime error with a fix of its own.
 	if isKubeletError && kubeletCause.reason != "CPUManagerUpdateFailed" {
 		if kubeletCause.reason == "InsufficientExclusiveCPUs" && metav1.GetControllerOf(pod.Object) != nil {
 			kubeletCause.remedy = deletePodFix(pod.Object, "Delete the pod: its replacement may be scheduled on a node with more free CPUs.")
@@ -55,7 +56,7 @@ func whyNotCreated(pod *facts.Pod, w Wait) explanation {
 		return kubeletCause
 	}
 	cause, known := diagnosis.RuntimeCause(pod, w.message)
-	if w.reason != "" && w.reason == pod.Object.Status.Reason {
+	if w.reason != "" && w.reason == pod.Object.Status.Reason { // the reason is that of the whole pod, as after a failed admission
 		cause, known = diagnosis.Recognize(pod.Node, w.reason+": "+w.message, facts.AdmissionErrors)
 	}
 	switch {

@@ -96,7 +96,7 @@ func allPodsKnown(pod *facts.Pod) bool {
 	return pod.Snap.Partial("cluster/pods.json") == nil && hasPodsOfAllNamespaces(pod)
 }
 
-// joinDistinct joins the distinct words of a list, up to a maximum.
+// joinDistinct joins the distinct words of a list in sorted order. The words beyond limit are replaced by "others".
 func joinDistinct(list []string, limit int) string {
 	list = slices.Compact(slices.Sorted(slices.Values(list)))
 	if len(list) > limit {

@@ -94,42 +94,70 @@ func parseFailures(message string) filterFailures {
 		fs.totalNodes, _ = strconv.Atoi(m[1])
 	}
 	message = taintValue().ReplaceAllString(message, "$1 }")
-	add := func(count, reason string) {
-		if !generalAffinityReason().MatchString(reason) || !specificAffinityReason().MatchString(message) {
-			nodes, _ := strconv.Atoi(count)
-			fs.add(nodes, reason)
-		}
-	}
 	_, list, ok := strings.Cut(message, "available: ")
 	if !ok {
 		list = message
 	}
-	var parts [][]int
+	var reasons []reasonWithCount
 	if strings.Contains(message, "available") {
-		parts = countedReason().FindAllStringSubmatchIndex(list, -1)
-	}
-	for i, m := range parts {
-		end := len(list)
-		if i+1 < len(parts) {
-			end = parts[i+1][0]
-		}
-		add(list[m[2]:m[3]], list[m[3]+1:end])
+		reasons = reasonsWithLeadingCount(list)
 	}
 	if perNode := perNodeReason().FindAllStringSubmatch(message, -1); len(perNode) > 0 {
 		for _, m := range perNode {
-			add("1", m[1])
+			reasons = append(reasons, reasonWithCount{count: "1", text: m[1]})
 		}
 		fs.totalNodes = max(fs.totalNodes, len(perNode))
-	} else if len(parts) == 0 {
-		for _, m := range trailingCountReason().FindAllStringSubmatch(list, -1) {
-			add(m[2], m[1])
-		}
+	} else if len(reasons) == 0 {
+		reasons = reasonsWithTrailingCount(list)
 	}
-	if len(fs.list) == 0 {
-		add("0", list)
+	for _, reason := range reasons {
+		fs.addUnlessCountedTwice(reason, message)
+	}
+	if len(fs.list) == 0 { // the whole text may be one reason about the pod
+		fs.addUnlessCountedTwice(reasonWithCount{count: "0", text: list}, message)
 	}
 	fs.sort()
 	return fs
+}
+
+// reasonWithCount is one part of the scheduler's message: a reason, and the number of nodes that it applies to.
+type reasonWithCount struct {
+	count, text string
+}
+
+// reasonsWithLeadingCount splits a list such as "3 Insufficient cpu, 1 Too many pods". Each reason extends to the next count.
+func reasonsWithLeadingCount(list string) []reasonWithCount {
+	var reasons []reasonWithCount
+	matches := countedReason().FindAllStringSubmatchIndex(list, -1)
+	for i, m := range matches {
+		countStart := m[2]
+		countEnd := m[3]
+		end := len(list)
+		if i+1 < len(matches) {
+			end = matches[i+1][0]
+		}
+		reasons = append(reasons, reasonWithCount{count: list[countStart:countEnd], text: list[countEnd+1 : end]})
+	}
+	return reasons
+}
+
+// reasonsWithTrailingCount splits a list such as "Insufficient cpu (3), Insufficient memory (1)".
+func reasonsWithTrailingCount(list string) []reasonWithCount {
+	var reasons []reasonWithCount
+	for _, m := range trailingCountReason().FindAllStringSubmatch(list, -1) {
+		reasons = append(reasons, reasonWithCount{count: m[2], text: m[1]})
+	}
+	return reasons
+}
+
+// addUnlessCountedTwice adds a reason of the message. It skips the general reason for pod affinity if the message also has a specific one,
+// because schedulers before 1.21 count a node for both.
+func (fs *filterFailures) addUnlessCountedTwice(reason reasonWithCount, message string) {
+	if generalAffinityReason().MatchString(reason.text) && specificAffinityReason().MatchString(message) {
+		return
+	}
+	nodes, _ := strconv.Atoi(reason.count)
+	fs.add(nodes, reason.text)
 }
 
 // add records that the given number of nodes failed for the reason in text. It merges the count into an earlier failure of the same kind,
@@ -157,7 +185,12 @@ func (fs *filterFailures) add(nodes int, text string) {
 		fs.list = append(fs.list, f)
 		return
 	}
-	existing := &fs.list[i]
+	mergeFailure(&fs.list[i], f)
+}
+
+// mergeFailure adds the node count of f to an existing failure of the same kind. If f names another taint, the result stands for all the
+// taints, and its key lists them.
+func mergeFailure(existing *filterFailure, f filterFailure) {
 	existing.nodes += f.nodes
 	if keys := strings.Split(existing.Key, ","); !slices.Contains(keys, f.Key) { // different taints
 		keys = append(keys, f.Key)
@@ -213,7 +246,7 @@ func (fs filterFailures) headlineText() string {
 		return ""
 	}
 	switch first := fs.list[0]; {
-	case first.Values["plural"] == "":
+	case first.Values["plural"] == "": // a reason about the pod, not about nodes
 		return first.Headline
 	case first.nodes == 0:
 		return check.Headline("each node " + first.Headline)
@@ -221,7 +254,7 @@ func (fs filterFailures) headlineText() string {
 		return check.Headline(fs.countsText())
 	case fs.totalNodes == 1:
 		return check.Headline(first.describeFor("the only node"))
-	case first.Values["all"] != "":
+	case first.Values["all"] != "": // the signature has its own wording for all nodes
 		return first.Values["all"]
 	case fs.totalNodes == 2:
 		return check.Headline(first.describeFor("both nodes"))
@@ -230,7 +263,8 @@ func (fs filterFailures) headlineText() string {
 	}
 }
 
-// countsText lists as many reasons as fit into a headline.
+// countsText lists as many reasons, each with its node count, as fit into a headline. If there is room, it then adds the number of nodes
+// whose reasons did not fit, or else the number of nodes that the pod is not meant for.
 func (fs filterFailures) countsText() string {
 	first := fs.list[0]
 	text := first.describeFor(check.Plural(first.nodes, "node"))
@@ -264,8 +298,8 @@ func (fs filterFailures) countsText() string {
 	return text
 }
 
-// shortCause returns the leading reason in a few words, for use before the autoscaler's reason for adding no node. It returns "" if that
-// would add little.
+// shortCause returns the leading reason in a few words, to precede the autoscaler's reason for adding no node. It returns "" unless the
+// reason is a lack of resources, or a label mismatch that the autoscaler's reason does not already name.
 func (fs filterFailures) shortCause(status scaleUpStatus) string {
 	switch {
 	case fs.leadsWith(nodeAffinityMismatch) && !status.namesLabels:
@@ -317,7 +351,7 @@ func (fs filterFailures) withObjectDetails(pod *facts.Pod, e explanation) (expla
 		}
 		e.figures = append(e.figures, details.figures...)
 		e.because = append(e.because, details.because...)
-		if i > 0 {
+		if i > 0 { // only the leading reason may change the headline and the fixes
 			break
 		}
 		if details.reason != "" {

@@ -25,21 +25,27 @@ func additionalNetwork(pod *facts.Pod, w Wait) (headline string, r check.Remedy,
 	if networks == "" || i < 0 || !networkError().MatchString(w.message) {
 		return "", r, nil, false
 	}
-	name := networks
+	name := "that it requests"
 	resourceType := "network-attachment-definitions"
-	if !strings.ContainsAny(networks, ",[{ ") {
-		namespace, networkName, hasNamespace := strings.Cut(networks, "/")
-		if !hasNamespace {
-			namespace = pod.Object.Namespace
-			networkName = networks
-		}
-		networkName, _, _ = strings.Cut(networkName, "@")
-		r.Steps = change.InspectNamed(namespace, "get", []string{resourceType, networkName}, "-o", "yaml")
-	} else {
-		name = "that it requests"
+	if isList := strings.ContainsAny(networks, ",[{ "); isList {
 		r.Steps = change.Inspect(pod.Object.Namespace, "get", resourceType, "-o", "yaml")
+	} else {
+		name = networks
+		namespace, networkName := parseNetworkReference(networks, pod.Object.Namespace)
+		r.Steps = change.InspectNamed(namespace, "get", []string{resourceType, networkName}, "-o", "yaml")
 	}
 	r.Summary = "The cluster's own network is fine. Check whether the node has the device or interface that the NetworkAttachmentDefinition names, and whether its plugin is in /opt/cni/bin."
 	return check.Headline(fmt.Sprintf("the further network %s cannot be given to it", name)), r,
 		[]report.Evidence{pod.PodField("metadata.annotations["+networksAnnotation+"]", networks, "its networks besides the cluster's"), facts.EventEvidence(added[i], "the cluster's network was there")}, true
+}
+
+// parseNetworkReference parses a Multus network reference of the form [NAMESPACE/]NAME[@INTERFACE].
+func parseNetworkReference(reference, defaultNamespace string) (namespace, name string) {
+	namespace, name, hasNamespace := strings.Cut(reference, "/")
+	if !hasNamespace {
+		namespace = defaultNamespace
+		name = reference
+	}
+	name, _, _ = strings.Cut(name, "@")
+	return namespace, name
 }

@@ -31,28 +31,41 @@ func PodOfEvents(namespace, name string, events []corev1.Event) *corev1.Pod {
 			waits[container] = nil
 			pod.Spec.Containers = append(pod.Spec.Containers, corev1.Container{Name: container})
 		}
-		image, pullFailed := strings.CutPrefix(e.Message, "Failed to pull image \"")
-		createError, failed := strings.CutPrefix(e.Message, "Error: ")
-		aboutPull := strings.HasSuffix(createError, "ImagePull") || strings.HasSuffix(createError, "BackOff")
-		switch {
-		case e.Reason == "Failed" && pullFailed:
-			image, _, _ = strings.Cut(image, "\"")
-			pod.Spec.Containers[slices.IndexFunc(pod.Spec.Containers, func(spec corev1.Container) bool { return spec.Name == container })].Image = image
-			waits[container] = &corev1.ContainerStateWaiting{Reason: "ErrImagePull", Message: e.Message}
-		case e.Reason == "Failed" && failed && !aboutPull:
-			waits[container] = &corev1.ContainerStateWaiting{Reason: "CreateContainerError", Message: createError}
-		case e.Reason == "Pulled" || e.Reason == "Started":
-			waits[container] = nil
-		}
+		applyContainerEvent(pod, waits, container, e)
 	}
-	for _, container := range pod.Spec.Containers {
+	pod.Status.ContainerStatuses = statusesFromWaits(pod.Spec.Containers, waits)
+	return pod
+}
+
+// applyContainerEvent updates the container's entry in waits: a failure to pull or create sets it, and progress clears it. A failed pull
+// also names the image, which is stored in the pod's spec.
+func applyContainerEvent(pod *corev1.Pod, waits map[string]*corev1.ContainerStateWaiting, container string, e corev1.Event) {
+	image, pullFailed := strings.CutPrefix(e.Message, "Failed to pull image \"")
+	createError, failed := strings.CutPrefix(e.Message, "Error: ")
+	aboutPull := strings.HasSuffix(createError, "ImagePull") || strings.HasSuffix(createError, "BackOff")
+	switch {
+	case e.Reason == "Failed" && pullFailed:
+		image, _, _ = strings.Cut(image, "\"")
+		pod.Spec.Containers[slices.IndexFunc(pod.Spec.Containers, func(spec corev1.Container) bool { return spec.Name == container })].Image = image
+		waits[container] = &corev1.ContainerStateWaiting{Reason: "ErrImagePull", Message: e.Message}
+	case e.Reason == "Failed" && failed && !aboutPull:
+		waits[container] = &corev1.ContainerStateWaiting{Reason: "CreateContainerError", Message: createError}
+	case e.Reason == "Pulled" || e.Reason == "Started":
+		waits[container] = nil
+	}
+}
+
+// statusesFromWaits returns a status for each container: waiting if it has a state in waits, and otherwise running.
+func statusesFromWaits(containers []corev1.Container, waits map[string]*corev1.ContainerStateWaiting) []corev1.ContainerStatus {
+	var statuses []corev1.ContainerStatus
+	for _, container := range containers {
 		state := corev1.ContainerState{Waiting: waits[container.Name]}
 		if state.Waiting == nil {
 			state.Running = &corev1.ContainerStateRunning{}
 		}
-		pod.Status.ContainerStatuses = append(pod.Status.ContainerStatuses, corev1.ContainerStatus{Name: container.Name, State: state})
+		statuses = append(statuses, corev1.ContainerStatus{Name: container.Name, State: state})
 	}
-	return pod
+	return statuses
 }
 
 // FindingsFromEvents explains why a pod from [PodOfEvents] does not start, or did not before it was deleted.
@@ -61,10 +74,10 @@ func FindingsFromEvents(pod *facts.Pod, deleted bool) []check.Finding {
 		return nil
 	}
 	found := check.Apply(PodRules, pod)
+	if !deleted {
+		return found
+	}
 	for i := range found {
-		if !deleted {
-			break
-		}
 		found[i].State = "gone"
 		found[i].Headline = check.Headline("it never started: " + found[i].Headline)
 	}

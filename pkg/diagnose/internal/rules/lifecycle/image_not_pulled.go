@@ -50,12 +50,7 @@ func imageNotPulled(pod *facts.Pod, w Wait) check.Finding {
 	image := imageOf(pod, w.Container)
 	e := whyNotPulled(pod, w, image)
 	if e.key == "" {
-		e.key = image
-		blamesRegistry := slices.ContainsFunc([]string{"Registry", "Mirror", "Proxy"}, func(p string) bool { return strings.HasPrefix(string(e.reason), p) })
-		if blamesRegistry {
-			registry, _, _ := splitImage(image)
-			e.key = cmp.Or(registry, "docker.io")
-		}
+		e.key = pullFailureKey(e.reason, image)
 	}
 	if image != "" && !strings.Contains(facts.InnermostError(w.message), image) {
 		e.figures = append(e.figures, report.Figure{Name: "image", Text: image})
@@ -72,6 +67,16 @@ func imageNotPulled(pod *facts.Pod, w Wait) check.Finding {
 		f.Remedies = append([]check.Remedy{rollback}, f.Remedies...)
 	}
 	return f
+}
+
+// pullFailureKey returns the key by which failed pulls are grouped: the registry if the reason is about it, and otherwise the image.
+func pullFailureKey(reason report.Reason, image string) string {
+	blamesRegistry := slices.ContainsFunc([]string{"Registry", "Mirror", "Proxy"}, func(p string) bool { return strings.HasPrefix(string(reason), p) })
+	if !blamesRegistry {
+		return image
+	}
+	registry, _, _ := splitImage(image)
+	return cmp.Or(registry, "docker.io")
 }
 
 // whyNotPulled finds the cause from the kubelet's message. The cluster has no data on what a registry holds, so most fixes have no command.
@@ -94,10 +99,17 @@ func whyNotPulled(pod *facts.Pod, w Wait, image string) explanation {
 			return e
 		}
 	}
+	return explainPullError(pod, w, image, message)
+}
+
+// explainPullError matches the error of a failed pull against the known errors, and otherwise gives general advice. message is the wait's
+// message with the image name masked.
+func explainPullError(pod *facts.Pod, w Wait, image, message string) explanation {
 	denial, denied := imageDenials.Match(message)
 	if denied && denial.Reason != imageAccessDenied {
 		return explainWrongPlatform(pod, explainSignature(pod, denial), message)
 	}
+	// A pull secret that the kubelet could not read explains a denial.
 	if events := pod.PodEvents("FailedToRetrieveImagePullSecret"); denied && len(events) > 0 {
 		last := events[len(events)-1]
 		if e, ok := recognize(pod, last.Message, imagePullErrors); ok {
@@ -143,6 +155,7 @@ func withoutImage(message, image string) string {
 		return message
 	}
 	tag = cmp.Or(tag, "latest")
+	// Each pair is a form in which messages quote the repository or tag, followed by its neutral replacement.
 	pairs := []string{repository + ":" + tag, "x:1", "/" + repository, "/x", "for " + repository, "for x", `"` + repository, `"x`, "/manifests/" + tag, "/manifests/1",
 		"manifest " + tag, "manifest 1", ":" + tag + " ", ":1 ", ":" + tag + ":", ":1:", ":" + tag + `"`, `:1"`, url.QueryEscape(":" + repository), "x"}
 	if host, _, _ := strings.Cut(registry, ":"); host != "" && !meaningfulHost().MatchString(registry) {

@@ -43,24 +43,32 @@ func withTaintNames(pod *facts.Pod, message string) string {
 	default:
 		return message
 	}
+	countLast := m[2] != ""
+	parts := countedTaintReasons(all, countLast)
+	return strings.Replace(message, m[0], strings.Join(parts, ", "), 1)
+}
+
+// countedTaintReasons returns one reason in the scheduler's wording for each distinct taint, with the number of its occurrences. If
+// countLast is set, the number follows the reason, as before Kubernetes 1.9.
+func countedTaintReasons(taints []corev1.Taint, countLast bool) []string {
 	var parts []string
-	for i, t := range all {
+	for i, t := range taints {
 		same := func(taint corev1.Taint) bool { return taint.Key == t.Key && taint.Value == t.Value }
-		if slices.IndexFunc(all, same) != i {
+		if slices.IndexFunc(taints, same) != i {
 			continue
 		}
 		n := 0
-		for _, taint := range all {
+		for _, taint := range taints {
 			if same(taint) {
 				n++
 			}
 		}
 		text := fmt.Sprintf("node(s) had untolerated taint {%s: %s}", t.Key, t.Value)
-		if m[2] != "" {
+		if countLast {
 			parts = append(parts, fmt.Sprintf("%s (%d)", text, n))
 		} else {
 			parts = append(parts, fmt.Sprintf("%d %s", n, text))
 		}
 	}
-	return strings.Replace(message, m[0], strings.Join(parts, ", "), 1)
+	return parts
 }

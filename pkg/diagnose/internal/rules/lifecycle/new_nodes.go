@@ -88,7 +88,9 @@ func scaleUpStatusOf(pod *facts.Pod, w Wait) (status scaleUpStatus) {
 		}
 	}
 	status.message = fmt.Sprintf("%s: %s", autoscaler, karpenterMessagePrefix().ReplaceAllString(text, ""))
-	if insufficientResource().MatchString(w.message) || !strings.HasSuffix(text, "if a new node is added)") { // older autoscalers give no reason
+	// Older autoscalers give no reason, and only say that the pod would not fit a new node.
+	givesNoReason := strings.HasSuffix(text, "if a new node is added)")
+	if insufficientResource().MatchString(w.message) || !givesNoReason {
 		if m, ok := scaleUpErrors.Match(text); ok {
 			status.headline = m.Headline
 			status.remedy = nodefix.FixFor(pod.Node, m)
@@ -97,7 +99,7 @@ func scaleUpStatusOf(pod *facts.Pod, w Wait) (status scaleUpStatus) {
 		}
 	}
 	status.remedy = newNodeInVolumeZoneFix(pod, text, status.remedy)
-	if nodeName := nodeThatFitsIfEmpty(pod); nodeName != "" && strings.HasSuffix(text, "if a new node is added)") {
+	if nodeName := nodeThatFitsIfEmpty(pod); nodeName != "" && givesNoReason {
 		status.headline = ""
 		status.shortFix = "check the node groups"
 		status.remedy = check.Remedy{Action: report.ActionNext, Summary: fmt.Sprintf("Check which node groups the autoscaler has (--nodes, --node-group-auto-discovery), and the labels and taints of their nodes: an empty node like %s would fit the pod.", nodeName)}
@@ -106,6 +108,12 @@ func scaleUpStatusOf(pod *facts.Pod, w Wait) (status scaleUpStatus) {
 		status.because = append(status.because, facts.EventEvidence(*event, "why no node is added"))
 		return status
 	}
+	return withExpectedNode(pod, status, event, text)
+}
+
+// withExpectedNode adds to status why the node that an autoscaler announced in event has not helped the pod. text names Karpenter's
+// NodeClaim, or the node group that Cluster Autoscaler enlarged.
+func withExpectedNode(pod *facts.Pod, status scaleUpStatus, event *corev1.Event, text string) scaleUpStatus {
 	if m := newNodeClaim().FindStringSubmatch(text); m != nil {
 		status.remedy = inspectNodeClaimFix(m[1])
 		if m := nominatedNode().FindStringSubmatch(text); m != nil {

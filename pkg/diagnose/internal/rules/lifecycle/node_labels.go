@@ -97,7 +97,8 @@ func explainSelectedNodesTainted(pod *facts.Pod, selected []corev1.Node) (explan
 	return out, true
 }
 
-// missingNodeLabel names a required label that no node has, and the values that the nodes have instead.
+// missingNodeLabel explains why no node matches the pod's node selector or affinity: a required label is on no node, or no node has all of
+// them. If some nodes do match, it checks whether their taints exclude the pod.
 func missingNodeLabel(pod *facts.Pod) (explanation, bool) {
 	nodes, ok := clusterNodes(pod)
 	if !ok {
@@ -111,41 +112,59 @@ func missingNodeLabel(pod *facts.Pod) (explanation, bool) {
 		return !slices.ContainsFunc(nodes, func(n corev1.Node) bool { return label.metBy(&n) })
 	})
 	if i < 0 {
-		if len(required) < 2 {
-			return explanation{}, false
-		}
-		var texts []string
-		for _, label := range required {
-			texts = append(texts, label.text())
-		}
-		return explanation{reason: nodeAffinityMismatch, key: strings.Join(texts, ", "), shortFix: matchLabelsShortFix, headline: "no node has all the labels that it selects", figures: []report.Figure{{Name: "selector", Text: check.Truncate(strings.Join(texts, ", ")+": each is on some node, but no node has all", maxReasonLength/2)}},
-			because: []report.Evidence{pod.PodField("spec.nodeSelector", check.Clip(strings.Join(texts, ", ")), "what its node has to have")},
-			remedy:  check.Remedy{Action: report.ActionFix, Summary: "Add all of these labels to one node, or remove one from the pod template.", Steps: listLabels(pod)}}, true
+		return explainLabelsOnDifferentNodes(pod, required)
 	}
-	label := required[i]
+	return explainLabelOnNoNode(pod, nodes, required[i]), true
+}
+
+// explainLabelOnNoNode explains a required label that no node has, and lists the values that the nodes have for its key.
+func explainLabelOnNoNode(pod *facts.Pod, nodes []corev1.Node, label requiredLabel) explanation {
 	key := label.requirement.Key
-	values := map[string]int{}
-	for j := range nodes {
-		if value, has := nodes[j].Labels[key]; has {
-			values[value]++
-		}
-	}
 	out := explanation{reason: nodeAffinityMismatch, key: label.text(), shortFix: matchLabelsShortFix, headline: fmt.Sprintf("no node has the label %s that it selects", label.text()), because: []report.Evidence{pod.PodField(label.field, label.text(), "no node has it")}}
 	if key == corev1.LabelHostname && len(label.requirement.Values) == 1 {
 		out.headline = fmt.Sprintf("it selects the node %s, and there is none of that name", label.requirement.Values[0])
 	}
-	var has []string
-	for _, value := range slices.SortedFunc(maps.Keys(values), func(a, b string) int { return cmp.Or(cmp.Compare(values[b], values[a]), cmp.Compare(a, b)) }) {
-		has = append(has, cmp.Or(value, `""`))
-	}
+	has := labelValuesByFrequency(nodes, key)
 	out.remedy = missingLabelFix(pod, nodes, label, has)
 	if len(has) > 0 {
 		out.figures = []report.Figure{{Name: "labels", Text: check.Truncate(fmt.Sprintf("nodes have %s: %s", key, strings.Join(has, ", ")), maxReasonLength/2)}}
 	}
-	return out, true
+	return out
 }
 
-// missingLabelFix corrects the pod's selector if nodes have the label with another value, and otherwise labels a node.
+// labelValuesByFrequency returns the values that the nodes have for a label, the most common first. An empty value is shown as "".
+func labelValuesByFrequency(nodes []corev1.Node, key string) []string {
+	counts := map[string]int{}
+	for i := range nodes {
+		if value, has := nodes[i].Labels[key]; has {
+			counts[value]++
+		}
+	}
+	mostCommonFirst := func(a, b string) int { return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b)) }
+	var values []string
+	for _, value := range slices.SortedFunc(maps.Keys(counts), mostCommonFirst) {
+		values = append(values, cmp.Or(value, `""`))
+	}
+	return values
+}
+
+// explainLabelsOnDifferentNodes explains a pod whose required labels each exist on some node, while no node has all of them.
+func explainLabelsOnDifferentNodes(pod *facts.Pod, required []requiredLabel) (explanation, bool) {
+	if len(required) < 2 {
+		return explanation{}, false
+	}
+	var texts []string
+	for _, label := range required {
+		texts = append(texts, label.text())
+	}
+	return explanation{reason: nodeAffinityMismatch, key: strings.Join(texts, ", "), shortFix: matchLabelsShortFix, headline: "no node has all the labels that it selects", figures: []report.Figure{{Name: "selector", Text: check.Truncate(strings.Join(texts, ", ")+": each is on some node, but no node has all", maxReasonLength/2)}},
+		because: []report.Evidence{pod.PodField("spec.nodeSelector", check.Clip(strings.Join(texts, ", ")), "what its node has to have")},
+		remedy:  check.Remedy{Action: report.ActionFix, Summary: "Add all of these labels to one node, or remove one from the pod template.", Steps: listLabels(pod)}}, true
+}
+
+// missingLabelFix returns the fix for a required label that no node has. nodeValues are the values that the nodes have for its key. It
+// proposes to correct the pod's selector if the label was renamed, describes the machine or has a few other values, and otherwise to label
+// a node pool or a node.
 func missingLabelFix(pod *facts.Pod, nodes []corev1.Node, label requiredLabel, nodeValues []string) check.Remedy {
 	key := label.requirement.Key
 	if newKey := renamedLabels[key]; newKey != "" && len(nodeValues) == 0 && slices.ContainsFunc(nodes, func(n corev1.Node) bool { _, ok := n.Labels[newKey]; return ok }) {

@@ -33,6 +33,8 @@ func formatWithResource(name corev1.ResourceName, v int64) string {
 }
 
 // exceedsEveryNode explains a pod that requests more of a resource than any eligible node has. largest is the most that one node offers.
+// The causes are checked in this order: unhealthy devices, a large enough node that the pod cannot use, nodes that are too small, and a
+// resource that no node offers. An empty headline leaves the scheduler's reason as the headline.
 func exceedsEveryNode(pod *facts.Pod, fits []facts.Fit, name corev1.ResourceName, requested, largest int64) (headline, text string, remedy check.Remedy) {
 	requestText := "requests " + formatRounded(name, requested) + requestBreakdown(pod, name, requested)
 	if n, capacity := nodeWithUnhealthyDevices(fits, name); n != nil {

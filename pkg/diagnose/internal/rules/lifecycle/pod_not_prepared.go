@@ -112,20 +112,7 @@ func adviceForVolumeTimeout(pod *facts.Pod, message string) (headline string, r 
 	}
 	switch v := pod.Object.Spec.Volumes[i]; {
 	case isClaim(v):
-		if duplicate := mountedDuplicate(pod, v, message); duplicate != "" {
-			return check.Headline(fmt.Sprintf("its volume %s is the same claim as %s, and not mounted again", name, duplicate)),
-				check.Remedy{Summary: fmt.Sprintf("Name the claim in one volume of the pod template, and mount that one wherever %s is mounted now.", name)}
-		}
-		volume := volumeInMessage(pod, message)
-		if volume.claim != nil && volume.claim.Status.Phase == corev1.ClaimPending {
-			if e, ok := unboundClaim(pod); ok {
-				return e.headline, e.remedy
-			}
-		}
-		if len(pod.PodEvents("SuccessfulAttachVolume")) > 0 && volume.claim != nil {
-			headline = check.Headline(fmt.Sprintf("its volume %s is attached, and not mounted in time", name))
-		}
-		return headline, inspectStorageFix(pod, volume)
+		return adviceForClaimTimeout(pod, v, message, headline)
 	case v.ConfigMap != nil:
 		return headline, check.Remedy{Summary: fmt.Sprintf("Check whether ConfigMap %s exists and has the keys that the volume names.", v.ConfigMap.Name), Steps: change.Inspect(namespace, "describe", "configmap/"+v.ConfigMap.Name)}
 	case v.Secret != nil:
@@ -138,6 +125,26 @@ func adviceForVolumeTimeout(pod *facts.Pod, message string) (headline string, r 
 		return headline, r
 	}
 	return headline, check.Remedy{Summary: "Check the kubelet's log for why the volume is not mounted.", Steps: nodefix.ReadKubeletLog(pod.Node)}
+}
+
+// adviceForClaimTimeout gives advice for a volume with a PVC whose mount timed out. It returns the given headline unless it finds a more
+// specific one.
+func adviceForClaimTimeout(pod *facts.Pod, v corev1.Volume, message, headline string) (string, check.Remedy) {
+	name := v.Name
+	if duplicate := mountedDuplicate(pod, v, message); duplicate != "" {
+		return check.Headline(fmt.Sprintf("its volume %s is the same claim as %s, and not mounted again", name, duplicate)),
+			check.Remedy{Summary: fmt.Sprintf("Name the claim in one volume of the pod template, and mount that one wherever %s is mounted now.", name)}
+	}
+	volume := volumeInMessage(pod, message)
+	if volume.claim != nil && volume.claim.Status.Phase == corev1.ClaimPending {
+		if e, ok := unboundClaim(pod); ok {
+			return e.headline, e.remedy
+		}
+	}
+	if len(pod.PodEvents("SuccessfulAttachVolume")) > 0 && volume.claim != nil {
+		headline = check.Headline(fmt.Sprintf("its volume %s is attached, and not mounted in time", name))
+	}
+	return headline, inspectStorageFix(pod, volume)
 }
 
 // mountedDuplicate returns another volume of the pod that uses the same PVC and was mounted, or "". Some kubelets mount a PVC once per pod, and wait

@@ -23,37 +23,43 @@ func schedulingWaits(pod *facts.Pod) []Wait {
 		if cond.Type != corev1.PodScheduled || cond.Status == corev1.ConditionTrue {
 			continue
 		}
-		w := Wait{Code: report.PodUnschedulable, since: cond.LastTransitionTime.Time, usualDuration: passing.Scheduling,
-			because: []report.Evidence{pod.PodField("status.conditions[PodScheduled]", cond.Reason, cond.Message)}}
-		if w.since.IsZero() {
-			w.since = pod.Object.CreationTimestamp.Time
-		}
-		if gates := pod.Object.Spec.SchedulingGates; cond.Reason == corev1.PodReasonSchedulingGated && len(gates) > 0 {
-			w.Code = ""
-			w.cause = corev1.PodReasonSchedulingGated
-			w.message, w.remedy = explainSchedulingGate(pod, gates[0].Name)
-			return []Wait{w}
-		}
-		if cond.Message == "" {
-			return nil
-		}
-		// What follows the first sentence is about preemption.
-		first, _, _ := strings.Cut(cond.Message, ". ")
-		w.originalMessage = strings.TrimSuffix(first, ".")
-		w.message = withTaintNames(pod, w.originalMessage)
-		if event, nodeExpected := lastAutoscalerEvent(pod); nodeExpected && !lacksClaim(w.message) && !launchedInOtherZone(pod, event) {
-			w.usualDuration = passing.NewNode
-			if event != nil {
-				w.because = append(w.because, facts.EventEvidence(*event, "a new node was expected"))
-				w.scaleUpMessage = check.Clip(event.Message)
-			}
-		}
-		return []Wait{w}
+		return waitsOfScheduledCondition(pod, cond)
 	}
 	if w := schedulingWaitsFromEvents(pod); len(w) > 0 {
 		return w
 	}
 	return noSchedulerWaits(pod)
+}
+
+// waitsOfScheduledCondition returns the wait that a PodScheduled condition other than True describes: for a scheduling gate, or for a
+// node. The usual duration is longer if a new node is expected and can help. It returns nil if the scheduler gave no message.
+func waitsOfScheduledCondition(pod *facts.Pod, cond corev1.PodCondition) []Wait {
+	w := Wait{Code: report.PodUnschedulable, since: cond.LastTransitionTime.Time, usualDuration: passing.Scheduling,
+		because: []report.Evidence{pod.PodField("status.conditions[PodScheduled]", cond.Reason, cond.Message)}}
+	if w.since.IsZero() {
+		w.since = pod.Object.CreationTimestamp.Time
+	}
+	if gates := pod.Object.Spec.SchedulingGates; cond.Reason == corev1.PodReasonSchedulingGated && len(gates) > 0 {
+		w.Code = ""
+		w.cause = corev1.PodReasonSchedulingGated
+		w.message, w.remedy = explainSchedulingGate(pod, gates[0].Name)
+		return []Wait{w}
+	}
+	if cond.Message == "" {
+		return nil
+	}
+	// What follows the first sentence is about preemption.
+	first, _, _ := strings.Cut(cond.Message, ". ")
+	w.originalMessage = strings.TrimSuffix(first, ".")
+	w.message = withTaintNames(pod, w.originalMessage)
+	if event, nodeExpected := lastAutoscalerEvent(pod); nodeExpected && !lacksClaim(w.message) && !launchedInOtherZone(pod, event) {
+		w.usualDuration = passing.NewNode
+		if event != nil {
+			w.because = append(w.because, facts.EventEvidence(*event, "a new node was expected"))
+			w.scaleUpMessage = check.Clip(event.Message)
+		}
+	}
+	return []Wait{w}
 }
 
 // lacksClaim reports whether the pod waits for a PVC, which no new node provides.
@@ -103,6 +109,21 @@ func whyUnschedulable(pod *facts.Pod, w Wait, fs filterFailures, scaleUp scaleUp
 	if e, ok := preemptionInProgress(pod); ok {
 		return e.withIdentity("WaitingForPreemption", "", "wait for the preemption"), nil
 	}
+	e, remedies := explainWithCapacity(pod, w, fs, scaleUp)
+	if selects := selectedLabels(pod); selects != "" && len(remedies) == 0 && fs.leadsWith(nodeAffinityMismatch) {
+		e.key = selects
+		e.figures = append(e.figures, report.Figure{Name: "selector", Text: check.Truncate(selects, maxReasonLength/2)})
+	}
+	if scaleUp.remedy.Summary != "" {
+		remedies = append([]check.Remedy{scaleUp.remedy}, remedies...)
+		e.shortFix = cmp.Or(scaleUp.shortFix, "check the autoscaler")
+	}
+	return e, remedies
+}
+
+// explainWithCapacity explains the scheduler's reasons with what the nodes' capacity and the API objects show. It also returns the specific
+// fixes, with those from the objects first.
+func explainWithCapacity(pod *facts.Pod, w Wait, fs filterFailures, scaleUp scaleUpStatus) (explanation, []check.Remedy) {
 	e := fs.explain(pod)
 	capacity := explainCapacity(pod, w.message)
 	e.headline = cmp.Or(capacity.headline, e.headline)
@@ -113,24 +134,15 @@ func whyUnschedulable(pod *facts.Pod, w Wait, fs filterFailures, scaleUp scaleUp
 		e = e.withIdentity("FitsNow", "", "wait for the retry")
 		e.confidence = report.Likely
 		e.headline = "the scheduler found no node, but one has enough capacity now"
-	} else {
-		var detailFixes []check.Remedy
-		e, detailFixes = fs.withObjectDetails(pod, e)
-		remedies = append(detailFixes, remedies...)
-		if capacity.neverFits != "" && len(detailFixes) == 0 && !facts.IsExtendedResource(capacity.neverFits) {
-			e = e.withIdentity(facts.ExceedsAllocatable, string(capacity.neverFits), "add a larger node")
-		}
-		if brief := fs.shortCause(scaleUp); brief != "" && scaleUp.headline != "" {
-			e.headline = brief + ", and " + scaleUp.headline
-		}
+		return e, remedies
 	}
-	if selects := selectedLabels(pod); selects != "" && len(remedies) == 0 && fs.leadsWith(nodeAffinityMismatch) {
-		e.key = selects
-		e.figures = append(e.figures, report.Figure{Name: "selector", Text: check.Truncate(selects, maxReasonLength/2)})
+	e, detailFixes := fs.withObjectDetails(pod, e)
+	remedies = append(detailFixes, remedies...)
+	if capacity.neverFits != "" && len(detailFixes) == 0 && !facts.IsExtendedResource(capacity.neverFits) {
+		e = e.withIdentity(facts.ExceedsAllocatable, string(capacity.neverFits), "add a larger node")
 	}
-	if scaleUp.remedy.Summary != "" {
-		remedies = append([]check.Remedy{scaleUp.remedy}, remedies...)
-		e.shortFix = cmp.Or(scaleUp.shortFix, "check the autoscaler")
+	if brief := fs.shortCause(scaleUp); brief != "" && scaleUp.headline != "" {
+		e.headline = brief + ", and " + scaleUp.headline
 	}
 	return e, remedies
 }

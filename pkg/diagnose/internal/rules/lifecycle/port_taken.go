@@ -35,15 +35,22 @@ func explainHostPortConflict(pod *facts.Pod, fits []facts.Fit) (f report.Figure,
 			return f, because, check.Remedy{Summary: "Only one of the two can have the port on a node: remove one, or give it another hostPort."}, true
 		}
 		f.Text = fmt.Sprintf("%s is taken on %s by a pod of the same %s", number, fit.Node.Name, ref.Kind.Kind)
-		const hash = appsv1.DefaultDeploymentUniqueLabelKey
-		strategy := map[string]string{"DaemonSet": "updateStrategy", "Deployment": "strategy"}[ref.Kind.Kind]
-		sameDeploymentRevision := strategy == "strategy" && pod.Object.Labels[hash] == holder.Labels[hash]
-		if strategy == "" || sameDeploymentRevision {
+		if !mayBeRollingOut(ref, pod.Object, holder) {
 			return f, because, check.Remedy{Summary: "Each node can have only one such pod: add a node, or have fewer of them."}, true
 		}
 		return f, because, terminateOldPodsFirstFix(ref), true
 	}
 	return f, because, remedy, false
+}
+
+// mayBeRollingOut reports whether pod may be the replacement of holder in a rollout of their workload. That applies to a DaemonSet, and to
+// pods of different revisions of a Deployment.
+func mayBeRollingOut(ref workload.Ref, pod, holder *corev1.Pod) bool {
+	const hash = appsv1.DefaultDeploymentUniqueLabelKey
+	if ref.Kind.Kind == "Deployment" {
+		return pod.Labels[hash] != holder.Labels[hash]
+	}
+	return ref.Kind.Kind == "DaemonSet"
 }
 
 func activePods(pods []corev1.Pod) (out []*corev1.Pod) {

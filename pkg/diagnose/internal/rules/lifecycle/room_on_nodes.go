@@ -58,59 +58,80 @@ const maxFigures = 3
 func explainCapacity(pod *facts.Pod, message string) capacityAnalysis {
 	fs := failuresOf(pod, message)
 	eligible, unavailable := eligibleNodes(pod)
+	// Cordoned nodes are not mentioned if they would reject the pod anyway.
 	if slices.ContainsFunc(fs.list, func(f filterFailure) bool { return f.rank == rankIncidental }) {
 		unavailable = slices.DeleteFunc(unavailable, func(node unavailableNode) bool { return node.taint.Key == corev1.TaintNodeUnschedulable })
 	}
 	figures, because, remedies := describeUnavailableNodes(pod, fs, unavailable)
-	headline := ""
-	fits := false
-	tooLarge := corev1.ResourceName("")
+	analysis := capacityAnalysis{figures: figures, because: because, remedies: remedies}
 	if len(eligible) == 0 {
-		return capacityAnalysis{figures: figures, because: because, remedies: remedies}
+		return analysis
 	}
 	if fs.leadsWith(hostPortConflict) {
-		if f, e, r, taken := explainHostPortConflict(pod, eligible); taken {
-			figures = append(figures, f)
-			because = append(because, e)
-			remedies = append(remedies, r)
-		}
+		analysis.addHostPortConflict(pod, eligible)
 	}
 	hasAllPods := hasPodsOfAllNamespaces(pod) // otherwise only allocatable is reliable
 	if !hasAllPods && !hasAllCountedNodes(pod, message) {
-		return capacityAnalysis{figures: figures, because: because, remedies: remedies}
+		return analysis
 	}
 	if hasAllPods && fs.has(tooManyPods) {
-		if fit, ok := nodeWithoutPodSlots(eligible); ok {
-			most := fit.Node.Status.Allocatable[corev1.ResourcePods]
-			figures = append(figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%s has %d of %d", fit.Node.Name, len(fit.Pods), most.Value())})
-			because = append(because, report.Evidence{Source: "api:nodes/" + fit.Node.Name, Field: "status.allocatable.pods", Value: most.String(), Means: fmt.Sprintf("it has %s", check.Plural(len(fit.Pods), "pod"))})
-			remedies = append(remedies, raiseMaxPodsFixes(pod, fit.Node)...)
-		}
+		analysis.addPodSlots(pod, eligible)
 	}
-	for _, name := range namedResources(pod, message) {
-		if name == corev1.ResourcePods || len(figures) >= maxFigures {
+	analysis.addShortfalls(pod, eligible, namedResources(pod, message), hasAllPods)
+	onlyStaleReasons := len(analysis.remedies) == 0 && verifiableFromNodes(fs)
+	if nodeName := nodeThatFitsNow(pod, eligible); hasAllPods && onlyStaleReasons && nodeName != "" {
+		analysis.setFitsOn(nodeName)
+	}
+	return analysis
+}
+
+// addHostPortConflict adds the pod that holds a host port on an eligible node, if there is one.
+func (a *capacityAnalysis) addHostPortConflict(pod *facts.Pod, eligible []facts.Fit) {
+	if figure, evidence, remedy, taken := explainHostPortConflict(pod, eligible); taken {
+		a.figures = append(a.figures, figure)
+		a.because = append(a.because, evidence)
+		a.remedies = append(a.remedies, remedy)
+	}
+}
+
+// addPodSlots adds an eligible node that has reached its maximum number of pods, if there is one.
+func (a *capacityAnalysis) addPodSlots(pod *facts.Pod, eligible []facts.Fit) {
+	fit, ok := nodeWithoutPodSlots(eligible)
+	if !ok {
+		return
+	}
+	most := fit.Node.Status.Allocatable[corev1.ResourcePods]
+	a.figures = append(a.figures, report.Figure{Name: "pods", Text: fmt.Sprintf("%s has %d of %d", fit.Node.Name, len(fit.Pods), most.Value())})
+	a.because = append(a.because, report.Evidence{Source: "api:nodes/" + fit.Node.Name, Field: "status.allocatable.pods", Value: most.String(), Means: fmt.Sprintf("it has %s", check.Plural(len(fit.Pods), "pod"))})
+	a.remedies = append(a.remedies, raiseMaxPodsFixes(pod, fit.Node)...)
+}
+
+// addShortfalls compares the pod's request for each named resource with what the eligible nodes have, until there are maxFigures figures.
+func (a *capacityAnalysis) addShortfalls(pod *facts.Pod, eligible []facts.Fit, names []corev1.ResourceName, hasAllPods bool) {
+	for _, name := range names {
+		if name == corev1.ResourcePods || len(a.figures) >= maxFigures {
 			continue
 		}
-		h, f, e, r := describeShortfall(pod, eligible, name, hasAllPods)
-		headline = cmp.Or(headline, h)
+		headline, figures, because, remedies := describeShortfall(pod, eligible, name, hasAllPods)
+		a.headline = cmp.Or(a.headline, headline)
 		if most := maxFreeIfEmpty(eligible, name); most > 0 && check.CountedAmount(name, requestsOf(pod.Object)[name]) > most {
-			tooLarge = cmp.Or(tooLarge, name)
+			a.neverFits = cmp.Or(a.neverFits, name)
 		}
-		if len(f) > 1 && (len(figures) > 0 || len(namedResources(pod, message)) > 1) {
-			f = f[:1] // with several resources, show only the shortfall
+		if len(figures) > 1 && (len(a.figures) > 0 || len(names) > 1) {
+			figures = figures[:1] // with several resources, show only the shortfall
 		}
-		figures = append(figures, f...)
-		because = append(because, e...)
-		remedies = append(remedies, r...)
+		a.figures = append(a.figures, figures...)
+		a.because = append(a.because, because...)
+		a.remedies = append(a.remedies, remedies...)
 	}
-	onlyStaleReasons := len(remedies) == 0 && verifiableFromNodes(fs)
-	if nodeName := nodeThatFitsNow(pod, eligible); hasAllPods && onlyStaleReasons && nodeName != "" {
-		fits = true
-		because = append(because, report.Evidence{Source: "api:nodes/" + nodeName, Field: "status.allocatable", Value: "enough", Means: "less what its pods request"})
-		figures = append(figures, report.FigureNote.Row(fmt.Sprintf("by pod requests, %s has enough free capacity", nodeName)))
-		remedies = []check.Remedy{{Action: report.ActionWait, Summary: "The scheduler tries again within 5 minutes. If the pod is still Pending then, run this again: the node may have pods that were not read."}}
-	}
-	return capacityAnalysis{headline: headline, figures: figures, because: because, remedies: remedies, fits: fits, neverFits: tooLarge}
+}
+
+// setFitsOn records that a node has room for the pod now, so the only fix is to wait for the scheduler's retry.
+func (a *capacityAnalysis) setFitsOn(nodeName string) {
+	a.fits = true
+	a.because = append(a.because, report.Evidence{Source: "api:nodes/" + nodeName, Field: "status.allocatable", Value: "enough", Means: "less what its pods request"})
+	a.figures = append(a.figures, report.FigureNote.Row(fmt.Sprintf("by pod requests, %s has enough free capacity", nodeName)))
+	a.remedies = []check.Remedy{{Action: report.ActionWait, Summary: "The scheduler tries again within 5 minutes. If the pod is still Pending then, run this again: the node may have pods that were not read."}}
 }
 
 // unavailableNode is a node that accepts no pods, by the taint that says so.
@@ -119,7 +140,8 @@ type unavailableNode struct {
 	taint corev1.Taint
 }
 
-// describeUnavailableNodes names the first nodes that accept no pods, with a fix if their state is the cause.
+// describeUnavailableNodes names the first two nodes that accept no pods. It returns at most one fix: for a node that is not ready, or for
+// a cordoned or unreachable node if that is the scheduler's leading reason.
 func describeUnavailableNodes(pod *facts.Pod, fs filterFailures, unavailable []unavailableNode) (figures []report.Figure, because []report.Evidence, remedies []check.Remedy) {
 	for _, node := range unavailable[:min(2, len(unavailable))] {
 		text := node.node + " " + conditionTaints[node.taint.Key]
@@ -287,7 +309,8 @@ func maxFreeIfEmpty(fits []facts.Fit, name corev1.ResourceName) int64 {
 	return cmp.Or(free, allocatable)
 }
 
-// describeShortfall compares the pod's request with the largest allocatable, and with the most that is free if all pods are known.
+// describeShortfall explains why the pod's request for a resource fits none of the nodes, and returns nothing if it may fit. Unless
+// hasAllPods is set, the free amounts are unreliable, so only a request that exceeds even an empty node is reported.
 func describeShortfall(pod *facts.Pod, fits []facts.Fit, name corev1.ResourceName, hasAllPods bool) (headline string, figures []report.Figure, because []report.Evidence, remedies []check.Remedy) {
 	requested := check.CountedAmount(name, requestsOf(pod.Object)[name])
 	freest := slices.MaxFunc(fits, func(left, right facts.Fit) int { return cmp.Compare(left.Free(name), right.Free(name)) })
@@ -303,6 +326,24 @@ func describeShortfall(pod *facts.Pod, fits []facts.Fit, name corev1.ResourceNam
 		pod.PodField("requests."+string(name), amount(requested), "as the scheduler counts the pod"),
 		{Source: "api:nodes/" + freest.Node.Name, Field: "status.allocatable." + string(name), Value: amount(check.CountedAmount(name, freest.Node.Status.Allocatable[name])), Means: fmt.Sprintf("its pods request %s", amount(freest.Used[name]))},
 	}
+	figure, remedy := adviceForShortfall(pod, figure, freest, name, requested)
+	if requested > largest {
+		headline, figure.Text, remedy = exceedsEveryNode(pod, fits, name, requested, largest)
+		return headline, []report.Figure{figure}, because, []check.Remedy{remedy}
+	}
+	figures = []report.Figure{figure}
+	if taken, ok := largestRequests(freest, name); ok {
+		figures = append(figures, taken)
+	}
+	return headline, figures, because, []check.Remedy{remedy}
+}
+
+// adviceForShortfall returns the fix for a request that exceeds what is free on freest, the node with the most room. A request from a
+// LimitRange, a pending resize on the node and a DaemonSet pod each have their own fix, and the last one that applies wins. The first two
+// are also added to the figure.
+func adviceForShortfall(pod *facts.Pod, figure report.Figure, freest facts.Fit, name corev1.ResourceName, requested int64) (report.Figure, check.Remedy) {
+	free := max(freest.Free(name), 0)
+	amount := func(v int64) string { return formatRounded(name, v) }
 	remedy := check.Remedy{Summary: fmt.Sprintf("Request at most %s of %s, free capacity on a node, or add a node.", amount(free), name)}
 	if free == 0 {
 		remedy.Summary = fmt.Sprintf("Free capacity on a node, or add one: pod requests use all %s.", name)
@@ -319,15 +360,7 @@ func describeShortfall(pod *facts.Pod, fits []facts.Fit, name corev1.ResourceNam
 	if owner := metav1.GetControllerOfNoCopy(pod.Object); owner != nil && owner.Kind == "DaemonSet" {
 		remedy.Summary = fmt.Sprintf("Free capacity on %s, or raise the DaemonSet's priorityClassName so that the scheduler preempts other pods.", freest.Node.Name)
 	}
-	if requested > largest {
-		headline, figure.Text, remedy = exceedsEveryNode(pod, fits, name, requested, largest)
-		return headline, []report.Figure{figure}, because, []check.Remedy{remedy}
-	}
-	figures = []report.Figure{figure}
-	if taken, ok := largestRequests(freest, name); ok {
-		figures = append(figures, taken)
-	}
-	return headline, figures, because, []check.Remedy{remedy}
+	return figure, remedy
 }
 
 // pendingResize returns the name of a pod on the node with a pending in-place resize, and its new request for the resource. Both are "" if

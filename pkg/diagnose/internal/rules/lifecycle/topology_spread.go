@@ -31,13 +31,7 @@ func countPodsByDomain(pod *facts.Pod, s *corev1.TopologySpreadConstraint, nodes
 	if err != nil {
 		return nil
 	}
-	for _, key := range s.MatchLabelKeys { // from 1.34 on the selector has them already
-		if value, ok := pod.Object.Labels[key]; ok {
-			if r, err := labels.NewRequirement(key, "=", []string{value}); err == nil {
-				selector = selector.Add(*r)
-			}
-		}
-	}
+	selector = withMatchLabelKeys(selector, s.MatchLabelKeys, pod.Object.Labels)
 	honors := func(policy *corev1.NodeInclusionPolicy, defaultPolicy corev1.NodeInclusionPolicy) bool {
 		if policy != nil {
 			return *policy == corev1.NodeInclusionPolicyHonor
@@ -71,6 +65,18 @@ func countPodsByDomain(pod *facts.Pod, s *corev1.TopologySpreadConstraint, nodes
 	return out
 }
 
+// withMatchLabelKeys adds to a selector the pod's own values for the matchLabelKeys. From Kubernetes 1.34 on the selector has them already.
+func withMatchLabelKeys(selector labels.Selector, keys []string, podLabels map[string]string) labels.Selector {
+	for _, key := range keys {
+		if value, ok := podLabels[key]; ok {
+			if r, err := labels.NewRequirement(key, "=", []string{value}); err == nil {
+				selector = selector.Add(*r)
+			}
+		}
+	}
+	return selector
+}
+
 // unevenSpread explains the first DoNotSchedule topology spread constraint that excludes a domain, with the pod counts and the domains that
 // remain.
 func unevenSpread(pod *facts.Pod) (explanation, bool) {
@@ -85,35 +91,40 @@ func unevenSpread(pod *facts.Pod) (explanation, bool) {
 		if s.WhenUnsatisfiable != corev1.DoNotSchedule || len(domains) == 0 {
 			continue
 		}
-		minPods := domains[slices.MinFunc(slices.Collect(maps.Keys(domains)), func(a, b string) int { return cmp.Compare(domains[a].pods, domains[b].pods) })].pods
-		if s.MinDomains != nil && len(domains) < int(*s.MinDomains) {
-			minPods = 0
+		if e, ok := explainSkew(pod, s, domains); ok {
+			return e, true
 		}
-		self := 0 // the pod counts toward its domain if the selector matches it
-		if selector, err := metav1.LabelSelectorAsSelector(s.LabelSelector); err == nil && selector.Matches(labels.Set(pod.Object.Labels)) {
-			self = 1
-		}
-		var counts, allowed []string
-		hasEligibleNode := false
-		excluded := 0
-		for _, name := range slices.SortedFunc(maps.Keys(domains), func(a, b string) int {
-			return cmp.Or(cmp.Compare(domains[a].pods, domains[b].pods), cmp.Compare(a, b))
-		}) {
-			d := domains[name]
-			counts = append(counts, fmt.Sprintf("%s %d", name, d.pods))
-			if d.pods+self-minPods <= int(s.MaxSkew) {
-				allowed = append(allowed, name)
-				hasEligibleNode = hasEligibleNode || d.eligible
-			} else {
-				excluded++
-			}
-		}
-		if excluded == 0 {
-			continue
-		}
-		return explainSpread(pod, s, counts, allowed, hasEligibleNode), true
 	}
 	return explanation{}, false
+}
+
+// explainSkew explains a constraint if placing the pod in one of the domains would exceed maxSkew. domains must not be empty.
+func explainSkew(pod *facts.Pod, s *corev1.TopologySpreadConstraint, domains map[string]*topologyDomain) (explanation, bool) {
+	emptiestFirst := slices.SortedFunc(maps.Keys(domains), func(a, b string) int {
+		return cmp.Or(cmp.Compare(domains[a].pods, domains[b].pods), cmp.Compare(a, b))
+	})
+	minPods := domains[emptiestFirst[0]].pods
+	if s.MinDomains != nil && len(domains) < int(*s.MinDomains) { // the scheduler treats the missing domains as empty
+		minPods = 0
+	}
+	self := 0 // the pod counts toward its domain if the selector matches it
+	if selector, err := metav1.LabelSelectorAsSelector(s.LabelSelector); err == nil && selector.Matches(labels.Set(pod.Object.Labels)) {
+		self = 1
+	}
+	var counts, allowed []string
+	hasEligibleNode := false
+	for _, name := range emptiestFirst {
+		d := domains[name]
+		counts = append(counts, fmt.Sprintf("%s %d", name, d.pods))
+		if d.pods+self-minPods <= int(s.MaxSkew) {
+			allowed = append(allowed, name)
+			hasEligibleNode = hasEligibleNode || d.eligible
+		}
+	}
+	if len(allowed) == len(domains) {
+		return explanation{}, false
+	}
+	return explainSpread(pod, s, counts, allowed, hasEligibleNode), true
 }
 
 // explainSpread returns the explanation for a violated topology spread constraint. counts has the pod count of each domain as text, and

@@ -153,6 +153,7 @@ func mountedSince(pod *facts.Pod, failure, later corev1.Event) bool {
 		return false
 	}
 	volume := volumeInMessage(pod, failure.Message).volume
+	// The message may name a PVC's PersistentVolume instead of the pod's volume.
 	identified := volume != nil && (volume.Name == m[1] || claimOf(pod.Object, volume) != "")
 	return identified && !slices.Contains(strings.Fields(list), volume.Name)
 }
@@ -171,6 +172,11 @@ func volumeCauseWithoutEvents(pod *facts.Pod) (e explanation, ok bool) {
 			return withUnboundDefaults(e), ok
 		}
 	}
+	return volumeHeldOnOtherNode(pod, claims)
+}
+
+// volumeHeldOnOtherNode explains a PVC that the pod shares with a pod on another node, while only one node at a time can have its volume.
+func volumeHeldOnOtherNode(pod *facts.Pod, claims []corev1.PersistentVolumeClaim) (e explanation, ok bool) {
 	holder := claimUserOnOtherNode(pod)
 	if holder == nil {
 		return e, false
@@ -183,13 +189,17 @@ func volumeCauseWithoutEvents(pod *facts.Pod) (e explanation, ok bool) {
 			continue
 		}
 		k := slices.IndexFunc(volumes, func(v corev1.PersistentVolume) bool { return v.Name == claim.Spec.VolumeName })
-		if k >= 0 && len(volumes[k].Spec.AccessModes) > 0 && !slices.ContainsFunc(volumes[k].Spec.AccessModes, func(m corev1.PersistentVolumeAccessMode) bool {
-			return m == corev1.ReadWriteMany || m == corev1.ReadOnlyMany
-		}) {
+		if k >= 0 && isSingleNodeVolume(&volumes[k]) {
 			e = volumeInUse(explainAttachedForPod(pod, holder))
 			e.because = []report.Evidence{{Source: "api:persistentvolumes/" + volumes[k].Name, Field: "spec.accessModes", Value: string(volumes[k].Spec.AccessModes[0]), Means: "one node at a time can have it"}}
 			return e, true
 		}
 	}
 	return e, false
+}
+
+// isSingleNodeVolume reports whether a volume has access modes, and none of them allows several nodes.
+func isSingleNodeVolume(volume *corev1.PersistentVolume) bool {
+	modes := volume.Spec.AccessModes
+	return len(modes) > 0 && !slices.Contains(modes, corev1.ReadWriteMany) && !slices.Contains(modes, corev1.ReadOnlyMany)
 }

@@ -53,7 +53,19 @@ func unboundClaim(pod *facts.Pod) (explanation, bool) {
 		last := facts.LastSeen(events[len(events)-1])
 		events = slices.DeleteFunc(events, func(e corev1.Event) bool { return last.Sub(facts.LastSeen(e)) > maxProvisionerRetry })
 	}
-	// Among all events, the one that matches the earliest signature of the table wins.
+	best, found := explainClaimEvents(pod, events)
+	if found && best.reason != "NoStorageClass" {
+		return best, true
+	}
+	// A NoStorageClass event only says that no volume matches. The objects replace it if they show a specific reason.
+	if why, ok := unmatchedClaim(pod, claims); ok && (best.reason == "" || why.reason != unboundPVC) {
+		return why, true
+	}
+	return best, best.reason != ""
+}
+
+// explainClaimEvents explains the PVC event that matches the earliest signature of the table. Of several such events, the last one wins.
+func explainClaimEvents(pod *facts.Pod, events []corev1.Event) (explanation, bool) {
 	order := claimErrors.Signatures()
 	var best explanation
 	rank := len(order)
@@ -68,14 +80,7 @@ func unboundClaim(pod *facts.Pod) (explanation, bool) {
 		best.because = []report.Evidence{facts.EventEvidence(e, "of claim "+e.InvolvedObject.Name)}
 		best.figures = []report.Figure{{Name: "claim", Text: check.Truncate(e.InvolvedObject.Name+": "+provisionerErrorPrefix().ReplaceAllString(e.Message, ""), maxReasonLength/2)}}
 	}
-	if rank < len(order) && best.reason != "NoStorageClass" {
-		return best, true
-	}
-	// That event only says that no volume matches; the objects show why.
-	if why, ok := unmatchedClaim(pod, claims); ok && (best.reason == "" || why.reason != unboundPVC) {
-		return why, true
-	}
-	return best, best.reason != ""
+	return best, rank < len(order)
 }
 
 // claimWaitsForScheduler explains a WaitForFirstConsumer PVC whose pod bypassed the scheduler.
@@ -136,7 +141,8 @@ func classOf(claim *corev1.PersistentVolumeClaim) (class string, named bool) {
 	return *claim.Spec.StorageClassName, true
 }
 
-// unmatchedClaim compares an unbound PVC with the available PersistentVolumes.
+// unmatchedClaim explains the first of the named PVCs that exists and is not Lost. It blames the PVC's provisioner if it has one, and
+// otherwise compares the PVC with the PersistentVolumes.
 func unmatchedClaim(pod *facts.Pod, names []string) (explanation, bool) {
 	claims, err := pod.Snap.PersistentVolumeClaims()
 	if err != nil {
@@ -149,6 +155,23 @@ func unmatchedClaim(pod *facts.Pod, names []string) (explanation, bool) {
 		return explanation{}, false
 	}
 	claim := &claims[i]
+	e := describeUnboundClaim(claim)
+	for _, key := range provisionerAnnotations {
+		if provisioner := claim.Annotations[key]; provisioner != "" {
+			e.headline = check.Headline(fmt.Sprintf("%s has not provisioned a volume for PVC %s", provisioner, claim.Name))
+			e.remedy = check.Remedy{Summary: fmt.Sprintf("Check whether the pods of %s run, and what they log.", provisioner), Steps: listAllPods(pod)}
+			return e.withIdentity("ExternalProvisioning", provisioner, "check the provisioner"), true
+		}
+	}
+	volumes, err := pod.Snap.PersistentVolumes()
+	if err != nil {
+		return e, true
+	}
+	return explainNoFreeVolume(e, claim, volumes), true
+}
+
+// describeUnboundClaim returns the general explanation of an unbound PVC: what it requests, and how to provide a volume for it.
+func describeUnboundClaim(claim *corev1.PersistentVolumeClaim) explanation {
 	class, hasClass := classOf(claim)
 	size := claim.Spec.Resources.Requests[corev1.ResourceStorage]
 	request := fmt.Sprintf("%s of class %s", size.String(), cmp.Or(class, `""`))
@@ -162,22 +185,18 @@ func unmatchedClaim(pod *facts.Pod, names []string) (explanation, bool) {
 	if !hasClass {
 		e.remedy = check.Remedy{Summary: "Make a StorageClass the default, or recreate the PVC with a storageClassName. Without any, create a PersistentVolume that fits.", Steps: change.Inspect("", "get", "storageclasses")}
 	}
-	for _, key := range provisionerAnnotations {
-		if provisioner := claim.Annotations[key]; provisioner != "" {
-			e.headline = check.Headline(fmt.Sprintf("%s has not provisioned a volume for PVC %s", provisioner, claim.Name))
-			e.remedy = check.Remedy{Summary: fmt.Sprintf("Check whether the pods of %s run, and what they log.", provisioner), Steps: listAllPods(pod)}
-			return e.withIdentity("ExternalProvisioning", provisioner, "check the provisioner"), true
-		}
-	}
-	volumes, err := pod.Snap.PersistentVolumes()
-	if err != nil {
-		return e, true
-	}
+	return e
+}
+
+// explainNoFreeVolume adds to e why none of the PersistentVolumes binds to the PVC. It is specific if the volume that the PVC names does
+// not exist, or if a volume fails only one of the requirements.
+func explainNoFreeVolume(e explanation, claim *corev1.PersistentVolumeClaim, volumes []corev1.PersistentVolume) explanation {
+	_, hasClass := classOf(claim)
 	e.headline = check.Headline(fmt.Sprintf("no volume is free for its claim %s", claim.Name))
 	if claim.Spec.VolumeName != "" && !slices.ContainsFunc(volumes, func(v corev1.PersistentVolume) bool { return v.Name == claim.Spec.VolumeName }) {
 		e.headline = check.Headline(fmt.Sprintf("there is no volume %s, which its claim names", claim.Spec.VolumeName))
 		e.remedy = check.Remedy{Summary: "Create that PersistentVolume, or recreate the PVC with an existing volumeName or none.", Steps: change.Inspect("", "get", "persistentvolumes")}
-		return e.withIdentity("PersistentVolumeNotFound", claim.Spec.VolumeName, "create the volume"), true
+		return e.withIdentity("PersistentVolumeNotFound", claim.Spec.VolumeName, "create the volume")
 	}
 	for j := range volumes {
 		v := &volumes[j]
@@ -188,15 +207,15 @@ func unmatchedClaim(pod *facts.Pod, names []string) (explanation, bool) {
 			if volumeClass := cmp.Or(v.Spec.StorageClassName, v.Annotations[corev1.BetaStorageClassAnnotation]); !hasClass && volumeClass != "" {
 				e.headline = check.Headline(fmt.Sprintf("its claim %s names no StorageClass, and there is no default one", claim.Name))
 				e.remedy.Summary = fmt.Sprintf("Make a StorageClass the default, or recreate the PVC with a storageClassName. Volume %s is free in class %s.", v.Name, volumeClass)
-				return e.withIdentity("NoStorageClass", "", "set a StorageClass"), true
+				return e.withIdentity("NoStorageClass", "", "set a StorageClass")
 			}
 			e.headline = check.Headline(mismatches[0].headline)
 			e.remedy = mismatches[0].remedy
 			e.because = append(e.because, report.Evidence{Source: "api:persistentvolumes/" + v.Name, Field: "status.phase", Value: string(v.Status.Phase)})
-			return e.withIdentity("VolumeMismatch", v.Name, "match the PVC to its PV"), true
+			return e.withIdentity("VolumeMismatch", v.Name, "match the PVC to its PV")
 		}
 	}
-	return e, true
+	return e
 }
 
 // bindingMismatches lists why a PersistentVolume cannot bind to a PVC. It is nil for a bound volume.

@@ -144,16 +144,7 @@ func detachFromUnreachableFix(podFacts *facts.Pod, node *corev1.Node, pod string
 func machineWithVolume(pod *facts.Pod, volume volumeRef, message string) (name string, node *corev1.Node) {
 	nodes, known := clusterNodes(pod)
 	if m := usedByMachine().FindStringSubmatch(message); m != nil {
-		name = m[1] + m[2]
-		for i := range nodes {
-			if n := &nodes[i]; n.Name == name || strings.HasSuffix(n.Spec.ProviderID, "/"+name) {
-				return n.Name, n
-			}
-		}
-		if !known || slices.Contains([]string{"one", "a", "another"}, name) {
-			return "", nil
-		}
-		return name, nil
+		return machineNamed(nodes, known, m[1]+m[2])
 	}
 	if volume.persistentVolume == nil || volume.persistentVolume.Spec.CSI == nil {
 		return "", nil
@@ -166,6 +157,20 @@ func machineWithVolume(pod *facts.Pod, volume volumeRef, message string) (name s
 		}
 	}
 	return "", nil
+}
+
+// machineNamed looks up a machine that a message names, by node name or provider ID. For a machine outside the cluster it returns only the
+// name. It returns "" instead if the node list may be incomplete, or if the name is only a word of the sentence.
+func machineNamed(nodes []corev1.Node, known bool, name string) (string, *corev1.Node) {
+	for i := range nodes {
+		if n := &nodes[i]; n.Name == name || strings.HasSuffix(n.Spec.ProviderID, "/"+name) {
+			return n.Name, n
+		}
+	}
+	if !known || slices.Contains([]string{"one", "a", "another"}, name) {
+		return "", nil
+	}
+	return name, nil
 }
 
 // attachmentName computes the name of the VolumeAttachment for a CSI volume and a node.

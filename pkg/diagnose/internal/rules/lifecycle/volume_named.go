@@ -34,44 +34,50 @@ type volumeRef struct {
 // volumeInMessage returns the volume that a message refers to, with its PVC and PersistentVolume. If the message names none, it returns the
 // pod's PVC volume, provided that there is exactly one.
 func volumeInMessage(pod *facts.Pod, message string) volumeRef {
-	name := ""
-	for _, re := range []*regexp.Regexp{volumeSpecName(), volumeName(), unmountedVolume()} {
-		if m := re.FindStringSubmatch(message); m != nil {
-			name = m[1]
-			break
-		}
-	}
+	name := volumeNameIn(message)
 	claims, _ := pod.Snap.PersistentVolumeClaims()
 	volumes, _ := pod.Snap.PersistentVolumes()
-	var out, soleClaim volumeRef
+	var withClaim []volumeRef
 	for i := range pod.Object.Spec.Volumes {
 		v := &pod.Object.Spec.Volumes[i]
-		found := volumeRef{volume: v}
-		if claim := claimOf(pod.Object, v); claim != "" {
-			if k := slices.IndexFunc(claims, func(p corev1.PersistentVolumeClaim) bool {
-				return p.Namespace == pod.Object.Namespace && p.Name == claim
-			}); k >= 0 {
-				found.claim = &claims[k]
-				if k := slices.IndexFunc(volumes, func(p corev1.PersistentVolume) bool { return p.Name == found.claim.Spec.VolumeName }); k >= 0 {
-					found.persistentVolume = &volumes[k]
-				}
-			}
-			if soleClaim.volume == nil {
-				soleClaim = found
-			} else {
-				soleClaim = volumeRef{volume: &corev1.Volume{}} // the empty name marks that there are several
-			}
+		ref := volumeRef{volume: v}
+		if claimName := claimOf(pod.Object, v); claimName != "" {
+			ref.claim, ref.persistentVolume = findClaimAndVolume(claims, volumes, pod.Object.Namespace, claimName)
+			withClaim = append(withClaim, ref)
 		}
-		boundToIt := found.claim != nil && name != "" && found.claim.Spec.VolumeName == name
-		if v.Name == name || boundToIt {
-			out = found
-			break
+		namesPersistentVolume := ref.claim != nil && name != "" && ref.claim.Spec.VolumeName == name
+		if v.Name == name || namesPersistentVolume {
+			return ref
 		}
 	}
-	if out.volume == nil && soleClaim.volume != nil && soleClaim.volume.Name != "" {
-		return soleClaim
+	if len(withClaim) == 1 && withClaim[0].volume.Name != "" {
+		return withClaim[0]
 	}
-	return out
+	return volumeRef{}
+}
+
+// volumeNameIn returns the name of the pod volume or PersistentVolume that a message quotes, or "".
+func volumeNameIn(message string) string {
+	for _, re := range []*regexp.Regexp{volumeSpecName(), volumeName(), unmountedVolume()} {
+		if m := re.FindStringSubmatch(message); m != nil {
+			return m[1]
+		}
+	}
+	return ""
+}
+
+// findClaimAndVolume returns the PVC of that name and the PersistentVolume that it is bound to. Each is nil if it is not found.
+func findClaimAndVolume(claims []corev1.PersistentVolumeClaim, volumes []corev1.PersistentVolume, namespace, name string) (*corev1.PersistentVolumeClaim, *corev1.PersistentVolume) {
+	i := slices.IndexFunc(claims, func(p corev1.PersistentVolumeClaim) bool { return p.Namespace == namespace && p.Name == name })
+	if i < 0 {
+		return nil, nil
+	}
+	claim := &claims[i]
+	j := slices.IndexFunc(volumes, func(p corev1.PersistentVolume) bool { return p.Name == claim.Spec.VolumeName })
+	if j < 0 {
+		return claim, nil
+	}
+	return claim, &volumes[j]
 }
 
 // volumeErrorInLog returns the kubelet log's error for a volume whose event has only a timeout, or "".
@@ -83,16 +89,7 @@ func volumeErrorInLog(pod *facts.Pod, message string) string {
 	if err != nil {
 		return ""
 	}
-	volume := volumeInMessage(pod, message)
-	keys := []string{string(pod.Object.UID)}
-	if volume.volume != nil {
-		if kind, name := sourceOfKey(volume.volume, false, ""); kind != "" {
-			keys = append(keys, pod.Object.Namespace+"/"+name)
-		}
-	}
-	if volume.persistentVolume != nil {
-		keys = append(keys, volume.persistentVolume.Name)
-	}
+	keys := volumeLogKeys(pod, message)
 	lines := strings.Split(string(data), "\n")
 	for _, line := range slices.Backward(lines) {
 		text := logLinePrefix().ReplaceAllString(line, "")
@@ -105,6 +102,22 @@ func volumeErrorInLog(pod *facts.Pod, message string) string {
 		return strings.ReplaceAll(strings.TrimSuffix(text, `"`), `\"`, `"`)
 	}
 	return ""
+}
+
+// volumeLogKeys returns the strings that identify the message's volume in the kubelet's log: the pod's UID, the volume's ConfigMap or
+// Secret, and its PersistentVolume.
+func volumeLogKeys(pod *facts.Pod, message string) []string {
+	volume := volumeInMessage(pod, message)
+	keys := []string{string(pod.Object.UID)}
+	if volume.volume != nil {
+		if kind, name := sourceOfKey(volume.volume, false, ""); kind != "" {
+			keys = append(keys, pod.Object.Namespace+"/"+name)
+		}
+	}
+	if volume.persistentVolume != nil {
+		keys = append(keys, volume.persistentVolume.Name)
+	}
+	return keys
 }
 
 var (
@@ -172,7 +185,8 @@ func missingVolumeReference(pod *facts.Pod, message string) (explanation, bool) 
 	return missingReference(pod, message)
 }
 
-// sourceOfKey returns the ConfigMap or Secret from which a volume projects a key.
+// sourceOfKey returns the ConfigMap or Secret that a volume mounts, or "" for other volumes. For a projected volume it returns the source
+// that lists the key: a Secret if secret is set, and otherwise a ConfigMap.
 func sourceOfKey(v *corev1.Volume, secret bool, key string) (kind, name string) {
 	has := func(items []corev1.KeyToPath) bool {
 		return slices.ContainsFunc(items, func(keyToPath corev1.KeyToPath) bool { return keyToPath.Key == key })
@@ -236,16 +250,7 @@ func driverNotRunning(pod *facts.Pod, message string) (e explanation, ok bool) {
 			elsewhere = p
 			continue
 		}
-		e.because = []report.Evidence{{Source: "api:pods/" + p.Namespace + "/" + p.Name, Field: "status.phase", Value: string(p.Status.Phase), Means: "the driver's pod on the node"}}
-		e.figures = []report.Figure{{Name: "driver", Text: check.Truncate(fmt.Sprintf("pod %s/%s is on the node", p.Namespace, p.Name), maxReasonLength/2)}}
-		e.remedy = check.Remedy{Summary: "Check why its pod there is not ready.", Steps: change.ExplainPod(p.Namespace, p.Name)}
-		if slices.ContainsFunc(p.Status.Conditions, func(podCondition corev1.PodCondition) bool {
-			return podCondition.Type == corev1.PodReady && podCondition.Status == corev1.ConditionTrue
-		}) {
-			e.headline = check.Headline(fmt.Sprintf("the kubelet does not know the storage driver %s", driver))
-			e.remedy = deletePodFix(p, "The driver's pod is running. If this persists, delete that pod so that it registers with the kubelet again.")
-		}
-		return e, true
+		return withDriverPodOnNode(e, p, driver), true
 	}
 	if !allPodsKnown(pod) {
 		return e, true
@@ -262,6 +267,21 @@ func driverNotRunning(pod *facts.Pod, message string) (e explanation, ok bool) {
 		}
 	}
 	return e, true
+}
+
+// withDriverPodOnNode adds to e the driver's pod p, which is on the same node. If that pod is ready, only its registration with the kubelet
+// is missing.
+func withDriverPodOnNode(e explanation, p *corev1.Pod, driver string) explanation {
+	e.because = []report.Evidence{{Source: "api:pods/" + p.Namespace + "/" + p.Name, Field: "status.phase", Value: string(p.Status.Phase), Means: "the driver's pod on the node"}}
+	e.figures = []report.Figure{{Name: "driver", Text: check.Truncate(fmt.Sprintf("pod %s/%s is on the node", p.Namespace, p.Name), maxReasonLength/2)}}
+	e.remedy = check.Remedy{Summary: "Check why its pod there is not ready.", Steps: change.ExplainPod(p.Namespace, p.Name)}
+	if slices.ContainsFunc(p.Status.Conditions, func(podCondition corev1.PodCondition) bool {
+		return podCondition.Type == corev1.PodReady && podCondition.Status == corev1.ConditionTrue
+	}) {
+		e.headline = check.Headline(fmt.Sprintf("the kubelet does not know the storage driver %s", driver))
+		e.remedy = deletePodFix(p, "The driver's pod is running. If this persists, delete that pod so that it registers with the kubelet again.")
+	}
+	return e
 }
 
 // servesDriver reports whether a pod is a CSI driver's node plugin, by its mount of the driver's socket directory.

@@ -58,7 +58,8 @@ func zonalClaims(pod *facts.Pod) []zonalClaim {
 	return out
 }
 
-// explainVolumeTopology names the zone or node that a claim's volume is tied to.
+// explainVolumeTopology explains a pod whose volumes are tied to a zone or node. It reports two volumes that exclude each other, or else
+// the first volume whose location conclusively excludes the pod, or else the location of the first volume.
 func explainVolumeTopology(pod *facts.Pod) (explanation, bool) {
 	claims := zonalClaims(pod)
 	nodes, known := clusterNodes(pod)
@@ -145,26 +146,31 @@ func describeEligibleNodesNearVolume(pod *facts.Pod, claim zonalClaim, reachable
 	if len(states) < len(reachable) {
 		return e, false
 	}
-	name := reachable[0].Name
+
 	if len(reachable) > 1 {
 		e.headline = fmt.Sprintf("its volume is %s, where no node accepts the pod", claim.locationPhrase())
 		e.remedy.Summary = fmt.Sprintf("Make a node %s schedulable again, or add one there. The volume is available only there.", claim.locationPhrase())
 		return e, true
 	}
+	name := reachable[0].Name
 	e.headline = fmt.Sprintf("only node %s reaches its volume, and %s", name, cmp.Or(conditionTaints[lastTaint.Key], "has the taint "+lastTaint.Key))
+	e.remedy = onlyNodeNearVolumeFix(claim, name, lastTaint.Key)
+	return e, true
+}
+
+// onlyNodeNearVolumeFix returns the fix for an untolerated taint on the only node that can reach the volume.
+func onlyNodeNearVolumeFix(claim zonalClaim, name, taintKey string) check.Remedy {
 	suffix := ": its volume is nowhere else."
 	if claim.key != corev1.LabelHostname {
 		suffix = fmt.Sprintf(", or add another %s.", claim.locationPhrase())
 	}
-	switch lastTaint.Key {
+	switch taintKey {
 	case corev1.TaintNodeUnschedulable:
-		e.remedy = check.Remedy{Summary: "Uncordon that node" + suffix, Steps: change.Uncordon(name)}
+		return check.Remedy{Summary: "Uncordon that node" + suffix, Steps: change.Uncordon(name)}
 	case corev1.TaintNodeNotReady, corev1.TaintNodeUnreachable, corev1.TaintNodeDiskPressure, corev1.TaintNodeMemoryPressure, corev1.TaintNodePIDPressure, corev1.TaintNodeNetworkUnavailable:
-		e.remedy = check.Remedy{Summary: "Fix that node" + suffix, Steps: change.ExplainNode(name)}
-	default:
-		e.remedy = check.Remedy{Summary: "Give the pod a toleration for " + lastTaint.Key + suffix}
+		return check.Remedy{Summary: "Fix that node" + suffix, Steps: change.ExplainNode(name)}
 	}
-	return e, true
+	return check.Remedy{Summary: "Give the pod a toleration for " + taintKey + suffix}
 }
 
 // Karpenter's and the Cluster Autoscaler's words for a node that they cannot make where the volume is.
@@ -229,6 +235,7 @@ func newNodeInOtherZone(pod *facts.Pod) (explanation, bool) {
 // newNodeInVolumeZoneFix returns the fix for an autoscaler message that no node can be launched in the volume's zone. It returns fallback
 // if the message has another cause, such as a limit.
 func newNodeInVolumeZoneFix(pod *facts.Pod, message string, fallback check.Remedy) check.Remedy {
+	// The fallback stays if the message names a limit, or names no zone requirement.
 	otherCause := fallback.Summary != "" && (strings.Contains(message, "limit") || !strings.Contains(message, "zone, "))
 	if !zoneMismatch().MatchString(message) || otherCause {
 		return fallback
@@ -254,8 +261,8 @@ func topologyLabelValue(n *corev1.Node, key string) string {
 	return n.Labels[key]
 }
 
-// volumeTopology returns the node label and the values that a volume's node affinity requires. It is empty for a volume that every node can
-// reach.
+// volumeTopology returns the node label and the values that a volume's node affinity requires, and prefers a zone. Without such an
+// affinity it uses the volume's zone label, in which "__" separates several zones. It is empty for a volume that every node can reach.
 func volumeTopology(v *corev1.PersistentVolume) (key string, values []string) {
 	if v.Spec.NodeAffinity != nil && v.Spec.NodeAffinity.Required != nil {
 		for _, term := range v.Spec.NodeAffinity.Required.NodeSelectorTerms {

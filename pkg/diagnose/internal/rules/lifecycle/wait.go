@@ -182,23 +182,9 @@ const (
 // volumeOrSandboxWaits returns the wait of a pod whose containers cannot start because a volume or the sandbox fails. That can also happen
 // after a node restart.
 func volumeOrSandboxWaits(pod *facts.Pod) []Wait {
-	since := onNodeSince(pod)
-	endedByNodeRestart := false
-	for _, container := range pod.Containers() {
-		if container.Status == nil {
-			continue
-		}
-		end := container.Status.State.Terminated
-		done := container.RunsToCompletion() && end != nil && end.ExitCode == 0
-		waiting := container.Status.State.Waiting
-		hasStarted := waiting == nil || waiting.Reason == "CrashLoopBackOff"
-		if hasStarted && !done && !facts.TerminatedByNodeRestart(end) {
-			return nil
-		}
-		endedByNodeRestart = endedByNodeRestart || facts.TerminatedByNodeRestart(end)
-		if end := container.End(); end != nil && end.FinishedAt.After(since) {
-			since = end.FinishedAt.Time
-		}
+	since, endedByNodeRestart, pending := podSetupPendingSince(pod)
+	if !pending {
+		return nil
 	}
 	w := Wait{since: since, usualDuration: passing.PodSetup}
 	events := slices.DeleteFunc(pod.PodEvents(setupFailureReasons...), func(e corev1.Event) bool { return facts.LastSeen(e).Before(since) })
@@ -211,17 +197,7 @@ func volumeOrSandboxWaits(pod *facts.Pod) []Wait {
 		w.message = "its node restarted, and its kubelet has not started it again"
 		return []Wait{w}
 	}
-	// FailedSync repeats what another event says, if there is one.
-	if others := slices.DeleteFunc(slices.Clone(events), func(e corev1.Event) bool { return e.Reason == "FailedSync" }); len(others) > 0 {
-		events = others
-	}
-	last := events[len(events)-1]
-	for _, e := range slices.Backward(events) {
-		if !genericVolumeTimeout().MatchString(e.Message) && !mountedSince(pod, e, last) {
-			last = e
-			break
-		}
-	}
+	last := mostSpecificSetupFailure(pod, events)
 	w.Code = report.SandboxNotCreated
 	w.reason = last.Reason
 	w.message = systemdScopePrefix().ReplaceAllString(last.Message, "")
@@ -231,6 +207,45 @@ func volumeOrSandboxWaits(pod *facts.Pod) []Wait {
 	}
 	w.because = []report.Evidence{facts.EventEvidence(last, "the last failure")}
 	return []Wait{w}
+}
+
+// podSetupPendingSince returns since when the pod has waited for its volumes and sandbox: since it was scheduled, or since the last exit of
+// a container. pending is false if a container has started, unless it completed or a node restart ended it.
+func podSetupPendingSince(pod *facts.Pod) (since time.Time, endedByNodeRestart, pending bool) {
+	since = onNodeSince(pod)
+	for _, container := range pod.Containers() {
+		if container.Status == nil {
+			continue
+		}
+		end := container.Status.State.Terminated
+		done := container.RunsToCompletion() && end != nil && end.ExitCode == 0
+		waiting := container.Status.State.Waiting
+		hasStarted := waiting == nil || waiting.Reason == "CrashLoopBackOff"
+		if hasStarted && !done && !facts.TerminatedByNodeRestart(end) {
+			return since, endedByNodeRestart, false
+		}
+		endedByNodeRestart = endedByNodeRestart || facts.TerminatedByNodeRestart(end)
+		if end := container.End(); end != nil && end.FinishedAt.After(since) {
+			since = end.FinishedAt.Time
+		}
+	}
+	return since, endedByNodeRestart, true
+}
+
+// mostSpecificSetupFailure returns the latest of the events that names a cause and is not resolved, or else the latest one. events must not
+// be empty.
+func mostSpecificSetupFailure(pod *facts.Pod, events []corev1.Event) corev1.Event {
+	// FailedSync repeats what another event says, if there is one.
+	if others := slices.DeleteFunc(slices.Clone(events), func(e corev1.Event) bool { return e.Reason == "FailedSync" }); len(others) > 0 {
+		events = others
+	}
+	last := events[len(events)-1]
+	for _, e := range slices.Backward(events) {
+		if !genericVolumeTimeout().MatchString(e.Message) && !mountedSince(pod, e, last) {
+			return e
+		}
+	}
+	return last
 }
 
 const (
@@ -303,24 +318,29 @@ func (w Wait) finding(pod *facts.Pod, code report.Code, e explanation) check.Fin
 		}
 	}
 	f.Figures = report.Figures(e.figures).Top(maxFigures)
-	message := facts.InnermostError(cmp.Or(w.originalMessage, w.message))
-	showMessage := w.cause == "" && w.message != ""
-	if e.headline == "" {
-		line, _, _ := strings.Cut(message, "\n")
-		f.Headline = check.Truncate(line, maxHeadlineReason)
-		showMessage = true
-		if len(text) <= maxHeadlineReason {
-			f.Headline = strings.TrimSuffix(text, ".")
-			showMessage = false
-		}
-	}
-	if showMessage {
-		f.Figures = append(f.Figures, report.FigureMessage.Row(check.TruncateMiddle(message, maxReasonLength)))
-	}
+	w.addMessage(&f, text, e.headline != "")
+	// The code differs from that of the wait while the wait is not yet unusually long.
 	if code == w.Code && !w.since.IsZero() && len(f.Figures) <= maxFigures {
 		f.Figures = append(f.Figures, report.Figure{Name: "waiting", ShownAs: screen.When, Text: fmt.Sprintf("waiting since %s, for %s", pod.Clocks([]time.Time{w.since}), check.Duration(pod.At.Sub(w.since)))})
 	}
 	return f
+}
+
+// addMessage shows the message from Kubernetes in f. text is that message with its reason. Without another headline, a short text becomes
+// the headline, and a long message is both truncated to a headline and added as a figure.
+func (w Wait) addMessage(f *check.Finding, text string, hasHeadline bool) {
+	message := facts.InnermostError(cmp.Or(w.originalMessage, w.message))
+	switch {
+	case !hasHeadline && len(text) <= maxHeadlineReason:
+		f.Headline = strings.TrimSuffix(text, ".")
+		return
+	case !hasHeadline:
+		line, _, _ := strings.Cut(message, "\n")
+		f.Headline = check.Truncate(line, maxHeadlineReason)
+	case w.cause != "" || w.message == "": // there is no message from Kubernetes to quote
+		return
+	}
+	f.Figures = append(f.Figures, report.FigureMessage.Row(check.TruncateMiddle(message, maxReasonLength)))
 }
 
 // limitTooSmall reports a container or sandbox that cannot be created within its memory limit.

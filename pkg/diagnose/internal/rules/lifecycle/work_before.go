@@ -96,6 +96,7 @@ func polledTarget(container *corev1.Container) (target, host string) {
 			return container.Env[i].Value
 		})
 	}
+	// Each pattern captures the host, and most capture the port. A "$" that remains is a variable that could not be expanded.
 	for _, pattern := range pollCommands() {
 		m := pattern.FindStringSubmatch(script)
 		if m == nil {

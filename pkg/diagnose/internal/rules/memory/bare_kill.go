@@ -27,24 +27,9 @@ func limitFromUnattributedKill(pod *facts.Pod, e oomEvidence, v *oomVerdict) boo
 	if end == nil {
 		return false
 	}
-	var match *unattributedKill
-	for i := range e.lone {
-		k := &e.lone[i]
-		if !killMatchesExit(pod, k.Kill, v.container, end) {
-			continue
-		}
-		if match != nil && match.Global != k.Global {
-			return false
-		}
-		match = k
-	}
-	matchConfidence := report.Likely
-	if i := slices.IndexFunc(e.lone, func(kill unattributedKill) bool { return isOnlyPossibleVictim(pod, kill.Kill, v.container, end) }); match == nil && i >= 0 {
-		match = &e.lone[i]
-		matchConfidence = report.Possible
-		if end.Reason == facts.ReasonOOMKilled && !match.Global { // the status alone would make that likely
-			matchConfidence = report.Likely
-		}
+	match, matchConfidence, ambiguous := unattributedKillOfLastExit(pod, e.lone, v.container, end)
+	if ambiguous {
+		return false
 	}
 	if match == nil {
 		earlier, confidence, ok := killOfEarlierRun(pod, v.container)
@@ -71,8 +56,31 @@ func limitFromUnattributedKill(pod *facts.Pod, e oomEvidence, v *oomVerdict) boo
 	return true
 }
 
+// unattributedKillOfLastExit returns the kill that most likely caused the container's last exit, or nil. It prefers the last kill that
+// matches the exit, and otherwise takes one that can have had no other victim. ambiguous is set if both a node OOM and a cgroup OOM match.
+func unattributedKillOfLastExit(pod *facts.Pod, kills []unattributedKill, container facts.Container, end *corev1.ContainerStateTerminated) (match *unattributedKill, confidence report.Confidence, ambiguous bool) {
+	for i := range kills {
+		k := &kills[i]
+		if !killMatchesExit(pod, k.Kill, container, end) {
+			continue
+		}
+		if match != nil && match.Global != k.Global {
+			return nil, "", true
+		}
+		match = k
+	}
+	i := slices.IndexFunc(kills, func(kill unattributedKill) bool { return isOnlyPossibleVictim(pod, kill.Kill, container, end) })
+	if match != nil || i < 0 {
+		return match, report.Likely, false
+	}
+	if end.Reason == facts.ReasonOOMKilled && !kills[i].Global { // the status alone would make that likely
+		return &kills[i], report.Likely, false
+	}
+	return &kills[i], report.Possible, false
+}
+
 // killOfEarlierRun returns the last logged kill without a cgroup that probably terminated an earlier run of the container, one that its
-// status no longer shows.
+// status no longer shows. It applies only if the pod's cgroups were not read, and the last run did not end by SIGKILL.
 func killOfEarlierRun(pod *facts.Pod, container facts.Container) (unattributedKill, report.Confidence, bool) {
 	end := container.End()
 	if pod.GroupsErr == nil || end == nil || container.Status.RestartCount == 0 {
@@ -213,6 +221,7 @@ func PossibleOOMKill(pod *facts.Pod) (report.Figure, report.Evidence, bool) {
 func killMatchesExit(pod *facts.Pod, kill kernlog.Kill, container facts.Container, end *corev1.ContainerStateTerminated) bool {
 	if kill.Time.HasWall && !end.FinishedAt.IsZero() {
 		apart := check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall))
+		// Only a very close or a distant time decides. In between, the oom_score_adj must match too.
 		if apart <= 2*time.Second || apart > killLag {
 			return apart <= killLag
 		}
@@ -284,38 +293,54 @@ func unattributedKillWhileRunning(pod *facts.Pod, container facts.Container) (un
 		if confidence != "" && (!killedWithin(kill.Kill, last.Kill, 2*time.Second) || victimBytes(kill.Kill) <= victimBytes(last.Kill)) {
 			continue
 		}
-		switch {
-		case !victimFitsLimit(pod, kill.Kill, container):
-			continue
-		case !kill.Time.HasWall && container.Status.RestartCount > 0:
-			continue // it may have been of an earlier run
-		case kill.Time.HasWall && (kill.Time.Wall.Before(container.Status.State.Running.StartedAt.Time) || kill.Time.Wall.After(pod.At)):
+		if !mayBeInCurrentRun(pod, kill.Kill, container) {
 			continue
 		}
-		match := matchKill(pod.Object, pod.Node, container, kill.Kill)
-		match.sameName = match.sameName || slices.ContainsFunc(procs.Of(pod, container), func(p cgroup.Process) bool { return p.Name == kill.Task })
-		unsupported := !match.isStrong() && !match.nearLimit
-		contradicted := match.sameScoreAdj == facts.No && !match.sameName
-		if unsupported || contradicted || matchesOtherExit(pod, kill.Kill) {
-			continue
-		}
-		last = kill
-		why = "the process name matches the container's program"
-		confidence = report.Possible
-		switch {
-		case !match.isStrong():
-			why = "the process used almost as much memory as the container's limit"
-		case !match.sameName:
-			why = "the process had the oom_score_adj that the kubelet assigned to the container"
-		}
-		// At a limit the kernel kills the largest process, so a victim below 2% of this limit probably belonged to another container.
-		small := !kill.Global && victimBytes(kill.Kill) > 0 && victimBytes(kill.Kill) < uint64(container.Resources.Limits.Memory().Value())/50
-		wellMatched := match.isStrong() && kill.Time.HasWall && !small
-		if wellMatched && !matchesOtherPod(pod, kill.Kill, match) {
-			confidence = report.Likely
+		if reason, rating, ok := rateKillInRunningContainer(pod, kill, container); ok {
+			last = kill
+			why = reason
+			confidence = rating
 		}
 	}
 	return last, why, confidence, confidence != ""
+}
+
+// rateKillInRunningContainer returns why the victim of a kill may have been a process of the container, and how likely that is. ok is false
+// if nothing supports that, or if the evidence points to another container.
+func rateKillInRunningContainer(pod *facts.Pod, kill unattributedKill, container facts.Container) (why string, confidence report.Confidence, ok bool) {
+	match := matchKill(pod.Object, pod.Node, container, kill.Kill)
+	match.sameName = match.sameName || slices.ContainsFunc(procs.Of(pod, container), func(p cgroup.Process) bool { return p.Name == kill.Task })
+	unsupported := !match.isStrong() && !match.nearLimit
+	contradicted := match.sameScoreAdj == facts.No && !match.sameName
+	if unsupported || contradicted || matchesOtherExit(pod, kill.Kill) {
+		return "", "", false
+	}
+	why = "the process name matches the container's program"
+	confidence = report.Possible
+	switch {
+	case !match.isStrong():
+		why = "the process used almost as much memory as the container's limit"
+	case !match.sameName:
+		why = "the process had the oom_score_adj that the kubelet assigned to the container"
+	}
+	// At a limit the kernel kills the largest process, so a victim below 2% of this limit probably belonged to another container.
+	small := !kill.Global && victimBytes(kill.Kill) > 0 && victimBytes(kill.Kill) < uint64(container.Resources.Limits.Memory().Value())/50
+	wellMatched := match.isStrong() && kill.Time.HasWall && !small
+	if wellMatched && !matchesOtherPod(pod, kill.Kill, match) {
+		confidence = report.Likely
+	}
+	return why, confidence, true
+}
+
+// mayBeInCurrentRun reports whether the size of the victim and the time of a kill fit the current run of a running container.
+func mayBeInCurrentRun(pod *facts.Pod, kill kernlog.Kill, container facts.Container) bool {
+	if !victimFitsLimit(pod, kill, container) {
+		return false
+	}
+	if !kill.Time.HasWall { // after a restart, it may have been of an earlier run
+		return container.Status.RestartCount <= 0
+	}
+	return !kill.Time.Wall.Before(container.Status.State.Running.StartedAt.Time) && !kill.Time.Wall.After(pod.At)
 }
 
 // victimBytes is the resident memory of the processes that were killed, in bytes.

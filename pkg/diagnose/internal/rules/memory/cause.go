@@ -109,7 +109,8 @@ func (why *cause) addSettingNote(text string) {
 	why.text += text
 }
 
-// firstCause returns the highest-ranked cause that applies, or else unknown demand.
+// firstCause returns the highest-ranked cause that applies, or else unknown demand. The causes that blame a program are tried only for a
+// container's own limit.
 func (e exhaustedLimit) firstCause() cause {
 	ranked := slices.Concat(sharedCauses, []func(exhaustedLimit) (cause, bool){sharedMemoryCause})
 	if !e.podLevel && e.limit > 0 {
@@ -194,6 +195,7 @@ func (e exhaustedLimit) killedBeforeReady() bool {
 	if e.runDuration == 0 || !probed {
 		return false
 	}
+	// The ContainersReady condition describes this container only if the pod has no other.
 	if len(e.Pod.Object.Spec.Containers) != 1 || container.End() == nil {
 		return false
 	}
@@ -222,7 +224,9 @@ func (e exhaustedLimit) keepLimitAlternative(clause string) check.Remedy {
 	return check.Instead(memsize.StayAtText(e.limit) + ", " + clause + ".")
 }
 
-// estimatedNeed estimates the memory that a container needs when its demand was not measured. The zero value means unknown.
+// estimatedNeed estimates the memory that a container needs when its demand was not measured. If limit and swap together already require
+// more than the next usual limit, they set the need. A container that is only near its limit needs headroom. Otherwise it returns the zero
+// value, which means unknown.
 func (e exhaustedLimit) estimatedNeed() memsize.Need {
 	if held := e.limit + e.swapped; memsize.WithHeadroom(held) > memsize.NextLimitOnNode(e.Pod, e.limit) {
 		return memsize.Need{Limit: memsize.WithHeadroom(held), Why: fmt.Sprintf("including swap, the container already used %s.", check.Bytes(held))}
@@ -260,9 +264,32 @@ func unknownDemandCause(exhausted exhaustedLimit) cause {
 	}
 	needsMore := fmt.Sprintf("%s most likely needs more than %s", subject, memsize.FormatSize(exhausted.limit))
 	flat := exhausted.sampled && !exhausted.trend.Growing() && exhausted.trend.Now < exhausted.limit/4*3
-	switch {
-	case exhausted.podLevel:
+	if exhausted.podLevel {
 		return why
+	}
+	why.guessDemand(exhausted, needsMore, hasDominantProgram, flat)
+	if others, ok := exhausted.describeLargestPrograms(); ok {
+		why.text = others
+		why.confidence = report.Likely
+	}
+	if hint, ok := exhausted.largeAddressSpaceHint(); ok && why.text != "" {
+		why.text += ". " + hint
+	}
+	servedBeforeKill := exhausted.runDuration > 0 && !exhausted.runsToCompletion() && !exhausted.killedBeforeReady()
+	noLeak := flat || exhausted.usageShape.Kind == report.ShapeSpike || exhausted.usageShape.Kind == report.ShapeLevel
+	if servedBeforeKill && !noLeak {
+		why.fixes[0].Warn(report.CautionNote, "If usage keeps growing afterwards, it is a leak, which no limit fixes.")
+	}
+	if goLimit, ok := exhausted.suggestedGoMemLimit(); ok {
+		why.fixes = append(why.fixes, check.Instead(fmt.Sprintf("If the live heap is smaller than the limit, %s alone is enough.", goLimit)))
+	}
+	return why
+}
+
+// guessDemand sets the text and confidence of the cause from how the killed run behaved, with the strongest evidence first. needsMore is
+// the sentence that the program needs more than the limit. flat is set if the current run stays well below the limit.
+func (why *cause) guessDemand(exhausted exhaustedLimit, needsMore string, hasDominantProgram, flat bool) {
+	switch {
 	case hasDominantProgram && exhausted.Pod.VirtualMachine() != "" && strings.HasPrefix(exhausted.programName(), "qemu"):
 		why.text = "The limit is the guest's memory plus a fixed overhead, and QEMU most likely needs more overhead"
 		why.confidence = report.Likely
@@ -288,21 +315,6 @@ func unknownDemandCause(exhausted exhaustedLimit) cause {
 		why.text = needsMore
 		why.confidence = report.Likely
 	}
-	if others, ok := exhausted.describeLargestPrograms(); ok {
-		why.text = others
-		why.confidence = report.Likely
-	}
-	if hint, ok := exhausted.largeAddressSpaceHint(); ok && why.text != "" {
-		why.text += ". " + hint
-	}
-	servedBeforeKill := exhausted.runDuration > 0 && !exhausted.runsToCompletion() && !exhausted.killedBeforeReady()
-	if noLeak := flat || exhausted.usageShape.Kind == report.ShapeSpike || exhausted.usageShape.Kind == report.ShapeLevel; servedBeforeKill && !noLeak {
-		why.fixes[0].Warn(report.CautionNote, "If usage keeps growing afterwards, it is a leak, which no limit fixes.")
-	}
-	if goLimit, ok := exhausted.suggestedGoMemLimit(); ok {
-		why.fixes = append(why.fixes, check.Instead(fmt.Sprintf("If the live heap is smaller than the limit, %s alone is enough.", goLimit)))
-	}
-	return why
 }
 
 // runsToCompletion reports whether the container runs to completion, so that its growth ends with its input.
@@ -312,7 +324,8 @@ func (e exhaustedLimit) runsToCompletion() bool {
 	return !e.Container.Sidecar && (e.Container.Init || inBatchPod)
 }
 
-// mayBeSpike reports whether a server was killed within its first hour, but not while it was starting.
+// mayBeSpike reports whether a server was killed within its first hour, but not while it was starting. A kill that early still counts if
+// the current run has already lasted longer than the killed one.
 func (e exhaustedLimit) mayBeSpike() bool {
 	if e.runDuration <= 0 || e.runDuration >= time.Hour || e.runsToCompletion() {
 		return false

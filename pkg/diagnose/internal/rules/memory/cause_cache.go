@@ -24,6 +24,7 @@ func memoryVolumeCause(exhausted exhaustedLimit) (cause, bool) {
 	v, ok := fullestVolume(exhausted.Pod)
 	mapped := slices.ContainsFunc(exhausted.processes, func(p profile.Process) bool { return p.Shmem > exhausted.usage.shmem/2 })
 	used, measured := volumeUse(exhausted.Pod, v.Name)
+	// If a process maps most of the shared memory and the volume is not known to hold half of it, it is a segment rather than files.
 	sharedSegment := mapped && (!measured || used < exhausted.usage.shmem/2)
 	if !ok || exhausted.usage.largestKind() != shmemKind || sharedSegment {
 		return cause{}, false
@@ -89,6 +90,7 @@ func sharedBuffersCause(exhausted exhaustedLimit) (cause, bool) {
 		return cause{}, false
 	}
 	smallEnough := isSet && flag.Bytes <= exhausted.limit/2
+	// Unless shared memory is the largest kind, the pool is blamed only if its size is known and the usage was not measured.
 	otherMemory := !filled && (!isSet || exhausted.usage.total > 0)
 	if smallEnough || otherMemory {
 		return cause{}, false
@@ -123,15 +125,9 @@ func oversizedCacheCause(exhausted exhaustedLimit) (cause, bool) {
 	}
 	why := cause{reason: reasonCacheExceedsLimit, shortFix: "shrink the cache", because: []report.Evidence{flag.Evidence},
 		text: fmt.Sprintf("%s lets the cache grow to %s, and the program needs memory beyond that", setting.DescribeFlag(flag), memsize.FormatSize(flag.Bytes))}
-	if minimum := uint64(flag.Minimum); targetSize < minimum {
-		raised := max(memsize.RoundUp(2*minimum), memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit))
+	if targetSize < uint64(flag.Minimum) {
 		why.shortFix = "raise the memory limit"
-		if flag.Bytes <= raised/2 {
-			why.fixes = exhausted.raiseLimitFixes(memsize.Need{Limit: raised, Why: fmt.Sprintf("the cache cannot be smaller than %s.", memsize.FormatSize(minimum))})
-			return why, true
-		}
-		goal := "Raise limits.memory, and give the cache half of it."
-		why.fixes = []check.Remedy{memsize.SettingFix(exhausted.Profile, setting.Set(exhausted.Profile, setting.SizeOption(flag.Setting, raised/2)), goal, raised)}
+		why.fixes = raiseLimitForMinimumCacheFixes(exhausted, flag)
 		return why, true
 	}
 	why.arithmetic = fmt.Sprintf("50%% of %s = %s", memsize.FormatSize(exhausted.limit), memsize.FormatSize(targetSize))
@@ -144,6 +140,18 @@ func oversizedCacheCause(exhausted exhaustedLimit) (cause, bool) {
 	why.fixes = memsize.Choice{Edit: setting.Set(exhausted.Profile, setting.SizeOption(flag.Setting, targetSize)), Goal: goal,
 		PreferEdit: exhausted.BehaviorAtCap(flag.Setting).KeepsServing(), Need: needForCache(flag.Bytes), Condition: "To keep its size"}.Fixes(exhausted.Profile)
 	return why, true
+}
+
+// raiseLimitForMinimumCacheFixes returns the fix for a cache whose smallest size exceeds half of the limit. It raises the limit, and also
+// shrinks the cache if that would exceed half of the new limit.
+func raiseLimitForMinimumCacheFixes(exhausted exhaustedLimit, flag profile.Flag) []check.Remedy {
+	minimum := uint64(flag.Minimum)
+	raised := max(memsize.RoundUp(2*minimum), memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit))
+	if flag.Bytes <= raised/2 {
+		return exhausted.raiseLimitFixes(memsize.Need{Limit: raised, Why: fmt.Sprintf("the cache cannot be smaller than %s.", memsize.FormatSize(minimum))})
+	}
+	goal := "Raise limits.memory, and give the cache half of it."
+	return []check.Remedy{memsize.SettingFix(exhausted.Profile, setting.Set(exhausted.Profile, setting.SizeOption(flag.Setting, raised/2)), goal, raised)}
 }
 
 // unboundedCacheCause finds a Redis without maxmemory, which is the default. Redis overwrites its command line, so a value in the image is
@@ -172,6 +180,12 @@ func unboundedCacheCause(exhausted exhaustedLimit) (cause, bool) {
 		why.text += "; it grows " + formatGrowthRate(exhausted.trend)
 		why.because = slices.Concat(why.because, exhausted.trend.Because)
 	}
+	why.fixes = redisMaxMemoryFixes(exhausted, targetSize)
+	return why, true
+}
+
+// redisMaxMemoryFixes returns the fixes that set maxmemory to targetSize, with an eviction policy if there is none, or raise the limit.
+func redisMaxMemoryFixes(exhausted exhaustedLimit, targetSize uint64) []check.Remedy {
 	size, _ := exhausted.Runtime.Setting(program.CacheMax)
 	policy, _ := exhausted.Runtime.Setting(program.EvictionPolicy)
 	options := []setting.Option{setting.SizeOption(size, targetSize)}
@@ -181,10 +195,10 @@ func unboundedCacheCause(exhausted exhaustedLimit) (cause, bool) {
 	}
 	// Keep an eviction policy that the user set. With noeviction, the cap would make Redis reject writes.
 	evicts := !hasPolicy || exhausted.BehaviorAtCap(size).KeepsServing()
-	why.fixes = memsize.Choice{Edit: setting.Set(exhausted.Profile, options...), Goal: "Cap the data set at half of the memory limit.", PreferEdit: evicts, Need: &memsize.Need{},
+	fixes := memsize.Choice{Edit: setting.Set(exhausted.Profile, options...), Goal: "Cap the data set at half of the memory limit.", PreferEdit: evicts, Need: &memsize.Need{},
 		Condition: "If Redis must keep all keys"}.Fixes(exhausted.Profile)
 	if !hasPolicy {
-		why.fixes[0].Warn(report.CautionDataLoss, "allkeys-lru deletes keys, so use it only if Redis is a cache.")
+		fixes[0].Warn(report.CautionDataLoss, "allkeys-lru deletes keys, so use it only if Redis is a cache.")
 	}
-	return why, true
+	return fixes
 }

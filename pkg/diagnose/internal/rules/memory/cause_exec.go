@@ -53,17 +53,8 @@ func execProbeCause(exhausted exhaustedLimit) (cause, bool) {
 	if len(execProcesses) == 0 || len(execProcesses) == len(exhausted.processes) {
 		return cause{}, false
 	}
-	var application, original uint64
 	largestExec := slices.MaxFunc(execProcesses, func(left, right profile.Process) int { return cmp.Compare(left.PrivateMemory(), right.PrivateMemory()) })
-	for _, p := range exhausted.processes {
-		if slices.ContainsFunc(execProcesses, func(process profile.Process) bool { return process.PID == p.PID }) {
-			continue
-		}
-		application = saturated(application, p.PrivateMemory())
-		if p.Name == largestExec.Name {
-			original = max(original, p.PrivateMemory())
-		}
-	}
+	application, original := memoryOutsideExec(exhausted.processes, execProcesses, largestExec.Name)
 	probeName := "exec " + strings.Join(fields, " or ")
 	why := cause{reason: reasonExecProbeCopy, shortFix: "raise the memory limit", confidence: report.Likely, because: because,
 		text: fmt.Sprintf("The %s most likely starts %s, which held %s beside the application's %s", probeName, quoteName(largestExec.Name), memsize.FormatSize(largestExec.PrivateMemory()), memsize.FormatSize(application))}
@@ -79,6 +70,21 @@ func execProbeCause(exhausted exhaustedLimit) (cause, bool) {
 	}
 	why.fixes = exhausted.raiseLimitFixes(need, exhausted.keepLimitAlternative(fmt.Sprintf("replace the %s with a check that starts no large program, such as an httpGet probe", probeName)))
 	return why, true
+}
+
+// memoryOutsideExec returns the private memory of all processes that no exec probe or hook started. original is that of the largest of them
+// with the name execName, of which the probe then runs a copy. It is 0 if there is none.
+func memoryOutsideExec(processes, execProcesses []profile.Process, execName string) (application, original uint64) {
+	for _, p := range processes {
+		if slices.ContainsFunc(execProcesses, func(process profile.Process) bool { return process.PID == p.PID }) {
+			continue
+		}
+		application = saturated(application, p.PrivateMemory())
+		if p.Name == execName {
+			original = max(original, p.PrivateMemory())
+		}
+	}
+	return application, original
 }
 
 // processesStartedByExec returns the processes in large that the container's main process did not start. large is sorted by PID.
@@ -98,7 +104,12 @@ func (e exhaustedLimit) processesStartedByExec(large []profile.Process) ([]profi
 		return execProcesses, []report.Evidence{{Source: "kernel:log", Field: fmt.Sprintf("line %d", e.kill.Line), Value: fmt.Sprintf("pid=%d oom_score_adj=%d", execProcesses[0].PID, adj[execProcesses[0].PID]),
 			Means: fmt.Sprintf("the container's own processes have %d, so the runtime started this one", containerAdj)}}
 	}
-	// Otherwise: a probe failed at the kill, and the youngest process shares no pages with the others, as a forked worker would.
+	return execProcessesByFailedProbe(e, large)
+}
+
+// execProcessesByFailedProbe returns all but the oldest of the large processes, if a probe or hook failed at the kill and can have started
+// that many. The sizes of all processes must add up to about the limit: forked workers share pages, so their sum would be higher.
+func execProcessesByFailedProbe(e exhaustedLimit, large []profile.Process) ([]profile.Process, []report.Evidence) {
 	var sum uint64
 	for _, p := range e.processes {
 		sum = saturated(sum, p.PrivateMemory())
@@ -142,6 +153,7 @@ func (e exhaustedLimit) processesOutsideMainTree(large []profile.Process) ([]pro
 	for _, p := range e.processes {
 		parents[p.PID] = p.Parent
 	}
+	// root returns the topmost ancestor within the container. The number of steps is bounded, so a cycle cannot make it loop.
 	root := func(pid int) int {
 		for range len(parents) {
 			if _, inside := parents[parents[pid]]; inside {

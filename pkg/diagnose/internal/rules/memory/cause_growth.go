@@ -140,7 +140,8 @@ func growthFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	return f, true
 }
 
-// isUsageFlat reports whether a container that nearly fills its limit stays there: it does not grow, and has never used much more.
+// isUsageFlat reports whether a container that nearly fills its limit stays there: it does not grow, and has never used much more. It is
+// false for a run that has just started, for usage above 97% of the limit, and for a heap that is allowed to fill the limit.
 func isUsageFlat(pod *facts.Pod, name string, limit uint64) bool {
 	const (
 		minAge         = 30 * time.Second
@@ -160,6 +161,7 @@ func isUsageFlat(pod *facts.Pod, name string, limit uint64) bool {
 	}
 	peak, measured := memcg.PeakOf(pod, g)
 	hasCeiling, _ := hasMemoryCeiling(p, limit)
+	// A program with a ceiling of its own may still grow by 0.2% of the limit between the samples.
 	levelsOff := t.TimeToLimit(limit) >= minTimeToLimit || (hasCeiling && t.GrowthBytes() <= limit/500)
 	return measured && inuse.IsFlatBelowLimit(peak.Bytes, t.Now, limit) && levelsOff
 }

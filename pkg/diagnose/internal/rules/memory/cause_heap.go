@@ -38,7 +38,7 @@ func oversizedHeapCause(exhausted exhaustedLimit) (cause, bool) {
 	// The default heap of a JVM is a quarter of the limit and rarely fills it, so a flag that was not seen is the likelier cause.
 	killedJVM := runtime == program.JVM && exhausted.DetectedBy > profile.ByImage && exhausted.killed
 	flagUnread := killedJVM && heap.Flag == nil && !exhausted.CommandLineKnown()
-	oversized := known && heap.Flag != nil && heap.Bytes > safeHeap+safeHeap/10
+	oversized := known && heap.Flag != nil && heap.Bytes > safeHeap+safeHeap/10 // 10% more is tolerated
 	if !exhausted.heapMayFillLimit() || (!flagUnread && !oversized) {
 		return cause{}, false
 	}
@@ -57,9 +57,15 @@ func oversizedHeapCause(exhausted exhaustedLimit) (cause, bool) {
 	mayBeOverridden := heap.Percent > 0 && exhausted.HasUnreadOptions()
 	why.confidence = provenIf(exhausted.CommandLineRead && !mayBeOverridden)
 
+	return withOversizedHeapFixes(exhausted, why, heap), true
+}
+
+// withOversizedHeapFixes returns why with the fixes for a heap that is too large: a lower heap cap, or a limit that holds the heap. A heap
+// that follows the limit must be kept at its size when the limit is raised.
+func withOversizedHeapFixes(exhausted exhaustedLimit, why cause, heap profile.Heap) cause {
 	// The template's heap may have changed since. A higher limit must hold that heap, and a cap that is already there is kept.
 	currentLimit := memsize.CurrentLimit(exhausted.Profile, exhausted.limit)
-	safeHeap = exhausted.MaxHeapForLimit(currentLimit)
+	safeHeap := exhausted.MaxHeapForLimit(currentLimit)
 	edited, _ := exhausted.Present().ConfiguredHeap(currentLimit)
 	alreadyCapped := edited.Bytes < heap.Bytes && edited.Bytes <= safeHeap+safeHeap/10
 	choice := memsize.Choice{PreferEdit: safeHeap > 0 && (alreadyCapped || exhausted.prefersHeapCap(heap.Bytes, safeHeap))}
@@ -67,13 +73,13 @@ func oversizedHeapCause(exhausted exhaustedLimit) (cause, bool) {
 		size := max(heap.Bytes, edited.Bytes)
 		choice.Need = exhausted.needForHeap(size)
 		choice.Condition = "If the app needs all " + memsize.FormatSize(size)
-		return exhausted.withHeapFix(why, heap, choice), true
+		return exhausted.withHeapFix(why, heap, choice)
 	}
-	raised := memsize.LimitForHeap(exhausted.Profile, heap.Bytes&^(memsize.Mi-1))
+	raised := memsize.LimitForHeap(exhausted.Profile, heap.Bytes&^(memsize.Mi-1)) // the heap is rounded down to whole Mi
 	allocatable := memsize.Allocatable(exhausted.Pod)
 	keepHeapFix, hasValue := exhausted.raiseLimitKeepingHeap(heap, raised)
 	if helps := raised > currentLimit && (allocatable == 0 || raised <= allocatable); choice.PreferEdit || !helps || !hasValue {
-		return exhausted.withHeapFix(why, heap, choice), true
+		return exhausted.withHeapFix(why, heap, choice)
 	}
 	why.arithmetic = exhausted.limitArithmetic(heap.Bytes, raised)
 	why.fixes = []check.Remedy{keepHeapFix}
@@ -81,7 +87,7 @@ func oversizedHeapCause(exhausted exhaustedLimit) (cause, bool) {
 		why.fixes = append(why.fixes, memsize.SetHeap(exhausted.Profile, heap, safeHeap).AsAlternative(memsize.StayAtText(currentLimit)))
 		exhausted.addHeapCapWarning(&why.fixes[1], safeHeap)
 	}
-	return why, true
+	return why
 }
 
 // unreadJVMHeapCause is the cause for a JVM whose command line was not read, and whose pod spec sets no heap.
@@ -129,6 +135,7 @@ func (e exhaustedLimit) withHeapFix(why cause, heap profile.Heap, choice memsize
 		why.fixes = choice.Fixes(e.Profile)
 	}
 	why.arithmetic = fmt.Sprintf("limit %s − %s for %s = heap %s", memsize.FormatSize(limit), memsize.FormatSize(limit-safeHeap), e.Runtime.OffHeap, memsize.FormatSize(safeHeap))
+	// The heap cap is the last fix, unless it is preferred and reliable. If the higher limit comes first, so does its arithmetic.
 	capIndex := len(why.fixes) - 1
 	if choice.PreferEdit && choice.Edit.Reliable() {
 		capIndex = 0
@@ -166,13 +173,7 @@ func offHeapCause(exhausted exhaustedLimit) (cause, bool) {
 	why := cause{reason: reasonOffHeap, shortFix: "raise the memory limit", confidence: report.Likely, because: append(slices.Clip(exhausted.Because), heap.Flag.Evidence)}
 	flagText := heap.Flag.String()
 	if exhausted.Runtime.Name == program.Go { // a soft limit, which live data exceed
-		raised := memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit)
-		why.reason = reasonLiveHeap
-		why.text = fmt.Sprintf("Usage exceeded %s, so it is live data, not garbage", flagText)
-		goal := "Raise limits.memory, and GOMEMLIMIT with it."
-		why.fixes = []check.Remedy{memsize.SettingFix(exhausted.Profile, memsize.SetHeap(exhausted.Profile, heap, memsize.HeapFor(program.Go, raised)).AsIncrease(), goal, raised)}
-		why.fixes[0].Guessed = true
-		return why, true
+		return withGoLiveHeap(exhausted, why, heap, flagText), true
 	}
 	offHeap := exhausted.limit - heap.Bytes
 	raised := min(memsize.RoundUp(heap.Bytes+memsize.NextLimit(offHeap)), memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit))
@@ -186,6 +187,17 @@ func offHeapCause(exhausted exhaustedLimit) (cause, bool) {
 	}
 	why.fixes[0].Guessed = true
 	return why, true
+}
+
+// withGoLiveHeap changes why into the cause for a Go program whose live data exceed its GOMEMLIMIT. The fix raises both limits.
+func withGoLiveHeap(exhausted exhaustedLimit, why cause, heap profile.Heap, flagText string) cause {
+	raised := memsize.NextLimitOnNode(exhausted.Pod, exhausted.limit)
+	why.reason = reasonLiveHeap
+	why.text = fmt.Sprintf("Usage exceeded %s, so it is live data, not garbage", flagText)
+	goal := "Raise limits.memory, and GOMEMLIMIT with it."
+	why.fixes = []check.Remedy{memsize.SettingFix(exhausted.Profile, memsize.SetHeap(exhausted.Profile, heap, memsize.HeapFor(program.Go, raised)).AsIncrease(), goal, raised)}
+	why.fixes[0].Guessed = true
+	return why
 }
 
 // defaultHeapCause applies if the command line has no heap flag, although the environment may have one. Only the limit is safe to change,

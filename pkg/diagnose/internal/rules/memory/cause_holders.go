@@ -50,7 +50,8 @@ func (e exhaustedLimit) largestGroupProcesses() []profile.Process {
 	return nil
 }
 
-// dominantGroup returns the processes of the program that uses most of the memory, if one does.
+// dominantGroup returns the largest process group, and whether it dominates: it uses more than all others together, and either uses half
+// of the limit or has more than two processes.
 func (e exhaustedLimit) dominantGroup() (processGroup, bool) {
 	all := e.processGroups()
 	if len(all) == 0 {

@@ -8,8 +8,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// loggedSize returns the log line of a killed Redis that matches reason, and the size in its named MiB field, in bytes. The size is 0 for
-// other programs and if nothing was killed.
+// loggedSize finds the line for reason in the log of a killed Redis. It returns that line, and the number in the given field converted
+// from MiB to bytes. The size is 0 for other programs and if nothing was killed.
 func (e exhaustedLimit) loggedSize(reason program.Reason, field string) (program.Match, uint64) {
 	const maxMiB = 1 << 30
 	m, _ := e.LastLog().Find(reason)

@@ -23,14 +23,14 @@ func forkCopyCause(exhausted exhaustedLimit) (cause, bool) {
 	}
 	why := cause{reason: reasonForkCopy, shortFix: "raise the memory limit", confidence: provenIf(exhausted.killed)}
 	var need uint64
-	if all := exhausted.largestGroupProcesses(); len(all) >= 2 && all[1].PrivateMemory() > exhausted.limit/20*11 {
+	if all := exhausted.largestGroupProcesses(); len(all) >= 2 && all[1].PrivateMemory() > exhausted.limit/20*11 { // 55% of the limit
 		size := all[0].PrivateMemory()
 		copies := uint64(len(profile.WorkerPool(all)))
 		need = min(size*copies, memsize.NextLimit(exhausted.limit))
 		why.text = fmt.Sprintf("%s forked with %s in use, and copy-on-write duplicated the pages that changed", exhausted.programName(), memsize.FormatSize(size))
 		why.arithmetic = fmt.Sprintf("%d processes × %s + 25%% ≈ %s", copies, memsize.FormatSize(size), memsize.FormatSize(memsize.WithHeadroom(need)))
 	} else if m, saving := exhausted.redisSnapshotInProgress(); saving && exhausted.killed && len(exhausted.processes) == 0 {
-		need = exhausted.limit / 5 * 8
+		need = exhausted.limit / 5 * 8 // without the sizes of the processes, assume that 60% is copied
 		why.confidence = report.Likely
 		why.text = "Redis forked for a snapshot, and copy-on-write duplicated the pages that changed"
 		why.because = []report.Evidence{exhausted.LastLog().Evidence(m, "the snapshot never finished")}
@@ -68,20 +68,11 @@ type workerPool struct {
 func (e exhaustedLimit) findWorkerPool() (workerPool, bool) {
 	pool := workerPool{server: cmp.Or(e.Program, e.programName())}
 	if processes := e.largestGroupProcesses(); len(processes) >= 3 {
-		pool.workers = uint64(len(processes) - 1)
-		pool.workerBytes = processes[0].PrivateMemory()
-		pool.parentBytes = processes[len(processes)-1].PrivateMemory()
-		// Two workers at the same size beside one that is still growing show the size at which they level off.
-		pool.fullSizeKnown = processes[1].PrivateMemory() >= pool.workerBytes/20*19 && processes[len(processes)-2].PrivateMemory() < pool.workerBytes/4*3
-		if e.usage.largestKind() == kernelKind {
-			pool.workerBytes += e.usage.kernel / uint64(len(processes))
+		if !measureWorkers(&pool, e, processes) {
+			return pool, false
 		}
-		if uint64(len(profile.WorkerPool(processes)))*pool.workerBytes < e.limit/2 || pool.workerBytes > e.limit/5*3 {
-			return pool, false // they are not what filled the limit, or only one of them did
-		}
-		pool.workerBytes -= min(e.sharedWithParent(processes), pool.parentBytes) / 2 // a worker may still copy the other half on write
 	} else if len(processes) > 0 && processes[0].PrivateMemory() > e.limit/2 {
-		return pool, false
+		return pool, false // a single process filled the limit
 	}
 	flag, presence := e.Flag(program.Workers)
 	pool.flag = flag
@@ -95,6 +86,28 @@ func (e exhaustedLimit) findWorkerPool() (workerPool, bool) {
 		pool.server = "nginx"
 	}
 	return pool, e.usage.shmem <= e.usage.total/2
+}
+
+// measureWorkers sets the number and size of the workers from at least three processes, largest first. The smallest is taken to be the
+// parent. It returns false if the workers are not what filled the limit, or if only one of them did.
+func measureWorkers(pool *workerPool, e exhaustedLimit, processes []profile.Process) bool {
+	pool.workers = uint64(len(processes) - 1)
+	pool.workerBytes = processes[0].PrivateMemory()
+	pool.parentBytes = processes[len(processes)-1].PrivateMemory()
+	// Two workers at the same size beside one that is still growing show the size at which they level off.
+	twoAtSameSize := processes[1].PrivateMemory() >= pool.workerBytes/20*19
+	oneStillGrowing := processes[len(processes)-2].PrivateMemory() < pool.workerBytes/4*3
+	pool.fullSizeKnown = twoAtSameSize && oneStillGrowing
+	if e.usage.largestKind() == kernelKind { // each worker has page tables and sockets of its own
+		pool.workerBytes += e.usage.kernel / uint64(len(processes))
+	}
+	tooSmallTogether := uint64(len(profile.WorkerPool(processes)))*pool.workerBytes < e.limit/2
+	oneFillsLimit := pool.workerBytes > e.limit/5*3
+	if tooSmallTogether || oneFillsLimit {
+		return false
+	}
+	pool.workerBytes -= min(e.sharedWithParent(processes), pool.parentBytes) / 2 // a worker may still copy the other half on write
+	return true
 }
 
 // sharedWithParent returns the memory that each worker still shares with its parent. The sizes of the processes exceed the cgroup's usage
@@ -150,16 +163,7 @@ func (p workerPool) workersThatFit(limit uint64) uint64 {
 // workersPerCPUCause finds a worker count that follows the node's CPUs, so that any limit is too low on a larger node.
 func workersPerCPUCause(exhausted exhaustedLimit) (cause, bool) {
 	pool, ok := exhausted.findWorkerPool()
-	s, known := program.SettingOf(pool.server, program.Workers)
-	perCPU := program.RowOf(pool.server).Memory.Follows == program.NodeCPUs
-	switch sizing, sized := exhausted.dominantProfile().WorkerSizing(); {
-	case sized && sizing.Follows == program.Limit:
-		perCPU = false
-	case sized && !sizing.FromImageName && sizing.DefaultsToNodeSize():
-		s = sizing.Setting
-		known = true
-		perCPU = true
-	}
+	s, known, perCPU := defaultWorkerSetting(exhausted, pool.server)
 	if !ok || !known || exhausted.Pod.Node.Object == nil {
 		return cause{}, false
 	}
@@ -170,14 +174,8 @@ func workersPerCPUCause(exhausted exhaustedLimit) (cause, bool) {
 	cpus := exhausted.nodeCPUs()
 	targetWorkers := exhausted.containerCPUs()
 	workersCounted := pool.workers > 0
-	const manyPerCPU = 8 // workers for each CPU that the container can use
-	byDefault := perCPU && pool.flag.Number == 0 && cpus >= manyPerCPU*targetWorkers
-	plausibleWithoutCount := !exhausted.Container.Resources.Limits.Cpu().IsZero() && (pool.server != "nginx" || exhausted.mayHaveBeenStarting())
-	killedWhileStarting := byDefault && pool.workers >= manyPerCPU*targetWorkers
-	switch {
-	case pool.workers == 0 && byDefault && plausibleWithoutCount:
-		pool.workers = cpus
-	case !killedWhileStarting && !derivesFromCPUCount(pool.workers, cpus):
+	pool.workers, ok = workersSizedByNode(exhausted, pool, perCPU, cpus, targetWorkers)
+	if !ok {
 		return cause{}, false
 	}
 	if pool.server != "nginx" {
@@ -196,18 +194,52 @@ func workersPerCPUCause(exhausted exhaustedLimit) (cause, bool) {
 	if pool.configured {
 		why.because = append(slices.Clip(why.because), pool.flag.Evidence)
 	}
+	why.fixes = fewerWorkersFixes(exhausted, pool, targetWorkers, workersCounted)
+	return why, true
+}
+
+// workersSizedByNode returns the number of workers, and whether it appears to follow the node's CPUs. perCPU is set if that is the server's
+// default. If the workers were not counted, it assumes one for each of the node's CPUs.
+func workersSizedByNode(exhausted exhaustedLimit, pool workerPool, perCPU bool, nodeCPUs, containerCPUs uint64) (uint64, bool) {
+	const manyPerCPU = 8 // workers for each CPU that the container can use
+	byDefault := perCPU && pool.flag.Number == 0 && nodeCPUs >= manyPerCPU*containerCPUs
+	plausibleWithoutCount := !exhausted.Container.Resources.Limits.Cpu().IsZero() && (pool.server != "nginx" || exhausted.mayHaveBeenStarting())
+	if pool.workers == 0 && byDefault && plausibleWithoutCount {
+		return nodeCPUs, true
+	}
+	// A server that was killed while it started its workers has many, but fewer than any formula gives.
+	killedWhileStarting := byDefault && pool.workers >= manyPerCPU*containerCPUs
+	return pool.workers, killedWhileStarting || derivesFromCPUCount(pool.workers, nodeCPUs)
+}
+
+// fewerWorkersFixes returns the fixes that run only targetWorkers, or raise the limit to hold all workers. The setting is preferred if the
+// workers were counted rather than assumed.
+func fewerWorkersFixes(exhausted exhaustedLimit, pool workerPool, targetWorkers uint64, workersCounted bool) []check.Remedy {
 	p := exhausted.dominantProfile()
 	if p.DetectedBy == profile.Unknown && pool.server == "nginx" { // by its image alone
 		p = &profile.Profile{Pod: p.Pod, Container: p.Container, Runtime: program.Lookup(program.Nginx), App: p.App}
 	}
-	s, _ = exhausted.workerSetting(pool)
+	s, _ := exhausted.workerSetting(pool)
 	choice := memsize.Choice{Edit: setting.Set(p, setting.Option{Setting: s, Value: fmt.Sprint(targetWorkers)}), PreferEdit: workersCounted, Need: &memsize.Need{},
 		Goal: fmt.Sprintf("Run %s, to match the CPUs that the container can use.", check.Plural(targetWorkers, "worker")), Condition: fmt.Sprintf("If the app needs all %d workers", pool.workers)}
 	if pool.workerBytes > 0 {
 		choice.Need = &memsize.Need{Limit: memsize.WithHeadroom(pool.workers*pool.workerBytes + pool.parentBytes), Why: fmt.Sprintf("it has to hold %d workers.", pool.workers)}
 	}
-	why.fixes = choice.Fixes(p)
-	return why, true
+	return choice.Fixes(p)
+}
+
+// defaultWorkerSetting returns the setting for a server's number of workers. perCPU is set if its default follows the node's CPUs. The
+// sizing of the dominant program takes precedence over the server's entry in the table of programs.
+func defaultWorkerSetting(exhausted exhaustedLimit, server string) (s program.Setting, known, perCPU bool) {
+	s, known = program.SettingOf(server, program.Workers)
+	perCPU = program.RowOf(server).Memory.Follows == program.NodeCPUs
+	switch sizing, sized := exhausted.dominantProfile().WorkerSizing(); {
+	case sized && sizing.Follows == program.Limit:
+		return s, known, false
+	case sized && !sizing.FromImageName && sizing.DefaultsToNodeSize():
+		return sizing.Setting, true, true
+	}
+	return s, known, perCPU
 }
 
 // manyWorkersCause finds workers that each fit in the limit, but not together.

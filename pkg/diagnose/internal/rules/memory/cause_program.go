@@ -24,8 +24,8 @@ func (e exhaustedLimit) dominantProfile() *profile.Profile {
 	return e.Profile
 }
 
-// memorySetting returns the setting that controls the program's memory, from the table of programs. It is false for a heap, which has its
-// own causes.
+// memorySetting returns the setting that controls the program's memory, from the table of programs. It is false for a pod's limit, for a
+// heap, which has its own causes, and for shared buffers if the usage is mostly anonymous memory.
 func (e exhaustedLimit) memorySetting() (profile.Sizing, bool) {
 	s, ok := e.dominantProfile().MemorySizing()
 	if !ok || e.podLevel || s.Role == program.HeapMax {
@@ -41,6 +41,7 @@ func (e exhaustedLimit) settingAlternatives() []check.Remedy {
 	row, _ := e.dominantProfile().TableEntry()
 	// GOMEMLIMIT has an alternative of its own, because it does not bound live data.
 	heapFilled := e.killed && e.heapMayFillLimit() && e.Runtime.Name != program.Go
+	// A count that follows the limit by default cannot be lowered if the container has only one CPU.
 	alreadyFew := s.Flag == nil && s.Unit == 0 && s.Follows == program.Limit
 	switch {
 	case isHeap && row.GrowsWith != "":
@@ -78,6 +79,7 @@ func sizedByNodeCause(exhausted exhaustedLimit) (cause, bool) {
 	why := cause{reason: reasonSizedByNode, shortFix: "set " + s.Label(), confidence: report.Likely, because: s.Because, text: s.OriginText()}
 	edit := setting.FitToLimit(s, exhausted.limit)
 	virtual := exhausted.virtualSize()
+	// Each case sets ok if the default can be too large on this node, and matches if the processes show that the default was used.
 	matches := false
 	switch s.Follows {
 	case program.NodeMemory:
@@ -88,7 +90,7 @@ func sizedByNodeCause(exhausted exhaustedLimit) (cause, bool) {
 		ok = virtual/4 >= exhausted.limit || (virtual == 0 && exhausted.killedWithinSeconds())
 		matches = ok && (virtual > 0 || !s.FromImageName)
 		why.text += " (nofile), which some runtimes set to a billion"
-	default:
+	default: // the default follows the node's CPUs
 		threads, counted := exhausted.dominantProfile().CPUSizing()
 		want := exhausted.containerCPUs()
 		sizesThreads := counted && threads.Name == s.Name && s.Role != program.Workers
@@ -182,7 +184,8 @@ func oversizedBufferPoolCause(exhausted exhaustedLimit) (cause, bool) {
 	return why, true
 }
 
-// mayBeFullCache reports whether a cache whose size was not seen can be what filled the limit.
+// mayBeFullCache reports whether a cache whose size was not seen can be what filled the limit. It cannot if the size is known to be unset
+// and its default is at most 60% of the limit, or if the size follows the limit.
 func (e exhaustedLimit) mayBeFullCache(s profile.Sizing) bool {
 	defaultFits := s.FixedSize() > 0 && s.FixedSize() <= e.limit/5*3
 	if s.Presence() == profile.Unset && defaultFits {
@@ -209,6 +212,7 @@ func sessionMemoryCause(exhausted exhaustedLimit) (cause, bool) {
 		why.because = append(slices.Clip(why.because), current.Flag.Evidence)
 	}
 	largeSession := largest.HasRSSParts && largest.PrivateMemory() >= 6*defaultWorkMem
+	// Lowering the setting helps only if it is above the default, or if it was not seen and a session holds several times the default.
 	if alreadySmall := current.Flag != nil && current.Bytes <= defaultWorkMem; alreadySmall || (current.Flag == nil && !largeSession) {
 		why.fixes = exhausted.raiseLimitFixes(exhausted.estimatedNeed(), exhausted.keepLimitAlternative("lower max_connections"))
 		return why, true

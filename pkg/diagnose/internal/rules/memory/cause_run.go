@@ -32,12 +32,14 @@ func (e exhaustedLimit) withRecordedRun() exhaustedLimit {
 // whatRecordingWouldShow says what a recorded run would reveal about a cause or its fix, or returns "".
 func (e exhaustedLimit) whatRecordingWouldShow(why cause) string {
 	hasHeapFlags := e.Runtime.Name == program.JVM || e.Runtime.Name == program.NodeJS
+	causeUnknown := why.reason == "" && why.shortFix == ""
+	mayBeGoGarbage := why.reason == reasonGoIgnoresLimit && why.confidence == report.Possible
 	switch {
 	case !e.killed || e.podLevel:
 		return ""
 	case hasHeapFlags && !e.CommandLineKnown():
 		return "its command line"
-	case why.reason == "" && why.shortFix == "", why.reason == reasonUnboundedGrowth, why.reason == reasonGoIgnoresLimit && why.confidence == report.Possible:
+	case causeUnknown, why.reason == reasonUnboundedGrowth, mayBeGoGarbage:
 		return "how its memory grows"
 	}
 	return ""

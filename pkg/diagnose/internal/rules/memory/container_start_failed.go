@@ -39,7 +39,7 @@ func containerStartFailed(pod *facts.Pod) []check.Finding {
 			const longest = 200
 			f.Figures = []report.Figure{report.FigureMessage.Row(check.TruncateMiddle(message, longest))}
 		}
-		diagnosis.LimitTooSmall(pod, container.Name, end.Message, &f)
+		diagnosis.LimitTooSmall(pod, container.Name, end.Message, &f) // rewrites f if the memory limit is the cause
 		out = append(out, f)
 	}
 	return markPastIfRunning(pod, out)

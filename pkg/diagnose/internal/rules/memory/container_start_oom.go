@@ -45,65 +45,79 @@ func containerStartOOM(podFacts *facts.Pod) []check.Finding {
 			}
 			continue
 		}
-		podCgroup := e.Slice.Group
-		limit, limited := podFacts.MemoryLimit()
-		var stat cgroup.MemoryStat
-		var current uint64
-		var statErr, curErr error
-		if podFacts.GroupsErr == nil {
-			stat, statErr = podCgroup.MemoryStat()
-			current, curErr = podCgroup.MemoryCurrent()
+		if usage, ok := readPodMemoryUsage(podFacts, e.Slice.Group); ok && usage.isFull() {
+			out = append(out, podFullAtStartFinding(podFacts, e, container, usage))
+		} else if errorIndicatesOOM { // the pod is not known to be full, so the start itself needed too much
+			out = append(out, startLimitTooLow(podFacts, container))
 		}
-		if podFacts.GroupsErr != nil || !limited || statErr != nil || curErr != nil {
-			if errorIndicatesOOM {
-				out = append(out, startLimitTooLow(podFacts, container))
-			}
-			continue
-		}
-		shmem, _ := stat.Shmem()
-		// If the pod has memory left, an OOM that the runtime reports means that the start itself needed too much.
-		full := float64(current) >= nearLimit*float64(limit) || float64(shmem) >= tmpfsShare*float64(limit)
-		if !full {
-			if errorIndicatesOOM {
-				out = append(out, startLimitTooLow(podFacts, container))
-			}
-			continue
-		}
-		f := check.NewFinding(report.ContainerStartOOM, report.Proven, podFacts.Subject(container.Name),
-			fmt.Sprintf("Container %s %s: before it runs, the pod already uses %s of its memory limit of %s (%s), including %s of tmpfs%s.",
-				container.Name, cannotStartText(container), check.Bytes(current), check.BytesWithExact(limit), check.Percent(float64(current)/float64(limit)), check.BytesWithExact(shmem), volumesText(podFacts, ", in ")))
-		f.Reason = reasonVolumeFull
-		if float64(shmem) < tmpfsShare*float64(limit) {
-			f.Reason = reasonPodFull
-			f.Cap(report.Likely)
-		}
-		f.Headline = fmt.Sprintf("the pod already uses %s of memory before the container starts", memsize.FormatPartOf(current, limit))
-		tmpfsPart := min(float64(shmem)/float64(limit), 1)
-		f.Figures = []report.Figure{{Name: "tmpfs", Share: &tmpfsPart, Text: memsize.FormatPartOf(shmem, limit) + " remains from the previous container"}}
-		f.Because = append(f.Because, podFacts.EndEvidence(container, "the runtime failed to start the container"),
-			podFacts.FileEvidence(podCgroup.File("memory.current"), "", fmt.Sprint(current), "current usage of the pod"),
-			podFacts.FileEvidence(podCgroup.File("memory.stat"), "shmem", fmt.Sprint(shmem), "tmpfs pages remain after the container that wrote them exits"))
-		if l, err := podCgroup.MemoryMax(); err == nil {
-			f.Because = append(f.Because, podFacts.FileEvidence(podCgroup.File("memory.max"), "", l.String(), "the pod's limit"))
-		}
-		f.Because = append(f.Because, eventsEvidence(podFacts.Node, e.Slice, false, "the pod's cgroup", "oom", "oom_kill")...)
-		f.Because = append(f.Because, volumeEvidence(podFacts)...)
-		if kills := e.of(container.Name); len(kills) > 0 {
-			f.Because = append(f.Because, killEvidence(kills[len(kills)-1], "the latest kill in the kernel log"))
-		}
-		f.Arithmetic = fmt.Sprintf("%d / %d = %s", current, limit, check.Percent(float64(current)/float64(limit)))
-		recreate := fix.Restart(podFacts, "Recreate the pod to empty its memory-backed emptyDir. To prevent a repeat, set emptyDir.sizeLimit well below limits.memory.")
-		recreate.Effect = "The new pod starts with an empty volume."
-		f.Remedies = []check.Remedy{recreate, {
-			Summary: "Set a sizeLimit on the memory-backed emptyDir that leaves the container enough memory.",
-			Effect:  "Writes beyond sizeLimit fail with ENOSPC instead of filling the pod's memory.",
-		}, check.Instead("If the volume must hold that much, raise limits.memory by its size.")}
-		if f.Reason == reasonVolumeFull {
-			addVolumeFix(podFacts, container, &f, limit)
-		}
-		out = append(out, f)
 	}
 	return markPastIfRunning(podFacts, out)
+}
+
+// podMemoryUsage is the memory limit of a pod's cgroup, its current usage, and the part of that in tmpfs, in bytes.
+type podMemoryUsage struct {
+	limit, current, shmem uint64
+}
+
+// readPodMemoryUsage returns false if the pod has no memory limit, or if its cgroup was not read.
+func readPodMemoryUsage(pod *facts.Pod, podCgroup cgroup.Group) (podMemoryUsage, bool) {
+	limit, limited := pod.MemoryLimit()
+	if pod.GroupsErr != nil {
+		return podMemoryUsage{}, false
+	}
+	stat, statErr := podCgroup.MemoryStat()
+	current, currentErr := podCgroup.MemoryCurrent()
+	if !limited || statErr != nil || currentErr != nil {
+		return podMemoryUsage{}, false
+	}
+	shmem, _ := stat.Shmem()
+	return podMemoryUsage{limit: limit, current: current, shmem: shmem}, true
+}
+
+// isFull reports whether the usage is near the limit, or tmpfs holds a large share of the limit.
+func (u podMemoryUsage) isFull() bool {
+	return float64(u.current) >= nearLimit*float64(u.limit) || float64(u.shmem) >= tmpfsShare*float64(u.limit)
+}
+
+// podFullAtStartFinding returns the finding for a container that cannot start because the pod's memory is already full.
+func podFullAtStartFinding(podFacts *facts.Pod, e oomEvidence, container facts.Container, usage podMemoryUsage) check.Finding {
+	podCgroup := e.Slice.Group
+	limit := usage.limit
+	current := usage.current
+	shmem := usage.shmem
+	f := check.NewFinding(report.ContainerStartOOM, report.Proven, podFacts.Subject(container.Name),
+		fmt.Sprintf("Container %s %s: before it runs, the pod already uses %s of its memory limit of %s (%s), including %s of tmpfs%s.",
+			container.Name, cannotStartText(container), check.Bytes(current), check.BytesWithExact(limit), check.Percent(float64(current)/float64(limit)), check.BytesWithExact(shmem), volumesText(podFacts, ", in ")))
+	f.Reason = reasonVolumeFull
+	if float64(shmem) < tmpfsShare*float64(limit) {
+		f.Reason = reasonPodFull
+		f.Cap(report.Likely)
+	}
+	f.Headline = fmt.Sprintf("the pod already uses %s of memory before the container starts", memsize.FormatPartOf(current, limit))
+	tmpfsPart := min(float64(shmem)/float64(limit), 1)
+	f.Figures = []report.Figure{{Name: "tmpfs", Share: &tmpfsPart, Text: memsize.FormatPartOf(shmem, limit) + " remains from the previous container"}}
+	f.Because = append(f.Because, podFacts.EndEvidence(container, "the runtime failed to start the container"),
+		podFacts.FileEvidence(podCgroup.File("memory.current"), "", fmt.Sprint(current), "current usage of the pod"),
+		podFacts.FileEvidence(podCgroup.File("memory.stat"), "shmem", fmt.Sprint(shmem), "tmpfs pages remain after the container that wrote them exits"))
+	if l, err := podCgroup.MemoryMax(); err == nil {
+		f.Because = append(f.Because, podFacts.FileEvidence(podCgroup.File("memory.max"), "", l.String(), "the pod's limit"))
+	}
+	f.Because = append(f.Because, eventsEvidence(podFacts.Node, e.Slice, false, "the pod's cgroup", "oom", "oom_kill")...)
+	f.Because = append(f.Because, volumeEvidence(podFacts)...)
+	if kills := e.of(container.Name); len(kills) > 0 {
+		f.Because = append(f.Because, killEvidence(kills[len(kills)-1], "the latest kill in the kernel log"))
+	}
+	f.Arithmetic = fmt.Sprintf("%d / %d = %s", current, limit, check.Percent(float64(current)/float64(limit)))
+	recreate := fix.Restart(podFacts, "Recreate the pod to empty its memory-backed emptyDir. To prevent a repeat, set emptyDir.sizeLimit well below limits.memory.")
+	recreate.Effect = "The new pod starts with an empty volume."
+	f.Remedies = []check.Remedy{recreate, {
+		Summary: "Set a sizeLimit on the memory-backed emptyDir that leaves the container enough memory.",
+		Effect:  "Writes beyond sizeLimit fail with ENOSPC instead of filling the pod's memory.",
+	}, check.Instead("If the volume must hold that much, raise limits.memory by its size.")}
+	if f.Reason == reasonVolumeFull {
+		addVolumeFix(podFacts, container, &f, limit)
+	}
+	return f
 }
 
 // addVolumeFix gives a failed start the same fix as the kill that left the volume full. Recreating the pod helps only until the
@@ -126,7 +140,9 @@ func runtimeOOMKilledAtStart(pod *facts.Pod, container facts.Container) []check.
 		return nil // other rules explain these failures
 	}
 	for _, kill := range slices.Backward(oomOf(pod).lone) {
-		if kill.Global || (!strings.HasPrefix(kill.Task, "runc") && kill.Task != "crun") || (kill.Time.HasWall && kill.Time.Wall.Before(pod.Object.CreationTimestamp.Time)) {
+		ofRuntime := strings.HasPrefix(kill.Task, "runc") || kill.Task == "crun"
+		beforePod := kill.Time.HasWall && kill.Time.Wall.Before(pod.Object.CreationTimestamp.Time)
+		if kill.Global || !ofRuntime || beforePod {
 			continue
 		}
 		f := check.NewFinding(report.ContainerStartOOM, report.Likely, pod.Subject(container.Name),
@@ -163,7 +179,9 @@ func volumeThatMayFillLimit(pod *facts.Pod, container facts.Container) (string, 
 	return "", false
 }
 
-// startLimitTooLow reports a limit that is too small to start the container: the runtime reports an OOM, and no leftover memory is known.
+// startLimitTooLow explains an OOM that the runtime reports at a container's start, if the pod's cgroup is not known to be full. The cause
+// depends on the container's limit: there is none, a memory-backed volume can fill it, it is so large that leftover files must fill it, or
+// it is too small.
 func startLimitTooLow(pod *facts.Pod, container facts.Container) check.Finding {
 	e := oomOf(pod)
 	limit := check.QuantityOrNone(container.Resources.Limits, corev1.ResourceMemory)

@@ -95,7 +95,8 @@ func explainedElsewhere(pod *facts.Pod, container facts.Container, end *corev1.C
 	return exitedAtNodeOOM(pod, container, end) || exitedByUnattributedKill(pod, container, end) || sigkilledAtPeak(pod, container, end) || exits.DeletedByControlPlane(pod)
 }
 
-// confidence returns Proven if an OOM kill is ruled out and the rest of the evidence agrees, and otherwise Likely.
+// confidence returns Proven if an OOM kill is ruled out and the rest of the evidence agrees, and otherwise Likely. A known sender agrees
+// if it acted during this run. Without one, the status must not say OOMKilled.
 func (s *sigkill) confidence(end *corev1.ContainerStateTerminated) report.Confidence {
 	certain := end.Reason != facts.ReasonOOMKilled
 	if s.senderKnown {
@@ -176,9 +177,7 @@ func oomKillRuledOut(pod *facts.Pod, container facts.Container, end *corev1.Cont
 			return facts.Yes, eventsEvidence(pod.Node, scope, false, "the container's cgroup", "oom_kill", "oom", "max")
 		}
 	}
-	// An unfiltered log that covers the whole run, and has only kills of other containers, also rules it out.
-	if e.logErr == nil && !e.log.Sifted && id != "" && e.log.First.HasWall && e.log.Last.HasWall &&
-		e.log.First.Wall.Before(end.StartedAt.Time) && !e.hasUnattributedKillDuring(end) && len(e.kills) > 0 && (e.log.Last.Wall.After(end.FinishedAt.Time) || kills == uint64(len(e.kills))) {
+	if id != "" && logAttributesAllKills(e, end, kills) {
 		return facts.Yes, []report.Evidence{{Source: "kernel:log", Field: fmt.Sprintf("lines from %s to %s", check.UTC(e.log.First.Wall), check.UTC(e.log.Last.Wall)),
 			Value: check.Plural(len(e.kills), "OOM kill") + " in this pod", Means: "none in this container"}}
 	}
@@ -186,6 +185,19 @@ func oomKillRuledOut(pod *facts.Pod, container facts.Container, end *corev1.Cont
 		return facts.No, nil // the pod had OOM kills and this may be one of them
 	}
 	return facts.Unknown, nil
+}
+
+// logAttributesAllKills reports whether the kernel log names the container of every OOM kill that the pod had during a run, and has at
+// least one of the pod's kills. The log must be unfiltered and begin before the run. It must also extend past the run, or have as many
+// kills as the pod's counter.
+func logAttributesAllKills(e oomEvidence, end *corev1.ContainerStateTerminated, countedKills uint64) bool {
+	if e.logErr != nil || e.log.Sifted || !e.log.First.HasWall || !e.log.Last.HasWall {
+		return false
+	}
+	if !e.log.First.Wall.Before(end.StartedAt.Time) || e.hasUnattributedKillDuring(end) || len(e.kills) == 0 {
+		return false
+	}
+	return e.log.Last.Wall.After(end.FinishedAt.Time) || countedKills == uint64(len(e.kills))
 }
 
 // sandboxKilled reports whether the pod's sandbox was OOM-killed just before a container's exit. The runtime then stops the pod's
@@ -206,7 +218,8 @@ func (e oomEvidence) hasUnattributedKillDuring(end *corev1.ContainerStateTermina
 	})
 }
 
-// findSIGKILLSender looks for the sender of SIGKILL in status and events.
+// findSIGKILLSender looks for the sender of SIGKILL in status and events. It checks, in this order: a termination of the whole pod, a stop
+// of the container, a failed postStart hook, a restart by the kubelet, a failed probe, and the pod's deletion.
 func findSIGKILLSender(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) (sigkillCause, bool) {
 	if cause, ok := podTerminatedByKubelet(pod); ok {
 		return cause, true
@@ -223,27 +236,7 @@ func findSIGKILLSender(pod *facts.Pod, container facts.Container, end *corev1.Co
 	}
 	graceEvidence := pod.PodField("spec.terminationGracePeriodSeconds", fmt.Sprint(grace), "seconds between SIGTERM and SIGKILL")
 	if stop != nil && exits.DuringRun(end, facts.LastSeen(*stop)) {
-		at := facts.LastSeen(*stop)
-		took := end.FinishedAt.Sub(at).Round(time.Second)
-		cause := sigkillCause{reason: "GracePeriodExceeded", shortFix: "exit on SIGTERM", duringThisRun: true, headline: fmt.Sprintf("did not exit within the %ds grace period after SIGTERM", grace), fix: gracePeriodAdvice(grace),
-			text:     fmt.Sprintf("the kubelet sent SIGTERM at %s, the container did not exit within the %ds grace period, and SIGKILL followed %s later", check.UTC(at), grace, took),
-			evidence: []report.Evidence{facts.EventEvidence(*stop, "SIGTERM was sent"), graceEvidence}}
-		if hook, ok := preStopHookTimedOut(pod, container, at.Add(time.Duration(grace)*time.Second)); ok {
-			cause.reason = "FailedPreStopHook"
-			cause.shortFix = "raise the grace period"
-			cause.headline = fmt.Sprintf("the preStop hook used the whole %ds grace period", grace)
-			cause.text = fmt.Sprintf("termination began at %s, and the preStop hook did not finish within the %ds grace period; SIGTERM is sent only after the hook", check.UTC(at), grace)
-			cause.fix = "Raise terminationGracePeriodSeconds to cover the preStop hook and the program's shutdown."
-			cause.evidence = append(cause.evidence, hook)
-		}
-		if took+2*time.Second < time.Duration(grace)*time.Second {
-			cause.reason = "GracePeriodShortened"
-			cause.shortFix = "check the pod's events"
-			cause.headline = fmt.Sprintf("killed %ds after SIGTERM, before the grace period elapsed", int(took.Seconds()))
-			cause.text = fmt.Sprintf("the kubelet sent SIGTERM at %s and SIGKILL %s later, before the %ds grace period elapsed", check.UTC(at), took, grace)
-			cause.fix = "Check the pod's events for the reason it was stopped. That stop used a shorter grace period than the pod specifies."
-		}
-		return cause, true
+		return sigkillAfterStop(pod, container, end, stop, grace, graceEvidence), true
 	}
 	if hook, failed := exits.FindHookFailure(pod, container); failed {
 		return sigkillCause{reason: "FailedPostStartHook", shortFix: exits.HookShortFix, ignoredSIGTERM: true, duringThisRun: hook.InRun, headline: exits.HookHeadline, fix: exits.HookFix, figures: hook.Figures,
@@ -254,18 +247,7 @@ func findSIGKILLSender(pod *facts.Pod, container facts.Container, end *corev1.Co
 		return sigkillCause{reason: s.Reason, shortFix: s.ShortFix, text: s.Headline, headline: s.Headline, fix: s.Fix, duringThisRun: s.Certain, evidence: []report.Evidence{s.Event}}, true
 	}
 	if p, failed := exits.FindProbeFailure(pod, container, end); failed {
-		cause := sigkillCause{reason: "ProbeFailed", key: exits.ProbeKind(p.Reason), shortFix: "check the failing probe", ignoredSIGTERM: p.InRun, duringThisRun: p.InRun, headline: "the " + p.Name() + " failed", fix: p.Fix(), figures: p.Figures(),
-			text: "the " + p.Name() + " failed, the container ignored SIGTERM, and SIGKILL followed after the grace period"}
-		if p.KillingEvent != nil && exits.DuringRun(end, facts.LastSeen(*p.KillingEvent)) {
-			at := facts.LastSeen(*p.KillingEvent)
-			cause.text = fmt.Sprintf("the %s failed: the kubelet sent SIGTERM at %s, the container ignored it, and SIGKILL followed %s later (grace period %ds)", p.Name(), check.UTC(at), end.FinishedAt.Sub(at).Round(time.Second), grace)
-		}
-		if !cause.duringThisRun {
-			cause.headline = "most likely " + cause.headline
-			cause.text += "; the events are from earlier runs (not every repeated event is recorded), and this run most likely failed the same way"
-		}
-		cause.evidence = append(p.Evidence(), graceEvidence)
-		return cause, true
+		return sigkillAfterProbeFailure(p, end, grace, graceEvidence), true
 	}
 	// deletionTimestamp is the time of the request plus the grace period. A deletion requested after the exit did not cause it.
 	if t := pod.Object.DeletionTimestamp; t != nil && !t.Add(-time.Duration(grace)*time.Second).After(end.FinishedAt.Time) {
@@ -274,6 +256,48 @@ func findSIGKILLSender(pod *facts.Pod, container facts.Container, end *corev1.Co
 			evidence: []report.Evidence{pod.PodField("metadata.deletionTimestamp", check.UTC(t.Time), ""), graceEvidence}}, true
 	}
 	return sigkillCause{}, false
+}
+
+// sigkillAfterStop explains a SIGKILL that followed the kubelet's event for stopping the container. The program or its preStop hook
+// outlasted the grace period, or the stop used a shorter one. grace is the pod's grace period in seconds.
+func sigkillAfterStop(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated, stop *corev1.Event, grace int64, graceEvidence report.Evidence) sigkillCause {
+	at := facts.LastSeen(*stop)
+	took := end.FinishedAt.Sub(at).Round(time.Second)
+	cause := sigkillCause{reason: "GracePeriodExceeded", shortFix: "exit on SIGTERM", duringThisRun: true, headline: fmt.Sprintf("did not exit within the %ds grace period after SIGTERM", grace), fix: gracePeriodAdvice(grace),
+		text:     fmt.Sprintf("the kubelet sent SIGTERM at %s, the container did not exit within the %ds grace period, and SIGKILL followed %s later", check.UTC(at), grace, took),
+		evidence: []report.Evidence{facts.EventEvidence(*stop, "SIGTERM was sent"), graceEvidence}}
+	if hook, ok := preStopHookTimedOut(pod, container, at.Add(time.Duration(grace)*time.Second)); ok {
+		cause.reason = "FailedPreStopHook"
+		cause.shortFix = "raise the grace period"
+		cause.headline = fmt.Sprintf("the preStop hook used the whole %ds grace period", grace)
+		cause.text = fmt.Sprintf("termination began at %s, and the preStop hook did not finish within the %ds grace period; SIGTERM is sent only after the hook", check.UTC(at), grace)
+		cause.fix = "Raise terminationGracePeriodSeconds to cover the preStop hook and the program's shutdown."
+		cause.evidence = append(cause.evidence, hook)
+	}
+	if took+2*time.Second < time.Duration(grace)*time.Second {
+		cause.reason = "GracePeriodShortened"
+		cause.shortFix = "check the pod's events"
+		cause.headline = fmt.Sprintf("killed %ds after SIGTERM, before the grace period elapsed", int(took.Seconds()))
+		cause.text = fmt.Sprintf("the kubelet sent SIGTERM at %s and SIGKILL %s later, before the %ds grace period elapsed", check.UTC(at), took, grace)
+		cause.fix = "Check the pod's events for the reason it was stopped. That stop used a shorter grace period than the pod specifies."
+	}
+	return cause
+}
+
+// sigkillAfterProbeFailure explains a SIGKILL that followed a failed probe. grace is the grace period in seconds.
+func sigkillAfterProbeFailure(p exits.ProbeFailure, end *corev1.ContainerStateTerminated, grace int64, graceEvidence report.Evidence) sigkillCause {
+	cause := sigkillCause{reason: "ProbeFailed", key: exits.ProbeKind(p.Reason), shortFix: "check the failing probe", ignoredSIGTERM: p.InRun, duringThisRun: p.InRun, headline: "the " + p.Name() + " failed", fix: p.Fix(), figures: p.Figures(),
+		text: "the " + p.Name() + " failed, the container ignored SIGTERM, and SIGKILL followed after the grace period"}
+	if p.KillingEvent != nil && exits.DuringRun(end, facts.LastSeen(*p.KillingEvent)) {
+		at := facts.LastSeen(*p.KillingEvent)
+		cause.text = fmt.Sprintf("the %s failed: the kubelet sent SIGTERM at %s, the container ignored it, and SIGKILL followed %s later (grace period %ds)", p.Name(), check.UTC(at), end.FinishedAt.Sub(at).Round(time.Second), grace)
+	}
+	if !cause.duringThisRun {
+		cause.headline = "most likely " + cause.headline
+		cause.text += "; the events are from earlier runs (not every repeated event is recorded), and this run most likely failed the same way"
+	}
+	cause.evidence = append(p.Evidence(), graceEvidence)
+	return cause
 }
 
 // preStopHookTimedOut reports whether the container's preStop hook was still running when the grace period expired: it failed then, and not

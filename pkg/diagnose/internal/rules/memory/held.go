@@ -21,9 +21,33 @@ const maxPages = 1 << 38
 // their sum is an upper bound.
 func largestPrograms(k kernlog.Kill) string {
 	const maxShown = 3
-	pages := map[string]uint64{}
-	count := map[string]int{}
-	var names []string
+	names, pages, count := residentPagesByProgram(k)
+	largestName, _ := largestProcess(k)
+	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(pages[b], pages[a]) })
+	var parts []string
+	for _, name := range names[:min(maxShown, len(names))] {
+		size := check.Bytes(pages[name] * k.PageKB() << 10)
+		switch {
+		case pages[name] == 0:
+			continue
+		case pages[name] < pages[names[0]]/10 && name != largestName:
+			continue // small next to the largest program, and without the largest single process
+		case count[name] == 1:
+			parts = append(parts, size+" by "+quoteName(name))
+		default:
+			parts = append(parts, fmt.Sprintf("up to %s by %d × %s", size, count[name], quoteName(name)))
+		}
+	}
+	if len(parts) > 0 && k.Task == "" {
+		parts = append(parts, "log truncated")
+	}
+	return strings.Join(parts, ", ")
+}
+
+// residentPagesByProgram returns the names in the kernel's task table, with the resident pages and the number of processes of each.
+func residentPagesByProgram(k kernlog.Kill) (names []string, pages map[string]uint64, count map[string]int) {
+	pages = map[string]uint64{}
+	count = map[string]int{}
 	for _, t := range k.Tasks {
 		count[t.Name]++
 		if count[t.Name] == 1 {
@@ -44,26 +68,7 @@ func largestPrograms(k kernlog.Kill) string {
 			}
 		}
 	}
-	largestName, _ := largestProcess(k)
-	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(pages[b], pages[a]) })
-	var parts []string
-	for _, name := range names[:min(maxShown, len(names))] {
-		size := check.Bytes(pages[name] * k.PageKB() << 10)
-		switch {
-		case pages[name] == 0:
-			continue
-		case pages[name] < pages[names[0]]/10 && name != largestName:
-			continue
-		case count[name] == 1:
-			parts = append(parts, size+" by "+quoteName(name))
-		default:
-			parts = append(parts, fmt.Sprintf("up to %s by %d × %s", size, count[name], quoteName(name)))
-		}
-	}
-	if len(parts) > 0 && k.Task == "" {
-		parts = append(parts, "log truncated")
-	}
-	return strings.Join(parts, ", ")
+	return names, pages, count
 }
 
 // largestProcess returns the name and the resident bytes of the largest process in an OOM report.

@@ -42,7 +42,7 @@ func containerHitBySIGBUS(pod *facts.Pod) (container facts.Container, confirmed,
 			return candidate, true, true
 		case ok || end.Reason == facts.ReasonOOMKilled:
 			continue
-		case end.ExitCode < 128 && childMayHaveReceivedSIGBUS(pod, candidate):
+		case end.ExitCode < 128 && childMayHaveReceivedSIGBUS(pod, candidate): // from 128 on, the container died of another signal
 			container = candidate
 			ok = true
 		}

@@ -55,7 +55,7 @@ func findLimitUnawareJVM(pod *facts.Pod, container facts.Container, limit uint64
 		reservesHeap := space >= jvm.heap && space > uint64(jvm.percent/100*float64(limit))+maxJVMNonHeapAddressSpace(pod)
 		// An -Xmx that was not read reserves address space too, but is rarely more than twice the limit.
 		mayBeXmx := heapMaxPresence == profile.Unread && space <= 2*limit+maxJVMNonHeapAddressSpace(pod)
-		if !reservesHeap || !mayBeXmx {
+		if !reservesHeap || !mayBeXmx { // the address space decides, unless such an -Xmx can explain it
 			jvm.because = because
 			return jvm, reservesHeap
 		}
@@ -65,18 +65,27 @@ func findLimitUnawareJVM(pod *facts.Pod, container facts.Container, limit uint64
 		jvm.because = pod.PodField(container.Field("spec")+".image", container.Image, "a JVM version that does not detect container limits")
 		return jvm, true
 	}
+	if controller := missingJVMController(pod); controller != "" {
+		jvm.inferred = true
+		jvm.because = pod.FileEvidence("proc/cgroups", controller, "not listed", "where JDK 8 to 24 look for the controller")
+		return jvm, true
+	}
+	return limitUnawareJVM{}, false
+}
+
+// missingJVMController returns a controller that the JVM requires and /proc/cgroups does not list. It returns "" if there is none, or if
+// the file was not read.
+func missingJVMController(pod *facts.Pod) string {
 	list, err := fs.ReadFile(pod.FS, "proc/cgroups")
 	if err != nil || !bytes.HasPrefix(list, []byte("#subsys_name")) {
-		return limitUnawareJVM{}, false
+		return ""
 	}
 	for _, controller := range []string{"memory", "cpuset"} { // without either, the JVM turns container support off
 		if !bytes.Contains(list, []byte("\n"+controller+"\t")) {
-			jvm.inferred = true
-			jvm.because = pod.FileEvidence("proc/cgroups", controller, "not listed", "where JDK 8 to 24 look for the controller")
-			return jvm, true
+			return controller
 		}
 	}
-	return limitUnawareJVM{}, false
+	return ""
 }
 
 // jvmAddressSpace is the virtual size of a JVM at its kill.

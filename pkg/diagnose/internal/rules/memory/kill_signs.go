@@ -40,7 +40,7 @@ func matchKill(pod *corev1.Pod, n *facts.Node, container facts.Container, kill k
 	victim := kill.Victims[0]
 	if victim.HasOOMScoreAdj && n.Object != nil {
 		adj, _, err := cgroup.OOMScoreAdj(pod, container.Name, n.Object.Status.Capacity.Memory().Value(), n.KubeletMinor())
-		sharedByMany := adj <= 2 || adj >= 1000
+		sharedByMany := adj <= 2 || adj >= 1000 // the values of Guaranteed and BestEffort pods
 		switch {
 		case err == nil && adj != victim.OOMScoreAdj:
 			match.sameScoreAdj = facts.No

@@ -117,13 +117,14 @@ func tooFewHugePages(pod *facts.Pod) []check.Finding {
 			if !strings.HasPrefix(want.File, "hugetlb.") || err != nil || unparsable {
 				continue
 			}
+			// The limit is enough if it is "max", or covers one of the accepted values.
 			enough := slices.ContainsFunc(want.Accept, func(v cgroup.Value) bool {
 				requested, err := strconv.ParseUint(v.Text, 10, 64)
 				return err != nil || errLimit != nil || limit >= requested
 			})
 			if !enough {
 				out = append(out, diagnosis.CompareFile(pod.Node, report.MemoryFilesDifferFromSpec, pod.Subject(container), who, g, want)...)
-			} else if container == "" && want.Accept[0].Text != "0" {
+			} else if container == "" && want.Accept[0].Text != "0" { // a higher limit on a pod that requests huge pages is only noted
 				out = append(out, downgradeToInfo(diagnosis.CompareFile(pod.Node, report.MemoryFilesDifferFromSpec, pod.Subject(""), who, g, want))...)
 			}
 		}

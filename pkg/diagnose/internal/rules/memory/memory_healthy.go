@@ -23,21 +23,7 @@ func memoryHealthy(pod *facts.Pod) []check.Finding {
 		return nil
 	}
 	e := oomOf(pod)
-	for _, key := range []string{"oom", "oom_kill", "high"} {
-		n, inPod := e.Slice.SubtreeCount(key)
-		if n > 0 {
-			return nil
-		}
-		for _, container := range pod.Containers() {
-			if _, exists := pod.ContainerGroup(container.Name); !exists {
-				continue
-			}
-			if n, known := e.Scopes[container.Name].SubtreeCount(key); n > 0 || (!known && !inPod) {
-				return nil
-			}
-		}
-	}
-	if len(e.kills) > 0 {
+	if !memoryCountersAreZero(pod, e) || len(e.kills) > 0 {
 		return nil
 	}
 	var because []report.Evidence
@@ -76,6 +62,26 @@ func memoryHealthy(pod *facts.Pod) []check.Finding {
 		f.Cap(report.Likely)
 	}
 	return []check.Finding{f}
+}
+
+// memoryCountersAreZero reports whether the counters for OOMs, OOM kills and memory.high are zero for the pod and its containers. It is
+// false if a counter is known neither for the pod nor for a container that has a cgroup.
+func memoryCountersAreZero(pod *facts.Pod, e oomEvidence) bool {
+	for _, key := range []string{"oom", "oom_kill", "high"} {
+		n, knownForPod := e.Slice.SubtreeCount(key)
+		if n > 0 {
+			return false
+		}
+		for _, container := range pod.Containers() {
+			if _, exists := pod.ContainerGroup(container.Name); !exists {
+				continue
+			}
+			if n, known := e.Scopes[container.Name].SubtreeCount(key); n > 0 || (!known && !knownForPod) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 func mostlyFull(group memcg.Group) bool {

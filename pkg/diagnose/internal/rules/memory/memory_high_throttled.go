@@ -46,19 +46,24 @@ func memoryHighFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) 
 	littleReclaimable := reclaimableKnown && float64(reclaimable) < memcg.MinReclaimableShare*float64(group.Current)
 	psi, psiKnown := memoryStall(pod, group.Group)
 
+	quietInSample := sampled && increase == 0
 	confidence := report.Proven
 	switch {
 	case psiKnown && psi.maxShare() < memcg.StalledShare:
 		return check.Finding{}, false // reclaim copes
-	case sampled && increase == 0 && psi.maxShare() < 0.1:
+	case quietInSample && psi.maxShare() < 0.1:
 		return check.Finding{}, false // the stall comes from another cgroup's limit
-	case psiKnown && ((sampled && increase == 0) || !counted || (!sampled && !littleReclaimable && psi.full < 0.1)):
+	case psiKnown:
+		// The tasks stall. That is proven to be due to memory.high only if its counter rose or, without a sample, other signs are strong.
+		weakWithoutSample := !sampled && !littleReclaimable && psi.full < 0.1
+		if quietInSample || !counted || weakWithoutSample {
+			confidence = report.Likely
+		}
+	case littleReclaimable: // without PSI, the amount of reclaimable memory decides
 		confidence = report.Likely
-	case !psiKnown && littleReclaimable:
-		confidence = report.Likely
-	case !psiKnown && reclaimableKnown:
+	case reclaimableKnown:
 		return check.Finding{}, false
-	case !psiKnown:
+	default:
 		confidence = report.Possible
 	}
 	if highErr != nil && increase == 0 {
@@ -68,23 +73,7 @@ func memoryHighFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) 
 		confidence = check.MinConfidence(confidence, report.Likely) // memory.max is reached too, and may cause the stall
 	}
 	f := check.NewFinding(report.MemoryHighThrottled, confidence, pod.Subject(group.Container), memoryHighSummary(group, high, highErr, times, increase, sampled, psi, psiKnown, reclaimable, reclaimableKnown))
-	f.Because = memoryEventEvidence(pod, group, "high", "memory.high throttling events")
-	if highErr == nil {
-		f.Because = append(f.Because, pod.FileEvidence(group.Group.File("memory.high"), "", high.String(), group.Who))
-	}
-	if group.CurrentErr == nil {
-		f.Because = append(f.Because, pod.FileEvidence(group.Group.File("memory.current"), "", fmt.Sprint(group.Current), "current usage"))
-	}
-	if group.LimitErr == nil {
-		f.Because = append(f.Because, pod.FileEvidence(group.Group.File("memory.max"), "", group.Limit.String(), "the limit that triggers an OOM kill"))
-	}
-	f.Because = append(f.Because, psi.evidence...)
-	f.Because = append(f.Because, group.StatEvidence(pod, "anon", memcg.AnonMeans, "file", "page cache, including tmpfs", "shmem", "tmpfs")...)
-	f.Because = append(f.Because, memoryEventEvidence(pod, group, "max", "times the limit was reached")...)
-	f.Because = append(f.Because, memoryEventEvidence(pod, group, "oom", "OOMs")...)
-	if swap, err := group.Group.MemorySwapMax(); err == nil {
-		f.Because = append(f.Because, pod.FileEvidence(group.Group.File("memory.swap.max"), "", swap.String(), "swap limit"))
-	}
+	f.Because = memoryHighEvidence(pod, group, high, highErr, psi)
 	origin := highOriginOf(pod, group, high, highErr)
 	f.Because = append(f.Because, origin.because...)
 	f.Arithmetic = origin.arithmetic
@@ -103,6 +92,28 @@ func memoryHighFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) 
 	return f, true
 }
 
+// memoryHighEvidence quotes the limits, usage, stalls and event counters of a cgroup that memory.high throttles.
+func memoryHighEvidence(pod *facts.Pod, group memcg.Group, high cgroup.Limit, highErr error, psi stall) []report.Evidence {
+	because := memoryEventEvidence(pod, group, "high", "memory.high throttling events")
+	if highErr == nil {
+		because = append(because, pod.FileEvidence(group.Group.File("memory.high"), "", high.String(), group.Who))
+	}
+	if group.CurrentErr == nil {
+		because = append(because, pod.FileEvidence(group.Group.File("memory.current"), "", fmt.Sprint(group.Current), "current usage"))
+	}
+	if group.LimitErr == nil {
+		because = append(because, pod.FileEvidence(group.Group.File("memory.max"), "", group.Limit.String(), "the limit that triggers an OOM kill"))
+	}
+	because = append(because, psi.evidence...)
+	because = append(because, group.StatEvidence(pod, "anon", memcg.AnonMeans, "file", "page cache, including tmpfs", "shmem", "tmpfs")...)
+	because = append(because, memoryEventEvidence(pod, group, "max", "times the limit was reached")...)
+	because = append(because, memoryEventEvidence(pod, group, "oom", "OOMs")...)
+	if swap, err := group.Group.MemorySwapMax(); err == nil {
+		because = append(because, pod.FileEvidence(group.Group.File("memory.swap.max"), "", swap.String(), "swap limit"))
+	}
+	return because
+}
+
 // atMemoryHigh reports whether a cgroup is at its memory.high now, or reached it during the sample. increase is how often it did, and is
 // valid only if sampled is set.
 func atMemoryHigh(pod *facts.Pod, group memcg.Group) (now bool, increase uint64, sampled bool) {
@@ -112,7 +123,8 @@ func atMemoryHigh(pod *facts.Pod, group memcg.Group) (now bool, increase uint64,
 		psi, known := memoryStall(pod, group.Group)
 		return known && psi.maxShare() >= memcg.StalledShare, 0, false
 	}
-	return increase > 0 || (err == nil && !high.Max && group.CurrentErr == nil && float64(group.Current) >= memcg.AtHigh*float64(high.Bytes)), increase, sampled
+	usageAtHigh := err == nil && !high.Max && group.CurrentErr == nil && float64(group.Current) >= memcg.AtHigh*float64(high.Bytes)
+	return increase > 0 || usageAtHigh, increase, sampled
 }
 
 // reclaimableBytes returns what the kernel can reclaim from the cgroup: page cache, slab and, up to the available swap, anonymous memory.

@@ -129,6 +129,12 @@ func hasRecordedOOM(pod *facts.Pod, group memcg.Group) bool {
 		}
 	}
 	e := oomOf(pod)
-	return (group.IsPod(pod) && len(e.kills) > 0) || (group.Container != "" && (len(e.of(group.Container)) > 0 ||
-		slices.ContainsFunc(oomVictims(pod, e), func(container facts.Container) bool { return container.Name == group.Container })))
+	if group.IsPod(pod) && len(e.kills) > 0 {
+		return true
+	}
+	if group.Container == "" {
+		return false
+	}
+	isOfGroup := func(container facts.Container) bool { return container.Name == group.Container }
+	return len(e.of(group.Container)) > 0 || slices.ContainsFunc(oomVictims(pod, e), isOfGroup)
 }

@@ -68,26 +68,18 @@ func thrashFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 		if hitsInSample == 0 || ooms > 0 {
 			return check.Finding{}, false
 		}
-		if !psiKnown && float64(r.bytes) < 0.1*float64(group.Limit.Bytes) {
+		if !psiKnown && float64(r.bytes) < 0.1*float64(group.Limit.Bytes) { // without PSI, a tenth of the limit must be reread
 			return check.Finding{}, false
 		}
 		if !psiKnown || !counted {
 			f.Cap(report.Likely)
 		}
 	default:
-		// With one sample, the counters are lifetime totals, and only PSI shows the present.
-		if ooms, _, ok := group.EventCount("oom"); !ok || ooms > 0 || !psiKnown || psi.maxShare() < 0.05 ||
-			group.CurrentErr != nil || float64(group.Current) < memcg.NearLimitShare*float64(group.Limit.Bytes) || r.bytes < group.Limit.Bytes {
+		if !thrashesByLifetimeCounters(group, r, psi, psiKnown) {
 			return check.Finding{}, false
 		}
 		f.Cap(report.Likely)
 		pod.Gaps.AddText("nodes/"+pod.Node.Name+"/samples", "no second sample", "whether reclaim and refaults continue", "collect with two samples")
-	}
-	what := "page cache"
-	conclusion := "the files in active use, including program code, do not fit in the limit"
-	if r.anon > r.file {
-		what = "swapped memory"
-		conclusion = "the heap does not fit in the limit, so pages are repeatedly swapped out and in"
 	}
 	period := "since the cgroup was created"
 	times := limitHits
@@ -95,12 +87,43 @@ func thrashFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 		period = "during a sample of " + check.Usec(float64(pod.WallUsec))
 		times = hitsInSample
 	}
-	f.Summary = fmt.Sprintf("%s reached its limit of %s %s %s without an OOM kill, and %s of reclaimed %s was read again",
+	f.Summary = thrashSummary(group, r, times, period, psi, psiKnown)
+	addThrashMeasurements(&f, pod, group, r, psi)
+	thrashCause(pod, group, r).addTo(&f)
+	return f, true
+}
+
+// thrashesByLifetimeCounters reports whether one sample shows thrashing. Its counters are lifetime totals, and only PSI shows the present.
+// The cgroup must have had no OOM, stall for at least 5% of the time, be near its limit, and have reread at least as much as its limit.
+func thrashesByLifetimeCounters(group memcg.Group, r refaults, psi stall, psiKnown bool) bool {
+	if ooms, _, ok := group.EventCount("oom"); !ok || ooms > 0 {
+		return false
+	}
+	if !psiKnown || psi.maxShare() < 0.05 {
+		return false
+	}
+	atLimit := group.CurrentErr == nil && float64(group.Current) >= memcg.NearLimitShare*float64(group.Limit.Bytes)
+	return atLimit && r.bytes >= group.Limit.Bytes
+}
+
+// thrashSummary says how many times a cgroup reached its limit in the period, and how much reclaimed memory it read again.
+func thrashSummary(group memcg.Group, r refaults, times uint64, period string, psi stall, psiKnown bool) string {
+	what := "page cache"
+	conclusion := "the files in active use, including program code, do not fit in the limit"
+	if r.anon > r.file {
+		what = "swapped memory"
+		conclusion = "the heap does not fit in the limit, so pages are repeatedly swapped out and in"
+	}
+	summary := fmt.Sprintf("%s reached its limit of %s %s %s without an OOM kill, and %s of reclaimed %s was read again",
 		check.Capitalize(group.Who), check.BytesWithExact(group.Limit.Bytes), check.Plural(times, "time"), period, check.Bytes(r.bytes), what)
 	if psiKnown {
-		f.Summary += fmt.Sprintf("; for %s %s at least one thread waited for memory", check.Percent(psi.some), psi.period)
+		summary += fmt.Sprintf("; for %s %s at least one thread waited for memory", check.Percent(psi.some), psi.period)
 	}
-	f.Summary += ": " + conclusion + "."
+	return summary + ": " + conclusion + "."
+}
+
+// addThrashMeasurements adds the evidence, arithmetic, headline and figures to the finding of a cgroup that thrashes.
+func addThrashMeasurements(f *check.Finding, pod *facts.Pod, group memcg.Group, r refaults, psi stall) {
 	f.Because = append(f.Because, memoryEventEvidence(pod, group, "max", "times the limit was reached")...)
 	f.Because = append(f.Because, memoryEventEvidence(pod, group, "oom", "OOMs")...)
 	f.Because = append(f.Because, r.evidence...)
@@ -110,8 +133,6 @@ func thrashFinding(pod *facts.Pod, group memcg.Group) (check.Finding, bool) {
 	f.Arithmetic = fmt.Sprintf("%d pages × %d bytes = %d bytes read again", r.count, memcg.PageSize, r.bytes)
 	f.Headline = fmt.Sprintf("thrashing at the %s memory limit: reread %s from disk", check.Bytes(group.Limit.Bytes), check.Bytes(r.bytes))
 	f.Figures = psi.figures()
-	thrashCause(pod, group, r).addTo(&f)
-	return f, true
 }
 
 // thrashCause distinguishes files that do not fit in the limit from a program whose own memory leaves no room for them.
@@ -263,8 +284,9 @@ func (r refaults) areFrequent(group memcg.Group) bool {
 	return r.lifetime/3 >= group.Limit.Bytes/memcg.PageSize
 }
 
-// refaultsOf reads workingset_refault_file and _anon, between the samples where
-// there are two. Kernels before 5.9 have one key for both.
+// refaultsOf returns how many reclaimed pages of files and of anonymous memory the cgroup has read again. The numbers cover the time
+// between two samples if both exist, and otherwise the cgroup's lifetime. Kernels before 5.9 have one counter for both kinds, which is
+// counted as file pages.
 func refaultsOf(pod *facts.Pod, group memcg.Group) refaults {
 	r := refaults{sampled: true}
 	for _, key := range []string{"workingset_refault_file", "workingset_refault_anon", "workingset_refault"} {
