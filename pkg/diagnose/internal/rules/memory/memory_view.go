@@ -25,13 +25,13 @@ func memoryGroups(pod *facts.Pod) []memcg.Group {
 			out = append(out, memcg.ReadGroup(pod, g, "container "+container.Name, container.Name, e.Scopes[container.Name]))
 		}
 	}
-	only := ""
+	soleContainer := "" // set if the pod's limit only mirrors this container's
 	for _, container := range pod.Containers() {
 		if memcg.PodLimitMirrorsContainer(pod, container) {
-			only = container.Name
+			soleContainer = container.Name
 		}
 	}
-	return append(out, memcg.ReadGroup(pod, pod.Groups.Pod, "the pod's cgroup", only, e.Slice))
+	return append(out, memcg.ReadGroup(pod, pod.Groups.Pod, "the pod's cgroup", soleContainer, e.Slice))
 }
 
 // memoryEventEvidence quotes a counter of memory.events, with its increase during the sample.
@@ -94,7 +94,8 @@ func (s stall) figures() []report.Figure {
 	return []report.Figure{{Name: "waiting", ShownAs: screen.Memory, Share: &share, Text: fmt.Sprintf("stalled %s %s", check.Percent(s.some), s.period)}}
 }
 
-// memoryStall reads a cgroup's memory PSI. It is false if the kernel has no PSI, or if it was not read.
+// memoryStall returns the share of time in which a cgroup waited for memory (PSI). It uses the growth of the totals if that was measured,
+// and otherwise the kernel's 10-second averages. It returns false if the kernel has no PSI, or if it was not read.
 func memoryStall(pod *facts.Pod, g cgroup.Group) (stall, bool) {
 	now, err := g.Pressure("memory")
 	if err != nil {
@@ -133,6 +134,7 @@ var memoryStallMeters = map[string]facts.WaitMeter{
 	"full": {File: "memory.pressure", Field: "full total", Read: stalledUsec("full"), Series: kubeletstats.MemoryStalled},
 }
 
+// stalledUsec returns a function that reads the total stall time, in microseconds, from the "some" or "full" line of memory.pressure.
 func stalledUsec(kind string) func(cgroup.Group) (uint64, bool) {
 	return func(g cgroup.Group) (uint64, bool) {
 		p, err := g.Pressure("memory")

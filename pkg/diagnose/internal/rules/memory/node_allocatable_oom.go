@@ -26,7 +26,7 @@ func allocatableOOM(n *facts.Node, kills []nodeKill) []check.Finding {
 		}
 		f := allocatableFinding(n, events, groupKills)
 		if oom == 0 {
-			f.Cap(confidenceOf(groupKills))
+			f.Cap(confidenceOf(groupKills)) // the log is the only evidence
 		}
 		out = append(out, f)
 	}
@@ -92,12 +92,13 @@ func allocatableFinding(n *facts.Node, events memcg.Events, kills []nodeKill) ch
 	return f
 }
 
-// isSameCgroup compares a cgroup path in the kernel log with one in the tree. The log has a prefix if the node is a container.
+// isSameCgroup reports whether a cgroup path in the kernel log names the same Kubernetes cgroup as a path in the tree. It compares the
+// parsed paths, because the log has a prefix if the node is a container.
 func isSameCgroup(logged, path string) bool {
-	pathInfo := cgroup.ParsePath(logged)
-	info := cgroup.ParsePath(path)
-	samePlace := pathInfo.Level == info.Level && pathInfo.QOS == info.QOS && pathInfo.PodUID == info.PodUID
-	return samePlace && pathInfo.Nested == info.Nested && pathInfo.Level != cgroup.Other
+	inLog := cgroup.ParsePath(logged)
+	inTree := cgroup.ParsePath(path)
+	samePlace := inLog.Level == inTree.Level && inLog.QOS == inTree.QOS && inLog.PodUID == inTree.PodUID
+	return samePlace && inLog.Nested == inTree.Nested && inLog.Level != cgroup.Other
 }
 
 // allocatableArithmetic derives the limit of kubepods.

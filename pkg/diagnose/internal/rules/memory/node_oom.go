@@ -35,8 +35,14 @@ func nodeOOM(n *facts.Node) []check.Finding {
 		return nil
 	}
 	kills := killsAbovePods(n)
-	return slices.Concat(withLastKillTime(n, kills.nodeContainer, nodeContainerOOM(n, kills.nodeContainer)...), withLastKillTime(n, kills.global, globalOOM(n, kills.global, len(kills.nodeContainer)+len(kills.numa) > 0)...),
-		withLastKillTime(n, kills.allocatable, allocatableOOM(n, kills.allocatable)...), withLastKillTime(n, kills.numa, numaOOMOfNode(n, kills.numa)...), serviceOOM(n, kills.services))
+	eventsExplained := len(kills.nodeContainer)+len(kills.numa) > 0 // these kills can also cause SystemOOM events
+	return slices.Concat(
+		withLastKillTime(n, kills.nodeContainer, nodeContainerOOM(n, kills.nodeContainer)...),
+		withLastKillTime(n, kills.global, globalOOM(n, kills.global, eventsExplained)...),
+		withLastKillTime(n, kills.allocatable, allocatableOOM(n, kills.allocatable)...),
+		withLastKillTime(n, kills.numa, numaOOMOfNode(n, kills.numa)...),
+		serviceOOM(n, kills.services),
+	)
 }
 
 // withLastKillTime adds the time of the last kill to each finding. It also marks the finding's age, unless events show a later OOM of the
@@ -49,16 +55,22 @@ func withLastKillTime(n *facts.Node, kills []nodeKill, findings ...check.Finding
 	for i := range findings {
 		f := &findings[i]
 		f.Figures = append(f.Figures, report.Figure{Name: "last", Text: n.Clocks([]time.Time{at})})
-		ofNode := func(e *corev1.Event) bool { return n.IsNodeEvent(e) && !strings.Contains(e.Message, "Memory cgroup") }
-		if events := n.EventsOf(ofNode, "SystemOOM", "OOMKilling"); len(events) == 0 || facts.LastSeen(events[len(events)-1]).Sub(at) < time.Hour {
+		if !hasLaterNodeOOMEvent(n, at) {
 			diagnosis.MarkAge(n, f, at)
 		}
 	}
 	return findings
 }
 
-// largestOfBurst returns the kill that freed the most memory within a minute of the last one. The kernel keeps killing until enough is
-// free.
+// hasLaterNodeOOMEvent reports whether an event shows that the node ran out of memory an hour or more after the given time.
+func hasLaterNodeOOMEvent(n *facts.Node, at time.Time) bool {
+	outsideCgroupLimits := func(e *corev1.Event) bool { return n.IsNodeEvent(e) && !strings.Contains(e.Message, "Memory cgroup") }
+	events := n.EventsOf(outsideCgroupLimits, "SystemOOM", "OOMKilling")
+	return len(events) > 0 && facts.LastSeen(events[len(events)-1]).Sub(at) >= time.Hour
+}
+
+// largestOfBurst returns the last kill, unless a kill within a minute of it freed more than twice as much memory. The kernel keeps killing
+// until enough is free, so the last victim is not always the large one.
 func largestOfBurst(kills []nodeKill) nodeKill {
 	last := kills[len(kills)-1]
 	out := last
@@ -111,64 +123,156 @@ func killsAbovePods(n *facts.Node) (out nodeLevelKills) {
 	if err != nil {
 		return out
 	}
-	ownLog := isLogOfNode(n, log)
-	events := n.EventsOf(n.IsNodeEvent, "SystemOOM")
-	podOnNode := map[string]bool{}
-	nodeCgroups := cgroupsContainingPods(n, log)
-	abovePodCount := 0
+	classifier := nodeKillClassifier{
+		node:        n,
+		log:         log,
+		ownLog:      isLogOfNode(n, log),
+		events:      n.EventsOf(n.IsNodeEvent, "SystemOOM"),
+		podOnNode:   map[string]bool{},
+		nodeCgroups: cgroupsContainingPods(n, log),
+	}
+	ownCount := 0
 	foreignCount := 0
 	for i, k := range log.Kills {
-		if group, ok := reservedCgroupThatWasHit(n, k); ok && (ownLog || mayBeLogOfNode(n, log)) {
+		if group, ok := reservedCgroupThatWasHit(n, k); ok && (classifier.ownLog || mayBeLogOfNode(n, log)) {
 			k.OOMMemcg = group
 			out.services = append(out.services, nodeKill{Kill: k, uncertain: true})
 			continue
 		}
-		level := cgroup.ParsePath(k.OOMMemcg).Level
-		isGlobal := k.OOMMemcg == "" && (k.Global || k.Constraint == kernlog.ConstraintNone)
-		if !isGlobal && (k.OOMMemcg == "" || level == cgroup.Pod || level == cgroup.Container) {
+		if !isKillAbovePods(k) {
 			continue
 		}
-		abovePodCount++
-		path := victimCgroup(k)
-		kill := nodeKill{Kill: k, victim: ownerOf(n, path), event: eventOfPID(events, k.PID)}
-		mayBeThisNode := mayBeLogOfNode(n, log) && !isPodOnOtherNode(n, kill.victim.PodUID)
-		if kill.victim.Unknown && i >= len(log.Kills)-maxAttributed {
-			if o, ok := likelyVictimContainer(n, k); ok {
-				kill.likelyContainer = ", most likely in " + o.Whose()
-				mayBeThisNode = mayBeThisNode || (isGlobal && exitedBySIGKILL(o))
-			}
-		}
-		uid := kill.victim.PodUID
-		if _, checked := podOnNode[uid]; !checked {
-			podOnNode[uid] = kill.victim.Pod != nil || hasPodCgroup(n, uid)
-		}
-		isThisNode, isNode := nodeCgroups[k.OOMMemcg]
-		isService := !isGlobal && !isNode && level == cgroup.Other && cgroup.ParsePath(path).Level == cgroup.Other
-		kill.uncertain = !podOnNode[uid] && kill.event == nil && !ownLog && !(isService && isServiceOfNode(n, k.OOMMemcg))
-		switch {
-		case isNode && !isThisNode && (len(nodeCgroups) > 1 || isPodOnOtherNode(n, uid)):
-			foreignCount++ // another node's container on the same machine
-		case isService && n.Platform().SharedKernel && log.NodeCgroup == "" && !isServiceOfNode(n, k.OOMMemcg):
-			abovePodCount-- // a container or service of the host
-		case kill.uncertain && !mayBeThisNode:
+		isRecent := i >= len(log.Kills)-maxAttributed
+		kill, origin := classifier.locate(k, isRecent)
+		if origin == killOnOtherNode {
 			foreignCount++
-		case isNUMAConstrained(k):
-			out.numa = append(out.numa, kill)
-		case isService:
-			out.services = append(out.services, kill)
-		case !isGlobal && level == cgroup.Other:
-			out.nodeContainer = append(out.nodeContainer, kill)
-		case isGlobal || level == cgroup.Root:
-			out.global = append(out.global, kill)
-		default:
-			out.allocatable = append(out.allocatable, kill)
+		}
+		if origin == killOnThisNode {
+			ownCount++
+			out.add(kill, classifier.isAtServiceLimit(k))
 		}
 	}
-	if foreignCount > 0 && foreignCount == abovePodCount {
+	if foreignCount > 0 && ownCount == 0 {
 		n.Gaps.AddText("nodes/"+n.Name+"/kernel.log", fmt.Sprintf("%s above the pod level, none naming a pod on this node", check.Plural(foreignCount, "OOM kill")),
 			"the log covers deleted pods or another machine, so it was not used for this node", "provide this node's kernel log and the pods from that time")
 	}
 	return out
+}
+
+// isKillOutsideCgroupLimits reports whether the log shows that no cgroup limit caused a kill.
+func isKillOutsideCgroupLimits(k kernlog.Kill) bool {
+	return k.OOMMemcg == "" && (k.Global || k.Constraint == kernlog.ConstraintNone)
+}
+
+// isKillAbovePods reports whether a kill happened outside any cgroup limit, or at a limit that is neither a pod's nor a container's.
+func isKillAbovePods(k kernlog.Kill) bool {
+	if k.OOMMemcg == "" {
+		return isKillOutsideCgroupLimits(k)
+	}
+	level := cgroup.ParsePath(k.OOMMemcg).Level
+	return level != cgroup.Pod && level != cgroup.Container
+}
+
+// add appends a kill to the group for what ran out of memory.
+func (k *nodeLevelKills) add(kill nodeKill, atServiceLimit bool) {
+	level := cgroup.ParsePath(kill.OOMMemcg).Level
+	isGlobal := isKillOutsideCgroupLimits(kill.Kill)
+	switch {
+	case isNUMAConstrained(kill.Kill):
+		k.numa = append(k.numa, kill)
+	case atServiceLimit:
+		k.services = append(k.services, kill)
+	case isGlobal || level == cgroup.Root:
+		k.global = append(k.global, kill)
+	case level == cgroup.Other:
+		k.nodeContainer = append(k.nodeContainer, kill)
+	default:
+		k.allocatable = append(k.allocatable, kill)
+	}
+}
+
+// killOrigin is where a kill in a kernel log happened, relative to the diagnosed node.
+type killOrigin int
+
+const (
+	killOnThisNode killOrigin = iota
+	killOnOtherNode
+	// killOnSharedHost is a kill in a container or service of the host whose kernel the node shares.
+	killOnSharedHost
+)
+
+// nodeKillClassifier decides which kills in a kernel log belong to a node.
+type nodeKillClassifier struct {
+	node        *facts.Node
+	log         kernlog.Log
+	ownLog      bool            // the log is known to be this node's
+	events      []corev1.Event  // the node's SystemOOM events
+	podOnNode   map[string]bool // caches isPodOnNode
+	nodeCgroups map[string]bool // the result of cgroupsContainingPods
+}
+
+// locate returns a kill with what is known about its victim, and where it happened. The container of an unknown victim is guessed only for
+// a recent kill, because that searches all pods.
+func (c nodeKillClassifier) locate(k kernlog.Kill, isRecent bool) (nodeKill, killOrigin) {
+	n := c.node
+	kill := nodeKill{Kill: k, victim: ownerOf(n, victimCgroup(k)), event: eventOfPID(c.events, k.PID)}
+	mayBeThisNode := mayBeLogOfNode(n, c.log) && !isPodOnOtherNode(n, kill.victim.PodUID)
+	if kill.victim.Unknown && isRecent {
+		if o, ok := likelyVictimContainer(n, k); ok {
+			kill.likelyContainer = ", most likely in " + o.Whose()
+			mayBeThisNode = mayBeThisNode || (isKillOutsideCgroupLimits(k) && exitedBySIGKILL(o))
+		}
+	}
+	kill.uncertain = !c.isProvenOnNode(kill)
+	switch {
+	case c.isAtOtherNodeLimit(kill):
+		return kill, killOnOtherNode
+	case c.isAtHostServiceLimit(k):
+		return kill, killOnSharedHost
+	case kill.uncertain && !mayBeThisNode:
+		return kill, killOnOtherNode
+	}
+	return kill, killOnThisNode
+}
+
+// isProvenOnNode reports whether the victim's pod, a SystemOOM event, the log itself or the killed service ties a kill to this node.
+func (c nodeKillClassifier) isProvenOnNode(kill nodeKill) bool {
+	if c.isPodOnNode(kill.victim) || kill.event != nil || c.ownLog {
+		return true
+	}
+	return c.isAtServiceLimit(kill.Kill) && isServiceOfNode(c.node, kill.OOMMemcg)
+}
+
+// isPodOnNode reports whether the API or the cgroup tree shows the victim's pod on this node.
+func (c nodeKillClassifier) isPodOnNode(victim owner) bool {
+	if _, checked := c.podOnNode[victim.PodUID]; !checked {
+		c.podOnNode[victim.PodUID] = victim.Pod != nil || hasPodCgroup(c.node, victim.PodUID)
+	}
+	return c.podOnNode[victim.PodUID]
+}
+
+// isAtServiceLimit reports whether both the limit and the victim of a kill are outside the Kubernetes cgroups, and the limit is not that of
+// a node's container.
+func (c nodeKillClassifier) isAtServiceLimit(k kernlog.Kill) bool {
+	if _, isNodeContainer := c.nodeCgroups[k.OOMMemcg]; isNodeContainer || isKillOutsideCgroupLimits(k) {
+		return false
+	}
+	return cgroup.ParsePath(k.OOMMemcg).Level == cgroup.Other && cgroup.ParsePath(victimCgroup(k)).Level == cgroup.Other
+}
+
+// isAtOtherNodeLimit reports whether a kill hit the limit of another node's container on the same machine. That container must have no pod
+// of this node, and either the log shows several nodes or the victim's pod is known to run elsewhere.
+func (c nodeKillClassifier) isAtOtherNodeLimit(kill nodeKill) bool {
+	isThisNode, isNodeContainer := c.nodeCgroups[kill.OOMMemcg]
+	if !isNodeContainer || isThisNode {
+		return false
+	}
+	return len(c.nodeCgroups) > 1 || isPodOnOtherNode(c.node, kill.victim.PodUID)
+}
+
+// isAtHostServiceLimit reports whether a kill hit the limit of a container or service of the host whose kernel the node shares.
+func (c nodeKillClassifier) isAtHostServiceLimit(k kernlog.Kill) bool {
+	return c.isAtServiceLimit(k) && c.node.Platform().SharedKernel && c.log.NodeCgroup == "" && !isServiceOfNode(c.node, k.OOMMemcg)
 }
 
 var eventPID = lazyregexp.New(`pid: ([0-9]{1,10})`)
@@ -209,10 +313,9 @@ func victimNamesFromEvents(events []corev1.Event) string {
 	return strings.Join(names, ", ")
 }
 
-// globalOOM reports a node that ran out of memory as a whole. If explained is set, the log has another cause for the events, and events
-// alone give no finding.
+// globalOOM reports a node that ran out of memory as a whole, from the kills in the kernel log or else from events. If explained is set,
+// the log has another cause for the events, so events alone give no finding.
 func globalOOM(n *facts.Node, kills []nodeKill, explained bool) []check.Finding {
-	const maxEvidence = 4
 	events := n.EventsOf(n.IsNodeEvent, "SystemOOM")
 	if len(kills) == 0 && len(events) == 0 {
 		for _, k := range killsFromEvents(n) {
@@ -224,35 +327,48 @@ func globalOOM(n *facts.Node, kills []nodeKill, explained bool) []check.Finding 
 	if len(kills) == 0 && (len(events) == 0 || explained) {
 		return nil
 	}
-	f := check.NewFinding(report.NodeOOM, report.Proven, n.Subject(), "")
 	if len(kills) == 0 {
-		last := events[len(events)-1]
-		f.Cap(report.Likely)
-		f.Reason = "SystemOOM"
-		count := 0
-		for _, e := range events {
-			count += int(max(e.Count, 1))
-		}
-		f.Headline = fmt.Sprintf("the node ran out of memory: %s", check.Plural(count, "OOM kill"))
-		f.Summary = fmt.Sprintf("Events report an OOM kill outside any cgroup limit, most recently at %s. Either the node or the NUMA nodes of one process ran out of memory; the kernel log would show which.", check.UTC(facts.LastSeen(last)))
-		for _, e := range events[max(0, len(events)-maxEvidence):] {
-			f.Because = append(f.Because, facts.EventEvidence(e, "the victim's name and PID"))
-		}
-		n.Gaps.AddText("nodes/"+n.Name+"/kernel.log", "the log has no report of this OOM kill", "whether the whole node or one NUMA node ran out of memory, and why this victim was chosen", "")
-		if last.Reason == "SystemOOM" && overreportsSystemOOM(n) {
-			f.Cap(report.Possible)
-			f.Headline = fmt.Sprintf("%s, either at pod limits or because the node ran out of memory", check.Plural(count, "OOM kill"))
-			f.Summary = fmt.Sprintf("Events report OOM kills, most recently at %s. This kubelet version reports every kill as SystemOOM, including kills at pod limits; the kernel log distinguishes them.", check.UTC(facts.LastSeen(last)))
-		}
-		if n.Replayed(last) {
-			f.Figures = []report.Figure{{Name: "time", Text: "unknown: the kubelet reported it at startup, when it reread the kernel log"}}
-		}
-		if victims := victimNamesFromEvents(events); victims != "" {
-			f.Figures = append(f.Figures, report.Figure{Name: "victims", Text: victims})
-		}
-		f.Remedies = append([]check.Remedy{{Summary: "Check the kernel's OOM reports to find which processes used the memory.", Steps: nodefix.ReadOOMKills(n)}}, nodeOOMFixes(n)...)
-		return []check.Finding{f}
+		return []check.Finding{globalOOMFromEvents(n, events)}
 	}
+	return []check.Finding{globalOOMFromLog(n, kills, events)}
+}
+
+// globalOOMFromEvents returns the finding for a node OOM that only events show. Without the kernel's report, the cause is not proven.
+func globalOOMFromEvents(n *facts.Node, events []corev1.Event) check.Finding {
+	const maxEvidence = 4
+	f := check.NewFinding(report.NodeOOM, report.Proven, n.Subject(), "")
+	last := events[len(events)-1]
+	f.Cap(report.Likely)
+	f.Reason = "SystemOOM"
+	count := 0
+	for _, e := range events {
+		count += int(max(e.Count, 1))
+	}
+	f.Headline = fmt.Sprintf("the node ran out of memory: %s", check.Plural(count, "OOM kill"))
+	f.Summary = fmt.Sprintf("Events report an OOM kill outside any cgroup limit, most recently at %s. Either the node or the NUMA nodes of one process ran out of memory; the kernel log would show which.", check.UTC(facts.LastSeen(last)))
+	for _, e := range events[max(0, len(events)-maxEvidence):] {
+		f.Because = append(f.Because, facts.EventEvidence(e, "the victim's name and PID"))
+	}
+	n.Gaps.AddText("nodes/"+n.Name+"/kernel.log", "the log has no report of this OOM kill", "whether the whole node or one NUMA node ran out of memory, and why this victim was chosen", "")
+	if last.Reason == "SystemOOM" && overreportsSystemOOM(n) {
+		f.Cap(report.Possible)
+		f.Headline = fmt.Sprintf("%s, either at pod limits or because the node ran out of memory", check.Plural(count, "OOM kill"))
+		f.Summary = fmt.Sprintf("Events report OOM kills, most recently at %s. This kubelet version reports every kill as SystemOOM, including kills at pod limits; the kernel log distinguishes them.", check.UTC(facts.LastSeen(last)))
+	}
+	if n.Replayed(last) {
+		f.Figures = []report.Figure{{Name: "time", Text: "unknown: the kubelet reported it at startup, when it reread the kernel log"}}
+	}
+	if victims := victimNamesFromEvents(events); victims != "" {
+		f.Figures = append(f.Figures, report.Figure{Name: "victims", Text: victims})
+	}
+	f.Remedies = append([]check.Remedy{{Summary: "Check the kernel's OOM reports to find which processes used the memory.", Steps: nodefix.ReadOOMKills(n)}}, nodeOOMFixes(n)...)
+	return f
+}
+
+// globalOOMFromLog returns the finding for a node OOM whose kills are in the kernel log. The events are added as evidence.
+func globalOOMFromLog(n *facts.Node, kills []nodeKill, events []corev1.Event) check.Finding {
+	const maxEvidence = 4
+	f := check.NewFinding(report.NodeOOM, report.Proven, n.Subject(), "")
 	last := kills[len(kills)-1]
 	f.Reason = reasonNodeMemory
 	f.Cap(confidenceOf(kills))
@@ -263,7 +379,7 @@ func globalOOM(n *facts.Node, kills []nodeKill, explained bool) []check.Finding 
 	f.Summary = fmt.Sprintf("The node ran out of memory (%s in the kernel log%s). The latest victim was %s of %s", check.Plural(len(kills), "OOM"), when, last.processText(), last.victim.Whose())
 	f.Headline = fmt.Sprintf("the node ran out of memory: %s", check.Plural(len(kills), "OOM kill"))
 	largest := largestOfBurst(kills)
-	f.Figures = append(last.figures()[:1], largest.figures()[1:]...)
+	f.Figures = append(last.figures()[:1], largest.figures()[1:]...) // the last kill's victim, and the largest kill's usage
 	for _, k := range kills[max(0, len(kills)-maxEvidence):] {
 		f.Because = append(f.Because, killEvidence(podKill{Kill: k.Kill}, "no cgroup limit; the victim belonged to "+k.victim.Whose()))
 	}
@@ -278,18 +394,27 @@ func globalOOM(n *facts.Node, kills []nodeKill, explained bool) []check.Finding 
 		f.Headline = lowMemoryHeadline("the node's", low)
 		f.Summary += " Other memory was free: a 32-bit kernel can use only " + low + " for its own data."
 		f.Remedies = []check.Remedy{lowMemoryFix(low)}
-		return []check.Finding{f}
+		return f
 	}
 	if protected, ok := protectedTasksUsedMost(last.Kill); ok {
 		f.Remedies = append([]check.Remedy{{
 			Summary: fmt.Sprintf("Run fewer OOM-protected pods on the node: processes with oom_score_adj %d (Guaranteed and critical pods) used %s. Check that their pods still exist.", protected.adj, check.Bytes(protected.bytes)),
 		}}, f.Remedies...)
 	}
-	if last.Task == "" || (len(last.Tasks) == 0 && len(limitLargestProcessFixes(n, largest.Kill)) == 0 && nodepressure.MayEvictOn(n, nodepressure.SignalMemory)) {
+	if needsFullOOMReport(n, last.Kill, largest.Kill) {
 		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Find the largest consumer in the kernel's full OOM report and limit it.", Steps: nodefix.ReadOOMKills(n)}, check.Instead("If no process is too large, add node memory and set systemReserved."))
 	}
 	describeNonProcessMemory(n, last.Kill, &f)
-	return []check.Finding{f}
+	return f
+}
+
+// needsFullOOMReport reports whether the first fix must be to read the kernel's full report. That is so if the log names no victim, or if
+// it lacks the process list and no specific fix applies: no process is too large, and the kubelet can already evict for memory.
+func needsFullOOMReport(n *facts.Node, last, largest kernlog.Kill) bool {
+	if last.Task == "" {
+		return true
+	}
+	return len(last.Tasks) == 0 && len(limitLargestProcessFixes(n, largest)) == 0 && nodepressure.MayEvictOn(n, nodepressure.SignalMemory)
 }
 
 // figures shows which process was killed, and which used the memory.
@@ -359,7 +484,7 @@ func protectedTasksUsedMost(k kernlog.Kill) (protectedTasks, bool) {
 	out := protectedTasks{adj: guaranteedAdj}
 	var total uint64
 	for _, t := range k.Tasks {
-		bytes := min(t.RSS, 1<<40) * k.PageKB() * 1024
+		bytes := min(t.RSS, 1<<40) * k.PageKB() * 1024 // RSS is in pages, and is capped against overflow
 		total += bytes
 		if t.OOMScoreAdj == guaranteedAdj {
 			out.bytes += bytes
@@ -368,7 +493,8 @@ func protectedTasksUsedMost(k kernlog.Kill) (protectedTasks, bool) {
 	return out, out.bytes > total/2
 }
 
-// explainVictimChoice adds to a finding why the kernel chose the most recent victim whose choice can be replayed, and returns the evidence.
+// explainVictimChoice adds to a finding why the kernel chose its victim, and returns the evidence. It uses the latest kill whose report has
+// enough data to recompute that choice.
 func explainVictimChoice(n *facts.Node, f *check.Finding, kills []nodeKill) []report.Evidence {
 	for _, k := range slices.Backward(kills) {
 		choice, ok := choiceOf(n, k.Kill)

@@ -36,7 +36,6 @@ func podOOMNext(pod *facts.Pod) []check.Finding {
 
 // oomNextFinding returns the finding that names the process that the kernel would kill first, with the next few candidates as evidence.
 func oomNextFinding(n *facts.Node, queue oomQueue) check.Finding {
-	const maxRows = 5
 	first := queue.processes[0]
 	subject := n.Subject()
 	if first.Pod != nil {
@@ -55,21 +54,7 @@ func oomNextFinding(n *facts.Node, queue oomQueue) check.Finding {
 	if swap := queue.mem["SwapTotal"]; swap > 0 {
 		f.Because = append(f.Because, n.FileEvidence("proc/meminfo", "SwapTotal", fmt.Sprintf("%d kB", swap/1024), "counts toward total memory"))
 	}
-	seen := map[string]bool{first.Scope: first.Scope != ""}
-	shown := 1
-	for i, process := range queue.processes {
-		if shown == maxRows {
-			break
-		}
-		if process.Scope != "" && seen[process.Scope] {
-			continue // one process stands for its container
-		}
-		seen[process.Scope] = true
-		if i > 0 {
-			shown++
-			f.Because = append(f.Because, oomRow(n, queue, process, i+1))
-		}
-	}
+	f.Because = append(f.Because, nextOOMCandidateRows(n, queue)...)
 	f.Arithmetic = fmt.Sprintf("pages = (%d + %d) kB / %d = %d; points = rss + swap + page tables / %d + oom_score_adj × (pages / 1000) = %s",
 		queue.mem["MemTotal"]/1024, queue.mem["SwapTotal"]/1024, first.task.PageBytes/1024, queue.total, first.task.PageBytes, first.task.Arithmetic(queue.total))
 	if first.Pod != nil && first.Container != "" {
@@ -91,6 +76,26 @@ func oomNextFinding(n *facts.Node, queue oomQueue) check.Finding {
 		Effect:  "The kernel then picks other processes first. To prevent node OOM kills, set evictionHard memory.available and systemReserved.",
 	}}
 	return f
+}
+
+// nextOOMCandidateRows returns evidence for the next few processes that the kernel would kill after the first, one for each container.
+func nextOOMCandidateRows(n *facts.Node, queue oomQueue) []report.Evidence {
+	const maxRows = 4
+	var rows []report.Evidence
+	seen := map[string]bool{}
+	for i, process := range queue.processes {
+		if len(rows) == maxRows {
+			break
+		}
+		if process.Scope != "" && seen[process.Scope] {
+			continue // one process stands for its container
+		}
+		seen[process.Scope] = true
+		if i > 0 {
+			rows = append(rows, oomRow(n, queue, process, i+1))
+		}
+	}
+	return rows
 }
 
 // oomScore is /proc/PID/oom_score as it was read.

@@ -64,7 +64,7 @@ func (l nodeContainerLimit) sizeText() string {
 
 // hitText says that the limit was hit, as the rest of a sentence that starts with "the node".
 func (l nodeContainerLimit) hitText() string {
-	if _, ok := l.doubleLimitSteps(); ok {
+	if _, isKnownContainer := l.doubleLimitSteps(); isKnownContainer {
 		return "is itself a container and hit its memory limit" + l.sizeText()
 	}
 	return fmt.Sprintf("runs in cgroup %s and hit its limit%s", check.Truncate(path.Base(l.group), 30), l.sizeText())
@@ -75,8 +75,10 @@ var lxcPattern = lazyregexp.New(`^/lxc(?:\.payload)?[./]([A-Za-z0-9_-]{1,63})(?:
 
 // doubleLimitSteps returns the command that doubles the memory of the node's container.
 func (l nodeContainerLimit) doubleLimitSteps() (steps change.Steps, ok bool) {
-	steps, ok = l.setLimitSteps(2 * l.bytes >> 20)
-	undo, _ := l.setLimitSteps(l.bytes >> 20)
+	currentMiB := l.bytes >> 20
+	doubledMiB := (2 * l.bytes) >> 20
+	steps, ok = l.setLimitSteps(doubledMiB)
+	undo, _ := l.setLimitSteps(currentMiB)
 	return steps.UndoneBy(undo), ok
 }
 
@@ -102,7 +104,7 @@ func nodeContainerLimitFixes(n *facts.Node, l nodeContainerLimit) []check.Remedy
 	steps, isContainer := l.doubleLimitSteps()
 	raise := check.Remedy{Summary: "Raise the memory limit of " + path.Base(l.group) + " on the host that runs this node.", Effect: "The kubelet, node services and all pods share that limit."}
 	var instead string
-	if isContainer && l.bytes >= 1<<20 {
+	if isContainer && l.bytes >= 1<<20 { // the command sets whole MiB
 		raise.Summary = "Raise the memory limit of the node's container on its host."
 		instead = "Limit the pods that fill the node."
 		raise.Steps = steps
@@ -161,15 +163,20 @@ func cgroupsContainingPods(n *facts.Node, log kernlog.Log) map[string]bool {
 		if !ok {
 			continue
 		}
-		inPod := strings.HasPrefix(k.TaskMemcg, l.group+"/") && cgroup.ParsePath(k.TaskMemcg).PodUID != ""
-		// A kubelet alone may be in a slice that the node keeps for its services.
-		isUnit := strings.HasSuffix(l.group, ".slice") || strings.HasSuffix(l.group, ".service")
-		runsNode := func(t kernlog.Task) bool { return t.Name == "pause" || (t.Name == "kubelet" && !isUnit) }
-		if inPod || slices.ContainsFunc(k.Tasks, runsNode) {
+		if killShowsPodsIn(k, l.group) {
 			out[l.group] = out[l.group] || ownerOf(n, k.TaskMemcg).Pod != nil
 		}
 	}
 	return out
+}
+
+// killShowsPodsIn reports whether a kill's report shows that a cgroup holds a whole node: the victim is in a pod below it, or its processes
+// include a pod sandbox or a kubelet. A kubelet does not count in a systemd unit, which may only hold the node's services.
+func killShowsPodsIn(k kernlog.Kill, group string) bool {
+	victimInPod := strings.HasPrefix(k.TaskMemcg, group+"/") && cgroup.ParsePath(k.TaskMemcg).PodUID != ""
+	isUnit := strings.HasSuffix(group, ".slice") || strings.HasSuffix(group, ".service")
+	runsNode := func(t kernlog.Task) bool { return t.Name == "pause" || (t.Name == "kubelet" && !isUnit) }
+	return victimInPod || slices.ContainsFunc(k.Tasks, runsNode)
 }
 
 // isPodOnOtherNode reports whether a pod is known to be on another node.

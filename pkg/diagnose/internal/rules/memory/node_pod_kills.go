@@ -55,14 +55,7 @@ func nodePodKills(n *facts.Node) []check.Finding {
 	if last.uncertain {
 		f.Cap(report.Likely)
 	}
-	limits := "pod memory limits"
-	if slices.ContainsFunc(kills, func(k limitKill) bool { return !k.atPodLimit }) {
-		limits = "memory limits"
-	}
-	f.Headline = "the kernel logged " + check.Plural(count, "OOM kill") + " at " + limits
-	if first := kills[0]; count > 1 && first.count <= 1 && !first.at.IsZero() { // the log may have lost earlier ones
-		f.Headline += " since " + n.Clocks([]time.Time{first.at})
-	}
+	f.Headline = limitKillsHeadline(n, kills, count)
 	if hasUnknownOwner {
 		f.State = "OOM-killed"
 		f.Headline = check.Plural(count, "OOM kill") + " at memory limits, not from a node memory shortage"
@@ -70,37 +63,67 @@ func nodePodKills(n *facts.Node) []check.Finding {
 			f.Headline = check.Headline(last.task + " hit a memory limit; the node did not run out of memory")
 		}
 	}
-	text := last.task
 	if last.victimOwner != "" {
 		f.Summary += " in " + last.victimOwner
-		text += " in " + last.victimOwner
 	}
 	if !last.at.IsZero() {
 		f.Summary += ", at " + check.UTC(last.at)
-		text += ", " + last.at.UTC().Format("2006-01-02 15:04") + " UTC"
 	}
 	f.Summary += "."
-	f.Figures = []report.Figure{{Name: "last kill", Text: text}}
-	if last.usedBytes > 0 {
-		f.Figures = append(f.Figures, report.Figure{Name: "usage", Text: check.Bytes(last.usedBytes) + " at the kill"})
-	}
-	if last.limit > 0 {
-		f.Figures = append(f.Figures, report.Figure{Name: "limit", Text: check.Bytes(last.limit)})
-	}
-	if others := otherVictims(kills); others != "" {
-		f.Figures = append(f.Figures, report.Figure{Name: "earlier", Text: others})
-	}
+	f.Figures = limitKillFigures(kills)
 	const maxEvidence = 4
 	for _, k := range kills[max(0, len(kills)-maxEvidence):] {
 		f.Because = append(f.Because, k.evidence)
 	}
-	f.Remedies = []check.Remedy{{Summary: "Raise the pod's memory limit or reduce its usage. Explain the pod to see which limit it hit.", Steps: last.explain}}
-	if last.deletedPodUID != "" {
-		f.Remedies = []check.Remedy{{Summary: "Raise limits.memory in that pod's workload. To find the pod's name, search the kubelet log for its UID, " + last.deletedPodUID + "."}}
-	} else if last.explain == nil {
-		f.Remedies = []check.Remedy{{Summary: "Find the cgroup in the kernel's full OOM report and raise its limit. The cgroup path contains a pod UID or a service name.", Steps: nodefix.ReadOOMKills(n)}}
-	}
+	f.Remedies = limitKillFixes(n, last)
 	return []check.Finding{f}
+}
+
+// limitKillsHeadline returns a headline with the number of kills at memory limits and, if it is known, the time of the first.
+func limitKillsHeadline(n *facts.Node, kills []limitKill, count int) string {
+	limits := "pod memory limits"
+	if slices.ContainsFunc(kills, func(k limitKill) bool { return !k.atPodLimit }) {
+		limits = "memory limits"
+	}
+	headline := "the kernel logged " + check.Plural(count, "OOM kill") + " at " + limits
+	if first := kills[0]; count > 1 && first.count <= 1 && !first.at.IsZero() { // the log may have lost earlier ones
+		headline += " since " + n.Clocks([]time.Time{first.at})
+	}
+	return headline
+}
+
+// limitKillFigures shows the victim, usage and limit of the last kill, and the programs that were killed earlier.
+func limitKillFigures(kills []limitKill) []report.Figure {
+	last := kills[len(kills)-1]
+	text := last.task
+	if last.victimOwner != "" {
+		text += " in " + last.victimOwner
+	}
+	if !last.at.IsZero() {
+		text += ", " + last.at.UTC().Format("2006-01-02 15:04") + " UTC"
+	}
+	figures := []report.Figure{{Name: "last kill", Text: text}}
+	if last.usedBytes > 0 {
+		figures = append(figures, report.Figure{Name: "usage", Text: check.Bytes(last.usedBytes) + " at the kill"})
+	}
+	if last.limit > 0 {
+		figures = append(figures, report.Figure{Name: "limit", Text: check.Bytes(last.limit)})
+	}
+	if others := otherVictims(kills); others != "" {
+		figures = append(figures, report.Figure{Name: "earlier", Text: others})
+	}
+	return figures
+}
+
+// limitKillFixes returns the fix that raises the limit that a kill hit, with a way to find the pod if it is deleted or unknown.
+func limitKillFixes(n *facts.Node, last limitKill) []check.Remedy {
+	if last.deletedPodUID != "" {
+		return []check.Remedy{{Summary: "Raise limits.memory in that pod's workload. To find the pod's name, search the kubelet log for its UID, " + last.deletedPodUID + "."}}
+	}
+	if last.explain == nil {
+		return []check.Remedy{{Summary: "Find the cgroup in the kernel's full OOM report and raise its limit. The cgroup path contains a pod UID or a service name.", Steps: nodefix.ReadOOMKills(n)}}
+	}
+	return []check.Remedy{{Summary: "Raise the pod's memory limit or reduce its usage. Explain the pod to see which limit it hit.", Steps: last.explain}}
 }
 
 // otherVictims lists up to three killed programs other than the last victim, each with its number of kills.
@@ -127,34 +150,7 @@ const maxAttributed = 50
 func limitKills(n *facts.Node) []limitKill {
 	var out []limitKill
 	if log, err := n.KernelLog(); err == nil {
-		isOwnLog := isLogOfNode(n, log)
-		for i, k := range log.Kills {
-			level := cgroup.ParsePath(k.OOMMemcg).Level
-			otherLimit := k.OOMMemcg != "" && level != cgroup.Container && level != cgroup.Pod
-			if k.Constraint != kernlog.ConstraintMemcg || otherLimit {
-				continue
-			}
-			if _, atReservation := reservedCgroupThatWasHit(n, k); atReservation {
-				continue
-			}
-			victim := ownerOf(n, victimCgroup(k))
-			foreignLog := !isOwnLog && !mayBeLogOfNode(n, log)
-			if victim.Pod == nil && (foreignLog || isPodOnOtherNode(n, victim.PodUID)) {
-				continue
-			}
-			unsure := (victim.Pod == nil && !isOwnLog) || k.Task == ""
-			kill := limitKill{task: victimName(k), atPodLimit: k.OOMMemcg != "", usedBytes: victimBytes(k), limit: podKill{Kill: k}.limitBytes(), uncertain: unsure, evidence: killEvidence(podKill{Kill: k}, "a memory limit was reached")}
-			if k.Time.HasWall {
-				kill.at = k.Time.Wall
-			}
-			if victim.Pod != nil {
-				kill.victimOwner = victim.Whose()
-				kill.explain = change.ExplainPod(victim.Pod.Namespace, victim.Pod.Name)
-			} else if i >= len(log.Kills)-maxAttributed {
-				attributeVictim(n, &kill, k)
-			}
-			out = append(out, kill)
-		}
+		out = limitKillsInLog(n, log)
 	}
 	if len(out) > 0 {
 		return out
@@ -168,6 +164,48 @@ func limitKills(n *facts.Node) []limitKill {
 		out = append(out, kill)
 	}
 	return out
+}
+
+// limitKillsInLog returns the kills at container and pod limits in a kernel log. A kill whose victim is in no known pod of this node is
+// skipped if the log or the pod belongs to another node.
+func limitKillsInLog(n *facts.Node, log kernlog.Log) []limitKill {
+	var out []limitKill
+	isOwnLog := isLogOfNode(n, log)
+	for i, k := range log.Kills {
+		if !mayBeAtPodLimit(n, k) {
+			continue
+		}
+		victim := ownerOf(n, victimCgroup(k))
+		foreignLog := !isOwnLog && !mayBeLogOfNode(n, log)
+		if victim.Pod == nil && (foreignLog || isPodOnOtherNode(n, victim.PodUID)) {
+			continue
+		}
+		unsure := (victim.Pod == nil && !isOwnLog) || k.Task == ""
+		kill := limitKill{task: victimName(k), atPodLimit: k.OOMMemcg != "", usedBytes: victimBytes(k), limit: podKill{Kill: k}.limitBytes(), uncertain: unsure, evidence: killEvidence(podKill{Kill: k}, "a memory limit was reached")}
+		if k.Time.HasWall {
+			kill.at = k.Time.Wall
+		}
+		if victim.Pod != nil {
+			kill.victimOwner = victim.Whose()
+			kill.explain = change.ExplainPod(victim.Pod.Namespace, victim.Pod.Name)
+		} else if i >= len(log.Kills)-maxAttributed {
+			attributeVictim(n, &kill, k)
+		}
+		out = append(out, kill)
+	}
+	return out
+}
+
+// mayBeAtPodLimit reports whether a kill hit a cgroup limit that is, or may be, a pod's or a container's. If the log does not name the
+// cgroup, the kill counts unless it most likely hit a reservation that the kubelet enforces.
+func mayBeAtPodLimit(n *facts.Node, k kernlog.Kill) bool {
+	level := cgroup.ParsePath(k.OOMMemcg).Level
+	otherLimit := k.OOMMemcg != "" && level != cgroup.Container && level != cgroup.Pod
+	if k.Constraint != kernlog.ConstraintMemcg || otherLimit {
+		return false
+	}
+	_, atReservation := reservedCgroupThatWasHit(n, k)
+	return !atReservation
 }
 
 // attributeVictim fills in the owner of a kill whose cgroup belongs to no known pod. It uses the pod UID in the cgroup path, a container

@@ -24,7 +24,8 @@ func nodeUserKills(n *facts.Node) []check.Finding {
 	var order []kernlog.Killer
 	for _, k := range n.UserKills() {
 		earlier := byKiller[k.Killer]
-		if slices.ContainsFunc(earlier[max(0, len(earlier)-maxAttributed):], func(userKill facts.UserKill) bool { return sameKill(userKill, k) }) {
+		recent := earlier[max(0, len(earlier)-maxAttributed):] // bounds the search for a duplicate
+		if slices.ContainsFunc(recent, func(userKill facts.UserKill) bool { return sameKill(userKill, k) }) {
 			continue
 		}
 		if len(earlier) == 0 {
@@ -43,7 +44,7 @@ func nodeUserKills(n *facts.Node) []check.Finding {
 // repeats what systemd-oomd logged. A pod's cgroup outlives its containers, so it can be killed many times.
 func sameKill(first, later facts.UserKill) bool {
 	apart := first.Time.HasWall && later.Time.HasWall && later.Time.Wall.Sub(first.Time.Wall).Abs() > oomdSlack
-	if first.PID == 0 && apart {
+	if wholeCgroup := first.PID == 0; wholeCgroup && apart {
 		return false
 	}
 	return first.PID == later.PID && strings.HasSuffix(first.Cgroup, later.Cgroup)

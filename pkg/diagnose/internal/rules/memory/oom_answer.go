@@ -14,7 +14,7 @@ import (
 
 // oomHeadline says how often the container was killed, and at which limit.
 func oomHeadline(pod *facts.Pod, v oomVerdict) string {
-	if v.line != nil && v.confidence == report.Possible {
+	if loggedWithoutCgroup := v.line != nil; loggedWithoutCgroup && v.confidence == report.Possible {
 		return "possibly " + describeOOMKill(pod, v)
 	}
 	return describeOOMKill(pod, v)
@@ -41,30 +41,36 @@ func describeOOMKill(pod *facts.Pod, v oomVerdict) string {
 	case limitAllocatable:
 		return "the node's pods together hit the " + size + "allocatable memory limit"
 	case limitNode, limitAbovePods:
-		if low, ok := v.lowMemory(); ok {
-			return lowMemoryHeadline("the node's", low)
-		}
-		if l, ok := findNodeContainerLimit(pod, v); ok {
-			return "the node " + l.hitText()
-		}
-		if v.earlier && v.mayBeInLastRun() {
-			return "lost a process when the node ran out of memory"
-		}
-		if v.earlier {
-			return "the node ran out of memory during an earlier run"
-		}
-		onlyStatus := len(v.because) <= 1 && !v.isInKernelLog()
-		if hasNoLimit(pod, v.container) && onlyStatus {
-			return "most likely the node ran out of memory; the container has no limit"
-		}
-		if _, other := processLargerThanVictim(pod, v); hasNoLimit(pod, v.container) && !other {
-			return "the node ran out of memory, and the container has no memory limit"
-		}
-		return "the node ran out of memory"
+		return describeNodeOOMKill(pod, v)
 	case limitNUMA:
 		return numaOOMOf(pod.Node, v.lastLoggedKill()).headline()
 	}
 	return "the available data does not show which memory limit was reached"
+}
+
+// describeNodeOOMKill returns the headline for a container that was killed because its node ran out of memory. It mentions that the
+// container has no limit, unless another process used far more memory.
+func describeNodeOOMKill(pod *facts.Pod, v oomVerdict) string {
+	if low, ok := v.lowMemory(); ok {
+		return lowMemoryHeadline("the node's", low)
+	}
+	if l, ok := findNodeContainerLimit(pod, v); ok {
+		return "the node " + l.hitText()
+	}
+	if v.earlier && v.mayBeInLastRun() {
+		return "lost a process when the node ran out of memory"
+	}
+	if v.earlier {
+		return "the node ran out of memory during an earlier run"
+	}
+	onlyStatus := len(v.because) <= 1 && !v.isInKernelLog()
+	if hasNoLimit(pod, v.container) && onlyStatus {
+		return "most likely the node ran out of memory; the container has no limit"
+	}
+	if _, otherIsLarger := processLargerThanVictim(pod, v); hasNoLimit(pod, v.container) && !otherIsLarger {
+		return "the node ran out of memory, and the container has no memory limit"
+	}
+	return "the node ran out of memory"
 }
 
 // describeKillAtLimit says whether the container or only a process was killed at a limit, and how often.
@@ -73,7 +79,8 @@ func describeKillAtLimit(pod *facts.Pod, v oomVerdict, limit string) string {
 	end := v.container.End()
 	n := killsInHeadline(pod, v)
 	firstRun := end == nil && container.Running() && container.Status.RestartCount == 0
-	inferred := v.confidence == report.Likely && !v.isInKernelLog() && pod.GroupsErr != nil
+	cgroupsUnread := pod.GroupsErr != nil
+	inferred := v.confidence == report.Likely && !v.isInKernelLog() && cgroupsUnread
 	switch {
 	case v.earlier && v.mayBeInLastRun():
 		return "lost a process at " + limit
@@ -82,19 +89,25 @@ func describeKillAtLimit(pod *facts.Pod, v oomVerdict, limit string) string {
 	case survivedAllKills(pod, v):
 		return "lost " + killsText(killedProcessCount(pod, container)) + " at " + limit
 	case n > 0:
-		text := fmt.Sprintf("hit %s %d times", limit, n)
-		if processes := oomOf(pod).Slice.OOMKilledProcesses(); processes != nil && *processes > n && len(oomVictims(pod, oomOf(pod))) == 1 { // some OOMs killed several processes
-			text += ", killing " + killsText(*processes)
-		}
-		return text
-	case end != nil && end.ExitCode != exits.SIGKILL && !container.Running():
+		return describeRepeatedKills(pod, limit, n)
+	case end != nil && end.ExitCode != exits.SIGKILL && !container.Running(): // the victim was not the main process
 		return "lost a process at " + limit
-	case firstRun && pod.GroupsErr != nil && !pod.KilledSinceStatus(container):
+	case firstRun && cgroupsUnread && !pod.KilledSinceStatus(container):
 		return "still running, but lost a process at " + limit
 	case inferred:
 		return "most likely hit " + limit
 	}
 	return "hit " + limit
+}
+
+// describeRepeatedKills says that a limit was hit n times. It adds the number of killed processes if that is higher and all of them were in
+// one container.
+func describeRepeatedKills(pod *facts.Pod, limit string, n uint64) string {
+	text := fmt.Sprintf("hit %s %d times", limit, n)
+	if processes := oomOf(pod).Slice.OOMKilledProcesses(); processes != nil && *processes > n && len(oomVictims(pod, oomOf(pod))) == 1 {
+		text += ", killing " + killsText(*processes)
+	}
+	return text
 }
 
 // killsInHeadline is the number of times that the container was killed at its own or its pod's limit, if that is known and more than one.
@@ -113,7 +126,7 @@ func (v oomVerdict) mayBeInLastRun() bool {
 		return false
 	}
 	if !v.line.Time.HasWall {
-		return true
+		return true // without a time, the last run cannot be excluded
 	}
 	return !end.StartedAt.IsZero() && v.line.Time.Wall.After(end.StartedAt.Time)
 }
@@ -132,7 +145,8 @@ func formatLimitAsInSpec(pod *facts.Pod, container facts.Container, bytes uint64
 	return check.Bytes(bytes)
 }
 
-// reachedLimitBytes returns the size of the limit that was hit, or 0 if it is unknown.
+// reachedLimitBytes returns the size of the limit that was hit, or 0 if it is unknown. It prefers the size in the kernel log. A container
+// without a limit falls back to the pod's.
 func reachedLimitBytes(pod *facts.Pod, v oomVerdict) uint64 {
 	if n := len(v.kills); n > 0 && v.kills[n-1].limitBytes() > 0 {
 		return v.kills[n-1].limitBytes()
@@ -153,16 +167,17 @@ func reachedLimitBytes(pod *facts.Pod, v oomVerdict) uint64 {
 	return 0
 }
 
-// exactKillCount counts the container's kills at the limit that it hit last. The counters are the pod's, so the count is unknown if they
-// include kills at other limits, or if several containers were killed and their exits do not add up to the kills.
+// exactKillCount returns how often the container was killed at the limit that it hit last, from the pod's cgroup counters. It returns false
+// if they include kills at other limits. If several containers were killed, it uses the container's exit count, provided that all exits add
+// up to the pod's kills.
 func exactKillCount(pod *facts.Pod, v oomVerdict) (uint64, bool) {
 	e := oomOf(pod)
 	ooms, hasOOMCount := e.Slice.SubtreeCount("oom")
 	kills, hasKillCount := e.Slice.SubtreeCount("oom_kill")
 	if groups, ok := e.Slice.SubtreeCount("oom_group_kill"); ok && groups > 0 {
-		kills = groups
+		kills = groups // oom_kill counts each process of a group kill
 	}
-	if counted := hasOOMCount && hasKillCount; !counted || kills == 0 || kills > ooms {
+	if counted := hasOOMCount && hasKillCount; !counted || kills == 0 || kills > ooms { // a kill at a limit above the pod does not count as its OOM
 		return 0, false
 	}
 	if victims := oomVictims(pod, e); len(victims) != 1 {

@@ -34,8 +34,8 @@ func peakAtLimit(pod *facts.Pod) (report.Evidence, bool) {
 	return e, ok && hasLimit && float64(peak) >= peakAtLimitShare*float64(limit)
 }
 
-// peakBelowLimit reports that the whole pod never used as much as this container's limit. A cgroup that was recreated by a reboot,
-// or a limit that was raised in place, would look the same.
+// peakBelowLimit reports whether the whole pod's peak usage stayed well below this container's limit, and returns a figure and evidence for
+// it. This is no proof, because a reboot resets the peak and the limit may have been raised in place.
 func peakBelowLimit(pod *facts.Pod, container facts.Container) (report.Figure, report.Evidence, bool) {
 	peak, e, ok := podPeakUsage(pod)
 	own := memcg.ContainerLimits(container)
@@ -45,7 +45,8 @@ func peakBelowLimit(pod *facts.Pod, container facts.Container) (report.Figure, r
 	return report.Figure{Name: "peak", Text: memsize.FormatPartOf(peak, slices.Min(own)) + ", so the container's limit is an unlikely cause"}, e, true
 }
 
-// sigkilledAtPeak reports whether a container exited by SIGKILL in a pod whose peak reached its limit, and nothing else explains it.
+// sigkilledAtPeak reports whether a container exited by SIGKILL in a pod whose peak reached its limit, and nothing else explains the exit.
+// It returns false if an OOM kill counter or the kernel log covers the exit, because those are better evidence.
 func sigkilledAtPeak(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) bool {
 	e := oomOf(pod)
 	if _, counted := e.Slice.SubtreeCount("oom_kill"); counted || end.ExitCode != exits.SIGKILL || end.Reason != "Error" {

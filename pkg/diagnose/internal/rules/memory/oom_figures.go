@@ -54,20 +54,36 @@ func oomFigures(pod *facts.Pod, v oomVerdict) []report.Figure {
 		out = append(out, times)
 	}
 	if end := v.container.End(); v.earlier && end != nil {
-		text := fmt.Sprintf("the last run exited with code %d for an unrelated reason", end.ExitCode)
-		if v.mayBeInLastRun() {
-			text = fmt.Sprintf("the last run exited with code %d, possibly because of that kill", end.ExitCode)
-		}
-		if end.Reason == "Unknown" {
-			text = "the last run was stopped by an unrelated node or runtime restart"
-		}
-		out = append(out, report.FigureNote.Row(text))
+		out = append(out, report.FigureNote.Row(exitAfterEarlierKillText(v, end)))
 	}
 	if life := killedRunDuration(pod, v); life > 0 {
 		uptime := report.FigureUptime.Row(check.Duration(life) + " in the last run")
 		uptime.Clause = "; last run took " + check.Duration(life)
 		out = append(out, uptime)
 	}
+	out = append(out, stateAfterKillNotes(pod, v)...)
+	// If there is room, the victim's size replaces a missing usage figure. A victim below 1Mi, such as pause, says nothing about the usage.
+	if held := v.victimRSS(); held >= 1<<20 && !hasUsage && len(out) < 4 {
+		out = append(out, report.Figure{Name: "usage", Text: check.Bytes(held) + " by " + describeVictims(v.lastLoggedKill()) + " at the kill"})
+	}
+	return out
+}
+
+// exitAfterEarlierKillText says how the container's last run ended, if that exit was not the OOM kill itself.
+func exitAfterEarlierKillText(v oomVerdict, end *corev1.ContainerStateTerminated) string {
+	text := fmt.Sprintf("the last run exited with code %d for an unrelated reason", end.ExitCode)
+	if v.mayBeInLastRun() {
+		text = fmt.Sprintf("the last run exited with code %d, possibly because of that kill", end.ExitCode)
+	}
+	if end.Reason == "Unknown" {
+		text = "the last run was stopped by an unrelated node or runtime restart"
+	}
+	return text
+}
+
+// stateAfterKillNotes returns notes on what became of the container and its pod after the kill.
+func stateAfterKillNotes(pod *facts.Pod, v oomVerdict) []report.Figure {
+	var out []report.Figure
 	if text := runningSinceKill(pod, v); text != "" {
 		out = append(out, report.FigureNote.Row(text))
 	}
@@ -83,10 +99,6 @@ func oomFigures(pod *facts.Pod, v oomVerdict) []report.Figure {
 	}
 	if survivedAllKills(pod, v) {
 		out = append(out, report.FigureNote.Row("the last kill did not end the main process"))
-	}
-	// A victim that held almost nothing, such as pause, says nothing about the usage.
-	if held := v.victimRSS(); held >= 1<<20 && !hasUsage && len(out) < 4 {
-		out = append(out, report.Figure{Name: "usage", Text: check.Bytes(held) + " by " + describeVictims(v.lastLoggedKill()) + " at the kill"})
 	}
 	return out
 }
@@ -132,7 +144,8 @@ func usageAtKill(pod *facts.Pod, v oomVerdict) (fill, bool) {
 		return fill{}, false
 	}
 	for _, f := range fillsOf(pod) {
-		describesKill := f.group == nil || f.shmem > f.total/2
+		loggedAtKill := f.group == nil
+		describesKill := loggedAtKill || f.shmem > f.total/2
 		if f.subject == v.container.Name && f.limit > 0 && describesKill {
 			return f, true
 		}
@@ -159,7 +172,7 @@ func largestUsageFigure(pod *facts.Pod, v oomVerdict) (report.Figure, bool) {
 		}
 	}
 	when := "at the kill"
-	if f.group != nil {
+	if readFromCgroup := f.group != nil; readFromCgroup {
 		when = "now"
 	}
 	share := min(float64(largest)/float64(f.limit), 1)
@@ -169,6 +182,27 @@ func largestUsageFigure(pod *facts.Pod, v oomVerdict) (report.Figure, bool) {
 // killTimes lists the times of the kills, or only the last one if there are too many or some have no time.
 func killTimes(pod *facts.Pod, v oomVerdict) (report.Figure, bool) {
 	const maxShown = 4
+	times := knownKillTimes(v)
+	if len(times) == 0 {
+		return report.Figure{}, false
+	}
+	times = times[max(0, len(times)-maxShown):]
+	minutes := slices.CompactFunc(slices.Clone(times), func(left, right time.Time) bool { return left.Truncate(time.Minute).Equal(right.Truncate(time.Minute)) })
+	last := pod.Clocks(times[len(times)-1:])
+	figure := report.FigureKilled.Row(pod.Clocks(times))
+	figure.Clause = ", last at " + last
+	switch {
+	case estimatedKillCount(pod, v) > uint64(len(minutes)): // the list would not show every kill
+		figure.Text = "last at " + last
+	case len(times) == 1:
+		figure.Clause = " at " + last
+	}
+	return figure, true
+}
+
+// knownKillTimes returns the times of the logged kills that are of the same kind as the last one: node-wide, or at a limit. If the log has
+// no time, it returns the time of the last exit, provided that this exit was the kill.
+func knownKillTimes(v oomVerdict) []time.Time {
 	var times []time.Time
 	for _, k := range v.kills {
 		if k.Time.HasWall && k.Global == v.kills[len(v.kills)-1].Global {
@@ -183,21 +217,7 @@ func killTimes(pod *facts.Pod, v oomVerdict) (report.Figure, bool) {
 	if undated := len(times) == 0 && !v.earlier; undated && exitIsKill && !end.FinishedAt.IsZero() {
 		times = append(times, end.FinishedAt.Time)
 	}
-	if len(times) == 0 {
-		return report.Figure{}, false
-	}
-	times = times[max(0, len(times)-maxShown):]
-	minutes := slices.CompactFunc(slices.Clone(times), func(left, right time.Time) bool { return left.Truncate(time.Minute).Equal(right.Truncate(time.Minute)) })
-	last := pod.Clocks(times[len(times)-1:])
-	figure := report.FigureKilled.Row(pod.Clocks(times))
-	figure.Clause = ", last at " + last
-	switch {
-	case estimatedKillCount(pod, v) > uint64(len(minutes)):
-		figure.Text = "last at " + last
-	case len(times) == 1:
-		figure.Clause = " at " + last
-	}
-	return figure, true
+	return times
 }
 
 // killTimeline is the timeline of the kills in the kernel log, up to the time of collection.
@@ -221,21 +241,29 @@ func killTimeline(pod *facts.Pod, v oomVerdict) *report.Course {
 	return &out
 }
 
-// killedRunDuration is how long the container ran before its last kill, 0 if its last exit is not that kill.
+// killedRunDuration returns how long the container ran before its last OOM kill. If the status shows no exit, it uses events and the kernel
+// log. It returns 0 if the times are unknown, or if the last exit was not that kill.
 func killedRunDuration(pod *facts.Pod, v oomVerdict) time.Duration {
 	end := v.container.End()
 	if end == nil {
 		return firstRunDuration(pod, v)
 	}
-	if v.earlier || end.StartedAt.Unix() <= 0 || end.FinishedAt.Before(&end.StartedAt) {
-		return 0
-	}
-	_, stale := oomOf(pod).killsBefore(end)
-	oomKilled := end.Reason == facts.ReasonOOMKilled || v.line != nil || oomOf(pod).ofID(cgroup.ContainerID(end.ContainerID))
-	if stale || !oomKilled {
+	timesInvalid := end.StartedAt.Unix() <= 0 || end.FinishedAt.Before(&end.StartedAt)
+	if timesInvalid || !isLastExitTheKill(pod, v, end) {
 		return 0
 	}
 	return max(end.FinishedAt.Sub(end.StartedAt.Time), time.Second) // the status has whole seconds
+}
+
+// isLastExitTheKill reports whether the OOM kill caused the container's last exit, according to the status or the kernel log.
+func isLastExitTheKill(pod *facts.Pod, v oomVerdict, end *corev1.ContainerStateTerminated) bool {
+	if v.earlier {
+		return false // the kill was in an earlier run
+	}
+	_, outlivedKills := oomOf(pod).killsBefore(end)
+	loggedWithoutCgroup := v.line != nil
+	oomKilled := end.Reason == facts.ReasonOOMKilled || loggedWithoutCgroup || oomOf(pod).ofID(cgroup.ContainerID(end.ContainerID))
+	return oomKilled && !outlivedKills
 }
 
 // firstRunDuration returns the time from the container's first Started event to its kill in the kernel log, or 0 if that is unknown. It is
@@ -263,7 +291,7 @@ func (v oomVerdict) swappedBytes() uint64 {
 	k := v.kills[len(v.kills)-1]
 	pages := uint64(0)
 	for _, t := range k.Tasks {
-		pages += min(t.SwapEnts, 1<<40)
+		pages += min(t.SwapEnts, 1<<40) // capped against overflow
 	}
 	return max(pages*k.PageKB(), k.SwapUsageKB) << 10
 }

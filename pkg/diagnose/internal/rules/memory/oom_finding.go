@@ -41,7 +41,7 @@ func (v oomVerdict) code() report.Code {
 
 // oomFinding turns a verdict into a finding. It is false for a nested cgroup, which has its own rule.
 func oomFinding(pod *facts.Pod, v oomVerdict) (check.Finding, bool) {
-	if f, unseen := killWithUnknownLimit(pod, v); unseen {
+	if f, ok := killWithUnknownLimit(pod, v); ok {
 		return f, true
 	}
 	code := v.code()
@@ -53,19 +53,50 @@ func oomFinding(pod *facts.Pod, v oomVerdict) (check.Finding, bool) {
 	f := check.NewFinding(code, v.confidence, pod.Subject(container.Name), "")
 	f.Reason = oomReason(pod, v)
 	f.Harm = float64(estimatedKillCount(pod, v))
-	what := "Container " + container.Name
-	if container.Name == "" {
-		what = "A container of the pod"
+	limit, limitEvidence := limitText(pod, v)
+	summarizeOOMKill(pod, v, limit, &f)
+	f.Because = append(f.Because, v.because...)
+	f.Because = append(f.Because, limitEvidence...)
+	f.Because = append(f.Because, oomCounterEvidence(pod, e, container)...)
+	if end := container.End(); end != nil && !slices.ContainsFunc(f.Because, func(evidence report.Evidence) bool { return evidence.Field == container.EndField() }) {
+		f.Because = append(f.Because, pod.EndEvidence(container, explainExitReason(container, e)))
 	}
+	f.Arithmetic = killArithmetic(e)
+	f.Headline = oomHeadline(pod, v)
+	f.Figures = oomFigures(pod, v)
+	f.Course = killTimeline(pod, v)
+	f.KillsInHeadline = killsInHeadline(pod, v)
+	explainVictim(pod, &f, v)
+	f.Because = append(f.Because, apartFromEviction(pod, v)...)
+	f.Past = runningSinceKill(pod, v) != ""
+	if len(f.Remedies) == 0 {
+		addOOMKillFixes(pod, v, &f)
+	}
+	describeOtherConsumers(pod, &f, v)
+	return f, true
+}
+
+// killedContainerText names a killed container at the start of a sentence.
+func killedContainerText(container facts.Container) string {
 	if container.Init {
-		what = "Init container " + container.Name
+		return "Init container " + container.Name
 	}
-	limit, source := limitText(pod, v)
-	counts := describeKillCounts(e, container)
+	if container.Name == "" {
+		return "A container of the pod"
+	}
+	return "Container " + container.Name
+}
+
+// summarizeOOMKill sets a finding's summary, which names the limit that was hit; limit is its formatted size. If the limit is unknown or is
+// the low memory of a 32-bit kernel, it also sets the fixes, because the usual ones do not apply.
+func summarizeOOMKill(pod *facts.Pod, v oomVerdict, limit string, f *check.Finding) {
+	container := v.container
+	what := killedContainerText(container)
+	counts := describeKillCounts(oomOf(pod), container)
 	when := describeLastKillTime(pod, v)
 	switch v.limit {
 	case limitUnknown:
-		if code == report.InitContainerOOM {
+		if v.code() == report.InitContainerOOM {
 			f.Cap(report.Likely)
 		}
 		f.Summary = fmt.Sprintf("%s was OOMKilled%s, but the available data does not show which limit it reached: %s. %s", what, when, v.why, remaining(pod, v))
@@ -91,44 +122,30 @@ func oomFinding(pod *facts.Pod, v oomVerdict) (check.Finding, bool) {
 		o := numaOOMOf(pod.Node, v.lastLoggedKill())
 		f.Summary = fmt.Sprintf("%s was OOM-killed because %s%s%s. %s.", what, o.headline(), counts, when, o.cause())
 	}
-	f.Because = append(f.Because, v.because...)
-	f.Because = append(f.Because, source...)
-	f.Because = append(f.Because, oomCounterEvidence(pod, e, container)...)
-	if end := container.End(); end != nil && !slices.ContainsFunc(f.Because, func(evidence report.Evidence) bool { return evidence.Field == container.EndField() }) {
-		f.Because = append(f.Because, pod.EndEvidence(container, explainExitReason(container, e)))
-	}
-	f.Arithmetic = killArithmetic(e)
-	f.Headline = oomHeadline(pod, v)
-	f.Figures = oomFigures(pod, v)
-	f.Course = killTimeline(pod, v)
-	f.KillsInHeadline = killsInHeadline(pod, v)
-	explainVictim(pod, &f, v)
-	f.Because = append(f.Because, apartFromEviction(pod, v)...)
-	f.Past = runningSinceKill(pod, v) != ""
-	if len(f.Remedies) == 0 {
-		switch {
-		case limitRaisedSinceKill(v):
-			describeRaisedLimit(pod, v, &f)
-		case resizedSinceKill(pod, v):
-			describeResized(pod, v, &f)
-		case v.limit == limitContainer || v.limit == limitPod:
-			exhaustedLimitAtKill(pod, v).diagnose().addTo(&f)
-			if v.limit == limitPod {
-				f.Remedies = append(f.Remedies, check.Remedy{
-					Summary: "Set per-container memory limits that add up to no more than the pod's limit.",
-					Effect:  "The kernel picks the victim from all containers in the pod by usage and oom_score_adj, so the killed container may not be the one that grew.",
-				})
-			}
-		case v.limit == limitNUMA:
-			o := numaOOMOf(pod.Node, v.lastLoggedKill())
-			f.Figures = append(report.Figures{report.FigureCause.Row(o.cause())}, f.Figures...).Top(report.MaxFigures)
-			f.Remedies = o.fixes()
-		default:
-			f.Remedies = fixesForKillAbovePod(pod, v)
+}
+
+// addOOMKillFixes adds the fixes for the limit that was hit. If the container was resized after the kill, it describes that resize instead.
+func addOOMKillFixes(pod *facts.Pod, v oomVerdict, f *check.Finding) {
+	switch {
+	case limitRaisedSinceKill(v):
+		describeRaisedLimit(pod, v, f)
+	case resizedSinceKill(pod, v):
+		describeResized(pod, v, f)
+	case v.limit == limitContainer || v.limit == limitPod:
+		exhaustedLimitAtKill(pod, v).diagnose().addTo(f)
+		if v.limit == limitPod {
+			f.Remedies = append(f.Remedies, check.Remedy{
+				Summary: "Set per-container memory limits that add up to no more than the pod's limit.",
+				Effect:  "The kernel picks the victim from all containers in the pod by usage and oom_score_adj, so the killed container may not be the one that grew.",
+			})
 		}
+	case v.limit == limitNUMA:
+		o := numaOOMOf(pod.Node, v.lastLoggedKill())
+		f.Figures = append(report.Figures{report.FigureCause.Row(o.cause())}, f.Figures...).Top(report.MaxFigures)
+		f.Remedies = o.fixes()
+	default:
+		f.Remedies = fixesForKillAbovePod(pod, v)
 	}
-	describeOtherConsumers(pod, &f, v)
-	return f, true
 }
 
 // explainExitReason explains a status that does not say OOMKilled.
@@ -136,7 +153,7 @@ func explainExitReason(container facts.Container, e oomEvidence) string {
 	if end := container.End(); end.Reason == facts.ReasonOOMKilled {
 		return "the runtime reported the kill"
 	}
-	if _, stale := e.killsBefore(container.End()); stale {
+	if _, outlivedKills := e.killsBefore(container.End()); outlivedKills {
 		return "the last exit, long after the kill"
 	}
 	if e.ofID(cgroup.ContainerID(container.End().ContainerID)) {
@@ -155,7 +172,7 @@ func limitText(pod *facts.Pod, v oomVerdict) (string, []report.Evidence) {
 		if i := slices.IndexFunc(readings, func(r limitReading) bool { return r.wasHit }); i >= 0 {
 			text = check.BytesWithExact(readings[i].bytes)
 		}
-		if resizedSinceKill(pod, v) {
+		if resizedSinceKill(pod, v) { // the current limit is not the one that was hit
 			text = "unknown size"
 			if reachedLimitBytes(pod, v) > 0 {
 				text = check.BytesWithExact(reachedLimitBytes(pod, v))
@@ -232,7 +249,8 @@ func killLimitEvidence(k podKill) report.Evidence {
 	return e
 }
 
-// describeKillCounts describes the pod's OOM counters, which outlive its containers.
+// describeKillCounts returns a clause with the number of OOM kills and restarts, or "". It prefers the pod's cgroup counters, which outlive
+// its containers, unless they are 0 although the kernel log has kills. Next it uses the log, and last the container's counters.
 func describeKillCounts(e oomEvidence, container facts.Container) string {
 	var parts []string
 	ooms, hasOOMCount := e.Slice.SubtreeCount("oom")
@@ -261,7 +279,7 @@ func describeKillCounts(e oomEvidence, container facts.Container) string {
 func describeLastKillTime(pod *facts.Pod, v oomVerdict) string {
 	end := v.container.End()
 	var parts []string
-	if _, stale := oomOf(pod).killsBefore(terminationOrEmpty(end)); stale {
+	if _, outlivedKills := oomOf(pod).killsBefore(terminationOrEmpty(end)); outlivedKills {
 		end = nil // the last exit came long after the kill
 	}
 	if end != nil && !end.FinishedAt.IsZero() && (end.Reason == facts.ReasonOOMKilled || oomOf(pod).ofID(cgroup.ContainerID(end.ContainerID))) {
@@ -323,11 +341,14 @@ func fixesForKillAbovePod(pod *facts.Pod, v oomVerdict) []check.Remedy {
 // raiseRequestFixes returns the fix that raises requests.memory to what the killed container used, if that was between 20% and 90% of the
 // node's memory and not below its request.
 func raiseRequestFixes(pod *facts.Pod, v oomVerdict) []check.Remedy {
-	const minNodeShare = 0.2 // of the node's memory
+	const (
+		minNodeShare = 0.2
+		maxNodeShare = 0.9
+	)
 	used := v.victimRSS()
 	request := v.container.Resources.Requests.Memory()
 	capacity := nodeMemory(pod)
-	if used < uint64(max(request.Value(), 0)) || capacity == 0 || float64(used) < minNodeShare*float64(capacity) || float64(used) > 0.9*float64(capacity) {
+	if used < uint64(max(request.Value(), 0)) || capacity == 0 || float64(used) < minNodeShare*float64(capacity) || float64(used) > maxNodeShare*float64(capacity) {
 		return nil
 	}
 	amount := memsize.Quantity(memsize.RoundUp(used))

@@ -23,37 +23,43 @@ func oomReasonStale(pod *facts.Pod) []check.Finding {
 	for _, container := range pod.Containers() {
 		end := container.End()
 		if end == nil || end.Reason != facts.ReasonOOMKilled || (container.Init && !container.Sidecar && end.ExitCode == 0) {
-			continue // an init container counts as failed by the kill, whatever its code
+			continue // an OOM kill fails an init container even if it exits with 0
 		}
-		if _, spared := oomOf(pod).spared(end); end.ExitCode == 137 && !spared {
+		if _, noProcessKilled := oomOf(pod).spared(end); end.ExitCode == 137 && !noProcessKilled { // 137 is SIGKILL
 			if f, ok := exitLongAfterOOMKill(pod, container); ok {
 				out = append(out, f)
 			}
 			continue
 		}
-		f := check.NewFinding(report.OOMReasonStale, report.Proven, pod.Subject(container.Name),
-			fmt.Sprintf("Container %s is reported as OOMKilled, but it exited with code %d at %s, not 137 (SIGKILL). The reason refers to an earlier kill of a child process or probe.",
-				container.Name, end.ExitCode, check.UTC(end.FinishedAt.Time)),
-			pod.EndEvidence(container, "the reason does not match the exit code"))
-		f.Reason = "ChildKilled"
-		f.Headline = fmt.Sprintf("exited with code %d after a child process was OOM-killed", end.ExitCode)
-		if kill, ok := oomOf(pod).killAtExit(end); ok {
-			f.Summary = fmt.Sprintf("Container %s exited with code %d at %s, within seconds of the OOM kill of one of its processes (%s). That kill most likely caused the exit.", container.Name, end.ExitCode, check.UTC(end.FinishedAt.Time), quoteName(kill.Task))
-			f.Because = append(f.Because, killEvidence(kill, "the kill just before the exit"))
-		}
-		hint := "The OOM kill of a child process may have caused it"
-		if ooms, ok := oomOf(pod).spared(end); ok {
-			hint = "The kernel killed no process, so an allocation may have failed"
-			f.Summary = fmt.Sprintf("Container %s is reported as OOMKilled, but no process was killed. A memory limit was reached %s (oom %d, oom_kill 0), and the container exited with code %d at %s.",
-				container.Name, check.Times(ooms), ooms, end.ExitCode, check.UTC(end.FinishedAt.Time))
-			f.Reason = "NoProcessKilled"
-			f.Headline = fmt.Sprintf("hit its memory limit; reported as OOMKilled, but exited by itself with code %d", end.ExitCode)
-			f.Because = append(f.Because, eventsEvidence(pod.Node, oomOf(pod).Slice, false, "the pod's cgroup", "oom", "oom_kill")...)
-		}
-		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, fmt.Sprintf("Check the log for why the main process exited with code %d. %s.", end.ExitCode, hint))}
-		out = append(out, f)
+		out = append(out, exitWithoutOOMKillFinding(pod, container, end))
 	}
 	return out
+}
+
+// exitWithoutOOMKillFinding returns the finding for a container that is reported as OOMKilled although its main process exited by itself.
+// Either a child process was killed, or a limit was reached and the kernel killed nothing.
+func exitWithoutOOMKillFinding(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated) check.Finding {
+	f := check.NewFinding(report.OOMReasonStale, report.Proven, pod.Subject(container.Name),
+		fmt.Sprintf("Container %s is reported as OOMKilled, but it exited with code %d at %s, not 137 (SIGKILL). The reason refers to an earlier kill of a child process or probe.",
+			container.Name, end.ExitCode, check.UTC(end.FinishedAt.Time)),
+		pod.EndEvidence(container, "the reason does not match the exit code"))
+	f.Reason = "ChildKilled"
+	f.Headline = fmt.Sprintf("exited with code %d after a child process was OOM-killed", end.ExitCode)
+	if kill, ok := oomOf(pod).killAtExit(end); ok {
+		f.Summary = fmt.Sprintf("Container %s exited with code %d at %s, within seconds of the OOM kill of one of its processes (%s). That kill most likely caused the exit.", container.Name, end.ExitCode, check.UTC(end.FinishedAt.Time), quoteName(kill.Task))
+		f.Because = append(f.Because, killEvidence(kill, "the kill just before the exit"))
+	}
+	hint := "The OOM kill of a child process may have caused it"
+	if ooms, noProcessKilled := oomOf(pod).spared(end); noProcessKilled {
+		hint = "The kernel killed no process, so an allocation may have failed"
+		f.Summary = fmt.Sprintf("Container %s is reported as OOMKilled, but no process was killed. A memory limit was reached %s (oom %d, oom_kill 0), and the container exited with code %d at %s.",
+			container.Name, check.Times(ooms), ooms, end.ExitCode, check.UTC(end.FinishedAt.Time))
+		f.Reason = "NoProcessKilled"
+		f.Headline = fmt.Sprintf("hit its memory limit; reported as OOMKilled, but exited by itself with code %d", end.ExitCode)
+		f.Because = append(f.Because, eventsEvidence(pod.Node, oomOf(pod).Slice, false, "the pod's cgroup", "oom", "oom_kill")...)
+	}
+	f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, fmt.Sprintf("Check the log for why the main process exited with code %d. %s.", end.ExitCode, hint))}
+	return f
 }
 
 // killAtExit returns the logged kill in this container just before its exit.
@@ -71,8 +77,8 @@ func (e oomEvidence) killAtExit(end *corev1.ContainerStateTerminated) (podKill, 
 // exitLongAfterOOMKill reports an exit by SIGKILL long after the last OOM kill that the kernel log has for that container.
 func exitLongAfterOOMKill(pod *facts.Pod, container facts.Container) (check.Finding, bool) {
 	end := container.End()
-	last, stale := oomOf(pod).killsBefore(end)
-	if !stale {
+	last, outlivedKills := oomOf(pod).killsBefore(end)
+	if !outlivedKills {
 		return check.Finding{}, false
 	}
 	f := check.NewFinding(report.OOMReasonStale, report.Likely, pod.Subject(container.Name),

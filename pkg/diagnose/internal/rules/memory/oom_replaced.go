@@ -20,9 +20,9 @@ import (
 // reasonReplacedPod marks the kill of the pod that this one replaced.
 const reasonReplacedPod report.Reason = "ReplacedPod"
 
-// replacedAfterKill reports a pod that its controller created because the previous one was OOM-killed. That pod is gone, and this
-// one has a clean status, so only the kernel log remembers. A pod that restarts its containers is replaced for other reasons, such
-// as a fix.
+// replacedAfterKill reports a pod that its controller created because the previous one was OOM-killed. Only the kernel log shows this,
+// because the previous pod is deleted. It applies only to restartPolicy Never: other pods restart their containers after a kill, and are
+// replaced for other reasons, such as a fix.
 func replacedAfterKill(pod *facts.Pod) []check.Finding {
 	if pod.Object.Spec.RestartPolicy != corev1.RestartPolicyNever || metav1.GetControllerOfNoCopy(pod.Object) == nil || pod.Node.PodsErr != nil {
 		return nil
@@ -55,8 +55,8 @@ func replacedAfterKill(pod *facts.Pod) []check.Finding {
 	return nil
 }
 
-// killsOfPredecessors are the last kill of each deleted pod that had the container's limit and one of its programs, oldest first.
-// It is empty unless the latest came just before the pod was created.
+// killsOfPredecessors returns the last kill of each deleted pod that had the same memory limit as the container and ran one of its
+// programs, oldest first. It returns nothing unless the latest of these kills happened just before this pod was created.
 func killsOfPredecessors(pod *facts.Pod, container facts.Container) []podKill {
 	const (
 		maxReplacementDelay = 2 * time.Minute

@@ -11,15 +11,22 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/fix/memsize"
 )
 
-// limitDuringPendingResize is the limit that is still in force while a resize to a higher one is pending, else 0.
+// limitDuringPendingResize returns the limit that is still in force while a resize to a higher one is pending, or 0 if none is pending.
 func limitDuringPendingResize(container facts.Container) uint64 {
-	if own := memcg.ContainerLimits(container); len(own) > 1 && own[1] < own[0] {
-		return own[1]
+	limits := memcg.ContainerLimits(container)
+	if len(limits) < 2 {
+		return 0
+	}
+	inSpec := limits[0]
+	inForce := limits[1]
+	if inForce < inSpec {
+		return inForce
 	}
 	return 0
 }
 
-// resizedSinceKill reports whether the limit in the pod's spec was not yet in force at the last kill, which then says nothing about it.
+// resizedSinceKill reports whether the container was killed before the limit in its spec took effect, so that the kill does not show that
+// this limit is too low. It uses the limit in the kernel log, or else a pending resize, or else the time of the resize.
 func resizedSinceKill(pod *facts.Pod, v oomVerdict) bool {
 	container := v.container
 	own := memcg.ContainerLimits(v.container)

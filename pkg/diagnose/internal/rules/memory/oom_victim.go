@@ -11,10 +11,12 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// explainVictim adds to a finding why the kernel chose this process, if several pods or containers shared the limit that was hit.
+// explainVictim adds to a finding why the kernel chose this process, if several pods or containers shared the limit that was hit. It uses
+// the latest kill whose report has enough data to recompute that choice. The reason goes into the evidence for a pod's limit, and otherwise
+// into the summary.
 func explainVictim(pod *facts.Pod, f *check.Finding, v oomVerdict) {
 	switch v.limit {
-	case limitNode, limitAbovePods, limitPod:
+	case limitNode, limitAbovePods, limitPod: // shared limits that need no arithmetic
 	case limitAllocatable:
 		if hitCgroup, ok := metGroup(pod, v); ok && cgroup.ParsePath(hitCgroup).Level == cgroup.Kubepods {
 			f.Arithmetic = joinText(f.Arithmetic, allocatableArithmetic(pod.Node))
@@ -63,7 +65,8 @@ func joinText(a, b string) string {
 	return a + "; " + b
 }
 
-// processLargerThanVictim names the process that held far more memory than the victim did.
+// processLargerThanVictim returns the largest process at the last kill. It reports whether that is another program that used over four
+// times as much as the victim's program, and over an eighth of the node's memory.
 func processLargerThanVictim(pod *facts.Pod, v oomVerdict) (string, bool) {
 	if len(v.kills) == 0 {
 		return "", false

@@ -22,7 +22,7 @@ func oomVictimChild(pod *facts.Pod) []check.Finding {
 	var out []check.Finding
 	for _, container := range pod.Containers() {
 		kills := killedProcessCount(pod, container)
-		if kills == 0 {
+		if kills == 0 { // try weaker evidence
 			if f, ok := childKillFromLogLine(pod, container); ok {
 				out = append(out, f)
 			} else if f, ok := childKillFromCounter(pod, container); ok {
@@ -30,33 +30,39 @@ func oomVictimChild(pod *facts.Pod) []check.Finding {
 			}
 			continue
 		}
-		scope := e.Scopes[container.Name]
-		f := check.NewFinding(report.OOMVictimChild, report.Proven, pod.Subject(container.Name),
-			fmt.Sprintf("%s OOM-killed in container %s, which has kept running since %s (%s). The container status does not show the kill.",
-				processesWereText(kills), container.Name, check.UTC(container.Status.State.Running.StartedAt.Time), check.Plural(int64(container.Status.RestartCount), "restart")))
-		f.Harm = float64(kills)
-		f.Headline = fmt.Sprintf("the container keeps running without %s that the kernel killed", killsText(kills))
-		f.Because = append(eventsEvidence(pod.Node, scope, false, "the running container's cgroup", "oom_kill", "oom_group_kill"),
-			pod.PodField(container.Field("status")+".state.running.startedAt", check.UTC(container.Status.State.Running.StartedAt.Time), "the cgroup belongs to the running container"))
-		for _, kill := range e.of(container.Name)[max(0, len(e.of(container.Name))-1):] {
-			f.Because = append(f.Because, killEvidence(kill, "the latest kill"))
-		}
-		if group, err := scope.Group.MemoryOOMGroup(); scope.Group.FS != nil && err == nil && !group {
-			f.Because = append(f.Because, pod.FileEvidence(scope.Group.File("memory.oom.group"), "", "0", "only one process is killed per OOM"))
-		}
-		if pod.ConfigErr == nil && pod.SingleProcessOOMKill() {
-			f.Because = append(f.Because, pod.ConfigEvidence("singleProcessOOMKill", "true", "the kubelet leaves memory.oom.group at 0"))
-		}
-		f.Remedies = []check.Remedy{{
-			Summary: "Make the main process handle a child's SIGKILL.",
-			Effect:  "With memory.oom.group, the whole container is killed and restarted, and its status shows OOMKilled.",
-		}, check.Instead("Set singleProcessOOMKill: false, so that the kubelet enables memory.oom.group.")}
-		out = append(out, f)
+		out = append(out, childKillFinding(pod, e, container, kills))
 	}
 	return out
 }
 
-// killedProcessCount counts the OOM-killed processes of a container that is still running.
+// childKillFinding returns the finding for a running container that is known to have lost processes to OOM kills.
+func childKillFinding(pod *facts.Pod, e oomEvidence, container facts.Container, kills uint64) check.Finding {
+	scope := e.Scopes[container.Name]
+	f := check.NewFinding(report.OOMVictimChild, report.Proven, pod.Subject(container.Name),
+		fmt.Sprintf("%s OOM-killed in container %s, which has kept running since %s (%s). The container status does not show the kill.",
+			processesWereText(kills), container.Name, check.UTC(container.Status.State.Running.StartedAt.Time), check.Plural(int64(container.Status.RestartCount), "restart")))
+	f.Harm = float64(kills)
+	f.Headline = fmt.Sprintf("the container keeps running without %s that the kernel killed", killsText(kills))
+	f.Because = append(eventsEvidence(pod.Node, scope, false, "the running container's cgroup", "oom_kill", "oom_group_kill"),
+		pod.PodField(container.Field("status")+".state.running.startedAt", check.UTC(container.Status.State.Running.StartedAt.Time), "the cgroup belongs to the running container"))
+	if logged := e.of(container.Name); len(logged) > 0 {
+		f.Because = append(f.Because, killEvidence(logged[len(logged)-1], "the latest kill"))
+	}
+	if group, err := scope.Group.MemoryOOMGroup(); scope.Group.FS != nil && err == nil && !group {
+		f.Because = append(f.Because, pod.FileEvidence(scope.Group.File("memory.oom.group"), "", "0", "only one process is killed per OOM"))
+	}
+	if pod.ConfigErr == nil && pod.SingleProcessOOMKill() {
+		f.Because = append(f.Because, pod.ConfigEvidence("singleProcessOOMKill", "true", "the kubelet leaves memory.oom.group at 0"))
+	}
+	f.Remedies = []check.Remedy{{
+		Summary: "Make the main process handle a child's SIGKILL.",
+		Effect:  "With memory.oom.group, the whole container is killed and restarted, and its status shows OOMKilled.",
+	}, check.Instead("Set singleProcessOOMKill: false, so that the kubelet enables memory.oom.group.")}
+	return f
+}
+
+// killedProcessCount counts the OOM-killed processes of a container that is still running, without those killed at the limit of a nested
+// cgroup. If the cgroups were not read, it uses the kernel log.
 func killedProcessCount(pod *facts.Pod, container facts.Container) uint64 {
 	e := oomOf(pod)
 	scope, exists := e.Scopes[container.Name]
@@ -71,7 +77,7 @@ func killedProcessCount(pod *facts.Pod, container facts.Container) uint64 {
 		return 0
 	}
 	if groups, known := scope.SubtreeCount("oom_group_kill"); known && groups > 0 {
-		return 0 // the whole container died: this cgroup is not of a survivor
+		return 0 // a group kill ends all processes, so the container did not survive
 	}
 	return kills - min(kills, nestedKills(pod, e, container.Name))
 }

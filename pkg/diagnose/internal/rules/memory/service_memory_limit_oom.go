@@ -85,8 +85,8 @@ func serviceFinding(n *facts.Node, group string, kills []nodeKill) check.Finding
 	return f
 }
 
-// hasNonPodScoreAdj reports whether the victim of a kill without a cgroup has an oom_score_adj that the kubelet gives no container. It assigns
-// -997 (-998 in old versions and to sandboxes) and 2 to 1000. A process may change its own, so this is no proof.
+// hasNonPodScoreAdj reports whether the log lacks the victim's cgroup and shows an oom_score_adj that no container gets. The kubelet
+// assigns -997 (-998 in old versions and to sandboxes) and 2 to 1000. A process can change its score, so this is no proof.
 func hasNonPodScoreAdj(k kernlog.Kill) bool {
 	if !lacksVictimCgroup(k) || len(k.Victims) == 0 || !k.Victims[0].HasOOMScoreAdj {
 		return false
@@ -144,8 +144,9 @@ func (e enforcedReservation) raiseFix(node string, limit uint64) check.Remedy {
 		Cautions: report.Warn(report.CautionSideEffect, "The node's allocatable memory shrinks by the same amount."),
 	}
 	if limit > 0 {
-		out.Summary = fmt.Sprintf("Set %s.memory to %s in the kubelet configuration and restart the kubelet. The size is a guess.", e.field, memsize.Quantity(2*min(limit, 1<<60)).String())
-		out.Steps = change.KubeletConfig(node, change.Field(memsize.Quantity(2*min(limit, 1<<60)).String(), e.field, "memory"))
+		doubled := memsize.Quantity(2 * min(limit, 1<<60)).String() // capped against overflow
+		out.Summary = fmt.Sprintf("Set %s.memory to %s in the kubelet configuration and restart the kubelet. The size is a guess.", e.field, doubled)
+		out.Steps = change.KubeletConfig(node, change.Field(doubled, e.field, "memory"))
 	}
 	return out
 }
@@ -161,6 +162,7 @@ func raiseServiceLimitFixes(n *facts.Node, group string, limit uint64) []check.R
 			Effect: "The change is lost when the container is recreated, so also set it where the container is defined.",
 		}}
 	}
+	// systemctl would read a name that starts with "-" as a flag.
 	isUnit := !strings.HasPrefix(unit, "-") && slices.Contains([]string{".service", ".slice", ".scope"}, path.Ext(unit))
 	if limit == 0 || !isUnit {
 		return check.Remedy{Summary: "Raise the memory limit where " + unit + " is started."}.WithInstead("Reduce the memory usage of " + unit + ".")

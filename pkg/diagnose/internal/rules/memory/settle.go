@@ -43,16 +43,16 @@ func measureLimitSizing(pod *facts.Pod, container facts.Container) (limitSizing,
 			s.peak.Bytes = max(s.peak.Bytes, min(process.PeakRSS-process.File, s.limit))
 		}
 	}
-	floor, known := limitNeededBySettings(p, s.limit, s.peak.Bytes)
-	files, counted := filesInUse(g, p.Processes, s.limit)
+	floor, settingsKnown := limitNeededBySettings(p, s.limit, s.peak.Bytes)
+	files, filesKnown := filesInUse(g, p.Processes, s.limit)
 	s.cached = files > s.peak.Bytes/2
-	t, sampled := memcg.TrendOf(pod, container)
+	trend, sampled := memcg.TrendOf(pod, container)
 	enough := sufficientLimit(s.peak.Bytes, files, floor, isPageCacheStable(pod, g))
-	// A run that follows a failure may not have reached what ended the last one.
-	failed := container.End() != nil && container.End().ExitCode != 0
-	stillGrowing := sampled && t.Growing() && t.Now > s.peak.Bytes/10*9
-	oversized := s.limit > saturated(s.peak.Bytes, files)/2*3 && enough < s.limit
-	demandKnown := known && counted && !failed
+	// A run that follows a failure may not yet have reached the usage that ended the last one.
+	lastRunFailed := container.End() != nil && container.End().ExitCode != 0
+	stillGrowing := sampled && trend.Growing() && trend.Now > s.peak.Bytes/10*9   // within 10% of the peak
+	oversized := s.limit > saturated(s.peak.Bytes, files)/2*3 && enough < s.limit // over 1.5 times the peak plus page cache
+	demandKnown := settingsKnown && filesKnown && !lastRunFailed
 	if demandKnown && oversized && !stillGrowing {
 		s.lowerLimit = enough
 	}
@@ -85,11 +85,13 @@ func filesInUse(g cgroup.Group, processes []profile.Process, limit uint64) (uint
 	files = saturated(files, entries)
 	reread, _ := stat.Get("workingset_refault_file")
 	legacyReread, _ := stat.Get("workingset_refault")
-	return files, max(reread, legacyReread) < limit/memcg.PageSize/10
+	cacheFits := max(reread, legacyReread) < limit/memcg.PageSize/10 // evicted pages that were read again are under 10% of the limit
+	return files, cacheFits
 }
 
-// limitNeededBySettings returns the limit that a program's own settings require, although it may not have used that much yet. It is false
-// if the settings were not read, or would shrink with the limit.
+// limitNeededBySettings returns the limit that a program's settings require, even if it has not used that much yet. It returns false if
+// that cannot be known: the settings were not read or would shrink with the limit, the pod has memory-backed volumes, or the program is
+// PostgreSQL.
 func limitNeededBySettings(p *profile.Profile, limit, peak uint64) (uint64, bool) {
 	name := p.Runtime.Name
 	if len(exits.MemoryVolumes(p.Pod)) > 0 || name == program.PostgreSQL {
@@ -100,21 +102,24 @@ func limitNeededBySettings(p *profile.Profile, limit, peak uint64) (uint64, bool
 		if name == program.JVM { // the heap may still be untouched, so the whole peak may be off-heap memory
 			offHeap = max(offHeap, peak)
 		}
-		return max(memsize.WithHeadroom(heap.Bytes), memsize.RoundUp(saturated(heap.Bytes, offHeap))), !heap.FollowsLimit() && heap.Flag != nil
+		needed := max(memsize.WithHeadroom(heap.Bytes), memsize.RoundUp(saturated(heap.Bytes, offHeap)))
+		heapIsFixed := !heap.FollowsLimit() && heap.Flag != nil
+		return needed, heapIsFixed
 	}
 	floor := uint64(0)
 	if cache, presence := p.Flag(program.CacheMax); presence == profile.Set {
-		floor = memsize.RoundUp(cache.Bytes / 2 * 3)
+		floor = memsize.RoundUp(cache.Bytes / 2 * 3) // the configured cache size plus 50%
 	}
-	if name == program.Redis { // the next snapshot may double it
+	if name == program.Redis { // a Redis snapshot can double the usage
 		return max(floor, memsize.RoundUp(2*peak)), true
 	}
 	s, sized := p.MemorySizing()
 	if hasPool := sized && s.FillsByDesign && s.Role != program.HeapMax; hasPool && floor == 0 { // a pool of unknown size may not be full yet
 		return 0, false
 	}
-	// The default heap of Node.js follows the limit down to 256Mi.
-	return floor, name != program.NodeJS || peak < 200*memsize.Mi
+	// The default heap of Node.js shrinks with the limit, but not below 256Mi, so only a small peak is certain to fit.
+	heapMayShrink := name == program.NodeJS && peak >= 200*memsize.Mi
+	return floor, !heapMayShrink
 }
 
 // addTo adds the peak to a finding, and the lower limit if one is recommended.
@@ -169,7 +174,8 @@ func describeSizing(pod *facts.Pod, f *check.Finding) {
 	}
 }
 
-// limitRaisedSinceKill reports whether the container's limit is at least 1.5 times that of its last kill.
+// limitRaisedSinceKill reports whether the container's limit is now at least 1.5 times that of its last kill, and it has not exited again
+// since that kill.
 func limitRaisedSinceKill(v oomVerdict) bool {
 	s := v.container.Status
 	end := v.container.End()

@@ -24,23 +24,8 @@ func LowerLimitFixes(pod *facts.Pod, demands []watch.Demand) []check.Remedy {
 	}
 	var all []saving
 	for _, d := range demands {
-		p := profile.ForContainerName(pod, d.Container)
-		container := p.Container
-		files := d.Cache
-		counted := true
-		cacheStable := d.WatchedFor == 0
-		limit := memsize.Bytes(container.Resources.Limits)
-		if s, ok := measureLimitSizing(pod, container); ok {
-			g, _ := pod.ContainerGroup(container.Name)
-			files, counted = filesInUse(g, p.Processes, limit)
-			cacheStable = isPageCacheStable(pod, g)
-			d.Peak = max(d.Peak, s.peak.Bytes)
-			files = max(files, d.Cache)
-		}
-		floor, known := limitNeededBySettings(p, limit, d.Peak)
-		enough := max(sufficientLimit(d.Peak, files, floor, cacheStable), memsize.WithHeadroom(d.FailedLimit))
-		if oversized := limit > d.Peak/2*3 && enough < limit; known && counted && oversized {
-			all = append(all, saving{limit - enough, lowerLimitAfterWatchFix(pod, container, d, enough)})
+		if r, savedBytes, ok := lowerLimitForDemand(pod, d); ok {
+			all = append(all, saving{savedBytes, r})
 		}
 	}
 	slices.SortStableFunc(all, func(left, right saving) int { return cmp.Compare(right.bytes, left.bytes) })
@@ -51,6 +36,32 @@ func LowerLimitFixes(pod *facts.Pod, demands []watch.Demand) []check.Remedy {
 	return out
 }
 
+// lowerLimitForDemand returns the fix that lowers a container's limit to its measured demand, and the bytes that it saves. It returns false
+// if the full demand is unknown, or if the limit is at most 1.5 times the peak.
+func lowerLimitForDemand(pod *facts.Pod, d watch.Demand) (r check.Remedy, savedBytes uint64, ok bool) {
+	p := profile.ForContainerName(pod, d.Container)
+	container := p.Container
+	files := d.Cache
+	filesKnown := true
+	cacheStable := d.WatchedFor == 0 // the demand is that of one whole run
+	limit := memsize.Bytes(container.Resources.Limits)
+	if s, running := measureLimitSizing(pod, container); running { // add what its cgroup shows now
+		g, _ := pod.ContainerGroup(container.Name)
+		files, filesKnown = filesInUse(g, p.Processes, limit)
+		cacheStable = isPageCacheStable(pod, g)
+		d.Peak = max(d.Peak, s.peak.Bytes)
+		files = max(files, d.Cache)
+	}
+	floor, settingsKnown := limitNeededBySettings(p, limit, d.Peak)
+	enough := max(sufficientLimit(d.Peak, files, floor, cacheStable), memsize.WithHeadroom(d.FailedLimit))
+	oversized := limit > d.Peak/2*3 && enough < limit
+	if !settingsKnown || !filesKnown || !oversized {
+		return check.Remedy{}, 0, false
+	}
+	return lowerLimitAfterWatchFix(pod, container, d, enough), limit - enough, true
+}
+
+// lowerLimitAfterWatchFix returns the fix that lowers a limit to enough, with a warning that the peak covers only one run or one watch.
 func lowerLimitAfterWatchFix(pod *facts.Pod, container facts.Container, d watch.Demand, enough uint64) check.Remedy {
 	r := lowerLimitFix(pod, container, d.Peak, enough)
 	if pod.Workload() == nil && !container.Running() { // its command would run the pod again
@@ -63,8 +74,8 @@ func lowerLimitAfterWatchFix(pod *facts.Pod, container facts.Container, d watch.
 	return memsize.WithSideEffect(r, "The peak covers only a watch of %s, so wait until the workload has seen its highest load.", check.Duration(d.WatchedFor))
 }
 
-// sufficientLimit returns a limit that is enough for a peak and for the files in use. A limit below those files causes thrashing instead of
-// a kill, so they count twice unless the page cache is stable.
+// sufficientLimit returns a limit that holds the peak and the page cache in use, and is at least floor and 32Mi. Too little room for page
+// cache causes thrashing instead of a kill, so it counts twice, or 1.25 times if it is stable.
 func sufficientLimit(peak, files, floor uint64, cacheStable bool) uint64 {
 	spare := files
 	if cacheStable {

@@ -32,19 +32,26 @@ func unexplainedSIGKILLFinding(pod *facts.Pod, container facts.Container, end *c
 		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Summary: "Check the kernel log for an OOM kill and the limit that caused it.", Steps: nodefix.ReadOOMKills(pod.Node)})
 	}
 	if kubeletMayHaveStopped(pod, container) || oomOf(pod).logWouldShow(end) {
-		return f
+		return f // there is no reason to suspect a missed OOM kill
 	}
+	addSuspectedOOMCause(pod, container, end, &f)
+	return f
+}
+
+// addSuspectedOOMCause updates the finding for an unexplained SIGKILL to say that it was most likely an OOM kill. If the node has free
+// memory, and the container has no limit or stayed well below it, an OOM kill is only named as a possible cause.
+func addSuspectedOOMCause(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated, f *check.Finding) {
 	const otherSenders = "a user or process on the node"
 	lowMemoryEvidence, nodeLow := nodeLowOnMemory(pod, end)
-	peak, peakEvidence, below := peakBelowLimit(pod, container)
-	if below && !nodeLow {
+	peak, peakEvidence, peakIsLow := peakBelowLimit(pod, container)
+	if peakIsLow && !nodeLow {
 		f.Figures = append(f.Figures, peak)
 		f.Because = append(f.Because, peakEvidence)
 	}
-	if !nodeLow && (below || hasNoLimit(pod, container)) {
+	if !nodeLow && (peakIsLow || hasNoLimit(pod, container)) {
 		f.Figures = append(f.Figures, report.FigureCause.Row("possibly the node ran out of memory, or the signal came from "+otherSenders))
 		f.CapCause(report.Possible)
-		return f
+		return
 	}
 	f.Cap(report.Likely)
 	f.Summary = fmt.Sprintf("Container %s was terminated by SIGKILL (exit code 137) at %s. It has no liveness or startup probe and the pod was not stopped, so the runtime most likely missed an OOM kill. Otherwise the signal came from %s.",
@@ -62,7 +69,6 @@ func unexplainedSIGKILLFinding(pod *facts.Pod, container facts.Container, end *c
 		f.Remedies = append(f.Remedies, raise)
 	}
 	f.Figures = append(f.Figures, report.FigureNote.Row(otherSenders+" could also have sent the signal; no failed probe or pod deletion explains it"))
-	return f
 }
 
 // logWouldShow reports whether the kernel log would have an OOM kill at a container's exit. A quiet kernel logs nothing, so a
@@ -73,7 +79,8 @@ func (e oomEvidence) logWouldShow(end *corev1.ContainerStateTerminated) bool {
 	return e.covers(end) || (complete && startsBeforeRun)
 }
 
-// nodeLowOnMemory reports that the node has almost no memory available, within an hour of a container's exit.
+// nodeLowOnMemory reports whether the node has the MemoryPressure condition or less than 5% of its memory available. It returns false if
+// the container exited more than an hour before the snapshot.
 func nodeLowOnMemory(pod *facts.Pod, end *corev1.ContainerStateTerminated) (report.Evidence, bool) {
 	if pod.Snap.Manifest().CapturedAt.Sub(end.FinishedAt.Time) > time.Hour {
 		return report.Evidence{}, false

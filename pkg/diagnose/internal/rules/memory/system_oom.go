@@ -34,7 +34,8 @@ func overreportsSystemOOM(n *facts.Node) bool {
 	return (err == nil && major >= 5) || strings.Contains(release, ".el8")
 }
 
-// limitFromSystemOOM sets the verdict's limit from a SystemOOM event at the time of the container's exit.
+// limitFromSystemOOM sets the verdict's limit from a SystemOOM event at the time of the container's exit. The event means a node OOM,
+// unless this kubelet also sends it for kills at limits and the container has a limit that it can reach.
 func limitFromSystemOOM(pod *facts.Pod, v *oomVerdict) {
 	v.limit = limitNode
 	v.confidence = report.Likely
@@ -83,6 +84,7 @@ func limitFromSimultaneousKills(pod *facts.Pod, v *oomVerdict) bool {
 	workloads := map[workload.Subject]bool{}
 	var because []report.Evidence
 	for _, o := range containersOOMKilledAt(pod.Node, end.FinishedAt.Time) {
+		// Containers that ran for less than 10 minutes may have started together.
 		young := slices.ContainsFunc(facts.ContainersOf(o.Pod), func(container facts.Container) bool {
 			return container.Name == o.Container && container.End() != nil && container.End().FinishedAt.Sub(container.End().StartedAt.Time) < 10*time.Minute
 		})

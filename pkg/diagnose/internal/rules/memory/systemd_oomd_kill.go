@@ -38,7 +38,7 @@ const oomdSlack = 10 * time.Second
 func systemdOOMDKill(pod *facts.Pod) []check.Finding {
 	last := map[string]oomdKill{}
 	for _, k := range oomdKills(pod) {
-		if old, ok := last[k.container]; !ok || k.Cause != "" || old.Cause == "" {
+		if old, ok := last[k.container]; !ok || k.Cause != "" || old.Cause == "" { // keep the latest, but prefer one that has a cause
 			last[k.container] = k
 		}
 	}
@@ -58,33 +58,58 @@ func oomdKills(pod *facts.Pod) []oomdKill {
 	}
 	var out []oomdKill
 	for _, k := range pod.UserKills() {
-		if k.Killer == kernlog.EarlyOOM {
-			if name, ok := containerKilledByEarlyOOM(pod, k); ok {
-				out = append(out, oomdKill{UserKill: k, container: name})
-			}
-			continue
+		for _, name := range containersHitByUserKill(pod, k) {
+			out = append(out, oomdKill{UserKill: k, container: name})
 		}
-		if (k.Killer == kernlog.UnitOOM && unitContainsNode(pod, k.Cgroup)) || isAncestorCgroup(pod, k.Cgroup) {
-			for _, candidate := range pod.Containers() {
-				if end := candidate.End(); end != nil && end.ExitCode == exits.SIGKILL && end.Reason != facts.ReasonOOMKilled && k.Time.HasWall && check.AbsDuration(end.FinishedAt.Sub(k.Time.Wall)) <= oomdSlack {
-					out = append(out, oomdKill{UserKill: k, container: candidate.Name})
-				}
-			}
-			continue
-		}
-		info := cgroup.ParsePath(k.Cgroup)
-		id := info.ContainerID
-		if id == "" {
-			id, _, _ = cgroup.ParseContainerDir(path.Base(k.Cgroup)) // systemd names the unit alone
-		}
-		name, known := pod.ContainerOfID(id)
-		if info.PodUID != pod.UID && !known {
-			continue
-		}
-		out = append(out, oomdKill{UserKill: k, container: name})
 	}
 	slices.SortStableFunc(out, func(left, right oomdKill) int { return left.Time.Wall.Compare(right.Time.Wall) })
 	return out
+}
+
+// containersHitByUserKill returns the names of the pod's containers that a user-space kill ended. The name "" stands for the pod, if the
+// killed cgroup belongs to it but to no known container.
+func containersHitByUserKill(pod *facts.Pod, k facts.UserKill) []string {
+	if k.Killer == kernlog.EarlyOOM {
+		if name, ok := containerKilledByEarlyOOM(pod, k); ok {
+			return []string{name}
+		}
+		return nil
+	}
+	killedAbovePod := (k.Killer == kernlog.UnitOOM && unitContainsNode(pod, k.Cgroup)) || isAncestorCgroup(pod, k.Cgroup)
+	if killedAbovePod {
+		return containersSIGKILLedWith(pod, k)
+	}
+	info := cgroup.ParsePath(k.Cgroup)
+	id := info.ContainerID
+	if id == "" {
+		id, _, _ = cgroup.ParseContainerDir(path.Base(k.Cgroup)) // systemd logs the unit without its path
+	}
+	name, known := pod.ContainerOfID(id)
+	if info.PodUID != pod.UID && !known {
+		return nil
+	}
+	return []string{name}
+}
+
+// containersSIGKILLedWith returns the names of the containers that exited by SIGKILL at the time of a user-space kill, and are not reported
+// as OOMKilled.
+func containersSIGKILLedWith(pod *facts.Pod, k facts.UserKill) []string {
+	var names []string
+	for _, container := range pod.Containers() {
+		end := container.End()
+		if end == nil || end.ExitCode != exits.SIGKILL || end.Reason == facts.ReasonOOMKilled {
+			continue
+		}
+		if exitedAtUserKill(end, k) {
+			names = append(names, container.Name)
+		}
+	}
+	return names
+}
+
+// exitedAtUserKill reports whether a kill has a time, and an exit is within [oomdSlack] of it.
+func exitedAtUserKill(end *corev1.ContainerStateTerminated, k facts.UserKill) bool {
+	return k.Time.HasWall && check.AbsDuration(end.FinishedAt.Sub(k.Time.Wall)) <= oomdSlack
 }
 
 // isAncestorCgroup reports whether group is the kubepods cgroup, or that of the pod's QoS class.
@@ -108,8 +133,11 @@ func unitContainsNode(pod *facts.Pod, unit string) bool {
 func containerKilledByEarlyOOM(pod *facts.Pod, kill facts.UserKill) (string, bool) {
 	for _, container := range pod.Containers() {
 		end := container.End()
-		if end == nil || !kill.Time.HasWall || (end.ExitCode != 137 && end.ExitCode != 143) || end.Reason == facts.ReasonOOMKilled ||
-			check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall)) > oomdSlack {
+		if end == nil || end.Reason == facts.ReasonOOMKilled {
+			continue
+		}
+		bySignal := end.ExitCode == 137 || end.ExitCode == 143 // SIGKILL or SIGTERM
+		if !bySignal || !exitedAtUserKill(end, kill) {
 			continue
 		}
 		if _, explained := findSIGKILLSender(pod, container, end); !explained {
@@ -131,10 +159,6 @@ func oomdFinding(pod *facts.Pod, kill oomdKill) check.Finding {
 		at = " at " + check.UTC(kill.Time.Wall)
 	}
 	cause := kill.Cause
-	lineMeaning := "the daemon's log line"
-	if kill.Killer == kernlog.SystemdOOMD {
-		lineMeaning = "systemd's log line"
-	}
 	if cause == "" {
 		cause = "memory pressure or swap usage (the daemon's log would show which)"
 	}
@@ -145,7 +169,6 @@ func oomdFinding(pod *facts.Pod, kill oomdKill) check.Finding {
 		f.Cap(report.Possible)
 		f.Summary = fmt.Sprintf("%s exited when earlyoom killed process %d (%s)%s because of %s. The log line does not name the container, but nothing else explains the exit.", what, kill.PID, quoteName(kill.Task), at, cause)
 	}
-	line := report.Evidence{Source: "kernel:log", Field: fmt.Sprintf("line %d", kill.Line), Value: check.Clip(kill.Text), Means: lineMeaning}
 	f.Headline = fmt.Sprintf("killed by %s, not at a pod memory limit", kill.Killer)
 	if kill.Cause != "" {
 		f.Figures = append(f.Figures, report.FigureCause.Row(userKillCause(kill.Killer, kill.Cause)))
@@ -154,13 +177,32 @@ func oomdFinding(pod *facts.Pod, kill oomdKill) check.Finding {
 	if kill.Time.HasWall {
 		f.Figures = append(f.Figures, report.Figure{Kind: report.FigureKilled, Name: "killed", Text: pod.Clocks([]time.Time{kill.Time.Wall})})
 	}
+	f.Because = append(f.Because, userKillLineEvidence(kill.UserKill))
+	confirmUserKill(pod, kill, &f)
+	f.Remedies = userKillerFixes(pod.Node, kill.Killer)
+	adaptFixToTalos(pod, kill.Killer, &f)
+	return f
+}
+
+// userKillLineEvidence quotes the log line of a user-space kill.
+func userKillLineEvidence(kill facts.UserKill) report.Evidence {
+	lineMeaning := "the daemon's log line"
+	if kill.Killer == kernlog.SystemdOOMD {
+		lineMeaning = "systemd's log line"
+	}
+	line := report.Evidence{Source: "kernel:log", Field: fmt.Sprintf("line %d", kill.Line), Value: check.Clip(kill.Text), Means: lineMeaning}
 	if kill.File == "kubelet.log" {
 		line.Source = "kubelet:log"
 	}
 	if kill.Time.HasWall {
 		line.At = metav1.NewTime(kill.Time.Wall)
 	}
-	f.Because = append(f.Because, line)
+	return line
+}
+
+// confirmUserKill adds the pod's OOM kill counter and the killed containers' exits to a finding. It lowers the confidence to Likely, unless
+// the log names the container, its exit matches the kill, and the kernel counted no OOM kill.
+func confirmUserKill(pod *facts.Pod, kill oomdKill, f *check.Finding) {
 	confidence := report.Likely
 	e := oomOf(pod)
 	kills, counted := e.Slice.SubtreeCount("oom_kill")
@@ -174,14 +216,16 @@ func oomdFinding(pod *facts.Pod, kill oomdKill) check.Finding {
 		}
 	}
 	f.Cap(confidence)
-	f.Remedies = userKillerFixes(pod.Node, kill.Killer)
-	if limit, limited := pod.MemoryLimit(); kill.Killer == kernlog.TalosOOM && limited && limit > 0 {
+}
+
+// adaptFixToTalos rewords the first fix for a kill by Talos, depending on whether the pod already has a memory limit.
+func adaptFixToTalos(pod *facts.Pod, killer kernlog.Killer, f *check.Finding) {
+	if limit, limited := pod.MemoryLimit(); killer == kernlog.TalosOOM && limited && limit > 0 {
 		f.Remedies[0].Summary = "Find the source of memory pressure on the node. An OOMConfig document in the machine configuration controls when and what Talos kills."
-	} else if names := containersWithoutLimit(pod); kill.Killer == kernlog.TalosOOM && len(names) > 0 {
+	} else if names := containersWithoutLimit(pod); killer == kernlog.TalosOOM && len(names) > 0 {
 		f.ShortFix = "set limits.memory"
 		f.Remedies[0].Summary = fmt.Sprintf("Set limits.memory on %s %s. By default Talos kills only pods in which a container or init container has no memory limit.", check.Noun(len(names), "container"), check.Join(names))
 	}
-	return f
 }
 
 // userKillerFixes returns the fixes that stop a user-space OOM killer from killing the node's pods.
@@ -228,9 +272,12 @@ func exitMatchesUserKill(end *corev1.ContainerStateTerminated, kill oomdKill) bo
 	if kill.Killer == kernlog.EarlyOOM {
 		return kill.container != "" && check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall)) <= oomdSlack
 	}
-	return end.ExitCode == 137 && (strings.Contains(kill.Cgroup, cgroup.ContainerID(end.ContainerID)) ||
-		(!kill.Time.HasWall && cgroup.ParsePath(kill.Cgroup).Level == cgroup.Pod) ||
-		(kill.Time.HasWall && check.AbsDuration(end.FinishedAt.Sub(kill.Time.Wall)) <= oomdSlack))
+	if end.ExitCode != 137 { // SIGKILL
+		return false
+	}
+	namesContainer := strings.Contains(kill.Cgroup, cgroup.ContainerID(end.ContainerID))
+	undatedKillOfPod := !kill.Time.HasWall && cgroup.ParsePath(kill.Cgroup).Level == cgroup.Pod
+	return namesContainer || undatedKillOfPod || exitedAtUserKill(end, kill.UserKill)
 }
 
 // killedByOOMD reports whether systemd-oomd or another user-space OOM killer caused an exit.
@@ -238,7 +285,7 @@ func killedByOOMD(pod *facts.Pod, container facts.Container, end *corev1.Contain
 	return slices.ContainsFunc(oomdKills(pod), func(kill oomdKill) bool {
 		if !kill.Time.HasWall && kill.container == "" {
 			if _, found := findSIGKILLSender(pod, container, end); found {
-				return false // the line may be of any run
+				return false // a line without a time or a container may be about any run
 			}
 		}
 		return (kill.container == container.Name || kill.container == "") && exitMatchesUserKill(end, kill)

@@ -44,12 +44,7 @@ func nodeKernelMemory(n *Node) []check.Finding {
 	var out []check.Finding
 	for _, kind := range []kernlog.NoteKind{kernlog.PanicOnOOM, kernlog.MemoryFailure, kernlog.SlabRefused, kernlog.ZoneUsedUp, kernlog.NoLargeBlock} {
 		note, ok := last[kind]
-		transient := kind == kernlog.ZoneUsedUp || kind == kernlog.NoLargeBlock
-		oldByClock := note.Time.HasWall && n.At.Sub(note.Time.Wall) > 24*time.Hour
-		oldByUptime := note.Time.HasUptime && log.Last.Uptime-note.Time.Uptime > 24*time.Hour
-		expired := transient && (oldByClock || oldByUptime)
-		explainedByKill := kind == kernlog.ZoneUsedUp && len(log.Kills) > 0
-		if !ok || expired || explainedByKill {
+		if !ok || !isKernelNoteRelevant(n, log, note) {
 			continue
 		}
 		trouble := kernelMemoryMessages[kind]
@@ -65,17 +60,33 @@ func nodeKernelMemory(n *Node) []check.Finding {
 		out = append(out, f)
 	}
 	if len(log.NoKillable) > 0 {
-		last := log.NoKillable[len(log.NoKillable)-1]
-		headline := fmt.Sprintf("memory ran out %s where the kernel may kill no process", check.Times(uint64(len(log.NoKillable))))
-		f := check.NewFinding(report.NodeImpaired, report.Likely, n.Subject(), "By the node's kernel log, "+headline+".",
-			report.Evidence{Source: "kernel:log", Field: fmt.Sprintf("line %d", last.Line), Value: "Out of memory and no killable processes", Means: last.OOMMemcg})
-		// This is a problem of one container, not of the node.
-		f.Severity = report.Info
-		f.Headline = headline
-		f.Reason = "NoKillableProcess"
-		diagnosis.MarkAge(n.Node, &f, last.Time.Wall)
-		f.Remedies = []check.Remedy{{Summary: "Raise the limit of the cgroup that the kernel's report names: its processes have oom_score_adj -1000, and hang at it.", Steps: nodefix.ReadOOMKills(n.Node)}}
-		out = append(out, f)
+		out = append(out, noKillableProcessFinding(n, log))
 	}
 	return out
+}
+
+// isKernelNoteRelevant reports whether a memory message is worth a finding. A transient shortage expires after a day, and exhausted memory
+// is not reported separately if the log has an OOM kill.
+func isKernelNoteRelevant(n *Node, log kernlog.Log, note kernlog.Note) bool {
+	transient := note.Kind == kernlog.ZoneUsedUp || note.Kind == kernlog.NoLargeBlock
+	oldByClock := note.Time.HasWall && n.At.Sub(note.Time.Wall) > 24*time.Hour
+	oldByUptime := note.Time.HasUptime && log.Last.Uptime-note.Time.Uptime > 24*time.Hour
+	expired := transient && (oldByClock || oldByUptime)
+	explainedByKill := note.Kind == kernlog.ZoneUsedUp && len(log.Kills) > 0
+	return !expired && !explainedByKill
+}
+
+// noKillableProcessFinding returns the finding for a log in which memory ran out and the kernel found no process that it may kill.
+func noKillableProcessFinding(n *Node, log kernlog.Log) check.Finding {
+	last := log.NoKillable[len(log.NoKillable)-1]
+	headline := fmt.Sprintf("memory ran out %s where the kernel may kill no process", check.Times(uint64(len(log.NoKillable))))
+	f := check.NewFinding(report.NodeImpaired, report.Likely, n.Subject(), "By the node's kernel log, "+headline+".",
+		report.Evidence{Source: "kernel:log", Field: fmt.Sprintf("line %d", last.Line), Value: "Out of memory and no killable processes", Means: last.OOMMemcg})
+	// This is a problem of one container, not of the node.
+	f.Severity = report.Info
+	f.Headline = headline
+	f.Reason = "NoKillableProcess"
+	diagnosis.MarkAge(n.Node, &f, last.Time.Wall)
+	f.Remedies = []check.Remedy{{Summary: "Raise the limit of the cgroup that the kernel's report names: its processes have oom_score_adj -1000, and hang at it.", Steps: nodefix.ReadOOMKills(n.Node)}}
+	return f
 }

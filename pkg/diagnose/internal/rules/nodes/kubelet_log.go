@@ -173,16 +173,8 @@ type logReader struct {
 
 // read parses one log line, in klog or logrus format, and updates the reader's state.
 func (r *logReader) read(line string) {
-	text := strings.TrimSpace(line)
-	severity := ""
-	if m := logrusLine().FindStringSubmatch(text); m != nil {
-		severity = map[string]string{"fatal": "F", "FATA": "F", "error": "E", "ERRO": "E"}[m[1]+m[2]]
-		text = m[3]
-		if quoted, err := strconv.QuotedPrefix(text); err == nil {
-			text, _ = strconv.Unquote(quoted)
-		}
-	}
-	header := facts.KlogHead().FindStringSubmatchIndex(text)
+	text, severity := unwrapLogrusLine(line)
+	header := facts.KlogHead().FindStringSubmatchIndex(text) // the submatches are the severity letter and the time
 	if header != nil {
 		severity = text[header[2]:header[3]]
 		if at, err := time.Parse("0102 15:04:05", text[header[4]:header[5]]); err == nil {
@@ -193,11 +185,27 @@ func (r *logReader) read(line string) {
 	r.readAPIError(text, line)
 	r.readExitError(text, line, severity, header)
 	r.readService(text, line)
-	if header != nil && (severity == "E" || severity == "F") {
-		r.log.lastError = strings.TrimSpace(text[header[1]:])
-	} else if header == nil && (severity == "E" || severity == "F") {
-		r.log.lastError = text
+	if severity != "E" && severity != "F" {
+		return
 	}
+	r.log.lastError = text
+	if header != nil {
+		r.log.lastError = strings.TrimSpace(text[header[1]:])
+	}
+}
+
+// unwrapLogrusLine returns the message of a logrus line and, for an error or a fatal error, the klog severity letter "E" or "F". Any other
+// line is only trimmed.
+func unwrapLogrusLine(line string) (text, severity string) {
+	text = strings.TrimSpace(line)
+	if m := logrusLine().FindStringSubmatch(text); m != nil {
+		severity = map[string]string{"fatal": "F", "FATA": "F", "error": "E", "ERRO": "E"}[m[1]+m[2]]
+		text = m[3]
+		if quoted, err := strconv.QuotedPrefix(text); err == nil {
+			text, _ = strconv.Unquote(quoted)
+		}
+	}
+	return text, severity
 }
 
 // readHealth records whether a log line shows that the kubelet started, that the node became Ready, or why it is not ready.
@@ -222,6 +230,12 @@ func (r *logReader) readHealth(text, line string) {
 		r.log.network = logEntry{}
 		r.log.running = true
 	}
+	r.readNotReadyCause(text, line)
+}
+
+// readNotReadyCause records why the node cannot run pods, if the log line says so. It counts as a network problem only if the message does
+// not also blame the container runtime.
+func (r *logReader) readNotReadyCause(text, line string) {
 	for _, phrase := range notReadyPhrases {
 		i := strings.Index(text, phrase)
 		if i < 0 {
@@ -271,7 +285,8 @@ var podFromAPI = lazyregexp.New(`SyncLoop (?:ADD" source="api" pods=\[[^\]]|\(AD
 // readAPIError looks for errors that keep the kubelet from reaching the API server.
 func (r *logReader) readAPIError(text, line string) {
 	line = strings.TrimSpace(line)
-	if strings.Contains(text, startedPhrases[0]) || strings.Contains(text, startedPhrases[1]) || podFromAPI().MatchString(text) {
+	nodeRegistered := strings.Contains(text, startedPhrases[0]) || strings.Contains(text, startedPhrases[1])
+	if nodeRegistered || podFromAPI().MatchString(text) { // the kubelet reaches the API server again
 		r.log.apiError = logEntry{}
 	}
 	// With a wrong node name this error is permanent. With the right one, it appears until the node is registered.
@@ -326,21 +341,9 @@ func (r *logReader) readExitError(text, line, severity string, header []int) {
 	if m := legacyExitError().FindStringSubmatch(text); m != nil {
 		setExitCause(m[1])
 	}
-	matchedPhrase := false
-	for _, phrase := range exitPhrases {
-		if i := strings.Index(text, phrase); i >= 0 {
-			setExitCause(restoreTruncated(extractError(text, i+len(phrase)), r.previousError))
-			matchedPhrase = true
-			break
-		}
-	}
-	for _, phrase := range embeddedFatalPhrases {
-		if i := strings.Index(text, phrase); i >= 0 && !matchedPhrase {
-			setExitCause(text[i:])
-			matchedPhrase = true
-		}
-	}
-	if severity == "F" && !matchedPhrase { // a fatal line is the last one before the exit
+	if message, ok := exitErrorAtPhrase(text, r.previousError); ok {
+		setExitCause(message)
+	} else if severity == "F" { // a fatal line is the last one before the exit
 		if header != nil {
 			text = text[header[1]:]
 		}
@@ -349,6 +352,29 @@ func (r *logReader) readExitError(text, line, severity string, header []int) {
 	if m := flagUnknown().FindStringSubmatch(text); m != nil {
 		setExitCause(m[1] + m[2])
 	}
+	r.preferSpecificCause(text)
+	if _, field, ok := strings.Cut(text, `err="`); ok && !strings.HasSuffix(text, ">") {
+		r.previousError = strings.TrimSuffix(field, `"`) // completes a later line that a pager cut off with ">"
+	}
+}
+
+// exitErrorAtPhrase returns the exit error in a log line that has one of the known phrases. previousError completes a truncated error.
+func exitErrorAtPhrase(text, previousError string) (string, bool) {
+	for _, phrase := range exitPhrases {
+		if i := strings.Index(text, phrase); i >= 0 {
+			return restoreTruncated(extractError(text, i+len(phrase)), previousError), true
+		}
+	}
+	for _, phrase := range embeddedFatalPhrases {
+		if i := strings.Index(text, phrase); i >= 0 {
+			return text[i:], true
+		}
+	}
+	return "", false
+}
+
+// preferSpecificCause remembers a specific cause in a log line, and uses it in place of the vague exit error that follows such a cause.
+func (r *logReader) preferSpecificCause(text string) {
 	for _, pattern := range specificCauses {
 		if m := pattern().FindStringSubmatch(text); m != nil {
 			r.reason = strings.TrimSpace(m[1])
@@ -356,9 +382,6 @@ func (r *logReader) readExitError(text, line, severity string, header []int) {
 	}
 	if r.reason != "" && (strings.HasPrefix(r.log.exitCause.message, "[cpumanager] static policy invalid state,") || strings.Contains(r.log.exitCause.message, "unable to load bootstrap kubeconfig")) {
 		r.log.exitCause.message = r.reason
-	}
-	if _, field, ok := strings.Cut(text, `err="`); ok && !strings.HasSuffix(text, ">") {
-		r.previousError = strings.TrimSuffix(field, `"`)
 	}
 }
 
@@ -374,7 +397,9 @@ func (r *logReader) readService(text, line string) {
 			r.stopped = logEntry{strings.TrimSpace("it was stopped " + m[1]), line, 1}
 		}
 	}
-	for i, pattern := range systemdExitMessages[:len(systemdExitMessages)-max(r.servicePriority-1, 0)] {
+	// The patterns are sorted by falling priority. Only one that is at least as specific as the recorded message can replace it.
+	lessSpecificCount := max(r.servicePriority-1, 0)
+	for i, pattern := range systemdExitMessages[:len(systemdExitMessages)-lessSpecificCount] {
 		m := pattern().FindStringSubmatch(text)
 		if m == nil || cleanExit().MatchString(m[1]) {
 			continue
@@ -412,8 +437,14 @@ func restoreTruncated(message, previousError string) string {
 	if !ok {
 		return message
 	}
-	if i := strings.LastIndex(truncated, ": ") + 2; i >= 2 && len(truncated) > i && strings.HasPrefix(previousError, truncated[i:]) {
-		return truncated[:i] + previousError
+	separator := strings.LastIndex(truncated, ": ")
+	if separator < 0 {
+		return message
+	}
+	wrappers := truncated[:separator+len(": ")]
+	innermost := truncated[len(wrappers):]
+	if innermost != "" && strings.HasPrefix(previousError, innermost) {
+		return wrappers + previousError
 	}
 	return message
 }
@@ -429,11 +460,7 @@ func extractError(line string, offset int) string {
 	}
 	for _, field := range []string{`err="`, `error="`} {
 		if _, rest, ok := strings.Cut(line[offset:], field); ok {
-			message = strings.TrimSuffix(strings.TrimSpace(rest), `"`)
-			// If the log was copied without its escapes, the first quote does not end the field.
-			if quoted, err := strconv.QuotedPrefix(`"` + rest); err == nil && (len(quoted) > len(rest) || rest[len(quoted)-1] == ' ') {
-				message, _ = strconv.Unquote(quoted)
-			}
+			message = unquoteLogField(rest)
 			break
 		}
 	}
@@ -441,4 +468,18 @@ func extractError(line string, offset int) string {
 		message = strings.TrimPrefix(message, prefix)
 	}
 	return strings.TrimSpace(message)
+}
+
+// unquoteLogField returns the value of a quoted log field, given the rest of the line after its opening quote. The closing quote must be
+// followed by a space or the end of the line. Otherwise the log was copied without its escapes, and the whole rest is the value.
+func unquoteLogField(rest string) string {
+	quoted, err := strconv.QuotedPrefix(`"` + rest)
+	if err == nil {
+		afterQuote := rest[len(quoted)-len(`"`):]
+		if afterQuote == "" || afterQuote[0] == ' ' {
+			value, _ := strconv.Unquote(quoted)
+			return value
+		}
+	}
+	return strings.TrimSuffix(strings.TrimSpace(rest), `"`)
 }

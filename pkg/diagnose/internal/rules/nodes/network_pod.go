@@ -22,27 +22,7 @@ func (n *Node) explainNoNetwork(f *check.Finding) {
 		n.explainCNIPodFromLog(f)
 		return
 	}
-	var localPod, pendingPod, otherNodePod *corev1.Pod
-	var localProblem string
-	sawKubeSystem := false
-	for i := range pods {
-		p := &pods[i]
-		sawKubeSystem = sawKubeSystem || p.Namespace == metav1.NamespaceSystem
-		if !facts.IsNetworkPlugin(p) || !facts.IsActivePod(p) {
-			continue
-		}
-		problem := facts.DescribePodProblem(p)
-		moreRelevant := localPod == nil || (localProblem == "" && problem != "")
-		switch {
-		case p.Spec.NodeName == n.Name && moreRelevant:
-			localPod = p
-			localProblem = problem
-		case p.Spec.NodeName == "" && targetsNode(p, n.Name):
-			pendingPod = p
-		case p.Spec.NodeName != "" && p.Spec.NodeName != n.Name:
-			otherNodePod = p
-		}
-	}
+	found := findNetworkPluginPods(pods, n.Name)
 	addPodEvidence := func(p *corev1.Pod, text, field, means string) {
 		name := p.Namespace + "/" + p.Name
 		f.Figures = append([]report.Figure{{Name: "pod", Text: check.Truncate(name+" "+text, 200)}}, f.Figures...)
@@ -50,37 +30,71 @@ func (n *Node) explainNoNetwork(f *check.Finding) {
 	}
 	allPodsListed := n.Snap.Partial("cluster/pods.json") == nil
 	switch {
-	case localPod != nil && localProblem != "":
+	case found.local != nil && found.localProblem != "":
 		f.Headline = "it has no pod network, for its network plugin does not work"
-		addPodEvidence(localPod, localProblem, "status.containerStatuses", "the node's network plugin pod")
-		f.Remedies = []check.Remedy{{Summary: "Diagnose that pod. The node becomes Ready once it works.", Steps: change.ExplainPod(localPod.Namespace, localPod.Name)}}
-	case localPod != nil:
+		addPodEvidence(found.local, found.localProblem, "status.containerStatuses", "the node's network plugin pod")
+		f.Remedies = []check.Remedy{{Summary: "Diagnose that pod. The node becomes Ready once it works.", Steps: change.ExplainPod(found.local.Namespace, found.local.Name)}}
+	case found.local != nil:
 		f.Headline = "it has no pod network, though its network plugin runs"
-		addPodEvidence(localPod, "is ready", "status.containerStatuses", "the node's network plugin pod")
+		addPodEvidence(found.local, "is ready", "status.containerStatuses", "the node's network plugin pod")
 		f.Remedies = []check.Remedy{{Summary: "Delete the plugin's pod, so that it rewrites its configuration in /etc/cni/net.d. If the files exist, restart the container runtime.",
-			Steps: change.Delete(change.Pod(localPod.Namespace, localPod.Name)), Cautions: report.Warn(report.CautionAvailability, "Its DaemonSet recreates the pod; until then new pods get no network.")}}
-	case pendingPod != nil:
-		reason := unschedulableMessage(pendingPod)
+			Steps: change.Delete(change.Pod(found.local.Namespace, found.local.Name)), Cautions: report.Warn(report.CautionAvailability, "Its DaemonSet recreates the pod; until then new pods get no network.")}}
+	case found.pending != nil:
+		reason := unschedulableMessage(found.pending)
 		f.Headline = "its network plugin does not get onto it"
-		addPodEvidence(pendingPod, "waits: "+reason, "status.conditions[PodScheduled]", "the node's network plugin pod")
-		f.Remedies = []check.Remedy{{Summary: "Check why that pod is not scheduled. The node becomes Ready once it runs.", Steps: change.ExplainPod(pendingPod.Namespace, pendingPod.Name)}}
+		addPodEvidence(found.pending, "waits: "+reason, "status.conditions[PodScheduled]", "the node's network plugin pod")
+		f.Remedies = []check.Remedy{{Summary: "Check why that pod is not scheduled. The node becomes Ready once it runs.", Steps: change.ExplainPod(found.pending.Namespace, found.pending.Name)}}
 	case n.log().cniPod.found():
 		n.explainCNIPodFromLog(f)
-	case otherNodePod != nil && allPodsListed && n.PodsErr == nil:
-		owner := metav1.GetControllerOfNoCopy(otherNodePod).Name
+	case found.onOtherNode != nil && allPodsListed && n.PodsErr == nil:
+		owner := metav1.GetControllerOfNoCopy(found.onOtherNode).Name
 		f.Headline = "its network plugin has no pod on it"
-		addPodEvidence(otherNodePod, "runs on "+otherNodePod.Spec.NodeName, "metadata.ownerReferences", "the network plugin's pod of another node")
+		addPodEvidence(found.onOtherNode, "runs on "+found.onOtherNode.Spec.NodeName, "metadata.ownerReferences", "the network plugin's pod of another node")
 		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Check why the DaemonSet %s leaves the node out: its nodeSelector, its affinity, or a taint that it does not tolerate.", owner),
-			Steps: change.Inspect(otherNodePod.Namespace, "describe", "daemonset", owner)}}
-	case sawKubeSystem && allPodsListed && n.PodsErr == nil:
+			Steps: change.Inspect(found.onOtherNode.Namespace, "describe", "daemonset", owner)}}
+	case found.sawKubeSystem && allPodsListed && n.PodsErr == nil:
 		if !n.noneReady() {
-			return
+			return // the cluster may have a plugin that runs without pods
 		}
 		f.Reason = "NoNetworkPlugin"
 		f.ShortFix = "install a network plugin"
 		f.Headline = "it has no pod network, for the cluster has no network plugin"
 		f.Remedies = []check.Remedy{{Summary: "Install a network plugin, such as Flannel, Calico or Cilium: kubeadm brings none. The nodes are ready a minute later."}}
 	}
+}
+
+// networkPluginPods are the active pods of a CNI plugin, as seen from one node.
+type networkPluginPods struct {
+	local        *corev1.Pod // runs on the node
+	localProblem string      // why local does not work, or ""
+	pending      *corev1.Pod // targets the node, but is not scheduled
+	onOtherNode  *corev1.Pod
+	// sawKubeSystem is true if any pod of kube-system was listed, so that a plugin there would have been found.
+	sawKubeSystem bool
+}
+
+// findNetworkPluginPods finds the CNI plugin's pods on a node, pending for it and on other nodes. On the node, it prefers a failing pod.
+func findNetworkPluginPods(pods []corev1.Pod, node string) networkPluginPods {
+	var found networkPluginPods
+	for i := range pods {
+		p := &pods[i]
+		found.sawKubeSystem = found.sawKubeSystem || p.Namespace == metav1.NamespaceSystem
+		if !facts.IsNetworkPlugin(p) || !facts.IsActivePod(p) {
+			continue
+		}
+		problem := facts.DescribePodProblem(p)
+		moreRelevant := found.local == nil || (found.localProblem == "" && problem != "")
+		switch {
+		case p.Spec.NodeName == node && moreRelevant:
+			found.local = p
+			found.localProblem = problem
+		case p.Spec.NodeName == "" && targetsNode(p, node):
+			found.pending = p
+		case p.Spec.NodeName != "" && p.Spec.NodeName != node:
+			found.onOtherNode = p
+		}
+	}
+	return found
 }
 
 // explainCNIPodFromLog rewrites f to name the failing CNI pod that the kubelet log mentions. It does nothing if the log mentions none.

@@ -106,23 +106,7 @@ func nodeCordoned(n *Node) []check.Finding {
 	f.Remedies = []check.Remedy{{Summary: "Uncordon the node if it can accept pods again. Only the audit log shows who cordoned it; a drain does that too.", Steps: change.Uncordon(n.Name)}}
 	program, key, state := n.cordonedBy()
 	if program != "" {
-		f.Reason = reasonCordonedByController
-		f.Key = key
-		f.ShortFix = "wait for the controller"
-		f.Figures = append(f.Figures, report.FigureCause.Row("cordoned by "+program))
-		if key != "" {
-			f.Because = append(f.Because, n.APIEvidence("metadata["+key+"]", check.Clip(state), "it is at work there"))
-		}
-		f.Remedies[0] = check.Remedy{Action: report.ActionWait, Summary: "That controller uncordons or removes the node itself. If it takes long, check its log for a pod that cannot be evicted."}
-		if p := n.upgradePod(); key == "" && p != nil && p.Status.Phase == corev1.PodFailed {
-			f.Figures = append(f.Figures, report.Figure{Name: "failing", Text: check.Truncate(p.Namespace+"/"+p.Name, 150)})
-			f.Remedies[0] = check.Remedy{Summary: "Check why the upgrade fails there: the node is uncordoned when it succeeds. If its plan is gone, uncordon the node yourself.",
-				Steps: change.Inspect(p.Namespace, "logs", p.Name, "--all-containers", "--tail", "50")}
-		}
-		if reason := n.Object.Annotations["machineconfiguration.openshift.io/reason"]; state == "Degraded" && reason != "" {
-			f.Figures = append(f.Figures, report.Figure{Name: "failing", Text: check.Truncate(reason, 150)})
-			f.Remedies[0] = check.Remedy{Summary: "Fix the error that the operator reports. It retries, and then uncordons the node.", Steps: change.Inspect("", "get", "machineconfigpools")}
-		}
+		describeControllerCordon(n, &f, program, key, state)
 	}
 	if events := n.EventsOf(func(e *corev1.Event) bool { return e.InvolvedObject.Kind == "Node" && e.InvolvedObject.Name == n.Name }, "NodeNotSchedulable"); len(events) > 0 {
 		last := events[len(events)-1]
@@ -142,6 +126,28 @@ func nodeCordoned(n *Node) []check.Finding {
 		f.Remedies = slices.Insert(f.Remedies, 0, check.Remedy{Action: report.ActionWait, Summary: fmt.Sprintf("A drain may be in progress: the node was cordoned %s ago.", check.Duration(max(0, n.At.Sub(n.cordonedAt()))))})
 	}
 	return []check.Finding{f}
+}
+
+// describeControllerCordon updates the finding for a node that a program cordoned. key and state are the label, annotation or taint that
+// identifies the program, if any. The fix is to wait, unless the program's upgrade of the node has failed.
+func describeControllerCordon(n *Node, f *check.Finding, program, key, state string) {
+	f.Reason = reasonCordonedByController
+	f.Key = key
+	f.ShortFix = "wait for the controller"
+	f.Figures = append(f.Figures, report.FigureCause.Row("cordoned by "+program))
+	if key != "" {
+		f.Because = append(f.Because, n.APIEvidence("metadata["+key+"]", check.Clip(state), "it is at work there"))
+	}
+	f.Remedies[0] = check.Remedy{Action: report.ActionWait, Summary: "That controller uncordons or removes the node itself. If it takes long, check its log for a pod that cannot be evicted."}
+	if p := n.upgradePod(); key == "" && p != nil && p.Status.Phase == corev1.PodFailed {
+		f.Figures = append(f.Figures, report.Figure{Name: "failing", Text: check.Truncate(p.Namespace+"/"+p.Name, 150)})
+		f.Remedies[0] = check.Remedy{Summary: "Check why the upgrade fails there: the node is uncordoned when it succeeds. If its plan is gone, uncordon the node yourself.",
+			Steps: change.Inspect(p.Namespace, "logs", p.Name, "--all-containers", "--tail", "50")}
+	}
+	if reason := n.Object.Annotations["machineconfiguration.openshift.io/reason"]; state == "Degraded" && reason != "" {
+		f.Figures = append(f.Figures, report.Figure{Name: "failing", Text: check.Truncate(reason, 150)})
+		f.Remedies[0] = check.Remedy{Summary: "Fix the error that the operator reports. It retries, and then uncordons the node.", Steps: change.Inspect("", "get", "machineconfigpools")}
+	}
 }
 
 const reasonCordonedByController report.Reason = "CordonedByController"

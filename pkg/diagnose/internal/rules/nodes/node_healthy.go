@@ -33,8 +33,29 @@ func nodeHealthy(n *facts.Node, findings []check.Finding) []check.Finding {
 	if slices.ContainsFunc(findings, func(f check.Finding) bool { return f.Severity != report.Info }) {
 		return nil
 	}
-	var checked []string
-	var evidence []report.Evidence
+	checked, evidence, arithmetic := passedNodeChecks(n)
+	if len(checked) == 0 {
+		if slices.ContainsFunc(findings, func(f check.Finding) bool { return f.Plays() != report.RoleContext }) {
+			return nil
+		}
+		f := check.NewFinding(report.EvidenceMissing, report.Proven, n.Subject(), "There is not enough data to diagnose this node: "+describeUnreadSources(n)+".")
+		f.Reason = check.ReasonNotChecked
+		f.Headline = "not enough data to diagnose the node"
+		DescribeMissingEvidence(n, &f)
+		return []check.Finding{f}
+	}
+	f := check.NewFinding(report.NodeHealthy, report.Proven, n.Subject(), fmt.Sprintf("No fault found in %s.", check.Join(checked)), evidence...)
+	f.Headline = "the checks found no fault"
+	f.Arithmetic = arithmetic
+	if active := len(slices.DeleteFunc(slices.Clone(n.Pods), func(p corev1.Pod) bool { return !facts.IsActivePod(&p) })); n.PodsErr == nil && len(n.Pods) > 0 {
+		f.Headline = check.Plural(active, "pod") + ", and " + f.Headline
+	}
+	noteUncheckedSources(n, &f)
+	return []check.Finding{f}
+}
+
+// passedNodeChecks names the checks for which a node without faults has data, and returns their evidence and calculation.
+func passedNodeChecks(n *facts.Node) (checked []string, evidence []report.Evidence, arithmetic string) {
 	if state, err := n.CPUState(); err == nil {
 		if description := managers.Of(n).DescribeCheckpointCheck("CPU", n.Config.CPUManagerPolicy == "static", state.Checksums); description != "" {
 			checked = append(checked, description)
@@ -54,7 +75,6 @@ func nodeHealthy(n *facts.Node, findings []check.Finding) []check.Finding {
 			evidence = append(evidence, n.FileEvidence(g.File("memory.max"), "", l.String(), "the limit of all pods"))
 		}
 	}
-	arithmetic := ""
 	if passed, passedEvidence, calculation := managers.Of(n).PassedStartChecks(); len(passed) > 0 {
 		checked = append(checked, passed...)
 		evidence = append(evidence, passedEvidence...)
@@ -64,22 +84,12 @@ func nodeHealthy(n *facts.Node, findings []check.Finding) []check.Finding {
 		checked = append(checked, "the eviction signals")
 		evidence = append(evidence, n.ConfigEvidence(signals[0].Threshold.Field, signals[0].Threshold.Text, signals[0].Text()))
 	}
-	if len(checked) == 0 {
-		if slices.ContainsFunc(findings, func(f check.Finding) bool { return f.Plays() != report.RoleContext }) {
-			return nil
-		}
-		f := check.NewFinding(report.EvidenceMissing, report.Proven, n.Subject(), "There is not enough data to diagnose this node: "+describeUnreadSources(n)+".")
-		f.Reason = check.ReasonNotChecked
-		f.Headline = "not enough data to diagnose the node"
-		DescribeMissingEvidence(n, &f)
-		return []check.Finding{f}
-	}
-	f := check.NewFinding(report.NodeHealthy, report.Proven, n.Subject(), fmt.Sprintf("No fault found in %s.", check.Join(checked)), evidence...)
-	f.Headline = "the checks found no fault"
-	f.Arithmetic = arithmetic
-	if active := len(slices.DeleteFunc(slices.Clone(n.Pods), func(p corev1.Pod) bool { return !facts.IsActivePod(&p) })); n.PodsErr == nil && len(n.Pods) > 0 {
-		f.Headline = check.Plural(active, "pod") + ", and " + f.Headline
-	}
+	return checked, evidence, arithmetic
+}
+
+// noteUncheckedSources weakens a NodeHealthy finding if data is missing. Without a required source, the node is only partly checked.
+// Without usage data, only the confidence is lowered.
+func noteUncheckedSources(n *facts.Node, f *check.Finding) {
 	if missing := missingSources(n); len(missing) > 0 {
 		f.Reason = check.ReasonNotChecked
 		f.Role = report.RoleUnknown
@@ -93,7 +103,6 @@ func nodeHealthy(n *facts.Node, findings []check.Finding) []check.Finding {
 		f.Summary += " Not measured: " + check.Join(missing) + "."
 		f.Cap(report.Likely)
 	}
-	return []check.Finding{f}
 }
 
 // absentLimitNote gives a next step if the kubepods cgroup has no memory.max. Reading the node again would not supply that file.

@@ -42,8 +42,8 @@ var problemConditions = map[corev1.NodeConditionType]struct{ headline, fix strin
 	corev1.NodeNetworkUnavailable: {"it has no route to the pod network", "Check whether the network plugin's pod runs there, and whether the cloud controller can create a route for the node."},
 }
 
-// nodeImpaired reports the problems of a Ready node: problem conditions, a lingering uninitialized taint, recurring events and undercounted
-// capacity.
+// nodeImpaired reports the problems of a Ready node: problem conditions and the uninitialized taint if they last longer than a node takes
+// to start, recurring events, and undercounted capacity.
 func nodeImpaired(n *Node) []check.Finding {
 	if !n.InService() {
 		return nil
@@ -108,8 +108,9 @@ func (n *Node) flappingFindings() []check.Finding {
 				last = e
 			}
 		}
-		// The count of an event goes back to its first time, which may be weeks ago.
-		if float64(times) < float64(r.minCount)*max(span.Hours()/24, 1) {
+		// An event's count goes back to its first occurrence, which may be weeks ago, so minCount applies per day.
+		days := max(span.Hours()/24, 1)
+		if float64(times) < float64(r.minCount)*days {
 			continue
 		}
 		within := "the hour"
@@ -158,7 +159,7 @@ func (n *Node) undercountedCapacityFindings() []check.Finding {
 	info, _ := cgroup.ReadMeminfo(n.FS)
 	reported := capacity.Memory().Value()
 	total := info["MemTotal"]
-	if reported > 0 && uint64(reported) < total/10*9 {
+	if reported > 0 && uint64(reported) < total/10*9 { // more than 10% is missing
 		return finding(corev1.ResourceMemory, check.Bytes(uint64(reported))+" of memory", check.Bytes(total),
 			n.FileEvidence("proc/meminfo", "MemTotal", fmt.Sprintf("%d kB", total>>10), "all memory"))
 	}

@@ -40,11 +40,11 @@ const nodeRepairDelay = 30 * time.Minute
 // the Ready condition.
 func nodeNotReady(n *Node) []check.Finding {
 	cond, ready, known := n.Ready()
-	if n.Name == "" || len(n.Supposed) > 0 || ready {
+	if hypothetical := len(n.Supposed) > 0; n.Name == "" || hypothetical || ready {
 		return nil
 	}
 	if managers.Of(n.Node).FailsToStart() {
-		return nil
+		return nil // the rules about the kubelet's managers report this
 	}
 	log := n.log()
 	if log.exitCause.found() {
@@ -247,7 +247,8 @@ func (n *Node) explainNotReady(f *check.Finding, message string) {
 	}
 }
 
-// unreachableFinding reports a node whose kubelet has stopped posting its status, or never did.
+// unreachableFinding reports a node whose kubelet has stopped posting its status, or never did. It names the first cause that it finds: an
+// API error in the kubelet log, a stopped machine, or a runtime or network error. Otherwise it adds what is known about the outage.
 func (n *Node) unreachableFinding(cond corev1.NodeCondition, log kubeletLog, since string) check.Finding {
 	if log.apiError.found() {
 		return n.cannotPostStatusFinding(log.apiError, since)
@@ -266,12 +267,7 @@ func (n *Node) unreachableFinding(cond corev1.NodeCondition, log kubeletLog, sin
 		f.Remedies[0].Summary = "The node was drained, so it was probably shut down on purpose. If not, check the machine and the kubelet's log."
 	}
 	if slices.ContainsFunc(n.Object.Spec.Taints, func(t corev1.Taint) bool { return t.Key == shutdownTaint }) {
-		f.Reason = "InstanceStopped"
-		f.ShortFix = "start the machine"
-		f.Headline = "its machine is switched off, by the cloud"
-		f.Because = append(f.Because, n.APIEvidence("spec.taints", shutdownTaint, "the cloud's controller sees the machine stopped"))
-		f.Remedies = []check.Remedy{{Summary: "Start the machine in the cloud's console."}, {Summary: "If it is to stay off, delete the node, so that its pods go elsewhere.", Steps: change.Delete(change.Node(n.Name)),
-			Cautions: report.Warn(report.CautionDataLoss, "Its pods are deleted, and their data on its disks is lost.")}}
+		describeStoppedInstance(n, &f)
 		return f
 	}
 	for _, e := range []logEntry{log.runtime, log.network} {
@@ -288,15 +284,32 @@ func (n *Node) unreachableFinding(cond corev1.NodeCondition, log kubeletLog, sin
 	}
 	n.addOutageContext(&f, cond)
 	n.Gaps.AddFailure("nodes/"+n.Name+"/kubelet.log", report.FailureNotCollected, "", "why the kubelet does not answer", "the kubelet's log, from the node itself")
+	offerKarpenterReplacement(n, &f, cond)
+	return f
+}
+
+// describeStoppedInstance rewrites the finding for an unreachable node whose machine the cloud controller reports as stopped.
+func describeStoppedInstance(n *Node, f *check.Finding) {
+	f.Reason = "InstanceStopped"
+	f.ShortFix = "start the machine"
+	f.Headline = "its machine is switched off, by the cloud"
+	f.Because = append(f.Because, n.APIEvidence("spec.taints", shutdownTaint, "the cloud's controller sees the machine stopped"))
+	f.Remedies = []check.Remedy{{Summary: "Start the machine in the cloud's console."}, {Summary: "If it is to stay off, delete the node, so that its pods go elsewhere.", Steps: change.Delete(change.Node(n.Name)),
+		Cautions: report.Warn(report.CautionDataLoss, "Its pods are deleted, and their data on its disks is lost.")}}
+}
+
+// offerKarpenterReplacement makes deleting the node the first fix, if Karpenter manages it and it has been unreachable for longer than
+// Karpenter's node repair waits.
+func offerKarpenterReplacement(n *Node, f *check.Finding, cond corev1.NodeCondition) {
 	preserved := n.Object.Annotations[karpenter.DoNotRepairAnnotation] == "true" // someone wants to examine the machine
 	if n.Object.Labels[karpenter.NodePoolLabel] != "" && !preserved && n.At.Sub(cond.LastTransitionTime.Time) > nodeRepairDelay {
 		f.Remedies = append([]check.Remedy{{Summary: "Delete the node; Karpenter then terminates the instance and launches another if needed. If its feature gate NodeRepair is on, you can wait for that instead.",
 			Steps: change.Delete(change.Node(n.Name)), Cautions: report.Warn(report.CautionDataLoss, "Data on the node's local disk is lost.")}}, f.Remedies...)
 	}
-	return f
 }
 
-// addOutageContext adds the context of the outage: other nodes that became unreachable at the same time, and the node's last warning event.
+// addOutageContext adds the other nodes that became unreachable at the same time, and the node's last warning event before that. If there
+// are neither, it names a pod that may have caused the outage.
 func (n *Node) addOutageContext(f *check.Finding, cond corev1.NodeCondition) {
 	const (
 		sameOutageWindow = 2 * time.Minute
@@ -329,13 +342,18 @@ func (n *Node) addOutageContext(f *check.Finding, cond corev1.NodeCondition) {
 		}
 		return
 	}
-	last := events[len(events)-1]
+	addWarningBeforeOutage(n, f, events[len(events)-1], at, len(others) > 0)
+}
+
+// addWarningBeforeOutage adds the last warning event before the node became unreachable at the given time. A node-wide OOM becomes the
+// likely cause, unless other nodes became unreachable too, or a restarted kubelet may have reported an old kill.
+func addWarningBeforeOutage(n *Node, f *check.Finding, last corev1.Event, at time.Time, othersUnreachable bool) {
 	f.Figures = append(f.Figures, report.Figure{Name: "event", Text: check.Truncate(fmt.Sprintf("%s %s: %s", facts.LastSeen(last).UTC().Format("15:04 UTC"), last.Reason, last.Message), 200)})
 	f.Because = append(f.Because, facts.EventEvidence(last, "the last warning about the node before it fell silent"))
 	nodeWideOOM := last.Reason == "SystemOOM" || (last.Reason == "OOMKilling" && !strings.Contains(last.Message, "Memory cgroup"))
 	if n.Replayed(last) {
 		f.Figures[len(f.Figures)-1].Text += "; its kubelet had just restarted, and may have reported older kills"
-	} else if nodeWideOOM && len(others) == 0 {
+	} else if nodeWideOOM && !othersUnreachable {
 		f.Cap(report.Likely) // only the timing connects the two
 		f.Reason = "SilentAfterOOM"
 		f.ShortFix = "restart the machine"

@@ -61,7 +61,7 @@ func (p *Pod) noChangeIfSuccessorRaised(container string, r corev1.ResourceName,
 		switch {
 		case !hasLimit || limit.IsZero():
 			return check.Remedy{NoChange: true, Summary: fmt.Sprintf("No change is needed: newer pods have no %s limit.", r)}, true
-		case limit.AsApproximateFloat64() > 1.01*limitReached:
+		case limit.AsApproximateFloat64() > 1.01*limitReached: // a difference of up to 1% counts as the same limit
 			return check.Remedy{NoChange: true, Summary: fmt.Sprintf("No change is needed if that is enough: newer pods have a %s limit of %s.", r, limit.String())}, true
 		}
 	}
@@ -99,12 +99,7 @@ func (p *Pod) NoProblemFindings() []check.Finding {
 		f.Remedies = []check.Remedy{{Action: report.ActionNext, Summary: "Run this again when the history store answers in full. -o wide has its warning and the time that the data cover."}}
 		return []check.Finding{f}
 	}
-	coveredCells := 0
-	for _, seen := range p.History.Seen(p.name, timelineCells) {
-		if seen {
-			coveredCells++
-		}
-	}
+	coveredCells := p.coveredCellCount()
 	var ruledOut []string
 	var because []report.Evidence
 	if p.History.Tells(prometheus.Restarts, p.name) || p.History.Tells(prometheus.CPUSeconds, p.name) {
@@ -126,4 +121,15 @@ func (p *Pod) NoProblemFindings() []check.Finding {
 		f.Summary = strings.TrimSuffix(f.Summary, ".") + fmt.Sprintf(", but the history covers only %d%% of that time.", 100*coveredCells/timelineCells)
 	}
 	return []check.Finding{f}
+}
+
+// coveredCellCount returns in how many of the timeline's cells the history has data about the pod.
+func (p *Pod) coveredCellCount() int {
+	coveredCells := 0
+	for _, seen := range p.History.Seen(p.name, timelineCells) {
+		if seen {
+			coveredCells++
+		}
+	}
+	return coveredCells
 }

@@ -20,7 +20,7 @@ func evicted(pod *Pod) []check.Finding {
 		return nil
 	}
 	fate := "gone"
-	if pod.Object.UID != "" {
+	if pod.Object.UID != "" { // a pod that is known only from the history has no UID
 		fate = "recreated"
 	}
 	byNode := ""
@@ -32,7 +32,12 @@ func evicted(pod *Pod) []check.Finding {
 		fmt.Sprintf("The pod was evicted%s %s and has since been %s. The history does not record which node resource or pod limit caused that.", byNode, pod.terminationTimeText(e), fate))
 	f.Headline = fmt.Sprintf("evicted%s %s, and since %s", byNode, pod.terminationTimeText(e), fate)
 	f.Because = []report.Evidence{{Source: metricSource(prometheus.PodReason), Value: "Evicted", At: metav1.NewTime(e.At)}}
-	f.Figures, f.Course = pod.timeline("evicted", "", func(cell int) rune { return map[bool]rune{true: markKilled}[pod.cellOf(e.At) == cell] })
+	f.Figures, f.Course = pod.timeline("evicted", "", func(cell int) rune {
+		if pod.cellOf(e.At) == cell {
+			return markKilled
+		}
+		return 0
+	})
 	f.Remedies = []check.Remedy{{Summary: "Check whether the node is under pressure now.", Steps: change.ExplainNode(nodeName)}}
 	if nodeName == "" {
 		f.Remedies[0] = check.Remedy{Summary: "Set requests close to the usage. The kubelet first evicts pods that exceed their requests."}

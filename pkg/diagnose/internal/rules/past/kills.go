@@ -57,7 +57,8 @@ const (
 	podLimit
 )
 
-// terminations returns a container's terminations and marks the OOM kills. Runtimes miss some, which SIGKILL at the memory limit then reveals.
+// terminations returns a container's terminations and marks the OOM kills among them. Runtimes miss some OOM kills, so a SIGKILL at the
+// memory limit can count as one too.
 func (p *Pod) terminations(container string) []termination {
 	var out []termination
 	runStart := p.History.From
@@ -178,14 +179,7 @@ func oomKills(pod *Pod) []check.Finding {
 
 // killFinding builds the finding for a container's OOM kills, with a timeline and a fix. count is the total number of kills.
 func (p *Pod) killFinding(container string, kills []termination, count int) check.Finding {
-	last := kills[len(kills)-1]
-	for _, end := range kills { // if the last kill has no known limit, use that of an earlier kill
-		if last.limit == noLimitReached && end.limit != noLimitReached {
-			last.limit = end.limit
-			last.limitBytes = end.limitBytes
-			last.peak = end.peak
-		}
-	}
+	last := lastKillWithLimit(kills)
 	occurrence := "killed " + p.terminationTimeText(last.End)
 	if count > 1 {
 		occurrence = fmt.Sprintf("%d kills %s", count, p.timeRangeText())
@@ -205,8 +199,9 @@ func (p *Pod) killFinding(container string, kills []termination, count int) chec
 	}
 	f := check.NewFinding(code, report.Likely, p.Subject(container), fmt.Sprintf("Container %s was OOM-killed %s %s%s, the last time %s.",
 		container, check.Times(uint64(count)), p.timeRangeText(), where, p.terminationTimeText(last.End)))
-	if anonAtLimit := last.anon.Value >= atLimitShare*last.limitBytes && last.ExitCode == exitSIGKILL; !last.reported && !anonAtLimit {
-		f.Cap(report.Possible)
+	sigkilledAtLimit := last.anon.Value >= atLimitShare*last.limitBytes && last.ExitCode == exitSIGKILL
+	if !last.reported && !sigkilledAtLimit {
+		f.Cap(report.Possible) // the kill is only inferred, and from weak evidence
 	}
 	f.Headline = occurrence + where
 	f.Because = p.killEvidence(container, last)
@@ -229,6 +224,24 @@ func (p *Pod) killFinding(container string, kills []termination, count int) chec
 	f.Harm = float64(count)
 	p.addMemoryFix(&f, container, last, count)
 	return f
+}
+
+// lastKillWithLimit returns the last kill. If it is unknown which limit that kill reached, the limit and the peak are taken from the first
+// kill for which it is known.
+func lastKillWithLimit(kills []termination) termination {
+	last := kills[len(kills)-1]
+	if last.limit != noLimitReached {
+		return last
+	}
+	for _, earlier := range kills {
+		if earlier.limit != noLimitReached {
+			last.limit = earlier.limit
+			last.limitBytes = earlier.limitBytes
+			last.peak = earlier.peak
+			break
+		}
+	}
+	return last
 }
 
 // startOOMFinding reports a container that could not start, because memory-backed volumes keep their data when a container exits.

@@ -107,8 +107,8 @@ func (p *Pod) addMemoryFix(f *check.Finding, container string, last termination,
 	f.Remedies = []check.Remedy{r}
 }
 
-// raiseLimitFix returns a fix that raises the container's or pod's memory limit, or a "no change" fix if the limit has been raised since it
-// was reached. It returns false if there is no limit to raise.
+// raiseLimitFix returns a fix that raises the container's or pod's memory limit. It returns a "no change" fix if the container's limit has
+// since been raised by half, or is higher in newer pods. It returns false if there is no limit to raise.
 func (p *Pod) raiseLimitFix(container string, podLevel bool, reachedLimit float64, need memsize.Need) (check.Remedy, bool) {
 	containers := p.Containers()
 	i := slices.IndexFunc(containers, func(containerFacts facts.Container) bool { return containerFacts.Name == container })
@@ -126,13 +126,7 @@ func (p *Pod) raiseLimitFix(container string, podLevel bool, reachedLimit float6
 
 // describeBasis describes the data behind a proposed limit: the time covered, the number of pods and their usage.
 func (p *Pod) describeBasis(demand memoryDemand, kills int) string {
-	coveredCells := 0
-	for _, seen := range p.History.Seen(p.name, timelineCells) {
-		if seen {
-			coveredCells++
-		}
-	}
-	covered := p.History.Until.Sub(p.History.From) * time.Duration(coveredCells) / timelineCells
+	covered := p.History.Until.Sub(p.History.From) * time.Duration(p.coveredCellCount()) / timelineCells
 	text := fmt.Sprintf("This is based on %s of this pod", check.Duration(covered.Round(time.Minute)))
 	if demand.pods > 1 {
 		text += fmt.Sprintf(" and on %s with the same spec", check.Plural(demand.pods-1, "pod"))

@@ -53,22 +53,7 @@ func DeletedPods(h *prometheus.History, existing []corev1.Pod) []corev1.Pod {
 		}
 		pod := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: name.Namespace, Name: name.Name}}
 		for _, container := range h.Containers(name) {
-			spec := corev1.Container{Name: container}
-			for _, r := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
-				limit, ok := h.Limit(string(r), name, container, h.Until)
-				if !ok || limit <= 0 || limit > 1<<60 {
-					continue
-				}
-				if spec.Resources.Limits == nil {
-					spec.Resources.Limits = corev1.ResourceList{}
-				}
-				if r == corev1.ResourceCPU {
-					spec.Resources.Limits[r] = *resource.NewMilliQuantity(int64(min(limit, 1e12)*1000), resource.DecimalSI)
-				} else {
-					spec.Resources.Limits[r] = *resource.NewQuantity(int64(limit), resource.BinarySI)
-				}
-			}
-			pod.Spec.Containers = append(pod.Spec.Containers, spec)
+			pod.Spec.Containers = append(pod.Spec.Containers, containerFromHistory(h, name, container))
 		}
 		if len(pod.Spec.Containers) == 0 {
 			continue
@@ -84,6 +69,27 @@ func DeletedPods(h *prometheus.History, existing []corev1.Pod) []corev1.Pod {
 		out = append(out, pod)
 	}
 	return out
+}
+
+// containerFromHistory returns the spec of a deleted pod's container, with its last CPU and memory limits. Implausibly large limits are
+// skipped or capped, because they would overflow.
+func containerFromHistory(h *prometheus.History, name types.NamespacedName, container string) corev1.Container {
+	spec := corev1.Container{Name: container}
+	for _, r := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory} {
+		limit, ok := h.Limit(string(r), name, container, h.Until)
+		if !ok || limit <= 0 || limit > 1<<60 {
+			continue
+		}
+		if spec.Resources.Limits == nil {
+			spec.Resources.Limits = corev1.ResourceList{}
+		}
+		if r == corev1.ResourceCPU {
+			spec.Resources.Limits[r] = *resource.NewMilliQuantity(int64(min(limit, 1e12)*1000), resource.DecimalSI)
+		} else {
+			spec.Resources.Limits[r] = *resource.NewQuantity(int64(limit), resource.BinarySI)
+		}
+	}
+	return spec
 }
 
 // SetControllerFromRecord gives a deleted pod the controller that its record names, so that a fix edits the workload.
@@ -105,7 +111,7 @@ func sameController(pod *corev1.Pod, name string) bool {
 	suffixParts := 1
 	if deployment, ok := workload.DeploymentOf(base, pod.Labels); ok {
 		base = deployment
-		suffixParts = 2
+		suffixParts = 2 // the template hash, which differs between revisions, and the pod's suffix
 	}
 	suffix, ok := strings.CutPrefix(name, base+"-")
 	if base == "" || !ok {

@@ -92,42 +92,51 @@ var tickHours = []int{1, 2, 3, 6, 12, 24, 48, 7 * 24, 28 * 24}
 
 // axis returns the time axis of a timeline: hours in UTC, or dates for a longer range.
 func (p *Pod) axis() report.Figure {
-	const minCellsPerTick = 6 // cells from one time to the next
 	length := p.History.Until.Sub(p.History.From)
-	tick := time.Duration(0)
+	tick := wholeHourTick(length)
 	name := "UTC"
-	layout := "15"
+	if tick >= 24*time.Hour {
+		name = "date"
+	}
+	first := p.History.From.Truncate(tick)
+	if length < 2*time.Hour { // too short for ticks at whole hours
+		tick = length / 4
+		first = p.History.From
+	}
+	marks := []rune(strings.Repeat(" ", timelineCells))
+	for t := first; t.Before(p.History.Until); t = t.Add(tick) {
+		cell := p.cellOf(t)
+		label := []rune(t.UTC().Format(tickLayout(t, tick, length)))
+		if !t.Before(p.History.From) && cell+len(label) <= timelineCells {
+			copy(marks[cell:], label)
+		}
+	}
+	return report.Figure{Name: name, Marks: strings.TrimRight(string(marks), " ")}
+}
+
+// wholeHourTick returns the shortest interval in [tickHours] that leaves enough room between the labels of an axis, or else the longest.
+func wholeHourTick(length time.Duration) time.Duration {
+	const minCellsPerTick = 6
+	var tick time.Duration
 	for _, hours := range tickHours {
 		tick = time.Duration(hours) * time.Hour
 		if length/tick*minCellsPerTick <= timelineCells {
 			break
 		}
 	}
-	if tick >= 24*time.Hour {
-		name = "date"
-		layout = "01-02"
-	}
+	return tick
+}
+
+// tickLayout returns the time layout of the label at t, on an axis of the given length whose labels are tick apart. An axis of more than a
+// day shows the date at midnight.
+func tickLayout(t time.Time, tick, length time.Duration) string {
+	overOneDay := length > 24*time.Hour
+	isMidnight := t.Equal(t.Truncate(24 * time.Hour))
 	switch {
-	case length < 2*time.Hour:
-		tick = length / 4
-		layout = "15:04"
-	case length > 24*time.Hour && tick < 24*time.Hour:
-		layout = "15:04" // midnight ticks show the date instead
+	case tick >= 24*time.Hour, overOneDay && isMidnight:
+		return "01-02"
+	case overOneDay, length < 2*time.Hour:
+		return "15:04"
 	}
-	marks := []rune(strings.Repeat(" ", timelineCells))
-	first := p.History.From.Truncate(tick)
-	if length < 2*time.Hour {
-		first = p.History.From
-	}
-	for t := first; t.Before(p.History.Until); t = t.Add(tick) {
-		cell := p.cellOf(t)
-		label := []rune(t.UTC().Format(layout))
-		if layout == "15:04" && length > 24*time.Hour && t.Equal(t.Truncate(24*time.Hour)) {
-			label = []rune(t.UTC().Format("01-02"))
-		}
-		if !t.Before(p.History.From) && cell+len(label) <= timelineCells {
-			copy(marks[cell:], label)
-		}
-	}
-	return report.Figure{Name: name, Marks: strings.TrimRight(string(marks), " ")}
+	return "15"
 }

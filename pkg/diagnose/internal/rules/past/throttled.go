@@ -69,7 +69,7 @@ func perSecond(s prometheus.Share) float64 { return s.Part / max(s.Until.Sub(s.F
 // withoutStartup drops the steps of container startup, unless the throttling continues after it.
 func withoutStartup(shares []prometheus.Share) []prometheus.Share {
 	var out []prometheus.Share
-	continues := false
+	continues := false // whether the first step after this startup is throttled; walking backward finds that step first
 	for _, s := range slices.Backward(shares) {
 		if !s.Starting || continues {
 			out = append(out, s)
@@ -90,7 +90,7 @@ func throttled(pod *Pod) []check.Finding {
 			out = append(out, f)
 		}
 	}
-	if len(out) == 0 {
+	if len(out) == 0 { // try the pod's cgroup
 		if f, ok := pod.throttlingFinding("", pod.OnlyContainerName()); ok {
 			out = append(out, f)
 		}
@@ -135,6 +135,13 @@ func (p *Pod) throttlingFinding(cgroup, subject string) (check.Finding, bool) {
 		figures = append(figures, report.Figure{Name: "waiting", ShownAs: screen.CPU, Share: &share, Text: "waited " + check.Percent(share) + " of the time at the peak, " + p.formatTime(waits.worst.Until)})
 	}
 	f.Figures = report.Figures(append(figures, f.Figures...)).Top(report.MaxFigures)
+	p.narrowThrottlingFixes(&f, cgroup, subject, m)
+	return f, true
+}
+
+// narrowThrottlingFixes leaves a finding about past throttling with one fix, which is "no change" if newer pods already have a higher
+// limit. cgroup is a container's name or "" for the pod, and subject is the container that the finding names.
+func (p *Pod) narrowThrottlingFixes(f *check.Finding, cgroup, subject string, m cputime.Measurement) {
 	if cgroup == "" && p.Object.Spec.Resources != nil {
 		m.Container = cputime.Container{} // the pod-level limit is the one to raise
 		f.Remedies = cpulimit.Fixes(p.Pod, m)
@@ -144,7 +151,6 @@ func (p *Pod) throttlingFinding(cgroup, subject string) (check.Finding, bool) {
 	if r, ok := p.noChangeIfSuccessorRaised(subject, corev1.ResourceCPU, m.LimitCPUs()); ok && m.Limited() {
 		f.Remedies = []check.Remedy{r}
 	}
-	return f, true
 }
 
 func (p *Pod) shareOfWindow(d time.Duration) float64 {
@@ -178,7 +184,8 @@ func (p *Pod) measureStep(group, subject string, step prometheus.Share) cputime.
 
 func roundToPercent(ratio float64) float64 { return math.Round(ratio*100) / 100 }
 
-// shareMark returns the timeline mark for a cell's ratio.
+// shareMark returns the timeline mark for a cell: markMostly from a ratio of 50%, markPartly from minRatio, and 0 below that or without
+// data.
 func shareMark(s prometheus.Share, minRatio float64) rune {
 	switch {
 	case s.Whole <= 0:

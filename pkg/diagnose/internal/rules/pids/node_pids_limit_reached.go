@@ -21,6 +21,7 @@ func init() { nodeRule(nodeLimitReached, report.PIDsLimitReached) }
 // isNodeContainer reports whether a cgroup above the pods belongs to a container that the whole node runs in, as with kind.
 func isNodeContainer(g cgroup.Group) bool {
 	_, _, isContainer := cgroup.ParseContainerDir(path.Base(g.Path))
+	// A container with a cgroup namespace sees its cgroup as "/", although that is not the machine's root cgroup.
 	return isContainer || (g.Path == "/" && !g.IsRoot())
 }
 
@@ -49,7 +50,7 @@ func nodeContainerPIDsFix(n *facts.Node) check.Remedy {
 }
 
 // nodeLimitReached reports a PID limit that all pods share and that was reached: that of kubepods, of a container that the node runs in, or
-// of the kernel.
+// of the kernel. A cgroup has reached its limit if it has rejected a fork or is full now.
 func nodeLimitReached(n *facts.Node) []check.Finding {
 	kubepods, ok := n.Kubepods()
 	if !ok {
@@ -112,20 +113,7 @@ const nearlyAllPIDs = 0.98
 // kernelLimitReached reports a node whose task count is near the kernel's limit, which is the smaller of kernel.pid_max and
 // kernel.threads-max (kubelet, pidlimit.Stats). No cgroup counts the forks that this limit rejects.
 func kernelLimitReached(n *facts.Node, subject report.Subject) []check.Finding {
-	var limit uint64
-	var because []report.Evidence
-	for _, name := range []string{"pid_max", "threads-max"} {
-		text, err := fs.ReadFile(n.FS, "proc/sys/kernel/"+name)
-		if err != nil {
-			continue
-		}
-		if v, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 63); err == nil && v > 0 {
-			if limit == 0 || v < limit {
-				limit = v
-			}
-			because = append(because, n.FileEvidence("proc/sys/kernel/"+name, "", strings.TrimSpace(string(text)), "the kernel's limit"))
-		}
-	}
+	limit, because := kernelTaskLimit(n)
 	tasks, ok := nodeTaskCount(n)
 	if !ok || limit == 0 || float64(tasks) < nearlyAllPIDs*float64(limit) {
 		return nil
@@ -140,6 +128,25 @@ func kernelLimitReached(n *facts.Node, subject report.Subject) []check.Finding {
 		Effect:  "The kubelet evicts on pid.available only if that threshold is set.",
 	}}
 	return []check.Finding{f}
+}
+
+// kernelTaskLimit returns the smaller of kernel.pid_max and kernel.threads-max with their evidence, or 0 if neither was read.
+func kernelTaskLimit(n *facts.Node) (uint64, []report.Evidence) {
+	var limit uint64
+	var because []report.Evidence
+	for _, name := range []string{"pid_max", "threads-max"} {
+		text, err := fs.ReadFile(n.FS, "proc/sys/kernel/"+name)
+		if err != nil {
+			continue
+		}
+		if v, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 63); err == nil && v > 0 {
+			if limit == 0 || v < limit {
+				limit = v
+			}
+			because = append(because, n.FileEvidence("proc/sys/kernel/"+name, "", strings.TrimSpace(string(text)), "the kernel's limit"))
+		}
+	}
+	return limit, because
 }
 
 // nodeTaskCount returns the node's number of tasks, which is the second number in the fourth field of /proc/loadavg.

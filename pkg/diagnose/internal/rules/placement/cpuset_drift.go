@@ -19,7 +19,8 @@ func init() {
 	nodeRule(nodeCPUSetDrift, report.CPUSetDrift, report.ClaimedCPUsShared)
 }
 
-// podCPUSetDrift compares each container's cpuset with what its allocator assigned.
+// podCPUSetDrift compares each container's cpuset with its ResourceClaim or, if it has none, with the CPU Manager's checkpoint. If another
+// allocator runs on the node, a difference from the checkpoint is reported as a conflict between the two.
 func podCPUSetDrift(pod *podView) []check.Finding {
 	var out []check.Finding
 	claimed := map[string]bool{}
@@ -55,58 +56,66 @@ func (p *podView) checkpointDrift() []check.Finding {
 	}
 	var out []check.Finding
 	for _, container := range p.Containers() {
-		if !container.Running() {
-			continue
+		if f, ok := containerCheckpointDrift(p, container, state.Default); ok {
+			out = append(out, f)
 		}
-		live, file, ok := p.LiveCPUs(container.Name)
-		if !ok {
-			continue
-		}
-		have, err := cpuset.Parse(live)
-		if err != nil {
-			continue
-		}
-		want, owns := p.OwnedCPUs(p.UID, container.Name)
-		what := "its exclusive CPUs"
-		if !owns {
-			want = state.Default
-			what = "the shared pool"
-		}
-		if have == want || p.movedByCRIO(container, have, want, state.Default) {
-			continue
-		}
-		// An offline CPU is missing from the effective set without drift.
-		if strings.HasSuffix(file, ".effective") {
-			if online, ok := p.OnlineCPUs(); ok && have == want.Intersection(online) {
-				continue
-			}
-		}
-		confidence := report.Proven
-		summary := fmt.Sprintf("Container %s runs on CPUs %s, but the checkpoint assigns %s (%s)", container.Name, cpusetOrNone(live), cpusetOrNone(want.String()), what)
-		started := container.Status.State.Running.StartedAt.Time
-		readAt := p.ReadAt(file).Time
-		if readAt.IsZero() {
-			readAt = p.Snap.Manifest().CapturedAt // when collection ended
-		}
-		if age := readAt.Sub(started); age < p.host.reconcilePeriod() {
-			confidence = report.Possible
-			summary += fmt.Sprintf("; it started %s before collection, within one reconcile period of %s", age.Round(time.Second), p.host.reconcilePeriod())
-		}
-		f := check.NewFinding(report.CPUSetDrift, confidence, p.Subject(container.Name), summary+".",
-			p.FileEvidence(file, "", live, "the cgroup"))
-		if owns {
-			f.Because = append(f.Because, p.OwnershipEvidence(container.Name)...)
-		} else {
-			f.Because = append(f.Because, p.FileEvidence(facts.CPUStatePath, "defaultCpuSet", state.Default.String(), "the shared pool"))
-		}
-		f.Reason = "DiffersFromCheckpoint"
-		f.Headline = fmt.Sprintf("runs on CPUs %s, but the kubelet assigned %s", cpusetOrNone(live), cpusetOrNone(want.String()))
-		restart := fix.Restart(p.Pod, "Find what else writes the cpuset (an NRI plugin, a tuning agent, a manual edit), then recreate the pod.")
-		restart.Effect = "The kubelet compares against the cpuset it last wrote, not the cgroup, so it will not correct this."
-		f.Remedies = []check.Remedy{restart}
-		out = append(out, f)
 	}
 	return out
+}
+
+// containerCheckpointDrift reports a running container whose cpuset differs from its exclusive CPUs or, if it has none, from sharedCPUs.
+// The finding is only Possible if the container started so recently that the CPU Manager may not have written its cpuset yet.
+func containerCheckpointDrift(p *podView, container facts.Container, sharedCPUs cpuset.Set) (check.Finding, bool) {
+	if !container.Running() {
+		return check.Finding{}, false
+	}
+	live, file, ok := p.LiveCPUs(container.Name)
+	if !ok {
+		return check.Finding{}, false
+	}
+	have, err := cpuset.Parse(live)
+	if err != nil {
+		return check.Finding{}, false
+	}
+	want, owns := p.OwnedCPUs(p.UID, container.Name)
+	what := "its exclusive CPUs"
+	if !owns {
+		want = sharedCPUs
+		what = "the shared pool"
+	}
+	if have == want || p.movedByCRIO(container, have, want, sharedCPUs) {
+		return check.Finding{}, false
+	}
+	// An offline CPU is missing from the effective set without drift.
+	if strings.HasSuffix(file, ".effective") {
+		if online, ok := p.OnlineCPUs(); ok && have == want.Intersection(online) {
+			return check.Finding{}, false
+		}
+	}
+	confidence := report.Proven
+	summary := fmt.Sprintf("Container %s runs on CPUs %s, but the checkpoint assigns %s (%s)", container.Name, cpusetOrNone(live), cpusetOrNone(want.String()), what)
+	started := container.Status.State.Running.StartedAt.Time
+	readAt := p.ReadAt(file).Time
+	if readAt.IsZero() {
+		readAt = p.Snap.Manifest().CapturedAt // when collection ended
+	}
+	if age := readAt.Sub(started); age < p.host.reconcilePeriod() {
+		confidence = report.Possible
+		summary += fmt.Sprintf("; it started %s before collection, within one reconcile period of %s", age.Round(time.Second), p.host.reconcilePeriod())
+	}
+	f := check.NewFinding(report.CPUSetDrift, confidence, p.Subject(container.Name), summary+".",
+		p.FileEvidence(file, "", live, "the cgroup"))
+	if owns {
+		f.Because = append(f.Because, p.OwnershipEvidence(container.Name)...)
+	} else {
+		f.Because = append(f.Because, p.FileEvidence(facts.CPUStatePath, "defaultCpuSet", sharedCPUs.String(), "the shared pool"))
+	}
+	f.Reason = "DiffersFromCheckpoint"
+	f.Headline = fmt.Sprintf("runs on CPUs %s, but the kubelet assigned %s", cpusetOrNone(live), cpusetOrNone(want.String()))
+	restart := fix.Restart(p.Pod, "Find what else writes the cpuset (an NRI plugin, a tuning agent, a manual edit), then recreate the pod.")
+	restart.Effect = "The kubelet compares against the cpuset it last wrote, not the cgroup, so it will not correct this."
+	f.Remedies = []check.Remedy{restart}
+	return f, true
 }
 
 func cpusetOrNone(set string) string {

@@ -36,47 +36,58 @@ func deviceNUMAMismatch(pod *podView) []check.Finding {
 		if len(remoteDevices) == 0 {
 			continue
 		}
-		var names []string
-		f := check.NewFinding(report.DeviceNUMAMismatch, pinned.Confidence, pod.Subject(pinned.Name), "", pinned.Because...)
-		for _, d := range remoteDevices {
-			names = append(names, fmt.Sprintf("%s %s on %s %s", check.Clip(d.Resource), check.Clip(d.ID), check.Noun(len(d.Nodes), "node"), facts.FormatIDList(d.Nodes)))
-			f.Because = append(f.Because, d.Evidence())
-		}
-		for _, n := range numaNodesWith(topo, pinned.CPUs) {
-			f.Because = append(f.Because, pod.managers.TopologyEvidence(topo, n, n.CPUs.Intersection(pinned.CPUs)))
-		}
-		f.Summary = fmt.Sprintf("The %s %s of container %s %s on NUMA %s %s, but it uses the %s %s, so device traffic crosses NUMA nodes.",
-			check.Noun(pinned.CPUs.Size(), "CPU"), pinned.CPUs, pinned.Name, check.Verb(pinned.CPUs.Size(), "is", "are"), check.Noun(len(nodes), "node"), facts.FormatIDList(nodes), check.Noun(len(remoteDevices), "device"), check.Join(names))
-		f.Key = check.Clip(remoteDevices[0].Resource)
-		f.Harm = float64(len(remoteDevices))
-		f.Headline = fmt.Sprintf("CPUs on NUMA %s, %s on NUMA %s", facts.FormatIDList(nodes), check.Clip(remoteDevices[0].Resource), facts.FormatIDList(remoteDevices[0].Nodes))
-		if pod.ConfigErr == nil {
-			f.Because = append(f.Because, pod.ConfigEvidence("topologyManagerPolicy", pod.Config.TopologyManagerPolicy, "how strictly the kubelet enforces NUMA alignment"))
-			f.Remedies = pod.alignmentFixes()
-		}
-		if deviceNodes := pod.deviceNUMANodes(pinned); len(deviceNodes) > 1 {
-			f.Remedies = pod.spreadLikeDevicesFixes(topo, pinned, len(deviceNodes))
-			f.Reason = "DevicesSpanNUMANodes"
-			f.ShortFix = "spread the CPUs too"
-		}
-		if slices.ContainsFunc(remoteDevices, func(d managers.Device) bool { return d.DRA }) && pinned.By == managers.Kubelet {
-			f.Reason = "DRADeviceNotAligned"
-			f.ShortFix = "select the NUMA node"
-			f.Remedies = []check.Remedy{{Summary: "The Topology Manager does not align DRA devices. Request the CPUs in the same ResourceClaim with the dra.cpu driver, and constrain both to one NUMA node.",
-				Cautions: report.Warn(report.CautionPrecondition, "That driver needs cpuManagerPolicy: none.")}}
-		}
-		if figures := managers.AlignmentFigures(pod.Pod); len(figures) > 0 {
-			f.Figures = figures
-		}
-		out = append(out, f)
+		out = append(out, remoteDevicesFinding(pod, topo, pinned, nodes, remoteDevices))
 	}
 	return out
+}
+
+// remoteDevicesFinding returns the finding for a container whose CPUs are on the given NUMA nodes, and whose remoteDevices are on others.
+func remoteDevicesFinding(pod *podView, topo *topology.Topology, pinned managers.Pinned, nodes []int, remoteDevices []managers.Device) check.Finding {
+	var names []string
+	f := check.NewFinding(report.DeviceNUMAMismatch, pinned.Confidence, pod.Subject(pinned.Name), "", pinned.Because...)
+	for _, d := range remoteDevices {
+		names = append(names, fmt.Sprintf("%s %s on %s %s", check.Clip(d.Resource), check.Clip(d.ID), check.Noun(len(d.Nodes), "node"), facts.FormatIDList(d.Nodes)))
+		f.Because = append(f.Because, d.Evidence())
+	}
+	for _, n := range numaNodesWith(topo, pinned.CPUs) {
+		f.Because = append(f.Because, pod.managers.TopologyEvidence(topo, n, n.CPUs.Intersection(pinned.CPUs)))
+	}
+	f.Summary = fmt.Sprintf("The %s %s of container %s %s on NUMA %s %s, but it uses the %s %s, so device traffic crosses NUMA nodes.",
+		check.Noun(pinned.CPUs.Size(), "CPU"), pinned.CPUs, pinned.Name, check.Verb(pinned.CPUs.Size(), "is", "are"), check.Noun(len(nodes), "node"), facts.FormatIDList(nodes), check.Noun(len(remoteDevices), "device"), check.Join(names))
+	f.Key = check.Clip(remoteDevices[0].Resource)
+	f.Harm = float64(len(remoteDevices))
+	f.Headline = fmt.Sprintf("CPUs on NUMA %s, %s on NUMA %s", facts.FormatIDList(nodes), check.Clip(remoteDevices[0].Resource), facts.FormatIDList(remoteDevices[0].Nodes))
+	addRemoteDeviceFixes(pod, &f, topo, pinned, remoteDevices)
+	if figures := managers.AlignmentFigures(pod.Pod); len(figures) > 0 {
+		f.Figures = figures
+	}
+	return f
+}
+
+// addRemoteDeviceFixes sets the fixes for devices that are not on the NUMA node of a container's CPUs. The usual fix is a Topology Manager
+// policy. It is replaced if no policy can help, because the devices span several NUMA nodes or are allocated through DRA.
+func addRemoteDeviceFixes(pod *podView, f *check.Finding, topo *topology.Topology, pinned managers.Pinned, remoteDevices []managers.Device) {
+	if pod.ConfigErr == nil {
+		f.Because = append(f.Because, pod.ConfigEvidence("topologyManagerPolicy", pod.Config.TopologyManagerPolicy, "how strictly the kubelet enforces NUMA alignment"))
+		f.Remedies = pod.alignmentFixes()
+	}
+	if deviceNodes := pod.deviceNUMANodes(pinned); len(deviceNodes) > 1 {
+		f.Remedies = pod.spreadLikeDevicesFixes(topo, pinned, len(deviceNodes))
+		f.Reason = "DevicesSpanNUMANodes"
+		f.ShortFix = "spread the CPUs too"
+	}
+	if slices.ContainsFunc(remoteDevices, func(d managers.Device) bool { return d.DRA }) && pinned.By == managers.Kubelet {
+		f.Reason = "DRADeviceNotAligned"
+		f.ShortFix = "select the NUMA node"
+		f.Remedies = []check.Remedy{{Summary: "The Topology Manager does not align DRA devices. Request the CPUs in the same ResourceClaim with the dra.cpu driver, and constrain both to one NUMA node.",
+			Cautions: report.Warn(report.CautionPrecondition, "That driver needs cpuManagerPolicy: none.")}}
+	}
 }
 
 // deviceNUMANodes returns the NUMA nodes of the container's devices.
 func (p *podView) deviceNUMANodes(pinned managers.Pinned) []int {
 	var on []int
-	for _, d := range p.devicesOutside(pinned, nil) {
+	for _, d := range p.devicesOutside(pinned, nil) { // all devices whose NUMA nodes are known
 		on = append(on, d.Nodes...)
 	}
 	slices.Sort(on)
@@ -96,12 +107,12 @@ func (p *podView) spreadLikeDevicesFixes(topo *topology.Topology, pinned manager
 	}
 	slices.Sort(sizes)
 	threadsPerCore := max(topo.NumCPUs/max(topo.NumCores, 1), 1)
-	// Request one core more than the largest NUMA nodes can supply if one node fewer is used, in whole cores.
+	// To force the use of deviceNodeCount NUMA nodes, request one core more than the deviceNodeCount-1 largest ones have together.
 	need := threadsPerCore
 	for _, size := range sizes[max(len(sizes)-deviceNodeCount+1, 0):] {
 		need += size
 	}
-	need = need / threadsPerCore * threadsPerCore
+	need = need / threadsPerCore * threadsPerCore // rounded down to whole cores
 	if deviceNodeCount < len(topo.NUMANodes) || need > totalCPUs {
 		return []check.Remedy{{Summary: fmt.Sprintf("Split the workload into one container for each of the %d NUMA nodes that its devices are on.", deviceNodeCount)}}
 	}

@@ -30,66 +30,88 @@ func exclusiveCPUs(pod *podView) []check.Finding {
 		if !ok {
 			continue
 		}
-		set := pinned.CPUs
-		summary := fmt.Sprintf("Container %s has exclusive %s %s", container.Name, check.Noun(set.Size(), "CPU"), set)
-		f := check.NewFinding(report.ExclusiveCPUs, pinned.Confidence, pod.Subject(container.Name), "")
-		f.Because = pinned.Because
-		if topo, err := pod.Topology(); err == nil {
-			text, because := pod.describeLayout(topo, set)
-			summary += text
-			f.Because = append(f.Because, because...)
-		}
-		if blocks := pod.MemoryBlocks(pod.UID, container.Name); len(blocks) > 0 {
-			summary += "; memory on NUMA node"
-			for i, b := range blocks {
-				if i > 0 {
-					summary += ","
-				}
-				summary += fmt.Sprintf(" %s (%s %s)", facts.FormatIDList(b.NUMANodes), check.Bytes(b.Size), b.Type)
-				f.Because = append(f.Because, pod.FileEvidence(facts.MemoryStatePath, "entries["+pod.UID+"]["+container.Name+"] "+b.Type, fmt.Sprint(b.Size), "bytes on NUMA node "+facts.FormatIDList(b.NUMANodes)))
-			}
-		}
-		f.Because = append(f.Because, managers.PodResourcesEvidence(pod.Pod, container.Name, set)...)
-		if live, file, ok := pod.LiveCPUs(container.Name); ok && !managers.CheckpointUnread(pod.Node) && pinned.By == managers.Kubelet {
-			f.Because = append(f.Because, pod.FileEvidence(file, "", live, "the cgroup's cpuset"))
-		}
-		// Use the allocated request, because a pending resize may request more.
-		requested, _ := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules)
-		why := fmt.Sprintf("the pod is Guaranteed and the container requests %d whole CPUs", requested)
-		topo, topoErr := pod.Topology()
-		switch {
-		case pinned.By != managers.Kubelet:
-			why = fmt.Sprintf("%s set its cpuset, not the kubelet", pinned.By)
-		case managers.CheckpointUnread(pod.Node):
-			why = "the pod is Guaranteed and its cgroup has as many CPUs as the container requests"
-		case requested == 0, topoErr == nil && !set.IsSubsetOf(topo.AllCPUs()), requested != int64(set.Size()):
-			why = "the CPU Manager's checkpoint assigns them"
-		case requested == 1:
-			why = "the pod is Guaranteed and the container requests one whole CPU"
-		}
-		f.Because = append(f.Because, pod.PodField("status.qosClass", string(pod.Object.Status.QOSClass), why))
-		f.Summary = summary + ": " + why + "."
-		f.Headline = fmt.Sprintf("%s has exclusive %s %s", container.Name, check.Noun(set.Size(), "CPU"), set)
-		f.Past = container.Init && !container.Sidecar && pod.Object.Status.Phase == corev1.PodRunning
-		if f.Past {
-			f.Headline = fmt.Sprintf("completed init container %s had exclusive %s %s", container.Name, check.Noun(set.Size(), "CPU"), set)
-			f.Repeats = true
-		} else if pinned.By != managers.Kubelet {
-			f.Headline += fmt.Sprintf(", set by %s", pinned.By)
-		}
-		f.Figures = append(pod.otherExclusiveContainersNote(container.Name), pod.host.hostProcessFigures(set)...)
-		if _, _, read := pod.LiveCPUs(container.Name); !read && container.Running() {
-			f.Remedies = []check.Remedy{{Summary: "Verify which CPUs the container runs on. The checkpoint is fine, but the cgroup was not read.",
-				Steps: change.Inspect(pod.Object.Namespace, "exec", pod.Object.Name, "-c", container.Name, "--", "grep", "Cpus_allowed_list", "/proc/self/status")}}
-		}
-		if _, s, ok := pod.pastStep(); ok {
-			f.Arithmetic = whyThese(s.Trace, container.Name)
-		}
-		out = append(out, f)
+		out = append(out, exclusiveCPUsFinding(pod, container, pinned))
 	}
 	// List running containers before completed init containers, because they answer the question.
 	slices.SortStableFunc(out, func(left, right check.Finding) int { return trueLast[left.Past] - trueLast[right.Past] })
 	return out
+}
+
+// exclusiveCPUsFinding returns the finding that describes a container's exclusive CPUs and why it got them.
+func exclusiveCPUsFinding(pod *podView, container facts.Container, pinned managers.Pinned) check.Finding {
+	set := pinned.CPUs
+	summary := fmt.Sprintf("Container %s has exclusive %s %s", container.Name, check.Noun(set.Size(), "CPU"), set)
+	f := check.NewFinding(report.ExclusiveCPUs, pinned.Confidence, pod.Subject(container.Name), "")
+	f.Because = pinned.Because
+	if topo, err := pod.Topology(); err == nil {
+		text, because := pod.describeLayout(topo, set)
+		summary += text
+		f.Because = append(f.Because, because...)
+	}
+	summary += describePinnedMemory(pod, container.Name, &f)
+	f.Because = append(f.Because, managers.PodResourcesEvidence(pod.Pod, container.Name, set)...)
+	if live, file, ok := pod.LiveCPUs(container.Name); ok && !managers.CheckpointUnread(pod.Node) && pinned.By == managers.Kubelet {
+		f.Because = append(f.Because, pod.FileEvidence(file, "", live, "the cgroup's cpuset"))
+	}
+	why := whyCPUsAreExclusive(pod, container, pinned)
+	f.Because = append(f.Because, pod.PodField("status.qosClass", string(pod.Object.Status.QOSClass), why))
+	f.Summary = summary + ": " + why + "."
+	f.Headline = fmt.Sprintf("%s has exclusive %s %s", container.Name, check.Noun(set.Size(), "CPU"), set)
+	f.Past = container.Init && !container.Sidecar && pod.Object.Status.Phase == corev1.PodRunning
+	if f.Past {
+		f.Headline = fmt.Sprintf("completed init container %s had exclusive %s %s", container.Name, check.Noun(set.Size(), "CPU"), set)
+		f.Repeats = true
+	} else if pinned.By != managers.Kubelet {
+		f.Headline += fmt.Sprintf(", set by %s", pinned.By)
+	}
+	f.Figures = append(pod.otherExclusiveContainersNote(container.Name), pod.host.hostProcessFigures(set)...)
+	if _, _, read := pod.LiveCPUs(container.Name); !read && container.Running() {
+		f.Remedies = []check.Remedy{{Summary: "Verify which CPUs the container runs on. The checkpoint is fine, but the cgroup was not read.",
+			Steps: change.Inspect(pod.Object.Namespace, "exec", pod.Object.Name, "-c", container.Name, "--", "grep", "Cpus_allowed_list", "/proc/self/status")}}
+	}
+	if _, s, ok := pod.pastStep(); ok {
+		f.Arithmetic = whyThese(s.Trace, container.Name)
+	}
+	return f
+}
+
+// describePinnedMemory returns a clause that names the NUMA nodes of a container's pinned memory, and adds the evidence to f. It returns ""
+// if the Memory Manager has assigned none.
+func describePinnedMemory(pod *podView, container string, f *check.Finding) string {
+	blocks := pod.MemoryBlocks(pod.UID, container)
+	if len(blocks) == 0 {
+		return ""
+	}
+	text := "; memory on NUMA node"
+	for i, b := range blocks {
+		if i > 0 {
+			text += ","
+		}
+		text += fmt.Sprintf(" %s (%s %s)", facts.FormatIDList(b.NUMANodes), check.Bytes(b.Size), b.Type)
+		f.Because = append(f.Because, pod.FileEvidence(facts.MemoryStatePath, "entries["+pod.UID+"]["+container+"] "+b.Type, fmt.Sprint(b.Size), "bytes on NUMA node "+facts.FormatIDList(b.NUMANodes)))
+	}
+	return text
+}
+
+// whyCPUsAreExclusive returns the reason why a container has exclusive CPUs. If its request does not explain the assignment, or the machine
+// lacks some of the CPUs, it names only the checkpoint.
+func whyCPUsAreExclusive(pod *podView, container facts.Container, pinned managers.Pinned) string {
+	set := pinned.CPUs
+	// Use the allocated request, because a pending resize may request more.
+	requested, _ := alloc.GuaranteedCPUs(pod.Object, container.Name, pod.Rules)
+	why := fmt.Sprintf("the pod is Guaranteed and the container requests %d whole CPUs", requested)
+	topo, topoErr := pod.Topology()
+	switch {
+	case pinned.By != managers.Kubelet:
+		why = fmt.Sprintf("%s set its cpuset, not the kubelet", pinned.By)
+	case managers.CheckpointUnread(pod.Node):
+		why = "the pod is Guaranteed and its cgroup has as many CPUs as the container requests"
+	case requested == 0, topoErr == nil && !set.IsSubsetOf(topo.AllCPUs()), requested != int64(set.Size()):
+		why = "the CPU Manager's checkpoint assigns them"
+	case requested == 1:
+		why = "the pod is Guaranteed and the container requests one whole CPU"
+	}
+	return why
 }
 
 // trueLast is a sort key that orders true after false.

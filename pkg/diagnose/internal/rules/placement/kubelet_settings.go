@@ -21,8 +21,8 @@ func (p *podView) setKubeletField(value string, path ...string) change.Steps {
 }
 
 // CheckSettings simulates the fixes of this package's findings that edit the kubelet's configuration or the pod's requests: it recreates
-// the pod with the edit and runs the finding's rule again. It is separate from the rules, so that only the fixes that are shown cost a
-// replay.
+// the pod with the edit and runs the finding's rule again. If all fixes of a finding fail, it adds the advice to free capacity first. It is
+// separate from the rules, so that only the fixes that are shown cost a replay.
 func CheckSettings(pod *facts.Pod, findings []check.Finding) {
 	for findingIndex, f := range findings {
 		ruleIndex := slices.IndexFunc(PodRules, func(r check.Rule[*facts.Pod]) bool { return slices.Contains(r.Codes, f.Code) })
@@ -40,7 +40,8 @@ func CheckSettings(pod *facts.Pod, findings []check.Finding) {
 				simulateRequest(pod, &f.Remedies[j], remains)
 			}
 		}
-		if len(f.Remedies) > 0 && !slices.ContainsFunc(f.Remedies, func(r check.Remedy) bool { return !check.Failed(r) }) {
+		anyFixWorks := slices.ContainsFunc(f.Remedies, func(r check.Remedy) bool { return !check.Failed(r) })
+		if len(f.Remedies) > 0 && !anyFixWorks {
 			findings[findingIndex].Remedies = append([]check.Remedy{freeCapacityFirstFix(f.Remedies[0])}, f.Remedies...)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/noderes/kubectl-noderes/pkg/alloc/topology"
+	"github.com/noderes/kubectl-noderes/pkg/cgroup"
 	"github.com/noderes/kubectl-noderes/pkg/change"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/check"
 	"github.com/noderes/kubectl-noderes/pkg/diagnose/internal/facts"
@@ -38,59 +39,70 @@ func memoryRemote(pod *podView) []check.Finding {
 	}
 	var out []check.Finding
 	for _, pinned := range managers.PinnedInTopology(pod.Pod, topo) {
-		localNodes := nodeIDs(numaNodesWith(topo, pinned.CPUs))
-		if f, bound := pod.memoryBoundElsewhere(topo, pinned, localNodes); bound {
+		if f, ok := containerMemoryRemote(pod, topo, pinned); ok {
 			out = append(out, f)
-			continue
 		}
-		g, ok := pod.ContainerGroup(pinned.Name)
-		stat, err := g.MemoryNUMAStat()
-		if !ok || err != nil {
-			if f, exceeds := pod.memoryExceedsLocalNodes(pinned, localNodes); exceeds {
-				out = append(out, f)
-				continue
-			}
-		}
-		if !ok || !pinned.Running() || len(localNodes) == 0 {
-			continue
-		}
-		if err != nil {
-			pod.Gaps.AddError(pod.FilePath(g.File("memory.numa_stat")), err, "which NUMA nodes hold the memory of container "+pinned.Name, "the debug pod")
-			continue
-		}
-		values, ok := stat.Get("anon")
-		if !ok {
-			continue
-		}
-		var total, remote uint64
-		var parts []string
-		for _, v := range values {
-			total += v.Value
-			if !slices.Contains(localNodes, v.Node) {
-				remote += v.Value
-			}
-			parts = append(parts, fmt.Sprintf("N%d=%d", v.Node, v.Value))
-		}
-		if total == 0 || remote < remoteBytes || float64(remote) < remoteShare*float64(total) {
-			continue
-		}
-		share := float64(remote) / float64(total)
-		f := check.NewFinding(report.MemoryRemote, pinned.Confidence, pod.Subject(pinned.Name), fmt.Sprintf(
-			"%s of the anonymous memory of container %s (%s of %s) is on other NUMA nodes than its %s %s (%s %s).",
-			check.Percent(share), pinned.Name, check.Bytes(remote), check.Bytes(total), check.Noun(pinned.CPUs.Size(), "CPU"), pinned.CPUs, check.Noun(len(localNodes), "node"), facts.FormatIDList(localNodes)), pinned.Because...)
-		f.Because = append(f.Because, pod.FileEvidence(g.File("memory.numa_stat"), "anon", check.Join(parts), "bytes on each NUMA node"))
-		if mems, err := g.CPUSetMemsEffective(); err == nil {
-			f.Because = append(f.Because, pod.FileEvidence(g.File("cpuset.mems.effective"), "", mems.String(), "the NUMA nodes that the container can allocate memory from"))
-		}
-		f.Reason = "PagesRemote"
-		f.Harm = float64(remote)
-		f.Headline = fmt.Sprintf("%s of the container's memory is on remote NUMA nodes", check.Percent(share))
-		f.Figures = []report.Figure{{Name: "remote", Share: &share, Text: fmt.Sprintf("%s of %s; the CPUs are on NUMA %s", check.Bytes(remote), check.Bytes(total), facts.FormatIDList(localNodes))}}
-		f.Arithmetic = fmt.Sprintf("%d / %d = %s (thresholds: %s and %s)", remote, total, check.Percent(share), check.Percent(remoteShare), check.Bytes(remoteBytes))
-		f.Remedies = pod.localMemoryFixes()
-		out = append(out, f)
 	}
 	return out
+}
+
+// containerMemoryRemote reports remote memory of one container. It first checks to which NUMA nodes the memory is bound, and then where
+// the pages are. If memory.numa_stat was not read, it compares the allocated amount with the capacity of the local NUMA nodes instead.
+func containerMemoryRemote(pod *podView, topo *topology.Topology, pinned managers.Pinned) (check.Finding, bool) {
+	localNodes := nodeIDs(numaNodesWith(topo, pinned.CPUs))
+	if f, bound := pod.memoryBoundElsewhere(topo, pinned, localNodes); bound {
+		return f, true
+	}
+	g, hasCgroup := pod.ContainerGroup(pinned.Name)
+	stat, err := g.MemoryNUMAStat()
+	if !hasCgroup || err != nil {
+		if f, exceeds := pod.memoryExceedsLocalNodes(pinned, localNodes); exceeds {
+			return f, true
+		}
+	}
+	if !hasCgroup || !pinned.Running() || len(localNodes) == 0 {
+		return check.Finding{}, false
+	}
+	if err != nil {
+		pod.Gaps.AddError(pod.FilePath(g.File("memory.numa_stat")), err, "which NUMA nodes hold the memory of container "+pinned.Name, "the debug pod")
+		return check.Finding{}, false
+	}
+	return remotePagesFinding(pod, pinned, g, stat, localNodes)
+}
+
+// remotePagesFinding reports a container with at least [remoteShare] and [remoteBytes] of its anonymous memory outside localNodes.
+func remotePagesFinding(pod *podView, pinned managers.Pinned, g cgroup.Group, stat cgroup.NUMAStat, localNodes []int) (check.Finding, bool) {
+	values, ok := stat.Get("anon")
+	if !ok {
+		return check.Finding{}, false
+	}
+	var total, remote uint64
+	var parts []string
+	for _, v := range values {
+		total += v.Value
+		if !slices.Contains(localNodes, v.Node) {
+			remote += v.Value
+		}
+		parts = append(parts, fmt.Sprintf("N%d=%d", v.Node, v.Value))
+	}
+	if total == 0 || remote < remoteBytes || float64(remote) < remoteShare*float64(total) {
+		return check.Finding{}, false
+	}
+	share := float64(remote) / float64(total)
+	f := check.NewFinding(report.MemoryRemote, pinned.Confidence, pod.Subject(pinned.Name), fmt.Sprintf(
+		"%s of the anonymous memory of container %s (%s of %s) is on other NUMA nodes than its %s %s (%s %s).",
+		check.Percent(share), pinned.Name, check.Bytes(remote), check.Bytes(total), check.Noun(pinned.CPUs.Size(), "CPU"), pinned.CPUs, check.Noun(len(localNodes), "node"), facts.FormatIDList(localNodes)), pinned.Because...)
+	f.Because = append(f.Because, pod.FileEvidence(g.File("memory.numa_stat"), "anon", check.Join(parts), "bytes on each NUMA node"))
+	if mems, err := g.CPUSetMemsEffective(); err == nil {
+		f.Because = append(f.Because, pod.FileEvidence(g.File("cpuset.mems.effective"), "", mems.String(), "the NUMA nodes that the container can allocate memory from"))
+	}
+	f.Reason = "PagesRemote"
+	f.Harm = float64(remote)
+	f.Headline = fmt.Sprintf("%s of the container's memory is on remote NUMA nodes", check.Percent(share))
+	f.Figures = []report.Figure{{Name: "remote", Share: &share, Text: fmt.Sprintf("%s of %s; the CPUs are on NUMA %s", check.Bytes(remote), check.Bytes(total), facts.FormatIDList(localNodes))}}
+	f.Arithmetic = fmt.Sprintf("%d / %d = %s (thresholds: %s and %s)", remote, total, check.Percent(share), check.Percent(remoteShare), check.Bytes(remoteBytes))
+	f.Remedies = pod.localMemoryFixes()
+	return f, true
 }
 
 // memoryBoundElsewhere reports that the Memory Manager binds a container's memory to NUMA nodes that have none of its exclusive CPUs.
@@ -150,7 +162,7 @@ func (p *podView) memoryExceedsLocalNodes(pinned managers.Pinned, localNodes []i
 				largestNode = max(largestNode, table.Allocatable)
 			}
 			if slices.Contains(localNodes, id) {
-				localCapacity += min(table.Total, math.MaxUint64-localCapacity)
+				localCapacity += min(table.Total, math.MaxUint64-localCapacity) // saturates instead of overflowing
 			}
 		}
 		allocated += min(b.Size, math.MaxUint64-allocated)
@@ -175,6 +187,13 @@ func (p *podView) memoryExceedsLocalNodes(pinned managers.Pinned, localNodes []i
 	f.Because = append(f.Because, because...)
 	f.Arithmetic = strings.Join(calculations, "; ")
 	f.Remedies = p.alignmentFixes()
+	offerFitToOneNUMANode(p, &f, pinned, largestNode)
+	return f, true
+}
+
+// offerFitToOneNUMANode replaces the fixes of f if the container's memory limit exceeds largestNode, the allocatable bytes of the largest
+// NUMA node. No policy can align such a container.
+func offerFitToOneNUMANode(p *podView, f *check.Finding, pinned managers.Pinned, largestNode uint64) {
 	if q := pinned.Resources.Limits.Memory(); largestNode > 0 && q.Value() > 0 && uint64(q.Value()) > largestNode {
 		fits := corev1.ResourceList{corev1.ResourceMemory: *resource.NewQuantity(int64(min(largestNode, math.MaxInt64)), resource.BinarySI)}
 		f.Reason = exceedsNUMANode
@@ -183,7 +202,6 @@ func (p *podView) memoryExceedsLocalNodes(pinned managers.Pinned, localNodes []i
 		shrink.Warn(report.CautionAvailability, "The container is OOM-killed if it needs more than that.")
 		f.Remedies = []check.Remedy{p.largerNUMANodeFix(check.Bytes(uint64(q.Value())) + " of memory"), shrink}
 	}
-	return f, true
 }
 
 // localMemoryFixes proposes the Memory Manager or Topology Manager policy that is not set yet.

@@ -26,8 +26,10 @@ func (p *podView) whyPolicyAllowedSplit() string {
 	if !p.host.enforcesAlignment() {
 		return fmt.Sprintf("topologyManagerPolicy %s does not enforce alignment", policy)
 	}
-	switch _, step, ok := p.pastStep(); {
-	case ok && (step.Verdict == history.Follows || step.Verdict == history.FollowsListed || step.Verdict == history.NeedsHeld):
+	_, step, replayed := p.pastStep()
+	replayAdmits := replayed && (step.Verdict == history.Follows || step.Verdict == history.FollowsListed || step.Verdict == history.NeedsHeld)
+	switch {
+	case replayAdmits:
 		return fmt.Sprintf("policy %s still admits the pod in the replay", policy)
 	case policy == "single-numa-node":
 		return "policy single-numa-node rejects such a placement, so the pod predates a policy or state change"

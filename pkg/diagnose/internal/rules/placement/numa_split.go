@@ -43,31 +43,37 @@ func numaSplit(pod *podView) []check.Finding {
 		if live, _, ok := pod.LiveCPUs(pinned.Name); ok && live != "" && live != pinned.CPUs.String() && len(podCPUSetDrift(pod)) > 0 {
 			continue // the cpuset has drifted, so the container does not run on these CPUs
 		}
-		var parts []string
-		f := check.NewFinding(report.NUMASplit, pinned.Confidence, pod.Subject(pinned.Name), "", pinned.Because...)
-		f.Harm = float64(pinned.CPUs.Size())
-		for _, n := range nodes {
-			here := n.CPUs.Intersection(pinned.CPUs)
-			f.Harm = min(f.Harm, float64(pinned.CPUs.Size()-here.Size())) // the CPUs outside the container's main NUMA node
-			parts = append(parts, fmt.Sprintf("%s on node %d", here, n.ID))
-			f.Because = append(f.Because, pod.managers.TopologyEvidence(topo, n, here))
-		}
-		f.Summary = fmt.Sprintf("The %d CPUs of container %s span NUMA nodes %s: %s%s.", pinned.CPUs.Size(), pinned.Name, facts.FormatIDList(nodeIDs(nodes)), check.Join(parts), pod.describeMaxDistance(topo, nodes, &f))
-		f.Summary += pod.explainSplit(topo, pinned, &f)
-		f.Headline = fmt.Sprintf("the %d exclusive CPUs span NUMA nodes %s", pinned.CPUs.Size(), facts.FormatIDList(nodeIDs(nodes)))
-		if managers.CheckpointUnread(pod.Node) {
-			f.Figures = append([]report.Figure{{Name: "cpuset", Text: check.Join(parts[:min(len(parts), maxFigures)])}}, f.Figures...)
-		} else if rows := pod.managers.CPUMap().Figures(nodes); len(rows) < maxFigures {
-			f.Figures = append(rows, f.Figures...)
-		} else {
-			f.Figures = rows
-		}
-		if note := pod.otherExclusiveContainersNote(pinned.Name); len(f.Figures)+len(note) <= maxFigures {
-			f.Figures = append(f.Figures, note...)
-		}
-		out = append(out, f)
+		out = append(out, numaSplitFinding(pod, topo, pinned, nodes))
 	}
 	return out
+}
+
+// numaSplitFinding returns the finding for a container whose CPUs span the given NUMA nodes. The map of the CPUs comes first among the
+// figures, and the others follow if there is room.
+func numaSplitFinding(pod *podView, topo *topology.Topology, pinned managers.Pinned, nodes []topology.NUMANode) check.Finding {
+	var parts []string
+	f := check.NewFinding(report.NUMASplit, pinned.Confidence, pod.Subject(pinned.Name), "", pinned.Because...)
+	f.Harm = float64(pinned.CPUs.Size())
+	for _, n := range nodes {
+		here := n.CPUs.Intersection(pinned.CPUs)
+		f.Harm = min(f.Harm, float64(pinned.CPUs.Size()-here.Size())) // the CPUs outside the container's main NUMA node
+		parts = append(parts, fmt.Sprintf("%s on node %d", here, n.ID))
+		f.Because = append(f.Because, pod.managers.TopologyEvidence(topo, n, here))
+	}
+	f.Summary = fmt.Sprintf("The %d CPUs of container %s span NUMA nodes %s: %s%s.", pinned.CPUs.Size(), pinned.Name, facts.FormatIDList(nodeIDs(nodes)), check.Join(parts), pod.describeMaxDistance(topo, nodes, &f))
+	f.Summary += pod.explainSplit(topo, pinned, &f)
+	f.Headline = fmt.Sprintf("the %d exclusive CPUs span NUMA nodes %s", pinned.CPUs.Size(), facts.FormatIDList(nodeIDs(nodes)))
+	if managers.CheckpointUnread(pod.Node) {
+		f.Figures = append([]report.Figure{{Name: "cpuset", Text: check.Join(parts[:min(len(parts), maxFigures)])}}, f.Figures...)
+	} else if rows := pod.managers.CPUMap().Figures(nodes); len(rows) < maxFigures {
+		f.Figures = append(rows, f.Figures...)
+	} else {
+		f.Figures = rows
+	}
+	if note := pod.otherExclusiveContainersNote(pinned.Name); len(f.Figures)+len(note) <= maxFigures {
+		f.Figures = append(f.Figures, note...)
+	}
+	return f
 }
 
 // describeMaxDistance returns a clause with the greatest distance between two of the NUMA nodes, and adds its evidence to f. It returns ""
@@ -75,13 +81,13 @@ func numaSplit(pod *podView) []check.Finding {
 func (p *podView) describeMaxDistance(topo *topology.Topology, nodes []topology.NUMANode, f *check.Finding) string {
 	maxDistance := uint64(0)
 	fromID := -1
-	for _, numaNode := range nodes {
-		for _, node := range nodes {
+	for _, from := range nodes {
+		for _, to := range nodes {
 			// Distances has one value for each NUMA node, in the order of their IDs.
-			i := slices.IndexFunc(topo.NUMANodes, func(n topology.NUMANode) bool { return n.ID == node.ID })
-			if numaNode.ID != node.ID && numaNode.HasDistances && i < len(numaNode.Distances) && numaNode.Distances[i] > maxDistance {
-				maxDistance = numaNode.Distances[i]
-				fromID = numaNode.ID
+			i := slices.IndexFunc(topo.NUMANodes, func(n topology.NUMANode) bool { return n.ID == to.ID })
+			if from.ID != to.ID && from.HasDistances && i < len(from.Distances) && from.Distances[i] > maxDistance {
+				maxDistance = from.Distances[i]
+				fromID = from.ID
 			}
 		}
 	}
@@ -103,19 +109,7 @@ func (p *podView) explainSplit(topo *topology.Topology, pinned managers.Pinned, 
 		largest = max(largest, n.CPUs.Difference(reserved).Size())
 	}
 	if pinned.CPUs.Size() > largest {
-		f.Arithmetic = fmt.Sprintf("%d CPUs > %d, the most unreserved CPUs on one NUMA node", pinned.CPUs.Size(), largest)
-		f.Reason = exceedsNUMANode
-		f.ShortFix = largerNUMANodeShortFix
-		f.Remedies = p.fewerCPUsFixes(pinned, largest)
-		if pinned.By != managers.Kubelet {
-			f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Split the workload into containers of at most %s.", check.Plural(largest, "CPU"))}, check.Instead("Use a node with larger NUMA nodes.")}
-		}
-		why := fmt.Sprintf(" No NUMA node has more than %d unreserved CPUs, so one is not enough", largest)
-		if p.ConfigErr == nil && p.Config.TopologyManagerPolicy == "single-numa-node" {
-			f.Because = append(f.Because, p.ConfigEvidence("topologyManagerPolicy", "single-numa-node", "requires a single NUMA node"))
-			return why + ", and " + p.whyPolicyAllowedSplit() + "."
-		}
-		return why + "."
+		return explainUnavoidableSplit(p, pinned, largest, f)
 	}
 	f.Reason = "AlignmentNotEnforced"
 	if pinned.By != managers.Kubelet {
@@ -144,6 +138,24 @@ func (p *podView) explainSplit(topo *topology.Topology, pinned managers.Pinned, 
 	return fmt.Sprintf(" One NUMA node is large enough (up to %s), but %s.", check.Plural(largest, "CPU"), p.whyPolicyAllowedSplit())
 }
 
+// explainUnavoidableSplit returns the sentence for a container that has more CPUs than largest, the most unreserved CPUs on one NUMA node.
+// It also sets the reason, evidence and fixes of f.
+func explainUnavoidableSplit(p *podView, pinned managers.Pinned, largest int, f *check.Finding) string {
+	f.Arithmetic = fmt.Sprintf("%d CPUs > %d, the most unreserved CPUs on one NUMA node", pinned.CPUs.Size(), largest)
+	f.Reason = exceedsNUMANode
+	f.ShortFix = largerNUMANodeShortFix
+	f.Remedies = p.fewerCPUsFixes(pinned, largest)
+	if pinned.By != managers.Kubelet {
+		f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Split the workload into containers of at most %s.", check.Plural(largest, "CPU"))}, check.Instead("Use a node with larger NUMA nodes.")}
+	}
+	why := fmt.Sprintf(" No NUMA node has more than %d unreserved CPUs, so one is not enough", largest)
+	if p.ConfigErr == nil && p.Config.TopologyManagerPolicy == "single-numa-node" {
+		f.Because = append(f.Because, p.ConfigEvidence("topologyManagerPolicy", "single-numa-node", "requires a single NUMA node"))
+		return why + ", and " + p.whyPolicyAllowedSplit() + "."
+	}
+	return why + "."
+}
+
 // deviceNodeFullFixes returns the fixes for CPUs that are split because the device's NUMA node has too few free CPUs. It marks the policy
 // fixes as failing, because the checkpoint shows that a stricter policy would reject the pod.
 func (p *podView) deviceNodeFullFixes(topo *topology.Topology, pinned managers.Pinned, device string, deviceNode int, policyFixes []check.Remedy) []check.Remedy {
@@ -154,7 +166,8 @@ func (p *podView) deviceNodeFullFixes(topo *topology.Topology, pinned managers.P
 	freeOnDeviceNode := 0
 	freeElsewhere := 0
 	for _, n := range topo.NUMANodes {
-		if available := cpus.FreeCPUCount(n) + n.CPUs.Intersection(pinned.CPUs).Size(); n.ID == deviceNode {
+		available := cpus.FreeCPUCount(n) + n.CPUs.Intersection(pinned.CPUs).Size() // recreating the pod frees its CPUs
+		if n.ID == deviceNode {
 			freeOnDeviceNode = available
 		} else {
 			freeElsewhere = max(freeElsewhere, available)

@@ -37,7 +37,7 @@ func (p *podView) claimDrift(container facts.Container, claim managers.CPUClaim)
 		f.Summary = fmt.Sprintf("Container %s runs on CPUs %s, and %s.", container.Name, observed.CPUs, claimText)
 		f.Figures = []report.Figure{{Name: "cpuset", Text: observed.CPUs.String() + ", but " + claimText}}
 	}
-	switch static, known := p.StaticCPU(); {
+	switch static, policyKnown := p.StaticCPU(); {
 	case static:
 		if !read || claim.Matches(observed.CPUs) {
 			f.Cap(report.Likely) // the kubelet overwrites it when its shared pool next changes
@@ -52,7 +52,7 @@ func (p *podView) claimDrift(container facts.Container, claim managers.CPUClaim)
 		f.ShortFix = "check the DRA driver"
 		f.Headline = "does not run on the CPUs of its ResourceClaim"
 		f.Remedies = []check.Remedy{p.checkDriverFix()}
-		if !known {
+		if !policyKnown {
 			f.Remedies[0].Summary += " The kubelet's cpuManagerPolicy must be none."
 		}
 	default:
@@ -61,7 +61,7 @@ func (p *podView) claimDrift(container facts.Container, claim managers.CPUClaim)
 		}
 	}
 	if read && p.Snap.Manifest().CapturedAt.Sub(container.Status.State.Running.StartedAt.Time) < p.host.reconcilePeriod() {
-		f.Cap(report.Possible)
+		f.Cap(report.Possible) // the container has only just started, so its cpuset may still change
 	}
 	return []check.Finding{f}
 }
@@ -120,17 +120,18 @@ func (p *podView) movedByCRIO(container facts.Container, have, want, pool cpuset
 	return p.HasSharedCPUs(container.Name) && want.IsSubsetOf(have) && have.Difference(want).IsSubsetOf(pool.Union(reserved))
 }
 
-// sharedPoolUnderOtherAllocator explains why a container has no exclusive CPUs if an allocator other than the kubelet is responsible.
-// handled is true if the kubelet's reasons do not apply. There is no finding if the container may have exclusive CPUs that are not visible.
+// sharedPoolUnderOtherAllocator explains why a container has no exclusive CPUs from the kubelet, if another allocator is responsible.
+// static is true if the kubelet's policy is static. handled is false if the caller must report the kubelet's reasons. It is true without a
+// finding if the container has, or may have, CPUs from another allocator.
 func (p *podView) sharedPoolUnderOtherAllocator(container facts.Container, static bool) (findings []check.Finding, handled bool) {
 	if _, claimed := managers.CPUClaimOf(p.Pod, container); claimed {
 		return nil, true
 	}
-	unread := slices.ContainsFunc(managers.ClaimsOf(p.Node, p.Object, container), func(claim managers.Claim) bool { return !claim.Read })
+	hasUnreadClaim := slices.ContainsFunc(managers.ClaimsOf(p.Node, p.Object, container), func(claim managers.Claim) bool { return !claim.Read })
 	if static {
-		return nil, unread || p.Partitioned()
+		return nil, hasUnreadClaim || p.Partitioned()
 	}
-	if _, pinned := managers.ExclusiveCPUs(p.Pod, container); pinned || unread {
+	if _, pinned := managers.ExclusiveCPUs(p.Pod, container); pinned || hasUnreadClaim {
 		return nil, true
 	}
 	other := managers.OtherAllocatorOn(p.Node)

@@ -20,31 +20,11 @@ func init() { nodeRule(provenReplayMismatches, report.PlacementDiffers) }
 func replaySummary(n *nodeView) []check.Finding {
 	recordedReplay, err := n.recordedReplay()
 	if err != nil {
-		if errors.Is(err, errRecordInvalid) {
-			f := check.NewFinding(report.EvidenceMissing, report.Proven, n.Subject(), fmt.Sprintf(
-				"Nothing was replayed, because the kubelet would reject the checkpoint (%s).", check.Clip(err.Error())))
-			f.Reason = "CheckpointInvalid"
-			f.Headline = "the kubelet would reject the checkpoint"
-			return []check.Finding{f}
-		}
-		f := check.NewFinding(report.EvidenceMissing, report.Proven, n.Subject(), fmt.Sprintf(
-			"The node's placement cannot be verified by replay: %s.", check.Clip(facts.ShortReadError(err))))
-		f.Reason = "ReplayUnavailable"
-		f.Headline = "not enough data to show the CPU assignments"
-		f.Figures = n.managers.ExclusiveCPUOwnerFigures()
-		if len(f.Figures) > 0 {
-			f.State = "placed"
-			f.Headline = "these pods have exclusive CPUs; all other pods share the rest"
-			f.Figures = append(f.Figures, report.Figure{Name: "unknown", Text: "their cores and NUMA nodes, and why the kubelet chose them"})
-			f.Because = []report.Evidence{n.FileEvidence(facts.CPUStatePath, "entries", f.Figures[0].Text, "the CPU assignments")}
-		} else {
-			n.inferExclusiveCPUs(&f)
-		}
-		return []check.Finding{f}
+		return []check.Finding{noReplayFinding(n, err)}
 	}
 	var holders, mismatches []history.Step
 	for _, s := range recordedReplay.Steps {
-		if s.Verdict != history.Nothing {
+		if holdsCPUsOrMemory := s.Verdict != history.Nothing; holdsCPUsOrMemory {
 			holders = append(holders, s)
 			if s.Verdict != history.Follows && s.Verdict != history.FollowsListed {
 				mismatches = append(mismatches, s)
@@ -54,11 +34,43 @@ func replaySummary(n *nodeView) []check.Finding {
 	if len(mismatches) > 0 {
 		return n.mismatchFindings(recordedReplay.Explanation, holders, mismatches)
 	}
+	return []check.Finding{matchingReplayFinding(n, recordedReplay, holders)}
+}
+
+// noReplayFinding returns the finding that says why the node's placement could not be replayed. Unless the checkpoint is invalid, it shows
+// what is known about the exclusive CPUs without a replay.
+func noReplayFinding(n *nodeView, err error) check.Finding {
+	if errors.Is(err, errRecordInvalid) {
+		f := check.NewFinding(report.EvidenceMissing, report.Proven, n.Subject(), fmt.Sprintf(
+			"Nothing was replayed, because the kubelet would reject the checkpoint (%s).", check.Clip(err.Error())))
+		f.Reason = "CheckpointInvalid"
+		f.Headline = "the kubelet would reject the checkpoint"
+		return f
+	}
+	f := check.NewFinding(report.EvidenceMissing, report.Proven, n.Subject(), fmt.Sprintf(
+		"The node's placement cannot be verified by replay: %s.", check.Clip(facts.ShortReadError(err))))
+	f.Reason = "ReplayUnavailable"
+	f.Headline = "not enough data to show the CPU assignments"
+	f.Figures = n.managers.ExclusiveCPUOwnerFigures()
+	if len(f.Figures) > 0 {
+		f.State = "placed"
+		f.Headline = "these pods have exclusive CPUs; all other pods share the rest"
+		f.Figures = append(f.Figures, report.Figure{Name: "unknown", Text: "their cores and NUMA nodes, and why the kubelet chose them"})
+		f.Because = []report.Evidence{n.FileEvidence(facts.CPUStatePath, "entries", f.Figures[0].Text, "the CPU assignments")}
+	} else {
+		n.inferExclusiveCPUs(&f)
+	}
+	return f
+}
+
+// matchingReplayFinding returns the finding for a replay that matches the checkpoints. holders are the steps of the pods that have
+// exclusive CPUs or pinned memory.
+func matchingReplayFinding(n *nodeView, replay recordedReplay, holders []history.Step) check.Finding {
 	f := check.NewFinding(report.PlacementReplayed, report.Proven, n.Subject(), "", n.placementEvidence(holders)...)
 	if !n.RulesExact {
 		f.Cap(report.Likely)
 	}
-	how := fmt.Sprintf("from an empty node in the order of %s", recordedReplay.Order)
+	how := fmt.Sprintf("from an empty node in the order of %s", replay.Order)
 	switch {
 	case len(holders) == 0 && n.Config.CPUManagerPolicy != "static" && n.Config.MemoryManagerPolicy != "Static":
 		f.Summary = "The CPU Manager and Memory Manager policies are none, so the kubelet pins no container and there is nothing to replay."
@@ -67,21 +79,21 @@ func replaySummary(n *nodeView) []check.Finding {
 		}
 	case len(holders) == 0:
 		f.Summary = "No container has exclusive CPUs or pinned memory, in the checkpoint or in the replay."
-	case !recordedReplay.All(history.Nothing, history.Follows):
+	case !replay.All(history.Nothing, history.Follows):
 		f.Summary = fmt.Sprintf("Replaying the %s with exclusive CPUs or pinned memory, %s, matches the checkpoint if terminated pods that are still listed or checkpointed are included.",
 			check.Plural(len(holders), "pod"), how)
 	default:
 		f.Summary = fmt.Sprintf("Replaying the %s with exclusive CPUs or pinned memory, %s, matches the checkpoint.",
 			check.Plural(len(holders), "pod"), how)
 	}
-	if recordedReplay.invalid != nil {
-		f.Summary += fmt.Sprintf(" The kubelet would still reject the checkpoint at its next start (%s).", check.Clip(recordedReplay.invalid.Error()))
+	if replay.invalid != nil {
+		f.Summary += fmt.Sprintf(" The kubelet would still reject the checkpoint at its next start (%s).", check.Clip(replay.invalid.Error()))
 	}
 	if unlisted := len(n.managers.UnlistedCPUHolders()); unlisted > 0 {
 		f.Summary += fmt.Sprintf(" The checkpoint also has entries for %s missing from the collected data.", check.Plural(unlisted, "pod"))
 		f.Cap(report.Likely)
 	}
-	return []check.Finding{f}
+	return f
 }
 
 // mismatchFindings returns one node finding for each kind of placement that the replay does not reproduce.
@@ -110,25 +122,31 @@ func (n *nodeView) mismatchFindings(explanation history.Explanation, holders, mi
 		if code == report.PlacementNeedsGonePods {
 			f.Headline = fmt.Sprintf("the placement of %s depends on pods that were since deleted", check.Plural(len(podFindings), "pod"))
 		}
-		const maxPods = 8
-		for i, podFinding := range podFindings {
-			f.Cap(podFinding.Confidence)
-			if i < maxPods {
-				f.Summary += fmt.Sprintf(" Pod %s/%s: %s", podFinding.Subject.Namespace, podFinding.Subject.Name, strings.ToLower(podFinding.Summary[:1])+podFinding.Summary[1:])
-				f.Because = append(f.Because, podFinding.Because...)
-			}
-			if i == 0 {
-				f.Reason = podFinding.Reason
-				f.Arithmetic = podFinding.Arithmetic
-				f.Remedies = podFinding.Remedies
-			}
-		}
-		if len(podFindings) > maxPods {
-			f.Summary += fmt.Sprintf(" The same applies to %d more.", len(podFindings)-maxPods)
-		}
+		mergePodMismatches(&f, podFindings)
 		out = append(out, f)
 	}
 	return out
+}
+
+// mergePodMismatches adds the summaries and evidence of the first few pod findings to a node finding. The node finding gets the reason and
+// the fixes of the first one, and the lowest confidence of all.
+func mergePodMismatches(f *check.Finding, podFindings []check.Finding) {
+	const maxPods = 8
+	for i, podFinding := range podFindings {
+		f.Cap(podFinding.Confidence)
+		if i < maxPods {
+			f.Summary += fmt.Sprintf(" Pod %s/%s: %s", podFinding.Subject.Namespace, podFinding.Subject.Name, strings.ToLower(podFinding.Summary[:1])+podFinding.Summary[1:])
+			f.Because = append(f.Because, podFinding.Because...)
+		}
+		if i == 0 {
+			f.Reason = podFinding.Reason
+			f.Arithmetic = podFinding.Arithmetic
+			f.Remedies = podFinding.Remedies
+		}
+	}
+	if len(podFindings) > maxPods {
+		f.Summary += fmt.Sprintf(" The same applies to %d more.", len(podFindings)-maxPods)
+	}
 }
 
 // placementEvidence quotes the policies, the shared pool and the first pods with exclusive CPUs or pinned memory.

@@ -13,10 +13,26 @@ import (
 // It names the processes if they were read.
 func (n *nodeView) hostProcessFigures(set cpuset.Set) []report.Figure {
 	const warning = " can also run on these CPUs: the kubelet excludes only pods (isolcpus, or CPUAffinity in systemd's system.conf, excludes services)"
+	first, others, known := hostProcessesOnCPUs(n, set)
+	who := first
+	isolated, _, isolationKnown := n.managers.IsolatedCPUs()
+	switch {
+	case known && first == "": // no host process can run on these CPUs
+		return nil
+	case !known && isolationKnown && set.IsSubsetOf(isolated): // isolcpus excludes the services
+		return nil
+	case !known:
+		who = "the node's services"
+	case others > 0:
+		who = fmt.Sprintf("%s and %s on the node", first, check.Plural(int64(others), "more process"))
+	}
+	return []report.Figure{{Name: "host", Text: who + warning}}
+}
+
+// hostProcessesOnCPUs returns the name of the first process outside all pods that can run on any of the CPUs, and the number of others that
+// can. known is false if the CPU affinity of no such process was read.
+func hostProcessesOnCPUs(n *nodeView, set cpuset.Set) (first string, others int, known bool) {
 	processes, _ := n.Processes()
-	first := ""
-	others := 0
-	known := false
 	for _, p := range processes {
 		allowed, err := cpuset.Parse(p.CPUsAllowed)
 		hostProcess := p.HasMemory && p.Cgroup != "" && cgroup.ParsePath(p.Cgroup).PodUID == ""
@@ -33,14 +49,5 @@ func (n *nodeView) hostProcessFigures(set cpuset.Set) []report.Figure {
 			others++
 		}
 	}
-	who := first
-	switch isolated, _, ok := n.managers.IsolatedCPUs(); {
-	case known && first == "", !known && ok && set.IsSubsetOf(isolated):
-		return nil
-	case !known:
-		who = "the node's services"
-	case others > 0:
-		who = fmt.Sprintf("%s and %s on the node", first, check.Plural(int64(others), "more process"))
-	}
-	return []report.Figure{{Name: "host", Text: who + warning}}
+	return first, others, known
 }

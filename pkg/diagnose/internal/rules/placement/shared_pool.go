@@ -65,7 +65,8 @@ func (p *podView) addExclusiveCPUsFix(f *check.Finding, container facts.Containe
 	request := container.Resources.Requests.Cpu()
 	limit := container.Resources.Limits.Cpu()
 	guaranteed := alloc.QOSClass(p.Object, p.Rules) == corev1.PodQOSGuaranteed
-	if container.Init || (request.MilliValue() < 1000 && p.Object.Spec.Resources == nil) || request.Cmp(*limit) != 0 {
+	belowOneCPU := request.MilliValue() < 1000 && p.Object.Spec.Resources == nil // with pod-level resources, the container may have no request
+	if container.Init || belowOneCPU || request.Cmp(*limit) != 0 {
 		return
 	}
 	const prefix = "For exclusive CPUs, "
@@ -210,20 +211,18 @@ func (p *podView) notGuaranteedFindings() []check.Finding {
 // its requests can safely be raised to them.
 func (p *podView) guaranteedQoSFixes(offenders []alloc.Offender) []check.Remedy {
 	r := check.Remedy{Summary: "Set CPU and memory requests equal to limits in every container, including init containers."}
-	amounts := corev1.ResourceList{}
 	name := offenders[0].Container
-	canRaiseRequests := true
-	for _, o := range offenders {
-		canRaiseRequests = canRaiseRequests && o.Limit != nil && !o.Limit.IsZero() && o.Container != "" && o.Container == name
-		if canRaiseRequests {
+	onlyOneContainer := name != "" && !slices.ContainsFunc(offenders, func(o alloc.Offender) bool { return o.Container != name })
+	lacksLimit := slices.ContainsFunc(offenders, func(o alloc.Offender) bool { return o.Limit == nil || o.Limit.IsZero() })
+	switch {
+	case onlyOneContainer && lacksLimit:
+		r.Summary = fmt.Sprintf("Set CPU and memory limits on %s, with equal requests. The amounts it needs are unknown.", name)
+	case onlyOneContainer:
+		amounts := corev1.ResourceList{}
+		for _, o := range offenders {
 			amounts[o.Resource] = *o.Limit
 		}
-	}
-	switch {
-	case canRaiseRequests:
 		r = fix.Recreate(p.Pod, name, fmt.Sprintf("Raise the requests of %s to its limits.", name), amounts, amounts)
-	case name != "" && !slices.ContainsFunc(offenders, func(o alloc.Offender) bool { return o.Container != name }):
-		r.Summary = fmt.Sprintf("Set CPU and memory limits on %s, with equal requests. The amounts it needs are unknown.", name)
 	}
 	r.Effect = "The pod becomes Guaranteed. Containers with integer CPU requests get exclusive CPUs; the others stay in the shared pool."
 	return []check.Remedy{r}

@@ -63,10 +63,10 @@ func (p *podView) sharedCacheFixes(container string) []check.Remedy {
 	static := p.ConfigErr == nil && p.Config.CPUManagerPolicy == "static"
 	conflicts := options[cpumanager.DistributeAcrossNUMA] == "true" || options[cpumanager.DistributeAcrossCores] == "true"
 	cpus, partial := p.roundedToCores(container)
-	ignoresRequest := partial && p.Rules.UncoreWholeCores
+	ignoresRequest := partial && p.Rules.UncoreWholeCores // this kubelet aligns only requests for whole cores to a cache
 	recreate := []check.Remedy{fix.Restart(p.Pod, "Recreate the pod when more CPUs are free. The kubelet can assign a whole cache only if one is free.")}
 	switch {
-	case !static, conflicts:
+	case !static, conflicts: // the option that prefers one cache cannot be set
 		return recreate
 	case options[preferUncore] == "true" && ignoresRequest:
 		return []check.Remedy{p.requestCPUsFix(container, cpus, "Before kubelet 1.34, "+preferUncore+" ignores an odd number.")}

@@ -74,8 +74,8 @@ func forEachMeasuredContainer(name corev1.ResourceName, evaluate func(measuredCo
 func roundedUsage(name corev1.ResourceName, used float64) resource.Quantity {
 	const (
 		mebibyte = 1 << 20
-		epsilon  = 1e-6
-		maxUnits = 1e12
+		epsilon  = 1e-6 // keeps a floating-point error from adding a whole unit
+		maxUnits = 1e12 // prevents an overflow
 	)
 	if name == corev1.ResourceCPU {
 		return *resource.NewMilliQuantity(int64(min(math.Ceil(used*1000-epsilon), maxUnits)), resource.DecimalSI)

@@ -40,7 +40,8 @@ func (guard protection) annotate(builder fixBuilder, r check.Remedy) (check.Reme
 	return fix.EditHealthyTemplate(builder.nextPod, builder.owner, fix.AnnotationPatch(guard.key, guard.value), r), true
 }
 
-// templateLocationText names the place from which the next pod gets its annotations.
+// templateLocationText names the place from which the next pod gets its annotations. For a Job, that is the custom resource or CronJob that
+// created it, or else its manifest.
 func templateLocationText(builder fixBuilder) string {
 	name := facts.KindAndName(builder.Workload.Kind, builder.Workload.Name)
 	switch {
@@ -74,7 +75,7 @@ func (guard protection) annotateRunningPods(builder fixBuilder, r check.Remedy) 
 		r.Summary += " Then create the Job again."
 	}
 	if len(names) == 0 || len(names) > maxPods {
-		return r
+		return r // advice without a command
 	}
 	r.Summary = fmt.Sprintf("To prevent another eviction, annotate the running %s with %s: %q, and for later runs %s.", check.Noun(len(names), "pod"), guard.key, guard.value, templateLocationText(builder))
 	r.Steps = change.AnnotatePods(builder.Subject.Namespace, names, guard.key, guard.value)

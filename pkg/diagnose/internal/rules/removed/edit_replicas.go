@@ -22,19 +22,19 @@ func stayAvailableFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
 	if !known || replicas == 0 {
 		return r, true
 	}
-	existing, create := fix.PDBFor(builder.nextPod, builder.owner)
+	existingPDB, createPDB := fix.PDBFor(builder.nextPod, builder.owner)
 	switch {
 	case replicas == 1:
-		return addReplicaFix(builder, r, existing != "", create)
-	case existing != "":
-		return check.NoChange("No change is needed: PodDisruptionBudget " + existing + " limits how many replicas are evicted at once."), true
-	case len(create) == 0:
+		return addReplicaFix(builder, r, existingPDB != "", createPDB)
+	case existingPDB != "":
+		return check.NoChange("No change is needed: PodDisruptionBudget " + existingPDB + " limits how many replicas are evicted at once."), true
+	case len(createPDB) == 0:
 		r.Summary = "To lose only one replica at a time, use a PodDisruptionBudget with maxUnavailable: 1."
 		return r, true
 	}
 	r.Summary = "To lose only one replica at a time, create a PodDisruptionBudget with maxUnavailable: 1."
 	r.Short = "create a PDB"
-	r.Steps = create
+	r.Steps = createPDB
 	r.Warn(report.CautionSideEffect, slowerDrains)
 	return r, true
 }
@@ -51,7 +51,9 @@ func addReplicaFix(builder fixBuilder, r check.Remedy, hasPDB bool, createPDB ch
 		return r, true
 	}
 	_, hpaErr := builder.host.Snap.HorizontalPodAutoscalers()
-	if hpaErr != nil || !rolloutSurges(builder.owner) || (len(createPDB) == 0 && !hasPDB) {
+	mayHaveHPA := hpaErr != nil
+	pdbUnavailable := len(createPDB) == 0 && !hasPDB
+	if mayHaveHPA || !rolloutSurges(builder.owner) || pdbUnavailable {
 		r.Summary = "To stay available during evictions, run a second replica with a PodDisruptionBudget, if the application supports that."
 		return r, true
 	}
@@ -69,11 +71,17 @@ func mustRunAlone(w *facts.Workload) bool {
 	return w.RolloutCausesDowntime() || slices.ContainsFunc(w.Template.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil })
 }
 
-// rolloutSurges reports whether a Deployment's rollout starts a new pod while the old one runs.
+// rolloutSurges reports whether the rollout of a Deployment with one replica starts the new pod while the old one runs.
 func rolloutSurges(w *facts.Workload) bool {
-	if w.Deployment == nil || w.Deployment.Spec.Strategy.RollingUpdate == nil {
-		return w.Deployment != nil
+	if w.Deployment == nil {
+		return false
 	}
-	surge, _ := intstr.GetScaledValueFromIntOrPercent(intstr.ValueOrDefault(w.Deployment.Spec.Strategy.RollingUpdate.MaxSurge, intstr.FromString("25%")), 1, true)
+	rollingUpdate := w.Deployment.Spec.Strategy.RollingUpdate
+	if rollingUpdate == nil {
+		return true // the default strategy surges
+	}
+	const replicas = 1
+	maxSurge := intstr.ValueOrDefault(rollingUpdate.MaxSurge, intstr.FromString("25%"))
+	surge, _ := intstr.GetScaledValueFromIntOrPercent(maxSurge, replicas, true) // a percentage is rounded up
 	return surge > 0
 }

@@ -130,6 +130,8 @@ func raiseExpireAfterFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool
 	return fix.RedirectToManager(facts.ManagerOf(&builder.pool.ObjectMeta, nil), change.NodePool(builder.pool.Name), r), true
 }
 
+// stopVPAEvictionsFix completes r as the fix that keeps the VPA from evicting the workload's pods. It leaves r unchanged if the workload
+// was not read.
 func stopVPAEvictionsFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
 	if builder.owner == nil {
 		return r, true
@@ -165,6 +167,7 @@ func finishWorkFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
 	return r, true
 }
 
+// raiseStorageLimitFix makes r name the volume whose sizeLimit the pod exceeded, if the removal's detail has that name.
 func raiseStorageLimitFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
 	if builder.Detail != "" {
 		r.Summary = fmt.Sprintf("Raise the sizeLimit of volume %s, or write less to it.", check.Truncate(builder.Detail, 63))
@@ -195,6 +198,7 @@ func explainPoolFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
 	return r, true
 }
 
+// searchAuditLogFix completes r as the advice to find the user who removed the object in the API server's audit log.
 func searchAuditLogFix(builder fixBuilder, r check.Remedy) (check.Remedy, bool) {
 	request := "delete request"
 	switch {
