@@ -65,6 +65,18 @@ func (c *Cluster) readAutoscaler() *Autoscaler {
 		scaler.Status, err = autoscaler.ParseStatus(text)
 	}
 	scaler.StatusErr = err
+	c.readAutoscalerController(scaler, version)
+	if scaler.controller.Source == "" {
+		scaler.applyProviderDefaults(c.findProvider(support.ClusterAutoscaler), c.options.AutoscalerArgs)
+	}
+	scaler.Status.Groups = autoscaler.MergeGroups(scaler.Status.Groups, scaler.Settings.Groups)
+	c.matchNodesToGroups(scaler)
+	return scaler
+}
+
+// readAutoscalerController stores in scaler the image tag, start time and flags of the first Cluster Autoscaler container that shows a
+// command line, or else of the last container. version is used until an image tag shows the version.
+func (c *Cluster) readAutoscalerController(scaler *Autoscaler, version autoscaler.Version) {
 	for _, controller := range c.autoscalerContainers() {
 		scaler.controller = report.Evidence{Source: controller.Source, Field: "image", Value: controller.Container.Image, Means: "the Cluster Autoscaler's controller"}
 		if v, ok := autoscaler.VersionOf(ImageTag(controller.Container.Image)); ok {
@@ -80,12 +92,6 @@ func (c *Cluster) readAutoscaler() *Autoscaler {
 			break
 		}
 	}
-	if scaler.controller.Source == "" {
-		scaler.applyProviderDefaults(c.findProvider(support.ClusterAutoscaler), c.options.AutoscalerArgs)
-	}
-	scaler.Status.Groups = autoscaler.MergeGroups(scaler.Status.Groups, scaler.Settings.Groups)
-	c.matchNodesToGroups(scaler)
-	return scaler
 }
 
 // autoscalerContainers returns the Cluster Autoscaler containers of active pods, followed by those of Deployments that have replicas.
@@ -151,7 +157,7 @@ func (a *Autoscaler) applyProviderDefaults(p support.Provider, userArgs []string
 	a.provider = p
 	a.Hosted = p.Hosted()
 	a.Settings = autoscaler.ParseArgs(append(args, userArgs...), a.Settings.Version)
-	a.Settings.Set = a.userFlags
+	a.Settings.Set = a.userFlags // the provider's defaults do not count as flags that were set
 }
 
 // Runs reports whether there is evidence of a Cluster Autoscaler: its pod or Deployment, a --nodes flag, or its status ConfigMap.
@@ -173,7 +179,10 @@ func (a *Autoscaler) Logs() change.Steps {
 	if len(parts) != 3 {
 		return nil
 	}
-	return change.Inspect(parts[1], "logs", parts[0]+"/"+parts[2])
+	resource := parts[0]
+	namespace := parts[1]
+	name := parts[2]
+	return change.Inspect(namespace, "logs", resource+"/"+name)
 }
 
 // runningEvidence returns the evidence that Cluster Autoscaler runs: its status ConfigMap, or else its pod or Deployment.
@@ -210,20 +219,7 @@ func (c *Cluster) NoteAutoscaler() {
 		c.Gaps.AddText("current Cluster Autoscaler status", "last updated at "+check.UTC(scaler.Status.Time)+", "+FormatDuration(c.At.Sub(scaler.Status.Time))+" ago; Cluster Autoscaler may not be running", "node group sizes and states may be out of date", "check that the Cluster Autoscaler pod is running")
 	}
 	if !scaler.FlagsKnown {
-		reason := "no Cluster Autoscaler pod or Deployment was found"
-		if scaler.controller.Source != "" {
-			reason = strings.TrimPrefix(scaler.controller.Source, "api:") + " shows no command line"
-		}
-		consequence := "defaults were assumed, so findings that depend on a flag are at most likely"
-		fix := "collect its pod or Deployment with the arguments, or pass them in --autoscaler-args"
-		if scaler.Hosted {
-			reason = "the provider runs it outside the cluster"
-			fix = scaler.provider.Settings
-		}
-		if scaler.Unpublished(autoscaler.FlagUtilization) {
-			consequence = scaler.provider.Name + " removes more nodes than the assumed defaults do"
-		}
-		c.Gaps.AddText("Cluster Autoscaler flags", reason, consequence, fix)
+		c.noteUnknownAutoscalerFlags(scaler)
 	}
 	var invalid []string
 	for _, arg := range scaler.Settings.Invalid {
@@ -233,6 +229,24 @@ func (c *Cluster) NoteAutoscaler() {
 	if len(invalid) > 0 {
 		c.Gaps.AddText("invalid Cluster Autoscaler flags", "cannot parse the value of "+JoinFirstFew(sortedUnique(invalid)), "their defaults were assumed", "")
 	}
+}
+
+// noteUnknownAutoscalerFlags records in c.Gaps why Cluster Autoscaler's command line is unknown, and how the user can supply it.
+func (c *Cluster) noteUnknownAutoscalerFlags(scaler *Autoscaler) {
+	reason := "no Cluster Autoscaler pod or Deployment was found"
+	if scaler.controller.Source != "" {
+		reason = strings.TrimPrefix(scaler.controller.Source, "api:") + " shows no command line"
+	}
+	consequence := "defaults were assumed, so findings that depend on a flag are at most likely"
+	fix := "collect its pod or Deployment with the arguments, or pass them in --autoscaler-args"
+	if scaler.Hosted {
+		reason = "the provider runs it outside the cluster"
+		fix = scaler.provider.Settings
+	}
+	if scaler.Unpublished(autoscaler.FlagUtilization) {
+		consequence = scaler.provider.Name + " removes more nodes than the assumed defaults do"
+	}
+	c.Gaps.AddText("Cluster Autoscaler flags", reason, consequence, fix)
 }
 
 // NoteStatus records in c.Gaps that Cluster Autoscaler's status could not be read, if so. consequence says what is unknown as a result.

@@ -57,6 +57,7 @@ func (n *Node) findMembership() *Membership {
 // in m.Belongs.
 func (m *Membership) findEvidence() bool {
 	node := m.node.State.Node
+	// Match first, because that also sets the node's group. A taint or an event then replaces the weaker evidence.
 	found := m.matchByName() || m.matchByCount()
 	for _, key := range []string{autoscaler.ToBeDeletedTaint, autoscaler.DeletionCandidateTaint} {
 		if taint, _, ok := autoscaler.TaintOf(node, key); ok {
@@ -78,34 +79,39 @@ func (m *Membership) findEvidence() bool {
 func (m *Membership) matchByName() bool {
 	groups := m.Status.Groups
 	match, matched := m.matches.Ties[m.node.State.Node.Name]
-	if m.matches.Ties == nil {
+	if m.matches.Ties == nil { // the nodes were not matched in advance, for example because there are too many
 		match, matched = autoscaler.TieOf(m.node.State.Node, groups)
 	}
-	if matched {
-		if len(match.Groups) == 1 {
-			m.Group = &groups[match.Groups[0]]
-		} else {
-			for _, i := range match.Groups {
-				m.OneOf = append(m.OneOf, &groups[i])
-			}
-		}
-		means := "names node group " + groups[match.Groups[0]].Name
-		if n := len(match.Groups); n > 1 {
-			means = fmt.Sprintf("names %d node groups, %s the first", n, groups[match.Groups[0]].Name)
-		}
-		if match.Counted {
-			means = "the number of such nodes matches node group " + groups[match.Groups[0]].Name
-			if len(match.Groups) > 1 {
-				means = fmt.Sprintf("the number of such nodes matches %d node groups", len(match.Groups))
-			}
-		}
-		m.Belongs = report.Likely
-		m.Tie = m.node.Field(match.Field, check.Truncate(match.Value, 200), check.Truncate(means, 300))
-		if match.Exact {
-			m.Belongs = report.Proven
+	if !matched {
+		return false
+	}
+	if len(match.Groups) == 1 {
+		m.Group = &groups[match.Groups[0]]
+	} else {
+		for _, i := range match.Groups {
+			m.OneOf = append(m.OneOf, &groups[i])
 		}
 	}
-	return matched
+	means := describeGroupMatch(groups[match.Groups[0]].Name, len(match.Groups), match.Counted)
+	m.Belongs = report.Likely
+	m.Tie = m.node.Field(match.Field, check.Truncate(match.Value, 200), check.Truncate(means, 300))
+	if match.Exact {
+		m.Belongs = report.Proven
+	}
+	return true
+}
+
+// describeGroupMatch explains how a field of a node matches one or more node groups: by their name, or by their number of nodes.
+func describeGroupMatch(firstGroup string, groupCount int, byNodeCount bool) string {
+	switch {
+	case byNodeCount && groupCount > 1:
+		return fmt.Sprintf("the number of such nodes matches %d node groups", groupCount)
+	case byNodeCount:
+		return "the number of such nodes matches node group " + firstGroup
+	case groupCount > 1:
+		return fmt.Sprintf("names %d node groups, %s the first", groupCount, firstGroup)
+	}
+	return "names node group " + firstGroup
 }
 
 // matchByCount reports whether the node may be in a node group, judging by the node counts in Cluster Autoscaler's status, or else by the
@@ -117,39 +123,52 @@ func (m *Membership) matchByCount() bool {
 	m.Belongs = report.Possible
 	m.Tie = m.runningEvidence()
 	if m.StatusErr != nil {
-		// Without a status, a worker is assumed to be in a group, unless other nodes match the declared ones.
-		othersMatch := len(m.matches.Ties) > 0
-		if !IsControlPlane(m.node.State.Node) && !othersMatch {
-			m.Belongs = report.Likely
-		}
-		return !IsControlPlane(m.node.State.Node) || !othersMatch
+		return m.matchWithoutStatus()
 	}
 	if len(m.Status.Groups) == 0 {
 		return false
 	}
-	var inGroups int64
-	allGroupsFull := m.matches.Counts != nil && m.node.cluster.NodesErr == nil
-	for i, g := range m.Status.Groups {
-		inGroups += max(0, min(g.Health.Total, 1<<32))
-		allGroupsFull = allGroupsFull && m.matches.Counts[i] >= g.Health.Total
-	}
+	inGroups, allGroupsFull := m.countNodesInGroups()
 	if allGroupsFull {
 		return false // other nodes fill every group
 	}
 	total := m.Status.Health.Total
+	// A control plane node is assigned to the only group only if that group has all nodes.
 	if len(m.Status.Groups) == 1 && (inGroups == total || !IsControlPlane(m.node.State.Node)) {
 		m.Group = &m.Status.Groups[0]
 	}
-	counts := report.Evidence{Source: m.StatusSource(), Field: "status.clusterWide.health.nodeCounts.registered.total", Value: fmt.Sprint(total),
+	m.Tie = report.Evidence{Source: m.StatusSource(), Field: "status.clusterWide.health.nodeCounts.registered.total", Value: fmt.Sprint(total),
 		Means: fmt.Sprintf("%d of them in its %s", inGroups, check.Plural(len(m.Status.Groups), "node group"))}
 	countsAllNodes := m.node.cluster.NodesErr == nil && total > 0 && total == int64(len(m.node.cluster.Nodes))
-	if countsAllNodes && inGroups == total {
+	if countsAllNodes && inGroups == total { // every node of the cluster is in a group
 		m.Belongs = report.Likely
-		m.Tie = counts
-		return true
 	}
-	m.Tie = counts
 	return true
+}
+
+// matchWithoutStatus reports whether the node may be in a node group when Cluster Autoscaler's status is unknown. A worker may always be
+// in one, and likely is unless other nodes match the declared groups. A control plane node may be in one only if no other node matches.
+func (m *Membership) matchWithoutStatus() bool {
+	othersMatch := len(m.matches.Ties) > 0
+	if IsControlPlane(m.node.State.Node) {
+		return !othersMatch
+	}
+	if !othersMatch {
+		m.Belongs = report.Likely
+	}
+	return true
+}
+
+// countNodesInGroups returns how many nodes Cluster Autoscaler's status counts in its node groups. allGroupsFull is true if all nodes
+// were read, and every group already has as many matched nodes as the status counts.
+func (m *Membership) countNodesInGroups() (inGroups int64, allGroupsFull bool) {
+	const maxGroupSize = 1 << 32 // keeps the sum from overflowing
+	allGroupsFull = m.matches.Counts != nil && m.node.cluster.NodesErr == nil
+	for i, g := range m.Status.Groups {
+		inGroups += max(0, min(g.Health.Total, maxGroupSize))
+		allGroupsFull = allGroupsFull && m.matches.Counts[i] >= g.Health.Total
+	}
+	return inGroups, allGroupsFull
 }
 
 // IsControlPlane reports whether the node has a control plane role. Such a node is rarely in a node group.
@@ -164,6 +183,7 @@ func (n *Node) Unmanaged() bool {
 	if membership := n.Autoscaled(); membership != nil && membership.Belongs != report.Possible {
 		return false
 	}
+	// Enough was read if Karpenter's resources or the Deployments could be checked, or if Cluster Autoscaler was found.
 	_, deploymentsErr := n.cluster.Snap.Deployments()
 	karpenterChecked := n.cluster.ClaimsErr == nil || n.cluster.PoolsErr == nil || n.cluster.NodePoolsNotServed()
 	return karpenterChecked || deploymentsErr == nil || n.cluster.Autoscaler().Runs()

@@ -97,7 +97,8 @@ func (f *Fixer) BlocksOf(n *disruption.Node, failed []disruption.Blocker) (block
 	return blocks
 }
 
-// addBlock appends b, or merges its pods into an existing block with the same check and PodDisruptionBudgets.
+// addBlock appends b to blocks. If b is about PodDisruptionBudgets, and a block with the same check and PodDisruptionBudgets exists, it
+// adds the pods of b to that block instead.
 func addBlock(blocks []Block, b Block) []Block {
 	i := slices.IndexFunc(blocks, func(have Block) bool {
 		return len(b.PDBs) > 0 && have.Check == b.Check && slices.Equal(have.PDBs, b.PDBs)
@@ -124,7 +125,8 @@ func (f *Fixer) DriftBlocks(v *placement.Verdict) (blocks []Block, ok bool) {
 	if pool == nil || !v.Node.NodeClaim.IsTrue(karpenter.ConditionDrifted) {
 		return nil, false
 	}
-	if at, allowed := NextAllowedDisruption(pool, karpenter.Drifted, f.poolSize(pool), f.Known.BudgetTime(pool.Name)); allowed == 0 || at.After(f.Known.BudgetTime(pool.Name)) {
+	opensAt, allowed := NextAllowedDisruption(pool, karpenter.Drifted, f.poolSize(pool), f.Known.BudgetTime(pool.Name))
+	if budgetClosed := allowed == 0 || opensAt.After(f.Known.BudgetTime(pool.Name)); budgetClosed {
 		blocks = append(blocks, f.budgetBlock(v.Node, pool, karpenter.Drifted))
 	}
 	failed := slices.DeleteFunc(slices.Clone(v.Blockers), func(b disruption.Blocker) bool {
@@ -169,12 +171,13 @@ func (f *Fixer) ReasonsNeeded(v *placement.Verdict) (needs []Block) {
 	}
 	add := func(check Check) { needs = append(needs, Block{Check: check, Node: v.Node, Pool: pool}) }
 	if v.Reason == karpenter.Underutilized {
+		// These are only candidates: a budget of 1 prevents multi-node consolidation, and a spot node needs a feature gate.
 		add(CheckBudgetOfOne)
 		if v.Node.Labels()[karpenter.CapacityTypeLabel] == "spot" && !f.Known.SpotToSpot {
 			add(Check(placement.SpotToSpotOff))
 		}
 	}
-	if v.Why != "" && v.Why != placement.SpotToSpotOff {
+	if v.Why != "" && v.Why != placement.SpotToSpotOff { // spot-to-spot was checked above
 		add(Check(v.Why))
 	}
 	if v.Decision != placement.Delete && f.hasLongConsolidateAfterWait() { // check this even if another constraint is the pod's main one
@@ -183,13 +186,19 @@ func (f *Fixer) ReasonsNeeded(v *placement.Verdict) (needs []Block) {
 	if v.Need == nil {
 		return needs
 	}
+	return append(needs, f.needsOfUnplacedPod(v, pool)...)
+}
+
+// needsOfUnplacedPod returns the reasons why the pod in v.Need, which must be set, cannot move: the limits of a NodePool that could
+// launch a node for it, and a scheduling preference, topology spread or node affinity. pool is the NodePool of the pod's node.
+func (f *Fixer) needsOfUnplacedPod(v *placement.Verdict, pool *karpenter.NodePool) (needs []Block) {
 	if i := slices.IndexFunc(v.Need.Pools, func(r placement.PoolRefusal) bool { return r.Kind == placement.ByLimits }); i >= 0 {
 		limit := v.Need.Pools[i]
 		needs = append(needs, Block{Check: Check(placement.ByLimits), Node: v.Node, Pool: f.Cluster.Pools[limit.NodePool], Key: limit.Key})
 	}
 	switch c := v.Need.Constraint; {
 	case c.Preferred:
-		add(CheckPreference)
+		needs = append(needs, Block{Check: CheckPreference, Node: v.Node, Pool: pool})
 	case c.Kind == placement.BySpread, c.Kind == placement.ByNodeAffinity && v.Why == placement.NoPlace:
 		needs = append(needs, ConstraintBlock(v.Node, v.Need))
 	}

@@ -81,7 +81,9 @@ func CanSimulate(f check.Finding, r check.Remedy) bool {
 	return len(r.Steps.Edits()) > 0 && (r.Steps.Effect() != change.Deletes || f.Code == report.SeveralPDBs)
 }
 
-// IsSameFinding reports whether a finding after a simulated fix is the same problem as the finding before it.
+// IsSameFinding reports whether a finding after a simulated fix is the same problem as the finding before it. Code and subject must match.
+// So must the key and the reason, except that a finding that covers all pods ignores both, and one about a PodDisruptionBudget ignores the
+// reason.
 func IsSameFinding(before, after check.Finding) bool {
 	switch {
 	case before.Code != after.Code || before.Subject != after.Subject:

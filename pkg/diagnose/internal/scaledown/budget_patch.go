@@ -27,14 +27,11 @@ func BudgetPatch(pool *karpenter.NodePool, rules karpenter.Rules, changed week.W
 	var edits, removals, additions []change.Op
 	for i := range old {
 		path := fmt.Sprint(budgetsPath, "/", i)
-		guard := change.Op{Op: "test", Path: path + "/nodes", Value: old[i].Nodes}
-		if old[i].Schedule != nil {
-			guard = change.Op{Op: "test", Path: path + "/schedule", Value: *old[i].Schedule}
-		}
-		k := slices.IndexFunc(written.Entries, func(e week.Entry) bool { return e.Origin == i })
-		if k < 0 {
+		guard := budgetGuardOp(path, &old[i])
+		kept := slices.IndexFunc(written.Entries, func(e week.Entry) bool { return e.Origin == i })
+		if kept < 0 {
 			removals = append([]change.Op{guard, {Op: "remove", Path: path}}, removals...) // remove from the end, so that indexes stay valid
-		} else if ops := budgetFieldOps(path, &old[i], &written.Entries[k]); len(ops) > 0 {
+		} else if ops := budgetFieldOps(path, &old[i], &written.Entries[kept]); len(ops) > 0 {
 			edits = append(append(edits, guard), ops...)
 		}
 	}
@@ -50,12 +47,22 @@ func BudgetPatch(pool *karpenter.NodePool, rules karpenter.Rules, changed week.W
 	return change.JSONPatch(change.NodePool(pool.Name), ops...), nil
 }
 
+// budgetGuardOp returns the JSON patch operation that tests whether the budget at path is still the given one. It compares the schedule,
+// or the nodes of a budget without a schedule.
+func budgetGuardOp(path string, e *week.Entry) change.Op {
+	if e.Schedule != nil {
+		return change.Op{Op: "test", Path: path + "/schedule", Value: *e.Schedule}
+	}
+	return change.Op{Op: "test", Path: path + "/nodes", Value: e.Nodes}
+}
+
 // budgetFieldOps returns the JSON patch operations that turn the budget at path from before into after.
 func budgetFieldOps(path string, before, after *week.Entry) (ops []change.Op) {
 	old := budgetFields(before)
 	next := budgetFields(after)
 	for _, name := range slices.Concat([]string{"nodes", "reasons", "schedule", "duration"}, slices.Sorted(maps.Keys(before.Unknown))) {
-		op := change.Op{Op: "replace", Path: path + "/" + strings.NewReplacer("~", "~0", "/", "~1").Replace(name), Value: next[name]}
+		escapedName := strings.NewReplacer("~", "~0", "/", "~1").Replace(name) // as JSON Pointer requires
+		op := change.Op{Op: "replace", Path: path + "/" + escapedName, Value: next[name]}
 		switch {
 		case reflect.DeepEqual(old[name], next[name]):
 			continue
@@ -167,6 +174,7 @@ func RaiseBudgets(w week.Week, reasons []karpenter.Reason, value week.Value, too
 		e := &w.Entries[i]
 		raised := slices.DeleteFunc(slices.Clone(reasons), func(r karpenter.Reason) bool { return !e.AppliesTo(r) })
 		if len(raised) > 0 && !e.Dated && !e.Invalid() && tooLow(e) {
+			// Remove this budget's limit for the raised reasons, then set the new limit for the same times.
 			w = w.Lift(i, e.Times, raised...).Limit(e.Times, value, raised...)
 		}
 	}

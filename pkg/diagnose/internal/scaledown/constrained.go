@@ -33,8 +33,9 @@ func (n *Node) Constrained(pod placement.Pod) (ConstrainedPod, bool) {
 	if pod.Stuck || !constraints.Constrained() {
 		return result, false
 	}
-	kinds := map[floor.Kind]int{}
+	excludedByKind := map[floor.Kind]int{}
 	allExcluded := true
+	// Visit each node that would otherwise accept the pod. Stop at the first that no constraint excludes, or at the limit of checks.
 	ok := n.cluster.Planner().Places(pod.Pod, n.State, func(target *disruption.Node) bool {
 		violation := constraints.Bar(target)
 		n.cluster.constraintChecks++
@@ -42,9 +43,10 @@ func (n *Node) Constrained(pod placement.Pod) (ConstrainedPod, bool) {
 		if !allExcluded {
 			return false
 		}
-		kinds[violation.Constraint.Kind]++
+		excludedByKind[violation.Constraint.Kind]++
 		result.Barred++
-		if onlyViolation := constraints.Without(&violation.Constraint, target) == nil; result.isBetterTarget(violation, onlyViolation) {
+		onlyViolation := constraints.Without(&violation.Constraint, target) == nil
+		if result.isBetterTarget(violation, onlyViolation) {
 			result.Bar = violation
 			result.Target = target
 			result.Free = onlyViolation
@@ -55,7 +57,7 @@ func (n *Node) Constrained(pod placement.Pod) (ConstrainedPod, bool) {
 		n.cluster.Gaps.AddText("pods that scheduling constraints exclude from every other node", "there are too many pods and nodes to simulate", "topology spread or anti-affinity may block more nodes than reported", "")
 	}
 	result.Kind = floor.AntiAffinity
-	if kinds[floor.TopologySpread] >= kinds[floor.AntiAffinity] {
+	if excludedByKind[floor.TopologySpread] >= excludedByKind[floor.AntiAffinity] {
 		result.Kind = floor.TopologySpread
 	}
 	return result, ok && allExcluded && result.Bar != nil
@@ -97,7 +99,7 @@ func (p ConstrainedPod) Arithmetic() string {
 	switch {
 	case c.Kind == floor.AntiAffinity:
 		return fmt.Sprintf("%s=%s has %s matching the anti-affinity, more than 0", c.Key, domain, check.Plural(int(p.Bar.Count), "pod"))
-	case p.Bar.Own != "":
+	case p.Bar.Own != "": // the skew is measured against the domain that the pod leaves
 		own := check.Truncate(p.Bar.Own, 100)
 		return fmt.Sprintf("%d with the pod in %s - %d at most left in %s = %d > maxSkew %d", p.Bar.Skew+p.Bar.OwnCount, domain, p.Bar.OwnCount, own, p.Bar.Skew, c.MaxSkew)
 	}

@@ -36,7 +36,7 @@ func Judge(c *Cluster, without, with *Settlement) Effect {
 	e := Effect{Known: true, Saves: Saving(before, after), Saving: measure(before) - measure(after),
 		AddsPending: len(with.Pending) > len(without.Pending), Shrinks: before.Nodes < now.Nodes}
 	e.Worthwhile = e.Saving >= MinSaving(now) && !e.AddsPending
-	// A forecast also removes nodes that it has launched itself.
+	// List only nodes that exist now, because a forecast also removes nodes that it has launched itself.
 	for _, n := range c.Nodes {
 		switch name := n.Name(); {
 		case without.Removed(name):
@@ -52,7 +52,9 @@ func Judge(c *Cluster, without, with *Settlement) Effect {
 
 // MinSaving returns the smallest saving that is more than a rounding error in a cluster of this size: a thousandth of its average node.
 func MinSaving(size placement.Size) float64 {
-	return max(SizeScorer(size)(size)/float64(max(size.Nodes, 1))/1000, 1e-8)
+	const aboveZero = 1e-8
+	averageNode := SizeScorer(size)(size) / float64(max(size.Nodes, 1))
+	return max(averageNode/1000, aboveZero)
 }
 
 // HourlySaving returns the saving in dollars an hour, or nil if it is unknown or below a dollar a month.

@@ -62,6 +62,7 @@ func (o *Overlay) OpenWeek(pool *karpenter.NodePool, nodes int, chosenSchedules 
 	if !slices.Contains(reasons, karpenter.Drifted) && !everAllowed(karpenter.Drifted) {
 		r.Summary += " Drifted stays blocked."
 	}
+	// Raise each budget that allows no node at the chosen time. The callback also warns about each window that it opens, and sets ok.
 	opened = RaiseBudgets(week.Of(pool, o.Cluster.Rules), reasons, week.Default, func(entry *week.Entry) bool {
 		allowed, err := entry.Allowed(nodes, at)
 		allowsNone := err == nil && allowed < 1 && slices.ContainsFunc(requestedReasons, entry.AppliesTo)
@@ -88,28 +89,35 @@ func timeToOpenBudgets(pool *karpenter.NodePool, reason karpenter.Reason, nodes 
 	if i := slices.IndexFunc(segments, func(s budget.Segment) bool { return s.Allowed > 0 }); i >= 0 {
 		return segments[i].From, nil
 	}
+	best := bestSegmentToOpen(segments, windows.Budgets, chosenSchedules)
+	for i, b := range windows.Budgets {
+		blocksSometime := slices.ContainsFunc(segments, func(s budget.Segment) bool { return slices.Contains(s.DecidedBy, i) })
+		staysClosed := blocksSometime && !slices.Contains(best.DecidedBy, i)
+		if schedule := change.Quote(check.Truncate(*b.Schedule, 60)); staysClosed && !slices.Contains(others, schedule) {
+			others = append(others, schedule)
+		}
+	}
+	return best.From, others
+}
+
+// bestSegmentToOpen returns the blocked part of the week in which to allow disruptions. It prefers one that a window in chosenSchedules
+// blocks, then one that the fewest windows block, then the shortest windows. A segment's DecidedBy holds indexes into windows.
+func bestSegmentToOpen(segments []budget.Segment, windows []budget.Budget, chosenSchedules []string) budget.Segment {
 	cost := func(s budget.Segment) (unchosen int, length time.Duration) {
 		unchosen = 1
 		for _, i := range s.DecidedBy {
-			length += windows.Budgets[i].Duration.Duration
-			if slices.Contains(chosenSchedules, *windows.Budgets[i].Schedule) {
+			length += windows[i].Duration.Duration
+			if slices.Contains(chosenSchedules, *windows[i].Schedule) {
 				unchosen = 0
 			}
 		}
 		return unchosen, length
 	}
-	best := slices.MinFunc(segments, func(left, right budget.Segment) int {
+	return slices.MinFunc(segments, func(left, right budget.Segment) int {
 		leftUnchosen, leftLength := cost(left)
 		rightUnchosen, rightLength := cost(right)
 		return cmp.Or(leftUnchosen-rightUnchosen, len(left.DecidedBy)-len(right.DecidedBy), cmp.Compare(leftLength, rightLength), slices.Compare(left.DecidedBy, right.DecidedBy))
 	})
-	for i, b := range windows.Budgets {
-		blocksSometime := slices.ContainsFunc(segments, func(s budget.Segment) bool { return slices.Contains(s.DecidedBy, i) })
-		if other := change.Quote(check.Truncate(*b.Schedule, 60)); blocksSometime && !slices.Contains(best.DecidedBy, i) && !slices.Contains(others, other) {
-			others = append(others, other)
-		}
-	}
-	return best.From, others
 }
 
 // AllowTwo returns the fix that raises the budget for Underutilized from 1 node to 2, which multi-node consolidation needs. ok is false

@@ -66,7 +66,9 @@ func (f *Fixer) raiseThreshold(b Block) (fixes []FixOption) {
 		return FixOption{Remedy: r, Target: autoscalerTarget, Action: fmt.Sprint("utilization threshold ", value), Planned: true, CoversAll: true}, settable
 	}
 	const epsilon = 1e-9 // guards against floating-point error when rounding down
-	for tenths := int(utilization.Ratio*10+epsilon) + 1; tenths <= maxThreshold && utilization.Ratio > 0 && utilization.ThresholdFlag == autoscaler.FlagUtilization; tenths++ {
+	offersSteps := utilization.Ratio > 0 && utilization.ThresholdFlag == autoscaler.FlagUtilization
+	nextTenth := int(utilization.Ratio*10+epsilon) + 1
+	for tenths := nextTenth; offersSteps && tenths <= maxThreshold; tenths++ {
 		if fix, ok := option(float64(tenths) / 10); ok {
 			fix.Remedy = SetAutoscalerFlag(f.origin, utilization.ThresholdFlag, utilization.Threshold, float64(tenths)/10, fix.Remedy)
 			fixes = append(fixes, fix)
@@ -75,7 +77,8 @@ func (f *Fixer) raiseThreshold(b Block) (fixes []FixOption) {
 	if len(fixes) > 0 {
 		return fixes
 	}
-	return fixIf(option(math.Floor(utilization.Ratio*100+1+epsilon) / 100))
+	nextHundredth := math.Floor(utilization.Ratio*100+1+epsilon) / 100
+	return fixIf(option(nextHundredth))
 }
 
 const autoscalerTarget = "Cluster Autoscaler"
@@ -87,7 +90,7 @@ const manyWorkloads = 4
 // otherwise a fix for only the block's pods.
 func (f *Fixer) allowLocalStorageEviction(b Block) []FixOption {
 	names := f.emptyDirWorkloads()
-	if len(names) < manyWorkloads || f.AtInjector(b.Holds[0], b.Group.Holds) != nil {
+	if len(names) < manyWorkloads || f.AtInjector(b.Holds[0], b.Group.Holds) != nil { // an injector has a narrower setting
 		return f.allowPodEviction(b)
 	}
 	r := SetAutoscalerFlag(f.origin, autoscaler.FlagSkipLocalStorage, true, false, check.Remedy{Risk: report.Protection,
@@ -100,12 +103,12 @@ func (f *Fixer) allowLocalStorageEviction(b Block) []FixOption {
 }
 
 // emptyDirWorkloads returns the names of the workloads whose local storage keeps Cluster Autoscaler from evicting their pods. It returns
-// nil if evicting any of them would lose more than the emptyDirCache data of a replaceable pod.
+// nil if evicting any of them would lose more than the emptyDir data of a replaceable pod.
 func (f *Fixer) emptyDirWorkloads() []string {
 	if f.emptyDirCache != nil {
 		return *f.emptyDirCache
 	}
-	f.emptyDirCache = new([]string)
+	f.emptyDirCache = new([]string) // an early return leaves nil in the cache
 	var names []string
 	for _, v := range f.Groups {
 		for _, h := range v.Holds {

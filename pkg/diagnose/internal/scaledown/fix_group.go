@@ -47,7 +47,8 @@ func LargerMachinesFix(member *Membership) (check.Remedy, bool) {
 		return r, false
 	}
 	allocatable := member.node.State.Node.Status.Allocatable[resourceName]
-	extra, ok := overlay.growUntilRemovable(member, resourceName, allocatable.MilliValue()/2)
+	maxExtra := allocatable.MilliValue() / 2 // consider only machines that are at most 50% larger
+	extra, ok := overlay.growUntilRemovable(member, resourceName, maxExtra)
 	if !ok {
 		return r, false
 	}
@@ -111,6 +112,7 @@ func (o Overlay) growUntilRemovable(member *Membership, name corev1.ResourceName
 	verdict := member.Verdict()
 	inputs := GroupsOf(o.origin).SimulatorInputs()
 	group := verdict.Group
+	// Each round grows the other nodes by what the next pod lacks, and simulates the removal again.
 	for range maxGrowth {
 		if verdict.Need == nil || verdict.Need.Constraint.Kind != placement.ByResources || verdict.Need.Constraint.Key != string(name) {
 			break
@@ -126,17 +128,22 @@ func (o Overlay) growUntilRemovable(member *Membership, name corev1.ResourceName
 			case n.Name() == member.node.State.Name():
 				memberNode = n
 			case n.Node != nil && slices.Contains(group.Nodes, n.Node.Name):
-				grown := *n
-				grown.Node = n.Node.DeepCopy()
-				allocatable := n.Node.Status.Allocatable[name]
-				grown.Node.Status.Allocatable = corev1.ResourceList{}
-				maps.Copy(grown.Node.Status.Allocatable, n.Node.Status.Allocatable)
-				grown.Node.Status.Allocatable[name] = *resource.NewMilliQuantity(allocatable.MilliValue()+shortfall, allocatable.Format)
-				return &grown
+				return withMoreAllocatable(n, name, shortfall)
 			}
 			return n
 		})
 		verdict = o.origin.Planner().Autoscaler(&o.Cluster, inputs).Verdict(memberNode, group)
 	}
 	return extra, verdict.Removable()
+}
+
+// withMoreAllocatable returns a copy of the node that has extraMilli more milli-units of an allocatable resource.
+func withMoreAllocatable(n *disruption.Node, name corev1.ResourceName, extraMilli int64) *disruption.Node {
+	grown := *n
+	grown.Node = n.Node.DeepCopy()
+	allocatable := n.Node.Status.Allocatable[name]
+	grown.Node.Status.Allocatable = corev1.ResourceList{}
+	maps.Copy(grown.Node.Status.Allocatable, n.Node.Status.Allocatable)
+	grown.Node.Status.Allocatable[name] = *resource.NewMilliQuantity(allocatable.MilliValue()+extraMilli, allocatable.Format)
+	return &grown
 }

@@ -23,11 +23,25 @@ type evictionFix struct {
 	key, value string
 }
 
-// Release returns one fix that lets Cluster Autoscaler evict all pods in blocked, because any one of them keeps the node. The same rule
-// blocks all of them, while allBlocked has the node's blocked pods for every rule. PodDisruptionBudgets have separate fixes.
+// Release returns one fix that lets Cluster Autoscaler evict all pods in blocked, because any one of them keeps the node. blocked holds the
+// pods that one rule blocks, and allBlocked those that any rule blocks on that node. PodDisruptionBudgets have separate fixes.
 func (o *Overlay) Release(blocked, allBlocked []placement.Hold) FixOption {
+	if wait, mustWait := o.waitForBlockedPodAdvice(blocked); mustWait {
+		return FixOption{Remedy: wait}
+	}
+	// If the volumes of one injector block every pod, change that injector's setting instead of each pod.
+	injector := o.AtInjector(blocked[0], allBlocked)
+	if injector != nil && !slices.ContainsFunc(blocked, func(h placement.Hold) bool { return o.AtInjector(h, allBlocked) != injector }) {
+		return o.ReleaseInjected(injector)
+	}
+	return o.mergeEvictionFixes(blocked, allBlocked)
+}
+
+// waitForBlockedPodAdvice returns the advice to wait if one of the pods must run to completion, or has a custom controller that Cluster
+// Autoscaler cannot find. It returns false if there is no such pod.
+func (o *Overlay) waitForBlockedPodAdvice(blocked []placement.Hold) (check.Remedy, bool) {
 	if i := slices.IndexFunc(blocked, mustRunToCompletion); i >= 0 {
-		return FixOption{Remedy: check.Remedy{Action: report.ActionWait, Summary: fmt.Sprintf("Let pod %s complete. It asks not to be evicted, and would lose its work.", PodName(blocked[i].Pod)), Short: "wait for the pod to complete"}}
+		return check.Remedy{Action: report.ActionWait, Summary: fmt.Sprintf("Let pod %s complete. It asks not to be evicted, and would lose its work.", PodName(blocked[i].Pod)), Short: "wait for the pod to complete"}, true
 	}
 	for _, h := range blocked {
 		if h.Reason == autoscaler.ControllerNotFound && IsCustomController(metav1.GetControllerOf(h.Pod)) {
@@ -35,23 +49,26 @@ func (o *Overlay) Release(blocked, allBlocked []placement.Hold) FixOption {
 			if how, ok := HowToSet(o.origin, autoscaler.FlagSkipCustomControllers, "false"); ok {
 				advice += ", or " + how
 			}
-			return FixOption{Remedy: check.Remedy{Action: report.ActionWait, Summary: advice + ".", Short: "wait for the pod to complete"}}
+			return check.Remedy{Action: report.ActionWait, Summary: advice + ".", Short: "wait for the pod to complete"}, true
 		}
 	}
-	injector := o.AtInjector(blocked[0], allBlocked)
-	if injector != nil && !slices.ContainsFunc(blocked, func(h placement.Hold) bool { return o.AtInjector(h, allBlocked) != injector }) {
-		return o.ReleaseInjected(injector)
-	}
+	return check.Remedy{}, false
+}
+
+// mergeEvictionFixes combines the fixes that let Cluster Autoscaler evict each pod in blocked into one, which has the highest of their
+// risks and is Planned only if all of them are and every pod is replaceable. allBlocked has the node's blocked pods for every rule.
+func (o *Overlay) mergeEvictionFixes(blocked, allBlocked []placement.Hold) FixOption {
 	out := FixOption{Target: WorkloadName(blocked[0].Pod), Planned: true}
 	var annotations []PodAnnotation
 	for _, h := range blocked {
 		podFix := o.evictionFixFor(h)
+		// If several rules block the pod, one safe-to-evict=true overrides them all. That is not needed for a pod that is deleted.
 		if rules := blockersOverriddenBySafeToEvict(h.Pod, allBlocked); len(rules) > 1 && podFix.Steps.Effect() != change.Deletes {
 			podFix = allowEvictionDespite(h.Pod, rules)
 		}
-		if podFix.key != "" {
+		if isAnnotation := podFix.key != ""; isAnnotation {
 			annotations = append(annotations, PodAnnotation{Pod: h.Pod, Key: podFix.key, Value: podFix.value})
-		} else if !slices.ContainsFunc(out.Steps, func(s change.Step) bool { return podFix.Steps.Equal(change.Steps{s}) }) {
+		} else if !containsSingleStep(out.Steps, podFix.Steps) {
 			out.Steps = out.Steps.Then(podFix.Steps)
 		}
 		out.Summary = podFix.Summary
@@ -93,6 +110,7 @@ func (o *Overlay) evictionFixFor(h placement.Hold) evictionFix {
 		return evictionFix{FixOption{Action: "remove safe-to-evict", Planned: true, Remedy: check.Remedy{Summary: fmt.Sprintf("Remove the safe-to-evict annotation from pod %s once it is safe to move.", name),
 			Risk: report.Protection, Cautions: report.Warn(report.CautionPrecondition, askOwner)}}, autoscaler.SafeToEvict, ""}
 	case autoscaler.LocalStorage:
+		// Fall back to safe-to-evict=true if the annotation for single volumes is unsupported, or an injector would overwrite it.
 		if !Supports(o.origin, support.SafeLocalVolumes) || o.origin.injectedVolumes().injectorOverwritesSafeVolumes(h.Pod) {
 			return allowEvictionDespite(h.Pod, []placement.Hold{h})
 		}
@@ -120,7 +138,7 @@ func hasHostPath(h placement.Hold) bool {
 	return slices.ContainsFunc(h.Volumes, func(v corev1.Volume) bool { return v.EmptyDir == nil })
 }
 
-// Disposable reports whether evicting the blocked pod loses at most emptyDirCache data: it has no hostPath, and a controller replaces it.
+// Disposable reports whether evicting the blocked pod loses at most emptyDir data: it has no hostPath, and a controller replaces it.
 func (o *Overlay) Disposable(h placement.Hold) bool { return !hasHostPath(h) && o.isReplaceable(h.Pod) }
 
 // dataLossWarning warns that the pod's workload loses the data in its local volumes at each eviction.
@@ -193,7 +211,8 @@ func (o *Overlay) createPDB(pod *corev1.Pod) (option FixOption, ok bool) {
 	return option, true
 }
 
-// pdbNameFromLabel turns a label value into a valid name for a PodDisruptionBudget.
+// pdbNameFromLabel turns a label value into a valid name for a PodDisruptionBudget: "pdb-" and the value in lower case, with one dash for
+// each run of other characters than letters and digits, cut to 60 characters.
 func pdbNameFromLabel(value string) string {
 	out := []byte("pdb-")
 	for _, r := range []byte(value) {

@@ -40,6 +40,7 @@ func (c ec2NodeClass) pinnedAlias() string {
 		return ""
 	}
 	family, latest := strings.CutSuffix(c.Spec.Terms[0].Alias, "@latest")
+	// Every resolved image must name the same release.
 	release := ""
 	for _, image := range c.Status.AMIs {
 		m := imageRelease().FindStringSubmatch(image.Name)
@@ -70,15 +71,7 @@ func PinImage(c *Cluster, pool *karpenter.NodePool, reason string) []check.Remed
 	if ref.Kind != "EC2NodeClass" {
 		return advice
 	}
-	const resource = "ec2nodeclasses.karpenter.k8s.aws"
-	classes, err := DecodeCustomList(c.Snap, resource, func(data []byte) ([]ec2NodeClass, error) {
-		var list struct{ Items []ec2NodeClass }
-		err := json.Unmarshal(data, &list)
-		return list.Items, err
-	})
-	if err != nil {
-		c.Gaps.AddError("cluster/"+resource+".json", err, "the command that pins the image", "list "+resource)
-	}
+	classes := readEC2NodeClasses(c)
 	i := slices.IndexFunc(classes, func(class ec2NodeClass) bool { return class.Metadata.Name == ref.Name })
 	if i >= 0 && classes[i].hasPinnedAlias() {
 		return nil
@@ -98,6 +91,20 @@ func PinImage(c *Cluster, pool *karpenter.NodePool, reason string) []check.Remed
 		Cautions: facts.ManagerOf(&class.Metadata, nil).Warning("EC2NodeClass "+ref.Name).
 			Warn(report.CautionSideEffect, "Every NodePool of this class gets security updates only when you change the alias."),
 	}}
+}
+
+// readEC2NodeClasses returns the snapshot's EC2NodeClasses, and records a gap if they could not be read.
+func readEC2NodeClasses(c *Cluster) []ec2NodeClass {
+	const resource = "ec2nodeclasses.karpenter.k8s.aws"
+	classes, err := DecodeCustomList(c.Snap, resource, func(data []byte) ([]ec2NodeClass, error) {
+		var list struct{ Items []ec2NodeClass }
+		err := json.Unmarshal(data, &list)
+		return list.Items, err
+	})
+	if err != nil {
+		c.Gaps.AddError("cluster/"+resource+".json", err, "the command that pins the image", "list "+resource)
+	}
+	return classes
 }
 
 func isImageDrift(reason string) bool {

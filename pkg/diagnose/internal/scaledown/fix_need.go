@@ -21,7 +21,7 @@ import (
 func (f *Fixer) loosenSpread(b Block) []FixOption {
 	pod := b.Pods[0]
 	name := WorkloadName(b.Pods[0])
-	if b.Group != nil {
+	if b.Group != nil { // Cluster Autoscaler manages the node
 		if !b.Group.EmptiedNodeCounts || f.origin.Autoscaler().EmptiedNode() == autoscaler.Stays {
 			return nil
 		}
@@ -32,19 +32,25 @@ func (f *Fixer) loosenSpread(b Block) []FixOption {
 	if i < 0 {
 		return nil
 	}
-	skew := int64(pod.Spec.TopologySpreadConstraints[i].MaxSkew)
+	skew := maxSkewToEmptyNode(b, name, pod.Spec.TopologySpreadConstraints[i].MaxSkew)
+	action := fmt.Sprint("raise maxSkew to ", skew)
+	return f.placementFix(pod, action, SpreadPatch(pod, b.Key, "maxSkew", skew), check.Remedy{Short: action,
+		Summary: fmt.Sprintf("If availability allows, raise maxSkew of the topology spread over %s to %d.", check.Truncate(b.Key, 100), skew),
+		Effect:  "ScheduleAnyway alone may not help: by default Karpenter treats it as required if a new node could satisfy it"})
+}
+
+// maxSkewToEmptyNode returns the maxSkew that lets all pods of the named workload leave the block's node: one more for each of them.
+func maxSkewToEmptyNode(b Block, workloadName string, current int32) int64 {
+	skew := int64(current)
 	for _, other := range b.Node.Pods {
-		if WorkloadName(other) == name {
+		if WorkloadName(other) == workloadName {
 			skew++
 		}
 	}
 	if b.Key != corev1.LabelHostname {
 		skew++ // the domain that the pods leave counts too
 	}
-	action := fmt.Sprint("raise maxSkew to ", skew)
-	return f.placementFix(pod, action, SpreadPatch(pod, b.Key, "maxSkew", skew), check.Remedy{Short: action,
-		Summary: fmt.Sprintf("If availability allows, raise maxSkew of the topology spread over %s to %d.", check.Truncate(b.Key, 100), skew),
-		Effect:  "ScheduleAnyway alone may not help: by default Karpenter treats it as required if a new node could satisfy it"})
+	return skew
 }
 
 // removeNodeSelector returns the fix that removes the blocking label b.Key from the pod's nodeSelector, or nil if the selector lacks it.
@@ -100,9 +106,10 @@ func (f *Fixer) shortenConsolidateAfter(b Block) []FixOption {
 	if sinceLastPodEvent(mostRecentlyChanged) < time.Second {
 		return nil
 	}
-	fix := newPoolFix(pool.Name, "consolidateAfter "+FormatDuration(sinceLastPodEvent(mostRecentlyChanged)), check.Remedy{
-		Summary:  fmt.Sprintf("Set consolidateAfter in NodePool %s to %s or less, the time since the last pod event on node %s.", pool.Name, FormatDuration(sinceLastPodEvent(mostRecentlyChanged)), mostRecentlyChanged.Name()),
-		Steps:    patchPoolSpec(pool.Name, FormatDuration(sinceLastPodEvent(mostRecentlyChanged)), "disruption", "consolidateAfter"),
+	shorter := FormatDuration(sinceLastPodEvent(mostRecentlyChanged))
+	fix := newPoolFix(pool.Name, "consolidateAfter "+shorter, check.Remedy{
+		Summary:  fmt.Sprintf("Set consolidateAfter in NodePool %s to %s or less, the time since the last pod event on node %s.", pool.Name, shorter, mostRecentlyChanged.Name()),
+		Steps:    patchPoolSpec(pool.Name, shorter, "disruption", "consolidateAfter"),
 		Short:    "shorten consolidateAfter",
 		Effect:   "those nodes become consolidation destinations, and all of this node's pods fit in the simulation",
 		Cautions: report.Warn(report.CautionRestart, "Every node in the NodePool without a pod event for that long becomes consolidatable."),

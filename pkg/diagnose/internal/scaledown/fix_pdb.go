@@ -23,7 +23,8 @@ import (
 // component that evicts them follows the budget's unhealthyPodEvictionPolicy.
 func (o *Overlay) PDBFixes(pdb *policyv1.PodDisruptionBudget, blockedPods []*corev1.Pod, honorsUnhealthyPolicy bool) (fixes []FixOption) {
 	status := pdb.Status
-	if status.CurrentHealthy < status.ExpectedPods && status.DesiredHealthy < status.ExpectedPods {
+	blocksOnlyWhileUnhealthy := status.CurrentHealthy < status.ExpectedPods && status.DesiredHealthy < status.ExpectedPods
+	if blocksOnlyWhileUnhealthy {
 		if unready := o.origin.unreadyPodOf(pdb); unready != nil {
 			fixes = append(fixes, FixOption{Remedy: check.Remedy{Summary: fmt.Sprintf("Fix unready pod %s. The PodDisruptionBudget then allows an eviction.", PodName(unready)),
 				Steps: change.ExplainPod(unready.Namespace, unready.Name)}})
@@ -38,7 +39,7 @@ func (o *Overlay) PDBFixes(pdb *policyv1.PodDisruptionBudget, blockedPods []*cor
 	scaleUp := o.addReplica(pdb, blockedPods, selected)
 	relaxBudget := o.allowOneUnavailable(pdb, blockedPods)
 	changes := slices.Concat(scaleUp, relaxBudget)
-	if len(scaleUp) > 0 && len(scaleUp[0].Steps.Edits()) > 0 && !scaleUp[0].Planned {
+	if riskyScaleUp := len(scaleUp) > 0 && len(scaleUp[0].Steps.Edits()) > 0 && !scaleUp[0].Planned; riskyScaleUp {
 		changes = slices.Concat(relaxBudget, scaleUp) // adding a replica is risky, as for a database, so offer it second
 	}
 	for _, fix := range changes {
@@ -57,7 +58,8 @@ func (f *Fixer) relaxPDB(b Block) []FixOption {
 	if len(b.PDBs) == 0 {
 		return nil
 	}
-	return f.PDBFixes(b.PDBs[0], b.Pods, b.Group == nil || b.Node.Node.Spec.Unschedulable)
+	honorsUnhealthyPolicy := b.Group == nil || b.Node.Node.Spec.Unschedulable // Karpenter, or the drain of a cordoned node
+	return f.PDBFixes(b.PDBs[0], b.Pods, honorsUnhealthyPolicy)
 }
 
 // dropDuplicatePDBs returns the fix that leaves each blocking pod with only its strictest PodDisruptionBudget.
@@ -91,11 +93,7 @@ func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, blockedPods, sel
 	}
 	pod := blockedPods[0]
 	replicas := int64(s.DesiredHealthy) + 1
-	// Pods that a custom resource controls may not be interchangeable replicas.
-	if !slices.Contains([]string{"ReplicaSet", "StatefulSet", "ReplicationController", "Rollout"}, ControllerOf(pod).Kind) ||
-		slices.ContainsFunc(selected, func(other *corev1.Pod) bool {
-			return ControllerOf(other) != ControllerOf(pod) && WorkloadName(other) != WorkloadName(pod)
-		}) {
+	if !areReplicasOfOneWorkload(pod, selected) {
 		return nil
 	}
 	option := FixOption{Target: WorkloadName(pod), Action: fmt.Sprintf("scale to %d", replicas), Remedy: check.Remedy{
@@ -117,17 +115,36 @@ func (o *Overlay) addReplica(pdb *policyv1.PodDisruptionBudget, blockedPods, sel
 	if w.Kind == workload.StatefulSet.Kind && len(selected) == int(s.ExpectedPods) {
 		option.Steps = option.Steps.UndoneBy(change.Scale(w.Object, int64(s.ExpectedPods)))
 	}
-	switch {
-	case w.Kind == workload.StatefulSet.Kind:
+	if precondition := preconditionForExtraReplica(w, pod, s.ExpectedPods); precondition != "" {
 		option.Planned = false
-		option.Warn(report.CautionPrecondition, "Do this only if the application replicates its data: the new pod starts without any.")
-	case s.ExpectedPods <= 1 && (w.RolloutCausesDowntime() || slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil })):
-		option.Planned = false
-		option.Warn(report.CautionPrecondition, "Do this only if two replicas of the application can run at once, and share its volumes.")
+		option.Warn(report.CautionPrecondition, precondition)
 	}
 	option.Remedy = fix.CheckReplicas(o.origin.Snap, option.Remedy)
 	option.Planned = option.Planned && !check.Failed(option.Remedy)
 	return []FixOption{option}
+}
+
+// areReplicasOfOneWorkload reports whether pod has a controller of replicas, and all selected pods belong to the same workload. Pods
+// that another custom resource controls may not be interchangeable replicas.
+func areReplicasOfOneWorkload(pod *corev1.Pod, selected []*corev1.Pod) bool {
+	if !slices.Contains([]string{"ReplicaSet", "StatefulSet", "ReplicationController", "Rollout"}, ControllerOf(pod).Kind) {
+		return false
+	}
+	return !slices.ContainsFunc(selected, func(other *corev1.Pod) bool {
+		return ControllerOf(other) != ControllerOf(pod) && WorkloadName(other) != WorkloadName(pod)
+	})
+}
+
+// preconditionForExtraReplica returns what the user must check before adding a replica to the workload of pod, or "" if that is safe.
+func preconditionForExtraReplica(w *facts.Workload, pod *corev1.Pod, replicas int32) string {
+	if w.Kind == workload.StatefulSet.Kind {
+		return "Do this only if the application replicates its data: the new pod starts without any."
+	}
+	isClaim := func(v corev1.Volume) bool { return v.PersistentVolumeClaim != nil }
+	if replicas <= 1 && (w.RolloutCausesDowntime() || slices.ContainsFunc(pod.Spec.Volumes, isClaim)) {
+		return "Do this only if two replicas of the application can run at once, and share its volumes."
+	}
+	return ""
 }
 
 // allowOneUnavailable returns the fix that makes a PodDisruptionBudget allow one unavailable pod. Pods without a scale subresource need an
@@ -141,7 +158,7 @@ func (o *Overlay) allowOneUnavailable(pdb *policyv1.PodDisruptionBudget, blocked
 		scalable = false
 	}
 	if scalable && pdb.Spec.MaxUnavailable != nil && !disruption.FullyBlocks(pdb) {
-		return nil
+		return nil // maxUnavailable already allows at least one pod
 	}
 	fix := FixOption{Target: "PDB " + pdb.Namespace + "/" + pdb.Name, Action: "maxUnavailable 1", Planned: scalable,
 		Remedy: check.Remedy{Summary: "If the workload's owner agrees, allow one unavailable pod.", Risk: report.WeakerPDB}}
@@ -150,7 +167,8 @@ func (o *Overlay) allowOneUnavailable(pdb *policyv1.PodDisruptionBudget, blocked
 		fix.Risk = report.Downtime
 		fix.Cautions = report.Warn(report.CautionAvailability, fix.Target+" protects a single replica, which is down while it moves.")
 	}
-	allowedEvictions := max(0, 1-max(0, int64(s.ExpectedPods)-int64(s.CurrentHealthy)))
+	unhealthy := max(0, int64(s.ExpectedPods)-int64(s.CurrentHealthy))
+	allowedEvictions := max(0, 1-unhealthy) // an unhealthy pod uses up maxUnavailable: 1
 	if !scalable {
 		minAvailable := max(0, int64(s.CurrentHealthy)-1)
 		spec = map[string]any{"maxUnavailable": nil, "minAvailable": minAvailable}
@@ -161,7 +179,7 @@ func (o *Overlay) allowOneUnavailable(pdb *policyv1.PodDisruptionBudget, blocked
 	}
 	if s.ExpectedPods > 0 {
 		if allowedEvictions <= 0 {
-			return nil
+			return nil // the changed budget would still block
 		}
 		fix.Effect = fmt.Sprintf("evaluated with %d of %d healthy: %s allowed", s.CurrentHealthy, s.ExpectedPods, check.Plural(int(allowedEvictions), "eviction"))
 	}
@@ -204,12 +222,13 @@ func (o *Overlay) DropDuplicates(pdbsPerPod ...[]*policyv1.PodDisruptionBudget) 
 				return nil
 			}
 		}
+		// Sort the strictest budget first: it requires the most healthy pods.
 		pdbs = slices.Clone(pdbs)
 		slices.SortStableFunc(pdbs, func(left, right *policyv1.PodDisruptionBudget) int {
 			return cmp.Compare(right.Status.DesiredHealthy, left.Status.DesiredHealthy)
 		})
-		if name := pdbs[0].Namespace + "/" + pdbs[0].Name; !slices.Contains(kept, name) {
-			kept = append(kept, name)
+		if strictest := pdbs[0].Namespace + "/" + pdbs[0].Name; !slices.Contains(kept, strictest) { // pods can share their budgets
+			kept = append(kept, strictest)
 			fix.Planned = fix.Planned && o.isPDBEditable(pdbs[0], o.Selected(pdbs[0]))
 			for _, pdb := range pdbs[1:] {
 				fix.Steps = fix.Steps.Then(change.Delete(PDBObject(pdb)))

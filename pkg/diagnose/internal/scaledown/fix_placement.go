@@ -16,17 +16,17 @@ import (
 func (n *Node) FitRemedies(pod placement.Pod) []check.Remedy {
 	var out []check.Remedy
 	for _, r := range pod.Reasons[:min(len(pod.Reasons), maxReasons)] {
-		if r.Enough {
+		if lowerRequestSuffices := r.Enough; lowerRequestSuffices {
 			out = append(out, n.cluster.PatchTemplate(pod.Pod, nil, check.Remedy{Summary: fmt.Sprintf("If pod %s needs no more, request at most %s of %s.", PodName(pod.Pod), FormatMilli(r.Resource, r.Free), r.Resource),
 				Effect:   "node " + r.Example.Name() + " then has enough free capacity for the pod's requests",
 				Cautions: report.Warn(report.CautionPrecondition, "Make the change in the pod's controller. Topology spread, anti-affinity and other volumes were not checked.")}))
 		}
-		const others = "the pod then passes this scheduling check and the earlier ones; later checks were not simulated"
+		const partialEffect = "the pod then passes this scheduling check and the earlier ones; later checks were not simulated"
 		switch {
 		case r.Check == placement.Taints && r.Taint != nil:
-			out = append(out, n.cluster.PatchTemplate(pod.Pod, nil, check.Remedy{Summary: fmt.Sprintf("If %s can run on those nodes, let it tolerate the taint %s.", WorkloadName(pod.Pod), check.Truncate(r.Taint.Key, 100)), Effect: others}))
+			out = append(out, n.cluster.PatchTemplate(pod.Pod, nil, check.Remedy{Summary: fmt.Sprintf("If %s can run on those nodes, let it tolerate the taint %s.", WorkloadName(pod.Pod), check.Truncate(r.Taint.Key, 100)), Effect: partialEffect}))
 		case r.Check == placement.NodeAffinity && r.Label != "":
-			out = append(out, n.cluster.PatchTemplate(pod.Pod, removeSelectorPatch(pod.Pod, r.Label), check.Remedy{Summary: fmt.Sprintf("Remove nodeSelector %s=%s from %s.", check.Truncate(r.Label, 100), check.Truncate(r.Value, 60), WorkloadName(pod.Pod)), Effect: others}))
+			out = append(out, n.cluster.PatchTemplate(pod.Pod, removeSelectorPatch(pod.Pod, r.Label), check.Remedy{Summary: fmt.Sprintf("Remove nodeSelector %s=%s from %s.", check.Truncate(r.Label, 100), check.Truncate(r.Value, 60), WorkloadName(pod.Pod)), Effect: partialEffect}))
 		}
 	}
 	if len(out) == 0 {

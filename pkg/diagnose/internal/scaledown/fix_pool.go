@@ -53,23 +53,10 @@ func (*Fixer) enableConsolidation(b Block) []FixOption {
 	})}
 }
 
-// raiseLimit returns the fix that raises a NodePool's spec.limits to fit another node of the blocked node's capacity. A node that is being
-// replaced does not count toward the limits, so a limit that its own NodePool exceeds only has to cover the current capacity.
+// raiseLimit returns the fix that raises a NodePool's spec.limits, so that Karpenter can launch a replacement for the blocked node.
 func (f *Fixer) raiseLimit(b Block) []FixOption {
 	pool := b.Pool
-	limits := corev1.ResourceList{}
-	for name, limit := range pool.Spec.Limits {
-		used := f.UsedCapacity(pool, name)
-		exceeded := used.Cmp(limit) > 0
-		isBlockingResource := string(name) == b.Key
-		onlyCoverUsage := exceeded && pool == f.poolOf(b.Node)
-		if (exceeded || isBlockingResource) && !onlyCoverUsage {
-			used.Add(CapacityOf(b.Node, name))
-		}
-		if exceeded || isBlockingResource {
-			limits[name] = used
-		}
-	}
+	limits := f.limitsForReplacement(b)
 	var fields, values []string
 	for _, name := range slices.Sorted(maps.Keys(limits)) {
 		fields = append(fields, "limits."+string(name))
@@ -80,6 +67,26 @@ func (f *Fixer) raiseLimit(b Block) []FixOption {
 	return []FixOption{newPoolFix(pool.Name, "raise "+field+" to "+value, check.Remedy{Summary: fmt.Sprintf("Raise spec.%s of NodePool %s to %s or more, so that Karpenter can launch a replacement node.", field, pool.Name, value),
 		Steps: patchPoolSpec(pool.Name, limits, "limits"), Effect: "the limit then allows a replacement node",
 		Cautions: ImpliedWarning(report.CautionSideEffect, fmt.Sprintf("NodePool %s can then grow to the new limit.", pool.Name))})}
+}
+
+// limitsForReplacement returns new values for the limit that blocks the node's replacement, and for every limit that is exceeded. Each
+// is the capacity in use plus that of the blocked node. A node that is being replaced does not count toward the limits, so a limit that
+// its own NodePool exceeds only has to cover the capacity in use.
+func (f *Fixer) limitsForReplacement(b Block) corev1.ResourceList {
+	limits := corev1.ResourceList{}
+	for name, limit := range b.Pool.Spec.Limits {
+		used := f.UsedCapacity(b.Pool, name)
+		exceeded := used.Cmp(limit) > 0
+		isBlockingResource := string(name) == b.Key
+		if !exceeded && !isBlockingResource {
+			continue
+		}
+		if exceededByOwnPool := exceeded && b.Pool == f.poolOf(b.Node); !exceededByOwnPool {
+			used.Add(CapacityOf(b.Node, name))
+		}
+		limits[name] = used
+	}
+	return limits
 }
 
 // UsedCapacity returns how much of a resource counts toward a NodePool's spec.limits: the capacity of its nodes that are not being deleted.
@@ -126,7 +133,7 @@ func AllowCheaperType(pool *karpenter.NodePool, exclusion *placement.Exclusion) 
 	values, ok := valuesAllowing(r.NodeSelectorRequirement, exclusion.Value)
 	path := fmt.Sprintf("/spec/template/spec/requirements/%d", exclusion.Index)
 	ops := []change.Op{{Op: "test", Path: path + "/key", Value: r.Key}, {Op: "replace", Path: path + "/values", Value: values}}
-	if len(values) == 0 {
+	if len(values) == 0 { // a NotIn requirement has lost its only value
 		ops[1] = change.Op{Op: "remove", Path: path}
 	}
 	return newPoolFix(pool.Name, "allow "+exclusion.Replacement.InstanceType, check.Remedy{

@@ -24,19 +24,10 @@ func (o *Overlay) UnprotectPods(pods []*corev1.Pod) []FixOption {
 	var names []string
 	var manual []FixOption
 	for _, pod := range pods {
-		var advice check.Remedy
-		switch name := PodName(pod); {
-		case disruption.IsStaticPod(pod):
-			advice = check.Remedy{Summary: fmt.Sprintf("Remove the annotation from the manifest of static pod %s on the node.", name),
-				Effect: "this pod no longer blocks its node", Cautions: report.Warn(report.CautionNote, "The kubelet recreates the pod when its manifest changes.")}
-		case !ControllerOf(pod).Exists(): // the bare-pod-lost finding recommends this annotation
-			advice = check.Remedy{Summary: fmt.Sprintf("Run pod %s under a controller, then remove the annotation. Without a controller the pod is lost with its node.", name),
-				Effect: "this pod no longer blocks its node"}
-		case RunsToCompletion(pod):
-			advice = check.Wait(fmt.Sprintf("Let pod %s finish: evicting it would lose its work. If such pods keep arriving, give them their own NodePool.", name))
-		default:
+		advice, needsAdvice := manualUnprotectAdvice(pod)
+		if !needsAdvice {
 			controlled = append(controlled, pod)
-			names = append(names, name)
+			names = append(names, PodName(pod))
 			continue
 		}
 		if len(manual) < MaxNamed {
@@ -58,6 +49,25 @@ func (o *Overlay) UnprotectPods(pods []*corev1.Pod) []FixOption {
 	return append([]FixOption{{Remedy: r, Target: WorkloadName(controlled[0]), Action: "remove do-not-disrupt", Planned: o.allReplaceable(pods)}}, manual...)
 }
 
+// manualUnprotectAdvice returns the advice for a pod whose do-not-disrupt annotation should not be removed by a command: a static pod, a
+// pod without a controller, or one that runs to completion. It returns false for any other pod.
+func manualUnprotectAdvice(pod *corev1.Pod) (check.Remedy, bool) {
+	var advice check.Remedy
+	switch name := PodName(pod); {
+	case disruption.IsStaticPod(pod):
+		advice = check.Remedy{Summary: fmt.Sprintf("Remove the annotation from the manifest of static pod %s on the node.", name),
+			Effect: "this pod no longer blocks its node", Cautions: report.Warn(report.CautionNote, "The kubelet recreates the pod when its manifest changes.")}
+	case !ControllerOf(pod).Exists(): // the bare-pod-lost finding recommends this annotation
+		advice = check.Remedy{Summary: fmt.Sprintf("Run pod %s under a controller, then remove the annotation. Without a controller the pod is lost with its node.", name),
+			Effect: "this pod no longer blocks its node"}
+	case RunsToCompletion(pod):
+		advice = check.Wait(fmt.Sprintf("Let pod %s finish: evicting it would lose its work. If such pods keep arriving, give them their own NodePool.", name))
+	default:
+		return advice, false
+	}
+	return advice, true
+}
+
 // unprotectPods returns the fixes that remove karpenter.sh/do-not-disrupt from the block's pods.
 func (f *Fixer) unprotectPods(b Block) []FixOption { return f.UnprotectPods(b.Pods) }
 
@@ -77,7 +87,7 @@ func (o *Overlay) InheritsDoNotDisrupt(n *disruption.Node) bool {
 func (o *Overlay) UnprotectNode(n *disruption.Node) []FixOption {
 	const key = karpenter.DoNotDisruptAnnotation
 	annotated := change.NodeClaim(n.NodeClaim.Name)
-	if n.Node != nil && n.Registered() {
+	if n.Node != nil && n.Registered() { // from then on, the Node's annotations count
 		annotated = change.Node(n.Node.Name)
 	}
 	nodeFix := unannotateNode(annotated, key, "remove do-not-disrupt", "the blocker clears immediately; it never applied to expiration or repair")

@@ -22,7 +22,8 @@ func RedirectToSource(c *Cluster, r check.Remedy) check.Remedy {
 		}
 		target := step.Edits[0].Object
 		if m := c.managerOf(target); m.Known() {
-			r.Steps[i] = change.Steps{step}.InSource().In(m.EditedIn(target.String())).UndoneBy(step.Undo.Manual())[0]
+			manualEdit := change.Steps{step}.InSource().In(m.EditedIn(target.String()))
+			r.Steps[i] = manualEdit.UndoneBy(step.Undo.Manual())[0]
 			r.Cautions = r.Cautions.And(m.Redirect(target.String()))
 		}
 	}
@@ -34,7 +35,7 @@ func RedirectToSource(c *Cluster, r check.Remedy) check.Remedy {
 func (c *Cluster) managerOf(o change.Object) facts.Manager {
 	switch o.Kind {
 	case "NodePool":
-		if pool := c.Karpenter.Pools[o.Name]; pool != nil && !c.Stated(o.Name) {
+		if pool := c.Karpenter.Pools[o.Name]; pool != nil && !c.Stated(o.Name) { // skip a NodePool from the user's own file
 			return facts.ManagerOf(&pool.ObjectMeta, nil)
 		}
 	case "PodDisruptionBudget":
@@ -50,7 +51,8 @@ func (c *Cluster) managerOf(o change.Object) facts.Manager {
 		if w := c.allWorkloads()[o]; w != nil {
 			meta = w.Meta
 		}
-		return facts.ManagerOf(meta, cmp.Or(c.replicasOf(o)...))
+		firstPod := cmp.Or(c.replicasOf(o)...) // nil if the workload has no pods
+		return facts.ManagerOf(meta, firstPod)
 	}
 	return facts.Manager{}
 }

@@ -78,10 +78,15 @@ func (f *Fixer) ExpandToWorkload(b Block) Block {
 	if len(b.Pods) == 0 { // the pod exists only in the simulation
 		b.Pods = []*corev1.Pod{pod}
 	}
-	if b.Group == nil {
+	if b.Group == nil { // Karpenter manages the node
 		return b
 	}
-	// Assume that the rules that block one replica block all of them.
+	return withHoldsForAllReplicas(b, pod)
+}
+
+// withHoldsForAllReplicas returns a copy of b in which each of b.Pods has the same reasons against eviction as pod. It assumes that the
+// rules of Cluster Autoscaler that block one replica block all of them.
+func withHoldsForAllReplicas(b Block, pod *corev1.Pod) Block {
 	group := *b.Group
 	blocker := b.Holds[0].Blocker
 	group.Holds = nil
@@ -126,11 +131,11 @@ func (f *Fixer) ID(b Block) BlockID {
 				id.detail += pod.Name + " "
 			}
 		}
-	case b.Check == Check(placement.ByConsolidateAfter):
+	case b.Check == Check(placement.ByConsolidateAfter): // the new value depends on where the pods of this node would go
 		id.detail = b.Node.Name()
 	case len(b.Pods) > 0:
 		id.detail = b.Node.Name() + " " + b.Pods[0].Name
-	default:
+	default: // a fix of the NodePool can depend on the node's size
 		id.detail = b.Node.Labels()[corev1.LabelInstanceTypeStable]
 	}
 	return id
@@ -148,7 +153,7 @@ func (f *Fixer) poolSize(pool *karpenter.NodePool) int { return max(f.PoolSizes[
 func (f *Fixer) pdbNamed(name types.NamespacedName) *policyv1.PodDisruptionBudget {
 	if f.pdbIndex == nil {
 		f.pdbIndex = map[types.NamespacedName]int{}
-		for i := range slices.Backward(f.PDBs) {
+		for i := range slices.Backward(f.PDBs) { // backward, so that the first of any duplicates wins
 			f.pdbIndex[types.NamespacedName{Namespace: f.PDBs[i].Namespace, Name: f.PDBs[i].Name}] = i
 		}
 	}

@@ -35,8 +35,8 @@ func CollapseFindings(owner report.Subject, findings []check.Finding) []check.Fi
 	var out []check.Finding
 	for _, code := range codes {
 		sameCode, distinct := distinctCausesFirst(byCode[code])
-		keepCount := min(maxPerCode, max(distinct, MaxSameCause))
-		if len(sameCode) <= keepCount+1 {
+		keepCount := min(maxPerCode, max(distinct, MaxSameCause)) // one for each cause, if there is room
+		if len(sameCode) <= keepCount+1 {                         // a summary of one finding would save nothing
 			out = append(out, sameCode...)
 			continue
 		}
@@ -69,20 +69,20 @@ func summaryFinding(owner report.Subject, listed, rest []check.Finding) check.Fi
 	for _, f := range rest {
 		names = append(names, f.Subject.Name)
 		confidence = check.MinConfidence(confidence, f.Confidence)
-		if f.Severity.Rank() < severity.Rank() {
+		if f.Severity.Rank() < severity.Rank() { // a lower rank is more severe
 			severity = f.Severity
 		}
 	}
 	names = sortedUnique(names) // a node can have several findings of one code
-	others := len(slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+	unlistedNodes := len(slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		return slices.ContainsFunc(listed, func(f check.Finding) bool { return f.Subject.Name == name })
 	}))
 	entry, _ := report.Lookup(rest[0].Code)
 	f := check.NewFinding(rest[0].Code, confidence, owner,
-		fmt.Sprintf("The same finding applies to %s of %s %s besides the %d listed individually (%s): %s.", check.Plural(others, "other object"), owner.Kind, owner.Name, len(listed), entry.Title, JoinFirstFew(names)))
+		fmt.Sprintf("The same finding applies to %s of %s %s besides the %d listed individually (%s): %s.", check.Plural(unlistedNodes, "other object"), owner.Kind, owner.Name, len(listed), entry.Title, JoinFirstFew(names)))
 	f.Severity = severity
-	f.Headline = check.Plural(others, "more node") + " like " + listed[0].Subject.Name
-	if others == 0 {
+	f.Headline = check.Plural(unlistedNodes, "more node") + " like " + listed[0].Subject.Name
+	if unlistedNodes == 0 {
 		f.Summary = fmt.Sprintf("There are %s of this kind (%s) on %s.", check.Plural(len(rest), "more finding"), entry.Title, JoinFirstFew(names))
 		f.Headline = check.Plural(len(rest), "more finding") + " like that of " + listed[0].Subject.Name
 	}

@@ -43,18 +43,27 @@ func controllerLookups(c *Cluster) (o autoscaler.Objects) {
 	if jobs, err := c.Snap.Jobs(); isComplete("jobs", err) {
 		o.HasJob = ExistsFunc(jobs, func(j *batchv1.Job) (string, string) { return j.Namespace, j.Name })
 	}
-	var legacy corev1.ReplicationControllerList
-	if data, err := c.Snap.CustomList("replicationcontrollers"); isComplete("replicationcontrollers", err) && json.Unmarshal(data, &legacy) == nil {
-		replicas := map[[2]string]int32{}
-		for _, rc := range legacy.Items {
-			replicas[[2]string{rc.Namespace, rc.Name}] = *cmp.Or(rc.Spec.Replicas, new(int32(1)))
-		}
-		o.ReplicationController = func(namespace, name string) (int32, bool) {
-			n, ok := replicas[[2]string{namespace, name}]
-			return n, ok
-		}
+	if data, err := c.Snap.CustomList("replicationcontrollers"); isComplete("replicationcontrollers", err) {
+		o.ReplicationController = replicationControllerLookup(data)
 	}
 	return o
+}
+
+// replicationControllerLookup returns a function that gives the replica count of a ReplicationController in the JSON list data. It
+// returns nil if the list cannot be decoded.
+func replicationControllerLookup(data []byte) func(namespace, name string) (int32, bool) {
+	var list corev1.ReplicationControllerList
+	if json.Unmarshal(data, &list) != nil {
+		return nil
+	}
+	replicas := map[[2]string]int32{}
+	for _, rc := range list.Items {
+		replicas[[2]string{rc.Namespace, rc.Name}] = *cmp.Or(rc.Spec.Replicas, new(int32(1)))
+	}
+	return func(namespace, name string) (int32, bool) {
+		n, ok := replicas[[2]string{namespace, name}]
+		return n, ok
+	}
 }
 
 // recordUnreadControllers logs as missing data each list of controllers that the node's pods need and that was requested but not read.
@@ -81,7 +90,8 @@ func replicaLookupFromDeployments(c *Cluster) func(namespace, name string) (int3
 		replicas[[2]string{deployments[i].Namespace, deployments[i].Name}] = deployments[i].Spec.Replicas
 	}
 	return func(namespace, name string) (int32, bool) {
-		if n := replicas[[2]string{namespace, name[:max(0, strings.LastIndex(name, "-"))]}]; n != nil {
+		deployment := name[:max(0, strings.LastIndex(name, "-"))] // a ReplicaSet is named DEPLOYMENT-HASH
+		if n := replicas[[2]string{namespace, deployment}]; n != nil {
 			return *n, true
 		}
 		return 0, false
@@ -91,26 +101,8 @@ func replicaLookupFromDeployments(c *Cluster) func(namespace, name string) (int3
 // devicePools returns, by node name, how many DRA devices the ResourceSlices publish and how many of them ResourceClaims have allocated.
 // It leaves out a node whose pods have claims that were not read.
 func devicePools(c *Cluster) map[string][]autoscaler.DevicePool {
-	type device struct{ Driver, Pool, Device string }
-	var claims struct {
-		Items []struct {
-			Status struct {
-				Allocation struct{ Devices struct{ Results []device } }
-			}
-		}
-	}
-	var published struct {
-		Items []struct {
-			Spec struct {
-				Driver, NodeName string
-				Pool             struct {
-					Name       string
-					Generation int64
-				}
-				Devices []struct{ Name string }
-			}
-		}
-	}
+	var claims draClaimList
+	var published draSliceList
 	read := func(list string, into any) bool {
 		data, err := c.Snap.CustomList(list)
 		return err == nil && json.Unmarshal(data, into) == nil
@@ -121,19 +113,62 @@ func devicePools(c *Cluster) map[string][]autoscaler.DevicePool {
 	// A live run reads the claims of the nodes whose slices it reads.
 	partial := c.Snap.Partial("cluster/resourceclaims.json")
 	claimsKnown := read("resourceclaims", &claims) && (partial == nil || snapshot.Reason(partial) == snapshot.ReasonRefused)
-	allocated := map[device]bool{}
-	newest := map[string]int64{}
-	for _, claim := range claims.Items {
+	out := published.poolsByNode(claims.allocatedDevices())
+	for i := range c.Pods {
+		if !claimsKnown && len(c.Pods[i].Spec.ResourceClaims) > 0 {
+			delete(out, c.Pods[i].Spec.NodeName)
+		}
+	}
+	return out
+}
+
+// draDevice identifies a DRA device.
+type draDevice struct{ Driver, Pool, Device string }
+
+// draClaimList has the fields of a list of ResourceClaims that name the allocated devices.
+type draClaimList struct {
+	Items []struct {
+		Status struct {
+			Allocation struct{ Devices struct{ Results []draDevice } }
+		}
+	}
+}
+
+// allocatedDevices returns the set of devices that any of the claims has allocated.
+func (l draClaimList) allocatedDevices() map[draDevice]bool {
+	allocated := map[draDevice]bool{}
+	for _, claim := range l.Items {
 		for _, d := range claim.Status.Allocation.Devices.Results {
 			allocated[d] = true
 		}
 	}
-	for _, item := range published.Items {
+	return allocated
+}
+
+// draSliceList has the fields of a list of ResourceSlices that name the published devices.
+type draSliceList struct {
+	Items []struct {
+		Spec struct {
+			Driver, NodeName string
+			Pool             struct {
+				Name       string
+				Generation int64
+			}
+			Devices []struct{ Name string }
+		}
+	}
+}
+
+// poolsByNode counts the published and the allocated devices of each pool, by node name. It ignores slices that belong to no node, and
+// those of an older generation than their pool's newest.
+func (l draSliceList) poolsByNode(allocated map[draDevice]bool) map[string][]autoscaler.DevicePool {
+	newest := map[string]int64{}
+	for _, item := range l.Items {
 		name := item.Spec.Driver + "/" + item.Spec.Pool.Name
 		newest[name] = max(newest[name], item.Spec.Pool.Generation)
 	}
 	out := map[string][]autoscaler.DevicePool{}
-	for _, item := range published.Items {
+	for _, item := range l.Items {
 		s := item.Spec
 		name := item.Spec.Driver + "/" + item.Spec.Pool.Name
 		if s.NodeName == "" || s.Pool.Generation < newest[name] {
@@ -146,14 +181,9 @@ func devicePools(c *Cluster) map[string][]autoscaler.DevicePool {
 		}
 		for _, d := range s.Devices {
 			out[s.NodeName][i].Total++
-			if allocated[device{s.Driver, s.Pool.Name, d.Name}] {
+			if allocated[draDevice{s.Driver, s.Pool.Name, d.Name}] {
 				out[s.NodeName][i].Allocated++
 			}
-		}
-	}
-	for i := range c.Pods {
-		if !claimsKnown && len(c.Pods[i].Spec.ResourceClaims) > 0 {
-			delete(out, c.Pods[i].Spec.NodeName)
 		}
 	}
 	return out

@@ -43,7 +43,7 @@ func GroupsOf(c *Cluster) *Groups {
 	c.groups = g
 	g.common = placement.NodeGroup{Settings: scaler.Settings, Unhealthy: scaler.Status.Health.Status == autoscaler.Unhealthy, Assumed: !scaler.FlagsKnown, Observed: c.Snap.Manifest().CapturedAt,
 		MarksCurrent: c.Writes() && scaler.Status.ScaleDown.Status == autoscaler.CandidatesPresent}
-	if c.base != nil {
+	if c.base != nil { // c is an edited copy of c.base
 		// The autoscaler's behavior before the edits says nothing about the nodes that the edits unblock.
 		base := GroupsOf(c.base).common
 		g.common.Controllers = base.Controllers
@@ -90,19 +90,30 @@ func (g *Groups) assignNodes() {
 	if len(unmatched.Nodes) == 0 {
 		return
 	}
+	unmatched.Removable += g.removableUnmatchedNodes(status)
+	g.All = append(g.All, unmatched)
+}
+
+// removableUnmatchedNodes returns how many of the nodes without a known group may be removed. Each group contributes the nodes that its
+// status counts but that were not assigned to it, up to the number that it may lose. status is in the order of g.All.
+func (g *Groups) removableUnmatchedNodes(status []autoscaler.Group) (removable int) {
 	for i, group := range status {
 		if missing := int(min(group.Health.Total, math.MaxInt32)) - len(g.All[i].Nodes); missing > 0 {
-			unmatched.Removable += min(missing, g.All[i].Removable)
+			removable += min(missing, g.All[i].Removable)
 		}
 	}
-	g.All = append(g.All, unmatched)
+	return removable
 }
 
 // SimulatorInputs returns the simulator's inputs other than the nodes, with these node groups included.
 func (g *Groups) SimulatorInputs() placement.Known {
 	known := g.cluster.PlacementInputs()
 	known.Groups = g.All
-	if len(g.cluster.Karpenter.Pools) == 0 && !slices.ContainsFunc(g.cluster.Nodes, func(n *disruption.Node) bool { _, labelled := n.NodePool(); return labelled }) {
+	hasNodePoolLabel := func(n *disruption.Node) bool {
+		_, labelled := n.NodePool()
+		return labelled
+	}
+	if len(g.cluster.Karpenter.Pools) == 0 && !slices.ContainsFunc(g.cluster.Nodes, hasNodePoolLabel) {
 		// Karpenter is not in use, so its unread lists do not matter.
 		known.NodeClaimsUnknown = false
 		known.PoolsUnknown = false
@@ -120,6 +131,7 @@ func (m *Membership) Verdict() *placement.GroupVerdict {
 	if n.groupVerdict == nil {
 		n.groupVerdict = g.simulateRemoval(m, g.groupOf(m))
 	}
+	// Where the pods would go matters only for a node that is underutilized.
 	if v := n.groupVerdict; !v.Barred(placement.NotUnderutilized) {
 		n.recordPlacementGaps(len(v.Moves) > 0)
 	}
@@ -135,7 +147,8 @@ func (m *Membership) VerdictIfUnderutilized() *placement.GroupVerdict {
 	return g.simulateRemoval(m, &group)
 }
 
-// groupOf returns the simulated group of the node of m. A node whose group is not certain gets a group of its own.
+// groupOf returns the simulated group of the node of m. A node whose group is not certain gets a group of its own, which may lose that node
+// unless every group that the node could be in is at its minimum size.
 func (g *Groups) groupOf(m *Membership) *placement.NodeGroup {
 	if group := g.byStatusGroup[m.Group]; group != nil && m.Belongs != report.Possible {
 		return group
@@ -173,17 +186,14 @@ func (g *Groups) simulateRemoval(m *Membership, group *placement.NodeGroup) *pla
 const noticeDelay = 20 * time.Minute
 
 // retainedNodes returns, by name, the nodes that the simulation would remove but that Cluster Autoscaler has kept although it had the time
-// to remove them.
+// to remove them. A node is Overdue if the autoscaler has tainted it for removal, and NotACandidate if an idle autoscaler has overlooked it
+// although neither the node nor its pods are new.
 func (g *Groups) retainedNodes() map[string]placement.Why {
 	c := g.cluster
 	scaler := g.cluster.Autoscaler()
 	out := map[string]placement.Why{}
 	cutoff := g.common.Observed.Add(-noticeDelay)
-	scaleDown := scaler.Status.ScaleDown
-	longUnchanged := !scaleDown.Since.IsZero() && scaleDown.Since.Before(cutoff)
-	idle := c.Writes() && scaleDown.Status == autoscaler.NoCandidates && longUnchanged
-	// If the flags are known, an idle autoscaler is suspicious only if its status shows a fault.
-	suspicious := idle && (!scaler.FlagsKnown || scaler.Unfilled() != nil)
+	suspicious := isAutoscalerSuspiciouslyIdle(c, scaler, cutoff)
 	for _, n := range c.Nodes {
 		membership := c.NodeOf(n).Autoscaled()
 		if membership == nil {
@@ -206,6 +216,15 @@ func (g *Groups) retainedNodes() map[string]placement.Why {
 	return out
 }
 
+// isAutoscalerSuspiciouslyIdle reports whether Cluster Autoscaler runs but has had no scale-down candidates since before cutoff, possibly
+// for a reason that the simulation lacks. If the flags are known, an idle autoscaler is suspicious only if its status shows a fault.
+func isAutoscalerSuspiciouslyIdle(c *Cluster, scaler *Autoscaler, cutoff time.Time) bool {
+	scaleDown := scaler.Status.ScaleDown
+	longUnchanged := !scaleDown.Since.IsZero() && scaleDown.Since.Before(cutoff)
+	idle := c.Writes() && scaleDown.Status == autoscaler.NoCandidates && longUnchanged
+	return idle && (!scaler.FlagsKnown || scaler.Unfilled() != nil)
+}
+
 // Unfilled returns a node group whose target size counts a node that neither exists nor is starting, or nil. If Cluster Autoscaler cannot
 // lower the target, it ends each scan before scale-down (core/static_autoscaler.go: fixNodeGroupSize).
 func (a *Autoscaler) Unfilled() *autoscaler.Group {
@@ -223,8 +242,8 @@ func GroupsNamed(c *Cluster, name string) (out []*autoscaler.Group) {
 	if g, ok := c.GroupNamed(name); ok {
 		return []*autoscaler.Group{g}
 	}
-	defer c.NoteIn(c.Gaps)
-	c.NoteIn(&gap.Log{}) // discard the gaps of the nodes, which the user did not ask about
+	defer c.NoteIn(c.Gaps) // restores the current log
+	c.NoteIn(&gap.Log{})   // discard the gaps of the nodes, which the user did not ask about
 	for _, n := range c.Nodes {
 		if n.Node == nil || !autoscaler.InPool(n.Node, name) {
 			continue

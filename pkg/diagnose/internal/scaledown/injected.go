@@ -19,7 +19,7 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// Injector is an admission webhook that adds emptyDirCache volumes to the pods of several workloads.
+// Injector is an admission webhook that adds emptyDir volumes to the pods of several workloads.
 type Injector struct {
 	Name string
 	// annotation marks the pods that the webhook mutated, and volumePrefixes are the prefixes of the names of its volumes.
@@ -41,7 +41,7 @@ var volumeInjectors = []*Injector{
 // unknownInjector stands for an unidentified webhook that added volumes which the pods have and their templates lack.
 var unknownInjector = &Injector{Name: "an admission webhook"}
 
-// injectedVolume is one emptyDirCache of an injector.
+// injectedVolume is one emptyDir of an injector.
 type injectedVolume struct {
 	injector *Injector
 	name     string
@@ -61,7 +61,7 @@ func (c *Cluster) injectedVolumes() *injectedVolumes {
 	return c.injected
 }
 
-// injectorOf returns the webhook that added the emptyDirCache volume v to a pod, or nil if v is not an emptyDirCache, is in the workload's
+// injectorOf returns the webhook that added the emptyDir volume v to a pod, or nil if v is not an emptyDir, is in the workload's
 // template, or has an unknown origin.
 func (iv *injectedVolumes) injectorOf(pod *corev1.Pod, v corev1.Volume) *Injector {
 	w := cmp.Or(iv.workloads.Of(pod), &facts.Workload{})
@@ -74,13 +74,13 @@ func (iv *injectedVolumes) injectorOf(pod *corev1.Pod, v corev1.Volume) *Injecto
 			return injector
 		}
 	}
-	if w.Spec != nil {
+	if w.Spec != nil { // the template is known, and lacks the volume
 		return unknownInjector
 	}
 	return nil
 }
 
-// workloadsByVolume returns, for each disk-backed emptyDirCache that a webhook injected, the names of the workloads whose pods have it.
+// workloadsByVolume returns, for each disk-backed emptyDir that a webhook injected, the names of the workloads whose pods have it.
 // The result is cached.
 func (iv *injectedVolumes) workloadsByVolume() map[injectedVolume]map[string]bool {
 	if iv.workloadsCache != nil {
@@ -173,6 +173,7 @@ func (o *Overlay) AtInjector(h placement.Hold, nodeBlockers []placement.Hold) *I
 	if injector == nil || injector.setting == "" || !Supports(o.origin, support.SafeLocalVolumes) {
 		return nil
 	}
+	// A list of volumes does not help a pod that another rule blocks too.
 	if !o.canUseInjectedVolumeList(h.Pod) || len(blockersOverriddenBySafeToEvict(h.Pod, nodeBlockers)) > 1 {
 		return nil
 	}
@@ -188,9 +189,26 @@ func (o *Overlay) canUseInjectedVolumeList(pod *corev1.Pod) bool {
 // ReleaseInjected returns the fix that lists an injector's volumes as safe to evict: on the running pods, and in the injector's
 // configuration for new pods. Every other volume stays protected.
 func (o *Overlay) ReleaseInjected(injector *Injector) FixOption {
-	var volumes []string
-	pods := map[string][]string{}
+	volumes, pods, includesOthers := o.injectedVolumesAndPods(injector)
 	injects := injector.Name + " injects"
+	if includesOthers {
+		injects = injector.Name + " and other webhooks inject"
+	}
+	value := strings.Join(volumes, ",")
+	r := check.Remedy{Summary: fmt.Sprintf("List the volumes that %s as safe to evict, on the running pods and in the injector.", injects),
+		Short: "list " + injector.Name + "'s volumes", Risk: report.Protection}
+	for _, namespace := range slices.Sorted(maps.Keys(pods)) {
+		r.Steps = r.Steps.Then(change.AnnotatePods(namespace, sortedUnique(pods[namespace]), autoscaler.SafeLocalVolumes, value))
+	}
+	r.Steps = r.Steps.Then(change.SetByHand(injector.settingLocation, fmt.Sprintf("%s[%q]", injector.setting, autoscaler.SafeLocalVolumes), "", value))
+	r.Warn(report.CautionSideEffect, "The injector sets this list on every new pod, including Job pods, and overwrites the pod's own list.")
+	return FixOption{Remedy: r, Target: injector.Name + " injector", Action: "evict with its " + check.Plural(len(volumes), "emptyDir"), Planned: true, CoversAll: true}
+}
+
+// injectedVolumesAndPods returns the sorted names of the volumes to list as safe to evict, and by namespace the names of the injector's
+// pods that can use that list. The list includes the volumes that other webhooks add to those pods, and includesOthers says if it has any.
+func (o *Overlay) injectedVolumesAndPods(injector *Injector) (volumes []string, pods map[string][]string, includesOthers bool) {
+	pods = map[string][]string{}
 	for v := range o.origin.injectedVolumes().workloadsByVolume() {
 		if v.injector == injector {
 			volumes = append(volumes, v.name)
@@ -205,19 +223,10 @@ func (o *Overlay) ReleaseInjected(injector *Injector) FixOption {
 			for _, v := range pod.Spec.Volumes {
 				if other := o.origin.injectedVolumes().sharedInjector(pod, v); other != nil && other != injector {
 					volumes = append(volumes, v.Name)
-					injects = injector.Name + " and other webhooks inject"
+					includesOthers = true
 				}
 			}
 		}
 	}
-	volumes = sortedUnique(volumes)
-	value := strings.Join(volumes, ",")
-	r := check.Remedy{Summary: fmt.Sprintf("List the volumes that %s as safe to evict, on the running pods and in the injector.", injects),
-		Short: "list " + injector.Name + "'s volumes", Risk: report.Protection}
-	for _, namespace := range slices.Sorted(maps.Keys(pods)) {
-		r.Steps = r.Steps.Then(change.AnnotatePods(namespace, sortedUnique(pods[namespace]), autoscaler.SafeLocalVolumes, value))
-	}
-	r.Steps = r.Steps.Then(change.SetByHand(injector.settingLocation, fmt.Sprintf("%s[%q]", injector.setting, autoscaler.SafeLocalVolumes), "", value))
-	r.Warn(report.CautionSideEffect, "The injector sets this list on every new pod, including Job pods, and overwrites the pod's own list.")
-	return FixOption{Remedy: r, Target: injector.Name + " injector", Action: "evict with its " + check.Plural(len(volumes), "emptyDir"), Planned: true, CoversAll: true}
+	return sortedUnique(volumes), pods, includesOthers
 }

@@ -30,7 +30,8 @@ func (c *Cluster) applyKarpenterSettings() {
 	}
 }
 
-// FeatureGate returns the state of one of Karpenter's feature gates, if its pods or its Deployment show it.
+// FeatureGate returns the state of one of Karpenter's feature gates, if the provider fixes it, or else if Karpenter's pods or its
+// Deployment show it.
 func (c *Cluster) FeatureGate(name string) (on bool, proof report.Evidence, known bool) {
 	text, proof, ok := c.ControllerSetting("FEATURE_GATES", "feature-gates")
 	p := ProviderOf(c, support.Karpenter)
@@ -58,22 +59,8 @@ func isGateEnabled(list, name string) bool {
 func (c *Cluster) ControllerSetting(variable, flag string) (value string, proof report.Evidence, ok bool) {
 	for _, controller := range c.controllers() {
 		args := append(append([]string{}, controller.Container.Command...), controller.Container.Args...)
-		for i, arg := range args {
-			if !strings.HasPrefix(arg, "-") {
-				continue
-			}
-			name, v, hasValue := strings.Cut(strings.TrimLeft(arg, "-"), "=")
-			if name != flag {
-				continue
-			}
-			if !hasValue { // the value is the next argument, or the flag is a boolean
-				v = "true"
-				if i+1 < len(args) && !strings.HasPrefix(args[i+1], "-") {
-					v = args[i+1]
-					arg += " " + v
-				}
-			}
-			return v, report.Evidence{Source: controller.Source, Field: "args", Value: check.Truncate(arg, 300), Means: "Karpenter controller setting"}, true
+		if flagValue, written, found := findControllerFlag(args, flag); found {
+			return flagValue, report.Evidence{Source: controller.Source, Field: "args", Value: check.Truncate(written, 300), Means: "Karpenter controller setting"}, true
 		}
 		for _, e := range controller.Container.Env {
 			if e.Name == variable && e.ValueFrom == nil {
@@ -82,6 +69,28 @@ func (c *Cluster) ControllerSetting(variable, flag string) (value string, proof 
 		}
 	}
 	return "", report.Evidence{}, false
+}
+
+// findControllerFlag returns the value of the first occurrence of a flag in args, and the flag with its value as it is written there.
+func findControllerFlag(args []string, flag string) (value, written string, found bool) {
+	for i, arg := range args {
+		if !strings.HasPrefix(arg, "-") {
+			continue
+		}
+		name, v, hasValue := strings.Cut(strings.TrimLeft(arg, "-"), "=")
+		if name != flag {
+			continue
+		}
+		if !hasValue { // the value is the next argument, or the flag is a boolean
+			v = "true"
+			if i+1 < len(args) && !strings.HasPrefix(args[i+1], "-") {
+				v = args[i+1]
+				arg += " " + v
+			}
+		}
+		return v, arg, true
+	}
+	return "", "", false
 }
 
 // DefaultSpread reports whether Karpenter's scheduler configuration has default topology spread constraints for pods without their own,

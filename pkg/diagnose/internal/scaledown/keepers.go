@@ -57,6 +57,7 @@ func WorkloadsKeepingNode(n *Node, v report.NodeVerdict) (out []Keeper) {
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		k := Keeper{Name: name, Pods: byName[name], Constraint: deviceRequestText(byName[name][0])}
 		stuck := slices.ContainsFunc(k.Pods, func(pod *corev1.Pod) bool { return PodName(pod) == v.NeededBy })
+		// The verdict's constraint applies only to the workload of the pod that cannot move.
 		if k.Constraint == "" && stuck && !n.lacksOnlyCapacity() {
 			k.Constraint = v.Constraint
 		}
@@ -92,13 +93,7 @@ func deviceRequestText(pod *corev1.Pod) string {
 // IsRemovedWhenEmpty reports whether Karpenter or Cluster Autoscaler would remove the node once it has no pods left to reschedule.
 func IsRemovedWhenEmpty(n *Node) bool {
 	if membership := n.Considered(); membership != nil {
-		v := membership.Verdict()
-		onlyUtilizationBlocks := !slices.ContainsFunc(v.Bars, func(why placement.Why) bool { return why != placement.NotUnderutilized })
-		if !onlyUtilizationBlocks || membership.Group == nil {
-			return false
-		}
-		emptyUtilization, err := autoscaler.UtilizationOf(n.State.Node, slices.DeleteFunc(slices.Clone(n.State.Pods), disruption.IsReschedulable), membership.Settings, n.cluster.At)
-		return err == nil && !emptyUtilization.Stays()
+		return autoscalerRemovesWhenEmpty(n, membership)
 	}
 	name, _ := n.State.NodePool()
 	pool := n.cluster.Karpenter.Pools[name]
@@ -107,6 +102,18 @@ func IsRemovedWhenEmpty(n *Node) bool {
 	}
 	_, allowed := NextAllowedDisruption(pool, karpenter.Empty, 1, n.cluster.At)
 	return allowed > 0 && n.State.Node != nil && n.State.Node.Annotations[karpenter.DoNotDisruptAnnotation] != "true"
+}
+
+// autoscalerRemovesWhenEmpty reports whether Cluster Autoscaler would remove the node without its reschedulable pods: its group is known,
+// only utilization keeps it, and the remaining pods, such as those of DaemonSets, stay below the threshold.
+func autoscalerRemovesWhenEmpty(n *Node, membership *Membership) bool {
+	v := membership.Verdict()
+	onlyUtilizationBlocks := !slices.ContainsFunc(v.Bars, func(why placement.Why) bool { return why != placement.NotUnderutilized })
+	if !onlyUtilizationBlocks || membership.Group == nil {
+		return false
+	}
+	emptyUtilization, err := autoscaler.UtilizationOf(n.State.Node, slices.DeleteFunc(slices.Clone(n.State.Pods), disruption.IsReschedulable), membership.Settings, n.cluster.At)
+	return err == nil && !emptyUtilization.Stays()
 }
 
 // IsUserScalable reports whether the pod belongs to a Deployment or StatefulSet that is neither in kube-system nor a cluster add-on.

@@ -32,51 +32,76 @@ func (c *Cluster) LastChange() Change {
 			*last = Change{at, report.Evidence{Source: source, Field: field, Value: value, Means: "the last known change that triggers consolidation: " + means, At: metav1.NewTime(at)}}
 		}
 	}
-	exists := map[[2]string]bool{}
+	visitObjectChanges(c, record)
+	visitDeletedObjectEvents(c, record)
+	c.lastChange = last
+	return *last
+}
+
+// visitObjectChanges calls visit for each timestamped change of an object that still exists: the creation of a NodePool or node, the
+// changes of a NodeClaim, and the binding of a pod.
+func visitObjectChanges(c *Cluster, visit func(at time.Time, source, field, value, means string)) {
 	const created = "metadata.creationTimestamp"
-	for _, p := range c.Karpenter.Pools {
-		exists[[2]string{"NodePool", p.Name}] = true
-	}
 	for _, name := range c.NodePools() {
 		at := c.Karpenter.Pools[name].CreationTimestamp.Time
-		record(at, "api:nodepools.karpenter.sh/"+name, created, check.UTC(at), "a new NodePool")
+		visit(at, "api:nodepools.karpenter.sh/"+name, created, check.UTC(at), "a new NodePool")
 	}
 	for _, n := range c.Karpenter.Nodes {
 		if n.Node != nil {
-			exists[[2]string{"Node", n.Node.Name}] = true
 			at := n.Node.CreationTimestamp.Time
-			record(at, "api:nodes/"+n.Node.Name, created, check.UTC(at), "a new node")
+			visit(at, "api:nodes/"+n.Node.Name, created, check.UTC(at), "a new node")
+		}
+		if n.NodeClaim != nil {
+			visitClaimChanges(n.NodeClaim, visit)
+		}
+	}
+	for _, claim := range c.Unlaunched {
+		visitClaimChanges(claim, visit)
+	}
+	for i := range c.Pods {
+		if p := &c.Pods[i]; p.Spec.NodeName != "" {
+			at := BoundAt(p)
+			visit(at, "api:pods/"+PodName(p), "status.conditions[PodScheduled]", check.UTC(at), "a pod was bound")
+		}
+	}
+}
+
+// visitDeletedObjectEvents calls visit for each event of a pod, node or NodeClaim that no longer exists. The object was deleted after
+// that event.
+func visitDeletedObjectEvents(c *Cluster, visit func(at time.Time, source, field, value, means string)) {
+	exists := existingPodsNodesAndClaims(c)
+	for i := range c.Events {
+		e := &c.Events[i]
+		kind := e.InvolvedObject.Kind
+		name := e.InvolvedObject.Name
+		if kind == "Pod" {
+			name = e.InvolvedObject.Namespace + "/" + name
+		}
+		if slices.Contains([]string{"Pod", "Node", "NodeClaim"}, kind) && !exists[[2]string{kind, name}] {
+			visit(facts.LastSeen(*e), "api:events/"+e.Namespace+"/"+e.Name, "involvedObject", kind+" "+name, "the object existed then and has since been deleted")
+		}
+	}
+}
+
+// existingPodsNodesAndClaims returns the set of the cluster's pods, nodes and NodeClaims, by kind and name. The name of a pod includes
+// its namespace.
+func existingPodsNodesAndClaims(c *Cluster) map[[2]string]bool {
+	exists := map[[2]string]bool{}
+	for _, n := range c.Karpenter.Nodes {
+		if n.Node != nil {
+			exists[[2]string{"Node", n.Node.Name}] = true
 		}
 		if n.NodeClaim != nil {
 			exists[[2]string{"NodeClaim", n.NodeClaim.Name}] = true
-			visitClaimChanges(n.NodeClaim, record)
 		}
 	}
 	for _, claim := range c.Unlaunched {
 		exists[[2]string{"NodeClaim", claim.Name}] = true
-		visitClaimChanges(claim, record)
 	}
 	for i := range c.Pods {
-		p := &c.Pods[i]
-		exists[[2]string{"Pod", PodName(p)}] = true
-		if p.Spec.NodeName != "" {
-			at := BoundAt(p)
-			record(at, "api:pods/"+PodName(p), "status.conditions[PodScheduled]", check.UTC(at), "a pod was bound")
-		}
+		exists[[2]string{"Pod", PodName(&c.Pods[i])}] = true
 	}
-	for i := range c.Events {
-		e := &c.Events[i]
-		key := [2]string{e.InvolvedObject.Kind, e.InvolvedObject.Name}
-		if key[0] == "Pod" {
-			key[1] = e.InvolvedObject.Namespace + "/" + key[1]
-		}
-		if k := key[0]; slices.Contains([]string{"Pod", "Node", "NodeClaim"}, k) && !exists[key] {
-			at := facts.LastSeen(*e)
-			record(at, "api:events/"+e.Namespace+"/"+e.Name, "involvedObject", k+" "+key[1], "the object existed then and has since been deleted")
-		}
-	}
-	c.lastChange = last
-	return *last
+	return exists
 }
 
 // visitClaimChanges calls visit for each timestamped change of a NodeClaim: its creation, initialization, disruption, deletion and last pod

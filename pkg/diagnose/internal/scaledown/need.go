@@ -73,7 +73,7 @@ func UnmovablePodText(need *placement.Need) (headline, detail string) {
 	}
 	headline = "pod " + pod + predicate
 	switch {
-	case len(headline) > check.LongestHeadline:
+	case len(headline) > check.LongestHeadline: // move the pod's name to the detail
 		return check.Headline("a pod" + predicate), "Pod " + pod + cmp.Or(detail, " cannot move.")
 	case detail != "":
 		detail = "Pod " + pod + detail
@@ -114,6 +114,7 @@ func UnmovablePodEvidence(n *Node, need *placement.Need) (evidence []report.Evid
 		} else {
 			evidence = append(evidence, report.Evidence{Source: "api:nodes/" + c.Example.Name(), Field: "status", Value: value, Means: means})
 		}
+		// Only the first lack of resources gets a calculation.
 		if c.Kind != placement.ByResources || calculation != "" || c.Example.Node == nil {
 			continue
 		}
@@ -133,12 +134,13 @@ func LargestRequests(pods []*corev1.Pod, name corev1.ResourceName) []report.Figu
 	sums := map[string]int64{}
 	for _, pod := range pods {
 		if q := podresource.PodRequests(pod, podresource.PodResourcesOptions{UseStatusResources: true})[name]; q.Sign() > 0 {
-			sums[OwnerName(pod)] += min(q.MilliValue(), math.MaxInt64/int64(len(pods)))
+			sums[OwnerName(pod)] += min(q.MilliValue(), math.MaxInt64/int64(len(pods))) // the cap keeps the sum from overflowing
 		}
 	}
 	const maxWorkloads = 3
 	var parts []string
-	for _, owner := range slices.SortedFunc(maps.Keys(sums), func(a, b string) int { return cmp.Or(cmp.Compare(sums[b], sums[a]), cmp.Compare(a, b)) })[:min(len(sums), maxWorkloads)] {
+	largestFirst := slices.SortedFunc(maps.Keys(sums), func(a, b string) int { return cmp.Or(cmp.Compare(sums[b], sums[a]), cmp.Compare(a, b)) })
+	for _, owner := range largestFirst[:min(len(sums), maxWorkloads)] {
 		amount := FormatMilliRounded(name, sums[owner])
 		if name == corev1.ResourceCPU {
 			amount = check.Cores(float64(sums[owner]) / 1000)

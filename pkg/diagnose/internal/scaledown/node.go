@@ -37,10 +37,11 @@ func (c *Cluster) NodeOf(n *disruption.Node) *Node {
 func (c *Cluster) NodeNamed(name string) *Node {
 	if c.byName == nil {
 		c.byName = map[string]int{}
-		for i, n := range slices.Backward(c.Nodes) {
+		for i, n := range slices.Backward(c.Nodes) { // backward, so that the first of any duplicates wins
 			if n.Node != nil {
 				c.byName[n.Node.Name] = i
 			}
+			// A NodeClaim without a Node counts only if all nodes were read. Otherwise its Node may just be unread.
 			if n.Node != nil || c.NodesErr == nil {
 				c.byName[n.Name()] = i
 			}

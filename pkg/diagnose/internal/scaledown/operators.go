@@ -184,7 +184,8 @@ func hasLegacyDrainCleaner(b blockingPDB) bool {
 	return false
 }
 
-// operatorOf returns the known operator that manages the PodDisruptionBudget, or nil.
+// operatorOf returns the known operator that manages the PodDisruptionBudget, or nil. It recognizes the operator by the budget's name and
+// selector, or else by the budget's owners.
 func operatorOf(pdb *policyv1.PodDisruptionBudget) *operator {
 	i := slices.IndexFunc(operators, func(o operator) bool {
 		return o.pattern().MatchString(pdb.Namespace+"/"+pdb.Name) && o.matchesSelector(pdb)
@@ -223,8 +224,10 @@ func (b blockingPDB) evictor() evictor {
 
 // applies reports whether the advice fits the blocking PodDisruptionBudget and its evictor, and has not been followed already.
 func (a operatorAdvice) applies(b blockingPDB) bool {
-	switch {
-	case a.evictors != 0 && a.evictors&b.evictor() == 0, a.when != nil && !a.when(b):
+	if forOtherEvictors := a.evictors != 0 && a.evictors&b.evictor() == 0; forOtherEvictors {
+		return false
+	}
+	if a.when != nil && !a.when(b) {
 		return false
 	}
 	return a.alreadyFollowed == nil || !a.alreadyFollowed(b)

@@ -80,7 +80,7 @@ func (o Overlay) With(edits []change.Edit) (Overlay, error) {
 		case e.Kind == hpaKind:
 			err = o.editHPA(e)
 		case (editsTemplate || flag != "") && !fix.ReachesPods(o.origin.allWorkloads()[e.Object], edits):
-			continue
+			continue // no rollout brings the changed template to the pods
 		case flag != "":
 			o.addAutoscalerFlag(e.Object, flag)
 		case editsTemplate: // only its pods matter, so the workload need not have been read
@@ -147,19 +147,28 @@ func (o *Overlay) editPool(e change.Edit) error {
 		return err
 	}
 	o.SetPool(&pool)
-	// Budgets that never allowed a reason are evaluated in the window that the edit opens.
-	for _, reason := range []karpenter.Reason{karpenter.Underutilized, karpenter.Empty, karpenter.Drifted} {
-		if at, _ := NextAllowedDisruption(&pool, reason, 1, o.Known.Now); at.After(o.Known.Now) {
-			if _, allowedBefore := NextAllowedDisruption(original, reason, 1, o.Known.Now); allowedBefore == 0 {
-				budgetsAt := map[string]time.Time{}
-				maps.Copy(budgetsAt, o.Known.BudgetsAt)
-				o.Known.BudgetsAt = budgetsAt
-				budgetsAt[e.Name] = at
-				break
-			}
-		}
+	if at, opened := newlyOpenedBudgetWindow(original, &pool, o.Known.Now); opened {
+		budgetsAt := map[string]time.Time{} // a copy, because other overlays share the map
+		maps.Copy(budgetsAt, o.Known.BudgetsAt)
+		budgetsAt[e.Name] = at
+		o.Known.BudgetsAt = budgetsAt
 	}
 	return nil
+}
+
+// newlyOpenedBudgetWindow returns the start of a future window in which the edited NodePool's budgets allow a disruption reason that the
+// original's never allowed. It returns false if there is none.
+func newlyOpenedBudgetWindow(original, edited *karpenter.NodePool, now time.Time) (time.Time, bool) {
+	for _, reason := range []karpenter.Reason{karpenter.Underutilized, karpenter.Empty, karpenter.Drifted} {
+		at, _ := NextAllowedDisruption(edited, reason, 1, now)
+		if !at.After(now) {
+			continue
+		}
+		if _, allowedBefore := NextAllowedDisruption(original, reason, 1, now); allowedBefore == 0 {
+			return at, true
+		}
+	}
+	return time.Time{}, false
 }
 
 // Starts returns when the applied edits take full effect: the start of the last disruption budget window that they opened. It is
@@ -235,8 +244,13 @@ func (o *Overlay) MapPods(edit func(*corev1.Pod) *corev1.Pod) {
 
 // Pods yields the pods that have not terminated, both scheduled and pending.
 func (o *Overlay) Pods(yield func(*corev1.Pod) bool) {
-	yieldActive := func(pods []*corev1.Pod) bool {
-		return !slices.ContainsFunc(pods, func(pod *corev1.Pod) bool { return facts.IsActivePod(pod) && !yield(pod) })
+	yieldActive := func(pods []*corev1.Pod) (more bool) {
+		for _, pod := range pods {
+			if facts.IsActivePod(pod) && !yield(pod) {
+				return false
+			}
+		}
+		return true
 	}
 	for _, n := range o.Cluster.Nodes {
 		if !yieldActive(n.Pods) {
@@ -328,7 +342,8 @@ func patchedPod(pod *corev1.Pod, e change.Edit) (*corev1.Pod, error) {
 	return &rolled, err
 }
 
-// editPods applies the edits of pods and of their workloads' templates to copies of the pods.
+// editPods applies the edits of pods and of their workloads' templates to copies of the pods, and returns the first error. It is an error
+// if an edited pod does not exist. It removes the entries of the pods that it finds from edits.
 func (o *Overlay) editPods(edits map[change.Object][]change.Edit) (err error) {
 	if len(edits) == 0 {
 		return nil
@@ -350,7 +365,7 @@ func (o *Overlay) editPods(edits map[change.Object][]change.Edit) (err error) {
 				break
 			}
 		}
-		delete(edits, name)
+		delete(edits, name) // the pods that remain in edits were not found
 		return pod
 	})
 	for target := range edits {

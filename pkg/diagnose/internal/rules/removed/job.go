@@ -13,8 +13,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// JobFinding returns the finding for a Job that has no pods or was deleted. end is the record of how the Job ended. It returns false if
-// there is nothing to add to the Job's status.
+// JobFinding returns the finding for a Job that has no pods or was deleted. end is the record of how the Job ended. If the removal of a pod
+// made the Job fail, the fixes are those that prevent that removal. It returns false for a completed or suspended Job that still exists,
+// because there is nothing to add to its status.
 func JobFinding(n *facts.Node, end removals.Record) (check.Finding, bool) {
 	log := logOf(n)
 	job := log.WorkloadObject(end.Subject)
@@ -55,11 +56,14 @@ func JobFinding(n *facts.Node, end removals.Record) (check.Finding, bool) {
 // removalThatFailedJob returns the latest pod removal that happened shortly before the Job failed on its backoffLimit or podFailurePolicy.
 // The Job counts a failure only once the pod has terminated, which can take minutes.
 func removalThatFailedJob(end removals.Record, pods []removals.Record) (removals.Record, bool) {
-	const maxTerminationTime = 3 * time.Minute
+	const (
+		maxTerminationTime = 3 * time.Minute
+		timestampTolerance = 5 * time.Second
+	)
 	countsFailures := end.Cause == trace.BackoffLimitExceeded || end.Cause == trace.PodFailurePolicy
 	for _, pod := range slices.Backward(pods) {
 		before := end.At.Sub(pod.At.Time)
-		shortlyBefore := before >= -5*time.Second && before <= maxTerminationTime
+		shortlyBefore := before >= -timestampTolerance && before <= maxTerminationTime
 		if countsFailures && !pod.Routine() && shortlyBefore {
 			return pod, true
 		}

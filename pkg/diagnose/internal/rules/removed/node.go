@@ -18,26 +18,13 @@ const maxDrainDuration = 15 * time.Minute
 
 // NodeFinding returns the finding for a node or NodeClaim that no longer exists. pods are the removal records of all pods that ran on it.
 func NodeFinding(n *facts.Node, r removals.Record, pods []removals.Record) check.Finding {
-	pods = slices.DeleteFunc(slices.Clone(pods), func(pod removals.Record) bool {
-		leftEarlier := pod.At.Time.Before(r.At.Add(-maxDrainDuration)) || (pod.At.Before(&r.At) && !pod.CauseInfo().OfNode && !pod.Unexplained())
-		return pod.Routine() || pod.Work == trace.Daemon || leftEarlier
-	})
+	pods = podsRemovedWithNode(r, pods)
 	f := newFinding(report.NodeRemoved, r.Subject, r, fmt.Sprintf("%s %s no longer exists: at %s it was %s.", r.Subject.Kind, r.Subject.Name, check.UTC(r.At.Time), r.Describe()))
 	f.Reason = r.Cause
 	f.Key = r.Actor
 	f.Headline = check.Headline(r.Describe())
 	f.Figures = timeFigure(n, r)
-	advice := r.CauseInfo().ForNode
-	if origin := logOf(n).OriginOf(r); origin.Text != "" {
-		f.Figures = append(f.Figures, report.FigureCause.Row(origin.Text))
-		f.Because = append(f.Because, origin.Because...)
-	} else if r.EmptiedBy != "" {
-		emptier := removals.Record{Removal: report.Removal{Subject: report.Subject{Kind: "Pod"}, Actor: r.EmptiedActor, Cause: r.EmptiedBy, Confidence: report.Likely}}
-		f.Figures = append(f.Figures, report.FigureCause.Row("its last pods were "+emptier.Describe()))
-		if r.EmptiedBy == trace.Rebalanced {
-			advice = emptier.CauseInfo().ForNode
-		}
-	}
+	advice := explainNodeRemovalOrigin(&f, n, r)
 	remedy, _ := newFixBuilder(n, r).build(advice)
 	f.Remedies = []check.Remedy{remedy}
 	if r.Subject.Kind == "NodeClaim" && r.Node != "" {
@@ -50,6 +37,32 @@ func NodeFinding(n *facts.Node, r removals.Record, pods []removals.Record) check
 	removals.Sort(all)
 	attachLastHour(&f, n, all...)
 	return f
+}
+
+// podsRemovedWithNode returns the pod removals that the removal of the node caused, without routine removals and DaemonSet pods.
+func podsRemovedWithNode(node removals.Record, pods []removals.Record) []removals.Record {
+	return slices.DeleteFunc(slices.Clone(pods), func(pod removals.Record) bool {
+		leftBeforeDrain := pod.At.Time.Before(node.At.Add(-maxDrainDuration))
+		leftForOwnReason := pod.At.Before(&node.At) && !pod.CauseInfo().OfNode && !pod.Unexplained()
+		return pod.Routine() || pod.Work == trace.Daemon || leftBeforeDrain || leftForOwnReason
+	})
+}
+
+// explainNodeRemovalOrigin adds to f what triggered the removal of a node, or else what removed its last pods. It returns the measure
+// that prevents such a removal.
+func explainNodeRemovalOrigin(f *check.Finding, n *facts.Node, r removals.Record) trace.Measure {
+	advice := r.CauseInfo().ForNode
+	if origin := logOf(n).OriginOf(r); origin.Text != "" {
+		f.Figures = append(f.Figures, report.FigureCause.Row(origin.Text))
+		f.Because = append(f.Because, origin.Because...)
+	} else if r.EmptiedBy != "" {
+		emptier := removals.Record{Removal: report.Removal{Subject: report.Subject{Kind: "Pod"}, Actor: r.EmptiedActor, Cause: r.EmptiedBy, Confidence: report.Likely}}
+		f.Figures = append(f.Figures, report.FigureCause.Row("its last pods were "+emptier.Describe()))
+		if r.EmptiedBy == trace.Rebalanced {
+			advice = emptier.CauseInfo().ForNode
+		}
+	}
+	return advice
 }
 
 func podsText(pods []removals.Record) string {

@@ -30,7 +30,8 @@ func nodePodsRemoved(n *facts.Node) []check.Finding {
 	if len(records) == 0 {
 		return emptiedByTaint(n, taint)
 	}
-	last := slices.MaxFunc(log.GroupByCause(records), func(left, right removals.Group) int { return len(left.Records) - len(right.Records) }).Last()
+	largestGroup := slices.MaxFunc(log.GroupByCause(records), func(left, right removals.Group) int { return len(left.Records) - len(right.Records) })
+	last := largestGroup.Last()
 	headline := fmt.Sprintf("%s %s removed from it %s", check.Plural(len(records), "pod"), check.Verb(len(records), "was", "were"), periodOfEvents(n, records).text)
 	f := newFinding(report.NodePodsRemoved, n.Subject(), last, fmt.Sprintf("Node %s: %s. At %s, pod %s was %s.", n.Name, headline, check.UTC(last.At.Time), check.SubjectText(last.Subject), last.Describe()))
 	f.Reason = last.Cause

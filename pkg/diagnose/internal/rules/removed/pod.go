@@ -51,7 +51,7 @@ func beingDeletedFinding(pod *facts.Pod, r removals.Record) check.Finding {
 	}
 	f.Headline = check.Headline(r.Describe())
 	f.Reason = trace.Actors[r.Actor].Condition
-	if r.Status != nil && r.Status.OfCondition() {
+	if r.Status != nil && r.Status.OfCondition() { // prefer the reason in the pod's own condition
 		f.Reason = report.Reason(r.Status.Event.Reason)
 	}
 	f.Figures = preemptorFigure(pod.Node, r)
@@ -83,18 +83,27 @@ func leftoverPodFinding(pod *facts.Pod, r removals.Record) check.Finding {
 	f.Reason = report.Reason(pod.Object.Status.Reason)
 	f.State = "ended"
 	f.Headline = check.Headline(r.Describe())
+	f.Remedies = []check.Remedy{leftoverPodFix(pod, r)}
+	return f
+}
+
+// leftoverPodFix returns the fix for a failed pod that remains in the API: delete it if a controller replaces it, or else recreate it.
+// A pod that exceeded its deadline is kept, because its log is still needed.
+func leftoverPodFix(pod *facts.Pod, r removals.Record) check.Remedy {
 	remedy := check.Remedy{Summary: r.CauseInfo().ForLeftover}
-	owner := metav1.GetControllerOfNoCopy(pod.Object)
-	needsItsLog := r.Cause == trace.DeadlineExceeded
-	if owner != nil && !needsItsLog {
+	if r.Cause == trace.DeadlineExceeded {
+		return remedy
+	}
+	if owner := metav1.GetControllerOfNoCopy(pod.Object); owner != nil {
 		remedy.Summary += fmt.Sprintf(" %s %s creates a replacement, so delete this leftover pod.", owner.Kind, owner.Name)
 		remedy.Steps = change.Delete(change.Pod(pod.Object.Namespace, pod.Object.Name))
 		remedy.Warn(report.CautionDataLoss, "Deleting the pod also deletes its status and logs.")
-	} else if !needsItsLog && !facts.IsStatic(pod.Object) {
-		remedy = fix.RestartPod(pod, remedy.Summary+" No controller recreates it.")
+		return remedy
 	}
-	f.Remedies = []check.Remedy{remedy}
-	return f
+	if facts.IsStatic(pod.Object) {
+		return remedy
+	}
+	return fix.RestartPod(pod, remedy.Summary+" No controller recreates it.")
 }
 
 // PodFinding returns the finding for a removed pod that is known only from events or history. It is a warning if the pod's own event names
@@ -111,23 +120,8 @@ func PodFinding(n *facts.Node, r removals.Record) check.Finding {
 	f := newFinding(code, r.Subject, r, summary)
 	f.State = "gone"
 	f.Headline = check.Headline(r.Describe())
-	f.Reason = r.Cause
 	group := logOf(n).GroupOf(r)
-	switch actor := trace.Actors[r.Actor]; {
-	case r.Unexplained():
-		f.Reason = "Stopping"
-	case actor.Condition != "" && r.PodTrace != nil:
-		f.Reason = actor.Condition
-		f.Key = actor.Key
-		if r.Routine() {
-			f.Severity = report.Info
-		}
-	default:
-		f.Key = r.Actor
-		if group.Harm != removals.Repeating {
-			f.Severity = report.Info
-		}
-	}
+	classifyPodRemoval(&f, r, group)
 	if origin := addPreventionFixes(&f, n, group); origin != "" {
 		f.Figures = []report.Figure{report.FigureCause.Row(origin)}
 	}
@@ -137,6 +131,29 @@ func PodFinding(n *facts.Node, r removals.Record) check.Finding {
 	}
 	attachLastHour(&f, n, r)
 	return f
+}
+
+// classifyPodRemoval sets the reason and key of the finding for a removed pod, and lowers its severity if the removal is harmless.
+func classifyPodRemoval(f *check.Finding, r removals.Record, group removals.Group) {
+	if r.Unexplained() {
+		f.Reason = "Stopping"
+		return
+	}
+	actor := trace.Actors[r.Actor]
+	ownEventNamesDisruptor := actor.Condition != "" && r.PodTrace != nil
+	if ownEventNamesDisruptor {
+		f.Reason = actor.Condition
+		f.Key = actor.Key
+		if r.Routine() {
+			f.Severity = report.Info
+		}
+		return
+	}
+	f.Reason = r.Cause
+	f.Key = r.Actor
+	if group.Harm != removals.Repeating {
+		f.Severity = report.Info
+	}
 }
 
 // podFigures returns the rows that describe a pod's removal, such as the preemptor, the time, the node and how many pods were removed in
@@ -160,10 +177,15 @@ func podFigures(n *facts.Node, r removals.Record, group removals.Group) []report
 // Requests can be sized and checked only with a pod that still exists.
 func sizeByWorkloadFixes(n *facts.Node, r removals.Record) []check.Remedy {
 	replicas, _ := logOf(n).WorkloadObject(r.Workload).Replicas()
-	if r.Cause != trace.NodePressure || r.PodTrace == nil || replicas == 0 || len(eviction.ParseMessage(r.PodTrace.Event.Message).Consumers) == 0 {
+	if r.Cause != trace.NodePressure || r.PodTrace == nil || replicas == 0 {
 		return nil
 	}
-	return []check.Remedy{{Summary: r.CauseInfo().ByWork[r.Work][0].Text + " To size the requests, explain the workload.", Short: "explain the workload", Steps: explainWorkloadSteps(r)}}
+	namesConsumers := len(eviction.ParseMessage(r.PodTrace.Event.Message).Consumers) > 0
+	if !namesConsumers {
+		return nil
+	}
+	bestMeasure := r.CauseInfo().ByWork[r.Work][0]
+	return []check.Remedy{{Summary: bestMeasure.Text + " To size the requests, explain the workload.", Short: "explain the workload", Steps: explainWorkloadSteps(r)}}
 }
 
 // explainWorkloadSteps returns the command that explains a record's workload, or its pod if it has none of a built-in kind.

@@ -21,6 +21,7 @@ func addPreventionFixes(f *check.Finding, n *facts.Node, group removals.Group) (
 	log := logOf(n)
 	last := group.Records[len(group.Records)-1]
 	link := log.OriginOf(last)
+	// The VPA evicts pods again and again if their replacements do not get the new requests.
 	if last.Cause == trace.Resized && group.Harm == removals.Repeating {
 		if pod := log.ReplacementMissedByVPA(group.Records); pod != nil {
 			last.Detail = trace.NotApplied
@@ -45,8 +46,9 @@ func measuresFor(r removals.Record, harm removals.Harm) []trace.Measure {
 		return []trace.Measure{trace.LongerGrace}
 	}
 	byWork := r.CauseInfo().ByWork[r.Work]
-	_, isProtected := protections[byWork[0].Edit]
-	if harm == removals.Repeating && !(r.Work == trace.Batch && isProtected) {
+	_, bestIsAnnotation := protections[byWork[0].Edit]
+	annotationProtectsBatch := r.Work == trace.Batch && bestIsAnnotation
+	if harm == removals.Repeating && !annotationProtectsBatch {
 		return r.CauseInfo().Loop
 	}
 	return byWork
@@ -61,14 +63,7 @@ func deletedAtNodeDeadline(r removals.Record) bool {
 // fixes returns the fixes for the measures that apply. If needsFix is false, a "no change is needed" entry comes first, because occasional
 // evictions are normal in a cluster.
 func (b fixBuilder) fixes(measures []trace.Measure, needsFix bool) []check.Remedy {
-	var all []check.Remedy
-	for _, measure := range measures {
-		remedy, applies := b.build(measure)
-		if applies && (len(all) == 0 || !remedy.NoChange) {
-			remedy.Alternative = true
-			all = append(all, remedy)
-		}
-	}
+	all := b.applicableAlternatives(measures)
 	note := b.CauseInfo().Note
 	switch {
 	case len(all) == 0:
@@ -79,6 +74,20 @@ func (b fixBuilder) fixes(measures []trace.Measure, needsFix bool) []check.Remed
 		all[0].Summary = check.Sentences(all[0].Summary, note)
 	}
 	all[0].Alternative = false
+	return all
+}
+
+// applicableAlternatives returns a fix for each measure that applies, marked as an alternative. A fix that changes nothing is included
+// only if it is the first.
+func (b fixBuilder) applicableAlternatives(measures []trace.Measure) []check.Remedy {
+	var all []check.Remedy
+	for _, measure := range measures {
+		remedy, applies := b.build(measure)
+		if applies && (len(all) == 0 || !remedy.NoChange) {
+			remedy.Alternative = true
+			all = append(all, remedy)
+		}
+	}
 	return all
 }
 

@@ -62,7 +62,8 @@ func hasEarlierPods(pod *facts.Pod) bool {
 	return !pod.WithoutEvents && pod.Object.DeletionTimestamp == nil && metav1.GetControllerOfNoCopy(pod.Object) != nil
 }
 
-// earlierPods returns the removal records that are not about the pod itself.
+// earlierPods returns the reportable removal records that are not about the pod itself. A record that has the pod's name but no UID counts
+// as the pod's own, unless it is older than the pod.
 func earlierPods(pod *facts.Pod, all []removals.Record) []removals.Record {
 	return slices.DeleteFunc(removals.Reportable(all), func(r removals.Record) bool {
 		mayBeItself := r.UID == "" && !r.At.Before(&pod.Object.CreationTimestamp)
@@ -84,6 +85,8 @@ func periodOfEvents(n *facts.Node, all []removals.Record) period {
 	return p
 }
 
+// periodOfHistory returns the time range of a history. Its text names the end of the range if that is longer ago than events are kept, and
+// otherwise the start.
 func periodOfHistory(n *facts.Node, h *removals.History) period {
 	if n.At.Sub(h.Until) > removals.EventTTL {
 		return period{h.From, h.Until, "until " + n.Clocks([]time.Time{h.Until})}

@@ -36,11 +36,18 @@ func crashLoopBackOff(pod *facts.Pod) []check.Finding {
 		switch waiting := container.Status.State.Waiting; {
 		case waiting != nil && waiting.Reason == "CrashLoopBackOff":
 			out = append(out, backOffFinding(pod, container, rule))
-		case waiting == nil && container.Status.State.Terminated != nil && container.Status.RestartCount >= 2 && willRestart(pod, container) && !facts.TerminatedByNodeRestart(container.Status.State.Terminated):
+		case waiting == nil && isAboutToBackOff(pod, container):
 			out = append(out, expectedBackOffFinding(pod, container, rule))
 		}
 	}
 	return out
+}
+
+// isAboutToBackOff reports whether a container has exited after at least two restarts, and will be restarted again. An exit that a node
+// restart caused does not count. The container must have a status.
+func isAboutToBackOff(pod *facts.Pod, container facts.Container) bool {
+	end := container.Status.State.Terminated
+	return end != nil && container.Status.RestartCount >= 2 && willRestart(pod, container) && !facts.TerminatedByNodeRestart(end)
 }
 
 // backOffFinding builds the finding for a container in CrashLoopBackOff. The delay comes from the kubelet's message, or is estimated from
@@ -80,10 +87,55 @@ func expectedBackOffFinding(pod *facts.Pod, container facts.Container, rule kube
 // describeBackOff fills in a CrashLoopBackOff finding: why the container exited, the fix, the back-off delay and the time of the next
 // start. delayReported is true if the delay comes from the kubelet's message. end may be nil.
 func describeBackOff(pod *facts.Pod, f *check.Finding, container facts.Container, rule kubeletconfig.RestartBackOff, delay time.Duration, delayReported bool, end *corev1.ContainerStateTerminated) {
+	restarts := restartCountText(pod, container)
+	describeBackOffCause(pod, f, container, end, restarts)
+	subject := "Container " + container.Name
+	if container.Init {
+		subject = "Init container " + container.Name
+	}
+	f.Because = append(f.Because, backOffConfigEvidence(pod, rule)...)
+	f.Because = append(f.Because, matchingRestartRule(pod, container, end)...)
+	if end == nil || end.FinishedAt.IsZero() {
+		f.Cap(report.Likely)
+		addFailedProbe(pod, f)
+		f.Summary = fmt.Sprintf("%s is waiting to restart (%s so far). The back-off is %s, counted from an exit time that the status does not show.", subject, restarts, delay)
+		if !delayReported {
+			f.Summary = fmt.Sprintf("%s is waiting to restart (%s so far). The status shows neither the back-off nor the exit time.", subject, restarts)
+		}
+		return
+	}
+	next := end.FinishedAt.Add(delay)
+	state := describeNextRestart(pod, f, next, delayReported)
+	exitText := ""
+	if end.Reason != "" {
+		exitText = fmt.Sprintf(" (%s, exit code %d)", end.Reason, end.ExitCode)
+	}
+	wait := fmt.Sprintf("backs off for %s after exiting at %s%s", delay, check.UTC(end.FinishedAt.Time), exitText)
+	if !delayReported {
+		wait = fmt.Sprintf("exited at %s%s and is backing off. The status does not show the delay, which is %s after %s in a row, or less if one run was long", check.UTC(end.FinishedAt.Time), exitText, delay, restarts)
+	}
+	f.Summary = fmt.Sprintf("%s %s; %s (%s so far). The back-off doubles from %s up to %s and resets after a run longer than %s.",
+		subject, wait, state, restarts, rule.Initial, rule.Max, kubeletconfig.RestartBackOffReset)
+	f.Because = append(f.Because, pod.EndEvidence(container, "the back-off starts here"))
+	f.Arithmetic = fmt.Sprintf("%s + %s = %s", check.UTC(end.FinishedAt.Time), delay, check.UTC(next))
+	if delayReported && !rule.Has(delay) {
+		f.Because = append(f.Because, pod.PodField(container.Field("status")+".state.waiting.message", delay.String(),
+			fmt.Sprintf("not a step between %s and %s: the kubelet had different settings when the back-off began", rule.Initial, rule.Max)))
+	}
+}
+
+// restartCountText returns a phrase such as "3 restarts", or says that the count is unknown if the input did not show it.
+func restartCountText(pod *facts.Pod, container facts.Container) string {
 	restarts := check.Plural(int64(container.Status.RestartCount), "restart")
 	if pod.Unseen(fragment.Restarts(container.Name)) {
 		restarts = "an unknown number of restarts"
 	}
+	return restarts
+}
+
+// describeBackOffCause adds to f why the container keeps restarting: a rerun init container, a failed postStart hook, or the program's
+// own exit. end may be nil. restarts is a phrase such as "3 restarts".
+func describeBackOffCause(pod *facts.Pod, f *check.Finding, container facts.Container, end *corev1.ContainerStateTerminated, restarts string) {
 	if isInitContainerRerun(pod, container) {
 		f.Reason = "InitContainerRerun"
 		f.ShortFix = "recreate the pod"
@@ -102,54 +154,49 @@ func describeBackOff(pod *facts.Pod, f *check.Finding, container facts.Container
 	// Kills, crashes and failed starts have findings of their own.
 	plainExit := end != nil && end.ExitCode != exits.SIGKILL && end.ExitCode != exitSIGTERM && !isCrashSignal(end)
 	if plainExit && !exits.StartFailed(pod, container) && f.Reason == "" {
-		f.Reason = reasonExited
-		f.Key = fmt.Sprint(end.ExitCode)
-		f.Headline = fmt.Sprintf("exited with code %d, %s", end.ExitCode, restarts)
-		if container.Init && !container.Sidecar {
-			f.Headline = "blocks pod startup: " + f.Headline
-		}
-		if signal, ok := facts.SignalOf(end.ExitCode); ok {
-			f.Headline = fmt.Sprintf("terminated by %s (exit code %d), %s", signal.Name, end.ExitCode, restarts)
-		}
-		advice := exitAdvice(pod, f, container, end, "Check the log for the cause of the exit.")
-		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, advice)}
-		f.RunShows = whatRecordingWouldShow(pod, container)
-		if line := mostInformativeLine(end.Message); line != "" {
-			f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(line)), {Name: "exited", Text: fmt.Sprintf("code %d, %s", end.ExitCode, restarts)}}
-		}
-		if shell, ok := shellExitCodes[end.ExitCode]; ok {
-			f.Headline = fmt.Sprintf("%s (exit code %d), %s", shell.means, end.ExitCode, restarts)
-			f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, shell.fix)}
-		}
-		// The process exited by itself if it ran too briefly for a probe to stop it, or if it has no such probe.
-		const quickExit = 10 * time.Second
-		ran := end.FinishedAt.Sub(end.StartedAt.Time)
-		exitedQuickly := !end.StartedAt.IsZero() && ran >= 0 && ran < quickExit
-		if end.ExitCode == 0 && (exitedQuickly || (container.LivenessProbe == nil && container.StartupProbe == nil)) {
-			f.Headline = fmt.Sprintf("the main process exits successfully (exit code 0), %s", restarts)
-			f.Remedies = []check.Remedy{{Summary: "Use a long-running command, or run the workload as a Job. The pod restarts every container that exits."}}
-		}
+		describePlainExit(pod, f, container, end, restarts)
 	}
-	subject := "Container " + container.Name
-	if container.Init {
-		subject = "Init container " + container.Name
+}
+
+// describePlainExit sets the reason, headline and fix of f for an exit that no other finding explains. It starts with general wording,
+// and replaces that where the exit code or the termination message shows more. restarts is a phrase such as "3 restarts".
+func describePlainExit(pod *facts.Pod, f *check.Finding, container facts.Container, end *corev1.ContainerStateTerminated, restarts string) {
+	f.Reason = reasonExited
+	f.Key = fmt.Sprint(end.ExitCode)
+	f.Headline = fmt.Sprintf("exited with code %d, %s", end.ExitCode, restarts)
+	if container.Init && !container.Sidecar {
+		f.Headline = "blocks pod startup: " + f.Headline
 	}
-	exitText := ""
-	if end != nil && end.Reason != "" {
-		exitText = fmt.Sprintf(" (%s, exit code %d)", end.Reason, end.ExitCode)
+	if signal, ok := facts.SignalOf(end.ExitCode); ok {
+		f.Headline = fmt.Sprintf("terminated by %s (exit code %d), %s", signal.Name, end.ExitCode, restarts)
 	}
-	f.Because = append(f.Because, backOffConfigEvidence(pod, rule)...)
-	f.Because = append(f.Because, matchingRestartRule(pod, container, end)...)
-	if end == nil || end.FinishedAt.IsZero() {
-		f.Cap(report.Likely)
-		addFailedProbe(pod, f)
-		f.Summary = fmt.Sprintf("%s is waiting to restart (%s so far). The back-off is %s, counted from an exit time that the status does not show.", subject, restarts, delay)
-		if !delayReported {
-			f.Summary = fmt.Sprintf("%s is waiting to restart (%s so far). The status shows neither the back-off nor the exit time.", subject, restarts)
-		}
-		return
+	advice := exitAdvice(pod, f, container, end, "Check the log for the cause of the exit.")
+	f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, advice)}
+	f.RunShows = whatRecordingWouldShow(pod, container)
+	if line := mostInformativeLine(end.Message); line != "" {
+		f.Figures = []report.Figure{report.FigureMessage.Row(check.Clip(line)), {Name: "exited", Text: fmt.Sprintf("code %d, %s", end.ExitCode, restarts)}}
 	}
-	next := end.FinishedAt.Add(delay)
+	if shell, ok := shellExitCodes[end.ExitCode]; ok {
+		f.Headline = fmt.Sprintf("%s (exit code %d), %s", shell.means, end.ExitCode, restarts)
+		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, shell.fix)}
+	}
+	if end.ExitCode == 0 && cannotBeProbeStop(container, end) {
+		f.Headline = fmt.Sprintf("the main process exits successfully (exit code 0), %s", restarts)
+		f.Remedies = []check.Remedy{{Summary: "Use a long-running command, or run the workload as a Job. The pod restarts every container that exits."}}
+	}
+}
+
+// cannotBeProbeStop reports whether a run was too short for a probe to stop it, or the container has no liveness or startup probe.
+func cannotBeProbeStop(container facts.Container, end *corev1.ContainerStateTerminated) bool {
+	const quickExit = 10 * time.Second
+	ran := end.FinishedAt.Sub(end.StartedAt.Time)
+	exitedQuickly := !end.StartedAt.IsZero() && ran >= 0 && ran < quickExit
+	return exitedQuickly || (container.LivenessProbe == nil && container.StartupProbe == nil)
+}
+
+// describeNextRestart returns a clause on the restart that is due at next. If f has no headline yet, and the kubelet reported the delay
+// of a restart that is still to come, the time of that restart becomes the headline.
+func describeNextRestart(pod *facts.Pod, f *check.Finding, next time.Time, delayReported bool) string {
 	state := "the next restart is due at " + check.UTC(next)
 	if !next.After(pod.At) {
 		state = fmt.Sprintf("the next restart was due at %s, before the data was collected (%s)", check.UTC(next), check.UTC(pod.At))
@@ -161,18 +208,7 @@ func describeBackOff(pod *facts.Pod, f *check.Finding, container facts.Container
 	if isEvicted && !evicted.Completed {
 		state += "; the kubelet starts no containers while it is evicting the pod"
 	}
-	wait := fmt.Sprintf("backs off for %s after exiting at %s%s", delay, check.UTC(end.FinishedAt.Time), exitText)
-	if !delayReported {
-		wait = fmt.Sprintf("exited at %s%s and is backing off. The status does not show the delay, which is %s after %s in a row, or less if one run was long", check.UTC(end.FinishedAt.Time), exitText, delay, restarts)
-	}
-	f.Summary = fmt.Sprintf("%s %s; %s (%s so far). The back-off doubles from %s up to %s and resets after a run longer than %s.",
-		subject, wait, state, restarts, rule.Initial, rule.Max, kubeletconfig.RestartBackOffReset)
-	f.Because = append(f.Because, pod.EndEvidence(container, "the back-off starts here"))
-	f.Arithmetic = fmt.Sprintf("%s + %s = %s", check.UTC(end.FinishedAt.Time), delay, check.UTC(next))
-	if delayReported && !rule.Has(delay) {
-		f.Because = append(f.Because, pod.PodField(container.Field("status")+".state.waiting.message", delay.String(),
-			fmt.Sprintf("not a step between %s and %s: the kubelet had different settings when the back-off began", rule.Initial, rule.Max)))
-	}
+	return state
 }
 
 // addFailedProbe adds the latest liveness or startup probe failure to f, for a pod with one container. When the status shows no exit, no
@@ -212,7 +248,7 @@ func backOffConfigEvidence(pod *facts.Pod, rule kubeletconfig.RestartBackOff) []
 	if duration := pod.Config.MaxContainerRestartPeriod; duration != nil {
 		period = duration.String()
 	}
-	if rule.Why == "" {
+	if usesDefaults := rule.Why == ""; usesDefaults {
 		return []report.Evidence{pod.ConfigEvidence("crashLoopBackOff.maxContainerRestartPeriod", period,
 			fmt.Sprintf("ignored because feature gate KubeletCrashLoopBackOffMax is off; default %s", bounds))}
 	}

@@ -20,24 +20,11 @@ var sidecarNames = lazyregexp.New(`(?i)istio-proxy|proxyv2|linkerd-proxy|envoy|c
 
 // jobHeldBySidecar reports a pod that cannot complete because a sidecar keeps running after the main containers have exited.
 func jobHeldBySidecar(pod *facts.Pod) []check.Finding {
-	const shutdownTime = 2 * time.Minute // for a sidecar that was asked to exit
 	alwaysRestarts := pod.Object.Spec.RestartPolicy == corev1.RestartPolicyAlways || pod.Object.Spec.RestartPolicy == ""
 	if endedOrDeleted(pod) || alwaysRestarts {
 		return nil
 	}
-	var done, sidecars []facts.Container
-	for _, container := range pod.Containers() {
-		switch {
-		case container.Init || container.Status == nil:
-			continue
-		case container.Running() && sidecarNames().MatchString(container.Name+" "+container.Image):
-			sidecars = append(sidecars, container)
-		case container.Status.State.Terminated != nil && !willRestart(pod, container) && pod.At.Sub(container.Status.State.Terminated.FinishedAt.Time) > shutdownTime:
-			done = append(done, container)
-		default:
-			return nil // a main container has not finished
-		}
-	}
+	done, sidecars := finishedContainersAndSidecars(pod)
 	if len(done) == 0 || len(sidecars) == 0 {
 		return nil
 	}
@@ -59,4 +46,23 @@ func jobHeldBySidecar(pod *facts.Pod) []check.Finding {
 	}
 	f.Remedies = []check.Remedy{{Summary: fix}}
 	return []check.Finding{f}
+}
+
+// finishedContainersAndSidecars returns the containers that have exited for good, and the well-known sidecars that are still running.
+// Both are nil if any other container has not finished, or finished only recently. Init containers are ignored.
+func finishedContainersAndSidecars(pod *facts.Pod) (done, sidecars []facts.Container) {
+	const shutdownTime = 2 * time.Minute // for a sidecar that was asked to exit
+	for _, container := range pod.Containers() {
+		switch {
+		case container.Init || container.Status == nil:
+			continue
+		case container.Running() && sidecarNames().MatchString(container.Name+" "+container.Image):
+			sidecars = append(sidecars, container)
+		case container.Status.State.Terminated != nil && !willRestart(pod, container) && pod.At.Sub(container.Status.State.Terminated.FinishedAt.Time) > shutdownTime:
+			done = append(done, container)
+		default:
+			return nil, nil // a main container has not finished
+		}
+	}
+	return done, sidecars
 }

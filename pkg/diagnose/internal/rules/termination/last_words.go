@@ -109,23 +109,34 @@ func runningResourceError(pod *facts.Pod, container facts.Container) (resourceEr
 	}
 	p := profile.Of(pod, container)
 	// Where the kernel's count of OOM kills was read, other rules report them, and a count of zero excludes them.
-	g, oomCountRead := pod.ContainerGroup(container.Name)
-	if oomCountRead {
-		_, err := g.MemoryEvents()
-		oomCountRead = err == nil
-	}
+	oomCountRead := isOOMKillCountRead(pod, container)
 	log := p.CurrentLog()
 	return resourceErrorIn(log, func(m program.Match) bool {
-		sourceRuntime := m.Signature().Runtime
-		if m.Reason == program.SharedMemoryFull && m.Numbers["bytes"] > 0 {
-			sourceRuntime = program.PostgreSQL
-		}
-		postgresImage := p.DetectedBy == profile.Unknown && strings.Contains(container.Image, "postgres")
-		ownRuntime := sourceRuntime == "" || sourceRuntime == p.Runtime.Name || postgresImage
+		ownRuntime := isFromOwnRuntime(m, p, container)
 		lostChild := !oomCountRead && slices.Contains(killedChildReasons, m.Reason) && !killedForTimeout(log, m)
 		survived := lostChild || slices.Contains(survivableErrors, m.Reason)
 		return survived && ownRuntime && loggedWithin(m, recent, pod.At)
 	})
+}
+
+// isOOMKillCountRead reports whether the memory events of the container's cgroup, which count its OOM kills, could be read.
+func isOOMKillCountRead(pod *facts.Pod, container facts.Container) bool {
+	group, found := pod.ContainerGroup(container.Name)
+	if !found {
+		return false
+	}
+	_, err := group.MemoryEvents()
+	return err == nil
+}
+
+// isFromOwnRuntime reports whether a log message can come from the container's own runtime, and not from a server that it calls.
+func isFromOwnRuntime(m program.Match, p *profile.Profile, container facts.Container) bool {
+	sourceRuntime := m.Signature().Runtime
+	if m.Reason == program.SharedMemoryFull && m.Numbers["bytes"] > 0 { // PostgreSQL's form of the message includes a size
+		sourceRuntime = program.PostgreSQL
+	}
+	postgresImage := p.DetectedBy == profile.Unknown && strings.Contains(container.Image, "postgres")
+	return sourceRuntime == "" || sourceRuntime == p.Runtime.Name || postgresImage
 }
 
 // resourceErrorIn returns the first log match that reports an exhausted resource and that accept approves.

@@ -21,8 +21,9 @@ func NextStart(container facts.Container) (time.Time, bool) {
 // Restarts reports whether the kubelet starts a container again after its last termination.
 func Restarts(pod *facts.Pod, container facts.Container) bool { return willRestart(pod, container) }
 
-// whatRecordingWouldShow says what a recorded run would reveal about an exit with an error: a throttled program may exit on a timeout. It
-// is "" if throttling was measured, or if the run was too short for a timeout.
+// whatRecordingWouldShow returns what a recorded run would reveal about an exit with an error, because a throttled program may exit on a
+// timeout. It returns "" if the container has no CPU limit, the run was too short for a timeout, throttling was already measured, or the
+// cgroups show that the container is not CPU-bound.
 func whatRecordingWouldShow(pod *facts.Pod, container facts.Container) string {
 	const minRunTime = 10 * time.Second
 	end := container.End()
@@ -30,7 +31,9 @@ func whatRecordingWouldShow(pod *facts.Pod, container facts.Container) string {
 		return ""
 	}
 	measured := slices.ContainsFunc(cputime.Measurements(pod), func(m cputime.Measurement) bool { return m.Container.Name == container.Name && m.Conclusive() })
-	if _, busy := cputime.CPUBound(pod, container); measured || (pod.GroupsErr == nil && !busy) {
+	_, busy := cputime.CPUBound(pod, container)
+	knownNotBusy := pod.GroupsErr == nil && !busy
+	if measured || knownNotBusy {
 		return ""
 	}
 	return "whether limits.cpu throttles it"

@@ -29,7 +29,7 @@ func nodeNotReady(pod *facts.Pod) []check.Finding {
 	if cond == nil || pod.Ended() {
 		return nil
 	}
-	if exits.IsDisrupted(pod) || len(podNotGone(pod)) > 0 {
+	if exits.IsDisrupted(pod) || len(podNotGone(pod)) > 0 { // reported as PodDisrupted or PodNotGone
 		return nil
 	}
 	unreachable := cond.Status == corev1.ConditionUnknown
@@ -37,26 +37,9 @@ func nodeNotReady(pod *facts.Pod) []check.Finding {
 	if !unreachable && started && !onlyNodeAtFault(pod) {
 		return nil
 	}
-	since := check.UTC(cond.LastTransitionTime.Time)
-	ready := pod.APIEvidence("status.conditions[Ready]", string(cond.Status), cond.Message)
-	ready.At = cond.LastTransitionTime
-	f := check.NewFinding(report.NodeNotReady, report.Proven, pod.Subject(""), fmt.Sprintf(
-		"The kubelet on node %s has not reported since %s. The pod's status is stale, and whether it is running is unknown.", pod.Node.Name, since), ready)
-	f.Remedies = []check.Remedy{{Summary: "Find out why the node is unreachable and restore it. If the machine is permanently gone, delete the node, which also deletes its pods.", Steps: change.ExplainNode(pod.Node.Name)}}
-	if unreachable {
-		f.State = "not reached"
-		f.Headline = "the node has been unreachable since " + since
-	} else {
-		f.Summary = fmt.Sprintf("Node %s has been NotReady since %s. Services send no traffic to its pods, regardless of their state.", pod.Node.Name, since)
-		f.Headline = fmt.Sprintf("node %s has been NotReady since %s", check.Truncate(pod.Node.Name, 30), since)
-		f.Figures = []report.Figure{report.FigureMessage.Row(check.Truncate(cond.Message, 200))}
-		f.Remedies[0].Summary = "Find out why the node is NotReady. The pod is healthy and becomes Ready when the node does."
-	}
+	f := notReadyNodeFinding(pod, cond)
 	if !started {
-		f.Remedies[0].Summary = "Find out why the node is NotReady. Its kubelet has not started the pod."
-		if owner := metav1.GetControllerOfNoCopy(pod.Object); owner != nil && owner.Kind == workload.ReplicaSet.Kind {
-			f.Remedies[0].Summary = "Find out why the node is NotReady. The pod never started, so you can delete it and its controller creates a replacement."
-		}
+		f.Remedies[0].Summary = neverStartedPodAdvice(pod)
 	}
 	if text := evictionForecast(pod, cond); text != "" {
 		f.Figures = append(f.Figures, report.Figure{Name: "next", Text: text})
@@ -67,16 +50,51 @@ func nodeNotReady(pod *facts.Pod) []check.Finding {
 		passing.Wait(&f, "A new node takes a few minutes to become Ready.")
 	}
 	if by, why, removing := nodeBeingRemoved(pod); removing {
-		f.Headline = "the node is being removed" + by
-		f.Figures = nil
-		f.Summary = fmt.Sprintf("Node %s is being removed%s, and its kubelet has not reported since %s. The pod is lost with the node, regardless of its status.", pod.Node.Name, by, since)
-		f.Because = append(f.Because, why...)
-		f.Remedies = []check.Remedy{{Summary: "Wait for the node to be deleted. The pod is deleted with it, and its controller creates a replacement on another node.", Steps: change.ExplainNode(pod.Node.Name)}}
-		if metav1.GetControllerOfNoCopy(pod.Object) == nil {
-			f.Remedies[0].Summary = "Recreate the pod. It has no controller to do so."
-		}
+		describeNodeBeingRemoved(pod, &f, cond, by, why)
 	}
 	return []check.Finding{f}
+}
+
+// notReadyNodeFinding builds the finding for a pod whose node is unreachable or NotReady. cond is the node's Ready condition.
+func notReadyNodeFinding(pod *facts.Pod, cond *corev1.NodeCondition) check.Finding {
+	since := check.UTC(cond.LastTransitionTime.Time)
+	ready := pod.APIEvidence("status.conditions[Ready]", string(cond.Status), cond.Message)
+	ready.At = cond.LastTransitionTime
+	f := check.NewFinding(report.NodeNotReady, report.Proven, pod.Subject(""), fmt.Sprintf(
+		"The kubelet on node %s has not reported since %s. The pod's status is stale, and whether it is running is unknown.", pod.Node.Name, since), ready)
+	f.Remedies = []check.Remedy{{Summary: "Find out why the node is unreachable and restore it. If the machine is permanently gone, delete the node, which also deletes its pods.", Steps: change.ExplainNode(pod.Node.Name)}}
+	if cond.Status == corev1.ConditionUnknown {
+		f.State = "not reached"
+		f.Headline = "the node has been unreachable since " + since
+	} else {
+		f.Summary = fmt.Sprintf("Node %s has been NotReady since %s. Services send no traffic to its pods, regardless of their state.", pod.Node.Name, since)
+		f.Headline = fmt.Sprintf("node %s has been NotReady since %s", check.Truncate(pod.Node.Name, 30), since)
+		f.Figures = []report.Figure{report.FigureMessage.Row(check.Truncate(cond.Message, 200))}
+		f.Remedies[0].Summary = "Find out why the node is NotReady. The pod is healthy and becomes Ready when the node does."
+	}
+	return f
+}
+
+// neverStartedPodAdvice returns the advice for a pod that the kubelet of a NotReady node has not started.
+func neverStartedPodAdvice(pod *facts.Pod) string {
+	if owner := metav1.GetControllerOfNoCopy(pod.Object); owner != nil && owner.Kind == workload.ReplicaSet.Kind {
+		return "Find out why the node is NotReady. The pod never started, so you can delete it and its controller creates a replacement."
+	}
+	return "Find out why the node is NotReady. Its kubelet has not started the pod."
+}
+
+// describeNodeBeingRemoved rewrites f for a pod whose node is being deleted. cond is the node's Ready condition, by is a phrase such as
+// " by Karpenter" or "", and why is the evidence for the deletion.
+func describeNodeBeingRemoved(pod *facts.Pod, f *check.Finding, cond *corev1.NodeCondition, by string, why []report.Evidence) {
+	since := check.UTC(cond.LastTransitionTime.Time)
+	f.Headline = "the node is being removed" + by
+	f.Figures = nil
+	f.Summary = fmt.Sprintf("Node %s is being removed%s, and its kubelet has not reported since %s. The pod is lost with the node, regardless of its status.", pod.Node.Name, by, since)
+	f.Because = append(f.Because, why...)
+	f.Remedies = []check.Remedy{{Summary: "Wait for the node to be deleted. The pod is deleted with it, and its controller creates a replacement on another node.", Steps: change.ExplainNode(pod.Node.Name)}}
+	if metav1.GetControllerOfNoCopy(pod.Object) == nil {
+		f.Remedies[0].Summary = "Recreate the pod. It has no controller to do so."
+	}
 }
 
 // notReadyCondition returns the node's Ready condition if it is not True, or nil.
@@ -111,15 +129,7 @@ func evictionForecast(pod *facts.Pod, cond *corev1.NodeCondition) string {
 	if cond.Status == corev1.ConditionFalse {
 		taint = corev1.TaintNodeNotReady
 	}
-	var toleration *corev1.Toleration
-	for i, t := range pod.Object.Spec.Tolerations {
-		matchesKey := t.Key == "" || t.Key == taint
-		matchesEffect := t.Effect == "" || t.Effect == corev1.TaintEffectNoExecute
-		if matchesKey && matchesEffect {
-			toleration = &pod.Object.Spec.Tolerations[i]
-			break
-		}
-	}
+	toleration := noExecuteTolerationFor(pod.Object, taint)
 	if toleration == nil {
 		return ""
 	}
@@ -139,6 +149,18 @@ func evictionForecast(pod *facts.Pod, cond *corev1.NodeCondition) string {
 	default:
 		return text + "its " + owner.Kind + " creates a replacement on another node"
 	}
+}
+
+// noExecuteTolerationFor returns the pod's first toleration that matches the NoExecute taint with the given key, or nil.
+func noExecuteTolerationFor(pod *corev1.Pod, taintKey string) *corev1.Toleration {
+	for i, t := range pod.Spec.Tolerations {
+		matchesKey := t.Key == "" || t.Key == taintKey
+		matchesEffect := t.Effect == "" || t.Effect == corev1.TaintEffectNoExecute
+		if matchesKey && matchesEffect {
+			return &pod.Spec.Tolerations[i]
+		}
+	}
+	return nil
 }
 
 // nodeBeingRemoved reports whether the pod's node is being deleted, with the evidence. by is a phrase such as " by Karpenter", or "" if the

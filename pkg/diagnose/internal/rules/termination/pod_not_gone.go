@@ -55,16 +55,7 @@ func podNotGone(podFacts *facts.Pod) []check.Finding {
 		f.Because = append(f.Because, podFacts.APIEvidence("status.conditions[Ready]", string(corev1.ConditionUnknown), unreachableCondition(podFacts).Message))
 		describeStuckOnUnreachableNode(podFacts, &f, forceDelete)
 	case len(podFacts.Object.Finalizers) > 0 && !anyRunning(podFacts):
-		f.Headline = check.Truncate("blocked by finalizer "+podFacts.Object.Finalizers[0], check.LongestHeadline)
-		f.Because = append(f.Because, podFacts.PodField("metadata.finalizers", strings.Join(podFacts.Object.Finalizers, ", "), "the API server keeps the pod until these are removed"))
-		advice := "Check why the finalizer's controller does not remove it. If that controller no longer exists, remove the finalizer:"
-		if owner := facts.FinalizerOwner(podFacts.Object.Finalizers[0]); owner != "" {
-			advice = fmt.Sprintf("Check the status and logs of %s, which owns the finalizer. If it is permanently gone, remove the finalizer:", owner)
-		}
-		f.Remedies = []check.Remedy{{Summary: advice, Steps: change.RemoveFinalizers(pod), Cautions: report.Warn(report.CautionSideEffect, "This skips the cleanup that the finalizers protect.")}}
-		f.Reason = "Finalizer"
-		f.Key = podFacts.Object.Finalizers[0]
-		f.ShortFix = "check the finalizer"
+		describeBlockingFinalizer(podFacts, &f, pod)
 	case sinceNodeRecovered(podFacts) > 0 && sinceNodeRecovered(podFacts) < recoveryTime:
 		f.Reason = "NodeRecovering"
 		f.ShortFix = "wait"
@@ -77,6 +68,20 @@ func podNotGone(podFacts *facts.Pod) []check.Finding {
 	}
 	f.Summary = fmt.Sprintf("The pod's deletion was due at %s, but the pod still exists: %s.", check.UTC(deadline.Time), f.Headline)
 	return []check.Finding{f}
+}
+
+// describeBlockingFinalizer sets the reason, headline and fix of f for a pod that only its finalizers keep. ref names that pod.
+func describeBlockingFinalizer(pod *facts.Pod, f *check.Finding, ref change.Object) {
+	f.Headline = check.Truncate("blocked by finalizer "+pod.Object.Finalizers[0], check.LongestHeadline)
+	f.Because = append(f.Because, pod.PodField("metadata.finalizers", strings.Join(pod.Object.Finalizers, ", "), "the API server keeps the pod until these are removed"))
+	advice := "Check why the finalizer's controller does not remove it. If that controller no longer exists, remove the finalizer:"
+	if owner := facts.FinalizerOwner(pod.Object.Finalizers[0]); owner != "" {
+		advice = fmt.Sprintf("Check the status and logs of %s, which owns the finalizer. If it is permanently gone, remove the finalizer:", owner)
+	}
+	f.Remedies = []check.Remedy{{Summary: advice, Steps: change.RemoveFinalizers(ref), Cautions: report.Warn(report.CautionSideEffect, "This skips the cleanup that the finalizers protect.")}}
+	f.Reason = "Finalizer"
+	f.Key = pod.Object.Finalizers[0]
+	f.ShortFix = "check the finalizer"
 }
 
 // recoveryTime is how long a recovered kubelet may take to clean up the pods that were deleted during its outage.
@@ -140,18 +145,7 @@ var teardownErrors = signatures.Load("pod-teardown")
 
 // explainKubeletDelay adds to f why a reachable kubelet has not terminated the pod, based on the pod's events or the kubelet log.
 func explainKubeletDelay(pod *facts.Pod, f *check.Finding) {
-	message := ""
-	events := slices.DeleteFunc(pod.PodEvents("FailedKillPod", "FailedSync"), func(e corev1.Event) bool { // kubelets up to 1.7 use FailedSync
-		return e.Reason == "FailedSync" && !exits.Stops.Is(e.Message, "FailedKillPod")
-	})
-	if len(events) > 0 {
-		last := events[len(events)-1]
-		message = last.Message
-		f.Because = append(f.Because, facts.EventEvidence(last, "the kubelet failed to stop the pod"))
-	} else if line := lastErrorOfPod(pod); line != "" {
-		message = line
-		f.Because = append(f.Because, facts.KubeletLogEvidence(line, "the latest error for the pod"))
-	}
+	message := citeTeardownError(pod, f)
 	if message != "" {
 		f.Headline = check.Truncate(facts.InnermostError(message), check.LongestHeadline)
 		f.Figures = append([]report.Figure{report.FigureMessage.Row(check.Clip(facts.InnermostError(message)))}, f.Figures...)
@@ -169,13 +163,32 @@ func explainKubeletDelay(pod *facts.Pod, f *check.Finding) {
 	f.Remedies = []check.Remedy{{Summary: "Check the kubelet log for a stuck container, network teardown or volume unmount. If the log never mentions the pod, restart the kubelet.", Steps: nodefix.ReadKubeletLog(pod.Node)}}
 }
 
+// citeTeardownError returns the kubelet's latest error in stopping the pod, from the events or else the kubelet log, and adds it to the
+// evidence of f. It returns "" if there is none.
+func citeTeardownError(pod *facts.Pod, f *check.Finding) string {
+	message := ""
+	events := slices.DeleteFunc(pod.PodEvents("FailedKillPod", "FailedSync"), func(e corev1.Event) bool { // kubelets up to 1.7 use FailedSync
+		return e.Reason == "FailedSync" && !exits.Stops.Is(e.Message, "FailedKillPod")
+	})
+	if len(events) > 0 {
+		last := events[len(events)-1]
+		message = last.Message
+		f.Because = append(f.Because, facts.EventEvidence(last, "the kubelet failed to stop the pod"))
+	} else if line := lastErrorOfPod(pod); line != "" {
+		message = line
+		f.Because = append(f.Because, facts.KubeletLogEvidence(line, "the latest error for the pod"))
+	}
+	return message
+}
+
 // failureLine matches a kubelet log line that reports a failure.
 var failureLine = lazyregexp.New(`(?i)\bfailed\b|\berror\b`)
 
 // unmountLine matches a line about unmounting a volume. Such a line often names no pod.
 var unmountLine = lazyregexp.New(`(?i)unmount|teardown|GetDeviceMountRefs`)
 
-// quotedVolumeNames returns the quoted names of the PersistentVolumes that the pod's claims are bound to.
+// quotedVolumeNames returns the names of the PersistentVolumes that the pod's claims are bound to, as the kubelet log quotes them: each
+// once in plain quotes and once in escaped quotes.
 func quotedVolumeNames(pod *facts.Pod) []string {
 	var out []string
 	claims, _ := pod.Snap.PersistentVolumeClaims()

@@ -21,6 +21,10 @@ func init() { podRule(probeFailing, report.ProbeFailing) }
 const (
 	// recentFailure is the maximum age of a liveness probe failure that is still reported.
 	recentFailure = 5 * time.Minute
+
+	// The defaults of Kubernetes for the periodSeconds and failureThreshold of a probe.
+	defaultProbePeriodSeconds    = 10
+	defaultProbeFailureThreshold = 3
 )
 
 // probeFailing reports running containers whose probe fails. Such a pod receives no traffic, or is restarted soon.
@@ -42,18 +46,12 @@ func probeFailing(pod *facts.Pod) []check.Finding {
 				out = append(out, probeFailingFinding(pod, container, exits.StartupProbeFailed, container.StartupProbe, fmt.Sprintf("has run for %s without passing its startup probe", check.Duration(ran)), report.Proven))
 			}
 		case container.ReadinessProbe != nil && !status.Ready:
-			if ran >= passing.Probes && (ran >= maxTimeToReady(container.ReadinessProbe) || len(probeEvents(pod, container, exits.ReadinessProbeFailed)) > 0) {
+			if ran >= passing.Probes && isReadinessOverdue(pod, container, ran) {
 				out = append(out, probeFailingFinding(pod, container, exits.ReadinessProbeFailed, container.ReadinessProbe, "is running but fails its readiness probe, so it receives no traffic", report.Proven))
 			}
 		case container.LivenessProbe != nil:
-			failures := 0
-			last := time.Time{}
-			for _, e := range probeEvents(pod, container, exits.LivenessProbeFailed) {
-				failures += int(max(e.Count, 1))
-				last = facts.LastSeen(e)
-			}
-			if failures >= 2 && pod.At.Sub(last) <= recentFailure {
-				threshold := cmp.Or(container.LivenessProbe.FailureThreshold, 3)
+			if livenessFailsRepeatedly(pod, container) {
+				threshold := cmp.Or(container.LivenessProbe.FailureThreshold, defaultProbeFailureThreshold)
 				out = append(out, probeFailingFinding(pod, container, exits.LivenessProbeFailed, container.LivenessProbe, fmt.Sprintf("the liveness probe is failing; %d failures in a row trigger a restart", threshold), report.Likely))
 			}
 		}
@@ -61,11 +59,31 @@ func probeFailing(pod *facts.Pod) []check.Finding {
 	return out
 }
 
+// isReadinessOverdue reports whether an unready container has run long enough to pass its readiness probe, or has a recorded failure.
+func isReadinessOverdue(pod *facts.Pod, container facts.Container, ran time.Duration) bool {
+	return ran >= maxTimeToReady(container.ReadinessProbe) || len(probeEvents(pod, container, exits.ReadinessProbeFailed)) > 0
+}
+
+// livenessFailsRepeatedly reports whether the liveness probe has failed at least twice in the current run, the last time recently.
+func livenessFailsRepeatedly(pod *facts.Pod, container facts.Container) bool {
+	failures := 0
+	last := time.Time{}
+	for _, e := range probeEvents(pod, container, exits.LivenessProbeFailed) {
+		failures += int(max(e.Count, 1))
+		last = facts.LastSeen(e)
+	}
+	return failures >= 2 && pod.At.Sub(last) <= recentFailure
+}
+
 // maxTimeToReady returns how long a container can stay unready without failing its readiness probe. It includes one extra period, because
 // the kubelet's probe timer is not aligned with the initial delay.
 func maxTimeToReady(p *corev1.Probe) time.Duration {
-	probingSeconds := int64(min(max(p.SuccessThreshold, 1), 1000)) * int64(cmp.Or(p.PeriodSeconds, 10))
-	return time.Duration(min(int64(p.InitialDelaySeconds)+probingSeconds+int64(max(p.TimeoutSeconds, 1)), math.MaxInt32)) * time.Second
+	const maxSuccesses = 1000
+	successes := int64(min(max(p.SuccessThreshold, 1), maxSuccesses))
+	period := int64(cmp.Or(p.PeriodSeconds, defaultProbePeriodSeconds))
+	timeout := int64(max(p.TimeoutSeconds, 1))
+	seconds := int64(p.InitialDelaySeconds) + successes*period + timeout
+	return time.Duration(min(seconds, math.MaxInt32)) * time.Second // the cap prevents an overflow
 }
 
 // probeEvents returns a probe's Unhealthy events in the container's current run.

@@ -58,7 +58,8 @@ func ownExitOf(pod *facts.Pod, container facts.Container) *ownExit {
 		return nil
 	}
 	crashLooping := terminated && container.Status.RestartCount >= 2 && willRestart(pod, container) // reported as CrashLoopBackOff
-	if current := keepsExiting || terminated; !current || crashLooping {
+	stillRelevant := keepsExiting || terminated
+	if !stillRelevant || crashLooping {
 		return nil
 	}
 	if _, exhausted := exitResourceError(pod, container); exhausted {
@@ -78,13 +79,7 @@ func ownExitOf(pod *facts.Pod, container facts.Container) *ownExit {
 // ownExitFinding builds the finding for a container whose program exited by itself, with advice for its exit code.
 func ownExitFinding(pod *facts.Pod, container facts.Container, exit *ownExit) check.Finding {
 	end := container.End()
-	restartNote := "It will not be restarted."
-	switch {
-	case exit.keepsExiting:
-		restartNote = fmt.Sprintf("It was restarted, and had been restarted %s before.", check.Times(uint64(container.Status.RestartCount-1)))
-	case exit.willRestart:
-		restartNote = "It will be restarted soon."
-	}
+	restartNote := ownExitRestartNote(container, exit)
 	f := check.NewFinding(report.ProgramEnded, report.Proven, pod.Subject(container.Name), fmt.Sprintf(
 		"The main process of container %s exited at %s with code %d. The program set that code itself; an OOM kill or another signal would not produce it. %s",
 		container.Name, check.UTC(end.FinishedAt.Time), end.ExitCode, restartNote), pod.EndEvidence(container, "the program set this exit code; no signal produces it"))
@@ -119,6 +114,17 @@ func ownExitFinding(pod *facts.Pod, container facts.Container, exit *ownExit) ch
 	f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, advice)}
 	f.RunShows = whatRecordingWouldShow(pod, container)
 	return f
+}
+
+// ownExitRestartNote returns a sentence on whether the container was or will be restarted after its exit.
+func ownExitRestartNote(container facts.Container, exit *ownExit) string {
+	switch {
+	case exit.keepsExiting:
+		return fmt.Sprintf("It was restarted, and had been restarted %s before.", check.Times(uint64(container.Status.RestartCount-1)))
+	case exit.willRestart:
+		return "It will be restarted soon."
+	}
+	return "It will not be restarted."
 }
 
 // exitedByItself reports whether the program chose its exit code. Signals give codes from 129 on, and exit(-1) gives 255.

@@ -37,30 +37,34 @@ func restartedByProbe(pod *facts.Pod) []check.Finding {
 		if inEarlierRun && probeFailsEveryRun(pod, container, p) && exitMatchesProbeStop(end, p.Probe) {
 			out = append(out, repeatedProbeFinding(pod, container, p))
 		}
-		if !inLastRun || isCrashSignal(end) {
-			continue
+		if inLastRun && !isCrashSignal(end) {
+			out = append(out, stoppedByProbeFinding(pod, container, end, p))
 		}
-		code := fmt.Sprintf("exit code %d", end.ExitCode)
-		if signal, ok := facts.SignalOf(end.ExitCode); ok {
-			code += ", " + signal.Name
-		}
-		f := check.NewFinding(report.RestartedByProbe, report.Proven, pod.Subject(container.Name), fmt.Sprintf(
-			"The kubelet stopped container %s because its %s failed. It exited at %s (%s).", container.Name, p.Name(), check.UTC(end.FinishedAt.Time), code))
-		if !exits.DuringRun(end, facts.LastSeen(*p.KillingEvent)) {
-			f.Cap(report.Likely) // repeated events are not all recorded
-		}
-		f.Reason = p.Reason
-		f.Headline = "the " + p.Name() + " failed"
-		if pod.Ended() && end.ExitCode == 0 && pod.Object.Spec.RestartPolicy == corev1.RestartPolicyOnFailure {
-			f.Headline += "; OnFailure does not restart after exit code 0"
-			f.Summary += " restartPolicy OnFailure treats exit code 0 as success, so the container was not restarted."
-		}
-		f.Figures = append(exits.TerminationFigures(pod, container, "stopped", ""), p.Figures()...)
-		f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, p.Fix())}
-		f.Because = append(p.Evidence(), pod.EndEvidence(container, "the resulting exit"))
-		out = append(out, f)
 	}
 	return out
+}
+
+// stoppedByProbeFinding builds the finding for a container whose last run the kubelet stopped because of the probe failure p.
+func stoppedByProbeFinding(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated, p exits.ProbeFailure) check.Finding {
+	code := fmt.Sprintf("exit code %d", end.ExitCode)
+	if signal, ok := facts.SignalOf(end.ExitCode); ok {
+		code += ", " + signal.Name
+	}
+	f := check.NewFinding(report.RestartedByProbe, report.Proven, pod.Subject(container.Name), fmt.Sprintf(
+		"The kubelet stopped container %s because its %s failed. It exited at %s (%s).", container.Name, p.Name(), check.UTC(end.FinishedAt.Time), code))
+	if !exits.DuringRun(end, facts.LastSeen(*p.KillingEvent)) {
+		f.Cap(report.Likely) // repeated events are not all recorded
+	}
+	f.Reason = p.Reason
+	f.Headline = "the " + p.Name() + " failed"
+	if pod.Ended() && end.ExitCode == 0 && pod.Object.Spec.RestartPolicy == corev1.RestartPolicyOnFailure {
+		f.Headline += "; OnFailure does not restart after exit code 0"
+		f.Summary += " restartPolicy OnFailure treats exit code 0 as success, so the container was not restarted."
+	}
+	f.Figures = append(exits.TerminationFigures(pod, container, "stopped", ""), p.Figures()...)
+	f.Remedies = []check.Remedy{fix.ShowLastLog(pod, container.Name, p.Fix())}
+	f.Because = append(p.Evidence(), pod.EndEvidence(container, "the resulting exit"))
+	return f
 }
 
 // probeFailsEveryRun reports whether a probe probably causes each restart of a crash-looping container: it failed often enough for two
@@ -74,8 +78,8 @@ func probeFailsEveryRun(pod *facts.Pod, container facts.Container, p exits.Probe
 		return false
 	}
 	end := container.End()
-	threshold := cmp.Or(p.Probe.FailureThreshold, 3)
-	minRunTime := time.Duration(p.Probe.InitialDelaySeconds+(threshold-1)*cmp.Or(p.Probe.PeriodSeconds, 10)) * time.Second
+	threshold := cmp.Or(p.Probe.FailureThreshold, defaultProbeFailureThreshold)
+	minRunTime := time.Duration(p.Probe.InitialDelaySeconds+(threshold-1)*cmp.Or(p.Probe.PeriodSeconds, defaultProbePeriodSeconds)) * time.Second
 	return p.UnhealthyEvent.Count >= 2*threshold && end.FinishedAt.Sub(end.StartedAt.Time) >= minRunTime
 }
 
@@ -94,8 +98,8 @@ func ranUntilProbeKill(end *corev1.ContainerStateTerminated, probe *corev1.Probe
 	if _, known := programErrors.Match(end.Message); known {
 		return false
 	}
-	period := int64(max(cmp.Or(probe.PeriodSeconds, 10), probe.TimeoutSeconds))
-	seconds := int64(probe.InitialDelaySeconds) + int64(cmp.Or(probe.FailureThreshold, 3))*period
+	period := int64(max(cmp.Or(probe.PeriodSeconds, defaultProbePeriodSeconds), probe.TimeoutSeconds))
+	seconds := int64(probe.InitialDelaySeconds) + int64(cmp.Or(probe.FailureThreshold, defaultProbeFailureThreshold))*period
 	return (end.FinishedAt.Sub(end.StartedAt.Time) - shutdown).Seconds() <= float64(seconds)
 }
 

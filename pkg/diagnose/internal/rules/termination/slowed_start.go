@@ -31,20 +31,27 @@ func slowedStart(pod *facts.Pod, findings []check.Finding) []check.Finding {
 		if containerIndex < 0 || !aboutProbe {
 			continue
 		}
-		if slices.ContainsFunc(findings, func(finding check.Finding) bool {
-			return finding.Subject == f.Subject && (finding.Code == report.CPUQuotaThrottled || finding.Code == report.CPUNotThrottled)
-		}) {
+		if hasThrottlingVerdict(findings, f.Subject) {
 			f.Figures = report.Figures(f.Figures).Without(report.FigureCPU)
 		}
 		shortage := findCPUShortage(findings, f.Subject)
-		if !explainSlowStartup(pod, pod.Containers()[containerIndex], f, shortage) && shortage != nil {
+		explained := explainSlowStartup(pod, pod.Containers()[containerIndex], f, shortage)
+		if !explained && shortage != nil {
 			explainProbeByCPUShortage(pod, pod.Containers()[containerIndex], f, shortage)
 		}
-		if starved := shortage != nil && isStarved(*shortage); !starved && check.Has(findings, report.NodeCPUBusy) && len(f.Remedies) > 0 {
+		starved := shortage != nil && isStarved(*shortage)
+		if !starved && check.Has(findings, report.NodeCPUBusy) && len(f.Remedies) > 0 {
 			f.Remedies[0].Summary += " The node is busy, so a higher requests.cpu may also help."
 		}
 	}
 	return findings
+}
+
+// hasThrottlingVerdict reports whether one of the findings already says whether the container is throttled.
+func hasThrottlingVerdict(findings []check.Finding, subject report.Subject) bool {
+	return slices.ContainsFunc(findings, func(f check.Finding) bool {
+		return f.Subject == subject && (f.Code == report.CPUQuotaThrottled || f.Code == report.CPUNotThrottled)
+	})
 }
 
 // findCPUShortage returns the finding that a container is short of CPU, because of its quota or else its weight. It is nil if
@@ -65,6 +72,7 @@ func isStarved(f check.Finding) bool {
 	return f.Code == report.CPUStarvedByWeight && f.Confidence != report.Possible && f.Starved
 }
 
+// mostlyThrottled reports whether f is a finding about CPU throttling that is more than occasional.
 func mostlyThrottled(f check.Finding) bool {
 	if f.Code == report.CPUQuotaBurstThrottled {
 		return f.Reason == check.ReasonSustainedThrottling
@@ -82,33 +90,24 @@ func explainSlowStartup(pod *facts.Pod, container facts.Container, f *check.Find
 	if !starting || (p.RespondedTooSlowly() && shortage != nil) {
 		return false // for timeouts, more CPU is the fix even if the container is still starting
 	}
-	busy, ok := cputime.CPUBound(pod, container)
-	if !ok && shortage == nil {
+	busyText, busyEvidence, busy := describeCPUBoundStart(pod, container, shortage)
+	if !busy {
 		return false
 	}
-	if !ok {
-		busy.Text = check.HeadlineOf(*shortage)
-		if mostlyThrottled(*shortage) {
-			busy.Text = "is " + busy.Text
-		}
-	}
-	if limit := container.Resources.Limits.Cpu(); ok && shortage != nil && mostlyThrottled(*shortage) && !limit.IsZero() {
-		busy.Text += ", at limits.cpu: " + limit.String()
-	}
 	allowed := facts.StartupProbeBudget(&container.Container)
-	cause := report.FigureCause.Row(fmt.Sprintf("The probe allows %.0fs for startup, and startup is CPU-bound: the container %s.", allowed.Seconds(), busy.Text))
+	cause := report.FigureCause.Row(fmt.Sprintf("The probe allows %.0fs for startup, and startup is CPU-bound: the container %s.", allowed.Seconds(), busyText))
 	f.Figures = slices.Concat([]report.Figure{cause}, report.Figures(p.Figures()).Without(report.FigureCPU), report.Figures(f.Figures).Without(report.FigureCPU, report.FigureProbe, report.FigureUptime, report.FigureMessage, report.FigureTimeout))
-	f.Because = append(f.Because, busy.Evidence...)
+	f.Because = append(f.Because, busyEvidence...)
 	leadingFixes := []check.Remedy{fix.ExtendStartupTime(p, pod, container)}
 	f.Key = "SlowStart"
 	f.ShortFix = "allow more time to start"
 	switch {
-	case f.Code != report.ProbeFailing:
+	case f.Code != report.ProbeFailing: // the probe has already restarted the container
 		f.Headline = "the " + p.Name() + " restarted it before it finished starting"
 		f.Cap(report.Likely) // a program that spins forever looks the same
 	case container.StartupProbe != nil && container.Status.RestartCount == 0:
 		left := allowed - pod.At.Sub(container.Status.State.Running.StartedAt.Time)
-		if left > allowed/3 {
+		if hasTimeToSpare := left > allowed/3; hasTimeToSpare {
 			f.Headline = "is still starting, within the time that its startup probe allows"
 			f.ShortFix = "wait for the start"
 			f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Wait: the startup probe allows %s more. To start faster, give the container more CPU.", check.Duration(left))}}
@@ -125,8 +124,29 @@ func explainSlowStartup(pod *facts.Pod, container facts.Container, f *check.Find
 	return true
 }
 
+// describeCPUBoundStart returns a phrase that completes "the container ...", on how busy the container is, and the evidence for it.
+// If its CPU time does not show that it is CPU-bound, the phrase is the headline of shortage. ok is false if shortage is nil as well.
+func describeCPUBoundStart(pod *facts.Pod, container facts.Container, shortage *check.Finding) (text string, evidence []report.Evidence, ok bool) {
+	busy, cpuBound := cputime.CPUBound(pod, container)
+	if shortage == nil {
+		return busy.Text, busy.Evidence, cpuBound
+	}
+	throttled := mostlyThrottled(*shortage)
+	if !cpuBound {
+		text = check.HeadlineOf(*shortage)
+		if throttled {
+			text = "is " + text
+		}
+		return text, busy.Evidence, true
+	}
+	if limit := container.Resources.Limits.Cpu(); throttled && !limit.IsZero() {
+		busy.Text += ", at limits.cpu: " + limit.String()
+	}
+	return busy.Text, busy.Evidence, true
+}
+
 // explainProbeByCPUShortage copies the cause and the fix of a CPU shortage finding to the probe finding f, if the shortage can explain the
-// probe's failure.
+// probe's failure. For a probe that is failing but has not restarted the container, it does so only if the probe timed out.
 func explainProbeByCPUShortage(pod *facts.Pod, container facts.Container, f, shortage *check.Finding) {
 	p, _ := exits.FindNeverPassedProbe(pod, container, f.Code == report.ProbeFailing)
 	if !p.MayBeCausedByCPUShortage() {

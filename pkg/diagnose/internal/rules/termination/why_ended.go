@@ -26,10 +26,6 @@ var errorLine = lazyregexp.New(`(?i)panic: |\bfatal\b|error: |exception\b|\[emer
 // mostInformativeLine returns the most informative line of a termination message: a known error, any error, or else the last line.
 func mostInformativeLine(message string) string {
 	message = strings.TrimSpace(message)
-	at := len(message)
-	if m := errorLine().FindStringIndex(message); m != nil {
-		at = m[0]
-	}
 	if known, ok := programErrors.Match(message); ok {
 		for line := range strings.Lines(message) {
 			if programErrors.Is(line, known.Reason) {
@@ -37,8 +33,12 @@ func mostInformativeLine(message string) string {
 			}
 		}
 	}
-	begin := strings.LastIndexByte(message[:at], '\n') + 1
-	line, _, _ := strings.Cut(message[begin:], "\n")
+	offsetInLine := len(message)
+	if match := errorLine().FindStringIndex(message); match != nil {
+		offsetInLine = match[0]
+	}
+	lineStart := strings.LastIndexByte(message[:offsetInLine], '\n') + 1
+	line, _, _ := strings.Cut(message[lineStart:], "\n")
 	return strings.TrimSpace(line)
 }
 
@@ -100,6 +100,12 @@ func exitAdvice(pod *facts.Pod, f *check.Finding, container facts.Container, end
 	if hint := imageHint(container, end.ExitCode); hint != "" {
 		return "Check the log for the cause of the exit. " + hint
 	}
+	return immediateExitAdvice(pod, container, end, fallback)
+}
+
+// immediateExitAdvice returns the advice for a process that exited right after its start, if a non-root user or the node's architecture
+// can be the cause. Otherwise it returns fallback.
+func immediateExitAdvice(pod *facts.Pod, container facts.Container, end *corev1.ContainerStateTerminated, fallback string) string {
 	const immediately = 2 * time.Second
 	if end.StartedAt.IsZero() || end.FinishedAt.Sub(end.StartedAt.Time) > immediately {
 		return fallback

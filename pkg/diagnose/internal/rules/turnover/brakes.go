@@ -48,18 +48,24 @@ func (p highTurnoverPool) turnoverFixes() []check.Remedy {
 	case turnover.Unhealthy:
 		return []check.Remedy{{Summary: "Find out why new nodes become unhealthy: explain the next one before it is replaced.", Short: "find why nodes fail", Steps: change.Plugin("top", "nodes")}}
 	default:
-		out = []check.Remedy{{Summary: "No event records the reason: the nodes expired, were repaired, or were deleted by another program. Karpenter's metrics tell these apart.",
-			Short: "check the history", Steps: change.Plugin("explain", "nodepool", p.NodePool, "--since", "24h")}}
-		if len(p.OtherLabels) > 0 {
-			out = []check.Remedy{{Summary: "Search Karpenter's log for that reason, and look it up in the provider's documentation.", Short: "look up the reason"}}
-		} else if p.Source == turnover.FromHistory {
-			out = []check.Remedy{{Summary: "The instances were terminated outside of Karpenter. Check the cloud provider's audit log, and Karpenter's interruption handling.", Short: "find what deletes nodes"}}
-		}
+		return p.unknownReasonFixes()
 	}
 	if len(out) == 0 {
 		return alreadySlowedFixes()
 	}
 	return out
+}
+
+// unknownReasonFixes returns the advice on where to find out why the pool's nodes are removed, if the reason is missing or unrecognized.
+func (p highTurnoverPool) unknownReasonFixes() []check.Remedy {
+	if len(p.OtherLabels) > 0 {
+		return []check.Remedy{{Summary: "Search Karpenter's log for that reason, and look it up in the provider's documentation.", Short: "look up the reason"}}
+	}
+	if p.Source == turnover.FromHistory {
+		return []check.Remedy{{Summary: "The instances were terminated outside of Karpenter. Check the cloud provider's audit log, and Karpenter's interruption handling.", Short: "find what deletes nodes"}}
+	}
+	return []check.Remedy{{Summary: "No event records the reason: the nodes expired, were repaired, or were deleted by another program. Karpenter's metrics tell these apart.",
+		Short: "check the history", Steps: change.Plugin("explain", "nodepool", p.NodePool, "--since", "24h")}}
 }
 
 // nodeLifetime is how long a node lasts at the present rate.
@@ -90,7 +96,9 @@ func (p highTurnoverPool) longerConsolidateAfterFixes() []check.Remedy {
 		return nil
 	}
 	text := scaledown.FormatDuration(after)
-	idle := min(p.MeanNodesSaved, float64(p.Nodes[turnover.Underutilized]+p.Nodes[turnover.Empty])*float64(after)/float64(p.Window()))
+	// Each consolidated node would be kept for the new delay. Spread over the time range, that gives the mean number of idle nodes.
+	consolidated := float64(p.Nodes[turnover.Underutilized] + p.Nodes[turnover.Empty])
+	idle := min(p.MeanNodesSaved, consolidated*float64(after)/float64(p.Window()))
 	return p.checkFix(check.Remedy{
 		Summary: fmt.Sprintf("Raise consolidateAfter to %s. A node now lasts about %s.", text, scaledown.FormatDuration(p.nodeLifetime().Round(time.Minute))), Short: "raise consolidateAfter",
 		Steps:    p.patchSpec(text, "disruption", "consolidateAfter"),
@@ -140,7 +148,9 @@ func (p highTurnoverPool) nightlyWindowFixes(reason karpenter.Reason) []check.Re
 			Effect: fmt.Sprintf("the budgets allow %s for %s a week instead of %s", reason, scaledown.FormatDuration(allowedAfter), scaledown.FormatDuration(allowedBefore)),
 		}
 		if reason != karpenter.Drifted {
-			return p.checkFix(r, p.MeanNodesSaved*(1-float64(allowedAfter)/float64(allowedBefore)))
+			// The saving of consolidation is lost in proportion to the time that is no longer allowed.
+			lostShare := 1 - float64(allowedAfter)/float64(allowedBefore)
+			return p.checkFix(r, p.MeanNodesSaved*lostShare)
 		}
 		r.Summary += " Then find what keeps changing the NodePool or its node class."
 		r.Warn(report.CautionSideEffect, "New images and settings reach existing nodes only in that window.")

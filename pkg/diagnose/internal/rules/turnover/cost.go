@@ -42,8 +42,22 @@ func (p highTurnoverPool) estimateCost(after *scaledown.Cluster, idle float64) *
 		}
 		return &report.Check{Outcome: report.NotChecked, Reason: "CostUnknown", Detail: why}
 	}
-	var extraNodes, cost, nodePrice float64
-	priced := true
+	extraNodes, cost, priced := p.extraNodesAndCost(withoutFix, withFix, idle)
+	out := &report.Check{Outcome: report.Clears}
+	if priced {
+		out.HourlyCost = new(scaledown.Rounded(cost))
+	}
+	effect := extraCostClause(extraNodes, cost, priced)
+	out.Detail = "Simulated: " + effect
+	out.Effect = "That " + effect
+	return out
+}
+
+// extraNodesAndCost returns how many more nodes a fix keeps, and their hourly cost. Each is the difference between the two forecasts, or
+// the value for the idle nodes at the pool's mean node price if that is larger. priced is false if a price that the cost needs is unknown.
+func (p highTurnoverPool) extraNodesAndCost(withoutFix, withFix *scaledown.Settlement, idle float64) (extraNodes, cost float64, priced bool) {
+	var nodePrice float64
+	priced = true
 	for i, pool := range withoutFix.Pools {
 		settledWithFix := withFix.Pools[i].Settled
 		extraNodes += float64(settledWithFix.Nodes - pool.Settled.Nodes)
@@ -56,21 +70,24 @@ func (p highTurnoverPool) estimateCost(after *scaledown.Cluster, idle float64) *
 	}
 	extraNodes = max(extraNodes, idle)
 	cost = max(cost, idle*nodePrice, 0)
-	out := &report.Check{Outcome: report.Clears}
-	if priced {
-		out.HourlyCost = new(scaledown.Rounded(cost))
+	return extraNodes, cost, priced
+}
+
+// extraCostClause describes the extra nodes and the extra cost of a fix, such as "costs about ...". It omits amounts too small to show.
+func extraCostClause(extraNodes, hourlyCost float64, priced bool) string {
+	const (
+		minShownNodes       = 0.05
+		minShownMonthlyCost = 0.5
+	)
+	countForPlural := int(max(extraNodes, 1) + 0.95) // a number is plural from 1.05 on
+	kept := fmt.Sprintf("keeps %s more %s on average", formatNumber(extraNodes), check.Verb(countForPlural, "node", "nodes"))
+	switch {
+	case extraNodes >= minShownNodes && priced:
+		return kept + ", and costs about " + scaledown.FormatMonthlyCost(hourlyCost) + "."
+	case extraNodes >= minShownNodes:
+		return kept + "; prices are not known."
+	case hourlyCost*report.HoursPerMonth >= minShownMonthlyCost:
+		return "costs about " + scaledown.FormatMonthlyCost(hourlyCost) + "."
 	}
-	kept := fmt.Sprintf("keeps %s more %s on average", formatNumber(extraNodes), check.Verb(int(max(extraNodes, 1)+0.95), "node", "nodes"))
-	effect := "costs nothing now, because the number of nodes does not grow."
-	switch noticeableCost := cost*report.HoursPerMonth >= 0.5; {
-	case extraNodes >= 0.05 && priced:
-		effect = kept + ", and costs about " + scaledown.FormatMonthlyCost(cost) + "."
-	case extraNodes >= 0.05:
-		effect = kept + "; prices are not known."
-	case noticeableCost:
-		effect = "costs about " + scaledown.FormatMonthlyCost(cost) + "."
-	}
-	out.Detail = "Simulated: " + effect
-	out.Effect = "That " + effect
-	return out
+	return "costs nothing now, because the number of nodes does not grow."
 }

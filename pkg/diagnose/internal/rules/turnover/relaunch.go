@@ -2,7 +2,6 @@ package turnover
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -108,7 +107,8 @@ func (p highTurnoverPool) scaleDownDelay() (name string, wait time.Duration) {
 	return "consolidateAfter", p.nodePool.Disruption().ConsolidateAfter.Duration
 }
 
-// delayMayHaveBeenRaised reports whether the scale-down delay may have been raised since the observed relaunch loops.
+// delayMayHaveBeenRaised reports whether the scale-down delay may have been raised since the observed relaunch loops. A node lasts at least
+// as long as the delay, so a delay above the shortest observed lifetime must be a newer one.
 func (p highTurnoverPool) delayMayHaveBeenRaised() bool {
 	_, wait := p.scaleDownDelay()
 	// Prefer the autoscaler's start time, because the ages of a group's removed nodes are only lower bounds.
@@ -129,8 +129,8 @@ func (p highTurnoverPool) autoscalerStartTime() time.Time {
 // scaleDownDelayChoices are the delays that are proposed to bridge a pause of the load.
 var scaleDownDelayChoices = []time.Duration{5 * time.Minute, 10 * time.Minute, 15 * time.Minute, 30 * time.Minute, time.Hour, 2 * time.Hour}
 
-// longerDelayFixes returns a fix that raises the scale-down delay to twice the longest pause in load. Unless an autoscaler restart will
-// reveal the change, the new delay also exceeds the shortest node lifetime, so that a later diagnosis can detect that it was raised.
+// longerDelayFixes returns a fix that raises the scale-down delay, so that nodes are kept through a pause in load. It returns other advice
+// if the delay may already have been raised, or if the pods were not read.
 func (p highTurnoverPool) longerDelayFixes() []check.Remedy {
 	name, wait := p.scaleDownDelay()
 	disabled := !p.NodeGroup && !p.nodePool.Disruption().ConsolidateAfter.Set
@@ -143,14 +143,7 @@ func (p highTurnoverPool) longerDelayFixes() []check.Remedy {
 		return []check.Remedy{{Summary: "Explain the pool, which also reads the pods: a Pending pod can cause this loop, and then no timer ends it.",
 			Short: "explain the pool", Steps: change.Plugin("explain", "nodepool", p.NodePool)}}
 	}
-	i := slices.IndexFunc(scaleDownDelayChoices, func(d time.Duration) bool {
-		recognizable := d > p.ShortestLife || !p.autoscalerStartTime().IsZero()
-		return d >= 2*(wait+p.LongestGap) && recognizable
-	})
-	longer := 2 * (wait + p.LongestGap).Round(time.Minute)
-	if i >= 0 {
-		longer = scaleDownDelayChoices[i]
-	}
+	longer := p.delayThatBridgesPauses(wait)
 	text := scaledown.FormatDuration(longer)
 	r := check.Remedy{Summary: fmt.Sprintf("Raise %s from %s to %s, so that a node is kept through a short drop in load.", name, scaledown.FormatDuration(wait), text), Short: "raise " + name,
 		Cautions: report.Warn(report.CautionSideEffect, "Every unneeded node is then kept for "+text+".")}
@@ -158,8 +151,28 @@ func (p highTurnoverPool) longerDelayFixes() []check.Remedy {
 		r.Steps = p.patchSpec(text, "disruption", "consolidateAfter")
 		return p.checkFix(r, p.MeanNodesSaved)
 	}
-	how, settable := scaledown.HowToSet(p.cluster, support.Feature(autoscaler.FlagUnneededTime), text)
-	r.Steps = scaledown.SetAutoscalerFlag(p.cluster, autoscaler.FlagUnneededTime, scaledown.FormatDuration(wait), text, check.Remedy{}).Steps
+	return p.longerUnneededTimeFixes(r, name, wait, text)
+}
+
+// delayThatBridgesPauses returns a scale-down delay of at least twice the longest pause in load. wait is the current delay. Unless an
+// autoscaler restart will reveal the change, it prefers a delay above the shortest node lifetime, so that a later diagnosis can detect
+// that the delay was raised.
+func (p highTurnoverPool) delayThatBridgesPauses(wait time.Duration) time.Duration {
+	longestPause := wait + p.LongestGap // the gap begins only when the node is removed
+	for _, choice := range scaleDownDelayChoices {
+		recognizable := choice > p.ShortestLife || !p.autoscalerStartTime().IsZero()
+		if choice >= 2*longestPause && recognizable {
+			return choice
+		}
+	}
+	return 2 * longestPause.Round(time.Minute)
+}
+
+// longerUnneededTimeFixes completes r, the fix that raises Cluster Autoscaler's flag name from wait to longer, with the way to set that
+// flag in this cluster. If the provider has no such setting, it proposes a higher minimum size instead.
+func (p highTurnoverPool) longerUnneededTimeFixes(r check.Remedy, name string, wait time.Duration, longer string) []check.Remedy {
+	how, settable := scaledown.HowToSet(p.cluster, support.Feature(autoscaler.FlagUnneededTime), longer)
+	r.Steps = scaledown.SetAutoscalerFlag(p.cluster, autoscaler.FlagUnneededTime, scaledown.FormatDuration(wait), longer, check.Remedy{}).Steps
 	switch {
 	case !settable:
 		return []check.Remedy{{Summary: fmt.Sprintf("Raise the node group's minimum size to %d while the load recurs: the provider has no setting for the timer.", p.Size), Short: "raise the minimum size"}}
@@ -167,7 +180,7 @@ func (p highTurnoverPool) longerDelayFixes() []check.Remedy {
 		r.Summary = fmt.Sprintf("To let a node outlast the pause of its load, %s.", how)
 	default:
 		if source := scaledown.SourceOf(p.cluster, r.Steps.Edits()[0].Object); source != "" {
-			r.Steps = change.SetByHand(source, name, scaledown.FormatDuration(wait), text)
+			r.Steps = change.SetByHand(source, name, scaledown.FormatDuration(wait), longer)
 		}
 		r.Check = &report.Check{Outcome: report.Clears, Detail: fmt.Sprintf("Compared with the %s: the longest pause was %s, so none of the %d nodes would have been added again.", p.Source, scaledown.FormatDuration(wait+p.LongestGap), p.Relaunched)}
 	}

@@ -48,50 +48,18 @@ func Combine(c *scaledown.Cluster, pool string) func([]check.Finding) []check.Fi
 // finding builds the pool's HighTurnover finding, with its rate, cause, evidence and fixes.
 func (p highTurnoverPool) finding() check.Finding {
 	rate := fmt.Sprintf("%s replacements per node per day", formatNumber(p.PerDay))
-	window := scaledown.FormatDuration(p.Window())
-	confidence := report.Likely
-	because := p.Removals
-	reasonInferred := p.Source != turnover.FromHistory && (p.Reason == turnover.Deleted || p.Reason == turnover.Expired)
-	// A node group's turnover is never proven, because no event names the group of a removed node.
-	if counted := p.AllLaunchesKnown && !p.ByExpiry; counted && !reasonInferred && !p.NodeGroup {
-		confidence = report.Proven
-	}
-	switch {
-	case p.Source == turnover.FromHistory && p.NodeGroup:
-		because = []report.Evidence{{Source: "prometheus:" + p.Metric, At: p.Until, Value: check.Plural(p.disruptedNodeCount(), "removal"),
-			Means: fmt.Sprintf("in %s; a scale-up followed %d of them within %s", window, p.Replaced, scaledown.FormatDuration(turnover.Soon))}}
-	case p.Source == turnover.FromHistory:
-		because = append([]report.Evidence{{Source: "prometheus:karpenter_nodeclaims_disrupted_total", Field: "nodepool=" + p.NodePool, At: p.Until,
-			Value: "+" + strconv.Itoa(p.disruptedNodeCount()), Means: fmt.Sprintf("in %s; %s launched, and %s evicted in all NodePools", window, check.Plural(p.Launched, "node"), check.Plural(p.Drained, "pod"))}}, because...)
-	}
-	if n := len(p.Evictions); n > 0 {
-		last := p.Evictions[n-1].Event
-		because = append(because[:len(because):len(because)], facts.EventEvidence(*last, "pod "+last.InvolvedObject.Name+", the last of "+strconv.Itoa(n)))
-	}
-	headline := fmt.Sprintf("%s disrupted in %s: %s", check.Plural(p.disruptedNodeCount(), "node"), window, scaledown.DisruptionsText(p.Nodes))
-	if reasons := turnover.ReasonsByFrequency(p.Nodes); len(reasons) == 1 {
-		headline = fmt.Sprintf("%s disrupted in %s (%s)", check.Plural(p.disruptedNodeCount(), "node"), window, reasons[0])
-	}
+	confidence := p.rateConfidence()
+	because := p.disruptionEvidence()
+	headline, arithmetic := p.headlineAndArithmetic()
 	subject := report.Subject{Kind: "NodePool", Name: p.NodePool}
 	title := "NodePool"
 	withheld := " Fixes that add evictions are withheld."
 	if p.NodeGroup {
 		subject.Kind = "NodeGroup"
 		title = "Node group"
-		headline = fmt.Sprintf("%s removed and %d added in %s", check.Plural(p.disruptedNodeCount(), "node"), p.Launched, window)
 	}
-	if p.Reason == turnover.Empty {
+	if p.Reason == turnover.Empty { // removing an empty node evicts no pods
 		withheld = ""
-	}
-	arithmetic := fmt.Sprintf("%s / %s × 24h / %s = %s", check.Plural(p.Replaced, "replacement"), check.Plural(max(p.Size, 1), "node"), window, formatNumber(p.PerDay))
-	if p.ByExpiry {
-		age := p.nodePool.Spec.Template.Spec.ExpireAfter
-		headline = fmt.Sprintf("expireAfter: %s evicts %s %s times a day", scaledown.FormatDuration(age.Duration), check.Plural(len(p.LongRunningWorkloads), "service"), formatNumber(p.PerDay))
-		arithmetic = fmt.Sprintf("24h / %s = %s", scaledown.FormatDuration(age.Duration), formatNumber(p.PerDay))
-		because = append([]report.Evidence{p.fieldEvidence("spec.template.spec.expireAfter", age.Text, "each node is drained at this age, regardless of disruption budgets")}, because...)
-	}
-	if len(because) == 0 {
-		because = []report.Evidence{{Source: "api:nodeclaims.karpenter.sh", Field: "metadata.deletionTimestamp", Value: "set on " + check.Plural(p.disruptedNodeCount(), "NodeClaim"), At: metav1.NewTime(p.cluster.At)}}
 	}
 	f := check.NewFinding(report.HighTurnover, confidence, subject,
 		fmt.Sprintf("%s %s has high turnover: %s. That is %s; the threshold is %s, because %s.%s",
@@ -114,6 +82,63 @@ func (p highTurnoverPool) finding() check.Finding {
 		}
 	}
 	return f
+}
+
+// rateConfidence returns Proven if the replacements of a NodePool were all counted and their reason is recorded, and otherwise Likely.
+// A node group's turnover is never proven, because no event names the group of a removed node.
+func (p highTurnoverPool) rateConfidence() report.Confidence {
+	counted := p.AllLaunchesKnown && !p.ByExpiry
+	reasonInferred := p.Source != turnover.FromHistory && (p.Reason == turnover.Deleted || p.Reason == turnover.Expired)
+	if counted && !reasonInferred && !p.NodeGroup {
+		return report.Proven
+	}
+	return report.Likely
+}
+
+// disruptionEvidence returns the evidence for the pool's turnover, as far as it applies: expireAfter, the counts in Prometheus, the node
+// removals and the last eviction. If there is none of these, it cites the deletion timestamps of the NodeClaims.
+func (p highTurnoverPool) disruptionEvidence() []report.Evidence {
+	window := scaledown.FormatDuration(p.Window())
+	because := p.Removals
+	switch {
+	case p.Source == turnover.FromHistory && p.NodeGroup:
+		because = []report.Evidence{{Source: "prometheus:" + p.Metric, At: p.Until, Value: check.Plural(p.disruptedNodeCount(), "removal"),
+			Means: fmt.Sprintf("in %s; a scale-up followed %d of them within %s", window, p.Replaced, scaledown.FormatDuration(turnover.Soon))}}
+	case p.Source == turnover.FromHistory:
+		because = append([]report.Evidence{{Source: "prometheus:karpenter_nodeclaims_disrupted_total", Field: "nodepool=" + p.NodePool, At: p.Until,
+			Value: "+" + strconv.Itoa(p.disruptedNodeCount()), Means: fmt.Sprintf("in %s; %s launched, and %s evicted in all NodePools", window, check.Plural(p.Launched, "node"), check.Plural(p.Drained, "pod"))}}, because...)
+	}
+	if n := len(p.Evictions); n > 0 {
+		last := p.Evictions[n-1].Event
+		because = append(slices.Clip(because), facts.EventEvidence(*last, "pod "+last.InvolvedObject.Name+", the last of "+strconv.Itoa(n)))
+	}
+	if p.ByExpiry {
+		age := p.nodePool.Spec.Template.Spec.ExpireAfter
+		because = append([]report.Evidence{p.fieldEvidence("spec.template.spec.expireAfter", age.Text, "each node is drained at this age, regardless of disruption budgets")}, because...)
+	}
+	if len(because) == 0 {
+		because = []report.Evidence{{Source: "api:nodeclaims.karpenter.sh", Field: "metadata.deletionTimestamp", Value: "set on " + check.Plural(p.disruptedNodeCount(), "NodeClaim"), At: metav1.NewTime(p.cluster.At)}}
+	}
+	return because
+}
+
+// headlineAndArithmetic returns the headline of the pool's finding, and the calculation of its replacements per node per day.
+func (p highTurnoverPool) headlineAndArithmetic() (headline, arithmetic string) {
+	if p.ByExpiry {
+		age := scaledown.FormatDuration(p.nodePool.Spec.Template.Spec.ExpireAfter.Duration)
+		headline = fmt.Sprintf("expireAfter: %s evicts %s %s times a day", age, check.Plural(len(p.LongRunningWorkloads), "service"), formatNumber(p.PerDay))
+		return headline, fmt.Sprintf("24h / %s = %s", age, formatNumber(p.PerDay))
+	}
+	window := scaledown.FormatDuration(p.Window())
+	arithmetic = fmt.Sprintf("%s / %s × 24h / %s = %s", check.Plural(p.Replaced, "replacement"), check.Plural(max(p.Size, 1), "node"), window, formatNumber(p.PerDay))
+	nodes := check.Plural(p.disruptedNodeCount(), "node")
+	if p.NodeGroup {
+		return fmt.Sprintf("%s removed and %d added in %s", nodes, p.Launched, window), arithmetic
+	}
+	if reasons := turnover.ReasonsByFrequency(p.Nodes); len(reasons) == 1 {
+		return fmt.Sprintf("%s disrupted in %s (%s)", nodes, window, reasons[0]), arithmetic
+	}
+	return fmt.Sprintf("%s disrupted in %s: %s", nodes, window, scaledown.DisruptionsText(p.Nodes)), arithmetic
 }
 
 func (p highTurnoverPool) explainThreshold() string {
@@ -177,7 +202,8 @@ func (p highTurnoverPool) unrelatedToSpot() bool {
 	return len(p.Interruptions) > 0 && !slices.Contains(p.Interruptions, "spot_interrupted")
 }
 
-// workloadsFigure names the workloads that were evicted, or else those that will be.
+// workloadsFigure returns the row that names the workloads that were evicted, or else the services that expiration will evict. Its text is
+// empty if there are neither.
 func (p highTurnoverPool) workloadsFigure() report.Figure {
 	var names []string
 	for _, w := range p.Workloads {

@@ -19,13 +19,14 @@ var codesThatAddDisruption = []report.Code{
 // turnover first.
 func (p highTurnoverPool) withholdEvictingFixes(findings []check.Finding) []check.Finding {
 	findings = slices.Clone(findings)
-	changes := func(r check.Remedy) bool { return len(r.Steps) > 0 && r.Steps.Effect() != change.Reads }
+	changesSomething := func(r check.Remedy) bool { return len(r.Steps) > 0 && r.Steps.Effect() != change.Reads }
 	for i, f := range findings {
 		if !p.addsEvictions(f) {
 			continue
 		}
 		findings[i].ShortFix = "lower turnover first"
-		if liftsBlocker := len(f.Remedies) > 0 && f.Code.Has(report.Liftable); liftsBlocker || slices.ContainsFunc(f.Remedies, changes) {
+		liftsBlocker := len(f.Remedies) > 0 && f.Code.Has(report.Liftable)
+		if liftsBlocker || slices.ContainsFunc(f.Remedies, changesSomething) {
 			findings[i].Remedies = []check.Remedy{{Summary: "The fix is withheld, because it adds evictions. Lower the NodePool's turnover first."}}
 		}
 	}
@@ -34,6 +35,7 @@ func (p highTurnoverPool) withholdEvictingFixes(findings []check.Finding) []chec
 
 // addsEvictions reports whether fixing f would make the autoscaler evict more pods.
 func (p highTurnoverPool) addsEvictions(f check.Finding) bool {
+	// A higher budget for Empty only removes nodes that have no pods to evict.
 	if f.Code.Has(report.Budgeted) && f.Key == string(karpenter.Empty) {
 		return false
 	}
