@@ -58,18 +58,7 @@ func (j *Judged) rows(at time.Time) []*row {
 		if !notable || (i != lead && redundant(findings, i, lead)) {
 			continue
 		}
-		d := check.NewDraft(checkFindings, i)
-		answer := *check.NewAnswer(d)
-		switch {
-		case f.Subject.Kind == "Node" && mayLeaveBlockers(answer.Fix):
-			d.Remedies = []check.Remedy{{
-				Summary: "Removing only this blocker may not free the node. Explain the node to get a fix that covers all its blockers.",
-				Steps:   change.ExplainNode(f.Subject.Name),
-			}}
-			answer = *check.NewAnswer(d)
-		case i == lead && j.Report.Answer != nil && j.Report.Answer.Code == f.Code:
-			answer = *j.Report.Answer
-		}
+		answer := j.answerForRow(checkFindings, i, lead)
 		answer.More = 0
 		if f.Severity == report.Info && j.Report.Kind == report.NodePoolReport {
 			f.Subject = report.Subject{Kind: "NodePool", Name: j.Report.Metadata.Name} // the saving is the pool's, whichever node shows it
@@ -89,9 +78,15 @@ func (j *Judged) rows(at time.Time) []*row {
 	if len(out) > 0 || !unready || !answered {
 		return out
 	}
-	f := findings[lead]
+	return j.unreadyPodRows(checkFindings, lead, at)
+}
+
+// unreadyPodRows returns one warning row for a pod that is not ready although no finding is notable. It returns nil if the pod may only be
+// starting. The report must have an answer.
+func (j *Judged) unreadyPodRows(checkFindings []check.Finding, lead int, at time.Time) []*row {
+	f := j.Report.Findings[lead]
 	if f.Code != report.CrashLoopBackOff && (j.Since.IsZero() || at.Sub(j.Since) < passing.Rollout) {
-		return nil // it may only be starting
+		return nil
 	}
 	f.ShortFix = cmp.Or(shortFix(f), "check the container's log")
 	f.Severity = report.Warning // the finding is only informational, but the pod is not ready
@@ -104,6 +99,25 @@ func (j *Judged) rows(at time.Time) []*row {
 		answer = *check.NewAnswer(d)
 	}
 	return []*row{j.newRow(f, &answer)}
+}
+
+// answerForRow returns the answer for the row of the finding at index i. The lead keeps the report's own answer. A node's fix that may
+// leave other blockers is replaced with the advice to explain that node.
+func (j *Judged) answerForRow(checkFindings []check.Finding, i, lead int) report.Answer {
+	f := j.Report.Findings[i]
+	d := check.NewDraft(checkFindings, i)
+	answer := *check.NewAnswer(d)
+	switch {
+	case f.Subject.Kind == "Node" && mayLeaveBlockers(answer.Fix):
+		d.Remedies = []check.Remedy{{
+			Summary: "Removing only this blocker may not free the node. Explain the node to get a fix that covers all its blockers.",
+			Steps:   change.ExplainNode(f.Subject.Name),
+		}}
+		return *check.NewAnswer(d)
+	case i == lead && j.Report.Answer != nil && j.Report.Answer.Code == f.Code:
+		return *j.Report.Answer
+	}
+	return answer
 }
 
 // wastesMuch reports whether an informational finding of a pool deserves a row: its fix frees at least a tenth of the nodes in the

@@ -16,39 +16,52 @@ func (r *row) causeKey(scopes ...string) string {
 // mergeRows merges the rows that have the same cause: first within a workload or pool, then across a node, a pool, and a namespace or the
 // cluster.
 func mergeRows(rows []*row) []*row {
-	rows = mergeByKey(rows, func(r *row) (string, report.Subject, bool) { // pods of one workload with different statuses, and nodes of one pool
-		switch {
-		case r.Subject.Kind != "Node":
-			return r.causeKey(r.finding.Subject.Container, r.Subject.Kind, r.Subject.Namespace, r.Subject.Name), report.Subject{}, true
-		case r.Code.Group() == report.GroupShrinking && r.pool != "": // whatever the names of the blockers
-			return string(r.Code) + "\x00" + r.pool, report.Subject{}, true
-		}
-		return r.causeKey(r.pool), report.Subject{}, true
-	})
-	rows = mergeByKey(rows, func(r *row) (string, report.Subject, bool) {
-		if !r.Code.Has(report.SharedByNode) || len(r.nodes) != 1 {
-			return "", report.Subject{}, false
-		}
-		node := report.Subject{Kind: "Node"}
-		for name := range r.nodes {
-			node.Name = name
-		}
-		return string(r.Code) + "\x00" + node.Name + "\x00" + strconv.FormatBool(r.Over), node, true
-	})
-	rows = mergeByKey(rows, func(r *row) (string, report.Subject, bool) {
-		common := report.Subject{}
-		if r.pool != "" {
-			common = report.Subject{Kind: "NodePool", Name: r.pool}
-		}
-		return r.causeKey(r.pool), common, r.Code.Has(report.SharedByPool)
-	})
-	return mergeByKey(rows, func(r *row) (string, report.Subject, bool) {
-		identified := r.finding.Reason != "" && (r.finding.Key != "" || r.Code == report.PodUnschedulable)
-		if r.Code.Has(report.SharedByNamespace) {
-			return r.causeKey(r.Subject.Namespace), report.Subject{}, identified
-		}
-		return r.causeKey(), report.Subject{}, identified && r.Code.Has(report.SharedByCluster)
-	})
+	rows = mergeByKey(rows, keyWithinWorkloadOrPool)
+	rows = mergeByKey(rows, keyAcrossNode)
+	rows = mergeByKey(rows, keyAcrossPool)
+	return mergeByKey(rows, keyAcrossNamespaceOrCluster)
+}
+
+// keyWithinWorkloadOrPool is the key for [mergeByKey] that merges the pods of one workload with different statuses, and the nodes of one
+// pool. Scale-down blockers with the same code merge whatever their names.
+func keyWithinWorkloadOrPool(r *row) (key string, subject report.Subject, mergeable bool) {
+	switch {
+	case r.Subject.Kind != "Node":
+		return r.causeKey(r.finding.Subject.Container, r.Subject.Kind, r.Subject.Namespace, r.Subject.Name), report.Subject{}, true
+	case r.Code.Group() == report.GroupShrinking && r.pool != "":
+		return string(r.Code) + "\x00" + r.pool, report.Subject{}, true
+	}
+	return r.causeKey(r.pool), report.Subject{}, true
+}
+
+// keyAcrossNode is the key for [mergeByKey] that merges rows on a single node into a row about that node, if the node can be their cause.
+func keyAcrossNode(r *row) (key string, subject report.Subject, mergeable bool) {
+	if !r.Code.Has(report.SharedByNode) || len(r.nodes) != 1 {
+		return "", report.Subject{}, false
+	}
+	node := report.Subject{Kind: "Node"}
+	for name := range r.nodes {
+		node.Name = name
+	}
+	return string(r.Code) + "\x00" + node.Name + "\x00" + strconv.FormatBool(r.Over), node, true
+}
+
+// keyAcrossPool is the key for [mergeByKey] that merges rows into a row about their NodePool, if the pool can be their cause.
+func keyAcrossPool(r *row) (key string, subject report.Subject, mergeable bool) {
+	if r.pool != "" {
+		subject = report.Subject{Kind: "NodePool", Name: r.pool}
+	}
+	return r.causeKey(r.pool), subject, r.Code.Has(report.SharedByPool)
+}
+
+// keyAcrossNamespaceOrCluster is the key for [mergeByKey] that merges rows whose cause a namespace or the cluster shares. The cause must be
+// identified by a reason and a key. For an unschedulable pod, the reason is enough.
+func keyAcrossNamespaceOrCluster(r *row) (key string, subject report.Subject, mergeable bool) {
+	identified := r.finding.Reason != "" && (r.finding.Key != "" || r.Code == report.PodUnschedulable)
+	if r.Code.Has(report.SharedByNamespace) {
+		return r.causeKey(r.Subject.Namespace), report.Subject{}, identified
+	}
+	return r.causeKey(), report.Subject{}, identified && r.Code.Has(report.SharedByCluster)
 }
 
 // mergeByKey merges the rows for which key returns the same string and true. A merged row gets the subject that key returns, or keeps that
@@ -86,7 +99,7 @@ func (r *row) merge(other *row) {
 		r.Severity = other.Severity
 		r.Subject = other.Subject
 		r.Fix = other.Fix
-		r.Examples, other.Examples = other.Examples, r.Examples
+		r.Examples, other.Examples = other.Examples, r.Examples // the worse row's examples come first
 	}
 	r.Pods += other.Pods
 	r.Down += other.Down

@@ -94,6 +94,7 @@ func (m metricsAPI) fillNode(row *report.TopNode, node *corev1.Node) {
 		return
 	}
 	const source = "api:" + kubeletstats.NodeMetrics
+	// The parser stores the metrics of a node under the node's name in the Pod field.
 	usage := m()[kubeletstats.Cgroup{Pod: row.Name}]
 	var capacity corev1.ResourceList
 	if node != nil {
@@ -153,7 +154,7 @@ func memoryLimit(pod *corev1.Pod, container string) uint64 {
 		if j := slices.IndexFunc(statuses, func(s corev1.ContainerStatus) bool { return s.Name == spec.Name }); j >= 0 && statuses[j].Resources != nil {
 			limits = statuses[j].Resources.Limits // in force during a resize
 		}
-		if limits.Memory().Value() <= 0 {
+		if limits.Memory().Value() <= 0 { // an unlimited container is bounded only by the pod's limit, if there is one
 			return uint64(podLimit)
 		}
 		sum += limits.Memory().Value()

@@ -62,7 +62,7 @@ func (p *tablePod) worstThrottling(container cputime.Container) *report.TopThrot
 	for i, l := range container.Levels {
 		mayHaveQuota := l.Kind == cgroup.Container || l.Kind == cgroup.Pod
 		if _, known := l.ThrottledByQuota(); !known {
-			// The kubelet gives quotas to containers and pods, not above.
+			// The kubelet sets quotas only on containers and pods, so only they can hide more throttling.
 			out.AtLeast = out.AtLeast || mayHaveQuota
 			continue
 		}
@@ -70,28 +70,19 @@ func (p *tablePod) worstThrottling(container cputime.Container) *report.TopThrot
 			continue
 		}
 		m := l.Measure()
-		ratio := m.Ratio
+		if out.Share != nil && m.Ratio <= *out.Share {
+			continue
+		}
+		level, ratio := attributeThrottling(p, container, i, m.Ratio)
 		if out.Share != nil && ratio <= *out.Share {
 			continue
 		}
-		level := l.Kind
-		name := container.Name
-		mirrorsContainer := i > 0 && cputime.PodQuotaMirrorsContainer(p.Pod, container.Levels[0], l)
-		if mirrorsContainer {
-			level = cgroup.Container
-		} else if i > 0 && ratio > 0 {
-			if byParent, _ := cputime.ThrottledByParent(p.Pod, container); byParent == facts.No {
-				ratio = 0
-			}
-		}
-		if out.Share != nil && ratio <= *out.Share {
-			continue
-		}
-		if level != cgroup.Container {
-			name = ""
+		name := ""
+		if level == cgroup.Container {
+			name = container.Name
 		}
 		out = throttledCell(m, level, name, l.Group.Path, out.AtLeast)
-		if ratio != m.Ratio {
+		if ratio != m.Ratio { // the measured periods do not apply to this container
 			out.Share = &ratio
 			out.Throttled = nil
 			out.Periods = nil
@@ -104,6 +95,22 @@ func (p *tablePod) worstThrottling(container cputime.Container) *report.TopThrot
 		out.Unlimited = true
 	}
 	return &out
+}
+
+// attributeThrottling returns the level and share to report for the measured throttling of container.Levels[i]. A pod's quota that only
+// mirrors the container's counts as the container's. The share of an ancestor is 0 if it is known not to throttle this container.
+func attributeThrottling(p *tablePod, container cputime.Container, i int, measured float64) (cgroup.Level, float64) {
+	l := container.Levels[i]
+	isAncestor := i > 0
+	if isAncestor && cputime.PodQuotaMirrorsContainer(p.Pod, container.Levels[0], l) {
+		return cgroup.Container, measured
+	}
+	if isAncestor && measured > 0 {
+		if byParent, _ := cputime.ThrottledByParent(p.Pod, container); byParent == facts.No {
+			return l.Kind, 0
+		}
+	}
+	return l.Kind, measured
 }
 
 // throttledCell converts a throttling measurement to a table cell. atLeast marks it as a lower bound, because another cgroup of the row

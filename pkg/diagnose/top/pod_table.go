@@ -60,7 +60,7 @@ func (t *podTable) includes(pod *corev1.Pod) bool {
 	return t.wanted.take(pod.Name) && (pod.Spec.NodeName != "" || t.wanted.named(pod.Name))
 }
 
-// addPod adds the row of a pod, or those of its containers.
+// addPod adds the row of a pod, or those of its containers. It skips a pod that has ended and has no cgroup, unless the user named it.
 func (t *podTable) addPod(node *topNode, pod *tablePod) {
 	if pod.Ended() && pod.GroupsErr != nil && !t.wanted.named(pod.Object.Name) {
 		return

@@ -20,8 +20,8 @@ func PastPods(totals prometheus.Totals, window prometheus.Window, o Options) (re
 	var known, order []string
 	all := totals.Sorted()
 	// A container without a limit has no CFS period or limit series. A missing series means "unlimited" only if others have it.
-	quotas := slices.ContainsFunc(all, func(t prometheus.Total) bool { return t.Periods > 0 })
-	limits := slices.ContainsFunc(all, func(t prometheus.Total) bool { return t.Limit > 0 })
+	hasQuotaSeries := slices.ContainsFunc(all, func(t prometheus.Total) bool { return t.Periods > 0 })
+	hasLimitSeries := slices.ContainsFunc(all, func(t prometheus.Total) bool { return t.Limit > 0 })
 	for _, t := range all {
 		if o.Namespace != "" && t.Pod.Namespace != o.Namespace {
 			continue
@@ -31,10 +31,10 @@ func PastPods(totals prometheus.Totals, window prometheus.Window, o Options) (re
 			continue
 		}
 		row := pastRow(t)
-		if row.CPU.Throttled == nil && row.CPU.Used != nil && quotas {
+		if row.CPU.Throttled == nil && row.CPU.Used != nil && hasQuotaSeries {
 			row.CPU.Throttled = &report.TopThrottled{Unlimited: true, Over: report.OverPast}
 		}
-		if row.Memory.Current != nil && row.Memory.Max == nil && limits {
+		if row.Memory.Current != nil && row.Memory.Max == nil && hasLimitSeries {
 			row.Memory.Max = &report.Limit{Unlimited: true}
 		}
 		name := t.Pod.String()
@@ -108,17 +108,9 @@ func toBytes(v float64) (uint64, bool) {
 
 // addContainer adds a container to its pod's row: counts and usage are summed, and the highest shares are kept.
 func addContainer(row *report.TopPod, container report.TopPod) {
-	add := func(to **uint64, more *uint64) {
-		if *to == nil || more == nil {
-			*to = firstNonNil(*to, more)
-			return
-		}
-		sum := **to + *more
-		*to = &sum
-	}
-	add(&row.Restarts, container.Restarts)
-	add(&row.OOMKills, container.OOMKills)
-	add(&row.Memory.Current, container.Memory.Current)
+	row.Restarts = sumOfKnownCounts(row.Restarts, container.Restarts)
+	row.OOMKills = sumOfKnownCounts(row.OOMKills, container.OOMKills)
+	row.Memory.Current = sumOfKnownCounts(row.Memory.Current, container.Memory.Current)
 	if container.CPU.Used != nil && row.CPU.Used != nil {
 		sum := *row.CPU.Used + *container.CPU.Used
 		row.CPU.Used = &sum
@@ -137,6 +129,15 @@ func addContainer(row *report.TopPod, container report.TopPod) {
 		row.Memory.Max = container.Memory.Max
 		row.Memory.Share = container.Memory.Share
 	}
+}
+
+// sumOfKnownCounts adds two counts, of which nil is unknown. It returns nil only if both are unknown.
+func sumOfKnownCounts(left, right *uint64) *uint64 {
+	if left == nil || right == nil {
+		return firstNonNil(left, right)
+	}
+	sum := *left + *right
+	return &sum
 }
 
 func firstNonNil(a, b *uint64) *uint64 {

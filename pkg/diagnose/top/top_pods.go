@@ -77,7 +77,7 @@ func Pods(s *snapshot.Snapshot, o Options) (report.Top, error) {
 	table := podTable{options: o, wanted: newWantedNames(o.Names), rows: []report.TopPod{}}
 	table.metrics = readMetricsAPI(s, kubeletstats.PodMetrics, &table.gaps)
 	parts := s.SplitByNode()
-	if o.Node != "" || o.Usage != nil { // such a caller has decoded all pods
+	if o.Node != "" || o.Usage != nil { // the caller has already decoded all pods, so splitting saves nothing
 		parts = slices.Values([]*snapshot.Snapshot{s})
 	}
 	for part := range parts {
@@ -175,7 +175,8 @@ func (p *tablePod) fillKillsFromStatus(row *report.TopPod) {
 func (n *topNode) closestToMemoryLimit(tablePod *tablePod, podMemory report.TopMemory, metrics metricsAPI, o Options) *report.TopClosest {
 	running := slices.DeleteFunc(tablePod.Containers(), func(container facts.Container) bool { return !container.Running() })
 	share := podMemory.Share
-	if len(running) < 2 || (share == nil && (podMemory.Max == nil || !podMemory.Max.Unlimited)) {
+	unlimited := podMemory.Max != nil && podMemory.Max.Unlimited
+	if podShareUnknown := share == nil && !unlimited; len(running) < 2 || podShareUnknown {
 		return nil
 	}
 	var out *report.TopClosest
@@ -213,10 +214,11 @@ func (n *topNode) topPod(pod *tablePod) report.TopPod {
 		groups = append(groups, memcg.ReadGroup(pod.Pod, container.OwnLevel().Group, "", container.Name, memcg.Events{}))
 	}
 	row.Memory = pod.topMemory(own, groups)
-	if n := row.Memory.NonReclaimable; n != nil && n.Level == string(cgroup.Pod) {
-		if k, ok := pod.containerWithPodLimit(); ok {
-			n.Level = string(cgroup.Container)
-			n.Container = k
+	// If the pod's limit only mirrors that of one container, attribute the unreclaimable memory to that container.
+	if cell := row.Memory.NonReclaimable; cell != nil && cell.Level == string(cgroup.Pod) {
+		if name, ok := pod.containerWithPodLimit(); ok {
+			cell.Level = string(cgroup.Container)
+			cell.Container = name
 		}
 	}
 	return row

@@ -66,6 +66,7 @@ func (o *Overlay) editPDB(e change.Edit) error {
 // PutPDB adds or replaces a PodDisruptionBudget, with a status that counts the overlay's pods.
 func (o *Overlay) PutPDB(pdb policyv1.PodDisruptionBudget) error {
 	if value := cmp.Or(pdb.Spec.MaxUnavailable, pdb.Spec.MinAvailable); value != nil {
+		// The call only validates that value is a number or a percentage.
 		if _, err := intstr.GetScaledValueFromIntOrPercent(value, 1, true); err != nil {
 			return err
 		}
@@ -177,6 +178,7 @@ func (o *Overlay) updatePDBStatus(pdb *policyv1.PodDisruptionBudget, replicas in
 	expected := pdb.Status.ExpectedPods
 	healthy := pdb.Status.CurrentHealthy
 	scalable := true
+	// Count the pods only if the disruption controller has left no usable counts in the status.
 	if expected == 0 || syncFailedCondition(pdb) != nil {
 		expected, healthy, scalable = o.countSelected(pdb)
 	}
@@ -233,9 +235,11 @@ func computePDBStatus(pdb *policyv1.PodDisruptionBudget, expected, healthy int32
 	if needsScale := pdb.Spec.MaxUnavailable != nil || value.Type == intstr.String; needsScale && !scalable {
 		return status
 	}
-	status.DesiredHealthy = int32(min(max(n, 0), math.MaxInt32))
+	pods := int32(min(max(n, 0), math.MaxInt32))
 	if pdb.Spec.MaxUnavailable != nil {
-		status.DesiredHealthy = max(0, expected-status.DesiredHealthy)
+		status.DesiredHealthy = max(0, expected-pods)
+	} else {
+		status.DesiredHealthy = pods
 	}
 	status.DisruptionsAllowed = max(0, healthy-status.DesiredHealthy)
 	return status

@@ -100,6 +100,7 @@ func ReplacePDBs(before, after *Overlay, pdbs []policyv1.PodDisruptionBudget) (e
 			continue
 		}
 		if old != nil && old.Status.ExpectedPods > 0 && count.expected > 0 {
+			// Carry over the difference between the real status and the pods that were counted before the edits.
 			count.expected += old.Status.ExpectedPods - oldCount.expected
 			count.healthy += old.Status.CurrentHealthy - oldCount.healthy
 		}

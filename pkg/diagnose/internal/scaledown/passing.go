@@ -21,21 +21,22 @@ import (
 // no capture time, an age is only a lower bound, so the result is false.
 func (c *Cluster) IsPassing(usual time.Duration, since time.Time) bool {
 	now, recorded := c.Snap.Now()
-	timed := recorded || !c.At.Equal(now)
-	return timed && passing.Within(usual, since, c.At)
+	hasExplicitTime := !c.At.Equal(now)
+	return (recorded || hasExplicitTime) && passing.Within(usual, since, c.At)
 }
 
 // Launching reports whether a Karpenter node is still starting: it is not initialized yet, and the usual launch time has not passed.
 func (c *Cluster) Launching(n *disruption.Node) bool {
-	switch {
-	case n.NodeClaim == nil, n.NodeClaim.DeletionTimestamp != nil:
+	if n.NodeClaim == nil || n.NodeClaim.DeletionTimestamp != nil {
 		return false
-	case n.Node == nil: // it may have registered and initialized after the Nodes were listed
-		initialized := meta.FindStatusCondition(n.NodeClaim.Status.Conditions, karpenter.ConditionInitialized)
-		starting := !n.NodeClaim.IsTrue(karpenter.ConditionInitialized) || c.IsPassing(time.Minute, initialized.LastTransitionTime.Time)
-		return starting && c.IsPassing(passing.Join, n.NodeClaim.CreationTimestamp.Time)
 	}
-	return !n.Initialized() && c.IsPassing(passing.NodeStart, n.Node.CreationTimestamp.Time)
+	if n.Node != nil {
+		return !n.Initialized() && c.IsPassing(passing.NodeStart, n.Node.CreationTimestamp.Time)
+	}
+	// A NodeClaim that was initialized in the last minute also counts, because its Node may have registered after the Nodes were listed.
+	initialized := meta.FindStatusCondition(n.NodeClaim.Status.Conditions, karpenter.ConditionInitialized)
+	starting := !n.NodeClaim.IsTrue(karpenter.ConditionInitialized) || c.IsPassing(time.Minute, initialized.LastTransitionTime.Time)
+	return starting && c.IsPassing(passing.Join, n.NodeClaim.CreationTimestamp.Time)
 }
 
 // Recovering reports whether a PodDisruptionBudget allows no eviction only because pods are being replaced, as in a rollout or a drain. The
@@ -54,7 +55,8 @@ func (c *Cluster) Recovering(pdb *policyv1.PodDisruptionBudget) bool {
 func (c *Cluster) computeRecovering(pdb *policyv1.PodDisruptionBudget) bool {
 	s := pdb.Status
 	blocked := meta.FindStatusCondition(s.Conditions, policyv1.DisruptionAllowedCondition)
-	if s.DisruptionsAllowed > 0 || s.DesiredHealthy >= s.ExpectedPods || syncFailedCondition(pdb) != nil {
+	blocksEvenIfAllHealthy := s.DesiredHealthy >= s.ExpectedPods
+	if s.DisruptionsAllowed > 0 || blocksEvenIfAllHealthy || syncFailedCondition(pdb) != nil {
 		return false
 	}
 	if blocked == nil || !c.IsPassing(passing.Rollout, blocked.LastTransitionTime.Time) {

@@ -38,17 +38,7 @@ func (n *Node) PDBFinding(pdb *policyv1.PodDisruptionBudget, pods []string, suff
 	}
 	f.Arithmetic = fmt.Sprintf("currentHealthy %d - desiredHealthy %d = %d, so disruptionsAllowed is %d; with all %d expected pods healthy it would be %d",
 		s.CurrentHealthy, s.DesiredHealthy, int64(s.CurrentHealthy)-int64(s.DesiredHealthy), s.DisruptionsAllowed, s.ExpectedPods, max(0, int64(s.ExpectedPods)-int64(s.DesiredHealthy)))
-	f.Headline = fmt.Sprintf("PodDisruptionBudget %s/%s allows 0 disruptions", pdb.Namespace, pdb.Name)
-	if s.ExpectedPods > 0 {
-		f.Figures = []report.Figure{{Name: "pods", Text: fmt.Sprintf("%d of %d healthy, %d required", s.CurrentHealthy, s.ExpectedPods, s.DesiredHealthy)}}
-	}
-	if text := n.unreadyPodText(pdb); text != "" {
-		f.Figures = append(f.Figures, report.FigureCause.Row(text))
-	}
-	if failed := syncFailedCondition(pdb); failed != nil {
-		f.Headline = fmt.Sprintf("PodDisruptionBudget %s/%s allows 0 disruptions (SyncFailed)", pdb.Namespace, pdb.Name)
-		f.Figures = append(f.Figures, report.FigureMessage.Row(check.Clip(failed.Message)))
-	}
+	n.addPDBHeadlineAndFigures(&f, pdb)
 	var blockedPods []*corev1.Pod
 	for _, pod := range n.State.Pods {
 		if slices.Contains(pods, PodName(pod)) {
@@ -65,14 +55,36 @@ func (n *Node) PDBFinding(pdb *policyv1.PodDisruptionBudget, pods []string, suff
 	}
 	f.Remedies = FixerOf(n.cluster).Remedies(block)
 	if len(f.Remedies) == 0 {
-		f.Remedies = []check.Remedy{{Summary: "Find out why the pods of the PodDisruptionBudget are not ready. It allows an eviction once they are ready.",
-			Steps: change.Describe(PDBObject(pdb))}}
-		if pod := n.unscheduledPodOf(pdb); pod != nil && s.CurrentHealthy >= s.DesiredHealthy {
-			f.Remedies = []check.Remedy{{Summary: fmt.Sprintf("Find out why pod %s is Pending: eviction is allowed once it runs. If a drain cordoned all other nodes, uncordon one.", pod.Name),
-				Steps: change.ExplainPod(pod.Namespace, pod.Name)}}
-		}
+		f.Remedies = []check.Remedy{n.unhealthyPodsAdvice(pdb)}
 	}
 	return f
+}
+
+// addPDBHeadlineAndFigures sets the headline and the figures of f, the finding for a PodDisruptionBudget that allows no eviction.
+func (n *Node) addPDBHeadlineAndFigures(f *check.Finding, pdb *policyv1.PodDisruptionBudget) {
+	s := pdb.Status
+	f.Headline = fmt.Sprintf("PodDisruptionBudget %s/%s allows 0 disruptions", pdb.Namespace, pdb.Name)
+	if s.ExpectedPods > 0 {
+		f.Figures = []report.Figure{{Name: "pods", Text: fmt.Sprintf("%d of %d healthy, %d required", s.CurrentHealthy, s.ExpectedPods, s.DesiredHealthy)}}
+	}
+	if text := n.unreadyPodText(pdb); text != "" {
+		f.Figures = append(f.Figures, report.FigureCause.Row(text))
+	}
+	if failed := syncFailedCondition(pdb); failed != nil {
+		f.Headline = fmt.Sprintf("PodDisruptionBudget %s/%s allows 0 disruptions (SyncFailed)", pdb.Namespace, pdb.Name)
+		f.Figures = append(f.Figures, report.FigureMessage.Row(check.Clip(failed.Message)))
+	}
+}
+
+// unhealthyPodsAdvice returns the advice to find out why the pods of a PodDisruptionBudget are not ready. It names a Pending pod if that
+// pod alone would let the budget allow an eviction.
+func (n *Node) unhealthyPodsAdvice(pdb *policyv1.PodDisruptionBudget) check.Remedy {
+	if pod := n.unscheduledPodOf(pdb); pod != nil && pdb.Status.CurrentHealthy >= pdb.Status.DesiredHealthy {
+		return check.Remedy{Summary: fmt.Sprintf("Find out why pod %s is Pending: eviction is allowed once it runs. If a drain cordoned all other nodes, uncordon one.", pod.Name),
+			Steps: change.ExplainPod(pod.Namespace, pod.Name)}
+	}
+	return check.Remedy{Summary: "Find out why the pods of the PodDisruptionBudget are not ready. It allows an eviction once they are ready.",
+		Steps: change.Describe(PDBObject(pdb))}
 }
 
 // unscheduledPodOf returns a pod that the PodDisruptionBudget selects and that has no node, or nil.
@@ -213,8 +225,8 @@ func hasScalableController(pod *corev1.Pod) bool {
 	return owner != nil && !slices.Contains([]string{"DaemonSet", "Job", "Node"}, owner.Kind)
 }
 
-// PDBName returns the display name of the PodDisruptionBudget whose namespace/name is key. A budget that an operator manages is named after
-// its owner's kind or the operator. pdb may be nil.
+// PDBName returns the display name of the PodDisruptionBudget whose namespace/name is key. Budgets that have an owner share a name that
+// gives the owner's kind, and those of a known operator share one that gives the operator. pdb may be nil.
 func PDBName(key string, pdb *policyv1.PodDisruptionBudget) string {
 	if pdb != nil && len(pdb.OwnerReferences) > 0 {
 		owner := pdb.OwnerReferences[0]

@@ -39,16 +39,7 @@ func (n *Node) recordPlacementGaps(movesPods bool) {
 // VolumesOf returns the PersistentVolumes that the pod's claims are bound to. It omits volumes and claims that are not in the snapshot.
 func (c *Cluster) VolumesOf(pod *corev1.Pod) (out []*corev1.PersistentVolume) {
 	if c.volumes == nil {
-		volumes, _ := c.Snap.PersistentVolumes()
-		byName := map[string]*corev1.PersistentVolume{}
-		for i := range volumes {
-			byName[volumes[i].Name] = &volumes[i]
-		}
-		c.volumes = map[[2]string]*corev1.PersistentVolume{}
-		claims, _ := c.Snap.PersistentVolumeClaims()
-		for i := range claims {
-			c.volumes[[2]string{claims[i].Namespace, claims[i].Name}] = byName[claims[i].Spec.VolumeName]
-		}
+		c.volumes = indexVolumesByClaim(c)
 	}
 	for _, v := range pod.Spec.Volumes {
 		if claim := v.PersistentVolumeClaim; claim != nil && c.volumes[[2]string{pod.Namespace, claim.ClaimName}] != nil {
@@ -58,10 +49,25 @@ func (c *Cluster) VolumesOf(pod *corev1.Pod) (out []*corev1.PersistentVolume) {
 	return out
 }
 
+// indexVolumesByClaim maps the namespace and name of each PersistentVolumeClaim to its volume, or to nil if the snapshot lacks the volume.
+func indexVolumesByClaim(c *Cluster) map[[2]string]*corev1.PersistentVolume {
+	volumes, _ := c.Snap.PersistentVolumes()
+	byName := map[string]*corev1.PersistentVolume{}
+	for i := range volumes {
+		byName[volumes[i].Name] = &volumes[i]
+	}
+	byClaim := map[[2]string]*corev1.PersistentVolume{}
+	claims, _ := c.Snap.PersistentVolumeClaims()
+	for i := range claims {
+		byClaim[[2]string{claims[i].Namespace, claims[i].Name}] = byName[claims[i].Spec.VolumeName]
+	}
+	return byClaim
+}
+
 // PlacementInputs returns the simulator's inputs other than nodes and their pods: settings, pending pods, DaemonSets, volumes, and which
 // lists are unknown.
 func (c *Cluster) PlacementInputs() placement.Known {
-	if c.base != nil {
+	if c.base != nil { // c is an edited copy, whose overlay already has the inputs
 		return c.overlay.Known
 	}
 	known := placement.Known{Now: c.At, NodesUnknown: c.NodesErr != nil, NodeClaimsUnknown: c.ClaimsErr != nil, PodsUnknown: c.PodsErr != nil, PoolsUnknown: c.PoolsErr != nil}
@@ -102,7 +108,7 @@ func (c *Cluster) Planner() *placement.Planner {
 	switch {
 	case c.planner != nil:
 		return c.planner
-	case c.base != nil:
+	case c.base != nil: // an edited copy derives its simulator from that of the original
 		c.planner = c.base.Planner().With(&c.Karpenter, c.PlacementInputs())
 	default:
 		c.planner = placement.New(&c.Karpenter, c.PlacementInputs())

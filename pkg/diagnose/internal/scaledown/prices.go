@@ -42,6 +42,7 @@ func (c *Cluster) readPrices() {
 	}
 	c.MetricsErr = err
 	if sizes := maps.Clone(c.options.Sizes); len(sizes) > 0 {
+		// A size from Karpenter's metrics takes precedence over the user's.
 		maps.Copy(sizes, c.Metrics.Sizes)
 		c.Metrics.Sizes = sizes
 	}
@@ -144,29 +145,14 @@ func sizeText(size disruption.InstanceSize) string {
 // PriceFile returns a CSV template for --prices, with a line for each instance type and capacity type of the worker nodes. Known prices
 // are filled in, with a line per zone if they differ between zones.
 func PriceFile(c *Cluster) string {
-	type line struct{ instanceType, capacityType string }
-	nodes := map[line][]*disruption.Node{}
-	capacityTypes := map[string]bool{}
-	for _, n := range c.Nodes {
-		name, offering := offeringOf(n)
-		controlPlane := n.Node != nil && IsControlPlane(n.Node)
-		if controlPlane || !slices.Contains([]string{"on-demand", "spot", "reserved"}, offering.CapacityType) {
-			continue
-		}
-		capacityTypes[offering.CapacityType] = true
-		if isLabelValue(name) {
-			nodes[line{name, offering.CapacityType}] = append(nodes[line{name, offering.CapacityType}], n)
-		}
-	}
+	nodes, capacityTypes := groupWorkersByPriceLine(c.Nodes)
 	var out strings.Builder
 	out.WriteString("# Fill in usd_per_hour, then pass this file in --prices. A line without a price is skipped.\n")
 	if len(c.Karpenter.Pools) > 0 && c.Karpenter.Types == nil {
 		out.WriteString("# Only listed types are tried as replacements. Add others with their cpu_cores and memory_gib.\n")
 	}
 	out.WriteString("instance_type,zone,capacity_type,usd_per_hour,cpu_cores,memory_gib\n")
-	for _, l := range slices.SortedFunc(maps.Keys(nodes), func(left, right line) int {
-		return cmp.Or(cmp.Compare(left.instanceType, right.instanceType), cmp.Compare(left.capacityType, right.capacityType))
-	}) {
+	for _, l := range slices.SortedFunc(maps.Keys(nodes), comparePriceLines) {
 		prices := pricesByZone(&c.Karpenter, nodes[l])
 		for _, zone := range slices.Sorted(maps.Keys(prices)) {
 			fmt.Fprintf(&out, "%s,%s,%s,%s,, # %s\n", l.instanceType, zone, l.capacityType, prices[zone], sizeText(priceSourcesOf(c).instanceSize(nodes[l][0])))
@@ -177,6 +163,33 @@ func PriceFile(c *Cluster) string {
 		fmt.Fprintf(&out, "%s,*,%s,,,\n%s,*,%[2]s,,,\n", price.PerCPU, capacity, price.PerGiB)
 	}
 	return out.String()
+}
+
+// priceLine identifies the nodes that share a line of the price file.
+type priceLine struct{ instanceType, capacityType string }
+
+func comparePriceLines(left, right priceLine) int {
+	return cmp.Or(cmp.Compare(left.instanceType, right.instanceType), cmp.Compare(left.capacityType, right.capacityType))
+}
+
+// groupWorkersByPriceLine groups the worker nodes by instance type and capacity type, and omits those without a valid value for either.
+// capacityTypes also covers the nodes that lack only the instance type.
+func groupWorkersByPriceLine(nodes []*disruption.Node) (byLine map[priceLine][]*disruption.Node, capacityTypes map[string]bool) {
+	byLine = map[priceLine][]*disruption.Node{}
+	capacityTypes = map[string]bool{}
+	for _, n := range nodes {
+		name, offering := offeringOf(n)
+		controlPlane := n.Node != nil && IsControlPlane(n.Node)
+		if controlPlane || !slices.Contains([]string{"on-demand", "spot", "reserved"}, offering.CapacityType) {
+			continue
+		}
+		capacityTypes[offering.CapacityType] = true
+		if isLabelValue(name) {
+			line := priceLine{name, offering.CapacityType}
+			byLine[line] = append(byLine[line], n)
+		}
+	}
+	return byLine, capacityTypes
 }
 
 // pricesByZone returns the nodes' hourly price in each zone as text, or "" where it is unknown. If all zones have the same price, the only
@@ -218,7 +231,8 @@ func MissingPricesFix() check.Remedy {
 	return check.Remedy{Summary: "Print a price file for this cluster, fill it in, and pass it in --prices.", Steps: change.Plugin("plan", "-o", "prices")}
 }
 
-// ToPlanSize converts a size from the simulator to its rounded form in a report.
+// ToPlanSize converts a size from the simulator to its rounded form in a report. It sets HourlyCost if every node has a price, and
+// PricedCost if only some do.
 func ToPlanSize(s placement.Size) report.PlanSize {
 	out := report.PlanSize{Nodes: s.Nodes, CPUs: Rounded(s.Cores)}
 	switch cost := Rounded(s.Cost); {
@@ -237,6 +251,7 @@ func Saving(before, after placement.Size) report.PlanSize {
 	saves := placement.Size{Nodes: before.Nodes - after.Nodes, Cores: before.Cores - after.Cores, Cost: before.Cost - after.Cost}
 	unpricedChanged := before.Unpriced != after.Unpriced || Rounded(before.UnpricedCores-after.UnpricedCores) != 0
 	if noPrices := before.Unpriced > 0 && before.Cost == 0; unpricedChanged || noPrices {
+		// Use the absolute difference, but at least 1, because 0 would mark the cost as complete.
 		saves.Unpriced = max(before.Unpriced-after.Unpriced, after.Unpriced-before.Unpriced, 1)
 	}
 	return ToPlanSize(saves)
@@ -249,7 +264,7 @@ func SizeScorer(now placement.Size) func(placement.Size) float64 {
 	if now.Unpriced > 0 && (now.Cost == 0 || priced <= 0) {
 		return func(s placement.Size) float64 { return s.Cores }
 	}
-	perCore := now.Cost / max(priced, 1e-3)
+	perCore := now.Cost / max(priced, 1e-3) // the floor prevents a division by zero
 	return func(s placement.Size) float64 { return s.Cost + s.UnpricedCores*perCore }
 }
 

@@ -49,7 +49,7 @@ func ShortfallOfClaim(s *snapshot.Snapshot, claim string, pod *corev1.Pod) *Shor
 	nodes, _ := s.Nodes()
 	pods, _ := s.Pods()
 	joined, _ := disruption.Join(nodes, claims, pods)
-	const suffix = len("-abcde")
+	const suffix = len("-abcde") // a NodeClaim is named after its NodePool, with a random suffix
 	return ShortfallOf(joined, claim[:max(0, len(claim)-suffix)], pod)
 }
 
@@ -61,17 +61,20 @@ func shortfallOn(n *disruption.Node, pod *corev1.Pod) *Shortfall {
 			continue
 		}
 		// Karpenter knows the requests of DaemonSets, but not those of static pods.
-		expected := s.request.DeepCopy()
+		knownToKarpenter := s.request.DeepCopy()
 		for _, other := range n.Pods {
-			daemon := disruption.IsDaemonSetPod(other)
-			if facts.IsActivePod(other) && (daemon || disruption.IsStaticPod(other)) {
+			if !facts.IsActivePod(other) {
+				continue
+			}
+			if disruption.IsDaemonSetPod(other) {
+				s.daemons.Add(podRequest(other, name))
+				knownToKarpenter.Add(podRequest(other, name))
+			} else if disruption.IsStaticPod(other) {
 				s.daemons.Add(podRequest(other, name))
 			}
-			if facts.IsActivePod(other) && daemon {
-				expected.Add(podRequest(other, name))
-			}
 		}
-		if expected.Cmp(s.estimated) <= 0 && s.request.MilliValue() > s.availableMilli() {
+		fitsNodeClaim := knownToKarpenter.Cmp(s.estimated) <= 0
+		if fitsNodeClaim && s.request.MilliValue() > s.availableMilli() {
 			return s
 		}
 	}

@@ -114,6 +114,7 @@ func (t *Tally) SortFindings(found []check.Finding) {
 	}
 	freeable := map[example]int{}
 	for _, b := range t.blocking {
+		// A blocker's finding is the one with its code and key, about its example node.
 		key := example{b.Code, b.Key, b.Example}
 		freeable[key] = max(freeable[key], b.Freeable)
 	}
@@ -134,18 +135,25 @@ func (t *Tally) Summary() (out *report.PoolSummary, blocking []Blocking) {
 	slices.SortFunc(blocking, func(left, right Blocking) int {
 		return cmp.Or(right.Nodes-left.Nodes, severityRank(left.Code)-severityRank(right.Code), cmp.Compare(left.Name, right.Name))
 	})
+	// The summary lists the blockers first, by their number of nodes, and then the other causes.
 	for _, b := range blocking {
 		out.Causes = append(out.Causes, b.Row())
 	}
-	for cause, nodes := range t.keptByCause {
-		cause.Nodes = nodes
-		out.Causes = append(out.Causes, cause)
-	}
-	slices.SortFunc(out.Causes[len(blocking):], func(left, right report.PoolCause) int {
-		return cmp.Or(right.Nodes-left.Nodes, cmp.Compare(left.Summary, right.Summary), cmp.Compare(left.Code, right.Code))
-	})
+	out.Causes = append(out.Causes, t.sortedKeptCauses()...)
 	slices.SortStableFunc(blocking, func(left, right Blocking) int { return right.Freeable - left.Freeable })
 	return out, blocking
+}
+
+// sortedKeptCauses returns the causes other than blockers for which nodes stay, starting with the one that has the most nodes.
+func (t *Tally) sortedKeptCauses() (causes []report.PoolCause) {
+	for cause, nodes := range t.keptByCause {
+		cause.Nodes = nodes
+		causes = append(causes, cause)
+	}
+	slices.SortFunc(causes, func(left, right report.PoolCause) int {
+		return cmp.Or(right.Nodes-left.Nodes, cmp.Compare(left.Summary, right.Summary), cmp.Compare(left.Code, right.Code))
+	})
+	return causes
 }
 
 func severityRank(code report.Code) int {
@@ -169,6 +177,7 @@ func NodeUsage(n *Node) (cpu, memory report.NodeUse) {
 	uses := map[corev1.ResourceName]*report.NodeUse{corev1.ResourceCPU: &cpu, corev1.ResourceMemory: &memory}
 	for name, use := range uses {
 		use.Allocatable = check.CountedAmount(name, n.State.Node.Status.Allocatable[name])
+		// The parser stores the metrics of a node under the node's name in the Pod field.
 		if used, measured := n.cluster.usage[kubeletstats.Cgroup{Pod: n.State.Node.Name}][name]; measured {
 			use.Used = new(check.CountedAmount(name, used))
 		}

@@ -46,8 +46,8 @@ func TurnoverOf(c *Cluster, pool string) *turnover.Pool {
 	return c.turnovers.pools[pool]
 }
 
-// isHistoryMissing reports whether err, from reading Prometheus history, is worth reporting: the history is unreadable, or it is absent
-// although --since requests it.
+// isHistoryMissing reports whether err, an error from reading Prometheus history, should be reported. History that is unreadable always is.
+// History that is absent is reported only if --since requests it.
 func isHistoryMissing(c *Cluster, err error) bool {
 	absent := errors.Is(err, fs.ErrNotExist) || errors.Is(err, snapshot.ErrNotCollected) || snapshot.Reason(err) == snapshot.ReasonRefused
 	return err != nil && (!absent || c.options.Since > 0)
@@ -61,6 +61,7 @@ func groupTurnover(c *Cluster, name string) *turnover.Pool {
 	}
 	t := c.turnovers
 	if t.groups == nil {
+		// Read the turnover of all groups on first use.
 		t.groups = map[string]*turnover.Pool{}
 		t.byName = map[string]*turnover.Pool{}
 		names := shortGroupNames(all)

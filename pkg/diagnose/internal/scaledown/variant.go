@@ -24,7 +24,9 @@ func (c *Cluster) After(edits []change.Edit) (*Cluster, error) {
 		return nil, err
 	}
 	after := c.copyWithOverlay(&o)
+	// A strategic merge patch or an edit of a NodePool counts as a change to scheduling.
 	after.rescheduled = c.rescheduled || slices.ContainsFunc(edits, func(e change.Edit) bool { return e.Type == change.TypeStrategic || e.Kind == "NodePool" })
+	// Apply the edits that the overlay does not simulate to the snapshot instead.
 	for _, e := range o.otherEdits {
 		after.Snap, err = after.Snap.With(e)
 		if err != nil {
@@ -67,8 +69,9 @@ func (c *Cluster) copyWithOverlay(o *Overlay) *Cluster {
 	return &after
 }
 
-// isEventOutdated reports whether simulated edits make a Karpenter event obsolete: DisruptionBlocked after any edit, since the objects show
-// a remaining blocker again, and Unconsolidatable after an edit that affects scheduling.
+// isEventOutdated reports whether simulated edits make a Karpenter event obsolete. Any edit makes a DisruptionBlocked event obsolete,
+// because a blocker that remains is detected from the objects. An Unconsolidatable event is obsolete only after an edit that affects
+// scheduling.
 func (c *Cluster) isEventOutdated(e *corev1.Event) bool {
 	switch e.Reason {
 	case "DisruptionBlocked":

@@ -121,6 +121,7 @@ func restartWarning(workloads string) report.Cautions {
 
 // editTemplate returns r with the steps that patch the workload's pod template, and any others needed to roll the change out to its pods.
 func (c *Cluster) editTemplate(w *facts.Workload, patch fix.TemplatePatch, r check.Remedy) check.Remedy {
+	// fix.EditTemplate takes a pod. Use a replica, or else a pod that is built from the template.
 	pod := &corev1.Pod{}
 	if replicas := c.replicasOf(w.Object); len(replicas) > 0 {
 		pod = replicas[0]

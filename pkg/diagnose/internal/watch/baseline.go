@@ -19,41 +19,55 @@ type baseline struct {
 // baseline returns what is known from before the fix: the old pods, and the earlier failure that took longest to occur.
 func (l *Log) baseline() baseline {
 	b := baseline{oldPods: l.podsByRevision(false)}
-	keepIfSlowest := func(failure *Failure, underOtherSpec bool) {
-		if failure.Container != "" && (b.failure == nil || failure.RunTime() > b.failure.RunTime()) {
-			b.failure = failure
-			b.failedUnderOtherSpec = underOtherSpec
-		}
-	}
 	for _, p := range b.oldPods {
 		for i := range p.Failures {
-			keepIfSlowest(&p.Failures[i], true)
+			b.keepIfSlowest(&p.Failures[i], true)
 		}
 		if p.WasLive && (l.Previous == nil || p.templateName() == l.Previous.Name) {
 			b.previousPods = append(b.previousPods, p)
 		}
 	}
 	for _, p := range l.podsByRevision(true) {
-		for i := range p.Failures {
-			if failure := &p.Failures[i]; failure.BeforeFix {
-				keepIfSlowest(failure, p.Resized)
-				b.latestTemplateFailed = b.latestTemplateFailed || (failure.Container != "" && !p.Resized)
-			}
-		}
+		b.addFailuresBeforeFix(p)
 	}
 	if l.DeletedPodFailure != nil {
-		keepIfSlowest(l.DeletedPodFailure, false)
+		b.keepIfSlowest(l.DeletedPodFailure, false)
 	}
-	for _, job := range l.Jobs {
-		if job.Failed == "" || (!job.BeforeFix && job.Revision == l.Rollout.Revision) {
+	b.addFailedJobs(l.Jobs, l.Rollout.Revision)
+	return b
+}
+
+// keepIfSlowest makes a container's failure the baseline's failure if it took longer to occur than the current one. underOtherSpec is true
+// if the spec has changed since the failure.
+func (b *baseline) keepIfSlowest(failure *Failure, underOtherSpec bool) {
+	if failure.Container != "" && (b.failure == nil || failure.RunTime() > b.failure.RunTime()) {
+		b.failure = failure
+		b.failedUnderOtherSpec = underOtherSpec
+	}
+}
+
+// addFailuresBeforeFix records the failures that p, a pod of the latest revision, had before the fix. If p was resized in place, they
+// occurred under another spec.
+func (b *baseline) addFailuresBeforeFix(p *Pod) {
+	for i := range p.Failures {
+		if failure := &p.Failures[i]; failure.BeforeFix {
+			b.keepIfSlowest(failure, p.Resized)
+			b.latestTemplateFailed = b.latestTemplateFailed || (failure.Container != "" && !p.Resized)
+		}
+	}
+}
+
+// addFailedJobs records the Jobs that failed before the fix, or with an earlier revision.
+func (b *baseline) addFailedJobs(jobs []Job, latestRevision string) {
+	for _, job := range jobs {
+		if job.Failed == "" || (!job.BeforeFix && job.Revision == latestRevision) {
 			continue
 		}
 		b.latestTemplateFailed = b.latestTemplateFailed || job.BeforeFix
-		if b.failure == nil { // its pods are gone
+		if b.failure == nil { // the Job's pods are gone, so only its own reason is known
 			b.failure = &Failure{Reason: job.Failed}
 		}
 	}
-	return b
 }
 
 // timeToFailure returns how long the container ran before its earlier failure, or 0 if no failure is known.

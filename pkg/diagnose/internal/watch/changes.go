@@ -15,8 +15,9 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/report"
 )
 
-// observeRevisions records when the latest revision was created, and which revision it replaced. That is the newest one whose pods were
-// Ready or failed, or else the direct predecessor. A revision that was superseded before it ran is not a useful baseline.
+// observeRevisions records when the latest revision was created, and which revision it replaced. That is the newest one with a Ready pod,
+// or else the newest with a failed pod, or else the direct predecessor. A revision that was superseded before it ran is not a useful
+// baseline.
 func (l *Log) observeRevisions(all []facts.Revision) {
 	l.Previous = nil
 	l.olderRevisions = nil
@@ -66,7 +67,7 @@ func (l *Log) latestChanges() ([]facts.Difference, bool) {
 		return nil, false
 	}
 	now := latest[len(latest)-1]
-	before := now.BeforeResize
+	before := now.BeforeResize // without an old pod, compare with the limits before an in-place resize
 	if len(old) > 0 {
 		before = old[len(old)-1].Containers
 	}
@@ -131,7 +132,7 @@ func (v *Verdict) limitChanges(container *Container) (memory, cpu limitChange) {
 func roundToUint(amount float64) uint64 { return uint64(min(max(amount+0.5, 0), 1<<62)) }
 
 // templateUnchanged reports whether no fix was applied: the latest template already failed before the watch, or equals its predecessor in
-// all compared fields.
+// all compared fields. It is false if the verdict is that the change made things worse.
 func (v *Verdict) templateUnchanged() bool {
 	if v.State == report.StateWorse {
 		return false

@@ -81,6 +81,7 @@ func (l *Log) countRuns() (completed, needed int) {
 	needed = 1
 	hasFailed := map[string]bool{}
 	streak := map[string]int{}
+	// A revision that has both failures and completions fails intermittently. A fix must then exceed its streak of completions by two.
 	requireLongerStreak := func(revision string) {
 		if hasFailed[revision] && streak[revision] > 0 {
 			needed = max(needed, minRunsAfterFailure, streak[revision]+2)

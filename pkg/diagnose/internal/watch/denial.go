@@ -16,19 +16,13 @@ import (
 // the other controllers only in an event.
 func (l *Log) observeDenial(s *snapshot.Snapshot, pods []corev1.Pod) {
 	l.denial = facts.Denial{}
+	// A terminating pod holds quota that it is about to free, so a rejection at that time may be temporary.
 	terminating := slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.DeletionTimestamp != nil })
 	if !l.closed && (terminating || l.LastTerminating.IsZero()) {
 		l.LastTerminating = l.Now
 	}
 	kind, names := l.podCreators(s)
-	var event *corev1.Event
-	for _, e := range s.EventsFor("FailedCreate") {
-		involved := e.InvolvedObject
-		fromCreator := involved.Kind == kind && involved.Namespace == l.Ref.Namespace && slices.Contains(names, involved.Name)
-		if fromCreator && (event == nil || facts.LastSeen(*e).After(facts.LastSeen(*event))) {
-			event = e
-		}
-	}
+	event := latestFailedCreateEvent(s, kind, l.Ref.Namespace, names)
 	message := ""
 	if kind == workload.ReplicaSet.Kind && len(names) > 0 {
 		message = replicaFailure(facts.FindNamed(s.ReplicaSets, l.Ref.Namespace, names[0]))
@@ -40,10 +34,22 @@ func (l *Log) observeDenial(s *snapshot.Snapshot, pods []corev1.Pod) {
 	}
 	l.denial = facts.ParseDenial(message)
 	l.Rollout.Refused = message
-	l.deniedAt = (time.Time{})
+	l.deniedAt = time.Time{}
 	if event != nil {
 		l.deniedAt = facts.LastSeen(*event)
 	}
+}
+
+// latestFailedCreateEvent returns the latest FailedCreate event of the named objects of a kind, or nil.
+func latestFailedCreateEvent(s *snapshot.Snapshot, kind, namespace string, names []string) (latest *corev1.Event) {
+	for _, e := range s.EventsFor("FailedCreate") {
+		involved := e.InvolvedObject
+		fromCreator := involved.Kind == kind && involved.Namespace == namespace && slices.Contains(names, involved.Name)
+		if fromCreator && (latest == nil || facts.LastSeen(*e).After(facts.LastSeen(*latest))) {
+			latest = e
+		}
+	}
+	return latest
 }
 
 // podCreators returns the kind and names of the objects that create the pods of the latest template.
@@ -58,6 +64,7 @@ func (l *Log) podCreators(s *snapshot.Snapshot) (kind string, names []string) {
 		return workload.Job.Kind, names
 	case owner.Deployment != nil:
 		all := owner.Revisions(s)
+		// The newest ReplicaSet counts only if the controller has seen the latest template, and the ReplicaSet has it.
 		observed := owner.Deployment.Status.ObservedGeneration >= owner.Meta.Generation
 		if observed && len(all) > 0 && len(facts.PodSpecDifferences(all[0].Spec, &owner.Template.Spec)) == 0 {
 			names = []string{all[0].Name}
@@ -105,7 +112,8 @@ func (v *Verdict) failIfDenied() bool {
 	return v.Final
 }
 
-// canCauseDenial reports whether the changed field can be the reason why a policy rejects the new pods.
+// canCauseDenial reports whether the changed field can be the reason why a policy rejects the new pods. A resource can if the rejection is
+// about resources. Any other field can, unless changed resources already explain the rejection.
 func (s symptom) canCauseDenial(d facts.Difference) bool {
 	if d.Kind == facts.ResourcesDifference {
 		return s.log.denial.ConcernsResources()

@@ -91,7 +91,7 @@ func (v *Verdict) unmeasuredMetric() string {
 }
 
 // fixedConfidence returns the confidence of a "fixed" verdict. Only completion proves a fix, because a service may not have seen its
-// highest load.
+// highest load. The confidence is lowest if a container has neither history nor counters in any replica.
 func (v *Verdict) fixedConfidence() report.Confidence {
 	runs := v.runs()
 	lacksCounters := func(r run) bool {
@@ -180,18 +180,25 @@ func (v *Verdict) Describe(d *check.Draft) {
 		last := slices.Concat(v.unmeasuredFigure(), v.timeFigure())
 		d.Figures = slices.Concat(first, v.usageFigures(all, report.MaxFigures-len(first)-len(last)), last)
 	}
-	if i := slices.IndexFunc(all, func(container report.WatchedContainer) bool { return container.Samples > 0 }); i >= 0 && IsVerdictFinding(d.Finding) {
-		from := map[Source]string{FromCgroup: "cgroup files", FromKubelet: "kubelet counters", FromMetrics: "the Metrics API"}[Source(all[i].Source)]
-		d.Proof = fmt.Sprintf("%s of %s, pod status", check.Plural(all[i].Samples, "sample"), from)
-	} else if IsVerdictFinding(d.Finding) {
-		d.Proof = "pod status"
+	if IsVerdictFinding(d.Finding) {
+		d.Proof = verdictSourcesText(v, all)
 	}
-	if len(v.logged) > 0 && IsVerdictFinding(d.Finding) {
-		d.Proof = "container log"
+}
+
+// verdictSourcesText names the data that a verdict is based on, such as "12 samples of cgroup files, pod status".
+func verdictSourcesText(v *Verdict, containers []report.WatchedContainer) string {
+	text := "pod status"
+	if i := slices.IndexFunc(containers, func(container report.WatchedContainer) bool { return container.Samples > 0 }); i >= 0 {
+		names := map[Source]string{FromCgroup: "cgroup files", FromKubelet: "kubelet counters", FromMetrics: "the Metrics API"}
+		text = fmt.Sprintf("%s of %s, pod status", check.Plural(containers[i].Samples, "sample"), names[Source(containers[i].Source)])
 	}
-	if v.HistorySpan > 0 && IsVerdictFinding(d.Finding) {
-		d.Proof += ", Prometheus"
+	if len(v.logged) > 0 {
+		text = "container log"
 	}
+	if v.HistorySpan > 0 {
+		text += ", Prometheus"
+	}
+	return text
 }
 
 // showDenial replaces the draft's message with the policy's own text, which lacks the prefixes of the controller and the API server.
@@ -226,32 +233,16 @@ func (v *Verdict) unmeasuredFigure() []report.Figure {
 // then those that use the most memory.
 func (v *Verdict) usageFigures(all []report.WatchedContainer, rows int) []report.Figure {
 	const maxContainers = 2
-	changedFirst := func(container report.WatchedContainer) int {
-		if slices.ContainsFunc(v.changes, func(d facts.Difference) bool { return d.Container == container.Name }) {
-			return 0
-		}
-		return 1
-	}
-	measured := slices.DeleteFunc(slices.Clone(all), func(container report.WatchedContainer) bool { return container.PeakBytes == nil })
-	slices.SortStableFunc(measured, func(left, right report.WatchedContainer) int {
-		return cmp.Or(changedFirst(left)-changedFirst(right), cmp.Compare(*right.PeakBytes, *left.PeakBytes))
-	})
+	measured := measuredContainersInOrder(all, v.changes)
 	var figures []report.Figure
 	var cpu []string
 	for _, container := range measured[:min(len(measured), maxContainers)] {
-		f := report.Figure{Name: "peak", Text: memsize.FormatSize(*container.PeakBytes) + ", no limit"}
 		suffix := ""
 		if len(all) > 1 {
 			suffix = " in " + container.Name
 		}
-		if container.LimitBytes > 0 {
-			f.Share = new(min(float64(*container.PeakBytes)/float64(container.LimitBytes), 1))
-			f.Text = memsize.FormatSize(*container.PeakBytes) + " of a " + memsize.Quantity(container.LimitBytes).String() + " limit"
-		}
 		memory, cpuLimit := v.limitChanges(&Container{Name: container.Name, MemoryLimit: container.LimitBytes})
-		if comparison := timesOldLimit(float64(*container.PeakBytes), memory); comparison != "" && container.LimitBytes > 0 {
-			f.Text = memsize.FormatSize(*container.PeakBytes) + comparison
-		}
+		f := peakMemoryFigure(*container.PeakBytes, container.LimitBytes, memory)
 		f.Text += suffix
 		f.Wide = v.RaisedCPU() && !memory.raised()
 		figures = append(figures, f)
@@ -260,6 +251,7 @@ func (v *Verdict) usageFigures(all []report.WatchedContainer, rows int) []report
 		}
 	}
 	if len(cpu) > 0 {
+		// If the fix raised a CPU limit, the CPU row comes first. Otherwise it comes last, and only with -o wide.
 		position := len(figures)
 		if v.RaisedCPU() {
 			position = 0
@@ -267,6 +259,37 @@ func (v *Verdict) usageFigures(all []report.WatchedContainer, rows int) []report
 		figures = slices.Insert(figures, position, report.Figure{Name: "cpu", Text: "up to " + check.Join(cpu), Wide: !v.RaisedCPU()})
 	}
 	return figures[:min(len(figures), rows)]
+}
+
+// measuredContainersInOrder returns the containers whose memory peak is known. Those with a changed field come first, and then those with
+// the highest peak.
+func measuredContainersInOrder(all []report.WatchedContainer, changes []facts.Difference) []report.WatchedContainer {
+	changedFirst := func(container report.WatchedContainer) int {
+		if slices.ContainsFunc(changes, func(d facts.Difference) bool { return d.Container == container.Name }) {
+			return 0
+		}
+		return 1
+	}
+	measured := slices.DeleteFunc(slices.Clone(all), func(container report.WatchedContainer) bool { return container.PeakBytes == nil })
+	slices.SortStableFunc(measured, func(left, right report.WatchedContainer) int {
+		return cmp.Or(changedFirst(left)-changedFirst(right), cmp.Compare(*right.PeakBytes, *left.PeakBytes))
+	})
+	return measured
+}
+
+// peakMemoryFigure returns a row that compares a container's peak memory usage with its limit, or with its old limit if the peak exceeds
+// that. A limit of 0 means unlimited.
+func peakMemoryFigure(peak, limit uint64, memory limitChange) report.Figure {
+	f := report.Figure{Name: "peak", Text: memsize.FormatSize(peak) + ", no limit"}
+	if limit == 0 {
+		return f
+	}
+	f.Share = new(min(float64(peak)/float64(limit), 1))
+	f.Text = memsize.FormatSize(peak) + " of a " + memsize.Quantity(limit).String() + " limit"
+	if comparison := timesOldLimit(float64(peak), memory); comparison != "" {
+		f.Text = memsize.FormatSize(peak) + comparison
+	}
+	return f
 }
 
 // timeFigure returns the "watched" row, which shows the time that the verdict covers. It is nil for batch work and before the rollout is

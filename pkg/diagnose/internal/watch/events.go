@@ -15,7 +15,8 @@ import (
 	"github.com/noderes/kubectl-noderes/pkg/snapshot"
 )
 
-// observeEvents records the time to failure of deleted pods. Their Started events outlive them by an hour, and count the restarts.
+// observeEvents records the time to failure of the workload's deleted pods. It uses their Started events, which count the restarts and
+// remain for an hour after a pod is gone. It skips pods whose containers were restarted for a harmless reason.
 func (l *Log) observeEvents(s *snapshot.Snapshot) {
 	harmless := map[types.UID]bool{}
 	for _, e := range s.EventsFor("SandboxChanged", "Killing") {
@@ -42,9 +43,9 @@ func isHarmlessStop(e corev1.Event) bool {
 	return slices.Contains([]report.Reason{"DefinitionChanged", "ResizeRestart", "SandboxChanged"}, m.Reason)
 }
 
-// longestMeanRun returns the longest mean run time that the container's Started events show. An empty container name matches all
-// containers. Events are used because the pod's status has only the last run, and so that the result matches that of [Log.observeEvents]
-// after a fix has replaced the pod.
+// longestMeanRun returns the longest mean run time that the container's Started events show, or 0 if a restart was harmless. An empty
+// container name matches all containers. It uses events because the pod's status has only the last run, and because [Log.observeEvents]
+// uses them after a fix has replaced the pod.
 func longestMeanRun(pod *facts.Pod, container string) time.Duration {
 	if slices.ContainsFunc(pod.PodEvents("SandboxChanged", "Killing"), isHarmlessStop) {
 		return 0
@@ -82,6 +83,7 @@ func meanRun(started *corev1.Event) (time.Duration, bool) {
 		return 0, false
 	}
 	total := facts.LastSeen(*started).Sub(facts.FirstSeen(*started))
+	// The kubelet resets the back-off after a long run, so subtract it only if the starts are close together.
 	if total/restarts < backOffReset+maxBackOff {
 		delay := firstBackOff
 		for range restarts - 1 { // the first restart is immediate

@@ -27,8 +27,11 @@ func (l *Log) DowngradePastFailures(pod *facts.Pod, findings []check.Finding) []
 			continue
 		}
 		container := cmp.Or(p.Container(f.Subject.Container), &Container{})
+		// An earlier exit of the container does not show when a single process was killed.
 		earlierExit := !f.Code.Has(report.ChildProcess) && slices.ContainsFunc(p.Failures, sameContainer)
-		if container.Kills <= container.KillsBefore && (container.Kills > 0 || earlierExit) {
+		killedSinceFix := container.Kills > container.KillsBefore
+		failedBeforeFix := container.Kills > 0 || earlierExit
+		if !killedSinceFix && failedBeforeFix {
 			findings[i].Severity = report.Info
 			findings[i].Past = true
 			findings[i].Remedies = nil
@@ -70,7 +73,7 @@ func (v *Verdict) PodsToExplain(limit int) []*Pod {
 	slices.SortStableFunc(pods, func(left, right *Pod) int { return cmp.Compare(peak(right), peak(left)) })
 	switch {
 	case v.failed():
-		pods = nil
+		pods = nil // only the pod that decided the verdict is explained
 	case v.Reason == RolloutIncomplete && v.Final && v.log.RolledOut.IsZero():
 		pods = slices.DeleteFunc(slices.Clone(v.before.oldPods), func(p *Pod) bool { return !p.Live })
 		slices.SortStableFunc(pods, func(left, right *Pod) int { return len(right.Failures) - len(left.Failures) })
@@ -88,7 +91,7 @@ func (v *Verdict) ApplyFindings(pod *facts.Pod, findings []check.Finding) bool {
 	if v.Reason == NotSynced {
 		return false
 	}
-	if v.failed() {
+	if v.failed() { // the findings can then only explain the known failure
 		if p == v.Pod {
 			v.explainFailure(pod, findings)
 		}
@@ -101,19 +104,11 @@ func (v *Verdict) ApplyFindings(pod *facts.Pod, findings []check.Finding) bool {
 	if starting || leftOver {
 		return false
 	}
-	if i < 0 {
+	if i < 0 { // no finding shows a problem, but the log still may
 		return p.Revision == v.log.Rollout.Revision && v.failIfOutOfMemoryLogged(pod, p)
 	}
 	f := findings[i]
-	reason := FindingRemains
-	switch {
-	case f.Code.Has(report.Throttling):
-		reason = Throttled
-	case f.Code == report.MemoryReclaimThrash:
-		reason = Thrashing
-	case f.Code.Has(report.ChildProcess):
-		reason = ProcessOOMKilled
-	}
+	reason := verdictReasonOf(f)
 	container := p.Container(f.Subject.Container)
 	if p.Revision != v.log.Rollout.Revision || reason == FindingRemains {
 		container = nil // the finding cannot be attributed to a changed limit
@@ -125,6 +120,19 @@ func (v *Verdict) ApplyFindings(pod *facts.Pod, findings []check.Finding) bool {
 		v.failIfOutOfMemoryLogged(pod, p) // a logged out-of-memory error can link the finding to a lowered memory limit
 	}
 	return true
+}
+
+// verdictReasonOf returns the reason of a verdict that fails because of the finding f.
+func verdictReasonOf(f check.Finding) report.Reason {
+	switch {
+	case f.Code.Has(report.Throttling):
+		return Throttled
+	case f.Code == report.MemoryReclaimThrash:
+		return Thrashing
+	case f.Code.Has(report.ChildProcess):
+		return ProcessOOMKilled
+	}
+	return FindingRemains
 }
 
 // AddFinding appends the watch's own finding to the findings of the rules, unless one of them already explains the failure. pod may be nil.
@@ -140,18 +148,24 @@ func (v *Verdict) AddFinding(pod *facts.Pod, findings []check.Finding) []check.F
 	case v.Reason == MemoryLeak:
 		return v.addLeakFinding(pod, findings)
 	case pod != nil && v.onlySamplesShowThrottling(findings):
-		container := profile.ForContainerName(pod, v.Container.Name).Container
-		wall := time.Duration(min(v.contention.WallUsec, 1<<50)) * time.Microsecond
-		quota := cputime.QuotaFor(pod, container.Resources.Limits.Cpu().AsApproximateFloat64())
-		m := cputime.NewMeasurement(cputime.Sample, v.contention.counterDelta, wall, quota, v.evidence()...)
-		if wall == 0 {
-			m.Window = cputime.Lifetime
-		}
-		return append(findings, cpulimit.Finding(pod, m.WithContainer(pod, cputime.Container{Container: container})))
+		return append(findings, sampledThrottlingFinding(v, pod))
 	case explained:
 		return findings
 	}
 	return append(findings, v.unexplainedFinding(pod))
+}
+
+// sampledThrottlingFinding returns a finding for the CPU throttling that the watch measured in the verdict's container.
+func sampledThrottlingFinding(v *Verdict, pod *facts.Pod) check.Finding {
+	const maxWallUsec = 1 << 50 // keeps the duration from overflowing
+	container := profile.ForContainerName(pod, v.Container.Name).Container
+	wall := time.Duration(min(v.contention.WallUsec, maxWallUsec)) * time.Microsecond
+	quota := cputime.QuotaFor(pod, container.Resources.Limits.Cpu().AsApproximateFloat64())
+	m := cputime.NewMeasurement(cputime.Sample, v.contention.counterDelta, wall, quota, v.evidence()...)
+	if wall == 0 { // counters from history have no sample interval
+		m.Window = cputime.Lifetime
+	}
+	return cpulimit.Finding(pod, m.WithContainer(pod, cputime.Container{Container: container}))
 }
 
 // onlySamplesShowThrottling reports whether the watch measured throttling that no rule reports.
@@ -185,16 +199,7 @@ func (v *Verdict) newFinding(code report.Code, confidence report.Confidence) che
 // unexplainedFinding returns a finding for a failure that the watch saw and the rules do not, for example because the pod is gone. pod may
 // be nil.
 func (v *Verdict) unexplainedFinding(pod *facts.Pod) check.Finding {
-	codes := map[report.Reason]report.Code{OOMKilled: report.OOMCauseUnproven, ProcessOOMKilled: report.OOMVictimChild, Thrashing: report.MemoryReclaimThrash,
-		NotReady: report.ProbeFailing, RolloutStuck: report.PodNotCreated, Throttled: report.CPUQuotaThrottled, OutOfMemoryLogged: report.ProgramLackedMemory}
-	code := cmp.Or(codes[v.Reason], report.ContainerRestarted)
-	if v.Reason == RolloutStuck && v.Pod != nil {
-		code = report.ContainerNotCreated
-		if v.Pod.Ran {
-			code = codes[NotReady]
-		}
-	}
-	f := v.newFinding(code, report.Likely)
+	f := v.newFinding(findingCodeOfFailure(v.Reason, v.Pod), report.Likely)
 	toDescribe := change.Object{APIVersion: "v1", Kind: "Pod", Namespace: v.log.Ref.Namespace, Name: f.Subject.Name}
 	if pod == nil && v.log.Workload != nil {
 		toDescribe = v.log.Workload.Object
@@ -216,6 +221,19 @@ func (v *Verdict) unexplainedFinding(pod *facts.Pod) check.Finding {
 	return f
 }
 
+// findingCodeOfFailure returns the finding code for the reason of a failed verdict. p is the failing pod, or nil.
+func findingCodeOfFailure(reason report.Reason, p *Pod) report.Code {
+	if reason == RolloutStuck && p != nil {
+		if p.Ran {
+			return report.ProbeFailing
+		}
+		return report.ContainerNotCreated
+	}
+	codes := map[report.Reason]report.Code{OOMKilled: report.OOMCauseUnproven, ProcessOOMKilled: report.OOMVictimChild, Thrashing: report.MemoryReclaimThrash,
+		NotReady: report.ProbeFailing, RolloutStuck: report.PodNotCreated, Throttled: report.CPUQuotaThrottled, OutOfMemoryLogged: report.ProgramLackedMemory}
+	return cmp.Or(codes[reason], report.ContainerRestarted)
+}
+
 // addLeakFinding appends a memory leak finding. It takes over those fixes of the container's other memory findings that bound the growth,
 // and drops those that change the limit again.
 func (v *Verdict) addLeakFinding(pod *facts.Pod, findings []check.Finding) []check.Finding {
@@ -230,9 +248,7 @@ func (v *Verdict) addLeakFinding(pod *facts.Pod, findings []check.Finding) []che
 		}
 		f.Explains = append(f.Explains, other.Code)
 		findings[i].Remedies = nil
-		f.Remedies = append(f.Remedies, slices.DeleteFunc(slices.Clone(other.Remedies), func(r check.Remedy) bool {
-			return len(r.Settings)+len(r.Steps.Edits()) == 0 || slices.ContainsFunc(r.Steps.Edits(), func(e change.Edit) bool { return e.Touches("limits") })
-		})...)
+		f.Remedies = append(f.Remedies, slices.DeleteFunc(slices.Clone(other.Remedies), cannotBoundGrowth)...)
 	}
 	tool := "a heap profiler"
 	if pod != nil {
@@ -240,6 +256,13 @@ func (v *Verdict) addLeakFinding(pod *facts.Pod, findings []check.Finding) []che
 	}
 	f.Remedies = append(f.Remedies, check.Remedy{Summary: fmt.Sprintf("Find what grows, with %s. A higher limit only delays the kill.", tool),
 		Effect: "If the program is still loading a data set of a fixed size, the limit has to hold that instead."})
+	// The leak finding replaces the container's finding with the same code, and so must not be listed as its cause.
 	f.Explains = slices.DeleteFunc(f.Explains, func(code report.Code) bool { return code == f.Code })
 	return append(slices.DeleteFunc(findings, func(other check.Finding) bool { return other.Code == f.Code && other.Subject == f.Subject }), f)
+}
+
+// cannotBoundGrowth reports whether a fix is useless against a memory leak, because it changes nothing or it changes a limit.
+func cannotBoundGrowth(r check.Remedy) bool {
+	changesNothing := len(r.Settings)+len(r.Steps.Edits()) == 0
+	return changesNothing || slices.ContainsFunc(r.Steps.Edits(), func(e change.Edit) bool { return e.Touches("limits") })
 }

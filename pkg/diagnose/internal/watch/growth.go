@@ -53,6 +53,7 @@ func growthOf(series []Sample, limit uint64, memorySuspected bool) Growth {
 		high[i] = float64(slices.MaxFunc(part, byUsage).Held)
 		begins[i] = part[0].At
 	}
+	// rate returns how fast the lowest usage grew from quarter i-1 to quarter i, in bytes per second.
 	rate := func(i int) float64 { return (low[i] - low[i-1]) / max(begins[i].Sub(begins[i-1]).Seconds(), 1) }
 	g := Growth{Trend: Flat, Now: series[n-1].Held, Span: series[n-1].At.Sub(series[0].At)}
 	minGrowth := float64(noticeableGrowth)
@@ -61,6 +62,7 @@ func growthOf(series []Sample, limit uint64, memorySuspected bool) Growth {
 		minGrowth = slightGrowth
 		horizon = 7 * day
 	}
+	// Recent growth is the rise of the lowest usage in the last quarter, or of the latest sample above the third quarter's peak.
 	recentGrowth := max(low[3]-low[2], float64(g.Now)-high[2])
 	const minPace = 0.6 // of the previous quarter's rate
 	keepsPace := rate(1) > 0 && rate(2) > 0 && rate(3) >= minPace*rate(2)
@@ -68,24 +70,29 @@ func growthOf(series []Sample, limit uint64, memorySuspected bool) Growth {
 	case keepsPace && low[3]-low[2] >= minGrowth:
 		g.Trend = Steady
 		g.PerSecond = rate(3)
-		if growthPaused(series[n-max(n/8, 2):], g.PerSecond) {
+		if lastEighth := series[n-max(n/8, 2):]; growthPaused(lastEighth, g.PerSecond) {
 			g.Trend = Rising
 		}
-	case recentGrowth > max(noticeableGrowth, jitter(series[n/quarters:])):
+	case recentGrowth > max(noticeableGrowth, jitter(series[n/quarters:])): // uneven growth must exceed the noise
 		g.Trend = Rising
 		g.PerSecond = recentGrowth / max(begins[3].Sub(begins[2]).Seconds(), 1)
 	default:
 		return g
 	}
-	secondsLeft := float64(g.Now) / g.PerSecond // without a limit, the time to double
-	if limit > 0 {
-		secondsLeft = float64(limit-min(limit, g.Now)) / g.PerSecond
-	}
+	secondsLeft := g.secondsUntil(limit)
 	if secondsLeft > horizon.Seconds() {
 		return Growth{Trend: Flat, Now: g.Now, Span: g.Span}
 	}
 	g.Left = time.Duration(secondsLeft * float64(time.Second))
 	return g
+}
+
+// secondsUntil returns the time until usage reaches the limit at the current rate. If limit is 0, it returns the time until usage doubles.
+func (g Growth) secondsUntil(limit uint64) float64 {
+	if limit == 0 {
+		return float64(g.Now) / g.PerSecond
+	}
+	return float64(limit-min(limit, g.Now)) / g.PerSecond
 }
 
 func byUsage(left, right Sample) int { return cmp.Compare(left.Held, right.Held) }

@@ -43,7 +43,7 @@ func (l *Log) AddHistory(h *prometheus.History) {
 		for _, container := range h.Containers(name) {
 			until := l.Now
 			if i >= 0 {
-				until = l.Pods[i].Created // a StatefulSet reuses names
+				until = l.Pods[i].Created // a StatefulSet reuses names, so earlier kills are those of a deleted pod
 				ctr := l.Pods[i].Container(container)
 				if running := ctr != nil && l.Pods[i].Live && !ctr.Init; running && !h.Unasked {
 					ctr.addHistory(h, name, l.Now, l.Pods[i].Resized)
@@ -97,31 +97,38 @@ func (c *Container) addHistory(h *prometheus.History, pod types.NamespacedName, 
 		return
 	}
 	points := lives[len(lives)-1].Points
-	next := now
+	// Go back from the newest point for as long as the points belong to the current run, without a gap.
+	earliest := now
 	first := len(points)
 	continuesRun := func(at time.Time) bool {
-		return at.After(c.Started) && next.Sub(at) <= h.Silence() && hadCurrentLimits(at)
+		return at.After(c.Started) && earliest.Sub(at) <= h.Silence() && hadCurrentLimits(at)
 	}
 	for first > 0 && continuesRun(points[first-1].At()) {
 		first--
-		next = points[first].At()
+		earliest = points[first].At()
 	}
 	if first == len(points) {
 		return
 	}
 	from := c.Started
 	if resized {
-		from = next
+		from = earliest
 	}
-	const maxBytes = 1 << 60 // these bounds keep untrusted values from overflowing
-	const maxCount = 1 << 40
-	var series Container
+	const maxBytes = 1 << 60 // keeps untrusted values from overflowing
+	var series Container     // only used for addSample, which thins out the samples
 	for _, p := range points[first:] {
 		held := uint64(min(max(p.Value, 0), maxBytes))
 		series.addSample(Sample{At: p.At().UTC(), Held: held})
 		c.Peak = max(c.Peak, held)
 	}
 	c.Stored = &StoredUsage{Memory: series.Samples}
+	c.addStoredCounters(h, pod, from)
+}
+
+// addStoredCounters adds the container's CFS periods and OOM kills after from, as Prometheus has them. It skips the periods of the
+// container's start. c.Stored must be set.
+func (c *Container) addStoredCounters(h *prometheus.History, pod types.NamespacedName, from time.Time) {
+	const maxCount = 1 << 40 // keeps untrusted values from overflowing
 	for _, share := range h.Throttled(pod, c.Name) {
 		if !share.Starting && share.From.After(from) {
 			c.Stored.Periods += int64(min(share.Whole, maxCount))

@@ -170,8 +170,8 @@ func Read(s *snapshot.Snapshot, ref workload.Ref) (*Log, error) {
 	var found *Log
 	for first := true; ; first = false {
 		l := &Log{Ref: ref, closed: true}
-		switch err := cmp.Or(err, records.Decode(l)); {
-		case errors.Is(err, io.EOF) && !first:
+		switch err := cmp.Or(err, records.Decode(l)); { // an error from reading the file takes precedence
+		case errors.Is(err, io.EOF) && !first: // a file without any record is invalid
 			return found, nil
 		case err != nil || max(len(l.Pods), len(l.Jobs)) > maxPods:
 			return nil, fmt.Errorf("%s is not the record of a watch", workload.WatchFile)
@@ -200,6 +200,7 @@ func (l *Log) Observe(s *snapshot.Snapshot, owner *facts.Workload, pods []corev1
 		before := l.Rollout
 		uid = pods[0].UID
 		l.Rollout = facts.RolloutOfPod(&pods[0])
+		// The rollout of a single pod is its resize. It counts as in progress if it is incomplete now, or was at the previous reading.
 		l.resizing = before.Updated < before.Wanted || l.Rollout.Updated == 0
 	}
 	now := s.Manifest().CapturedAt
@@ -220,15 +221,16 @@ func (l *Log) Observe(s *snapshot.Snapshot, owner *facts.Workload, pods []corev1
 	}
 	newRevision := l.Rollout.Revision != "" && l.Rollout.Revision != l.Revision
 	newResize := l.Ref.IsPod() && l.Rollout.Updated == 0 && !l.RolledOut.IsZero()
-	if newRevision || newResize {
+	newRollout := newRevision || newResize
+	if newRollout {
 		l.Revision = l.Rollout.Revision
 		l.RolledOut = time.Time{}
 	}
 	l.observeJobs(l.Rollout.Runs, first)
 	l.observePods(pods)
-	if (newRevision || newResize) && !first {
+	if newRollout && !first {
 		l.beginRollout()
-		l.Synced = l.SyncTimeout > 0
+		l.Synced = l.SyncTimeout > 0 // if a GitOps sync was expected, this is it
 	}
 	l.observeProgress(pods)
 	if owner != nil {
@@ -271,6 +273,7 @@ func (l *Log) observeVanished(pods []corev1.Pod) {
 		return
 	}
 	live := slices.DeleteFunc(l.podsByRevision(true), func(p *Pod) bool { return !p.Live })
+	// A scale-down explains as many missing pods as exceed the wanted replicas.
 	surplus := len(live) - int(l.Rollout.Wanted)
 	exists := make(map[types.UID]bool, len(pods))
 	for i := range pods {
@@ -297,7 +300,7 @@ func (l *Log) findOrAddPod(pod *corev1.Pod) *Pod {
 		p.Template = l.Ref.Name + "-" + pod.Labels[appsv1.ControllerRevisionHashLabelKey]
 	}
 	if l.Workload != nil && l.Workload.LimitsPredate(pod) {
-		p.Revision = "earlier"
+		p.Revision = "earlier" // matches no real revision, so the pod counts as an old one
 	}
 	l.Pods = append(l.Pods, p)
 	return &l.Pods[len(l.Pods)-1]

@@ -90,8 +90,8 @@ func addVerifyCommands(pod *facts.Pod, findings []check.Finding, failsAfter func
 	}
 }
 
-// whenToVerify returns advice to run the verify command later instead of watching for a long time, because the time since the rollout
-// counts. It returns "" for a short watch, batch work or a single pod.
+// whenToVerify returns advice to run the verify command some time after the rollout. That avoids a long watch, because the time since the
+// rollout counts as watched. It returns "" for a short watch, batch work or a single pod.
 func whenToVerify(ref workload.Ref, pod *facts.Pod, needed time.Duration) string {
 	endsByItself := ref.Kind.Group == workload.Job.Group || facts.RolloutOfPod(pod.Object).Batch
 	if needed <= LongestWatchTime || endsByItself || ref.IsPod() {
@@ -120,11 +120,16 @@ func timeToFailure(podFacts *facts.Pod, container string, h *prometheus.History)
 	if h == nil {
 		return longest
 	}
-	peers, err := regexp.Compile("^(?:" + workload.PeerNames(&podFacts.Object.ObjectMeta) + ")$")
-	for _, pod := range h.Pods() {
-		replica := pod.Name == podFacts.Object.Name || (err == nil && peers.MatchString(pod.Name))
-		if pod.Namespace == podFacts.Object.Namespace && replica {
-			for _, kill := range oomKillsInHistory(h, pod, container, h.Until) {
+	return max(longest, longestRunBeforeOOMKill(h, podFacts.Object, container))
+}
+
+// longestRunBeforeOOMKill returns the longest time that a container ran before an OOM kill in the history of the pod or its replicas.
+func longestRunBeforeOOMKill(h *prometheus.History, pod *corev1.Pod, container string) (longest time.Duration) {
+	peers, err := regexp.Compile("^(?:" + workload.PeerNames(&pod.ObjectMeta) + ")$")
+	for _, other := range h.Pods() {
+		replica := other.Name == pod.Name || (err == nil && peers.MatchString(other.Name))
+		if other.Namespace == pod.Namespace && replica {
+			for _, kill := range oomKillsInHistory(h, other, container, h.Until) {
 				longest = max(longest, kill.RunTime())
 			}
 		}
@@ -149,11 +154,12 @@ func objectToVerify(pod *facts.Pod, r check.Remedy) (workload.Ref, bool) {
 		}
 		return workload.Ref{Kind: kind, Namespace: o.Namespace, Name: o.Name}
 	}
+	// If the fix copies an object or resizes a pod in place, watch the object that it creates or edits.
 	edits := r.Steps.Edits()
 	if i := slices.IndexFunc(edits, func(e change.Edit) bool { return e.CopyOf != "" || e.Subresource == "resize" }); i >= 0 {
 		return refOf(edits[i].Object), true
 	}
-	if owner == nil {
+	if owner == nil { // only a pod without a controller keeps its name
 		return ref, len(r.Settings) > 0 && metav1.GetControllerOfNoCopy(pod.Object) == nil
 	}
 	sizesPods := func(e change.Edit) bool { return e.Object == owner.Object || e.Kind == "VerticalPodAutoscaler" }

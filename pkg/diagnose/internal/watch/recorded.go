@@ -58,20 +58,28 @@ func (l *Log) AddRuns(all []runs.Run) {
 		if container == nil {
 			continue
 		}
-		container.Peak = max(container.Peak, r.Peak)
-		container.FinalPeak = r.Exact
-		var samples []Sample
-		for _, s := range r.Samples {
-			container.Cache = max(container.Cache, s.Total-min(s.Total, s.Held))
-			sample := Sample{At: r.Started.Add(r.Age(s)), Source: FromCgroup, Held: s.Held, Total: s.Total}
-			if c := s.CPU; c != nil {
-				sample.setCounters(cgroup.CPUCounters{Periods: c.Periods, Throttled: c.Throttled, ThrottledUsec: c.ThrottledUsec, UsageUsec: c.UsageUsec, HasBandwidth: c.Periods > 0, HasUsage: true}, s.Millis+1)
-			}
-			samples = append(samples, sample)
+		container.addRecordedRun(r)
+	}
+}
+
+// addRecordedRun adds the peak and page cache of a recorded run to the container. The run's samples replace the container's if there are
+// more of them.
+func (c *Container) addRecordedRun(r *runs.Run) {
+	c.Peak = max(c.Peak, r.Peak)
+	c.FinalPeak = r.Exact
+	var samples []Sample
+	for _, s := range r.Samples {
+		c.Cache = max(c.Cache, s.Total-min(s.Total, s.Held))
+		sample := Sample{At: r.Started.Add(r.Age(s)), Source: FromCgroup, Held: s.Held, Total: s.Total}
+		if cpu := s.CPU; cpu != nil {
+			counters := cgroup.CPUCounters{Periods: cpu.Periods, Throttled: cpu.Throttled, ThrottledUsec: cpu.ThrottledUsec,
+				UsageUsec: cpu.UsageUsec, HasBandwidth: cpu.Periods > 0, HasUsage: true}
+			sample.setCounters(counters, s.Millis+1) // a time of 0 would mean that the sample has no counters
 		}
-		if len(samples) > len(container.Samples) {
-			container.Samples = samples
-		}
+		samples = append(samples, sample)
+	}
+	if len(samples) > len(c.Samples) {
+		c.Samples = samples
 	}
 }
 
@@ -89,10 +97,11 @@ func Readings(s *snapshot.Snapshot, pods []corev1.Pod) []runs.Reading {
 			reading := runs.Reading{ContainerID: cgroup.ContainerID(container.Status.ContainerID), At: pod.At, Peak: r.peak, Processes: profile.ProcessesToRecord(pod, container),
 				Source: map[Source]runs.Source{FromCgroup: runs.FromExec, FromKubelet: runs.FromKubelet, FromMetrics: runs.FromMetrics}[r.Source],
 				Sample: runs.Sample{Held: r.Held, Total: r.Total}}
-			if r.Millis != 0 {
+			hasCounters := r.Millis != 0
+			if hasCounters {
 				reading.CPU = &runs.CPU{UsageUsec: r.UsageUsec, Periods: r.Periods, Throttled: r.Throttled, ThrottledUsec: r.ThrottledUsec}
 			}
-			if r.Source == FromKubelet && r.Millis != 0 { // the kubelet serves cached stats, so use their own timestamp
+			if r.Source == FromKubelet && hasCounters { // the kubelet serves cached stats, so use their own timestamp
 				reading.At = time.UnixMilli(r.Millis)
 			}
 			out = append(out, reading)

@@ -60,10 +60,10 @@ func (l *Log) progressScore() int {
 
 // observeProgress records when the rollout last advanced. At the first reading, it takes that time from the timestamps of the new pods.
 func (l *Log) observeProgress(pods []corev1.Pod) {
-	if n := l.progressScore(); !l.RolloutStarted.IsZero() {
-		if n > l.Progress {
+	if firstReading := l.RolloutStarted.IsZero(); !firstReading {
+		if score := l.progressScore(); score > l.Progress {
 			l.Progressed = l.Now
-			l.Progress = n
+			l.Progress = score
 		}
 		return
 	}
@@ -111,7 +111,7 @@ func (v *Verdict) judgeRollout() {
 	stalled := l.Now.Sub(l.Progressed)
 	deadline := max(defaultProgressDeadline, l.RolloutTimeout)
 	if r.ProgressDeadline > 0 {
-		deadline = r.ProgressDeadline + grace
+		deadline = r.ProgressDeadline + grace // give the controller time to report the deadline itself
 	}
 	timedOut := waited >= l.MaxRolloutWait()
 	blocker := l.blockingPod()
@@ -123,10 +123,10 @@ func (v *Verdict) judgeRollout() {
 	hasError := r.Refused != "" || (blocker != nil && blocker.Waiting != "")
 	noneReady := !slices.ContainsFunc(l.podsByRevision(true), (*Pod).wasServing)
 	neverStarted := timedOut && noneReady && stalled >= l.RolloutTimeout/2
-	switch {
-	case r.Failed != "", hasError && (neverStarted || stalled >= deadline):
-		v.fail(RolloutStuck, blocker, nil)
-	case blocker != nil && !blocker.Initializing && stalled >= deadline:
+	pastDeadline := stalled >= deadline
+	stuckOnError := hasError && (neverStarted || pastDeadline)
+	stuckOnPod := blocker != nil && !blocker.Initializing && pastDeadline
+	if r.Failed != "" || stuckOnError || stuckOnPod {
 		v.fail(RolloutStuck, blocker, nil)
 	}
 }

@@ -96,7 +96,7 @@ func (l *Log) samplePod(p *Pod, pod *facts.Pod) {
 		r := readUsage(pod, container, m)
 		firstReading := len(entry.Samples) == 0 && entry.Kills == 0
 		if firstReading && p.Resized && entry.Started.Before(l.Started) {
-			entry.KillsBefore = r.kills
+			entry.KillsBefore = r.kills // the counter survives a resize, so these kills count as from before the fix
 		}
 		entry.Kills = max(entry.Kills, r.kills)
 		entry.Cache = max(entry.Cache, r.Total-min(r.Total, r.Held))
@@ -109,8 +109,8 @@ func (l *Log) samplePod(p *Pod, pod *facts.Pod) {
 	}
 }
 
-// RecordMemoryCeiling records the configured heap or cache size of a container that seems to leak, for all replicas. The snapshot must have
-// the container's command line.
+// RecordMemoryCeiling records the configured heap or cache size of a container that seems to leak, because a program grows up to that size
+// by design. It does so for each replica whose limit is above that size. The snapshot must have the container's command line.
 func (l *Log) RecordMemoryCeiling(s *snapshot.Snapshot) {
 	v := l.Judge()
 	pods, _ := s.Pods()
@@ -155,6 +155,7 @@ func readUsage(pod *facts.Pod, container facts.Container, m inuse.Memory) readin
 	r.Source = FromKubelet
 	r.setCounters(counters.CPUStat(), max(counters.At.UnixMilli(), 0))
 	r.StalledUsec, _ = kubeletstats.Usec(counters.MemoryWaiting)
+	// The kubelet's peak includes page cache, so subtract the current cache.
 	peak, _ := kubeletstats.Whole(counters.Peak)
 	pageCache := r.Total - min(r.Total, r.Held)
 	r.peak = peak - min(peak, pageCache)

@@ -39,12 +39,19 @@ func (l *Log) update(p *Pod, pod *corev1.Pod) {
 		}
 		p.Container(container.Name).update(container)
 	}
-	// A pod that is deleted, preempted or lost with its node has not failed by itself.
-	if reason := pod.Status.Reason; pod.Status.Phase == corev1.PodFailed && reason != "" && !slices.Contains([]string{"Terminated", "NodeShutdown", "Preempting", "NodeLost"}, reason) {
-		if !slices.ContainsFunc(p.Failures, func(failure Failure) bool { return failure.Container == "" }) {
-			p.Failures = append(p.Failures, Failure{Reason: reason, At: l.Now, BeforeFix: l.Now.Equal(l.Started) && (l.isLongRunning() || l.ranAgain(p.Job))})
-		}
+	isPodFailure := func(failure Failure) bool { return failure.Container == "" }
+	if podFailedByItself(pod) && !slices.ContainsFunc(p.Failures, isPodFailure) {
+		// A failure that the first reading shows predates the fix, if the pod is replaced or its Job has run again.
+		beforeFix := l.Now.Equal(l.Started) && (l.isLongRunning() || l.ranAgain(p.Job))
+		p.Failures = append(p.Failures, Failure{Reason: pod.Status.Reason, At: l.Now, BeforeFix: beforeFix})
 	}
+}
+
+// podFailedByItself reports whether the pod as a whole has failed, for a reason other than deletion, preemption or the loss of its node.
+func podFailedByItself(pod *corev1.Pod) bool {
+	reason := pod.Status.Reason
+	stoppedFromOutside := slices.Contains([]string{"Terminated", "NodeShutdown", "Preempting", "NodeLost"}, reason)
+	return pod.Status.Phase == corev1.PodFailed && reason != "" && !stoppedFromOutside
 }
 
 // updateRevision sets the revision of a CronJob's or DaemonSet's pod, whose labels may not identify its template.
@@ -53,7 +60,7 @@ func (l *Log) updateRevision(p *Pod, pod *corev1.Pod) {
 		p.Job = by.Name
 		p.Revision = l.job(by.Name).Revision
 	}
-	// The rollback of a DaemonSet is a new generation, which the pods that already have its template do not get.
+	// Rolling back a DaemonSet starts a new generation, but pods that already have that template keep their old label.
 	if l.Ref.Kind.Kind == workload.DaemonSet.Kind && p.Live && l.Rollout.Done {
 		p.Revision = l.Rollout.Revision
 	}
@@ -171,12 +178,12 @@ func (l *Log) mayBeFixed(p *Pod, pod *corev1.Pod, container facts.Container, end
 		return l.isLongRunning()
 	case p.Resized, pod.DeletionTimestamp != nil:
 		return true
-	case !container.Running():
+	case !container.Running(): // it counts as fixed if it has since completed, unless the failure was an OOM kill
 		return !end.OOM() && container.Status.State.Terminated != nil && container.Status.State.Terminated.ExitCode == 0
 	}
 	uptime := l.Started.Sub(container.Status.State.Running.StartedAt.Time)
 	if end.OOM() {
 		return uptime > max(2*end.RunTime(), time.Minute)
 	}
-	return container.Status.RestartCount < 2 || uptime > 2*end.RunTime() // it may have waited for a dependency
+	return container.Status.RestartCount < 2 || uptime > 2*end.RunTime() // a single restart may only be a wait for a dependency
 }

@@ -84,15 +84,26 @@ func (p *Pod) peakOf(container *Container) (peak uint64, exact bool) {
 		return container.Peak, container.ExactPeak || container.FinalPeak
 	}
 	readAfterwards := p.Peak > 0 && !p.PeakAt.Before(container.Finished)
-	if readAfterwards && p.Peak <= container.Peak+container.Peak/10+container.Cache {
+	// Allow for the container's page cache, and a margin of 10%.
+	podPeakAgrees := p.Peak <= container.Peak+container.Peak/10+container.Cache
+	if readAfterwards && podPeakAgrees {
 		return container.Peak, true
 	}
-	if readAfterwards && len(p.Containers) == 1 {
+	if readAfterwards && len(p.Containers) == 1 { // no other container explains the higher peak of the pod
 		return container.Peak, false
 	}
-	// If usage was flat until seconds before the container finished, a later spike is unlikely.
-	n := len(container.Samples)
-	return container.Peak, n > 2 && container.Finished.Sub(container.Samples[n-1].At) <= 3*time.Second && container.Samples[n-1].Held <= container.Samples[n/2].Held+noticeableGrowth
+	return container.Peak, container.wasFlatUntilFinished()
+}
+
+// wasFlatUntilFinished reports whether memory usage was flat in the second half of the samples, and the last one was taken seconds before
+// the container finished. A spike after that sample is then unlikely.
+func (c *Container) wasFlatUntilFinished() bool {
+	n := len(c.Samples)
+	if n <= 2 {
+		return false
+	}
+	last := c.Samples[n-1]
+	return c.Finished.Sub(last.At) <= 3*time.Second && last.Held <= c.Samples[n/2].Held+noticeableGrowth
 }
 
 // Demand is the memory that a container was measured to need, in the pod that needed most.
@@ -105,8 +116,8 @@ type Demand struct {
 	WatchedFor time.Duration
 }
 
-// Demands returns the measured memory demand of each container whose memory limit the fix raised, if its peak is certain in every sampled
-// pod.
+// Demands returns the measured memory demand of each container whose memory limit the fix raised, or presumably raised. It omits a
+// container unless its peak is certain in every sampled pod.
 func (v *Verdict) Demands() []Demand {
 	var out []Demand
 	for _, sum := range v.Containers() {
@@ -159,13 +170,14 @@ func (v *Verdict) isPresumedFixTarget(p *Pod, container *Container) bool {
 	return !v.changeKnown && (v.before.wasOOMKilled(container.Name) || len(p.Containers) == 1)
 }
 
-// CanSizeCPURequest reports whether a container's CPU request can be sized by its average usage: the fix raised its CPU limit, and every sample
-// was near that average.
+// CanSizeCPURequest reports whether a container's CPU request can be sized by its average usage. It is false if, in any running replica,
+// the fix was not about the container's CPU, or a sample was over 25% above the average. Missing replicas or counters do not make it false.
 func (v *Verdict) CanSizeCPURequest(container string) bool {
 	for _, r := range v.runs() {
 		if r.Name != container {
 			continue
 		}
+		// If the changed fields are unknown and nothing failed before, assume that the fix was about CPU.
 		aboutCPU := r.cpu.raised() || (v.before.failure == nil && v.isPresumedFixTarget(r.pod, r.Container))
 		c, ok := contentionOf(r.series)
 		if peak, _ := peakCPU(r.series); !aboutCPU || (ok && peak > 1.25*c.UsedCPUs) {

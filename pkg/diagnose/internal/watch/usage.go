@@ -98,7 +98,7 @@ func (v *Verdict) judgeUsage() {
 	case !v.log.Rollout.Done:
 		v.Reason = RolloutIncomplete
 	case !watchedLongEnough:
-		return
+		return // the reason stays TooShort
 	default:
 		v.conclude(runs)
 	}
@@ -123,6 +123,7 @@ func (v *Verdict) computeTimes(runs []run) {
 	if len(runs) == 0 {
 		v.Watched = 0
 	}
+	// The container with the least data bounds both the watched time and the history.
 	for i, r := range runs {
 		v.Watched = min(v.Watched, oldest[r.Name]) // all pods may have been replaced since the rollout
 		if i == 0 || stored[r.Name] < v.HistorySpan {
@@ -169,34 +170,39 @@ func (v *Verdict) neededWithoutUsage(r run) time.Duration {
 
 // isLeaking reports whether the container's memory has grown steadily for longer, or to a higher usage, than the old limit allowed.
 func (v *Verdict) isLeaking(r run, watchedLongEnough bool) bool {
-	const outsideHeap = 128 * memsize.Mi
+	const outsideHeap = 128 * memsize.Mi // allowance for the memory that a program uses besides its heap or cache
 	g := r.growth
 	switch {
-	case g.Trend != Steady, r.Ceiling > 0 && g.Now < memsize.WithHeadroom(r.Ceiling)+outsideHeap:
+	case g.Trend != Steady:
 		return false
-	case g.Span >= LongestWatchTime-DefaultWatchTime && g.Left < day:
+	case r.Ceiling > 0 && g.Now < memsize.WithHeadroom(r.Ceiling)+outsideHeap: // it is still filling its configured heap or cache
+		return false
+	case g.Span >= LongestWatchTime-DefaultWatchTime && g.Left < day: // it grew for nearly the longest watch, and soon reaches the limit
 		return true
 	case !g.accountsForUsage(v.log.Now.Sub(r.Started)) || g.Span < DefaultWatchTime: // brief growth may only be startup
 		return false
 	case r.memory.raised() && g.Now/2 > r.memory.before: // usage is already twice the old limit
 		return true
 	}
+	// The container has run for longer than it did before its OOM kill, and still grows.
 	outlived := v.before.wasOOMKilled(r.Name) && v.before.failedUnderOtherSpec && watchedLongEnough
 	aboveOldLimit := r.memory.raised() && g.Now > r.memory.before
 	return outlived && (aboveOldLimit || !r.memory.known)
 }
 
-// failIfSlowed fails the verdict for throttling or thrashing that went on in the second half of the watch, or in the history.
+// failIfSlowed fails the verdict if a container was throttled or thrashing in the second half of the watch, or throttled in the history. It
+// reports whether it did.
 func (v *Verdict) failIfSlowed(runs []run) bool {
-	const thrashing = 0.1 // of the time
+	const thrashing = 0.1 // the share of time stalled on memory that counts as thrashing
 	for _, r := range runs {
 		c, ok := contentionOf(r.series)
-		full := r.MemoryLimit > 0 && slices.ContainsFunc(r.series[len(r.series)/2:], func(s Sample) bool { return float64(s.Total) >= memcg.NearLimitShare*float64(r.MemoryLimit) })
-		if ok && full && c.stalled >= thrashing {
+		nearLimit := r.MemoryLimit > 0 && slices.ContainsFunc(r.series[len(r.series)/2:], func(s Sample) bool { return float64(s.Total) >= memcg.NearLimitShare*float64(r.MemoryLimit) })
+		if ok && nearLimit && c.stalled >= thrashing {
 			v.contention = c
 			v.fail(Thrashing, r.pod, r.Container)
 			return true
 		}
+		// Use the history instead of the samples if it covers more CFS periods and shows frequent throttling.
 		if s := r.Stored; s != nil && s.Periods > int64(c.Periods) && float64(s.Throttled) >= cputime.FrequentShare*float64(s.Periods) {
 			c.counterDelta = cgroup.CPUCounters{Periods: s.Periods, Throttled: s.Throttled, HasBandwidth: true}
 			c.Throttle, _ = cgroup.Lifetime(c.counterDelta, 0, 0)
@@ -210,29 +216,30 @@ func (v *Verdict) failIfSlowed(runs []run) bool {
 	return false
 }
 
-// conclude sets the verdict to fixed, unless the resource that the fix was about could not be measured or a pod vanished.
+// conclude sets the verdict to fixed, unless the resource that the fix was about could not be measured or a pod vanished. If a container
+// has too few samples for a trend, it leaves the verdict open.
 func (v *Verdict) conclude(runs []run) {
 	aboutMemory := v.before.failure != nil || slices.ContainsFunc(runs, func(r run) bool { return r.memory.raised() })
 	for _, r := range runs {
-		throttlingUnknown := r.MilliCPU > 0 && !slices.ContainsFunc(runs, func(run run) bool { return run.Name == r.Name && run.hasCFSPeriods() })
 		aboutCPU := !aboutMemory || r.cpu.raised() || r.cpu.lowered()
-		aboutOtherContainer := aboutMemory && !r.memory.raised() && !v.before.wasOOMKilled(r.Name)
-		if !throttlingUnknown || !aboutCPU {
-			switch {
-			case hasTrend(runs, r.Name), v.neededWithoutUsage(r) > 0:
-				continue
-			case slices.ContainsFunc(runs, func(run run) bool { return run.Name == r.Name && len(run.series) > 0 }): // too few samples yet
-				v.Remaining = v.Needed / 2
-				return
-			case aboutOtherContainer && slices.ContainsFunc(runs, func(run run) bool { return v.neededWithoutUsage(run) > 0 }):
-				continue
-			}
+		if aboutCPU && isThrottlingUnknown(runs, r) {
+			concludeNotMeasured(v, r)
+			return
 		}
-		v.Reason = NotMeasured
-		v.Final = true
-		v.Pod = r.pod
-		v.Container = r.Container
-		return
+		// A known trend is enough. So is a watch without usage that was long enough for a leak to reach the new limit.
+		if hasTrend(runs, r.Name) || v.neededWithoutUsage(r) > 0 {
+			continue
+		}
+		if slices.ContainsFunc(runs, func(replica run) bool { return replica.Name == r.Name && len(replica.series) > 0 }) {
+			v.Remaining = v.Needed / 2 // there are samples, but too few for a trend
+			return
+		}
+		// This container has no samples. That is acceptable only if the fix was about another one, which is judged without usage.
+		aboutOtherContainer := aboutMemory && !r.memory.raised() && !v.before.wasOOMKilled(r.Name)
+		if !aboutOtherContainer || !slices.ContainsFunc(runs, func(other run) bool { return v.neededWithoutUsage(other) > 0 }) {
+			concludeNotMeasured(v, r)
+			return
+		}
 	}
 	if slices.ContainsFunc(v.log.podsByRevision(true), hasVanished) {
 		v.Reason = PodVanished
@@ -242,6 +249,19 @@ func (v *Verdict) conclude(runs []run) {
 	v.State = report.StateFixed
 	v.Reason = NoFailure
 	v.Final = true
+}
+
+// concludeNotMeasured makes the verdict final, with the reason that the usage of r's container could not be measured.
+func concludeNotMeasured(v *Verdict, r run) {
+	v.Reason = NotMeasured
+	v.Final = true
+	v.Pod = r.pod
+	v.Container = r.Container
+}
+
+// isThrottlingUnknown reports whether r's container has a CPU limit, but no CFS periods were read for it in any replica.
+func isThrottlingUnknown(runs []run, r run) bool {
+	return r.MilliCPU > 0 && !slices.ContainsFunc(runs, func(replica run) bool { return replica.Name == r.Name && replica.hasCFSPeriods() })
 }
 
 func (r run) hasCFSPeriods() bool {

@@ -39,13 +39,7 @@ func (v *Verdict) checkRegression() {
 		return
 	}
 	for _, d := range v.changes {
-		// A request and its limit are restored together, so that the pod stays valid and keeps its QoS class.
-		sameResource := func(difference facts.Difference) bool {
-			return d.Kind == facts.ResourcesDifference && difference.Container == d.Container && difference.Resource == d.Resource
-		}
-		if slices.ContainsFunc(v.changes, func(difference facts.Difference) bool {
-			return (difference == d || sameResource(difference)) && s.canCause(difference)
-		}) {
+		if s.isSuspect(d, v.changes) {
 			v.State = report.StateWorse
 			v.suspects = append(v.suspects, d)
 		}
@@ -56,6 +50,15 @@ func (v *Verdict) checkRegression() {
 			return d.Kind == facts.ImageDifference || d.Kind == facts.ProgramDifference
 		})
 	}
+}
+
+// isSuspect reports whether d, one of the changes, has to be reverted: it can cause the failure, or a change to the same resource of its
+// container can. A request and its limit are restored together, so that the pod stays valid and keeps its QoS class.
+func (s symptom) isSuspect(d facts.Difference, changes []facts.Difference) bool {
+	return slices.ContainsFunc(changes, func(other facts.Difference) bool {
+		sameResource := d.Kind == facts.ResourcesDifference && other.Container == d.Container && other.Resource == d.Resource
+		return (other == d || sameResource) && s.canCause(other)
+	})
 }
 
 // changedRecently reports whether the watch saw the old pods, or the template is less than a day old. For a CronJob it means that no Job
@@ -111,13 +114,14 @@ func (s symptom) oldPodsFailAlike() bool {
 		if !failure.OOM() {
 			return failure.ExitCode == s.failure.ExitCode
 		}
+		// An OOM kill of an old pod during the watch always counts. An earlier one counts unless it took much longer.
 		return !failure.At.Before(s.log.Started) || !s.muchSoonerThan(failure.RunTime())
 	}
 	return slices.ContainsFunc(s.before.oldPods, func(p *Pod) bool { return slices.ContainsFunc(p.Failures, alike) })
 }
 
-// unresolvedFailure returns the recorded failure of deleted pods. It returns nil if the previous revision had already fixed it, that is,
-// came later and ran for longer than the failure took.
+// unresolvedFailure returns the recorded failure of deleted pods, or nil. It also returns nil if the previous revision had already fixed
+// that failure, which means that the revision came after the failure and ran for longer than it took to occur.
 func (l *Log) unresolvedFailure() *Failure {
 	if l.DeletedPodFailure == nil || l.Previous == nil {
 		return l.DeletedPodFailure
@@ -156,7 +160,7 @@ func (s symptom) canBlockNewPods(d facts.Difference) bool {
 	if s.pod == nil && s.log.denial.Permanent {
 		return s.canCauseDenial(d)
 	}
-	if s.pod == nil {
+	if s.pod == nil { // no pod was created, so only a rejection that is about resources points to a field
 		return raised && facts.ParseDenial(s.log.Rollout.Refused).ConcernsResources()
 	}
 	return d.Kind == facts.PlacementDifference || (raised && s.log.setsRequest(d))
@@ -164,8 +168,11 @@ func (s symptom) canBlockNewPods(d facts.Difference) bool {
 
 // setsRequest reports whether a field is a request, or a limit to which a missing request defaults.
 func (l *Log) setsRequest(d facts.Difference) bool {
-	if !d.Limit || l.Workload == nil {
-		return !d.Limit
+	if !d.Limit {
+		return true
+	}
+	if l.Workload == nil {
+		return false
 	}
 	container := facts.ContainerIn(&l.Workload.Template.Spec, d.Container)
 	if container == nil {
@@ -208,13 +215,14 @@ func (s symptom) failsFromTheStart() bool {
 	if s.failure == nil || s.container == nil {
 		return false
 	}
-	if s.failure.OOM() && s.memoryRaised {
+	if s.failure.OOM() && s.memoryRaised { // the raise may only have been too small
 		return false
 	}
 	atStart := s.failure.RunTime() < startup
 	if s.before.healthy() {
 		return !s.pod.WasReady || (atStart && s.before.stillHealthy())
 	}
+	// The old pods are not known to be healthy, so the new ones must fail much sooner than they did.
 	return atStart && !s.pod.WasReady && s.oldPodsRanLonger()
 }
 

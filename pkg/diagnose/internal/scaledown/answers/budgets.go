@@ -34,33 +34,52 @@ func (c *Cluster) ValidateRequestedSchedule(pool string, wish *week.Wish) error 
 // addBudgetFigures adds rows for the currently allowed and the recent disruptions to the answer d, and marks the findings that repeat or
 // contradict that answer, so that they are hidden.
 func addBudgetFigures(kind report.Kind, pool scaledown.PoolFindings, findings []check.Finding, d *check.Draft) {
-	// A list of causes has the budgets that matter, and an answer about open budgets says what they allow.
-	listed := pool.Summary != nil && len(pool.Summary.Causes) > 1
 	hasWeek := kind == report.BudgetReport && len(pool.Budgets) > 0 && pool.Budgets[0].Week != nil
 	if hasWeek {
-		for i, f := range findings { // the week says what open budgets allow, and has a note on expiration
-			findings[i].Repeats = f.Repeats || f.Code.Role() == report.RoleHealthy || f.Code.Has(report.Forced)
-		}
+		// The weekly schedule shows what open budgets allow, and has a note on expiration.
+		markCodesAsRepeating(findings, func(code report.Code) bool { return code.Role() == report.RoleHealthy || code.Has(report.Forced) })
 	}
-	// Only an answer about a removal inside a window repeats what the week says of now.
-	inWeek := hasWeek && !(d.Code.Has(report.Decisive) && d.Code.Role() == report.RoleCause)
-	if pool.Now.Text != "" && !listed && !inWeek && d.Code.Role() != report.RoleHealthy && !d.Code.Has(report.Churn) {
+	if needsAllowedNowFigure(pool, d, hasWeek) {
 		now := pool.Now
-		now.Wide = hasWeek || scaledown.BlocksRemoval(d.Finding) // the week has it, or another cause decides
+		now.Wide = hasWeek || scaledown.BlocksRemoval(d.Finding) // the schedule also shows it, or another cause is decisive
 		d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), now)
-		for i, f := range findings { // the figure says what open budgets allow
-			findings[i].Repeats = f.Repeats || f.Code.Role() == report.RoleHealthy
-		}
+		// The new row shows what open budgets allow.
+		markCodesAsRepeating(findings, func(code report.Code) bool { return code.Role() == report.RoleHealthy })
 	}
 	if kind == report.BudgetReport && d.Code.Has(report.Decisive) {
-		for i, f := range findings { // advice to shorten the window would contradict the answer
-			findings[i].Repeats = f.Repeats || f.Code.Has(report.Liftable)
-		}
+		// Advice to shorten the window would contradict the answer.
+		markCodesAsRepeating(findings, func(code report.Code) bool { return code.Has(report.Liftable) })
 	}
 	if pool.Recent.Text != "" && !d.Code.Has(report.Churn|report.Decisive) {
 		recent := pool.Recent
 		recent.Wide = len(d.Remedies) > 0 // past removals do not change a fix
 		addFigure(d, recent)
+	}
+}
+
+// needsAllowedNowFigure reports whether the answer d needs a row for the disruptions that the pool's budgets currently allow. hasWeek is
+// true if the report shows the weekly schedule of the budgets.
+func needsAllowedNowFigure(pool scaledown.PoolFindings, d *check.Draft, hasWeek bool) bool {
+	if pool.Now.Text == "" {
+		return false
+	}
+	// A list of causes already includes the budgets that matter.
+	if pool.Summary != nil && len(pool.Summary.Causes) > 1 {
+		return false
+	}
+	// The weekly schedule already shows the current state. Only an answer about a removal inside a window repeats it.
+	aboutRemovalInWindow := d.Code.Has(report.Decisive) && d.Code.Role() == report.RoleCause
+	if hasWeek && !aboutRemovalInWindow {
+		return false
+	}
+	// A healthy answer already says what the open budgets allow.
+	return d.Code.Role() != report.RoleHealthy && !d.Code.Has(report.Churn)
+}
+
+// markCodesAsRepeating marks the findings whose code matches as repeating the answer, which hides them.
+func markCodesAsRepeating(findings []check.Finding, matches func(report.Code) bool) {
+	for i, f := range findings {
+		findings[i].Repeats = f.Repeats || matches(f.Code)
 	}
 }
 
@@ -71,30 +90,35 @@ func (c *Cluster) redirectFixesToFile(findings []check.Finding, pool string) []c
 		f := &findings[i]
 		f.Remedies = slices.Clone(f.Remedies) // findings can share them
 		for j, remedy := range f.Remedies {
-			if !slices.ContainsFunc(remedy.Steps.Edits(), func(e change.Edit) bool { return e.Kind == "NodePool" && e.Name == pool }) {
-				continue
+			if slices.ContainsFunc(remedy.Steps.Edits(), func(e change.Edit) bool { return e.Kind == "NodePool" && e.Name == pool }) {
+				f.Remedies[j] = asNodePoolFileFix(c, remedy, pool)
 			}
-			remedy = scaledown.WithBudgets(c.Cluster, remedy)
-			remedy.Steps = remedy.Steps.Manual()
-			last := &remedy.Steps[len(remedy.Steps)-1]
-			if resolved, err := last.Edits[0].Resolved(c.Karpenter.Pools[pool].Raw); err == nil {
-				last.Edits[0] = resolved // for -o patch
-			}
-			if remedy.Budgets != nil {
-				last.Instruction = "Set spec.disruption.budgets in the manifest to:"
-				last.YAML = report.BudgetsYAML(remedy.Budgets)
-				if slices.ContainsFunc(week.Of(c.Karpenter.Pools[pool], c.Release.Rules).Entries, hasUnknownField) {
-					remedy.OldBudgets = nil // a diff would not show that the field goes
-				}
-			} else {
-				remedy.Summary += " Make this change in the file."
-				last.InSource = len(last.Edits[0].AsMerge) > 0 // its snippet has the fields that a list of budgets cannot show
-			}
-			remedy.Check = &report.Check{Outcome: report.NotChecked, Reason: scaledown.ReasonPoolFromFile, Detail: "Run this again with the changed file."}
-			f.Remedies[j] = remedy
 		}
 	}
 	return findings
+}
+
+// asNodePoolFileFix converts a fix that edits the named NodePool into a manual change of its manifest, and marks it as not checked.
+func asNodePoolFileFix(c *Cluster, remedy check.Remedy, pool string) check.Remedy {
+	remedy = scaledown.WithBudgets(c.Cluster, remedy)
+	remedy.Steps = remedy.Steps.Manual()
+	last := &remedy.Steps[len(remedy.Steps)-1]
+	if resolved, err := last.Edits[0].Resolved(c.Karpenter.Pools[pool].Raw); err == nil {
+		last.Edits[0] = resolved // -o patch prints the resolved edit
+	}
+	if remedy.Budgets != nil {
+		last.Instruction = "Set spec.disruption.budgets in the manifest to:"
+		last.YAML = report.BudgetsYAML(remedy.Budgets)
+		if slices.ContainsFunc(week.Of(c.Karpenter.Pools[pool], c.Release.Rules).Entries, hasUnknownField) {
+			remedy.OldBudgets = nil // a diff would not show that the unknown field is removed
+		}
+	} else {
+		remedy.Summary += " Make this change in the file."
+		// The snippet of the merge patch has the fields that a list of budgets cannot show.
+		last.InSource = len(last.Edits[0].AsMerge) > 0
+	}
+	remedy.Check = &report.Check{Outcome: report.NotChecked, Reason: scaledown.ReasonPoolFromFile, Detail: "Run this again with the changed file."}
+	return remedy
 }
 
 func hasUnknownField(entry week.Entry) bool { return len(entry.Unknown) > 0 }

@@ -48,17 +48,18 @@ func (c *Cluster) checkFix(about report.Subject, f *check.Finding, isDisplayed b
 		about = f.Subject
 	}
 	f.Remedies = slices.Clone(f.Remedies) // findings can share them
+	shouldTry := isDisplayed
 	for i := range f.Remedies {
 		remedy := &f.Remedies[i]
 		if scaledown.CanSimulate(*f, *remedy) && remedy.Check == nil {
-			if isDisplayed {
+			if shouldTry {
 				remedy.Check = c.tryFix(about, *f, remedy.Steps.Edits(), goal)
 			} else {
 				remedy.Check = &report.Check{Outcome: report.NotChecked, Reason: "NotShown", Detail: "Only the first fix of the answer and of each warning is checked."}
 			}
 		}
-		if isDisplayed && len(remedy.Steps) > 0 && !check.Failed(*remedy) {
-			isDisplayed = false
+		if shouldTry && len(remedy.Steps) > 0 && !check.Failed(*remedy) {
+			shouldTry = false // this is the fix that the report shows
 		}
 	}
 }
@@ -73,18 +74,7 @@ func (c *Cluster) tryFix(about report.Subject, f check.Finding, edits []change.E
 	case err != nil:
 		return &report.Check{Outcome: report.NotChecked, Reason: "EditDoesNotApply", Detail: "The change does not apply to the collected objects: " + check.Clip(err.Error()) + "."}
 	}
-	after := c.rulesAfter(trial)
-	var found []check.Finding
-	switch {
-	case about.Kind == "Node":
-		found = after.DiagnoseNode(about.Name)
-	case f.Code.Has(report.Budgeted):
-		result, _ := after.DiagnoseBudgets(about.Name)
-		found = result.Findings
-	default:
-		found = after.karpenter.Settings(about.Name)
-	}
-	check.Order(found)
+	found := rerunRulesAfterFix(c.rulesAfter(trial), about, f.Code)
 
 	out := checkResolved(f, found)
 	if about.Kind == "Node" && out.Outcome == report.Clears && scaledown.BlocksRemoval(f) {
@@ -95,6 +85,22 @@ func (c *Cluster) tryFix(about report.Subject, f check.Finding, edits []change.E
 	}
 	c.addAssumptions(out, edits, trial.Starts())
 	return out
+}
+
+// rerunRulesAfterFix returns the ordered findings about a node or NodePool in the edited cluster. For a NodePool, it runs only the rules
+// that can report code: those for budgets, or those for settings.
+func rerunRulesAfterFix(after *Cluster, about report.Subject, code report.Code) (found []check.Finding) {
+	switch {
+	case about.Kind == "Node":
+		found = after.DiagnoseNode(about.Name)
+	case code.Has(report.Budgeted):
+		result, _ := after.DiagnoseBudgets(about.Name)
+		found = result.Findings
+	default:
+		found = after.karpenter.Settings(about.Name)
+	}
+	check.Order(found)
+	return found
 }
 
 // rulesAfter returns the Cluster that runs the rules on a trial's edited cluster. It is cached, because nodes that share a fix also
@@ -135,6 +141,7 @@ func checkResolved(f check.Finding, afterFix []check.Finding) *report.Check {
 			out.Reason = "StillBlocked"
 			out.Detail = "the change does not resolve this."
 		}
+		// A drifted node is replaced without consolidation, so what blocks only consolidation does not keep it.
 		bypassed := drifted && scaledown.BlocksOnlyConsolidation(other)
 		if !scaledown.BlocksRemoval(other) || bypassed || slices.Contains(out.Remaining, other.Code) {
 			continue
@@ -144,20 +151,31 @@ func checkResolved(f check.Finding, afterFix []check.Finding) *report.Check {
 		case out.Outcome == report.Fails, other.Code.Has(report.Need):
 			continue
 		case other.Code == f.Code && f.Code.Has(report.Budgeted) && other.Key != "":
-			closed := strings.Split(other.Key, ",")
-			opened := slices.DeleteFunc(strings.Split(f.Key, ","), func(reason string) bool { return slices.Contains(closed, reason) })
-			out.Detail = fmt.Sprintf("the change unblocks %s; %s %s blocked.", check.Join(opened), check.Join(closed), check.Verb(len(closed), "stays", "stay"))
+			out.Detail = partlyUnblockedText(f, other)
 		default:
 			remaining = append(remaining, check.HeadlineOf(other))
 		}
 	}
 	if out.Outcome != report.Fails && len(remaining) > 0 && scaledown.BlocksRemoval(f) {
-		out.Detail += " Still blocked: " + remaining[0]
-		if len(remaining) > 1 {
-			out.Detail += ", and " + check.Plural(len(remaining)-1, "more blocker")
-		}
-		out.Detail += "."
-		out.Effect = "That is not enough: " + remaining[0] + "."
+		describeRemainingBlockers(out, remaining)
 	}
 	return out
+}
+
+// partlyUnblockedText describes which disruption reasons a fix unblocks, and which stay blocked. before and after are the findings about
+// the budgets, whose keys list the blocked reasons.
+func partlyUnblockedText(before, after check.Finding) string {
+	closed := strings.Split(after.Key, ",")
+	opened := slices.DeleteFunc(strings.Split(before.Key, ","), func(reason string) bool { return slices.Contains(closed, reason) })
+	return fmt.Sprintf("the change unblocks %s; %s %s blocked.", check.Join(opened), check.Join(closed), check.Verb(len(closed), "stays", "stay"))
+}
+
+// describeRemainingBlockers adds to a check that its fix is not enough. remaining has the headlines of the blockers, and must not be empty.
+func describeRemainingBlockers(out *report.Check, remaining []string) {
+	out.Detail += " Still blocked: " + remaining[0]
+	if len(remaining) > 1 {
+		out.Detail += ", and " + check.Plural(len(remaining)-1, "more blocker")
+	}
+	out.Detail += "."
+	out.Effect = "That is not enough: " + remaining[0] + "."
 }

@@ -30,16 +30,17 @@ func (c *Cluster) recordNodeOutcome(trial *plan.Trial, name string, f check.Find
 	if unblocked || drifted {
 		effect = trial.Effect()
 	}
-	removed := slices.Contains(effect.Frees, name) || (slices.Contains(effect.Anyway, name) && !isNodeNeededFinding(f))
+	// A node that the forecast removes even without the fix counts too, unless f says that the node is needed.
+	removedInForecast := slices.Contains(effect.Frees, name) || (slices.Contains(effect.Anyway, name) && !isNodeNeededFinding(f))
 	switch {
-	case unblocked && verdict.StaysAfter != "" && !removed:
+	case unblocked && verdict.StaysAfter != "" && !removedInForecast:
 		out.Reason = scaledown.ReasonNodeNeeded
 		out.Detail = "the change frees nothing: the pods fit only by using " + verdict.StaysAfter + ", which is empty and is removed first."
 		out.Effect = "That frees nothing, because the pods would need " + verdict.StaysAfter + "."
-	case removableAlone || removed:
+	case removableAlone || removedInForecast:
 		c.recordFreedNode(out, name, verdict, effect)
 	case drifted:
-		return
+		return // a drifted node is replaced even if it is needed
 	case verdict.Verdict == report.FateNeeded, verdict.Unblocked == report.FateNeeded:
 		out.Reason = scaledown.ReasonNodeNeeded
 		if isNodeNeededFinding(f) {
@@ -62,36 +63,43 @@ func (c *Cluster) recordFreedNode(out *report.Check, name string, after *report.
 	out.Remaining = nil
 	drifted := scaledown.HasDrifted(c.Cluster, name)
 	byKarpenter := c.Managed(name)
-	out.MayStay = effect.Known && !drifted && !slices.Contains(effect.Frees, name) && !slices.Contains(effect.Anyway, name)
-	savesNothing := effect.Known && !drifted && !effect.Worthwhile && !slices.Contains(effect.Anyway, name)
+	// The forecast decides the outcome, unless the node is drifted or is removed even without the fix.
+	forecastDecides := effect.Known && !drifted && !slices.Contains(effect.Anyway, name)
+	out.MayStay = forecastDecides && !slices.Contains(effect.Frees, name)
+	savesNothing := forecastDecides && !effect.Worthwhile
 	switch {
 	case out.MayStay || savesNothing:
 		out.Detail = "the node can then be removed."
 	case !byKarpenter:
 		out.Detail = "Cluster Autoscaler then removes node " + name + "."
-	case after != nil && after.Verdict == report.FateDeleted:
-		out.Detail = "Karpenter then deletes the node."
-	case drifted:
-		out.Detail = "Karpenter then replaces the drifted node."
-	case after != nil && after.Verdict == report.FateReplaced:
-		out.Detail = "Karpenter then replaces the node with " + after.Replacement + "."
 	default:
-		out.Detail = "Karpenter then consolidates the node."
+		out.Detail = karpenterRemovalText(after, drifted)
 	}
 	if out.MayStay && !savesNothing {
 		out.Detail += " It may stay, because other nodes go first."
 	}
 	out.Effect = c.freedNodeText(name, effect, out.MayStay, savesNothing)
+	if savesNothing {
+		recordFixWithoutSaving(out, effect)
+	} else if effect.Worthwhile {
+		addFreedNodeSaving(c, out, effect)
+	}
+}
+
+// recordFixWithoutSaving records in out that the forecast is no smaller with a fix, and which nodes are removed without it. If the cluster
+// does not shrink at all, out lists no nodes.
+func recordFixWithoutSaving(out *report.Check, effect scaledown.Effect) {
+	out.ShrinksAnyway = true
+	out.RemovedAnyway = effect.Anyway
+	if !effect.EndsSmaller() {
+		out.Frees = nil
+		out.RemovedAnyway = nil
+	}
+}
+
+// addFreedNodeSaving adds to out what a fix for one node saves. If the fix frees other nodes too, or instead, the text gives the total.
+func addFreedNodeSaving(c *Cluster, out *report.Check, effect scaledown.Effect) {
 	switch {
-	case savesNothing:
-		out.ShrinksAnyway = true
-		out.RemovedAnyway = effect.Anyway
-		if !effect.EndsSmaller() {
-			out.Frees = nil
-			out.RemovedAnyway = nil
-		}
-	case !effect.Worthwhile:
-		return
 	case len(effect.Frees) > 1 || out.MayStay:
 		out.HourlySaving = effect.HourlySaving()
 		out.Detail += " In all, the change " + c.savingText(effect)
@@ -99,6 +107,20 @@ func (c *Cluster) recordFreedNode(out *report.Check, name string, after *report.
 		out.HourlySaving = effect.HourlySaving()
 		out.Detail += " That saves about " + scaledown.FormatMonthlyCost(*effect.HourlySaving()) + "."
 	}
+}
+
+// karpenterRemovalText returns the sentence that says how Karpenter removes a node after a fix. after is the node's verdict once the fix
+// is applied, or nil.
+func karpenterRemovalText(after *report.NodeVerdict, drifted bool) string {
+	switch {
+	case after != nil && after.Verdict == report.FateDeleted:
+		return "Karpenter then deletes the node."
+	case drifted:
+		return "Karpenter then replaces the drifted node."
+	case after != nil && after.Verdict == report.FateReplaced:
+		return "Karpenter then replaces the node with " + after.Replacement + "."
+	}
+	return "Karpenter then consolidates the node."
 }
 
 // freedNodeText returns the sentence that describes the effect of a fix that makes the named node removable. savesNothing means that the

@@ -49,7 +49,7 @@ func (c *Cluster) nodeFindings(name string) []check.Finding {
 		return c.karpenter.FindingsWithoutProviderID(name)
 	}
 	found := c.runNodeRules(n)
-	if !n.NotKarpenters() {
+	if mayBeKarpenters := !n.NotKarpenters(); mayBeKarpenters {
 		return c.karpenter.Conclude(n, found)
 	}
 	if node := c.autoscaler.NodeOf(n); node != nil {

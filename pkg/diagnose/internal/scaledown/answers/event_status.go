@@ -29,15 +29,16 @@ func latestBlockedEventText(s *snapshot.Snapshot, at time.Time, kind, name strin
 	if last == nil {
 		return ""
 	}
-	const threeLines = 185
+	const maxLength = 185 // three lines on the screen
 	text := last.Reason + ": " + last.Message
 	if age := at.Sub(facts.LastSeen(*last)); age >= time.Minute {
 		text = check.Duration(age) + " ago, " + text
 	}
-	return check.CutAtWord(text, threeLines)
+	return check.CutAtWord(text, maxLength)
 }
 
-// isEventOutdated reports whether an event names a blocker that the objects no longer show.
+// isEventOutdated reports whether an event names a blocker that no current finding reports. All reasons for which a node is needed count as
+// the same blocker.
 func isEventOutdated(e *corev1.Event, findings []check.Finding) bool {
 	code, known := karpenter.ReportedCode(e.Message)
 	return known && !slices.ContainsFunc(findings, func(f check.Finding) bool {

@@ -27,7 +27,7 @@ func faultTiers(r check.Ranking, kind report.Kind) []check.Tier {
 	budgetsOpen := slices.ContainsFunc(r.Findings, func(f check.Finding) bool { return f.Code.Role() == report.RoleHealthy })
 	tiers := r.MapTiers(func(f check.Finding) check.Tier {
 		if kind == report.BudgetReport && f.Code.Has(report.Decisive) {
-			return check.TierProblem - 1 // what happened inside a window is why people ask
+			return check.TierProblem - 1 // a removal inside a window is why users ask, so it ranks before problems
 		}
 		if tier, ok := check.ProblemTier(f); ok {
 			return tier
@@ -85,8 +85,15 @@ func rankPoolBlockers(r check.Ranking, tiers []check.Tier, about report.Subject,
 	if i := slices.IndexFunc(r.Findings, func(f check.Finding) bool { return scaledown.IsWidespreadDrift(pool.Summary, f) }); i >= 0 {
 		tiers[i] = min(tiers[i], check.TierWaits)
 	}
-	earlierBlockerStays := false // an earlier blocker stays
-	blocking := rankTransientBlockers(r, tiers, pool.Blocking)
+	lasting := rankTransientBlockers(r, tiers, pool.Blocking)
+	rankLastingPoolBlockers(r, tiers, about, lasting, pendingRemovals)
+	rankPoolNeeds(r, tiers, pool.Summary)
+}
+
+// rankLastingPoolBlockers changes tiers so that a pool's blockers whose fix may free a node rank before its other blockers. Both kinds keep
+// their order in blocking. pendingRemovals is the number of nodes that the autoscaler is about to remove.
+func rankLastingPoolBlockers(r check.Ranking, tiers []check.Tier, about report.Subject, blocking []scaledown.Blocking, pendingRemovals int) {
+	earlierBlockerStays := false
 	for position, b := range blocking[:min(len(blocking), maxCandidates)] {
 		i := findingIndex(r.Findings, b)
 		if i < 0 || isOutweighedByRemoval(r.Findings[i], b.Nodes, pendingRemovals) {
@@ -97,23 +104,32 @@ func rankPoolBlockers(r check.Ranking, tiers []check.Tier, about report.Subject,
 		}
 		fixCheck := check.FirstFixCheck(r.Findings[i])
 		freesNothing := fixCheck != nil && fixCheck.Reason == scaledown.ReasonFreesNothing
-		outlasted := earlierBlockerStays && b.Code == report.ConsolidateAfterRunning // waiting does not help while the other blocker stays
+		// Waiting for consolidateAfter does not help while another blocker stays.
+		waitIsUseless := earlierBlockerStays && b.Code == report.ConsolidateAfterRunning
+		mayFreeNode := !freesNothing && b.Freeable > 0 && !waitIsUseless
 		switch {
-		case !r.Tried[i], fixFreesNode(r.Findings[i]), !freesNothing && b.Freeable > 0 && !outlasted:
+		case !r.Tried[i] || fixFreesNode(r.Findings[i]) || mayFreeNode:
 			tiers[i] = min(tiers[i], check.TierFrees+check.Tier(position))
-		case b.Freeable > 0, !freesNothing:
+		case b.Freeable > 0 || !freesNothing:
 			tiers[i] = min(tiers[i], check.TierBlocks+check.Tier(position))
 			earlierBlockerStays = true
 		}
 	}
-	if need := slices.IndexFunc(r.Findings, isNodeNeededFinding); need >= 0 && scaledown.CountNeededNodes(pool.Summary) > 0 {
-		tiers[need] = min(tiers[need], check.TierNeeded)
-		i := slices.IndexFunc(r.Findings, func(f check.Finding) bool {
-			return isNodeNeededFinding(f) && slices.ContainsFunc(f.Remedies[:min(1, len(f.Remedies))], func(fix check.Remedy) bool { return scaledown.CanSimulate(f, fix) })
-		})
-		if i >= 0 && (!r.Tried[i] || fixFreesNode(r.Findings[i])) {
-			tiers[i] = min(tiers[i], check.TierNeedEnds)
-		}
+}
+
+// rankPoolNeeds changes tiers to raise the first finding that a pool's nodes are needed. The first such finding whose fix can be simulated
+// ranks higher still, unless its fix was tried and frees no node.
+func rankPoolNeeds(r check.Ranking, tiers []check.Tier, summary *report.PoolSummary) {
+	need := slices.IndexFunc(r.Findings, isNodeNeededFinding)
+	if need < 0 || scaledown.CountNeededNodes(summary) == 0 {
+		return
+	}
+	tiers[need] = min(tiers[need], check.TierNeeded)
+	fixable := slices.IndexFunc(r.Findings, func(f check.Finding) bool {
+		return isNodeNeededFinding(f) && len(f.Remedies) > 0 && scaledown.CanSimulate(f, f.Remedies[0])
+	})
+	if fixable >= 0 && (!r.Tried[fixable] || fixFreesNode(r.Findings[fixable])) {
+		tiers[fixable] = min(tiers[fixable], check.TierNeedEnds)
 	}
 }
 
@@ -137,7 +153,8 @@ func rankTransientBlockers(r check.Ranking, tiers []check.Tier, all []scaledown.
 	return lasting
 }
 
-// findingIndex returns the index of the finding that best matches a blocker, or -1.
+// findingIndex returns the index of the finding that best matches a blocker, or -1 if none has its code. It prefers a finding with the
+// blocker's key that is about its example node or about the NodePool, then any finding with that key, and then the first with the code.
 func findingIndex(findings []check.Finding, b scaledown.Blocking) int {
 	closest := -1
 	for i, f := range findings {

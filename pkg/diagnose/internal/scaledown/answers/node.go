@@ -69,13 +69,13 @@ func (q *NodeQuestion) Try(findings []check.Finding, i int) {
 	switch {
 	case step == nil:
 		return
-	case len(step.Steps) == 0:
-		if len(c.blockers(name, findings)) > 1 { // a single blocker says itself when it ends
+	case len(step.Steps) == 0: // nothing has to change, because the blockers end by themselves
+		if len(c.blockers(name, findings)) > 1 { // the finding of a single blocker already says when it ends
 			q.waitsUntil = step.Starts
 			prependFixes(&findings[i], c.waitFix(name, step.Starts))
 			findings[i].Remedies = markAlternatives(findings[i].Remedies)
 		}
-	case isRemovableFinding(findings[i]):
+	case isRemovableFinding(findings[i]): // the node is removable on its own, but stays in the forecast
 		prependFixes(&findings[i], withWaitFirst(c.fixFromStep(name, *step))...)
 	default:
 		prependFixes(&findings[findingIndexForStep(*step, findings, i)], c.fixFromStep(name, *step))
@@ -97,9 +97,9 @@ func (q *NodeQuestion) nodeStaysAfterFix(f check.Finding) bool {
 	switch {
 	case v == nil, f.Severity == report.Critical:
 		return false
-	case isRemovableFinding(f):
-		s := q.cluster.Settlement()
-		return s.Complete() && !s.Removed(v.Name)
+	case isRemovableFinding(f): // a node that is removable on its own can still stay in the forecast
+		forecast := q.cluster.Settlement()
+		return forecast.Complete() && !forecast.Removed(v.Name)
 	}
 	shown := check.SelectFix(f.Remedies)
 	freed := shown != nil && shown.Check != nil && len(shown.Check.Frees) > 0
@@ -146,7 +146,10 @@ func (q *NodeQuestion) Describe(findings []check.Finding, lead int, d *check.Dra
 	retitleIfFixFreesNodes(c.Managed(name), d)
 	addNoSavingRow(d)
 	fix := check.SelectFix(d.Remedies)
-	if freed := fix != nil && freesNode(fix.Check); scaledown.BlocksRemoval(d.Finding) && (freed || !isNodeNeededFinding(d.Finding)) && q.verdict().Verdict == report.FateBlocked {
+	freed := fix != nil && freesNode(fix.Check)
+	// If the answer is that the node is needed, its blockers matter only if the fix frees the node.
+	blockersMatter := scaledown.BlocksRemoval(d.Finding) && (freed || !isNodeNeededFinding(d.Finding))
+	if blockersMatter && q.verdict().Verdict == report.FateBlocked {
 		q.listed = c.relevantBlockers(name, blockers)
 		c.addNodeBlockers(q.listed, d)
 	}

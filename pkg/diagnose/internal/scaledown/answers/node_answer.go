@@ -20,20 +20,21 @@ func hideCoveredBlockers(blockers []scaledown.Cause, findings []check.Finding, l
 	}
 	fix := check.SelectFix(d.Remedies)
 	freed := fix != nil && freesNode(fix.Check)
-	needed := d.Code.Has(report.Need) && scaledown.DependsOnConsolidation(findings) && !freed
+	neededRegardless := d.Code.Has(report.Need) && scaledown.DependsOnConsolidation(findings) && !freed
 	for i, f := range findings {
-		// Several blockers are one list, and a single one that does not lead is a note or is lifted too.
+		// The answer lists several blockers together. It covers a single blocker only if its fix frees the node.
 		listed := slices.ContainsFunc(blockers, func(c scaledown.Cause) bool { return c.Code == f.Code }) && (len(blockers) > 1 || freed)
-		mootNeed := f.Code.Has(report.Need) && (freed || f.Consequence)
-		settled := scaledown.BlocksRemoval(f) && (needed || listed || mootNeed)
-		if i != lead && (scaledown.RepeatsLead(findings[lead], f) || settled) {
+		// A need is irrelevant if the fix frees the node, or if it only follows from another finding.
+		irrelevantNeed := f.Code.Has(report.Need) && (freed || f.Consequence)
+		covered := scaledown.BlocksRemoval(f) && (neededRegardless || listed || irrelevantNeed)
+		if i != lead && (scaledown.RepeatsLead(findings[lead], f) || covered) {
 			findings[i].Repeats = true
 		}
 	}
-	if needed && len(blockers) > 0 {
-		moot := report.FigureNote.Row("The node would be needed even without " + check.Verb(len(blockers), "this blocker: ", "these blockers: ") + blockerNames(blockers) + ".")
-		moot.Wide = mayFreeNodes(d.Remedies) // that fix names what it does about them
-		d.Figures = append(slices.Clip(d.Figures), moot)
+	if neededRegardless && len(blockers) > 0 {
+		note := report.FigureNote.Row("The node would be needed even without " + check.Verb(len(blockers), "this blocker: ", "these blockers: ") + blockerNames(blockers) + ".")
+		note.Wide = mayFreeNodes(d.Remedies) // such a fix already says what it does about the blockers
+		d.Figures = append(slices.Clip(d.Figures), note)
 	}
 }
 
@@ -50,7 +51,8 @@ func blockerNames(blockers []scaledown.Cause) string {
 	return check.Join(names)
 }
 
-// addNodeBlockers lists in the answer d the blockers of a node that has several. If the answer is about a need, its fix also lifts them.
+// addNodeBlockers adds a table of blockers to the answer d if a node has several, starting with those that the answer is about. If the
+// answer says that the node is needed, it adds a note instead that the fix also lifts them.
 func (c *Cluster) addNodeBlockers(blockers []scaledown.Cause, d *check.Draft) {
 	if len(blockers) < 2 {
 		return
@@ -109,23 +111,38 @@ func replaceIneffectiveFix(node report.NodeVerdict, blockers []scaledown.Cause, 
 	if !freesNothing || !scaledown.HasSimulatedFixes(d.Finding) || !scaledown.BlocksRemoval(d.Finding) {
 		return
 	}
+	if !mayStillFreeNode(fix.Check, node, len(blockers)) {
+		d.Remedies = []check.Remedy{adviceForIneffectiveFix(fix.Check, node.Name, len(blockers), d)}
+	}
+}
+
+// mayStillFreeNode reports whether a fix is worth showing although its check c lists no freed node. blockers counts the node's blockers.
+func mayStillFreeNode(c *report.Check, node report.NodeVerdict, blockers int) bool {
+	switch {
+	case c.Outcome == report.Clears && len(c.Remaining) == 0 && c.Reason != scaledown.ReasonNodeNeeded:
+		return true // nothing known keeps the node afterwards
+	case c.Reason == scaledown.ReasonRolloutHeld:
+		return true // its steps say what else the edit needs
+	case c.Reason == report.NotSimulated && blockers == 1 && node.Unblocked == report.FateDeleted:
+		return true // it deletes the only blocking pod
+	}
+	return false
+}
+
+// adviceForIneffectiveFix returns the advice that the answer d gives instead of a fix whose check c does not free the node. It reuses
+// advice that d already has, if the node has at most one blocker or is needed.
+func adviceForIneffectiveFix(c *report.Check, node string, blockers int, d *check.Draft) check.Remedy {
 	advice := check.Remedy{Action: report.ActionNext, Summary: "No tested change frees the node. -o wide shows the fix for each blocker."}
 	adviceIndex := slices.IndexFunc(d.Remedies, func(r check.Remedy) bool { return len(r.Steps.Edits()) == 0 && r.Check == nil })
-	switch c := fix.Check; {
-	case c.Outcome == report.Clears && len(c.Remaining) == 0 && c.Reason != scaledown.ReasonNodeNeeded:
-		return // nothing known keeps the node afterwards
-	case c.Reason == scaledown.ReasonRolloutHeld:
-		return // its steps say what else the edit needs
-	case c.Reason == report.NotSimulated && len(blockers) == 1 && node.Unblocked == report.FateDeleted:
-		return // it deletes the only blocking pod
+	switch {
 	case c.Reason == scaledown.ReasonTooManyFixes:
-		advice = check.Remedy{Summary: "Explain this node alone to get a tested fix.", Steps: change.ExplainNode(node.Name)}
-	case adviceIndex >= 0 && (len(blockers) <= 1 || d.Code.Has(report.Need)):
-		advice = d.Remedies[adviceIndex]
-	case len(blockers) > 1:
-		advice.Summary = fmt.Sprintf("No tested change removes the %d blockers together. -o wide shows the fix for each.", len(blockers))
+		return check.Remedy{Summary: "Explain this node alone to get a tested fix.", Steps: change.ExplainNode(node)}
+	case adviceIndex >= 0 && (blockers <= 1 || d.Code.Has(report.Need)):
+		return d.Remedies[adviceIndex]
+	case blockers > 1:
+		advice.Summary = fmt.Sprintf("No tested change removes the %d blockers together. -o wide shows the fix for each.", blockers)
 	}
-	d.Remedies = []check.Remedy{advice}
+	return advice
 }
 
 // describeScaleDown adds Karpenter's latest event and notes on a cordon or a queued disruption to the answer d about a node, and hides the
@@ -133,11 +150,7 @@ func replaceIneffectiveFix(node report.NodeVerdict, blockers []scaledown.Cause, 
 func (c *Cluster) describeScaleDown(name string, findings []check.Finding, lead int, d *check.Draft) {
 	if d.Code.Group() == report.GroupShrinking {
 		blocked := d.Role == report.RoleCause && !isRemovableFinding(d.Finding)
-		for i, f := range findings {
-			allClear := f.Code.Has(report.Coverage) && f.Code.Role() == report.RoleHealthy
-			undecided := f.Code.Group() == report.GroupShrinking && f.Code.Role() == report.RoleUnknown
-			findings[i].Repeats = f.Repeats || allClear || (blocked && undecided)
-		}
+		hideInconclusiveFindings(findings, blocked)
 		if blocked {
 			d.Status = latestBlockedEventText(c.Snap, c.At, "Node", name, findings)
 		}
@@ -153,6 +166,16 @@ func (c *Cluster) describeScaleDown(name string, findings []check.Finding, lead 
 	}
 }
 
+// hideInconclusiveFindings hides the findings that only say that a check found nothing. If the node is blocked, it also hides the
+// scale-down findings whose outcome is unknown.
+func hideInconclusiveFindings(findings []check.Finding, blocked bool) {
+	for i, f := range findings {
+		allClear := f.Code.Has(report.Coverage) && f.Code.Role() == report.RoleHealthy
+		undecided := f.Code.Group() == report.GroupShrinking && f.Code.Role() == report.RoleUnknown
+		findings[i].Repeats = f.Repeats || allClear || (blocked && undecided)
+	}
+}
+
 // describeCordon rewords the answer d for a cordoned node whose drain is blocked, so that the cordon appears as a step of that drain. It
 // hides the advice to uncordon the node.
 func describeCordon(findings []check.Finding, d *check.Draft) {
@@ -161,7 +184,7 @@ func describeCordon(findings []check.Finding, d *check.Draft) {
 	if i < 0 || (!stuck && !d.Code.Has(report.BlocksEviction)) {
 		return
 	}
-	if !stuck {
+	if !stuck { // the answer about a critical blocker keeps its wording
 		d.Title = "Drain blocked"
 		d.PrependFigure(report.FigureNote.Row("The node is cordoned, which is the first step of a drain."))
 	}

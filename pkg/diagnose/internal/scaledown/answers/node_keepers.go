@@ -27,7 +27,7 @@ func (c *Cluster) addNodeWorkloads(v report.NodeVerdict, d *check.Draft) {
 		return
 	}
 	tiedToNode := slices.ContainsFunc(keepers, func(k scaledown.Keeper) bool { return k.Constraint != "" })
-	if !d.Code.Has(report.Need) || tiedToNode { // a lack of capacity lists the largest requests already
+	if !d.Code.Has(report.Need) || tiedToNode { // an answer about a lack of capacity already lists the largest requests
 		addFigure(d, report.Figure{Name: "runs", Text: "only " + joinWorkloadNames(keepers), Wide: !tiedToNode || d.Code.Has(report.Need)})
 	}
 	if len(keepers) > 1 || !scaledown.IsUserScalable(c.Cluster, keepers[0].Pods[0]) {
@@ -38,8 +38,8 @@ func (c *Cluster) addNodeWorkloads(v report.NodeVerdict, d *check.Draft) {
 	}
 }
 
-// addPoolWorkload adds a row to the answer d if one workload alone keeps at least a third of a pool's nodes in use. lead is the finding
-// that the answer is about.
+// addPoolWorkload adds a row to the answer d if one workload alone keeps at least a third of a pool's nodes in use. A node counts only if a
+// constraint ties the workload to it, or it is nearly empty. lead is the finding that the answer is about.
 func (c *Cluster) addPoolWorkload(pool *report.PoolSummary, lead check.Finding, d *check.Draft) {
 	if !blocksAnyNonEmptyNode(lead) {
 		return

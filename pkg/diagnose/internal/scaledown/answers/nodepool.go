@@ -147,9 +147,9 @@ func (c *Cluster) poolDescriber(kind report.Kind, name string, pool scaledown.Po
 	if byKarpenter {
 		title = "NodePool " + name
 	}
-	uncounted := ""
+	missingTurnoverNote := ""
 	if kind == report.NodePoolReport && !byKarpenter {
-		uncounted = scaledown.MissingTurnoverNote(c.Cluster, name)
+		missingTurnoverNote = scaledown.MissingTurnoverNote(c.Cluster, name)
 	}
 	return func(findings []check.Finding, lead int, d *check.Draft) {
 		addBudgetFigures(kind, pool, findings, d)
@@ -160,12 +160,7 @@ func (c *Cluster) poolDescriber(kind report.Kind, name string, pool scaledown.Po
 		if pool.Summary != nil {
 			describePool(title, pool, findings, lead, d)
 			c.addPoolWorkload(pool.Summary, findings[lead], d)
-			if scaledown.CountNeededNodes(pool.Summary) > 0 && len(d.Figures) < report.MaxFigures && !d.Code.Has(report.Churn) {
-				for _, idle := range plan.IdleFigures(c.Cluster, name) {
-					idle.Wide = idle.Wide || !d.Code.Has(report.Need) // lower requests help only nodes that are needed
-					d.Figures = append(d.Figures, idle)
-				}
-			}
+			addIdlePoolFigures(c, name, pool.Summary, d)
 		}
 		if d.Subject.Kind == "NodeGroup" {
 			d.SubjectText = "node group " + d.Subject.Name
@@ -174,12 +169,24 @@ func (c *Cluster) poolDescriber(kind report.Kind, name string, pool scaledown.Po
 			c.addWeek(pool, d)
 		}
 		addNoSavingRow(d)
-		if uncounted != "" {
-			d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.FigureNote.Row(uncounted))
+		if missingTurnoverNote != "" {
+			d.Figures = append(report.Figures(d.Figures).Top(report.MaxFigures-1), report.FigureNote.Row(missingTurnoverNote))
 		}
 		if byKarpenter && d.Code.Has(report.PoolWide) {
 			d.Status = latestBlockedEventText(c.Snap, c.At, "NodePool", name, findings)
 		}
+	}
+}
+
+// addIdlePoolFigures adds rows about a pool's idle workloads to the answer d, if some of its nodes are needed. It adds none to an answer
+// that is full, or is about turnover.
+func addIdlePoolFigures(c *Cluster, name string, summary *report.PoolSummary, d *check.Draft) {
+	if scaledown.CountNeededNodes(summary) == 0 || len(d.Figures) >= report.MaxFigures || d.Code.Has(report.Churn) {
+		return
+	}
+	for _, idle := range plan.IdleFigures(c.Cluster, name) {
+		idle.Wide = idle.Wide || !d.Code.Has(report.Need) // lower requests help only nodes that are needed
+		d.Figures = append(d.Figures, idle)
 	}
 }
 

@@ -24,6 +24,13 @@ func describePool(poolTitle string, result scaledown.PoolFindings, findings []ch
 		out.Title = cmp.Or(titleOfPoolLosingNodes(f), out.Title)
 	}
 	addPoolCauses(result, f, out)
+	addPoolSizeAndTurnover(pool, out)
+	hideFindingsInPoolSummary(pool, findings, lead)
+}
+
+// addPoolSizeAndTurnover adds the pool's size as the first row of the answer out, and notes on its turnover. If the answer is crowded and
+// only advises waiting, the size appears only with -o wide.
+func addPoolSizeAndTurnover(pool *report.PoolSummary, out *check.Draft) {
 	onlyWaits := len(out.Remedies) > 0 && out.Remedies[0].Does() == report.ActionWait
 	isCrowded := out.Table != nil && countShownRows(out.Figures) >= screen.MaxFactsBesideTable
 	size := report.Figure{Name: "nodes", Text: poolSizeText(pool), Wide: onlyWaits && isCrowded}
@@ -34,12 +41,17 @@ func describePool(poolTitle string, result scaledown.PoolFindings, findings []ch
 	if pool.Turnover != nil && len(pool.Turnover.Surges) > 0 {
 		out.Figures = slices.Insert(out.Figures, 1, report.Figure{Kind: report.FigureNote, Name: "surge", ShownAs: screen.Detail, Text: surgeNote(pool.Turnover.Surges)})
 	}
-	for i, other := range findings {
-		listed := slices.ContainsFunc(pool.Causes, func(c report.PoolCause) bool { return c.Code == other.Code })
-		irrelevant := other.Code.Has(report.Liftable) && other.Role == report.RoleContext
-		distantExpiry := other.Code == report.ExpiryIgnoresBudget && other.Severity == report.Info && len(other.Remedies) == 0
-		summarized := listed || irrelevant || distantExpiry || other.Code.Has(report.Need|report.InPoolSummary)
-		if i != lead && (summarized || scaledown.RepeatsLead(f, other)) {
+}
+
+// hideFindingsInPoolSummary hides the findings that add nothing to the pool's summary or to findings[lead].
+func hideFindingsInPoolSummary(pool *report.PoolSummary, findings []check.Finding, lead int) {
+	leadFinding := findings[lead]
+	for i, f := range findings {
+		listed := slices.ContainsFunc(pool.Causes, func(c report.PoolCause) bool { return c.Code == f.Code })
+		irrelevant := f.Code.Has(report.Liftable) && f.Role == report.RoleContext
+		distantExpiry := f.Code == report.ExpiryIgnoresBudget && f.Severity == report.Info && len(f.Remedies) == 0
+		summarized := listed || irrelevant || distantExpiry || f.Code.Has(report.Need|report.InPoolSummary)
+		if i != lead && (summarized || scaledown.RepeatsLead(leadFinding, f)) {
 			findings[i].Repeats = true
 		}
 	}
@@ -72,6 +84,7 @@ func rewordForPool(result scaledown.PoolFindings, f check.Finding, out *check.Dr
 	case f.Subject.Kind != "Node" || !scaledown.IsAboutPoolSize(f):
 		return ""
 	}
+	// The finding is about one node. Name that node in the headline if it fits, and otherwise in a row.
 	if headline := "node " + f.Subject.Name + ": " + out.Headline; len(headline) <= check.LongestHeadline {
 		return headline
 	}
@@ -79,7 +92,8 @@ func rewordForPool(result scaledown.PoolFindings, f check.Finding, out *check.Dr
 	return out.Headline
 }
 
-// rewordNeed rewords the answer for a pool whose nodes are needed, and returns its headline, which has the reason that keeps the node of f.
+// rewordNeed rewords the answer for a pool whose nodes are needed, and returns its headline. The headline gives the reason that f reports,
+// and the number of nodes that stay for it.
 func rewordNeed(result scaledown.PoolFindings, f check.Finding, out *check.Draft) (headline string) {
 	out.Figures = nil
 	hasFix := mayFreeNodes(out.Remedies)
@@ -110,8 +124,8 @@ func needOf(result scaledown.PoolFindings, f check.Finding) (need scaledown.Need
 	return result.Needs[i], true
 }
 
-// titleOfPoolLosingNodes returns the title for a pool whose finding f is about a drifted or disrupted node. For any other finding, it
-// returns "".
+// titleOfPoolLosingNodes returns the title for a pool whose finding f is about a drifted or disrupted node. It returns "" for any other
+// finding, and if f has its own title or says that the node is blocked.
 func titleOfPoolLosingNodes(f check.Finding) string {
 	switch {
 	case f.Title != "":
@@ -133,8 +147,8 @@ func isRemovableNode(v report.NodeVerdict) bool {
 	return removed && v.StaysAfter == "" && len(v.Blockers) == 0
 }
 
-// countBlockedNodes counts the pool's nodes that have a blocker with the code. It returns no more than pool.Causes lists for that code,
-// where a node group's node that is both blocked and needed counts as needed.
+// countBlockedNodes counts the pool's nodes that have a blocker with the code. If pool.Causes lists that code, the result is capped at the
+// number there, because that list counts a node group's node that is both blocked and needed only as needed.
 func countBlockedNodes(pool *report.PoolSummary, code report.Code) int {
 	blocked := scaledown.CountNodes(pool, func(v report.NodeVerdict) bool { return slices.Contains(v.Blockers, code) })
 	listed := 0
@@ -143,7 +157,10 @@ func countBlockedNodes(pool *report.PoolSummary, code report.Code) int {
 			listed += cause.Nodes
 		}
 	}
-	return min(blocked, cmp.Or(listed, blocked))
+	if listed == 0 {
+		return blocked
+	}
+	return min(blocked, listed)
 }
 
 // mayFreeNodes reports whether the remedy shown to the user has edits, and no simulation has shown that they free no node.

@@ -57,6 +57,7 @@ func orderedCauses(result scaledown.PoolFindings, lead check.Finding) []report.P
 	if i := slices.IndexFunc(result.Blocking, func(b scaledown.Blocking) bool { return b.Code == lead.Code && b.Key == lead.Key }); i >= 0 {
 		leadCause = result.Blocking[i].Row()
 	}
+	// The lead's own cause sorts first, then the other causes with its code, and then the rest.
 	distance := func(cause report.PoolCause) int {
 		cause.Saves = nil // the saving is added later, and must not affect the comparison
 		switch {

@@ -46,7 +46,8 @@ func (c *Cluster) Plan(options plan.Options) (report.Report, error) {
 	return r, nil
 }
 
-// PlanReport returns the report of a plan, with the turnover of some pools, or of all for nil.
+// PlanReport returns the report of a plan. It adds the turnover of the named pools to the plan, where that turnover is disruptive. If pools
+// is nil, it considers all pools.
 func (c *Cluster) PlanReport(made *report.Plan, pools []string) report.Report {
 	for _, name := range slices.Concat(c.NodePools(), c.NodeGroups()) {
 		if (pools == nil || slices.Contains(pools, name)) && scaledown.HasDisruptiveTurnover(c.Cluster, name) {

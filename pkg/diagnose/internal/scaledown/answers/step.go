@@ -26,21 +26,13 @@ func (c *Cluster) attachPlanFix(pool string, summary *report.PoolSummary, findin
 	}
 	addSavings(summary.Causes, steps)
 	first := steps[0]
-	// The findings of a pool's nodes are folded, so that of the step's blocker may be missing.
-	for _, node := range first.Effect.Frees[:min(len(first.Effect.Frees), maxCandidates)] {
-		if slices.ContainsFunc(findings, func(f check.Finding) bool { return stepResolves(first, f) }) {
-			break
-		}
-		own := c.DiagnoseNode(node)
-		if i := slices.IndexFunc(own, func(f check.Finding) bool { return stepResolves(first, f) }); i >= 0 {
-			findings = append(findings, titleSetter(c.Managed(node))(own)[i])
-		}
-	}
+	findings = withFindingResolvedByStep(c, first, findings)
 	i := findingIndexForStep(first, findings, -1)
 	if i < 0 {
 		return findings
 	}
-	if own := findings[i]; !stepResolves(first, own) { // an answer's fix should end what its headline names
+	// An answer's fix should resolve what its headline names. If the step does not, prefer the finding's own fix if that frees a node.
+	if own := findings[i]; !stepResolves(first, own) {
 		c.checkFix(report.Subject{Kind: "NodePool", Name: pool}, &own, true, forPool)
 		if fixFreesNode(own) && !check.FirstFixCheck(own).ShrinksAnyway {
 			findings[i] = own
@@ -52,6 +44,22 @@ func (c *Cluster) attachPlanFix(pool string, summary *report.PoolSummary, findin
 	c.recordSaving(fix.Check, first.Effect)
 	c.addAssumptions(fix.Check, first.Steps.Edits(), first.Starts)
 	prependFixes(&findings[i], fix)
+	return findings
+}
+
+// withFindingResolvedByStep returns findings with one that the step resolves. If there is none, because the findings of a pool's nodes are
+// collapsed, it takes one from the nodes that the step frees.
+func withFindingResolvedByStep(c *Cluster, step plan.Step, findings []check.Finding) []check.Finding {
+	isResolved := func(f check.Finding) bool { return stepResolves(step, f) }
+	for _, node := range step.Effect.Frees[:min(len(step.Effect.Frees), maxCandidates)] {
+		if slices.ContainsFunc(findings, isResolved) {
+			break
+		}
+		ofNode := c.DiagnoseNode(node)
+		if i := slices.IndexFunc(ofNode, isResolved); i >= 0 {
+			findings = append(findings, titleSetter(c.Managed(node))(ofNode)[i])
+		}
+	}
 	return findings
 }
 
@@ -82,13 +90,15 @@ func stepResolves(step plan.Step, f check.Finding) bool {
 	onFreedNode := f.Subject.Kind != "Node" || slices.Contains(step.Effect.Frees, f.Subject.Name)
 	return scaledown.BlocksRemoval(f) && slices.ContainsFunc(step.Resolves, func(cause scaledown.Cause) bool {
 		sameObject := cause.Key == "" || f.Key == cause.Key || (f.Code.Has(report.Budgeted) && slices.Contains(strings.Split(f.Key, ","), cause.Key))
-		anyObject := f.Key == "" || (f.Subject.Kind == "Node" && f.Code.Has(report.CoversAllPods|report.Need|report.BlocksEviction) && onFreedNode)
+		// A finding without a key, or one that covers several of a node's pods, matches any object if the step frees its node.
+		anyObject := f.Key == "" || (f.Subject.Kind == "Node" && f.Code.Has(report.CoversAllPods|report.Need|report.BlocksEviction))
 		return f.Code == cause.Code && (sameObject || (anyObject && onFreedNode))
 	})
 }
 
-// findingIndexForStep returns the index of the finding to attach a plan step to: preferably one that the step resolves, else one that keeps
-// a node, or that finding's root cause. The index preferred, which may be -1, wins ties and is returned if nothing matches.
+// findingIndexForStep returns the index of the finding to attach a plan step to. It prefers a finding that the step resolves, and otherwise
+// takes one that keeps a node. If another finding is the root cause of that one, it returns the root cause. The index preferred, which may
+// be -1, wins among equally good matches, and is returned if nothing matches.
 func findingIndexForStep(step plan.Step, findings []check.Finding, preferred int) int {
 	keepsFreedNode := func(f check.Finding) bool {
 		return scaledown.BlocksRemoval(f) && slices.Contains(step.Effect.Frees, f.Subject.Name)
@@ -122,10 +132,10 @@ func addSavings(causes []report.PoolCause, steps []plan.Step) {
 		if slices.ContainsFunc(step.Resolves, func(cause scaledown.Cause) bool { return cause.Object != lifted.Object }) {
 			continue
 		}
-		named := slices.ContainsFunc(causes, func(c report.PoolCause) bool { return c.Object == lifted.Object })
+		objectIsListed := slices.ContainsFunc(causes, func(c report.PoolCause) bool { return c.Object == lifted.Object })
 		for i, c := range causes {
-			// A setting of the autoscaler is the one object to edit for all causes of its kind.
-			if c.Code == lifted.Code && c.Saves == nil && (c.Object == lifted.Object || !named) {
+			// If no cause has the object, as for a setting of the autoscaler, the step applies to all causes with its code.
+			if c.Code == lifted.Code && c.Saves == nil && (c.Object == lifted.Object || !objectIsListed) {
 				causes[i].Object = lifted.Object
 				causes[i].Saves = &step.Effect.Saves
 			}

@@ -22,13 +22,8 @@ const (
 // countEvents counts the pool's recent launches and removals from events and NodeClaims, and decides whether turnover is high. Removals
 // must recur to count as high, because a single rollout or scale-down also removes many nodes.
 func (p *Pool) countEvents(lifecycles []*nodeLifecycle, at time.Time) {
-	from := at.Add(-eventTTL)
+	from := eventRangeStart(lifecycles, at)
 	var removals, launches []*nodeLifecycle
-	for _, l := range lifecycles {
-		if l.event != nil && l.node == nil && l.removed.Before(from) { // this API server keeps events for longer
-			from = l.removed
-		}
-	}
 	p.setRange(FromEvents, from, at)
 	p.Nodes = map[report.Reason]int{}
 	for _, l := range lifecycles {
@@ -59,9 +54,22 @@ func (p *Pool) countEvents(lifecycles []*nodeLifecycle, at time.Time) {
 		p.Recent = append(p.Recent, l.toDisruption())
 	}
 	p.checkEvictionRate(lifecycles, removals, launches)
+	// Removing empty nodes evicts no pods, so it counts only if they are soon launched again.
 	if !p.High && p.Nodes[Empty] > 0 && !p.shrank(lifecycles, removals) {
 		p.checkRelaunchRate(findReplacementLoops(Empty, removals, launches), p.Nodes[Empty], hourlyThreshold)
 	}
+}
+
+// eventRangeStart returns the start of the time range that events cover. That is eventTTL before at, or the oldest removal event of a
+// deleted node if the API server keeps events for longer.
+func eventRangeStart(lifecycles []*nodeLifecycle, at time.Time) time.Time {
+	from := at.Add(-eventTTL)
+	for _, l := range lifecycles {
+		if l.event != nil && l.node == nil && l.removed.Before(from) {
+			from = l.removed
+		}
+	}
+	return from
 }
 
 // checkRelaunchRate marks turnover as high if unneeded nodes were repeatedly removed and soon launched again, at least minPerDay times per
@@ -101,6 +109,7 @@ func (p *Pool) checkEvictionRate(lifecycles, removals, launches []*nodeLifecycle
 	if worst.reason == Underutilized && worst.relaunched > 0 {
 		absences := worst.relaunched
 		if !p.AllLaunchesKnown {
+			// Some launches are missing, so assume that one followed each removal.
 			absences = p.Nodes[Underutilized]
 		}
 		// The mean number of nodes saved: the mean absence of a node, times the number of absences, over the window.
@@ -111,10 +120,12 @@ func (p *Pool) checkEvictionRate(lifecycles, removals, launches []*nodeLifecycle
 // shrank reports whether the pool scaled down instead of replacing nodes, with fewer than two launches for three removals. Consolidation
 // that repeatedly merges two nodes into one launches half as many as it removes.
 func (p *Pool) shrank(lifecycles, removals []*nodeLifecycle) bool {
-	if p.AllLaunchesKnown {
-		return 3*p.Launched < 2*len(removals)
+	fewLaunches := 3*p.Launched < 2*len(removals)
+	if !fewLaunches || p.AllLaunchesKnown {
+		return fewLaunches
 	}
-	return 3*p.Launched < 2*len(removals) && slices.ContainsFunc(lifecycles, func(l *nodeLifecycle) bool {
+	// Some launches may be missing from the count, so also require a remaining node that is older than the first removal.
+	return slices.ContainsFunc(lifecycles, func(l *nodeLifecycle) bool {
 		return l.node != nil && l.removed.IsZero() && l.launched.Before(removals[0].removed)
 	})
 }
@@ -162,7 +173,9 @@ func commonInstanceType(launches []*nodeLifecycle) (name string) {
 		if name != "" && instanceType != "" && instanceType != name {
 			return ""
 		}
-		name = max(name, instanceType)
+		if instanceType != "" {
+			name = instanceType
+		}
 	}
 	return name
 }
@@ -174,7 +187,7 @@ type replacementLoops struct {
 	// the total and the longest time from such a removal to the launch.
 	count, relaunched    int
 	totalGap, longestGap time.Duration
-	// These are the number of removed nodes that a launch soon nodesFollowedByLaunch, and the time of the latest such removal.
+	// These are the number of removed nodes that a launch soon followed, and the time of the latest such removal.
 	nodesFollowedByLaunch int
 	lastRelaunchedRemoval time.Time
 	// shortestLife is zero if no launch of a removed node is recorded.
@@ -188,6 +201,7 @@ func findReplacementLoops(reason report.Reason, removals, launches []*nodeLifecy
 	out := replacementLoops{reason: reason}
 	// A node that expired or drifted is always replaced, so only the removal of its replacement is a loop.
 	relaunchIsLoop := slices.Contains([]report.Reason{Underutilized, Interrupted, Unhealthy, Empty, ScaleDown}, reason)
+	// Keep only the launches for pending pods, and not those that replace a disrupted node.
 	launches = slices.DeleteFunc(slices.Clone(launches), func(l *nodeLifecycle) bool { return l.replacementReason != "" })
 	var firstRemoval, lastLaunch time.Time
 	for _, l := range removals {
@@ -208,15 +222,13 @@ func findReplacementLoops(reason report.Reason, removals, launches []*nodeLifecy
 		}
 		if relaunched {
 			lastLaunch = launches[0].launched
-			out.lastRelaunchedRemoval = l.removed
-			out.relaunched++
-			out.totalGap += lastLaunch.Sub(l.removed)
-			out.longestGap = max(out.longestGap, lastLaunch.Sub(l.removed))
+			out.addRelaunch(l.removed, lastLaunch)
 		}
 		if age := l.removed.Sub(l.launched); !l.launched.IsZero() && age > 0 {
 			out.shortestLife = min(age, cmp.Or(out.shortestLife, age))
 		}
-		if relaunched || l.replacementReason == reason || l.launched.After(firstRemoval) {
+		wasReplacement := l.replacementReason == reason || l.launched.After(firstRemoval)
+		if relaunched || wasReplacement {
 			out.count++
 		}
 		if l.event != nil {
@@ -225,4 +237,13 @@ func findReplacementLoops(reason report.Reason, removals, launches []*nodeLifecy
 	}
 	out.evidence = out.evidence[max(0, len(out.evidence)-maxQuoted):]
 	return out
+}
+
+// addRelaunch records that a node was removed, and that a new one was launched soon afterwards.
+func (r *replacementLoops) addRelaunch(removed, launched time.Time) {
+	gap := launched.Sub(removed)
+	r.lastRelaunchedRemoval = removed
+	r.relaunched++
+	r.totalGap += gap
+	r.longestGap = max(r.longestGap, gap)
 }

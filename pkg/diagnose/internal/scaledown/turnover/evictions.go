@@ -61,14 +61,14 @@ func inferEvictionPool(e Eviction, workloadPools []string, removed []*nodeLifecy
 		if l.removed.Sub(e.At) > drainTime {
 			break
 		}
-		nearest := &inOtherPool
-		if slices.Contains(workloadPools, l.pool) {
-			nearest = &inWorkloadPool
-		}
 		bothForceful := e.Reason == Deleted && Forceful(l.reason)
-		sameReason := e.Reason == "" || e.Reason == l.reason || bothForceful
-		if sameReason && (*nearest == nil || l.removed.Sub(e.At).Abs() < (*nearest).removed.Sub(e.At).Abs()) {
-			*nearest = l
+		if sameReason := e.Reason == "" || e.Reason == l.reason || bothForceful; !sameReason {
+			continue
+		}
+		if slices.Contains(workloadPools, l.pool) {
+			inWorkloadPool = closerRemoval(inWorkloadPool, l, e.At)
+		} else {
+			inOtherPool = closerRemoval(inOtherPool, l, e.At)
 		}
 	}
 	switch {
@@ -80,4 +80,12 @@ func inferEvictionPool(e Eviction, workloadPools []string, removed []*nodeLifecy
 		return inOtherPool.pool
 	}
 	return ""
+}
+
+// closerRemoval returns whichever of two nodes was removed closer to at. best wins a tie, and may be nil.
+func closerRemoval(best, candidate *nodeLifecycle, at time.Time) *nodeLifecycle {
+	if best == nil || candidate.removed.Sub(at).Abs() < best.removed.Sub(at).Abs() {
+		return candidate
+	}
+	return best
 }

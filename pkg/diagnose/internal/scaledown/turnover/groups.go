@@ -85,6 +85,7 @@ func parseScaleUps(events []corev1.Event, at time.Time) map[string][]scaleUp {
 	}
 	for name, ups := range scaleUps {
 		slices.SortStableFunc(ups, func(left, right scaleUp) int { return left.at.Compare(right.at) })
+		// Each pod that triggers a scale-up has its own event. Count the scale-up once.
 		scaleUps[name] = slices.CompactFunc(ups, func(left, right scaleUp) bool {
 			return left.to == right.to && left.at.Sub(right.at).Abs() <= maxScaleUpEventSpread
 		})
@@ -96,7 +97,7 @@ func parseScaleUps(events []corev1.Event, at time.Time) map[string][]scaleUp {
 // removals in that interval.
 func assignRemovalsToGroup(removals []*nodeLifecycle, g autoscaler.Group, ups []scaleUp, at time.Time) {
 	for i, up := range ups {
-		next := scaleUp{at: at, from: int(g.Size())}
+		next := scaleUp{at: at, from: int(g.Size())} // after the last scale-up, compare with the current size
 		if i+1 < len(ups) {
 			next = ups[i+1]
 		}

@@ -32,13 +32,13 @@ func newGroupHistory(scaler *prometheus.Autoscaler, groups []autoscaler.Group) g
 }
 
 // updateTurnover replaces p's counts from events with counts from Cluster Autoscaler's metrics, unless only the events show high turnover.
-// If the metrics give no counts for the group, it sets p.Uncounted to the reason.
+// If the metrics give no counts for the group, it sets p.UncountedReason to the reason.
 func (h groupHistory) updateTurnover(p *Pool, g autoscaler.Group) {
 	fromMetrics := Pool{Turnover: report.Turnover{NodePool: g.Name, NodeGroup: true}, AllLaunchesKnown: true}
 	var resizes []prometheus.Resize
 	peak, hasGroupMetrics := h.Peaks[g.Name]
 	switch {
-	case 2*h.Step > Soon:
+	case 2*h.Step > Soon: // the samples are too far apart to show a launch soon after a removal
 		p.UncountedReason = "the steps of so long a range hide loops; use --since=7d"
 		return
 	case hasGroupMetrics:
@@ -101,6 +101,7 @@ func (p *Pool) countResizes(resizes []prometheus.Resize, step time.Duration) {
 			p.Launched += r.By
 			continue
 		}
+		// r.By is negative. One entry represents all nodes of the resize, and removedWith counts those after the first.
 		removals = append(removals, &nodeLifecycle{launched: lastLaunch, removed: r.At, reason: ScaleDown, removedWith: -r.By - 1})
 		removed -= r.By
 	}
@@ -109,7 +110,9 @@ func (p *Pool) countResizes(resizes []prometheus.Resize, step time.Duration) {
 	}
 	p.Nodes = map[report.Reason]int{ScaleDown: removed}
 	loops := findReplacementLoops(ScaleDown, removals, launches)
+	// As for NodePools, require two replacements per node.
 	if replaced := min(loops.nodesFollowedByLaunch, p.Launched); replaced >= 2*p.Size {
+		// The times of the resizes are only known to within one step.
 		loops.longestGap += step
 		loops.shortestLife += step
 		p.checkRelaunchRate(loops, replaced, dailyThreshold)

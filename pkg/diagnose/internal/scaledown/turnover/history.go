@@ -26,30 +26,10 @@ func (p *Pool) countHistory(karpenter *prometheus.Karpenter) {
 	fromMetrics.Stockouts = counts.Disrupted["insufficient_capacity"]
 	fromMetrics.Size = cmp.Or(int(counts.PeakNodes), p.Size)
 	fromMetrics.MeanNodesSaved = counts.PeakNodes - counts.MeanNodes
-	evicting := 0
-	for label, nodes := range counts.Disrupted {
-		if slices.Contains(failedLaunches, strings.ToLower(label)) {
-			fromMetrics.Launched = max(0, fromMetrics.Launched-nodes)
-			continue
-		}
-		reason, known := removals.CauseForMetricReason(label)
-		if !known {
-			reason = Deleted
-			fromMetrics.OtherLabels = append(fromMetrics.OtherLabels, label)
-		}
-		if reason == Interrupted {
-			fromMetrics.Interruptions = append(fromMetrics.Interruptions, strings.ToLower(label))
-		}
-		fromMetrics.Nodes[reason] += nodes
-		if p.countsAsTurnover(reason) {
-			evicting += nodes
-		}
-	}
+	evicting := fromMetrics.addDisruptedCounts(counts)
 	for reason := range counts.Drifted {
 		fromMetrics.Drift = append(fromMetrics.Drift, reason)
 	}
-	slices.Sort(fromMetrics.OtherLabels)
-	slices.Sort(fromMetrics.Interruptions)
 	slices.Sort(fromMetrics.Drift)
 	fromMetrics.Drift = slices.Compact(fromMetrics.Drift)
 	// Require two replacements per node, because in a short time range a single rollout would reach the daily rate.
@@ -57,7 +37,7 @@ func (p *Pool) countHistory(karpenter *prometheus.Karpenter) {
 		reasons := ReasonsByFrequency(fromMetrics.Nodes)
 		fromMetrics.markHighIfAtLeast(reasons[slices.IndexFunc(reasons, p.countsAsTurnover)], replaced, dailyThreshold)
 	}
-	if fromMetrics.Reason != p.Reason {
+	if fromMetrics.Reason != p.Reason { // the loops that the events show are for another reason
 		fromMetrics.Loops = 0
 		fromMetrics.Relaunched = 0
 		fromMetrics.Removals = nil
@@ -65,4 +45,30 @@ func (p *Pool) countHistory(karpenter *prometheus.Karpenter) {
 	if fromMetrics.High || !p.High {
 		*p = fromMetrics
 	}
+}
+
+// addDisruptedCounts adds the disrupted nodes in Karpenter's metrics to p by reason, and subtracts failed launches from p.Launched. It
+// returns how many of the removals count as turnover.
+func (p *Pool) addDisruptedCounts(counts *prometheus.NodePoolCounts) (evicting int) {
+	for label, nodes := range counts.Disrupted {
+		if slices.Contains(failedLaunches, strings.ToLower(label)) {
+			p.Launched = max(0, p.Launched-nodes)
+			continue
+		}
+		reason, known := removals.CauseForMetricReason(label)
+		if !known {
+			reason = Deleted
+			p.OtherLabels = append(p.OtherLabels, label)
+		}
+		if reason == Interrupted {
+			p.Interruptions = append(p.Interruptions, strings.ToLower(label))
+		}
+		p.Nodes[reason] += nodes
+		if p.countsAsTurnover(reason) {
+			evicting += nodes
+		}
+	}
+	slices.Sort(p.OtherLabels)
+	slices.Sort(p.Interruptions)
+	return evicting
 }

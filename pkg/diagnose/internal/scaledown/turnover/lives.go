@@ -47,6 +47,7 @@ func (l *nodeLifecycle) recordEvent(e *corev1.Event) {
 		}
 	}
 	remove := func(reason report.Reason) {
+		// While the reason is unknown, prefer an event that gives one, or that is earlier.
 		addsDetail := l.reason == "" && (reason != "" || at.Before(l.removed))
 		if l.event == nil || addsDetail {
 			l.removed = at
@@ -98,12 +99,21 @@ func (l *nodeLifecycle) forcefulReason(pool *karpenter.NodePool) report.Reason {
 	switch {
 	case removals.Expired(spec, l.launched, l.removed):
 		return Expired
-	case l.node != nil && l.node.Node != nil && slices.ContainsFunc(l.node.Node.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue && l.removed.Sub(c.LastTransitionTime.Time) >= removals.RepairToleration
-	}):
+	case l.wasUnreadyLongEnoughForRepair():
 		return Unhealthy
 	}
 	return Deleted
+}
+
+// wasUnreadyLongEnoughForRepair reports whether the Node still exists, and at its removal had not been Ready for as long as Karpenter
+// tolerates before a repair.
+func (l *nodeLifecycle) wasUnreadyLongEnoughForRepair() bool {
+	if l.node == nil || l.node.Node == nil {
+		return false
+	}
+	return slices.ContainsFunc(l.node.Node.Status.Conditions, func(c corev1.NodeCondition) bool {
+		return c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue && l.removed.Sub(c.LastTransitionTime.Time) >= removals.RepairToleration
+	})
 }
 
 // readLifecycles returns the launch and removal of each existing or recently deleted NodeClaim of the NodePools, sorted by name.

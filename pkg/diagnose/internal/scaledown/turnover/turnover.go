@@ -192,8 +192,8 @@ func isLongRunningKind(kind string) bool {
 	return slices.Contains([]string{workload.Deployment.Kind, workload.StatefulSet.Kind, workload.ReplicaSet.Kind}, kind)
 }
 
-// findExpiringWorkloads sets p.Services to the long-running workloads on nodes with a short expireAfter, and p.Next to the first of those
-// nodes to expire.
+// findExpiringWorkloads sets p.LongRunningWorkloads to the long-running workloads on nodes with a short expireAfter, and p.NextToExpire to
+// the first of those nodes to expire. Workloads that a forceful removal left without a pod count too, if the pool's expireAfter is short.
 func (p *Pool) findExpiringWorkloads(pool *karpenter.NodePool, lifecycles []*nodeLifecycle) {
 	var next time.Time
 	seen := map[report.Subject]bool{}
@@ -233,6 +233,7 @@ func (p *Pool) checkExpiryRate(pool *karpenter.NodePool, at time.Time) {
 	if !disruption.ExpiresSoon(spec) || len(p.LongRunningWorkloads) == 0 || !expiredTwice {
 		return
 	}
+	// If turnover is already high for another reason, expiration replaces that reason only if its rate is higher.
 	otherCause := p.High && p.Reason != Expired && p.Reason != Deleted
 	if perDay := roundToTenth(float64(day) / float64(spec.ExpireAfter.Duration)); !otherCause || perDay > p.PerDay {
 		p.High = true
@@ -249,18 +250,7 @@ func addEvictions(in Input, log *removals.Log, pools map[string]*Pool, removed [
 	if len(evictions) == 0 {
 		return
 	}
-	poolsByWorkload := map[report.Subject][]string{}
-	hasPodOnNode := map[report.Subject]bool{}
-	for _, n := range in.Nodes {
-		pool, _ := n.NodePool()
-		for _, pod := range n.Pods {
-			subject := log.WorkloadOf(pod)
-			hasPodOnNode[subject] = hasPodOnNode[subject] || disruption.IsReschedulable(pod)
-			if pool != "" && !slices.Contains(poolsByWorkload[subject], pool) {
-				poolsByWorkload[subject] = append(poolsByWorkload[subject], pool)
-			}
-		}
-	}
+	poolsByWorkload, hasPodOnNode := locateWorkloads(in.Nodes, log)
 	counts := map[*Pool]map[report.Subject]int{}
 	for _, e := range evictions {
 		subject := e.workload
@@ -286,4 +276,21 @@ func addEvictions(in Input, log *removals.Log, pools map[string]*Pool, removed [
 			return cmp.Or(right.Pods-left.Pods, compareSubjects(left.Subject, right.Subject))
 		})
 	}
+}
+
+// locateWorkloads returns the NodePools in which each workload has pods, and whether it has a reschedulable pod on any node.
+func locateWorkloads(nodes []*disruption.Node, log *removals.Log) (pools map[report.Subject][]string, hasPodOnNode map[report.Subject]bool) {
+	pools = map[report.Subject][]string{}
+	hasPodOnNode = map[report.Subject]bool{}
+	for _, n := range nodes {
+		pool, _ := n.NodePool()
+		for _, pod := range n.Pods {
+			subject := log.WorkloadOf(pod)
+			hasPodOnNode[subject] = hasPodOnNode[subject] || disruption.IsReschedulable(pod)
+			if pool != "" && !slices.Contains(pools[subject], pool) {
+				pools[subject] = append(pools[subject], pool)
+			}
+		}
+	}
+	return pools, hasPodOnNode
 }
