@@ -22,8 +22,9 @@ type RepairPlan struct {
 	Drain *time.Duration
 }
 
-// RepairPlanOf returns a node's repair at now or, if no toleration has elapsed yet, when the first one does. A condition counts at the
-// earliest from the node's creation or the end of its last reboot.
+// RepairPlanOf combines the repair policies that are due for a node at now. If none is due yet, it returns the plan for the time when the
+// first one is. ok is false if no policy matches. A condition counts at the earliest from the node's creation or the end of its last
+// reboot.
 func (c *Cluster) RepairPlanOf(n *Node, now time.Time) (plan RepairPlan, ok bool) {
 	if n.Node == nil || n.NodeClaim == nil {
 		return plan, false

@@ -172,24 +172,38 @@ func (m *Matches) matchByGroupSize(workers []*corev1.Node, groups []Group) {
 			m.addMatchedByCount(workers, unmatchedGroups)
 		}
 		return
-	case groups[unmatchedGroups[0]].Declared, total != len(workers):
+	case groups[unmatchedGroups[0]].Declared: // --nodes gives only the bounds of a group, not its size
+		return
+	case total != len(workers):
 		return
 	}
-	for _, shape := range []func(*corev1.Node) string{instanceTypeOf, shapeOf, zonalShapeOf} {
-		if classes := groupNodesBy(workers, shape); sameSizes(classes, sizes) {
-			for _, class := range classes {
-				var candidates []int
-				for k, i := range unmatchedGroups {
-					if sizes[k] == len(class) {
-						candidates = append(candidates, i)
-					}
-				}
-				m.addMatchedByCount(class, candidates)
-			}
-			return
-		}
+	if m.matchByShape(workers, unmatchedGroups, sizes) {
+		return
 	}
+	// The workers cannot be told apart, so each of them may be in any of the groups.
 	m.addMatchedByCount(workers, unmatchedGroups)
+}
+
+// matchByShape splits the workers by instance type, then also by taints, then also by zone, until the parts have the given sizes. It then
+// assigns each part to the groups of its size, and returns true. sizes[k] is the number of nodes that unmatchedGroups[k] lacks.
+func (m *Matches) matchByShape(workers []*corev1.Node, unmatchedGroups, sizes []int) bool {
+	for _, shape := range []func(*corev1.Node) string{instanceTypeOf, shapeOf, zonalShapeOf} {
+		classes := groupNodesBy(workers, shape)
+		if !sameSizes(classes, sizes) {
+			continue
+		}
+		for _, class := range classes {
+			var candidates []int
+			for k, i := range unmatchedGroups {
+				if sizes[k] == len(class) {
+					candidates = append(candidates, i)
+				}
+			}
+			m.addMatchedByCount(class, candidates)
+		}
+		return true
+	}
+	return false
 }
 
 // shapeOf returns a key of what the nodes of a group usually share: the instance type, and the taints that no controller set.

@@ -56,37 +56,52 @@ func (s *simulator) readCatalog() []*instanceType {
 	return out
 }
 
-// newCatalogBuilder collects the cluster's zones and one sample node of each instance type.
+// newCatalogBuilder collects the cluster's zones and one sample node of each instance type. It prefers Karpenter's nodes as samples.
 func (s *simulator) newCatalogBuilder() *catalogBuilder {
 	catalogBuilder := &catalogBuilder{simulator: s, awsDomain: "karpenter.k8s.aws/"}
 	byName := map[string]*sampleNode{}
-	zones := map[string]bool{}
 	for _, h := range s.hosts {
-		labels := h.labels.Labels
-		if h.node.Managed() {
-			zones[labels[corev1.LabelTopologyZone]] = true
-		}
-		name := labels[corev1.LabelInstanceTypeStable]
+		name := h.labels.Labels[corev1.LabelInstanceTypeStable]
 		if name == "" || !h.initialized || h.odd {
 			continue
 		}
-		if earlier := byName[name]; earlier != nil && (earlier.managed || !h.node.Managed()) { // only a Karpenter node replaces an earlier sample
-			continue
+		if earlier := byName[name]; earlier != nil && (earlier.managed || !h.node.Managed()) {
+			continue // only a Karpenter node replaces a sample, and only one that is not Karpenter's
 		}
-		n := &sampleNode{name: name, labels: map[string]string{}, managed: h.node.Managed(), capacity: s.vectorOf(h.node.Node.Status.Capacity), allocatable: h.allocatable}
-		for key, value := range labels {
-			if isTypeLabel(key) {
-				n.labels[key] = value
-			}
-		}
-		if n.labels["eks.amazonaws.com/instance-family"] != "" {
+		n := &sampleNode{name: name, labels: instanceTypeLabelsIn(h.labels.Labels), managed: h.node.Managed(),
+			capacity: s.vectorOf(h.node.Node.Status.Capacity), allocatable: h.allocatable}
+		if n.labels["eks.amazonaws.com/instance-family"] != "" { // EKS Auto Mode
 			catalogBuilder.awsDomain = "eks.amazonaws.com/"
 		}
 		if n.capacity.at(s.cpu) > 0 && n.capacity.at(s.memory) > 0 {
 			byName[name] = n
 		}
 	}
-	for _, nodePool := range s.pools {
+	catalogBuilder.zones = karpenterZones(s.hosts, s.pools)
+	catalogBuilder.samples = slices.SortedFunc(maps.Values(byName), func(left, right *sampleNode) int { return cmp.Compare(left.name, right.name) })
+	return catalogBuilder
+}
+
+// instanceTypeLabelsIn returns those of a node's labels that its instance type decides.
+func instanceTypeLabelsIn(nodeLabels map[string]string) map[string]string {
+	typeLabels := map[string]string{}
+	for key, value := range nodeLabels {
+		if isTypeLabel(key) {
+			typeLabels[key] = value
+		}
+	}
+	return typeLabels
+}
+
+// karpenterZones returns the zones that have a Karpenter node or that a NodePool lists in its requirements, sorted.
+func karpenterZones(hosts []*host, pools []*pool) []string {
+	zones := map[string]bool{}
+	for _, h := range hosts {
+		if h.node.Managed() {
+			zones[h.labels.Labels[corev1.LabelTopologyZone]] = true
+		}
+	}
+	for _, nodePool := range pools {
 		for _, r := range nodePool.Spec.Template.Spec.Requirements {
 			if r.Key == corev1.LabelTopologyZone && r.Operator == corev1.NodeSelectorOpIn {
 				for _, zone := range r.Values {
@@ -95,9 +110,7 @@ func (s *simulator) newCatalogBuilder() *catalogBuilder {
 			}
 		}
 	}
-	catalogBuilder.zones = slices.Sorted(maps.Keys(zones))
-	catalogBuilder.samples = slices.SortedFunc(maps.Values(byName), func(left, right *sampleNode) int { return cmp.Compare(left.name, right.name) })
-	return catalogBuilder
+	return slices.Sorted(maps.Keys(zones))
 }
 
 // offerings returns the available offerings of an instance type, cheapest first. It expands the zone "*" to the zones that the cluster
@@ -166,7 +179,7 @@ func (c *catalogBuilder) buildInstanceType(name string) *instanceType {
 	} else {
 		c.estimateResources(it, size, sameFamily)
 	}
-	it.capacity.add(c.resource(nodes), 1000)
+	it.capacity.add(c.resource(nodes), 1000) // one node, in thousandths, for NodePool limits on the number of nodes
 	return it
 }
 
@@ -201,10 +214,12 @@ func (c *catalogBuilder) nearestSample(cores float64, passes func(*sampleNode) b
 func (c *catalogBuilder) sizeByName(name string, relative *sampleNode) disruption.InstanceSize {
 	cores := ec2Cores(name)
 	relativeCores := ec2Cores(relative.name)
+	// The rule is used only if it also gives the relative's real CPU capacity, which is in millicores.
 	if cores == 0 || relativeCores*1000 != float64(relative.capacity.at(c.cpu)) {
 		return disruption.InstanceSize{}
 	}
-	return disruption.InstanceSize{Cores: cores, MemoryBytes: float64(relative.capacity.at(c.memory)) / 1000 / c.usableMemoryShare(relative) * cores / relativeCores}
+	relativeNominalBytes := float64(relative.capacity.at(c.memory)) / 1000 / c.usableMemoryShare(relative)
+	return disruption.InstanceSize{Cores: cores, MemoryBytes: relativeNominalBytes * cores / relativeCores}
 }
 
 // ec2Cores returns the number of CPUs that the size in an EC2 instance type's name implies, or 0 for sizes below large and for metal.
@@ -233,7 +248,7 @@ func (c *catalogBuilder) labelByName(it *instanceType, nominal disruption.Instan
 	generation := parts[2]
 	attributes := parts[3]
 	arch := "amd64"
-	if strings.HasPrefix(attributes, "g") || category+generation == "a1" {
+	if strings.HasPrefix(attributes, "g") || category+generation == "a1" { // Graviton
 		arch = "arm64"
 	}
 	implied := map[string]string{"category": category, "generation": generation, "family": familyOf(it.name), "size": parts[4]}
@@ -247,7 +262,8 @@ func (c *catalogBuilder) labelByName(it *instanceType, nominal disruption.Instan
 		it.labels[c.awsDomain+"instance-"+name] = value
 	}
 	it.labels[corev1.LabelArchStable] = cmp.Or(it.labels[corev1.LabelArchStable], arch)
-	it.noAccelerator = !slices.Contains([]string{"g", "gr", "p", "inf", "trn", "dl", "vt", "f"}, category)
+	acceleratedCategories := []string{"g", "gr", "p", "inf", "trn", "dl", "vt", "f"}
+	it.noAccelerator = !slices.Contains(acceleratedCategories, category)
 }
 
 // usableMemoryShare returns the share of its nominal memory that a node reports as capacity. If that is unknown, it assumes the AWS
@@ -270,6 +286,7 @@ func (c *catalogBuilder) estimateResources(it *instanceType, size disruption.Ins
 		case name == nodes, isDevice && it.noAccelerator && isAccelerator(string(name)):
 			continue
 		case !sizeKnown, isDevice && relative == nil:
+			// An unknown amount counts as unlimited, so that missing data does not rule the type out.
 			it.allocatable.add(i, most)
 			it.unknownResources = append(it.unknownResources, i)
 		case isDevice:
@@ -284,13 +301,15 @@ func (c *catalogBuilder) estimateResources(it *instanceType, size disruption.Ins
 				capacity = int64(min(math.Round(size.MemoryBytes*c.usableMemoryShare(nearest))*1000, most))
 			}
 			it.capacity.add(i, capacity)
-			it.allocatable.add(i, max(0, capacity-nearest.capacity.at(i)+nearest.allocatable.at(i)))
+			kubeletReserved := nearest.capacity.at(i) - nearest.allocatable.at(i)
+			it.allocatable.add(i, max(0, capacity-kubeletReserved))
 		}
 	}
 	if sizeKnown {
 		c.applyEKSDefaults(it, nearest)
 		return
 	}
+	// The capacity is a lower bound: a type of unknown size has at least one CPU and one byte of memory.
 	it.capacity.add(c.cpu, 1000)
 	it.capacity.add(c.memory, 1000)
 }

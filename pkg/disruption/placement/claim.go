@@ -24,7 +24,7 @@ type claim struct {
 // placeOnNewNode puts the pod on the emptiest new node that fits it, or else on an additional node from the first NodePool that can launch
 // one. It returns nil if none can.
 func (t *trial) placeOnNewNode(r *resident, attempt *schedulingAttempt, rules []topologyRule) *claim {
-	slices.SortStableFunc(t.claims, func(remaining, right *claim) int { return len(remaining.pods) - len(right.pods) })
+	slices.SortStableFunc(t.claims, func(left, right *claim) int { return len(left.pods) - len(right.pods) })
 	for _, c := range t.claims {
 		if t.addToClaim(c, r, attempt, rules).Kind == "" {
 			return c
@@ -36,19 +36,22 @@ func (t *trial) placeOnNewNode(r *resident, attempt *schedulingAttempt, rules []
 			continue
 		}
 		t.claims = append(t.claims, c)
-		if remaining := t.remainingLimits[tmpl]; remaining != nil {
-			// Any of the claim's instance types may be launched, so the largest counts against the limits.
-			for i := range remaining {
-				var largest int64
-				for _, o := range c.options {
-					largest = max(largest, o.capacity.at(i))
-				}
-				remaining[i] -= largest
-			}
-		}
+		c.subtractFromLimits(t.remainingLimits[tmpl])
 		return c
 	}
 	return nil
+}
+
+// subtractFromLimits subtracts the claim's capacity from what remains of its NodePool's limits, in place. Any of the claim's instance
+// types may be launched, so the largest counts.
+func (c *claim) subtractFromLimits(remaining vector) {
+	for i := range remaining {
+		var largest int64
+		for _, o := range c.options {
+			largest = max(largest, o.capacity.at(i))
+		}
+		remaining[i] -= largest
+	}
 }
 
 // newClaim returns a new node of the NodePool with the pod on it, or why the NodePool cannot launch one.
@@ -80,28 +83,7 @@ func (t *trial) applyPoolLimits(c *claim, r *resident) (exceeded corev1.Resource
 	if len(c.Spec.Limits) == 0 {
 		return ""
 	}
-	remaining := t.remainingLimits[c.template]
-	if remaining == nil {
-		limits := t.vectorOf(c.Spec.Limits)
-		used := slices.Clone(c.pool.used)
-		for _, h := range t.leaving {
-			if h.pool == c.pool {
-				used.subtract(h.capacity)
-			}
-		}
-		for i, name := range t.names {
-			q, limited := c.Spec.Limits[name]
-			if _, _, ok := thousandths(q); limited && ok {
-				remaining.add(i, limits.at(i)-used.at(i))
-			} else {
-				remaining.add(i, most)
-			}
-		}
-		if t.remainingLimits == nil {
-			t.remainingLimits = map[*template]vector{}
-		}
-		t.remainingLimits[c.template] = remaining
-	}
+	remaining := t.remainingLimitsOf(c)
 	c.options = filterOptions(c.options, func(o *instanceOption) bool {
 		for i, amount := range remaining {
 			if max(o.capacity.at(i), r.need.least.at(i)) > amount { // a type of unknown size has at least what the pod requests
@@ -112,6 +94,35 @@ func (t *trial) applyPoolLimits(c *claim, r *resident) (exceeded corev1.Resource
 		return true
 	})
 	return exceeded
+}
+
+// remainingLimitsOf returns how much of each resource the claim's NodePool can still add under its spec.limits, once the leaving nodes are
+// gone. A resource without a limit gets the largest amount. The result is stored for the rest of the trial.
+func (t *trial) remainingLimitsOf(c *claim) vector {
+	remaining := t.remainingLimits[c.template]
+	if remaining != nil {
+		return remaining
+	}
+	limits := t.vectorOf(c.Spec.Limits)
+	used := slices.Clone(c.pool.used)
+	for _, h := range t.leaving {
+		if h.pool == c.pool {
+			used.subtract(h.capacity)
+		}
+	}
+	for i, name := range t.names {
+		q, limited := c.Spec.Limits[name]
+		if _, _, ok := thousandths(q); limited && ok {
+			remaining.add(i, limits.at(i)-used.at(i))
+		} else {
+			remaining.add(i, most)
+		}
+	}
+	if t.remainingLimits == nil {
+		t.remainingLimits = map[*template]vector{}
+	}
+	t.remainingLimits[c.template] = remaining
+	return remaining
 }
 
 // addToClaim puts the pod on the claim, or returns why not and leaves the claim unchanged.
@@ -127,6 +138,7 @@ func (t *trial) addToClaim(c *claim, r *resident, attempt *schedulingAttempt, ru
 	if excluded != "" {
 		return PoolRefusal{Kind: ByNodeAffinity, Key: excluded}
 	}
+	// The pod's volumes may allow several sets of node labels, and the first that works is used. Without any, try once with no requirement.
 	volumes := r.storage.anyOf
 	if volumes == nil {
 		volumes = []requirement.Set{nil}
@@ -145,14 +157,8 @@ func (t *trial) addToClaim(c *claim, r *resident, attempt *schedulingAttempt, ru
 			continue
 		}
 		keys := slices.Concat(changed, changedByVolume, changedByTopology)
-		offerings := offeringFilterOf(labels)
 		t.effort -= len(c.options) * (1 + len(keys)) / typesPerEffort
-		options := filterOptions(c.options, func(o *instanceOption) bool {
-			if o.spare.lacks(used) >= 0 || conflict(r.ports, o.ports, true) != nil {
-				return false
-			}
-			return len(keys) == 0 || (o.meets(labels, keys) && o.hasOffering(offerings))
-		})
+		options := c.optionsThatFit(used, r.ports, labels, keys)
 		if len(options) == 0 {
 			refusal = PoolRefusal{Kind: ByInstanceTypes}
 			continue
@@ -169,6 +175,19 @@ func (t *trial) addToClaim(c *claim, r *resident, attempt *schedulingAttempt, ru
 		return PoolRefusal{}
 	}
 	return refusal
+}
+
+// optionsThatFit returns the claim's instance types that have room for the requests in used, have the host ports free, and satisfy labels.
+// The types already satisfy the claim's earlier labels, so only changedKeys are checked.
+func (c *claim) optionsThatFit(used vector, ports []hostPort, labels requirement.Set, changedKeys []string) []*instanceOption {
+	offerings := offeringFilterOf(labels)
+	return filterOptions(c.options, func(o *instanceOption) bool {
+		tooSmall := o.spare.lacks(used) >= 0
+		if tooSmall || conflict(ports, o.ports, true) != nil {
+			return false
+		}
+		return len(changedKeys) == 0 || (o.meets(labels, changedKeys) && o.hasOffering(offerings))
+	})
 }
 
 // narrowByTopology restricts a new node's labels to the topology domains that the pod's spread and affinity rules allow, or returns the

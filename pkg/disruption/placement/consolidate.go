@@ -112,6 +112,7 @@ func (s *simulator) verdict(h *host) *Verdict {
 	default:
 		v, _ = s.computeConsolidation([]*host{h}, true)
 	}
+	// A PodDisruptionBudget that was not read could block the eviction of any pod.
 	if s.known.PDBsUnknown && v.Decision != Needed && !state.empty {
 		v = &Verdict{Decision: Undecided, Doubts: append(v.Doubts, Doubt{nil, DoubtPDBs})}
 	}
@@ -165,23 +166,27 @@ func (s *simulator) computeConsolidation(leaving []*host, explain bool) (*Verdic
 	if v.Decision != Needed {
 		s.applyBalancedPolicy(v, leaving)
 	}
+	v.dropUncertainResults()
+	if explain && (v.Decision == Delete || v.Decision == Replace) {
+		v.Moves = t.moves()
+	}
+	return v, t
+}
+
+// dropUncertainResults makes a verdict with doubts Undecided. It clears the replacement and the saving unless the node is deleted or
+// replaced, and the saving if a price is missing.
+func (v *Verdict) dropUncertainResults() {
 	if len(v.Doubts) > 0 {
 		v.Decision = Undecided
 		v.Why = ""
 	}
 	if v.Decision == Needed || v.Decision == Undecided {
 		v.Replacement = nil
-		v.Saving = 0
 		v.Priced = false
-		return v, t
 	}
 	if !v.Priced {
 		v.Saving = 0
 	}
-	if explain {
-		v.Moves = t.moves()
-	}
-	return v, t
 }
 
 // dependsOnProvisioning reports whether the trial's result is due to pods other than those of the leaving nodes. launching is true if the
@@ -201,22 +206,18 @@ func (c *claim) hasOnlyWaitingPods() bool {
 // only types with missing data could, it records a doubt.
 func (s *simulator) chooseReplacement(v *Verdict, leaving []*host, c *claim) {
 	filter := offeringFilterOf(c.labels)
-	spotToSpot := filter.capacityTypes.Allows(spotCapacity) && !slices.ContainsFunc(leaving, func(h *host) bool { return offeringOf(h.labels.Labels).CapacityType != spotCapacity })
+	isNotSpot := func(h *host) bool { return offeringOf(h.labels.Labels).CapacityType != spotCapacity }
+	spotToSpot := filter.capacityTypes.Allows(spotCapacity) && !slices.ContainsFunc(leaving, isNotSpot)
 	if spotToSpot {
 		filter.capacityTypes = requirement.In(spotCapacity)
 	}
 	s.effort -= len(c.options)
+	// Until a replacement is chosen, v.Saving is the total price of the leaving nodes.
 	cheaper := filterOptions(c.options, func(o *instanceOption) bool { return o.worstPrice(filter) < v.Saving })
 	if len(leaving) > 1 {
 		cheaper = s.filterOutSameType(cheaper, leaving, filter)
 	}
-	var doubt DoubtReason
-	keys := slices.Collect(maps.Keys(c.labels))
-	fullyKnown := filterOptions(cheaper, func(o *instanceOption) bool {
-		why := missingTypeData(o, c, keys, filter)
-		doubt = cmp.Or(doubt, why)
-		return why == ""
-	})
+	fullyKnown, doubt := fullyKnownOptions(cheaper, c, filter)
 	v.Cheaper = len(fullyKnown)
 	singleSpot := spotToSpot && len(leaving) == 1
 	v.Why = s.whyNoReplacement(fullyKnown, c, singleSpot)
@@ -226,20 +227,42 @@ func (s *simulator) chooseReplacement(v *Verdict, leaving []*host, c *claim) {
 	case !v.Priced:
 		v.Doubts = []Doubt{{nil, DoubtPrices}}
 	case v.Why == "":
-		// Karpenter restricts a replacement that was priced as spot to spot, so that it never falls back to on-demand.
-		if filter.capacityTypes.Allows(spotCapacity) && filter.capacityTypes.Allows(onDemand) && slices.ContainsFunc(fullyKnown, func(o *instanceOption) bool {
-			return o.hasOffering(offeringFilter{filter.zones, requirement.In(spotCapacity)})
-		}) {
-			filter.capacityTypes = requirement.In(spotCapacity)
-		}
+		filter = restrictToSpotIfOffered(filter, fullyKnown)
 		v.Decision = Replace
 		v.Replacement = cheapestReplacement(fullyKnown, c, filter)
 		v.Saving -= v.Replacement.Price
 	case doubt == DoubtPrices, doubt != "" && s.whyNoReplacement(cheaper, c, singleSpot) == "":
+		// A type with missing data could be the replacement.
 		v.Doubts = []Doubt{{nil, doubt}}
 	case doubt != "":
+		// There is no replacement even if the types with missing data count.
 		v.Why = s.whyNoReplacement(cheaper, c, singleSpot)
 	}
+}
+
+// restrictToSpotIfOffered narrows a filter that allows spot and on-demand to spot, if one of the options is offered as spot. Karpenter
+// restricts a replacement that was priced as spot in this way, so that it never falls back to on-demand.
+func restrictToSpotIfOffered(filter offeringFilter, options []*instanceOption) offeringFilter {
+	if !filter.capacityTypes.Allows(spotCapacity) || !filter.capacityTypes.Allows(onDemand) {
+		return filter
+	}
+	spotOnly := offeringFilter{filter.zones, requirement.In(spotCapacity)}
+	if slices.ContainsFunc(options, func(o *instanceOption) bool { return o.hasOffering(spotOnly) }) {
+		return spotOnly
+	}
+	return filter
+}
+
+// fullyKnownOptions returns the options of which enough is known to launch the claim, and what is missing for the first of the others.
+func fullyKnownOptions(options []*instanceOption, c *claim, filter offeringFilter) ([]*instanceOption, DoubtReason) {
+	var doubt DoubtReason
+	keys := slices.Collect(maps.Keys(c.labels))
+	fullyKnown := filterOptions(options, func(o *instanceOption) bool {
+		why := missingTypeData(o, c, keys, filter)
+		doubt = cmp.Or(doubt, why)
+		return why == ""
+	})
+	return fullyKnown, doubt
 }
 
 // filterOutSameType finds the cheapest leaving node whose instance type is among the options, and drops the options that cost at least as
@@ -275,6 +298,7 @@ func missingTypeData(o *instanceOption, c *claim, keys []string, filter offering
 func (s *simulator) whyNoReplacement(options []*instanceOption, c *claim, singleSpot bool) Why {
 	minValues := c.minValues
 	if s.known.BestEffortMinValues {
+		// With the best-effort policy, each minimum is lowered to the number of values that the claim's instance types have.
 		minValues = map[string]int{}
 		for key, minimum := range c.minValues {
 			minValues[key] = countValues(c.options, c.labels, key, minimum)

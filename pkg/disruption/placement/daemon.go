@@ -65,6 +65,7 @@ func (p *Planner) readDaemons() {
 				indexByName[[2]string{pod.Namespace, owner.Name}] = i
 				p.daemons = append(p.daemons, daemon{tolerations: []corev1.Toleration{{Operator: corev1.TolerationOpExists}}, nodeSelectorTerms: []requirement.Set{{}}})
 			}
+			// Raise each of the DaemonSet's requests to that of this pod.
 			requests := &p.daemons[i].requests
 			for r, amount := range p.factsOf(pod).need.most {
 				requests.add(r, max(0, amount-requests.at(r)))

@@ -161,12 +161,13 @@ func (s *settler) groupVerdict(g *NodeGroup, h *host) *GroupVerdict {
 	switch {
 	case t.fitsOnExistingNodes():
 		v.Moves = t.moves()
-	case t.need == nil:
+	case t.need == nil: // the pod that does not fit is not one of this node
 		v.Doubts = addDoubt(v.Doubts, nil, DoubtOthers)
 	case !mayFit:
 		v.Need = t.need
 		v.Doubts = nil
 		if v.Need.Constraint.Kind == BySpread && request.emptied != autoscaler.Gone {
+			// Retry without the drained node, to detect whether the spread fails only because it counts that node as an empty domain.
 			request.emptied = autoscaler.Gone
 			request.explain = false
 			v.EmptiedNodeCounts = s.runTrial(request).fitsOnExistingNodes()
@@ -219,15 +220,21 @@ func (s *settler) checkEligibility(g *NodeGroup, h *host) *GroupVerdict {
 			blockIf(MinGPUsReached, v.GPUs < g.Settings.MinGPUs[kind])
 		}
 	}
-	switch why := g.Retained[node.Name]; {
-	case len(v.Bars)+len(v.Holds) > 0:
+	if len(v.Bars)+len(v.Holds) > 0 {
 		return &v
-	case why != "":
+	}
+	if why := g.observedRetention(node, s.known.Now); why != "" {
 		v.Bars = []Why{why}
-	case g.Retained == nil && g.isRemovalOverdue(node, s.known.Now):
-		v.Bars = []Why{Overdue}
 	}
 	return &v
+}
+
+// observedRetention returns why the real Cluster Autoscaler is seen to keep a node that none of the simulated rules keeps, or "".
+func (g *NodeGroup) observedRetention(node *corev1.Node, now time.Time) Why {
+	if g.Retained == nil && g.isRemovalOverdue(node, now) {
+		return Overdue
+	}
+	return g.Retained[node.Name]
 }
 
 // capacityWithout returns the cluster's total capacity without one node, or infinity if not all nodes are known.
@@ -304,19 +311,27 @@ func (s *settler) evaluatePods(g *NodeGroup, h *host) *podEvaluation {
 		v.Utilization = v.Utilization.OfDevices(node, g.Devices[node.Name])
 	}
 	evaluation.aboveThreshold = err != nil || v.Utilization.Stays()
-	if holds := len(v.Holds); marked {
-		v.Holds = slices.DeleteFunc(v.Holds, func(h Hold) bool {
-			_, set := g.Settings.Set[h.Flag]
-			return g.Assumed && h.Flag != "" && !set
-		})
-		v.Overruled = evaluation.aboveThreshold || len(v.Holds) < holds
-		evaluation.aboveThreshold = false
+	if marked {
+		evaluation.deferToCandidateTaint(g)
 	}
 	if s.podEvaluations == nil {
 		s.podEvaluations = map[*host]*podEvaluation{}
 	}
 	s.podEvaluations[h] = evaluation
 	return evaluation
+}
+
+// deferToCandidateTaint corrects the evaluation of a node that Cluster Autoscaler has itself marked as a candidate. Such a node counts as
+// underutilized. If the group's settings are only assumed, it is also not blocked by a rule whose flag is not known to be set.
+func (e *podEvaluation) deferToCandidateTaint(g *NodeGroup) {
+	v := &e.verdict
+	holdsBefore := len(v.Holds)
+	v.Holds = slices.DeleteFunc(v.Holds, func(h Hold) bool {
+		_, set := g.Settings.Set[h.Flag]
+		return g.Assumed && h.Flag != "" && !set
+	})
+	v.Overruled = e.aboveThreshold || len(v.Holds) < holdsBefore
+	e.aboveThreshold = false
 }
 
 // addHolds records in v each rule of Cluster Autoscaler, and then of the Eviction API, that blocks the pod's eviction.

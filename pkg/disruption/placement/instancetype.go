@@ -67,6 +67,7 @@ const zoneIDLabel = "topology.k8s.aws/zone-id"
 // knowsLabel reports whether it is known which value the instance type has for a label. A label that is known to be absent, or that does
 // not depend on the type, counts as known.
 func (it *instanceType) knowsLabel(key string) bool {
+	// The zone ID is the exception: it never counts as known.
 	if _, has := it.labels[key]; has || !isTypeLabel(key) {
 		return key != zoneIDLabel
 	}

@@ -121,7 +121,7 @@ const maxAttempts = 64
 func (s *simulator) newRelaxationPlan(pod *corev1.Pod, scheduler bool) *relaxationPlan {
 	relaxationPlan := &relaxationPlan{class: s.classOf(pod)}
 	c := s.constraintsOf(pod, scheduler)
-	if scheduler {
+	if scheduler { // for kube-scheduler, a PreferNoSchedule taint only lowers the score
 		c.toleratePreferNoSchedule()
 	}
 	for {
@@ -136,6 +136,12 @@ func (s *simulator) newRelaxationPlan(pod *corev1.Pod, scheduler bool) *relaxati
 			break
 		}
 	}
+	s.addUnsimulatedDoubts(relaxationPlan, pod)
+	return relaxationPlan
+}
+
+// addUnsimulatedDoubts records in the plan which of the pod's constraints the simulation does not cover, in sorted order.
+func (s *simulator) addUnsimulatedDoubts(relaxationPlan *relaxationPlan, pod *corev1.Pod) {
 	for why, applies := range map[DoubtReason]bool{
 		DoubtDevices:       len(pod.Spec.ResourceClaims) > 0,
 		DoubtDefaultSpread: s.known.DefaultSpread && len(pod.Spec.TopologySpreadConstraints) == 0,
@@ -147,7 +153,6 @@ func (s *simulator) newRelaxationPlan(pod *corev1.Pod, scheduler bool) *relaxati
 		}
 	}
 	slices.Sort(relaxationPlan.doubts)
-	return relaxationPlan
 }
 
 // constraintsOf collects the pod's scheduling constraints. It omits preferences for kube-scheduler, and if Karpenter ignores them.
@@ -167,7 +172,8 @@ func (s *simulator) constraintsOf(pod *corev1.Pod, scheduler bool) *constraints 
 		c.nodePreferences = slices.Clone(a.NodeAffinity.PreferredDuringSchedulingIgnoredDuringExecution)
 		slices.SortStableFunc(c.nodePreferences, func(left, right corev1.PreferredSchedulingTerm) int { return cmp.Compare(right.Weight, left.Weight) })
 	}
-	read := func(kind ConstraintKind, required []corev1.PodAffinityTerm, preferred []corev1.WeightedPodAffinityTerm) (out []*group) {
+	// addTerms adds the required terms to c, and returns the preferred ones, the heaviest first.
+	addTerms := func(kind ConstraintKind, required []corev1.PodAffinityTerm, preferred []corev1.WeightedPodAffinityTerm) (out []*group) {
 		for _, term := range required {
 			c.required = append(c.required, s.affinityGroup(pod, kind, term))
 		}
@@ -182,10 +188,10 @@ func (s *simulator) constraintsOf(pod *corev1.Pod, scheduler bool) *constraints 
 		return out
 	}
 	if a := a.PodAffinity; a != nil {
-		c.affinities = read(ByPodAffinity, a.RequiredDuringSchedulingIgnoredDuringExecution, a.PreferredDuringSchedulingIgnoredDuringExecution)
+		c.affinities = addTerms(ByPodAffinity, a.RequiredDuringSchedulingIgnoredDuringExecution, a.PreferredDuringSchedulingIgnoredDuringExecution)
 	}
 	if a := a.PodAntiAffinity; a != nil {
-		c.antiAffinities = read(ByPodAntiAffinity, a.RequiredDuringSchedulingIgnoredDuringExecution, a.PreferredDuringSchedulingIgnoredDuringExecution)
+		c.antiAffinities = addTerms(ByPodAntiAffinity, a.RequiredDuringSchedulingIgnoredDuringExecution, a.PreferredDuringSchedulingIgnoredDuringExecution)
 	}
 	return c
 }

@@ -91,12 +91,14 @@ func (t *trial) explainNoFit(r *resident, attempt *schedulingAttempt) *Need {
 		}
 		same := &need.All[i]
 		same.Nodes++
+		// The example is the node that came closest: it has the most free resources, or its timer ends first.
 		if c.Free > same.Free || c.Until.Before(same.Until) {
 			same.Example = c.Example
 			same.Free = c.Free
 			same.Until = c.Until
 		}
 	}
+	// The later a constraint is checked, the closer its nodes came to taking the pod.
 	slices.SortStableFunc(need.All, func(left, right Constraint) int {
 		return cmp.Or(slices.Index(constraintCheckOrder, right.Kind)-slices.Index(constraintCheckOrder, left.Kind), right.Nodes-left.Nodes)
 	})
@@ -115,7 +117,7 @@ func (t *trial) rejectingConstraint(h *host, r *resident, attempt *schedulingAtt
 	rejection := t.checkFit(h, r, attempt, rules)
 	c.Kind = rejection.kind
 	switch c.Kind {
-	case "":
+	case "": // the pod fits, so only the state of the node is left as a reason
 		c.Kind = ByUninitialized
 	case ByTaint:
 		taint := untolerated(h.taints, attempt.tolerations, true)

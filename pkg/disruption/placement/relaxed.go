@@ -21,8 +21,9 @@ type Exclusion struct {
 	Saving      float64
 }
 
-// Excluding returns a requirement of the node's NodePool on the instance size without which the node would be replaced by a cheaper one, or
-// nil. A list of instance types is only widened within its families, since another family may have another architecture.
+// Excluding returns a NodePool requirement on the instance size that keeps the node from being replaced by a cheaper one, or nil. It
+// simulates the consolidation without each such requirement in turn. A list of instance types is only widened within its families, since
+// another family may have another architecture.
 func (p *Planner) Excluding(n *disruption.Node) *Exclusion {
 	s := p.simulator()
 	h := s.hostOf[n]
@@ -48,8 +49,8 @@ func (p *Planner) Excluding(n *disruption.Node) *Exclusion {
 	return nil
 }
 
-// withoutSizeRequirement returns the NodePool's template without the requirement at index, or nil unless that restricts the instance size.
-// A list of instance types is widened to their families.
+// withoutSizeRequirement returns a copy of the NodePool's template that lacks the requirement at index. If that requirement lists instance
+// types, the copy allows their whole families. It returns nil if the requirement is not about the instance size. The result is cached.
 func (s *simulator) withoutSizeRequirement(original *template, index int) *template {
 	if wider, known := original.withoutRequirement[index]; known {
 		return wider
@@ -71,6 +72,7 @@ func (s *simulator) withoutSizeRequirement(original *template, index int) *templ
 	case !isTypeLabel(key) || !slices.Contains([]string{"instance-cpu", "instance-memory", "instance-size", "sku-cpu", "sku-memory"}, name):
 		return nil
 	}
+	// Other requirements on the same label still apply.
 	for i, other := range requirements {
 		if i != index && requirement.NormalizeLabel(other.Key) == key {
 			allowed.Add(key, requirement.Of(other.NodeSelectorRequirement))

@@ -68,13 +68,7 @@ func (s *settler) scaleDown() (removed bool) {
 		if v := s.checkEligibility(&m.group.NodeGroup, m.host); len(v.Bars)+len(v.Holds) > 0 {
 			continue
 		}
-		request := s.drainRequest(&m.group.NodeGroup, m.host)
-		request.scored = true
-		t := s.runTrial(request)
-		request.scored = false
-		if !t.fitsOnExistingNodes() {
-			t = s.runTrial(request)
-		}
+		t := s.runDrainTrial(m)
 		s.addDoubts(t.doubts)
 		if !t.fitsOnExistingNodes() || len(t.doubts) > 0 {
 			continue
@@ -86,6 +80,18 @@ func (s *settler) scaleDown() (removed bool) {
 		removed = true
 	}
 	return removed
+}
+
+// runDrainTrial simulates moving the pods off a node to the nodes that kube-scheduler would prefer. If they do not all fit that way, it
+// tries again without the scores.
+func (s *settler) runDrainTrial(m groupMember) *trial {
+	request := s.drainRequest(&m.group.NodeGroup, m.host)
+	request.scored = true
+	if t := s.runTrial(request); t.fitsOnExistingNodes() {
+		return t
+	}
+	request.scored = false
+	return s.runTrial(request)
 }
 
 // candidates returns the nodes that nothing blocks from scale-down, in Cluster Autoscaler's order: empty nodes first, then those that it
@@ -125,7 +131,10 @@ func (s *settler) markUnneeded() (unneeded []groupMember) {
 	}
 	var undo []func()
 	evicted := map[*policyv1.PodDisruptionBudget]int32{}
-	arrived := map[*host][]*resident{}
+	isUsedUp := func(pdb *policyv1.PodDisruptionBudget) bool {
+		return evicted[pdb] >= max(1, pdb.Status.DisruptionsAllowed)
+	}
+	arrived := map[*host][]*resident{} // the pods of earlier candidates, by their new node
 	for _, m := range candidates {
 		request := s.drainRequest(&m.group.NodeGroup, m.host)
 		request.pods = slices.Concat(request.pods, arrived[m.host])
@@ -133,9 +142,7 @@ func (s *settler) markUnneeded() (unneeded []groupMember) {
 		for _, r := range request.pods {
 			pdbs = append(pdbs, s.cluster.PDBs.Matching(r.pod)...)
 		}
-		if slices.ContainsFunc(pdbs, func(pdb *policyv1.PodDisruptionBudget) bool {
-			return evicted[pdb] >= max(1, pdb.Status.DisruptionsAllowed)
-		}) {
+		if slices.ContainsFunc(pdbs, isUsedUp) {
 			continue
 		}
 		t := s.runTrial(request)
@@ -146,16 +153,7 @@ func (s *settler) markUnneeded() (unneeded []groupMember) {
 		for _, pdb := range pdbs {
 			evicted[pdb]++
 		}
-		for _, p := range t.placed {
-			from := p.on
-			to := p.at.host
-			if from == m.host {
-				s.occupy(to, p.resident)
-				p.on = to
-				arrived[to] = append(arrived[to], p.resident)
-				undo = append(undo, func() { s.release(to, p.resident); p.on = from })
-			}
-		}
+		undo = append(undo, s.movePodsTentatively(t, m.host, arrived)...)
 		m.gone = true
 		m.unneeded = true
 		unneeded = append(unneeded, m)
@@ -166,6 +164,22 @@ func (s *settler) markUnneeded() (unneeded []groupMember) {
 		step()
 	}
 	return unneeded
+}
+
+// movePodsTentatively moves the pods of the leaving node to where the trial placed them, and records them in arrived under their new node.
+// It returns the functions that move them back.
+func (s *settler) movePodsTentatively(t *trial, leaving *host, arrived map[*host][]*resident) (undo []func()) {
+	for _, p := range t.placed {
+		if p.on != leaving {
+			continue
+		}
+		to := p.at.host
+		s.occupy(to, p.resident)
+		p.on = to
+		arrived[to] = append(arrived[to], p.resident)
+		undo = append(undo, func() { s.release(to, p.resident); p.on = leaving })
+	}
+	return undo
 }
 
 // scoreEffort is how many hosts are scored for one unit of effort.

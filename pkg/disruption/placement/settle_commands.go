@@ -85,6 +85,23 @@ func (s *settler) remove(h *host) {
 // launch adds a Ready node for the replacement to the simulation, with capacity reserved for its DaemonSets.
 func (s *settler) launch(r *Replacement) *host {
 	name := fmt.Sprintf("%s-new-%d", r.NodePool, len(s.hosts)-len(s.cluster.Nodes)+1)
+	labels := r.nodeLabels(name)
+	meta := metav1.ObjectMeta{Name: name, Labels: labels, CreationTimestamp: metav1.NewTime(s.known.Now)}
+	n := &disruption.Node{Node: &corev1.Node{ObjectMeta: meta}, NodeClaim: &karpenter.NodeClaim{ObjectMeta: meta, Spec: r.claim.Spec.Template.Spec}, OwnPrice: &r.Price}
+	n.Node.Spec.Taints = r.claim.taints
+	n.Node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
+	n.Node.Status.Capacity = corev1.ResourceList{corev1.ResourceCPU: *resource.NewMilliQuantity(r.option.capacity.at(s.cpu), resource.DecimalSI)}
+	t := &target{node: n, initialized: true, allocatable: slices.Clone(r.option.allocatable), usedMost: r.option.overhead, portsMost: r.option.ports}
+	// Where the real amount of a resource is unknown, leave no room beyond what the DaemonSets use.
+	for _, i := range r.option.unknownResources {
+		t.allocatable[i] = r.option.overhead.at(i)
+	}
+	t.readLabels()
+	return s.addLaunched(t, r.option.capacity)
+}
+
+// nodeLabels returns the labels of the node that is launched for the replacement. Where the claim allows several values, it uses the first.
+func (r *Replacement) nodeLabels(name string) map[string]string {
 	labels := map[string]string{}
 	for key, allowed := range r.claim.labels {
 		if values := allowed.Only(); len(values) > 0 {
@@ -95,17 +112,7 @@ func (s *settler) launch(r *Replacement) *host {
 	labels[corev1.LabelHostname] = name
 	labels[corev1.LabelTopologyZone] = r.Zone
 	labels[karpenter.CapacityTypeLabel] = r.CapacityType
-	meta := metav1.ObjectMeta{Name: name, Labels: labels, CreationTimestamp: metav1.NewTime(s.known.Now)}
-	n := &disruption.Node{Node: &corev1.Node{ObjectMeta: meta}, NodeClaim: &karpenter.NodeClaim{ObjectMeta: meta, Spec: r.claim.Spec.Template.Spec}, OwnPrice: &r.Price}
-	n.Node.Spec.Taints = r.claim.taints
-	n.Node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
-	n.Node.Status.Capacity = corev1.ResourceList{corev1.ResourceCPU: *resource.NewMilliQuantity(r.option.capacity.at(s.cpu), resource.DecimalSI)}
-	t := &target{node: n, initialized: true, allocatable: slices.Clone(r.option.allocatable), usedMost: r.option.overhead, portsMost: r.option.ports}
-	for _, i := range r.option.unknownResources {
-		t.allocatable[i] = r.option.overhead.at(i)
-	}
-	t.readLabels()
-	return s.addLaunched(t, r.option.capacity)
+	return labels
 }
 
 // addLaunched adds a newly launched node to the simulation, to its NodePool's usage and to the topology indexes.

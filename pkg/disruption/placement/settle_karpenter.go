@@ -34,26 +34,31 @@ func (s *settler) provision() {
 			command.Removed = append(command.Removed, h.node)
 		}
 	}
-	// With NodePool limits, a pending pod takes part in every later trial, because it can use the capacity that a leaving node frees.
-	hasLimits := slices.ContainsFunc(s.templates, func(t *template) bool { return len(t.Spec.Limits) > 0 })
-	var waiting []*resident
-	s.stillPending = nil
-	for _, r := range s.waiting {
-		r.waiting = false
-		if r.on == nil && r.placedAt.host == nil && r.placedAt.claim == nil {
-			s.pending = append(s.pending, r.pod)
-			s.stillPending = append(s.stillPending, r)
-			r.waiting = hasLimits
-			if hasLimits {
-				waiting = append(waiting, r)
-			}
-		}
-	}
-	s.waiting = waiting
+	s.recordPendingPods()
 	s.poolBudgetCache = nil
 	if len(command.Removed)+len(command.Launched) > 0 {
 		s.commands = append(s.commands, command)
 	}
+}
+
+// recordPendingPods records the waiting pods that provisioning did not place as pending. They keep waiting only if a NodePool has limits:
+// such a pod then takes part in every later trial, because it can use the capacity that a leaving node frees.
+func (s *settler) recordPendingPods() {
+	hasLimits := slices.ContainsFunc(s.templates, func(t *template) bool { return len(t.Spec.Limits) > 0 })
+	var waiting []*resident
+	s.stillPending = nil
+	for _, r := range s.waiting {
+		unplaced := r.on == nil && r.placedAt.host == nil && r.placedAt.claim == nil
+		if unplaced {
+			s.pending = append(s.pending, r.pod)
+			s.stillPending = append(s.stillPending, r)
+		}
+		r.waiting = unplaced && hasLimits
+		if r.waiting {
+			waiting = append(waiting, r)
+		}
+	}
+	s.waiting = waiting
 }
 
 // cheapestLaunch returns the cheapest node that satisfies a claim, or nil if too little is known of its instance types.
@@ -63,26 +68,10 @@ func cheapestLaunch(c *claim) *Replacement {
 	return cheapestReplacement(filterOptions(c.options, func(o *instanceOption) bool { return missingTypeData(o, c, keys, filter) == "" }), c, filter)
 }
 
-// replaceDriftedNode replaces one drifted node with as many nodes as its pods need, at any price, and reports whether it did. Empty nodes
-// come first, then the earliest to drift (pkg/controllers/disruption/drift.go).
+// replaceDriftedNode replaces one drifted node with as many nodes as its pods need, at any price, and reports whether it did
+// (pkg/controllers/disruption/drift.go).
 func (s *settler) replaceDriftedNode() bool {
-	var hosts []*host
-	for _, h := range s.hosts {
-		if !h.isDriftCandidate() || s.failedDrift[h] {
-			continue
-		}
-		s.candidateStateOf(h)
-		if s.poolBudgets()[h.pool].allowed[karpenter.Drifted] > 0 && !slices.ContainsFunc(h.blockers, func(b disruption.Blocker) bool { return !b.Forgiven }) {
-			hosts = append(hosts, h)
-		}
-	}
-	since := func(h *host) time.Time {
-		return h.node.NodeClaim.Condition(karpenter.ConditionDrifted).LastTransitionTime.Time
-	}
-	slices.SortStableFunc(hosts, func(left, right *host) int {
-		emptyFirst := min(len(left.candidate.pods), 1) - min(len(right.candidate.pods), 1)
-		return cmp.Or(emptyFirst, since(left).Compare(since(right)))
-	})
+	hosts := s.driftCandidates()
 	for _, h := range hosts {
 		t := s.runTrial(trialRequest{leaving: []*host{h}, pods: h.candidate.pods, maxNewNodes: anyNumber})
 		var replacements []*Replacement
@@ -100,6 +89,29 @@ func (s *settler) replaceDriftedNode() bool {
 		s.addDoubts(t.doubts)
 	}
 	return false
+}
+
+// driftCandidates returns the drifted nodes that no blocker or budget keeps, except those that have already failed. Empty nodes come first,
+// then the earliest to drift.
+func (s *settler) driftCandidates() []*host {
+	var hosts []*host
+	for _, h := range s.hosts {
+		if !h.isDriftCandidate() || s.failedDrift[h] {
+			continue
+		}
+		s.candidateStateOf(h) // fills in h.candidate and h.blockers
+		if s.poolBudgets()[h.pool].allowed[karpenter.Drifted] > 0 && !slices.ContainsFunc(h.blockers, func(b disruption.Blocker) bool { return !b.Forgiven }) {
+			hosts = append(hosts, h)
+		}
+	}
+	since := func(h *host) time.Time {
+		return h.node.NodeClaim.Condition(karpenter.ConditionDrifted).LastTransitionTime.Time
+	}
+	slices.SortStableFunc(hosts, func(left, right *host) int {
+		emptyFirst := min(len(left.candidate.pods), 1) - min(len(right.candidate.pods), 1)
+		return cmp.Or(emptyFirst, since(left).Compare(since(right)))
+	})
+	return hosts
 }
 
 // isDriftCandidate reports whether the host has drifted and belongs to a NodePool that is not static.
@@ -127,7 +139,27 @@ func (s *settler) resetFailedCandidates() {
 // find more.
 func (s *settler) runDisruptionPass() bool {
 	s.doubts = slices.Clone(s.provisioningDoubts)
-	var empty, occupied []*host
+	empty, occupied := s.consolidationCandidates()
+	if len(empty) > 0 {
+		s.execute(Emptiness, s.withinBudgets(sortCandidates(empty), karpenter.Empty), nil)
+		return true
+	}
+	// A large cluster skips the candidates that failed earlier, and retries them in another pass once nothing else is left to do.
+	if len(s.hosts) < largeCluster {
+		s.resetFailedCandidates()
+	}
+	postponed := len(s.failedSingleNode)+len(s.failedDrift) > 0 || s.failedMultiNode != nil
+	s.spend(queueEffort * len(occupied))
+	occupied = sortCandidates(occupied)
+	if s.replaceDriftedNode() || s.consolidateMultiNode(occupied) || s.consolidateSingleNode(occupied) {
+		return true
+	}
+	s.resetFailedCandidates()
+	return postponed
+}
+
+// consolidationCandidates returns the empty and the occupied nodes that no blocker or budget keeps from consolidation.
+func (s *settler) consolidationCandidates() (empty, occupied []*host) {
 	for _, h := range s.hosts {
 		if h.gone || h.pool == nil {
 			continue
@@ -141,21 +173,7 @@ func (s *settler) runDisruptionPass() bool {
 			occupied = append(occupied, h)
 		}
 	}
-	if len(empty) > 0 {
-		s.execute(Emptiness, s.withinBudgets(sortCandidates(empty), karpenter.Empty), nil)
-		return true
-	}
-	if len(s.hosts) < largeCluster {
-		s.resetFailedCandidates()
-	}
-	postponed := len(s.failedSingleNode)+len(s.failedDrift) > 0 || s.failedMultiNode != nil
-	s.spend(queueEffort * len(occupied))
-	occupied = sortCandidates(occupied)
-	if s.replaceDriftedNode() || s.consolidateMultiNode(occupied) || s.consolidateSingleNode(occupied) {
-		return true
-	}
-	s.resetFailedCandidates()
-	return postponed
+	return empty, occupied
 }
 
 // sortCandidates sorts hosts in place into the order in which Karpenter tries them. Their candidate state must be computed already. Ties,
@@ -191,6 +209,7 @@ func (s *settler) consolidateMultiNode(candidates []*host) bool {
 	if len(hosts) < 2 {
 		return false
 	}
+	// The two first candidates identify the batch. Skip it if it has already failed.
 	first := []*candidateState{hosts[0].candidate, hosts[1].candidate}
 	if slices.Equal(s.failedMultiNode, first) {
 		return false
@@ -218,18 +237,8 @@ func (s *settler) consolidateMultiNode(candidates []*host) bool {
 // consolidateSingleNode deletes or replaces the first candidate that allows it, taking the NodePools in turns, and reports whether there
 // was one (pkg/controllers/disruption/singlenodeconsolidation.go).
 func (s *settler) consolidateSingleNode(candidates []*host) bool {
-	var turns [][]*host
-	seen := map[*pool]int{}
-	for _, h := range candidates {
-		turn := seen[h.pool]
-		seen[h.pool]++
-		if turn == len(turns) {
-			turns = append(turns, nil)
-		}
-		turns[turn] = append(turns[turn], h)
-	}
-	for _, h := range slices.Concat(turns...) {
-		if s.failedSingleNode[h] == h.candidate {
+	for _, h := range interleaveByNodePool(candidates) {
+		if s.failedSingleNode[h] == h.candidate { // it already failed with the same pods
 			continue
 		}
 		v, t := s.computeConsolidation([]*host{h}, false)
@@ -241,4 +250,19 @@ func (s *settler) consolidateSingleNode(candidates []*host) bool {
 		s.addDoubts(v.Doubts)
 	}
 	return false
+}
+
+// interleaveByNodePool returns the first candidate of each NodePool, then the second of each, and so on.
+func interleaveByNodePool(candidates []*host) []*host {
+	var turns [][]*host
+	seen := map[*pool]int{}
+	for _, h := range candidates {
+		turn := seen[h.pool]
+		seen[h.pool]++
+		if turn == len(turns) {
+			turns = append(turns, nil)
+		}
+		turns[turn] = append(turns[turn], h)
+	}
+	return slices.Concat(turns...)
 }

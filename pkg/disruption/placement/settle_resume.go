@@ -28,11 +28,14 @@ func (s *settler) canResumeFrom(old *settler) bool {
 	if extra := old.hosts[len(s.hosts):]; len(extra) > 0 && !extra[0].launched {
 		return false
 	}
-	return slices.EqualFunc(s.hosts, old.hosts[:len(s.hosts)], func(left, right *host) bool { return !right.launched && left.node.Name() == right.node.Name() }) &&
-		slices.EqualFunc(s.groups, old.groups, func(left, right *nodeGroup) bool { return left.Name == right.Name }) &&
-		slices.EqualFunc(s.residents[:len(old.residents)], old.residents, func(left, right *resident) bool {
-			return left.pod == right.pod || (left.pod.Name == right.pod.Name && left.pod.Namespace == right.pod.Namespace)
-		})
+	sameHost := func(left, right *host) bool { return !right.launched && left.node.Name() == right.node.Name() }
+	sameGroup := func(left, right *nodeGroup) bool { return left.Name == right.Name }
+	samePod := func(left, right *resident) bool {
+		return left.pod == right.pod || (left.pod.Name == right.pod.Name && left.pod.Namespace == right.pod.Namespace)
+	}
+	return slices.EqualFunc(s.hosts, old.hosts[:len(s.hosts)], sameHost) &&
+		slices.EqualFunc(s.groups, old.groups, sameGroup) &&
+		slices.EqualFunc(s.residents[:len(old.residents)], old.residents, samePod)
 }
 
 // copyHosts repeats in s the node launches and removals of an earlier simulation.
@@ -56,6 +59,7 @@ func (s *settler) copyHosts(old *settler) {
 func (s *settler) copyPodPlacements(old *settler) {
 	for i, previous := range old.hosts {
 		h := s.hosts[i]
+		// The pods that moved to a host follow its original pods in the list.
 		for _, arrived := range previous.residents[len(h.residents):] {
 			if r := s.residents[arrived.index]; !previous.gone {
 				s.occupy(h, r)

@@ -54,16 +54,7 @@ func (s *settler) growGroup(group *nodeGroup, nodes int) (added int) {
 	for range nodes {
 		offered = append(offered, s.launchLike(group))
 	}
-	waiting := s.waiting
-	s.waiting = s.stillPending
-	s.movePods(s.runTrial(trialRequest{maxNewNodes: anyNumber, scheduler: true, autoscaler: true}), nil)
-	isScheduled := func(pod *resident) bool { return pod.on != nil }
-	s.stillPending = slices.DeleteFunc(s.stillPending, isScheduled)
-	s.waiting = slices.DeleteFunc(waiting, isScheduled)
-	s.pending = nil
-	for _, pod := range s.stillPending {
-		s.pending = append(s.pending, pod.pod)
-	}
+	s.scheduleStillPending()
 	for _, node := range offered {
 		if len(node.residents) == 0 {
 			s.remove(node)
@@ -75,6 +66,22 @@ func (s *settler) growGroup(group *nodeGroup, nodes int) (added int) {
 	group.Addable -= added
 	group.Removable += added
 	return added
+}
+
+// scheduleStillPending places the pods that provisioning left pending as kube-scheduler would, and removes those that get a node from the
+// lists of waiting and pending pods.
+func (s *settler) scheduleStillPending() {
+	// A trial schedules the pods of s.waiting, so that list is swapped for this trial.
+	waiting := s.waiting
+	s.waiting = s.stillPending
+	s.movePods(s.runTrial(trialRequest{maxNewNodes: anyNumber, scheduler: true, autoscaler: true}), nil)
+	isScheduled := func(pod *resident) bool { return pod.on != nil }
+	s.stillPending = slices.DeleteFunc(s.stillPending, isScheduled)
+	s.waiting = slices.DeleteFunc(waiting, isScheduled)
+	s.pending = nil
+	for _, pod := range s.stillPending {
+		s.pending = append(s.pending, pod.pod)
+	}
 }
 
 // launchLike adds an empty node that is a copy of the group's sample, with room reserved for the sample's DaemonSet pods.

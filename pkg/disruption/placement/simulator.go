@@ -97,6 +97,7 @@ func (p *Planner) simulator() *simulator {
 		s.addHost(t)
 	}
 	for _, n := range p.cluster.Nodes {
+		// The pods of a node that is being deleted wait for a new place, like pending pods.
 		if n.MarkedForDeletion() {
 			h := s.addHost(p.newTarget(n))
 			move, _ := p.moving(n)
@@ -105,20 +106,7 @@ func (p *Planner) simulator() *simulator {
 			}
 		}
 	}
-	for _, pod := range p.known.Pending {
-		if disruption.IsReschedulable(pod) && len(pod.Spec.SchedulingGates) == 0 && !p.isExpendable(pod) {
-			// Karpenter leaves out a pending pod whose claims are not usable, or that claims devices.
-			r := s.addPod(pod, nil)
-			switch {
-			case len(pod.Spec.ResourceClaims) > 0:
-				s.leftOut = append(s.leftOut, Doubt{pod, DoubtDevices})
-			case r.storage.unresolved, r.storage.unknown && len(p.cluster.Pools) > 0: // kube-scheduler handles local volumes
-				s.leftOut = append(s.leftOut, Doubt{pod, DoubtVolume})
-			default:
-				r.waiting = true
-			}
-		}
-	}
+	s.addPendingPods()
 	for _, pod := range p.known.Probes {
 		s.probes = append(s.probes, s.addPod(pod, nil))
 	}
@@ -129,11 +117,31 @@ func (p *Planner) simulator() *simulator {
 	return s
 }
 
+// addPendingPods adds the pending pods that an autoscaler would try to schedule. As in Karpenter, a pod that claims devices or whose
+// volume claims are not usable is left out, and is recorded in s.leftOut.
+func (s *simulator) addPendingPods() {
+	for _, pod := range s.known.Pending {
+		if !disruption.IsReschedulable(pod) || len(pod.Spec.SchedulingGates) > 0 || s.isExpendable(pod) {
+			continue
+		}
+		r := s.addPod(pod, nil)
+		switch {
+		case len(pod.Spec.ResourceClaims) > 0:
+			s.leftOut = append(s.leftOut, Doubt{pod, DoubtDevices})
+		case r.storage.unresolved, r.storage.unknown && len(s.cluster.Pools) > 0: // kube-scheduler handles local volumes
+			s.leftOut = append(s.leftOut, Doubt{pod, DoubtVolume})
+		default:
+			r.waiting = true
+		}
+	}
+}
+
 // addHost adds a node and its pods to the simulation, and computes its free resources.
 func (s *simulator) addHost(t *target) *host {
 	n := t.node
 	h := &host{target: t, index: len(s.hosts), taints: t.taints(), usedPorts: slices.Clone(t.portsMost), unallocated: slices.Clone(t.allocatable)}
 	if n.Managed() && !t.initialized {
+		// A starting node may not report all of its resources yet, so take the missing ones from its NodeClaim.
 		for i, amount := range s.vectorOf(n.NodeClaim.Status.Allocatable) {
 			if h.unallocated.at(i) == 0 {
 				h.unallocated.add(i, amount)
@@ -191,7 +199,7 @@ func (s *simulator) addPod(pod *corev1.Pod, on *host) *resident {
 func (s *simulator) rankPods() {
 	sorted := slices.Clone(s.residents)
 	for i, r := range sorted {
-		r.rank = i
+		r.rank = i // the original position, which breaks ties below
 	}
 	slices.SortFunc(sorted, func(left, right *resident) int {
 		if by := cmp.Or(cmp.Compare(right.need.most.at(s.cpu), left.need.most.at(s.cpu)), cmp.Compare(right.need.most.at(s.memory), left.need.most.at(s.memory))); by != 0 {

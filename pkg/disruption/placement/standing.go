@@ -35,6 +35,7 @@ func (s *simulator) candidateStateOf(h *host) *candidateState {
 		return h.candidate
 	}
 	rules := s.cluster.Rules
+	// Work on a copy of the node that has the pods which the simulation has put on it.
 	node := *h.node
 	node.Pods = nil
 	out := &candidateState{}
@@ -48,11 +49,11 @@ func (s *simulator) candidateStateOf(h *host) *candidateState {
 	out.cost = disruption.RescheduleDisruptionCost(node.Pods, rules)
 	out.price, out.priced = s.cluster.Price(&node)
 	switch {
-	case !rules.OrderBySavingsRatio && node.Managed():
+	case !rules.OrderBySavingsRatio && node.Managed(): // the lowest disruption cost comes first
 		out.order = disruption.DisruptionCost(&node, s.known.Now, rules)
-	case out.priced:
+	case out.priced: // the highest saving per disruption cost comes first
 		out.order = -out.price / out.cost
-	default:
+	default: // likewise, with a price that is estimated from the CPUs
 		out.order = -float64(h.capacity.at(s.cpu)) / 1000 * coreHour / out.cost
 	}
 	if !h.blockersKnown {
@@ -103,31 +104,47 @@ func (s *simulator) poolBudgets() map[*pool]*poolBudget {
 	}
 	s.spend(len(s.hosts) + len(s.pools))
 	for _, nodePool := range s.pools {
-		poolBudget := &poolBudget{allowed: map[karpenter.Reason]int{}}
+		poolBudget := s.balancedTotalsOf(nodePool, members[nodePool])
+		poolBudget.allowed = s.remainingDisruptionsOf(nodePool, members[nodePool])
 		s.poolBudgetCache[nodePool] = poolBudget
-		total := 0
-		consuming := 0
-		for _, h := range members[nodePool] {
-			total += h.usage.Total
-			consuming += len(h.usage.Consumers)
-			if nodePool.Disruption().ConsolidationPolicy == karpenter.Balanced {
-				state := s.candidateStateOf(h)
-				poolBudget.Cost += state.price
-				poolBudget.Disruption += state.cost
-				poolBudget.unpriced = poolBudget.unpriced || !state.priced
-			}
-		}
-		if cost := s.cluster.PoolCosts[nodePool.Name]; poolBudget.unpriced && cost > 0 {
-			poolBudget.Cost = cost
-			poolBudget.unpriced = false
-		}
-		if nodePool.budgets == nil {
-			nodePool.budgets = new(budget.NewPool(nodePool.Disruption()))
-		}
-		values := nodePool.budgets.At(total, s.known.BudgetTime(nodePool.Name))
-		for _, reason := range []karpenter.Reason{karpenter.Empty, karpenter.Drifted, karpenter.Underutilized} {
-			poolBudget.allowed[reason] = values.Allowed(reason).Remaining(consuming)
-		}
 	}
 	return s.poolBudgetCache
+}
+
+// balancedTotalsOf returns a poolBudget with the total price and disruption cost of a NodePool's nodes. They are zero unless its policy is
+// Balanced. If a node has no price, the cost that is known for the whole NodePool is used instead.
+func (s *simulator) balancedTotalsOf(nodePool *pool, members []*host) *poolBudget {
+	totals := &poolBudget{}
+	for _, h := range members {
+		if nodePool.Disruption().ConsolidationPolicy == karpenter.Balanced {
+			state := s.candidateStateOf(h)
+			totals.Cost += state.price
+			totals.Disruption += state.cost
+			totals.unpriced = totals.unpriced || !state.priced
+		}
+	}
+	if cost := s.cluster.PoolCosts[nodePool.Name]; totals.unpriced && cost > 0 {
+		totals.Cost = cost
+		totals.unpriced = false
+	}
+	return totals
+}
+
+// remainingDisruptionsOf returns, for each reason, how many more of a NodePool's nodes its budgets allow Karpenter to disrupt.
+func (s *simulator) remainingDisruptionsOf(nodePool *pool, members []*host) map[karpenter.Reason]int {
+	total := 0
+	consuming := 0
+	for _, h := range members {
+		total += h.usage.Total
+		consuming += len(h.usage.Consumers)
+	}
+	if nodePool.budgets == nil {
+		nodePool.budgets = new(budget.NewPool(nodePool.Disruption()))
+	}
+	values := nodePool.budgets.At(total, s.known.BudgetTime(nodePool.Name))
+	allowed := map[karpenter.Reason]int{}
+	for _, reason := range []karpenter.Reason{karpenter.Empty, karpenter.Drifted, karpenter.Underutilized} {
+		allowed[reason] = values.Allowed(reason).Remaining(consuming)
+	}
+	return allowed
 }

@@ -44,19 +44,10 @@ func (s *simulator) readTemplates() []*template {
 	}
 	var out []*template
 	for _, nodePool := range s.pools {
-		if nodePool.bar != "" {
+		if nodePool.bar != "" { // it cannot launch nodes
 			continue
 		}
-		spec := &nodePool.Spec.Template.Spec
-		t := &template{pool: nodePool, taints: spec.Taints, minValues: map[string]int{}, domains: map[string][]string{}}
-		t.labels = requirement.Set{}.AddLabels(nodePool.Spec.Template.Metadata.Labels).AddLabels(map[string]string{karpenter.NodePoolLabel: nodePool.Name,
-			karpenter.RegisteredLabel: "true", karpenter.InitializedLabel: "true", spec.NodeClassRef.Group + "/" + strings.ToLower(spec.NodeClassRef.Kind): spec.NodeClassRef.Name})
-		for _, r := range spec.Requirements {
-			t.labels.Add(r.Key, requirement.Of(r.NodeSelectorRequirement))
-			if key := requirement.NormalizeLabel(r.Key); r.MinValues != nil {
-				t.minValues[key] = max(t.minValues[key], *r.MinValues)
-			}
-		}
+		t := templateFromSpec(nodePool)
 		// The NodeClass determines the OS and the region, so take them from existing nodes.
 		os := "linux"
 		if h := sample[nodePool]; h != nil {
@@ -73,6 +64,26 @@ func (s *simulator) readTemplates() []*template {
 		return cmp.Or(cmp.Compare(right.weight(), left.weight()), cmp.Compare(right.Name, left.Name))
 	})
 	return out
+}
+
+// templateFromSpec returns a node template with the NodePool's taints, labels and requirements, and the labels that Karpenter adds.
+func templateFromSpec(nodePool *pool) *template {
+	spec := &nodePool.Spec.Template.Spec
+	t := &template{pool: nodePool, taints: spec.Taints, minValues: map[string]int{}, domains: map[string][]string{}}
+	nodeClassLabel := spec.NodeClassRef.Group + "/" + strings.ToLower(spec.NodeClassRef.Kind)
+	t.labels = requirement.Set{}.AddLabels(nodePool.Spec.Template.Metadata.Labels).AddLabels(map[string]string{
+		karpenter.NodePoolLabel:    nodePool.Name,
+		karpenter.RegisteredLabel:  "true",
+		karpenter.InitializedLabel: "true",
+		nodeClassLabel:             spec.NodeClassRef.Name,
+	})
+	for _, r := range spec.Requirements {
+		t.labels.Add(r.Key, requirement.Of(r.NodeSelectorRequirement))
+		if key := requirement.NormalizeLabel(r.Key); r.MinValues != nil {
+			t.minValues[key] = max(t.minValues[key], *r.MinValues)
+		}
+	}
+	return t
 }
 
 func (tmpl *template) weight() int32 {
@@ -92,15 +103,7 @@ func (s *simulator) optionsOf(tmpl *template) []*instanceOption {
 		return tmpl.options
 	}
 	tmpl.optionsKnown = true
-	// For each DaemonSet, collect the node selector terms that the NodePool allows. They are checked against each instance type below.
-	terms := make([][]requirement.Set, len(s.daemons))
-	for i, d := range s.daemons {
-		for _, term := range d.nodeSelectorTerms {
-			if _, _, conflict := tmpl.labels.Narrow(term, isWellKnownLabel); conflict == "" && untolerated(tmpl.taints, d.tolerations, false) == nil {
-				terms[i] = append(terms[i], term)
-			}
-		}
-	}
+	terms := tmpl.compatibleDaemonTerms(s.daemons)
 	keys := slices.Collect(maps.Keys(tmpl.labels))
 	s.spend(len(s.catalog) * (1 + len(s.daemons)))
 	for _, it := range s.catalog {
@@ -115,11 +118,25 @@ func (s *simulator) optionsOf(tmpl *template) []*instanceOption {
 			}
 		}
 		o.spare.subtract(o.overhead)
-		if it.allocatable.lacks(o.overhead) < 0 {
+		if daemonSetsFit := it.allocatable.lacks(o.overhead) < 0; daemonSetsFit {
 			tmpl.options = append(tmpl.options, o)
 		}
 	}
 	return tmpl.options
+}
+
+// compatibleDaemonTerms returns, for each DaemonSet, its node selector terms that the NodePool's nodes can satisfy. A DaemonSet that does
+// not tolerate the NodePool's taints has none.
+func (tmpl *template) compatibleDaemonTerms(daemons []daemon) [][]requirement.Set {
+	terms := make([][]requirement.Set, len(daemons))
+	for i, d := range daemons {
+		for _, term := range d.nodeSelectorTerms {
+			if _, _, conflict := tmpl.labels.Narrow(term, isWellKnownLabel); conflict == "" && untolerated(tmpl.taints, d.tolerations, false) == nil {
+				terms[i] = append(terms[i], term)
+			}
+		}
+	}
+	return terms
 }
 
 // domainsOf returns the values of a label that the NodePool's nodes can have

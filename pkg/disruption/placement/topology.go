@@ -62,10 +62,10 @@ func (s *simulator) spreadGroup(pod *corev1.Pod, spread corev1.TopologySpreadCon
 	}
 	if spread.NodeAffinityPolicy == nil || *spread.NodeAffinityPolicy == corev1.NodeInclusionPolicyHonor {
 		g.nodeSelectorTerms = c.terms
-		if scheduler {
+		if scheduler { // kube-scheduler uses all of the terms, not only those that Karpenter has not relaxed yet
 			g.nodeSelectorTerms = nodeTerms(pod)
 		}
-		if len(g.nodeSelectorTerms[0]) == 0 {
+		if len(g.nodeSelectorTerms[0]) == 0 { // an empty term selects all nodes
 			g.nodeSelectorTerms = nil
 		}
 	}
@@ -79,12 +79,8 @@ func (s *simulator) readAntiAffinities() {
 		labelled: map[string]map[string][]*resident{},
 		domains:  map[string]map[string][]*host{},
 	}
-	type groupKey struct {
-		pods *podSet
-		key  string
-	}
-	groups := map[groupKey]*group{}
-	byRules := map[string][]*group{}
+	groups := map[antiAffinityKey]*group{}
+	byRules := map[string][]*group{} // pods with equal constraints share their groups
 	for _, r := range s.residents {
 		a := r.pod.Spec.Affinity
 		if a == nil || a.PodAntiAffinity == nil || len(a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution) == 0 {
@@ -95,17 +91,7 @@ func (s *simulator) readAntiAffinities() {
 		}
 		if byRules[r.rules] == nil {
 			for _, term := range a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
-				g := s.affinityGroup(r.pod, ByOthersAntiAffinity, term)
-				key := groupKey{g.pods, g.key}
-				if groups[key] == nil && s.spend(len(g.pods.members)) {
-					for _, member := range g.pods.members {
-						member.othersAntiAffinities = append(member.othersAntiAffinities, g)
-					}
-				}
-				if groups[key] == nil {
-					groups[key] = g
-				}
-				byRules[r.rules] = append(byRules[r.rules], groups[key])
+				byRules[r.rules] = append(byRules[r.rules], s.sharedAntiAffinityGroup(r.pod, term, groups))
 			}
 		}
 		r.antiAffinities = byRules[r.rules]
@@ -113,6 +99,29 @@ func (s *simulator) readAntiAffinities() {
 			g.owners = append(g.owners, r)
 		}
 	}
+}
+
+// antiAffinityKey identifies the anti-affinity terms that select the same pods and have the same topology key.
+type antiAffinityKey struct {
+	pods        *podSet
+	topologyKey string
+}
+
+// sharedAntiAffinityGroup returns the group in groups for a pod's required anti-affinity term. If there is none yet, it adds one, and
+// records it on each pod that the term selects.
+func (s *simulator) sharedAntiAffinityGroup(pod *corev1.Pod, term corev1.PodAffinityTerm, groups map[antiAffinityKey]*group) *group {
+	g := s.affinityGroup(pod, ByOthersAntiAffinity, term)
+	key := antiAffinityKey{g.pods, g.key}
+	if existing := groups[key]; existing != nil {
+		return existing
+	}
+	groups[key] = g
+	if s.spend(len(g.pods.members)) {
+		for _, member := range g.pods.members {
+			member.othersAntiAffinities = append(member.othersAntiAffinities, g)
+		}
+	}
+	return g
 }
 
 // hostsByLabel returns the hosts that have the label, grouped by its value. The result is cached.
@@ -176,10 +185,13 @@ func (t *trial) countPodsByDomain(g *group) {
 		g.counts = map[string]int{}
 	}
 	clear(g.counts)
+	// Hostnames without pods are listed only for a spread in Cluster Autoscaler's trial. Karpenter can always launch an empty node.
 	g.allHosts = t.autoscaler && g.kind == BySpread
 	if g.key != corev1.LabelHostname || g.allHosts {
 		t.addEmptyDomains(g)
 	}
+	// The anti-affinity of other pods counts the pods that have it. Every other constraint counts the pods that it selects, and is
+	// registered so that later placements update its counts.
 	counted := g.owners
 	if g.kind != ByOthersAntiAffinity {
 		counted = g.pods.members
@@ -189,7 +201,7 @@ func (t *trial) countPodsByDomain(g *group) {
 	t.spend(countEffort * len(counted))
 	for _, r := range counted {
 		switch {
-		case r.trial == t.id:
+		case r.trial == t.id: // this trial moves the pod
 			g.countPod(r.placedAt)
 		case r.on != nil && (r.pod.DeletionTimestamp == nil || g.kind == ByOthersAntiAffinity):
 			g.countPod(podLocation{host: r.on})
@@ -286,7 +298,7 @@ func (g *group) ruleFor(r *resident, allowed requirement.Values) topologyRule {
 	case BySpread:
 		out.maxCount = g.globalMinimum(allowed) + g.maxSkew
 		if slices.Contains(r.selectedBy, g.pods) {
-			out.maxCount--
+			out.maxCount-- // the pod itself will add one to the count
 		}
 	case ByPodAffinity:
 		out.firstPod = slices.Contains(r.selectedBy, g.pods)
@@ -324,14 +336,14 @@ func (g *group) globalMinimum(allowed requirement.Values) int {
 func (r *topologyRule) allows(domain string) bool {
 	count, listed := r.counts[domain]
 	switch {
-	case !listed && r.key != corev1.LabelHostname:
+	case !listed && r.key != corev1.LabelHostname: // an unknown domain; counts omits only hostnames without pods
 		return false
 	case r.kind == BySpread:
 		return count <= r.maxCount
 	case r.kind == ByPodAffinity:
 		return (count > 0 || r.firstPod) && r.allowedDomains.Allows(domain)
 	}
-	return count == 0 && r.allowedDomains.Allows(domain)
+	return count == 0 && r.allowedDomains.Allows(domain) // an anti-affinity
 }
 
 // chooseDomains returns the domains among possible to which a new node must be restricted for the pod, or none if the pod fits in none.
@@ -350,9 +362,9 @@ func (r *topologyRule) chooseDomains(possible requirement.Values) []string {
 	switch {
 	case len(out) < 2:
 		return out
-	case r.kind == BySpread:
+	case r.kind == BySpread: // the domain with the fewest pods
 		return []string{slices.MinFunc(out, func(a, b string) int { return r.counts[a] - r.counts[b] })}
-	case r.firstPod:
+	case r.firstPod: // the first pod of an affinity may start in any one domain
 		return out[:1]
 	}
 	return out

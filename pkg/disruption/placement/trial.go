@@ -77,16 +77,35 @@ func (s *simulator) runTrial(request trialRequest) *trial {
 		t.doubts = []Doubt{{nil, DoubtEffort}}
 		return t
 	}
-	queue := slices.Clone(request.pods)
-	for _, r := range request.pods {
-		for _, why := range s.doubtsOf(r, t.scheduler) {
+	t.addDoubtsOfMovingPods()
+	queue := t.startQueue()
+	t.setLeaving(true)
+	t.scheduleQueue(queue)
+	t.undoPlacements()
+	if s.effort <= 0 {
+		t.doubts = addDoubt(t.doubts, nil, DoubtEffort)
+	}
+	return t
+}
+
+// addDoubtsOfMovingPods records why the scheduling of the request's pods cannot be simulated exactly.
+func (t *trial) addDoubtsOfMovingPods() {
+	for _, r := range t.pods {
+		for _, why := range t.doubtsOf(r, t.scheduler) {
+			// Cluster Autoscaler's trial checks the volumes itself, unless a claim is unresolved.
 			if modelled := why == DoubtVolume && t.autoscaler && !r.storage.unresolved; !modelled {
 				t.doubts = addDoubt(t.doubts, r.pod, why)
 			}
 		}
 	}
-	for _, r := range s.waiting {
-		if r.on == nil || !slices.Contains(request.leaving, r.on) {
+}
+
+// startQueue returns the request's pods and the waiting pods that are not on a leaving node, in scheduling order. It marks each as part of
+// this trial and not placed yet.
+func (t *trial) startQueue() []*resident {
+	queue := slices.Clone(t.pods)
+	for _, r := range t.waiting {
+		if r.on == nil || !slices.Contains(t.leaving, r.on) {
 			queue = append(queue, r)
 		}
 	}
@@ -95,21 +114,20 @@ func (s *simulator) runTrial(request trialRequest) *trial {
 		r.trial = t.id
 		r.placedAt = podLocation{}
 	}
-	t.setLeaving(true)
-	t.scheduleQueue(queue)
+	return queue
+}
+
+// undoPlacements restores the hosts and the topology indexes to their state before the trial. The trial keeps its results.
+func (t *trial) undoPlacements() {
 	for _, p := range slices.Backward(t.placed) {
 		if p.at.host != nil {
-			s.release(p.at.host, p.resident)
+			t.release(p.at.host, p.resident)
 		}
 	}
 	t.setLeaving(false)
 	for _, set := range t.countedPodSets {
 		set.countingGroups = set.countingGroups[:0]
 	}
-	if s.effort <= 0 {
-		t.doubts = addDoubt(t.doubts, nil, DoubtEffort)
-	}
-	return t
 }
 
 // doubtsOf returns the reasons why the pod's scheduling cannot be simulated exactly.
@@ -145,13 +163,13 @@ func (t *trial) scheduleQueue(queue []*resident) {
 				return
 			case t.schedule(r):
 				continue
-			case len(t.relaxationPlanOf(r, t.scheduler).attempts[0].groups) > 0:
+			case len(t.relaxationPlanOf(r, t.scheduler).attempts[0].groups) > 0: // it has topology constraints
 				retry = append(retry, r)
 			default:
 				t.recordUnschedulable(r)
 			}
 		}
-		if len(retry) == len(queue) {
+		if len(retry) == len(queue) { // this round made no progress, or no pod is left
 			for _, r := range retry {
 				t.recordUnschedulable(r)
 			}
@@ -187,21 +205,27 @@ func (t *trial) schedule(r *resident) bool {
 			t.placeOnHost(h, r, attempt)
 			return true
 		}
-		if t.scheduler {
+		if t.scheduler { // kube-scheduler launches no nodes
 			continue
 		}
 		if c := t.placeOnNewNode(r, attempt, rules); c != nil {
-			if t.firstUnplaced == nil {
-				t.firstUnplaced = r
-			}
-			if t.explain && t.need == nil && t.isOnLeavingNode(r) {
-				t.need = t.explainNoFit(r, attempt)
-			}
+			t.recordNeedForNewNode(r, attempt)
 			t.recordPlacement(r, podLocation{claim: c, labels: c.labels})
 			return true
 		}
 	}
 	return false
+}
+
+// recordNeedForNewNode notes that the pod fit on no existing node. If the trial is to be explained, it also records why, for the first
+// such pod of a leaving node.
+func (t *trial) recordNeedForNewNode(r *resident, attempt *schedulingAttempt) {
+	if t.firstUnplaced == nil {
+		t.firstUnplaced = r
+	}
+	if t.explain && t.need == nil && t.isOnLeavingNode(r) {
+		t.need = t.explainNoFit(r, attempt)
+	}
 }
 
 // findHost returns the first existing node that fits the pod, or the best one in a scored trial, or nil. Uninitialized nodes come last.
@@ -298,6 +322,7 @@ func (t *trial) placeOnHost(h *host, r *resident, attempt *schedulingAttempt) {
 		case r.storage.attached > 0 && h.attachedVolumes+r.storage.attached > manyVolumes:
 			t.doubts = addDoubt(t.doubts, r.pod, DoubtAttachments)
 		case !h.launched && (r.pod.Spec.Affinity != nil || r.pod.Spec.NodeSelector != nil):
+			// Check the node with kube-scheduler's own matching of node affinity, which can differ from Karpenter's.
 			if match, err := t.relaxationPlanOf(r, t.scheduler).class.strict.Match(h.node.Node); err != nil || !match {
 				t.doubts = addDoubt(t.doubts, r.pod, DoubtScheduler)
 			}

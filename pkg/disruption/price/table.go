@@ -40,13 +40,7 @@ type row struct {
 
 // readTable parses a price file into rows, and detects its separator and its optional header.
 func readTable(text string) (table, error) {
-	lines := strings.Split(text, "\n")
-	for i, line := range lines {
-		if !strings.Contains(line, `"`) {
-			lines[i], _, _ = strings.Cut(line, "#")
-		}
-	}
-	text = strings.Join(lines, "\n")
+	text = stripPriceComments(text)
 	var best table
 	var firstErr error
 	for _, separator := range []rune{',', ';', '\t', '|'} {
@@ -57,16 +51,11 @@ func readTable(text string) (table, error) {
 		if err != nil || len(rows) == 0 {
 			continue
 		}
-		t := table{rows: rows, columnIndex: []int{instanceType, zone, capacityType, usdPerHour}}
-		for i, r := range rows {
-			if at := columnIndexes(r.cells, columns); at != nil {
-				t.rows = rows[i+1:]
-				t.columnIndex = at
-				t.hasHeader = true
-				t.sizeColumnIndex = columnIndexes(r.cells, sizeColumns)
-				return t, nil
-			}
+		t := tableOfRows(rows)
+		if t.hasHeader {
+			return t, nil
 		}
+		// Without a header, prefer the first separator that splits the first row into enough columns.
 		if best.rows == nil || (len(best.rows[0].cells) < len(columns) && len(rows[0].cells) >= len(columns)) {
 			best = t
 		}
@@ -75,6 +64,28 @@ func readTable(text string) (table, error) {
 		return best, firstErr
 	}
 	return best, nil
+}
+
+// tableOfRows returns the table below the first row that names all columns. Without such a header, it returns all rows, with the columns in
+// their default order.
+func tableOfRows(rows []row) table {
+	for i, r := range rows {
+		if at := columnIndexes(r.cells, columns); at != nil {
+			return table{rows: rows[i+1:], columnIndex: at, hasHeader: true, sizeColumnIndex: columnIndexes(r.cells, sizeColumns)}
+		}
+	}
+	return table{rows: rows, columnIndex: []int{instanceType, zone, capacityType, usdPerHour}}
+}
+
+// stripPriceComments removes everything from "#" to the end of each line. It skips lines with quotes, where "#" may be part of a cell.
+func stripPriceComments(text string) string {
+	lines := strings.Split(text, "\n")
+	for i, line := range lines {
+		if !strings.Contains(line, `"`) {
+			lines[i], _, _ = strings.Cut(line, "#")
+		}
+	}
+	return strings.Join(lines, "\n")
 }
 
 // readRows parses CSV text with the separator. It trims the cells, and drops trailing empty cells and empty rows.

@@ -21,6 +21,7 @@ func withInputs(base, head []Manifest) (baseCopy, headCopy []Manifest) {
 	if len(changed) == 0 {
 		return baseCopy, headCopy
 	}
+	// Mark each reference to a changed variable, so that the objects that use it differ from the base revision.
 	for i := range headCopy {
 		headCopy[i].JSON = variable().ReplaceAllFunc(headCopy[i].JSON, func(reference []byte) []byte {
 			if changed[string(reference[len("${"):])] {
@@ -57,6 +58,7 @@ func changedVariables(base, head []Manifest) map[string]bool {
 	for assigned, surplus := range difference {
 		if surplus != 0 {
 			changed[assigned.variable] = true
+			// A digest hides the names of its variables, so it counts as changed whenever a source that Flux substitutes from has changed.
 			changed[digestVariable] = changed[digestVariable] || sources[assigned.source]
 		}
 	}

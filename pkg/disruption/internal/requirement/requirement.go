@@ -66,6 +66,7 @@ func (v Values) Intersect(other Values) Values {
 	case v.complement:
 		v, other = other, v
 	}
+	// v is now a plain list. Keep the values that other allows, and copy the list only if it changes.
 	excluded := func(value string) bool { return !other.Allows(value) }
 	if slices.ContainsFunc(v.list, excluded) {
 		v.list = slices.DeleteFunc(slices.Clone(v.list), excluded)
@@ -183,7 +184,7 @@ func (s Set) Narrow(pod Set, provided func(key string) bool) (narrowed Set, chan
 			}
 		case !defined || !intersection.equal(existing):
 			if changed == nil {
-				narrowed = maps.Clone(s)
+				narrowed = maps.Clone(s) // copy on the first change
 			}
 			narrowed[key] = intersection
 			changed = append(changed, key)

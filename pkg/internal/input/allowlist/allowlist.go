@@ -28,7 +28,7 @@ func HashedAnnotation(key, value string) string {
 	if KeepsAnnotation(key) {
 		return mask.Text(value)
 	}
-	if digest := mask.Digest(value); digest == value {
+	if digest := mask.Digest(value); digest == value { // it is already a digest
 		return digest
 	}
 	return mask.Digest(mask.Text(value)) // a manifest is masked before it is compared

@@ -14,6 +14,8 @@ var plainKeys = []string{"name", "cpu", "memory", "ephemeral-storage", "tag", "v
 // enough to see which keys differ from a manifest's. It is idempotent.
 func Digests(spec any) any { return digestsBelow("", spec) }
 
+// digestsBelow is [Digests] for a value that is stored under key. The key decides whether the value is masked as a credential, kept
+// readable, or replaced by a digest. For the value of an environment variable, the name of the variable is the key.
 func digestsBelow(key string, value any) any {
 	switch value := value.(type) {
 	case nil, bool:

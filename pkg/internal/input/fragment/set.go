@@ -34,12 +34,20 @@ func (s *Set) Drop(format string, args ...any) {
 func (s *Set) AddPod(pod corev1.Pod, events []corev1.Event) {
 	pod.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"}
 	for _, e := range events {
-		if m := scheduledMessage().FindStringSubmatch(e.Message); m != nil && cmp.Or(pod.Name, m[2]) == m[2] {
-			pod.Namespace = cmp.Or(pod.Namespace, m[1])
-			pod.Name = m[2]
-			if IsUnknown(pod.Spec.NodeName) {
-				pod.Spec.NodeName = m[3]
-			}
+		m := scheduledMessage().FindStringSubmatch(e.Message)
+		if m == nil {
+			continue
+		}
+		namespace := m[1]
+		name := m[2]
+		node := m[3]
+		if pod.Name != "" && pod.Name != name { // the event is about another pod
+			continue
+		}
+		pod.Namespace = cmp.Or(pod.Namespace, namespace)
+		pod.Name = name
+		if IsUnknown(pod.Spec.NodeName) {
+			pod.Spec.NodeName = node
 		}
 	}
 	pod.Name = s.podNames.OrPlaceholder(pod.Name)
@@ -138,6 +146,7 @@ func podInMessages(events []corev1.Event) (namespace, name string) {
 
 var nodeReasons = []string{"SystemOOM", "OOMKilling", "EvictionThresholdMet", "DisruptionBlocked", "Unconsolidatable", "RegisteredNode", "FreeDiskSpaceFailed", "ImageGCFailed"}
 
+// kindOfEvents guesses the kind of object that the events are about: "Node" if one has a reason that only nodes get, and otherwise "Pod".
 func kindOfEvents(events []corev1.Event) string {
 	for _, e := range events {
 		ofPodsToo := e.Reason == "NodeNotReady" || e.Reason == "NodeShutdown" || endsPod(e)

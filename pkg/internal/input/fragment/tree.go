@@ -39,17 +39,7 @@ func (s *Set) AddYAML(text string, checkQuantities func(json []byte) error) erro
 	if err != nil {
 		return err
 	}
-	data, err := json.Marshal(tree)
-	if err == nil {
-		err = checkQuantities(data)
-	}
-	if err == nil {
-		data, err = intake.JSON(data)
-	}
-	if err != nil {
-		return err
-	}
-	if err := json.Unmarshal(data, &tree); err != nil {
+	if err := sanitizeTree(&tree, checkQuantities); err != nil {
 		return err
 	}
 	p := &parts{containers: map[string][]object{}, statuses: map[string][]object{}}
@@ -67,6 +57,22 @@ func (s *Set) AddYAML(text string, checkQuantities func(json []byte) error) erro
 	}
 	s.AddEvents(p.events)
 	return p.err
+}
+
+// sanitizeTree passes a parsed fragment through checkQuantities and [intake.JSON], and stores the result in tree.
+func sanitizeTree(tree *any, checkQuantities func(json []byte) error) error {
+	data, err := json.Marshal(*tree)
+	if err != nil {
+		return err
+	}
+	if err := checkQuantities(data); err != nil {
+		return err
+	}
+	data, err = intake.JSON(data)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(data, tree)
 }
 
 func has(o object, keys ...string) bool {
@@ -132,21 +138,21 @@ func (p *parts) recordIfKnown(key string, o object) bool {
 	reason, _ := o["reason"].(string)
 	kind, _ := o["kind"].(string)
 	switch {
-	case otherLimits().MatchString(kind), key == "managedFields", key == "volumeClaimTemplates":
+	case otherLimits().MatchString(kind), key == "managedFields", key == "volumeClaimTemplates": // not a container's resources
 		p.count++
 		return true
 	case key == "metadata":
 		if p.meta.Name == "" {
 			p.decode(object{"name": o["name"], "namespace": o["namespace"], "uid": o["uid"], "labels": o["labels"], "ownerReferences": o["ownerReferences"]}, &p.meta)
 		}
-	case reason != "" && (has(o, "involvedObject", "count", "source") || o["type"] == corev1.EventTypeWarning):
+	case reason != "" && (has(o, "involvedObject", "count", "source") || o["type"] == corev1.EventTypeWarning): // an event
 		p.events = append(p.events, corev1.Event{})
 		p.decode(o, &p.events[len(p.events)-1])
-	case o["type"] == string(corev1.PodScheduled):
+	case o["type"] == string(corev1.PodScheduled): // a pod's condition
 		if len(p.status.Conditions) == 0 {
 			p.decode([]any{o}, &p.status.Conditions)
 		}
-	case isObject(o["lastState"]) || isObject(o["state"]):
+	case isObject(o["lastState"]) || isObject(o["state"]): // a container's status
 		p.statuses[list] = append(p.statuses[list], restoreLastState(o))
 		for _, spec := range []string{"containers", "spec"} { // lines were left out between the spec and the status
 			p.collect(spec, o[spec])
@@ -154,13 +160,13 @@ func (p *parts) recordIfKnown(key string, o object) bool {
 				p.collect(spec, before[spec])
 			}
 		}
-	case isObject(o["terminated"]) || isObject(o["waiting"]):
+	case isObject(o["terminated"]) || isObject(o["waiting"]): // only the state of a status
 		p.statuses[list] = append(p.statuses[list], object{stateField(key, o): o})
-	case has(o, "exitCode") || slices.Contains(endReasons, reason):
+	case has(o, "exitCode") || slices.Contains(endReasons, reason): // only the termination of a state
 		p.statuses[list] = append(p.statuses[list], object{"lastState": object{"terminated": o}})
-	case list != "" || hasAmounts(o["resources"]):
+	case list != "" || hasAmounts(o["resources"]): // a container
 		p.containers[list] = append(p.containers[list], o)
-	case hasAmounts(o) && !has(o, "disruption", "template"): // the limits of a NodePool have the same form
+	case hasAmounts(o) && !has(o, "disruption", "template"): // only a container's resources, and not the limits of a NodePool
 		p.containers[list] = append(p.containers[list], object{"resources": o})
 	default:
 		return false
@@ -187,9 +193,9 @@ func stateField(key string, state object) string {
 // state.
 func restoreLastState(status object) object {
 	cut, _ := status[cutKey].(object)
-	if inner, nested := cut[cutKey].(object); nested {
+	if inner, nested := cut[cutKey].(object); nested { // the keys lastState and terminated were both cut off
 		cut = object{"terminated": inner}
-	} else if has(cut, "reason") {
+	} else if has(cut, "reason") { // the fields of the termination are directly below the placeholder
 		cut = object{"terminated": cut}
 	}
 	if has(cut, "terminated") && !has(status, "lastState") {
@@ -233,6 +239,15 @@ func (s *Set) addParts(p *parts, elided bool) {
 	if len(pod.Spec.Containers) == 0 {
 		AddUnseenContainer(&pod, names.OrPlaceholder(""))
 	}
+	inferPhaseAndNode(&pod, len(p.statuses) > 0)
+	if p.err == nil {
+		s.AddPod(pod, nil)
+	}
+}
+
+// inferPhaseAndNode completes a pod from its status. An unschedulable pod is Pending, and one with a reason but no phase has Failed. A pod
+// whose status implies that it was scheduled gets a placeholder if its node is missing.
+func inferPhaseAndNode(pod *corev1.Pod, hasContainerStatuses bool) {
 	unschedulable := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse
 	})
@@ -242,11 +257,8 @@ func (s *Set) addParts(p *parts, elided bool) {
 	case pod.Status.Reason != "" && pod.Status.Phase == "":
 		pod.Status.Phase = corev1.PodFailed
 		pod.Spec.NodeName = cmp.Or(pod.Spec.NodeName, Unknown)
-	case len(p.statuses) > 0 || pod.Status.Phase != "":
+	case hasContainerStatuses || pod.Status.Phase != "":
 		pod.Spec.NodeName = cmp.Or(pod.Spec.NodeName, Unknown)
-	}
-	if p.err == nil {
-		s.AddPod(pod, nil)
 	}
 }
 
@@ -264,20 +276,25 @@ func (p *parts) decodeContainers(pod *corev1.Pod, found []object, names *Names, 
 		}
 		p.decode(fields, c)
 		c.Name = names.OrPlaceholder(c.Name)
-		// If resources is shown, so are both requests and limits, unless lines were left out.
-		shown := has(o, "resources") && !elided
-		if !c.Resources.Limits.Memory().IsZero() || (shown && has(o, "name")) {
-			if len(c.Resources.Requests) == 0 && !shown {
-				MarkUnseen(&pod.ObjectMeta, Requests(c.Name))
-			}
-		} else {
-			MarkUnseen(&pod.ObjectMeta, Limits(c.Name), Requests(c.Name))
-		}
+		markUnseenResources(pod, c, o, elided)
 		if elided || p.kind == "" {
 			MarkUnseen(&pod.ObjectMeta, Settings(c.Name))
 		}
 	}
 	return containers
+}
+
+// markUnseenResources marks on the pod whether the text of a container, o, lacked its limits or requests. If the text has the key
+// resources and no lines were left out, it shows both in full.
+func markUnseenResources(pod *corev1.Pod, c *corev1.Container, o object, elided bool) {
+	resourcesShown := has(o, "resources") && !elided
+	limitsKnown := !c.Resources.Limits.Memory().IsZero() || (resourcesShown && has(o, "name"))
+	switch {
+	case !limitsKnown:
+		MarkUnseen(&pod.ObjectMeta, Limits(c.Name), Requests(c.Name))
+	case len(c.Resources.Requests) == 0 && !resourcesShown:
+		MarkUnseen(&pod.ObjectMeta, Requests(c.Name))
+	}
 }
 
 // decodeStatuses decodes container statuses, and appends to specs each container that appears only in a status.
@@ -301,17 +318,21 @@ func (s *Set) decodeStatuses(p *parts, pod *corev1.Pod, specs *[]corev1.Containe
 				s.Drop("a termination: its reason or exit code is cut off")
 			}
 		}
-		if slices.ContainsFunc(*specs, func(c corev1.Container) bool { return c.Name == status.Name }) {
-			continue
+		if !slices.ContainsFunc(*specs, func(c corev1.Container) bool { return c.Name == status.Name }) {
+			*specs = append(*specs, containerFromStatus(pod, status))
 		}
-		spec := corev1.Container{Name: status.Name, Image: status.Image}
-		MarkUnseen(&pod.ObjectMeta, Settings(spec.Name))
-		if status.Resources != nil { // what the kubelet has applied
-			spec.Resources = *status.Resources
-		} else {
-			MarkUnseen(&pod.ObjectMeta, Limits(spec.Name), Requests(spec.Name))
-		}
-		*specs = append(*specs, spec)
 	}
 	return statuses
+}
+
+// containerFromStatus returns the spec of a container that is known only from its status, and marks on the pod what that does not show.
+func containerFromStatus(pod *corev1.Pod, status *corev1.ContainerStatus) corev1.Container {
+	spec := corev1.Container{Name: status.Name, Image: status.Image}
+	MarkUnseen(&pod.ObjectMeta, Settings(spec.Name))
+	if status.Resources != nil { // what the kubelet has applied
+		spec.Resources = *status.Resources
+	} else {
+		MarkUnseen(&pod.ObjectMeta, Limits(spec.Name), Requests(spec.Name))
+	}
+	return spec
 }

@@ -45,6 +45,7 @@ func parseLoosely(text string) (tree any, elided bool, err error) {
 	if len(lines) == 0 {
 		return nil, elided, errors.New("empty")
 	}
+	// Try YAML as it is, and then with more and more repairs. JSON has only one repair.
 	candidates := []string{strings.Join(lines, "\n"), withParents(lines), withParents(withFirstIndented(lines))}
 	if jsonMember().MatchString(candidates[0] + "\n") {
 		candidates = []string{balanceBrackets(candidates[0])}
@@ -109,6 +110,7 @@ func withFirstIndented(lines []string) []string {
 		return lines
 	}
 	indent := indentOf(lines[1])
+	// The first line is one level above the second if it opens a mapping or starts a list item.
 	if opensBlock := strings.HasSuffix(lines[0], ":") && !isListItem(lines[1]); opensBlock || isListItem(lines[0]) {
 		indent -= 2
 	}
@@ -133,17 +135,18 @@ func balanceBrackets(text string) string {
 			open = append(open, c)
 		case c != '}' && c != ']':
 			continue
-		case len(open) > 0:
+		case len(open) > 0: // it closes an earlier bracket
 			open = open[:len(open)-1]
-		case c == '}':
+		case c == '}': // its opening brace was cut off, so add one under a placeholder key
 			prefix = `"_": {` + prefix
-		default:
+		default: // likewise for an array, whose items have no key
 			prefix = `"_": [` + strings.TrimPrefix(prefix, `"_": `)
 		}
 	}
 	text = prefix + strings.TrimRight(strings.TrimSpace(text), ",")
 	slices.Reverse(open)
 	text += strings.NewReplacer("{", "}", "[", "]").Replace(string(open))
+	// The text is now a sequence of objects or of members, and needs one enclosing value.
 	if strings.HasPrefix(text, "{") {
 		return "[" + text + "]"
 	}

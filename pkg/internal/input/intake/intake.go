@@ -74,6 +74,8 @@ func newMasker(data []byte) func(at field, value []byte) (string, bool) {
 	}
 }
 
+// maskedText returns a string with its credentials masked, and whether it changed. A message is also truncated. The returned text is
+// valid only if it changed.
 func maskedText(at field, value []byte) (string, bool) {
 	if maxBytes := at.messageLimit(); maxBytes > 0 {
 		text := mask.Message(string(value), maxBytes)
@@ -155,8 +157,9 @@ func (f field) holdsTime() bool {
 	return bytes.HasSuffix(f.key, []byte("Time")) || bytes.HasSuffix(f.key, []byte("Timestamp")) || bytes.HasSuffix(f.key, []byte("edAt"))
 }
 
-// normalizeQuantity returns a quantity as the API server would store it, and whether that form behaves differently. The API server rounds
-// up to thousandths, and the Memory Manager accepts 1536Mi but not 1.5Gi, which parses as a decimal.
+// normalizeQuantity returns a quantity as the API server would store it. It returns true only if that form behaves differently: it was
+// rounded up to thousandths, or it now parses as an integer. For example, the Memory Manager accepts 1536Mi but not 1.5Gi, which parses as
+// a decimal.
 func normalizeQuantity(value []byte) (string, bool) {
 	const longest = 32
 	fractional := bytes.IndexByte(value, '.') >= 0 || bytes.HasSuffix(value, []byte("000m"))
@@ -248,6 +251,7 @@ func stringAt(data []byte, start int) (value []byte, end int) {
 	return []byte(text), end
 }
 
+// isKey reports whether the JSON string that ends before the index after is an object key, which a colon follows.
 func isKey(data []byte, after int) bool {
 	for _, c := range data[after:] {
 		if strings.IndexByte(" \t\r\n", c) < 0 {

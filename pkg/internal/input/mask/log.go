@@ -24,7 +24,7 @@ func Log(data []byte) []byte {
 func appendLine(out, line []byte) []byte {
 	text := string(bytes.TrimRight(line, "\r\n"))
 	end := line[len(text):]
-	if before, parameters, ok := strings.Cut(text, "ommand line: "); ok {
+	if before, parameters, ok := strings.Cut(text, "ommand line: "); ok { // the kernel logs "Command line" and "Kernel command line"
 		text = before + "ommand line: " + KernelParameters(parameters)
 	}
 	text = Text(text)

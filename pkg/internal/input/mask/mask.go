@@ -97,7 +97,7 @@ const digestMark = "@sha256:"
 
 // IsCertainlySafe reports whether [Text] would certainly not change the text, as for names, UIDs and times. It is much faster than Text.
 func IsCertainlySafe(text []byte) bool {
-	nameStart := 0 // where the current one begins
+	nameStart := 0 // the start of the current sequence of name characters
 	for i, c := range text {
 		switch {
 		case isNameByte(c):
@@ -105,9 +105,11 @@ func IsCertainlySafe(text []byte) bool {
 				return false
 			}
 			continue
-		case c == ':' && mayBeSecretName(text[nameStart:i]), c == '@' && !hasPrefix(text[i:], digestMark):
+		case c == ':' && mayBeSecretName(text[nameStart:i]): // as in password:VALUE
 			return false
-		case strings.IndexByte(":@/+,", c) < 0:
+		case c == '@' && !hasPrefix(text[i:], digestMark): // as in USER:PASSWORD@HOST
+			return false
+		case strings.IndexByte(":@/+,", c) < 0: // any other character, such as a space or "=", needs the full check
 			return false
 		}
 		nameStart = i + 1

@@ -23,6 +23,7 @@ func Message(text string, maxBytes int) string {
 	keep := maxBytes/2 - 64 // masking again can lengthen a value at the cut
 	head := text[:keep]
 	tail := text[len(text)-keep:]
+	// Move each cut to a word boundary, unless that loses half of the part.
 	if i := strings.LastIndexAny(head, " \n"); i > keep/2 {
 		head = head[:i]
 	}
@@ -32,6 +33,8 @@ func Message(text string, maxBytes int) string {
 	return maskFreeText(strings.ToValidUTF8(head+omitted+tail, string(utf8.RuneError)))
 }
 
+// maskFreeText masks known credentials and words that look random. If a space follows a masked assignment, it also masks the further
+// words that may belong to that value.
 func maskFreeText(text string) string {
 	text = Text(text)
 	if strings.Contains(text, "="+Masked+" ") {
@@ -124,6 +127,7 @@ func isRandomWord(word string, inName bool) bool {
 	case len(word) < minSingleCase, s.upper == 0 && inName:
 		return false
 	}
+	// A long word in a single case is random if it alternates between letters and digits several times.
 	return s.digits >= minDigits && s.pieces >= 2*minDigits+1
 }
 
@@ -182,6 +186,6 @@ func (s wordStats) length() int { return s.lower + s.upper + s.digits }
 // identifiers. An identifier such as EC2NodeClassNotReady has short pieces too, but is mostly pronounceable.
 func (s wordStats) isRandom() bool {
 	shortPieces := s.length() < 4*s.pieces
-	mostlyWords := 5*s.pronounceable >= 3*s.length()
+	mostlyWords := 5*s.pronounceable >= 3*s.length() // at least 60%
 	return s.length() >= minRandomLength && shortPieces && !mostlyWords
 }

@@ -42,7 +42,6 @@ func mayPrecedeValue(c byte) bool {
 
 // credentialRange returns the range of the credential that follows the name text[start:end]. The range is empty if there is none.
 func credentialRange(text string, start, end int, freeText bool) (from, to int) {
-	before := text[:start]
 	name := text[start:end]
 	rest := text[end:]
 	if stated := statedValueOffset(name, rest); stated > 0 {
@@ -54,56 +53,84 @@ func credentialRange(text string, start, end int, freeText bool) (from, to int) 
 	if inSentence || !isSecretName(name) {
 		return 0, 0
 	}
-	closing := quoteAt(rest)
-	rest = rest[len(closing):]
-	separator := ""
-	for _, s := range []string{" => ", "=>", " = ", "=", ":", " "} {
-		if strings.HasPrefix(rest, s) {
-			separator = s
-			break
-		}
-	}
-	value := rest[len(separator):]
-	if separator != "=" {
-		value = strings.TrimLeft(value, " \t")
-	}
-	spaced := len(value)+len(separator) < len(rest)
-	opening := quoteAt(value)
-	from = len(text) - len(value) + len(opening)
-	to = from + valueLength(text[from:], opening)
-
-	unquoted := opening == "" && closing == ""
-	isAssignment := separator == "=" && name[0] != '-' && !canBeProse(name)
-	isSetting := separator != " " && beginsLine(before)
-	mayHaveSpaces := isSetting || (freeText && isAssignment)
-	if unquoted && mayHaveSpaces {
+	pair := parseNamedValue(text[:start], name, rest)
+	from = len(text) - len(pair.fromValue) + len(pair.valueQuote)
+	to = from + valueLength(text[from:], pair.valueQuote)
+	if pair.mayHaveSpaces(freeText) {
 		to = from + lineValueLength(text[from:], to-from)
 	}
-
-	var isCredential bool
-	switch {
-	case separator == "":
-		isCredential = false
-	case separator == " ":
-		isCredential = closing == "" && strings.HasPrefix(name, "--") && !strings.HasPrefix(value, "--")
-	case closing != "": // otherwise a quoted object name before an error: volume "api-token": timed out
-		isCredential = opening != ""
-	case separator != ":":
-		isCredential = true
-	case strings.HasSuffix(before, "/"): // a path, an image or NAMESPACE/NAME
-		isCredential = false
-	case !spaced && opening == "": // a map or a struct as Go prints it, but not an image and its tag
-		inGoValue := strings.Contains(before, "{") || strings.Contains(before, "map[")
-		maybeImage := canBeProse(name) && (strings.Contains(name, "-") || !looksGenerated(text[from:to]))
-		isCredential = !strings.HasSuffix(before, `"`) && (inGoValue || !maybeImage)
-	default:
-		maybeSentence := opening == "" && canBeProse(name) && !beginsEntry(before)
-		isCredential = !maybeSentence || looksGenerated(text[from:to])
-	}
-	if !isCredential {
+	if !pair.isCredential(text[from:to]) {
 		return 0, 0
 	}
 	return from, to
+}
+
+// namedValue is the syntax around a name that denotes a credential.
+type namedValue struct {
+	before, name string // before is all text up to the name
+	nameQuote    string // the quotation mark that closes the name, or ""
+	separator    string // "" if none follows the name
+	spaced       bool   // blanks follow the separator
+	valueQuote   string // the quotation mark that opens the value, or ""
+	fromValue    string // all text from the value on, including valueQuote
+}
+
+// parseNamedValue finds the separator and the start of the value in rest, which is the text after the name.
+func parseNamedValue(before, name, rest string) namedValue {
+	pair := namedValue{before: before, name: name, nameQuote: quoteAt(rest)}
+	rest = rest[len(pair.nameQuote):]
+	for _, s := range []string{" => ", "=>", " = ", "=", ":", " "} {
+		if strings.HasPrefix(rest, s) {
+			pair.separator = s
+			break
+		}
+	}
+	pair.fromValue = rest[len(pair.separator):]
+	if pair.separator != "=" {
+		pair.fromValue = strings.TrimLeft(pair.fromValue, " \t")
+	}
+	pair.spaced = len(pair.fromValue)+len(pair.separator) < len(rest)
+	pair.valueQuote = quoteAt(pair.fromValue)
+	return pair
+}
+
+// mayHaveSpaces reports whether an unquoted value can consist of several words. It can in a setting that begins a line, and in an
+// assignment in free text.
+func (n namedValue) mayHaveSpaces(freeText bool) bool {
+	unquoted := n.valueQuote == "" && n.nameQuote == ""
+	isAssignment := n.separator == "=" && n.name[0] != '-' && !canBeProse(n.name)
+	isSetting := n.separator != " " && beginsLine(n.before)
+	return unquoted && (isSetting || (freeText && isAssignment))
+}
+
+// isCredential reports whether the syntax shows that value is assigned to the name, and is not just the next word of a message.
+func (n namedValue) isCredential(value string) bool {
+	switch {
+	case n.separator == "":
+		return false
+	case n.separator == " ": // only as in --password VALUE
+		return n.nameQuote == "" && strings.HasPrefix(n.name, "--") && !strings.HasPrefix(n.fromValue, "--")
+	case n.nameQuote != "": // as in "token": "VALUE", but not an object name before an error: volume "api-token": timed out
+		return n.valueQuote != ""
+	case n.separator == ":":
+		return n.isCredentialAfterColon(value)
+	}
+	return true
+}
+
+// isCredentialAfterColon reports whether the value in NAME:VALUE or NAME: VALUE is a credential. Images and error messages have the same
+// form.
+func (n namedValue) isCredentialAfterColon(value string) bool {
+	if strings.HasSuffix(n.before, "/") { // a path, an image or NAMESPACE/NAME
+		return false
+	}
+	if !n.spaced && n.valueQuote == "" { // a map or a struct as Go prints it, but not an image and its tag
+		inGoValue := strings.Contains(n.before, "{") || strings.Contains(n.before, "map[")
+		maybeImage := canBeProse(n.name) && (strings.Contains(n.name, "-") || !looksGenerated(value))
+		return !strings.HasSuffix(n.before, `"`) && (inGoValue || !maybeImage)
+	}
+	maybeSentence := n.valueQuote == "" && canBeProse(n.name) && !beginsEntry(n.before)
+	return !maybeSentence || looksGenerated(value)
 }
 
 // statedValueOffset returns the offset of VALUE in rest for a phrase such as "password is VALUE". It returns 0 for "password is wrong" and
@@ -130,6 +157,7 @@ var predicates = strings.Fields(`a an the not no too wrong incorrect invalid val
 	short long mandatory optional unknown unavailable in on at for being now still already also only either about stale bad ok`)
 
 // isOrdinaryWord reports whether the word after a phrase such as "password is" is ordinary English, and not the credential itself.
+// afterProse is true if the name may itself be an ordinary word, such as "token". Then only a word that looks generated is a credential.
 func isOrdinaryWord(word string, afterProse bool) bool {
 	if afterProse {
 		return !looksGenerated(word)
@@ -181,7 +209,7 @@ func valueLength(text, quote string) int {
 			}
 		case strings.HasPrefix(text[i:], quote):
 			return i
-		case c == '\\' && len(quote) == 1:
+		case c == '\\' && len(quote) == 1: // skip an escaped character, unless the quotes are escaped themselves
 			i++
 		}
 	}

@@ -40,7 +40,14 @@ func (s *stream) readJSON(t *text, wasYAML bool) {
 	} else {
 		s.emitSingle(item)
 	}
-	for err != nil && len(t.readLine()) > 0 { // up to the next line that begins a part
+	if err != nil {
+		t.skipToNextPart()
+	}
+}
+
+// skipToNextPart skips lines up to the next one that begins a JSON object, a container's log or a YAML document.
+func (t *text) skipToNextPart() {
+	for len(t.readLine()) > 0 {
 		if start := t.peek(len(logsStart)); beginsPart(start) {
 			return
 		}
@@ -81,6 +88,7 @@ func (s *stream) readJSONObject(t *text) (head []byte, l *list, err error) {
 		}
 		arrayOrNull := t.next() == '[' || t.next() == 'n'
 		if string(key) == `"items"` && l == nil && arrayOrNull {
+			// An object of another kind can have a field "items" too. It is a list only if the kind so far is unknown or ends in "List".
 			if own := newItem(head, 0, nil); own.Kind == "" || strings.HasSuffix(own.Kind, "List") {
 				l = &list{s: s, itemType: s.itemType(own.Type)}
 				if err := s.readJSONItems(t, l); err != nil {
@@ -107,6 +115,7 @@ func syntaxError(t *text) error {
 	return errSyntax
 }
 
+// readJSONItems reads a JSON array, or null, and adds its elements to l. It tolerates a missing comma between objects, and a trailing one.
 func (s *stream) readJSONItems(t *text, l *list) error {
 	if string(t.peek(len("null"))) == "null" { // the API server's empty list
 		t.discard(len("null"))
@@ -146,7 +155,7 @@ func (t *text) appendValue(dst []byte) ([]byte, error) {
 		var done bool
 		dst, n, done = v.scan(dst, buffered)
 		t.discard(n)
-		if kept > MaxItemBytes {
+		if kept > MaxItemBytes { // stop storing an oversized value, but read on to its end
 			dst = dst[:kept]
 		}
 		switch {
@@ -204,6 +213,7 @@ func (v *valueScanner) scan(dst, chunk []byte) (_ []byte, n int, done bool) {
 		default:
 			continue
 		}
+		// A string or a bracket has just closed. At the top level, that ends the value.
 		if v.depth == 0 {
 			return append(dst, chunk[from:i+1]...), i + 1, true
 		}
@@ -219,13 +229,15 @@ func inWord(c byte) bool { return strings.IndexByte(`{}[],:" `, c) < 0 }
 func fields(object []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		for rest, delimiter := object, byte('{'); len(rest) > 1 && rest[0] == delimiter && rest[1] == '"'; delimiter = ',' {
-			n := valueLength(rest[1:])
-			if n < 2 || len(rest) < n+3 || rest[n+1] != ':' {
+			// rest is the delimiter, the quoted key, a colon, the value, and then the further fields.
+			quotedKeyLength := valueLength(rest[1:])
+			colon := 1 + quotedKeyLength
+			if quotedKeyLength < 2 || colon+1 >= len(rest) || rest[colon] != ':' {
 				return
 			}
-			key := rest[2:n]
-			rest = rest[n+2:]
-			n = valueLength(rest)
+			key := rest[2 : colon-1]
+			rest = rest[colon+1:]
+			n := valueLength(rest)
 			if !yield(key, rest[:n]) {
 				return
 			}

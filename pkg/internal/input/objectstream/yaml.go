@@ -19,14 +19,8 @@ const wholeBytes = 1 << 20
 func (s *stream) readYAML(t *text, indent int) {
 	first := t.line
 	start := append(bytes.Repeat([]byte(" "), min(indent, 256)), t.readLine()...)
-	nextLine := func() []byte {
-		if beginsPart(bytes.TrimPrefix(t.peek(len(logsStart)+len("\ufeff")), []byte("\ufeff"))) || bytes.HasPrefix(t.peek(len(dumpEnd)), []byte(dumpEnd)) {
-			return nil
-		}
-		return bytes.TrimPrefix(t.readLine(), []byte("\ufeff"))
-	}
 	for len(start) <= wholeBytes {
-		line := nextLine()
+		line := t.readDocumentLine()
 		if len(line) > 0 {
 			start = append(start, line...)
 			continue
@@ -37,6 +31,12 @@ func (s *stream) readYAML(t *text, indent int) {
 		}
 		break
 	}
+	s.readYAMLByItem(t, start, first)
+}
+
+// readYAMLByItem reads a large or invalid YAML document one list item at a time. start is the part that was already read, and first is the
+// number of its first line.
+func (s *stream) readYAMLByItem(t *text, start []byte, first int) {
 	d := &document{s: s, first: first, line: first, dashColumn: -1}
 	for line := range bytes.Lines(start) {
 		d.add(line)
@@ -47,13 +47,24 @@ func (s *stream) readYAML(t *text, indent int) {
 			s.err = cmp.Or(s.err, errOtherText)
 			return
 		}
-		line := nextLine()
+		line := t.readDocumentLine()
 		if len(line) == 0 {
 			break
 		}
 		d.add(line)
 	}
 	d.end()
+}
+
+// readDocumentLine returns the next line of the current YAML document without a byte order mark, or nothing at the end of the document.
+func (t *text) readDocumentLine() []byte {
+	if beginsPart(bytes.TrimPrefix(t.peek(len(logsStart)+len("\ufeff")), []byte("\ufeff"))) {
+		return nil
+	}
+	if bytes.HasPrefix(t.peek(len(dumpEnd)), []byte(dumpEnd)) {
+		return nil
+	}
+	return bytes.TrimPrefix(t.readLine(), []byte("\ufeff"))
 }
 
 // toJSON converts a YAML document to JSON. It rejects duplicate keys, because two objects without --- between them would otherwise be read
@@ -103,16 +114,16 @@ func (d *document) add(line []byte) {
 	}
 	atItemColumn := d.dashColumn < 0 || column == d.dashColumn
 	switch {
-	case d.inItems && entry && atItemColumn:
+	case d.inItems && entry && atItemColumn: // a new item
 		d.flush()
 		d.dashColumn = column
 		d.itemLine = d.line
 		d.item = append(d.item, line...)
-	case d.inItems && (column > 0 || !topKey().Match(line)):
+	case d.inItems && (column > 0 || !topKey().Match(line)): // a further line of the current item
 		if len(d.item) <= MaxItemBytes {
 			d.item = append(d.item, line...)
 		}
-	case itemsKey().Match(line):
+	case itemsKey().Match(line): // the list of items begins
 		d.flush()
 		if d.list == nil {
 			head, _ := d.parseHead()
@@ -149,7 +160,7 @@ func (d *document) flush() {
 	switch {
 	case err != nil:
 		d.list.add(Item{Type: Type{Kind: kindOf(text, d.dashColumn)}, Line: max(d.itemLine, d.first), Err: err})
-	case object[0] == '[':
+	case object[0] == '[': // with its dash, the item was converted to an array of one element
 		d.list.add(newItem(object[1:len(object)-1], d.itemLine, nil))
 	case string(object) != "null": // null means only comments before the first item
 		d.list.add(Item{Line: d.first, Err: errNotObject})
@@ -178,7 +189,7 @@ func (d *document) end() {
 		d.s.readConverted(head.JSON, d.first)
 	case d.list == nil:
 		d.s.emitSingle(head)
-	case err == nil && head.Kind == "" && !d.isSequence:
+	case err == nil && head.Kind == "" && !d.isSequence: // kubectl writes the kind last, so the list may be cut off
 		d.list.finish(head.Type, d.line-1, errKindAtEnd)
 	default:
 		d.list.finish(head.Type, d.first, err)

@@ -40,6 +40,7 @@ func ObjectToJSON(document []byte) ([]byte, error) {
 	if data, err := yaml.YAMLToJSONStrict(document); err == nil {
 		return data, nil
 	}
+	// Strict parsing failed, possibly on a repeated key. Accept that as kubectl does, unless it comes from concatenated objects.
 	data, err := yaml.YAMLToJSON(document)
 	if err != nil {
 		return nil, WithoutValues(err)
@@ -50,7 +51,8 @@ func ObjectToJSON(document []byte) ([]byte, error) {
 	return data, nil
 }
 
-// joinsObjects reports whether a document has two kinds, or repeats a top-level key without having a kind.
+// joinsObjects reports whether a YAML document seems to be several manifests that were concatenated without "---". The sign is a repeated
+// top-level key in a document that does not have exactly one kind.
 func joinsObjects(document []byte) bool {
 	var fields yamlv2.MapSlice
 	if yamlv2.Unmarshal(document, &fields) != nil {

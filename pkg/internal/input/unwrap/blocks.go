@@ -87,16 +87,7 @@ func (s *splitter) read(line string) {
 		s.flush()
 		s.quotes = quotes
 	}
-	if start := strings.TrimSpace(content); strings.HasPrefix(start, "<") || strings.HasSuffix(start, "</details>") {
-		if rest := htmlTags().ReplaceAllString(content, ""); rest != content {
-			if !strings.HasPrefix(start, "<") {
-				s.add(rest)
-				rest = ""
-			}
-			s.flush()
-			content = rest
-		}
-	}
+	content = s.splitAtHTMLTags(content)
 	var at []int
 	if strings.ContainsAny(content, "`~{<") {
 		at = fenceMark().FindStringIndex(content)
@@ -112,6 +103,26 @@ func (s *splitter) read(line string) {
 	if rest := strings.TrimRight(content[at[1]:], " \t"); !language().MatchString(rest) { // Slack begins the content on this line
 		s.addFenced(rest, true)
 	}
+}
+
+// splitAtHTMLTags ends the current block at a line that starts with an HTML tag or ends with </details>. It returns the text that is left
+// for the next block, without the tags. It returns any other line unchanged.
+func (s *splitter) splitAtHTMLTags(line string) string {
+	trimmed := strings.TrimSpace(line)
+	startsWithTag := strings.HasPrefix(trimmed, "<")
+	if !startsWithTag && !strings.HasSuffix(trimmed, "</details>") {
+		return line
+	}
+	rest := htmlTags().ReplaceAllString(line, "")
+	if rest == line {
+		return line
+	}
+	if !startsWithTag { // the text before a closing tag belongs to the block that ends here
+		s.add(rest)
+		rest = ""
+	}
+	s.flush()
+	return rest
 }
 
 // isInValue reports whether a fence that follows this text is a part of an indented value, such as a program's message.
@@ -135,10 +146,10 @@ func (s *splitter) readFenced(line string) {
 // addFenced adds a line inside a code fence, and ends the block if the line closes the fence. opening is true for the line that opened it.
 func (s *splitter) addFenced(line string, opening bool) {
 	before, after, closes := strings.Cut(line, s.fence)
-	const maxFenceIndent = 3 // CommonMark
-	if strings.TrimSpace(before) == "" {
+	const maxFenceIndent = 3             // CommonMark
+	if strings.TrimSpace(before) == "" { // a mark that starts the line closes the fence, unless it is indented as content
 		closes = closes && len(before) <= maxFenceIndent
-	} else if !opening && s.fence != endOfPre {
+	} else if !opening && s.fence != endOfPre { // a mark after other text closes the fence only at the end of the line
 		closes = closes && strings.Trim(after, "` ") == ""
 	}
 	if closes {
@@ -203,11 +214,23 @@ func withoutMargin(lines []string) []string {
 	if len(lines) == 0 {
 		return nil
 	}
-	if !slices.ContainsFunc(lines, func(line string) bool { return !isBlank(line) && line[0] != '>' }) {
+	isUnquoted := func(line string) bool { return !isBlank(line) && line[0] != '>' }
+	if !slices.ContainsFunc(lines, isUnquoted) {
 		for i := range lines {
 			lines[i], _ = cutQuotes(lines[i], len(lines[i]))
 		}
 	}
+	removeSharedIndent(lines)
+	for i, line := range lines {
+		if strings.Count(line, "`") == 1 && (line[0] == '`' || line[len(line)-1] == '`') {
+			lines[i] = strings.Trim(line, "`")
+		}
+	}
+	return lines
+}
+
+// removeSharedIndent removes the indentation that all non-blank lines have, in place.
+func removeSharedIndent(lines []string) {
 	margin := -1
 	for _, line := range lines {
 		if !isBlank(line) && (margin < 0 || indentOf(line) < margin) {
@@ -217,12 +240,6 @@ func withoutMargin(lines []string) []string {
 	for i, line := range lines {
 		lines[i] = line[min(max(margin, 0), indentOf(line)):]
 	}
-	for i, line := range lines {
-		if strings.Count(line, "`") == 1 && (line[0] == '`' || line[len(line)-1] == '`') {
-			lines[i] = strings.Trim(line, "`")
-		}
-	}
-	return lines
 }
 
 const commands = `(?:sudo |watch )?(?:kubectl|kubecolor|oc|k|kc|kd|kg|helm|kustomize|cat|journalctl|dmesg|talosctl|microk8s|k3s|minikube)(?:\.exe|\.kubectl)?(?: |$)`

@@ -9,6 +9,7 @@ import (
 // FindNear is a faster pattern.FindSubmatch that searches only near lines that contain a hint. A match must begin in such a line, and end
 // no later than in the next non-blank line. Searching all lines takes about a second per megabyte if the pattern has no literal prefix.
 func FindNear(pattern *regexp.Regexp, text []byte, hints ...string) [][]byte {
+	// text[from:to] grows from a line with a hint to the next non-blank line without one, and is then searched.
 	from := 0
 	to := 0
 	afterHint := false

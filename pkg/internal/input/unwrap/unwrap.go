@@ -42,13 +42,14 @@ func Parse[T any](data []byte, parse func(text []byte) (T, error)) ([]T, error) 
 			return nil, err
 		}
 	}
-	if len(results) == 0 && wholeErr == nil {
-		return []T{whole}, nil
+	if len(results) > 0 {
+		return results, nil
 	}
-	if len(results) == 0 {
+	if wholeErr != nil {
 		return nil, wholeErr
 	}
-	return results, nil
+	// The text only looked misleading: it has no block of data, and it parsed as a whole.
+	return []T{whole}, nil
 }
 
 // Unrelated marks an error as [ErrUnrelated] and keeps its message.

@@ -23,8 +23,8 @@ func (s *Source) addApplication(spec, status Tree) error {
 	return errors.Join(errs...)
 }
 
-// addChart adds the patches of one Application source and, if it is a Helm chart, its inline values. As in Argo CD, parameters take
-// precedence, and valuesObject replaces values instead of merging with it.
+// addChart adds the patches of one Application source and, if it is a Helm chart, its inline values. rendersChart is true if the status
+// says that it is one. As in Argo CD, parameters take precedence, and valuesObject replaces values instead of merging with it.
 func (s *Source) addChart(field Path, source any, rendersChart bool) error {
 	s.addPatches(field.Child("kustomize"), valueAt(source, "kustomize"))
 	helm, configured := valueAt(source, "helm").(Tree)
@@ -44,15 +44,8 @@ func (s *Source) addChart(field Path, source any, rendersChart bool) error {
 		}
 		key = "values"
 	}
-	inline = Merge(inline)
-	var paths []Path
-	parameters, _ := helm["parameters"].([]any)
-	for _, parameter := range parameters {
-		if p := splitKey(textAt(parameter, "name")); len(p) <= maxDepth {
-			mergeInto(inline, p.Nest(valueAt(parameter, "value")))
-			paths = append(paths, p)
-		}
-	}
+	inline = Merge(inline) // a copy, because the parameters are merged into it
+	paths := mergeHelmParameters(inline, helm)
 	err := s.add(field.Child("helm", key), inline, paths)
 	part := &s.Parts[len(s.Parts)-1]
 	part.Chart = fingerprint(path.Base(cmp.Or(chart, directory)))
@@ -61,6 +54,19 @@ func (s *Source) addChart(field Path, source any, rendersChart bool) error {
 	part.OnlyInline = !part.InGit && !isNonEmptyList(helm["valueFiles"])
 	s.External = s.External || !part.OnlyInline
 	return err
+}
+
+// mergeHelmParameters sets the values of an Application's Helm parameters in inline, and returns their paths.
+func mergeHelmParameters(inline, helm Tree) []Path {
+	var paths []Path
+	parameters, _ := helm["parameters"].([]any)
+	for _, parameter := range parameters {
+		if p := splitKey(textAt(parameter, "name")); len(p) <= maxDepth {
+			mergeInto(inline, p.Nest(valueAt(parameter, "value")))
+			paths = append(paths, p)
+		}
+	}
+	return paths
 }
 
 // ChartsOf returns the parts that may have rendered an object with these labels. There are none for a plain manifest.

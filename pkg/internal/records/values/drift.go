@@ -26,16 +26,11 @@ func (e Entry) withKubectlEdits(container Container) Entry {
 	return e
 }
 
-// Unapplied returns the target container's resources block in values that the workload does not have yet. The amounts may then differ, so
-// the block can be identified by names alone.
+// Unapplied finds the target container's resources block in values that have not been applied to the workload yet. It returns false if no
+// block is certain, or if the block is empty. The amounts may differ from the running ones, so a block can also be identified by names
+// alone.
 func (o Outline) Unapplied(t Target) (Entry, bool) {
-	asRunning := slices.Clone(o)
-	for i, e := range asRunning {
-		if e.Kind == Resources && !e.isEmpty() {
-			asRunning[i].Requests = Amounts(t.container().Resources.Requests)
-			asRunning[i].Limits = Amounts(t.container().Resources.Limits)
-		}
-	}
+	asRunning := o.withRunningAmounts(t)
 	m := o.Resources(t)
 	if !m.Sure {
 		m = asRunning.Resources(t)
@@ -46,6 +41,19 @@ func (o Outline) Unapplied(t Target) (Entry, bool) {
 	}
 	found := o[slices.IndexFunc(o, func(e Entry) bool { return slices.Equal(e.Path, m.Entries[0].Path) })]
 	return found, !found.isEmpty()
+}
+
+// withRunningAmounts returns a copy of the outline in which every non-empty resources block has the target container's amounts. A search
+// in the copy is then decided by names.
+func (o Outline) withRunningAmounts(t Target) Outline {
+	asRunning := slices.Clone(o)
+	for i, e := range asRunning {
+		if e.Kind == Resources && !e.isEmpty() {
+			asRunning[i].Requests = Amounts(t.container().Resources.Requests)
+			asRunning[i].Limits = Amounts(t.container().Resources.Limits)
+		}
+	}
+	return asRunning
 }
 
 // isIdentifiedByName reports whether the block's path clearly names the target. It is false if the block could equally belong to another

@@ -22,6 +22,7 @@ func (o Override) invalid() bool {
 	return !knownKind || !validNames || len(o.Path) == 0 || !o.Path.valid()
 }
 
+// addHelmRelease adds the inline values of a Flux HelmRelease, the items of valuesFrom that override them, and its post-render patches.
 func (s *Source) addHelmRelease(spec Tree) error {
 	inline, _ := spec["values"].(Tree)
 	references, _ := spec["valuesFrom"].([]any)
@@ -35,9 +36,13 @@ func (s *Source) addHelmRelease(spec Tree) error {
 			Key:  cmp.Or(textAt(ref, "valuesKey"), "values.yaml"),
 		}
 		// Flux merges the inline values once more at the end, which restores a key at the top level.
-		if inlineWins := len(o.Path) == 1 && inline[o.Path[0]] != nil; !o.invalid() && !inlineWins { // the last item for a path wins
-			s.Overrides = append(slices.DeleteFunc(s.Overrides, func(earlier Override) bool { return slices.Equal(earlier.Path, o.Path) }), o)
+		inlineWins := len(o.Path) == 1 && inline[o.Path[0]] != nil
+		if o.invalid() || inlineWins {
+			continue
 		}
+		// The last item for a path wins.
+		s.Overrides = slices.DeleteFunc(s.Overrides, func(earlier Override) bool { return slices.Equal(earlier.Path, o.Path) })
+		s.Overrides = append(s.Overrides, o)
 	}
 	renderers, _ := spec["postRenderers"].([]any)
 	for i, renderer := range renderers {

@@ -116,6 +116,7 @@ type identity struct {
 func identityOf(t Target) identity {
 	id := identity{Target: t, words: map[string]float64{}}
 	id.chart, _ = Chart(t.Labels)
+	// A word keeps the first score that it gets, so the order of the calls matters.
 	add := func(score float64, names ...string) {
 		for _, word := range wordsOf(strings.Join(names, " ")) {
 			if _, known := id.words[word]; !known {
@@ -131,7 +132,7 @@ func identityOf(t Target) identity {
 			continue
 		}
 		id.words[word] = kindWordScore
-		if len(t.Containers) > 1 && !slices.Contains(roles, word) {
+		if len(t.Containers) > 1 && !slices.Contains(roles, word) { // the word distinguishes this container from the others in the pod
 			id.words[word] = containerWordScore
 			id.isSidecar = true
 		}
@@ -145,6 +146,8 @@ func identityOf(t Target) identity {
 	return id
 }
 
+// scoreOf returns the score of a word of a path, or 0 if the target has no such word. A word that is only similar to one of the target's
+// scores at most componentWordScore.
 func (id identity) scoreOf(word string) (best float64) {
 	if score, exact := id.words[word]; exact {
 		return score
@@ -189,24 +192,7 @@ func (id identity) affinity(e Entry) affinity {
 			a.score += componentWordScore
 			continue
 		}
-		words := wordsOf(segment)
-		wholeSegmentScore := id.words[stem(strings.Join(wordPattern().FindAllString(segment, -1), ""))]
-		for _, word := range words {
-			skipped := counted[word] || isItem(segment) || slices.Contains(structural, word)
-			counted[word] = true
-			if skipped {
-				continue
-			}
-			switch score := max(wholeSegmentScore, id.scoreOf(word)); {
-			case score > 0:
-				a.score += score
-			case slices.Contains(roles, word):
-				a.score += otherRolePenalty
-			default:
-				a.score += otherComponentPenalty
-				a.namesOtherComponent = true
-			}
-		}
+		a.addSegment(id, segment, counted)
 		if i == 0 {
 			a.underOtherComponent = a.namesOtherComponent && a.score < componentWordScore
 			a.underOwnComponent = !a.namesOtherComponent && a.score >= componentWordScore
@@ -214,10 +200,34 @@ func (id identity) affinity(e Entry) affinity {
 	}
 	a.score += id.fingerprintScore(e)
 	a.otherImage = e.Image != 0 && !slices.ContainsFunc(id.Containers, func(container Container) bool { return fingerprint(imageName(container.Image)) == e.Image })
-	if e.Idle {
+	if e.Idle { // a component with 0 replicas is unlikely to be the target
 		a.score += otherComponentPenalty
 	}
 	return a
+}
+
+// addSegment adds the scores of the words in one key of a path. It skips list items, structural words and the words in counted, and adds
+// all words to counted. A word that the target's names lack lowers the score.
+func (a *affinity) addSegment(id identity, segment string, counted map[string]bool) {
+	// A key such as nodeExporter also matches a name that is written as one word.
+	words := wordsOf(segment)
+	wholeSegmentScore := id.words[stem(strings.Join(wordPattern().FindAllString(segment, -1), ""))]
+	for _, word := range words {
+		skipped := counted[word] || isItem(segment) || slices.Contains(structural, word)
+		counted[word] = true
+		if skipped {
+			continue
+		}
+		switch score := max(wholeSegmentScore, id.scoreOf(word)); {
+		case score > 0:
+			a.score += score
+		case slices.Contains(roles, word):
+			a.score += otherRolePenalty
+		default:
+			a.score += otherComponentPenalty
+			a.namesOtherComponent = true
+		}
+	}
 }
 
 // componentPath returns the entry's path, without the last key if that names a setting or field rather than a component.

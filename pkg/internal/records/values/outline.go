@@ -175,6 +175,7 @@ func (r *reducer) visitValue(p Path, value any, component Entry) {
 			r.visitMapping(p, v, component)
 		}
 	case []any:
+		// The scalars of a list are read together, as the arguments of one command line.
 		var arguments []string
 		for i, below := range v {
 			if text, isScalar := scalarText(below); isScalar {

@@ -69,7 +69,7 @@ func (p *Patch) addLimits(container string, block any) {
 
 // position returns the container's position in the pod spec as a JSON patch names it, such as "containers/0", or "" if it is not found.
 func (t Target) position() string {
-	before := map[bool]int{}
+	before := map[bool]int{} // how many containers precede it, by whether they are init containers
 	for _, container := range t.Containers {
 		if container.Name != t.Container {
 			before[container.Init]++
@@ -103,7 +103,7 @@ func patchOf(entry any) (p Patch) {
 	body := valueAt(entry, "patch")
 	if text, isText := body.(string); isText && len(text) <= maxPatchLength {
 		_ = yaml.Unmarshal([]byte(text), &body) // Flux cannot apply a patch that does not parse
-	} else if body == nil {
+	} else if body == nil { // an item of patchesStrategicMerge is the patch itself
 		body = entry
 	}
 	p.Kind = textAt(body, "kind")
@@ -113,23 +113,37 @@ func patchOf(entry any) (p Patch) {
 		p.Name = textAt(target, "name")
 		p.BySelector = textAt(target, "labelSelector")+textAt(target, "annotationSelector") != ""
 	}
-	operations, _ := body.([]any)
-	for _, op := range operations {
-		if m := resourcesPointer().FindStringSubmatch(textAt(op, "path")); m != nil && textAt(op, "op") != "test" {
-			p.Positions = append(p.Positions, m[1])
-			container := Path(strings.Split(m[2], "/")).Nest(valueAt(op, "value"))
-			p.addLimits(m[1], container["resources"])
-		}
-	}
+	p.addJSONPatchContainers(body)
+	p.addMergePatchContainers(body)
+	return p
+}
+
+// addMergePatchContainers records the containers whose resources a strategic merge patch sets, and the limits that it gives them.
+func (p *Patch) addMergePatchContainers(body any) {
 	for _, podSpec := range []any{valueAt(body, "spec", "template", "spec"), valueAt(body, "spec", "jobTemplate", "spec", "template", "spec")} {
 		regular, _ := valueAt(podSpec, "containers").([]any)
 		initial, _ := valueAt(podSpec, "initContainers").([]any)
-		for _, k := range slices.Concat(initial, regular) {
-			if valueAt(k, "resources") != nil {
-				p.Containers = append(p.Containers, fingerprint(textAt(k, "name")))
-				p.addLimits(fingerprintKey(textAt(k, "name")), valueAt(k, "resources"))
+		for _, container := range slices.Concat(initial, regular) {
+			if valueAt(container, "resources") != nil {
+				p.Containers = append(p.Containers, fingerprint(textAt(container, "name")))
+				p.addLimits(fingerprintKey(textAt(container, "name")), valueAt(container, "resources"))
 			}
 		}
 	}
-	return p
+}
+
+// addJSONPatchContainers records the positions of the containers whose resources a JSON patch sets, and the limits that it gives them.
+func (p *Patch) addJSONPatchContainers(body any) {
+	operations, _ := body.([]any)
+	for _, op := range operations {
+		m := resourcesPointer().FindStringSubmatch(textAt(op, "path"))
+		if m == nil || textAt(op, "op") == "test" {
+			continue
+		}
+		position := m[1]
+		pathInContainer := Path(strings.Split(m[2], "/"))
+		p.Positions = append(p.Positions, position)
+		container := pathInContainer.Nest(valueAt(op, "value"))
+		p.addLimits(position, container["resources"])
+	}
 }

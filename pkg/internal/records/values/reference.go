@@ -19,10 +19,7 @@ func References(m *metav1.ObjectMeta) (refs []objectref.Object) {
 			refs = append(refs, objectref.Object{APIVersion: owner.APIVersion, Kind: owner.Kind, Namespace: m.Namespace, Name: owner.Name})
 		}
 	}
-	application, _, _ := strings.Cut(cmp.Or(marker("argocd.argoproj.io/tracking-id"), marker("argocd.argoproj.io/instance")), ":")
-	if slices.ContainsFunc(m.ManagedFields, func(e metav1.ManagedFieldsEntry) bool { return strings.HasPrefix(e.Manager, "argocd-") }) {
-		application = cmp.Or(application, m.Labels["app.kubernetes.io/instance"])
-	}
+	application := trackingApplicationName(m)
 	if application != "" {
 		ref := objectref.Object{APIVersion: applicationGroup + "/", Kind: Application, Name: application}
 		if namespace, name, qualified := strings.Cut(application, "_"); qualified { // outside Argo CD's own namespace
@@ -40,6 +37,17 @@ func References(m *metav1.ObjectMeta) (refs []objectref.Object) {
 		refs = append(refs, kustomization)
 	}
 	return refs
+}
+
+// trackingApplicationName returns the name of the Argo CD Application that tracks an object, or "". The label app.kubernetes.io/instance
+// counts only if Argo CD has written the object.
+func trackingApplicationName(m *metav1.ObjectMeta) string {
+	marker := func(key string) string { return cmp.Or(m.Annotations[key], m.Labels[key]) }
+	application, _, _ := strings.Cut(cmp.Or(marker("argocd.argoproj.io/tracking-id"), marker("argocd.argoproj.io/instance")), ":")
+	if slices.ContainsFunc(m.ManagedFields, func(e metav1.ManagedFieldsEntry) bool { return strings.HasPrefix(e.Manager, "argocd-") }) {
+		application = cmp.Or(application, m.Labels["app.kubernetes.io/instance"])
+	}
+	return application
 }
 
 // Is reports whether the source is the object that a reference means.

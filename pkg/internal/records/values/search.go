@@ -48,9 +48,11 @@ func (c candidate) mayBeTargetsOwnBlock() bool {
 
 func (c candidate) total() float64 { return c.evidence + c.score }
 
-// rivals reports whether c remains possible although best scored higher. That is so if best may only share a name with the target, because
-// it is under another component, or is nested in c and has another image. It is also so if only its amounts support best, which may then be
-// a YAML anchor that c repeats.
+// rivals reports whether c remains possible although best scored higher. The amounts must support c at least as well, and one of these
+// must hold:
+//   - Only its amounts support best, which may then be a YAML anchor that c repeats.
+//   - best is under another component and c is under the target's own, so best may only share a name with the target.
+//   - best is nested in the component of c, and only best has an image that the pod does not run.
 func (c candidate) rivals(best candidate) bool {
 	if c.evidence < best.evidence {
 		return false
@@ -129,7 +131,6 @@ func (o Outline) Resources(t Target) Match {
 		return m
 	}
 	block := m.Entries[0]
-	own := t.container()
 	// A parent chart can have the name of its subchart, so a block of the parent that fits better stays possible.
 	if overall := o.bestBlock(t); overall.Sure && !visible.Has(overall.Entries[0].Path) {
 		return Match{Entries: []Entry{block, overall.Entries[0]}}
@@ -138,25 +139,37 @@ func (o Outline) Resources(t Target) Match {
 		return Match{Entries: m.Entries}
 	}
 	m.ChartWide = block.isChartDefault()
+	shared, contested := visible.otherUsersOfBlock(block, t)
+	m.Shared = append(m.Shared, shared...)
+	m.Sure = !contested
+	return m
+}
+
+// otherUsersOfBlock checks the pod's other containers whose best block is the same as the target's. shared names those that take their
+// resources from it too. contested is true if the block may belong to one of the others instead of the target.
+func (o Outline) otherUsersOfBlock(block Entry, t Target) (shared []string, contested bool) {
+	own := t.container()
 	for _, container := range t.Containers {
-		other := t
-		other.Container = container.Name
 		if container.Name == own.Name {
 			continue
 		}
-		if theirs := visible.bestBlock(other); !theirs.Sure || !slices.Equal(theirs.Entries[0].Path, block.Path) {
+		other := t
+		other.Container = container.Name
+		if theirs := o.bestBlock(other); !theirs.Sure || !slices.Equal(theirs.Entries[0].Path, block.Path) {
 			continue
 		}
 		switch {
-		case hasAmounts(own.Resources) && equalResources(own.Resources, container.Resources), len(own.Edited) > 0 && block.Equals(container.Resources):
-			m.Shared = append(m.Shared, container.Name)
+		case hasAmounts(own.Resources) && equalResources(own.Resources, container.Resources):
+			shared = append(shared, container.Name)
+		case len(own.Edited) > 0 && block.Equals(container.Resources): // kubectl has changed the target's amounts since
+			shared = append(shared, container.Name)
 		case !block.isEmpty() && equalResources(block.Block(), own.Resources): // the other container is the doubtful one
 			continue
 		case !outranks(t, other, block):
-			m.Sure = false
+			contested = true
 		}
 	}
-	return m
+	return shared, contested
 }
 
 // outranks reports whether a block belongs to container t rather than to other, when its amounts fit both. The better name match wins, and
@@ -175,7 +188,7 @@ func outranks(t, other Target, block Entry) bool {
 func (o Outline) bestBlock(t Target) Match {
 	id := identityOf(t)
 	actual := t.container().Resources
-	inherits := slices.ContainsFunc(o, func(e Entry) bool { return e.isChartDefault() && !e.isEmpty() && equalResources(e.Block(), actual) })
+	usesChartDefault := slices.ContainsFunc(o, func(e Entry) bool { return e.isChartDefault() && !e.isEmpty() && equalResources(e.Block(), actual) })
 	isComponent := !t.InOwner && id.isComponent()
 	var likely, unexplained []candidate
 	for _, e := range o {
@@ -185,7 +198,7 @@ func (o Outline) bestBlock(t Target) Match {
 		c := candidate{Entry: e, affinity: id.affinity(e)}
 		c.generic = e.isChartDefault() || (isComponent && c.score <= 0)
 		evidence, explains := e.withKubectlEdits(t.container()).matchAmounts(actual)
-		if t.InOwner && evidence == equalAmountsScore {
+		if t.InOwner && evidence == equalAmountsScore { // a custom resource's field names need not resemble the workload's
 			c.namesOtherComponent = false
 		}
 		switch {
@@ -193,9 +206,9 @@ func (o Outline) bestBlock(t Target) Match {
 			c.evidence = evidence - minLead // prefer a component's own key, whose change affects fewer workloads
 		case explains && (evidence == equalAmountsScore || c.plausible()):
 			c.evidence = evidence
-		case inherits && e.isEmpty() && c.score >= componentWordScore:
+		case usesChartDefault && e.isEmpty() && c.score >= componentWordScore: // the target's own block, which falls back to the default
 			c.evidence = equalAmountsScore
-		case c.score >= componentWordScore || (c.score >= 0 && !c.namesOtherComponent):
+		case c.score >= componentWordScore || (c.score >= 0 && !c.namesOtherComponent): // only the names fit
 			unexplained = append(unexplained, c)
 			continue
 		default:
@@ -206,27 +219,32 @@ func (o Outline) bestBlock(t Target) Match {
 	if len(likely) > 0 {
 		return chooseBest(likely)
 	}
-	// The names fit but the amounts do not: the template has a default, kubectl changed the workload, or these are another release's values.
-	m := chooseBest(unexplained)
-	if m.Sure {
-		best := unexplained[0]
-		namesSidecar := id.isSidecar && best.score >= containerWordScore
-		namesOnlyContainer := len(t.Containers) == 1 && best.score >= componentWordScore
-		m.Sure = best.isEmpty() && (namesSidecar || namesOnlyContainer)
-	}
-	return m
+	return chooseByNamesAlone(unexplained, id)
 }
 
 // matchAmounts reports whether the entry's block can have produced a container's actual resources, and scores how strongly the amounts
 // suggest that.
 func (e Entry) matchAmounts(actual corev1.ResourceRequirements) (evidence float64, ok bool) {
 	switch {
-	case e.isEmpty():
+	case e.isEmpty(): // an empty block yields amounts only through a preset
 		return emptyBlockScore, e.Preset == hasAmounts(actual)
 	case equalResources(e.Block(), actual):
 		return equalAmountsScore, true
 	}
 	return partialAmountsScore, isSubset(e.Requests, actual.Requests) && isSubset(e.Limits, actual.Limits)
+}
+
+// chooseByNamesAlone chooses among blocks whose names fit the target but whose amounts do not: the template has a default, kubectl changed
+// the workload, or these are another release's values. The match is sure only for an empty block that clearly names the container.
+func chooseByNamesAlone(candidates []candidate, id identity) Match {
+	m := chooseBest(candidates)
+	if m.Sure {
+		best := candidates[0] // chooseBest has sorted them
+		namesSidecar := id.isSidecar && best.score >= containerWordScore
+		namesOnlyContainer := len(id.Containers) == 1 && best.score >= componentWordScore
+		m.Sure = best.isEmpty() && (namesSidecar || namesOnlyContainer)
+	}
+	return m
 }
 
 // isChartDefault reports whether the entry is a chart-wide default block, such as global.resources or defaultResources.
@@ -293,6 +311,7 @@ func (o Outline) Field(t Target, kind Kind, value string) Match {
 	return m
 }
 
+// find returns the entry that best fits the target's names, among those that the target can read and for which hasValue is true.
 func (o Outline) find(t Target, hasValue func(Entry) bool) Match {
 	o = o.visibleTo(t)
 	id := identityOf(t)

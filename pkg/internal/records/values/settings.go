@@ -102,7 +102,7 @@ func settingsIn(text string) (found []Setting) {
 			if _, option, assigned := strings.Cut(word, "="); !ok && assigned { // JAVA_OPTS=-Xmx2g
 				s, ok = parseWord(option)
 			}
-			if !ok && i+1 < len(words) {
+			if !ok && i+1 < len(words) { // the value may be the next word
 				s, ok = newSetting(strings.TrimRight(word, ":="), words[i+1])
 			}
 			if ok && len(found) < maxSettings {
@@ -122,7 +122,8 @@ func onlySettings(text string) bool {
 	})
 }
 
-// addSettings keeps a scalar that is a setting by its name, or that contains settings.
+// addSettings adds an entry for a scalar if its name is that of a known setting or of a heap size, or if its text contains settings. The
+// text itself is kept only if it has nothing but settings. e describes the enclosing component.
 func (r *reducer) addSettings(e Entry, p Path, name string, value any) {
 	text, isScalar := scalarText(value)
 	if !isScalar {

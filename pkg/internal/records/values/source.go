@@ -141,6 +141,8 @@ func managerMetadata(m metav1.ObjectMeta) metav1.ObjectMeta {
 	return kept
 }
 
+// add reduces a tree to its outline, and appends that to the source as the part at field. It marks the entries that one of the parameters
+// overrides.
 func (s *Source) add(field Path, tree Tree, parameters []Path) error {
 	outline, err := Reduce(tree)
 	outline = slices.DeleteFunc(outline, Entry.isLongNumber) // only a helm command needs them

@@ -36,6 +36,7 @@ func fluxSync(generation int64, spec, status Tree) Sync {
 	return sync
 }
 
+// kustomizationSync derives the sync state of a Flux Kustomization from its spec and status.
 func kustomizationSync(namespace string, generation int64, spec, status Tree) Sync {
 	sync := fluxSync(generation, spec, status)
 	sync.Kustomize = true
@@ -43,7 +44,8 @@ func kustomizationSync(namespace string, generation int64, spec, status Tree) Sy
 	if source := valueAt(spec, "sourceRef"); source != nil {
 		sync.Repository = textAt(source, "kind") + " " + cmp.Or(textAt(source, "namespace"), namespace) + "/" + textAt(source, "name")
 	}
-	// lastAppliedRevision also stays behind if only a health check fails.
+	// Record the revision that Flux has fetched but not applied. A differing lastAppliedRevision alone does not prove that, because it also
+	// stays behind if only a health check fails. So the state must be one in which changes do not arrive.
 	attempted := textAt(status, "lastAttemptedRevision")
 	if attempted != textAt(status, "lastAppliedRevision") && sync.State.Stops() {
 		sync.Revision = shortRevision(attempted)
@@ -90,6 +92,7 @@ func newChartVersion(spec, status Tree, installed string) string {
 	return version
 }
 
+// remediationOf returns what helm-controller does after a failed upgrade, given a HelmRelease's spec.upgrade.
 func remediationOf(upgrade any) Remediation {
 	remediation := valueAt(upgrade, "remediation")
 	retries := numberAt(remediation, "retries") != 0 // a negative number means without end

@@ -32,6 +32,7 @@ func (e Entry) OverridesTag(image string) bool {
 	if e.Tag == 0 || tag == "" || otherImage {
 		return false
 	}
+	// Compare the whole tag, and each part of it that ends before a dash.
 	for i, r := range tag + "-" {
 		if r == '-' && (e.Tag == fingerprint(tag[:i]) || e.Tag == fingerprint(strings.TrimPrefix(tag[:i], "v"))) {
 			return false

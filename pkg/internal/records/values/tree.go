@@ -43,6 +43,7 @@ func Parse(data []byte) (Tree, error) {
 	return Merge(trees...), err
 }
 
+// parseDocuments parses all YAML documents of a values file, and merges them in order. It ignores the headings and warnings of helm.
 func parseDocuments(text []byte) (Tree, error) {
 	text = helmHeading().ReplaceAll(text, nil)
 	if helmError().Match(text) {
@@ -62,21 +63,30 @@ func parseDocuments(text []byte) (Tree, error) {
 		case document == nil:
 			continue
 		}
-		value, err := normalize(document, 0)
+		tree, err := valuesOfDocument(document)
 		if err != nil {
 			return nil, err
 		}
-		tree, isMapping := value.(Tree)
-		switch {
-		case !isMapping:
-			return nil, unwrap.Unrelated(errors.New("not a mapping of keys to values"))
-		case isObject(tree):
-			return nil, errors.New("a Kubernetes object, not a chart's values: use --from for objects")
-		case isHelmfile(tree):
-			return nil, errors.New("a helmfile, not a chart's values: use the output of helm get values --all")
-		}
 		mergeInto(merged, tree)
 	}
+}
+
+// valuesOfDocument converts a decoded YAML document to a tree. It returns an error if the document is not a chart's values.
+func valuesOfDocument(document any) (Tree, error) {
+	value, err := normalize(document, 0)
+	if err != nil {
+		return nil, err
+	}
+	tree, isMapping := value.(Tree)
+	switch {
+	case !isMapping:
+		return nil, unwrap.Unrelated(errors.New("not a mapping of keys to values"))
+	case isObject(tree):
+		return nil, errors.New("a Kubernetes object, not a chart's values: use --from for objects")
+	case isHelmfile(tree):
+		return nil, errors.New("a helmfile, not a chart's values: use the output of helm get values --all")
+	}
+	return tree, nil
 }
 
 func isObject(tree Tree) bool {

@@ -30,7 +30,7 @@ func (e entry) isKubectl() bool {
 }
 
 // created reports whether this manager created the object. Owning the selector or the spec itself proves that, because no edit takes them
-// over. Otherwise it must have applied a whole manifest, with no tool other than kubectl involved.
+// over. A manager that wrote a whole manifest also counts if onlyKubectl is true, which means that no other tool has written the spec.
 func (e entry) created(onlyKubectl bool) bool {
 	fromManifest := e.applies || e.manager == "kubectl-create" || e.manager == "kubectl-client-side-apply"
 	return e.spec["f:selector"] != nil || e.spec["."] != nil || (fromManifest && onlyKubectl)
@@ -39,17 +39,7 @@ func (e entry) created(onlyKubectl bool) bool {
 // Reduce returns the part of decoded managedFields that the rules need: the managers of the spec, the images that they own, the requests
 // and limits that they apply, and the fields that kubectl has edited. It is idempotent.
 func Reduce(managedFields []any) (kept []any) {
-	var entries []entry
-	for _, item := range managedFields {
-		fields, _ := item.(fieldSet)
-		set, _ := fields["fieldsV1"].(fieldSet)
-		spec, wroteSpec := set["f:spec"].(fieldSet)
-		manager, named := fields["manager"].(string)
-		e := entry{manager: manager, applies: fields["operation"] == apply, scales: fields["subresource"] == "scale", spec: spec}
-		if named && wroteSpec && (fields["subresource"] == nil || (e.scales && e.isKubectl())) {
-			entries = append(entries, e)
-		}
-	}
+	entries := specWriters(managedFields)
 	var applied []fieldSet
 	for _, e := range entries {
 		if e.applies && !e.isKubectl() {
@@ -73,6 +63,23 @@ func Reduce(managedFields []any) (kept []any) {
 		kept = append(kept, item)
 	}
 	return kept
+}
+
+// specWriters returns the items of decoded managedFields that wrote to the spec: through the object itself, or for kubectl also through
+// the scale subresource.
+func specWriters(managedFields []any) []entry {
+	var entries []entry
+	for _, item := range managedFields {
+		fields, _ := item.(fieldSet)
+		set, _ := fields["fieldsV1"].(fieldSet)
+		spec, wroteSpec := set["f:spec"].(fieldSet)
+		manager, named := fields["manager"].(string)
+		e := entry{manager: manager, applies: fields["operation"] == apply, scales: fields["subresource"] == "scale", spec: spec}
+		if named && wroteSpec && (fields["subresource"] == nil || (e.scales && e.isKubectl())) {
+			entries = append(entries, e)
+		}
+	}
+	return entries
 }
 
 // Reduced is [Reduce] for typed entries.
@@ -101,7 +108,7 @@ func keepImages(path []string, set fieldSet, withAmounts bool) fieldSet {
 		case complete && e.Container != "" && e.Field == "image", complete && withAmounts && e.IsAmount():
 			kept[key] = fieldSet{}
 		case !complete:
-			below = keepImages(childPath, below, withAmounts)
+			below = keepImages(childPath, below, withAmounts) // the path does not identify a field yet
 			if len(below) > 0 && mask.Text(key) == key {
 				kept[key] = below
 			}
@@ -129,6 +136,7 @@ func (p pruner) prune(path []string, set fieldSet, applied []fieldSet) fieldSet 
 		appliedBelow := descend(applied, key)
 		switch e, complete := editAt(childPath); {
 		case !complete:
+			// A container that kubectl has added as a whole does not count as an edit.
 			addedContainer := e.Container != "" && e.Field == "" && below["."] != nil && !p.onlyRendered
 			below = p.prune(childPath, below, appliedBelow)
 			if len(below) > 0 && !addedContainer {
@@ -158,7 +166,7 @@ func mayDifferFromSource(set fieldSet, applied []fieldSet) bool {
 	if len(set) == 0 {
 		return len(applied) == 0
 	}
-	if set["."] != nil {
+	if set["."] != nil { // kubectl added this field
 		return false
 	}
 	for key, value := range set {
@@ -209,10 +217,10 @@ func editAt(path []string) (e Edit, complete bool) {
 		if len(names) == 1 {
 			e.Field = names[0]
 		}
-		return e, len(names) == 3
+		return e, len(names) == 3 // as in resources, limits, memory
 	case names[0] == "env":
 		e.Field = strings.Join(names, " ")
-		return e, len(names) == 2
+		return e, len(names) == 2 // env and the variable's name
 	}
 	e.Field = names[0]
 	return e, true
@@ -258,6 +266,7 @@ func Appliers(entries []metav1.ManagedFieldsEntry, container string, amounts []s
 	return managers
 }
 
+// fieldsOf returns each field that the reduced managedFields entries own, without duplicates.
 func fieldsOf(reduced []metav1.ManagedFieldsEntry) (edits []Edit) {
 	var visit func(path []string, set fieldSet)
 	visit = func(path []string, set fieldSet) {
